@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"signalbox/edge/decode"
+	"signalbox/engine/sql"
 )
 
 // A time that a device says and its readings do not get is found by what it shows, however it is called and written.
@@ -43,6 +44,44 @@ func (s *stream) clockBeside(value *col) *col {
 	}
 	return list[0]
 }
+
+// clockWithin is the time that stands with a value in an object of its own, in SQL. "" = there is none, or it does not run: then it may be
+// that of the last change.
+func (s *stream) clockWithin(value *col) string {
+	at := strings.LastIndexByte(value.From, '.') + 1
+	if at < 3 || !oneValue.MatchString(value.From[at:]) {
+		return ""
+	}
+	for _, c := range s.columns {
+		member, beside := strings.CutPrefix(c.From, value.From[:at])
+		if !beside || !timeNames.MatchString(snake(member)) || !c.v.run() {
+			continue
+		}
+		switch name := sql.QuoteName(c.Name); {
+		case c.Type == "STRING" && withZone.MatchString(c.v.first()), c.Type == "DOUBLE" && c.v.hi < 1e11:
+			return "try_cast(" + name + " AS TIMESTAMP)"
+		case c.Type == "DOUBLE" && c.v.hi < 1e14:
+			return "try_cast(" + name + " / 1000 AS TIMESTAMP)"
+		}
+	}
+	return ""
+}
+
+// run reports times that are each about as old when they are received.
+func (s *values) run() bool {
+	var ages []time.Duration
+	for _, m := range s.times {
+		at, err := decode.ReadTime(m.text)
+		if err != nil {
+			return false
+		}
+		ages = append(ages, m.near.Sub(at))
+	}
+	return len(s.distinct) > 1 && len(ages) > 1 && slices.Max(ages)-slices.Min(ages) < oneMoment && ages[0].Abs() < maxAhead
+}
+
+// withZone are times of RFC 3339.
+var withZone = lazy(`^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$`)
 
 // aside names a time that the device says, and that its readings do not have. Those that are unreadable have been named.
 func (s *stream) aside(e *evidence, unreadable []string) string {

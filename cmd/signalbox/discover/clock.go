@@ -139,6 +139,9 @@ func (a *analysis) eventTime(list []candidate, zone string) (t decode.Time, used
 	at = better(list, stamps, at)
 	best = stamps[at]
 	a.doubtTime(list, stamps, at)
+	if sentLater(list, stamps, at) {
+		best.time.Clock, best.note = "keep", "the readings are sent later, by a clock that is right"
+	}
 	if len(best.rivals) > 0 { // on the fifth of May
 		best.time.Format = a.pattern(&best, list[at].v)
 	}

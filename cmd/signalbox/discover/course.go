@@ -17,6 +17,7 @@ type course struct {
 	together bool // two values stand in one message
 	slow     bool // one value never comes soon after another
 	even     bool // the readings come at one pace, as those of one device do
+	regular  bool // and that holds for each device, with three readings or more
 	inTurn   bool // the values go round in one order, as those of devices do that somebody asks one after the other
 }
 
@@ -27,7 +28,7 @@ func (e *evidence) course(keys []int, columns ...int) course {
 			devices[device] = append(devices[device], row)
 		}
 	}
-	k := course{slow: true}
+	k := course{slow: true, regular: len(devices) > 1}
 	paced, uneven, rounds, kept := 0, false, 0, 0
 	for _, rows := range devices {
 		slices.SortStableFunc(rows, func(x, y int) int { return e.times[x].Compare(e.times[y]) })
@@ -53,6 +54,7 @@ func (e *evidence) course(keys []int, columns ...int) course {
 			}
 			seen[code] = true
 		}
+		k.regular = k.regular && len(gaps) > 1 && areEven(gaps)
 		if len(gaps) > 2 {
 			paced, uneven = paced+len(gaps), uneven || !areEven(gaps)
 		}
@@ -81,5 +83,9 @@ const leastPace = 500 * time.Millisecond
 
 // sideBySide reports values that stand in one message, or of which each comes at a pace of its own.
 func (e *evidence) sideBySide(k course, keys []int, c int) bool {
-	return k.together || !k.even && e.course(slices.Concat(keys, []int{c}), c).even
+	if k.together || k.even {
+		return k.together
+	}
+	own := e.course(slices.Concat(keys, []int{c}), c)
+	return own.even || own.regular && !k.regular
 }

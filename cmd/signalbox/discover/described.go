@@ -20,6 +20,7 @@ type entity struct {
 	path                      string // in the message, "$" = it is the message
 	name, class, unit, device string
 	divide                    float64 // the number by this is the value, 0 = it is the value
+	unlike                    string  // a topic whose device has another unit or scale than one before it
 	known                     bool    // the last level of the topic is a value of the device, not a device
 }
 
@@ -29,7 +30,7 @@ var shortKeys = map[string]string{"stat_t": "state_topic", "val_tpl": "value_tem
 // template finds the member that a value_template shows: {{ value_json.power | round(1) }}.
 var (
 	template = lazy(`value_json((?:\.\w+|\[\s*(?:'[^']+'|"[^"]+"|\d+)\s*\])+)`)
-	factor   = lazy(`([/*]) *\(?(\d+(?:\.\d+)?)`)
+	factor   = lazy(`([/*]|multiply) *\(?(\d+(?:\.\d+)?)`)
 	wordy    = lazy(`\pL{3}`) // a name that says something, unlike t1
 )
 
@@ -92,7 +93,7 @@ func addEntity(out map[string][]entity, whole, part map[string]decode.Value) {
 		}
 	}
 	if m := factor.FindStringSubmatch(part["value_template"].Text); m != nil {
-		if e.divide, _ = decode.Number(m[2]); m[1] == "*" && e.divide > 0 {
+		if e.divide, _ = decode.Number(m[2]); m[1] != "/" && e.divide > 0 {
 			e.divide = math.Round(1e6/e.divide) / 1e6
 		}
 	}
@@ -111,7 +112,7 @@ func (a *analysis) describedAs(t *table, path string) (e entity) {
 			e, first = list[i], false
 		default:
 			if e.divide != list[i].divide {
-				e.divide = 0
+				e.divide, e.unlike = 0, s.Topic
 			}
 			if e.name != list[i].name {
 				e.name = ""
@@ -120,6 +121,9 @@ func (a *analysis) describedAs(t *table, path string) (e entity) {
 				e.class = ""
 			}
 			if e.unit != list[i].unit {
+				if e.unit != "" && list[i].unit != "" {
+					e.unlike = s.Topic
+				}
 				e.unit = ""
 			}
 		}
@@ -187,7 +191,9 @@ func (a *analysis) nameSources(t *table) {
 			continue
 		}
 		e := a.describedAs(t, s.from)
-		s.unit, s.divide = e.unit, e.divide
+		if s.unit, s.divide = e.unit, e.divide; e.unlike != "" {
+			a.note("%s: the devices describe %s with different units or scales, so their numbers cannot be compared. Give those that are like %s a mapping of their own in edge.yaml, with divide", clean(pattern(t.levels), 50), clean(s.from, 60), clean(e.unlike, 80))
+		}
 		if last := len(s.names) - 1; e.name != "" && !wordy.MatchString(s.names[last]) {
 			s.names = append(slices.Clone(s.names[:last]), e.name)
 		}

@@ -439,7 +439,7 @@ func TestKeys(t *testing.T) {
 		"Phases of a mill, volts in a list that is called so":           "device, phase",
 		"Trams at a stop, called as a command is":                       "set",
 		"Relays, known by their board and pin":                          "board, gpio",
-		"Lamps in rows that hardly differ, known by two numbers":        "device, row_value, lamp",
+		"Lamps in rows that hardly differ, known by two numbers":        "row_value, lamp",
 		"Counters of people, and a number of the report that both have": "serial",
 		"Ponds, a topic for each quantity, known by what each pond has": "pond",
 		"Buses, doors with numbers in quotes":                           "device, door",

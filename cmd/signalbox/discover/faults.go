@@ -25,7 +25,7 @@ var (
 	// ofValidity are members that say so of the one that they are called after, or of all.
 	ofValidity = lazy(`^(?:is_?|data_?|(.+)_)?(valid|available)$`)
 	// likeValid are other names of the one for all.
-	likeValid = lazy(`^(is_?)?((sensor|probe|data|read)_?(ok|valid)|online|stale|(gps_|has_)?fix|gps_(ok|valid|status))$`)
+	likeValid = lazy(`^(is_?)?((sensor|probe|data|read)_?(ok|valid)|(gps_)?stale|(gps_|has_)?fix|gps_(ok|valid|status))$`)
 	// ofVisitor are things that people show at a door, and that are valid or not.
 	ofVisitor = lazy(`card|badge|ticket|rfid|(^|_)(uid|pin)$`)
 	// graded are things whose quality is what is measured: a bad one is a reading, too.
@@ -41,7 +41,9 @@ func (s *stream) guard() {
 			continue
 		}
 		when := []string{cmp.Or(s.quality(c), c.standIn.condition()), c.withoutStrays()}
-		if other := cmp.Or(s.otherCoordinate(c), s.otherOfClimate(c)); other != nil { // a receiver without a fix, a sensor that does not answer
+		if other := cmp.Or(s.otherCoordinate(c), s.otherOfClimate(c)); other != nil && c.From == "$" && position.MatchString(c.Name) { // which comes apart from the other
+			when = append(when, sql.QuoteName(c.Name)+" <> 0")
+		} else if other != nil { // a receiver without a fix, a sensor that does not answer
 			when = append(when, fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name), sql.QuoteName(other.Name)))
 		}
 		if s.isTemperature(c) && (c.v.lo > coldest+9 && (c.scaled || c.unit != "") || !c.v.whole && (c.v.lo > coldest+9 || c.v.lo < -273)) {
@@ -58,7 +60,7 @@ func (s *stream) guard() {
 func (s *stream) otherOfClimate(c *col) *col {
 	var pair []*col
 	for _, m := range s.measures() {
-		if m.Type == "DOUBLE" && (s.isTemperature(m) || wetness.MatchString(m.Name)) {
+		if m.Type == "DOUBLE" && s.isClimate(m) {
 			pair = append(pair, m)
 		}
 	}
@@ -79,7 +81,7 @@ func (s *stream) positions() (out []*col) {
 	return out
 }
 
-// otherCoordinate is the longitude of a latitude in the same message, or the other way round; nil = there is none.
+// otherCoordinate is the longitude of a latitude, or the other way round; nil = there is none.
 func (s *stream) otherCoordinate(c *col) *col {
 	of, latitude, ok := c.coordinate()
 	for i := 0; ok && i < len(s.columns); i++ {
@@ -92,7 +94,7 @@ func (s *stream) otherCoordinate(c *col) *col {
 
 // coordinate says of what a column is the latitude or the longitude.
 func (c *col) coordinate() (of string, latitude, ok bool) {
-	if c.Type != "DOUBLE" || c.key || c.From == "$" || !position.MatchString(c.Name) {
+	if c.Type != "DOUBLE" || c.key || !position.MatchString(c.Name) {
 		return "", false, false
 	}
 	word := position.FindStringSubmatch(c.Name)[0]
@@ -102,6 +104,8 @@ func (c *col) coordinate() (of string, latitude, ok bool) {
 func (s *stream) isTemperature(c *col) bool {
 	return c.Type == "DOUBLE" && c.v.lo <= c.v.hi && (c.unit == "°C" || c.unit == "°F" || c.unit == "" && degrees.MatchString(s.what(c)))
 }
+
+func (s *stream) isClimate(c *col) bool { return s.isTemperature(c) || wetness.MatchString(c.Name) }
 
 // quality is the condition that what a message says about a value is not bad, "" = it says nothing.
 func (s *stream) quality(value *col) string {
@@ -120,6 +124,8 @@ func (s *stream) quality(value *col) string {
 			if c.Type == "BOOLEAN" {
 				return "coalesce(NOT " + name + ", true)"
 			}
+		case lastPart(c.Name) == "fix" && c.Type == "STRING":
+			return "coalesce(" + name + " NOT RLIKE '(?i)^no|invalid', true)"
 		case c.Name == "gps_status":
 			if has("A") { // as NMEA says it
 				return "coalesce(" + name + " <> 'V', true)"
@@ -146,12 +152,15 @@ func (s *stream) judges(flag, value *col) bool {
 		if member = "valid"; (strings.Contains(name, "gps") || strings.Contains(name, "fix")) && !position.MatchString(value.Name) {
 			return false
 		}
+		if main := s.main(); (strings.Contains(name, "sensor") || strings.Contains(name, "probe")) && main != nil && s.isClimate(main) && !s.isClimate(value) { // a current has another sensor
+			return false
+		}
 	}
 	switch of := ofValidity.FindStringSubmatch(snake(member)); {
 	case at == 0 || !within:
 		return false
 	case of != nil && of[1] != "":
-		return of[1] == snake(own) && (of[2] == "valid" || s.isTemperature(value) || wetness.MatchString(value.Name))
+		return of[1] == snake(own) && (of[2] == "valid" || s.isClimate(value))
 	case oneValue.MatchString(own): // of one topic, if several fill the stream
 		return qualityName.MatchString(member) && (flag.Name == snake(member) || slices.ContainsFunc(s.tables, func(t *table) bool { return t.hasColumn(flag.Name) && t.hasColumn(value.Name) }))
 	case of == nil || of[2] != "valid" || len(s.tables) > 1 || slices.ContainsFunc(s.columns, func(c col) bool { return ofVisitor.MatchString(c.Name) }):

@@ -59,6 +59,45 @@ func TestAPositionWithoutAFix(t *testing.T) {
 	}
 }
 
+// Latitude and longitude on topics of their own, and a fix in words.
+func TestOtherWaysToLoseTheFix(t *testing.T) {
+	for _, c := range [][2][]string{
+		{{`van/a17/lat 52.1#`, `van/a17/lon 13.4#`}, {`van/a17/lat 0.0`, `van/a17/lon 0.0`}},
+		{{`van/a17 {"lat":52.1#,"lon":13.4#,"fix":"3D"}`}, {`van/a17 {"lat":1.5,"lon":1.5,"fix":"none"}`}},
+		{{`van/a17 {"lat":52.1#,"lon":13.4#,"gps_stale":false}`}, {`van/a17 {"lat":1.5,"lon":1.5,"gps_stale":true}`}},
+	} {
+		f := afterwards(t, rounds(c[0]...), c[1]...)
+		if rows := newest(t, f); len(rows) != 1 || !strings.Contains(rows[0], "| 52.15 |") || !strings.Contains(rows[0], "| 13.45") {
+			t.Errorf("%s: %q", c[1], rows)
+		}
+	}
+}
+
+// A time of sending that is right shows that the readings are late, and not the clock.
+func TestReadingsThatAreSentLater(t *testing.T) {
+	for name, keep := range map[string]bool{"publishedAt": true, "receivedAt": false} {
+		heard := rounds(`cold/f1 {"temp":4.#,"` + name + `":NOW,"sampledAt":OLD}`)
+		for i, m := range heard {
+			heard[i].Payload = []byte(strings.Replace(string(m.Payload), "OLD", fmt.Sprint(m.At.Unix()-120), 1))
+		}
+		f, err := Find(heard, Options{Now: start})
+		if yaml := f.edgeYAML(); err != nil || !strings.Contains(yaml, "$.sampledAt") || strings.Contains(yaml, `clock: "keep"`) != keep {
+			t.Errorf("%s: %v\n%s", name, err, yaml)
+		}
+	}
+}
+
+// Home Assistant has a filter for factors. Devices that describe different ones are named.
+func TestScalesOfDescriptions(t *testing.T) {
+	for second, want := range map[string]string{"| multiply(0.1)": "| 12.5 |", "/ 100": "different units or scales"} {
+		const config = `homeassistant/sensor/%s/config {"name":"Current","stat_t":"meter/%[1]s/state","unit_of_meas":"A","val_tpl":"{{ value_json.current %s }}"}`
+		f, err := Find(rounds(fmt.Sprintf(config, "ESP_A1F3C2", "/ 10"), fmt.Sprintf(config, "ESP_B2E4D9", second), `meter/ESP_A1F3C2/state {"current":12#}`, `meter/ESP_B2E4D9/state {"current":11#}`), Options{Now: start})
+		if got := fmt.Sprint(newest(t, f), f.Notes); err != nil || !strings.Contains(got, want) {
+			t.Errorf("%s: %v, %s", second, err, got)
+		}
+	}
+}
+
 func TestMeansKeepTheDecimalsOfTheDevice(t *testing.T) {
 	f, err := Find(rounds(`beer/b1 {"gravity":1.05#,"temp":19.#}`), Options{Now: start})
 	if sql := f.pipelineSQL(); err != nil || !strings.Contains(sql, "avg(gravity), 3)") || !strings.Contains(sql, ", 2) AS temp") {
@@ -181,15 +220,25 @@ func TestADeviceThatOnlyTheBrokerKnows(t *testing.T) {
 // What was the same in each message has an alert when it changes; a sender that changes to the point has the same numbers.
 func TestWhatChangesLater(t *testing.T) {
 	for name, c := range map[string]struct{ well, later, alert, has string }{
-		"a status":        {`{"sonde":{"temp":4.#,"etat":"OK"}}`, `{"sonde":{"temp":4.5,"etat":"DEFAUT"}}`, "Status", ""},
-		"a mode":          {`{"temp":4.#,"mode":"normal"}`, `{"temp":4.5,"mode":"eco"}`, "", ""},
-		"an error":        {`{"temp":4.#,"error":false}`, `{"temp":0,"error":true}`, "Status", ""},
-		"a shorter list":  {`{"werte":[71.#,48.2,1.81]}`, `{"werte":[48.2,1.81]}`, "List", ""},
-		"a gap in a list": {`{"werte":[71.#,48.2,1.81]}`, `{"werte":[71.5,null,1.81]}`, "", ""},
-		"a unit of SenML": {`[{"bn":"a","n":"temp","u":"Cel","v":21.#},{"n":"hum","u":"%RH","v":40}]`, `[{"bn":"a","n":"temp","u":"K","v":294}]`, "Unit", ""},
-		"a point":         {`{"bar":"1,4#"}`, `{"bar":"1.452"}`, "", "| 1.452 |"},
-		"a thousand":      {`{"watt":"98#,5"}`, `{"watt":"1.012"}`, "", "| 1012.0 |"},
-		"a long unit":     {`{"flow":"12,# Liter/Minute"}`, `{"flow":"9,5 Liter/Minute"}`, "", "| 9.5 |"},
+		"a status":          {`{"sonde":{"temp":4.#,"etat":"OK"}}`, `{"sonde":{"temp":4.5,"etat":"DEFAUT"}}`, "Status", ""},
+		"a link":            {`{"watt":41#.5,"connected":true}`, `{"watt":415.5,"connected":false}`, "Status", ""},
+		"a plug":            {`{"watt":41#.5,"car_connected":true}`, `{"watt":0,"car_connected":false}`, "", ""},
+		"on battery":        {`{"load":3#.5,"online":true}`, `{"load":41.5,"online":false}`, "Status", "| 41.5 |"},
+		"at rest":           {`{"watt":41#.5,"status":"Normal"}`, `{"watt":0,"status":"Standby"}`, "", ""},
+		"broken":            {`{"watt":41#.5,"status":"Normal"}`, `{"watt":0,"status":"Grid lost"}`, "Status", ""},
+		"another sensor":    {`{"temp":4.#,"current":2.5,"sensor_ok":true}`, `{"temp":0,"current":7.5,"sensor_ok":false}`, "TempGone", "| 7.5 |"},
+		"parked":            {`{"coolant_temp":8#.5,"ignition":true}`, `{"ignition":false}`, "", ""},
+		"driving":           {`{"coolant_temp":8#.5,"ignition":true}`, `{"ignition":true}`, "CoolantTempGone", ""},
+		"a short unit":      {`{"power":{"v":90#.5,"u":"W"}}`, `{"power":{"v":1.2,"u":"kW"}}`, "Unit", ""},
+		"a time of its own": {`{"ts":NOW,"bar":{"value":4.#,"ts":NOW},"flow":{"value":1.#,"ts":NOW}}`, `{"bar":{"value":4.5,"ts":1773727800},"flow":{"value":7.5,"ts":1773734400}}`, "BarGone", "| 7.5 |"},
+		"a mode":            {`{"temp":4.#,"mode":"normal"}`, `{"temp":4.5,"mode":"eco"}`, "", ""},
+		"an error":          {`{"temp":4.#,"error":false}`, `{"temp":0,"error":true}`, "Status", ""},
+		"a shorter list":    {`{"werte":[71.#,48.2,1.81]}`, `{"werte":[48.2,1.81]}`, "List", ""},
+		"a gap in a list":   {`{"werte":[71.#,48.2,1.81]}`, `{"werte":[71.5,null,1.81]}`, "", ""},
+		"a unit of SenML":   {`[{"bn":"a","n":"temp","u":"Cel","v":21.#},{"n":"hum","u":"%RH","v":40}]`, `[{"bn":"a","n":"temp","u":"K","v":294}]`, "Unit", ""},
+		"a point":           {`{"bar":"1,4#"}`, `{"bar":"1.452"}`, "", "| 1.452 |"},
+		"a thousand":        {`{"watt":"98#,5"}`, `{"watt":"1.012"}`, "", "| 1012.0 |"},
+		"a long unit":       {`{"flow":"12,# Liter/Minute"}`, `{"flow":"9,5 Liter/Minute"}`, "", "| 9.5 |"},
 	} {
 		f := afterwards(t, rounds("site/a17 "+c.well), "site/a17 "+c.later)
 		var alerts string

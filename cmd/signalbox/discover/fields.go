@@ -442,6 +442,9 @@ func (c *collector) object(t *table, f *field, path string, names []string, arou
 			c.object(t, k, at, names, around)
 		case len(k.arrays) > 0:
 			c.array(t, k, at, names, around)
+		case f.spellings(k) != nil:
+			list = append(list, f.spellings(k)...)
+			c.spelled(t, f, f.spellings(k), path, names)
 		default:
 			t.add(source{from: at, names: names, v: &k.v, owner: f, key: keyName.MatchString(snake(k.key))})
 		}

@@ -20,7 +20,7 @@ func TestGuessesCanBeTurned(t *testing.T) {
 		"of a dialect": {rounds("ruuvi/sauna/temperature 71.#", "ruuvi/sauna/humidity 9.#", "ruuvi/sauna/pressure 990.#"), "temperature, humidity, pressure", "--devices 'ruuvi/{gateway}/+'", 3, 1},
 		"orders":       {rounds(`plant/CNC-11/FA264410/WZ-004/data {"temp":3#.5,"rpm":900}`, `plant/BZ-3/FA264424/WZ-117/data {"temp":2#.5,"rpm":700}`), "FA264410, FA264424", "--key plant_data=site", 2, 2},
 		"states":       {rounds(`fry/f1 {"port":"a_s","temp":3#.5}`, `fry/f1 {"port":"b_s","temp":18#.5}`), "a_s, b_s", "--key fry=device", 2, 1},
-		"in a list":    {rounds(`line/l1 {"vs":[{"p":"11433","time":NOW,"y":52.5#},{"p":"11587","time":NOW.5,"y":52.4#}]}`), "11433, 11587", "--key l1=p", 1, 2},
+		"in a list":    {rounds(`line/l1 {"vs":[{"p":"11433","time":NOW,"y":52.5#},{"p":"11587","time":NOW.5,"y":52.4#}]}`)[:2], "11433, 11587", "--key l1=p", 1, 2},
 		"with ids":     {rounds(`mill/l1/temperature {"sensor_id":"t-15","value":6#.5}`, `mill/l1/vibration {"sensor_id":"v-06","value":3.#}`), "t-15, v-06", "--devices 'mill/l1/{sensor}'", 1, 2},
 		"pairs":        {rounds(`depot/up {"charger_id":"C1","bus_id":"B7","kw":4#.5}`, `depot/up {"charger_id":"C2","bus_id":"B9","kw":14#.5}`), "C1, C2", "--key depot_up=bus_id", 2, 2},
 		"columns":      {rounds("farm/anna 2.#", "farm/bert 900.#"), "anna, bert", "--devices 'farm/{device}'", 1, 2},

@@ -75,7 +75,7 @@ func (s *stream) chooseKeys(batches []*column.Batch, ask func(question) string) 
 		}
 	}
 	if !settled && ask != nil {
-		keys = s.heardOnce(e, keys, ask)
+		keys = s.byPace(e, s.heardOnce(e, keys, ask), ask)
 	}
 	for n, k := range keys {
 		keys[n] = s.surer(e, keys, k, ranks)
@@ -158,7 +158,7 @@ func (s *stream) surer(e *evidence, keys []int, k int, ranks []rank) int {
 	weak := ranks[k] == built || ranks[k] == kind && (strings.HasSuffix(c.Name, "type") || c.Type != "STRING" && !c.identifies()) || c.mayMeasure()
 	made := c.mayBeOfMessage() && uuid.MatchString(c.v.first()) && !c.v.again
 	weak = weak || made
-	if own := s.ownID(e, keys, k); own >= 0 {
+	if own := max(s.ownID(e, keys, k), s.outlasts(e, keys, k)); own >= 0 {
 		return own
 	}
 	if !weak || c.topic || c.fixed || areMeasured(c.v.distinct) || s.hasValue() {
@@ -370,7 +370,7 @@ func (c *col) isPlace() bool {
 // mayNameElements reports a text, or numbers that are the same in each list: others are readings.
 func (s *stream) mayNameElements(e *evidence, keys []int, c int, r rank) bool {
 	switch col := &s.columns[c]; {
-	case col.Type == "STRING", r == counted:
+	case col.Type == "STRING", r == counted, s.movesInLists(e, keys, c):
 		return true
 	case r == anyName:
 		return e.stay(keys, c) && !e.alike(append(slices.Clone(keys), c)) && !isWord(lastPart(col.Name)) && !(col.mayMeasure() && !ownPlace.MatchString(col.From) && !idWord.MatchString(col.Name) && col.v.hi < 1000)

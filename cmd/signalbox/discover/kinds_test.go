@@ -36,6 +36,11 @@ func TestKeysOfStreams(t *testing.T) {
 		"addresses of each gateway": {rounds(`ami/gwA/up {"meter_id":"M1","kw":4.#}`, `ami/gwA/up {"meter_id":"M2","kw":9.#}`, `ami/gwB/up {"meter_id":"M3","kw":2.#}`), "device,meter_id"},
 		"buses on routes":           {rounds(`t/route/55/bus/101 {"lat":60.1#,"lon":24.9}`, `t/route/55/bus/102 {"lat":60.2#,"lon":24.9}`, `t/route/72/bus/103 {"lat":60.3#,"lon":24.9}`), "bus"},
 		"ids beside their values":   {rounds(`store {"ids":[11,12],"temps":[-18.#,4.#]}`), "id"},
+		"a number of each shop":     {rounds(`chain {"butik":1041,"sensor_id":1,"temp":-19.#}`, `chain {"butik":1187,"sensor_id":1,"temp":-19.#}`, `chain {"butik":1041,"sensor_id":2,"temp":-19.#}`, `chain {"butik":1187,"sensor_id":2,"temp":-19.#}`)[:12], "sensor_id,butik"},
+		"floors and doors":          {rounds(`casa {"planta":2,"puerta":"A","kw":1.#}`, `casa {"planta":2,"puerta":"B","kw":1.#}`, `casa {"planta":3,"puerta":"A","kw":1.#}`, `casa {"planta":3,"puerta":"B","kw":1.#}`), "planta,puerta"},
+		"units with numbers":        {rounds(`store {"unit":1,"temp":-18.#}`, `store {"unit":2,"temp":-18.#}`), "unit"},
+		"a driver who changes":      {replaced(rounds(`fleet {"fahrer":"Meier","kfz":"HH-AB 123","km":8100#,"temp":-18.#}`, `fleet {"fahrer":"Novak","kfz":"HH-CD 77","km":9900#,"temp":4.#}`), 6, "Meier", "Schulz"), "kfz"},
+		"numbers that change place": {rounds(`plant {"stellen":[{"nr":18,"t":-21.#},{"nr":35,"t":4.#}]}`, `plant {"stellen":[{"nr":35,"t":4.#},{"nr":18,"t":-21.#}]}`), "nr"},
 		"the signal of a router":    {rounds(`zte/lte {"rsrp1":-99.#,"sinr1":5.#,"rsrq":-12.#,"pci":287}`), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -53,6 +58,24 @@ func TestKeysOfStreams(t *testing.T) {
 				t.Errorf("the keys are %q, want %q; lost %v\n%s", have, c.want, f.Losses, f.edgeYAML())
 			}
 		})
+	}
+}
+
+// replaced writes another word into the messages from one on.
+func replaced(list []recording.Message, from int, word, other string) []recording.Message {
+	for i := from; i < len(list); i++ {
+		list[i].Payload = []byte(strings.Replace(string(list[i].Payload), word, other, 1))
+	}
+	return list
+}
+
+// Two words for a measurement are one column, unless a message has both or the numbers are of another size.
+func TestSpellingsOfAMeasurement(t *testing.T) {
+	for second, one := range map[string]bool{`"temperature":5.#`: true, `"Temp":5.#`: true, `"temperature":41.#`: false, `"temp":5.#,"temperature":6.#`: false} {
+		f, err := Find(rounds(`cold/box1/data {"temp":4.#,"rssi":-70,"hum":60}`, `cold/box2/data {`+second+`,"rssi":-70,"hum":60}`), Options{Now: start})
+		if err != nil || strings.Contains(f.edgeYAML(), "first($.temp, ") != one || strings.Contains(strings.Join(f.Notes, "\n"), "fill one column") != one || len(f.Losses) > 0 {
+			t.Errorf("%s: %v, lost %v\n%s", second, err, f.Losses, f.edgeYAML())
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -47,4 +48,66 @@ func (c *collector) makes(t *table, f *field, path string) (list []*field) {
 		t.add(source{from: "first(" + strings.Join(paths, ", ") + ")", names: []string{m.key}, v: &m.v})
 	}
 	return list
+}
+
+// Words of which each names the same measurement.
+var synonyms = []lazyRegexp{lazy(`^temp(eratu\pL+)?$`), lazy(`^(hum|humid(ity|ade|ite)?|humedad|(luft)?feuchte|(luft)?feuchtigkeit)$`)}
+
+// measureOf is one word for all names of a measurement, "" = the name is none.
+func measureOf(name string) string {
+	name = snake(name)
+	if at := slices.IndexFunc(synonyms, func(w lazyRegexp) bool { return w.MatchString(name) }); at >= 0 {
+		return fmt.Sprint(at)
+	}
+	if measures.MatchString(name) {
+		return name
+	}
+	return ""
+}
+
+// spellings finds the members that say what one says in other words, where no message has two of them and the numbers are alike: firmware
+// of two ages. The first is that one.
+func (f *field) spellings(k *field) (list []*field) {
+	numbers := func(o *field) bool { return o.v.n == o.n && o.v.words == 0 && o.v.lo <= o.v.hi }
+	what := measureOf(k.key)
+	if what == "" || !numbers(k) {
+		return nil
+	}
+	for _, o := range f.kids {
+		if numbers(o) && measureOf(o.key) == what {
+			if o.v.whole != k.v.whole || o.v.lo > k.v.hi+maxApart || o.v.hi < k.v.lo-maxApart {
+				return nil
+			}
+			list = append(list, o)
+		}
+	}
+	twice := func(o part) bool {
+		n := 0
+		for _, m := range o.Members {
+			if slices.Contains(list, f.index[m.Key]) {
+				n++
+			}
+		}
+		return n > 1
+	}
+	if len(list) < 2 || slices.ContainsFunc(f.objects, twice) {
+		return nil
+	}
+	return list
+}
+
+// maxApart is less than a room has more in °F than in °C.
+const maxApart = 30
+
+// spelled collects them as one.
+func (c *collector) spelled(t *table, f *field, list []*field, path string, names []string) {
+	all := of("", f.objects, func(v *decode.Value) bool { return slices.Contains(list, f.index[v.Key]) })
+	var keys []string
+	for _, k := range list {
+		keys = append(keys, k.key)
+	}
+	from := "first(" + joined(keys, func(key string) string { return path + step(key) }) + ")"
+	t.add(source{from: from, names: names, v: &all.v, owner: f})
+	c.a.note("%s: no message has two of %s, so they fill one column. If they differ in what they measure, or in its unit, give each a column in edge.yaml and pipeline.sql",
+		clean(pattern(t.levels), 50), clean(strings.Join(keys, ", "), 80))
 }

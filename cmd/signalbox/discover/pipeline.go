@@ -102,6 +102,9 @@ func (s *stream) timeOf(value *col) string {
 	if c := s.clockBeside(value); c != nil {
 		return fmt.Sprintf("CASE WHEN %s < %s THEN %[1]s ELSE %[2]s END", last(c), last(value))
 	}
+	if own := s.clockWithin(value); own != "" {
+		return fmt.Sprintf("max(least(time, %s)) FILTER (WHERE %s)", own, s.measured(value))
+	}
 	if main := s.main(); main != nil && main.Name == value.Name && len(s.tables) == 1 && s.inEachMessage(value.Name) {
 		if has := s.hasProbe(value); has != "" { // which never worked, on a new device
 			return fmt.Sprintf("coalesce(%s, min(time) FILTER (WHERE %s))", last(value), has)

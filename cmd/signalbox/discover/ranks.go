@@ -168,6 +168,9 @@ func (s *stream) rankBeside(i int) rank {
 	if s.isRadioChannel(c) || s.isCard(c) || s.isField(c) || r != device && s.repeatsLevel(c) {
 		return noKey
 	}
+	if r == noKey && (c.Name == "unit" || c.Name == "num") && c.Type != "STRING" && c.v.whole && c.v.lo >= 0 && c.v.lo < c.v.hi && c.v.again && !s.hasValue() { // beside a value, it is the code of its unit
+		return place
+	}
 	if (r == noKey || r == anyName) && c.Type == "STRING" && c.v.words == c.v.n && !oneValue.MatchString(c.Name) && !c.v.areUnits() && !c.v.areStates() && areMeasured(slices.DeleteFunc(slices.Clone(c.v.distinct), func(v string) bool { return strings.Contains(v, "/") })) && s.hasValue() {
 		return kind
 	}

@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -226,8 +227,8 @@ func lastPart(name string) string { return name[strings.LastIndexAny(name, "./:-
 func (s *stream) twoPlaces(e *evidence, by []int) string {
 	first := map[string]int{} // by the name of the member
 	for i, c := range s.columns {
-		name := snake(c.From[strings.LastIndexByte(c.From, '.')+1:])
-		if c.Type != "DOUBLE" || c.key || !measures.MatchString(name) {
+		name := measureOf(cmp.Or(strings.TrimPrefix(c.From[strings.LastIndexByte(c.From, '.')+1:], "$"), c.Name))
+		if c.Type != "DOUBLE" || c.key || name == "" {
 			continue
 		}
 		other, ok := first[name]

@@ -68,7 +68,7 @@ func (a *analysis) chooseTime(t *table) {
 		return named && slices.Contains(used, s.from) && len(t.sources) > 1 // a time with another name may be more than that
 	})
 	t.sources = slices.DeleteFunc(t.sources, func(s source) bool {
-		return len(t.sources) > 1 && !s.text && timeNames.MatchString(snake(s.called())) && slices.ContainsFunc(t.all, func(o source) bool {
+		return len(t.sources) > 1 && !s.text && !strings.HasPrefix(t.time.From, "max(") && timeNames.MatchString(snake(s.called())) && slices.ContainsFunc(t.all, func(o source) bool {
 			return slices.Contains(used, o.from) && o.v != s.v && len(s.v.distinct) > 1 && slices.Equal(s.v.times, o.v.times)
 		})
 	})
@@ -262,6 +262,7 @@ func (t *table) timeOfValues() bool {
 		return false
 	}
 	path, said := "", map[time.Time]time.Time{} // by receipt
+	numbers, always := true, false
 	for _, s := range t.sources {
 		last := len(s.names) - 1
 		if last < 1 || s.owner == nil || !s.owner.described() || !timeNames.MatchString(snake(s.names[last])) {
@@ -271,6 +272,7 @@ func (t *table) timeOfValues() bool {
 		if path = cmp.Or(path, each); path != each {
 			return false
 		}
+		numbers, always = numbers && s.v.words == 0 && s.v.run(), always || s.v.n == len(t.samples)
 		for _, m := range s.v.times {
 			at, err := decode.ReadTime(m.text)
 			if have, ok := said[m.near]; err != nil || m.near.Sub(at).Abs() > maxAhead || ok && have.Sub(at).Abs() > oneBurst {
@@ -282,7 +284,9 @@ func (t *table) timeOfValues() bool {
 	if path == "" {
 		return false
 	}
-	t.time.From = "first(" + path + ", " + t.time.From + ")"
+	if t.time.From = "first(" + path + ", " + t.time.From + ")"; numbers && always { // one that stops must not make the others old
+		t.time.From = "max(" + path + ")"
+	}
 	return true
 }
 

@@ -65,7 +65,7 @@ func (s *stream) silent(b *strings.Builder) {
 	t, after, off := s.tables[0], s.silence(), false
 	why := "How often a device sends is not known yet: change the time."
 	switch {
-	case s.pause == 0 && len(s.measures()) == 0, s.events && !slices.ContainsFunc(s.measures(), func(c *col) bool { return len(c.v.distinct) != 2 }):
+	case len(s.measures()) == 0 && (s.pause == 0 || ofAlarm.MatchString(t.levels[len(t.levels)-1].text) && !s.regular()), s.events && !slices.ContainsFunc(s.measures(), func(c *col) bool { return len(c.v.distinct) != 2 }):
 		why, off = "It may be that it only sends when something changes. If not, take the # away:", true
 	case s.isCommand():
 		why, off = "These seem to be commands, which come when somebody gives one. If not, take the # away:", true
@@ -120,11 +120,21 @@ func (s *stream) gone(b *strings.Builder) {
 	if len(s.tables) > 1 || !s.inEachMessage(c.Name) {
 		after = max(after, time.Hour) // how often it comes is not known yet
 	}
+	expr := fmt.Sprintf("time - %s > INTERVAL %d MINUTES", sql.QuoteName(c.Name+ownTime), int(after.Minutes()))
+	if at := slices.IndexFunc(s.columns, func(o col) bool { return o.Type == "BOOLEAN" && runs.MatchString(o.Name) }); at >= 0 && ofMachine.MatchString(c.Name) {
+		expr += " AND coalesce(" + sql.QuoteName(s.columns[at].Name) + ", true)"
+	}
 	fmt.Fprintf(b, "\n      # %s is not measured any more, while the device still sends.\n", snake(c.Name))
 	rule(b, false, "alert: "+camel(snake(s.name)+"_"+snake(c.Name))+"Gone", "from: "+quoteIf(sql.QuoteName(s.name+nowTable)),
-		"expr: "+quote(fmt.Sprintf("time - %s > INTERVAL %d MINUTES", sql.QuoteName(c.Name+ownTime), int(after.Minutes()))), s.by(),
+		"expr: "+quote(expr), s.by(),
 		"annotations: {summary: "+quote(fmt.Sprintf("%s: no %s for %s, although the device sends", s.label(), snake(c.Name), spell(after)))+"}")
 }
+
+// What is measured at a machine may stay away while it does not run.
+var (
+	runs      = lazy(`(^|_)(ignition(_on)?|ign|running|(engine|motor|pump)_on)$`)
+	ofMachine = lazy(`coolant|engine|motor|oil|exhaust|rpm|speed|fuel|flow|current|power`)
+)
 
 // inEachMessage reports a value that every message of its topics has.
 func (s *stream) inEachMessage(name string) bool {

@@ -18,12 +18,12 @@ func (s *stream) changed(b *strings.Builder) {
 		switch c := &s.columns[i]; {
 		case !c.key && c.v.n == c.v.nulls && c.v.n > 0 && errorName.MatchString(c.Name) && s.main() != nil:
 			states = append(states, c)
-		case c.key || c.topic || c.text || len(c.v.distinct) != 1 || c.Type == "BOOLEAN" && !c.isWell() || c.Names != nil:
-		case c.Type == "STRING" && c.v.words > 0 && (unitName.MatchString(c.Name) || s.tables[0].form.packed == "senml" && strings.HasSuffix(c.From, ".u")):
+		case c.key || c.topic || c.text || len(c.v.distinct) != 1 || c.Type == "BOOLEAN" && !s.isWell(c) || c.Names != nil:
+		case c.Type == "STRING" && c.v.words > 0 && (unitName.MatchString(c.Name) || strings.HasSuffix(c.From, ".u") && (s.tables[0].form.packed == "senml" || isUnitText(c.v.first()))):
 			units = append(units, c)
 		case c.Type == "DOUBLE" && (scaleName.MatchString(c.Name) || decimalsName.MatchString(c.Name)) && !s.applies(c):
 			units = append(units, c)
-		case c.isWell() && s.main() != nil && !strings.Contains(s.main().when, sql.QuoteName(c.Name)): // else the value is gone then
+		case s.isWell(c) && s.main() != nil && !slices.ContainsFunc(append(s.positions(), s.main()), func(v *col) bool { return strings.Contains(v.when, sql.QuoteName(c.Name)) }): // else the value is gone then
 			states = append(states, c)
 		case s.mayPartLater(c):
 			names = append(names, c)
@@ -36,15 +36,32 @@ func (s *stream) changed(b *strings.Builder) {
 }
 
 // wellWord says that there is no fault.
-var wellWord = lazy(`(?i)^(ok|okay|good|normal|valid|healthy|no[ _-]?(error|fault)([ _-]detected)?)$`)
+var wellWord = lazy(`(?i)^(ok|okay|good|normal|valid|healthy|no[ _-]?(error|fault)([ _-]detected)?)$|(ok|good) \(0x0+\)$`)
 
 // chosen is what people set, and that may be normal or eco.
 var chosen = lazy(`mode|tarif|profile|preset|program|speed|priority`)
 
 // isWell reports a column that has said so all the time.
-func (c *col) isWell() bool {
-	return c.Type == "STRING" && wellWord.MatchString(c.v.first()) && !chosen.MatchString(c.Name) || errorName.MatchString(c.Name) && (c.v.first() == "false" || c.v.first() == "0")
+func (s *stream) isWell(c *col) bool {
+	switch said := c.v.first(); {
+	case said == "false" || said == "0":
+		return errorName.MatchString(c.Name) || illName.MatchString(c.Name)
+	case said == "true" || said == "1": // on a topic of its own, online is the last will, and the alert for silence comes
+		return wellName.MatchString(c.Name) || linkName.MatchString(c.Name) && len(s.tables) == 1 && !s.births()
+	default:
+		return c.Type == "STRING" && wellWord.MatchString(said) && !chosen.MatchString(c.Name)
+	}
 }
+
+// Names of what is true while all is well, and of what is false then.
+var (
+	wellName = lazy(`(^|_)(ok|valid|healthy|reachable)$`)
+	linkName = lazy(`^(is_|device_|sensor_|probe_|modbus_)?(online|connected|available)$`)
+	illName  = lazy(`(^|_)(stale|invalid|offline|fault|failed|failure)$`)
+)
+
+// resting are words of a machine that is well, and has nothing to do.
+const resting = `'(?i)stand.?by|idle|sleep|wait|night|start'`
 
 // shorter writes the rule that a list has fewer values than each one so far: they are known by their place.
 func (s *stream) shorter(b *strings.Builder) {
@@ -103,7 +120,9 @@ func (s *stream) differs(b *strings.Builder, list []*col, alert, comment, summar
 		if c.Type == "STRING" {
 			value = "'" + value + "'"
 		}
-		when = append(when, sql.QuoteName(c.Name)+" <> "+value)
+		if when = append(when, sql.QuoteName(c.Name)+" <> "+value); strings.EqualFold(value, "'normal'") {
+			when[len(when)-1] += " AND " + sql.QuoteName(c.Name) + " NOT RLIKE " + resting
+		}
 	}
 	if len(when) == 0 {
 		return

@@ -304,12 +304,11 @@ func (s *stream) main() *col {
 			}
 		}
 	}
-	for _, c := range list {
-		if c.Type == "DOUBLE" && c.v.lo <= c.v.hi && !noLimit.MatchString(c.Name) {
-			return c
-		}
+	list = slices.DeleteFunc(list, func(c *col) bool { return c.Type != "DOUBLE" || c.v.lo > c.v.hi || noLimit.MatchString(c.Name) })
+	if len(list) == 0 {
+		return nil
 	}
-	return nil
+	return list[max(0, slices.IndexFunc(list, func(c *col) bool { return !c.v.whole || saysWhat(c.Name) }))] // a whole one may be that of the vehicle
 }
 
 // limit is a number a bit above all that were seen, round enough to be changed.

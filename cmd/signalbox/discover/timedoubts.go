@@ -107,6 +107,18 @@ func better(list []candidate, stamps []stamp, at int) int {
 	return best
 }
 
+// sentLater reports a time that is so old that the agent would put it right, beside one of sending that shows the clock to be right.
+func sentLater(list []candidate, stamps []stamp, at int) bool {
+	for i, s := range stamps {
+		if s.score > 0 && !s.local && s.off.Abs() < oneMoment && list[i].depth == list[at].depth && bySender.MatchString(list[i].key) {
+			return !stamps[at].local && stamps[at].off < -30*time.Second
+		}
+	}
+	return false
+}
+
+var bySender = lazy(`(?i)sen[dt]|transmit|publi|upload`)
+
 // runsBeside reports a running clock around a time that stands now and then: that is the time of a past event.
 func (c *candidate) runsBeside(s *stamp, taken *candidate, have *stamp) bool {
 	stands := have.spread > oneMoment && taken.v.again && !measuredTime.MatchString(taken.key) && !ownPlace.MatchString(taken.path)

@@ -437,7 +437,7 @@ var symbol = lazy(`(?i)^([tui]\d{1,2}|[xyz])$`)
 // onlyDevice reports a name that stands alone and has messages with several values: of the first device, not of a measurement.
 func (n *node) onlyDevice() bool {
 	s := n.shapes()[""]
-	if n.text == "" || n.rest || n.known || len(n.kids) > 0 || s == nil || s.keys == nil || isWord(n.text) || vague.MatchString(n.text) {
+	if n.text == "" || n.rest || n.known || len(n.kids) > 0 || s == nil || s.keys == nil || isWord(n.text) || vague.MatchString(n.text) || plural.MatchString(n.text) {
 		return false
 	}
 	root := fieldOf(n.samples)
