@@ -141,6 +141,7 @@ func (a *analysis) tables(messages []recording.Message) []*table {
 		}
 	}
 	out = a.fewStreams(append(out, a.entities(plain)...))
+	joinDepths(out)
 	shareNames(out)
 	nameNumbers(out)
 	slices.SortStableFunc(out, func(x, y *table) int { return order(x.levels, y.levels) })
