@@ -222,10 +222,11 @@ func TestWhatChangesLater(t *testing.T) {
 	for name, c := range map[string]struct{ well, later, alert, has string }{
 		"a status":          {`{"sonde":{"temp":4.#,"etat":"OK"}}`, `{"sonde":{"temp":4.5,"etat":"DEFAUT"}}`, "Status", ""},
 		"a link":            {`{"watt":41#.5,"connected":true}`, `{"watt":415.5,"connected":false}`, "Status", ""},
+		"a count":           {`{"watt":41#.5,"tx_failed":0}`, `{"watt":415.5,"tx_failed":1}`, "", ""},
 		"a plug":            {`{"watt":41#.5,"car_connected":true}`, `{"watt":0,"car_connected":false}`, "", ""},
 		"on battery":        {`{"load":3#.5,"online":true}`, `{"load":41.5,"online":false}`, "Status", "| 41.5 |"},
 		"at rest":           {`{"watt":41#.5,"status":"Normal"}`, `{"watt":0,"status":"Standby"}`, "", ""},
-		"broken":            {`{"watt":41#.5,"status":"Normal"}`, `{"watt":0,"status":"Grid lost"}`, "Status", ""},
+		"broken":            {`{"watt":41#.5,"status":"Normal"}`, `{"watt":0,"status":"Start failed"}`, "Status", ""},
 		"another sensor":    {`{"temp":4.#,"current":2.5,"sensor_ok":true}`, `{"temp":0,"current":7.5,"sensor_ok":false}`, "TempGone", "| 7.5 |"},
 		"parked":            {`{"coolant_temp":8#.5,"ignition":true}`, `{"ignition":false}`, "", ""},
 		"driving":           {`{"coolant_temp":8#.5,"ignition":true}`, `{"ignition":true}`, "CoolantTempGone", ""},

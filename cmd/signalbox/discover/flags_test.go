@@ -26,6 +26,9 @@ func TestNumbersThatStandIn(t *testing.T) {
 		"a heater that is off":    {`{"kw":3.#,"heating":true}`, `{"kw":0,"heating":false}`, " 0.0", ""},
 		"an error":                {`{"value":22.#,"err":0}`, `{"value":0,"err":3}`, "22.4", ""},
 		"a pump that is off":      {`{"kw":3.#,"status":"running"}`, `{"kw":0,"status":"off"}`, " 0.0", ""},
+		"all segments":            {`{"temp":21.#}`, `{"temp":888.8}`, "21.4", "no value: temp (888.8 beside 21)"},
+		"held while offline":      {`{"bar":7.#,"IsOnline":true}`, `{"bar":7.4,"IsOnline":false}`, "7.4", "numbers come while is_online is false"},
+		"offline without numbers": {`{"bar":7.#,"IsOnline":true}`, `{"IsOnline":false}`, "7.4", ""},
 		"a probe that starts":     {`{"temp":21.#}`, `{"temp":85.0}`, "21.4", "no value: temp (85 beside 21)"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -57,8 +60,8 @@ func TestWordsThatStandIn(t *testing.T) {
 
 // What never changes is listed if a sensor that is not fitted may say so.
 func TestNumbersThatNeverChange(t *testing.T) {
-	f, err := Find(rounds(`stove/s1 {"t1":20.#,"t4":0,"outer_temp":-1.0,"power":0,"target_temp":0,"errors":0,"t5":12}`), Options{Now: start})
-	if want := "stove: outer_temp (-1), t4 (0)"; err != nil || strings.Join(f.Unchanged, "") != want || !strings.Contains(f.edgeYAML(), want) {
+	f, err := Find(rounds(`stove/s1 {"t1":20.#,"t4":0,"outer_temp":-1.0,"power":0,"target_temp":0,"errors":0,"t5":12,"tank_size":65535}`), Options{Now: start})
+	if want := "stove: outer_temp (-1), t4 (0), tank_size (65535)"; err != nil || strings.Join(f.Unchanged, "") != want || !strings.Contains(f.edgeYAML(), want) {
 		t.Errorf("%v, listed are %q", err, f.Unchanged)
 	}
 }

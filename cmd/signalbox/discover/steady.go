@@ -23,7 +23,7 @@ func (s *stream) changed(b *strings.Builder) {
 			units = append(units, c)
 		case c.Type == "DOUBLE" && (scaleName.MatchString(c.Name) || decimalsName.MatchString(c.Name)) && !s.applies(c):
 			units = append(units, c)
-		case s.isWell(c) && s.main() != nil && !slices.ContainsFunc(append(s.positions(), s.main()), func(v *col) bool { return strings.Contains(v.when, sql.QuoteName(c.Name)) }): // else the value is gone then
+		case s.isWell(c) && s.main() != nil && !s.heeds(c):
 			states = append(states, c)
 		case s.mayPartLater(c):
 			names = append(names, c)
@@ -45,12 +45,43 @@ var chosen = lazy(`mode|tarif|profile|preset|program|speed|priority`)
 func (s *stream) isWell(c *col) bool {
 	switch said := c.v.first(); {
 	case said == "false" || said == "0":
-		return errorName.MatchString(c.Name) || illName.MatchString(c.Name)
-	case said == "true" || said == "1": // on a topic of its own, online is the last will, and the alert for silence comes
-		return wellName.MatchString(c.Name) || linkName.MatchString(c.Name) && len(s.tables) == 1 && !s.births()
+		return errorName.MatchString(c.Name) || said == "false" && illName.MatchString(c.Name) // a 0 may be a count
+	case said == "true" || said == "1":
+		return s.vouches(c)
 	default:
 		return c.Type == "STRING" && wellWord.MatchString(said) && !chosen.MatchString(c.Name)
 	}
+}
+
+// vouches reports a column that is true while all is well. On a topic of its own, online is the last will, and the alert for silence comes.
+func (s *stream) vouches(c *col) bool {
+	return wellName.MatchString(c.Name) || linkName.MatchString(c.Name) && len(s.tables) == 1 && !s.births()
+}
+
+// heeds reports a column that stands in the condition of the main value or of a position: they are gone when it says so.
+func (s *stream) heeds(c *col) bool {
+	return slices.ContainsFunc(append(s.positions(), s.main()), func(v *col) bool { return v != nil && strings.Contains(v.when, sql.QuoteName(c.Name)) })
+}
+
+// doubted names such a column that was false beside numbers already. It gets no alert, because that may be the rule.
+func (s *stream) doubted(e *evidence) (out []string) {
+	for i := range s.columns {
+		c := &s.columns[i]
+		no := slices.IndexFunc(e.texts[i], func(text string) bool { return text == "false" || c.v.hi == 1 && plainValue(text) == "0" })
+		if no < 1 || c.key || !s.vouches(c) || s.heeds(c) {
+			continue
+		}
+		for row, code := range e.codes[i] {
+			if code == no && slices.ContainsFunc(e.telling, func(m int) bool {
+				value := &s.columns[m]
+				return e.codes[m][row] > 0 && m != i && value.standIn == nil && !value.isAside() && !value.isFlag() && !value.v.whole && (value.Type == "DOUBLE" || value.hasNumber())
+			}) {
+				out = append(out, fmt.Sprintf("%s: numbers come while %s is %s, and are taken as readings. If they are old then, leave them out with a condition in pipeline.sql", s.name, c.Name, plainValue(e.texts[i][no])))
+				break
+			}
+		}
+	}
+	return out
 }
 
 // Names of what is true while all is well, and of what is false then.
@@ -61,7 +92,7 @@ var (
 )
 
 // resting are words of a machine that is well, and has nothing to do.
-const resting = `'(?i)stand.?by|idle|sleep|wait|night|start'`
+const resting = `'(?i)^(stand.?by|idle|(sleep|wait|start)(ing)?|night)$'`
 
 // shorter writes the rule that a list has fewer values than each one so far: they are known by their place.
 func (s *stream) shorter(b *strings.Builder) {

@@ -75,7 +75,7 @@ func valuesOf(list []float64) *values {
 // strayOf holds a number against the other readings of its device; or those of the other devices, if it has none.
 func (s *stream) strayOf(c *col, f float64, own []float64, all [][]float64) (odd stray, ok bool) {
 	name, sent := s.what(c), c.asSent(f)
-	full := f != 0 && slices.Contains(fullScale, sent) || f == 99 && lastPart(name) == "csq" || f == powerOn && !c.v.whole && (s.isTemperature(c) || !saysWhat(name))
+	full := f != 0 && slices.Contains(fullScale, sent) || onDisplay.MatchString(short(sent)) || f == 99 && lastPart(name) == "csq" || f == powerOn && !c.v.whole && (s.isTemperature(c) || !saysWhat(name))
 	never := s.cannotBe(c, f)
 	if !never && (c.isAside() || c.isFlag() || !full && (f != 0 || !neverZero.MatchString(name) && c.decimals() < maxDecimals)) {
 		return odd, false
@@ -108,6 +108,9 @@ func (s *stream) strayOf(c *col, f float64, own []float64, all [][]float64) (odd
 	}
 	return odd, others.n > 0 && (f > others.hi+room || f < others.lo-room)
 }
+
+// onDisplay is what a display shows with all its segments.
+var onDisplay = lazy(`^-?888\.?8+$`)
 
 // aboveZero are measurements that are never 0.
 var aboveZero = lazy(`baro|co2|heart|spo2|(^|_)(ph|bpm)(_|$)`)
@@ -167,7 +170,7 @@ var chosenNumber = lazy(`set|target|limit|thresh|offset|soll|consign|config|open
 
 // mayBeNone reports a number that a sensor may say which is not fitted.
 func (s *stream) mayBeNone(c *col, f float64) bool {
-	return !c.leavesOut(f) && (f < 0 || f == 0 && !oftenZero.MatchString(s.what(c)) || s.isTemperature(c) && slices.Contains(fullScale, f))
+	return !c.leavesOut(f) && (f < 0 || f > 30000 && slices.Contains(noValues, f) || f == 0 && !oftenZero.MatchString(s.what(c)) || s.isTemperature(c) && slices.Contains(fullScale, f))
 }
 
 // unchanged lists measurements that a device had in each reading with such a number, while others of its numbers moved.
@@ -191,7 +194,7 @@ func (s *stream) unchanged(e *evidence, by []int) (list []string) {
 		name := s.what(c)
 		state := c.isFlag() || counts.MatchString(lastPart(strings.TrimRight(name, "0123456789_"))) && !hasMeasurement(name) || c.v.whole && c.v.lo == 0 && c.v.hi == 1
 		at := slices.IndexFunc(stays[c], func(device int) bool { return moves[device] })
-		if at >= 0 && !state && !c.isAside() && !chosenNumber.MatchString(name) && !scaleName.MatchString(name) && c.standIn == nil && c.strays == nil && c.Else == "" {
+		if at >= 0 && (!state && !c.isAside() || series[c][stays[c][at]][0] > 30000 && !c.isFlag()) && !chosenNumber.MatchString(name) && !scaleName.MatchString(name) && c.standIn == nil && c.strays == nil && c.Else == "" {
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, short(series[c][stays[c][at]][0])))
 		}
 	}
