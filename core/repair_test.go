@@ -312,8 +312,15 @@ func spoilTable(t *testing.T, dir string, k int) {
 func spoilEntry(t *testing.T, dir string, k int) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "raft", "log", "*.wal"))
-	if err != nil || len(files) == 0 {
-		t.Fatal("no log: ", err)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files = slices.DeleteFunc(files, func(file string) bool { // in a segment that has just begun, all sixths are one entry
+		b, err := os.ReadFile(file)
+		return err == nil && bytes.Count(b, []byte("SBXENTRY")) < 12
+	})
+	if len(files) == 0 {
+		t.Fatal("no segment of the log has twelve entries")
 	}
 	flip(t, files[len(files)-1], func(b []byte) int {
 		n, at := bytes.Count(b, []byte("SBXENTRY")), 0
