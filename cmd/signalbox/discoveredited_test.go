@@ -84,7 +84,7 @@ func TestAddChangesAColumnHoweverItIsWritten(t *testing.T) {
 // A password may stand in the file. Editors and exports leave files in a folder that signalbox up does not read.
 func TestAddTakesTheFolderAsItIs(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("it needs links and modes")
+		t.Skip("NOT TESTED: it needs links and modes")
 	}
 	folder, elsewhere := edited(t), filepath.Join(t.TempDir(), "mine.yaml")
 	for _, err := range []error{

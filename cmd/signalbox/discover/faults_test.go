@@ -73,6 +73,16 @@ func TestOtherWaysToLoseTheFix(t *testing.T) {
 	}
 }
 
+// Two alarms a minute apart are no pace. Six of them are.
+func TestAnAlarmTopicMayBeQuiet(t *testing.T) {
+	for n, silent := range map[int]bool{2: false, 6: true} {
+		f, err := Find(rounds(`cold/f1/alarm {"alarm":"door_open"}`)[:n], Options{Now: start})
+		if err != nil || strings.Contains(f.rulesYAML(), "- alert: ") != silent {
+			t.Errorf("%d messages: %v\n%s", n, err, f.rulesYAML())
+		}
+	}
+}
+
 // A time of sending that is right shows that the readings are late, and not the clock.
 func TestReadingsThatAreSentLater(t *testing.T) {
 	for name, keep := range map[string]bool{"publishedAt": true, "receivedAt": false} {
@@ -232,6 +242,7 @@ func TestWhatChangesLater(t *testing.T) {
 		"driving":           {`{"coolant_temp":8#.5,"ignition":true}`, `{"ignition":true}`, "CoolantTempGone", ""},
 		"a short unit":      {`{"power":{"v":90#.5,"u":"W"}}`, `{"power":{"v":1.2,"u":"kW"}}`, "Unit", ""},
 		"a time of its own": {`{"ts":NOW,"bar":{"value":4.#,"ts":NOW},"flow":{"value":1.#,"ts":NOW}}`, `{"bar":{"value":4.5,"ts":1773727800},"flow":{"value":7.5,"ts":1773734400}}`, "BarGone", "| 7.5 |"},
+		"in milliseconds":   {`{"ts":NOW000,"bar":{"value":4.#,"ts":NOW000},"flow":{"value":1.#,"ts":NOW000}}`, `{"bar":{"value":4.5,"ts":1773727800000},"flow":{"value":7.5,"ts":1773734400000}}`, "BarGone", "| 4.5 | 2026-03-17T06:10:00"},
 		"a mode":            {`{"temp":4.#,"mode":"normal"}`, `{"temp":4.5,"mode":"eco"}`, "", ""},
 		"an error":          {`{"temp":4.#,"error":false}`, `{"temp":0,"error":true}`, "Status", ""},
 		"a shorter list":    {`{"werte":[71.#,48.2,1.81]}`, `{"werte":[48.2,1.81]}`, "List", ""},

@@ -443,8 +443,7 @@ func (c *collector) object(t *table, f *field, path string, names []string, arou
 		case len(k.arrays) > 0:
 			c.array(t, k, at, names, around)
 		case f.spellings(k) != nil:
-			list = append(list, f.spellings(k)...)
-			c.spelled(t, f, f.spellings(k), path, names)
+			list = append(list, c.spelled(t, f, k, path, names)...)
 		default:
 			t.add(source{from: at, names: names, v: &k.v, owner: f, key: keyName.MatchString(snake(k.key))})
 		}

@@ -99,8 +99,9 @@ func (f *field) spellings(k *field) (list []*field) {
 // maxApart is less than a room has more in °F than in °C.
 const maxApart = 30
 
-// spelled collects them as one.
-func (c *collector) spelled(t *table, f *field, list []*field, path string, names []string) {
+// spelled collects them as one, and returns them.
+func (c *collector) spelled(t *table, f, k *field, path string, names []string) []*field {
+	list := f.spellings(k)
 	all := of("", f.objects, func(v *decode.Value) bool { return slices.Contains(list, f.index[v.Key]) })
 	var keys []string
 	for _, k := range list {
@@ -110,4 +111,5 @@ func (c *collector) spelled(t *table, f *field, list []*field, path string, name
 	t.add(source{from: from, names: names, v: &all.v, owner: f})
 	c.a.note("%s: no message has two of %s, so they fill one column. If they differ in what they measure, or in its unit, give each a column in edge.yaml and pipeline.sql",
 		clean(pattern(t.levels), 50), clean(strings.Join(keys, ", "), 80))
+	return list
 }
