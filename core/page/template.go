@@ -13,13 +13,14 @@ import (
 // Template says how the overview looks to those who use it: what is called how, what matters, and what is wrong when. All of it is
 // optional; what it does not say comes from the catalog.
 type Template struct {
-	Name    string          `yaml:"name"` // tells several apart
-	Title   string          `yaml:"title"`
-	Figures []Figure        `yaml:"figures"` // the large numbers, in this order
-	Charts  []Chart         `yaml:"charts"`  // curves over time
-	Tables  []Card          `yaml:"tables"`  // the tables that are shown, in this order; none = all
-	Columns map[string]Look `yaml:"columns"` // by name, in every table
-	Map     *Map            `yaml:"map"`
+	Name      string          `yaml:"name"` // tells several apart
+	Title     string          `yaml:"title"`
+	Figures   []Figure        `yaml:"figures"`    // the large numbers, in this order
+	Charts    []Chart         `yaml:"charts"`     // curves over time
+	Tables    []Card          `yaml:"tables"`     // the tables that are shown, in this order; none = all
+	Columns   map[string]Look `yaml:"columns"`    // by name, in every table that no page has in ColumnsOf
+	ColumnsOf []string        `yaml:"columns_of"` // if any: Columns count for these streams and tables only
+	Map       *Map            `yaml:"map"`
 }
 
 // Figure is the first value of a query.
