@@ -362,7 +362,7 @@ func (f *Findings) check(a *analysis, messages []recording.Message, now time.Tim
 		f.guesses = append(f.guesses, s.guessedPivot()...)
 		if _, declared := a.keys[s.name]; !declared {
 			f.guesses = append(f.guesses, s.guessedKeys(e)...)
-		} else if clash := cmp.Or(s.hidden(e, s.keyPlaces()), s.swings(e, by), s.bursts(e, by, true)); clash != "" {
+		} else if clash := cmp.Or(s.hidden(e, s.keyPlaces()), s.swings(e, by), s.bursts(e, by, true), s.comesRound(e)); clash != "" {
 			f.Notes = append(f.Notes, s.name+": "+clash)
 		}
 		if s.conflict != nil {

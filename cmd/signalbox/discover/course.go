@@ -22,23 +22,16 @@ type course struct {
 }
 
 func (e *evidence) course(keys []int, columns ...int) course {
-	devices, codes := map[int][]int{}, e.by(columns)
-	for row, device := range e.by(keys) {
-		if e.codes[columns[0]][row] > 0 {
-			devices[device] = append(devices[device], row)
-		}
-	}
+	devices, codes := e.inOrder(keys, columns[0]), e.by(columns)
 	k := course{slow: true, regular: len(devices) > 1}
 	paced, uneven, rounds, kept := 0, false, 0, 0
 	for _, rows := range devices {
-		slices.SortStableFunc(rows, func(x, y int) int { return e.times[x].Compare(e.times[y]) })
-		seen := map[int]bool{}
-		var gaps []time.Duration
+		seen, gaps := map[int]bool{}, e.gaps(rows)
 		for i, row := range rows {
 			code := codes[row]
 			if i > 0 {
 				before := rows[i-1]
-				k.pairs, gaps = k.pairs+1, append(gaps, e.times[row].Sub(e.times[before]))
+				k.pairs++
 				switch burst := gaps[i-1] < oneBurst; {
 				case code == codes[before] && !burst:
 					k.stays++
@@ -64,7 +57,7 @@ func (e *evidence) course(keys []int, columns ...int) course {
 			}
 		}
 	}
-	k.even, k.inTurn = paced*2 > k.pairs && !uneven, k.returns > 1 && kept*5 >= rounds*4
+	k.even, k.inTurn = paced*2 > k.pairs && (!uneven || e.keepsBeat(devices, codes)), k.returns > 1 && kept*5 >= rounds*4
 	return k
 }
 
@@ -86,6 +79,7 @@ func (e *evidence) sideBySide(k course, keys []int, c int) bool {
 	if k.together || k.even {
 		return k.together
 	}
-	own := e.course(slices.Concat(keys, []int{c}), c)
-	return own.even || own.regular && !k.regular
+	with := slices.Concat(keys, []int{c})
+	own := e.course(with, c)
+	return own.even || !k.regular && (own.regular || k.returns > 1 && e.lasts(with, c))
 }

@@ -41,6 +41,9 @@ func (s *stream) sendsEvents(e *evidence) bool {
 		}
 		last[device] = e.times[row]
 	}
+	if beatOf(slices.Collect(maps.Values(gaps))...) > 0 {
+		return false
+	}
 	uneven := 0
 	for _, list := range gaps {
 		if len(list) > 1 && areEven(list) {

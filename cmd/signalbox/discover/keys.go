@@ -75,7 +75,7 @@ func (s *stream) chooseKeys(batches []*column.Batch, ask func(question) string) 
 		}
 	}
 	if !settled && ask != nil {
-		keys = s.byPace(e, s.heardOnce(e, keys, ask), ask)
+		keys = s.byPace(e, s.byBeat(e, s.heardOnce(e, keys, ask), ask), ask)
 	}
 	for n, k := range keys {
 		keys[n] = s.surer(e, keys, k, ranks)

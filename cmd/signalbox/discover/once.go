@@ -88,7 +88,7 @@ var sluggish = lazy(`(^|_)(level|volume|fill|lit(er|re)s|m3|kwh|energy|total|soc
 
 // partOnce finds a number that each device has said once with each of its values, beside the same measurement: its tanks, its ports. -1 = there is none.
 func (s *stream) partOnce(e *evidence, keys []int) int {
-	main := slices.IndexFunc(s.columns, func(c col) bool { return s.main() != nil && c.Name == s.main().Name })
+	main := s.mainPlace()
 	if main < 0 || e.filled(main) < len(e.at) {
 		return -1
 	}

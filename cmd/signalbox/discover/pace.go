@@ -9,7 +9,7 @@ import (
 
 // byPace adds the one or two columns with which the rows get a pace.
 func (s *stream) byPace(e *evidence, keys []int, ask func(question) string) []int {
-	main := slices.IndexFunc(s.columns, func(c col) bool { return s.main() != nil && c.Name == s.main().Name })
+	main := s.mainPlace()
 	if main < 0 || e.filled(main) < len(e.at) || e.course(keys, main).even {
 		return keys
 	}
@@ -27,13 +27,41 @@ func (s *stream) byPace(e *evidence, keys []int, ask func(question) string) []in
 	}
 	for _, more := range tries {
 		with := slices.Concat(keys, more)
-		if !e.course(with, main).regular || e.repeatsAtOnce(main, keys) || slices.ContainsFunc(more, func(i int) bool { return !s.confirmKey(e, i, keys, ask) }) {
+		if !e.course(with, main).regular && !e.lasts(with, main) || e.repeatsAtOnce(main, keys) || slices.ContainsFunc(more, func(i int) bool { return !s.confirmKey(e, i, keys, ask) }) {
 			continue
 		}
 		for _, i := range more {
 			s.columns[i].passed = false
 		}
 		return with
+	}
+	return keys
+}
+
+// byBeat puts a name that lasts in the place of members that do not: the buses, and not the zones that they drive through.
+func (s *stream) byBeat(e *evidence, keys []int, ask func(question) string) []int {
+	topic := s.inTopic(keys)
+	if len(topic) == len(keys) || s.main() == nil || s.hasValue() || s.tables[0].rows != "" || e.lasts(keys, keys[len(keys)-1]) {
+		return keys
+	}
+	for i := range s.columns {
+		c, with := &s.columns[i], append(slices.Clone(topic), i)
+		if c.topic || !c.mayNameRows() || s.isRadioChannel(c) || e.filled(i) < len(e.at) || e.rows(with) == e.rows(topic) || !e.lasts(with, i) {
+			continue
+		}
+		passing := slices.DeleteFunc(slices.Clone(keys), func(k int) bool { return e.course(with, k).changes == 0 })
+		needed := func(k int) bool {
+			o := e.course(with, k)
+			return s.columns[k].identifies() || o.inTurn || o.stays*4 < o.pairs || !e.shared(with, k)
+		}
+		if len(passing) == 0 || slices.ContainsFunc(passing, needed) || !slices.Contains(keys, i) && !s.confirmKey(e, i, topic, ask) {
+			continue
+		}
+		for _, k := range passing {
+			keys, s.columns[k].passed = without(keys, k), true
+		}
+		c.passed = false
+		return append(without(keys, i), i)
 	}
 	return keys
 }

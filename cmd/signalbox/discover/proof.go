@@ -303,7 +303,7 @@ func (s *stream) regular() bool {
 		for i := 1; i < len(list); i++ {
 			gaps = append(gaps, list[i].Sub(list[i-1]))
 		}
-		if all += len(list); len(gaps) > 1 && areEven(gaps) {
+		if all += len(list); len(gaps) > 1 && areEven(gaps) || beatOf(gaps) > 0 {
 			steady += len(list)
 		}
 	}

@@ -3,6 +3,7 @@ package discover
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 func (s *stream) doubt(e *evidence) string {
 	keys := s.keyPlaces()
 	by := e.by(keys)
-	few, many := cmp.Or(s.hidden(e, keys), s.missing(e, keys), s.swings(e, by), s.bursts(e, by, false)), cmp.Or(s.unproved(e, keys), s.apart(e, keys), s.comeAndGo(e, keys))
+	few, many := cmp.Or(s.hidden(e, keys), s.missing(e, keys), s.swings(e, by), s.bursts(e, by, false), s.comesRound(e)), cmp.Or(s.unproved(e, keys), s.apart(e, keys), s.comeAndGo(e, keys))
 	if few != "" && many != "" {
 		return few + ". And " + many
 	}
@@ -76,6 +77,23 @@ func (s *stream) swings(e *evidence, by []int) string {
 			if goesRound(list) && (!c.v.whole || slices.Max(list)-slices.Min(list) > 1) { // else it is off and on, or the last digit
 				return fmt.Sprintf("%s goes to and fro between %s and %s. Several devices may send it", c.Name, short(list[0]), short(list[1]))
 			}
+		}
+	}
+	return ""
+}
+
+// comesRound finds the same by the clock, in the main value. So there may be many devices, and messages may be lost.
+func (s *stream) comesRound(e *evidence) string {
+	at := s.mainPlace()
+	if at < 0 || s.columns[at].v.whole && s.columns[at].v.hi-s.columns[at].v.lo < 2 {
+		return ""
+	}
+	devices := e.inOrder(s.keyPlaces(), at)
+	for _, device := range slices.Sorted(maps.Keys(devices)) {
+		rows := slices.DeleteFunc(devices[device], func(row int) bool { return slices.Contains(noValues, e.numbers[at][row]) })
+		if wait := e.round(rows, at); wait > 0 {
+			first := joined(rows[:3], func(row int) string { return short(e.numbers[at][row]) })
+			return fmt.Sprintf("%s jumps (%s), and each number comes again after %s. Several devices may send it", s.columns[at].Name, first, wait.Round(leastPace))
 		}
 	}
 	return ""

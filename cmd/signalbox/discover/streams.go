@@ -266,7 +266,7 @@ func (s *stream) paceNames(e *evidence) {
 		}
 		pairs, changed := e.changes(i, keys)
 		switch k := e.course(keys, i); {
-		case k.even, k.regular, changed < pairs: // what only sends changes does not repeat itself
+		case k.even, k.regular, e.beat(e.inOrder(keys, i)) > 0, changed < pairs: // what only sends changes does not repeat itself
 			c.stops = afterPauses(pause)
 		case c.Type == "DOUBLE" && !chosenNumber.MatchString(c.Name) && (!c.v.whole || saysWhat(c.Name)):
 			c.stops = max(time.Hour, afterPauses(pause))
@@ -338,6 +338,12 @@ func (s *stream) main() *col {
 		return nil
 	}
 	return list[max(0, slices.IndexFunc(list, func(c *col) bool { return !c.v.whole || saysWhat(c.Name) }))] // a whole one may be that of the vehicle
+}
+
+// mainPlace is its place among the columns, -1 = there is none.
+func (s *stream) mainPlace() int {
+	main := s.main()
+	return slices.IndexFunc(s.columns, func(c col) bool { return main != nil && c.Name == main.Name })
 }
 
 // limit is a number a bit above all that were seen, round enough to be changed.
