@@ -87,16 +87,10 @@ type message struct {
 type writer struct {
 	r     *receiver
 	rules map[string]alert.Rule // by group and name
-	looks map[string]look       // of columns, as on the page
+	pages []page                // in the order of their names
 	trace func(group, rule string, labels []alert.Label) (alert.Trace, bool)
 	link  string // address of the page, "" = none
 	now   time.Time
-}
-
-// look is how people call a column.
-type look struct {
-	Title string `yaml:"title"`
-	Unit  string `yaml:"unit"`
 }
 
 func (w *writer) rule(n *change) *alert.Rule {
@@ -104,7 +98,7 @@ func (w *writer) rule(n *change) *alert.Rule {
 	return &r
 }
 
-func (w *writer) look(n *change) look { return w.looks[w.rule(n).Measures()] }
+func (w *writer) look(n *change) look { return lookOf(w.pages, w.rule(n)) }
 
 // measured is what was measured, such as "Temperature -9.5 °C".
 func (w *writer) measured(n *change) string {

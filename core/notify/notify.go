@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"signalbox/core/deliver"
-	"signalbox/core/document"
 	"signalbox/core/notify/service"
 	"signalbox/core/outbox"
 	"signalbox/engine/alert"
@@ -277,16 +276,7 @@ func sampleTrace(string, string, []alert.Label) (t alert.Trace, ok bool) {
 }
 
 func (n *Notifier) writer(r *receiver, now time.Time) *writer {
-	w := &writer{r: r, now: now, link: n.opts.ExternalURL, rules: map[string]alert.Rule{}, looks: map[string]look{}, trace: n.opts.State.Trace}
-	for _, d := range n.opts.State.Documents(ddl.KindPage) {
-		var page struct {
-			Columns map[string]look `yaml:"columns"`
-		}
-		_ = document.Decode(d, &page)       // it was checked when it was applied, and has other keys
-		for name, l := range page.Columns { // unordered: into another map
-			w.looks[strings.ToLower(name)] = l
-		}
-	}
+	w := &writer{r: r, now: now, link: n.opts.ExternalURL, rules: map[string]alert.Rule{}, pages: readPages(n.opts.State.Documents(ddl.KindPage)), trace: n.opts.State.Trace}
 	for _, rule := range n.opts.State.Rules() {
 		w.rules[rule.Group+"/"+rule.Name] = rule
 	}

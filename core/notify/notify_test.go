@@ -29,6 +29,8 @@ type world struct {
 	t          *testing.T
 	ob         *outbox.Outbox
 	receivers  []ddl.Document
+	pages      []ddl.Document // nil = that of a shop
+	from       string         // what the rule reads
 	active     []alert.Active
 	silences   alert.Silences
 	heartbeats int
@@ -80,6 +82,9 @@ func newWorld(t *testing.T, receivers string) *world {
 
 func (w *world) Outbox() *outbox.Outbox { return w.ob }
 func (w *world) Documents(k ddl.Kind) []ddl.Document {
+	if k == ddl.KindPage && w.pages != nil {
+		return w.pages
+	}
 	if k == ddl.KindPage {
 		return []ddl.Document{{Kind: k, Name: "main", Text: "title: Shop\ncolumns: {temperature: {title: Temperature, unit: °C, bad: '> -15'}}"}}
 	}
@@ -115,7 +120,7 @@ func (w *world) set(change func()) {
 func (w *world) Ready() bool              { return true }
 func (w *world) Changed() <-chan struct{} { return nil }
 func (w *world) Rules() []alert.Rule {
-	return []alert.Rule{{Group: "cold", Name: "TooWarm", Expr: "temperature > -15", By: []string{"freezer"}, AbsentFor: 300e6}}
+	return []alert.Rule{{Group: "cold", Name: "TooWarm", From: w.from, Expr: "temperature > -15", By: []string{"freezer"}, AbsentFor: 300e6}}
 }
 
 func (w *world) ack(_ context.Context, cursor string, upTo uint64) error {

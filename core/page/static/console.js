@@ -61,6 +61,9 @@ function editor(sql, tables) {
       sql ? h('a', { class: 'button', href: csvLink(sql), download: 'query.csv' }, 'Download CSV') : null));
 }
 
+// tablesIn are the names after FROM and JOIN, outside of texts and comments. An answer does not say where its columns come from.
+const tablesIn = (sql) => [...sql.matchAll(/'(?:\\.|[^'\\])*'|--.*|\/\*[^]*?\*\/|\b(?:FROM|JOIN)\s+(?:`([^`]+)`|([\p{L}\d_$]+))/giu)].flatMap((m) => m[1] ?? m[2] ?? []);
+
 async function rowsOf(sql, tables) {
   const begun = performance.now();
   let answer;
@@ -77,7 +80,7 @@ async function rowsOf(sql, tables) {
   const drawable = rows.length > 1 && columns.some((c) => isTime(c.type)) && columns.some((c) => isNumber(c.type));
   return [drawable ? card('Over time', '', chart(sql, 'The rows over time', { wide: true })) : null,
     card(plural(rows.length, 'row'), 'in ' + took + ' ms, as of log index ' + number(answer.index) + (rows.length > most ? '; the first ' + most + ' are shown' : ''),
-      grid('sql-rows', 'Rows', columns.map((c) => ({ ...c, head: c.name, key: keys.has(c.name) })), rows.slice(0, most)))];
+      grid('sql-rows', 'Rows', columns.map((c) => ({ ...c, head: c.name, from: tablesIn(sql), key: keys.has(c.name) })), rows.slice(0, most)))];
 }
 
 // names puts what can be asked under the fingers: a press writes it where the cursor is.

@@ -4,7 +4,7 @@ import { h } from './dom.js';
 import { bothTimes, isPlace, isTime, label, value } from './format.js';
 import { lookOf, titleOf, tone } from './look.js';
 import { mapCard } from './map.js';
-import { alertGrid, bySeverity, card, grid, isGone, isOld, isOwnTime, keyLink, keyNames, measuresOf, overTime, spanChoice, tableLink } from './parts.js';
+import { alertGrid, bySeverity, card, isGone, isOld, isOwnTime, keyLink, keyNames, measuresOf, overTime, spanChoice, tableGrid, tableLink } from './parts.js';
 
 const MAX_ROWS = 10; // newest rows of each table
 const MAX_CURVES = 6;
@@ -21,7 +21,7 @@ export async function keyPage(rest, options) {
   const found = known.filter((k) => k.rows.length > 0);
   const now = found.filter((k) => !k.t.time && k.rows.length === 1);
   const drawn = curves(found.filter((k) => k.t.time && k.rows.length > 1), keyNames(tables), options.get('span'));
-  return h('div', { class: 'page' }, h('h1', { class: 'key' }, id, h('small', null, titleOf(name))),
+  return h('div', { class: 'page' }, h('h1', { class: 'key' }, id, h('small', null, titleOf(name, found.map((k) => k.t.name)))),
     found.length === 0 ? card('Nothing is known', '', h('p', { class: 'empty' }, 'No table has rows about it now.')) : null,
     now.map((k) => card(h('a', { href: tableLink(k.t.name) }, label(k.t.name)), '', values(k, name))),
     card('Alerts', '', about.length > 0 ? alertGrid(about, { own: true }) : h('p', { class: 'empty' }, 'None now, and none of the latest that were resolved.')),
@@ -33,21 +33,22 @@ export async function keyPage(rest, options) {
 // rowsOf are the newest rows without what is the same in all of them, and without the end of a window.
 function rowsOf({ t, rows }, name, keys) {
   const others = t.columns.map((c, i) => [c, i]).filter(([c]) => c.name !== name && !isPlace(c.name) && !(t.windowed && c.name === 'end'));
-  return grid('rows:' + t.name, label(t.name), others.map(([c]) => ({ ...c, key: keys.has(c.name) })), rows.map((r) => others.map(([, i]) => r[i])));
+  return tableGrid(t, others.map(([c]) => ({ ...c, key: keys.has(c.name) })), rows.map((r) => others.map(([, i]) => r[i])));
 }
 
 function values({ t, rows: [row] }, name) {
   const other = (column) => row[t.columns.findIndex((c) => c.name === column)];
-  return h('dl', { id: 'values:' + t.name }, t.columns.flatMap((c, i) => (c.name === name || isPlace(c.name) || isOwnTime(t.columns, c) ? [] : [h('div', null, h('dt', null, titleOf(c.name)),
-    h('dd', { class: (isOld(t.columns, c, row) ? 'old' : tone(lookOf(c.name), row[i], other)) || undefined, title: isTime(c.type) ? bothTimes(row[i]) : undefined },
-      isGone(t.columns, c, row) ? '' : [value(row[i], c.type), lookOf(c.name).unit && row[i] !== null ? h('small', null, ' ' + lookOf(c.name).unit) : null]))])));
+  return h('dl', { id: 'values:' + t.name }, t.columns.flatMap((c, i) => (c.name === name || isPlace(c.name) || isOwnTime(t.columns, c) ? [] : [h('div', null, h('dt', null, titleOf(c.name, t.name)),
+    h('dd', { class: (isOld(t.columns, c, row) ? 'old' : tone(lookOf(c.name, t.name), row[i], other)) || undefined, title: isTime(c.type) ? bothTimes(row[i]) : undefined },
+      isGone(t.columns, c, row) ? '' : [value(row[i], c.type), lookOf(c.name, t.name).unit && row[i] !== null ? h('small', null, ' ' + lookOf(c.name, t.name).unit) : null]))])));
 }
 
 // curves are one picture for each number: they have scales of their own. Tables with windows are even over time, others have rows
-// only when something happens. What two tables have under one name is drawn once.
+// only when something happens. What two tables have under one name and look is drawn once.
 function curves(past, keys, span) {
   const windows = past.filter((k) => k.t.windowed);
   const seen = new Set();
-  return (windows.length > 0 ? windows : past).flatMap(({ t, where }) => measuresOf(t, keys).filter((c) => !seen.has(c.name) && seen.add(c.name)).map((c) =>
-    h('figure', null, h('figcaption', null, titleOf(c.name), lookOf(c.name).unit ? h('small', null, ' ' + lookOf(c.name).unit) : null), overTime(t, [], c.name, { where, height: 170, span })))).slice(0, MAX_CURVES);
+  const isNew = (id) => !seen.has(id) && seen.add(id);
+  return (windows.length > 0 ? windows : past).flatMap(({ t, where }) => measuresOf(t, keys).filter((c) => isNew(JSON.stringify([c.name, lookOf(c.name, t.name)]))).map((c) =>
+    h('figure', null, h('figcaption', null, titleOf(c.name, t.name), lookOf(c.name, t.name).unit ? h('small', null, ' ' + lookOf(c.name, t.name).unit) : null), overTime(t, [], c.name, { where, height: 170, span })))).slice(0, MAX_CURVES);
 }

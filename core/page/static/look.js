@@ -16,10 +16,21 @@ export async function readTemplates() {
 
 export const allTemplates = () => templates;
 
-// lookOf is what the templates say about a column: {title, unit, warn, bad}.
-export const lookOf = (column) => templates.map((t) => t.columns?.[column]).find((x) => x) ?? {};
+// scopeOf lists the streams and tables that the columns of a template are for. One name may be written without a list.
+export const scopeOf = (template) => [template.columns_of ?? []].flat().map(String);
 
-export const titleOf = (column) => lookOf(column).title ?? label(column);
+// templatesFor are the templates that name one of the tables, or else those that name none. air$late counts as air.
+function templatesFor(tables) {
+  const names = tables.map((name) => name.toLowerCase().split('$')[0]);
+  const own = templates.filter((t) => scopeOf(t).some((name) => names.includes(name.toLowerCase())));
+  return own.length > 0 ? own : templates.filter((t) => scopeOf(t).length === 0);
+}
+
+// lookOf is what the templates say about a column: {title, unit, warn, bad}. It is from a table, or from a list of joined ones.
+// core/notify/look.go chooses in the same way.
+export const lookOf = (column, from = []) => templatesFor([from].flat()).map((t) => t.columns?.[column]).find((x) => x) ?? {};
+
+export const titleOf = (column, from) => lookOf(column, from).title ?? label(column);
 
 const signs = { '<': (a, b) => a < b, '<=': (a, b) => a <= b, '>': (a, b) => a > b, '>=': (a, b) => a >= b, '=': (a, b) => a === b, '!=': (a, b) => a !== b };
 

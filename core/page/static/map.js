@@ -46,17 +46,17 @@ const only = (about) => (about ? ' AND CAST(' + quoteName(about.name) + ' AS STR
 // placesOf are the places that a table gives now, coloured as their alerts or the limits of a template say.
 async function placesOf(t, alerts, about) {
   const key = t.entity[0];
-  const judged = t.columns.filter((c) => lookOf(c.name).bad || lookOf(c.name).warn).slice(0, 3);
+  const judged = t.columns.filter((c) => lookOf(c.name, t.name).bad || lookOf(c.name, t.name).warn).slice(0, 3);
   const measure = judged[0] ?? t.columns.find((c) => isNumber(c.type) && ![key, latitude(t), longitude(t)].includes(c.name));
   const labels = labelColumns(t, alerts).filter((name) => name !== key);
-  const names = [...new Set([...(measure ? [measure.name] : []), ...judged.flatMap((c) => [c.name, ...readBy(lookOf(c.name))]), ...labels])].filter((name) => t.columns.some((c) => c.name === name));
+  const names = [...new Set([...(measure ? [measure.name] : []), ...judged.flatMap((c) => [c.name, ...readBy(lookOf(c.name, t.name))]), ...labels])].filter((name) => t.columns.some((c) => c.name === name));
   const { rows } = await query('SELECT ' + [quoteName(key), rounded(latitude(t)), rounded(longitude(t)), ...names.map(quoteName)].join(', ')
     + ' FROM ' + quoteName(t.name) + ' WHERE ' + known(t) + only(about) + ' LIMIT ' + MAX_PLACES);
   const marks = inAlarm(t, alerts, [key, ...names]);
   return rows.map(([id, lat, lon, ...values]) => {
-    const tones = judged.map((c) => tone(lookOf(c.name), values[names.indexOf(c.name)], (other) => values[names.indexOf(other)]));
+    const tones = judged.map((c) => tone(lookOf(c.name, t.name), values[names.indexOf(c.name)], (other) => values[names.indexOf(other)]));
     return { id, key, at: project(lat, lon), fixed: t.kind === 'static', tone: marks([id, ...values]).length > 0 || tones.includes('bad') ? 'bad' : tones.includes('warn') ? 'warn' : '',
-      about: measure ? titleOf(measure.name) + ' ' + number(values[0]) + (lookOf(measure.name).unit ? ' ' + lookOf(measure.name).unit : '') : label(t.name) };
+      about: measure ? titleOf(measure.name, t.name) + ' ' + number(values[0]) + (lookOf(measure.name, t.name).unit ? ' ' + lookOf(measure.name, t.name).unit : '') : label(t.name) };
   });
 }
 

@@ -2,9 +2,9 @@
 import { get, query, quoteName, quoteText } from './api.js';
 import { h } from './dom.js';
 import { isNumber, label, plural, value } from './format.js';
-import { allTemplates, lookOf, titleOf, tone } from './look.js';
+import { allTemplates, lookOf, scopeOf, titleOf, tone } from './look.js';
 import { mapCard } from './map.js';
-import { alertGrid, BETWEEN, bySeverity, card, chart, concerns, fires, grid, inAlarm, isGone, isOld, isOwnTime, keyNames, labelColumns, measuresOf, overTime, rank, rowsNamed, tableLink } from './parts.js';
+import { alertGrid, BETWEEN, bySeverity, card, chart, concerns, fires, inAlarm, isGone, isOld, isOwnTime, keyNames, labelColumns, measuresOf, overTime, rank, rowsNamed, tableGrid, tableLink } from './parts.js';
 import { notices, problemList } from './health.js';
 import { whyEmpty } from './empty.js';
 
@@ -35,8 +35,14 @@ export async function overview(title) {
     h('section', { class: 'card strip' }, h('h2', null, 'Problems'), problemList(status)),
     card(h('a', { href: '#/alerts' }, 'Alerts'), list.length > MAX_ROWS ? MAX_ROWS + ' of ' + list.length : '',
       list.length > 0 ? alertGrid(list.slice(0, MAX_ROWS)) : h('p', { class: 'empty' }, 'No alert so far.')),
-    charts, map, cards,
+    unknownNames(template, tables), charts, map, cards,
     results.length === 0 ? card('No tables yet', '', h('p', { class: 'empty' }, 'Declare streams and tables in SQL files, then run: signalbox apply FOLDER')) : null);
+}
+
+// unknownNames has a card for each name in columns_of that is not declared.
+function unknownNames(template, tables) {
+  return scopeOf(template).filter((name) => !tables.some((t) => t.name.toLowerCase() === name.toLowerCase()))
+    .map((name) => card(name, '', h('p', { class: 'warn' }, 'The template of this page names ' + name + ' in columns_of, which is no table or stream.')));
 }
 
 // asked is a figure of a template: the first value of its query.
@@ -56,7 +62,7 @@ function firstChart(results, tables) {
   const t = results.find((x) => x.windowed && x.entity.length <= 1 && x.rows > 1 && measuresOf(x, keys).length > 0);
   if (!t) return null;
   const [measure] = measuresOf(t, keys);
-  return card(h('a', { href: tableLink(t.name) + '?' + new URLSearchParams({ plot: measure.name }) }, titleOf(measure.name)), label(t.name), overTime(t, t.entity, measure.name));
+  return card(h('a', { href: tableLink(t.name) + '?' + new URLSearchParams({ plot: measure.name }) }, titleOf(measure.name, t.name)), label(t.name), overTime(t, t.entity, measure.name));
 }
 
 function figure(id, n, caption, link, state = '', about = '', unit = '', type = 'bigint') {
@@ -70,7 +76,7 @@ async function totalsOf(t) {
   return t.columns.flatMap((c, i) => {
     if (!isNumber(c.type)) return [];
     const [n, old] = row ? [isGone(t.columns, c, row) ? null : row[i], isOld(t.columns, c, row)] : [];
-    return [figure(t.name + '.' + c.name, n, titleOf(c.name), tableLink(t.name), old ? 'old' : tone(lookOf(c.name), n), label(t.name), lookOf(c.name).unit, c.type)];
+    return [figure(t.name + '.' + c.name, n, titleOf(c.name, t.name), tableLink(t.name), old ? 'old' : tone(lookOf(c.name, t.name), n), label(t.name), lookOf(c.name, t.name).unit, c.type)];
   });
 }
 
@@ -102,7 +108,7 @@ async function tableCard({ t, title, columns: named }, alerts, tables, status) {
   const start = columns.findIndex((c) => c.name === t.time);
   const whole = !rows.some((r) => lacking.has(r[start]));
   return card(link, t.time ? 'newest of ' + plural(t.rows, 'row') : plural(t.rows, 'row'),
-    grid('rows:' + t.name, label(t.name), whole ? shown : [...shown, { name: 'agents' }], whole ? rows : rows.map((r) => [...r, agents(lacking.get(r[start]))]),
+    tableGrid(t, whole ? shown : [...shown, { name: 'agents' }], whole ? rows : rows.map((r) => [...r, agents(lacking.get(r[start]))]),
       inAlarm(t, alerts, columns.map((c) => c.name))));
 }
 

@@ -64,7 +64,7 @@ export function overTime(t, about, measure, { where = '', span, ...size } = {}) 
   const sql = !kept ? 'SELECT ' + [at, ...keys, value].join(', ') + ' FROM ' + quoteName(t.name) + old + ' ORDER BY ' + at + ' DESC LIMIT ' + MAX_PLOTTED
     : 'SELECT ' + ['min(' + at + ')', ...keys, 'avg(' + value + ')'].join(', ') + ' FROM ' + quoteName(t.name + '$history') + old + ' GROUP BY '
       + ['unix_seconds(' + at + ') div ' + (days * 86400) / POINTS, ...keys].join(', ');
-  return chart(sql, titleOf(measure) + ' over time', { ...size, age: days ? 60 : 10 });
+  return chart(sql, titleOf(measure, t.name) + ' over time', { ...size, age: days ? 60 : 10 });
 }
 
 // choices are links of which one is chosen: list has [text, address, chosen].
@@ -104,14 +104,14 @@ export const isOld = (columns, c, row) => behind(columns, c, row) > OLD;
 export const isGone = (columns, c, row) => behind(columns, c, row) > GONE;
 
 // grid is a table that scrolls inside its card when it is wider. A column is {name, type, head?, key?: its values have a page,
-// hidden?: it is read but not shown, most?: draw bars up to this value, sort?: link, sorted?: 'ascending', part?: its name for style.css}.
-// The function marks gives the names of the columns of a row that have a red mark.
+// hidden?: it is read but not shown, most?: draw bars up to this value, sort?: link, sorted?: 'ascending', part?: its name for style.css,
+// from?: its table, for lookOf}. The function marks gives the names of the columns of a row that have a red mark.
 export function grid(id, caption, columns, rows, marks = () => []) {
-  const all = columns.map((c, i) => ({ ...c, look: lookOf(c.name), side: isNumber(c.type) ? 'right' : undefined,
+  const all = columns.map((c, i) => ({ ...c, look: lookOf(c.name, c.from), side: isNumber(c.type) ? 'right' : undefined,
     decimals: isPlace(c.name) ? 5 : isNumber(c.type) ? places(rows.map((r) => r[i])) : 0 }));
   const shown = all.map((c, i) => [c, i]).filter(([c]) => !c.hidden && !isOwnTime(columns, c));
   const head = (c) => {
-    const words = [c.head ?? titleOf(c.name), c.look.unit ? h('small', null, ' ' + c.look.unit) : null];
+    const words = [c.head ?? titleOf(c.name, c.from), c.look.unit ? h('small', null, ' ' + c.look.unit) : null];
     return h('th', { scope: 'col', class: c.side, title: c.type ? c.name + ' ' + c.type : undefined, 'aria-sort': c.sorted }, c.sort ? h('a', { href: c.sort }, words) : words);
   };
   const cell = (c, v, row) => {
@@ -128,6 +128,9 @@ export function grid(id, caption, columns, rows, marks = () => []) {
     h('table', null, h('thead', null, h('tr', null, shown.map(([c]) => head(c)))),
       h('tbody', { id }, rows.map((row) => h('tr', null, shown.map(([c, i]) => cell(c, row[i], row)))))));
 }
+
+// tableGrid is a grid with rows of the table t.
+export const tableGrid = (t, columns, rows, marks) => grid('rows:' + t.name, label(t.name), columns.map((c) => ({ ...c, from: t.name })), rows, marks);
 
 function hint(v, type) {
   if (isTime(type)) return bothTimes(v);

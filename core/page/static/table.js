@@ -3,7 +3,7 @@ import { csvLink, get, query, quoteName, quoteText } from './api.js';
 import { h } from './dom.js';
 import { instant, isNumber, isTime, label, number, plural, time } from './format.js';
 import { titleOf } from './look.js';
-import { card, choices, grid, inAlarm, keyNames, measuresOf, overTime, rowsThatFit, spanChoice, tableLink, withOption } from './parts.js';
+import { card, choices, grid, inAlarm, keyNames, measuresOf, overTime, rowsThatFit, spanChoice, tableGrid, tableLink, withOption } from './parts.js';
 import { whyEmpty } from './empty.js';
 
 const operators = { eq: ['=', '='], ne: ['≠', '<>'], gt: ['>', '>'], ge: ['≥', '>='], lt: ['<', '<'], le: ['≤', '<='] };
@@ -37,7 +37,7 @@ export async function tablePage(name, options) {
   const suspended = t.suspended ? h('p', { class: 'bad' }, 'New readings do not count here: ', t.suspended, '.') : null;
   return h('div', { class: 'page wide' }, title, suspended, count > 1 ? plotCard(t, options, where, keys) : null, h('section', { class: 'card' }, tools(t, options, sql),
     h('p', { class: 'soft', id: 'count' }, count > answer.rows.length ? number(answer.rows.length) + ' of ' + (count === MOST_COUNTED ? 'more than ' : '') + plural(count, 'row') : plural(count, 'row')),
-    answer.rows.length > 0 ? grid('rows:' + t.name, label(t.name), t.columns.map((c) => ({ ...sortable(t, c, options), key: keys.has(c.name) })), answer.rows, inAlarm(t, alerts, t.columns.map((c) => c.name)))
+    answer.rows.length > 0 ? tableGrid(t, t.columns.map((c) => ({ ...sortable(t, c, options), key: keys.has(c.name) })), answer.rows, inAlarm(t, alerts, t.columns.map((c) => c.name)))
       : h('p', { class: 'empty' }, where ? ['No row matches. ', h('a', { href: tableLink(t.name) }, 'Show all rows')] : whyEmpty(t, tables, status)),
     count > answer.rows.length ? h('a', { class: 'button more', href: withOption(tableLink(t.name), options, 'rows', limit + step) }, 'Show more') : null), definition(t));
 }
@@ -49,7 +49,7 @@ function plotCard(t, options, where, keys) {
   const shown = numbers.find((c) => c.name === options.get('plot')) ?? numbers[0];
   const about = t.entity.length > 0 ? t.entity : t.columns.map((c) => c.name).filter((name) => keys.has(name)).slice(0, 1);
   const link = tableLink(t.name);
-  return h('section', { class: 'card' }, h('div', { class: 'both' }, choices('Number to draw', numbers.map((c) => [titleOf(c.name), withOption(link, options, 'plot', c.name), c === shown])),
+  return h('section', { class: 'card' }, h('div', { class: 'both' }, choices('Number to draw', numbers.map((c) => [titleOf(c.name, t.name), withOption(link, options, 'plot', c.name), c === shown])),
     t.kind === 'streaming' ? spanChoice(link, options) : null), overTime(t, about, shown.name, { where, span: options.get('span'), wide: true }));
 }
 
@@ -71,7 +71,7 @@ const MAX_NEWEST = 20;
 async function newestCard(t) {
   if (!t.time) return null;
   const answer = await query('SELECT * FROM ' + quoteName(t.name) + ' ORDER BY ' + quoteName(t.time) + ' DESC LIMIT ' + MAX_NEWEST).catch(() => null);
-  return answer && answer.rows.length > 0 ? card('Newest readings', '', grid('rows:' + t.name, label(t.name), t.columns, answer.rows)) : null;
+  return answer && answer.rows.length > 0 ? card('Newest readings', '', tableGrid(t, t.columns, answer.rows)) : null;
 }
 
 // streamCard shows what readings bring.
@@ -130,7 +130,7 @@ function tools(t, options, sql) {
   const choice = (name, title, list) => h('select', { name, 'aria-label': title }, list.map(([v, text]) => h('option', { value: v, selected: options.get(name) === v }, text)));
   return h('form', { class: 'tools', onsubmit: go, role: 'search' },
     h('input', { type: 'search', name: 'q', placeholder: 'Search all columns', 'aria-label': 'Search all columns', value: options.get('q') ?? '' }),
-    h('span', { class: 'filter' }, choice('column', 'Column to filter by', t.columns.map((c) => [c.name, titleOf(c.name)])),
+    h('span', { class: 'filter' }, choice('column', 'Column to filter by', t.columns.map((c) => [c.name, titleOf(c.name, t.name)])),
       choice('op', 'Comparison', Object.entries(operators).map(([v, [sign]]) => [v, sign])),
       h('input', { name: 'value', placeholder: 'Value', 'aria-label': 'Value to compare with', value: options.get('value') ?? '' })),
     h('button', { class: 'main' }, 'Show'),
