@@ -110,7 +110,9 @@ func (b *brokerFlags) findNew(talk *dialog, have discover.Have, fresh, heard []r
 	if err != nil {
 		return moves, nil, err
 	}
+	made := ""
 	if members != nil {
+		made = ", but " + strings.Join(members.Streams(), ", ")
 		found, opt.Taken = append(found, members), append(opt.Taken, members.Streams()...)
 		b.set = slices.DeleteFunc(slices.Clone(b.set), members.Took)
 		maps.DeleteFunc(b.keys, func(stream string, _ []string) bool { return slices.Contains(members.Streams(), stream) })
@@ -123,13 +125,13 @@ func (b *brokerFlags) findNew(talk *dialog, have discover.Have, fresh, heard []r
 		found, opt.Taken = append(found, lines), append(opt.Taken, lines.Streams()...)
 	}
 	if len(fresh) == 0 && len(b.keys) > 0 {
-		return moves, nil, errcode.Errorf(errcode.Invalid, "--key: --add makes no stream %s. The key of an old one is in its CREATE STREAM: change it there", strings.Join(slices.Sorted(maps.Keys(b.keys)), ", "))
+		return moves, nil, errcode.Errorf(errcode.Invalid, "--key: --add makes no stream %s%s. The key of an old one is in its CREATE STREAM: change it there", strings.Join(slices.Sorted(maps.Keys(b.keys)), ", "), made)
 	}
 	if len(fresh) == 0 && len(b.pivots) > 0 {
 		return moves, nil, errcode.Errorf(errcode.Invalid, "--pivot is for the streams of new topics, and there are none. For an old one, write columns with when into edge.yaml: see docs/mapping.md")
 	}
 	if len(fresh) == 0 && len(b.set) > 0 {
-		return moves, nil, errcode.Errorf(errcode.Invalid, "%s: --add makes no such stream. For an old one, write that key into its column in edge.yaml: see docs/mapping.md", b.set[0])
+		return moves, nil, errcode.Errorf(errcode.Invalid, "%s: --add makes no such stream%s. For an old one, write that key into its column in edge.yaml: see docs/mapping.md", b.set[0], made)
 	}
 	if len(fresh) > 0 {
 		switch topics, err := b.find(talk, fresh, opt); {

@@ -123,7 +123,7 @@ func TestMappedJSON(t *testing.T) {
 		{"/a/1/x/2", `{"X":{"t":1767247200000,"i":4.0,"f-x":null,"i":5}}`, "s id=1/2 const=c i=5 n=0 kind=X\n"},
 		{"/a/1/x", `{}`, "reason=no_mapping"},
 		{"a/1/x/2", `{}`, "reason=no_mapping"},
-		{"/a/1/x/2", `{}`, "reason=missing detail=no column finds a value; the message has the members "},
+		{"/a/1/x/2", `{}`, `reason=missing detail=no column finds a value; the message has "{}"`},
 		{"/a/1/x/2", `{"X":{"t":1,}`, "reason=malformed detail=not JSON: byte 13: ends too early"},
 		{"/a/1/x/2", strings.Repeat("x", defaultMaxBytes+1), "reason=oversized"},
 		{"/a/1/x/2", strings.Repeat("[", 5000), "nested deeper"},

@@ -331,7 +331,7 @@ func (d *document) each(at int, f func(at int) bool) bool {
 
 // names says what a value consists of, for people who look for something in it.
 func (d *document) names(at int) string {
-	if d.nodes[at].kind != jsonObject {
+	if d.nodes[at].kind != jsonObject || d.nodes[at].next == at+1 {
 		return fmt.Sprintf("%.40q", d.text[d.nodes[at].start:d.nodes[at].end])
 	}
 	var names []string

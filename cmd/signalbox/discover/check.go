@@ -343,7 +343,7 @@ func (f *Findings) check(a *analysis, messages []recording.Message, now time.Tim
 		e := s.evidence(t.batches)
 		seen[s] = e
 		by := e.by(s.keyPlaces())
-		f.Notes = append(f.Notes, slices.Concat(s.leaps(e, by), s.unsigned(), s.strays(), s.standIns(), s.doubted(e), s.scales(), s.inPartsNotes(e), s.mixed(), s.buried(e, by))...)
+		f.Notes = append(f.Notes, slices.Concat(s.leaps(e, by), s.otherScales(e), s.unsigned(), s.strays(), s.standIns(), s.doubted(e), s.scales(), s.inPartsNotes(e), s.mixed(), s.buried(e, by))...)
 		aside := s.aside(e, a.unreadable)
 		if times := s.timesBeside(); times != "" && aside == "" {
 			a.otherTimes = append(a.otherTimes, times)

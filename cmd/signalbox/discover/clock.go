@@ -15,7 +15,7 @@ import (
 
 // timeNames are names of the event time, the best first.
 var timeNames = lazy(`(?i)^(\$?time|now|timestamp|time_?stamp|event_?time(stamp)?|tst|ts|datetime|date_?time|date_?utc|measured_?at|time_?(created|sent|received|measured|utc|local|iso|unix|ms)|sample_?time|time_?of_?(sample|measurement|reading)|(window|period|interval)_?end|\$?\w*timestamp|device_?time|gps_?time|fix_?time|` +
-	`\w+_ts|reported_?at|recorded_?at|created_?at|received_?at|recv_?time|gateway_?time|last_?seen|(last_?)?updated|last_?update|\w*_?time|\w+_date|\w*_at|dt|t|utc|epoch|date|at|bt|t0|when|seen|detected|captured|(ts|time|epoch|unix)_?(ms|us|ns|s|sec|millis)|seconds|unix(_?time)?|\w*_?stamp|\w*timestamp\w*|\w+_(time_?)?(utc|gmt|epoch|unix)|\w+_time_(local|iso)|date_string|date_obs|tme|zeit|zeitstempel|zeitpunkt|datum|aika|aikaleima|hora|ora|fecha|fecha_?hora|horodatage|tijd|tijdstip)$`)
+	`\w+_ts|reported_?at|recorded_?at|created_?at|received_?at|recv_?time|gateway_?time|last_?seen|(last_?)?updated|last_?update|\w*_?time|\w+_date|\w*_at|dt|t|utc|epoch|date|at|bt|t0|when|seen|detected|captured|recorded|(ts|time|epoch|unix)_?(ms|us|ns|s|sec|millis)|seconds|unix(_?time)?|\w*_?stamp|\w*timestamp\w*|\w+_(time_?)?(utc|gmt|epoch|unix)|\w+_time_(local|iso)|date_string|date_obs|tme|zeit|zeitstempel|zeitpunkt|datum|aika|aikaleima|hora|ora|fecha|fecha_?hora|horodatage|tijd|tijdstip)$`)
 
 var timeOrder = []string{"time", "timestamp", "tst", "ts", "datetime", "date_time", "measured_at", "event_time", "t"}
 
@@ -277,7 +277,7 @@ func (c *candidate) read() (best stamp) {
 		return best
 	}
 	other := notNow.MatchString(key) || former.MatchString(c.path) // it may be the time all the same when it advances with each message
-	if other && (len(c.v.times) < 3 && !ending.MatchString(key) || len(c.v.distinct)*2 <= len(c.v.times) && len(c.v.distinct) < 4) || len(c.v.times) == 0 || c.v.n-c.v.nulls < (c.v.n+1)/2 {
+	if other && !c.mayAdvance() || len(c.v.times) == 0 || c.v.n-c.v.nulls < (c.v.n+1)/2 {
 		return best
 	}
 	named := timeNames.MatchString(key) || strings.HasSuffix(key, "ts") && fullTime.MatchString(c.v.times[0].text)
@@ -342,6 +342,15 @@ func (c *candidate) read() (best stamp) {
 		}
 	}
 	return best
+}
+
+// mayAdvance reports times that are new in most messages. Several devices may end their counts at the same moment, and send them at once.
+func (c *candidate) mayAdvance() bool {
+	ends := ending.MatchString(snake(c.key))
+	if s := c.try(""); ends && s.known && s.spread < oneMoment && s.ahead().Abs() < oneMoment {
+		return true
+	}
+	return (ends || len(c.v.times) > 2) && (len(c.v.distinct)*2 > len(c.v.times) || len(c.v.distinct) > 3)
 }
 
 // isDisplay reports a topic with times that end with the minute of their receipt. The receipt is more exact.

@@ -88,7 +88,7 @@ func (s *stream) paced(e *evidence) string {
 	for i, c := range s.columns {
 		has := e.having(i, by)
 		maps.DeleteFunc(has, func(device int, _ bool) bool { return measuring[device] })
-		if len(has) > 0 && len(when) > 0 && len(when) <= maxMeans && !c.key && c.Type == "BOOLEAN" && !s.events {
+		if len(has) > 0 && len(when) > 0 && len(when) <= maxMeans && !c.key && (c.Type == "BOOLEAN" || c.saysOnline()) && !s.events {
 			return strings.Join(when, " OR ")
 		}
 	}
@@ -122,11 +122,12 @@ const maxRooms = 8
 func (s *stream) ofEvents(e *evidence, keys []int, ranks []rank) []int {
 	list := s.unsettled(e, keys, func(i int) rank { return ranks[i] })
 	for _, i := range list {
-		switch c := &s.columns[i]; {
+		switch c, k := &s.columns[i], e.course(keys, i); {
 		case s.toggles(e, keys, i),
-			ranks[i] == anyName && !e.varies(keys) && strings.HasSuffix(c.Name, "id") && isHardID(c.v.distinct[0]), // who sends it
-			ranks[i] == place && (c.Type != "STRING" || !e.varies(keys) && idWord.MatchString(c.Name)),             // line 2
-			ranks[i] == kind && c.Type == "STRING" && s.hasValue():                                                 // what the value is
+			things.MatchString(c.Name) && c.v.whole && c.v.hi > 1 && len(s.measures()) > 1 && (k.quick*2 >= k.changes || k.inTurn && len(c.v.distinct) > 2), // each door of a bus
+			ranks[i] == anyName && !e.varies(keys) && strings.HasSuffix(c.Name, "id") && isHardID(c.v.distinct[0]),                                          // who sends it
+			ranks[i] == place && (c.Type != "STRING" || !e.varies(keys) && idWord.MatchString(c.Name)),                                                      // line 2
+			ranks[i] == kind && c.Type == "STRING" && s.hasValue():                                                                                          // what the value is
 			return []int{i}
 		}
 	}

@@ -429,7 +429,7 @@ func (a *analysis) written(g *group) (out []*group) {
 		part.form, part.named = part.samples[0].form, true
 	}
 	if part.form.format == "csv" && !part.form.names && part.lineLength() == 0 {
-		a.note("%s: the lines do not all have the same number of values. When one is missing in the middle, the others stand in the wrong columns", clean(pattern(g.levels), 50))
+		a.leaveShortLines(&part)
 	}
 	if len(out) > 0 { // a word among JSON messages: read as JSON, so that the others are not taken for it
 		part.shared, part.form.format = true, "json"

@@ -50,7 +50,7 @@ func (w *Watch) number(stream, col, device string, x float64) {
 	if by := cmp.Or(c.divide, 1); x*by > inRegister-nearZero && x*by < inRegister && v.Last*by < nearZero && degrees.MatchString(col) {
 		w.note("sign of "+name, "%s says %s after %s. If that is a register below 0, write signed: 16 for the column in %s", clean(who, 120), short(x), short(v.Last), edgeFile)
 	}
-	if like := &c.largest; !known && math.Abs(x) > math.Abs(like.Last) && like.inTenths(col, x) { // as a sensor of another make may do
+	if like := &c.largest; !known && math.Abs(x) > math.Abs(like.Last) && (like.inTenths(col, x) || !c.Wild && like.Decimals > 0 && x == math.Trunc(x) && tensAbove(x, like.Last)) { // as a sensor of another make may do
 		v.From, v.To, v.Before, v.New = like.Last, x, like.Decimals, true
 	}
 	if degrees.MatchString(col) {

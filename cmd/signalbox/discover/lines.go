@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"signalbox/edge/decode"
 )
 
 // Lines of values have no names, unless words in them say what the numbers are.
@@ -125,3 +127,28 @@ func namedBy(list []sample) string {
 func isProse(word string) bool { return !opposites(word, word) && !oneNumber.MatchString(word) }
 
 var beginsWithWord = lazy(`^\pL{2}`)
+
+// leaveShortLines leaves out lines with fewer values than their senders mostly write, as the agent does later. Where some senders never
+// write more, or the length is another one each time, all lines stay.
+func (a *analysis) leaveShortLines(g *group) {
+	most, senders := 0, map[string]int{}
+	for _, s := range g.samples {
+		for _, d := range s.docs {
+			who := s.Topic
+			if len(d.Members) > 0 && notNumber(d.Members[0].Text) && !dated.MatchString(d.Members[0].Text) {
+				who += " " + d.Members[0].Text
+			}
+			most, senders[who] = max(most, len(d.Members)), max(senders[who], len(d.Members))
+		}
+	}
+	full := slices.DeleteFunc(slices.Clone(g.samples), func(s sample) bool {
+		return slices.ContainsFunc(s.docs, func(d decode.Value) bool { return len(d.Members) < most })
+	})
+	topic := clean(pattern(g.levels), 50)
+	if len(full)*3 < len(g.samples)*2 || slices.ContainsFunc(slices.Collect(maps.Values(senders)), func(n int) bool { return n < most }) {
+		a.note("%s: the lines do not all have the same number of values. When one is missing in the middle, the others stand in the wrong columns", topic)
+		return
+	}
+	g.samples = full
+	a.note("%s: lines with fewer than %d values are refused and counted, since nobody knows which are missing. If it is always the last ones, take values out of the mapping in %s", topic, most, edgeFile)
+}

@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -47,6 +48,47 @@ func (s *stream) leaps(e *evidence, by []int) (out []string) {
 		}
 	}
 	return out
+}
+
+// otherScales names a device whose numbers are whole, and tens larger than those with decimals of another one.
+func (s *stream) otherScales(e *evidence) (out []string) {
+	keys, measures := s.keyPlaces(), s.measures()
+	for i := range s.columns {
+		c := &s.columns[i]
+		if c.Type != "DOUBLE" || c.v.whole || oneValue.MatchString(s.what(c)) || !slices.Contains(measures, c) {
+			continue
+		}
+		var whole, others []int // the first reading of each device
+		for _, rows := range e.inOrder(keys, i) {
+			first := e.numbers[i][rows[0]]
+			switch {
+			case first == 0, slices.Contains(noValues, first), slices.ContainsFunc(rows, func(row int) bool { return math.Abs(e.numbers[i][row]/first-1) > 0.5 }):
+			case slices.ContainsFunc(rows, func(row int) bool { return e.numbers[i][row] != math.Trunc(e.numbers[i][row]) }):
+				others = append(others, rows[0])
+			default:
+				whole = append(whole, rows[0])
+			}
+		}
+		if len(whole) == 0 || len(others) == 0 {
+			continue
+		}
+		bySize := func(x, y int) int {
+			return cmp.Or(cmp.Compare(math.Abs(e.numbers[i][x]), math.Abs(e.numbers[i][y])), x-y)
+		}
+		if large, small := slices.MaxFunc(whole, bySize), slices.MaxFunc(others, bySize); tensAbove(e.numbers[i][large], e.numbers[i][small]) {
+			of := func(row int) string {
+				return short(e.numbers[i][row]) + " on " + clean(joined(keys, func(k int) string { return e.text(k, row) }), 60)
+			}
+			out = append(out, fmt.Sprintf("%s.%s is %s, and %s. If one has another unit or counts tenths, set it as the others are, or give it a mapping of its own with divide in %s", s.name, c.Name, of(large), of(small), edgeFile))
+		}
+	}
+	return out
+}
+
+// tensAbove reports a number that is roughly ten, a hundred or a thousand times that of another device.
+func tensAbove(large, small float64) bool {
+	tens := math.Log10(large / small)
+	return tens > 0.5 && tens < 3.5 && math.Abs(tens-math.Round(tens)) < 0.15*math.Round(tens)
 }
 
 // unsigned names numbers that may be below zero in a register.
@@ -100,7 +142,7 @@ func (a *analysis) confirmMark(c *col, all []source) {
 		return
 	}
 	mark, word, other := ",", "comma", "."
-	if c.Decimal == "" && c.Unit != "" && uses(",") {
+	if c.Decimal == "" && c.Unit != "" && (uses(",") || inThousands[c.Unit] && !uses(".")) {
 		mark, word, other = ".", "point", ","
 	} else if !strings.HasPrefix(c.Decimal, ",") {
 		return
@@ -117,7 +159,7 @@ func (a *analysis) confirmMark(c *col, all []source) {
 		return
 	}
 	q := question{text: fmt.Sprintf("%s is %s: is the %s a decimal one? If not, that is more than a thousand, or two values", c.Name, clean(c.v.distinct[at], 30), word), standard: "yes"}
-	if uses(other) {
+	if uses(other) || slices.ContainsFunc(c.v.distinct, hundreds.MatchString) {
 		q.standard = "no"
 	}
 	if strings.HasPrefix(strings.ToLower(a.ask(q)), "n") {
@@ -129,6 +171,12 @@ func (a *analysis) confirmMark(c *col, all []source) {
 		}
 	}
 }
+
+// inThousands are units in which thousands are more usual than three decimals.
+var inThousands = setOf("kg g W Wh l L ppm lx lux hPa mbar Pa rpm km mm")
+
+// hundreds are numbers that need no mark yet: 992 beside 1,001.
+var hundreds = lazy(`^-?[1-9]\d\d([^\d.,]|$)`)
 
 // hasDecimals reports numbers that always have their decimals behind a comma, and not just one if they are near a thousand. When 1.452 comes, its
 // sender has changed to the point.

@@ -143,7 +143,7 @@ func (s *stream) likeliestName(e *evidence, keys []int) int {
 	best, first := -1, math.MaxInt
 	for i := range s.columns {
 		c := &s.columns[i]
-		if slices.Contains(keys, i) || c.topic || c.asked || c.passed || s.isCard(c) || len(c.v.distinct) < 2 || c.v.areStates() || e.filled(i)*2 < len(e.at) {
+		if slices.Contains(keys, i) || c.topic || c.asked || c.passed || s.isCard(c) || s.isReading(c) || len(c.v.distinct) < 2 || c.v.areStates() || e.filled(i)*2 < len(e.at) {
 			continue
 		}
 		order := 2 * int(c.called())

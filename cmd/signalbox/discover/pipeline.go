@@ -21,6 +21,11 @@ func (f *Findings) pipelineSQL() string {
 	return b.String()
 }
 
+// objects are the names of a stream and of its tables.
+func (s *stream) objects() []string {
+	return []string{s.name, s.name + nowTable, s.name + meanTable}
+}
+
 func (s *stream) declare(b *strings.Builder) {
 	fmt.Fprintf(b, "\nCREATE STREAM %s (\n", sql.QuoteName(s.name))
 	beside(b, "  time TIMESTAMP,", "--", "when it was measured")

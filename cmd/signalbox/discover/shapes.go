@@ -178,8 +178,33 @@ func sameMembers(x, y map[string]bool, near bool) bool {
 	return share >= 0.5 && (near || !x["/+"])
 }
 
-// otherKinds reports two words below which devices send messages that have no member in common: boilers/b1 and meters/m1.
-func otherKinds(x, y *node, path string) bool {
+// otherKinds reports two words whose devices measure nothing alike, and have no name in common.
+func otherKinds(x, y *node) bool {
+	if x.isID() || y.isID() || len(x.kids) < 2 && !slices.ContainsFunc(x.kids, (*node).isID) || len(y.kids) < 2 && !slices.ContainsFunc(y.kids, (*node).isID) {
+		return false
+	}
+	if slices.ContainsFunc(x.kids, func(k *node) bool { _, both := y.find(&k.level); return both }) {
+		return false
+	}
+	return measureOthers(x.measured(), y.measured())
+}
+
+// measured has the names of all numbers in the messages below a node. A line of values has its length for a name.
+func (n *node) measured() *shape {
+	all := &shape{numbers: map[string]bool{}}
+	for _, k := range n.kids {
+		maps.Copy(all.numbers, k.measured().numbers)
+	}
+	if s := n.shapes()[""]; s != nil {
+		if maps.Copy(all.numbers, s.numbers); s.keys["/+"] && len(s.numbers) == 0 {
+			all.numbers[fmt.Sprint(len(s.keys))] = true
+		}
+	}
+	return all
+}
+
+// otherMessages reports two words below which devices send messages that have no member in common: boilers/b1 and meters/m1.
+func otherMessages(x, y *node, path string) bool {
 	s, t := x.shapes()[path].keys, y.shapes()[path].keys
 	_, common := likeness(s, t)
 	return common == 0 && len(s) > 1 && len(t) > 1 && strings.HasPrefix(path, "/+") && !x.isID() && !y.isID()

@@ -3,6 +3,7 @@ package discover
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"signalbox/engine/column"
@@ -87,4 +88,34 @@ func (s *sharing) clash(fields []column.Field, name string) (said string) {
 		}
 	}
 	return said
+}
+
+// turns are the last numbers of a row, since its texts are the same.
+type turns struct {
+	texts string
+	last  []float64
+}
+
+// turnsKept are three rounds of four devices.
+const turnsKept = 12
+
+// nameless notes a second device that no column names: a value that cannot change quickly goes to and fro.
+func (w *Watch) nameless(stream *column.Schema, device, texts string, numbers []float64) {
+	at := slices.IndexFunc(stream.Fields, func(f column.Field) bool {
+		return f.Type.Kind == column.Double && (degrees.MatchString(f.Name) || sluggish.MatchString(f.Name))
+	})
+	if at < 0 || math.IsNaN(numbers[at]) || slices.Contains(noValues, numbers[at]) {
+		return
+	}
+	t := watched(w, w.turns, stream.Name+" "+device, turns{})
+	if t == nil {
+		return
+	}
+	if t.texts != texts || len(t.last) == turnsKept {
+		t.texts, t.last = texts, t.last[:0]
+	}
+	if t.last = append(t.last, numbers[at]); len(t.last) == turnsKept && goesRound(t.last) && slices.Max(t.last)-slices.Min(t.last) > 1 && !slices.Contains(t.last, 0) {
+		w.note("devices of "+stream.Name, "%s.%s of %s goes to and fro between %s and %s, as if two devices shared its row. Give each a topic of its own, or a name that is in the key of the stream",
+			stream.Name, stream.Fields[at].Name, clean(device, 100), short(t.last[0]), short(t.last[1]))
+	}
 }

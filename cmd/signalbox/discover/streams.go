@@ -250,12 +250,12 @@ func (s *stream) measurePauses(e *evidence) {
 	}
 }
 
-// paceNames finds out after which time the value of each name is missed: five of its pauses, or an hour while its pace is not known.
+// paceNames finds out after which time the main value, and that of each name, is missed: five of its pauses, or an hour while its pace is not known.
 func (s *stream) paceNames(e *evidence) {
-	keys := s.keyPlaces()
+	keys, main := s.keyPlaces(), s.mainPlace()
 	for i := range s.columns {
 		c := &s.columns[i]
-		if !c.own {
+		if !c.own && i != main {
 			continue
 		}
 		last, pause := map[int]time.Time{}, time.Duration(0)
@@ -265,8 +265,9 @@ func (s *stream) paceNames(e *evidence) {
 			}
 		}
 		pairs, changed := e.changes(i, keys)
-		switch k := e.course(keys, i); {
-		case k.even, k.regular, e.beat(e.inOrder(keys, i)) > 0, changed < pairs: // what only sends changes does not repeat itself
+		switch k, onBeat := e.course(keys, i), e.beat(e.inOrder(keys, i)) > 0; {
+		case !c.own && !(onBeat && changed < pairs):
+		case k.even, k.regular, onBeat, changed < pairs: // what only sends changes does not repeat itself
 			c.stops = afterPauses(pause)
 		case c.Type == "DOUBLE" && !chosenNumber.MatchString(c.Name) && (!c.v.whole || saysWhat(c.Name)):
 			c.stops = max(time.Hour, afterPauses(pause))

@@ -165,7 +165,7 @@ func (a *analysis) alike(n, x, y *node) bool {
 	switch {
 	case x.known || y.known, replies.MatchString(x.text) || replies.MatchString(y.text), len(x.kids) > 0 && len(y.kids) > 0 && (channels.MatchString(x.text) || channels.MatchString(y.text)), !x.isID() && !y.isID() && (unitsDiffer(s, t) || measures.MatchString(unaccented(x.text)) != measures.MatchString(unaccented(y.text))):
 		return false
-	case x.saysItsKind() && y.saysItsKind(), x.standsApart(y), y.standsApart(x):
+	case x.saysItsKind() && y.saysItsKind(), x.standsApart(y), y.standsApart(x), otherKinds(x, y):
 		return false
 	case one != nil && other != nil:
 		each := x.parents > 1 && y.parents > 1 // each device has both: GPS/ALT and GPS/SPD
@@ -182,7 +182,7 @@ func (a *analysis) alike(n, x, y *node) bool {
 	common := 0
 	near := n.text != "" || n.variable || x.isID() && y.isID() // on the first level stand things that have nothing to do with each other
 	for path := range s {
-		if u := t[path]; u != nil && (u.keys == nil) == (s[path].keys == nil) && !otherKinds(x, y, path) && (near || strings.Trim(path, "/+") != "" || sameMembers(s[path].keys, u.keys, near)) {
+		if u := t[path]; u != nil && (u.keys == nil) == (s[path].keys == nil) && !otherMessages(x, y, path) && (near || strings.Trim(path, "/+") != "" || sameMembers(s[path].keys, u.keys, near)) {
 			common++
 		}
 	}
@@ -388,13 +388,17 @@ func (a *analysis) grouped(n *node, levels []level) (out []*node) {
 func withOddOnes(sets [][]*node) [][]*node {
 	for i, one := range sets {
 		k := one[0]
-		if len(one) > 1 || k.known || k.rest || !k.likeDevice() {
+		away := !slices.ContainsFunc(one, func(k *node) bool { return !k.isAway() })
+		if !away && (len(one) > 1 || k.known || k.rest || !k.likeDevice()) {
 			continue
 		}
 		if at := slices.IndexFunc(sets, func(set []*node) bool {
+			if away {
+				return k.mayReturnTo(set)
+			}
 			return len(set) > 1 && sameTopics(set[0].shapes(), k.shapes()) && (!k.hasValue() || set[0].hasValue() && set[0].valueKind() == k.valueKind()) && maps.Equal(allKeys(set[0].shapes()), allKeys(k.shapes()))
 		}); at >= 0 {
-			sets[at], sets[i] = append(sets[at], k), nil
+			sets[at], sets[i] = append(sets[at], one...), nil
 		}
 	}
 	return slices.DeleteFunc(sets, func(set []*node) bool { return set == nil })

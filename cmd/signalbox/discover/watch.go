@@ -29,6 +29,7 @@ type Watch struct {
 	mixed   map[string]bool // and those that have the values of all these
 	sql     string          // all that the folder says
 	sharing map[string]*sharing
+	turns   map[string]*turns
 	habits  map[string]*habit
 	steps   map[string]*degreeStep
 	shared  map[string]string // the same map as Found.Shared
@@ -37,8 +38,8 @@ type Watch struct {
 
 // NewWatch follows what the mappings of a folder read.
 func NewWatch(folder string, mappings []decode.Mapping) *Watch {
-	w := &Watch{Memory: Memory{Columns: map[string]*trait{}, Series: map[string]*series{}, Units: map[string]string{}},
-		sharing: map[string]*sharing{}, habits: map[string]*habit{}, steps: map[string]*degreeStep{}, shared: map[string]string{}, naming: map[string]bool{}, mixed: map[string]bool{}}
+	w := &Watch{Memory: Memory{Columns: map[string]*trait{}, Series: map[string]*series{}, Units: map[string]string{}, Mappings: len(mappings)},
+		sharing: map[string]*sharing{}, turns: map[string]*turns{}, habits: map[string]*habit{}, steps: map[string]*degreeStep{}, shared: map[string]string{}, naming: map[string]bool{}, mixed: map[string]bool{}}
 	w.Found.Scales, w.Found.Shared, w.Found.Changes = map[string]string{}, w.shared, map[string]string{}
 	var topics []string
 	for _, m := range mappings {
@@ -150,13 +151,18 @@ func (w *Watch) readings(m *recording.Message, b *column.Batch) {
 		if at := b.Cols[b.Schema.Time].Datum(row).I; b.Len == 1 && at != m.At.UnixNano() {
 			w.clock(b.Schema.Name, device, at, m.At.UnixNano(), numbers)
 		}
+		texts := ""
 		for i, f := range fields {
 			if !math.IsNaN(numbers[i]) {
 				w.number(b.Schema.Name, f.Name, device, numbers[i])
 			}
 			if v := b.Cols[i].Datum(row); names[i] && !v.Null {
 				w.name(b.Schema, f.Name, device, pulse{name: plainValue(text.Of(f.Type, v)), at: m.At, now: numbers})
+				texts += " " + text.Of(f.Type, v)
 			}
+		}
+		if b.Len == 1 {
+			w.nameless(b.Schema, device, texts, numbers)
 		}
 	}
 }

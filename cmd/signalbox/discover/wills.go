@@ -48,3 +48,29 @@ var (
 	ownLink    = lazy(`(^|_)online$|^(is_|device_|sensor_|node_)?connected$`)
 	ofPresence = lazy(`^((device|connection|link)_)?(state|status)$|^(connection|presence|availability|event)$`)
 )
+
+// isAway reports a name below which all messages say that nobody is there.
+func (n *node) isAway() bool {
+	if n.said || n.variable || n.rest || n.parents > 1 || !isID(n.text) && (isWord(n.text) || n.isOfProgram() || vague.MatchString(n.text) || ofAnySender.MatchString(lastPart(snake(n.text))) || ofBridge.MatchString(n.text)) {
+		return false
+	}
+	for _, s := range n.shapes() {
+		if s.plain == nil || s.keys != nil || len(s.plain.distinct) != 1 || !goneWord.MatchString(s.plain.first()) {
+			return false
+		}
+	}
+	return true
+}
+
+// mayReturnTo reports devices that have their readings on its topics. A mapping of its own would take its readings for texts when it is back.
+func (n *node) mayReturnTo(set []*node) bool {
+	if len(set) == 0 || len(set) == 1 && !sameStem(set[0].text, n.text) || set[0].isAway() || set[0].known {
+		return false
+	}
+	for path := range n.shapes() {
+		if set[0].shapes()[path] == nil {
+			return false
+		}
+	}
+	return true
+}

@@ -378,6 +378,7 @@ func (f *Findings) pageYAML() string {
 // ownPage shows what was added to a folder beside the pages that people have made.
 func (f *Findings) ownPage(b *strings.Builder) {
 	fmt.Fprintf(b, "  name: %s\n  title: %s\n", quote(f.page), quote(title(f.streams[0].name)))
+	beside(b, "  columns_of: ["+joined(f.streams, func(s *stream) string { return joined(s.objects(), quoteIf) })+"]", "#", "titles and limits of other pages do not count for these")
 	charts := "  charts:\n"
 	for _, s := range f.streams {
 		if c := s.main(); c != nil {

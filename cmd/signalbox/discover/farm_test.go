@@ -1,0 +1,50 @@
+package discover
+
+import (
+	"strings"
+	"testing"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/recording"
+)
+
+func TestWhatIsWrittenForAFarm(t *testing.T) {
+	once := func(topic, payload string, others ...string) []recording.Message {
+		return append([]recording.Message{{Topic: topic, Payload: []byte(payload), At: start}}, rounds(others...)...)
+	}
+	for name, c := range map[string]struct {
+		messages   []recording.Message
+		has, lacks string
+	}{
+		"a tank that is away":  {once("farm/tank/T9", "offline", `farm/tank/T1 {"temp":3.#,"level":90}`, `farm/tank/T2 {"temp":4.#,"level":80}`), "{tank}", `topic: "farm/tank/T9"`},
+		"two kinds":            {rounds(`farm/silo/S1 {"weight":840.#}`, `farm/silo/S2 {"weight":830.#}`, `farm/pump/W1 {"bar":3.#,"flow":40}`, `farm/pump/W2 {"bar":2.#,"flow":41}`), "stream: pump", "{site}"},
+		"one counts tenths":    {rounds(`farm/cold/M1 {"temp":-18#}`, `farm/cold/M2 {"temp":-18.#}`), "-180 on M1, and -18 on M2", "divide: 10}"},
+		"a short line":         {once("farm/soil/P1", "35.1;3.2;7.5", "farm/soil/P1 11.#;35.1;3.2;7.5", "farm/soil/P2 12.#;36.1;3.1;7.5"), "values: 4", "wrong columns"},
+		"a point of thousands": {rounds(`farm/silo/S1 {"weight":"12.63# kg","lid":"shut"}`), "is the point a decimal one", "no was taken"},
+		"hundreds beside it":   {rounds(`farm/silo/S1 {"weight":"1,00#"}`, `farm/silo/S2 {"weight":"99#"}`), "no was taken", "yes was taken"},
+		"recorded before sent": {rounds(`farm/van/V1 {"speed":3#.5,"recorded":OLD,"timestamp":NOW}`), `time: {from: "$.recorded"`, "name: recorded"},
+	} {
+		f, err := Find(c.messages, Options{Now: start})
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		if text := f.edgeYAML(); !strings.Contains(text, c.has) || strings.Contains(text, c.lacks) {
+			t.Errorf("%s: want %q, and not %q:\n%s", name, c.has, c.lacks, text)
+		}
+	}
+}
+
+// A second device without a name is noticed. That other devices are added does not end the notice; saving the file as it is does.
+func TestANoticeOutlastsAnAddition(t *testing.T) {
+	of := func(name string) decode.Mapping {
+		return decode.Mapping{Topic: name, Format: "text", Stream: name, Columns: []decode.Column{{Name: "temperature", From: "$", Type: "DOUBLE"}}}
+	}
+	w := NewWatch(t.TempDir(), []decode.Mapping{of("eggs")})
+	w.See(rounds("eggs 37.#", "eggs 30.#"))
+	for want, list := range [][]decode.Mapping{{of("eggs")}, {of("eggs"), of("barn")}} {
+		next := NewWatch(t.TempDir(), list)
+		if next.Recall(&w.Memory, true); len(next.Changes()) != want {
+			t.Errorf("with %d mappings: %q", len(list), next.Changes())
+		}
+	}
+}
