@@ -112,7 +112,7 @@ func (b *brokerFlags) findNew(talk *dialog, have discover.Have, fresh, heard []r
 	}
 	made := ""
 	if members != nil {
-		made = ", but " + strings.Join(members.Streams(), ", ")
+		made = ". It makes " + strings.Join(members.Streams(), ", ")
 		found, opt.Taken = append(found, members), append(opt.Taken, members.Streams()...)
 		b.set = slices.DeleteFunc(slices.Clone(b.set), members.Took)
 		maps.DeleteFunc(b.keys, func(stream string, _ []string) bool { return slices.Contains(members.Streams(), stream) })
