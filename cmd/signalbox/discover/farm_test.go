@@ -19,7 +19,7 @@ func TestWhatIsWrittenForAFarm(t *testing.T) {
 		"a tank that is away":  {once("farm/tank/T9", "offline", `farm/tank/T1 {"temp":3.#,"level":90}`, `farm/tank/T2 {"temp":4.#,"level":80}`), "{tank}", `topic: "farm/tank/T9"`},
 		"two kinds":            {rounds(`farm/silo/S1 {"weight":840.#}`, `farm/silo/S2 {"weight":830.#}`, `farm/pump/W1 {"bar":3.#,"flow":40}`, `farm/pump/W2 {"bar":2.#,"flow":41}`), "stream: pump", "{site}"},
 		"one counts tenths":    {rounds(`farm/cold/M1 {"temp":-18#}`, `farm/cold/M2 {"temp":-18.#}`), "-180 on M1, and -18 on M2", "divide: 10}"},
-		"a short line":         {once("farm/soil/P1", "35.1;3.2;7.5", "farm/soil/P1 11.#;35.1;3.2;7.5", "farm/soil/P2 12.#;36.1;3.1;7.5"), "values: 4", "wrong columns"},
+		"a short line":         {once("farm/soil/P1", "35.1;3.2;7.5", "farm/soil/P1 11.#;35.1;3.2;7.5", "farm/soil/P2 12.#;36.1;3.1;7.5"), "\n    values: 4", "wrong columns"},
 		"a point of thousands": {rounds(`farm/silo/S1 {"weight":"12.63# kg","lid":"shut"}`), "is the point a decimal one", "no was taken"},
 		"hundreds beside it":   {rounds(`farm/silo/S1 {"weight":"1,00#"}`, `farm/silo/S2 {"weight":"99#"}`), "no was taken", "yes was taken"},
 		"recorded before sent": {rounds(`farm/van/V1 {"speed":3#.5,"recorded":OLD,"timestamp":NOW}`), `time: {from: "$.recorded"`, "name: recorded"},
@@ -45,6 +45,37 @@ func TestANoticeOutlastsAnAddition(t *testing.T) {
 		next := NewWatch(t.TempDir(), list)
 		if next.Recall(&w.Memory, true); len(next.Changes()) != want {
 			t.Errorf("with %d mappings: %q", len(list), next.Changes())
+		}
+	}
+}
+
+func TestAlertsAndPageOfBarns(t *testing.T) {
+	will := recording.Message{Topic: "farm/barn/B9/status", Payload: []byte("offline"), At: start, Retained: true}
+	heard := rounds("farm/barn/B1/temperature 14.5", "farm/barn/B1/status online", "farm/barn/B2/temperature 13.#", "farm/barn/B2/status online")
+	f, err := Find(append([]recording.Message{will}, heard...), Options{Now: start})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.page = "added"
+	text := f.rulesYAML() + f.pageYAML()
+	for _, want := range []string{"temperature_time > INTERVAL 5 MINUTES", "WHERE temperature IS NOT NULL)", "columns_of: [barn, barn_now, barn_minutes]"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is not in:\n%s", want, text)
+		}
+	}
+}
+
+func TestANewDeviceWithAnotherScale(t *testing.T) {
+	for bar, want := range map[float64]int{3200: 1, 4: 0} {
+		w := NewWatch(t.TempDir(), nil)
+		for range calmReadings {
+			w.number("pump", "pressure", "old", 3.2)
+		}
+		for range calmReadings {
+			w.number("pump", "pressure", "new", bar)
+		}
+		if len(w.Scales()) != want {
+			t.Errorf("%v beside 3.2: %q", bar, w.Scales())
 		}
 	}
 }

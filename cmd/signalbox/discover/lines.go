@@ -150,5 +150,5 @@ func (a *analysis) leaveShortLines(g *group) {
 		return
 	}
 	g.samples = full
-	a.note("%s: lines with fewer than %d values are refused and counted, since nobody knows which are missing. If it is always the last ones, take values out of the mapping in %s", topic, most, edgeFile)
+	a.note("%s: lines with fewer than %d values are refused and counted, since nobody knows which are missing. If it is always the last ones, delete the line `values: %[2]d` in %s", topic, most, edgeFile)
 }
