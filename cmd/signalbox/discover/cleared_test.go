@@ -48,7 +48,7 @@ func TestANewNameFollowsAnEmptyMessage(t *testing.T) {
 			case word == "start":
 				old := w
 				w = NewWatch(folder, mappings)
-				w.Recall(&old.Memory, false)
+				w.Recall(&old.Memory, editOfAll(false))
 			default:
 				if !empty {
 					m.Payload = []byte(cmp.Or(map[byte]string{'!': `{"t":21.6}`, '?': `{"on":true}`}[word[len(word)-1]], `{"t":21.5}`))

@@ -40,15 +40,40 @@ func (c *trait) see(v *series) {
 	}
 }
 
-// Recall continues where another Watch ended. A column that is calculated in another way begins anew. answered says that a person has
-// seen to what was found, which ends it, except in some streams.
-func (w *Watch) Recall(old *Memory, answered bool, except ...string) {
-	ends := func(about, _ string) bool {
-		return answered && !slices.ContainsFunc(strings.Fields(about), func(word string) bool {
-			stream, _, _ := strings.Cut(word, ".")
-			return slices.Contains(except, stream)
-		})
+// Edit says whether a person has changed how a column of a stream is read.
+type Edit func(stream, column string) bool
+
+// These stand for a column there: anything in the mappings of the stream, and which rows they take.
+const (
+	AnyPart = "*"
+	ItsRows = "[]"
+)
+
+// answered reports an edit of what a notice is about. That is a column, a stream, or a value that a topic describes.
+func (w *Watch) answered(about string, edited Edit) bool {
+	subject := about
+	if kind, rest, has := strings.Cut(about, " of "); has && !strings.Contains(kind, ".") { // sign of shop.t1
+		subject = rest
 	}
+	first, _, _ := strings.Cut(subject, " ")
+	if stream, column, _ := strings.Cut(first, "."); edited(stream, column) {
+		return true
+	}
+	at := strings.LastIndex(about, " of ")
+	return at >= 0 && w.Units[strings.TrimPrefix(about, "unit of ")] != "" && slices.ContainsFunc(w.mappings, func(m decode.Mapping) bool {
+		return hasTopic(&m, about[at+len(" of "):]) && edited(m.Stream, AnyPart)
+	})
+}
+
+func hasTopic(m *decode.Mapping, topic string) bool {
+	topics, _ := decode.ParseTopics([]string{m.Topic}) // the agent says what is wrong with it
+	return topics.Has(topic)
+}
+
+// Recall continues where another Watch ended. A column that is calculated in another way begins anew. An edit ends what was found about
+// that which it changes.
+func (w *Watch) Recall(old *Memory, edited Edit) {
+	ends := func(about, _ string) bool { return w.answered(about, edited) }
 	for who, v := range old.Series {
 		name, device, _ := strings.Cut(who, " of ")
 		w.topics.recall(device)
@@ -71,9 +96,9 @@ func (w *Watch) Recall(old *Memory, answered bool, except ...string) {
 	maps.Copy(w.Found.Scales, old.Found.Scales)
 	maps.Copy(w.Found.Shared, old.Found.Shared)
 	maps.Copy(w.Found.Changes, old.Found.Changes)
-	for _, found := range []map[string]string{w.Found.Scales, w.Found.Shared, w.Found.Changes} {
-		maps.DeleteFunc(found, ends)
-	}
+	maps.DeleteFunc(w.Found.Scales, ends)
+	maps.DeleteFunc(w.Found.Changes, ends)
+	maps.DeleteFunc(w.Found.Shared, func(stream, _ string) bool { return edited(stream, ItsRows) })
 	for who := range old.Found.Scales {
 		if ends(who, "") {
 			delete(w.Units, who)

@@ -149,14 +149,11 @@ func addBirth(out map[string][]entity, m recording.Message) {
 
 // unitOfOthers notes a birth whose metric has another unit than that of the first device which fills the same column.
 func (w *Watch) unitOfOthers(topic string, e entity) {
-	at := slices.IndexFunc(w.births, func(m decode.Mapping) bool {
-		topics, _ := decode.ParseTopics([]string{m.Topic}) // the agent says what is wrong with it
-		return topics.Has(topic)
-	})
+	at := slices.IndexFunc(w.mappings, func(m decode.Mapping) bool { return m.Format == "sparkplug" && hasTopic(&m, topic) })
 	if at < 0 {
 		return
 	}
-	of := e.path + " in " + w.births[at].Stream
+	of := e.path + " in " + w.mappings[at].Stream
 	if first, known := w.Units[of]; !known {
 		w.Units[of] = e.unit
 	} else if first != e.unit {

@@ -22,21 +22,21 @@ const maxWatched = 50_000
 // Watch follows the readings of devices.
 type Watch struct {
 	Memory
-	decoder *decode.Decoder
-	read    decode.Topics
-	births  []decode.Mapping // those of Sparkplug B
-	keys    map[string][]string
-	naming  map[string]bool // columns that say what is measured, as stream.column
-	mixed   map[string]bool // and those that have the values of all these
-	sql     string          // all that the folder says
-	sharing map[string]*sharing
-	given   givenNames
-	topics  topicsHeard
-	turns   map[string]*turns
-	habits  map[string]*habit
-	steps   map[string]*degreeStep
-	shared  map[string]string // the same map as Found.Shared
-	beyond  int               // readings of values that found no room
+	decoder  *decode.Decoder
+	read     decode.Topics
+	mappings []decode.Mapping
+	keys     map[string][]string
+	naming   map[string]bool // columns that say what is measured, as stream.column
+	mixed    map[string]bool // and those that have the values of all these
+	sql      string          // all that the folder says
+	sharing  map[string]*sharing
+	given    givenNames
+	topics   topicsHeard
+	turns    map[string]*turns
+	habits   map[string]*habit
+	steps    map[string]*degreeStep
+	shared   map[string]string // the same map as Found.Shared
+	beyond   int               // readings of values that found no room
 }
 
 // NewWatch follows what the mappings of a folder read.
@@ -44,12 +44,10 @@ func NewWatch(folder string, mappings []decode.Mapping) *Watch {
 	w := &Watch{Memory: Memory{Columns: map[string]*trait{}, Series: map[string]*series{}, Units: map[string]string{}, Words: map[string]*wording{}},
 		sharing: map[string]*sharing{}, turns: map[string]*turns{}, habits: map[string]*habit{}, steps: map[string]*degreeStep{}, shared: map[string]string{}, naming: map[string]bool{}, mixed: map[string]bool{}}
 	w.Found.Scales, w.Found.Shared, w.Found.Changes = map[string]string{}, w.shared, map[string]string{}
-	w.topics.last = map[string]uint64{}
+	w.mappings, w.topics.last = mappings, map[string]uint64{}
 	var topics []string
 	for _, m := range mappings {
-		if topics = append(topics, m.Topic); m.Format == "sparkplug" {
-			w.births = append(w.births, m)
-		}
+		topics = append(topics, m.Topic)
 		for _, name := range nameColumns(&m) {
 			w.naming[m.Stream+"."+name] = true
 		}

@@ -211,7 +211,7 @@ func TestTemperaturesInTenths(t *testing.T) {
 				if text, err := json.Marshal(w.Memory); err != nil || json.Unmarshal(text, &kept) != nil {
 					t.Fatal(err)
 				}
-				next.Recall(&kept, true)
+				next.Recall(&kept, editOfAll(true))
 			}
 			w = next
 			for _, one := range strings.Fields(start) {
@@ -259,7 +259,7 @@ func TestRemovedDevicesAreForgotten(t *testing.T) {
 	w.number("room", "temperature", "a", 21.5)
 	w.Now += int64(seriesKept.Seconds()) + 1
 	w.number("room", "temperature", "b", 21.5)
-	if next.Recall(&w.Memory, false); len(next.Series) != 1 {
+	if next.Recall(&w.Memory, editOfAll(false)); len(next.Series) != 1 {
 		t.Error(next.Series)
 	}
 }
@@ -328,7 +328,7 @@ func TestAStateInOtherWords(t *testing.T) {
 				t.Fatal(err)
 			}
 			w = NewWatch(folder, mappings)
-			w.Recall(&old, false)
+			w.Recall(&old, editOfAll(false))
 			w.See([]recording.Message{{Topic: "door", Payload: []byte(text), At: start}})
 		}
 		if got := strings.Join(w.Changes(), "; "); !strings.Contains(got, want) || (got == "") != (want == "") {
@@ -348,6 +348,22 @@ func TestOneNameTwiceInAList(t *testing.T) {
 		w.See(rounds(`gw {"tanks":[{"id":"T1","t":12.#},{"id":"` + second + `","t":3.#}]}`))
 		if got := fmt.Sprint(w.Changes()); strings.Contains(got, "as if two devices") != (second == "T1") {
 			t.Error(second, got)
+		}
+	}
+}
+
+func editOfAll(is bool) Edit { return func(_, _ string) bool { return is } }
+
+func TestAnEditEndsWhatItIsAbout(t *testing.T) {
+	mappings := []decode.Mapping{{Topic: "shop/+", Format: "text", Stream: "shop", Columns: []decode.Column{{Name: "t", From: "$"}}}}
+	for about, want := range map[string]bool{
+		"shop.t of shop/a": true, "sign of shop.t": true, aboutWords + "shop.t of shop/a": true, "clock of shop shop/a": true, "$.t of shop/a": true, "unit of $.t of shop/a": true,
+		"shop.h of shop/a": false, "no value of shop.h": false, "degrees of oven.t of shop": false, "key of oven": false, "$.t of oven/a": false,
+	} {
+		w := NewWatch(t.TempDir(), mappings)
+		w.Units = map[string]string{"$.t of shop/a": "W", "$.t of oven/a": "W"}
+		if got := w.answered(about, func(stream, column string) bool { return stream == "shop" && column != "h" }); got != want {
+			t.Errorf("%s: %v", about, got)
 		}
 	}
 }

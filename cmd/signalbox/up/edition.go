@@ -6,22 +6,37 @@ import (
 	"fmt"
 	"slices"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/edge/decode"
 )
 
 // edition is what edge.yaml says, as hashes. It tells an edit that answers the notices from one that is about something else.
 type edition struct {
-	File     string   // its stamp
-	Whole    string   // its text
-	Mappings []string // how each reads messages
+	File  string              // its stamp
+	Whole string              // its text
+	Parts map[string][]string // how each mapping reads a column, by STREAM.COLUMN
 }
 
 func editionOf(stamp string, text []byte, mappings []decode.Mapping) edition {
-	e := edition{File: stamp, Whole: hashOf(text)}
+	e := edition{File: stamp, Whole: hashOf(text), Parts: map[string][]string{}}
 	for _, m := range mappings {
-		e.Mappings = append(e.Mappings, readingOf(m))
+		note := func(part string, of decode.Mapping) {
+			e.Parts[m.Stream+"."+part] = append(e.Parts[m.Stream+"."+part], readingOf(of))
+		}
+		note(discover.AnyPart, m)
+		rows := rowsOf(m)
+		note(discover.ItsRows, rows)
+		for i, c := range m.Columns {
+			rows.Columns = m.Columns[i : i+1]
+			note(c.Name, rows)
+		}
 	}
 	return e
+}
+
+// rowsOf is what a mapping says for all its columns.
+func rowsOf(m decode.Mapping) decode.Mapping {
+	return decode.Mapping{Topic: m.Topic, Format: m.Format, Separator: m.Separator, Encoding: m.Encoding, Rows: m.Rows, Where: m.Where, Schema: m.Schema, Message: m.Message}
 }
 
 // readingOf is the hash of a mapping, whatever it calls the devices.
@@ -38,25 +53,29 @@ func hashOf(v any) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(text))
 }
 
-// answers reports that a person has changed a mapping since, or has saved the file as it was. New names, topics and mappings say
-// nothing about what was found.
-func (e edition) answers(before edition) bool {
-	changed := slices.ContainsFunc(before.Mappings, func(m string) bool { return !slices.Contains(e.Mappings, m) })
-	return changed || e.File != before.File && e.Whole == before.Whole
-}
-
-// untouched are the streams that an edit was not about. A file that is saved as it was is about all.
-func (e edition) untouched(before edition, mappings []decode.Mapping) []string {
-	return slices.DeleteFunc(streams(mappings), func(stream string) bool {
-		return e.Whole == before.Whole || slices.ContainsFunc(mappings, func(m decode.Mapping) bool {
-			return m.Stream == stream && !slices.Contains(before.Mappings, readingOf(m))
-		})
-	})
+// edited makes a test for the parts that a person has changed since. A file that is saved as it was is about all. New names, topics
+// and mappings are about none.
+func (e edition) edited(before edition) discover.Edit {
+	differs := func(part string) bool {
+		return slices.ContainsFunc(before.Parts[part], func(hash string) bool { return !slices.Contains(e.Parts[part], hash) })
+	}
+	return func(stream, column string) bool {
+		part := stream + "." + column
+		switch {
+		case before.Parts[stream+"."+discover.AnyPart] == nil: // of line protocol, whose mappings name no stream
+			part = "." + discover.AnyPart
+		case before.Parts[part] == nil:
+			part = stream + "." + discover.AnyPart
+		}
+		return differs(part) || e.File != before.File && e.Whole == before.Whole
+	}
 }
 
 // added are the topics of the mappings that it lacked. With toOldStreams, only of those that fill a stream which it had.
 func (e edition) added(mappings []decode.Mapping, toOldStreams bool) decode.Topics {
-	had := func(m decode.Mapping) bool { return slices.Contains(e.Mappings, readingOf(m)) }
+	had := func(m decode.Mapping) bool {
+		return slices.Contains(e.Parts[m.Stream+"."+discover.ItsRows], readingOf(rowsOf(m)))
+	}
 	var list []string
 	for _, m := range mappings {
 		if !had(m) && (!toOldStreams || slices.ContainsFunc(mappings, func(o decode.Mapping) bool { return o.Stream == m.Stream && had(o) })) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/edge"
 	"signalbox/edge/decode"
 	"signalbox/engine/text"
@@ -39,11 +40,11 @@ type example struct {
 
 // kept is what still holds for the agent of other mappings. New ones end the faults of their topics.
 func (l *leftOut) kept(before, now edition, mappings []decode.Mapping) (out leftOut) {
-	if now.answers(before) {
-		return out
-	}
-	topics := before.added(mappings, false)
+	topics, edited := before.added(mappings, false), now.edited(before)
 	for _, f := range l.faults {
+		if edited(f.Stream, f.Column) || f.refused && edited(f.Stream, discover.AnyPart) {
+			continue
+		}
 		if f.examples = slices.DeleteFunc(f.examples, func(x example) bool { return topics.Has(x.Topic) }); len(f.examples) > 0 {
 			f.count, out.faults = 0, append(out.faults, f)
 		}

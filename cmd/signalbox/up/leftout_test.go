@@ -127,3 +127,16 @@ func TestAFaultOutlastsAnAddition(t *testing.T) {
 	save("unchanged", old...)
 	f.after(time.Second, "", "booting")
 }
+
+func TestAFaultEndsWithAnEditOfItsColumn(t *testing.T) {
+	with := func(unit string) []decode.Mapping {
+		return []decode.Mapping{{Topic: "a", Stream: "a", Columns: []decode.Column{{Name: "x", Unit: unit}, {Name: "y"}}}, {Topic: "b", Stream: "b", Columns: []decode.Column{{Name: "x"}}}}
+	}
+	for about, stays := range map[string]bool{"a.x": false, "a.y": true, "a.": false, "b.x": true, "b.": true} {
+		stream, column, _ := strings.Cut(about, ".")
+		l := leftOut{faults: []*fault{{Fault: decode.Fault{Stream: stream, Column: column}, refused: column == "", examples: make([]example, 1)}}}
+		if l = l.kept(editionOf("1", nil, with("W")), editionOf("2", []byte("kW"), with("kW")), with("kW")); len(l.faults) > 0 != stays {
+			t.Errorf("%s: %d faults", about, len(l.faults))
+		}
+	}
+}

@@ -49,7 +49,7 @@ func recall(cfg *edge.Config, file edition, w *discover.Watch, now time.Time) *m
 		m.Heard = nil
 	}
 	if m.Watch != nil && len(cfg.Watch) > 0 {
-		w.Recall(m.Watch, file.answers(m.edition), file.untouched(m.edition, cfg.Mappings)...)
+		w.Recall(m.Watch, file.edited(m.edition))
 		w.Mended(m.added(cfg.Mappings, true))
 	}
 	names, split := namesOf(cfg.Mappings)

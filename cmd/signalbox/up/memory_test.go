@@ -70,7 +70,14 @@ func TestANoticeOutlastsAnEditOfSomethingElse(t *testing.T) {
 		"a new member gets a stream":  {func(c *edge.Config) { m := own("P1"); m.Stream += "_more"; c.Mappings = append(c.Mappings, m) }, true},
 		"the mapping is mended":       {func(c *edge.Config) { c.Mappings[0].Columns[1].Divide = 0.001 }, false},
 		"another stream is mended":    {func(c *edge.Config) { c.Mappings[len(c.Mappings)-1].Columns[1].Divide = 10 }, true},
-		"nothing is changed":          {func(*edge.Config) {}, false},
+		"another column is mended":    {func(c *edge.Config) { c.Mappings[0].Columns[0].Required = true }, true},
+		"the time is mended":          {func(c *edge.Config) { c.Mappings[0].Time.From = "$.ts" }, true},
+		"a column is added": {func(c *edge.Config) {
+			m := &c.Mappings[0]
+			m.Columns = append(m.Columns, decode.Column{Name: "on", From: "$.on"})
+		}, true},
+		"other rows are taken": {func(c *edge.Config) { c.Mappings[0].Where = "@.on" }, false},
+		"nothing is changed":   {func(*edge.Config) {}, false},
 	} {
 		cfg := plugs(func(c *edge.Config) { c.DataDir = t.TempDir() })
 		oven := own("oven")
