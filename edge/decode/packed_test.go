@@ -85,3 +85,12 @@ func TestOneElementOfXMLIsAList(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestNumbersAsKeysOfMessagePack(t *testing.T) {
+	for payload, want := range map[string]int{"\x81\x01\x91\x81\xff\x07": 1, "\x81\xa11\x91\x81\xd0\xff\x07": 1, "\x81\x90\x07": 0, "\xdf\xff\xff\xff\xff\x01": 0} {
+		d := newDecoder(t, Mapping{Topic: "x", Format: "msgpack", Stream: "s", Time: Time{From: "received"}, Columns: []Column{{Name: "v", From: "$['1'][0]['-1']", Type: "BIGINT"}}})
+		if ok, bad := decode(d, "x", payload); ok != want || bad != 1-want || ok == 1 && !strings.HasSuffix(rows(d), " v=7\n") {
+			t.Errorf("%q: %d readings, %d refused", payload, ok, bad)
+		}
+	}
+}

@@ -48,11 +48,46 @@ var cborReader = func() cbor.DecMode {
 func fromCBOR(payload []byte) (v any, err error) { return v, cborReader.Unmarshal(payload, &v) }
 
 func fromMsgpack(payload []byte) (any, error) {
-	v, rest, err := msgp.ReadIntfBytes(payload)
+	v, rest, err := nextMsgpack(payload, 0)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes are left over", len(rest))
 	}
 	return v, err
+}
+
+// nextMsgpack reads one value. The library takes only texts for keys, and small devices number their members.
+func nextMsgpack(b []byte, depth int) (any, []byte, error) {
+	kind, header, each := msgp.NextType(b), msgp.ReadArrayHeaderBytes, uint64(1)
+	switch {
+	case depth > MaxDepth:
+		return nil, b, fmt.Errorf("nested deeper than %d", MaxDepth)
+	case kind == msgp.MapType:
+		header, each = msgp.ReadMapHeaderBytes, 2
+	case kind != msgp.ArrayType:
+		return msgp.ReadIntfBytes(b)
+	}
+	n, b, err := header(b)
+	list := []any{}
+	for err == nil && uint64(len(list)) < each*uint64(n) { // it grows with what is there, not with what the header claims
+		var v any
+		v, b, err = nextMsgpack(b, depth+1)
+		list = append(list, v)
+	}
+	if err != nil || kind == msgp.ArrayType {
+		return list, b, err
+	}
+	members := make(map[string]any, n)
+	for i := 0; i < len(list); i += 2 {
+		switch key := list[i].(type) {
+		case []byte:
+			members[string(key)] = list[i+1]
+		case string, int64, uint64:
+			members[fmt.Sprint(key)] = list[i+1]
+		default:
+			return nil, b, errors.New("a key is neither a text nor a whole number")
+		}
+	}
+	return members, b, nil
 }
 
 // plainOf makes values that JSON has: keys are texts, bytes are text or hexadecimal, and what is no number is null.
