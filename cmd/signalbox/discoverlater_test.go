@@ -61,3 +61,25 @@ func TestASecondRunAsksBeforeItDropsAFlag(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAddedAlarmEndsWithItsLack(t *testing.T) {
+	folder := filepath.Join(t.TempDir(), "dairy")
+	discoverTanks(t, folder)
+	shown, rows := added(t, folder, strings.Replace(twoTanks, `"litres":2400`, `"litres":2400,"temp_alarm":true`, 1))
+	if got := rows("SELECT id FROM tanks_more_now WHERE NOT temp_alarm"); !strings.Contains(got, "T1") || strings.Contains(got, "T2") {
+		t.Error(got, shown)
+	}
+}
+
+func TestANewNameIsOfferedTheColumnOfItsKind(t *testing.T) {
+	old := []string{`works/m1 {"temperature":150.5,"bar":4.5,"hours":12}`, `works/m2 {"dough_temp":24.5,"speed":100.5,"hours":30}`}
+	for _, name := range []string{"DoughTemp", "bowl_temp"} {
+		folder := filepath.Join(t.TempDir(), "works")
+		if shown, failure := command(t, "discover", recorded(t, old), folder); failure != "" {
+			t.Fatal(shown, failure)
+		}
+		if shown, _ := added(t, folder, old[0], old[1], `works/m3 {"`+name+`":25.5,"speed":90.5,"hours":7}`); !strings.Contains(shown, "first($.dough_temp, $."+name) {
+			t.Error(shown)
+		}
+	}
+}

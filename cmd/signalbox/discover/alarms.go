@@ -89,7 +89,24 @@ func (s *stream) findAlong(e *evidence) {
 		for row := 0; c.along && row < len(e.codes[main]); row++ {
 			c.along = e.codes[main][row] == 0 || e.codes[i][row] != 0
 		}
+		c.along = c.along || i != main && c.When == nil && s.isAlarm(c) && c.v.onlyYes() && s.comesWhileOn(e, i, main)
 	}
+}
+
+func (s *values) onlyYes() bool {
+	return len(s.distinct) == 1 && (plainValue(s.first()) == "true" || plainValue(s.first()) == "1")
+}
+
+// comesWhileOn reports an alarm that some readings lack, and that a device says again with its next one.
+func (s *stream) comesWhileOn(e *evidence, alarm, main int) bool {
+	lacks, again := false, false
+	for _, rows := range e.inOrder(s.keyPlaces(), main) {
+		for i, row := range rows {
+			lacks = lacks || e.codes[alarm][row] == 0
+			again = again || i > 0 && e.codes[alarm][row] != 0 && e.codes[alarm][rows[i-1]] != 0
+		}
+	}
+	return lacks && again
 }
 
 // alarms are such columns. One that was on already may mean that the device is armed, so its rule waits for a person.
@@ -138,6 +155,36 @@ func (s *stream) alarmRules(b *strings.Builder, taken map[string]int) {
 	sure, raised := s.alarms()
 	write(sure, false, "The device itself reports an alarm.")
 	write(raised, true, "This was on while discover listened. If it is an alarm, take the # away:")
+}
+
+// Words by which a machine says that it has a fault, and those that take them back.
+const (
+	faultWords = `'(?i)(^|[^a-z])(fault(ed|y)?|error|alarm|fail(ed|ure)?|tripped|e.?stop|emergency.?stop|st(ö|oe)rung|fehler)([^a-z]|$)'`
+	overWords  = `'(?i)(^|[^a-z])(no|not|none|keine?|ok|off|free|clear(ed)?|reset|test)([^a-z]|$)'`
+)
+
+// machineState are columns that say what a machine does.
+var machineState = lazy(`(^|_)(state|status|zustand)$`)
+
+// faultRules writes a rule for each of them. Nobody knows all words of a machine that is well, so it asks for those of one that is not.
+func (s *stream) faultRules(b *strings.Builder, taken map[string]int) {
+	if s.isCommand() || s.hasSettings() {
+		return
+	}
+	for i, n := 0, 0; i < len(s.columns) && n < maxInRule; i++ {
+		c := &s.columns[i]
+		if c.Type != "STRING" || c.key || c.text || c.v.words == 0 || !machineState.MatchString(c.Name) || aboutAlarm.MatchString(c.Name) || !templateName.MatchString(c.Name) {
+			continue
+		}
+		if s.main() == nil && !s.extends() || c.saysOnline() || s.isAlarm(c) || len(c.v.distinct) == 1 && s.isWell(c) { // the last three have rules
+			continue
+		}
+		n++
+		b.WriteString("\n      # A state is a word for a fault. If your devices have others, add them.\n")
+		rule(b, false, "alert: "+s.alertName(c, "Fault", taken), "from: "+quoteIf(sql.QuoteName(s.name+nowTable)),
+			"expr: "+quote(fmt.Sprintf("coalesce(%s RLIKE %s AND %[1]s NOT RLIKE %[3]s, false)", sql.QuoteName(c.Name), faultWords, overWords)), s.by(),
+			"annotations: {summary: "+quote(s.label()+": "+snake(c.Name)+" is {{ $labels."+c.Name+" }}")+"}")
+	}
 }
 
 // raisedAlarms names those whose rules wait.

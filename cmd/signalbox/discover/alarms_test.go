@@ -29,6 +29,12 @@ func TestAlarmsOfDevices(t *testing.T) {
 		{`shop/f1 {"temp":4.#,"error_code":0}`, `shop/f1 {"temp":4.5,"error_code":17}`, "ShopStatus"},
 		{`shop/f1 {"pressure":8.#,"units":{"pressure":"bar"}}`, `shop/f1 {"pressure":116.5,"units":{"pressure":"psi"}}`, "ShopUnit"},
 		{`shop/f1 [NOW,240.#,180.#,35.#]`, fmt.Sprintf(`shop/f1 [%d,180.5,35.5]`, start.Add(2*time.Hour).Unix()), "ShopList"},
+		{`air/c1 {"pressure":8.#,"status":"running"}`, `air/c1 {"pressure":8.5,"status":"Fault 12"}`, "AirStatusFault"},
+		{`air/c1 {"pressure":8.#,"status":"running"}`, `air/c1 {"pressure":8.5,"status":"default"}`, ""},
+		{`air/c1 {"pressure":8.#,"motor":{"state":"IDLE"}}`, `air/c1 {"pressure":8.5,"motor":{"state":"NO_ERROR"}}`, ""},
+		{"air/c1/pressure 8.#\nair/c1/state RUN", "air/c1/pressure 8.5\nair/c1/state TRIPPED", "AirStateFault"},
+		{`vfd/d1 {"start":100,"registers":[50#,12#]}`, `vfd/d1 {"start":200,"registers":[7,31000]}`, "VfdShared"},
+		{`vfd/d1 {"fc":3,"value":50#}`, `vfd/d1 {"fc":4,"value":7}`, "VfdShared"},
 		{`shop/s1 {"water_leak":false,"battery_low":false}`, `shop/s1 {"water_leak":true}`, "ShopWaterLeakOn"},
 		{"saw/s1/rpm 90#\nsaw/s1/estop 0", "saw/s1/estop 1\nsaw/s1/rpm 0", "SawEstopOn"},
 		{`shop/f1 {"temp":4.#,"alarm_enabled":false,"smoke":0}`, `shop/f1 {"temp":4.5,"alarm_enabled":true,"smoke":3}`, ""},
@@ -171,6 +177,15 @@ func TestSmokeInWordsEndsOnlyWhenThatIsSaid(t *testing.T) {
 	for then, want := range map[string]string{`{"temp":4.5}`: "ShopSmokeAlarmOn", `{"temp":4.5,"smoke_alarm":"none"}`: ""} {
 		f := afterwards(t, rounds(`shop/f1 {"temp":4.#,"smoke_alarm":"none"}`), `shop/f1 {"temp":9.5,"smoke_alarm":"smoke"}`, "shop/f1 "+then)
 		if have := activeRules(f); have != want {
+			t.Errorf("%s: %q", then, have)
+		}
+	}
+}
+
+func TestAnAlarmThatWasNeverOffEndsWithItsLack(t *testing.T) {
+	heard := rounds(`shop/f1 {"temp":4.#,"leak":true}`, `shop/f2 {"temp":5.#}`)
+	for then, want := range map[string]string{`{"temp":4.5}`: "", `{"temp":4.5,"leak":true}`: "ShopLeakOn"} {
+		if have := activeRules(afterwards(t, heard, "shop/f1 "+then, `shop/f2 {"temp":5.5}`)); have != want {
 			t.Errorf("%s: %q", then, have)
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"signalbox/edge/decode"
-	"signalbox/engine/sql"
 )
 
 // A time that a device says and its readings do not get is found by what it shows, however it is called and written.
@@ -95,14 +94,8 @@ func (s *stream) clockWithin(value *col) string {
 	}
 	for _, c := range s.columns {
 		member, beside := strings.CutPrefix(c.From, value.From[:at])
-		if !beside || !timeNames.MatchString(snake(member)) || !c.v.run() {
-			continue
-		}
-		switch name := sql.QuoteName(c.Name); {
-		case c.Type == "STRING" && withZone.MatchString(c.v.first()), c.Type == "DOUBLE" && c.v.hi < 1e11:
-			return "try_cast(" + name + " AS TIMESTAMP)"
-		case c.Type == "DOUBLE" && c.v.hi < 1e14:
-			return "try_cast(" + name + " / 1000 AS TIMESTAMP)"
+		if beside && timeNames.MatchString(snake(member)) && c.v.run() && c.asTime() != "" {
+			return c.asTime()
 		}
 	}
 	return ""
@@ -151,6 +144,9 @@ func (s *stream) aside(e *evidence, unreadable []string) string {
 		better := measuredTime.MatchString(c.Name) && !measured
 		switch {
 		case list == nil && c.Type == "DOUBLE" && (!timed && ageName.MatchString(c.Name) && c.v.hi > 60 || !measured && ageOfReading.MatchString(c.Name) && c.v.hi > 5):
+			if heard, _ := s.heardBeside(s.main()); heard != "" {
+				return fmt.Sprintf("%s: %s (%s) seems to say how old the values are. %s shows that; means go by the time of the message", s.name, c.Name, short(c.v.hi), s.main().Name+ownTime)
+			}
 			return fmt.Sprintf("%s: %s (%s) seems to say how old the values are, and their time does not show that. If that matters, let the sender write seconds since 1970 into each message", s.name, c.Name, short(c.v.hi))
 		case timed && !better, c.apart, len(c.v.times) == 0, len(c.v.distinct) < 2 && !e.brief:
 		case len(s.tables) == 1 && c.From != "" && c.From == s.tables[0].time.From: // it is the time

@@ -314,3 +314,10 @@ func TestAListOfFaultsMayBeEmpty(t *testing.T) {
 		}
 	}
 }
+
+func TestAProbeThatSaidZeroOnceIsListed(t *testing.T) {
+	heard := append(rounds("pump/p1/return_temperature 0.000")[:1], rounds("pump/p1/flow_temperature 35.#")...)
+	if list := found(t, heard, Options{}).Unchanged; len(list) != 1 || !strings.Contains(list[0], "return_temperature (0)") {
+		t.Error(list)
+	}
+}

@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -189,5 +190,16 @@ func TestATieBetweenFormsIsDecided(t *testing.T) {
 	first := forms(list)
 	if slices.Reverse(list); !slices.Equal(forms(list), first) {
 		t.Errorf("%v, and from behind %v", first, forms(list))
+	}
+}
+
+// l1 is a phase, or the first lift.
+func TestKindsWhoseDevicesHaveTheNamesOfParts(t *testing.T) {
+	var lines []string
+	for _, name := range []string{"l1", "l2", "l3"} {
+		lines = append(lines, "lift/"+name+` {"load":90#.5,"fault":null}`, "buswash/"+name+` {"pressure":9#.5,"alarms":[]}`, "lathe/"+name+` {"rpm":80#,"feed":0.#}`)
+	}
+	if f := found(t, rounds(lines...), Options{}); fmt.Sprint(rowCounts(t, f)) != "[3 3 3]" {
+		t.Error(f.Streams(), rowCounts(t, f))
 	}
 }

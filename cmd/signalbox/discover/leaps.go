@@ -24,6 +24,7 @@ type series struct {
 	Before   int     `json:",omitempty"` // decimals before that jump
 	New      bool    `json:",omitempty"` // From is of another device: this one began with To
 	Heard    int64   // s
+	Motion   motion  `json:",omitzero"`
 }
 
 // number takes the next reading of a column.
@@ -56,6 +57,7 @@ func (w *Watch) number(stream, col, device string, x float64) {
 	if degrees.MatchString(col) {
 		w.otherDegrees(who, v, x)
 	}
+	w.stuck(who, col, v, x)
 	tens := math.Log10(x / v.Last)
 	_, fraction, _ := strings.Cut(short(x), ".")
 	switch calm := v.Calm >= calmReadings; {

@@ -188,7 +188,7 @@ func (a *analysis) memberTables(old *decode.Mapping, keys []decode.Column, sampl
 		for i, m := range list {
 			with := ""
 			if guard {
-				with = fmt.Sprint(m.in, m.endsUnsaid())
+				with = fmt.Sprint(m.in, m.unsaid(samples))
 			}
 			t := together[with]
 			if t == nil {
@@ -196,8 +196,8 @@ func (a *analysis) memberTables(old *decode.Mapping, keys []decode.Column, sampl
 				together[with], out = t, append(out, t)
 			}
 			c := t.column(m.source, names[i])
-			if m.endsUnsaid() {
-				c.Else = emptyList
+			if c.Else = cmp.Or(m.unsaid(samples), c.Else); c.Else == "false" {
+				a.note("%s: a message without %s ends that alarm. If your devices say themselves when it is over, take else out of its column in %s", stream, c.Name, edgeFile)
 			}
 			if m.like != nil {
 				c.Column, c.scaled = *m.like, true

@@ -58,7 +58,7 @@ func (s *stream) markMissed(e *evidence) {
 const maxKinds = 12
 
 // fewMeasurements is up to how many of a message each may be the main one.
-const fewMeasurements = 3
+const fewMeasurements = 6
 
 // mayRest is what has no value while nothing happens, as in a calm.
 var mayRest = lazy(`wind|gust|dir(ection)?$|rain|progress|remain`)

@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -25,6 +26,14 @@ func TestWhatIsMissed(t *testing.T) {
 		{`truck/t1 {"temp":4.#,"fuelrate":12.#,"ignition":true}`, `truck/t1 {"temp":4.5,"ignition":false}`, ""},
 		{`oven/o1 {"temp":180.#,"minutes_left":4#}`, `oven/o1 {"temp":20.5}`, ""},
 		{`bad/b1 {"ph":7.#,"chloor":1.#,"watertemperatuur":27.#}`, `bad/b1 {"ph":7.5,"watertemperatuur":27.5}`, "ChloorGone"},
+		{`bad/b1 {"ph":7.#,"free_chlorine":0.6#,"orp":74#.5,"temperature":27.#}`, `bad/b1 {"ph":7.5,"orp":741,"temperature":27.5}`, "FreeChlorineGone"},
+		{`well/w1 {"level":3.#,"age_s":#}`, `well/w1 {"level":3.5,"age_s":3600}`, "LevelGone"},
+		{`well/w1 {"level":3.#,"age_ms":1#}`, `well/w1 {"level":3.5,"age_ms":3600}`, ""},
+		{`well/w1 {"level":3.#,"age_s":#}`, `well/w1 {"level":3.5}`, ""},
+		{`well/w1 {"level":3.#,"age_s":20#}`, `well/w1 {"level":3.5,"age_s":3600}`, ""},
+		{`barn/b1 {"temp":23.#,"age":#}`, `barn/b1 {"temp":23.5,"age":3600}`, ""},
+		{`cold/c1 {"timestamp":NOW,"last_seen":NOW,"temp":4.#}`, fmt.Sprintf(`cold/c1 {"timestamp":%d,"last_seen":%d,"temp":4.5}`, start.Unix()+7200, start.Unix()+600), "TempGone"},
+		{`cold/c1 {"timestamp":NOW,"last_seen":NOW,"temp":4.#}`, fmt.Sprintf(`cold/c1 {"timestamp":%d,"last_seen":%[1]d,"temp":4.5}`, start.Unix()+7200), ""},
 		{`meteo/m1 [19.#,55.#,1012.#]`, `meteo/m1 [55.5,1012.5]`, "MeteoList"},
 		{`srv/pi1 {"cpu_temp":5#.5,"load":0.#5}`, `srv/pi1 {"load":0.5}`, "CpuTempGone"},
 		{`wx/p1 {"temperature":4.#,"wind_speed":3.#,"wind_direction":12#}`, `wx/p1 {"temperature":4.5,"wind_speed":0,"wind_direction":null}`, ""},

@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -118,18 +119,20 @@ func (s *stream) timeOf(value *col) string {
 	if c := s.clockBeside(value); c != nil {
 		return fmt.Sprintf(older, last(c), last(value))
 	}
-	if own := s.clockWithin(value); own != "" {
-		return fmt.Sprintf("max(least(time, %s)) FILTER (WHERE %s)", own, s.measured(value))
+	newest := last(value)
+	heard, _ := s.heardBeside(value)
+	if own := cmp.Or(s.clockWithin(value), heard); own != "" {
+		newest = fmt.Sprintf("max(least(time, %s)) FILTER (WHERE %s)", own, s.measured(value))
 	}
 	if value.When != nil { // which may never have worked
-		return s.orFirst(last(value), value)
+		return s.orFirst(newest, value)
 	}
 	if main := s.main(); main != nil && main.Name == value.Name && len(s.tables) == 1 && s.inEachMessage(value.Name) && !value.ofSome {
 		if has := s.hasProbe(value); has != "" { // which never worked, on a new device
-			return fmt.Sprintf("coalesce(%s, min(time)%s)", last(value), strings.TrimSuffix(" FILTER (WHERE "+has+")", " FILTER (WHERE true)"))
+			return fmt.Sprintf("coalesce(%s, min(time)%s)", newest, strings.TrimSuffix(" FILTER (WHERE "+has+")", " FILTER (WHERE true)"))
 		}
 	}
-	return last(value)
+	return newest
 }
 
 // orFirst is the time of the last value of a name; or that of the first number, if none of them counts.

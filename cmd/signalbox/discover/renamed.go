@@ -3,6 +3,7 @@ package discover
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -116,10 +117,7 @@ var memberPath = lazy(`^[$@](\.\w+|\['[^']*'\])+$`)
 func (h Have) replaced(old view, m *member, samples []sample, all []*member) oldColumn {
 	has := map[string]bool{}
 	for _, i := range m.in {
-		eachMember(m.among(samples[i].docs), m.from[:1], nil, func(v decode.Value, path string, _ []string) {
-			has[path] = has[path] || v.Kind != decode.Object
-			h.eachNamed(old, v, path, func(_ decode.Value, path, _ string) { has[path] = true })
-		})
+		h.notePaths(has, old, m.among(samples[i].docs), m.from[:1])
 	}
 	var mappings []*decode.Mapping // in their order: the first has the limits of people
 	for i := range h.Mappings {
@@ -131,6 +129,7 @@ func (h Have) replaced(old view, m *member, samples []sample, all []*member) old
 		mappings = slices.Insert(mappings, 0, old.Mapping)
 	}
 	var gone []oldColumn
+	best, most := oldColumn{}, -1.0
 	for _, o := range mappings {
 		for i, c := range o.Columns {
 			paths := pathsOf(c)
@@ -138,11 +137,16 @@ func (h Have) replaced(old view, m *member, samples []sample, all []*member) old
 				continue
 			}
 			if m.isCalledAs(c.Name, paths) {
-				return oldColumn{&o.Columns[i], o}
+				if near := h.nearness(old, paths, has, samples) + sameWords(c.Name, m.names); near > most {
+					best, most = oldColumn{&o.Columns[i], o}, near
+				}
 			}
 			if o == old.Mapping {
 				gone = append(gone, oldColumn{&o.Columns[i], o})
 			}
+		}
+		if best.Column != nil {
+			return best
 		}
 	}
 	if len(gone) != 1 {
@@ -154,6 +158,39 @@ func (h Have) replaced(old view, m *member, samples []sample, all []*member) old
 		return gone[0]
 	}
 	return oldColumn{}
+}
+
+// sameWords is 1 for a member that is only spelt in another way than a column, else 0.
+func sameWords(column string, names []string) float64 {
+	if snake(strings.Join(names, "_")) == snake(column) {
+		return 1
+	}
+	return 0
+}
+
+// notePaths adds the paths of the values of some rows.
+func (h Have) notePaths(has map[string]bool, old view, rows []decode.Value, root string) {
+	eachMember(rows, root, nil, func(v decode.Value, path string, _ []string) {
+		has[path] = has[path] || v.Kind != decode.Object
+		h.eachNamed(old, v, path, func(_ decode.Value, path, _ string) { has[path] = true })
+	})
+}
+
+// nearness says, from 0 to 1, how much the messages that still fill a column are like those with some paths: a mixer has not lost
+// the temperature of a boiler. A column that none fills any more is the nearest.
+func (h Have) nearness(old view, column []string, has map[string]bool, samples []sample) float64 {
+	beside := map[string]bool{}
+	for _, s := range samples {
+		own := map[string]bool{}
+		if h.notePaths(own, old, s.docs, column[0][:1]); slices.ContainsFunc(column, func(path string) bool { return own[path] }) {
+			maps.Copy(beside, own)
+		}
+	}
+	if len(beside) == 0 {
+		return 1
+	}
+	share, _ := likeness(has, beside)
+	return share
 }
 
 // among are the rows of a message that have a member: each may be a device with a firmware of its own.

@@ -71,7 +71,7 @@ func (a *analysis) chooseTime(t *table) {
 	})
 	t.sources = slices.DeleteFunc(t.sources, func(s source) bool {
 		return len(t.sources) > 1 && !s.text && !strings.HasPrefix(t.time.From, "max(") && timeNames.MatchString(snake(s.called())) && slices.ContainsFunc(t.all, func(o source) bool {
-			return slices.Contains(used, o.from) && o.v != s.v && len(s.v.distinct) > 1 && slices.Equal(s.v.times, o.v.times)
+			return slices.Contains(used, o.from) && o.v != s.v && !heardAt.MatchString(snake(s.from[strings.LastIndexByte(s.from, '.')+1:])) && len(s.v.distinct) > 1 && slices.Equal(s.v.times, o.v.times)
 		})
 	})
 	if (t.nameRest() > 1 && (t.form.format == "csv" || t.rows != "") || slices.ContainsFunc(t.sources, source.unnamed)) && !a.says(t.stream, "", "name") {

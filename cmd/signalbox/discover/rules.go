@@ -30,6 +30,7 @@ func (f *Findings) rulesYAML() string {
 			s.willRule(&b, taken)
 		}
 		s.alarmRules(&b, taken)
+		s.faultRules(&b, taken)
 		s.changed(&b)
 		s.limits(&b, taken)
 	}
@@ -208,6 +209,9 @@ func (s *stream) goneRule(b *strings.Builder, c *col, alert string) {
 		after = max(after, cmp.Or(c.stops, time.Hour)) // if it is not known how often it comes
 	}
 	after = max(after, c.clock.missedAfter())
+	if _, oldest := s.heardBeside(c); oldest > oneMoment {
+		after = max(after, afterAge(oldest))
+	}
 	_, moves, _ := c.coordinate()
 	if moves {
 		wait = "for: " + brief(withoutFix)

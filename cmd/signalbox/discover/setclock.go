@@ -75,10 +75,12 @@ func (a *analysis) oldestIn(t *table, column string) (oldest time.Duration, err 
 	return oldest, nil
 }
 
-// missedAfter is at least two hours: the age that was heard may be a small part of the pace.
 func (c saidClock) missedAfter() time.Duration {
 	if c.column == "" {
 		return 0
 	}
-	return max(2*time.Hour, afterPauses(c.oldest))
+	return afterAge(c.oldest)
 }
+
+// afterAge is at least two hours: the age that was heard may be a small part of the pace.
+func afterAge(oldest time.Duration) time.Duration { return max(2*time.Hour, afterPauses(oldest)) }

@@ -219,7 +219,8 @@ func (n *node) measured() *shape {
 func otherMessages(x, y *node, path string) bool {
 	s, t := x.shapes()[path].keys, y.shapes()[path].keys
 	_, common := likeness(s, t)
-	return common == 0 && len(s) > 1 && len(t) > 1 && strings.HasPrefix(path, "/+") && !x.isID() && !y.isID()
+	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return common == 0 && (first == "+" && len(s) > 1 && len(t) > 1 || numbered.MatchString(first) && measureOthers(x.shapes()[path], y.shapes()[path])) && !x.isID() && !y.isID()
 }
 
 // sameTopics reports subtrees with the same topics.

@@ -153,10 +153,16 @@ func (s *stream) shorter(b *strings.Builder) {
 // partNumber are names of numbers that tell the parts of a device apart. A probe alone may be its reading, and ch the central heating.
 var partNumber = lazy(`^(chan|channel|slot|slave|compartment)(_?(id|no|nr|number))?$|^(ch|probe|circuit)_?(id|no|nr|number)$`)
 
+// blockStart say which registers a message has.
+var blockStart = lazy(`^(start|fc|func(tion)?(_code)?|((start(ing)?|first|base|reg(ister)?)_?)?(addr(ess)?|reg(ister)?))$`)
+
 // mayPartLater reports a column with which a second device would come on the same topic.
 func (s *stream) mayPartLater(c *col) bool {
 	if partNumber.MatchString(c.Name) { // a radio changes its channel
 		return !s.isRadioChannel(c) && !slices.ContainsFunc(s.columns, func(o col) bool { return radioWord.MatchString(o.Name) })
+	}
+	if blockStart.MatchString(c.Name) && slices.ContainsFunc(s.columns, func(o col) bool { return strings.HasSuffix(o.From, "[0]") || oneValue.MatchString(o.Name) }) {
+		return c.v.n > 1 && (c.Type == "STRING" && len(c.v.first()) < len("2026-01-01") || c.v.lo <= c.v.hi && c.v.hi < 1e6) // and no time
 	}
 	first := c.From == "$[0]" && c.Type == "STRING" && isID(c.v.first())
 	return first || c.unsure && c.called() != anyName && !aroundWord.MatchString(c.Name)

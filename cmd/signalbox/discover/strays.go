@@ -217,7 +217,7 @@ func (s *stream) unchanged(e *evidence, by []int) (list []string) {
 			for _, own := range e.series(i, by) {
 				if len(own) > 0 && slices.Min(own) < slices.Max(own) {
 					moves = true
-				} else if len(own) > 2 && s.mayBeNone(c, own[0]) {
+				} else if (len(own) > 2 || len(own) > 0 && s.isTemperature(c) && own[0] == 0) && s.mayBeNone(c, own[0]) {
 					stays[c] = own[0]
 				}
 			}

@@ -254,7 +254,7 @@ func (a *analysis) alikeMessages(x, y *node, s, t *shape, measured bool) bool {
 			return true
 		}
 		several := sameStem(x.text, y.text) || strings.Contains(x.text, "_") && strings.Contains(y.text, "_")
-		return share == 1 && common > 2 && sides.MatchString(x.text) && sides.MatchString(y.text) || share >= 0.8 && (several && (common > 1 || s.keys["/+"]) || common > 2 && (things.MatchString(x.text) || things.MatchString(y.text)))
+		return share == 1 && common > 2 && sides.MatchString(x.text) && sides.MatchString(y.text) || share >= 0.8 && (several && (common > 1 || sameStem(x.text, y.text) && x.parents < 2 && sayWhat(s.numbers) || s.keys["/+"]) || common > 2 && (things.MatchString(x.text) || things.MatchString(y.text)))
 	}
 	ids := x.isID() && y.isID() && (x.parents < 2 || y.parents < 2 || sameStem(x.text, y.text)) // what each device has is measured
 	if !x.isID() && !y.isID() && measureOthers(s, t) {

@@ -25,8 +25,23 @@ type member struct {
 	like   *decode.Column // that reads it on another topic, nil = none
 }
 
-// endsUnsaid reports a list of faults beside readings. It may be left out while all is well.
-func (m *member) endsUnsaid() bool { return m.text && m.read && ofFaults.MatchString(m.from) }
+// unsaid is what the lack of a member means, "" = nothing. A list of faults beside readings may be left out while all is well. So may an
+// alarm that was never off, and is said again and again.
+func (m *member) unsaid(samples []sample) string {
+	name, topics := snake(strings.Join(m.names, "_")), map[string]bool{}
+	for _, i := range m.in {
+		topics[samples[i].Topic] = true
+	}
+	switch yes := plainValue(m.v.first()); {
+	case !m.read:
+	case m.text && ofFaults.MatchString(m.from):
+		return emptyList
+	case aboutAlarm.MatchString(name), !m.v.onlyYes(), len(m.in) == len(topics), samples[0].form.packed == "sparkplug", !memberPath.MatchString(m.from):
+	case alarmName.MatchString(name), yes == "true" && ofSomeAlarm.MatchString(name):
+		return map[string]string{"true": "false", "1": "0"}[yes]
+	}
+	return ""
+}
 
 // view is a way to see the messages of a topic: as a whole, or as some rows.
 type view struct {

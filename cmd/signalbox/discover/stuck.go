@@ -1,0 +1,57 @@
+package discover
+
+import (
+	"cmp"
+	"math"
+	"time"
+)
+
+// A gateway may repeat the last value of a dead sensor with the time of now, and say nothing else. A probe that works goes up and down.
+
+// A value is stuck if it had turned often, and then stays for an hour, for many readings, and much longer than it ever did.
+const (
+	livelyTurns   = 10
+	flicker       = 2.5 // steps: a turn after fewer is that of the last digit
+	stuckFor      = time.Hour
+	stuckReadings = 30
+	stuckTimes    = 10
+)
+
+const aboutStuck = "standstill of "
+
+// motion is how a value of one device moves.
+type motion struct {
+	Way, Turns    int     // 1 = up, -1 = down; how often that changed, up to livelyTurns
+	Rest, Longest int     // equal readings in a row: now, and at most
+	Step, Peak    float64 // the least change, and where it turned last
+	Since         int64   // s, the last change
+}
+
+// stuck takes the reading that follows v.Last.
+func (w *Watch) stuck(who, col string, v *series, x float64) {
+	m := &v.Motion
+	if way := cmp.Compare(x, v.Last); way != 0 {
+		step := min(math.Abs(x-v.Last), math.MaxFloat64)
+		if m.Step = min(cmp.Or(m.Step, step), step); way != m.Way {
+			if m.Way != 0 && math.Abs(v.Last-m.Peak) > flicker*m.Step {
+				m.Turns = min(m.Turns+1, livelyTurns)
+			}
+			m.Peak = v.Last
+		}
+		if w.Found.Changes[aboutStuck+who] == "" || !degrees.MatchString(col) { // a tank that has rested may do so again
+			m.Longest = max(m.Longest, m.Rest)
+		}
+		delete(w.Found.Changes, aboutStuck+who)
+		m.Way, m.Rest, m.Since = way, 0, w.Now
+		return
+	}
+	m.Rest++
+	if m.Turns < livelyTurns || m.Rest < max(stuckReadings, stuckTimes*m.Longest) || w.Now-m.Since < int64(stuckFor.Seconds()) {
+		return
+	}
+	m.Turns = 0 // once
+	atEnd := x == 0 || x == 100
+	if probe := degrees.MatchString(col) || ownProbe.MatchString(col) && !atEnd; probe && v.Decimals > 0 && !notProbe.MatchString(col) && !chosenNumber.MatchString(col) {
+		w.note(aboutStuck+who, "%s has said %s for more than an hour, and went up and down before. Look at the sensor: a device may repeat the last value of a dead one, and then no limit fires", clean(who, 120), short(x))
+	}
+}

@@ -1,0 +1,66 @@
+package discover
+
+import (
+	"encoding/json"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"signalbox/edge/decode"
+)
+
+// The readings come once a minute, with a new start before each.
+func TestAValueThatStandsStill(t *testing.T) {
+	lively, still := strings.Repeat("4.1 4.2 4.6 ", 8), strings.Repeat("4.2 ", 65)
+	for name, c := range map[string]struct {
+		column, readings string
+		named            bool
+	}{
+		"a dead probe":          {"temp", lively + still, true},
+		"it is mended":          {"temp", lively + still + "4.4", false},
+		"and fails again":       {"temp", lively + still + lively + still, true},
+		"half an hour":          {"temp", lively + still[:4*35], false},
+		"it never moved":        {"temp", still, false},
+		"it had long rests":     {"temp", lively + still[:4*10] + lively + still, false},
+		"a setting":             {"set_temp", lively + still, false},
+		"a machine in stand-by": {"power", lively + still, false},
+		"a tank":                {"level", lively + still, true},
+		"its second weekend":    {"level", lively + still + lively + still, false},
+		"an empty one":          {"level", lively + strings.Repeat("0 ", 65), false},
+	} {
+		folder := t.TempDir()
+		w := NewWatch(folder, nil)
+		for text := range strings.FieldsSeq(c.readings) {
+			var old Memory
+			if kept, err := json.Marshal(w.Memory); err != nil || json.Unmarshal(kept, &old) != nil {
+				t.Fatal(err)
+			}
+			w = NewWatch(folder, nil)
+			w.Recall(&old, editOfAll(false))
+			w.Now += 60
+			x, _ := decode.Number(text)
+			w.number("shop", c.column, "a", x)
+		}
+		if got := w.Changes(); len(got) > 0 != c.named {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+// Rooms follow the day, and their probes have more or less noise.
+func TestQuietProbesAreNotStuck(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	for range 100 {
+		w, step := NewWatch(t.TempDir(), nil), []float64{0.0625, 0.125, 0.5}[random.IntN(3)]
+		mean, swing, noise, phase := 20+random.Float64(), 2*random.Float64(), 0.01+0.1*random.Float64(), 7*random.Float64()
+		for minute := range 3 * 24 * 60 {
+			w.Now += 60
+			x := mean + swing*math.Sin(phase+float64(minute)/(24*60)*2*math.Pi) + noise*random.NormFloat64()
+			if w.number("room", "temp", "a", step*math.Round(x/step)); len(w.Found.Changes) > 0 {
+				t.Errorf("steps of %v, minute %d: %q", step, minute, w.Changes())
+				break
+			}
+		}
+	}
+}
