@@ -60,8 +60,8 @@ const maxKinds = 12
 // fewMeasurements is up to how many of a message each may be the main one.
 const fewMeasurements = 6
 
-// mayRest is what has no value while nothing happens, as in a calm.
-var mayRest = lazy(`wind|gust|dir(ection)?$|rain|progress|remain`)
+// mayRest is what has no value while nothing happens, as in a calm, or while another radio is used.
+var mayRest = lazy(`wind|gust|dir(ection)?$|rain|cog|progress|remain|rsr[pq]|sinr`)
 
 // ofActuator is what a lamp or a blind may leave out while it is off.
 var ofActuator = lazy(`bright|colou?r|dim|position`)

@@ -178,7 +178,7 @@ func mayBeUnit(text string) bool {
 // rank is that of a column among the others.
 func (s *stream) rank(e *evidence, i int) rank {
 	switch c := &s.columns[i]; {
-	case c.Name == "state_id" && c.v.words == 0 && slices.ContainsFunc(s.columns, func(o col) bool { return o.Name == "state" && o.v.words > 0 }), s.isStop(c), s.isPassage(c):
+	case c.Name == "state_id" && c.v.words == 0 && slices.ContainsFunc(s.columns, func(o col) bool { return o.Name == "state" && o.v.words > 0 }), s.isStop(c), s.isPassage(c), s.isLaterValue(e, i):
 		return noKey
 	case s.isClass(e, i):
 		return kind
@@ -187,6 +187,23 @@ func (s *stream) rank(e *evidence, i int) rank {
 	}
 	return cmp.Or(s.rankOfElement(e, i), s.rankBeside(i))
 }
+
+// isLaterValue reports the third or a later value of a line that names nobody: a sentence, or a number that has not
+// changed yet on devices which have their own topics.
+func (s *stream) isLaterValue(e *evidence, i int) bool {
+	c := &s.columns[i]
+	if !laterInLine.MatchString(c.From) {
+		return false
+	}
+	if c.v.words > 0 {
+		return slices.ContainsFunc(c.v.distinct, func(v string) bool { return strings.Contains(v, "=") || strings.Count(v, " ") > 4 })
+	}
+	topics := s.inTopic(s.keyPlaces())
+	_, changed := e.changes(i, topics)
+	return e.rows(topics) > 1 && changed == 0 && c.v.hi < 1000
+}
+
+var laterInLine = lazy(`^\$\[([2-9]|\d\d+)\]$`)
 
 // rankBeside is the rank of a column. Beside a value without a name of its own, any word may be that name.
 func (s *stream) rankBeside(i int) rank {
