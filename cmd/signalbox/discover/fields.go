@@ -400,7 +400,7 @@ type collector struct {
 func (c *collector) object(t *table, f *field, path string, names []string, around []*field) {
 	around = append(slices.Clone(around), f)
 	list, all := f.devices()
-	if t.form.format != "json" || f.lacksZeros() || f.describesSibling(around) || path == "@" && t.rows == "$" && slices.ContainsFunc(t.samples, sample.isObject) { // no path names their rows
+	if t.form.format != "json" || f.lacksZeros() || f.numbersMembers(t.form) || f.describesSibling(around) || path == "@" && t.rows == "$" && slices.ContainsFunc(t.samples, sample.isObject) { // no path names their rows
 		list = nil
 	}
 	if list != nil {
@@ -453,6 +453,13 @@ func (c *collector) object(t *table, f *field, path string, names []string, arou
 	}
 }
 
+// numbersMembers reports a binary message whose values have small numbers for names, to save bytes.
+func (f *field) numbersMembers(how form) bool {
+	return f.root && (how.packed == "cbor" || how.packed == "msgpack") && !slices.ContainsFunc(f.kids, func(k *field) bool {
+		return !digits.MatchString(k.key) || len(k.key) > 2 || len(k.objects)+len(k.arrays) > 0
+	})
+}
+
 // describesSibling reports objects under the names that another object beside them has for its values.
 func (f *field) describesSibling(around []*field) bool {
 	return len(around) > 1 && slices.ContainsFunc(around[len(around)-2].kids, func(o *field) bool {
@@ -470,9 +477,13 @@ func (c *collector) series(t *table, f *field, path string, around []*field) (li
 		return nil
 	}
 	var times, names *field
+	having := len(f.objects)
+	if !inRows && len(f.kids) > 0 { // a heartbeat on their topic has none of them
+		having = len(slices.MaxFunc(f.kids, func(x, y *field) int { return len(x.arrays) - len(y.arrays) }).arrays)
+	}
 	for _, k := range f.kids {
 		item := of(k.key, k.arrays, nil)
-		if len(k.arrays) != len(f.objects) || item.n != item.v.n || item.n == 0 || len(list) > 0 && !list[0].asLong(k) {
+		if len(k.arrays) != having || k.n != having || item.n != item.v.n || item.n == 0 || len(list) > 0 && !list[0].asLong(k) {
 			continue
 		}
 		if list = append(list, k); times == nil && (k.key == inMillis || timeNames.MatchString(snake(k.key)) && digitsOf(item.v.first()) != "" && !k.isHourAndMinute(item)) {

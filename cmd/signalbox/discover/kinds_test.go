@@ -197,7 +197,7 @@ func TestATieBetweenFormsIsDecided(t *testing.T) {
 func TestKindsWhoseDevicesHaveTheNamesOfParts(t *testing.T) {
 	var lines []string
 	for _, name := range []string{"l1", "l2", "l3"} {
-		lines = append(lines, "lift/"+name+` {"load":90#.5,"fault":null}`, "buswash/"+name+` {"pressure":9#.5,"alarms":[]}`, "lathe/"+name+` {"rpm":80#,"feed":0.#}`)
+		lines = append(lines, "lift/"+name+` {"load":90#.5,"fault":null}`, "buswash/"+name+` {"pressure":9#.5,"alarms":[]}`, "lathe/"+name+` {"fields":["speed","current"],"values":[80#,0.#]}`)
 	}
 	if f := found(t, rounds(lines...), Options{}); fmt.Sprint(rowCounts(t, f)) != "[3 3 3]" {
 		t.Error(f.Streams(), rowCounts(t, f))
@@ -211,6 +211,27 @@ func TestLaterValuesOfALine(t *testing.T) {
 	} {
 		if keys := found(t, rounds(lines...), Options{}).streams[0].keys(); strings.Join(keys, " ") != want {
 			t.Errorf("%s: %q", lines[0], keys)
+		}
+	}
+}
+
+func TestAHeartbeatBesideLists(t *testing.T) {
+	for message, column := range map[string]string{
+		`{"fields":["pressure","flow"],"values":[4.#,55.#]}`: "pressure",
+		`{"ts":NOW,"interval":10,"temp":[4.#,5.#,6.#]}`:      "temp",
+		`{"ts":[OLD,NOW],"temp":[4.#,5.#]}`:                  "temp",
+	} {
+		f := found(t, rounds("log/a1 "+message, `log/a1 {"battery":9#}`), Options{})
+		if sql := f.pipelineSQL(); len(f.Losses) > 0 || !strings.Contains(sql, "  "+column+" DOUBLE") || !strings.Contains(sql, "  battery DOUBLE") {
+			t.Error(f.Losses, sql)
+		}
+	}
+}
+
+func TestNumberedMembersAreColumns(t *testing.T) {
+	for _, head := range []string{"\x82", "\xa2"} { // MessagePack, CBOR
+		if f := found(t, rounds("soft/s1 "+head+"\x01\x14\x02\x15", "soft/s2 "+head+"\x01\x13\x02\x16"), Options{}); fmt.Sprint(rowCounts(t, f)) != "[2]" {
+			t.Error(f.pipelineSQL())
 		}
 	}
 }

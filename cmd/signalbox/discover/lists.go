@@ -53,6 +53,7 @@ const maxPlaces = 32 // elements of an array that get columns of their own
 func (c *collector) array(t *table, f *field, path string, names []string, around []*field) {
 	item := of(f.key, f.arrays, nil)
 	least, most := f.lengths()
+	always := least > 0 && f.n == len(f.arrays) && (len(around) == 0 || f.n == len(around[len(around)-1].objects))
 	switch inner := of(f.key, item.arrays, nil); {
 	case len(item.arrays) == item.n && inner.n > 0 && len(inner.objects) == inner.n && path[0] == '$' && len(path) > 1: // the inner lists are only batches
 		c.rows(t, inner, path+".*", names, around, false)
@@ -68,7 +69,7 @@ func (c *collector) array(t *table, f *field, path string, names []string, aroun
 				if pace.MatchString(snake(k.key)) && k.v.kind("") == "DOUBLE" && k.v.hi < 1e8 && !saysWhat(around[len(around)-1].key) { // the period of an energy is energy
 					rows := c.rows(t, item, path, names, around, false)
 					rows.every = strings.TrimSuffix(path, step(f.key)) + step(k.key)
-					rows.always(true)
+					rows.always(always)
 					if at := slices.IndexFunc(rows.sources, func(s source) bool { return s.from == "@" }); !vague.MatchString(f.key) {
 						rows.sources[at].names = []string{f.key}
 					}
@@ -77,7 +78,7 @@ func (c *collector) array(t *table, f *field, path string, names []string, aroun
 			}
 		}
 		if from, _ := heading(around, most, item.n); from != "" && most > 1 && item.v.words == 0 && path != "@" && !f.isPoint(around) {
-			c.rows(t, item, path, names, around, false).always(true)
+			c.rows(t, item, path, names, around, false).always(always)
 			return
 		}
 		c.places(t, f, path, names, most)
@@ -106,7 +107,6 @@ func (c *collector) array(t *table, f *field, path string, names []string, aroun
 		if c.worded(t, f, item, path, names) {
 			return
 		}
-		always := least > 0 && f.n == len(f.arrays) && (len(around) == 0 || f.n == len(around[len(around)-1].objects))
 		if f.arrays[0].Quoted && len(item.arrays) == 0 && len(path) > 1 { // else the text would be the one row
 			path += ".*"
 		}

@@ -220,7 +220,7 @@ func otherMessages(x, y *node, path string) bool {
 	s, t := x.shapes()[path].keys, y.shapes()[path].keys
 	_, common := likeness(s, t)
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return common == 0 && (first == "+" && len(s) > 1 && len(t) > 1 || numbered.MatchString(first) && measureOthers(x.shapes()[path], y.shapes()[path])) && !x.isID() && !y.isID()
+	return common == 0 && (first == "+" && len(s) > 1 && len(t) > 1 || numbered.MatchString(first) && len(s) > 0 && len(t) > 0) && !x.isID() && !y.isID()
 }
 
 // sameTopics reports subtrees with the same topics.
