@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -63,11 +64,16 @@ func TestASecondRunAsksBeforeItDropsAFlag(t *testing.T) {
 }
 
 func TestAnAddedAlarmEndsWithItsLack(t *testing.T) {
-	folder := filepath.Join(t.TempDir(), "dairy")
-	discoverTanks(t, folder)
-	shown, rows := added(t, folder, strings.Replace(twoTanks, `"litres":2400`, `"litres":2400,"temp_alarm":true`, 1))
-	if got := rows("SELECT id FROM tanks_more_now WHERE NOT temp_alarm"); !strings.Contains(got, "T1") || strings.Contains(got, "T2") {
-		t.Error(got, shown)
+	for on, off := range map[string]string{`"temp_alarm":true`: "NOT temp_alarm", `"error":"E04"`: "error = 'none'", `"status":"fault"`: "status = 'none'"} {
+		folder := filepath.Join(t.TempDir(), "dairy")
+		discoverTanks(t, folder)
+		shown, rows := added(t, folder, strings.Replace(twoTanks, `2400`, `2400,`+on, 1))
+		if got := rows("SELECT id FROM tanks_more_now WHERE " + off); !strings.Contains(got, "T1") || strings.Contains(got, "T2") {
+			t.Error(got, shown)
+		}
+		if rules, err := os.ReadFile(filepath.Join(folder, "tanks_more-rules.yaml")); strings.Count(string(rules), " - alert:") != 1 {
+			t.Errorf("%v\n%s", err, rules)
+		}
 	}
 }
 
@@ -81,5 +87,15 @@ func TestANewNameIsOfferedTheColumnOfItsKind(t *testing.T) {
 		if shown, _ := added(t, folder, old[0], old[1], `works/m3 {"`+name+`":25.5,"speed":90.5,"hours":7}`); !strings.Contains(shown, "first($.dough_temp, $."+name) {
 			t.Error(shown)
 		}
+	}
+}
+
+func TestAHeartbeatEndsNoAddedAlarm(t *testing.T) {
+	folder, beat := filepath.Join(t.TempDir(), "shop"), `shop/f1 {"rssi":-70}`
+	if shown, failure := command(t, "discover", recorded(t, []string{`shop/f1 {"temp":4.5}`, beat}), folder); failure != "" {
+		t.Fatal(shown, failure)
+	}
+	if shown, rows := added(t, folder, `shop/f1 {"temp":4.5,"leak":true}`, beat); !strings.Contains(rows("SELECT * FROM shop_more_now WHERE leak"), "f1") {
+		t.Error(shown)
 	}
 }

@@ -20,7 +20,7 @@ var (
 	// mayBeArmed are those that may be on while all is well.
 	mayBeArmed = lazy(`alarm|stop|fault|gas$|fire$|overflow`)
 	// aboutAlarm are its settings and its past.
-	aboutAlarm = lazy(`enable|disable|inhibit|mute|silen|test|sound|reset|support|(^|_)(ok|no|not|off|on|has|set|last|next|past|stored|cleared|suppressed|history|ack\w*|arm(ed)?|ready|switch|mode|config|period|clock|light|lamp|q|quality|valid|success)(_|$)`)
+	aboutAlarm = lazy(`enable|disable|inhibit|mute|silen|test|sound|reset|support|(^|_)(ok|no|not|off|on|has|set|last|next|past|stored|cleared|suppressed|history|ack\w*|arm(ed)?|ready|switch|mode|config|settings?|period|clock|light|lamp|q|quality|valid|success)(_|$)`)
 )
 
 // calm are words for: there is no alarm. Each make has its own ones for the opposite.
@@ -89,7 +89,9 @@ func (s *stream) findAlong(e *evidence) {
 		for row := 0; c.along && row < len(e.codes[main]); row++ {
 			c.along = e.codes[main][row] == 0 || e.codes[i][row] != 0
 		}
-		c.along = c.along || i != main && c.When == nil && s.isAlarm(c) && c.v.onlyYes() && s.comesWhileOn(e, i, main)
+		if i != main && c.When == nil && (s.isAlarm(c) && c.v.onlyYes() || saysFault(c.Name, c.v)) && s.comesWhileOn(e, i, main) {
+			c.along, c.onlyOn = true, true
+		}
 	}
 }
 
@@ -120,6 +122,9 @@ func (s *stream) alarms() (sure, raised []*col) {
 		bit := c.Type == "DOUBLE" && c.v.whole && c.v.lo >= 0 && c.v.hi <= 1
 		switch {
 		case c.key, aboutAlarm.MatchString(c.Name), !templateName.MatchString(c.Name):
+		case c.onlyOn && c.Type == "STRING" && machineState.MatchString(c.Name): // it has the rule of states
+		case c.onlyOn && c.Name != "alarm":
+			sure = append(sure, c)
 		case !c.alarmsInWords() && !s.saysDry(c) && (!named || len(c.v.distinct) == 0 || c.Type != "BOOLEAN" && !bit):
 		case c.raised, mayBeArmed.MatchString(c.Name) && slices.ContainsFunc(c.v.distinct, func(v string) bool { return plainValue(v) == "true" || plainValue(v) == "1" }):
 			raised = append(raised, c)
@@ -155,36 +160,6 @@ func (s *stream) alarmRules(b *strings.Builder, taken map[string]int) {
 	sure, raised := s.alarms()
 	write(sure, false, "The device itself reports an alarm.")
 	write(raised, true, "This was on while discover listened. If it is an alarm, take the # away:")
-}
-
-// Words by which a machine says that it has a fault, and those that take them back.
-const (
-	faultWords = `'(?i)(^|[^a-z])(fault(ed|y)?|error|alarm|fail(ed|ure)?|tripped|e.?stop|emergency.?stop|st(ö|oe)rung|fehler)([^a-z]|$)'`
-	overWords  = `'(?i)(^|[^a-z])(no|not|none|keine?|ok|off|free|clear(ed)?|reset|test)([^a-z]|$)'`
-)
-
-// machineState are columns that say what a machine does.
-var machineState = lazy(`(^|_)(state|status|zustand)$`)
-
-// faultRules writes a rule for each of them. Nobody knows all words of a machine that is well, so it asks for those of one that is not.
-func (s *stream) faultRules(b *strings.Builder, taken map[string]int) {
-	if s.isCommand() || s.hasSettings() {
-		return
-	}
-	for i, n := 0, 0; i < len(s.columns) && n < maxInRule; i++ {
-		c := &s.columns[i]
-		if c.Type != "STRING" || c.key || c.text || c.v.words == 0 || !machineState.MatchString(c.Name) || aboutAlarm.MatchString(c.Name) || !templateName.MatchString(c.Name) {
-			continue
-		}
-		if s.main() == nil && !s.extends() || c.saysOnline() || s.isAlarm(c) || len(c.v.distinct) == 1 && s.isWell(c) { // the last three have rules
-			continue
-		}
-		n++
-		b.WriteString("\n      # A state is a word for a fault. If your devices have others, add them.\n")
-		rule(b, false, "alert: "+s.alertName(c, "Fault", taken), "from: "+quoteIf(sql.QuoteName(s.name+nowTable)),
-			"expr: "+quote(fmt.Sprintf("coalesce(%s RLIKE %s AND %[1]s NOT RLIKE %[3]s, false)", sql.QuoteName(c.Name), faultWords, overWords)), s.by(),
-			"annotations: {summary: "+quote(s.label()+": "+snake(c.Name)+" is {{ $labels."+c.Name+" }}")+"}")
-	}
 }
 
 // raisedAlarms names those whose rules wait.

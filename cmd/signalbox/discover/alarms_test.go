@@ -34,6 +34,13 @@ func TestAlarmsOfDevices(t *testing.T) {
 		{`air/c1 {"pressure":8.#,"motor":{"state":"IDLE"}}`, `air/c1 {"pressure":8.5,"motor":{"state":"NO_ERROR"}}`, ""},
 		{"air/c1/pressure 8.#\nair/c1/state RUN", "air/c1/pressure 8.5\nair/c1/state TRIPPED", "AirStateFault"},
 		{`vfd/d1 {"start":100,"registers":[50#,12#]}`, `vfd/d1 {"start":200,"registers":[7,31000]}`, "VfdShared"},
+		{`air/c1 {"pressure":8.#,"status":"running"}`, `air/c1 {"pressure":8.5,"status":"Fault: no flow"}`, "AirStatusFault"},
+		{`air/c1 {"pressure":8.#,"status":"running"}`, `air/c1 {"pressure":8.5,"status":"self test failed"}`, "AirStatusFault"},
+		{`air/c1 {"pressure":8.#,"status":"running"}`, `air/c1 {"pressure":8.5,"status":"alarm_inactive"}`, ""},
+		{`kiln/d1 {"temp":60.#,"burner":{"state":"firing"},"fan":{"state":"on"}}`, `kiln/d1 {"temp":60.5,"burner":{"state":"error"}}`, "KilnBurnerFault"},
+		{`shop/f1 {"temp":4.#,"status":"ok","settings":{"door_alarm":false}}`, `shop/f1 {"temp":4.5,"status":"defrost","settings":{"door_alarm":true}}`, ""},
+		{`lawn/z1 {"start":6,"durations":[10,15],"pressure":3.#}`, `lawn/z1 {"start":7,"durations":[10,15],"pressure":3.5}`, ""},
+		{`air/c1 {"pressure":8.#,"status":"online"}`, `air/c1 {"pressure":8.5,"status":"error"}`, "AirStatusFault"},
 		{`vfd/d1 {"fc":3,"value":50#}`, `vfd/d1 {"fc":4,"value":7}`, "VfdShared"},
 		{`shop/s1 {"water_leak":false,"battery_low":false}`, `shop/s1 {"water_leak":true}`, "ShopWaterLeakOn"},
 		{"saw/s1/rpm 90#\nsaw/s1/estop 0", "saw/s1/estop 1\nsaw/s1/rpm 0", "SawEstopOn"},
@@ -183,10 +190,12 @@ func TestSmokeInWordsEndsOnlyWhenThatIsSaid(t *testing.T) {
 }
 
 func TestAnAlarmThatWasNeverOffEndsWithItsLack(t *testing.T) {
-	heard := rounds(`shop/f1 {"temp":4.#,"leak":true}`, `shop/f2 {"temp":5.#}`)
-	for then, want := range map[string]string{`{"temp":4.5}`: "", `{"temp":4.5,"leak":true}`: "ShopLeakOn"} {
-		if have := activeRules(afterwards(t, heard, "shop/f1 "+then, `shop/f2 {"temp":5.5}`)); have != want {
-			t.Errorf("%s: %q", then, have)
+	for on, rule := range map[string]string{`"leak":true`: "ShopLeakOn", `"door_alarm":1`: "ShopDoorAlarmOn", `"error":"E04 fan"`: "ShopErrorOn", `"status":"fault"`: "ShopStatusFault"} {
+		heard := rounds(`shop/f1 {"temp":4.#,`+on+`}`, `shop/f2 {"temp":5.#}`)
+		for then, want := range map[string]string{`{"temp":5.5}`: "", `{"temp":5.5,` + on + `}`: rule} {
+			if have := activeRules(afterwards(t, heard, `shop/f1 {"temp":4.5}`, "shop/f2 "+then)); have != want {
+				t.Errorf("%s, then %s: %q", on, then, have)
+			}
 		}
 	}
 }

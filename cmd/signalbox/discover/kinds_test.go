@@ -207,7 +207,7 @@ func TestKindsWhoseDevicesHaveTheNamesOfParts(t *testing.T) {
 func TestLaterValuesOfALine(t *testing.T) {
 	for want, lines := range map[string][]string{
 		"":        {`arm/log [NOW,"RUN","Part 1 of 2 is in the tray"]`, `arm/log [NOW,"RUN","Part 2 of 2 is in the tray"]`},
-		"value_3": {`cold/log [NOW,4.#,"dairy fridge 1"]`, `cold/log [NOW,-18.#,"fish freezer 2"]`},
+		"value_3": {`cold/log [NOW,4.#,"fridge 1 at the back door"]`, `cold/log [NOW,-18.#,"fish freezer 2"]`},
 	} {
 		if keys := found(t, rounds(lines...), Options{}).streams[0].keys(); strings.Join(keys, " ") != want {
 			t.Errorf("%s: %q", lines[0], keys)

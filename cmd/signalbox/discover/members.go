@@ -186,9 +186,9 @@ func (a *analysis) memberTables(old *decode.Mapping, keys []decode.Column, sampl
 		guard := slices.ContainsFunc(keys, func(c decode.Column) bool { return c.From != "" && !ofTopic(c) }) || slices.ContainsFunc(list, func(m *member) bool { return m.shaped })
 		together := map[string]*table{}
 		for i, m := range list {
-			with := ""
+			with, lack := "", m.unsaid(samples)
 			if guard {
-				with = fmt.Sprint(m.in, m.unsaid(samples))
+				with = fmt.Sprint(m.in, lack)
 			}
 			t := together[with]
 			if t == nil {
@@ -196,7 +196,8 @@ func (a *analysis) memberTables(old *decode.Mapping, keys []decode.Column, sampl
 				together[with], out = t, append(out, t)
 			}
 			c := t.column(m.source, names[i])
-			if c.Else = cmp.Or(m.unsaid(samples), c.Else); c.Else == "false" {
+			if lack != "" {
+				c.Else, c.onlyOn = lack, !c.text || alarmText.MatchString(c.Name)
 				a.note("%s: a message without %s ends that alarm. If your devices say themselves when it is over, take else out of its column in %s", stream, c.Name, edgeFile)
 			}
 			if m.like != nil {

@@ -42,13 +42,13 @@ func (s *stream) markMissed(e *evidence) {
 	}
 	probes = probes[:min(len(probes), maxProperties)] // each costs a rule
 	own := slices.DeleteFunc(s.measures(), func(c *col) bool { return !c.isMeasured() })
-	few := len(own) <= fewMeasurements && len(s.tables) == 1 && main != nil && (s.isTemperature(main) || main.importance() < 0) // it may only come along
+	few := len(own) <= s.fewMeasurements() && len(s.tables) == 1 && main != nil && (s.isTemperature(main) || main.importance() < 0) // it may only come along
 	for i := range s.columns {
 		c := &s.columns[i]
 		_, latitude, _ := c.coordinate()
 		_, changed := e.changes(i, s.keyPlaces())
 		beside := main != nil && s.isTemperature(main) && (s.isTemperature(c) && !c.v.whole || ownProbe.MatchString(c.Name) && changed > 0)
-		rival := few && slices.Contains(own, c) && !s.isClimate(c) && !ofActuator.MatchString(c.Name) && !ofMachine.MatchString(c.Name) && !mayRest.MatchString(c.Name) && !ownPlace.MatchString(c.From) && changed > 0
+		rival := few && slices.Contains(own, c) && !s.isClimate(c) && !ofActuator.MatchString(c.Name) && !ofMachine.MatchString(c.Name) && !mayRest.MatchString(c.Name) && (!ownPlace.MatchString(c.From) || s.tables[0].form.format == "csv") && changed > 0
 		probe := slices.Contains(probes, c) && c.Type == "DOUBLE" && (beside || rival) && !notProbe.MatchString(c.Name) && !chosenNumber.MatchString(c.Name) && !c.isSetting()
 		c.missed = c.missed || s.inEachMessage(c.Name) && (probe || latitude && changed > 1 && s.otherCoordinate(c) != nil)
 	}
@@ -57,11 +57,18 @@ func (s *stream) markMissed(e *evidence) {
 // maxKinds is how many kinds of devices in one stream get a main value.
 const maxKinds = 12
 
-// fewMeasurements is up to how many of a message each may be the main one.
-const fewMeasurements = 6
+// fewMeasurements is up to how many of a message each may be the main one. A machine has more values that stay away while it rests.
+func (s *stream) fewMeasurements() int {
+	if slices.ContainsFunc(s.columns, func(c col) bool {
+		return ofMachine.MatchString(c.Name) || runs.MatchString(c.Name) || stateName.MatchString(c.Name)
+	}) {
+		return 3
+	}
+	return 6
+}
 
 // mayRest is what has no value while nothing happens, as in a calm, or while another radio is used.
-var mayRest = lazy(`wind|gust|dir(ection)?$|rain|cog|progress|remain|rsr[pq]|sinr`)
+var mayRest = lazy(`wind|gust|dir(ection)?$|rain|cog|(^|_)cop$|progress|remain|rsr[pq]|sinr`)
 
 // ofActuator is what a lamp or a blind may leave out while it is off.
 var ofActuator = lazy(`bright|colou?r|dim|position`)

@@ -188,7 +188,7 @@ func (s *stream) rank(e *evidence, i int) rank {
 	return cmp.Or(s.rankOfElement(e, i), s.rankBeside(i))
 }
 
-// isLaterValue reports the third or a later value of a line that names nobody: a sentence, or a number that has not
+// isLaterValue reports the third or a later value of a line that names nobody: a sentence of a log, or a number that has not
 // changed yet on devices which have their own topics.
 func (s *stream) isLaterValue(e *evidence, i int) bool {
 	c := &s.columns[i]
@@ -196,7 +196,7 @@ func (s *stream) isLaterValue(e *evidence, i int) bool {
 		return false
 	}
 	if c.v.words > 0 {
-		return slices.ContainsFunc(c.v.distinct, func(v string) bool { return strings.Contains(v, "=") || strings.Count(v, " ") > 4 })
+		return s.main() == nil && slices.ContainsFunc(c.v.distinct, func(v string) bool { return strings.Contains(v, "=") || strings.Count(v, " ") > 4 })
 	}
 	topics := s.inTopic(s.keyPlaces())
 	_, changed := e.changes(i, topics)

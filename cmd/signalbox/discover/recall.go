@@ -74,6 +74,11 @@ func hasTopic(m *decode.Mapping, topic string) bool {
 // that which it changes.
 func (w *Watch) Recall(old *Memory, edited Edit) {
 	ends := func(about, _ string) bool { return w.answered(about, edited) }
+	jumped := map[string]bool{} // a divide that mends these columns for one device spoils them for the others
+	for who := range old.Found.Scales {
+		name, _, _ := strings.Cut(who, " of ")
+		jumped[name] = true
+	}
 	for who, v := range old.Series {
 		name, device, _ := strings.Cut(who, " of ")
 		w.topics.recall(device)
@@ -81,7 +86,7 @@ func (w *Watch) Recall(old *Memory, edited Edit) {
 		if v == nil || was == nil || old.Now-v.Heard > int64(seriesKept.Seconds()) {
 			continue
 		}
-		if c := w.column(name); c.Calculation == was.Calculation {
+		if c := w.column(name); c.Calculation == was.Calculation || jumped[name] && v.From == 0 {
 			w.Series[who], c.Wild = v, was.Wild
 			c.see(v)
 		}

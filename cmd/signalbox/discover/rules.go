@@ -219,6 +219,8 @@ func (s *stream) goneRule(b *strings.Builder, c *col, alert string) {
 	expr := fmt.Sprintf("time - %s > INTERVAL %d MINUTES", sql.QuoteName(c.Name+ownTime), int(after.Minutes()))
 	if _, on := s.switchCalled(runs); on != "" && (moves || ofMachine.MatchString(c.Name)) {
 		expr += " AND " + on
+	} else if at := slices.IndexFunc(s.columns, col.isWorking); at >= 0 && (ofMachine.MatchString(c.Name) || lastPart(c.Name) == "soc") { // of the vehicle at a charger
+		expr += fmt.Sprintf(" AND coalesce(%s NOT RLIKE %s, true)", sql.QuoteName(s.columns[at].Name), atRest)
 	}
 	fmt.Fprintf(b, "\n      # %s is not measured any more, while the device still sends.\n", snake(c.Name))
 	rule(b, false, "alert: "+alert, "from: "+quoteIf(sql.QuoteName(s.name+nowTable)),
@@ -231,6 +233,15 @@ var (
 	runs      = lazy(`(^|_)(ignition(_on|_state)?|ign|running|(engine|motor|pump)_on)$`)
 	ofMachine = lazy(`coolant|engine|motor|oil|exhaust|rpm|speed|fuel($|[^l]|lev)|flow|current|power`)
 )
+
+const atRest = `'(?i)^(stand.?by|idle|off|stop(ped)?|available)$'`
+
+var atWork = lazy(`(?i)^(run(ning)?|charging)$`)
+
+// isWorking reports a state that has said in a word that its machine runs.
+func (c col) isWorking() bool {
+	return c.Type == "STRING" && !c.key && machineState.MatchString(c.Name) && slices.ContainsFunc(c.v.distinct, atWork.MatchString)
+}
 
 // onlyRetained reports a value of which there is nothing but what the broker had kept.
 func (s *stream) onlyRetained(c *col) bool {

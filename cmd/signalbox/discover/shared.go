@@ -93,6 +93,7 @@ func (s *sharing) clash(fields []column.Field, name string) (said string) {
 // turns are the last numbers of a row, since its texts are the same.
 type turns struct {
 	texts string
+	time  int64 // ns, of the last reading
 	last  []float64
 }
 
@@ -100,7 +101,7 @@ type turns struct {
 const turnsKept = 12
 
 // nameless notes a second device that no column names: a value that cannot change quickly goes to and fro.
-func (w *Watch) nameless(stream *column.Schema, device, texts string, numbers []float64) {
+func (w *Watch) nameless(stream *column.Schema, device, texts string, when int64, numbers []float64) {
 	at := slices.IndexFunc(stream.Fields, func(f column.Field) bool {
 		return f.Type.Kind == column.Double && (degrees.MatchString(f.Name) || sluggish.MatchString(f.Name))
 	})
@@ -110,6 +111,10 @@ func (w *Watch) nameless(stream *column.Schema, device, texts string, numbers []
 	t := watched(w, w.turns, stream.Name+" "+device, turns{})
 	if t == nil {
 		return
+	}
+	late := when < t.time-int64(maxAhead) // stored readings come between the new ones
+	if t.time = when; late {
+		t.last = t.last[:0]
 	}
 	if t.texts != texts || len(t.last) == turnsKept {
 		t.texts, t.last = texts, t.last[:0]

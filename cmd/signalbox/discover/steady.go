@@ -117,7 +117,7 @@ var (
 )
 
 // resting are words of a machine that is well, and has nothing to do.
-const resting = `'(?i)^(stand.?by|idle|(sleep|wait|start)(ing)?|night)$'`
+const resting = `'(?i)^(stand.?by|idle|(sleep|wait|start|defrost)(ing)?|night)$'`
 
 // shorter writes the rule that a list has fewer values than each one so far: they are known by their place.
 func (s *stream) shorter(b *strings.Builder) {
@@ -156,12 +156,15 @@ var partNumber = lazy(`^(chan|channel|slot|slave|compartment)(_?(id|no|nr|number
 // blockStart say which registers a message has.
 var blockStart = lazy(`^(start|fc|func(tion)?(_code)?|((start(ing)?|first|base|reg(ister)?)_?)?(addr(ess)?|reg(ister)?))$`)
 
+var ofBlock = lazy(`(?i)(reg(ister)?s|data|values?|words|coils)\[0\]$`)
+
 // mayPartLater reports a column with which a second device would come on the same topic.
 func (s *stream) mayPartLater(c *col) bool {
 	if partNumber.MatchString(c.Name) { // a radio changes its channel
 		return !s.isRadioChannel(c) && !slices.ContainsFunc(s.columns, func(o col) bool { return radioWord.MatchString(o.Name) })
 	}
-	if blockStart.MatchString(c.Name) && slices.ContainsFunc(s.columns, func(o col) bool { return strings.HasSuffix(o.From, "[0]") || oneValue.MatchString(o.Name) }) {
+	onBus := strings.HasPrefix(c.Name, "addr") && c.v.lo > 0 && c.v.hi < 100 // of the device: the next one has another
+	if blockStart.MatchString(c.Name) && !onBus && !c.unsure && slices.ContainsFunc(s.columns, func(o col) bool { return ofBlock.MatchString(o.From) || oneValue.MatchString(o.Name) }) {
 		return c.v.n > 1 && (c.Type == "STRING" && len(c.v.first()) < len("2026-01-01") || c.v.lo <= c.v.hi && c.v.hi < 1e6) // and no time
 	}
 	first := c.From == "$[0]" && c.Type == "STRING" && isID(c.v.first())
@@ -186,7 +189,7 @@ func (s *stream) differs(b *strings.Builder, list []*col, alert, comment, summar
 		if c.Type == "STRING" {
 			value = "'" + value + "'"
 		}
-		if when = append(when, sql.QuoteName(c.Name)+" <> "+value); strings.EqualFold(value, "'normal'") {
+		if when = append(when, sql.QuoteName(c.Name)+" <> "+value); strings.EqualFold(value, "'normal'") || strings.EqualFold(value, "'ok'") {
 			when[len(when)-1] += " AND " + sql.QuoteName(c.Name) + " NOT RLIKE " + resting
 		}
 	}

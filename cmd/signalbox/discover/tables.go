@@ -92,6 +92,7 @@ type col struct {
 	raised  bool // its words were those of an alarm
 	leads   bool // it is the main value of some devices
 	along   bool // an alarm that came with each main value: one without it ends it
+	onlyOn  bool // an alarm that messages have only while it is on
 	class   bool // it says which sort an element of a list counts
 	adds    bool // it counts since the last event
 

@@ -28,15 +28,22 @@ type member struct {
 // unsaid is what the lack of a member means, "" = nothing. A list of faults beside readings may be left out while all is well. So may an
 // alarm that was never off, and is said again and again.
 func (m *member) unsaid(samples []sample) string {
-	name, topics := snake(strings.Join(m.names, "_")), map[string]bool{}
+	name, topics, beside := snake(strings.Join(m.names, "_")), map[string]bool{}, map[string]bool{}
 	for _, i := range m.in {
 		topics[samples[i].Topic] = true
+		eachMember(samples[i].docs, "", nil, func(_ decode.Value, path string, _ []string) { beside[path] = true })
+	}
+	otherKind := func(s sample) bool { // a heartbeat would end it
+		return topics[s.Topic] && slices.ContainsFunc(s.docs[0].Members, func(v decode.Value) bool { return !beside[step(v.Key)] })
 	}
 	switch yes := plainValue(m.v.first()); {
 	case !m.read:
 	case m.text && ofFaults.MatchString(m.from):
 		return emptyList
-	case aboutAlarm.MatchString(name), !m.v.onlyYes(), len(m.in) == len(topics), samples[0].form.packed == "sparkplug", !memberPath.MatchString(m.from):
+	case aboutAlarm.MatchString(name), len(m.in) == len(topics), samples[0].form.packed == "sparkplug", !memberPath.MatchString(m.from), slices.ContainsFunc(samples, otherKind):
+	case saysFault(name, m.v):
+		return "none"
+	case !m.v.onlyYes():
 	case alarmName.MatchString(name), yes == "true" && ofSomeAlarm.MatchString(name):
 		return map[string]string{"true": "false", "1": "0"}[yes]
 	}

@@ -175,7 +175,7 @@ func (w *Watch) readings(m *recording.Message, b *column.Batch) {
 			}
 		}
 		if b.Len == 1 || named {
-			w.nameless(b.Schema, device, texts, numbers)
+			w.nameless(b.Schema, device, texts, b.Cols[b.Schema.Time].Datum(row).I, numbers)
 		}
 	}
 }

@@ -367,3 +367,33 @@ func TestAnEditEndsWhatItIsAbout(t *testing.T) {
 		}
 	}
 }
+
+func TestADivideThatMendsOneDeviceAndSpoilsAnother(t *testing.T) {
+	old, w := NewWatch(t.TempDir(), nil), NewWatch(t.TempDir(), nil)
+	for _, x := range []float64{31.5, 31.6, 31.5, 315, 316, 315} {
+		old.number("vat", "temp", "a", x)
+		old.number("vat", "temp", "b", 30.5)
+	}
+	w.column("vat.temp").Calculation = "tenths"
+	w.Recall(&old.Memory, editOfAll(true))
+	for range calmReadings {
+		w.number("vat", "temp", "a", 31.5)
+		w.number("vat", "temp", "b", 3.05)
+	}
+	if got := fmt.Sprint(w.Scales()); got != "[vat.temp of b jumped from 30.5 to 3.05]" {
+		t.Error(got)
+	}
+}
+
+func TestStoredReadingsAreNoSecondDevice(t *testing.T) {
+	for age, notices := range map[int64]int{0: 1, 1800: 0} {
+		w := NewWatch(t.TempDir(), []decode.Mapping{{Topic: "van", Format: "json", Stream: "van", Time: decode.Time{From: "$.ts"}, Columns: []decode.Column{{Name: "temp", From: "$.temp", Type: "DOUBLE"}}}})
+		for i := range int64(3 * turnsKept) {
+			at := start.Add(time.Duration(i) * time.Second)
+			w.See([]recording.Message{{Topic: "van", At: at, Payload: fmt.Appendf(nil, `{"ts":%d,"temp":%d.5}`, at.Unix()-i%2*age, 2+i%2*7)}})
+		}
+		if len(w.Changes()) != notices {
+			t.Errorf("%d s old: %q", age, w.Changes())
+		}
+	}
+}

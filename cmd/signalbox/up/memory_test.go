@@ -120,3 +120,14 @@ func TestKnownTopicsMayPause(t *testing.T) {
 		}
 	})
 }
+
+func TestTheFirstFormatKeepsItsNotices(t *testing.T) {
+	cfg := plugs(func(c *edge.Config) { c.DataDir = t.TempDir() })
+	old := `{"File":"first","Whole":"01","Mappings":["02"],"Watch":{"Found":{"Scales":{"plug.power of plug/P1":"jumped from 409 to 0.42"}}}}`
+	if err := os.WriteFile(filepath.Join(cfg.DataDir, memoryFile), []byte(old), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := start(cfg, "first", ""); !strings.Contains(got, "jumped from 409") {
+		t.Errorf("%q", got)
+	}
+}
