@@ -175,3 +175,10 @@ func TestANumberIsNotComparedWithHomeAssistant(t *testing.T) {
 		t.Error(f.rulesYAML(), f.Why())
 	}
 }
+
+func TestTheLastMotionIsNoSecondPlaceOfTheTime(t *testing.T) {
+	f := found(t, rounds(`shop/a1 {"temp":20.#,"motion":{"last_seen":NOW}}`, `shop/a2 {"temp":21.#,"ts":NOW}`), Options{})
+	if from := f.tables[0].time.From; from != "$.ts" {
+		t.Error(from)
+	}
+}

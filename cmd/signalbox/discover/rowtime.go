@@ -244,7 +244,7 @@ func (a *analysis) timesElsewhere(t *table, list []candidate) {
 		rest := slices.DeleteFunc(slices.Clone(list), func(c candidate) bool {
 			s, key := c.try(t.time.Format), snake(c.key)
 			fits := s.score == 3 && (!s.local || t.time.Zone != "") && c.path[0] == '$' && timeNames.MatchString(key) && (!notNow.MatchString(key) || ending.MatchString(key))
-			return !fits || !slices.ContainsFunc(lack, func(s sample) bool { return has(&c, &s) })
+			return !fits || lastEvent.MatchString(c.path) || !slices.ContainsFunc(lack, func(s sample) bool { return has(&c, &s) })
 		})
 		if len(rest) == 0 {
 			break
