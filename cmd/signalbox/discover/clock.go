@@ -273,7 +273,7 @@ func listOf(path string) (list string, ok bool) {
 // read tries to read the values as times.
 func (c *candidate) read() (best stamp) {
 	key := snake(c.key)
-	if key == ofMinute || measures.MatchString(key) || lastEvent.MatchString(c.path) {
+	if key == ofMinute || measures.MatchString(key) {
 		return best
 	}
 	other := notNow.MatchString(key) || former.MatchString(c.path) // it may be the time all the same when it advances with each message
@@ -545,6 +545,3 @@ func LocalZone() string {
 	}
 	return name
 }
-
-// lastEvent are times that run only while people are there.
-var lastEvent = lazy(`(?i)(motion|presence|button)[._]last|last_?(motion|presence|press(ed)?$)`)

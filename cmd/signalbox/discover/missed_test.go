@@ -182,3 +182,13 @@ func TestTheLastMotionIsNoSecondPlaceOfTheTime(t *testing.T) {
 		t.Error(from)
 	}
 }
+
+func TestALastSeenOfAnotherZoneIsNotCalledTheSame(t *testing.T) {
+	heard := rounds(`pen/p1 {"ts":NOW,"temp":14.#`)
+	for i, m := range heard {
+		heard[i].Payload = fmt.Appendf(m.Payload, `,"last_seen":%q}`, m.At.Add(-5*time.Hour).Format(time.DateTime))
+	}
+	if said := fmt.Sprint(found(t, heard, Options{}).OtherTimes); !strings.Contains(said, "last_seen") || strings.Contains(said, "the same") {
+		t.Error(said)
+	}
+}

@@ -41,6 +41,7 @@ func (a *analysis) chooseTime(t *table) {
 			}
 		}
 	}
+	list = slices.DeleteFunc(list, func(c candidate) bool { return lastEvent.MatchString(c.path) })
 	var used []string
 	if t.senML() {
 		t.time, t.note = decode.Time{From: "@.bt", Plus: "@.t"}, "SenML: the base time, and how far from it"
@@ -244,7 +245,7 @@ func (a *analysis) timesElsewhere(t *table, list []candidate) {
 		rest := slices.DeleteFunc(slices.Clone(list), func(c candidate) bool {
 			s, key := c.try(t.time.Format), snake(c.key)
 			fits := s.score == 3 && (!s.local || t.time.Zone != "") && c.path[0] == '$' && timeNames.MatchString(key) && (!notNow.MatchString(key) || ending.MatchString(key))
-			return !fits || lastEvent.MatchString(c.path) || !slices.ContainsFunc(lack, func(s sample) bool { return has(&c, &s) })
+			return !fits || !slices.ContainsFunc(lack, func(s sample) bool { return has(&c, &s) })
 		})
 		if len(rest) == 0 {
 			break
@@ -332,3 +333,6 @@ func (c *candidate) withoutZone(all stamp) (stamp, *values) {
 	}
 	return (&candidate{v: &v}).try(""), &v
 }
+
+// lastEvent are times that run only while people are there.
+var lastEvent = lazy(`(?i)(motion|presence|button)[._]last|last_?(motion|presence|press(ed)?$)`)

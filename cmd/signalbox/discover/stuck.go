@@ -38,10 +38,13 @@ func (w *Watch) stuck(who, col string, v *series, x float64) {
 			}
 			m.Peak = v.Last
 		}
-		if w.Found.Changes[aboutStuck+who] == "" || !degrees.MatchString(col) { // a tank that has rested may do so again
+		named := m.Rest >= stuckReadings && w.Found.Changes[aboutStuck+who] != ""
+		if named {
+			delete(w.Found.Changes, aboutStuck+who)
+		}
+		if !named || !degrees.MatchString(col) { // a tank that has rested may do so again
 			m.Longest = max(m.Longest, m.Rest)
 		}
-		delete(w.Found.Changes, aboutStuck+who)
 		m.Way, m.Rest, m.Since = way, 0, w.Now
 		return
 	}

@@ -64,3 +64,16 @@ func TestQuietProbesAreNotStuck(t *testing.T) {
 		}
 	}
 }
+
+func TestASlowProbeNeedsThirtyReadings(t *testing.T) {
+	w := NewWatch(t.TempDir(), nil)
+	for i := range 24 {
+		w.number("shop", "temp", "a", []float64{4.1, 4.2, 4.6}[i%3])
+	}
+	for again := 1; again <= 30; again++ {
+		w.Now += 3600
+		if w.number("shop", "temp", "a", 4.6); len(w.Changes()) != again/30 {
+			t.Fatal(again, w.Changes())
+		}
+	}
+}

@@ -17,8 +17,7 @@ const leastApart = 900 * time.Millisecond
 // inFix are times of a position. They stand still without a fix, while the device measures other things.
 var inFix = lazy(`(?i)\.(position|location|gps|gnss)\.`)
 
-// lastHeard are times at which a gateway has heard its sensor.
-var lastHeard = lazy(`^last_?(seen|heard|contact|read(ing)?|updated?)(_(at|time|ts))?$`)
+var lastUpdate = lazy(`^last_?update`)
 
 // doubtTime names what speaks against the one of some times that was taken.
 func (a *analysis) doubtTime(list []candidate, stamps []stamp, at int) {
@@ -34,8 +33,11 @@ func (a *analysis) doubtTime(list []candidate, stamps []stamp, at int) {
 			apart, earlier = (apart - apart.Round(time.Hour)).Abs(), true
 			said = fmt.Sprintf("%s (%s)", clean(list[i].path, 80), clean(list[i].v.first(), 40))
 		}
-		if i != at && apart < leastApart && s.score > 0 && lastHeard.MatchString(snake(list[i].key)) {
-			others = append(others, clean(list[i].path, 80)+" (the same so far; it may stop while old values are sent again)")
+		if key := snake(list[i].key); i != at && apart < leastApart && s.score > 0 && (heardAt.MatchString(key) || lastUpdate.MatchString(key)) {
+			if s.local == best.local {
+				said = clean(list[i].path, 80) + " (the same so far; it may stop while old values are sent again)"
+			}
+			others = append(others, said)
 		}
 		if i != at && apart >= leastApart && s.score > 0 && (s.score == best.score || (earlier || inFix.MatchString(list[at].path) || !sentTime.MatchString(snake(list[i].key))) && s.off.Abs() < maxBehind) && (list[i].depth/outside <= list[at].depth/outside || !timeNames.MatchString(snake(list[at].key))) && !slices.Contains(others, said) {
 			others = append(others, said)

@@ -397,3 +397,15 @@ func TestStoredReadingsAreNoSecondDevice(t *testing.T) {
 		}
 	}
 }
+
+// Two devices that take turns from the start are not found again.
+func TestASharedRowOutlastsAnEditOfAColumn(t *testing.T) {
+	for rows, want := range map[bool]int{false: 1, true: 0} {
+		var old Memory
+		old.Found.Shared = map[string]string{"charger": "two connectors"}
+		w := NewWatch(t.TempDir(), nil)
+		if w.Recall(&old, func(_, column string) bool { return rows || column != ItsRows }); len(w.Shared()) != want {
+			t.Error(rows, w.Shared())
+		}
+	}
+}
