@@ -7,10 +7,10 @@ import "fmt"
 // programs know, and rises at one entry of the log. What an entry gave at its level it gives for ever.
 //
 // To correct what is emitted, or to store something in another way: keep the old way below the new level, and read both.
-// What no release has yet belongs to the newest level and may still change.
+// Levels 1 and 2 are released and fixed. Level 3 is unreleased and may still change.
 const (
 	FirstLevel = 1 // of the first release
-	Level      = 2 // the newest that this program knows
+	Level      = 3 // the newest that this program knows
 )
 
 // Level is the feature level at which the engine works.
