@@ -136,14 +136,14 @@ func (e *Engine) collect(r *relation, res *stream.Result) {
 	}
 	rows := &column.Batch{Schema: r.Schema, Cols: res.Rows.Cols, Len: res.Rows.Len}
 	if res.Whole {
-		rows, res.IDs, res.Revisions, res.Deleted = r.results.difference(rows, res.IDs, res.Again)
+		rows, res.IDs, res.Revisions, res.Deleted = r.results.difference(rows, res.IDs, res.Again, e.level)
 		res.LeftOut = res.Deleted // the SELECT leaves them out now
 	}
 	if rows.Len == 0 {
 		return
 	}
 	if r.Query.Mode == plan.Complete && r.Planned > FirstLevel && !r.results.once {
-		rows, res.IDs, res.Revisions, res.Deleted = r.results.left(rows, res.IDs, res.Revisions, res.Deleted)
+		rows, res.IDs, res.Revisions, res.Deleted = r.results.left(rows, res.IDs, res.Revisions, res.Deleted, e.level)
 		res.LeftOut = res.Deleted
 	}
 	c := Changes{Table: r.Name, Rows: rows, IDs: res.IDs, Revisions: res.Revisions, Deleted: res.Deleted, leftOut: res.LeftOut}

@@ -150,7 +150,7 @@ func part(of []bool, from, to int) []bool {
 }
 
 // difference leaves of all rows of a result those that are new or differ from what is here, and adds those that are gone.
-func (r *results) difference(b *column.Batch, ids []RowID, again []bool) (out *column.Batch, outIDs []RowID, revs []uint32, del []bool) {
+func (r *results) difference(b *column.Batch, ids []RowID, again []bool, level int) (out *column.Batch, outIDs []RowID, revs []uint32, del []bool) {
 	var is, was []byte
 	var rows []int32
 	here := make(map[int32]bool, r.live)
@@ -173,28 +173,41 @@ func (r *results) difference(b *column.Batch, ids []RowID, again []bool) (out *c
 	out = b.Pick(rows)
 	out.Schema = r.schema
 	if len(here) < r.live {
-		outIDs, revs, del = r.gone(here, out, outIDs, revs)
+		outIDs, revs, del = r.gone(r.leaving(here, level), out, outIDs, revs)
 	}
 	return out, outIDs, revs, del
 }
 
-// gone adds the rows that are here, but for some, as deletions to others.
-func (r *results) gone(stay map[int32]bool, out *column.Batch, ids []RowID, revs []uint32) (outIDs []RowID, outRevs []uint32, del []bool) {
-	del = make([]bool, out.Len)
+// leaving returns the slots of the rows that do not stay, in the order in which their deletions are emitted. From
+// feature level 3 that is by row id: slots are assigned differently after a restore.
+func (r *results) leaving(stay map[int32]bool, level int) (slots []int32) {
 	for slot := range int32(r.slots) {
-		if p, k := r.pages[slot>>pageBits], int(slot%pageRows); p.rows[k].seq != 0 && !stay[slot] {
-			for j, c := range out.Cols {
-				c.Append(p.cols[j].Datum(k))
-			}
-			out.Len++
-			ids, revs, del = append(ids, p.rows[k].id), append(revs, p.rows[k].rev+1), append(del, true)
+		if r.row(slot).seq != 0 && !stay[slot] {
+			slots = append(slots, slot)
 		}
+	}
+	if level >= 3 {
+		slices.SortFunc(slots, func(a, b int32) int { return bytes.Compare(r.id(a)[:], r.id(b)[:]) })
+	}
+	return slots
+}
+
+// gone appends the rows in slots to out as deletions.
+func (r *results) gone(slots []int32, out *column.Batch, ids []RowID, revs []uint32) ([]RowID, []uint32, []bool) {
+	del := make([]bool, out.Len)
+	for _, slot := range slots {
+		p, k := r.pages[slot>>pageBits], int(slot%pageRows)
+		for j, c := range out.Cols {
+			c.Append(p.cols[j].Datum(k))
+		}
+		out.Len++
+		ids, revs, del = append(ids, p.rows[k].id), append(revs, p.rows[k].rev+1), append(del, true)
 	}
 	return ids, revs, del
 }
 
 // left adds what is gone from a result that is emitted as a whole, as in mode complete.
-func (r *results) left(b *column.Batch, ids []RowID, revs []uint32, del []bool) (*column.Batch, []RowID, []uint32, []bool) {
+func (r *results) left(b *column.Batch, ids []RowID, revs []uint32, del []bool, level int) (*column.Batch, []RowID, []uint32, []bool) {
 	stay := make(map[int32]bool, r.live)
 	for i := range ids {
 		if slot, known := r.index.find(&ids[i], r.id); known {
@@ -206,7 +219,7 @@ func (r *results) left(b *column.Batch, ids []RowID, revs []uint32, del []bool) 
 	}
 	out := b.Pick(batch.Ordinals(b.Len))
 	out.Schema = r.schema
-	ids, revs, all := r.gone(stay, out, slices.Clone(ids), slices.Clone(revs))
+	ids, revs, all := r.gone(r.leaving(stay, level), out, slices.Clone(ids), slices.Clone(revs))
 	copy(all, del)
 	return out, ids, revs, all
 }
