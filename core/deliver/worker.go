@@ -153,6 +153,12 @@ func (w *worker) step(ctx context.Context) error {
 	if err := w.checkLog(); err != nil {
 		return err
 	}
+	// While the log is replayed, or after a copy from another node, the sink is ahead of this node's state.
+	// Mirroring or preparing that older state would delete newer rows.
+	if changed := ob.Changed(); w.upTo() > ob.Stats().End {
+		w.idle(ctx, changed)
+		return nil
+	}
 	if err := w.mirror(); err != nil {
 		return err
 	}
@@ -177,12 +183,7 @@ func (w *worker) step(ctx context.Context) error {
 		if err := w.remind(ctx, ob); err != nil {
 			return err
 		}
-		w.hasAll()
-		select {
-		case <-changed:
-		case <-time.After(restoreCheck):
-		case <-ctx.Done():
-		}
+		w.idle(ctx, changed)
 		return nil
 	}
 	if err := w.write(ctx, batches, upTo); err != nil {
@@ -196,6 +197,16 @@ func (w *worker) step(ctx context.Context) error {
 	w.drained = time.Now()
 	w.hasAll()
 	return w.prepare(ctx, defs, tables)
+}
+
+// idle waits for more output.
+func (w *worker) idle(ctx context.Context, changed <-chan struct{}) {
+	w.hasAll()
+	select {
+	case <-changed:
+	case <-time.After(restoreCheck):
+	case <-ctx.Done():
+	}
 }
 
 func (w *worker) hasAll() {
