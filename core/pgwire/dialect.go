@@ -123,8 +123,14 @@ func textOf(e sql.Expr) string {
 	return ""
 }
 
+// minArguments covers the functions whose arguments are read before the analyser counts them.
+var minArguments = map[string]int{"to_char": 2, "timezone": 2, "encode": 2, "decode": 2, "set_config": 3, "format_type": 1}
+
 // call gives functions and operators of PostgreSQL their meaning.
 func (d *dialect) call(c *sql.Call) sql.Expr {
+	if len(c.Args) < minArguments[c.Name] {
+		panic(&sql.Error{Pos: c.Pos, Condition: "WRONG_NUM_ARGS", SQLState: "42883", Msg: "too few arguments for " + c.Name})
+	}
 	switch c.Name {
 	case sql.Untyped:
 		return d.untyped(c)

@@ -102,6 +102,8 @@ func TestSession(t *testing.T) {
 		{"DELETE FROM trips", "25006"},
 		{"SELECT nothing FROM trips", "42703"},
 		{"SELECT 1 FROM nothing", "42P01"},
+		{"SELECT to_char()", "42883"},
+		{"SELECT timezone(time) FROM trips", "42883"},
 		{"SELEC 1", "42601"},
 		{"DECLARE c CURSOR FOR SELECT bus_id FROM trips ORDER BY time; FETCH 2 FROM c; FETCH ALL FROM c; CLOSE c; SELECT 2", "2"},
 		{"SELECT current_setting('server_version_num')::int/100", "1500"},
