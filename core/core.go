@@ -32,6 +32,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/history"
 	"signalbox/core/ingest"
+	"signalbox/core/internal/panics"
 	"signalbox/core/members"
 	"signalbox/core/memory"
 	"signalbox/core/nodecert"
@@ -73,6 +74,7 @@ type Node struct {
 	once    sync.Once
 	disk    space.Watch
 	memory  memory.Watch
+	panics  panics.Recorder
 	stores  func(raftstore.Stores) raftstore.Stores                     // of tests: another disk
 	execute func(*engine.Engine, *engine.Input) (*engine.Output, error) // of tests: planted bugs; nil = as it is
 	rescue  *rescue.Node                                                // for data that can't be used
@@ -101,8 +103,10 @@ func New(cfg Config, opts Options) (*Node, error) {
 		opts.Clock = time.Now
 	}
 	n := &Node{cfg: cfg, opts: opts, peers: peers, tls: sec, cert: nodecert.Cert{File: cfg.TLSCert, KeyFile: cfg.TLSKey, Server: sec.Server}, started: make(chan struct{})}
+	n.panics.Log = opts.LogOutput
 	n.rescue = &rescue.Node{ID: cfg.NodeID, DataDir: cfg.DataDir, Listen: cfg.Listen, Addr: n.advertised(), Generation: cfg.Generation, Begin: peers,
-		Mux: raftstore.MuxOptions{TLS: sec, PlainHTTP: cfg.HTTP == plainHTTP}, Log: n.logOptions(), Clock: opts.Clock, LogOutput: opts.LogOutput, Machine: n.bareMachine, Renew: n.renewSinks}
+		Mux:   raftstore.MuxOptions{TLS: sec, PlainHTTP: cfg.HTTP == plainHTTP, Panicked: n.handshakePanicked},
+		Guard: n.panics.Handler, Log: n.logOptions(), Clock: opts.Clock, LogOutput: opts.LogOutput, Machine: n.bareMachine, Renew: n.renewSinks}
 	return n, nil
 }
 
@@ -148,7 +152,8 @@ func (c *Config) engineOptions() engine.Options {
 func (n *Node) Started() <-chan struct{} { return n.started }
 
 // Apply changes what the cluster runs, as signalbox apply does. Its error is errcode.Unavailable until the node has caught up.
-func (n *Node) Apply(ctx context.Context, r catalog.Request) (catalog.Answer, error) {
+func (n *Node) Apply(ctx context.Context, r catalog.Request) (_ catalog.Answer, err error) {
+	defer n.panics.Recover("apply", &err)
 	p := n.running()
 	if p == nil {
 		return catalog.Answer{}, errStarts
@@ -156,7 +161,7 @@ func (n *Node) Apply(ctx context.Context, r catalog.Request) (catalog.Answer, er
 	if err := p.members.Current(); err != nil {
 		return catalog.Answer{}, err
 	}
-	return p.catalog.Apply(ctx, r)
+	return p.catalog.Apply(n.panics.With(ctx), r)
 }
 
 // errAgain means: close everything and start again with what is on the disk.
@@ -247,7 +252,7 @@ func (n *Node) run(ctx context.Context) error {
 		spawn(p.backups.Run)
 	}
 	servers := n.serve(p)
-	own := insideServer(p.agents)
+	own := insideServer(n.panics.Handler(p.agents))
 	go func() { _ = own.Serve(p.inside) }()
 	defer own.Close()
 	n.once.Do(func() { close(n.started) })
@@ -478,7 +483,7 @@ func (n *Node) listen(p *parts, id members.Identity) error {
 		if err != nil {
 			return errors.Join(fmt.Errorf("core: agent_listen: %w", err), l.Close())
 		}
-		p.agentMux = raftstore.NewMux(la, raftstore.MuxOptions{TLS: n.tls, OnlyHTTP: true, Ports: ports})
+		p.agentMux = raftstore.NewMux(la, raftstore.MuxOptions{TLS: n.tls, OnlyHTTP: true, Ports: ports, Panicked: n.handshakePanicked})
 	}
 	if n.cfg.Postgres != "" {
 		if p.postgresPort, err = net.Listen("tcp", n.cfg.Postgres); err != nil {
@@ -488,7 +493,7 @@ func (n *Node) listen(p *parts, id members.Identity) error {
 	sec := n.tls
 	sec.Nodes = p.peers.Hosts
 	p.mux = raftstore.NewMux(l, raftstore.MuxOptions{Self: raftstore.Hello{Cluster: id.Cluster, Name: n.cfg.NodeID, ID: id.ID, Addr: n.advertised()}, TLS: sec,
-		Notice: n.say, PlainHTTP: n.cfg.HTTP == plainHTTP, Ports: ports,
+		Notice: n.say, Panicked: n.handshakePanicked, PlainHTTP: n.cfg.HTTP == plainHTTP, Ports: ports,
 		Locate: func(id string) string { a, _ := p.peers.Find(id); return a.Addr }})
 	p.peers.Connect(p.mux)
 	return nil

@@ -114,7 +114,7 @@ func (n *Node) Query(ctx context.Context, sql string) (*column.Batch, error) {
 	if p == nil {
 		return nil, errStarts
 	}
-	rows, _, err := p.machine.Query(ctx, sql, engine.QueryLimits{})
+	rows, _, err := p.machine.Query(n.panics.With(ctx), sql, engine.QueryLimits{})
 	return rows, err
 }
 

@@ -33,8 +33,16 @@ const (
 
 // serve answers the public API, what only other nodes reach and, on a port of their own, agents. The first server is the public one.
 func (n *Node) serve(p *parts) []*http.Server {
+	status := func() metrics.Status {
+		defer func() { // the registry calls this in its own goroutine, and fails the scrape on a panic
+			if v := recover(); v != nil {
+				panic(n.panics.Record("metrics", v))
+			}
+		}()
+		return n.metrics(p)
+	}
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(metrics.Collector(func() metrics.Status { return n.metrics(p) }), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	reg.MustRegister(metrics.Collector(status), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	s := &api.Server{
 		Access: p.access, Authority: p.authority, PageURL: n.loginURL(), Leader: func() http.Handler { return leaderOf(p) },
 		State: p.machine, Queries: p.queries, Hosts: n.hosts(), Catalog: p.catalog, Events: p.events, Agents: p.agents, Receivers: p.notifier,
@@ -75,7 +83,7 @@ func (n *Node) serve(p *parts) []*http.Server {
 	}
 	var out []*http.Server
 	begin := func(h http.Handler, on net.Listener) {
-		server := &http.Server{Handler: h, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader, ConnContext: withTLS}
+		server := &http.Server{Handler: n.panics.Handler(h), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader, ConnContext: withTLS}
 		out = append(out, server)
 		go func() { _ = server.Serve(on) }()
 	}
@@ -86,6 +94,8 @@ func (n *Node) serve(p *parts) []*http.Server {
 	}
 	return out
 }
+
+func (n *Node) handshakePanicked(v any) { _ = n.panics.Record("a handshake", v) }
 
 // hosts are the names under which this node may be opened; nil = any, because who comes needs a token.
 func (n *Node) hosts() *api.Hosts {

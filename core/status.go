@@ -182,7 +182,7 @@ func (n *Node) metrics(p *parts) metrics.Status {
 	ahead, _ := p.clocks.Ahead("")
 	return metrics.Status{State: p.machine.Status(), Log: p.store.Status(), WriteTime: p.store.WriteTime(), ClockAhead: ahead,
 		Memory: n.memoryStatus(), Disk: n.disk.Status(n.cfg.DataDir, time.Now()), Backup: n.backupStatus(p), Certificate: n.cert.Current(),
-		PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
+		Panics: n.panics.Count(), PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
 		Postgres: p.postgres.Counts(), Queries: p.queries.Counts(), Sinks: p.delivery.Status(), Receivers: p.notifier.Status()}
 }
 

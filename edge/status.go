@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"signalbox/edge/decode"
+	"signalbox/edge/internal/panics"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/source"
 	"signalbox/edge/wire"
@@ -84,8 +85,14 @@ type Queue struct {
 // Status asks the loop. After Run ended it returns what holds then.
 func (a *Agent) Status() Status {
 	out := make(chan Status, 1)
+	ask := func() {
+		s := Status{Agent: a.cfg.Agent, NotReady: []string{"internal error while reading the status: see the log"}}
+		defer func() { out <- s }()
+		defer panics.Recover(a.log, "the status", nil)
+		s = a.status()
+	}
 	select {
-	case a.events <- func() { out <- a.status() }:
+	case a.events <- ask:
 	case <-a.stopped:
 		return a.status()
 	}
@@ -201,6 +208,8 @@ func (a *Agent) series() []series {
 		{name: "conflicts_total", help: "conflicts about a sequence: cloned or restored device", value: func(s *Status) float64 { return float64(s.Conflicts) }},
 		{name: "slowdowns_total", help: "pauses that the core asked for", value: func(s *Status) float64 { return float64(s.SlowDowns) }},
 		{name: "refusals_total", help: "connections that the core refused: another agent of this name, a certificate of another one", value: func(s *Status) float64 { return float64(s.Refusals) }},
+		{name: "request_panics_total", help: "requests and connections that failed with a panic; the log has the stack trace",
+			value: func(*Status) float64 { return float64(panics.Count()) }},
 		{name: "disk_full_total", help: "writes that found the disk full and were tried again", value: func(s *Status) float64 { return float64(s.DiskWaits) }},
 		{name: "spool_bytes", help: "disk used by the spool", value: func(s *Status) float64 { return float64(s.SpoolBytes) }},
 		{name: "spool_syncs_total", help: "fsyncs", value: func(s *Status) float64 { return float64(s.Syncs) }},
@@ -278,7 +287,7 @@ func (a *Agent) serveHTTP(wg *sync.WaitGroup) (stop func()) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics", a.metrics)
 	mux.HandleFunc("GET /healthz", a.healthz)
-	srv := &http.Server{Handler: a.named(mux), ReadHeaderTimeout: 5 * time.Second}
+	srv := &http.Server{Handler: panics.Handler(a.log, a.named(mux)), ReadHeaderTimeout: 5 * time.Second}
 	wg.Go(func() { _ = srv.Serve(a.http) }) // ends with Shutdown
 	return func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

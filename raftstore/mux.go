@@ -67,6 +67,8 @@ type MuxOptions struct {
 	TLS  TLS
 	// Notice gets a sentence about each node that is refused; nil = nobody does.
 	Notice func(string)
+	// Panicked receives a panic during a handshake, which then only closes that connection; nil = it is not recovered.
+	Panicked func(any)
 	// PlainHTTP takes requests without TLS, too, on a port that has it. Nodes need it all the same.
 	PlainHTTP bool
 	// Ports is how many of them share the file descriptors of this process; 0 = this is the only one.
@@ -175,8 +177,19 @@ func (m *Mux) accept() {
 		}
 		begun := m.begin(c)
 		go func() {
+			defer m.recoverHandshake(c)
 			m.route(c, sync.OnceFunc(func() { m.end(begun) }))
 		}()
+	}
+}
+
+func (m *Mux) recoverHandshake(c net.Conn) {
+	if m.opts.Panicked == nil {
+		return
+	}
+	if p := recover(); p != nil {
+		m.opts.Panicked(p)
+		m.drop(c)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"signalbox/core/auth"
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
+	"signalbox/core/internal/panics"
 	"signalbox/engine/errcode"
 )
 
@@ -276,9 +277,10 @@ func (a *Access) permit(by auth.Caller, needed auth.Role) error {
 
 // watch ends a long answer when its caller may not have it any more.
 func (a *Access) watch(ctx context.Context, end context.CancelFunc, r *http.Request, needed auth.Role) {
+	defer end()
+	defer panics.From(ctx).Recover("an access check", nil)
 	for deliver.Pause(ctx, listenersChecked) {
 		if _, err := a.permitted(r, needed); err != nil {
-			end()
 			return
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"signalbox/core/internal/panics"
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
@@ -20,6 +21,7 @@ import (
 // Query runs a read-only SELECT; index is the entry after which it was answered. Apply continues meanwhile: it waits only
 // for the capture of what the query reads. The query ends with the cause of ctx when that is over.
 func (m *Machine) Query(ctx context.Context, sql string, limits engine.QueryLimits) (rows *column.Batch, index uint64, err error) {
+	defer panics.From(ctx).Recover("a query", &err)
 	v, index, err := m.prepare(limits.Dialect, sql)
 	if err != nil {
 		return nil, index, err
@@ -30,7 +32,8 @@ func (m *Machine) Query(ctx context.Context, sql string, limits engine.QueryLimi
 }
 
 // Each is Query for who needs the rows one after the other.
-func (m *Machine) Each(ctx context.Context, sql string, limits engine.QueryLimits, use func(*column.Batch) error) error {
+func (m *Machine) Each(ctx context.Context, sql string, limits engine.QueryLimits, use func(*column.Batch) error) (err error) {
+	defer panics.From(ctx).Recover("a query", &err)
 	v, _, err := m.prepare(limits.Dialect, sql)
 	if err != nil {
 		return err
@@ -97,9 +100,10 @@ func ask[T any](m *Machine, question func(*engine.Engine) T) T {
 
 // Alerts lists the alerts that are pending, firing or without data, and the latest that are over.
 func (m *Machine) Alerts(resolved int) (active, over []alert.Active, index uint64) {
-	m.mu.Lock()
-	v, index := m.st.engine.Alerts(), m.st.index
-	m.mu.Unlock()
+	v := ask(m, func(e *engine.Engine) *engine.AlertView {
+		index = m.st.index
+		return e.Alerts()
+	})
 	defer v.Release()
 	return v.Active(), v.Resolved(resolved), index
 }
@@ -198,14 +202,20 @@ type StreamStatus struct {
 	Missing            string // agents that have not certified up to LowWater, with reasons
 }
 
-// Status describes the state.
-func (m *Machine) Status() Status {
+// captureStatus returns the part of the status that needs the lock, and a view for the rest.
+func (m *Machine) captureStatus() (Status, *state) {
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	s := m.st.readView()
 	out := Status{Index: s.index, Term: s.term, Time: s.time, Tick: s.tick, Group: s.group, Leader: s.leader,
 		Chain: s.chain, Diverged: m.diverged, Counters: s.counts, Engine: m.st.engine.Counters(), Alerts: m.st.engine.AlertStats(), Suspended: m.st.engine.Suspended(), Outbox: m.st.outbox.Stats(), Cursors: m.st.outbox.Cursors()}
 	out.Cleared = maps.Clone(m.cleared)
-	m.mu.Unlock()
+	return out, s
+}
+
+// Status describes the state.
+func (m *Machine) Status() Status {
+	out, s := m.captureStatus()
 	for _, a := range s.order {
 		out.Agents = append(out.Agents, s.agentStatus(a))
 	}

@@ -16,6 +16,7 @@ import (
 
 	"signalbox/core/auth"
 	"signalbox/core/fsm"
+	"signalbox/core/internal/panics"
 	"signalbox/edge/wire"
 )
 
@@ -496,6 +497,8 @@ func (x *session) untaken(seq uint64, err error) {
 
 // write sends the newest acknowledgement and whatever else is waiting.
 func (x *session) write(ctx context.Context) {
+	defer x.cancel()
+	defer panics.From(ctx).Recover("an agent link", nil)
 	for {
 		select {
 		case <-x.wake:
@@ -516,13 +519,11 @@ func (x *session) write(ctx context.Context) {
 		}
 		for _, m := range out {
 			if x.send(ctx, m) != nil {
-				x.cancel()
 				return
 			}
 		}
 		if bye != nil {
 			_ = x.conn.Close(websocket.StatusNormalClosure, "")
-			x.cancel()
 			return
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/coder/websocket"
 
 	"signalbox/core/fsm"
+	"signalbox/core/internal/panics"
 	"signalbox/raftstore"
 )
 
@@ -215,6 +216,7 @@ func (p *Proposer) ForwardHandler() http.Handler {
 		out, in := coders(p.ctx, conn)
 		var mu sync.Mutex
 		reply := func(a *answer) {
+			defer panics.From(r.Context()).Recover("a forwarded request", nil) // the other node times out and retries
 			mu.Lock()
 			defer mu.Unlock()
 			if out.Encode(a) != nil {

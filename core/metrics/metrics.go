@@ -27,6 +27,7 @@ type Status struct {
 	Backup      *api.BackupStatus // nil = no leader is known
 	Certificate *x509.Certificate // nil = none
 	PortRefused uint64
+	Panics      uint64
 	Access      api.AccessCounts
 	Agents      ingest.AgentStats
 	Proposer    ingest.ProposerStats
@@ -109,6 +110,7 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 	m.gauge("disk_write_seconds", "How long a write to the log takes.", n.WriteTime.Seconds())
 	m.gauge("queries_suspended", "Streaming tables and alert rules that take no rows, because they would cost too much.", float64(len(s.Suspended)))
 	m.gauge("engine_keys", "Groups held by all queries.", float64(s.Engine.Keys))
+	m.counter("request_panics_total", "Requests that failed with a panic; the log has the stack trace.", n.Panics)
 	m.counter("port_refused_total", "Connections closed before they said what they are, or without the right to it.", n.PortRefused)
 	m.access(n.Access)
 	if n.Certificate != nil {

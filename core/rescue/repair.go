@@ -66,6 +66,8 @@ type Node struct {
 	Machine func() (m raftstore.StateMachine, end func() error, err error)
 	// Renew sets aside the results that this node keeps for itself.
 	Renew func(why string) error
+	// Guard wraps the handlers that are served during a repair; nil = nothing does.
+	Guard func(http.Handler) http.Handler
 
 	repaired time.Time
 }
@@ -331,6 +333,9 @@ func (r *repair) open() (leave func(), err error) {
 		http.Error(out, r.info().Problem, http.StatusServiceUnavailable)
 	})
 	servers := []*http.Server{{Handler: outer, ReadHeaderTimeout: headerTimeout}, {Handler: inner, ReadHeaderTimeout: headerTimeout}}
+	if r.Guard != nil {
+		servers[0].Handler, servers[1].Handler = r.Guard(outer), r.Guard(inner)
+	}
 	go func() { _ = servers[0].Serve(r.mux.HTTP()) }()
 	go func() { _ = servers[1].Serve(r.mux.Peer()) }()
 	return func() {

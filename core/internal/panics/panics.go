@@ -1,0 +1,119 @@
+// Package panics turns a panic while serving a request into the failure of that request, with a log entry and a count.
+//
+// It is not for the state machine: after a panic there the state is undefined, and the node restarts from its
+// snapshot. Code that runs under a Recorder must release locks and other resources with defer.
+package panics
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"runtime/debug"
+	"sync/atomic"
+
+	"signalbox/engine/errcode"
+	"signalbox/engine/text"
+)
+
+// Recorder logs and counts the panics of one node. A nil Recorder logs to standard error.
+type Recorder struct {
+	Log   io.Writer
+	count atomic.Uint64
+}
+
+// Count returns the number of panics recorded.
+func (r *Recorder) Count() uint64 { return r.count.Load() }
+
+// Recover stops a panic and stores it in *err, unless err is nil. It must be deferred directly.
+func (r *Recorder) Recover(serving string, err *error) {
+	if p := recover(); p != nil {
+		if failure := r.Record(serving, p); err != nil {
+			*err = failure
+		}
+	}
+}
+
+// Record logs and counts a value that the caller has just recovered, and returns the error for the client.
+// The value stays out of the error, because it may contain data that the client must not see.
+func (r *Recorder) Record(serving string, p any) error {
+	log := io.Writer(os.Stderr)
+	if r != nil {
+		r.count.Add(1)
+		log = r.Log
+	}
+	fmt.Fprintf(log, "core: panic while serving %s\n%s", text.Visible(fmt.Sprintf("%s: %v", serving, p)), debug.Stack())
+	return errcode.Errorf(errcode.Internal,
+		"internal error while serving %s: this is a bug in Signalbox; please report it with the node's log", serving)
+}
+
+type contextKey struct{}
+
+// With returns a context that carries r.
+func (r *Recorder) With(ctx context.Context) context.Context {
+	return context.WithValue(ctx, contextKey{}, r)
+}
+
+// From returns the Recorder of a request, or nil. A goroutine started for the request begins with
+//
+//	defer panics.From(ctx).Recover("a preview", &err)
+func From(ctx context.Context) *Recorder {
+	r, _ := ctx.Value(contextKey{}).(*Recorder)
+	return r
+}
+
+// Handler answers 500 when next panics. If the response has started, it aborts the connection instead, so that the
+// client cannot mistake a partial response for a complete one.
+func (r *Recorder) Handler(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		out := &response{ResponseWriter: w}
+		defer func() {
+			switch p := recover(); p {
+			case nil:
+			case http.ErrAbortHandler:
+				panic(p)
+			default:
+				out.fail(r.Record(req.Method+" "+req.URL.Path, p))
+			}
+		}()
+		next.ServeHTTP(out, req.WithContext(r.With(req.Context())))
+	})
+}
+
+// response tracks whether a response has started.
+type response struct {
+	http.ResponseWriter
+	started bool
+}
+
+func (w *response) fail(err error) {
+	if w.started {
+		panic(http.ErrAbortHandler)
+	}
+	clear(w.Header())
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusInternalServerError)
+	_ = json.NewEncoder(w).Encode(map[string]any{"error": err.Error(), "code": errcode.Internal})
+}
+
+func (w *response) WriteHeader(status int) {
+	w.started = true
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w *response) Write(p []byte) (int, error) {
+	w.started = true
+	return w.ResponseWriter.Write(p)
+}
+
+func (w *response) Flush() { _ = w.FlushError() }
+
+func (w *response) FlushError() error {
+	w.started = true
+	return http.NewResponseController(w.ResponseWriter).Flush()
+}
+
+// Unwrap gives http.ResponseController and WebSocket upgrades access to the connection.
+func (w *response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
