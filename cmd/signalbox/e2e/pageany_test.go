@@ -142,7 +142,7 @@ func TestPageOfAnyPipeline(t *testing.T) {
 	}
 	eventually(t, "somebody to take care of the alert", func(context.Context) error {
 		rows, err := b.table("alerts")
-		if err != nil || len(rows) != 100 || !strings.HasPrefix(rows[0][6], "local takes care") {
+		if err != nil || len(rows) != 100 || !strings.HasPrefix(rows[0][6], "local acknowledged") {
 			return fmt.Errorf("%d rows: %v (%w)", len(rows), rows[:min(1, len(rows))], err)
 		}
 		return nil

@@ -49,7 +49,7 @@ SELECT window.start, room, max(temperature) AS temperature FROM STREAM %[1]s WAT
 		{"/table/air_now", orange, "21"},
 		{"/table/air_now", red, ""},
 		{"/table/freezer_now", red, "-9 2"},
-		{"/table/air_minutes", "[aria-label='Number to draw'] a, option[value=temperature]", "Air temp Air temp"},
+		{"/table/air_minutes", "[aria-label='Column to chart'] a, option[value=temperature]", "Air temp Air temp"},
 		{"/table/air_minutes$history", "option[value=temperature]", "Air temp"},
 		{"/sql?q=" + url.QueryEscape("select temperature from `Air_now`"), orange, "21"},
 		{"/sql?q=" + url.QueryEscape("SELECT temperature FROM freezer_now air WHERE room <> 'from air'"), red, "-9"},

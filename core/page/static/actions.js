@@ -24,14 +24,14 @@ export function press(text, path, body, say) {
 // actionsFor opens a dialog about one alert.
 export function actionsFor(a, about) {
   const note = h('p', { role: 'status' });
-  const why = h('input', { name: 'why', placeholder: 'Why (others see it)', 'aria-label': 'Why', maxlength: 500 });
-  const span = h('select', { 'aria-label': 'For how long' }, Object.entries(spans).map(([value, text]) => h('option', { value }, text)));
+  const why = h('input', { name: 'why', placeholder: 'Reason (visible to others)', 'aria-label': 'Reason', maxlength: 500 });
+  const span = h('select', { 'aria-label': 'Duration' }, Object.entries(spans).map(([value, text]) => h('option', { value }, text)));
   const wide = h('select', { 'aria-label': 'Which alerts' }, h('option', { value: 'one' }, 'this one'), h('option', { value: 'rule' }, 'every ' + a.rule));
   const one = ['id=' + a.id];
   const say = ({ done }, well) => { if (well) dialog.close(); else note.replaceChildren(h('span', { class: 'bad' }, done)); };
   const act = (text, body) => press(text, '/v1/alerts', () => ({ why: why.value, match: one, ...body() }), say);
   const dialog = h('dialog', { 'aria-labelledby': 'care', closedby: 'any' }, h('h2', { id: 'care' }, a.rule, h('small', null, about)), a.annotations?.summary ? h('p', null, a.annotations.summary) : null, why,
-    h('div', { class: 'tools' }, a.acknowledged ? act('Nobody takes care', () => ({ do: 'unack' })) : Object.assign(act('I take care of it', () => ({ do: 'ack' })), { className: 'main' }), act('Close it', () => ({ do: 'close' }))),
+    h('div', { class: 'tools' }, a.acknowledged ? act('Unacknowledge', () => ({ do: 'unack' })) : Object.assign(act('Acknowledge', () => ({ do: 'ack' })), { className: 'main' }), act('Close alert', () => ({ do: 'close' }))),
     h('div', { class: 'tools' }, act('Silence', () => ({ do: 'silence', for: span.value, match: wide.value === 'one' ? one : ['alertname=' + JSON.stringify(a.rule)] })), wide, h('span', null, 'for'), span),
     note, h('form', { method: 'dialog' }, h('button', null, 'Cancel')));
   dialog.addEventListener('close', () => dialog.remove());

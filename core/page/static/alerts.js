@@ -16,24 +16,24 @@ export async function alertsPage(_, options) {
   const list = rules.get(options.get('rule')) ?? all;
   const limit = Number(options.get('rows')) || STEP;
   const firing = answer.alerts.filter(fires).length;
-  return h('div', { class: 'page wide' }, h('h1', null, 'Alerts'), card('Now and lately', firing + ' now, ' + (answer.alerts.length - firing) + ' pending, ' + answer.resolved.length + ' over',
+  return h('div', { class: 'page wide' }, h('h1', null, 'Alerts'), card('Active and recent', firing + ' now, ' + (answer.alerts.length - firing) + ' pending, ' + answer.resolved.length + ' over',
     rules.size > 1 ? choices('Rule', [['All', withOption('#/alerts', options, 'rule'), list === all],
       ...[...rules].map(([rule, some]) => [rule + ' ' + some.length, withOption('#/alerts', options, 'rule', rule), some === list])]) : null,
-    list.length > 0 ? alertGrid(list.slice(0, limit), { long: true }) : h('p', { class: 'empty' }, 'No alert now. Rules are files in YAML; load them with signalbox apply.'),
+    list.length > 0 ? alertGrid(list.slice(0, limit), { long: true }) : h('p', { class: 'empty' }, 'No active alerts. Define rules in YAML and load them with signalbox apply.'),
     list.length > limit ? h('a', { class: 'button more', href: withOption('#/alerts', options, 'rows', limit + STEP) }, 'Show more of ' + number(list.length)) : null),
   answer.silences.length > 0 ? card('Silences', '', silences(answer.silences)) : null,
   written,
-  card('Who gets messages', '', receivers.length > 0 ? receiverGrid(receivers) : h('p', { class: 'empty' }, 'Nobody yet. A receiver brings alerts to a telephone: three lines in a file, see docs/alerts.md.')));
+  card('Receivers', '', receivers.length > 0 ? receiverGrid(receivers) : h('p', { class: 'empty' }, 'No receivers. To send notifications, see docs/alerts.md.')));
 }
 
 function silences(list) {
   return grid('silences', 'Silences', ['alerts', 'until', 'by', 'why', ''].map((name) => ({ name })), list.map((s) =>
-    [s.match, h('span', { title: bothTimes(s.until) }, time(s.until)), s.by, s.why ?? '', press('End it', '/v1/alerts', { do: 'unsilence', silence: s.id }, () => {})]));
+    [s.match, h('span', { title: bothTimes(s.until) }, time(s.until)), s.by, s.why ?? '', press('Expire', '/v1/alerts', { do: 'unsilence', silence: s.id }, () => {})]));
 }
 
 function receiverGrid(receivers) {
   const columns = [{ name: 'name' }, { name: 'by' }, { name: 'alerts' }, { name: 'messages', type: 'bigint' }, { name: 'last' }, { name: 'state' }, { name: '' }];
   return grid('receivers', 'Receivers', columns, receivers.map((r) => [r.name, r.to, r.match || 'all', number(r.sent), time(r.last_sent),
-    h('span', { class: r.error ? 'bad' : 'soft' }, said.get(r.name) ?? (r.error || (r.quiet ? 'quiet hours' : r.waiting ? r.waiting + ' to send' : 'has all'))),
+    h('span', { class: r.error ? 'bad' : 'soft' }, said.get(r.name) ?? (r.error || (r.quiet ? 'quiet hours' : r.waiting ? r.waiting + ' to send' : 'up to date'))),
     press('Test', '/v1/receivers/test', { name: r.name }, (answer) => { said.set(r.name, answer.answer ?? answer.done); dispatchEvent(new Event('redraw')); })]));
 }

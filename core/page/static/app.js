@@ -27,7 +27,7 @@ function route() {
   return { page, rest: rest.join('/'), options: new URLSearchParams(options) };
 }
 
-const notFound = async () => h('div', { class: 'page wide' }, h('h1', null, 'There is no such page'), h('p', null, h('a', { href: '#/' }, 'To the overview')));
+const notFound = async () => h('div', { class: 'page wide' }, h('h1', null, 'Page not found'), h('p', null, h('a', { href: '#/' }, 'Back to overview')));
 
 let drawn = ''; // the page that is shown, without its options
 let answered = new Date(); // when the node gave the last page
@@ -40,9 +40,9 @@ async function draw(address) {
     await readTemplates();
     next = await (pages[page] ?? notFound)(rest, options);
     answered = new Date();
-    say('● ' + time(answered.toISOString()), '', 'Live: the page was drawn at this time');
+    say('● ' + time(answered.toISOString()), '', 'Live: time of the last update');
   } catch (error) {
-    if (!error.refused) say('no answer since ' + time(answered.toISOString()), 'bad', error.message);
+    if (!error.refused) say('no response since ' + time(answered.toISOString()), 'bad', error.message);
     if (same && !error.refused) return; // old numbers are better than none, and the line above says that they are old
     next = h('div', { class: 'page wide' }, h('h1', null, rest || 'Signalbox'), h('p', { class: 'card bad', role: 'alert' }, error.message));
   }
@@ -130,7 +130,7 @@ function showSwitches() {
   zone.title = inUTC() ? 'UTC: switch to local time' : 'Local time: switch to UTC';
   zone.setAttribute('aria-label', zone.title);
   document.documentElement.dataset.theme = localStorage.getItem('theme') ?? 'auto';
-  theme.title = isDark() ? 'Light colours' : 'Dark colours';
+  theme.title = isDark() ? 'Light theme' : 'Dark theme';
   theme.setAttribute('aria-label', theme.title);
 }
 

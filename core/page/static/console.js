@@ -22,7 +22,7 @@ const MAX_HINTS = 8;
 // completion offers names that begin like the word before the cursor; Tab takes the first, Escape none.
 function completion(tables) {
   const known = [...new Set([...tables.filter((t) => t.kind !== 'stream').flatMap((t) => [t.name, ...t.columns.map((c) => c.name)]), ...words])];
-  const list = h('p', { class: 'names', 'aria-label': 'Names that fit', role: 'group' });
+  const list = h('p', { class: 'names', 'aria-label': 'Completions', role: 'group' });
   const begun = (field) => field.value.slice(0, field.selectionStart).match(/[\w$]+$/)?.[0] ?? '';
   const take = (field, name) => {
     field.setRangeText(name, field.selectionStart - begun(field).length, field.selectionStart, 'end');
@@ -57,7 +57,7 @@ function editor(sql, tables) {
   return h('form', { class: 'console', onsubmit: run },
     h('textarea', { name: 'q', id: 'sql', rows: Math.min(14, Math.max(4, sql.split('\n').length + 1)), spellcheck: 'false', 'data-focus': true, 'aria-label': 'SQL query',
       placeholder: 'SELECT …, SHOW TABLES, DESCRIBE table', onkeydown: shortcut, oninput: (event) => hints.look(event.currentTarget) }, sql),
-    h('div', { class: 'tools' }, h('button', { class: 'main' }, 'Run'), hints.list, h('small', null, 'Ctrl + Enter runs it, Tab completes a name. Queries change nothing.'),
+    h('div', { class: 'tools' }, h('button', { class: 'main' }, 'Run'), hints.list, h('small', null, 'Ctrl + Enter runs the query, Tab completes a name. Queries are read-only.'),
       sql ? h('a', { class: 'button', href: csvLink(sql), download: 'query.csv' }, 'Download CSV') : null));
 }
 
@@ -101,5 +101,5 @@ function remember(sql) {
 
 function history(sql) {
   const before = asked().filter((q) => q !== sql);
-  return before.length > 0 ? card('Asked before', 'in this browser', h('ul', { class: 'asked' }, before.map((q) => h('li', null, h('a', { href: link(q) }, q))))) : null;
+  return before.length > 0 ? card('Recent queries', 'in this browser', h('ul', { class: 'asked' }, before.map((q) => h('li', null, h('a', { href: link(q) }, q))))) : null;
 }

@@ -3,7 +3,7 @@ import { time } from './format.js';
 
 export function whyEmpty(t, tables, status) {
   if (t.kind === 'static') return 'No rows yet: load them with signalbox apply ' + t.name + '.csv';
-  if (t.kind === 'system') return 'No rows: nothing of this kind has happened.';
+  if (t.kind === 'system') return 'No rows: no events recorded.';
   const sources = sourcesOf(t, tables);
   const silent = sources.filter((s) => s.kind === 'stream' && s.readings === 0).map((s) => s.name);
   if (t.kind === 'stream' || silent.length === sources.length) {

@@ -16,7 +16,7 @@ const SOON = 14 * 86400000; // ms: what ends within it is said
 export function problems(s) {
   const out = [];
   const say = (tone, ...text) => out.push([tone, text.join('')]);
-  if (s.fault) say('bad', 'Node ', s.node, ' has stopped taking part: ', s.fault);
+  if (s.fault) say('bad', 'Node ', s.node, ' has halted: ', s.fault);
   if (s.backup?.error) say('warn', 'The last backup failed: ', s.backup.error);
   for (const q of s.suspended || []) say('bad', 'The ', q.kind, ' ', q.name, ' is suspended since ', time(q.since), ': ', q.why, '. Change it and apply it again.');
   for (const n of s.nodes) {
@@ -24,7 +24,7 @@ export function problems(s) {
     else if (!n.ready) say('warn', 'Node ', n.id, ' is not ready: ', n.problem);
     if (n.disk && n.disk.free < LOW * n.disk.size) say('warn', 'The disk of node ', n.id, ' has only ', bytes(n.disk.free), ' left.');
     if (n.disk?.full && new Date(n.disk.full) - Date.now() < SOON) say('warn', 'The disk of node ', n.id, ' will be full at ', time(n.disk.full), '.');
-    if (n.certificate_ends && new Date(n.certificate_ends) - Date.now() < SOON) say('warn', 'The certificate of node ', n.id, ' ends at ', time(n.certificate_ends), '.');
+    if (n.certificate_ends && new Date(n.certificate_ends) - Date.now() < SOON) say('warn', 'The certificate of node ', n.id, ' expires at ', time(n.certificate_ends), '.');
     if (n.clock) say('warn', 'The clock of node ', n.id, ' is ', n.clock, ' of the others.');
   }
   const agents = (which, one, more, each) => {
@@ -34,7 +34,7 @@ export function problems(s) {
   agents((a) => a.state === 'offline', 'is offline', 'are offline', (a) => 'since ' + time(a.last_seen));
   agents((a) => a.no_source_since, 'cannot reach its broker or another source', 'cannot reach their brokers or other sources', (a) => 'since ' + time(a.no_source_since));
   agents((a) => a.state === 'backlog', 'is catching up', 'are catching up', (a) => 'has ' + plural(a.waiting, 'reading') + ' to send');
-  agents((a) => a.dropped, 'dropped readings, as its policy says', 'dropped readings, as their policy says', (a) => number(a.dropped));
+  agents((a) => a.dropped, 'dropped readings (spool policy)', 'dropped readings (spool policy)', (a) => number(a.dropped));
   for (const x of s.streams) if (x.missing) say('warn', 'Results of stream ', x.stream, ' lack ', x.missing, '.');
   for (const k of s.sinks) {
     if (k.error) say('warn', 'Sink ', k.name, ' is waiting, ', number(k.lag), ' log entries behind: ', k.error);

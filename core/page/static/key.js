@@ -22,9 +22,9 @@ export async function keyPage(rest, options) {
   const now = found.filter((k) => !k.t.time && k.rows.length === 1);
   const drawn = curves(found.filter((k) => k.t.time && k.rows.length > 1), name, keyNames(tables), options.get('span'));
   return h('div', { class: 'page' }, h('h1', { class: 'key' }, id, h('small', null, titleOf(name, found.map((k) => k.t.name)))),
-    found.length === 0 ? card('Nothing is known', '', h('p', { class: 'empty' }, 'No table has rows about it now.')) : null,
+    found.length === 0 ? card('No data', '', h('p', { class: 'empty' }, 'No table has rows for this key.')) : null,
     now.map((k) => card(h('a', { href: tableLink(k.t.name) }, label(k.t.name)), '', values(k, name))),
-    card('Alerts', '', about.length > 0 ? alertGrid(about, { own: name }) : h('p', { class: 'empty' }, 'None now, and none of the latest that were resolved.')),
+    card('Alerts', '', about.length > 0 ? alertGrid(about, { own: name }) : h('p', { class: 'empty' }, 'No active or recently resolved alerts.')),
     drawn.length > 0 ? h('section', { class: 'card' }, spanChoice(keyLink(name, id), options), drawn) : null,
     await mapCard(tables, alerts.alerts, { name, id }),
     found.filter((k) => !now.includes(k)).map((k) => card(h('a', { href: tableLink(k.t.name) + '?' + new URLSearchParams({ column: name, op: 'eq', value: id }) }, label(k.t.name)), 'newest rows', rowsOf(k, name, keyNames(tables)))));

@@ -24,7 +24,7 @@ async function logIn() {
 form.onsubmit = async (event) => {
   event.preventDefault();
   button.disabled = true;
-  said.textContent = await logIn().catch(() => 'The node does not answer. Try again in a moment.');
+  said.textContent = await logIn().catch(() => 'The node is not responding. Try again in a moment.');
   button.disabled = false;
   token.select();
 };

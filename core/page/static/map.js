@@ -32,11 +32,11 @@ export async function mapCard(tables, alerts, about) {
   const places = (await Promise.all(located.filter((t) => !t.time).map((t) => placesOf(t, alerts, about)))).flat();
   const lines = (await Promise.all(located.filter((t) => t.time).map((t) => linesOf(t, about)))).flat();
   if (places.length === 0 && lines.length === 0) return null;
-  const title = about ? 'Where it is' : 'Map';
+  const title = about ? 'Location' : 'Map';
   const name = title + (about?.id ?? '');
   if (!views.has(name)) views.set(name, { origin: places[0]?.at ?? lines[0][0], chosen: false });
   return card(title, about ? '' : places.length === MAX_PLACES ? 'the first ' + number(MAX_PLACES) : plural(places.length, 'place'), picture(viewOf(views.get(name), places, lines), places, lines),
-    places.length > 1 ? h('p', { class: 'soft', id: 'place' }, 'Press a place to open its page.') : null);
+    places.length > 1 ? h('p', { class: 'soft', id: 'place' }, 'Select a marker for details.') : null);
 }
 
 const known = (t) => quoteName(latitude(t)) + ' <> 0 AND ' + quoteName(longitude(t)) + ' IS NOT NULL'; // 0 is what a receiver without a fix says
@@ -108,12 +108,12 @@ function picture(view, places, lines) {
     again();
   };
   const button = (text, title, onclick) => h('button', { type: 'button', title, 'aria-label': title, onclick }, text);
-  const art = h('svg', { class: 'map' + (view.chosen ? ' chosen' : ''), style: '--dot: ' + (places.length > 1000 ? 4 : places.length > 100 ? 7 : 10) + 'px', viewBox: boxOf(view), role: 'img', 'aria-label': 'Map of ' + plural(places.length, 'place') + '. The tables have the same places.', ...moves(view, places, change) },
+  const art = h('svg', { class: 'map' + (view.chosen ? ' chosen' : ''), style: '--dot: ' + (places.length > 1000 ? 4 : places.length > 100 ? 7 : 10) + 'px', viewBox: boxOf(view), role: 'img', 'aria-label': 'Map of ' + plural(places.length, 'place') + '. The tables list the same positions.', ...moves(view, places, change) },
     tiles(view), lines.length > 0 ? h('path', { class: 'way', d: lines.map((l) => 'M' + l.map(put).join('L')).join('') }) : null,
     dots('fixed', places.filter((p) => p.fixed)), ...['', 'warn', 'bad'].map((k) => dots(k, places.filter((p) => !p.fixed && p.tone === k))),
     shown.length <= MAX_NAMED ? shown.map((p) => h('text', { x: put(p.at).split(' ')[0], y: put(p.at).split(' ')[1], dx: '.7em', dy: '.35em', 'font-size': lettersOf(view) }, p.id)) : null);
-  return h('div', { class: 'ground' }, art, scale(view), h('div', { class: 'zoom' }, button('+', 'Nearer', () => change(1 / 1.6)), button('−', 'Further away', () => change(1.6)),
-    button('⤢', 'Everything', () => { view.chosen = false; viewOf(view, places, lines); again(); })));
+  return h('div', { class: 'ground' }, art, scale(view), h('div', { class: 'zoom' }, button('+', 'Zoom in', () => change(1 / 1.6)), button('−', 'Zoom out', () => change(1.6)),
+    button('⤢', 'Fit all', () => { view.chosen = false; viewOf(view, places, lines); again(); })));
 }
 
 // moves lets a mouse drag the map, and a finger once somebody has gone nearer; it names the place below a mouse.

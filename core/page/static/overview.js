@@ -24,18 +24,18 @@ export async function overview(title) {
     template.figures ? Promise.all(template.figures.map(asked)) : Promise.all(own.filter((t) => t.single).map(totalsOf)),
     template.charts?.map((c) => card(c.title, '', chart(c.query, c.title))) ?? firstChart(results, tables),
     mapCard(tables, alerts.alerts),
-    Promise.all(chosen.map((c) => (c.t ? tableCard(c, alerts.alerts, tables, status) : card(c.table, '', h('p', { class: 'warn' }, 'The template of this page names the table ' + c.table + ', which is not there.')))))]);
+    Promise.all(chosen.map((c) => (c.t ? tableCard(c, alerts.alerts, tables, status) : card(c.table, '', h('p', { class: 'warn' }, 'The template of this page names the table ' + c.table + ', which does not exist.')))))]);
   const firing = alerts.alerts.filter(fires).length;
   const list = bySeverity(alerts);
   return h('div', { class: 'page' },
     h('h1', { class: template.title ? undefined : 'unseen' }, template.title ?? 'Overview', allTemplates().filter((t) => t !== template).map((t) => h('a', { class: 'other', href: '#/page/' + encodeURIComponent(t.title) }, t.title))),
     notices(status),
     h('section', { class: 'figures', 'aria-label': 'Key figures' }, totals.flat().length > 0 ? totals : counts(own),
-      figure('alerts.firing', firing, 'Alerts now', '#/alerts', firing > 0 ? 'bad' : ''),
+      figure('alerts.firing', firing, 'Active alerts', '#/alerts', firing > 0 ? 'bad' : ''),
       figure('readings', status.readings.applied, 'Readings', '#/pipeline')),
     h('section', { class: 'card strip' }, h('h2', null, 'Problems'), problemList(status)),
     card(h('a', { href: '#/alerts' }, 'Alerts'), list.length > MAX_ROWS ? MAX_ROWS + ' of ' + list.length : '',
-      list.length > 0 ? alertGrid(list.slice(0, MAX_ROWS)) : h('p', { class: 'empty' }, 'No alert now.')),
+      list.length > 0 ? alertGrid(list.slice(0, MAX_ROWS)) : h('p', { class: 'empty' }, 'No active alerts.')),
     unknownNames(template, tables), charts, map, cards,
     results.length === 0 ? card('No tables yet', '', h('p', { class: 'empty' }, 'Declare streams and tables in SQL files, then run: signalbox apply FOLDER')) : null);
 }

@@ -75,7 +75,7 @@ export function choices(title, list) {
 // spanChoice leads to longer spans of time.
 export function spanChoice(address, options) {
   const now = options.get('span') ?? '';
-  return choices('Span of time', ['', ...Object.keys(spans)].map((span) => [label(span || 'newest'), withOption(address, options, 'span', span), span === now]));
+  return choices('Time range', ['', ...Object.keys(spans)].map((span) => [label(span || 'newest'), withOption(address, options, 'span', span), span === now]));
 }
 
 export function card(title, note, ...content) {
@@ -191,13 +191,13 @@ export function alertGrid(list, { long = false, own = '' } = {}) {
   const links = (a) => h('span', null, others(a).flatMap(([name, v], i) => [i > 0 ? ', ' : '', h('a', { href: keyLink(name, v) }, v)]));
   const about = (a) => keysOf(a).map(([, v]) => v).join(', ');
   const summary = ({ state, annotations }) => (annotations?.summary && state !== 'resolved' ? h('small', { class: 'summary', title: annotations.summary }, annotations.summary) : null);
-  const care = (a) => (a.acknowledged ? (a.acknowledged.by || 'somebody') + ' takes care' : a.silenced ? 'silenced until ' + time(a.silenced.until) : '');
+  const care = (a) => (a.acknowledged ? (a.acknowledged.by || 'somebody') + ' acknowledged' : a.silenced ? 'silenced until ' + time(a.silenced.until) : '');
   const columns = [
     ['state', badge], ['alert', (a) => h('span', null, a.rule, long ? null : summary(a))], (!own || list.some((a) => others(a).length > 0)) && ['about', links],
     ['value', (a) => (a.value && !isNaN(a.value) ? Number(a.value) : a.value ?? ''), 'double'],
     ['since', (a) => h('span', { title: bothTimes(begun(a)) }, long ? [time(begun(a)), h('small', null, ago(begun(a)))] : ago(begun(a)))],
     ...(long ? [['severity', (a) => a.by.severity ?? ''], ['message', (a) => h('span', { class: 'words' }, [care(a), a.annotations?.summary, a.reason].filter((x) => x).join(' · '))]] : []),
-    ['', (a) => (a.state === 'resolved' ? '' : h('button', { type: 'button', 'aria-label': 'Do something about ' + a.rule + ' ' + about(a), title: care(a) || 'Take care, silence or close', onclick: () => actionsFor(a, about(a)) }, a.acknowledged ? '✓' : '…'))],
+    ['', (a) => (a.state === 'resolved' ? '' : h('button', { type: 'button', 'aria-label': 'Actions for ' + a.rule + ' ' + about(a), title: care(a) || 'Acknowledge, silence or close', onclick: () => actionsFor(a, about(a)) }, a.acknowledged ? '✓' : '…'))],
   ].filter((c) => c);
   return grid('alerts', 'Alerts', columns.map(([name, , type]) => ({ name, type, part: name || 'care' })), list.map((a) => columns.map(([, cell]) => cell(a))));
 }

@@ -19,30 +19,30 @@ export async function pipelinePage() {
   return h('div', { class: 'page wide' }, h('h1', null, 'Pipeline'), notices(s),
     card('Problems', '', problemList(s)),
     agentCard(s.agents),
-    card('Streams', 'results are complete up to', grid('streams', 'Streams', names('stream', 'complete up to', 'agents', 'missing'),
+    card('Streams', 'completeness', grid('streams', 'Streams', names('stream', 'complete up to', 'agents', 'missing'),
       s.streams.map((x) => [x.stream, time(x.low_water), x.agents_complete + ' of ' + x.agents_expected, x.missing || '–']))),
-    s.learning ? h('p', { class: 'card', id: 'learning' }, 'Computing ' + s.learning.tables.join(', ') + ' from the past: ' + s.learning.percent + ' %, at ' + time(s.learning.at) + '.') : null,
-    card('Readings that are kept', 'on node ' + s.node, (s.history ?? []).length === 0 ? h('p', { class: 'empty' }, 'None yet.')
-      : grid('history', 'Readings that are kept', [...names('stream', 'since'), count('readings'), ...names('size', 'a day')],
+    s.learning ? h('p', { class: 'card', id: 'learning' }, 'Backfilling ' + s.learning.tables.join(', ') + ': ' + s.learning.percent + ' %, at ' + time(s.learning.at) + '.') : null,
+    card('History', 'on node ' + s.node, (s.history ?? []).length === 0 ? h('p', { class: 'empty' }, 'None yet.')
+      : grid('history', 'History', [...names('stream', 'since'), count('readings'), ...names('size', 'per day')],
         s.history.map((x) => [h('a', { href: tableLink(x.stream) }, x.stream), time(x.since), x.readings, bytes(x.bytes), x.bytes_a_day ? bytes(x.bytes_a_day) : '–']))),
-    card('Nodes', 'log index ' + number(s.index), grid('nodes', 'Nodes', [...names('node', 'role', 'address', 'free disk', 'full', 'largest on it', 'certificate until')],
-      s.nodes.map((n) => [n.id, role(n), n.address, n.disk ? bytes(n.disk.free) + ' of ' + bytes(n.disk.size) : '–', n.disk?.full ? time(n.disk.full) : 'not in sight',
+    card('Nodes', 'log index ' + number(s.index), grid('nodes', 'Nodes', [...names('node', 'role', 'address', 'free disk', 'disk full at', 'largest usage', 'certificate expires')],
+      s.nodes.map((n) => [n.id, role(n), n.address, n.disk ? bytes(n.disk.free) + ' of ' + bytes(n.disk.size) : '–', n.disk?.full ? time(n.disk.full) : 'not forecast',
         (n.disk?.uses ?? []).slice(0, 2).map((u) => u.what + ' ' + bytes(u.bytes)).join(', ') || '–', time(n.certificate_ends)])),
       s.backup?.to ? h('p', { class: s.backup.error ? 'warn' : 'empty', id: 'backup' }, s.backup.error ? 'The backup to ' + s.backup.to + ' failed: ' + s.backup.error
-        : s.backup.last ? 'Newest backup: ' + time(s.backup.last) + ', ' + bytes(s.backup.bytes) + ', in ' + s.backup.to + '.' : 'The first backup to ' + s.backup.to + ' is still to come.')
-        : h('p', { class: 'empty' }, 'No backups are made: see the key backup in core.yaml.')),
-    card('Sinks', 'results go there', grid('sinks', 'Sinks', [...names('sink', 'written by'), count('rows written here'), count('entries behind'), ...names('error')],
+        : s.backup.last ? 'Newest backup: ' + time(s.backup.last) + ', ' + bytes(s.backup.bytes) + ', in ' + s.backup.to + '.' : 'The first backup to ' + s.backup.to + ' is pending.')
+        : h('p', { class: 'empty' }, 'Backups are disabled: set backup.to in core.yaml.')),
+    card('Sinks', '', grid('sinks', 'Sinks', [...names('sink', 'written by'), count('rows written here'), count('entries behind'), ...names('error')],
       s.sinks.map((k) => [k.name, k.scope, k.rows, k.lag, k.error || '–'])),
-      h('p', { class: 'empty' }, 'Results that wait for sinks: ' + bytes(s.outbox.bytes) + '.')),
-    exampleCard('rejected', 'Rejected readings', rejected, 'None: every reading fitted its stream.'),
-    exampleCard('late', 'Late rows', late, 'None: every reading came before its windows were closed.'));
+      h('p', { class: 'empty' }, 'Outbox size: ' + bytes(s.outbox.bytes) + '.')),
+    exampleCard('rejected', 'Rejected readings', rejected, 'No rejected readings.'),
+    exampleCard('late', 'Late rows', late, 'No late rows.'));
 }
 
 // agentCard lists agents, those that are not live first.
 function agentCard(agents) {
   const list = agents.toSorted((a, b) => (a.state === 'live') - (b.state === 'live')).slice(0, MAX_AGENTS);
   const since = (stamp) => (stamp ? h('span', { title: bothTimes(stamp) }, ago(stamp)) : '–');
-  return card('Agents', 'they send the readings', agents.length === 0 ? h('p', { class: 'empty' }, 'No agent has connected yet.')
+  return card('Agents', '', agents.length === 0 ? h('p', { class: 'empty' }, 'No agent has connected yet.')
     : grid('agents', 'Agents', [...names('agent', 'state', 'behind', 'last seen'), count('waiting'), count('readings'), count('rejected')],
       list.map((a) => [a.id, a.state === 'live' ? a.state : h('span', { class: 'warn' }, a.state), since(a.low_water), since(a.last_seen), a.waiting, a.applied, a.rejected])),
   agents.length > list.length ? h('a', { class: 'button more', href: tableLink('agents$status') }, 'All ' + plural(agents.length, 'agent')) : null);

@@ -12,12 +12,12 @@ export async function tableList() {
   const tables = await get('/v1/tables?age=1');
   const columns = [{ name: 'name' }, { name: 'kind' }, { name: 'rows', type: 'bigint' }, { name: 'up to' }, { name: 'columns' }];
   const kinds = { stream: 'stream of readings', static: 'static table', streaming: 'streaming table' };
-  return h('div', { class: 'page wide' }, h('h1', null, 'Tables'), card('Declared', 'streams, static tables and what is computed from them', grid('tables', 'Tables', columns, tables.map((t) =>
+  return h('div', { class: 'page wide' }, h('h1', null, 'Tables'), card('Declared', 'streams, static tables and streaming tables', grid('tables', 'Tables', columns, tables.map((t) =>
     [h('a', { href: tableLink(t.name) }, t.name), kinds[t.kind] + (t.suspended ? ', suspended' : ''), t.kind === 'stream' ? t.readings : t.rows, time(t.watermark), t.columns.map((c) => c.name).join(', ')]))),
-  card('Kept by the system', '', grid('system', 'System tables', [{ name: 'name' }, { name: 'what' }], [
-    ['$rejected', 'all readings that were refused, and why'], ...tables.filter((t) => t.kind === 'stream').flatMap((t) =>
-      [[t.name + '$rejected', 'those of one stream'], [t.name + '$late', 'readings that came too late for a window']]),
-    ['$audit', 'who changed what'], ['agents$status', 'agents with their counts'], ['agents$gaps', 'readings that an agent could not deliver']]
+  card('System tables', '', grid('system', 'System tables', [{ name: 'name' }, { name: 'what' }], [
+    ['$rejected', 'all rejected readings, with reasons'], ...tables.filter((t) => t.kind === 'stream').flatMap((t) =>
+      [[t.name + '$rejected', 'rejected readings of one stream'], [t.name + '$late', 'readings that came too late for a window']]),
+    ['$audit', 'audit log'], ['agents$status', 'agents with their counts'], ['agents$gaps', 'readings that an agent could not deliver']]
     .map(([name, what]) => [h('a', { href: tableLink(name) }, name), what]))));
 }
 
@@ -34,7 +34,7 @@ export async function tablePage(name, options) {
   const limit = Number(options.get('rows')) || step;
   const [answer, { rows: [[count]] }] = await Promise.all([query(sql + ' LIMIT ' + limit), query('SELECT count(*) FROM (SELECT 1' + from + ' LIMIT ' + MOST_COUNTED + ')')]);
   const keys = keyNames(tables);
-  const suspended = t.suspended ? h('p', { class: 'bad' }, 'New readings do not count here: ', t.suspended, '.') : null;
+  const suspended = t.suspended ? h('p', { class: 'bad' }, 'This table is not being updated: ', t.suspended, '.') : null;
   return h('div', { class: 'page wide' }, title, suspended, count > 1 ? plotCard(t, options, where, keys) : null, h('section', { class: 'card' }, tools(t, options, sql),
     h('p', { class: 'soft', id: 'count' }, count > answer.rows.length ? number(answer.rows.length) + ' of ' + (count === MOST_COUNTED ? 'more than ' : '') + plural(count, 'row') : plural(count, 'row')),
     answer.rows.length > 0 ? tableGrid(t, t.columns.map((c) => ({ ...sortable(t, c, options), key: keys.has(c.name) })), answer.rows, inAlarm(t, alerts, t.columns.map((c) => c.name)))
@@ -49,7 +49,7 @@ function plotCard(t, options, where, keys) {
   const shown = numbers.find((c) => c.name === options.get('plot')) ?? numbers[0];
   const about = t.entity.length > 0 ? t.entity : t.columns.map((c) => c.name).filter((name) => keys.has(name)).slice(0, 1);
   const link = tableLink(t.name);
-  return h('section', { class: 'card' }, h('div', { class: 'both' }, choices('Number to draw', numbers.map((c) => [titleOf(c.name, t.name), withOption(link, options, 'plot', c.name), c === shown])),
+  return h('section', { class: 'card' }, h('div', { class: 'both' }, choices('Column to chart', numbers.map((c) => [titleOf(c.name, t.name), withOption(link, options, 'plot', c.name), c === shown])),
     t.kind === 'streaming' ? spanChoice(link, options) : null), overTime(t, about, shown.name, { where, span: options.get('span'), wide: true }));
 }
 
@@ -82,7 +82,7 @@ function streamCard(t, status) {
     const used = usage?.columns?.find((x) => x.column === c.name);
     return [c.name, c.type, t.readings ? Math.round(100 * (used?.values ?? 0) / t.readings) + ' %' : '–', isTime(c.type) ? time(used?.newest) : used?.newest ?? '–'];
   })), (usage?.ignored ?? []).map((c) => h('p', { class: 'warn' }, plural(c.readings, 'reading') + ' had a column ' + c.column + ', which the stream does not declare.')),
-  h('p', { class: 'empty' }, 'See also ', h('a', { href: tableLink(t.name + '$rejected') }, 'rejected readings'), ' and ', h('a', { href: tableLink(t.name + '$late') }, 'late ones'), '.'));
+  h('p', { class: 'empty' }, 'See also ', h('a', { href: tableLink(t.name + '$rejected') }, 'rejected readings'), ' and ', h('a', { href: tableLink(t.name + '$late') }, 'late readings'), '.'));
 }
 
 function conditions(t, options) {

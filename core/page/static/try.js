@@ -12,26 +12,26 @@ const times = (n) => (n === 0 ? 'never' : n === 1 ? 'once' : number(n) + ' times
 export async function rulesCard() {
   const { rows } = await query("SELECT name, text FROM `$declarations` WHERE kind = 'alert' AND declared_by <> " + quoteText(SYSTEM) + ' ORDER BY name');
   if (rows.length === 0) return null;
-  return card('Rules', 'what they would have said with another limit', grid('rules', 'Rules', [{ name: 'rule' }, { name: 'condition' }, { name: '' }], rows.map(([name, text]) =>
-    [name, /^\s*expr: (.*)$/m.exec(text)?.[1] ?? '', h('button', { type: 'button', onclick: () => tryRule(name, text) }, 'Try another limit')])));
+  return card('Rules', 'preview a change against history', grid('rules', 'Rules', [{ name: 'rule' }, { name: 'condition' }, { name: '' }], rows.map(([name, text]) =>
+    [name, /^\s*expr: (.*)$/m.exec(text)?.[1] ?? '', h('button', { type: 'button', onclick: () => tryRule(name, text) }, 'Preview a change')])));
 }
 
 // tryRule opens a dialog with the text of a rule.
 function tryRule(name, text) {
   const rule = h('textarea', { 'aria-label': 'The rule', rows: 12, spellcheck: 'false' });
   rule.value = text;
-  const span = h('select', { 'aria-label': 'How far back' }, Object.entries(spans).map(([value, label]) => h('option', { value, selected: value === '7 days' || undefined }, label)));
+  const span = h('select', { 'aria-label': 'Time range' }, Object.entries(spans).map(([value, label]) => h('option', { value, selected: value === '7 days' || undefined }, label)));
   const note = h('div', { role: 'status' });
   const look = h('button', { type: 'button', class: 'main', onclick: async () => {
     look.disabled = true;
-    note.replaceChildren(h('p', { class: 'soft' }, 'Looking at the readings …'));
+    note.replaceChildren(h('p', { class: 'soft' }, 'Scanning history …'));
     try {
       note.replaceChildren(...said(await preview(rule.value, span.value)));
     } catch (error) {
       note.replaceChildren(h('p', { class: 'bad' }, error.message));
     }
     look.disabled = false;
-  } }, 'Try it');
+  } }, 'Run preview');
   const dialog = h('dialog', { 'aria-labelledby': 'try', closedby: 'any', class: 'wide' }, h('h2', { id: 'try' }, name), rule, h('div', { class: 'tools' }, look, h('span', null, 'on'), span), note,
     h('form', { method: 'dialog' }, h('button', null, 'Close')));
   dialog.addEventListener('close', () => dialog.remove());
@@ -48,7 +48,7 @@ async function preview(text, span) {
 
 // said are the sentences of an answer.
 function said(p) {
-  if (p.alerts.length === 0) return [h('p', null, 'This is the rule as it runs: change a number first.')];
-  return p.alerts.flatMap((a) => [h('p', { id: 'tried' }, 'Since ' + time(p.from) + ' this would have fired ' + times(a.is) + '. The rule that runs fired ' + times(a.was) + '.'),
-    h('ul', null, (a.more ?? []).map((f) => h('li', null, f.who + ', ' + time(f.at)))), h('p', { class: 'soft' }, plural(p.readings, 'reading') + ' looked at. Nothing was changed: to use it, write it into your file.')]);
+  if (p.alerts.length === 0) return [h('p', null, 'The rule is unchanged: edit it first.')];
+  return p.alerts.flatMap((a) => [h('p', { id: 'tried' }, 'Since ' + time(p.from) + ' this would have fired ' + times(a.is) + '. The current rule fired ' + times(a.was) + '.'),
+    h('ul', null, (a.more ?? []).map((f) => h('li', null, f.who + ', ' + time(f.at)))), h('p', { class: 'soft' }, plural(p.readings, 'reading') + ' scanned. To apply this change, edit your rule file.')]);
 }
