@@ -18,51 +18,51 @@ import (
 // Config is a node's configuration. Every key has a default that is right for a single node on loopback.
 type Config struct {
 	NodeID      string   `yaml:"node_id" default:"core1" help:"name of this node; one of peers"`
-	Listen      string   `yaml:"listen" default:"127.0.0.1:7400" help:"the one port, for agents, API, page and Raft; beyond loopback it needs certificates"`
-	AgentListen string   `yaml:"agent_listen" help:"one more port, for agents only: a mobile network needs to see nothing else"`
-	Postgres    string   `yaml:"postgres_listen" help:"one more port, for clients of PostgreSQL that want theirs, for example 0.0.0.0:5432; listen answers them, too"`
-	HTTP        string   `yaml:"http" help:"plain = the page and the API also work without https, for private networks; tokens are needed all the same, and agents and nodes use TLS"`
-	Peers       []string `yaml:"peers" help:"the nodes with which the cluster begins, as id=host:port, the same on every node: one or three; empty = this node alone. Later the cluster knows its members itself: signalbox cluster"`
-	DataDir     string   `yaml:"data_dir" default:"./data/core" help:"folder for the log, snapshots and results that wait for sinks; it must survive a restart"`
+	Listen      string   `yaml:"listen" default:"127.0.0.1:7400" help:"address for agents, API, web UI and Raft; a non-loopback address requires certificates"`
+	AgentListen string   `yaml:"agent_listen" help:"additional address that serves agents only, for exposure to a mobile network"`
+	Postgres    string   `yaml:"postgres_listen" help:"additional address for PostgreSQL clients, such as 0.0.0.0:5432; listen accepts them too"`
+	HTTP        string   `yaml:"http" help:"plain = also serve the web UI and API without TLS, for private networks; tokens are still required, and agents and nodes still use TLS"`
+	Peers       []string `yaml:"peers" help:"initial members (one or three) as id=host:port, identical on all nodes; empty = single node. Change membership later with signalbox cluster"`
+	DataDir     string   `yaml:"data_dir" default:"./data/core" help:"persistent directory for the Raft log, snapshots, history and outbox"`
 
-	TLSCert string `yaml:"tls_cert" help:"certificate of this node (PEM), as server and as client; read again when it changes; empty = DATA_DIR/tls/node.pem when it is there, as signalbox cert node writes it"`
-	TLSKey  string `yaml:"tls_key" help:"its private key (PEM)"`
-	TLSCA   string `yaml:"tls_ca" help:"authority of the certificates of nodes and agents (PEM)"`
+	TLSCert string `yaml:"tls_cert" help:"server and client certificate of this node (PEM), reloaded on change; empty = DATA_DIR/tls/node.pem if it exists"`
+	TLSKey  string `yaml:"tls_key" help:"private key for tls_cert (PEM)"`
+	TLSCA   string `yaml:"tls_ca" help:"CA certificate for nodes and agents (PEM)"`
 
-	Heartbeat       time.Duration `yaml:"heartbeat" default:"500ms" help:"without a sign of the leader for one to two times this, a follower starts an election; when a leader dies, the cluster stops for about a second"`
-	TickEvery       time.Duration `yaml:"tick_every" default:"500ms" help:"time advances this often when there are no readings; an idle agent or a missing reading is noticed up to this much later"`
-	IdleTimeout     time.Duration `yaml:"idle_timeout" default:"30s" help:"after so long without a message from an agent, watermarks advance without it; equal on all nodes"`
-	MaxAgents       int           `yaml:"max_agents" default:"100000" help:"agents that the cluster knows, about 2 KB each; equal on all nodes"`
-	MaxKeys         int           `yaml:"max_keys" default:"1048576" help:"keys of one query; rows with further keys are rejected as state_limit; a key takes about 300 bytes, and twice that until garbage is collected; equal on all nodes"`
-	OutboxBytes     int64         `yaml:"outbox_bytes" default:"1073741824" help:"results kept for a sink that is away; of more the oldest are dropped and counted; equal on all nodes"`
-	SnapshotEntries uint64        `yaml:"snapshot_entries" default:"8192" help:"log entries between snapshots; more of them means a longer replay after a crash"`
+	Heartbeat       time.Duration `yaml:"heartbeat" default:"500ms" help:"Raft heartbeat timeout; followers start an election after one to two times this, so failover takes about a second"`
+	TickEvery       time.Duration `yaml:"tick_every" default:"500ms" help:"interval at which cluster time advances without readings; bounds the delay in detecting idle agents and missing readings"`
+	IdleTimeout     time.Duration `yaml:"idle_timeout" default:"30s" help:"watermarks stop waiting for an agent that is silent this long; must match on all nodes"`
+	MaxAgents       int           `yaml:"max_agents" default:"100000" help:"maximum number of agents, about 2 KB each; must match on all nodes"`
+	MaxKeys         int           `yaml:"max_keys" default:"1048576" help:"maximum keys per query, about 300 bytes each (twice that before garbage collection); further keys are rejected as state_limit; must match on all nodes"`
+	OutboxBytes     int64         `yaml:"outbox_bytes" default:"1073741824" help:"buffer for results while a sink is unreachable; on overflow the oldest are dropped and counted; must match on all nodes"`
+	SnapshotEntries uint64        `yaml:"snapshot_entries" default:"8192" help:"log entries between snapshots; higher values lengthen crash recovery"`
 	SnapshotEvery   time.Duration `yaml:"snapshot_every" default:"30s" help:"how often the node checks whether a snapshot is due"`
-	TrailingEntries uint64        `yaml:"trailing_entries" default:"4096" help:"log entries kept after a snapshot for followers that are a little behind; with fewer than 1000, a leader that was cut off may be unable to rejoin"`
-	QueryConcurrent int           `yaml:"query_concurrent" default:"4" help:"long queries that this node answers at the same time, and as many short ones; 64 more wait; each may use query_bytes"`
-	QueryTimeout    time.Duration `yaml:"query_timeout" default:"30s" help:"limit for one query; readings and alerts never wait for queries"`
-	QueryRows       int           `yaml:"query_rows" default:"5000000" help:"rows that one operator of a query may hold in memory"`
-	QueryBytes      int64         `yaml:"query_bytes" default:"536870912" help:"memory that one query may use; all together may use twice that"`
-	AllowedHosts    []string      `yaml:"allowed_hosts" help:"more host names for the API and the page without TLS, such as that of a proxy; addresses, localhost and the names in listen and peers are always allowed"`
-	Backup          Backups       `yaml:"backup" help:"backups of the whole cluster, made by the node that leads; signalbox restore makes a new cluster from such a backup"`
-	History         History       `yaml:"history" help:"readings as they came, on every node: for questions about the past, and for tables that are declared later"`
-	ExternalURL     string        `yaml:"external_url" help:"address under which people open the page, for links in messages; empty = that of listen, unless it is on loopback"`
-	FeatureLevel    int           `yaml:"feature_level" default:"0" help:"holds the cluster back at this feature level while you try a new release: until it rises, each node can go back to the old program; 0 = it rises when all nodes run the new one"`
-	Generation      uint32        `yaml:"generation" default:"0" help:"raise it on all nodes when a majority is lost for good: one node with data then begins a new cluster, and nodes with empty folders join it"`
+	TrailingEntries uint64        `yaml:"trailing_entries" default:"4096" help:"log entries retained after a snapshot for lagging followers; below 1000, a partitioned leader may be unable to rejoin"`
+	QueryConcurrent int           `yaml:"query_concurrent" default:"4" help:"concurrent long queries per node, plus as many short ones; 64 more can queue; each may use query_bytes"`
+	QueryTimeout    time.Duration `yaml:"query_timeout" default:"30s" help:"time limit per query; queries never block ingestion or alerts"`
+	QueryRows       int           `yaml:"query_rows" default:"5000000" help:"maximum rows that one query operator holds in memory"`
+	QueryBytes      int64         `yaml:"query_bytes" default:"536870912" help:"memory limit per query; all queries together may use twice this"`
+	AllowedHosts    []string      `yaml:"allowed_hosts" help:"additional Host names accepted without TLS, such as a proxy's; IP addresses, localhost and the names in listen and peers are always accepted"`
+	Backup          Backups       `yaml:"backup" help:"scheduled cluster backups, taken by the leader"`
+	History         History       `yaml:"history" help:"raw readings stored on every node, for queries and backfill"`
+	ExternalURL     string        `yaml:"external_url" help:"public URL of the web UI, for links in notifications; empty = listen, unless that is loopback"`
+	FeatureLevel    int           `yaml:"feature_level" default:"0" help:"pins the feature level during an upgrade, so that nodes can be rolled back; 0 = raise it once all nodes are upgraded"`
+	Generation      uint32        `yaml:"generation" default:"0" help:"increase on all nodes after a permanent loss of quorum: one node with data starts a new cluster, and empty nodes join it"`
 }
 
 // Backups says where backups go. Keys for S3 come from its usual environment variables, or the file that they name.
 type Backups struct {
-	To    string        `yaml:"to" help:"a folder, best on another machine, or s3://BUCKET/PREFIX; empty = no backups"`
+	To    string        `yaml:"to" help:"directory (preferably on another machine) or s3://BUCKET/PREFIX; empty = no backups"`
 	Every time.Duration `yaml:"every" default:"24h" help:"time between backups; if all machines are lost, newer readings survive only on the agents"`
-	Keep  int           `yaml:"keep" default:"7" help:"older backups of this cluster are removed"`
+	Keep  int           `yaml:"keep" default:"7" help:"number of backups of this cluster to retain"`
 	// Readings is in bytes.
-	Readings int64 `yaml:"readings" default:"1073741824" help:"the newest readings that a backup has, in bytes; 0 = none. What tables have computed is there all the same"`
+	Readings int64 `yaml:"readings" default:"1073741824" help:"bytes of recent history to include; 0 = none. Table results are always included"`
 }
 
 // History says how long readings are kept.
 type History struct {
-	Keep  time.Duration `yaml:"keep" default:"720h" help:"older readings are removed; 0 = none are kept"`
-	Bytes int64         `yaml:"bytes" default:"0" help:"room for readings on the disk of data_dir, then the oldest are removed; 0 = a quarter of what is free"`
+	Keep  time.Duration `yaml:"keep" default:"720h" help:"retention of raw readings; 0 disables history"`
+	Bytes int64         `yaml:"bytes" default:"0" help:"disk quota in data_dir, beyond which the oldest readings are deleted; 0 = a quarter of the free space"`
 }
 
 // findCertificates takes the files that signalbox cert node has written, unless the configuration names others.

@@ -16,26 +16,26 @@ import (
 
 // Config of an agent.
 type Config struct {
-	Agent         string           `yaml:"agent" default:"" help:"name of this agent, unique in the cluster; empty = the one in its certificate, or the host's name"`
-	Core          []string         `yaml:"core" default:"127.0.0.1:7400" help:"core nodes, host:port; any will do, the leader is found and remembered"`
-	DataDir       string           `yaml:"data_dir" default:"./data/edge" help:"the spool; what was acknowledged to the broker lives here until the core has it"`
-	Linger        time.Duration    `yaml:"linger" default:"1s" help:"how long readings wait for others in a batch: 1s saves uplink on a device, 0 is for a gateway (readings gather while the disk is busy)"`
-	BatchReadings int              `yaml:"batch_readings" default:"1000" help:"a batch with so many readings is sealed at once"`
-	Heartbeat     time.Duration    `yaml:"heartbeat" default:"5s" help:"certifies to the core what has been sent when nothing else does; at most 30s counts"`
-	IdleAfter     time.Duration    `yaml:"idle_after" default:"5s" help:"after this long without readings, the agent tells the core that it has sent everything up to now"`
-	LiveWindow    time.Duration    `yaml:"live_window" default:"60s" help:"readings that could not be sent for so long are backlog: sent beside live ones, never alerted on as now, as the core does with readings older than a minute"`
-	LiveBytes     int              `yaml:"live_bytes" default:"33554432" help:"memory for live readings while the core takes none; 32 MiB are about a minute of 20,000 readings/s. The oldest beyond it are backlog, counted as demoted"`
-	HoldDelay     time.Duration    `yaml:"hold_delay" default:"20ms" help:"with linger 0: longest time a reading waits until the core accepts another batch, so that one fsync covers reading and batch"`
-	MaxBackoff    time.Duration    `yaml:"max_backoff" default:"30s" help:"longest wait between two attempts to reach the core, with jitter"`
-	HTTP          string           `yaml:"http" default:"127.0.0.1:7480" help:"address of /metrics and /healthz, empty = none"`
-	TLS           certs.Files      `yaml:"tls" help:"of the link to the core; ca_file turns TLS on, and the core takes the agent's name from cert_file; empty = what signalbox-edge enroll has written"`
-	MQTT          mqtt.Config      `yaml:"mqtt" help:"where messages come from; sources: has other places"`
-	Sources       []source.Config  `yaml:"sources" help:"other places that messages come from, see docs/sources.md. Without an MQTT broker write mqtt: {brokers: []}"`
-	Spool         spool.Config     `yaml:"spool" help:"what the core does not have yet, on the disk"`
-	Watch         []string         `yaml:"watch" default:"#" help:"where signalbox up looks for topics that no mapping reads, and names them; [] = nowhere"`
-	Ignore        []string         `yaml:"ignore" help:"topics that nobody wants to read: they are not named"`
-	LeftOut       []string         `yaml:"left_out" help:"values of messages that no column reads, by name; signalbox up names others, if this key is there"`
-	Mappings      []decode.Mapping `yaml:"mappings" help:"topics and how to read them; none = line protocol on fleet/+/telemetry, where signalbox-sim run publishes"`
+	Agent         string           `yaml:"agent" default:"" help:"agent name, unique in the cluster; empty = the name in its certificate, or the hostname"`
+	Core          []string         `yaml:"core" default:"127.0.0.1:7400" help:"core nodes as host:port; the agent finds the leader through any of them"`
+	DataDir       string           `yaml:"data_dir" default:"./data/edge" help:"directory of the spool, which holds acknowledged messages until the core has them"`
+	Linger        time.Duration    `yaml:"linger" default:"1s" help:"maximum wait to fill a batch; 1s saves bandwidth on a device, 0 minimizes latency on a gateway"`
+	BatchReadings int              `yaml:"batch_readings" default:"1000" help:"number of readings that seals a batch before linger expires"`
+	Heartbeat     time.Duration    `yaml:"heartbeat" default:"5s" help:"interval of progress reports to the core when no batches are sent; capped at 30s"`
+	IdleAfter     time.Duration    `yaml:"idle_after" default:"5s" help:"time without readings after which the agent reports its data as complete up to now"`
+	LiveWindow    time.Duration    `yaml:"live_window" default:"60s" help:"readings unsent for this long become backlog, which is sent alongside live data and does not trigger live alerts"`
+	LiveBytes     int              `yaml:"live_bytes" default:"33554432" help:"memory for unsent live readings (32 MiB is about a minute at 20,000 readings/s); the oldest beyond it are demoted to backlog and counted"`
+	HoldDelay     time.Duration    `yaml:"hold_delay" default:"20ms" help:"with linger 0: maximum wait for the core to accept another batch, so that one fsync covers both reading and batch"`
+	MaxBackoff    time.Duration    `yaml:"max_backoff" default:"30s" help:"maximum delay between attempts to reach the core, with jitter"`
+	HTTP          string           `yaml:"http" default:"127.0.0.1:7480" help:"address of /metrics and /healthz; empty = disabled"`
+	TLS           certs.Files      `yaml:"tls" help:"for the uplink; ca_file turns it on, and cert_file names the agent; empty = the files from signalbox-edge enroll"`
+	MQTT          mqtt.Config      `yaml:"mqtt" help:"the MQTT source"`
+	Sources       []source.Config  `yaml:"sources" help:"additional sources, see docs/sources.md. To disable MQTT, set mqtt: {brokers: []}"`
+	Spool         spool.Config     `yaml:"spool" help:"disk queue of readings on their way to the core"`
+	Watch         []string         `yaml:"watch" default:"#" help:"topic filters in which signalbox up reports unmapped topics; [] = none"`
+	Ignore        []string         `yaml:"ignore" help:"topics that are never reported as unmapped"`
+	LeftOut       []string         `yaml:"left_out" help:"message fields that are unmapped on purpose; if this key is set, signalbox up reports any others"`
+	Mappings      []decode.Mapping `yaml:"mappings" help:"topics and how to decode them; none = line protocol on fleet/+/telemetry, where signalbox-sim run publishes"`
 }
 
 // Validate returns everything that is wrong with the configuration.

@@ -78,7 +78,7 @@ func Command(use, short, envPrefix string, cfg any, run func(*cobra.Command) err
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs, SilenceUsage: true, SilenceErrors: true}
 	collect := bindFlags(cmd.Flags(), cfg)
 	file := cmd.Flags().String("config", "", "YAML file; every key is optional")
-	show := cmd.Flags().Bool("print-config", false, "print the effective values, each with its default and reason, and exit")
+	show := cmd.Flags().Bool("print-config", false, "print the effective settings with defaults and descriptions, and exit")
 	cmd.RunE = func(c *cobra.Command, _ []string) error {
 		if err := Load(cfg, Source{File: *file, EnvPrefix: envPrefix, Flags: collect()}); err != nil {
 			return err

@@ -14,7 +14,7 @@ func tables(w io.Writer, v reflect.Value, section, help string) {
 	if section != "" {
 		fmt.Fprintf(w, "\n### %s: %s\n", section, cell(help))
 	}
-	fmt.Fprint(w, "\n| key | default | what it does |\n| --- | --- | --- |\n")
+	fmt.Fprint(w, "\n| Key | Default | Description |\n| --- | --- | --- |\n")
 	var sections []key
 	for k := range keys(v) {
 		if isSection(k.field.Type) {

@@ -37,7 +37,7 @@ import (
 // Config is the whole configuration of signalbox-core.
 type Config struct {
 	Core      core.Config      `yaml:",inline"`
-	SQLite    sqliteConfig     `yaml:"sqlite" help:"every node's own copy of all results"`
+	SQLite    sqliteConfig     `yaml:"sqlite" help:"local copy of all results, on every node"`
 	MQTT      mqttConfig       `yaml:"mqtt" help:"alerts as MQTT messages; off without brokers"`
 	Cassandra cassandraConfig  `yaml:"cassandra" help:"results in Cassandra; off without hosts"`
 	Kafka     kafkaConfig      `yaml:"kafka" help:"results and alerts in Kafka; off without brokers"`
@@ -47,7 +47,7 @@ type Config struct {
 }
 
 type sqliteConfig struct {
-	Enabled        bool `yaml:"enabled" default:"true" help:"results in a local database; needs nothing installed"`
+	Enabled        bool `yaml:"enabled" default:"true" help:"write results to an embedded database"`
 	sqlite.Options `yaml:",inline"`
 }
 
@@ -68,7 +68,7 @@ type kafkaConfig struct {
 
 type hbaseConfig struct {
 	hbase.Options `yaml:",inline"`
-	Files         certs.Files `yaml:"tls" help:"for a gateway with a certificate that the system does not trust"`
+	Files         certs.Files `yaml:"tls" help:"for a gateway with a private CA"`
 }
 
 // clientTLS reads the files of a connection that the core opens. Naming the authority turns TLS on; nil means plain transport.
@@ -86,7 +86,7 @@ func clientTLS(f certs.Files) (*tls.Config, error) {
 // Command is signalbox-core, also used by the demo for its child processes.
 func Command(use, version string) *cobra.Command {
 	cfg := Config{}
-	c := config.Command(use, "A core node of the cluster", "SIGNALBOX_CORE_", &cfg, func(c *cobra.Command) error {
+	c := config.Command(use, "Run a core node", "SIGNALBOX_CORE_", &cfg, func(c *cobra.Command) error {
 		return Run(c.Context(), cfg, version, c.ErrOrStderr())
 	})
 	c.Version = version

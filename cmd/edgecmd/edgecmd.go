@@ -20,7 +20,7 @@ import (
 // Command runs an agent with the sources that a program has.
 func Command(use, version string, kinds source.Kinds) *cobra.Command {
 	var cfg edge.Config
-	c := config.Command(use, "The agent on a device or gateway", "SIGNALBOX_EDGE_", &cfg, func(c *cobra.Command) error {
+	c := config.Command(use, "Run the edge agent on a device or gateway", "SIGNALBOX_EDGE_", &cfg, func(c *cobra.Command) error {
 		log := slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))
 		if err := cfg.Validate(); err != nil { // before anything is written
 			return errcode.Errorf(errcode.Invalid, "configuration: %w", err)
@@ -42,7 +42,7 @@ func Command(use, version string, kinds source.Kinds) *cobra.Command {
 
 func doctorCommand() *cobra.Command {
 	var cfg edge.Config
-	return config.Command("doctor", "Look for what loses messages, with the settings of the agent, and say what to do", "SIGNALBOX_EDGE_", &cfg, func(c *cobra.Command) error {
+	return config.Command("doctor", "Check the agent's setup for causes of message loss", "SIGNALBOX_EDGE_", &cfg, func(c *cobra.Command) error {
 		bad := 0
 		for _, f := range edge.Diagnose(c.Context(), cfg) {
 			mark := "ok "
@@ -64,7 +64,7 @@ func doctorCommand() *cobra.Command {
 func enrollCommand() *cobra.Command {
 	var cfg edge.Config
 	code := ""
-	c := config.Command("enroll CODE", "Get this device's certificate, with a code of signalbox agents invite; - reads the code from the input", "SIGNALBOX_EDGE_", &cfg, func(c *cobra.Command) error {
+	c := config.Command("enroll CODE", "Request a certificate with a code from signalbox agents invite; - reads it from stdin", "SIGNALBOX_EDGE_", &cfg, func(c *cobra.Command) error {
 		if code == "-" {
 			text, err := io.ReadAll(io.LimitReader(c.InOrStdin(), 64<<10))
 			if err != nil {

@@ -25,7 +25,7 @@ import (
 func w1Command() *cobra.Command {
 	var cfg struct {
 		W1     w1.Config `yaml:"w1"`
-		Output string    `yaml:"output" default:"-" help:"- is standard output"`
+		Output string    `yaml:"output" default:"-" help:"output file; - is standard output"`
 		Format string    `yaml:"format" default:"text" help:"text is line protocol; recording is columnar frames"`
 	}
 	return config.Command("w1", "Write benchmark workload W1", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
@@ -70,19 +70,19 @@ func loopCommand() *cobra.Command {
 
 type replayConfig struct {
 	W1        w1.Config `yaml:"w1"`
-	Runs      int       `yaml:"runs" default:"5" help:"pairs of runs per query; the median ratio counts on a noisy machine"`
-	Signalbox string    `yaml:"signalbox" default:"bin/signalbox" help:"the program that is measured"`
+	Runs      int       `yaml:"runs" default:"5" help:"paired runs per query; the median ratio is reported"`
+	Signalbox string    `yaml:"signalbox" default:"bin/signalbox" help:"program to measure"`
 }
 
 // benchCommand measures everything; its two parts are commands of their own, with more to set.
 func benchCommand() *cobra.Command {
 	var cfg struct {
 		W1        w1.Config `yaml:"w1"`
-		Runs      int       `yaml:"runs" default:"5" help:"of each measurement; the median counts on a noisy machine"`
-		Signalbox string    `yaml:"signalbox" default:"bin/signalbox" help:"the replay that is measured"`
-		Core      string    `yaml:"core" default:"bin/signalbox-core" help:"the core that is measured"`
+		Runs      int       `yaml:"runs" default:"5" help:"runs per measurement; the median is reported"`
+		Signalbox string    `yaml:"signalbox" default:"bin/signalbox" help:"program for the replay benchmark"`
+		Core      string    `yaml:"core" default:"bin/signalbox-core" help:"program for the cluster benchmark"`
 	}
-	all := config.Command("bench", "Measure signalbox replay and a cluster on W1 (also bench replay, bench cluster, bench frames: one of them)", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
+	all := config.Command("bench", "Benchmark replay and cluster throughput on workload W1", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
 		err := benchReplay(c.OutOrStdout(), replayConfig{cfg.W1, cfg.Runs, cfg.Signalbox})
 		fmt.Fprintln(c.OutOrStdout())
 		return errors.Join(err, benchCluster(c.Context(), c.OutOrStdout(), clusterConfig{W1: cfg.W1, Runs: cfg.Runs, Nodes: 3, Agents: 12, BatchSize: 1000, Core: cfg.Core}))
@@ -99,7 +99,7 @@ func benchReplayCommand() *cobra.Command {
 }
 
 func benchFramesCommand() *cobra.Command {
-	return &cobra.Command{Use: "frames", Short: "Measure the columnar frames beside line protocol", Args: cobra.NoArgs, RunE: func(c *cobra.Command, _ []string) error {
+	return &cobra.Command{Use: "frames", Short: "Compare columnar frames with line protocol", Args: cobra.NoArgs, RunE: func(c *cobra.Command, _ []string) error {
 		rows, err := frames.Measure()
 		if err != nil {
 			return err

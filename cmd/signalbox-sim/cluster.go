@@ -17,17 +17,17 @@ import (
 
 type clusterConfig struct {
 	W1        w1.Config `yaml:"w1"`
-	Runs      int       `yaml:"runs" default:"3" help:"the median counts on a noisy machine"`
-	Nodes     int       `yaml:"nodes" default:"3" help:"the smallest cluster that survives a loss"`
-	Agents    int       `yaml:"agents" default:"12" help:"four batches in flight each: enough that entries hold many batches"`
-	BatchSize int       `yaml:"batch_readings" default:"1000" help:"the default of the agents"`
-	Core      string    `yaml:"core" default:"bin/signalbox-core" help:"the program that is measured"`
-	Dir       string    `yaml:"dir" help:"where logs and databases go; empty = a temporary folder that is removed"`
+	Runs      int       `yaml:"runs" default:"3" help:"number of runs; the median is reported"`
+	Nodes     int       `yaml:"nodes" default:"3" help:"number of core nodes"`
+	Agents    int       `yaml:"agents" default:"12" help:"number of agents, each with four batches in flight"`
+	BatchSize int       `yaml:"batch_readings" default:"1000" help:"readings per batch"`
+	Core      string    `yaml:"core" default:"bin/signalbox-core" help:"program to measure"`
+	Dir       string    `yaml:"dir" help:"directory for data and logs; empty = temporary"`
 }
 
 func benchClusterCommand() *cobra.Command {
 	var cfg clusterConfig
-	return config.Command("cluster", "Measure readings per second of processor time of three fsyncing core processes", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
+	return config.Command("cluster", "Measure cluster throughput in readings per CPU second", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
 		return benchCluster(c.Context(), c.OutOrStdout(), cfg)
 	})
 }

@@ -19,17 +19,17 @@ import (
 
 // devicesConfig describes devices of any kind: what they publish is a template.
 type devicesConfig struct {
-	Count   int                  `yaml:"count" default:"40" help:"how many devices"`
-	Every   time.Duration        `yaml:"every" default:"10s" help:"how often each one publishes; they take turns"`
-	Name    string               `yaml:"name" default:"device%02d" help:"of each device, with its number: %02d, or a template with .N"`
-	Topic   string               `yaml:"topic" default:"devices/{{.Name}}" help:"a template, as payload"`
-	Payload string               `yaml:"payload" default:"{\"celsius\": {{.Around 21 2}}}" help:"a template of Go with .Name, .N (its number), .Time, .Around MIDDLE SPREAD, .Sometimes PERCENT SPELL, .After TIME and .Total PER_HOUR; a device whose text is empty is silent"`
+	Count   int                  `yaml:"count" default:"40" help:"number of devices"`
+	Every   time.Duration        `yaml:"every" default:"10s" help:"reporting interval; devices are staggered"`
+	Name    string               `yaml:"name" default:"device%02d" help:"device name: a format such as %02d, or a template with .N"`
+	Topic   string               `yaml:"topic" default:"devices/{{.Name}}" help:"topic template, with the same fields as payload"`
+	Payload string               `yaml:"payload" default:"{\"celsius\": {{.Around 21 2}}}" help:"Go template with .Name, .N (device number), .Time, .Around MIDDLE SPREAD, .Sometimes PERCENT DURATION, .After TIME and .Total PER_HOUR; an empty payload is not sent"`
 	MQTT    load.PublisherConfig `yaml:"mqtt" help:"the broker; its topic is not used"`
 }
 
 func devicesCommand() *cobra.Command {
 	var cfg devicesConfig
-	return config.Command("devices", "Publish what devices of your own description would", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
+	return config.Command("devices", "Simulate devices from a payload template", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
 		d, err := newDevices(cfg, time.Now())
 		if err != nil {
 			return err

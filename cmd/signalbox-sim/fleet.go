@@ -21,7 +21,7 @@ import (
 type fleetConfig struct {
 	fleet.Config `yaml:",inline"`
 	From         string       `yaml:"start" help:"RFC 3339 event time of the first reading; empty = now for run, 2026-01-01T07:00:00Z for generate"`
-	Faults       fleet.Faults `yaml:"faults" help:"what goes wrong on the way; none by default"`
+	Faults       fleet.Faults `yaml:"faults" help:"faults to inject; none by default"`
 }
 
 func (c fleetConfig) sender(defaultStart time.Time) (*fleet.Sender, error) {
@@ -41,7 +41,7 @@ func (c fleetConfig) sender(defaultStart time.Time) (*fleet.Sender, error) {
 type generateConfig struct {
 	Fleet    fleetConfig `yaml:"fleet"`
 	Readings int64       `yaml:"readings" default:"100000" help:"messages to write"`
-	Output   string      `yaml:"output" default:"-" help:"- is standard output"`
+	Output   string      `yaml:"output" default:"-" help:"output file; - is standard output"`
 	Vehicles string      `yaml:"vehicles" help:"also write the static table vehicle_types.csv here"`
 }
 

@@ -23,20 +23,20 @@ import (
 
 type loadConfig struct {
 	load.Options `yaml:",inline"`
-	Runs         int         `yaml:"runs" default:"1" help:"more than one prints every run and the medians"`
-	Beside       string      `yaml:"beside" help:"a command for sh that runs during every second run, with the node in SIGNALBOX_CORE: shows what it does to the latency"`
-	Past         int         `yaml:"past" default:"0" help:"seconds of the workload W1 that the cluster has before, as the stream past: something to compute anew"`
+	Runs         int         `yaml:"runs" default:"1" help:"number of runs; with more than one, medians are printed too"`
+	Beside       string      `yaml:"beside" help:"shell command to run during every second run, to measure its effect on latency; SIGNALBOX_CORE is set"`
+	Past         int         `yaml:"past" default:"0" help:"seconds of workload W1 to preload into the stream past, for backfill measurements"`
 	Fleet        fleetConfig `yaml:"fleet"`
-	Local        localConfig `yaml:"local" help:"start everything here: nothing needs to run"`
+	Local        localConfig `yaml:"local" help:"run against a temporary local cluster"`
 }
 
 type localConfig struct {
 	Enabled  bool   `yaml:"enabled" default:"false" help:"true starts a broker, core nodes and an agent on loopback for the run"`
 	Bin      string `yaml:"bin" default:"bin" help:"folder with signalbox-core and signalbox-edge"`
 	Nodes    int    `yaml:"nodes" default:"3" help:"core nodes"`
-	Linger   string `yaml:"linger" default:"0s" help:"of the agent: 0 is for a gateway under load"`
+	Linger   string `yaml:"linger" default:"0s" help:"the agent's linger setting"`
 	Embedded bool   `yaml:"embedded_broker" default:"false" help:"true uses a broker inside the simulator even where mosquitto is installed"`
-	Secure   bool   `yaml:"secure" default:"false" help:"true gives nodes and agent certificates, and asks with a token, as on a network"`
+	Secure   bool   `yaml:"secure" default:"false" help:"true enables TLS and token authentication"`
 	Dir      string `yaml:"dir" help:"data and logs; empty = a temporary folder that is removed"`
 }
 

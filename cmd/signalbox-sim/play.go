@@ -26,12 +26,12 @@ type playConfig struct {
 	MQTT       load.PublisherConfig `yaml:"mqtt" help:"the broker; topic is not used, every line has its own"`
 	Speed      float64              `yaml:"speed" default:"1" help:"recorded time per wall time; 0 = as fast as the broker takes them"`
 	MaxGap     time.Duration        `yaml:"max_gap" default:"10s" help:"longest pause between two messages, wall time: recordings of different days follow each other"`
-	ShiftToNow bool                 `yaml:"shift_to_now" default:"false" help:"move tst and tsi in the payloads by whole seconds, so that the newest is now when the last message is sent; otherwise the messages are history, and history fires no alert"`
+	ShiftToNow bool                 `yaml:"shift_to_now" default:"false" help:"shift tst and tsi by whole seconds so that the last message is current; old readings do not trigger live alerts"`
 }
 
 func playCommand() *cobra.Command {
 	var cfg playConfig
-	return config.Command("play", "Publish recorded messages at their pace, or faster", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
+	return config.Command("play", "Publish recorded messages in real time, or faster", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
 		if cfg.Speed < 0 || len(cfg.Files) == 0 {
 			return errcode.Errorf(errcode.Invalid, "play: name recordings with --files, and a --speed of at least 0")
 		}

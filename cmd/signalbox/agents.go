@@ -15,7 +15,7 @@ import (
 )
 
 func agentsCommand() *cobra.Command {
-	c := &cobra.Command{Use: "agents", Short: "Show the agents, how far each has sent its data, and which are missing"}
+	c := &cobra.Command{Use: "agents", Short: "List agents with their state and progress"}
 	c.AddCommand(retireCommand(), inviteCommand(), revokeAgentCommand())
 	return view(c, (*client.Client).Status, func(s *api.Status) any { return s.Agents }, printAgents)
 }
@@ -48,7 +48,7 @@ func completeness(st api.StreamStatus) string {
 }
 
 func retireCommand() *cobra.Command {
-	return askingForEach(&cobra.Command{Use: "retire NAME …", Short: "Mark agents as gone for good: results no longer wait for them"}, func(ctx context.Context, core *client.Client, name string) (string, error) {
+	return askingForEach(&cobra.Command{Use: "retire NAME …", Short: "Decommission agents, so that results no longer wait for them"}, func(ctx context.Context, core *client.Client, name string) (string, error) {
 		done, err := core.Retire(ctx, name)
 		if err != nil {
 			return "", err
@@ -58,7 +58,7 @@ func retireCommand() *cobra.Command {
 }
 
 func inviteCommand() *cobra.Command {
-	c := &cobra.Command{Use: "invite NAME", Short: "Print a code with which one device gets the certificate of this agent", Args: cobra.ExactArgs(1)}
+	c := &cobra.Command{Use: "invite NAME", Short: "Create a one-time enrollment code for an agent", Args: cobra.ExactArgs(1)}
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		i, err := core.Invite(c.Context(), args[0])
 		if err != nil {
@@ -71,7 +71,7 @@ func inviteCommand() *cobra.Command {
 }
 
 func revokeAgentCommand() *cobra.Command {
-	c := &cobra.Command{Use: "revoke NAME …", Short: "Make all certificates void that these agents have now, for example of a stolen device"}
+	c := &cobra.Command{Use: "revoke NAME …", Short: "Revoke all current certificates of these agents"}
 	return askingForEach(c, func(ctx context.Context, core *client.Client, name string) (string, error) {
 		return fmt.Sprintf("%s is shut out; signalbox agents invite %[1]s lets a new device in", name), core.RevokeAgent(ctx, name)
 	})

@@ -21,22 +21,22 @@ import (
 func alertsCommand() *cobra.Command {
 	c := &cobra.Command{Use: "alerts", Short: "Show alerts; silence, acknowledge or close them",
 		Long: "Show the alerts that are pending, firing or without data, and the silences.\n\n" +
-			"Alerts are chosen by the name of their rule and by conditions on their labels, which all have to hold:\n" +
+			"Select alerts by rule name and label matchers, all of which must match:\n" +
 			"  signalbox alerts silence BusFull 'bus_id=~b1.*' --for 2h --why \"football match\""}
-	silence := actionCommand(alert.DoSilence, "silence RULE|LABEL=VALUE …", "Tell nobody of the alerts that match, for a while; they go on, and are listed")
-	silence.Flags().String("for", "", "how long: 30m, 2h, 3d (default 1h)")
-	silence.Flags().String("until", "", "or when it ends, such as 2026-12-24T18:00:00Z")
+	silence := actionCommand(alert.DoSilence, "silence RULE|LABEL=VALUE …", "Mute notifications for matching alerts for a period")
+	silence.Flags().String("for", "", "duration, such as 30m, 2h or 3d (default 1h)")
+	silence.Flags().String("until", "", "end time instead of --for, such as 2026-12-24T18:00:00Z")
 	c.AddCommand(silence,
 		actionCommand(alert.DoUnsilence, "unsilence NUMBER", "End a silence"),
-		actionCommand(alert.DoAck, "ack RULE|LABEL=VALUE …", "Say that you take care: nobody is reminded of these alerts any more"),
-		actionCommand(alert.DoUnack, "unack RULE|LABEL=VALUE …", "Take an acknowledgement back"),
-		actionCommand(alert.DoClose, "close RULE|LABEL=VALUE …", "End alerts now; the next reading for which the condition is true starts them again"))
+		actionCommand(alert.DoAck, "ack RULE|LABEL=VALUE …", "Acknowledge alerts and stop their reminders"),
+		actionCommand(alert.DoUnack, "unack RULE|LABEL=VALUE …", "Remove an acknowledgement"),
+		actionCommand(alert.DoClose, "close RULE|LABEL=VALUE …", "Resolve alerts now; the next matching reading starts them again"))
 	return view(c, (*client.Client).Alerts, func(list *api.AlertsResponse) any { return list }, printAlerts)
 }
 
 func actionCommand(do, use, short string) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Args: cobra.MinimumNArgs(1)}
-	why := c.Flags().String("why", "", "a reason for others to read")
+	why := c.Flags().String("why", "", "reason, visible to other users")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		req := api.Action{Do: do, Why: *why}
 		switch do {

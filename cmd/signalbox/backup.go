@@ -26,7 +26,7 @@ const places = "a folder or s3://BUCKET/PREFIX"
 func backupCommand() *cobra.Command {
 	c := &cobra.Command{Use: "backup TO", Short: "Save state, results and configuration of the running cluster", Args: cobra.ExactArgs(1),
 		Long: "Save state, results and configuration of the running cluster as one file, and check it. TO is " + places +
-			".\nKeys for S3 come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or the file AWS_SHARED_CREDENTIALS_FILE; AWS_ENDPOINT_URL is the address of another storage than Amazon's."}
+			".\nS3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE.\nSet AWS_ENDPOINT_URL for other S3-compatible storage."}
 	asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		to, name, err := backup.At(args[0]) // before the cluster does any work
 		if err != nil {
@@ -63,7 +63,7 @@ func backupCommand() *cobra.Command {
 		}
 		return t.Flush()
 	}}
-	verify := &cobra.Command{Use: "verify FROM", Short: "Read a backup to its end and check it: FROM is one, or where the newest is", Args: cobra.ExactArgs(1), RunE: func(c *cobra.Command, args []string) error {
+	verify := &cobra.Command{Use: "verify FROM", Short: "Verify a backup file, or the newest backup in a location", Args: cobra.ExactArgs(1), RunE: func(c *cobra.Command, args []string) error {
 		in, name, err := backup.Find(c.Context(), args[0])
 		if err != nil {
 			return err
@@ -79,9 +79,9 @@ func backupCommand() *cobra.Command {
 }
 
 func restoreCommand() *cobra.Command {
-	c := &cobra.Command{Use: "restore FROM --data-dir DIR", Short: "Make the data folder of a new node from a backup", Args: cobra.ExactArgs(1),
-		Long: "Make the data folder of a new node from a backup. FROM is a backup, or " + places + ", where it takes the newest. If there are backups of several clusters, name one.\nRestore on one machine only; the other nodes start with empty folders. Nothing that is in DIR is overwritten."}
-	dir := c.Flags().String("data-dir", "", "the data_dir of the node: empty, or not there yet")
+	c := &cobra.Command{Use: "restore FROM --data-dir DIR", Short: "Restore a backup into a new data directory", Args: cobra.ExactArgs(1),
+		Long: "Restore a backup into a new data directory. FROM is a backup file, or " + places + "\nto use the newest. If it holds backups of several clusters, name the file.\nRestore on one node only and start the others empty. Existing files are never overwritten."}
+	dir := c.Flags().String("data-dir", "", "the node's data_dir; must be empty or absent")
 	_ = c.MarkFlagRequired("data-dir") // the flag exists
 	c.RunE = func(c *cobra.Command, args []string) error {
 		from, name, err := backup.Find(c.Context(), args[0])

@@ -19,18 +19,18 @@ import (
 const caKey = "ca.key"
 
 func certCommand() *cobra.Command {
-	c := &cobra.Command{Use: "cert", Short: "Make certificates for core nodes and agents"}
+	c := &cobra.Command{Use: "cert", Short: "Create TLS certificates for core nodes and agents"}
 	c.AddCommand(
-		certMaker("ca", "Make the authority that signs all others, ca.pem and ca.key", cobra.NoArgs, func(dir string, _ []string) (string, error) { return makeAuthority(dir) }),
-		certMaker("node NAME=HOST[,HOST…] …", "Make a folder for each core node, to copy into its data folder. Again, to renew", cobra.MinimumNArgs(1), makeNodes),
-		certMaker("agent NAME …", "Make a folder for each agent, to copy into its data folder. Or see signalbox agents invite", cobra.MinimumNArgs(1), makeAgents),
+		certMaker("ca", "Create the certificate authority (ca.pem and ca.key)", cobra.NoArgs, func(dir string, _ []string) (string, error) { return makeAuthority(dir) }),
+		certMaker("node NAME=HOST[,HOST…] …", "Issue or renew node certificates, to copy into each data directory", cobra.MinimumNArgs(1), makeNodes),
+		certMaker("agent NAME …", "Issue agent certificates, to copy into each data directory (or use agents invite)", cobra.MinimumNArgs(1), makeAgents),
 	)
 	return c
 }
 
 func certMaker(use, short string, args cobra.PositionalArgs, run func(dir string, args []string) (string, error)) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: short, Args: args}
-	dir := c.Flags().String("dir", ".", "folder of the authority, and for what is made")
+	dir := c.Flags().String("dir", ".", "directory of the CA and of the issued certificates")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		said, err := run(*dir, args)
 		fmt.Fprint(c.OutOrStdout(), said)

@@ -26,9 +26,9 @@ func checkCommand() *cobra.Command {
 	var running []string
 	c := &cobra.Command{
 		Use:   "check PATH …",
-		Short: "Report all errors of pipeline SQL and alert rules, with position and hint",
-		Long: "Report all errors of pipeline SQL and alert rules, with position and hint: what signalbox apply would refuse.\n" +
-			"Files may be given in any order, and folders, whose edge.yaml is read, too. With --running, it also says what the change does to the state of each table.",
+		Short: "Validate SQL and alert rules without a cluster",
+		Long: "Validate SQL and alert rules without a cluster, and report every error with its position.\n" +
+			"Pass files in any order, or folders (including their edge.yaml). --running also shows the effect on table state.",
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			eng := engine.New(core.EngineOptions())
@@ -64,7 +64,7 @@ func checkCommand() *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringArrayVar(&running, "running", nil, "file or folder of the version that runs now (may be repeated)")
+	c.Flags().StringArrayVar(&running, "running", nil, "file or folder of the deployed version (repeatable)")
 	return c
 }
 
@@ -83,7 +83,7 @@ func printMistakes(w io.Writer, err error) error {
 func explainCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explain [PATH …]",
-		Short: "Show plan, time column, watermark, state and every default of each query; without PATH of what the cluster runs",
+		Short: "Show query plans, watermarks, state and defaults, of files or of the cluster",
 	}
 	return asking(c, func(c *cobra.Command, node *client.Client, args []string) error {
 		eng := engine.New(core.EngineOptions())

@@ -19,22 +19,22 @@ import (
 )
 
 func clusterCommand() *cobra.Command {
-	c := &cobra.Command{Use: "cluster", Short: "Show and change which nodes the cluster has"}
+	c := &cobra.Command{Use: "cluster", Short: "Show and change cluster membership"}
 	c.AddCommand(
-		view(&cobra.Command{Use: "status", Short: "Ask each node how it is"}, (*client.Client).Status, func(s *api.Status) any { return s.Nodes }, printCluster),
-		asking(&cobra.Command{Use: "add NAME[=HOST:PORT]", Short: "Let a running, empty node in; it votes once it has caught up", Args: cobra.ExactArgs(1)}, func(c *cobra.Command, core *client.Client, args []string) error {
+		view(&cobra.Command{Use: "status", Short: "Show the health of each node"}, (*client.Client).Status, func(s *api.Status) any { return s.Nodes }, printCluster),
+		asking(&cobra.Command{Use: "add NAME[=HOST:PORT]", Short: "Add a running, empty node; it votes once it has caught up", Args: cobra.ExactArgs(1)}, func(c *cobra.Command, core *client.Client, args []string) error {
 			return addMember(c.Context(), core, c.OutOrStdout(), args[0])
 		}),
-		asking(&cobra.Command{Use: "remove NAME", Short: "End a node's membership; its data stays on its disk", Args: cobra.ExactArgs(1)}, func(c *cobra.Command, core *client.Client, args []string) error {
+		asking(&cobra.Command{Use: "remove NAME", Short: "Remove a node; its data stays on its disk", Args: cobra.ExactArgs(1)}, func(c *cobra.Command, core *client.Client, args []string) error {
 			return removeMember(c.Context(), core, c.OutOrStdout(), args[0])
 		}),
-		asking(&cobra.Command{Use: "replace OLD NEW[=HOST:PORT]", Short: "Let a running, empty node in and, when it has caught up, remove another", Args: cobra.ExactArgs(2)}, func(c *cobra.Command, core *client.Client, args []string) error {
+		asking(&cobra.Command{Use: "replace OLD NEW[=HOST:PORT]", Short: "Add NEW, wait until it has caught up, then remove OLD", Args: cobra.ExactArgs(2)}, func(c *cobra.Command, core *client.Client, args []string) error {
 			if err := addMember(c.Context(), core, c.OutOrStdout(), args[1]); err != nil {
 				return err
 			}
 			return removeMember(c.Context(), core, c.OutOrStdout(), args[0])
 		}),
-		asking(&cobra.Command{Use: "transfer [NAME]", Short: "Let another node lead, for example before maintenance", Args: cobra.MaximumNArgs(1)}, func(c *cobra.Command, core *client.Client, args []string) error {
+		asking(&cobra.Command{Use: "transfer [NAME]", Short: "Transfer leadership, for example before maintenance", Args: cobra.MaximumNArgs(1)}, func(c *cobra.Command, core *client.Client, args []string) error {
 			return core.ChangeMembers(c.Context(), api.MemberChange{Do: api.TransferLeader, Node: strings.Join(args, "")})
 		}),
 	)

@@ -19,7 +19,7 @@ func demoCommand() *cobra.Command {
 	}
 	c := &cobra.Command{
 		Use:   "demo",
-		Short: "Run everything on this machine: three core nodes, agents, simulated buses and a live page",
+		Short: "Run a local demo: three core nodes, agents, simulated buses and the web UI",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			opt.Out, opt.Program = c.OutOrStdout(), program(c)
@@ -29,12 +29,12 @@ func demoCommand() *cobra.Command {
 	f := c.Flags()
 	config.DurationVar(f, &opt.Duration, "duration", 0, "stop after this time; 0 runs until ctrl-C")
 	f.BoolVar(&opt.Headless, "headless", false, "for scripts: print a summary at the end; the exit status is not 0 when a reading was lost or counted twice")
-	f.StringVar(&opt.Listen, "listen", "127.0.0.1:0", "address of the live page; port 0 = any free port")
+	f.StringVar(&opt.Listen, "listen", "127.0.0.1:0", "address of the web UI; port 0 = any free port")
 	f.IntVar(&opt.Agents, "agents", 3, "number of agents")
 	f.IntVar(&opt.Buses, "buses", 60, "number of buses")
 	f.Uint64Var(&opt.Seed, "seed", uint64(time.Now().Unix()), "seed of the simulated buses")
 	f.StringVar(&opt.Dir, "data", "", "folder for data and logs; empty = a temporary one that is removed")
-	f.BoolVar(&opt.Kill, "kill", false, "kill the leading core node after half of --duration")
+	f.BoolVar(&opt.Kill, "kill", false, "kill the leader after half of --duration")
 	return c
 }
 

@@ -24,7 +24,7 @@ import (
 
 func exportCommand() *cobra.Command {
 	c := rowsCommand()
-	c.AddCommand(asking(&cobra.Command{Use: "config DIR", Short: "Write what runs as files that signalbox apply takes: SQL, alert rules and the rows of static tables", Args: cobra.ExactArgs(1)}, exportConfig))
+	c.AddCommand(asking(&cobra.Command{Use: "config DIR", Short: "Export SQL, alert rules and static tables as files for signalbox apply", Args: cobra.ExactArgs(1)}, exportConfig))
 	return c
 }
 
@@ -50,21 +50,21 @@ func exportConfig(c *cobra.Command, core *client.Client, args []string) error {
 	return nil
 }
 
-const exportHelp = `Write the rows of a stream or a table into a file, however many they are.
+const exportHelp = `Export a stream or table to Parquet, CSV or JSON Lines, with no row limit.
 
-Parquet is read by Apache Spark, DuckDB, pandas and databases. A stream gives its readings, as far back as they are kept.
+For a stream, this exports the raw readings within history retention.
 
   signalbox export bus --from '7 days ago'                    bus.parquet
-  signalbox export route_load --format csv --output -         to the terminal
-  signalbox export config DIR                                 what runs: SQL, alert rules, static tables`
+  signalbox export route_load --format csv --output -         to standard output
+  signalbox export config DIR                                 SQL, alert rules, static tables`
 
 func rowsCommand() *cobra.Command {
-	c := &cobra.Command{Use: "export TABLE", Short: "Write readings, results or the configuration as files", Long: exportHelp, Args: oneTable}
+	c := &cobra.Command{Use: "export TABLE", Short: "Export readings, results or the configuration", Long: exportHelp, Args: oneTable}
 	f := c.Flags()
 	format := f.String("format", "parquet", "parquet, csv, jsonl or sheet (for spreadsheets)")
-	from := f.String("from", "", "leave out what is older: a date, a time, or a length of time such as '7 days ago'")
-	to := f.String("to", "", "leave out this time and what is newer")
-	path := f.StringP("output", "o", "", "file to write; - = the terminal (default TABLE.FORMAT)")
+	from := f.String("from", "", "start of the range: a date, a timestamp or a relative time such as '7 days ago'")
+	to := f.String("to", "", "end of the range, exclusive")
+	path := f.StringP("output", "o", "", "output file; - is standard output (default TABLE.FORMAT)")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		rows, err := core.Export(c.Context(), args[0], *from, *to, *format)
 		if err != nil {

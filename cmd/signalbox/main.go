@@ -34,23 +34,23 @@ func installed() string {
 	return "\n\nDocumentation and examples, such as docs/alerts.md and deploy/freezers, are in " + share
 }
 
-const rootHelp = `Answers and alerts from the messages of your devices.
+const rootHelp = `Continuous SQL and alerts for IoT telemetry.
 
-Begin with your own:
-  signalbox discover BROKER shop    listens to the devices on an MQTT broker, and writes the folder shop
-  signalbox up shop                 runs it, with a live page`
+To start with your own MQTT broker:
+  signalbox discover BROKER shop    sample its messages and generate a project in the folder shop
+  signalbox up shop                 run the project and serve the web UI`
 
 func rootCommand() *cobra.Command {
-	root := &cobra.Command{Use: "signalbox", Short: "Answers and alerts from the messages of your devices", Long: rootHelp + installed(), Version: version, SilenceUsage: true, SilenceErrors: true}
+	root := &cobra.Command{Use: "signalbox", Short: "Continuous SQL and alerts for IoT telemetry", Long: rootHelp + installed(), Version: version, SilenceUsage: true, SilenceErrors: true}
 	for _, g := range []struct {
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Begin:", []*cobra.Command{discoverCommand(), upCommand(), demoCommand()}},
-		{"See what is going on:", []*cobra.Command{statusCommand(), queryCommand(), alertsCommand(), agentsCommand()}},
-		{"Change what runs:", []*cobra.Command{applyCommand(), diffCommand(), checkCommand(), testCommand(), explainCommand(), exportCommand(), retireDeviceCommand(), forgetCommand(), schemaCommand()}},
-		{"Run it for work:", []*cobra.Command{edgecmd.Command("agent", version, sources.All()), receiversCommand(), tokenCommand(), certCommand(), clusterCommand(), backupCommand(), restoreCommand()}},
-		{"Recorded messages:", []*cobra.Command{recordCommand(), replayCommand()}},
+		{"Get started:", []*cobra.Command{discoverCommand(), upCommand(), demoCommand()}},
+		{"Inspect:", []*cobra.Command{statusCommand(), queryCommand(), alertsCommand(), agentsCommand()}},
+		{"Manage the pipeline:", []*cobra.Command{applyCommand(), diffCommand(), checkCommand(), testCommand(), explainCommand(), exportCommand(), retireDeviceCommand(), forgetCommand(), schemaCommand()}},
+		{"Operate:", []*cobra.Command{edgecmd.Command("agent", version, sources.All()), receiversCommand(), tokenCommand(), certCommand(), clusterCommand(), backupCommand(), restoreCommand()}},
+		{"Record and replay:", []*cobra.Command{recordCommand(), replayCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
 		for _, c := range g.commands {

@@ -14,10 +14,10 @@ import (
 )
 
 func receiversCommand() *cobra.Command {
-	c := &cobra.Command{Use: "receivers", Short: "Show who gets the alerts, and send a test"}
+	c := &cobra.Command{Use: "receivers", Short: "List and test notification receivers"}
 	c.AddCommand(
-		asking(&cobra.Command{Use: "list", Short: "Show who gets which alerts, and whether the messages arrive", Args: cobra.NoArgs}, listReceivers),
-		asking(&cobra.Command{Use: "test NAME", Short: "Send a test message, and show what the other side answers", Args: cobra.ExactArgs(1)}, testReceiver))
+		asking(&cobra.Command{Use: "list", Short: "List receivers with their routing and delivery status", Args: cobra.NoArgs}, listReceivers),
+		asking(&cobra.Command{Use: "test NAME", Short: "Send a test notification and print the response", Args: cobra.ExactArgs(1)}, testReceiver))
 	return c
 }
 

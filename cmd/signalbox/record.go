@@ -32,13 +32,13 @@ import (
 func recordCommand() *cobra.Command {
 	var b brokerFlags
 	var listen time.Duration
-	c := &cobra.Command{Use: "record BROKER FILE", Short: "Write the messages of a broker to a file, for discover and replay", Args: cobra.ExactArgs(2),
-		Long: `Write the messages of a broker to a file, one a line, with topic, time of receipt, and whether the broker had kept them.
+	c := &cobra.Command{Use: "record BROKER FILE", Short: "Record messages to a file, for discover and replay", Args: cobra.ExactArgs(2),
+		Long: `Record messages to a file, one per line, with topic, receive time and retained flag.
 
-signalbox discover FILE and signalbox replay --edge edge.yaml read it. It records until ctrl-C, and adds to a file that is there.
-While the connection is lost, the broker keeps messages of QoS 1 and 2.
+signalbox discover FILE and signalbox replay --edge edge.yaml read the recording. An existing file
+is appended to. During a disconnection, the broker queues QoS 1 and 2 messages.
 
-Instead of a broker it may be any source of docs/sources.md, for example kafka://10.0.0.5:9092.`}
+BROKER can be any source in docs/sources.md, for example kafka://10.0.0.5:9092.`}
 	b.flags(c)
 	config.DurationVar(c.Flags(), &listen, "for", 0, "how long to record; 0 = until ctrl-C")
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -131,12 +131,12 @@ type brokerFlags struct {
 
 func (b *brokerFlags) flags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringArrayVar(&b.topics, "topic", []string{"#"}, "topics to listen to, as in a subscription (repeatable)")
-	f.BoolVar(&b.wait, "listen", false, "wait at the address for others to send: http://127.0.0.1:8086, tcp://, udp:// or zmq://")
-	f.StringVar(&b.broker.Username, "user", "", "user name at the broker; the password is asked for")
-	f.StringVar(&b.broker.CA, "ca-file", "", "certificate authority of the broker, when it is a private one")
-	f.StringVar(&b.broker.Cert, "cert-file", "", "certificate of this client")
-	f.StringVar(&b.broker.Key, "key-file", "", "key of this client")
+	f.StringArrayVar(&b.topics, "topic", []string{"#"}, "topic filter to subscribe to (repeatable)")
+	f.BoolVar(&b.wait, "listen", false, "listen on the address instead of connecting: http://127.0.0.1:8086, tcp://, udp:// or zmq://")
+	f.StringVar(&b.broker.Username, "user", "", "broker username; prompts for the password")
+	f.StringVar(&b.broker.CA, "ca-file", "", "CA certificate, for a broker with a private CA")
+	f.StringVar(&b.broker.Cert, "cert-file", "", "client certificate")
+	f.StringVar(&b.broker.Key, "key-file", "", "client private key")
 }
 
 // settings are those of the agent, from its environment, so that both reach the broker in the same way.

@@ -33,10 +33,10 @@ type remote struct {
 // coreFlag gives a command the flags of everything that asks the cluster.
 func coreFlag(c *cobra.Command) *remote {
 	r := &remote{}
-	c.Flags().StringVar(&r.nodes, "core", "", "addresses of core nodes, with commas between them; also SIGNALBOX_CORE (default "+defaultCore+")")
-	c.Flags().StringVar(&r.CA, "ca", "", "certificate of the authority that signed the nodes' certificates (PEM); also SIGNALBOX_CA")
-	c.Flags().StringVar(&r.TokenFile, "token-file", "", "file with your token; or have the token itself in SIGNALBOX_TOKEN")
-	c.Flags().StringVar(&r.DataDir, "data-dir", "", "data_dir of a core node on this machine: who can read it needs no token")
+	c.Flags().StringVar(&r.nodes, "core", "", "comma-separated core node addresses; also SIGNALBOX_CORE (default "+defaultCore+")")
+	c.Flags().StringVar(&r.CA, "ca", "", "CA certificate of the cluster (PEM); also SIGNALBOX_CA")
+	c.Flags().StringVar(&r.TokenFile, "token-file", "", "file containing an access token; or set SIGNALBOX_TOKEN to the token")
+	c.Flags().StringVar(&r.DataDir, "data-dir", "", "authenticate through read access to a local node's data_dir")
 	return r
 }
 
@@ -67,9 +67,9 @@ func askingForEach(c *cobra.Command, do func(ctx context.Context, core *client.C
 }
 
 func queryCommand() *cobra.Command {
-	c := &cobra.Command{Use: "query SQL", Short: "Run a SELECT on the cluster, over its tables, late and rejected rows, and agents", Args: cobra.ExactArgs(1)}
+	c := &cobra.Command{Use: "query SQL", Short: "Query tables, history and system tables with SQL", Args: cobra.ExactArgs(1)}
 	format := c.Flags().String("format", "table", "one of "+output.Formats)
-	picture := c.Flags().String("plot", "", "draw the rows over time into this SVG file, instead of printing them")
+	picture := c.Flags().String("plot", "", "write a time-series chart to this SVG file instead of printing rows")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		if err := output.Check(*format); err != nil {
 			return err

@@ -69,16 +69,16 @@ an error the exit status is not 0.`,
 	f := c.Flags()
 	f.StringArrayVar(&schemas, "schema", nil, "file or folder with CREATE STREAM, CREATE TABLE and streaming tables (repeatable)")
 	f.StringVar(&query, "query", "", "file with a SELECT or CREATE STREAMING TABLE, whose rows are printed; - is standard input")
-	f.StringArrayVar(&opt.Inputs, "input", nil, "line protocol, what signalbox record wrote, or rows as CSV or JSON: plain, gzip or zstd; - is standard input (repeatable)")
-	f.StringToStringVar(&columns, "column", nil, "a column of CSV or JSON that has another name in the stream: STREAM=FILE, for example celsius=state (repeatable)")
+	f.StringArrayVar(&opt.Inputs, "input", nil, "line protocol, a recording, CSV or JSON: plain, gzip or zstd; - is standard input (repeatable)")
+	f.StringToStringVar(&columns, "column", nil, "map a stream column to a CSV or JSON field, for example celsius=state (repeatable)")
 	f.StringVar(&agent, "edge", "", "edge.yaml, whose mappings read recorded messages")
 	f.StringArrayVar(&tables, "table", nil, "rows of a static table: NAME=FILE, as CSV, JSON or .xlsx (repeatable)")
-	f.StringVar(&opt.Unit, "unit", "", "unit of the timestamps of line protocol: s, ms, us or ns; without it their size says it")
+	f.StringVar(&opt.Unit, "unit", "", "line protocol timestamp precision: s, ms, us or ns; inferred by default")
 	f.StringVar(&opt.Format, "format", "table", "one of "+output.Formats)
 	f.BoolVar(&opt.Strict, "strict", false, "stop at the first row on which an expression fails, as Spark does; without it such rows are rejected")
-	f.IntVar(&opt.BatchRows, "batch-rows", lineproto.DefaultRows, "readings per group; a row is late when the groups before it have closed its window")
+	f.IntVar(&opt.BatchRows, "batch-rows", lineproto.DefaultRows, "readings per micro-batch; a row is late if earlier batches closed its window")
 	f.BoolVar(&opt.Changes, "changes", false, "print every revision of a row, not only the last one")
-	f.BoolVar(&progress, "progress", false, "show progress on standard error even when it is no terminal")
+	f.BoolVar(&progress, "progress", false, "show progress even if standard error is not a terminal")
 	for _, name := range []string{"schema", "query"} {
 		if err := c.MarkFlagRequired(name); err != nil {
 			panic(err) // a flag declared above

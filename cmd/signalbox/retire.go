@@ -14,16 +14,16 @@ import (
 	"signalbox/engine/text"
 )
 
-const retireHelp = `Say that a device will not send again. Its alerts end, no rule waits for it, and it leaves the tables that have a state_ttl.
+const retireHelp = `Decommission a device: resolve its alerts, stop expecting it, and remove it from tables with a state_ttl.
 
-  signalbox retire freezer F07                 the value of the key that the stream declares
-  signalbox retire meter site=12               the values of columns: here all meters of a site
+  signalbox retire freezer F07                 by the stream's key
+  signalbox retire meter site=12               by column values: all meters of a site
 
-Its readings and its rows of windows stay. If it sends again, it counts as a new device.`
+Its history and window results are kept. If it reports again, it is treated as a new device.`
 
 func retireDeviceCommand() *cobra.Command {
-	c := &cobra.Command{Use: "retire STREAM KEY …", Short: "Say that a device is gone; its history stays", Long: retireHelp, Args: cobra.MinimumNArgs(2)}
-	why := c.Flags().String("why", "", "the reason, for $audit and for those who know of its alerts")
+	c := &cobra.Command{Use: "retire STREAM KEY …", Short: "Decommission a device and keep its history", Long: retireHelp, Args: cobra.MinimumNArgs(2)}
+	why := c.Flags().String("why", "", "reason, shown in $audit and in notifications")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		key, err := keyOf(c, core, args[0], args[1:])
 		if err != nil {

@@ -100,8 +100,8 @@ func cassandraCommand() *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&o.Keyspace, "keyspace", o.Keyspace, "keyspace of all result tables")
 	f.StringVar(&o.Replication, "replication", o.Replication, "replication of the keyspace, as a CQL map")
-	config.DurationVar(f, &o.Bucket, "bucket", o.Bucket, "time that one partition of an entity holds")
-	config.DurationVar(f, &o.TTL, "ttl", o.TTL, "how long rows are kept; negative = for ever")
+	config.DurationVar(f, &o.Bucket, "bucket", o.Bucket, "time span of one partition")
+	config.DurationVar(f, &o.TTL, "ttl", o.TTL, "retention of rows; negative = unlimited")
 	return c
 }
 

@@ -17,10 +17,10 @@ var update = flag.Bool("update", false, "write docs/settings.md")
 func TestSettings(t *testing.T) {
 	var page strings.Builder
 	page.WriteString("<!-- Written by go test ./cmd/signalbox -run TestSettings -update -->\n\n# Settings\n\n" +
-		"[operations.md](operations.md) says where a setting may stand, and how lengths of time and sizes are written.\n\n")
+		"See [Operations](operations.md) for files, flags, environment variables and the syntax of durations and sizes.\n\n")
 	page.WriteString("## core.yaml: a core node\n")
 	config.Reference(&page, &corecmd.Config{})
-	page.WriteString("\n## edge.yaml: an agent\n\n[mapping.md](mapping.md) explains the mappings, [sources.md](sources.md) where readings come from.\n")
+	page.WriteString("\n## edge.yaml: an agent\n\nSee also [Mappings](mapping.md) and [Sources](sources.md).\n")
 	config.Reference(&page, &edge.Config{})
 	const path = "../../docs/settings.md"
 	if *update {

@@ -18,13 +18,12 @@ func testCommand() *cobra.Command {
 		Short: "Run tests of a pipeline and its alerts, on virtual time",
 		Long: `Run tests of a pipeline and its alerts, on virtual time.
 
-A test file has the shape of those of promtool test rules: what is sent, and
-which alerts fire at which time. docs/alerts.md shows one. Of a folder, all its
-test files run. After a test that
-fails the exit status is 4, after a mistake in a file 2.
+As with promtool test rules, a test file lists input readings and the alerts
+expected at given times (see docs/alerts.md). A folder runs all its test files.
+The exit status is 4 if a test fails and 2 if a file is invalid.
 
-With --write NEW.yaml --input TRAFFIC, the arguments are the files of a
-pipeline, and a test is written that expects what happens now.`,
+With --write NEW.yaml --input TRAFFIC, the arguments are pipeline files, and
+their current behaviour is saved as a test.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			if write != "" {
@@ -41,7 +40,7 @@ pipeline, and a test is written that expects what happens now.`,
 			return ruletest.Run(c.Context(), opt, args, c.OutOrStdout())
 		},
 	}
-	c.Flags().StringVar(&opt.JUnit, "junit", "", "write a report for CI systems into this file")
+	c.Flags().StringVar(&opt.JUnit, "junit", "", "write a JUnit report to this file")
 	c.Flags().StringVar(&write, "write", "", "write a test of recorded readings into this file")
 	c.Flags().StringArrayVar(&recorded.Inputs, "input", nil, "with --write: line protocol, or what signalbox record wrote (repeatable)")
 	c.Flags().StringVar(&recorded.Edge, "edge", "", "with --write: edge.yaml, whose mappings read recorded messages")

@@ -13,15 +13,15 @@ import (
 )
 
 func tokenCommand() *cobra.Command {
-	c := &cobra.Command{Use: "token", Short: "Let people and programs in, and shut them out"}
+	c := &cobra.Command{Use: "token", Short: "Create, list and revoke access tokens"}
 	c.AddCommand(createTokenCommand(), listTokensCommand(), revokeTokenCommand())
 	return c
 }
 
 func createTokenCommand() *cobra.Command {
-	c := &cobra.Command{Use: "create NAME", Short: "Make a token and print it, once", Args: cobra.ExactArgs(1)}
-	role := c.Flags().String("role", string(auth.Read), "read (ask, see the page), operate (also acknowledge, silence, retire) or admin (everything)")
-	days := c.Flags().Int("days", 0, "days until it ends; 0 = never")
+	c := &cobra.Command{Use: "create NAME", Short: "Create a token; it is shown only once", Args: cobra.ExactArgs(1)}
+	role := c.Flags().String("role", string(auth.Read), "read (queries, web UI), operate (also acknowledge, silence, retire) or admin (everything)")
+	days := c.Flags().Int("days", 0, "days until the token expires; 0 = never")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		made, err := core.CreateToken(c.Context(), api.TokenRequest{Name: args[0], Role: auth.Role(*role), Days: *days})
 		if err != nil {
@@ -37,7 +37,7 @@ func createTokenCommand() *cobra.Command {
 }
 
 func listTokensCommand() *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "Show the names and roles of the tokens that are in force", Args: cobra.NoArgs}
+	c := &cobra.Command{Use: "list", Short: "List active tokens and their roles", Args: cobra.NoArgs}
 	return asking(c, func(c *cobra.Command, core *client.Client, _ []string) error {
 		list, err := core.Tokens(c.Context())
 		if err != nil {
@@ -53,7 +53,7 @@ func listTokensCommand() *cobra.Command {
 }
 
 func revokeTokenCommand() *cobra.Command {
-	return askingForEach(&cobra.Command{Use: "revoke NAME …", Short: "End tokens, and the logins that began with them"}, func(ctx context.Context, core *client.Client, name string) (string, error) {
+	return askingForEach(&cobra.Command{Use: "revoke NAME …", Short: "Revoke tokens and their login sessions"}, func(ctx context.Context, core *client.Client, name string) (string, error) {
 		return name + " is revoked", core.RevokeToken(ctx, name)
 	})
 }

@@ -15,20 +15,21 @@ import (
 	"signalbox/engine/errcode"
 )
 
-const upHelp = `Run an agent, a core node and the live page in one process, for a shop, a workshop or a trial.
+const upHelp = `Run an agent, a core node and the web UI in one process.
 
-The folder has edge.yaml (where the devices publish, and how to read it), SQL files, rule files and tables, as signalbox apply
-takes them, and core.yaml if you want to change a setting of the core. signalbox discover writes such a folder. An edit of a
-file counts at once; what would lose something waits for signalbox apply.
+The folder holds edge.yaml (sources and mappings), SQL files, alert rules, static tables and an
+optional core.yaml. signalbox discover generates such a folder. Edits take effect when you save
+them, except that a change that would lose state requires signalbox apply.
 
-The data is in the folder, too. signalbox-core and signalbox-edge --config edge.yaml, started there, continue with it.`
+Data is stored in the same folder. To move to separate processes, start signalbox-core and
+signalbox-edge --config edge.yaml there.`
 
 func upCommand() *cobra.Command {
 	opt := up.Options{Folder: ".", Version: version, Show: printPlan}
-	c := &cobra.Command{Use: "up [FOLDER]", Short: "Run everything in one process, with the configuration of a folder", Long: upHelp, Args: cobra.MaximumNArgs(1)}
-	c.Flags().StringVar(&opt.Listen, "listen", "", "address of the page, instead of `listen` in core.yaml (default 127.0.0.1:7400)")
-	c.Flags().BoolVar(&opt.Broker, "broker", false, "also run an MQTT broker, at the address in edge.yaml, when there is none")
-	c.Flags().BoolVar(&opt.Verbose, "verbose", false, "print all that the agent and the core log, not only errors")
+	c := &cobra.Command{Use: "up [FOLDER]", Short: "Run an agent and a core node in one process, from a folder", Long: upHelp, Args: cobra.MaximumNArgs(1)}
+	c.Flags().StringVar(&opt.Listen, "listen", "", "`address` of the web UI and API; overrides core.yaml (default 127.0.0.1:7400)")
+	c.Flags().BoolVar(&opt.Broker, "broker", false, "also run an embedded MQTT broker at the address in edge.yaml")
+	c.Flags().BoolVar(&opt.Verbose, "verbose", false, "print all log messages, not only errors")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			opt.Folder = args[0]

@@ -20,9 +20,9 @@ import (
 
 // Files names the PEM files of one end of a connection; it can be a section of a configuration.
 type Files struct {
-	CA   string `yaml:"ca_file" help:"authority of the other side's certificate (PEM)"`
-	Cert string `yaml:"cert_file" help:"own certificate (PEM), with key_file; read again when it changes"`
-	Key  string `yaml:"key_file" help:"private key of the certificate (PEM)"`
+	CA   string `yaml:"ca_file" help:"CA certificate that verifies the peer (PEM)"`
+	Cert string `yaml:"cert_file" help:"certificate to present (PEM); requires key_file; reloaded on change"`
+	Key  string `yaml:"key_file" help:"private key for cert_file (PEM)"`
 }
 
 // Validate reports a certificate without its key.

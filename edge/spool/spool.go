@@ -46,10 +46,10 @@ const (
 
 // Config of a spool.
 type Config struct {
-	QuotaBytes   int64  `yaml:"quota_bytes" default:"1073741824" help:"disk the spool may use; 1 GiB is about a month of one bus without a network; up to a quarter of it keeps readings that were already sent, in case the core is restored from a backup"`
-	SegmentBytes int64  `yaml:"segment_bytes" default:"4194304" help:"size of a segment file: space comes back in these steps"`
-	GroupBytes   int    `yaml:"group_bytes" default:"65536" help:"most bytes that one fsync covers; a group is written as soon as the disk is idle"`
-	Policy       Policy `yaml:"policy" default:"stop_acknowledging" help:"when the quota is used up: stop_acknowledging (the broker keeps the messages), drop_new or drop_oldest (both reported as gaps)"`
+	QuotaBytes   int64  `yaml:"quota_bytes" default:"1073741824" help:"disk quota; 1 GiB is about a month of one offline bus. Up to a quarter retains delivered readings, for resending after a restore of the core"`
+	SegmentBytes int64  `yaml:"segment_bytes" default:"4194304" help:"segment file size; disk space is freed one segment at a time"`
+	GroupBytes   int    `yaml:"group_bytes" default:"65536" help:"maximum bytes per fsync; a group is written as soon as the disk is idle"`
+	Policy       Policy `yaml:"policy" default:"stop_acknowledging" help:"when the spool is full: stop_acknowledging (backpressure: the broker queues messages), drop_new or drop_oldest (both reported as gaps)"`
 }
 
 // Validate returns what is wrong with the configuration.

@@ -13,11 +13,11 @@ type Faults struct {
 	Seed       uint64        `yaml:"-"`
 	Duplicates float64       `yaml:"duplicates" default:"0" help:"share of messages sent twice, byte for byte"`
 	Disorder   float64       `yaml:"disorder" default:"0" help:"share of messages sent late"`
-	MaxDelay   time.Duration `yaml:"max_delay" default:"5s" help:"how late at most"`
-	Outages    float64       `yaml:"outages" default:"0" help:"per bus and hour: silent for a while, then everything at once"`
-	OutageFor  time.Duration `yaml:"outage_for" default:"30s" help:"a tunnel"`
+	MaxDelay   time.Duration `yaml:"max_delay" default:"5s" help:"maximum delay of a late message"`
+	Outages    float64       `yaml:"outages" default:"0" help:"outages per bus and hour, each followed by a burst of backlog"`
+	OutageFor  time.Duration `yaml:"outage_for" default:"30s" help:"duration of an outage"`
 	Skewed     float64       `yaml:"skewed" default:"0" help:"share of buses with a wrong clock"`
-	Skew       time.Duration `yaml:"skew" default:"10m" help:"by how much it is ahead"`
+	Skew       time.Duration `yaml:"skew" default:"10m" help:"how far a wrong clock is ahead"`
 	Malformed  float64       `yaml:"malformed" default:"0" help:"share of payloads cut in half"`
 }
 

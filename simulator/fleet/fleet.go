@@ -44,11 +44,11 @@ var boardingShare = [24]float64{.0043, .0043, .0043, .0043, .0072, .0456, .0842,
 // Config describes a fleet; it can be a section of a configuration.
 type Config struct {
 	Seed     uint64        `yaml:"seed" default:"1" help:"the same seed gives the same readings on every machine"`
-	Buses    int           `yaml:"buses" default:"200" help:"a small operator"`
-	Routes   int           `yaml:"routes" default:"20" help:"ten buses a route"`
+	Buses    int           `yaml:"buses" default:"200" help:"number of buses"`
+	Routes   int           `yaml:"routes" default:"20" help:"number of routes"`
 	Start    time.Time     `yaml:"-"` // event time of the first reading
-	Interval time.Duration `yaml:"interval" default:"1s" help:"between two readings of one bus, as in the Helsinki recordings"`
-	Pace     float64       `yaml:"pace" default:"1" help:"how much quicker than life stops follow each other"`
+	Interval time.Duration `yaml:"interval" default:"1s" help:"reporting interval of each bus"`
+	Pace     float64       `yaml:"pace" default:"1" help:"speed-up factor for the time between stops"`
 	Crowding float64       `yaml:"crowding" default:"0.01" help:"share of stops where a crowd waits: without crowds no alert ever fires"`
 	NoFix    float64       `yaml:"no_fix" default:"0.25" help:"share of readings without a position, as in the Helsinki recordings"`
 }

@@ -22,18 +22,18 @@ import (
 type Options struct {
 	Publisher  PublisherConfig `yaml:"mqtt" help:"the broker; %s in the topic is the depot"`
 	Core       []string        `yaml:"core" default:"127.0.0.1:7400" help:"every core node: results are taken from the first that shows them"`
-	Agents     []string        `yaml:"agents" help:"host:port of the agents' /metrics, for processor time and uplink bytes; empty = not measured"`
-	Rate       float64         `yaml:"rate" default:"10000" help:"readings per second, probes not counted; the buses report as often as it takes"`
-	Duration   time.Duration   `yaml:"duration" default:"30s" help:"long enough for a thousand probes"`
-	PerMessage int             `yaml:"readings_per_message" default:"20" help:"what a depot's gateway puts into one message: with the default rate and connections 125 messages a second and depot"`
+	Agents     []string        `yaml:"agents" help:"host:port of the agents' /metrics, for CPU time and uplink bytes; empty = not measured"`
+	Rate       float64         `yaml:"rate" default:"10000" help:"readings per second, excluding probes"`
+	Duration   time.Duration   `yaml:"duration" default:"30s" help:"duration of a run"`
+	PerMessage int             `yaml:"readings_per_message" default:"20" help:"readings per MQTT message"`
 	Storm      time.Duration   `yaml:"storm" default:"0s" help:"cut and reopen every connection this often; 0 never"`
-	Probes     int             `yaml:"probes" default:"50" help:"buses that are full and empty in turn: they cause the alerts that are timed"`
+	Probes     int             `yaml:"probes" default:"50" help:"buses that alternate between full and empty to trigger the timed alerts"`
 	ProbeEvery time.Duration   `yaml:"probe_every" default:"1s" help:"time between two changes of one probe"`
 	EventTopic string          `yaml:"event_topic" default:"signalbox/event/#" help:"where the core publishes transitions"`
-	NoApply    bool            `yaml:"no_apply" default:"false" help:"true when the cluster has the load's pipeline from an earlier run"`
-	FloorDir   string          `yaml:"floor_dir" help:"a folder on the disk of the cores, where the floor's fsyncs go; empty = the temporary folder"`
-	FloorEvery time.Duration   `yaml:"floor_every" default:"50ms" help:"twenty samples a second cost little and give a 99th percentile"`
-	Settle     time.Duration   `yaml:"settle" default:"15s" help:"how long nothing may move at the end before the rest counts as lost"`
+	NoApply    bool            `yaml:"no_apply" default:"false" help:"true reuses the pipeline of an earlier run"`
+	FloorDir   string          `yaml:"floor_dir" help:"directory on the cores' disk for the baseline (floor) fsyncs; empty = temporary"`
+	FloorEvery time.Duration   `yaml:"floor_every" default:"50ms" help:"sampling interval of the baseline latency"`
+	Settle     time.Duration   `yaml:"settle" default:"15s" help:"time without progress after which outstanding readings count as lost"`
 
 	Duplicates bool // the fleet sends readings twice: count them once as well
 	Seed       uint64

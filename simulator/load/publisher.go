@@ -20,12 +20,12 @@ import (
 
 // PublisherConfig says where and how to publish.
 type PublisherConfig struct {
-	Broker      string        `yaml:"broker" default:"tcp://127.0.0.1:1883" help:"the usual local broker"`
+	Broker      string        `yaml:"broker" default:"tcp://127.0.0.1:1883" help:"broker URL"`
 	ClientID    string        `yaml:"client_id" default:"signalbox-sim" help:"prefix; a number is added per connection"`
-	Username    string        `yaml:"username" help:"none unless the broker asks for one"`
+	Username    string        `yaml:"username" help:"empty = anonymous"`
 	Password    string        `yaml:"password" secret:"true" help:"file: or env: reference"`
-	Topic       string        `yaml:"topic" default:"fleet/%s/telemetry" help:"%s is the bus"`
-	Connections int           `yaml:"connections" default:"4" help:"depots; readings of one bus keep their order on one connection"`
+	Topic       string        `yaml:"topic" default:"fleet/%s/telemetry" help:"topic to publish to; %s is the bus"`
+	Connections int           `yaml:"connections" default:"4" help:"number of connections; each bus uses one, which preserves its order"`
 	InFlight    int           `yaml:"in_flight" default:"256" help:"QoS 1 messages waiting for the broker, per connection"`
 	Timeout     time.Duration `yaml:"timeout" default:"30s" help:"for connecting and for the last acknowledgements"`
 }

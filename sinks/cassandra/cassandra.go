@@ -34,13 +34,13 @@ import (
 
 // Options of the sink. The zero value of each field takes its default.
 type Options struct {
-	Hosts         []string `yaml:"hosts" help:"addresses of some nodes; empty = no Cassandra sink"`
-	Port          int      `yaml:"port" default:"9042" help:"Cassandra's own default"`
+	Hosts         []string `yaml:"hosts" help:"contact points; empty = no Cassandra sink"`
+	Port          int      `yaml:"port" default:"9042" help:"CQL port"`
 	SchemaOptions `yaml:",inline"`
-	AutoSchema    bool        `yaml:"create_schema" default:"false" help:"true lets the core create keyspace and tables; else run signalbox schema cassandra"`
-	Consistency   string      `yaml:"consistency" default:"LOCAL_QUORUM" help:"survives one replica of three"`
+	AutoSchema    bool        `yaml:"create_schema" default:"false" help:"create the keyspace and tables automatically; otherwise use signalbox schema cassandra"`
+	Consistency   string      `yaml:"consistency" default:"LOCAL_QUORUM" help:"write consistency level; the default tolerates the loss of one replica of three"`
 	LocalDC       string      `yaml:"local_dc" help:"prefer nodes of this data centre"`
-	Username      string      `yaml:"username" help:"none unless the cluster asks for one"`
+	Username      string      `yaml:"username" help:"empty = no authentication"`
 	Password      string      `yaml:"password" secret:"true" help:"file:PATH or env:NAME"`
 	Concurrency   int         `yaml:"concurrency" default:"64" help:"statements in flight"`
 	TLS           *tls.Config // nil = plain

@@ -22,10 +22,10 @@ const (
 
 // SchemaOptions decide what the tables look like.
 type SchemaOptions struct {
-	Keyspace    string        `yaml:"keyspace" default:"signalbox" help:"one for all result tables"`
+	Keyspace    string        `yaml:"keyspace" default:"signalbox" help:"keyspace of all result tables"`
 	Replication string        `yaml:"replication" default:"{'class': 'NetworkTopologyStrategy', 'replication_factor': 3}" help:"used when the keyspace is created"`
-	Bucket      time.Duration `yaml:"bucket" default:"24h" help:"time that one partition of an entity holds"`
-	TTL         time.Duration `yaml:"ttl" default:"2160h" help:"how long rows with a time live; 90 days; negative keeps for ever"`
+	Bucket      time.Duration `yaml:"bucket" default:"24h" help:"time span of one partition"`
+	TTL         time.Duration `yaml:"ttl" default:"2160h" help:"retention of timestamped rows (90 days); negative = unlimited"`
 }
 
 // Cassandra's bounds of a time to live, which is in seconds.

@@ -52,7 +52,7 @@ const (
 
 // Options of the sink. The zero value of each field takes its default.
 type Options struct {
-	Dir          string `yaml:"dir" help:"empty = no files"`
+	Dir          string `yaml:"dir" help:"output directory; empty = no file sink"`
 	Format       Format `yaml:"format" default:"jsonl" help:"jsonl, csv or parquet"`
 	RangeEntries uint64 `yaml:"range_entries" default:"100000" help:"log entries per file; it must not change while parts are open"`
 	KeepFiles    int    `yaml:"keep_files" default:"0" help:"finished files kept per table; 0 keeps all"`

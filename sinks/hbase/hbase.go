@@ -31,9 +31,9 @@ import (
 // Options of the sink. The zero value of each field takes its default.
 type Options struct {
 	URL       string        `yaml:"url" help:"REST gateway, for example http://hbase1:8080; empty = no HBase sink"`
-	Namespace string        `yaml:"namespace" default:"signalbox" help:"has all result tables; created when it is missing"`
-	TTL       time.Duration `yaml:"ttl" default:"2160h" help:"how long rows with a time live in tables that the sink creates; 90 days; negative keeps for ever"`
-	Username  string        `yaml:"username" help:"for a proxy before the gateway; none unless it asks for one"`
+	Namespace string        `yaml:"namespace" default:"signalbox" help:"namespace of all result tables; created if missing"`
+	TTL       time.Duration `yaml:"ttl" default:"2160h" help:"retention of timestamped rows (90 days), set when a table is created; negative = unlimited"`
+	Username  string        `yaml:"username" help:"for an authenticating proxy in front of the gateway"`
 	Password  string        `yaml:"password" secret:"true" help:"file:PATH or env:NAME"`
 	TLS       *tls.Config   // nil = what the system trusts
 

@@ -35,9 +35,9 @@ type Options struct {
 	Brokers   []string    `yaml:"brokers" help:"for example kafka1:9092; empty = no Kafka sink"`
 	Prefix    string      `yaml:"prefix" default:"signalbox" help:"topics: PREFIX.table.NAME and PREFIX.alerts; missing ones are created"`
 	Tables    []string    `yaml:"tables" help:"only these tables; empty = all"`
-	Username  string      `yaml:"username" help:"none unless the brokers ask for one"`
+	Username  string      `yaml:"username" help:"empty = no authentication"`
 	Password  string      `yaml:"password" secret:"true" help:"file:PATH or env:NAME"`
-	Mechanism string      `yaml:"mechanism" default:"PLAIN" help:"how the password is checked: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"`
+	Mechanism string      `yaml:"mechanism" default:"PLAIN" help:"SASL mechanism: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"`
 	TLS       *tls.Config // nil = plain
 
 	Timeout time.Duration // of connecting, and of one request; default 10 s

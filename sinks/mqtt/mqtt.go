@@ -40,8 +40,8 @@ import (
 type Options struct {
 	Brokers  []string    `yaml:"brokers" help:"for example tcp://127.0.0.1:1883; empty = no MQTT sink"`
 	Prefix   string      `yaml:"prefix" default:"signalbox" help:"first topic levels: PREFIX/state/… and PREFIX/event/…"`
-	ClientID string      `yaml:"client_id" help:"one per cluster, so that a new leader disconnects a stale one; empty = signalbox- and the number of the cluster"`
-	Username string      `yaml:"username" help:"none unless the broker asks for one"`
+	ClientID string      `yaml:"client_id" help:"shared by all nodes, so that a new leader disconnects a stale one; empty = signalbox-CLUSTER_ID"`
+	Username string      `yaml:"username" help:"empty = no authentication"`
 	Password string      `yaml:"password" secret:"true" help:"file:PATH or env:NAME"`
 	Tables   []string    `yaml:"tables" help:"tables whose newest rows are published too"`
 	TLS      *tls.Config // nil = plain

@@ -28,7 +28,7 @@ import (
 // Options of the sink.
 type Options struct {
 	URL    string `yaml:"url" secret:"true" help:"postgres://USER:PASSWORD@HOST/DATABASE, or file:PATH or env:NAME of it; empty = no PostgreSQL sink"`
-	Schema string `yaml:"schema" default:"signalbox" help:"has all result tables; created when it is missing"`
+	Schema string `yaml:"schema" default:"signalbox" help:"schema of all result tables; created if missing"`
 }
 
 // connectTimeout is for one address of the server.
