@@ -178,7 +178,7 @@ func (b bencher) query(q w1.Query, input string, want []string) (string, error) 
 		if _, err := fmt.Sscan(string(text), &lines); err != nil {
 			return "", err
 		}
-		replay, csvText, err := cpu(cfg.Signalbox, "replay", "--schema", b.schema, "--query", file, "--input", input, "--format", "csv")
+		replay, csvText, err := cpu(locate(cfg.Signalbox), "replay", "--schema", b.schema, "--query", file, "--input", input, "--format", "csv")
 		if err != nil {
 			return "", err
 		}

@@ -41,7 +41,7 @@ func benchCluster(ctx context.Context, out io.Writer, cfg clusterConfig) error {
 		return err
 	}
 	defer done()
-	c := cluster.Config{Program: cfg.Core, Nodes: cfg.Nodes, Agents: cfg.Agents, BatchSize: cfg.BatchSize, Work: cfg.W1}
+	c := cluster.Config{Program: locate(cfg.Core), Nodes: cfg.Nodes, Agents: cfg.Agents, BatchSize: cfg.BatchSize, Work: cfg.W1}
 	work, err := cluster.Prepare(c)
 	if err != nil {
 		return err

@@ -32,7 +32,7 @@ type loadConfig struct {
 
 type localConfig struct {
 	Enabled  bool   `yaml:"enabled" default:"false" help:"true starts a broker, core nodes and an agent on loopback for the run"`
-	Bin      string `yaml:"bin" default:"bin" help:"folder with signalbox-core and signalbox-edge"`
+	Bin      string `yaml:"bin" default:"bin" help:"folder with signalbox-core and signalbox-edge; without ./bin, that of this program"`
 	Nodes    int    `yaml:"nodes" default:"3" help:"core nodes"`
 	Linger   string `yaml:"linger" default:"0s" help:"the agent's linger setting"`
 	Embedded bool   `yaml:"embedded_broker" default:"false" help:"true uses a broker inside the simulator even where mosquitto is installed"`
@@ -94,7 +94,7 @@ func localLoad(ctx context.Context, out io.Writer, cfg loadConfig, dir string) (
 			return err
 		}
 	}
-	cores, err := local.StartCores(starting, filepath.Join(cfg.Local.Bin, "signalbox-core"), dir, cfg.Local.Nodes, broker.URL)
+	cores, err := local.StartCores(starting, locate(filepath.Join(cfg.Local.Bin, "signalbox-core")), dir, cfg.Local.Nodes, broker.URL)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func localLoad(ctx context.Context, out io.Writer, cfg loadConfig, dir string) (
 			return err
 		}
 	}
-	agent, err := local.StartEdge(starting, filepath.Join(cfg.Local.Bin, "signalbox-edge"), dir, local.EdgeOptions{
+	agent, err := local.StartEdge(starting, locate(filepath.Join(cfg.Local.Bin, "signalbox-edge")), dir, local.EdgeOptions{
 		Name: gateway, Broker: broker.URL, Topic: fmt.Sprintf(cfg.Publisher.Topic, "+"), Cores: cores.Addrs, Linger: cfg.Local.Linger})
 	if err != nil {
 		return err
