@@ -172,7 +172,11 @@ func (a *Agent) nodesFile() string { return filepath.Join(a.cfg.DataDir, "sparkp
 // message is what the decoder gets: received at the core's time as soon as it is known, because it may become an event time.
 func (a *Agent) message(m *source.Message) decode.Message {
 	out := decode.Message{Topic: m.Topic, Payload: m.Payload, Received: a.loop.clock.stamp(m.At), Retained: m.Retained, Unsure: a.loop.clock.synced.IsZero()}
+	out.Key, out.Headers = m.Key, m.Headers
 	if m.Sent > 0 && m.Sent < out.Received { // it waited elsewhere
+		if m.SentByProducer {
+			out.Fetched = out.Received
+		}
 		out.Received = m.Sent
 	}
 	return out

@@ -78,13 +78,21 @@ func (b *brokerFlags) listenOther(ctx context.Context, talk *dialog, cfg source.
 			msgs := src.Take(nil, 1000, 1<<20)
 			for _, m := range msgs {
 				topics[m.Topic] = true
-				hear(recording.Message{Topic: m.Topic, Payload: m.Payload, At: m.At, QoS: 1})
+				hear(recorded(&m))
 			}
 			if b.session != "" && len(msgs) > 0 { // they are in a file now
 				src.Ack(msgs)
 			}
 		}
 	}
+}
+
+func recorded(m *source.Message) recording.Message {
+	out := recording.Message{Topic: m.Topic, Payload: m.Payload, At: m.At, QoS: 1, Key: m.Key, Headers: m.Headers}
+	if m.Sent > 0 {
+		out.Sent = time.Unix(0, m.Sent)
+	}
+	return out
 }
 
 // address is the one for edge.yaml: a password in it belongs elsewhere.

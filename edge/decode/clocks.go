@@ -76,6 +76,19 @@ func steady(offset int64) int64 {
 
 func floorTo(n, unit int64) int64 { return n - (n%unit+unit)%unit }
 
+// measure returns how far an event time is ahead of its receipt. A producer's timestamp may be behind itself, so only
+// the agent's clock can prove that a device is ahead; the timestamp can only confirm what is already known.
+func (c *clocks) measure(who string, t int64, m *Message) int64 {
+	offset := t - m.Received
+	if offset <= 0 || m.Fetched == 0 {
+		return offset
+	}
+	if x := c.list[who]; x != nil && x.by > 0 && offset >= x.by-clockLate && offset <= x.by+clockEarly {
+		return offset
+	}
+	return max(0, t-m.Fetched)
+}
+
 // offset returns by how much the times of a device's message are to be put right.
 func (c *clocks) offset(who string, offset int64, m *Message) int64 {
 	x := c.list[who]
@@ -141,7 +154,8 @@ func (d *Decoder) setRight(topic, stream string, times, names *column.Column, fr
 		}
 		by, known := offsets[name(i)]
 		if !known {
-			by = c.offset(deviceName(topic, name(i)), newest[name(i)]-received, &d.msg)
+			who := deviceName(topic, name(i))
+			by = c.offset(who, c.measure(who, newest[name(i)], &d.msg), &d.msg)
 			offsets[name(i)] = by
 		}
 		if by != 0 {

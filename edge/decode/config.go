@@ -143,11 +143,16 @@ type source struct {
 }
 
 // deviceOf is the column of a batch that tells devices of one topic apart, nil = there is none: the first STRING column, unless that is
-// a part of the topic, or of a row that others of the same device stand beside.
+// a part of the topic, or of a row that others of the same device stand beside. A column with the record key comes first.
 func (m *mapping) deviceOf(b *column.Batch) *column.Column {
 	for i := range m.columns {
+		if s := &m.columns[i]; s.kind == column.String && s.text.reads(recordKey) {
+			return b.Cols[i+1]
+		}
+	}
+	for i := range m.columns {
 		if s := &m.columns[i]; s.kind == column.String && s.when == nil {
-			if s.path == nil || s.path.row {
+			if s.path == nil && !s.text.reads(recordHeader) || s.path != nil && s.path.row {
 				return nil
 			}
 			return b.Cols[i+1]

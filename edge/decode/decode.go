@@ -64,6 +64,11 @@ type Message struct {
 	Received int64 // ns
 	Retained bool  // the broker had kept it for new subscribers
 	Unsure   bool  // Received is of a clock that may be wrong: it judges no other clock
+
+	Key     string            // of a Kafka or Kinesis record
+	Headers map[string]string // of a Kafka or RabbitMQ record
+	// Fetched is when the agent got the message, in ns. It is set if Received comes from the producer's clock.
+	Fetched int64
 }
 
 // Decoder collects readings of many messages. Not safe for concurrent use.

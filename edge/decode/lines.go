@@ -66,7 +66,7 @@ func (d *Decoder) appendLines(text []byte) (rows int) {
 func (d *Decoder) tagged(m *mapping, payload []byte) (out []byte) {
 	var tags []byte
 	for i := range m.columns {
-		if value := m.columns[i].called(string(m.columns[i].text.appendTo(nil, d.levels))); value != "" { // there is no empty tag
+		if value := m.columns[i].called(string(m.columns[i].text.appendTo(nil, d.levels, &d.msg))); value != "" { // there is no empty tag
 			tags = append(append(append(tags, ','), escapeTag.Replace(m.columns[i].name)...), '=')
 			tags = append(tags, escapeTag.Replace(value)...)
 		}

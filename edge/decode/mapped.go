@@ -337,8 +337,15 @@ const maxTens = 22
 
 // cell appends the value of a column, or says why there is none that fits: then nothing is appended.
 func (d *Decoder) cell(m *mapping, s *source, c *column.Column, root, at int) (some bool, bad *refusal) {
+	if s.text.lacks(&d.msg) {
+		if s.required {
+			return false, &refusal{Missing, "the record has no such key or header"}
+		}
+		c.AppendNull()
+		return false, nil
+	}
 	if s.path == nil {
-		d.scratch = s.text.appendTo(d.scratch[:0], d.levels)
+		d.scratch = s.text.appendTo(d.scratch[:0], d.levels, &d.msg)
 		text, fits := printable(d.scratch, maxTopic), true
 		if s.part != nil {
 			text, fits = s.part.Cut(text)

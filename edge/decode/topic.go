@@ -103,7 +103,7 @@ type template []templatePart
 
 type templatePart struct {
 	text  string
-	level int // -1 = text
+	level int // -1 = text; see also recordKey
 }
 
 func (p *pattern) template(text string) (template, error) {
@@ -118,24 +118,31 @@ func (p *pattern) template(text string) (template, error) {
 			return nil, fmt.Errorf("%q: { without }", text)
 		}
 		name := rest[open+1 : open+end]
-		i := p.index(name)
-		if i < 0 {
+		part, known := recordPart(name)
+		if i := p.index(name); i >= 0 {
+			part = templatePart{"", i}
+		} else if !known {
 			return nil, fmt.Errorf("%q: topic %s has no level {%s}", text, p.text, name)
 		}
 		if open > 0 {
 			t = append(t, templatePart{rest[:open], -1})
 		}
-		t = append(t, templatePart{"", i})
+		t = append(t, part)
 		rest = rest[open+end+1:]
 	}
 	return t, nil
 }
 
-func (t template) appendTo(dst []byte, levels []string) []byte {
+func (t template) appendTo(dst []byte, levels []string, m *Message) []byte {
 	for _, p := range t {
-		if p.level < 0 {
+		switch p.level {
+		case -1:
 			dst = append(dst, p.text...)
-		} else {
+		case recordKey:
+			dst = append(dst, RecordText(m.Key)...)
+		case recordHeader:
+			dst = append(dst, RecordText(m.Headers[p.text])...)
+		default:
 			dst = append(dst, levels[p.level]...)
 		}
 	}

@@ -20,7 +20,7 @@ var errManyFound = errors.New("finds several values: use sum(), min(), max(), co
 // value finds what a path names, and takes out of its text what the path says.
 func (d *Decoder) value(p *path, root, row int) (v value, err error) {
 	if p.levels != nil {
-		return value{kind: jsonString, text: string(p.levels.appendTo(nil, d.levels)), some: true}, nil
+		return value{kind: jsonString, text: string(p.levels.appendTo(nil, d.levels, &d.msg)), some: true}, nil
 	}
 	if p.pieces != nil {
 		return d.joined(p, root, row)

@@ -29,6 +29,24 @@ type Message struct {
 	At       time.Time // of receipt; zero = the file does not say
 	Retained bool      // the broker had kept it for new subscribers
 	QoS      byte
+
+	Key     string            // of a Kafka or Kinesis record
+	Headers map[string]string // of a Kafka or RabbitMQ record
+	Sent    time.Time         // the record's own timestamp; zero = it has none
+}
+
+// ForDecoder returns the message as an agent would pass it to its decoder.
+func (m *Message) ForDecoder() decode.Message {
+	out := decode.Message{Topic: m.Topic, Payload: m.Payload, Retained: m.Retained, Key: m.Key, Headers: m.Headers}
+	switch {
+	case m.At.IsZero():
+		out.Unsure = true
+	case !m.Sent.IsZero() && m.Sent.Before(m.At):
+		out.Received, out.Fetched = m.Sent.UnixNano(), m.At.UnixNano()
+	default:
+		out.Received = m.At.UnixNano()
+	}
+	return out
 }
 
 // line is a message in a file: a JSON object on a line of its own.
@@ -42,6 +60,40 @@ type line struct {
 	Retain  json.RawMessage `json:"retain,omitempty"`
 	Payload json.RawMessage `json:"payload,omitempty"`
 	Base64  []byte          `json:"payload_base64,omitempty"` // of a payload that is no text
+
+	// Other programs use these names with other types, which must not make their lines unreadable.
+	Key     any `json:"key,omitempty"`
+	Headers any `json:"headers,omitempty"`
+	Sent    any `json:"record_time,omitempty"`
+}
+
+func (l *line) setRecord(m *Message) {
+	if m.Key != "" {
+		l.Key = decode.RecordText(m.Key)
+	}
+	if len(m.Headers) > 0 {
+		headers := map[string]string{}
+		for name, value := range m.Headers {
+			headers[name] = decode.RecordText(value)
+		}
+		l.Headers = headers
+	}
+	if !m.Sent.IsZero() {
+		l.Sent = m.Sent.UTC().Format(time.RFC3339Nano)
+	}
+}
+
+func (l *line) getRecord(m *Message) {
+	m.Key, _ = l.Key.(string)
+	if headers, ok := l.Headers.(map[string]any); ok {
+		m.Headers = map[string]string{}
+		for name, value := range headers {
+			m.Headers[name], _ = value.(string)
+		}
+	}
+	if sent, ok := l.Sent.(string); ok {
+		m.Sent, _ = time.Parse(time.RFC3339Nano, sent) // otherwise the time of receipt counts
+	}
 }
 
 // MessageWriter writes messages, one a line, so that people and other programs can read them.
@@ -57,6 +109,7 @@ func NewMessageWriter(w io.Writer) *MessageWriter {
 // Write appends a message.
 func (w *MessageWriter) Write(m Message) error {
 	l := line{Time: m.At.UTC().Format(time.RFC3339Nano), Topic: &m.Topic, QoS: m.QoS, Retain: json.RawMessage("false")}
+	l.setRecord(&m)
 	if m.Retained {
 		l.Retain = json.RawMessage("true")
 	}
@@ -236,6 +289,7 @@ func parseMessage(text []byte) (m Message, more bool, err error) {
 			return m, false, errNoMessage
 		}
 		m = Message{Topic: *l.Topic, QoS: l.QoS, Payload: l.Base64, Retained: string(l.Retain) == "true" || string(l.Retain) == "1"}
+		l.getRecord(&m)
 		var s string
 		switch {
 		case l.Payload == nil || string(l.Payload) == "null":

@@ -138,3 +138,18 @@ func TestTimesOfReceipt(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordFieldsSurviveAFile(t *testing.T) {
+	var file bytes.Buffer
+	at := time.Unix(1767247200, 0)
+	in := Message{Topic: "t", At: at, Sent: at.Add(-time.Hour), Key: "\x00\x07", Headers: map[string]string{"site": "Oulu"}}
+	if err := NewMessageWriter(&file).Write(in); err != nil {
+		t.Fatal(err)
+	}
+	file.WriteString(`{"topic": "other", "payload": "1", "key": 7, "headers": ["a", "b"]}`)
+	list := readAll(t, &file)
+	got := list[0].ForDecoder()
+	if len(list) != 2 || got.Key != "0x0007" || got.Headers["site"] != "Oulu" || got.Received != in.Sent.UnixNano() {
+		t.Errorf("got %+v", list)
+	}
+}

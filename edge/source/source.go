@@ -24,6 +24,10 @@ type Message struct {
 	Sent     int64     // ns, when the system before got it: the time of a reading that names none; 0 = it does not say
 	Retained bool      // an MQTT broker had kept it for new subscribers
 	Mark     any       // what its source has to know again
+
+	Key            string            // of a Kafka or Kinesis record
+	Headers        map[string]string // of a Kafka or RabbitMQ record; the last one of a name counts
+	SentByProducer bool              // Sent comes from the producer's clock, not from the server's
 }
 
 // Position says how far a source has been read.

@@ -49,11 +49,7 @@ func (m *messages) Next() ([]byte, error) {
 			if msg.At.After(m.last) {
 				m.last = msg.At
 			}
-			received := int64(0) // the file does not say
-			if !msg.At.IsZero() {
-				received = msg.At.UnixNano()
-			}
-			readings, _ := m.dec.Decode(decode.Message{Topic: msg.Topic, Payload: msg.Payload, Received: received, Retained: msg.Retained, Unsure: received == 0})
+			readings, _ := m.dec.Decode(msg.ForDecoder())
 			n += readings
 		}
 		if ok && n < max(1, m.rows) {

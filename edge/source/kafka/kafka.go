@@ -158,12 +158,24 @@ func (s *Source) messages(fetches kgo.Fetches) []source.Message {
 			return
 		}
 		m := source.Message{Topic: s.cfg.Message(r.Topic, string(r.Key)), Payload: r.Value, Mark: r}
+		m.Key, m.Headers, m.SentByProducer = string(r.Key), headers(r), r.Attrs.TimestampType() == 0
 		if r.Timestamp.UnixMilli() > 0 {
 			m.Sent = r.Timestamp.UnixNano()
 		}
 		msgs = append(msgs, m)
 	})
 	return msgs
+}
+
+func headers(r *kgo.Record) map[string]string {
+	if len(r.Headers) == 0 {
+		return nil
+	}
+	out := make(map[string]string, len(r.Headers))
+	for _, h := range r.Headers {
+		out[h.Key] = string(h.Value)
+	}
+	return out
 }
 
 func (s *Source) part(topic string, partition int32) string {

@@ -144,6 +144,7 @@ func (s *Source) iterator(ctx context.Context, stream string, id *string) (*stri
 func (s *Source) put(ctx context.Context, stream, part string, records []types.Record) error {
 	for _, r := range records {
 		m := source.Message{Topic: s.cfg.Message(stream, aws.ToString(r.PartitionKey)), Payload: r.Data, Mark: mark{part, aws.ToString(r.SequenceNumber)}}
+		m.Key = aws.ToString(r.PartitionKey)
 		if r.ApproximateArrivalTimestamp != nil {
 			m.Sent = r.ApproximateArrivalTimestamp.UnixNano()
 		}
