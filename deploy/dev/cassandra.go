@@ -34,3 +34,10 @@ func CassandraAway(t testing.TB) *CassandraNode {
 		"env", "COMMITLOG_SYNC=batch", // acknowledged = on disk: there is no second replica
 		"bash", "SCRIPTS/cassandra/node.sh", "run", "DIR", host, "256m")} // enough for tests, and little enough to run beside others
 }
+
+// FetchCassandra fills the cache with the server and cqlsh, for a test that runs their scripts without a network.
+func FetchCassandra(t testing.TB) {
+	t.Helper()
+	jars(t, "cassandra")
+	fetch(t, "cqlsh", "cassandra/cqlsh.sh", "--version")
+}

@@ -47,6 +47,7 @@ if [ ${#need[@]} -gt 0 ]; then
 fi
 
 for name in cassandra kafka flume hbase pgjdbc; do "$here/jars.sh" $name >/dev/null; done
+"$here/cassandra/cqlsh.sh" --version >/dev/null
 "$here/axe.sh" >/dev/null
 "$here/postgres/clients.sh" >/dev/null
 "$here/spark/python.sh" >/dev/null
