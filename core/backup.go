@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -96,8 +97,27 @@ func (n *Node) stageReadings(ctx context.Context, p *parts, path string, index u
 	if free, _, err := disk.Room(n.cfg.DataDir); err == nil {
 		most = min(most, int64(free/4)) // a small disk is for what nobody can compute again
 	}
-	return stageFile(ctx, path, func(w io.Writer) error { return p.history.View().Save(w, index, most) })
+	patience, cancel := context.WithTimeout(ctx, backupAwaitsRepair)
+	defer cancel()
+	for {
+		v := p.history.View()
+		hole := v.Whole()
+		if hole != nil && deliver.Pause(patience, repairRetryMin) {
+			continue
+		}
+		err := stageFile(ctx, path, func(w io.Writer) error { return v.Save(w, index, most) })
+		if errcode.Of(err) == errcode.Unavailable && deliver.Pause(ctx, repairRetryMin) {
+			continue // a damaged block, which is a hole now
+		}
+		if err == nil && hole != nil {
+			n.say(fmt.Sprintf("backup: it has all state and results, but %v", hole))
+		}
+		return err
+	}
 }
+
+// backupAwaitsRepair is how long a backup waits for holes in history. After that, one with a hole is better than none.
+const backupAwaitsRepair = 10 * time.Second
 
 func (n *Node) stageState(ctx context.Context, p *parts, path string) (index uint64, err error) {
 	var view raftstore.Snapshot
@@ -109,7 +129,7 @@ func (n *Node) stageState(ctx context.Context, p *parts, path string) (index uin
 }
 
 func stageFile(ctx context.Context, path string, write func(io.Writer) error) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}

@@ -3,10 +3,11 @@ package core
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"path/filepath"
+	"sync"
 	"time"
 
+	"signalbox/core/api"
 	"signalbox/core/deliver"
 	"signalbox/core/history"
 	"signalbox/core/rescue"
@@ -29,51 +30,86 @@ func (n *Node) history() (*history.Store, error) {
 }
 
 const (
-	historyPath = "/history" // on the peer channel: ?after=INDEX&upto=INDEX
-	fillEvery   = 10 * time.Second
-	fillAgain   = 10 * time.Minute // when nobody had more
+	writeRetryEvery = time.Second
+	sweepEvery      = time.Second
+	sweepRetry      = 30 * time.Second
+
+	scrubBytesPerSecond = 8 << 20
+	scrubRestFactor     = 10 // the scrub rests so many times as long as a pass took
+	scrubRestMin        = 30 * time.Second
 )
 
-func serveHistory(p *parts, w http.ResponseWriter, r *http.Request) {
-	var g history.Gap
-	if _, err := fmt.Sscan(r.URL.Query().Get("after")+" "+r.URL.Query().Get("upto"), &g.After, &g.UpTo); err != nil || p.history == nil {
-		http.Error(w, "no history", http.StatusNotFound)
-		return
-	}
-	if err := p.history.View().Send(w, g); err != nil {
-		panic(http.ErrAbortHandler) // a part must not look like the whole
-	}
-}
-
-// keepHistory removes what was forgotten from the disk, and gets the readings that this node has never applied, because it was given a
-// snapshot, from the others.
+// keepHistory runs the background work of history. A long sweep or repair delays nothing else.
 func (n *Node) keepHistory(ctx context.Context, p *parts) {
-	for wait := fillEvery; deliver.Pause(ctx, wait); {
-		if err := p.history.Sweep(); err != nil {
-			n.say(err.Error())
-		}
-		wait = fillEvery
-		if gaps := p.history.Gaps(); len(gaps) > 0 && !n.fill(ctx, p, gaps[len(gaps)-1]) {
-			wait = fillAgain
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { n.repairHistory(ctx, p) })
+	wg.Go(func() { n.sweepHistory(ctx, p.history) })
+	wg.Go(func() { scrubHistory(ctx, p.history) })
+	for deliver.Pause(ctx, writeRetryEvery) {
+		p.history.Retry()
+	}
+}
+
+func (n *Node) sweepHistory(ctx context.Context, s *history.Store) {
+	for wait := sweepEvery; deliver.Pause(ctx, wait); {
+		wait = sweepEvery
+		if err := s.SweepContext(ctx); err != nil && ctx.Err() == nil {
+			n.say(fmt.Sprintf("history: cannot rewrite a file, trying again in %s: %v", sweepRetry, err))
+			wait = sweepRetry
 		}
 	}
 }
 
-// fill reports whether some of a gap came.
-func (n *Node) fill(ctx context.Context, p *parts, g history.Gap) bool {
-	for _, m := range p.others() {
-		body, err := p.peers.Get(ctx, m.Addr, fmt.Sprintf("%s?after=%d&upto=%d", historyPath, g.After, g.UpTo))
-		if err != nil {
-			continue
+func scrubHistory(ctx context.Context, s *history.Store) {
+	for rest := time.Duration(0); deliver.Pause(ctx, rest); {
+		began := time.Now()
+		for at := s.Scrub(0, scrubBytesPerSecond); at != 0 && deliver.Pause(ctx, time.Second); {
+			at = s.Scrub(at, scrubBytesPerSecond)
 		}
-		blocks, err := p.history.Fill(body)
-		_ = body.Close()
-		if err != nil {
-			n.say(err.Error())
-		}
-		if blocks > 0 {
-			return true
-		}
+		rest = max(scrubRestMin, scrubRestFactor*time.Since(began))
 	}
-	return false
+}
+
+// historyCoverage is nil on a node that keeps no history.
+func (p *parts) historyCoverage() *api.HistoryCoverage {
+	if p.history == nil {
+		return nil
+	}
+	h := p.history.Health()
+	return &api.HistoryCoverage{
+		Ranges: logRanges(h.Ranges), Holes: logRanges(h.Holes), Bytes: h.Bytes, UnwrittenReadings: h.Unwritten,
+		LostEntries: h.Lost.Entries, LostReadings: h.Lost.Readings,
+		Corruptions: h.Corrupt, RepairedBlocks: h.Repaired, ScrubbedBytes: h.Scrubbed,
+	}
+}
+
+func logRanges(gaps []history.Gap) []api.LogRange {
+	out := []api.LogRange{}
+	for _, g := range gaps {
+		out = append(out, api.LogRange{First: g.After + 1, Last: g.UpTo})
+	}
+	return out
+}
+
+// historyNotices reports a loss until retention would have dropped its readings. now is log time, in µs.
+func (n *Node) historyNotices(h history.Health, now int64) (out []string) {
+	if len(h.Holes) > 0 {
+		out = append(out, fmt.Sprintf("History on this node is incomplete: %s are missing. Backfills, and queries that "+
+			"need them, fail here until they are repaired from another node. If a node is down, start it or remove it "+
+			"from the cluster", h.Holes[0]))
+	}
+	if h.Stalled != nil {
+		out = append(out, fmt.Sprintf("History cannot be written on this node, and %d readings wait in memory: %v",
+			h.Unwritten, h.Stalled))
+	}
+	if l := h.Lost; l.Entries > 0 && now-l.Until < n.cfg.History.Keep.Microseconds() {
+		what := fmt.Sprintf("the readings of %d log entries", l.Entries)
+		if l.Readings > 0 {
+			what = fmt.Sprintf("at least %d readings", l.Readings)
+		}
+		out = append(out, fmt.Sprintf("History on this node has lost %s, received up to %s: %s. Tables keep their results",
+			what, api.Timestamp(l.Until), l.Reason))
+	}
+	return out
 }

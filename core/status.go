@@ -58,15 +58,14 @@ func (n *Node) status(p *parts) api.Status {
 	}
 	out.Learning = p.catalog.Learning()
 	if p.history != nil {
-		spans, lost := p.history.Kept()
+		spans, _ := p.history.Kept()
 		for _, x := range spans {
 			if x.Stream != ddl.HealthStream {
 				out.History = append(out.History, historyStatus(x))
 			}
 		}
-		if lost.Readings > 0 {
-			out.Notices = append(out.Notices, fmt.Sprintf("%d readings could not be kept for later questions on this node, though they count: %s", lost.Readings, lost.Reason))
-		}
+		out.Coverage = p.historyCoverage()
+		out.Notices = append(out.Notices, n.historyNotices(p.history.Health(), s.Time)...)
 	}
 	out.Memory = n.memoryStatus()
 	for _, x := range s.Suspended {
@@ -183,6 +182,7 @@ func (n *Node) metrics(p *parts) metrics.Status {
 	return metrics.Status{State: p.machine.Status(), Log: p.store.Status(), WriteTime: p.store.WriteTime(), ClockAhead: ahead,
 		Memory: n.memoryStatus(), Disk: n.disk.Status(n.cfg.DataDir, time.Now()), Backup: n.backupStatus(p), Certificate: n.cert.Current(),
 		Panics: n.panics.Count(), PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
+		History:  p.historyCoverage(),
 		Postgres: p.postgres.Counts(), Queries: p.queries.Counts(), Sinks: p.delivery.Status(), Receivers: p.notifier.Status()}
 }
 

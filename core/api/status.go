@@ -44,6 +44,8 @@ type Status struct {
 	Backup   *BackupStatus     `json:"backup,omitempty"`
 	Memory   *MemoryStatus     `json:"memory,omitempty"`  // of this node
 	History  []HistoryStatus   `json:"history,omitempty"` // readings that this node keeps
+	// Coverage is nil on a node that keeps no history.
+	Coverage *HistoryCoverage `json:"history_coverage,omitempty"`
 	// Learning is what this node computes of the past at the moment.
 	Learning *catalog.Learning `json:"learning,omitempty"`
 	// Suspended are the streaming tables and alert rules that take no rows any more.

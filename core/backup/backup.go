@@ -23,6 +23,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"signalbox/core/history"
 	"signalbox/engine"
 	"signalbox/engine/errcode"
 )
@@ -68,7 +69,10 @@ func (a About) String() string {
 var (
 	ErrForeign = errcode.Errorf(errcode.Invalid, "it is no backup of Signalbox: name a file that signalbox backup has written")
 	ErrDamaged = errcode.Errorf(errcode.Invalid, "it is damaged or not complete: take another one (signalbox backup list), or copy it again from where it came")
-	ErrNewer   = errcode.Errorf(errcode.Invalid, "it was made by a newer Signalbox: use that version")
+	// ErrHistory is only returned when a backup is checked: it can still be restored.
+	ErrHistory = errcode.Errorf(errcode.Invalid,
+		"its state and results are intact and can be restored, but its history is incomplete: make a new backup")
+	ErrNewer = errcode.Errorf(errcode.Invalid, "it was made by a newer Signalbox: use that version")
 )
 
 // Write writes a backup of files, which are in dir.
@@ -130,6 +134,7 @@ func read(r io.Reader, dir string, only bool) (about About, err error) {
 	}
 	defer zr.Close()
 	tr, sums := tar.NewReader(zr), bytes.Buffer{}
+	var incomplete error
 	for i := range maxFiles {
 		h, err := tr.Next()
 		switch {
@@ -147,9 +152,16 @@ func read(r io.Reader, dir string, only bool) (about About, err error) {
 			if err != nil || !bytes.Equal(theirs, sums.Bytes()) {
 				return about, sortError(err, ErrDamaged)
 			}
-			return about, nil
+			return about, incomplete
 		}
-		text, err := extract(tr, dir, h.Name, &sums)
+		text, err := extract(tr, dir, h.Name, &sums, func(content io.Reader) {
+			if h.Name != ReadingsFile || dir != "" {
+				return
+			}
+			if err := history.Verify(content, about.Index); err != nil {
+				incomplete = fmt.Errorf("%w (%w)", ErrHistory, err)
+			}
+		})
 		if err == nil && h.Name == aboutName {
 			err = about.parse(text)
 		}
@@ -173,8 +185,8 @@ func (a *About) parse(text []byte) error {
 	return nil
 }
 
-// extract writes a file, adds its hash to sums, and returns its beginning.
-func extract(from io.Reader, dir, name string, sums *bytes.Buffer) (text []byte, err error) {
+// extract writes a file, adds its hash to sums, and returns its beginning. inspect may read it on the way.
+func extract(from io.Reader, dir, name string, sums *bytes.Buffer, inspect func(io.Reader)) (text []byte, err error) {
 	sum, begin, out := sha256.New(), &beginning{}, io.Writer(io.Discard)
 	if dir != "" {
 		f, err := os.OpenFile(filepath.Join(dir, name), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
@@ -189,7 +201,9 @@ func extract(from io.Reader, dir, name string, sums *bytes.Buffer) (text []byte,
 			}
 		}()
 	}
-	_, err = io.Copy(io.MultiWriter(out, sum, begin), from)
+	to := io.MultiWriter(out, sum, begin)
+	inspect(io.TeeReader(from, to))
+	_, err = io.Copy(to, from)
 	fmt.Fprintf(sums, "%x  %s\n", sum.Sum(nil), name)
 	return begin.text, err
 }
@@ -230,7 +244,7 @@ func Save(ctx context.Context, to Place, name string, from io.Reader) (about Abo
 	if err != nil {
 		return about, fmt.Errorf("backup to %s: %w", to, err)
 	}
-	if about, err = Verify(ctx, to, name); err != nil {
+	if about, err = Verify(ctx, to, name); err != nil && !errors.Is(err, ErrHistory) {
 		return about, errors.Join(errcode.Errorf(errcode.Internal, "what was written is not what can be read back: %w", err), to.Remove(ctx, name))
 	}
 	return about, nil

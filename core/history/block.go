@@ -31,7 +31,7 @@ type block struct {
 	streams   []Span
 	bytes     int  // of what is in memory, about
 	complete  bool // see head
-	missing   uint64
+	after     uint64
 
 	originOf map[engine.Origin]int32 // of the writer
 	groupOf  map[*column.Schema]int32

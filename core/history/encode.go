@@ -18,13 +18,13 @@ type head struct {
 	first, last uint64 // entries
 	from, to    int64  // µs: their times
 	complete    bool   // there was no entry before: the log begins here
-	missing     uint64 // entries up to here were in no block before: this node never applied them
+	after       uint64 // the entry before first, so that a missing block shows; see link
 	tables      int    // how often static tables got new rows
 	streams     []Span
 }
 
 func (b *block) head() head {
-	return head{first: b.first(), last: b.last(), from: b.entries[0].time, to: b.entries[len(b.entries)-1].time, complete: b.complete, missing: b.missing, tables: len(b.tables), streams: b.streams}
+	return head{first: b.first(), last: b.last(), from: b.entries[0].time, to: b.entries[len(b.entries)-1].time, complete: b.complete, after: b.after, tables: len(b.tables), streams: b.streams}
 }
 
 // Fields implements wire.Record.
@@ -32,7 +32,7 @@ func (h *head) Fields(f *wire.Fields) {
 	wire.Uint(f, &h.first, &h.last)
 	f.Int(&h.from, &h.to)
 	f.Bool(&h.complete)
-	wire.Uint(f, &h.missing)
+	wire.Uint(f, &h.after)
 	wire.Uint(f, &h.tables)
 	wire.List(f, &h.streams, math.MaxInt, "streams", func(s *Span) {
 		f.String(&s.Stream, &s.Time)

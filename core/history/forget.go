@@ -3,11 +3,9 @@ package history
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -27,18 +25,26 @@ type Forgotten struct {
 // forgottenFile remembers them: a file that comes from another node, or from a backup, may still have their readings.
 const forgottenFile = "forgotten.json"
 
-func (s *Store) readForgotten() error {
-	b, err := os.ReadFile(filepath.Join(s.opt.Dir, forgottenFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+// readForgotten tolerates damage: the state machine repeats its tombstones when it restores a snapshot.
+func (s *Store) readForgotten() {
+	b, err := os.ReadFile(s.path(forgottenFile))
 	if err == nil {
 		err = json.Unmarshal(b, &s.forgotten)
 	}
-	if err != nil {
-		return fmt.Errorf("history: %s: %w", forgottenFile, err)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.forgotten = nil
+		s.notice("%s is damaged and will be rebuilt from the replicated state: %v", s.path(forgottenFile), err)
+		s.unlink(s.path(forgottenFile))
 	}
-	return nil
+	s.forgotten = slices.DeleteFunc(s.forgotten, func(f Forgotten) bool { return len(f.Key) == 0 }) // it would match all
+}
+
+func (s *Store) writeForgotten() error {
+	b, err := json.Marshal(s.forgotten)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(s.path(forgottenFile), b, 0o600)
 }
 
 // Forget removes readings. Nobody gets them from now on; they leave the disk with the next Sweep.
@@ -48,13 +54,9 @@ func (s *Store) Forget(f Forgotten) error {
 	if slices.ContainsFunc(s.forgotten, func(o Forgotten) bool { return o.Stream == f.Stream && o.UpTo >= f.UpTo && maps.Equal(o.Key, f.Key) }) {
 		return nil // the log is applied again
 	}
-	s.forgotten, s.sweeps = append(slices.Clip(s.forgotten), f), true
-	b, err := json.Marshal(s.forgotten)
-	if err != nil {
-		return err
-	}
+	s.forgotten = append(slices.Clip(s.forgotten), f)
 	s.cut()
-	return atomicfile.Write(filepath.Join(s.opt.Dir, forgottenFile), b, 0o600)
+	return s.writeForgotten()
 }
 
 // keep lists the rows that are not forgotten, nil = all.
@@ -99,86 +101,32 @@ func keep(list []Forgotten, index uint64, b *column.Batch) (rows []int32) {
 	return rows
 }
 
-// Sweep writes the files anew that have forgotten readings. It may run beside everything else.
-func (s *Store) Sweep() error {
-	s.mu.Lock()
-	needed := s.sweeps
-	s.sweeps = false
-	s.mu.Unlock()
-	if !needed {
-		return nil
-	}
-	s.Sync()()
-	s.mu.Lock()
-	files, forgotten := slices.Clone(s.segments), s.forgotten
-	s.mu.Unlock()
-	for i, seg := range files {
-		if i == len(files)-1 { // it is being written
-			s.mu.Lock()
-			s.closeFile = true
-			s.mu.Unlock()
-		}
-		if err := s.rewrite(seg, forgotten); err != nil {
-			return err
+// concerning lists the tombstones that may match readings of a block.
+func concerning(list []Forgotten, h *head) (out []Forgotten) {
+	for _, f := range list {
+		if h.first <= f.UpTo && h.has(f.Stream) {
+			out = append(out, f)
 		}
 	}
-	return nil
+	return out
 }
 
-// rewrite replaces a file when it has forgotten readings.
-func (s *Store) rewrite(seg *segment, forgotten []Forgotten) error {
-	s.mu.Lock()
-	blocks := slices.Clip(seg.blocks)
-	s.mu.Unlock()
-	if !slices.ContainsFunc(blocks, func(x blockRef) bool {
-		return slices.ContainsFunc(forgotten, func(f Forgotten) bool { return x.head.first <= f.UpTo && x.head.has(f.Stream) })
-	}) {
-		return nil
+// appendSurvivors appends each run of the rows that are not forgotten as a batch of its own. That way they keep their
+// positions, from which row ids derive.
+func appendSurvivors(to []engine.StreamBatch, x *engine.StreamBatch, left []int32) []engine.StreamBatch {
+	if left == nil {
+		return append(to, *x)
 	}
-	temp, changed := seg.path+".new", false
-	out, err := newSegment(temp)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temp)
-	for _, ref := range blocks {
-		b := newBlock()
-		v := &View{files: [][]blockRef{{ref}}, forgotten: forgotten}
-		if err := v.Entries(Ask{After: ref.head.first - 1}, func(in *engine.Input) error { b.add(in, make([][]byte, len(in.Batches))); return nil }); err != nil {
-			return err
+	for len(left) > 0 {
+		n := 1
+		for n < len(left) && left[n] == left[n-1]+1 {
+			n++
 		}
-		old, err := ref.block()
-		if err != nil {
-			return err
-		}
-		b.complete, b.missing, b.tables = ref.head.complete, ref.head.missing, old.tables
-		if err := out.append(b); err != nil {
-			return err
-		}
-		out.note()
-		changed = changed || readings(b.streams) != readings(ref.head.streams)
+		run := *x
+		run.Rows, run.First = x.Rows.Pick(left[:n]), x.First+int(left[0])
+		to, left = append(to, run), left[n:]
 	}
-	if !changed {
-		return out.file.Close()
-	}
-	if err := out.file.Sync(); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	at := slices.Index(s.segments, seg)
-	if at < 0 || len(seg.blocks) != len(blocks) { // its time was up, or more came: the next sweep
-		s.sweeps = true
-		return nil
-	}
-	if err := os.Rename(temp, seg.path); err != nil {
-		return err
-	}
-	out.path = seg.path
-	s.segments = slices.Clone(s.segments)
-	s.segments[at] = out
-	s.keptAt = s.keptAt.Add(-keptFor)
-	return atomicfile.Sync(s.opt.Dir)
+	return to
 }
 
 func (h *head) has(stream string) bool {

@@ -61,15 +61,22 @@ var errEnough = errors.New("history: enough")
 
 // Rows gives the readings of streams, in the order of the log. A batch is valid until use returns.
 func (v *View) Rows(a Ask, use func(*engine.StreamBatch) error) error {
-	return v.each(&a, a.wants, func(h *head, b *block, after uint64) error {
-		r := v.reader(&a, h, b)
+	return v.each(&a, func(x *blockRef, after uint64) error {
+		if !a.wants(&x.head) {
+			return nil
+		}
+		b, err := v.block(x)
+		if err != nil {
+			return err
+		}
+		r, wanted := v.reader(&a, &x.head, b), Gap{after, a.entries().UpTo}
 		i := 0
 		for e := range b.entries {
 			r.index = b.entries[e].index
 			for range b.entries[e].batches {
 				m := &b.batches[i]
 				i++
-				if err := r.take(m, b.entries[e].index > after, use); err != nil {
+				if err := r.take(m, wanted.holds(r.index), use); err != nil {
 					return err
 				}
 			}
@@ -85,22 +92,25 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 			return err
 		}
 	}
-	err := v.each(&a, func(*head) bool { return true }, func(h *head, b *block, after uint64) error {
-		r := v.reader(&a, h, b)
+	a.Time = "" // no entry is skipped, so every hole counts
+	carried := v.absentTables()
+	err := v.each(&a, func(x *blockRef, after uint64) error {
+		b, err := v.block(x)
+		if err == nil {
+			carried, err = giveTables(carried, Gap{after, x.head.after}, a.Tables)
+		}
+		if err != nil {
+			return err
+		}
+		r := v.reader(&a, &x.head, b)
 		var in engine.Input
-		batch, certified, changed := 0, 0, 0
+		batch, certified, tables := 0, 0, b.tables
 		for _, e := range b.entries {
 			if a.UpTo != 0 && e.index > a.UpTo {
 				return errEnough
 			}
-			for ; changed < len(b.tables) && b.tables[changed].index <= e.index; changed++ {
-				if t := &b.tables[changed]; a.Tables != nil && t.index > after {
-					rows, err := t.read()
-					if err != nil {
-						return err
-					}
-					a.Tables(t.name, rows)
-				}
+			if tables, err = giveTables(tables, Gap{after, e.index}, a.Tables); err != nil {
+				return err
 			}
 			in = engine.Input{Index: e.index, Time: e.time, Clock: e.clock, Batches: in.Batches[:0], Certified: b.certified[certified : certified+e.certified]}
 			certified += e.certified
@@ -111,7 +121,7 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 					return err
 				}
 				if batch++; x != nil {
-					in.Batches = append(in.Batches, *x)
+					in.Batches = appendSurvivors(in.Batches, x, keep(r.forgotten, r.index, x.Rows))
 				}
 			}
 			if e.index > after {
@@ -130,12 +140,9 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 
 // reader begins with a block. Who has to look for forgotten readings needs the columns that say whose they are.
 func (v *View) reader(a *Ask, h *head, b *block) *reader {
-	r := &reader{block: b, ask: a, one: len(h.streams) == 1, places: make([]int, len(b.groups))}
-	for _, f := range v.forgotten {
-		if h.first > f.UpTo || !h.has(f.Stream) {
-			continue
-		}
-		r.forgotten = append(r.forgotten, f)
+	r := &reader{block: b, ask: a, forgotten: concerning(v.forgotten, h), places: make([]int, len(b.groups))}
+	r.one = len(h.streams) == 1 && a.stream(h.streams[0].Stream)
+	for _, f := range r.forgotten {
 		if r.ask.Columns != nil {
 			ask := *r.ask
 			ask.Columns = append(slices.Clip(ask.Columns), slices.Sorted(maps.Keys(f.Key))...)
@@ -190,7 +197,16 @@ func (r *reader) take(m *batchMark, wanted bool, use func(*engine.StreamBatch) e
 	if err != nil || x == nil || !wanted {
 		return err
 	}
-	return use(x)
+	left := keep(r.forgotten, r.index, x.Rows)
+	if left == nil {
+		return use(x)
+	}
+	for _, run := range appendSurvivors(nil, x, left) {
+		if err := use(&run); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *reader) flush(use func(*engine.StreamBatch) error) error {
@@ -235,12 +251,6 @@ func (r *reader) batch(m *batchMark, k int) (*engine.StreamBatch, error) {
 	}
 	if err != nil {
 		return nil, err
-	}
-	if left := keep(r.forgotten, r.index, x.Rows); left != nil {
-		if len(left) == 0 {
-			return nil, nil
-		}
-		x.Rows = x.Rows.Pick(left)
 	}
 	x.Stream = x.Rows.Schema.Name
 	return x, nil
@@ -350,10 +360,8 @@ func (g *group) load(d *wire.Readings, columns []string) error {
 }
 
 func (v *View) heads() (out []*head) {
-	for _, file := range v.files {
-		for i := range file {
-			out = append(out, &file[i].head)
-		}
+	for x := range v.blocks() {
+		out = append(out, &x.head)
 	}
 	return out
 }

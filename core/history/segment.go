@@ -6,166 +6,199 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"signalbox/edge/wire"
 	"signalbox/raftstore/atomicfile"
 )
 
-// A file begins with magic. Each block: length of its head, length of its body, CRC32C of both (4 bytes each, little endian), head, body.
+// A file begins with magic. Each block: length of its head, length of its body, CRC32C of both (4 bytes each, little
+// endian), head, body. The file of a backup ends with a block without a head, whose body lists absences.
 const (
-	magic        = "SBXHIST\x01"
-	suffix       = ".history"
-	segmentBytes = 256 << 20
-	segmentTime  = 24 * time.Hour
-	blockHead    = 12
-	maxBlock     = 1 << 30
+	magic     = "SBXHIST\x01"
+	suffix    = ".history"
+	blockHead = 12
+	maxBlock  = 1 << 30
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+var (
+	castagnoli  = crc32.MakeTable(crc32.Castagnoli)
+	errChecksum = errors.New("checksum mismatch")
+)
 
 // segment is a file of blocks. It only grows.
 type segment struct {
-	file   *os.File // closed with its last reader, by the garbage collector, when the file is removed
-	path   string
-	size   int64
-	blocks []blockRef
-	next   []blockRef // written, and not noted yet
+	file *os.File // closed with its last reader, by the garbage collector, when the file is removed
+	path string
+
+	// Once it belongs to a store, these change under both Store.disk and Store.mu.
+	size     int64
+	covers   Gap
+	from, to int64  // log time, µs
+	headSum  uint32 // of the heads of its blocks
+	swept    uint64 // the fingerprint of the tombstones that were applied to it
+
+	// These change under Store.mu.
+	blocks  []*blockRef // the intact ones; only appended to or replaced
+	damaged bool        // it has other bytes too
+}
+
+// blockRef is a block in memory, or where it is in a file.
+type blockRef struct {
+	head     head
+	memory   *block
+	segment  *segment
+	at, size int64 // with lengths and checksum
+	headSum  uint32
+}
+
+// encoded is a block as it is stored and sent.
+type encoded struct {
+	head head
+	body []byte
+}
+
+func (b *block) encoded() (e encoded, err error) {
+	e.head, e.body, err = b.encode()
+	return e, err
+}
+
+func (e *encoded) decode() (*block, error) {
+	b, err := decodeBlock(e.body)
+	if err == nil {
+		b.begin(&e.head)
+	}
+	return b, err
+}
+
+// isTrailer reports whether it is the block without a head.
+func (e *encoded) isTrailer() bool { return e.head.last == 0 }
+
+// prefix is everything before the body.
+func (e *encoded) prefix() []byte {
+	out := make([]byte, blockHead)
+	if !e.isTrailer() {
+		out = wire.AppendRecord(out, &e.head)
+	}
+	text := out[blockHead:]
+	binary.LittleEndian.PutUint32(out, uint32(len(text)))
+	binary.LittleEndian.PutUint32(out[4:], uint32(len(e.body)))
+	binary.LittleEndian.PutUint32(out[8:], crc32.Update(crc32.Checksum(text, castagnoli), castagnoli, e.body))
+	return out
+}
+
+func writeAll(w io.Writer, parts ...[]byte) error {
+	for _, p := range parts {
+		if _, err := w.Write(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lengths reads those of head and body from the beginning of a block.
+func lengths(start []byte) (head, body int64) {
+	return int64(binary.LittleEndian.Uint32(start)), int64(binary.LittleEndian.Uint32(start[4:]))
+}
+
+// readBlock reads and checks a block of at most so many bytes. It returns io.EOF only between two blocks.
+func readBlock(r io.Reader, most int64) (e encoded, err error) {
+	start := make([]byte, blockHead)
+	if _, err := io.ReadFull(r, start); err != nil {
+		return e, err
+	}
+	n, size := lengths(start)
+	if size == 0 || blockHead+n+size > most {
+		return e, fmt.Errorf("invalid block length %d", n+size)
+	}
+	b := make([]byte, n+size)
+	if _, err := io.ReadFull(r, b); errors.Is(err, io.EOF) {
+		return e, io.ErrUnexpectedEOF
+	} else if err != nil {
+		return e, err
+	}
+	if crc32.Checksum(b, castagnoli) != binary.LittleEndian.Uint32(start[8:]) {
+		return e, errChecksum
+	}
+	if e.body = b[n:]; n > 0 {
+		err = wire.ReadRecord(b[:n], "history", &e.head)
+	}
+	return e, err
+}
+
+// read returns the block, checked against its checksum.
+func (x *blockRef) read() (encoded, error) {
+	if x.memory != nil {
+		return x.memory.encoded()
+	}
+	e, err := readBlock(io.NewSectionReader(x.segment.file, x.at, x.size), x.size)
+	if err == nil && (e.head.first != x.head.first || e.head.last != x.head.last) {
+		err = errors.New("another block is in its place")
+	}
+	e.head = x.head // with its link
+	return e, err
+}
+
+// createSegment begins a file that is named after its first entry.
+func createSegment(dir string, first uint64) (*segment, error) {
+	name := fmt.Sprintf("%020d", first)
+	for n := 1; ; n++ {
+		seg, err := newSegment(filepath.Join(dir, name+suffix))
+		if !errors.Is(err, fs.ErrExist) {
+			return seg, err
+		}
+		name = fmt.Sprintf("%020d-%d", first, n)
+	}
 }
 
 func newSegment(path string) (*segment, error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
-	if err == nil {
-		_, err = f.WriteString(magic)
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
+	s := &segment{file: f, path: path, size: int64(len(magic))}
+	if _, err = f.WriteString(magic); err == nil {
 		err = atomicfile.Sync(filepath.Dir(path))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("history: %w", err)
-	}
-	return &segment{file: f, path: path, size: int64(len(magic))}, nil
-}
-
-// openSegment reads the heads of a file, nil when another version wrote it. What is behind a block that is not whole is cut off.
-func openSegment(path string, notice func(string)) (*segment, error) {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return nil, fmt.Errorf("history: %w", err)
-	}
-	info, err := f.Stat()
-	if err != nil {
-		return nil, fmt.Errorf("history: %w", err)
-	}
-	s := &segment{file: f, path: path, size: int64(len(magic))}
-	start := make([]byte, len(magic))
-	if _, err := io.ReadFull(f, start); err != nil || string(start) != magic {
-		notice(fmt.Sprintf("history: %s is not of this version of Signalbox: it is left out", path))
-		return nil, f.Close()
-	}
-	for s.size < info.Size() {
-		ref, err := s.headAt(s.size, info.Size())
-		if err != nil {
-			notice(fmt.Sprintf("history: %s: what is behind byte %d is left out: %v", path, s.size, err))
-			if err := f.Truncate(s.size); err != nil {
-				return nil, fmt.Errorf("history: %w", err)
-			}
-			break
-		}
-		s.blocks, s.size = append(s.blocks, ref), ref.at+int64(ref.size)
+		s.discard()
+		return nil, err
 	}
 	return s, nil
 }
 
-func (s *segment) headAt(at, end int64) (ref blockRef, err error) {
-	var n [blockHead]byte
-	if _, err := s.file.ReadAt(n[:], at); err != nil {
-		return ref, err
-	}
-	h, body := int64(binary.LittleEndian.Uint32(n[:])), int64(binary.LittleEndian.Uint32(n[4:]))
-	if at+blockHead+h+body > end || h > maxBlock || body > maxBlock {
-		return ref, errors.New("it ends early")
-	}
-	b := make([]byte, h)
-	if _, err := s.file.ReadAt(b, at+blockHead); err != nil {
-		return ref, err
-	}
-	ref = blockRef{segment: s, at: at + blockHead + h, size: int(body)}
-	if at+blockHead+h+body == end { // the last one: a power cut may have left its length and not its bytes
-		if _, err := s.whole(&ref, b, binary.LittleEndian.Uint32(n[8:])); err != nil {
-			return ref, err
-		}
-	}
-	err = wire.ReadRecord(b, "history", &ref.head)
-	return ref, err
+// discard removes a file that no store has. If that fails, the next start does it or uses the file.
+func (s *segment) discard() {
+	_ = s.file.Close()
+	_ = os.Remove(s.path)
 }
 
-// whole reads the body of a block and compares the checksum.
-func (s *segment) whole(ref *blockRef, head []byte, sum uint32) ([]byte, error) {
-	body := make([]byte, ref.size)
-	if _, err := s.file.ReadAt(body, ref.at); err != nil {
-		return nil, err
+// append writes a block; note makes it part of the segment.
+func (s *segment) append(e encoded) (*blockRef, error) {
+	prefix := e.prefix()
+	if err := writeAll(io.NewOffsetWriter(s.file, s.size), prefix, e.body); err != nil {
+		return nil, errors.Join(err, s.file.Truncate(s.size))
 	}
-	if crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, body) != sum {
-		return nil, fmt.Errorf("history: %s: the block at byte %d is damaged", s.path, ref.at)
-	}
-	return body, nil
+	size := int64(len(prefix) + len(e.body))
+	return &blockRef{head: e.head, segment: s, at: s.size, size: size, headSum: crc32.Checksum(prefix, castagnoli)}, nil
 }
 
-func (s *segment) last() uint64 { return s.blocks[len(s.blocks)-1].head.last }
-
-// append writes a block; note shows it to readers.
-func (s *segment) append(b *block) error {
-	h, body, err := b.encode()
-	if err != nil {
-		return err
+func (s *segment) note(x *blockRef) {
+	if s.covers.UpTo == 0 {
+		s.covers.After, s.from = x.head.first-1, x.head.from
 	}
-	text := wire.AppendRecord(nil, &h)
-	out := make([]byte, blockHead, blockHead+len(text))
-	binary.LittleEndian.PutUint32(out, uint32(len(text)))
-	binary.LittleEndian.PutUint32(out[4:], uint32(len(body)))
-	binary.LittleEndian.PutUint32(out[8:], crc32.Update(crc32.Checksum(text, castagnoli), castagnoli, body))
-	out = append(out, text...)
-	_, err = s.file.WriteAt(out, s.size)
+	s.blocks, s.size = append(s.blocks, x), x.at+x.size
+	s.covers.UpTo, s.to = max(s.covers.UpTo, x.head.last), max(s.to, x.head.to)
+	s.headSum, s.swept = s.headSum+x.headSum, 0
+}
+
+// add appends to a segment that nobody reads yet.
+func (s *segment) add(e encoded) error {
+	x, err := s.append(e)
 	if err == nil {
-		_, err = s.file.WriteAt(body, s.size+int64(len(out)))
+		s.note(x)
 	}
-	if err != nil {
-		return errors.Join(err, s.file.Truncate(s.size))
-	}
-	s.next = append(s.next, blockRef{head: h, segment: s, at: s.size + blockHead + int64(len(text)), size: len(body)})
-	return nil
-}
-
-func (s *segment) note() {
-	for _, ref := range s.next {
-		s.blocks, s.size = append(s.blocks, ref), ref.at+int64(ref.size)
-	}
-	s.next = nil
-}
-
-func (s *segment) remove() error { return os.Remove(s.path) }
-
-// block returns what is in memory, or reads it.
-func (x *blockRef) block() (*block, error) {
-	if x.memory != nil {
-		return x.memory, nil
-	}
-	var n [4]byte
-	text := wire.AppendRecord(nil, &x.head)
-	_, err := x.segment.file.ReadAt(n[:], x.at-int64(len(text))-4)
-	var body []byte
-	if err == nil {
-		body, err = x.segment.whole(x, text, binary.LittleEndian.Uint32(n[:]))
-	}
-	if err != nil {
-		return nil, err
-	}
-	b, err := decodeBlock(body)
-	if err == nil {
-		b.begin(&x.head)
-	}
-	return b, err
+	return err
 }

@@ -2,6 +2,10 @@ package history
 
 import (
 	"encoding/binary"
+	"maps"
+	"math"
+	"slices"
+	"strings"
 
 	"signalbox/core/packed"
 	"signalbox/engine/codec"
@@ -65,4 +69,82 @@ func (t *tableMark) read() (*column.Batch, error) {
 		all.Extend(rows)
 	}
 	return all, nil
+}
+
+// packed is a compressed copy that shares no memory with a block.
+func (t *tableMark) packed() tableMark { return readTable(codec.NewReader(t.encode(nil), "history")) }
+
+func (v *View) tablesOf(x *blockRef) ([]tableMark, error) {
+	if x.head.tables == 0 {
+		return nil, nil
+	}
+	b, err := v.block(x)
+	if err != nil {
+		return nil, err
+	}
+	return b.tables, nil
+}
+
+// absentTables are the versions that absent entries set, in log order.
+func (v *View) absentTables() (out []tableMark) {
+	for _, a := range v.absent {
+		out = append(out, a.tables...)
+	}
+	return out
+}
+
+// tables calls use with the rows that static tables have behind an entry. A table that had none yet gets its first.
+func (v *View) tables(after uint64, use func(name string, rows *column.Batch)) error {
+	if len(v.holes) > 0 && v.holes[0].After < after {
+		return v.holes[0].err()
+	}
+	known := map[string]tableMark{}
+	note := func(list []tableMark) {
+		for _, t := range list {
+			name := strings.ToLower(t.name)
+			old, some := known[name]
+			newer, earlier := old.index < t.index && t.index <= after, t.index < old.index && after < old.index
+			if !some || newer || earlier {
+				known[name] = t
+			}
+		}
+	}
+	note(v.absentTables())
+	for x := range v.blocks() {
+		list, err := v.tablesOf(x)
+		if err != nil {
+			return err
+		}
+		note(list)
+	}
+	_, err := giveTables(slices.Collect(maps.Values(known)), Gap{0, math.MaxUint64}, use) // unordered: one each
+	return err
+}
+
+// giveTables passes on the versions that a run of entries set, and returns the later ones.
+func giveTables(list []tableMark, g Gap, use func(string, *column.Batch)) ([]tableMark, error) {
+	for ; use != nil && len(list) > 0 && list[0].index <= g.UpTo; list = list[1:] {
+		if t := &list[0]; t.index > g.After {
+			rows, err := t.read()
+			if err != nil {
+				return nil, err
+			}
+			use(t.name, rows)
+		}
+	}
+	return list, nil
+}
+
+// RecoverTable offers the current version of a static table, which an entry set. The store keeps it if that entry is
+// absent and its content is unknown.
+func (s *Store) RecoverTable(index uint64, name string, rows *column.Batch) {
+	v := s.View()
+	known := func(t tableMark) bool { return t.index >= index && strings.EqualFold(t.name, name) }
+	if !v.absent.holds(index) || slices.ContainsFunc(v.absentTables(), known) {
+		return
+	}
+	t := tableMark{index: index, name: name, rows: rows}
+	a := v.absent.touching(Gap{index - 1, index})[0]
+	a.tables = []tableMark{t.packed()}
+	s.locked(func() { s.record(a) })
 }

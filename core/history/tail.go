@@ -39,25 +39,22 @@ func (t *Tail) Bytes() (n int) {
 func (t *Tail) View() *View {
 	v := &View{}
 	for _, b := range t.full {
-		v.files = append(v.files, []blockRef{{head: b.head(), memory: b}})
+		v.recent = append(v.recent, inMemory(b))
 	}
 	if t.open != nil {
-		b := t.open.frozen()
-		v.files = append(v.files, []blockRef{{head: b.head(), memory: b}})
+		v.recent = append(v.recent, inMemory(t.open.frozen()))
 	}
 	return v
 }
 
 // Encode writes the view of a tail.
 func (v *View) Encode(dst []byte) ([]byte, error) {
-	for _, file := range v.files {
-		for i := range file {
-			h, body, err := file[i].memory.encode()
-			if err != nil {
-				return nil, err
-			}
-			dst = codec.AppendBytes(codec.AppendBytes(dst, wire.AppendRecord(nil, &h)), body)
+	for x := range v.blocks() {
+		e, err := v.read(x)
+		if err != nil {
+			return nil, err
 		}
+		dst = codec.AppendBytes(codec.AppendBytes(dst, wire.AppendRecord(nil, &e.head)), e.body)
 	}
 	return dst, nil
 }

@@ -20,8 +20,9 @@ import (
 type Status struct {
 	State       fsm.Status
 	Log         raftstore.Status
-	WriteTime   time.Duration // of a write to the log
-	ClockAhead  time.Duration // of the median of the nodes
+	WriteTime   time.Duration        // of a write to the log
+	ClockAhead  time.Duration        // of the median of the nodes
+	History     *api.HistoryCoverage // nil = none is kept
 	Memory      *api.MemoryStatus
 	Disk        *api.DiskStatus   // nil = the system does not say
 	Backup      *api.BackupStatus // nil = no leader is known
@@ -95,6 +96,7 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 	m.counters("refused_batches_total", "Batches that were not applied, by reason.", "reason", map[string]uint64{"gap": s.Counters.Gaps, "conflict": s.Counters.Conflicts, "fenced": s.Counters.Fenced, "poison": s.Counters.Panic})
 	m.counter("bad_entries_total", "Log entries this program could not read.", s.Counters.BadEntries)
 	m.disk(n.Disk, n.Backup)
+	m.history(n.History)
 	m.gauge("applied_index", "Log index applied.", float64(s.Index))
 	m.gauge("commit_index", "Log index committed.", float64(r.CommitIndex))
 	m.gauge("agents", "Agents known.", float64(len(s.Agents)))

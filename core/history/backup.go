@@ -1,0 +1,75 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"signalbox/edge/wire"
+)
+
+// SavedAs is the name of a file that Save wrote, in the folder of a new Store.
+const SavedAs = "0-saved" + suffix
+
+// Save writes a file with the newest readings up to an entry, of about so many bytes, and the horizon of those that it
+// leaves out. Holes stay holes. Under the name SavedAs the file is the history of a new node.
+func (v *View) Save(w io.Writer, upTo uint64, most int64) error {
+	if _, err := io.WriteString(w, magic); err != nil {
+		return err
+	}
+	all, trimmed := Gap{0, upTo}, upTo
+	list := v.newest(all, most)
+	if n := len(list); n > 0 && list[n-1].head.first > upTo {
+		list = list[:n-1]
+	}
+	if len(list) > 0 {
+		trimmed = min(upTo, list[0].head.last-1)
+	}
+	if err := v.send(w, list, all); err != nil {
+		return err
+	}
+	absent := v.summarize(trimmed)
+	for _, a := range v.absent.touching(all) {
+		absent = absent.with(a.within(hole{Gap{a.After, min(a.UpTo, upTo)}, math.MaxInt64}))
+	}
+	if len(absent) == 0 {
+		return nil
+	}
+	trailer := encoded{body: wire.AppendRecord(nil, &absent)}
+	return writeAll(w, trailer.prefix(), trailer.body)
+}
+
+// Verify reads what Save wrote up to an entry. It fails if a block is damaged, or if entries are missing behind the
+// oldest one.
+func Verify(r io.Reader, upTo uint64) error {
+	start := make([]byte, len(magic))
+	if _, err := io.ReadFull(r, start); err != nil || string(start) != magic {
+		return errors.New("it is not a history file")
+	}
+	var ranges []Gap
+	var absent absences
+	for last := uint64(0); ; {
+		e, err := readBlock(r, maxBlock)
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err == nil && e.isTrailer() {
+			err = absent.decode(e.body)
+		} else if err == nil {
+			e.head.link(last)
+			ranges = append(ranges, e.head.covers())
+			_, err = e.decode()
+		}
+		if err != nil {
+			return fmt.Errorf("the block behind log entry %d is damaged: %w", last, err)
+		}
+		last = e.head.last
+	}
+	for _, g := range uncovered(ranges, absent, upTo) {
+		if g.After > 0 {
+			return fmt.Errorf("%s are missing", g)
+		}
+	}
+	return nil
+}

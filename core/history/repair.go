@@ -1,0 +1,210 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+
+	"signalbox/edge/wire"
+)
+
+// HoleFound signals that Gaps may have something new, or that Settle may succeed now.
+func (s *Store) HoleFound() <-chan struct{} { return s.holeFound }
+
+func (s *Store) wakeRepair() {
+	select {
+	case s.holeFound <- struct{}{}:
+	default:
+	}
+}
+
+// fillBytes is about how much Send gives at once.
+const fillBytes = segmentBytes / 2
+
+// Send writes the newest blocks with entries of a gap, at most about fillBytes, without forgotten readings.
+func (v *View) Send(w io.Writer, g Gap) error {
+	return v.send(w, v.newest(g, fillBytes), g)
+}
+
+// newest lists the last blocks with entries of a gap, of about so many bytes.
+func (v *View) newest(g Gap, most int64) (list []*blockRef) {
+	for i := v.len() - 1; i >= 0 && most > 0; i-- {
+		if x := v.at(i); x.head.covers().overlaps(g) {
+			list, most = append(list, x), most-x.size
+		}
+	}
+	slices.Reverse(list)
+	return list
+}
+
+func (v *View) send(w io.Writer, list []*blockRef, g Gap) error {
+	for _, x := range list {
+		e, err := v.read(x)
+		if err == nil {
+			e, err = e.filter(g, v.forgotten)
+		}
+		if err == nil {
+			err = writeAll(w, e.prefix(), e.body)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Fill stores the parts of another node's Send that lie in holes, without forgotten readings. It reports how many
+// blocks that were; those before an error are kept.
+func (s *Store) Fill(from io.Reader) (blocks int, err error) {
+	f := filler{store: s, view: s.View()}
+	for err == nil {
+		var e encoded
+		if e, err = readBlock(from, maxBlock); err == nil {
+			err = f.take(e)
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	if err = errors.Join(err, f.install()); err != nil {
+		err = fmt.Errorf("history from another node: %w", err)
+	}
+	return f.blocks, err
+}
+
+// filler writes the blocks of a peer to new files.
+type filler struct {
+	store    *Store
+	view     *View
+	out      *segment
+	previous uint64 // the last entry that came
+	blocks   int    // installed
+}
+
+func (f *filler) take(e encoded) error {
+	for _, h := range f.view.holes {
+		if h.holds(e.head.first - 1) {
+			f.previous = max(f.previous, h.After)
+		}
+	}
+	e.head.link(f.previous)
+	f.previous = e.head.last
+	for _, h := range f.view.holes {
+		if !h.overlaps(e.head.covers()) {
+			continue
+		}
+		part, err := e.filter(h.Gap, f.view.forgotten)
+		if err == nil && f.out != nil && !f.store.continues(f.out, &part.head) {
+			err = f.install()
+		}
+		if err == nil && f.out == nil {
+			f.out, err = createSegment(f.store.opt.Dir, part.head.first)
+		}
+		if err == nil {
+			err = f.out.add(part)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *filler) install() error {
+	s, seg := f.store, f.out
+	if f.out = nil; seg == nil {
+		return nil
+	}
+	if err := seg.file.Sync(); err != nil || len(seg.blocks) == 0 {
+		seg.discard()
+		return err
+	}
+	seg.swept = fingerprint(f.view.forgotten, seg)
+	f.blocks += len(seg.blocks)
+	s.disk.Lock()
+	defer s.disk.Unlock()
+	s.locked(func() {
+		s.segments = append(s.segments, seg)
+		if len(s.forgotten) != len(f.view.forgotten) {
+			seg.swept = 0
+		}
+		s.counts.Repaired += uint64(len(seg.blocks))
+		s.reindex()
+	})
+	s.makeRoom(0)
+	return nil
+}
+
+// Explain tells a peer what this node knows about entries that it cannot send, for the peer's Settle. It fails if the
+// node has some of them, or may still get them from its log.
+func (s *Store) Explain(g Gap) ([]byte, error) {
+	s.mu.Lock()
+	v, applied := s.view(), s.applied
+	s.mu.Unlock()
+	if applied < g.UpTo || len(v.newest(g, 1)) > 0 {
+		return nil, fmt.Errorf("history: this node may be able to send %s soon", g)
+	}
+	list := v.absent.touching(g)
+	return wire.AppendRecord(nil, &list), nil
+}
+
+// Settle ends a hole that no peer could fill, which moves the horizon. explanations are from the peers that answered;
+// unanswered is how many did not. While one of those may have the entries, the hole stays, unless it is the beginning
+// of the log and an answer shows that retention dropped it. Settle reports whether the hole is gone.
+func (s *Store) Settle(g Gap, explanations [][]byte, unanswered int) bool {
+	defer s.Retry() // saves the manifest
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	holes := s.view().holes
+	i := slices.IndexFunc(holes, func(h hole) bool { return h.Gap == g })
+	if i < 0 || s.applied < g.UpTo { // the node's own log may still have them
+		return false
+	}
+	a, explained := explanation(holes[i], explanations)
+	if expired := explained && !a.lost && g.After == 0; unanswered > 0 && !expired {
+		return false
+	}
+	reason := "they were damaged or missing on the disk, and no other node has them"
+	if !explained {
+		a.lost = g.After > 0 || s.manifest.hadStart
+		for _, u := range s.manifest.unwritten.touching(g) {
+			if u.contains(g) {
+				a = u.within(holes[i])
+			} else if g.contains(u.Gap) {
+				a.readings += u.readings
+			}
+			a.lost, reason = true, "they could not be written to the disk, and no other node has them"
+		}
+	}
+	if a.arrived == math.MaxInt64 { // the next entry will tell
+		return false
+	}
+	if s.record(a); a.lost {
+		s.countLoss(&a, reason)
+	} else if !explained {
+		s.notice("no node has the readings of %s; history begins behind them", g)
+	}
+	return true
+}
+
+// explanation picks the answer that knows most about a hole.
+func explanation(h hole, answers [][]byte) (best absence, found bool) {
+	for _, text := range answers {
+		var list absences
+		if list.decode(text) != nil {
+			continue
+		}
+		for _, a := range list {
+			closer := a.UpTo < best.UpTo || a.UpTo == best.UpTo && a.unknown < best.unknown
+			if a.contains(h.Gap) && (!found || closer) {
+				best, found = a, true
+			}
+		}
+	}
+	if !found {
+		return unknown(h.Gap, h.arrived), false
+	}
+	return best.within(h), true
+}

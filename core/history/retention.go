@@ -1,0 +1,121 @@
+package history
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+)
+
+// History is dropped file by file, so a file holds at most a part of the retention, in time and in bytes.
+const (
+	segmentBytes = 256 << 20
+	segmentTime  = 24 * time.Hour
+	minSegments  = 8
+)
+
+// fileTime is how much log time a file may span, in µs.
+func (s *Store) fileTime() int64 { return min(segmentTime, s.opt.Keep/minSegments).Microseconds() }
+
+// continues reports whether a block belongs at the end of a file.
+func (s *Store) continues(seg *segment, h *head) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	full := int64(segmentBytes)
+	if _, most := s.room(); most > 0 {
+		full = min(full, most/minSegments)
+	}
+	fits := seg.size < full && h.to-seg.from < s.fileTime()
+	return fits && !seg.damaged && seg.covers.UpTo == h.after
+}
+
+// room is what the files take, and what they may take; 0 = any.
+func (s *Store) room() (size, most int64) {
+	for _, seg := range s.segments {
+		size += seg.size
+	}
+	if most = s.opt.MaxBytes; most == 0 && s.opt.Room != nil {
+		most = (s.opt.Room() + size) / DefaultShare
+	}
+	return size, most
+}
+
+// gradual is how many files may go for each new one because of their age or of the free space: neither a clock that
+// jumps nor a disk that is full for a moment may end history.
+const gradual = 2
+
+// makeRoom applies retention as of a log time. The caller holds s.disk.
+func (s *Store) makeRoom(now int64) {
+	for removed := 0; len(s.segments) > 1; removed++ {
+		size, most := s.room()
+		if s.active != nil {
+			size -= s.active.size
+		}
+		old, large := now-s.segments[0].to > s.opt.Keep.Microseconds(), most > 0 && size > most
+		switch {
+		case large && s.opt.MaxBytes > 0, removed < gradual && (old || large):
+			s.dropOldest("")
+		default:
+			return
+		}
+	}
+}
+
+// dropOldest removes the oldest file, with those that repaired it, and returns their size. A reason makes it a loss.
+// The caller holds s.disk.
+func (s *Store) dropOldest(reason string) (freed int64) {
+	upTo, at := s.segments[0].covers.UpTo, s.segments[0].to
+	gone := s.View().summarize(upTo)
+	var files []*segment
+	s.locked(func() {
+		for _, a := range gone {
+			if s.record(a); reason != "" {
+				s.countLoss(&a, reason)
+			}
+		}
+		for _, h := range s.view().holes {
+			if h.UpTo <= upTo {
+				s.record(unknown(h.Gap, min(h.arrived, at)))
+			}
+		}
+		s.segments = slices.DeleteFunc(s.segments, func(seg *segment) bool {
+			if seg.covers.UpTo <= upTo {
+				files = append(files, seg)
+			}
+			return seg.covers.UpTo <= upTo
+		})
+		s.reindex()
+	})
+	unsaved := s.saveManifest() != nil // on a full disk; a crash before the second attempt leaves a hole
+	for _, seg := range files {
+		if s.unlink(seg.path); reason != "" {
+			_ = seg.file.Close() // the space is needed now, even if that fails a running query
+		}
+		if freed += seg.size; seg == s.active {
+			s.active = nil
+		}
+	}
+	if unsaved {
+		_ = s.saveManifest() // Retry repeats it
+	}
+	return freed
+}
+
+func (s *Store) unlink(path string) {
+	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.notice("%v", err)
+	}
+}
+
+// summarize describes the blocks up to an entry, for when they are gone.
+func (v *View) summarize(upTo uint64) (out absences) {
+	for x := range v.blocks() {
+		if x.head.last > upTo {
+			break
+		}
+		tables, _ := v.tablesOf(x) // of a damaged block, only the head is left
+		out = out.with(absenceOf(&x.head, tables))
+	}
+	return out
+}

@@ -1,0 +1,200 @@
+package history
+
+import (
+	"errors"
+	"slices"
+	"syscall"
+)
+
+const (
+	// maxPending is how many blocks may wait for a working disk. Whoever brings more waits, as the log does.
+	maxPending = 16
+	// maxStalledBytes is about how much waits in memory for a disk that fails. Older blocks become a hole.
+	maxStalledBytes = maxPending * blockBytes
+)
+
+func (s *Store) cut() {
+	if s.open == nil {
+		return
+	}
+	s.pending, s.open = append(s.pending, s.open), nil
+	s.cuts++
+	s.abandon(maxStalledBytes)
+	s.changed.Broadcast()
+}
+
+// Sync makes durable what was added before. It returns a function that waits for that, or for the disk to fail: the
+// log may drop these entries afterwards.
+func (s *Store) Sync() (wait func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cut()
+	upTo := s.cuts
+	s.wanted = upTo
+	s.changed.Broadcast()
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for s.synced < upTo && s.stalled == nil && !s.closed {
+			s.changed.Wait()
+		}
+	}
+}
+
+// Retry repeats writes that failed. The owner of the store calls it about once a second.
+func (s *Store) Retry() {
+	s.disk.Lock()
+	defer s.disk.Unlock()
+	var unsaved bool
+	s.locked(func() {
+		s.stalled, unsaved = nil, s.unsaved
+		s.changed.Broadcast()
+	})
+	if unsaved {
+		_ = s.saveManifest() // it stays unsaved
+	}
+}
+
+// write brings blocks to the disk, one after the other.
+func (s *Store) write() {
+	defer close(s.done)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	failing := false
+	for !s.closed {
+		written := s.cuts - uint64(len(s.pending))
+		switch {
+		case s.synced < s.wanted && written >= s.wanted:
+			s.mu.Unlock()
+			s.disk.Lock()
+			s.syncActive()
+			s.disk.Unlock()
+			s.mu.Lock()
+			s.synced = written
+		case len(s.pending) > 0 && s.stalled == nil:
+			b := s.pending[0]
+			s.mu.Unlock()
+			err := s.store(b)
+			if err != nil && !failing {
+				s.notice("new readings wait in memory, because they cannot be written: %v", err)
+			}
+			s.mu.Lock()
+			s.stalled, failing = err, err != nil
+		default:
+			s.changed.Wait()
+			continue
+		}
+		s.changed.Broadcast()
+	}
+}
+
+func (s *Store) syncActive() {
+	if s.active == nil {
+		return
+	}
+	if err := s.active.file.Sync(); err != nil {
+		s.notice("%v", err)
+	}
+}
+
+// seal ends the active file. The caller holds s.disk.
+func (s *Store) seal() {
+	s.syncActive()
+	s.active = nil
+}
+
+// store writes the first pending block. On a full disk it evicts the oldest files, but only as many bytes as the block
+// needs: if that does not help, something else takes the space, and would take that of all history too.
+func (s *Store) store(b *block) error {
+	e, err := b.encoded()
+	if err != nil {
+		s.locked(func() { s.abandonFirst(err) }) // no retry would help
+		return nil
+	}
+	s.disk.Lock()
+	defer s.disk.Unlock()
+	for {
+		err := s.storeOnce(e)
+		if err == nil {
+			s.freed = 0
+			return nil
+		}
+		s.seal()
+		full := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+		if !full || s.freed >= int64(len(e.body)) || len(s.segments) < 2 {
+			return err
+		}
+		s.freed += s.dropOldest("the disk was full, so the oldest readings were dropped")
+	}
+}
+
+func (s *Store) storeOnce(e encoded) (err error) {
+	seg := s.active
+	fresh := seg == nil || !s.continues(seg, &e.head)
+	if fresh {
+		s.seal()
+		if seg, err = createSegment(s.opt.Dir, e.head.first); err != nil {
+			return err
+		}
+	}
+	ref, err := s.append(seg, e)
+	if err != nil {
+		if fresh {
+			seg.discard()
+		}
+		return err
+	}
+	s.active = seg
+	s.locked(func() {
+		seg.note(ref)
+		s.pending = slices.Delete(s.pending, 0, 1)
+		if fresh {
+			s.segments = append(s.segments, seg)
+		}
+		if n := len(s.stored); !fresh && n > 0 && s.stored[n-1].head.last == e.head.after {
+			s.stored, s.ranges = append(s.stored, ref), extend(s.ranges, e.head.covers())
+		} else {
+			s.reindex()
+		}
+	})
+	if fresh {
+		s.makeRoom(e.head.to)
+		_ = s.saveManifest() // Retry repeats it
+	}
+	return nil
+}
+
+// abandon gives up the oldest blocks that wait for a failing disk, until at most so many bytes are left.
+func (s *Store) abandon(most int) {
+	if s.stalled == nil {
+		return
+	}
+	size := 0
+	for _, b := range s.pending {
+		size += b.weight()
+	}
+	for size > most {
+		size -= s.pending[0].weight()
+		s.abandonFirst(s.stalled)
+	}
+}
+
+// abandonFirst makes a hole of the first pending block, and remembers what it held in case no peer has it.
+func (s *Store) abandonFirst(why error) {
+	b := s.pending[0]
+	h := b.head()
+	s.manifest.unwritten, s.unsaved = s.manifest.unwritten.with(absenceOf(&h, b.tables)), true
+	s.pending = slices.Delete(s.pending, 0, 1)
+	s.notice("%d readings of %s could not be written: %v", readings(h.streams), h.covers(), why)
+	s.wakeRepair()
+}
+
+// weight is a measure of a block's memory in which ticks count too.
+func (b *block) weight() int { return b.bytes + len(b.entries)*(blockBytes/blockEntries) }
+
+func (s *Store) pendingReadings() (n int) {
+	for _, b := range s.pending {
+		n += readings(b.streams)
+	}
+	return n
+}
