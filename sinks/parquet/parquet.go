@@ -1,7 +1,7 @@
 // Package parquet writes rows as Apache Parquet, which Spark, DuckDB, pandas and databases read.
 //
-// It promises that numbers, texts and times keep their types; what Parquet has no simple type for (intervals, lists, structures) is a text,
-// as engine/text writes it. It refuses to know where rows come from.
+// Values keep their types, also inside arrays, maps and structs. Intervals are strings, as engine/text writes them:
+// Parquet's INTERVAL has neither a sign nor microseconds. The package does not know where rows come from.
 package parquet
 
 import (
@@ -29,13 +29,11 @@ type Writer struct {
 
 // New begins a file. names are those of its columns.
 func New(w io.Writer, s *column.Schema, names []string) *Writer {
-	group := parquet.Group{}
-	for i, f := range s.Fields {
-		group[names[i]] = parquet.Optional(node(f.Type))
+	fields := slices.Clone(s.Fields)
+	for i := range fields {
+		fields[i].Name = names[i]
 	}
-	fields := group.Fields()
-	slices.SortFunc(fields, func(a, b parquet.Field) int { return slices.Index(names, a.Name()) - slices.Index(names, b.Name()) })
-	schema := parquet.NewSchema(s.Name, inOrder{group, fields})
+	schema := parquet.NewSchema(s.Name, group(fields))
 	return &Writer{schema: s, w: parquet.NewGenericWriter[any](w, schema, parquet.Compression(&parquet.Zstd), parquet.MaxRowsPerRowGroup(groupRows), parquet.CreatedBy("Signalbox", "", ""))}
 }
 
@@ -53,7 +51,14 @@ var nodes = map[column.Kind]parquet.Node{column.Boolean: parquet.Leaf(parquet.Bo
 	column.Date: parquet.Date(), column.Timestamp: parquet.TimestampAdjusted(parquet.Microsecond, true), column.TimestampNTZ: parquet.TimestampAdjusted(parquet.Microsecond, false)}
 
 func node(t column.Type) parquet.Node {
-	if t.Kind == column.Decimal {
+	switch {
+	case t.Kind == column.Array:
+		return parquet.List(parquet.Optional(node(*t.Elem)))
+	case t.Kind == column.Map:
+		return parquet.Map(node(*t.Key), parquet.Optional(node(*t.Elem)))
+	case isGroup(t):
+		return group(t.Fields)
+	case t.Kind == column.Decimal:
 		return parquet.Decimal(int(t.Scale), int(t.Precision), parquet.FixedLenByteArrayType(16))
 	}
 	return cmp.Or(nodes[t.Kind], parquet.String())
@@ -92,13 +97,15 @@ func (w *Writer) Write(b *column.Batch, rows []int32) error {
 			i = int(rows[i])
 		}
 		from := len(w.cells)
+		leaf := 0
 		for j, c := range b.Cols {
-			if c == nil || c.IsNull(i) {
-				w.cells = append(w.cells, parquet.Value{}.Level(0, 0, j))
-			} else {
-				w.cells = append(w.cells, value(w.schema.Fields[j].Type, c.Datum(i)).Level(0, 1, j))
+			d := column.NullDatum
+			if c != nil {
+				d = c.Datum(i)
 			}
+			leaf = w.optional(w.schema.Fields[j].Type, d, levels{}, leaf)
 		}
+		slices.SortStableFunc(w.cells[from:], func(a, b parquet.Value) int { return a.Column() - b.Column() })
 		w.rows = append(w.rows, parquet.Row(w.cells[from:]))
 	}
 	_, err := w.w.WriteRows(w.rows)
