@@ -5,6 +5,7 @@ import (
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
+	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 )
 
@@ -16,6 +17,8 @@ type Recorded struct {
 	From, To int64    // µs, inclusive: readings outside may come all the same
 	Origins  bool     // each batch comes with its origin
 	Order    batch.Order
+	// Also selects stored columns that are needed beside Columns.
+	Also func(stored column.Field) bool
 }
 
 // Readings gives them, in the order in which they came unless Order says otherwise. A batch is valid until use returns.
@@ -28,7 +31,7 @@ func (e *Engine) readStream(v *View, name string, r *relation) (batch.Parts, err
 	if err := fit.Execute(r.Text); err != nil {
 		return nil, err
 	}
-	ask := Recorded{Stream: r.Name, Origins: r.Senders != nil}
+	ask := Recorded{Stream: r.Name, Origins: r.Senders != nil, Also: mayReject(r.Schema, r.Senders)}
 	if t := r.Schema.Time; t >= 0 {
 		ask.Time = r.Schema.Fields[t].Name
 	}
@@ -42,6 +45,20 @@ func (e *Engine) readStream(v *View, name string, r *relation) (batch.Parts, err
 			return rows == nil || rows.Len == 0 || use(rows)
 		})
 	}, nil
+}
+
+// mayReject selects the stored columns because of which a stream may reject a reading. They are always read: whether a
+// reading counts must not depend on the columns that a query selects.
+func mayReject(s *column.Schema, senders *ddl.Senders) func(column.Field) bool {
+	return func(stored column.Field) bool {
+		i := ddl.Ordinal(s, stored.Name)
+		if i < 0 {
+			return false
+		}
+		declared := s.Fields[i].Type
+		fits := stored.Type.Equal(declared) || stored.Type.Kind.IsIntegral() && declared.Kind == column.Double
+		return !fits || senders != nil && senders.Reads(i)
+	}
 }
 
 // columns are those that a query reads of a table.

@@ -21,6 +21,8 @@ type Ask struct {
 	From, To int64    // µs, inclusive: readings outside may come all the same
 	After    uint64   // only entries behind this one
 	UpTo     uint64   // and not behind this one; 0 = all
+	// Also selects stored columns beside Columns; may be nil.
+	Also func(column.Field) bool
 	// Tables gets the rows of static tables before the entries for which they hold; nil = nobody wants them.
 	Tables  func(name string, rows *column.Batch)
 	Origins bool // each batch comes alone, with its origin
@@ -44,7 +46,8 @@ func (a *Ask) stream(name string) bool {
 
 // Readings implements engine.Readings.
 func (v *View) Readings(r engine.Recorded, use func(*engine.StreamBatch) bool) error {
-	a := Ask{Streams: []string{r.Stream}, Columns: r.Columns, Time: r.Time, From: r.From, To: r.To, Origins: r.Origins, Backwards: r.Order.Backwards, Needed: r.Order.Needed}
+	a := Ask{Streams: []string{r.Stream}, Columns: r.Columns, Time: r.Time, From: r.From, To: r.To, Origins: r.Origins,
+		Also: r.Also, Backwards: r.Order.Backwards, Needed: r.Order.Needed}
 	err := v.Rows(a, func(b *engine.StreamBatch) error {
 		if !use(b) {
 			return errEnough
@@ -141,6 +144,7 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 // reader begins with a block. Who has to look for forgotten readings needs the columns that say whose they are.
 func (v *View) reader(a *Ask, h *head, b *block) *reader {
 	r := &reader{block: b, ask: a, forgotten: concerning(v.forgotten, h), places: make([]int, len(b.groups))}
+	r.decode.Decoder.Also = a.Also
 	r.one = len(h.streams) == 1 && a.stream(h.streams[0].Stream)
 	for _, f := range r.forgotten {
 		if r.ask.Columns != nil {

@@ -25,6 +25,8 @@ const (
 type Decoder struct {
 	// DictValues is how many values the dictionary of a column may have before it starts anew, 0 = 4096.
 	DictValues int
+	// Also selects columns to decode beside those that are asked for by name; may be nil.
+	Also func(column.Field) bool
 
 	crc     *crc32.Table
 	schemas []*knownSchema
@@ -80,7 +82,9 @@ func (d *Decoder) Decode(src []byte, opt DecodeOptions) (*column.Batch, error) {
 	b := shape(opt.Reuse, known.schema)
 	b.Len = rows
 	for i := range b.Cols {
-		d.body(&r, known, b, i, opt.Time && i == known.schema.Time || wanted(opt.Columns, known.schema.Fields[i].Name))
+		f := &known.schema.Fields[i]
+		asked := opt.Time && i == known.schema.Time || wanted(opt.Columns, f.Name)
+		d.body(&r, known, b, i, asked || d.Also != nil && d.Also(*f))
 		if r.err != nil {
 			return nil, r.err
 		}

@@ -65,6 +65,18 @@ func (s *Senders) String() string {
 	return s.text
 }
 
+// Reads reports whether May looks at a column.
+func (s *Senders) Reads(column int) bool {
+	for _, x := range s.names {
+		for _, p := range x.parts {
+			if p.column == column {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // May reports whether an agent may send a row.
 func (s *Senders) May(agent string, rows *column.Batch, row int) bool {
 	for _, x := range s.names {
