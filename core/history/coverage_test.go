@@ -366,3 +366,14 @@ func TestVerifyFindsDamageAndHoles(t *testing.T) {
 		t.Error("a hole passes")
 	}
 }
+
+func TestRetentionFollowsLogTimeButNotAWrongDate(t *testing.T) {
+	for days, left := range map[int64]int{12: 1, 3650: 4} {
+		l, a := newLog(9), newNode(t, Options{Keep: 10 * 24 * time.Hour})
+		l.feed(t, 100, a) // five files
+		l.now += days * 24 * time.Hour.Microseconds()
+		if l.feed(t, 1, a); len(a.segments) != left {
+			t.Errorf("%d days later there are %d files, want %d", days, len(a.segments), left)
+		}
+	}
+}

@@ -53,6 +53,7 @@ type Store struct {
 	changed   sync.Cond   // pending, synced, stalled, closed
 	applied   uint64      // where the state machine is; behind last while it replays the log
 	last      uint64      // the newest entry known to exist
+	now       int64       // log time of the entry that was stored last, µs
 	begun     bool        // the next entry is the first of the log
 	tables    []tableMark // set by the entry that Add gets next
 	open      *block      // nil = nothing has come since it was cut
@@ -145,7 +146,9 @@ func (s *Store) Add(in *engine.Input, frames [][]byte) {
 	}
 	s.last = max(s.last, in.Index)
 	s.open.tables = append(s.open.tables, tables...)
-	if s.open.add(in, frames); s.open.full() {
+	leapt := s.now != 0 && in.Time-s.now > s.fileTime() // the write applies retention
+	s.now = in.Time
+	if s.open.add(in, frames); s.open.full() || leapt {
 		s.cut()
 	}
 	for len(s.pending) > maxPending && s.stalled == nil && !s.closed {

@@ -44,6 +44,7 @@ func (s *Store) load() error {
 	s.sortSegments()
 	s.linkBlocks(known)
 	s.reindex()
+	_, s.now = s.view().End()
 	for _, a := range s.manifest.absent {
 		s.last = max(s.last, a.UpTo)
 	}

@@ -41,24 +41,29 @@ func (s *Store) room() (size, most int64) {
 	return size, most
 }
 
-// gradual is how many files may go for each new one because of their age or of the free space: neither a clock that
-// jumps nor a disk that is full for a moment may end history.
-const gradual = 2
+// Neither a wrong date nor a disk that is full for a moment may end history. So only gradual files go for each new one
+// because free space is short, or because they are suddenly more than plausibleOverdue beyond retention.
+const (
+	gradual          = 2
+	plausibleOverdue = 7 * 24 * time.Hour
+)
 
-// makeRoom applies retention as of a log time. The caller holds s.disk.
+// makeRoom applies retention as of a log time, after a new file was added. The caller holds s.disk.
 func (s *Store) makeRoom(now int64) {
 	for removed := 0; len(s.segments) > 1; removed++ {
 		size, most := s.room()
 		if s.active != nil {
 			size -= s.active.size
 		}
-		old, large := now-s.segments[0].to > s.opt.Keep.Microseconds(), most > 0 && size > most
+		overdue := now - s.segments[0].to - s.opt.Keep.Microseconds()
+		old, large := overdue > 0, most > 0 && size > most
 		switch {
-		case large && s.opt.MaxBytes > 0, removed < gradual && (old || large):
-			s.dropOldest("")
+		case large && s.opt.MaxBytes > 0, old && overdue <= plausibleOverdue.Microseconds():
+		case removed < gradual && (old || large):
 		default:
 			return
 		}
+		s.dropOldest("")
 	}
 }
 
