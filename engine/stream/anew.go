@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"slices"
+	"strings"
 
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
@@ -124,6 +125,7 @@ func (o *anew) take(sc *scanOp, c *chunk, r int, first bool) bool {
 }
 
 func (o *anew) apply(en *Entry) (*Result, error) {
+	o.bind(en)
 	o.settle()
 	p := o.p
 	late, out := p.count.Late, p.count.RowsOut
@@ -139,6 +141,7 @@ func (o *anew) apply(en *Entry) (*Result, error) {
 	p.sink.finish(res)
 	p.count.RowsOut = out + uint64(len(p.sink.ids))
 	o.see()
+	o.markDue()
 	return res, err
 }
 
@@ -241,7 +244,8 @@ func (o *anew) see() {
 	h, n := o.p.horizon(), len(o.seen)
 	came, _ := o.rows()
 	many := int64(max(MaxAnew/16, len(o.settled)/256)) // a large state is not written often
-	if h.High == math.MaxInt64 || n > 0 && h.High < o.seen[n-1].high+h.Lateness/16 && came < o.seen[n-1].rows+many {
+	recent := n > 0 && o.seen[n-1].high != dueToSettle && h.High < o.seen[n-1].high+h.Lateness/16
+	if h.High == math.MaxInt64 || recent && came < o.seen[n-1].rows+many {
 		return
 	}
 	x := certified{high: h.High, rows: came, wm: o.p.wm, age: o.p.age}
@@ -257,10 +261,39 @@ func (o *anew) see() {
 	o.seen = append(o.seen, x)
 }
 
+// dueToSettle replaces certified.high once no row before that point can be revised.
+const dueToSettle = math.MaxInt64
+
+func (o *anew) marksDue() bool { return o.p.opt.Current == nil || *o.p.opt.Current >= 3 }
+
+func (o *anew) expired(x certified) bool {
+	h := o.p.horizon()
+	return x.high == dueToSettle || x.high+h.Lateness <= h.Low
+}
+
+// markDue records what the next entry settles. The horizon is not in snapshots, so below feature level 3, where the
+// next entry consults it, a restored pipeline settles one entry later than its replicas.
+func (o *anew) markDue() {
+	for i := 0; o.marksDue() && i < len(o.seen) && o.expired(o.seen[i]); i++ {
+		o.seen[i].high = dueToSettle
+	}
+}
+
+// bind connects the scans to their sources before settle needs them; a restored pipeline has not seen them yet.
+func (o *anew) bind(en *Entry) {
+	for _, s := range en.Sources {
+		for _, sc := range o.p.scans {
+			if strings.EqualFold(sc.node.Table, s.Name) {
+				sc.table = s.Low
+			}
+		}
+	}
+}
+
 // settle runs the rows that are not revised any more for the last time; when there are too many rows, also some others.
 func (o *anew) settle() {
-	h, n := o.p.horizon(), 0
-	for n < len(o.seen) && o.seen[n].high+h.Lateness <= h.Low {
+	n := 0
+	for n < len(o.seen) && (o.seen[n].high == dueToSettle || !o.marksDue() && o.expired(o.seen[n])) {
 		n++
 	}
 	if o.crowded() {
