@@ -14,34 +14,49 @@ import (
 	"signalbox/engine"
 )
 
-// firstRelease is the commit whose programs and data every later version keeps working with.
-const firstRelease = "bc293aef36b8104976ddbccbda2599fed6e54f06"
+// release is a commit whose programs and data every later version keeps working with.
+type release struct {
+	commit string
+	level  int
+}
 
-// released builds programs of the first release from the history of this repository.
-func released(t *testing.T, names ...string) (dir string) {
+var releases = []release{
+	{"bc293aef36b8104976ddbccbda2599fed6e54f06", 1},
+	{"fea80721b307e62dcb4f1b25345df4961a83ee17", 2},
+}
+
+// released builds programs of a release from the history of this repository.
+func released(t *testing.T, commit string, names ...string) (dir string) {
 	t.Helper()
 	src, dir := t.TempDir(), t.TempDir()
-	unpack := exec.Command("sh", "-c", `git -C "$(git rev-parse --show-toplevel)" archive "$1" | tar x -C "$2"`, "sh", firstRelease, src)
+	unpack := exec.Command("sh", "-c", `git -C "$(git rev-parse --show-toplevel)" archive "$1" | tar x -C "$2"`, "sh", commit, src)
 	if out, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("the first release is not in the history of this clone (git fetch --unshallow gets it): %v\n%s", err, out)
+		t.Fatalf("release %.7s is not in the history of this clone (git fetch --unshallow gets it): %v\n%s", commit, err, out)
 	}
 	for _, name := range names {
 		build := exec.Command("nice", "go", "build", "-trimpath", "-ldflags=-s -w", "-o", filepath.Join(dir, name), "./cmd/"+name)
 		build.Dir = src
 		build.Env = append(build.Environ(), "CGO_ENABLED=0")
 		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("build %s of the first release: %v\n%s", name, err, out)
+			t.Fatalf("build %s of %.7s: %v\n%s", name, commit, err, out)
 		}
 	}
 	return dir
 }
 
-// TestUpgrade takes three nodes and two agents from the first release to this one, under load and with alerts: one node after the other, and
+// TestUpgrade takes three nodes and two agents from each release to this one, under load and with alerts: one node after the other, and
 // one of them back while that is possible. Nothing is lost, counted twice or answered in another way, and no alert is sent again.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
+	for _, from := range releases {
+		t.Run(from.commit[:7], func(t *testing.T) { upgrade(t, from) })
+	}
+}
+
+func upgrade(t *testing.T, from release) {
+	t.Parallel()
 	p := &pipeline{broker: devservices.Mosquitto(t), cluster: newCluster(t, coreNodes)}
-	p.older = released(t, "signalbox-core", "signalbox-edge")
+	p.older = released(t, from.commit, "signalbox-core", "signalbox-edge")
 	p.startOn(t, often)
 	end := p.beginWith(t, 20261223, 60)
 	p.untilApplied(1500)
@@ -60,7 +75,7 @@ func TestUpgrade(t *testing.T) {
 		dir  string
 	}{{0, today}, {1, today}, {0, p.older}, {0, today}} {
 		use(p.cores[step.core], step.dir)
-		p.atLevel(t, engine.FirstLevel)
+		p.atLevel(t, from.level)
 		if step.dir == today { // what it writes, the others read
 			mustRun(t, "signalbox", "cluster", "transfer", "--core", p.urls(), fmt.Sprintf("core%d", step.core+1))
 			p.untilApplied(600)
