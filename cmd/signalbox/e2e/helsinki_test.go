@@ -37,15 +37,16 @@ func repository(t testing.TB) string {
 }
 
 // recordings returns the folder of the Helsinki recordings.
-func recordings(t testing.TB) string {
+func recordings(t *testing.T) string {
 	t.Helper()
 	data := os.Getenv("SIGNALBOX_DATA")
 	if data == "" {
 		data = filepath.Join(repository(t), "..", "shared", "data")
 	}
 	dir := filepath.Join(data, "hsl")
-	_, err := os.Stat(dir)
-	devservices.Require(t, "the folder of recordings (SIGNALBOX_DATA)", err)
+	if _, err := os.Stat(dir); err != nil {
+		notTested(t, "the HSL recordings are not in this repository: set SIGNALBOX_DATA as in CONTRIBUTING.md (%v)", err)
+	}
 	return dir
 }
 
