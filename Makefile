@@ -20,8 +20,11 @@ E2E     := ./cmd/signalbox/e2e
 ALONE   := modernc.org compress image regexp
 # Lint and tests compile as make build does: what it has compiled is there for them.
 ALIKE   := CGO_ENABLED=0 GOFLAGS='-trimpath -buildvcs=false'
+# testreport collects the skipped tests of all stages, for the summary at the end of make test.
+SKIPPED := $(BIN)/skipped-tests.txt
+REPORT  := $(BIN)/testreport $(SKIPPED)
 # Vet is part of lint.
-TESTS   := $(GO) test -vet=off -timeout 30m -toolexec 'nice -n 19'
+TESTS   := $(REPORT) $(GO) test -json -vet=off -timeout 30m -toolexec 'nice -n 19'
 DETECT  := GOGC=300 GOFLAGS=-trimpath GORACE='atexit_sleep_ms=100 suppressions="$(CURDIR)/.ci/races.txt"' $(TESTS) -race -short $(ALONE:%=-gcflags=%/...=-race=false)
 IDLE    := GOGC=300 $(ALIKE) nice -n 19
 # The packages of the first list without those of the second.
@@ -49,7 +52,7 @@ install-files:
 	for u in deploy/systemd/*.service; do sed 's|/usr/bin/signalbox|$(PREFIX)/bin/signalbox|; s|/usr/share/|$(PREFIX)/share/|' $$u >$(UNITS)/$${u##*/} || exit 1; done
 	rm -rf $(SHARE)
 	install -d $(SHARE)/deploy
-	cp -R README.md LICENSE docs $(SHARE)
+	cp -R README.md CHANGELOG.md CONTRIBUTING.md LICENSE docs $(SHARE)
 	cp -R deploy/bus deploy/flume deploy/freezers deploy/helsinki deploy/prometheus $(SHARE)/deploy
 	rm $(SHARE)/deploy/bus/bus.go
 	chmod -R u=rwX,go=rX $(SHARE) $(UNITS)/signalbox*.service
@@ -57,13 +60,18 @@ install-files:
 release: ## packages, archives, images and checksums in dist/: make release VERSION=0.1.0
 	@deploy/package/release.sh '$(VERSION)'
 
-demo: build ## three core nodes, agents, buses and a live page; ctrl-C stops it
+demo: build ## three core nodes, agents, buses and the web UI; ctrl-C stops it
 	@$(BIN)/signalbox demo $(ARGS)
 
 test: deps build ## install what the tests need and run everything
-	@$(MAKE) --no-print-directory -j$(JOBS) -o build e2e race lint unit cross
+	@rm -f $(SKIPPED)
+	@$(MAKE) --no-print-directory -j$(JOBS) -o build e2e race lint unit cross; status=$$?; $(REPORT); exit $$status
 
-deps: ## install the servers that the tests talk to
+test unit race e2e: $(BIN)/testreport
+$(BIN)/testreport: deploy/dev/internal/testreport/main.go
+	@$(ALIKE) $(GO) build -o $@ ./$(<D)
+
+deps: ## install the servers and clients that the tests use
 	@bash deploy/dev/install.sh
 
 lint: ## formatting, vet and staticcheck
@@ -83,7 +91,7 @@ race: ## the packages that share memory, under the race detector
 e2e: build ## real processes: cores, agents, mosquitto, Cassandra, Chromium
 	SIGNALBOX_BIN=$(CURDIR)/$(BIN) $(ALIKE) $(TESTS) -count=1 -parallel 2 -v $(E2E)
 
-cross: ## the agent for the machines it runs on
+cross: ## cross-compile the agent for ARM
 	GOOS=linux GOARCH=arm64 $(IDLE) $(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/arm64/signalbox-edge ./cmd/signalbox-edge
 	GOOS=linux GOARCH=arm GOARM=7 $(IDLE) $(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/armv7/signalbox-edge ./cmd/signalbox-edge
 
