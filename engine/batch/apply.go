@@ -17,16 +17,25 @@ func (x *run) apply(n *plan.Join, left *column.Batch) *column.Batch {
 	if left.Len == 0 {
 		return column.NewBatch(n.Out, 0)
 	}
-	below := 0
-	right := x.hold(n.Right, &below)
+	c := &correlation{params: n.Params}
+	right := x.hold(c, n.Right, nil)
 	around := make([]*column.Column, len(n.Params))
 	for i, p := range n.Params {
 		around[i] = left.Cols[p.Column]
 	}
 	groups := x.groupRows(around, left.Len)
-	if len(groups)*below > MaxNested {
+	reads := len(groups) * c.shared
+	matches := make([][][]int32, len(c.lookups)) // by lookup and group
+	for i, l := range c.lookups {
+		keys, _ := x.eval(left, l.outer)
+		for _, rows := range groups {
+			found := l.matches(keys, rows[0])
+			matches[i], reads = append(matches[i], found), reads+len(found)
+		}
+	}
+	if reads > MaxNested {
 		check(&expr.Error{Phase: expr.Runtime, Condition: "QUERY_TOO_LARGE", SQLState: "54000",
-			Message: fmt.Sprintf("a sub-query is computed anew for %d rows and reads %d rows each time, more than %d in all; compare with = so that it becomes a join, or filter first", len(groups), below, MaxNested)})
+			Message: fmt.Sprintf("a sub-query is computed anew for %d rows and reads %d rows each time, more than %d in all; compare with = so that it becomes a join, or filter first", len(groups), reads/len(groups), MaxNested)})
 	}
 	outs := make([]*column.Batch, len(groups))
 	total := 0
@@ -36,6 +45,9 @@ func (x *run) apply(n *plan.Join, left *column.Batch) *column.Batch {
 			values[k] = c.Datum(int(rows[0]))
 		}
 		before := x.guard.bytes
+		for k, l := range c.lookups {
+			l.step.Rows = x.take(l.rows, matches[k][i])
+		}
 		in := x.node(plan.WithOuter(right, n.Params, values))
 		outs[i] = x.joinRows(n, take(left, rows), in)
 		x.guard.now(before, outs[i])
@@ -47,7 +59,10 @@ func (x *run) apply(n *plan.Join, left *column.Batch) *column.Batch {
 
 // groupRows lists the rows of each distinct key, in the order of their first rows.
 func (x *run) groupRows(cols []*column.Column, n int) [][]int32 {
-	g := x.grouper()
+	return x.grouper().group(cols, n)
+}
+
+func (g *grouper) group(cols []*column.Column, n int) [][]int32 {
 	var out [][]int32
 	for i := range n {
 		id := int(g.id(cols, i))
@@ -57,17 +72,4 @@ func (x *run) groupRows(cols []*column.Column, n int) [][]int32 {
 		out[id] = append(out[id], int32(i))
 	}
 	return out
-}
-
-// hold computes what does not depend on the row around once and counts its rows.
-func (x *run) hold(n plan.Node, rows *int) plan.Node {
-	if !plan.DependsOnOuter(n) {
-		out := x.node(n)
-		*rows += out.Len
-		return &plan.StepRows{Out: out.Schema, Rows: out}
-	}
-	if _, recursive := n.(*plan.Recursive); recursive {
-		return n // parts of a step cannot be computed outside of it
-	}
-	return plan.Rebuilt(n, func(in plan.Node) plan.Node { return x.hold(in, rows) }, func(e expr.Expr) expr.Expr { return e })
 }

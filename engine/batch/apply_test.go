@@ -2,6 +2,7 @@ package batch_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -40,4 +41,25 @@ func TestRecursionEnds(t *testing.T) {
 	if _, err := tables.run(double, batch.Options{Strict: true, MaxRows: 1000}); !errors.As(err, &e) || e.Condition != "QUERY_TOO_LARGE" {
 		t.Fatal(err)
 	}
+}
+
+// A correlated equality is looked up by key. Written as two inequalities it is not, which is the reference.
+func TestLateralLookup(t *testing.T) {
+	tables := hardTables(t)
+	sum := func(devices, rows int, match, tail string) int64 {
+		t.Helper()
+		b, err := tables.run(fmt.Sprintf(`SELECT sum(coalesce(x.v, -1) * (d.id + 1)) FROM range(%d) d LEFT JOIN LATERAL (
+			SELECT v FROM (SELECT nullif(id %% %d, 3) k, id v FROM range(%d) LIMIT 1000000) WHERE %s %s) x ON true`,
+			devices, devices-1, rows, match, tail), batch.Options{Strict: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b.Cols[0].I64[0]
+	}
+	for _, tail := range []string{"ORDER BY v DESC LIMIT 1", "AND v < 90 ORDER BY v LIMIT 2 OFFSET 1", "AND v > d.id * 9 LIMIT 3"} {
+		if got, want := sum(20, 300, "k = d.id", tail), sum(20, 300, "k >= d.id AND k <= d.id", tail); got != want {
+			t.Errorf("%s: got %d, want %d", tail, got, want)
+		}
+	}
+	sum(2000, 30_000, "k = d.id", "ORDER BY v DESC LIMIT 1") // beyond MaxNested without the lookup
 }

@@ -1,0 +1,158 @@
+package batch
+
+import (
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+)
+
+// correlation is the right side of a lateral join, prepared so that each outer row reads only the rows of its key.
+type correlation struct {
+	params  []plan.Param
+	lookups []*lookup
+	shared  int // rows that are read for every outer row
+}
+
+// lookup indexes the input of a filter by the expressions that the filter compares with the outer row.
+// The filter still runs, so the index only has to return a superset of the matches.
+type lookup struct {
+	inner, outer []expr.Expr
+	step         *plan.StepRows // takes the place of the input
+	rows         *column.Batch
+	keys         *grouper
+	byKey        [][]int32
+}
+
+// hold computes what does not depend on the outer row once. Above are the operators over n, the nearest last.
+func (x *run) hold(c *correlation, n plan.Node, above []plan.Node) plan.Node {
+	if !plan.DependsOnOuter(n) {
+		out := x.node(n)
+		c.shared += out.Len
+		return &plan.StepRows{Out: out.Schema, Rows: out}
+	}
+	switch n := n.(type) {
+	case *plan.Recursive:
+		return n // parts of a step cannot be computed outside of it
+	case *plan.Filter:
+		if step := x.index(c, n, above); step != nil {
+			return &plan.Filter{Input: step, Cond: n.Cond}
+		}
+	}
+	above = append(slices.Clip(above), n)
+	same := func(e expr.Expr) expr.Expr { return e }
+	return plan.Rebuilt(n, func(in plan.Node) plan.Node { return x.hold(c, in, above) }, same)
+}
+
+// index adds a lookup for a filter and returns its new input; nil = the filter has no equality to look up.
+func (x *run) index(c *correlation, f *plan.Filter, above []plan.Node) *plan.StepRows {
+	if plan.DependsOnOuter(f.Input) {
+		return nil
+	}
+	l, input, onlyKeys := &lookup{keys: x.grouper()}, f.Input, true
+	var local []expr.Expr
+	for _, cond := range plan.SplitAnd(f.Cond) {
+		if !plan.HoldsOuter(cond) {
+			local = append(local, cond)
+		} else if !l.addKey(cond, c.params) {
+			onlyKeys = false
+		}
+	}
+	if len(l.inner) == 0 {
+		return nil
+	}
+	// A local condition that can fail must not see the rows of keys that nobody asks for.
+	onlyKeys = onlyKeys && !slices.ContainsFunc(local, mayFail)
+	if local = slices.DeleteFunc(local, mayFail); len(local) > 0 {
+		input = &plan.Filter{Input: input, Cond: plan.JoinAnd(local)}
+	}
+	if order, n := topAbove(above); order != nil && onlyKeys && x.parts(input) != nil {
+		l.rows = x.topPerKey(input, l.inner, order, n)
+	} else {
+		l.rows = x.node(input)
+	}
+	cols, _ := x.eval(l.rows, l.inner)
+	x.guard.hold(4 * int64(l.rows.Len))
+	l.byKey = l.keys.group(cols, l.rows.Len)
+	l.step = &plan.StepRows{Out: l.rows.Schema}
+	c.lookups = append(c.lookups, l)
+	return l.step
+}
+
+func mayFail(e expr.Expr) bool { return !expr.CannotFail(e) }
+
+// addKey accepts the condition column = outer column.
+func (l *lookup) addKey(cond expr.Expr, params []plan.Param) bool {
+	op, args := expr.OperatorOf(cond)
+	if op != "=" {
+		return false
+	}
+	for i, inner := range args {
+		at := slices.IndexFunc(params, func(p plan.Param) bool { return p.Var == args[1-i] })
+		if _, plain := expr.ColumnOrdinal(inner); plain && at >= 0 && inner.Type().Equal(params[at].Var.Type()) {
+			l.inner = append(l.inner, inner)
+			l.outer = append(l.outer, expr.NewColumn(params[at].Column, "", inner.Type()))
+			return true
+		}
+	}
+	return false
+}
+
+// matches returns the rows with the key of an outer row.
+func (l *lookup) matches(outer []*column.Column, row int32) []int32 {
+	if id := l.keys.find(outer, int(row)); id >= 0 {
+		return l.byKey[id]
+	}
+	return []int32{}
+}
+
+// topAbove recognizes ORDER BY columns LIMIT n directly above a filter.
+func topAbove(above []plan.Node) (order *plan.Sort, n int) {
+	for _, node := range slices.Backward(above) {
+		switch node := node.(type) {
+		case *plan.Sort:
+			keys := sortExprs(node.Keys)
+			if order != nil || slices.ContainsFunc(keys, mayFail) || slices.ContainsFunc(keys, plan.HoldsOuter) {
+				return nil, 0
+			}
+			order = node
+			continue
+		case *plan.Project:
+			if order != nil {
+				continue
+			}
+		case *plan.Limit:
+			if most := node.N + max(0, node.Offset); node.N >= 0 && most <= maxTop {
+				return order, int(most)
+			}
+		}
+		break
+	}
+	return nil, 0
+}
+
+// topPerKey reads a table part by part and keeps the first n rows of each key, so memory does not grow with history.
+func (x *run) topPerKey(input plan.Node, keys []expr.Expr, order *plan.Sort, n int) *column.Batch {
+	best, held := column.NewBatch(input.Schema(), 0), int64(0)
+	x.each(x.parts(input), Order{}, func(part *column.Batch) bool {
+		all := &column.Batch{Schema: best.Schema}
+		if best.Len > 0 {
+			x.extend(all, best)
+		}
+		x.extend(all, part)
+		keyCols, _ := x.eval(all, keys)
+		orderCols, _ := x.eval(all, sortExprs(order.Keys))
+		keep := []int32{}
+		for _, rows := range x.groupRows(keyCols, all.Len) {
+			x.sortRows(rows, order.Keys, orderCols)
+			keep = append(keep, rows[:min(n, len(rows))]...)
+		}
+		best = take(all, keep)
+		x.bound(best.Len)
+		size := x.guard.batchBytes(best)
+		x.kept, held = size-held, size
+		return true
+	})
+	return best
+}
