@@ -18,6 +18,7 @@ type Pool struct {
 
 	mu    sync.Mutex
 	held  int64
+	kept  *keptResults
 	often bool // garbage is collected more often
 }
 
@@ -39,12 +40,17 @@ func (s *Share) Hold(bytes int64) error {
 	switch {
 	case bytes <= Small || !more:
 		return nil
-	case all > p.Max:
-		return errcode.Errorf(errcode.Unavailable, "%w: the queries of this node hold more than %d MiB together (twice query_bytes); try again, or ask another node", ErrFull, p.Max>>20)
+	case all > p.Max && !p.makeRoom():
+		return p.errFull()
 	case p.Watch != nil:
 		return p.Watch.Admit(Query)
 	}
 	return nil
+}
+
+func (p *Pool) errFull() error {
+	return errcode.Errorf(errcode.Unavailable, "%w: the queries of this node hold more than %d MiB together "+
+		"(twice query_bytes); try again, or ask another node", ErrFull, p.Max>>20)
 }
 
 // Tidy has garbage collected more often, while something else than a query reads much, until the returned function is called.
@@ -56,6 +62,7 @@ func (p *Pool) Tidy() (end func()) {
 
 // Release gives everything back.
 func (s *Share) Release() {
+	s.pool.forget(s)
 	s.pool.change(-s.held)
 	s.held = 0
 }

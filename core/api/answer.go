@@ -1,0 +1,27 @@
+package api
+
+import "signalbox/engine/batch"
+
+// SmallAnswer is the size in bytes up to which one result per connection is delivered although the pool is full.
+const SmallAnswer = 256 << 10
+
+// Keep frees the query slot and charges the rows to the memory pool until Close. Call it once, before the rows are
+// sent. Only says that the connection holds no other result. See memory.Share.Keep for evict.
+func (a *Answer) Keep(only bool, evict func()) error {
+	a.Wait()
+	if a.share == nil {
+		return nil
+	}
+	bytes := batch.Bytes(a.Rows)
+	if err := a.share.Keep(bytes, evict); err != nil && (!only || bytes > SmallAnswer) {
+		return err
+	}
+	return nil
+}
+
+// Touch notes that the client is still reading.
+func (a *Answer) Touch() {
+	if a.share != nil {
+		a.share.Touch()
+	}
+}
