@@ -41,6 +41,10 @@ func (l QueryLimits) options() batch.Options {
 type Dialect struct {
 	Parse  func(text string) (*sql.Query, error) // gives a new tree each time
 	Tables []SystemTable                         // that are there for this question only
+	// Semantics gives functions and operators their meaning in a query that starts at now, in µs. nil = Spark's.
+	Semantics func(now int64) analyze.Dialect
+	// Interrupt is polled while the query is planned; its error ends the query. May be nil.
+	Interrupt func() error
 }
 
 // SystemTable is a table that the engine's owner knows beside the catalog (agents$…).
@@ -94,7 +98,7 @@ func (e *Engine) PrepareIn(d Dialect, text string) (*Prepared, error) {
 		}
 		*c.asked = nil
 	}
-	q, err := planText(text, c, 0)
+	q, err := planText(text, d, c, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -109,25 +113,30 @@ func (e *Engine) readable(d Dialect) readable {
 	return readable{e: e, cat: e.cat, parse: d.Parse, system: slices.Concat(e.opt.System, d.Tables), asked: new([]string)}
 }
 
-func planText(text string, c readable, now int64) (*plan.Query, error) {
+func planText(text string, d Dialect, c readable, now int64) (*plan.Query, error) {
 	q, err := c.parse(text)
 	if err != nil {
 		return nil, err
 	}
-	return analyze.Query(q, c, analyze.Options{Now: now, Text: text})
+	var semantics analyze.Dialect
+	if d.Semantics != nil {
+		semantics = d.Semantics(now)
+	}
+	return analyze.AdHoc(q, c, analyze.Options{Now: now, Text: text}, semantics, d.Interrupt)
 }
 
 // View is what a query reads, as it was at one entry.
 type View struct {
-	text   string
-	now    int64
-	cat    readable
-	index  uint64
-	names  []string
-	tables []viewTable            // of names
-	parts  map[string]batch.Parts // of streams
-	query  *plan.Query            // once it runs
-	held   *heldState
+	text    string
+	dialect Dialect
+	now     int64
+	cat     readable
+	index   uint64
+	names   []string
+	tables  []viewTable            // of names
+	parts   map[string]batch.Parts // of streams
+	query   *plan.Query            // once it runs
+	held    *heldState
 
 	interrupt func() error // once it runs
 }
@@ -148,7 +157,8 @@ func (e *Engine) View(p *Prepared) (*View, error) {
 	if err := e.room(); err != nil {
 		return nil, err
 	}
-	v := &View{text: p.text, now: e.now(), index: e.last, names: p.names, parts: map[string]batch.Parts{}, held: &heldState{lock: &e.mu}, cat: e.readable(p.dialect)}
+	v := &View{text: p.text, dialect: p.dialect, now: e.now(), index: e.last, names: p.names,
+		parts: map[string]batch.Parts{}, held: &heldState{lock: &e.mu}, cat: e.readable(p.dialect)}
 	for _, name := range p.names {
 		t := v.cat.find(name)
 		if t == nil {
@@ -199,7 +209,7 @@ func (v *View) prepare(l QueryLimits) (batch.Source, batch.Options, error) {
 	opt := l.options()
 	v.interrupt = opt.Interrupt
 	var err error
-	if v.query, err = planText(v.text, v.cat, v.now); err != nil {
+	if v.query, err = planText(v.text, v.dialect, v.cat, v.now); err != nil {
 		return nil, opt, err
 	}
 	rows := make([]*column.Batch, len(v.tables))

@@ -22,7 +22,7 @@ import (
 // for the capture of what the query reads. The query ends with the cause of ctx when that is over.
 func (m *Machine) Query(ctx context.Context, sql string, limits engine.QueryLimits) (rows *column.Batch, index uint64, err error) {
 	defer panics.From(ctx).Recover("a query", &err)
-	v, index, err := m.prepare(limits.Dialect, sql)
+	v, index, err := m.prepare(until(ctx, limits).Dialect, sql)
 	if err != nil {
 		return nil, index, err
 	}
@@ -34,7 +34,7 @@ func (m *Machine) Query(ctx context.Context, sql string, limits engine.QueryLimi
 // Each is Query for who needs the rows one after the other.
 func (m *Machine) Each(ctx context.Context, sql string, limits engine.QueryLimits, use func(*column.Batch) error) (err error) {
 	defer panics.From(ctx).Recover("a query", &err)
-	v, _, err := m.prepare(limits.Dialect, sql)
+	v, _, err := m.prepare(until(ctx, limits).Dialect, sql)
 	if err != nil {
 		return err
 	}
@@ -50,6 +50,7 @@ func until(ctx context.Context, limits engine.QueryLimits) engine.QueryLimits {
 		}
 		return nil
 	}
+	limits.Dialect.Interrupt = limits.Interrupt
 	return limits
 }
 

@@ -16,8 +16,7 @@ func (b *binder) bindAll(es []sql.Expr) []expr.Expr {
 	return lists.Map(es, b.bind)
 }
 
-// bind returns the typed expression of e.
-func (b *binder) bind(e sql.Expr) expr.Expr {
+func (b *binder) bindNode(e sql.Expr) expr.Expr {
 	if c, ok := e.(*sql.Call); ok {
 		if x, ok := b.calls[c]; ok {
 			return x
@@ -76,12 +75,12 @@ func (b *binder) operator(e sql.Expr) expr.Expr {
 	switch e := e.(type) {
 	case *sql.Unary:
 		if e.Op == "+" || e.Op == "-" {
-			return call(pos, map[string]string{"+": "positive", "-": "negative"}[e.Op], args...)
+			return b.call(pos, map[string]string{"+": "positive", "-": "negative"}[e.Op], args...)
 		}
-		return call(pos, e.Op, args...)
+		return b.call(pos, e.Op, args...)
 	case *sql.Binary:
 		b.checkNull(e)
-		return call(pos, e.Op, args...)
+		return b.call(pos, e.Op, args...)
 	case *sql.IsNull:
 		if e.Not {
 			return call(pos, "isnotnull", args...)
@@ -90,11 +89,11 @@ func (b *binder) operator(e sql.Expr) expr.Expr {
 	case *sql.IsBool:
 		return isBool(e, args[0])
 	case *sql.IsDistinct:
-		return negate(pos, call(pos, "<=>", args...), !e.Not)
+		return negate(pos, b.call(pos, "<=>", args...), !e.Not)
 	case *sql.Between:
-		return between(e, args)
+		return b.between(e, args)
 	case *sql.InList:
-		return negate(pos, call(pos, "in", args...), e.Not)
+		return negate(pos, b.call(pos, "in", args...), e.Not)
 	case *sql.Row:
 		return namedStruct(pos, e.Items, args)
 	case *sql.Subscript:
@@ -128,14 +127,14 @@ func (b *binder) caseWhen(e *sql.Case) expr.Expr {
 	for _, w := range e.Whens {
 		cond := b.bind(w.Cond)
 		if operand != nil {
-			cond = call(w.Cond.Position(), "=", operand, cond)
+			cond = b.call(w.Cond.Position(), "=", operand, cond)
 		}
 		args = append(args, cond, b.bind(w.Then))
 	}
 	if e.Else != nil {
 		args = append(args, b.bind(e.Else))
 	}
-	return call(e.Pos, "case", args...)
+	return b.call(e.Pos, "case", args...)
 }
 
 func (b *binder) like(e *sql.Like) expr.Expr {
@@ -147,7 +146,7 @@ func (b *binder) like(e *sql.Like) expr.Expr {
 		if e.Escape != "" {
 			one = append(one, expr.NewLiteral(column.Of(column.String), column.Str(e.Escape)))
 		}
-		x := call(e.Pos, e.Op, one...)
+		x := b.call(e.Pos, e.Op, one...)
 		// NOT LIKE ALL (p, q) means: no pattern matches; NOT LIKE ANY: some pattern does not.
 		x = negate(e.Pos, x, e.Not)
 		if i == 0 {
@@ -252,7 +251,7 @@ func (b *binder) function(e *sql.Call) expr.Expr {
 
 // scalar binds a plain function.
 func (b *binder) scalar(e *sql.Call) expr.Expr {
-	if !expr.Exists(e.Name) {
+	if !b.a.hasFunction(e.Name) {
 		panic(b.unknownFunction(e))
 	}
 	if e.Name == "isnull" && len(e.Args) == 2 {
@@ -262,7 +261,7 @@ func (b *binder) scalar(e *sql.Call) expr.Expr {
 	for i, arg := range e.Args {
 		args[i] = b.argument(e, args[:i], arg)
 	}
-	return call(e.Pos, e.Name, args...)
+	return b.call(e.Pos, e.Name, args...)
 }
 
 func (b *binder) argument(e *sql.Call, before []expr.Expr, arg sql.Expr) expr.Expr {

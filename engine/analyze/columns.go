@@ -39,6 +39,9 @@ func (b *binder) ident(e *sql.Ident) expr.Expr {
 	if x, ok := b.scope.row.find(e); ok {
 		return x
 	}
+	if x, ok := b.wholeRow(e); ok {
+		return x
+	}
 	name := strings.Join(e.Parts, ".")
 	if low := strings.ToLower(name); low == "current_timestamp" || low == "current_date" || low == "localtimestamp" { // Spark lets them stand without parentheses
 		return b.now(e.Pos, low)

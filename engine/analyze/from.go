@@ -127,6 +127,7 @@ func (a *analyzer) values(v *sql.Values, sc scope) *rel {
 		}
 		rows = append(rows, b.bindAll(row))
 	}
+	a.unifyRows(v.Pos, rows)
 	n := &plan.Values{Out: &column.Schema{Time: -1}}
 	for c := range rows[0] {
 		types := lists.Map(rows, func(row []expr.Expr) column.Type { return row[c].Type() })

@@ -86,9 +86,9 @@ func isBool(e *sql.IsBool, x expr.Expr) expr.Expr {
 	return negate(e.Pos, call(e.Pos, "<=>", x, expr.NewLiteral(boolType(), column.Bool(e.Value == "true"))), e.Not)
 }
 
-func between(e *sql.Between, args []expr.Expr) expr.Expr {
-	lo := call(e.Pos, ">=", args[0], args[1])
-	hi := call(e.Pos, "<=", args[0], args[2])
+func (b *binder) between(e *sql.Between, args []expr.Expr) expr.Expr {
+	lo := b.call(e.Pos, ">=", args[0], args[1])
+	hi := b.call(e.Pos, "<=", args[0], args[2])
 	return negate(e.Pos, call(e.Pos, "and", lo, hi), e.Not)
 }
 

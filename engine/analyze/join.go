@@ -198,6 +198,8 @@ func (m *matcher) rest(pos sql.Pos, x expr.Expr) {
 
 // equal adds a pair of keys; the comparison's own coercion brings them to one type.
 func (m *matcher) equal(pos sql.Pos, l, r expr.Expr, nullSafe bool) {
+	sides := m.a.unify(pos, l, r)
+	l, r = sides[0], sides[1]
 	op := "="
 	if nullSafe {
 		op = "<=>"

@@ -97,6 +97,7 @@ func (a *analyzer) setOp(s *sql.SetOp, sc scope) *rel {
 	if left.width() != right.width() {
 		panic(fail(s.Pos, "NUM_COLUMNS_MISMATCH", "42826", "%s needs the same number of columns on both sides: the first has %d, the second %d", s.Kind, left.width(), right.width()))
 	}
+	left, right = a.unifySides(s.Pos, left, right)
 	types := make([]column.Type, left.width())
 	for i := range types {
 		t, ok := expr.CommonType(left.attrs[i].typ, right.attrs[i].typ)

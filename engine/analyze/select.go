@@ -23,7 +23,9 @@ func (a *analyzer) selectQuery(sel *sql.Select, order []sql.SortItem, sc scope) 
 	}
 	s := &selection{a: a, sel: sel, order: order, scope: sc}
 	s.b = &binder{a: a, scope: sc, rel: from, calls: map[*sql.Call]expr.Expr{}}
-	for _, step := range []func(){s.expandStars, s.where, s.telemetry, s.windows, s.aggregate, s.having, s.generators, s.analytics, s.qualify} {
+	steps := []func(){s.expandStars, s.where, s.telemetry, s.windows, s.aggregate, s.having, s.gapfill,
+		s.generators, s.analytics, s.qualify, s.setFunctions}
+	for _, step := range steps {
 		step()
 	}
 	return s.finish()

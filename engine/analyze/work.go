@@ -21,6 +21,8 @@ type analyzer struct {
 	spans     *spanPlan   // of the SELECT whose FROM is planned
 	notes     []string
 	nested    nested
+	dialect   Dialect      // nil = Spark's SQL
+	interrupt func() error // see AdHoc
 }
 
 // nested is the way back to the first step, for a query inside of another. Everything else calls only what stands below it.
@@ -74,6 +76,7 @@ func (a *analyzer) mark(n plan.Node, pos sql.Pos) {
 		a.positions = map[plan.Node]sql.Pos{}
 	}
 	a.positions[n] = pos
+	a.poll()
 	a.operators++
 	if a.operators > MaxOperators {
 		panic(fail(pos, "QUERY_TOO_LARGE", "54000", "the query needs more than %d operators; write it with fewer sub-queries", MaxOperators))

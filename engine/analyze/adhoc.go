@@ -1,0 +1,119 @@
+package analyze
+
+import (
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+)
+
+// Dialect replaces Spark's meaning of functions, operators and implicit casts in one ad hoc query.
+// Its errors are *expr.Error.
+type Dialect interface {
+	// Has reports whether Call knows a function that the engine does not.
+	Has(name string) bool
+	// Call takes the place of expr.Call for everything that the query spells out.
+	Call(name string, args ...expr.Expr) (expr.Expr, error)
+	// Unify prepares values that meet in one column or join key. Spark's widening follows.
+	Unify(values ...expr.Expr) ([]expr.Expr, error)
+}
+
+// AdHoc is Query for a statement of a client. The dialect may be nil, for Spark's SQL. Interrupt is polled during
+// planning, and its error ends it; it may be nil too.
+func AdHoc(q *sql.Query, cat Catalog, opt Options, d Dialect, interrupt func() error) (out *plan.Query, err error) {
+	a := begin(cat, opt)
+	a.dialect, a.interrupt = d, interrupt
+	defer func() {
+		switch p := recover().(type) {
+		case nil:
+		case interrupted:
+			out, err = nil, p.cause
+		default:
+			panic(p)
+		}
+	}()
+	err = try(func() { out = a.analyze(q) })
+	return out, err
+}
+
+// interrupted is no *expr.Error, so it passes the places that try another way after an error.
+type interrupted struct{ cause error }
+
+func (a *analyzer) poll() {
+	if a.interrupt == nil {
+		return
+	}
+	if err := a.interrupt(); err != nil {
+		panic(interrupted{err})
+	}
+}
+
+// maxExpanded bounds an expression of an interruptible query, in nodes. No text within sql.MaxQueryBytes spells out as many.
+const maxExpanded = 1 << 20
+
+// bind returns the typed expression of e. BETWEEN, CASE x and nullif use an operand twice, so nesting them doubles the
+// expression at each level. That is refused here, because the later passes over an expression cannot be interrupted.
+func (b *binder) bind(e sql.Expr) expr.Expr {
+	b.a.poll()
+	x := b.bindNode(e)
+	if _, chain := e.(*sql.Binary); b.a.interrupt != nil && !chain && expr.Nodes(x, maxExpanded) > maxExpanded {
+		panic(fail(e.Position(), "QUERY_TOO_LARGE", "54000",
+			"the expression expands to more than %d parts; compute its inner part in a sub-query", maxExpanded))
+	}
+	b.a.poll()
+	return x
+}
+
+// call binds a function or operator of the query in its dialect.
+func (b *binder) call(pos sql.Pos, name string, args ...expr.Expr) expr.Expr {
+	if b.a.dialect == nil {
+		return call(pos, name, args...)
+	}
+	return checked(pos)(b.a.dialect.Call(name, args...))
+}
+
+func (a *analyzer) hasFunction(name string) bool {
+	return expr.Exists(name) || a.dialect != nil && a.dialect.Has(name)
+}
+
+func (a *analyzer) unify(pos sql.Pos, values ...expr.Expr) []expr.Expr {
+	if a.dialect == nil {
+		return values
+	}
+	out, err := a.dialect.Unify(values...)
+	check(pos, err)
+	return out
+}
+
+// unifyRows unifies each column of the rows in place.
+func (a *analyzer) unifyRows(pos sql.Pos, rows [][]expr.Expr) {
+	values := make([]expr.Expr, len(rows))
+	for c := range rows[0] {
+		for i, row := range rows {
+			values[i] = row[c]
+		}
+		for i, x := range a.unify(pos, values...) {
+			rows[i][c] = x
+		}
+	}
+}
+
+// unifySides unifies the columns of the two sides of a set operation.
+func (a *analyzer) unifySides(pos sql.Pos, left, right *rel) (*rel, *rel) {
+	if a.dialect == nil {
+		return left, right
+	}
+	rows := [][]expr.Expr{left.columns(), right.columns()}
+	a.unifyRows(pos, rows)
+	retyped := func(r *rel, exprs []expr.Expr) *rel {
+		attrs, changed := r.with().attrs, false
+		for i, x := range exprs {
+			changed = changed || !attrs[i].typ.Equal(x.Type())
+			attrs[i].typ = x.Type()
+		}
+		if !changed {
+			return r
+		}
+		return r.project(exprs, attrs)
+	}
+	return retyped(left, rows[0]), retyped(right, rows[1])
+}

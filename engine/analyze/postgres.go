@@ -1,0 +1,165 @@
+package analyze
+
+import (
+	"slices"
+
+	"signalbox/engine/agg"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+)
+
+// What PostgreSQL and TimescaleDB do with whole rows. Only a query with a Dialect gets here.
+
+// wholeRow resolves the name of a table as a struct of its columns.
+func (b *binder) wholeRow(e *sql.Ident) (expr.Expr, bool) {
+	if b.a.dialect == nil || b.rel == nil || b.group != nil || len(e.Parts) != 1 {
+		return nil, false
+	}
+	var fields []expr.Expr
+	for i, at := range b.rel.attrs {
+		if at.table != "" && sameTable(at.table, e.Parts[0]) {
+			fields = append(fields, stringLiteral(at.name), expr.NewColumn(i+b.shift, at.name, at.typ))
+		}
+	}
+	if fields == nil {
+		return nil, false
+	}
+	return call(e.Pos, "named_struct", fields...), true
+}
+
+// Calls and windows that a Dialect writes into a query for the analyser. It must bind SetOf, Gapfill and GapfillRows.
+const (
+	// SetOf(array) returns a row for each element. Several in one select list advance together.
+	SetOf = "dialect.set_of"
+	// Gapfill(bucket, all buckets) is a grouping key that equals bucket. Missing buckets get a row of NULL aggregates.
+	Gapfill = "dialect.gapfill"
+	// GapfillRows(rows, all buckets) completes an array of structs whose first field is the bucket.
+	GapfillRows = "dialect.gapfill_rows"
+	// GapfillBucket() is the bucket of the current row.
+	GapfillBucket = "dialect.gapfill_bucket"
+	// GapfillBefore and GapfillAfter are windows from the current bucket to the start and to the end of its series.
+	GapfillBefore = "dialect.gapfill_before"
+	GapfillAfter  = "dialect.gapfill_after"
+)
+
+func callsNamed(name string, in []sql.Expr) (out []*sql.Call) {
+	for _, e := range in {
+		out = append(out, findCalls(e, func(c *sql.Call) bool { return c.Name == name })...)
+	}
+	return out
+}
+
+// setFunctions expands the set-returning functions of the select list. Shorter sets are padded with NULL.
+func (s *selection) setFunctions() {
+	if s.a.dialect == nil {
+		return
+	}
+	calls := callsNamed(SetOf, s.expressions())
+	if len(calls) == 0 {
+		return
+	}
+	var arrays []expr.Expr
+	var more []attr
+	for _, c := range calls {
+		x := s.b.bind(c.Args[0])
+		arrays, more = append(arrays, x), append(more, attr{typ: *x.Type().Elem, hidden: true})
+	}
+	pos, first := calls[0].Pos, s.b.rel.width()
+	n := &plan.Explode{Array: arrays[0]}
+	if len(arrays) > 1 {
+		n.Array, n.Inline = call(pos, "arrays_zip", arrays...), true
+	}
+	s.b.rel = s.a.exploded(s.b.rel, n, pos, more...)
+	for i, c := range calls {
+		s.b.calls[c] = s.b.rel.column(first + i)
+	}
+}
+
+// gapfill adds the missing buckets to each series of an aggregation. A series is one value of the other grouping keys.
+func (s *selection) gapfill() {
+	if s.a.dialect == nil {
+		return
+	}
+	calls := callsNamed(Gapfill, append(s.groupExprs(), s.expressions()...))
+	if len(calls) == 0 {
+		return
+	}
+	pos, bucket := calls[0].Pos, s.gapfillKey(calls)
+	var series []int
+	values := []int{bucket}
+	for i := range s.b.rel.attrs {
+		if i >= len(s.b.group.cols) {
+			values = append(values, i)
+		} else if i != bucket {
+			series = append(series, i)
+		}
+	}
+	all := (&binder{a: s.a, clause: "the range of time_bucket_gapfill"}).bind(calls[0].Args[1])
+	s.b.rel = s.b.fillSeries(pos, series, values, all)
+	for _, c := range callsNamed(GapfillBucket, s.expressions()) {
+		s.b.calls[c] = s.b.rel.column(bucket)
+	}
+	ref := func(at int) sql.Expr {
+		return &ordinalRef{Ident: &sql.Ident{Pos: pos, Parts: []string{"key"}}, at: at, late: true}
+	}
+	sel := *s.sel // the tree of a common table expression is planned once for each use
+	for _, name := range []string{GapfillBefore, GapfillAfter} {
+		spec := &sql.WindowSpec{Pos: pos, Order: []sql.SortItem{{Pos: pos, Expr: ref(bucket), Desc: name == GapfillAfter}}}
+		for _, at := range series {
+			spec.Partition = append(spec.Partition, ref(at))
+		}
+		sel.Windows = append(slices.Clip(sel.Windows), sql.NamedWindow{Pos: pos, Name: name, Spec: spec})
+	}
+	s.sel = &sel
+}
+
+// gapfillKey returns the one grouping key that all calls stand for.
+func (s *selection) gapfillKey(calls []*sql.Call) (key int) {
+	for i, c := range calls {
+		at := -1
+		if g := s.b.group; g != nil && g.id == nil {
+			at = slices.Index(g.texts, g.input.bind(c).String())
+		}
+		if at < 0 || i > 0 && at != key {
+			panic(unsupported(c.Pos, "this use of time_bucket_gapfill", "make one call of it a key of a plain GROUP BY"))
+		}
+		key = at
+	}
+	return key
+}
+
+// fillSeries collects the value columns of each series, completes them and expands them again in the same layout.
+// Without series keys the collection is a global aggregate, so an empty input still yields every bucket.
+func (b *binder) fillSeries(pos sql.Pos, series, values []int, buckets expr.Expr) *rel {
+	in := b.rel
+	var fields []expr.Expr
+	var more []attr
+	for _, at := range values {
+		fields, more = append(fields, stringLiteral(ordinalName(at)), in.column(at)), append(more, in.attrs[at])
+	}
+	var collect plan.AggCall
+	var err error
+	row := call(pos, "named_struct", fields...)
+	collect.Func, collect.Args, err = agg.Lookup("collect_list", []expr.Expr{row}, agg.Options{})
+	check(pos, err)
+	collect.Key = collect.Text(nil)
+	n := &plan.Aggregate{Input: in.node, Window: -1, EventKey: -1, Calls: []plan.AggCall{collect}}
+	grouped := &rel{node: n}
+	for _, at := range series {
+		n.Keys, grouped.attrs = append(n.Keys, in.column(at)), append(grouped.attrs, in.attrs[at])
+	}
+	grouped.attrs = append(grouped.attrs, attr{typ: collect.Func.Result()})
+	n.Out = grouped.schema(-1)
+	b.a.mark(n, pos)
+	rows := b.call(pos, GapfillRows, grouped.column(len(series)), buckets)
+	filled := b.a.exploded(grouped, &plan.Explode{Array: rows, Inline: true}, pos, more...)
+	exprs := make([]expr.Expr, in.width())
+	for i, at := range series {
+		exprs[at] = filled.column(i)
+	}
+	for i, at := range values {
+		exprs[at] = filled.column(grouped.width() + i)
+	}
+	return filled.project(exprs, in.attrs)
+}
