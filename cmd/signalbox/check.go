@@ -56,6 +56,7 @@ func checkCommand() *cobra.Command {
 			if err := p.Commit(); err != nil {
 				return err
 			}
+			warnOfEarlyEnds(c.OutOrStdout(), eng)
 			agents, mistakes := checkAgents(eng, args)
 			if len(mistakes) > 0 {
 				return printMistakes(c.ErrOrStderr(), errors.Join(mistakes...))
@@ -162,3 +163,15 @@ func printLimits(w io.Writer) {
 
 // seconds writes microseconds.
 func seconds(us int64) string { return fmt.Sprintf("%d s", us/1e6) }
+
+// warnOfEarlyEnds reports rules whose alerts end when a device is silent. That suits events such as a pressed button,
+// so apply does not repeat the warning.
+func warnOfEarlyEnds(w io.Writer, eng *engine.Engine) {
+	for _, r := range eng.Rules() {
+		if r.KeepFiringFor > 0 && r.Expr != "" && r.Resolve == "" {
+			fmt.Fprintf(w, "warning: %s/%s: keep_firing_for without resolve ends the alert %s after the last matching "+
+				"reading, even if a device that reports only on change is still faulty; for such devices add resolve\n",
+				r.Group, r.Name, plan.DurationText(r.KeepFiringFor))
+		}
+	}
+}
