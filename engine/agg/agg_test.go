@@ -72,6 +72,7 @@ var aggCases = []aggCase{
 	{name: "percentile_disc", args: []any{half, tDbl}, opt: Options{OrderBy: []Order{{}}}}, {name: "mode", args: []any{tStr}}, {name: "mode", args: []any{tDbl}, opt: Options{OrderBy: []Order{{Desc: true}}}},
 	{name: "approx_count_distinct", args: []any{tStr}}, {name: "approx_count_distinct", args: []any{tDbl}}, {name: "percentile_approx", args: []any{tBig, half}}, {name: "percentile_approx", args: []any{tDbl, shares}}, {name: "approx_percentile", args: []any{tDec, shares}},
 	{name: "anomaly", args: []any{tBig}, opt: Options{Ordered: true, Before: 99}}, {name: "anomaly", args: []any{tDbl, half}, opt: Options{Ordered: true, Before: 99}},
+	{name: "ema", args: []any{tDbl, constArg{tDbl, column.F64(0.25)}}, opt: Options{Ordered: true}},
 	{name: "forecast", args: []any{tInt, one}, opt: Options{Ordered: true}}, {name: "forecast", args: []any{tDbl, one, three}, opt: Options{Ordered: true}},
 }
 
@@ -215,7 +216,7 @@ func checkAggregate(t *testing.T, c *aggCase, r *rand.Rand) {
 	left, right := fresh(), fresh()
 	addRange(t, left, groups, cols, 0, cut)
 	addRange(t, right, groups, cols, cut, n)
-	if c.name != "forecast" { // it needs its rows one after the other
+	if c.name != "forecast" && c.name != "ema" { // they need their rows one after the other
 		for g := range int32(testGroups) {
 			if err := left.Merge(g, right, g); err != nil {
 				t.Fatalf("%s: %v", c, err)

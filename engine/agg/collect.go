@@ -30,6 +30,14 @@ func Held(a Accumulator, group int32) int32 {
 	return 0
 }
 
+// Visited is how many kept values the result of a group reads. Unlike Held it is 0 for count(DISTINCT x).
+func Visited(a Accumulator, group int32) int32 {
+	if d, ok := a.(*distinctAcc); ok {
+		a = d.inner
+	}
+	return Held(a, group)
+}
+
 func bindCollect(c *call) (Func, error) {
 	t := c.args[0].Type()
 	if c.name == "collect_set" && !orderableType(t) {

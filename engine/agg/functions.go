@@ -145,6 +145,11 @@ func table() []entry {
 		fn("anomaly(x [, limit]) OVER (… ORDER BY time ROWS 99 PRECEDING)", "Compares x with the values before it in the frame. A struct: score is by how many standard deviations x is above (or, negative, below) their median, which is expected; "+
 			"lower and upper are where the score reaches the limit (3.5). The standard deviation is taken from the median absolute deviation, which a few wrong values don't change, and from the mean one "+
 			"when that is 0. NULL until there are 5 values before.", "anomaly(speed) OVER (ORDER BY bus, time ROWS 99 PRECEDING)", bindAnomaly).over(),
+		fn("ema(x, alpha | half_life) OVER (… ORDER BY time)",
+			"Exponential moving average. It starts at the first value; each later value has the weight alpha (0 to 1). "+
+				"For irregular readings pass a half-life instead, such as INTERVAL 5 MINUTES: the weight is then "+
+				"1 - 0.5^(time since the previous value / half_life). NULL, NaN and infinite values are skipped.",
+			"ema(passengers, 0.5) OVER (PARTITION BY bus ORDER BY time)", bindEMA).over(),
 		fn("forecast(x, ahead [, season [, level [, trend [, seasonal]]]]) OVER (… ORDER BY time)", "What x will be so many rows later, by the method of Holt and Winters; with ahead 0, what it was expected to be in this row. A season is the number of rows after which x repeats itself, as 24 for hours of a day; "+
 			"1 (the default) is none. With a season, a gap between rows counts as rows without a value, so the season does not shift. level (0.3), trend (0, which is none) and seasonal (0.1) say how fast each follows x, from 0 to 1: write a trend, as 0.05, for what goes on rising or falling. "+
 			"NULL until there are two seasons.", "forecast(passengers, 1) OVER (PARTITION BY bus ORDER BY time)", bindForecast).over(),

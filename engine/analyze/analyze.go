@@ -71,6 +71,9 @@ func (a *analyzer) analyze(q *sql.Query) *plan.Query {
 	if whole && markFades(out.Root) {
 		out.Mode = plan.Update
 	}
+	if whole && markTopN(out.Root) {
+		out.Mode = plan.Update
+	}
 	if whole && isView(out.Root) {
 		for n := range plan.All(out.Root) {
 			if plan.LiveRows(n) {
@@ -78,6 +81,7 @@ func (a *analyzer) analyze(q *sql.Query) *plan.Query {
 			}
 		}
 		out.Root, out.Mode = recompute(out.Root, opt.Mode), plan.Update
+		a.checkLevel(out.Root)
 		return out
 	}
 	if err := checkStreaming(out, a.positions); err != nil {
@@ -86,5 +90,6 @@ func (a *analyzer) analyze(q *sql.Query) *plan.Query {
 	if opt.Declared != 1 {
 		markAnew(out)
 	}
+	a.checkLevel(out.Root)
 	return out
 }

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	smooth = "avg(x) OVER (PARTITION BY $key ORDER BY $time ROWS 9 PRECEDING), a moving mean"
+	smooth = "ema($1, 0.1) $over"
 	usual  = "anomaly($1) OVER (PARTITION BY $key ORDER BY $time ROWS 99 PRECEDING)"
 	over   = "avg(x) OVER (PARTITION BY $key ORDER BY $time RANGE BETWEEN INTERVAL 5 MINUTES PRECEDING AND CURRENT ROW), and max, min or sum in the same way"
 )
@@ -47,7 +47,7 @@ var habits = map[string]string{
 	"tostartofminute": "date_trunc('MINUTE', $1)", "tostartofhour": "date_trunc('HOUR', $1)", "tostartofday": "date_trunc('DAY', $1)",
 	"time_bucket_gapfill": gaps, "locf": gaps, "interpolate": gaps,
 	"time_weight": "time_weighted_avg(x, $time)", "time_weighted_average": "time_weighted_avg($1, $time)", "timeweightedavg": "time_weighted_avg($1, $time)", "twa": "time_weighted_avg($1, $time)",
-	"ema": smooth, "exponential_moving_average": smooth, "exponentialmovingaverage": smooth, "ewma": smooth,
+	"exponential_moving_average": smooth, "exponentialmovingaverage": smooth, "ewma": smooth,
 	"holt_winters": "forecast($1, 1, 24) $over, with the rows of a season for 24", "zscore": usual, "z_score": usual, "outliers": usual, "ml_detect_anomalies": usual, "anomalydetection_spikeanddip": usual,
 	"st_distance": "geo_distance(lat1, lon1, lat2, lon2), in metres", "haversine": "geo_distance($1, $2, …), in metres", "st_distancesphere": "geo_distance(lat1, lon1, lat2, lon2), in metres",
 	"st_contains": "geo_within(lat, lon, 'POLYGON((…))')", "st_within": "geo_within(lat, lon, 'POLYGON((…))')",

@@ -3,7 +3,6 @@ package analyze
 import (
 	"fmt"
 
-	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
@@ -26,6 +25,11 @@ func DefaultMode(n plan.Node) plan.Mode {
 // and what it could do only by taking back rows that were emitted.
 func checkStreaming(q *plan.Query, pos map[plan.Node]sql.Pos) error {
 	c := &checker{q: q, pos: pos}
+	for n := range plan.All(q.Root) {
+		if top, ok := n.(*plan.Analytic); ok && top.Top > 0 {
+			return c.checkTopN(top)
+		}
+	}
 	if err := c.mode(); err != nil {
 		return err
 	}
@@ -54,6 +58,11 @@ func (c *checker) modeError(n plan.Node, format string, args ...any) error {
 	return fail(c.pos[n], "STREAMING_OUTPUT_MODE.UNSUPPORTED_OPERATION", "42KDE", format, args...)
 }
 
+// twoTables shows how to aggregate over the results of windows.
+const twoTables = "write two tables: CREATE STREAMING TABLE per_window AS <the inner query>; " +
+	"CREATE STREAMING TABLE monthly AS SELECT date_trunc('MONTH', start) AS month, max(x) AS peak " +
+	"FROM STREAM per_window GROUP BY 1"
+
 func (c *checker) mode() error {
 	aggs := plan.Aggregates(c.q.Root)
 	switch c.q.Mode {
@@ -66,7 +75,8 @@ func (c *checker) mode() error {
 		return fail(sql.Pos{}, "STREAMING_OUTPUT_MODE.INVALID", "42KDE", "there is no output mode %q; there are append, update and complete", c.q.Mode)
 	}
 	if len(aggs) > 1 && c.q.Mode != plan.Append && !isTotal(c.q.Root) {
-		return c.refuse(aggs[0], "an aggregation over an aggregation in mode %s is possible only when the inner one is keyed and has no time window (a total over the latest values); else use mode append with a watermark", c.q.Mode)
+		return c.refuse(aggs[0], "an aggregation over an aggregation in mode %s is possible only when the inner one is keyed and has no time window (a total over the latest values); else use mode append with a watermark, "+
+			"or "+twoTables, c.q.Mode)
 	}
 	return nil
 }
@@ -134,8 +144,9 @@ func (c *checker) dedup(n *plan.Dedup) error {
 
 func (c *checker) aggregate(n *plan.Aggregate) error {
 	for _, call := range n.Calls {
-		if call.Distinct && !n.Revised {
-			return c.refuse(n, "%s with DISTINCT is not possible on a stream: every value would have to be kept; use approx_count_distinct, or GROUP BY the value in a sub-query and count its rows", call.Func.Name())
+		if call.Distinct && !n.Revised && call.Func.Name() != "count" {
+			return c.refuse(n, "%s with DISTINCT is not possible on a stream, only count is; "+
+				"use collect_set, or GROUP BY the value in a sub-query", call.Func.Name())
 		}
 	}
 	if n.Kind == plan.SessionWindow && n.Window >= 0 {
@@ -145,6 +156,9 @@ func (c *checker) aggregate(n *plan.Aggregate) error {
 	}
 	if c.q.Mode == plan.Append && n.EventKey < 0 && n.Distinct {
 		return c.modeError(n, "DISTINCT in mode append needs a column with watermarked event time among those selected; else write DEDUP BY (columns) after the stream's name")
+	}
+	if c.q.Mode == plan.Append && n.EventKey < 0 && len(plan.Aggregates(n.Input)) > 0 {
+		return c.modeError(n, "an aggregation in mode append needs a group that ends, and nothing ends these; "+twoTables)
 	}
 	if c.q.Mode == plan.Append && n.EventKey < 0 {
 		return c.modeError(n, "an aggregation in mode append needs a group that ends: group by window(time, …) of a stream with WATERMARK time DELAY OF INTERVAL 10 SECONDS, or use mode update")
@@ -258,8 +272,8 @@ func (c *checker) analytic(n *plan.Analytic) error {
 	case plan.OverWindow, plan.OverPeriod:
 		return nil
 	case plan.OverNever:
-		if len(n.Order) > 0 && n.Order[0].Desc && n.Order[0].Expr.Type().Kind == column.Timestamp && n.Calls[0].Name == "row_number" {
-			return refuse("a stream has no last row; for the newest values of each key write SELECT key, max(time) AS time, max_by(x, time) AS x … GROUP BY key")
+		if onlyRowNumber(n) {
+			return c.refuseRowNumber(n)
 		}
 		return refuse("on a stream, functions with OVER (…) need ORDER BY the event time, ascending: lag(x) OVER (PARTITION BY key ORDER BY time); " +
 			"any other order is possible with PARTITION BY window(time, '1 hour') and WATERMARK, and over GROUP BY window(time, …) with PARTITION BY window.start")

@@ -1,6 +1,8 @@
 package ddl
 
 import (
+	"slices"
+
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
@@ -15,6 +17,9 @@ type Keys struct {
 
 // keysOf finds the key of a result by following its columns down to the aggregate that makes them.
 func keysOf(root plan.Node, level int) Keys {
+	if plan.Any(root, isTopN) {
+		return topKeys(root)
+	}
 	var k Keys
 	s := root.Schema()
 	var window []string
@@ -57,6 +62,62 @@ func keysOf(root plan.Node, level int) Keys {
 	}
 	k.Key = append(window, k.Entity...)
 	return k
+}
+
+func isTopN(n plan.Node) bool {
+	over, ok := n.(*plan.Analytic)
+	return ok && over.Top > 0
+}
+
+// topKeys finds the key of a top-N: the partition, and the row number unless N is 1. There is none unless all of it is
+// selected. Time stays empty, because a revision of a row has another time.
+func topKeys(root plan.Node) Keys {
+	fields := root.Schema().Fields
+	from := make([]int, len(fields)) // for each result column, the column of n that it copies, or -1
+	for i := range from {
+		from[i] = i
+	}
+	n := root
+	for ; !isTopN(n); n = plan.Inputs(n)[0] {
+		switch x := n.(type) {
+		case *plan.Filter:
+		case *plan.Project:
+			for i, c := range from {
+				if c >= 0 {
+					from[i] = plainColumn(x.Exprs[c])
+				}
+			}
+		default:
+			return Keys{}
+		}
+	}
+	top := n.(*plan.Analytic)
+	var key []string
+	for _, e := range top.Partition {
+		i := slices.IndexFunc(from, func(c int) bool { return c >= 0 && c == plainColumn(e) })
+		if i < 0 {
+			return Keys{}
+		}
+		if !slices.Contains(key, fields[i].Name) {
+			key = append(key, fields[i].Name)
+		}
+	}
+	if top.Top > 1 {
+		i := slices.IndexFunc(from, func(c int) bool { return c >= len(top.Input.Schema().Fields) })
+		if i < 0 {
+			return Keys{}
+		}
+		key = append(key, fields[i].Name)
+	}
+	return Keys{Key: key, Entity: key}
+}
+
+// plainColumn is the ordinal of the column that e is, or -1.
+func plainColumn(e expr.Expr) int {
+	if i, ok := expr.ColumnOrdinal(e); ok {
+		return i
+	}
+	return -1
 }
 
 // keyOrigin follows a column: to key number key of an aggregate, or (part "time") to the time of a stream.

@@ -263,6 +263,9 @@ type Analytic struct {
 	Calls     []AnalyticCall
 	Read      []bool // for each column of the input: it is read here or above
 	Out       *column.Schema
+	// Top > 0 makes it a top-N over a stream: every call is row_number, the filter above passes no number beyond Top,
+	// and emitted rows are replaced when better ones arrive.
+	Top int
 }
 
 // Recursive is WITH RECURSIVE: the rows of Anchor, and those that Step makes of

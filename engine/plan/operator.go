@@ -290,6 +290,9 @@ func (n *Analytic) describe(cols []string) Operator {
 	if IsStreaming(n) {
 		o.Parts = append(o.Parts, kept(n.Read, cols))
 	}
+	if n.Top > 0 {
+		o.Parts = append(o.Parts, part("number of top rows", "top", fmt.Sprint(n.Top)))
+	}
 	o.computed = calls
 	return o
 }

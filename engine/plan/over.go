@@ -184,6 +184,9 @@ func (n *Aggregate) endsWith(key int) bool {
 // MaxFrameRows bounds how many rows back a function with OVER may look on a stream.
 const MaxFrameRows = 10_000
 
+// MaxTopRows bounds the N of a top-N over a stream.
+const MaxTopRows = 1000
+
 // Refusal says why a function cannot be computed in order of event time, and what to write; "" when it can.
 func (c *AnalyticCall) Refusal() string {
 	f := &c.Frame
@@ -228,7 +231,11 @@ func overState(n *Analytic, o Options) string {
 	case OverWatermark:
 		s = "rows until the watermark has passed them, and "
 	}
-	s += "what the functions look back at, per (" + ExprTexts(n.Partition) + ")"
+	kept := "what the functions look back at"
+	if n.Top > 0 {
+		kept = fmt.Sprint("the top ", n.Top)
+	}
+	s += kept + ", per (" + ExprTexts(n.Partition) + ")"
 	if n.LooksAhead() {
 		return s + "; a row waits for those after it, at most state_ttl, or 24 hours"
 	}

@@ -21,6 +21,8 @@ func LiveRows(n Node) bool {
 		return x.EventKey < 0 && x.Window < 0 && IsStreaming(x) && !Changing(x.Input)
 	case *Filter:
 		return x.Fades
+	case *Analytic:
+		return x.Top > 0
 	}
 	return false
 }

@@ -87,8 +87,12 @@ func (e *emitter) keyCells(t *agg.GroupTable, g int32, pos []int) {
 
 // values appends the aggregates of a group to the columns from position at on.
 func (e *emitter) values(accs []agg.Accumulator, g int32, at int) {
+	work := agg.Visited
+	if e.p.opt.Level < 3 {
+		work = agg.Held
+	}
 	for i, a := range accs {
-		e.p.cost += costOfHeld * int64(agg.Held(a, g))
+		e.p.cost += costOfHeld * int64(work(a, g))
 		col := e.out.Cols[at+i]
 		n := col.Len()
 		e.checked(col, n, a.Value(g, col))

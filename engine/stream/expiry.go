@@ -17,6 +17,8 @@ func (p *Pipeline) SetTTL(ttl, newest int64) {
 		switch o := op.(type) {
 		case *keyedOp:
 			o.ttl, o.ages = ttl, agesOf(o.keys.table, ttl, newest)
+		case *topOp:
+			o.ttl, o.ages = ttl, agesOf(o.keys.table, ttl, newest)
 		case *overOp:
 			if o.end == nil {
 				o.ttl, o.ages = ttl, agesOf(o.keys.table, ttl, newest)
@@ -49,7 +51,7 @@ func agesOf(keys *agg.GroupTable, ttl, newest int64) ages {
 func (p *Pipeline) Expire(key map[string]string) (some bool) {
 	const longAgo = unseen / 2
 	for _, op := range p.ops {
-		o, ok := op.(*keyedOp)
+		o, ok := keyedStateOf(op)
 		if !ok || o.ttl == 0 || p.anew != nil { // which would bring them back
 			continue
 		}
@@ -58,7 +60,7 @@ func (p *Pipeline) Expire(key map[string]string) (some bool) {
 			continue
 		}
 		for _, g := range groups {
-			o.views.beforeOne(g)
+			o.beforeChange(g)
 			o.ages.last[g] = longAgo
 		}
 		some, o.ages.buckets = true, nil
@@ -70,25 +72,44 @@ func (p *Pipeline) Expire(key map[string]string) (some bool) {
 // KeepsForEver reports such groups that never expire.
 func (p *Pipeline) KeepsForEver(key map[string]string) bool {
 	return slices.ContainsFunc(p.ops, func(op operator) bool {
-		o, ok := op.(*keyedOp)
+		o, ok := keyedStateOf(op)
 		return ok && o.ttl == 0 && len(o.having(key)) > 0
 	})
 }
 
+// keyedState is the part of an operator that lets its keys expire.
+type keyedState struct {
+	table        *agg.GroupTable
+	fields       []column.Field // of the keys
+	ttl          int64
+	ages         *ages
+	beforeChange func(group int32)
+}
+
+func keyedStateOf(op operator) (keyedState, bool) {
+	switch o := op.(type) {
+	case *keyedOp:
+		return keyedState{o.keys.table, o.node.Out.Fields[:len(o.pos)], o.ttl, &o.ages, o.views.beforeOne}, true
+	case *topOp:
+		return keyedState{o.keys.table, o.keyFields(), o.ttl, &o.ages, o.views.before}, true
+	}
+	return keyedState{}, false
+}
+
 // having lists the groups whose keys have these values, as text, by name.
-func (o *keyedOp) having(key map[string]string) (out []int32) {
+func (o keyedState) having(key map[string]string) (out []int32) {
 	var live []int32
-	for g := range int32(len(o.revs)) {
-		if o.keys.table.Alive(g) {
+	for g := range int32(o.table.Len()) {
+		if o.table.Alive(g) {
 			live = append(live, g)
 		}
 	}
-	columns := column.NewBatch(o.node.Out, 0).Cols[:len(o.pos)]
-	o.keys.table.AppendKeys(live, columns)
+	columns := column.NewBatch(&column.Schema{Fields: o.fields}, 0).Cols
+	o.table.AppendKeys(live, columns)
 	for row, g := range live {
 		same := 0
 		for name, value := range key { // unordered: they are counted
-			at := slices.IndexFunc(o.node.Out.Fields[:len(columns)], func(f column.Field) bool { return strings.EqualFold(f.Name, name) })
+			at := slices.IndexFunc(o.fields, func(f column.Field) bool { return strings.EqualFold(f.Name, name) })
 			if at >= 0 && !columns[at].IsNull(row) && text.Of(columns[at].Type, columns[at].Datum(row)) == value {
 				same++
 			}

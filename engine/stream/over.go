@@ -35,6 +35,9 @@ type overPart struct {
 }
 
 func (b *builder) over(n *plan.Analytic, next operator) (flow, error) {
+	if n.Top > 0 {
+		return b.unary(n.Input, newTopOp(b.p, n, next))
+	}
 	if n.When() == plan.OverWindow {
 		op := &overWindowOp{p: b.p, node: n, next: next, list: newRowList(n.Input.Schema())}
 		f, err := b.unary(n.Input, op)

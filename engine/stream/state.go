@@ -87,6 +87,8 @@ func storedName(op sized) string {
 		return "*stream.totalOp"
 	case *fadeOp:
 		return "fade"
+	case *topOp:
+		return "top"
 	case *numberOp:
 		return "numbers"
 	}

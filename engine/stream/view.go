@@ -93,6 +93,10 @@ func (b *builder) leavesOf(n plan.Node, o *recomputeOp, err *error) plan.Node {
 		op := newKeyedOp(b.p, x, l)
 		op.inner, op.skip, l.from = true, make([]bool, len(x.Keys)), op
 		_, *err = b.unary(x.Input, op)
+	case *plan.Analytic:
+		op := newTopOp(b.p, x, l)
+		l.from = op
+		_, *err = b.unary(x.Input, op)
 	case *plan.Filter:
 		op := newFadeOp(b.p, x, l)
 		l.from = op

@@ -1,0 +1,92 @@
+package analyze
+
+import (
+	"slices"
+
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+)
+
+// markTopN finds row_number() with an upper bound, in an order that a stream never finishes: the newest or the top N
+// rows per key. Inputs come first, because everything above a top-N reads rows that change.
+func markTopN(n plan.Node) (found bool) {
+	for _, in := range plan.Inputs(n) {
+		found = markTopN(in) || found
+	}
+	f, ok := n.(*plan.Filter)
+	if !ok {
+		return found
+	}
+	if over, ok := f.Input.(*plan.Analytic); ok && numbersStream(over) {
+		if limit := rowNumberLimit(f.Cond, len(over.Input.Schema().Fields)); limit <= plan.MaxTopRows {
+			over.Top, found = int(max(limit, 1)), true
+		}
+	}
+	f.Fades = f.Fades && !found // the view above the top-N evaluates now() itself
+	return found
+}
+
+// numbersStream reports whether n only numbers rows that arrive once, in an order other than event time.
+func numbersStream(n *plan.Analytic) bool {
+	arriveOnce := plan.IsStreaming(n) && !plan.Changing(n.Input) && len(plan.Aggregates(n)) == 0
+	return arriveOnce && onlyRowNumber(n) && n.When() == plan.OverNever
+}
+
+func onlyRowNumber(n *plan.Analytic) bool {
+	return !slices.ContainsFunc(n.Calls, func(c plan.AnalyticCall) bool { return c.Name != "row_number" })
+}
+
+// rowNumberLimit is the largest row number that cond lets pass, or more than MaxTopRows if it sets no such bound.
+// The columns from first on are row numbers.
+func rowNumberLimit(cond expr.Expr, first int) int64 {
+	limit := int64(plan.MaxTopRows + 1)
+	for _, e := range plan.SplitAnd(cond) {
+		op, args := expr.OperatorOf(e)
+		if op == "" {
+			continue
+		}
+		number, bound := args[0], args[1]
+		if plan.IsConstant(number) {
+			number, bound, op = bound, number, map[string]string{"=": "=", ">": "<", ">=": "<="}[op]
+		}
+		if i, plain := expr.ColumnOrdinal(number); !plain || i < first {
+			continue
+		}
+		if !plan.IsConstant(bound) || expr.AsksTime(bound) || !bound.Type().Kind.IsIntegral() {
+			continue
+		}
+		switch d, err := expr.EvalDatum(bound); {
+		case err != nil:
+		case op == "=", op == "<=":
+			limit = min(limit, d.I)
+		case op == "<":
+			limit = min(limit, d.I-1)
+		}
+	}
+	return limit
+}
+
+// checkTopN checks a query with a top-N that is not a view: only filters and projections may be above it.
+func (c *checker) checkTopN(top *plan.Analytic) error {
+	for n := c.q.Root; n != plan.Node(top); n = plan.Inputs(n)[0] {
+		switch n.(type) {
+		case *plan.Filter, *plan.Project:
+		default:
+			return fail(c.pos[top], overCondition, "42KDE", "the top rows per key change, so they cannot be combined "+
+				"with a stream here; declare them as their own streaming table and join that table without STREAM")
+		}
+	}
+	return checkStreaming(&plan.Query{Root: top.Input, Mode: plan.Append}, c.pos)
+}
+
+// refuseRowNumber explains what row_number() lacks to be a top-N.
+func (c *checker) refuseRowNumber(n *plan.Analytic) error {
+	if len(plan.Aggregates(n)) > 0 {
+		return fail(c.pos[n], overCondition, "42KDE", "row_number() over windows needs PARTITION BY window.start; "+
+			"to rank across windows, declare them as their own streaming table and read it with FROM STREAM")
+	}
+	return fail(c.pos[n], overCondition, "42KDE", "on a stream, row_number() needs ORDER BY the event time, ascending, "+
+		"or PARTITION BY window.start, or mode update and a limit of at most %d rows (MaxTopRows): "+
+		"write QUALIFY row_number() OVER (PARTITION BY key ORDER BY time DESC) <= 3, "+
+		"or max_by(x, time) with GROUP BY key", plan.MaxTopRows)
+}
