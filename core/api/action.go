@@ -30,6 +30,16 @@ type ActionDone struct {
 	Done  string `json:"done"`
 }
 
+// Care is the former name of Action.
+//
+// Deprecated: use Action.
+type Care = Action
+
+// CareDone is the former name of ActionDone.
+//
+// Deprecated: use ActionDone.
+type CareDone = ActionDone
+
 // Silence is one silence of GET /v1/alerts.
 type Silence struct {
 	ID    uint64 `json:"id"`

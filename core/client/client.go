@@ -297,6 +297,13 @@ func (c *Client) Act(ctx context.Context, do api.Action) (*api.ActionDone, error
 	return post[api.ActionDone](ctx, c, "/v1/alerts", do)
 }
 
+// Care is the former name of Act.
+//
+// Deprecated: use Act.
+func (c *Client) Care(ctx context.Context, do api.Action) (*api.ActionDone, error) {
+	return c.Act(ctx, do)
+}
+
 // StreamKey asks for the columns that tell the devices of a stream apart; none = nobody has declared them.
 func (c *Client) StreamKey(ctx context.Context, stream string) ([]string, error) {
 	tables, err := get[[]api.Table](ctx, c, "/v1/tables")
