@@ -2,16 +2,13 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math"
-	"mime"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -190,7 +187,7 @@ func (q *Queries) answer(ctx context.Context, d engine.Dialect, text string, lan
 }
 
 func (q *Queries) serve(w http.ResponseWriter, r *http.Request) (any, error) {
-	text, err := queryText(w, r)
+	text, dialect, err := readQuery(w, r)
 	format := r.URL.Query().Get("format")
 	var picture *plot.Options
 	switch {
@@ -203,7 +200,7 @@ func (q *Queries) serve(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, err := q.Ask(r.Context(), engine.Dialect{}, text)
+	a, err := q.Ask(r.Context(), dialect, text)
 	if err != nil {
 		return nil, err
 	}
@@ -374,32 +371,4 @@ func appendRow(dst []byte, b *column.Batch, i int) []byte {
 		dst = text.AppendJSON(dst, c.Type, c.Datum(i))
 	}
 	return append(dst, ']')
-}
-
-// queryText takes q= of a GET, and of a POST a JSON object {"query": "…"}, a form, or the text itself.
-func queryText(w http.ResponseWriter, r *http.Request) (string, error) {
-	text := r.URL.Query().Get("q")
-	if r.Method == http.MethodPost {
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxQueryBytes))
-		if err != nil {
-			return "", errcode.Errorf(errcode.Invalid, "query: %w", err)
-		}
-		text = string(body)
-		if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind == "application/json" {
-			var q struct {
-				Query string `json:"query"`
-			}
-			if err := json.Unmarshal(body, &q); err != nil {
-				return "", errcode.Errorf(errcode.Invalid, `query: the body must be {"query": "SELECT …"}: %w`, err)
-			}
-			text = q.Query
-		}
-	}
-	if strings.TrimSpace(text) == "" {
-		return "", errcode.Errorf(errcode.Invalid, `query: nothing asked: GET /v1/query?q=SELECT… or POST {"query": "SELECT …"}`)
-	}
-	if len(text) > MaxQueryBytes {
-		return "", errcode.Errorf(errcode.Invalid, "query: %d bytes, at most %d are allowed", len(text), MaxQueryBytes)
-	}
-	return text, nil
 }

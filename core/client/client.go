@@ -270,6 +270,11 @@ func (c *Client) Query(ctx context.Context, sql string) (*Rows, error) {
 	return post[Rows](ctx, c, "/v1/query", map[string]string{"query": sql})
 }
 
+// QueryParams is Query with a value for each ? in the SELECT. Values are sent as JSON.
+func (c *Client) QueryParams(ctx context.Context, sql string, params ...any) (*Rows, error) {
+	return post[Rows](ctx, c, "/v1/query", map[string]any{"query": sql, "params": params})
+}
+
 // Text is the answer to a query, written for people or for another program.
 type Text struct {
 	Index uint64

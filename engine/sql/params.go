@@ -1,0 +1,111 @@
+package sql
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+)
+
+// Params are the values of a query's parameter markers. A value is nil, a bool, a string, a json.Number, or a []any
+// of these. A marker may stand wherever a literal may. Values are bound after lexing, so they are never read as SQL.
+type Params struct {
+	Positional []any          // for ?
+	Named      map[string]any // for :name
+}
+
+// ParseSelect parses a query with the values in place of its markers. The error is an *Error.
+func (ps Params) ParseSelect(text string) (*Query, error) {
+	return parseAll(text, nil, func(p *parser) *Query {
+		p.toks = (&paramBinder{Params: ps, p: p}).bind()
+		return p.loneQuery()
+	})
+}
+
+type paramBinder struct {
+	Params
+	p     *parser
+	out   lexer
+	used  int // of Positional
+	bytes int // of the values bound so far
+}
+
+func (b *paramBinder) bind() []token {
+	toks := b.p.toks
+	for i := 0; i < len(toks); i++ {
+		switch t := toks[i]; {
+		case t.op("?"):
+			if b.used++; b.used > len(b.Positional) {
+				b.fail(t, fmt.Sprintf("parameter %d has no value", b.used), "pass an array with one value for each ?")
+			}
+			b.literal(t, b.Positional[b.used-1])
+		case isNamedMarker(toks, i):
+			i++
+			v, ok := b.Named[toks[i].val]
+			if !ok {
+				b.fail(t, "parameter :"+clip(toks[i].val)+" has no value", "pass an object with this key")
+			}
+			t.end = toks[i].end
+			b.literal(t, v)
+		default:
+			b.out.add(t)
+		}
+	}
+	if b.used < len(b.Positional) {
+		b.fail(toks[0], fmt.Sprintf("%d parameters were passed, but the query takes %d", len(b.Positional), b.used),
+			"write ? without quotes for each value")
+	}
+	return b.out.toks
+}
+
+// isNamedMarker tells :name from the colon in STRUCT<name:TYPE>.
+func isNamedMarker(toks []token, i int) bool {
+	afterName := i > 0 && toks[i-1].isName() && toks[i-1].end == toks[i].off
+	return toks[i].op(":") && !afterName && toks[i+1].kind == tWord && toks[i+1].off == toks[i].end
+}
+
+// literal appends the tokens of a value, at the position of its marker.
+func (b *paramBinder) literal(marker token, value any) {
+	switch v := value.(type) {
+	case nil:
+		b.syntax(marker, "NULL")
+	case bool:
+		b.syntax(marker, strconv.FormatBool(v))
+	case json.Number:
+		if _, err := json.Marshal(v); err != nil {
+			b.fail(marker, clip(string(v))+" is not a number", "")
+		}
+		b.syntax(marker, string(v))
+	case string:
+		b.add(marker, token{kind: tString, val: v})
+	case []any:
+		b.syntax(marker, "array(")
+		for i, element := range v {
+			if i > 0 {
+				b.syntax(marker, ",")
+			}
+			b.literal(marker, element)
+		}
+		b.syntax(marker, ")")
+	default:
+		b.fail(marker, "a parameter must be a string, number, boolean, null or array", "pass an object as a string and use from_json")
+	}
+}
+
+func (b *paramBinder) syntax(marker token, text string) {
+	toks := lex(text)
+	for _, t := range toks[:len(toks)-1] {
+		b.add(marker, t)
+	}
+}
+
+func (b *paramBinder) add(marker, t token) {
+	if b.bytes += 1 + len(t.val); b.bytes > MaxQueryBytes { // a named value may be used any number of times
+		b.fail(marker, fmt.Sprintf("the bound values exceed MaxQueryBytes = %d", MaxQueryBytes), "")
+	}
+	t.pos, t.off, t.end = marker.pos, marker.off, marker.end
+	b.out.add(t)
+}
+
+func (b *paramBinder) fail(t token, message, hint string) {
+	b.p.failAt(t.pos, "UNBOUND_SQL_PARAMETER", "42P02", message, hint)
+}
