@@ -55,6 +55,10 @@ func (n *Node) serve(p *parts) []*http.Server {
 		Members:   func(ctx context.Context, c api.MemberChange) error { return n.changeMembers(ctx, p, c) },
 		Backup:    func(ctx context.Context, begin func(string) io.Writer) error { return n.writeBackup(ctx, p, begin) },
 	}
+	s.Generation = func() any {
+		declarations, _, _ := p.machine.Lives(0)
+		return [2]any{declarations, p.machine.Outbox()} // installing a snapshot replaces the outbox
+	}
 	if n.opts.Page != nil {
 		s.Page = n.opts.Page(func() []ddl.Document { return p.machine.Documents(ddl.KindPage) })
 	}

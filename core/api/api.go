@@ -65,6 +65,9 @@ type Server struct {
 	Page      http.Handler // at "/"; nil = none
 	PageURL   string       // where people open it; "" = nowhere
 
+	// Generation returns a comparable value that changes when tables may have changed without events. May be nil.
+	Generation func() any
+
 	applies chan struct{}
 }
 

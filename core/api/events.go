@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"signalbox/engine"
+	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
 	"signalbox/engine/text"
 )
@@ -17,145 +19,214 @@ import (
 // Bounds of live events.
 const (
 	MaxListeners   = 256
-	listenerQueue  = 64 // events a slow listener may be behind; then it misses some, and an event says so
+	MaxEventBytes  = 4 << 20         // buffered per subscription, for slow and reconnecting listeners
+	ResumeWithin   = 5 * time.Minute // a subscription is buffered this long after its last listener left
 	maxEventRows   = 500
 	eventKeepAlive = 15 * time.Second
+	eventPoll      = time.Second // how often a listener looks for changes that come without events
 )
 
-// Events sends changes of tables and alerts to listeners as server-sent events:
-//
-//	event: change   data: {"index":…,"table":…,"rows":…}
-//	event: alert    data: the transition
-//	event: missed   data: how many events the listener was too slow for
-//
-// With ?table=NAME the changes of that table carry their rows as in a query's answer.
+// Events sends changes of tables and alerts to listeners as server-sent events; docs/api.md describes them.
+// A listener gets every event once and in order, also when it reconnects with Last-Event-ID, or else a reload event.
 type Events struct {
 	mu        sync.Mutex
-	listeners map[*listener]bool
+	logs      map[string]*eventLog // by table, in lower case; "" = all tables, without their rows
+	listeners int
 	closed    bool
 }
 
-type listener struct {
-	table  string
-	events chan []byte
-	missed int
-	done   chan struct{}
-}
-
-// Observe takes an entry's output (fsm.Options.Observe). Without listeners it costs a lock.
+// Observe takes an entry's output (fsm.Options.Observe). Without subscriptions it costs a lock.
 func (e *Events) Observe(index uint64, _ int64, out *engine.Output) {
 	if len(out.Changes) == 0 && len(out.Alerts) == 0 {
 		return
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for l := range e.listeners {
+	for table, l := range e.logs {
+		if l.listeners == 0 && time.Since(l.left) > ResumeWithin {
+			delete(e.logs, table)
+			continue
+		}
 		for i := range out.Changes {
-			l.change(index, &out.Changes[i])
+			if c := &out.Changes[i]; table == "" || strings.EqualFold(table, c.Table) {
+				l.append("change", changeData(index, c, table != ""))
+			}
 		}
 		for i := range out.Alerts {
-			text, _ := json.Marshal(&out.Alerts[i]) // texts and numbers only
-			l.push("alert", text)
+			data, _ := json.Marshal(&out.Alerts[i]) // strings and integers only
+			l.append("alert", data)
 		}
 	}
 }
 
-func (l *listener) change(index uint64, c *engine.Changes) {
-	if l.table != "" && l.table != c.Table {
-		return
-	}
+func changeData(index uint64, c *engine.Changes, withRows bool) []byte {
 	b := strconv.AppendUint([]byte(`{"index":`), index, 10)
 	b = text.AppendString(append(b, `,"table":`...), c.Table)
 	b = strconv.AppendInt(append(b, `,"rows":`...), int64(c.Rows.Len), 10)
-	if l.table != "" && c.Rows.Len <= maxEventRows {
+	if withRows && c.Rows.Len <= maxEventRows {
 		var rows bytes.Buffer
 		writeRows(&rows, index, c.Rows)
 		b = append(append(b, `,"data":`...), bytes.TrimSuffix(rows.Bytes(), []byte("\n"))...)
+		if c.Deleted != nil {
+			deleted, _ := json.Marshal(c.Deleted) // booleans only
+			b = append(append(b, `,"deleted":`...), deleted...)
+		}
 	}
-	l.push("change", append(b, '}'))
-}
-
-func (l *listener) push(event string, data []byte) {
-	msg := fmt.Appendf(nil, "event: %s\ndata: %s\n\n", event, data)
-	select {
-	case l.events <- msg:
-	default:
-		l.missed++
-	}
+	return append(b, '}')
 }
 
 // Close ends all listeners.
 func (e *Events) Close() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.closed = true
-	for l := range e.listeners {
-		close(l.done)
-		delete(e.listeners, l)
+	for _, l := range e.logs {
+		close(l.grown)
+	}
+	e.closed, e.logs = true, nil
+}
+
+// listener is one connection's position in a log.
+type listener struct {
+	e   *Events
+	log *eventLog
+	at  uint64
+}
+
+// listen returns a listener and the first thing to send it; nil = there is no room.
+func (e *Events) listen(table, lastID string, generation any) (*listener, []byte) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.closed || e.listeners >= MaxListeners {
+		return nil, nil
+	}
+	if e.logs == nil {
+		e.logs = map[string]*eventLog{}
+	}
+	if e.logs[table] == nil {
+		e.logs[table] = newEventLog(generation)
+	}
+	log := e.logs[table]
+	e.listeners++
+	log.listeners++
+	at, resumes := log.position(lastID)
+	if !resumes {
+		at = log.end()
+	}
+	first := fmt.Appendf(nil, "id: %s\n\n", log.id(at)) // lets a client resume before its first event
+	if !resumes && lastID != "" {
+		first = log.format(at, "reload", reloadData("cannot_resume"))
+	}
+	return &listener{e, log, at}, first
+}
+
+func (l *listener) leave() {
+	l.e.mu.Lock()
+	defer l.e.mu.Unlock()
+	l.e.listeners--
+	l.log.listeners--
+	l.log.left = time.Now()
+}
+
+// next returns what there is to send, and a channel that announces more; nil = the node is stopping.
+func (l *listener) next() (msg []byte, more <-chan struct{}) {
+	l.e.mu.Lock()
+	defer l.e.mu.Unlock()
+	if l.e.closed {
+		return nil, nil
+	}
+	msg, l.at = l.log.read(l.at)
+	return msg, l.log.grown
+}
+
+// saw adds a reload event, unless another listener has reported this generation already.
+func (l *listener) saw(generation any) {
+	l.e.mu.Lock()
+	defer l.e.mu.Unlock()
+	if !l.e.closed && l.log.generation != generation {
+		l.log.generation = generation
+		l.log.append("reload", reloadData("tables_changed"))
 	}
 }
 
-func (e *Events) listen(table string) *listener {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.closed || len(e.listeners) >= MaxListeners {
-		return nil
-	}
-	if e.listeners == nil {
-		e.listeners = map[*listener]bool{}
-	}
-	l := &listener{table: table, events: make(chan []byte, listenerQueue), done: make(chan struct{})}
-	e.listeners[l] = true
-	return l
-}
-
-func (e *Events) forget(l *listener) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	delete(e.listeners, l)
-}
-
-func (e *Events) takeMissed(l *listener) int {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	n := l.missed
-	l.missed = 0
-	return n
-}
-
-// ServeHTTP serves one listener.
+// ServeHTTP serves one listener without a catalog: it takes any table name.
 func (e *Events) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	flush, ok := w.(http.Flusher)
-	l := e.listen(r.URL.Query().Get("table"))
-	if l == nil || !ok {
+	e.serve(w, r, nil, func() bool { return true })
+}
+
+// serve sends events until the client leaves or its table no longer exists.
+func (e *Events) serve(w http.ResponseWriter, r *http.Request, generation func() any, exists func() bool) {
+	if generation == nil {
+		generation = func() any { return nil }
+	}
+	known := generation()
+	l, first := e.listen(strings.ToLower(r.URL.Query().Get("table")), r.Header.Get("Last-Event-ID"), known)
+	if l == nil {
 		fail(w, errcode.Errorf(errcode.Unavailable, "too many listeners on this node: ask another one"))
 		return
 	}
-	defer e.forget(l)
+	defer l.leave()
+	l.saw(known)
+	beginEvents(w)
+	alive, poll := time.Tick(eventKeepAlive), time.Tick(eventPoll)
+	for open := sendEvents(w, first); open; {
+		msg, more := l.next()
+		if more == nil || r.Context().Err() != nil {
+			return
+		}
+		if len(msg) > 0 {
+			open, more = sendEvents(w, msg), atOnce
+		}
+		select {
+		case <-more:
+		case <-r.Context().Done():
+		case <-alive:
+			open = open && sendEvents(w, []byte(": alive\n\n"))
+		case <-poll:
+			if now := generation(); now != known {
+				l.saw(now)
+				known, open = now, open && exists()
+			}
+		}
+	}
+}
+
+// atOnce is a channel that never blocks.
+var atOnce = func() <-chan struct{} { c := make(chan struct{}); close(c); return c }()
+
+func beginEvents(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // else nginx collects events before it passes them on
 	_, _ = fmt.Fprint(w, "retry: 1000\n\n")
-	flush.Flush()
-	alive := time.NewTicker(eventKeepAlive)
-	defer alive.Stop()
-	for {
-		var msg []byte
-		select {
-		case msg = <-l.events:
-		case <-alive.C:
-			msg = []byte(": alive\n\n")
-		case <-l.done:
-			return
-		case <-r.Context().Done():
-			return
-		}
-		if n := e.takeMissed(l); n > 0 {
-			msg = fmt.Appendf(msg, "event: missed\ndata: %d\n\n", n)
-		}
-		if _, err := w.Write(msg); err != nil {
-			return
-		}
-		flush.Flush()
+}
+
+func sendEvents(w http.ResponseWriter, msg []byte) bool {
+	_, err := (&endless{w: w}).Write(msg)
+	return err == nil && http.NewResponseController(w).Flush() == nil
+}
+
+func (s *Server) events(w http.ResponseWriter, r *http.Request) (any, error) {
+	table, replaying := r.URL.Query().Get("table"), s.Current() != nil
+	switch err := s.checkEventTable(table); {
+	case err == nil:
+		s.Events.serve(w, r, s.Generation, func() bool { return s.checkEventTable(table) == nil })
+	case replaying: // the table may yet appear, and a browser reconnects after an empty stream but not after an error
+		beginEvents(w)
+	default:
+		return nil, err
 	}
+	return nil, nil
+}
+
+func (s *Server) checkEventTable(name string) error {
+	if name == "" {
+		return nil
+	}
+	for _, t := range s.Tables() {
+		if t.Kind == ddl.KindStreaming && strings.EqualFold(t.Name, name) {
+			return nil
+		}
+	}
+	return errcode.Errorf(errcode.NotFound,
+		"events: there is no streaming table %q (streams and static tables have no events); GET /v1/tables lists them", name)
 }

@@ -38,7 +38,7 @@ func (s *Server) routes() []route {
 		{pattern: "GET /v1/alerts", role: auth.Read, what: "see alerts", serve: now(s.alerts), shared: true},
 		{pattern: "GET " + ReceiversPath, role: auth.Read, what: "see who gets alerts, and whether messages arrive", serve: s.atLeader(s.receivers)},
 		{pattern: "POST " + TestPath, role: auth.Operate, what: "send a test to a receiver", serve: s.atLeader(s.testReceiver)},
-		{pattern: "GET /v1/events", role: auth.Read, what: "follow changes", serve: s.Events, long: true},
+		{pattern: "GET /v1/events", role: auth.Read, what: "follow changes", serve: handler(s.events), long: true},
 		{pattern: "GET /gtfs-rt/vehicle-positions.pb", role: auth.Read, what: "where vehicles are and how full, for apps of passengers", serve: now(s.positions), shared: true},
 		{pattern: "GET /metrics", role: auth.Read, what: "metrics for Prometheus", serve: s.Metrics},
 		{pattern: "POST /v1/alerts", role: auth.Operate, what: "silence, acknowledge and close alerts", serve: now(s.act)},
