@@ -40,6 +40,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST " + TestPath, role: auth.Operate, what: "send a test to a receiver", serve: s.atLeader(s.testReceiver)},
 		{pattern: "GET /v1/events", role: auth.Read, what: "follow changes", serve: handler(s.events), long: true},
 		{pattern: "GET /gtfs-rt/vehicle-positions.pb", role: auth.Read, what: "where vehicles are and how full, for apps of passengers", serve: now(s.positions), shared: true},
+		{pattern: "GET " + OpenAPIPath, role: auth.Read, what: "get the OpenAPI description", serve: handler(s.serveOpenAPI)},
 		{pattern: "GET /metrics", role: auth.Read, what: "metrics for Prometheus", serve: s.Metrics},
 		{pattern: "POST /v1/alerts", role: auth.Operate, what: "silence, acknowledge and close alerts", serve: now(s.act)},
 		{pattern: "POST /v1/agents/retire", role: auth.Operate, what: "say that an agent is gone for good", serve: now(s.retire)},

@@ -1,0 +1,557 @@
+# A node serves this at /v1/openapi.json, completed by openapi.go: it adds the schemas that Go types define, each
+# route's role, the age parameter and the error response.
+openapi: 3.0.3
+info:
+  title: Signalbox HTTP API
+  version: "1"
+  description: >-
+    Any core node answers every request. x-role is the least role that an operation needs: read, operate or admin for
+    tokens, agent for client certificates. Responses may gain fields.
+security:
+  - token: []
+paths:
+  /v1/query:
+    get:
+      operationId: getQuery
+      summary: Run a read-only SQL query
+      parameters:
+        - name: q
+          in: query
+          required: true
+          description: The SQL text.
+          schema: {type: string}
+        - $ref: "#/components/parameters/params"
+        - $ref: "#/components/parameters/format"
+        - $ref: "#/components/parameters/width"
+        - $ref: "#/components/parameters/height"
+        - $ref: "#/components/parameters/theme"
+        - $ref: "#/components/parameters/zone"
+      responses:
+        "200":
+          $ref: "#/components/responses/Rows"
+    post:
+      operationId: query
+      summary: Run a read-only SQL query
+      parameters:
+        - $ref: "#/components/parameters/params"
+        - $ref: "#/components/parameters/format"
+        - $ref: "#/components/parameters/width"
+        - $ref: "#/components/parameters/height"
+        - $ref: "#/components/parameters/theme"
+        - $ref: "#/components/parameters/zone"
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/QueryRequest"}}
+          text/plain: {schema: {type: string}}
+      responses:
+        "200":
+          $ref: "#/components/responses/Rows"
+  /v1/export:
+    get:
+      operationId: export
+      summary: Download a stream or table of any size
+      parameters:
+        - name: table
+          in: query
+          required: true
+          description: A stream or table.
+          schema: {type: string}
+        - name: from
+          in: query
+          description: Inclusive start. A date, an RFC 3339 time, now, or an age such as 24h.
+          schema: {type: string}
+        - name: to
+          in: query
+          description: Exclusive end, written like from.
+          schema: {type: string}
+        - name: format
+          in: query
+          description: The file format.
+          schema: {type: string, enum: [csv, sheet, jsonl, table, parquet, prometheus], default: csv}
+      responses:
+        "200":
+          description: The rows. The connection is aborted if the export fails midway.
+          content:
+            text/plain: {schema: {type: string}}
+            application/vnd.apache.parquet: {schema: {type: string, format: binary}}
+  /v1/events:
+    get:
+      operationId: events
+      summary: Follow table changes and alerts
+      description: >-
+        The events are change (ChangeEvent), alert (AlertTransition), reload (ReloadEvent) and missed (the number of
+        events that a slow client lost). After reload, query the current state again.
+      parameters:
+        - name: table
+          in: query
+          description: Send only the changes of this streaming table, with their rows. An unknown table is a 404.
+          schema: {type: string}
+        - name: Last-Event-ID
+          in: header
+          description: Resume after this event. If that is not possible, the first event is reload.
+          schema: {type: string}
+      responses:
+        "200":
+          description: Server-sent events, without end.
+          content:
+            text/event-stream: {schema: {type: string}}
+  /v1/status:
+    get:
+      operationId: status
+      summary: Get the state of nodes, agents, tables and sinks
+      responses:
+        "200":
+          description: The cluster as this node sees it.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Status"}}
+  /v1/tables:
+    get:
+      operationId: listTables
+      summary: List streams and tables
+      responses:
+        "200":
+          description: Their columns, keys and SQL.
+          content:
+            application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Table"}}}
+  /v1/documents:
+    get:
+      operationId: listDocuments
+      summary: List page or receiver declarations
+      parameters:
+        - name: kind
+          in: query
+          required: true
+          description: Which declarations to list.
+          schema: {type: string, enum: [page, receiver]}
+      responses:
+        "200":
+          description: The declarations, as text and parsed.
+          content:
+            application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Document"}}}
+  /v1/alerts:
+    get:
+      operationId: listAlerts
+      summary: List alerts and silences
+      responses:
+        "200":
+          description: Active alerts, the latest resolved ones, and silences.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/AlertsResponse"}}
+    post:
+      operationId: actOnAlerts
+      summary: Silence, acknowledge or close alerts
+      description: >-
+        "do" is silence, unsilence, ack, unack or close. "match" lists label conditions that must all hold, such as
+        alertname=BusFull. A silence needs "for" (2h) or "until" (RFC 3339); unsilence takes its id in "silence".
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/Action"}}
+      responses:
+        "200":
+          description: What was done.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ActionDone"}}
+  /v1/receivers:
+    get:
+      operationId: listReceivers
+      summary: List notification receivers
+      responses:
+        "200":
+          description: Their delivery state.
+          content:
+            application/json: {schema: {type: array, items: {$ref: "#/components/schemas/NotifyStatus"}}}
+  /v1/receivers/test:
+    post:
+      operationId: testReceiver
+      summary: Send a test notification
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/ReceiverTest"}}
+      responses:
+        "200":
+          description: What the service answered.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ReceiverTest"}}
+  /v1/apply:
+    post:
+      operationId: apply
+      summary: Change streams, tables, alerts and receivers atomically
+      requestBody:
+        required: true
+        content:
+          multipart/form-data: {schema: {$ref: "#/components/schemas/ApplyForm"}}
+      responses:
+        "200":
+          description: The plan, and whether it was applied.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/CatalogAnswer"}}
+  /v1/retire:
+    post:
+      operationId: retireDevice
+      summary: Retire a device
+      description: >-
+        Its alerts end and its rows leave tables with state_ttl. "key" maps columns of the stream to values.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/CatalogDevice"}}
+      responses:
+        "200":
+          description: What was done.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ActionDone"}}
+  /v1/forget:
+    post:
+      operationId: forget
+      summary: Erase the data of a device or person
+      description: >-
+        "key" maps columns of the stream to values. This cannot be undone.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/ForgetRequest"}}
+      responses:
+        "200":
+          description: What was erased.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/CatalogForgotten"}}
+  /v1/cluster:
+    post:
+      operationId: changeMembers
+      summary: Add or remove a node, or transfer leadership
+      description: >-
+        "do" is add, remove or transfer.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/MemberChange"}}
+      responses:
+        "200":
+          description: The change that was made.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/MemberChange"}}
+  /v1/backup:
+    post:
+      operationId: backup
+      summary: Download a backup of the cluster
+      responses:
+        "200":
+          description: A tar.zst archive. The header Signalbox-Backup has its file name.
+          content:
+            application/zstd: {schema: {type: string, format: binary}}
+  /v1/agents/invite:
+    post:
+      operationId: inviteAgent
+      summary: Create an enrollment code for an agent
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/AgentRequest"}}
+      responses:
+        "200":
+          description: A code that works once.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Invitation"}}
+  /v1/agents/revoke:
+    post:
+      operationId: revokeAgent
+      summary: Revoke an agent's certificates
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/AgentRequest"}}
+      responses:
+        "200":
+          description: The agent.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/AgentRequest"}}
+  /v1/agents/retire:
+    post:
+      operationId: retireAgent
+      summary: Stop waiting for an agent
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/AgentRequest"}}
+      responses:
+        "200":
+          description: The agent is retired.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/CatalogRetired"}}
+  /v1/tokens:
+    get:
+      operationId: listTokens
+      summary: List access tokens
+      responses:
+        "200":
+          description: The tokens, without their secrets.
+          content:
+            application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Token"}}}
+    post:
+      operationId: createToken
+      summary: Create an access token
+      description: >-
+        "role" is read, operate or admin. Without "days" the token never expires.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/TokenRequest"}}
+      responses:
+        "200":
+          description: The token. Its secret is shown only here.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Token"}}
+  /v1/tokens/revoke:
+    post:
+      operationId: revokeToken
+      summary: Revoke a token and its browser sessions
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/TokenRequest"}}
+      responses:
+        "200":
+          description: The revoked token.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Token"}}
+  /v1/login:
+    get:
+      operationId: whoAmI
+      summary: Identify the caller
+      responses:
+        "200":
+          description: The name is empty without credentials.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Me"}}
+    post:
+      operationId: logIn
+      summary: Exchange a token for a session cookie
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {type: object, required: [token], properties: {token: {type: string}}}}
+      responses:
+        "200":
+          description: The caller.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Me"}}
+  /v1/logout:
+    post:
+      operationId: logOut
+      summary: End the browser session
+      responses:
+        "200":
+          description: An empty caller.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Me"}}
+  /v1/agent:
+    get:
+      operationId: connectAgent
+      summary: Open an edge agent's uplink
+      responses:
+        "101":
+          description: A WebSocket with the binary agent protocol.
+  /v1/agents/enroll:
+    post:
+      operationId: enrollAgent
+      summary: Exchange an enrollment token and a certificate request for a certificate
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/WireEnroll"}}
+      responses:
+        "200":
+          description: The certificate, as PEM.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/WireCertificate"}}
+  /v1/agents/renew:
+    post:
+      operationId: renewAgent
+      summary: Renew the calling agent's certificate
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/WireEnroll"}}
+      responses:
+        "200":
+          description: The certificate, as PEM.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/WireCertificate"}}
+  /v1/ca:
+    get:
+      operationId: getCA
+      summary: Get the cluster's CA certificate
+      responses:
+        "200":
+          description: The certificate.
+          content:
+            application/x-pem-file: {schema: {type: string}}
+  /gtfs-rt/vehicle-positions.pb:
+    get:
+      operationId: vehiclePositions
+      summary: Get a table as a GTFS-Realtime feed
+      parameters:
+        - name: table
+          in: query
+          description: The table to publish.
+          schema: {type: string, default: vehicle_positions}
+        - name: format
+          in: query
+          description: JSON instead of protobuf.
+          schema: {type: string, enum: [json]}
+      responses:
+        "200":
+          description: A FeedMessage. The header Signalbox-Left-Out counts invalid values.
+          content:
+            application/x-protobuf: {schema: {type: string, format: binary}}
+            application/json: {schema: {type: object}}
+  /v1/openapi.json:
+    get:
+      operationId: openAPI
+      summary: Get this description
+      responses:
+        "200":
+          description: An OpenAPI document.
+          content:
+            application/json: {schema: {type: object}}
+  /metrics:
+    get:
+      operationId: metrics
+      summary: Get this node's metrics
+      responses:
+        "200":
+          description: The Prometheus text format.
+          content:
+            text/plain: {schema: {type: string}}
+  /healthz:
+    get:
+      operationId: health
+      summary: Liveness probe
+      responses:
+        "200":
+          description: The process answers.
+          content:
+            text/plain: {schema: {type: string}}
+  /readyz:
+    get:
+      operationId: ready
+      summary: Readiness probe
+      responses:
+        "200":
+          description: The node takes readings and queries.
+          content:
+            text/plain: {schema: {type: string}}
+        "503":
+          description: Why it does not.
+          content:
+            text/plain: {schema: {type: string}}
+  /:
+    get:
+      operationId: webUI
+      summary: Open the web UI
+      responses:
+        "200":
+          description: Static files, without data.
+          content:
+            text/html: {schema: {type: string}}
+components:
+  securitySchemes:
+    token: {type: http, scheme: bearer}
+  parameters:
+    age:
+      name: age
+      in: query
+      description: Accept a cached response up to this many seconds old.
+      schema: {type: integer, minimum: 1, maximum: 60}
+    params:
+      name: params
+      in: query
+      description: Parameter values as JSON, an array for ? markers or an object for :name markers.
+      schema: {type: string}
+    format:
+      name: format
+      in: query
+      description: Another format than JSON. svg is a chart over time.
+      schema: {type: string, enum: [csv, sheet, jsonl, table, parquet, prometheus, svg]}
+    width:
+      name: width
+      in: query
+      description: Chart width in pixels.
+      schema: {type: integer}
+    height:
+      name: height
+      in: query
+      description: Chart height in pixels.
+      schema: {type: integer}
+    theme:
+      name: theme
+      in: query
+      description: Chart colours.
+      schema: {type: string, enum: [light, dark]}
+    zone:
+      name: zone
+      in: query
+      description: Time zone of the chart, such as Europe/Helsinki.
+      schema: {type: string}
+  responses:
+    Error:
+      description: An error. 429 and 503 carry Retry-After. After 504 a change may or may not have been applied.
+      content:
+        application/json: {schema: {$ref: "#/components/schemas/Failure"}}
+    Rows:
+      description: The result.
+      headers:
+        Signalbox-Index: {description: The log index that the result reflects., required: true, schema: {type: integer}}
+        Signalbox-Rows: {description: The number of rows., required: true, schema: {type: integer}}
+      content:
+        application/json: {schema: {$ref: "#/components/schemas/Rows"}}
+        text/plain: {schema: {type: string}}
+        image/svg+xml: {schema: {type: string}}
+        application/vnd.apache.parquet: {schema: {type: string, format: binary}}
+  schemas:
+    QueryRequest:
+      type: object
+      required: [query]
+      properties:
+        query: {type: string, example: "SELECT * FROM bus_now WHERE route = :route"}
+        params:
+          description: An array for ? markers, or an object for :name markers.
+          oneOf:
+            - {type: array, items: {nullable: true}}
+            - {type: object, additionalProperties: true}
+    Rows:
+      type: object
+      required: [index, columns, rows]
+      properties:
+        index: {type: integer, format: int64, description: The log index that the result reflects.}
+        columns: {type: array, items: {$ref: "#/components/schemas/TableColumn"}}
+        rows: {type: array, items: {type: array, items: {nullable: true}}}
+    ChangeEvent:
+      type: object
+      description: It has data only for a subscription to one table, and for at most 500 rows.
+      required: [index, table, rows]
+      properties:
+        index: {type: integer, format: int64}
+        table: {type: string}
+        rows: {type: integer, description: The number of changed rows.}
+        data: {$ref: "#/components/schemas/Rows"}
+        deleted: {type: array, items: {type: boolean}, description: Which rows of data are deletions.}
+    ReloadEvent:
+      type: object
+      required: [reason]
+      properties:
+        reason: {type: string, enum: [cannot_resume, too_slow, tables_changed]}
+    ApplyForm:
+      type: object
+      description: Every other part is a file. Its extension tells SQL, YAML and the rows of a static table apart.
+      additionalProperties: {type: string, format: binary}
+      properties:
+        set: {type: string, description: The set that owns these declarations.}
+        prune: {type: boolean, description: Drop what the set no longer declares.}
+        dry_run: {type: boolean, description: Only return the plan.}
+        base: {type: integer, format: int64, description: Fail unless the declarations still have this version.}
+        from: {type: string, description: "Where the backfill starts: a date, a duration, or now for none."}
+        preview: {type: string, description: "Only report what would have differed in this period, such as 24h."}
