@@ -55,7 +55,8 @@ func (a *analyzer) analyze(q *sql.Query) *plan.Query {
 	}
 	if !opt.Plain {
 		out.Root = pushDown(out.Root)
-		plan.RewriteExprs(out.Root, expr.Fold) // a part that fails stays: it fails for each row, and not at all when there is none
+		// A part that fails stays: it fails for each row, and not at all when there is none.
+		plan.RewriteExprs(out.Root, func(e expr.Expr) expr.Expr { a.poll(); return expr.Fold(e) })
 	}
 	takeLate(out.Root)
 	prune(out.Root)
