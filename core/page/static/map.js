@@ -35,7 +35,7 @@ export async function mapCard(tables, alerts, about) {
   const title = about ? 'Location' : 'Map';
   const name = title + (about?.id ?? '');
   if (!views.has(name)) views.set(name, { origin: places[0]?.at ?? lines[0][0], chosen: false });
-  return card(title, about ? '' : places.length === MAX_PLACES ? 'the first ' + number(MAX_PLACES) : plural(places.length, 'place'), picture(viewOf(views.get(name), places, lines), places, lines),
+  return card(title, about ? '' : places.length === MAX_PLACES ? 'the first ' + number(MAX_PLACES) : plural(places.length, 'position'), picture(viewOf(views.get(name), places, lines), places, lines),
     places.length > 1 ? h('p', { class: 'soft', id: 'place' }, 'Select a marker for details.') : null);
 }
 
@@ -108,7 +108,7 @@ function picture(view, places, lines) {
     again();
   };
   const button = (text, title, onclick) => h('button', { type: 'button', title, 'aria-label': title, onclick }, text);
-  const art = h('svg', { class: 'map' + (view.chosen ? ' chosen' : ''), style: '--dot: ' + (places.length > 1000 ? 4 : places.length > 100 ? 7 : 10) + 'px', viewBox: boxOf(view), role: 'img', 'aria-label': 'Map of ' + plural(places.length, 'place') + '. The tables list the same positions.', ...moves(view, places, change) },
+  const art = h('svg', { class: 'map' + (view.chosen ? ' chosen' : ''), style: '--dot: ' + (places.length > 1000 ? 4 : places.length > 100 ? 7 : 10) + 'px', viewBox: boxOf(view), role: 'img', 'aria-label': 'Map of ' + plural(places.length, 'position') + '. The tables list the same positions.', ...moves(view, places, change) },
     tiles(view), lines.length > 0 ? h('path', { class: 'way', d: lines.map((l) => 'M' + l.map(put).join('L')).join('') }) : null,
     dots('fixed', places.filter((p) => p.fixed)), ...['', 'warn', 'bad'].map((k) => dots(k, places.filter((p) => !p.fixed && p.tone === k))),
     shown.length <= MAX_NAMED ? shown.map((p) => h('text', { x: put(p.at).split(' ')[0], y: put(p.at).split(' ')[1], dx: '.7em', dy: '.35em', 'font-size': lettersOf(view) }, p.id)) : null);
