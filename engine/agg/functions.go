@@ -54,7 +54,7 @@ const (
 
 	approximate = "A value of x near the percentile (rank error about 1/accuracy, default 10000; exact below 4 x accuracy values), from a sketch of bounded size. The percentage is a constant or an array."
 	joined      = "The strings that are not NULL joined by a constant delimiter, in the order asked for, else in order of arrival."
-	inALine     = " Between two readings the value goes on in a line from one to the next, or with 'last' it stays until the next one."
+	inALine     = " Interpolates linearly between readings; 'last' holds each value until the next."
 )
 
 // functions is the table by name.
@@ -134,24 +134,24 @@ func table() []entry {
 		fn("bitmap_and_agg(x)", "Bits that are set in all bitmaps.", "bitmap_and_agg(CAST(route AS BINARY))", bindBitmap),
 
 		// Over the time between a reading and the one before it of the same device: the planner makes them.
-		fn("counter_increase(counter, time [, modulus])", "How much the counter of each device has grown, added up. What grew between two readings is divided at the edges of windows, days and tariffs by time; a counter of whole numbers gives whole numbers. "+
-			"A counter that falls was reset and started at 0; with a modulus, as 65536, it went on from there to 0. NULL without an earlier reading.", "counter_increase(door_cycles, time)", onlyGrouped).beyondSpark(),
+		fn("counter_increase(counter, time [, modulus])", "Sum of each device's counter increase, prorated across window, day and tariff boundaries (in integers for an integer counter). "+
+			"A decrease is a reset to 0 or, with a modulus such as 65536, a wraparound. NULL without an earlier reading.", "counter_increase(door_cycles, time)", onlyGrouped).beyondSpark(),
 		fn("rate_per_second(counter, time [, modulus])", "counter_increase divided by the elapsed seconds; NULL when no time has passed.", "rate_per_second(door_cycles, time)", onlyGrouped).beyondSpark(),
-		fn("integral(value, time [, 'linear' | 'last'])", "The value of each device times the seconds that it lasted, added up: integral(kw, time) / 3600 is kWh, also at the edges of windows, days and tariffs."+inALine, "integral(speed, time)", onlyGrouped).beyondSpark(),
-		fn("time_weighted_avg(value, time [, 'linear' | 'last'])", "The mean of a value that comes irregularly: each value counts as long as it lasted."+inALine, "time_weighted_avg(speed, time)", onlyGrouped).beyondSpark(),
-		fn("state_duration(condition, time)", "How long the condition held, as an interval: from each reading of a device where it is true to its next one. A reading that lacks the values changes nothing. "+
-			"Each window, day and tariff has its part, also one without a reading.", "state_duration(passengers >= capacity, time)", onlyGrouped).beyondSpark(),
+		fn("integral(value, time [, 'linear' | 'last'])", "Integral over time in seconds, summed over devices: integral(kw, time) / 3600 is kWh."+inALine, "integral(speed, time)", onlyGrouped).beyondSpark(),
+		fn("time_weighted_avg(value, time [, 'linear' | 'last'])", "Mean weighted by duration, for irregular readings."+inALine, "time_weighted_avg(speed, time)", onlyGrouped).beyondSpark(),
+		fn("state_duration(condition, time)", "Interval for which the condition held, from each matching reading to the device's next. Readings without the values are skipped. "+
+			"Split across windows, days and tariffs, including those without readings.", "state_duration(passengers >= capacity, time)", onlyGrouped).beyondSpark(),
 
-		fn("anomaly(x [, limit]) OVER (… ORDER BY time ROWS 99 PRECEDING)", "Compares x with the values before it in the frame. A struct: score is by how many standard deviations x is above (or, negative, below) their median, which is expected; "+
-			"lower and upper are where the score reaches the limit (3.5). The standard deviation is taken from the median absolute deviation, which a few wrong values don't change, and from the mean one "+
-			"when that is 0. NULL until there are 5 values before.", "anomaly(speed) OVER (ORDER BY bus, time ROWS 99 PRECEDING)", bindAnomaly).over(),
+		fn("anomaly(x [, limit]) OVER (… ORDER BY time ROWS 99 PRECEDING)", "Robust z-score of x against the preceding values in the frame. Returns a struct: score, expected (their median), and "+
+			"lower and upper, where the score reaches limit (3.5). Uses the median absolute deviation, or the mean absolute deviation "+
+			"if that is 0. NULL with fewer than 5 preceding values.", "anomaly(speed) OVER (ORDER BY bus, time ROWS 99 PRECEDING)", bindAnomaly).over(),
 		fn("ema(x, alpha | half_life) OVER (… ORDER BY time)",
 			"Exponential moving average. It starts at the first value; each later value has the weight alpha (0 to 1). "+
 				"For irregular readings pass a half-life instead, such as INTERVAL 5 MINUTES: the weight is then "+
 				"1 - 0.5^(time since the previous value / half_life). NULL, NaN and infinite values are skipped.",
 			"ema(passengers, 0.5) OVER (PARTITION BY bus ORDER BY time)", bindEMA).over(),
-		fn("forecast(x, ahead [, season [, level [, trend [, seasonal]]]]) OVER (… ORDER BY time)", "What x will be so many rows later, by the method of Holt and Winters; with ahead 0, what it was expected to be in this row. A season is the number of rows after which x repeats itself, as 24 for hours of a day; "+
-			"1 (the default) is none. With a season, a gap between rows counts as rows without a value, so the season does not shift. level (0.3), trend (0, which is none) and seasonal (0.1) say how fast each follows x, from 0 to 1: write a trend, as 0.05, for what goes on rising or falling. "+
+		fn("forecast(x, ahead [, season [, level [, trend [, seasonal]]]]) OVER (… ORDER BY time)", "Holt-Winters forecast of x, ahead rows later; 0 gives the prediction for this row. season is the period in rows; "+
+			"1 (the default) is none. Gaps do not shift the season. level (0.3), trend (0: none) and seasonal (0.1) are smoothing factors from 0 to 1. "+
 			"NULL until there are two seasons.", "forecast(passengers, 1) OVER (PARTITION BY bus ORDER BY time)", bindForecast).over(),
 	}
 }

@@ -66,7 +66,7 @@ func arrayFunctions() []function {
 		ofElements("array_position", "arr elem", "bigint", "array, v", "1-based position of v; 0 when absent.", "array_position(array(312, 773, 708), 708)", "3", func(t column.Type, a []column.Datum) (column.Datum, *Error) {
 			return column.I64(int64(slices.IndexFunc(a[0].L, equalTo(t, a[1])) + 1)), nil
 		}),
-		bound("array_join", "arr str str?", "array, sep, nulls?", "Text of the elements with a separator.", "array_join(array('hello', 'world'), ' ')", "hello world", bindArrayJoin).costs(joinedBy(1)),
+		bound("array_join", "arr str str?", "array, sep, nulls?", "Joins the elements with a separator.", "array_join(array('hello', 'world'), ' ')", "hello world", bindArrayJoin).costs(joinedBy(1)),
 		bound("sort_array", "arr bool?", "array, ascending?", "Array sorted, NULLs first when ascending.", "sort_array(array('b', NULL, 'a'))", "[null, a, b]", bindSortArray).costs(sorting),
 		bound("array_sort", "arr any?", "array, comparator?", "Array sorted with NULLs last, or by a lambda.", "array_sort(array(5, NULL, 1))", "[1, 5, null]", bindArraySort).costs(sorting),
 		ofElements("array_distinct", "arr", "arg0", "array", "Array without duplicates.", "array_distinct(array(1, 2, 2))", "[1, 2]", func(t column.Type, a []column.Datum) (column.Datum, *Error) {

@@ -43,18 +43,18 @@ func byteFunctions() []function {
 		fn("to_base32", "strbin", "str", "Bytes in base 32.", "to_base32('foobar')", "MZXW6YTBOI======", str1(func(s string) string {
 			return base32.StdEncoding.EncodeToString([]byte(s))
 		})).sure(),
-		fn("from_base32", "str", "bin", "Bytes of a text in base 32.", "CAST(from_base32('MZXW6YTBOI======') AS STRING)", "foobar", evalFromBase32),
+		fn("from_base32", "str", "bin", "Bytes of a string in base 32.", "CAST(from_base32('MZXW6YTBOI======') AS STRING)", "foobar", evalFromBase32),
 		fn("hmac", "strbin strbin str?", "bin", "Keyed digest of a message: MD5, SHA-1, SHA-224, SHA-256 (default), SHA-384 or SHA-512.", "hex(hmac('key', 'message', 'MD5'))", "4E4748E62B463521F6775FBF921234B5", evalHMAC),
-		fn("validate_utf8", "str", "str", "The text; an error when it is not valid UTF-8.", "validate_utf8('Spark')", "Spark", func(a []column.Datum) (column.Datum, *Error) {
+		fn("validate_utf8", "str", "str", "The string; an error when it is not valid UTF-8.", "validate_utf8('Spark')", "Spark", func(a []column.Datum) (column.Datum, *Error) {
 			if !utf8.ValidString(a[0].S) {
 				return column.NullDatum, runtimeErr("INVALID_UTF8_STRING", "22029", "validate_utf8: the text is not valid UTF-8; use try_validate_utf8 or make_valid_utf8")
 			}
 			return a[0], nil
 		}),
-		fn("try_validate_utf8", "str", "str", "The text; NULL when it is not valid UTF-8.", "try_validate_utf8(X'80')", "NULL", func(a []column.Datum) (column.Datum, *Error) {
+		fn("try_validate_utf8", "str", "str", "The string; NULL when it is not valid UTF-8.", "try_validate_utf8(X'80')", "NULL", func(a []column.Datum) (column.Datum, *Error) {
 			return column.Datum{S: a[0].S, Null: !utf8.ValidString(a[0].S)}, nil
 		}).sure(),
-		fn("jaro_winkler_similarity", "str str", "double", "How alike two texts are, 0.0 to 1.0, a common beginning counting more.", "round(jaro_winkler_similarity('MARTHA', 'MARHTA'), 4)", "0.9611", func(a []column.Datum) (column.Datum, *Error) {
+		fn("jaro_winkler_similarity", "str str", "double", "How alike two strings are, 0.0 to 1.0, a common beginning counting more.", "round(jaro_winkler_similarity('MARTHA', 'MARHTA'), 4)", "0.9611", func(a []column.Datum) (column.Datum, *Error) {
 			return column.F64(jaroWinkler([]rune(a[0].S), []rune(a[1].S))), nil
 		}).costs(product),
 	}

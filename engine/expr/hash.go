@@ -31,19 +31,19 @@ func digestFunctions() []function {
 		bound("hash", "any any*", "a, b, ...", "Murmur3 hash of the arguments.", "hash('Spark', array(123), 2)", "-1321691492", bindHash),
 		bound("xxhash64", "any any*", "a, b, ...", "64-bit xxHash of the arguments.", "xxhash64('Spark', array(123), 2)", "5602566077635097486", bindHash),
 		fn("base64", "bin", "str", "Base 64 of bytes.", "base64('Spark SQL')", "U3BhcmsgU1FM", str1(base64Lines)).sure(),
-		fn("unbase64", "str", "bin", "Bytes of a base 64 text.", "CAST(unbase64('U3BhcmsgU1FM') AS STRING)", "Spark SQL", func(a []column.Datum) (column.Datum, *Error) {
+		fn("unbase64", "str", "bin", "Bytes of a base 64 string.", "CAST(unbase64('U3BhcmsgU1FM') AS STRING)", "Spark SQL", func(a []column.Datum) (column.Datum, *Error) {
 			d, ok := decodeBase64(a[0].S)
 			if !ok {
 				return d, runtimeErr("CONVERSION_INVALID_INPUT", "22018", "unbase64: %q is not base 64; use try_to_binary", clip(a[0].S))
 			}
 			return d, nil
 		}),
-		fn("unhex", "str", "bin", "Bytes of a hexadecimal text; NULL when malformed.", "CAST(unhex('537061726B') AS STRING)", "Spark", func(a []column.Datum) (column.Datum, *Error) {
+		fn("unhex", "str", "bin", "Bytes of a hexadecimal string; NULL when malformed.", "CAST(unhex('537061726B') AS STRING)", "Spark", func(a []column.Datum) (column.Datum, *Error) {
 			return decodeHex(a[0].S), nil
 		}).sure(),
-		fn("encode", "str str", "bin", "Bytes of a text in a character set.", "hex(encode('abc', 'utf-8'))", "616263", func(a []column.Datum) (column.Datum, *Error) { return encodeText(a[0].S, a[1].S) }),
-		bound("decode", "any any any*", "bytes, charset | x, key, value, ..., default?", "Text of bytes in a character set; or the value beside the key that equals x.", "decode(2, 1, 'a', 2, 'b', 'c')", "b", bindDecode),
-		fn("to_binary", "str str?", "bin", "Bytes of a text in hex (default), base64 or utf-8.", "CAST(to_binary('abc', 'utf-8') AS STRING)", "abc", evalToBinary(false)),
+		fn("encode", "str str", "bin", "Bytes of a string in a character set.", "hex(encode('abc', 'utf-8'))", "616263", func(a []column.Datum) (column.Datum, *Error) { return encodeText(a[0].S, a[1].S) }),
+		bound("decode", "any any any*", "bytes, charset | x, key, value, ..., default?", "Decodes bytes in a character set; or the value beside the key that equals x.", "decode(2, 1, 'a', 2, 'b', 'c')", "b", bindDecode),
+		fn("to_binary", "str str?", "bin", "Bytes of a string in hex (default), base64 or utf-8.", "CAST(to_binary('abc', 'utf-8') AS STRING)", "abc", evalToBinary(false)),
 		fn("try_to_binary", "str str?", "bin", "to_binary, NULL when malformed.", "try_to_binary('a!', 'base64')", "NULL", evalToBinary(true)),
 	}
 }

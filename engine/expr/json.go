@@ -321,7 +321,7 @@ func (n *jsonNode) lastMember(key string) *jsonNode {
 
 func jsonFunctions() []function {
 	return []function{
-		fn("get_json_object", "str str", "str", "Value at a path such as $.a[0] of a JSON text; NULL when absent or malformed.", `get_json_object('{"a":"b"}', '$.a')`, "b", evalGetJSON).sure().costs(jsonCost),
+		fn("get_json_object", "str str", "str", "Value at a path such as $.a[0] of a JSON string; NULL when absent or malformed.", `get_json_object('{"a":"b"}', '$.a')`, "b", evalGetJSON).sure().costs(jsonCost),
 		fn("json_array_length", "str", "int", "Number of elements of a JSON array; NULL for anything else.", "json_array_length('[1,2,3]')", "3", func(a []column.Datum) (column.Datum, *Error) {
 			n, ok := parseJSON(a[0].S)
 			if !ok || n.kind != jsonArray {
@@ -340,7 +340,7 @@ func jsonFunctions() []function {
 			}
 			return out, nil
 		}).sure().costs(jsonCost),
-		bound("from_json", "str any any?", "text, 'type', options?", "Struct, array or map from a JSON text; the type is written as in CREATE TABLE.", `from_json('{"a":1, "b":0.8}', 'a INT, b DOUBLE')`, "{1, 0.8}", bindFromJSON).costs(jsonCost),
+		bound("from_json", "str any any?", "text, 'type', options?", "Struct, array or map from a JSON string; the type is written as in CREATE TABLE.", `from_json('{"a":1, "b":0.8}', 'a INT, b DOUBLE')`, "{1, 0.8}", bindFromJSON).costs(jsonCost),
 		fn("json_member", "str str", "str", "", "", "", func(a []column.Datum) (column.Datum, *Error) {
 			if n, ok := parseJSON(a[0].S); ok {
 				if m := n.lastMember(a[1].S); m != nil {
@@ -349,8 +349,8 @@ func jsonFunctions() []function {
 			}
 			return column.NullDatum, nil
 		}).sure().unlisted().costs(jsonCost),
-		bound("schema_of_json", "any any?", "text, options?", "The type of a constant JSON text, as from_json takes it.", "schema_of_json('{\"a\":[1.5]}')", "STRUCT<a: ARRAY<DOUBLE>>", bindSchemaOfJSON),
-		bound("to_json", "any any?", "x, options?", "JSON text of a struct, array or map; NULL members are left out.", "to_json(named_struct('a', 1, 'b', 2))", `{"a":1,"b":2}`, bindToJSON),
+		bound("schema_of_json", "any any?", "text, options?", "The type of a constant JSON string, as from_json takes it.", "schema_of_json('{\"a\":[1.5]}')", "STRUCT<a: ARRAY<DOUBLE>>", bindSchemaOfJSON),
+		bound("to_json", "any any?", "x, options?", "JSON string of a struct, array or map; NULL fields are left out.", "to_json(named_struct('a', 1, 'b', 2))", `{"a":1,"b":2}`, bindToJSON),
 	}
 }
 

@@ -12,8 +12,8 @@ func mapType(k, v column.Type) column.Type { return column.Type{Kind: column.Map
 
 func structFunctions() []function {
 	return []function{
-		bound("named_struct", "any*", "name, v, ...", "Struct with named members.", "named_struct('a', 1, 'b', 2)", "{1, 2}", bindNamedStruct),
-		bound("struct", "any*", "a, b, ...", "Struct with members col1, col2, …", "struct(1, 2)", "{1, 2}", bindStruct),
+		bound("named_struct", "any*", "name, v, ...", "Struct with named fields.", "named_struct('a', 1, 'b', 2)", "{1, 2}", bindNamedStruct),
+		bound("struct", "any*", "a, b, ...", "Struct with fields col1, col2, …", "struct(1, 2)", "{1, 2}", bindStruct),
 		bound("map", "any*", "k, v, ...", "Map of keys and values.", "map('a', 1)", "{a -> 1}", bindMap),
 		bound("map_from_arrays", "arr arr", "keys, values", "Map from an array of keys and one of values.", "map_from_arrays(array('a', 'b'), array(1, 2))", "{a -> 1, b -> 2}", bindMapFromArrays),
 		bound("map_keys", "map", "map", "Array of the keys.", "map_keys(map('a', 1))", "[a]", mapPart(0)),
@@ -26,7 +26,7 @@ func structFunctions() []function {
 		bound("map_entries", "map", "map", "Array of structs of key and value.", "map_entries(map('a', 1))", "[{a, 1}]", bindMapEntries),
 		bound("map_from_entries", "arr", "array", "Map from an array of structs of key and value.", "map_from_entries(array(struct('a', 1)))", "{a -> 1}", bindMapFromEntries),
 		bound("map_concat", "any*", "a, b, ...", "Union of maps.", "map_concat(map('a', 1), map('b', 2))", "{a -> 1, b -> 2}", bindMapConcat),
-		bound("str_to_map", "str str? str?", "text, pairs?, keys?", "Map from a text such as a:1,b:2.", "str_to_map('a:1,b:2')", "{a -> 1, b -> 2}", bindStrToMap),
+		bound("str_to_map", "str str? str?", "text, pairs?, keys?", "Map from a string such as a:1,b:2.", "str_to_map('a:1,b:2')", "{a -> 1, b -> 2}", bindStrToMap),
 		bound("transform", "array any", "array, x -> ...", "Array of the results of a lambda; (x, i) -> … also sees the index.", "transform(array(1, 2), x -> x + 1)", "[2, 3]", bindTransform),
 		bound("filter", "array any", "array, x -> ...", "Elements for which a lambda is true.", "filter(array(1, 2, 3), x -> x > 1)", "[2, 3]", bindFilter),
 		bound("exists any_match", "array any", "array, x -> ...", "True when a lambda is true for an element.", "exists(array(1, 2), x -> x = 2)", "true", bindExists),

@@ -11,16 +11,16 @@ import (
 // encodingFunctions are about how a text is written: its order, URLs, UTF-8, quotes.
 func encodingFunctions() []function {
 	return []function{
-		bound("collation", "str", "text", "Name of the order of a text: there is one, that of its UTF-8 bytes.", "collation('a')", "SYSTEM.BUILTIN.UTF8_BINARY", func(name string, args []Expr) (Expr, error) {
+		bound("collation", "str", "text", "Collation of a string; always UTF-8 byte order.", "collation('a')", "SYSTEM.BUILTIN.UTF8_BINARY", func(name string, args []Expr) (Expr, error) {
 			return textLiteral("SYSTEM.BUILTIN.UTF8_BINARY"), nil
 		}),
-		bound("collate", "str any", "text, name", "The text; the only collation is UTF8_BINARY.", "collate('a', 'UTF8_BINARY')", "a", func(name string, args []Expr) (Expr, error) {
+		bound("collate", "str any", "text, name", "The string; the only collation is UTF8_BINARY.", "collate('a', 'UTF8_BINARY')", "a", func(name string, args []Expr) (Expr, error) {
 			if d, ok := Constant(Fold(args[1])); !ok || !strings.EqualFold(d.S, "UTF8_BINARY") {
 				return nil, analysisErr("UNSUPPORTED_FEATURE", "0A000", "collate: strings compare by their UTF-8 bytes (UTF8_BINARY); use lower() to ignore case")
 			}
 			return args[0], nil
 		}),
-		fn("url_encode", "str", "str", "Text in application/x-www-form-urlencoded format.", "url_encode('a b&c')", "a+b%26c", str1(func(s string) string {
+		fn("url_encode", "str", "str", "String in application/x-www-form-urlencoded format.", "url_encode('a b&c')", "a+b%26c", str1(func(s string) string {
 			return strings.ReplaceAll(strings.ReplaceAll(url.QueryEscape(s), "%2A", "*"), "~", "%7E")
 		})).sure(),
 		fn("url_decode", "str", "str", "Inverse of url_encode.", "url_decode('a+b%26c')", "a b&c", evalURLDecode),
@@ -30,8 +30,8 @@ func encodingFunctions() []function {
 		fn("is_valid_utf8", "str", "bool", "True for valid UTF-8.", "is_valid_utf8('Spark')", "true", func(a []column.Datum) (column.Datum, *Error) {
 			return column.Bool(utf8.ValidString(a[0].S)), nil
 		}).sure(),
-		fn("make_valid_utf8", "str", "str", "Text with invalid bytes replaced by U+FFFD.", "make_valid_utf8('Spark')", "Spark", str1(func(s string) string { return strings.ToValidUTF8(s, "\uFFFD") })).sure(),
-		fn("quote", "str", "str", "Text in single quotes.", "quote('a')", "'a'", str1(func(s string) string { return "'" + strings.ReplaceAll(s, "'", `\'`) + "'" })).sure(),
+		fn("make_valid_utf8", "str", "str", "String with invalid bytes replaced by U+FFFD.", "make_valid_utf8('Spark')", "Spark", str1(func(s string) string { return strings.ToValidUTF8(s, "\uFFFD") })).sure(),
+		fn("quote", "str", "str", "String in single quotes.", "quote('a')", "'a'", str1(func(s string) string { return "'" + strings.ReplaceAll(s, "'", `\'`) + "'" })).sure(),
 	}
 }
 

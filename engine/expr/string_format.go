@@ -13,11 +13,11 @@ import (
 
 func formatFunctions() []function {
 	return []function{
-		bound("format_string printf", "str any*", "pattern, a, ...", "Text from a pattern as in Java's Formatter.", "format_string('Hello World %d %s', 100, 'days')", "Hello World 100 days", bindFormatString),
+		bound("format_string printf", "str any*", "pattern, a, ...", "String from a pattern as in Java's Formatter.", "format_string('Hello World %d %s', 100, 'days')", "Hello World 100 days", bindFormatString),
 		bound("format_number", "num str|int", "x, digits", "Number with thousands separated and a fixed number of digits after the point.", "format_number(12332.123456, 4)", "12,332.1235", bindFormatNumber),
-		bound("to_number", "str str", "text, format", "DECIMAL from a text by a format of 9 0 . , $ S MI PR.", "to_number('$78.12', '$99.99')", "78.12", bindToNumber),
-		bound("try_to_number", "str str", "text, format", "to_number, NULL when the text does not match.", "try_to_number('foo', '999')", "NULL", bindToNumber),
-		bound("to_char to_varchar", "any any", "x, format", "Text of a number by a format of 9 0 . , $ S MI PR, or of a time by a pattern.", "to_char(12454, '99,999')", "12,454", bindToChar),
+		bound("to_number", "str str", "text, format", "DECIMAL from a string by a format of 9 0 . , $ S MI PR.", "to_number('$78.12', '$99.99')", "78.12", bindToNumber),
+		bound("try_to_number", "str str", "text, format", "to_number, NULL when the string does not match.", "try_to_number('foo', '999')", "NULL", bindToNumber),
+		bound("to_char to_varchar", "any any", "x, format", "Formats a number by a format of 9 0 . , $ S MI PR, or of a time by a pattern.", "to_char(12454, '99,999')", "12,454", bindToChar),
 	}
 }
 

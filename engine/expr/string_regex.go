@@ -157,7 +157,7 @@ func regexFunctions() []function {
 		})
 	}
 	return []function{
-		re("rlike regexp regexp_like", "text, pattern", "str str", "bool", "True when a regular expression matches part of the text.", "regexp_like('bus-17', '[0-9]+')", "true", func(c *Context, re *pattern, a []column.Datum) (column.Datum, *Error) {
+		re("rlike regexp regexp_like", "text, pattern", "str str", "bool", "True when a regular expression matches part of the string.", "regexp_like('bus-17', '[0-9]+')", "true", func(c *Context, re *pattern, a []column.Datum) (column.Datum, *Error) {
 			m, err := re.first(c, a[0].S)
 			return column.Bool(m != nil), err
 		}),
@@ -183,8 +183,8 @@ func regexFunctions() []function {
 			}
 			return column.I64(int64(utf8.RuneCountInString(a[0].S[:m[0]])) + 1), nil
 		}),
-		re("split", "text, pattern, limit?", "str str int?", "arr:str", "Parts of a text between the matches of a regular expression.", "split('oneAtwoBthree', '[AB]')", "[one, two, three]", regexpSplit),
-		bound("like", "str str str?", "text, pattern, escape?", "True when the whole text matches a pattern with % and _.", "like('Spark', '_park')", "true", bindLike),
+		re("split", "text, pattern, limit?", "str str int?", "arr:str", "Parts of a string between the matches of a regular expression.", "split('oneAtwoBthree', '[AB]')", "[one, two, three]", regexpSplit),
+		bound("like", "str str str?", "text, pattern, escape?", "True when the whole string matches a pattern with % and _.", "like('Spark', '_park')", "true", bindLike),
 		bound("ilike", "str str str?", "text, pattern, escape?", "like without regard to case.", "ilike('Spark', 's%')", "true", bindLike),
 	}
 }

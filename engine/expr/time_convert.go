@@ -17,14 +17,14 @@ func datetimeConversions() []function {
 	}
 	ts := column.Of(column.Timestamp)
 	return []function{
-		parse("to_timestamp to_timestamp_ltz", "text, pattern?", "Time from a text.", "to_timestamp('2016-12-31 00:12:00')", "2016-12-31 00:12:00", column.Timestamp, false),
-		parse("to_timestamp_ntz", "text, pattern?", "Time without zone from a text.", "to_timestamp_ntz('2016-12-31', 'yyyy-MM-dd')", "2016-12-31 00:00:00", column.TimestampNTZ, false),
-		parse("try_to_timestamp", "text, pattern?", "Time from a text, NULL when it is malformed.", "try_to_timestamp('foo')", "NULL", column.Timestamp, true),
-		parse("to_date", "text, pattern?", "Date from a text.", "to_date('20091201', 'yyyyMMdd')", "2009-12-01", column.Date, false),
-		parse("try_to_date", "text, pattern?", "Date from a text, NULL when it is malformed.", "try_to_date('foo')", "NULL", column.Date, true),
-		bound("date_format", "ts str", "time, pattern", "Text of a time by a pattern as in java.time.", "date_format(TIMESTAMP'2016-04-08 13:05:00', 'yyyy/M/d h:mm a')", "2016/4/8 1:05 PM", bindDateFormat).costs(func(a []column.Datum) int64 { return 32 * int64(len(a[1].S)) }),
-		bound("from_unixtime", "bigint str?", "seconds, pattern?", "Text of a time given in seconds.", "from_unixtime(0)", "1970-01-01 00:00:00", bindFromUnixtime),
-		bound("unix_timestamp to_unix_timestamp", "any any?", "time, pattern?", "Seconds since 1970 of a time or text, cut towards zero.", "unix_timestamp('2016-04-08', 'yyyy-MM-dd')", "1460073600", bindUnixTimestamp),
+		parse("to_timestamp to_timestamp_ltz", "text, pattern?", "Time from a string.", "to_timestamp('2016-12-31 00:12:00')", "2016-12-31 00:12:00", column.Timestamp, false),
+		parse("to_timestamp_ntz", "text, pattern?", "Time without zone from a string.", "to_timestamp_ntz('2016-12-31', 'yyyy-MM-dd')", "2016-12-31 00:00:00", column.TimestampNTZ, false),
+		parse("try_to_timestamp", "text, pattern?", "Time from a string, NULL when it is malformed.", "try_to_timestamp('foo')", "NULL", column.Timestamp, true),
+		parse("to_date", "text, pattern?", "Date from a string.", "to_date('20091201', 'yyyyMMdd')", "2009-12-01", column.Date, false),
+		parse("try_to_date", "text, pattern?", "Date from a string, NULL when it is malformed.", "try_to_date('foo')", "NULL", column.Date, true),
+		bound("date_format", "ts str", "time, pattern", "Formats a time by a pattern as in java.time.", "date_format(TIMESTAMP'2016-04-08 13:05:00', 'yyyy/M/d h:mm a')", "2016/4/8 1:05 PM", bindDateFormat).costs(func(a []column.Datum) int64 { return 32 * int64(len(a[1].S)) }),
+		bound("from_unixtime", "bigint str?", "seconds, pattern?", "Formats a time given in seconds.", "from_unixtime(0)", "1970-01-01 00:00:00", bindFromUnixtime),
+		bound("unix_timestamp to_unix_timestamp", "any any?", "time, pattern?", "Seconds since 1970 of a time or string, cut towards zero.", "unix_timestamp('2016-04-08', 'yyyy-MM-dd')", "1460073600", bindUnixTimestamp),
 		fn("unix_seconds", "ts", "bigint", "Seconds since 1970, floor.", "unix_seconds(TIMESTAMP'1970-01-01 00:00:01')", "1", evalUnix(civil.Second)).sure(),
 		fn("unix_millis", "ts", "bigint", "Milliseconds since 1970, floor.", "unix_millis(TIMESTAMP'1970-01-01 00:00:01')", "1000", evalUnix(1000)).sure(),
 		fn("unix_micros", "ts", "bigint", "Microseconds since 1970.", "unix_micros(TIMESTAMP'1970-01-01 00:00:01')", "1000000", evalUnix(1)).sure(),

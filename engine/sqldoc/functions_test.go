@@ -13,9 +13,9 @@ import (
 func queryFunctions() []expr.FuncInfo {
 	return []expr.FuncInfo{
 		{Name: "window", Signature: "window(time, size[, slide[, start]])", Doc: "The time windows [start, end) a row is in, a STRUCT<start, end>; windows are aligned to 1970-01-01 UTC, shifted by start. With a slide a row is in size / slide windows. In GROUP BY or the select list.", Example: "window(time, '1 minute')"},
-		{Name: "session_window", Signature: "session_window(time, gap)", Doc: "The session a row is in: it ends when no row came for the gap, which may be computed per row. Sessions that touch are one. In GROUP BY, beside another key on a stream.", Example: "session_window(time, '30 seconds')"},
-		{Name: "window_time", Signature: "window_time(window)", Doc: "The last microsecond of a window: the event time of a row that was made of one, for a window of windows.", Example: "window_time(window(time, '1 minute'))"},
-		{Name: "current_timestamp", Signature: "current_timestamp()", Doc: "In a continuous query the time of the entry that is being processed, in signalbox query that of the last entry. It is no clock: every node and replay says the same."},
+		{Name: "session_window", Signature: "session_window(time, gap)", Doc: "The row's session, which ends after a gap without rows. The gap can vary per row; touching sessions merge. On a stream, GROUP BY needs another key too.", Example: "session_window(time, '30 seconds')"},
+		{Name: "window_time", Signature: "window_time(window)", Doc: "The last microsecond of a window, used as event time when windowing its results again.", Example: "window_time(window(time, '1 minute'))"},
+		{Name: "current_timestamp", Signature: "current_timestamp()", Doc: "Time of the log entry being processed or, in an ad hoc query, of the latest entry. Identical on every node and in replay."},
 		{Name: "now", Signature: "now()", Doc: "The same as current_timestamp."},
 		{Name: "current_date", Signature: "current_date()", Doc: "The date of current_timestamp in UTC."},
 		{Name: "curdate", Signature: "curdate()", Doc: "The same as current_date."},
@@ -38,7 +38,7 @@ func tableFunctions() []expr.FuncInfo {
 		{Name: "inline", Signature: "inline(array of structs)", Doc: "One row per struct, its fields as columns.", Example: "inline(array(struct(1 AS door, 5 AS boarded), struct(2 AS door, 3 AS boarded)))"},
 		{Name: "inline_outer", Signature: "inline_outer(array of structs)", Doc: "inline that gives one row of NULLs for an empty or NULL array.", Example: "inline_outer(array(struct(1 AS door)))"},
 		{Name: "stack", Signature: "stack(n, a, b, …)", Doc: "The values as n rows; what is missing in the last is NULL.", Example: "stack(2, 1, 'a', 2, 'b')"},
-		{Name: "json_tuple", Signature: "json_tuple(text, key, …)", Doc: "The members of a JSON object as columns of text.", Example: "json_tuple('{\"a\":1}', 'a')"},
+		{Name: "json_tuple", Signature: "json_tuple(text, key, …)", Doc: "Fields of a JSON object as string columns.", Example: "json_tuple('{\"a\":1}', 'a')"},
 		{Name: "range", Signature: "range([start,] end[, step])", Doc: "In FROM: the numbers from start (0) below end, column id; at most 100,000."},
 	}
 }

@@ -57,12 +57,12 @@ func Reference() (string, error) {
 		return "", err
 	}
 	w := &writer{e: e}
-	w.WriteString("<!-- Written by go test ./engine/sqldoc -update -->\n\n# Functions of SQL\n\n[sql.md](sql.md) explains how to use them. A ★ marks what Spark does not have. Examples are computed by the test that holds this file. Those of analytic functions\nare over this table, in this order; those of aggregates over its four rows of bus b1:\n\n")
+	w.WriteString("<!-- Written by go test ./engine/sqldoc -update -->\n\n# SQL functions\n\nSee the [SQL reference](sql.md) for syntax. ★ marks extensions to Spark. Analytic examples use this table;\naggregate examples use its four rows for bus b1:\n\n")
 	w.sample()
-	w.section("Aggregates", "Over a group of GROUP BY, a window, or with OVER (…). All of them work in sliding windows,\nand on a stream their state is bounded as the text says. NULLs are left out unless it says otherwise. DISTINCT and\nFILTER (WHERE …) go with every one (DISTINCT not on a stream).", aggregates(false), func(f expr.FuncInfo) string { return "SELECT " + f.Example + " AS v FROM readings WHERE bus = 'b1'" })
-	w.section("Time windows, the query, groups", "", queryFunctions(), func(f expr.FuncInfo) string { return "SELECT " + f.Example + " AS v FROM readings LIMIT 1" })
-	w.section("Functions that make rows", "The answer shows all rows.", tableFunctions(), func(f expr.FuncInfo) string { return "SELECT " + f.Example })
-	w.section("Analytic functions", "On a stream as described under OVER; the answer shows the rows of readings in the order above.", append(analyticFunctions(), aggregates(true)...), func(f expr.FuncInfo) string {
+	w.section("Aggregates", "All work with GROUP BY, windows, OVER and FILTER, and ignore NULLs unless stated.\nOn a stream, only count supports DISTINCT.", aggregates(false), func(f expr.FuncInfo) string { return "SELECT " + f.Example + " AS v FROM readings WHERE bus = 'b1'" })
+	w.section("Windows, current time and grouping", "", queryFunctions(), func(f expr.FuncInfo) string { return "SELECT " + f.Example + " AS v FROM readings LIMIT 1" })
+	w.section("Generators", "Results list all generated rows.", tableFunctions(), func(f expr.FuncInfo) string { return "SELECT " + f.Example })
+	w.section("Analytic functions", "Results follow the row order of the sample table.", append(analyticFunctions(), aggregates(true)...), func(f expr.FuncInfo) string {
 		return "SELECT v FROM (SELECT bus, time, " + f.Example + " AS v FROM readings) ORDER BY bus, time"
 	})
 	w.section("Scalar functions", "Operators (`+ - * / % div || = <> < <= > >= <=> AND OR NOT IN LIKE ILIKE RLIKE BETWEEN IS [NOT] NULL | IS [NOT] DISTINCT FROM\nCASE CAST ::`) are those of Spark. A `?` marks an optional argument, a `*` one that may be repeated.", expr.Functions(), func(f expr.FuncInfo) string { return "SELECT " + f.Example + " AS v" })
@@ -101,7 +101,7 @@ func (w *writer) sample() {
 func (w *writer) row(cells ...string) { w.WriteString("| " + strings.Join(cells, " | ") + " |\n") }
 
 func (w *writer) head() {
-	w.row("function", "", "what it gives", "example", "answer")
+	w.row("function", "", "description", "example", "result")
 	w.row("---", "---", "---", "---", "---")
 }
 
