@@ -114,7 +114,7 @@ func (r *results) apply(b *column.Batch, ids []RowID, revs []uint32, del, same [
 	if r.max <= 0 {
 		return 0
 	}
-	if most := max(1, r.max/2); r.gives != nil && b.Len > most { // a row that is given away has to have its values
+	if most := max(1, r.max/2); b.Len > r.max { // a row that is pushed out has to have its values
 		for from := 0; from < b.Len; from += most {
 			to := min(from+most, b.Len)
 			evicted += r.apply(b.Slice(from, to), ids[from:to], revs[from:to], part(del, from, to), part(same, from, to))
