@@ -61,7 +61,7 @@ func (m *Machine) chunk(d []byte) error {
 	s := m.st
 	i := s.findUpload(u)
 	if i < 0 {
-		if len(s.uploads) >= MaxUploads {
+		if s.uploadsFull() {
 			s.uploads = slices.Delete(s.uploads, 0, 1)
 		}
 		s.uploads = append(s.uploads, upload{Upload: u, parts: make([]part, u.Parts)})
@@ -74,6 +74,18 @@ func (m *Machine) chunk(d []byte) error {
 	up.bytes += len(rows) - up.parts[n].size
 	up.parts[n] = newPart(rows)
 	return nil
+}
+
+// uploadsFull reports whether the oldest upload has to leave for a new one. From feature level 3 there may be more
+// than MaxUploads while they are small, because one change may bring any number of static tables.
+func (s *state) uploadsFull() bool {
+	const maxSmallUploads = 4096
+	bytes := int64(0)
+	for _, u := range s.uploads {
+		bytes += int64(u.bytes)
+	}
+	roomy := s.level >= 3 && len(s.uploads) < maxSmallUploads && bytes < 2*MaxTableBytes
+	return len(s.uploads) >= MaxUploads && !roomy
 }
 
 // uploaded puts the parts of an upload together. From level 2 on they are gone then, whatever becomes of the change: the rows are never there twice.
