@@ -149,7 +149,7 @@ func (p *Plan) Commit() error {
 	e.mu.Lock() // a table that keeps its state hands it over: what reads a snapshot or a view beside this must wait
 	defer e.mu.Unlock()
 	for _, m := range p.moves {
-		if err := m.do(p.next.Newest(m.to.Reads)); err != nil {
+		if err := m.do(p.next.Newest(m.to.Reads), e.level); err != nil {
 			return err
 		}
 	}
@@ -177,7 +177,7 @@ func (p *Plan) Commit() error {
 }
 
 // do hands the state over. The old table keeps its own.
-func (m *move) do(newest int64) error {
+func (m *move) do(newest int64, level int) error {
 	if m.how.Aggregate != nil {
 		m.to.pipe.Adopt(m.how.Aggregate, m.how.Saved)
 	}
@@ -196,7 +196,11 @@ func (m *move) do(newest int64) error {
 			m.to.pipe.Settle()
 		}
 	}
+	gives := m.to.results.gives // not that of a branch
 	m.to.results.adopt(m.from.results)
+	if m.to.results.gives = gives; level >= 3 {
+		m.to.left = m.from.left
+	}
 	return nil
 }
 

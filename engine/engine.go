@@ -120,7 +120,7 @@ type Engine struct {
 	tick     int64
 	clock    int64 // of the entry at hand, see Input; 0 = none was given
 	ended    bool
-	past     bool // it is a branch, see Plan.Branch
+	past     bool // it is a branch, see Plan.NewBranch
 	out      Output
 	alerts   *alerting
 	sources  []stream.Source
@@ -163,6 +163,8 @@ type Options struct {
 	System []SystemTable
 	// Past reads what the owner keeps of the rows of streaming tables, for longer than ResultRows. nil = nothing.
 	Past func(Past) error
+	// WholeTables refuses a query that needs rows beyond ResultRows when there is no Past to read them from.
+	WholeTables bool
 	// Evicted gets the rows that make room for newer ones, see ResultRows. They are valid during the call. nil = nobody wants them.
 	Evicted func(table string, rows *column.Batch, ids []RowID, revisions []uint32)
 	// Readings captures what the owner keeps of the readings of streams, as of now. nil = nothing.

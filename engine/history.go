@@ -1,13 +1,15 @@
 package engine
 
 import (
-	"errors"
+	"cmp"
+	"math"
 	"slices"
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/expr"
+	"signalbox/engine/errcode"
+	"signalbox/engine/internal/stored"
 	"signalbox/engine/plan"
 )
 
@@ -19,13 +21,33 @@ type Past struct {
 	Table     string
 	Schema    *column.Schema // of the answer
 	Columns   []string       // those that are needed, in lower case; others may be NULL
-	Time      string         // the column that From and To bound
+	Time      string         // the column that From and To bound; "" = all rows, in any order
 	From, To  int64          // µs, inclusive
 	Backwards bool           // the newest first
 	Except    map[RowID]bool // they are known already
+	// Equal lists the values that STRING columns may have. It is a hint: other rows may come too.
+	Equal map[string][]string
+	// Before leaves out the rows that this log entry or a later one wrote; 0 = none.
+	Before uint64
+	// AsOf is the log entry whose output the answer must include; 0 = whatever is stored now.
+	AsOf      uint64
 	Interrupt func() error
 	// Use gets the rows part by part, until it wants no more. A part is valid until it returns.
 	Use func(part *column.Batch, ids []RowID) (more bool)
+}
+
+// Read asks a database for the rows, and converts the values that it stores as text to the types of Schema.
+func (p Past) Read(database func(Past) error) (err error) {
+	schema, use := p.Schema, p.Use
+	p.Use = func(part *column.Batch, ids []RowID) bool {
+		part, err = stored.Typed(part, schema)
+		return err == nil && use(part, ids)
+	}
+	if i := ddl.Ordinal(schema, p.Time); i < 0 || schema.Fields[i].Type.Kind != column.Timestamp {
+		p.Time = ""
+	}
+	failed := database(p)
+	return cmp.Or(err, failed)
 }
 
 // historySchema is that of the table, with texts for values that a database keeps as JSON.
@@ -40,67 +62,86 @@ func (r *relation) historySchema() *column.Schema {
 	return &s
 }
 
-// readPast gives the rows of a table that the owner of the engine keeps, and those that are in memory (nil = only the others). Texts
-// become what the table has.
-func (e *Engine) readPast(v *View, name string, r *relation, memory *results) batch.Parts {
-	ask, schema, when := e.opt.Past, r.historySchema(), r.Time
-	into := schema
-	if memory != nil {
-		into = r.Schema
-	}
+// readTable reads all rows of a streaming table: those in memory, and those up to a time that are only in the database.
+func (e *Engine) readTable(v *View, name string, r *relation, until int64) batch.Parts {
+	memory := r.results.readView()
 	return func(o batch.Order, use func(*column.Batch) bool) error {
-		p := Past{Table: r.Name, Schema: schema, Time: when, Backwards: o.Backwards, Interrupt: v.interrupt}
-		p.From, p.To = plan.Span(v.query.Root, name, when)
-		p.Columns = v.columns(name, schema)
-		var newest *column.Batch
-		if memory != nil {
-			rows, ids, _ := memory.list()
-			newest, p.Except = rows, make(map[RowID]bool, len(ids))
-			for _, id := range ids {
-				p.Except[id] = true
+		newest, ids, _ := memory.list()
+		if o.Backwards && !use(newest) {
+			return nil
+		}
+		p, more := v.past(name, r, r.Schema), true
+		if p.To = min(p.To, until); p.From <= p.To && (!r.ordersBy(o) || o.Needed(p.To)) {
+			p.Except, p.AsOf = idSet(ids), v.index
+			err := e.readStored(p, r, o, func(rows *column.Batch) bool {
+				more = use(rows)
+				return more
+			})
+			if err != nil {
+				return err
 			}
 		}
-		more, at := true, ddl.Ordinal(schema, when)
-		if newest != nil && o.Backwards {
-			more = use(newest)
-		}
-		var err error
-		p.Use = func(part *column.Batch, _ []RowID) bool {
-			if o.Needed != nil && part.Len > 0 && !o.Needed(part.Cols[at].I64[0]) {
-				return false
-			}
-			var rows *column.Batch
-			if rows, err = typed(part, into); err != nil {
-				return false
-			}
-			more = use(rows)
-			return more
-		}
-		if more {
-			if asked := ask(p); asked != nil || err != nil {
-				return errors.Join(asked, err)
-			}
-		}
-		if more && newest != nil && !o.Backwards {
+		if more && !o.Backwards {
 			use(newest)
 		}
 		return nil
 	}
 }
 
-// typed converts the columns that are texts to the types of a schema.
-func typed(b *column.Batch, s *column.Schema) (*column.Batch, error) {
-	out := &column.Batch{Schema: s, Len: b.Len, Cols: slices.Clone(b.Cols)}
-	ctx := expr.NewContext()
-	for i, f := range s.Fields {
-		if b.Cols[i] == nil || b.Cols[i].Type.Equal(f.Type) {
-			continue
-		}
-		cast, err := expr.Cast(expr.NewColumn(i, f.Name, b.Cols[i].Type), f.Type, true)
-		if err != nil {
-			return nil, err
-		}
-		out.Cols[i] = cast.Eval(ctx, b, nil)
+// readHistory reads TABLE$history: what the database has now.
+func (e *Engine) readHistory(v *View, name string, r *relation) batch.Parts {
+	return func(o batch.Order, use func(*column.Batch) bool) error {
+		return e.readStored(v.past(name, r, r.historySchema()), r, o, use)
 	}
-	return out, nil
+}
+
+// past asks for the rows and columns of a table that the query can use.
+func (v *View) past(name string, r *relation, schema *column.Schema) Past {
+	p := Past{Table: r.Name, Schema: schema, Time: r.Time, Interrupt: v.interrupt}
+	p.From, p.To = plan.Span(v.query.Root, name, r.Time)
+	p.Columns = append([]string{}, v.columns(name, schema)...)
+	p.Equal = stored.Equalities(v.query.Root, name)
+	return p
+}
+
+func (e *Engine) readStored(p Past, r *relation, o batch.Order, use func(*column.Batch) bool) error {
+	if e.opt.Past == nil {
+		return errcode.Errorf(errcode.Invalid, "%s has more rows than the newest %d that are in memory (ResultRows), "+
+			"and this node has no results.db: query a recent time range, or enable the sqlite sink", r.Name, e.opt.ResultRows)
+	}
+	p.Backwards = o.Backwards
+	p.Use = func(part *column.Batch, _ []RowID) bool {
+		if r.ordersBy(o) && part.Len > 0 && !o.Needed(part.Cols[r.Schema.Time].I64[0]) {
+			return false
+		}
+		return use(part)
+	}
+	return p.Read(e.opt.Past)
+}
+
+// ordersBy reports whether a query wants the newest rows by the column that orders the stored ones.
+func (r *relation) ordersBy(o batch.Order) bool { return o.Needed != nil && r.timeIsEventTime() }
+
+func (r *relation) timeIsEventTime() bool {
+	t := r.Schema.Time
+	return t >= 0 && r.Schema.Fields[t].Name == r.Time && r.Schema.Fields[t].Type.Kind == column.Timestamp
+}
+
+// storedUntil returns the newest time that a row can have which is only in the database. beyond is false if queries
+// read the table from memory alone.
+func (e *Engine) storedUntil(r *relation) (until int64, beyond bool) {
+	until = r.results.before
+	evicted := r.left > 0 || until > math.MinInt64
+	if evicted && (!r.timeIsEventTime() || until == math.MinInt64) {
+		until = math.MaxInt64
+	}
+	if e.opt.Past == nil {
+		return until, evicted && e.opt.WholeTables
+	}
+	// An edit that had no history for the rows before Since left them in the database.
+	edited := r.Version > 1 && r.Since != 0
+	if fixed := r.Changelog == plan.AppendOnly || slices.Contains(r.Key, r.Time); edited && fixed && r.Time != "" {
+		return max(until, r.Since), true
+	}
+	return until, evicted
 }

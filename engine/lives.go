@@ -35,5 +35,5 @@ func (e *Engine) Shown(table string) (ids map[RowID]bool, all bool) {
 			ids[row.id] = true
 		}
 	}
-	return ids, r.results.live < r.results.max && r.results.long < MaxResultBytes/2
+	return ids, r.left == 0 && r.results.live < r.results.max && r.results.long < MaxResultBytes/2
 }

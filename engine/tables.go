@@ -78,7 +78,7 @@ func (c readable) tablesOf(r *relation) []table {
 		if e.opt.Past != nil && r.Time != "" {
 			add(historySuffix, r.historySchema(), func(v *View) (viewTable, error) {
 				name := strings.ToLower(r.Name) + "$" + historySuffix
-				v.parts[name] = e.readPast(v, name, r, nil)
+				v.parts[name] = e.readHistory(v, name, r)
 				return rowsOf(nil), nil
 			})
 		}
@@ -164,7 +164,6 @@ func (c readable) Names() (out []string) {
 // readRelation reads the rows that a relation has.
 func (e *Engine) readRelation(v *View, r *relation) (viewTable, error) {
 	name := strings.ToLower(r.Name)
-	sameType := func(a, b column.Field) bool { return a.Type.Equal(b.Type) }
 	switch {
 	case r.Kind == ddl.KindStatic:
 		return rowsOf(r.Rows.Frozen()), nil
@@ -172,8 +171,9 @@ func (e *Engine) readRelation(v *View, r *relation) (viewTable, error) {
 		parts, err := e.readStream(v, name, r)
 		v.parts[name] = parts
 		return rowsOf(nil), err
-	case r.left > 0 && e.opt.Past != nil && r.Time != "" && slices.EqualFunc(r.Schema.Fields, r.historySchema().Fields, sameType): // more than are in memory
-		v.parts[name] = e.readPast(v, name, r, r.results.readView())
+	}
+	if until, beyond := e.storedUntil(r); beyond {
+		v.parts[name] = e.readTable(v, name, r, until)
 		return rowsOf(nil), nil
 	}
 	c := r.results.readView()

@@ -1,0 +1,78 @@
+package engine
+
+import (
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/lists"
+)
+
+// Filter returns a copy of the rows that keep accepts, without their completeness.
+func (c Changes) Filter(keep func(row int) bool) Changes {
+	rows := []int32{}
+	for i := range c.Rows.Len {
+		if keep(i) {
+			rows = append(rows, int32(i))
+		}
+	}
+	return c.Pick(rows)
+}
+
+// IsDeleted reports whether a row is a deletion.
+func (c Changes) IsDeleted(row int) bool { return c.Deleted != nil && c.Deleted[row] }
+
+// Append adds copies of rows of the same table.
+func (c *Changes) Append(more Changes) {
+	if c.Rows == nil {
+		c.Table, c.Rows = more.Table, column.NewBatch(more.Rows.Schema, 0)
+	}
+	c.Rows.Extend(more.Rows)
+	c.IDs, c.Revisions = append(c.IDs, more.IDs...), append(c.Revisions, more.Revisions...)
+	for i := range more.IDs {
+		c.Deleted = append(c.Deleted, more.IsDeleted(i))
+	}
+}
+
+// Pick returns a copy of some rows, without their completeness.
+func (c Changes) Pick(rows []int32) Changes {
+	return Changes{
+		Table:     c.Table,
+		Rows:      c.Rows.Pick(rows),
+		IDs:       lists.Map(rows, func(i int32) RowID { return c.IDs[i] }),
+		Revisions: lists.Map(rows, func(i int32) uint32 { return c.Revisions[i] }),
+		Deleted:   lists.Map(rows, func(i int32) bool { return c.IsDeleted(int(i)) }),
+	}
+}
+
+func (c Changes) asDeletions() Changes {
+	c.Revisions = lists.Map(c.Revisions, func(revision uint32) uint32 { return revision + 1 })
+	c.Deleted = slices.Repeat([]bool{true}, c.Rows.Len)
+	return c
+}
+
+// without returns the rows whose ids are not in other.
+func (c Changes) without(other Changes) Changes {
+	ids := idSet(other.IDs)
+	return c.Filter(func(i int) bool { return !ids[c.IDs[i]] })
+}
+
+func idSet(ids []RowID) map[RowID]bool {
+	set := make(map[RowID]bool, len(ids))
+	for _, id := range ids {
+		set[id] = true
+	}
+	return set
+}
+
+// resultRows returns the rows that a streaming table has in memory, least recently written first.
+func (r *relation) resultRows() Changes {
+	rows, ids, revisions := r.results.readView().list()
+	rows.Schema = r.Schema
+	return Changes{Table: r.Name, Rows: rows, IDs: ids, Revisions: revisions}
+}
+
+// store applies changes that do not come from the table's own query to its rows in memory.
+func (r *relation) store(c Changes) {
+	r.left += r.results.apply(c.Rows, c.IDs, c.Revisions, c.Deleted, nil)
+	r.loaded++
+}
