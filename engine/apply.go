@@ -47,11 +47,13 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 			if err := e.run(r, in); err != nil {
 				return nil, err
 			}
+			e.purgeResults(r)
 		}
 	}
 	if err := e.alerts.run(); err != nil {
 		return nil, err
 	}
+	e.finishPurge()
 	e.working.Store(nil) // not after a panic
 	return &e.out, nil
 }

@@ -120,7 +120,8 @@ type Engine struct {
 	tick     int64
 	clock    int64 // of the entry at hand, see Input; 0 = none was given
 	ended    bool
-	past     bool // it is a branch, see Plan.NewBranch
+	past     bool   // it is a branch, see Plan.NewBranch
+	purging  *purge // for the next entry
 	out      Output
 	alerts   *alerting
 	sources  []stream.Source

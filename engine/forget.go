@@ -1,14 +1,13 @@
 package engine
 
 import (
-	"slices"
 	"strings"
 
 	"signalbox/engine/text"
 )
 
 // Forget removes what the engine lists of a device or a person: rejected and late readings, and alerts. key has the values, as text, of
-// columns of a stream. The streaming tables that read the stream have to learn their past anew.
+// columns of a stream. It serves log entries of feature level 2; later ones use Purge.
 func (e *Engine) Forget(stream string, key map[string]string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -27,15 +26,7 @@ func (e *Engine) Forget(stream string, key map[string]string) {
 		}
 		return true
 	}
-	rings := []*ring{e.rejected}
-	for _, r := range e.cat.list {
-		rings = append(rings, r.late, r.rejected)
-	}
-	for _, r := range rings {
-		if r != nil {
-			r.rows = slices.DeleteFunc(slices.Clone(r.rows), gone)
-		}
-	}
+	e.deleteRefused(gone)
 	e.alerts.retire(stream, key, "it was forgotten", true)
 }
 

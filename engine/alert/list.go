@@ -43,7 +43,7 @@ func (c *ReadView) list(wanted func(emitted phase) bool) []Active {
 	for _, r := range c.rules {
 		from := len(out)
 		r.each(c.lock, func(packed string, x *keyState) {
-			if x.emitted == inactive && x.seq > 0 && r.c.Expr == "" { // its device was silent
+			if x.emitted == inactive && x.seq > 0 && r.c.Expr == "" && x.text.why != erased { // its device was silent
 				x.emitted = resolved
 			}
 			if !wanted(x.emitted) {

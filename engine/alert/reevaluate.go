@@ -160,16 +160,8 @@ func (s *Set) Gone(rule int, rows *column.Batch, at int64, why string) []Transit
 // Forget ends the alerts of the keys that have some by values, and expects no more of them. name is that of the rule, "" = it waited for none.
 func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ended []Transition, name string) {
 	r := s.rules[rule]
-	for k := range int32(len(r.keys)) {
-		key, same := &r.keys[k], 0
-		for _, l := range r.c.byLabels(r.packed[k]) {
-			if value, ok := by[l.Name]; ok && value == l.Value {
-				same++
-			}
-		}
-		if same < len(by) {
-			continue
-		}
+	for _, k := range r.matching(by) {
+		key := &r.keys[k]
 		if key.last != unset {
 			name = r.c.Name
 		}

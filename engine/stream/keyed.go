@@ -261,9 +261,16 @@ func (o *keyedOp) expire() bool {
 		return false
 	}
 	gone := o.ages.expire(wm - o.ttl)
+	o.p.count.Expired += uint64(len(gone))
+	o.remove(gone)
+	return len(gone) > 0
+}
+
+// remove retracts groups and frees their state.
+func (o *keyedOp) remove(gone []int32) {
 	for _, g := range gone {
+		o.views.beforeOne(g)
 		o.emit(g, true)
-		o.p.count.Expired++
 	}
 	o.out.flush()
 	for _, g := range gone {
@@ -278,7 +285,6 @@ func (o *keyedOp) expire() bool {
 		o.ages.forget(g)
 		o.keys.table.Remove(g)
 	}
-	return len(gone) > 0
 }
 
 func (o *keyedOp) size() (keys, bytes int64) {
@@ -367,7 +373,11 @@ func (a *ages) expire(mark int64) []int32 {
 	return a.gone
 }
 
-func (a *ages) forget(g int32) { a.last[g] = unseen }
+func (a *ages) forget(g int32) {
+	if len(a.last) > 0 { // without state_ttl there are no ages
+		a.last[g] = unseen
+	}
+}
 
 func (a *ages) bytes() int64 { return int64(len(a.last)) * 13 }
 

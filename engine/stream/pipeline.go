@@ -9,6 +9,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
+	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
 )
 
@@ -66,6 +67,8 @@ type Pipeline struct {
 
 	whole *recomputeOp // nil = the results come row by row
 	anew  *anew        // nil = no row of a table below counts anew
+
+	purging *lineage.Device // see Purge
 
 	clock *expr.Clock // what current_timestamp() reads, nil when the query does not ask
 
@@ -216,6 +219,10 @@ func (p *Pipeline) apply(en *Entry) (*Result, error) {
 	p.sink.reset()
 	p.res.Whole, p.data = false, false
 	p.begin(en)
+	if p.purging != nil {
+		p.purge(p.purging)
+		p.purging = nil
+	}
 	if !p.lagging || hasRows(en) {
 		p.advanceMarks()
 	}

@@ -157,8 +157,14 @@ func (o *topOp) expire() {
 	if o.ttl == 0 || wm == noMark || o.p.ended {
 		return
 	}
-	var rows []topRow
 	gone := o.ages.expire(wm - o.ttl)
+	o.p.count.Expired += uint64(len(gone))
+	o.remove(gone)
+}
+
+// remove retracts partitions and frees their state.
+func (o *topOp) remove(gone []int32) {
+	var rows []topRow
 	for _, g := range gone {
 		rows = o.revise(rows, g, 0)
 	}
@@ -170,7 +176,6 @@ func (o *topOp) expire() {
 		o.parts[g] = topPart{}
 		o.ages.forget(g)
 		o.keys.table.Remove(g)
-		o.p.count.Expired++
 	}
 }
 

@@ -1,0 +1,49 @@
+package alert
+
+// erased is the reason of the last transition of an alert whose device was forgotten.
+const erased = "it was forgotten"
+
+// Count returns how many alerts of a rule, active or past, have these values of by.
+func (s *Set) Count(rule int, by map[string]string) (alerts int) {
+	r := s.rules[rule]
+	for _, k := range r.matching(by) {
+		if r.keys[k].seq > 0 && r.said(k).why != erased {
+			alerts++
+		}
+	}
+	return alerts
+}
+
+// Erase ends the alerts of a rule that have these values of by, and deletes their values and their record. Only the
+// sequence number remains: consumers keep the highest one, and would ignore a later episode that began again at 1.
+func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
+	ended, _ := s.Forget(rule, by, at, erased)
+	r := s.rules[rule]
+	for _, k := range r.matching(by) {
+		key := &r.keys[k]
+		key.machine, *r.text(k) = newMachine(), texts{why: erased}
+		if key.past >= 0 {
+			r.pasts[key.past] = past{machine: newMachine()}
+		}
+		if key.trace >= 0 {
+			r.traces[key.trace], key.trace = Trace{}, -1
+		}
+	}
+	return ended
+}
+
+// matching returns the keys that have these values of by.
+func (r *ruleState) matching(by map[string]string) (keys []int32) {
+	for k, packed := range r.packed {
+		same := 0
+		for _, l := range r.c.byLabels(packed) {
+			if value, ok := by[l.Name]; ok && value == l.Value {
+				same++
+			}
+		}
+		if same == len(by) {
+			keys = append(keys, int32(k))
+		}
+	}
+	return keys
+}

@@ -1,0 +1,157 @@
+// Package lineage follows the key columns of a stream through a plan, to find what belongs to one device.
+//
+// A column carries a key only if it is an unchanged copy, so a row that matches is never another device's. It knows
+// plans only.
+package lineage
+
+import (
+	"slices"
+
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+)
+
+// Rows describes how the output of an operator depends on one device of a stream.
+type Rows struct {
+	// Copies has, for each key column, the output columns that equal it. It is nil if the stream is not read.
+	Copies [][]int
+	// Mixed: rows or state combine the device with others, so deleting by key does not remove its contribution.
+	Mixed bool
+	// Retracts: the rows correct themselves once the device is removed from the state below.
+	Retracts bool
+}
+
+// Reads reports whether the rows depend on the stream.
+func (r Rows) Reads() bool { return r.Copies != nil }
+
+// Key returns one output column for each key column, or nil if some are missing.
+func (r Rows) Key() (columns []int) {
+	for _, copies := range r.Copies {
+		if len(copies) == 0 {
+			return nil
+		}
+		columns = append(columns, copies[0])
+	}
+	return columns
+}
+
+// Separable reports whether deleting by key removes every trace of the device.
+func (r Rows) Separable() bool { return !r.Reads() || !r.Mixed && (r.Retracts || r.Key() != nil) }
+
+// Select describes a list of expressions over the rows.
+func (r Rows) Select(list []expr.Expr) Rows {
+	return r.mapped(func(_ int, copies []int) (out []int) {
+		for i, e := range list {
+			if c, plain := expr.ColumnOrdinal(e); plain && slices.Contains(copies, c) {
+				out = append(out, i)
+			}
+		}
+		return out
+	})
+}
+
+func (r Rows) mapped(f func(part int, copies []int) []int) Rows {
+	r.Copies = slices.Clone(r.Copies)
+	for i, copies := range r.Copies {
+		r.Copies[i] = f(i, slices.Clone(copies))
+	}
+	return r
+}
+
+func (r Rows) only(keep func(part, column int) bool) Rows {
+	return r.mapped(func(part int, copies []int) []int {
+		return slices.DeleteFunc(copies, func(c int) bool { return !keep(part, c) })
+	})
+}
+
+// Of analyses a plan. scan describes the relations that it reads.
+func Of(n plan.Node, scan func(*plan.Scan) Rows) Rows {
+	switch n := n.(type) {
+	case *plan.Scan:
+		return scan(n).only(func(_, c int) bool { return slices.Contains(n.Columns, c) })
+	case *plan.Join:
+		return join(n, Of(n.Left, scan), Of(n.Right, scan))
+	}
+	var r Rows
+	for i, input := range plan.Inputs(n) {
+		if in := Of(input, scan); i == 0 {
+			r = in
+		} else {
+			r = union(r, in)
+		}
+	}
+	switch n := n.(type) {
+	case *plan.Project:
+		return r.Select(n.Exprs)
+	case *plan.Aggregate:
+		r = r.Select(n.Keys)
+		return r.stateful(n, r.Key() != nil)
+	case *plan.Analytic:
+		return r.stateful(n, r.Select(n.Partition).Key() != nil)
+	case *plan.Filter:
+		if n.Fades {
+			return r.stateful(n, r.Key() != nil)
+		}
+	case *plan.Limit:
+		return r.stateful(n, false)
+	}
+	return r
+}
+
+func (r Rows) stateful(n plan.Node, perDevice bool) Rows {
+	if r.Reads() && !r.Retracts {
+		r.Mixed = r.Mixed || !perDevice
+		r.Retracts = perDevice && plan.LiveRows(n)
+	}
+	return r
+}
+
+// merged combines the flags of two inputs.
+func merged(a, b Rows) Rows {
+	if !a.Reads() {
+		a, b = b, a
+	}
+	a.Mixed, a.Retracts = a.Mixed || b.Mixed, a.Retracts && (b.Retracts || !b.Reads())
+	return a
+}
+
+// union keeps a column only if it carries the key in every branch: another stream may use the same value.
+func union(a, b Rows) Rows {
+	return merged(a, b).only(func(part, c int) bool {
+		return a.Reads() && b.Reads() && slices.Contains(b.Copies[part], c)
+	})
+}
+
+func join(n *plan.Join, left, right Rows) Rows {
+	r, width := merged(left, right), len(n.Left.Schema().Fields)
+	if !r.Reads() {
+		return r
+	}
+	appends := func(side plan.Node) bool { return plan.IsStreaming(side) && !plan.Changing(side) }
+	r.Retracts = r.Retracts && !appends(n.Left) && !appends(n.Right)
+	inner := n.Kind == plan.Inner || n.Kind == plan.Semi
+	leftKeys, rightKeys := left.Select(n.LeftKeys), right.Select(n.RightKeys)
+	sameDevice := union(leftKeys, rightKeys).Key() != nil
+	if appends(n.Left) && appends(n.Right) && !sameDevice {
+		drives := !right.Reads() && n.Kind == plan.Left || !left.Reads() && n.Kind == plan.Right
+		r.Mixed = r.Mixed || left.Reads() && right.Reads() || !inner && !drives
+	}
+	// One side identifies the device. An inner join copies its key to the equal columns of the other side.
+	from, offset, keys, others, otherOffset := left, 0, leftKeys, n.RightKeys, width
+	if !left.Reads() || left.Key() == nil && right.Reads() {
+		from, offset, keys, others, otherOffset = right, width, rightKeys, n.LeftKeys, 0
+	}
+	r = r.mapped(func(part int, _ []int) (out []int) {
+		for _, c := range from.Copies[part] {
+			out = append(out, offset+c)
+		}
+		for _, k := range keys.Copies[part] {
+			if c, plain := expr.ColumnOrdinal(others[k]); plain && inner {
+				out = append(out, otherOffset+c)
+			}
+		}
+		return out
+	})
+	leftOnly := n.Kind == plan.Semi || n.Kind == plan.Anti || n.Kind == plan.Mark
+	return r.only(func(_, c int) bool { return c < width || !leftOnly })
+}

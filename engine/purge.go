@@ -1,0 +1,245 @@
+package engine
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/internal/lineage"
+	"signalbox/engine/plan"
+	"signalbox/engine/text"
+)
+
+// Selector identifies the rows of one device in a stream or table, or its alerts in a rule.
+type Selector struct {
+	Name string            // of the relation, or GROUP/RULE
+	Key  map[string]string // values as text, by column or label
+}
+
+// Matching returns the selected rows of a batch.
+func (s Selector) Matching(b *column.Batch) []int32 {
+	columns, values := s.resolve(b.Schema)
+	return lineage.Matching(b, columns, values)
+}
+
+// resolve returns the key in the order of its names, or nothing if the schema lacks a column.
+func (s Selector) resolve(schema *column.Schema) (columns []int, values []string) {
+	var names []string
+	for name := range s.Key { // unordered: sorted below
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		columns, values = append(columns, ddl.Ordinal(schema, name)), append(values, s.Key[name])
+	}
+	if slices.Contains(columns, -1) {
+		return nil, nil
+	}
+	return columns, values
+}
+
+// Footprint is where a device has left data.
+type Footprint struct {
+	Tables []Selector // tables that carry its key
+	Rules  []Selector // rules that alert by its key
+	Mixed  []string   // tables that combine it with other devices, in dependency order: only recomputing removes it
+
+	Rows    []int // rows in memory, for each of Tables
+	Alerts  int   // active or past
+	Refused int   // rows of $late and $rejected
+	Held    bool  // an open window or other state has it
+}
+
+// purge is a device that is being removed from an engine.
+type purge struct {
+	lineage.Device
+	Selector
+	relations map[*relation]lineage.Rows // those that depend on its stream
+	deleted   []Changes                  // of tables whose readers take no deletions
+}
+
+// trace follows a device through all tables. It returns nil if the stream or a key column is not declared.
+func (e *Engine) trace(device Selector) *purge {
+	s := e.cat.find(device.Name)
+	if s == nil || s.Kind != ddl.KindStream {
+		return nil
+	}
+	columns, values := device.resolve(s.Schema)
+	if columns == nil {
+		return nil
+	}
+	source := lineage.Rows{Copies: slices.Collect(slices.Chunk(columns, 1))}
+	p := &purge{Selector: device, relations: map[*relation]lineage.Rows{s: source}}
+	p.Device = lineage.Device{Values: values, Scan: func(scan *plan.Scan) lineage.Rows {
+		rows := p.relations[e.cat.find(scan.Table)]
+		rows.Mixed, rows.Retracts = !rows.Separable(), scan.Live || !scan.Stream
+		return rows
+	}}
+	for _, name := range e.cat.Readers(s.Name) {
+		r := e.cat.find(name)
+		p.relations[r] = p.In(r.Query.Root)
+	}
+	return p
+}
+
+// keyIn returns the device's key under the column names of a relation, or nil if the relation does not carry it.
+func (p *purge) keyIn(r *relation) map[string]string {
+	columns := p.relations[r].Key()
+	if columns == nil {
+		return nil
+	}
+	key := map[string]string{}
+	for i, c := range columns {
+		key[r.Schema.Fields[c].Name] = p.Values[i]
+	}
+	return key
+}
+
+// labelsIn returns the device's key as the labels of a rule, or nil if the rule does not alert by the whole key.
+func (p *purge) labelsIn(e *Engine, rule int) map[string]string {
+	by := e.alerts.set.By(rule)
+	for _, source := range e.alerts.pipes[rule].Sources {
+		key, labels := p.keyIn(e.cat.find(source)), map[string]string{}
+		for name, value := range key { // unordered: into a map
+			if i := slices.IndexFunc(by, func(label string) bool { return strings.EqualFold(label, name) }); i >= 0 {
+				labels[by[i]] = value
+			}
+		}
+		if key != nil && len(labels) == len(key) {
+			return labels
+		}
+	}
+	return nil
+}
+
+// Footprint finds a device of a stream. It changes nothing.
+func (e *Engine) Footprint(device Selector) (f Footprint) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	p := e.trace(device)
+	if p == nil {
+		return f
+	}
+	for _, name := range e.cat.Readers(device.Name) {
+		r := e.cat.find(name)
+		if key := p.keyIn(r); key != nil {
+			f.Tables, f.Rows = append(f.Tables, Selector{r.Name, key}), append(f.Rows, p.deletions(r).Rows.Len)
+		}
+		if !p.relations[r].Separable() {
+			f.Mixed = append(f.Mixed, r.Name)
+		}
+		f.Held = f.Held || r.pipe.Holds(&p.Device)
+	}
+	for i := range e.alerts.pipes {
+		if labels := p.labelsIn(e, i); labels != nil {
+			f.Rules = append(f.Rules, Selector{e.alerts.pipes[i].ID(), labels})
+			f.Alerts += e.alerts.set.Count(i, labels)
+		}
+	}
+	mentioned := p.mentioned(e)
+	for _, r := range []*ring{e.rejected, e.cat.find(device.Name).late} {
+		f.Refused += len(r.rows) - len(slices.DeleteFunc(slices.Clone(r.rows), mentioned))
+	}
+	return f
+}
+
+// Purge deletes a device by key: its state, result rows, alerts, and late or rejected readings. Rows of other devices
+// and the tables in Footprint.Mixed keep their values. The next Apply completes it and emits the deletions; that entry
+// must bring no readings, and precede the next snapshot. Plans made before become outdated.
+func (e *Engine) Purge(device Selector) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	p := e.trace(device)
+	if p == nil {
+		return
+	}
+	e.purging = p
+	e.version++
+	for _, name := range e.cat.Readers(device.Name) {
+		if r := e.cat.find(name); !r.suspended {
+			r.pipe.Purge(&p.Device)
+		}
+	}
+	for i := range e.alerts.pipes {
+		if labels := p.labelsIn(e, i); labels != nil {
+			e.alerts.pending = append(e.alerts.pending, e.alerts.set.Erase(i, labels, e.now())...)
+		}
+	}
+}
+
+func (p *purge) deletions(r *relation) Changes {
+	all := r.resultRows()
+	return all.Pick(lineage.Matching(all.Rows, p.relations[r].Key(), p.Values)).asDeletions()
+}
+
+// purgeResults deletes the result rows of a device that the table's operators have not retracted themselves.
+func (e *Engine) purgeResults(r *relation) {
+	p := e.purging
+	if p == nil || p.relations[r].Key() == nil {
+		return
+	}
+	c := p.deletions(r)
+	if c.Rows.Len == 0 {
+		return
+	}
+	if r.store(c); r.Changelog == plan.Upsert {
+		e.out.Changes = append(e.out.Changes, c)
+	} else {
+		p.deleted = append(p.deleted, c)
+	}
+}
+
+// finishPurge runs after all tables and rules of the entry.
+func (e *Engine) finishPurge() {
+	if p := e.purging; p != nil {
+		e.out.Changes = append(e.out.Changes, p.deleted...)
+		e.deleteRefused(p.mentioned(e))
+		e.purging = nil
+	}
+}
+
+// mentioned returns a test for the device's late and rejected rows. A message that an agent could not decode has no
+// columns: it is the device's if each key value is a word of its topic or payload.
+func (p *purge) mentioned(e *Engine) func(ringRow) bool {
+	var words []*regexp.Regexp
+	for _, value := range p.Values {
+		const edge = `[^\pL\pN_.-]`
+		word := regexp.QuoteMeta(strings.ToValidUTF8(value, "\uFFFD"))
+		words = append(words, regexp.MustCompile(`(^|`+edge+`)`+word+`($|`+edge+`)`))
+	}
+	return func(row ringRow) bool {
+		x := &row.x
+		r := e.cat.find(x.Stream)
+		if decoded := x.Topic == "" && strings.HasPrefix(x.Row, "{"); decoded && r != nil {
+			return hasFields(x.Row, p.keyIn(r))
+		}
+		lacks := func(word *regexp.Regexp) bool { return !word.MatchString(x.Topic + " " + x.Row) }
+		return (x.Stream == "" || p.relations[r].Reads()) && !slices.ContainsFunc(words, lacks)
+	}
+}
+
+// hasFields reports whether a row, as text.RowJSON writes it, has these values.
+func hasFields(row string, key map[string]string) bool {
+	row = strings.TrimSuffix(row, "}") + ","
+	for name, value := range key { // unordered: all have to be there
+		field, quoted := string(text.AppendString(nil, name))+":", string(text.AppendString(nil, value))
+		if !strings.Contains(row, field+quoted+",") && !strings.Contains(row, field+value+",") {
+			return false
+		}
+	}
+	return len(key) > 0
+}
+
+func (e *Engine) deleteRefused(gone func(ringRow) bool) {
+	rings := []*ring{e.rejected}
+	for _, r := range e.cat.list {
+		rings = append(rings, r.late, r.rejected)
+	}
+	for _, r := range rings {
+		if r != nil {
+			r.rows = slices.DeleteFunc(slices.Clone(r.rows), gone)
+		}
+	}
+}
