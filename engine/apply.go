@@ -38,6 +38,7 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 	e.batches = e.batches[:0]
 	for i := range in.Batches {
 		if a, ok := e.adaptBatch(&in.Batches[i]); ok {
+			e.skipOlder(&a.b)
 			e.batches = append(e.batches, a)
 		}
 	}

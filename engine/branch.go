@@ -8,23 +8,40 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
+	"signalbox/engine/stream"
 )
 
-// Branch makes an engine that runs a part of the declarations: streaming tables and alert rules, by name as in the steps of the plan, with
-// all that they read. It has seen nothing yet. Whoever gives it the readings of the past gets what these declarations would have made of
-// them. next = as they are after the plan, otherwise as they are now. since is the event time before which readings are missing, 0 = none are.
-// evicted gets result rows that leave its memory, see Options.Evicted.
+// BranchOptions say what a branch runs.
+type BranchOptions struct {
+	Next  bool     // the declarations after the plan, not the current ones
+	Names []string // streaming tables and alert rules, as the steps of the plan name them
+	From  int64    // readings before this event time (µs) do not count; 0 = all do
+	// Since returns the event time up to which a table lacks readings, see Backfill; nil = none does.
+	Since   func(table string) int64
+	Evicted func(string, *column.Batch, []RowID, []uint32) // see Options.Evicted
+}
+
+// Branch makes a branch whose tables all lack the readings up to since.
+//
+// Deprecated: use NewBranch.
 func (p *Plan) Branch(next bool, names []string, since int64, evicted func(string, *column.Batch, []RowID, []uint32)) (*Engine, error) {
+	return p.NewBranch(BranchOptions{Next: next, Names: names, Since: func(string) int64 { return since }, Evicted: evicted})
+}
+
+// NewBranch makes an empty engine that runs some declarations, with everything that they read. Fed with history, it
+// gives what these declarations would have made of it.
+func (p *Plan) NewBranch(o BranchOptions) (*Engine, error) {
 	p.e.mu.Lock()
 	defer p.e.mu.Unlock()
-	cat := p.was
+	cat, next, names := p.was, o.Next, o.Names
 	if next {
 		cat = p.next
 	}
 	opt := p.e.opt
-	opt.Level, opt.System, opt.Past, opt.Readings, opt.Evicted = p.e.level, nil, nil, nil, evicted
+	opt.Level, opt.System, opt.Past, opt.Readings, opt.Evicted = p.e.level, nil, nil, nil, o.Evicted
 	b := New(opt)
-	b.past = true
+	b.past, b.from = true, o.From
 	rules := slices.DeleteFunc(slices.Clone(cat.Rules), func(r *ddl.Rule) bool { return !slices.Contains(names, r.ID()) })
 	wanted := cat.below(names, rules)
 	for _, r := range cat.list {
@@ -32,7 +49,9 @@ func (p *Plan) Branch(next bool, names []string, since int64, evicted func(strin
 			continue
 		}
 		x := *r.Relation
-		x.Since = since
+		if x.Since = 0; o.Since != nil {
+			x.Since = o.Since(r.Name)
+		}
 		c, err := b.restore(&x)
 		if err != nil {
 			return nil, fmt.Errorf("engine: %s: %w", r.Name, err)
@@ -85,6 +104,12 @@ func (e *Engine) Streams() (out []string) {
 	return out
 }
 
+// Streams lists the streams that tables read after the plan, directly or through other tables.
+func (p *Plan) Streams(tables []string) []string {
+	names := lists.Map(p.next.streams(tables, nil), func(r *relation) string { return r.Name })
+	return slices.DeleteFunc(names, func(name string) bool { return name == ddl.HealthStream })
+}
+
 // Learn gives the streaming tables of a plan the state that they have in another engine, which ran them over all readings up to the last
 // entry: they continue there when the plan is committed.
 func (p *Plan) Learn(from *Engine, names []string) error {
@@ -118,7 +143,8 @@ func (e *Engine) Revision(table string, id RowID) uint32 {
 	return 0
 }
 
-// Learnt are the rows of the tables that learnt their past, and those that they had before and would never have had. Databases need them.
+// Learnt are the rows of the tables that learnt their past, and those that they had before and would never have had.
+// It serves log entries of feature level 2; later ones use Splice.
 func (p *Plan) Learnt() (out []Changes) {
 	for _, m := range p.moves {
 		if !m.learnt {
@@ -159,4 +185,35 @@ func (c *Changes) addGone(was, is *relation) {
 // Brings reports whether a static table gets its rows with the plan.
 func (p *Plan) Brings(table string) bool {
 	return slices.ContainsFunc(p.rows, func(t tableRows) bool { return strings.EqualFold(t.table.Name, table) })
+}
+
+// Exhausted returns an error if a table of a branch was suspended, so that its rows are incomplete.
+func (e *Engine) Exhausted() error {
+	for _, r := range e.cat.list {
+		if r.suspended {
+			return fmt.Errorf("%s would be suspended: on the readings in history it exceeds MaxCost", r.Name)
+		}
+	}
+	return nil
+}
+
+// skipOlder leaves out the readings before BranchOptions.From. The others keep their positions, and so their row ids.
+func (e *Engine) skipOlder(b *stream.Batch) {
+	t := b.Rows.Schema.Time
+	if e.from == 0 || t < 0 {
+		return
+	}
+	sel, all := []int32{}, b.Count()
+	for i := range int32(all) {
+		if b.Sel != nil {
+			i = b.Sel[i]
+		}
+		if b.Rows.Cols[t].I64[i] >= e.from {
+			sel = append(sel, i)
+		}
+	}
+	if len(sel) < all {
+		b.Sel, b.Ranged = sel, false
+		e.counters.Received -= uint64(all - len(sel))
+	}
 }

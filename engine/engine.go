@@ -121,6 +121,7 @@ type Engine struct {
 	clock    int64 // of the entry at hand, see Input; 0 = none was given
 	ended    bool
 	past     bool   // it is a branch, see Plan.NewBranch
+	from     int64  // see BranchOptions
 	purging  *purge // for the next entry
 	out      Output
 	alerts   *alerting

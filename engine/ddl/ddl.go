@@ -65,6 +65,8 @@ type Step struct {
 	Effect  Effect `json:"effect"`
 	Reason  string `json:"reason,omitempty"`
 	Warning string `json:"warning,omitempty"`
+	// Lost says what a recomputed table has now and cannot get back from history.
+	Lost string `json:"lost,omitempty"`
 	// Storage says what happens to the rows that databases have. It is empty here.
 	Storage []string `json:"storage,omitempty"`
 
@@ -84,8 +86,14 @@ func (s *Step) Learns(from string) {
 	s.Because(from)
 }
 
+// Lose says that a recomputed table loses something.
+func (s *Step) Lose(what string) {
+	s.Lost = what
+	s.Because("loses " + what)
+}
+
 // Loses reports whether something is gone after the step that nobody can bring back.
-func (s *Step) Loses() bool { return s.Effect == IsDropped || s.Effect == StartsEmpty }
+func (s *Step) Loses() bool { return s.Effect == IsDropped || s.Effect == StartsEmpty || s.Lost != "" }
 
 // moves returns the set that a declaration belongs to after its step: another one than before only when it changes.
 func (s *Step) moves(from, to string) string {

@@ -405,8 +405,10 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 			}
 		}
 		if named(p.c.Anew, r.Name) && s.Effect != StartsEmpty {
-			s.Effect = StartsEmpty
-			s.Because("what it reads is computed anew")
+			if s.Effect == Unchanged {
+				s.Because("a table that it reads is recomputed")
+			}
+			s.Effect, s.Reason = StartsEmpty, cmp.Or(s.Reason, "its query changed")
 		}
 		r.continues(old)
 		if r.Version = old.Version; s.Effect == StartsEmpty {

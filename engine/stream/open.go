@@ -1,8 +1,11 @@
 package stream
 
 import (
+	"slices"
+
 	"signalbox/engine/column"
 	"signalbox/engine/plan"
+	"signalbox/engine/window"
 )
 
 // opener is an aggregate that can say what its groups would say now.
@@ -63,4 +66,23 @@ func (p *Pipeline) Open() (rows *column.Batch, ids []RowID, ok bool) {
 	kept := dropDeleted(&chunk{b: all.rows, del: all.del}, nil, new([]int32))
 	left.add(p, &chunk{b: all.rows, sel: kept, ids: all.ids})
 	return left.rows, left.ids, true
+}
+
+// OpenBefore reports whether a window or session that began before an event time has rows and is still open.
+func (p *Pipeline) OpenBefore(t int64) bool {
+	return slices.ContainsFunc(p.ops, func(op operator) (open bool) {
+		switch o := op.(type) {
+		case *paneOp:
+			first := t
+			if o.node.Computed && t != noMark {
+				first = o.node.Ends()(t)
+			}
+			o.panes.windows(o.panes.panes, func(w window.Span, _ []*pane) {
+				open = open || w.Start < first && w.End > max(o.log.emitted, o.log.lost)
+			})
+		case *sessionOp:
+			open = slices.ContainsFunc(o.lists, func(list []session) bool { return len(list) > 0 && list[0].Start < t })
+		}
+		return open
+	})
 }

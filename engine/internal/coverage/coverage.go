@@ -1,0 +1,273 @@
+// Package coverage works out which result rows of a continuous query are exact when its input is complete only from
+// some event time on.
+//
+// It errs on the safe side: an operator that it cannot reason about makes the result partial. It knows plans only.
+package coverage
+
+import (
+	"math"
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+	"signalbox/engine/window"
+)
+
+// Complete is the Start of rows that lack no input.
+const Complete = math.MinInt64
+
+// longestPeriod bounds the search for the end of a window or calendar period, in µs (142 years).
+const longestPeriod = 1 << 52
+
+// Rows describes the output of an operator.
+type Rows struct {
+	Start   int64 // rows that begin at or after this event time (µs) have all their input
+	Partial bool  // later rows also depend on missing input, as an all-time total or a running sum does
+	Current bool  // the rows are a current state, not a record of time that has passed
+
+	clocks []clock // by column
+}
+
+// clock gives the value that a column has for an event time. It never decreases. The zero clock is any other column.
+type clock struct {
+	value func(t int64) int64 // of a window struct: its start
+	end   func(t int64) int64 // only of a window struct
+}
+
+// Source describes a relation whose rows are all there from start on.
+func Source(s *column.Schema, start int64) Rows {
+	r := Rows{Start: start, clocks: make([]clock, len(s.Fields))}
+	if s.Time >= 0 {
+		r.clocks[s.Time].value = func(t int64) int64 { return t }
+	}
+	return r
+}
+
+// Of analyses a plan. now is the time that now() returns; scan describes the relations that the plan reads.
+func Of(n plan.Node, now int64, scan func(*plan.Scan) Rows) Rows {
+	if s, ok := n.(*plan.Scan); ok {
+		return scan(s)
+	}
+	r := Rows{Start: Complete}
+	for i, input := range plan.Inputs(n) {
+		in := Of(input, now, scan)
+		r.Start = max(r.Start, in.Start)
+		r.Partial, r.Current = r.Partial || in.Partial, r.Current || in.Current
+		switch _, union := n.(*plan.Union); {
+		case union && i > 0:
+			r.intersect(in.clocks)
+		case plan.IsStreaming(input):
+			r.clocks = append(r.clocks, in.clocks...)
+		default:
+			r.clocks = append(r.clocks, make([]clock, len(in.clocks))...)
+		}
+	}
+	r.through(n, now)
+	clocks := make([]clock, len(n.Schema().Fields))
+	copy(clocks, r.clocks)
+	r.clocks = clocks
+	return r
+}
+
+func (r *Rows) intersect(other []clock) {
+	for i := range r.clocks {
+		if other[i].value == nil {
+			r.clocks[i] = clock{}
+		}
+	}
+}
+
+// through turns the description of an operator's input into that of its output.
+func (r *Rows) through(n plan.Node, now int64) {
+	switch n := n.(type) {
+	case *plan.Union, *plan.Sort, *plan.Explode:
+	case *plan.Project:
+		r.clocks = r.clocksOf(n.Exprs)
+	case *plan.Watermark:
+		if n.Expr != nil {
+			r.clocks = append(r.clocks, r.clockOf(n.Expr))
+		}
+		if r.clocks[n.Time].value == nil { // the query declares this column to be event time
+			r.clocks[n.Time].value = func(t int64) int64 { return t }
+		}
+	case *plan.Filter:
+		if n.Fades && r.Start != Complete && hasFaded(n, r.Start-1, now) {
+			r.Start = Complete
+		} else if n.Fades {
+			r.Replace()
+		}
+	case *plan.TimeAssign:
+		r.assign(n)
+	case *plan.Aggregate:
+		r.aggregate(n)
+	case *plan.Analytic:
+		if plan.LiveRows(n) {
+			r.Replace()
+		} else if !r.group(r.clocksOf(n.Partition)) {
+			r.lackState()
+		}
+	case *plan.Dedup:
+		if r.delay(n.Delay); n.EventKey < 0 {
+			r.lackState()
+		}
+	case *plan.Join:
+		r.join(n)
+	case *plan.Recompute:
+		r.Replace()
+	default:
+		r.lackState()
+	}
+}
+
+// Replace marks rows that can only be replaced as a whole.
+func (r *Rows) Replace() {
+	r.lackState()
+	r.Current, r.clocks = true, make([]clock, len(r.clocks))
+}
+
+func (r *Rows) lackState() { r.Partial = r.Partial || r.Start != Complete }
+
+// delay accounts for rows that depend on input up to d µs before them.
+func (r *Rows) delay(d int64) {
+	if r.Start != Complete {
+		r.Start += d
+	}
+}
+
+func (r *Rows) assign(n *plan.TimeAssign) {
+	at := r.clockOf(n.Time).value
+	switch {
+	case at == nil:
+	case n.Kind == plan.TimeWindow:
+		spec := window.Spec{Size: n.Size, Slide: n.Slide, Start: n.Start}
+		start := func(t int64) int64 { return spec.Last(at(t)) }
+		r.clocks = append(r.clocks, clock{start, func(t int64) int64 { return start(t) + n.Size }})
+	default:
+		if gap, fixed := expr.Constant(n.Gap); fixed {
+			r.delay(gap.I)
+		} else {
+			r.lackState()
+		}
+		r.clocks = append(r.clocks, clock{value: at})
+	}
+}
+
+func (r *Rows) aggregate(n *plan.Aggregate) {
+	r.clocks = r.clocksOf(n.Keys)
+	periods := r.clocks
+	if n.Computed {
+		periods = []clock{{value: n.Ends()}}
+	}
+	if r.Current || !r.group(periods) {
+		r.Replace()
+	}
+}
+
+func (r *Rows) join(n *plan.Join) {
+	if !plan.IsStreaming(n.Left) || !plan.IsStreaming(n.Right) {
+		return
+	}
+	if b := n.Bound; b != nil && b.HasLo && b.HasHi {
+		r.delay(max(b.Hi, -b.Lo))
+	} else if !r.group(r.clocksOf(n.LeftKeys)) {
+		r.lackState()
+	}
+}
+
+// group moves Start to the first whole group of rows with equal keys. It reports whether the keys end with time.
+func (r *Rows) group(keys []clock) bool {
+	i, start := r.finest(keys)
+	if i >= 0 {
+		r.Start = start
+	}
+	return i >= 0
+}
+
+// finest finds the clock that is the first to take a new value at or after Start, and when it does. -1 = none.
+func (r *Rows) finest(clocks []clock) (best int, at int64) {
+	if r.Start == Complete {
+		return slices.IndexFunc(clocks, func(c clock) bool { return c.value != nil }), Complete
+	}
+	best, at = -1, r.Start+longestPeriod
+	for i, c := range clocks {
+		if c.value == nil {
+			continue
+		}
+		before, lo, hi := c.value(r.Start-1), r.Start, at
+		for lo < hi {
+			if mid := lo + (hi-lo)/2; c.value(mid) > before {
+				hi = mid
+			} else {
+				lo = mid + 1
+			}
+		}
+		if lo < at {
+			best, at = i, lo
+		}
+	}
+	return best, at
+}
+
+// Boundary finds a column that separates the covered rows from older ones: they have at least the value from, and
+// begin at the event time start or later. ordinal is -1 if the result has no such column.
+func (r *Rows) Boundary() (ordinal int, from, start int64) {
+	if ordinal, start = r.finest(r.clocks); ordinal >= 0 {
+		from = r.clocks[ordinal].value(start)
+	}
+	return ordinal, from, start
+}
+
+func (r *Rows) clocksOf(list []expr.Expr) []clock {
+	out := make([]clock, len(list))
+	for i, e := range list {
+		if e != nil {
+			out[i] = r.clockOf(e)
+		}
+	}
+	return out
+}
+
+func (r *Rows) clockOf(e expr.Expr) clock {
+	columns := slices.Compact(expr.Columns(nil, e))
+	if len(columns) != 1 {
+		return clock{}
+	}
+	in := r.clocks[columns[0]]
+	if _, plain := expr.ColumnOrdinal(e); plain || in.value == nil {
+		return in
+	}
+	inner := in.value
+	e = expr.Rewrite(e, func(x expr.Expr) expr.Expr { // an edge of a window stands for a column of its own
+		edge, ok := expr.FieldOrdinal(x)
+		if !ok || !plan.IsWindow(x.Children()[0].Type()) {
+			return x
+		}
+		if edge == 1 {
+			inner = in.end
+		}
+		return expr.NewColumn(columns[0], "edge", x.Type())
+	})
+	outer, rises := expr.Earliest(e)
+	if !rises || inner == nil {
+		return clock{}
+	}
+	return clock{value: func(t int64) int64 { return outer(inner(t)) }}
+}
+
+// hasFaded reports whether a filter such as time > now() - INTERVAL 5 MINUTES no longer passes a reading of time t.
+func hasFaded(f *plan.Filter, t, now int64) bool {
+	at := func(t int64) expr.Expr { return expr.NewLiteral(column.Of(column.Timestamp), column.I64(t)) }
+	_, lasts, _ := plan.Timed(f)
+	return slices.ContainsFunc(lasts, func(cond expr.Expr) bool {
+		d, err := expr.EvalDatum(expr.Rewrite(cond, func(x expr.Expr) expr.Expr {
+			if _, isColumn := expr.ColumnOrdinal(x); isColumn {
+				return at(t)
+			} else if expr.IsNow(x) {
+				return at(now)
+			}
+			return x
+		}))
+		return err == nil && !d.Null && d.I == 0
+	})
+}
