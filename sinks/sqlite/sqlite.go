@@ -109,6 +109,7 @@ func connect(path string, busy time.Duration) *sql.DB {
 		"page_size(8192)", // about a hundred rows: half the pages of the usual 4 KiB, and still little to write for one row
 		"journal_mode(wal)", "synchronous(full)",
 		"journal_size_limit(67108864)",
+		"secure_delete(fast)",    // deleted rows are overwritten where that costs no extra write
 		"cache_size(-8192)",      // KiB: the pages that a large transaction touches
 		"legacy_alter_table(on)", // tables are renamed without a look at the users' views, which may be broken
 	}}

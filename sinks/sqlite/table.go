@@ -16,6 +16,7 @@ import (
 // metaTables are our own; user tables never have these names (see outside).
 const metaTables = `
 CREATE TABLE IF NOT EXISTS _signalbox_cursor (id INTEGER PRIMARY KEY CHECK (id = 1), up_to INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS _signalbox_erased (id INTEGER PRIMARY KEY CHECK (id = 1), up_to INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _signalbox_missing (what TEXT NOT NULL);
 CREATE TABLE IF NOT EXISTS _signalbox_cluster (id INTEGER PRIMARY KEY CHECK (id = 1), number TEXT NOT NULL);
 CREATE TABLE IF NOT EXISTS _signalbox_lives (name TEXT PRIMARY KEY, began TEXT NOT NULL) WITHOUT ROWID;

@@ -1,0 +1,76 @@
+package sqlite
+
+import (
+	"database/sql"
+	"fmt"
+	"strings"
+
+	"signalbox/engine"
+	"signalbox/sinks"
+	"signalbox/sinks/row"
+)
+
+// Erase deletes the alerts of forgotten devices, and their rows in tables that were set aside. Then it empties the
+// write-ahead log, which has older images of the pages. The database remembers the last tombstone that it has applied.
+func (s *Sink) Erase(tombstones []sinks.Tombstone) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.ready(); err != nil {
+		return err
+	}
+	var done uint64
+	if err := s.db.QueryRow(`SELECT coalesce(max(up_to), 0) FROM _signalbox_erased`).Scan(&done); err != nil {
+		return err
+	}
+	for _, t := range tombstones {
+		if t.Index <= done {
+			continue
+		}
+		if err := s.inTransaction(func(tx *sql.Tx) error { return s.erase(tx, t) }); err != nil {
+			return fmt.Errorf("sqlite: forget at log index %d: %w", t.Index, err)
+		}
+		if _, err := s.db.Exec(`PRAGMA wal_checkpoint(TRUNCATE)`); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Sink) erase(tx *sql.Tx, t sinks.Tombstone) error {
+	for _, rule := range t.Rules {
+		where, args := `_index <= ? AND rule_group || '/' || rule = ?`, []any{int64(t.Index), rule.Name}
+		for label, value := range rule.Key {
+			where += ` AND EXISTS (SELECT 1 FROM json_each(labels) l WHERE l.key = ? AND l.value = ?)`
+			args = append(args, label, value)
+		}
+		for _, table := range []string{"alerts", "alerts_history"} {
+			if _, err := tx.Exec("DELETE FROM "+table+" WHERE "+where, args...); err != nil {
+				return err
+			}
+		}
+	}
+	for _, rows := range t.Tables {
+		for name, table := range s.state.tables {
+			if !strings.HasPrefix(name, strings.ToLower(outside(rows.Name))+"$old") {
+				continue
+			}
+			if err := table.erase(tx, rows, t.Index); err != nil {
+				return err
+			}
+		}
+	}
+	_, err := tx.Exec(`INSERT OR REPLACE INTO _signalbox_erased (id, up_to) VALUES (1, ?)`, int64(t.Index))
+	return err
+}
+
+func (t *table) erase(tx *sql.Tx, rows engine.Selector, upTo uint64) error {
+	where, args := row.Index+" <= ?", []any{int64(upTo)}
+	for name, value := range rows.Key {
+		if name = row.Escape(name); t.typeOf(name) == "" {
+			return nil
+		}
+		where, args = where+" AND "+quote(name)+" = ?", append(args, value)
+	}
+	_, err := tx.Exec("DELETE FROM "+quote(t.name)+" WHERE "+where, args...)
+	return err
+}

@@ -1,0 +1,17 @@
+package sinks
+
+import "signalbox/engine"
+
+// Tombstone records that the data of a device, up to a log entry, is deleted.
+type Tombstone struct {
+	Index  uint64
+	Device engine.Selector   // in its stream
+	Tables []engine.Selector // its rows, which reach every sink as ordinary deletions
+	Rules  []engine.Selector // its alerts
+}
+
+// Eraser is a sink on every node that can delete what ordinary deletions do not reach, such as the record of alerts.
+type Eraser interface {
+	// Erase gets all tombstones, oldest first, repeatedly. The sink has stored all output up to them.
+	Erase([]Tombstone) error
+}
