@@ -241,6 +241,9 @@ func (n *Node) run(ctx context.Context) error {
 	spawn := func(f func(context.Context)) { wg.Go(func() { f(runCtx) }) }
 	spawn(p.delivery.Run)
 	spawn(p.notifier.Run)
+	spawn(func(ctx context.Context) {
+		p.catalog.Run(ctx, func() bool { return p.members.Current() == nil }, n.say)
+	})
 	spawn(func(ctx context.Context) { n.reportHealth(ctx, p) })
 	spawn(func(ctx context.Context) { n.keepCertificates(ctx, p) })
 	spawn(func(ctx context.Context) { p.proposer.Tick(ctx, n.cfg.TickEvery) })
@@ -443,7 +446,8 @@ func (n *Node) attach(p *parts, was string) {
 			}
 			return n.memory.Admit(memory.Live)
 		}}
-	p.catalog = &catalog.Catalog{State: p.machine, Submit: p.proposer, Sinks: n.opts.Sinks, Level: p.machine.Level}
+	p.catalog = &catalog.Catalog{State: p.machine, Submit: p.proposer, Sinks: n.opts.Sinks, Level: p.machine.Level, Node: n.cfg.NodeID}
+	p.catalog.Stored = func(ctx context.Context, index uint64) error { return n.awaitStored(p, index, ctx.Err) }
 	if p.history != nil {
 		p.catalog.History = p.history.View
 	}
@@ -510,10 +514,8 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 		os.Exit(1)
 	})
 	opt := n.cfg.engineOptions()
-	for _, s := range n.opts.Sinks {
-		if h, ok := s.(sinks.Historian); ok {
-			opt.Past = h.History
-		}
+	if opt.WholeTables = true; n.database() != nil {
+		opt.Past = func(ask engine.Past) error { return n.readStored(p, ask) }
 	}
 	if p.history != nil {
 		opt.Readings = func() engine.Readings { return p.history.View().Readings }

@@ -27,6 +27,7 @@ const exportTimeout = 5 * time.Minute
 type ForgetRequest struct {
 	Stream string            `json:"stream"`
 	Key    map[string]string `json:"key"`
+	DryRun bool              `json:"dry_run,omitempty"` // only count
 }
 
 func (s *Server) forget(w http.ResponseWriter, r *http.Request) (any, error) {
@@ -35,6 +36,12 @@ func (s *Server) forget(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // tables are computed anew; a writer of a test has none
+	if err := s.Catalog.CatchUp(r.Context()); err != nil {
+		return nil, err
+	}
+	if req.DryRun {
+		return s.Catalog.PlanForget(r.Context(), req.Stream, req.Key)
+	}
 	return s.Catalog.Forget(r.Context(), req.Stream, req.Key)
 }
 

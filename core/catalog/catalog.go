@@ -52,8 +52,16 @@ type Catalog struct {
 	History func() *history.View
 	// Level is the feature level of the cluster.
 	Level func() int
+	// Node names this node as the owner of a backfill or forget.
+	Node string
+	// Stored waits until this node's database has the output up to a log entry; nil = there is nothing to wait for.
+	Stored func(ctx context.Context, index uint64) error
 
-	learning atomic.Pointer[Learning]
+	learning   atomic.Pointer[Learning]
+	replayed   atomic.Pointer[replayed]
+	recomputed atomic.Pointer[Forgotten] // what the last forget on this node did to tables across devices
+	working    atomic.Bool               // on the cluster's job
+	runner     jobRunner
 }
 
 // Request is a change as somebody asks for it.
@@ -119,23 +127,14 @@ func (c *Catalog) Apply(ctx context.Context, r Request) (Answer, error) {
 // apply tries once. sent are the rows that the cluster has from tries before, by table and columns.
 func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r *Request, sent map[string]fsm.Upload) (Answer, error) {
 	dry := r.DryRun || r.Preview != ""
-	p, err := c.State.Plan(change)
-	if err != nil {
-		return Answer{}, err
-	}
-	past, err := c.past(p, r)
-	if err != nil {
-		return Answer{}, err
-	}
-	if past != nil { // what reads such tables learns with them
-		if change.Anew = p.Readers(past.tables); len(change.Anew) > 0 {
-			if p, err = c.State.Plan(change); err != nil {
-				return Answer{}, err
-			}
-			if past, err = c.past(p, r); err != nil {
-				return Answer{}, err
-			}
+	p, past, err := c.planChange(change, r.From)
+	for err == nil && !dry && c.mustWait(p, past) {
+		if err = c.finishJobs(ctx); err == nil {
+			p, past, err = c.planChange(change, r.From)
 		}
+	}
+	if err != nil {
+		return Answer{}, err
 	}
 	changed, err := SetRows(p, files)
 	if err != nil {
@@ -167,12 +166,12 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	if dry || p.Empty() {
 		return a, nil
 	}
-	var learnt fsm.Learn
+	entry := fsm.Change{Change: change, Uploads: uploads}
 	if past != nil {
-		if learnt, err = c.learn(ctx, p, past); err != nil {
+		defer c.replayed.Store(nil)
+		if err := c.compute(ctx, past, &entry); err != nil {
 			return Answer{}, err
 		}
-		learnt.Anew = len(change.Anew) > 0
 	}
 	what, rows := summary(p.Steps), 0
 	for _, r := range changed {
@@ -182,9 +181,17 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		p, changed = nil, nil
 		debug.FreeOSMemory()
 	}
-	done, err := c.Do(ctx, "apply", change.Set, what, fsm.ChangeItem(fsm.Change{Change: change, Uploads: uploads, Learn: learnt}))
-	a.Index = done.Index
+	done, err := c.Do(ctx, "apply", change.Set, what, fsm.ChangeItem(entry))
+	if a.Index = done.Index; err == nil && past != nil {
+		err = unfinished(a.Index, c.finishJobs(ctx))
+	}
 	return a, err
+}
+
+// mustWait reports whether a change has to wait for a backfill or forget that is in progress.
+func (c *Catalog) mustWait(p *engine.Plan, past *backfill) bool {
+	job := c.job()
+	return job.Index != 0 && (past != nil || job.Blocks(p.Steps))
 }
 
 // manyRows of a change are worth a collection of garbage.

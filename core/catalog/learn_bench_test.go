@@ -36,12 +36,12 @@ func BenchmarkPast(b *testing.B) {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				x, err := p.Branch(true, []string{"per_route"}, 0, nil)
+				x, err := p.NewBranch(engine.BranchOptions{Next: true, Names: []string{"per_route"}})
 				if err != nil {
 					b.Fatal(err)
 				}
-				run := &rehearsal{catalog: &Catalog{}, plan: p, next: true, engine: x, past: &past{view: s.View()}}
-				if err := run.feed(b.Context(), 0); err != nil {
+				run := &replay{catalog: &Catalog{}, engine: x, see: func(*engine.Input, *engine.Output) error { return nil }}
+				if err := run.feed(b.Context(), s.View(), 0); err != nil {
 					b.Fatal(err)
 				}
 				if n := x.Counters().Applied; n != buses*seconds {
@@ -82,3 +82,10 @@ func fillHistory(b *testing.B, s *history.Store, buses, seconds, size int) {
 		}
 	}
 }
+
+const base = `CREATE STREAM bus (time TIMESTAMP, bus STRING, route STRING, passengers BIGINT);`
+
+var busSchema = &column.Schema{Name: "bus", Time: 0, Fields: []column.Field{
+	{Name: "time", Type: column.Of(column.TimestampNS)}, {Name: "bus", Type: column.Of(column.String)},
+	{Name: "route", Type: column.Of(column.String)}, {Name: "passengers", Type: column.Of(column.BigInt)},
+}}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"signalbox/core/internal/panics"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/codec"
@@ -73,9 +74,8 @@ func (c *Catalog) preview(ctx context.Context, p *engine.Plan, length string) (*
 	}
 	before, after := p.Touched()
 	view := c.History()
-	begin, since := view.Begin(from.UnixMicro())
 	_, until := view.End()
-	out := &Preview{From: clock(max(since, view.Oldest(), from.UnixMicro())), To: clock(until)}
+	out := &Preview{From: clock(max(view.Oldest(), from.UnixMicro())), To: clock(until)}
 	d := &difference{rows: map[string]*rowPair{}, by: map[string][]string{}}
 	was, is := &emissions{out: make(chan []emission, 8)}, &emissions{out: make(chan []emission, 8)}
 	g, ctx := errgroup.WithContext(ctx)
@@ -87,7 +87,7 @@ func (c *Catalog) preview(ctx context.Context, p *engine.Plan, length string) (*
 			close(e.out)
 			continue
 		}
-		b, err := p.Branch(i == 1, names, 0, nil)
+		b, err := p.NewBranch(engine.BranchOptions{Next: i == 1, Names: names, From: from.UnixMicro()})
 		if err != nil {
 			return nil, err
 		}
@@ -95,18 +95,24 @@ func (c *Catalog) preview(ctx context.Context, p *engine.Plan, length string) (*
 		for _, r := range b.Rules() {
 			d.by[r.Group+"/"+r.Name] = r.By
 		}
-		run := &rehearsal{catalog: c, plan: p, next: i == 1, engine: b, see: e.see,
-			past: &past{tables: after, view: view, after: begin, since: from.UnixMicro(), until: until}}
-		g.Go(func() error {
+		run := &replay{catalog: c, engine: b, tables: after, phase: phaseComputing, from: from.UnixMicro(), see: e.see}
+		if i == 1 {
+			run.fixed = fixedTables(p)
+		}
+		g.Go(func() (err error) {
+			defer panics.From(ctx).Recover("a preview", &err)
 			defer close(e.out)
-			if err := run.feed(ctx, 0); err != nil {
+			if err := run.feed(ctx, view, 0); err != nil {
 				return err
 			}
 			received[i] = b.Counters().Received
 			return e.flush(ctx)
 		})
 	}
-	g.Go(func() error { return d.compare(ctx, was.out, is.out) })
+	g.Go(func() (err error) {
+		defer panics.From(ctx).Recover("a preview", &err)
+		return d.compare(ctx, was.out, is.out)
+	})
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}

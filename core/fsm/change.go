@@ -18,6 +18,8 @@ type Change struct {
 	ddl.Change
 	Uploads []Upload // one for each of Tables
 	Learn   Learn
+	// Job completes Learn, from feature level 3. Its Index is that of the forget that it continues, or 0.
+	Job Job
 }
 
 // Fields implements wire.Record.
@@ -32,6 +34,9 @@ func (c *Change) Fields(f *wire.Fields) {
 	wire.List(f, &c.Uploads, math.MaxInt, "uploads", func(u *Upload) { u.Fields(f) })
 	if f.More(len(c.Learn.Tables) > 0) { // the first feature level knows no such thing
 		c.Learn.Fields(f)
+	}
+	if f.More(len(c.Job.Tables) > 0) {
+		c.Job.Fields(f)
 	}
 }
 
@@ -99,6 +104,9 @@ func (m *Machine) activate(c *Change) error {
 	if err != nil {
 		return err
 	}
+	if err := s.job.admit(c, p.Steps); err != nil {
+		return err
+	}
 	var loaded []tableRows
 	for _, u := range c.Uploads {
 		rows, err := s.uploaded(u, p.Schema(u.Table))
@@ -110,8 +118,9 @@ func (m *Machine) activate(c *Change) error {
 		}
 		loaded = append(loaded, tableRows{u.Table, rows})
 	}
+	var branch *engine.Engine
 	if len(c.Learn.Tables) > 0 {
-		if err := m.learn(p, &c.Learn); err != nil {
+		if branch, err = m.learn(p, &c.Learn, &c.Job); err != nil {
 			return err
 		}
 	}
@@ -123,7 +132,12 @@ func (m *Machine) activate(c *Change) error {
 			m.opts.History.Table(s.index, t.name, t.rows)
 		}
 	}
-	if len(c.Learn.Tables) > 0 {
+	switch {
+	case branch == nil:
+		s.pruneJob()
+	case len(c.Job.Tables) > 0:
+		m.beginJob(p, branch, c.Job)
+	default:
 		m.keepLearnt(p)
 	}
 	s.outbox.Define(sinks.Tables(s.engine.Tables()))

@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/core/history"
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
@@ -39,6 +38,8 @@ const (
 	ItemMark                             // what the engine is given from now on is kept, for tables that learn their past
 	ItemForget                           // readings of a device or a person are removed
 	ItemRetireDevice                     // a device will not send again
+	ItemTombstone                        // replaces ItemForget from feature level 3
+	ItemJob                              // a step of the job that completes a backfill or a forget
 )
 
 // Entry format and bounds.
@@ -61,7 +62,9 @@ type Item struct {
 const withAction = 0x80
 
 // Control reports whether the item changes the catalog: it gets an entry of its own.
-func (i Item) Control() bool { return i.Kind == ItemChunk || i.Kind == ItemChange }
+func (i Item) Control() bool {
+	return i.Kind == ItemChunk || i.Kind == ItemChange || i.Kind == ItemTombstone || i.Kind == ItemJob
+}
 
 // Header is what every entry carries.
 type Header struct {
@@ -258,6 +261,7 @@ func (x *forgotten) Fields(f *wire.Fields) {
 }
 
 // ForgetItem removes the readings of a stream, so far, in which columns have these values.
+// It is the command of feature level 2, and leaves the tables as they are; see TombstoneItem.
 func ForgetItem(stream string, key map[string]string) Item {
 	return record(ItemForget, &forgotten{stream, maps.Clone(key)})
 }
@@ -268,12 +272,7 @@ func (m *Machine) forget(d []byte) error {
 		return err
 	}
 	m.st.engine.Forget(x.stream, x.key)
-	if m.opts.History == nil {
-		return nil
-	}
-	if err := m.opts.History.Forget(history.Forgotten{Stream: x.stream, Key: x.key, UpTo: m.st.index}); err != nil {
-		m.st.notify("history: %v", err) // of this disk: the others do as they are told
-	}
+	m.forgetReadings(engine.Selector{Name: x.stream, Key: x.key}, m.st.index)
 	return nil
 }
 

@@ -29,6 +29,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/lists"
 	"signalbox/raftstore"
+	"signalbox/sinks"
 )
 
 // Options of a Machine. IdleTimeout, MaxAgents and the bounds of the outbox decide results: equal on all nodes.
@@ -68,16 +69,17 @@ type Machine struct {
 	level    atomic.Int64      // for Level
 	passes   atomic.Pointer[[]Pass]
 
-	items    []Item
-	results  []Result
-	readings wire.Readings
-	pool     []*wire.FrameBuffer
-	evicted  Pieces   // while tables learn
-	frames   [][]byte // of the batches in input, as they came; nil = there is none
-	input    engine.Input
-	out      engine.Output // of an entry that needs no engine
-	touched  []*agent
-	hashBuf  []byte
+	items     []Item
+	results   []Result
+	readings  wire.Readings
+	pool      []*wire.FrameBuffer
+	evicted   Pieces           // while tables learn
+	rewritten []engine.Changes // what a job adds to the output of this entry
+	frames    [][]byte         // of the batches in input, as they came; nil = there is none
+	input     engine.Input
+	out       engine.Output // of an entry that needs no engine
+	touched   []*agent
+	hashBuf   []byte
 }
 
 // state is everything that is replicated.
@@ -109,10 +111,12 @@ type state struct {
 	engine      *engine.Engine
 	outbox      *outbox.Outbox
 	notice      func(text string)
-	tail        *tail           // nil = no table learns its past
-	backfill    [][]byte        // rows that such tables have from before, for the sinks, see pieces
-	beyond      bool            // it was said that there are more than maxStreams; of this process
-	arena       []engine.Behind // memory of the last certificates
+	tail        *tail    // nil = no table learns its past
+	backfill    [][]byte // rows that such tables have from before, for the sinks, see pieces
+	job         Job
+	tombstones  []sinks.Tombstone // never changed in place
+	beyond      bool              // it was said that there are more than maxStreams; of this process
+	arena       []engine.Behind   // memory of the last certificates
 }
 
 // AgentGap is what an agent dropped by declared policy.
@@ -333,7 +337,12 @@ func (m *Machine) finish(run bool) any {
 		}
 	}
 	m.account(out)
-	s.outbox.Append(s.index, s.time, s.withBackfill(out.Changes), out.Alerts)
+	s.job.observe(out.Changes)
+	changes := s.withBackfill(out.Changes)
+	if m.rewritten != nil {
+		changes, m.rewritten = append(m.rewritten, changes...), nil
+	}
+	s.outbox.Append(s.index, s.time, changes, out.Alerts)
 	m.extendChain(out)
 	m.recent[s.index%recentEntries] = checkpoint{s.index, s.chain}
 	if m.opts.Observe != nil {
@@ -514,6 +523,10 @@ func (m *Machine) item(it Item, poison bool) Result {
 		err = m.chunk(it.Data)
 	case ItemForget:
 		err = m.forget(it.Data)
+	case ItemTombstone:
+		err = m.tombstone(it.Data)
+	case ItemJob:
+		err = m.jobStep(it.Data)
 	case ItemRetireDevice:
 		return s.retireDevice(it.Data)
 	case ItemMark:

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -64,13 +65,15 @@ func (t *tail) add(index uint64, in *engine.Input, frames [][]byte) {
 	}
 }
 
-// learn gives streaming tables their past.
-func (m *Machine) learn(p *engine.Plan, l *Learn) (err error) {
+// learn gives streaming tables their past, and returns the branch that has computed it. An entry of feature level 2
+// has an empty job.
+func (m *Machine) learn(p *engine.Plan, l *Learn, job *Job) (*engine.Engine, error) {
 	s := m.st
 	m.evicted = Pieces{}
 	t := s.tail
 	if t == nil || t.mark != string(l.Mark) || t.over {
-		return errcode.Errorf(errcode.Unavailable, "the new tables took too long to learn their past, or others applied at the same time; try again")
+		return nil, errcode.Errorf(errcode.Unavailable,
+			"the backfill fell behind the live readings, or another one ran at the same time; try again")
 	}
 	s.tail = nil
 	parts, err := s.raw(l.State)
@@ -78,25 +81,36 @@ func (m *Machine) learn(p *engine.Plan, l *Learn) (err error) {
 		m.evicted.Full, err = s.raw(l.Rows) // older than what leaves the memory now
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	opt := m.opts.Engine
 	opt.System, opt.Past, opt.Readings, opt.Evicted = nil, nil, nil, m.evicted.Add
 	b, err := engine.Restore(bytes.NewReader(bytes.Join(parts, nil)), opt)
 	if err != nil {
+		return nil, err
+	}
+	holdDeletions := func(out *engine.Output, err error) error { // of rows that may have left memory before
+		for i := 0; err == nil && i < len(out.Changes); i++ {
+			if c := out.Changes[i]; job.Table(c.Table) != nil && slices.Contains(c.Deleted, true) {
+				c = c.Filter(c.IsDeleted)
+				m.evicted.Full = AppendPieces(m.evicted.All(), &c)
+			}
+		}
 		return err
 	}
 	err = t.entries.View().Entries(history.Ask{Streams: b.Streams()}, func(in *engine.Input) error {
-		_, err := b.Apply(in)
-		return err
+		return holdDeletions(b.Apply(in))
 	})
-	if err != nil {
-		return fmt.Errorf("the new tables on the newest readings: %w", err)
+	if err == nil && len(job.Tables) > 0 {
+		err = cmp.Or(holdDeletions(p.Seed(b, l.Tables)), b.Exhausted())
 	}
-	return p.Learn(b, l.Tables)
+	if err != nil {
+		return nil, fmt.Errorf("the new tables on the newest readings: %w", err)
+	}
+	return b, p.Learn(b, l.Tables)
 }
 
-// keepLearnt notes the rows that the sinks have to get: first the older ones.
+// keepLearnt notes the rows that the sinks have to get, for an entry of feature level 2: first the older ones.
 func (m *Machine) keepLearnt(p *engine.Plan) {
 	s := m.st
 	s.backfill = append(slices.Clip(s.backfill), m.evicted.All()...)
@@ -165,29 +179,32 @@ func (s *state) withBackfill(changes []engine.Changes) []engine.Changes {
 }
 
 func (s *state) nextBackfill() []engine.Changes {
-	r := codec.NewReader(s.backfill[0], "rows from the past")
-	s.backfill = s.backfill[1:]
+	all, err := readPiece(s.backfill[0])
+	if s.backfill = s.backfill[1:]; err != nil {
+		return s.unreadable(err)
+	}
+	c := all.Filter(func(i int) bool { return s.engine.Revision(all.Table, all.IDs[i]) <= all.Revisions[i] })
+	if now := s.engine.Schema(c.Table); now == nil || !sameFields(now, c.Rows.Schema) || c.Rows.Len == 0 {
+		return nil // the table was dropped, or changed again
+	}
+	return []engine.Changes{c}
+}
+
+// readPiece reads what AppendPieces wrote.
+func readPiece(piece []byte) (engine.Changes, error) {
+	r := codec.NewReader(piece, "rows from the past")
 	c := engine.Changes{Table: r.String()}
 	schema := r.Schema()
 	if r.Err() != nil {
-		return s.unreadable(r.Err())
+		return c, r.Err()
 	}
-	all := r.Rows(schema)
-	var keep []int32
-	for i := range all.Len {
-		id, rev, gone := engine.RowID(r.Hash()), uint32(r.Uvarint()), r.Bool()
-		if s.engine.Revision(c.Table, id) <= rev {
-			keep, c.IDs, c.Revisions, c.Deleted = append(keep, int32(i)), append(c.IDs, id), append(c.Revisions, rev), append(c.Deleted, gone)
-		}
+	c.Rows = r.Rows(schema)
+	for range c.Rows.Len {
+		c.IDs = append(c.IDs, r.Hash())
+		c.Revisions = append(c.Revisions, uint32(r.Uvarint()))
+		c.Deleted = append(c.Deleted, r.Bool())
 	}
-	if err := r.End(); err != nil {
-		return s.unreadable(err)
-	}
-	if now := s.engine.Schema(c.Table); now == nil || !sameFields(now, schema) || len(keep) == 0 {
-		return nil // the table was dropped, or changed again
-	}
-	c.Rows = all.Pick(keep)
-	return []engine.Changes{c}
+	return c, r.End()
 }
 
 // unreadable leaves a piece out: it belongs to no entry that could be set aside, and every start would meet it again.

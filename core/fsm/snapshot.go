@@ -119,6 +119,9 @@ func (m *Machine) Restore(r io.Reader) error {
 	}
 	old := m.st
 	m.st, m.dead, m.diverged = st, nil, ""
+	for _, t := range st.tombstones {
+		m.forgetReadings(t.Device, t.Index)
+	}
 	m.passes.Store(&st.passes)
 	m.level.Store(int64(st.level))
 	clear(m.recent[:])
@@ -212,6 +215,10 @@ func (s *state) back(f *wire.Fields) {
 	}
 	if f.More(true) {
 		f.String(&s.page)
+	}
+	if s.level >= 3 {
+		s.tombstoneFields(f)
+		s.job.Fields(f)
 	}
 }
 

@@ -21,7 +21,7 @@ export async function pipelinePage() {
     agentCard(s.agents),
     card('Streams', 'completeness', grid('streams', 'Streams', names('stream', 'complete up to', 'agents', 'missing'),
       s.streams.map((x) => [x.stream, time(x.low_water), x.agents_complete + ' of ' + x.agents_expected, x.missing || '–']))),
-    s.learning ? h('p', { class: 'card', id: 'learning' }, 'Backfilling ' + s.learning.tables.join(', ') + ': ' + s.learning.percent + ' %, at ' + time(s.learning.at) + '.') : null,
+    s.learning ? h('p', { class: 'card', id: 'learning' }, progress(s.learning)) : null,
     card('History', 'on node ' + s.node, (s.history ?? []).length === 0 ? h('p', { class: 'empty' }, 'None yet.')
       : grid('history', 'History', [...names('stream', 'since'), count('readings'), ...names('size', 'per day')],
         s.history.map((x) => [h('a', { href: tableLink(x.stream) }, x.stream), time(x.since), x.readings, bytes(x.bytes), x.bytes_a_day ? bytes(x.bytes_a_day) : '–']))),
@@ -59,4 +59,9 @@ async function examples(tables) {
 function exampleCard(id, title, rows, none) {
   const columns = [{ name: 'received', type: 'timestamp' }, ...names('stream', 'reason', 'detail', 'agent', 'reading')];
   return card(title, rows.length > 0 ? 'newest examples' : '', rows.length > 0 ? grid(id, title, columns, rows) : h('p', { class: 'empty' }, none));
+}
+
+function progress(l) {
+  const what = l.tables?.length ? 'Backfilling ' + l.tables.join(', ') : 'Forgetting a device';
+  return what + (l.at ? ': ' + l.phase + ', ' + l.percent + ' %, at ' + time(l.at) : ' on ' + l.node) + '.';
 }

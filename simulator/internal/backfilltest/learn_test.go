@@ -1,7 +1,8 @@
-package catalog
+package backfilltest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -11,17 +12,16 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/core/history"
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/alert"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/raftstore"
-	"signalbox/sinks"
 )
 
 const base = `CREATE STREAM bus (time TIMESTAMP, bus STRING, route STRING, passengers BIGINT) OPTIONS (key 'bus');
@@ -50,6 +50,7 @@ CREATE STREAMING TABLE full AS SELECT b.time, b.bus, b.passengers, s.seats
 type replica struct {
 	*fsm.Machine
 	history *history.Store
+	past    func(engine.Past) error
 }
 
 func newReplica(t *testing.T, keeps bool) *replica {
@@ -68,6 +69,7 @@ func newReplica(t *testing.T, keeps bool) *replica {
 func (r *replica) machine(t *testing.T) {
 	opt := engine.DefaultOptions()
 	opt.ResultRows = 60 // so that most rows are in the sinks only
+	opt.Past = r.past
 	m, err := fsm.New(fsm.Options{Engine: opt, Outbox: outbox.Options{MaxBytes: 1 << 30}, History: r.history})
 	if err != nil {
 		t.Fatal(err)
@@ -77,6 +79,7 @@ func (r *replica) machine(t *testing.T) {
 
 // timeline is a log, and the nodes that have applied it.
 type timeline struct {
+	level   int    // 0 = the newest
 	without string // a bus whose readings do not come
 	t       *testing.T
 	rng     *rand.Rand
@@ -89,7 +92,7 @@ type timeline struct {
 
 func (w *timeline) add(items ...fsm.Item) []fsm.Result {
 	w.log, w.clocks = append(w.log, items), append(w.clocks, w.clock)
-	entry := fsm.EncodeEntry(nil, fsm.Header{Clock: w.clock, Level: engine.Level}, items)
+	entry := fsm.EncodeEntry(nil, fsm.Header{Clock: w.clock, Level: cmp.Or(w.level, engine.Level)}, items)
 	var out []fsm.Result
 	for i, n := range w.nodes {
 		res, ok := n.Apply(raftstore.Entry{Index: uint64(len(w.log)), Term: 1, Data: entry}).([]fsm.Result)
@@ -165,7 +168,7 @@ func (w *timeline) readings() {
 }
 
 func (w *timeline) begin() {
-	w.add(fsm.LeaderReadyItem(fsm.LeaderReady{Term: 1, Node: "n0", Sinks: []string{"a"}}), fsm.RaiseItem(engine.Level))
+	w.add(fsm.LeaderReadyItem(fsm.LeaderReady{Term: 1, Node: "n0", Sinks: []string{"a"}}), fsm.RaiseItem(cmp.Or(w.level, engine.Level)))
 	w.add(sqlChange(base))
 	w.add(fsm.TickItem()) // the place of what is declared later
 	for i := range 3 {
@@ -231,9 +234,9 @@ func TestTablesLearnTheirPast(t *testing.T) {
 			}
 			w.readings()
 		}
-		c := &Catalog{State: w.nodes[0], Submit: w, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
+		c := &catalog.Catalog{State: w.nodes[0], Submit: w, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
 		declared := len(w.log)
-		done, err := c.Apply(t.Context(), Request{Files: []File{Text("q.sql", questions)}})
+		done, err := c.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("q.sql", questions)}})
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -302,25 +305,25 @@ func TestPreviewBesideTheOldTables(t *testing.T) {
 		w.readings()
 	}
 	entries := len(w.log)
-	c := &Catalog{State: w.nodes[0], Submit: w, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
-	ask := func(files ...File) *Preview {
-		a, err := c.Apply(t.Context(), Request{Preview: "1h", Files: files})
+	c := &catalog.Catalog{State: w.nodes[0], Submit: w, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
+	ask := func(files ...catalog.File) *catalog.Preview {
+		a, err := c.Apply(t.Context(), catalog.Request{Preview: "1h", Files: files})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return a.Preview
 	}
-	if p := ask(Text("q.sql", questions), Text("r.yaml", fmt.Sprintf(rule, 58))); len(p.Tables)+len(p.Alerts) != 0 {
+	if p := ask(catalog.Text("q.sql", questions), catalog.Text("r.yaml", fmt.Sprintf(rule, 58))); len(p.Tables)+len(p.Alerts) != 0 {
 		t.Errorf("nothing changes, and the preview says %+v", p)
 	}
-	p := ask(Text("r.yaml", fmt.Sprintf(rule, 40)), Text("q.sql", strings.ReplaceAll(questions, "count(*) AS n\n  FROM STREAM bus WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY window(time, '10 seconds'), route", "2 * count(*) AS n\n  FROM STREAM bus WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY window(time, '10 seconds'), route")))
+	p := ask(catalog.Text("r.yaml", fmt.Sprintf(rule, 40)), catalog.Text("q.sql", strings.ReplaceAll(questions, "count(*) AS n\n  FROM STREAM bus WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY window(time, '10 seconds'), route", "2 * count(*) AS n\n  FROM STREAM bus WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY window(time, '10 seconds'), route")))
 	if len(p.Alerts) != 1 || p.Alerts[0].Is <= p.Alerts[0].Was || p.Alerts[0].Was == 0 || len(p.Alerts[0].More) == 0 || !strings.HasPrefix(p.Alerts[0].More[0].Who, "bus b") {
 		t.Errorf("a lower limit: %+v", p.Alerts)
 	}
-	if len(p.Tables) != 1 || p.Tables[0].Table != "per_route" || p.Tables[0].Rows < 20 || len(p.Tables[0].First) != mostShown {
+	if len(p.Tables) != 1 || p.Tables[0].Table != "per_route" || p.Tables[0].Rows < 20 || len(p.Tables[0].First) != 20 {
 		t.Errorf("twice the count: %+v", p.Tables)
 	}
-	if p = ask(Text("r.yaml", fmt.Sprintf(rule, 1000))); p.Alerts[0].Is != 0 || len(p.Alerts[0].Fewer) == 0 {
+	if p = ask(catalog.Text("r.yaml", fmt.Sprintf(rule, 1000))); p.Alerts[0].Is != 0 || len(p.Alerts[0].Fewer) == 0 {
 		t.Errorf("a limit that nobody reaches: %+v", p.Alerts)
 	}
 	if len(w.log) != entries {
@@ -341,81 +344,14 @@ func TestPreviewOfSilence(t *testing.T) {
 	}
 	w.clock += time.Hour.Microseconds()
 	w.readings()
-	c := &Catalog{State: w.nodes[0], Submit: w, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
-	a, err := c.Apply(t.Context(), Request{Preview: "4h", Files: []File{Text("r.yaml", fmt.Sprintf(rule, "10m"))}})
+	c := &catalog.Catalog{State: w.nodes[0], Submit: w, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
+	a, err := c.Apply(t.Context(), catalog.Request{Preview: "4h", Files: []catalog.File{catalog.Text("r.yaml", fmt.Sprintf(rule, "10m"))}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if p := a.Preview.Alerts[0]; p.Was != 1 || p.Is != 0 || p.Fewer[0].Who != "bus b3" || p.Fewer[0].Ends == "" {
 		t.Errorf("%+v", p)
 	}
-}
-
-// What was forgotten might never have been there: tables and databases are those of a cluster that got the readings of the others only.
-func TestForgetADevice(t *testing.T) {
-	for seed := range uint64(3) {
-		worlds := [2]*timeline{}
-		for i, without := range []string{"", "b3"} {
-			w := &timeline{t: t, rng: rand.New(rand.NewPCG(seed, 8)), clock: 1_700_000_000_000_000, nodes: []*replica{newReplica(t, true)}, seqs: map[string]uint64{}, without: without}
-			w.begin()
-			w.seats()
-			w.add(sqlChange(questions))
-			w.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: "groups: [{name: g, rules: [{alert: Any, from: bus, expr: passengers >= 0, by: [bus]}]}]"}}}}))
-			for range 150 {
-				w.readings()
-			}
-			worlds[i] = w
-		}
-		w, ref := worlds[0], worlds[1]
-		w.rng = rand.New(rand.NewPCG(1, 1)) // nothing else happens meanwhile
-		c := &Catalog{State: w.nodes[0], Submit: quiet{w}, History: w.nodes[0].history.View, Level: w.nodes[0].Level, Sinks: []sinks.Sink{archive{t: t, node: w.nodes[0]}}}
-		done, err := c.Forget(t.Context(), "bus", map[string]string{"bus": "b3"})
-		if err != nil || len(done.Tables) != 9 {
-			t.Fatalf("seed %d: %+v, %v", seed, done, err)
-		}
-		for range 60 {
-			w.add(fsm.TickItem())
-		}
-		for range 70 {
-			ref.add(fsm.TickItem())
-		}
-		for _, table := range []string{"per_route", "sliding", "trips", "fleet", "latest", "busiest", "changes", "once", "full"} {
-			if got, want := rows(t, w.nodes[0], table), rows(t, ref.nodes[0], table); !slices.Equal(got, want) {
-				t.Errorf("seed %d: %s:\n%s\nwant\n%s", seed, table, few(got, want), few(want, got))
-			}
-		}
-		active, _, _ := w.nodes[0].Alerts(0)
-		if len(active) != 7 || slices.ContainsFunc(active, func(a alert.Active) bool { return a.Labels[0].Value == "b3" }) {
-			t.Errorf("seed %d: alerts %+v", seed, active)
-		}
-		for _, x := range stored(t, w.nodes[0]) {
-			if strings.Contains(x, `\x02b3`) {
-				t.Errorf("seed %d: the sinks still have %s", seed, x)
-				break
-			}
-		}
-	}
-}
-
-// archive is a sink that has got everything.
-type archive struct {
-	sinks.Sink
-	t    *testing.T
-	node *replica
-}
-
-func (d archive) History(p engine.Past) error {
-	batches, _, err := d.node.Outbox().Read(0, 1<<30, 0)
-	for _, b := range batches {
-		if b.Table.Name == p.Table {
-			ids := make([]engine.RowID, len(b.IDs))
-			for i := range ids {
-				ids[i] = b.IDs[i]
-			}
-			p.Use(b.Rows, ids)
-		}
-	}
-	return err
 }
 
 // quiet submits without anything else happening.
@@ -432,10 +368,10 @@ func TestReadersLearnToo(t *testing.T) {
 	for range 150 {
 		w.readings()
 	}
-	c := &Catalog{State: w.nodes[0], Submit: quiet{w}, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
+	c := &catalog.Catalog{State: w.nodes[0], Submit: quiet{w}, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
 	changed := strings.Replace(questions, "GROUP BY window(time, '10 seconds'), route", "AND passengers < 30 GROUP BY window(time, '10 seconds'), route", 1)
 	changed = strings.Replace(changed, "DELAY OF INTERVAL 5 SECONDS AND passengers", "DELAY OF INTERVAL 5 SECONDS WHERE passengers", 1)
-	done, err := c.Apply(t.Context(), Request{Files: []File{Text("q.sql", changed)}})
+	done, err := c.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("q.sql", changed)}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -460,14 +396,14 @@ func TestAWindowThatChanges(t *testing.T) {
 	for range 100 {
 		w.readings()
 	}
-	c := &Catalog{State: w.nodes[0], Submit: quiet{w}, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
+	c := &catalog.Catalog{State: w.nodes[0], Submit: quiet{w}, History: w.nodes[0].history.View, Level: w.nodes[0].Level}
 	for _, length := range []string{"10 seconds", "20 seconds", "1 minute"} {
 		for name, unlike := range map[string]string{"changed": "", "fresh": " "} {
 			text := "CREATE STREAMING TABLE " + name + " AS SELECT window.start AS start, max(passengers) AS p" + unlike + " FROM STREAM bus WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY window(time, '" + length + "');"
 			if name == "fresh" {
 				text = "DROP STREAMING TABLE IF EXISTS fresh; " + text
 			}
-			if _, err := c.Apply(t.Context(), Request{Files: []File{Text(name+".sql", text)}}); err != nil {
+			if _, err := c.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text(name+".sql", text)}}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -1,0 +1,93 @@
+package core
+
+import (
+	"context"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/engine"
+	"signalbox/engine/errcode"
+	"signalbox/sinks"
+)
+
+const (
+	storedPoll   = 10 * time.Millisecond
+	storedStall  = deliver.WriteTimeout // results.db counts as stuck when it makes no progress for so long
+	backfillWait = 5 * time.Second      // how long a query waits for a backfill of its table
+)
+
+// database returns the sink that keeps this node's result rows, or nil.
+func (n *Node) database() sinks.Sink {
+	for _, s := range n.opts.Sinks {
+		if _, ok := s.(sinks.Historian); ok {
+			return s
+		}
+	}
+	return nil
+}
+
+// readStored reads result rows from the database, once it has everything that the query must see.
+func (n *Node) readStored(p *parts, ask engine.Past) error {
+	if ask.Interrupt == nil {
+		ask.Interrupt = context.Background().Err
+	}
+	if ask.AsOf != 0 {
+		if err := awaitBackfill(p, ask); err != nil {
+			return err
+		}
+		index, _ := p.machine.Chain()
+		if err := n.awaitStored(p, index, ask.Interrupt); err != nil {
+			return err
+		}
+	}
+	return n.database().(sinks.Historian).History(ask)
+}
+
+// awaitBackfill waits while a backfill rewrites rows that a query reads.
+func awaitBackfill(p *parts, ask engine.Past) error {
+	for began := time.Now(); ; time.Sleep(storedPoll) {
+		job := p.machine.Job()
+		t := job.Table(ask.Table)
+		if t == nil || ask.Time != "" && t.Column == ask.Time && ask.To < t.From {
+			return nil
+		}
+		if err := ask.Interrupt(); err != nil {
+			return err
+		}
+		if time.Since(began) > backfillWait {
+			return errcode.Errorf(errcode.Unavailable, "the older rows of %s are being backfilled: "+
+				"query a recent time range, or try again when signalbox status no longer shows it", ask.Table)
+		}
+	}
+}
+
+// awaitStored waits until the database has the output up to a log entry.
+func (n *Node) awaitStored(p *parts, index uint64, interrupt func() error) error {
+	db := n.database()
+	if db == nil {
+		return nil
+	}
+	outbox := p.machine.Outbox().Stats()
+	index = min(index, max(outbox.Newest, outbox.Trimmed)) // later entries had no output
+	var last deliver.Status
+	for moved := time.Now(); ; time.Sleep(storedPoll) {
+		for _, s := range p.delivery.Status() {
+			if s.Name == db.Name() {
+				if s.UpTo != last.UpTo {
+					moved = time.Now()
+				}
+				last = s
+			}
+		}
+		if last.UpTo >= index {
+			return nil
+		}
+		if err := interrupt(); err != nil {
+			return err
+		}
+		if time.Since(moved) > storedStall {
+			return errcode.Errorf(errcode.Unavailable, "results.db of this node is stuck at log index %d of %d: "+
+				"use another node, and see signalbox status. %s", last.UpTo, index, last.LastError)
+		}
+	}
+}
