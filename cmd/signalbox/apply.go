@@ -27,8 +27,8 @@ import (
 
 const applyHelp = `Change what the cluster runs: streams, tables, alert rules and the rows of static tables.
 
-All files are one change. It happens as a whole or not at all, and the order of the files means nothing. What runs is
-known by its name: a file may be renamed, split or merged. What is not in the files continues to run, unless --prune is given.
+All files are one atomic change, in any order. Declarations are identified by name, so files may be renamed, split or
+merged. Declarations that are not in the files keep running, unless --prune is given.
 
   signalbox apply config/                                      all .sql, rule files and .csv of a folder
   signalbox apply --dry-run pipeline.sql rules.yaml            show what would happen
@@ -42,8 +42,8 @@ func applyCommand() *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&a.DryRun, "dry-run", false, "show what would happen, and change nothing")
 	f.BoolVar(&a.Prune, "prune", false, "also drop what was applied before and is not in the files any more")
-	f.StringVar(&a.From, "from", "", "the past that new tables learn: '30 days ago', a date, or now = nothing (default all readings that are kept)")
-	f.StringVar(&a.Preview, "preview", "", "show which rows and alerts would have been different in this time until now, such as 24h, and change nothing")
+	f.StringVar(&a.From, "from", "", "backfill new and edited tables from this event time: '30 days ago', a date, or now for no backfill (default all of history)")
+	f.StringVar(&a.Preview, "preview", "", "show how rows and alerts would have differed over this period, such as 24h, and change nothing")
 	f.StringVar(&a.Set, "set", "", "name of this set of files: --prune drops only what was applied under the same name")
 	f.BoolVar(&a.yes, "yes", false, "do not ask before something is dropped or loses its state; --prune in a script needs it")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) (err error) {
@@ -118,7 +118,7 @@ func (a *applying) run(ctx context.Context) error {
 			continue
 		case err != nil:
 			return err
-		case version == 0:
+		case version == 0, slices.ContainsFunc(done.Steps, func(s ddl.Step) bool { return s.Warning != "" }):
 			a.show(done)
 		}
 		switch {
@@ -162,11 +162,20 @@ func (a *applying) follow(ctx context.Context) (stop func()) {
 			}
 			if s, err := a.core.Status(ctx); err == nil && s.Learning != nil {
 				said = true
-				text.Fprintf(a.out, "\rlooking at the readings of %s: %d %%", s.Learning.At, s.Learning.Percent)
+				text.Fprintf(a.out, "\r%-100s", progressText(s.Learning))
 			}
 		}
 	}()
 	return func() { cancel(); <-done }
+}
+
+// progressText says how far a backfill, a forget or a preview is.
+func progressText(l *catalog.Learning) string {
+	what := cmp.Or(l.Phase, "computing") + " " + cmp.Or(ddl.Few(l.Tables, 3), "a device")
+	if l.At == "" {
+		return what + " on " + l.Node
+	}
+	return fmt.Sprintf("%s from history: %d %%, at %s, %d readings", what, l.Percent, l.At, l.Readings)
 }
 
 // agreedOn shows the plan and asks when something would be lost. It returns the version that the plan was made on, 0 when nobody was asked.
@@ -243,6 +252,9 @@ func printPlan(w io.Writer, steps []ddl.Step) {
 			continue
 		}
 		sign := cmp.Or(effectSigns[s.Effect], "~")
+		if s.Lost != "" {
+			sign = "!"
+		}
 		text := string(s.Effect)
 		if s.Reason != "" {
 			text += ": " + s.Reason

@@ -160,7 +160,7 @@ func printStatus(w io.Writer, s *api.Status) error {
 		text.Fprintf(t, "memory of %s: %d MB used of %d MB; because of that %d queries, %d batches of backlogs and %d live batches had to wait\n", s.Node, m.Used>>20, m.Limit>>20, m.Queries, m.Backlog, m.Live)
 	}
 	if l := s.Learning; l != nil {
-		text.Fprintf(t, "computing %s from the past: %d %%, at %s, %d readings\n", strings.Join(l.Tables, ", "), l.Percent, l.At, l.Readings)
+		text.Fprintf(t, "%s\n", progressText(l))
 	}
 	printBackup(t, s.Backup)
 	fmt.Fprintln(t)

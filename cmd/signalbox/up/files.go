@@ -279,7 +279,9 @@ func (r *run) first(err error) error {
 func losses(steps []ddl.Step) string {
 	var out []string
 	for _, s := range steps {
-		if s.Loses() {
+		if s.Lost != "" {
+			out = append(out, s.Name+" loses "+s.Lost)
+		} else if s.Loses() {
 			out = append(out, s.Name+" "+string(s.Effect))
 		}
 	}
