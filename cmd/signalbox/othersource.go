@@ -78,7 +78,7 @@ func (b *brokerFlags) listenOther(ctx context.Context, talk *dialog, cfg source.
 			msgs := src.Take(nil, 1000, 1<<20)
 			for _, m := range msgs {
 				topics[m.Topic] = true
-				hear(recorded(&m))
+				hear(forRecording(&m))
 			}
 			if b.session != "" && len(msgs) > 0 { // they are in a file now
 				src.Ack(msgs)
@@ -87,7 +87,7 @@ func (b *brokerFlags) listenOther(ctx context.Context, talk *dialog, cfg source.
 	}
 }
 
-func recorded(m *source.Message) recording.Message {
+func forRecording(m *source.Message) recording.Message {
 	out := recording.Message{Topic: m.Topic, Payload: m.Payload, At: m.At, QoS: 1, Key: m.Key, Headers: m.Headers}
 	if m.Sent > 0 {
 		out.Sent = time.Unix(0, m.Sent)
