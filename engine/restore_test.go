@@ -39,9 +39,12 @@ func TestRestoreNeverChangesOutput(t *testing.T) {
 		t.Fatalf("only %d queries were accepted", len(scripts))
 	}
 	for seed, script := range scripts {
-		if err := compareRestored(t, rand.New(rand.NewSource(int64(seed))), script); err != nil {
-			t.Errorf("seed %d: %s\n%v", seed, strings.TrimPrefix(script, changingTables), err)
-		}
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Log(strings.TrimPrefix(script, changingTables))
+			if err := compareRestored(t, rand.New(rand.NewSource(int64(seed))), script); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 
@@ -70,6 +73,7 @@ func compareRestored(t *testing.T, r *rand.Rand, script string) error {
 		}
 		if r.Intn(60) == 0 {
 			edit := "CREATE STREAMING TABLE q " + anyQueries[r.Intn(len(anyQueries))]
+			t.Logf("before entry %d: %s", in.Index, edit)
 			if want, got := steady.Execute(edit), restored.Execute(edit); (want == nil) != (got == nil) {
 				return fmt.Errorf("%s: %v, after a restore: %v", edit, want, got)
 			}
