@@ -1,11 +1,14 @@
 package engine_test
 
 import (
+	"bytes"
 	"math/rand"
 	"testing"
 
 	"signalbox/engine"
 )
+
+const busiest = "AS SELECT bus, n FROM (SELECT bus, count(*) AS n FROM STREAM bus GROUP BY bus) ORDER BY n DESC, bus LIMIT 3"
 
 // anyQueries are queries of every kind of operator, and small edits of them.
 var anyQueries = []string{
@@ -19,6 +22,7 @@ var anyQueries = []string{
 	"AS SELECT session_window.start AS s, bus, count(*) AS n FROM STREAM bus WATERMARK time DELAY OF INTERVAL 10 SECONDS GROUP BY session_window(time, '4 seconds'), bus",
 	"OPTIONS (mode 'update') AS SELECT bus, count(*) AS n, max(passengers) AS p FROM STREAM bus GROUP BY bus",
 	"OPTIONS (mode 'update', state_ttl '1 minute') AS SELECT bus, count(*) AS n, max(passengers) AS p FROM STREAM bus GROUP BY bus HAVING min(speed) > 1",
+	busiest,
 	"OPTIONS (mode 'update') AS SELECT bus FROM STREAM bus GROUP BY bus",
 	"OPTIONS (mode 'update') AS SELECT sum(p) AS p, count(*) AS n FROM (SELECT bus, max(passengers) AS p FROM STREAM bus GROUP BY bus)",
 	"OPTIONS (mode 'update') AS SELECT sum(p) AS p, avg(p) AS a, count(*) AS n FROM (SELECT bus, max(passengers) AS p FROM STREAM bus GROUP BY bus)",
@@ -34,6 +38,20 @@ var anyQueries = []string{
 	"AS SELECT time, bus, seats FROM STREAM bus LEFT JOIN routes ON bus.route = routes.line WHERE passengers > 30",
 	"AS SELECT s, n FROM STREAM other",
 	"AS SELECT time, bus FROM STREAM bus UNION ALL SELECT time, route FROM STREAM bus",
+}
+
+// Level 2 cannot move the state of this edit. The table that stays must still have a readable snapshot.
+func TestFailedEditKeepsStateIntact(t *testing.T) {
+	opt := engine.DefaultOptions()
+	opt.Level = 2
+	e := newEngine(t, opt, "CREATE STREAMING TABLE q "+busiest)
+	apply(t, e, busInput(1, second, randomRows(rand.New(rand.NewSource(1)), 20, 1_700_000_000*second)...))
+	before := goldenBytes(t, e)
+	err := e.Execute(`CREATE STREAMING TABLE q OPTIONS (mode 'update', state_ttl '1 minute') AS
+		SELECT bus, count(*) AS n FROM STREAM bus GROUP BY bus`)
+	if err == nil || !bytes.Equal(goldenBytes(t, e), before) {
+		t.Errorf("want an error and unchanged state; the error is %v", err)
+	}
 }
 
 // TestAnyQueryMayFollowAnother: whatever a streaming table was, it can be anything else in the next step, and continues.

@@ -149,7 +149,7 @@ func (p *Plan) Commit() error {
 	e.mu.Lock() // a table that keeps its state hands it over: what reads a snapshot or a view beside this must wait
 	defer e.mu.Unlock()
 	for _, m := range p.moves {
-		if err := m.do(p.next.Newest(m.to.Reads), e.level); err != nil {
+		if err := m.do(e, p.next.Newest(m.to.Reads)); err != nil {
 			return err
 		}
 	}
@@ -177,19 +177,24 @@ func (p *Plan) Commit() error {
 }
 
 // do hands the state over. The old table keeps its own.
-func (m *move) do(newest int64, level int) error {
+func (m *move) do(e *Engine, newest int64) (err error) {
+	from := m.from.pipe
 	if m.how.Aggregate != nil {
 		m.to.pipe.Adopt(m.how.Aggregate, m.how.Saved)
 	}
 	if was, is := m.from.Options.StateTTL, m.to.Options.StateTTL; (was == 0) != (is == 0) {
-		m.from.pipe.SetTTL(is, newest)
+		// SetTTL changes the layout of the state, so it gets a copy: the old table goes on if the commit fails.
+		if from, err = e.compile(m.from, from.Save); err != nil {
+			return errcode.Errorf(errcode.Internal, "engine: the state of %s: %w", m.to.Name, err)
+		}
+		from.SetTTL(is, newest)
 	}
 	if !m.how.Stateless {
 		edited := !plan.MeaningOf(m.from.Query.Root).Same(plan.MeaningOf(m.to.Query.Root))
 		if edited {
-			m.from.pipe.Settle()
+			from.Settle()
 		}
-		if err := reload(m.to.pipe, m.from.pipe.Save); err != nil {
+		if err := reload(m.to.pipe, from.Save); err != nil {
 			return errcode.Errorf(errcode.Internal, "engine: the state of %s: %w", m.to.Name, err)
 		}
 		if edited {
@@ -198,7 +203,7 @@ func (m *move) do(newest int64, level int) error {
 	}
 	gives := m.to.results.gives // not that of a branch
 	m.to.results.adopt(m.from.results)
-	if m.to.results.gives = gives; level >= 3 {
+	if m.to.results.gives = gives; e.level >= 3 {
 		m.to.left = m.from.left
 	}
 	return nil

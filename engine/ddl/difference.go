@@ -46,6 +46,8 @@ func compareState(old, r *Relation, level int) (e Effect, reason string, m Conti
 		return StartsEmpty, fmt.Sprintf("its mode is %s instead of %s", r.Query.Mode, old.Query.Mode), m
 	case len(before) != len(after):
 		return StartsEmpty, "it has other operators: " + operators(after) + " instead of " + operators(before), m
+	case level >= 3 && recomputes(old) != recomputes(r): // at lower levels the commit fails
+		return StartsEmpty, "a join, ranking or LIMIT over its groups was added or removed", m
 	}
 	added := []string{}
 	for i := range before {
@@ -63,6 +65,11 @@ func compareState(old, r *Relation, level int) (e Effect, reason string, m Conti
 		return AddsColumn, strings.Join(added, ", "), m
 	}
 	return KeepsState, "", m
+}
+
+func recomputes(r *Relation) bool {
+	_, is := r.Query.Root.(*plan.Recompute)
+	return is
 }
 
 // keepsSome reports whether groups continue: not when every aggregate is another one. Before level 2 they began anew, too, when an
