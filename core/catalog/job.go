@@ -12,6 +12,7 @@ import (
 	"signalbox/core/internal/panics"
 	"signalbox/engine"
 	"signalbox/engine/errcode"
+	"signalbox/raftstore"
 	"signalbox/sinks"
 )
 
@@ -107,8 +108,10 @@ func (c *Catalog) work(ctx context.Context) (err error) {
 	}
 	c.working.Store(true)
 	defer c.working.Store(false)
-	if err = c.do(ctx, &job); errcode.Of(err) == errcode.Conflict {
-		return nil // the job has changed hands, or the tables have changed: look again
+	err = c.do(ctx, &job)
+	leaderChanged := errors.Is(err, raftstore.ErrIndeterminate) && !errors.Is(err, context.DeadlineExceeded)
+	if leaderChanged || errcode.Of(err) == errcode.Conflict {
+		return nil // a step may be lost, the job has changed hands, or the tables have changed: look again
 	}
 	return err
 }
