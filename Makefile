@@ -16,6 +16,7 @@ SINGLE  := ./edge/decode/... ./edge/session ./edge/wire ./edge/recording
 # These start programs and wait for them. All others of make unit only compute, and get the processor when nobody else wants it.
 WAITING := ./cmd/signalbox ./cmd/signalbox/demo ./simulator/load/... ./deploy/...
 E2E     := ./cmd/signalbox/e2e
+SIM     := ./simulator/internal/clustersim
 # The detector looks at who calls these, and not into them: they share nothing, and need up to five times as long under it. SQLite is one.
 ALONE   := modernc.org compress image regexp
 # Lint and tests compile as make build does: what it has compiled is there for them.
@@ -33,7 +34,7 @@ but      = $(filter-out $(shell $(GO) list $(2)),$(shell $(GO) list $(1)))
 JOBS    ?= 3
 
 .DEFAULT_GOAL := help
-.PHONY: help build install install-files release test demo bench chaos lint deps unit race e2e cross pi
+.PHONY: help build install install-files release test demo bench chaos lint deps unit race e2e sim cross pi
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -65,7 +66,7 @@ demo: build ## three core nodes, agents, buses and the web UI; ctrl-C stops it
 
 test: deps build ## install what the tests need and run everything
 	@rm -f $(SKIPPED)
-	@$(MAKE) --no-print-directory -j$(JOBS) -o build e2e race lint unit cross; status=$$?; $(REPORT); exit $$status
+	@$(MAKE) --no-print-directory -j$(JOBS) -o build e2e race lint unit sim cross; status=$$?; $(REPORT); exit $$status
 
 test unit race e2e: $(BIN)/testreport
 $(BIN)/testreport: deploy/dev/internal/testreport/main.go
@@ -81,7 +82,7 @@ lint: ## formatting, vet and staticcheck
 
 unit: ## unit tests and fuzz seeds
 	@$(ALIKE) $(TESTS) $(WAITING)
-	@$(IDLE) $(TESTS) $(call but,./...,$(SHARED) $(WAITING) $(E2E)) $(SINGLE)
+	@$(IDLE) $(TESTS) $(call but,./...,$(SHARED) $(WAITING) $(E2E) $(SIM)) $(SINGLE)
 	@$(IDLE) $(TESTS) -skip Beside $(STEPS)
 
 race: ## the packages that share memory, under the race detector
@@ -90,6 +91,9 @@ race: ## the packages that share memory, under the race detector
 
 e2e: build ## real processes: cores, agents, mosquitto, Cassandra, Chromium
 	SIGNALBOX_BIN=$(CURDIR)/$(BIN) $(ALIKE) $(TESTS) -count=1 -parallel 2 -v $(E2E)
+
+sim: ## cluster simulation: SEED=7 or SEED=1-100, JOBS at a time; without SEED, as many as fit in two minutes
+	@cd $(SIM) && $(ALIKE) $(TESTS) -timeout 0 -v -jobs $(JOBS) $(if $(SEED),-seeds $(SEED),-seeds 1-100 -budget 2m) $(ARGS)
 
 cross: ## cross-compile the agent for ARM
 	GOOS=linux GOARCH=arm64 $(IDLE) $(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/arm64/signalbox-edge ./cmd/signalbox-edge

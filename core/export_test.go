@@ -13,11 +13,6 @@ func (n *Node) Snapshot() error {
 	return n.running().store.Snapshot()
 }
 
-// EntriesApplied counts the entries that this process applied one by one: not those that a snapshot brought.
-func (n *Node) EntriesApplied() uint64 {
-	return n.running().store.Status().Entries
-}
-
 // WithBug lets a node run entries in another way.
 func (n *Node) WithBug(f func(*engine.Engine, *engine.Input) (*engine.Output, error)) { n.execute = f }
 
