@@ -93,7 +93,7 @@ e2e: build ## real processes: cores, agents, mosquitto, Cassandra, Chromium
 	SIGNALBOX_BIN=$(CURDIR)/$(BIN) $(ALIKE) $(TESTS) -count=1 -parallel 2 -v $(E2E)
 
 sim: ## cluster simulation: SEED=7 or SEED=1-100, JOBS at a time; without SEED, as many as fit in two minutes
-	@cd $(SIM) && $(ALIKE) $(TESTS) -timeout 0 -v -jobs $(JOBS) $(if $(SEED),-seeds $(SEED),-seeds 1-100 -budget 2m) $(ARGS)
+	@cd $(SIM) && $(ALIKE) $(GO) test -vet=off -timeout 0 -v -jobs $(JOBS) $(if $(SEED),-seeds $(SEED),-seeds 1-100 -budget 2m) $(ARGS)
 
 cross: ## cross-compile the agent for ARM
 	GOOS=linux GOARCH=arm64 $(IDLE) $(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/arm64/signalbox-edge ./cmd/signalbox-edge
