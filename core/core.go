@@ -447,6 +447,7 @@ func (n *Node) attach(p *parts, was string) {
 			return n.memory.Admit(memory.Live)
 		}}
 	p.catalog = &catalog.Catalog{State: p.machine, Submit: p.proposer, Sinks: n.opts.Sinks, Level: p.machine.Level, Node: n.cfg.NodeID}
+	p.catalog.TempDir = n.cfg.DataDir
 	p.catalog.Stored = func(ctx context.Context, index uint64) error { return n.awaitStored(p, index, ctx.Err) }
 	if p.history != nil {
 		p.catalog.History = p.history.View

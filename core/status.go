@@ -56,7 +56,7 @@ func (n *Node) status(p *parts) api.Status {
 	for _, k := range p.delivery.Status() {
 		out.Sinks = append(out.Sinks, sinkStatus(k, s))
 	}
-	out.Learning = p.catalog.Learning()
+	out.Learning, out.Missed = p.catalog.Learning(), p.catalog.Missed()
 	if p.history != nil {
 		spans, _ := p.history.Kept()
 		for _, x := range spans {

@@ -18,7 +18,7 @@ import (
 // Apply runs one entry. An error means that Options.Strict met a failing row
 // or that the entry is out of order (a bug of the caller); the state is then undefined.
 func (e *Engine) Apply(in *Input) (*Output, error) {
-	if in.Index <= e.last && e.last != 0 {
+	if in.Index <= e.last && e.last != 0 && !e.past { // a branch may get an entry in several parts
 		return nil, fmt.Errorf("engine: entry %d after entry %d: indexes must rise", in.Index, e.last)
 	}
 	e.mu.Lock()
@@ -131,6 +131,7 @@ func (e *Engine) collect(r *relation, res *stream.Result) {
 		from []stream.Refused
 		to   *[]Refused
 	}{{res.Late, &e.out.Late}, {res.Partly, &e.out.Partly}, {res.Revised, &e.out.Revised}} { // Partly count: the list only says where they are missing
+		e.noteMissed(r, x.from)
 		for i := range x.from {
 			out := e.refused(r, &x.from[i])
 			*x.to = append(*x.to, out)

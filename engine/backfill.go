@@ -17,6 +17,7 @@ type Backfill struct {
 	// The replaced rows are those with Column >= From (of a window struct, its start). Without Column all are.
 	Column string
 	From   int64
+	To     int64 // and Column < To, unless it is 0
 	// Overlay: older rows must stay, but no column tells their time. Rows are replaced by id, and none is deleted.
 	Overlay bool
 	// Loss says what the table has now and cannot get back from history; "" = nothing.
@@ -34,7 +35,7 @@ func (b *Backfill) Covers(rows *column.Batch) func(row int) bool {
 		if len(d.L) > 0 {
 			d = d.L[0]
 		}
-		return !d.Null && d.I >= b.From
+		return !d.Null && d.I >= b.From && (b.To == 0 || d.I < b.To)
 	}
 }
 

@@ -31,9 +31,11 @@ type relation struct {
 	loaded uint64 // how often the rows of a table changed
 
 	// streaming table
-	left    uint64 // results that made room for newer ones
-	pipe    *stream.Pipeline
-	results *results
+	left      uint64 // results that made room for newer ones
+	pipe      *stream.Pipeline
+	results   *results
+	lateRows  Missed
+	refreshed bool // see Plan.Refreshed
 	quota
 }
 
@@ -96,6 +98,7 @@ func (e *Engine) Tables() []TableInfo {
 		case ddl.KindStreaming:
 			t.SQL, t.Options, t.Mode, t.Plan, t.Notes = r.Query.SQL, r.Options, r.Query.Mode, r.Query.Root, r.Query.Notes
 			t.Rows, t.Counters = r.results.len(), r.pipe.Counters()
+			t.Missed = r.lateRows
 			t.Watermark, _ = r.pipe.Watermark()
 			t.Windowed, t.Suspended = r.pipe.Windowed(), r.hint()
 		}

@@ -23,6 +23,9 @@ func (e *Engine) begin(c *catalog, d, replaces *ddl.Relation) (err error) {
 		if r.Suspended != "" {
 			r.quota = old.quota
 		}
+		if old != nil {
+			r.lateRows, r.refreshed = old.lateRows, old.refreshed
+		}
 		err = e.start(c, r, old)
 	case r.Kind == ddl.KindStatic && old != nil:
 		r.loaded = old.loaded + 1

@@ -225,6 +225,7 @@ type TableInfo struct {
 	Counters  stream.Counters    // of a streaming table
 	Changelog plan.ChangelogMode // what a streaming table emits
 	Suspended string             // why a streaming table takes no rows any more, "" while it runs
+	Missed    Missed             // of a streaming table
 	Usage     usage.Stream       // of a stream: how often each column had a value
 	Ignored   []Ignored          // columns that readings of a stream have and the stream has not
 }

@@ -350,6 +350,10 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		if level > FirstLevel {
 			f.Pass(&r.Level, &r.Planned, &r.loaded, &r.left, &r.results.before)
 		}
+		if level >= 3 {
+			r.lateRows.fields(f)
+			f.Pass(&r.refreshed)
+		}
 		r.quota.fields(f)
 	}
 }
@@ -408,6 +412,7 @@ func (e *Engine) decodeRelation(d *codec.Reader) error {
 	case ddl.KindStatic:
 		r.Rows = d.Rows(r.Schema)
 	case ddl.KindStreaming:
+		r.lateRows, r.refreshed = x.lateRows, x.refreshed
 		r.pipe.Load(d)
 		r.results.before = x.results.before
 		decodeResults(d, r.results)

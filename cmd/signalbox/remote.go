@@ -159,6 +159,9 @@ func printStatus(w io.Writer, s *api.Status) error {
 	if m := s.Memory; m != nil && m.Queries+m.Backlog+m.Live > 0 {
 		text.Fprintf(t, "memory of %s: %d MB used of %d MB; because of that %d queries, %d batches of backlogs and %d live batches had to wait\n", s.Node, m.Used>>20, m.Limit>>20, m.Queries, m.Backlog, m.Live)
 	}
+	for _, m := range s.Missed {
+		text.Fprintf(t, "%s has missed %d late rows; to include them: %s\n", m.Table, m.Rows, m.Command)
+	}
 	if l := s.Learning; l != nil {
 		text.Fprintf(t, "%s\n", progressText(l))
 	}

@@ -203,6 +203,21 @@ paths:
           description: What was done.
           content:
             application/json: {schema: {$ref: "#/components/schemas/ActionDone"}}
+  /v1/refresh:
+    post:
+      operationId: refresh
+      summary: Recompute a time range of a table from history
+      description: >-
+        "from" and "to" are times, dates or durations such as "3 days ago". It answers when the rows are queryable.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/CatalogRefreshRequest"}}
+      responses:
+        "200":
+          description: What was recomputed, and what was skipped.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/CatalogRefreshed"}}
   /v1/forget:
     post:
       operationId: forget

@@ -47,7 +47,8 @@ type Status struct {
 	// Coverage is nil on a node that keeps no history.
 	Coverage *HistoryCoverage `json:"history_coverage,omitempty"`
 	// Learning is what this node computes of the past at the moment.
-	Learning *catalog.Learning `json:"learning,omitempty"`
+	Learning *catalog.Learning    `json:"learning,omitempty"`
+	Missed   []catalog.MissedRows `json:"missed,omitempty"`
 	// Suspended are the streaming tables and alert rules that take no rows any more.
 	Suspended []Suspended `json:"suspended,omitempty"`
 }

@@ -28,11 +28,12 @@ var errTooCostly = errcode.Errorf(errcode.Invalid, "simplify the query, or choos
 
 // backfill is the first phase.
 type backfill struct {
-	plan   *engine.Plan
-	view   *history.View
-	from   int64 // µs; 0 = all of history
-	tables []fsm.JobTable
-	rows   *fsm.Pieces // for the sinks; only below jobLevel
+	plan    *engine.Plan
+	view    *history.View
+	from    int64 // µs; 0 = all of history
+	tables  []fsm.JobTable
+	ordered bool        // replay in event-time order
+	rows    *fsm.Pieces // for the sinks; only below jobLevel
 }
 
 func tableNames(tables []fsm.JobTable) []string {
@@ -61,7 +62,7 @@ func (c *Catalog) planChange(change ddl.Change, fromText string) (*engine.Plan, 
 		return nil, nil, err
 	}
 	p, err := c.State.Plan(change)
-	if err != nil || strings.EqualFold(fromText, "now") {
+	if err != nil || c.History == nil || strings.EqualFold(fromText, "now") {
 		return p, nil, err
 	}
 	asked, level := fromText != "", c.Level()
@@ -69,10 +70,7 @@ func (c *Catalog) planChange(change ddl.Change, fromText string) (*engine.Plan, 
 	if level >= jobLevel {
 		edited = editedTables(p, asked)
 	}
-	switch {
-	case len(p.Begins())+len(edited) == 0, c.History == nil:
-		return p, nil, nil
-	case level == engine.FirstLevel && !asked:
+	if level == engine.FirstLevel && !asked {
 		return p, nil, nil
 	}
 	b, err := c.planBackfill(change, p, append(p.Begins(), edited...), from.UnixMicro())
@@ -180,6 +178,11 @@ func coverageText(t *fsm.JobTable) string {
 func (c *Catalog) newReplay(p *engine.Plan, job *fsm.Job, phase string, evicted func(engine.Changes)) (*replay, error) {
 	r := &replay{catalog: c, tables: tableNames(job.Tables), phase: phase, from: job.From, fixed: job.Fixed}
 	var err error
+	if r.ordered = job.Ordered; r.ordered != 0 {
+		if r.streams, err = p.NewBranch(engine.BranchOptions{Next: true, Names: p.Streams(r.tables), From: job.From}); err != nil {
+			return nil, err
+		}
+	}
 	r.engine, err = p.NewBranch(engine.BranchOptions{
 		Next: true, Names: r.tables, From: job.From,
 		Since: func(table string) int64 {
@@ -202,6 +205,9 @@ func (c *Catalog) compute(ctx context.Context, b *backfill, change *fsm.Change) 
 	defer c.learning.Store(nil)
 	job := &change.Job
 	job.Owner, job.Tables, job.From, job.Fixed = c.Node, b.tables, b.from, fixedTables(b.plan)
+	if b.ordered || b.plan.Refreshed(tableNames(b.tables)) {
+		job.Ordered, _ = b.view.End()
+	}
 	run, err := c.newReplay(b.plan, job, phaseComputing, func(rows engine.Changes) {
 		if job.Table(rows.Table).Evicted = true; b.rows != nil {
 			b.rows.Add(rows.Table, rows.Rows, rows.IDs, rows.Revisions)
@@ -223,7 +229,7 @@ func (c *Catalog) compute(ctx context.Context, b *backfill, change *fsm.Change) 
 	if job.Mark, err = c.catchUpWith(ctx, run, b.view, change.Learn.Mark); err != nil {
 		return err
 	}
-	late.warn(b.plan, "arrived too late for it (see allowed_lateness)")
+	late.warn(b.plan, "arrived too late for it (signalbox refresh includes them)")
 	rejected.warn(b.plan, "were rejected by it")
 	state, err := run.engine.Snapshot()
 	if err != nil {

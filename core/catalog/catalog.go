@@ -54,6 +54,8 @@ type Catalog struct {
 	Level func() int
 	// Node names this node as the owner of a backfill or forget.
 	Node string
+	// TempDir takes the temporary file of a refresh; "" = the system's.
+	TempDir string
 	// Stored waits until this node's database has the output up to a log entry; nil = there is nothing to wait for.
 	Stored func(ctx context.Context, index uint64) error
 

@@ -85,8 +85,8 @@ func (c *Catalog) finishJobs(ctx context.Context) error {
 
 // unfinished explains an error that came after a change took effect. It is not one that clients should retry.
 func unfinished(index uint64, err error) error {
-	if err == nil {
-		return nil
+	if err == nil || errors.Is(err, errTooCostly) {
+		return err
 	}
 	return errcode.Errorf(errcode.Internal, "it took effect at log index %d, but the stored rows are not rewritten yet; "+
 		"the cluster continues by itself (see signalbox status): %v", index, err)
@@ -132,8 +132,13 @@ func (c *Catalog) do(ctx context.Context, job *fsm.Job) error {
 	default:
 		err = w.backfill(ctx)
 	}
-	for err == nil && c.job().Index == job.Index {
-		err = w.send(ctx, job.FlushItem())
+	if err != nil && !errors.Is(err, errTooCostly) { // no retry gets past that limit, so the job ends
+		return err
+	}
+	for c.job().Index == job.Index {
+		if err := w.send(ctx, job.FlushItem()); err != nil {
+			return err
+		}
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"signalbox/core/history"
 	"signalbox/core/idle"
 	"signalbox/core/internal/panics"
+	"signalbox/core/internal/reorder"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/errcode"
@@ -55,6 +56,8 @@ type replay struct {
 	phase   string
 	from    int64                                     // µs, as in engine.BranchOptions
 	fixed   []string                                  // static tables that keep their current rows throughout
+	ordered uint64                                    // see fsm.Job
+	streams *engine.Engine                            // see reorder.Replay
 	see     func(*engine.Input, *engine.Output) error // gets the output of each entry
 
 	after    uint64 // the last entry applied
@@ -75,18 +78,26 @@ func (r *replay) feed(ctx context.Context, view *history.View, upTo uint64) erro
 	ask := history.Ask{Streams: r.engine.Streams(), After: r.after, UpTo: upTo, Tables: r.loadTable}
 	readings := readingsOf(view, ask.Streams)
 	end, _ := view.End()
+	use := func(in *engine.Input) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		r.report(in, readings, end)
+		if err := r.apply(in); err != nil {
+			return fmt.Errorf("at the readings of %s: %w", clock(in.Time), err)
+		}
+		return nil
+	}
 	return idle.Do(func() (err error) {
 		defer panics.From(ctx).Recover("a replay of history", &err)
-		return view.Entries(ask, func(in *engine.Input) error {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
+		if r.after < r.ordered {
+			sorted := reorder.Replay{View: view, Ask: ask, Streams: r.streams, Dir: r.catalog.TempDir, Use: use}
+			sorted.Ask.UpTo, ask.After = r.ordered, r.ordered
+			if err := sorted.Run(ctx); err != nil {
+				return err
 			}
-			r.report(in, readings, end)
-			if err := r.apply(in); err != nil {
-				return fmt.Errorf("at the readings of %s: %w", clock(in.Time), err)
-			}
-			return nil
-		})
+		}
+		return view.Entries(ask, use)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -162,6 +163,9 @@ func (w *rewriter) replayEvicted(ctx context.Context, tables []*tableRewrite) er
 		return err
 	}
 	run.see = func(_ *engine.Input, out *engine.Output) error {
+		if err := run.engine.Exhausted(); err != nil {
+			return fmt.Errorf("%w; %w", err, errTooCostly)
+		}
 		for _, c := range out.Changes { // a row may be deleted after it has left memory
 			if t := w.job.Table(c.Table); t != nil && t.Evicted && slices.Contains(c.Deleted, true) {
 				add(c.Filter(c.IsDeleted))
@@ -181,6 +185,9 @@ func (w *rewriter) replayEvicted(ctx context.Context, tables []*tableRewrite) er
 			return err
 		}
 	}
+	for i := 0; w.job.RowsOnly && i < len(tables); i++ {
+		add(run.engine.Results(tables[i].Table))
+	}
 	return nil
 }
 
@@ -198,7 +205,11 @@ func (w *rewriter) viewsFor(p *engine.Plan, tables []*tableRewrite) ([]*history.
 			return nil, ddl.ErrOutdated
 		}
 		now := p.Backfill(t.Table, tableNames(w.job.Tables), horizon(view, w.job.From))
-		if now.Since > t.Since && w.job.Table(t.Table).Evicted {
+		switch {
+		case now.Since <= t.Since || !w.job.Table(t.Table).Evicted:
+		case now.Column == t.Column:
+			t.From, t.swept = max(t.From, now.From), now.Overlay
+		case !w.job.RowsOnly:
 			t.Backfill, t.swept = now, now.Overlay
 		}
 	}
@@ -231,7 +242,9 @@ func (w *rewriter) sweep(ctx context.Context, t *tableRewrite, upTo int64, repla
 	for _, id := range replaced {
 		stays[id] = true
 	}
-	t.stale.To = upTo
+	if t.stale.To = upTo; t.To != 0 && t.Column == t.stale.Time {
+		t.stale.To = min(upTo, t.To)
+	}
 	err := w.scanStored(ctx, t.stale, func(old engine.Changes) error {
 		covered := t.Covers(old.Rows)
 		return w.send(ctx, w.job.RowItems(old.Filter(func(i int) bool { return covered(i) && !stays[old.IDs[i]] }))...)

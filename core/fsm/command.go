@@ -40,6 +40,7 @@ const (
 	ItemRetireDevice                     // a device will not send again
 	ItemTombstone                        // replaces ItemForget from feature level 3
 	ItemJob                              // a step of the job that completes a backfill or a forget
+	ItemRefresh                          // begins a job that recomputes a range of rows
 )
 
 // Entry format and bounds.

@@ -525,6 +525,8 @@ func (m *Machine) item(it Item, poison bool) Result {
 		err = m.forget(it.Data)
 	case ItemTombstone:
 		err = m.tombstone(it.Data)
+	case ItemRefresh:
+		err = s.refresh(it.Data)
 	case ItemJob:
 		err = m.jobStep(it.Data)
 	case ItemRetireDevice:

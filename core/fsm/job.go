@@ -25,6 +25,8 @@ type Job struct {
 	Mark     uint64   // the entry up to which history was replayed
 	From     int64    // see engine.BranchOptions
 	Fixed    []string // static tables that got their rows with the change, and count with these throughout
+	Ordered  uint64   // up to this entry the readings are replayed in event-time order
+	RowsOnly bool     // see Refresh: the job corrects the rows in memory too
 	Flushing bool     // only the held rows are left
 
 	held    [][]byte       // pieces with the recomputed rows that were in memory; the newest rows go out last
@@ -41,14 +43,15 @@ type JobTable struct {
 
 // Fields implements wire.Record.
 func (j *Job) Fields(f *wire.Fields) {
-	wire.Uint(f, &j.Index, &j.Beat, &j.Mark)
+	wire.Uint(f, &j.Index, &j.Beat, &j.Mark, &j.Ordered)
+	f.Bool(&j.RowsOnly)
 	f.String(&j.Owner)
 	f.Int(&j.From)
 	f.Strings(&j.Fixed)
 	f.Bool(&j.Flushing)
 	wire.List(f, &j.Tables, math.MaxInt, "tables", func(t *JobTable) {
 		f.String(&t.Table, &t.Column)
-		f.Int(&t.Since, &t.From)
+		f.Int(&t.Since, &t.From, &t.To)
 		f.Bool(&t.Overlay)
 		f.Bool(&t.Evicted)
 		f.Bool(&t.Existed)
@@ -186,13 +189,16 @@ func (m *Machine) emitPiece(piece []byte) error {
 	}
 	covered, newer := table.Covers(c.Rows), s.job.newer()
 	c = c.Filter(func(i int) bool {
-		if c.Deleted[i] {
-			return covered(i) && s.engine.Revision(c.Table, c.IDs[i]) == 0
+		if c.Deleted[i] && !s.job.RowsOnly {
+			return covered(i) && !s.engine.InMemory(c.Table, c.IDs[i])
 		}
 		return covered(i) && !newer[c.IDs[i]]
 	})
 	for i := 0; table.Existed && i < len(c.Revisions); i++ {
 		c.Revisions[i] = max(c.Revisions[i], 2) // sinks may skip the NULLs of a first revision
+	}
+	if s.job.RowsOnly {
+		s.engine.Rewrite(c)
 	}
 	m.rewritten = append(m.rewritten, c)
 	return nil

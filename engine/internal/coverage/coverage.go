@@ -20,11 +20,16 @@ const Complete = math.MinInt64
 // longestPeriod bounds the search for the end of a window or calendar period, in µs (142 years).
 const longestPeriod = 1 << 52
 
+// longestSession is how long a session is assumed to last at most, in µs.
+const longestSession = 24 * 3600 * 1_000_000
+
 // Rows describes the output of an operator.
 type Rows struct {
-	Start   int64 // rows that begin at or after this event time (µs) have all their input
-	Partial bool  // later rows also depend on missing input, as an all-time total or a running sum does
-	Current bool  // the rows are a current state, not a record of time that has passed
+	Start      int64 // rows that begin at or after this event time (µs) have all their input
+	Partial    bool  // later rows also depend on missing input, as with lag
+	Cumulative bool  // all of them do, as with an all-time total or a running sum
+	Reach      int64 // a reading may change rows that begin this many µs before or after it
+	Current    bool  // the rows are a current state, not a record of time that has passed
 
 	clocks []clock // by column
 }
@@ -52,7 +57,7 @@ func Of(n plan.Node, now int64, scan func(*plan.Scan) Rows) Rows {
 	r := Rows{Start: Complete}
 	for i, input := range plan.Inputs(n) {
 		in := Of(input, now, scan)
-		r.Start = max(r.Start, in.Start)
+		r.Start, r.Reach, r.Cumulative = max(r.Start, in.Start), max(r.Reach, in.Reach), r.Cumulative || in.Cumulative
 		r.Partial, r.Current = r.Partial || in.Partial, r.Current || in.Current
 		switch _, union := n.(*plan.Union); {
 		case union && i > 0:
@@ -102,11 +107,7 @@ func (r *Rows) through(n plan.Node, now int64) {
 	case *plan.Aggregate:
 		r.aggregate(n)
 	case *plan.Analytic:
-		if plan.LiveRows(n) {
-			r.Replace()
-		} else if !r.group(r.clocksOf(n.Partition)) {
-			r.lackState()
-		}
+		r.over(n)
 	case *plan.Dedup:
 		if r.delay(n.Delay); n.EventKey < 0 {
 			r.lackState()
@@ -126,11 +127,30 @@ func (r *Rows) Replace() {
 	r.Current, r.clocks = true, make([]clock, len(r.clocks))
 }
 
-func (r *Rows) lackState() { r.Partial = r.Partial || r.Start != Complete }
+func (r *Rows) lackState() {
+	if r.Start != Complete {
+		r.Partial, r.Cumulative = true, true
+	}
+}
+
+func (r *Rows) over(n *plan.Analytic) {
+	cumulative := func(c plan.AnalyticCall) bool {
+		return c.Name != "lag" && c.Name != "lead" && (c.Func == nil || c.Frame.StartUnbounded)
+	}
+	switch {
+	case plan.LiveRows(n):
+		r.Replace()
+	case r.group(r.clocksOf(n.Partition)):
+	case slices.ContainsFunc(n.Calls, cumulative):
+		r.lackState()
+	case r.Start != Complete:
+		r.Partial = true
+	}
+}
 
 // delay accounts for rows that depend on input up to d µs before them.
 func (r *Rows) delay(d int64) {
-	if r.Start != Complete {
+	if r.Reach += d; r.Start != Complete {
 		r.Start += d
 	}
 }
@@ -141,9 +161,11 @@ func (r *Rows) assign(n *plan.TimeAssign) {
 	case at == nil:
 	case n.Kind == plan.TimeWindow:
 		spec := window.Spec{Size: n.Size, Slide: n.Slide, Start: n.Start}
+		r.Reach += max(0, n.Size-n.Slide)
 		start := func(t int64) int64 { return spec.Last(at(t)) }
 		r.clocks = append(r.clocks, clock{start, func(t int64) int64 { return start(t) + n.Size }})
 	default:
+		r.Reach += longestSession
 		if gap, fixed := expr.Constant(n.Gap); fixed {
 			r.delay(gap.I)
 		} else {
@@ -217,6 +239,9 @@ func (r *Rows) Boundary() (ordinal int, from, start int64) {
 	}
 	return ordinal, from, start
 }
+
+// Value returns the value that the column of Boundary has for an event time.
+func (r *Rows) Value(ordinal int, t int64) int64 { return r.clocks[ordinal].value(t) }
 
 func (r *Rows) clocksOf(list []expr.Expr) []clock {
 	out := make([]clock, len(list))

@@ -79,15 +79,16 @@ func (r *replica) machine(t *testing.T) {
 
 // timeline is a log, and the nodes that have applied it.
 type timeline struct {
-	level   int    // 0 = the newest
-	without string // a bus whose readings do not come
-	t       *testing.T
-	rng     *rand.Rand
-	clock   int64
-	log     [][]fsm.Item
-	clocks  []int64
-	nodes   []*replica
-	seqs    map[string]uint64
+	level    int           // 0 = the newest
+	without  string        // a bus whose readings do not come
+	withheld *column.Batch // those readings
+	t        *testing.T
+	rng      *rand.Rand
+	clock    int64
+	log      [][]fsm.Item
+	clocks   []int64
+	nodes    []*replica
+	seqs     map[string]uint64
 }
 
 func (w *timeline) add(items ...fsm.Item) []fsm.Result {
@@ -148,10 +149,16 @@ func (w *timeline) readings() {
 	for range n {
 		bus := w.rng.IntN(8)
 		at, passengers := w.clock-w.rng.Int64N(20_000_000), w.rng.Int64N(60)
-		if fmt.Sprint("b", bus) != w.without {
-			b.AppendRow(column.I64(at*1000), column.Str(fmt.Sprint("b", bus)), column.Str(fmt.Sprint("r", bus%3)), column.I64(passengers))
+		to := b
+		if fmt.Sprint("b", bus) == w.without {
+			to = w.withheld
 		}
+		to.AppendRow(column.I64(at*1000), column.Str(fmt.Sprint("b", bus)), column.Str(fmt.Sprint("r", bus%3)), column.I64(passengers))
 	}
+	w.send(agent, b)
+}
+
+func (w *timeline) send(agent string, b *column.Batch) {
 	frame, err := wire.EncodeFrame(nil, b)
 	if err != nil {
 		w.t.Fatal(err)
@@ -168,6 +175,7 @@ func (w *timeline) readings() {
 }
 
 func (w *timeline) begin() {
+	w.withheld = column.NewBatch(busSchema, 0)
 	w.add(fsm.LeaderReadyItem(fsm.LeaderReady{Term: 1, Node: "n0", Sinks: []string{"a"}}), fsm.RaiseItem(cmp.Or(w.level, engine.Level)))
 	w.add(sqlChange(base))
 	w.add(fsm.TickItem()) // the place of what is declared later

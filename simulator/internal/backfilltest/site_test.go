@@ -110,6 +110,18 @@ func (s *site) edit(sql, from string) catalog.Answer {
 	return a
 }
 
+// expireHistory leaves the first node without the readings so far.
+func (s *site) expireHistory() {
+	n := s.nodes[0]
+	n.history = newReplica(s.t, true).history
+	s.restart(n)
+	s.add(fsm.TickItem())
+	for _, gap := range n.history.Gaps() {
+		n.history.Settle(gap, nil, 0)
+	}
+	s.Catalog = s.newCatalog("n0", s.submitter(-1))
+}
+
 // takeOver lets another node finish the job.
 func (s *site) takeOver() {
 	synctest.Test(s.t, func(t *testing.T) {

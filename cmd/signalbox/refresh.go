@@ -1,0 +1,42 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"signalbox/core/catalog"
+	"signalbox/core/client"
+	"signalbox/engine/text"
+)
+
+const refreshHelp = `Recompute a time range of a streaming table from history, in event-time order, and correct the sinks.
+
+  signalbox refresh route_load --from '3 days ago'
+  signalbox refresh route_load --from 2026-12-24 --to 2026-12-27
+
+Readings that arrived too late count afterwards. Tables that read the table are refreshed with it. Rows that history
+does not cover stay as they are. signalbox status prints this command for each table that has missed late rows.`
+
+func refreshCommand() *cobra.Command {
+	c := &cobra.Command{Use: "refresh TABLE", Short: "Recompute a table so that late readings count", Long: refreshHelp, Args: cobra.ExactArgs(1)}
+	var r catalog.RefreshRequest
+	c.Flags().StringVar(&r.From, "from", "", "start of the range: '3 days ago', a date or a time (default all of history)")
+	c.Flags().StringVar(&r.To, "to", "", "end of the range, exclusive (default now)")
+	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
+		r.Table = args[0]
+		a := applying{out: c.OutOrStdout(), core: core, asks: isTerminal(c.InOrStdin())}
+		stop := a.follow(c.Context())
+		done, err := core.Refresh(c.Context(), r)
+		if stop(); err != nil {
+			return err
+		}
+		for _, t := range done.Tables {
+			if t.Recomputed {
+				text.Fprintf(a.out, "~ %s  refreshed\n", t.Table)
+			}
+			if t.Skipped != "" {
+				text.Fprintf(a.out, "! %s  skipped: %s\n", t.Table, t.Skipped)
+			}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,176 @@
+package engine
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/internal/coverage"
+	"signalbox/engine/plan"
+	"signalbox/engine/stream"
+)
+
+// Refresh says how a time range of a running table can be recomputed from history.
+type Refresh struct {
+	Backfill
+	ReplayFrom int64  // the rows need the readings from this event time on (µs); 0 = all
+	State      bool   // the table's state is replaced too, because later rows build on it
+	Uncovered  int64  // rows of the range that begin before this time stay, for lack of history; 0 = none
+	Skipped    string // why nothing can be recomputed; "" = something can
+}
+
+// Refresh plans to recompute the rows of a table that readings from the event time from up to to (µs, exclusive;
+// 0 = up to now) count in.
+func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, to int64) Refresh {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+	r := p.next.find(table)
+	beginningAt := func(t int64) coverage.Rows {
+		analysis := coverageAnalysis{recomputed: together, horizon: horizon, now: p.e.now(), floor: t}
+		return analysis.of(p.next, r)
+	}
+	all, part := beginningAt(coverage.Complete), beginningAt(from)
+	complete, out := all.Start == coverage.Complete, Refresh{Backfill: Backfill{Table: r.Name}}
+	ordinal, _, _ := part.Boundary()
+	switch {
+	case r.suspended:
+		out.Skipped = "it is suspended"
+	case all.Cumulative:
+		out.Skipped = "its rows build on readings that are older than history"
+	case ordinal < 0 && !complete:
+		out.Skipped = "it is older than history, and no column has the time of its rows"
+	case r.Since != 0 && (ordinal < 0 || part.Cumulative):
+		out.Skipped = "it began with a part of the readings; edit it with apply --from instead"
+	}
+	if out.State = ordinal < 0 || part.Cumulative && to == 0; ordinal < 0 || out.Skipped != "" {
+		return out
+	}
+	out.Column, out.From = r.Schema.Fields[ordinal].Name, part.Value(ordinal, from-part.Reach)
+	if to != 0 {
+		out.To = part.Value(ordinal, to-1+part.Reach) + 1
+	}
+	if !complete {
+		if covered := all.Value(ordinal, all.Start-1) + 1; covered > out.From {
+			out.From, out.Uncovered = covered, all.Start
+		}
+	}
+	if out.To != 0 && out.To <= out.From {
+		out.Skipped = "the range is older than history"
+	}
+	for margin := int64(1); !part.Partial && out.ReplayFrom == 0 && margin < from; margin *= 2 {
+		if rows := beginningAt(from - margin); rows.Value(ordinal, rows.Start-1) < out.From {
+			out.ReplayFrom = from - margin
+		}
+	}
+	return out
+}
+
+// Refreshed reports whether one of the tables, or one that they read, was ever refreshed. A backfill then replays in
+// event-time order too, or the late readings would drop out again.
+func (p *Plan) Refreshed(tables []string) bool {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+	involved := p.next.below(tables, nil)
+	return slices.ContainsFunc(p.next.list, func(r *relation) bool { return r.refreshed && involved[strings.ToLower(r.Name)] })
+}
+
+// Results returns the rows that a streaming table has in memory, oldest first.
+func (e *Engine) Results(table string) Changes { return e.cat.find(table).resultRows() }
+
+// InMemory reports whether a result row is in memory.
+func (e *Engine) InMemory(table string, id RowID) bool {
+	r := e.cat.find(table)
+	if r == nil || r.Kind != ddl.KindStreaming {
+		return false
+	}
+	if r.results.once {
+		r.results.reindex()
+	}
+	return r.results.revision(id) != 0
+}
+
+// Rewrite corrects the rows of a table in memory, and raises the revisions in c above those that they replace. A new
+// row does not push out another one, which is probably newer: it is then only in the owner's database.
+func (e *Engine) Rewrite(c Changes) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	r := e.cat.find(c.Table)
+	room := r.results.max - r.results.live
+	r.store(c.Filter(func(i int) bool {
+		if e.InMemory(c.Table, c.IDs[i]) {
+			c.Revisions[i] = max(c.Revisions[i], r.results.revision(c.IDs[i])+1)
+			return true
+		}
+		if c.IsDeleted(i) {
+			return false
+		}
+		if room--; room < 0 {
+			r.left++
+			r.results.before = max(r.results.before, timeAt(c.Rows, r.Schema.Time, i))
+		}
+		return room >= 0
+	}))
+}
+
+// Accepted calls use for each reading of a batch that its stream takes, with the declared columns and the time that
+// counts. It is for a branch that runs no entries.
+func (e *Engine) Accepted(in *StreamBatch, use func(rows *column.Batch, row int)) {
+	e.out.Rejected = e.out.Rejected[:0]
+	a, ok := e.adaptBatch(in)
+	if !ok {
+		return
+	}
+	e.skipOlder(&a.b)
+	for row := range a.b.Count() {
+		if a.b.Sel != nil {
+			row = int(a.b.Sel[row])
+		}
+		use(a.b.Rows, row)
+	}
+}
+
+// Missed counts the rows that came too late for a table, and that no refresh has dealt with (feature level 3).
+type Missed struct {
+	Rows     uint64
+	From, To int64 // their event times, µs, inclusive
+}
+
+func (m *Missed) fields(f *codec.Fields) { f.Pass(&m.Rows, &m.From, &m.To) }
+
+func (e *Engine) noteMissed(r *relation, late []stream.Refused) {
+	if len(late) == 0 || e.level < 3 || r.Changelog == plan.Upsert && !r.pipe.Windowed() {
+		return // a row that is late for a table of current values would have expired anyway
+	}
+	for i := range late {
+		if m, t := &r.lateRows, late[i].Time; t > r.Since {
+			if m.Rows++; m.Rows == 1 {
+				m.From, m.To = t, t
+			}
+			m.From, m.To = min(m.From, t), max(m.To, t)
+		}
+	}
+}
+
+// Refreshed takes a range (as in Plan.Refresh) out of what a table has missed.
+func (e *Engine) Refreshed(table string, from, to int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	r := e.cat.find(table)
+	if r == nil {
+		return
+	}
+	if r.refreshed = true; to == 0 {
+		to = math.MaxInt64
+	}
+	switch m := &r.lateRows; {
+	case from <= m.From && to > m.To:
+		*m = Missed{}
+	case from <= m.From:
+		m.From = max(m.From, to)
+	case to > m.To:
+		m.To = min(m.To, from-1)
+	}
+}
