@@ -225,3 +225,35 @@ func TestLinksLeadSomewhere(t *testing.T) {
 		t.Errorf("%d pages, %v", checked, err)
 	}
 }
+
+var printedPage = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
+
+// Help, error messages and the web UI send users to pages of the manual.
+func TestPagesThatProgramsMentionExist(t *testing.T) {
+	dir, checked := root(t), 0
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() && (d.Name() == "testdata" || d.Name() == ".git") {
+			return errOrSkip(err)
+		}
+		if !slices.Contains([]string{".go", ".js", ".yaml", ".tmpl", ".service"}, filepath.Ext(path)) {
+			return nil
+		}
+		text, err := os.ReadFile(path)
+		for line := range strings.Lines(string(text)) {
+			if !strings.Contains(line, "docs/") || strings.HasPrefix(strings.TrimSpace(line), "//") {
+				continue
+			}
+			for _, m := range printedPage.FindAllStringSubmatch(line, -1) {
+				checked++
+				sections := headings(filepath.Join(dir, m[1]))
+				if len(sections) == 0 || m[2] != "" && !slices.Contains(sections, m[2]) {
+					t.Errorf("%s mentions %s, which does not exist", path, m[0])
+				}
+			}
+		}
+		return err
+	})
+	if err != nil || checked < 20 {
+		t.Errorf("%d mentions, %v", checked, err)
+	}
+}

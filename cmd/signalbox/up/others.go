@@ -236,7 +236,7 @@ func newNames(list []decode.NewName, leftOut []string, program, folder string) s
 
 // rescaled names values that seem to have another unit now, with what to do.
 func (o *others) rescaled() string {
-	return doubts(o.watch.Scales(), "Values may have another unit or scale now: %s. Limits and means do not know that.\nIf so, set the device back, or write `divide` for the column in %s. That counts for all devices of the mapping: if only some have changed, see \"One device counts in another way\" in docs/mapping.md. To end this notice without that, save the file unchanged")
+	return doubts(o.watch.Scales(), "Values may have another unit or scale now: %s. Limits and means do not know that.\nIf so, set the device back, or write `divide` for the column in %s. That counts for all devices of the mapping: if only some have changed, see \"Calculations\" in docs/mapping.md. To end this notice without that, save the file unchanged")
 }
 
 // shared names rows that seem to have two devices now, with what to do.
