@@ -45,7 +45,7 @@ import (
 // Options of the sink. The zero value of each field takes its default.
 type Options struct {
 	Path      string        `yaml:"path" help:"the database file; empty = results.db in data_dir"`
-	Retention time.Duration `yaml:"retention" default:"720h" help:"rows whose time is older are deleted; 30 days; negative keeps for ever"`
+	Retention time.Duration `yaml:"retention" default:"720h" help:"retention of timestamped rows (30 days); negative = unlimited"`
 
 	Now         func() time.Time // the clock of this node; default time.Now
 	PruneEvery  time.Duration    // how much log time passes between two looks for old rows; default 1 minute
