@@ -80,7 +80,8 @@ func (n *Node) serve(p *parts) []*http.Server {
 		return ctx
 	}
 	p.postgres = pgwire.New(pgwire.Options{Ask: p.queries.Ask, Describe: p.machine.Describe, Tables: p.machine.Tables, Enter: p.access.Enter, Current: func() error { return p.members.Current() },
-		TLS: n.tls.Server, Plain: n.cfg.HTTP == plainHTTP, Version: n.opts.Version})
+		TLS: n.tls.Server, Plain: n.cfg.HTTP == plainHTTP, Version: n.opts.Version,
+		Timeout: n.cfg.QueryTimeout, Panics: &n.panics})
 	go p.postgres.Serve(p.mux.Postgres())
 	if p.postgresPort != nil {
 		go p.postgres.Serve(p.postgresPort)

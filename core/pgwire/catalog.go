@@ -9,10 +9,10 @@ import (
 	"strings"
 	"sync"
 
+	"signalbox/core/pgwire/internal/dialect"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/sql"
 )
 
 //go:embed catalog.txt
@@ -29,7 +29,7 @@ var catalogSchemas = sync.OnceValue(func() (out []*column.Schema) {
 		for c := range strings.SplitSeq(columns, ",") {
 			name, typ, _ := strings.Cut(c, " ")
 			elem, isArray := strings.CutPrefix(typ, "_")
-			t, ok := sql.PostgresType(elem)
+			t, ok := dialect.Type(elem)
 			if !ok {
 				panic("pgwire: catalog.txt: " + c)
 			}
@@ -93,6 +93,8 @@ func datumOf(v any) column.Datum {
 			return column.I64(1)
 		}
 		return column.I64(0)
+	case procedure:
+		return column.Datum{L: []column.Datum{datumOf(relationID(string(v))), column.Str(string(v))}}
 	case int:
 		return column.I64(int64(v))
 	case uint32:
@@ -120,27 +122,38 @@ func relationID(name string) int {
 	return firstID + int(h.Sum32()>>2)
 }
 
-// catalogID is what 'name'::regclass and its like stand for.
-func catalogID(kind, name string) int {
-	if i := strings.LastIndexByte(name, '.'); i >= 0 && !strings.HasSuffix(name, `"`) {
-		name = name[i+1:]
-	}
-	name = strings.TrimPrefix(strings.TrimPrefix(name, "public."), `"public".`)
-	name = strings.ReplaceAll(strings.Trim(name, `"`), `""`, `"`)
+// objects lists what a cast to regclass or one of its kind can name.
+func (x *session) objects(kind string, tables func() []engine.TableInfo) (out []dialect.Object) {
+	add := func(id int, name string) { out = append(out, dialect.Object{ID: int64(id), Name: name}) }
 	switch kind {
+	case "regclass":
+		for _, t := range tables() {
+			add(relationID(t.Name), t.Name)
+		}
+		for _, name := range views {
+			add(relationID(name), name)
+		}
+		for _, s := range catalogSchemas() {
+			add(relationID(s.Name), s.Name)
+		}
 	case "regnamespace":
-		return schemaIDs[name]
+		for name, id := range schemaIDs {
+			add(id, name)
+		}
 	case "regrole":
-		return ownerID
+		add(ownerID, x.settings.user)
+	case "regproc":
+		for _, name := range ioFunctions() {
+			add(relationID(name), name)
+		}
 	case "regtype":
 		for _, t := range typeRows {
-			if t.name == name || t.long == name {
-				return int(t.oid)
-			}
+			add(int(t.oid), t.long)
+			add(int(t.oid), t.name)
+			add(int(t.oid), t.castName())
 		}
-		return 0
 	}
-	return relationID(name)
+	return out
 }
 
 // views are what the system knows by itself, and people want on a dashboard. More can be asked for: see docs/sql.md.
@@ -186,6 +199,16 @@ func init() { // a literal would be an initialisation cycle
 			for _, name := range slices.Sorted(maps.Keys(c.session.settings.values)) {
 				v := c.session.settings.values[name]
 				c.add("name", name, "setting", v, "category", "", "short_desc", "", "context", "user", "vartype", "string", "source", "default", "reset_val", v)
+			}
+		},
+		"information_schema.character_sets": func(c *contents) {
+			c.add("character_set_name", "UTF8", "character_repertoire", "UCS", "form_of_use", "UTF8",
+				"default_collate_catalog", c.session.settings.database)
+		},
+		"pg_proc": fillProcedures,
+		"pg_views": func(c *contents) {
+			for _, name := range views {
+				c.add("schemaname", "public", "viewname", name, "viewowner", c.session.settings.user)
 			}
 		},
 		"pg_type":                     fillTypes,
@@ -291,53 +314,5 @@ func fillSchemaColumns(c *contents) {
 			c.add(append(more, "table_catalog", db, "table_schema", "public", "table_name", t.Name, "column_name", f.Name, "ordinal_position", i+1, "is_nullable", "YES",
 				"data_type", long, "udt_catalog", db, "udt_schema", "pg_catalog", "udt_name", p.name, "dtd_identifier", i+1, "is_identity", "NO", "is_generated", "NEVER", "is_updatable", "NO")...)
 		}
-	}
-}
-
-// typeInfo is a row of pg_type.
-type typeInfo struct {
-	oid         uint32
-	name, long  string
-	size        int
-	category    string
-	elem, array uint32
-	align       string
-	byValue     bool
-}
-
-// typeRows are the types that a column or a parameter can have.
-var typeRows = []typeInfo{
-	{16, "bool", "boolean", 1, "B", 0, 1000, "c", true}, {17, "bytea", "bytea", -1, "U", 0, 1001, "i", false}, {18, "char", `"char"`, 1, "Z", 0, 1002, "c", true},
-	{19, "name", "name", 64, "S", 18, 1003, "c", false}, {20, "int8", "bigint", 8, "N", 0, 1016, "d", true}, {21, "int2", "smallint", 2, "N", 0, 1005, "s", true},
-	{23, "int4", "integer", 4, "N", 0, 1007, "i", true}, {24, "regproc", "regproc", 4, "N", 0, 1008, "i", true}, {25, "text", "text", -1, "S", 0, 1009, "i", false},
-	{26, "oid", "oid", 4, "N", 0, 1028, "i", true}, {114, "json", "json", -1, "U", 0, 199, "i", false}, {700, "float4", "real", 4, "N", 0, 1021, "i", true},
-	{701, "float8", "double precision", 8, "N", 0, 1022, "d", true}, {705, "unknown", "unknown", -2, "X", 0, 0, "c", false}, {1042, "bpchar", "character", -1, "S", 0, 1014, "i", false},
-	{1043, "varchar", "character varying", -1, "S", 0, 1015, "i", false}, {1082, "date", "date", 4, "D", 0, 1182, "i", true}, {1083, "time", "time without time zone", 8, "D", 0, 1183, "d", true},
-	{1114, "timestamp", "timestamp without time zone", 8, "D", 0, 1115, "d", true}, {1184, "timestamptz", "timestamp with time zone", 8, "D", 0, 1185, "d", true},
-	{1186, "interval", "interval", 16, "T", 0, 1187, "d", false}, {1700, "numeric", "numeric", -1, "N", 0, 1231, "i", false}, {2205, "regclass", "regclass", 4, "N", 0, 2210, "i", true},
-	{2206, "regtype", "regtype", 4, "N", 0, 2211, "i", true}, {2950, "uuid", "uuid", 16, "U", 0, 2951, "c", false}, {3802, "jsonb", "jsonb", -1, "U", 0, 3807, "i", false},
-}
-
-var typesByName = map[string]typeInfo{}
-
-func init() {
-	for _, t := range typeRows {
-		if t.array != 0 {
-			typeRows = append(typeRows, typeInfo{t.array, "_" + t.name, t.long + "[]", -1, "A", t.oid, 0, map[bool]string{true: "d", false: "i"}[t.align == "d"], false})
-		}
-	}
-	for _, t := range typeRows {
-		typesByName[t.name] = t
-	}
-}
-
-func fillTypes(c *contents) {
-	for _, t := range typeRows {
-		kind := "b"
-		if t.size == -2 {
-			kind = "p"
-		}
-		c.add("oid", t.oid, "typname", t.name, "typnamespace", schemaIDs["pg_catalog"], "typowner", ownerID, "typlen", t.size, "typbyval", t.byValue, "typtype", kind, "typcategory", t.category,
-			"typisdefined", true, "typdelim", ",", "typelem", t.elem, "typarray", t.array, "typalign", t.align, "typstorage", t.storage(), "typtypmod", -1, "typcollation", collationOf(t.name))
 	}
 }

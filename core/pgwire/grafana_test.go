@@ -30,7 +30,7 @@ func TestDashboard(t *testing.T) {
 		}
 		files = append(files, catalog.Text(name, strings.ReplaceAll(string(text), "CREATE STREAM bus (", "DROP STREAM IF EXISTS bus CASCADE;\nCREATE STREAM bus (")))
 	}
-	c := &catalog.Catalog{State: n.Machine, Submit: n}
+	c := &catalog.Catalog{State: n.Machine, Submit: n, Level: n.Level}
 	if _, err := c.Apply(t.Context(), catalog.Request{Files: files}); err != nil {
 		t.Fatal(err)
 	}

@@ -64,7 +64,7 @@ CREATE STREAMING TABLE bus_now OPTIONS (mode 'update', state_ttl '15 minutes') A
 SELECT bus_id, max(time) AS time, max_by(passengers, time) AS passengers FROM STREAM bus WATERMARK time DELAY OF INTERVAL 2 SECONDS GROUP BY bus_id;`
 
 // start serves the table trips. Without open, clients need a token.
-func start(t testing.TB, open bool, security *tls.Config) *node {
+func start(t testing.TB, open bool, security *tls.Config, adjust ...func(*node, *pgwire.Options)) *node {
 	m, err := fsm.New(fsm.Options{Engine: engine.DefaultOptions()})
 	if err != nil {
 		t.Fatal(err)
@@ -74,11 +74,15 @@ func start(t testing.TB, open bool, security *tls.Config) *node {
 	if _, err := n.Submit(t.Context(), fsm.RaiseItem(engine.Level)); err != nil {
 		t.Fatal(err)
 	}
-	c := &catalog.Catalog{State: m, Submit: n}
+	c := &catalog.Catalog{State: m, Submit: n, Level: m.Level}
 	if _, err := c.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("p.sql", declared), catalog.Text("trips.csv", trips(500))}}); err != nil {
 		t.Fatal(err)
 	}
-	n.server = pgwire.New(pgwire.Options{Ask: n.queries.Ask, Describe: m.Describe, Tables: m.Tables, Enter: n.access.Enter, Current: func() error { return nil }, TLS: security, Version: "test"})
+	opts := pgwire.Options{Ask: n.queries.Ask, Describe: m.Describe, Tables: m.Tables, Enter: n.access.Enter, Current: func() error { return nil }, TLS: security, Version: "test"}
+	for _, f := range adjust {
+		f(n, &opts)
+	}
+	n.server = pgwire.New(opts)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

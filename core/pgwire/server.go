@@ -6,8 +6,8 @@
 // refuses to know how a question is answered: that is core/api and the engine.
 //
 // server.go lets clients in, session.go talks to one, portal.go sends rows,
-// settings.go has what is no query, dialect.go and functions.go say what
-// PostgreSQL's words mean here, parameter.go what $1 is, value.go writes values,
+// settings.go has what is no query, internal/dialect says what
+// PostgreSQL's SQL means here, parameter.go what $1 is, value.go writes values,
 // and catalog.go has the tables that describe the others.
 package pgwire
 
@@ -27,6 +27,7 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/auth"
+	"signalbox/core/internal/panics"
 	"signalbox/engine"
 	"signalbox/engine/column"
 )
@@ -52,6 +53,8 @@ type Options struct {
 	TLS     *tls.Config  // nil = there are no certificates
 	Plain   bool         // a client may come without TLS all the same
 	Version string
+	Timeout time.Duration    // for Describe, as Ask has its own; 0 = none
+	Panics  *panics.Recorder // may be nil
 }
 
 // Counts is what became of clients.
@@ -104,6 +107,7 @@ func (s *Server) Serve(l net.Listener) {
 		}
 		go func() {
 			defer s.remove(c)
+			defer s.opts.Panics.Recover("a PostgreSQL connection", nil)
 			s.serve(c)
 		}()
 	}
@@ -198,9 +202,9 @@ func (s *Server) begin(c net.Conn, b *pgproto3.Backend, m *pgproto3.StartupMessa
 		return
 	}
 	_ = c.SetDeadline(time.Time{})
-	ctx, end := context.WithCancelCause(context.Background())
+	ctx, end := context.WithCancelCause(s.opts.Panics.With(context.Background()))
 	defer end(nil)
-	x.ctx = ctx
+	x.ctx, x.end = ctx, end
 	s.register(x)
 	defer s.forget(x)
 	x.run(newInbox(c, func() { end(errGone) }))
@@ -233,50 +237,4 @@ func (s *Server) cancel(m *pgproto3.CancelRequest) {
 	if x != nil && subtle.ConstantTimeCompare(m.SecretKey, x.secret[:]) == 1 {
 		x.cancel()
 	}
-}
-
-// inbox reads ahead, so that a client that goes away is noticed while its query runs.
-type inbox struct {
-	chunks chan []byte
-	rest   []byte
-	done   chan struct{}
-}
-
-// readAhead bounds what waits in an inbox, in pieces of up to 4 KiB.
-const readAhead = 16
-
-func newInbox(c net.Conn, gone func()) *inbox {
-	in := &inbox{chunks: make(chan []byte, readAhead), done: make(chan struct{})}
-	go func() {
-		defer close(in.chunks)
-		defer gone()
-		for {
-			buf := make([]byte, 4096)
-			n, err := c.Read(buf)
-			if n > 0 {
-				select {
-				case in.chunks <- buf[:n]:
-				case <-in.done:
-					return
-				}
-			}
-			if err != nil {
-				return
-			}
-		}
-	}()
-	return in
-}
-
-func (in *inbox) Read(p []byte) (int, error) {
-	if len(in.rest) == 0 {
-		next, ok := <-in.chunks
-		if !ok {
-			return 0, net.ErrClosed
-		}
-		in.rest = next
-	}
-	n := copy(p, in.rest)
-	in.rest = in.rest[n:]
-	return n, nil
 }

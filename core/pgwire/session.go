@@ -29,6 +29,7 @@ type session struct {
 	conn   net.Conn
 	out    *pgproto3.Backend
 	ctx    context.Context // over when the client has gone
+	end    context.CancelCauseFunc
 	id     uint32
 	secret [4]byte
 	token  string
@@ -36,6 +37,8 @@ type session struct {
 
 	settings   *settings
 	status     byte
+	skip       bool // after an error, until Sync
+	unsent     int  // bytes in the send buffer
 	statements map[string]*statement
 	portals    map[string]*portal
 	cursors    map[string]*portal   // of DECLARE
@@ -74,6 +77,7 @@ func (x *session) enter(m *pgproto3.StartupMessage) error {
 		}
 	}
 	x.settings.user = user
+	x.settings.started()
 	x.out.Send(&pgproto3.AuthenticationOk{})
 	return nil
 }
@@ -83,67 +87,107 @@ func (x *session) run(in *inbox) {
 	defer close(in.done)
 	defer x.conn.Close()
 	defer x.closePortals()
-	for _, name := range reported {
-		x.report(name)
-	}
+	x.report()
 	x.out.Send(&pgproto3.BackendKeyData{ProcessID: x.id, SecretKey: x.secret[:]})
 	first := x.out
-	x.out = pgproto3.NewBackend(in, x.conn)
+	x.out = pgproto3.NewBackend(&frames{in: in}, x.conn)
 	x.out.SetMaxBodyLen(maxMessage)
 	first.Send(&pgproto3.ReadyForQuery{TxStatus: x.status})
 	if first.Flush() != nil {
 		return
 	}
-	skip := false // after an error, until the client says Sync
-	for {
+	for x.ctx.Err() == nil {
 		m, err := x.out.Receive()
-		if err != nil {
+		_, simple := m.(*pgproto3.Query)
+		_, goodbye := m.(*pgproto3.Terminate)
+		var long *oversized
+		switch {
+		case errors.As(err, &long):
+			simple, err = long.kind == 'Q', refusal("54000", "%v", long)
+		case err != nil || goodbye:
 			return
-		}
-		switch m := m.(type) {
-		case *pgproto3.Terminate:
-			return
-		case *pgproto3.Query:
-			x.simple(m.String)
-			skip = false
-			x.ready()
-		case *pgproto3.Sync:
-			if skip = false; x.status == idle {
-				x.closePortals()
-			}
-			x.ready()
-		case *pgproto3.Flush:
-			x.flush()
 		default:
-			if skip {
-				continue
-			}
-			if err := x.extended(m); err != nil {
-				x.fail(err, "")
-				skip = true
-			}
+			err = x.handle(m)
 		}
-		if x.ctx.Err() != nil {
-			return
+		if err != nil && (simple || !x.skip) {
+			x.fail(err, "")
+			x.skip = true
+		}
+		if simple {
+			x.ready()
 		}
 	}
 }
 
+func (x *session) handle(m pgproto3.FrontendMessage) (err error) {
+	defer x.server.opts.Panics.Recover("a PostgreSQL message", &err)
+	switch m := m.(type) {
+	case *pgproto3.Query:
+		x.simple(m.String)
+	case *pgproto3.Sync:
+		x.ready()
+	case *pgproto3.Flush:
+		x.flush()
+	default:
+		if !x.skip {
+			defer x.queued(replyBytes)
+			return x.extended(m)
+		}
+	}
+	return nil
+}
+
+// ready ends an exchange, and with it an implicit transaction.
 func (x *session) ready() {
+	if x.skip = false; x.status == idle {
+		closeAll(x.portals)
+		x.endTransaction(true)
+	}
 	x.out.Send(&pgproto3.ReadyForQuery{TxStatus: x.status})
 	x.flush()
 }
 
+// endTransaction keeps or undoes SET, and closes the cursors that do not outlive the transaction.
+func (x *session) endTransaction(commit bool) {
+	x.status = idle
+	x.settings.end(commit)
+	x.report()
+	for name, c := range x.cursors {
+		if c.held = c.held || c.withHold && commit; !c.held {
+			c.close()
+			delete(x.cursors, name)
+		}
+	}
+}
+
+const (
+	sendBytes  = 64 << 10 // how much is written at once
+	replyBytes = 256      // an estimate for a reply without rows
+)
+
+// queued notes bytes that wait in the send buffer, and reports whether it has flushed them.
+func (x *session) queued(bytes int) bool {
+	if x.unsent += bytes; x.unsent <= sendBytes {
+		return false
+	}
+	x.flush()
+	return true
+}
+
 // flush sends what is ready. A client that does not read it has gone.
 func (x *session) flush() {
+	x.unsent = 0
 	_ = x.conn.SetWriteDeadline(time.Now().Add(answerTimeout))
 	if x.out.Flush() != nil {
 		_ = x.conn.Close()
+		x.end(errGone)
 	}
 }
 
 func (x *session) fail(err error, text string) {
-	if x.status == inside {
+	if x.status == idle {
+		x.endTransaction(false)
+	} else {
 		x.status = failed
 	}
 	x.out.Send(failure(err, text, "ERROR"))
@@ -164,7 +208,9 @@ func (x *session) begins() (context.Context, func()) {
 	x.mu.Lock()
 	x.stop = stop
 	x.mu.Unlock()
+	ctx, cancel := x.settings.limited(ctx)
 	return ctx, func() {
+		cancel()
 		x.mu.Lock()
 		x.stop = nil
 		x.mu.Unlock()
@@ -195,13 +241,16 @@ func (x *session) simple(text string) {
 }
 
 func (x *session) simpleOne(part sql.PostgresStatement) error {
-	s := &statement{PostgresStatement: part}
+	s, err := newStatement(part)
+	if err != nil {
+		return err
+	}
 	p, err := x.open(s, nil, nil)
 	if err != nil {
 		return err
 	}
 	defer p.close()
-	if p.batch != nil {
+	if p.hasRows() {
 		x.out.Send(p.description())
 	}
 	return x.send(p, 0)
@@ -217,7 +266,7 @@ func (x *session) extended(m pgproto3.FrontendMessage) error {
 	case *pgproto3.Describe:
 		return x.describe(m)
 	case *pgproto3.Execute:
-		p := x.portals[m.Portal]
+		p := cmp.Or(x.portals[m.Portal], x.cursors[m.Portal])
 		if p == nil {
 			return refusal("34000", "there is no portal %q", m.Portal)
 		}
@@ -241,7 +290,10 @@ func (x *session) parse(m *pgproto3.Parse) error {
 	switch len(all) {
 	case 0:
 	case 1:
-		s.PostgresStatement = all[0]
+		var err error
+		if s, err = newStatement(all[0]); err != nil {
+			return err
+		}
 	default:
 		return refusal("42601", "a prepared statement is one command, and this text has more: send each by itself")
 	}
@@ -289,11 +341,11 @@ func (x *session) bind(m *pgproto3.Bind) error {
 
 func (x *session) describe(m *pgproto3.Describe) error {
 	if m.ObjectType == 'P' {
-		p := x.portals[m.Name]
+		p := cmp.Or(x.portals[m.Name], x.cursors[m.Name])
 		if p == nil {
 			return refusal("34000", "there is no portal %q", m.Name)
 		}
-		if p.batch == nil {
+		if !p.hasRows() {
 			x.out.Send(&pgproto3.NoData{})
 			return nil
 		}

@@ -3,6 +3,7 @@ package pgwire
 import (
 	"context"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -11,10 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"signalbox/engine"
+	"signalbox/core/pgwire/internal/dialect"
 	"signalbox/engine/column"
-	"signalbox/engine/sql"
-	"signalbox/engine/zone"
 )
 
 // serverVersion is the PostgreSQL whose answers are given: tools choose by it what they ask.
@@ -27,7 +26,13 @@ type settings struct {
 	values   map[string]string
 	zone     *time.Location
 	timeout  time.Duration // of a statement, 0 = none of its own
+
+	initial              map[string]string
+	told                 map[string]string // what the client knows of the reported settings
+	onCommit, onRollback map[string]string // nil = the transaction has changed nothing
 }
+
+const maxSettings, maxSettingBytes = 1000, 16 << 10
 
 // reported settings are told to the client whenever they change.
 var reported = []string{"server_version", "server_encoding", "client_encoding", "application_name", "DateStyle", "IntervalStyle", "TimeZone",
@@ -40,10 +45,11 @@ var defaults = map[string]string{
 	"transaction_isolation": "read committed", "default_transaction_isolation": "read committed", "search_path": `"$user", public`, "max_identifier_length": "63",
 	"statement_timeout": "0", "lock_timeout": "0", "extra_float_digits": "1", "bytea_output": "hex", "lc_collate": "C", "lc_ctype": "C", "lc_monetary": "C", "client_min_messages": "notice",
 	"max_connections": strconv.Itoa(MaxSessions), "max_index_keys": "32", "block_size": "8192", "ssl": "on", "wal_level": "replica", "jit": "off", "row_security": "on",
+	"default_table_access_method": "heap", "default_tablespace": "",
 }
 
 func newSettings() *settings {
-	return &settings{values: maps.Clone(defaults), zone: time.UTC, database: "signalbox"}
+	return &settings{values: maps.Clone(defaults), told: map[string]string{}, zone: time.UTC, database: "signalbox"}
 }
 
 // begin takes a parameter of the first message.
@@ -73,7 +79,7 @@ func (s *settings) set(name, value string) error {
 	plain := strings.ToLower(strings.Trim(value, `'"`))
 	switch name {
 	case "timezone":
-		loc, ok := findZone(value)
+		loc, ok := sessionZone(value)
 		if !ok {
 			return refusal("22023", "there is no time zone %q; write a name like Europe/Helsinki", value)
 		}
@@ -118,99 +124,63 @@ func duration(s string) (time.Duration, bool) {
 	return d, err == nil && d >= 0
 }
 
-var offsetZone = regexp.MustCompile(`^(?i)(?:gmt|utc)([+-])0?(\d{1,2})(?::?00)?$`)
-
-// findZone knows the names of the time zone database in any case, and GMT-02:00, which is two hours ahead as in POSIX.
-func findZone(name string) (*time.Location, bool) {
+// sessionZone also takes a number of hours, which unlike a POSIX offset counts eastwards.
+func sessionZone(name string) (*time.Location, bool) {
 	name = strings.Trim(name, `'" `)
-	switch strings.ToLower(name) {
-	case "utc", "gmt", "z", "zulu", "default", "local", "etc/utc":
-		return time.UTC, true
+	if hours, err := strconv.ParseFloat(name, 64); err == nil && math.Abs(hours) < 16 {
+		name = "UTC" + time.Unix(0, 0).In(time.FixedZone("", int(-hours*3600))).Format("-07:00")
 	}
-	if m := offsetZone.FindStringSubmatch(name); m != nil {
-		name = "Etc/GMT" + m[1] + m[2]
-	}
-	if loc, ok := zone.Find(name); ok {
-		return loc, true
-	}
-	parts := strings.Split(strings.ToLower(name), "/")
-	for i, p := range parts {
-		if p != "" {
-			parts[i] = strings.ToUpper(p[:1]) + p[1:]
-		}
-	}
-	return zone.Find(strings.Join(parts, "/"))
+	return dialect.FindZone(name)
 }
 
-func (x *session) report(name string) {
-	x.out.Send(&pgproto3.ParameterStatus{Name: name, Value: x.settings.values[strings.ToLower(name)]})
+// started makes the settings of the startup message those to which RESET returns.
+func (s *settings) started() { s.initial = maps.Clone(s.values) }
+
+// change is SET. A local change lasts until the end of the transaction.
+func (s *settings) change(name, value string, local bool) error {
+	name = strings.ToLower(name)
+	if _, known := s.values[name]; !known && len(s.values) >= maxSettings || len(name)+len(value) > maxSettingBytes {
+		return refusal("54000", "a session may have %d settings of %d bytes each", maxSettings, maxSettingBytes)
+	}
+	if s.onRollback == nil {
+		s.onRollback, s.onCommit = maps.Clone(s.values), maps.Clone(s.values)
+	}
+	err := s.set(name, value)
+	if err == nil && !local {
+		s.onCommit[name] = s.values[name]
+	}
+	return err
 }
 
-// command does what is no query.
-func (x *session) command(s sql.PostgresStatement, values []*string) (*portal, error) {
-	w := s.Words
-	if x.status == failed && !slices.Contains([]string{"rollback", "abort", "commit", "end"}, w[0]) {
-		return nil, errAborted
+// end finishes a transaction.
+func (s *settings) end(commit bool) {
+	if s.onRollback == nil {
+		return
 	}
-	done := func(tag string) (*portal, error) { return &portal{tag: tag}, nil }
-	switch w[0] {
-	case "begin", "start":
-		x.status = inside
-		return done("BEGIN")
-	case "commit", "end", "rollback", "abort":
-		if slices.Contains(w, "to") { // a savepoint
-			x.status = inside
-			return done("ROLLBACK")
-		}
-		tag := "COMMIT"
-		if x.status == failed || w[0] == "rollback" || w[0] == "abort" {
-			tag = "ROLLBACK"
-		}
-		x.status = idle
-		closeAll(x.cursors)
-		return done(tag)
-	case "savepoint", "release", "listen", "unlisten", "notify", "analyze", "vacuum", "checkpoint":
-		return done(strings.ToUpper(w[0]))
-	case "set":
-		return x.set(w[1:])
-	case "reset":
-		return x.reset(w[len(w)-1], "RESET")
-	case "discard":
-		x.closePortals()
-		clear(x.statements)
-		return x.reset("all", "DISCARD ALL")
-	case "deallocate":
-		if name := w[len(w)-1]; name == "all" {
-			clear(x.statements)
-		} else {
-			delete(x.statements, name)
-		}
-		return done("DEALLOCATE")
-	case "show":
-		return x.show(w[1:])
-	case "declare", "fetch", "close":
-		return x.cursor(s, values)
-	case "explain":
-		ctx, end := x.begins()
-		defer end()
-		a, err := x.server.opts.Ask(ctx, engine.Dialect{}, s.Text)
-		if err != nil {
-			return nil, err
-		}
-		return &portal{tag: "EXPLAIN", batch: a.Rows, answer: a}, nil
+	if s.values = s.onRollback; commit {
+		s.values = s.onCommit
 	}
-	if !slices.Contains(writes, w[0]) {
-		return nil, refusal("42601", "syntax error at or near %q", w[0])
+	s.onRollback, s.onCommit = nil, nil
+	for _, name := range []string{"timezone", "statement_timeout"} {
+		_ = s.set(name, s.values[name]) // accepted before
 	}
-	return nil, refusal("25006", "%s is not done here: this port only reads. signalbox apply changes what runs", strings.ToUpper(w[0]))
 }
 
-// writes are the commands of PostgreSQL that are not done here.
-var writes = strings.Fields("insert update delete merge truncate create drop alter grant revoke copy call do comment execute prepare lock refresh reindex cluster import security reassign load move")
+// report tells the client the reported settings that it does not know yet.
+func (x *session) report() {
+	s := x.settings
+	for _, name := range reported {
+		value := s.values[strings.ToLower(name)]
+		if known, ok := s.told[name]; !ok || known != value {
+			s.told[name] = value
+			x.out.Send(&pgproto3.ParameterStatus{Name: name, Value: value})
+		}
+	}
+}
 
 // set reads SET [SESSION | LOCAL] name = value, SET TIME ZONE and SET TRANSACTION.
 func (x *session) set(w []string) (*portal, error) {
-	done := &portal{tag: "SET"}
+	done, local := &portal{tag: "SET"}, len(w) > 1 && w[0] == "local"
 	if len(w) > 1 && (w[0] == "session" || w[0] == "local") {
 		w = w[1:]
 	}
@@ -229,41 +199,28 @@ func (x *session) set(w []string) (*portal, error) {
 		return nil, refusal("42601", "write SET name TO value")
 	}
 	name, value := strings.Join(w[:at], ""), strings.Join(w[at+1:], "")
-	if value == "default" {
-		value = defaults[name]
+	if value == "default" || name == "timezone" && value == "local" {
+		value = x.settings.initial[name]
 	}
-	if err := x.settings.set(name, value); err != nil {
+	if err := x.settings.change(name, value, local); err != nil {
 		return nil, err
 	}
-	x.changed(name)
+	x.report()
 	return done, nil
 }
 
-func (x *session) changed(name string) {
-	for _, r := range reported {
-		if strings.EqualFold(r, name) {
-			x.report(r)
-		}
-	}
-}
-
 func (x *session) reset(name, tag string) (*portal, error) {
-	for _, n := range slices.Sorted(maps.Keys(x.settings.values)) {
-		if v, known := defaults[n]; (name == "all" || n == name) && n != "session_authorization" && x.settings.values[n] != v {
-			if !known {
-				delete(x.settings.values, n)
-				continue
+	s := x.settings
+	for n := range s.values {
+		initial := s.initial[n]
+		changed := s.values[n] != initial || s.onCommit != nil && s.onCommit[n] != initial
+		if changed && (name == "all" || name == n) {
+			if err := s.change(n, initial, false); err != nil {
+				return nil, err
 			}
-			x.settings.values[n] = v
-			if n == "timezone" {
-				x.settings.zone = time.UTC
-			}
-			if n == "statement_timeout" {
-				x.settings.timeout = 0
-			}
-			x.changed(n)
 		}
 	}
+	x.report()
 	return &portal{tag: tag}, nil
 }
 
@@ -278,7 +235,7 @@ func (x *session) show(w []string) (*portal, error) {
 		for _, n := range slices.Sorted(maps.Keys(x.settings.values)) {
 			b.AppendRow(column.Str(n), column.Str(x.settings.values[n]), column.Str(""))
 		}
-		return &portal{tag: "SHOW", batch: b}, nil
+		return newPortal("SHOW", b), nil
 	}
 	v, ok := x.settings.values[name]
 	if !ok {

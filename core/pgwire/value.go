@@ -1,36 +1,36 @@
 package pgwire
 
 import (
-	"cmp"
 	"encoding/binary"
 	"math"
 	"math/big"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"signalbox/core/pgwire/internal/dialect"
 	"signalbox/engine/civil"
 	"signalbox/engine/column"
 	"signalbox/engine/decimal"
-	"signalbox/engine/text"
 )
 
-// typeNames are how the types of columns are called in PostgreSQL.
-var typeNames = map[column.Kind]string{column.Boolean: "bool", column.TinyInt: "int2", column.SmallInt: "int2", column.Int: "int4", column.BigInt: "int8", column.Float: "float4", column.Double: "float8",
-	column.Decimal: "numeric", column.String: "text", column.Void: "text", column.Binary: "bytea", column.Date: "date", column.Timestamp: "timestamptz", column.TimestampNTZ: "timestamp",
-	column.IntervalDT: "interval", column.IntervalYM: "interval"}
-
 // typeOf is the type that a client sees. A STRUCT or MAP is json.
-func typeOf(t column.Type) typeInfo {
-	switch {
-	case t.IsCalendarInterval():
-		return typesByName["interval"]
-	case t.Kind == column.Array && t.Elem.Kind == column.Array:
-		return typeOf(*t.Elem)
-	case t.Kind == column.Array:
-		return typesByName["_"+typeOf(*t.Elem).name]
+func typeOf(t column.Type) typeInfo { return typeNamed(dialect.TypeName(t)) }
+
+// typeNamed takes a name of package dialect. What pg_type does not list is text.
+func typeNamed(name string) typeInfo {
+	if elem, isArray := strings.CutSuffix(name, "[]"); isArray {
+		return typesByName["_"+typeNamed(elem).name]
 	}
-	return typesByName[cmp.Or(typeNames[t.Kind], "json")]
+	if name == "record" {
+		name = "json"
+	}
+	if t, ok := typesByName[name]; ok && name != "unknown" {
+		return t
+	}
+	return typesByName["text"]
 }
 
 // modifier is numeric's precision and scale; -1 = none.
@@ -56,7 +56,7 @@ type valueWriter func(dst []byte, d column.Datum) []byte
 
 func writerOf(t column.Type, format int16, zone *time.Location) (valueWriter, error) {
 	if format == pgtype.TextFormatCode {
-		return func(dst []byte, d column.Datum) []byte { return text.AppendPostgres(dst, t, d, zone) }, nil
+		return func(dst []byte, d column.Datum) []byte { return dialect.AppendText(dst, t, d, zone) }, nil
 	}
 	if format != pgtype.BinaryFormatCode {
 		return nil, refusal("22023", "there is no format %d", format)
@@ -69,8 +69,18 @@ var since2000 = civil.Days(2000, 1, 1)
 
 func binaryOf(t column.Type, zone *time.Location) valueWriter {
 	big := binary.BigEndian
-	interval := func(dst []byte, months, days, us int64) []byte {
-		return big.AppendUint32(big.AppendUint32(big.AppendUint64(dst, uint64(us)), uint32(days)), uint32(months))
+	switch name := dialect.TypeName(t); {
+	case name == "interval":
+		return func(dst []byte, d column.Datum) []byte {
+			v := dialect.IntervalOf(t, d)
+			return big.AppendUint32(big.AppendUint32(big.AppendUint64(dst, uint64(v.Micros)), uint32(v.Days)), uint32(v.Months))
+		}
+	case name == "time":
+		return func(dst []byte, d column.Datum) []byte { return big.AppendUint64(dst, uint64(dialect.TimeMicros(d.S))) }
+	case name == "jsonb":
+		return func(dst []byte, d column.Datum) []byte { return append(append(dst, jsonbVersion), d.S...) }
+	case strings.HasPrefix(name, "reg") && t.Kind == column.Struct:
+		return func(dst []byte, d column.Datum) []byte { return big.AppendUint32(dst, uint32(d.L[0].I)) }
 	}
 	switch t.Kind {
 	case column.Boolean:
@@ -91,29 +101,27 @@ func binaryOf(t column.Type, zone *time.Location) valueWriter {
 		return func(dst []byte, d column.Datum) []byte { return big.AppendUint32(dst, uint32(d.I-since2000)) }
 	case column.Timestamp, column.TimestampNTZ:
 		return func(dst []byte, d column.Datum) []byte { return big.AppendUint64(dst, uint64(d.I-since2000*civil.Day)) }
-	case column.IntervalDT:
-		return func(dst []byte, d column.Datum) []byte { return interval(dst, 0, d.I/civil.Day, d.I%civil.Day) }
-	case column.IntervalYM:
-		return func(dst []byte, d column.Datum) []byte { return interval(dst, d.I, 0, 0) }
 	case column.Array:
 		return func(dst []byte, d column.Datum) []byte { return appendArray(dst, t, d, zone) }
-	}
-	if t.IsCalendarInterval() {
-		return func(dst []byte, d column.Datum) []byte { return interval(dst, d.L[0].I, d.L[1].I, d.L[2].I) }
 	}
 	return func(dst []byte, d column.Datum) []byte { // text, bytea and json are their bytes
 		if t.Kind == column.String || t.Kind == column.Binary {
 			return append(dst, d.S...)
 		}
-		return text.AppendPostgres(dst, t, d, zone)
+		return dialect.AppendText(dst, t, d, zone)
 	}
 }
 
-var numerics = pgtype.NewMap()
+const jsonbVersion = 1
+
+// codecs holds *pgtype.Map, which caches its plans and so cannot be shared by sessions.
+var codecs = sync.Pool{New: func() any { return pgtype.NewMap() }}
 
 func appendNumeric(dst []byte, v column.Decimal128, scale uint8) []byte {
 	digits, _ := new(big.Int).SetString(decimal.Text(v, 0), 10)
-	out, err := numerics.Encode(pgtype.NumericOID, pgtype.BinaryFormatCode, pgtype.Numeric{Int: digits, Exp: -int32(scale), Valid: true}, dst)
+	m := codecs.Get().(*pgtype.Map)
+	defer codecs.Put(m)
+	out, err := m.Encode(pgtype.NumericOID, pgtype.BinaryFormatCode, pgtype.Numeric{Int: digits, Exp: -int32(scale), Valid: true}, dst)
 	if err != nil {
 		panic(err) // it takes every number
 	}

@@ -54,7 +54,10 @@ const maxExpanded = 1 << 20
 // expression at each level. That is refused here, because the later passes over an expression cannot be interrupted.
 func (b *binder) bind(e sql.Expr) expr.Expr {
 	b.a.poll()
-	x := b.bindNode(e)
+	x, ok := b.sortedOutput(e)
+	if !ok {
+		x = b.bindNode(e)
+	}
 	if _, chain := e.(*sql.Binary); b.a.interrupt != nil && !chain && expr.Nodes(x, maxExpanded) > maxExpanded {
 		panic(fail(e.Position(), "QUERY_TOO_LARGE", "54000",
 			"the expression expands to more than %d parts; compute its inner part in a sub-query", maxExpanded))

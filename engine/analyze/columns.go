@@ -15,7 +15,7 @@ func (b *binder) ident(e *sql.Ident) expr.Expr {
 	if x, ok := b.lambdaParam(e); ok {
 		return x
 	}
-	if b.namesFirst {
+	if b.namesFirst && !b.prefersInput(e) {
 		if x, ok := b.alias(e); ok {
 			return x
 		}

@@ -150,7 +150,7 @@ func (a *analyzer) mergeUsing(r *rel, using []string, leftWidth int, kind plan.J
 			case plan.Right:
 				x, at = r.column(rt), r.attrs[rt]
 			case plan.Full:
-				x = call(pos, "coalesce", x, r.column(rt))
+				x = call(pos, "coalesce", a.unify(pos, x, r.column(rt))...)
 			}
 		}
 		at.table, at.typ, at.name = "", x.Type(), name

@@ -11,21 +11,43 @@ import (
 
 // What PostgreSQL and TimescaleDB do with whole rows. Only a query with a Dialect gets here.
 
-// wholeRow resolves the name of a table as a struct of its columns.
+// wholeRow resolves the name of a table as a struct of its columns. A row of NULLs, as an outer join makes, is NULL.
 func (b *binder) wholeRow(e *sql.Ident) (expr.Expr, bool) {
 	if b.a.dialect == nil || b.rel == nil || b.group != nil || len(e.Parts) != 1 {
 		return nil, false
 	}
-	var fields []expr.Expr
+	var fields, nulls []expr.Expr
 	for i, at := range b.rel.attrs {
 		if at.table != "" && sameTable(at.table, e.Parts[0]) {
-			fields = append(fields, stringLiteral(at.name), expr.NewColumn(i+b.shift, at.name, at.typ))
+			x := expr.NewColumn(i+b.shift, at.name, at.typ)
+			fields, nulls = append(fields, stringLiteral(at.name), x), append(nulls, call(e.Pos, "isnull", x))
 		}
 	}
 	if fields == nil {
 		return nil, false
 	}
-	return call(e.Pos, "named_struct", fields...), true
+	return call(e.Pos, "case", call(e.Pos, "not", plan.JoinAnd(nulls)), call(e.Pos, "named_struct", fields...)), true
+}
+
+// sortedOutput resolves a bare name in ORDER BY as an output column, also where a grouping key has that name.
+func (b *binder) sortedOutput(e sql.Expr) (expr.Expr, bool) {
+	id, ok := e.(*sql.Ident)
+	if b.a.dialect == nil || !b.namesFirst || !ok || len(id.Parts) > 1 {
+		return nil, false
+	}
+	if !slices.ContainsFunc(b.order, func(o sql.SortItem) bool { return o.Expr == e }) {
+		return nil, false
+	}
+	return b.alias(id)
+}
+
+// prefersInput reports that any other name means an input column, although an output column may have it too.
+func (b *binder) prefersInput(e *sql.Ident) bool {
+	if b.a.dialect == nil || b.rel == nil {
+		return false
+	}
+	found, _ := b.rel.lookup(e.Parts)
+	return len(found) > 0
 }
 
 // Calls and windows that a Dialect writes into a query for the analyser. It must bind SetOf, Gapfill and GapfillRows.

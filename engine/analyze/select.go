@@ -22,7 +22,7 @@ func (a *analyzer) selectQuery(sel *sql.Select, order []sql.SortItem, sc scope) 
 		from = a.spansOf(sel, order, sc).over(from)
 	}
 	s := &selection{a: a, sel: sel, order: order, scope: sc}
-	s.b = &binder{a: a, scope: sc, rel: from, calls: map[*sql.Call]expr.Expr{}}
+	s.b = &binder{a: a, scope: sc, rel: from, order: order, calls: map[*sql.Call]expr.Expr{}}
 	steps := []func(){s.expandStars, s.where, s.telemetry, s.windows, s.aggregate, s.having, s.gapfill,
 		s.generators, s.analytics, s.qualify, s.setFunctions}
 	for _, step := range steps {

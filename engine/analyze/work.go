@@ -102,8 +102,9 @@ type binder struct {
 	// names are the select list so far (lateral column aliases), or all of it for HAVING and ORDER BY.
 	names      []named
 	namesFirst bool
-	group      *grouping // set above an aggregation
-	lambdas    []named   // parameters of the lambdas around, innermost first
+	order      []sql.SortItem // of the SELECT, see sortedOutput
+	group      *grouping      // set above an aggregation
+	lambdas    []named        // parameters of the lambdas around, innermost first
 }
 
 type named struct {

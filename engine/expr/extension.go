@@ -1,6 +1,10 @@
 package expr
 
-import "signalbox/engine/column"
+import (
+	"regexp"
+
+	"signalbox/engine/column"
+)
 
 // Func is a scalar function that a dialect defines outside the registry.
 type Func struct {
@@ -33,36 +37,32 @@ func CannotFail(e Expr) bool { return sure(e) }
 // Regexp is a regular expression whose matching is charged to the row.
 type Regexp struct{ p *pattern }
 
-// CompileRegexp compiles the syntax of package regexp.
-func CompileRegexp(c *Context, text string) (Regexp, *Error) {
+// CompileRegexp compiles the syntax of package regexp. Longest prefers the longest of the leftmost matches, as POSIX does.
+func CompileRegexp(c *Context, text string, longest bool) (Regexp, *Error) {
 	const condition, state = "INVALID_PARAMETER_VALUE.PATTERN", "2201B"
 	if len(text) > maxPattern {
 		return Regexp{}, runtimeErr(condition, state, "a regular expression may have %d bytes", maxPattern)
 	}
+	var next *regexp.Regexp
 	p, err := newPattern(text)
+	if err == nil {
+		next, err = regexp.Compile(`(?s:.)(` + text + `)`)
+	}
 	if err != nil {
 		return Regexp{}, runtimeErr(condition, state, "%v (look-around and back-references are not supported)", err)
 	}
+	if longest {
+		p.Longest()
+		next.Longest()
+	}
+	p.next = func() *regexp.Regexp { return next }
 	return Regexp{p}, c.spend(costToCompile * p.size)
 }
 
-// Longest makes the expression prefer the longest of the leftmost matches, as POSIX does. Call it before any match.
-func (r Regexp) Longest() {
-	r.p.Longest()
-}
-
-// First returns the byte offsets of the first match and its groups; nil = no match.
-func (r Regexp) First(c *Context, s string) ([]int, *Error) { return r.p.first(c, s) }
-
-// All returns every match as First does.
-func (r Regexp) All(c *Context, s string) (all [][]int, err *Error) {
-	// Each search may read to the end of the text, so matches are paid for in doubling steps.
-	for n := 16; ; n *= 2 {
-		if err := c.spend((r.p.per + int64(n)) * int64(len(s))); err != nil {
-			return nil, err
-		}
-		if all = r.p.FindAllStringSubmatchIndex(s, n); len(all) < n {
-			return all, nil
-		}
+// Find returns the byte offsets of the first match that starts at or after from, and of its groups; nil = none.
+func (r Regexp) Find(c *Context, s string, from int) ([]int, *Error) {
+	if from == 0 {
+		return r.p.first(c, s)
 	}
+	return r.p.after(c, s, from)
 }

@@ -88,6 +88,8 @@ func Constant(e Expr) (column.Datum, bool) {
 
 func nullOf(t column.Type) Expr { return &literal{t: t, d: column.NullDatum} }
 
+func textLiteral(s string) Expr { return NewLiteral(column.Of(column.String), column.Str(s)) }
+
 func intLit(v int64) Expr { return &literal{t: column.Of(column.Int), d: column.I64(v)} }
 
 func (e *literal) Type() column.Type { return e.t }

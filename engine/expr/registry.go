@@ -60,7 +60,7 @@ var registry = struct {
 }{}
 
 func tables() [][]function {
-	return [][]function{operators(), conditionals(), floatFunctions(), mathFunctions(), stringFunctions(), regexFunctions(), datetimeFunctions(), datetimeConversions(), arrayFunctions(), structFunctions(), jsonFunctions(), digestFunctions(), byteFunctions(), csvFunctions(), formatFunctions(), castFunctions(), encodingFunctions(), geoFunctions(), refusedFunctions(), postgresFunctions()}
+	return [][]function{operators(), conditionals(), floatFunctions(), mathFunctions(), stringFunctions(), regexFunctions(), datetimeFunctions(), datetimeConversions(), arrayFunctions(), structFunctions(), jsonFunctions(), digestFunctions(), byteFunctions(), csvFunctions(), formatFunctions(), castFunctions(), encodingFunctions(), geoFunctions(), refusedFunctions()}
 }
 
 func functions() map[string]*function {

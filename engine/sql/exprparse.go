@@ -37,13 +37,18 @@ func (p *parser) negation() Expr {
 		p.enter()
 		defer p.leave()
 		return &Unary{Pos: t.pos, Op: "not", X: p.negation()}
-	case t.is("EXISTS") && p.ahead(1).op("(") && p.startsQuery(p.i+2):
-		p.i += 2
-		q := p.query()
-		p.expectOp(")")
-		return &Exists{Pos: t.pos, Query: q}
+	case p.pg == nil && t.is("EXISTS") && p.ahead(1).op("(") && p.startsQuery(p.i+2):
+		return p.exists()
 	}
 	return p.predicate(p.value(0))
+}
+
+func (p *parser) exists() Expr {
+	pos := p.peek().pos
+	p.i += 2
+	q := p.query()
+	p.expectOp(")")
+	return &Exists{Pos: pos, Query: q}
 }
 
 // predicate parses at most one of BETWEEN, IN, LIKE, IS behind x.
@@ -108,6 +113,9 @@ func (p *parser) like(l *Like) Expr {
 		}
 		p.comma(func() { l.Patterns = append(l.Patterns, p.expr()) })
 		p.expectOp(")")
+		if p.pg != nil && len(l.Patterns) == 1 {
+			return p.likeArray(l)
+		}
 		return l
 	}
 	l.Pattern = p.value(0)
@@ -300,7 +308,7 @@ func (p *parser) paren() Expr {
 		p.expectOp(")")
 		return &ScalarSubquery{Pos: t.pos, Query: q}
 	}
-	if t.match > 0 && t.match+1 < len(p.toks) && p.toks[t.match+1].op("->") {
+	if t.match > 0 && t.match+1 < len(p.toks) && p.toks[t.match+1].op("->") && !p.jsonArrow() {
 		l := &Lambda{Pos: t.pos, Params: p.names("a lambda parameter")}
 		p.expectOp("->")
 		l.Body = p.expr()

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 // remains the language of everything that is declared.
 type Postgres struct {
 	// Call says what a function or operator of PostgreSQL is here: it may return c itself. nil = the function of that name.
+	// A call that stands for an operator or other syntax has no Text.
 	Call func(c *Call) Expr
 	// Cast says what x::name is, when it is no plain cast. May be nil, and return nil.
 	Cast func(x Expr, name string) Expr
@@ -19,6 +21,7 @@ type Postgres struct {
 
 	names    map[Expr]string    // how PostgreSQL would name a column with this expression
 	distinct map[*Select][]Expr // DISTINCT ON
+	nodes    int                // see checkExpansion
 }
 
 // ParseSelect parses one query. The error is an *Error.
@@ -86,7 +89,8 @@ func postgresPrecedence(op string) int {
 	switch op {
 	case "^":
 		return precMul + 5
-	case "||", "~", "~*", "!~", "!~*", "~~", "~~*", "!~~", "!~~*", "->", "->>", "#>", "#>>", "@>", "<@", "&&", "#":
+	case "||", "~", "~*", "!~", "!~*", "~~", "~~*", "!~~", "!~~*", "->", "->>", "#>", "#>>", "@>", "<@", "&&", "#",
+		"&", "<<", ">>":
 		return precOr
 	case "==", "<=>", "div":
 		return 0
@@ -109,10 +113,28 @@ func (p *parser) postgresOperator(pos Pos, op string, left Expr, prec int) Expr 
 	case "/", "+", "-", "^", "->", "->>", "#>", "#>>", "@>", "<@", "&&":
 		return p.pg.named(p.call1(pos, op, left, right), "?column?")
 	}
+	if rows := rowEquality(pos, op, left, right); rows != nil {
+		return rows
+	}
 	if prec == precCompare {
 		left, right = p.untyped(left, right), p.untyped(right, left)
 	}
 	return &Binary{Pos: pos, Op: op, L: left, R: right}
+}
+
+// rowEquality compares (a, b) = (c, d) field by field, so that NULL is unknown; nil = it is something else.
+func rowEquality(pos Pos, op string, left, right Expr) Expr {
+	l, _ := left.(*Row)
+	r, _ := right.(*Row)
+	join := map[string]string{"=": "and", "<>": "or"}[op]
+	if l == nil || r == nil || join == "" || len(l.Items) != len(r.Items) {
+		return nil
+	}
+	out := &Binary{Pos: pos, Op: op, L: l.Items[0], R: r.Items[0]}
+	for i := 1; i < len(l.Items); i++ {
+		out = &Binary{Pos: pos, Op: join, L: out, R: &Binary{Pos: pos, Op: op, L: l.Items[i], R: r.Items[i]}}
+	}
+	return out
 }
 
 // untyped lets the dialect read a text as what it is compared with.
@@ -155,7 +177,7 @@ func matching(pos Pos, x Expr, sign string, pattern Expr, not bool) Expr {
 func (p *parser) quantified(pos Pos, op string, x Expr) Expr {
 	all := p.take().is("ALL")
 	if p.queryParen(p.i) {
-		if op != "=" && !(all && op == "<>") {
+		if op != map[bool]string{false: "=", true: "<>"}[all] {
 			p.unsupported(pos, op+" ANY (SELECT …)", "compare with (SELECT max(…) …) or (SELECT min(…) …)")
 		}
 		p.expectOp("(")
@@ -169,44 +191,61 @@ func (p *parser) quantified(pos Pos, op string, x Expr) Expr {
 	if c, ok := list.(*Call); ok && c.Name == "array" && len(c.Args) > 0 && (op == "=" && !all || op == "<>" && all) {
 		return &InList{Pos: pos, X: x, List: c.Args, Not: all}
 	}
+	return p.overArray(pos, list, all, func(element Expr) Expr { return &Binary{Pos: pos, Op: op, L: x, R: element} })
+}
+
+// overArray tests any or all elements of an array.
+func (p *parser) overArray(pos Pos, list Expr, all bool, test func(element Expr) Expr) Expr {
 	name := "exists"
 	if all {
 		name = "forall"
 	}
-	const member = "member of the array"
-	body := &Binary{Pos: pos, Op: op, L: x, R: &Ident{Pos: pos, Parts: []string{member}}}
-	return &Call{Pos: pos, Name: name, Args: []Expr{list, &Lambda{Pos: pos, Params: []string{member}, Body: body}}}
+	const element = "element of the array"
+	return p.call1(pos, name, list, &Lambda{Pos: pos, Params: []string{element}, Body: test(&Ident{Pos: pos, Parts: []string{element}})})
+}
+
+// likeArray reads the one operand of LIKE ANY (…) as an array of patterns.
+func (p *parser) likeArray(l *Like) Expr {
+	list := arrayOf(l.Patterns[0])
+	if text, ok := list.(*Literal); ok && text.Kind == LitString {
+		return l
+	}
+	return p.overArray(l.Pos, list, l.Quantifier == "all", func(pattern Expr) Expr {
+		return &Like{Pos: l.Pos, X: l.X, Op: l.Op, Not: l.Not, Pattern: pattern}
+	})
 }
 
 // arrayOf reads '{a,b}' as an array.
 func arrayOf(e Expr) Expr {
 	l, ok := e.(*Literal)
-	if !ok || l.Kind != LitString || !strings.HasPrefix(l.Text, "{") || !strings.HasSuffix(l.Text, "}") {
+	if !ok || l.Kind != LitString {
+		return e
+	}
+	elements, ok := PostgresArray(l.Text)
+	if !ok {
 		return e
 	}
 	out := &Call{Pos: l.Pos, Name: "array"}
-	for text := l.Text[1 : len(l.Text)-1]; text != ""; {
-		var member strings.Builder
-		quoted := text[0] == '"'
-		i := 0
-		for inside := false; i < len(text) && (inside || text[i] != ','); i++ {
-			switch {
-			case text[i] == '"':
-				inside = !inside
-				continue
-			case text[i] == '\\' && i+1 < len(text):
-				i++
-			}
-			member.WriteByte(text[i])
+	for _, text := range elements {
+		element := &Literal{Pos: l.Pos, Kind: LitNull}
+		if text != nil {
+			element.Kind, element.Text = LitString, *text
 		}
-		m := &Literal{Pos: l.Pos, Kind: LitString, Text: member.String()}
-		if !quoted && strings.EqualFold(m.Text, "NULL") {
-			m.Kind, m.Text = LitNull, ""
-		}
-		out.Args = append(out.Args, m)
-		text = strings.TrimPrefix(text[i:], ",")
+		out.Args = append(out.Args, element)
 	}
 	return out
+}
+
+// jsonArrow tells (x) -> 'key' from a lambda, whose parameters are the names in the parenthesis at hand.
+func (p *parser) jsonArrow() bool {
+	if p.pg == nil || p.pg.Call == nil {
+		return false
+	}
+	end := p.peek().match
+	key := &p.toks[end+2]
+	oneParameter := end == p.i+2 && p.i > 0 && p.toks[p.i-1].op(",")
+	isKey := key.kind == tString || key.kind == tNumber || key.op("?")
+	return !p.ahead(2).op(",") && (!oneParameter || isKey)
 }
 
 // postgresPostfix parses x::type, x[1], x[1:2] and x AT TIME ZONE z.
@@ -220,7 +259,11 @@ func (p *parser) postgresPostfix(x *Expr) bool {
 		*x = p.subscript(t.pos, *x)
 	case t.is("AT") && p.ahead(1).is("TIME") && p.ahead(2).is("ZONE"):
 		p.i += 3
-		*x = p.pg.named(p.call1(t.pos, "timezone", p.unary(), *x), "timezone")
+		zone := p.primary()
+		for p.peek().op("::") { // a further AT TIME ZONE applies to the result
+			p.postgresPostfix(&zone)
+		}
+		*x = p.pg.named(p.call1(t.pos, "timezone", zone, *x), "timezone")
 	default:
 		return false
 	}
@@ -235,13 +278,13 @@ func (p *parser) subscript(pos Pos, x Expr) Expr {
 		from = p.value(0)
 	}
 	if p.acceptOp(":") {
-		length := Expr(&Call{Pos: pos, Name: "size", Args: []Expr{x}})
+		length := Expr(&Literal{Pos: pos, Kind: LitInt, Text: "1000000000"}) // to the end
 		if !p.peek().op("]") {
 			length = &Binary{Pos: pos, Op: "+", L: &Binary{Pos: pos, Op: "-", L: p.value(0), R: from}, R: one}
 		}
-		x = &Call{Pos: pos, Name: "slice", Args: []Expr{x, from, length}}
+		x = p.call1(pos, "slice", x, from, length)
 	} else {
-		x = &Call{Pos: pos, Name: "try_element_at", Args: []Expr{x, from}}
+		x = p.call1(pos, "try_element_at", x, from)
 	}
 	p.expectOp("]")
 	return p.pg.named(x, name)
@@ -258,7 +301,9 @@ func (p *parser) postgresWord(t *token) Expr {
 		p.i += 2
 		q := p.query()
 		p.expectOp(")")
-		return p.pg.named(collected(t.pos, q), "array")
+		return p.pg.named(p.collected(t.pos, q), "array")
+	case t.is("EXISTS") && next.op("(") && p.startsQuery(p.i+2):
+		return p.exists()
 	case t.is("CAST") && next.op("("):
 		p.i += 2
 		x := p.expr()
@@ -272,24 +317,18 @@ func (p *parser) postgresWord(t *token) Expr {
 	case has(" CURRENT_USER SESSION_USER USER CURRENT_ROLE CURRENT_CATALOG CURRENT_SCHEMA ", t.val) && !next.op("(") && !next.op("."):
 		p.i++
 		return p.pg.named(p.call1(t.pos, t.val), t.val)
-	case has(" CURRENT_DATE CURRENT_TIMESTAMP LOCALTIMESTAMP ", t.val) && !next.op("."):
-		if p.i++; next.op("(") {
-			p.i = next.match0(p) + 1
+	case has(" CURRENT_DATE CURRENT_TIMESTAMP LOCALTIMESTAMP LOCALTIME ", t.val) && !next.op("."):
+		p.i++
+		now := p.call1(t.pos, t.val)
+		if p.acceptOp("(") && !p.acceptOp(")") {
+			now = p.secondsPrecision(now, strconv.Itoa(p.smallInt("a precision")))
+			p.expectOp(")")
 		}
-		return p.pg.named(p.call1(t.pos, t.val), t.val)
-	case t.is("INTERVAL") && next.kind == tString && !has(units, p.ahead(2).val):
-		p.i += 2
-		return p.pg.named(p.intervalText(next.pos, next.val), "interval")
+		return p.pg.named(now, t.val)
+	case t.is("INTERVAL") && next.kind == tString:
+		return p.intervalLiteral()
 	}
 	return p.typedLiteral(t)
-}
-
-// match0 is the index of the parenthesis that closes t.
-func (t *token) match0(p *parser) int {
-	if t.match < 0 {
-		p.unexpected("')'")
-	}
-	return t.match
 }
 
 // typedLiteral parses date '2026-01-01' and double precision '1.5'.
@@ -327,8 +366,9 @@ func (p *parser) arrayLiteral() Expr {
 }
 
 // collected is ARRAY(SELECT …).
-func collected(pos Pos, q *Query) Expr {
-	item := &Call{Pos: pos, Name: "collect_list", Args: []Expr{&Ident{Pos: pos, Parts: []string{"x"}}}}
+func (p *parser) collected(pos Pos, q *Query) Expr {
+	list := p.call1(pos, "array_agg", &Ident{Pos: pos, Parts: []string{"x"}})
+	item := &Call{Pos: pos, Name: "coalesce", Args: []Expr{list, &Call{Pos: pos, Name: "array"}}}
 	from := &Subquery{Pos: pos, Query: q, Alias: &TableAlias{Pos: pos, Name: "q", Columns: []string{"x"}}}
 	return &ScalarSubquery{Pos: pos, Query: &Query{Pos: pos, Body: &Select{Pos: pos, Items: []SelectItem{{Pos: pos, Expr: item, Text: "array", Alias: "array"}}, From: from}}}
 }
@@ -345,38 +385,15 @@ func (p *parser) postgresParam() Expr {
 
 func (p *parser) postgresCall(c *Call, name string) Expr {
 	if name == "trim" {
-		name = "b" + name
+		if c.Name == "trim" {
+			c.Name = "btrim"
+		}
+		name = c.Name
 	}
 	if p.pg.Call != nil {
 		return p.pg.named(p.pg.Call(c), name)
 	}
 	return p.pg.named(c, name)
-}
-
-// postgresTableFunc gives generate_series(…) and unnest(…) the names that Spark has for them. Any other function gives one row.
-func (p *parser) postgresTableFunc(f *TableFunc) Relation {
-	name := f.Call.Name
-	f.Alias = p.tableAlias()
-	switch name {
-	case "generate_series":
-		f.Call = &Call{Pos: f.Pos, Name: "explode", Args: []Expr{p.series(f.Call)}}
-	case "unnest":
-		f.Call = &Call{Pos: f.Pos, Name: "explode", Args: []Expr{arrayOf(f.Call.Args[0])}}
-	case "pg_get_keywords": // it has more than one column
-		return &Table{Pos: f.Pos, Name: name, Alias: f.Alias}
-	}
-	if f.Alias == nil {
-		f.Alias = &TableAlias{Pos: f.Pos, Name: name}
-	}
-	if f.Alias.Columns == nil {
-		f.Alias.Columns = []string{f.Alias.Name}
-	}
-	if f.Call.Name == "explode" {
-		f.Lateral = true
-		return f
-	}
-	one := SelectItem{Pos: f.Pos, Expr: p.postgresCall(f.Call, name), Text: name, Alias: f.Alias.Name}
-	return &Subquery{Pos: f.Pos, Query: &Query{Pos: f.Pos, Body: &Select{Pos: f.Pos, Items: []SelectItem{one}}}, Alias: f.Alias}
 }
 
 // postgresValues names the columns of VALUES column1, column2 and so on.
@@ -418,22 +435,6 @@ func asCount(e Expr) Expr {
 	return e
 }
 
-// series gives texts among the arguments of generate_series the type of the first one, and the step that of an interval.
-func (p *parser) series(c *Call) Expr {
-	out := &Call{Pos: c.Pos, Name: "sequence"}
-	for i, a := range c.Args {
-		l, isText := a.(*Literal)
-		switch isText = isText && l.Kind == LitString; {
-		case i == 1:
-			a = p.untyped(a, c.Args[0])
-		case i == 2 && isText:
-			a = p.intervalText(l.Pos, l.Text)
-		}
-		out.Args = append(out.Args, a)
-	}
-	return out
-}
-
 // distinctOn parses ON (…) behind DISTINCT; postgresQuery does the rest, because it takes the ORDER BY.
 func (p *parser) distinctOn(s *Select) {
 	p.expectOp("(")
@@ -464,7 +465,28 @@ func (p *parser) postgresQuery(q *Query) {
 	if order == nil {
 		order = []SortItem{{Pos: s.Pos, Expr: p.pg.distinct[s][0]}}
 	}
-	first := &Call{Pos: s.Pos, Name: "row_number", Text: "row_number()", Over: &WindowSpec{Pos: s.Pos, Partition: p.pg.distinct[s], Order: order}}
+	keys := slices.Clone(p.pg.distinct[s])
+	for i, key := range keys {
+		keys[i] = selected(s, key)
+	}
+	order = slices.Clone(order)
+	for i := range order {
+		order[i].Expr = selected(s, order[i].Expr)
+	}
+	first := &Call{Pos: s.Pos, Name: "row_number", Text: "row_number()", Over: &WindowSpec{Pos: s.Pos, Partition: keys, Order: order}}
 	s.Qualify = &Binary{Pos: s.Pos, Op: "=", L: first, R: &Literal{Pos: s.Pos, Kind: LitInt, Text: "1"}}
 	delete(p.pg.distinct, s)
+}
+
+// selected resolves a position or output name of the select list, which OVER (…) would take for a constant or an input.
+func selected(s *Select, e Expr) Expr {
+	for i, it := range s.Items {
+		l, isLiteral := e.(*Literal)
+		id, isName := e.(*Ident)
+		byPosition := isLiteral && l.Kind == LitInt && l.Text == strconv.Itoa(i+1)
+		if _, star := it.Expr.(*Star); byPosition || star && isLiteral || isName && slices.Equal(id.Parts, []string{it.Alias}) {
+			return it.Expr // the analyser refuses a star
+		}
+	}
+	return e
 }

@@ -1,9 +1,12 @@
 package sql
 
 import (
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -22,14 +25,14 @@ func (l *lexer) postgres(t token, c byte) bool {
 		}
 		l.read(t, kind, val, n)
 	case (c == 'e' || c == 'E') && l.at(1) == '\'':
-		l.step(1)
-		l.quoted(t, '\'')
+		l.escapeString(t)
 	case c == '$' && isDigit(l.at(1)):
 		l.step(1)
+		from := l.off
 		for isDigit(l.at(0)) {
-			t.suffix += string(l.at(0))
 			l.step(1)
 		}
+		t.suffix = l.src[from:l.off]
 		t.kind, t.val = tOp, "?"
 		l.emit(t)
 	case c == '$' && l.dollarQuoted(t):
@@ -89,7 +92,7 @@ func postgresTokens(src string) []token {
 	at := func(i int) *token { return &all[min(i, len(all)-1)] }
 	for i := 0; i < len(all); i++ {
 		t := all[i]
-		qualifies := t.isName() && at(i+1).op(".") && !(i > 0 && all[i-1].op("."))
+		qualifies := t.isName() && at(i+1).op(".") && !(len(out.toks) > 0 && out.toks[len(out.toks)-1].op("."))
 		switch {
 		case qualifies && slices.Contains(schemas, t.val):
 			i++
@@ -113,30 +116,77 @@ func postgresTokens(src string) []token {
 			out.add(t)
 		}
 	}
+	if n := len(out.toks); n == 0 || out.toks[n-1].kind != tEOF { // the text ended in something that is left out
+		out.add(all[len(all)-1])
+	}
 	return out.toks
 }
 
 // PostgresStatement is one of the statements in a text.
 type PostgresStatement struct {
-	Text  string
-	Words []string // its words in lower case, its strings, numbers and signs; without names of schemas
+	Text    string
+	Words   []string // its words in lower case, its strings, numbers and signs; without names of schemas
+	Offsets []int    // where each word starts in Text
 }
 
 // PostgresStatements cuts a text at its semicolons.
 func PostgresStatements(text string) (out []PostgresStatement) {
 	var words []string
+	var offsets []int
 	from := -1
 	for _, t := range postgresTokens(text) {
 		if t.kind != tEOF && !t.op(";") {
 			if words = append(words, t.val); from < 0 {
 				from = t.off
 			}
+			offsets = append(offsets, t.off-from)
 			continue
 		}
 		if from >= 0 {
-			out = append(out, PostgresStatement{Text: text[from:t.off], Words: words})
+			out = append(out, PostgresStatement{Text: text[from:t.off], Words: words, Offsets: offsets})
 		}
-		words, from = nil, -1
+		words, offsets, from = nil, nil, -1
 	}
 	return out
+}
+
+var stringEscape = regexp.MustCompile(`(?s)''|(?:\\u[[:xdigit:]]{4})+|\\(?:[0-7]{1,3}|x[[:xdigit:]]{1,2}|U[[:xdigit:]]{8}|.)`)
+
+// escapeString reads E'…'.
+func (l *lexer) escapeString(t token) {
+	rest := l.src[l.off:]
+	for i := 2; i < len(rest); i++ {
+		if rest[i] == '\\' || strings.HasPrefix(rest[i:], "''") {
+			i++
+		} else if rest[i] == '\'' {
+			l.read(t, tString, stringEscape.ReplaceAllStringFunc(rest[2:i], unescaped), i+1)
+			return
+		}
+	}
+	l.unclosed(t)
+}
+
+func unescaped(escape string) string {
+	number := func(digits string, base int) uint64 {
+		n, _ := strconv.ParseUint(digits, base, 32) // stringEscape has matched them
+		return n
+	}
+	switch kind, digits := escape[1], escape[2:]; {
+	case kind >= '0' && kind <= '7':
+		return string([]byte{byte(number(escape[1:], 8))})
+	case kind == 'x' && digits != "":
+		return string([]byte{byte(number(digits, 16))})
+	case kind == 'U' && digits != "":
+		return string(rune(number(digits, 16)))
+	case kind == 'u' && digits != "":
+		var units []uint16
+		for unit := range strings.SplitSeq(digits, `\u`) {
+			units = append(units, uint16(number(unit, 16)))
+		}
+		return string(utf16.Decode(units))
+	}
+	if at := strings.IndexByte("bfnrt", escape[1]); at >= 0 {
+		return "\b\f\n\r\t"[at : at+1]
+	}
+	return escape[1:]
 }

@@ -2,7 +2,6 @@ package sql
 
 import (
 	"cmp"
-	"math"
 	"strconv"
 	"strings"
 
@@ -41,11 +40,14 @@ func (p *parser) postgresTypeName() (TypeName, string) {
 	p.i++
 	name, length := t.val, ""
 	p.accept("PRECISION")
-	p.accept("VARYING")
+	if !p.accept("VARYING") && (name == "char" || name == "character") && p.peek().kind != tString {
+		length = "(1"
+	}
 	if p.peek().op("(") {
 		switch typ.Kind {
 		case column.Decimal:
 			typ = p.decimalType()
+			length = "(" + strconv.Itoa(int(typ.Precision))
 		default:
 			p.i++
 			length = "(" + strconv.Itoa(p.smallInt("a length"))
@@ -56,6 +58,8 @@ func (p *parser) postgresTypeName() (TypeName, string) {
 	case p.acceptAll("WITH", "TIME", "ZONE"):
 		if name == "timestamp" {
 			typ, name = column.Of(column.Timestamp), "timestamptz"
+		} else if name == "time" {
+			name = "timetz"
 		}
 	case p.acceptAll("WITHOUT", "TIME", "ZONE"):
 	}
@@ -71,7 +75,7 @@ func (p *parser) postgresTypeName() (TypeName, string) {
 		name = short
 	}
 	if typ.Kind == column.Array {
-		return TypeName{Pos: t.pos, Type: typ}, name + "[]"
+		return TypeName{Pos: t.pos, Type: typ}, name + "[]" + length
 	}
 	return TypeName{Pos: t.pos, Type: typ}, name + length
 }
@@ -87,109 +91,67 @@ func (p *parser) castTo(pos Pos, x Expr, t TypeName, name string) Expr {
 	text, isText := x.(*Literal)
 	isText = isText && text.Kind == LitString
 	var out Expr
-	switch {
-	case isText && name == "interval":
-		out = p.intervalText(pos, text.Text)
-	case isText && t.Type.Kind == column.Array:
-		out = &Cast{Pos: pos, X: arrayOf(x), Type: t}
-	case p.pg.Cast != nil:
+	if p.pg.Cast != nil {
 		out = p.pg.Cast(x, name)
 	}
-	if out == nil {
+	switch {
+	case out == nil && isText && name == "interval":
+		out = p.intervalText(pos, text.Text)
+	case out == nil && t.Type.Kind == column.Array:
+		out = &Cast{Pos: pos, X: arrayOf(x), Type: t}
+	case out == nil:
 		out = &Cast{Pos: pos, X: x, Type: t}
 	}
-	if length != "" && t.Type.Kind == column.String {
+	switch {
+	case length == "":
+	case strings.HasPrefix(name, "numeric"):
+		out = &Cast{Pos: pos, X: out, Type: t}
+	case has(" TIME TIMESTAMP TIMESTAMPTZ INTERVAL ", name):
+		out = p.secondsPrecision(out, length)
+	case t.Type.Kind == column.String:
 		out = &Call{Pos: pos, Name: "left", Args: []Expr{out, &Literal{Pos: pos, Kind: LitInt, Text: length}}}
 	}
 	return p.pg.named(out, column1)
 }
 
-// intervalUnits are months or microseconds, under the first letters that tell them apart.
-var intervalUnits = []struct {
-	names  string
-	months float64
-	micros float64
-}{
-	{" us usec usecs microsecond microseconds ", 0, 1}, {" ms msec msecs millisecond milliseconds ", 0, 1e3},
-	{" s sec secs second seconds ", 0, 1e6}, {" m min mins minute minutes ", 0, 60e6}, {" h hr hrs hour hours ", 0, 3600e6},
-	{" d day days ", 0, 86400e6}, {" w week weeks ", 0, 7 * 86400e6},
-	{" mon mons month months ", 1, 0}, {" y yr yrs year years ", 12, 0}, {" decade decades ", 120, 0}, {" century centuries ", 1200, 0},
+// SecondsPrecision is the name of a call that rounds its first argument as timestamp(n) does; the second is n.
+// A dialect that returns the call unchanged gets no rounding.
+const SecondsPrecision = "seconds.precision"
+
+func (p *parser) secondsPrecision(x Expr, digits string) Expr {
+	out := p.call1(x.Position(), SecondsPrecision, x, &Literal{Pos: x.Position(), Kind: LitInt, Text: digits})
+	if c, ok := out.(*Call); ok && c.Name == SecondsPrecision {
+		return x
+	}
+	return out
 }
 
-// intervalText reads '1 day 02:00:00', '5m', '-90 minutes' and '1 hour ago'.
+// intervalLiteral parses INTERVAL '1 day' and INTERVAL '36' HOUR; nil = another form of the standard, as Spark has it.
+func (p *parser) intervalLiteral() Expr {
+	pos, text, unit := p.peek().pos, p.ahead(1).val, p.ahead(2)
+	if unit.kind == tWord && has(units, unit.val) {
+		if _, err := strconv.Atoi(text); err != nil || p.ahead(3).is("TO") || p.ahead(3).kind == tString {
+			return nil
+		}
+		text += " " + unit.val
+		p.i++
+	}
+	p.i += 2
+	return p.castTo(pos, &Literal{Pos: pos, Kind: LitString, Text: text}, TypeName{Pos: pos}, "interval")
+}
+
+// intervalText makes one of Spark's two interval types, for a dialect that has none of its own.
 func (p *parser) intervalText(pos Pos, text string) Expr {
-	var months, micros float64
-	bad := func(why string) {
-		p.failAt(pos, "INVALID_INTERVAL_FORMAT", "22007", "the interval '"+clip(text)+"' "+why, "write it like '1 day 2 hours 30 minutes' or '02:30:00'")
-	}
-	rest := strings.TrimSpace(lower(text))
-	rest, ago := strings.CutSuffix(rest, " ago")
-	if rest == "" {
-		bad("is empty")
-	}
-	for rest != "" {
-		n := strings.IndexFunc(rest, func(r rune) bool { return !strings.ContainsRune("+-.0123456789:", r) })
-		if n < 0 {
-			n = len(rest)
-		}
-		number := rest[:n]
-		rest = strings.TrimSpace(rest[n:])
-		if strings.Contains(number, ":") {
-			us, ok := clockTime(number)
-			if !ok {
-				bad("has a time that can't be read")
-			}
-			micros += us
-			continue
-		}
-		v, err := strconv.ParseFloat(number, 64)
-		if err != nil {
-			bad("has no number where one must be")
-		}
-		end := strings.IndexFunc(rest, func(r rune) bool { return r < 'a' || r > 'z' })
-		if end < 0 {
-			end = len(rest)
-		}
-		unit := cmp.Or(rest[:end], "s")
-		rest = strings.TrimLeft(rest[end:], ", \t\n")
-		known := false
-		for _, u := range intervalUnits {
-			if strings.Contains(u.names, " "+unit+" ") {
-				known, months, micros = true, months+v*u.months, micros+v*u.micros
-			}
-		}
-		if !known {
-			bad("has the unit '" + clip(unit) + "', which is not known")
-		}
-	}
-	if ago {
-		months, micros = -months, -micros
-	}
-	switch {
+	months, days, micros, err := PostgresInterval(text)
+	switch micros += days * microsPerDay; {
+	case err != nil:
+		p.failAt(pos, "INVALID_INTERVAL_FORMAT", "22007", err.Error(), "write it like '1 day 2 hours' or '02:30:00'")
 	case months != 0 && micros != 0:
-		bad("has months beside days or hours, whose length differs: add two intervals")
-	case math.Abs(months) > math.MaxInt32 || math.Abs(micros) > math.MaxInt64/2:
-		bad("is too long")
+		p.unsupported(pos, "an interval of months and days or hours", "add two intervals")
 	case months != 0:
-		return &Interval{Pos: pos, YearMonth: true, Months: int64(math.Round(months)), From: "YEAR", To: "MONTH"}
+		return &Interval{Pos: pos, YearMonth: true, Months: months, From: "YEAR", To: "MONTH"}
 	}
-	return &Interval{Pos: pos, Micros: int64(math.Round(micros)), From: "DAY", To: "SECOND"}
-}
-
-// clockTime reads [-]hh:mm[:ss[.ffffff]] as microseconds.
-func clockTime(s string) (us float64, ok bool) {
-	s, minus := strings.CutPrefix(s, "-")
-	for i, part := range strings.Split(s, ":") {
-		v, err := strconv.ParseFloat(part, 64)
-		if err != nil || v < 0 || i > 2 {
-			return 0, false
-		}
-		us += v * []float64{3600e6, 60e6, 1e6}[i]
-	}
-	if minus {
-		us = -us
-	}
-	return us, true
+	return &Interval{Pos: pos, Micros: micros, From: "DAY", To: "SECOND"}
 }
 
 // PostgresType returns what a type of PostgreSQL is here.

@@ -201,7 +201,7 @@ func (p *parser) argument() Expr {
 func (p *parser) specialCall(c *Call) bool {
 	switch c.Name {
 	case "extract":
-		if t := p.peek(); t.isName() && p.ahead(1).is("FROM") {
+		if t := p.peek(); (t.isName() || p.pg != nil && t.kind == tString) && p.ahead(1).is("FROM") {
 			p.i += 2
 			c.Args = []Expr{&Literal{Pos: t.pos, Kind: LitString, Text: strings.ToUpper(t.val)}, p.value(0)}
 			return true
@@ -263,6 +263,9 @@ func (p *parser) trim(c *Call) bool {
 	what := p.value(0)
 	p.expect("FROM")
 	c.Args = []Expr{what, p.value(0)}
+	if p.pg != nil { // its functions take the string first
+		c.Args[0], c.Args[1] = c.Args[1], what
+	}
 	return true
 }
 

@@ -63,6 +63,9 @@ func (p *parser) checkHeight(n Node) {
 	if p.depth > 1 {
 		return
 	}
+	if p.pg != nil {
+		p.checkExpansion(n)
+	}
 	type item struct {
 		n      Node
 		height int

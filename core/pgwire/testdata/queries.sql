@@ -97,3 +97,6 @@ SELECT date '2026-01-31' + interval '1 month', date '2026-03-01' - 1, age(timest
 SELECT '{"a": {"b": 5}}'::json -> 'a' ->> 'b', '[1,2]'::jsonb ->> 0, encode('abc'::bytea, 'hex'), 3 # 5, (ARRAY[1,2,3])[1:2], greatest(1, NULL, 3);
 SET TIME ZONE 'America/New_York';
 SELECT time, time::date, date_trunc('day', time), extract(hour FROM time), time AT TIME ZONE 'Europe/Helsinki' FROM trips WHERE time < '2026-01-02' ORDER BY time LIMIT 4;
+\copy (SELECT * FROM trips ORDER BY time LIMIT 3) TO STDOUT WITH CSV HEADER
+\set FETCH_COUNT 2
+SELECT bus_id FROM trips ORDER BY time LIMIT 5;

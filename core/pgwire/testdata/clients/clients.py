@@ -3,7 +3,9 @@ import asyncio
 import datetime
 import sys
 
+import adbc_driver_postgresql.dbapi as adbc
 import asyncpg
+import polars
 import psycopg
 import psycopg2
 import psycopg2.extras
@@ -46,6 +48,10 @@ def with_psycopg():
             for _ in range(7):  # then it is prepared
                 c.execute("SELECT count(*), avg(speed), 7 / 2, interval '90 minutes', array['a', NULL], 1.5 FROM trips WHERE speed > %s", (3.5,))
             show("psycopg", f"again binary={binary}", c)
+            with db.cursor(name="part", binary=binary, scrollable=True) as named:
+                named.execute("SELECT bus_id FROM trips WHERE passengers > %s ORDER BY time", (10,))
+                named.scroll(5)
+                show("psycopg", "cursor", named.fetchmany(3))
             try:
                 c.execute("SELECT nothing FROM trips")
             except psycopg.Error as e:
@@ -56,7 +62,7 @@ async def with_asyncpg():
     db = await asyncpg.connect(database=database, **where)
     show("asyncpg", "rows", await db.fetch(f"SELECT {columns} FROM trips WHERE time >= $1 AND passengers > $2 AND speed < $3 AND late = $4 AND day < $5 ORDER BY time LIMIT $6",
                                            since, 10, 50.5, True, datetime.date(2026, 1, 20), 5))
-    show("asyncpg", "in", await db.fetch("SELECT DISTINCT bus_id FROM trips WHERE bus_id = ANY($1::text[]) ORDER BY 1", ["b01", "b02"]))
+    show("asyncpg", "in", await db.fetch("SELECT DISTINCT bus_id FROM trips WHERE bus_id = ANY($1) ORDER BY 1", ["b01", "b02"]))
     async with db.transaction(readonly=True):
         print("asyncpg", "cursor", len([r async for r in db.cursor("SELECT bus_id FROM trips", prefetch=77)]))
     await db.close()
@@ -78,6 +84,17 @@ def with_sqlalchemy():
             show("sqlalchemy", driver, db.execute(query))
 
 
+def with_arrow():
+    uri = f"postgresql://{user}@{host}:{port}/{database}"
+    query = f"SELECT {columns} FROM trips ORDER BY time LIMIT 15"
+    with adbc.connect(uri) as db, db.cursor() as c:
+        c.execute(query)
+        show("adbc", "rows", c.fetchall())
+    for engine in ("connectorx", "adbc"):
+        show("polars", engine, polars.read_database_uri(query, uri, engine=engine).rows())
+
+
+with_arrow()
 with_psycopg2()
 with_psycopg()
 asyncio.run(with_asyncpg())

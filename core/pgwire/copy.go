@@ -1,0 +1,217 @@
+package pgwire
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// copyFormat holds the options of COPY … TO STDOUT.
+type copyFormat struct {
+	format                         string // text, csv or binary
+	delimiter, null, quote, escape string
+	header, forceQuote             bool
+}
+
+func (f *copyFormat) code() int16 {
+	if f.format == "binary" {
+		return pgtype.BinaryFormatCode
+	}
+	return pgtype.TextFormatCode
+}
+
+// parseCopy reads COPY (query) TO STDOUT and COPY table [(columns)] TO STDOUT.
+func (s *statement) parseCopy() error {
+	to := s.find(1, "to", "from")
+	switch {
+	case to < 2:
+		return refusal("42601", "write COPY (SELECT …) TO STDOUT")
+	case s.is(to, "from"):
+		return refusal("25006", "COPY FROM is not available: this port only reads. signalbox apply loads static tables")
+	case !s.is(to+1, "stdout"):
+		return refusal("0A000", `COPY writes only TO STDOUT; in psql, \copy saves that to a file`)
+	}
+	between := func(from, end int) string { return s.Text[s.Offsets[from]:s.Offsets[end]] }
+	switch open := slices.Index(s.Words[:to], "("); {
+	case open < 0 || !s.is(to-1, ")"):
+		s.query = "SELECT * FROM " + between(1, to)
+	case open == 1:
+		s.query = s.part(2, s.Offsets[to-1])
+	default:
+		s.query = "SELECT " + between(open+1, to-1) + " FROM " + between(1, open)
+	}
+	options, err := s.copyOptions(to + 2)
+	if err == nil {
+		s.copy, err = newCopyFormat(options)
+	}
+	return err
+}
+
+var copyBooleans = map[string]string{"true": "true", "on": "true", "1": "true", "false": "false", "off": "false", "0": "false"}
+
+// copyOptions reads both (FORMAT csv, HEADER) and the older WITH CSV HEADER.
+func (s *statement) copyOptions(from int) (map[string]string, error) {
+	var words []string
+	for i := from; i < len(s.Words); i++ {
+		if !slices.ContainsFunc([]string{"with", "as", "(", ",", ")"}, func(noise string) bool { return s.is(i, noise) }) {
+			words = append(words, s.Words[i])
+		}
+	}
+	options := map[string]string{}
+	valued := []string{"format", "delimiter", "null", "quote", "escape", "encoding", "force_quote"}
+	for len(words) > 0 {
+		name, more := words[0], len(words) > 1
+		switch words = words[1:]; {
+		case name == "csv" || name == "binary":
+			options["format"] = name
+		case name == "force" && more:
+			words[0] = "force_" + words[0]
+		case name == "header" && more && copyBooleans[words[0]] != "":
+			options[name], words = copyBooleans[words[0]], words[1:]
+		case name == "header":
+			options[name] = "true"
+		case more && slices.Contains(valued, name):
+			options[name], words = words[0], words[1:]
+		default:
+			return nil, refusal("42601", "the COPY option %q is unknown or has no value; there are header, %s",
+				name, strings.Join(valued, ", "))
+		}
+	}
+	return options, nil
+}
+
+func newCopyFormat(options map[string]string) (*copyFormat, error) {
+	take := func(name, otherwise string) string {
+		value, ok := options[name]
+		if delete(options, name); ok {
+			return value
+		}
+		return otherwise
+	}
+	f := &copyFormat{format: take("format", "text"), delimiter: "\t", quote: `"`, escape: `"`}
+	switch f.format {
+	case "binary":
+	case "text":
+		f.delimiter, f.null, f.header = take("delimiter", "\t"), take("null", `\N`), take("header", "") == "true"
+	case "csv":
+		f.delimiter, f.null, f.header = take("delimiter", ","), take("null", ""), take("header", "") == "true"
+		f.quote, f.forceQuote = take("quote", `"`), options["force_quote"] != ""
+		if f.escape = take("escape", f.quote); take("force_quote", "*") != "*" {
+			return nil, refusal("0A000", "FORCE_QUOTE takes only *")
+		}
+	default:
+		return nil, refusal("22023", "COPY has the formats text, csv and binary, not %q", f.format)
+	}
+	if encoding := take("encoding", "utf8"); !strings.EqualFold(strings.ReplaceAll(encoding, "-", ""), "utf8") {
+		return nil, refusal("22023", "COPY writes UTF8, not %q", encoding)
+	}
+	for name := range options {
+		return nil, refusal("0A000", "the COPY option %s does not apply to the format %s", name, f.format)
+	}
+	if len(f.delimiter) != 1 || len(f.quote) != 1 || len(f.escape) != 1 {
+		return nil, refusal("0A000", "the delimiter, quote and escape of COPY must be one byte each")
+	}
+	if strings.Contains("\r\n\\.abcdefghijklmnopqrstuvwxyz0123456789"+f.quote+f.null, f.delimiter) {
+		return nil, refusal("22023", "the delimiter of COPY cannot be %q", f.delimiter)
+	}
+	return f, nil
+}
+
+const binaryCopyHeader = "PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00" // signature, flags, no extension
+
+// sendCopy sends a message for each row. Clients expect the binary header in one message with the first row.
+func (x *session) sendCopy(p *portal) error {
+	f, fields := p.copy, p.result.schema.Fields
+	codes := slices.Repeat([]uint16{uint16(f.code())}, len(fields))
+	x.out.Send(&pgproto3.CopyOutResponse{OverallFormat: byte(f.code()), ColumnFormatCodes: codes})
+	var data pgproto3.CopyData
+	send := func(message []byte) {
+		data.Data = message
+		x.out.Send(&data)
+		data.Data = message[:0]
+	}
+	if f.format == "binary" {
+		data.Data = []byte(binaryCopyHeader)
+	}
+	if f.header {
+		names, unforced := make([][]byte, len(fields)), *f
+		for i, field := range fields {
+			names[i] = []byte(field.Name)
+		}
+		unforced.forceQuote = false
+		send(unforced.appendRow(nil, names))
+	}
+	if err := x.eachRow(p, p.left, func(values [][]byte) { send(f.appendRow(data.Data, values)) }); err != nil {
+		return err
+	}
+	if f.format == "binary" {
+		send(append(data.Data, 0xff, 0xff))
+	}
+	x.out.Send(&pgproto3.CopyDone{})
+	return nil
+}
+
+func (f *copyFormat) appendRow(dst []byte, values [][]byte) []byte {
+	if f.format == "binary" {
+		return appendBinaryRow(dst, values)
+	}
+	for i, v := range values {
+		if i > 0 {
+			dst = append(dst, f.delimiter...)
+		}
+		switch {
+		case v == nil:
+			dst = append(dst, f.null...)
+		case f.format == "csv":
+			dst = f.appendCSV(dst, v, len(values) == 1)
+		default:
+			dst = f.appendEscaped(dst, v)
+		}
+	}
+	return append(dst, '\n')
+}
+
+func appendBinaryRow(dst []byte, values [][]byte) []byte {
+	dst = binary.BigEndian.AppendUint16(dst, uint16(len(values)))
+	for _, v := range values {
+		size := uint32(len(v))
+		if v == nil {
+			size = math.MaxUint32
+		}
+		dst = append(binary.BigEndian.AppendUint32(dst, size), v...)
+	}
+	return dst
+}
+
+func (f *copyFormat) appendCSV(dst, v []byte, alone bool) []byte {
+	ambiguous := string(v) == f.null || alone && string(v) == `\.` // which marks the end of the data
+	if !f.forceQuote && !ambiguous && !bytes.ContainsAny(v, f.delimiter+f.quote+"\r\n") {
+		return append(dst, v...)
+	}
+	dst = append(dst, f.quote...)
+	for _, c := range v {
+		if c == f.quote[0] || c == f.escape[0] {
+			dst = append(dst, f.escape...)
+		}
+		dst = append(dst, c)
+	}
+	return append(dst, f.quote...)
+}
+
+func (f *copyFormat) appendEscaped(dst, v []byte) []byte {
+	for _, c := range v {
+		if at := strings.IndexByte("\b\f\n\r\t\v\\", c); at >= 0 {
+			dst = append(dst, '\\', `bfnrtv\`[at])
+		} else if c == f.delimiter[0] {
+			dst = append(dst, '\\', c)
+		} else {
+			dst = append(dst, c)
+		}
+	}
+	return dst
+}

@@ -1,0 +1,108 @@
+package dialect
+
+import (
+	"slices"
+	"time"
+
+	"signalbox/engine/civil"
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+)
+
+// firstMonday is 2000-01-03, TimescaleDB's default origin. Buckets of months use only its month.
+const firstMonday = 10_959 * civil.Day
+
+func bucketFunctions() []Function {
+	const head = "time_bucket(bucket_width interval, ts timestamptz|timestamp|date"
+	return slices.Concat(
+		def("date_bin(interval, timestamptz|timestamp, timestamptz|timestamp) same", bucketFrom),
+		from(Extension,
+			def(head+") same", func(c *call) expr.Expr {
+				c.args = append(c.args, expr.NewLiteral(c.result, fromWall(c.result, firstMonday, time.UTC)))
+				return bucketFrom(c)
+			}),
+			def(head+", origin timestamptz|timestamp|date) same", bucketFrom),
+			def(head+", offset interval) same", strict(func(r row, a []datum) datum {
+				return bucket(r.result, a[1], intervalOf(a[0]), firstMonday, intervalOf(a[2]), time.UTC)
+			})),
+			def("time_bucket(bucket_width interval, ts timestamptz, timezone text, origin timestamptz = NULL, "+
+				"offset interval = NULL) timestamptz", bucketInZone),
+			def("time_bucket(bucket_width int8, ts int8, offset int8 = 0) int8", strict(func(_ row, a []datum) datum {
+				return column.I64(floorTo(a[1].I, a[0].I, a[2].I))
+			})),
+		),
+	)
+}
+
+// bucketFrom takes a width, a time and an origin. Its buckets are aligned in UTC, whatever the session's zone.
+func bucketFrom(c *call) expr.Expr {
+	d, constant := c.constant(0)
+	_, constantOrigin := c.constant(2)
+	fixed := constant && constantOrigin && intervalOf(d).Months == 0 && intervalOf(d).length() > 0
+	if fixed && c.result.Kind != column.Date {
+		return engineCall("time_bucket", expr.Fold(c.native(c.args[0])), c.args[1], expr.Fold(c.args[2]))
+	}
+	return c.evaluate(false, func(_ row, a []datum) datum {
+		width := intervalOf(a[0])
+		if c.f.Name == "date_bin" {
+			width = Interval{Micros: width.fixedLength()}
+		}
+		return bucket(c.result, a[1], width, toWall(c.result, a[2], time.UTC), Interval{}, time.UTC)
+	})
+}
+
+func bucketInZone(c *call) expr.Expr {
+	if d, ok := c.constant(2); ok && datetimeSyntax.MatchString(d.S) { // an origin without a cast
+		return c.function("time_bucket", c.args[0], c.args[1], c.cast(c.args[2], "timestamptz"))
+	}
+	return c.evaluate(true, func(r row, a []datum) datum {
+		if a[0].Null || a[1].Null || a[2].Null {
+			return null
+		}
+		loc, origin := cached(r, a[2].S, zoneArgument), int64(firstMonday)
+		if !a[3].Null {
+			origin = toWall(c.result, a[3], loc)
+		}
+		return bucket(c.result, a[1], intervalOf(a[0]), origin, intervalOf(a[4]), loc)
+	})
+}
+
+// bucket returns the start of the bucket of d on the wall clock of loc.
+func bucket(t column.Type, d datum, width Interval, origin int64, offset Interval, loc *time.Location) datum {
+	return fromWall(t, wallBucket(offset.times(-1).after(toWall(t, d, loc)), width, origin, offset), loc)
+}
+
+func wallBucket(wall int64, width Interval, origin int64, offset Interval) int64 {
+	if width.Months == 0 {
+		return offset.after(floorTo(wall, width.length(), origin))
+	}
+	if width.Days != 0 || width.Micros != 0 {
+		panic(failure(notSupported, "a bucket width cannot mix months with days or time"))
+	}
+	return offset.after(floorToMonths(wall, width.Months, origin))
+}
+
+// after adds the interval to a wall time.
+func (v Interval) after(wall int64) int64 {
+	if v.Months != 0 {
+		wall = addMonths(wall, v.Months)
+	}
+	return wall + v.Days*civil.Day + v.Micros
+}
+
+func floorTo(v, width, origin int64) int64 {
+	if width <= 0 {
+		panic(failure(badParameter, "the bucket width must be greater than zero"))
+	}
+	_, rest := civil.FloorDivMod(v%width-origin%width, width)
+	return v - rest
+}
+
+func floorToMonths(wall, width, origin int64) int64 {
+	monthOf := func(wall int64) int64 {
+		y, m, _ := civil.Date(civil.FloorDiv(wall, civil.Day))
+		return y*12 + int64(m) - 1
+	}
+	month := floorTo(monthOf(wall), width, monthOf(origin))
+	return midnight(month/12, int(month%12)+1, 1)
+}

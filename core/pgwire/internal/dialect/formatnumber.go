@@ -1,0 +1,164 @@
+package dialect
+
+import (
+	"math"
+	"math/big"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/decimal"
+)
+
+const numberPatterns = `EEEE|FM|MI|PL|PR|RN|SG|SP|TH|[09.,BCDGLSV]`
+
+var numberToken = regexp.MustCompile(`(?s)(` + numberPatterns + `|` + strings.ToLower(numberPatterns) + `)|(` + literalPattern + `)`)
+
+// picture is a format for numbers.
+type picture struct {
+	tokens          []token
+	whole, fraction string // the 0s and 9s before and after the point
+	point, compact  bool
+	sign            string // "", MI, SG, PR, S before the digits, or "S after"
+}
+
+func parsePicture(format string) (p picture) {
+	checkFormat(format)
+	for _, m := range numberToken.FindAllStringSubmatch(format, -1) {
+		t := token{pattern: strings.ToUpper(m[1]), literal: unquote(m[2])}
+		switch t.pattern {
+		case "0", "9":
+			if p.sign == "S after" || p.sign == "PR" {
+				panic(failure(notSupported, "a sign cannot stand between the digits of a format"))
+			}
+			if p.point {
+				p.fraction += t.pattern
+			} else {
+				p.whole += t.pattern
+			}
+		case ".", "D":
+			if p.point {
+				panic(failure("42601", "multiple decimal points in a format"))
+			}
+			p.point = true
+		case "S", "MI", "SG", "PR":
+			if p.sign != "" {
+				panic(failure("42601", "multiple signs in a format"))
+			}
+			if p.sign = t.pattern; t.pattern == "S" && p.whole+p.fraction != "" {
+				p.sign = "S after"
+			}
+		case "FM":
+			p.compact = true
+		case "", ",", "G":
+		default:
+			panic(errPattern(m[1]))
+		}
+		p.tokens = append(p.tokens, t)
+	}
+	return p
+}
+
+// rounded writes a number with the given decimals. A float gets no more digits than are significant.
+func rounded(t column.Type, d datum, decimals int) string {
+	if !isFloat(t) {
+		v := decimal.Big(d.Dec)
+		if t.Kind.IsIntegral() {
+			v = big.NewInt(d.I)
+		}
+		return decimal.BigText(decimal.Rescale(v, int(t.Scale), decimals, decimal.HalfUp), decimals)
+	}
+	if math.IsNaN(d.F) || math.IsInf(d.F, 0) {
+		panic(failure(notSupported, "to_char cannot format %v", d.F))
+	}
+	significant := 15
+	if t.Kind == column.Float {
+		significant = 6
+	}
+	whole := len(strconv.FormatFloat(math.Abs(d.F), 'f', 0, 64))
+	return strconv.FormatFloat(d.F, 'f', min(decimals, max(0, significant-whole)), 64)
+}
+
+// cells returns one character for each digit and the point of the picture. Leading blanks are spaces, and trailing
+// cells that are not shown are left out.
+func (p picture) cells(number string) string {
+	whole, fraction, _ := strings.Cut(number, ".")
+	overflow := len(whole) > len(p.whole)
+	if overflow {
+		whole, fraction = strings.Repeat("#", len(p.whole)), strings.Repeat("#", len(fraction))
+	}
+	point := ""
+	if fraction != "" || overflow && p.point {
+		point = "."
+	}
+	if p.compact {
+		kept := max(len(strings.TrimRight(fraction, "0")), strings.LastIndexByte(p.fraction, '0')+1)
+		fraction = fraction[:min(kept, len(fraction))]
+	}
+	if whole == "0" && fraction != "" {
+		whole = ""
+	}
+	whole = strings.Repeat("0", max(0, len(strings.TrimLeft(p.whole, "9"))-len(whole))) + whole
+	return strings.Repeat(" ", len(p.whole)-len(whole)) + whole + point + fraction
+}
+
+// signs returns what stands before the first digit, after the last, and in the place of MI or SG.
+func (p picture) signs(negative bool, blank string) (before, after, placed string) {
+	minus, explicit, open, end := blank, "+", blank, blank
+	if negative {
+		minus, explicit, open, end = "-", "-", "<", ">"
+	}
+	switch p.sign {
+	case "S":
+		return explicit, "", ""
+	case "S after":
+		return "", explicit, ""
+	case "PR":
+		return open, end, ""
+	case "MI":
+		return "", "", minus
+	case "SG":
+		return "", "", explicit
+	}
+	return minus, "", ""
+}
+
+func formatNumber(r row, a []datum) datum {
+	p, blank := cached(r, a[1].S, parsePicture), " "
+	if p.compact {
+		blank = ""
+	}
+	number, negative := strings.CutPrefix(rounded(r.args[0].Type(), a[0], len(p.fraction)), "-")
+	before, after, placed := p.signs(negative, blank)
+	cells, started := p.cells(number), false
+	var out strings.Builder
+	for _, t := range p.tokens {
+		switch t.pattern {
+		case "0", "9", ".", "D":
+			if cells == "" {
+				continue
+			}
+			if cells[0] == ' ' {
+				out.WriteString(blank)
+			} else {
+				out.WriteString(before + cells[:1])
+				before, started = "", true
+			}
+			if cells = cells[1:]; cells == "" {
+				out.WriteString(after)
+			}
+		case ",", "G":
+			if started {
+				out.WriteByte(',')
+			} else {
+				out.WriteString(blank)
+			}
+		case "MI", "SG":
+			out.WriteString(placed)
+		default:
+			out.WriteString(t.literal)
+		}
+	}
+	return column.Str(out.String())
+}

@@ -1,0 +1,291 @@
+package dialect
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/engine/analyze"
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+)
+
+// maxBuckets bounds the buckets of one series of time_bucket_gapfill.
+const maxBuckets = 100_000
+
+func gapfillFunctions() []Function {
+	const bounds = "start any = NULL, finish any = NULL) any"
+	misplaced := func(c *call) expr.Expr {
+		panic(failure(notSupported, "%s needs a SELECT that groups by time_bucket_gapfill", c.f.Name))
+	}
+	return slices.Concat(
+		from(Extension, // gapfillRanges rewrites these where they are valid
+			def("time_bucket_gapfill(bucket_width any, ts any, "+bounds, misplaced),
+			def("time_bucket_gapfill(bucket_width any, ts any, timezone text, "+bounds, misplaced),
+			def("locf(value any, prev any = NULL, treat_null_as_missing bool = false) any", misplaced),
+			def("interpolate(value anynumber) anynumber", misplaced),
+		),
+		from(internal,
+			def("gapfill(any, any) any", firstArgument),
+			def("gapfill_bucket() any", misplaced),
+			// A tuple for gapfillRows, which takes it apart: the width, the zone, and pairs of an operator and a bound.
+			def("gapfill.range(any...) bool", nullable(func(row, []datum) datum { return null })),
+			def("gapfill_rows(anyarray, any) anyarray", gapfillRows),
+			def("gapfill.line(bucket any, before any, after any) any", interpolation),
+		),
+	)
+}
+
+// gapfillRanges rewrites time_bucket_gapfill, locf and interpolate in one SELECT.
+func gapfillRanges(q *sql.Query) {
+	sel, ok := q.Body.(*sql.Select)
+	if !ok || sel.GroupBy == nil {
+		return
+	}
+	calls := map[string][]*sql.Call{}
+	sql.Walk(q, func(n sql.Node) bool {
+		if c, ok := n.(*sql.Call); ok {
+			name, _, _ := strings.Cut(c.Name, ",")
+			calls[name] = append(calls[name], c)
+		}
+		_, nested := n.(*sql.Query)
+		return !nested || n == sql.Node(q)
+	})
+	if calls[prefix+"time_bucket_gapfill"] == nil {
+		return
+	}
+	replace := func(name string, with func(*sql.Call) *sql.Call) {
+		for _, c := range calls[prefix+name] {
+			if strings.HasPrefix(c.Name, prefix+name) { // a shared node is listed twice
+				*c = *with(c)
+			}
+		}
+	}
+	for _, c := range slices.Concat(calls[prefix+"locf"], calls[prefix+"interpolate"]) {
+		refuseNestedFill(c)
+	}
+	replace("time_bucket_gapfill", func(c *sql.Call) *sql.Call { return gapfillKey(c, sel.Where) })
+	replace("locf", locf)
+	replace("interpolate", interpolate)
+}
+
+// refuseNestedFill is needed before the rewrite, which repeats the argument.
+func refuseNestedFill(outer *sql.Call) {
+	sql.Walk(outer, func(n sql.Node) bool {
+		if c, ok := n.(*sql.Call); ok && c != outer {
+			if name, _, _ := strings.Cut(c.Name, ","); name == prefix+"locf" || name == prefix+"interpolate" {
+				panic(at(c.Pos, failure(notSupported, "locf and interpolate cannot be nested")))
+			}
+		}
+		return true
+	})
+}
+
+// arguments maps the parameter names of one overload to the arguments of a call.
+func arguments(c *sql.Call, overload int) map[string]sql.Expr {
+	names := strings.Split(strings.TrimPrefix(c.Name, prefix), ",")
+	f := overloads(names[0])[overload]
+	placed, ok := place(f, names[1:], c.Args)
+	if !ok {
+		panic(at(c.Pos, errNoOverload(f.Name, "...")))
+	}
+	out := map[string]sql.Expr{}
+	for i, x := range placed {
+		out[f.Params[i].Name] = x
+	}
+	return out
+}
+
+func gapfillKey(c *sql.Call, where sql.Expr) *sql.Call {
+	overload := 0
+	positional := len(c.Args) - len(strings.FieldsFunc(c.Name, func(r rune) bool { return r == ',' })[1:])
+	if positional == 3 || len(c.Args) == 5 || strings.Contains(c.Name, ",timezone") {
+		overload = 1
+	}
+	args := arguments(c, overload)
+	key := tableCall(c.Pos, "time_bucket", args["bucket_width"], args["ts"])
+	tuple := tableCall(c.Pos, "gapfill.range", args["bucket_width"], cmp.Or(args["timezone"], stringNode("UTC")))
+	if args["timezone"] != nil {
+		key.Args = append(key.Args, args["timezone"])
+	}
+	for _, side := range []struct{ name, op string }{{"start", ">="}, {"finish", "<"}} {
+		bounds := []sql.Expr{stringNode(side.op), args[side.name]}
+		if l, ok := bounds[1].(*sql.Literal); bounds[1] == nil || ok && l.Kind == sql.LitNull {
+			bounds = timeBounds(where, args["ts"], side.op[:1])
+		}
+		if bounds == nil {
+			panic(at(c.Pos, failure(badParameter, "time_bucket_gapfill has no %s; bound its time column on both sides "+
+				"in WHERE, or pass start and finish", side.name)))
+		}
+		tuple.Args = append(tuple.Args, bounds...)
+	}
+	if !isConstant(tuple) {
+		panic(at(c.Pos, failure(notSupported, "the width, zone, start and finish of time_bucket_gapfill must be constants")))
+	}
+	return &sql.Call{Pos: c.Pos, Name: analyze.Gapfill, Args: []sql.Expr{key, tuple}}
+}
+
+// timeBounds returns an operator and a constant for each condition that bounds a column in the direction < or >.
+func timeBounds(cond, ts sql.Expr, direction string) []sql.Expr {
+	bound := func(x sql.Expr, op string, limit sql.Expr) []sql.Expr {
+		if plan.Flipped[op] != "" && strings.HasPrefix(op, direction) && sameColumn(x, ts) && isConstant(limit) {
+			return []sql.Expr{stringNode(op), limit}
+		}
+		return nil
+	}
+	switch c := cond.(type) {
+	case *sql.Between:
+		if !c.Not {
+			return append(bound(c.X, ">=", c.Lo), bound(c.X, "<=", c.Hi)...)
+		}
+	case *sql.Binary:
+		if c.Op == "and" {
+			return append(timeBounds(c.L, ts, direction), timeBounds(c.R, ts, direction)...)
+		}
+		return append(bound(c.L, c.Op, c.R), bound(c.R, plan.Flipped[c.Op], c.L)...)
+	}
+	return nil
+}
+
+func sameColumn(a, b sql.Expr) bool {
+	x, ok := a.(*sql.Ident)
+	y, ok2 := b.(*sql.Ident)
+	if !ok || !ok2 {
+		return false
+	}
+	n := min(len(x.Parts), len(y.Parts))
+	return slices.Equal(x.Parts[len(x.Parts)-n:], y.Parts[len(y.Parts)-n:])
+}
+
+func isConstant(e sql.Expr) bool {
+	constant := true
+	sql.Walk(e, func(n sql.Node) bool {
+		switch n := n.(type) {
+		case *sql.Ident, *sql.Query:
+			constant = false
+		case *sql.Call:
+			constant = constant && !strings.Contains(n.Name, "time_bucket_gapfill") && n.Name != analyze.Gapfill
+		}
+		return constant
+	})
+	return constant
+}
+
+// gapfillRows adds a row for each missing bucket of a series, and sorts it.
+func gapfillRows(c *call) expr.Expr {
+	fields := c.result.Elem.Fields
+	buckets := c.allBuckets(fields[0].Type, c.args[1].Children())
+	c.args = c.args[:1]
+	return c.evaluate(false, func(r row, a []datum) datum {
+		rows, present := slices.Clone(a[0].L), map[int64]bool{}
+		for _, have := range rows {
+			if !have.L[0].Null {
+				present[have.L[0].I] = true
+			}
+		}
+		if len(buckets)*len(fields)*datumBytes > expr.MaxRowCost {
+			panic(expr.ErrRowCost)
+		}
+		for _, start := range buckets {
+			if !present[start] {
+				gap := slices.Repeat([]datum{null}, len(fields))
+				gap[0], present[start] = column.I64(start), true
+				rows = append(rows, datum{L: gap})
+			}
+		}
+		slices.SortFunc(rows, func(x, y datum) int { return cmp.Compare(x.L[0].I, y.L[0].I) })
+		return datum{L: rows}
+	})
+}
+
+// allBuckets lists the buckets of a gapfill.range. With a NULL in it, as in a statement that is only described, there are none.
+func (b *binder) allBuckets(t column.Type, tuple []expr.Expr) (out []int64) {
+	missing := false
+	value := func(x expr.Expr, t column.Type) datum {
+		d := must(expr.EvalDatum(b.convert(x, t)))
+		missing = missing || d.Null
+		return d
+	}
+	first, last := int64(math.MinInt64), int64(math.MaxInt64)
+	for pair := range slices.Chunk(tuple[2:], 2) {
+		switch op, v := value(pair[0], textType).S, value(pair[1], t).I; op {
+		case ">=":
+			first = max(first, v)
+		case ">":
+			first = max(first, v+1)
+		case "<=":
+			last = min(last, v)
+		case "<":
+			last = min(last, v-1)
+		}
+	}
+	width, origin, zone := Interval{}, int64(0), value(tuple[1], textType)
+	if isDatetime(t) {
+		width, origin = intervalOf(value(tuple[0], intervalType)), firstMonday
+	} else {
+		width.Micros = value(tuple[0], t).I
+	}
+	if missing {
+		return nil
+	}
+	loc := zoneArgument(zone.S)
+	wall := wallBucket(toWall(t, column.I64(first), loc), width, origin, Interval{})
+	for end := toWall(t, column.I64(last), loc); wall <= end; wall = width.after(wall) {
+		if len(out) == maxBuckets {
+			panic(failure("54000", "time_bucket_gapfill would make more than %d buckets; widen them or shorten the range", maxBuckets))
+		}
+		out = append(out, fromWall(t, wall, loc).I)
+	}
+	return out
+}
+
+// nearest is the struct (bucket, value) of the closest row in a window for which cond holds.
+func nearest(pos sql.Pos, window string, cond, value sql.Expr) sql.Expr {
+	bucket := &sql.Call{Pos: pos, Name: analyze.GapfillBucket}
+	point := &sql.Call{Pos: pos, Name: "named_struct", Args: []sql.Expr{stringNode("bucket"), bucket, stringNode("value"), value}}
+	chosen := &sql.Case{Pos: pos, Whens: []sql.When{{Cond: cond, Then: point}}}
+	return &sql.Call{Pos: pos, Name: "last", Args: []sql.Expr{chosen}, Nulls: "ignore", Over: &sql.WindowSpec{Pos: pos, Ref: window}}
+}
+
+// hasReadings is false in the rows that gap filling adds, where even count(*) is NULL.
+func hasReadings(pos sql.Pos) sql.Expr {
+	return &sql.IsNull{Pos: pos, Not: true, X: &sql.Call{Pos: pos, Name: "count", Args: []sql.Expr{&sql.Star{Pos: pos}}}}
+}
+
+func locf(c *sql.Call) *sql.Call {
+	args, counts := arguments(c, 0), hasReadings(c.Pos)
+	if skip := args["treat_null_as_missing"]; skip != nil {
+		skipped := &sql.Binary{Pos: c.Pos, Op: "and", L: skip, R: &sql.IsNull{Pos: c.Pos, X: args["value"]}}
+		counts = &sql.Binary{Pos: c.Pos, Op: "and", L: counts, R: &sql.Unary{Pos: c.Pos, Op: "not", X: skipped}}
+	}
+	before := nearest(c.Pos, analyze.GapfillBefore, counts, args["value"])
+	found, value := &sql.IsNull{Pos: c.Pos, X: before, Not: true}, &sql.Field{Pos: c.Pos, X: before, Name: "value"}
+	carried := &sql.Case{Pos: c.Pos, Whens: []sql.When{{Cond: found, Then: value}}, Else: args["prev"]}
+	return &sql.Call{Pos: c.Pos, Name: "coalesce", Args: []sql.Expr{carried}}
+}
+
+func interpolate(c *sql.Call) *sql.Call {
+	value := tableCall(c.Pos, "type.argument", arguments(c, 0)["value"], stringNode("anynumber"), stringNode("interpolate"))
+	return tableCall(c.Pos, "gapfill.line", &sql.Call{Pos: c.Pos, Name: analyze.GapfillBucket},
+		nearest(c.Pos, analyze.GapfillBefore, hasReadings(c.Pos), value),
+		nearest(c.Pos, analyze.GapfillAfter, hasReadings(c.Pos), value))
+}
+
+func interpolation(c *call) expr.Expr {
+	x0, y0 := expr.NewField(c.args[1], 0), expr.NewField(c.args[1], 1)
+	x1, y1 := expr.NewField(c.args[2], 0), expr.NewField(c.args[2], 1)
+	line := c.compute("interpolate", column.Of(column.Double), func(_ row, a []datum) datum {
+		before, after := float64(a[0].I-a[1].I), float64(a[2].I-a[0].I)
+		if a[3].F == a[4].F {
+			return a[3]
+		}
+		return column.F64((a[3].F*after + a[4].F*before) / (before + after))
+	}, c.args[0], x0, x1, c.cast(y0, "float8"), c.cast(y1, "float8"))
+	if y0.Type().Kind.IsIntegral() {
+		line = c.cast(line, "numeric") // rounds halves away from zero
+	}
+	return engineCall("case", engineCall("=", x0, x1), y0, c.convert(line, y0.Type()))
+}

@@ -1,0 +1,241 @@
+package dialect
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"signalbox/engine/agg"
+	"signalbox/engine/analyze"
+	"signalbox/engine/expr"
+	"signalbox/engine/sql"
+)
+
+// Parse is the field of that name in engine.Dialect.
+func (s *Statement) Parse(text string) (q *sql.Query, err error) {
+	if bad := try(func() {
+		if q, err = (sql.Postgres{Call: rewriteCall, Cast: castCall, Param: s.parameter}).ParseSelect(text); err == nil {
+			finish(q)
+		}
+	}); bad != nil {
+		return nil, bad
+	}
+	return q, err
+}
+
+func at(pos sql.Pos, err *expr.Error) *expr.Error {
+	err.Line, err.Col = pos.Line, pos.Col
+	return err
+}
+
+// tableCall is a call of the table.
+func tableCall(pos sql.Pos, name string, args ...sql.Expr) *sql.Call {
+	return &sql.Call{Pos: pos, Name: prefix + name, Args: args}
+}
+
+func stringNode(s string) sql.Expr { return &sql.Literal{Kind: sql.LitString, Text: s} }
+
+func castCall(x sql.Expr, name string) sql.Expr {
+	return tableCall(x.Position(), "type.cast", x, stringNode(name))
+}
+
+func (s *Statement) parameter(pos sql.Pos, n int) sql.Expr {
+	if n > math.MaxUint16 {
+		panic(at(pos, failure("54000", "a statement may have %d parameters", math.MaxUint16)))
+	}
+	for len(s.Types) < n {
+		s.Types = append(s.Types, "")
+	}
+	if n > len(s.Values) || s.Values[n-1] == nil {
+		return tableCall(pos, "type.parameter", &sql.Literal{Kind: sql.LitInt, Text: strconv.Itoa(n - 1)})
+	}
+	value := &sql.Literal{Pos: pos, Kind: sql.LitString, Text: *s.Values[n-1]}
+	if _, known := Type(s.Types[n-1]); !known || s.Types[n-1] == "text" {
+		return value
+	}
+	return castCall(value, s.Types[n-1])
+}
+
+// rewriteCall sees every call, and the syntax that the parser turns into calls. Those have no Text.
+func rewriteCall(c *sql.Call) sql.Expr {
+	if c.Text == "" {
+		if out := rewriteSyntax(c); out != nil {
+			return out
+		}
+	} else if strings.Trim(c.Name, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" || isInternal(c.Name) {
+		panic(at(c.Pos, failure(noFunction, "function %.80q does not exist", c.Name)))
+	}
+	forms := overloads(c.Name)
+	switch {
+	case forms == nil:
+		return engineFunction(c)
+	case forms[0].bind == nil:
+		return rewriteAggregate(c, forms)
+	case c.Over != nil || c.Filter != nil || c.Distinct || c.Within != nil:
+		panic(at(c.Pos, failure("42809", "%s is not an aggregate or window function", c.Name)))
+	}
+	out := scalarCall(c)
+	if forms[0].Kind != Set {
+		return out
+	}
+	generator := "explode"
+	if forms[0].Result == "record" {
+		generator = "inline"
+	}
+	return &sql.Call{Pos: c.Pos, Name: generator, Args: []sql.Expr{tableCall(c.Pos, "array.rows", out)}}
+}
+
+func isInternal(name string) bool {
+	forms := overloads(name)
+	return forms != nil && forms[0].Origin == internal
+}
+
+// scalarCall moves the names of named arguments into the name of the call.
+func scalarCall(c *sql.Call) *sql.Call {
+	out, names := tableCall(c.Pos, c.Name), make([]string, len(c.Args))
+	for i, arg := range c.Args {
+		if named, ok := arg.(*sql.NamedArg); ok {
+			names[i], arg = named.Name, named.Value
+		}
+		if star, ok := arg.(*sql.Star); ok && len(star.Qualifier) == 1 { // the whole row
+			arg = &sql.Ident{Pos: star.Pos, Parts: star.Qualifier}
+		}
+		out.Args = append(out.Args, arg)
+	}
+	out.Name = strings.TrimRight(out.Name+","+strings.Join(names, ","), ",")
+	return out
+}
+
+func rewriteSyntax(c *sql.Call) sql.Expr {
+	switch c.Name {
+	case sql.Untyped: // resolved by type later
+		return c.Args[0]
+	case "+", "-", "/":
+		return &sql.Binary{Pos: c.Pos, Op: c.Name, L: c.Args[0], R: c.Args[1]}
+	case "^":
+		return tableCall(c.Pos, "power", c.Args...)
+	case "try_element_at":
+		return tableCall(c.Pos, "array.element", c.Args...)
+	case "slice":
+		return tableCall(c.Pos, "array.slice", c.Args...)
+	case "exists", "forall":
+		switch test := c.Args[1].(*sql.Lambda).Body.(type) {
+		case *sql.Binary:
+			return tableCall(c.Pos, "quantified."+c.Name, stringNode(test.Op), test.L, c.Args[0])
+		case *sql.Like:
+			op := test.Op
+			if test.Not {
+				op = "not " + op
+			}
+			return tableCall(c.Pos, "quantified."+c.Name, stringNode(op), test.X, c.Args[0])
+		}
+	}
+	return nil
+}
+
+// engineFunction passes on a name that PostgreSQL does not have. The binder converts the arguments of scalars.
+func engineFunction(c *sql.Call) sql.Expr {
+	keepsType := slices.Contains([]string{"min_by", "max_by", "any_value", "collect_list", "collect_set"}, c.Name)
+	if keepsType || !agg.Exists(c.Name) && c.Name != "window" && c.Name != "session_window" {
+		return c
+	}
+	for i, arg := range c.Args {
+		switch arg.(type) {
+		case *sql.Call, *sql.Binary:
+			c.Args[i] = tableCall(c.Pos, "type.native", arg)
+		}
+	}
+	return c
+}
+
+// finish rewrites what depends on the clause around it.
+func finish(q *sql.Query) {
+	seen, names := map[sql.Node]bool{}, map[string]bool{}
+	var functions []*sql.TableFunc
+	generators := map[*sql.Call]bool{} // in FROM
+	sql.Walk(q, func(n sql.Node) bool {
+		if seen[n] {
+			return false
+		}
+		seen[n] = true
+		switch n := n.(type) {
+		case *sql.Query:
+			n.Limit, n.Offset = rowCount(n.Limit, math.MaxInt32), rowCount(n.Offset, 0)
+			gapfillRanges(n)
+		case *sql.Select:
+			n.Where, n.Having = condition(n.Where), condition(n.Having)
+			gapfillRanges(&sql.Query{Body: n})
+			for _, w := range n.Windows {
+				frameOffsets(w.Spec)
+			}
+		case *sql.Between: // BETWEEN $1 AND $1 + … needs the type of $1 before the upper bound is bound
+			if _, column := n.X.(*sql.Ident); column && isParameter(n.Lo) {
+				n.Lo = tableCall(n.Pos, "type.unified", n.Lo, n.X)
+			}
+		case *sql.Ident:
+			names[strings.Join(n.Parts, ".")] = true
+		case *sql.TableFunc:
+			functions, generators[n.Call] = append(functions, n), true
+		case *sql.Call:
+			frameOffsets(n.Over)
+			if setFunction(n) != "" && !generators[n] {
+				n.Name = analyze.SetOf
+			}
+		}
+		return true
+	})
+	for _, f := range functions {
+		// The column of json_array_elements(x) AS e is called both e and value. It gets the name that the query uses.
+		unnamed := slices.Equal(f.Alias.Columns, []string{f.Alias.Name})
+		if strings.Contains(setFunction(f.Call), "_array_elements") && unnamed && !names[f.Alias.Name] {
+			f.Alias.Columns = []string{"value"}
+		}
+	}
+}
+
+// isParameter reports a parameter that has no value, or NULL.
+func isParameter(e sql.Expr) bool {
+	c, ok := e.(*sql.Call)
+	return ok && c.Name == prefix+"type.parameter"
+}
+
+// condition types the parameters that are conjuncts of a clause, which the analyser binds one by one.
+func condition(e sql.Expr) sql.Expr {
+	if and, ok := e.(*sql.Binary); ok && and.Op == "and" {
+		and.L, and.R = condition(and.L), condition(and.R)
+	} else if isParameter(e) {
+		return castCall(e, "bool")
+	}
+	return e
+}
+
+// setFunction returns the name of the set-returning function that rewriteCall has turned into c, or "".
+func setFunction(c *sql.Call) string {
+	if len(c.Args) != 1 || c.Name != "explode" && c.Name != "inline" {
+		return ""
+	}
+	if rows, ok := c.Args[0].(*sql.Call); ok && rows.Name == prefix+"array.rows" {
+		return rows.Args[0].(*sql.Call).Name
+	}
+	return ""
+}
+
+// rowCount turns a LIMIT or OFFSET, which is an int8 or NULL, into the INT that the engine takes.
+func rowCount(e sql.Expr, ifNull int) sql.Expr {
+	if l, ok := e.(*sql.Literal); e == nil || ok && l.Kind == sql.LitInt {
+		return e
+	}
+	return tableCall(e.Position(), "type.count", e, stringNode(strconv.Itoa(ifNull)))
+}
+
+func frameOffsets(w *sql.WindowSpec) {
+	if w == nil || w.Frame == nil || w.Frame.Rows {
+		return
+	}
+	for _, bound := range []*sql.Bound{&w.Frame.Start, &w.Frame.End} {
+		if bound.Offset != nil {
+			bound.Offset = tableCall(w.Pos, "type.offset", bound.Offset)
+		}
+	}
+}

@@ -1,0 +1,174 @@
+package pgwire
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"signalbox/core/pgwire/internal/dialect"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/sql"
+)
+
+// statement is a text of a client, perhaps with parameters.
+type statement struct {
+	sql.PostgresStatement
+	params []uint32 // their types
+	query  string   // what the engine answers: all of a SELECT, a part of DECLARE or COPY; "" = nothing
+	cursor *declaration
+	copy   *copyFormat
+}
+
+func newStatement(text sql.PostgresStatement) (s *statement, err error) {
+	s = &statement{PostgresStatement: text}
+	switch text.Words[0] {
+	case "select", "with", "values", "table", "(":
+		s.query = text.Text
+	case "declare":
+		err = s.parseDeclare()
+	case "copy":
+		err = s.parseCopy()
+	}
+	return s, err
+}
+
+// is reports whether word i is a keyword or sign, and not a string or quoted name with that content.
+func (s *statement) is(i int, word string) bool {
+	return i < len(s.Words) && s.Words[i] == word && s.Text[s.Offsets[i]]|0x20 == word[0]|0x20
+}
+
+// find returns the first word from i on that is a keyword outside parentheses, or -1.
+func (s *statement) find(i int, keywords ...string) int {
+	for depth := 0; i < len(s.Words); i++ {
+		switch {
+		case s.is(i, "("):
+			depth++
+		case s.is(i, ")"):
+			depth--
+		case depth == 0 && slices.ContainsFunc(keywords, func(k string) bool { return s.is(i, k) }):
+			return i
+		}
+	}
+	return -1
+}
+
+var errAborted = refusal("25P02", "current transaction is aborted, commands ignored until end of transaction block")
+
+// open runs a statement. The rows of a query are computed now and sent later.
+func (x *session) open(s *statement, values []*string, formats []int16) (p *portal, err error) {
+	switch err = x.admitted(); {
+	case err != nil:
+	case len(s.Words) == 0:
+		p = &portal{empty: true}
+	case s.query == "":
+		p, err = x.command(s.PostgresStatement)
+	case x.status == failed:
+		err = errAborted
+	case s.cursor != nil:
+		p, err = x.declare(s, values)
+	default:
+		p, err = x.query(s, values)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if s.copy != nil {
+		p.tag, p.copy, p.formats = "COPY", s.copy, []int16{s.copy.code()}
+	} else if formats != nil {
+		p.formats = formats
+	}
+	return p, nil
+}
+
+func (x *session) query(s *statement, values []*string) (*portal, error) {
+	d := x.dialect(s.params, values)
+	p, err := x.ask("SELECT", x.forEngine(d), s.query)
+	if err != nil {
+		return nil, err
+	}
+	if len(d.Types) > len(values) {
+		err = refusal("42P02", "there is no parameter $%d", len(d.Types))
+	}
+	for _, c := range d.Changes {
+		if err == nil {
+			err = x.settings.change(c.Name, c.Value, c.Local)
+		}
+	}
+	if err != nil {
+		p.close()
+		return nil, err
+	}
+	x.report()
+	return p, nil
+}
+
+// ask runs a query. Its result holds no query slot, only memory of the pool.
+func (x *session) ask(tag string, d engine.Dialect, text string) (*portal, error) {
+	ctx, done := x.begins()
+	defer done()
+	a, err := x.server.opts.Ask(ctx, d, text)
+	if err != nil {
+		return nil, err
+	}
+	p := newPortal(tag, a.Rows)
+	p.result.answer = a
+	if err := a.Keep(len(x.portals)+len(x.cursors) == 0, func() { go p.result.evict(x.conn) }); err != nil {
+		p.close()
+		return nil, err
+	}
+	return p, nil
+}
+
+// plan checks a query without running it. It ends as a query does: by timeout, cancellation or a lost client.
+func (x *session) plan(d *dialect.Statement, text string) (*column.Schema, error) {
+	ctx, done := x.begins()
+	defer done()
+	if limit := x.server.opts.Timeout; limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, limit, refusal("57014", "planning took longer than %s (query_timeout)", limit))
+		defer cancel()
+	}
+	e := x.forEngine(d)
+	e.Interrupt = func() error { return context.Cause(ctx) }
+	return x.server.opts.Describe(e, text)
+}
+
+// columns says what a statement will answer; nil = no rows.
+func (x *session) columns(s *statement) (*column.Schema, error) {
+	if len(s.Words) == 0 || s.cursor != nil || s.copy != nil {
+		return nil, nil
+	}
+	if s.query != "" {
+		return x.plan(x.dialect(s.params, nil), s.query)
+	}
+	switch s.Words[0] {
+	case "fetch":
+		if c := x.cursors[s.Words[len(s.Words)-1]]; c != nil {
+			return c.result.schema, nil
+		}
+	case "show", "explain":
+		p, err := x.command(s.PostgresStatement)
+		if err != nil {
+			return nil, err
+		}
+		defer p.close()
+		return p.result.schema, nil
+	}
+	return nil, nil
+}
+
+func (x *session) dialect(params []uint32, values []*string) *dialect.Statement {
+	// Asked once: after a catalog change a query is planned again under the lock that Tables takes.
+	tables := sync.OnceValue(x.server.opts.Tables)
+	return &dialect.Statement{
+		Zone: x.settings.zone, User: x.settings.user, Database: x.settings.database, Settings: x.settings.values,
+		Version:   "PostgreSQL " + serverVersion + " (Signalbox " + x.server.opts.Version + ")",
+		ProcessID: x.id, Types: parameterTypes(params), Values: values,
+		Objects: func(kind string) []dialect.Object { return x.objects(kind, tables) },
+	}
+}
+
+func (x *session) forEngine(d *dialect.Statement) engine.Dialect {
+	return engine.Dialect{Parse: d.Parse, Semantics: d.Semantics, Tables: x.catalog()}
+}

@@ -1,0 +1,137 @@
+package sql
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// intervalUnits lists the spellings of each unit, the standard one first, and its size.
+var intervalUnits = []struct {
+	names                string
+	months, days, micros float64
+}{
+	{" microsecond microseconds us usec usecs ", 0, 0, 1},
+	{" millisecond milliseconds ms msec msecs ", 0, 0, 1e3},
+	{" second seconds s sec secs ", 0, 0, microsPerSecond},
+	{" minute minutes m min mins ", 0, 0, microsPerMinute},
+	{" hour hours h hr hrs ", 0, 0, microsPerHour},
+	{" day days d ", 0, 1, 0},
+	{" week weeks w ", 0, 7, 0},
+	{" month months mon mons ", 1, 0, 0},
+	{" year years y yr yrs ", 12, 0, 0},
+	{" decade decades ", 120, 0, 0},
+	{" century centuries ", 1200, 0, 0},
+	{" millennium millennia ", 12000, 0, 0},
+}
+
+// PostgresUnit returns the standard spelling of a lower-case unit of time: "minute" for "mins". Other words stay as they are.
+func PostgresUnit(word string) string {
+	for _, u := range intervalUnits {
+		if strings.Contains(u.names, " "+word+" ") && !strings.Contains(word, " ") {
+			name, _, _ := strings.Cut(u.names[1:], " ")
+			return name
+		}
+	}
+	return word
+}
+
+var (
+	// intervalPart is a sign with a clock time, or with a number and its unit.
+	intervalPart = regexp.MustCompile(`^([+-]?)\s*(?:(\d+):([0-5]?\d)(?::([0-5]?\d(?:\.\d*)?))?|(\d+\.?\d*|\.\d+)\s*([a-z]*))[\s,]*`)
+	isoInterval  = regexp.MustCompile(`^p((?:-?[\d.]+[ymwd])*)(?:t((?:-?[\d.]+[hms])+))?$`)
+	clockAhead   = regexp.MustCompile(`^[+-]?\d+:`)
+)
+
+// PostgresInterval reads '1 day 02:00:00', '5m', '1 month - 1 day', '1 hour ago' and 'P1DT2H'.
+func PostgresInterval(text string) (months, days, micros int64, err error) {
+	rest, ago := strings.CutSuffix(strings.TrimLeft(strings.TrimSpace(lower(text)), "@ "), " ago")
+	if m := isoInterval.FindStringSubmatch(rest); m != nil {
+		rest = strings.ReplaceAll(m[1], "m", "mon") + m[2]
+	}
+	var sum intervalSum
+	for ok := false; !ok || rest != ""; {
+		if rest, ok = sum.read(rest); !ok {
+			return 0, 0, 0, fmt.Errorf("invalid input syntax for type interval: '%s'", clip(text))
+		}
+	}
+	if !(math.Abs(sum.months) <= math.MaxInt32 && math.Abs(sum.days)*microsPerDay+math.Abs(sum.micros) < 1<<62) {
+		return 0, 0, 0, fmt.Errorf("the interval '%s' is too long", clip(text))
+	}
+	sign := int64(1)
+	if ago {
+		sign = -1
+	}
+	return sign * int64(sum.months), sign * int64(sum.days), sign * int64(math.RoundToEven(sum.micros)), nil
+}
+
+type intervalSum struct {
+	months, days, micros float64
+	seen                 uint // a bit for each unit
+}
+
+// read adds the first part of a text.
+func (s *intervalSum) read(text string) (rest string, ok bool) {
+	m := intervalPart.FindStringSubmatch(text)
+	if m == nil {
+		return "", false
+	}
+	number := func(digits string) float64 {
+		v, _ := strconv.ParseFloat(m[1]+digits, 64) // 0 if absent
+		return v
+	}
+	switch rest = text[len(m[0]):]; {
+	case m[2] != "":
+		return rest, s.add(number(m[2]), "h") && s.add(number(m[3]), "m") && s.add(number(m[4]), "s")
+	case m[6] == "" && rest != "":
+		return rest, clockAhead.MatchString(rest) && s.add(number(m[5]), "d")
+	}
+	return rest, s.add(number(m[5]), cmp.Or(m[6], "s"))
+}
+
+// add refuses an unknown or repeated unit. A fraction of a year becomes whole months; other fractions spill downwards.
+func (s *intervalSum) add(v float64, unit string) bool {
+	for i, u := range intervalUnits {
+		if !strings.Contains(u.names, " "+unit+" ") || s.seen&(1<<i) != 0 {
+			continue
+		}
+		months, monthFraction := math.Modf(v * u.months)
+		if u.months > 1 {
+			months, monthFraction = math.RoundToEven(v*u.months), 0
+		}
+		days, dayFraction := math.Modf(float64(v*u.days) + float64(monthFraction*30))
+		s.months, s.days, s.seen = s.months+months, s.days+days, s.seen|1<<i
+		s.micros += float64(v*u.micros) + float64(dayFraction*microsPerDay)
+		return true
+	}
+	return false
+}
+
+var (
+	arrayElement = regexp.MustCompile(`(?s)^\s*(?:"((?:\\.|[^"\\])*)"|((?:\\.|[^"\\{},])+?))\s*(,|$)`)
+	arrayEscape  = regexp.MustCompile(`(?s)\\(.)`)
+)
+
+// PostgresArray reads a one-dimensional array such as {a,"b c",NULL}. A nil element is NULL.
+func PostgresArray(text string) (elements []*string, ok bool) {
+	text = strings.TrimSpace(text)
+	if len(text) < 2 || text[0] != '{' || text[len(text)-1] != '}' {
+		return nil, false
+	}
+	rest := strings.TrimSpace(text[1 : len(text)-1])
+	for more := rest != ""; more; {
+		m := arrayElement.FindStringSubmatch(rest)
+		if m == nil {
+			return nil, false
+		}
+		var element *string
+		if !strings.EqualFold(m[2], "NULL") {
+			element = new(arrayEscape.ReplaceAllString(m[1]+m[2], "$1"))
+		}
+		elements, rest, more = append(elements, element), rest[len(m[0]):], m[3] == ","
+	}
+	return elements, true
+}
