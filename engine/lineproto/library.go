@@ -102,6 +102,12 @@ func (l *library) each(e *entry, yield func(err error)) {
 			l.tooLong(e, yield)
 			return
 		}
+		if err != nil && l.spansLines() { // an unclosed quote must not swallow the lines after it
+			l.dec = nil
+			yield(err)
+			l.win.skipLine()
+			return
+		}
 		yield(err)
 		if err == nil && !l.drain {
 			l.advance()
@@ -115,6 +121,10 @@ func (l *library) each(e *entry, yield func(err error)) {
 	}
 	l.dec = nil // it has seen the end of its input
 	l.advance()
+}
+
+func (l *library) spansLines() bool {
+	return bytes.IndexByte(l.win.buf[l.win.pos:l.win.pos+max(l.given-1, 0)], '\n') >= 0
 }
 
 // tooLong refuses the first physical line and continues behind it.
