@@ -26,6 +26,7 @@ type Mapping struct {
 	Separator string   `yaml:"separator" help:"csv, pairs: what stands between the values; empty = , of csv, & of pairs"`
 	Values    int      `yaml:"values" help:"csv: how many values a line has (under a line of names: as many as these); bytes: how many bytes a message has. One with more or fewer is refused, because nobody knows which are missing; 0 = any number"`
 	Encoding  string   `yaml:"encoding" help:"gzip, zlib or deflate; empty = plain, and gzip and zlib are known by their first bytes"`
+	Bytes     string   `yaml:"bytes" json:",omitempty" help:"protobuf, cbor, msgpack, sparkplug: hex writes every bytes field in hexadecimal. Empty = only fields read with hex() and values that are not text"`
 	MaxBytes  int      `yaml:"max_bytes" default:"65536" help:"a longer payload is rejected as oversized, also one that is longer when it is unpacked"`
 	Retained  string   `yaml:"retained" help:"messages that the broker kept for new subscribers. skip or keep; empty = keep those that say their time"`
 	Unit      string   `yaml:"unit" help:"line_protocol: unit of the timestamps, s, ms, us or ns. Not needed, see time.unit"`
@@ -105,6 +106,7 @@ type mapping struct {
 	schema  *column.Schema // nil = line protocol
 	packed  string         // cbor, msgpack, xml, senml, nmea, protobuf or sparkplug: Format is json then. Of bytes it is text
 	message *protobuf.Message
+	hex     packed.HexFields
 	empty   []byte      // what an empty message says, nil = nothing
 	joined  bool        // another mapping gets the same messages
 	turns   [][]int     // of the first one of a topic: the places of those without fallback, then of those with it for each format
@@ -187,7 +189,10 @@ func prepare(m *Mapping) (*mapping, error) {
 	err = errors.Join(err, out.unfold())
 	m = &out.Mapping
 	err = errors.Join(err, oneOf("format", m.Format, "line_protocol", "json", "csv", "pairs", "text", "bytes", "cbor", "msgpack", "xml", "senml", "nmea", "protobuf", "sparkplug", ""), oneOf("encoding", m.Encoding, "gzip", "zlib", "deflate", ""),
-		oneOf("retained", m.Retained, "skip", "keep", ""))
+		oneOf("retained", m.Retained, "skip", "keep", ""), oneOf("bytes", m.Bytes, "hex", ""))
+	if m.Bytes == "hex" {
+		out.alwaysHex(packed.AllFields)
+	}
 	out.Separator = cmp.Or(m.Separator, separators[m.Format])
 	switch {
 	case err != nil:
@@ -352,6 +357,7 @@ func (m *mapping) path(text string) (*path, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.declareBinary(first)
 	all := slices.Clone(first.pieces)
 	for p := first; p != nil; p = p.or {
 		all = append(all, p)

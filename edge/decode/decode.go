@@ -69,6 +69,9 @@ type Message struct {
 	Headers map[string]string // of a Kafka or RabbitMQ record
 	// Fetched is when the agent got the message, in ns. It is set if Received comes from the producer's clock.
 	Fetched int64
+	// KeepEmpty says that an empty payload can be a value. In MQTT it clears a retained message instead.
+	KeepEmpty bool
+	Invalid   error // why the source could not read the payload; the message is rejected
 }
 
 // Decoder collects readings of many messages. Not safe for concurrent use.
@@ -93,6 +96,7 @@ type Decoder struct {
 	msg      Message  // being decoded
 	none     *refusal // of a mapping that found nothing: another one of the topic may
 	look     func()   // takes each document instead of making rows of it, see Look
+	outcome  Outcome
 	readings int
 	rejected int
 }
@@ -114,7 +118,10 @@ func New(mappings []Mapping) (*Decoder, error) {
 		}
 		d.maps = append(d.maps, m)
 		if m.packed == "sparkplug" && d.host == nil {
-			d.host = &sparkplug.Host{}
+			d.host = &sparkplug.Host{Hex: map[string]bool{}}
+		}
+		if m.packed == "sparkplug" {
+			maps.Copy(d.host.Hex, m.hex)
 		}
 		if len(m.Nodes) > 0 {
 			d.host.Know(m.Nodes)
@@ -171,10 +178,10 @@ func (d *Decoder) MaxBytes() (n int) {
 // Decode takes a message. It returns how many readings and how many rejected rows it became.
 func (d *Decoder) Decode(m Message) (readings, rejected int) {
 	before, refused := d.readings, d.rejected
-	if d.report.topic, d.report.payload = m.Topic, m.Payload; d.host != nil && sparkplug.Speaks(m.Topic, m.Payload) {
-		d.sparkplug(m)
-	} else {
-		d.message(m)
+	d.report.topic, d.report.payload, d.outcome = m.Topic, m.Payload, Outcome{}
+	if err := d.dispatch(m); err != nil {
+		d.abandon()
+		d.Refuse(m, Malformed, err.Error())
 	}
 	return d.readings - before, d.rejected - refused
 }
@@ -203,6 +210,9 @@ func (d *Decoder) decode(i int, m *mapping, payload []byte) {
 	}
 	d.clocks.exact = false
 	payload, bad := m.unpack(payload)
+	if m.Format == "json" && m.packed == "" && bad == nil {
+		payload, bad = unframeJSON(payload)
+	}
 	if m.packed == "" && bad == nil {
 		if payload = trim(payload); len(payload) == 0 {
 			payload = m.empty
@@ -211,7 +221,7 @@ func (d *Decoder) decode(i int, m *mapping, payload []byte) {
 	switch {
 	case bad != nil:
 		d.reject(m.Stream, bad.why, bad.detail, payload)
-	case len(payload) == 0:
+	case len(payload) == 0 && (m.message == nil || !d.msg.KeepEmpty): // Protobuf writes nothing when all fields are 0
 		d.reject(m.Stream, Cleared, "the payload is empty: so the broker forgets a message that it kept", payload)
 	case m.schema == nil:
 		d.lineProtocol(m, payload)
@@ -224,6 +234,7 @@ func (d *Decoder) decode(i int, m *mapping, payload []byte) {
 		if m.at != nil && m.Time.Clock != "keep" {
 			d.setRight(d.sender(m), m.Stream, b.Cols[0], m.deviceOf(b), from)
 		}
+		d.outcome.noteTimes(b.Cols[0].I64[from:])
 	}
 }
 
@@ -239,7 +250,9 @@ func (d *Decoder) reject(stream string, why Reason, detail string, payload []byt
 	if _, known := d.refused[why]; !known && len(d.refused) >= maxReasons {
 		why = Malformed
 	}
-	d.refused[why]++
+	if d.refused[why]++; d.outcome.Reason == "" {
+		d.outcome.Reason, d.outcome.Detail = why, detail
+	}
 	d.report.refusal(stream, why, d.msg.Topic, detail, payload)
 	if d.rejects == nil {
 		d.rejects = column.NewBatch(&column.Schema{Name: RejectedStream, Fields: rejectedFields}, 8)

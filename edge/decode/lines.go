@@ -33,7 +33,7 @@ func (d *Decoder) lineProtocol(m *mapping, payload []byte) {
 	good := payload
 	if !utf8.Valid(payload) {
 		good = nil
-		for line := range bytes.Lines(payload) {
+		for line := range lineproto.Lines(payload) {
 			if utf8.Valid(line) {
 				good = append(good, line...)
 			} else {
@@ -54,11 +54,12 @@ func (d *Decoder) lineProtocol(m *mapping, payload []byte) {
 // appendLines decodes lines and puts their times right.
 func (d *Decoder) appendLines(text []byte) (rows int) {
 	rows = d.lines.Append(text, d.msg.Received)
-	if d.mapping.Time.Clock != "keep" {
-		d.lines.Appended(func(stream string, times, names *column.Column, from int) {
+	d.lines.Appended(func(stream string, times, names *column.Column, from int) {
+		if d.mapping.Time.Clock != "keep" {
 			d.setRight(d.msg.Topic, stream, times, names, from)
-		})
-	}
+		}
+		d.outcome.noteTimes(times.I64[from:])
+	})
 	return rows
 }
 
@@ -71,7 +72,7 @@ func (d *Decoder) tagged(m *mapping, payload []byte) (out []byte) {
 			tags = append(tags, escapeTag.Replace(value)...)
 		}
 	}
-	for line := range bytes.Lines(payload) {
+	for line := range lineproto.Lines(payload) {
 		end := 0
 		for end < len(line) && line[end] != ',' && line[end] != ' ' && line[end] != '\n' {
 			if line[end] == '\\' {
@@ -79,7 +80,7 @@ func (d *Decoder) tagged(m *mapping, payload []byte) (out []byte) {
 			}
 			end++
 		}
-		if end = min(end, len(line)); end == 0 || line[0] == '#' || line[end-1] == '\r' || line[end:][0] == '\n' {
+		if end == 0 || end >= len(line) || line[0] == '#' || line[end-1] == '\r' || line[end] == '\n' {
 			out = append(out, line...)
 			continue
 		}
@@ -97,8 +98,9 @@ func (d *Decoder) refusedLine(e *lineproto.LineError) {
 	}
 	b := brokenLine{text: d.payload[e.Offset:], err: *e}
 	b.err.Detail = fmt.Sprintf("line %d, byte %d: %s", e.Line, e.Offset, e.Detail)
-	if i := bytes.IndexByte(b.text, '\n'); i >= 0 {
-		b.text = b.text[:i]
+	for line := range lineproto.Lines(b.text) {
+		b.text = bytes.TrimSuffix(line, []byte("\n"))
+		break
 	}
 	d.broken = append(d.broken, b)
 }

@@ -101,13 +101,13 @@ func (m *mapping) toJSON(payload []byte) ([]byte, error) {
 	}
 	read := packed.Formats[m.packed]
 	if m.message != nil {
-		read = func(b []byte) (any, error) { return m.message.Decode(b, false) }
+		read = m.fromProtobuf
 	}
 	v, err := read(payload)
 	if err != nil {
 		return nil, err
 	}
-	return packed.JSON(v)
+	return m.hex.JSON(v)
 }
 
 // rows decodes the rows of a document.

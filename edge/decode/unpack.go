@@ -37,7 +37,7 @@ func (m *mapping) unpack(payload []byte) ([]byte, *refusal) {
 			return text, nil
 		}
 	}
-	if err != nil {
+	if err != nil && (m.Encoding != "" || m.packed == "") { // a binary format may begin like a compressed one
 		return payload, &refusal{Malformed, fmt.Sprintf("not %s, or cut off: %v", encoding, err)}
 	}
 	return payload, nil

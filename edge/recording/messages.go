@@ -38,6 +38,7 @@ type Message struct {
 // ForDecoder returns the message as an agent would pass it to its decoder.
 func (m *Message) ForDecoder() decode.Message {
 	out := decode.Message{Topic: m.Topic, Payload: m.Payload, Retained: m.Retained, Key: m.Key, Headers: m.Headers}
+	out.KeepEmpty = !m.Sent.IsZero() // MQTT has no timestamps
 	switch {
 	case m.At.IsZero():
 		out.Unsure = true

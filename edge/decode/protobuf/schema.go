@@ -28,6 +28,7 @@ type Schema struct {
 	enums    map[string]map[int64]string // names of the values
 	read     map[string]bool             // files
 	roots    []string                    // messages of the first file, in its order
+	imports  map[string]string           // the text of files by name; nil = they are read from disk
 }
 
 // Message is a type of messages.
@@ -35,6 +36,7 @@ type Message struct {
 	Name   string // with its package
 	fields map[protowire.Number]*field
 	order  []*field
+	nested []*Message // declared inside it, in that order
 }
 
 type field struct {
@@ -82,8 +84,13 @@ func Open(path string) (*Schema, error) {
 }
 
 // Parse reads the text of a .proto file that imports nothing.
-func Parse(text string) (*Schema, error) {
+func Parse(text string) (*Schema, error) { return ParseWith(text, nil) }
+
+// ParseWith reads the text of a .proto file and takes its imports from a map, by name. An import that is not in the
+// map is an error only if a field needs one of its types.
+func ParseWith(text string, imports map[string]string) (*Schema, error) {
 	s := newSchema()
+	s.imports = imports
 	if err := s.file("", []byte(text), true); err != nil {
 		return nil, err
 	}
@@ -134,6 +141,13 @@ func (s *Schema) imported(by, name string) error {
 	if strings.HasPrefix(name, "google/protobuf/") {
 		return nil
 	}
+	if s.imports != nil {
+		if s.read[name] {
+			return nil
+		}
+		s.read[name] = true
+		return s.file(name, []byte(s.imports[name]), false)
+	}
 	for folder := filepath.Dir(by); ; folder = filepath.Dir(folder) {
 		path := filepath.Join(folder, filepath.FromSlash(name))
 		text, err := os.ReadFile(path)
@@ -171,6 +185,7 @@ func (s *Schema) message(elements []proto.Visitee, name string, third bool) {
 		case *proto.Message:
 			if !e.IsExtend {
 				s.message(e.Elements, name+"."+e.Name, third)
+				m.nested = append(m.nested, s.messages[name+"."+e.Name])
 			}
 		case *proto.Enum:
 			s.enum(e, name+".")
@@ -258,6 +273,18 @@ func (s *Schema) Find(name string) (*Message, error) {
 		names = append(names, m.Name)
 	}
 	return nil, fmt.Errorf("message is %q: say which one it is, of %s", name, strings.Join(names, ", "))
+}
+
+// At returns a message of a .proto file by position: [1 0] is the first one inside the second one.
+func (s *Schema) At(indexes []int) (m *Message, err error) {
+	list := s.Roots()
+	for _, i := range indexes {
+		if i >= len(list) {
+			return nil, fmt.Errorf("the schema has no message at %v", indexes)
+		}
+		m, list = list[i], list[i].nested
+	}
+	return m, nil
 }
 
 // Roots are the messages of the file itself, without those inside them.

@@ -51,14 +51,13 @@ type payload struct {
 }
 
 type metric struct {
-	name   string
-	unit   string
-	alias  *uint64
-	kind   uint32 // datatype, 0 = not said
-	time   uint64 // ms
-	past   bool   // it was stored while the node had no connection
-	value  any    // as it is on the wire, nil = null
-	number bool   // value is a number whose meaning depends on kind
+	name  string
+	unit  string
+	alias *uint64
+	kind  uint32 // datatype, 0 = not said
+	time  uint64 // ms
+	past  bool   // it was stored while the node had no connection
+	value any    // as it is on the wire, nil = null; []metric for a template
 }
 
 type fields = map[string]any
@@ -113,7 +112,7 @@ func metricOf(f fields) (m metric) {
 	}
 	m.unit, _ = property(f, "engUnit")["string_value"].(string)
 	if f["is_null"] != true && !bad(property(f, "quality")) {
-		m.value, m.number = valueOf(f)
+		m.value = valueOf(f)
 	}
 	return m
 }
@@ -133,35 +132,24 @@ func property(metric fields, name string) fields {
 
 // bad reports the quality of a value that the sender itself does not trust: 0 (bad) or 500 (stale).
 func bad(quality fields) bool {
-	v, number := valueOf(quality)
-	return number && (v == uint64(0) || v == uint64(500))
+	v := valueOf(quality)
+	return v == uint64(0) || v == uint64(500)
 }
 
 // valueOf is the value of a metric or of a cell of a table.
-func valueOf(f fields) (value any, number bool) {
-	for _, name := range []string{"int_value", "long_value"} {
+func valueOf(f fields) any {
+	for _, name := range []string{"int_value", "long_value", "float_value", "double_value", "boolean_value", "string_value", "bytes_value"} {
 		if v, ok := f[name]; ok {
-			return v, true
-		}
-	}
-	for _, name := range []string{"float_value", "double_value", "boolean_value", "string_value", "bytes_value"} {
-		if v, ok := f[name]; ok {
-			return v, false
+			return v
 		}
 	}
 	if t, ok := f["template_value"].(fields); ok && t["is_definition"] != true {
-		out := fields{}
-		for _, m := range metricsOf(t["metrics"]) {
-			if v, ok := m.typed(m.kind); ok && v != nil {
-				out[m.name] = v
-			}
-		}
-		return out, false
+		return metricsOf(t["metrics"])
 	}
 	if t, ok := f["dataset_value"].(fields); ok {
-		return table(t), false
+		return table(t)
 	}
-	return nil, false
+	return nil
 }
 
 // table makes an object of each row of a data set.
@@ -174,45 +162,19 @@ func table(t fields) []any {
 		row := fields{}
 		cells, _ := r.(fields)["elements"].([]any)
 		for i, c := range cells[:min(len(cells), len(columns), len(types))] {
-			var m metric
-			m.value, m.number = valueOf(c.(fields))
-			row[columns[i].(string)], _ = m.typed(uint32(types[i].(uint64)))
+			m := metric{kind: uint32(types[i].(uint64)), value: valueOf(c.(fields))}
+			row[columns[i].(string)], _ = m.typed("", nil)
 		}
 		out = append(out, row)
 	}
 	return out
 }
 
-// typed is the value as its type wants it; ok = false when the type is not known and matters.
-func (m *metric) typed(kind uint32) (v any, ok bool) {
-	if !m.number {
-		return m.value, true
-	}
-	n := m.value.(uint64)
-	switch kind {
-	case 0:
-		return nil, false
-	case 1:
-		return int8(n), true
-	case 2:
-		return int16(n), true
-	case 3:
-		return int32(n), true
-	case 4:
-		return int64(n), true
-	case 11:
-		return n != 0, true
-	case 13:
-		return time.UnixMilli(int64(n)).UTC().Format(time.RFC3339Nano), true
-	}
-	return n, true
-}
-
 // session is the number by which a death and a birth of a node belong together, nil = there is none.
 func (p *payload) session() any {
 	for _, m := range p.metrics {
-		if m.name == "bdSeq" {
-			return m.value
+		if n, ok := m.value.(uint64); ok && m.name == "bdSeq" {
+			return n
 		}
 	}
 	return nil
@@ -260,16 +222,13 @@ func (n *node) rows(t topic, p *payload, received int64) (rows []fields, unknown
 	var names []string
 	for i := range p.metrics {
 		m := &p.metrics[i]
-		name, kind := m.name, m.kind
+		name := m.name
 		if name == "" && m.alias != nil {
 			if known := n.devices[t.device][*m.alias]; known != nil {
-				name, kind = known.name, known.kind
+				name, m.kind = known.name, known.kind
 			}
 		}
-		if kind == 0 {
-			kind = n.named[t.device][name]
-		}
-		value, ok := m.typed(kind)
+		value, ok := m.typed(name, n.named[t.device])
 		if name == "" || !ok {
 			unknown = true
 			continue

@@ -47,6 +47,8 @@ var ErrNoBirth = errors.New("its birth has not been heard yet: the node was aske
 
 // Host is what a host application knows of the edge nodes. Its zero value knows none. Not safe for concurrent use.
 type Host struct {
+	Hex packed.HexFields // metrics whose bytes are always written in hexadecimal
+
 	nodes    map[string]*node
 	requests []Message
 	changes  int
@@ -166,7 +168,7 @@ func (h *Host) Read(topic string, payload []byte, received int64) ([]Message, er
 		for i, r := range rows {
 			list[i] = r
 		}
-		text, err := packed.JSON(list)
+		text, err := h.Hex.JSON(list)
 		if err != nil {
 			return nil, err
 		}
@@ -217,7 +219,7 @@ func (n *node) follow(t topic, p *payload) {
 		if n.size++; n.size > maxMetrics {
 			break
 		}
-		types[m.name] = m.kind
+		n.learnTypes(types, m.name, &m)
 		if m.alias != nil {
 			aliases[*m.alias] = &metric{name: m.name, kind: m.kind}
 		}

@@ -1,0 +1,68 @@
+package decode
+
+import (
+	"cmp"
+	"slices"
+
+	"signalbox/edge/decode/packed"
+	"signalbox/edge/internal/framing"
+)
+
+// Declared returns the format and the max_bytes of the mappings of a topic; format is "" if there is none. A
+// compressed payload has the format "bytes". Any goroutine may call it.
+func (d *Decoder) Declared(topic string) (format string, maxBytes int) {
+	first := d.mappingOf(topic)
+	if first == nil {
+		return "", 0
+	}
+	maxBytes = first.MaxBytes
+	for _, i := range slices.Concat(first.turns...) {
+		maxBytes = min(maxBytes, d.maps[i].MaxBytes)
+	}
+	if first.Encoding != "" {
+		return "bytes", maxBytes
+	}
+	return cmp.Or(first.packed, first.Format, "line_protocol"), maxBytes
+}
+
+// declareBinary notes the field that a path reads with hex().
+func (m *mapping) declareBinary(p *path) {
+	if p.bytes == nil || p.bytes.coding != "hex" || p.part != nil || p.pieces != nil {
+		return
+	}
+	for ; p != nil; p = p.or {
+		name := packed.AllFields
+		for _, st := range p.steps {
+			if st.kind == stepKey {
+				name = st.key
+			}
+		}
+		m.alwaysHex(name)
+	}
+}
+
+func (m *mapping) alwaysHex(field string) {
+	if m.hex == nil {
+		m.hex = packed.HexFields{}
+	}
+	m.hex[field] = true
+}
+
+// unframeJSON removes a schema-registry prefix.
+func unframeJSON(payload []byte) ([]byte, *refusal) {
+	_, text, framed := framing.CutSchemaID(payload)
+	if framed && packed.Binary(trim(text)) {
+		return payload, &refusal{Malformed, "not JSON: if this is Avro or Protobuf from a schema registry, set registry in the source"}
+	}
+	return text, nil
+}
+
+// fromProtobuf decodes a message, with or without a schema-registry prefix.
+func (m *mapping) fromProtobuf(payload []byte) (v any, err error) {
+	if _, rest, framed := framing.CutSchemaID(payload); framed {
+		if _, payload, err = framing.CutIndexes(rest); err != nil {
+			return nil, err
+		}
+	}
+	return m.message.Decode(payload, false)
+}

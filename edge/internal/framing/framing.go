@@ -1,0 +1,36 @@
+// Package framing reads the prefix that schema-registry serializers put before a payload. It knows no registry.
+package framing
+
+import (
+	"encoding/binary"
+	"errors"
+)
+
+// CutSchemaID removes the zero byte and the four-byte schema ID. Neither JSON nor Protobuf can begin with a zero byte.
+func CutSchemaID(payload []byte) (id uint32, rest []byte, found bool) {
+	if len(payload) < 5 || payload[0] != 0 {
+		return 0, payload, false
+	}
+	return binary.BigEndian.Uint32(payload[1:]), payload[5:], true
+}
+
+var errIndexes = errors.New("the schema-registry prefix has no valid message indexes")
+
+// CutIndexes removes what follows the schema ID in Protobuf: the path to the message type within its file.
+func CutIndexes(payload []byte) (indexes []int, rest []byte, err error) {
+	count, n := binary.Varint(payload)
+	if n <= 0 || count < 0 {
+		return nil, nil, errIndexes
+	}
+	if rest = payload[n:]; count == 0 { // short for the first message
+		return []int{0}, rest, nil
+	}
+	for range count {
+		index, n := binary.Varint(rest)
+		if n <= 0 || int(index) < 0 {
+			return nil, nil, errIndexes
+		}
+		indexes, rest = append(indexes, int(index)), rest[n:]
+	}
+	return indexes, rest, nil
+}
