@@ -18,60 +18,60 @@ import (
 
 // Mapping says how messages of a topic become readings of a stream. docs/mapping.md has an example of every key.
 type Mapping struct {
-	Topic     string   `yaml:"topic" help:"MQTT topic; {name} and + take one level, # at the end any number of further ones. $share/GROUP/… is a shared subscription"`
-	Format    string   `yaml:"format" default:"line_protocol" help:"line_protocol (streams, columns and time come from the text), json, csv (each line is a row, its values are $[0], $[1], …, or $.name when the first line has the names), pairs (a=1&b=2), text (the payload is one value, $), bytes ($ is the payload in hexadecimal, for hex), cbor, msgpack, xml, senml, nmea, protobuf (with schema) and sparkplug (Sparkplug B), which are read like json"`
+	Topic     string   `yaml:"topic" help:"topic pattern; {name} and + match one level, a final # any number. $share/GROUP/… is a shared subscription"`
+	Format    string   `yaml:"format" default:"line_protocol" help:"line_protocol, json, csv ($[0], $[1], …, or $.name with a header line), pairs (a=1&b=2), text (the payload is $), bytes ($ is the payload in hexadecimal); cbor, msgpack, xml, senml, nmea, protobuf (with schema) and sparkplug use the same paths as json"`
 	Schema    string   `yaml:"schema" file:"true" help:"protobuf: the .proto file that describes the messages, or a descriptor set that protoc made of it"`
-	Message   string   `yaml:"message" help:"protobuf: the name of the message in the schema; empty = the only one that is in no other"`
-	Nodes     []string `yaml:"nodes" json:",omitempty" help:"sparkplug: edge nodes, as GROUP/NODE, that are asked for their births although the agent has not heard them yet: a node sends nothing while nothing changes"`
-	Separator string   `yaml:"separator" help:"csv, pairs: what stands between the values; empty = , of csv, & of pairs"`
-	Values    int      `yaml:"values" help:"csv: how many values a line has (under a line of names: as many as these); bytes: how many bytes a message has. One with more or fewer is refused, because nobody knows which are missing; 0 = any number"`
-	Encoding  string   `yaml:"encoding" help:"gzip, zlib or deflate; empty = plain, and gzip and zlib are known by their first bytes"`
+	Message   string   `yaml:"message" help:"protobuf: message type; empty = the only one that no other message uses"`
+	Nodes     []string `yaml:"nodes" json:",omitempty" help:"sparkplug: edge nodes (GROUP/NODE) that get a rebirth request at startup, even if the agent has never heard from them"`
+	Separator string   `yaml:"separator" help:"csv, pairs: delimiter; empty = , for csv and & for pairs"`
+	Values    int      `yaml:"values" help:"csv: required number of values per line (with a header: as many as it has); bytes: required payload length. Other messages are rejected; 0 = any"`
+	Encoding  string   `yaml:"encoding" help:"compression: gzip, zlib or deflate; empty = none, but gzip and zlib are detected"`
 	Bytes     string   `yaml:"bytes" json:",omitempty" help:"protobuf, cbor, msgpack, sparkplug: hex writes every bytes field in hexadecimal. Empty = only fields read with hex() and values that are not text"`
-	MaxBytes  int      `yaml:"max_bytes" default:"65536" help:"a longer payload is rejected as oversized, also one that is longer when it is unpacked"`
-	Retained  string   `yaml:"retained" help:"messages that the broker kept for new subscribers. skip or keep; empty = keep those that say their time"`
+	MaxBytes  int      `yaml:"max_bytes" default:"65536" help:"larger payloads are rejected as oversized; applies before and after decompression"`
+	Retained  string   `yaml:"retained" help:"retained MQTT messages: skip or keep; empty = keep those that have a timestamp"`
 	Unit      string   `yaml:"unit" help:"line_protocol: unit of the timestamps, s, ms, us or ns. Not needed, see time.unit"`
 	Stream    string   `yaml:"stream" help:"name of the stream, unless it is line_protocol"`
-	Rows      string   `yaml:"rows" help:"json: path of what holds the rows: the elements of an array ($.values), the members of an object ($.devices.*), or those that have something ($[?@.Temperature]). Columns read them with @. Empty = one row a message, or one an element when the message is an array"`
-	Where     string   `yaml:"where" help:"only the rows with this: @.type=='location', or @.lat for those that have it; ! before it says the opposite. The others are counted, not refused"`
-	Fallback  bool     `yaml:"fallback" json:",omitempty" help:"it gets only the messages that the other mappings of its topic refuse, as when some devices write another format"`
+	Rows      string   `yaml:"rows" help:"json: path of the rows: array elements ($.values), object fields ($.devices.*) or a filter ($[?@.Temperature]). Columns address a row as @. Empty = one row per message, or per element of a top-level array"`
+	Where     string   `yaml:"where" help:"row filter: @.type=='location', or @.lat for rows with that field; ! negates. Other rows are counted, not rejected"`
+	Fallback  bool     `yaml:"fallback" json:",omitempty" help:"use this mapping only for messages that the other mappings of its topic reject"`
 	Time      Time     `yaml:"time" help:"the event time; line_protocol has it at the end of a line"`
-	Columns   []Column `yaml:"columns" help:"the columns. Of line_protocol those that its lines do not have: topic levels and constants"`
+	Columns   []Column `yaml:"columns" help:"columns; for line_protocol, extra tags from topic levels, the record key, headers and constants"`
 }
 
 // Time says where the event time of a message is.
 type Time struct {
 	From   string `yaml:"from" help:"path, levels of the topic, or received for the time of receipt; empty = $.time of json, received for the others"`
-	Plus   string `yaml:"plus" help:"path of what completes from: the time of day beside a date, or a number to add, in the unit of from; with - before it, an age to take away. Several paths have blanks between them: $.month $.day, with format yyyy M d"`
-	Every  string `yaml:"every" help:"rows of a list that were measured one after the other: the path of how far they are apart, in seconds or in unit. from is the time of the first one; with - before the path, that of the last: -$.interval"`
-	Will   string `yaml:"will" help:"which messages are last wills, written as where is: @.state=='offline'. Their time is that of the connection, so they get that of receipt"`
-	Format string `yaml:"format" help:"pattern of text that is not understood without it, as in to_timestamp: dd/MM/yyyy HH:mm:ss; days = days since 1899-12-30, as spreadsheets count; since2000 = seconds since 2000"`
-	Unit   string `yaml:"unit" help:"rfc3339, s, ms, us or ns. Not needed: text is known by its form, the unit of a number by its size. A message that says another one is counted"`
-	Zone   string `yaml:"zone" help:"zone of times that name none, for example Europe/Helsinki or UTC"`
-	Clock  string `yaml:"clock" default:"right" help:"right puts times right when the clock of a device is wrong; keep leaves them as they are, for example of recorded data, or of data that is published later on purpose"`
-	Else   string `yaml:"else" default:"received" help:"what a reading gets whose time is missing, unreadable or from a clock that was never set: received, or reject"`
+	Plus   string `yaml:"plus" help:"path of a second part of the timestamp: the time of day for a date, or an offset in the unit of from (a leading - subtracts it). Separate several paths by spaces: $.month $.day, with format yyyy M d"`
+	Every  string `yaml:"every" help:"path of the sampling interval between the rows of a list, in seconds or in unit. from is the time of the first row, or of the last with a leading -: -$.interval"`
+	Will   string `yaml:"will" help:"filter for last-will messages, as in where: @.state=='offline'. They get the time of receipt"`
+	Format string `yaml:"format" help:"timestamp pattern as in to_timestamp: dd/MM/yyyy HH:mm:ss; days = spreadsheet days since 1899-12-30; since2000 = seconds since 2000"`
+	Unit   string `yaml:"unit" help:"expected unit: rfc3339, s, ms, us or ns. Optional: the unit is detected, and mismatches are counted"`
+	Zone   string `yaml:"zone" help:"time zone of timestamps without one, for example Europe/Helsinki or UTC"`
+	Clock  string `yaml:"clock" default:"right" help:"right corrects timestamps of devices with a wrong clock; keep leaves them unchanged, for recorded or deliberately delayed data"`
+	Else   string `yaml:"else" default:"received" help:"for a missing or invalid timestamp, or an unset clock: received or reject"`
 }
 
 // Column says where the value of a column is.
 type Column struct {
 	Name      string             `yaml:"name"`
 	Type      string             `yaml:"type" default:"STRING" help:"STRING, BIGINT, DOUBLE, BOOLEAN or TIMESTAMP"`
-	From      string             `yaml:"from" help:"path ($.a.b, @.in, sum($.a[*].in), key(@), part($.a, 'T={} *'), hex($.data, 2, int16)) or topic levels ({operator}/{vehicle}; {#} is what # takes)"`
+	From      string             `yaml:"from" help:"path ($.a.b, @.in, sum($.a[*].in), key(@), part($.a, 'T={} *'), hex($.data, 2, int16)), topic levels ({operator}/{vehicle}; {#} is what # matched), record key ({key}) or header ({header.NAME})"`
 	Value     string             `yaml:"value" help:"constant, instead of from"`
-	Unit      string             `yaml:"unit" help:"what stands behind the numbers: °C of 21.5 °C. Another unit does not fit"`
-	Units     map[string]float64 `yaml:"units" help:"DOUBLE: other units that may stand there, and how many of unit each is: {kW: 1000} beside unit W"`
-	UnitFrom  string             `yaml:"unit_from" json:",omitempty" help:"DOUBLE: path of the unit, where it does not stand behind the number. It must be unit, or one of units"`
-	Decimal   string             `yaml:"decimal" help:", for numbers such as 21,5 and 1.250,5; . for 1,250.5; ,. if the last mark is the decimal one, whichever it is. Empty = 21.5, without marks between thousands"`
-	NoValue   []string           `yaml:"no_value" help:"numbers or words by which a device says that it has no value, as it sends them: [-40, 65535, n/a]. They become NULL, and are counted"`
-	Bits      string             `yaml:"bits" json:",omitempty" help:"which bits of a whole number are the value, from 0 for the lowest: 3 for one, 0-13 for several"`
-	Signed    int                `yaml:"signed" help:"DOUBLE: the bits of a register that comes without its sign, 8, 16 or 32: with 16, 65341 is -195"`
-	Divide    float64            `yaml:"divide" help:"DOUBLE: what a number is divided by: 10 of tenths, 1000 of millivolts; -1 turns the sign"`
-	Exponent  string             `yaml:"exponent" help:"DOUBLE: path of the power of ten by which the number is multiplied, as SunSpec has it: 2305 with -1 is 230.5"`
-	Plus      float64            `yaml:"plus" help:"DOUBLE: what is added after divide: -273.15 makes °C of kelvins"`
-	Names     map[string]string  `yaml:"names" help:"what to call some of the values: {F07: ice cream}. The others stay as they are"`
-	MinValues int                `yaml:"min_values" json:",omitempty" help:"how many values the list has in which from names a place, such as $.a[1]. In a shorter one the value does not fit, because nobody knows which are missing"`
-	Else      string             `yaml:"else" help:"the value when the object that holds it is there without it: 0 of a count that is left out when it is 0. With format text, that of an empty message"`
-	When      map[string]string  `yaml:"when" help:"the column is only for readings with these values in other columns: {tag: OilTemp}. In the others it is NULL"`
-	Required  bool               `yaml:"required" help:"a reading without it is rejected. Without this key a value that does not fit is left out and counted, and the rest is kept"`
+	Unit      string             `yaml:"unit" help:"unit suffix to remove: °C for 21.5 °C. A value with another unit is invalid"`
+	Units     map[string]float64 `yaml:"units" help:"DOUBLE: other accepted units with their factors: {kW: 1000} for unit W"`
+	UnitFrom  string             `yaml:"unit_from" json:",omitempty" help:"DOUBLE: path of a field with the unit, which must be unit or one of units"`
+	Decimal   string             `yaml:"decimal" help:"decimal separator: , for 1.250,5; . for 1,250.5; ,. for whichever comes last. Empty = 21.5, without thousands separators"`
+	NoValue   []string           `yaml:"no_value" help:"sentinel values, as the device sends them: [-40, 65535, n/a]. They become NULL and are counted"`
+	Bits      string             `yaml:"bits" json:",omitempty" help:"bits to extract from an integer, 0 being the lowest: 3 or 0-13"`
+	Signed    int                `yaml:"signed" help:"DOUBLE: read an unsigned register as two's complement of 8, 16 or 32 bits: with 16, 65341 is -195"`
+	Divide    float64            `yaml:"divide" help:"DOUBLE: divisor: 10 for tenths, 1000 for millivolts; -1 flips the sign"`
+	Exponent  string             `yaml:"exponent" help:"DOUBLE: path of a power-of-ten scale factor, as in SunSpec: 2305 with -1 is 230.5"`
+	Plus      float64            `yaml:"plus" help:"DOUBLE: offset added after divide: -273.15 converts kelvins to °C"`
+	Names     map[string]string  `yaml:"names" help:"replacements for values: {F07: ice cream}. Other values are unchanged"`
+	MinValues int                `yaml:"min_values" json:",omitempty" help:"minimum length of the list that from indexes, as in $.a[1]. In a shorter list the value is invalid"`
+	Else      string             `yaml:"else" help:"default when the field is absent but its parent object is present. With format text, the value of an empty message"`
+	When      map[string]string  `yaml:"when" help:"fill the column only if other columns have these values: {tag: OilTemp}; otherwise it is NULL"`
+	Required  bool               `yaml:"required" help:"reject readings without a valid value. By default an invalid value becomes NULL and is counted"`
 }
 
 // LastMark is the Decimal of numbers that always have decimals, behind a comma or a point.
