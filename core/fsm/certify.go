@@ -142,6 +142,9 @@ func (s *state) watermarks(out []engine.Certified) []engine.Certified {
 		if m.holder >= 0 && (s.tick >= s.doubt || low == math.MinInt64) {
 			low = max(low, column.FloorMicros(m.low))
 		}
+		if m.holder < 0 && m.sourceless && s.tick >= s.doubt { // windows are emitted as incomplete instead of never
+			low = max(low, s.tick-s.idleTimeout)
+		}
 		c.holder, c.holderLow = m.holder, m.low
 		if low == math.MinInt64 {
 			continue
@@ -170,7 +173,7 @@ func (s *state) behind(stream int, low int64) []engine.Behind {
 			if f.stream != stream || column.FloorMicros(f.low) >= low {
 				continue
 			}
-			s.arena = append(s.arena, engine.Behind{Agent: a.name, Reason: cmp.Or(s.stateOf(a), "behind"), Low: column.FloorMicros(f.low)})
+			s.arena = append(s.arena, engine.Behind{Agent: a.name, Reason: cmp.Or(s.leftOut(a), "behind"), Low: column.FloorMicros(f.low)})
 		}
 	}
 	out := s.arena[from:len(s.arena):len(s.arena)]
@@ -200,6 +203,7 @@ type minimum struct {
 	lowest             int64 // of all that are expected, µs
 	holder             int
 	complete, expected int
+	sourceless         bool // an agent is left out because it cannot reach a source
 }
 
 func (s *state) scanAgents(all bool) {
@@ -208,7 +212,7 @@ func (s *state) scanAgents(all bool) {
 		s.minima = append(s.minima, minimum{low: math.MaxInt64, lowest: math.MaxInt64, holder: -1})
 	}
 	for _, a := range s.order {
-		ok := s.stateOf(a) == ""
+		why := s.leftOut(a)
 		for _, f := range a.fronts {
 			if !all && !s.streams[f.stream].dirty {
 				continue
@@ -216,7 +220,8 @@ func (s *state) scanAgents(all bool) {
 			m := &s.minima[f.stream]
 			m.expected++
 			m.lowest = min(m.lowest, column.FloorMicros(f.low))
-			if !ok {
+			if why != "" {
+				m.sourceless = m.sourceless || why == noSource
 				continue
 			}
 			m.complete++
@@ -227,7 +232,22 @@ func (s *state) scanAgents(all bool) {
 	}
 }
 
-// stateOf is "" for an agent that takes part in the minimum, otherwise why it does not.
+const (
+	noSource      = "no source"
+	noSourceLevel = 3 // the feature level from which leftOut returns it
+)
+
+// leftOut is "" for an agent that takes part in the minimum, otherwise why it does not. One that cannot reach a source
+// certifies nothing, so it is waited for no longer than one that is offline.
+func (s *state) leftOut(a *agent) string {
+	since := column.FloorMicros(a.back.NoSourceSince())
+	if since != 0 && s.tick-since >= s.idleTimeout && s.level >= noSourceLevel {
+		return cmp.Or(s.stateOf(a), noSource)
+	}
+	return s.stateOf(a)
+}
+
+// stateOf is "" for a live agent, otherwise retired, offline or backlog.
 func (s *state) stateOf(a *agent) string {
 	switch {
 	case a.retired != 0:

@@ -96,3 +96,29 @@ func TestAnIdleAgentThatForgotItsStreamsHoldsNothingUp(t *testing.T) {
 		t.Fatalf("it is idle and holds everybody up: %+v at %d", st, f.clock)
 	}
 }
+
+func TestAnAgentWithoutItsSourceIsWaitedForLikeOneThatIsOffline(t *testing.T) {
+	for _, level := range []int{2, 3} {
+		f := newFleet(t, 4, 1, nil)
+		f.entry(fsm.RaiseItem(level))
+		a := f.agents[0]
+		f.join(a)
+		f.run(30, nil)
+		held, away := f.m.Status().Streams[0].LowWater, wire.NoSource(f.clock*1000)
+		after := func(seconds int) fsm.StreamStatus {
+			for range seconds {
+				f.clock, f.index = f.clock+second, f.index+1
+				beat := fsm.HeartbeatItem(a.name, &wire.Heartbeat{Epoch: 1, Sent: a.seq, Backlog: away})
+				apply(t, f.m, f.index, fsm.EncodeEntry(nil, fsm.Header{Clock: f.clock}, []fsm.Item{beat}))
+			}
+			return f.m.Status().Streams[0]
+		}
+		if st := after(25); st.LowWater != held || st.Complete != 1 {
+			t.Errorf("level %d: it is not waited for: %+v", level, st)
+		}
+		st := after(35)
+		if moved := st.LowWater == f.clock-fsm.DefaultIdleTimeout && st.Missing == "bus0 (no source)"; moved != (level == 3) {
+			t.Errorf("level %d, after a minute: %+v", level, st)
+		}
+	}
+}
