@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/mochi-mqtt/server/v2/listeners"
+
+	"signalbox/edge/internal/panics"
 )
 
 // listener ends its connections itself. The library would wait for ever: for a client that connects while it stops, and for its own list
@@ -49,7 +51,11 @@ func (l *listener) serve(c *connection, establish listeners.EstablishFn) {
 		return
 	}
 	l.open[c] = true
-	l.served.Go(func() { _ = establish(l.ID(), c) }) // the error says why the client has gone
+	l.served.Go(func() {
+		defer c.Close()
+		defer panics.Recover(nil, "an MQTT client", nil)
+		_ = establish(l.ID(), c) // the error says why the client has gone
+	})
 }
 
 func (l *listener) Close(listeners.CloseFn) {

@@ -162,12 +162,7 @@ func (r *rules) OnPublish(cl *mochi.Client, pk packets.Packet) (packets.Packet, 
 		return pk, packets.ErrRejectPacket
 	}
 	if !known {
-		r.one.Lock()
-		r.set(m)
-		err := r.server.Publish(pk.TopicName, pk.Payload, pk.FixedHeader.Retain, 1)
-		r.set(nil)
-		r.one.Unlock()
-		if err != nil {
+		if err := r.republish(m, &pk); err != nil {
 			cl.Stop(err)
 			return pk, packets.ErrRejectPacket
 		}
@@ -179,6 +174,14 @@ func (r *rules) OnPublish(cl *mochi.Client, pk packets.Packet) (packets.Packet, 
 		r.acknowledge(m)
 	}
 	return pk, packets.ErrRejectPacket // it is done
+}
+
+func (r *rules) republish(m *message, pk *packets.Packet) error {
+	r.one.Lock()
+	defer r.one.Unlock()
+	r.set(m)
+	defer r.set(nil)
+	return r.server.Publish(pk.TopicName, pk.Payload, pk.FixedHeader.Retain, 1)
 }
 
 func (r *rules) set(m *message) {
