@@ -15,6 +15,7 @@ func TestContentDoesNotChangeTheDeclaredFormat(t *testing.T) {
 		"bytes like text":       {"protobuf", "", "hex($.b, 0, uint16)", "\x0a\x0212", "12594"},
 		"the same in CBOR":      {"cbor", "", "hex($.b, 0, uint16)", "\xa1\x61b\x4212", "12594"},
 		"in a MessagePack list": {"msgpack", "", "hex($[0], 0, uint16)", "\x91\xc4\x0212", "12594"},
+		"hexadecimal text":      {"protobuf", "", "hex(part($.b, '{}'), 0, uint8)", "\x0a\x0212", "18"},
 		"bytes as a string":     {"protobuf", "", "$.b", "\x0a\x0212", "12"},
 		"bytes declared hex":    {"protobuf", "hex", "$.b", "\x0a\x0212", "3132"},
 		"Protobuf like zlib":    {"protobuf", "", "$.n", "\x78\x01", "1"},

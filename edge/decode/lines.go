@@ -19,8 +19,8 @@ type brokenLine struct {
 
 // lineProtocol decodes lines. One that is refused is tried again without the values that are none.
 func (d *Decoder) lineProtocol(m *mapping, payload []byte) {
-	switch {
-	case payload[0] == '{' || payload[0] == '[':
+	switch last := payload[len(payload)-1]; {
+	case (payload[0] == '{' || payload[0] == '[') && (last == '}' || last == ']' || bytes.IndexByte(payload, '\n') < 0):
 		d.reject("", Malformed, "this is JSON: the mapping of "+m.Topic+" needs format: json, stream and columns", payload)
 		return
 	case bytes.IndexByte(payload, ' ') < 0:
