@@ -16,16 +16,19 @@ import (
 
 // Config of a source. docs/sources.md has an example of each kind.
 type Config struct {
-	URL         string           `yaml:"url" help:"what to read, for example kafka://10.0.0.5:9092; docs/sources.md lists the kinds"`
-	Listen      string           `yaml:"listen" help:"instead of url, where others send to: http://127.0.0.1:8086, tcp://0.0.0.0:5170, udp:// or zmq://"`
-	Name        string           `yaml:"name" help:"under which the agent remembers how far it has read; empty = url or listen"`
-	Topics      []string         `yaml:"topics" help:"what to read there: topics of Kafka, queues and streams of RabbitMQ, streams of Kinesis, subscriptions of ZeroMQ"`
-	Topic       string           `yaml:"topic" help:"what mappings know the messages by; {topic} is what the source calls it, {key} the key of a Kafka or Kinesis record; empty = {topic}"`
-	Start       string           `yaml:"start" default:"oldest" help:"where the first reading begins, if the source keeps messages: oldest or newest"`
+	URL         string           `yaml:"url" help:"server to read from, for example kafka://10.0.0.5:9092; see docs/sources.md"`
+	Listen      string           `yaml:"listen" help:"address to listen on, instead of url: http://127.0.0.1:8086, tcp://0.0.0.0:5170, udp:// or zmq://"`
+	Name        string           `yaml:"name" help:"identifies the stored positions and labels logs and metrics; empty = the address"`
+	Topics      []string         `yaml:"topics" help:"Kafka topics, RabbitMQ queues and streams, Kinesis streams or ZeroMQ subscriptions"`
+	Topic       string           `yaml:"topic" help:"topic that mappings see; {topic} is the source's own, {key} the record key; empty = {topic}"`
+	Start       string           `yaml:"start" default:"oldest" help:"where to start on the very first connection: oldest or newest"`
 	Group       string           `yaml:"group" help:"Kafka: consumer group; agents of one group share the partitions. Empty = signalbox-AGENT"`
-	Number      string           `yaml:"number" help:"ZeroMQ, UDP and TCP: what stands before the number that a sender gives its messages, for example seq; what is missing between two is counted as lost"`
-	Username    string           `yaml:"username" help:"of the source; where others send to, the one that they have to name"`
-	Password    string           `yaml:"password" secret:"true" help:"value, file:PATH or env:NAME; also a token. With listen: http:// it is what senders have to show"`
+	Number      string           `yaml:"number" help:"ZeroMQ, UDP, TCP: text that precedes the sender's sequence number, for example seq; gaps are counted as lost"`
+	Username    string           `yaml:"username" help:"user name at the server; with listen, the one that senders must use"`
+	Password    string           `yaml:"password" secret:"true" help:"password or token: value, file:PATH or env:NAME. With listen: http://, the one that senders must use"`
+	SASL        string           `yaml:"sasl" json:",omitempty" help:"Kafka: SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN; empty = try them in this order"`
+	Registry    string           `yaml:"registry" json:",omitempty" secret:"true" help:"Kafka: schema registry, http(s)://[USER:PASSWORD@]HOST:PORT, or file:PATH or env:NAME; its records reach mappings as JSON"`
+	Framing     string           `yaml:"framing" json:",omitempty" help:"UDP: lines or datagram; empty = by the mapping's format. TCP: lines requires a newline after the last line too"`
 	certs.Files `yaml:",inline"` // for TLS
 }
 
@@ -36,11 +39,16 @@ var kinds = map[string]struct{ url, listen, large bool }{
 	"kinesis": {url: true, large: true}, "zmq": {url: true, listen: true, large: true},
 }
 
+var framings = map[string][]string{"udp": {"lines", "datagram"}, "tcp": {"lines"}, "lines": {"lines"}}
+
 // Address is where the source is, or where it listens.
 func (c *Config) Address() string { return cmp.Or(c.URL, c.Listen) }
 
-// Called is the name of the source, without a password.
-func (c *Config) Called() string {
+// Called is the name of the source in logs and metrics. It contains no secret.
+func (c *Config) Called() string { return cmp.Or(c.Name, Redact(c.Address())) }
+
+// StorageKey is the name under which the spool keeps the source's positions. It may contain a token: never show it.
+func (c *Config) StorageKey() string {
 	if c.Name != "" {
 		return c.Name
 	}
@@ -61,7 +69,7 @@ func (c *Config) Parse() (*url.URL, error) {
 		return nil, errors.New("url and listen are both set: a source either connects or listens; make two of it")
 	}
 	u, err := url.Parse(text)
-	if err != nil || !strings.Contains(text, "://") {
+	if text = Redact(text); err != nil || !strings.Contains(text, "://") {
 		return nil, fmt.Errorf("%q is no address: write KIND://HOST:PORT, for example kafka://10.0.0.5:9092", text)
 	}
 	k, ok := kinds[u.Scheme]
@@ -88,9 +96,13 @@ func (c *Config) Parse() (*url.URL, error) {
 
 // Validate returns what is wrong with the configuration.
 func (c *Config) Validate() error {
-	_, err := c.Parse()
+	u, err := c.Parse()
 	switch {
 	case err != nil:
+	case c.SASL+c.Registry != "" && !strings.HasPrefix(u.Scheme, "kafka"):
+		err = fmt.Errorf("%s: sasl and registry are settings of Kafka sources", c.Called())
+	case c.Framing != "" && !slices.Contains(framings[u.Scheme], c.Framing):
+		err = fmt.Errorf("%s: framing is %q: udp:// takes lines or datagram, tcp:// and lines:// take lines", c.Called(), c.Framing)
 	case c.Start != "" && c.Start != "oldest" && c.Start != "newest":
 		err = fmt.Errorf("%s: start is %q, it must be oldest or newest", c.Called(), c.Start)
 	case c.Files.Validate() != nil:

@@ -6,18 +6,28 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"time"
+
+	"signalbox/edge/internal/panics"
 )
 
 // Pauses between two attempts to connect, with jitter: a depot's agents do not return in step.
 const (
-	firstPause = 250 * time.Millisecond
-	hastyPause = time.Second
-	MaxPause   = 30 * time.Second
+	firstPause   = 250 * time.Millisecond
+	hastyPause   = time.Second
+	missingPause = 3 * time.Second // windows do not wait for a missing topic, so it has to be found soon
+	MaxPause     = 30 * time.Second
 )
 
 // ErrNever marks an error that another attempt cannot cure.
 var ErrNever = errors.New("this cannot work")
+
+// ErrMissing marks a topic that the server says does not exist. It has no messages, so it holds no watermark back.
+var ErrMissing = errors.New("not found")
+
+// ErrConnecting is the state of a source or topic before its first attempt has ended.
+var ErrConnecting = errors.New("not connected yet")
 
 // Later is an error after which the other side does not want to be asked before a while.
 type Later struct {
@@ -30,22 +40,65 @@ func (l *Later) Unwrap() error { return l.Err }
 
 // Keep calls connect again and again until ctx ends. connect calls Up when messages can come, and returns why they no longer do.
 func (q *Queue) Keep(ctx context.Context, log *slog.Logger, connect func(context.Context) error) error {
+	err := q.retry(ctx, log, connect, func(err error) bool {
+		worked := q.Status().Connected
+		q.Down(err)
+		return worked
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", q.Name, err)
+	}
+	return nil
+}
+
+// KeepEach does the same for each of several topics, so that one that fails does not stop the others. It calls Up; read
+// calls Failing(topic, nil) when it has stored its position and reported its parts.
+func (q *Queue) KeepEach(ctx context.Context, log *slog.Logger, topics []string, read func(context.Context, string) error) error {
+	topics = slices.Compact(slices.Sorted(slices.Values(topics)))
+	for _, topic := range topics {
+		q.Failing(topic, ErrConnecting)
+	}
+	q.Up()
+	return Together(ctx, topics, func(ctx context.Context, topic string) error {
+		return q.retry(ctx, log.With("topic", topic),
+			func(ctx context.Context) error { return read(ctx, topic) },
+			func(err error) bool { return q.Failing(topic, err) == nil })
+	})
+}
+
+func attempt(ctx context.Context, log *slog.Logger, connect func(context.Context) error) (err error) {
+	defer panics.Recover(log, "a source", &err)
+	return connect(ctx)
+}
+
+// Sleep waits, and reports false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return ctx.Err() == nil
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// retry is the loop of both. failed notes an error and reports whether the attempt had worked until then.
+func (q *Queue) retry(ctx context.Context, log *slog.Logger, connect func(context.Context) error, failed func(error) bool) error {
 	pause, said := firstPause, ""
 	for {
-		err := connect(ctx)
+		err := attempt(ctx, log, connect)
 		if ctx.Err() != nil {
 			return nil
 		}
 		if errors.Is(err, ErrNever) {
-			return fmt.Errorf("%s: %w", q.Name, err)
-		}
-		if q.Status().Connected {
-			pause, said = firstPause, ""
+			return err
 		}
 		if err == nil {
 			err = errors.New("the other side has ended the connection")
 		}
-		if q.Down(err); err.Error() != said { // the same one again and again helps nobody
+		if failed(err) {
+			pause, said = firstPause, ""
+		}
+		if err.Error() != said { // the same one again and again helps nobody
 			said = err.Error()
 			log.Warn("no messages; the next attempt follows", "source", q.Name, "error", err)
 		}
@@ -53,13 +106,13 @@ func (q *Queue) Keep(ctx context.Context, log *slog.Logger, connect func(context
 		if later := (*Later)(nil); errors.As(err, &later) {
 			wait += later.After
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !Sleep(ctx, wait) {
 			return nil
 		}
 		if pause = min(2*pause, MaxPause); q.Hasty {
 			pause = min(pause, hastyPause)
+		} else if errors.Is(err, ErrMissing) {
+			pause = min(pause, missingPause)
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"net"
 	"net/url"
 	"sync"
+
+	"signalbox/edge/internal/panics"
 )
 
 // ListenTCP opens the port of a source that others connect to, with TLS when it has a certificate.
@@ -42,7 +44,10 @@ func (q *Queue) Accept(ctx context.Context, l net.Listener, take func(context.Co
 		if err != nil {
 			return err
 		}
-		wg.Go(func() { take(ctx, c) })
+		wg.Go(func() {
+			defer panics.Recover(nil, "a connection", nil)
+			take(ctx, c)
+		})
 	}
 }
 

@@ -30,11 +30,14 @@ type Queue struct {
 	settled  chan struct{} // closed when there are none; nil = nobody waits
 	status   Status
 	notReady string
+	parts    map[string]*part
+	failures map[string]error // by topic or part
 }
 
 // NewQueue returns an empty one for the source of a name.
 func NewQueue(name string) *Queue {
-	return &Queue{Name: name, Bytes: MaxQueueBytes, Messages: MaxQueueMessages, ready: make(chan struct{}, 1), status: Status{Name: name}, notReady: "not connected yet"}
+	return &Queue{Name: name, Bytes: MaxQueueBytes, Messages: MaxQueueMessages, ready: make(chan struct{}, 1),
+		status: Status{Name: name}, notReady: ErrConnecting.Error(), parts: map[string]*part{}, failures: map[string]error{}}
 }
 
 // Offer queues all messages, or none when there is no room.
@@ -71,6 +74,7 @@ func (q *Queue) add(msgs []Message) {
 			msgs[i].At = now
 		}
 		q.bytes += size(&msgs[i])
+		q.moved(&msgs[i], 1, 1)
 	}
 	q.list = append(q.list, msgs...)
 	q.status.Received += uint64(len(msgs))
@@ -101,7 +105,7 @@ func (q *Queue) Room() <-chan struct{} {
 	return room
 }
 
-func size(m *Message) int { return len(m.Topic) + len(m.Payload) }
+func size(m *Message) int { return len(m.Topic) + len(m.Payload) + len(m.Key) }
 
 // signal fills a channel that is 1 deep.
 func signal(ready chan struct{}) {
@@ -137,6 +141,7 @@ func (q *Queue) Take(buf []Message, limit, most int) []Message {
 			break
 		}
 		q.bytes -= size(&q.list[n])
+		q.moved(&q.list[n], -1, 0)
 	}
 	q.hands += n
 	buf = append(buf, q.list[:n]...)
@@ -152,6 +157,7 @@ func (q *Queue) Return(msgs []Message) {
 	defer q.mu.Unlock()
 	for i := range msgs {
 		q.bytes += size(&msgs[i])
+		q.moved(&msgs[i], 1, 0)
 	}
 	q.list = append(slices.Clone(msgs), q.list...)
 	q.gave(len(msgs))
@@ -167,6 +173,7 @@ func (q *Queue) Drop(gone func(*Message) bool) {
 			return false
 		}
 		q.bytes -= size(&m)
+		q.moved(&m, -1, -1)
 		q.status.Received--
 		return true
 	})
@@ -183,6 +190,9 @@ func (q *Queue) Receipt([]Message, Place) {}
 func (q *Queue) Ack(msgs []Message) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	for i := range msgs {
+		q.moved(&msgs[i], 0, -1)
+	}
 	q.gave(len(msgs))
 }
 
@@ -239,6 +249,20 @@ func (q *Queue) Refused(reason string) { q.count(&q.status.Refused, reason, 1) }
 // Lost counts messages that nobody will send again.
 func (q *Queue) Lost(reason string, n int) { q.count(&q.status.Lost, reason, n) }
 
+// Gap counts an event that may have lost messages, when the server cannot say how many.
+func (q *Queue) Gap(reason string) { q.count(&q.status.Gaps, reason, 1) }
+
+// Failing notes why one topic or part cannot be read, or with nil that it can. It returns what was noted before.
+func (q *Queue) Failing(name string, why error) (before error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	before = q.failures[name]
+	if q.failures[name] = why; why == nil {
+		delete(q.failures, name)
+	}
+	return before
+}
+
 func (q *Queue) count(in *map[string]uint64, reason string, n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -254,8 +278,12 @@ func (q *Queue) Status() Status {
 	defer q.mu.Unlock()
 	s := q.status
 	s.Waiting, s.Refused, s.Lost = len(q.list), maps.Clone(s.Refused), maps.Clone(s.Lost)
-	if q.notReady != "" {
+	if s.Gaps = maps.Clone(s.Gaps); q.notReady != "" {
 		s.NotReady = []string{q.Name + ": " + q.notReady}
+		return s
+	}
+	for _, name := range slices.Sorted(maps.Keys(q.failures)) {
+		s.NotReady = append(s.NotReady, q.Name+": "+name+": "+q.failures[name].Error())
 	}
 	return s
 }

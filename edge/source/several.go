@@ -73,6 +73,9 @@ func (s *several) Take(buf []Message, limit, size int) []Message {
 		had := len(buf)
 		if buf = s.list[i].Take(buf, limit, size); len(buf) > had {
 			s.of = s.list[i]
+			for j := had; j < len(buf); j++ {
+				buf[j].Origin = i
+			}
 			signal(s.ready) // others may have some
 			return buf
 		}
@@ -84,6 +87,17 @@ func (s *several) Return(msgs []Message)               { s.of.Return(msgs) }
 func (s *several) Positions(msgs []Message) []Position { return s.of.Positions(msgs) }
 func (s *several) Receipt(msgs []Message, at Place)    { s.of.Receipt(msgs, at) }
 func (s *several) Ack(msgs []Message)                  { s.of.Ack(msgs) }
+
+// Progress implements Reporter.
+func (s *several) Progress() (out []Progress) {
+	for i, src := range s.list {
+		for _, p := range ProgressOf(src) {
+			p.Origin = i
+			out = append(out, p)
+		}
+	}
+	return out
+}
 
 // Status adds up, and says whether all are connected.
 func (s *several) Status() Status {

@@ -28,6 +28,9 @@ type Message struct {
 	Key            string            // of a Kafka or Kinesis record
 	Headers        map[string]string // of a Kafka or RabbitMQ record; the last one of a name counts
 	SentByProducer bool              // Sent comes from the producer's clock, not from the server's
+	Part           string            // the partition, shard or queue, if the source is a Reporter
+	Origin         int               // which of Several sources it comes from
+	Invalid        error             // why the payload can never be read; the agent rejects the message
 }
 
 // Position says how far a source has been read.
@@ -56,18 +59,33 @@ type Source interface {
 	Status() Status
 }
 
+// Responder is a Source whose senders wait for an answer.
+type Responder interface {
+	// Decoded says what has become of a message, before its Ack.
+	Decoded(m *Message, o Outcome)
+}
+
+// Outcome counts the rows that a message has become.
+type Outcome struct {
+	Readings, Rejected int
+	Reason, Detail     string // of the first rejected row
+}
+
 // Status is how a source is doing. Counts are messages since the process started.
 type Status struct {
-	Name      string
-	Connected bool
-	Received  uint64
-	Waiting   int               // received and not yet decoded
-	Repeated  uint64            // came again although they are here, and were dropped
-	Refused   map[string]uint64 `json:",omitempty"` // requests and lines that were not taken, by reason: their sender knows
-	Lost      map[string]uint64 `json:",omitempty"` // by reason: nobody will send them again
-	NotReady  []string          `json:",omitempty"` // why messages do not come, or not all of them
-	NoBroker  string            `json:"-"`          // the one of NotReady that says that the MQTT broker is away
-	Warnings  []string          `json:",omitempty"`
+	Name       string
+	Connected  bool
+	Received   uint64
+	Waiting    int               // received and not yet decoded
+	Repeated   uint64            // came again although they are here, and were dropped
+	Refused    map[string]uint64 `json:",omitempty"` // requests and lines that were not taken, by reason: their sender knows
+	Lost       map[string]uint64 `json:",omitempty"` // by reason: nobody will send them again
+	NotReady   []string          `json:",omitempty"` // why messages do not come, or not all of them
+	NoBroker   string            `json:"-"`          // the one of NotReady that says that the MQTT broker is away
+	Warnings   []string          `json:",omitempty"`
+	Gaps       map[string]uint64 `json:",omitempty"` // by reason: how often an unknown number of messages may have been lost
+	Lag        uint64            `json:",omitempty"` // messages not yet read, in all parts; the agent fills it in
+	LagSeconds uint64            `json:",omitempty"` // of the part that is furthest behind; the same
 }
 
 // Env is what a source gets beside its configuration.
@@ -78,6 +96,27 @@ type Env struct {
 	// Look says that somebody only looks, as signalbox discover does: the source begins with the newest messages, takes none away
 	// from others and leaves nothing behind.
 	Look bool
+	// Store writes positions to disk and waits for the fsync; nil = there is no disk. Call Save.
+	Store func(positions map[string]string) error
+	// Mapping returns the format and max_bytes declared for a topic; nil = there are no mappings. Call Declared.
+	Mapping func(topic string) (format string, maxBytes int)
+}
+
+// Save stores positions that belong to no message, all or none: the identity of a stream, and where reading began. An
+// empty value deletes a position. No message of these parts may be waiting for its Ack.
+func (e *Env) Save(positions map[string]string) error {
+	if e.Store == nil {
+		return nil
+	}
+	return e.Store(positions)
+}
+
+// Declared returns the format and max_bytes of a topic's mapping, or "" and 0 if it has none.
+func (e *Env) Declared(topic string) (format string, maxBytes int) {
+	if e.Mapping == nil {
+		return "", 0
+	}
+	return e.Mapping(topic)
 }
 
 // Open makes a source ready to run.

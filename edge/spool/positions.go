@@ -90,3 +90,17 @@ func (s *Spool) Positions() Positions {
 	defer s.mu.Unlock()
 	return s.positions
 }
+
+// SetPositions stores positions that come with no readings, and waits for the fsync.
+func (s *Spool) SetPositions(ps Positions) error {
+	done := make(chan error, 1)
+	s.mu.Lock()
+	if err := s.usable(); err != nil {
+		done <- err
+	} else {
+		s.positions = s.positions.With(ps)
+		s.checkpoint(kindCheckpoint, func(err error) { done <- err })
+	}
+	s.mu.Unlock()
+	return <-done
+}
