@@ -11,9 +11,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -39,6 +41,22 @@ type Target struct {
 	Resends bool
 	// Restart kills the server and starts it again on the same data; nil = there is none.
 	Restart func()
+
+	// New and Config replace Open for the checks that vary the configuration or need the whole source.Env.
+	New    source.Open
+	Config source.Config
+	// Outage replaces Restart: the server is unreachable until during returns.
+	Outage func(during func())
+	// Create adds a topic and returns its Send; nil = the server has no topics. Such a source has to be a
+	// source.Reporter.
+	Create func(topic string) func(ctx context.Context, payloads ...string) error
+	// Recreate deletes the topic and creates it again; nil = it is not a log with positions.
+	Recreate func()
+	// Expire sends messages, and returns when retention has removed some of them but not the last.
+	Expire func(payloads ...string)
+	// HiddenOffsets is how many offsets the server may use for itself during Expire. Once they are removed, no reader
+	// can tell them from messages.
+	HiddenOffsets int
 }
 
 // Check is one clause of the contract.
@@ -51,6 +69,9 @@ type Check struct {
 func keeps(t *Target) bool { return t.Keeps }
 func exact(t *Target) bool { return t.Exact }
 
+func hasTopics(t *Target) bool { return t.Create != nil }
+func isLog(t *Target) bool     { return t.Recreate != nil }
+
 // Checks is the contract, clause by clause.
 func Checks() []Check {
 	return []Check{
@@ -61,7 +82,14 @@ func Checks() []Check {
 		{Name: "what was acknowledged does not come again", Needs: keeps, steps: acknowledged},
 		{Name: "killed between disk and acknowledgement", Needs: exact, steps: between},
 		{Name: "killed again and again", Needs: keeps, steps: killed},
-		{Name: "the server dies", Needs: func(t *Target) bool { return t.Restart != nil }, steps: restarted},
+		{Name: "behind, then caught up", steps: idle},
+		{Name: "no part with a backlog is caught up", Needs: hasTopics, steps: backlog},
+		{Name: "a missing topic stops no other", Needs: hasTopics, steps: missingTopic},
+		{Name: "newest applies only once", Needs: isLog, steps: newest},
+		{Name: "a recreated topic is read from its beginning", Needs: isLog, steps: recreated},
+		{Name: "what retention removed is counted once", Needs: func(t *Target) bool { return t.Expire != nil }, steps: expired},
+		{Name: "record takes nothing away", Needs: func(t *Target) bool { return t.Keeps && t.New != nil }, steps: looking},
+		{Name: "the server dies", Needs: func(t *Target) bool { return t.Restart != nil || t.Outage != nil }, steps: restarted},
 	}
 }
 
@@ -97,7 +125,8 @@ func Hold(ctx context.Context, t Target, c Check) error {
 type stage struct {
 	Target
 	ctx       context.Context
-	err       error // of the first step that failed: the others do nothing
+	err       error      // of the first step that failed: the others do nothing
+	disk      sync.Mutex // guards positions
 	positions spool.Positions
 	stored    map[string]int // by payload, how often it is on the disk
 	sent      []string
@@ -118,7 +147,7 @@ func (s *stage) open() {
 	if s.err != nil || s.src != nil {
 		return
 	}
-	src, err := s.Open(s.positions.Of(called))
+	src, err := s.newSource()
 	if err != nil {
 		s.err = err
 		return
@@ -127,6 +156,29 @@ func (s *stage) open() {
 	ended := make(chan error, 1)
 	go func() { ended <- src.Run(ctx) }()
 	s.src, s.stop = src, func() error { cancel(); return <-ended }
+}
+
+func (s *stage) newSource() (source.Source, error) {
+	if s.New == nil {
+		return s.Open(s.positions.Of(called))
+	}
+	store := func(positions map[string]string) error {
+		for part, at := range positions {
+			s.place([]source.Position{{Part: part, At: at}})
+		}
+		return nil
+	}
+	return s.New(s.Config, source.Env{Agent: "agent", Positions: s.positions.Of(called), Store: store, Log: slog.New(slog.DiscardHandler)})
+}
+
+// place writes positions to the disk.
+func (s *stage) place(ps []source.Position) {
+	s.disk.Lock()
+	defer s.disk.Unlock()
+	for i := range ps {
+		ps[i].Source = called
+	}
+	s.positions = s.positions.With(ps)
 }
 
 // called is the source in positions: which name it has does not matter here.
@@ -145,6 +197,15 @@ func (s *stage) send(payloads ...string) {
 	heard := make(chan error, 1)
 	s.sent, s.heard = append(s.sent, payloads...), heard
 	go func() { heard <- s.Send(s.ctx, payloads...) }()
+}
+
+// deliver returns when the server has the messages.
+func (s *stage) deliver(payloads ...string) {
+	s.send(payloads...)
+	if err := <-s.heard; err != nil {
+		s.fail("send: %v", err)
+	}
+	s.heard <- nil
 }
 
 // take waits for a group of at most limit messages; there is none after a failure.
@@ -167,11 +228,7 @@ func (s *stage) store(msgs []source.Message) {
 	if len(msgs) == 0 {
 		return
 	}
-	ps := s.src.Positions(msgs)
-	for i := range ps {
-		ps[i].Source = called
-	}
-	s.positions = s.positions.With(ps)
+	s.place(s.src.Positions(msgs))
 	for _, m := range msgs {
 		s.stored[string(m.Payload)]++
 	}
@@ -249,7 +306,8 @@ func whole(s *stage) {
 	if s.err != nil {
 		return
 	}
-	if st := s.src.Status(); !st.Connected || st.Received != uint64(len(got)) || st.Waiting != 0 || st.Name == "" {
+	s.await("the source is connected", func() bool { return s.src.Status().Connected })
+	if st := s.src.Status(); st.Received != uint64(len(got)) || st.Waiting != 0 || st.Name == "" {
 		s.fail("%d messages were received, but the status is %+v", len(got), st)
 	}
 	s.finish()
@@ -347,9 +405,17 @@ func killed(s *stage) {
 func restarted(s *stage) {
 	s.Exact = s.Exact && !s.Resends
 	s.open()
-	s.send(numbered(0, 3000)...)
+	n := 3000
+	if s.Slow {
+		n = 300
+	}
+	s.send(numbered(0, n)...)
 	msgs := s.take(100)
-	s.Restart()
+	if s.Outage != nil {
+		s.Outage(s.awaitDisconnected)
+	} else {
+		s.Restart()
+	}
 	s.keep(msgs)
 	s.finish()
 }

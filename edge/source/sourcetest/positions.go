@@ -1,0 +1,110 @@
+package sourcetest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"signalbox/edge/source"
+)
+
+// newest restarts a source before it has seen any message.
+func newest(s *stage) {
+	s.deliver(numbered(0, 10)...)
+	s.sent, s.Config.Start = nil, "newest"
+	s.open()
+	s.awaitCaughtUp()
+	s.kill()
+	s.deliver(numbered(10, 310)...)
+	s.finish()
+	s.lostNothing()
+}
+
+// recreated replaces the topic by a longer and by a shorter one while the source is stopped, and then while it runs.
+func recreated(s *stage) {
+	s.Config.Start = "newest" // which must not apply again
+	s.open()
+	s.awaitCaughtUp()
+	s.deliver(numbered(0, 50)...)
+	s.finish()
+	for round, n := range []int{300, 5, 300} {
+		if round < 2 {
+			s.kill()
+		}
+		s.Recreate()
+		s.deliver(numbered(len(s.sent), len(s.sent)+n)...)
+		if s.finish(); s.err == nil && s.src.Status().Gaps["recreated"] == 0 {
+			s.fail("round %d: the new topic is not reported: %+v", round, s.src.Status())
+		}
+		s.lostNothing()
+	}
+}
+
+// expired lets retention overtake a source that is stopped.
+func expired(s *stage) {
+	s.deliver(numbered(0, 5)...)
+	s.finish()
+	s.kill()
+	payloads := numbered(5, 200)
+	s.Expire(payloads...)
+	for s.open(); s.err == nil && s.stored[payloads[len(payloads)-1]] == 0; {
+		s.keep(s.take(1000))
+	}
+	if s.err != nil {
+		return
+	}
+	lost, gone := int(s.src.Status().Lost["retention"]), 200-len(s.stored)
+	if gone == 0 || lost < gone || lost > gone+s.HiddenOffsets {
+		s.fail("of 200 messages %d are stored and %d counted as lost", len(s.stored), lost)
+	}
+	s.kill()
+	s.open()
+	s.awaitCaughtUp()
+	s.lostNothing()
+}
+
+func (s *stage) lostNothing() {
+	if s.err == nil && len(s.src.Status().Lost) > 0 {
+		s.fail("nothing was lost, but the source counts %v", s.src.Status().Lost)
+	}
+}
+
+// missingTopic reads a topic beside one that is created later.
+func missingTopic(s *stage) {
+	late := "late-" + s.Config.Topics[0]
+	s.Config.Topics, s.Config.Start = []string{late, s.Config.Topics[0]}, "newest"
+	s.open()
+	s.awaitCaughtUp()
+	s.await("the missing topic is reported", func() bool { return strings.Contains(fmt.Sprint(s.src.Status().NotReady), late) })
+	s.deliver(numbered(0, 20)...)
+	s.finish()
+	s.Send = s.Create(late)
+	s.deliver(numbered(20, 40)...)
+	s.finish()
+	s.await("the source is ready", func() bool { return len(s.src.Status().NotReady) == 0 })
+}
+
+// looking reads as record does. It has to get copies, or to refuse.
+func looking(s *stage) {
+	s.deliver(numbered(0, 50)...)
+	guest, err := s.New(s.Config, source.Env{Agent: "look", Look: true, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		s.fail("%v", err)
+		return
+	}
+	ctx, stop := context.WithCancel(s.ctx)
+	ended := make(chan struct{})
+	go func() { err = guest.Run(ctx); close(ended) }()
+	defer func() { stop(); <-ended }()
+	select {
+	case <-guest.Ready():
+		guest.Ack(guest.Take(nil, 10, 1<<20))
+	case <-ended:
+		if !errors.Is(err, source.ErrNever) {
+			s.fail("record neither gets messages nor refuses: %v", err)
+		}
+	}
+	s.finish()
+}

@@ -1,0 +1,77 @@
+package sourcetest
+
+import (
+	"slices"
+	"time"
+
+	"signalbox/edge/source"
+)
+
+func (s *stage) await(what string, ok func() bool) {
+	for s.err == nil && !ok() {
+		if !source.Sleep(s.ctx, 5*time.Millisecond) {
+			s.fail("waited in vain until %s; status %+v, progress %+v", what, s.src.Status(), source.ProgressOf(s.src))
+		}
+	}
+}
+
+// awaitCaughtUp waits until no part holds back the time of the call.
+func (s *stage) awaitCaughtUp() {
+	since := time.Now()
+	s.await("all parts are caught up", func() bool {
+		return !slices.ContainsFunc(source.ProgressOf(s.src), func(p source.Progress) bool {
+			return p.State != source.CaughtUp || !p.Time.IsZero() && p.Time.Before(since)
+		})
+	})
+}
+
+func (s *stage) awaitDisconnected() {
+	s.await("the source is disconnected", func() bool {
+		return slices.ContainsFunc(source.ProgressOf(s.src), disconnected)
+	})
+}
+
+func disconnected(p source.Progress) bool { return p.State == source.Disconnected }
+
+// idle leaves messages untaken for a while, in one partition of perhaps several.
+func idle(s *stage) {
+	s.open()
+	s.send(numbered(0, 20)...)
+	s.await("the source is behind", func() bool {
+		return slices.ContainsFunc(source.ProgressOf(s.src), func(p source.Progress) bool {
+			return p.State == source.Behind && p.Lag > 0
+		})
+	})
+	s.finish()
+	s.awaitCaughtUp()
+}
+
+// backlog checks that every report before a message was taken has held the watermark back for its part.
+func backlog(s *stage) {
+	n := 2400 // more than one fetch or prefetch
+	if s.Slow {
+		n = 300
+	}
+	s.deliver(numbered(0, n)...)
+	s.open()
+	var reports [][]source.Progress
+	last := map[string]int{} // by part, how many reports came before its last message
+	s.await("the backlog is read", func() bool {
+		reports = append(reports, source.ProgressOf(s.src))
+		msgs := s.src.Take(nil, 500, 1<<20)
+		for _, m := range msgs {
+			last[m.Part] = len(reports)
+		}
+		s.keep(msgs)
+		return !s.missing()
+	})
+	for part, n := range last {
+		holds := func(p source.Progress) bool { return disconnected(p) || p.Part == part && p.State == source.Behind }
+		for _, report := range reports[:n] {
+			if !slices.ContainsFunc(report, holds) {
+				s.fail("part %q had more messages after the report %+v", part, report)
+			}
+		}
+	}
+	s.awaitCaughtUp()
+}
