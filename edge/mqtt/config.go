@@ -1,30 +1,34 @@
 package mqtt
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net/url"
+	"strings"
 	"time"
 
 	"signalbox/edge/certs"
+	"signalbox/edge/source"
 )
 
 // Config of the subscription.
 type Config struct {
 	Brokers      []string         `yaml:"brokers" default:"tcp://127.0.0.1:1883" help:"tried in turn: tcp://, ssl://, ws:// or wss://"`
-	ClientID     string           `yaml:"client_id" default:"" help:"stable, or the broker keeps no session; empty = signalbox-edge-AGENT. Two clients with one id disconnect each other for ever"`
+	ClientID     string           `yaml:"client_id" default:"" help:"identifies the persistent session, so it must be stable and unique; empty = signalbox-edge-AGENT"`
 	Username     string           `yaml:"username" default:"" help:"empty = anonymous"`
 	Password     string           `yaml:"password" default:"" secret:"true" help:"value, file:PATH or env:NAME"`
 	certs.Files  `yaml:",inline"` // for ssl:// and wss://; without ca_file the system's authorities are trusted
-	KeepAlive    time.Duration    `yaml:"keep_alive" default:"30s" help:"a dead connection is noticed after one and a half of it"`
-	WriteTimeout time.Duration    `yaml:"write_timeout" default:"10s" help:"without it a dead peer blocks writers for ever"`
-	MaxBackoff   time.Duration    `yaml:"max_backoff" default:"30s" help:"longest wait between two attempts to connect, with jitter"`
+	ALPN         []string         `yaml:"alpn" json:",omitempty" help:"TLS application protocols, for example [mqtt]; empty = none, or what AWS IoT needs on port 443"`
+	KeepAlive    time.Duration    `yaml:"keep_alive" default:"30s" help:"keep-alive interval; a dead connection is detected after 1.5 intervals"`
+	WriteTimeout time.Duration    `yaml:"write_timeout" default:"10s" help:"timeout of a write to the broker"`
+	MaxBackoff   time.Duration    `yaml:"max_backoff" default:"30s" help:"maximum delay between connection attempts, with jitter"`
 }
 
 // Validate returns what is wrong with the configuration.
 func (c *Config) Validate() error {
 	for _, b := range c.Brokers {
 		if u, err := url.Parse(b); err != nil || u.Host == "" {
-			return fmt.Errorf("mqtt.brokers: %q is not an address: write for example tcp://127.0.0.1:1883 or ssl://broker:8883", b)
+			return fmt.Errorf("mqtt.brokers: %q is not an address: write for example tcp://127.0.0.1:1883 or ssl://broker:8883", source.Redact(b))
 		}
 	}
 	switch {
@@ -36,4 +40,34 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("mqtt.keep_alive, write_timeout and max_backoff must be at least 1s")
 	}
 	return nil
+}
+
+// Redacted returns the brokers without their secrets, for logs and messages.
+func (c *Config) Redacted() (out []string) {
+	for _, b := range c.Brokers {
+		out = append(out, source.Redact(b))
+	}
+	return out
+}
+
+// protocols returns what to offer a broker by ALPN. AWS IoT needs it on port 443 to tell MQTT from HTTPS. Other servers
+// get no default, because a TLS proxy may refuse a protocol that it does not know.
+func (c *Config) protocols(broker *url.URL) []string {
+	host := broker.Hostname()
+	aws := strings.Contains(host, ".iot.") && strings.Contains(host, ".amazonaws.com")
+	shared := broker.Port() == "443" && broker.Scheme != "wss"
+	switch {
+	case len(c.ALPN) > 0 || !aws || !shared:
+		return c.ALPN
+	case c.Cert != "":
+		return []string{"x-amzn-mqtt-ca"}
+	}
+	return []string{"mqtt"}
+}
+
+func (c *Config) withALPN(broker *url.URL, conf *tls.Config) *tls.Config {
+	if conf = conf.Clone(); conf != nil {
+		conf.NextProtos = c.protocols(broker)
+	}
+	return conf
 }

@@ -35,7 +35,7 @@ type Listening struct {
 
 // Listen hands over what a broker delivers, to look at it. It leaves nothing behind at the broker. Only a first connection that fails is an error.
 func Listen(ctx context.Context, cfg Config, l Listening) error {
-	s, err := New(cfg, l.Filters, time.Now, nil)
+	s, err := New(cfg, unshared(l.Filters), time.Now, nil)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func Listen(ctx context.Context, cfg Config, l Listening) error {
 		return ctx.Err()
 	}
 	if err := token.Error(); err != nil {
-		return fmt.Errorf("%s: %w", strings.Join(cfg.Brokers, ", "), err)
+		return fmt.Errorf("%s: %w", strings.Join(cfg.Redacted(), ", "), err)
 	}
 	select {
 	case err := <-first:
@@ -97,6 +97,17 @@ func Listen(ctx context.Context, cfg Config, l Listening) error {
 	}
 	<-ctx.Done()
 	return nil
+}
+
+// unshared turns shared subscriptions into plain ones, which get copies and take nothing from the group.
+func unshared(filters []string) (out []string) {
+	for _, f := range filters {
+		if rest, shared := strings.CutPrefix(f, "$share/"); shared {
+			_, f, _ = strings.Cut(rest, "/")
+		}
+		out = append(out, strings.TrimPrefix(f, "$queue/"))
+	}
+	return out
 }
 
 // forget lets the broker drop what it keeps for a client: a connection without a session does that. A broker that is away keeps it.

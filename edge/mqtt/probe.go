@@ -24,7 +24,7 @@ const (
 // came to no trial. It uses client ids of its own, and leaves nothing behind.
 func Probe(ctx context.Context, cfg Config, filters []string) (kept, sent int, err error) {
 	cfg.ClientID += "-doctor"
-	s, err := New(cfg, append([]string{ProbeTopic}, filters...), time.Now, nil)
+	s, err := New(cfg, append([]string{ProbeTopic}, unshared(filters)...), time.Now, nil)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -40,7 +40,7 @@ func Probe(ctx context.Context, cfg Config, filters []string) (kept, sent int, e
 	})
 	away := paho.NewClient(o)
 	if err := wait(away.Connect()); err != nil {
-		return 0, 0, fmt.Errorf("mqtt: connect to %v: %w", cfg.Brokers, err)
+		return 0, 0, fmt.Errorf("mqtt: connect to %v: %w", cfg.Redacted(), err)
 	}
 	err = s.subscribeAll(ctx, away)
 	for _, f := range filters { // only the trial's messages are to be kept

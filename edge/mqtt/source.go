@@ -228,6 +228,7 @@ func (s *Source) options() (*paho.ClientOptions, error) {
 	o := paho.NewClientOptions().SetProtocolVersion(4).SetClientID(s.cfg.ClientID).SetUsername(s.cfg.Username).SetPassword(s.cfg.Password).SetTLSConfig(t).
 		SetCleanSession(false).SetAutoAckDisabled(true).SetOrderMatters(true).SetAutoReconnect(false).SetConnectRetry(false).
 		SetKeepAlive(s.cfg.KeepAlive).SetWriteTimeout(s.cfg.WriteTimeout).SetConnectTimeout(10 * time.Second).SetPingTimeout(s.cfg.KeepAlive / 2)
+	o.SetConnectionAttemptHandler(s.cfg.withALPN)
 	if open := s.opener(); open != nil {
 		o.SetCustomOpenConnectionFn(open)
 	}
@@ -279,7 +280,7 @@ func (s *Source) connection(ctx context.Context, o paho.ClientOptions) error {
 		return ctx.Err()
 	}
 	if err := token.Error(); err != nil {
-		return connectError{s.cfg.Brokers, err}
+		return connectError{s.cfg.Redacted(), err}
 	}
 	present := token.(*paho.ConnectToken).SessionPresent()
 	s.setClient(c)

@@ -229,7 +229,7 @@ func (w *watcher) look(s edge.Status) {
 }
 
 func (w *watcher) broker(s *edge.Status) string {
-	brokers := strings.Join(w.cfg.MQTT.Brokers, ", ")
+	brokers := strings.Join(w.cfg.MQTT.Redacted(), ", ")
 	switch {
 	case brokers == "":
 		return "" // there are other sources
@@ -241,7 +241,7 @@ func (w *watcher) broker(s *edge.Status) string {
 			topics = append(topics, m.Topic)
 		}
 		return fmt.Sprintf("The broker %s answers, but no message has come on %s. Do the devices publish, and there? To see what comes: %s discover %s",
-			brokers, cmp.Or(strings.Join(topics, ", "), "the default topic"), w.Program, w.cfg.MQTT.Brokers[0])
+			brokers, cmp.Or(strings.Join(topics, ", "), "the default topic"), w.Program, w.cfg.MQTT.Redacted()[0])
 	}
 	return ""
 }
