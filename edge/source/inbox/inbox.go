@@ -1,5 +1,5 @@
 // Package inbox is a port that others write to by HTTP: the write API of
-// InfluxDB, versions 1 and 2, and raw messages.
+// InfluxDB, versions 1 to 3, and raw messages.
 //
 // It promises that a request is answered with success when all of it is on the
 // disk, that overload is answered with what makes clients try again, and that
@@ -17,6 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"signalbox/edge/decode"
+	"signalbox/edge/internal/panics"
 	"signalbox/edge/source"
 )
 
@@ -32,11 +34,12 @@ const (
 // Source is the port.
 type Source struct {
 	*source.Queue
-	cfg    source.Config
-	env    source.Env
-	at     *url.URL
-	writes writes
-	held   atomic.Int64 // bytes of bodies that are being read
+	cfg       source.Config
+	env       source.Env
+	at        *url.URL
+	writes    writes
+	databases databases
+	held      atomic.Int64 // bytes of bodies that are being read
 }
 
 // Open makes the source of listen: http://HOST:PORT.
@@ -49,6 +52,7 @@ func Open(cfg source.Config, env source.Env) (source.Source, error) {
 		return nil, fmt.Errorf("everybody on the network could write to it: set password, which senders show as their token or password")
 	}
 	s := &Source{Queue: source.NewQueue(cfg.Called()), cfg: cfg, env: env, at: at}
+	s.databases.names = map[string]bool{}
 	s.writes.restore(env.Positions)
 	return s, nil
 }
@@ -61,7 +65,8 @@ func (s *Source) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	srv := &http.Server{Handler: s, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: readWithin, IdleTimeout: readWithin}
+	srv := &http.Server{Handler: panics.Handler(s.env.Log, s),
+		ReadHeaderTimeout: 10 * time.Second, ReadTimeout: readWithin, IdleTimeout: readWithin}
 	stop := context.AfterFunc(ctx, func() { srv.Close() })
 	defer stop()
 	s.Up()
@@ -71,19 +76,24 @@ func (s *Source) serve(ctx context.Context) error {
 // ServeHTTP answers by path. http.ServeMux would redirect topics that begin with a slash, and no device follows.
 func (s *Source) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	topic, raw := strings.CutPrefix(r.URL.Path, "/v1/messages/")
+	lookup := r.Method == http.MethodGet && (r.URL.Path == "/query" || r.URL.Path == "/api/v2/buckets")
 	switch {
 	case r.URL.Path == "/ping":
 		w.Header().Set("X-Influxdb-Version", "signalbox")
 		w.WriteHeader(http.StatusNoContent)
 	case r.URL.Path == "/health":
 		answer(w, http.StatusOK, `{"name": "signalbox", "status": "pass", "message": "ready for writes"}`)
-	case r.Method != http.MethodPost && !(r.URL.Path == "/query" && r.Method == http.MethodGet):
+	case r.URL.Path == "/ready":
+		answer(w, http.StatusOK, `{"status": "ready"}`)
+	case r.Method != http.MethodPost && !lookup:
 		s.refuse(w, http.StatusMethodNotAllowed, "method", "write with POST to /api/v2/write, /write or /v1/messages/TOPIC")
 	case !s.allowed(r):
 		s.denied(w, r)
 	case r.URL.Path == "/query":
 		s.query(w, r)
-	case r.URL.Path == "/write":
+	case lookup:
+		s.buckets(w, r)
+	case r.URL.Path == "/write", r.URL.Path == "/api/v3/write_lp":
 		s.write(w, r, r.URL.Query().Get("db"))
 	case r.URL.Path == "/api/v2/write":
 		s.write(w, r, r.URL.Query().Get("bucket"))
@@ -92,15 +102,6 @@ func (s *Source) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		s.refuse(w, http.StatusNotFound, "path", "there is nothing at "+r.URL.Path+": write to /api/v2/write, /write or /v1/messages/TOPIC")
 	}
-}
-
-// query answers what Telegraf asks before its first write.
-func (s *Source) query(w http.ResponseWriter, r *http.Request) {
-	if q := strings.ToUpper(r.FormValue("q")); strings.HasPrefix(q, "CREATE DATABASE") {
-		answer(w, http.StatusOK, `{"results": [{"statement_id": 0}]}`)
-		return
-	}
-	s.refuse(w, http.StatusBadRequest, "query", "an agent answers no queries: ask a core node, signalbox query 'SELECT …'")
 }
 
 // allowed looks for the password wherever clients put it.
@@ -112,14 +113,18 @@ func (s *Source) allowed(r *http.Request) bool {
 	user, password, basic := r.BasicAuth()
 	if kind, token, ok := strings.Cut(r.Header.Get("Authorization"), " "); !basic && ok && (strings.EqualFold(kind, "Token") || strings.EqualFold(kind, "Bearer")) {
 		user, password = s.cfg.Username, strings.TrimSpace(token)
-		if name, rest, ok := strings.Cut(password, ":"); ok && name == user { // v1 users at v2
-			password = rest
+		if name, rest, ok := strings.Cut(password, ":"); ok && s.accepts(name, rest) { // v1 users at v2
+			return true
 		}
 	} else if !basic {
 		if user, password = query.Get("u"), query.Get("p"); query.Has("token") {
 			user, password = s.cfg.Username, query.Get("token")
 		}
 	}
+	return s.accepts(user, password)
+}
+
+func (s *Source) accepts(user, password string) bool {
 	right := subtle.ConstantTimeCompare([]byte(password), []byte(s.cfg.Password)) == 1
 	return right && (s.cfg.Username == "" || user == s.cfg.Username)
 }
@@ -148,8 +153,16 @@ func (s *Source) message(w http.ResponseWriter, r *http.Request, topic string) {
 		s.busy(w, "full")
 		return
 	}
-	if s.wait(w, r, p) {
+	if !s.wait(w, r, p) {
+		return
+	}
+	switch o := p.outcome; {
+	case o.Rejected == 0:
 		w.WriteHeader(http.StatusNoContent)
+	case o.Reason == string(decode.Oversized):
+		s.refuse(w, http.StatusRequestEntityTooLarge, "too_large", o.Detail)
+	default:
+		s.refuse(w, http.StatusBadRequest, "rejected", fmt.Sprintf("%s; stored=%d dropped=%d", o.Detail, o.Readings, o.Rejected))
 	}
 }
 

@@ -199,10 +199,15 @@ func TestAnswers(t *testing.T) {
 		"message, in query":  {request{"POST", "/v1/messages/t?token=secret", "x", nil}, 204, "", "t", "x"},
 		"message, no topic":  {request{"POST", "/v1/messages/", "x", token}, 400, "has no topic", "", ""},
 		"message, too large": {request{"POST", "/v1/messages/large", strings.Repeat("x", maxMessage+1), token}, 413, "more than 1048576 bytes", "", ""},
+		"v3":                 {request{"POST", "/api/v3/write_lp?db=v3&precision=second", "a x=1 3", token}, 204, "", "influx/v3", "a x=1 3000000000\n"},
+		"user in the token":  {request{"POST", "/api/v2/write", "", map[string]string{"Authorization": "Token anna:secret"}}, 204, "", "", ""},
+		"databases":          {request{"GET", "/query?q=show+databases&db=io", "", token}, 200, `["io"]`, "", ""},
+		"buckets":            {request{"GET", "/api/v2/buckets?name=io", "", token}, 200, `"name":"io"`, "", ""},
+		"ready":              {request{"GET", "/ready", "", nil}, 200, `"ready"`, "", ""},
 		"ping":               {request{"GET", "/ping", "", nil}, 204, "", "", ""},
 		"health":             {request{"GET", "/health", "", nil}, 200, `"pass"`, "", ""},
-		"elsewhere":          {request{"POST", "/api/v3/write_lp", "", token}, 404, "write to /api/v2/write", "", ""},
-		"question":           {request{"GET", "/query?q=SHOW+DATABASES&p=secret", "", nil}, 400, "signalbox query", "", ""},
+		"elsewhere":          {request{"POST", "/api/v4/write", "", token}, 404, "write to /api/v2/write", "", ""},
+		"question":           {request{"GET", "/query?q=SELECT+1&p=secret", "", nil}, 400, "signalbox query", "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			status, text := c.do(t, at)

@@ -15,8 +15,9 @@ const maxKnown = 2048
 
 // piece is a part of a request on its way to the disk.
 type piece struct {
-	hash   uint64        // 0 = it is not remembered
-	stored chan struct{} // closed then
+	hash    uint64         // 0 = it is not remembered
+	stored  chan struct{}  // closed then
+	outcome source.Outcome // set before that
 }
 
 func newPiece(hash uint64) *piece { return &piece{hash: hash, stored: make(chan struct{})} }
@@ -92,6 +93,9 @@ func (s *Source) position(hash uint64, at string) source.Position {
 
 // surplus is how many of the stored pieces are forgotten for new ones.
 func (w *writes) surplus(more int) int { return min(len(w.order), max(0, len(w.order)+more-maxKnown)) }
+
+// Decoded implements source.Responder.
+func (s *Source) Decoded(m *source.Message, o source.Outcome) { m.Mark.(*piece).outcome = o }
 
 // Ack implements source.Source.
 func (s *Source) Ack(msgs []source.Message) {

@@ -2,6 +2,7 @@ package inbox
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"strings"
@@ -17,8 +18,9 @@ const pieceBytes = 48 << 10
 
 // write takes lines. Those that are wrong go on with the others, so that they are seen in $rejected, and the answer names the first.
 func (s *Source) write(w http.ResponseWriter, r *http.Request, database string) {
-	unit, ok := units[r.URL.Query().Get("precision")]
-	if !ok {
+	precision := r.URL.Query().Get("precision")
+	unit := cmp.Or(units[precision], unitsV3[precision])
+	if unit == 0 {
 		s.refuse(w, http.StatusBadRequest, "precision", "precision must be ns, us, ms, s, m or h")
 		return
 	}
@@ -33,38 +35,60 @@ func (s *Source) write(w http.ResponseWriter, r *http.Request, database string) 
 	if database != "" {
 		topic += "/" + strings.NewReplacer("/", "_", "+", "_", "#", "_").Replace(database)
 	}
-	if topic = s.cfg.Message(topic, ""); !s.store(w, r, topic, body) {
+	wrong, first := mistakes(body)
+	if wrong > 0 && r.URL.Query().Get("accept_partial") == "false" {
+		s.refuse(w, http.StatusBadRequest, "lines", first+". No line is stored, because accept_partial is false")
 		return
 	}
-	if wrong, first := mistakes(body); wrong > 0 {
-		s.refuse(w, http.StatusBadRequest, "lines", fmt.Sprintf("partial write: %s; dropped=%d. The other lines are stored", first, wrong))
+	s.databases.add(database)
+	msgs, last, repeated, ok := s.queue(s.cfg.Message(topic, ""), body)
+	if !ok {
+		s.busy(w, "full")
+		return
+	}
+	if last != nil && !s.wait(w, r, last) {
+		return
+	}
+	if dropped, detail := dropped(body[:repeated], msgs); dropped+wrong > 0 {
+		s.refuse(w, http.StatusBadRequest, "lines",
+			fmt.Sprintf("partial write: %s; dropped=%d. The other lines are stored", cmp.Or(first, detail), dropped))
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// store queues what is new of a request, and waits until all of it is on the disk. When it returns false, the request is answered.
-func (s *Source) store(w http.ResponseWriter, r *http.Request, topic string, body []byte) bool {
+// queue queues what is new of a request. It returns the piece to wait for, if any, and how many bytes were here before.
+func (s *Source) queue(topic string, body []byte) (msgs []source.Message, last *piece, repeated int, ok bool) {
 	ls := lines(topic, body)
+	_, maxBytes := s.env.Declared(topic)
 	s.writes.mu.Lock()
-	last, from := s.writes.had(ls)
-	if from > 0 {
+	defer s.writes.mu.Unlock()
+	if last, repeated = s.writes.had(ls); repeated > 0 {
 		s.Repeated(1)
 	}
-	msgs := cut(topic, body, ls, from)
-	ok := len(msgs) == 0 || s.Offer(msgs...)
-	if ok && len(msgs) > 0 {
-		last = s.writes.expect(msgs)
+	if msgs = cut(topic, body, ls, repeated, min(pieceBytes, cmp.Or(maxBytes, pieceBytes))); len(msgs) == 0 {
+		return nil, last, repeated, true
 	}
-	s.writes.mu.Unlock()
-	switch {
-	case !ok:
-		s.busy(w, "full")
-		return false
-	case last == nil: // the request is empty, or a repetition
-		return true
+	if !s.Offer(msgs...) {
+		return nil, nil, 0, false
 	}
-	return s.wait(w, r, last)
+	return msgs, s.writes.expect(msgs), repeated, true
+}
+
+// dropped counts the lines of a stored request that are not readings, as the agent's decoder found. For the part that
+// an earlier request brought, only the syntax can be checked again.
+func dropped(repeated []byte, msgs []source.Message) (n int, detail string) {
+	if len(repeated) > 0 {
+		n, detail = mistakes(repeated)
+	}
+	for _, m := range msgs {
+		o := m.Mark.(*piece).outcome
+		if o.Rejected > 0 && o.Readings == 0 { // one rejected row can stand for the whole message
+			o.Rejected = len(lines("", m.Payload))
+		}
+		n, detail = n+o.Rejected, cmp.Or(detail, o.Detail)
+	}
+	return n, detail
 }
 
 // mistakes counts the lines that are none, and describes the first.
@@ -87,16 +111,16 @@ type line struct {
 func lines(topic string, body []byte) (out []line) {
 	h := xxh3.New()
 	_, _ = h.WriteString(topic)
-	timed := true
-	for at := 0; at < len(body); {
-		n, stamp := lineEnd(body[at:])
-		text := bytes.TrimRight(body[at:at+n], "\r\n")
-		if at += n; len(text) == 0 || text[0] == '#' {
+	timed, at := true, 0
+	for raw := range lineproto.Lines(body) {
+		_, _, stamped := lineproto.CutTimestamp(raw)
+		text := bytes.TrimRight(raw, "\r\n")
+		if at += len(raw); len(text) == 0 || text[0] == '#' {
 			continue
 		}
 		_, _ = h.Write(append(text[:len(text):len(text)], '\n'))
 		l := line{end: at}
-		if timed = timed && stamp >= 0; timed {
+		if timed = timed && stamped; timed {
 			l.hash = h.Sum64()
 		}
 		out = append(out, l)
@@ -105,13 +129,13 @@ func lines(topic string, body []byte) (out []line) {
 }
 
 // cut makes messages of the lines behind a place.
-func cut(topic string, body []byte, ls []line, from int) (out []source.Message) {
+func cut(topic string, body []byte, ls []line, from, size int) (out []source.Message) {
 	add := func(l line) {
 		out = append(out, source.Message{Topic: topic, Payload: body[from:l.end], Mark: newPiece(l.hash)})
 		from = l.end
 	}
 	for i, l := range ls {
-		if l.end > from && (i == len(ls)-1 || ls[i+1].end-from > pieceBytes) {
+		if l.end > from && (i == len(ls)-1 || ls[i+1].end-from > size) {
 			add(l)
 		}
 	}
