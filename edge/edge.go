@@ -226,7 +226,8 @@ func (a *Agent) initLoop(opt Options) error {
 	l.hold, l.linger, l.resume, l.silence = stoppedTimer(), stoppedTimer(), stoppedTimer(), time.NewTimer(silentAfter)
 	l.session = session.New(session.Config{Agent: a.cfg.Agent, Install: st.Install, Session: random(), Version: opt.Version, Generation: st.Generation},
 		st.Epoch, st.NextSeq, st.Applied, a.waiting())
-	l.clock = newClock()
+	l.clock, l.parts = newClock(), map[partID]*partFront{}
+	a.sourceLimit() // no source is connected yet: each may begin with a backlog
 	l.health.progress, l.health.applied = time.Now(), st.Applied
 	l.recovered = a.spool.Stats().Recovered
 	l.unsealed = a.spool.Stats().UnsealedReadings

@@ -44,7 +44,7 @@ func (a *Agent) look() {
 	if l.session.Up() && (l.session.Waiting() == 0 && l.tail.empty() || l.session.Applied() != h.applied) {
 		h.progress, h.applied = time.Now(), l.session.Applied()
 	}
-	if a.source.Status().Connected {
+	if _, connected := a.sourceLimit(); connected {
 		h.noSource = time.Time{}
 	} else if h.noSource.IsZero() {
 		h.noSource = time.Now()

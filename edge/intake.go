@@ -98,7 +98,7 @@ func (a *Agent) decode(msgs []source.Message) *group {
 			g.msgs = msgs[:i]
 			break
 		}
-		ok, bad := a.decoder.Decode(a.message(&msgs[i]))
+		ok, bad := a.decodeOne(&msgs[i])
 		g.part.rows += ok + bad
 		l.rejected += uint64(bad)
 		if msgs[i].At.After(g.part.at) {
@@ -107,6 +107,17 @@ func (a *Agent) decode(msgs []source.Message) *group {
 	}
 	a.answer()
 	return a.decoded(g)
+}
+
+func (a *Agent) decodeOne(m *source.Message) (readings, rejected int) {
+	in := a.message(m)
+	readings, rejected = a.decoder.Decode(in)
+	a.noteProgress(m, in.Received)
+	if r, ok := a.sources[m.Origin].(source.Responder); ok {
+		o := a.decoder.Outcome()
+		r.Decoded(m, source.Outcome{Readings: readings, Rejected: rejected, Reason: string(o.Reason), Detail: o.Detail})
+	}
+	return readings, rejected
 }
 
 // decoded gives a group the readings of the decoder.
@@ -172,7 +183,7 @@ func (a *Agent) nodesFile() string { return filepath.Join(a.cfg.DataDir, "sparkp
 // message is what the decoder gets: received at the core's time as soon as it is known, because it may become an event time.
 func (a *Agent) message(m *source.Message) decode.Message {
 	out := decode.Message{Topic: m.Topic, Payload: m.Payload, Received: a.loop.clock.stamp(m.At), Retained: m.Retained, Unsure: a.loop.clock.synced.IsZero()}
-	out.Key, out.Headers = m.Key, m.Headers
+	out.Key, out.Headers, out.Invalid, out.KeepEmpty = m.Key, m.Headers, m.Invalid, a.configOf(m) != nil
 	if m.Sent > 0 && m.Sent < out.Received { // it waited elsewhere
 		if m.SentByProducer {
 			out.Fetched = out.Received
@@ -226,7 +237,7 @@ func (a *Agent) persist(g *group) {
 	space := a.spool.Space()
 	data := spool.Data{Readings: g.part.rows, Received: g.part.received, MinTime: g.part.oldest, Payload: g.part.payload}
 	if len(g.rest) == 0 && len(g.msgs) > 0 { // with the last record of a group that needs several
-		data.Positions = a.source.Positions(g.msgs)
+		data.Positions = a.positions(g.msgs)
 		data.Before = func(number uint64) { a.source.Receipt(g.msgs, source.Place{Number: number}) }
 	}
 	err := a.spool.Append(data,

@@ -25,6 +25,8 @@ import (
 type loop struct {
 	session *session.Session
 	fronts  session.Frontiers
+	parts   map[partID]*partFront
+	round   uint64 // counts the calls of sourceLimit
 	beyond  string // as of the last look at fronts.Beyond
 	encoder wire.Encoder
 	readers wire.Decoder

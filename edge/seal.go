@@ -36,9 +36,8 @@ func (a *Agent) sealGroup(g *group) bool {
 // consumes, or a fresh group. It returns false when the spool does not take it now; more says that it leaves unsealed readings behind.
 func (a *Agent) sealBatch(b wire.Batch, rows int, fresh *group, consumes spool.Ranges, more bool) bool {
 	l := &a.loop
-	oldest, some := a.unsent(fresh, more)
 	b.Sealed = l.clock.stamp(time.Now())
-	b.Frontiers, _ = l.fronts.Certify(oldest, some, session.Silence{})
+	b.Frontiers, _ = a.certify(fresh, more, session.Silence{})
 	body, err := wire.AppendBatch(nil, &b)
 	if err != nil {
 		l.failed = err
@@ -48,7 +47,7 @@ func (a *Agent) sealBatch(b wire.Batch, rows int, fresh *group, consumes spool.R
 	s := &spool.Sealed{Epoch: st.Epoch, Seq: st.NextSeq, Hash: wire.HashBody(body), Readings: rows, Lane: b.Lane, Body: body, Consumes: consumes}
 	freshRows := 0
 	if fresh != nil {
-		freshRows, s.Positions = rows, a.source.Positions(fresh.msgs)
+		freshRows, s.Positions = rows, a.positions(fresh.msgs)
 		s.Before = func() { a.source.Receipt(fresh.msgs, source.Place{Epoch: s.Epoch, Seq: s.Seq}) }
 	}
 	return a.seal(s, freshRows, fresh)

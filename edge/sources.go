@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"signalbox/edge/decode"
@@ -21,9 +22,14 @@ func (a *Agent) openSources(kinds source.Kinds) error {
 		}
 		list = append(list, src)
 	}
-	positions := a.spool.Positions()
+	names := map[string]bool{}
 	for i, c := range a.cfg.Sources {
-		src, err := kinds.Open(c, source.Env{Agent: a.cfg.Agent, Positions: positions.Of(c.Called()), Log: a.log})
+		env := a.sourceEnv(c.StorageKey())
+		if names[c.Called()] { // the addresses differ only in what is redacted
+			c.Name = fmt.Sprintf("%s #%d", c.Called(), i+1)
+		}
+		names[c.Called()] = true
+		src, err := kinds.Open(c, env)
 		if err != nil {
 			return fmt.Errorf("sources: %d: %w", i+1, err)
 		}
@@ -31,6 +37,48 @@ func (a *Agent) openSources(kinds source.Kinds) error {
 	}
 	a.sources, a.source = list, source.Several(list)
 	return nil
+}
+
+func (a *Agent) sourceEnv(key string) source.Env {
+	store := func(positions map[string]string) error {
+		var list []source.Position
+		for part, at := range positions {
+			list = append(list, source.Position{Source: key, Part: part, At: at})
+		}
+		return a.spool.SetPositions(list)
+	}
+	return source.Env{Agent: a.cfg.Agent, Positions: a.spool.Positions().Of(key), Log: a.log, Store: store, Mapping: a.decoder.Declared}
+}
+
+// configOf returns the entry of sources that a message comes from, or nil for the MQTT broker.
+func (a *Agent) configOf(m *source.Message) *source.Config {
+	if i := m.Origin - (len(a.sources) - len(a.cfg.Sources)); i >= 0 {
+		return &a.cfg.Sources[i]
+	}
+	return nil
+}
+
+// positions returns the positions after a group of messages, as the spool stores them.
+func (a *Agent) positions(msgs []source.Message) []source.Position {
+	list := a.source.Positions(msgs)
+	if c := a.configOf(&msgs[0]); c != nil {
+		key := c.StorageKey()
+		for i := range list {
+			list[i].Source = key
+		}
+	}
+	return list
+}
+
+// sourceStatus returns the status of a source with its lag.
+func sourceStatus(src source.Source) source.Status {
+	status := src.Status()
+	for _, p := range source.ProgressOf(src) {
+		if status.Lag += p.Lag; p.State == source.Behind && !p.Time.IsZero() {
+			status.LagSeconds = max(status.LagSeconds, uint64(max(0, time.Since(p.Time)/time.Second)))
+		}
+	}
+	return status
 }
 
 func (a *Agent) openBroker() (source.Source, error) {
@@ -52,6 +100,7 @@ func (a *Agent) openBroker() (source.Source, error) {
 }
 
 func (a *Agent) brokerSeen(src *mqtt.Source, err error) {
+	a.post(func() { a.sourceLimit() }) // an outage may be shorter than a heartbeat
 	if err != nil {
 		a.log.Warn("no broker; it keeps what is sent for this agent's session, the next attempt follows", "error", err)
 		return
@@ -60,7 +109,7 @@ func (a *Agent) brokerSeen(src *mqtt.Source, err error) {
 		a.log.Warn("some topics are not read", "error", mqtt.Refused(refused))
 	}
 	a.post(func() { a.decoder.Lost(a.loop.clock.stamp(time.Now())); a.answer() })
-	a.log.Info("subscribed to the broker", "brokers", a.cfg.MQTT.Brokers, "topics", a.decoder.Filters())
+	a.log.Info("subscribed to the broker", "brokers", a.cfg.MQTT.Redacted(), "topics", a.decoder.Filters())
 }
 
 // ClientID is the one that the broker knows; "" = there is no broker.
@@ -78,10 +127,10 @@ func (c *Config) validateSources() error {
 	for i := range c.Sources {
 		s := &c.Sources[i]
 		err := s.Validate()
-		if err == nil && names[s.Called()] {
+		if err == nil && names[s.StorageKey()] {
 			err = fmt.Errorf("%s is there twice: give each a name of its own", s.Called())
 		}
-		if names[s.Called()] = true; err != nil {
+		if names[s.StorageKey()] = true; err != nil {
 			errs = append(errs, fmt.Errorf("sources: %d: %w", i+1, err))
 		}
 	}
@@ -98,7 +147,7 @@ func (c *Config) mappings() []decode.Mapping {
 		list = []decode.Mapping{{Topic: "fleet/+/telemetry"}}
 	}
 	for i := range c.Sources {
-		if u, err := c.Sources[i].Parse(); err == nil && c.Sources[i].Listen != "" && u.Scheme == "http" {
+		if u, err := c.Sources[i].Parse(); err == nil && c.Sources[i].Listen != "" && strings.HasPrefix(u.Scheme, "http") {
 			more := append(list[:len(list):len(list)], decode.Mapping{Topic: source.WriteTopic + "/#"})
 			if _, err := decode.New(more); err == nil { // otherwise a mapping has them already, or is wrong itself
 				return more

@@ -116,7 +116,7 @@ func (a *Agent) status() Status {
 		s.Queue.Retained, s.Queue.Overflow, s.Error, s.Cause = st.Retained, st.Overflow, st.LastError, st.Cause
 	}
 	for _, src := range a.sources {
-		s.Sources = append(s.Sources, src.Status())
+		s.Sources = append(s.Sources, sourceStatus(src))
 	}
 	for why, n := range a.decoder.Refused() {
 		s.Rejected[string(why)] = n
@@ -202,6 +202,15 @@ func (a *Agent) series() []series {
 				emit(n, s.Name, why)
 			}
 		}, "reason"),
+		perSource("source_gaps_total", "events that may have lost an unknown number of messages", func(s *source.Status, emit func(uint64, ...string)) {
+			for why, n := range s.Gaps {
+				emit(n, s.Name, why)
+			}
+		}, "reason"),
+		perSource("source_lag_messages", "messages not yet read, as far as the server tells",
+			func(s *source.Status, emit func(uint64, ...string)) { emit(s.Lag, s.Name) }),
+		perSource("source_lag_seconds", "age of the last record read from the partition that is furthest behind; 0 = caught up",
+			func(s *source.Status, emit func(uint64, ...string)) { emit(s.LagSeconds, s.Name) }),
 		{name: "messages_overflow_total", help: "messages of QoS 0 dropped because too many waited", value: func(s *Status) float64 { return float64(s.Queue.Overflow) }},
 		{name: "batches_sealed_total", help: "batches sealed", value: func(s *Status) float64 { return float64(s.Batches) }},
 		{name: "batches_duplicate_total", help: "batches of this connection that the core knew", value: func(s *Status) float64 { return float64(s.Duplicates) }},

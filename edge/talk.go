@@ -14,6 +14,7 @@ import (
 const behindAfter = 10 * time.Second
 
 func (a *Agent) linkUp(l *link) {
+	a.sourceLimit() // by now most sources are connected, which starts their replay
 	a.loop.link = l
 	l.send(a.loop.session.Connect(a.loop.clock.since()))
 }
@@ -253,11 +254,11 @@ func (a *Agent) beat() {
 	for _, n := range st.Dropped {
 		dropped += n
 	}
-	oldest, some := a.unsent(nil, true)
+	oldest, _ := a.unsent(nil, true)
 	hb := &wire.Heartbeat{Epoch: l.session.Epoch(), Sent: a.spool.State().NextSeq - 1, Received: l.received, Rejected: l.rejected, Dropped: dropped,
 		Live: wire.Queue{Readings: uint64(l.tail.rows)}, Spool: uint8(min(100, 100*st.Bytes/a.cfg.Spool.QuotaBytes)), Clocks: a.decoder.Clocks()}
 	now := time.Now()
-	hb.Frontiers, hb.Others = l.fronts.Certify(oldest, some, a.silence(now))
+	hb.Frontiers, hb.Others = a.certify(nil, true, a.silence(now))
 	if !l.tail.empty() {
 		hb.Live.Oldest = l.tail.parts[0].received
 	}
