@@ -8,19 +8,18 @@
 package httpstream
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"mime"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"signalbox/edge/source"
-	"signalbox/edge/spool"
 )
 
 const (
@@ -31,6 +30,7 @@ const (
 	refused   = 5 * time.Second
 	tooOften  = time.Minute
 	longest   = 15 * time.Minute // that a server may tell us to wait
+	errorBody = 64 << 10         // bytes of an answer that are read
 	errorText = 300              // bytes of an answer that are shown
 )
 
@@ -42,7 +42,8 @@ type Source struct {
 	client *http.Client
 	quiet  time.Duration
 
-	last mark // message that came, only for Run
+	last  mark          // message that came, only for Run
+	retry time.Duration // that the server wants before a reconnect
 }
 
 // mark is how far the stream was read with a message.
@@ -70,6 +71,9 @@ func (s *Source) follow(run context.Context) error {
 	alive := time.AfterFunc(s.quiet, cancel)
 	defer alive.Stop()
 	resp, err := s.ask(ctx)
+	if failed, ok := errors.AsType[*url.Error](err); ok { // it quotes the address
+		return failed.Err
+	}
 	if err != nil {
 		return err
 	}
@@ -81,32 +85,20 @@ func (s *Source) follow(run context.Context) error {
 		return nil
 	}
 	if resp.StatusCode != http.StatusOK {
-		return refusal(resp)
+		return s.scrubbed(refusal(resp))
 	}
 	s.Up()
 	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
-	lines := bufio.NewScanner(resp.Body)
-	lines.Buffer(nil, maxEvent)
-	if e := (events{s: s}); kind == "text/event-stream" {
-		err = read(lines, alive, s.quiet, func(line string) error { return e.line(run, line) })
+	put := func(event string, data []byte) error { return s.put(run, event, data) }
+	if body := (watched{resp.Body, alive, s.quiet}); kind == "text/event-stream" {
+		err = s.readEvents(body, put)
 	} else {
-		err = read(lines, alive, s.quiet, func(line string) error { return s.object(run, line) })
+		err = s.readLines(body, resp.ContentLength >= 0 || len(resp.TransferEncoding) > 0, put)
 	}
 	if ctx.Err() != nil && run.Err() == nil {
 		return fmt.Errorf("nothing came for %v, not even a sign of life", s.quiet)
 	}
 	return err
-}
-
-func read(lines *bufio.Scanner, alive *time.Timer, quiet time.Duration, take func(string) error) error {
-	for lines.Scan() {
-		alive.Stop() // while the disk is full nobody reads
-		if err := take(strings.TrimSuffix(lines.Text(), "\r")); err != nil {
-			return err
-		}
-		alive.Reset(quiet)
-	}
-	return lines.Err()
 }
 
 func (s *Source) ask(ctx context.Context) (*http.Response, error) {
@@ -132,9 +124,17 @@ func (s *Source) ask(ctx context.Context) (*http.Response, error) {
 	return s.client.Do(req)
 }
 
+// scrubbed removes secrets that a refusal quotes, and shortens it.
+func (s *Source) scrubbed(err error) error {
+	if later, ok := errors.AsType[*source.Later](err); ok {
+		later.Err = fmt.Errorf("%.*s", errorText, s.cfg.Scrub(later.Error()))
+	}
+	return err
+}
+
 // refusal says when it is worth asking again: services block who comes too often.
 func refusal(resp *http.Response) error {
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorText))
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorBody))
 	err := fmt.Errorf("the server answers %s: %s", resp.Status, strings.TrimSpace(string(text)))
 	wait := refused
 	if resp.StatusCode == http.StatusTooManyRequests {
@@ -148,55 +148,14 @@ func refusal(resp *http.Response) error {
 	return &source.Later{Err: err, After: min(wait, longest)}
 }
 
-// object takes a line. An empty one is a sign of life.
-func (s *Source) object(ctx context.Context, line string) error {
-	if strings.HasPrefix(line, `{"errors":`) {
-		return fmt.Errorf("the server ends the stream: %.300s", line)
-	}
-	if line == "" {
-		return nil
-	}
-	return s.put(ctx, "", "", line)
-}
-
-func (s *Source) put(ctx context.Context, event, id, data string) error {
+func (s *Source) put(ctx context.Context, event string, data []byte) error {
 	now := time.Now()
-	s.last = mark{id, now.Unix()}
+	s.last.at = now.Unix()
 	topic := "http"
 	if event != "" && event != "message" && s.cfg.Topic == "" {
 		topic += "/" + event
 	}
-	return s.Put(ctx, source.Message{Topic: s.cfg.Message(topic, event), Payload: []byte(data), At: now, Mark: s.last})
-}
-
-// events puts server-sent events together.
-type events struct {
-	s         *Source
-	event, id string
-	data      []string
-}
-
-func (e *events) line(ctx context.Context, line string) error {
-	field, value, _ := strings.Cut(line, ":")
-	value = strings.TrimPrefix(value, " ")
-	switch field {
-	case "event":
-		e.event = value
-	case "data":
-		e.data = append(e.data, value)
-	case "id":
-		if e.id = value; len(value) > spool.MaxPosition || strings.Contains(value, "\x00") {
-			e.id = "" // nobody could give it back
-		}
-	case "":
-		if line != "" || e.data == nil { // a comment, or an event without data
-			return nil
-		}
-		event, text := e.event, strings.Join(e.data, "\n")
-		e.event, e.data = "", nil
-		return e.s.put(ctx, event, e.id, text)
-	}
-	return nil
+	return s.Put(ctx, source.Message{Topic: s.cfg.Message(topic, event), Payload: data, At: now, Mark: s.last})
 }
 
 // Positions implements source.Source.

@@ -107,9 +107,7 @@ func TestEventsWithIDs(t *testing.T) {
 	sourcetest.Run(t, func(t *testing.T) sourcetest.Target {
 		s := serve(t, wikimedia())
 		return sourcetest.Target{Topic: "http", Keeps: true, Exact: true, Send: s.send,
-			Open: func(positions map[string]string) (source.Source, error) {
-				return open(s.URL, positions, source.Config{})
-			},
+			New: Open, Config: source.Config{URL: s.URL},
 			Restart: s.CloseClientConnections}
 	})
 }

@@ -7,7 +7,6 @@
 package lines
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/tls"
@@ -18,8 +17,12 @@ import (
 	"net/url"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
+	"signalbox/edge/decode/packed"
 	"signalbox/edge/source"
+	"signalbox/edge/source/internal/linereader"
+	"signalbox/engine/lineproto"
 )
 
 // Bounds. What is beyond them is refused or left out, and counted.
@@ -33,11 +36,12 @@ const (
 // Source reads lines.
 type Source struct {
 	*source.Numbered
-	cfg   source.Config
-	env   source.Env
-	at    *url.URL
-	topic string
-	port  atomic.Int64 // of datagrams; 0 = none
+	cfg    source.Config
+	env    source.Env
+	at     *url.URL
+	topic  string
+	format string       // of the topic's mapping, "" = it has none
+	port   atomic.Int64 // of datagrams; 0 = none
 }
 
 // Open makes the source of listen: tcp://, listen: udp:// or url: lines://.
@@ -46,7 +50,9 @@ func Open(cfg source.Config, env source.Env) (source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Source{Numbered: source.NewNumbered(&cfg, env.Positions), cfg: cfg, env: env, at: at, topic: cfg.Message(at.Scheme, "")}, nil
+	s := &Source{Numbered: source.NewNumbered(&cfg, env.Positions), cfg: cfg, env: env, at: at, topic: cfg.Message(at.Scheme, "")}
+	s.format, _ = env.Declared(s.topic)
+	return s, nil
 }
 
 // Run implements source.Source.
@@ -98,12 +104,12 @@ func (s *Source) read(ctx context.Context, c net.Conn) error {
 	defer c.Close()
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
-	in := bufio.NewReaderSize(c, 64<<10)
+	in := linereader.New(c, maxLine)
 	sender := host(c.RemoteAddr())
 	for {
 		var msgs []source.Message
 		var err error
-		for err == nil && (len(msgs) == 0 || in.Buffered() > 0 && len(msgs) < maxTogether) {
+		for err == nil && (len(msgs) == 0 || in.Buffered() && len(msgs) < maxTogether) {
 			var text []byte
 			if text, err = s.line(in); len(text) > 0 {
 				msgs = append(msgs, s.message(sender, text))
@@ -132,24 +138,19 @@ func host(a net.Addr) string {
 	return h
 }
 
-// line reads one line. The last one may have no end.
-func (s *Source) line(in *bufio.Reader) ([]byte, error) {
-	var text []byte
-	long := false
-	for {
-		part, err := in.ReadSlice('\n')
-		if long = long || len(text)+len(part) > maxLine; !long {
-			text = append(text, part...)
-		}
-		if errors.Is(err, bufio.ErrBufferFull) {
-			continue
-		}
-		if long {
-			s.Lost("too_long", 1)
-			return nil, err
-		}
-		return bytes.TrimRight(text, "\r\n"), err
+// line reads one line. An orderly close ends the last one, unless framing says otherwise; a broken connection does not.
+func (s *Source) line(in *linereader.Reader) ([]byte, error) {
+	text, err := in.Next()
+	switch {
+	case errors.Is(err, linereader.ErrTooLong):
+		s.Lost("too_long", 1)
+		return nil, nil
+	case err == io.EOF && s.cfg.Framing == "":
+		return in.Tail(), err
+	case len(in.Tail()) > 0:
+		s.Lost("partial_line", 1)
 	}
+	return text, err
 }
 
 // datagrams takes each as the lines that are in it, or as one document.
@@ -173,7 +174,7 @@ func (s *Source) datagrams(ctx context.Context) error {
 			return err
 		}
 		var msgs []source.Message
-		for _, text := range split(b[:n]) {
+		for _, text := range s.split(b[:n]) {
 			msgs = append(msgs, s.message(host(from), bytes.Clone(text)))
 		}
 		if len(msgs) > 0 && !s.Offer(msgs...) {
@@ -182,11 +183,31 @@ func (s *Source) datagrams(ctx context.Context) error {
 	}
 }
 
-func split(datagram []byte) (out [][]byte) {
-	if json.Valid(datagram) {
+// whole reports whether a datagram is one message rather than lines.
+func (s *Source) whole(datagram []byte) bool {
+	if s.cfg.Framing != "" {
+		return s.cfg.Framing == "datagram"
+	}
+	switch s.format {
+	case "bytes", "cbor", "msgpack", "protobuf", "senml", "sparkplug":
+		return true
+	case "json": // one document over several lines, or one on each
+		return json.Valid(datagram)
+	case "": // record and discover have no mapping yet
+		return json.Valid(datagram) || !utf8.Valid(datagram) || packed.Binary(datagram)
+	}
+	return false
+}
+
+func (s *Source) split(datagram []byte) (out [][]byte) {
+	if s.whole(datagram) {
 		return [][]byte{datagram}
 	}
-	for text := range bytes.Lines(datagram) {
+	lines := bytes.Lines
+	if s.format == "line_protocol" {
+		lines = lineproto.Lines
+	}
+	for text := range lines(datagram) {
 		if text = bytes.TrimRight(text, "\r\n"); len(text) > 0 {
 			out = append(out, text)
 		}

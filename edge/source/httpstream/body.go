@@ -1,0 +1,128 @@
+package httpstream
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"signalbox/edge/source"
+	"signalbox/edge/source/internal/linereader"
+	"signalbox/edge/spool"
+)
+
+// deliver queues the data of an event or a line.
+type deliver func(event string, data []byte) error
+
+// readLines takes each line as a message; an empty one is a keep-alive. delimited says that the HTTP framing tells a
+// complete body from a broken connection.
+func (s *Source) readLines(body io.Reader, delimited bool, put deliver) error {
+	in := linereader.New(body, maxEvent)
+	var last []byte
+	for {
+		line, err := in.Next()
+		switch tail := in.Tail(); {
+		case errors.Is(err, linereader.ErrTooLong):
+			s.Lost("too_long", 1)
+			continue
+		case len(tail) == 0:
+		case err == io.EOF && (delimited || tail[0] == '{' && json.Valid(tail)):
+			line = tail
+		default:
+			s.Lost("partial_line", 1)
+		}
+		if len(line) > 0 {
+			last, err = line, cmp.Or(put("", line), err)
+		}
+		if err == io.EOF { // some services give the reason in their last line
+			return fmt.Errorf("the server ends the stream; its last line: %.300q", s.cfg.Scrub(string(last)))
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// event is a server-sent event that is being read.
+type event struct {
+	kind, id string
+	data     []byte // each line with a newline
+	tooLong  bool
+}
+
+// readEvents follows "Interpreting an event stream" of the HTML standard. An incomplete last event is discarded.
+func (s *Source) readEvents(body io.Reader, put deliver) error {
+	in := linereader.New(body, maxEvent)
+	in.BareCR = true
+	e := event{id: s.last.id}
+	for bom := "\ufeff"; ; bom = "" {
+		line, err := in.Next()
+		switch {
+		case errors.Is(err, linereader.ErrTooLong):
+			e.tooLong = true
+		case err != nil:
+			if s.last.id == "" && len(e.data)+len(in.Tail()) > 0 { // with an ID it comes again
+				s.Lost("partial_line", 1)
+			}
+			return &source.Later{Err: fmt.Errorf("the event stream ended: %w", err), After: s.retry}
+		case len(line) > 0:
+			s.field(&e, strings.TrimPrefix(string(line), bom))
+		default:
+			if err := s.dispatch(e, put); err != nil {
+				return err
+			}
+			e = event{id: e.id}
+		}
+	}
+}
+
+func (s *Source) field(e *event, line string) {
+	name, value, _ := strings.Cut(line, ":")
+	switch value = strings.TrimPrefix(value, " "); name {
+	case "event":
+		e.kind = value
+	case "data":
+		if e.tooLong = e.tooLong || len(e.data)+len(value) > maxEvent; !e.tooLong {
+			e.data = append(append(e.data, value...), '\n')
+		}
+	case "id": // it has to fit a position and a header
+		control := func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }
+		if len(value) <= spool.MaxPosition && !strings.ContainsFunc(value, control) {
+			e.id = value
+		}
+	case "retry":
+		if ms, err := strconv.ParseUint(value, 10, 32); err == nil {
+			s.retry = min(time.Duration(ms)*time.Millisecond, longest)
+		}
+	}
+}
+
+func (s *Source) dispatch(e event, put deliver) error {
+	first := s.last == mark{}
+	switch s.last.id = e.id; {
+	case e.tooLong:
+		s.Lost("too_long", 1)
+	case e.data != nil:
+		return put(e.kind, e.data[:len(e.data)-1])
+	case first && e.id != "": // the server says where the stream stands
+		return s.env.Save(map[string]string{"id": e.id})
+	}
+	return nil
+}
+
+// watched is a body whose timer runs only while it is being read: nobody reads while the disk is full.
+type watched struct {
+	io.Reader
+	timer *time.Timer
+	quiet time.Duration
+}
+
+func (w watched) Read(p []byte) (int, error) {
+	w.timer.Reset(w.quiet)
+	defer w.timer.Stop()
+	return w.Reader.Read(p)
+}

@@ -1,0 +1,76 @@
+// Package linereader splits a byte stream into lines of bounded length. It never returns part of a line as a line.
+package linereader
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+)
+
+// ErrTooLong reports a line that was skipped. Reading can continue.
+var ErrTooLong = errors.New("the line is too long")
+
+// Reader reads lines that end with LF or CRLF.
+type Reader struct {
+	BareCR bool // a CR alone ends a line too
+
+	in      *bufio.Reader
+	limit   int
+	afterCR bool
+	tail    []byte
+}
+
+// New returns a Reader for lines of up to limit bytes.
+func New(in io.Reader, limit int) *Reader {
+	return &Reader{in: bufio.NewReaderSize(in, 64<<10), limit: limit}
+}
+
+// Next returns the next line without its terminator. The caller may keep it.
+func (r *Reader) Next() (line []byte, err error) {
+	size := 0
+	for ended := false; !ended && err == nil; {
+		var chunk []byte
+		chunk, ended, err = r.chunk()
+		if size += len(chunk); size <= r.limit {
+			line = append(line, chunk...)
+		}
+	}
+	line = bytes.TrimRight(line, "\r")
+	switch {
+	case size > r.limit:
+		return nil, ErrTooLong
+	case err != nil:
+		r.tail = line
+		return nil, err
+	}
+	return line, nil
+}
+
+// chunk consumes buffered input up to the end of the line.
+func (r *Reader) chunk() (chunk []byte, ended bool, err error) {
+	if _, err := r.in.Peek(1); err != nil {
+		return nil, false, err
+	}
+	chunk, _ = r.in.Peek(r.in.Buffered())
+	terminators, secondHalf := "\n", r.afterCR && chunk[0] == '\n'
+	if r.BareCR {
+		terminators = "\r\n"
+	}
+	end := bytes.IndexAny(chunk, terminators)
+	if r.afterCR = end >= 0 && chunk[end] == '\r'; end < 0 {
+		_, err = r.in.Discard(len(chunk))
+		return chunk, false, err
+	}
+	_, err = r.in.Discard(end + 1)
+	return chunk[:end], !secondHalf, err
+}
+
+// Buffered reports whether a whole line can be read without waiting.
+func (r *Reader) Buffered() bool {
+	buffered, _ := r.in.Peek(r.in.Buffered())
+	return bytes.IndexByte(buffered, '\n') >= 0
+}
+
+// Tail returns what followed the last terminator when the input ended.
+func (r *Reader) Tail() []byte { return r.tail }
