@@ -40,6 +40,9 @@ func Open(cfg source.Config, env source.Env) (source.Source, error) {
 	s := &Source{Numbered: source.NewNumbered(&cfg, env.Positions), cfg: cfg, env: env, at: at, kind: "PULL"}
 	if len(cfg.Topics) > 0 {
 		s.kind = "SUB"
+	} else if env.Look && cfg.URL != "" {
+		return nil, errors.New("a PUSH socket gives each message to one receiver, so reading it would take messages from the others: " +
+			"subscribe to a PUB socket with --topic, or let senders connect here with --listen")
 	}
 	return s, nil
 }

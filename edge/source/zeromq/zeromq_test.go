@@ -123,3 +123,10 @@ func TestStrangers(t *testing.T) {
 		<-time.After(time.Millisecond)
 	}
 }
+
+func TestRecordDoesNotPullFromOthers(t *testing.T) {
+	_, err := Open(source.Config{URL: "zmq://" + devservices.FreeAddress(t)}, source.Env{Look: true})
+	if err == nil {
+		t.Error("record would share the messages of a PUSH socket with its receivers")
+	}
+}
