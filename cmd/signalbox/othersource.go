@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -35,11 +36,15 @@ func (b *brokerFlags) other(address string) (cfg source.Config, ok bool) {
 		cfg.Topics = b.topics
 	}
 	cfg.Username, cfg.Password, cfg.CA, cfg.Cert, cfg.Key = b.broker.Username, os.Getenv(sourcePassword), b.broker.CA, b.broker.Cert, b.broker.Key
+	cfg.Registry = cmp.Or(b.registry, os.Getenv(sourceRegistry))
 	return cfg, true
 }
 
 // sourcePassword is the variable with the password of a source that is not a broker.
 const sourcePassword = "SIGNALBOX_SOURCE_PASSWORD"
+
+// sourceRegistry is the variable with the URL of a schema registry, which may contain a password.
+const sourceRegistry = "SIGNALBOX_SOURCE_REGISTRY"
 
 // listenOther hands over the messages of a source. It takes none away from others, unless they are kept here.
 func (b *brokerFlags) listenOther(ctx context.Context, talk *dialog, cfg source.Config, length time.Duration, hear func(recording.Message), progress func() string) error {

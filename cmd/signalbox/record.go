@@ -119,6 +119,7 @@ type brokerFlags struct {
 	wait     bool                // for others to send, at the address
 	source   *source.Config      // what edge.yaml reads instead, nil = nothing
 	session  string              // name under which the broker keeps messages while the connection is lost, "" = it does not
+	registry string              // URL of a schema registry
 	schema   string              // .proto file of binary messages
 	keys     map[string][]string // that tell devices apart, by stream
 	pivots   map[string][]string
@@ -134,6 +135,7 @@ func (b *brokerFlags) flags(c *cobra.Command) {
 	f.StringArrayVar(&b.topics, "topic", []string{"#"}, "topic filter to subscribe to (repeatable)")
 	f.BoolVar(&b.wait, "listen", false, "listen on the address instead of connecting: http://127.0.0.1:8086, tcp://, udp:// or zmq://")
 	f.StringVar(&b.broker.Username, "user", "", "broker username; prompts for the password")
+	f.StringVar(&b.registry, "registry", "", "URL of the schema registry of a Kafka source; default $"+sourceRegistry)
 	f.StringVar(&b.broker.CA, "ca-file", "", "CA certificate, for a broker with a private CA")
 	f.StringVar(&b.broker.Cert, "cert-file", "", "client certificate")
 	f.StringVar(&b.broker.Key, "key-file", "", "client private key")
@@ -208,7 +210,7 @@ func (b *brokerFlags) listen(ctx context.Context, talk *dialog, address string, 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(talk.err, "Listening to %s. Ctrl-C ends it.\n", b.broker.URL)
+	fmt.Fprintf(talk.err, "Listening to %s. Ctrl-C ends it.\n", source.Redact(b.broker.URL))
 	end := showProgress(talk, progress)
 	var host sparkplug.Host
 	for {
@@ -245,7 +247,7 @@ func (b *brokerFlags) listen(ctx context.Context, talk *dialog, address string, 
 	if b.password != "" {
 		b.broker.Password = "file:mqtt-password" // beside edge.yaml
 	}
-	return connectAdvice(err, b.broker.URL, cfg.Password != "")
+	return connectAdvice(err, source.Redact(b.broker.URL), cfg.Password != "")
 }
 
 // connectAdvice says what to do when a broker cannot be reached.

@@ -2,114 +2,181 @@ package kafka
 
 import (
 	"context"
-	"net"
-	"time"
+	"errors"
+	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"signalbox/edge/source"
 )
 
-func (s *Source) options() ([]kgo.Opt, error) {
-	start := kgo.NewOffset().AtStart()
-	switch {
-	case s.cfg.Start == "newest":
-		start = kgo.NewOffset().AtEnd()
-	case s.env.Look:
-		start = kgo.NewOffset().AtEnd().Relative(-lookBack)
-	}
-	out := []kgo.Opt{kgo.SeedBrokers(s.brokers()...), kgo.ClientID("signalbox"), kgo.ConsumeTopics(s.cfg.Topics...), kgo.ConsumeResetOffset(start),
-		kgo.FetchMaxBytes(maxFetch), kgo.DialTimeout(10 * time.Second), kgo.WithHooks(connection{s}), kgo.MetadataMinAge(time.Second)}
-	if s.at.Scheme == "kafkas" || s.cfg.CA != "" {
-		conf, _, err := s.cfg.Client()
-		if err != nil {
-			return nil, err
+// assigned reports new partitions as behind before any of their records is fetched.
+func (s *session) assigned(_ context.Context, _ *kgo.Client, added map[string][]int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for topic, list := range added {
+		for _, number := range list {
+			s.report(s.partition(topic, number))
 		}
-		out = append(out, kgo.DialTLSConfig(conf))
 	}
-	if s.cfg.Username != "" { // the broker says which it takes
-		login := scram.Auth{User: s.cfg.Username, Pass: s.cfg.Password}
-		out = append(out, kgo.SASL(login.AsSha512Mechanism(), login.AsSha256Mechanism(), plain.Auth{User: s.cfg.Username, Pass: s.cfg.Password}.AsMechanism()))
-	}
-	if s.group != "" {
-		out = append(out, kgo.ConsumerGroup(s.group), kgo.InstanceID(s.env.Agent), kgo.AutoCommitMarks(), kgo.AutoCommitInterval(time.Second), kgo.BlockRebalanceOnPoll(),
-			kgo.AdjustFetchOffsetsFn(s.adjust), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost))
-	}
-	return out, nil
+	s.outside = nil
+	s.Up()
+	s.probeSoon()
 }
 
-// adjust begins where this agent's disk ends, if that is behind what was committed: a kill comes between the two.
-func (s *Source) adjust(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+// adjust replaces the committed offsets of new partitions by where this agent has to start.
+func (s *session) adjust(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+	first, _ := s.admin.ListStartOffsets(ctx, s.names...) // a partition that does not answer starts unchecked
+	ends, _ := s.admin.ListEndOffsets(ctx, s.names...)
+	moved := map[string]string{}
 	s.mu.Lock()
-	client := s.client
 	for topic, parts := range offsets {
-		for p, committed := range parts {
-			if at, ok := s.positions[s.part(topic, p)]; ok && at > committed.EpochOffset().Offset {
-				parts[p] = kgo.NewOffset().At(at)
+		for number, committed := range parts {
+			p := s.partition(topic, number)
+			p.committed = committed.EpochOffset().Offset
+			if s.start(p, p.in(first), p.in(ends)) {
+				moved[s.key(p.name)] = strconv.FormatInt(p.next, 10)
+			}
+			if parts[number] = kgo.NewOffset().At(p.next); p.next < 0 {
+				parts[number] = kgo.NewOffset().AtStart()
 			}
 		}
 	}
 	s.mu.Unlock()
-	if client != nil {
-		s.gone(ctx, client, offsets)
-	}
-	return offsets, nil
+	s.probeSoon()
+	return offsets, s.save(moved)
 }
 
-// gone counts the records that Kafka has deleted before they were read.
-func (s *Source) gone(ctx context.Context, c *kgo.Client, offsets map[string]map[int32]kgo.Offset) {
-	first, err := kadm.NewClient(c).ListStartOffsets(ctx, s.cfg.Topics...)
-	if err != nil {
-		return // the client meets the same error, and says it
+// start sets the next offset of a partition whose log runs from first to end (-1 = unknown). It reports whether that
+// offset had to be moved into the log. mu is held.
+func (s *session) start(p *partition, first, end int64) (moved bool) {
+	p.next = max(p.committed, s.offset(p.name)) // a kill comes between the disk and the commit
+	o, _ := s.origin(p.topic)
+	if at, known := o.Start[p.number]; p.next < 0 && known {
+		p.next = at
 	}
-	first.Each(func(o kadm.ListedOffset) {
-		if at := offsets[o.Topic][o.Partition].EpochOffset().Offset; at >= 0 && o.Err == nil && o.Offset > at {
-			s.Lost("retention", int(o.Offset-at))
-			s.env.Log.Warn("Kafka has deleted records before they were read", "source", s.Name, "topic", o.Topic, "partition", o.Partition, "records", o.Offset-at)
-		}
+	switch {
+	case p.next < 0:
+		p.next = first
+	case p.next < first:
+		s.expired(p, first)
+		return true
+	case p.next > end && end >= 0:
+		s.Gap("truncated")
+		s.env.Log.Warn("the partition ends before the stored offset and is read from its beginning",
+			"source", s.Name, "partition", p.name, "offset", p.next, "end", end)
+		p.next = first
+		return true
+	}
+	return false
+}
+
+// revoked gives partitions to another member, which reads what is queued. What the agent has in its hands is
+// committed first.
+func (s *session) revoked(ctx context.Context, c *kgo.Client, parts map[string][]int32) {
+	s.release(parts, func() {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		_ = s.Settled(ctx) // otherwise some come twice
+		s.commitLast(ctx, c)
 	})
 }
 
-// revoked gives partitions to another member: what is queued is read by that one, and what the agent has in its hands is committed first.
-func (s *Source) revoked(ctx context.Context, c *kgo.Client, parts map[string][]int32) {
-	if len(parts) == 0 {
-		return
-	}
-	s.lost(ctx, c, parts)
-	if s.leaving() {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
-	defer cancel()
-	if s.Settled(ctx) == nil {
-		_ = c.CommitMarkedOffsets(ctx) // otherwise some come twice
-	}
+func (s *session) lost(ctx context.Context, _ *kgo.Client, parts map[string][]int32) {
+	s.release(parts, func() {
+		s.leftGroup(errors.New("rejoining the consumer group " + s.group))
+		_ = s.Settled(ctx) // the partitions may come back, and then start from the stored offsets
+	})
 }
 
-func (s *Source) lost(_ context.Context, _ *kgo.Client, parts map[string][]int32) {
+func (s *session) leftGroup(why error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.outside = why
+	s.Down(why)
+}
+
+// release drops the queued records of partitions, calls settle, and forgets the partitions.
+func (s *session) release(parts map[string][]int32, settle func()) {
 	gone := map[string]bool{}
+	s.mu.Lock()
 	for topic, list := range parts {
-		for _, p := range list {
-			gone[s.part(topic, p)] = true
+		for _, number := range list {
+			if p := s.parts[partName(topic, number)]; p != nil && !s.leaving {
+				gone[p.name], p.next, p.released = true, -1, true
+				s.report(p)
+			}
 		}
 	}
-	s.Drop(func(m *source.Message) bool {
-		r := m.Mark.(*kgo.Record)
-		return gone[s.part(r.Topic, r.Partition)]
+	s.mu.Unlock()
+	if len(gone) == 0 {
+		return
+	}
+	s.Drop(func(m *source.Message) bool { return gone[m.Part] })
+	settle()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name := range gone {
+		delete(s.parts, name)
+		s.forget(name)
+	}
+}
+
+func (s *Source) forget(part string) {
+	s.Forget(part)
+	s.Failing(part, nil)
+}
+
+// commitLast commits outside a probe. Commits go by name, so a recreated topic must not get one.
+func (s *session) commitLast(ctx context.Context, c *kgo.Client) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if s.group != "" && s.checkTopics(ctx) == nil {
+		s.commit(ctx, c)
+	}
+}
+
+// commit tells the group what is on disk. What fails is tried again by the next probe.
+func (s *session) commit(ctx context.Context, c *kgo.Client) {
+	s.commits.Lock()
+	defer s.commits.Unlock()
+	offsets := s.uncommitted()
+	if len(offsets) == 0 {
+		return
+	}
+	c.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
+		if err != nil {
+			return
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for _, t := range resp.Topics {
+			for _, done := range t.Partitions {
+				if p := s.parts[partName(t.Topic, done.Partition)]; p != nil && done.ErrorCode == 0 {
+					p.committed = offsets[t.Topic][done.Partition].Offset
+				}
+			}
+		}
 	})
 }
 
-// connection hears whether the brokers can be reached: the client itself tries again without a word.
-type connection struct{ s *Source }
-
-// OnBrokerConnect implements kgo.HookBrokerConnect.
-func (h connection) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if err != nil {
-		h.s.Down(err)
-	} else {
-		h.s.Up()
+func (s *session) uncommitted() map[string]map[int32]kgo.EpochOffset {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	out := map[string]map[int32]kgo.EpochOffset{}
+	for _, p := range s.parts {
+		at := max(s.offset(p.name), p.committed)
+		if p.next >= 0 && s.Unacked(p.name) == 0 { // this includes tombstones and transaction markers
+			at = p.next
+		}
+		if at < 0 || at == p.committed {
+			continue
+		}
+		if out[p.topic] == nil {
+			out[p.topic] = map[int32]kgo.EpochOffset{}
+		}
+		out[p.topic][p.number] = kgo.EpochOffset{Epoch: -1, Offset: at}
 	}
+	return out
 }

@@ -34,8 +34,15 @@ func producer(t *testing.T, broker string) *kgo.Client {
 
 func topic(t *testing.T, c *kgo.Client, name string) {
 	t.Helper()
-	if _, err := kadm.NewClient(c).CreateTopic(t.Context(), 3, 1, nil, name); err != nil {
-		t.Fatal(err)
+	created, err := kadm.NewClient(c).CreateTopic(t.Context(), 3, 1, nil, name)
+	must(t, err)
+	for { // until the broker has heard of it from the controller
+		c.PurgeTopicsFromClient(name)
+		topics, err := kadm.NewClient(c).ListTopics(t.Context(), name)
+		if must(t, err); topics[name].ID == created.ID {
+			return
+		}
+		<-time.After(10 * time.Millisecond)
 	}
 }
 
@@ -58,14 +65,31 @@ func TestRealKafka(t *testing.T) {
 	var n atomic.Int32
 	sourcetest.Run(t, func(t *testing.T) sourcetest.Target {
 		name := fmt.Sprintf("readings-%d", n.Add(1))
-		topic(t, c, name)
+		create := func(name string) func(context.Context, ...string) error {
+			topic(t, c, name)
+			return func(ctx context.Context, payloads ...string) error { return send(ctx, c, name, payloads...) }
+		}
 		return sourcetest.Target{Topic: name + "/device/1", Keeps: true, Exact: true,
-			Open: func(positions map[string]string) (source.Source, error) {
-				return Open(source.Config{URL: "kafka://" + k.Addr, Name: "source", Topics: []string{name}, Topic: "{topic}/{key}"}, env("agent-"+name, positions))
+			New:    Open,
+			Config: source.Config{URL: "kafka://" + k.Addr, Group: name, Topics: []string{name}, Topic: "{topic}/{key}"},
+			Send:   create(name), Create: create,
+			Outage: func(during func()) { k.Kill(); during(); k.Start() },
+			Recreate: func() {
+				_, err := kadm.NewClient(c).DeleteTopic(t.Context(), name)
+				must(t, err)
+				topic(t, c, name)
 			},
-			Send:    func(ctx context.Context, payloads ...string) error { return send(ctx, c, name, payloads...) },
-			Restart: func() { k.Kill(); k.Start() }}
+			Expire: func(payloads ...string) {
+				must(t, send(t.Context(), c, name, payloads...))
+				_, err := kadm.NewClient(c).DeleteRecords(t.Context(), kadm.Offsets{name: {0: {Topic: name, At: 90}}})
+				must(t, err)
+			}}
 	})
+	t.Run("transactions", func(t *testing.T) { transactions(t, k.Addr, c) })
+	t.Run("SCRAM-SHA-256", func(t *testing.T) { scramUser(t, k.Login, c, kadm.ScramSha256) })
+	t.Run("SCRAM-SHA-512", func(t *testing.T) { scramUser(t, k.Login, c, kadm.ScramSha512) })
+	t.Run("more partitions", func(t *testing.T) { morePartitions(t, k.Addr, c) })
+	t.Run("registry outage", func(t *testing.T) { registryOutage(t, k.Addr, c) })
 	t.Run("two members", func(t *testing.T) { twoMembers(t, k.Addr, c) })
 	t.Run("no topic", func(t *testing.T) {
 		src, err := Open(source.Config{URL: "kafka://" + k.Addr, Topics: []string{"nothing"}}, env("a", nil))

@@ -1,0 +1,111 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"signalbox/edge/source"
+	"signalbox/edge/source/internal/registry"
+)
+
+// poll queues what the brokers have sent.
+func (s *session) poll(ctx context.Context, c *kgo.Client) {
+	defer c.AllowRebalance()
+	wait, cancel := context.WithTimeout(ctx, probeEvery)
+	defer cancel()
+	c.PollRecords(wait, maxRecords).EachPartition(func(f kgo.FetchTopicPartition) {
+		if errors.As(f.Err, new(*kgo.ErrGroupSession)) {
+			s.leftGroup(f.Err)
+		} else if f.Topic != "" && f.Partition >= 0 {
+			s.fetched(&f)
+		}
+	})
+	paused := map[string][]int32{}
+	for _, p := range s.partitions() {
+		if len(p.held) > 0 && !s.queue(ctx, p) {
+			paused[p.topic] = append(paused[p.topic], p.number)
+		}
+	}
+	if before := c.PauseFetchPartitions(nil); len(before)+len(paused) > 0 {
+		c.ResumeFetchPartitions(before)
+		c.PauseFetchPartitions(paused)
+	}
+}
+
+func (s *session) fetched(f *kgo.FetchTopicPartition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := s.partition(f.Topic, f.Partition)
+	if p.unreadable = f.Err; errors.As(f.Err, new(*kgo.ErrDataLoss)) { // the library continues by itself
+		s.Gap("truncated")
+	}
+	if len(f.Records) > 0 && len(p.held) == 0 {
+		s.expired(p, min(f.LogStartOffset, f.Records[0].Offset))
+	}
+	p.held, p.end, p.stalled = append(p.held, f.Records...), max(p.end, f.HighWatermark), 0
+	s.report(p)
+}
+
+// queue passes on the held records of a partition, and reports false if some have to wait for the schema registry.
+func (s *session) queue(ctx context.Context, p *partition) bool {
+	msgs := make([]source.Message, 0, len(p.held))
+	var err error
+	n := 0
+	for ; n < len(p.held); n++ {
+		r := p.held[n]
+		if r.Value == nil || r.Attrs.IsControl() { // nil is a deletion in a compacted topic
+			continue
+		}
+		m := message(p, r)
+		if err = s.applySchemas(ctx, &m); err != nil {
+			break
+		}
+		m.Topic = s.cfg.Message(r.Topic, m.Key)
+		msgs = append(msgs, m)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p.released { // while they waited
+		return true
+	}
+	if s.Add(msgs...); n > 0 {
+		p.next = p.held[n-1].Offset + 1
+	}
+	if p.held, p.unreadable = p.held[n:], err; err == nil {
+		p.held = nil
+	}
+	s.report(p)
+	return err == nil
+}
+
+func message(p *partition, r *kgo.Record) source.Message {
+	m := source.Message{Payload: r.Value, Key: string(r.Key), Part: p.name, Mark: r.Offset}
+	if r.Timestamp.UnixMilli() > 0 {
+		m.Sent, m.SentByProducer = r.Timestamp.UnixNano(), r.Attrs.TimestampType() == 0
+	}
+	if len(r.Headers) > 0 {
+		m.Headers = make(map[string]string, len(r.Headers))
+	}
+	for _, h := range r.Headers {
+		m.Headers[h.Key] = string(h.Value)
+	}
+	return m
+}
+
+// applySchemas decodes value and key by the schema registry. An error means: try again later.
+func (s *Source) applySchemas(ctx context.Context, m *source.Message) error {
+	if s.registry == nil {
+		return nil
+	}
+	text, err := s.registry.JSON(ctx, m.Payload)
+	if errors.Is(err, registry.ErrUnavailable) {
+		return err
+	}
+	if m.Invalid = err; err == nil {
+		m.Payload = text
+	}
+	m.Key, err = s.registry.Key(ctx, m.Key)
+	return err
+}

@@ -1,0 +1,129 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"signalbox/edge/source"
+)
+
+// reader is a running source and what it has delivered.
+type reader struct {
+	source.Source
+	t   *testing.T
+	got []source.Message
+}
+
+func read(t *testing.T, cfg source.Config) *reader {
+	src, err := Open(cfg, env(cfg.Topics[0], nil))
+	must(t, err)
+	ended := make(chan error)
+	go func() { ended <- src.Run(t.Context()) }()
+	t.Cleanup(func() { must(t, <-ended) })
+	return &reader{Source: src, t: t}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (r *reader) until(ok func() bool) {
+	r.t.Helper()
+	ctx, cancel := context.WithTimeout(r.t.Context(), 2*time.Minute)
+	defer cancel()
+	for !ok() {
+		if !source.Sleep(ctx, 5*time.Millisecond) {
+			r.t.Fatalf("%d messages, status %+v, progress %+v", len(r.got), r.Status(), source.ProgressOf(r.Source))
+		}
+		msgs := r.Take(nil, 100, 1<<20)
+		r.Ack(msgs)
+		r.got = append(r.got, msgs...)
+	}
+}
+
+func (r *reader) caughtUp() bool {
+	return !slices.ContainsFunc(source.ProgressOf(r.Source), func(p source.Progress) bool { return p.State != source.CaughtUp })
+}
+
+func transactions(t *testing.T, broker string, c *kgo.Client) {
+	topic(t, c, "tx")
+	p, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.TransactionalID("tx"))
+	must(t, err)
+	defer p.Close()
+	for _, commit := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit, kgo.TryAbort} {
+		r := &kgo.Record{Topic: "tx", Key: []byte("F01"), Value: fmt.Append(nil, commit),
+			Headers: []kgo.RecordHeader{{Key: "site", Value: []byte("Oulu")}}}
+		must(t, errors.Join(p.BeginTransaction(), p.ProduceSync(t.Context(), r).FirstErr(), p.EndTransaction(t.Context(), commit)))
+	}
+	r := read(t, source.Config{URL: "kafka://" + broker, Topics: []string{"tx"}})
+	r.until(r.caughtUp)
+	if len(r.got) != 1 || string(r.got[0].Payload) != "true" || r.got[0].Key != "F01" || r.got[0].Headers["site"] != "Oulu" {
+		t.Errorf("got %+v", r.got)
+	}
+	r.until(func() bool { // three records and three markers
+		offsets, _ := kadm.NewClient(c).FetchOffsets(t.Context(), "signalbox-tx")
+		return offsets["tx"][0].At+offsets["tx"][1].At+offsets["tx"][2].At == 6
+	})
+}
+
+func scramUser(t *testing.T, broker string, c *kgo.Client, mechanism kadm.ScramMechanism) {
+	name := mechanism.String()
+	_, err := kadm.NewClient(c).AlterUserSCRAMs(t.Context(), nil,
+		[]kadm.UpsertSCRAM{{User: name, Mechanism: mechanism, Iterations: 4096, Password: "secret"}})
+	must(t, err)
+	topic(t, c, name)
+	must(t, send(t.Context(), c, name, "hello"))
+	r := read(t, source.Config{URL: "kafka://" + broker, Topics: []string{name}, Username: name, Password: "secret"})
+	r.until(func() bool { return len(r.got) == 1 })
+}
+
+func morePartitions(t *testing.T, broker string, c *kgo.Client) {
+	topic(t, c, "growing")
+	r := read(t, source.Config{URL: "kafka://" + broker, Topics: []string{"growing"}, Start: "newest"})
+	r.until(r.caughtUp)
+	_, err := kadm.NewClient(c).CreatePartitions(t.Context(), 1, "growing")
+	must(t, err)
+	r.until(func() bool {
+		c.ForceMetadataRefresh()
+		return c.ProduceSync(t.Context(), &kgo.Record{Topic: "growing", Partition: 3, Value: []byte("new")}).FirstErr() == nil
+	})
+	r.until(func() bool { return len(r.got) == 1 })
+}
+
+func registryOutage(t *testing.T, broker string, c *kgo.Client) {
+	var up atomic.Bool
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !up.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		fmt.Fprint(w, `{"schema": "\"int\""}`)
+	}))
+	t.Cleanup(registry.Close)
+	topic(t, c, "avro")
+	topic(t, c, "plain")
+	const prefix = "\x00\x00\x00\x00\x01"
+	must(t, send(t.Context(), c, "avro", prefix+"\x02", prefix))
+	r := read(t, source.Config{URL: "kafka://" + broker, Topics: []string{"avro", "plain"}, Registry: registry.URL})
+	r.until(func() bool { return strings.Contains(fmt.Sprint(r.Status().NotReady), "registry is unavailable") })
+	must(t, errors.Join(send(t.Context(), c, "avro", prefix+"\x04"), send(t.Context(), c, "plain", "flows")))
+	r.until(func() bool { return len(r.got) == 1 })
+	up.Store(true)
+	r.until(func() bool { return len(r.got) == 4 && r.caughtUp() })
+	if string(r.got[1].Payload) != "1" || r.got[2].Invalid == nil || string(r.got[3].Payload) != "2" {
+		t.Errorf("got %+v", r.got)
+	}
+}
