@@ -7,16 +7,12 @@
 package rabbitmq
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net/url"
-	"strconv"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -25,10 +21,8 @@ import (
 )
 
 const (
-	prefetch    = 1000        // messages of a queue that may wait for their acknowledgement
-	consumerTag = "signalbox" // each queue has a channel of its own
-	heartbeat   = 10 * time.Second
-	oldMessage  = 2 * time.Second // AMQP knows whole seconds only: a younger message came just now
+	heartbeat    = 10 * time.Second
+	closeTimeout = 5 * time.Second // for the last acknowledgements
 )
 
 // Source reads queues.
@@ -38,8 +32,8 @@ type Source struct {
 	env source.Env
 	at  *url.URL
 
-	mu      sync.Mutex
-	offsets map[string]int64 // by stream, the next one
+	mu        sync.Mutex
+	positions map[string]position // by stream, as on disk
 }
 
 // Open makes the source of url: amqp://HOST:PORT/VHOST, or amqps:// for TLS.
@@ -51,9 +45,9 @@ func Open(cfg source.Config, env source.Env) (source.Source, error) {
 	if len(cfg.Topics) == 0 && !env.Look {
 		return nil, errors.New("topics is empty: name the queues or streams to read")
 	}
-	s := &Source{Queue: source.NewQueue(cfg.Called()), cfg: cfg, env: env, at: at, offsets: map[string]int64{}}
+	s := &Source{Queue: source.NewQueue(cfg.Called()), cfg: cfg, env: env, at: at, positions: map[string]position{}}
 	for name, text := range env.Positions {
-		if s.offsets[name], err = strconv.ParseInt(text, 10, 64); err != nil {
+		if s.positions[name], err = parsePosition(text); err != nil {
 			return nil, fmt.Errorf("the position of %s is damaged: %w", name, err)
 		}
 	}
@@ -66,7 +60,7 @@ func Open(cfg source.Config, env source.Env) (source.Source, error) {
 // Run implements source.Source.
 func (s *Source) Run(ctx context.Context) error { return s.Keep(ctx, s.env.Log, s.connection) }
 
-// connection reads all queues until one fails: the library never connects again by itself.
+// connection reads all queues until the connection is lost: the library never connects again by itself.
 func (s *Source) connection(ctx context.Context) error {
 	conf := amqp.Config{Heartbeat: heartbeat, Dial: amqp.DefaultDial(10 * time.Second), Properties: amqp.Table{"connection_name": "signalbox " + s.env.Agent}}
 	if s.at.Scheme == "amqps" || s.cfg.CA != "" {
@@ -84,142 +78,53 @@ func (s *Source) connection(ctx context.Context) error {
 	if len(names) == 0 {
 		names = []string{""} // of devices that publish by MQTT or to the usual exchange
 	}
-	return source.Together(ctx, names, func(ctx context.Context, name string) error { return s.read(ctx, c, name) })
-}
-
-// consumer is one queue on one connection.
-type consumer struct {
-	name string
-	ch   *amqp.Channel
-
-	tag   atomic.Uint64 // the last one that is on the disk, 0 = it is acknowledged
-	toAck chan struct{} // 1 deep
-}
-
-// mark is what a message has to know again.
-type mark struct {
-	of     *consumer
-	tag    uint64
-	offset int64 // of a stream, -1 = it is of a queue
-}
-
-func (s *Source) read(ctx context.Context, conn *amqp.Connection, name string) error {
-	if err := s.Settled(ctx); err != nil { // of an earlier connection: the position is behind it
-		return nil
-	}
-	c := &consumer{name: name, toAck: make(chan struct{}, 1)}
-	in, err := s.consume(conn, c, s.offset(name))
-	var answer *amqp.Error
-	if errors.As(err, &answer) && answer.Code == amqp.PreconditionFailed { // only a stream takes an offset
-		in, err = s.consume(conn, c, nil)
-	}
-	if errors.As(err, &answer) && answer.Code == amqp.NotFound {
-		return fmt.Errorf("there is no queue or stream %s: declare it, and bind it to the exchange that has the messages", name)
-	}
-	if err != nil {
-		return err
-	}
-	lost := c.ch.NotifyClose(make(chan *amqp.Error, 1))
-	s.Up()
-	defer c.startAcker(ctx)()
-	defer s.Drop(func(m *source.Message) bool { return m.Mark.(mark).of == c }) // they come again
-	for {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	lost := c.NotifyClose(make(chan *amqp.Error, 1))
+	go func() {
 		select {
-		case d, ok := <-in:
-			if !ok {
-				return fmt.Errorf("%s: %w", name, why(lost))
-			}
-			if m, ok := s.message(c, &d); ok && s.Put(ctx, m) != nil {
-				return nil
-			}
-		case <-ctx.Done():
-			return nil
+		case err := <-lost:
+			stop(fmt.Errorf("the connection is lost: %v", err))
+		case <-ctx.Done(): // a request to a silent server would block until the heartbeat fails
+			time.AfterFunc(closeTimeout, func() { _ = c.CloseDeadline(time.Now()) })
 		}
-	}
+	}()
+	err = s.KeepEach(ctx, s.env.Log, names, func(ctx context.Context, name string) error { return s.read(ctx, c, name) })
+	return errors.Join(err, context.Cause(ctx))
 }
 
-// why says why no more messages come. The library tells of a lost channel first, and of nothing when only the consumer is cancelled.
-func why(lost chan *amqp.Error) error {
-	select {
-	case err := <-lost:
-		if err != nil {
-			return fmt.Errorf("the server has ended the connection: %w", err)
-		}
-		return errors.New("the connection is closed")
-	default:
-		return errors.New("the server has cancelled this reader, as it does when a queue is deleted")
-	}
-}
+// Progress implements source.Reporter.
+func (s *Source) Progress() []source.Progress { return s.Parts() }
 
-// offset is where a stream begins.
-func (s *Source) offset(name string) amqp.Table {
+func (s *Source) position(stream string) (at position, known bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at, ok := s.offsets[name]
-	switch {
-	case ok:
-		return amqp.Table{"x-stream-offset": at}
-	case s.cfg.Start == "newest":
-		return amqp.Table{"x-stream-offset": "next"}
-	case s.env.Look:
-		return amqp.Table{"x-stream-offset": "last"}
-	}
-	return amqp.Table{"x-stream-offset": "first"}
+	at, known = s.positions[stream]
+	return at, known
 }
 
-func (s *Source) consume(conn *amqp.Connection, c *consumer, args amqp.Table) (<-chan amqp.Delivery, error) {
-	var err error
-	if c.ch, err = conn.Channel(); err == nil {
-		err = c.ch.Qos(prefetch, 0, false)
-	}
-	switch {
-	case err != nil:
-		return nil, err
-	case c.name != "":
-		return c.ch.Consume(c.name, consumerTag, false, false, false, false, args)
-	}
-	q, err := c.ch.QueueDeclare("", false, true, true, false, nil) // for copies of what devices publish
-	if err == nil {
-		err = c.ch.QueueBind(q.Name, "#", "amq.topic", false, nil)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return c.ch.Consume(q.Name, consumerTag, false, true, false, false, nil)
-}
-
-func (s *Source) message(c *consumer, d *amqp.Delivery) (source.Message, bool) {
-	m := mark{of: c, tag: d.DeliveryTag, offset: -1}
-	if at, ok := d.Headers["x-stream-offset"].(int64); ok {
-		s.mu.Lock()
-		next := s.offsets[c.name]
-		s.mu.Unlock()
-		if m.offset = at; at < next { // a stream begins with the block that has the offset
-			return source.Message{}, false
-		}
-	}
-	topic := strings.ReplaceAll(cmp.Or(d.RoutingKey, c.name), ".", "/") // as RabbitMQ does for MQTT
-	out := source.Message{Topic: s.cfg.Message(topic, ""), Payload: d.Body, Mark: m}
-	if age := time.Since(d.Timestamp); !d.Timestamp.IsZero() && age > oldMessage {
-		out.Sent = d.Timestamp.UnixNano()
-	}
-	return out, true
+// save stores a position that comes with no message.
+func (s *Source) save(stream string, at position) error {
+	s.mu.Lock()
+	s.positions[stream] = at
+	s.mu.Unlock()
+	return s.env.Save(map[string]string{stream: at.String()})
 }
 
 // Positions implements source.Source.
 func (s *Source) Positions(msgs []source.Message) (out []source.Position) {
 	for name, at := range next(msgs) {
-		out = append(out, source.Position{Source: s.Name, Part: name, At: strconv.FormatInt(at, 10)})
+		out = append(out, source.Position{Source: s.Name, Part: name, At: at.String()})
 	}
 	return out
 }
 
-// next returns the offsets behind the messages of streams.
-func next(msgs []source.Message) map[string]int64 {
-	out := map[string]int64{}
-	for _, x := range msgs {
-		if m := x.Mark.(mark); m.offset >= 0 {
-			out[m.of.name] = m.offset + 1
+// next returns the positions after the messages of streams.
+func next(msgs []source.Message) map[string]position {
+	out := map[string]position{}
+	for i := range msgs {
+		if m := msgs[i].Mark.(mark); m.of.stream {
+			out[m.of.name] = m.after
 		}
 	}
 	return out
@@ -228,46 +133,13 @@ func next(msgs []source.Message) map[string]int64 {
 // Ack implements source.Source.
 func (s *Source) Ack(msgs []source.Message) {
 	s.mu.Lock()
-	maps.Copy(s.offsets, next(msgs))
+	maps.Copy(s.positions, next(msgs))
 	s.mu.Unlock()
-	if !s.env.Look { // for others
-		for _, x := range msgs {
-			m := x.Mark.(mark)
-			m.of.tag.Store(m.tag)
-			select {
-			case m.of.toAck <- struct{}{}:
-			default:
-			}
+	if !s.env.Look { // else they were acknowledged when they came
+		for i := range msgs {
+			m := msgs[i].Mark.(mark)
+			m.of.stored(m.tag)
 		}
 	}
 	s.Queue.Ack(msgs)
-}
-
-// startAcker writes acknowledgements to the network, which the agent does not wait for. stop writes the last one, and waits for an answer
-// of the queue: the server holds acknowledgements back while a quorum queue is busy, and drops them with the connection.
-func (c *consumer) startAcker(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for ctx.Err() == nil {
-			select {
-			case <-c.toAck:
-				c.ack()
-			case <-ctx.Done():
-			}
-		}
-	})
-	return func() {
-		cancel()
-		wg.Wait()
-		c.ack()
-		_ = c.ch.Cancel(consumerTag, false) // the channel may be gone already
-	}
-}
-
-// ack acknowledges everything up to the last message that is on the disk. On a connection that is gone it does nothing.
-func (c *consumer) ack() {
-	if tag := c.tag.Swap(0); tag > 0 {
-		_ = c.ch.Ack(tag, true) // what is not acknowledged comes again
-	}
 }

@@ -55,7 +55,8 @@ func confirmed(ctx context.Context, url, queue string, payloads []string) (int, 
 	for n := 0; n < len(payloads); {
 		var open []*amqp.DeferredConfirmation
 		for _, p := range payloads[n:min(n+500, len(payloads))] {
-			d, err := ch.PublishWithDeferredConfirm("", queue, true, false, amqp.Publishing{DeliveryMode: amqp.Persistent, Body: []byte(p)})
+			d, err := ch.PublishWithDeferredConfirm("", queue, true, false, amqp.Publishing{DeliveryMode: amqp.Persistent, Body: []byte(p),
+				Headers: amqp.Table{"site": "Oulu"}})
 			if err != nil {
 				return n, err
 			}
@@ -96,11 +97,55 @@ func declare(t *testing.T, ch *amqp.Channel, name, kind string) string {
 
 func target(r *devservices.RabbitServer, name, kind string) sourcetest.Target {
 	return sourcetest.Target{Topic: strings.ReplaceAll(name, ".", "/"), Keeps: true, Exact: kind == "stream", Resends: true,
-		Open: func(positions map[string]string) (source.Source, error) {
-			return Open(source.Config{URL: r.URL, Name: "source", Topics: []string{name}}, env(positions))
-		},
-		Send:    func(ctx context.Context, payloads ...string) error { return send(ctx, r.URL, name, payloads) },
-		Restart: func() { r.Kill(); r.Start() }}
+		New: Open, Config: source.Config{URL: r.URL, Topics: []string{name}},
+		Send:   func(ctx context.Context, payloads ...string) error { return send(ctx, r.URL, name, payloads) },
+		Outage: func(during func()) { r.Kill(); during(); r.Start() }}
+}
+
+// managed is a target whose queues the contract can create and delete.
+func managed(t *testing.T, r *devservices.RabbitServer, name, kind string) sourcetest.Target {
+	out := target(r, name, kind)
+	out.Create = func(name string) func(context.Context, ...string) error {
+		return target(r, declare(t, manage(t, r.URL), name, kind), kind).Send
+	}
+	if kind != "stream" {
+		return out
+	}
+	out.Recreate = func() {
+		if _, err := manage(t, r.URL).QueueDelete(name, false, false, false); err != nil {
+			t.Fatal(err)
+		}
+		out.Create(name)
+	}
+	return out
+}
+
+func hold(t *testing.T, target sourcetest.Target, check string) {
+	checks := sourcetest.Checks()
+	i := slices.IndexFunc(checks, func(c sourcetest.Check) bool { return strings.HasPrefix(c.Name, check) })
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	if err := sourcetest.Hold(ctx, target, checks[i]); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// retention needs a stream of its own, which keeps little.
+func retention(t *testing.T, r *devservices.RabbitServer, ch *amqp.Channel) {
+	limits := amqp.Table{"x-queue-type": "stream", "x-max-length-bytes": 2000, "x-stream-max-segment-size-bytes": 1000}
+	if _, err := ch.QueueDeclare("short", true, false, false, false, limits); err != nil {
+		t.Fatal(err)
+	}
+	short := target(r, "short", "stream")
+	short.HiddenOffsets = 200 / 6 // one in each segment, and a segment holds more than six of these messages
+	short.Expire = func(payloads ...string) {
+		for chunk := range slices.Chunk(payloads, 6) { // each new segment removes old ones
+			if err := short.Send(t.Context(), chunk...); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	hold(t, short, "what retention removed")
 }
 
 func TestRealRabbitMQ(t *testing.T) {
@@ -112,13 +157,17 @@ func TestRealRabbitMQ(t *testing.T) {
 		}
 	}
 	t.Run("a stop loses no acknowledgement", func(t *testing.T) { stops(t, r, ch) })
+	t.Run("retention", func(t *testing.T) { retention(t, r, ch) })
+	t.Run("record and a classic queue", func(t *testing.T) {
+		hold(t, target(r, declare(t, ch, "classic", "classic"), "classic"), "record takes")
+	})
 	t.Run("a queue is deleted and declared again", func(t *testing.T) { deleted(t, r, ch) })
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
-			sourcetest.Run(t, func(*testing.T) sourcetest.Target {
+			sourcetest.Run(t, func(t *testing.T) sourcetest.Target {
 				name := names[kind][0]
 				names[kind] = names[kind][1:]
-				return target(r, name, kind)
+				return managed(t, r, name, kind)
 			})
 		})
 	}
@@ -126,17 +175,10 @@ func TestRealRabbitMQ(t *testing.T) {
 
 // stops repeats one check: a quorum queue is busy at about every tenth stop.
 func stops(t *testing.T, r *devservices.RabbitServer, ch *amqp.Channel) {
-	checks := sourcetest.Checks()
-	check := checks[slices.IndexFunc(checks, func(c sourcetest.Check) bool { return strings.HasPrefix(c.Name, "what was acknowledged") })]
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
 	for i := range 40 {
 		name := declare(t, ch, fmt.Sprint("stop.", i), "quorum")
-		err := sourcetest.Hold(ctx, target(r, name, "quorum"), check)
-		if err == nil {
-			_, err = ch.QueueDelete(name, false, false, false)
-		}
-		if err != nil {
+		hold(t, target(r, name, "quorum"), "what was acknowledged")
+		if _, err := ch.QueueDelete(name, false, false, false); err != nil {
 			t.Fatalf("stop %d: %v", i, err)
 		}
 	}
@@ -146,7 +188,7 @@ func deleted(t *testing.T, r *devservices.RabbitServer, ch *amqp.Channel) {
 	const name = "again"
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	src, err := target(r, name, "classic").Open(nil)
+	src, err := Open(target(r, name, "classic").Config, env(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +203,7 @@ func deleted(t *testing.T, r *devservices.RabbitServer, ch *amqp.Channel) {
 			t.Fatalf("%q did not come; the source says %+v", payload, src.Status())
 		}
 		msgs := src.Take(nil, 10, 1<<20)
-		if src.Ack(msgs); len(msgs) != 1 || string(msgs[0].Payload) != payload {
+		if src.Ack(msgs); len(msgs) != 1 || string(msgs[0].Payload) != payload || msgs[0].Headers["site"] != "Oulu" {
 			t.Fatalf("got %v, want %q", msgs, payload)
 		}
 		if _, err := ch.QueueDelete(name, false, false, false); err != nil {

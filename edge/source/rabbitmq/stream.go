@@ -1,0 +1,151 @@
+package rabbitmq
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/zeebo/xxh3"
+
+	"signalbox/edge/source"
+)
+
+// offsetHeader is the consumer argument that says where to start in a stream, and the header of what it delivers.
+const offsetHeader = "x-stream-offset"
+
+// emptyAfter is how long a stream has to stay silent to count as empty. AMQP has no request for its length.
+const emptyAfter = time.Second
+
+var errQueue = errors.New("this is a queue, not a stream")
+
+// position is a place in a stream. AMQP tells no identity of a stream, so the last message stands in for it: on each
+// connection that message is read again and compared.
+type position struct {
+	next int64  // offset; -1 = the oldest message, whichever that is
+	hash uint64 // of the message before next; 0 = unknown
+}
+
+func (p position) String() string { return fmt.Sprintf("%d %x", p.next, p.hash) }
+
+func parsePosition(text string) (p position, err error) {
+	next, hash, found := strings.Cut(text, " ")
+	if p.next, err = strconv.ParseInt(next, 10, 64); err == nil && found {
+		p.hash, err = strconv.ParseUint(hash, 16, 64)
+	}
+	return p, err
+}
+
+// after returns the position after a message of a stream. Only the body counts: server versions differ in the rest.
+func after(d *amqp.Delivery) (position, bool) {
+	offset, ok := d.Headers[offsetHeader].(int64)
+	return position{offset + 1, xxh3.Hash(d.Body) | 1}, ok
+}
+
+// findEnd returns the position after the newest message, by reading the stream's last chunk. While there is none it
+// calls empty once a second.
+func (c *consumer) findEnd(ctx context.Context, empty func() error) (end position, err error) {
+	ch, in, err := c.subscribe(math.MaxUint16, amqp.Table{offsetHeader: "last"})
+	if hasCode(err, amqp.PreconditionFailed) { // only a stream takes an offset
+		return end, errQueue
+	}
+	if err != nil {
+		return end, err
+	}
+	defer ch.Close()
+	for err == nil {
+		select {
+		case d, open := <-in:
+			if !open {
+				return end, amqp.ErrClosed
+			}
+			err = ch.Cancel(consumerTag, false) // its answer comes after the whole chunk
+			for open && err == nil {
+				if end, open = after(&d); !open {
+					return end, errQueue
+				}
+				d, open = <-in
+			}
+			return end, err
+		case <-time.After(emptyAfter):
+			err = empty()
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+	}
+	return end, err
+}
+
+// openStream decides where to start and returns the consumer argument for it, or errQueue.
+func (c *consumer) openStream(ctx context.Context) (amqp.Table, error) {
+	end, err := c.findEnd(ctx, c.whileEmpty)
+	if err != nil {
+		return nil, err
+	}
+	at, known := c.position(c.name)
+	switch {
+	case !known && c.cfg.Start == "newest":
+		at, err = end, c.save(c.name, end)
+	case !known && c.env.Look:
+		at = position{next: max(0, end.next-lookBack)}
+	case !known:
+		at = position{next: -1}
+	case at.next > end.next:
+		return nil, c.recreated()
+	}
+	if c.stream, c.at, c.end = true, at, end.next; at.next <= 0 {
+		return amqp.Table{offsetHeader: "first"}, err
+	}
+	return amqp.Table{offsetHeader: at.next - 1}, err
+}
+
+// whileEmpty reports an empty stream as caught up. All that it gets from now on is new.
+func (c *consumer) whileEmpty() error {
+	asked := time.Now()
+	if _, err := c.ready(); err != nil {
+		return err
+	}
+	if err := c.startAtZero(); err != nil {
+		return err
+	}
+	c.Report(source.Progress{Part: c.name, State: source.CaughtUp, Time: asked.Add(-emptyAfter)})
+	c.Failing(c.name, nil)
+	return nil
+}
+
+func (c *consumer) startAtZero() error {
+	if _, known := c.position(c.name); known {
+		return nil
+	}
+	return c.save(c.name, position{})
+}
+
+// recreated makes the next attempt start at the beginning.
+func (c *consumer) recreated() error {
+	c.Gap("recreated")
+	return errors.Join(errors.New("the stream was recreated and is read from its beginning"), c.save(c.name, position{}))
+}
+
+// advance moves past a message of the stream and reports whether it is new.
+func (c *consumer) advance(d *amqp.Delivery) (bool, error) {
+	now, _ := after(d)
+	// The server's own entries, one in each segment and more for consumers that store offsets, leave small gaps too.
+	// Retention removes whole segments, and only overtakes a reader that was away or held up.
+	overtaken := !c.resumed || c.throttled && now.next-c.at.next > prefetch
+	c.resumed = true
+	switch missed := now.next - 1 - c.at.next; {
+	case now.next == c.at.next && c.at.hash != 0 && now.hash != c.at.hash:
+		return false, c.recreated()
+	case now.next <= c.at.next:
+		return false, nil
+	case missed > 0 && c.at.next >= 0 && overtaken:
+		c.Lost("retention", int(missed))
+		c.env.Log.Warn("RabbitMQ has deleted messages before they were read", "source", c.Name, "stream", c.name, "messages", missed)
+	}
+	c.at = now
+	return true, nil
+}
