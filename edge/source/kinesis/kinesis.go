@@ -15,14 +15,19 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 
 	"signalbox/edge/source"
 )
+
+// requestTimeout ends a request on a link that has gone silent. An answer has at most 10 MB.
+const requestTimeout = time.Minute
 
 // Source reads streams.
 type Source struct {
@@ -33,13 +38,8 @@ type Source struct {
 	client *kinesis.Client // of Run
 
 	mu        sync.Mutex
-	positions map[string]string // by part, the last sequence number that came
-	stored    map[string]bool   // parts that have a position on the disk
-	expired   map[string]bool   // of them, those whose shards are gone
+	positions map[string]string // STREAM/SHARD is after the last record that was queued, STREAM an origin
 }
-
-// mark is where a record was.
-type mark struct{ part, sequence string }
 
 // Open makes the source of url: kinesis://REGION, with ?endpoint=URL for a service that is not Amazon's.
 func Open(cfg source.Config, env source.Env) (source.Source, error) {
@@ -50,11 +50,8 @@ func Open(cfg source.Config, env source.Env) (source.Source, error) {
 	if len(cfg.Topics) == 0 && !env.Look {
 		return nil, errors.New("topics is empty: name the streams to read")
 	}
-	s := &Source{Queue: source.NewQueue(cfg.Called()), cfg: cfg, env: env, at: at, positions: map[string]string{}, stored: map[string]bool{}, expired: map[string]bool{}}
+	s := &Source{Queue: source.NewQueue(cfg.Called()), cfg: cfg, env: env, at: at, positions: map[string]string{}}
 	maps.Copy(s.positions, env.Positions)
-	for part := range env.Positions {
-		s.stored[part] = true
-	}
 	return s, nil
 }
 
@@ -62,7 +59,8 @@ func Open(cfg source.Config, env source.Env) (source.Source, error) {
 func (s *Source) Run(ctx context.Context) error { return s.Keep(ctx, s.env.Log, s.read) }
 
 func (s *Source) read(ctx context.Context) error {
-	options := []func(*config.LoadOptions) error{config.WithRegion(s.at.Host)}
+	options := []func(*config.LoadOptions) error{config.WithRegion(s.at.Host),
+		config.WithHTTPClient(awshttp.NewBuildableClient().WithTimeout(requestTimeout))}
 	if s.cfg.Username != "" {
 		options = append(options, config.WithCredentialsProvider(credentials.NewStaticCredentialsProvider(s.cfg.Username, s.cfg.Password, "")))
 	}
@@ -83,22 +81,19 @@ func (s *Source) read(ctx context.Context) error {
 		}
 		streams = list.StreamNames
 	}
-	return source.Together(ctx, streams, s.stream)
+	return s.KeepEach(ctx, s.env.Log, streams, s.stream)
 }
 
 func part(stream string, shard *string) string { return stream + "/" + aws.ToString(shard) }
 
-// Positions implements source.Source. They also forget shards that are gone.
+// Progress implements source.Reporter.
+func (s *Source) Progress() []source.Progress { return s.Parts() }
+
+// Positions implements source.Source.
 func (s *Source) Positions(msgs []source.Message) (out []source.Position) {
 	last := map[string]string{}
-	for _, x := range msgs {
-		m := x.Mark.(mark)
-		last[m.part] = m.sequence
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for part := range s.expired {
-		last[part] = ""
+	for i := range msgs {
+		last[msgs[i].Part] = msgs[i].Mark.(string)
 	}
 	for part, at := range last {
 		out = append(out, source.Position{Source: s.Name, Part: part, At: at})
@@ -106,21 +101,42 @@ func (s *Source) Positions(msgs []source.Message) (out []source.Position) {
 	return out
 }
 
-// Ack implements source.Source.
-func (s *Source) Ack(msgs []source.Message) {
+// Ack implements source.Source. Kinesis takes no acknowledgements.
+func (s *Source) Ack(msgs []source.Message) { s.Queue.Ack(msgs) }
+
+func (s *Source) position(part string) string {
 	s.mu.Lock()
-	for _, x := range msgs {
-		s.stored[x.Mark.(mark).part] = true
-	}
-	s.mu.Unlock()
-	s.Queue.Ack(msgs)
+	defer s.mu.Unlock()
+	return s.positions[part]
 }
 
-// gone notes which shards a stream still has. mu is held.
-func (s *Source) gone(stream string, known map[string]bool) {
-	for part := range s.stored {
-		if strings.HasPrefix(part, stream+"/") && !known[part] {
-			s.expired[part] = true
+func (s *Source) setPosition(part, at string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.positions[part] = at; at == "" {
+		delete(s.positions, part)
+	}
+}
+
+// storedParts returns the shards of a stream that have a position.
+func (s *Source) storedParts(stream string) (out []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for part := range s.positions {
+		if strings.HasPrefix(part, stream+"/") {
+			out = append(out, part)
 		}
 	}
+	return out
+}
+
+// save stores positions that come with no record.
+func (s *Source) save(positions map[string]string) error {
+	if len(positions) == 0 {
+		return nil
+	}
+	for part, at := range positions {
+		s.setPosition(part, at)
+	}
+	return s.env.Save(positions)
 }

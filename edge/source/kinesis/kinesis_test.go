@@ -2,9 +2,15 @@ package kinesis
 
 import (
 	"context"
+	"crypto/md5"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -15,14 +21,20 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	devservices "signalbox/deploy/dev"
 	"signalbox/edge/source"
 	"signalbox/edge/source/sourcetest"
 )
 
+func streamConfig(endpoint, name string) source.Config {
+	return source.Config{URL: "kinesis://eu-north-1?endpoint=" + endpoint, Topics: []string{name}, Topic: "{topic}/{key}",
+		Username: "test", Password: "test"}
+}
+
 func openStream(endpoint, name string, positions map[string]string) (source.Source, error) {
-	return Open(source.Config{URL: "kinesis://eu-north-1?endpoint=" + endpoint, Name: "source", Topics: []string{name}, Topic: "{topic}/{key}", Username: "test", Password: "test"},
+	return Open(streamConfig(endpoint, name),
 		source.Env{Positions: positions, Log: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))})
 }
 
@@ -68,18 +80,14 @@ func send(ctx context.Context, c *kinesis.Client, name, key string, payloads ...
 }
 
 func TestEmulatedKinesis(t *testing.T) {
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	k := devservices.Kinesis(t)
 	c := kinesis.New(kinesis.Options{Region: "eu-north-1", BaseEndpoint: &k.Endpoint, Credentials: credentials.NewStaticCredentialsProvider("test", "test", "")})
 	var n atomic.Int32
-	sourcetest.Run(t, func(t *testing.T) sourcetest.Target {
-		name := fmt.Sprintf("readings-%d", n.Add(1))
-		create(t, c, name)
-		return sourcetest.Target{Topic: name + "/bus", Keeps: true, Exact: true, Slow: true,
-			Open: func(positions map[string]string) (source.Source, error) {
-				return openStream(k.Endpoint, name, positions)
-			},
-			Send: func(ctx context.Context, payloads ...string) error { return send(ctx, c, name, "bus", payloads...) }}
-	})
+	fresh := func(t *testing.T) sourcetest.Target { return target(t, k.Addr, c, fmt.Sprint("readings-", n.Add(1))) }
+	sourcetest.Run(t, fresh)
+	t.Run("a restart within an aggregate", func(t *testing.T) { aggregated(t, fresh(t)) })
+	t.Run("retention", func(t *testing.T) { retention(t, fresh(t)) })
 	t.Run("resharding", func(t *testing.T) { resharding(t, k.Endpoint, c) })
 }
 
@@ -147,5 +155,79 @@ func resharding(t *testing.T, endpoint string, c *kinesis.Client) {
 	}
 	if len(positions) < 3 {
 		t.Errorf("the shards did not change: %v", positions)
+	}
+}
+
+// target is read through a proxy, because the emulator would lose its streams in a restart.
+func target(t *testing.T, addr string, c *kinesis.Client, name string) sourcetest.Target {
+	var cut atomic.Bool
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: addr})
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if cut.Load() {
+			panic(http.ErrAbortHandler)
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	t.Cleanup(proxy.Close)
+	add := func(name string) func(context.Context, ...string) error {
+		create(t, c, name)
+		return func(ctx context.Context, payloads ...string) error { return send(ctx, c, name, "bus", payloads...) }
+	}
+	return sourcetest.Target{Topic: name + "/bus", Keeps: true, Exact: true, Slow: true,
+		New: Open, Config: streamConfig(proxy.URL, name), Send: add(name), Create: add,
+		Outage: func(during func()) { cut.Store(true); during(); cut.Store(false) },
+		Recreate: func() {
+			_, err := c.DeleteStream(t.Context(), &kinesis.DeleteStreamInput{StreamName: &name})
+			for err == nil && source.Sleep(t.Context(), 100*time.Millisecond) {
+				_, err = c.DescribeStreamSummary(t.Context(), &kinesis.DescribeStreamSummaryInput{StreamName: &name})
+			}
+			add(name)
+		}}
+}
+
+func aggregated(t *testing.T, target sourcetest.Target) {
+	field := func(b []byte, n protowire.Number, value []byte) []byte {
+		return protowire.AppendBytes(protowire.AppendTag(b, n, protowire.BytesType), value)
+	}
+	put := target.Send
+	target.Send = func(ctx context.Context, payloads ...string) error {
+		body := field(nil, 1, []byte("bus"))
+		for _, p := range payloads {
+			body = field(body, 3, field(nil, 3, []byte(p)))
+		}
+		sum := md5.Sum(body)
+		return put(ctx, aggregateMagic+string(body)+string(sum[:]))
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	checks := sourcetest.Checks()
+	i := slices.IndexFunc(checks, func(c sourcetest.Check) bool { return strings.HasPrefix(c.Name, "killed between") })
+	if err := sourcetest.Hold(ctx, target, checks[i]); err != nil {
+		t.Error(err)
+	}
+}
+
+// retention pretends that the agent was stopped for two days: the shortest retention period is one.
+func retention(t *testing.T, target sourcetest.Target) {
+	name, positions := target.Config.Topics[0], map[string]string{}
+	for round, want := range []uint64{0, 1, 0} {
+		src, err := Open(target.Config, source.Env{Positions: positions, Log: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		ended := make(chan error)
+		go func() { ended <- src.Run(ctx) }()
+		for len(src.Status().NotReady) > 0 && source.Sleep(ctx, 10*time.Millisecond) {
+		}
+		stop()
+		if err := <-ended; err != nil || src.Status().Gaps["retention"] != want {
+			t.Errorf("round %d: %v, %+v", round, err, src.Status())
+		}
+		o, _ := src.(*Source).origin(name)
+		if round == 0 {
+			o.Through -= (48 * time.Hour).Milliseconds()
+		}
+		positions[name] = o.String()
 	}
 }

@@ -3,157 +3,135 @@ package kinesis
 import (
 	"context"
 	"errors"
-	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 
+	"signalbox/edge/internal/panics"
 	"signalbox/edge/source"
 )
 
 // A shard answers five reads a second, for all its readers together.
 const (
-	pause     = time.Second            // between two reads of a shard
-	behind    = 250 * time.Millisecond // the same, while there is more
-	refused   = 2 * time.Second        // after other readers have used up what a shard gives
-	lookAgain = 30 * time.Second       // for shards that somebody made
-	atOnce    = 2000                   // records of one read
-	lookBack  = 10 * time.Minute       // for somebody who only looks
+	pause    = time.Second            // between two reads of a shard
+	behind   = 250 * time.Millisecond // the same, while there is more
+	refused  = 2 * time.Second        // after an error, as when other readers have used up what a shard gives
+	atOnce   = 2000                   // records of one read
+	lookBack = 10 * time.Minute       // for record and discover
 )
 
-// stream reads the shards of a stream: each as soon as its parents have ended.
-func (s *Source) stream(ctx context.Context, name string) error {
-	ctx, stop := context.WithCancel(ctx)
-	running, done := map[string]bool{}, map[string]bool{}
-	type end struct {
-		part string
-		err  error
-	}
-	ended := make(chan end)
-	defer func() {
-		stop()
-		for range len(running) {
-			<-ended
-		}
-	}()
+// shard reads a shard to its end and retries by itself. It returns the errors that concern the whole stream.
+func (r *streamReader) shard(ctx context.Context, x *types.Shard) (err error) {
+	defer panics.Recover(r.env.Log, "a shard", &err)
+	p := part(r.name, x.ShardId)
 	for {
-		shards, err := s.shards(ctx, name)
-		if err != nil {
+		switch err := r.readShard(ctx, x); {
+		case err == nil, ctx.Err() != nil:
+			return ctx.Err()
+		case errors.As(err, new(*types.ResourceNotFoundException)), errors.As(err, new(*types.InvalidArgumentException)):
 			return err
-		}
-		s.Up()
-		known := map[string]bool{}
-		for _, x := range shards {
-			known[part(name, x.ShardId)] = true
-		}
-		s.mu.Lock()
-		s.gone(name, known)
-		s.mu.Unlock()
-		waits := func(parent *string) bool { p := part(name, parent); return parent != nil && known[p] && !done[p] }
-		for _, x := range shards {
-			p := part(name, x.ShardId)
-			if running[p] || done[p] || waits(x.ParentShardId) || waits(x.AdjacentParentShardId) {
-				continue
-			}
-			running[p] = true
-			go func() { ended <- end{p, s.shard(ctx, name, x.ShardId)} }()
-		}
-		select {
-		case e := <-ended:
-			delete(running, e.part)
-			if done[e.part] = true; e.err != nil {
-				return e.err
-			}
-		case <-time.After(lookAgain):
-		case <-ctx.Done():
-			return nil
-		}
-	}
-}
-
-func (s *Source) shards(ctx context.Context, name string) (out []types.Shard, err error) {
-	in := &kinesis.ListShardsInput{StreamName: &name}
-	for {
-		list, err := s.client.ListShards(ctx, in)
-		if err != nil {
-			return nil, fmt.Errorf("stream %s: %w", name, err)
-		}
-		if out = append(out, list.Shards...); list.NextToken == nil {
-			return out, nil
-		}
-		in = &kinesis.ListShardsInput{NextToken: list.NextToken}
-	}
-}
-
-// shard reads until the shard has ended.
-func (s *Source) shard(ctx context.Context, stream string, id *string) error {
-	p := part(stream, id)
-	at, err := s.iterator(ctx, stream, id)
-	for err == nil && at != nil {
-		var out *kinesis.GetRecordsOutput
-		out, err = s.client.GetRecords(ctx, &kinesis.GetRecordsInput{ShardIterator: at, Limit: aws.Int32(atOnce)})
-		wait := pause
-		switch {
 		case errors.As(err, new(*types.ExpiredIteratorException)):
-			at, err = s.iterator(ctx, stream, id)
-			continue
 		case errors.As(err, new(*types.ProvisionedThroughputExceededException)):
-			wait, err = refused, nil
-		case err != nil:
-			return err
-		default:
-			if err := s.put(ctx, stream, p, out.Records); err != nil {
-				return nil
-			}
-			if at = out.NextShardIterator; aws.ToInt64(out.MillisBehindLatest) > 0 || at == nil {
-				wait = behind
-			}
+		case r.Failing(p, err) == nil:
+			r.env.Log.Warn("a shard cannot be read; the others continue", "source", r.Name, "shard", p, "error", err)
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return nil
-		}
+		source.Sleep(ctx, refused)
 	}
-	return err
 }
 
-// iterator begins behind the last record that came.
-func (s *Source) iterator(ctx context.Context, stream string, id *string) (*string, error) {
-	in := &kinesis.GetShardIteratorInput{StreamName: &stream, ShardId: id, ShardIteratorType: types.ShardIteratorTypeTrimHorizon}
-	s.mu.Lock()
-	at := s.positions[part(stream, id)]
-	s.mu.Unlock()
-	switch {
-	case at != "":
-		in.ShardIteratorType, in.StartingSequenceNumber = types.ShardIteratorTypeAfterSequenceNumber, &at
-	case s.env.Look:
-		in.ShardIteratorType, in.Timestamp = types.ShardIteratorTypeAtTimestamp, aws.Time(time.Now().Add(-lookBack))
-	case s.cfg.Start == "newest":
-		in.ShardIteratorType = types.ShardIteratorTypeLatest
+func (r *streamReader) readShard(ctx context.Context, x *types.Shard) error {
+	p := part(r.name, x.ShardId)
+	at, err := r.iterator(ctx, x)
+	if err != nil {
+		return err
 	}
-	out, err := s.client.GetShardIterator(ctx, in)
+	for at != nil {
+		asked := time.Now()
+		out, err := r.client.GetRecords(ctx, &kinesis.GetRecordsInput{ShardIterator: at, Limit: aws.Int32(atOnce)})
+		if err != nil {
+			return err
+		}
+		for i := range out.Records {
+			if err := r.put(ctx, p, &out.Records[i]); err != nil {
+				return err
+			}
+		}
+		now, wait := source.Progress{Part: p, State: source.CaughtUp, Time: asked}, pause
+		lag := time.Duration(aws.ToInt64(out.MillisBehindLatest)) * time.Millisecond
+		if at = out.NextShardIterator; lag > 0 || at == nil || len(out.Records) == atOnce || closed(x) {
+			now.State, now.Time, wait = source.Behind, asked.Add(-lag), behind
+		}
+		r.Report(now)
+		r.Failing(p, nil)
+		source.Sleep(ctx, wait)
+	}
+	return nil
+}
+
+func closed(x *types.Shard) bool {
+	return x.SequenceNumberRange != nil && x.SequenceNumberRange.EndingSequenceNumber != nil
+}
+
+// iterator begins after the last record that was queued.
+func (r *streamReader) iterator(ctx context.Context, x *types.Shard) (*string, error) {
+	p := part(r.name, x.ShardId)
+	in := &kinesis.GetShardIteratorInput{StreamName: &r.name, ShardId: x.ShardId}
+	sequence, taken := splitPosition(r.position(p))
+	o, _ := r.origin(r.name)
+	parentRead := r.position(part(r.name, x.ParentShardId))+r.position(part(r.name, x.AdjacentParentShardId)) != ""
+	switch {
+	case taken > 0:
+		in.ShardIteratorType, in.StartingSequenceNumber = types.ShardIteratorTypeAtSequenceNumber, &sequence
+	case sequence != "":
+		in.ShardIteratorType, in.StartingSequenceNumber = types.ShardIteratorTypeAfterSequenceNumber, &sequence
+	case o.Start != 0 && !parentRead:
+		in.ShardIteratorType, in.Timestamp = types.ShardIteratorTypeAtTimestamp, aws.Time(time.UnixMilli(o.Start))
+	default:
+		in.ShardIteratorType = types.ShardIteratorTypeTrimHorizon
+	}
+	out, err := r.client.GetShardIterator(ctx, in)
+	if sequence != "" && errors.As(err, new(*types.InvalidArgumentException)) { // of an earlier stream of this name
+		r.Gap("recreated")
+		r.setPosition(p, "")
+	}
 	if err != nil {
 		return nil, err
 	}
 	return out.ShardIterator, nil
 }
 
-func (s *Source) put(ctx context.Context, stream, part string, records []types.Record) error {
-	for _, r := range records {
-		m := source.Message{Topic: s.cfg.Message(stream, aws.ToString(r.PartitionKey)), Payload: r.Data, Mark: mark{part, aws.ToString(r.SequenceNumber)}}
-		m.Key = aws.ToString(r.PartitionKey)
-		if r.ApproximateArrivalTimestamp != nil {
-			m.Sent = r.ApproximateArrivalTimestamp.UnixNano()
+// splitPosition reads SEQUENCE, or SEQUENCE/N after the first N user records of an aggregate.
+func splitPosition(position string) (sequence string, taken int) {
+	sequence, n, _ := strings.Cut(position, "/")
+	taken, _ = strconv.Atoi(n)
+	return sequence, taken
+}
+
+// put queues the user records of a record. The Mark of each is the position after it.
+func (r *streamReader) put(ctx context.Context, part string, record *types.Record) error {
+	sequence := aws.ToString(record.SequenceNumber)
+	last, taken := splitPosition(r.position(part))
+	users := deaggregate(aws.ToString(record.PartitionKey), record.Data)
+	var msgs []source.Message
+	for i, user := range users {
+		m := source.Message{Topic: r.cfg.Message(r.name, user.key), Payload: user.data, Key: user.key, Part: part, Mark: sequence}
+		if i+1 < len(users) {
+			m.Mark = sequence + "/" + strconv.Itoa(i+1)
 		}
-		if err := s.Put(ctx, m); err != nil {
-			return err
+		if record.ApproximateArrivalTimestamp != nil {
+			m.Sent = record.ApproximateArrivalTimestamp.UnixNano()
 		}
-		s.mu.Lock()
-		s.positions[part] = aws.ToString(r.SequenceNumber)
-		s.mu.Unlock()
+		if last != sequence || i >= taken {
+			msgs = append(msgs, m)
+		}
 	}
+	if err := r.Put(ctx, msgs...); err != nil {
+		return err
+	}
+	r.setPosition(part, sequence)
 	return nil
 }

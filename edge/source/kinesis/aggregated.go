@@ -1,0 +1,53 @@
+package kinesis
+
+import (
+	"bytes"
+	"crypto/md5"
+	"sync"
+
+	"signalbox/edge/decode/protobuf"
+)
+
+// aggregateMagic begins a record of the Kinesis Producer Library. A Protobuf message and its MD5 sum follow.
+const aggregateMagic = "\xf3\x89\x9a\xc2"
+
+var aggregate = sync.OnceValue(func() *protobuf.Message {
+	s, err := protobuf.Parse(`syntax = "proto3";
+message Aggregate { repeated string keys = 1; repeated Record records = 3; }
+message Record { uint64 key = 1; bytes data = 3; }`)
+	if err != nil {
+		panic(err) // of a constant
+	}
+	return s.Roots()[0]
+})
+
+// userRecord is what a producer has put.
+type userRecord struct {
+	key  string
+	data []byte
+}
+
+// deaggregate returns the user records in a Kinesis record. One that is not a valid aggregate is a user record itself.
+func deaggregate(key string, data []byte) (out []userRecord) {
+	plain := []userRecord{{key, data}}
+	body, found := bytes.CutPrefix(data, []byte(aggregateMagic))
+	end := len(body) - md5.Size
+	if !found || end <= 0 || md5.Sum(body[:end]) != [md5.Size]byte(body[end:]) {
+		return plain
+	}
+	v, err := aggregate().Decode(body[:end], false)
+	keys, _ := v["keys"].([]any)
+	records, _ := v["records"].([]any)
+	if err != nil || len(records) == 0 {
+		return plain
+	}
+	for _, r := range records {
+		fields, user := r.(map[string]any), userRecord{key: key}
+		if i := fields["key"].(uint64); i < uint64(len(keys)) {
+			user.key = keys[i].(string)
+		}
+		user.data, _ = fields["data"].([]byte)
+		out = append(out, user)
+	}
+	return out
+}

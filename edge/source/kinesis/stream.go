@@ -1,0 +1,143 @@
+package kinesis
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/service/kinesis"
+	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
+
+	"signalbox/edge/source"
+)
+
+const lookAgain = 30 * time.Second // for changes to the stream
+
+// streamReader is one attempt to read a stream.
+type streamReader struct {
+	*Source
+	name    string
+	done    map[string]bool // by part, the shards that were started: true = read to the end
+	ended   chan shardEnd
+	readers sync.WaitGroup
+}
+
+type shardEnd struct {
+	part string
+	err  error
+}
+
+// stream reads the shards of a stream: each as soon as its parents have ended.
+func (s *Source) stream(ctx context.Context, name string) error {
+	first, err := s.identify(ctx, name)
+	if s.Forget(name); err != nil { // from here on the failure says how the stream is
+		return err
+	}
+	r := &streamReader{Source: s, name: name, done: map[string]bool{}, ended: make(chan shardEnd)}
+	ctx, stop := context.WithCancel(ctx)
+	defer r.close()
+	defer stop()
+	tick := time.NewTicker(lookAgain)
+	defer tick.Stop()
+	for err = s.checkRetention(name, first, time.Time{}); err == nil; {
+		if err := r.startShards(ctx); err != nil {
+			return err
+		}
+		s.Failing(name, nil)
+		select {
+		case e := <-r.ended:
+			r.done[e.part], err = true, e.err
+		case <-tick.C:
+			err = r.recheck(ctx, first)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return err
+}
+
+func (r *streamReader) close() {
+	r.readers.Wait()
+	r.Report(source.Progress{Part: r.name, State: source.Disconnected}) // stands in for the shards
+	for part := range r.done {
+		r.Forget(part)
+		r.Failing(part, nil)
+	}
+}
+
+func (r *streamReader) recheck(ctx context.Context, first summary) error {
+	now, err := r.describe(ctx, r.name)
+	if err != nil {
+		return err
+	}
+	if now.created != first.created {
+		return errors.New("the stream has changed")
+	}
+	return r.checkRetention(r.name, now, r.readThrough(r.name))
+}
+
+// startShards starts the shards whose parents have ended. A parent is reported until its children are.
+func (r *streamReader) startShards(ctx context.Context) error {
+	shards, err := r.list(ctx)
+	if err != nil {
+		return err
+	}
+	waits := func(parent *string) bool {
+		_, known := shards[part(r.name, parent)]
+		return known && !r.done[part(r.name, parent)]
+	}
+	for p, x := range shards {
+		if _, started := r.done[p]; started || waits(x.ParentShardId) || waits(x.AdjacentParentShardId) {
+			continue
+		}
+		r.done[p] = false
+		r.Report(source.Progress{Part: p, State: source.Behind})
+		r.readers.Go(func() {
+			select {
+			case r.ended <- shardEnd{p, r.shard(ctx, &x)}:
+			case <-ctx.Done():
+			}
+		})
+	}
+	return r.forgetEnded(shards)
+}
+
+// forgetEnded stops reporting shards that were read to their end, and deletes the positions of those that expired.
+func (r *streamReader) forgetEnded(shards map[string]types.Shard) error {
+	for p, done := range r.done {
+		if _, listed := shards[p]; done {
+			if r.Forget(p); !listed {
+				delete(r.done, p)
+			}
+		}
+	}
+	expired := map[string]string{}
+	for _, p := range r.storedParts(r.name) {
+		if _, listed := shards[p]; !listed && r.Unacked(p) == 0 {
+			expired[p] = ""
+		}
+	}
+	return r.save(expired)
+}
+
+// list returns the shards by part.
+func (r *streamReader) list(ctx context.Context) (map[string]types.Shard, error) {
+	in, out := &kinesis.ListShardsInput{StreamName: &r.name}, map[string]types.Shard{}
+	for {
+		page, err := r.client.ListShards(ctx, in)
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range page.Shards {
+			out[part(r.name, x.ShardId)] = x
+		}
+		switch in = (&kinesis.ListShardsInput{NextToken: page.NextToken}); {
+		case page.NextToken != nil:
+		case len(out) == 0:
+			return nil, errors.New("the stream has no shards yet")
+		default:
+			return out, nil
+		}
+	}
+}
