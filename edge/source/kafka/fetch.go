@@ -37,7 +37,13 @@ func (s *session) poll(ctx context.Context, c *kgo.Client) {
 func (s *session) fetched(f *kgo.FetchTopicPartition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.group != "" && len(f.Records) == 0 && s.parts[partName(f.Topic, f.Partition)] == nil {
+		return // an error of a partition that another member reads
+	}
 	p := s.partition(f.Topic, f.Partition)
+	if n := len(f.Records); n > 0 && f.Records[n-1].Offset+1 < f.LastStableOffset {
+		s.saturated = true
+	}
 	if p.unreadable = f.Err; errors.As(f.Err, new(*kgo.ErrDataLoss)) { // the library continues by itself
 		s.Gap("truncated")
 	}

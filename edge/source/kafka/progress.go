@@ -63,7 +63,7 @@ func (p *partition) in(list kadm.ListedOffsets) int64 {
 // report publishes the state of a partition. mu is held.
 func (s *session) report(p *partition) {
 	now := source.Progress{Part: p.name, State: source.Behind}
-	if !p.probed.IsZero() && (p.next >= p.end || p.stalled >= stalledProbes) {
+	if !p.probed.IsZero() && (max(p.next, 0) >= p.end || p.stalled >= stalledProbes) {
 		now.State, now.Time = source.CaughtUp, p.probed
 	} else if p.next >= 0 {
 		now.Lag = uint64(max(0, p.end-p.next))
@@ -133,23 +133,18 @@ var errNoLeader = errors.New("its leader does not answer")
 func (s *session) noteEnds(ends kadm.ListedOffsets, err error, asked time.Time) (stalled bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	idle := false // a full queue explains the lack of records
-	select {
-	case <-s.Room():
-		idle = true
-	default:
-	}
+	busy := s.busy()
 	for _, p := range s.parts {
 		end := p.in(ends)
 		switch p.unreachable = nil; {
 		case end < 0:
 			p.unreachable = cmp.Or(ends[p.topic][p.number].Err, err, errNoLeader)
-		case p.next >= end:
+		case max(p.next, 0) >= end:
 			p.end, p.probed, p.stalled, p.unreadable = end, asked, 0, nil
-		case end != p.end:
+		case end != p.end, busy && p.stalled < stalledProbes:
 			p.end, p.probed, p.stalled = end, asked, 0
 		default:
-			if p.probed = asked; idle && p.unreadable == nil {
+			if p.probed = asked; p.unreadable == nil {
 				p.stalled++
 			}
 			stalled = stalled || p.stalled == stalledProbes-1
@@ -160,6 +155,18 @@ func (s *session) noteEnds(ends kadm.ListedOffsets, err error, asked time.Time) 
 		s.Up()
 	}
 	return stalled
+}
+
+// busy reports whether a partition without records may only be waiting for its turn. mu is held.
+func (s *session) busy() bool {
+	saturated := s.saturated
+	s.saturated = false
+	select {
+	case <-s.Room():
+		return saturated
+	default:
+		return true
+	}
 }
 
 // explainStalls counts what retention has removed, and keeps waiting for open transactions.

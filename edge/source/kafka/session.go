@@ -30,9 +30,10 @@ type session struct {
 	commits sync.Mutex    // keeps them in order
 
 	// Guarded by mu.
-	parts   map[string]*partition // assigned to this member
-	outside error                 // why this member is not in the group, nil = it is
-	leaving bool
+	parts     map[string]*partition // assigned to this member
+	outside   error                 // why this member is not in the group, nil = it is
+	leaving   bool
+	saturated bool // since the last probe, a fetch had no room for all that was waiting
 }
 
 func (s *Source) consume(ctx context.Context) error {

@@ -127,3 +127,17 @@ func registryOutage(t *testing.T, broker string, c *kgo.Client) {
 		t.Errorf("got %+v", r.got)
 	}
 }
+
+func TestAPartitionThatWaitsForItsTurnIsNotEmpty(t *testing.T) {
+	s := &session{Source: &Source{Queue: source.NewQueue("test")}, parts: map[string]*partition{}}
+	s.partition("t", 0).next = 5
+	for _, want := range []source.State{source.Behind, source.CaughtUp} {
+		for range 2 * stalledProbes {
+			s.saturated = want == source.Behind
+			s.noteEnds(kadm.ListedOffsets{"t": {0: {Offset: 9}}}, nil, time.Now())
+		}
+		if got := s.Progress(); got[0].State != want {
+			t.Errorf("progress %+v, want state %d", got, want)
+		}
+	}
+}
