@@ -212,8 +212,10 @@ func parts(t *testing.T, kind string, body io.Reader) map[string]string {
 	}
 	for r := multipart.NewReader(body, params["boundary"]); ; {
 		p, err := r.NextPart() // it undoes quoted-printable
-		if err != nil {
+		if err == io.EOF { // a missing closing boundary gives a wrapped one
 			return out
+		} else if err != nil {
+			t.Fatal(err)
 		}
 		in := io.Reader(p)
 		if strings.EqualFold(p.Header.Get("Content-Transfer-Encoding"), "base64") {

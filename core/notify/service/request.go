@@ -99,7 +99,8 @@ func (r *request) form(fields url.Values) (body []byte, kind string, err error) 
 	if err == nil {
 		_, err = f.Write(r.picture)
 	}
-	return b.Bytes(), w.FormDataContentType(), errors.Join(err, w.Close())
+	err = errors.Join(err, w.Close()) // writes the closing boundary
+	return b.Bytes(), w.FormDataContentType(), err
 }
 
 // maxAnswer bounds what is read of an answer, in bytes, and maxShown what people see of it.

@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"mime/multipart"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -106,27 +108,51 @@ type request struct {
 // mock answers in place of all services.
 type mock func(r request) (status int, head http.Header, answer string, err error)
 
-func (m mock) RoundTrip(r *http.Request) (*http.Response, error) {
-	body, _ := io.ReadAll(r.Body)
-	got := request{Request: r, fields: fields{}, picture: strings.Contains(string(body), "\x89PNG") || strings.Contains(string(body), "base64_attachments")}
+// parse reads a body as its Content-Type declares it.
+func parse(r *http.Request) (got request, err error) {
+	got = request{Request: r, fields: fields{}}
+	body, err := io.ReadAll(r.Body)
+	if err != nil || len(body) == 0 {
+		return got, err
+	}
+	var values url.Values
 	switch media, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); media {
 	case "application/json":
-		_ = json.Unmarshal(body, &got.fields)
-	case "application/x-www-form-urlencoded":
-		form, _ := url.ParseQuery(string(body))
-		for k := range form {
-			got.fields[k] = form.Get(k)
+		var signal struct {
+			Attachments []string `json:"base64_attachments"`
 		}
+		err = errors.Join(json.Unmarshal(body, &got.fields), json.Unmarshal(body, &signal))
+		for _, a := range signal.Attachments {
+			got.picture = strings.HasSuffix(a, base64.StdEncoding.EncodeToString([]byte(picture)))
+		}
+	case "application/x-www-form-urlencoded":
+		values, err = url.ParseQuery(string(body))
 	case "multipart/form-data":
 		form, err := multipart.NewReader(strings.NewReader(string(body)), params["boundary"]).ReadForm(1 << 20)
 		if err != nil {
-			return nil, err
+			return got, err
 		}
-		for k, v := range form.Value {
-			got.fields[k] = v[0]
+		values = form.Value
+		for _, files := range form.File {
+			got.picture = files[0].Size == int64(len(picture)) && files[0].Header.Get("Content-Type") == "image/png"
 		}
+	case "image/png":
+		got.picture = string(body) == picture
 	case "text/plain":
 		got.fields["text"] = string(body)
+	default:
+		err = fmt.Errorf("unknown Content-Type %q", media)
+	}
+	for k := range values {
+		got.fields[k] = values.Get(k)
+	}
+	return got, err
+}
+
+func (m mock) RoundTrip(r *http.Request) (*http.Response, error) {
+	got, err := parse(r)
+	if err != nil { // an error would only make the client fall back to plain text
+		panic(fmt.Sprintf("malformed request to %s: %v", r.URL.Host, err))
 	}
 	status, head, answer, err := m(got)
 	if err != nil {
@@ -153,9 +179,9 @@ func message(text string) service.Message {
 func TestTexts(t *testing.T) {
 	for name, k := range kinds {
 		for _, png := range []string{"", picture} {
-			var read string
+			read, seen := "", false
 			c := service.New(mock(func(r request) (int, http.Header, string, error) {
-				read = k.reads(r.Request, r.fields)
+				read, seen = k.reads(r.Request, r.fields), r.picture
 				return k.takes()
 			}))
 			m := message(odd)
@@ -168,6 +194,10 @@ func TestTexts(t *testing.T) {
 			}
 			if answer, err := c.Send(t.Context(), k.address, m); err != nil || read != want {
 				t.Errorf("%s: %q %v; people read\n%s", name, answer, err, read)
+			}
+			shows := slices.Contains([]string{"telegram", "discord", "pushover", "ntfy", "signal"}, name)
+			if seen != (shows && png != "") {
+				t.Errorf("%s, sent %d bytes of picture: it arrived: %t", name, len(png), seen)
 			}
 		}
 	}
