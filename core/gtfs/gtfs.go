@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -109,6 +110,9 @@ func VehiclePositions(rows *column.Batch, now time.Time) (*Feed, error) {
 			e.Vehicle = v
 		}
 	}
+	for _, e := range f.message.Entity {
+		f.checkTime(e.Vehicle)
+	}
 	return f, nil
 }
 
@@ -137,8 +141,32 @@ func (f *Feed) position(rows *column.Batch, i int, to []field) *gtfs.VehiclePosi
 	return v
 }
 
-// most is the largest value of fields that have one; the least is the same below 0.
-var most = map[protoreflect.Name]float64{"latitude": 90, "longitude": 180}
+// ranges are the least and largest values of fields that have them.
+var ranges = map[protoreflect.Name][2]float64{
+	"latitude": {-90, 90}, "longitude": {-180, 180}, "bearing": {0, 360}, "direction_id": {0, 1},
+	"speed": {0, math.MaxFloat32}, "odometer": {0, math.MaxFloat64},
+}
+
+// startTime may be past 24:00:00, for a trip that belongs to the day before.
+var startTime = regexp.MustCompile(`^\d?\d:[0-5]\d:[0-5]\d$`)
+
+// Bounds of a vehicle's timestamp, in seconds.
+const (
+	earliest = 1_104_537_600 // 2005: anything older is a clock that was never set
+	maxAhead = 60
+)
+
+// checkTime leaves out an implausible timestamp. One that is slightly ahead becomes the header's, which none may exceed.
+func (f *Feed) checkTime(v *gtfs.VehiclePosition) {
+	switch at, now := v.GetTimestamp(), f.message.Header.GetTimestamp(); {
+	case v.Timestamp == nil:
+	case at < earliest || at > now+maxAhead:
+		f.leaveOut("vehicle %s: timestamp is %d: it must be from 2005 to now", v.GetVehicle().GetId(), at)
+		v.Timestamp = nil
+	case at > now:
+		v.Timestamp = &now
+	}
+}
 
 func valueOf(f field, t column.Type, d column.Datum) (v protoreflect.Value, err error) {
 	s := text.Of(t, d)
@@ -149,6 +177,12 @@ func valueOf(f field, t column.Type, d column.Datum) (v protoreflect.Value, err 
 	case protoreflect.StringKind:
 		if f.Name() == "start_date" {
 			s = strings.ReplaceAll(s, "-", "") // a DATE is 2026-12-24
+			if _, err := time.Parse("20060102", s); err != nil {
+				return v, fmt.Errorf("it must be a date, as 20261224")
+			}
+		}
+		if f.Name() == "start_time" && !startTime.MatchString(s) {
+			return v, fmt.Errorf("it must be a time of day, as 07:15:00")
 		}
 		return protoreflect.ValueOfString(strings.ToValidUTF8(s, "\uFFFD")), nil
 	case protoreflect.EnumKind:
@@ -162,11 +196,11 @@ func valueOf(f field, t column.Type, d column.Datum) (v protoreflect.Value, err 
 		return v, fmt.Errorf("it must be one of the names in the specification, such as %s", f.Enum().Values().Get(0).Name())
 	}
 	n, err := strconv.ParseFloat(s, 64)
-	switch limit := most[f.Name()]; {
+	switch limits, limited := ranges[f.Name()]; {
 	case err != nil || math.IsNaN(n) || math.IsInf(n, 0):
 		return v, fmt.Errorf("it must be a number")
-	case limit > 0 && math.Abs(n) > limit:
-		return v, fmt.Errorf("it must be from -%g to %g", limit, limit)
+	case limited && (n < limits[0] || n > limits[1]):
+		return v, fmt.Errorf("it must be from %.3g to %.3g", limits[0], limits[1])
 	}
 	switch f.Kind() {
 	case protoreflect.FloatKind:

@@ -120,3 +120,30 @@ func TestAFeedIsAlwaysValid(t *testing.T) {
 		t.Errorf("%d entities, %d left out: this tests nothing", entities, leftOut)
 	}
 }
+
+func TestValuesOutsideTheSpecificationAreLeftOut(t *testing.T) {
+	for name, c := range map[string]struct{ valid, invalid string }{
+		"bearing":      {"0 360", "-1 511"},
+		"speed":        {"0 13.9", "-1 1e39"},
+		"odometer":     {"0", "-1"},
+		"direction_id": {"0 1", "2"},
+		"start_time":   {"7:15:00 25:15:35", "07:15 07:61:00"},
+		"start_date":   {"20261224 2026-12-24", "24.12.2026 20261324"},
+		"timestamp":    {"1767225600 1767225710", "0 1767229300"},
+	} {
+		for leftOut, values := range []string{c.valid, c.invalid} {
+			for value := range strings.FieldsSeq(values) {
+				rows := table(col("vehicle_id", column.String), col("latitude", column.Int), col("longitude", column.Int), col(name, column.String))
+				rows.AppendRow(column.Str("b1"), column.I64(60), column.I64(25), column.Str(value))
+				f, err := VehiclePositions(rows, now)
+				if err != nil {
+					t.Fatal(err)
+				}
+				v := parse(t, f).Entity[0].Vehicle
+				if f.LeftOut != leftOut || strings.Contains(v.String(), name) != (leftOut == 0) || v.GetTimestamp() > uint64(now.Unix()) {
+					t.Errorf("%s %s: %d left out of %v", name, value, f.LeftOut, v)
+				}
+			}
+		}
+	}
+}
