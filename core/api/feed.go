@@ -43,7 +43,12 @@ func (s *Server) positions(w http.ResponseWriter, r *http.Request) (any, error) 
 	if feed.LeftOut > 0 {
 		w.Header().Set("Signalbox-Left-Out", fmt.Sprintf("%d: %s", feed.LeftOut, strings.Trim(strconv.QuoteToASCII(feed.Why), `"`)))
 	}
-	setHead(w, a.Index, a.Rows, kind)
-	_, _ = w.Write(body)
+	out, err := keep(w, a)
+	if err != nil {
+		return nil, err
+	}
+	defer out.done()
+	setHead(out, a.Index, a.Rows, kind)
+	_, _ = out.Write(body)
 	return nil, nil
 }

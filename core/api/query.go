@@ -47,6 +47,7 @@ type QueryCounts struct {
 	TimedOut         uint64 // ended by Timeout
 	Busy             uint64 // refused because Waiting others waited
 	Gone             uint64 // ended because the client went away
+	Evicted          uint64 // results dropped for lack of memory while their client was not reading
 }
 
 // Queries answers queries within limits.
@@ -83,7 +84,7 @@ func NewQueries(state State, l QueryLimits) *Queries {
 func (q *Queries) Counts() QueryCounts {
 	at := func(o outcome) uint64 { return q.outcomes[o].Load() }
 	return QueryCounts{Running: q.running.Load(), Waiting: q.waiting.Load(), Answered: at(answered), Invalid: at(invalid),
-		TooLarge: at(tooLarge), TimedOut: at(timedOut), Busy: at(busy), Gone: at(gone)}
+		TooLarge: at(tooLarge), TimedOut: at(timedOut), Busy: at(busy), Gone: at(gone), Evicted: q.limits.Pool.Evicted()}
 }
 
 // errBusy and errTimeout are answers of the limits, not of the query.
@@ -205,10 +206,22 @@ func (q *Queries) serve(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	defer a.Close()
+	var svg []byte
 	if picture != nil {
-		return nil, sendPicture(w, a.Index, a.Rows, *picture)
+		if svg, err = plot.SVG(a.Rows, *picture); err != nil {
+			return nil, err
+		}
 	}
-	return nil, sendRows(w, a.Index, a.Rows, format)
+	out, err := keep(w, a)
+	if err != nil {
+		return nil, err
+	}
+	defer out.done()
+	if picture != nil {
+		sendPicture(out, a.Index, a.Rows, svg)
+		return nil, nil
+	}
+	return nil, sendRows(out, a.Index, a.Rows, format)
 }
 
 // Answer is what a query gave. It has a place and memory until it is closed.
@@ -288,16 +301,10 @@ func pictureOptions(q url.Values) (*plot.Options, error) {
 	return o, nil
 }
 
-// sendPicture draws the rows over time.
-func sendPicture(w http.ResponseWriter, index uint64, rows *column.Batch, o plot.Options) error {
-	svg, err := plot.SVG(rows, o)
-	if err != nil {
-		return err
-	}
+func sendPicture(w http.ResponseWriter, index uint64, rows *column.Batch, svg []byte) {
 	setHead(w, index, rows, "image/svg+xml")
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // it may be opened as a page
 	_, _ = w.Write(svg)
-	return nil
 }
 
 // setHead says what kind of answer follows, and gives the client time to read it.
