@@ -2,12 +2,9 @@ package static
 
 import (
 	"bufio"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -170,12 +167,8 @@ func (t *reader) findHeader(head string) (best header, err error) {
 // Headers returns the texts that may name the columns of a file, from its beginning: the keys of a JSON object, or the first lines of CSV, whatever
 // stands between the values.
 func Headers(head string) (list [][]string, err error) {
-	if text := strings.TrimLeft(head, "[ \t\r\n"); strings.HasPrefix(text, "{") {
-		var object map[string]json.RawMessage
-		if err := json.NewDecoder(strings.NewReader(text)).Decode(&object); err != nil {
-			return nil, jsonError(1, err)
-		}
-		return [][]string{slices.Sorted(maps.Keys(object))}, nil // unordered: they are sorted here
+	if text := afterComments(head); strings.HasPrefix(strings.TrimLeft(text, "[ \t\r\n"), "{") {
+		return jsonHeaders(text)
 	}
 	for _, comma := range []byte(separators) {
 		in := newCSV(strings.NewReader(head), comma)

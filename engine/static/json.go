@@ -1,17 +1,19 @@
 package static
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"strings"
 )
 
 // eachJSON hands over the rows of JSON lines, or of a JSON array. Each is an object; an absent key is NULL.
 func (t *reader) eachJSON(text io.Reader, row func(line int) error) error {
-	lines := &lineCounter{in: bufio.NewReaderSize(text, 64<<10)}
+	lines := &lineCounter{in: newLenientJSON(text)}
 	in := json.NewDecoder(lines)
 	if t.array {
 		if _, err := in.Token(); err != nil {
@@ -39,6 +41,32 @@ func (t *reader) eachJSON(text io.Reader, row func(line int) error) error {
 		return fmt.Errorf("line %d: something follows the last row", lines.at(in.InputOffset()))
 	}
 	return nil
+}
+
+// jsonHeaders returns the keys of the first row, and those of all rows in head: any row may lack some.
+func jsonHeaders(head string) ([][]string, error) {
+	in := json.NewDecoder(newLenientJSON(strings.NewReader(head)))
+	for range strings.Count(head[:strings.IndexByte(head, '{')], "[") {
+		_, _ = in.Token() // the bracket
+	}
+	var first, all []string
+	seen := map[string]bool{}
+	for rows := 0; ; rows++ {
+		var object map[string]json.RawMessage
+		if err := in.Decode(&object); err != nil && rows == 0 {
+			return nil, jsonError(1, err)
+		} else if err != nil { // head ends anywhere
+			return [][]string{first, all}, nil
+		}
+		for _, key := range slices.Sorted(maps.Keys(object)) { // unordered: they are sorted here
+			if !seen[key] {
+				seen[key], all = true, append(all, key)
+			}
+		}
+		if rows == 0 {
+			first = slices.Clip(all)
+		}
+	}
 }
 
 func jsonError(line int, err error) error {
@@ -77,7 +105,7 @@ func (t *reader) object(object map[string]json.RawMessage, line int) error {
 
 // lineCounter knows at which line an offset is, while a decoder reads ahead.
 type lineCounter struct {
-	in     *bufio.Reader
+	in     io.Reader
 	offset int64
 	ends   []int64 // of lines that the decoder has not passed yet
 	passed int

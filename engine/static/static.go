@@ -126,7 +126,7 @@ func (t *reader) begin() error {
 	if err != nil {
 		return err
 	}
-	text := strings.TrimSpace(string(head))
+	text := afterComments(string(head))
 	t.array = strings.HasPrefix(text, "[")
 	if t.json = t.array || strings.HasPrefix(text, "{"); t.json {
 		return nil

@@ -79,6 +79,16 @@ func (f *fit) match(header []string, renamed map[string]string) *fit {
 	return f
 }
 
+// unmatched returns name unless the header has filled that column: a key of JSON may first appear far down in a file.
+func (f *fit) unmatched(name string) string {
+	for _, taken := range f.names {
+		if strings.EqualFold(taken, strings.Join(strings.Fields(name), "_")) {
+			return ""
+		}
+	}
+	return name
+}
+
 // pair returns the columns of a stream that has one for the device and one for a number, beside the time.
 func (f *fit) pair() (text, number string) {
 	texts, numbers := []string{}, []string{}
@@ -166,7 +176,8 @@ func foreign(headers [][]string) error {
 // read reads the rows of a stream.
 func (r *rowsInput) read(name string, f *fit, open static.Open) error {
 	run := r.s.r
-	t, err := static.Read(open, f.stream.Schema, static.Options{Partly: true, Name: func(name string) string { return f.names[name] }, Refuse: func(line int, why error) {
+	called := func(name string) string { return cmp.Or(f.names[name], f.unmatched(cmp.Or(run.opt.Columns[name], name))) }
+	t, err := static.Read(open, f.stream.Schema, static.Options{Partly: true, Name: called, Refuse: func(line int, why error) {
 		run.refusedLines++
 		run.report("%s:%d: refused: %v", name, line, why)
 	}})

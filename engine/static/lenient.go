@@ -1,0 +1,69 @@
+package static
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"strings"
+)
+
+// lenientJSON turns what exporters commonly write into JSON: it drops // comments, and quotes the NaN and Infinity of
+// Python's json module. Line numbers stay as they are.
+type lenientJSON struct {
+	in                         *bufio.Reader
+	out                        bytes.Buffer
+	inString, escaped, comment bool
+}
+
+func newLenientJSON(in io.Reader) *lenientJSON {
+	return &lenientJSON{in: bufio.NewReaderSize(in, 64<<10)}
+}
+
+func (l *lenientJSON) Read(p []byte) (int, error) {
+	for l.out.Len() < len(p) && (l.out.Len() == 0 || l.in.Buffered() > 0) {
+		c, err := l.in.ReadByte()
+		if err != nil {
+			return 0, err
+		}
+		l.take(c)
+	}
+	return l.out.Read(p)
+}
+
+func (l *lenientJSON) take(c byte) {
+	switch {
+	case l.inString:
+		l.inString, l.escaped = l.escaped || c != '"', !l.escaped && c == '\\'
+	case l.comment, c == '/' && l.skip("/"):
+		if l.comment = c != '\n'; l.comment {
+			return
+		}
+	case c == '"':
+		l.inString = true
+	case c == 'N', c == 'I', c == '-':
+		for _, word := range []string{"NaN", "Infinity", "-Infinity"} {
+			if c == word[0] && l.skip(word[1:]) {
+				l.out.WriteString(`"` + word + `"`)
+				return
+			}
+		}
+	}
+	l.out.WriteByte(c)
+}
+
+// skip consumes text if it comes next.
+func (l *lenientJSON) skip(text string) bool {
+	if next, _ := l.in.Peek(len(text)); string(next) != text {
+		return false
+	}
+	_, _ = l.in.Discard(len(text)) // it is buffered
+	return true
+}
+
+// afterComments is a text without the white space and // lines at its start.
+func afterComments(text string) string {
+	for text = strings.TrimSpace(text); strings.HasPrefix(text, "//"); text = strings.TrimSpace(text) {
+		_, text, _ = strings.Cut(text, "\n")
+	}
+	return text
+}
