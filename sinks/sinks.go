@@ -118,9 +118,12 @@ type Sink interface {
 	// Prepare makes tables and columns exist before their first row. It is called when everything emitted under older
 	// definitions has been written, and may be repeated. Write does the same for the rows it gets.
 	Prepare(ctx context.Context, tables []Table) error
-	// Write stores batches in order of Index, all with Index <= upTo; only what precedes a refused row in its
-	// own entry has the upTo before that entry, and may be written again. It is retried until it returns nil
-	// or an error that wraps ErrPermanent. After nil the caller's cursor is upTo.
+	// Write stores batches, which are in order of Index for each table. After nil the caller's cursor is upTo: every
+	// table is complete up to there. Batches may lie beyond upTo, when another table is held back or a refused row is
+	// being isolated; the rest of their last entry may follow, and they may be written again.
+	//
+	// An error belongs to a row (it wraps ErrPermanent, and the row is dropped), to a table (a TableError, also from
+	// Prepare), or else to the connection. The last two are retried, and never contain credentials.
 	Write(ctx context.Context, batches []Batch, upTo uint64) error
 	// Cursor returns the upTo of the last successful Write, for sinks that keep it in the same
 	// transaction as the rows; ok = false for sinks that leave the cursor to the caller.

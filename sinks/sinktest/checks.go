@@ -31,6 +31,13 @@ func Checks() []Check {
 		{Name: "an alert counts anew when its rule was made anew", Alerts: true, steps: ruleMadeAnew},
 		{Name: "historical alerts are not the state of now", Alerts: true, steps: historical},
 		{Name: "random history with repeats and restarts", Rows: true, steps: randomHistory},
+		{Name: "names that a database reserves", Rows: true, steps: reservedNames},
+		{Name: "a failing table is named and catches up later", steps: failingTable,
+			needs: func(t Target) bool { return t.Break != nil }},
+		{Name: "a table of another application stays as it is", steps: foreignTable,
+			needs: func(t Target) bool { return t.Foreign != nil }},
+		{Name: "an outage blames no row or table and shows no secret", steps: unreachable,
+			needs: func(t Target) bool { return t.Unreachable != nil }},
 	}
 }
 

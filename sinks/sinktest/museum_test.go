@@ -2,6 +2,7 @@ package sinktest
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -17,7 +18,8 @@ import (
 type bugs struct {
 	appliesTwice, forgetsCursor, cursorRunsAhead, olderWins, ignoresDelete, resurrects, dropsNull, roundsIntegers,
 	truncatesTime, mixesTables, firstOfWriteWins, losesOnClose, neverPermanent, permanentOnCancel, alertGoesBack, historyIsNow,
-	losesCompleteness, keepsOldColumns, emptiesOnChange, failsOnSecondPrepare, keepsHalfAWrite, highestSeqOnly bool
+	losesCompleteness, keepsOldColumns, emptiesOnChange, failsOnSecondPrepare, keepsHalfAWrite, highestSeqOnly,
+	blamesNoTable, dropsFailingTable, forgetsAhead, cursorPassesHeld, takesOver, showsSecret bool
 }
 
 // place is what a model sink leaves behind.
@@ -27,6 +29,8 @@ type place struct {
 	changed map[string]uint64 // index at which each alert was last changed
 	columns map[string]int    // of each table
 	cursor  uint64
+	ahead   map[string]uint64
+	taken   string // name of a table of another application
 }
 
 type cell struct {
@@ -40,11 +44,24 @@ type model struct {
 	at       *place
 	bugs     bugs
 	prepared int
+	down     bool
 }
 
 func newTarget(b bugs) Target {
 	p := &place{tables: map[string]map[[16]byte]cell{}, alerts: map[string]Alert{}, changed: map[string]uint64{}, columns: map[string]int{}}
+	p.ahead = map[string]uint64{}
+	take := func(t sinks.Table) (func() error, error) {
+		p.taken = t.Name
+		return func() error {
+			if p.taken = ""; p.tables[t.Name] != nil {
+				return errors.New("it was written to")
+			}
+			return nil
+		}, nil
+	}
 	return Target{
+		Break: take, Foreign: take,
+		Unreachable: func() (sinks.Sink, error) { return &model{at: p, bugs: b, down: true}, nil },
 		Open: func() (sinks.Sink, error) {
 			if b.forgetsCursor {
 				p.cursor = 0
@@ -77,6 +94,23 @@ func (m *model) Prepare(context.Context, []sinks.Table) error {
 
 func (m *model) Cursor(context.Context) (uint64, bool, error) { return m.at.cursor, true, nil }
 
+func (m *model) Ahead(context.Context) (map[string]uint64, error) { return m.at.ahead, nil }
+
+func (m *model) failure(batches []sinks.Batch) error {
+	taken := slices.ContainsFunc(batches, func(b sinks.Batch) bool { return b.Rows != nil && b.Table.Name == m.at.taken })
+	switch {
+	case m.down && m.bugs.showsSecret:
+		return errors.New("cannot reach user:" + Secret + "@host")
+	case m.down, taken && m.bugs.blamesNoTable:
+		return errors.New("failed")
+	case taken && m.bugs.dropsFailingTable:
+		return sinks.ErrPermanent
+	case taken && !m.bugs.takesOver:
+		return sinks.InTable(m.at.taken, errors.New("taken"))
+	}
+	return nil
+}
+
 func (m *model) Close() error {
 	if m.bugs.losesOnClose {
 		clear(m.at.tables)
@@ -92,6 +126,9 @@ func (m *model) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) e
 		if m.bugs.keepsHalfAWrite {
 			m.at.cursor = upTo
 		}
+		return err
+	}
+	if err := m.failure(batches); err != nil {
 		return err
 	}
 	if m.bugs.cursorRunsAhead {
@@ -110,10 +147,16 @@ func (m *model) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) e
 	}
 	for i := range batches {
 		b := &batches[i]
-		if b.Index <= m.at.cursor && !m.bugs.olderWins && !m.bugs.appliesTwice {
+		if b.Index <= max(m.at.cursor, m.at.ahead[b.Table.Name]) && !m.bugs.olderWins && !m.bugs.appliesTwice {
 			continue
 		}
 		m.apply(b)
+		if m.bugs.cursorPassesHeld {
+			upTo = max(upTo, b.Index)
+		}
+		if b.Index > upTo && !m.bugs.forgetsAhead {
+			m.at.ahead[b.Table.Name] = b.Index
+		}
 	}
 	m.at.cursor = max(m.at.cursor, upTo)
 	return nil
@@ -238,6 +281,12 @@ func TestContractCatchesPlantedBugs(t *testing.T) {
 		"completeness not stored":               {losesCompleteness: true},
 		"value of a deleted row in the new one": {keepsOldColumns: true},
 		"a new column empties the table":        {emptiesOnChange: true},
+		"one table stops all":                   {blamesNoTable: true},
+		"rows of a failing table dropped":       {dropsFailingTable: true},
+		"rows beyond the cursor written again":  {forgetsAhead: true},
+		"cursor passes a failing table":         {cursorPassesHeld: true},
+		"a foreign table is taken over":         {takesOver: true},
+		"password in an error":                  {showsSecret: true},
 		"prepare works only once":               {failsOnSecondPrepare: true},
 	} {
 		t.Run(strings.ReplaceAll(name, " ", "_"), func(t *testing.T) {

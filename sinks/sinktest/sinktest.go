@@ -45,6 +45,16 @@ type Target struct {
 	Rows func(t sinks.Table) (map[[16]byte]Row, error)
 	// Alerts reads the current states. nil = this sink does not keep alerts.
 	Alerts func() (map[string]Alert, error)
+	// Retained takes the place of Rows for a sink that keeps only the last message per entity.
+	Retained func(t sinks.Table) (map[[16]byte]Row, error)
+
+	// Break makes the place refuse a table that does not exist yet, until repair is called.
+	Break func(t sinks.Table) (repair func() error, err error)
+	// Foreign gives another application a table of that name; intact reports any change to it. nil = the sink never
+	// alters what exists.
+	Foreign func(t sinks.Table) (intact func() error, err error)
+	// Unreachable opens a sink whose server is down, with Secret wherever credentials may stand. nil = it has no server.
+	Unreachable func() (sinks.Sink, error)
 }
 
 // Check is one clause of the contract.
@@ -53,10 +63,14 @@ type Check struct {
 	Rows   bool // needs Target.Rows
 	Alerts bool // needs Target.Alerts
 	steps  func(*session)
+	needs  func(Target) bool // nil = nothing more
 }
 
 // Run opens a sink on the place and takes the steps.
 func (c Check) Run(ctx context.Context, target Target) error {
+	if c.needs != nil && !c.needs(target) {
+		return nil
+	}
 	sink, err := target.Open()
 	if err != nil {
 		return fmt.Errorf("open: %w", err)
@@ -89,7 +103,7 @@ func Run(t *testing.T, fresh func(t *testing.T) Target) {
 }
 
 func (c Check) applies(t Target) bool {
-	return !(c.Rows && t.Rows == nil) && !(c.Alerts && t.Alerts == nil)
+	return !(c.Rows && t.Rows == nil) && !(c.Alerts && t.Alerts == nil) && (c.needs == nil || c.needs(t))
 }
 
 // session is a sink under test together with its place.

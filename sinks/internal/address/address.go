@@ -1,0 +1,20 @@
+// Package address shows the addresses of servers without their secrets.
+package address
+
+import (
+	"net/url"
+	"strings"
+)
+
+// Public is the scheme and host of an address. Credentials may be in any other part.
+func Public(address string) string {
+	scheme, rest, ok := strings.Cut(address, "://")
+	if scheme += "://"; !ok {
+		scheme, rest = "", address
+	}
+	u, err := url.Parse("//" + rest)
+	if err != nil || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") { // a password with an unescaped / ? or #
+		return "(address not shown)"
+	}
+	return scheme + u.Host
+}

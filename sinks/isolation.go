@@ -1,0 +1,58 @@
+package sinks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+)
+
+// Alerts stands for alert transitions where a table name is expected. It is the Table.Name of their batches.
+const Alerts = ""
+
+// TableError says that one table cannot be written now, while others may be: a missing right or partition, a lock, a
+// name that is taken. The caller keeps the table's rows and retries them separately.
+type TableError struct {
+	Table string // Table.Name, or Alerts
+	Err   error
+}
+
+func (e *TableError) Error() string { return e.Err.Error() }
+func (e *TableError) Unwrap() error { return e.Err }
+
+// InTable attributes an error to a table. It returns nil and row errors (ErrPermanent) as they are.
+func InTable(table string, err error) error {
+	if err == nil || errors.Is(err, ErrPermanent) {
+		return err
+	}
+	return &TableError{Table: table, Err: err}
+}
+
+// FailedTable returns the table of a TableError.
+func FailedTable(err error) (table string, ok bool) {
+	var e *TableError
+	if !errors.As(err, &e) {
+		return "", false
+	}
+	return e.Table, true
+}
+
+// TableCursors is required of a sink that keeps its own cursor and returns TableErrors. While one table holds that
+// cursor back, the others are written beyond it, and the sink has to remember how far.
+type TableCursors interface {
+	// Ahead returns, for tables written beyond the cursor, the index up to which their batches need no repeating.
+	Ahead(ctx context.Context) (map[string]uint64, error)
+}
+
+// ByTable groups batches by table, alerts first. Each group keeps its order.
+func ByTable(batches []Batch) (groups [][]Batch) {
+	sorted := slices.Clone(batches)
+	slices.SortStableFunc(sorted, func(a, b Batch) int { return cmp.Compare(a.Table.Name, b.Table.Name) })
+	from := 0
+	for i := range sorted {
+		if i+1 == len(sorted) || sorted[i+1].Table.Name != sorted[i].Table.Name {
+			groups, from = append(groups, sorted[from:i+1]), i+1
+		}
+	}
+	return groups
+}
