@@ -16,6 +16,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -48,16 +49,29 @@ type Sink struct {
 func Open(o Options) (*Sink, error) {
 	config, err := pgx.ParseConfig(o.URL)
 	if err != nil {
-		return nil, fmt.Errorf("postgres.url: write postgres://USER:PASSWORD@HOST/DATABASE: %w", err)
+		return nil, fmt.Errorf("postgres.url: write postgres://USER:PASSWORD@HOST/DATABASE: %s", whyInvalid(o.URL, err))
 	}
 	if o.Schema == "" {
 		return nil, errors.New("postgres.schema must not be empty: public is the schema that every database has")
 	}
 	config.ConnectTimeout = connectTimeout
 	config.RuntimeParams["application_name"] = "signalbox"
+	config.RuntimeParams["client_encoding"] = "UTF8" // the server converts to the database's encoding
+	if !strings.Contains(o.URL, "default_query_exec_mode") {
+		config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // named statements do not survive a pooler
+	}
 	s := &Sink{config: config, schema: o.Schema}
 	s.Connect, s.Disconnect = s.connect, s.disconnect
 	return s, nil
+}
+
+// whyInvalid explains an error of the driver without quoting the URL, as the driver does.
+func whyInvalid(address string, err error) string {
+	u, bad := url.Parse(address)
+	if cause := errors.Unwrap(err); bad == nil && strings.HasPrefix(u.Scheme, "postgres") && cause != nil {
+		return cause.Error()
+	}
+	return "check its options, and percent-encode special characters in the password"
 }
 
 // Name returns the name of the sink.

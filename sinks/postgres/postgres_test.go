@@ -14,6 +14,7 @@ import (
 
 	"signalbox/cmd/config"
 	devservices "signalbox/deploy/dev"
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/decimal"
 	"signalbox/engine/text"
@@ -150,6 +151,22 @@ func TestPostgres(t *testing.T) {
 				Open:   func() (sinks.Sink, error) { return Open(config.Fill(o)) },
 				Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return readRows(t, reader, names, table) },
 				Alerts: func() (map[string]sinktest.Alert, error) { return readAlerts(t, reader, names) },
+				Break: func(table sinks.Table) (func() error, error) { // it has no partition yet
+					run(t, reader, names.create(tableOf(&table))+" PARTITION BY RANGE (start)")
+					return func() error {
+						run(t, reader, "CREATE TABLE "+names.qualified("rest")+" PARTITION OF "+names.qualified(table.Name)+" DEFAULT")
+						return nil
+					}, nil
+				},
+				Foreign: func(table sinks.Table) (func() error, error) {
+					run(t, reader, "CREATE TABLE "+names.qualified(table.Name)+" AS SELECT 'kept' AS customer")
+					return func() error {
+						return reader.QueryRow(t.Context(), "SELECT * FROM "+names.qualified(table.Name)).Scan(new(string))
+					}, nil
+				},
+				Unreachable: func() (sinks.Sink, error) {
+					return Open(config.Fill(Options{URL: "postgres://u:" + sinktest.Secret + "@" + devservices.FreeAddress(t) + "/db"}))
+				},
 			}
 		})
 	})
@@ -157,6 +174,8 @@ func TestPostgres(t *testing.T) {
 	t.Run("half an entry", func(t *testing.T) { halfAnEntry(t, server.URL, fresh()) })
 	t.Run("two clusters", func(t *testing.T) { twoClusters(t, server.URL, fresh()) })
 	t.Run("no right to create", func(t *testing.T) { noRight(t, server.URL, fresh()) })
+	t.Run("kinds of error", func(t *testing.T) { kindsOfError(t, server.URL, fresh) })
+	t.Run("LATIN1 behind a pooler", func(t *testing.T) { latin1Pooled(t, server.URL, fresh()) })
 	t.Run("odd values", func(t *testing.T) { oddValues(t, server.URL, fresh()) })
 	t.Run("killed while writing", func(t *testing.T) { killed(t, server, fresh()) })
 }
@@ -312,5 +331,53 @@ func TestNamesFit(t *testing.T) {
 	}
 	if got := tableName("RouteLoad$late"); got != "routeload$late" {
 		t.Error(got)
+	}
+}
+
+func kindsOfError(t *testing.T, url string, fresh func() Options) {
+	for trouble, want := range map[string]string{
+		"ALTER TABLE windows ADD CHECK (passengers < 0)":   "row",
+		"BEGIN; LOCK windows":                              windows.Name,
+		"DROP TABLE alerts; CREATE TABLE alerts (id text)": sinks.Alerts,
+		"CREATE TABLE b (id text PRIMARY KEY); ALTER TABLE windows ADD FOREIGN KEY (bus) REFERENCES b INITIALLY DEFERRED": windows.Name,
+	} {
+		s, c := openTest(t, fresh()), connect(t, url)
+		if err := s.Prepare(t.Context(), []sinks.Table{windows}); err != nil {
+			t.Fatal(err)
+		}
+		run(t, c, "SET search_path = "+quote(s.schema)+"; "+trouble)
+		err := s.Write(t.Context(), []sinks.Batch{window(1, 1, "7", 1), {Index: 1, Time: epoch, Alerts: []alert.Transition{{ID: "a"}}}}, 1)
+		got, ok := sinks.FailedTable(err)
+		if errors.Is(err, sinks.ErrPermanent) {
+			got, ok = "row", true
+		}
+		if !ok || got != want {
+			t.Errorf("%s: %v is blamed on %q, want %q", trouble, err, got, want)
+		}
+	}
+}
+
+// latin1Pooled: a pooler hands the next transaction a session without the prepared statements of the last.
+func latin1Pooled(t *testing.T, url string, o Options) {
+	run(t, connect(t, url), "CREATE DATABASE latin ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0")
+	o.URL = strings.TrimSuffix(url, "signalbox") + "latin"
+	s := openTest(t, o)
+	for index := uint64(1); index <= 2; index++ {
+		if err := s.Write(t.Context(), []sinks.Batch{window(index, 1, "Töölö", 1)}, index); err != nil {
+			t.Fatal(err)
+		}
+		run(t, s.conn, "DEALLOCATE ALL")
+	}
+	rows, err := readRows(t, connect(t, o.URL+"?client_encoding=UTF8"), s, windows)
+	if err != nil || rows[[16]byte{1}].Values["bus"] != "Töölö" {
+		t.Errorf("%v, %v", rows, err)
+	}
+}
+
+func TestAnInvalidURLIsNotQuoted(t *testing.T) {
+	for _, url := range []string{"postgres://u:SECRET/x@db", "postgres://db?password=SECRET&sslmode=on", "u:SECRET@db"} {
+		if _, err := Open(config.Fill(Options{URL: url})); err == nil || strings.Contains(err.Error(), "SECRET") {
+			t.Errorf("%s: %v", url, err)
+		}
 	}
 }

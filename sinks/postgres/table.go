@@ -79,9 +79,15 @@ func columnNames(s *column.Schema) []string {
 	out := row.Names(s)
 	for i := range out {
 		out[i] = row.Short(strings.ToLower(out[i]), maxName)
+		if slices.Contains(systemColumns, out[i]) {
+			out[i] = "_" + out[i]
+		}
 	}
 	return out
 }
+
+// systemColumns are names that PostgreSQL reserves in every table.
+var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 
 func quote(name string) string { return pgx.Identifier{name}.Sanitize() }
 
@@ -129,11 +135,16 @@ func (s *Sink) Change(from, to sinks.Table) (what string, together bool) {
 	return row.Follows("PostgreSQL", was.name, missing, why)
 }
 
-// Prepare makes tables and columns exist before their first row. A table that cannot be made does not keep the others
-// waiting: Write refuses its rows.
+// Prepare makes tables and columns exist before their first row. Where PostgreSQL can never hold a table, Write refuses
+// its rows.
 func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 	for i := range tables {
-		err := s.inTransaction(ctx, func(tx pgx.Tx) error { return s.follow(ctx, tx, tableOf(&tables[i])) })
+		err := s.inTransaction(ctx, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, isolateTables); err != nil {
+				return err
+			}
+			return s.blame(tables[i].Name, s.follow(ctx, tx, tableOf(&tables[i])))
+		})
 		if err != nil && !errors.Is(err, sinks.ErrPermanent) {
 			return fmt.Errorf("postgres: prepare table %s: %w", tables[i].Name, err)
 		}
@@ -150,6 +161,9 @@ func (s *Sink) follow(ctx context.Context, tx pgx.Tx, want *table) error {
 	name := s.qualified(want.name)
 	if have == nil {
 		return alter(ctx, tx, s.create(want))
+	}
+	if err := s.checkOurs(have, row.ID, row.Revision, row.Index, timeColumn); err != nil {
+		return err
 	}
 	missing, why := have.compare(want)
 	if why != "" {
@@ -173,9 +187,37 @@ func (s *Sink) follow(ctx context.Context, tx pgx.Tx, want *table) error {
 	return nil
 }
 
+// checkOurs recognises a table of ours by columns that every release has given it. Unlike a marker, they survive when
+// an administrator creates the table by hand or rebuilds it with partitions.
+func (s *Sink) checkOurs(t *table, columns ...string) error {
+	for _, name := range columns {
+		if !slices.ContainsFunc(t.columns, func(c row.Column) bool { return c.Name == name }) {
+			return fmt.Errorf("%s exists and was not created by Signalbox (it has no column %s), so it is left alone: "+
+				"use another table name or another postgres.schema", s.qualified(t.name), name)
+		}
+	}
+	return nil
+}
+
+func (s *Sink) checkAlertTables(ctx context.Context, tx pgx.Tx) error {
+	for _, name := range []string{"alerts", "alerts_history"} {
+		have, err := s.describe(ctx, tx, name)
+		if have != nil {
+			err = s.checkOurs(have, "rule_group", "episode", timeColumn)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func alter(ctx context.Context, tx pgx.Tx, statement string) error {
 	if _, err := tx.Exec(ctx, statement); err != nil {
-		return classify(fmt.Errorf("%s: %w", statement, err))
+		if err = fmt.Errorf("%s: %w", statement, err); hasState(err, dataException, limitExceeded) {
+			return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
+		}
+		return err
 	}
 	return nil
 }

@@ -2,14 +2,12 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"signalbox/engine/alert"
@@ -26,38 +24,82 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 		return ctx.Err()
 	}
 	return s.inTransaction(ctx, func(tx pgx.Tx) error {
-		newest, err := s.newest(ctx, tx)
+		stored, err := s.storedTimes(ctx, tx)
 		if err != nil {
 			return err
 		}
-		fresh := slices.DeleteFunc(slices.Clone(batches), func(b sinks.Batch) bool { return !at(b.Time).After(newest) })
-		changes, err := row.NewestOf(fresh)
-		if err != nil {
+		if _, err := tx.Exec(ctx, isolateTables); err != nil {
 			return err
 		}
-		w := writer{sink: s, tx: tx, inserts: map[*column.Schema]*statements{}, changes: changes}
-		for i := range fresh {
-			if err := w.add(ctx, &fresh[i]); err != nil {
-				return err
+		for _, group := range sinks.ByTable(batches) {
+			table := group[0].Table.Name
+			newest := max(stored[s.cluster], stored[s.tableKey(table)])
+			fresh := slices.DeleteFunc(group, func(b sinks.Batch) bool { return b.Time <= newest })
+			if err := s.writeTable(ctx, tx, fresh); err != nil {
+				return s.blame(table, err)
 			}
 		}
-		last := batches[len(batches)-1]
-		if last.Index > upTo { // the rest of the entry follows
-			last.Time--
-		}
-		w.queue("", `UPDATE `+s.qualified("_signalbox")+` SET newest = greatest(newest, $2) WHERE cluster = $1`, s.cluster, at(last.Time))
-		return w.send(ctx)
+		return s.storeTimes(ctx, tx, batches, upTo)
 	})
 }
 
-// newest is the time of the newest entry stored. An older leader that still writes waits here, and then has nothing new.
-func (s *Sink) newest(ctx context.Context, tx pgx.Tx) (t time.Time, err error) {
-	own := s.qualified("_signalbox")
-	if _, err := tx.Exec(ctx, `INSERT INTO `+own+` VALUES ($1, 'epoch') ON CONFLICT DO NOTHING`, s.cluster); err != nil {
-		return t, err
+// writeTable sends the batches of one table by themselves, so that an error is known to be that table's.
+func (s *Sink) writeTable(ctx context.Context, tx pgx.Tx, batches []sinks.Batch) error {
+	changes, err := row.NewestOf(batches)
+	if err == nil && len(batches) > 0 && len(batches[0].Alerts) > 0 {
+		err = s.checkAlertTables(ctx, tx)
 	}
-	err = tx.QueryRow(ctx, `SELECT newest FROM `+own+` WHERE cluster = $1 FOR UPDATE`, s.cluster).Scan(&t)
-	return t, err
+	if err != nil {
+		return err
+	}
+	w := writer{sink: s, tx: tx, inserts: map[*column.Schema]*statements{}, changes: changes}
+	for i := range batches {
+		if err := w.add(ctx, &batches[i]); err != nil {
+			return err
+		}
+	}
+	return w.send(ctx)
+}
+
+// tableKey names the row of _signalbox for a table that was written beyond the cluster's own row.
+func (s *Sink) tableKey(table string) string { return s.cluster + "/" + row.Plain(table, maxName) }
+
+// storedTimes reads up to which log time, in µs, everything is stored: by cluster, and by tableKey. An older leader that
+// still writes waits here, and then has nothing new.
+func (s *Sink) storedTimes(ctx context.Context, tx pgx.Tx) (map[string]int64, error) {
+	if err := s.storeTime(ctx, tx, s.cluster, 0); err != nil { // locks the row
+		return nil, err
+	}
+	rows, err := tx.Query(ctx, `SELECT cluster, newest FROM `+s.qualified("_signalbox"))
+	if err != nil {
+		return nil, err
+	}
+	out, key, newest := map[string]int64{}, "", time.Time{}
+	_, err = pgx.ForEachRow(rows, []any{&key, &newest}, func() error { out[key] = newest.UnixMicro(); return nil })
+	return out, err
+}
+
+func (s *Sink) storeTimes(ctx context.Context, tx pgx.Tx, batches []sinks.Batch, upTo uint64) error {
+	times := map[string]int64{}
+	for _, b := range batches {
+		if b.Index <= upTo {
+			times[s.cluster] = max(times[s.cluster], b.Time)
+		} else {
+			times[s.tableKey(b.Table.Name)] = b.Time - 1 // the rest of the entry may follow
+		}
+	}
+	for key, t := range times {
+		if err := s.storeTime(ctx, tx, key, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Sink) storeTime(ctx context.Context, tx pgx.Tx, key string, t int64) error {
+	_, err := tx.Exec(ctx, `INSERT INTO `+s.qualified("_signalbox")+` AS t VALUES ($1, $2)
+ON CONFLICT (cluster) DO UPDATE SET newest = greatest(t.newest, excluded.newest)`, key, at(t))
+	return err
 }
 
 // writer gathers the statements of one transaction: they go to the server together.
@@ -89,19 +131,11 @@ func (w *writer) send(ctx context.Context) error {
 	results := w.tx.SendBatch(ctx, &w.batch)
 	for _, what := range w.what {
 		if _, err := results.Exec(); err != nil {
-			return errors.Join(classify(fmt.Errorf("%s: %w", what, err)), results.Close())
+			_ = results.Close() // it repeats the error
+			return classify(fmt.Errorf("%s: %w", what, err))
 		}
 	}
 	return results.Close()
-}
-
-// classify marks what no repetition cures: errors about the one row or table, such as a date before 4713 BC.
-func classify(err error) error {
-	var refused *pgconn.PgError
-	if errors.As(err, &refused) && slices.Contains([]string{"22", "23", "54"}, refused.Code[:2]) {
-		return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
-	}
-	return err
 }
 
 func (w *writer) add(ctx context.Context, b *sinks.Batch) error {

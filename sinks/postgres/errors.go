@@ -1,0 +1,54 @@
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"signalbox/sinks"
+)
+
+// isolateTables makes a table's trouble show in its own statement: a lock is not awaited for long, and constraints are
+// not deferred to the commit.
+const isolateTables = "SET LOCAL lock_timeout = '2s'; SET CONSTRAINTS ALL IMMEDIATE"
+
+// SQLSTATE codes and classes.
+const (
+	connectionException = "08"
+	dataException       = "22"
+	integrityViolation  = "23"
+	foreignKeyViolation = "23503"
+	checkViolation      = "23514"
+	outOfResources      = "53"
+	limitExceeded       = "54"
+	serverShutdown      = "57P"
+)
+
+func hasState(err error, prefixes ...string) bool {
+	var e *pgconn.PgError
+	return errors.As(err, &e) && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(e.Code, p) })
+}
+
+// classify marks errors that the row's own values cause, such as a date before 4713 BC. A missing partition or
+// referenced row may still be created.
+func classify(err error) error {
+	var e *pgconn.PgError
+	if !errors.As(err, &e) || !hasState(e, dataException, integrityViolation, limitExceeded) {
+		return err
+	}
+	if noPartition := e.Code == checkViolation && e.ConstraintName == ""; noPartition || e.Code == foreignKeyViolation {
+		return fmt.Errorf("%w %s", err, e.Detail)
+	}
+	return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
+}
+
+// blame attributes an error to the table being written, unless the server or the connection failed.
+func (s *Sink) blame(table string, err error) error {
+	if s.conn.IsClosed() || hasState(err, connectionException, outOfResources, serverShutdown) {
+		return err
+	}
+	return sinks.InTable(table, err)
+}
