@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"signalbox/sinks"
+	"signalbox/sinks/internal/address"
 )
 
 // Options of the sink. The zero value of each field takes its default.
@@ -56,7 +57,7 @@ var namespaces = regexp.MustCompile(`^[A-Za-z0-9_]{1,100}$`)
 func Open(o Options) (*Sink, error) {
 	u, err := url.Parse(o.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("hbase.url is %q: write the address of the REST gateway, for example http://hbase1:8080", o.URL)
+		return nil, fmt.Errorf("hbase.url is %q: write the address of the REST gateway, for example http://hbase1:8080", address.Public(o.URL))
 	}
 	if !namespaces.MatchString(o.Namespace) {
 		return nil, fmt.Errorf("hbase.namespace is %q: HBase takes letters, digits and _", o.Namespace)
@@ -89,6 +90,15 @@ func refused(err error) *refusal {
 	return r
 }
 
+// blame attributes an error to a table if the cluster is otherwise well. The gateway's answer does not tell: it hangs
+// or says 503 both for a disabled table and for a dead cluster.
+func (s *Sink) blame(ctx context.Context, table string, err error) error {
+	if err == nil || errors.Is(err, sinks.ErrPermanent) || s.ask(ctx, http.MethodGet, "/", nil, nil) != nil {
+		return err
+	}
+	return sinks.InTable(table, err)
+}
+
 // maxAnswer is what is read of an answer in bytes: a schema is short, and errors carry a stack of which nobody needs the end.
 const maxAnswer = 1 << 20
 
@@ -110,8 +120,8 @@ func (s *Sink) ask(ctx context.Context, method, path string, in, out any) error 
 		req.SetBasicAuth(s.opt.Username, s.opt.Password)
 	}
 	resp, err := s.client.Do(req)
-	if err != nil {
-		return err
+	if err != nil { // a *url.Error, which quotes the whole URL
+		return fmt.Errorf("%s %s%s: %w", method, address.Public(s.opt.URL), path, errors.Unwrap(err))
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))

@@ -124,33 +124,33 @@ func TestHBase(t *testing.T) {
 		sinktest.Run(t, func(t *testing.T) sinktest.Target {
 			o := fresh()
 			reader := openTest(t, o)
+			take := func(table sinks.Table) (func() error, error) { return takeName(t.Context(), reader, table.Name) }
 			return sinktest.Target{
+				Break: take, Foreign: take,
+				Unreachable: func() (sinks.Sink, error) {
+					return Open(config.Fill(Options{URL: "http://" + sinktest.Secret + "@" + devservices.FreeAddress(t) + "/" + sinktest.Secret}))
+				},
 				Open:   func() (sinks.Sink, error) { return Open(config.Fill(o)) },
 				Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return rows(t.Context(), reader, table) },
 				Alerts: func() (map[string]sinktest.Alert, error) { return alerts(t.Context(), reader) },
 			}
 		})
 	})
-	t.Run("a table of somebody else", func(t *testing.T) { otherFamilies(t, fresh()) })
 	t.Run("keys", func(t *testing.T) { keys(t, fresh()) })
 	t.Run("a write that was given up arrives late", func(t *testing.T) { lateWrite(t, fresh()) })
 	t.Run("killed while writing", func(t *testing.T) { killed(t, node, fresh()) })
 }
 
-// otherFamilies: a table that is there gains our column family and keeps its own, and its data.
-func otherFamilies(t *testing.T, o Options) {
-	s := openTest(t, o)
-	other := schema{Name: o.Namespace + ":windows", Families: []columnFamily{{Name: "theirs"}}}
-	cells := map[string]any{"Row": []line{{Key: []byte("k"), Cells: []cell{{[]byte("theirs:a"), 1, []byte("value")}}}}}
-	err := errors.Join(s.ask(t.Context(), http.MethodPost, "/namespaces/"+o.Namespace, nil, nil), s.ask(t.Context(), http.MethodPut, s.path("windows")+"/schema", other, nil),
-		s.ask(t.Context(), http.MethodPut, s.path("windows")+"/rows", cells, nil), s.Write(t.Context(), []sinks.Batch{window(1, 1, "7", 10)}, 1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	found, err := scan(t.Context(), s, "windows")
-	if err != nil || len(found) != 2 || found["k"]["theirs:a"] != "value" {
-		t.Errorf("%v, %v", found, err)
-	}
+// takeName creates a table of another application. release checks that it is unchanged, and drops it.
+func takeName(ctx context.Context, s *Sink, table string) (release func() error, err error) {
+	path := s.path(table) + "/schema"
+	return func() error {
+		var have schema
+		if err := s.ask(ctx, http.MethodGet, path, nil, &have); err != nil || len(have.Families) != 1 || have.Families[0].Name != "theirs" {
+			return fmt.Errorf("the table is now %+v, %v", have, err)
+		}
+		return s.ask(ctx, http.MethodDelete, path, nil, nil)
+	}, s.ask(ctx, http.MethodPut, path, schema{Name: s.opt.Namespace + ":" + table, Families: []columnFamily{{Name: "theirs"}}}, nil)
 }
 
 // keys: the rows of a device lie together, in order of time. What is too long for a key is refused alone.

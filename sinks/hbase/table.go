@@ -29,7 +29,10 @@ func tableName(name string) string {
 	if name == alertsTable || name == historyTable {
 		return "_" + name
 	}
-	return row.Plain(row.Escape(name), maxName)
+	if name = row.Plain(row.Escape(name), maxName); name[0] == '-' { // HBase takes it anywhere but first
+		return "_" + name
+	}
+	return name
 }
 
 // path is the address of a table below that of the gateway.
@@ -67,7 +70,8 @@ func (s *Sink) ensure(ctx context.Context, table string, ages bool) error {
 			err = s.ask(ctx, http.MethodPut, path, want, nil)
 		}
 	case err == nil && !slices.ContainsFunc(have.Families, func(f columnFamily) bool { return f.Name == family }):
-		err = s.ask(ctx, http.MethodPost, path, want, nil)
+		return fmt.Errorf("%s exists and was not created by Signalbox (it has no column family %s), so it is left alone: "+
+			"use another table name or another hbase.namespace, or add that family to share it", want.Name, family)
 	}
 	if err != nil {
 		return fmt.Errorf("create table %s with the column family %s: %w", want.Name, family, err)
@@ -80,7 +84,8 @@ func (s *Sink) ensure(ctx context.Context, table string, ages bool) error {
 func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 	for i := range tables {
 		l := layoutOf(&tables[i])
-		if err := s.Use(ctx, func() error { return s.ensure(ctx, l.table, l.time >= 0) }); err != nil {
+		ensure := func() error { return s.blame(ctx, tables[i].Name, s.ensure(ctx, l.table, l.time >= 0)) }
+		if err := s.Use(ctx, ensure); err != nil {
 			return fmt.Errorf("hbase: %w", err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"signalbox/engine/alert"
 	"signalbox/engine/text"
@@ -50,17 +51,29 @@ type change struct {
 // Write sends the newest change of each row and waits until all are stored.
 func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error {
 	return s.Use(ctx, func() error {
-		changes, err := s.plan(batches)
-		for _, c := range changes {
-			if err != nil {
-				break
-			}
-			if err = s.ensure(ctx, c.table, c.ages); err == nil {
-				err = s.send(ctx, c)
+		for _, group := range sinks.ByTable(batches) {
+			if err := s.writeTable(ctx, group); err != nil {
+				return s.blame(ctx, group[0].Table.Name, err)
 			}
 		}
-		return err
+		return nil
 	})
+}
+
+func (s *Sink) writeTable(ctx context.Context, batches []sinks.Batch) error {
+	changes, err := s.plan(batches)
+	if err != nil {
+		return err
+	}
+	for _, c := range changes {
+		if err := s.ensure(ctx, c.table, c.ages); err != nil {
+			return err
+		}
+		if err := s.send(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // send stores one table's lines. A request that was given up may still arrive, after newer ones: what follows in the same
@@ -78,7 +91,7 @@ func (s *Sink) send(ctx context.Context, c *change) error {
 		switch r := refused(err); {
 		case r == nil || r.status >= 500:
 			s.least = max(s.least, newest+1)
-		case r.status == http.StatusNotFound: // somebody dropped the table
+		case r.status == http.StatusNotFound, strings.Contains(r.text, "NoSuchColumnFamily"): // somebody dropped it
 			delete(s.tables, c.table)
 		case r.status == http.StatusBadRequest, r.status == http.StatusRequestEntityTooLarge:
 			err = fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
