@@ -105,7 +105,7 @@ func (s *Sink) disconnect() {
 	clear(s.tables) // a node that was killed may have lost what was not on its disk
 }
 
-// connect makes the session when there is none, and the tables of alerts.
+// connect makes the session when there is none.
 func (s *Sink) connect(ctx context.Context) error {
 	if s.session != nil {
 		return nil
@@ -119,12 +119,22 @@ func (s *Sink) connect(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("connect to %v, keyspace %s: %w", s.opt.Hosts, s.opt.Keyspace, err)
 	}
-	s.session, s.alerts = session, alertLayouts()
-	for i, l := range s.alerts {
-		if s.alerts[i], err = s.place(ctx, l); err != nil {
-			return err
+	s.session, s.alerts = session, nil
+	return nil
+}
+
+// placeAlerts makes sure that the tables of alerts exist.
+func (s *Sink) placeAlerts(ctx context.Context) (err error) {
+	if s.alerts != nil {
+		return nil
+	}
+	layouts := alertLayouts()
+	for i, l := range layouts {
+		if layouts[i], err = s.place(ctx, l); err != nil {
+			return blame(sinks.Alerts, err)
 		}
 	}
+	s.alerts = layouts
 	return nil
 }
 

@@ -19,6 +19,10 @@ import (
 // AutoSchema it only looks.
 func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 	err := s.Use(ctx, func() error {
+		err := s.placeAlerts(ctx)
+		if _, later := sinks.FailedTable(err); err != nil && !later { // the first alert reports it
+			return err
+		}
 		for i := range tables {
 			if _, err := s.follow(ctx, &tables[i]); err != nil {
 				return err
@@ -51,7 +55,7 @@ func (s *Sink) follow(ctx context.Context, t *sinks.Table) (*layout, error) {
 	if err == nil {
 		s.tables[key] = l
 	}
-	return l, err
+	return l, blame(t.Name, err)
 }
 
 // existing is a column as Cassandra has it.
@@ -83,7 +87,7 @@ func (s *Sink) place(ctx context.Context, l *layout) (*layout, error) {
 		if len(missing) > 0 { // it is not the latest
 			found, missing = nil, nil
 		}
-		if lacks, why := l.compare(have); why == "" {
+		if lacks, why := l.compare(have); why == "" && isOurs(have) {
 			found, missing = next, lacks
 		}
 	}
@@ -99,10 +103,15 @@ func (s *Sink) place(ctx context.Context, l *layout) (*layout, error) {
 	return found, nil
 }
 
+// isOurs recognises a table of ours by a column that every release has given it.
+func isOurs(columns map[string]existing) bool { return columns[row.Index].typ == "bigint" }
+
+var errSchema = errors.New("the schema lacks something")
+
 // alter changes the schema, or says what somebody else has to do.
 func (s *Sink) alter(ctx context.Context, statement string) error {
 	if !s.opt.AutoSchema {
-		return fmt.Errorf("the schema lacks something: set create_schema, or run: %s", statement)
+		return fmt.Errorf("%w: set create_schema, or run: %s", errSchema, strings.Join(strings.Split(statement, "\n"), ""))
 	}
 	if err := ddl(ctx, s.session, statement); err != nil {
 		what, _, _ := strings.Cut(statement, " (")

@@ -1,8 +1,10 @@
 package cassandra
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +25,36 @@ func openTest(t *testing.T, o Options) *Sink {
 	}
 	t.Cleanup(func() { s.Close() })
 	return s
+}
+
+// blockColumn creates a table whose column n was dropped with another type. Cassandra refuses to add it again.
+func blockColumn(reader *gocql.Session, o Options, table sinks.Table) (repair func() error, err error) {
+	name := o.Keyspace + "." + table.Name
+	create := strings.Replace(layoutOf(&table).create(o.SchemaOptions), `"n" bigint`, `"n" text`, 1)
+	return reader.Query("DROP TABLE " + name).Exec, errors.Join(reader.Query(create).Exec(), reader.Query("ALTER TABLE "+name+" DROP n").Exec())
+}
+
+// foreignTable creates a table that differs from ours in nothing but the columns outside its key.
+func foreignTable(reader *gocql.Session, keyspace string, table sinks.Table) (intact func() error, err error) {
+	name := keyspace + "." + table.Name
+	intact = func() error {
+		const count = "SELECT count(*) FROM system_schema.columns WHERE keyspace_name = ? AND table_name = ?"
+		var n int
+		if err := reader.Query(count, keyspace, table.Name).Scan(&n); err != nil || n != 4 {
+			return fmt.Errorf("%s has %d columns, %v", name, n, err)
+		}
+		return nil
+	}
+	const create = `CREATE TABLE %s (route text, "_bucket" timestamp, start timestamp, "_id" blob, PRIMARY KEY %s)`
+	return intact, reader.Query(fmt.Sprintf(create, name, layoutOf(&table).primaryKey())).Exec()
+}
+
+func TestStatementsThatWereNotSentAreAnError(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := (&Sink{opt: Options{Concurrency: 1}}).send(ctx, []statement{{}}); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
 }
 
 // schemaByHand runs what Schema prints, twice, and then a sink that may not create anything.

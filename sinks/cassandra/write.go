@@ -1,6 +1,7 @@
 package cassandra
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,9 +18,10 @@ import (
 
 // statement is one upsert or deletion, ready to send.
 type statement struct {
-	cql  string
-	args []any
-	what string // for errors: table and row
+	cql   string
+	args  []any
+	what  string // for errors: table and row
+	table string // of the batch
 }
 
 // Write sends the newest change of each row and waits for all acknowledgements.
@@ -28,6 +30,11 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 		return ctx.Err()
 	}
 	return s.Use(ctx, func() error {
+		if slices.ContainsFunc(batches, func(b sinks.Batch) bool { return len(b.Alerts) > 0 }) {
+			if err := s.placeAlerts(ctx); err != nil {
+				return err
+			}
+		}
 		p := planner{opt: s.opt.SchemaOptions, alerts: s.alerts, layout: func(t *sinks.Table) (*layout, error) { return s.follow(ctx, t) }}
 		list, err := p.plan(batches)
 		if err != nil {
@@ -42,12 +49,12 @@ func (s *Sink) send(ctx context.Context, list []statement) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(s.opt.Concurrency)
 	for _, st := range list {
-		if ctx.Err() != nil {
-			break
+		if err := ctx.Err(); err != nil { // the statements so far may all succeed, but the others were not sent
+			return cmp.Or(group.Wait(), err)
 		}
 		group.Go(func() error {
 			if err := s.session.Query(st.cql, st.args...).WithContext(ctx).Exec(); err != nil {
-				return classify(fmt.Errorf("%s: %w", st.what, err))
+				return blame(st.table, classify(fmt.Errorf("%s: %w", st.what, err)))
 			}
 			return nil
 		})
@@ -78,6 +85,17 @@ func classify(err error) error {
 		return err
 	case code == gocql.ErrCodeSyntax, code == gocql.ErrCodeInvalid:
 		return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
+	}
+	return err
+}
+
+// blame attributes an error to a table if Cassandra refused the statement, rather than being unreachable or overloaded.
+func blame(table string, err error) error {
+	refusals := []int{gocql.ErrCodeInvalid, gocql.ErrCodeSyntax, gocql.ErrCodeConfig, gocql.ErrCodeUnauthorized,
+		gocql.ErrCodeWriteFailure, gocql.ErrCodeCDCWriteFailure}
+	var request gocql.RequestError
+	if errors.Is(err, errSchema) || errors.As(err, &request) && slices.Contains(refusals, request.Code()) {
+		return sinks.InTable(table, err)
 	}
 	return err
 }
@@ -119,7 +137,7 @@ func (p *planner) rows(b *sinks.Batch) error {
 		if !last {
 			continue // a later change of the row is at hand
 		}
-		st := statement{cql: insert, what: fmt.Sprintf("table %s, row %x", l.name, b.IDs[j])}
+		st := statement{cql: insert, table: b.Table.Name, what: fmt.Sprintf("table %s, row %x", l.name, b.IDs[j])}
 		if row.Deleted(b, j) {
 			k := l.keyOf(b, j, p.opt.Bucket)
 			st.cql = remove
