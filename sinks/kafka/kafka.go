@@ -28,6 +28,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"signalbox/sinks"
+	"signalbox/sinks/internal/address"
 )
 
 // Options of the sink. The zero value of each field takes its default.
@@ -62,8 +63,8 @@ func Open(o Options) (*Sink, error) {
 		return nil, errors.New("kafka: no brokers: name at least one, for example kafka1:9092")
 	}
 	for _, b := range o.Brokers {
-		if strings.Contains(b, "/") {
-			return nil, fmt.Errorf("kafka: broker %q: write host:port, for example kafka1:9092", b)
+		if strings.ContainsAny(b, "/@?") {
+			return nil, fmt.Errorf("kafka: broker %q: write only host:port, for example kafka1:9092", address.Public(b))
 		}
 	}
 	if !prefixes.MatchString(o.Prefix) {
@@ -111,7 +112,7 @@ func (s *Sink) disconnect() {
 }
 
 // connected runs f with a client that knows the topics. After an error the client ends: the next one ends its transaction, too.
-func (s *Sink) connected(ctx context.Context, topics []string, f func() error) error {
+func (s *Sink) connected(ctx context.Context, topics topicTables, f func() error) error {
 	return s.Use(ctx, func() error {
 		defer context.AfterFunc(ctx, s.client.Close)() // a record that is on its way ends with the client only
 		err := s.create(ctx, topics)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"signalbox/cmd/config"
@@ -157,6 +158,10 @@ func TestKafka(t *testing.T) {
 				Open:   func() (sinks.Sink, error) { return Open(config.Fill(o)) },
 				Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return rows(t, broker, names, table) },
 				Alerts: func() (map[string]sinktest.Alert, error) { return alerts(t, broker, names) },
+				Break:  func(table sinks.Table) (func() error, error) { return collide(t, broker, names.tableTopic(table.Name)) },
+				Unreachable: func() (sinks.Sink, error) {
+					return Open(config.Fill(Options{Brokers: []string{devservices.FreeAddress(t)}, Username: "u", Password: sinktest.Secret}))
+				},
 			}
 		})
 	})
@@ -166,6 +171,18 @@ func TestKafka(t *testing.T) {
 	t.Run("an old leader", func(t *testing.T) { oldLeader(t, broker, fresh()) })
 	t.Run("hung", func(t *testing.T) { hung(t, broker, fresh()) })
 	t.Run("killed while writing", func(t *testing.T) { killed(t, broker, fresh()) })
+}
+
+// collide keeps a topic from being created: Kafka does not tell . from _ in names.
+func collide(t *testing.T, broker *devservices.KafkaBroker, topic string) (repair func() error, err error) {
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(broker.Addr))
+	if err != nil {
+		return nil, err
+	}
+	t.Cleanup(admin.Close)
+	other := strings.ReplaceAll(topic, ".", "_")
+	_, err = admin.CreateTopic(t.Context(), 1, 1, nil, other)
+	return func() error { _, err := admin.DeleteTopic(t.Context(), other); return err }, err
 }
 
 // firstWrite tries again, as the core does: a broker does not know a new topic at once.

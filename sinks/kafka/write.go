@@ -1,10 +1,10 @@
 package kafka
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -23,36 +23,45 @@ const TimeHeader = "time"
 // maxTopic is what Kafka allows for the name of a topic in bytes.
 const maxTopic = 249
 
-// Prepare creates the topics that are missing.
+// topicTables are topics, each with the table that it carries.
+type topicTables map[string]string
+
+// Prepare creates the topics that are missing. Trouble with the topic of alerts is left to the first alert.
 func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
-	topics := []string{s.alertTopic(false)}
+	topics := topicTables{s.alertTopic(false): sinks.Alerts}
 	for _, t := range tables {
 		if s.wants(t.Name) {
-			topics = append(topics, s.tableTopic(t.Name))
+			topics[s.tableTopic(t.Name)] = t.Name
 		}
 	}
-	if err := s.connected(ctx, topics, func() error { return nil }); err != nil {
-		return fmt.Errorf("kafka: %w", err)
+	err := s.connected(ctx, topics, func() error { return nil })
+	if table, ok := sinks.FailedTable(err); err == nil || ok && table == sinks.Alerts {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("kafka: %w", err)
 }
 
 // Write sends every change in one transaction.
 func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error {
-	records, err := s.records(batches)
-	if err != nil || len(records) == 0 {
-		return cmp.Or(err, ctx.Err())
-	}
-	var topics []string
-	for _, r := range records {
-		if !slices.Contains(topics, r.Topic) {
-			topics = append(topics, r.Topic)
+	var all []*kgo.Record
+	topics := topicTables{}
+	for _, group := range sinks.ByTable(batches) {
+		records, err := s.records(group)
+		if err != nil {
+			return err
 		}
+		for _, r := range records {
+			topics[r.Topic] = group[0].Table.Name
+		}
+		all = append(all, records...)
 	}
-	return s.connected(ctx, topics, func() error { return s.send(ctx, records) })
+	if len(all) == 0 {
+		return ctx.Err()
+	}
+	return s.connected(ctx, topics, func() error { return s.send(ctx, all, topics) })
 }
 
-func (s *Sink) send(ctx context.Context, records []*kgo.Record) error {
+func (s *Sink) send(ctx context.Context, records []*kgo.Record, topics topicTables) error {
 	if err := s.client.BeginTransaction(); err != nil {
 		return fmt.Errorf("begin a transaction: %w", err)
 	}
@@ -63,6 +72,8 @@ func (s *Sink) send(ctx context.Context, records []*kgo.Record) error {
 		err := classify(fmt.Errorf("topic %s, key %s: %w", r.Record.Topic, r.Record.Key, r.Err))
 		if errors.Is(err, sinks.ErrPermanent) { // else the next client ends it: this one may have no connection
 			err = errors.Join(err, s.client.EndTransaction(ctx, kgo.TryAbort))
+		} else if isAny(err, topicErrors...) && s.client.Ping(ctx) == nil {
+			err = sinks.InTable(topics[r.Record.Topic], err)
 		}
 		return err
 	}
@@ -74,42 +85,57 @@ func (s *Sink) send(ctx context.Context, records []*kgo.Record) error {
 
 // classify marks what no repetition cures: errors about the one row.
 func classify(err error) error {
-	for _, lasting := range []error{kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTopicException} {
-		if errors.Is(err, lasting) {
-			return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
-		}
+	if isAny(err, kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord) {
+		return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
 	}
 	return err
 }
 
+// topicErrors concern one topic, provided that the cluster answers.
+var topicErrors = []error{
+	kerr.TopicAuthorizationFailed, kerr.InvalidTopicException, kerr.UnknownTopicOrPartition, kerr.UnknownTopicID,
+	kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend, kerr.LeaderNotAvailable, kerr.InvalidTimestamp,
+	kerr.PolicyViolation, kgo.ErrRecordTimeout,
+}
+
+func isAny(err error, targets ...error) bool {
+	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
+}
+
 // create makes topics that are missing, with the partitions and replicas that the brokers give by default. It looks first:
 // many clusters let a program write that may not create.
-func (s *Sink) create(ctx context.Context, topics []string) error {
-	unknown := slices.DeleteFunc(slices.Clone(topics), func(t string) bool { return s.topics[t] })
-	if len(unknown) == 0 {
-		return nil
-	}
-	admin := kadm.NewClient(s.client)
-	found, err := admin.ListTopics(ctx, unknown...)
-	if err != nil {
-		return fmt.Errorf("look at the topics: %w", err)
-	}
-	missing := slices.DeleteFunc(slices.Clone(unknown), found.Has)
-	if len(missing) > 0 {
-		made, err := admin.CreateTopics(ctx, -1, -1, nil, missing...)
+func (s *Sink) create(ctx context.Context, topics topicTables) error {
+	for _, topic := range slices.Backward(slices.Sorted(maps.Keys(topics))) { // alerts last, see Prepare
+		if s.topics[topic] {
+			continue
+		}
+		refusal, err := s.createTopic(ctx, topic)
+		if refusal != nil {
+			return sinks.InTable(topics[topic], fmt.Errorf("create topic %s, or let somebody else create it: %w", topic, refusal))
+		}
 		if err != nil {
-			return fmt.Errorf("create topics: %w", err)
+			return fmt.Errorf("topic %s: %w", topic, err)
 		}
-		for _, t := range made.Sorted() {
-			if t.Err != nil && !errors.Is(t.Err, kerr.TopicAlreadyExists) {
-				return classify(fmt.Errorf("create topic %s, or let somebody else create it: %w %s", t.Topic, t.Err, t.ErrMessage))
-			}
-		}
-	}
-	for _, t := range unknown {
-		s.topics[t] = true
+		s.topics[topic] = true
 	}
 	return nil
+}
+
+// createTopic tells the brokers' refusal of this topic from other errors.
+func (s *Sink) createTopic(ctx context.Context, topic string) (refusal, err error) {
+	admin := kadm.NewClient(s.client)
+	found, err := admin.ListTopics(ctx, topic)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return err, nil
+	}
+	if err != nil || found.Has(topic) {
+		return nil, err
+	}
+	made, err := admin.CreateTopics(ctx, -1, -1, nil, topic)
+	if t := made[topic]; t.Err != nil && !errors.Is(t.Err, kerr.TopicAlreadyExists) {
+		return fmt.Errorf("%w %s", t.Err, t.ErrMessage), nil
+	}
+	return nil, err
 }
 
 func (s *Sink) wants(table string) bool {
