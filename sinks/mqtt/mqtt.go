@@ -33,7 +33,9 @@ import (
 
 	paho "github.com/eclipse/paho.mqtt.golang"
 
+	"signalbox/engine/lists"
 	"signalbox/sinks"
+	"signalbox/sinks/internal/address"
 )
 
 // Options of the sink. The zero value of each field takes its default.
@@ -143,7 +145,7 @@ func (s *Sink) connect(ctx context.Context) (*connection, error) {
 	}
 	if err := token.Error(); err != nil {
 		c.client.Disconnect(0)
-		return nil, fmt.Errorf("connect to %v: %w", s.opt.Brokers, err)
+		return nil, fmt.Errorf("connect to %v: %w", lists.Map(s.opt.Brokers, address.Public), err)
 	}
 	return c, nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -112,9 +113,22 @@ func TestContract(t *testing.T) {
 	sinktest.Run(t, func(t *testing.T) sinktest.Target {
 		n++
 		prefix := fmt.Sprintf("test%d", n)
+		var forbidden atomic.Pointer[string]
+		url, tables := forbiddingProxy(t, broker.Addr, &forbidden), []string{"route_load", "broken"}
 		return sinktest.Target{
 			Open: func() (sinks.Sink, error) {
-				return Open(config.Fill(Options{Brokers: []string{broker.URL}, Prefix: prefix, ClientID: prefix}))
+				return Open(config.Fill(Options{Brokers: []string{url}, Prefix: prefix, ClientID: prefix, Tables: tables}))
+			},
+			Retained: func(table sinks.Table) (map[[16]byte]sinktest.Row, error) {
+				return parseRows(retained(t, broker.URL, prefix+"/table/"+table.Name))
+			},
+			Break: func(table sinks.Table) (func() error, error) {
+				forbidden.Store(&table.Name)
+				return func() error { forbidden.Store(nil); return nil }, nil
+			},
+			Unreachable: func() (sinks.Sink, error) {
+				address := "ws://u:" + sinktest.Secret + "@" + devservices.FreeAddress(t) + "/mqtt?token=" + sinktest.Secret
+				return Open(config.Fill(Options{Brokers: []string{address}, Tables: tables}))
 			},
 			Alerts: func() (map[string]sinktest.Alert, error) {
 				out := map[string]sinktest.Alert{}

@@ -28,15 +28,35 @@ func (m *message) key() string { return m.topic + "\x00" + string(m.payload) }
 // acknowledged, in the same order.
 func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error {
 	return s.Use(ctx, func() error {
-		list, err := s.messages(batches)
-		if err == nil {
-			err = s.deliver(ctx, list)
+		for _, group := range sinks.ByTable(batches) {
+			list, err := s.messages(group)
+			if err == nil {
+				err = s.deliver(ctx, list)
+			}
+			if err != nil {
+				return s.blame(ctx, group[0].Table.Name, err)
+			}
 		}
-		if err == nil {
-			clear(s.acked)
-		}
-		return err
+		clear(s.acked)
+		return nil
 	})
+}
+
+// blame attributes an error to a table if the broker still takes connections: closing the connection is how an MQTT
+// 3.1.1 broker refuses a forbidden topic or an oversized message. Alerts are never held back for the sake of a table.
+func (s *Sink) blame(ctx context.Context, table string, err error) error {
+	if table == sinks.Alerts || ctx.Err() != nil || s.ensureConnected(ctx) != nil {
+		return err
+	}
+	return sinks.InTable(table, err)
+}
+
+func (s *Sink) ensureConnected(ctx context.Context) (err error) {
+	if s.conn == nil || !s.conn.client.IsConnectionOpen() {
+		s.disconnect()
+		s.conn, err = s.connect(ctx)
+	}
+	return err
 }
 
 // Remind publishes the retained states again, as their last transition did; from is not known any more and equals state.
@@ -111,13 +131,8 @@ type flight struct {
 
 // publish sends what is not yet acknowledged. At most InFlight messages are on their way; acknowledgements are awaited in order.
 func (s *Sink) publish(ctx context.Context, list []message) error {
-	if s.conn == nil || !s.conn.client.IsConnectionOpen() {
-		s.disconnect()
-		c, err := s.connect(ctx)
-		if err != nil {
-			return err
-		}
-		s.conn = c
+	if err := s.ensureConnected(ctx); err != nil {
+		return err
 	}
 	var inFlight []flight
 	for n := range list {
