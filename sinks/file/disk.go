@@ -4,8 +4,10 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"signalbox/raftstore/atomicfile"
+	"signalbox/sinks"
 )
 
 // appendPart writes text at offset at, whatever was behind it, and syncs.
@@ -38,4 +40,12 @@ func truncate(path string, size int64) error {
 		return err
 	}
 	return errors.Join(f.Truncate(size), f.Sync(), f.Close())
+}
+
+// blame attributes an error to the table whose folder was written, unless it concerns the whole disk.
+func blame(table string, err error) error {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EROFS) {
+		return err
+	}
+	return sinks.InTable(table, err)
 }

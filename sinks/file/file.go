@@ -29,6 +29,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -73,6 +74,8 @@ type manifest struct {
 	UpTo         uint64           `json:"up_to"`
 	RangeEntries uint64           `json:"range_entries"`
 	Open         map[string]int64 `json:"open"` // path of the file below DIR, without .part -> committed bytes
+	// Ahead is the last entry of each table that was written beyond UpTo, while another table failed.
+	Ahead map[string]uint64 `json:"ahead,omitempty"`
 }
 
 // Is reports whether a folder is one that a sink has written to. Its files are results, and no tables to read.
@@ -123,6 +126,14 @@ func (s *Sink) Cursor(context.Context) (uint64, bool, error) {
 		return 0, true, err
 	}
 	return s.state.UpTo, true, nil
+}
+
+// Ahead implements sinks.TableCursors.
+func (s *Sink) Ahead(context.Context) (map[string]uint64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.ready()
+	return maps.Clone(s.state.Ahead), err
 }
 
 // Close forgets the folder; everything is on disk already.
@@ -186,14 +197,11 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 	if err := s.ready(); err != nil {
 		return err
 	}
-	if ctx.Err() != nil || upTo <= s.state.UpTo {
+	fresh := s.unwritten(batches)
+	if ctx.Err() != nil || len(fresh) == 0 && upTo <= s.state.UpTo {
 		return ctx.Err()
 	}
-	texts, err := s.render(batches)
-	if err == nil {
-		err = s.commit(texts, upTo)
-	}
-	if err != nil {
+	if err := s.commit(fresh, max(upTo, s.state.UpTo)); err != nil {
 		return err
 	}
 	if err := s.finish(); err != nil {
@@ -202,14 +210,17 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 	return nil
 }
 
+func (s *Sink) unwritten(batches []sinks.Batch) []sinks.Batch {
+	return slices.DeleteFunc(slices.Clone(batches), func(b sinks.Batch) bool {
+		return b.Index <= max(s.state.UpTo, s.state.Ahead[b.Table.Name])
+	})
+}
+
 // render collects the text to append, by file.
 func (s *Sink) render(batches []sinks.Batch) (map[string][]byte, error) {
 	texts := map[string][]byte{}
 	for i := range batches {
 		b := &batches[i]
-		if b.Index <= s.state.UpTo {
-			continue
-		}
 		if err := row.Check(b); err != nil {
 			return nil, err
 		}
@@ -248,14 +259,24 @@ func (s *Sink) path(folder string, index uint64, suffix string, f Format) string
 }
 
 // commit appends to the parts and then replaces the manifest.
-func (s *Sink) commit(texts map[string][]byte, upTo uint64) error {
-	next := manifest{UpTo: upTo, RangeEntries: s.opt.RangeEntries, Open: maps.Clone(s.state.Open)}
-	for _, name := range slices.Sorted(maps.Keys(texts)) {
-		if err := appendPart(filepath.Join(s.opt.Dir, name)+".part", s.state.Open[name], texts[name]); err != nil {
+func (s *Sink) commit(batches []sinks.Batch, upTo uint64) error {
+	next := manifest{UpTo: upTo, RangeEntries: s.opt.RangeEntries, Open: maps.Clone(s.state.Open), Ahead: map[string]uint64{}}
+	maps.Copy(next.Ahead, s.state.Ahead)
+	for _, group := range sinks.ByTable(batches) {
+		texts, err := s.render(group)
+		if err != nil {
 			return err
 		}
-		next.Open[name] = s.state.Open[name] + int64(len(texts[name]))
+		last := group[len(group)-1]
+		for _, name := range slices.Sorted(maps.Keys(texts)) {
+			if err := appendPart(filepath.Join(s.opt.Dir, name)+".part", s.state.Open[name], texts[name]); err != nil {
+				return blame(last.Table.Name, err)
+			}
+			next.Open[name] = s.state.Open[name] + int64(len(texts[name]))
+		}
+		next.Ahead[last.Table.Name] = last.Index
 	}
+	maps.DeleteFunc(next.Ahead, func(_ string, index uint64) bool { return index <= upTo })
 	text, err := json.MarshalIndent(next, "", " ")
 	if err != nil {
 		return err
@@ -271,7 +292,7 @@ func (s *Sink) commit(texts map[string][]byte, upTo uint64) error {
 // a part that is gone while its finished file is there was renamed before.
 func (s *Sink) finish() error {
 	for _, name := range slices.Sorted(maps.Keys(s.state.Open)) {
-		if lastOf(name) > s.state.UpTo {
+		if lastOf(name) > s.writtenUpTo(name) {
 			continue
 		}
 		final := filepath.Join(s.opt.Dir, name)
@@ -300,6 +321,20 @@ func (s *Sink) finish() error {
 	return nil
 }
 
+// writtenUpTo is the entry up to which the table of a file is complete.
+func (s *Sink) writtenUpTo(name string) uint64 {
+	dir, _, _ := strings.Cut(name, "/")
+	for table, upTo := range s.state.Ahead {
+		if dir == folder(table) || dir == "alerts" && table == sinks.Alerts {
+			return upTo
+		}
+	}
+	return s.state.UpTo
+}
+
+// finishedName matches the names that path makes. Other files in a folder are not ours to remove.
+var finishedName = regexp.MustCompile(`^\d{20}-\d{20}(-[0-9a-f]{8})?\.(jsonl|csv|parquet)$`)
+
 // lastOf reads the end of the range from a name that path made.
 func lastOf(name string) (last uint64) {
 	base := name[strings.LastIndexByte(name, '/')+1:]
@@ -321,7 +356,7 @@ func (s *Sink) retire(dir string) error {
 	}
 	var finished []string
 	for _, e := range entries {
-		if !strings.HasSuffix(e.Name(), ".part") {
+		if finishedName.MatchString(e.Name()) {
 			finished = append(finished, e.Name())
 		}
 	}

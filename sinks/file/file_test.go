@@ -36,6 +36,10 @@ func TestContract(t *testing.T) {
 					Open:   func() (sinks.Sink, error) { return Open(config.Fill(o)) },
 					Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return foldRows(o, table) },
 					Alerts: func() (map[string]sinktest.Alert, error) { return foldAlerts(o.Dir) },
+					Break: func(table sinks.Table) (func() error, error) { // a file stands where its folder belongs
+						path := filepath.Join(o.Dir, table.Name)
+						return func() error { return os.Remove(path) }, os.WriteFile(path, nil, 0o600)
+					},
 				}
 			})
 		})
@@ -132,19 +136,25 @@ func readJSONL(text []byte) (out []record, err error) {
 // readParquet reads a file with the library's own reader. Numbers and times become the texts of the other formats.
 func readParquet(file []byte, s *column.Schema) (out []record, err error) {
 	r := parquet.NewReader(bytes.NewReader(file))
-	names, fields := row.Names(s), r.Schema().Fields()
+	names, paths := row.Names(s), r.Schema().Columns()
 	for {
 		rows := make([]parquet.Row, 100)
 		n, err := r.ReadRows(rows)
 		for _, x := range rows[:n] {
 			rec := record{}
-			for i, v := range x {
-				if v.IsNull() {
-					continue
-				}
-				rec[fields[i].Name()] = v.String()
-				if j := slices.Index(names, fields[i].Name()); j >= 0 {
-					rec[fields[i].Name()] = value(v, s.Fields[j].Type)
+			leaves := map[string][][]parquet.Value{}
+			for i, values := range x.Range {
+				leaves[paths[i][0]] = append(leaves[paths[i][0]], values)
+			}
+			for name, values := range leaves {
+				switch j, v := slices.Index(names, name), values[0][0]; {
+				case v.IsNull() && v.DefinitionLevel() == 0:
+				case j < 0:
+					rec[name] = v.String()
+				case len(paths[v.Column()]) > 1:
+					rec[name] = nested(values, s.Fields[j].Type)
+				default:
+					rec[name] = value(v, s.Fields[j].Type)
 				}
 			}
 			out = append(out, rec)
@@ -156,6 +166,22 @@ func readParquet(file []byte, s *column.Schema) (out []record, err error) {
 			return nil, err
 		}
 	}
+}
+
+// nested is the text of an array, map or struct of integers and strings, from the values of its leaf columns.
+func nested(leaves [][]parquet.Value, t column.Type) string {
+	var d column.Datum
+	empty := t.Kind != column.Struct && leaves[0][0].DefinitionLevel() == 1
+	for i := 0; !empty && i < len(leaves[0]); i++ {
+		for _, leaf := range leaves {
+			if v := leaf[i]; v.Kind() == parquet.ByteArray {
+				d.L = append(d.L, column.Str(v.String()))
+			} else {
+				d.L = append(d.L, column.Datum{I: v.Int64(), Null: v.IsNull()})
+			}
+		}
+	}
+	return text.Of(t, d)
 }
 
 // value is the text of a value. The file may be older than the type that the column has now.
@@ -303,7 +329,7 @@ func TestBytesFollowFromTheLogAlone(t *testing.T) {
 				batches = append(batches, oneRow(i, int64(i)))
 			}
 			if rng.IntN(2) == 0 { // a write that got as far as the parts and no further
-				texts, err := s.render(batches)
+				texts, err := s.render(s.unwritten(batches))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -354,11 +380,7 @@ func TestCrashBetweenCommitAndRename(t *testing.T) {
 		t.Fatal(err)
 	}
 	batches := []sinks.Batch{oneRow(1, 1), oneRow(2, 2), oneRow(3, 3)}
-	texts, err := s.render(batches)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.commit(texts, 3); err != nil { // no finish
+	if err := s.commit(batches, 3); err != nil { // no finish
 		t.Fatal(err)
 	}
 	for range 2 { // the second time the renames are done and the manifest still names the parts
@@ -392,5 +414,18 @@ func TestOldFilesLeaveAndRangesDoNotChangeUnderway(t *testing.T) {
 	o.RangeEntries = 5
 	if _, err := Open(config.Fill(o)); err == nil {
 		t.Error("another range while a file is open was accepted")
+	}
+}
+
+func TestKeepFilesRemovesOnlyOurOwn(t *testing.T) {
+	s, dir := &Sink{opt: Options{KeepFiles: 1, RangeEntries: 10}}, t.TempDir()
+	paths := []string{s.path(dir, 0, "", JSONL), s.path(dir, 10, "-0123abcd", CSV), dir + "/2026-12.csv", dir + "/notes.txt"}
+	for _, path := range paths {
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.retire(dir); err != nil || !slices.Equal(files(dir, ""), paths[1:]) {
+		t.Errorf("left are %q, %v", files(dir, ""), err)
 	}
 }
