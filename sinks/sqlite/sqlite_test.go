@@ -32,7 +32,18 @@ func openTest(t *testing.T, o Options) *Sink {
 func TestContract(t *testing.T) {
 	sinktest.Run(t, func(t *testing.T) sinktest.Target {
 		path := filepath.Join(t.TempDir(), "sub folder?#", "results.db")
+		run := func(format string, table sinks.Table) error {
+			db := connect(path, time.Second)
+			defer db.Close()
+			_, err := db.Exec(fmt.Sprintf(format, table.Name))
+			return err
+		}
+		take := func(table sinks.Table) (func() error, error) {
+			const check = "SELECT customer FROM %[1]s UNION SELECT * FROM %[1]s; DROP TABLE %[1]s"
+			return func() error { return run(check, table) }, run("CREATE TABLE %s (customer TEXT)", table)
+		}
 		return sinktest.Target{
+			Break: take, Foreign: take,
 			Open:   func() (sinks.Sink, error) { return Open(config.Fill(Options{Path: path})) },
 			Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return readRows(path, table) },
 			Alerts: func() (map[string]sinktest.Alert, error) { return readAlerts(path) },

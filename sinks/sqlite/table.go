@@ -17,6 +17,7 @@ import (
 const metaTables = `
 CREATE TABLE IF NOT EXISTS _signalbox_cursor (id INTEGER PRIMARY KEY CHECK (id = 1), up_to INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _signalbox_erased (id INTEGER PRIMARY KEY CHECK (id = 1), up_to INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS _signalbox_ahead (name TEXT PRIMARY KEY, up_to INTEGER NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _signalbox_missing (what TEXT NOT NULL);
 CREATE TABLE IF NOT EXISTS _signalbox_cluster (id INTEGER PRIMARY KEY CHECK (id = 1), number TEXT NOT NULL);
 CREATE TABLE IF NOT EXISTS _signalbox_lives (name TEXT PRIMARY KEY, began TEXT NOT NULL) WITHOUT ROWID;
@@ -184,7 +185,7 @@ func (s *Sink) Prepare(_ context.Context, tables []sinks.Table) error {
 	return s.inTransaction(func(tx *sql.Tx) error {
 		for i := range tables {
 			if _, err := s.follow(tx, &tables[i]); err != nil && !errors.Is(err, errTooWide) {
-				return fmt.Errorf("sqlite: prepare table %s: %w", tables[i].Name, err)
+				return blame(tables[i].Name, fmt.Errorf("sqlite: prepare table %s: %w", tables[i].Name, err))
 			}
 		}
 		return nil

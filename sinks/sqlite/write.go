@@ -22,8 +22,12 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 	if err := s.ready(); err != nil {
 		return err
 	}
-	// The first half of an entry of which a row was refused has the position before the entry.
-	fresh := slices.DeleteFunc(slices.Clone(batches), func(b sinks.Batch) bool { return b.Index <= s.state.upTo })
+	ahead, err := s.ahead()
+	if err != nil {
+		return err
+	}
+	stored := func(b sinks.Batch) bool { return b.Index <= max(s.state.upTo, ahead[b.Table.Name]) }
+	fresh := slices.DeleteFunc(slices.Clone(batches), stored)
 	if len(fresh) == 0 && upTo <= s.state.upTo {
 		return nil
 	}
@@ -43,16 +47,21 @@ func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, batches []sinks.Batch, 
 			return err
 		}
 		now = max(now, b.Time)
+		if b.Index > upTo {
+			if err := noteAhead(tx, b); err != nil {
+				return err
+			}
+		}
 		for j := range b.Alerts {
 			if err := writeAlert(tx, b.Index, &b.Alerts[j]); err != nil {
-				return fmt.Errorf("alert %s: %w", b.Alerts[j].ID, err)
+				return blame(sinks.Alerts, fmt.Errorf("alert %s: %w", b.Alerts[j].ID, err))
 			}
 		}
 		if b.Rows == nil || b.Rows.Len == 0 {
 			continue
 		}
 		if err := s.writeRows(tx, writers, b); err != nil {
-			return fmt.Errorf("table %s at index %d: %w", b.Table.Name, b.Index, err)
+			return blame(b.Table.Name, fmt.Errorf("table %s at index %d: %w", b.Table.Name, b.Index, err))
 		}
 	}
 	if err := s.prune(tx, now); err != nil {

@@ -1,0 +1,53 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+
+	sqlite3 "modernc.org/sqlite/lib"
+
+	"signalbox/sinks"
+)
+
+// Ahead implements sinks.TableCursors.
+func (s *Sink) Ahead(context.Context) (map[string]uint64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.ready(); err != nil {
+		return nil, err
+	}
+	return s.ahead()
+}
+
+func (s *Sink) ahead() (map[string]uint64, error) {
+	out := map[string]uint64{}
+	err := func() error {
+		rows, err := s.db.Query(`SELECT name, up_to FROM _signalbox_ahead WHERE up_to >= ?`, int64(s.state.upTo))
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		for name, upTo := "", uint64(0); rows.Next(); out[name] = upTo {
+			if err := rows.Scan(&name, &upTo); err != nil {
+				return err
+			}
+		}
+		return rows.Err()
+	}()
+	return out, s.mend(err)
+}
+
+// noteAhead records a batch beyond the cursor. The rest of its entry may still follow.
+func noteAhead(tx *sql.Tx, b *sinks.Batch) error {
+	_, err := tx.Exec(`INSERT OR REPLACE INTO _signalbox_ahead (name, up_to) VALUES (?, ?)`, b.Table.Name, int64(b.Index-1))
+	return err
+}
+
+// blame attributes an error to a table if SQLite refused the statement: a user's table has the name, or a user's
+// trigger or index objects.
+func blame(table string, err error) error {
+	if hasCode(err, sqlite3.SQLITE_ERROR, sqlite3.SQLITE_CONSTRAINT) {
+		return sinks.InTable(table, err)
+	}
+	return err
+}
