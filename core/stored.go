@@ -36,7 +36,7 @@ func (n *Node) readStored(p *parts, ask engine.Past) error {
 			return err
 		}
 		index, _ := p.machine.Chain()
-		if err := n.awaitStored(p, index, ask.Interrupt); err != nil {
+		if err := n.awaitTable(p, ask.Table, index, ask.Interrupt); err != nil {
 			return err
 		}
 	}
@@ -63,6 +63,11 @@ func awaitBackfill(p *parts, ask engine.Past) error {
 
 // awaitStored waits until the database has the output up to a log entry.
 func (n *Node) awaitStored(p *parts, index uint64, interrupt func() error) error {
+	return n.awaitTable(p, "", index, interrupt)
+}
+
+// awaitTable is awaitStored for one table, so that another one that fails does not delay it; "" = all tables.
+func (n *Node) awaitTable(p *parts, table string, index uint64, interrupt func() error) error {
 	db := n.database()
 	if db == nil {
 		return nil
@@ -73,6 +78,9 @@ func (n *Node) awaitStored(p *parts, index uint64, interrupt func() error) error
 	for moved := time.Now(); ; time.Sleep(storedPoll) {
 		for _, s := range p.delivery.Status() {
 			if s.Name == db.Name() {
+				if table != "" {
+					s.UpTo = p.delivery.TableUpTo(s.Name, table)
+				}
 				if s.UpTo != last.UpTo {
 					moved = time.Now()
 				}

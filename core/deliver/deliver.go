@@ -2,7 +2,7 @@
 // its own retries and its own pace.
 //
 // It promises that a cursor moves only after the sink has stored everything
-// before it, that a dead sink delays only itself, that a row which a sink
+// before it, that a dead sink or a failing table delays only itself, that a row which a sink
 // refuses for good is isolated, counted and reported while the others are stored,
 // and that a leader-scope sink is written only by the node that leads. It
 // refuses to know what the rows mean and how a sink stores them.
@@ -227,6 +227,8 @@ type Status struct {
 	LastError string `json:"error,omitempty"`
 	Missing   string `json:"missing,omitempty"` // results that it lacks, why, and where they are
 	gap       string // the last that the outbox did not have
+	// HeldTables is how many tables fail or are catching up while the others are written. LastError names them.
+	HeldTables int `json:"held_tables,omitempty"`
 	// Behind is for how long something has been left to write, on the node that writes.
 	Behind time.Duration `json:"-"`
 }
@@ -237,12 +239,14 @@ func (d *Delivery) Status() []Status {
 	var out []Status
 	for _, w := range d.workers {
 		w.set(func(s *Status) {
-			out = append(out, *s)
-			out[len(out)-1].Lag = newest - min(newest, s.UpTo)
-			if s.Active {
-				out[len(out)-1].Behind = time.Since(w.hadAll)
+			k := *s
+			if k.Active {
+				k.Behind = time.Since(w.hadAll)
+				w.reportHeld(&k)
 			}
-			out[len(out)-1].Missing = strings.Trim(s.Missing+"; "+s.gap, "; ")
+			k.Lag = newest - min(newest, k.UpTo)
+			k.Missing = strings.Trim(k.Missing+"; "+k.gap, "; ")
+			out = append(out, k)
 		})
 	}
 	return out

@@ -33,8 +33,11 @@ type worker struct {
 	lost     uint64            // rows up to here are gone, and this sink continues without them
 	hadAll   time.Time         // when nothing was left to write; guarded by mu
 
+	held  map[string]*heldTable // changed under mu
+	ahead map[string]uint64     // tables that were beyond the cursor at the start of this term
+
 	mu     sync.Mutex
-	status Status // but for Lag
+	status Status // but for Lag and the held tables
 }
 
 // run delivers whenever this node may; every term starts at the cursor that the state, or the sink itself, holds.
@@ -87,7 +90,7 @@ func (w *worker) set(f func(*Status)) {
 	f(&w.status)
 }
 
-// upTo is how far the sink has come. Only the worker itself moves it.
+// upTo is how far the tables have come that are not held. Only the worker itself moves it.
 func (w *worker) upTo() uint64 { return w.status.UpTo }
 
 func (w *worker) drain(ctx context.Context) {
@@ -155,12 +158,19 @@ func (w *worker) step(ctx context.Context) error {
 	}
 	// While the log is replayed, or after a copy from another node, the sink is ahead of this node's state.
 	// Mirroring or preparing that older state would delete newer rows.
-	if changed := ob.Changed(); w.upTo() > ob.Stats().End {
+	if changed := ob.Changed(); w.isAhead(ob.Stats().End) {
 		w.idle(ctx, changed)
 		return nil
 	}
 	if err := w.mirror(); err != nil {
 		return err
+	}
+	catchingUp, err := w.retryHeld(ctx, ob)
+	if err != nil {
+		return err
+	}
+	if catchingUp {
+		w.drained = time.Time{}
 	}
 	if d := gatherFor - time.Since(w.drained); w.sink.Scope() == sinks.EveryNode && d > 0 && !Pause(ctx, d) {
 		return nil
@@ -183,10 +193,12 @@ func (w *worker) step(ctx context.Context) error {
 		if err := w.remind(ctx, ob); err != nil {
 			return err
 		}
-		w.idle(ctx, changed)
+		if !catchingUp {
+			w.idle(ctx, changed)
+		}
 		return nil
 	}
-	if err := w.write(ctx, batches, upTo); err != nil {
+	if err := w.writeHealthy(ctx, batches, upTo); err != nil {
 		return err
 	}
 	w.set(func(s *Status) { s.UpTo, s.LastError = upTo, "" })
@@ -220,7 +232,7 @@ func (w *worker) remind(ctx context.Context, ob *outbox.Outbox) error {
 		return nil
 	}
 	active, over, _ := w.d.opts.Alerts(MaxResolved)
-	if ob.Stats().Newest > w.upTo() {
+	if ob.Stats().Newest > w.upTo() || w.held[sinks.Alerts] != nil {
 		return nil // something happened meanwhile: the next time
 	}
 	rctx, cancel := context.WithTimeout(ctx, WriteTimeout)
@@ -253,7 +265,7 @@ func (w *worker) start(ctx context.Context, ob *outbox.Outbox) error {
 	}
 	w.set(func(s *Status) { s.UpTo = upTo })
 	w.lookForMissing()
-	return nil
+	return w.loadAhead(ctx, ob)
 }
 
 // nameCluster tells the sink which cluster this is, once the node is in one.
@@ -310,7 +322,7 @@ func (w *worker) prepare(ctx context.Context, defs int, tables []sinks.Table) er
 	if defs == w.prepared {
 		return nil
 	}
-	if err := w.sink.Prepare(ctx, tables); err != nil {
+	if err := w.prepareHealthy(ctx, tables); err != nil {
 		return fmt.Errorf("prepare: %w", err)
 	}
 	w.prepared = defs
@@ -328,6 +340,9 @@ func (w *worker) mirror() error {
 	}
 	if w.began == nil || w.upTo() < w.since {
 		return nil
+	}
+	for table := range w.held {
+		delete(w.began, table)
 	}
 	if err := m.Mirror(w.began, w.d.opts.Shown); err != nil {
 		return fmt.Errorf("tables that began anew: %w", err)
@@ -349,8 +364,8 @@ func (w *worker) refill(ctx context.Context, ob *outbox.Outbox) error {
 			w.set(func(s *Status) { s.LastError = err.Error() })
 		default:
 			w.set(func(s *Status) { s.UpTo = upTo })
-			if upTo >= ob.Stats().Trimmed {
-				return nil
+			if err := w.loadAhead(ctx, ob); err != nil || upTo >= ob.Stats().Trimmed {
+				return err
 			}
 		}
 	}
@@ -381,16 +396,12 @@ func (w *worker) write(ctx context.Context, batches []sinks.Batch, upTo uint64) 
 	if err != nil {
 		return err
 	}
-	n := uint64(0)
-	for i := range batches {
-		if n += uint64(len(batches[i].Alerts)); batches[i].Rows != nil {
-			n += uint64(batches[i].Rows.Len)
-		}
-	}
+	n := countRows(batches)
 	w.set(func(s *Status) {
 		s.Rows += n - min(n, uint64(len(refused)))
 		s.Refused += uint64(len(refused))
 	})
+	w.ackAhead(batches, upTo)
 	w.d.ack(w.cursor, upTo, refused)
 	if w.sink.Scope() == sinks.Leader && slices.ContainsFunc(batches, func(b sinks.Batch) bool { return len(b.Alerts) > 0 }) {
 		select {
@@ -401,13 +412,23 @@ func (w *worker) write(ctx context.Context, batches []sinks.Batch, upTo uint64) 
 	return nil
 }
 
+func countRows(batches []sinks.Batch) (n uint64) {
+	for i := range batches {
+		if n += uint64(len(batches[i].Alerts)); batches[i].Rows != nil {
+			n += uint64(batches[i].Rows.Len)
+		}
+	}
+	return n
+}
+
 func (w *worker) store(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
 	defer cancel()
-	if err := w.sink.Write(ctx, batches, upTo); err != nil {
-		return fmt.Errorf("%s: up to index %d: %w", w.sink.Name(), upTo, err)
+	err := w.sink.Write(ctx, batches, upTo)
+	if _, ofTable := sinks.FailedTable(err); err == nil || ofTable {
+		return err
 	}
-	return nil
+	return fmt.Errorf("%s: up to index %d: %w", w.sink.Name(), upTo, err)
 }
 
 // try returns the rows that were refused.
@@ -425,7 +446,7 @@ func (w *worker) try(ctx context.Context, batches []sinks.Batch, upTo uint64) ([
 		return []fsm.SinkRefusal{refusal(w.sink.Name(), batches, err)}, nil
 	}
 	// The first half must not claim the position of the second.
-	a, err := w.try(ctx, left, right[0].Index-1)
+	a, err := w.try(ctx, left, min(upTo, right[0].Index-1))
 	if err != nil {
 		return nil, err
 	}

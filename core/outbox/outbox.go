@@ -205,7 +205,7 @@ func (o *Outbox) register(names []string, receivers bool) {
 	defer o.mu.Unlock()
 	names = slices.Clone(names)
 	for _, c := range o.cursors {
-		if c.receiver() != receivers {
+		if c.receiver() != receivers || c.ofTable() {
 			names = append(names, c.Name)
 		}
 	}
@@ -239,7 +239,9 @@ func (o *Outbox) Ack(name string, upTo uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	i, ok := o.find(name)
-	if !ok || upTo <= o.cursors[i].UpTo {
+	if c := (Cursor{Name: name}); !ok && c.ofTable() {
+		o.cursors = slices.Insert(o.cursors, i, c)
+	} else if !ok || upTo <= o.cursors[i].UpTo {
 		return
 	}
 	o.cursors[i].UpTo = min(upTo, o.end)
@@ -247,6 +249,7 @@ func (o *Outbox) Ack(name string, upTo uint64) {
 }
 
 func (o *Outbox) trim() {
+	o.dropTableCursors()
 	rows, alerts := o.end, o.end
 	for _, c := range o.cursors {
 		if alerts = min(alerts, c.UpTo); !c.receiver() {
@@ -265,7 +268,7 @@ func (o *Outbox) trim() {
 func (o *Outbox) Cursors() []Cursor {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.Clone(o.cursors)
+	return slices.DeleteFunc(slices.Clone(o.cursors), Cursor.ofTable)
 }
 
 // Stats is what an operator asks for.

@@ -1,0 +1,260 @@
+package deliver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"signalbox/core/fsm"
+	"signalbox/core/outbox"
+	"signalbox/engine"
+	"signalbox/sinks"
+)
+
+// A table that fails (sinks.TableError) is held: the worker goes on without it, and reads the outbox a second time for
+// that table until it has caught up. The sink's cursor stays at the hindmost table, so the outbox keeps its rows.
+
+// retryShare keeps attempts that fail slowly, by a timeout, to one part in so many of the worker's time.
+const retryShare = 10
+
+// Catalog is a Source that knows the declarations. Without one no table counts as dropped, and the positions of single
+// tables are not replicated.
+type Catalog interface {
+	Level() int
+	Tables() []engine.TableInfo
+}
+
+var _ Catalog = (*fsm.Machine)(nil)
+
+type heldTable struct {
+	upTo     uint64 // its rows are stored up to here
+	since    time.Time
+	err      error // of the last attempt; nil while it catches up
+	failures int
+	due      time.Time
+	lost     bool // the outbox has dropped some of its rows, and that was reported
+}
+
+func describeTable(name string) string {
+	if name == sinks.Alerts {
+		return "alerts"
+	}
+	return "table " + name
+}
+
+func (w *worker) notice(format string, args ...any) {
+	w.d.opts.Notice(fmt.Sprintf("results (%s): ", w.sink.Name()) + fmt.Sprintf(format, args...))
+}
+
+// hold takes a table out of the common writes.
+func (w *worker) hold(table string, err error) {
+	h := &heldTable{upTo: w.upTo(), since: time.Now()}
+	w.postpone(h, err, 0)
+	w.set(func(*Status) { w.held[table] = h })
+	w.notice("%s: held back and retried while other tables continue: %v", describeTable(table), err)
+}
+
+func (w *worker) postpone(h *heldTable, err error, took time.Duration) {
+	h.failures++
+	h.due = time.Now().Add(max(w.backoff(h.failures), retryShare*took))
+	w.set(func(s *Status) { s.Retries++; h.err = err })
+}
+
+// complete is the index up to which every table is stored, if all but the held ones are up to upTo. The held table
+// except counts as one of the others.
+func (w *worker) complete(upTo uint64, except *heldTable) uint64 {
+	for _, h := range w.held {
+		if h != except {
+			upTo = min(upTo, h.upTo)
+		}
+	}
+	return upTo
+}
+
+// writeHealthy writes the batches of the tables that are not held, and holds those that fail.
+func (w *worker) writeHealthy(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
+	for {
+		batches = slices.DeleteFunc(batches, func(b sinks.Batch) bool { return w.held[b.Table.Name] != nil || w.stored(b) })
+		err := w.write(ctx, batches, w.complete(upTo, nil))
+		table, ok := sinks.FailedTable(err)
+		if !ok || ctx.Err() != nil || w.held[table] != nil {
+			return err
+		}
+		w.hold(table, err)
+	}
+}
+
+// prepareHealthy is writeHealthy for definitions.
+func (w *worker) prepareHealthy(ctx context.Context, tables []sinks.Table) error {
+	tables = slices.DeleteFunc(tables, func(t sinks.Table) bool { return w.held[t.Name] != nil })
+	for {
+		err := w.sink.Prepare(ctx, tables)
+		table, ok := sinks.FailedTable(err)
+		i := slices.IndexFunc(tables, func(t sinks.Table) bool { return t.Name == table })
+		if !ok || ctx.Err() != nil || i < 0 {
+			return err
+		}
+		if tables = slices.Delete(tables, i, i+1); !w.dropped(table) {
+			w.hold(table, err)
+		}
+	}
+}
+
+// retryHeld gives each held table that is due one attempt. It reports whether one of them made progress.
+func (w *worker) retryHeld(ctx context.Context, ob *outbox.Outbox) (progress bool, err error) {
+	for _, table := range slices.Sorted(maps.Keys(w.held)) {
+		h, begun := w.held[table], time.Now()
+		if begun.Before(h.due) {
+			continue
+		}
+		if err = w.catchUp(ctx, ob, table, h); err == nil {
+			progress = true
+			continue
+		}
+		w.postpone(h, err, time.Since(begun))
+		if _, ok := sinks.FailedTable(err); !ok {
+			return progress, err
+		}
+	}
+	return progress, nil
+}
+
+// catchUp writes the next rows of a held table, and releases it when it has reached the others.
+func (w *worker) catchUp(ctx context.Context, ob *outbox.Outbox, table string, h *heldTable) error {
+	batches, upTo, err := w.readHeld(ob, table, h)
+	if err != nil {
+		return err
+	}
+	// Dropping a table is how an operator gets rid of rows that can never be written.
+	discard := h.err != nil && time.Since(h.since) >= sayAfter && w.dropped(table)
+	var discarded uint64
+	if discard {
+		discarded, batches = countRows(batches), nil
+	}
+	if err := w.write(ctx, batches, w.complete(upTo, h)); err != nil {
+		return err
+	}
+	w.set(func(s *Status) {
+		if h.upTo, s.Refused = upTo, s.Refused+discarded; len(batches) > 0 {
+			h.err, h.failures = nil, 0
+		}
+	})
+	if upTo < w.upTo() {
+		return nil
+	}
+	outcome := "dropped while it failed; its waiting rows were discarded and counted as refused"
+	if !discard {
+		if defs, tables := ob.Tables(); defs == w.prepared { // else it is prepared with the others
+			tables = slices.DeleteFunc(tables, func(t sinks.Table) bool { return t.Name != table })
+			if err := w.sink.Prepare(ctx, tables); err != nil {
+				return err
+			}
+		}
+		outcome = "caught up"
+	}
+	w.set(func(*Status) { delete(w.held, table) })
+	w.declared = 0 // it was left out of mirroring
+	w.notice("%s: %s", describeTable(table), outcome)
+	return nil
+}
+
+// readHeld returns the next batches of a held table, no further than the other tables are.
+func (w *worker) readHeld(ob *outbox.Outbox, table string, h *heldTable) ([]sinks.Batch, uint64, error) {
+	for {
+		trimmed := ob.Stats().Trimmed
+		if gone := min(trimmed, w.upTo()); gone > h.upTo && table != sinks.Alerts { // alerts are never dropped
+			gap := fmt.Sprintf("table %s lacks results up to log entry %d: the outbox was full", table, gone)
+			w.set(func(s *Status) { h.upTo, s.gap = gone, gap; s.Skipped++ })
+			if !h.lost {
+				h.lost = true
+				w.notice("%s", gap)
+			}
+		}
+		batches, upTo, err := ob.Read(h.upTo, ReadBytes, trimmed)
+		if errors.Is(err, outbox.ErrGap) { // trimmed again meanwhile
+			continue
+		}
+		upTo = min(upTo, w.upTo())
+		other := func(b sinks.Batch) bool { return b.Table.Name != table || b.Index > upTo || w.stored(b) }
+		return slices.DeleteFunc(batches, other), upTo, err
+	}
+}
+
+func (w *worker) dropped(table string) bool {
+	c, ok := w.d.opts.Source.(Catalog)
+	return ok && table != sinks.Alerts &&
+		!slices.ContainsFunc(c.Tables(), func(t engine.TableInfo) bool { return t.Name == table })
+}
+
+// stored reports a batch that was written while another table held the cursor back.
+func (w *worker) stored(b sinks.Batch) bool { return b.Index <= w.ahead[b.Table.Name] }
+
+// loadAhead finds the tables that an earlier process or leader wrote beyond the cursor.
+func (w *worker) loadAhead(ctx context.Context, ob *outbox.Outbox) (err error) {
+	w.set(func(*Status) { w.held = map[string]*heldTable{} }) // those that still fail are held again
+	if s, ok := w.sink.(sinks.TableCursors); ok {
+		w.ahead, err = s.Ahead(ctx)
+		return err
+	}
+	w.ahead = ob.Ahead(w.cursor)
+	return nil
+}
+
+// ackAhead replicates the positions of the tables that were written beyond the cursor.
+func (w *worker) ackAhead(batches []sinks.Batch, cursor uint64) {
+	_, own := w.sink.(sinks.TableCursors)
+	if c, ok := w.d.opts.Source.(Catalog); own || !ok || c.Level() < 3 {
+		return
+	}
+	for _, b := range batches {
+		if b.Index > cursor {
+			w.d.ack(outbox.TableCursor(w.cursor, b.Table.Name), b.Index, nil)
+		}
+	}
+}
+
+// isAhead reports whether the sink may have rows of entries after end.
+func (w *worker) isAhead(end uint64) bool {
+	if _, own := w.sink.(sinks.TableCursors); own {
+		for _, upTo := range w.ahead {
+			if upTo >= end { // it may have a part of the next entry
+				return true
+			}
+		}
+	}
+	return w.upTo() > end
+}
+
+// reportHeld adds the held tables to a copy of the status. The caller holds mu.
+func (w *worker) reportHeld(s *Status) {
+	s.UpTo = w.complete(s.UpTo, nil)
+	for _, table := range slices.Sorted(maps.Keys(w.held)) {
+		h, why := w.held[table], "catching up"
+		if h.err != nil {
+			why = h.err.Error()
+		}
+		if s.LastError != "" {
+			s.LastError += "; "
+		}
+		s.LastError += fmt.Sprintf("%s held back (%s)", describeTable(table), why)
+		s.Behind = max(s.Behind, time.Since(h.since))
+		s.HeldTables++
+	}
+}
+
+// TableUpTo is the log index up to which a sink on this node has stored one table. Status.UpTo is the least of them.
+func (d *Delivery) TableUpTo(sink, table string) (upTo uint64) {
+	for _, w := range d.workers {
+		if w.sink.Name() == sink {
+			w.set(func(s *Status) {
+				if upTo = s.UpTo; w.held[table] != nil {
+					upTo = w.held[table].upTo
+				}
+			})
+		}
+	}
+	return upTo
+}

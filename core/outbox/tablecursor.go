@@ -1,0 +1,43 @@
+package outbox
+
+import (
+	"slices"
+	"strings"
+)
+
+// While one table of a sink fails, the sink's cursor stays before that table's rows. Table cursors record how far the
+// other tables have come, so that the next leader does not deliver them again. They exist from feature level 3, and only
+// while they are ahead of the sink's cursor.
+
+const tableSeparator = "\x00"
+
+// TableCursor is the name under which the position of one table of a sink is acknowledged.
+func TableCursor(sink, table string) string { return sink + tableSeparator + table }
+
+func (c Cursor) ofTable() bool { return strings.Contains(c.Name, tableSeparator) }
+
+// Ahead returns the table cursors of a sink, by table.
+func (o *Outbox) Ahead(sink string) map[string]uint64 {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	out := map[string]uint64{}
+	for _, c := range o.cursors {
+		if table, ok := strings.CutPrefix(c.Name, sink+tableSeparator); ok {
+			out[table] = c.UpTo
+		}
+	}
+	return out
+}
+
+// dropTableCursors removes those whose sink has caught up or is gone.
+func (o *Outbox) dropTableCursors() {
+	for i := len(o.cursors) - 1; i >= 0; i-- {
+		sink, _, ofTable := strings.Cut(o.cursors[i].Name, tableSeparator)
+		if !ofTable {
+			continue
+		}
+		if at, ok := o.find(sink); !ok || o.cursors[at].UpTo >= o.cursors[i].UpTo {
+			o.cursors = slices.Delete(o.cursors, i, i+1)
+		}
+	}
+}
