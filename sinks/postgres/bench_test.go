@@ -7,7 +7,7 @@ import (
 	"signalbox/sinks"
 )
 
-// BenchmarkStatements compares the default, unnamed statements, with prepared ones.
+// BenchmarkStatements compares the default, statements prepared per transaction, with those prepared per session.
 func BenchmarkStatements(b *testing.B) {
 	server := devservices.Postgres(b)
 	index := uint64(0)

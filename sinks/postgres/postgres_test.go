@@ -357,16 +357,23 @@ func kindsOfError(t *testing.T, url string, fresh func() Options) {
 	}
 }
 
-// latin1Pooled: a pooler hands the next transaction a session without the prepared statements of the last.
+// latin1Pooled: behind a pooler no prepared statement may outlive its transaction.
 func latin1Pooled(t *testing.T, url string, o Options) {
 	run(t, connect(t, url), "CREATE DATABASE latin ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0")
 	o.URL = strings.TrimSuffix(url, "signalbox") + "latin"
 	s := openTest(t, o)
-	for index := uint64(1); index <= 2; index++ {
-		if err := s.Write(t.Context(), []sinks.Batch{window(index, 1, "Töölö", 1)}, index); err != nil {
-			t.Fatal(err)
+	for i, bus := range []string{"Töölö", "東京"} {
+		var batches []sinks.Batch
+		for id := range byte(2 * prepareFrom) {
+			batches = append(batches, window(uint64(i+1), id, bus, 1))
 		}
-		run(t, s.conn, "DEALLOCATE ALL")
+		if err := s.Write(t.Context(), batches, uint64(i+1)); !errors.Is(err, []error{nil, sinks.ErrPermanent}[i]) {
+			t.Fatalf("%s: %v", bus, err)
+		}
+		var left int
+		if err := s.conn.QueryRow(t.Context(), "SELECT count(*) FROM pg_prepared_statements").Scan(&left); err != nil || left > 0 {
+			t.Errorf("%s: %d prepared statements are left, %v", bus, left, err)
+		}
 	}
 	rows, err := readRows(t, connect(t, o.URL+"?client_encoding=UTF8"), s, windows)
 	if err != nil || rows[[16]byte{1}].Values["bus"] != "Töölö" {

@@ -1,7 +1,9 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -124,9 +126,41 @@ func (w *writer) queue(what, statement string, args ...any) {
 	w.what = append(w.what, what)
 }
 
+// prepareFrom is how often a statement has to repeat to be worth the round trips of preparing it.
+const prepareFrom = 8
+
+// prepare replaces repeated statements of the batch by prepared ones, and returns their names by SQL text. They must be
+// deallocated within the transaction: after it a pooler gives the session to somebody else.
+func (w *writer) prepare(ctx context.Context) (map[string]string, error) {
+	if w.sink.config.DefaultQueryExecMode != pgx.QueryExecModeCacheDescribe { // the URL chose another mode
+		return nil, nil
+	}
+	names, uses := map[string]string{}, map[string]int{}
+	for _, q := range w.batch.QueuedQueries {
+		if uses[q.SQL]++; uses[q.SQL] == prepareFrom {
+			name := "signalbox_" + rand.Text()
+			if _, err := w.tx.Prepare(ctx, name, q.SQL); err != nil {
+				return names, err
+			}
+			names[q.SQL] = name
+		}
+		q.SQL = cmp.Or(names[q.SQL], q.SQL)
+	}
+	return names, nil
+}
+
 func (w *writer) send(ctx context.Context) error {
 	if len(w.what) == 0 {
 		return nil
+	}
+	prepared, err := w.prepare(ctx)
+	defer func() {
+		for _, name := range prepared {
+			_ = w.tx.Conn().Deallocate(ctx, name) // it fails only with the connection
+		}
+	}()
+	if err != nil {
+		return err
 	}
 	results := w.tx.SendBatch(ctx, &w.batch)
 	for _, what := range w.what {
