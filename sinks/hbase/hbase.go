@@ -26,7 +26,6 @@ import (
 	"time"
 
 	"signalbox/sinks"
-	"signalbox/sinks/internal/address"
 )
 
 // Options of the sink. The zero value of each field takes its default.
@@ -57,7 +56,7 @@ var namespaces = regexp.MustCompile(`^[A-Za-z0-9_]{1,100}$`)
 func Open(o Options) (*Sink, error) {
 	u, err := url.Parse(o.URL)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("hbase.url is %q: write the address of the REST gateway, for example http://hbase1:8080", address.Public(o.URL))
+		return nil, fmt.Errorf("hbase.url is %q: write the address of the REST gateway, for example http://hbase1:8080", sinks.PublicAddress(o.URL))
 	}
 	if !namespaces.MatchString(o.Namespace) {
 		return nil, fmt.Errorf("hbase.namespace is %q: HBase takes letters, digits and _", o.Namespace)
@@ -121,7 +120,7 @@ func (s *Sink) ask(ctx context.Context, method, path string, in, out any) error 
 	}
 	resp, err := s.client.Do(req)
 	if err != nil { // a *url.Error, which quotes the whole URL
-		return fmt.Errorf("%s %s%s: %w", method, address.Public(s.opt.URL), path, errors.Unwrap(err))
+		return fmt.Errorf("%s %s%s: %w", method, sinks.PublicAddress(s.opt.URL), path, errors.Unwrap(err))
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))

@@ -28,7 +28,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"signalbox/sinks"
-	"signalbox/sinks/internal/address"
 )
 
 // Options of the sink. The zero value of each field takes its default.
@@ -64,7 +63,7 @@ func Open(o Options) (*Sink, error) {
 	}
 	for _, b := range o.Brokers {
 		if strings.ContainsAny(b, "/@?") {
-			return nil, fmt.Errorf("kafka: broker %q: write only host:port, for example kafka1:9092", address.Public(b))
+			return nil, fmt.Errorf("kafka: broker %q: write only host:port, for example kafka1:9092", sinks.PublicAddress(b))
 		}
 	}
 	if !prefixes.MatchString(o.Prefix) {

@@ -35,7 +35,6 @@ import (
 
 	"signalbox/engine/lists"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/address"
 )
 
 // Options of the sink. The zero value of each field takes its default.
@@ -145,7 +144,7 @@ func (s *Sink) connect(ctx context.Context) (*connection, error) {
 	}
 	if err := token.Error(); err != nil {
 		c.client.Disconnect(0)
-		return nil, fmt.Errorf("connect to %v: %w", lists.Map(s.opt.Brokers, address.Public), err)
+		return nil, fmt.Errorf("connect to %v: %w", lists.Map(s.opt.Brokers, sinks.PublicAddress), err)
 	}
 	return c, nil
 }

@@ -1,13 +1,12 @@
-// Package address shows the addresses of servers without their secrets.
-package address
+package sinks
 
 import (
 	"net/url"
 	"strings"
 )
 
-// Public is the scheme and host of an address. Credentials may be in any other part.
-func Public(address string) string {
+// PublicAddress is the scheme and host of an address. Credentials may be in any other part.
+func PublicAddress(address string) string {
 	scheme, rest, ok := strings.Cut(address, "://")
 	if scheme += "://"; !ok {
 		scheme, rest = "", address

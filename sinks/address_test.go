@@ -1,8 +1,8 @@
-package address
+package sinks
 
 import "testing"
 
-func TestPublic(t *testing.T) {
+func TestPublicAddress(t *testing.T) {
 	for in, want := range map[string]string{
 		"tcp://broker:1883":                "tcp://broker:1883",
 		"wss://user:pw@broker/key?token=x": "wss://broker",
@@ -10,7 +10,7 @@ func TestPublic(t *testing.T) {
 		"http://user:12/34@host":           "(address not shown)",
 		"http://user:p%w@host":             "(address not shown)",
 	} {
-		if got := Public(in); got != want {
+		if got := PublicAddress(in); got != want {
 			t.Errorf("%s is shown as %s, want %s", in, got, want)
 		}
 	}
