@@ -23,6 +23,8 @@ type alerting struct {
 	entry   stream.Entry
 	source  [1]stream.Source
 	batch   [1]stream.Batch
+
+	returning []string // see findReturning; sorted
 }
 
 // rulePipe runs the stateless query of one rule.
@@ -178,11 +180,13 @@ func (a *alerting) run() error {
 			continue
 		}
 		e.working.Store(a.pipes[i].label)
+		a.findReturning(i)
 		for _, name := range a.pipes[i].Sources {
 			if err := a.feed(i, name); err != nil {
 				return err
 			}
 		}
+		e.out.Alerts = append(e.out.Alerts, a.catchUp(i)...)
 		if err := a.repeat(i); err != nil {
 			return err
 		}
@@ -265,6 +269,7 @@ func (a *alerting) observe(rule int, r *relation, b stream.Batch, replayed bool)
 	if b.Origin.Agent != "" {
 		how.Agent = func(i int) string { return b.Agent(int(from[i])) }
 	}
+	a.explainDelay(rule, r, &how)
 	if e.clock != 0 {
 		how.Future = clockSet
 	}
@@ -412,15 +417,9 @@ func (a *alerting) heard(rule int, agent string) int64 {
 		if !r.certified || agent == "" && (r.agents.Expected == 0 || r.agents.Complete > 0) {
 			continue
 		}
-		if r.lows == nil {
-			r.lows = map[string]int64{}
-			for _, b := range r.agents.Behind {
-				r.lows[b.Agent] = b.Low
-			}
-		}
-		low, behind := r.lows[agent]
-		if !behind {
-			low = r.low
+		low := r.agents.Heard(agent)
+		if agent == "" && a.e.level >= 3 {
+			low -= r.agents.Unconfirmed()
 		}
 		up = min(up, low)
 	}

@@ -26,15 +26,14 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 	if len(e.open) > 0 {
 		e.sweepOpen()
 	}
+	e.newSecond = in.Time/1e6 > e.tick/1e6
 	e.last, e.tick = in.Index, max(in.Time, e.tick)
 	e.clock = in.Clock
 	e.ended = e.ended || in.End
 	e.counters.Entries++
 	e.out = Output{Changes: e.out.Changes[:0], Late: e.out.Late[:0], Partly: e.out.Partly[:0], Revised: e.out.Revised[:0], Rejected: e.out.Rejected[:0]}
 	e.working.Store(nil)
-	for _, c := range in.Certified {
-		e.certify(c)
-	}
+	e.advance(in)
 	e.batches = e.batches[:0]
 	for i := range in.Batches {
 		if a, ok := e.adaptBatch(&in.Batches[i]); ok {
@@ -62,16 +61,6 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 // now is what ages are measured with.
 func (e *Engine) now() int64 { return cmp.Or(e.clock, e.tick) }
 
-func (e *Engine) certify(c Certified) {
-	r := e.cat.find(c.Stream)
-	if r == nil || r.Kind != ddl.KindStream {
-		return
-	}
-	r.certified, r.low, r.lows = true, c.LowWater, nil
-	r.agents.Complete, r.agents.Expected = c.AgentsComplete, c.AgentsExpected
-	r.agents.Behind = append(r.agents.Behind[:0], c.Behind...)
-}
-
 // run applies the entry to one streaming table.
 func (e *Engine) run(r *relation, in *Input) error {
 	if r.suspended {
@@ -85,7 +74,12 @@ func (e *Engine) run(r *relation, in *Input) error {
 		}
 	}
 	e.working.Store(&r.Name)
-	res, err := r.pipe.Apply(&stream.Entry{Index: in.Index, Time: e.tick, Clock: e.now(), Spent: r.refill(e.tick), Sources: e.sources, End: in.End})
+	entry := stream.Entry{Index: in.Index, Time: e.tick, Clock: e.now(), Spent: r.refill(e.tick), Sources: e.sources, End: in.End}
+	if e.level >= 3 {
+		entry.MaxAge = e.opt.MaxAlertAge
+		e.bind(r)
+	}
+	res, err := r.pipe.Apply(&entry)
 	if err != nil {
 		return fmt.Errorf("engine: %s: %w", r.Name, err)
 	}
@@ -114,6 +108,7 @@ func (e *Engine) addSource(name string) {
 		s.Low, s.Horizon = r.pipe.Low, r.pipe.Horizon()
 		for _, c := range e.out.Changes {
 			if c.Table == r.Name {
+				s.Timely = r.pipe.Timely
 				s.Batches = append(s.Batches, stream.Batch{Rows: c.Rows, IDs: c.IDs, Revisions: c.Revisions, Deleted: c.Deleted, LeftOut: c.leftOut, Completeness: c.runs})
 			}
 		}

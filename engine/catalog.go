@@ -21,7 +21,6 @@ type relation struct {
 	certified bool
 	low       int64
 	agents    stream.Agents
-	lows      map[string]int64 // of agents.Behind by name; nil = nobody has asked since they changed
 	rejected  *ring
 	adapt     adapter
 	merged    merged
@@ -35,7 +34,8 @@ type relation struct {
 	pipe      *stream.Pipeline
 	results   *results
 	lateRows  Missed
-	refreshed bool // see Plan.Refreshed
+	refreshed bool     // see Plan.Refreshed
+	bound     *catalog // see Engine.bind
 	quota
 }
 
@@ -97,6 +97,9 @@ func (e *Engine) Tables() []TableInfo {
 			t.Rows = r.Rows.Len
 		case ddl.KindStreaming:
 			t.SQL, t.Options, t.Mode, t.Plan, t.Notes = r.Query.SQL, r.Options, r.Query.Mode, r.Query.Root, r.Query.Notes
+			if r.Outage != "" {
+				t.Notes = append(slices.Clip(t.Notes), r.Outage)
+			}
 			t.Rows, t.Counters = r.results.len(), r.pipe.Counters()
 			t.Missed = r.lateRows
 			t.Watermark, _ = r.pipe.Watermark()
@@ -132,6 +135,8 @@ func (e *Engine) Counters() Counters {
 		if r.Kind == ddl.KindStreaming {
 			p := r.pipe.Counters()
 			c.Keys += p.Keys
+			c.Held += p.Held
+			c.HeldEvict += p.HeldEvict
 			c.StateBytes += p.StateBytes
 			c.ClosedBytes += p.ClosedBytes
 			c.StateLimited += p.StateLimited

@@ -55,6 +55,7 @@ type Input struct {
 	Clock     int64  // what the clock showed, µs; it may go back; 0 = Time. Ages are measured with it
 	Batches   []StreamBatch
 	Certified []Certified // sorted by Stream; a stream named here once is in certified mode from then on
+	Frontiers []Frontier  // a later one replaces an earlier one of its agent and stream
 	End       bool        // bounded input is over: every window closes
 }
 
@@ -130,6 +131,7 @@ type Engine struct {
 
 	minTime, maxTime int64 // of the batch that was just checked, when ranged
 	ranged           bool
+	newSecond        bool // of tick time begins with this entry
 }
 
 // New returns an engine with an empty catalog.
@@ -249,6 +251,8 @@ type Counters struct {
 	ResultsEvict uint64            // retained result rows that ResultRows pushed out
 	RingEvict    uint64            // $late and $rejected rows that RingRows pushed out
 	ClosedEvict  uint64            // closed windows that MaxClosedBytes pushed out
+	Held         int64             // rows, keys and sessions that wait for agents behind the fleet, now
+	HeldEvict    uint64            // those that a limit has made stop waiting
 	StateLimited uint64            // rows refused by MaxKeys or MaxStateBytes
 	StateBytes   int64             // estimate, now
 	ClosedBytes  int64             // of closed windows kept for allowed_lateness, now

@@ -121,7 +121,7 @@ func TestClosedWindowsHaveABudget(t *testing.T) {
 
 func TestAllowedLatenessIsRefusedWhereItNeedsRetractions(t *testing.T) {
 	for _, q := range []string{
-		`SELECT bus FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND DEDUP BY (bus) WITHIN WATERMARK`,
+		`SELECT bus FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND DEDUP BY (bus) WITHIN WATERMARK LIMIT 5`,
 		`SELECT route, count(*) AS n FROM STREAM bus GROUP BY route`,
 		`SELECT window(w, '1 hour').start AS s, sum(n) AS n FROM (SELECT window AS w, count(*) AS n FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '1 minute')) GROUP BY window(w, '1 hour')`,
 	} {

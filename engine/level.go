@@ -20,7 +20,12 @@ func (e *Engine) Level() int { return e.level }
 func (e *Engine) Raise(level int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.level = level
+	was := e.level
+	if e.level = level; was < 3 && level >= 3 {
+		if err := e.adoptLevel3(); err != nil { // the same queries read their own state
+			panic(fmt.Sprintf("engine: feature level 3: %v", err))
+		}
+	}
 }
 
 // Known says why this program can't use what was written at a level; nil = it can.

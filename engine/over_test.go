@@ -111,7 +111,7 @@ func TestOverIsBounded(t *testing.T) {
 }
 
 // TestOverWaitsForABacklog: an agent that was without a network sends new readings first. They wait for the older ones, and
-// nobody else does; an agent that leaves again is not waited for.
+// nobody else does; below feature level 3, an agent that leaves again is not waited for.
 func TestOverWaitsForABacklog(t *testing.T) {
 	base := 1_700_000_000 * second
 	at := func(agent string, seq uint64, s, p int64) engine.StreamBatch {
@@ -122,8 +122,14 @@ func TestOverWaitsForABacklog(t *testing.T) {
 	back := func(reason string, low int64) engine.Behind {
 		return engine.Behind{Agent: "a", Reason: reason, Low: base + low*second}
 	}
-	for _, reason := range []string{"backlog", "offline"} {
-		e := newEngine(t, engine.DefaultOptions(), `CREATE STREAMING TABLE q AS SELECT bus, passengers AS p, passengers - lag(passengers) OVER (PARTITION BY bus ORDER BY time) AS more FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND`)
+	const whole = "[a,10,NULL b,5,NULL b,7,2 a,20,10 a,30,10 a,50,20] 0"
+	for _, c := range []struct {
+		level        int
+		reason, want string
+	}{{3, "backlog", whole}, {3, "offline", whole}, {2, "backlog", whole}, {2, "offline", "[a,10,NULL b,5,NULL a,50,40 b,7,2] 2"}} {
+		opt, reason, want := engine.DefaultOptions(), c.reason, c.want
+		opt.Level = c.level
+		e := newEngine(t, opt, `CREATE STREAMING TABLE q AS SELECT bus, passengers AS p, passengers - lag(passengers) OVER (PARTITION BY bus ORDER BY time) AS more FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND`)
 		var got []string
 		late := 0
 		for i, x := range []struct {
@@ -146,7 +152,6 @@ func TestOverWaitsForABacklog(t *testing.T) {
 			}
 			e = throughSnapshot(t, e, engine.DefaultOptions())
 		}
-		want := map[string]string{"backlog": "[a,10,NULL b,5,NULL b,7,2 a,20,10 a,30,10 a,50,20] 0", "offline": "[a,10,NULL b,5,NULL a,50,40 b,7,2] 2"}[reason]
 		if s := fmt.Sprint(got, " ", late); s != want {
 			t.Errorf("%s: %s, want %s", reason, s, want)
 		}

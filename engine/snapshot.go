@@ -343,6 +343,13 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		f.Pass(&r.certified, &r.low, &r.Newest)
 		codec.As[int64](f, &r.agents.Complete, &r.agents.Expected)
 		codec.List(f, &r.agents.Behind, func(b *Behind) { f.Pass(&b.Agent, &b.Reason, &b.Low) })
+		if behind := r.agents.Behind; f.R != nil && r.certified {
+			r.agents.Behind = nil
+			r.agents.Certify(r.low, behind)
+		}
+		if level >= 3 {
+			r.agents.FrontierFields(f)
+		}
 	case ddl.KindStatic:
 		f.Pass(&r.loaded)
 	case ddl.KindStreaming:

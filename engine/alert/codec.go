@@ -7,8 +7,8 @@ import (
 	"signalbox/engine/codec"
 )
 
-// snapshotVersion is the first byte of an encoded Set.
-const snapshotVersion = 1
+// snapshotVersion is the first byte of an encoded Set. Below feature level 3 it is 1.
+const snapshotVersion = 2
 
 // Encode is ReadView.Encode of this moment.
 func (s *Set) Encode(dst []byte) []byte {
@@ -41,7 +41,7 @@ func (t *texts) fields(f *codec.Fields) {
 	codec.Maybe(f, &t.ack, func(a *Ack) { f.Pass(&a.By, &a.Why, &a.At) })
 }
 
-func (x *keyState) fields(f *codec.Fields) {
+func (x *keyState) fields(f *codec.Fields, version byte) {
 	x.machine.fields(f)
 	f.Pass(&x.seq, &x.lag.by, &x.lag.since, &x.agent)
 	told := len(x.reading) > 0 || !x.text.empty()
@@ -54,6 +54,10 @@ func (x *keyState) fields(f *codec.Fields) {
 		p.texts.fields(f)
 		f.Pass(new([]byte)) // it has no reading
 	})
+	if version >= 2 {
+		f.Pass(&x.decided)
+		codec.Maybe(f, &x.verdict, func(v *verdict) { v.fields(f) })
+	}
 }
 
 func (r *Progress) fields(f *codec.Fields) { f.Pass(&r.Version, &r.Began, &r.Last, &r.Next, &r.Joined) }
@@ -81,7 +85,8 @@ func ReadTransitions(r *codec.Reader) (list []Transition) {
 func DecodeSet(b []byte, opt Options) (*Set, error) {
 	d := codec.NewReader(b, "alerts")
 	f := &codec.Fields{R: d}
-	if v := d.Byte(); d.Err() == nil && v != snapshotVersion {
+	v := d.Byte()
+	if d.Err() == nil && (v < 1 || v > snapshotVersion) {
 		return nil, fmt.Errorf("alert: snapshot version %d, this program reads version %d", v, snapshotVersion)
 	}
 	var rules []Rule
@@ -96,7 +101,7 @@ func DecodeSet(b []byte, opt Options) (*Set, error) {
 			return nil, fmt.Errorf("alert: snapshot: %w", err)
 		}
 		r := newRuleState(c)
-		r.decode(f)
+		r.decode(f, v)
 		rules, states = append(rules, rule), append(states, r)
 	}
 	var last uint64
@@ -115,7 +120,7 @@ func DecodeSet(b []byte, opt Options) (*Set, error) {
 }
 
 // decode reads the state of a rule behind its text.
-func (r *ruleState) decode(f *codec.Fields) {
+func (r *ruleState) decode(f *codec.Fields, version byte) {
 	d := f.R
 	f.Pass(&r.clock, &r.w.since)
 	r.progress.fields(f)
@@ -129,13 +134,16 @@ func (r *ruleState) decode(f *codec.Fields) {
 			d.Fail("a key that is there twice or has not %d values", len(r.c.by))
 			return
 		}
-		if x.fields(f); d.Err() != nil || int(x.agent) >= len(r.agents) {
+		x.fields(f, version)
+		if d.Err() != nil || int(x.agent) >= len(r.agents) || x.verdict != nil && int(x.verdict.agent) >= len(r.agents) {
 			d.Fail("an agent that is not in the list")
 			return
 		}
 		k := r.add(packed)
 		key := &r.keys[k]
 		key.machine, key.seq, key.lag, key.agent = x.machine, x.seq, x.lag, x.agent
+		key.decided, key.verdict = x.decided, x.verdict
+		r.await(k)
 		if !x.text.empty() {
 			*r.text(k) = x.text
 		}

@@ -20,6 +20,11 @@ type Observation struct {
 
 	// Agent says who sent row i; nil = nobody knows, as of the rows of a table.
 	Agent func(i int) string
+	// Timely reports that rows of an event time arrived in time and have only waited in a table; nil = none did.
+	Timely func(at int64) bool
+	// Delayed names the agent whose outage has delayed row i, or ""; nil = none.
+	Delayed func(i int) string
+	Holds   int64 // µs for which tables hold a live row back
 	// Reading appends the reading behind row i, for Reevaluate; nil = it is not wanted again.
 	Reading func(dst []byte, i int) []byte
 	Needed  bool // the rule judges by it as time passes: MaxKeptBytes is for the others
@@ -82,7 +87,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 	}
 	s.stats.Rows += uint64(rows.Len)
 	sender, agent := "", int32(0)
-	hasNullTimes, remembers := v.time.HasNulls(), s.remembers(r)
+	hasNullTimes, remembers, third := v.time.HasNulls(), s.remembers(r), s.third()
 	for i := range rows.Len {
 		if hasNullTimes && v.time.IsNull(i) {
 			s.stats.NoTime++
@@ -103,6 +108,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 			}
 		}
 		key, t := &r.keys[k], v.time.I64[i]
+		waited := (obs.Replayed || t < oldest) && obs.Timely != nil && t >= key.decided && obs.Timely(t)
 		if t < oldest && !obs.Replayed {
 			if by := key.lag.see(obs.Tick-t, obs.Tick); by > 0 {
 				if t += by; sender != "" { // else it is a row of a window, which is always old
@@ -113,8 +119,11 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 			key.lag = lag{} // it was late for once
 		}
 		r.trace(k, v.value, i, t, !obs.Replayed)
-		if obs.Replayed || t < oldest {
+		if waited {
+			t = max(t, oldest, key.last) // the clock of the rule has moved on
+		} else if obs.Replayed || t < oldest {
 			s.history(r, k, &v, i)
+			s.postpone(r, k, &v, i, &obs)
 			continue
 		}
 		if t < key.last {
@@ -126,6 +135,9 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		}
 		key.agent = agent
 		cond := truth(v.cond, i)
+		if third && r.decides(key, &v, i, cond) {
+			key.decided, key.verdict = v.time.I64[i], nil
+		}
 		if obs.Reading != nil && cond != null {
 			s.buf = obs.Reading(s.buf[:0], i)
 			s.keep(r, k, s.buf, obs.Needed)
@@ -215,13 +227,21 @@ func (s *Set) steady(r *ruleState, k int32) {
 
 // evaluate changes the state of a key by row i at time t.
 func (s *Set) evaluate(r *ruleState, k int32, v *view, i int, t int64, cond tri, why string) {
-	key := &r.keys[k]
-	mayStart := r.c.Limit == 0 || r.active < r.c.Limit
-	if s.tells(r, cond, &key.machine) {
+	if s.tells(r, cond, &r.keys[k].machine) {
 		keepTexts(r.text(k), v, i)
 	}
-	if key.read(t, cond, truth(v.resolve, i), r.c.Resolve != "", r.w, mayStart) {
+	s.change(r, k, t, t, cond, truth(v.resolve, i), why)
+}
+
+// change applies the conditions of a reading at time t. An episode that it starts dates from since.
+func (s *Set) change(r *ruleState, k int32, t, since int64, cond, resolve tri, why string) {
+	key := &r.keys[k]
+	mayStart, was := r.c.Limit == 0 || r.active < r.c.Limit, key.active()
+	if key.read(t, cond, resolve, r.c.Resolve != "", r.w, mayStart) {
 		s.stats.Limited++
+	}
+	if !was && key.active() {
+		key.episode = since
 	}
 	if r.w.hold > 0 {
 		s.emit(r, k, &key.machine, t, false, why) // pending is emitted even when it fires at once later

@@ -20,6 +20,7 @@ type ReadView struct {
 
 	silences    Silences
 	lastSilence uint64
+	version     byte
 }
 
 const (
@@ -53,7 +54,10 @@ type keyState struct {
 
 // ReadView remembers the set as it is now until Release; the caller holds the lock.
 func (s *Set) ReadView(lock sync.Locker) *ReadView {
-	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence}
+	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence, version: 1}
+	if s.third() {
+		c.version = snapshotVersion
+	}
 	for _, r := range s.rules {
 		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.since, progress: r.progress, agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, pasts: r.pasts, lasts: r.lasts,
 			rows: cow.New(len(r.keys), blockKeys, func() []keyState { return make([]keyState, cow.ChunkRows) })}
@@ -147,7 +151,7 @@ func (c *ruleView) slice(lock sync.Locker, out []keyState, from int) []keyState 
 
 // Encode appends the rules and their state to dst. Equal states give equal bytes.
 func (c *ReadView) Encode(dst []byte) []byte {
-	return codec.Appended(append(dst, snapshotVersion), func(f *codec.Fields) {
+	return codec.Appended(append(dst, c.version), func(f *codec.Fields) {
 		codec.List(f, &c.rules, func(x **ruleView) {
 			r := *x
 			r.c.Rule.fields(f)
@@ -157,7 +161,7 @@ func (c *ReadView) Encode(dst []byte) []byte {
 			f.W.Int(len(r.keys))
 			r.each(c.lock, func(packed string, x *keyState) {
 				f.W.String(packed)
-				x.fields(f)
+				x.fields(f, c.version)
 			})
 		})
 		c.silences.fields(f, &c.lastSilence)

@@ -151,6 +151,7 @@ func (s *Set) Gone(rule int, rows *column.Batch, at int64, why string) []Transit
 		if k := r.lookup(&v, i); k >= 0 {
 			s.end(r, k, at, why)
 			r.changing(k)
+			r.keys[k].verdict = nil
 			s.keep(r, k, nil, true)
 		}
 	}
@@ -168,7 +169,7 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 		s.end(r, k, at, why)
 		r.changing(k)
 		s.keep(r, k, nil, true)
-		key.last = unset
+		key.last, key.decided, key.verdict = unset, 0, nil
 		key.due = key.deadline(r.w)
 	}
 	return s.take(), name

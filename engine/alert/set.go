@@ -173,6 +173,9 @@ type key struct {
 	trace  int32 // index in traces, -1 = none
 	agent  int32 // index in agents: who sent the last reading
 	lag    lag
+
+	decided int64    // event time of the newest reading that decides, see ruleState.decides
+	verdict *verdict // that reading, if it is of a backlog and still to be evaluated
 }
 
 // texts are what a transition by time shows: the value and further columns of the last reading that mattered.
@@ -207,6 +210,7 @@ type ruleState struct {
 	lasts    lasts
 	traces   []Trace
 	timers   deadline.Heap // of keys
+	awaiting []int32       // keys that may have a verdict, ascending
 	clock    int64
 	progress Progress
 	agents   []string         // the first is "", nobody; never changed in place
@@ -245,6 +249,10 @@ func (r *ruleState) adopt(old *ruleState, byName bool) {
 	}
 	for k := range r.keys {
 		r.keys[k].due, r.keys[k].queued = r.keys[k].deadline(r.w), never
+		if r.c.Expr != old.c.Expr || r.c.Resolve != old.c.Resolve || !slices.Equal(r.c.extra, old.c.extra) {
+			r.keys[k].verdict = nil
+		}
+		r.await(int32(k))
 		r.schedule(int32(k))
 	}
 }
@@ -288,7 +296,7 @@ func (r *ruleState) evict() int {
 	for _, k := range drop {
 		gone[k] = true
 	}
-	r.timers, r.cache, r.traces = nil, codeCache{}, nil
+	r.timers, r.cache, r.traces, r.awaiting = nil, codeCache{}, nil, nil
 	n, kept, readings := int32(0), make([]texts, 0, len(r.texts)), lasts(nil)
 	for k := range r.keys {
 		if gone[k] {
@@ -310,6 +318,7 @@ func (r *ruleState) evict() int {
 	clear(r.packed[n:])
 	r.keys, r.packed = r.keys[:n], r.packed[:n]
 	for k := range r.keys {
+		r.await(int32(k))
 		r.schedule(int32(k))
 	}
 	return len(drop)

@@ -51,6 +51,7 @@ type Relation struct {
 	Planned   int   // the feature level of its plan, see analyze.Options.Declared
 	Since     int64 // it has results of windows that begin after this event time: it saw only a part of the others; 0 = of all
 	Changelog plan.ChangelogMode
+	Outage    string // how a network outage can change its rows, "" = it cannot
 	Suspended string // why it takes no rows any more and what to do, "" = it runs
 }
 

@@ -65,8 +65,15 @@ func (s *State) Restore(was *Relation) (*Relation, error) {
 	r.Set, r.Version = was.Set, was.Version
 	if r.Kind == KindStreaming {
 		r.continues(was)
+		if pipe, err := s.compile(r); err == nil { // else the engine reports it
+			s.assessOutage(r, pipe)
+		}
 	}
 	return r, nil
+}
+
+func (s *State) compile(r *Relation) (*stream.Pipeline, error) {
+	return stream.Compile(r.Query, stream.Options{Level: r.Level, Current: s.Level, Since: r.Since, Table: r.Options})
 }
 
 // stream makes a stream of its declaration. Its event time is the first TIMESTAMP, unless OPTIONS (time 'column') names another one.
@@ -153,7 +160,7 @@ func (s *State) streaming(st *sql.CreateStreamingTable, known analyze.Catalog, w
 		}
 	}
 	opts.AllowedLateness = s.lateness(st, q, opts, was)
-	r := &Relation{Name: st.Name, Kind: KindStreaming, Text: st.Text, Query: q, Options: opts, Now: was.Now, Level: *s.Level, Planned: was.Planned, Version: 1, Keys: keysOf(q.Root, *s.Level), Changelog: plan.ChangelogOf(q, opts.AllowedLateness)}
+	r := &Relation{Name: st.Name, Kind: KindStreaming, Text: st.Text, Query: q, Options: opts, Now: was.Now, Level: *s.Level, Planned: was.Planned, Version: 1, Keys: keysOf(q.Root, *s.Level), Changelog: changelog(q, opts.AllowedLateness, was.Planned)}
 	r.Schema = &column.Schema{Name: st.Name, Fields: root.Fields, Time: root.Time}
 	if r.Schema.Time < 0 && r.Time != "" {
 		r.Schema.Time = Ordinal(root, r.Time)
@@ -171,10 +178,10 @@ func (s *State) lateness(st *sql.CreateStreamingTable, q *plan.Query, opts plan.
 	switch {
 	case was.Options.AllowedLateness != undecided:
 		return was.Options.AllowedLateness
-	case said || q.Mode != plan.Append || !stream.MayBeLate(q):
+	case said || !stream.Revises(q, *s.Level):
 		return opts.AllowedLateness
 	}
-	if plan.WaitsForLater(q.Root) {
+	if plan.WaitsForLater(q.Root) && stream.Revises(q, 2) {
 		return max(s.Lateness, waitLateness(q.Root, was.Planned))
 	}
 	return s.Lateness

@@ -12,7 +12,6 @@ import (
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
-	"signalbox/engine/stream"
 )
 
 // State is what runs, as far as a change has to know it.
@@ -421,10 +420,12 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 	} else {
 		p.plan.Continues = append(p.plan.Continues, m)
 	}
-	if _, err := stream.Compile(r.Query, stream.Options{Level: r.Level, Current: p.Level, Since: r.Since, Table: r.Options}); err != nil {
+	pipe, err := p.compile(r)
+	if err != nil {
 		return nil, []error{positioned(err, st.Position())}
 	}
-	s.Warning = cmp.Or(r.Suspended, strings.Join(r.Query.Notes, "; "), plan.KeptForEver(r.Query.Root, r.Options.StateTTL))
+	risk := p.next.assessOutage(r, pipe)
+	s.Warning = cmp.Or(r.Suspended, strings.Join(r.Query.Notes, "; "), plan.KeptForEver(r.Query.Root, r.Options.StateTTL), risk)
 	if s.Effect != Unchanged || p.byName[strings.ToLower(r.Name)] != nil {
 		p.plan.Steps = append(p.plan.Steps, s)
 	}

@@ -264,7 +264,7 @@ func (o *anew) see() {
 // dueToSettle replaces certified.high once no row before that point can be revised.
 const dueToSettle = math.MaxInt64
 
-func (o *anew) marksDue() bool { return o.p.opt.Current == nil || *o.p.opt.Current >= 3 }
+func (o *anew) marksDue() bool { return o.p.level3() }
 
 func (o *anew) expired(x certified) bool {
 	h := o.p.horizon()

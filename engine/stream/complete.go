@@ -18,12 +18,6 @@ type Behind struct {
 	Low    int64  // µs: it has sent everything up to here
 }
 
-// Agents is what stands behind the certified watermark of a source.
-type Agents struct {
-	Complete, Expected int      // agents that the watermark waits for, and all that are expected
-	Behind             []Behind // sorted by Low: who has not certified up to the watermark, whatever the reason
-}
-
 // MaxMissing bounds the names that a text about missing agents spells out.
 const MaxMissing = 20
 

@@ -28,6 +28,10 @@ type dedupOp struct {
 	late  []int32
 	del   []int32
 	c     chunk
+
+	progress *progress
+	timers   *timers // of wait
+	expiring int     // keys with a deadline
 }
 
 func (b *builder) dedup(n *plan.Dedup, next operator) (flow, error) {
@@ -44,6 +48,12 @@ func (b *builder) dedup(n *plan.Dedup, next operator) (flow, error) {
 	if op.time >= 0 && s.Fields[op.time].Type.Kind == column.Struct { // a window is not late
 		op.time = -1
 	}
+	if op.progress = b.progress(f.mark, op.keys); f.mark != nil {
+		op.progress.inputs = []keyedInput{{n.Input, exprs}}
+	}
+	op.timers = op.progress.newTimers(&op.wait, b.p.maxHeldKeys(), func(x deadline.Deadline) (int32, bool) {
+		return x.N, op.until[x.N] == x.At
+	})
 	b.add(op)
 	return f, err
 }
@@ -52,14 +62,11 @@ func (o *dedupOp) push(c *chunk) {
 	o.ctx.Reset()
 	o.c = *c
 	sel := dropDeleted(c, c.sel, &o.del)
+	o.keys.eval(&o.ctx, c.b, sel) // plain columns: nothing fails, and nothing is allocated
 	if o.judge != nil && o.time >= 0 && !o.node.TakesLate {
-		sel = o.p.dropLate(c, c.b.Cols[o.time], sel, o.judge.late, "", &o.late)
+		sel = o.progress.dropLate(c, o.keys, c.b.Cols[o.time], sel, 0, &o.late)
 	}
-	if lenOf(sel, c.b.Len) == 0 {
-		return
-	}
-	o.keys.eval(&o.ctx, c.b, sel)
-	if o.c.sel = sel; o.p.halved(&o.ctx, &o.c, o.push) {
+	if o.c.sel = sel; lenOf(sel, c.b.Len) == 0 || o.p.halved(&o.ctx, &o.c, o.push) {
 		return
 	}
 	gids, sel := o.keys.groups(c, sel, o.full)
@@ -69,18 +76,34 @@ func (o *dedupOp) push(c *chunk) {
 		for int(g) >= len(o.until) {
 			o.until = append(o.until, absent)
 		}
-		if o.until[g] != absent {
+		if o.until[g] != absent && !o.reused(g, c.b, int(r)) {
 			continue
 		}
-		o.views.beforeOne(g)
-		o.until[g] = o.expiry(c.b, int(r))
-		if o.until[g] != never {
-			o.wait.Push(o.until[g], g)
-		}
+		o.keepUntil(g, o.expiry(c.b, int(r)))
 		o.sel = append(o.sel, r)
 	}
 	if o.c.sel = o.sel; len(o.sel) > 0 {
 		o.next.push(&o.c)
+	}
+}
+
+// reused reports whether a known key comes again so far apart in event time that only an outage can have kept it.
+func (o *dedupOp) reused(g int32, b *column.Batch, r int) bool {
+	if !o.node.Within || !o.progress.active() {
+		return false
+	}
+	was, is := o.until[g], o.expiry(b, r)
+	return max(was, is) != never && max(was, is)-min(was, is) > 2*o.node.Delay
+}
+
+func (o *dedupOp) keepUntil(g int32, at int64) {
+	o.views.beforeOne(g)
+	if was := o.until[g]; was != absent && was != never {
+		o.expiring--
+	}
+	if o.until[g] = at; at != absent && at != never {
+		o.expiring++
+		o.wait.Push(at, g)
 	}
 }
 
@@ -108,16 +131,17 @@ func (o *dedupOp) wants() bool { return o.m != nil && o.keys.table.Live() > 0 }
 
 func (o *dedupOp) close() {
 	if o.m != nil && o.m.evict != noMark {
-		for x := range o.wait.Until(o.m.evict) {
-			o.views.beforeOne(x.N)
-			o.until[x.N] = absent
-			o.keys.table.Remove(x.N)
+		for _, x := range o.timers.due(o.m.evict) {
+			if o.until[x.N] == x.At {
+				o.keepUntil(x.N, absent)
+				o.keys.table.Remove(x.N)
+			}
 		}
 	}
 }
 
 func (o *dedupOp) size() (keys, bytes int64) {
-	return int64(o.keys.table.Live()), int64(o.keys.table.Bytes() + 8*len(o.until) + 16*len(o.wait))
+	return int64(o.keys.table.Live()), int64(o.keys.table.Bytes() + 8*len(o.until) + 16*o.expiring)
 }
 
 func (o *dedupOp) fields(f *fields) {
@@ -130,6 +154,7 @@ func (o *dedupOp) fields(f *fields) {
 	o.until = s.ages
 	for g, u := range o.until {
 		if u != absent && u != never {
+			o.expiring++
 			o.wait.Push(u, int32(g))
 		}
 	}

@@ -19,6 +19,7 @@ type rowStore struct {
 	gids    []int32 // key of the row, -1 = a NULL that matches nothing
 	seq     []uint64
 	matched []bool
+	timely  []bool // see Pipeline.arrived
 	alive   []bool
 	next    []int32 // slot of the next row of the key + 1
 	head    []int32 // per key: first slot + 1
@@ -59,6 +60,7 @@ func (s *rowStore) add(b *column.Batch, r int, id RowID, gid int32, matched bool
 	}
 	s.count++
 	s.ids[slot], s.gids[slot], s.seq[slot], s.matched[slot], s.alive[slot] = id, gid, s.count, matched, true
+	s.timely[slot] = false
 	s.live++
 	s.link(slot, gid)
 	if s.byID != nil {
@@ -101,6 +103,7 @@ func (s *rowStore) slot() int32 {
 	s.rows.Len++
 	s.ids, s.gids, s.seq = append(s.ids, RowID{}), append(s.gids, -1), append(s.seq, 0)
 	s.matched, s.alive, s.next = append(s.matched, false), append(s.alive, false), append(s.next, 0)
+	s.timely = append(s.timely, false)
 	return int32(s.rows.Len - 1)
 }
 
@@ -228,7 +231,9 @@ func (s *rowStore) row(f *fields, r int) {
 	}
 	f.Pass((*[16]byte)(&s.ids[r]))
 	codec.As[int64](&f.Fields, &s.gids[r])
-	f.Pass(&s.seq[r], &s.matched[r])
+	if f.Pass(&s.seq[r], &s.matched[r]); f.level3 {
+		f.Pass(&s.timely[r])
+	}
 	for _, i := range s.kept {
 		f.cell(s.rows.Cols[i], r)
 	}

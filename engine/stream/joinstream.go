@@ -6,6 +6,7 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/civil"
 	"signalbox/engine/column"
+	"signalbox/engine/deadline"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 )
@@ -26,20 +27,23 @@ type streamJoinOp struct {
 	out   *column.Batch
 	c     chunk
 	ids   []RowID
+
+	progress *progress
 }
 
 // joinSide is the left (0) or right (1) input.
 type joinSide struct {
-	o     *streamJoinOp
-	no    int
-	time  int // event time ordinal, -1 = none
-	age   int // ordinal of the time by which its rows are forgotten, -1 = they never are
-	keys  *keys
-	store *rowStore
-	ctx   expr.Context
-	bad   []int32
-	late  []int32
-	outer bool // its rows without a match are emitted
+	o      *streamJoinOp
+	no     int
+	time   int // event time ordinal, -1 = none
+	age    int // ordinal of the time by which its rows are forgotten, -1 = they never are
+	keys   *keys
+	store  *rowStore
+	timers *timers // of store
+	ctx    expr.Context
+	bad    []int32
+	late   []int32
+	outer  bool // its rows without a match are emitted
 
 	rows  []int32 // candidate pairs: row of the chunk,
 	slots []int32 // and slot of the other side
@@ -80,12 +84,30 @@ func (b *builder) streamJoin(n *plan.Join, next operator) (flow, error) {
 	}
 	b.add(op)
 	op.m = b.merge(lf.mark, rf.mark)
+	op.track(b)
 	out := op.m
 	if hold := op.outputDelay(); op.m != nil && hold > 0 {
 		out = &mark{inputs: []*mark{op.m}, outputDelay: hold, late: noMark, evict: noMark}
 		b.p.marks = append(b.p.marks, out)
 	}
 	return flow{mark: out}, nil
+}
+
+// track gives the keys their watermarks.
+func (o *streamJoinOp) track(b *builder) {
+	if o.progress = b.progress(o.m, o.side[0].keys); o.m != nil {
+		o.progress.inputs = []keyedInput{{o.node.Left, o.node.LeftKeys}, {o.node.Right, o.node.RightKeys}}
+		o.progress.ordered = "the join"
+	}
+	for i := range o.side {
+		s := &o.side[i]
+		s.timers = o.progress.newTimers(&s.store.wait, b.p.maxHeldRows()/2+1, s.keyOf)
+	}
+}
+
+// keyOf finds the key of a deadline's row. In a semi join the row may have left, and another one may have its slot.
+func (s *joinSide) keyOf(x deadline.Deadline) (g int32, ok bool) {
+	return s.store.gids[x.N], s.store.alive[x.N] && s.expiryOf(int(x.N)) == x.At
 }
 
 // splitCond takes the parts of the condition that read one side only to that
@@ -205,7 +227,10 @@ func (o *streamJoinOp) outputDelay() int64 {
 	if b == nil || o.byKey {
 		return 0
 	}
-	h := int64(0)
+	return boundDelay(b)
+}
+
+func boundDelay(b *plan.TimeBound) (h int64) {
 	if b.HasHi {
 		h = max(h, ceilMillis(b.Hi+1))
 	}
@@ -225,11 +250,7 @@ func (s *joinSide) push(c *chunk) {
 	sel := o.p.dropFailed(&s.ctx, c, c.sel, &s.bad)
 	sel = dropDeleted(c, sel, &s.late)
 	if s.time >= 0 && o.m != nil {
-		late := o.m.late
-		if late != noMark {
-			late -= o.node.UntilEnd
-		}
-		sel = o.p.dropLate(c, c.b.Cols[s.time], sel, late, "", &s.late)
+		sel = o.progress.dropLate(c, s.keys, c.b.Cols[s.time], sel, o.node.UntilEnd, &s.late)
 	}
 	if sel == nil {
 		sel = keep(nil, c.b.Len, &s.bad, func(int32) bool { return true })
@@ -247,7 +268,12 @@ func (s *joinSide) push(c *chunk) {
 		if s.nullKey(int(r)) {
 			gids[i] = -1
 		}
+		times, from, to := s.reach(c, int(r))
 		for x := other.store.first(gids[i]); x > 0; x = other.store.next[x-1] {
+			if times != nil && (times[x-1] < from || times[x-1] > to) {
+				o.p.cost++
+				continue
+			}
 			s.rows, s.slots = append(s.rows, r), append(s.slots, x-1)
 		}
 		if len(s.rows) > manyPairs { // whatever the others have
@@ -263,6 +289,24 @@ func (s *joinSide) push(c *chunk) {
 	for _, g := range gids { // only now: rows of one batch share keys
 		o.dropKey(g)
 	}
+}
+
+// reach returns the event times of the other side, or nil, and the range in which they can match a row. A backlog
+// brings hours of one key at once, and evaluating the condition for all their pairs would exhaust MaxCost.
+func (s *joinSide) reach(c *chunk, r int) (times []int64, from, to int64) {
+	b, other := s.o.node.Bound, &s.o.side[1-s.no]
+	bounded := b != nil && b.HasLo && b.HasHi && !s.o.byKey
+	if !bounded || min(s.time, other.time) < 0 || !s.o.progress.active() {
+		return nil, 0, 0
+	}
+	own, theirs := c.b.Cols[s.time], other.store.rows.Cols[other.time]
+	if own == nil || own.I64 == nil {
+		return nil, 0, 0
+	}
+	if s.no == 0 {
+		return theirs.I64, own.I64[r] + b.Lo, own.I64[r] + b.Hi
+	}
+	return theirs.I64, own.I64[r] - b.Hi, own.I64[r] - b.Lo
 }
 
 // nullKey reports whether a row can have no match because a key is NULL. In a
@@ -297,6 +341,7 @@ func (s *joinSide) match(c *chunk, other *joinSide) {
 		r, slot := int(s.rows[i]), s.slots[i]
 		s.hit[r] = true
 		other.store.match(slot)
+		other.released(slot)
 		l, x := c.id(o.p, r), other.store.ids[slot]
 		if s.no == 1 {
 			l, x = x, l
@@ -345,6 +390,7 @@ func (s *joinSide) semi(c *chunk, other *joinSide, passed []int32) {
 		}
 		if !other.store.matched[slot] {
 			other.store.match(slot)
+			other.released(slot)
 			gone = append(gone, slot)
 			o.ids = append(o.ids, other.store.ids[slot])
 			takeBatch(o.out, other.store.rows, []int32{slot})
@@ -384,7 +430,10 @@ func (s *joinSide) remember(c *chunk, gids, sel []int32) {
 		if s.age >= 0 {
 			t = c.b.Cols[s.age]
 		}
-		s.store.add(c.b, int(r), c.id(s.o.p, int(r)), gids[i], s.hit[r], s.expiry(t, int(r)))
+		slot := s.store.add(c.b, int(r), c.id(s.o.p, int(r)), gids[i], s.hit[r], s.expiry(t, int(r)))
+		if t != nil && t.I64 != nil {
+			s.o.p.arrived(s.store, slot, t.I64[r])
+		}
 	}
 }
 
@@ -405,7 +454,7 @@ func (o *streamJoinOp) dropKey(g int32) {
 func (o *streamJoinOp) push(*chunk) {}
 
 func (o *streamJoinOp) wants() bool {
-	return o.m != nil && len(o.side[0].store.wait)+len(o.side[1].store.wait) > 0
+	return o.m != nil && o.side[0].timers.len()+o.side[1].timers.len() > 0
 }
 
 func (o *streamJoinOp) close() {
@@ -420,16 +469,23 @@ func (o *streamJoinOp) close() {
 func (o *streamJoinOp) evict(s *joinSide, mark int64) {
 	o.out.Reset()
 	o.ids = o.ids[:0]
-	for x := range s.store.wait.Until(mark) {
-		if !s.store.alive[x.N] || s.expiryOf(int(x.N)) != x.At {
-			continue // it left earlier (a semi join), and its slot may have another row
+	for _, x := range s.timers.due(mark) {
+		if _, ok := s.keyOf(x); !ok {
+			continue
 		}
 		if s.outer && !s.store.matched[x.N] {
+			s.released(x.N)
 			o.single(s, s.store.rows, int(x.N), s.store.ids[x.N])
 		}
 		o.forget(s, x.N)
 	}
 	o.send()
+}
+
+func (s *joinSide) released(slot int32) {
+	if s.age >= 0 {
+		s.o.p.released(s.store, slot, s.store.rows.Cols[s.age].I64)
+	}
 }
 
 func (s *joinSide) expiryOf(slot int) int64 {

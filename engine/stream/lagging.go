@@ -10,6 +10,7 @@ import (
 
 // lagging knows which agent sent a row that waits. While that agent is connected and still has older readings to send, as
 // after an outage, its newer ones wait for them: else the older ones would be late.
+// It serves feature levels 1 and 2 only, whose output is fixed; progress replaces it.
 type lagging struct {
 	senders []sender
 	numbers map[sender]int32 // of senders, from 1
@@ -69,6 +70,12 @@ func (l *lagging) caughtUp(p *Pipeline, due []deadline.Deadline) []deadline.Dead
 		})
 	}
 	return due
+}
+
+// filter turns the rows that the watermark has passed into those that are released.
+func (l *lagging) filter(p *Pipeline, passed []deadline.Deadline) []deadline.Deadline {
+	freed := l.caughtUp(p, nil)
+	return append(slices.DeleteFunc(passed, l.hold), freed...)
 }
 
 // hold keeps a row that the watermark has passed while its agent has older ones.

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"signalbox/engine/column"
+	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/text"
 )
@@ -123,4 +124,75 @@ func (l *lateRows) missedWindows(first, t, closed int64) string {
 		out += fmt.Sprintf(" and %d more", missed-shown)
 	}
 	return out + "; it counts in the others"
+}
+
+// checkLateness refuses allowed_lateness where it has no meaning, or where a revision would reach an operator that
+// cannot take it.
+func (p *Pipeline) checkLateness() error {
+	level := 2
+	if p.level3() {
+		level = 3
+	}
+	why := latenessObstacle(p.root, level)
+	if p.opt.Table.AllowedLateness == 0 || why == "" {
+		return nil
+	}
+	return &expr.Error{Phase: expr.Analysis, Condition: "ALLOWED_LATENESS", SQLState: "0A000",
+		Message: "allowed_lateness is possible only for one aggregation per time window, day or session, and for " +
+			"DEDUP, OVER and joins on readings: " + why + "; leave the option out, or split the query"}
+}
+
+// latenessObstacle says why a query cannot have allowed_lateness at a feature level; "" = it can.
+func latenessObstacle(root plan.Node, level int) string {
+	onReadings := func(n plan.Node) bool {
+		return level >= 3 && !plan.Any(n, func(n plan.Node) bool {
+			s, scan := n.(*plan.Scan)
+			return scan && s.Stream && s.Changelog != plan.AppendOnly
+		}) && len(plan.Aggregates(n)) == 0
+	}
+	aggs, holds := 0, false
+	for n := range plan.All(root) {
+		if !plan.IsStreaming(n) {
+			continue
+		}
+		switch x := n.(type) {
+		case *plan.Aggregate:
+			aggs++
+			session := x.Kind == plan.SessionWindow && onReadings(x.Input)
+			if x.EventKey < 0 || x.Kind != plan.TimeWindow && !x.Computed && !session {
+				return "the aggregate has no time window with a watermark"
+			}
+		case *plan.Join:
+			if plan.IsStreaming(x.Left) && plan.IsStreaming(x.Right) {
+				if holds = true; !onReadings(x) {
+					return "it joins two streams"
+				}
+			}
+		case *plan.Analytic:
+			if holds = true; plan.Has[*plan.Aggregate](x.Input) && x.When() != plan.OverWindow {
+				return "a function with OVER is above the aggregation"
+			}
+		case *plan.Dedup:
+			if holds = true; !onReadings(x) && !plan.WaitsForLater(root) {
+				return "it contains DEDUP"
+			}
+		case *plan.Limit:
+			return "it contains Limit"
+		case *plan.Sort:
+			return "it contains Sort"
+		}
+	}
+	if aggs == 1 || holds && onReadings(root) {
+		return ""
+	}
+	return fmt.Sprintf("it has %d aggregations", aggs)
+}
+
+// MayBeLate reports whether allowed_lateness is possible for a query at every feature level.
+func MayBeLate(q *plan.Query) bool { return latenessObstacle(q.Root, 1) == "" }
+
+// Revises reports whether a backlog revises the windows or sessions of a query by default, at a feature level.
+func Revises(q *plan.Query, level int) bool {
+	mode := q.Mode == plan.Append || q.Mode == plan.Update && level >= 3
+	return mode && len(plan.Aggregates(q.Root)) > 0 && latenessObstacle(q.Root, level) == ""
 }

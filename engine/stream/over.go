@@ -75,6 +75,7 @@ func (b *builder) over(n *plan.Analytic, next operator) (flow, error) {
 	if n.When() == plan.OverWatermark {
 		op.m = f.mark
 	}
+	op.track(b, func(mark int64) int64 { return mark - 1 })
 	return f, err
 }
 
@@ -91,7 +92,7 @@ func (o *overOp) push(c *chunk) {
 	}
 	from, name := int32(0), ""
 	added := func(r int, slot int32, agent bool) {
-		if o.m != nil && agent {
+		if o.m != nil && agent && !o.p.level3() {
 			if a := c.src.Agent(c.ordinal(r)); from == 0 || a != name {
 				name, from = a, o.agents.number(sender{a, c.scan})
 			}
@@ -140,11 +141,8 @@ func (o *overOp) close() {
 
 // release takes the rows before mark in order.
 func (o *overOp) release(mark int64) {
-	o.due = o.agents.caughtUp(o.p, o.due[:0])
-	for x := range o.wait.wait.Until(mark - 1) {
-		if !o.agents.hold(x) {
-			o.due = append(o.due, x)
-		}
+	if o.due = append(o.due[:0], o.timers.due(mark)...); !o.p.level3() {
+		o.due = o.agents.filter(o.p, o.due)
 	}
 	if len(o.due) == 0 {
 		return

@@ -26,6 +26,8 @@ type aheadOp struct {
 	held  deadline.Heap // partitions with a queue, see hold
 	top   int64         // time of the newest row in order
 	gids  []int32
+
+	queues *timers // of held
 }
 
 // readyRow is a row that has all rows it needs; the functions know the one at place at of its partition.
@@ -56,14 +58,21 @@ func (b *builder) overAhead(n *plan.Analytic, next operator) (flow, error) {
 	if plan.Has[*plan.Watermark](n.Input) {
 		op.m = f.mark
 	}
+	op.track(b, op.passed)
+	op.queues = op.progress.newTimers(&op.held, 0, func(x deadline.Deadline) (int32, bool) {
+		return x.N, op.keys.table.Alive(x.N)
+	})
 	return f, err
 }
 
 func (o *aheadOp) ttl() int64 { return cmp.Or(o.p.opt.Table.StateTTL, waitAhead) }
 
 func (o *aheadOp) push(c *chunk) {
-	late := func(_ int, g int32, when int64) bool {
-		return !o.period && when <= o.last[g] || o.period && o.m.late != noMark && when <= o.passed(o.m.late)
+	late := func(r int, g int32, when int64) bool {
+		if !o.period {
+			return when <= o.last[g]
+		}
+		return o.m.late != noMark && when <= o.passed(o.progress.lateMark(c, o.keys.cols, r))
 	}
 	added := func(_ int, slot int32, _ bool) {
 		o.known = grown(o.known, o.wait.rows.Len)
@@ -102,10 +111,7 @@ func (o *aheadOp) close() {
 	if mark == noMark {
 		return
 	}
-	o.due = o.due[:0]
-	for x := range o.wait.wait.Until(o.passed(mark)) {
-		o.due = append(o.due, x)
-	}
+	o.due = append(o.due[:0], o.timers.due(mark)...)
 	o.wait.inOrder(o.due)
 	if o.period {
 		if err := o.emitPeriods(o.due); err != nil { // of one of them
@@ -137,7 +143,7 @@ func (o *aheadOp) close() {
 	if o.p.ended {
 		now = math.MaxInt64
 	}
-	for x := range o.held.Until(now) {
+	for _, x := range o.queues.due(now) {
 		o.noted[x.N] = false
 		o.gids = append(o.gids, x.N)
 	}
@@ -146,10 +152,18 @@ func (o *aheadOp) close() {
 	o.emit(parts, now)
 	for _, g := range parts {
 		if !o.noted[g] || o.ahead.Micros > 0 {
-			o.hold(g, now)
+			o.hold(g, o.nowOf(g, now))
 		}
 	}
 	o.expire(now)
+}
+
+// nowOf is the event time of a partition, given that of the fleet.
+func (o *aheadOp) nowOf(g int32, fleet int64) int64 {
+	if len(o.queue[g]) == 0 {
+		return fleet
+	}
+	return o.progress.ofGroup(g, fleet)
 }
 
 // hold notes when the first row of a queue can be ready although no other one comes: every node looks at it in the same entry.
@@ -215,7 +229,7 @@ func (o *aheadOp) emit(parts []int32, now int64) {
 	var ready []readyRow
 	o.due = o.due[:0]
 	for _, g := range parts {
-		q := o.queue[g]
+		q, now := o.queue[g], o.nowOf(g, now)
 		for i, slot := range q {
 			if !o.ready(g, i, now) {
 				break
@@ -290,8 +304,10 @@ func (o *aheadOp) expire(now int64) {
 		o.ages.forget(g)
 		if o.wait.first(g) == 0 {
 			o.forget(g)
-			o.last[g] = math.MinInt64
+			o.last[g], o.noted[g] = math.MinInt64, false
 			o.keys.table.Remove(g)
+		} else if o.progress.active() { // its rows wait for an agent
+			o.ages.saw(g, o.last[g])
 		}
 	}
 }

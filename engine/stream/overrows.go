@@ -26,6 +26,9 @@ type overRows struct {
 	ages  ages
 	views rowViews // of partitions, and what calls know of them
 
+	progress *progress
+	timers   *timers // of wait
+
 	bad   []int32
 	due   []deadline.Deadline
 	rows  *column.Batch // those that are computed, with
@@ -39,6 +42,16 @@ func newOverRows(p *Pipeline, n *plan.Analytic, next operator, time expr.Expr) o
 	in := n.Input.Schema()
 	return overRows{p: p, node: n, next: next, time: time,
 		keys: newKeys(p, n.Partition), wait: newRowStore(in, func(i int) bool { return n.Read[i] }), rows: column.NewBatch(in, 0)}
+}
+
+// track gives the partitions their watermarks; upTo is the time of the last rows that are in order at one.
+func (o *overRows) track(b *builder, upTo func(mark int64) int64) {
+	o.progress = b.progress(o.m, o.keys, keyedInput{o.node.Input, o.node.Partition})
+	o.progress.ordered = "OVER"
+	o.timers = o.progress.newTimers(&o.wait.wait, b.p.maxHeldRows(), func(x deadline.Deadline) (int32, bool) {
+		return o.wait.gids[x.N], true
+	})
+	o.timers.upTo = upTo
 }
 
 // take lets rows wait, but for those that are late. begin is called before, when their partitions are known, and added with each row.
@@ -67,7 +80,9 @@ func (o *overRows) take(c *chunk, push func(*chunk), full string, begin func(sel
 			o.p.late(c, r, "OVER has emitted a later row of its partition")
 			continue
 		}
-		added(r, o.wait.add(c.b, r, c.id(o.p, r), g, agent, when), agent)
+		slot := o.wait.add(c.b, r, c.id(o.p, r), g, agent, when)
+		o.p.arrived(o.wait, slot, c.eventTime(r))
+		added(r, slot, agent)
 	}
 }
 
@@ -114,6 +129,9 @@ func (o *overRows) send(b, named *column.Batch, sel []int32) {
 	o.c.sel = o.p.dropFailed(&o.ctx, &o.c, sel, &o.bad)
 	if o.c.b = b; o.node.Out.Time >= 0 {
 		o.c.time = b.Cols[o.node.Out.Time]
+		for _, slot := range o.slots {
+			o.p.released(o.wait, slot, o.wait.rows.Cols[o.node.Out.Time].I64)
+		}
 	}
 	if o.c.rows() > 0 {
 		o.p.data = true // rows come, also in a pass without those of a source

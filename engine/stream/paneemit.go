@@ -64,6 +64,7 @@ func (o *paneOp) pass(mark int64) {
 			return
 		}
 		c := o.setCompleteness(w)
+		o.p.closed(o.late.mark, w)
 		o.log.first(w, o.emitWindow(w, panes, nil), c)
 	})
 }

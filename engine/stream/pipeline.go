@@ -63,6 +63,13 @@ type Pipeline struct {
 	lagging bool          // see lags
 	lows    map[int]lower // see Low
 
+	progress       []*progress // of the operators that have per-device watermarks
+	overrun        int64       // µs by which the watermark may pass every agent, see scanOp.certify
+	aggregates     bool
+	awaitsReadings bool  // see plan.WaitsForLater
+	now, maxAge    int64 // of the entry
+	timely         timely
+
 	weight int64 // see weightOf
 
 	whole *recomputeOp // nil = the results come row by row
@@ -127,7 +134,9 @@ func (m *mark) own(t int64) int64 {
 func Compile(q *plan.Query, opt Options) (*Pipeline, error) {
 	p := &Pipeline{opt: opt, root: q.Root, mode: cmp.Or(q.Mode, opt.Table.Mode, plan.Append), weight: weightOf(q.Root), clock: q.Clock}
 	p.seed = hashID([]byte(opt.ID))
-	if err := checkLateness(q.Root, opt.Table.AllowedLateness); err != nil {
+	p.aggregates = len(plan.Aggregates(q.Root)) > 0
+	p.awaitsReadings = p.aggregates && plan.WaitsForLater(q.Root)
+	if err := p.checkLateness(); err != nil {
 		return nil, err
 	}
 	if err := p.build(); err != nil {
@@ -140,7 +149,7 @@ func Compile(q *plan.Query, opt Options) (*Pipeline, error) {
 // build makes the operators, without any state.
 func (p *Pipeline) build() error {
 	p.ops, p.scans, p.names, p.marks, p.wms = nil, nil, nil, nil, nil
-	p.ttl, p.windows, p.whole, p.lows = nil, nil, nil, nil
+	p.ttl, p.windows, p.whole, p.lows, p.progress = nil, nil, nil, nil, nil
 	p.wm, p.age = noMark, noMark
 	p.sink = newSink(p, p.root.Schema())
 	b := &builder{p: p}
@@ -212,8 +221,12 @@ func (p *Pipeline) Apply(en *Entry) (*Result, error) {
 
 func (p *Pipeline) apply(en *Entry) (*Result, error) {
 	p.index, p.tick = en.Index, en.Time
-	if p.clock != nil {
-		p.clock.Now = cmp.Or(en.Clock, en.Time)
+	if p.now, p.maxAge = cmp.Or(en.Clock, en.Time), en.MaxAge; p.clock != nil {
+		p.clock.Now = p.now
+	}
+	p.timely.reset()
+	for _, sc := range p.scans {
+		sc.timely = nil // as in a restored pipeline
 	}
 	p.res.Late, p.res.Partly, p.res.Revised, p.res.Failed = p.res.Late[:0], p.res.Partly[:0], p.res.Revised[:0], p.res.Failed[:0]
 	p.sink.reset()
@@ -225,6 +238,9 @@ func (p *Pipeline) apply(en *Entry) (*Result, error) {
 	}
 	if !p.lagging || hasRows(en) {
 		p.advanceMarks()
+	}
+	for _, g := range p.progress {
+		g.observe()
 	}
 	for i := range en.Sources {
 		p.pushSource(&en.Sources[i])
@@ -319,12 +335,13 @@ func (p *Pipeline) pushSource(s *Source) {
 			continue
 		}
 		if s.Certified {
-			sc.certified, sc.low, sc.agents = true, max(sc.low, s.LowWater), s.Agents
+			sc.agents = s.Agents
+			sc.certify(s.LowWater)
 		}
-		sc.horizon = s.Horizon
+		sc.horizon, sc.timely = s.Horizon, s.Timely
 		if sc.table = s.Low; s.Low != nil && sc.column >= 0 {
 			if low, ok := s.Low(sc.column); ok {
-				sc.certified, sc.low = true, max(sc.low, low)
+				sc.certify(low)
 			}
 		}
 		for i := range s.Batches {
@@ -448,52 +465,12 @@ func (p *Pipeline) Counters() Counters {
 			c.Incomplete += w.log.incomplete()
 		}
 	}
+	for _, g := range p.progress {
+		c.StateBytes += g.senders.bytes
+		for _, t := range g.timers {
+			c.Held += int64(t.held)
+		}
+	}
 	c.StateBytes += p.anew.bytes()
 	return c
-}
-
-// checkLateness refuses allowed_lateness where a revision would need retractions.
-func checkLateness(n plan.Node, lateness int64) error {
-	if lateness == 0 {
-		return nil
-	}
-	aggs, waits := 0, plan.WaitsForLater(n)
-	for n := range plan.All(n) {
-		if !plan.IsStreaming(n) {
-			continue
-		}
-		switch x := n.(type) {
-		case *plan.Aggregate:
-			aggs++
-			if x.EventKey < 0 || x.Kind != plan.TimeWindow && !x.Computed {
-				return latenessError("the aggregate has no time window with a watermark")
-			}
-		case *plan.Join:
-			if plan.IsStreaming(x.Left) && plan.IsStreaming(x.Right) {
-				return latenessError("it joins two streams")
-			}
-		case *plan.Analytic:
-			if plan.Has[*plan.Aggregate](x.Input) && x.When() != plan.OverWindow {
-				return latenessError("a function with OVER is above the aggregation")
-			}
-		case *plan.Dedup:
-			if !waits { // a late row is late for it, too
-				return latenessError("it contains DEDUP")
-			}
-		case *plan.Limit, *plan.Sort:
-			return latenessError(fmt.Sprintf("it contains %s", strings.TrimPrefix(fmt.Sprintf("%T", n), "*plan.")))
-		}
-	}
-	if aggs != 1 {
-		return latenessError(fmt.Sprintf("it has %d aggregations", aggs))
-	}
-	return nil
-}
-
-// MayBeLate reports whether allowed_lateness is possible for a query.
-func MayBeLate(q *plan.Query) bool { return checkLateness(q.Root, 1) == nil }
-
-func latenessError(why string) error {
-	return &expr.Error{Phase: expr.Analysis, Condition: "ALLOWED_LATENESS", SQLState: "0A000",
-		Message: "allowed_lateness is possible only for one aggregation per time window or day, over filters, UNION ALL and static joins: " + why + "; leave the option out, or split the query"}
 }

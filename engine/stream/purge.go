@@ -4,9 +4,12 @@ import (
 	"math"
 	"slices"
 
+	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/deadline"
+	"signalbox/engine/expr"
 	"signalbox/engine/internal/lineage"
+	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 )
 
@@ -26,6 +29,9 @@ func (p *Pipeline) Holds(d *lineage.Device) (found bool) {
 }
 
 func (p *Pipeline) purge(d *lineage.Device) {
+	for _, g := range p.progress {
+		g.purge(d)
+	}
 	p.eachHeld(d, func(held []int32, remove func([]int32)) {
 		remove(held)
 		p.data = p.data || p.mode == plan.Complete
@@ -112,6 +118,30 @@ func (a *ages) remove(groups []int32) {
 	a.restore(a.last)
 }
 
+// purge forgets who sent a device, and returns all deadlines to their operator, which removes those of the device.
+func (g *progress) purge(d *lineage.Device) {
+	g.resetTimers()
+	for _, in := range g.inputs {
+		exprs := lists.Map(g.device, func(i int) expr.Expr { return in.keys[i] })
+		columns := d.In(in.node).Select(exprs).Key()
+		for i, x := range g.senders.devices {
+			if len(x.agents) > 0 && lineage.Matching(x.row(exprs), columns, d.Values) != nil {
+				g.senders.drop(int32(i), everyAgent)
+			}
+		}
+	}
+}
+
+// row decodes the key of a device.
+func (d *device) row(keys []expr.Expr) *column.Batch {
+	r := codec.NewReader([]byte(d.key), "device key")
+	return &column.Batch{Len: 1, Cols: lists.Map(keys, func(e expr.Expr) *column.Column {
+		c := column.New(e.Type(), 1)
+		c.Append(r.Value(c.Type))
+		return c
+	})}
+}
+
 func (o *keyedOp) purge(groups []int32) {
 	o.remove(groups)
 	o.ages.remove(groups)
@@ -180,9 +210,9 @@ func (o *sessionOp) purge(groups []int32) {
 		o.views.before(g)
 		for _, s := range o.lists[g] {
 			o.gone = append(o.gone, s.slot)
-			o.held--
+			o.uncount(&s)
 		}
-		o.lists[g] = nil
+		o.lists[g], o.queued[g] = nil, never
 		o.keys.table.Remove(g)
 	}
 	o.release()
@@ -190,8 +220,7 @@ func (o *sessionOp) purge(groups []int32) {
 
 func (o *dedupOp) purge(groups []int32) {
 	for _, g := range groups {
-		o.views.beforeOne(g)
-		o.until[g] = absent
+		o.keepUntil(g, absent)
 		o.keys.table.Remove(g)
 	}
 	o.wait = keepDeadlines(o.wait, o.keys.table.Alive)

@@ -37,7 +37,7 @@ func (p *Pipeline) ReadView(lock sync.Locker) *ReadView {
 
 func newReadView(lock sync.Locker, list ...func(f *fields)) *ReadView {
 	c := &ReadView{lock: lock}
-	f := &fields{codec.Fields{W: new(codec.Writer)}, c}
+	f := &fields{Fields: codec.Fields{W: new(codec.Writer)}, view: c}
 	for _, pass := range list {
 		pass(f)
 	}
@@ -287,9 +287,10 @@ func (f *fields) rows(list *rowViews, n int, row func(f *fields, i int)) int {
 		}
 		return n
 	}
+	level3 := f.level3
 	x := agg.NewBlocks(n, rowBlock, func(dst []byte, from, to int) []byte {
 		return codec.Appended(dst, func(f *codec.Fields) {
-			one := &fields{Fields: *f}
+			one := &fields{Fields: *f, level3: level3}
 			for i := from; i < to; i++ {
 				row(one, i)
 			}

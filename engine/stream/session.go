@@ -1,12 +1,12 @@
 package stream
 
 import (
-	"cmp"
 	"slices"
 
 	"signalbox/engine/agg"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/deadline"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/window"
@@ -28,7 +28,13 @@ type sessionOp struct {
 	slots int     // accumulator groups in use or free
 	free  []int32 // slots to use again, last first
 	held  int64
-	first int64 // no session ends before it
+	shown int   // of held, those that were emitted as incomplete
+	first int64 // no session is due for that before it
+
+	progress *progress
+	timers   *timers       // of ends
+	ends     deadline.Heap // groups, at or before the end of their first session
+	queued   []int64       // per group: its entry in ends
 
 	into  []int32 // per slot: the slot it was merged into during this batch
 	gone  []int32 // slots that were merged away during this batch
@@ -44,6 +50,7 @@ type sessionOp struct {
 type session struct {
 	window.Span
 	slot int32
+	emission
 }
 
 func (b *builder) session(n *plan.Aggregate, next operator) (flow, error) {
@@ -66,6 +73,12 @@ func (b *builder) session(n *plan.Aggregate, next operator) (flow, error) {
 	if n.EventKey >= 0 {
 		op.m = f.mark
 	}
+	if op.progress = b.progress(op.m, op.keys); op.closes() && b.p.opt.Table.AllowedLateness > 0 {
+		op.progress.inputs = []keyedInput{{n.Input, rest}}
+	}
+	op.timers = op.progress.newTimers(&op.ends, 0, func(x deadline.Deadline) (int32, bool) {
+		return x.N, op.queued[x.N] == x.At
+	})
 	b.add(op)
 	return f, err
 }
@@ -87,7 +100,7 @@ func (o *sessionOp) push(c *chunk) {
 	}
 	gids, sel := o.keys.groups(c, sel, o.full)
 	for len(o.lists) < o.keys.table.Len() {
-		o.lists = append(o.lists, nil)
+		o.lists, o.queued = append(o.lists, nil), append(o.queued, never)
 	}
 	o.slot = o.slot[:0]
 	added := len(o.calls.admission.guards) > 0 && !o.safe(gids, sel)
@@ -115,7 +128,8 @@ func (o *sessionOp) spansOf(c *chunk, t, gap *column.Column, sel []int32) []int3
 	}
 	o.spans = o.spans[:c.b.Len]
 	late := int64(noMark)
-	if o.m != nil && o.p.mode != plan.Complete {
+	perDevice := o.progress.active()
+	if o.closes() {
 		late = o.m.late
 	}
 	out := none(o.bad)
@@ -128,6 +142,9 @@ func (o *sessionOp) spansOf(c *chunk, t, gap *column.Column, sel []int32) []int3
 			o.spans[r] = window.Span{Start: t.I64[r], End: t.I64[r] + gap.I64[r]}
 		} else {
 			o.spans[r] = window.Span{Start: t.Any[r].L[0].I, End: t.Any[r].L[1].I}
+		}
+		if perDevice {
+			late = o.progress.lateMark(c, o.keys.cols, int(r))
 		}
 		if late != noMark && o.spans[r].End <= late {
 			o.p.late(c, int(r), "")
@@ -144,6 +161,10 @@ func (o *sessionOp) place(g int32, x window.Span) int32 {
 	o.views.before(g)
 	list := o.lists[g]
 	x, lo, hi := window.Touching(list, func(s session) window.Span { return s.Span }, x)
+	var emitted emission
+	if o.shown > 0 || o.progress.active() {
+		emitted = o.reopen(g, list[lo:hi], x)
+	}
 	var slot int32
 	if lo == hi {
 		slot = o.newSlot()
@@ -154,7 +175,8 @@ func (o *sessionOp) place(g int32, x window.Span) int32 {
 			o.merge(slot, s.slot)
 		}
 	}
-	o.lists[g] = slices.Replace(list, lo, hi, session{x, slot})
+	o.lists[g] = slices.Replace(list, lo, hi, session{x, slot, emitted})
+	o.schedule(g)
 	o.first = min(o.first, x.End)
 	return slot
 }
@@ -202,79 +224,6 @@ func (o *sessionOp) release() {
 	o.gone = o.gone[:0]
 }
 
-func (o *sessionOp) wants() bool {
-	return o.m != nil && o.p.mode != plan.Complete && o.held > 0
-}
-
-func (o *sessionOp) close() {
-	switch {
-	case o.p.mode == plan.Complete:
-		if o.p.data {
-			o.emit(never, false)
-		}
-	case o.m != nil && o.m.evict != noMark && o.m.evict >= o.first:
-		o.emit(o.m.evict, true)
-	}
-	o.out.flush()
-}
-
-type ended struct {
-	session
-	g int32
-}
-
-// emit hands on the sessions that end at or before mark, in order of time, and forgets them.
-func (o *sessionOp) emit(mark int64, forget bool) {
-	var out []ended
-	o.first = never
-	for g, list := range o.lists {
-		for _, s := range list {
-			if s.End <= mark {
-				out = append(out, ended{s, int32(g)})
-			} else {
-				o.first = min(o.first, s.End)
-			}
-		}
-	}
-	slices.SortFunc(out, func(a, b ended) int {
-		if c := cmp.Compare(a.Start, b.Start); c != 0 {
-			return c
-		}
-		return int(a.g - b.g)
-	})
-	e := &o.out
-	for _, x := range out {
-		if o.m != nil {
-			e.setCompleteness(o.p.completeness(o.m, x.End))
-		}
-		cell := column.Datum{L: []column.Datum{column.I64(x.Start), column.I64(x.End)}}
-		e.out.Cols[o.node.Window].Append(cell)
-		e.keyCells(o.keys.table, x.g, o.rest)
-		if o.fail != nil {
-			e.fail(o.fail)
-			o.fail = nil
-		}
-		e.values(o.accs, x.slot, len(o.node.Keys))
-		e.finish(len(o.node.Keys), x.Start, x.End, 1, false)
-	}
-	e.flush()
-	if !forget {
-		return
-	}
-	for _, x := range out {
-		o.slotViews.beforeOne(x.slot)
-		o.views.before(x.g)
-		clearAccs(o.accs, x.slot)
-		o.free = append(o.free, x.slot)
-		o.held--
-		list := o.lists[x.g]
-		i := slices.IndexFunc(list, func(s session) bool { return s.slot == x.slot })
-		if o.lists[x.g] = slices.Delete(list, i, i+1); len(o.lists[x.g]) == 0 {
-			o.keys.table.Remove(x.g)
-		}
-	}
-}
-
 func (o *sessionOp) size() (keys, bytes int64) {
 	return o.held, int64(o.keys.table.Bytes()+bytesOf(o.accs)+24*len(o.lists)) + 24*o.held
 }
@@ -284,17 +233,26 @@ func (o *sessionOp) fields(f *fields) {
 	f.Pass(&o.slots, &o.free)
 	f.rows(&o.views, len(o.lists), func(f *fields, g int) {
 		if f.R != nil {
-			o.lists = append(o.lists, nil)
+			o.lists, o.queued = append(o.lists, nil), append(o.queued, never)
 		}
-		codec.List(&f.Fields, &o.lists[g], func(s *session) { f.Pass(&s.Start, &s.End, &s.slot) })
+		codec.List(&f.Fields, &o.lists[g], func(s *session) {
+			if f.Pass(&s.Start, &s.End, &s.slot); f.level3 {
+				f.Pass(&s.revision, &s.current, &s.notBefore)
+			}
+		})
 	})
 	n := f.groups(&o.slotViews, o.calls, o.slots, &groupState{accs: o.accs}, false, false)
 	if f.R == nil {
 		return
 	}
+	for g := range o.lists {
+		o.schedule(int32(g))
+	}
 	for _, s := range slices.Concat(o.lists...) {
 		o.first = min(o.first, s.End)
-		o.held++
+		if o.held++; s.revision > 0 {
+			o.shown++
+		}
 		f.fits(int(s.slot) < o.slots)
 	}
 	if f.fits(n == o.slots && int(o.held)+len(o.free) == o.slots) {

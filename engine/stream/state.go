@@ -2,6 +2,7 @@ package stream
 
 import (
 	"fmt"
+	"strings"
 
 	"signalbox/engine/codec"
 )
@@ -20,7 +21,11 @@ func (p *Pipeline) fields(f *fields) {
 	for _, m := range p.marks {
 		f.Pass(&m.late, &m.evict)
 	}
-	if f.Pass(&kinds); f.R != nil && kinds != p.kinds() {
+	if p.level3() && len(p.progress) > 0 {
+		kinds += level3Suffix
+	}
+	f.Pass(&kinds)
+	if kinds, f.level3 = strings.CutSuffix(kinds, level3Suffix); f.R != nil && kinds != p.kinds() {
 		f.R.Fail("the state is of the operators %s, the query has %s", kinds, p.kinds())
 	}
 	for _, op := range p.ops {
@@ -31,7 +36,13 @@ func (p *Pipeline) fields(f *fields) {
 			p.weigh(op)
 		}
 	}
+	if f.level3 {
+		p.outageFields(f)
+	}
 }
+
+// level3Suffix marks the format in the state itself, because a state may be read at a higher level than it was written.
+const level3Suffix = "+devices"
 
 // noLock is for a read view that nothing runs beside.
 type noLock struct{}

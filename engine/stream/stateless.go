@@ -32,6 +32,8 @@ type scanOp struct {
 	counted   bool                        // something above adds up or remembers its rows,
 	once      bool                        // as they are first emitted
 	horizon   Horizon                     // of the table that is read
+	timely    func(at int64) bool         // likewise
+	streams   []*Agents                   // of the streams behind it, see Bind
 	firsts    []int32
 	c         chunk
 }

@@ -39,6 +39,8 @@ type Counters struct {
 	StateBytes   int64  // estimate of memory held now
 	ClosedBytes  int64  // of it, closed windows kept for allowed_lateness
 	Incomplete   int64  // windows emitted before every expected agent was past them, now
+	Held         int64  // rows, keys and sessions that wait for agents behind the fleet, now
+	HeldEvict    uint64 // those that a limit has made stop waiting
 }
 
 // Batch is the rows one source hands to a pipeline.
@@ -116,6 +118,8 @@ type Source struct {
 	Low func(col int) (int64, bool)
 	// Horizon says when the rows of a table are final.
 	Horizon Horizon
+	// Timely is that of the pipeline whose rows these are, nil for a stream.
+	Timely func(at int64) bool
 }
 
 // Horizon: a row that came when High was some time is not replaced any more once Low is Lateness later. Zero = rows are never replaced.
@@ -123,7 +127,7 @@ type Horizon struct{ Low, High, Lateness int64 }
 
 // Horizon is that of the results.
 func (p *Pipeline) Horizon() Horizon {
-	if l := p.opt.Table.AllowedLateness; l > 0 {
+	if l := p.opt.Table.AllowedLateness; l > 0 && p.aggregates {
 		return Horizon{p.wm, p.wm, l}
 	}
 	return p.horizon()
@@ -134,6 +138,7 @@ type Entry struct {
 	Index   uint64
 	Time    int64 // tick, µs
 	Clock   int64 // what current_timestamp() is; 0 = Time
+	MaxAge  int64 // µs: an older reading arrives too late to alert, see Pipeline.Timely; 0 = nobody asks
 	Sources []Source
 	Spent   int64 // Result.Spent of the last entry, less what was refilled since
 	End     bool  // bounded input is over: every window closes

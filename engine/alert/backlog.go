@@ -1,0 +1,96 @@
+package alert
+
+import (
+	"slices"
+
+	"signalbox/engine/codec"
+)
+
+// A backlog is history and notifies nobody, but its last reading that starts or ends an alert may be the newest that
+// there is. That reading is evaluated as a live one when its agent has caught up.
+
+// verdict is such a reading. It is never changed in place.
+type verdict struct {
+	at, since     int64 // its event time, and since when expr has been true
+	due           int64 // by the clock: until then its table may still hold newer rows
+	cond, resolve tri
+	agent         int32
+	texts         texts
+}
+
+func (x *verdict) fields(f *codec.Fields) {
+	f.Pass(&x.at, &x.since, &x.due, (*uint8)(&x.cond), (*uint8)(&x.resolve), &x.agent)
+	x.texts.fields(f)
+}
+
+// third reports whether feature level 3 has begun.
+func (s *Set) third() bool { return s.Level == nil || s.Level() >= 3 }
+
+// decides reports whether a reading settles the state of an alert, whatever came before it.
+func (r *ruleState) decides(key *key, v *view, i int, cond tri) bool {
+	interrupts := r.c.Resolve == "" || r.w.hold > 0 && key.state != firing
+	return cond == yes || cond == no && interrupts || r.c.Resolve != "" && truth(v.resolve, i) == yes
+}
+
+// postpone keeps a historical reading that an outage has delayed, if it is the newest one that decides.
+func (s *Set) postpone(r *ruleState, k int32, v *view, i int, obs *Observation) {
+	key, t, cond := &r.keys[k], v.time.I64[i], truth(v.cond, i)
+	if obs.Delayed == nil || t < key.decided || !r.decides(key, v, i, cond) {
+		return
+	}
+	agent, before := obs.Delayed(i), key.verdict
+	if agent == "" {
+		return
+	}
+	if key.decided, key.verdict = t, nil; obs.Reading != nil {
+		s.buf = obs.Reading(s.buf[:0], i)
+		s.keep(r, k, s.buf, obs.Needed)
+	}
+	if cond != yes && !key.active() {
+		return
+	}
+	x := &verdict{at: t, since: t, cond: cond, resolve: truth(v.resolve, i), agent: r.agentNumber(agent)}
+	x.due = obs.Tick + obs.Holds
+	if keepTexts(&x.texts, v, i); before != nil && before.cond == yes {
+		x.since = before.since
+	}
+	key.verdict = x
+	r.await(k)
+}
+
+// await lists a key if it has a verdict.
+func (r *ruleState) await(k int32) {
+	if at, found := slices.BinarySearch(r.awaiting, k); !found && r.keys[k].verdict != nil {
+		r.awaiting = slices.Insert(r.awaiting, at, k)
+	}
+}
+
+// CatchUp evaluates the newest backlog readings of agents that have delivered everything.
+func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent string) bool) []Transition {
+	r := s.rules[rule]
+	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool {
+		if x := r.keys[k].verdict; x != nil && x.due <= now && caughtUp(r.agents[x.agent]) {
+			r.changing(k)
+			r.keys[k].verdict = nil
+			s.conclude(r, k, x, now, noDataAfter)
+		}
+		return r.keys[k].verdict == nil
+	})
+	return s.take()
+}
+
+func (s *Set) conclude(r *ruleState, k int32, x *verdict, now, noDataAfter int64) {
+	key := &r.keys[k]
+	t := max(x.at, key.last)
+	over := later(t, noDataAfter) < now || r.w.alone && later(x.at, r.w.keep) < now
+	if x.cond == yes && over {
+		return
+	}
+	s.pass(r, k, t)
+	key.hear(t, noDataAfter, r.w)
+	if s.tells(r, x.cond, &key.machine) {
+		tx := r.text(k)
+		tx.value, tx.limit, tx.extra = x.texts.value, x.texts.limit, slices.Clone(x.texts.extra)
+	}
+	s.change(r, k, t, x.since, x.cond, x.resolve, "")
+}

@@ -1,0 +1,85 @@
+package engine
+
+import (
+	"slices"
+
+	"signalbox/engine/alert"
+	"signalbox/engine/ddl"
+	"signalbox/engine/plan"
+)
+
+// findReturning lists the agents that deliver a backlog to a rule in this entry.
+func (a *alerting) findReturning(rule int) {
+	a.returning = a.returning[:0]
+	for _, r := range a.sources(rule).streams {
+		if a.e.level < 3 || !r.certified {
+			continue
+		}
+		a.returning = r.agents.AppendReturning(a.returning, a.set.Oldest)
+		for i := range a.e.batches {
+			if x := &a.e.batches[i]; x.rel == r && x.replayed {
+				a.returning = append(a.returning, x.b.Origin.Agent)
+				for _, part := range x.b.Parts {
+					a.returning = append(a.returning, part.Origin.Agent)
+				}
+			}
+		}
+	}
+	slices.Sort(a.returning)
+}
+
+// explainDelay tells an observation why its rows may be old: they waited in a table, or for the network.
+func (a *alerting) explainDelay(rule int, r *relation, how *alert.Observation) {
+	if r.Kind == ddl.KindStreaming && a.e.level >= 3 {
+		how.Timely = r.pipe.Timely
+	}
+	if len(a.returning) == 0 || a.fades(rule) {
+		return
+	}
+	how.Holds = a.e.cat.holds(r)
+	sender := how.Agent
+	if sender == nil { // rows of a table may stem from any of them
+		busy := slices.IndexFunc(a.returning, func(agent string) bool { return !a.caughtUp(rule, agent) })
+		sender = func(int) string { return a.returning[max(0, busy)] }
+	}
+	how.Delayed = func(i int) string {
+		if at, found := slices.BinarySearch(a.returning, sender(i)); found {
+			return a.returning[at]
+		}
+		return ""
+	}
+}
+
+// holds is how long (µs) a live reading waits for OVER on its way into a relation.
+func (c *catalog) holds(r *relation) (longest int64) {
+	const nextHeartbeat = 5 * 1_000_000
+	if r == nil || r.Kind != ddl.KindStreaming {
+		return 0
+	}
+	for n := range plan.All(r.Query.Root) {
+		if w, ok := n.(*plan.Watermark); ok && plan.Has[*plan.Analytic](r.Query.Root) {
+			longest = max(longest, w.Delay+nextHeartbeat)
+		}
+	}
+	below := int64(0)
+	for _, name := range r.pipe.Sources() {
+		below = max(below, c.holds(c.find(name)))
+	}
+	return longest + below
+}
+
+func (a *alerting) caughtUp(rule int, agent string) bool {
+	return !slices.ContainsFunc(a.sources(rule).streams, func(r *relation) bool {
+		low, pending := r.agents.Frontier(agent)
+		return r.certified && (low < a.set.Oldest || pending && low < a.e.now()-awayDelay)
+	})
+}
+
+// catchUp brings the alerts of a rule up to date with delivered backlogs: at once, or within a second.
+func (a *alerting) catchUp(rule int) []alert.Transition {
+	if len(a.returning) == 0 && !a.e.newSecond {
+		return nil
+	}
+	done := func(agent string) bool { return a.caughtUp(rule, agent) }
+	return a.set.CatchUp(rule, a.e.now(), a.sources(rule).noDataAfter, done)
+}

@@ -1,0 +1,53 @@
+package ddl
+
+import (
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+	"signalbox/engine/stream"
+)
+
+// Upstream describes a relation for stream.Pipeline.Bind, as far as its declaration goes.
+func (c *Catalog) Upstream(name string) stream.Upstream {
+	switch r := c.Find(name); {
+	case r == nil:
+		return stream.Upstream{}
+	case r.Kind == KindStreaming:
+		return stream.Upstream{Plan: r.Query.Root}
+	default:
+		return stream.Upstream{Key: lists.Map(r.Entity, func(key string) int { return Ordinal(r.Schema, key) })}
+	}
+}
+
+// assessOutage sets r.Outage from a pipeline of r, and returns it if it deserves a warning.
+func (c *Catalog) assessOutage(r *Relation, pipe *stream.Pipeline) (warning string) {
+	pipe.Bind(c.Upstream)
+	if why := pipe.OutageRisk(); why != "" {
+		r.Outage = "a network outage can change its rows: " + why + "; signalbox refresh " + r.Name + " repairs them"
+		return r.Outage
+	}
+	if pipe.AssumesOneAgent() {
+		r.Outage = "a network outage can change the rows of a partition that several agents send; " +
+			"to prevent that, partition by the whole of the stream's OPTIONS (key '…')"
+	}
+	return ""
+}
+
+// RaisedLateness is the allowed_lateness of a running table when feature level 3 begins.
+func (s *State) RaisedLateness(r *Relation) int64 {
+	st, _ := r.statement() // it was parsed when the table was declared
+	create, ok := st.(*sql.CreateStreamingTable)
+	if !ok || stream.Revises(r.Query, 2) {
+		return r.Options.AllowedLateness
+	}
+	return s.lateness(create, r.Query, r.Options, &Relation{Planned: r.Planned, Options: plan.Options{AllowedLateness: undecided}})
+}
+
+// changelog is what the readers of a table are planned for. A table that has gained its lateness with feature level 3
+// keeps its mode, or they would lose their state.
+func changelog(q *plan.Query, lateness int64, planned int) plan.ChangelogMode {
+	if planned < 3 && !stream.MayBeLate(q) {
+		lateness = 0
+	}
+	return plan.ChangelogOf(q, lateness)
+}

@@ -1,0 +1,86 @@
+package engine
+
+import (
+	"signalbox/engine/ddl"
+	"signalbox/engine/stream"
+)
+
+// Frontier is how far one agent has sent a stream. An entry has those that changed, from feature level 3.
+type Frontier struct {
+	Stream, Agent string
+	// Low is the event time (µs, whole milliseconds) before which it has sent everything. 0 withdraws the frontier:
+	// unless the agent is Behind, its devices then follow the watermark of the fleet.
+	Low     int64
+	Pending bool // it has unsent readings, which newer ones may have overtaken
+}
+
+// advance takes the certificates and frontiers of an entry.
+func (e *Engine) advance(in *Input) {
+	for _, r := range e.cat.list {
+		r.agents.BeginEntry()
+	}
+	for _, c := range in.Certified {
+		if r := e.cat.find(c.Stream); r != nil && r.Kind == ddl.KindStream {
+			r.certify(c)
+		}
+	}
+	for _, f := range in.Frontiers {
+		if r := e.cat.find(f.Stream); r != nil && r.Kind == ddl.KindStream {
+			r.agents.Report(f.Agent, f.Low, f.Pending)
+		}
+	}
+}
+
+func (r *relation) certify(c Certified) {
+	r.certified, r.low = true, c.LowWater
+	r.agents.Complete, r.agents.Expected = c.AgentsComplete, c.AgentsExpected
+	r.agents.Certify(c.LowWater, c.Behind)
+}
+
+// bind gives a streaming table per-device watermarks, once for each catalog.
+func (e *Engine) bind(r *relation) {
+	if r.bound == e.cat {
+		return
+	}
+	r.bound = e.cat
+	r.pipe.Bind(func(name string) stream.Upstream {
+		up, s := e.cat.Upstream(name), e.cat.find(name)
+		if s == nil {
+			return up
+		}
+		up.Agents = &s.agents
+		up.Batches = func(yield func(*stream.Batch) bool) {
+			for i := range e.batches {
+				if e.batches[i].rel == s && !yield(&e.batches[i].b) {
+					return
+				}
+			}
+		}
+		return up
+	})
+}
+
+// adoptLevel3 moves running tables to per-device watermarks, and gives the default lateness to those that could not
+// have it before. It makes a new catalog, because views may be reading the old one.
+func (e *Engine) adoptLevel3() error {
+	declared := e.declared()
+	next := newCatalog(&ddl.Catalog{Rules: e.cat.Rules, Documents: e.cat.Documents})
+	for _, r := range e.cat.list {
+		if r.Kind == ddl.KindStreaming && r.pipe.TracksDevices() {
+			x, d := *r, *r.Relation
+			x.Relation, d.Options.AllowedLateness = &d, declared.RaisedLateness(r.Relation)
+			var err error
+			if x.pipe, err = e.compile(&x, r.pipe.Save); err != nil {
+				return err
+			}
+			if d.Options != r.Options {
+				x.pipe.SealEmitted()
+			}
+			r = &x
+		}
+		next.Add(r.Relation)
+		next.add(r)
+	}
+	e.cat = next
+	return nil
+}

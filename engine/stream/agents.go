@@ -1,0 +1,185 @@
+package stream
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/engine/codec"
+)
+
+// Agents is what stands behind the certified watermark of a source.
+type Agents struct {
+	Complete, Expected int      // agents that the watermark waits for, and all that are expected
+	Behind             []Behind // sorted by Low: who has not certified up to the watermark, whatever the reason
+
+	certified  bool
+	low        int64 // of the fleet, µs
+	byName     map[string]*agentProgress
+	moved      []*agentProgress // in this entry
+	wasSlowest position
+}
+
+// position is how far one agent has come. With the zero value, it follows the watermark of the fleet.
+type position struct {
+	reported bool
+	frontier int64 // µs, if reported
+	pending  bool  // it has readings at or after its frontier that it has not sent
+	behind   bool
+	low      int64 // µs, if behind
+}
+
+type agentProgress struct {
+	name     string
+	now, was position // after and before this entry
+	moved    bool
+}
+
+// BeginEntry must be called before the certificates and frontiers of each entry.
+func (a *Agents) BeginEntry() {
+	for _, x := range a.moved {
+		if x.was, x.moved = x.now, false; !x.now.reported && !x.now.behind {
+			delete(a.byName, x.name)
+		}
+	}
+	a.moved, a.wasSlowest = a.moved[:0], a.slowest()
+}
+
+// move returns the position of an agent, to change it.
+func (a *Agents) move(name string) *position {
+	x := a.byName[name]
+	if x == nil {
+		if a.byName == nil {
+			a.byName = map[string]*agentProgress{}
+		}
+		x = &agentProgress{name: name, was: position{behind: true, low: noMark}} // it may bring any backlog
+		a.byName[name] = x
+	}
+	if !x.moved {
+		x.moved, a.moved = true, append(a.moved, x)
+	}
+	return &x.now
+}
+
+// Certify takes the watermark of the fleet (µs) and the agents behind it.
+func (a *Agents) Certify(low int64, behind []Behind) {
+	was, is := a.Behind, behind
+	for len(was) > 0 && len(is) > 0 && was[0] == is[0] {
+		was, is = was[1:], is[1:]
+	}
+	for len(was) > 0 && len(is) > 0 && was[len(was)-1] == is[len(is)-1] {
+		was, is = was[:len(was)-1], is[:len(is)-1]
+	}
+	for _, b := range was {
+		a.move(b.Agent).behind = false
+	}
+	for _, b := range is {
+		at := a.move(b.Agent)
+		at.behind, at.low = true, b.Low
+	}
+	a.certified, a.low, a.Behind = true, low, append(a.Behind[:0], behind...)
+}
+
+// Report takes the frontier of one agent (µs); 0 withdraws it.
+func (a *Agents) Report(agent string, frontier int64, pending bool) {
+	at := a.move(agent)
+	at.reported, at.frontier, at.pending = frontier != 0, frontier, pending
+}
+
+// Names of lanes that are no agents. The name of an agent is visible and not empty.
+const (
+	wholeFleet   = ""
+	slowestAgent = "\x00"
+)
+
+func (a *Agents) slowest() position {
+	if len(a.Behind) == 0 {
+		return position{}
+	}
+	return position{behind: true, low: a.Behind[0].Low}
+}
+
+// phase selects the positions before or after an entry. An entry's rows are judged by the former, because the
+// frontier that comes with a batch already lies behind it.
+type phase bool
+
+const (
+	beforeEntry phase = false
+	afterEntry  phase = true
+)
+
+func (a *Agents) position(agent string, when phase) position {
+	x := a.byName[agent]
+	switch {
+	case agent == slowestAgent && when == beforeEntry:
+		return a.wasSlowest
+	case agent == slowestAgent:
+		return a.slowest()
+	case x == nil:
+		return position{}
+	case when == beforeEntry:
+		return x.was
+	}
+	return x.now
+}
+
+// Heard is the watermark of the fleet, or what the agent has certified if that is less.
+func (a *Agents) Heard(agent string) int64 {
+	if at := a.position(agent, afterEntry); at.behind {
+		return at.low
+	}
+	return a.low
+}
+
+// Unconfirmed is how far (µs) the clock has carried the watermark beyond every agent.
+func (a *Agents) Unconfirmed() int64 {
+	n := len(a.Behind)
+	if n == 0 || n < a.Expected || a.Behind[n-1].Low < math.MinInt64/2 {
+		return 0
+	}
+	return a.low - a.Behind[n-1].Low
+}
+
+func (a *Agents) frontier(at position) int64 {
+	switch {
+	case at.behind && at.reported: // in a large fleet the list of those behind is a little older
+		return max(at.low, at.frontier)
+	case at.behind:
+		return at.low
+	case at.reported:
+		return at.frontier
+	}
+	return a.low
+}
+
+// Frontier is the event time up to which an agent has sent everything. pending says that it has more.
+func (a *Agents) Frontier(agent string) (low int64, pending bool) {
+	at := a.position(agent, afterEntry)
+	return a.frontier(at), at.pending
+}
+
+// AppendReturning appends the agents that this entry has advanced from before an event time.
+func (a *Agents) AppendReturning(names []string, before int64) []string {
+	for _, x := range a.moved {
+		if was := a.frontier(x.was); was < before && was < a.frontier(x.now) {
+			names = append(names, x.name)
+		}
+	}
+	return names
+}
+
+// FrontierFields passes the reported frontiers.
+func (a *Agents) FrontierFields(f *codec.Fields) {
+	var list []agentProgress
+	for _, x := range a.byName { // unordered: sorted below
+		if x.now.reported {
+			list = append(list, *x)
+		}
+	}
+	slices.SortFunc(list, func(x, y agentProgress) int { return strings.Compare(x.name, y.name) })
+	codec.List(f, &list, func(x *agentProgress) {
+		if f.Pass(&x.name, &x.now.frontier, &x.now.pending); f.R != nil {
+			a.Report(x.name, x.now.frontier, x.now.pending)
+		}
+	})
+}

@@ -1,0 +1,296 @@
+package stream
+
+import (
+	"math"
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+)
+
+// progress gives each partition of an operator its own watermark: the minimum over the agents that send its device.
+// Without agents, and below feature level 3, every partition has the watermark of the fleet.
+//
+// A partition that is not known to be one device never runs ahead of the fleet. If rows wait in it, it waits for its
+// agent as long as there is only one. If it merely retains state, it does so until the slowest agent has passed.
+type progress struct {
+	p       *Pipeline
+	m       *mark // nil: OVER without WATERMARK
+	inputs  []keyedInput
+	keys    *keys
+	ordered string // the operator's name, if its output waits for the watermark
+	timers  []*timers
+
+	feeds   []feed // nil: frontiers say nothing about the input
+	device  []int  // positions in keys
+	scope   scope
+	senders senders
+	cols    []*column.Column
+	stored  []*column.Column // keys of one group; nil where they are not in device
+	group   [1]int32
+}
+
+// keyedInput is an input of an operator and the keys by which it is partitioned.
+type keyedInput struct {
+	node plan.Node
+	keys []expr.Expr
+}
+
+func (b *builder) progress(m *mark, k *keys, inputs ...keyedInput) *progress {
+	g := &progress{p: b.p, m: m, keys: k, inputs: inputs}
+	b.p.progress = append(b.p.progress, g)
+	return g
+}
+
+func (g *progress) bind(find func(string) Upstream) {
+	g.resetTimers()
+	g.feeds, g.device, g.scope = nil, nil, acrossDevices
+	t := tracer{find: find}
+	for _, in := range g.inputs {
+		start := path{columns: lists.Map(in.keys, plainColumn), time: watermarkTime}
+		if g.m == nil {
+			start.time = in.node.Schema().Time
+		}
+		if !t.trace(in.node, start) {
+			t.feeds = nil
+			break
+		}
+	}
+	for _, f := range t.feeds {
+		if i := slices.IndexFunc(g.p.scans, func(sc *scanOp) bool { return sc.node == f.via }); i >= 0 {
+			f.scan = g.p.scans[i]
+			g.feeds = append(g.feeds, f)
+		}
+	}
+	if g.feeds != nil {
+		g.device, g.scope = deviceKeys(g.feeds)
+	}
+	columns := ""
+	g.stored = make([]*column.Column, len(g.keys.exprs))
+	for _, i := range g.device {
+		g.stored[i] = column.New(g.keys.exprs[i].Type(), 1)
+		columns += g.feeds[0].stream.Out.Fields[g.feeds[0].columns[i]].Name + ","
+	}
+	if g.senders.columns != columns {
+		g.senders.dropAll(everyAgent)
+		g.senders.columns = columns
+	}
+}
+
+// active reports whether partitions have watermarks of their own.
+func (g *progress) active() bool { return g.fleetLow() != never && !g.p.ended }
+
+// fleetLow is the least certified watermark of the streams.
+func (g *progress) fleetLow() int64 {
+	low := int64(never)
+	for i := range g.feeds {
+		if a := g.feeds[i].Agents; a.certified {
+			low = min(low, a.low)
+		}
+	}
+	return low
+}
+
+func (g *progress) bySlowest() bool { return g.ordered == "" && g.scope != perDevice }
+
+func (g *progress) resetTimers() {
+	for _, t := range g.timers {
+		t.reset()
+	}
+}
+
+// observe learns from the readings of an entry who sends which device.
+func (g *progress) observe() {
+	if !g.active() || g.bySlowest() {
+		return
+	}
+	now := g.fleetLow()
+	for i := range g.feeds {
+		f := &g.feeds[i]
+		for b := range f.Batches {
+			g.cols = g.cols[:0]
+			for _, k := range g.device {
+				g.cols = append(g.cols, b.Rows.Cols[f.columns[k]])
+			}
+			if b.Origin.Agent != "" && !slices.Contains(g.cols, nil) {
+				g.learn(b, now)
+			}
+		}
+	}
+	g.sweep(now)
+}
+
+func (g *progress) learn(b *Batch, now int64) {
+	s := &g.senders
+	for i := range b.Count() {
+		row := int(at(b.Sel, i))
+		d := s.find(g.cols, row)
+		if d < 0 && len(s.index) >= g.p.opt.MaxKeys {
+			g.p.count.HeldEvict++
+			continue
+		}
+		left := wholeFleet
+		if d < 0 {
+			d = s.add()
+		} else if known := s.devices[d].agents; g.scope != perDevice && len(known) > 1 {
+			if !slices.ContainsFunc(known, func(x sighting) bool { return x.agent == b.Agent(row) }) {
+				continue // two are enough to know that it is shared
+			}
+		} else {
+			left = known[0].agent
+		}
+		if !s.saw(d, b.Agent(row), now) {
+			continue
+		}
+		// A new device may run ahead of the fleet, and a shared partition stops waiting for its first agent.
+		if (left == wholeFleet) == (g.scope == perDevice) {
+			for _, t := range g.timers {
+				t.resetLane(t.byAgent[left])
+			}
+		}
+	}
+}
+
+// sweepsPerHorizon is how often senders are checked for their age.
+const sweepsPerHorizon = 24
+
+// sweep forgets that an agent sends a device once it has not done so for the lateness horizon.
+func (g *progress) sweep(now int64) {
+	horizon := g.p.holdLimit()
+	round := now / max(1, horizon/sweepsPerHorizon)
+	if round == g.senders.swept {
+		return
+	}
+	g.senders.swept = round
+	gone := func(x sighting) bool {
+		mayStillSend := func(f feed) bool {
+			heard := f.Agents.Heard(x.agent)
+			return heard >= now-horizon && heard < x.last+horizon
+		}
+		return x.last < now-horizon && !slices.ContainsFunc(g.feeds, mayStillSend)
+	}
+	if g.senders.dropAll(gone) {
+		g.resetTimers()
+	}
+}
+
+// floor is the watermark that every partition has reached, however long its agents stay away.
+func (g *progress) floor(fleet int64) int64 {
+	if g.m == nil {
+		return min(fleet, max(g.fleetLow(), math.MinInt64/2)-g.p.holdLimit())
+	}
+	return max(fleet, math.MinInt64/2) - g.p.holdLimit()
+}
+
+// ofAgent is the watermark of the operator for what one agent sends, given that of the fleet.
+func (g *progress) ofAgent(agent string, fleet int64, when phase) int64 {
+	least := int64(never)
+	for i := range g.feeds {
+		f := &g.feeds[i]
+		least = min(least, g.ofPosition(f, f.Agents.position(agent, when), fleet))
+	}
+	if g.scope != perDevice || g.m == nil {
+		least = min(least, fleet)
+	}
+	return max(least, g.floor(fleet))
+}
+
+func (g *progress) ofPosition(f *feed, at position, fleet int64) int64 {
+	if !at.behind && !at.reported {
+		return fleet
+	}
+	sent := max(f.Agents.frontier(at), math.MinInt64/2)
+	if at.pending || !at.reported {
+		sent-- // a reading of that very time may still come
+	}
+	switch {
+	case g.m == nil && (at.behind || at.pending):
+		return sent + 1
+	case g.m == nil:
+		return fleet
+	case at.behind || !f.scan.certified:
+		return f.scan.certifiedEnd(g.m, sent-f.lag)
+	}
+	return max(fleet, f.scan.certifiedEnd(g.m, sent-f.lag))
+}
+
+// find returns the device of a row, given the operator's keys, or -1.
+func (g *progress) find(keys []*column.Column, row int) int32 {
+	g.cols = g.cols[:0]
+	for _, k := range g.device {
+		g.cols = append(g.cols, keys[k])
+	}
+	return g.senders.find(g.cols, row)
+}
+
+// deviceOf returns the device of a group, or -1.
+func (g *progress) deviceOf(group int32) int32 {
+	if group < 0 || len(g.senders.index) == 0 {
+		return -1
+	}
+	for _, k := range g.device {
+		c := g.stored[k]
+		if c.Reset(); c.Dict != nil {
+			c.Dict = bounded(c.Dict)
+		}
+	}
+	g.group[0] = group
+	g.keys.table.AppendKeys(g.group[:], g.stored)
+	return g.find(g.stored, 0)
+}
+
+// ofDevice returns the watermark of a device and the agent that holds it there.
+func (g *progress) ofDevice(d int32, fleet int64, when phase) (mark int64, agent string) {
+	switch {
+	case g.bySlowest():
+		return g.ofAgent(slowestAgent, fleet, when), slowestAgent
+	case d < 0 || g.scope != perDevice && len(g.senders.devices[d].agents) > 1:
+		return fleet, wholeFleet
+	}
+	for i, x := range g.senders.devices[d].agents {
+		if m := g.ofAgent(x.agent, fleet, when); i == 0 || m < mark {
+			mark, agent = m, x.agent
+		}
+	}
+	return mark, agent
+}
+
+// ofGroup is the watermark of a partition.
+func (g *progress) ofGroup(group int32, fleet int64) int64 {
+	if g.active() {
+		fleet, _ = g.ofDevice(g.deviceOf(group), fleet, afterEntry)
+	}
+	return fleet
+}
+
+// lateMark is the watermark by which a row with these keys is late.
+func (g *progress) lateMark(c *chunk, keys []*column.Column, row int) int64 {
+	fleet := g.m.late
+	switch {
+	case fleet == noMark || !g.active():
+		return fleet
+	case g.bySlowest() && c.src != nil && c.src.Origin.Agent != "":
+		return g.ofAgent(c.src.Agent(c.ordinal(row)), fleet, beforeEntry)
+	}
+	mark, _ := g.ofDevice(g.find(keys, row), fleet, beforeEntry)
+	return mark
+}
+
+// dropLate reports the rows whose time plus grace is at or before their watermark, and returns the others.
+func (g *progress) dropLate(c *chunk, k *keys, t *column.Column, sel []int32, grace int64, buf *[]int32) []int32 {
+	switch {
+	case t == nil || g.m.late == noMark:
+		return sel
+	case !g.active():
+		return g.p.dropLate(c, t, sel, g.m.late-grace, "", buf)
+	}
+	return keep(sel, c.b.Len, buf, func(r int32) bool {
+		late := !t.IsNull(int(r)) && eventInstant(t, int(r))+grace <= g.lateMark(c, k.cols, int(r))
+		if late {
+			g.p.late(c, int(r), "")
+		}
+		return !late
+	})
+}

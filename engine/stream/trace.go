@@ -1,0 +1,205 @@
+package stream
+
+import (
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+)
+
+// Upstream describes a relation that a pipeline reads, directly or through other tables.
+type Upstream struct {
+	Plan plan.Node // of a streaming table; nil for a stream
+
+	// Of a stream.
+	Key     []int // columns that identify a device
+	Agents  *Agents
+	Batches func(yield func(*Batch) bool) // of the current entry
+}
+
+// feed is one path from a stream to an operator.
+type feed struct {
+	Upstream
+	stream  *plan.Scan
+	via     *plan.Scan // where the path enters the operator's query
+	scan    *scanOp    // of via
+	columns []int      // for each key of the operator, the column of the stream that it copies, or -1
+	lag     int64      // µs for which tables on the path hold rows back
+}
+
+// tracer follows the keys and the event time of an operator down to streams.
+type tracer struct {
+	find  func(name string) Upstream
+	feeds []feed
+}
+
+// path is the state of a trace at one node.
+type path struct {
+	columns []int
+	time    int
+	via     *plan.Scan
+	held    bool // an operator of an upstream table waits for the WATERMARK below
+	lag     int64
+}
+
+// watermarkTime stands for the event time of whichever WATERMARK lies below.
+const watermarkTime = -2
+
+func plainColumn(e expr.Expr) int {
+	if i, ok := expr.ColumnOrdinal(e); ok {
+		return i
+	}
+	return -1
+}
+
+// keys renumbers the key columns; -1 drops one.
+func (p path) keys(to func(c int) int) path {
+	p.columns = lists.Map(p.columns, func(c int) int {
+		if c < 0 {
+			return c
+		}
+		return to(c)
+	})
+	return p
+}
+
+// all renumbers the event time, too.
+func (p path) all(to func(c int) int) path {
+	if p.time >= 0 {
+		p.time = to(p.time)
+	}
+	return p.keys(to)
+}
+
+// within maps to the columns of an input that begin at an offset.
+func within(input plan.Node, offset int) func(int) int {
+	return func(c int) int {
+		if c < offset || c >= offset+len(input.Schema().Fields) {
+			return -1
+		}
+		return c - offset
+	}
+}
+
+// paired maps the column from[i] to the column to[i].
+func paired(c int, from, to []expr.Expr) int {
+	if i := slices.IndexFunc(from, func(e expr.Expr) bool { return plainColumn(e) == c }); c >= 0 && i >= 0 {
+		return plainColumn(to[i])
+	}
+	return -1
+}
+
+// trace reports false if the frontiers of agents say nothing about the rows of n.
+func (t *tracer) trace(n plan.Node, p path) bool {
+	switch x := n.(type) {
+	case *plan.Scan:
+		return t.scan(x, p)
+	case *plan.Join:
+		return t.join(x, p)
+	case *plan.Union:
+		return !slices.ContainsFunc(x.Branches, func(b plan.Node) bool { return !t.trace(b, p) })
+	case *plan.Project:
+		return t.trace(x.Input, p.all(func(c int) int { return plainColumn(x.Exprs[c]) }))
+	case *plan.Watermark:
+		if passed, _ := x.Passed(); p.time == watermarkTime && passed == nil {
+			p.time = x.Time
+		}
+		if p.held {
+			p.lag, p.held = p.lag+x.Delay, false
+		}
+		if x.Expr != nil && p.time == x.Time {
+			p.time = plainColumn(x.Expr)
+		}
+	case *plan.Analytic: // it releases rows by partition
+		p = p.keys(func(c int) int { return paired(c, x.Partition, x.Partition) })
+		p.held = p.via != nil
+	case *plan.Filter, *plan.Dedup, *plan.Explode, *plan.TimeAssign:
+	default:
+		return false
+	}
+	input := plan.Inputs(n)[0]
+	return !plan.LiveRows(n) && t.trace(input, p.all(within(input, 0)))
+}
+
+func (t *tracer) scan(n *plan.Scan, p path) bool {
+	if p.time == watermarkTime {
+		p.time = n.Out.Time
+	}
+	if p.via == nil {
+		p.via = n
+	}
+	up := t.find(n.Table)
+	if up.Plan != nil {
+		return t.trace(up.Plan, p)
+	}
+	p = p.keys(func(c int) int {
+		if plan.IsTimestamp(n.Out.Fields[c].Type) {
+			return -1
+		}
+		return c
+	})
+	t.feeds = append(t.feeds, feed{Upstream: up, stream: n, via: p.via, columns: p.columns, lag: p.lag})
+	return p.time >= 0 && p.time == n.Out.Time
+}
+
+func (t *tracer) join(n *plan.Join, p path) bool {
+	left, right := within(n.Left, 0), within(n.Right, len(n.Left.Schema().Fields))
+	switch {
+	case !plan.IsStreaming(n.Right):
+		return t.trace(n.Left, p.all(left))
+	case !plan.IsStreaming(n.Left):
+		return t.trace(n.Right, p.all(right))
+	}
+	if p.held = p.via != nil; p.held && n.Bound != nil {
+		p.lag += boundDelay(n.Bound)
+	}
+	side := func(input plan.Node, keys []expr.Expr, own func(int) int) bool {
+		s := p.keys(func(c int) int { return max(paired(left(c), n.LeftKeys, keys), paired(right(c), n.RightKeys, keys)) })
+		if p.time >= 0 {
+			if s.time = own(p.time); s.time < 0 {
+				s.time = watermarkTime
+			}
+		}
+		return t.trace(input, s)
+	}
+	return side(n.Left, n.LeftKeys, left) && side(n.Right, n.RightKeys, right)
+}
+
+// scope says how the partitions of an operator relate to devices.
+type scope uint8
+
+const (
+	acrossDevices  scope = iota
+	maybePerDevice       // by a part of the stream's key, or the stream declares none
+	perDevice
+)
+
+// deviceKeys picks the keys of an operator that tell devices apart, by position.
+func deviceKeys(feeds []feed) (keys []int, s scope) {
+	for i := range feeds[0].columns {
+		if !slices.ContainsFunc(feeds, func(f feed) bool { return f.columns[i] < 0 }) {
+			keys = append(keys, i)
+		}
+	}
+	declared := false
+	for _, f := range feeds {
+		var found []int
+		for _, c := range f.Key {
+			if at := slices.IndexFunc(keys, func(i int) bool { return f.columns[i] == c }); at >= 0 {
+				found = append(found, keys[at])
+			}
+		}
+		if declared = declared || len(f.Key) > 0; len(found) > 0 {
+			if s = maybePerDevice; len(found) == len(f.Key) {
+				return found, perDevice
+			}
+		}
+	}
+	isTag := func(f column.Field) bool { return f.Type.Kind == column.String || f.Type.Kind.IsIntegral() }
+	if !declared && (len(keys) > 0 || !slices.ContainsFunc(feeds[0].stream.Out.Fields, isTag)) {
+		s = maybePerDevice
+	}
+	return keys, s
+}
