@@ -24,6 +24,7 @@ type block struct {
 	entries   []entryMark
 	batches   []batchMark
 	certified []engine.Certified
+	frontiers frontiers
 	origins   []engine.Origin // Agent and Epoch
 	frames    []byte          // large frames as they came, one after the other
 	groups    []*group
@@ -34,6 +35,8 @@ type block struct {
 	after     uint64
 
 	originOf map[engine.Origin]int32 // of the writer
+	agentOf  map[string]int32        // the newest origin of each agent
+	streamOf map[string]int32        // in frontiers
 	groupOf  map[*column.Schema]int32
 }
 
@@ -42,6 +45,7 @@ type entryMark struct {
 	index              uint64
 	time, clock        int64 // µs
 	batches, certified int   // how many
+	frontiers          int
 }
 
 // batchMark is the rows of one stream from one batch: the next of a group, or the next frame.
@@ -74,7 +78,8 @@ type Span struct {
 }
 
 func newBlock() *block {
-	return &block{originOf: map[engine.Origin]int32{}, groupOf: map[*column.Schema]int32{}}
+	return &block{originOf: map[engine.Origin]int32{}, groupOf: map[*column.Schema]int32{},
+		agentOf: map[string]int32{}, streamOf: map[string]int32{}}
 }
 
 func (b *block) first() uint64 { return b.entries[0].index }
@@ -87,7 +92,7 @@ func (b *block) full() bool {
 
 // add takes what the engine is given. The memory of in belongs to the caller. frames are its batches as they came, nil = there is no frame.
 func (b *block) add(in *engine.Input, frames [][]byte) {
-	e := entryMark{index: in.Index, time: in.Time, clock: in.Clock, certified: len(in.Certified)}
+	e := entryMark{index: in.Index, time: in.Time, clock: in.Clock, certified: len(in.Certified), frontiers: len(in.Frontiers)}
 	for i := range in.Certified {
 		b.certify(&in.Certified[i])
 	}
@@ -97,6 +102,7 @@ func (b *block) add(in *engine.Input, frames [][]byte) {
 			e.batches++
 		}
 	}
+	b.addFrontiers(in)
 	b.entries = append(b.entries, e)
 }
 
@@ -143,7 +149,7 @@ func (b *block) origin(o engine.Origin) int32 {
 	i, known := b.originOf[o]
 	if !known {
 		i = int32(len(b.origins))
-		b.origins, b.originOf[o] = append(b.origins, o), i
+		b.origins, b.originOf[o], b.agentOf[o.Agent] = append(b.origins, o), i, i
 	}
 	return i
 }
@@ -192,7 +198,7 @@ func timesOf(b *column.Batch) (lo, hi int64) {
 // frozen is the block as it is now, for readers beside the writer.
 func (b *block) frozen() *block {
 	out := *b
-	out.originOf, out.groupOf = nil, nil
+	out.originOf, out.groupOf, out.agentOf, out.streamOf = nil, nil, nil, nil
 	out.streams = slices.Clone(b.streams)
 	out.groups = make([]*group, len(b.groups))
 	for i, g := range b.groups {

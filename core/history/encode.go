@@ -81,11 +81,14 @@ func (b *block) encode() (h head, dst []byte, err error) {
 		}
 	}
 	dst = binary.AppendUvarint(dst, 0) // tables that were not packed stood here
-	if len(b.tables) > 0 {
+	if len(b.tables)+len(b.frontiers.marks) > 0 {
 		dst = binary.AppendUvarint(dst, uint64(len(b.tables)))
 	}
 	for _, t := range b.tables {
 		dst = t.encode(dst)
+	}
+	if len(b.frontiers.marks) > 0 {
+		dst = b.encodeFrontiers(dst)
 	}
 	return h, dst, nil
 }
@@ -238,6 +241,9 @@ func decodeBlock(body []byte) (*block, error) {
 		for range r.Count() {
 			b.tables = append(b.tables, readTable(r))
 		}
+	}
+	if r.Err() == nil && r.Left() > 0 {
+		b.decodeFrontiers(r)
 	}
 	return b, r.End()
 }

@@ -97,12 +97,16 @@ func (l *log) next(t testing.TB, rows func() int) (*engine.Input, [][]byte) {
 			in.Certified = append(in.Certified, c)
 		}
 	}
+	for i := range l.index % 4 {
+		in.Frontiers = append(in.Frontiers, engine.Frontier{Stream: []string{"bus", "door"}[i%2],
+			Agent: fmt.Sprintf("agent-%d", (l.index+i)%7), Low: l.now / 1e6 * 1e6 * int64(min(i, 1)), Pending: i == 2})
+	}
 	return in, frames
 }
 
 // said is everything about an input that the engine can see.
 func said(in *engine.Input) string {
-	out := fmt.Sprintf("%d %d %d %v", in.Index, in.Time, in.Clock, in.Certified)
+	out := fmt.Sprintf("%d %d %d %v %v", in.Index, in.Time, in.Clock, in.Certified, in.Frontiers)
 	for _, b := range in.Batches {
 		received := b.Received
 		if _, hi := timesOf(b.Rows); hi <= column.FloorMicros(received) {

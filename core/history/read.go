@@ -107,7 +107,8 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 		}
 		r := v.reader(&a, &x.head, b)
 		var in engine.Input
-		batch, certified, tables := 0, 0, b.tables
+		var frontiers []engine.Frontier
+		batch, certified, frontier, tables := 0, 0, 0, b.tables
 		for _, e := range b.entries {
 			if a.UpTo != 0 && e.index > a.UpTo {
 				return errEnough
@@ -117,6 +118,8 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 			}
 			in = engine.Input{Index: e.index, Time: e.time, Clock: e.clock, Batches: in.Batches[:0], Certified: b.certified[certified : certified+e.certified]}
 			certified += e.certified
+			frontiers = b.appendFrontiers(frontiers[:0], &e, frontier)
+			in.Frontiers, frontier = frontiers, frontier+e.frontiers
 			r.index = e.index
 			for k := range e.batches {
 				x, err := r.batch(&b.batches[batch], k)

@@ -1,0 +1,112 @@
+package history
+
+import (
+	"encoding/binary"
+
+	"signalbox/engine"
+	"signalbox/engine/codec"
+	"signalbox/engine/pack"
+)
+
+// frontiers are those of the agents in a block's entries. They are an optional last section, from feature level 3.
+type frontiers struct {
+	marks   []frontierMark
+	streams []string
+}
+
+type frontierMark struct {
+	origin, stream int32
+	age            int64 // ms before the time of its entry
+	pending        bool
+}
+
+func (b *block) addFrontiers(in *engine.Input) {
+	for _, f := range in.Frontiers {
+		stream, known := b.streamOf[f.Stream]
+		if !known {
+			stream = int32(len(b.frontiers.streams))
+			b.frontiers.streams, b.streamOf[f.Stream] = append(b.frontiers.streams, f.Stream), stream
+		}
+		origin, known := b.agentOf[f.Agent]
+		if !known {
+			origin = b.origin(engine.Origin{Agent: f.Agent})
+		}
+		b.frontiers.marks = append(b.frontiers.marks, frontierMark{origin, stream, in.Time/1000 - f.Low/1000, f.Pending})
+	}
+	b.bytes += 2 * len(in.Frontiers)
+}
+
+// appendFrontiers appends those of an entry, which begin at a mark.
+func (b *block) appendFrontiers(to []engine.Frontier, e *entryMark, first int) []engine.Frontier {
+	for _, m := range b.frontiers.marks[first : first+e.frontiers] {
+		to = append(to, engine.Frontier{Stream: b.frontiers.streams[m.stream], Agent: b.origins[m.origin].Agent,
+			Low: (e.time/1000 - m.age) * 1000, Pending: m.pending})
+	}
+	return to
+}
+
+// guessOrigins calls each for every frontier with the origin that it probably has: frontiers mostly come with
+// batches, in the same order. each returns the true one.
+func (b *block) guessOrigins(each func(i int, guess int32) int32) {
+	i, rest := 0, b.batches
+	for _, e := range b.entries {
+		batches := rest[:max(0, min(e.batches, len(rest)))]
+		rest = rest[len(batches):]
+		for end := i + e.frontiers; i < end; i++ {
+			if len(batches) == 0 {
+				each(i, -1)
+			} else if each(i, batches[0].origin) == batches[0].origin {
+				batches = batches[1:]
+			}
+		}
+	}
+}
+
+func (b *block) encodeFrontiers(dst []byte) []byte {
+	marks := b.frontiers.marks
+	dst = codec.Appended(dst, func(f *codec.Fields) { f.Pass(&b.frontiers.streams) })
+	dst = binary.AppendUvarint(dst, uint64(len(marks)))
+	dst = ints(dst, b.entries, func(_ int, e *entryMark) int64 { return int64(e.frontiers - e.batches) })
+	origins := make([]int64, len(marks)) // 0 = as guessed
+	b.guessOrigins(func(i int, guess int32) int32 {
+		if marks[i].origin != guess {
+			origins[i] = int64(marks[i].origin) + 1
+		}
+		return marks[i].origin
+	})
+	dst = pack.AppendInts(dst, origins)
+	dst = ints(dst, marks, func(_ int, m *frontierMark) int64 {
+		if m.pending {
+			return int64(m.stream)<<1 | 1
+		}
+		return int64(m.stream) << 1
+	})
+	return ints(dst, marks, func(_ int, m *frontierMark) int64 { return m.age })
+}
+
+func (b *block) decodeFrontiers(r *codec.Reader) {
+	(&codec.Fields{R: r}).Pass(&b.frontiers.streams)
+	n := count(r)
+	counts, origins, streams, ages := readInts(r, len(b.entries)), readInts(r, n), readInts(r, n), readInts(r, n)
+	for i := 0; i < len(counts) && r.Err() == nil; i++ {
+		e := &b.entries[i]
+		if e.frontiers = e.batches + int(counts[i]); e.frontiers < 0 || e.frontiers > n {
+			r.Fail("%d of %d frontiers", e.frontiers, n)
+		}
+		n -= e.frontiers
+	}
+	if r.Err() != nil {
+		return
+	}
+	b.guessOrigins(func(i int, origin int32) int32 {
+		if origins[i] != 0 {
+			origin = int32(origins[i] - 1)
+		}
+		m := frontierMark{origin, int32(streams[i] >> 1), ages[i], streams[i]&1 != 0}
+		if uint(m.origin) >= uint(len(b.origins)) || uint(m.stream) >= uint(len(b.frontiers.streams)) {
+			r.Fail("a frontier of origin %d and stream %d", m.origin, m.stream)
+		}
+		b.frontiers.marks = append(b.frontiers.marks, m)
+		return origin
+	})
+}
