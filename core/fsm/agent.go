@@ -154,6 +154,7 @@ func (s *state) retire(name string) Result {
 	}
 	for _, f := range a.fronts {
 		s.streams[f.stream].dirty = true
+		s.report(a, front{stream: f.stream}, false)
 	}
 	a.retired, a.fronts, a.pending = max(s.tick, 1), nil, nil
 	s.engine.RetireAgent(name, s.tick)

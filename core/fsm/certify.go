@@ -59,11 +59,15 @@ func (s *state) certify(a *agent, fs []wire.Frontier) {
 			j = len(a.fronts) - 1
 			s.streams[i].dirty = true // one more is expected
 		}
+		was := a.fronts[j]
 		if column.FloorMicros(f.MaxTime) <= s.tick+maxLowAhead {
 			a.fronts[j].max = max(a.fronts[j].max, f.MaxTime)
 		}
 		if column.FloorMicros(f.LowWater) <= s.tick+maxLowAhead {
 			a.fronts[j].low = max(a.fronts[j].low, min(f.LowWater, s.tick*1000))
+		}
+		if a.fronts[j] != was {
+			s.report(a, a.fronts[j], f.LowWater < f.MaxTime)
 		}
 	}
 }
@@ -79,8 +83,10 @@ func (s *state) certifyOthers(a *agent, hb *wire.Heartbeat) {
 	low := min(hb.Others, s.tick*1000)
 	for i := range a.fronts {
 		f := &a.fronts[i]
-		if !slices.ContainsFunc(hb.Frontiers, func(x wire.Frontier) bool { return x.Stream == s.streams[f.stream].name }) {
-			f.low = max(f.low, low)
+		named := slices.ContainsFunc(hb.Frontiers, func(x wire.Frontier) bool { return x.Stream == s.streams[f.stream].name })
+		if !named && low > f.low {
+			f.low = low
+			s.report(a, *f, false)
 		}
 	}
 }
@@ -93,6 +99,9 @@ func (s *state) noteNews(a *agent) {
 		s.certify(a, a.pending.Frontiers)
 		s.certifyOthers(a, a.pending)
 		a.pending = nil
+	}
+	if s.level >= frontierLevel && len(s.order) > largeFleet {
+		return
 	}
 	for _, f := range a.fronts {
 		c := &s.streams[f.stream]
@@ -120,7 +129,7 @@ func (s *state) heartbeat(a *agent, hb *wire.Heartbeat) Result {
 func (s *state) watermarks(out []engine.Certified) []engine.Certified {
 	out = out[:0]
 	slot := s.tick / recertifyEvery
-	all := slot != s.certSlot
+	all, elapsed := slot != s.certSlot, (slot-s.certSlot)*recertifyEvery
 	s.certSlot = slot
 	any := false
 	for i := range s.streams {
@@ -142,8 +151,8 @@ func (s *state) watermarks(out []engine.Certified) []engine.Certified {
 		if m.holder >= 0 && (s.tick >= s.doubt || low == math.MinInt64) {
 			low = max(low, column.FloorMicros(m.low))
 		}
-		if m.holder < 0 && m.sourceless && s.tick >= s.doubt { // windows are emitted as incomplete instead of never
-			low = max(low, s.tick-s.idleTimeout)
+		if m.holder < 0 && (m.silent || m.expected == 0) {
+			low = s.idleWatermark(low, elapsed)
 		}
 		c.holder, c.holderLow = m.holder, m.low
 		if low == math.MinInt64 {
@@ -203,7 +212,7 @@ type minimum struct {
 	lowest             int64 // of all that are expected, µs
 	holder             int
 	complete, expected int
-	sourceless         bool // an agent is left out because it cannot reach a source
+	silent             bool // an agent is offline or cannot reach a source
 }
 
 func (s *state) scanAgents(all bool) {
@@ -221,7 +230,7 @@ func (s *state) scanAgents(all bool) {
 			m.expected++
 			m.lowest = min(m.lowest, column.FloorMicros(f.low))
 			if why != "" {
-				m.sourceless = m.sourceless || why == noSource
+				m.silent = m.silent || why != "backlog"
 				continue
 			}
 			m.complete++

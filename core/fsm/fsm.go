@@ -117,6 +117,8 @@ type state struct {
 	tombstones  []sinks.Tombstone // never changed in place
 	beyond      bool              // it was said that there are more than maxStreams; of this process
 	arena       []engine.Behind   // memory of the last certificates
+	frontiers   []engine.Frontier // that this entry has changed
+	resumed     bool              // this entry is the first of a leader
 }
 
 // AgentGap is what an agent dropped by declared policy.
@@ -212,7 +214,7 @@ func (m *Machine) apply(e raftstore.Entry, poison bool) any {
 	s.index, s.term = e.Index, e.Term
 	s.counts.Entries++
 	m.results = m.results[:0]
-	m.touched = m.touched[:0]
+	m.touched, s.frontiers = m.touched[:0], s.frontiers[:0]
 	m.input, m.frames = engine.Input{Index: e.Index, Batches: m.input.Batches[:0]}, m.frames[:0]
 	if err != nil || h.Group != s.group {
 		s.counts.BadEntries++
@@ -243,6 +245,7 @@ const WasDown = 30 * 1_000_000
 // by it still ends. At the first feature level ticks go forward by maxTickStep at most, but for the first entry of a term.
 func (s *state) advance(h Header, jump bool) {
 	passed := int64(0)
+	s.resumed = jump
 	switch step := h.Clock - s.tick; {
 	case step < -maxClockSkew && h.Clock*1000 >= clockUnset, step > maxClockSkew && h.Clock <= s.time:
 		s.setClock(h.Clock)
@@ -287,7 +290,10 @@ func (s *state) setClock(to int64) {
 		a.seen += step
 		for i := range a.fronts {
 			f := &a.fronts[i]
-			f.low, f.max = min(f.low, to*1000), min(f.max, to*1000)
+			if f.max = min(f.max, to*1000); f.low > to*1000 {
+				f.low = to * 1000
+				s.report(a, *f, false)
+			}
 		}
 	}
 	for i := range s.streams {
@@ -321,7 +327,7 @@ func (m *Machine) finish(run bool) any {
 	}
 	out := &m.out
 	if run { // otherwise what is certified waits for the next entry: the engine must get it
-		m.input.Certified = s.watermarks(m.input.Certified[:0])
+		m.input.Certified, m.input.Frontiers = s.watermarks(m.input.Certified[:0]), s.frontiers
 		var err error
 		if out, err = m.opts.Run(s.engine, &m.input); err != nil {
 			panic(fmt.Sprintf("engine: %v", err))

@@ -84,6 +84,8 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 	m.counter("revised_rows_total", "Revisions of rows of a table that do not count in another table any more.", s.Engine.Revised)
 	m.counter("final_rows_total", "Result rows emitted again because their window became final.", s.Engine.Finals)
 	m.gauge("incomplete_windows", "Windows emitted while agents were missing, which can still become final.", float64(s.Engine.Incomplete))
+	m.gauge("held_rows", "Rows and keys that wait for an agent behind the fleet.", float64(s.Engine.Held))
+	m.counter("held_rows_released_total", "Rows and keys that a limit made stop waiting for an agent.", s.Engine.HeldEvict)
 	m.counter("listed_windows_dropped_total", "Closed windows that the bound of the list of windows pushed out.", s.Engine.WindowsEvict)
 	m.counters("memory_left_total", "Rows and windows that the newer ones pushed out of memory, by what they were.", "what",
 		map[string]uint64{"results": s.Engine.ResultsEvict, "late_and_rejected": s.Engine.RingEvict, "closed_windows": s.Engine.ClosedEvict})

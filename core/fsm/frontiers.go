@@ -1,0 +1,35 @@
+package fsm
+
+import (
+	"math"
+
+	"signalbox/engine"
+	"signalbox/engine/column"
+)
+
+const (
+	// frontierLevel is the feature level from which the engine gets the frontier of each agent, and time advances
+	// while all of them are offline.
+	frontierLevel = 3
+	// largeFleet is the number of agents above which watermarks are computed once per recertifyEvery, not per entry.
+	largeFleet = 64
+)
+
+// report passes a changed frontier to the engine with this entry.
+func (s *state) report(a *agent, f front, pending bool) {
+	if s.level < frontierLevel {
+		return
+	}
+	low := max(0, column.FloorMicros(f.low)/1000*1000)
+	s.frontiers = append(s.frontiers,
+		engine.Frontier{Stream: s.streams[f.stream].name, Agent: a.name, Low: low, Pending: pending && f.low < f.max})
+}
+
+// idleWatermark advances the watermark of a stream for which no agent is live. It goes on from where it stood at the
+// pace of the clock, so that neither old event times nor the cluster's own downtime make it leap over a backlog.
+func (s *state) idleWatermark(low, elapsed int64) int64 {
+	if s.level < frontierLevel || s.resumed || s.tick < s.doubt || low < math.MinInt64/1000+1 {
+		return low
+	}
+	return max(low, min(low+elapsed, s.tick-s.idleTimeout))
+}
