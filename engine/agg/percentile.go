@@ -31,7 +31,7 @@ func bindMedian(c *call) (Func, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.listFn(t, 0, 1, percentileOf([]float64{0.5}, false, false, interpolate))
+	return c.percentileFn(t, percentileFunc{ps: []float64{0.5}, pick: interpolate})
 }
 
 func bindPercentile(c *call) (Func, error) {
@@ -40,7 +40,7 @@ func bindPercentile(c *call) (Func, error) {
 		return nil, err
 	}
 	if len(c.args) == 2 {
-		return c.listFn(t, 0, 1, percentileOf(ps, array, false, interpolate))
+		return c.percentileFn(t, percentileFunc{ps: ps, array: array, pick: interpolate})
 	}
 	// The frequency comes beside the value: keep the constant last.
 	c.args[1], c.args[2] = c.args[2], c.args[1]
@@ -62,7 +62,7 @@ func bindPercentileOrdered(c *call) (Func, error) {
 	if c.name == "percentile_disc" {
 		pick = discrete
 	}
-	return c.listFn(t, 1, 1, percentileOf(ps, array, c.opt.OrderBy[0].Desc, pick))
+	return c.percentileFn(t, percentileFunc{arg: 1, ps: ps, array: array, desc: c.opt.OrderBy[0].Desc, pick: pick})
 }
 
 // floats reads the values of a group, sorted as Spark orders them.

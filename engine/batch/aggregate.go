@@ -6,15 +6,16 @@ import (
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
+	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 )
 
 // aggregate groups rows and folds them part after part, in the order of the input. Sessions have to come in one part.
-func (x *run) aggregate(n *plan.Aggregate, in Parts) *column.Batch {
-	g := x.grouper()
-	accs := make([]agg.Accumulator, len(n.Calls))
+func (x *run) aggregate(n *plan.Aggregate, in Parts, folder func(agg.Func) agg.Folder) *column.Batch {
+	g := groups{GroupTable: agg.NewGroupTable(lists.Map(n.Keys, expr.Expr.Type)), guard: x.guard}
+	accs := make([]agg.Folder, len(n.Calls))
 	for i := range n.Calls {
-		accs[i] = n.Calls[i].Func.New()
+		accs[i] = folder(n.Calls[i].Func)
 	}
 	keys := &column.Batch{}
 	x.each(in, Order{}, func(part *column.Batch) bool {
@@ -22,14 +23,14 @@ func (x *run) aggregate(n *plan.Aggregate, in Parts) *column.Batch {
 		if n.Kind == plan.SessionWindow && n.Window >= 0 {
 			cols[n.Window] = x.mergeSessions(cols, n.Window, part.Len)
 		}
-		before, known := x.guard.bytes, len(g.first)
-		groups := make([]int32, part.Len)
-		for i := range groups {
-			groups[i] = g.id(cols, i)
+		before := x.guard.bytes
+		groups, first := g.of(cols, part.Len)
+		if len(first) > 0 {
+			x.extend(keys, &column.Batch{Cols: gatherAll(cols, first), Len: len(first)})
+			x.bound(keys.Len)
 		}
-		x.extend(keys, &column.Batch{Cols: gatherAll(cols, g.first[known:]), Len: len(g.first) - known})
 		for i := range accs {
-			accs[i].Grow(max(1, len(g.first)))
+			accs[i].Grow(max(1, keys.Len))
 			x.pieces(part, func(piece *column.Batch, from int) int {
 				return x.foldPiece(&n.Calls[i], accs[i], piece, groups[from:from+piece.Len])
 			})
@@ -37,7 +38,7 @@ func (x *run) aggregate(n *plan.Aggregate, in Parts) *column.Batch {
 		x.kept += max(0, x.guard.bytes-before)
 		return true
 	})
-	count := len(g.first)
+	count := keys.Len
 	if len(n.Keys) == 0 {
 		count = 1 // an aggregate without GROUP BY gives a row for no rows
 	}
@@ -69,7 +70,7 @@ func gatherAll(cols []*column.Column, rows []int32) []*column.Column {
 }
 
 // foldPiece returns how many rows to try at once when the arguments take too much memory, else 0.
-func (x *run) foldPiece(call *plan.AggCall, acc agg.Accumulator, in *column.Batch, groups []int32) int {
+func (x *run) foldPiece(call *plan.AggCall, acc agg.Folder, in *column.Batch, groups []int32) int {
 	ctx := x.context()
 	var sel []int32
 	if call.Filter != nil {
@@ -93,7 +94,7 @@ func (x *run) foldPiece(call *plan.AggCall, acc agg.Accumulator, in *column.Batc
 	add := new(expr.Context)
 	if in.Len > 0 && (sel == nil || len(sel) > 0) {
 		before, held := int64(acc.Bytes()), x.guard.bytes
-		if agg.Collects(acc) {
+		if collects(acc) {
 			x.guard.values(args, in.Len, sel) // before they are kept
 		}
 		acc.Add(add, selected(groups, sel), args, sel)
@@ -104,9 +105,14 @@ func (x *run) foldPiece(call *plan.AggCall, acc agg.Accumulator, in *column.Batc
 	return 0
 }
 
+func collects(f agg.Folder) bool {
+	acc, ok := f.(agg.Accumulator)
+	return ok && agg.Collects(acc)
+}
+
 // growth is how much memory an accumulator takes for each byte of its state: a list that grows is copied, and then it is there twice.
-func growth(acc agg.Accumulator) int64 {
-	if agg.Collects(acc) {
+func growth(acc agg.Folder) int64 {
+	if collects(acc) {
 		return 2
 	}
 	return 1
@@ -124,7 +130,7 @@ func selected(groups, sel []int32) []int32 {
 	return out
 }
 
-func (x *run) values(acc agg.Accumulator, f agg.Func, count int) *column.Column {
+func (x *run) values(acc agg.Folder, f agg.Func, count int) *column.Column {
 	out := column.New(f.Result(), count)
 	for i := range count {
 		x.guard.poll()

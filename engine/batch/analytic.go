@@ -48,7 +48,7 @@ func (x *run) analytic(n *plan.Analytic, in *column.Batch) *column.Batch {
 // split sorts the rows of each partition and finds the rows that tie.
 func (x *run) split(n *plan.Analytic, by, keys []*column.Column, rows int) []*partition {
 	var parts []*partition
-	for _, rows := range x.groupRows(by, rows) {
+	for _, rows := range x.partitions(by, rows) {
 		p := &partition{n: n, rows: rows, keys: keys, guard: x.guard}
 		parts = append(parts, p)
 		x.sortRows(p.rows, n.Order, keys)

@@ -1,7 +1,7 @@
 // Package batch runs a plan over bounded input: every operator reads its whole
 // input, computes, and hands one batch on. It answers queries over tables and
 // recorded readings, and it is the simple executor that the streaming one is
-// compared with.
+// compared with. Above a table that comes in parts, operators stream (parts.go).
 //
 // It promises Spark's answers, the same rows in the same order for the same
 // input, and an error instead of unbounded memory. It refuses to know where
@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"slices"
 
+	"signalbox/engine/agg"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
@@ -67,6 +68,7 @@ type run struct {
 	source Source
 	opt    Options
 	guard  *guard
+	rows   []int32                          // scratch of filter
 	kept   int64                            // see each
 	steps  map[*plan.StepRows]*column.Batch // of the recursions at work
 }
@@ -129,7 +131,7 @@ func (x *run) unary(n plan.Node, in *column.Batch) *column.Batch {
 	case *plan.TimeAssign:
 		return x.timeAssign(n, in)
 	case *plan.Aggregate:
-		return x.aggregate(n, whole(in))
+		return x.aggregate(n, whole(in), func(f agg.Func) agg.Folder { return f.New() })
 	case *plan.Sort:
 		return x.sort(n, in)
 	case *plan.Limit:

@@ -52,6 +52,14 @@ func Ordinals(n int) []int32 {
 	return out
 }
 
+// AppendOrdinals appends 0..n-1.
+func AppendOrdinals(dst []int32, n int) []int32 {
+	for i := range int32(n) {
+		dst = append(dst, i)
+	}
+	return dst
+}
+
 // withColumns appends columns to a batch under a new schema.
 func withColumns(s *column.Schema, b *column.Batch, more ...*column.Column) *column.Batch {
 	cols := make([]*column.Column, 0, len(b.Cols)+len(more))

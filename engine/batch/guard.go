@@ -69,6 +69,8 @@ func (g *guard) hold(bytes int64) {
 	}
 }
 
+func (g *guard) release(bytes int64) { g.bytes -= bytes }
+
 // reportEvery is by how many bytes what a run holds changes before Options.Held is called.
 const reportEvery = 1 << 20
 

@@ -17,6 +17,10 @@ type joiner struct {
 	n           *plan.Join
 	left, right *column.Batch
 	lk, rk      []*column.Column
+	keys        *grouper // of the right side
+	byKey       [][]int32
+	rightNull   bool
+	swapped     bool       // left is the right side of the plan
 	pairs       [][2]int32 // matches, in the order of the left rows
 	pending     [][2]int32 // candidates whose condition is not computed yet
 	hitLeft     []bool
@@ -36,44 +40,68 @@ func (x *run) join(n *plan.Join) *column.Batch {
 // joinRows joins two inputs.
 func (x *run) joinRows(n *plan.Join, left, right *column.Batch) *column.Batch {
 	j := &joiner{x: x, n: n}
-	j.lk, j.left = x.eval(left, n.LeftKeys)
-	j.rk, j.right = x.eval(right, n.RightKeys)
-	j.hitLeft, j.hitRight, j.unknown = make([]bool, j.left.Len), make([]bool, j.right.Len), make([]bool, j.left.Len)
-	switch from := len(j.lk) - n.InKeys; {
-	case !n.NullAware:
+	j.lk, j.left = x.eval(left, n.LeftKeys) // rows of the left are refused first
+	j.build(right)
+	return j.joinLeft(true)
+}
+
+// isPlainIn recognizes IN without a correlation.
+func (j *joiner) isPlainIn() bool {
+	return j.n.NullAware && len(j.rk) == 1 && j.n.InKeys == 1 && j.n.Cond == nil
+}
+
+// build indexes the right side.
+func (j *joiner) build(right *column.Batch) {
+	j.rk, j.right = j.x.eval(right, j.n.RightKeys)
+	j.hitRight, j.keys = make([]bool, j.right.Len), j.x.grouper()
+	keys := j.rk
+	if j.n.NullAware && !j.isPlainIn() {
+		keys = keys[:len(keys)-j.n.InKeys]
+	}
+	for i := range j.right.Len {
+		if j.isPlainIn() && keys[0].IsNull(i) || NullKey(j.n.NullSafe, keys, i) {
+			j.rightNull = true
+			continue
+		}
+		id := int(j.keys.id(keys, i))
+		if id == len(j.byKey) {
+			j.byKey = append(j.byKey, nil)
+		}
+		j.byKey[id] = append(j.byKey[id], int32(i))
+	}
+}
+
+// probe joins rows of the left side. With the last of them come the rows of the right that matched none.
+func (j *joiner) probe(left *column.Batch, last bool) *column.Batch {
+	j.lk, j.left = j.x.eval(left, j.n.LeftKeys)
+	return j.joinLeft(last)
+}
+
+func (j *joiner) joinLeft(last bool) *column.Batch {
+	j.hitLeft, j.unknown, j.pairs = make([]bool, j.left.Len), make([]bool, j.left.Len), j.pairs[:0]
+	switch {
+	case !j.n.NullAware:
 		j.match(len(j.lk))
-	case from == 0 && n.InKeys == 1 && n.Cond == nil:
+	case j.isPlainIn():
 		j.plainIn()
 	default:
-		j.correlatedIn(from)
+		j.correlatedIn(len(j.lk) - j.n.InKeys)
 	}
-	return j.result()
+	return j.result(last)
 }
 
 // match finds the pairs of rows whose first keys are equal and whose condition holds.
 func (j *joiner) match(keys int) {
-	g := j.x.grouper()
-	var rows [][]int32
-	rk, lk := j.rk[:keys], j.lk[:keys]
-	for i := range j.right.Len {
-		if NullKey(j.n.NullSafe, rk, i) {
-			continue
-		}
-		id := int(g.id(rk, i))
-		if id == len(rows) {
-			rows = append(rows, nil)
-		}
-		rows[id] = append(rows[id], int32(i))
-	}
+	lk := j.lk[:keys]
 	for i := range j.left.Len {
 		if NullKey(j.n.NullSafe, lk, i) {
 			continue
 		}
-		id := g.find(lk, i)
+		id := j.keys.find(lk, i)
 		if id < 0 {
 			continue
 		}
-		for _, r := range rows[id] {
+		for _, r := range j.byKey[id] {
 			if j.pending = append(j.pending, [2]int32{int32(i), r}); len(j.pending) >= 4*pairChunk {
 				j.flush()
 			}
@@ -145,12 +173,15 @@ func (j *joiner) combine(pairs [][2]int32) *column.Batch {
 	}
 	out := take(j.left, l)
 	right := take(j.right, r)
+	if j.swapped {
+		out, right = right, out
+	}
 	cols := append(append(make([]*column.Column, 0, len(out.Cols)+len(right.Cols)), out.Cols...), right.Cols...)
 	return &column.Batch{Schema: j.n.Out, Cols: cols, Len: len(pairs)}
 }
 
 // result makes the output from the matches.
-func (j *joiner) result() *column.Batch {
+func (j *joiner) result(last bool) *column.Batch {
 	switch j.n.Kind {
 	case plan.Semi:
 		return j.leftRows(func(i int) bool { return j.hitLeft[i] })
@@ -170,7 +201,7 @@ func (j *joiner) result() *column.Batch {
 		}
 		slices.SortStableFunc(j.pairs, func(a, b [2]int32) int { return int(a[0]) - int(b[0]) })
 	}
-	if j.n.Kind == plan.Right || j.n.Kind == plan.Full {
+	if last && (j.n.Kind == plan.Right || j.n.Kind == plan.Full) {
 		for i, h := range j.hitRight {
 			if !h {
 				j.pairs = append(j.pairs, [2]int32{-1, int32(i)})
@@ -196,22 +227,13 @@ func (j *joiner) leftRows(keeps func(i int) bool) *column.Batch {
 // plainIn is IN with three values: true when a row of the right is equal, unknown when the value or one of the right is NULL, else
 // false. It compares with one set of values.
 func (j *joiner) plainIn() {
-	g := j.x.grouper()
-	rightNull := false
-	for i := range j.right.Len {
-		if j.rk[0].IsNull(i) {
-			rightNull = true
-			continue
-		}
-		g.id(j.rk, i)
-	}
 	for i := range j.left.Len {
 		if j.lk[0].IsNull(i) {
 			j.unknown[i] = j.right.Len > 0
 			continue
 		}
-		j.hitLeft[i] = g.find(j.lk, i) >= 0
-		j.unknown[i] = rightNull
+		j.hitLeft[i] = j.keys.find(j.lk, i) >= 0
+		j.unknown[i] = j.rightNull
 	}
 }
 

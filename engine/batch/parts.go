@@ -12,14 +12,16 @@ import (
 // until use returns.
 type Parts func(o Order, use func(part *column.Batch) (more bool)) error
 
-// Order says in which order parts are wanted.
+// Order says which rows are wanted, and in which order of parts. Other rows may come too.
 type Order struct {
 	Backwards bool
 	// Needed is asked before a part is read: does anybody need rows whose event times, in µs, are not later than newest? nil = all are.
 	Needed func(newest int64) bool
+	Ranges []Range // all of them hold
+	Ends   *Ends   // nil = every row counts
 }
 
-// parts are the rows of an operator that looks at one row after the other, above a table that comes in parts; nil when it is another one.
+// parts streams the rows of an operator above a table that comes in parts; nil = it cannot.
 func (x *run) parts(n plan.Node) Parts {
 	if x.opt.Parts == nil {
 		return nil
@@ -28,15 +30,33 @@ func (x *run) parts(n plan.Node) Parts {
 	case *plan.Scan:
 		return x.opt.Parts(n)
 	case *plan.Filter, *plan.Project, *plan.Watermark, *plan.TimeAssign, *plan.Explode:
-		in := x.parts(plan.Inputs(n)[0])
-		if in == nil {
-			return nil
-		}
-		return func(o Order, use func(*column.Batch) bool) error {
-			return in(o, func(part *column.Batch) bool { return use(x.unary(n, part)) })
-		}
+		return x.mapped(n, x.parts(plan.Inputs(n)[0]), func(part *column.Batch) *column.Batch { return x.unary(n, part) })
+	case *plan.Join:
+		return x.joinParts(n)
+	case *plan.Analytic:
+		return x.analyticParts(n)
 	}
 	return nil
+}
+
+// mapped applies an operator to each part of its input, if that comes in parts.
+func (x *run) mapped(n plan.Node, in Parts, apply func(*column.Batch) *column.Batch) Parts {
+	if in == nil {
+		return nil
+	}
+	return func(o Order, use func(*column.Batch) bool) error {
+		return in(o.below(n), func(part *column.Batch) bool {
+			return x.pass(use, func() *column.Batch { return apply(part) })
+		})
+	}
+}
+
+// pass gives a part to use. The memory that it took to produce counts until use returns.
+func (x *run) pass(use func(*column.Batch) bool, produce func() *column.Batch) (more bool) {
+	before := x.guard.bytes
+	part := produce()
+	defer x.guard.release(x.guard.bytes - before)
+	return part.Len == 0 || use(part)
 }
 
 // inParts answers an operator without holding the rows below it; nil when it has to.
@@ -46,21 +66,10 @@ func (x *run) inParts(n plan.Node) *column.Batch {
 	}
 	switch n := n.(type) {
 	case *plan.Aggregate:
-		if in := x.parts(n.Input); in != nil && (n.Kind != plan.SessionWindow || n.Window < 0) {
-			return x.aggregate(n, in)
-		}
+		return x.aggregateParts(n)
 	case *plan.Limit:
-		most := n.N + max(0, n.Offset)
-		if n.N < 0 { // all rows
-			return nil
-		}
-		if in := x.parts(n.Input); in != nil {
-			return limit(n, x.collect(n.Input, in, most))
-		}
-		if s, ok := n.Input.(*plan.Sort); ok && most <= maxTop {
-			if in := x.parts(s.Input); in != nil {
-				return limit(n, x.top(s, in, int(most)))
-			}
+		if n.N >= 0 {
+			return x.limited(n, n.Input)
 		}
 	default:
 		if in := x.parts(n); in != nil {
@@ -127,48 +136,6 @@ func (x *run) extend(out, part *column.Batch) {
 	out.Len += part.Len
 }
 
-// maxTop is how many sorted rows are found without holding all others.
-const maxTop = 10_000
-
-// top keeps the first n rows of an order. Of the newest readings it reads no more than it has to.
-func (x *run) top(s *plan.Sort, in Parts, n int) *column.Batch {
-	best := &column.Batch{Schema: s.Schema()}
-	o := Order{}
-	if k := s.Keys[0]; k.Desc && !k.NullsFirst {
-		if at, ok := expr.ColumnOrdinal(k.Expr); ok && isTime(s.Input, at) {
-			o.Backwards = true
-			o.Needed = func(newest int64) bool {
-				return best.Len < n || n > 0 && newest >= best.Cols[at].I64[best.Len-1]
-			}
-		}
-	}
-	x.each(in, o, func(part *column.Batch) bool {
-		if part.Len > n { // most rows of a part are never copied
-			part = x.first(s, part, n)
-		}
-		all := &column.Batch{Schema: best.Schema}
-		if best.Len > 0 {
-			x.extend(all, best)
-		}
-		x.extend(all, part)
-		x.kept = 0
-		best = x.first(s, all, n)
-		return true
-	})
-	if best.Cols == nil {
-		return column.NewBatch(s.Schema(), 0)
-	}
-	return best
-}
-
-// first sorts rows and keeps the first n.
-func (x *run) first(s *plan.Sort, in *column.Batch, n int) *column.Batch {
-	cols, in := x.eval(in, sortExprs(s.Keys))
-	rows := Ordinals(in.Len)
-	x.sortRows(rows, s.Keys, cols)
-	return take(in, rows[:min(n, len(rows))])
-}
-
 // isTime reports whether a column is the event time of the table below.
 func isTime(n plan.Node, at int) bool {
 	switch n := n.(type) {
@@ -192,9 +159,14 @@ func Each(q *plan.Query, source Source, opt Options, use func(*column.Batch) err
 	if in == nil {
 		return use(x.node(q.Root))
 	}
+	empty := true
 	x.each(in, Order{}, func(part *column.Batch) bool {
+		empty = false
 		check(use(part))
 		return true
 	})
+	if empty { // use learns the columns all the same
+		return use(column.NewBatch(q.Root.Schema(), 0))
+	}
 	return nil
 }

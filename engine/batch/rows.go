@@ -19,7 +19,11 @@ func values(n *plan.Values) *column.Batch {
 
 func (x *run) filter(n *plan.Filter, in *column.Batch) *column.Batch {
 	cols, in := x.eval(in, []expr.Expr{n.Cond})
-	return x.take(in, Truths(cols[0], nil, in.Len, nil))
+	x.rows = Truths(cols[0], nil, in.Len, x.rows)
+	if x.opt.Parts != nil && len(x.rows) == in.Len {
+		return &column.Batch{Schema: in.Schema, Cols: in.Cols, Len: in.Len}
+	}
+	return x.take(in, x.rows)
 }
 
 // Truths returns the rows of sel (nil = the first n) where a condition is true, in the memory of out.

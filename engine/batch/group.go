@@ -1,0 +1,57 @@
+package batch
+
+import (
+	"signalbox/engine/agg"
+	"signalbox/engine/column"
+	"signalbox/engine/lists"
+)
+
+// groups numbers the keys of many rows at once, in the order in which they are first seen.
+type groups struct {
+	*agg.GroupTable
+	guard *guard
+	ids   []int32
+}
+
+// of returns the group of each row, valid until the next call, and the rows that began a new one.
+func (g *groups) of(keys []*column.Column, n int) (ids, first []int32) {
+	next := int32(g.Len())
+	if g.ids = append(g.ids[:0], make([]int32, n)...); len(keys) == 0 {
+		return g.ids, nil
+	}
+	for from := 0; from < n; from += evalRows {
+		g.guard.ask()
+		to, before := min(n, from+evalRows), g.Bytes()
+		g.Groups(view(&column.Batch{Cols: keys}, from, to).Cols, nil, g.ids[from:to])
+		g.guard.hold(2 * int64(g.Bytes()-before)) // its slices double
+	}
+	for i := 0; int(next) < g.Len(); i++ {
+		if g.ids[i] == next {
+			first, next = append(first, int32(i)), next+1
+		}
+	}
+	return g.ids, first
+}
+
+// partitions lists the rows of each key.
+func (x *run) partitions(keys []*column.Column, n int) [][]int32 {
+	if n == 0 {
+		return nil
+	}
+	types := lists.Map(keys, func(c *column.Column) column.Type { return c.Type })
+	g := groups{GroupTable: agg.NewGroupTable(types), guard: x.guard}
+	ids, _ := g.of(keys, n)
+	sizes := make([]int, max(1, g.Len()))
+	for _, id := range ids {
+		sizes[id]++
+	}
+	x.guard.hold(groupBytes * int64(len(sizes)))
+	out, all := make([][]int32, len(sizes)), make([]int32, n)
+	for id, size := range sizes {
+		out[id], all = all[:0:size], all[size:]
+	}
+	for i, id := range ids {
+		out[id] = append(out[id], int32(i))
+	}
+	return out
+}

@@ -1,0 +1,79 @@
+package batch
+
+import (
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/plan"
+)
+
+// smallRows is up to how many rows a join or OVER holds a table that comes in parts.
+var smallRows = 256 << 10
+
+// mirrored are the kinds of join whose sides can be swapped.
+var mirrored = map[plan.JoinKind]plan.JoinKind{
+	plan.Inner: plan.Inner, plan.Cross: plan.Cross, plan.Left: plan.Right, plan.Right: plan.Left, plan.Full: plan.Full,
+}
+
+// joinParts holds one side of a join and streams the other. It holds the right one unless only the left one is small.
+func (x *run) joinParts(n *plan.Join) Parts {
+	if len(n.Params) > 0 {
+		return nil
+	}
+	left, right := x.parts(n.Left), x.parts(n.Right)
+	kind, swappable := mirrored[n.Kind]
+	if swappable = swappable && right != nil; left == nil && !swappable {
+		return nil
+	}
+	return func(_ Order, use func(*column.Batch) bool) error {
+		before := x.guard.bytes
+		j, streamed := &joiner{x: x, n: n}, left
+		var held *column.Batch
+		if swappable {
+			held = x.ifSmall(n.Right, right)
+		}
+		if swappable && held == nil {
+			if held = x.ifSmall(n.Left, left); held != nil {
+				swapped := *n
+				swapped.Kind, swapped.LeftKeys, swapped.RightKeys = kind, n.RightKeys, n.LeftKeys
+				j.n, j.swapped, streamed = &swapped, true, right
+			}
+		}
+		if held == nil {
+			held = x.node(n.Right)
+		}
+		if streamed == nil {
+			streamed = whole(x.node(n.Left))
+		}
+		j.build(held)
+		defer x.guard.release(x.guard.bytes - before)
+		more := true
+		err := streamed(Order{}, func(part *column.Batch) bool {
+			more = x.pass(use, func() *column.Batch { return j.probe(part, false) })
+			return more
+		})
+		if err == nil && more && slices.Contains([]plan.JoinKind{plan.Right, plan.Full}, j.n.Kind) {
+			side := n.Left
+			if j.swapped {
+				side = n.Right
+			}
+			x.pass(use, func() *column.Batch { return j.probe(column.NewBatch(side.Schema(), 0), true) })
+		}
+		return err
+	}
+}
+
+// ifSmall computes an operator; nil = it comes in parts and has many rows.
+func (x *run) ifSmall(n plan.Node, in Parts) *column.Batch {
+	if in == nil {
+		return x.node(n)
+	}
+	before := x.guard.bytes
+	if rows := x.collect(n, in, x.small()); int64(rows.Len) < x.small() {
+		return rows
+	}
+	x.guard.bytes = before
+	return nil
+}
+
+func (x *run) small() int64 { return int64(min(smallRows, x.opt.MaxRows/2)) }

@@ -1,0 +1,126 @@
+package batch
+
+import (
+	"slices"
+
+	"github.com/zeebo/xxh3"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/plan"
+)
+
+// spoolBuckets is into how many sets of whole partitions a large input of OVER is divided.
+const spoolBuckets = 1024
+
+// analyticParts computes OVER (PARTITION BY …). It keeps a large input compressed and unpacks a few partitions at a
+// time; the rows then come in that order.
+func (x *run) analyticParts(n *plan.Analytic) Parts {
+	in := x.parts(n.Input)
+	if in == nil || len(n.Partition) == 0 {
+		return nil
+	}
+	return func(_ Order, use func(*column.Batch) bool) error {
+		before := x.guard.bytes
+		s := &spool{x: x, n: n, open: &column.Batch{Schema: n.Input.Schema()}}
+		x.each(in, Order{}, func(part *column.Batch) bool {
+			if x.extend(s.open, part); int64(s.open.Len) >= x.small() {
+				s.flush()
+			}
+			return true
+		})
+		if s.buckets != nil {
+			x.each(whole(s.open), Order{}, func(*column.Batch) bool { s.flush(); return true })
+		}
+		defer x.guard.release(x.guard.bytes - before)
+		if s.open.Len > 0 {
+			x.pass(use, func() *column.Batch { return x.analytic(n, s.open) })
+		}
+		for _, b := range s.buckets {
+			if len(b) > 0 && !x.pass(use, func() *column.Batch { return x.analytic(n, s.unpack(b)) }) {
+				break
+			}
+		}
+		return nil
+	}
+}
+
+// spool holds rows compressed, by the hash of their partition.
+type spool struct {
+	x       *run
+	n       *plan.Analytic
+	open    *column.Batch // not compressed yet; its dictionaries serve all rows
+	buckets [][]spooled
+	pages   codec.Pages
+}
+
+// spooled is a page for each column, with its length.
+type spooled struct {
+	rows  int
+	pages []byte
+}
+
+const spooledBytes = 64
+
+func (s *spool) flush() {
+	if s.buckets == nil {
+		s.buckets = make([][]spooled, spoolBuckets)
+	}
+	keys, in := s.x.eval(s.open, s.n.Partition)
+	members := make([][]int32, spoolBuckets)
+	var text, page []byte
+	for _, rows := range s.x.partitions(keys, in.Len) {
+		text = appendKey(text[:0], keys, int(rows[0]))
+		at := xxh3.Hash(text) % spoolBuckets
+		members[at] = append(members[at], rows...)
+	}
+	var picked column.Column
+	for at, rows := range members {
+		if len(rows) == 0 {
+			continue
+		}
+		text = text[:0]
+		for _, c := range in.Cols {
+			if page = page[:0]; c != nil {
+				c.Gather(&picked, rows)
+				page = s.pages.Append(page, &picked)
+			}
+			text = codec.AppendBytes(text, page)
+		}
+		s.buckets[at] = append(s.buckets[at], spooled{len(rows), slices.Clone(text)})
+		s.x.kept += spooledBytes + int64(len(text))
+	}
+	for _, c := range s.open.Cols {
+		if c != nil {
+			s.x.kept -= int64(s.open.Len)*rowBytes(c.Type) + nestedBytes(c.Any)
+		}
+	}
+	s.open.Reset()
+}
+
+func (s *spool) unpack(bucket []spooled) *column.Batch {
+	out := &column.Batch{Schema: s.open.Schema, Cols: make([]*column.Column, len(s.open.Cols))}
+	for _, p := range bucket {
+		out.Len += p.rows
+	}
+	s.x.bound(out.Len)
+	s.x.guard.rows(out.Len, s.open.Cols)
+	for i, c := range s.open.Cols {
+		if c != nil {
+			out.Cols[i] = column.New(c.Type, out.Len)
+			out.Cols[i].Dict = c.Dict
+		}
+	}
+	for _, p := range bucket {
+		r := codec.NewReader(p.pages, "spool")
+		for i, c := range s.open.Cols {
+			if page := codec.NewReader(r.Bytes(), "spool"); c != nil {
+				s.pages.Read(page, c, p.rows)
+				check(page.End())
+				s.x.guard.hold(nestedBytes(c.Any))
+				out.Cols[i].Extend(c)
+			}
+		}
+	}
+	return out
+}

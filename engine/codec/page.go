@@ -1,0 +1,112 @@
+package codec
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/pack"
+)
+
+// Pages compresses runs of a column's values. A page has neither their type nor their number, and of strings only the
+// codes: the caller keeps the dictionary. The zero value is ready, and not safe for concurrent use.
+type Pages struct {
+	ints   []int64
+	floats []float64
+}
+
+// Append appends all values of a column as one page.
+func (p *Pages) Append(dst []byte, c *column.Column) []byte {
+	n, storage := c.Len(), c.Type.Kind.Storage()
+	if !packs(storage) {
+		for i := range n {
+			dst = AppendValue(dst, c.Type, c.Datum(i))
+		}
+		return dst
+	}
+	if dst = AppendBool(dst, c.HasNulls()); c.HasNulls() {
+		words := make([]uint64, (n+63)/64)
+		copy(words, c.Nulls)
+		dst = pack.AppendSet(dst, words)
+	}
+	switch storage {
+	case column.StoreF64:
+		p.floats = append(p.floats[:0], c.F64[:n]...)
+		return pack.AppendFloats(dst, bridgeNulls(p.floats, c))
+	case column.StoreDict:
+		p.ints = p.ints[:0]
+		for _, code := range c.Codes[:n] {
+			p.ints = append(p.ints, int64(code))
+		}
+		return pack.AppendInts(dst, bridgeNulls(p.ints, c))
+	}
+	p.ints = bridgeNulls(append(p.ints[:0], c.I64[:n]...), c)
+	unit := uint64(1) // times are often whole milliseconds or seconds
+	for ; unit < 1e6 && !slices.ContainsFunc(p.ints, func(v int64) bool { return v%1000 != 0 }); unit *= 1000 {
+		for i := range p.ints {
+			p.ints[i] /= 1000
+		}
+	}
+	return pack.AppendInts(binary.AppendUvarint(dst, unit), p.ints)
+}
+
+func packs(s column.Storage) bool {
+	return s == column.StoreI64 || s == column.StoreF64 || s == column.StoreDict
+}
+
+// bridgeNulls repeats the previous value at each NULL, which compresses best.
+func bridgeNulls[T int64 | float64](values []T, c *column.Column) []T {
+	if !c.HasNulls() {
+		return values
+	}
+	var last T
+	for i, v := range values {
+		if !c.IsNull(i) {
+			last = v
+		}
+		values[i] = last
+	}
+	return values
+}
+
+// Read replaces the values of c, which has the type and the dictionary, by the n of a page.
+func (p *Pages) Read(r *Reader, c *column.Column, n int) {
+	c.Resize(n)
+	storage := c.Type.Kind.Storage()
+	if !packs(storage) {
+		for i := range n {
+			c.Set(i, r.Value(c.Type))
+		}
+		return
+	}
+	if r.Bool() {
+		c.Nulls = append(c.Nulls, make([]uint64, (n+63)/64)...)
+		r.Unpack(func(b []byte) (rest []byte, err error) {
+			_, rest, err = pack.Set(b, c.Nulls)
+			return rest, err
+		})
+	}
+	switch storage {
+	case column.StoreF64:
+		r.Unpack(func(b []byte) ([]byte, error) { return pack.Floats(b, c.F64) })
+	case column.StoreDict:
+		p.ints = slices.Grow(p.ints[:0], n)[:n]
+		r.Unpack(func(b []byte) ([]byte, error) { return pack.Ints(b, p.ints) })
+		codes, size := c.Codes[:len(p.ints)], uint64(c.Dict.Len())
+		for i, code := range p.ints {
+			if uint64(code) >= size {
+				r.Fail("code %d of %d strings", code, size)
+				return
+			}
+			codes[i] = uint32(code)
+		}
+	default:
+		unit, values := int64(r.Uvarint()), c.I64
+		r.Unpack(func(b []byte) ([]byte, error) { return pack.Ints(b, values) })
+		if unit != 1 {
+			for i := range values {
+				values[i] *= unit
+			}
+		}
+	}
+}

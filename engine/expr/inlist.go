@@ -1,0 +1,12 @@
+package expr
+
+// InList takes value IN (list) apart; list is nil for any other expression.
+func InList(e Expr) (value Expr, list []Expr) {
+	switch x := e.(type) {
+	case *in:
+		return x.v, x.list
+	case *inInts:
+		return x.v, x.list
+	}
+	return nil, nil
+}
