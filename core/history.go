@@ -4,13 +4,16 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
 	"signalbox/core/api"
 	"signalbox/core/deliver"
 	"signalbox/core/history"
+	"signalbox/core/internal/panics"
 	"signalbox/core/rescue"
+	"signalbox/engine/ddl"
 	"signalbox/raftstore/disk"
 )
 
@@ -34,6 +37,9 @@ const (
 	sweepEvery      = time.Second
 	sweepRetry      = 30 * time.Second
 
+	compactionLevel     = 3
+	memoryPerBlockValue = 256 // bytes of the memory limit: a small machine makes small blocks
+
 	scrubBytesPerSecond = 8 << 20
 	scrubRestFactor     = 10 // the scrub rests so many times as long as a pass took
 	scrubRestMin        = 30 * time.Second
@@ -45,6 +51,7 @@ func (n *Node) keepHistory(ctx context.Context, p *parts) {
 	defer wg.Wait()
 	wg.Go(func() { n.repairHistory(ctx, p) })
 	wg.Go(func() { n.sweepHistory(ctx, p.history) })
+	wg.Go(func() { n.compactHistory(ctx, p) })
 	wg.Go(func() { scrubHistory(ctx, p.history) })
 	for deliver.Pause(ctx, writeRetryEvery) {
 		p.history.Retry()
@@ -59,6 +66,37 @@ func (n *Node) sweepHistory(ctx context.Context, s *history.Store) {
 			wait = sweepRetry
 		}
 	}
+}
+
+// compactHistory converts row blocks to columnar ones, once no node can go back to a release that cannot read them.
+func (n *Node) compactHistory(ctx context.Context, p *parts) {
+	c := history.Compaction{Keys: func(stream string) []string {
+		for _, t := range p.machine.Tables() {
+			if t.Kind == ddl.KindStream && strings.EqualFold(t.Name, stream) {
+				return t.Entity
+			}
+		}
+		return nil
+	}}
+	for wait := sweepEvery; deliver.Pause(ctx, wait); {
+		wait = sweepEvery
+		used, limit := n.memory.Use()
+		if p.machine.Level() < compactionLevel || limit > 0 && used > limit/4*3 {
+			continue
+		}
+		c.Values = int(min(history.DefaultBlockValues, limit/memoryPerBlockValue))
+		if found, err := compactOnce(ctx, p.history, c); err != nil && ctx.Err() == nil {
+			n.say(fmt.Sprintf("history: cannot compact a file, trying again in %s: %v", sweepRetry, err))
+			wait = sweepRetry
+		} else if found {
+			wait = 0
+		}
+	}
+}
+
+func compactOnce(ctx context.Context, s *history.Store, c history.Compaction) (found bool, err error) {
+	defer panics.From(ctx).Recover("a compaction", &err) // all nodes compact the same readings
+	return s.Compact(ctx, c)
 }
 
 func scrubHistory(ctx context.Context, s *history.Store) {

@@ -170,11 +170,18 @@ func (a *adapter) null(i int, t column.Type, n int) *column.Column {
 	if c := a.nulls[i]; c != nil && c.Len() == n {
 		return c
 	}
+	a.nulls[i] = nullColumn(t, n)
+	return a.nulls[i]
+}
+
+func nullColumn(t column.Type, n int) *column.Column {
 	c := column.New(t, n)
-	for range n {
-		c.AppendNull()
+	c.Resize(n)
+	for i := range n {
+		if c.SetNull(i); i == 0 || c.Any != nil { // other values are zero already
+			c.Set(i, column.NullDatum)
+		}
 	}
-	a.nulls[i] = c
 	return c
 }
 

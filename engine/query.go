@@ -137,6 +137,7 @@ type View struct {
 	parts   map[string]batch.Parts // of streams
 	query   *plan.Query            // once it runs
 	held    *heldState
+	scans   []*ScanStats
 
 	interrupt func() error // once it runs
 }

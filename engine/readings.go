@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"math"
+	"slices"
 	"strings"
 
 	"signalbox/engine/batch"
@@ -19,6 +21,27 @@ type Recorded struct {
 	Order    batch.Order
 	// Also selects stored columns that are needed beside Columns.
 	Also func(stored column.Field) bool
+
+	// Schema is the declared one; Order refers to its columns.
+	Schema *column.Schema
+	// Merged, unless it is nil, may be called in place of use with the rows of many batches, if all have an event time
+	// that needs no correction. It is then only read if Columns names it. With Origins, agents says who sent each row.
+	Merged func(rows *column.Batch, agents *column.Column) (more bool)
+	// Interrupt is asked now and then; its error ends the scan. May be nil.
+	Interrupt func() error
+	// Stats is added to; may be nil.
+	Stats *ScanStats
+}
+
+// ScanStats is what a query has read of the history of a stream.
+type ScanStats struct {
+	Stream             string
+	Blocks, BlocksRead int
+	Pages, PagesRead   int // of the columnar blocks in its time range
+	Rows               int
+	// Truncated: the query reaches back to Horizon, the newest event time (µs) that history no longer has.
+	Truncated bool
+	Horizon   int64
 }
 
 // Readings gives them, in the order in which they came unless Order says otherwise. A batch is valid until use returns.
@@ -31,20 +54,82 @@ func (e *Engine) readStream(v *View, name string, r *relation) (batch.Parts, err
 	if err := fit.Execute(r.Text); err != nil {
 		return nil, err
 	}
-	ask := Recorded{Stream: r.Name, Origins: r.Senders != nil, Also: mayReject(r.Schema, r.Senders)}
-	if t := r.Schema.Time; t >= 0 {
-		ask.Time = r.Schema.Fields[t].Name
-	}
+	own, stats := fit.cat.find(r.Name), &ScanStats{Stream: r.Name}
+	v.scans = append(v.scans, stats)
 	return func(o batch.Order, use func(*column.Batch) bool) error {
-		ask.Order, ask.Columns = o, v.columns(name, r.Schema)
-		if ask.Time != "" {
-			ask.From, ask.To = plan.Span(v.query.Root, name, ask.Time)
+		used := v.used(name, r.Schema)
+		give := func(rows *column.Batch) bool {
+			return rows == nil || rows.Len == 0 || use(onlyColumns(rows, used))
 		}
+		ask := Recorded{Stream: r.Name, Schema: r.Schema, Columns: columnNames(r.Schema, used), Order: o,
+			Origins: r.Senders != nil || r.Name == ddl.HealthStream, Also: mayReject(r.Schema, r.Senders),
+			Interrupt: v.interrupt, Stats: stats}
+		ask.boundTime()
+		ask.Merged = func(rows *column.Batch, agents *column.Column) bool { return give(fit.fitMerged(own, rows, agents)) }
 		return kept(ask, func(b *StreamBatch) bool {
 			rows, _ := fit.Fit(*b)
-			return rows == nil || rows.Len == 0 || use(rows)
+			return give(rows)
 		})
 	}, nil
+}
+
+// boundTime derives Time, From, To and Order.Needed from the ranges. The event time of a stream is never NULL.
+func (r *Recorded) boundTime() {
+	if r.Schema.Time < 0 {
+		return
+	}
+	ranges := slices.DeleteFunc(slices.Clone(r.Order.Ranges), func(x batch.Range) bool { return x.Column != r.Schema.Time })
+	span := func() (from, to int64) {
+		from, to = math.MinInt64, math.MaxInt64
+		for _, x := range ranges {
+			lo, hi := x.Hull()
+			from, to = max(from, lo), min(to, hi)
+		}
+		return from, to
+	}
+	r.Time = r.Schema.Fields[r.Schema.Time].Name
+	r.From, r.To = span()
+	r.Order.Needed = func(newest int64) bool {
+		from, _ := span()
+		return newest >= from
+	}
+}
+
+// fitMerged is Fit for Recorded.Merged.
+func (e *Engine) fitMerged(r *relation, stored *column.Batch, agents *column.Column) *column.Batch {
+	e.out.Rejected = e.out.Rejected[:0]
+	if !slices.ContainsFunc(stored.Cols, func(c *column.Column) bool { return c != nil }) && agents == nil {
+		return &column.Batch{Schema: r.Schema, Cols: make([]*column.Column, len(r.Schema.Fields)), Len: stored.Len}
+	}
+	rows, bad := e.layout(r, &StreamBatch{Stream: r.Name, Rows: stored})
+	if bad == nil && agents == nil {
+		return rows
+	}
+	accepted := make([]int32, 0, rows.Len)
+	for i := range rows.Len {
+		allowed := agents == nil || agents.Str(i) == "" || r.Senders != nil && r.Senders.May(agents.Str(i), rows, i)
+		if allowed && (bad == nil || !bad[i]) {
+			accepted = append(accepted, int32(i))
+		}
+	}
+	if len(accepted) == rows.Len {
+		return rows
+	}
+	return rows.Pick(accepted)
+}
+
+// onlyColumns has the used columns and no others, so that no operator copies those.
+func onlyColumns(b *column.Batch, used []bool) *column.Batch {
+	out := &column.Batch{Schema: b.Schema, Cols: make([]*column.Column, len(used)), Len: b.Len}
+	for i, c := range b.Cols {
+		if used[i] && c == nil {
+			c = nullColumn(b.Schema.Fields[i].Type, b.Len)
+		}
+		if used[i] {
+			out.Cols[i] = c
+		}
+	}
+	return out
 }
 
 // mayReject selects the stored columns because of which a stream may reject a reading. They are always read: whether a
@@ -61,12 +146,17 @@ func mayReject(s *column.Schema, senders *ddl.Senders) func(column.Field) bool {
 	}
 }
 
-// columns are those that a query reads of a table.
-func (v *View) columns(table string, s *column.Schema) (out []string) {
-	used := make([]bool, len(s.Fields))
+// columns are those that a query reads of a table, and its event time.
+func (v *View) columns(table string, s *column.Schema) []string {
+	used := v.used(table, s)
 	if s.Time >= 0 {
 		used[s.Time] = true
 	}
+	return columnNames(s, used)
+}
+
+func (v *View) used(table string, s *column.Schema) []bool {
+	used := make([]bool, len(s.Fields))
 	for scan := range plan.Scans(v.query.Root) {
 		if strings.EqualFold(scan.Table, table) {
 			for _, c := range scan.Columns {
@@ -74,6 +164,11 @@ func (v *View) columns(table string, s *column.Schema) (out []string) {
 			}
 		}
 	}
+	return used
+}
+
+func columnNames(s *column.Schema, used []bool) []string {
+	out := []string{} // nil would be all
 	for i, f := range s.Fields {
 		if used[i] {
 			out = append(out, strings.ToLower(f.Name))

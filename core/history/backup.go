@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 
 	"signalbox/edge/wire"
 )
@@ -15,9 +16,6 @@ const SavedAs = "0-saved" + suffix
 // Save writes a file with the newest readings up to an entry, of about so many bytes, and the horizon of those that it
 // leaves out. Holes stay holes. Under the name SavedAs the file is the history of a new node.
 func (v *View) Save(w io.Writer, upTo uint64, most int64) error {
-	if _, err := io.WriteString(w, magic); err != nil {
-		return err
-	}
 	all, trimmed := Gap{0, upTo}, upTo
 	list := v.newest(all, most)
 	if n := len(list); n > 0 && list[n-1].head.first > upTo {
@@ -25,6 +23,13 @@ func (v *View) Save(w io.Writer, upTo uint64, most int64) error {
 	}
 	if len(list) > 0 {
 		trimmed = min(upTo, list[0].head.last-1)
+	}
+	start := magic
+	if slices.ContainsFunc(list, func(x *blockRef) bool { return !isRowBlock(x) }) {
+		start = columnarMagic
+	}
+	if _, err := io.WriteString(w, start); err != nil {
+		return err
 	}
 	if err := v.send(w, list, all); err != nil {
 		return err
@@ -44,7 +49,7 @@ func (v *View) Save(w io.Writer, upTo uint64, most int64) error {
 // oldest one.
 func Verify(r io.Reader, upTo uint64) error {
 	start := make([]byte, len(magic))
-	if _, err := io.ReadFull(r, start); err != nil || string(start) != magic {
+	if _, err := io.ReadFull(r, start); err != nil || !isMagic(start) {
 		return errors.New("it is not a history file")
 	}
 	var ranges []Gap
@@ -59,7 +64,7 @@ func Verify(r io.Reader, upTo uint64) error {
 		} else if err == nil {
 			e.head.link(last)
 			ranges = append(ranges, e.head.covers())
-			_, err = e.decode()
+			_, err = e.decode(&Ask{Streams: []string{}})
 		}
 		if err != nil {
 			return fmt.Errorf("the block behind log entry %d is damaged: %w", last, err)

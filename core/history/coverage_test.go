@@ -267,6 +267,7 @@ func TestHorizonAndTablesOutliveTheirBlocks(t *testing.T) {
 	}
 	a.restart(10, nil)
 	check("restart", a, 5, 3, 3, 3, 10)
+	a.compact(0)
 	check("backup", a.restored(10, 1<<30), 5, 3, 3, 3, 10)
 	check("trimmed backup", a.restored(9, 1), 7, 3)
 	b := newNode(t, Options{})

@@ -21,6 +21,7 @@ type head struct {
 	after       uint64 // the entry before first, so that a missing block shows; see link
 	tables      int    // how often static tables got new rows
 	streams     []Span
+	contents    int // bytes of the contents of a columnar block; 0 = it is a row block
 }
 
 func (b *block) head() head {
@@ -39,6 +40,9 @@ func (h *head) Fields(f *wire.Fields) {
 		wire.Uint(f, &s.Readings, &s.Bytes)
 		f.Int(&s.Min, &s.Max)
 	})
+	if f.More(h.contents > 0) {
+		wire.Uint(f, &h.contents)
+	}
 }
 
 // ints collects a column of numbers of a block.

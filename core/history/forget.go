@@ -111,6 +111,27 @@ func concerning(list []Forgotten, h *head) (out []Forgotten) {
 	return out
 }
 
+// tombstones are those that concern a block and were not applied to its file yet.
+func (v *View) tombstones(x *blockRef) []Forgotten {
+	list := v.forgotten
+	if x.segment != nil {
+		list = list[min(len(list), int(x.segment.applied.Load())):]
+	}
+	return concerning(list, &x.head)
+}
+
+// withKeys also asks for the columns that say whose a reading is.
+func (a Ask) withKeys(list []Forgotten) *Ask {
+	for _, f := range list {
+		for name := range f.Key { // unordered: it is a set
+			if a.Columns != nil && !slices.Contains(a.Columns, name) {
+				a.Columns = append(slices.Clip(a.Columns), name)
+			}
+		}
+	}
+	return &a
+}
+
 // appendSurvivors appends each run of the rows that are not forgotten as a batch of its own. That way they keep their
 // positions, from which row ids derive.
 func appendSurvivors(to []engine.StreamBatch, x *engine.StreamBatch, left []int32) []engine.StreamBatch {

@@ -42,12 +42,12 @@ type Store struct {
 	done      chan struct{}
 
 	rewriting sync.Mutex // one rewrite of files at a time
-	sweptWith int        // how many tombstones the last complete sweep applied
 
-	disk   sync.Mutex // held while the set of files or the manifest changes; readers never take it
-	active *segment   // the file that grows; nil = the next block begins one
-	freed  int64      // bytes evicted for a full disk since the last successful write
-	append func(*segment, encoded) (*blockRef, error)
+	disk     sync.Mutex // held while the set of files or the manifest changes; readers never take it
+	active   *segment   // the file that grows; nil = the next block begins one
+	cutShort bool       // compaction ended the last active file, so the next one says nothing about the pace of history
+	freed    int64      // bytes evicted for a full disk since the last successful write
+	append   func(*segment, encoded) (*blockRef, error)
 
 	mu        sync.Mutex
 	changed   sync.Cond   // pending, synced, stalled, closed

@@ -48,8 +48,10 @@ func (s *Store) load() error {
 	for _, a := range s.manifest.absent {
 		s.last = max(s.last, a.UpTo)
 	}
-	if n := len(s.segments); n > 0 && s.segments[n-1].swept == 0 && s.segments[n-1].path != s.path(SavedAs) {
-		s.active = s.segments[n-1]
+	if n := len(s.segments); n > 0 {
+		if seg := s.segments[n-1]; seg.rowBlocks && seg.swept == 0 && seg.path != s.path(SavedAs) {
+			s.active = seg
+		}
 	}
 	return nil
 }
@@ -67,7 +69,7 @@ func (s *Store) loadFile(name string, verifyUnlisted bool) (checked int64, err e
 	}
 	state, listed := s.manifest.file(name)
 	start := make([]byte, len(magic))
-	if _, err := f.ReadAt(start, 0); err == nil && string(start) != magic && !listed {
+	if _, err := f.ReadAt(start, 0); err == nil && !isMagic(start) && !listed {
 		s.notice("%s is not of this version of Signalbox: it is left out", f.Name())
 		return 0, f.Close()
 	}
@@ -80,7 +82,7 @@ func (s *Store) loadFile(name string, verifyUnlisted bool) (checked int64, err e
 		scan.verify, checked = true, end
 		seg = scan.run()
 	}
-	if seg.damaged = seg.damaged || string(start) != magic; seg.damaged {
+	if seg.damaged = seg.damaged || !isMagic(start); seg.damaged {
 		s.counts.Corrupt++
 		s.notice("%s is damaged or ends early; its intact blocks are used", seg.path)
 	}
@@ -142,7 +144,8 @@ func (f *fileScan) blockAt(seg *segment, at int64) *blockRef {
 	if _, err := f.file.ReadAt(prefix[blockHead:], at+blockHead); err != nil {
 		return nil
 	}
-	x := &blockRef{segment: seg, at: at, size: blockHead + n + size, headSum: crc32.Checksum(prefix, castagnoli)}
+	x := &blockRef{segment: seg, at: at, size: blockHead + n + size, body: size,
+		headSum: crc32.Checksum(prefix, castagnoli)}
 	trailer := n == 0 && at+x.size == f.end
 	if !trailer && wire.ReadRecord(prefix[blockHead:], "history", &x.head) != nil {
 		return nil

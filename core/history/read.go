@@ -2,7 +2,6 @@ package history
 
 import (
 	"errors"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -44,20 +43,9 @@ func (a *Ask) stream(name string) bool {
 	return a.Streams == nil || slices.ContainsFunc(a.Streams, func(s string) bool { return strings.EqualFold(s, name) })
 }
 
-// Readings implements engine.Readings.
-func (v *View) Readings(r engine.Recorded, use func(*engine.StreamBatch) bool) error {
-	a := Ask{Streams: []string{r.Stream}, Columns: r.Columns, Time: r.Time, From: r.From, To: r.To, Origins: r.Origins,
-		Also: r.Also, Backwards: r.Order.Backwards, Needed: r.Order.Needed}
-	err := v.Rows(a, func(b *engine.StreamBatch) error {
-		if !use(b) {
-			return errEnough
-		}
-		return nil
-	})
-	if errors.Is(err, errEnough) {
-		return nil
-	}
-	return err
+func (a *Ask) column(f column.Field) bool {
+	named := slices.ContainsFunc(a.Columns, func(name string) bool { return strings.EqualFold(name, f.Name) })
+	return a.Columns == nil || named || a.Also != nil && a.Also(f)
 }
 
 var errEnough = errors.New("history: enough")
@@ -68,24 +56,58 @@ func (v *View) Rows(a Ask, use func(*engine.StreamBatch) error) error {
 		if !a.wants(&x.head) {
 			return nil
 		}
-		b, err := v.block(x)
-		if err != nil {
-			return err
-		}
-		r, wanted := v.reader(&a, &x.head, b), Gap{after, a.entries().UpTo}
-		i := 0
-		for e := range b.entries {
-			r.index = b.entries[e].index
-			for range b.entries[e].batches {
-				m := &b.batches[i]
-				i++
-				if err := r.take(m, wanted.holds(r.index), use); err != nil {
-					return err
-				}
+		return v.batches(&a, x, after, use)
+	})
+}
+
+// batches gives the readings of a block that are behind an entry.
+func (v *View) batches(a *Ask, x *blockRef, after uint64, use func(*engine.StreamBatch) error) error {
+	r, err := v.reader(a, x)
+	if err != nil {
+		return err
+	}
+	wanted, marks := Gap{after, a.entries().UpTo}, r.block.batches
+	if a.Backwards {
+		return r.backwards(wanted, use)
+	}
+	for _, e := range r.block.entries {
+		r.index = e.index
+		for i := range e.batches {
+			if err := r.take(&marks[i], wanted.holds(e.index), use); err != nil {
+				return err
 			}
 		}
-		return r.flush(use)
-	})
+		marks = marks[e.batches:]
+	}
+	return r.flush(use)
+}
+
+// backwards gives the last batch first.
+func (r *reader) backwards(wanted Gap, use func(*engine.StreamBatch) error) error {
+	move := func(m *batchMark, direction int) {
+		if m.group < 0 {
+			r.frames += direction * int(m.size)
+		} else {
+			r.places[m.group] += direction * int(m.size)
+		}
+	}
+	marks := r.block.batches
+	for i := range marks {
+		move(&marks[i], 1)
+	}
+	for _, e := range slices.Backward(r.block.entries) {
+		r.index = e.index
+		for range e.batches {
+			m := &marks[len(marks)-1]
+			move(m, -1)
+			if err := r.take(m, wanted.holds(e.index), use); err != nil {
+				return err
+			}
+			move(m, -1) // take went past it
+			marks = marks[:len(marks)-1]
+		}
+	}
+	return r.flush(use)
 }
 
 // Entries gives what the engine was given, entry by entry. An input is valid until use returns.
@@ -98,14 +120,14 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 	a.Time = "" // no entry is skipped, so every hole counts
 	carried := v.absentTables()
 	err := v.each(&a, func(x *blockRef, after uint64) error {
-		b, err := v.block(x)
+		r, err := v.reader(&a, x)
 		if err == nil {
 			carried, err = giveTables(carried, Gap{after, x.head.after}, a.Tables)
 		}
 		if err != nil {
 			return err
 		}
-		r := v.reader(&a, &x.head, b)
+		b := r.block
 		var in engine.Input
 		var frontiers []engine.Frontier
 		batch, certified, frontier, tables := 0, 0, 0, b.tables
@@ -145,18 +167,13 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 }
 
 // reader begins with a block. Who has to look for forgotten readings needs the columns that say whose they are.
-func (v *View) reader(a *Ask, h *head, b *block) *reader {
-	r := &reader{block: b, ask: a, forgotten: concerning(v.forgotten, h), places: make([]int, len(b.groups))}
-	r.decode.Decoder.Also = a.Also
-	r.one = len(h.streams) == 1 && a.stream(h.streams[0].Stream)
-	for _, f := range r.forgotten {
-		if r.ask.Columns != nil {
-			ask := *r.ask
-			ask.Columns = append(slices.Clip(ask.Columns), slices.Sorted(maps.Keys(f.Key))...)
-			r.ask = &ask
-		}
+func (v *View) reader(a *Ask, x *blockRef) (r *reader, err error) {
+	r = &reader{forgotten: v.tombstones(x), one: len(x.head.streams) == 1 && a.stream(x.head.streams[0].Stream)}
+	r.ask, r.decode.Decoder.Also = a.withKeys(r.forgotten), a.Also
+	if r.block, err = v.block(x, r.ask); err == nil {
+		r.places = make([]int, len(r.block.groups))
 	}
-	return r
+	return r, err
 }
 
 // reader walks through the batches of a block.
@@ -208,7 +225,11 @@ func (r *reader) take(m *batchMark, wanted bool, use func(*engine.StreamBatch) e
 	if left == nil {
 		return use(x)
 	}
-	for _, run := range appendSurvivors(nil, x, left) {
+	runs := appendSurvivors(nil, x, left)
+	if r.ask.Backwards {
+		slices.Reverse(runs)
+	}
+	for _, run := range runs {
 		if err := use(&run); err != nil {
 			return err
 		}
@@ -309,7 +330,7 @@ func (p *part) of(b *column.Batch, from, to int) *column.Batch {
 			out.Any = c.Any[from:to:to]
 		}
 		out.SetLen(to - from)
-		if c.HasNulls() {
+		if hasNulls(c, from, to) {
 			clear(nulls)
 			out.Nulls = nulls[:0]
 			for j := from; j < to; j++ {
@@ -321,6 +342,12 @@ func (p *part) of(b *column.Batch, from, to int) *column.Batch {
 		p.batch.Cols = append(p.batch.Cols, out)
 	}
 	return &p.batch
+}
+
+// hasNulls looks only at the words of the mask around some rows: the column may be very long.
+func hasNulls(c *column.Column, from, to int) bool {
+	words := c.Nulls[min(len(c.Nulls), from/64):min(len(c.Nulls), (to+63)/64)]
+	return slices.ContainsFunc(words, func(w uint64) bool { return w != 0 })
 }
 
 func (g *group) stream() string {

@@ -41,10 +41,7 @@ func (v *View) newest(g Gap, most int64) (list []*blockRef) {
 
 func (v *View) send(w io.Writer, list []*blockRef, g Gap) error {
 	for _, x := range list {
-		e, err := v.read(x)
-		if err == nil {
-			e, err = e.filter(g, v.forgotten)
-		}
+		e, err := v.filtered(x, g)
 		if err == nil {
 			err = writeAll(w, e.prefix(), e.body)
 		}
@@ -121,19 +118,16 @@ func (f *filler) install() error {
 		seg.discard()
 		return err
 	}
-	seg.swept = fingerprint(f.view.forgotten, seg)
+	seg.markSwept(f.view.forgotten, fingerprint(f.view.forgotten, seg))
 	f.blocks += len(seg.blocks)
 	s.disk.Lock()
 	defer s.disk.Unlock()
 	s.locked(func() {
 		s.segments = append(s.segments, seg)
-		if len(s.forgotten) != len(f.view.forgotten) {
-			seg.swept = 0
-		}
 		s.counts.Repaired += uint64(len(seg.blocks))
 		s.reindex()
 	})
-	s.makeRoom(0)
+	s.makeRoom(0, gradual)
 	return nil
 }
 

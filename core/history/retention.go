@@ -48,8 +48,9 @@ const (
 	plausibleOverdue = 7 * 24 * time.Hour
 )
 
-// makeRoom applies retention as of a log time, after a new file was added. The caller holds s.disk.
-func (s *Store) makeRoom(now int64) {
+// makeRoom applies retention as of a log time, after a new file was added. allowance is gradual or 0.
+// The caller holds s.disk.
+func (s *Store) makeRoom(now int64, allowance int) {
 	for removed := 0; len(s.segments) > 1; removed++ {
 		size, most := s.room()
 		if s.active != nil {
@@ -59,7 +60,7 @@ func (s *Store) makeRoom(now int64) {
 		old, large := overdue > 0, most > 0 && size > most
 		switch {
 		case large && s.opt.MaxBytes > 0, old && overdue <= plausibleOverdue.Microseconds():
-		case removed < gradual && (old || large):
+		case removed < allowance && (old || large):
 		default:
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 
 	"signalbox/edge/wire"
 	"signalbox/raftstore/atomicfile"
@@ -17,10 +18,11 @@ import (
 // A file begins with magic. Each block: length of its head, length of its body, CRC32C of both (4 bytes each, little
 // endian), head, body. The file of a backup ends with a block without a head, whose body lists absences.
 const (
-	magic     = "SBXHIST\x01"
-	suffix    = ".history"
-	blockHead = 12
-	maxBlock  = 1 << 30
+	magic         = "SBXHIST\x01"
+	columnarMagic = "SBXHIST\x02" // of a file with columnar blocks, which feature level 2 must leave alone
+	suffix        = ".history"
+	blockHead     = 12
+	maxBlock      = 1 << 30
 )
 
 var (
@@ -34,11 +36,20 @@ type segment struct {
 	path string
 
 	// Once it belongs to a store, these change under both Store.disk and Store.mu.
-	size     int64
-	covers   Gap
-	from, to int64  // log time, µs
-	headSum  uint32 // of the heads of its blocks
-	swept    uint64 // the fingerprint of the tombstones that were applied to it
+	size        int64
+	covers      Gap
+	from, to    int64  // log time, µs
+	headSum     uint32 // of the heads of its blocks
+	swept       uint64 // the fingerprint of the tombstones that were applied to it
+	rowBlocks   bool   // it has some
+	uncompacted int    // readings in them
+
+	// These change under Store.rewriting.
+	cutShort bool // compaction ended it
+	failures int  // of compaction
+
+	// applied is how many of the store's tombstones are known to match nothing in it.
+	applied atomic.Int64
 
 	// These change under Store.mu.
 	blocks  []*blockRef // the intact ones; only appended to or replaced
@@ -51,6 +62,7 @@ type blockRef struct {
 	memory   *block
 	segment  *segment
 	at, size int64 // with lengths and checksum
+	body     int64 // its size
 	headSum  uint32
 }
 
@@ -65,8 +77,13 @@ func (b *block) encoded() (e encoded, err error) {
 	return e, err
 }
 
-func (e *encoded) decode() (*block, error) {
-	b, err := decodeBlock(e.body)
+// decode may leave out the rows and columns that are not asked for.
+func (e *encoded) decode(a *Ask) (b *block, err error) {
+	if e.head.contents > 0 {
+		b, err = e.expand(a)
+	} else {
+		b, err = decodeBlock(e.body)
+	}
 	if err == nil {
 		b.begin(&e.head)
 	}
@@ -177,12 +194,18 @@ func (s *segment) discard() {
 
 // append writes a block; note makes it part of the segment.
 func (s *segment) append(e encoded) (*blockRef, error) {
+	if e.head.contents > 0 && (len(s.blocks) == 0 || s.rowBlocks) {
+		if _, err := s.file.WriteAt([]byte(columnarMagic), 0); err != nil {
+			return nil, err
+		}
+	}
 	prefix := e.prefix()
 	if err := writeAll(io.NewOffsetWriter(s.file, s.size), prefix, e.body); err != nil {
 		return nil, errors.Join(err, s.file.Truncate(s.size))
 	}
 	size := int64(len(prefix) + len(e.body))
-	return &blockRef{head: e.head, segment: s, at: s.size, size: size, headSum: crc32.Checksum(prefix, castagnoli)}, nil
+	return &blockRef{head: e.head, segment: s, at: s.size, size: size, body: int64(len(e.body)),
+		headSum: crc32.Checksum(prefix, castagnoli)}, nil
 }
 
 func (s *segment) note(x *blockRef) {
@@ -192,7 +215,19 @@ func (s *segment) note(x *blockRef) {
 	s.blocks, s.size = append(s.blocks, x), x.at+x.size
 	s.covers.UpTo, s.to = max(s.covers.UpTo, x.head.last), max(s.to, x.head.to)
 	s.headSum, s.swept = s.headSum+x.headSum, 0
+	s.applied.Store(0)
+	if isRowBlock(x) {
+		s.rowBlocks, s.uncompacted = true, s.uncompacted+readings(x.head.streams)
+	}
 }
+
+// markSwept notes that no tombstone of a list, which has this fingerprint, matches a reading of the file.
+func (s *segment) markSwept(list []Forgotten, fingerprint uint64) {
+	s.swept = fingerprint
+	s.applied.Store(int64(len(list)))
+}
+
+func isMagic(start []byte) bool { return string(start) == magic || string(start) == columnarMagic }
 
 // add appends to a segment that nobody reads yet.
 func (s *segment) add(e encoded) error {

@@ -1,6 +1,8 @@
 package history
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -39,75 +41,89 @@ func (s *Store) SweepContext(ctx context.Context) error {
 		s.Sync()()
 	}
 	var files []*segment
-	s.locked(func() { files = slices.Clone(s.segments) })
-	var errs []error
-	for _, seg := range files {
-		var was segment
-		s.locked(func() { was = *seg })
-		if was.swept == 0 || was.damaged || s.sweptWith != len(v.forgotten) {
-			errs = append(errs, s.sweepFile(ctx, v, seg, &was))
+	s.locked(func() {
+		for _, seg := range s.segments {
+			if seg.damaged || int(seg.applied.Load()) < len(v.forgotten) {
+				files = append(files, seg)
+			}
 		}
-	}
-	err := errors.Join(errs...)
-	if err == nil {
-		s.sweptWith = len(v.forgotten)
+	})
+	var err error
+	for _, seg := range files {
+		err = cmp.Or(ctx.Err(), err, s.sweepFile(ctx, v, seg))
 	}
 	return err
 }
 
-// sweepFile applies the tombstones of a view to a file; was is a copy of it.
-func (s *Store) sweepFile(ctx context.Context, v *View, seg, was *segment) error {
-	swept := fingerprint(v.forgotten, was)
-	if repaired := was.damaged && v.Whole() == nil; was.swept == swept && !repaired {
-		return nil
-	}
+// toSweep returns the blocks of a file if the tombstones of a view must be applied to it. It no longer grows then.
+func (s *Store) toSweep(v *View, seg *segment, swept uint64) (blocks []*blockRef, damaged, due bool) {
 	s.disk.Lock()
-	if seg == s.active {
+	defer s.disk.Unlock()
+	s.locked(func() {
+		if blocks, damaged = seg.blocks, seg.damaged; seg.swept == swept {
+			seg.markSwept(v.forgotten, swept)
+		}
+	})
+	repaired := damaged && v.Whole() == nil
+	if due = seg.swept != swept || repaired; due && seg == s.active {
 		s.seal()
 	}
-	s.locked(func() { *was = *seg })
-	s.disk.Unlock()
-	dirty := was.damaged
-	for _, x := range was.blocks {
-		if dirty || concerning(v.forgotten, &x.head) == nil {
+	return blocks, damaged, due
+}
+
+func (s *Store) sweepFile(ctx context.Context, v *View, seg *segment) error {
+	swept := fingerprint(v.forgotten, seg)
+	blocks, dirty, due := s.toSweep(v, seg, swept)
+	if !due || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	for _, x := range blocks {
+		if dirty || v.tombstones(x) == nil {
 			continue
 		}
 		e, err := v.read(x)
 		if err == nil {
-			dirty, err = e.hasForgotten(v.forgotten)
+			dirty, err = e.hasForgotten(v.tombstones(x))
 		}
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
 	}
 	if dirty {
-		return s.rewrite(ctx, v, seg, was.blocks)
+		return s.rewrite(seg, v, func(out *segment) error { return v.copy(ctx, blocks, out) })
 	}
 	s.disk.Lock()
 	defer s.disk.Unlock()
-	s.locked(func() { seg.swept = swept })
+	s.locked(func() { seg.markSwept(v.forgotten, swept) })
 	return s.saveManifest()
 }
 
-func (s *Store) rewrite(ctx context.Context, v *View, seg *segment, blocks []*blockRef) error {
-	out, err := newSegment(seg.path + rewriteSuffix)
-	if err != nil {
-		return err
-	}
+// copy leaves out forgotten readings.
+func (v *View) copy(ctx context.Context, blocks []*blockRef, out *segment) error {
 	for _, x := range blocks {
-		e, err := v.read(x)
-		if err == nil {
-			e, err = e.filter(x.head.covers(), v.forgotten)
-		}
+		e, err := v.filtered(x, x.head.covers())
 		if err == nil {
 			err = out.add(e)
 		}
 		if err = errors.Join(err, ctx.Err()); err != nil {
-			out.discard()
 			return err
 		}
 	}
-	out.swept = fingerprint(v.forgotten, out)
+	return nil
+}
+
+// rewrite replaces a file by what fill writes, which has applied the tombstones of a view.
+func (s *Store) rewrite(seg *segment, v *View, fill func(*segment) error) error {
+	s.unlink(seg.path + rewriteSuffix)
+	out, err := newSegment(seg.path + rewriteSuffix)
+	if err != nil {
+		return err
+	}
+	if err := fill(out); err != nil {
+		out.discard()
+		return err
+	}
+	out.markSwept(v.forgotten, fingerprint(v.forgotten, out))
 	return s.replace(seg, out)
 }
 
@@ -139,8 +155,8 @@ func (s *Store) replace(old, with *segment) error {
 }
 
 // view decodes a block for one read.
-func (e *encoded) view(forgotten []Forgotten) (*View, error) {
-	b, err := e.decode()
+func (e *encoded) view(a *Ask, forgotten []Forgotten) (*View, error) {
+	b, err := e.decode(a.withKeys(forgotten))
 	return &View{recent: []*blockRef{{head: e.head, memory: b}}, forgotten: forgotten}, err
 }
 
@@ -149,46 +165,48 @@ func (e *encoded) hasForgotten(list []Forgotten) (bool, error) {
 	if concerning(list, &e.head) == nil {
 		return false, nil
 	}
-	v, err := e.view(list)
+	a := Ask{Columns: []string{}}
+	v, err := e.view(&a, list)
 	if err != nil {
 		return false, err
 	}
 	left := 0
-	err = v.Rows(Ask{Columns: []string{}}, func(b *engine.StreamBatch) error {
+	err = v.Rows(a, func(b *engine.StreamBatch) error {
 		left += b.Rows.Len
 		return nil
 	})
 	return left != readings(e.head.streams), err
 }
 
-// filter cuts a block down to the entries of a gap that it overlaps, and removes forgotten readings. If the gap ends
-// with entries of Raft's own, the entry behind them stays: it proves that they have no readings.
+func (v *View) filtered(x *blockRef, g Gap) (encoded, error) {
+	e, err := v.read(x)
+	if err != nil {
+		return e, err
+	}
+	return e.filter(g, v.tombstones(x))
+}
+
+// filter cuts a block down to the entries of a gap that it overlaps, and removes forgotten readings.
 func (e encoded) filter(g Gap, forgotten []Forgotten) (encoded, error) {
 	if g.contains(e.head.covers()) {
 		if dirty, err := e.hasForgotten(forgotten); !dirty || err != nil {
 			return e, err
 		}
 	}
-	v, err := e.view(forgotten)
+	b := newBuilder(max(e.head.after, g.After))
+	if err := b.take(e, g, forgotten); err != nil {
+		return e, err
+	}
+	if e.head.contents == 0 {
+		return b.encoded()
+	}
+	c, _, err := openColumnar(bytes.NewReader(e.body), &e.head)
 	if err != nil {
 		return e, err
 	}
-	out := newBlock()
-	out.after = max(e.head.after, g.After)
-	out.complete = out.after == 0
-	err = v.Entries(Ask{After: out.after}, func(in *engine.Input) error {
-		if out.add(in, make([][]byte, len(in.Batches))); in.Index >= g.UpTo {
-			return errEnough
-		}
-		return nil
-	})
-	if err != nil {
-		return e, err
+	keys := map[string][]string{}
+	for _, t := range c.sorted {
+		keys[t.schema.Name] = t.keys
 	}
-	for _, t := range v.at(0).memory.tables {
-		if t.index > out.after && t.index <= out.last() {
-			out.tables = append(out.tables, t)
-		}
-	}
-	return out.encoded()
+	return b.columnar(func(stream string) []string { return keys[stream] })
 }

@@ -122,7 +122,7 @@ func (v *View) read(x *blockRef) (encoded, error) {
 	return e, err
 }
 
-func (v *View) block(x *blockRef) (*block, error) {
+func (v *View) block(x *blockRef, a *Ask) (*block, error) {
 	if x.memory != nil {
 		return x.memory, nil
 	}
@@ -130,20 +130,21 @@ func (v *View) block(x *blockRef) (*block, error) {
 	if err != nil {
 		return nil, err
 	}
-	return e.decode()
+	return e.decode(a)
 }
 
 // entries are those that a reader asks for.
 func (a *Ask) entries() Gap { return Gap{a.After, cmp.Or(a.UpTo, math.MaxUint64)} }
 
+// reaches reports whether readings up to an event time can be part of the answer.
+func (a *Ask) reaches(newest int64) bool {
+	return a.Time == "" || newest >= a.From && (a.Needed == nil || a.Needed(newest))
+}
+
 // avoids fails if a hole behind an entry can have something of the answer.
 func (v *View) avoids(a *Ask, after uint64) error {
 	for _, h := range v.holes {
-		newest := latestEvent(h.arrived)
-		if h.UpTo <= after || !h.overlaps(a.entries()) {
-			continue
-		}
-		if a.Time == "" || newest >= a.From && (a.Needed == nil || a.Needed(newest)) {
+		if h.UpTo > after && h.overlaps(a.entries()) && a.reaches(latestEvent(h.arrived)) {
 			return h.err()
 		}
 	}

@@ -158,7 +158,11 @@ func (s *Store) storeOnce(e encoded) (err error) {
 		}
 	})
 	if fresh {
-		s.makeRoom(e.head.to)
+		allowance := gradual
+		if s.cutShort {
+			allowance, s.cutShort = 0, false
+		}
+		s.makeRoom(e.head.to, allowance)
 		_ = s.saveManifest() // Retry repeats it
 	}
 	return nil

@@ -1,0 +1,303 @@
+package history
+
+import (
+	"bytes"
+	"io"
+	"math/bits"
+	"slices"
+
+	"signalbox/edge/wire"
+	"signalbox/engine/batch"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+)
+
+func (s section) read(data io.ReaderAt) ([]byte, error) {
+	text := make([]byte, s.size)
+	if _, err := data.ReadAt(text, int64(s.at)); err != nil {
+		return nil, err
+	}
+	return checked(text)
+}
+
+// openColumnar reads the contents of a block's body, and returns where its sections are.
+func openColumnar(body io.ReaderAt, h *head) (c contents, data io.ReaderAt, err error) {
+	text, err := section{0, min(h.contents, maxBlock)}.read(body)
+	if err == nil {
+		err = wire.ReadRecord(text, "history", &c)
+	}
+	return c, io.NewSectionReader(body, int64(h.contents), maxBlock), err
+}
+
+// columnReader reads the pages of one column. It keeps its memory for the next one.
+type columnReader struct {
+	data    io.ReaderAt
+	t       *sortedRows
+	stored  storedColumn
+	offsets []int  // of each page in stored.pages, and of its end
+	ahead   []byte // read from aheadAt on
+	aheadAt int
+	codec   codec.Pages
+
+	page, picked, out column.Column
+}
+
+func (c *columnReader) open(data io.ReaderAt, t *sortedRows, col int) error {
+	c.data, c.t, c.stored, c.ahead = data, t, t.columns[col], c.ahead[:0]
+	text, err := c.stored.index.read(data)
+	if err != nil {
+		return err
+	}
+	if typ := t.typeOf(col); !typ.Equal(c.page.Type) {
+		c.page, c.picked, c.out = column.Column{Type: typ}, column.Column{}, column.Column{Type: typ}
+	}
+	r := codec.NewReader(text, "history")
+	if c.page.Type.Kind.Storage() == column.StoreDict {
+		lengths, all := readInts(r, count(r)), r.String()
+		values := make([]string, len(lengths))
+		for i, n := range lengths {
+			values[i], all = all[:n], all[n:]
+		}
+		c.page.Dict = column.DictOf(values)
+	}
+	c.offsets = append(c.offsets[:0], 0)
+	for i, size := range readInts(r, t.pages()) {
+		c.offsets = append(c.offsets, c.offsets[i]+int(size))
+	}
+	return r.End()
+}
+
+// readAhead is how many neighbouring pages are read from the file at once.
+const readAhead = 64
+
+// decode makes the first of the pages c.page.
+func (c *columnReader) decode(pages []selectedPage) error {
+	p := pages[0].page
+	from, to := c.offsets[p], c.offsets[p+1]
+	if from < c.aheadAt || to > c.aheadAt+len(c.ahead) {
+		n := 1
+		for n < min(len(pages), readAhead) && pages[n].page == p+n {
+			n++
+		}
+		size := c.offsets[p+n] - from
+		c.ahead, c.aheadAt = slices.Grow(c.ahead[:0], size)[:size], from
+		if _, err := c.data.ReadAt(c.ahead, int64(c.stored.pages.at+from)); err != nil {
+			return err
+		}
+	}
+	text, err := checked(c.ahead[from-c.aheadAt : to-c.aheadAt])
+	if err != nil {
+		return err
+	}
+	r := codec.NewReader(text, "history")
+	c.codec.Read(r, &c.page, c.t.rowsIn(p))
+	return r.End()
+}
+
+// selected decodes the selected rows of the first of the pages.
+func (c *columnReader) selected(pages []selectedPage) (*column.Column, error) {
+	if err := c.decode(pages); err != nil || pages[0].rows == nil {
+		return &c.page, err
+	}
+	c.page.Gather(&c.picked, pages[0].rows)
+	return &c.picked, nil
+}
+
+// read returns the selected rows of a column in log order, valid until the next call.
+func (c *columnReader) read(data io.ReaderAt, t *sortedRows, col int, s *selection) (*column.Column, error) {
+	if err := c.open(data, t, col); err != nil {
+		return nil, err
+	}
+	c.out.Dict = c.page.Dict
+	c.out.Resize(len(s.at))
+	at := s.at
+	for i := range s.pages {
+		values, err := c.selected(s.pages[i:])
+		if err != nil {
+			return nil, err
+		}
+		scatter(&c.out, values, at[:values.Len()])
+		at = at[values.Len():]
+	}
+	return &c.out, nil
+}
+
+// prune drops the pages whose statistics are out of bounds.
+func (c *columnReader) prune(pages []selectedPage, b *batch.Bounds) ([]selectedPage, error) {
+	text, err := c.stored.stats.read(c.data)
+	if err != nil {
+		return nil, err
+	}
+	r, lo, hi := codec.NewReader(text, "history"), &c.page, &c.picked
+	hi.Type, hi.Dict = lo.Type, lo.Dict
+	c.codec.Read(r, lo, c.t.pages())
+	c.codec.Read(r, hi, c.t.pages())
+	nulls := readInts(r, c.t.pages())
+	if err := r.End(); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(pages, func(p selectedPage) bool {
+		someValue := !lo.IsNull(p.page) && b.Overlaps(lo.Datum(p.page), hi.Datum(p.page))
+		return !someValue && !(b.Nulls && nulls[p.page] != 0)
+	}), nil
+}
+
+// narrow drops the rows that are out of bounds.
+func (c *columnReader) narrow(pages []selectedPage, b *batch.Bounds) ([]selectedPage, error) {
+	left := pages[:0]
+	var rows []int32
+	for i, p := range pages {
+		if err := c.decode(pages[i:]); err != nil {
+			return nil, err
+		}
+		if rows = append(rows[:0], p.rows...); p.rows == nil {
+			rows = batch.AppendOrdinals(rows, c.page.Len())
+		}
+		if rows = b.Select(&c.page, rows); len(rows) < c.page.Len() {
+			p.rows = append(p.rows[:0], rows...)
+		}
+		if len(rows) > 0 {
+			left = append(left, p)
+		}
+	}
+	return left, nil
+}
+
+// selection is some of the sorted rows, and their places in log order.
+type selection struct {
+	pages   []selectedPage
+	at      []int32
+	touched int // pages that statistics did not rule out
+
+	filters   []columnReader
+	positions columnReader
+	present   []uint64
+	before    []int32
+}
+
+type selectedPage struct {
+	page int
+	rows []int32 // nil = all
+}
+
+// choose selects the rows of the first pages that can be within ranges, whose columns are those of t.
+func (s *selection) choose(data io.ReaderAt, t *sortedRows, pages int, ranges []batch.Range) (err error) {
+	s.pages, s.at, s.touched = s.pages[:0], s.at[:0], 0
+	for p := range pages {
+		s.pages = append(s.pages, selectedPage{page: p})
+	}
+	s.filters = slices.Grow(s.filters[:0], len(ranges))[:len(ranges)]
+	for i, r := range ranges {
+		if err := s.filters[i].open(data, t, r.Column); err != nil {
+			return err
+		}
+		if s.pages, err = s.filters[i].prune(s.pages, r.Bounds); len(s.pages) == 0 {
+			return err
+		}
+	}
+	s.touched = len(s.pages)
+	for i, r := range ranges {
+		if s.pages, err = s.filters[i].narrow(s.pages, r.Bounds); len(s.pages) == 0 {
+			return err
+		}
+	}
+	if err := s.positions.open(data, t, t.positions()); err != nil {
+		return err
+	}
+	for i := range s.pages {
+		values, err := s.positions.selected(s.pages[i:])
+		if err != nil {
+			return err
+		}
+		at := s.at
+		for _, position := range values.I64 {
+			at = append(at, int32(position))
+		}
+		s.at = at
+	}
+	if len(s.at) < t.rows {
+		s.rank(t.rows)
+	}
+	return nil
+}
+
+// rank replaces each position by the number of smaller ones that are selected.
+func (s *selection) rank(rows int) {
+	s.present, s.before = append(s.present[:0], make([]uint64, rows/64+1)...), s.before[:0]
+	for _, at := range s.at {
+		s.present[at>>6] |= 1 << (at & 63)
+	}
+	n := 0
+	for _, word := range s.present {
+		s.before = append(s.before, int32(n))
+		n += bits.OnesCount64(word)
+	}
+	for i, at := range s.at {
+		s.at[i] = s.before[at>>6] + int32(bits.OnesCount64(s.present[at>>6]&(1<<(at&63)-1)))
+	}
+}
+
+// expand restores the batches of a columnar block, as far as they are asked for.
+func (e *encoded) expand(a *Ask) (*block, error) {
+	c, data, err := openColumnar(bytes.NewReader(e.body), &e.head)
+	if err != nil {
+		return nil, err
+	}
+	text, err := c.marks.read(data)
+	if err != nil {
+		return nil, err
+	}
+	b, err := decodeBlock(text)
+	if err != nil {
+		return nil, err
+	}
+	members, next := make([][]int32, len(c.shapes)), make([]int32, len(c.sorted))
+	for _, m := range b.batches {
+		at := &next[c.shapes[m.group].sorted]
+		for range m.size {
+			members[m.group] = append(members[m.group], *at)
+			*at++
+		}
+	}
+	for i, s := range c.shapes {
+		rows := &column.Batch{Schema: s.schema, Cols: make([]*column.Column, len(s.schema.Fields)), Len: len(members[i])}
+		b.groups = append(b.groups, &group{rows: rows})
+	}
+	for i := range c.sorted {
+		err := c.sorted[i].eachColumn(data, a, func(name string, values *column.Column) {
+			for g, s := range c.shapes {
+				if at := s.schema.Ordinal(name); s.sorted == i && at >= 0 {
+					b.groups[g].rows.Cols[at] = &column.Column{}
+					values.Gather(b.groups[g].rows.Cols[at], members[g])
+				}
+			}
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return b, nil
+}
+
+// eachColumn decodes the columns that are asked for, and the event time.
+func (t *sortedRows) eachColumn(data io.ReaderAt, a *Ask, use func(name string, values *column.Column)) error {
+	if !a.stream(t.schema.Name) {
+		return nil
+	}
+	var all selection
+	if err := all.choose(data, t, t.pages(), nil); err != nil {
+		return err
+	}
+	var reader columnReader
+	for i, f := range t.schema.Fields {
+		if i != t.schema.Time && !a.column(f) {
+			continue
+		}
+		values, err := reader.read(data, t, i, &all)
+		if err != nil {
+			return err
+		}
+		use(f.Name, values)
+	}
+	return nil
+}

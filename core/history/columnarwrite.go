@@ -1,0 +1,228 @@
+package history
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/edge/wire"
+	"signalbox/engine/agg"
+	"signalbox/engine/batch"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
+	"signalbox/engine/pack"
+	"signalbox/engine/plan"
+)
+
+// columnar encodes a block that has no frames. keys names the columns that identify a device of a stream.
+func (b *block) columnar(keys func(stream string) []string) (encoded, error) {
+	list, groups, err := b.unite(&Ask{Origins: true}, nil)
+	if err != nil {
+		return encoded{}, err
+	}
+	marks := *b
+	marks.groups = nil
+	e, err := marks.encoded()
+	if err != nil {
+		return e, err
+	}
+	w := &columnWriter{out: e.body}
+	c := contents{marks: w.end(0)}
+	for _, u := range list {
+		from := len(w.out)
+		t, err := w.union(u, keys(u.schema.Name))
+		if err != nil {
+			return e, err
+		}
+		c.sorted = append(c.sorted, t)
+		e.head.weigh(u.schema.Name, len(w.out)-from)
+	}
+	for _, src := range groups {
+		c.shapes = append(c.shapes, shape{src.rows.Schema, slices.Index(list, src.union)})
+	}
+	e.body = appendSum(wire.AppendRecord(nil, &c), 0)
+	e.head.contents, e.body = len(e.body), append(e.body, w.out...)
+	return e, nil
+}
+
+type columnWriter struct {
+	out   []byte
+	pages codec.Pages
+}
+
+func (w *columnWriter) end(from int) section {
+	w.out = appendSum(w.out, from)
+	return section{from, len(w.out) - from}
+}
+
+// union writes each column and reads it back, because the original is deleted afterwards.
+func (w *columnWriter) union(u *union, keys []string) (sortedRows, error) {
+	t := sortedRows{layout: u.layout, columns: make([]storedColumn, len(u.schema.Fields)+2)}
+	order := t.sort(u, keys)
+	positions := column.New(t.typeOf(t.positions()), u.rows)
+	for i := range u.rows {
+		positions.AppendI64(int64(i))
+	}
+	t.columns[t.positions()] = w.column(positions, order)
+	var all selection
+	if err := all.choose(bytes.NewReader(w.out), &t, t.pages(), nil); err != nil {
+		return t, err
+	}
+	var back columnReader
+	for i := range t.positions() {
+		c := u.agents
+		if i < t.agents() {
+			c = u.column(i)
+		}
+		t.columns[i] = w.column(c, order)
+		got, err := back.read(bytes.NewReader(w.out), &t, i, &all)
+		if err != nil || !identical(c, got) {
+			return t, cmp.Or(err, fmt.Errorf("column %d of %s does not read back as it was written", i, u.schema.Name))
+		}
+	}
+	return t, nil
+}
+
+func identical(a, b *column.Column) bool {
+	same, floats := a.Len() == b.Len(), a.Type.Kind.Storage() == column.StoreF64
+	for i := 0; same && i < a.Len(); i++ {
+		switch {
+		case a.IsNull(i) || b.IsNull(i):
+			same = a.IsNull(i) == b.IsNull(i)
+		case floats:
+			same = math.Float64bits(a.F64[i]) == math.Float64bits(b.F64[i])
+		default:
+			same = a.Compare(i, b, i) == 0
+		}
+	}
+	return same
+}
+
+// minDeviceRows is how many readings a value must have on average for its column to be taken for a device key.
+const minDeviceRows = 16
+
+// guessKey picks the most selective string column, for a stream that declares no key.
+func (u *union) guessKey() (key []string) {
+	most := 0
+	for i, f := range u.schema.Fields {
+		if f.Type.Kind != column.String {
+			continue
+		}
+		if n := u.column(i).Dict.Len(); n > most && n*minDeviceRows <= u.rows {
+			key, most = []string{f.Name}, n
+		}
+	}
+	return key
+}
+
+// sort returns the rows of a union in the order in which they are stored.
+func (t *sortedRows) sort(u *union, keys []string) []int32 {
+	if u.schema.Time < 0 {
+		return batch.Ordinals(u.rows)
+	}
+	if len(keys) == 0 {
+		keys = u.guessKey()
+	}
+	var cols []*column.Column
+	for _, name := range keys {
+		if i := ddl.Ordinal(u.schema, name); i >= 0 {
+			t.keys, cols = append(t.keys, u.schema.Fields[i].Name), append(cols, u.column(i))
+		}
+	}
+	cols = append(cols, u.agents)
+	table := agg.NewGroupTable(lists.Map(cols, func(c *column.Column) column.Type { return c.Type }))
+	ids := table.Groups(cols, nil, nil)
+	devices := make([][]int32, table.Len())
+	for row, id := range ids {
+		devices[id] = append(devices[id], int32(row))
+	}
+	ascending := make([]plan.SortKey, len(cols))
+	slices.SortFunc(devices, func(a, b []int32) int { return batch.Compare(ascending, cols, int(a[0]), int(b[0])) })
+	times := u.column(u.schema.Time).I64
+	order := make([]int32, 0, u.rows)
+	for i, rows := range devices {
+		first := rows[0]
+		slices.SortFunc(rows, func(a, b int32) int { return cmp.Or(cmp.Compare(times[a], times[b]), int(a-b)) })
+		newest := rows[len(rows)-1]
+		if order = append(order, first); newest != first {
+			order = append(order, newest)
+		}
+		devices[i] = slices.DeleteFunc(rows, func(r int32) bool { return r == first || r == newest })
+	}
+	t.ends = len(order)
+	for _, rows := range devices {
+		order = append(order, rows...)
+	}
+	return order
+}
+
+func (w *columnWriter) column(c *column.Column, order []int32) (out storedColumn) {
+	if c.Dict != nil {
+		c = withSortedDict(c)
+	}
+	var page column.Column
+	var sizes, nulls []int64
+	var least, most []int32 // rows; -1 = there are only NULLs
+	from := len(w.out)
+	for rows := range slices.Chunk(order, pageRows) {
+		at := len(w.out)
+		c.Gather(&page, rows)
+		w.out = w.pages.Append(w.out, &page)
+		lo, hi := extremes(&page, rows)
+		sizes, nulls = append(sizes, int64(w.end(at).size)), append(nulls, column.Bool(page.HasNulls()).I)
+		least, most = append(least, lo), append(most, hi)
+	}
+	out.pages, from = section{from, len(w.out) - from}, len(w.out)
+	if c.Dict != nil {
+		w.out = binary.AppendUvarint(w.out, uint64(c.Dict.Len()))
+		w.out = ints(w.out, c.Dict.Values, func(_ int, s *string) int64 { return int64(len(*s)) })
+		w.out = codec.AppendString(w.out, strings.Join(c.Dict.Values, ""))
+	}
+	w.out = pack.AppendInts(w.out, sizes)
+	out.index = w.end(from)
+	from = len(w.out)
+	for _, rows := range [][]int32{least, most} {
+		c.Gather(&page, rows)
+		w.out = w.pages.Append(w.out, &page)
+	}
+	w.out = pack.AppendInts(w.out, nulls)
+	out.stats = w.end(from)
+	return out
+}
+
+// withSortedDict gives neighbouring devices neighbouring codes, which compress.
+func withSortedDict(c *column.Column) *column.Column {
+	out := c.Clone()
+	out.Dict = column.DictOf(slices.Sorted(slices.Values(c.Dict.Values)))
+	codes := lists.Map(c.Dict.Values, out.Dict.Code)
+	for i, code := range c.Codes {
+		out.Codes[i] = codes[code]
+	}
+	return out
+}
+
+// extremes returns which of the rows in a page have its minimum and its maximum.
+func extremes(page *column.Column, rows []int32) (least, most int32) {
+	lo, hi := -1, -1
+	for i := range rows {
+		switch {
+		case page.IsNull(i):
+		case lo < 0:
+			lo, hi = i, i
+		case page.Compare(i, page, hi) > 0:
+			hi = i
+		case page.Compare(i, page, lo) < 0:
+			lo = i
+		}
+	}
+	if lo < 0 {
+		return -1, -1
+	}
+	return rows[lo], rows[hi]
+}

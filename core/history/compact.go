@@ -1,0 +1,205 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"signalbox/engine"
+	"signalbox/engine/codec"
+)
+
+// Compaction says how row blocks become columnar ones.
+type Compaction struct {
+	// Keys names the columns that identify a device of a stream; none = they are guessed.
+	Keys func(stream string) []string
+	// Values is about how many values, rows times columns, a columnar block has at most; 0 = DefaultBlockValues.
+	// Compaction and each reader hold one block in memory.
+	Values int
+}
+
+// DefaultBlockValues is four minutes of 2,000 devices that send eight values a second.
+const DefaultBlockValues = 4 << 20
+
+// What takes memory beside values, in values.
+const (
+	valuesPerBatch = 4
+	valuesPerEntry = 16
+	bytesPerValue  = 4 // of long strings
+	// sealValues is how many values a reading is taken to have when the active file is measured.
+	sealValues = 10
+)
+
+func isRowBlock(x *blockRef) bool { return x.head.contents == 0 }
+
+// Compact converts the oldest file with row blocks, and reports whether there was one. The active file is ended once
+// it can fill a columnar block. Only feature level 3 reads the result. A crash at any point loses nothing: the new
+// blocks are durable before the old ones go, and readers ignore entries that are there twice.
+func (s *Store) Compact(ctx context.Context, c Compaction) (found bool, err error) {
+	s.rewriting.Lock()
+	defer s.rewriting.Unlock()
+	c.Values = cmp.Or(c.Values, DefaultBlockValues)
+	v, previous, seg := s.nextToCompact(c.Values / sealValues)
+	if seg == nil {
+		return false, nil
+	}
+	var blocks []*blockRef // without those that an interrupted compaction has converted
+	for i := v.search(seg.covers.After); i < v.len() && v.at(i).head.last <= seg.covers.UpTo; i++ {
+		if x := v.at(i); x.segment == seg {
+			blocks = append(blocks, x)
+		}
+	}
+	fill := func(out *segment) error { return v.compact(ctx, blocks, c, out) }
+	if previous != nil && len(blocks) > 0 && s.continues(previous, &head{after: blocks[0].head.after, to: seg.to}) {
+		err = s.moveInto(previous, seg, v, fill)
+	} else if err = s.rewrite(seg, v, fill); err == nil && seg.cutShort {
+		s.disk.Lock()
+		defer s.disk.Unlock()
+		s.makeRoom(seg.to, gradual)
+	}
+	if err != nil {
+		seg.failures++
+	}
+	return true, err
+}
+
+// nextToCompact also returns the file before it, if that is columnar. A file that failed waits for the others.
+func (s *Store) nextToCompact(sealAt int) (v *View, previous, next *segment) {
+	s.disk.Lock()
+	defer s.disk.Unlock()
+	if s.active != nil && s.active.uncompacted >= sealAt {
+		s.active.cutShort, s.cutShort = true, true
+		s.seal()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, seg := range s.segments {
+		if seg == s.active || !seg.rowBlocks || seg.damaged || next != nil && next.failures <= seg.failures {
+			continue
+		}
+		if previous, next = nil, seg; i > 0 && !s.segments[i-1].rowBlocks && s.segments[i-1].path != s.path(SavedAs) {
+			previous = s.segments[i-1]
+		}
+	}
+	return s.view(), previous, next
+}
+
+// moveInto appends the replacement of a file to the one before it, so that files stay few.
+func (s *Store) moveInto(to, old *segment, v *View, fill func(*segment) error) error {
+	tail := &segment{file: to.file, size: to.size}
+	err := fill(tail)
+	if err == nil {
+		err = to.file.Sync()
+	}
+	s.disk.Lock()
+	defer s.disk.Unlock()
+	if err != nil || !slices.Contains(s.segments, to) || !slices.Contains(s.segments, old) {
+		return errors.Join(err, to.file.Truncate(to.size))
+	}
+	swept := fingerprint(v.forgotten, to)
+	s.locked(func() {
+		clean := to.swept == swept
+		for _, x := range tail.blocks {
+			x.segment = to
+			to.note(x)
+		}
+		if clean {
+			to.markSwept(v.forgotten, swept)
+		}
+		s.segments = slices.DeleteFunc(s.segments, func(seg *segment) bool { return seg == old })
+		s.reindex()
+	})
+	err = s.saveManifest()
+	s.unlink(old.path)
+	return err
+}
+
+// compact writes blocks as columnar ones, without forgotten readings.
+func (v *View) compact(ctx context.Context, blocks []*blockRef, c Compaction, out *segment) error {
+	for len(blocks) > 0 {
+		e, n, err := v.compactFirst(blocks, c)
+		if err == nil {
+			err = out.add(e)
+		}
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+		blocks = blocks[n:]
+	}
+	return nil
+}
+
+// compactFirst makes one block of the first n.
+func (v *View) compactFirst(blocks []*blockRef, c Compaction) (e encoded, n int, err error) {
+	if !isRowBlock(blocks[0]) {
+		e, err = v.filtered(blocks[0], blocks[0].head.covers())
+		return e, 1, err
+	}
+	b, bytes := newBuilder(blocks[0].head.after), 0
+	for _, x := range blocks {
+		values := max(b.bytes, bytes/bytesPerValue, len(b.batches)*valuesPerBatch, len(b.entries)*valuesPerEntry)
+		if n > 0 && (!isRowBlock(x) || x.head.after != b.last() || values >= c.Values) {
+			break
+		}
+		if e, err = v.read(x); err == nil {
+			err = b.take(e, x.head.covers(), v.tombstones(x))
+		}
+		if err != nil {
+			return e, 0, err
+		}
+		n, bytes = n+1, bytes+len(e.body)
+	}
+	e, err = b.columnar(c.Keys)
+	return e, n, err
+}
+
+// builder makes a block of the entries of others, with one group for each schema.
+type builder struct {
+	*block
+	bySchema map[string]int32
+}
+
+func newBuilder(after uint64) *builder {
+	b := &builder{newBlock(), map[string]int32{}}
+	b.after, b.complete = after, after == 0
+	return b
+}
+
+// take adds the entries of a gap, without forgotten readings. If the gap ends with entries of Raft's own, the entry
+// behind them is added too: it proves that they have no readings.
+func (b *builder) take(e encoded, g Gap, forgotten []Forgotten) error {
+	v, err := e.view(&Ask{}, forgotten)
+	if err != nil {
+		return err
+	}
+	clear(b.groupOf) // the schemas of the previous block
+	err = v.Entries(Ask{After: g.After}, func(in *engine.Input) error {
+		for i := range in.Batches {
+			b.register(&in.Batches[i])
+		}
+		if b.add(in, make([][]byte, len(in.Batches))); in.Index >= g.UpTo {
+			return errEnough
+		}
+		return nil
+	})
+	for _, t := range v.at(0).memory.tables {
+		if err == nil && t.index > g.After && t.index <= b.last() {
+			b.tables = append(b.tables, t)
+		}
+	}
+	return err
+}
+
+func (b *builder) register(x *engine.StreamBatch) {
+	s := x.Rows.Schema
+	if _, known := b.groupOf[s]; known {
+		return
+	}
+	text := string(codec.AppendSchema(nil, s))
+	if i, known := b.bySchema[text]; known {
+		b.groupOf[s] = i
+	} else {
+		b.bySchema[text] = b.group(s)
+	}
+}

@@ -1,0 +1,105 @@
+package history
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+
+	"signalbox/engine/errcode"
+)
+
+// compact converts everything, the active file too.
+func (n *node) compact(values int, keys ...string) {
+	n.Sync()()
+	n.disk.Lock()
+	n.seal()
+	n.disk.Unlock()
+	for more := true; more; {
+		var err error
+		more, err = n.Compact(n.t.Context(), Compaction{Values: values, Keys: func(string) []string { return keys }})
+		must(n.t, err)
+	}
+	if slices.ContainsFunc(n.View().stored, isRowBlock) {
+		n.t.Fatal("row blocks are left")
+	}
+}
+
+func readFile(t *testing.T, path string) []byte {
+	b, err := os.ReadFile(path)
+	must(t, err)
+	return b
+}
+
+// A kill leaves any part of the new blocks beside the old file, and the old or the new manifest.
+func TestCompactionSurvivesAKill(t *testing.T) {
+	f := newFleet(t, 1)
+	f.send(10)
+	f.compact(3000)
+	f.send(40)
+	f.restart(f.index, nil)
+	want, spans := entries(t, f.View(), Ask{}), f.View().Spans()
+	to, size, old := f.segments[0].path, f.segments[0].size, f.segments[1].path
+	rows, manifests := readFile(t, old), [][]byte{readFile(t, f.path(manifestFile))}
+	f.compact(3000)
+	columns := readFile(t, to)
+	manifests = append(manifests, readFile(t, f.path(manifestFile)))
+	var ends []int64
+	for x := range f.View().blocks() {
+		if x.at >= size {
+			ends = append(ends, x.at+5, x.at+x.size-1, x.at+x.size)
+		}
+	}
+	if len(f.segments) != 1 || len(ends) < 6 {
+		t.Fatalf("%d files, %d new blocks", len(f.segments), len(ends)/3)
+	}
+	for i, end := range append(ends, int64(len(columns))) {
+		f.restart(f.index, func(files []string) {
+			for _, file := range files {
+				must(t, os.Remove(file))
+			}
+			for path, text := range map[string][]byte{to: columns[:end], old: rows, old + rewriteSuffix: columns[:end],
+				f.path(manifestFile): manifests[i/len(ends)]} {
+				must(t, os.WriteFile(path, text, 0o600))
+			}
+		})
+		same(t, fmt.Sprint("killed at byte ", end), entries(t, f.View(), Ask{}), want)
+		must(t, f.Sweep())
+		f.compact(3000)
+		same(t, fmt.Sprint("resumed at byte ", end), entries(t, f.View(), Ask{}), want)
+		if got := f.View().Spans()[0].Readings; got != spans[0].Readings || len(f.segments) != 1 {
+			t.Errorf("byte %d: %d of %d readings in %d files", end, got, spans[0].Readings, len(f.segments))
+		}
+	}
+}
+
+func TestColumnarBlocksInRepairAndBackup(t *testing.T) {
+	l, a, peer := newLog(1), newNode(t, Options{}), newNode(t, Options{})
+	l.feed(t, 60, a, peer)
+	want := entries(t, a.View(), Ask{})
+	a.compact(3000)
+	peer.compact(9000, "bus_id")
+	query := func() ([]string, error) {
+		const stream = "CREATE STREAM bus (time TIMESTAMP, bus_id STRING, passengers BIGINT, speed DOUBLE, ok BOOLEAN)"
+		rows, err := engineOver(t, stream, a.View().Readings).Query("SELECT * FROM bus WHERE passengers > 9")
+		if err != nil {
+			return nil, err
+		}
+		return rowsOf(rows), nil
+	}
+	answer, err := query()
+	must(t, err)
+	for range 20 {
+		x := a.View().at(l.rng.IntN(a.View().len()))
+		flip(t, x.segment.path, x.at+l.rng.Int64N(x.size))
+		if got, err := query(); errcode.Of(err) != errcode.Unavailable {
+			same(t, fmt.Sprint("a query beside damage: ", err), got, answer)
+		}
+		a.Scrub(0, maxBlock)
+		a.repair(peer)
+		must(t, a.Sweep())
+	}
+	same(t, "repaired", entries(t, a.View(), Ask{}), want)
+	middle := a.View().at(1).head.first
+	same(t, "backup", entries(t, a.restored(middle, 1<<30).View(), Ask{}), entries(t, a.View(), Ask{UpTo: middle}))
+}

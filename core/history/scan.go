@@ -1,0 +1,267 @@
+package history
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/batch"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+)
+
+const (
+	// partRows is how many merged rows a query gets at once.
+	partRows = 8 << 10
+	// parallelRows is from how many rows of a block its columns are decoded in parallel.
+	parallelRows = 64 << 10
+)
+
+// Readings implements engine.Readings. Rows come in log order however they are stored, so no answer depends on whether
+// a node has compacted them.
+func (v *View) Readings(r engine.Recorded, use func(*engine.StreamBatch) bool) error {
+	s := &scan{view: v, Recorded: r, single: use, ask: Ask{
+		Streams: []string{r.Stream}, Columns: r.Columns, Also: r.Also, Origins: r.Origins,
+		Time: r.Time, From: r.From, To: r.To, Backwards: r.Order.Backwards, Needed: r.Order.Needed,
+	}}
+	s.Stats = cmp.Or(s.Stats, &engine.ScanStats{})
+	s.decode.Decoder.Also = r.Also
+	err := v.each(&s.ask, s.block)
+	if at, truncated := v.Horizon(r.Stream, r.Time); truncated && s.ask.reaches(at) {
+		s.Stats.Horizon, s.Stats.Truncated = at, true
+	}
+	if errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
+}
+
+// scan is a query on its way through the blocks.
+type scan struct {
+	engine.Recorded
+	view   *View
+	ask    Ask
+	single func(*engine.StreamBatch) bool
+
+	forgotten []Forgotten // of the block at hand
+	decode    wire.Readings
+	selection selection
+	readers   []columnReader
+	part      part
+}
+
+// errUnmerged says that the readings of a block must be judged batch by batch.
+var errUnmerged = errors.New("history: the batches cannot be merged")
+
+func (s *scan) block(x *blockRef, after uint64) error {
+	if !x.head.has(s.Stream) {
+		return nil
+	}
+	if s.Stats.Blocks++; !s.ask.wants(&x.head) {
+		return nil
+	}
+	if s.Interrupt != nil {
+		if err := s.Interrupt(); err != nil {
+			return err
+		}
+	}
+	rows, err := s.merged(x, after)
+	if errors.Is(err, errUnmerged) {
+		s.Stats.BlocksRead++
+		a := s.ask
+		if a.Columns != nil { // the stream judges each event time
+			a.Columns = append(slices.Clip(a.Columns), s.Time)
+		}
+		return s.view.batches(&a, x, after, func(b *engine.StreamBatch) error {
+			if s.Stats.Rows += b.Rows.Len; !s.single(b) {
+				return errEnough
+			}
+			return nil
+		})
+	}
+	if err != nil {
+		return err
+	}
+	if left := keep(s.forgotten, x.head.last, rows); left != nil {
+		rows = rows.Pick(left)
+	}
+	s.Stats.Rows += rows.Len
+	parts, agents := (rows.Len+partRows-1)/partRows, len(rows.Cols)-1
+	for i := range parts {
+		if s.ask.Backwards {
+			i = parts - 1 - i
+		}
+		p := s.part.of(rows, i*partRows, min(rows.Len, (i+1)*partRows))
+		if !s.Merged(&column.Batch{Schema: p.Schema, Cols: p.Cols[:agents], Len: p.Len}, p.Cols[agents]) {
+			return errEnough
+		}
+	}
+	return nil
+}
+
+// merged returns the readings of a block as one batch, with their agents as an additional last column.
+func (s *scan) merged(x *blockRef, after uint64) (*column.Batch, error) {
+	s.forgotten = s.view.tombstones(x)
+	endsInside := slices.ContainsFunc(s.forgotten, func(f Forgotten) bool { return f.UpTo < x.head.last })
+	if s.Merged == nil || after >= x.head.first || endsInside {
+		return nil, errUnmerged
+	}
+	s.ask = *s.ask.withKeys(s.forgotten)
+	if x.head.contents > 0 {
+		rows, err := s.columnar(x)
+		if err != nil && !errors.Is(err, errUnmerged) {
+			_, damaged := s.view.read(x)
+			err = cmp.Or(damaged, err)
+		}
+		return rows, err
+	}
+	b, err := s.view.block(x, &s.ask)
+	if err != nil {
+		return nil, err
+	}
+	list, _, err := b.unite(&s.ask, &s.decode)
+	if err != nil || len(list) != 1 || !s.mergeable(&list[0].layout) {
+		return nil, cmp.Or(err, errUnmerged)
+	}
+	s.Stats.BlocksRead++
+	u := list[0]
+	out, columns := s.batchOf(&u.layout)
+	for _, i := range columns {
+		if out.Cols[i] = u.agents; i < len(u.schema.Fields) {
+			out.Cols[i] = u.column(i)
+		}
+	}
+	return out, nil
+}
+
+// mergeable reports whether the stream takes the stored event times as they are.
+func (s *scan) mergeable(l *layout) bool {
+	if l.irregular || s.Schema.Time < 0 {
+		return false
+	}
+	timeField := l.schema.Fields[l.schema.Time]
+	declared := ddl.Ordinal(s.Schema, timeField.Name)
+	return s.stored(l, s.Schema.Time) == l.schema.Time && (declared < 0 || declared == s.Schema.Time)
+}
+
+// stored finds a declared column; -1 = it is not there with that type. The event time may have another name.
+func (s *scan) stored(l *layout, declared int) int {
+	f := s.Schema.Fields[declared]
+	i := ddl.Ordinal(l.schema, f.Name)
+	if i < 0 && declared == s.Schema.Time {
+		i = l.schema.Time
+	}
+	if i < 0 || !l.schema.Fields[i].Type.Equal(f.Type) {
+		return -1
+	}
+	return i
+}
+
+// batchOf returns a batch without columns, and which of them it needs.
+func (s *scan) batchOf(l *layout) (b *column.Batch, columns []int) {
+	timed := slices.ContainsFunc(s.Columns, func(name string) bool { return strings.EqualFold(name, s.Time) })
+	for i, f := range l.schema.Fields {
+		if s.ask.column(f) || timed && i == l.schema.Time {
+			columns = append(columns, i)
+		}
+	}
+	if s.Origins {
+		columns = append(columns, len(l.schema.Fields))
+	}
+	return &column.Batch{Schema: l.schema, Cols: make([]*column.Column, len(l.schema.Fields)+1), Len: l.rows}, columns
+}
+
+func (s *scan) columnar(x *blockRef) (*column.Batch, error) {
+	c, data, err := openColumnar(io.NewSectionReader(x.segment.file, x.at+x.size-x.body, x.body), &x.head)
+	if err != nil {
+		return nil, err
+	}
+	list := slices.DeleteFunc(c.sorted, func(t sortedRows) bool { return !s.ask.stream(t.schema.Name) })
+	if len(list) != 1 || !s.mergeable(&list[0].layout) {
+		return nil, errUnmerged
+	}
+	t := &list[0]
+	out, columns := s.batchOf(&t.layout)
+	if s.Stats.Pages += t.pages(); len(columns) == 0 { // a count
+		return out, nil
+	}
+	var ranges []batch.Range
+	for _, r := range s.Order.Ranges {
+		if r.Column = s.stored(&t.layout, r.Column); r.Column >= 0 && !coversTimes(r, t, &x.head) {
+			ranges = append(ranges, r)
+		}
+	}
+	if err := s.selection.choose(data, t, s.pagesNeeded(t), ranges); err != nil {
+		return nil, err
+	}
+	s.Stats.PagesRead += s.selection.touched
+	s.Stats.BlocksRead += min(1, s.selection.touched)
+	if out.Len = len(s.selection.at); out.Len == 0 {
+		return out, nil
+	}
+	s.readers = slices.Grow(s.readers[:0], len(columns))[:len(columns)]
+	return out, forEach(len(columns), out.Len >= parallelRows, func(i int) (err error) {
+		out.Cols[columns[i]], err = s.readers[i].read(data, t, columns[i], &s.selection)
+		return err
+	})
+}
+
+// coversTimes reports whether a range is on the event time and rules out nothing of a block.
+func coversTimes(r batch.Range, t *sortedRows, h *head) bool {
+	if r.Column != t.schema.Time || len(r.Intervals) != 1 {
+		return false
+	}
+	lo, hi := r.Hull()
+	return slices.ContainsFunc(h.streams, func(s Span) bool { return s.Stream == t.schema.Name && lo <= s.Min && s.Max <= hi })
+}
+
+// pagesNeeded is only those with the ends of each device if the query, and the stream's reasons to reject a reading,
+// cannot tell one reading of a device from another.
+func (s *scan) pagesNeeded(t *sortedRows) int {
+	if s.Order.Ends == nil || s.forgotten != nil {
+		return t.pages()
+	}
+	for _, declared := range s.Order.Ends.Keys {
+		if i := s.stored(&t.layout, declared); i < 0 || !slices.Contains(t.keys, t.schema.Fields[i].Name) {
+			return t.pages()
+		}
+	}
+	for _, f := range t.schema.Fields {
+		if s.Also != nil && s.Also(f) && !slices.Contains(t.keys, f.Name) {
+			return t.pages()
+		}
+	}
+	return (t.ends + pageRows - 1) / pageRows
+}
+
+// forEach calls f for 0..n-1. A panic continues in the caller's goroutine.
+func forEach(n int, parallel bool, f func(i int) error) error {
+	errs, panics := make([]error, n), make([]string, n)
+	var wg sync.WaitGroup
+	for i := range n {
+		if !parallel {
+			errs[i] = f(i)
+			continue
+		}
+		wg.Go(func() {
+			defer func() {
+				if p := recover(); p != nil {
+					panics[i] = fmt.Sprintf("%v\n%s", p, debug.Stack())
+				}
+			}()
+			errs[i] = f(i)
+		})
+	}
+	wg.Wait()
+	if p := cmp.Or(panics...); p != "" {
+		panic(p)
+	}
+	return cmp.Or(errs...)
+}

@@ -1,0 +1,223 @@
+package history
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/column"
+)
+
+// layout is one schema for readings of a stream that have different fields. A missing field is NULL.
+type layout struct {
+	schema *column.Schema
+	rows   int
+	// irregular: a reading has no time, or one that the engine replaces. Queries then take them batch by batch.
+	irregular bool
+}
+
+// union is the readings of a block that fit one layout, in log order.
+type union struct {
+	layout
+	narrowest int // fields
+	sources   []*source
+	agents    *column.Column // if they were asked for
+}
+
+// source is a group or a frame, and where its rows are in a union.
+type source struct {
+	rows  *column.Batch
+	at    []int32
+	union *union
+}
+
+// spareFields bounds the NULLs of a union: it has at most twice the fields of its narrowest reading, plus these.
+const spareFields = 32
+
+func timeName(s *column.Schema) string {
+	if s.Time < 0 {
+		return ""
+	}
+	return s.Fields[s.Time].Name
+}
+
+// admit adds the fields of a schema, unless one is there with another type or spelling.
+func (u *union) admit(s *column.Schema) bool {
+	if s == u.sources[len(u.sources)-1].rows.Schema {
+		return true
+	}
+	if s.Name != u.schema.Name || timeName(s) != timeName(u.schema) {
+		return false
+	}
+	fields := slices.Clip(u.schema.Fields)
+	for _, f := range s.Fields {
+		if slices.ContainsFunc(fields, func(x column.Field) bool {
+			return strings.EqualFold(x.Name, f.Name) && (x.Name != f.Name || !x.Type.Equal(f.Type))
+		}) {
+			return false
+		}
+		if u.schema.Ordinal(f.Name) < 0 {
+			fields = append(fields, f)
+		}
+	}
+	narrowest := min(u.narrowest, len(s.Fields))
+	if len(fields) > 2*narrowest+spareFields {
+		return false
+	}
+	u.schema.Fields, u.narrowest = fields, narrowest
+	return true
+}
+
+type unions []*union
+
+func (list *unions) add(rows *column.Batch) *source {
+	i := slices.IndexFunc(*list, func(u *union) bool { return u.admit(rows.Schema) })
+	if i < 0 {
+		s := *rows.Schema
+		i = len(*list)
+		*list = append(*list, &union{layout: layout{schema: &s}, narrowest: len(s.Fields),
+			agents: column.New(column.Of(column.String), 0)})
+	}
+	u := (*list)[i]
+	src := &source{rows: rows, at: make([]int32, 0, rows.Len), union: u}
+	u.sources = append(u.sources, src)
+	u.irregular = u.irregular || rows.Schema.Time < 0 || rows.Cols[rows.Schema.Time].HasNulls()
+	return src
+}
+
+// place appends the next n rows, which are a batch, to the union.
+func (src *source) place(m *batchMark, n int) {
+	u := src.union
+	if m.received != 0 && !u.irregular {
+		newest := slices.Max(src.rows.Cols[src.rows.Schema.Time].I64[len(src.at):][:n])
+		u.irregular = newest > column.FloorMicros(m.received)+engine.ClockTolerance
+	}
+	for i := range n {
+		src.at = append(src.at, int32(u.rows+i))
+	}
+	u.rows += n
+}
+
+// unite decodes what is asked of a block. It also returns the source of each group.
+func (b *block) unite(a *Ask, d *wire.Readings) (list unions, groups []*source, err error) {
+	groups = make([]*source, len(b.groups))
+	for i, g := range b.groups {
+		if !a.stream(g.stream()) {
+			continue
+		}
+		if err := g.load(d, a.Columns); err != nil {
+			return nil, nil, err
+		}
+		groups[i] = list.add(g.rows)
+	}
+	frames := b.frames
+	for i := range b.batches {
+		m := &b.batches[i]
+		var src *source
+		n := int(m.size)
+		if m.group >= 0 {
+			src = groups[m.group]
+		} else {
+			frame := frames[:n]
+			frames = frames[n:]
+			if info, err := wire.Info(frame); err == nil && !a.stream(info.Stream) {
+				continue
+			}
+			rows, err := d.Frame(frame, &wire.FrameBuffer{}, a.Columns)
+			if err != nil {
+				return nil, nil, err
+			}
+			src, n = list.add(rows), rows.Len
+		}
+		if src == nil {
+			continue
+		}
+		if src.place(m, n); a.Origins {
+			src.union.sentBy(b.agent(m), n)
+		}
+	}
+	return list, groups, nil
+}
+
+func (b *block) agent(m *batchMark) string {
+	if m.origin < 0 {
+		return ""
+	}
+	return b.origins[m.origin].Agent
+}
+
+func (u *union) sentBy(agent string, rows int) {
+	code := u.agents.Dict.Code(agent)
+	for range rows {
+		u.agents.Codes = append(u.agents.Codes, code)
+	}
+	u.agents.SetLen(u.rows)
+}
+
+// column puts a field together. Its dictionary has only values that occur.
+func (u *union) column(field int) *column.Column {
+	f := u.schema.Fields[field]
+	out := column.New(f.Type, u.rows)
+	if out.Resize(u.rows); out.Dict != nil {
+		out.Dict.Code("") // of NULLs
+	}
+	recoded := map[*column.Dict][]uint32{}
+	for _, src := range u.sources {
+		i := src.rows.Schema.Ordinal(f.Name)
+		if i < 0 {
+			for _, at := range src.at {
+				out.SetNull(int(at))
+			}
+			continue
+		}
+		c := src.rows.Cols[i]
+		if scatter(out, c, src.at); out.Dict == nil {
+			continue
+		}
+		if recoded[c.Dict] == nil {
+			recoded[c.Dict] = make([]uint32, c.Dict.Len())
+		}
+		codes, nulls := recoded[c.Dict], c.HasNulls()
+		for row, at := range src.at {
+			if nulls && c.IsNull(row) {
+				out.Codes[at] = 0
+				continue
+			}
+			if codes[c.Codes[row]] == 0 {
+				codes[c.Codes[row]] = out.Dict.Code(c.Str(row))
+			}
+			out.Codes[at] = codes[c.Codes[row]]
+		}
+	}
+	return out
+}
+
+// scatter writes row i of src to row at[i] of dst. Of strings it copies the codes.
+func scatter(dst, src *column.Column, at []int32) {
+	switch src.Type.Kind.Storage() {
+	case column.StoreI64:
+		scatterValues(dst.I64, src.I64, at)
+	case column.StoreF64:
+		scatterValues(dst.F64, src.F64, at)
+	case column.StoreDict:
+		scatterValues(dst.Codes, src.Codes, at)
+	case column.StoreDec:
+		scatterValues(dst.Dec, src.Dec, at)
+	case column.StoreAny:
+		scatterValues(dst.Any, src.Any, at)
+	}
+	if src.HasNulls() {
+		for i, row := range at {
+			if src.IsNull(i) {
+				dst.SetNull(int(row))
+			}
+		}
+	}
+}
+
+func scatterValues[T any](dst, src []T, at []int32) {
+	for i, v := range src[:len(at)] {
+		dst[at[i]] = v
+	}
+}
