@@ -100,7 +100,6 @@ func (v *View) past(name string, r *relation, schema *column.Schema) Past {
 	p := Past{Table: r.Name, Schema: schema, Time: r.Time, Interrupt: v.interrupt}
 	p.From, p.To = plan.Span(v.query.Root, name, r.Time)
 	p.Columns = append([]string{}, v.columns(name, schema)...)
-	p.Equal = stored.Equalities(v.query.Root, name)
 	return p
 }
 
@@ -109,7 +108,7 @@ func (e *Engine) readStored(p Past, r *relation, o batch.Order, use func(*column
 		return errcode.Errorf(errcode.Invalid, "%s has more rows than the newest %d that are in memory (ResultRows), "+
 			"and this node has no results.db: query a recent time range, or enable the sqlite sink", r.Name, e.opt.ResultRows)
 	}
-	p.Backwards = o.Backwards
+	p.Backwards, p.Equal = o.Backwards, equalities(p.Schema, o.Ranges)
 	p.Use = func(part *column.Batch, _ []RowID) bool {
 		if r.ordersBy(o) && part.Len > 0 && !o.Needed(part.Cols[r.Schema.Time].I64[0]) {
 			return false
@@ -117,6 +116,23 @@ func (e *Engine) readStored(p Past, r *relation, o batch.Order, use func(*column
 		return use(part)
 	}
 	return p.Read(e.opt.Past)
+}
+
+// equalities lists the STRING columns that ranges restrict to single values.
+func equalities(s *column.Schema, ranges []batch.Range) map[string][]string {
+	allowed := map[string][]string{}
+	for _, r := range ranges {
+		var values []string
+		for _, x := range r.Intervals {
+			if r.Type.Kind == column.String && !x.Lo.Null && !x.Hi.Null && x.Lo.S == x.Hi.S {
+				values = append(values, x.Lo.S)
+			}
+		}
+		if !r.Nulls && values != nil && len(values) == len(r.Intervals) {
+			allowed[s.Fields[r.Column].Name] = values
+		}
+	}
+	return allowed
 }
 
 // ordersBy reports whether a query wants the newest rows by the column that orders the stored ones.
