@@ -31,6 +31,8 @@ type QueryLimits struct {
 	Interrupt func() error
 	// Dialect is how the question is written.
 	Dialect Dialect
+	// Notice gets what a reader of the result should know, such as where history begins. May be nil.
+	Notice func(text string)
 }
 
 func (l QueryLimits) options() batch.Options {
@@ -78,10 +80,16 @@ type Prepared struct {
 	schema  *column.Schema
 	cat     *catalog
 	names   []string // tables, in lower case
+	analyze bool     // EXPLAIN ANALYZE
 }
 
 // Schema is what the answer will look like.
-func (p *Prepared) Schema() *column.Schema { return p.schema }
+func (p *Prepared) Schema() *column.Schema {
+	if p.analyze {
+		return planSchema
+	}
+	return p.schema
+}
 
 // Prepare reads and checks a SELECT. It may run beside Apply.
 func (e *Engine) Prepare(text string) (*Prepared, error) { return e.PrepareIn(Dialect{}, text) }
@@ -91,7 +99,9 @@ func (e *Engine) PrepareIn(d Dialect, text string) (*Prepared, error) {
 	e.mu.Lock()
 	c := e.readable(d)
 	e.mu.Unlock()
+	analyze := false
 	if d.Parse == nil {
+		text, analyze = cutExplainAnalyze(text)
 		var err error
 		if text, err = asSelect(text, c); err != nil {
 			return nil, err
@@ -102,7 +112,7 @@ func (e *Engine) PrepareIn(d Dialect, text string) (*Prepared, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Prepared{text: text, dialect: d, schema: q.Root.Schema(), cat: c.cat, names: *c.asked}, nil
+	return &Prepared{text: text, dialect: d, schema: q.Root.Schema(), cat: c.cat, names: *c.asked, analyze: analyze}, nil
 }
 
 // readable is the catalog as it is now; the caller holds mu.
@@ -138,6 +148,7 @@ type View struct {
 	query   *plan.Query            // once it runs
 	held    *heldState
 	scans   []*ScanStats
+	analyze bool
 
 	interrupt func() error // once it runs
 }
@@ -145,6 +156,7 @@ type View struct {
 // View captures what a query reads as it is now, which costs next to nothing. Whoever owns the engine calls
 // it between two entries; Run or Release must follow, and may run beside Apply.
 func (e *Engine) View(p *Prepared) (*View, error) {
+	analyze := p.analyze
 	e.mu.Lock()
 	if p.cat != e.cat { // the catalog changed since
 		e.mu.Unlock()
@@ -158,7 +170,7 @@ func (e *Engine) View(p *Prepared) (*View, error) {
 	if err := e.room(); err != nil {
 		return nil, err
 	}
-	v := &View{text: p.text, dialect: p.dialect, now: e.now(), index: e.last, names: p.names,
+	v := &View{text: p.text, dialect: p.dialect, now: e.now(), index: e.last, names: p.names, analyze: analyze,
 		parts: map[string]batch.Parts{}, held: &heldState{lock: &e.mu}, cat: e.readable(p.dialect)}
 	for _, name := range p.names {
 		t := v.cat.find(name)
@@ -193,6 +205,10 @@ func (v *View) Run(l QueryLimits) (*column.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer v.report(l.Notice)
+	if v.analyze {
+		return v.explainAnalyze(source, opt)
+	}
 	return batch.Run(v.query, source, opt)
 }
 
@@ -202,6 +218,14 @@ func (v *View) Each(l QueryLimits, use func(*column.Batch) error) error {
 	source, opt, err := v.prepare(l)
 	if err != nil {
 		return err
+	}
+	defer v.report(l.Notice)
+	if v.analyze {
+		rows, err := v.explainAnalyze(source, opt)
+		if err != nil {
+			return err
+		}
+		return use(rows)
 	}
 	return batch.Each(v.query, source, opt, use)
 }

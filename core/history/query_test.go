@@ -203,3 +203,22 @@ func TestQueriesSkipPages(t *testing.T) {
 		}
 	}
 }
+
+func TestQueriesReportWhatTheyReadAndWhereHistoryBegins(t *testing.T) {
+	f := newFleet(t, 0)
+	f.send(100)
+	f.compact(20_000, "id")
+	e := engineOver(t, "CREATE STREAM bus (time TIMESTAMP, id STRING)", f.restored(f.index, 1).View().Readings)
+	for where, want := range map[string]int{"id = 'nobody'": 1, "time > TIMESTAMP '2030-01-01'": 0} {
+		p, err := e.Prepare("explain analyze SELECT * FROM bus WHERE " + where)
+		must(t, err)
+		v, err := e.View(p)
+		must(t, err)
+		var notices []string
+		plan, err := v.Run(engine.QueryLimits{Notice: func(s string) { notices = append(notices, s) }})
+		must(t, err)
+		if got := fmt.Sprint(rowsOf(plan)); !strings.Contains(got, "blocks read 0, skipped 1") || len(notices) != want {
+			t.Errorf("%s: %q, notices %q", where, got, notices)
+		}
+	}
+}
