@@ -24,6 +24,7 @@ type adapter struct {
 	extra   []string       // columns of from that are not declared
 	nulls   []*column.Column
 	ignored []Ignored
+	quiet   bool // rejected rows are not reported: a query reads them again
 }
 
 // Ignored is a column that readings of a stream have, but the stream does not: perhaps it was renamed at the device.
@@ -303,6 +304,9 @@ func timeRange(v []int64) (lo, hi int64) {
 
 // refuse reports a row that its stream did not take.
 func (e *Engine) refuse(r *relation, in *StreamBatch, row int, reason, detail string) {
+	if r != nil && r.adapt.quiet {
+		return
+	}
 	x := Refused{Stream: in.Stream, Reason: reason, Detail: detail, Origin: in.Origin, Ordinal: row, Time: timeAt(in.Rows, in.Rows.Schema.Time, row)}
 	x.Row = text.RowJSON(in.Rows.Schema, in.Rows.Row(row))
 	if r != nil {

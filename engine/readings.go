@@ -55,7 +55,7 @@ func (e *Engine) readStream(v *View, name string, r *relation) (batch.Parts, err
 		return nil, err
 	}
 	own, stats := fit.cat.find(r.Name), &ScanStats{Stream: r.Name}
-	v.scans = append(v.scans, stats)
+	own.adapt.quiet, v.scans = true, append(v.scans, stats)
 	return func(o batch.Order, use func(*column.Batch) bool) error {
 		used := v.used(name, r.Schema)
 		give := func(rows *column.Batch) bool {
@@ -97,7 +97,6 @@ func (r *Recorded) boundTime() {
 
 // fitMerged is Fit for Recorded.Merged.
 func (e *Engine) fitMerged(r *relation, stored *column.Batch, agents *column.Column) *column.Batch {
-	e.out.Rejected = e.out.Rejected[:0]
 	if !slices.ContainsFunc(stored.Cols, func(c *column.Column) bool { return c != nil }) && agents == nil {
 		return &column.Batch{Schema: r.Schema, Cols: make([]*column.Column, len(r.Schema.Fields)), Len: stored.Len}
 	}
