@@ -103,3 +103,23 @@ func TestColumnarBlocksInRepairAndBackup(t *testing.T) {
 	middle := a.View().at(1).head.first
 	same(t, "backup", entries(t, a.restored(middle, 1<<30).View(), Ask{}), entries(t, a.View(), Ask{UpTo: middle}))
 }
+
+// The folder in testdata was written from the same log, with its first file dropped. It must never be rewritten.
+func TestStoredColumnarFormatStaysReadable(t *testing.T) {
+	f := newFleet(t, 1)
+	f.send(4)
+	f.Sync()()
+	f.disk.Lock()
+	f.dropOldest("")
+	f.disk.Unlock()
+	f.send(8)
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS("testdata/columnar")))
+	s := open(t, dir)
+	defer s.Close()
+	same(t, "entries", entries(t, s.View(), Ask{}), entries(t, f.View(), Ask{}))
+	want, _ := f.View().Horizon("bus", "time")
+	if got, truncated := s.View().Horizon("bus", "time"); got != want || !truncated || isRowBlock(s.View().at(0)) {
+		t.Errorf("horizon %d, %v, want %d", got, truncated, want)
+	}
+}
