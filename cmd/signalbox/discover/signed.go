@@ -27,6 +27,8 @@ func (c *col) findSign() {
 		f, ok := decode.Number(text)
 		switch {
 		case !ok, f == inRegister/2-1:
+		case f >= inRegister: // a sentinel that no 16-bit register holds
+			return
 		case f < nearZero:
 			above = true
 		case f == inRegister/2, f == inRegister-1: // alone they say: no value
