@@ -270,7 +270,7 @@ func (s *stream) unfilled(e *evidence) string {
 	var names []string
 	for i, c := range s.columns {
 		own := strings.HasPrefix(c.From, "@") && !strings.HasPrefix(c.From, "@^") || strings.HasPrefix(c.From, "$") && s.tables[0].rows == "" // what stands around rows may be of messages without any
-		if own && c.v.n > c.v.nulls+c.v.unknown && e.filled(i) == 0 && len(e.at) <= maxEvidence {
+		if own && c.v.n > c.v.nulls+c.v.unknown && e.filled(i) == 0 && !e.partial {
 			names = append(names, c.Name)
 		}
 	}

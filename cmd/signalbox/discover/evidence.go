@@ -19,6 +19,7 @@ type evidence struct {
 	numbers [][]float64 // of columns that hold numbers
 	at      []int       // rows of one message and one time have the same
 	times   []time.Time
+	partial bool   // it is a sample of the readings
 	brief   bool   // devices need not have sent twice
 	counted []bool // columns that only count the elements of a list
 	members []bool // and those with the names of objects that stand side by side
@@ -39,7 +40,68 @@ func (c *col) tells() bool {
 	return !c.topic && !c.apart && !c.isCarrier() && (!noMean.MatchString(c.Name) || position.MatchString(c.Name)) && (!passing.MatchString(snake(c.Name)) || c.Type == "DOUBLE" && !c.v.whole) && rankOf(c) != device
 }
 
+// minPerDevice is how many readings of a sampled device are kept, however many devices there are.
+const minPerDevice = 50
+
+// sampleByDevice selects batches with about limit readings. It prefers many readings of some devices to one reading
+// of each, which would show neither a reporting interval nor a key that repeats.
+func (s *stream) sampleByDevice(batches []*column.Batch, limit int) (selected []int, partial bool) {
+	var devices []string
+	byDevice, total := map[string][]int{}, 0
+	for i, b := range batches {
+		if b.Len == 0 || !strings.EqualFold(b.Schema.Name, s.name) {
+			continue
+		}
+		device := s.firstDevice(b)
+		if byDevice[device] == nil {
+			devices = append(devices, device)
+		}
+		byDevice[device] = append(byDevice[device], i)
+		selected = append(selected, i)
+		total += b.Len
+	}
+	if total <= limit {
+		return selected, false
+	}
+	selected, total = nil, 0
+	quota := max(minPerDevice, limit/len(devices))
+	for _, device := range devices {
+		taken := 0
+		for n, i := range byDevice[device] {
+			if total > limit || taken >= quota && n >= minMessages {
+				break
+			}
+			selected = append(selected, i)
+			taken += batches[i].Len
+			total += batches[i].Len
+		}
+	}
+	slices.Sort(selected)
+	return selected, true
+}
+
+// minMessages is how many messages of a device it takes to see an interval, however many readings each has.
+const minMessages = 4
+
+// firstDevice identifies the sender of the first reading of a batch, by the key as far as it is known.
+func (s *stream) firstDevice(b *column.Batch) (device string) {
+	for i := range s.columns {
+		if c := &s.columns[i]; c.key || c.tag {
+			if at := b.Schema.Ordinal(c.Name); at >= 0 && !b.Cols[at].IsNull(0) {
+				device += text.Of(b.Schema.Fields[at].Type, b.Cols[at].Datum(0)) + "\x00"
+			}
+		}
+	}
+	return device
+}
+
+// evidence indexes a sample of the readings of a stream.
 func (s *stream) evidence(batches []*column.Batch) *evidence {
+	return s.readingsUpTo(batches, maxEvidence)
+}
+
+// readingsUpTo indexes about limit readings.
+func (s *stream) readingsUpTo(batches []*column.Batch, limit int) *evidence {
 	e := &evidence{codes: make([][]int, len(s.columns)), numbers: make([][]float64, len(s.columns)), texts: make([][]string, len(s.columns)), devices: map[string][]int{}, brief: s.heardFor() < briefly}
 	for i, c := range s.columns {
 		if len(e.telling) < maxTelling && len(c.v.distinct) > 1 && c.tells() {
@@ -48,10 +110,10 @@ func (s *stream) evidence(batches []*column.Batch) *evidence {
 		e.counted = append(e.counted, strings.HasPrefix(c.From, "index("))
 	}
 	known := make([]map[string]int, len(s.columns))
-	for i, b := range batches {
-		if !strings.EqualFold(b.Schema.Name, s.name) || len(e.at) > maxEvidence {
-			continue
-		}
+	var selected []int
+	selected, e.partial = s.sampleByDevice(batches, limit)
+	for _, i := range selected {
+		b := batches[i]
 		moments := map[int64]int{}
 		for row := range b.Len {
 			t := b.Cols[b.Schema.Time].Datum(row).I

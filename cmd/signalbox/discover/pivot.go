@@ -121,8 +121,11 @@ func (a *analysis) asWritten(s *stream) (*evidence, error) {
 		}
 		all.batches = append(all.batches, tried.batches...)
 	}
-	return s.evidence(all.batches), nil
+	return s.readingsUpTo(all.batches, maxPivotReadings), nil
 }
+
+// maxPivotReadings is larger than the usual sample, because a name that only one device sends needs its column too.
+const maxPivotReadings = 50_000
 
 // pivot gives each name in some columns its own columns in the tables of a stream. gone are keys that say nothing more then. It
 // reports whether there are such columns, and room for them.
