@@ -225,7 +225,7 @@ func eachFile(dir string, read func(path, text string)) error {
 // Wanted reports a topic that may have readings: neither alerts of Signalbox itself, nor commands or descriptions.
 func Wanted(topic string) bool {
 	_, d := recognise(topic)
-	return d == nil || d.skip == ""
+	return d == nil || d.Skip == ""
 }
 
 // MayBeReading reports a message that somebody should know of, if nothing reads it. Commands and last wills come on each broker.

@@ -314,7 +314,7 @@ func (f *Findings) follow() (changed bool) {
 
 // settle tries the mappings on the messages until their types and keys fit.
 func (f *Findings) settle(a *analysis, messages []recording.Message, now time.Time) (t *trial, err error) {
-	skipped := func(topic string) bool { _, d := recognise(topic); return d != nil && d.skip != "" }
+	skipped := func(topic string) bool { _, d := recognise(topic); return d != nil && d.Skip != "" }
 	var unknown error // of the first try: later ones lack the levels of topics that are no keys
 	for range 5 {
 		var maps []decode.Mapping

@@ -245,20 +245,6 @@ func TestDevicesOfTheManual(t *testing.T) {
 	}
 }
 
-// Each dialect has ready mappings in the manual, under its name.
-func TestDialectsAreDocumented(t *testing.T) {
-	titles, _ := documented(t)
-	for _, d := range dialects {
-		known := func(title string) bool {
-			device, _, _ := strings.Cut(title, ",")
-			return strings.HasPrefix(device, d.name) || strings.HasPrefix(d.name, device)
-		}
-		if d.name != "Signalbox" && !slices.ContainsFunc(titles, known) {
-			t.Errorf("docs/devices has nothing about %s", d.name)
-		}
-	}
-}
-
 func BenchmarkBusyBroker(b *testing.B) {
 	var messages []recording.Message
 	for i := range 20_000 {

@@ -36,7 +36,7 @@ func (a *analysis) entities(list []*group) (out []*table) {
 			key = ""
 		}
 		if g.dialect != nil { // what it sends on several branches
-			key = g.dialect.name
+			key = g.dialect.Name
 			for _, l := range g.levels[:g.entity()] {
 				if l.variable {
 					key += " " + l.name

@@ -274,8 +274,8 @@ func (a *analysis) groups(messages []recording.Message) (out []*group) {
 		m := &messages[i]
 		levels, d := a.recognise(m.Topic)
 		s := a.sample(m)
-		if d != nil && d.skip != "" {
-			a.skip(unread{topic: d.topic, why: d.name + ": " + d.skip, messages: 1})
+		if d != nil && d.Skip != "" {
+			a.skip(unread{topic: d.Pattern, why: d.Name + ": " + d.Skip, messages: 1})
 			continue
 		}
 		if s.form.why == "empty" {

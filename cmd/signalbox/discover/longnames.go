@@ -45,7 +45,7 @@ func longerName(m *recording.Message) (levels []level, at int) {
 	}
 	_, d := recognise(strings.Join(parts[:at+1], "/"))
 	state := &group{dialect: d, samples: []sample{(&analysis{}).sample(m)}}
-	if at < 2 || d == nil || d.state == "" || at == len(parts)-1 && !state.areStates() || strings.ContainsAny(m.Topic, "{}$@") {
+	if at < 2 || d == nil || d.StateField == "" || at == len(parts)-1 && !state.areStates() || strings.ContainsAny(m.Topic, "{}$@") {
 		return nil, 0
 	}
 	levels = plainLevels(parts)

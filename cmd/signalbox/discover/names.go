@@ -128,10 +128,10 @@ func (a *analysis) streamName(levels []level, g *group) string {
 		}
 	}
 	if d := g.dialect; d != nil { // and by the last level that it does not know
-		name, known := d.name, strings.Split(d.topic, "/")
+		name, known := d.Name, strings.Split(d.Pattern, "/")
 		for i, l := range levels {
 			if !l.variable && (i >= len(known) || !slices.Contains(strings.Split(known[i], "|"), l.text)) {
-				name = d.name + "_" + l.text
+				name = d.Name + "_" + l.text
 			}
 		}
 		return a.unique(snake(strings.ToLower(name)))

@@ -1,8 +1,6 @@
 package discover
 
-import (
-	"slices"
-)
+import "slices"
 
 // Freezers side by side have the same temperature, so their readings do not contradict each other. Their times do: a device keeps its
 // pace. Where a row has none, and each value of a member has one, that member names devices, whatever it is called.

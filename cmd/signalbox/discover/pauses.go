@@ -118,7 +118,7 @@ func (s *stream) hasAnyOf(topics map[string]bool) bool {
 
 // hasAnyKind reports topics on which devices of each kind send.
 func (s *stream) hasAnyKind() bool {
-	return slices.ContainsFunc(s.tables, func(t *table) bool { return t.dialect != nil && t.dialect.anyKind })
+	return slices.ContainsFunc(s.tables, func(t *table) bool { return t.dialect != nil && t.dialect.MixedDevices })
 }
 
 func (s *stream) hasPace() bool { return s.pause > 0 && !s.uneven }

@@ -2,7 +2,9 @@ package discover
 
 import (
 	"cmp"
-	_ "embed"
+	"embed"
+	"fmt"
+	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,38 +15,71 @@ import (
 	"signalbox/edge/recording"
 )
 
-// catalogue says what its keys mean.
-//
-//go:embed products.yaml
-var catalogue []byte
+//go:embed profiles/*.yaml
+var profileFiles embed.FS
 
-// product is known by a sign that no other has in a topic or a message.
+// product is one file of the profiles folder, whose README.md describes the fields.
 type product struct {
-	Name, Sign, Time string
-	Every            bool
-	Values           []fact
+	Name, Match, Time string
+	Priority          int
+	MatchAll          bool `yaml:"match_all"`
+	Topics            []dialect
+	Values            []fact
+	Examples          []struct {
+		Message string
+		Row     map[string]string
+	}
 
 	sign lazyRegexp
 }
 
-// fact is what is known of some members, or last levels of topics.
+// fact is what a profile knows about some fields, or last topic levels.
 type fact struct {
-	Of, Name, Unit, Places string
-	Divide, Plus, None     float64
-	Codes                  map[string]string
+	Field, Name, Unit, Positions string
+	Divide, Plus                 float64
+	NoValue                      float64 `yaml:"no_value"`
+	Codes                        map[string]string
 
 	of lazyRegexp
 }
 
-var products = sync.OnceValue(func() (list []product) {
-	if err := yaml.UnmarshalWithOptions(catalogue, &list, yaml.Strict()); err != nil {
-		panic(err) // the file is a part of the program
+// products returns all profiles in the order in which they are tried.
+var products = sync.OnceValue(func() []product {
+	files, _ := fs.Glob(profileFiles, "profiles/*.yaml") // the pattern is valid
+	list := make([]product, len(files))
+	for i, file := range files {
+		if err := list[i].load(file); err != nil {
+			panic(fmt.Errorf("%s: %w", file, err)) // the file is part of the program
+		}
 	}
-	for i := range list {
-		p := &list[i]
-		p.sign = lazy(p.Sign)
-		for j := range p.Values {
-			p.Values[j].of = lazy("^(?:" + p.Values[j].Of + ")$")
+	slices.SortStableFunc(list, func(x, y product) int { return y.Priority - x.Priority })
+	return list
+})
+
+func (p *product) load(file string) error {
+	data, err := profileFiles.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	if err := yaml.UnmarshalWithOptions(data, p, yaml.Strict()); err != nil {
+		return err
+	}
+	p.sign = lazy(p.Match)
+	for i := range p.Values {
+		p.Values[i].of = lazy("^(?:" + p.Values[i].Field + ")$")
+	}
+	for i := range p.Topics {
+		d := &p.Topics[i]
+		d.Name, d.parts = cmp.Or(d.Name, p.Name), strings.Split(d.Pattern, "/")
+	}
+	return nil
+}
+
+// dialects returns the topic conventions of all profiles. The first match wins.
+var dialects = sync.OnceValue(func() (list []*dialect) {
+	for _, p := range products() {
+		for i := range p.Topics {
+			list = append(list, &p.Topics[i])
 		}
 	}
 	return list
@@ -54,7 +89,7 @@ var products = sync.OnceValue(func() (list []product) {
 const maxSign = 4096
 
 func (p *product) sent(m *recording.Message) bool {
-	return p.sign.MatchString(m.Topic + " " + strings.ReplaceAll(string(m.Payload[:min(len(m.Payload), maxSign)]), "\n", ""))
+	return p.Match != "" && p.sign.MatchString(m.Topic+" "+strings.ReplaceAll(string(m.Payload[:min(len(m.Payload), maxSign)]), "\n", ""))
 }
 
 // about is the fact about a member, nil = there is none.
@@ -70,7 +105,7 @@ func productOf(list []sample) *product {
 	list = list[:min(len(list), maxMoments)]
 	for i := range products() {
 		p := &products()[i]
-		if p.Every && !slices.ContainsFunc(list, func(s sample) bool { return !p.sent(s.Message) }) || !p.Every && slices.ContainsFunc(list, func(s sample) bool { return p.sent(s.Message) }) {
+		if p.MatchAll && !slices.ContainsFunc(list, func(s sample) bool { return !p.sent(s.Message) }) || !p.MatchAll && slices.ContainsFunc(list, func(s sample) bool { return p.sent(s.Message) }) {
 			return p
 		}
 	}
@@ -82,7 +117,7 @@ func namesValue(m *recording.Message) bool {
 	last := m.Topic[strings.LastIndexByte(m.Topic, '/')+1:]
 	return slices.ContainsFunc(products(), func(p product) bool {
 		f := p.about(last)
-		return f != nil && f.Of != ".*" && p.sent(m)
+		return f != nil && f.Field != ".*" && p.sent(m)
 	})
 }
 
@@ -121,7 +156,7 @@ func (t *table) memberOf(s *source) (name string, place int) {
 
 // apply reports whether a fact says something about a value.
 func (f fact) apply(s *source, place int) bool {
-	if places := strings.Split(f.Places, ", "); f.Places != "" {
+	if places := strings.Split(f.Positions, ", "); f.Positions != "" {
 		if place < 0 || place >= len(places) {
 			return false
 		}
@@ -130,7 +165,7 @@ func (f fact) apply(s *source, place int) bool {
 		f.Divide, _ = strconv.ParseFloat(said[2], 64)
 		s.key = keyName.MatchString(f.Name)
 	}
-	if f.Divide > 1 && f.Plus == 0 && f.None == 0 && slices.ContainsFunc(spans, func(m span) bool {
+	if f.Divide > 1 && f.Plus == 0 && f.NoValue == 0 && slices.ContainsFunc(spans, func(m span) bool {
 		return s.v.lo/f.Divide > 10*m.most && m.name.MatchString(snake(cmp.Or(f.Name, s.called())))
 	}) { // another model counts in other parts
 		return false
@@ -138,6 +173,6 @@ func (f fact) apply(s *source, place int) bool {
 	if s.key = s.key && f.Unit == ""; f.Name != "" {
 		s.names = []string{f.Name}
 	}
-	s.unit, s.divide, s.plus, s.codes, s.v.wrong = f.Unit, cmp.Or(f.Divide, 1), f.Plus, f.Codes, f.None
+	s.unit, s.divide, s.plus, s.codes, s.v.wrong = f.Unit, cmp.Or(f.Divide, 1), f.Plus, f.Codes, f.NoValue
 	return true
 }

@@ -3,13 +3,14 @@ package discover
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"signalbox/edge/decode/frames"
 )
 
-// Each known product gets the value that its display shows. A message that only looks like one of them gets nothing.
+// Each binary frame format is decoded, and a message that only resembles a product matches no profile.
 func TestProducts(t *testing.T) {
 	seen := map[string]bool{}
 	page, err := os.ReadFile("testdata/products.txt")
@@ -38,14 +39,36 @@ func TestProducts(t *testing.T) {
 			t.Errorf("%s: %s of %q is %s, want %s of %q; lost %v", c.message, c.column, f.tables[0].product, have, c.want, c.product, f.Losses)
 		}
 	}
-	for _, p := range products() {
-		if !seen[p.Name] {
-			t.Errorf("%s has no case", p.Name)
-		}
-	}
+
 	for _, f := range frames.Formats {
 		if !seen[f.Product] {
 			t.Errorf("%s has no case", f.Product)
+		}
+	}
+}
+
+// Each profile recognizes its own examples, and they give the expected rows.
+func TestProfiles(t *testing.T) {
+	for _, p := range products() {
+		hasReadings := p.Match != "" || slices.ContainsFunc(p.Topics, func(d dialect) bool { return d.Skip == "" })
+		if hasReadings && len(p.Examples) == 0 {
+			t.Errorf("%s has no example", p.Name)
+		}
+		for _, example := range p.Examples {
+			f := found(t, rounds(example.Message), Options{})
+			first := f.tables[0]
+			recognized := first.product == p.Name || first.dialect != nil && strings.HasPrefix(first.dialect.Name, p.Name)
+			if !recognized || len(f.Losses) > 0 || len(example.Row) == 0 {
+				t.Errorf("%s: %s: recognized %v, lost %v, expected row %v", p.Name, example.Message, recognized, f.Losses, example.Row)
+			}
+			for name, want := range example.Row {
+				b, err := f.engine.Query(fmt.Sprintf("SELECT max(`%s`) FROM `%s%s`", name, f.streams[0].name, nowTable))
+				if err != nil {
+					t.Errorf("%s: %v", p.Name, err)
+				} else if got := strings.TrimSuffix(flat(cells(b))[0], ".0"); got != want {
+					t.Errorf("%s: %s is %s, want %s", p.Name, name, got, want)
+				}
+			}
 		}
 	}
 }

@@ -21,7 +21,7 @@ func (f *Findings) Show(w io.Writer) error {
 	var known []string
 	for _, t := range f.tables {
 		if t.dialect != nil {
-			known = append(known, t.dialect.name)
+			known = append(known, t.dialect.Name)
 		}
 		if t.product != "" {
 			known = append(known, t.product)

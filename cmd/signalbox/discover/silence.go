@@ -303,7 +303,7 @@ func (s *stream) ownDevices() string {
 		return "online IS NULL"
 	case len(keys) == 1 && s.columns[s.keyPlaces()[0]].topic && slices.ContainsFunc(s.tables, func(t *table) bool { return filter(t.levels) == "+/status" }):
 		return sql.QuoteName(keys[0]) + " <> 'homeassistant'" // which says there that it has started
-	case d != nil && d.strangers && s.main() != nil:
+	case d != nil && d.ForeignDevices && s.main() != nil:
 		var when []string
 		for _, c := range s.columns {
 			if !c.key && c.worth() < incidental && !ofAnyBeacon.MatchString(c.Name) {

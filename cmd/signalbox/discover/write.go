@@ -231,7 +231,7 @@ func (t *table) yaml(b *strings.Builder) {
 	}
 	what := count(len(topics), "topic") + ", such as " + clean(t.samples[0].Topic, 60)
 	if t.dialect != nil {
-		what = t.dialect.name + ": " + what
+		what = t.dialect.Name + ": " + what
 	}
 	if t.product != "" {
 		what += ". Names and scales are those of " + t.product

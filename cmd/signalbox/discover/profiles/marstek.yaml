@@ -1,0 +1,4 @@
+name: Marstek
+topics:
+  - pattern: 'hame_energy/+/App/#'
+    skip: commands to devices

@@ -1,0 +1,14 @@
+name: Sparkplug B
+topics:
+  - pattern: 'spBv1.0/STATE/#'
+    skip: says that a host listens
+  - pattern: 'spBv1.0/{group_id}/NCMD/#'
+    skip: commands to devices
+  - pattern: 'spBv1.0/{group_id}/DCMD/#'
+    skip: commands to devices
+  - pattern: 'spBv1.0/{group_id}/*/{node}/{device}'
+  - pattern: 'spBv1.0/{group_id}/*/{node}'
+    name: Sparkplug B node
+examples:
+  - message: 'spBv1.0/plant/DDATA/gw1/pump1 [{"time":NOW000,"pressure":2.5}]'
+    row: {device: pump1, pressure: '2.5'}
