@@ -66,7 +66,7 @@ func recognise(topic string) ([]level, *dialect) {
 		return append(plainLevels(parts[:at]), level{variable: true, name: "#", rest: true}), &described
 	}
 	for _, d := range dialects() {
-		if d.matches(parts) {
+		if d.matches(parts) && !d.contradictedBy(parts) {
 			return d.levels(parts), d
 		}
 	}
@@ -171,4 +171,24 @@ func (g *group) areStates() bool {
 	return g.dialect != nil && g.dialect.StateField != "" && !slices.ContainsFunc(g.samples, func(s sample) bool {
 		return len(s.docs) == 0 || part{Value: &s.docs[0]}.member(g.dialect.StateField) == ""
 	})
+}
+
+// contradictedBy reports a matching topic whose device is in a level that the profile leaves out of the key, as in
+// ruuvi/MAC/status. Following the profile would put all such devices into one row.
+func (d *dialect) contradictedBy(topic []string) bool {
+	var kept, dropped []string
+	key := d.keys()
+	for i, want := range d.parts {
+		switch {
+		case !strings.HasPrefix(want, "{") || d.mayKey(want):
+		case slices.Contains(key, strings.Trim(want, "{}")):
+			kept = append(kept, topic[i])
+		default:
+			dropped = append(dropped, topic[i])
+		}
+	}
+	if kept == nil || dropped == nil || slices.ContainsFunc(kept, isID) {
+		return false
+	}
+	return slices.ContainsFunc(kept, isWord) || slices.ContainsFunc(dropped, isHardID)
 }

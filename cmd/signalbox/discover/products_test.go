@@ -72,3 +72,12 @@ func TestProfiles(t *testing.T) {
 		}
 	}
 }
+
+func TestDataOverrulesAProfile(t *testing.T) {
+	for last, want := range map[string]int{"status": 2, "latest": 2, "E1:22:33:44:55:66": 1} {
+		f := found(t, rounds("ruuvi/C4:11:22:33:44:01/"+last+` {"temp":4.#}`, "ruuvi/C4:11:22:33:44:02/"+last+` {"temp":4.#}`), Options{})
+		if rows := newest(t, f); len(rows) != want {
+			t.Errorf("%s: want %d rows, got %q", last, want, rows)
+		}
+	}
+}
