@@ -90,7 +90,7 @@ func try(maps []decode.Mapping, messages []recording.Message, now time.Time, ski
 		if at.IsZero() {
 			at = now // a recording without times is not older than its clocks say
 		}
-		_, refused := d.Decode(decode.Message{Topic: m.Topic, Payload: m.Payload, Received: at.UnixNano(), Retained: m.Retained, Unsure: true})
+		_, refused := d.Decode(decode.Message{Topic: m.Topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers, Received: at.UnixNano(), Retained: m.Retained, Unsure: true})
 		rows := d.Take()
 		s := schema.sample(m)
 		if refused > 0 {

@@ -103,7 +103,7 @@ func (w *Watch) otherNames(topic string, m *recording.Message) (out []NewName) {
 // have the same state, and a Watch does not remember them.
 func (w *Watch) keysIn(topic string, m *recording.Message) map[string][]string {
 	out := map[string][]string{}
-	w.decoder.Decode(decode.Message{Topic: topic, Payload: m.Payload, Received: m.At.UnixNano(), Unsure: true})
+	w.decoder.Decode(decode.Message{Topic: topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers, Received: m.At.UnixNano(), Unsure: true})
 	for _, b := range w.decoder.Take() {
 		var key []string
 		for _, name := range w.keys[strings.ToLower(b.Schema.Name)] {

@@ -30,7 +30,8 @@ type Broker struct {
 // Source is where messages come from, if not from a broker.
 type Source struct {
 	Address  string
-	Listen   bool // others send to it
+	Listen   bool   // others send to it
+	Registry string // URL of a schema registry
 	Topics   []string
 	Password bool // it wants one
 }
@@ -79,7 +80,7 @@ type Findings struct {
 
 // Find finds mappings, a pipeline and rules for messages.
 func Find(messages []recording.Message, opt Options) (*Findings, error) {
-	messages = named(withoutDeleted(withoutRepeats(messages)))
+	messages = named(withoutDeleted(withoutRepeats(atRecordTime(messages))))
 	if opt.Now.IsZero() {
 		opt.Now = time.Now()
 	}
@@ -171,12 +172,13 @@ func withoutRepeats(messages []recording.Message) (out []recording.Message) {
 	const short = 16
 	last, before := map[[2]string]time.Time{}, map[string]string{}
 	for _, m := range messages {
-		said := [2]string{m.Topic, string(m.Payload)}
+		sender := m.Topic + "\x00" + m.Key
+		said := [2]string{sender, string(m.Payload)}
 		at, had := last[said]
-		if had && !m.At.IsZero() && m.At.Sub(at).Abs() < oneBurst && (before[m.Topic] == said[1] || len(m.Payload) > short) {
+		if had && !m.At.IsZero() && m.At.Sub(at).Abs() < oneBurst && (before[sender] == said[1] || len(m.Payload) > short) {
 			continue
 		}
-		last[said], before[m.Topic], out = m.At, said[1], append(out, m)
+		last[said], before[sender], out = m.At, said[1], append(out, m)
 	}
 	return out
 }
@@ -203,4 +205,18 @@ func (f *Findings) Why() string {
 	var b strings.Builder
 	f.remarks(&b, "")
 	return b.String()
+}
+
+// atRecordTime dates records by their own timestamps. A backlog arrives all at once, so its receipt shows no interval.
+func atRecordTime(messages []recording.Message) []recording.Message {
+	out, changed := slices.Clone(messages), false
+	for i := range out {
+		if m := &out[i]; !m.Sent.IsZero() && m.Sent.Before(m.At) {
+			m.At, changed = m.Sent, true
+		}
+	}
+	if changed { // partitions arrive one after the other
+		slices.SortStableFunc(out, func(x, y recording.Message) int { return x.At.Compare(y.At) })
+	}
+	return out
 }

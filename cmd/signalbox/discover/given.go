@@ -56,7 +56,7 @@ func (w *Watch) senders(m *recording.Message) {
 	if g.decoder == nil || m.Retained {
 		return
 	}
-	g.decoder.Decode(decode.Message{Topic: m.Topic, Payload: m.Payload, Received: m.At.UnixNano(), Unsure: true})
+	g.decoder.Decode(decode.Message{Topic: m.Topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers, Received: m.At.UnixNano(), Unsure: true})
 	g.decoder.Requests()
 	for _, b := range g.decoder.Take() {
 		stream := b.Schema.Name

@@ -129,6 +129,7 @@ func (a *analysis) tables(messages []recording.Message) []*table {
 		case g.form.format == "line_protocol":
 			t := &table{group: g}
 			t.nameLines()
+			t.addRecordKey()
 			for name := range t.tags() { // it is not ours to choose
 				a.streams = append(a.streams, name)
 			}

@@ -17,24 +17,26 @@ const (
 type Listener struct {
 	mu       sync.Mutex
 	messages []recording.Message
-	topics   map[string]int
+	topics   map[string]bool
+	senders  map[[2]string]int // messages by topic and record key
 	heard    int
 	bytes    int
 }
 
-// Add takes a message. Of a busy broker it keeps the first ones of each topic.
+// Add takes a message. Of a busy broker it keeps the first ones of each topic and record key.
 func (l *Listener) Add(m recording.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.topics == nil {
-		l.topics = map[string]int{}
+		l.topics, l.senders = map[string]bool{}, map[[2]string]int{}
 	}
-	n, known := l.topics[m.Topic]
+	sender := [2]string{m.Topic, m.Key}
+	n := l.senders[sender]
 	l.heard++
-	if n >= keepOfTopic || len(l.messages) >= keepMessages && n >= 3 || len(l.messages) >= 2*keepMessages || l.bytes > keepBytes || !known && len(l.topics) >= 2*keepMessages {
+	if n >= keepOfTopic || len(l.messages) >= keepMessages && n >= 3 || len(l.messages) >= 2*keepMessages || l.bytes > keepBytes {
 		return
 	}
-	l.topics[m.Topic] = n + 1
+	l.topics[m.Topic], l.senders[sender] = true, n+1
 	l.messages = append(l.messages, m)
 	l.bytes += len(m.Topic) + len(m.Payload)
 }

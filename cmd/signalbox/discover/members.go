@@ -139,7 +139,7 @@ func (h Have) kinds(v view, messages []recording.Message) (kinds []view, lists [
 
 // received is a message as the agent gets it.
 func received(m *recording.Message) decode.Message {
-	return decode.Message{Topic: m.Topic, Payload: m.Payload, Received: cmp.Or(m.At, time.Now()).UnixNano(), Unsure: true}
+	return decode.Message{Topic: m.Topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers, Received: cmp.Or(m.At, time.Now()).UnixNano(), Unsure: true}
 }
 
 func topicsOfEach(mappings []decode.Mapping) []decode.Topics {

@@ -333,6 +333,7 @@ func (a *analysis) finish(list []*table) {
 			t.sources = t.sources[:maxColumns]
 		}
 		a.ofTopic(t)
+		t.addRecordKey()
 		for _, c := range t.columns {
 			taken = append(taken, c.Name)
 		}

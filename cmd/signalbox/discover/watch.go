@@ -107,7 +107,7 @@ func (w *Watch) See(messages []recording.Message) {
 			continue
 		}
 		w.Now = m.At.Unix()
-		w.decoder.Decode(decode.Message{Topic: m.Topic, Payload: m.Payload, Received: m.At.UnixNano(), Retained: m.Retained, Unsure: true})
+		w.decoder.Decode(decode.Message{Topic: m.Topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers, Received: m.At.UnixNano(), Retained: m.Retained, Unsure: true})
 		w.decoder.Requests() // the agent asks for births; these would pile up
 		for _, b := range w.decoder.Take() {
 			w.readings(&m, b)

@@ -124,6 +124,9 @@ func (f *Findings) place(b *strings.Builder) {
 		if indent = "    "; len(s.Topics) > 0 {
 			fmt.Fprintf(b, "    topics: %s\n", quotes(s.Topics))
 		}
+		if s.Registry != "" {
+			fmt.Fprintf(b, "    registry: %s\n", quote(s.Registry))
+		}
 		if s.Password {
 			b.WriteString("    password: env:SIGNALBOX_SOURCE_PASSWORD # or file:PATH\n")
 		}
