@@ -20,6 +20,7 @@ import (
 	"signalbox/cmd/config"
 	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/replay"
+	"signalbox/core"
 	"signalbox/core/output"
 	"signalbox/edge/decode"
 	"signalbox/edge/decode/protobuf"
@@ -28,20 +29,29 @@ import (
 	"signalbox/engine/text"
 )
 
-const discoverHelp = `Listen to a broker for a minute, find out what the devices send, and write a folder that signalbox up runs.
+const discoverHelp = `Listen to a broker for a minute, infer what the devices send, and write a folder that signalbox up runs.
 
-BROKER is its address: 10.0.0.5, mqtt://10.0.0.5:1883, mqtts://broker.example.com. It may be any other source of docs/sources.md:
-kafka://10.0.0.5:9092, or with --listen http://127.0.0.1:8086. FILE is what signalbox record or mosquitto_sub -v
-wrote. The folder gets edge.yaml (what is read), pipeline.sql (streams and tables), rules.yaml (alerts) and
-page.yaml (names and units on the page). Ctrl-C ends the listening
-earlier; the files are written all the same.
+BROKER is an address such as 10.0.0.5, mqtt://10.0.0.5:1883 or mqtts://broker.example.com, or any source in docs/sources.md:
+kafka://10.0.0.5:9092, or with --listen http://127.0.0.1:8086. FILE is the output of signalbox record or mosquitto_sub -v.
+The folder gets edge.yaml (mappings), pipeline.sql (streams and tables), rules.yaml (alerts) and page.yaml (dashboard).
+Ctrl-C stops listening early; the files are still written.
+
+Each stream is shown as a card with its first rows, device key, time, units and silence timeout. On a terminal you confirm
+or correct each card. Without a terminal nothing is asked, and the cards show the flags that correct them.
 
 --add FOLDER is for new devices: it adds what the folder does not read yet, shows the change first, and leaves what you wrote as it is.
 
 If the broker wants a password, it asks for it. Scripts set SIGNALBOX_EDGE_MQTT_USERNAME and SIGNALBOX_EDGE_MQTT_PASSWORD.`
 
+// discoverFlags are the flags of discover.
+type discoverFlags struct {
+	brokerFlags
+	formats map[string]string // --decode
+	explain bool
+}
+
 func discoverCommand() *cobra.Command {
-	var b brokerFlags
+	var b discoverFlags
 	var keys, pivots, devices, settings []string
 	listen, add := time.Minute, ""
 	c := &cobra.Command{Use: "discover BROKER|FILE [FOLDER]", Short: "Find out what devices send, and write the configuration for it", Long: discoverHelp, Args: cobra.MaximumNArgs(2)}
@@ -54,6 +64,8 @@ func discoverCommand() *cobra.Command {
 	c.Flags().StringArrayVar(&devices, "devices", nil, "a topic with {name} at each level that names a device, and + or # where none does: 'shop/{freezer}/+'")
 	c.Flags().StringArrayVar(&b.bytes, "bytes", nil, "a topic whose messages are nothing but bytes, with + and #. --set says what they mean")
 	c.Flags().StringArrayVar(&settings, "set", nil, "STREAM.COLUMN.KEY=VALUE: what only the manual of a device says, such as shop.t1.divide=10, shop.t1.no_value=-40, shop.t1.name=celsius or shop.time.from=measured")
+	c.Flags().StringToStringVar(&b.formats, "decode", nil, "TOPIC=TYPE or STREAM.COLUMN=FORMAT: the protobuf type or binary frame format, if several fit")
+	c.Flags().BoolVar(&b.explain, "explain", false, "print every finding, not only the first three of each stream")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		for _, text := range settings {
 			s, err := discover.ParseSetting(text)
@@ -124,7 +136,7 @@ func columnsByStream(flag string, values []string, example string) (map[string][
 }
 
 // discover listens, and writes the folder.
-func (b *brokerFlags) discover(c *cobra.Command, args []string, listen time.Duration) error {
+func (b *discoverFlags) discover(c *cobra.Command, args []string, listen time.Duration) error {
 	folder := "signalbox"
 	if len(args) > 1 {
 		folder = args[1]
@@ -152,7 +164,7 @@ func (b *brokerFlags) discover(c *cobra.Command, args []string, listen time.Dura
 	if len(messages) == 0 {
 		return errcode.Errorf(errcode.NotFound, "no message came from %s in %v. Do the devices publish there? Try it longer: --for 10m. Perhaps this user may not read everything: --topic 'shop/#'", args[0], listen)
 	}
-	found, err := b.find(talk, messages, discover.Options{Topics: topics})
+	found, err := b.find(messages, discover.Options{Topics: topics})
 	if err != nil {
 		return err
 	}
@@ -163,40 +175,33 @@ func (b *brokerFlags) discover(c *cobra.Command, args []string, listen time.Dura
 	return nil
 }
 
-// write writes and shows what was found, and again after each correction.
-func (b *brokerFlags) write(talk *dialog, found *discover.Findings, folder string) error {
-	for asks := talk.in != nil && found.Unsure(); found != nil; found = talk.corrected(found, asks) {
-		if err := found.Write(folder, b.password); err != nil {
-			return err
-		}
-		if err := found.Show(talk.out); err != nil {
-			return err
-		}
-	}
-	return nil
+// write writes the folder at once and after each correction, so that Ctrl-C at a prompt loses nothing.
+func (b *discoverFlags) write(talk *dialog, found *discover.Findings, folder string) error {
+	save := func(plan *discover.Findings) error { return plan.Write(folder, b.password) }
+	_, err := talk.confirmPlan(found, b.explain, save)
+	return err
 }
 
 // find finds out what messages are.
-func (b *brokerFlags) find(talk *dialog, messages []recording.Message, opt discover.Options) (*discover.Findings, error) {
+func (b *discoverFlags) find(messages []recording.Message, opt discover.Options) (*discover.Findings, error) {
 	signal.Reset(os.Interrupt, syscall.SIGTERM) // the first signal ended the listening; from here on one ends the program
 	opt.Broker, opt.Zone, opt.Now, opt.Schema = b.broker, discover.LocalZone(), time.Now(), b.schema
-	if talk.in != nil {
-		opt.Ask = talk.ask
-	}
-	found, err := discover.Find(messages, b.withFacts(opt))
+	opt.Engine = core.EngineOptions()
+	found, err := discover.Infer(messages, b.withFacts(opt))
 	if err != nil {
 		return nil, fmt.Errorf("%w%s", err, found.Why())
 	}
 	return found, nil
 }
 
-func (b *brokerFlags) withFacts(opt discover.Options) discover.Options {
+func (b *discoverFlags) withFacts(opt discover.Options) discover.Options {
 	opt.Keys, opt.Pivots, opt.Devices, opt.Settings, opt.Bytes = b.keys, b.pivots, b.devices, b.set, b.bytes
+	opt.Formats = b.formats
 	return opt
 }
 
 // mayForget asks before it drops what somebody has said in the run before. Without a terminal it only prints that.
-func (b *brokerFlags) mayForget(talk *dialog, folder string) error {
+func (b *discoverFlags) mayForget(talk *dialog, folder string) error {
 	flags := text.Visible(strings.Join(discover.Forgotten(folder, b.withFacts(discover.Options{})), " "))
 	switch {
 	case flags == "":
@@ -222,7 +227,7 @@ func mayWrite(talk *dialog, folder string) error {
 }
 
 // hear listens to a broker, or reads a file.
-func (b *brokerFlags) hear(ctx context.Context, talk *dialog, from string, listen time.Duration) (*discover.Listener, error) {
+func (b *discoverFlags) hear(ctx context.Context, talk *dialog, from string, listen time.Duration) (*discover.Listener, error) {
 	heard := &discover.Listener{}
 	if info, err := os.Stat(from); err == nil && !info.IsDir() {
 		if b.broker.URL == "" {
@@ -308,22 +313,6 @@ func (d *dialog) ask(text, standard string) string {
 		return d.ask("Write yes or no:", standard)
 	}
 	return line
-}
-
-// corrected asks for one correction of what a person sees, so that nobody has to listen again for it. nil = there is none.
-func (d *dialog) corrected(found *discover.Findings, asks bool) *discover.Findings {
-	for asks {
-		line := d.ask("\nTo correct something, write what stands behind --set, such as shop.t1.divide=10. If all is right, press Enter:", "")
-		if !strings.ContainsAny(line, ".= ") { // also: no, ok
-			break
-		}
-		next, err := found.With(line)
-		if err == nil {
-			return next
-		}
-		fmt.Fprintln(d.err, err)
-	}
-	return nil
 }
 
 // agrees asks before files are written. Ctrl-D is no.

@@ -125,7 +125,7 @@ func TestDiscoverWithAKey(t *testing.T) {
 	if _, err := os.Stat(folder); err == nil {
 		t.Error("the folder was written")
 	}
-	if out, failure := command(t, "discover", heard, folder, "--key", "shop_up=shelf"); failure != "" || !strings.Contains(out, "A row for each shelf.") {
+	if out, failure := command(t, "discover", heard, folder, "--key", "shop_up=shelf"); failure != "" || !strings.Contains(out, "Device   shelf:") {
 		t.Errorf("%q\n%s", failure, out)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"signalbox/cmd/config"
 	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/folder"
+	"signalbox/core"
 	"signalbox/edge"
 	"signalbox/edge/decode"
 	"signalbox/edge/recording"
@@ -26,7 +27,7 @@ import (
 )
 
 // add adds to a folder what it does not read yet.
-func (b *brokerFlags) add(c *cobra.Command, folder string, from []string, listen time.Duration) error {
+func (b *discoverFlags) add(c *cobra.Command, folder string, from []string, listen time.Duration) error {
 	talk := newDialog(c)
 	cfg, err := edgeOf(folder)
 	if err != nil {
@@ -75,7 +76,7 @@ func begins(dir string) (broker string, yes bool, err error) {
 }
 
 // reads is where the agent of a folder gets its messages from: the broker, or the first of its other sources.
-func (b *brokerFlags) reads(c *cobra.Command, folder string, cfg *edge.Config) ([]string, error) {
+func (b *discoverFlags) reads(c *cobra.Command, folder string, cfg *edge.Config) ([]string, error) {
 	if len(cfg.MQTT.Brokers) > 0 {
 		b.broker = discover.Broker{URL: cfg.MQTT.Brokers[0], Username: cfg.MQTT.Username, CA: cfg.MQTT.CA, Cert: cfg.MQTT.Cert, Key: cfg.MQTT.Key}
 		b.password = cfg.MQTT.Password
@@ -91,12 +92,13 @@ func (b *brokerFlags) reads(c *cobra.Command, folder string, cfg *edge.Config) (
 }
 
 // findNew finds and shows what a folder does not read: devices that have moved or write another format, members that no column reads, and new topics.
-func (b *brokerFlags) findNew(talk *dialog, have discover.Have, fresh, heard []recording.Message) (moves discover.Moves, found []*discover.Findings, err error) {
+func (b *discoverFlags) findNew(talk *dialog, have discover.Have, fresh, heard []recording.Message) (moves discover.Moves, found []*discover.Findings, err error) {
 	signal.Reset(os.Interrupt, syscall.SIGTERM) // the first signal ended the listening
 	for _, m := range have.Mappings {
 		b.schema = cmp.Or(b.schema, m.Schema)
 	}
-	opt := discover.Options{Zone: discover.LocalZone(), Now: time.Now(), Schema: b.schema, Keys: b.keys, Devices: b.devices, Old: have.Mappings, Known: heard, Earlier: b.earlier}
+	var opt discover.AddOptions
+	opt.Options = discover.Options{Engine: core.EngineOptions(), Zone: discover.LocalZone(), Now: time.Now(), Schema: b.schema, Keys: b.keys, Devices: b.devices, Old: have.Mappings, Known: heard, Earlier: b.earlier}
 	if talk.in != nil {
 		opt.Ask = talk.ask
 	}
@@ -121,7 +123,7 @@ func (b *brokerFlags) findNew(talk *dialog, have discover.Have, fresh, heard []r
 		return moves, nil, err
 	}
 	opt.Settings = b.set
-	members, err := have.With(moves).Members(all, opt)
+	members, err := have.With(moves).Members(all, opt.Options)
 	if err != nil {
 		return moves, nil, err
 	}
@@ -132,7 +134,7 @@ func (b *brokerFlags) findNew(talk *dialog, have discover.Have, fresh, heard []r
 		b.set = slices.DeleteFunc(slices.Clone(b.set), members.Took)
 		maps.DeleteFunc(b.keys, func(stream string, _ []string) bool { return slices.Contains(members.Streams(), stream) })
 	}
-	lines, err := have.Measurements(heard, opt)
+	lines, err := have.Measurements(heard, opt.Options)
 	if err != nil {
 		return moves, nil, err
 	}
@@ -152,7 +154,7 @@ func (b *brokerFlags) findNew(talk *dialog, have discover.Have, fresh, heard []r
 		return moves, nil, errcode.Errorf(errcode.Invalid, "%s: --add makes no such stream%s. For an old one, write that key into its column in edge.yaml: see docs/mapping.md", b.set[0], made)
 	}
 	if len(fresh) > 0 {
-		switch topics, err := b.find(talk, fresh, opt); {
+		switch topics, err := b.find(fresh, opt.Options); {
 		case err == nil:
 			found = append(found, topics)
 		case discover.Unreadable(err) && (len(found) > 0 || moves.Some()):
@@ -161,8 +163,8 @@ func (b *brokerFlags) findNew(talk *dialog, have discover.Have, fresh, heard []r
 			return moves, nil, err
 		}
 	}
-	for _, f := range found {
-		if err := f.Show(talk.out); err != nil {
+	for i, f := range found {
+		if found[i], err = talk.confirmPlan(f, b.explain, nil); err != nil {
 			return moves, nil, err
 		}
 	}
@@ -172,7 +174,7 @@ func (b *brokerFlags) findNew(talk *dialog, have discover.Have, fresh, heard []r
 	return moves, found, nil
 }
 
-func (b *brokerFlags) addMessages(c *cobra.Command, talk *dialog, folder string, cfg *edge.Config, heard []recording.Message) error {
+func (b *discoverFlags) addMessages(c *cobra.Command, talk *dialog, folder string, cfg *edge.Config, heard []recording.Message) error {
 	unread, have := cfg.Unread(), discover.Have{Folder: folder, Mappings: cfg.Mappings, LeftOut: cfg.LeftOut}
 	isFresh := func(m recording.Message) bool {
 		return unread(m.Topic) && discover.Wanted(m.Topic) && len(m.Payload) > 0

@@ -48,8 +48,8 @@ mappings:
 	return folder
 }
 
-// recorded is a file in which messages come each ten seconds.
-func recorded(t *testing.T, messages []string) string {
+// recordingFile is a file in which messages come each ten seconds.
+func recordingFile(t *testing.T, messages []string) string {
 	t.Helper()
 	var b strings.Builder
 	w := recording.NewMessageWriter(&b)
@@ -69,7 +69,7 @@ func recorded(t *testing.T, messages []string) string {
 // The folder must be valid then, refuse and count nothing, and need nothing more.
 func added(t *testing.T, folder string, messages ...string) (shown string, rows func(query string) string) {
 	t.Helper()
-	heard := recorded(t, messages)
+	heard := recordingFile(t, messages)
 	shown, failure := command(t, "discover", "--add", folder, heard)
 	if failure != "" || !strings.Contains(shown, "Written") || strings.Contains(shown, "No column reads") {
 		t.Fatalf("%q\n%s", failure, shown)
@@ -126,7 +126,7 @@ func TestAddChangesAColumnIfAPersonAgrees(t *testing.T) {
 		var out strings.Builder
 		talk := &dialog{in: bufio.NewReader(strings.NewReader("yes\nyes\n")), out: &out, err: io.Discard}
 		heard := []recording.Message{{Topic: "store/freezer/F01", Payload: []byte(`{"` + name + `":-31}`), At: time.Now()}}
-		if err := new(brokerFlags).addMessages(discoverCommand(), talk, folder, &cfg, heard); err != nil || !strings.Contains(out.String(), "\n-       - {name: celsius") {
+		if err := new(discoverFlags).addMessages(discoverCommand(), talk, folder, &cfg, heard); err != nil || !strings.Contains(out.String(), "\n-       - {name: celsius") {
 			t.Fatal(err, out.String())
 		}
 	}
@@ -138,7 +138,7 @@ func TestAddChangesAColumnIfAPersonAgrees(t *testing.T) {
 
 // A stream of its own would only hide that the old mapping puts all devices into one row.
 func TestAddNamesARenamedKey(t *testing.T) {
-	shown, failure := command(t, "discover", "--add", edited(t), recorded(t, []string{`scales {"ts":"NOW","ID":"s1","weight":[4.5]}`, `scales {"ts":"NOW","ID":"s2","weight":[7.5]}`}))
+	shown, failure := command(t, "discover", "--add", edited(t), recordingFile(t, []string{`scales {"ts":"NOW","ID":"s1","weight":[4.5]}`, `scales {"ts":"NOW","ID":"s2","weight":[7.5]}`}))
 	if failure != "" || !strings.Contains(shown, `from: "first($.id, $.ID)"`) || !strings.Contains(shown, "Nothing was changed") {
 		t.Errorf("%q\n%s", failure, shown)
 	}
@@ -261,7 +261,7 @@ func TestAddMembersOfEveryFormat(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			folder := filepath.Join(t.TempDir(), "site")
-			if out, failure := command(t, "discover", recorded(t, c.before), folder); failure != "" {
+			if out, failure := command(t, "discover", recordingFile(t, c.before), folder); failure != "" {
 				t.Fatal(out, failure)
 			}
 			shown, rows := added(t, folder, c.after...)
@@ -278,7 +278,7 @@ func TestTypesOfProtobufHaveTheirOwnTopics(t *testing.T) {
 	file := put(t, "plant.proto", `syntax = "proto3"; message Boiler { float celsius = 1; float bar = 2; } message Meter { float volts = 3; float amps = 4; }`)
 	for _, topics := range [][4]string{{"pb/heat/b1", "pb/heat/b2", "pb/meter/m1", "pb/meter/m2"}, {"pb/unit01", "pb/unit02", "pb/unit03", "pb/unit04"}} {
 		folder := filepath.Join(t.TempDir(), "site")
-		out, failure := command(t, "discover", "--schema", file, recorded(t, []string{topics[0] + boiler, topics[1] + boiler, topics[2] + meter, topics[3] + meter}), folder)
+		out, failure := command(t, "discover", "--schema", file, recordingFile(t, []string{topics[0] + boiler, topics[1] + boiler, topics[2] + meter, topics[3] + meter}), folder)
 		if failure != "" || strings.Count(out, " 61.5") != 4 || strings.Contains(out, " 0.0") {
 			t.Error(out, failure)
 		}
@@ -289,7 +289,7 @@ func TestTypesOfProtobufHaveTheirOwnTopics(t *testing.T) {
 func TestTypesOfProtobufThatBothFit(t *testing.T) {
 	const bytes = " \x0d\x00\x00vB"
 	file, folder := put(t, "plant.proto", `syntax = "proto3"; message Climate { float celsius = 1; } message Meter { float watts = 1; }`), filepath.Join(t.TempDir(), "site")
-	if out, failure := command(t, "discover", "--schema", file, recorded(t, []string{"dev/d1/meter" + bytes}), folder); !strings.Contains(out, "watts") || strings.Contains(out, "several types") {
+	if out, failure := command(t, "discover", "--schema", file, recordingFile(t, []string{"dev/d1/meter" + bytes}), folder); !strings.Contains(out, "watts") || strings.Contains(out, "several types") {
 		t.Error(out, failure)
 	}
 	if shown, _ := added(t, folder, "hall/h1"+bytes); !strings.Contains(shown, "fit several types") {
@@ -301,10 +301,10 @@ func TestTypesOfProtobufThatBothFit(t *testing.T) {
 func TestAddAFieldOfProtobuf(t *testing.T) {
 	const schema, before, more = "syntax = \"proto3\"; message Report { float celsius = 1; %s }", "boiler/B1 \x0d\x00\x00vB", "\x15\x00\x00RB"
 	folder, file := filepath.Join(t.TempDir(), "site"), put(t, "boiler.proto", fmt.Sprintf(schema, ""))
-	if out, failure := command(t, "discover", "--schema", file, recorded(t, []string{before}), folder); failure != "" {
+	if out, failure := command(t, "discover", "--schema", file, recordingFile(t, []string{before}), folder); failure != "" {
 		t.Fatal(out, failure)
 	}
-	if out, _ := command(t, "discover", "--add", folder, recorded(t, []string{before + more})); !strings.Contains(out, "(first replace the .proto file)") || !strings.Contains(out, "Nothing was changed") {
+	if out, _ := command(t, "discover", "--add", folder, recordingFile(t, []string{before + more})); !strings.Contains(out, "(first replace the .proto file)") || !strings.Contains(out, "Nothing was changed") {
 		t.Error(out)
 	}
 	if err := os.WriteFile(file, fmt.Appendf(nil, schema, "float flow = 2;"), 0o600); err != nil {
@@ -324,11 +324,11 @@ func TestOnlyAYesWrites(t *testing.T) {
 }
 
 func TestAddTakesTheKeyOfNewMembers(t *testing.T) {
-	folder, heard := edited(t), recorded(t, []string{`store/freezer/F01 {"temperature":-190,"shelf":"top","fill":3}`})
+	folder, heard := edited(t), recordingFile(t, []string{`store/freezer/F01 {"temperature":-190,"shelf":"top","fill":3}`})
 	if _, failure := command(t, "discover", "--add", folder, heard, "--key", "freezer=shelf"); !strings.Contains(failure, "--add makes no stream freezer.") {
 		t.Errorf("the key of an old stream: %q", failure)
 	}
-	if shown, failure := command(t, "discover", "--add", folder, heard, "--key", "freezer_more=freezer,shelf"); failure != "" || !strings.Contains(shown, "A row for each freezer and shelf") {
+	if shown, failure := command(t, "discover", "--add", folder, heard, "--key", "freezer_more=freezer,shelf"); failure != "" || !strings.Contains(shown, "Device   freezer + shelf:") {
 		t.Errorf("%q\n%s", failure, shown)
 	}
 }
@@ -339,7 +339,7 @@ func TestAddNamesOfMeasurements(t *testing.T) {
 		return fmt.Sprintf(`plant/data {"device_id":"p1","tag":%q,"value":%s,"unit":%q}`, name, value, unit)
 	}
 	folder, old := t.TempDir(), []string{tag("OilTemperature", "61.5", "°C"), tag("Power", "410.5", "W")}
-	if out, failure := command(t, "discover", recorded(t, old), folder); failure != "" {
+	if out, failure := command(t, "discover", recordingFile(t, old), folder); failure != "" {
 		t.Fatal(out, failure)
 	}
 	old = append(old, tag("Pressure", "3.5", "bar"), tag("Flow", "40.5", "l/min"))
@@ -361,7 +361,7 @@ func TestAddKeepsTheColumnsOfNames(t *testing.T) {
 		return out
 	}
 	folder := t.TempDir()
-	if out, failure := command(t, "discover", recorded(t, tags("plant/p01/data", "value", "Pressure", "Power")), folder); failure != "" {
+	if out, failure := command(t, "discover", recordingFile(t, tags("plant/p01/data", "value", "Pressure", "Power")), folder); failure != "" {
 		t.Fatal(out, failure)
 	}
 	cfg, err := edgeOf(folder)
@@ -370,7 +370,7 @@ func TestAddKeepsTheColumnsOfNames(t *testing.T) {
 	}
 	talk := &dialog{in: bufio.NewReader(strings.NewReader("yes\nyes\n")), out: io.Discard, err: io.Discard}
 	heard := []recording.Message{{Topic: "plant/p01/data", Payload: []byte(`{"tag":"Power","val":3.5}`), At: time.Now()}}
-	if err := new(brokerFlags).addMessages(discoverCommand(), talk, folder, &cfg, heard); err != nil {
+	if err := new(discoverFlags).addMessages(discoverCommand(), talk, folder, &cfg, heard); err != nil {
 		t.Fatal(err)
 	}
 	_, rows := added(t, folder, tags("plant/v2/p01/data", "val", "Pressure", "Power", "Flow")...)
@@ -414,7 +414,7 @@ func TestAddNewLists(t *testing.T) {
 func TestAddANameWithSlashes(t *testing.T) {
 	const state = ` {"temperature":-18.5,"battery":90,"linkquality":90}`
 	folder := filepath.Join(t.TempDir(), "shop")
-	if out, failure := command(t, "discover", recorded(t, []string{"zigbee2mqtt/ice" + state, "zigbee2mqtt/ice/availability online"}), folder); failure != "" {
+	if out, failure := command(t, "discover", recordingFile(t, []string{"zigbee2mqtt/ice" + state, "zigbee2mqtt/ice/availability online"}), folder); failure != "" {
 		t.Fatal(out, failure)
 	}
 	shown, rows := added(t, folder, "zigbee2mqtt/cellar/fish"+state, "zigbee2mqtt/back/room/peas"+state, "zigbee2mqtt/back/room/peas/availability online")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"signalbox/cmd/signalbox/discover"
+	"signalbox/core"
 )
 
 // edit changes a file of a folder as a person does: old text, new text, and so on. A file that is not there is empty.
@@ -38,13 +39,13 @@ func answered(t *testing.T, folder string, person io.Reader, messages ...string)
 	cfg, err := edgeOf(folder)
 	var heard discover.Listener
 	if err == nil {
-		err = readFile(recorded(t, messages), &heard, io.Discard)
+		err = readFile(recordingFile(t, messages), &heard, io.Discard)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	err = new(brokerFlags).addMessages(discoverCommand(), &dialog{in: bufio.NewReader(person), out: &out, err: &out}, folder, &cfg, heard.Messages())
+	err = new(discoverFlags).addMessages(discoverCommand(), &dialog{in: bufio.NewReader(person), out: &out, err: &out}, folder, &cfg, heard.Messages())
 	return out.String(), err
 }
 
@@ -55,7 +56,7 @@ func agreed(t *testing.T, folder string, messages ...string) {
 	if err != nil || !strings.Contains(shown, "Written") || strings.Contains(shown, "New files") {
 		t.Fatal(err, shown)
 	}
-	if out, failure := command(t, "discover", "--add", folder, recorded(t, messages)); failure != "" || !strings.Contains(out, "reads each of the topics") {
+	if out, failure := command(t, "discover", "--add", folder, recordingFile(t, messages)); failure != "" || !strings.Contains(out, "reads each of the topics") {
 		t.Errorf("again: %q\n%s", failure, out)
 	}
 }
@@ -94,7 +95,7 @@ func TestAddTakesTheFolderAsItIs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if out, failure := command(t, "discover", "--add", folder, recorded(t, []string{`store/freezer/F02 {"temperature":-190,"amps":2.5}`})); failure != "" {
+	if out, failure := command(t, "discover", "--add", folder, recordingFile(t, []string{`store/freezer/F02 {"temperature":-190,"amps":2.5}`})); failure != "" {
 		t.Fatal(out, failure)
 	}
 	if info, err := os.Stat(elsewhere); err != nil || info.Mode().Perm() != 0o600 || !strings.Contains(textOf("", elsewhere), "amps") {
@@ -116,12 +117,13 @@ func TestAddKeepsWhatIsSavedWhileItAsks(t *testing.T) {
 		`{"temp":-190}`:                   {"mappings:\n", "mappings:\n  - topic: mine\n"},
 	} {
 		folder, saved := edited(t), ""
-		_, err := answered(t, folder, saver(func() {
+		cards := strings.NewReader(strings.Repeat("\n", strings.Count(payload, "amps"))) // a new field gets a card first
+		_, err := answered(t, folder, io.MultiReader(cards, saver(func() {
 			if saved == "" {
 				edit(t, folder, "edge.yaml", change...)
 				saved = textOf(folder, "edge.yaml")
 			}
-		}), "store/freezer/F02 "+payload)
+		})), "store/freezer/F02 "+payload)
 		if files, _ := os.ReadDir(folder); err == nil || len(files) != 2 || textOf(folder, "edge.yaml") != saved {
 			t.Error(payload, err, files)
 		}
@@ -182,7 +184,7 @@ func TestAddAMemberToTheKindThatHasIt(t *testing.T) {
 func TestAddAMemberWithTheValueOfAnother(t *testing.T) {
 	shown, rows := added(t, edited(t), `scales {"ts":"NOW","id":"s1","weight":[4.5],"tare":4.5}`)
 	wantRows(t, rows, map[string]string{"SELECT DISTINCT scale, tare FROM scale_more": "s1,4.5\n"})
-	if !strings.Contains(shown, "left_out of edge.yaml: tare") {
+	if !strings.Contains(shown, "left_out in edge.yaml: tare") {
 		t.Error(shown)
 	}
 }
@@ -210,7 +212,7 @@ func TestAddNamesTheOldStreamOfADeviceThatHasMovedWithoutAMember(t *testing.T) {
 // Lines name their streams themselves.
 func TestAddLinesOfLineProtocol(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "site")
-	if out, failure := command(t, "discover", recorded(t, []string{"hall/lines air,room=a celsius=20.5"}), folder); failure != "" {
+	if out, failure := command(t, "discover", recordingFile(t, []string{"hall/lines air,room=a celsius=20.5"}), folder); failure != "" {
 		t.Fatal(out, failure)
 	}
 	shown, rows := added(t, folder, "hall/lines air,room=a celsius=20.5,lux=3.5\npower,meter=m watts=7.5", "depot air,room=b celsius=9.5\npower,meter=n watts=8.5")
@@ -229,7 +231,7 @@ func TestAddSaysWhatItCannotMend(t *testing.T) {
 		`store/freezer/F09 no probe`:                          "store/freezer/F09: not JSON: plain text needs format text, csv, pairs or line_protocol",
 		`scales {"ts":"NOW","id":"s1","weight":["n/a"]}`:      "reads each of the topics",
 	} {
-		shown, failure := command(t, "discover", "--add", edited(t), recorded(t, []string{message}))
+		shown, failure := command(t, "discover", "--add", edited(t), recordingFile(t, []string{message}))
 		if failure != "" || !strings.Contains(shown, want) || strings.Contains(shown, "No column reads") || strings.Contains(shown, "reads each") != strings.Contains(want, "reads each") {
 			t.Errorf("%s: %q\n%s", message, failure, shown)
 		}
@@ -247,7 +249,7 @@ func TestAddFindsTheKeyOfANewKind(t *testing.T) {
 }
 
 func TestAddNamesARenamedKeyBesideANewNumber(t *testing.T) {
-	shown, _ := command(t, "discover", "--add", edited(t), recorded(t, []string{`scales {"ts":"NOW","serial":"s1","weight":[4.5],"tare":1.5}`}))
+	shown, _ := command(t, "discover", "--add", edited(t), recordingFile(t, []string{`scales {"ts":"NOW","serial":"s1","weight":[4.5],"tare":1.5}`}))
 	if !strings.Contains(shown, `from: "first($.id, $.serial)"`) || !strings.Contains(shown, "Nothing was changed") {
 		t.Error(shown)
 	}
@@ -256,16 +258,16 @@ func TestAddNamesARenamedKeyBesideANewNumber(t *testing.T) {
 // A typo is refused alone, and the agent reads the file that the answers give.
 func TestCorrectionsOnATerminal(t *testing.T) {
 	var heard discover.Listener
-	if err := readFile(recorded(t, []string{`shop/f1 {"t1":-185,"t2":-400}`}), &heard, io.Discard); err != nil {
+	if err := readFile(recordingFile(t, []string{`shop/f1 {"t1":-185,"t2":-400}`}), &heard, io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	found, err := discover.Find(heard.Messages(), discover.Options{Broker: discover.Broker{URL: "tcp://127.0.0.1:1883"}})
+	found, err := discover.Infer(heard.Messages(), discover.Options{Engine: core.EngineOptions(), Broker: discover.Broker{URL: "tcp://127.0.0.1:1883"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var out strings.Builder
 	folder, typed := t.TempDir(), "shop.t1.divide=10\nshop.t3.no_value=-400\n--set 'shop.t2.no_value=-400'\n\n"
-	if err := new(brokerFlags).write(&dialog{in: bufio.NewReader(strings.NewReader(typed)), out: &out, err: &out}, found, folder); err != nil {
+	if err := new(discoverFlags).write(&dialog{in: bufio.NewReader(strings.NewReader(typed)), out: &out, err: &out}, found, folder); err != nil {
 		t.Fatal(err)
 	}
 	cfg, err := edgeOf(folder)
@@ -280,10 +282,10 @@ func TestCorrectionsOnATerminal(t *testing.T) {
 
 func TestAPartOfARecordingAndSettingsForWhatIsAdded(t *testing.T) {
 	folder := t.TempDir()
-	if _, failure := command(t, "discover", recorded(t, []string{`shop/f1 {"temp":4.5,"hum":40}`, "garage/door open"}), folder, "--topic", "shop/#"); failure != "" || strings.Contains(textOf(folder, "edge.yaml"), "garage") {
+	if _, failure := command(t, "discover", recordingFile(t, []string{`shop/f1 {"temp":4.5,"hum":40}`, "garage/door open"}), folder, "--topic", "shop/#"); failure != "" || strings.Contains(textOf(folder, "edge.yaml"), "garage") {
 		t.Fatal(failure, textOf(folder, "edge.yaml"))
 	}
-	later := recorded(t, []string{`shop/f1 {"temp":4.5,"hum":40,"bar":235}`})
+	later := recordingFile(t, []string{`shop/f1 {"temp":4.5,"hum":40,"bar":235}`})
 	if _, failure := command(t, "discover", "--add", folder, later, "--set", "shop.temp.divide=10"); !strings.Contains(failure, "For an old one") {
 		t.Errorf("an old column: %q", failure)
 	}

@@ -10,7 +10,7 @@ import (
 func coldRooms(t *testing.T, message string) string {
 	t.Helper()
 	folder := filepath.Join(t.TempDir(), "cold")
-	if shown, failure := command(t, "discover", recorded(t, []string{"cold/r1" + message, "cold/r2" + message}), folder); failure != "" {
+	if shown, failure := command(t, "discover", recordingFile(t, []string{"cold/r1" + message, "cold/r2" + message}), folder); failure != "" {
 		t.Fatal(shown, failure)
 	}
 	return folder
@@ -55,7 +55,7 @@ func TestAFallbackKeepsWhatPeopleWrote(t *testing.T) {
 		t.Error(text)
 	}
 	edit(t, folder, "edge.yaml", "retained: skip", "retained: drop")
-	if _, failure := command(t, "discover", "--add", folder, recorded(t, []string{"store/freezer/F01 5"})); !strings.Contains(failure, `retained is "drop"`) {
+	if _, failure := command(t, "discover", "--add", folder, recordingFile(t, []string{"store/freezer/F01 5"})); !strings.Contains(failure, `retained is "drop"`) {
 		t.Error(failure)
 	}
 }
@@ -63,7 +63,7 @@ func TestAFallbackKeepsWhatPeopleWrote(t *testing.T) {
 func TestWhatIsNoReadingGetsNoFallback(t *testing.T) {
 	for _, c := range [][2]string{{` {"temp":4.5}`, " offline"}, {` {"temp":4.5}`, " booting v1.2"}, {"/temp 4.5", "/temp ERROR: 5"},
 		{"/temp 4.5", `/temp {"error":"timeout"}`}, {"/temp 4.5", `/temp {"event":"boot","uptime":3}`}, {` {"temp":4.5}`, " cold temp=39.2"}, {" 4.5;51.5;981.5", " 981.5"}} {
-		if shown, _ := command(t, "discover", "--add", coldRooms(t, c[0]), recorded(t, []string{"cold/r2" + c[1]})); !strings.Contains(shown, "Nothing was changed") {
+		if shown, _ := command(t, "discover", "--add", coldRooms(t, c[0]), recordingFile(t, []string{"cold/r2" + c[1]})); !strings.Contains(shown, "Nothing was changed") {
 			t.Error(c, shown)
 		}
 	}
@@ -71,7 +71,7 @@ func TestWhatIsNoReadingGetsNoFallback(t *testing.T) {
 
 func TestAddFindsNoFaultInAWillOrInOneForYes(t *testing.T) {
 	folder := coldRooms(t, ` {"temp":4.5,"leak":false}`)
-	if shown, _ := command(t, "discover", "--add", folder, recorded(t, []string{"cold/r1 offline", `cold/r2 {"temp":4.5,"leak":1}`})); !strings.Contains(shown, "reads each of the topics") {
+	if shown, _ := command(t, "discover", "--add", folder, recordingFile(t, []string{"cold/r1 offline", `cold/r2 {"temp":4.5,"leak":1}`})); !strings.Contains(shown, "reads each of the topics") {
 		t.Error(shown)
 	}
 }
@@ -84,7 +84,7 @@ func TestAWordBecomesJSON(t *testing.T) {
 }
 
 func TestAddSaysWhereTheSilenceOfAnOldStreamStands(t *testing.T) {
-	_, failure := command(t, "discover", "--add", coldRooms(t, "/temp 4.5"), recorded(t, []string{"tank/t1/level 5.5"}), "--set", "cold.time.silence=3h")
+	_, failure := command(t, "discover", "--add", coldRooms(t, "/temp 4.5"), recordingFile(t, []string{"tank/t1/level 5.5"}), "--set", "cold.time.silence=3h")
 	if !strings.Contains(failure, "absent_for") {
 		t.Error(failure)
 	}
@@ -92,7 +92,7 @@ func TestAddSaysWhereTheSilenceOfAnOldStreamStands(t *testing.T) {
 
 func TestAddSendsAValueThatDoesNotFitToItsColumn(t *testing.T) {
 	for _, c := range [][3]string{{"/temp 4.5", "/temp -17,5", "Correct it in edge.yaml"}, {` {"temp":4.5}`, ` {"temp":"4,5"}`, "Correct it in edge.yaml"}, {"/temp 4.5", `/temp {"error":"timeout"}`, "a mapping of its own"}} {
-		shown, _ := command(t, "discover", "--add", coldRooms(t, c[0]), recorded(t, []string{"cold/r2" + c[1]}))
+		shown, _ := command(t, "discover", "--add", coldRooms(t, c[0]), recordingFile(t, []string{"cold/r2" + c[1]}))
 		if !strings.Contains(shown, c[2]) || strings.Count(shown, "is not a double") != 1 {
 			t.Error(c, shown)
 		}

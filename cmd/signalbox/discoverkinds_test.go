@@ -47,7 +47,7 @@ func TestANewKindOnAnOldTopicIsWatched(t *testing.T) {
 }
 
 func TestATypoIsNoAnswer(t *testing.T) {
-	shown, err := answered(t, edited(t), strings.NewReader("ues\nyes\n"), `store/freezer/F02 {"temperature":-190,"amps":2.5}`)
+	shown, err := answered(t, edited(t), strings.NewReader("\nues\nyes\n"), `store/freezer/F02 {"temperature":-190,"amps":2.5}`)
 	if err != nil || !strings.Contains(shown, "Write yes or no") || !strings.Contains(shown, "Written.") {
 		t.Error(err, shown)
 	}

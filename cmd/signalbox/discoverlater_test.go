@@ -14,7 +14,7 @@ const twoTanks = `dairy/gw-a41f/tanks {"tanks":[{"id":"T1","temperature":3.5,"li
 // discoverTanks writes a folder, and returns what is shown.
 func discoverTanks(t *testing.T, folder string, flags ...string) string {
 	t.Helper()
-	shown, failure := command(t, append([]string{"discover", recorded(t, []string{twoTanks}), folder}, flags...)...)
+	shown, failure := command(t, append([]string{"discover", recordingFile(t, []string{twoTanks}), folder}, flags...)...)
 	if failure != "" {
 		t.Fatal(shown, failure)
 	}
@@ -57,7 +57,7 @@ func TestASecondRunAsksBeforeItDropsAFlag(t *testing.T) {
 	discoverTanks(t, folder, "--set", "tanks.temperature.plus=3")
 	for typed, may := range map[string]bool{"yes\n": true, "\n": false, "": false} {
 		talk := &dialog{in: bufio.NewReader(strings.NewReader(typed)), out: io.Discard, err: io.Discard}
-		if err := new(brokerFlags).mayForget(talk, folder); (err == nil) != may {
+		if err := new(discoverFlags).mayForget(talk, folder); (err == nil) != may {
 			t.Errorf("%q: %v", typed, err)
 		}
 	}
@@ -81,7 +81,7 @@ func TestANewNameIsOfferedTheColumnOfItsKind(t *testing.T) {
 	old := []string{`works/m1 {"temperature":150.5,"bar":4.5,"hours":12}`, `works/m2 {"dough_temp":24.5,"speed":100.5,"hours":30}`}
 	for _, name := range []string{"DoughTemp", "bowl_temp"} {
 		folder := filepath.Join(t.TempDir(), "works")
-		if shown, failure := command(t, "discover", recorded(t, old), folder); failure != "" {
+		if shown, failure := command(t, "discover", recordingFile(t, old), folder); failure != "" {
 			t.Fatal(shown, failure)
 		}
 		if shown, _ := added(t, folder, old[0], old[1], `works/m3 {"`+name+`":25.5,"speed":90.5,"hours":7}`); !strings.Contains(shown, "first($.dough_temp, $."+name) {
@@ -92,7 +92,7 @@ func TestANewNameIsOfferedTheColumnOfItsKind(t *testing.T) {
 
 func TestAHeartbeatEndsNoAddedAlarm(t *testing.T) {
 	folder, beat := filepath.Join(t.TempDir(), "shop"), `shop/f1 {"rssi":-70}`
-	if shown, failure := command(t, "discover", recorded(t, []string{`shop/f1 {"temp":4.5}`, beat}), folder); failure != "" {
+	if shown, failure := command(t, "discover", recordingFile(t, []string{`shop/f1 {"temp":4.5}`, beat}), folder); failure != "" {
 		t.Fatal(shown, failure)
 	}
 	if shown, rows := added(t, folder, `shop/f1 {"temp":4.5,"leak":true}`, beat); !strings.Contains(rows("SELECT * FROM shop_more_now WHERE leak"), "f1") {

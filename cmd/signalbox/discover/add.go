@@ -109,12 +109,12 @@ func (h Have) freeName(stream string) string {
 }
 
 // byLimits parts the streams into pages. A page has one limit for each name of a column, and an oven needs another than a fridge.
-func (f *Findings) byLimits() []*Findings {
-	out, taken := []*Findings{{}}, map[string]bool{}
+func (f *Findings) byLimits() []*layout {
+	out, taken := []*layout{{}}, map[string]bool{}
 	for _, s := range f.streams {
 		main := s.main()
 		if main != nil && taken[main.Name] {
-			out = append(out, &Findings{streams: []*stream{s}})
+			out = append(out, &layout{streams: []*stream{s}})
 			continue
 		}
 		if out[0].streams = append(out[0].streams, s); main != nil {
@@ -253,3 +253,9 @@ func Lost(mappings []decode.Mapping, messages []recording.Message) ([]Loss, erro
 
 // Unreadable reports the error of a search in which no message can be read.
 func Unreadable(err error) bool { return errors.Is(err, errNothing) }
+
+// AddOptions configure the search for changes to existing streams, which need the user's consent.
+type AddOptions struct {
+	Options
+	Ask func(question, defaultAnswer string) string // nil without a terminal
+}

@@ -44,7 +44,7 @@ func (h Have) giveStream(a *analysis, old *decode.Mapping, m *member, samples []
 		c := o.Columns[at]
 		c.Required, c.Type = false, cmp.Or(strings.ToUpper(c.Type), "STRING")
 		if o.Stream == old.Stream { // a second mapping would make two readings of each message
-			a.note("the stream %s has the column %s for %s on %s, and its alerts do not count for it on %s. If it is the same, write that column into this mapping, too",
+			a.note(AlertCoverage, "", "the stream %s has the column %s for %s on %s, and its alerts do not count for it on %s. If it is the same, write that column into this mapping, too",
 				old.Stream, c.Name, clean(m.from, 60), clean(o.Topic, 80), clean(old.Topic, 80))
 		} else if _, fits := m.through(c, old, samples, a.now); fits && !strings.Contains(strings.TrimPrefix(o.Stream, snake(old.Stream)), other) && slices.Equal(namesOf(key), namesOf(keyOfMapping(o, keys))) {
 			m.stream, m.like = o.Stream, &c

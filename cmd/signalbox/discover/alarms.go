@@ -185,12 +185,12 @@ func (s *stream) alarmRules(b *strings.Builder, taken map[string]int) {
 }
 
 // raisedAlarms names those whose rules wait.
-func (s *stream) raisedAlarms() string {
+func (s *stream) raisedAlarms(_ *evidence) []Finding {
 	_, raised := s.alarms()
 	if raised == nil {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: a device reports %s already. If that is an alarm, take the # away from its rule", s.name, clean(joined(raised, func(c *col) string { return c.Name }), maxNamed))
+	return oneFinding("%s: a device reports %s already. If that is an alarm, take the # away from its rule", s.name, clean(joined(raised, func(c *col) string { return c.Name }), maxNamed))
 }
 
 // isWill reports a topic with yes while its device is there.

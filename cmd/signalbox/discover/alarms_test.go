@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/core"
 	"signalbox/edge/decode"
 	"signalbox/edge/recording"
 	"signalbox/engine"
@@ -103,13 +104,13 @@ func TestAlarmsOfDevices(t *testing.T) {
 
 func TestRulesThatWaitForAPerson(t *testing.T) {
 	f := found(t, rounds(`shop/f1/data {"temp":4.#,"alarm":true}`, "shop/f1/status Offline"), Options{})
-	if activeRules(f) != "" || !strings.Contains(fmt.Sprint(f.Notes), "reports alarm already") {
-		t.Error(activeRules(f), f.Notes)
+	if activeRules(f) != "" || !strings.Contains(fmt.Sprint(notes(f)), "reports alarm already") {
+		t.Error(activeRules(f), notes(f))
 	}
 	tried, err := f.settle(&analysis{}, f.heard, start)
 	if err == nil {
 		rules := strings.ReplaceAll(f.rulesYAML(), "#- ", "- ")
-		f.engine, _, err = tried.run(ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.pipelineSQL()}}, Rules: []ddl.File{{Name: "rules.yaml", Text: rules}}})
+		f.engine, _, err = tried.run(core.EngineOptions(), ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.pipelineSQL()}}, Rules: []ddl.File{{Name: "rules.yaml", Text: rules}}})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -180,7 +181,7 @@ func TestALimitIsThatOfAColumn(t *testing.T) {
 	later := rounds(`shop/f1 {"temp":30.5}`, `shop/f1 {"temp":-127}`)
 	tried, err := try([]decode.Mapping{f.tables[0].mapping()}, later, start, func(string) bool { return false }, nil)
 	if err == nil {
-		f.engine, _, err = tried.run(ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.pipelineSQL()}}, Rules: []ddl.File{{Name: "rules.yaml", Text: strings.ReplaceAll(f.rulesYAML(), "#- ", "- ")}}})
+		f.engine, _, err = tried.run(core.EngineOptions(), ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.pipelineSQL()}}, Rules: []ddl.File{{Name: "rules.yaml", Text: strings.ReplaceAll(f.rulesYAML(), "#- ", "- ")}}})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -209,8 +210,8 @@ func TestAnAlarmThatIsSaidOnlyWhileItIsOn(t *testing.T) {
 
 func TestEachFirmwareIsOfferedALimit(t *testing.T) {
 	f := found(t, rounds(`dairy {"tanks":[{"id":"T1","temperature":3.#,"litres":120#},{"id":"T2","milk_temp":4.#,"litres":240#},{"id":"T3","temperature":4.#,"litres":360#}]}`), Options{})
-	if rules := f.rulesYAML(); !strings.Contains(rules, "MilkTempHigh") || !strings.Contains(rules, "TemperatureHigh") || !strings.Contains(fmt.Sprint(f.Notes), "some devices have") {
-		t.Error(rules, f.Notes)
+	if rules := f.rulesYAML(); !strings.Contains(rules, "MilkTempHigh") || !strings.Contains(rules, "TemperatureHigh") || !strings.Contains(fmt.Sprint(notes(f)), "some devices have") {
+		t.Error(rules, notes(f))
 	}
 }
 

@@ -77,7 +77,7 @@ func TestWhatIsKnownOfAProbeCountsForEach(t *testing.T) {
 	if rows := fmt.Sprint(newest(t, f)); strings.Contains(rows, "999") || strings.Contains(f.Why(), "may count tenths") {
 		t.Error(rows, f.Why())
 	}
-	f, err := f.With("grill.temp.plus=0.25")
+	f, err := corrected(f, "grill.temp.plus=0.25")
 	if err != nil || strings.Count(f.edgeYAML(), "plus: 0.25") != 3 {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestRegistersThatAPersonHasSaidStayColumns(t *testing.T) {
 }
 
 func TestBitsOfAStatus(t *testing.T) {
-	f, err := found(t, rounds(`cold/r1 {"temp":4.#,"status":49}`), Options{}).With("cold.leak.from=status cold.leak.bits=0 cold.step.from=status cold.step.bits=4-6 cold.step.divide=8")
+	f, err := corrected(found(t, rounds(`cold/r1 {"temp":4.#,"status":49}`), Options{}), "cold.leak.from=status cold.leak.bits=0 cold.step.from=status cold.step.bits=4-6 cold.step.divide=8")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestAnotherTimeKeepsTheZone(t *testing.T) {
 		messages[i].Payload = []byte(strings.NewReplacer("HERE", m.At.UTC().Add(time.Hour).Format(form), "GAS", start.UTC().Format(form)).Replace(string(m.Payload)))
 	}
 	f := found(t, messages, Options{})
-	said, err := f.With(f.streams[0].name + ".time.from=$.gas.ts")
+	said, err := corrected(f, f.streams[0].name+".time.from=$.gas.ts")
 	if err != nil || said.tables[0].time.Zone != "Etc/GMT-1" {
 		t.Error(err, f.edgeYAML())
 	}
@@ -146,14 +146,14 @@ func TestAValueWithATimeOfItsOwnIsMissed(t *testing.T) {
 		return fmt.Sprintf(`p1/m1 {"kw":1.5,"gas":{"read":%d,"m3":411.5}}`, start.Add(gas).Unix())
 	}
 	for later, want := range map[time.Duration]string{-10 * time.Minute: "P1GasM3Gone", time.Hour: ""} {
-		f, err := found(t, rounds(message(-10*time.Minute)), Options{}).With("p1.time.from=received p1.gas_m3.time=$.gas.read")
+		f, err := corrected(found(t, rounds(message(-10*time.Minute)), Options{}), "p1.time.from=received p1.gas_m3.time=$.gas.read")
 		if err != nil {
 			t.Fatal(err)
 		}
 		if loads(t, f); activeRules(thenHears(t, f, f.heard, message(later))) != want {
 			t.Errorf("%q, want %q\n%s", activeRules(f), want, f.pipelineSQL())
 		}
-		if _, err := f.With("p1.kw.time=kw"); err == nil {
+		if _, err := corrected(f, "p1.kw.time=kw"); err == nil {
 			t.Error("1.5 was taken for a time")
 		}
 	}
@@ -193,13 +193,13 @@ func TestWhatPartsLeaveInTheStreamIsNamed(t *testing.T) {
 }
 
 func TestATotalThatStaysZeroIsListed(t *testing.T) {
-	if f := found(t, rounds(`roof/i1 {"power":81#.5,"energy_2_total":0}`), Options{}); !strings.Contains(fmt.Sprint(f.Unchanged), "energy_2_total (0)") {
+	if f := found(t, rounds(`roof/i1 {"power":81#.5,"energy_2_total":0}`), Options{}); !strings.Contains(fmt.Sprint(observations(f.constants)), "energy_2_total (0)") {
 		t.Error(f.Why())
 	}
 }
 
 func TestTheTimeOfOneValueIsNotThatOfAll(t *testing.T) {
-	if _, err := found(t, rounds(`p1/m1 {"kw":1.#,"gas":{"ts":NOW,"m3":411.5}}`), Options{}).With("p1.gas_m3.time=$.gas.ts"); !strings.Contains(fmt.Sprint(err), "p1.time.from=received") {
+	if _, err := corrected(found(t, rounds(`p1/m1 {"kw":1.#,"gas":{"ts":NOW,"m3":411.5}}`), Options{}), "p1.gas_m3.time=$.gas.ts"); !strings.Contains(fmt.Sprint(err), "p1.time.from=received") {
 		t.Error(err)
 	}
 }

@@ -17,13 +17,13 @@ import (
 // A time that a device says and its readings do not get is found by what it shows, however it is called and written.
 
 // untimed names readings that lack the time which others of their stream have.
-func (s *stream) untimed(faults []decode.Fault) string {
+func (s *stream) untimed(faults []decode.Fault) []Finding {
 	for _, f := range faults {
 		if f.Stream == s.name && f.Reason == decode.NoTime && f.Count > 2 && len(s.measures()) > 0 {
-			return fmt.Sprintf("%s: %s: %s. If they have their time in another place, write a mapping of their own for them, with where", s.name, count(int(f.Count), "reading"), clean(f.Detail, 160))
+			return oneFinding("%s: %s: %s. If they have their time in another place, write a mapping of their own for them, with where", s.name, count(int(f.Count), "reading"), clean(f.Detail, 160))
 		}
 	}
-	return ""
+	return nil
 }
 
 // clockBeside is a column with the time of a value that comes on a topic beside its own, and as often: the one that is called after
@@ -65,23 +65,6 @@ func (s *stream) ofOtherBranch(clock *table, value *col) bool {
 // onlyTime reports a topic that has nothing but a time.
 func (t *table) onlyTime() bool { return len(t.sources) == 1 && t.time.From == t.sources[0].from }
 
-// loneClocks names times that have a stream of their own, while readings on topics beside or below them have none.
-func loneClocks(streams []*stream) (out []string) {
-	for _, s := range streams {
-		t := s.tables[0]
-		if len(s.tables) > 1 || !t.onlyTime() || len(t.samples) < 2 {
-			continue
-		}
-		above := filter(t.levels[:len(t.levels)-1]) + "/"
-		if at := slices.IndexFunc(streams, func(o *stream) bool {
-			return o.main() != nil && o.tables[0].time.From == "received" && strings.HasPrefix(filter(o.tables[0].levels), above)
-		}); at >= 0 {
-			out = append(out, fmt.Sprintf("%s is a time on a topic of its own, which the readings of %s do not get. If values may come late, let the sender write them and their time into one message", clean(pattern(t.levels), 80), streams[at].name))
-		}
-	}
-	return out
-}
-
 // writtenAs are the ends of the names of one time that is sent in several forms.
 var writtenAs = regexp.MustCompile(`_?(utc|local|unix|iso|epoch|ms)$`)
 
@@ -118,20 +101,20 @@ func (s *values) run() bool {
 var withZone = lazy(`^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$`)
 
 // aside names a time that the device says, and that its readings do not have. Those that are unreadable have been named.
-func (s *stream) aside(e *evidence, unreadable []string) string {
+func (s *stream) aside(e *evidence, unreadable []string) []Finding {
 	if c := s.clockBeside(s.main()); c != nil {
-		return fmt.Sprintf("%s: %s comes on a topic of its own. The newest values have it for their time (%s). Means go by the time of receipt; if values may come late, let the sender write them and their time into one message", s.name, c.Name, s.main().Name+ownTime)
+		return oneFinding("%s: %s comes on a topic of its own. The newest values have it for their time (%s). Means go by the time of receipt; if values may come late, let the sender write them and their time into one message", s.name, c.Name, s.main().Name+ownTime)
 	}
 	for _, c := range s.columns {
 		if strings.HasSuffix(c.Name, "_2") && strings.HasSuffix(c.From, "[1]") && timeNames.MatchString(strings.TrimSuffix(c.Name, "_2")) {
-			return fmt.Sprintf("%s: %s is a list of times, so the lists beside it may be series. Their values have columns by place and one time; write rows and time.plus in edge.yaml", s.name, clean(strings.TrimSuffix(c.From, "[1]"), 60))
+			return oneFinding("%s: %s is a list of times, so the lists beside it may be series. Their values have columns by place and one time; write rows and time.plus in edge.yaml", s.name, clean(strings.TrimSuffix(c.From, "[1]"), 60))
 		}
 	}
 	if state := s.statesWithTimes(); len(state) > 1 {
-		return fmt.Sprintf("%s: %s are topics with a time each, and have columns. If they are states of one device, write one mapping in edge.yaml, with {state} in their place and a column from it", s.name, clean(strings.Join(state, ", "), 80))
+		return oneFinding("%s: %s are topics with a time each, and have columns. If they are states of one device, write one mapping in edge.yaml, with {state} in their place and a column from it", s.name, clean(strings.Join(state, ", "), 80))
 	}
 	if t := s.tables[0]; t.parent != nil && t.time.From != "received" && len(s.columns) == len(s.keys()) {
-		return fmt.Sprintf("%s has nothing but a time (%s). If that is the time of the other values of its message, write it into their mappings in edge.yaml", s.name, clean(t.time.From, 60))
+		return oneFinding("%s has nothing but a time (%s). If that is the time of the other values of its message, write it into their mappings in edge.yaml", s.name, clean(t.time.From, 60))
 	}
 	own := func(t *table) bool {
 		return t.untimed || t.timeSaid && !t.onlyTime() || t.time.From != "received" && !ofSending.MatchString(lastPart(t.time.From)) && t.stream != "" && len(t.columns) > 1+len(s.keys())
@@ -139,15 +122,15 @@ func (s *stream) aside(e *evidence, unreadable []string) string {
 	timed := slices.ContainsFunc(s.tables, own)
 	measured := slices.ContainsFunc(s.tables, func(t *table) bool { return t.timeSaid || measuredTime.MatchString(t.time.From) })
 	var list []string
-	answer := ""
+	var answer fmt.Stringer
 	for _, c := range s.columns {
 		better := measuredTime.MatchString(c.Name) && !measured
 		switch {
 		case list == nil && c.Type == "DOUBLE" && (!timed && (ageName.MatchString(c.Name) && c.v.hi > 60 && c.v.hi < 1e8 || ageInMinutes.MatchString(c.Name) && c.v.hi >= 1) || !measured && ageOfReading.MatchString(c.Name) && c.v.hi > 5):
 			if heard, _ := s.heardBeside(s.main()); heard != "" {
-				return fmt.Sprintf("%s: %s (%s) seems to say how old the values are. %s shows that; means go by the time of the message", s.name, c.Name, short(c.v.hi), s.main().Name+ownTime)
+				return oneFinding("%s: %s (%s) seems to say how old the values are. %s shows that; means go by the time of the message", s.name, c.Name, short(c.v.hi), s.main().Name+ownTime)
 			}
-			return fmt.Sprintf("%s: %s (%s) seems to say how old the values are, and their time does not show that. If that matters, let the sender write seconds since 1970 into each message", s.name, c.Name, short(c.v.hi))
+			return oneFinding("%s: %s (%s) seems to say how old the values are, and their time does not show that. If that matters, let the sender write seconds since 1970 into each message", s.name, c.Name, short(c.v.hi))
 		case timed && !better, c.apart, len(c.v.times) == 0, len(c.v.distinct) < 2 && !e.brief:
 		case len(s.tables) == 1 && c.From != "" && c.From == s.tables[0].time.From: // it is the time
 		case c.From != "$" && slices.Contains(unreadable, c.From):
@@ -155,14 +138,17 @@ func (s *stream) aside(e *evidence, unreadable []string) string {
 		case c.holdsTimes(better), c.v.showClock(), s.showsMinute(&c), !timed && (c.looksLikeTime() || e.brief && c.v.showDay()):
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, clean(c.v.distinct[0], 40)))
 			if c.When == nil && !c.topic && (len(list) > 1 || !slices.ContainsFunc(s.tables, func(t *table) bool { return t.hasColumn(c.Name) && t.time.From == c.From })) {
-				answer = cmp.Or(answer, ", or: "+s.answer(timeColumn, "from", c.Name))
+				answer = cmp.Or(answer, s.timeFrom(&c))
 			}
 		}
 	}
 	if list == nil {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: %s seems to have the time of the measurement, which the readings do not get. If values may come late, let the sender write seconds since 1970 into each message%s", s.name, clean(strings.Join(list, " or "), maxNamed), answer)
+	if answer == nil {
+		answer = advice("edit time in edge.yaml")
+	}
+	return oneFinding("%s: %s seems to have the time of the measurement, which the readings do not get. If values may come late, let the sender write seconds since 1970 into each message, or: %s", s.name, clean(strings.Join(list, " or "), maxNamed), answer)
 }
 
 var (
@@ -172,8 +158,9 @@ var (
 )
 
 // timesBeside lists the times of the last day in a stream whose readings have none of their own, whatever they are called.
-func (s *stream) timesBeside() string {
+func (s *stream) timesBeside(_ *evidence) []Finding {
 	var list []string
+	var answer fmt.Stringer
 	for _, c := range s.columns {
 		old := func(m moment) bool {
 			ns, _, err := inUTC.Read(m.text, "", m.near)
@@ -181,13 +168,14 @@ func (s *stream) timesBeside() string {
 		}
 		recent := (len(c.v.distinct) > 1 || len(c.v.times) > 0 && ofUpdate.MatchString(c.Name)) && c.v.areRecent() && !slices.ContainsFunc(c.v.times, old)
 		if !c.key && (recent || c.v.keepPace() || c.v.areToday() || c.showsTimeOfDay()) && !strings.HasSuffix(c.Name, ofMinute) {
+			answer = cmp.Or(answer, s.timeFrom(&c))
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, clean(c.v.first(), 40)))
 		}
 	}
 	if len(list) == 0 || slices.ContainsFunc(s.tables, func(t *table) bool { return t.time.From != "received" || t.untimed || t.timeSaid }) {
-		return ""
+		return nil
 	}
-	return s.name + ", beside the time of receipt: " + strings.Join(list, ", ")
+	return oneFinding("%s, beside the time of receipt: %s. If one is the time of the measurement: %s", s.name, strings.Join(list, ", "), answer)
 }
 
 // showsTimeOfDay reports one that changes. Digits alone may be a duration, unless their name says otherwise.
@@ -332,4 +320,13 @@ func (s *values) areRecent() bool {
 		age := m.near.Sub(time.Unix(0, ns))
 		return err != nil || age > lately || age < -maxAhead
 	})
+}
+
+// timeFrom makes a column the event time. That is only advice if the user has to add its format.
+func (s *stream) timeFrom(c *col) fmt.Stringer {
+	answer := s.answer(timeColumn, "from", c.Name)
+	if _, _, err := inUTC.Read(c.v.first(), "", time.Time{}); err != nil {
+		return advice(answer.String())
+	}
+	return answer
 }

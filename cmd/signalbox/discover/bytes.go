@@ -14,7 +14,7 @@ import (
 // Gateways pass on the bytes of a sensor as text. What they mean stands in its manual, unless they say it themselves.
 
 // unpack adds columns for the values within bytes of a known format.
-func (a *analysis) unpack(t *table) {
+func (a *drafter) unpack(t *table) {
 	if len(t.columns) > maxColumns-maxPlaces || slices.ContainsFunc(t.columns, func(c col) bool { return decodedIn.MatchString(c.From) || c.Name == "temperature" }) || decodedIn.MatchString(t.rows) { // the gateway decodes them, too
 		return
 	}
@@ -23,15 +23,15 @@ func (a *analysis) unpack(t *table) {
 		if coding == "" || c.text || !strings.ContainsAny(c.From[:1], "$@") {
 			continue
 		}
-		format, found := a.formatOf(&c, coding)
+		format, found := a.formatOf(t.stream, &c, coding)
 		if format == nil {
 			continue
 		}
 		if at := slices.IndexFunc(c.v.times, func(m moment) bool { _, err := frameOf(m.text, coding, format); return err != nil }); at >= 0 {
-			a.note("%s: %s was read as %s, but some messages do not fit that (%s). If other kinds of devices send these, their values are missing or wrong: give each kind a mapping with where in edge.yaml",
+			a.note(UndecodedBytes, t.stream, "%s: %s was read as %s, but some messages do not fit that (%s). If other kinds of devices send these, their values are missing or wrong: give each kind a mapping with where in edge.yaml",
 				t.stream, c.Name, format.Product, clean(c.v.times[at].text, 24))
 		} else if format.Name != "ble" { // whose frames say their maker
-			a.note("%s: the bytes of %s fit %s, and were read so: %s. Other bytes may fit by chance. If the device is of another kind, take these columns out of edge.yaml", t.stream, c.Name, format.Product, columnList(found))
+			a.note(UndecodedBytes, t.stream, "%s: the bytes of %s fit %s, and were read so: %s. Other bytes may fit by chance. If the device is of another kind, take these columns out of edge.yaml", t.stream, c.Name, format.Product, columnList(found))
 		}
 		t.columns[i].apart, t.product = true, format.Product
 		for _, n := range found {
@@ -44,8 +44,8 @@ func (a *analysis) unpack(t *table) {
 	}
 }
 
-// formatOf finds the format that bytes are written in, and their values. Where they fit two, a person is asked. nil = they fit none.
-func (a *analysis) formatOf(c *col, coding string) (*frames.Format, []col) {
+// formatOf finds the format that bytes are written in, and their values. Where they fit two, the first is taken and reported. nil = they fit none.
+func (a *drafter) formatOf(stream string, c *col, coding string) (*frames.Format, []col) {
 	var names []string
 	found := map[string][]col{}
 	for _, f := range frames.Formats {
@@ -56,17 +56,11 @@ func (a *analysis) formatOf(c *col, coding string) (*frames.Format, []col) {
 	if len(names) == 0 {
 		return nil, nil
 	}
-	name := names[0]
-	if len(names) > 1 {
-		name = a.ask(question{
-			text: fmt.Sprintf("The bytes of %s (%s) fit several formats. Which is it: %s?", c.Name, clean(c.v.first(), 24), strings.Join(names, " or ")), standard: name,
-			valid: func(text string) error {
-				if found[text] == nil {
-					return fmt.Errorf("%s is none of %s", clean(text, 20), strings.Join(names, ", "))
-				}
-				return nil
-			},
-		})
+	name, subject := names[0], stream+"."+c.Name
+	if chosen := a.formats[subject]; found[chosen] != nil {
+		name = chosen
+	} else if len(names) > 1 {
+		a.note(UndecodedBytes, stream, "the bytes of %s (%s) fit several formats (%s), and are read as the first. For another: %s", c.Name, clean(c.v.first(), 24), strings.Join(names, ", "), Override{"--decode", subject + "=" + names[1]})
 	}
 	return &frames.Formats[slices.IndexFunc(frames.Formats, func(f frames.Format) bool { return f.Name == name })], found[name]
 }
@@ -161,7 +155,7 @@ func (s *stream) decoded() bool {
 }
 
 // inHex names texts of hexadecimal digits that change while the device stays, whatever they are called.
-func (s *stream) inHex(e *evidence) string {
+func (s *stream) inHex(e *evidence) []Finding {
 	var list []string
 	for i := range s.columns {
 		c := &s.columns[i]
@@ -171,13 +165,13 @@ func (s *stream) inHex(e *evidence) string {
 		}
 	}
 	if len(list) == 0 || s.decoded() {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: %s seem to be numbers in hexadecimal, and stay texts. If they are measurements, make a column for each: %s", s.name, clean(strings.Join(list, ", "), maxNamed), s.answer("NAME", "from", "hex("+firstListed(list)+", 0, uint16)"))
+	return oneFinding("%s: %s seem to be numbers in hexadecimal, and stay texts. If they are measurements, make a column for each: %s", s.name, clean(strings.Join(list, ", "), maxNamed), s.answer("NAME", "from", "hex("+firstListed(list)+", 0, uint16)"))
 }
 
 // undecoded names bytes of which no column has a measurement.
-func (s *stream) undecoded() string {
+func (s *stream) undecoded(_ *evidence) []Finding {
 	var list []string
 	from := ""
 	for _, c := range s.columns {
@@ -187,9 +181,9 @@ func (s *stream) undecoded() string {
 		}
 	}
 	if len(list) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: the measurements seem to be within the bytes of %s, and have no columns. A time or the name of a device in them is not used either. Let the gateway decode them, or make a column for each, as the manual of the device says: %s", s.name, clean(strings.Join(list, ", "), maxNamed), s.answer("NAME", "from", from))
+	return oneFinding("%s: the measurements seem to be within the bytes of %s, and have no columns. A time or the name of a device in them is not used either. Let the gateway decode them, or make a column for each, as the manual of the device says: %s", s.name, clean(strings.Join(list, ", "), maxNamed), s.answer("NAME", "from", from))
 }
 
 // columnList lists some columns for a remark.

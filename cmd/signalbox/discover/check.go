@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core"
 	"signalbox/edge/decode"
 	"signalbox/edge/recording"
 	"signalbox/edge/wire"
@@ -126,7 +125,7 @@ func try(maps []decode.Mapping, messages []recording.Message, now time.Time, ski
 func (t *trial) withoutReserved(a *analysis) {
 	for i, b := range slices.Backward(t.batches) {
 		if why := ddl.Reserved(strings.ToLower(b.Schema.Name)); why != "" && b.Schema.Name != decode.RejectedStream {
-			a.note("lines of the measurement %s get no stream, and will be refused: %s. Let the sender call it otherwise", clean(b.Schema.Name, 60), why)
+			a.note(ValueLost, "", "lines of the measurement %s get no stream, and will be refused: %s. Let the sender call it otherwise", clean(b.Schema.Name, 60), why)
 			t.batches, t.at = slices.Delete(t.batches, i, i+1), slices.Delete(t.at, i, i+1)
 		}
 	}
@@ -238,8 +237,8 @@ func plainValue(s string) string {
 }
 
 // run gives the readings to the engine with the pipeline, as a core node would, and returns what the tables hold.
-func (t *trial) run(change ddl.Change) (*engine.Engine, []engine.Refused, error) {
-	eng := engine.New(core.EngineOptions())
+func (t *trial) run(opt engine.Options, change ddl.Change) (*engine.Engine, []engine.Refused, error) {
+	eng := engine.New(opt)
 	p, err := eng.Plan(change)
 	if err == nil {
 		err = p.Commit()
@@ -266,7 +265,7 @@ func (t *trial) run(change ddl.Change) (*engine.Engine, []engine.Refused, error)
 }
 
 // unfilled names columns that stay empty although the messages have values for them. A 1 that is lost looks like any other 1 of its message.
-func (s *stream) unfilled(e *evidence) string {
+func (s *stream) unfilled(e *evidence) []Finding {
 	var names []string
 	for i, c := range s.columns {
 		own := strings.HasPrefix(c.From, "@") && !strings.HasPrefix(c.From, "@^") || strings.HasPrefix(c.From, "$") && s.tables[0].rows == "" // what stands around rows may be of messages without any
@@ -275,9 +274,9 @@ func (s *stream) unfilled(e *evidence) string {
 		}
 	}
 	if len(names) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: no value arrives in %s, although the messages have some. Correct rows and from of its mapping in edge.yaml", s.name, clean(strings.Join(names, ", "), maxNamed))
+	return oneFinding("%s: no value arrives in %s, although the messages have some. Correct rows and from of its mapping in edge.yaml", s.name, clean(strings.Join(names, ", "), maxNamed))
 }
 
 // relax makes a column hold whatever comes when a value did not fit.
@@ -329,7 +328,7 @@ func (f *Findings) settle(a *analysis, messages []recording.Message, now time.Ti
 		}
 		t.withoutReserved(a)
 		t.inOneSpelling(a)
-		f.streams = streamsOf(f.tables, t.batches, a.keys, a.ask)
+		f.streams = streamsOf(f.tables, t.batches, a.keys, &a.keyGuesses)
 		if unknown = cmp.Or(unknown, f.has("--key", a.keys)); !f.follow() {
 			break
 		}
@@ -363,44 +362,60 @@ func (f *Findings) check(a *analysis, messages []recording.Message, now time.Tim
 		s.uneven = s.uneven || s.hasAnyOf(f.options.Earlier)
 	}
 	f.fitMeans()
-	seen := map[*stream]*evidence{} // before the run, which changes the batches
-	for _, s := range f.streams {
-		e := s.evidence(t.batches)
-		seen[s], s.late = e, s.lateness(e, t.at)
-		by := e.by(s.keyPlaces())
-		f.Notes = append(f.Notes, slices.Concat(s.leaps(e, by), s.otherScales(e), s.unsigned(), s.strays(), s.standIns(), s.doubted(e), s.scales(), s.inSeveralUnits(), s.signsApart(), s.inPartsNotes(e), s.mixed(), s.buried(e, by))...)
-		aside := s.aside(e, a.unreadable)
-		if times := s.timesBeside(); times != "" && aside == "" {
-			a.otherTimes = append(a.otherTimes, times)
+	return f.review(a, t)
+}
+
+// review runs the pipeline on the readings, and then the checks.
+func (f *Findings) review(a *analysis, t *trial) error {
+	readings := make([]*evidence, len(f.streams)) // before the run, which changes the batches
+	for i, s := range f.streams {
+		readings[i] = s.evidence(t.batches)
+		s.late = s.lateness(readings[i], t.at)
+	}
+	f.findings = slices.Concat(slices.DeleteFunc(a.report, f.isAnswered), a.clock.report)
+	if err := f.run(t); err != nil {
+		return err
+	}
+	f.integers, f.constants = map[string][]observation{}, map[string][]observation{}
+	for i, s := range f.streams {
+		e := readings[i]
+		_, userKey := a.keys[s.name]
+		list, err := runChecks(&checkInput{s, e, f.engine, t.faults, a.clock.unreadable, userKey})
+		if err != nil {
+			return err
 		}
-		for _, said := range []string{s.takenApart(), s.namedTwice(), s.falseHeading(), s.undecoded(), s.inTwoRegisters(), s.wordsForNone(), s.keptOverNull(), s.keptOverEmpty(), s.inHex(e), s.withZeros(), s.asDecimal(), s.signs(), s.zerosLeftOut(), cmp.Or(s.leftOutState(e, by), s.withoutDefaults(e, by)), cmp.Or(s.twoKinds(e, by), s.rareKind(e)), s.unfilled(e), s.untimed(t.faults), s.nameless(e), s.inColumns(), s.sameColumns(e, by), s.twoPlaces(e, by), s.stands(e, by), s.onlyKept(), s.dateInParts(), s.unfollowed(), s.raisedAlarms(), aside} {
-			if said != "" {
-				f.Notes = append(f.Notes, said)
-			}
-		}
-		f.AsSent, f.Unchanged = append(f.AsSent, inLines(s.name, s.asSent(e))...), append(f.Unchanged, inLines(s.name, s.standstills(e, by))...)
 		f.guesses = append(f.guesses, s.guessedPivot()...)
-		if _, declared := a.keys[s.name]; !declared {
-			f.guesses = append(f.guesses, s.guessedKeys(e, a.asker != nil)...)
-		} else if clash := cmp.Or(s.withoutKey(e), s.hidden(e, s.keyPlaces()), s.swings(e, by), s.bursts(e, by, true), s.comesRound(e)); clash != "" {
-			f.Notes = append(f.Notes, s.name+": "+clash)
+		if !userKey {
+			f.guesses = append(f.guesses, s.guessedKeys(e)...)
+			f.findings.add(a.keyGuesses.findings(s)...)
 		}
-		if s.conflict != nil {
-			f.Notes = append(f.Notes, s.conflict.Error())
-		}
+		f.findings.add(list...)
+		f.integers[s.name], f.constants[s.name] = s.asSent(e), s.standstills(e)
 	}
-	f.Notes, f.guesses = append(f.Notes, review(f.streams)...), once(slices.Concat(f.guesses, guessedLevels(f.tables), guessedLone(f.streams), guessedOnly(f.streams)))
-	f.OnAlerts = onAlerts(f.streams)
-	err = f.run(t)
-	for i := 0; i < len(f.streams) && err == nil; i++ {
-		err = cmp.Or(f.noteRowless(f.streams[i], seen[f.streams[i]]), f.noteUnmeasured(f.streams[i]), f.noteDistrusted(f.streams[i]))
+	f.guesses = once(slices.Concat(f.guesses, guessedLevels(f.tables), guessedLone(f.streams), guessedOnly(f.streams)))
+	slices.SortStableFunc(f.findings, bySeverity)
+	return nil
+}
+
+// isAnswered reports a finding that a stage made before the settings were applied, and that one of them settles.
+func (f *Findings) isAnswered(found Finding) bool {
+	settings := settingList(f.options.Settings)
+	hasZone := slices.ContainsFunc(f.tables, func(t *table) bool { return t.stream == found.Stream && t.time.Zone != "" })
+	timeIsSet := settings.says(found.Stream, timeColumn, "from")
+	switch {
+	case found.Check == TimeField:
+		return timeIsSet
+	case found.Check == TimeZone && timeIsSet && !hasZone:
+		return true
+	case found.Fix == nil:
+		return found.Check == TimeZone && settings.says(found.Stream, timeColumn, "zone")
 	}
-	return err
+	return slices.ContainsFunc(settings, func(s Setting) bool { return s.override().subject() == found.Fix[0].subject() })
 }
 
 // run gives the readings to the pipeline, and names what it refuses.
 func (f *Findings) run(t *trial) error {
-	eng, refused, err := t.run(ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.pipelineSQL()}}, Rules: []ddl.File{{Name: "rules.yaml", Text: f.rulesYAML()}}})
+	eng, refused, err := t.run(f.options.Engine, ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.pipelineSQL()}}, Rules: []ddl.File{{Name: "rules.yaml", Text: f.rulesYAML()}}})
 	if err != nil {
 		return err
 	}
@@ -409,7 +424,7 @@ func (f *Findings) run(t *trial) error {
 	for _, r := range refused {
 		reasons[r.Reason]++
 		if reasons[r.Reason] == 1 {
-			f.Notes = append(f.Notes, fmt.Sprintf("%s: the pipeline refuses some readings (%s): %s", r.Stream, r.Reason, r.Detail))
+			f.findings.note(ValueLost, r.Stream, "%s: the pipeline refuses some readings (%s): %s", r.Stream, r.Reason, r.Detail)
 		}
 	}
 	return nil

@@ -83,7 +83,7 @@ func (s *stamp) ahead() time.Duration {
 }
 
 // eventTime chooses the event time of messages; without one it is the time of receipt. zone is that of another time in them, "" = none has one.
-func (a *analysis) eventTime(list []candidate, zone string) (t decode.Time, used []string, note string) {
+func (a *timeChooser) eventTime(list []candidate, zone string) (t decode.Time, used []string, note string) {
 	best, at, ahead := stamp{}, -1, time.Duration(0)
 	var early *candidate
 	stamps := make([]stamp, len(list))
@@ -124,7 +124,7 @@ func (a *analysis) eventTime(list []candidate, zone string) (t decode.Time, used
 	case at < 0 && ahead > 0:
 		if _, known := rankOfTime(snake(early.key)); known && early.path != "$" {
 			a.unreadable = append(a.unreadable, early.path)
-			a.note("%s is %s after its receipt, so the time of receipt is taken. If it is a local time that is written as UTC: %s --set STREAM.time.format=local --set STREAM.time.zone=ZONE", clean(early.path, 60), spell(ahead.Round(time.Minute)), Setting{"STREAM", timeColumn, "from", early.path})
+			a.note(TimeZone, a.stream, "%s is %s after its receipt, so the time of receipt is taken. If it is a local time that is written as UTC: %s %s %s", clean(early.path, 60), spell(ahead.Round(time.Minute)), a.setting("from", early.path), a.setting("format", decode.AsLocal), a.setting("zone", a.zoneName))
 		}
 		return decode.Time{From: "received"}, nil, "the clock of the device is " + spell(ahead.Round(time.Minute)) + " ahead"
 	case at < 0:
@@ -132,10 +132,7 @@ func (a *analysis) eventTime(list []candidate, zone string) (t decode.Time, used
 		return decode.Time{From: "received"}, nil, "no time in the message"
 	case best.off < -maxBehind && !best.local:
 		old := clean(list[at].v.times[0].text, 30)
-		answer := a.ask(question{key: "old", text: "The messages say " + old + " in " + clean(list[at].path, 60) + ", which is long ago. Take the time of receipt instead?", standard: "no"})
-		if strings.HasPrefix(strings.ToLower(answer), "y") {
-			return decode.Time{From: "received"}, nil, "the clock of the device is wrong"
-		}
+		a.note(TimeStalled, a.stream, "%s is %s, which is long ago. If the clock of the device is wrong: %s", clean(list[at].path, 60), old, a.setting("from", "received"))
 	}
 	at = better(list, stamps, at)
 	best = stamps[at]
@@ -152,7 +149,7 @@ func (a *analysis) eventTime(list []candidate, zone string) (t decode.Time, used
 		best.time.Plus, used = strings.TrimSpace(best.time.Plus+" "+p.path), append(used, p.path)
 	}
 	if best.time.Format == decode.AsLocal {
-		a.note("%s claims to be UTC, and shows the clock of %s. It is read as local time; if it is UTC, take format and zone out of its time in edge.yaml", clean(best.time.From, 60), a.zoneName)
+		a.note(TimeZone, a.stream, "%s claims to be UTC, and shows the clock of %s. It is read as local time; if it is UTC, take format and zone out of its time in edge.yaml", clean(best.time.From, 60), a.zoneName)
 	}
 	if best.local && zone != "" && (best.ahead().Abs() > oneMoment || best.off < -maxAhead) { // too old to show it
 		best.time.Zone, best.note = zone, "the zone of the time of the message"
@@ -163,17 +160,10 @@ func (a *analysis) eventTime(list []candidate, zone string) (t decode.Time, used
 	return best.time, used, best.note
 }
 
-// pattern asks which of the numbers of a date is the day.
-func (a *analysis) pattern(s *stamp, v *values) string {
-	all := append([]string{s.time.Format}, s.rivals...)
-	return a.ask(question{
-		key: strings.Join(all, " "), standard: all[0],
-		text: fmt.Sprintf("Which number of %s is the day (d), and which the month (M)? Write its time.format, %s:", clean(v.times[0].text, 30), strings.Join(all, " or ")),
-		valid: func(format string) error {
-			_, err := decode.NewClock(decode.Time{From: "$.x", Format: format})
-			return err
-		},
-	})
+// pattern takes the most common of several date formats that fit, and reports the ambiguity.
+func (a *timeChooser) pattern(s *stamp, v *values) string {
+	a.note(TimeZone, a.stream, "day and month of %s are ambiguous, and were read as %s. If that is wrong: %s", clean(v.times[0].text, 30), s.time.Format, a.setting("format", s.rivals[0]))
+	return s.time.Format
 }
 
 var (
@@ -496,8 +486,8 @@ func (c *candidate) try(format string) (s stamp) {
 	return s
 }
 
-// zone finds the zone of clocks that do not say it: by how far they are from the time of receipt, else it asks.
-func (a *analysis) zone(s *stamp, v *values) (zone, note string) {
+// zone finds the zone of clocks that do not say it: by how far they are from the time of receipt, else it assumes one.
+func (a *timeChooser) zone(s *stamp, v *values) (zone, note string) {
 	here, offset := a.here()
 	example := clean(v.times[len(v.times)-1].text, 24)
 	step := time.Duration(math.Round(s.off.Minutes()/15)) * 15 * time.Minute
@@ -509,28 +499,19 @@ func (a *analysis) zone(s *stamp, v *values) (zone, note string) {
 	case near && step == 0:
 		return "UTC", "the clock shows UTC; write Europe/London or another zone if it changes in summer"
 	case near && halfHours[step] != "":
-		a.note("times such as %s do not say their zone, and show the clock of %s: that was taken. If it is another one, write it in edge.yaml", example, halfHours[step])
+		a.note(TimeZone, a.stream, "times such as %s do not say their zone, and show the clock of %s: that was taken. If it is another one, write it in edge.yaml", example, halfHours[step])
 		return halfHours[step], "the clock shows the time of " + halfHours[step]
 	case near && step%time.Hour == 0:
 		hours := int(step.Hours())
-		a.note("times such as %s do not say their zone, and are %+d h from UTC: that was taken for their zone. If the readings are that old, or the clock changes in summer, write the zone in edge.yaml", example, hours)
+		a.note(TimeZone, a.stream, "times such as %s do not say their zone, and are %+d h from UTC: that was taken for their zone. If the readings are that old, or the clock changes in summer, write the zone in edge.yaml", example, hours)
 		return fmt.Sprintf("Etc/GMT%+d", -hours), fmt.Sprintf("the clock is %+d h from UTC. Write the name of its zone, such as Europe/Berlin, if it changes in summer", hours)
 	}
 	if s.known && s.off <= 0 && s.off > -offset { // here, the readings would be older
 		here = "UTC"
 	}
-	if a.zoneAnswer == "" {
-		notes := len(a.notes)
-		a.zoneAnswer = a.ask(question{
-			text: fmt.Sprintf("Times such as %s do not say their zone. In which zone is that clock? Write it as Europe/Helsinki or UTC:", example), standard: here,
-			valid: func(s string) error { _, err := decode.Zone(s); return err },
-		})
-		a.zoneNamed = len(a.notes) == notes // what nobody answers is noted
-	}
-	if a.zoneNamed {
-		return a.zoneAnswer, "the zone that you named"
-	}
-	return a.zoneAnswer, fmt.Sprintf("not sure: times such as %s do not say their zone", example)
+	a.assumedZone = cmp.Or(a.assumedZone, here)
+	a.note(TimeZone, a.stream, "times such as %s do not say their zone, and were read as %s. For another: --set %s.time.zone=ZONE", example, a.assumedZone, a.stream)
+	return a.assumedZone, fmt.Sprintf("not sure: times such as %s do not say their zone", example)
 }
 
 // halfHours are zones that are not whole hours from UTC, and do not change in summer.

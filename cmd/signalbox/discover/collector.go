@@ -26,7 +26,7 @@ type source struct {
 
 // collector turns a document into tables: one for what is there once, and one for each array or list of devices.
 type collector struct {
-	a      *analysis
+	a      *drafter
 	tables []*table
 }
 

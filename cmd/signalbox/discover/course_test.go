@@ -55,8 +55,8 @@ func TestDevicesComeInTurnAndStatesFollowEachOther(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if keys := f.streams[0].keys(); slices.Contains(keys, c.member) != c.key || len(f.Notes) > 0 != c.named {
-			t.Errorf("%s = %s: the key is %q, and named is %q", c.member, c.values, keys, f.Notes)
+		if keys := f.streams[0].keys(); slices.Contains(keys, c.member) != c.key || len(notes(f)) > 0 != c.named {
+			t.Errorf("%s = %s: the key is %q, and named is %q", c.member, c.values, keys, notes(f))
 		}
 	}
 }
@@ -82,7 +82,7 @@ func TestDoubtsAreNamed(t *testing.T) {
 			messages = append(messages, recording.Message{Topic: topic, Payload: fmt.Appendf(nil, payload, 700+i), At: time.Unix(1767247205+int64(30*i), 0)})
 		}
 		f, err := Find(messages, Options{})
-		if said := strings.Join(f.Notes, " "); err != nil || !strings.Contains(said, c.want) || c.want == "" && said != "" {
+		if said := strings.Join(notes(f), " "); err != nil || !strings.Contains(said, c.want) || c.want == "" && said != "" {
 			t.Errorf("%s: %v, named is %q", c.first, err, said)
 		}
 	}
@@ -91,8 +91,8 @@ func TestDoubtsAreNamed(t *testing.T) {
 // The terminal says what was taken for a device, and for the time.
 func TestGuessesAreShown(t *testing.T) {
 	for payload, want := range map[string]string{
-		`{"kw":5,"ts":1767247204}`: "A row for each hall. The time is $.ts.\n",
-		`{"kw":5,"hz":50}`:         "A row for each hall. The time is that of receipt.\n",
+		`{"kw":5,"ts":1767247204}`: "Time: $.ts [seconds since 1970]",
+		`{"kw":5,"hz":50}`:         "Device: hall: hall1, hall2 [hall is part of the topic works/{hall}]",
 	} {
 		at := time.Unix(1767247205, 0)
 		f, err := Find([]recording.Message{{Topic: "works/hall1", Payload: []byte(payload), At: at}, {Topic: "works/hall2", Payload: []byte(payload), At: at}}, Options{})
@@ -100,7 +100,7 @@ func TestGuessesAreShown(t *testing.T) {
 			t.Fatal(err)
 		}
 		var b strings.Builder
-		if err := f.Show(&b); err != nil || !strings.Contains(b.String(), want) {
+		if err := show(f, &b); err != nil || !strings.Contains(b.String(), want) {
 			t.Errorf("%v\n%s", err, &b)
 		}
 	}
@@ -115,11 +115,11 @@ func TestTwoTimesAreNamed(t *testing.T) {
 			messages = append(messages, recording.Message{Topic: "wells/w1", Payload: fmt.Appendf(nil, `{"modem":{"ts":%d},"pump":{"ts":%d,"bar":2.5}}`, at, at-apart), At: time.Unix(at, 0)})
 		}
 		f, err := Find(messages, Options{})
-		if err != nil || strings.Contains(strings.Join(f.OtherTimes, " "), "apart") != want {
-			t.Errorf("%d s apart: %v, named is %q", apart, err, f.OtherTimes)
+		if err != nil || strings.Contains(strings.Join(notes(f), " "), "apart") != want {
+			t.Errorf("%d s apart: %v, named is %q", apart, err, notes(f))
 		}
 		var shown strings.Builder
-		if err := f.Show(&shown); err != nil || strings.Contains(shown.String(), "Other times") != want || strings.Contains(f.edgeYAML(), "(30s apart)") != want {
+		if err := show(f, &shown); err != nil || strings.Contains(shown.String(), "other timestamps") != want || strings.Contains(f.edgeYAML(), "(30s apart)") != want {
 			t.Errorf("%d s apart: %v, shown is\n%s", apart, err, &shown)
 		}
 	}
@@ -129,11 +129,11 @@ func TestTwoTimesAreNamed(t *testing.T) {
 func TestEmptyColumnsAreNamed(t *testing.T) {
 	messages := rounds(`hub/l1 {"lamps":[{"name":"porch","on":1},{"name":"yard","on":1}],"reachable":1}`)
 	f, err := Find(messages, Options{Now: start})
-	if err != nil || len(f.Notes) > 0 {
-		t.Fatal(err, f.Notes)
+	if err != nil || len(notes(f)) > 0 {
+		t.Fatal(err, notes(f))
 	}
 	f.streams[0].tables[0].rows = "$.lights"
-	if err := f.check(&analysis{}, messages, start); err != nil || !strings.Contains(strings.Join(f.Notes, "\n"), "no value arrives in") {
-		t.Errorf("%v, named is %q", err, f.Notes)
+	if err := f.check(&analysis{}, messages, start); err != nil || !strings.Contains(strings.Join(notes(f), "\n"), "no value arrives in") {
+		t.Errorf("%v, named is %q", err, notes(f))
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 // What a person says about a key or a scale, as an answer or beforehand, counts before all that was found.
 
-// confirm settles the mappings, and again when a person names other keys or scales than those that were found.
+// confirm settles the mappings, and again after pivots and scales have changed them.
 func (f *Findings) confirm(a *analysis, messages []recording.Message, now time.Time) (*trial, error) {
 	var first [][]col
 	for _, t := range f.tables {
@@ -31,22 +31,12 @@ func (f *Findings) confirm(a *analysis, messages []recording.Message, now time.T
 	}
 	changed := false
 	for _, s := range f.streams {
-		if _, declared := a.keys[s.name]; declared {
-			continue
-		}
-		if doubt := s.doubt(s.evidence(t.batches)); doubt != "" {
-			changed = a.askKey(s, doubt) || changed
-		}
-	}
-	for _, s := range f.streams { // after the keys: a person is asked only so much
-		changed = f.convertUnits(a, first, s, t) || changed
-		for i := range s.columns {
-			switch c := &s.columns[i]; {
-			case c.From == "", a.says(s.name, c.Name, "divide"):
-			case a.mayAsk() && (s.inParts(c) || s.likely(c) > 1):
-				changed = f.divide(first, s, c, a.askParts(s, c), false) || changed
-			case s.likely(c) > 1:
-				changed = f.divide(first, s, c, s.likely(c), true) || changed
+		scaled := chooseScaling(s, s.evidence(t.batches), a.settings)
+		a.add(scaled.report...)
+		for i, draft := range f.tables {
+			if draft.stream == s.name {
+				list, differs := scaled.applyTo(first[i])
+				first[i], changed = list, changed || differs
 			}
 		}
 	}
@@ -65,16 +55,20 @@ func (f *Findings) pivot(a *analysis, t *trial, first [][]col, messages []record
 		return nil, err
 	}
 	some := false
-	a.sqlRoom = sql.MaxQueryBytes - streamBytes*(len(f.streams)+1)
+	in := pivotInput{pivots: a.pivots, keys: a.keys, decode: a.decode, sqlRoom: sql.MaxQueryBytes - streamBytes*(len(f.streams)+1)}
 	for _, t := range f.tables {
-		a.sqlRoom -= t.sqlBytes()
+		in.sqlRoom -= t.sqlBytes()
 	}
 	for _, s := range f.streams {
-		done, err := a.pivotStream(s, t)
+		result, err := pivotColumns(s, t, in)
 		if err != nil {
 			return nil, err
 		}
-		some = some || done
+		a.add(result.report...)
+		for i, draft := range result.tables {
+			*s.tables[i], some = *draft, true
+		}
+		in.sqlRoom -= result.sqlBytes
 	}
 	if maps.Copy(a.keys, a.laterKeys); !some && len(a.laterKeys) == 0 {
 		return t, nil
@@ -95,7 +89,7 @@ func partKeys(messages []recording.Message, opt Options) (now, later map[string]
 		return now, later
 	}
 	opt.Settings, _ = partSettings(opt.Settings, opt.Keys, opt.Pivots)
-	opt.Keys, opt.Ask = nil, nil
+	opt.Keys = nil
 	f, err := find(messages, opt)
 	if err != nil { // the search with the keys says it
 		return now, later
@@ -112,7 +106,7 @@ func partKeys(messages []recording.Message, opt Options) (now, later map[string]
 }
 
 // pivotStream does so for one stream, and reports whether it has such names.
-func (a *analysis) pivotStream(s *stream, t *trial) (bool, error) {
+func (a *pivoter) pivotStream(s *stream, t *trial) (bool, error) {
 	names, said := a.pivots[s.name]
 	key, fixed := a.keys[s.name]
 	refuse := func(why string) (bool, error) {
@@ -148,7 +142,7 @@ func (a *analysis) pivotStream(s *stream, t *trial) (bool, error) {
 	case said:
 		return refuse(fmt.Sprintf("that gives no column, or more than the %d of a stream, or than pipeline.sql holds. Choose another column, or a part of the broker with --topic", maxColumns))
 	}
-	a.note("some measurements have rows, because there is no room for a column of each. Run discover with --topic, for a part of the broker")
+	a.note(UnnamedColumns, s.name, "some measurements have rows, because there is no room for a column of each. Run discover with --topic, for a part of the broker")
 	return false, nil
 }
 
@@ -157,35 +151,8 @@ func (s *stream) mayPivot() bool {
 	return !s.sendsChanges() && !slices.ContainsFunc(s.tables, func(t *table) bool { return t.stream == "" || t.like != nil })
 }
 
-// divide says in which parts a column of a stream counts, among the columns of each table, and reports whether one has it.
-func (f *Findings) divide(columns [][]col, s *stream, of *col, by float64, guessed bool) (found bool) {
-	for i, t := range f.tables {
-		if at := slices.IndexFunc(columns[i], func(c col) bool { return c.Name == of.Name }); at >= 0 && t.stream == s.name {
-			columns[i][at].divide(by)
-			columns[i][at].guessed, found = guessed, true
-		}
-	}
-	return found
-}
-
-// askKey asks a person for the key of a stream, and reports whether it is another one. Without a person the doubt is noted.
-func (a *analysis) askKey(s *stream, doubt string) (changed bool) {
-	have := cmp.Or(strings.Join(s.keys(), ","), noColumns)
-	if !a.mayAsk() {
-		a.note("%s: %s. The key is now --key %s=%s. If it is wrong, run discover again with other columns there", s.name, doubt, s.name, have)
-		return false
-	}
-	answer := a.ask(question{
-		text:     fmt.Sprintf("%s: %s.\nWhich columns tell one device from another? There are %s. Write them with commas, or %s for none:", s.name, doubt, s.choices(), noColumns),
-		standard: have,
-		valid:    func(text string) error { return s.hasColumns(s.spelled(text)) },
-	})
-	a.keys[s.name] = s.spelled(answer)
-	return answer != have
-}
-
-// confirmKey shows two readings that clash, and asks whether these are two devices.
-func (s *stream) confirmKey(e *evidence, c int, keys []int, ask func(question) string) bool {
+// confirmKey decides whether a column that only the readings speak for belongs to the key. An uncertain decision is logged.
+func (s *stream) confirmKey(e *evidence, c int, keys []int, log *keyLog) bool {
 	name := &s.columns[c]
 	other := func(v string) bool { return !isID(v) || !notNumber(v) && len(v) < 6 }
 	proved := rankOf(name) != noKey && (len(keys) == 0 || !e.course(keys, c).even || e.ends(s, keys, c) > 0)
@@ -198,8 +165,7 @@ func (s *stream) confirmKey(e *evidence, c int, keys []int, ask func(question) s
 		}
 	}
 	name.asked = true
-	text := fmt.Sprintf("%s: %s. Are these different devices or places? If not, they are states of one", s.name, s.clash(e, c, keys))
-	return !strings.HasPrefix(strings.ToLower(ask(question{key: s.name + " " + s.columns[c].Name, text: text, standard: s.likelyKey(e, c, keys)})), "n")
+	return log.decide(s, e, c, keys)
 }
 
 var stateName = lazy(`(^|_)(state|status|mode)$`)
@@ -210,34 +176,34 @@ var inRaw = lazy(`(?i)\.(raw\w*\b|data$|code$)`)
 // ofDisplay are texts that are written for people to read, and no names.
 var ofDisplay = lazy(`\*\*|[!?]$|\.\.\.|\S  +\S`)
 
-// likelyKey is the answer that is offered for a column that only the readings speak for. It is no for a number that comes as a
+// likelyKey is the default for a column that only the readings speak for. It is false for a number that comes as a
 // measurement does, and for values that hardly come again where the topic names the devices.
-func (s *stream) likelyKey(e *evidence, c int, keys []int) string {
+func (s *stream) likelyKey(e *evidence, c int, keys []int) bool {
 	col, k := &s.columns[c], e.course(keys, c)
 	switch {
 	case slices.ContainsFunc(col.v.distinct, ofDisplay.MatchString), col.mayMeasure() && (quantityOf(col.Name) != "" || howManyOf.MatchString(col.Name)) && !k.together && !idWord.MatchString(col.Name):
-		return "no"
+		return false
 	case e.varies(s.inTopic(keys)) && stateName.MatchString(col.Name):
-		return "no"
+		return false
 	case inRaw.MatchString(col.From) && len(keys) > 0 && len(col.v.first()) > 7 && hexadecimal.MatchString(col.v.first()) && !e.again(append(slices.Clone(keys), c)):
-		return "no"
+		return false
 	case rawWord.MatchString(col.Name) && e.varies(keys) && e.shared(keys, c) && hexadecimal.MatchString(strings.TrimPrefix(col.v.first(), "0x")): // bytes that each device sends
-		return "no"
+		return false
 	case personWord.MatchString(col.Name) && k.returns == 0 && len(s.inTopic(keys)) > 0 && len(s.measures()) == 0: // who passes a gate
-		return "no"
+		return false
 	case uuid.MatchString(col.v.first()) && col.mayBeOfMessage() && k.even && k.returns == 0 && k.pairs > 3: // at the pace of one device
-		return "no"
+		return false
 	case s.onlyChanges(e, k, c, keys), s.isKindOfUplink(e, keys, c):
-		return "no"
+		return false
 	case idWord.MatchString(col.Name) || firstWord(col.Name) == "id" || ownPlace.MatchString(col.From):
 	case col.mayMeasure() && !e.sideBySide(k, keys, c) && (k.changes*4 < k.pairs*3 || col.v.hi-col.v.lo < col.v.hi/20 && k.even):
-		return "no"
+		return false
 	case col.mayMeasure() && !e.sideBySide(k, keys, c) && !k.inTurn && (e.varies(keys) || e.filled(c)*8 < len(e.at)*7 && s.splits(e, keys, c)): // the devices are known, or many readings would be of none
-		return "no"
+		return false
 	case e.varies(s.inTopic(keys)) && k.returns < 2 && col.called() == anyName && !s.hasValue():
-		return "no"
+		return false
 	}
-	return "yes"
+	return true
 }
 
 // onlyChanges reports a column without ids, beside one that names the device for sure, whose values neither stand side by side nor
@@ -283,17 +249,6 @@ const noColumns = "-"
 // KeyColumns reads a key as people write it: site,meter.
 func KeyColumns(text string) []string {
 	return slices.DeleteFunc(strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' }), func(name string) bool { return name == noColumns })
-}
-
-// spelled is such a key with the capital and small letters of the columns.
-func (s *stream) spelled(text string) []string {
-	names := KeyColumns(text)
-	for i, name := range names {
-		if at := slices.IndexFunc(s.columns, func(c col) bool { return strings.EqualFold(c.Name, name) }); at >= 0 {
-			names[i] = s.columns[at].Name
-		}
-	}
-	return names
 }
 
 // has says which stream or column of a flag is not there.

@@ -131,7 +131,7 @@ func addEntity(out map[string][]entity, whole, part map[string]decode.Value) {
 }
 
 // described returns what is known about a value of a table: what all its devices agree on.
-func (a *analysis) describedAs(t *table, path string) (e entity) {
+func (a *drafter) describedAs(t *table, path string) (e entity) {
 	first := true
 	for _, s := range t.samples[:min(len(t.samples), maxDistinct)] {
 		list := a.described[birthOf(s.Topic)]
@@ -170,7 +170,7 @@ func (a *analysis) describedAs(t *table, path string) (e entity) {
 }
 
 // ofOneDevice reports topics most of which are described, and all these as values of the same device; or of which a person has said so.
-func (a *analysis) ofOneDevice(list []*group) bool {
+func (a *drafter) ofOneDevice(list []*group) bool {
 	var names []string
 	for _, g := range list {
 		if e := a.described[g.samples[0].Topic]; len(e) > 0 && e[0].device != "" {
@@ -181,7 +181,7 @@ func (a *analysis) ofOneDevice(list []*group) bool {
 }
 
 // deviceNames returns how people call the devices at a level of the topic, when each has one name and its own.
-func (a *analysis) deviceNames(t *table, at int) map[string]string {
+func (a *drafter) deviceNames(t *table, at int) map[string]string {
 	out, ids := map[string]string{}, map[string]string{}
 	for _, s := range t.samples {
 		parts := strings.Split(s.Topic, "/")
@@ -232,7 +232,7 @@ func shareNames(list []*table) {
 }
 
 // nameSources gives values the names and units that the devices describe. A name that says something stays.
-func (a *analysis) nameSources(t *table) {
+func (a *drafter) nameSources(t *table) {
 	for i := range t.sources {
 		s := &t.sources[i]
 		if len(a.described) == 0 {
@@ -240,13 +240,13 @@ func (a *analysis) nameSources(t *table) {
 		}
 		e := a.describedAs(t, s.from)
 		if e.formula != "" {
-			a.note("%s: Home Assistant shows %s as %s. No mapping can do all of that. Compare the numbers, and calculate the rest in SQL", clean(pattern(t.levels), 50), clean(s.from, 60), clean(e.formula, 160))
+			a.note(ScaleUnknown, t.stream, "%s: Home Assistant shows %s as %s. No mapping can do all of that. Compare the numbers, and calculate the rest in SQL", clean(pattern(t.levels), 50), clean(s.from, 60), clean(e.formula, 160))
 		}
 		if name := snake(s.called()); e.divide == 1 && (partNumber.MatchString(name) || idWord.MatchString(name)) { // a key that people count from 1
 			e.divide, e.plus = 0, 0
 		}
 		if s.unit, s.divide, s.plus = e.unit, e.divide, e.plus; e.unlike != "" {
-			a.note("%s: the devices describe %s with different units or scales, so their numbers cannot be compared. Give those that are like %s a mapping of their own in edge.yaml, with divide", clean(pattern(t.levels), 50), clean(s.from, 60), clean(e.unlike, 80))
+			a.note(ScaleUnknown, t.stream, "%s: the devices describe %s with different units or scales, so their numbers cannot be compared. Give those that are like %s a mapping of their own in edge.yaml, with divide", clean(pattern(t.levels), 50), clean(s.from, 60), clean(e.unlike, 80))
 		}
 		if last := len(s.names) - 1; e.name != "" && (!wordy.MatchString(s.names[last]) || e.divide < 0) { // a distance becomes a level
 			s.names = append(slices.Clone(s.names[:last]), e.name)

@@ -3,8 +3,6 @@ package discover
 import (
 	"slices"
 	"strings"
-
-	"signalbox/edge/recording"
 )
 
 // dialect is a topic convention of a product. profiles/README.md describes its fields.
@@ -24,7 +22,7 @@ const anyLevel = "+"
 
 // recognise returns the levels of a topic as a person has said them, or as recognise does. A first level that a dialect knows as a device is
 // one in all its topics.
-func (a *analysis) recognise(topic string) ([]level, *dialect) {
+func (a *grouper) recognise(topic string) ([]level, *dialect) {
 	if old := a.oldLevels(topic); old != nil {
 		return old, nil
 	}
@@ -41,7 +39,7 @@ func (a *analysis) recognise(topic string) ([]level, *dialect) {
 }
 
 // findNodes remembers the devices that are first levels of topics.
-func (a *analysis) findNodes(messages []recording.Message) {
+func (a *grouper) findNodes(messages []sample) {
 	a.nodes = map[string]*dialect{}
 	for i := range messages {
 		if _, d := recognise(messages[i].Topic); d != nil && strings.HasPrefix(d.Pattern, "{node}/") {

@@ -12,7 +12,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"signalbox/edge/decode"
@@ -39,131 +38,129 @@ type Source struct {
 // Options of a search.
 type Options struct {
 	Broker   Broker
-	Zone     string                             // of this machine: clocks that show its time have it
-	Now      time.Time                          // of the newest message
-	Ask      func(text, standard string) string // nil = the standard answers are taken, and noted
-	Old      []decode.Mapping                   // of the folder that these messages are added to
-	Known    []recording.Message                // that these read
-	Earlier  map[string]bool                    // topics with messages from before the listening, which show no pace
-	Taken    []string                           // names that streams and tables have already
-	Topics   []string                           // that were listened to
-	Keys     map[string][]string                // the columns that tell devices apart, by stream; those of others are found
-	Pivots   map[string][]string                // the columns that say what is measured, the same way
-	Devices  []Devices                          // which levels of topics are devices; of other topics that is found
-	Settings []Setting                          // facts about columns and times
-	Bytes    []string                           // topics whose messages are nothing but bytes
-	Schema   string                             // .proto file of binary messages, "" = none
+	Zone     string              // of this machine: clocks that show its time have it
+	Now      time.Time           // of the newest message
+	Engine   engine.Options      // of the core, for the trial run
+	Old      []decode.Mapping    // of the folder that these messages are added to
+	Known    []recording.Message // that these read
+	Earlier  map[string]bool     // topics with messages from before the listening, which show no pace
+	Taken    []string            // names that streams and tables have already
+	Topics   []string            // that were listened to
+	Keys     map[string][]string // the columns that tell devices apart, by stream; those of others are found
+	Pivots   map[string][]string // the columns that say what is measured, the same way
+	Devices  []Devices           // which levels of topics are devices; of other topics that is found
+	Settings []Setting           // facts about columns and times
+	Bytes    []string            // topics whose messages are nothing but bytes
+	Formats  map[string]string   // protobuf types by topic, and frame formats by STREAM.COLUMN
+	Schema   string              // .proto file of binary messages, "" = none
 }
 
-// Findings are what was found in messages.
+// Findings is the configuration inferred from some messages.
 type Findings struct {
-	Broker           Broker
-	Messages, Topics int
-	Notes            []string // what is not sure
-	AsSent           []string // whole numbers of which nothing says the scale, a line for each stream
-	Unchanged        []string // numbers that may stand for a sensor that is not there, the same
-	OtherTimes       []string // that messages have beside those that were taken
-	OnAlerts         []string // what was guessed for them
-	Unread           []unread
-	Losses           []Loss
+	layout
+	findings report // the most severe first
 
-	heard   []recording.Message
-	options Options // with what a person has answered
-	guesses []guess // of what a device is
-	tables  []*table
-	streams []*stream
-	engine  *engine.Engine // with the messages applied
-	group   string         // of the alert rules
-	page    string         // name of a page of their own, "" = it is the overview
-	watch   []string       // topics among which new ones are looked for, nil = all
+	heard               []recording.Message
+	options             Options
+	rerun               func(Options) (*Findings, error) // nil if the plan takes no overrides
+	guesses             []guess                          // of what a device is
+	integers, constants map[string][]observation         // by stream
+	engine              *engine.Engine                   // after the trial run
+	group               string                           // of the alert rules
 }
 
-// Find finds mappings, a pipeline and rules for messages.
-func Find(messages []recording.Message, opt Options) (*Findings, error) {
+// analysis is the state of one run through the stages.
+type analysis struct {
+	now          time.Time
+	schema       *schema
+	clock        timeChooser
+	settings     settingList
+	keys, pivots map[string][]string // from the user, by stream
+	laterKeys    map[string][]string // keys that apply after the pivot
+	keyGuesses   keyLog
+	streamNames
+	report
+}
+
+func newAnalysis(opt Options) *analysis {
+	return &analysis{
+		now:         opt.Now,
+		clock:       timeChooser{zoneName: cmp.Or(opt.Zone, "UTC"), now: opt.Now},
+		keys:        map[string][]string{},
+		streamNames: streamNames{slices.Clone(opt.Taken)},
+	}
+}
+
+func (a *analysis) decode(m decode.Mapping, messages []recording.Message) (*trial, error) {
+	return try([]decode.Mapping{m}, messages, a.now, func(string) bool { return false }, a.schema)
+}
+
+func newPlan(opt Options) *Findings {
+	f := &Findings{layout: layout{Broker: opt.Broker, flags: opt.said()}, options: opt, group: "devices"}
+	if !slices.Equal(opt.Topics, []string{"#"}) {
+		f.watch = opt.Topics
+	}
+	return f
+}
+
+func (f *Findings) rulesYAML() string { return rulesFor(f.group, f.streams) }
+
+// Infer finds mappings, a pipeline and rules for messages. It never asks. After an error, the plan still explains what was not read.
+func Infer(messages []recording.Message, opt Options) (*Findings, error) {
 	messages = named(withoutDeleted(withoutRepeats(atRecordTime(messages))))
 	if opt.Now.IsZero() {
 		opt.Now = time.Now()
 	}
-	if err := fitSome(opt.Devices, messages); err != nil {
-		return &Findings{}, err
-	}
-	if opt.Ask == nil {
-		return find(messages, opt)
-	}
-	ask, answers, keys, pivots := opt.Ask, map[string]string{}, opt.Keys, opt.Pivots
-	last := ""
-	opt.Ask = func(text, standard string) string { // nobody is asked the same again
-		if !strings.HasSuffix(text, again) {
-			last = text
-		}
-		if _, ok := answers[last]; !ok || text != last {
-			answers[last] = ask(text, standard)
-		}
-		return answers[last]
-	}
-	for {
-		f, err := find(messages, opt)
-		if err != nil || len(f.guesses) == 0 {
-			return f, err
-		}
-		wrong := wrongGuess(f.guesses, ask)
-		if wrong == nil {
-			f.guesses = nil
-			return f, nil
-		}
-		for _, g := range wrong.all() {
-			switch {
-			case g.devices != "":
-				opt.Devices, opt.Keys, opt.Pivots = append(slices.Clone(opt.Devices), g.devices), keys, pivots // the streams are others then
-			case g.pivot != nil:
-				opt.Pivots = withStream(opt.Pivots, g.stream, g.pivot)
-			default:
-				opt.Keys = withStream(opt.Keys, g.stream, g.key)
-			}
-		}
-	}
+	return find(messages, opt)
 }
 
-// withStream is a copy of what was said about streams, with some columns for one of them.
-func withStream(said map[string][]string, stream string, columns []string) map[string][]string {
-	out := map[string][]string{}
-	maps.Copy(out, said)
-	out[stream] = columns
+// withStream returns a copy of a map with one entry set.
+func withStream[V any](m map[string]V, key string, value V) map[string]V {
+	out := map[string]V{}
+	maps.Copy(out, m)
+	out[key] = value
 	return out
 }
 
 func find(messages []recording.Message, opt Options) (*Findings, error) {
-	a := &analysis{old: opt.Old, oldTopics: topicsOfEach(opt.Old), devices: slices.Concat(kindsBeside(opt.Old, messages), devicesBeside(opt.Old, opt.Known, messages), opt.Devices), settings: opt.Settings, pivots: maps.Clone(opt.Pivots), zoneName: cmp.Or(opt.Zone, "UTC"), now: opt.Now, streams: slices.Clone(opt.Taken)}
-	a.keys, a.laterKeys = partKeys(messages, opt)
-	if opt.Ask != nil {
-		a.asker = func(q question) string { return opt.Ask(q.text, q.standard) }
-	}
-	f := &Findings{Broker: opt.Broker, Messages: len(messages), group: "devices", heard: messages, options: opt}
-	if !slices.Equal(opt.Topics, []string{"#"}) {
-		f.watch = opt.Topics
-	}
-	var err error
-	if a.raw, err = rawTopics(opt.Bytes, messages); err != nil {
+	f, a := newPlan(opt), newAnalysis(opt)
+	f.heard = messages
+	f.rerun = func(opt Options) (*Findings, error) { return find(f.heard, opt) }
+	if err := f.draft(a, messages); err != nil {
 		return f, err
 	}
-	if opt.Schema != "" {
-		if a.schema, err = a.schemaOf(opt.Schema, messages); err != nil {
-			return f, err
-		}
+	a.settings = opt.Settings
+	a.keys, a.laterKeys = partKeys(messages, opt)
+	err := f.check(a, messages, opt.Now)
+	f.tables, f.explanation = withSentences(f.tables), f.Why()
+	return f, cmp.Or(err, f.checkFormats())
+}
+
+// draft runs the stages that work on messages.
+func (f *Findings) draft(a *analysis, messages []recording.Message) error {
+	opt := f.options
+	if err := fitSome(opt.Devices, messages); err != nil {
+		return err
 	}
-	topics := map[string]bool{}
+	sampled, err := readSamples(messages, sampleInput{opt.Schema, opt.Bytes, opt.Formats})
+	if err != nil {
+		return err
+	}
+	patterns := slices.Concat(kindsBeside(opt.Old, messages), devicesBeside(opt.Old, opt.Known, messages), opt.Devices)
+	grouped := groupTopics(sampled.samples, topicInput{patterns, opt.Old, sampled.described})
+	drafted := draftColumns(grouped.list, columnInput{
+		described: sampled.described, old: opt.Old, taken: opt.Taken,
+		pivots: opt.Pivots, formats: opt.Formats, settings: opt.Settings,
+		withTime: a.clock.withTime,
+	})
+	a.schema, a.pivots = sampled.schema, drafted.pivots
+	a.report, a.clock.report = slices.Concat(sampled.report, grouped.report, drafted.report, a.clock.report), nil
+	seen := map[string]bool{}
 	for i := range messages {
-		topics[messages[i].Topic] = true
+		seen[messages[i].Topic] = true
 	}
-	f.Topics = len(topics)
-	f.tables = a.tables(messages)
-	inheritNames(opt.Old, f.tables)
-	a.markFallbacks(f.tables)
-	f.Unread = a.unread
-	err = f.check(a, messages, opt.Now)
-	f.tables = withSentences(f.tables)
-	f.Notes, f.OtherTimes = append(a.notes, f.Notes...), a.otherTimes
-	return f, err
+	f.tables, f.Unread, f.Messages, f.Topics = drafted.tables, grouped.unread, len(messages), len(seen)
+	return nil
 }
 
 // withoutRepeats leaves out messages that come again at once, as a broker or a bridge may deliver them. Their numbers and ids would come
@@ -198,13 +195,6 @@ func withoutDeleted(messages []recording.Message) []recording.Message {
 // Files are the files of the folder, by name.
 func (f *Findings) Files() map[string]string {
 	return map[string]string{"edge.yaml": f.edgeYAML(), "pipeline.sql": f.pipelineSQL(), "rules.yaml": f.rulesYAML(), "page.yaml": f.pageYAML()}
-}
-
-// Why says of messages that got no mapping what they are, for an error.
-func (f *Findings) Why() string {
-	var b strings.Builder
-	f.remarks(&b, "")
-	return b.String()
 }
 
 // atRecordTime dates records by their own timestamps. A backlog arrives all at once, so its receipt shows no interval.

@@ -257,20 +257,24 @@ func BenchmarkBusyBroker(b *testing.B) {
 	}
 }
 
-// What the messages do not say is asked once, with a standard answer; a wrong answer is asked again.
-func TestQuestions(t *testing.T) {
+// An assumed zone is reported until the user sets one.
+func TestUnknownZone(t *testing.T) {
 	messages := []recording.Message{
 		{Topic: "cold/f1", Payload: []byte(`{"time":"2026-01-01 08:00:05","c":-18}`)}, {Topic: "cold/f2", Payload: []byte(`{"time":"2026-01-01 08:00:06","c":-19}`)},
 	}
-	for zone, want := range map[string]string{"Europe/Berlin": `zone: "Europe/Berlin"`, "Berlin": `zone: "Asia/Tokyo"`} {
-		f, err := Find(messages, Options{Zone: "Asia/Tokyo", Ask: func(string, string) string { return zone }})
-		if err != nil || !strings.Contains(f.edgeYAML(), want) {
-			t.Errorf("%s: %v, no %s in\n%s", zone, err, want, f.edgeYAML())
-		}
+	f, err := Find(messages, Options{Zone: "Asia/Tokyo"})
+	if err != nil || len(notes(f)) != 1 || !strings.Contains(f.edgeYAML(), "Please check") {
+		t.Errorf("%v %q", err, notes(f))
 	}
-	f, err := Find(messages, Options{Zone: "Asia/Tokyo"}) // nobody is there
-	if err != nil || len(f.Notes) != 1 || !strings.Contains(f.edgeYAML(), "Please check") {
-		t.Errorf("%v %q", err, f.Notes)
+	if !strings.Contains(f.edgeYAML(), `zone: "Asia/Tokyo"`) {
+		t.Error(f.edgeYAML())
+	}
+	if _, err := corrected(f, "cold.time.zone=Berlin"); err == nil {
+		t.Error("an unknown zone was accepted")
+	}
+	f, err = corrected(f, "cold.time.zone=Europe/Berlin")
+	if err != nil || notes(f) != nil || !strings.Contains(f.edgeYAML(), `zone: "Europe/Berlin"`) {
+		t.Error(err, f.edgeYAML())
 	}
 }
 
@@ -322,8 +326,8 @@ func TestVeryManyColumns(t *testing.T) {
 		messages = append(messages, recording.Message{Topic: name + "/" + name + "y", Payload: []byte("{" + strings.Join(members, ",") + "}"), At: time.Unix(1767247205, 0)})
 	}
 	f, err := Find(messages, Options{})
-	if err != nil || len(f.streams) < 10 || !strings.Contains(f.Notes[0], "the others are texts") || len(f.Losses) > 0 {
-		t.Fatalf("%.300v, %d streams, %.300q", err, len(f.streams), f.Notes)
+	if err != nil || len(f.streams) < 10 || !strings.Contains(notes(f)[0], "the others are texts") || len(f.Losses) > 0 {
+		t.Fatalf("%.300v, %d streams, %.300q", err, len(f.streams), notes(f))
 	}
 }
 
@@ -348,14 +352,14 @@ func TestDescribedValues(t *testing.T) {
 // Nobody knows whether 1,234 is more than a thousand: the answer counts, and without one it is noted.
 func TestCommaOfThousands(t *testing.T) {
 	messages := []recording.Message{{Topic: "meter/a1/kwh", Payload: []byte("1,234")}, {Topic: "meter/b2/kwh", Payload: []byte("2,250")}}
-	for answer, want := range map[string]string{"yes": `decimal: ",."`, "no": `decimal: "."`} {
-		f, err := Find(messages, Options{Ask: func(string, string) string { return answer }})
-		if err != nil || !strings.Contains(f.edgeYAML(), want) {
+	for answer, want := range map[string]string{",": `decimal: ","`, ".": `decimal: "."`} {
+		f, err := corrected(found(t, messages, Options{}), "meter.kwh.decimal="+answer)
+		if err != nil || notes(f) != nil || !strings.Contains(f.edgeYAML(), want) {
 			t.Errorf("%s: %v, no %s in\n%s", answer, err, want, f.edgeYAML())
 		}
 	}
-	if f, err := Find(messages, Options{}); err != nil || len(f.Notes) != 1 {
-		t.Errorf("%v %q", err, f.Notes)
+	if f, err := Find(messages, Options{}); err != nil || len(notes(f)) != 1 {
+		t.Errorf("%v %q", err, notes(f))
 	}
 }
 
@@ -395,8 +399,8 @@ func TestOrdinaryDevicesHaveNoQuestions(t *testing.T) {
 		if !slices.ContainsFunc(plain, func(name string) bool { return strings.HasPrefix(c.name, name) }) {
 			continue
 		}
-		if f, err := Find(c.messages, Options{}); err != nil || len(f.Notes) > 0 {
-			t.Errorf("%s: %v %q", c.name, err, f.Notes)
+		if f, err := Find(c.messages, Options{}); err != nil || len(notes(f)) > 0 {
+			t.Errorf("%s: %v %q", c.name, err, notes(f))
 		}
 	}
 }
@@ -408,8 +412,8 @@ func TestRowsThatAreNoDevices(t *testing.T) {
 		messages = append(messages, recording.Message{Topic: "mill/lab", Payload: fmt.Appendf(nil, `{"probe":"p%d","celsius":%d.5}`, max(1, i), 20+i), At: time.Unix(1767247205+60*int64(i), 0)})
 	}
 	f, err := Find(messages, Options{})
-	if err != nil || !strings.Contains(strings.Join(f.Notes, " "), "makes a new row") {
-		t.Errorf("%v %q\n%s", err, f.Notes, f.pipelineSQL())
+	if err != nil || !strings.Contains(strings.Join(notes(f), " "), "makes a new row") {
+		t.Errorf("%v %q\n%s", err, notes(f), f.pipelineSQL())
 	}
 }
 
@@ -455,8 +459,8 @@ func TestTimesInUnknownUnits(t *testing.T) {
 			messages = append(messages, recording.Message{Topic: "lab/lamp", Payload: fmt.Appendf(nil, `{"lux":%d,"%s":%d}`, 170+i, name, at.UnixMicro()/100), At: at})
 		}
 		f, err := Find(messages, Options{})
-		if err != nil || strings.Contains(strings.Join(f.Notes, " "), "as a time") != want {
-			t.Errorf("%s: %v %q", name, err, f.Notes)
+		if err != nil || strings.Contains(strings.Join(notes(f), " "), "as a time") != want {
+			t.Errorf("%s: %v %q", name, err, notes(f))
 		}
 	}
 }
@@ -473,8 +477,8 @@ func TestTextsWithNumbers(t *testing.T) {
 			messages = append(messages, recording.Message{Topic: "hill/mast", Payload: []byte(payload), At: time.Unix(1767247205+60*int64(i), 0)})
 		}
 		f, err := Find(messages, Options{})
-		if err != nil || strings.Contains(strings.Join(f.Notes, " "), "numbers stay") != want {
-			t.Errorf("%s: %v %q", text, err, f.Notes)
+		if err != nil || strings.Contains(strings.Join(notes(f), " "), "numbers stay") != want {
+			t.Errorf("%s: %v %q", text, err, notes(f))
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (c *collector) earlier(t *table, f *field, around []*field) (list []*field)
 		past.others = append(past.others, step(k.key))
 	}
 	c.tables = append(c.tables, past)
-	c.a.note("%s: the lists %s to %s were taken for earlier readings. Their columns are called as the members that have such values now: see that in edge.yaml", clean(pattern(t.levels), 50), first.key, list[len(list)-1].key)
+	c.a.note(UnnamedColumns, "", "%s: the lists %s to %s were taken for earlier readings. Their columns are called as the members that have such values now: see that in edge.yaml", clean(pattern(t.levels), 50), first.key, list[len(list)-1].key)
 	return list
 }
 

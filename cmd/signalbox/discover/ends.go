@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -41,7 +40,7 @@ func (e *evidence) leaves(c int, by []int) bool {
 }
 
 // keptOverNull names numbers that were null after a value. Without a word, the number in the row would seem to be of now.
-func (s *stream) keptOverNull() string {
+func (s *stream) keptOverNull(_ *evidence) []Finding {
 	var names []string
 	timed := s.withOwnTime()
 	for _, c := range s.columns {
@@ -50,19 +49,20 @@ func (s *stream) keptOverNull() string {
 		}
 	}
 	if len(names) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: some messages say that there is no value for %s. The row keeps the last number, with its time in %s. The page shows it in grey",
+	return oneFinding("%s: some messages say that there is no value for %s. The row keeps the last number, with its time in %s. The page shows it in grey",
 		s.name, clean(strings.Join(names, ", "), maxNamed), names[0]+ownTime)
 }
 
 // withoutDefaults names members that come and go in the messages of a sender that never says 0 or false. Protobuf and many programs leave these out.
-func (s *stream) withoutDefaults(e *evidence, by []int) string {
+func (s *stream) withoutDefaults(e *evidence) []Finding {
+	by := e.by(s.keyPlaces())
 	saysZero := func(c col) bool {
 		return !c.key && slices.ContainsFunc(c.v.distinct, func(v string) bool { return plainValue(v) == "0" || v == "false" })
 	}
 	if len(s.tables) != 1 || s.sendsChanges() || slices.ContainsFunc(s.columns, saysZero) {
-		return ""
+		return nil
 	}
 	var list []col
 	steady := false // a measurement that each message has: they are of one kind, and have more than what has changed
@@ -74,18 +74,18 @@ func (s *stream) withoutDefaults(e *evidence, by []int) string {
 		}
 	}
 	if !steady || list == nil {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: some messages lack %s, and the row keeps the value before. If the sender leaves out 0 and false: %s",
+	return oneFinding("%s: some messages lack %s, and the row keeps the value before. If the sender leaves out 0 and false: %s",
 		s.name, columnList(list), s.answer(list[0].Name, "else", map[bool]string{true: "false", false: "0"}[list[0].v.bools > 0]))
 }
 
 var mayRestAtZero = lazy(`pow|watt|current|speed|rpm|flow|load|rain`)
 
 // keptOverEmpty names a list that may be empty.
-func (s *stream) keptOverEmpty() string {
+func (s *stream) keptOverEmpty(_ *evidence) []Finding {
 	if t := s.tables[0]; t.empties && !t.timed() {
-		return fmt.Sprintf("%s: the list %s may be empty. Then its rows stay, with their last time", s.name, clean(t.rows, 60))
+		return oneFinding("%s: the list %s may be empty. Then its rows stay, with their last time", s.name, clean(t.rows, 60))
 	}
-	return ""
+	return nil
 }

@@ -10,7 +10,7 @@ import (
 const maxProperties = 40 // topics of a device that get columns of their own; of more each message is a row with a name and a value
 
 // entities makes tables of topics with one value each: what a device sends on several topics is one stream with a column for each.
-func (a *analysis) entities(list []*group) (out []*table) {
+func (a *drafter) entities(list []*group) (out []*table) {
 	sets := map[string][]*group{}
 	var names []string
 	said := map[string]bool{} // what has topics below it that say something
@@ -242,7 +242,7 @@ func (t *table) repeats(key string) bool {
 }
 
 // namedValues makes rows with a name and a value of very many topics.
-func (a *analysis) namedValues(set []*group, levels []level) (out []*table) {
+func (a *drafter) namedValues(set []*group, levels []level) (out []*table) {
 	stream := a.streamName(levels, set[0])
 	rest := level{variable: true, rest: true, name: "#"}
 	for _, g := range set[:min(len(set), maxDistinct)] {

@@ -38,7 +38,7 @@ func (c *col) takeFactor() {
 }
 
 // scales names what a stream says about the scale of its numbers, and that no column applies.
-func (s *stream) scales() (out []string) {
+func (s *stream) scales(_ *evidence) (out []Finding) {
 	var scales []string // as SunSpec has them: W and W_SF
 	for i := range s.columns {
 		c := &s.columns[i]
@@ -46,26 +46,26 @@ func (s *stream) scales() (out []string) {
 			scales = append(scales, fmt.Sprintf("%s is %s", c.Name, c.v.examples()))
 		}
 		if decimalsName.MatchString(c.Name) && c.Type == "DOUBLE" && c.v.hi > 0 && s.main() != nil && s.main().unscaled() && s.main().v.whole {
-			out = append(out, fmt.Sprintf("%s.%s is %s, and %s has no point. If it is to have one, write divide beside its from in edge.yaml", s.name, c.Name, c.v.examples(), s.main().Name))
+			out = append(out, findingf("%s.%s is %s, and %s has no point. If it is to have one, write divide beside its from in edge.yaml", s.name, c.Name, c.v.examples(), s.main().Name))
 		}
 		if c.unscaled() && !c.v.inSteps() && c.v.lo >= 0 && c.v.hi <= 1 && inPercent.MatchString(c.Name) {
-			out = append(out, fmt.Sprintf("%s.%s is %s, and never above 1. If that is %.0f %%: %s", s.name, c.Name, strconv.FormatFloat(c.v.hi, 'g', 3, 64), 100*c.v.hi, s.answer(c.Name, "divide", "0.01")))
+			out = append(out, findingf("%s.%s is %s, and never above 1. If that is %.0f %%: %s", s.name, c.Name, strconv.FormatFloat(c.v.hi, 'g', 3, 64), 100*c.v.hi, s.answer(c.Name, "divide", "0.01")))
 		}
 		if s.isFactor(c) {
-			out = append(out, fmt.Sprintf("%s.%s is %s, which seems to be a factor. If the device has not multiplied its numbers by it, do that in SQL", s.name, c.Name, c.v.examples()))
+			out = append(out, findingf("%s.%s is %s, which seems to be a factor. If the device has not multiplied its numbers by it, do that in SQL", s.name, c.Name, c.v.examples()))
 		}
 		if at := slices.IndexFunc(c.v.distinct, scaledUnit.MatchString); at >= 0 && unitName.MatchString(c.Name) {
-			out = append(out, fmt.Sprintf("%s.%s is %s: the numbers beside it are not multiplied by that. Do it in SQL", s.name, c.Name, clean(c.v.distinct[at], 50)))
+			out = append(out, findingf("%s.%s is %s: the numbers beside it are not multiplied by that. Do it in SQL", s.name, c.Name, clean(c.v.distinct[at], 50)))
 		}
 		if c.Type == "DOUBLE" && !c.scaled && scaledUnit.MatchString(c.unit) {
-			out = append(out, fmt.Sprintf("%s.%s is in %s, and is not multiplied by that. For hundredths: %s", s.name, c.Name, clean(c.unit, 50), s.answer(c.Name, "divide", "100")))
+			out = append(out, findingf("%s.%s is in %s, and is not multiplied by that. For hundredths: %s", s.name, c.Name, clean(c.unit, 50), s.answer(c.Name, "divide", "100")))
 		}
 		if size := c.v.size(); c.Type == "DOUBLE" && position.MatchString(c.Name) && !c.v.whole && size > 180 && size < 18100 {
-			out = append(out, fmt.Sprintf("%s.%s is %s, which seems to be degrees and minutes in one number: the degrees are floor(%[2]s / 100) + %[2]s %% 100 / 60", s.name, c.Name, short(c.v.hi)))
+			out = append(out, findingf("%s.%s is %s, which seems to be degrees and minutes in one number: the degrees are floor(%[2]s / 100) + %[2]s %% 100 / 60", s.name, c.Name, short(c.v.hi)))
 		}
 	}
 	if len(scales) > 0 {
-		out = append(out, fmt.Sprintf("%s: %s: these seem to say how other numbers are to be scaled, which no column does. If they are powers of ten, write their path as exponent beside the from of those numbers in edge.yaml", s.name, strings.Join(scales, ", ")))
+		out = append(out, findingf("%s: %s: these seem to say how other numbers are to be scaled, which no column does. If they are powers of ten, write their path as exponent beside the from of those numbers in edge.yaml", s.name, strings.Join(scales, ", ")))
 	}
 	return out
 }

@@ -177,7 +177,8 @@ func (s *stream) quality(value *col) string {
 }
 
 // noteDistrusted names the values that some row does not take now, because of what stands beside them. That may mean something else.
-func (f *Findings) noteDistrusted(s *stream) error {
+func noteDistrusted(in *checkInput) (out []Finding, err error) {
+	s := in.stream
 	under := map[string][]col{}
 	for _, c := range slices.Concat(s.measures(), s.positions()) {
 		if condition := s.quality(c); condition != "" && c.When == nil {
@@ -185,16 +186,16 @@ func (f *Findings) noteDistrusted(s *stream) error {
 		}
 	}
 	for _, condition := range slices.Sorted(maps.Keys(under)) {
-		rows, err := f.engine.Query(fmt.Sprintf("SELECT 1 FROM %s WHERE NOT %s", sql.QuoteName(s.name+nowTable), condition))
+		rows, err := in.engine.Query(fmt.Sprintf("SELECT 1 FROM %s WHERE NOT %s", sql.QuoteName(s.name+nowTable), condition))
 		if err != nil {
-			return err
+			return out, err
 		}
 		if rows.Len > 0 {
-			f.Notes = append(f.Notes, fmt.Sprintf("%s: the tables leave out the last %s of %s, which its message seems to call invalid. If that is wrong, take this condition out of the tables and rules of this stream: %s",
+			out = append(out, findingf("%s: the tables leave out the last %s of %s, which its message seems to call invalid. If that is wrong, take this condition out of the tables and rules of this stream: %s",
 				s.name, columnList(under[condition]), count(rows.Len, "row"), condition))
 		}
 	}
-	return nil
+	return out, nil
 }
 
 const brokenWords = `(?i)^(cut.?off|(open|short).?circuit|circuit|broken|disconnected)$`

@@ -86,8 +86,8 @@ func TestAnAlarmTopicMayBeQuiet(t *testing.T) {
 // The time of a position may not be that of the values beside it.
 func TestTheTimeBesideThatOfAFixIsNamed(t *testing.T) {
 	f, err := Find(rounds(`van/a17 {"sentOn":NOW,"gps":{"lat":52.1#,"lon":13.4,"timestamp":OLD},"temp":4.#}`), Options{Now: start})
-	if err != nil || !strings.Contains(fmt.Sprint(f.OtherTimes), "beside $.gps.timestamp: $.sentOn") {
-		t.Errorf("%v %q", err, f.OtherTimes)
+	if err != nil || !strings.Contains(fmt.Sprint(notes(f)), "beside $.gps.timestamp: $.sentOn") {
+		t.Errorf("%v %q", err, notes(f))
 	}
 }
 
@@ -110,7 +110,7 @@ func TestScalesOfDescriptions(t *testing.T) {
 	for second, want := range map[string]string{"| multiply(0.1)": "| 12.5 |", "/ 100": "different units or scales"} {
 		const config = `homeassistant/sensor/%s/config {"name":"Current","stat_t":"meter/%[1]s/state","unit_of_meas":"A","val_tpl":"{{ value_json.current %s }}"}`
 		f, err := Find(rounds(fmt.Sprintf(config, "ESP_A1F3C2", "/ 10"), fmt.Sprintf(config, "ESP_B2E4D9", second), `meter/ESP_A1F3C2/state {"current":12#}`, `meter/ESP_B2E4D9/state {"current":11#}`), Options{Now: start})
-		if got := fmt.Sprint(newest(t, f), f.Notes); err != nil || !strings.Contains(got, want) {
+		if got := fmt.Sprint(newest(t, f), notes(f)); err != nil || !strings.Contains(got, want) {
 			t.Errorf("%s: %v, %s", second, err, got)
 		}
 	}
@@ -187,23 +187,8 @@ func TestQualityThatIsMeasured(t *testing.T) {
 // A probe that fails every other time is no second device.
 func TestALooseProbeIsNoDevice(t *testing.T) {
 	f, err := Find(rounds(`cold/f1 {"temp":-20.#}`, `cold/f1 {"temp":-127}`), Options{Now: start})
-	if said := strings.Join(f.Notes, "\n"); err != nil || strings.Contains(said, "to and fro") || !strings.Contains(said, "no value") {
+	if said := strings.Join(notes(f), "\n"); err != nil || strings.Contains(said, "to and fro") || !strings.Contains(said, "no value") {
 		t.Errorf("%v, named is %s", err, said)
-	}
-}
-
-// A zone that was mistyped three times is not the one that a person named.
-func TestAZoneThatNobodyNamed(t *testing.T) {
-	for answer, want := range map[string]string{"Europe/Helsinki": "the zone that you named", "Helsinky": "not sure: times such as"} {
-		f, err := Find(rounds(`heat/m1 {"time":"2026-03-16 20:00:00","kwh":6.5}`)[:1], Options{Now: start, Ask: func(text, standard string) string {
-			if strings.Contains(text, "zone") || strings.Contains(text, "again") {
-				return answer
-			}
-			return standard
-		}})
-		if err != nil || !strings.Contains(f.edgeYAML(), want) {
-			t.Errorf("%s: %v\n%s", answer, err, f.edgeYAML())
-		}
 	}
 }
 
@@ -229,7 +214,7 @@ func TestADeviceThatOnlyTheBrokerKnows(t *testing.T) {
 	}
 	for live, named := range map[int]bool{0: false, 2: false, 12: true} {
 		f, err := Find(append(kept[:3:3], rounds(`cold/f1 {"temp":-18.#}`, `cold/f2 {"temp":-19.#}`)[:live]...), Options{Now: start})
-		if said := strings.Join(f.Notes, "\n"); err != nil || strings.Contains(said, "nothing came from f3 but") != named || strings.Contains(said, "-t cold/f3") != named {
+		if said := strings.Join(notes(f), "\n"); err != nil || strings.Contains(said, "nothing came from f3 but") != named || strings.Contains(said, "-t cold/f3") != named {
 			t.Errorf("%d messages: %v, named is %s", live, err, said)
 		}
 	}
@@ -321,7 +306,7 @@ func TestAListOfFaultsMayBeEmpty(t *testing.T) {
 
 func TestAProbeThatSaidZeroOnceIsListed(t *testing.T) {
 	heard := append(rounds("pump/p1/return_temperature 0.000")[:1], rounds("pump/p1/flow_temperature 35.#")...)
-	if list := found(t, heard, Options{}).Unchanged; len(list) != 1 || !strings.Contains(list[0], "return_temperature (0)") {
+	if list := observations(found(t, heard, Options{}).constants); len(list) != 1 || !strings.Contains(list[0], "return_temperature (0)") {
 		t.Error(list)
 	}
 }

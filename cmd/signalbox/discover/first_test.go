@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/core"
 	"signalbox/edge/decode"
 	"signalbox/edge/recording"
 	"signalbox/engine/ddl"
@@ -34,7 +35,7 @@ func thenHears(t *testing.T, f *Findings, heard []recording.Message, later ...st
 	}
 	tried, err := try(maps, all, start, func(string) bool { return false }, nil)
 	if err == nil {
-		f.engine, _, err = tried.run(ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.pipelineSQL()}}, Rules: []ddl.File{{Name: "rules.yaml", Text: f.rulesYAML()}}})
+		f.engine, _, err = tried.run(core.EngineOptions(), ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.pipelineSQL()}}, Rules: []ddl.File{{Name: "rules.yaml", Text: f.rulesYAML()}}})
 	}
 	if err != nil {
 		t.Fatal(err)

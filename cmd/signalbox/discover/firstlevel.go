@@ -9,7 +9,7 @@ import (
 // The first level of topics needs more than the others before it is taken for names of devices.
 
 // wideEnough reports whether the first level of topics may be variable: if not, the agent would read all of a broker.
-func (a *analysis) wideEnough(set []*node) bool {
+func (a *grouper) wideEnough(set []*node) bool {
 	ids := 0
 	for _, n := range set {
 		if n.isID() {

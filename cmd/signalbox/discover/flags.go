@@ -189,7 +189,7 @@ func (in *standIn) condition() string {
 }
 
 // standIns names them, those of one flag together.
-func (s *stream) standIns() (out []string) {
+func (s *stream) standIns(_ *evidence) (out []Finding) {
 	said := map[string]int{}
 	for _, c := range s.measures() {
 		in := c.standIn
@@ -202,9 +202,9 @@ func (s *stream) standIns() (out []string) {
 		}
 		one := fmt.Sprintf("%s is %s", c.Name, short(in.number))
 		if at, ok := said[end]; !ok {
-			said[end], out = len(out), append(out, s.name+": "+one+end)
-		} else if len(out[at]) < maxNamed {
-			out[at] = strings.TrimSuffix(out[at], end) + ", " + one + end
+			said[end], out = len(out), append(out, findingf("%s: %s%s", s.name, one, end))
+		} else if len(out[at].Message) < maxNamed {
+			out[at].Message = strings.TrimSuffix(out[at].Message, end) + ", " + one + end
 		}
 	}
 	return out

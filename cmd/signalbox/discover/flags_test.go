@@ -37,7 +37,7 @@ func TestNumbersThatStandIn(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			rows, notes := newest(t, f), strings.Join(f.Notes, "\n")
+			rows, notes := newest(t, f), strings.Join(notes(f), "\n")
 			if !slices.ContainsFunc(rows, func(r string) bool { return strings.Contains(r, c.newest) }) || !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
 				t.Errorf("want %q and the note %q, have %q and %q", c.newest, c.note, rows, notes)
 			}
@@ -62,15 +62,15 @@ func TestWordsThatStandIn(t *testing.T) {
 // What never changes is listed if a sensor that is not fitted may say so.
 func TestNumbersThatNeverChange(t *testing.T) {
 	f, err := Find(rounds(`stove/s1 {"t1":20.#,"t4":0,"outer_temp":-1.0,"power":0,"target_temp":0,"errors":0,"t5":12,"curve":1023}`), Options{Now: start})
-	if want := "stove: outer_temp (-1), power (0), t4 (0), curve (1023)"; err != nil || strings.Join(f.Unchanged, "") != want || !strings.Contains(f.edgeYAML(), want) {
-		t.Errorf("%v, listed are %q", err, f.Unchanged)
+	if want := "stove: outer_temp (-1), power (0), t4 (0), curve (1023)"; err != nil || strings.Join(observations(f.constants), "") != want || !strings.Contains(f.edgeYAML(), strings.TrimPrefix(want, "stove")) {
+		t.Errorf("%v, listed are %q", err, observations(f.constants))
 	}
 }
 
 func TestABadQualityBesideAMeasurementIsNamed(t *testing.T) {
 	for topic, named := range map[string]bool{"cold": true, "air": false} {
 		f := found(t, rounds(topic+`/f1 {"temp":4.#5,"quality":"GOOD"}`, topic+`/f2 {"temp":5.#5,"quality":"BAD"}`), Options{})
-		if notes := strings.Join(f.Notes, "\n"); strings.Contains(notes, "while quality is BAD") != named {
+		if notes := strings.Join(notes(f), "\n"); strings.Contains(notes, "while quality is BAD") != named {
 			t.Errorf("%s: %s", topic, notes)
 		}
 	}

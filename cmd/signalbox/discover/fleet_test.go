@@ -61,12 +61,12 @@ func TestFleetsHaveTheirRowsOrAQuestion(t *testing.T) {
 			t.Fatal(seed, err)
 		}
 		right := rows.Len == devices && len(f.streams) == 1
-		if !right && len(f.Notes) == 0 {
+		if !right && len(notes(f)) == 0 {
 			t.Errorf("seed %d (%s): %d rows for the key %q, and nothing is asked", seed, about, rows.Len, f.streams[0].keys())
 		}
 		if !right {
 			wrong++
-		} else if len(f.Notes) > 0 {
+		} else if len(notes(f)) > 0 {
 			asked++
 		}
 	}

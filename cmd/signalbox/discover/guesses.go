@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,13 +23,26 @@ type guess struct {
 }
 
 func (g guess) String() string {
-	var flags []string
+	return fmt.Sprintf("%s. If %s: %s", g.text(), g.unless, flagsOf(g.overrides()))
+}
+
+// overrides reverse the guess in all its streams.
+func (g guess) overrides() (list []Override) {
 	for _, o := range g.all() {
-		if !slices.Contains(flags, o.flag()) {
-			flags = append(flags, o.flag())
+		if !slices.Contains(list, o.flag()) {
+			list = append(list, o.flag())
 		}
 	}
-	return fmt.Sprintf("%s. If %s: %s", g.text(), g.unless, strings.Join(flags, " "))
+	return list
+}
+
+// flagsOf writes overrides as part of a command line.
+func flagsOf(list []Override) string {
+	flags := make([]string, len(list))
+	for i, o := range list {
+		flags[i] = o.String()
+	}
+	return strings.Join(flags, " ")
 }
 
 // all are the guesses that are taken back with it. What is said of topics counts for all their streams, and renames them.
@@ -42,19 +54,19 @@ func (g guess) all() []guess {
 	return list
 }
 
-func (g guess) flag() string {
-	flag := "--key " + ShellWord(g.stream+"="+cmp.Or(strings.Join(g.key, ","), noColumns))
-	if g.devices != "" {
-		flag = "--devices " + ShellWord(string(g.devices))
-	} else if g.pivot != nil {
-		flag = "--pivot " + ShellWord(g.stream+"="+strings.Join(g.pivot, ","))
+// flag is the override that reverses the guess.
+func (g guess) flag() Override {
+	switch {
+	case g.devices != "":
+		return Override{"--devices", string(g.devices)}
+	case g.pivot != nil:
+		return columnsOverride("--pivot", g.stream, g.pivot)
 	}
-	return flag
+	return columnsOverride("--key", g.stream, g.key)
 }
 
-// guessedKeys lists the keys that part readings, and the names that do not although they are called so. answered says that
-// a person has heard the questions.
-func (s *stream) guessedKeys(e *evidence, answered bool) (out []guess) {
+// guessedKeys lists the keys that part readings, and the names that do not although they are called so.
+func (s *stream) guessedKeys(e *evidence) (out []guess) {
 	keys := s.keyPlaces()
 	order := slices.Clone(keys)
 	slices.Reverse(order) // the last one says most: a site says nothing beside its devices
@@ -70,7 +82,7 @@ func (s *stream) guessedKeys(e *evidence, answered bool) (out []guess) {
 				g.key = append(g.key, s.columns[k].Name)
 			}
 			out = append(out, g)
-		case c.said, c.asked && answered, s.ofCounter(c), e.counted[i], s.sureness(e, i) > 0 && (c.fixed || !e.varies(before) && (c.topic || !e.shared(without(keys, i), i))):
+		case c.said, s.ofCounter(c), e.counted[i], s.sureness(e, i) > 0 && (c.fixed || !e.varies(before) && (c.topic || !e.shared(without(keys, i), i))):
 		case !parts && !(c.topic && s.oneValueEach() && saysWhat(firstWord(snake(c.v.first())))) && (c.topic || c.Type == "STRING" || c.identifies()): // one small number may be a reading that has not changed yet
 		case !c.topic && s.sureness(e, i) > 0 && e.course(without(keys, i), i).together && !e.shared(without(keys, i), i):
 		default:
@@ -394,27 +406,4 @@ func once(list []guess) (out []guess) {
 		}
 	}
 	return out
-}
-
-const noGuess = "none"
-
-// wrongGuess asks a person which guess is wrong, nil = none is.
-func wrongGuess(list []guess, ask func(text, standard string) string) *guess {
-	var b strings.Builder
-	b.WriteString("No message says what a device is, so these are guesses:\n")
-	for i, g := range list {
-		fmt.Fprintf(&b, "%3d. %s. That is wrong if %s\n", i+1, g.text(), g.unless)
-	}
-	b.WriteString("Write the number of one that is wrong:")
-	a := analysis{asker: func(q question) string { return ask(q.text, q.standard) }}
-	n, _ := strconv.Atoi(a.ask(question{text: b.String(), standard: noGuess, valid: func(text string) error {
-		if n, err := strconv.Atoi(text); text != noGuess && (err != nil || n < 1 || n > len(list)) {
-			return fmt.Errorf("write one of the numbers 1 to %d, or %s. You are asked again for the next one", len(list), noGuess)
-		}
-		return nil
-	}}))
-	if n == 0 {
-		return nil
-	}
-	return &list[n-1]
 }

@@ -49,16 +49,10 @@ func TestGuessesCanBeTurned(t *testing.T) {
 			} else {
 				said.Keys = map[string][]string{g.stream: g.key}
 			}
-			answered := Options{Ask: func(text, standard string) string {
-				for line := range strings.Lines(text) {
-					if strings.Contains(line, g.text()) {
-						return strings.Trim(line[:4], " .")
-					}
-				}
-				return standard
-			}}
-			for _, opt := range []Options{said, answered} {
-				f, err := Find(c.messages, opt)
+			byFlag := func() (*Findings, error) { return Find(c.messages, said) }
+			onCard := func() (*Findings, error) { return f.With(g.overrides()...) }
+			for _, turn := range []func() (*Findings, error){byFlag, onCard} {
+				f, err := turn()
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -84,20 +78,6 @@ func TestWhatIsNoGuess(t *testing.T) {
 	}
 }
 
-// Who has turned a guess is not asked the other questions again.
-func TestNothingIsAskedTwice(t *testing.T) {
-	messages := rounds("house/anna 21.#", "house/bert 20.#", `cold/f1 {"time":"2026-03-17 03:2#:05","c":-18.5}`)
-	var asked []string
-	answers := []string{"Asia/Tokyo", "7", "1", "none"} // there is no seventh guess
-	f, err := Find(messages, Options{Ask: func(text, _ string) string {
-		asked = append(asked, text)
-		return answers[min(len(asked), len(answers))-1]
-	}})
-	if err != nil || len(asked) != 3 || !strings.Contains(f.edgeYAML(), "Asia/Tokyo") || !strings.Contains(f.edgeYAML(), `"house/anna"`) {
-		t.Errorf("%v %q\n%s", err, asked, f.edgeYAML())
-	}
-}
-
 func TestWrongDevices(t *testing.T) {
 	for d, want := range map[Devices]string{"": "empty", "a/{x}/{X}": "twice", "a/{time}": "column of the time", "a/#/b": "last level", "a/f{x}": "a level is", "a/{1}": "a level is", "a/{x": "a level is"} {
 		if err := d.Check(); err == nil || !strings.Contains(err.Error(), want) {
@@ -112,8 +92,8 @@ func TestWrongDevices(t *testing.T) {
 // A level that a person has named is a key under that name, although it looks like a state.
 func TestSaidLevelsStay(t *testing.T) {
 	f, err := Find(rounds(`wash/a7/on {"kw":1.#}`, `wash/a7/off {"kw":0.#}`), Options{Devices: []Devices{"wash/{machine}/{drum}"}})
-	if err != nil || !strings.Contains(f.pipelineSQL(), "(key 'machine, drum')") || len(f.Notes)+len(f.guesses) > 0 {
-		t.Errorf("%v %q\n%s", err, f.Notes, f.pipelineSQL())
+	if err != nil || !strings.Contains(f.pipelineSQL(), "(key 'machine, drum')") || len(notes(f))+len(f.guesses) > 0 {
+		t.Errorf("%v %q\n%s", err, notes(f), f.pipelineSQL())
 	}
 }
 

@@ -62,7 +62,7 @@ func TestWordsThatStayValues(t *testing.T) {
 
 func TestLinesBelowAWordAreAGuess(t *testing.T) {
 	f := found(t, rounds("haus/keller 12.#;45.#;3.1", "haus/alt 19.#;54.#;3.1"), Options{})
-	if len(f.guesses) != 1 || f.guesses[0].flag() != "--devices 'haus/{device}'" {
+	if len(f.guesses) != 1 || f.guesses[0].flag().String() != "--devices 'haus/{device}'" {
 		t.Error(f.guesses)
 	}
 }

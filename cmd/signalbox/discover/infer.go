@@ -9,42 +9,8 @@ import (
 	"time"
 
 	"signalbox/edge/decode"
-	"signalbox/edge/recording"
 	"signalbox/engine/sql"
 )
-
-// analysis finds mappings for messages.
-type analysis struct {
-	asker      func(question) string // nil = the standard answer is taken
-	zoneName   string                // of this machine
-	now        time.Time
-	answers    map[string]string
-	keys       map[string][]string // that a person said, by stream
-	pivots     map[string][]string // the same
-	laterKeys  map[string][]string // that count when names have their columns
-	settings   []Setting           // and about columns
-	devices    []Devices           // and what a person said about topics
-	old        []decode.Mapping    // of the folder that the messages are added to
-	oldTopics  []decode.Topics     // of each of these
-	raw        decode.Topics       // whose messages are bytes
-	sqlRoom    int                 // bytes of pipeline.sql that are left for the columns of names
-	zoneAnswer string
-	zoneNamed  bool
-	notes      []string
-	otherTimes []string
-	unread     []unread
-	unreadable []string            // paths of times that nobody can read
-	streams    []string            // names that are taken
-	nodes      map[string]*dialect // devices that are first levels of topics
-	described  map[string][]entity // what is described, by topic
-	schema     *schema             // of protobuf, nil = none
-}
-
-// question is what messages do not say.
-type question struct {
-	key, text, standard string
-	valid               func(string) error
-}
 
 // unread are messages that get no mapping.
 type unread struct {
@@ -53,54 +19,8 @@ type unread struct {
 	wanted     bool // they may hold readings
 }
 
-// maxQuestions is how much a person is asked. What is beyond is noted in the files.
-const maxQuestions = 5
-
-// maxTries is how often a wrong answer is asked again: a script would give it for ever.
-const maxTries = 20
-
-// again ends the question after a wrong answer.
-const again = ". Write it again:"
-
-func (a *analysis) mayAsk() bool { return a.asker != nil && len(a.answers) < maxQuestions }
-
-func (a *analysis) ask(q question) string {
-	key := cmp.Or(q.key, q.text)
-	if have, ok := a.answers[key]; ok {
-		return have
-	}
-	answer, asked, first := q.standard, a.mayAsk(), q.text
-	for tries := 0; asked; tries++ {
-		answer = a.asker(q)
-		if q.valid == nil {
-			break
-		}
-		err := q.valid(answer)
-		if err == nil {
-			break
-		}
-		if q.text = err.Error() + again; tries == maxTries {
-			q.text, answer, asked = first, q.standard, false
-		}
-	}
-	if !asked {
-		a.note("not sure, %s was taken: %s", q.standard, q.text)
-	}
-	if a.answers == nil {
-		a.answers = map[string]string{}
-	}
-	a.answers[key] = answer
-	return answer
-}
-
-func (a *analysis) note(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(a.notes, text) {
-		a.notes = append(a.notes, text)
-	}
-}
-
 // here is the zone of this machine, and how far its clock is from UTC now.
-func (a *analysis) here() (string, time.Duration) {
+func (a *timeChooser) here() (string, time.Duration) {
 	zone, err := decode.Zone(a.zoneName)
 	if err != nil {
 		return "UTC", 0
@@ -109,7 +29,7 @@ func (a *analysis) here() (string, time.Duration) {
 	return a.zoneName, time.Duration(offset) * time.Second
 }
 
-func (a *analysis) skip(u unread) {
+func (a *grouper) skip(u unread) {
 	for i := range a.unread {
 		if a.unread[i].topic == u.topic && a.unread[i].why == u.why {
 			a.unread[i].messages += u.messages
@@ -120,10 +40,9 @@ func (a *analysis) skip(u unread) {
 }
 
 // tables finds the mappings for messages, in the order in which an agent needs them.
-func (a *analysis) tables(messages []recording.Message) []*table {
+func (a *drafter) tables(all []*group) []*table {
 	var plain, whole []*group
 	var out []*table
-	all := a.groups(messages)
 	for _, g := range all {
 		switch {
 		case g.form.format == "line_protocol":
@@ -146,7 +65,7 @@ func (a *analysis) tables(messages []recording.Message) []*table {
 	for _, g := range whole { // first, so that they get the short names
 		if g.keyless != "" { // it follows the group that it was a part of
 			base = a.unique(base + "_other")
-			a.note("some messages on %s have no %s, and other values. They fill the stream %s", clean(pattern(g.levels), 80), clean(g.keyless, 40), base)
+			a.note(KeyUnproven, base, "some messages on %s have no %s, and other values. They fill the stream %s", clean(pattern(g.levels), 80), clean(g.keyless, 40), base)
 		} else {
 			base = a.streamName(g.levels, g)
 		}
@@ -193,7 +112,7 @@ func (t *table) sqlBytes() int {
 }
 
 // fewStreams puts the messages of the rarest streams into one, as texts, when there are too many for an agent or for one file.
-func (a *analysis) fewStreams(list []*table) []*table {
+func (a *drafter) fewStreams(list []*table) []*table {
 	messages, bytes := map[string]int{}, map[string]int{}
 	for _, t := range list {
 		messages[t.stream] += len(t.samples)
@@ -208,7 +127,7 @@ func (a *analysis) fewStreams(list []*table) []*table {
 		return list
 	}
 	kept = min(kept, maxStreams-1)
-	a.note("there are %d kinds of messages. The %d most frequent have streams of their own, the others are texts in the stream others. To read these, run discover with --topic, for a part of the broker", len(names), kept)
+	a.note(ValueLost, "", "there are %d kinds of messages. The %d most frequent have streams of their own, the others are texts in the stream others. To read these, run discover with --topic, for a part of the broker", len(names), kept)
 	rest := &table{group: &group{levels: []level{{variable: true, rest: true, name: "#"}}, form: form{format: "text"}}, stream: a.unique("others"), time: decode.Time{From: "received"}}
 	topic, text := &values{}, &values{}
 	list = slices.DeleteFunc(list, func(t *table) bool {
@@ -266,15 +185,13 @@ func order(x, y []level) int {
 }
 
 // groups sorts messages by topic pattern and by how they are written.
-func (a *analysis) groups(messages []recording.Message) (out []*group) {
+func (a *grouper) groups(messages []sample) (out []*group) {
 	root := &node{}
 	a.findNodes(messages)
-	a.described = describe(messages)
 	ofProduct := map[string]bool{} // by topic: its last level is a value of one
-	for i := range messages {
-		m := &messages[i]
+	for _, s := range messages {
+		m := s.Message
 		levels, d := a.recognise(m.Topic)
-		s := a.sample(m)
 		if d != nil && d.Skip != "" {
 			a.skip(unread{topic: d.Pattern, why: d.Name + ": " + d.Skip, messages: 1})
 			continue
@@ -385,7 +302,7 @@ func (g *group) mark() (where string) {
 }
 
 // written parts a group by how its messages are written.
-func (a *analysis) written(g *group) (out []*group) {
+func (a *grouper) written(g *group) (out []*group) {
 	if slices.ContainsFunc(g.samples, func(s sample) bool { return s.form == rawForm }) {
 		return a.asBytes(g)
 	}

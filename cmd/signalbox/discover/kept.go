@@ -1,19 +1,18 @@
 package discover
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
 
 // onlyKept names devices of which there is nothing but what the broker has kept, while most others send again and again. Such a message
 // may be years old, and without a time of its own it looks like one of now.
-func (s *stream) onlyKept() string {
+func (s *stream) onlyKept(_ *evidence) []Finding {
 	live, topics := map[string]int{}, map[string]string{}
 	var all []string
 	for _, t := range s.tables {
 		if t.time.From != "received" || s.main() == nil {
-			return ""
+			return nil
 		}
 		for _, m := range t.samples {
 			who := strings.TrimPrefix(namesIn(t.levels, m.Topic), "/")
@@ -28,9 +27,9 @@ func (s *stream) onlyKept() string {
 	kept := slices.DeleteFunc(slices.Clone(all), func(who string) bool { return live[who] > 0 })
 	busy := slices.DeleteFunc(all, func(who string) bool { return live[who] < 2*len(s.tables) })
 	if len(kept) == 0 || len(busy) < len(kept) {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: nothing came from %s but what the broker had kept. Nobody knows how old that is: it gets the time of the first start. If the device is gone, delete its message: mosquitto_pub -r -n -t %s",
+	return oneFinding("%s: nothing came from %s but what the broker had kept. Nobody knows how old that is: it gets the time of the first start. If the device is gone, delete its message: mosquitto_pub -r -n -t %s",
 		s.name, clean(strings.Join(kept, ", "), maxNamed), ShellWord(clean(topics[kept[0]], 200)))
 }
 

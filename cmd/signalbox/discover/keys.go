@@ -12,7 +12,7 @@ import (
 // where readings do, the column that ends it is a part of the key. Names only say where to look first.
 
 // chooseKeys finds the columns that tell devices apart.
-func (s *stream) chooseKeys(batches []*column.Batch, ask func(question) string) {
+func (s *stream) chooseKeys(batches []*column.Batch, log *keyLog) {
 	e, keys, ranks := s.evidence(batches), []int{}, make([]rank, len(s.columns))
 	settled := false // by a dialect
 	inTopic := slices.ContainsFunc(s.columns, func(c col) bool { return c.key && c.topic })
@@ -64,16 +64,16 @@ func (s *stream) chooseKeys(batches []*column.Batch, ask func(question) string) 
 				}
 			}
 		}
-		if ask != nil { // else nobody would hear of a key that is taken back
+		if log != nil { // else nobody would hear of a key that is taken back
 			keys = s.withoutStates(e, ranks, keys)
 		}
 		had := len(keys)
-		if keys = s.endContradictions(e, keys, ranks, ask); ask != nil && len(keys) > had+1 { // the second one may make the first needless
+		if keys = s.endContradictions(e, keys, ranks, log); log != nil && len(keys) > had+1 { // the second one may make the first needless
 			keys = s.withoutStates(e, ranks, keys)
 		}
 	}
-	if !settled && ask != nil {
-		keys = s.byPace(e, s.byBeat(e, s.heardOnce(e, keys, ask), ask), ask)
+	if !settled && log != nil {
+		keys = s.byPace(e, s.byBeat(e, s.heardOnce(e, keys, log), log), log)
 	}
 	for n, k := range keys {
 		keys[n] = s.surer(e, keys, k, ranks)
@@ -87,7 +87,7 @@ func (s *stream) chooseKeys(batches []*column.Batch, ask func(question) string) 
 		keys = append(keys, i)
 	}
 	if !settled {
-		keys = s.withoutNeedless(e, keys, ask != nil)
+		keys = s.withoutNeedless(e, keys, log != nil)
 	}
 	named := slices.ContainsFunc(keys, func(i int) bool { return !s.columns[i].topic })
 	if i := s.elementName(ranks); i >= 0 && !named && !s.columns[i].passed && (e.filled(i) == len(e.at) || !slices.ContainsFunc(s.columns, func(c col) bool { return c.passed })) {
@@ -316,10 +316,10 @@ func (s *stream) sends(c int, keys []int) bool {
 }
 
 // endContradictions adds what ends the contradictions that are left. Where only the values speak for it, a person decides.
-func (s *stream) endContradictions(e *evidence, keys []int, ranks []rank, ask func(question) string) []int {
+func (s *stream) endContradictions(e *evidence, keys []int, ranks []rank, log *keyLog) []int {
 	var refused []int
 	last := anyName
-	if ask == nil { // nobody would read the question
+	if log == nil { // nobody would read the question
 		last = kind
 	}
 	for range s.columns {
@@ -345,11 +345,11 @@ func (s *stream) endContradictions(e *evidence, keys []int, ranks []rank, ask fu
 		}
 		unsure := best < 0 || ranks[best] == anyName
 		if best < 0 {
-			denied := func(i int) bool { return ranks[i] == anyName && !s.confirmKey(e, i, keys, ask) }
+			denied := func(i int) bool { return ranks[i] == anyName && !s.confirmKey(e, i, keys, log) }
 			if more := s.pair(e, keys, ranks, last); len(more) > 0 && !slices.ContainsFunc(more, denied) {
 				return append(keys, more...)
 			}
-			if ask == nil {
+			if log == nil {
 				return keys
 			}
 			if best = s.inTurn(e, keys, ranks, refused); best < 0 {
@@ -364,9 +364,9 @@ func (s *stream) endContradictions(e *evidence, keys []int, ranks []rank, ask fu
 				continue
 			}
 		}
-		if ask != nil && (s.passesBy(e, keys, best) || unsure && s.happens(e, keys, best)) {
+		if log != nil && (s.passesBy(e, keys, best) || unsure && s.happens(e, keys, best)) {
 			refused, s.columns[best].passed, ranks[best] = append(refused, best), !s.columns[best].v.areStates(), noKey
-		} else if unsure && !s.confirmKey(e, best, keys, ask) {
+		} else if unsure && !s.confirmKey(e, best, keys, log) {
 			refused = append(refused, best)
 		} else {
 			keys = append(keys, best)

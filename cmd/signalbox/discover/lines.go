@@ -130,7 +130,7 @@ var beginsWithWord = lazy(`^\pL{2}`)
 
 // leaveShortLines leaves out lines with fewer values than their senders mostly write, as the agent does later. Where some senders never
 // write more, or the length is another one each time, all lines stay.
-func (a *analysis) leaveShortLines(g *group) {
+func (a *grouper) leaveShortLines(g *group) {
 	most, senders := 0, map[string]int{}
 	for _, s := range g.samples {
 		for _, d := range s.docs {
@@ -146,9 +146,9 @@ func (a *analysis) leaveShortLines(g *group) {
 	})
 	topic := clean(pattern(g.levels), 50)
 	if len(full)*3 < len(g.samples)*2 && !haveShifted(g.samples, most) || slices.ContainsFunc(slices.Collect(maps.Values(senders)), func(n int) bool { return n < most }) {
-		a.note("%s: the lines do not all have the same number of values. When one is missing in the middle, the others stand in the wrong columns", topic)
+		a.note(ValueLost, "", "%s: the lines do not all have the same number of values. When one is missing in the middle, the others stand in the wrong columns", topic)
 		return
 	}
 	g.samples = full
-	a.note("%s: lines with fewer than %d values are refused and counted, since nobody knows which are missing. If it is always the last ones, delete the line `values: %[2]d` in %s", topic, most, edgeFile)
+	a.note(ValueLost, "", "%s: lines with fewer than %d values are refused and counted, since nobody knows which are missing. If it is always the last ones, delete the line `values: %[2]d` in %s", topic, most, edgeFile)
 }

@@ -62,8 +62,9 @@ const maxGlance = 2000
 func (l *Listener) Streams() int {
 	messages := l.Messages()
 	names := map[string]bool{}
-	a := analysis{zoneName: "UTC"}
-	for _, t := range a.tables(named(messages[:min(len(messages), maxGlance)])) {
+	f := newPlan(Options{})
+	_ = f.draft(newAnalysis(Options{}), named(messages[:min(len(messages), maxGlance)])) // only overrides can fail
+	for _, t := range f.tables {
 		names[t.stream] = true
 	}
 	return len(names)

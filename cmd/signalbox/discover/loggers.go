@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -61,9 +60,9 @@ func (s *stream) countsFor() time.Duration {
 }
 
 // comesLate names that.
-func (s *stream) comesLate() string {
+func (s *stream) comesLate(_ *evidence) []Finding {
 	if s.late == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: readings were up to %s old when they came. Its rules take those of the last %s for new ones, with their key time. Older ones alert nobody", s.name, spell(s.late.Round(time.Minute)), spell(s.countsFor()))
+	return oneFinding("%s: readings were up to %s old when they came. Its rules take those of the last %s for new ones, with their key time. Older ones alert nobody", s.name, spell(s.late.Round(time.Minute)), spell(s.countsFor()))
 }

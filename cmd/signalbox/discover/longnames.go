@@ -44,7 +44,7 @@ func longerName(m *recording.Message) (levels []level, at int) {
 		at--
 	}
 	_, d := recognise(strings.Join(parts[:at+1], "/"))
-	state := &group{dialect: d, samples: []sample{(&analysis{}).sample(m)}}
+	state := &group{dialect: d, samples: []sample{(*schema)(nil).sample(m)}}
 	if at < 2 || d == nil || d.StateField == "" || at == len(parts)-1 && !state.areStates() || strings.ContainsAny(m.Topic, "{}$@") {
 		return nil, 0
 	}

@@ -109,7 +109,7 @@ func (c *collector) spelled(t *table, f, k *field, path string, names []string) 
 	}
 	from := "first(" + joined(keys, func(key string) string { return path + step(key) }) + ")"
 	t.add(source{from: from, names: names, v: &all.v, owner: f})
-	c.a.note("%s: no message has two of %s, so they fill one column. If they differ in what they measure, or in its unit, give each a column in edge.yaml and pipeline.sql",
+	c.a.note(UnnamedColumns, "", "%s: no message has two of %s, so they fill one column. If they differ in what they measure, or in its unit, give each a column in edge.yaml and pipeline.sql",
 		clean(pattern(t.levels), 50), clean(strings.Join(keys, ", "), 80))
 	return list
 }

@@ -14,8 +14,7 @@ func (h Have) Measurements(messages []recording.Message, opt Options) (*Findings
 	if err != nil {
 		return nil, err
 	}
-	a := &analysis{zoneName: cmp.Or(opt.Zone, "UTC"), now: opt.Now, keys: map[string][]string{}}
-	f, topics := &Findings{group: "devices"}, map[string]bool{}
+	a, f, topics := newAnalysis(opt), newPlan(Options{Engine: opt.Engine}), map[string]bool{}
 	var used []recording.Message
 	for i, list := range h.byMapping(messages) {
 		old := &h.Mappings[i]
@@ -43,7 +42,7 @@ func (h Have) Measurements(messages []recording.Message, opt Options) (*Findings
 	if err := f.check(a, used, opt.Now); err != nil {
 		return nil, err
 	}
-	f.tables, f.Notes, f.guesses = nil, append(a.notes, f.Notes...), nil // the mappings are there
+	f.tables, f.guesses = nil, nil // the mappings are there
 	f.streams = slices.DeleteFunc(f.streams, func(s *stream) bool {
 		return streams[strings.ToLower(s.name)] != nil || slices.Contains(h.LeftOut, s.name)
 	})

@@ -11,6 +11,7 @@ import (
 	"signalbox/edge/decode"
 	"signalbox/edge/recording"
 	"signalbox/engine/column"
+	"signalbox/engine/errcode"
 	"signalbox/engine/sql"
 	"signalbox/engine/text"
 )
@@ -31,11 +32,9 @@ func (h Have) Members(messages []recording.Message, opt Options) (*Findings, err
 	if err != nil {
 		return nil, err
 	}
-	a := &analysis{zoneName: cmp.Or(opt.Zone, "UTC"), now: opt.Now, streams: slices.Clone(opt.Taken), keys: map[string][]string{}}
-	if opt.Ask != nil {
-		a.asker = func(q question) string { return opt.Ask(q.text, q.standard) }
-	}
-	f, topics, streams := &Findings{group: "devices", options: Options{Earlier: opt.Earlier}}, map[string]bool{}, map[string]string{}
+	a, f := newAnalysis(opt), newPlan(opt)
+	f.rerun = func(next Options) (*Findings, error) { return h.membersAgain(messages, opt, next) }
+	topics, streams := map[string]bool{}, map[string]string{}
 	var used []recording.Message
 	var unwanted []string // perhaps
 	messages = named(messages)
@@ -85,9 +84,9 @@ func (h Have) Members(messages []recording.Message, opt Options) (*Findings, err
 	f.Messages, f.Topics = len(used), len(topics)
 	err = f.check(a, used, opt.Now)
 	if len(unwanted) > 0 {
-		f.Notes = append(f.Notes, fmt.Sprintf("if you have taken out a column, or do not want one, write its member into left_out of %s: %s", edgeFile, clean(strings.Join(unwanted, ", "), 400)))
+		f.findings.note(UnnamedColumns, "", "to leave out a new field, add it to left_out in %s: %s", edgeFile, clean(strings.Join(unwanted, ", "), 400))
 	}
-	f.Notes, f.Losses, f.guesses = append(a.notes, f.Notes...), nil, nil // the old mappings read the rest, and have said what a device is
+	f.Losses, f.guesses = nil, nil // the old mappings read the rest, and have said what a device is
 	return f, err
 }
 
@@ -206,7 +205,7 @@ func (a *analysis) memberTables(old *decode.Mapping, keys []decode.Column, sampl
 			c := t.column(m.source, names[i])
 			if lack != "" {
 				c.Else, c.onlyOn = lack, !c.text || alarmText.MatchString(c.Name)
-				a.note("%s: a message without %s ends that alarm. If your devices say themselves when it is over, take else out of its column in %s", stream, c.Name, edgeFile)
+				a.note(StaleValue, stream, "%s: a message without %s ends that alarm. If your devices say themselves when it is over, take else out of its column in %s", stream, c.Name, edgeFile)
 			}
 			if m.like != nil {
 				c.Column, c.scaled = *m.like, true
@@ -341,3 +340,20 @@ func (a *addition) keep(m *decode.Mapping) {
 
 // extends reports a stream that only adds members to another one. That has the alerts for silence: a member may come rarely.
 func (s *stream) extends() bool { return len(s.tables) > 0 && s.tables[0].known }
+
+// membersAgain repeats Members with more overrides, and refuses those that it would ignore.
+func (h Have) membersAgain(messages []recording.Message, before, opt Options) (*Findings, error) {
+	f, err := h.Members(messages, opt)
+	if err != nil {
+		return nil, err
+	}
+	for _, flag := range f.flags {
+		o := ParseOverrides(flag)[0]
+		stream := o.Value[:max(0, strings.IndexAny(o.Value, ".="))]
+		applies := (o.Flag == "--key" || o.Flag == "--set") && slices.Contains(f.Streams(), stream)
+		if !applies && !slices.Contains(before.said(), flag) {
+			return nil, errcode.Errorf(errcode.Invalid, "%s: only --key and --set for %s apply here", flag, strings.Join(f.Streams(), ", "))
+		}
+	}
+	return f, nil
+}

@@ -100,20 +100,21 @@ func (s *stream) findEmptyPort(e *evidence) {
 }
 
 // noteUnmeasured names devices that will get an alert for a value which they have never had.
-func (f *Findings) noteUnmeasured(s *stream) error {
+func noteUnmeasured(in *checkInput) (out []Finding, err error) {
+	s := in.stream
 	main, keys := s.main(), s.keys()
 	if main == nil || keys == nil || !main.missed || s.extends() || s.occasional || !s.withOwnTime()[main.Name] {
-		return nil
+		return out, nil
 	}
-	rows, err := f.engine.Query(fmt.Sprintf("SELECT concat_ws(' ', %s) FROM %s WHERE %s IS NULL AND %s IS NOT NULL ORDER BY 1", quoted(keys), sql.QuoteName(s.name+nowTable), sql.QuoteName(main.Name), sql.QuoteName(main.Name+ownTime)))
+	rows, err := in.engine.Query(fmt.Sprintf("SELECT concat_ws(' ', %s) FROM %s WHERE %s IS NULL AND %s IS NOT NULL ORDER BY 1", quoted(keys), sql.QuoteName(s.name+nowTable), sql.QuoteName(main.Name), sql.QuoteName(main.Name+ownTime)))
 	if err != nil || rows.Len == 0 {
-		return err
+		return out, err
 	}
 	var names []string
 	for row := range rows.Len {
 		names = append(names, rows.Cols[0].Datum(row).S)
 	}
-	f.Notes = append(f.Notes, fmt.Sprintf("%s: no %s came from %s, so the alert %s will come. If no such sensor is fitted, add to its expr: AND %s IS NOT NULL",
+	out = append(out, findingf("%s: no %s came from %s, so the alert %s will come. If no such sensor is fitted, add to its expr: AND %s IS NOT NULL",
 		s.name, main.Name, clean(strings.Join(names, ", "), maxNamed), s.alertName(main, "Gone", map[string]int{}), sql.QuoteName(main.Name)))
-	return nil
+	return out, nil
 }

@@ -190,14 +190,14 @@ func TestALastSeenOfAnotherZoneIsNotCalledTheSame(t *testing.T) {
 	for i, m := range heard {
 		heard[i].Payload = fmt.Appendf(m.Payload, `,"last_seen":%q}`, m.At.Add(-5*time.Hour).Format(time.DateTime))
 	}
-	if said := fmt.Sprint(found(t, heard, Options{}).OtherTimes); !strings.Contains(said, "last_seen") || strings.Contains(said, "the same") {
+	if said := fmt.Sprint(notes(found(t, heard, Options{}))); !strings.Contains(said, "last_seen") || strings.Contains(said, "the same") {
 		t.Error(said)
 	}
 }
 
 func TestASlowSecondClockIsNamed(t *testing.T) {
 	line := fmt.Sprintf(`meter/m1 {"timestamp":NOW,"power":1.#,"gas":33.5,"gas_timestamp":%q}`, start.Add(-time.Minute).Format(time.RFC3339))
-	if said := fmt.Sprint(found(t, rounds(line), Options{}).OtherTimes); !strings.Contains(said, "gas_timestamp") {
+	if said := fmt.Sprint(notes(found(t, rounds(line), Options{}))); !strings.Contains(said, "gas_timestamp") {
 		t.Error(said)
 	}
 }

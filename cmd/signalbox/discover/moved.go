@@ -36,7 +36,7 @@ func (h Have) With(m Moves) Have {
 func (m Moves) Some() bool { return len(m.tables)+len(m.renames) > 0 }
 
 // Moved finds them among new messages, and returns the other ones. heard are the messages of the old topics.
-func (h Have) Moved(fresh, heard []recording.Message, opt Options) (moves Moves, rest []recording.Message) {
+func (h Have) Moved(fresh, heard []recording.Message, opt AddOptions) (moves Moves, rest []recording.Message) {
 	before := h.byMapping(heard)
 	moves.decided = map[string]bool{}
 	rest = h.withLongerNames(&moves, fresh, heard)
@@ -46,9 +46,9 @@ func (h Have) Moved(fresh, heard []recording.Message, opt Options) (moves Moves,
 	if behind := h.fitted(rest, withGateway); len(behind) <= maxGateways {
 		rest = h.take(&moves, behind, slices.Clone(rest), before, opt)
 	}
-	quiet := opt
-	quiet.Ask, quiet.Keys, quiet.Pivots = nil, nil, nil
-	if f, err := Find(rest, quiet); err == nil { // else the search for the rest says why
+	quiet := opt.Options
+	quiet.Keys, quiet.Pivots = nil, nil
+	if f, err := Infer(rest, quiet); err == nil { // else the search for the rest says why
 		rest = h.take(&moves, f.tables, rest, before, opt)
 	}
 	return moves, rest
@@ -126,7 +126,7 @@ func fitsLevels(levels []level, topic []string) bool {
 }
 
 // take adds the tables that have moved, and returns the messages without theirs. before are those of each old mapping.
-func (h Have) take(moves *Moves, tables []*table, rest []recording.Message, before [][]recording.Message, opt Options) []recording.Message {
+func (h Have) take(moves *Moves, tables []*table, rest []recording.Message, before [][]recording.Message, opt AddOptions) []recording.Message {
 	own := map[string]bool{}
 	for _, t := range tables {
 		topic := pattern(t.levels)
@@ -151,7 +151,7 @@ func (h Have) take(moves *Moves, tables []*table, rest []recording.Message, befo
 }
 
 // likest is the copy of an old mapping that fits a table best, nil = none fits. It is sure if nobody needs to be asked.
-func (h Have) likest(moves *Moves, t *table, before [][]recording.Message, opt Options) (best *table, sure bool) {
+func (h Have) likest(moves *Moves, t *table, before [][]recording.Message, opt AddOptions) (best *table, sure bool) {
 	topic := pattern(t.levels)
 	for i := range h.Mappings {
 		c := h.copied(&h.Mappings[i], t, opt)
@@ -174,7 +174,7 @@ func (h Have) likest(moves *Moves, t *table, before [][]recording.Message, opt O
 func isOneValue(m *decode.Mapping) bool { return m.Format == "text" || m.Format == "bytes" }
 
 // copyAll gives the topic of a table an old mapping, with those of members that were added to it. own gets its topics.
-func (h Have) copyAll(moves *Moves, old *decode.Mapping, t *table, own map[string]bool, opt Options) {
+func (h Have) copyAll(moves *Moves, old *decode.Mapping, t *table, own map[string]bool, opt AddOptions) {
 	for i := range h.Mappings {
 		if o := &h.Mappings[i]; o.Topic == old.Topic {
 			c := cmp.Or(h.copied(o, t, opt), copyOf(o, t))
@@ -224,7 +224,7 @@ func (t *table) byGateway() (out []*table) {
 }
 
 // fills decides whether messages that are like those of an old stream fill it, and says so.
-func (moves *Moves) fills(same, stream string, sure bool, opt Options) bool {
+func (moves *Moves) fills(same, stream string, sure bool, opt AddOptions) bool {
 	switch {
 	case sure:
 	case opt.Ask == nil: // an oven may send what a freezer sends
@@ -277,7 +277,7 @@ func (t *table) pin(levels, old []level, names int) {
 
 // copied is such a copy if it reads the messages of the table: each column gets values. Only an update may have brought further ones,
 // or taken some away; then its note names them.
-func (h Have) copied(old *decode.Mapping, t *table, opt Options) *table {
+func (h Have) copied(old *decode.Mapping, t *table, opt AddOptions) *table {
 	c := copyOf(old, t)
 	if c == nil || old.Stream == "" || t.stream == "" || old.Format != t.mapping().Format {
 		return nil
@@ -306,7 +306,7 @@ func (h Have) copied(old *decode.Mapping, t *table, opt Options) *table {
 }
 
 // otherScale names a number of a copy that is of another size than those of the devices that have not moved, or impossible.
-func (t *table) otherScale(like *decode.Mapping, unmoved []recording.Message, opt Options) string {
+func (t *table) otherScale(like *decode.Mapping, unmoved []recording.Message, opt AddOptions) string {
 	old, err := try([]decode.Mapping{*like}, unmoved, opt.Now, func(string) bool { return false }, nil)
 	s := &stream{name: t.stream, columns: t.columns, tables: []*table{t}}
 	for i := range t.columns {

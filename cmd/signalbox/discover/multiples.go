@@ -2,7 +2,6 @@ package discover
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -67,31 +66,9 @@ func (s *stream) valueOfUnit(unit *col) int {
 	return at
 }
 
-// convertUnits brings numbers into one unit, where a member beside them has said several. That member needs no column then. first are the
-// columns from which the next try begins; it reports whether they have changed.
-func (f *Findings) convertUnits(a *analysis, first [][]col, s *stream, t *trial) (changed bool) {
-	for u := range s.columns {
-		unit := &s.columns[u]
-		if len(s.tables) != 1 || !unit.isUnit() || unit.topic || unit.From == "" || unit.When != nil || len(unit.v.distinct) < 2 {
-			continue
-		}
-		at := s.valueOfUnit(unit)
-		if at < 0 || !s.columns[at].unscaled() || s.columns[at].v.wrong != 0 || a.readsOtherwise(s, &s.columns[at], unit) {
-			continue
-		}
-		if c := &s.columns[at]; c.convert(s.evidence(t.batches), at, u, unit) {
-			a.note("%s.%s comes in %s. All its numbers are converted to %s", s.name, c.Name, unit.v.examples(), c.Unit)
-			own := &first[slices.Index(f.tables, s.tables[0])]
-			(*own)[slices.IndexFunc(*own, func(o col) bool { return o.Name == c.Name })] = *c
-			*own, changed = slices.DeleteFunc(*own, func(o col) bool { return o.Name == unit.Name }), true
-		}
-	}
-	return changed
-}
-
 // readsOtherwise reports that a person has said how a number or its unit is read. Such a column may have a new name by then.
-func (a *analysis) readsOtherwise(s *stream, value, unit *col) bool {
-	return slices.ContainsFunc(a.settings, func(said Setting) bool {
+func (l settingList) readsOtherwise(s *stream, value, unit *col) bool {
+	return slices.ContainsFunc(l, func(said Setting) bool {
 		own := said.column == value.Name || said.column != timeColumn && !s.tables[0].hasColumn(said.column)
 		return said.stream == s.name && (said.column == unit.Name || own && slices.Contains([]string{"unit", "from", "type"}, said.key))
 	})
@@ -130,12 +107,12 @@ func (c *col) convert(e *evidence, at, u int, unit *col) bool {
 }
 
 // inSeveralUnits names the members that are left with several units of one quantity, as °C and °F.
-func (s *stream) inSeveralUnits() (out []string) {
+func (s *stream) inSeveralUnits(_ *evidence) (out []Finding) {
 	for _, c := range s.columns {
 		other := func(unit string) bool { return !sameQuantity(unit, c.v.first()) }
 		differs := func(unit string) bool { return strings.TrimPrefix(unit, "°") != strings.TrimPrefix(c.v.first(), "°") }
 		if c.isUnit() && slices.ContainsFunc(c.v.distinct, differs) && !slices.ContainsFunc(c.v.distinct, other) {
-			out = append(out, fmt.Sprintf("%s.%s is %s, and the numbers are not converted. A limit fits only one of them. Set the devices to one unit, or convert in SQL", s.name, c.Name, c.v.examples()))
+			out = append(out, findingf("%s.%s is %s, and the numbers are not converted. A limit fits only one of them. Set the devices to one unit, or convert in SQL", s.name, c.Name, c.v.examples()))
 		}
 	}
 	return out

@@ -117,7 +117,7 @@ func commonStart(names []string) string {
 }
 
 // streamName names the stream of a topic by its last fixed level that says something.
-func (a *analysis) streamName(levels []level, g *group) string {
+func (a *drafter) streamName(levels []level, g *group) string {
 	if old := a.oldAt(g.levels); old != nil && old.Stream != "" {
 		return a.unique(old.Stream + "_other")
 	}
@@ -160,7 +160,7 @@ func (a *analysis) streamName(levels []level, g *group) string {
 }
 
 // unique makes a name of a stream that no other has, nor its tables.
-func (a *analysis) unique(name string) string {
+func (a *streamNames) unique(name string) string {
 	if sql.QuoteName(name) != name && name[0] < 128 || ddl.Reserved(name) != "" {
 		name += "_readings"
 	}

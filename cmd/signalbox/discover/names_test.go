@@ -55,8 +55,8 @@ func TestTimesThatReadingsDoNotGet(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if said := fmt.Sprint(f.OtherTimes, f.Losses); !strings.Contains(said, want) {
-			t.Errorf("want %q, have %s and %q", want, said, f.Notes)
+		if said := fmt.Sprint(notes(f), f.Losses); !strings.Contains(said, want) {
+			t.Errorf("want %q, have %s and %q", want, said, notes(f))
 		}
 	}
 }
@@ -65,7 +65,7 @@ func TestTimesThatReadingsDoNotGet(t *testing.T) {
 func TestShownColumnsHaveTheReading(t *testing.T) {
 	f, err := Find(rounds(`gas/g1 {"a":"x","b":"y","c":"z","d":"u","e":null,"f":null,"g":"w","total_m3":56#.5}`), Options{Now: start})
 	var shown strings.Builder
-	if err != nil || f.Show(&shown) != nil || !strings.Contains(shown.String(), "565.5") || !strings.Contains(shown.String(), "columns more") {
+	if err != nil || show(f, &shown) != nil || !strings.Contains(shown.String(), "565.5") || !strings.Contains(shown.String(), "columns more") {
 		t.Errorf("%v\n%s", err, &shown)
 	}
 }

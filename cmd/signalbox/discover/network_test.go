@@ -80,7 +80,7 @@ func TestFleetsOnBadNetworks(t *testing.T) {
 				if err != nil {
 					t.Fatal(seed, err)
 				}
-				rows, err := f.rowsOf(f.streams[0])
+				rows, err := rowCount(f.engine, f.streams[0])
 				if err != nil {
 					t.Fatal(seed, err)
 				}
@@ -89,7 +89,7 @@ func TestFleetsOnBadNetworks(t *testing.T) {
 				}
 				wrong++
 				t.Logf("seed %d (%s): %d rows for the key %q", seed, about, rows, f.streams[0].keys())
-				if len(f.Notes)+len(f.guesses) == 0 {
+				if len(notes(f))+len(f.guesses) == 0 {
 					t.Errorf("seed %d: nothing is asked", seed)
 				}
 			}

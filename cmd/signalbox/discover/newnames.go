@@ -63,7 +63,7 @@ func withoutWhen(old *decode.Mapping, messages []recording.Message) *stream {
 // tableOfNames is a mapping for the names that an old one has no columns for, nil = there are none.
 func (h Have) tableOfNames(a *analysis, old *decode.Mapping, messages []recording.Message, key []string) (*table, error) {
 	s := withoutWhen(old, messages)
-	e, err := a.asWritten(s)
+	e, err := asWritten(s, a.decode)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (h Have) tableOfNames(a *analysis, old *decode.Mapping, messages []recordin
 		}
 	}
 	if len(empty) > 0 {
-		a.note("%s: nothing came for %s. If one has a new name or unit now, the alerts of %[1]s do not count for it in %[3]s: change its when in %s, and for another unit its divide and plus", old.Stream, clean(strings.Join(empty, ", "), maxNamed), t.stream, edgeFile)
+		a.note(AlertCoverage, t.stream, "%s: nothing came for %s. If one has a new name or unit now, the alerts of %[1]s do not count for it in %[3]s: change its when in %s, and for another unit its divide and plus", old.Stream, clean(strings.Join(empty, ", "), maxNamed), t.stream, edgeFile)
 	}
 	return t, nil
 }

@@ -52,7 +52,7 @@ func (t *table) timeOfFixes() {
 }
 
 // noteSentences names those of such a group whose values get no column.
-func (a *analysis) noteSentences(g *group) {
+func (a *grouper) noteSentences(g *group) {
 	var names []string
 	for _, text := range g.texts() {
 		for line := range strings.Lines(text) {
@@ -62,7 +62,7 @@ func (a *analysis) noteSentences(g *group) {
 		}
 	}
 	if names != nil {
-		a.note("%s: the sentences %s are not read. If you need one, write a mapping for it, with format: csv and where", clean(pattern(g.levels), 80), clean(strings.Join(names, ", "), 200))
+		a.note(ValueLost, "", "%s: the sentences %s are not read. If you need one, write a mapping for it, with format: csv and where", clean(pattern(g.levels), 80), clean(strings.Join(names, ", "), 200))
 	}
 }
 

@@ -34,7 +34,7 @@ func (s *stream) findNumbers(e *evidence, keys []int) {
 }
 
 // asDecimal names numbers that are filled up with zeros to two or four bytes.
-func (s *stream) asDecimal() string {
+func (s *stream) asDecimal(_ *evidence) []Finding {
 	var list []string
 	for _, c := range s.columns {
 		if n := len(c.v.first()); c.Type == "DOUBLE" && c.v.padded() && c.v.whole && c.settings == nil && (n == 4 || n == 8) {
@@ -42,9 +42,9 @@ func (s *stream) asDecimal() string {
 		}
 	}
 	if len(list) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: %s have zeros in front, and are read as decimal numbers. If they are codes, bits or hexadecimal: %s", s.name, clean(strings.Join(list, ", "), maxNamed), s.answer(firstListed(list), "type", "STRING"))
+	return oneFinding("%s: %s have zeros in front, and are read as decimal numbers. If they are codes, bits or hexadecimal: %s", s.name, clean(strings.Join(list, ", "), maxNamed), s.answer(firstListed(list), "type", "STRING"))
 }
 
 // isNumberedInput reports one such as "data":{"29":"27895"}. Its holder is called as bytes are.

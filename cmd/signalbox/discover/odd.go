@@ -25,7 +25,8 @@ func (e *evidence) series(c int, by []int) [][]float64 {
 }
 
 // leaps names values that jump by ten, a hundred or a thousand: some of them may have another unit, or a lost decimal mark.
-func (s *stream) leaps(e *evidence, by []int) (out []string) {
+func (s *stream) leaps(e *evidence) (out []Finding) {
+	by := e.by(s.keyPlaces())
 	for i := range s.columns {
 		c, n, wild, said := &s.columns[i], 0, 0, ""
 		if c.Type != "DOUBLE" || !slices.Contains(s.measures(), c) {
@@ -45,7 +46,7 @@ func (s *stream) leaps(e *evidence, by []int) (out []string) {
 			}
 		}
 		if n > 1 && wild < 2*n { // among many other jumps these are chance
-			out = append(out, said)
+			out = append(out, Finding{Column: c.Name, Message: said})
 		}
 	}
 	return out
@@ -58,7 +59,7 @@ func movesPoint(x, y float64) bool {
 }
 
 // otherScales names a device whose numbers are whole, and tens larger than those with decimals of another one.
-func (s *stream) otherScales(e *evidence) (out []string) {
+func (s *stream) otherScales(e *evidence) (out []Finding) {
 	keys, measures := s.keyPlaces(), s.measures()
 	for i := range s.columns {
 		c := &s.columns[i]
@@ -86,7 +87,7 @@ func (s *stream) otherScales(e *evidence) (out []string) {
 			of := func(row int) string {
 				return short(e.numbers[i][row]) + " on " + clean(joined(keys, func(k int) string { return e.text(k, row) }), 60)
 			}
-			out = append(out, fmt.Sprintf("%s.%s is %s, and %s. If one has another unit or counts tenths, set it as the others are, or give it a mapping of its own with divide in %s", s.name, c.Name, of(large), of(small), edgeFile))
+			out = append(out, findingf("%s.%s is %s, and %s. If one has another unit or counts tenths, set it as the others are, or give it a mapping of its own with divide in %s", s.name, c.Name, of(large), of(small), edgeFile))
 		}
 	}
 	return out
@@ -99,10 +100,10 @@ func tensAbove(large, small float64) bool {
 }
 
 // unsigned names numbers that may be below zero in a register.
-func (s *stream) unsigned() (out []string) {
+func (s *stream) unsigned(_ *evidence) (out []Finding) {
 	for _, c := range s.columns {
 		if c.Type == "DOUBLE" && c.unscaled() && c.v.inSteps() && !c.says("signed") && c.v.hi > 65000 && c.v.hi < 65535 && saysWhat(c.Name) && (c.v.lo > 65000 || c.v.lo < 1000) {
-			out = append(out, fmt.Sprintf("%s.%s is %s, which may be %s in 16 bits. If so: %s", s.name, c.Name, short(c.v.hi), short(c.v.hi-65536), s.answer(c.Name, "signed", "16")))
+			out = append(out, findingf("%s.%s is %s, which may be %s in 16 bits. If so: %s", s.name, c.Name, short(c.v.hi), short(c.v.hi-65536), s.answer(c.Name, "signed", "16")))
 		}
 	}
 	return out
@@ -120,7 +121,7 @@ func (f *field) lacksZeros() bool {
 }
 
 // zerosLeftOut names them.
-func (s *stream) zerosLeftOut() string {
+func (s *stream) zerosLeftOut(_ *evidence) []Finding {
 	var names []string
 	for _, c := range s.columns {
 		if c.Else == "0" {
@@ -128,15 +129,16 @@ func (s *stream) zerosLeftOut() string {
 		}
 	}
 	if len(names) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: some messages lack counts that are never 0, and the lack was taken for 0: %s. If it means: unchanged, take else out of edge.yaml", s.name, clean(strings.Join(names, ", "), maxNamed))
+	return oneFinding("%s: some messages lack counts that are never 0, and the lack was taken for 0: %s. If it means: unchanged, take else out of edge.yaml", s.name, clean(strings.Join(names, ", "), maxNamed))
 }
 
 // leftOutState names a state that a message lacks which has nothing else to say. Protobuf leaves out the first of its states, and false.
-func (s *stream) leftOutState(e *evidence, by []int) string {
+func (s *stream) leftOutState(e *evidence) []Finding {
+	by := e.by(s.keyPlaces())
 	if len(s.tables) != 1 || s.tables[0].rows != "" || s.main() != nil {
-		return ""
+		return nil
 	}
 	for i := range s.columns {
 		c, had := &s.columns[i], map[int]bool{}
@@ -145,13 +147,13 @@ func (s *stream) leftOutState(e *evidence, by []int) string {
 		}
 		for row, device := range by {
 			if e.codes[i][row] == 0 && had[device] && s.onlyNamesDevice(e, row) {
-				return fmt.Sprintf("%s: a message has no %s, and says nothing else. The row keeps the one before (%s). If its lack means something: %s",
+				return oneFinding("%s: a message has no %s, and says nothing else. The row keeps the one before (%s). If its lack means something: %s",
 					s.name, c.Name, c.v.examples(), s.answer(c.Name, "else", map[bool]string{true: "false", false: "WORD"}[c.Type == "BOOLEAN"]))
 			}
 			had[device] = had[device] || e.codes[i][row] > 0
 		}
 	}
-	return ""
+	return nil
 }
 
 // onlyNamesDevice reports a reading that has only what each reading has, and what never changes.
@@ -167,9 +169,8 @@ func (s *stream) onlyNamesDevice(e *evidence, row int) bool {
 // thousands are numbers whose mark may be a decimal one, or one between thousands.
 var thousands = lazy(`^[+-]?[1-9]\d{0,2}[.,]\d{3}([^\d.,].*)?$`)
 
-// confirmMark asks what 1,234 is when no other value of it tells. The other texts of the device say what is likely. 1.234 is only asked
-// about when those have a decimal comma.
-func (a *analysis) confirmMark(c *col, all []source) {
+// confirmMark decides what 1,234 means when no other value of the column shows it, going by the device's other fields.
+func (a *drafter) confirmMark(stream string, c *col, all []source) {
 	uses := func(decimal string) bool {
 		return slices.ContainsFunc(all, func(s source) bool {
 			return decimal == "." && (s.v.quoted > 0 && !s.v.whole && s.v.local+s.v.units == 0 || s.v.units > 0 && s.v.decimal == "" && strings.Contains(s.v.first(), ".") && !thousands.MatchString(s.v.first())) || s.v.decimal == decimal && slices.ContainsFunc(s.v.distinct, func(v string) bool { return strings.Contains(v, ",") && !thousands.MatchString(v) })
@@ -197,15 +198,17 @@ func (a *analysis) confirmMark(c *col, all []source) {
 			return !s.v.whole && (s.v.numbers > 0 || s.v.quoted > 0 && !thousands.MatchString(s.v.first())) && s.v.local+s.v.units == 0
 		}
 		if mark == "," && c.Unit == "" && !c.v.sure && slices.ContainsFunc(all, points) {
-			a.note("%s is %s, and was read with a decimal comma. Other numbers of the device have a point. If these are two values, take them apart with part in edge.yaml", c.Name, clean(c.v.distinct[at], 30))
+			a.note(NumberFormat, stream, "%s is %s, and was read with a decimal comma. Other numbers of the device have a point. If these are two values, take them apart with part in edge.yaml", c.Name, clean(c.v.distinct[at], 30))
 		}
 		return
 	}
-	q := question{text: fmt.Sprintf("%s is %s: is the %s a decimal one? If not, that is more than a thousand, or two values", c.Name, clean(c.v.distinct[at], 30), word), standard: "yes"}
-	if uses(other) || c.Units != nil || slices.ContainsFunc(c.v.distinct, hundreds.MatchString) {
-		q.standard = "no"
+	separatesThousands := uses(other) || c.Units != nil || slices.ContainsFunc(c.v.distinct, hundreds.MatchString)
+	role, opposite := "decimal", other
+	if separatesThousands {
+		role, opposite = "thousands", mark
 	}
-	if strings.HasPrefix(strings.ToLower(a.ask(q)), "n") {
+	a.note(NumberFormat, stream, "%s is %s, and the %s was read as a %s separator. If that is wrong: %s", c.Name, clean(c.v.distinct[at], 30), word, role, Setting{stream, c.Name, "decimal", opposite})
+	if separatesThousands {
 		c.Decimal, c.v.lo, c.v.hi = other, math.Inf(1), math.Inf(-1)
 		for _, text := range c.v.distinct {
 			if f, ok := c.v.inUnit(text, other); ok {
@@ -235,7 +238,8 @@ func (s *values) hasDecimals() bool {
 var behindComma = lazy(`^[+-]?\d+,(\d+)`)
 
 // twoKinds names a number that two kinds of messages of a device have in turn, each with a size of its own: they may mean different things.
-func (s *stream) twoKinds(e *evidence, by []int) string {
+func (s *stream) twoKinds(e *evidence) []Finding {
+	by := e.by(s.keyPlaces())
 	kinds := make([]string, len(by)) // which columns each row has
 	for row := range by {
 		has := make([]byte, len(s.columns))
@@ -266,18 +270,18 @@ func (s *stream) twoKinds(e *evidence, by []int) string {
 			}
 		}
 		if turns > 2 && stays*2 < turns {
-			return fmt.Sprintf("%s.%s is %s in another. They share a column, and the last one wins. If they mean different things, write a mapping for each kind with where in edge.yaml", s.name, c.Name, said)
+			return oneFinding("%s.%s is %s in another. They share a column, and the last one wins. If they mean different things, write a mapping for each kind with where in edge.yaml", s.name, c.Name, said)
 		}
 	}
-	return ""
+	return nil
 }
 
 // rareKind names a main value that is another one together with a second column, right after a reading or with another unit. One message
 // of another kind is too little to find a key in.
-func (s *stream) rareKind(e *evidence) string {
+func (s *stream) rareKind(e *evidence) []Finding {
 	main := s.mainPlace()
 	if main < 0 {
-		return ""
+		return nil
 	}
 	devices := e.inOrder(s.keyPlaces(), main)
 	for k := range s.columns {
@@ -291,13 +295,13 @@ func (s *stream) rareKind(e *evidence) string {
 				x, y, one, other := e.numbers[main][rows[i]], e.numbers[main][rows[i+1]], e.text(k, rows[i]), e.text(k, rows[i+1])
 				atOnce := gap < oneBurst && s.pause > 10*gap && x*y != 0 && math.Abs(x-y) > max(math.Abs(x), math.Abs(y))/4
 				if one != other && one != "" && other != "" && (atOnce || x != y && (c.Type == "BOOLEAN" && notOfNow.MatchString(c.Name) || notOfNow.MatchString(other)) || c.isUnit() && !sameQuantity(one, other)) {
-					return fmt.Sprintf("%s.%s is %s while %s is %s, and %s while it is %s. The last one wins. If these are kinds of messages: %s",
+					return oneFinding("%s.%s is %s while %s is %s, and %s while it is %s. The last one wins. If these are kinds of messages: %s",
 						s.name, s.columns[main].Name, short(x), c.Name, clean(plainValue(one), 30), short(y), clean(plainValue(other), 30), guess{stream: s.name, key: append(s.keys(), c.Name)}.flag())
 				}
 			}
 		}
 	}
-	return ""
+	return nil
 }
 
 // notOfNow are members and words that mark a message whose value is not the present one.

@@ -114,8 +114,8 @@ func (s *stream) partOnce(e *evidence, keys []int) int {
 }
 
 // heardOnce adds keys whose values never come again in a row, or hardly.
-func (s *stream) heardOnce(e *evidence, keys []int, ask func(question) string) []int {
-	if c := s.partOnce(e, keys); c >= 0 && s.confirmKey(e, c, keys, ask) {
+func (s *stream) heardOnce(e *evidence, keys []int, log *keyLog) []int {
+	if c := s.partOnce(e, keys); c >= 0 && s.confirmKey(e, c, keys, log) {
 		keys, s.columns[c].passed = append(keys, c), false
 	}
 	for {
@@ -127,7 +127,7 @@ func (s *stream) heardOnce(e *evidence, keys []int, ask func(question) string) [
 		switch sure := col.callsOnlyDevices(); {
 		case sure && (!known || !k.slow && !k.even):
 		case e.brief && s.jumps(e, keys) && (!col.mayBeOfMessage() || !known && k.quick == k.changes):
-			if !s.confirmKey(e, c, keys, ask) {
+			if !s.confirmKey(e, c, keys, log) {
 				return keys
 			}
 		case !e.brief && (col.v.areFleeting() && col.mayBeOfMessage() || col.v.ofMessages() && e.varies(keys) && e.again(keys)): // a device would have sent again
@@ -139,7 +139,7 @@ func (s *stream) heardOnce(e *evidence, keys []int, ask func(question) string) [
 		case known && (k.slow || !e.few(keys) || col.mayBeOfMessage() && !s.jumps(e, keys)), e.grows(keys, c, math.Inf(1)) && (known || k.pairs > 2): // the next message of one device, more likely
 			col.passed = !known || sure || visitor.MatchString(col.Name) || !e.grows(keys, c, 2) && len(col.v.distinct[0]) < longToken
 			return keys
-		case !s.confirmKey(e, c, keys, ask):
+		case !s.confirmKey(e, c, keys, log):
 			return keys
 		}
 		keys = append(keys, c)

@@ -31,8 +31,8 @@ func TestDevicesThatSentOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(payload, err)
 		}
-		if rows := newest(t, f); len(rows) != 40 || len(f.Notes) > 0 != asked {
-			t.Errorf("%s: %d rows for the key %q, and named is %q", payload, len(rows), f.streams[0].keys(), f.Notes)
+		if rows := newest(t, f); len(rows) != 40 || len(notes(f)) > 0 != asked {
+			t.Errorf("%s: %d rows for the key %q, and named is %q", payload, len(rows), f.streams[0].keys(), notes(f))
 		}
 	}
 }
@@ -74,8 +74,8 @@ func TestDoubtsOfOneMinute(t *testing.T) {
 		"(17.3.2026) seems to":   {`sauna/s1 {"pvm":"17.3.2026","lampotila":48.4}`},
 	} {
 		f, err := Find(rounds(lines...)[:len(lines)], Options{})
-		if err != nil || !strings.Contains(strings.Join(f.Notes, "\n"), want) {
-			t.Errorf("%v: want %q, named is %q", err, want, f.Notes)
+		if err != nil || !strings.Contains(strings.Join(notes(f), "\n"), want) {
+			t.Errorf("%v: want %q, named is %q", err, want, notes(f))
 		}
 	}
 }
@@ -83,8 +83,8 @@ func TestDoubtsOfOneMinute(t *testing.T) {
 // A longer time of listening settles what a minute leaves open.
 func TestFourRoundsNeedNoQuestion(t *testing.T) {
 	f, err := Find(oneTopic(`"id":%d`, time.Minute, 4), Options{})
-	if err != nil || len(newest(t, f)) != 40 || len(f.Notes) > 0 {
-		t.Errorf("%v, named is %q", err, f.Notes)
+	if err != nil || len(newest(t, f)) != 40 || len(notes(f)) > 0 {
+		t.Errorf("%v, named is %q", err, notes(f))
 	}
 }
 

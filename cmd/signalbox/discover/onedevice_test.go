@@ -42,7 +42,7 @@ func TestANumberThatMayBeNoReadingIsNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if said := strings.Join(f.Notes, "\n"); !strings.Contains(said, "taken as a reading: "+want) {
+		if said := strings.Join(notes(f), "\n"); !strings.Contains(said, "taken as a reading: "+want) {
 			t.Errorf("want %q in: %s", want, said)
 		}
 	}

@@ -6,7 +6,7 @@ import "slices"
 // pace. Where a row has none, and each value of a member has one, that member names devices, whatever it is called.
 
 // byPace adds the one or two columns with which the rows get a pace.
-func (s *stream) byPace(e *evidence, keys []int, ask func(question) string) []int {
+func (s *stream) byPace(e *evidence, keys []int, log *keyLog) []int {
 	main := s.mainPlace()
 	if main < 0 || e.filled(main) < len(e.at) || e.course(keys, main).even {
 		return keys
@@ -25,7 +25,7 @@ func (s *stream) byPace(e *evidence, keys []int, ask func(question) string) []in
 	}
 	for _, more := range tries {
 		with := slices.Concat(keys, more)
-		if !e.course(with, main).regular && !e.lasts(with, main) || e.repeatsAtOnce(main, keys) || slices.ContainsFunc(more, func(i int) bool { return !s.confirmKey(e, i, keys, ask) }) {
+		if !e.course(with, main).regular && !e.lasts(with, main) || e.repeatsAtOnce(main, keys) || slices.ContainsFunc(more, func(i int) bool { return !s.confirmKey(e, i, keys, log) }) {
 			continue
 		}
 		for _, i := range more {
@@ -37,7 +37,7 @@ func (s *stream) byPace(e *evidence, keys []int, ask func(question) string) []in
 }
 
 // byBeat puts a name that lasts in the place of members that do not: the buses, and not the zones that they drive through.
-func (s *stream) byBeat(e *evidence, keys []int, ask func(question) string) []int {
+func (s *stream) byBeat(e *evidence, keys []int, log *keyLog) []int {
 	topic := s.inTopic(keys)
 	if len(topic) == len(keys) || s.main() == nil || s.hasValue() || s.tables[0].rows != "" || e.lasts(keys, keys[len(keys)-1]) {
 		return keys
@@ -52,7 +52,7 @@ func (s *stream) byBeat(e *evidence, keys []int, ask func(question) string) []in
 			o := e.course(with, k)
 			return s.columns[k].identifies() || o.inTurn || o.stays*4 < o.pairs || !e.shared(with, k)
 		}
-		if len(passing) == 0 || slices.ContainsFunc(passing, needed) || !slices.Contains(keys, i) && !s.confirmKey(e, i, topic, ask) {
+		if len(passing) == 0 || slices.ContainsFunc(passing, needed) || !slices.Contains(keys, i) && !s.confirmKey(e, i, topic, log) {
 			continue
 		}
 		for _, k := range passing {

@@ -322,7 +322,7 @@ func (b *build) sources(text source) (out []source) {
 func (c *col) piece() bool { return strings.HasPrefix(c.From, "part(") }
 
 // takenApart names the texts of a stream whose pieces have columns.
-func (s *stream) takenApart() string {
+func (s *stream) takenApart(_ *evidence) []Finding {
 	var list []string
 	for _, c := range s.columns {
 		if c.apart && !c.explained && slices.ContainsFunc(s.columns, func(o col) bool { return strings.HasPrefix(o.From, "part("+c.From+",") }) {
@@ -330,8 +330,8 @@ func (s *stream) takenApart() string {
 		}
 	}
 	if len(list) == 0 {
-		return ""
+		return nil
 	}
 	made := slices.DeleteFunc(slices.Clone(s.columns), func(c col) bool { return !c.piece() })
-	return fmt.Sprintf("%s: texts such as %s were taken apart: %s. Look at their names and values, and whether one is the device or the time, or counts tenths", s.name, clean(strings.Join(list, " and "), 200), columnList(made))
+	return oneFinding("%s: texts such as %s were taken apart: %s. Look at their names and values, and whether one is the device or the time, or counts tenths", s.name, clean(strings.Join(list, " and "), 200), columnList(made))
 }

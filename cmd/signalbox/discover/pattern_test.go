@@ -26,8 +26,8 @@ func TestTimesShowTheirPattern(t *testing.T) {
 		"Mon Jan 2 15:04:05 2006", "Monday, 2 January 2006 15:04:05", "Jan 2, 2006, 3:04 PM", "060102150405", "200601021504", "20060102_150405", "2006_01_02_15_04_05", "02/01/2006 15:04:05 -0700", "02/Jan/2006:15:04:05 -07:00",
 	} {
 		f, err := Find(clocked(layout, time.Date(2026, 12, 23, 14, 20, 0, 0, time.UTC)), Options{})
-		if err != nil || len(f.Notes) > 0 {
-			t.Errorf("%s: %v %q", layout, err, f.Notes)
+		if err != nil || len(notes(f)) > 0 {
+			t.Errorf("%s: %v %q", layout, err, notes(f))
 			continue
 		}
 		clock, err := decode.NewClock(f.tables[0].time)
@@ -44,13 +44,14 @@ func TestTimesShowTheirPattern(t *testing.T) {
 }
 
 // On the fifth of May nothing says which number is the day.
-func TestDayAndMonthAreAskedFor(t *testing.T) {
+func TestDayAndMonthAreReported(t *testing.T) {
 	messages := clocked("01/02/2006 15:04:05", time.Date(2026, 5, 5, 14, 20, 0, 0, time.UTC))
-	if f, err := Find(messages, Options{}); err != nil || !strings.Contains(strings.Join(f.Notes, " "), "is the day") {
-		t.Errorf("%v %q", err, f.Notes)
+	if f, err := Find(messages, Options{}); err != nil || !strings.Contains(strings.Join(notes(f), " "), "are ambiguous") {
+		t.Errorf("%v %q", err, notes(f))
 	}
 	const format = "M/d/yyyy HH:mm:ss"
-	if f, err := Find(messages, Options{Ask: func(string, string) string { return format }}); err != nil || f.tables[0].time.Format != format {
+	first := found(t, messages, Options{})
+	if f, err := first.With(first.findings[0].Fix...); err != nil || notes(f) != nil || f.tables[0].time.Format != format {
 		t.Errorf("%v %+v", err, f.tables[0].time)
 	}
 }
@@ -70,8 +71,8 @@ func TestTimesInParts(t *testing.T) {
 		if err != nil {
 			t.Fatal(payload, err)
 		}
-		if row := newest(t, f)[0]; !strings.Contains(row, "m1 | "+want) && !strings.Contains(strings.Join(f.Notes, " "), want) {
-			t.Errorf("%s: no %s in %s %q", payload, want, row, f.Notes)
+		if row := newest(t, f)[0]; !strings.Contains(row, "m1 | "+want) && !strings.Contains(strings.Join(notes(f), " "), want) {
+			t.Errorf("%s: no %s in %s %q", payload, want, row, notes(f))
 		}
 	}
 }
@@ -85,8 +86,8 @@ func TestLocalTimeAsUTC(t *testing.T) {
 			m.Topic, m.Payload = "meter/m1", fmt.Appendf(nil, `{"time":%d,"kw":1.%d}`, m.At.Unix()+hours*3600-3, i)
 		}
 		f, err := Find(messages, Options{Zone: zone, Now: start})
-		if err != nil || !strings.Contains(newest(t, f)[0], "06:05:02") || len(f.Notes) != 1 || !strings.Contains(f.Notes[0], "claims to be UTC") {
-			t.Errorf("%s: %v %q %q", zone, err, newest(t, f), f.Notes)
+		if err != nil || !strings.Contains(newest(t, f)[0], "06:05:02") || len(notes(f)) != 1 || !strings.Contains(notes(f)[0], "claims to be UTC") {
+			t.Errorf("%s: %v %q %q", zone, err, newest(t, f), notes(f))
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // pipelineSQL writes the streams and two tables for each.
-func (f *Findings) pipelineSQL() string {
+func (f *layout) pipelineSQL() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "-- The streams that edge.yaml fills, and two tables for each: the newest values, and means of each minute.\n-- %s More ideas: docs/cookbook.md\n", f.from())
 	for _, s := range f.streams {

@@ -106,7 +106,7 @@ func (e *evidence) simpleIn(c int, rows []int) *values {
 var asInJSON = lazy(`^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$`)
 
 // asWritten is the evidence of a stream with its values as the messages have them: 20.0 is no whole number, and 007 may be a name.
-func (a *analysis) asWritten(s *stream) (*evidence, error) {
+func asWritten(s *stream, run decodeFunc) (*evidence, error) {
 	var all trial
 	for _, t := range s.tables {
 		m := t.mapping()
@@ -115,7 +115,7 @@ func (a *analysis) asWritten(s *stream) (*evidence, error) {
 				m.Columns[i] = decode.Column{Name: c.Name, From: c.From, Required: c.Required}
 			}
 		}
-		tried, err := try([]decode.Mapping{m}, t.messages(), a.now, func(string) bool { return false }, a.schema)
+		tried, err := run(m, t.messages())
 		if err != nil {
 			return nil, err
 		}
@@ -129,8 +129,8 @@ const maxPivotReadings = 50_000
 
 // pivot gives each name in some columns its own columns in the tables of a stream. gone are keys that say nothing more then. It
 // reports whether there are such columns, and room for them.
-func (a *analysis) pivot(s *stream, by, gone []int, said bool) (bool, error) {
-	e, err := a.asWritten(s)
+func (a *pivoter) pivot(s *stream, by, gone []int, said bool) (bool, error) {
+	e, err := asWritten(s, a.decode)
 	if err != nil {
 		return false, err
 	}
@@ -190,16 +190,16 @@ func (a *analysis) pivot(s *stream, by, gone []int, said bool) (bool, error) {
 	}
 	a.sqlRoom -= bytes
 	if names := s.withoutValue(e, slices.Concat(devices, by), spread); names != nil {
-		a.note("%s: %s came without a value, and stay empty. If it stands elsewhere in the message, write both paths in edge.yaml: from: \"first(@.a, $.b)\"", s.name, clean(strings.Join(names, ", "), maxNamed))
+		a.note(ValueLost, s.name, "%s: %s came without a value, and stay empty. If it stands elsewhere in the message, write both paths in edge.yaml: from: \"first(@.a, $.b)\"", s.name, clean(strings.Join(names, ", "), maxNamed))
 	}
 	if names := s.endWithoutValue(e, slices.Concat(devices, by[:len(p.by)])); names != nil {
-		a.note("%s: the last message has no value for %s. The row keeps the one before, with its time", s.name, clean(strings.Join(names, ", "), maxNamed))
+		a.note(StaleValue, s.name, "%s: the last message has no value for %s. The row keeps the one before, with its time", s.name, clean(strings.Join(names, ", "), maxNamed))
 	}
 	if lost := s.withoutName(e, by[:len(p.by)], spread); lost != nil {
-		a.note("%s: %s also came without %s, and is only in the stream then. For a row of each name instead of a column: %s", s.name, columnList(lost), strings.Join(p.by, " and "), guess{stream: s.name, pivot: []string{noColumns}}.flag())
+		a.note(ValueLost, s.name, "%s: %s also came without %s, and is only in the stream then. For a row of each name instead of a column: %s", s.name, columnList(lost), strings.Join(p.by, " and "), guess{stream: s.name, pivot: []string{noColumns}}.flag())
 	}
 	if left := p.leftOut(wide); len(left) > 0 {
-		a.note("%s: only the stream has %s, and its tables do not. If you need one there, add it in pipeline.sql", s.name, columnList(left))
+		a.note(ValueLost, s.name, "%s: only the stream has %s, and its tables do not. If you need one there, add it in pipeline.sql", s.name, columnList(left))
 	}
 	for _, t := range s.tables {
 		t.widen(p, wide)

@@ -186,8 +186,8 @@ func TestTooManyNames(t *testing.T) {
 		lines = append(lines, fmt.Sprintf(`works/line%d {"list":[%s]}`, stream, strings.Join(list, ",")))
 	}
 	f, err := Find(rounds(lines...)[:len(lines)], Options{Now: start, Devices: []Devices{"works/#"}})
-	if err != nil || !strings.Contains(fmt.Sprint(f.Notes), "no room for a column of each") || f.streams[0].pivoted() == nil {
-		t.Errorf("%v %.300q", err, f.Notes)
+	if err != nil || !strings.Contains(fmt.Sprint(notes(f)), "no room for a column of each") || f.streams[0].pivoted() == nil {
+		t.Errorf("%v %.300q", err, notes(f))
 	}
 }
 
@@ -227,7 +227,7 @@ func TestAValueWithoutANameIsNotLost(t *testing.T) {
 	}
 	checkSite(t, siteOf(append(site, `want {"values":[88.5,8.5,94.5,20405]}`)...))
 	name := found(t, rounds(lines...), Options{}).streams[0].name
-	if notes := found(t, rounds(lines...), Options{Pivots: map[string][]string{name: {"module_no"}}}).Notes; !strings.Contains(strings.Join(notes, ""), "also came without module_no") {
+	if notes := notes(found(t, rounds(lines...), Options{Pivots: map[string][]string{name: {"module_no"}}})); !strings.Contains(strings.Join(notes, ""), "also came without module_no") {
 		t.Error(notes)
 	}
 }

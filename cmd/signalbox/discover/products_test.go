@@ -29,7 +29,7 @@ func TestProducts(t *testing.T) {
 			t.Fatal(err)
 		}
 		var shown strings.Builder
-		if err := f.Show(&shown); err != nil || !strings.HasPrefix(shown.String(), "Recognised: ") && c.product != "" {
+		if err := show(f, &shown); err != nil || !strings.HasPrefix(shown.String(), "Recognised: ") && c.product != "" {
 			t.Errorf("%s: %v, shown is\n%s", c.message, err, &shown)
 		}
 		b, err := f.engine.Query(fmt.Sprintf("SELECT max(%s) FROM `%s%s`", c.column, f.streams[0].name, nowTable))

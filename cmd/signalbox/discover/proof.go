@@ -22,7 +22,7 @@ func (s *stream) unproved(e *evidence, keys []int) string {
 		case !col.topic && (s.splits(e, rest, c) || e.lacks(c, rest)):
 			return fmt.Sprintf("some readings have no %s, and are in a row of their own", col.Name)
 		case e.counted[c] && k.changes > 0 && !s.bare():
-			return "nothing names the elements of the list, so they are known by their place. That is wrong if their order changes. If they were measured one after the other, their times are wrong: write time.every in edge.yaml. If they are parts of one device: " + guess{stream: s.name, pivot: []string{col.Name}}.flag()
+			return "nothing names the elements of the list, so they are known by their place. That is wrong if their order changes. If they were measured one after the other, their times are wrong: write time.every in edge.yaml. If they are parts of one device: " + guess{stream: s.name, pivot: []string{col.Name}}.flag().String()
 		case e.counted[c] && slices.ContainsFunc(s.columns, holdsBoth):
 			return "each place of the list has a row, but some hold numbers and others texts. They may be one value with its unit or its time"
 		case col.asked || e.counted[c]:

@@ -25,7 +25,7 @@ func found(t *testing.T, messages []recording.Message, opt Options) *Findings {
 func rowCounts(t *testing.T, f *Findings) (out []int) {
 	t.Helper()
 	for _, s := range f.streams {
-		n, err := f.rowsOf(s)
+		n, err := rowCount(f.engine, s)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,24 +105,22 @@ func TestNumbersByTheirNeighbours(t *testing.T) {
 
 func TestWhatIsSaidAloud(t *testing.T) {
 	for want, lines := range map[string][]string{
-		"port1_pdin (024A), port2_pdin":                 {`io/m1 {"temperature":4#,"port1_pdin":"024A","port2_pdin":"01B#"}`},
-		"p1/temp came without a value":                  {`gw/up [{"n":"p1.temp"},{"n":"p1.flow","v":16.#},{"n":"p2.temp","v":48.#},{"n":"p2.flow","v":19.#}]`},
-		"may be one number or two":                      {"tank/limits 10,3#", "tank/temp 21.#"},
-		"dust: a message has cf several times":          {`dust/d1 {"cf":5,"cf":7,"pm1":5}`},
-		"ahu1_supply, ahu2_supply have a stream each":   {"plant ahu1_supply value=19.#", "plant ahu2_supply value=21.#"},
-		"fit Elsys, and were read so: temperature":      {`lora/up {"eui":"A81758FFFE9C5FA8","data":"0100c#022a070e1a"}`},
-		"what each byte is: --bytes bat/amps":           {"bat/amps \xff\xa3", "bat/temp 21.#"},
-		"esp/timestamp is a time on a topic of its own": {"esp/flow/temperature 47.#", "esp/attic/temperature 17.#", "esp/timestamp NOW"},
-		"temperature (0)":                               {"ahu/temperature/attic 17.#", "ahu/temperature/cellar 2.#", "ahu/temperature/garage 0.0"},
-		"Homie: ":                                       {"own/d1/air/temp 21.#", "own/d1/air/temp/$unit °C", "own/d1/air/temp/$datatype float"},
-		"speed ('1000M')":                               {"net/lan1/speed 1000M", "net/lan1/rx 17#"},
-		"has a row: voltage_12v":                        {"car/power/voltage_12v 14.#", "car/motion/speed 9#.5"},
-		") or last_update (":                            {"vent/v1/date OLD", "vent/v1/last_update NOW", "vent/v1/temp 21.#"},
-		"$.last_seen (the same so far":                  {`cold/c1 {"timestamp":NOW,"last_seen":NOW,"temp":4.#}`},
-		"has a row: quick":                              {`ess/second/quick {"soc":46.#,"power":82#}`, `ess/minute/slow {"hz":49.9#,"kwh":211.#}`},
+		"port1_pdin (024A), port2_pdin":            {`io/m1 {"temperature":4#,"port1_pdin":"024A","port2_pdin":"01B#"}`},
+		"p1/temp came without a value":             {`gw/up [{"n":"p1.temp"},{"n":"p1.flow","v":16.#},{"n":"p2.temp","v":48.#},{"n":"p2.flow","v":19.#}]`},
+		"may be one number or two":                 {"tank/limits 10,3#", "tank/temp 21.#"},
+		"dust: a message has cf several times":     {`dust/d1 {"cf":5,"cf":7,"pm1":5}`},
+		"fit Elsys, and were read so: temperature": {`lora/up {"eui":"A81758FFFE9C5FA8","data":"0100c#022a070e1a"}`},
+		"what each byte is: --bytes bat/amps":      {"bat/amps \xff\xa3", "bat/temp 21.#"},
+		"temperature (0)":                          {"ahu/temperature/attic 17.#", "ahu/temperature/cellar 2.#", "ahu/temperature/garage 0.0"},
+		"Homie: ":                                  {"own/d1/air/temp 21.#", "own/d1/air/temp/$unit °C", "own/d1/air/temp/$datatype float"},
+		"speed ('1000M')":                          {"net/lan1/speed 1000M", "net/lan1/rx 17#"},
+		"has a row: voltage_12v":                   {"car/power/voltage_12v 14.#", "car/motion/speed 9#.5"},
+		") or last_update (":                       {"vent/v1/date OLD", "vent/v1/last_update NOW", "vent/v1/temp 21.#"},
+		"$.last_seen (the same so far":             {`cold/c1 {"timestamp":NOW,"last_seen":NOW,"temp":4.#}`},
+		"has a row: quick":                         {`ess/second/quick {"soc":46.#,"power":82#}`, `ess/minute/slow {"hz":49.9#,"kwh":211.#}`},
 	} {
 		var out strings.Builder
-		if err := found(t, rounds(lines...), Options{}).Show(&out); err != nil || !strings.Contains(out.String(), want) {
+		if err := show(found(t, rounds(lines...), Options{}), &out); err != nil || !strings.Contains(out.String(), want) {
 			t.Errorf("%v, want %s\n%s", err, want, &out)
 		}
 	}
@@ -142,16 +140,9 @@ func TestGuessOfSeveralStreams(t *testing.T) {
 	if f := found(t, messages, Options{}); len(f.guesses) != 1 || strings.Count(f.guesses[0].String(), "--pivot") != 2 {
 		t.Errorf("%v", f.guesses)
 	}
-	answers := 0
-	f := found(t, messages, Options{Ask: func(_, standard string) string {
-		if standard != noGuess {
-			return standard
-		}
-		answers++
-		return "1"
-	}})
-	if answers != 1 || !slices.Equal(rowCounts(t, f), []int{1, 1}) {
-		t.Errorf("%d answers, %v rows", answers, rowCounts(t, f))
+	f := found(t, messages, Options{})
+	if f, err := f.With(f.guesses[0].overrides()...); err != nil || !slices.Equal(rowCounts(t, f), []int{1, 1}) {
+		t.Error(err, f.Why())
 	}
 }
 

@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -23,7 +22,7 @@ const unknownField = "unknown_field"
 
 // schemaOf finds out which messages of a .proto file the topics have: those that fit all payloads, and of them the one that the topic names, or
 // that is used most.
-func (a *analysis) schemaOf(path string, messages []recording.Message) (*schema, error) {
+func (a *sampler) schemaOf(path string, messages []recording.Message) (*schema, error) {
 	file, err := protobuf.Open(path)
 	if err != nil {
 		return nil, err
@@ -60,32 +59,26 @@ func (a *analysis) schemaOf(path string, messages []recording.Message) (*schema,
 			}
 		}
 		if len(best) > 0 {
-			out.topics[topic] = a.askType(topic, best)
+			out.topics[topic] = a.chooseType(topic, best)
 		}
 	}
 	return out, nil
 }
 
-// askType asks which of several types that fit a topic it has. The answer counts for topics that differ only in their numbers.
-func (a *analysis) askType(topic string, fit []*protobuf.Message) *protobuf.Message {
-	if len(fit) == 1 {
-		return fit[0]
+// chooseType picks among the message types that fit a topic. An override also applies to topics that differ only in digits.
+func (a *sampler) chooseType(topic string, fit []*protobuf.Message) *protobuf.Message {
+	family := digitRun.ReplaceAllString(topic, "")
+	for _, other := range slices.Concat([]string{topic}, slices.Sorted(maps.Keys(a.formats))) {
+		at := slices.IndexFunc(fit, func(m *protobuf.Message) bool { return m.Name == a.formats[other] })
+		if at >= 0 && digitRun.ReplaceAllString(other, "") == family {
+			return fit[at]
+		}
 	}
-	var names []string
-	for _, kind := range fit {
-		names = append(names, kind.Name)
+	if len(fit) > 1 && !a.reported[family] {
+		a.reported[family] = true
+		a.note(UndecodedBytes, "", "the messages of %s fit several types (%s), and are read as the first. For another: %s", clean(topic, 60), joined(fit, func(m *protobuf.Message) string { return m.Name }), Override{"--decode", topic + "=" + fit[1].Name})
 	}
-	all := strings.Join(names, " or ")
-	return fit[slices.Index(names, a.ask(question{
-		key: digitRun.ReplaceAllString(topic, "") + all, standard: names[0],
-		text: fmt.Sprintf("The messages of %s fit several types. Which is their message in edge.yaml, %s?", clean(topic, 60), all),
-		valid: func(name string) error {
-			if !slices.Contains(names, name) {
-				return fmt.Errorf("it is %s", all)
-			}
-			return nil
-		},
-	}))]
+	return fit[0]
 }
 
 // schemaIn is what mappings say about the topics of some messages.

@@ -33,7 +33,7 @@ func rawTopics(list []string, messages []recording.Message) (all decode.Topics, 
 }
 
 // sample finds out how a payload is written, unless a person has said it.
-func (a *analysis) sample(m *recording.Message) sample {
+func (a *sampler) sample(m *recording.Message) sample {
 	if a.raw.Has(m.Topic) {
 		if docs, err := decode.Look(rawForm.packed, "", "", false, m.Payload); err == nil {
 			return sample{Message: m, form: rawForm, docs: docs}
@@ -58,7 +58,7 @@ func (t *table) frameLength() (n int) {
 }
 
 // asBytes makes a group of bytes. Where that was said of only some of its topics, each topic gets a mapping of its own.
-func (a *analysis) asBytes(g *group) (out []*group) {
+func (a *grouper) asBytes(g *group) (out []*group) {
 	rest, byTopic := *g, map[string]*group{}
 	if rest.samples = slices.DeleteFunc(slices.Clone(g.samples), func(s sample) bool { return s.form == rawForm }); len(rest.samples) == 0 {
 		g.form = rawForm

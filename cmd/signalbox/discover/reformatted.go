@@ -15,7 +15,7 @@ import (
 // fallback, which takes only what the old ones refuse.
 
 // Reformatted finds such messages. Those with the values of an old stream fill that, and the rest is returned.
-func (h Have) Reformatted(moves Moves, heard []recording.Message, opt Options) (_ Moves, rest []recording.Message, err error) {
+func (h Have) Reformatted(moves Moves, heard []recording.Message, opt AddOptions) (_ Moves, rest []recording.Message, err error) {
 	keys, err := streamKeys(h.Folder)
 	if err != nil || len(h.Mappings) == 0 {
 		return moves, nil, err
@@ -27,7 +27,7 @@ func (h Have) Reformatted(moves Moves, heard []recording.Message, opt Options) (
 	for i, list := range h.byMapping(heard) {
 		old := &h.Mappings[i]
 		for _, other := range h.otherFormats(d, old.Topic, list) {
-			f, err := Find(other, Options{Zone: opt.Zone, Now: opt.Now, Schema: opt.Schema, Old: h.Mappings, Taken: opt.Taken})
+			f, err := Infer(other, Options{Engine: opt.Engine, Zone: opt.Zone, Now: opt.Now, Schema: opt.Schema, Old: h.Mappings, Taken: opt.Taken})
 			if err != nil || !slices.ContainsFunc(f.tables, (*table).hasReadings) && !h.takesForWord(old.Topic, &other[0]) || slices.ContainsFunc(f.Streams(), func(name string) bool { return slices.Contains(opt.Taken, name) }) {
 				continue // Left names them. Lines with the name of an old stream would enter it unseen
 			}
@@ -58,7 +58,7 @@ func (t *table) inItsFormat(old decode.Mapping) *decode.Mapping {
 }
 
 // recoded are copies of the mappings of a topic, if nothing but the format is new. nil = the messages need other paths, or another scale.
-func (h Have) recoded(old *decode.Mapping, t *table, heard []recording.Message, opt Options) (out []*table) {
+func (h Have) recoded(old *decode.Mapping, t *table, heard []recording.Message, opt AddOptions) (out []*table) {
 	if c := h.copied(t.inItsFormat(*old), t, opt); c == nil || c.note+c.otherScale(old, heard, opt) != "" {
 		return nil
 	}
@@ -137,7 +137,7 @@ func (t *table) hasReadings() bool {
 }
 
 // oldLevels are the levels of a topic as the mapping has them that reads it, nil = none does.
-func (a *analysis) oldLevels(topic string) []level {
+func (a *grouper) oldLevels(topic string) []level {
 	at := slices.IndexFunc(a.oldTopics, func(t decode.Topics) bool { return t.Has(topic) })
 	if at < 0 || isShared(a.old[at].Topic) {
 		return nil
@@ -157,7 +157,7 @@ func (a *analysis) oldLevels(topic string) []level {
 }
 
 // oldAt is the first old mapping with some levels, nil = there is none.
-func (a *analysis) oldAt(levels []level) *decode.Mapping {
+func (a *drafter) oldAt(levels []level) *decode.Mapping {
 	if at := slices.IndexFunc(a.old, func(m decode.Mapping) bool { return filter(levelsOf(m.Topic)) == filter(levels) }); at >= 0 {
 		return &a.old[at]
 	}
@@ -165,7 +165,7 @@ func (a *analysis) oldAt(levels []level) *decode.Mapping {
 }
 
 // markFallbacks finds the tables whose topic another format has first.
-func (a *analysis) markFallbacks(tables []*table) {
+func (a *drafter) markFallbacks(tables []*table) {
 	firsts, lenient := map[string]form{}, map[string]bool{}
 	for _, t := range slices.Backward(tables) {
 		firsts[filter(t.levels)] = t.form
@@ -250,7 +250,7 @@ func successor(old decode.Column, list []col) (at int, sure bool) {
 }
 
 // confirm decides whether such a table fills the old stream. heard are all messages of its topic.
-func (moves *Moves) confirm(t *table, old *decode.Mapping, heard []recording.Message, opt Options) bool {
+func (moves *Moves) confirm(t *table, old *decode.Mapping, heard []recording.Message, opt AddOptions) bool {
 	tried, err := try([]decode.Mapping{t.mapping()}, t.messages(), opt.Now, func(string) bool { return false }, nil)
 	if err != nil {
 		return false

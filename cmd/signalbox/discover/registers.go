@@ -9,7 +9,7 @@ import (
 
 // inTwoRegisters names neighbours that are one number with a point when they are read together, as meters on Modbus send it. One of them
 // hardly changes and has the exponent of a usual value; the other takes any value.
-func (s *stream) inTwoRegisters() string {
+func (s *stream) inTwoRegisters(_ *evidence) []Finding {
 	register := func(c *col) bool {
 		return c.Type == "DOUBLE" && c.v.whole && c.v.lo >= math.MinInt16 && c.v.hi <= math.MaxUint16 && !c.key && !c.explained && c.When == nil && c.From != "$" && !c.topic && !c.scaled
 	}
@@ -19,7 +19,7 @@ func (s *stream) inTwoRegisters() string {
 		return usual(high.v.lo) && usual(high.v.hi) && len(low.v.distinct) > 2 && low.v.hi-low.v.lo > 10000 && (high.v.hi-high.v.lo < 1000 || !usual(low.v.lo))
 	}
 	var list []string
-	answer := ""
+	var answer fmt.Stringer
 	for i := 0; i+1 < len(s.columns); i++ {
 		high, low := &s.columns[i], &s.columns[i+1]
 		if !register(high) || !register(low) || registerStem(high.Name) != registerStem(low.Name) || saysWhat(high.Name) && digitRun.MatchString(high.Name) {
@@ -31,15 +31,15 @@ func (s *stream) inTwoRegisters() string {
 				continue
 			}
 		}
-		if answer == "" {
+		if answer == nil {
 			answer = s.answer("NAME", "from", fmt.Sprintf("registers(%s, %s, float32)", high.Name, low.Name))
 		}
 		list = append(list, fmt.Sprintf("%s with %s (about %.3g)", high.Name, low.Name, value(high.v.hi)))
 	}
 	if len(list) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: two registers may be the halves of one number: %s. If so, make a column for each: %s", s.name, clean(strings.Join(list, ", "), maxNamed), answer)
+	return oneFinding("%s: two registers may be the halves of one number: %s. If so, make a column for each: %s", s.name, clean(strings.Join(list, ", "), maxNamed), answer)
 }
 
 // registerStem is a name without what numbers it.

@@ -35,7 +35,7 @@ func TestAnAnswerTurnsOneCoordinateAndEndsOnlyItsRemark(t *testing.T) {
 	}
 	for _, message := range []string{`{"lat":"33.861#S","lon":"70.651#W"}`, `{"lat":33.861#,"ns":"S","lon":70.651#,"ew":"W"}`} {
 		f := found(t, rounds("ship/p1 "+message), Options{Settings: []Setting{turn}})
-		if notes, row := strings.Join(f.Notes, " "), newest(t, f)[0]; !strings.Contains(row, "-33.8615") || strings.Contains(notes, "lat is south") || !strings.Contains(notes, "--set ship.lon.divide=-1") {
+		if notes, row := strings.Join(notes(f), " "), newest(t, f)[0]; !strings.Contains(row, "-33.8615") || strings.Contains(notes, "lat is south") || !strings.Contains(notes, "--set ship.lon.divide=-1") {
 			t.Errorf("%s: %s\n%s", message, row, notes)
 		}
 	}
@@ -49,16 +49,16 @@ func TestATelegramWithoutAHeading(t *testing.T) {
 func TestARowThatMayBeWrongIsNamed(t *testing.T) {
 	const moves = "«20.9¦21.1¦21.0¦21.3¦21.4»"
 	for remark, lines := range map[string][]string{
-		"leave out the last weight of 1 row":   {`* scale/s1 {"weight":` + moves + `,"valid":«true¦true¦true¦false¦false»}`},
-		"some messages lack power":             {`* evse/e1 {"voltage":` + moves + `«,"power":7100.5¦¦,"power":7200.5¦¦»}`},
-		"no value for r1/co2":                  {`* air/r1 {"type":"temperature","value":` + moves + `}`, `* air/r1 {"type":"co2"«,"value":800¦,"value":810¦¦¦»}`},
-		"only the stream has status":           {`* hub/object/acousticActivityLevel {"Present_Value":` + moves + `,"status":0}`, `* hub/object/combinedOccupancy {"Present_Value":1,"status":0}`},
-		"door_open.else=false":                 {`* cold/c1 {"temp":` + moves + `«,"doorOpen":true¦¦¦,"doorOpen":true¦»}`},
-		"the list $.jobs may be empty":         {`* lab/p1 {"temp":` + moves + `,"jobs":[«{"name":"A12","active":true}¦¦{"name":"A12","active":true}¦¦»]}`},
-		"one row has several of status":        {`* park/p1 {"status":"free","count":9}`, `* park/p1 {"status":"occupied","count":31}`},
-		"while buffered is false":              {`* log/l7 {"temp":` + moves + `,"buffered":false}`, `3+30 log/l7 {"temp":20.5,"buffered":true}`},
-		"minutes_ago (4) seems to say":         {`* cgm/c1 {"glucose":` + moves + `,"minutes_ago":4}`},
-		"one after the other, the newest last": {`* meter/m1 {"ts":‹s›,"interval":60,"voltage":[230.1,231.0,` + moves + `]}`},
+		"leave out the last weight of 1 row":    {`* scale/s1 {"weight":` + moves + `,"valid":«true¦true¦true¦false¦false»}`},
+		"some messages lack power":              {`* evse/e1 {"voltage":` + moves + `«,"power":7100.5¦¦,"power":7200.5¦¦»}`},
+		"no value for r1/co2":                   {`* air/r1 {"type":"temperature","value":` + moves + `}`, `* air/r1 {"type":"co2"«,"value":800¦,"value":810¦¦¦»}`},
+		"only the stream has status":            {`* hub/object/acousticActivityLevel {"Present_Value":` + moves + `,"status":0}`, `* hub/object/combinedOccupancy {"Present_Value":1,"status":0}`},
+		"door_open.else=false":                  {`* cold/c1 {"temp":` + moves + `«,"doorOpen":true¦¦¦,"doorOpen":true¦»}`},
+		"the list $.jobs may be empty":          {`* lab/p1 {"temp":` + moves + `,"jobs":[«{"name":"A12","active":true}¦¦{"name":"A12","active":true}¦¦»]}`},
+		"one row has several of status":         {`* park/p1 {"status":"free","count":9}`, `* park/p1 {"status":"occupied","count":31}`},
+		"while buffered is false":               {`* log/l7 {"temp":` + moves + `,"buffered":false}`, `3+30 log/l7 {"temp":20.5,"buffered":true}`},
+		"minutes_ago (4) seems to say":          {`* cgm/c1 {"glucose":` + moves + `,"minutes_ago":4}`},
+		"consecutive readings, the newest last": {`* meter/m1 {"ts":‹s›,"interval":60,"voltage":[230.1,231.0,` + moves + `]}`},
 	} {
 		if said, _ := readSite(t, siteOf(append(lines, `want {"values":[21.4]}`)...)).play(t); !strings.Contains(said, remark) {
 			t.Errorf("no %q in %s", remark, said)

@@ -25,7 +25,7 @@ type oldColumn struct {
 }
 
 // Renamed finds members that may have taken the place of those of old columns, and asks. Without a person it says what to write.
-func (h Have) Renamed(moves Moves, messages []recording.Message, opt Options) (Moves, error) {
+func (h Have) Renamed(moves Moves, messages []recording.Message, opt AddOptions) (Moves, error) {
 	h = h.With(moves)
 	keys, err := streamKeys(h.Folder)
 	if err != nil {
@@ -51,7 +51,7 @@ func (h Have) Renamed(moves Moves, messages []recording.Message, opt Options) (M
 	return moves, err
 }
 
-func (moves *Moves) ask(old *decode.Mapping, c decode.Column, m *member, key bool, opt Options) {
+func (moves *Moves) ask(old *decode.Mapping, c decode.Column, m *member, key bool, opt AddOptions) {
 	r := rename{old.Topic, old.Stream, c.Name, c.From, withPath(c, m.from)}
 	said := fmt.Sprintf("Messages on %s have %s (%s), and no %s", clean(old.Topic, 80), clean(m.from, 60), m.v.examples(), clean(pathsOf(c)[0], 60))
 	names := []string{c.Name}

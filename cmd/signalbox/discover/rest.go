@@ -125,14 +125,6 @@ func (s *stream) staysAway(b *strings.Builder) {
 
 var inReach = lazy(`(^|_)reachable$`)
 
-// asleep names the long wait of inverters.
-func (s *stream) asleep() string {
-	if !s.sleeps || s.saidSilence != 0 {
-		return ""
-	}
-	return s.name + ": inverters may sleep at night, so their alerts wait a day. If yours do not: " + s.waitFor(time.Hour)
-}
-
 var (
 	// whileWorking are messages that come only then. A meter is such a one at a charger.
 	whileWorking        = lazy(`^(cycles?|shots?|sessions?|transactions?(_event)?|jobs?|trips?)$`)

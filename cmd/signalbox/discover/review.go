@@ -2,7 +2,6 @@ package discover
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -12,127 +11,12 @@ import (
 
 // What looks as if a guess went wrong, although nothing contradicts it, is named for a person to look at.
 
-// review looks at all streams together.
-func review(streams []*stream) (out []string) {
-	twins := map[*stream]bool{}
-	for i, s := range streams {
-		if said := s.bareBeside(streams); said != "" {
-			out = append(out, said)
-		}
-		for _, o := range streams[:i] {
-			if name, other := s.twin(o); name != "" {
-				if twins[o] { // one is enough to see it
-					break
-				}
-				twins[o] = true
-				out = append(out, fmt.Sprintf("%s and %s have columns in common. If %s and %s are two devices, run discover again with --devices and their topic, with {device} in place of their names. If one only repeats the other, take out its mapping", o.name, s.name, other, name))
-				break
-			}
-		}
-	}
-	return slices.Concat(out, pointsAsStreams(streams), loneClocks(streams))
-}
-
-// pointsAsStreams names measurements of line protocol that have one value and no tag each: their names say all, also the device.
-func pointsAsStreams(streams []*stream) []string {
-	var names []string
-	for _, s := range streams {
-		if len(s.columns) == 1 && s.columns[0].From == "" && !isWord(s.name) {
-			names = append(names, s.name)
-		}
-	}
-	if len(names) < 2 {
-		return nil
-	}
-	return []string{clean(strings.Join(names, ", "), maxNamed) + " have a stream each, with one value and no device. If devices stand in these names, let the sender write them as tags"}
-}
-
-// bareBeside names a device that sends one value on the topic on which the others send several.
-func (s *stream) bareBeside(streams []*stream) string {
-	for _, t := range s.tables {
-		for _, o := range streams {
-			if at := slices.IndexFunc(o.tables, func(u *table) bool {
-				return o != s && filter(t.levels) == filter(u.levels) && !t.plain() && u.plain() && o.main() != nil && len(s.keys()) > 0 && t.disjoint(u)
-			}); at >= 0 {
-				return fmt.Sprintf("%s: %s sends a bare value where the others send several, and is in %s. If it measures the same, give its mapping in edge.yaml this stream and the name of that column", s.name, clean(o.tables[at].samples[0].Topic, 60), o.name)
-			}
-		}
-	}
-	return ""
-}
-
-// twin returns names in which the places of two streams with the same values differ, "" = they are no twins.
-func (s *stream) twin(o *stream) (name, other string) {
-	if len(s.tables) == 0 || len(o.tables) == 0 {
-		return "", ""
-	}
-	t, u := s.tables[0], o.tables[0]
-	if t.group == u.group && len(s.keys())+len(o.keys()) == 0 && t.rows != "" && u.rows != "" && slices.EqualFunc(s.columns, o.columns, func(x, y col) bool { return x.Name == y.Name }) {
-		return clean(t.rows, 80), clean(u.rows, 80)
-	}
-	share, common := likeness(s.said(), o.said())
-	part := common > 0 && common == min(len(s.said()), len(o.said())) && len(t.levels) == len(u.levels) && t.plain() == u.plain() && t.rows == u.rows && min(len(s.keys()), len(o.keys())) == 0
-	if !s.equals(o) && share < 0.6 && (share < 0.5 || common < 2) && !part && (common < 3 || common*2 <= min(len(s.said()), len(o.said()))) {
-		return "", ""
-	}
-	if t.dialect != u.dialect && t.levels[0].text != u.levels[0].text { // no topic is that of both
-		return "", ""
-	}
-	mine, theirs := t.own(u), u.own(t)
-	if slices.ContainsFunc(slices.Concat(t.levels, u.levels), func(l level) bool { return l.said && !l.variable && (l.text == mine || l.text == theirs) }) {
-		return "", ""
-	}
-	switch {
-	case t.group == u.group && t.parent == u.parent && t.parent != nil && strings.HasSuffix(t.rows, ".*") && strings.HasSuffix(u.rows, ".*"):
-		mine, theirs = rowsName(t.suffix), rowsName(u.suffix)
-	case (mine == "" || theirs == "") && len(t.levels) != len(u.levels) && t.plain() == u.plain():
-		mine, theirs = t.samples[0].Topic, u.samples[0].Topic
-	}
-	if mine == "" || theirs == "" || isKind(mine) && isKind(theirs) && min(len(s.keys()), len(o.keys())) > 0 || measures.MatchString(mine) || measures.MatchString(theirs) || saysWhat(mine) && saysWhat(theirs) && measureIn(mine) != measureIn(theirs) || sides.MatchString(mine) && sides.MatchString(theirs) {
-		return "", ""
-	}
-	return clean(mine, 40), clean(theirs, 40)
-}
-
-// equals reports two streams that read the same members, two or more, on topics of one length.
-func (s *stream) equals(o *stream) bool {
-	members := func(s *stream) (out []string) {
-		for _, c := range s.columns {
-			if !c.topic && c.From != "$" && c.From != "" {
-				out = append(out, c.From)
-			}
-		}
-		return out
-	}
-	return len(members(s)) > 1 && !s.hasValue() && slices.Equal(members(s), members(o)) && len(s.tables[0].levels) == len(o.tables[0].levels) && s.tables[0].group != o.tables[0].group
-}
-
-// said are the columns that say by their names what they measure.
-func (s *stream) said() map[string]bool {
-	out := map[string]bool{}
-	for _, c := range s.columns {
-		if !c.key && !c.topic && (c.Type == "DOUBLE" || c.Type == "BOOLEAN" || len(c.v.distinct) > 1 && !c.identifies() && rankOf(&c) == noKey) && (len(c.v.distinct) > 1 || c.Type == "DOUBLE" && !c.v.whole) && !c.describes() && !besides.MatchString(c.Name) && !idWord.MatchString(c.Name) && !oneValue.MatchString(c.Name) && !technical.MatchString(c.Name) {
-			out[c.Name] = true
-		}
-	}
-	return out
-}
-
-// own is the first fixed level of a topic that another one does not have, "" = there is none.
-func (t *table) own(o *table) string {
-	for _, l := range t.levels {
-		if !l.variable && !vague.MatchString(l.text) && !slices.ContainsFunc(o.levels, func(k level) bool { return k.text == l.text }) {
-			return l.text
-		}
-	}
-	return ""
-}
-
 // sameColumns names columns that may be devices: they are all of one kind, or come twice with one other word in their names. Where there
 // are several rows, only those count that one row has.
-func (s *stream) sameColumns(e *evidence, by []int) string {
+func (s *stream) sameColumns(e *evidence) []Finding {
+	by := e.by(s.keyPlaces())
 	if t := s.tables[0]; t.levels[len(t.levels)-1].said && t.plain() || t.pivot != nil {
-		return ""
+		return nil
 	}
 	var list, every []*col
 	for i := range s.columns {
@@ -162,9 +46,9 @@ func (s *stream) sameColumns(e *evidence, by []int) string {
 		same = numberedMachines(every)
 	}
 	if len(same) < 2 || slices.ContainsFunc(same, ofFlow.MatchString) {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: %s have columns of their own, and seem to measure the same. If they are devices, write a mapping for each in edge.yaml, with its name as the value of a column", s.name, clean(strings.Join(same, ", "), 80))
+	return oneFinding("%s: %s have columns of their own, and seem to measure the same. If they are devices, write a mapping for each in edge.yaml, with its name as the value of a column", s.name, clean(strings.Join(same, ", "), 80))
 }
 
 // withNumber are words such as press1, pump_2.
@@ -209,30 +93,30 @@ var byChance = lazy(`^[A-Za-z]*\d[A-Za-z]+\d[A-Za-z\d]*$`)
 var onlyNumbered = lazy(`^\pL{1,3}[\d_]+$`)
 
 // nameless names one column that has the numbers of several rows of a device, while nothing says what they measure.
-func (s *stream) nameless(e *evidence) string {
+func (s *stream) nameless(e *evidence) []Finding {
 	if p := s.pivoted(); p != nil && !slices.ContainsFunc(s.columns, func(c col) bool { return c.When != nil && (c.unit != "" || !onlyNumbered.MatchString(c.Name)) }) {
-		return fmt.Sprintf("%s: nothing says what the measurements are, so their columns are called after %s. Give them titles and units in page.yaml", s.name, clean(strings.Join(p.by, " and "), 80))
+		return oneFinding("%s: nothing says what the measurements are, so their columns are called after %s. Give them titles and units in page.yaml", s.name, clean(strings.Join(p.by, " and "), 80))
 	}
 	bare := func(c col) bool {
 		return strings.HasPrefix(c.Name, "val") && oneValue.MatchString(c.Name) && (c.Type == "DOUBLE" || c.hasNumber()) && c.unit == "" && c.v.size() > 1
 	}
 	at, keys := slices.IndexFunc(s.columns, bare), s.keyPlaces()
 	if at < 0 || len(keys) < 2 || saysWhat(s.name) || s.hasUnit(&s.columns[at]) || !e.varies(keys[1:]) {
-		return ""
+		return nil
 	}
 	for i, c := range s.columns {
 		says := func(text string) bool {
 			return saysWhat(text) || i == keys[len(keys)-1] && !numbered.MatchString(text) && !byChance.MatchString(text)
 		}
 		if !c.topic && len(c.Names) > 0 || c.Type == "STRING" && slices.ContainsFunc(c.v.distinct, says) {
-			return ""
+			return nil
 		}
 	}
-	return fmt.Sprintf("%s: nothing says what %s measures in the rows of each %s. If these are different measurements, write a mapping for each in edge.yaml, with its name for the column", s.name, s.columns[at].Name, clean(strings.Join(s.keys()[1:], " and "), 80))
+	return oneFinding("%s: nothing says what %s measures in the rows of each %s. If these are different measurements, write a mapping for each in edge.yaml, with its name for the column", s.name, s.columns[at].Name, clean(strings.Join(s.keys()[1:], " and "), 80))
 }
 
 // inColumns names columns that differ only in an address or a long number: devices that should have rows of their own.
-func (s *stream) inColumns() string {
+func (s *stream) inColumns(_ *evidence) []Finding {
 	same := map[string]string{} // path without the number
 	for _, c := range s.columns {
 		for _, key := range strings.FieldsFunc(c.From, func(r rune) bool { return strings.ContainsRune(".[]'", r) }) {
@@ -241,18 +125,19 @@ func (s *stream) inColumns() string {
 			}
 			path := strings.Replace(c.From, key, "", 1)
 			if have := same[path]; have != "" && have != key {
-				return fmt.Sprintf("%s: %s and %s seem to be devices, and have columns instead of rows. Write rows: in edge.yaml, with the path of what holds them", s.name, clean(have, 40), clean(key, 40))
+				return oneFinding("%s: %s and %s seem to be devices, and have columns instead of rows. Write rows: in edge.yaml, with the path of what holds them", s.name, clean(have, 40), clean(key, 40))
 			}
 			same[path] = key
 		}
 	}
-	return ""
+	return nil
 }
 
 func lastPart(name string) string { return name[strings.LastIndexAny(name, "./:-_ ")+1:] }
 
 // twoPlaces names a measurement that some devices have in one column and the others in another, as after an update of some.
-func (s *stream) twoPlaces(e *evidence, by []int) string {
+func (s *stream) twoPlaces(e *evidence) []Finding {
+	by := e.by(s.keyPlaces())
 	first := map[string]int{} // by the name of the member
 	for i, c := range s.columns {
 		name := measureOf(cmp.Or(strings.TrimPrefix(c.From[strings.LastIndexByte(c.From, '.')+1:], "$"), c.Name))
@@ -266,14 +151,14 @@ func (s *stream) twoPlaces(e *evidence, by []int) string {
 		if !ok {
 			first[name] = i
 		} else if _, common := likeness(e.having(other, by), e.having(i, by)); common == 0 {
-			return fmt.Sprintf("%s: some devices have %s, and the others %s. If that is the same measurement, write a mapping for each with where in edge.yaml, and one name for the column. An alert looks at one column only", s.name, s.columns[other].Name, c.Name)
+			return oneFinding("%s: some devices have %s, and the others %s. If that is the same measurement, write a mapping for each with where in edge.yaml, and one name for the column. An alert looks at one column only", s.name, s.columns[other].Name, c.Name)
 		}
 	}
-	return ""
+	return nil
 }
 
 // namedTwice names members that an object of JSON has several times, with different values. No path reads any but the last.
-func (s *stream) namedTwice() string {
+func (s *stream) namedTwice(_ *evidence) []Finding {
 	var names []string
 	var walk func(v *decode.Value)
 	walk = func(v *decode.Value) {
@@ -292,22 +177,22 @@ func (s *stream) namedTwice() string {
 		}
 	}
 	if len(names) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: a message has %s several times, and only the last value is read. Let the sender give each value a name of its own", s.name, clean(strings.Join(names, ", "), maxNamed))
+	return oneFinding("%s: a message has %s several times, and only the last value is read. Let the sender give each value a name of its own", s.name, clean(strings.Join(names, ", "), maxNamed))
 }
 
 // falseHeading names a first line of CSV whose names stand among the values, too. It may be a legend, in another order than the values.
-func (s *stream) falseHeading() string {
+func (s *stream) falseHeading(_ *evidence) []Finding {
 	if len(s.tables) != 1 || !s.tables[0].form.names {
-		return ""
+		return nil
 	}
 	for _, c := range s.columns {
 		for _, o := range s.columns {
 			if !c.key && c.From != o.From && slices.ContainsFunc(c.v.distinct, func(v string) bool { return o.From == "$"+step(v) }) {
-				return fmt.Sprintf("%s: the first line was taken for the names of the columns, but %s stands among the values, too. Values may be in the wrong columns. If so, write their places in edge.yaml: from: \"$[3]\"", s.name, clean(o.From, 60))
+				return oneFinding("%s: the first line was taken for the names of the columns, but %s stands among the values, too. Values may be in the wrong columns. If so, write their places in edge.yaml: from: \"$[3]\"", s.name, clean(o.From, 60))
 			}
 		}
 	}
-	return ""
+	return nil
 }

@@ -29,7 +29,7 @@ func withLastWord(old []level, topic []string) []level {
 }
 
 // takeReworded adds the tables whose value is that of an old column, and returns the messages without theirs.
-func (h Have) takeReworded(moves *Moves, tables []*table, rest []recording.Message, before [][]recording.Message, opt Options) []recording.Message {
+func (h Have) takeReworded(moves *Moves, tables []*table, rest []recording.Message, before [][]recording.Message, opt AddOptions) []recording.Message {
 	own := map[string]bool{}
 	for _, t := range slices.DeleteFunc(slices.Clone(tables), moves.knows) {
 		c, value, alike := h.reworded(moves, t, before, opt)
@@ -52,7 +52,7 @@ func (h Have) takeReworded(moves *Moves, tables []*table, rest []recording.Messa
 
 // reworded is a copy of the old mapping whose value the devices of a table no longer send, with the column of that: one that is called
 // alike, or else the only one that other devices still fill with such numbers. nil = there is none.
-func (h Have) reworded(moves *Moves, t *table, before [][]recording.Message, opt Options) (_ *table, _ *col, alike bool) {
+func (h Have) reworded(moves *Moves, t *table, before [][]recording.Message, opt AddOptions) (_ *table, _ *col, alike bool) {
 	word := &member{source: source{names: []string{lastWord(pattern(t.levels))}}}
 	var others []*table
 	var its *col

@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -12,17 +11,6 @@ import (
 
 // Each row is one device, and each device is one row. However a key was found, the readings are held against these two; where they
 // do not bear it out, a person says what the key is.
-
-// doubt says what speaks against the key of a stream, "" = nothing does.
-func (s *stream) doubt(e *evidence) string {
-	keys := s.keyPlaces()
-	by := e.by(keys)
-	few, many := cmp.Or(s.hidden(e, keys), s.missing(e, keys), s.swings(e, by), s.bursts(e, by, false), s.comesRound(e)), cmp.Or(s.unproved(e, keys), s.apart(e, keys), s.comeAndGo(e, keys))
-	if few != "" && many != "" {
-		return few + ". And " + many
-	}
-	return few + many
-}
 
 // hidden finds readings of which only one would be kept.
 func (s *stream) hidden(e *evidence, keys []int) string {

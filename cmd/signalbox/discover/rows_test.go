@@ -107,7 +107,7 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"around a list":                                {rounds(`gw/up {"a":1,"b":2,"c":3,"d":4,"e":5,"f":6,"plcs":[{"plcSn":"k1","x":1,"y":2,"vars":[{"id":"V1","v":1.#}]},{"plcSn":"k2","x":1,"y":2,"vars":[{"id":"V1","v":7.#}]}]}`), 2, "k2", ""},
 		"before a colon":                               {changes("%s:%s", "gate", "shed", "porch"), 3, "porch", ""},
 		"in a line of a log":                           {rounds("ups/log 2026-03-17T06:0#:04Z INFO ups1 load=4#.5 volts=230", "ups/log 2026-03-17T06:0#:07Z INFO ups2 load=1#.5 volts=231"), 2, "ups2 | 2026-03-17T06:05:07", ""},
-		"two members that toggle":                      {changes(`{%s,"state":%q}`, `"wing":"east","door":1`, `"wing":"east","door":2`, `"wing":"west","door":1`, `"wing":"west","door":2`), 4, "west | 2", "Are these different devices"},
+		"two members that toggle":                      {changes(`{%s,"state":%q}`, `"wing":"east","door":1`, `"wing":"east","door":2`, `"wing":"west","door":1`, `"wing":"west","door":2`), 4, "west | 2", "taken for different devices"},
 		"in only some messages":                        {rounds(`han/meter {"kw":1.#}`, `han/meter {"kw":1.#,"meterId":"M77","volts":230.5}`), 1, "M77", ""},
 		"beside a passing number":                      {rounds(`oven/o1 {"probe":11#,"flue":200.5}`, `oven/o2 {"probe":15#,"flue":180.5}`), 2, "155", ""},
 		"under a word of requests":                     {rounds(`in/json {"deviceToken":"p1","request":{"name":"oil.level","value":6#.5}}`, `in/json {"deviceToken":"p1","request":{"name":"ripple","value":0.#}}`), 2, "ripple", ""},
@@ -120,7 +120,7 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"near a tracker":                               {rounds(`van/v1 {"lat":52.1#,"lon":4.3#,"tags":[{"id":"AC23F#","rssi":-70}]}`, `van/v2 {"lat":51.1#,"lon":5.3#,"tags":[{"id":"AC24F#","rssi":-60}]}`), 2, "51.15", ""},
 		"above a table":                                {rounds(`ess/e1 {"columns":["ts","soc","kw"],"rows":[[OLD,60.#,3.1],[NOW,60.#1,3.1]]}`, `ess/e2 {"columns":["ts","soc","kw"],"rows":[[OLD,40.#,2.1],[NOW,40.#1,2.1]]}`), 2, "40.51", ""},
 		"an earlier time":                              {rounds(`air/a1 {"ts":NOW,"update_ts":OLD,"ppm":60#}`), 1, "605", "40s apart"},
-		"marks of thousands":                           {rounds("pv/roof1/power 2.41# W", "pv/roof1/total 12.345,# kWh"), 1, "2415", "is the point a decimal one"},
+		"marks of thousands":                           {rounds("pv/roof1/power 2.41# W", "pv/roof1/total 12.345,# kWh"), 1, "2415", "point was read as a thousands"},
 		"not the first of two words":                   {rounds("tube/l1/note Good Service", "tube/l1/note Minor Delays", "tube/l1/note Part Closure"), 1, "Part Closure", "comes 3 times"},
 		"in the name of a member":                      {rounds(`bed/moisture {"soil_moisture_1":0.4#}`, `bed/moisture {"soil_moisture_2":0.6#}`), 2, "soil_moisture_2", ""},
 		"not its type":                                 {rounds(`sky/all {"type":"Glider K8","hex":"3EE1F0","alt":50#.5}`, `sky/all {"type":"Tug DR400","hex":"3D09AC","alt":90#.5}`), 2, "3D09AC | 2026", ""},
@@ -190,7 +190,6 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"behind two gateways":                          {rounds(`gw/dock/tags [{"mac":"AC23C1EA4D6F","temp":5.#},{"mac":"AC23002F978D","temp":2.#}]`, `gw/hall/tags [{"mac":"AC23002F978D","temp":2.#},{"mac":"AC239EFB2E3B","temp":7.#}]`), 3, "7.5", "(dock, hall) was taken for a value"},
 		"not a state beside its sender":                {rounds(`mesh/rx {"from":"washer","phase":"rinse","kw":0.8#}`, `mesh/rx {"from":"dryer","phase":"drying","kw":1.6#}`), 2, "dryer", "from_value = washer"},
 		"not the number of a cell":                     {rounds(`ess/e1 {"racks":[{"maxCellNo":1#,"rackNo":1,"vol":76#.5},{"maxCellNo":3#,"rackNo":2,"vol":75#.5}]}`), 2, "755.5", ""},
-		"with a bare value of old firmware":            {rounds(`coop/box1 {"eggs":#,"kg":2.1}`, `coop/box2 {"eggs":#,"kg":2.2}`, "coop/box3 1.#"), 2, "box2", "sends a bare value"},
 		"with two numbers and a comma":                 {rounds(`cnc/m1 {"pos":"1.5#,2.25,0.5","fs":"119#,452"}`), 1, "m1", "was read with a decimal comma"},
 		"with bytes of a known layout":                 {rounds(`ruuvi/C8:25:2D:68:B9:20/E6:16:8C:AE:24:00 {"rssi":-6#,"data":"0201061BFF990405F18C4E20C350000CFFF803F4A1562#B7F1E6168CAE2400"}`), 1, "-18.5 | 2026-03-17T06:05:05.000000Z | 50.0 | 2026-03-17T06:05:05.000000Z | 1000.0", ""},
 		"with bytes, heard once":                       {rounds(`lns/up {"eui":"A81758FFFE935388","rssi":-87,"gw_lat":48.7,"payload_hex":"0100e302"}`)[:1], 1, "0100e302", "hex(payload_hex, 0, int16)"},
@@ -211,8 +210,8 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"that is free and occupied in turn":            {parking(), 2, "b2", "goes to and fro"},
 		"with JSON in base 64":                         {rounds(`push/w1 {"data":"eyJkZXB0aCI6MTQuODAsImVjIjo2MTJ9"}`), 1, "14.8 | ", ""},
 		"with bytes in base 64":                        {rounds(`push/w1 {"data":"eyJkZXB0aCI6MTQuODAsImVjIjo2MTJ#"}`), 1, "w1", "within the bytes"},
-		"beside its bytes":                             {rounds(`pump/p1/status {"flow":0.0,"raw":{"dump":"99f3924f8d2c"}}`, `pump/p1/status {"flow":1.7,"raw":{"dump":"cfc9e3611daf"}}`, `pump/p1/status {"flow":3.9,"raw":{"dump":"7b0e55d1a9c4"}}`)[:4], 1, "99f3924f8d2c", "no was taken"},
-		"beside the cards that pass a gate":            {rounds(`lot/gate2/out {"card_id":"FD-D5-C4-F#"}`, `lot/gate2/out {"card_id":"AB-B3-71-C#"}`)[:3], 1, "FD-D5-C4-F1", "no was taken"},
+		"beside its bytes":                             {rounds(`pump/p1/status {"flow":0.0,"raw":{"dump":"99f3924f8d2c"}}`, `pump/p1/status {"flow":1.7,"raw":{"dump":"cfc9e3611daf"}}`, `pump/p1/status {"flow":3.9,"raw":{"dump":"7b0e55d1a9c4"}}`)[:4], 1, "99f3924f8d2c", "taken for states"},
+		"beside the cards that pass a gate":            {rounds(`lot/gate2/out {"card_id":"FD-D5-C4-F#"}`, `lot/gate2/out {"card_id":"AB-B3-71-C#"}`)[:3], 1, "FD-D5-C4-F1", "taken for states"},
 		"beside ids of messages":                       {rounds(`lora/t1/up {"correlation_ids":["up:01#A"],"mhz":86#.1}`, `lora/t2/up {"correlation_ids":["up:02#B"],"mhz":87#.1}`)[:4], 2, "t2", ""},
 		"with a number of its own in a list":           {rounds(`bikes/now [{"sno":"500119011","quantity":32,"free":1#},{"sno":"500119024","quantity":20,"free":#}]`), 2, "500119024 | 2026", ""},
 		"beside a time of days ago":                    {rounds(`vpn/p1 {"shake":NOW,"rx":4#.5}`, `vpn/p2 {"shake":NOW,"rx":3#.5}`, `vpn/p3 {"shake":1773500000,"rx":1#.5}`), 3, "p3 | 2026-03-17T06:05", "seems to have the time"},
@@ -245,12 +244,12 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"with a state and its time":                    {rounds("hut/pump/compressor on @OLD"), 1, "06:04:25", "were taken apart"},
 		"beside a duration":                            {rounds(`stove/s1 {"burning":"02:1#","flue":14#.5}`), 1, "06:05:05", ""},
 		"beside an index of the air":                   {rounds(`air/a1 {"iaq_index":8#,"temp":22.#}`, `air/a2 {"iaq_index":9#,"temp":19.#}`), 2, "22.5", ""},
-		"that sees plates":                             {rounds(`lot/plates {"plate_number":"AB#1","camera_name":"in","score":0.8#}`, `lot/plates {"plate_number":"CD#2","camera_name":"out","score":0.7#}`), 2, "out", "--key plates=camera_name."},
+		"that sees plates":                             {rounds(`lot/plates {"plate_number":"AB#1","camera_name":"in","score":0.8#}`, `lot/plates {"plate_number":"CD#2","camera_name":"out","score":0.7#}`), 2, "out", "--key plates=camera_name"},
 		"that turns round":                             {slices.Concat(rounds(`gps/EAST/B1 {"lat":51.2#}`, `gps/WEST/B2 {"lat":51.4#}`)[:6], rounds(`gps/WEST/B1 {"lat":51.2#}`, `gps/EAST/B2 {"lat":51.4#}`)[6:]), 2, "B1", "taken for a value"},
 		"in a hall":                                    {rounds(`uwb/t1 {"crs":"local","position":{"type":"Point","coordinates":[13.2#,20.9]}}`), 1, "13.25", ""},
 		"with counts that lack their zeros":            {slices.Concat(rounds(`cam/c1 {"occupancy":{"car":1,"human":2}}`)[:3], rounds(`cam/c1 {"occupancy":{"human":2}}`)[3:]), 1, "Z | 0.0 | ", "the lack was taken for 0"},
 		"with names in another message":                {slices.Concat(rounds(`plc/points {"list":[{"id":"101","name":"Level"},{"id":"102","name":"Heat"}]}`)[:1], rounds(`plc/now {"vals":[{"id":"101","val":63.#},{"id":"102","val":24.#}]}`)), 2, "Heat", ""},
-		"with bytes that fit two formats":              {rounds(`lns/a1 {"data":"0367d#00046856"}`), 1, "21.3", "milesight was taken"},
+		"with bytes that fit two formats":              {rounds(`lns/a1 {"data":"0367d#00046856"}`), 1, "21.3", "--decode lns.value=elsys"},
 		"beside a number that goes with another":       {slices.Concat(rounds(`pool/p1 {"t_a":39,"t_p":79}`)[:3], rounds(`pool/p1 {"t_a":31,"t_p":71}`)[3:5], rounds(`pool/p1 {"t_a":39,"t_p":79}`)[5:]), 1, "79.0", ""},
 		"beside a part that is idle":                   {rounds(`pv/flow {"consumer":{"house":52#.5,"inverter":0}}`), 1, "525.5", ""},
 		"with its id within a message":                 {rounds(`rf/receive {"message":{"id":118,"temp":17.#},"repeats":#}`, `rf/receive {"message":{"id":43,"temp":2.#},"repeats":#}`), 2, "118", ""},
@@ -306,7 +305,7 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"before a query":                               {rounds(`chiller1/up/?msgid=31# {"temp":6.#}`, `chiller2/up/?msgid=177# {"temp":7.#}`)[:4], 2, "7.1", ""},
 		"beside the codes of its buttons":              {presses(), 2, "2002", "nothing proves"},
 		"beside a sum among its rooms":                 {rounds("inn/power/larder 14#.5", "inn/power/snug 12#.5", "inn/power/porch 11#.5", "inn/power/total_consumption 17#.5"), 4, "snug", ""},
-		"with the text of its display":                 {rounds(`panel/p1 {"messageLine1":"****DISARMED****","ready":true}`, `panel/p1 {"messageLine1":"FAULT 04 BACK","ready":false}`)[:2], 1, "FAULT 04", "no was taken"},
+		"with the text of its display":                 {rounds(`panel/p1 {"messageLine1":"****DISARMED****","ready":true}`, `panel/p1 {"messageLine1":"FAULT 04 BACK","ready":false}`)[:2], 1, "FAULT 04", "taken for states"},
 		"with samples in a list":                       {rounds(`adc/b1 {"wave":[` + strings.Repeat("0.#,-1.2,", 20) + `0.3]}`), 41, "-1.2", "samples of one value"},
 		"with its earlier readings":                    {rounds(`cold/c1 {"time":NOW,"hum":8#.5,"temp":3.#,"1":[3.1,80.5,OLD],"2":[3.2,81.5,OLD],"3":[3.3,82.5,OLD]}`), 1, "3.5", "taken for earlier readings"},
 		"with series in a list":                        {rounds(`plc/p1 {"v":[{"n":"Speed","ts":[OLD,NOW],"v":[33#.4,33#.5]},{"n":"Temp","ts":[OLD,NOW],"v":[4#.1,4#.3]}]}`), 1, "06:05:05.000000Z | 335.5", ""},
@@ -326,7 +325,6 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"on a line that looks like a current":          {rounds(`stop/s1 {"line":"13A","wait":#.5}`), 1, "13A", ""},
 		"with a duration in a text":                    {rounds(`bus/b1 {"delay":"PT8#S","lat":52.1#}`), 1, "PT85S", "stay within the text"},
 		"with a report in one line":                    {rounds("metar/EDDC EDDC 200950Z AUTO 24011KT 9999 BKN019 05/03 Q1017")[:1], 1, "Q1017", "stay within the text"},
-		"whose messages are confirmed":                 {rounds(`$aws/things/w1/shadow/update {"state":{"air":3.#,"set":3,"door":"shut"}}`, `$aws/things/w1/shadow/update/accepted {"state":{"air":3.#,"set":3,"door":"shut"}}`), 1, "3.5", "have columns in common"},
 		"that says who it is in each kind of message":  {rounds(`band/hb {"imei":"865067041100218","battery":8#.5,"steps":12#}`, `band/vital {"imei":"865067041100218","battery":8#.5,"pulse":7#.5}`, `band/hb {"imei":"865067041100374","battery":4#.5,"steps":3#}`, `band/vital {"imei":"865067041100374","battery":4#.5,"pulse":9#.5}`), 2, "95.5", "was taken for a value"},
 		"with a time between pairs":                    {rounds("crane/c1 c1|2026-03-17T06:0#:01Z|LOAD:2#.5|LS1:OK"), 1, "06:05:01", ""},
 		"in a frame":                                   {rounds(`farm/g1 <dat|{"ph":6.#,"hum":7#.5}|>`), 1, "75.5", ""},
@@ -370,12 +368,12 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"beside the UUID of its one message":           {rounds(`hook/up {"id":"4b6153da-9974-4f16-a9c6-96c089ce5f54","data":[{"serialNumber":"2969013810","recorded":OLD,"temp":21.4}]}`, `hook/up {"id":"9e435dec-d0ff-4caa-af00-1e9ec6f4a223","data":[{"serialNumber":"2969012044","recorded":OLD,"temp":21.7}]}`)[:2], 2, "2969012044 | 2026", ""},
 		"beside its mission":                           {rounds(`bots/event {"missionName":"Boiler","robotSerial":"BD-04","soc":6#.5}`, `bots/event {"missionName":"Yard","robotSerial":"BD-05","soc":3#.5}`), 2, "BD-05 | 2026", ""},
 		"with a service for each quantity":             {rounds("hub/7/10/Thermo/Temperature 21.#", "hub/7/13/Hygro/Humidity 40.#", "hub/12/10/Thermo/Temperature 18.#", "hub/12/13/Hygro/Humidity 50.#"), 2, "50.5", "was taken for a value"},
-		"in a wind that turns":                         {rounds(`roof/data {"wind_dir_degrees":247,"mph":5.1#}`, `roof/data {"wind_dir_degrees":225,"mph":9.0#}`), 1, "225.0", "no was taken"},
+		"in a wind that turns":                         {rounds(`roof/data {"wind_dir_degrees":247,"mph":5.1#}`, `roof/data {"wind_dir_degrees":225,"mph":9.0#}`), 1, "225.0", "taken for states"},
 		"beside units":                                 {rounds(`vat/v1 {"m":[{"eenheid":"°C","naam":"kern","waarde":3.#},{"eenheid":"L","naam":"inhoud","waarde":419#.5}]}`), 1, "4195.5 | 2026", ""},
 		"beside events that lack its name":             {rounds(`vans/up {"van_id":"V1","kmh":4#.5}`, `vans/up {"van_id":"V2","kmh":7#.5}`, `vans/up {"fault":"P0217"}`), 2, "V2", "have no van_id"},
 		"in a list that is sometimes an error":         {slices.Concat(rounds(`pv/data {"data":[{"sn":"A1","kw":1.#},{"sn":"B2","kw":7.#}]}`)[:5], rounds(`pv/data {"data":"TOO_OFTEN"}`)[5:]), 2, "B2", "stay within the text"},
 		"with a time of .NET":                          {rounds(`heat/m1 {"Tidspunkt":"/Date(OLD000+0100)/","temp":6#.5}`), 1, "06:04:25", ""},
-		"with the ends of hours":                       {rounds(`heat/m1 {"time":"2026-03-16 20:00:00","kwh":6.5}`)[:1], 1, "2026-03-16T20:00", "do not say their zone. In which"},
+		"with the ends of hours":                       {rounds(`heat/m1 {"time":"2026-03-16 20:00:00","kwh":6.5}`)[:1], 1, "2026-03-16T20:00", "do not say their zone, and were read"},
 		"with a code that begins with a number":        {rounds(`modem/m1 {"modulation":"256QAM","snr":4#.5}`), 1, "256QAM", ""},
 		"with a point between thousands":               {rounds(`waage/g1 {"gewicht":"1.26#,6","feuchte":"4#,5"}`), 1, "1265.6", ""},
 		"called as its list":                           {rounds(`share/now {"bikes":[{"station_id":"12","bike_id":"42f2aa56-9279-4c83-a2bb-613d837c6183","soc":5#.5},{"station_id":"17","bike_id":"f73aabaf-ae86-40b7-95dd-3617182524f4","soc":3#.5}]}`)[:1], 2, "17182524f4 | 2026", ""},
@@ -394,12 +392,12 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"in W and kW":                                  {rounds("solar/m1/power 99#.5 W", "solar/m2/power 1.00# kW"), 2, "| 1005.0", ""},
 		"at three depths, with two values":             {rounds(`home/cellar {"temp":1#.5,"hum":6#.5}`, `home/ground/kitchen {"temp":2#.5,"hum":4#.5}`, `home/first/bath/ceiling {"temp":2#.1,"hum":7#.5}`), 3, "first/bath/ceiling", ""},
 		"with a time of measurement in German":         {rounds(`pond/p1 {"gesendet":NOW,"messzeit":"2026-03-17T05:#0:00Z","temp":4.#}`), 1, "p1 | 2026-03-17T05:50", "now older, now newer"},
-		"with thousands beside a comma":                {rounds(`werk/m1 {"stand":"12.34#","temp":"21,#"}`), 1, "12345.0", "is the point a decimal one"},
+		"with thousands beside a comma":                {rounds(`werk/m1 {"stand":"12.34#","temp":"21,#"}`), 1, "12345.0", "point was read as a thousands"},
 		"with a jump to tenths":                        {slices.Concat(rounds(`room/m1 {"temp":21.5}`)[:3], rounds(`room/m1 {"temp":215}`)[3:]), 1, "215.0", "jumps from 21.5 to 215"},
 		"in W and kW, with three decimals":             {rounds("solar/m1/power 99# W", "solar/m2/power 1.02# kW"), 2, "| 1025.0", ""},
 		"with decimals beside a short list":            {rounds(`lab/m1 {"volts":"3.30#","temp":"21.#","relays":"1,#"}`), 1, "3.305", "read with a decimal comma"},
 		"with a running number in a list":              {rounds(`shop/till1 {"orders":[{"number":10#,"amount":6#.5}]}`), 1, "65.5", ""},
-		"in kW and in W with thousands":                {rounds("solar/m1/power 1,25# W", "solar/m2/power 1.5# kW"), 2, "| 1255.0", "no was taken"},
+		"in kW and in W with thousands":                {rounds("solar/m1/power 1,25# W", "solar/m2/power 1.5# kW"), 2, "| 1255.0", "as a thousands"},
 		"hexadecimal":                                  {rounds(`rv/1 {"dgn":"1FEDA","lux":4#}`), 1, "1FEDA", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -407,7 +405,8 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			rows, notes := newest(t, f), strings.Join(slices.Concat(f.Notes, f.OtherTimes), "\n")
+			f.findings = slices.DeleteFunc(f.findings, func(x Finding) bool { return strings.Contains(x.Message, "old when they came") })
+			rows, notes := newest(t, f), strings.Join(notes(f), "\n")
 			if len(rows) != c.rows || !slices.ContainsFunc(rows, func(r string) bool { return strings.Contains(r, c.has) }) {
 				t.Errorf("want %d rows, one with %q:\n%s", c.rows, c.has, strings.Join(rows, "\n"))
 			}
@@ -422,23 +421,19 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 func TestDeclaredKeys(t *testing.T) {
 	messages := rounds(`stove/s1/FANS {"cmd":"FANS","rpm":70#,"ok":true}`, `stove/s1/HEAT {"cmd":"HEAT","flue":"9#","ok":true}`)
 	f, err := Find(messages, Options{})
-	if err != nil || len(newest(t, f)) != 2 || !strings.Contains(strings.Join(f.Notes, " "), "--key stove=site,device") {
-		t.Fatalf("%v %q", err, f.Notes)
+	if err != nil || len(newest(t, f)) != 2 || !strings.Contains(strings.Join(notes(f), " "), "--key stove=site,device") {
+		t.Fatalf("%v %q", err, notes(f))
 	}
 	if !strings.Contains(f.edgeYAML(), "--key stove=site,device") {
 		t.Errorf("the question is not in\n%s", f.edgeYAML())
 	}
-	answers := []string{"stove", "site"} // the first one is no column
-	for how, opt := range map[string]Options{
-		"said":     {Keys: map[string][]string{"stove": {"site"}}},
-		"answered": {Ask: func(string, string) (answer string) { answer, answers = answers[0], answers[1:]; return answer }},
-	} {
-		f, err := Find(messages, opt)
+	for _, how := range []string{"--key stove=site", "--key=stove=site", "--key 'stove=site'"} {
+		f, err := corrected(f, how)
 		if err != nil {
 			t.Fatal(how, err)
 		}
-		if len(newest(t, f)) != 1 || len(f.Notes) > 0 || !strings.Contains(f.pipelineSQL(), "(key 'site')") || !strings.Contains(f.rulesYAML(), "by: [site]") {
-			t.Errorf("%s: %q\n%s%s", how, f.Notes, f.pipelineSQL(), f.rulesYAML())
+		if len(newest(t, f)) != 1 || len(notes(f)) > 0 || !strings.Contains(f.pipelineSQL(), "(key 'site')") || !strings.Contains(f.rulesYAML(), "by: [site]") {
+			t.Errorf("%s: %q\n%s%s", how, notes(f), f.pipelineSQL(), f.rulesYAML())
 		}
 	}
 	for want, keys := range map[string]map[string][]string{"no stream oven. There are stove": {"oven": {"site"}}, "no column place. There are site, device": {"stove": {"place"}}} {
@@ -518,7 +513,7 @@ func TestAroundListsThatPass(t *testing.T) {
 			t.Errorf("%s", f.pipelineSQL())
 		}
 	}
-	if notes := strings.Join(f.Notes, "\n"); !strings.Contains(notes, "come and go") {
+	if notes := strings.Join(notes(f), "\n"); !strings.Contains(notes, "come and go") {
 		t.Errorf("the rows that grow old are not named: %q", notes)
 	}
 }
@@ -573,8 +568,8 @@ func TestCopiesAreNamed(t *testing.T) {
 		messages[i].At = messages[i-1].At
 	}
 	f, err := Find(messages, Options{})
-	if err != nil || !strings.Contains(strings.Join(f.Notes, "\n"), "(kept, fresh). If these only") {
-		t.Errorf("%v, named is %q", err, f.Notes)
+	if err != nil || !strings.Contains(strings.Join(notes(f), "\n"), "(kept, fresh). If these only") {
+		t.Errorf("%v, named is %q", err, notes(f))
 	}
 }
 

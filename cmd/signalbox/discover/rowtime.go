@@ -2,7 +2,6 @@ package discover
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +11,7 @@ import (
 
 // The time of a row is its own, or that of what stands around it, perhaps with a distance.
 
-func (a *analysis) chooseTime(t *table) {
+func (a *timeChooser) chooseTime(t *table) {
 	var list []candidate
 	depth := func(s source) int {
 		if s.outer {
@@ -62,7 +61,7 @@ func (a *analysis) chooseTime(t *table) {
 			list[i].ofFix = inFix.MatchString(list[i].path) && heardAt.MatchString(snake(list[i].key)) // which then is the time of the position
 		}
 	}
-	said, others := len(a.notes), len(a.otherTimes)
+	reported := len(a.report)
 	zone := ""
 	if t.parent != nil {
 		zone = t.parent.time.Zone
@@ -72,9 +71,9 @@ func (a *analysis) chooseTime(t *table) {
 	t.timeInTopic()
 	a.timesElsewhere(t, list)
 	if t.timeOfValues() { // which of two times it is, is no question then
-		a.notes, a.otherTimes = a.notes[:said], a.otherTimes[:others]
+		a.report = a.report[:reported]
 	}
-	t.time.Will, t.foundTime, t.timeRemarks = t.will(), t.time.From, slices.Concat(a.notes[said:], a.otherTimes[others:])
+	t.time.Will = t.will()
 	if t.form.packed == "sparkplug" { // no metric, also where its clock is wrong
 		used = append(used, "@.time")
 	}
@@ -90,9 +89,6 @@ func (a *analysis) chooseTime(t *table) {
 			return slices.Contains(used, o.from) && o.v != s.v && !heardAt.MatchString(snake(s.from[strings.LastIndexByte(s.from, '.')+1:])) && len(s.v.distinct) > 1 && slices.Equal(s.v.times, o.v.times)
 		})
 	})
-	if (t.nameRest() > 1 && (t.form.format == "csv" || t.rows != "") || slices.ContainsFunc(t.sources, source.unnamed)) && !a.says(t.stream, "", "name") {
-		a.note("%s: nothing says what the values of a line or list are. Give the columns their names: --set %s.COLUMN.name=NAME. If one is the time, or counts tenths, say that, too. If one is the device, run discover again with --key", clean(pattern(t.levels), 50), t.stream)
-	}
 }
 
 // outside is how much deeper a time counts that stands around the rows: their own is better, whatever it is called.
@@ -143,7 +139,7 @@ var firstTime = lazy(`(?i)(start|begin|first|from)[\w']*\]?$`)
 
 // apart gives rows that were measured one after the other their times. What is known is the time of the last one, unless it is so old that
 // it must be that of the first.
-func (a *analysis) apart(t *table, used []string) {
+func (a *timeChooser) apart(t *table, used []string) {
 	at := slices.IndexFunc(t.all, func(s source) bool { return s.from == t.every })
 	if at < 0 { // it is one of many values around the list, and says nothing of it
 		t.every = ""
@@ -175,7 +171,7 @@ func (a *analysis) apart(t *table, used []string) {
 		case !named:
 			continue
 		}
-		a.note("%s: the time may be that of the first value of %s, or of the last. The %s was taken. For the other one, write every: %q", clean(pattern(t.levels), 50), clean(t.suffix[len(t.suffix)-1], 40), taken, other)
+		a.note(TimeField, t.stream, "%s: the time may be that of the first value of %s, or of the last. The %s was taken. For the other one, write every: %q", clean(pattern(t.levels), 50), clean(t.suffix[len(t.suffix)-1], 40), taken, other)
 	}
 	t.sources = slices.DeleteFunc(t.sources, func(s source) bool { return s.from == t.every })
 }
@@ -203,9 +199,10 @@ func (t *table) offset() []string {
 }
 
 // stands names a time that does not go on while the values change: then the newest value is not known.
-func (s *stream) stands(e *evidence, by []int) string {
+func (s *stream) stands(e *evidence) []Finding {
+	by := e.by(s.keyPlaces())
 	if len(s.tables) != 1 || s.tables[0].time.From == "received" || s.tables[0].timed() && s.tables[0].rows != "" {
-		return ""
+		return nil
 	}
 	for _, i := range e.telling {
 		c := &s.columns[i]
@@ -222,20 +219,22 @@ func (s *stream) stands(e *evidence, by []int) string {
 			last[device] = row
 		}
 		if still > 1 && still*4 >= pairs {
-			return fmt.Sprintf("%s: %s changes while its time (%s) does not advance, so nobody knows the newest value. If several devices or measurements share the row, run discover again with --key. If that is the time of something else, write time: {from: received} in edge.yaml", s.name, c.Name, clean(s.tables[0].time.From, 60))
+			return oneFinding("%s: %s changes while its time (%s) does not advance, so nobody knows the newest value. If several devices or measurements share the row, run discover again with --key. If that is the time of something else, write time: {from: received} in edge.yaml", s.name, c.Name, clean(s.tables[0].time.From, 60))
 		}
 	}
-	return ""
+	return nil
 }
 
 // noteRowless names devices that have readings, and are not among the newest values.
-func (f *Findings) noteRowless(s *stream, e *evidence) error {
-	n, err := f.rowsOf(s)
+func noteRowless(in *checkInput) (out []Finding, err error) {
+	s := in.stream
+	e := in.readings
+	n, err := rowCount(in.engine, s)
 	if all := e.rows(s.keyPlaces()); err == nil && len(e.at) > 0 && n < all {
-		f.Notes = append(f.Notes, fmt.Sprintf("%s: the newest values have only %d of %s. The others have times such as %s, which is long ago. Set the clocks of these devices; if that is the time of something else, write time: {from: received} in edge.yaml",
+		out = append(out, findingf("%s: the newest values have only %d of %s. The others have times such as %s, which is long ago. Set the clocks of these devices; if that is the time of something else, write time: {from: received} in edge.yaml",
 			s.name, n, count(all, "row"), slices.MinFunc(e.times, time.Time.Compare).UTC().Format(time.DateOnly)))
 	}
-	return err
+	return out, err
 }
 
 // timeOfList gives the elements of a list that have no time that of another one.
@@ -247,7 +246,7 @@ func (t *table) timeOfList(list []candidate) {
 }
 
 // timesElsewhere gives the messages that lack the time that was chosen one that they have in another place.
-func (a *analysis) timesElsewhere(t *table, list []candidate) {
+func (a *timeChooser) timesElsewhere(t *table, list []candidate) {
 	at := slices.IndexFunc(list, func(c candidate) bool { return c.path == t.time.From })
 	if at < 0 || t.rows != "" || t.time.Plus != "" || t.time.From[0] != '$' {
 		return
@@ -359,7 +358,8 @@ func (t *table) timeInTopic() {
 			continue
 		}
 		if v := t.timesAt(i); (v.beginsWithTime() || withZone.MatchString(v.first())) && v.run() && !t.repeatsTopic() {
-			t.levels = slices.Clone(t.levels)
+			own := *t.group
+			own.levels, t.group = slices.Clone(t.levels), &own
 			t.levels[i].name, t.time.From, t.note = timeColumn, "{"+timeColumn+"}", "a level of the topic"
 		}
 	}

@@ -12,12 +12,12 @@ import (
 	"signalbox/engine/sql"
 )
 
-// rulesYAML writes the alert rules.
-func (f *Findings) rulesYAML() string {
+// rulesFor writes the alert rules.
+func rulesFor(group string, streams []*stream) string {
 	var b strings.Builder
-	b.WriteString("# Alerts. A rule looks at the readings of a stream, for each device (by). All keys: docs/alerts.md, \"Rules\"\ngroups:\n  - name: " + quoteIf(f.group) + "\n    rules:\n")
+	b.WriteString("# Alerts. A rule looks at the readings of a stream, for each device (by). All keys: docs/alerts.md, \"Rules\"\ngroups:\n  - name: " + quoteIf(group) + "\n    rules:\n")
 	taken := map[string]int{} // names of alerts
-	for _, s := range f.streams {
+	for _, s := range streams {
 		if s.saidSilence > 0 || !s.births() && !s.extends() {
 			s.withoutClasses().silent(&b)
 		}

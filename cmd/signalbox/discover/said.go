@@ -19,6 +19,9 @@ func (o *Options) said() (flags []string) {
 	for _, topic := range o.Bytes {
 		add("--bytes", topic)
 	}
+	for _, subject := range slices.Sorted(maps.Keys(o.Formats)) {
+		add("--decode", subject+"="+o.Formats[subject])
+	}
 	for _, topic := range o.Devices {
 		add("--devices", string(topic))
 	}

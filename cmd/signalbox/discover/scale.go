@@ -2,7 +2,6 @@ package discover
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -256,23 +255,4 @@ func (c *col) add(plus float64) {
 		}
 		v.lo, v.hi, c.v, c.Plus = round(v.lo+plus), round(v.hi+plus), &v, plus
 	}
-}
-
-// askParts asks what a number that is too large stands for, and returns by what it is to be divided.
-func (a *analysis) askParts(s *stream, c *col) float64 {
-	raw := c.v.farthest()
-	by := func(text string) (float64, error) {
-		shown, _ := decode.Number(strings.Replace(text, ",", ".", 1))
-		tens := math.Log10(raw / shown)
-		if !(math.Abs(tens-math.Round(tens)) < 0.01) || tens < -0.01 {
-			return 0, fmt.Errorf("%s is not %s with the point in another place", clean(text, 20), short(raw))
-		}
-		return math.Pow(10, math.Round(tens)), nil
-	}
-	answer, _ := by(a.ask(question{
-		text:     fmt.Sprintf("%s.%s is %s in a message. What is the real value: %[3]s, %s, %s or %s?", s.name, c.Name, short(raw), short(raw/10), short(raw/100), short(raw/1000)),
-		standard: short(raw / s.likely(c)),
-		valid:    func(text string) error { _, err := by(text); return err },
-	}))
-	return answer
 }

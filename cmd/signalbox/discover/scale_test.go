@@ -2,35 +2,26 @@ package discover
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 )
 
-// A person says what a number that is too large stands for. Without one the likeliest answer is taken, and named.
-func TestScaleIsAsked(t *testing.T) {
+// The likeliest scale is taken and reported, until the user sets one.
+func TestScaleIsReported(t *testing.T) {
 	messages := rounds(`cold/c1 {"temp":-185#,"fan":3}`, `cold/c2 {"temp":-203#,"fan":2}`)
-	for _, c := range []struct {
-		answers   []string
-		has, note string
-	}{
-		{nil, "-18.55", "temp -2035 for -20.35"},
-		{[]string{"-20,35"}, "-18.55", ""},
-		{[]string{"20.35", "-7", "-203.5"}, "-185.5", ""},
-		{slices.Repeat([]string{"1"}, maxTries+1), "-18.55", "not sure, -20.35 was taken"},
-		{[]string{"-2035"}, "-1855.0", ""},
+	for _, c := range []struct{ typed, has, note string }{
+		{"", "-18.55", "temp -2035 for -20.35"},
+		{"cold.temp.divide=100", "-18.55", ""},
+		{"cold.temp.divide=10", "-185.5", ""},
+		{"cold.temp.divide=1", "-1855.0", ""},
 	} {
-		opt, left := Options{Now: start}, c.answers
-		if left != nil {
-			opt.Ask = func(string, string) (answer string) { answer, left = left[0], left[1:]; return answer }
-		}
-		f, err := Find(messages, opt)
+		f, err := corrected(found(t, messages, Options{}), c.typed)
 		if err != nil {
 			t.Fatal(err)
 		}
-		rows, notes := strings.Join(newest(t, f), "\n"), strings.Join(f.Notes, "\n")
-		if !strings.Contains(rows, c.has) || !strings.Contains(notes, c.note) || c.note == "" && notes != "" || len(left)+len(f.Losses) > 0 {
-			t.Errorf("%q: want %s and the note %q, have\n%s\n%s\nlost %v", c.answers, c.has, c.note, rows, notes, f.Losses)
+		rows, notes := strings.Join(newest(t, f), "\n"), strings.Join(notes(f), "\n")
+		if !strings.Contains(rows, c.has) || !strings.Contains(notes, c.note) || c.note == "" && notes != "" || len(f.Losses) > 0 {
+			t.Errorf("%q: want %s and the note %q, have\n%s\n%s\nlost %v", c.typed, c.has, c.note, rows, notes, f.Losses)
 		}
 	}
 }
@@ -92,11 +83,11 @@ func TestWholeNumbers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		row, notes := newest(t, f)[0], strings.Join(f.Notes, "\n")
+		row, notes := newest(t, f)[0], strings.Join(notes(f), "\n")
 		if !strings.Contains(row, c.has) || !strings.Contains(notes, c.note) || c.note == "" && notes != "" || len(f.Losses) > 0 {
 			t.Errorf("%s: want %q and the note %q, have\n%s\n%s\nlost %v", c.payload, c.has, c.note, row, notes, f.Losses)
 		}
-		if _, asSent, _ := strings.Cut(strings.Join(f.AsSent, "\n"), ": "); asSent != c.asSent || !strings.Contains(f.edgeYAML(), c.asSent) {
+		if _, asSent, _ := strings.Cut(strings.Join(observations(f.integers), "\n"), ": "); asSent != c.asSent || !strings.Contains(f.edgeYAML(), c.asSent) {
 			t.Errorf("%s: taken as sent are %q, want %q there and in edge.yaml", c.payload, asSent, c.asSent)
 		}
 	}
@@ -110,8 +101,8 @@ func TestOneFaultDividesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if row := newest(t, f)[0]; !strings.Contains(row, " 15.0 ") || !strings.Contains(row, " 45.0 ") || len(f.Notes) == 0 {
-		t.Errorf("%s, named is %q", row, f.Notes)
+	if row := newest(t, f)[0]; !strings.Contains(row, " 15.0 ") || !strings.Contains(row, " 45.0 ") || len(notes(f)) == 0 {
+		t.Errorf("%s, named is %q", row, notes(f))
 	}
 }
 
@@ -149,16 +140,16 @@ func TestCalculatedColumnsStayNumbers(t *testing.T) {
 // Integers of line protocol may count tenths as any others.
 func TestIntegersOfLinesAreListed(t *testing.T) {
 	f, err := Find(rounds("net/lp health,host=r1 voltage=24#i,packet_count=9#i"), Options{Now: start})
-	if err != nil || strings.Join(f.AsSent, "") != "health: voltage (245)" {
-		t.Errorf("%v %q", err, f.AsSent)
+	if err != nil || strings.Join(observations(f.integers), "") != "health: voltage (245)" {
+		t.Errorf("%v %q", err, observations(f.integers))
 	}
 }
 
 // A value that becomes a thousand times as large, and stays so, has another unit.
 func TestOneLeapIsNamed(t *testing.T) {
 	f, err := Find(append(rounds(`fan/a2 {"airflow":1.5#}`)[:3], rounds(`fan/a2 {"airflow":150#.5}`)[3:]...), Options{Now: start})
-	if err != nil || !strings.Contains(strings.Join(f.Notes, ""), "jumps from 1.52 to 1503.5") {
-		t.Errorf("%v %q", err, f.Notes)
+	if err != nil || !strings.Contains(strings.Join(notes(f), ""), "jumps from 1.52 to 1503.5") {
+		t.Errorf("%v %q", err, notes(f))
 	}
 }
 

@@ -36,7 +36,7 @@ func (a *analysis) setClock(tables, having []*table, s Setting) error {
 		return err
 	}
 	for _, p := range list {
-		if row := p.time.From; !p.onlyTime() && (strings.Contains(row, p.from) || strings.Contains(row, ".*")) && !a.says(s.stream, timeColumn, "from") {
+		if row := p.time.From; !p.onlyTime() && (strings.Contains(row, p.from) || strings.Contains(row, ".*")) && !a.settings.says(s.stream, timeColumn, "from") {
 			return fmt.Errorf("the whole message has its time from %s, so this value could never be older. Say that one, too: %s, or its path", row, Setting{s.stream, timeColumn, "from", "received"})
 		}
 		c := col{Column: decode.Column{Name: clock.column, From: p.from, When: value.When, Type: "TIMESTAMP"}, v: p.v, apart: true}
@@ -61,7 +61,7 @@ func (a *analysis) setClock(tables, having []*table, s Setting) error {
 
 // oldestIn is how long before their receipt the times in a column are, at most.
 func (a *analysis) oldestIn(t *table, column string) (oldest time.Duration, err error) {
-	tried, err := try([]decode.Mapping{t.mapping()}, t.messages(), a.now, func(string) bool { return false }, a.schema)
+	tried, err := a.decode(t.mapping(), t.messages())
 	if err != nil {
 		return 0, err
 	}

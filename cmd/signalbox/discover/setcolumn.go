@@ -286,7 +286,7 @@ func (a *analysis) sent(t *table, c decode.Column) (*values, error) {
 	m := t.mapping()
 	c.Name, c.Divide, c.Plus, c.Required = name, 0, 0, false
 	m.Time, m.Retained, m.Columns = decode.Time{From: "received", Zone: m.Time.Zone}, "keep", append(m.Columns, c)
-	tried, err := try([]decode.Mapping{m}, t.messages(), a.now, func(string) bool { return false }, a.schema)
+	tried, err := a.decode(m, t.messages())
 	if err != nil {
 		return valuesOf(nil), innermost(err)
 	}

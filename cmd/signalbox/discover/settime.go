@@ -43,15 +43,12 @@ func (a *analysis) setTime(tables []*table) error {
 		}
 		p.time.From, p.time.Plus, p.time.Every = p.from, p.paths(p.time.Plus), p.paths(p.time.Every)
 		if p.v != nil && p.time.Plus == "" {
-			a.completeTime(&p.time, p.v, zone)
+			p.time = a.clock.completeTime(p.stream, p.time, p.v, zone)
 		}
 		if err := cmp.Or(p.valid(), a.readsTime(p.table)); err != nil {
 			return err
 		}
 		p.note, p.timeSaid = "as you said", p.timeSaid || said.From != ""
-		p.answered = func(remark string) bool {
-			return said.From != "" && !isOfZone(remark) || isOfZone(remark) && (said.Zone != "" || p.time.Zone == "")
-		}
 	}
 	return nil
 }
@@ -66,8 +63,6 @@ func settlesTime(list []Setting, at int) bool {
 	}
 	return best == at
 }
-
-func isOfZone(remark string) bool { return strings.Contains(remark, " zone") }
 
 // timeOrigins are the tables that get it.
 func (a *analysis) timeOrigins(tables []*table, said decode.Time) (list []origin, err error) {
@@ -101,7 +96,8 @@ func (t *table) paths(text string) string {
 }
 
 // completeTime finds the format and the zone of times, if they need any.
-func (a *analysis) completeTime(t *decode.Time, v *values, zone string) {
+func (a *timeChooser) completeTime(stream string, t decode.Time, v *values, zone string) decode.Time {
+	a.stream = stream
 	s := (&candidate{path: t.From, key: timeColumn, v: v, format: t.Format}).read()
 	if t.Format = cmp.Or(t.Format, s.time.Format); len(s.rivals) > 0 {
 		t.Format = a.pattern(&s, v)
@@ -111,6 +107,7 @@ func (a *analysis) completeTime(t *decode.Time, v *values, zone string) {
 			t.Zone, _ = a.zone(&s, v)
 		}
 	}
+	return t
 }
 
 // readsTime refuses a time that no reading gets.
@@ -124,7 +121,7 @@ func (a *analysis) readsTime(t *table) error {
 	}
 	m := t.mapping()
 	m.Time.Else, m.Time.Will = "reject", ""
-	tried, err := try([]decode.Mapping{m}, t.messages(), a.now, func(string) bool { return false }, a.schema)
+	tried, err := a.decode(m, t.messages())
 	if err != nil {
 		return err
 	}
@@ -151,22 +148,9 @@ func (a *analysis) judgeAge(t *table, tried *trial) error {
 	case ages == nil:
 	case slices.Max(ages) < -maxAhead:
 		return fmt.Errorf("that is %s after the receipt of its message. Name another time, or say time.zone", spell(-slices.Max(ages).Round(time.Minute)))
-	case slices.Min(ages) > slowClock && !a.says(t.stream, timeColumn, "clock") && !t.samples[0].At.IsZero():
+	case slices.Min(ages) > slowClock && !a.settings.says(t.stream, timeColumn, "clock") && !t.samples[0].At.IsZero():
 		t.time.Clock = "keep"
-		a.note("%s: the readings are %s old when they come, and keep their time. If the clock of the device is slow: %s", t.stream, slices.Min(ages).Round(time.Second), Setting{t.stream, timeColumn, "clock", "right"})
+		a.note(TimeStalled, t.stream, "%s: the readings are %s old when they come, and keep their time. If the clock of the device is slow: %s", t.stream, slices.Min(ages).Round(time.Second), Setting{t.stream, timeColumn, "clock", "right"})
 	}
 	return nil
-}
-
-// dropAnswered takes out the remarks on times that a person has said, unless another table has the same time.
-func (f *Findings) dropAnswered(a *analysis) {
-	for _, t := range f.tables {
-		if t.answered == nil || slices.ContainsFunc(f.tables, func(o *table) bool {
-			return o.answered == nil && o.foundTime == t.foundTime && o.foundTime != "received"
-		}) {
-			continue
-		}
-		answered := func(remark string) bool { return slices.Contains(t.timeRemarks, remark) && t.answered(remark) }
-		a.notes, a.otherTimes = slices.DeleteFunc(a.notes, answered), slices.DeleteFunc(a.otherTimes, answered)
-	}
 }

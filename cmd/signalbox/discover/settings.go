@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,9 +20,7 @@ import (
 // Setting is such a fact: shop.temperature.divide=10.
 type Setting struct{ stream, column, key, value string }
 
-func (s Setting) String() string {
-	return "--set " + ShellWord(clean(s.stream+"."+s.column+"."+s.key+"="+s.value, maxNamed))
-}
+func (s Setting) String() string { return s.override().String() }
 
 // timeColumn is the one that each stream has.
 const timeColumn = "time"
@@ -83,8 +80,8 @@ func timeKeys(t *decode.Time) map[string]*string {
 
 var (
 	settingForm = lazy(`(?s)^([^.=]+)\.([^.=]+)\.(\w+) *= *(.+)$`)
-	nextSetting = regexp.MustCompile(` +(?:--set +)?(['"]?[^\s.=$@]+\.[^\s.=]+\.\w+=)`)
-	plainName   = lazy(`^[\p{Ll}\p{Lo}][\p{Ll}\p{Lo}\d_]{0,59}$`)
+
+	plainName = lazy(`^[\p{Ll}\p{Lo}][\p{Ll}\p{Lo}\d_]{0,59}$`)
 )
 
 func numberOf(text string) (float64, error) {
@@ -134,9 +131,12 @@ func (s Setting) refused(why error) error {
 	return errcode.Errorf(errcode.Invalid, "%s: %w", s, why)
 }
 
+// settingList holds the --set flags in their order.
+type settingList []Setting
+
 // says reports a Setting of a key for a column; or for any of a stream, if column is "".
-func (a *analysis) says(stream, column, key string) bool {
-	return slices.ContainsFunc(a.settings, func(s Setting) bool {
+func (l settingList) says(stream, column, key string) bool {
+	return slices.ContainsFunc(l, func(s Setting) bool {
 		return s.stream == stream && s.key == key && (column == "" || s.column == column)
 	})
 }
@@ -180,7 +180,6 @@ func (f *Findings) setLast(a *analysis, list []Setting, messages []recording.Mes
 	if err := f.set(a, list); err != nil {
 		return nil, err
 	}
-	f.dropAnswered(a)
 	t, err := f.settle(a, messages, now)
 	if err == nil {
 		f.noteUnheard(a, t.faults)
@@ -195,7 +194,7 @@ func (f *Findings) noteUnheard(a *analysis, faults []decode.Fault) {
 			if c.NoValue != nil && !slices.ContainsFunc(faults, func(o decode.Fault) bool {
 				return o.Stream == s.name && o.Column == c.Name && o.Reason == decode.NoValue
 			}) {
-				a.note("%s.%s: no message had %s so far. no_value has the values as they are sent, before signed, divide and plus", s.name, c.Name, joined(c.NoValue, numberOrQuoted))
+				a.note(NoValueMarker, s.name, "%s.%s: no message had %s so far. no_value has the values as they are sent, before signed, divide and plus", s.name, c.Name, joined(c.NoValue, numberOrQuoted))
 			}
 		}
 	}
@@ -237,35 +236,20 @@ func (f *Findings) noMapping(stream string) error {
 	return fmt.Errorf("there is no stream %s. There are %s", clean(stream, 60), clean(strings.Join(names, ", "), maxNamed))
 }
 
-// With finds it all again with the Settings of a line, too. What a person has answered still counts.
-func (f *Findings) With(line string) (*Findings, error) {
-	opt := f.options
-	for text := range strings.SplitSeq(nextSetting.ReplaceAllString(strings.TrimPrefix(line, "--set "), "\n$1"), "\n") {
-		s, err := ParseSetting(text)
-		if err != nil {
-			return nil, err
-		}
-		opt.Settings = append(slices.Clone(opt.Settings), s)
-	}
-	next, err := find(f.heard, opt)
-	if err == nil && opt.Ask != nil { // they were confirmed
-		next.guesses = nil
-	}
-	return next, err
-}
-
 // Took reports a Setting for one of its streams.
 func (f *Findings) Took(s Setting) bool {
 	return slices.ContainsFunc(f.tables, func(t *table) bool { return t.stream == s.stream })
 }
 
-// Unsure reports remarks that a Setting may answer.
-func (f *Findings) Unsure() bool { return strings.Contains(f.Why(), "--set ") }
-
-// answer is what a person says to a remark about a column. Line protocol has no columns in its mapping.
-func (s *stream) answer(column, key, value string) string {
+// answer is the Setting that fixes a finding, or advice where the mapping cannot express it, as in line protocol.
+func (s *stream) answer(column, key, value string) fmt.Stringer {
 	if s.tables[0].stream == "" || s.sendsChanges() && key == "no_value" && value != noColumns {
-		return "change that in pipeline.sql"
+		return advice("change that in pipeline.sql")
 	}
-	return Setting{s.name, column, key, value}.String()
+	return Setting{s.name, column, key, value}
 }
+
+// advice is a remedy that no flag can apply.
+type advice string
+
+func (a advice) String() string { return string(a) }

@@ -37,7 +37,7 @@ func TestSettings(t *testing.T) {
 		{"p/p1/limits 10,3#\np/p1/temp 21.#", "p.limits.decimal=,", "limits = 10.35", "one number or two"},
 		{"p/p1 21.#;4#;7", "p.value_1.name=celsius --set p.value_3.from=-", "celsius = 21.5", "nothing says what"},
 		{`p/p1 {"tag":"OilTemp","value":61.#}` + "\n" + `p/p1 {"tag":"Pressure","value":23#}`, "p.pressure.divide=100", "pressure = 2.35 AND oil_temp = 61.5", "pressure (235)"},
-		{`p/p1 {"ts":NOW,"gas":{"m3":7.#,"at":OLD}}`, "p.time.from=$.gas.at", "second(time) = 25", "Other times"},
+		{`p/p1 {"ts":NOW,"gas":{"m3":7.#,"at":OLD}}`, "p.time.from=$.gas.at", "second(time) = 25", "other timestamps"},
 		{`p/p1 {"ts":NOW,"gas":{"m3":7.#,"at":OLD}}`, "p.time.from=gas_at", "second(time) = 25", ""},
 		{`p/p1 {"level":"0a1#","n":1.#}`, "p.level.name=frame p.level.from=hex(frame, 0, uint8)", "level = 10 AND frame = '0a15'", ""},
 		{`p/p1 {"r":[17254,#2768]}`, "p.volts.from=registers(r_1, r_2, float32)", "round(volts, 1) = 230.8", "r_1 with r_2 (about 230)"},
@@ -56,7 +56,7 @@ func TestSettings(t *testing.T) {
 	} {
 		messages := rounds(strings.Split(strings.ReplaceAll("\n"+c.lines, "\np/p", "\x00plant/p"), "\x00")[1:]...)
 		before := found(t, messages, Options{})
-		f, err := before.With(regexp.MustCompile(`(^| )p\.`).ReplaceAllString(c.set, "${1}plant."))
+		f, err := corrected(before, regexp.MustCompile(`(^| )p\.`).ReplaceAllString(c.set, "${1}plant."))
 		if err != nil {
 			t.Errorf("%s: %v", c.set, err)
 			continue
@@ -80,7 +80,7 @@ func TestWrongSettingsAreRefused(t *testing.T) {
 		"shop.device.from=-": "tells the devices apart", "air.celsius.divide=10": "line protocol", "shop.door.divide=10": `"open" is not a double`,
 		"shop.time.zone=UTC": "that of receipt", "shop.time.from=door": "time.format", "shop.time.from=due": "after the receipt",
 	} {
-		if _, err := f.With(set); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := corrected(f, set); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", set, err, want)
 		}
 	}
@@ -123,7 +123,7 @@ func TestSettingsOfDocumentedDevices(t *testing.T) {
 func trySettings(t *testing.T, f *Findings) {
 	t.Helper()
 	for _, answer := range offered.FindAllString(f.Why(), -1) {
-		if _, err := f.With(answer); err != nil && !strings.Contains(err.Error(), "time.format") {
+		if _, err := corrected(f, answer); err != nil && !strings.Contains(err.Error(), "time.format") {
 			t.Error(err)
 		}
 	}
@@ -131,7 +131,7 @@ func trySettings(t *testing.T, f *Findings) {
 	if c == nil || !s.mayPivot() {
 		return
 	}
-	next, err := f.With(fmt.Sprintf("%s.%s.name=zz --set %[1]s.zz.no_value=-98765", s.name, c.Name))
+	next, err := corrected(f, fmt.Sprintf("%s.%s.name=zz --set %[1]s.zz.no_value=-98765", s.name, c.Name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -170,7 +170,7 @@ func TestNoValueIsNoLoss(t *testing.T) {
 // Bytes may look like a text, like blanks or like gzip, and a last will among them is no number.
 func TestBytesThatWereDeclared(t *testing.T) {
 	messages := rounds("bat/b1 \xff\xa3", "bat/b2 AB", "bat/b3 \r\n", "bat/b4 \x1f\x8b", "bat/b1 offline")
-	f, err := found(t, messages, Options{Bytes: []string{"bat/+"}}).With("bat.amps.from=hex($, 0, int16)")
+	f, err := corrected(found(t, messages, Options{Bytes: []string{"bat/+"}}), "bat.amps.from=hex($, 0, int16)")
 	if err != nil || rowsWhere(t, f, "bat_now WHERE amps IN (-93, 16706, 3338, 8075)") != 4 || len(f.Losses) != 1 {
 		t.Error(err, newest(t, f), f.Losses)
 	}
@@ -185,7 +185,7 @@ func TestBytesThatWereDeclared(t *testing.T) {
 // Without clock: keep, the agent would give them the time of receipt after five minutes.
 func TestAnOldTimeThatWasSaidStays(t *testing.T) {
 	for set, want := range map[string]string{"": "keep", " plant.time.clock=right": "right"} {
-		f, err := found(t, rounds(`plant/p1 {"ts":NOW,"gas":{"m3":7.#,"at":OLD}}`), Options{}).With("plant.time.from=gas_at" + set)
+		f, err := corrected(found(t, rounds(`plant/p1 {"ts":NOW,"gas":{"m3":7.#,"at":OLD}}`), Options{}), "plant.time.from=gas_at"+set)
 		if err != nil || f.tables[0].time.Clock != want {
 			t.Error(set, err, f.edgeYAML())
 		}
@@ -221,23 +221,8 @@ func TestWhatFollowsASetting(t *testing.T) {
 		for i, payload := range strings.Fields(c.payloads) {
 			lines = append(lines, fmt.Sprintf("plant/p%d %s", i+1, payload))
 		}
-		if f, err := found(t, rounds(lines...), Options{}).With(c.set); err != nil || !strings.Contains(fmt.Sprint(f.Files()), c.want) {
+		if f, err := corrected(found(t, rounds(lines...), Options{}), c.set); err != nil || !strings.Contains(fmt.Sprint(f.Files()), c.want) {
 			t.Errorf("%s: %v, want %s%s", c.set, err, c.want, f.Why())
 		}
-	}
-}
-
-func TestACorrectionAsksNothingAgain(t *testing.T) {
-	typed := []string{"50", "2.15"} // the first one is refused
-	ask := func(text, _ string) (answer string) {
-		if len(typed) == 0 {
-			t.Fatal("asked:", text)
-		}
-		answer, typed = typed[0], typed[1:]
-		return answer
-	}
-	f, err := found(t, rounds(`plant/p1 {"temp":21#,"bar":1.#}`), Options{Ask: ask}).With("plant.bar.name=pressure")
-	if err != nil || rowsWhere(t, f, "plant_now WHERE temp = 2.15 AND pressure = 1.5") != 1 {
-		t.Error(err, newest(t, f))
 	}
 }

@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -54,12 +53,12 @@ var (
 )
 
 // signs names the columns that got one.
-func (s *stream) signs() string {
+func (s *stream) signs(_ *evidence) []Finding {
 	list := slices.DeleteFunc(slices.Clone(s.columns), func(c col) bool { return c.Signed == 0 || c.says("signed") })
 	if len(list) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: numbers just below 65536 were taken for those below 0, as registers have them: %s. If they are that large: %s", s.name, columnList(list), s.answer(list[0].Name, "signed", "0"))
+	return oneFinding("%s: numbers just below 65536 were taken for those below 0, as registers have them: %s. If they are that large: %s", s.name, columnList(list), s.answer(list[0].Name, "signed", "0"))
 }
 
 var (
@@ -69,15 +68,15 @@ var (
 )
 
 // signsApart names signs that their numbers do not get. Only a person can turn a column: the next device may write its minus itself.
-func (s *stream) signsApart() (out []string) {
+func (s *stream) signsApart(_ *evidence) (out []Finding) {
 	turned := slices.ContainsFunc(s.columns, func(c col) bool { return c.Divide < 0 })
 	for _, c := range s.columns {
 		isSign := ofSign.MatchString(c.Name) && len(c.v.distinct) <= 2 && (c.Type == "BOOLEAN" || len(c.v.first()) == 1 || c.v.first() == "-1")
 		switch {
 		case s.isSouthOrWest(&c):
-			out = append(out, fmt.Sprintf("%s.%s is south or west, and has no minus. If that is so for all devices: %s", s.name, c.Name, s.answer(c.Name, "divide", "-1")))
+			out = append(out, findingf("%s.%s is south or west, and has no minus. If that is so for all devices: %s", s.name, c.Name, s.answer(c.Name, "divide", "-1")))
 		case isSign && !turned && s.main() != nil:
-			out = append(out, fmt.Sprintf("%s: %s (%s) may be the sign of a number, which does not get it. If that is always below 0: --set %[1]s.COLUMN.divide=-1. Else turn it in SQL", s.name, c.Name, c.v.examples()))
+			out = append(out, findingf("%s: %s (%s) may be the sign of a number, which does not get it. If that is always below 0: --set %[1]s.COLUMN.divide=-1. Else turn it in SQL", s.name, c.Name, c.v.examples()))
 		}
 	}
 	return out

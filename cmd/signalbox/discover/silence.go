@@ -54,11 +54,6 @@ func (f *Findings) setSilences(list []Setting) error {
 	return nil
 }
 
-// waitFor is what a person says for another time.
-func (s *stream) waitFor(d time.Duration) string {
-	return Setting{s.name, timeColumn, silenceKey, brief(d)}.String()
-}
-
 // silence is after which time a device that says nothing is worth an alert.
 func (s *stream) silence() time.Duration {
 	after, _ := s.silenceAndWhy()
@@ -224,43 +219,6 @@ func (s *stream) isMissedBy(o *stream) bool {
 	own, other := s.tables[0].levels, o.tables[0].levels
 	n := commonLevels(own, other)
 	return n < min(len(own), len(other)) && own[n].variable && other[n].variable && o.hasDevicesOf(s) && o.hasPace() && o.regular()
-}
-
-// onAlerts names what was guessed about their times.
-func onAlerts(all []*stream) []string {
-	out := unpaced(all)
-	for _, s := range all {
-		out = append(out, s.asleep(), s.comesLate())
-	}
-	return slices.DeleteFunc(out, func(said string) bool { return said == "" })
-}
-
-// unpaced names the streams whose alert for silence has a guessed time.
-func unpaced(all []*stream) []string {
-	list := slices.DeleteFunc(slices.Clone(all), func(s *stream) bool {
-		_, why := s.silenceAndWhy()
-		return why != unknownPace || s.births() || s.extends() || s.mayBeSilent() != ""
-	})
-	if len(list) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("%s: it is not known how often a device sends, so the time of its alert for silence is a guess. Say after which time you want it: %s",
-		clean(joined(list, func(s *stream) string { return s.name }), maxNamed), list[0].waitFor(list[0].silence()))}
-}
-
-// whenMissed is a sentence above the first rows, "" = something else misses these devices.
-func (s *stream) whenMissed() string {
-	switch {
-	case s.saidSilence <= 0 && (s.births() || s.extends()):
-		return ""
-	case s.mayBeSilent() != "":
-		return "\nSilence gives no alert."
-	case s.drives != "" && s.silence() < parkedFor:
-		return "\nSilence gives an alert after " + spell(s.silence()) + ", or " + spell(parkedFor) + " when parked."
-	case s.measuring != "" && s.silence() < longSilence:
-		return "\nSilence gives an alert after " + spell(s.silence()) + ", or " + spell(longSilence) + " for what measures nothing."
-	}
-	return "\nSilence gives an alert after " + spell(s.silence()) + "."
 }
 
 // silent writes the alert.

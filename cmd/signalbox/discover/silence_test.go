@@ -37,7 +37,7 @@ func lived(t *testing.T, setting string, devices ...[]recording.Message) (*Findi
 	f := found(t, slices.Clone(all[:n]), Options{})
 	var err error
 	if setting != "" {
-		if f, err = f.With(setting); err != nil {
+		if f, err = corrected(f, setting); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -190,14 +190,14 @@ func TestAPersonSaysHowLongSilenceMayLast(t *testing.T) {
 	for _, line := range []string{`cold/fX {"temp":4.#}`, `lines cold,device=fX temp=4.#`} {
 		for setting, want := range map[string]string{"": "ColdSilent f1; ColdSilent f2", "cold.time.silence=3h": "ColdSilent f2", "cold.time.silence=-": ""} {
 			f, got := lived(t, setting, twoOfWhichOneDies(line, 100))
-			if got != want || strings.Contains(f.Why(), "--set cold.time.silence=70m") != (setting == "") {
+			if got != want || slices.Contains(silenceDecision(f.streams[0]).Reasons, unknownPace) != (setting == "") {
 				t.Errorf("%s with %q: %s%s", line, setting, got, f.Why())
 			}
 		}
 	}
 	f := found(t, rounds(`cold/f1 {"temp":4.#}`), Options{})
 	for setting, want := range map[string]string{"cold.time.silence=30": "such as 30m", "cold.time.silence=-1h": "such as 30m", "kold.time.silence=1h": "no stream kold"} {
-		if _, err := f.With(setting); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := corrected(f, setting); err == nil || !strings.Contains(err.Error(), want) {
 			t.Error(setting, err)
 		}
 	}

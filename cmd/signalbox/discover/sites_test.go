@@ -64,7 +64,7 @@ func (s *site) play(t *testing.T) (said string, rows []newestRow) {
 		return err.Error() + f.Why(), nil
 	}
 	var shown strings.Builder
-	if err := f.Show(&shown); err != nil {
+	if err := show(f, &shown); err != nil {
 		t.Fatal(err)
 	}
 	folder := t.TempDir()

@@ -16,7 +16,7 @@ func (t *trial) inOneSpelling(a *analysis) {
 		for j, f := range b.Schema.Fields {
 			key := strings.ToLower(b.Schema.Name + " " + f.Name)
 			if first[key] = cmp.Or(first[key], f.Name); first[key] != f.Name {
-				a.note("%s: %s and %s differ only in their capitals, and a stream has one column for both. Values of %[3]s may be lost: let the sender call it otherwise", clean(b.Schema.Name, 60), clean(first[key], 60), clean(f.Name, 60))
+				a.note(ValueLost, b.Schema.Name, "%s: %s and %s differ only in their capitals, and a stream has one column for both. Values of %[3]s may be lost: let the sender call it otherwise", clean(b.Schema.Name, 60), clean(first[key], 60), clean(f.Name, 60))
 				t.batches[i] = out
 			}
 			if j == b.Schema.Time {

@@ -11,7 +11,8 @@ import (
 // a true reading all the same, so it stays, and is listed.
 
 // standstills lists these numbers for each column, unless another remark has them.
-func (s *stream) standstills(e *evidence, by []int) (list []string) {
+func (s *stream) standstills(e *evidence) (list []observation) {
+	by := e.by(s.keyPlaces())
 	measures, moves := s.measures(), false
 	series := make([][][]float64, len(s.columns))
 	for i := range s.columns {
@@ -34,7 +35,8 @@ func (s *stream) standstills(e *evidence, by []int) (list []string) {
 		}
 		if numbers = slices.DeleteFunc(numbers, c.hasRemarkOn); len(numbers) > 0 {
 			slices.Sort(numbers)
-			list = append(list, fmt.Sprintf("%s (%s)", c.Name, clean(joined(slices.Compact(numbers), short), 60)))
+			text := fmt.Sprintf("%s (%s)", c.Name, clean(joined(slices.Compact(numbers), short), 60))
+			list = append(list, observation{text, s.answer(c.Name, "no_value", c.asNoValue(numbers[0]))})
 		}
 	}
 	return list

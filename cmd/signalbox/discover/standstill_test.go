@@ -25,7 +25,7 @@ func TestAnyNumberForNoValueIsLeftOutOrNamed(t *testing.T) {
 func TestStatesAndSteadyReadingsAreNotListed(t *testing.T) {
 	said := checkSite(t, siteOf(`* hall/u1 {"temp":«20.1¦20.3¦20.4¦20.4¦20.4»,"stage":«1¦2¦5¦5¦5»,"relay":«1¦1¦0¦0¦0»,"fan":«30¦30¦80¦80¦80»}`,
 		`* hall/u2 {"temp":23.5,"stage":3,"relay":1,"fan":50}`, `want {"of":["u1"],"values":[20.4,5,80]}`))
-	if strings.Contains(said, "stood still") {
+	if strings.Contains(said, constantNumbers) {
 		t.Error(said)
 	}
 }

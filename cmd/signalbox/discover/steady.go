@@ -92,7 +92,7 @@ func (s *stream) heeds(c *col) bool {
 }
 
 // doubted names such a column that was false beside numbers already. It gets no alert, because that may be the rule.
-func (s *stream) doubted(e *evidence) (out []string) {
+func (s *stream) doubted(e *evidence) (out []Finding) {
 	for i := range s.columns {
 		c := &s.columns[i]
 		no := slices.IndexFunc(e.texts[i], func(text string) bool { return text == "false" || c.v.hi == 1 && plainValue(text) == "0" })
@@ -108,7 +108,7 @@ func (s *stream) doubted(e *evidence) (out []string) {
 				value := &s.columns[m]
 				return e.codes[m][row] > 0 && m != i && value.standIn == nil && !value.isAside() && !value.isFlag() && !value.v.whole && (value.Type == "DOUBLE" || value.hasNumber())
 			}) {
-				out = append(out, fmt.Sprintf("%s: numbers come while %s is %s, and are taken as readings. If they are old then, leave them out with a condition in pipeline.sql", s.name, c.Name, clean(plainValue(e.texts[i][no]), 40)))
+				out = append(out, findingf("%s: numbers come while %s is %s, and are taken as readings. If they are old then, leave them out with a condition in pipeline.sql", s.name, c.Name, clean(plainValue(e.texts[i][no]), 40)))
 				break
 			}
 		}

@@ -191,8 +191,8 @@ func (c *col) withoutStrays() string {
 }
 
 // strays names them.
-func (s *stream) strays() (out []string) {
-	lists, answers := map[bool][]string{}, map[bool]string{}
+func (s *stream) strays(_ *evidence) (out []Finding) {
+	lists, answers := map[bool][]string{}, map[bool]fmt.Stringer{}
 	measures := s.measures()
 	for i := range s.columns {
 		c := &s.columns[i]
@@ -209,10 +209,10 @@ func (s *stream) strays() (out []string) {
 		}
 	}
 	if list := lists[true]; len(list) > 0 {
-		out = append(out, fmt.Sprintf("%s: the tables leave out numbers that seem to mean no value: %s. If one is measured: %s", s.name, clean(strings.Join(list, ", "), maxNamed), answers[true]))
+		out = append(out, findingf("%s: the tables leave out numbers that seem to mean no value: %s. If one is measured: %s", s.name, clean(strings.Join(list, ", "), maxNamed), answers[true]))
 	}
 	if list := lists[false]; len(list) > 0 {
-		out = append(out, fmt.Sprintf("%s: one number is far from all others, and is taken as a reading: %s. If it means no value: %s", s.name, clean(strings.Join(list, ", "), maxNamed), answers[false]))
+		out = append(out, findingf("%s: one number is far from all others, and is taken as a reading: %s. If it means no value: %s", s.name, clean(strings.Join(list, ", "), maxNamed), answers[false]))
 	}
 	return out
 }

@@ -40,9 +40,8 @@ type stream struct {
 	conflict error // lines that do not agree on the type of a column
 }
 
-// streamsOf puts tables together that fill the same stream. batches are the readings that came through them, declared the
-// keys that a person said.
-func streamsOf(tables []*table, batches []*column.Batch, declared map[string][]string, ask func(question) string) (out []*stream) {
+// assemble combines the drafts that fill the same stream. batches are the readings that came through them.
+func assemble(tables []*table, batches []*column.Batch) (out []*stream) {
 	tags := map[string]map[string]bool{} // of line protocol, by stream
 	fills := map[string][]*table{}       // and the mappings that fill it
 	find := func(name string) *stream {
@@ -84,44 +83,39 @@ func streamsOf(tables []*table, batches []*column.Batch, declared map[string][]s
 			}
 		}
 		s.tables = append(s.tables, fills[s.name]...)
-		if key, ok := declared[s.name]; ok {
-			for i := range s.columns {
-				s.columns[i].key = slices.Contains(key, s.columns[i].Name)
+	}
+	return out
+}
+
+// streamsOf assembles the streams and runs the stages that work on readings. declared holds the keys from the user.
+// Uncertain keys are added to log; if it is nil, none are chosen.
+func streamsOf(tables []*table, batches []*column.Batch, declared map[string][]string, log *keyLog) []*stream {
+	out := assemble(tables, batches)
+	for i, s := range out {
+		key, isDeclared := declared[s.name]
+		s.waits = !isDeclared && slices.ContainsFunc(s.tables, func(t *table) bool { return t.lacks(out) })
+		switch {
+		case isDeclared:
+			for j := range s.columns {
+				s.columns[j].key = slices.Contains(key, s.columns[j].Name)
 			}
-		} else if s.waits = slices.ContainsFunc(s.tables, func(t *table) bool { return t.lacks(out) }); !s.waits && s.pivoted() == nil {
-			s.chooseKeys(batches, ask)
+		case s.waits, s.pivoted() != nil:
+		case log == nil:
+			out[i] = withSureKey(s, batches)
+		default:
+			out[i], *log = withKey(s, batches, *log)
 		}
 	}
-	for _, s := range out {
+	for i, s := range out {
 		if _, ok := declared[s.name]; !ok && s.pivoted() == nil {
-			s.borrowKey(out)
+			s = withBorrowedKey(s, out)
 		}
 		e := s.evidence(batches)
-		s.findNumbers(e, s.keyPlaces())
-		s.names = e.names(s.keyPlaces())
-		s.nickname = s.findNickname(e)
-		s.measurePauses(e)
-		s.markMissed(e)
-		s.uneven = s.byChance && (s.main() == nil || !s.main().hasFractions()) || s.mayPauseLonger(e) // a whole number may stay for long
-		s.paceNames(e)
-		s.events, s.sleeps = s.sendsEvents(e), s.sleepsAtNight(e)
-		if !s.hasFixes() {
-			s.measuring, s.drives = s.paced(e), s.driving(e)
-		}
-		s.findSums(e)
-		s.findRaised(e)
-		for i := range s.columns {
-			s.columns[i].class = s.columns[i].key && s.isClass(e, i)
-		}
-		s.findStandIns(e)
-		s.findStrays(e)
-		s.findEmptyPort(e)
-		s.guard()
-		s.findAlong(e)
-		s.findEnds(e)
+		s = withIntervals(s, e)
+		s = withValidity(s, e)
+		out[i] = withEnds(s, e)
 	}
-	markResting(out)
-	markOccasional(out)
+	out = withRestPeriods(out)
 	slices.SortStableFunc(out, func(x, y *stream) int { return cmp.Compare(y.weight(), x.weight()) })
 	return out
 }

@@ -54,10 +54,7 @@ type table struct {
 	pivot    *pivot // nil = no column names what is measured
 	addition
 
-	foundTime   string                   // its path before a person said anything
-	timeRemarks []string                 // on that
-	answered    func(remark string) bool // by what was said, nil = nothing was
-	timeSaid    bool                     // a person has said where it is
+	timeSaid bool // a person has said where it is
 }
 
 // col is a column of a table.
@@ -119,7 +116,7 @@ func (t *table) add(s source) { t.sources = append(t.sources, s) }
 const maxColumns = 240
 
 // tablesOf finds out what the JSON, or the lines, of a group hold.
-func (a *analysis) tablesOf(g *group) []*table {
+func (a *drafter) tablesOf(g *group) []*table {
 	root := fieldOf(g.samples)
 	list := slices.ContainsFunc(root.arrays, func(a part) bool {
 		return slices.ContainsFunc(a.Members, func(v decode.Value) bool { return v.Kind >= decode.Array })
@@ -320,16 +317,17 @@ func (s source) moves() bool {
 }
 
 // finish chooses the event time, and the names and types of the columns, of the tables of a stream.
-func (a *analysis) finish(list []*table) {
+func (a *drafter) finish(list []*table) {
 	var taken []string
 	var sources []source
 	for _, t := range list {
 		a.nameSources(t)
 		t.knowProduct()
 		t.takeApart()
-		a.chooseTime(t)
+		*t = *a.withTime(t)
+		a.nameRemaining(t)
 		if len(t.sources) > maxColumns {
-			a.note("%s has %d different values; the first %d get columns", clean(pattern(t.levels), 80), len(t.sources), maxColumns)
+			a.note(ValueLost, t.stream, "%s has %d different values; the first %d get columns", clean(pattern(t.levels), 80), len(t.sources), maxColumns)
 			t.sources = t.sources[:maxColumns]
 		}
 		a.ofTopic(t)
@@ -358,7 +356,7 @@ func (a *analysis) finish(list []*table) {
 	for _, t := range list {
 		for _, s := range t.sources {
 			c := t.column(s, names[0])
-			a.confirmMark(&c, sources)
+			a.confirmMark(t.stream, &c, sources)
 			t.columns, names = append(t.columns, c), names[1:]
 		}
 		a.unpack(t)
@@ -513,7 +511,7 @@ func (t *table) disjoint(o *table) bool {
 }
 
 // ofTopic makes columns of the variable levels of the topic.
-func (a *analysis) ofTopic(t *table) {
+func (a *drafter) ofTopic(t *table) {
 	for i, l := range t.levels {
 		if !l.variable || l.name == anyLevel || l.name == timeColumn {
 			continue

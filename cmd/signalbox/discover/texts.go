@@ -36,7 +36,8 @@ var (
 )
 
 // buried names texts that hold measurements.
-func (s *stream) buried(e *evidence, by []int) (out []string) {
+func (s *stream) buried(e *evidence) (out []Finding) {
+	by := e.by(s.keyPlaces())
 	var list []string
 	for i := range s.columns {
 		c := &s.columns[i]
@@ -44,9 +45,9 @@ func (s *stream) buried(e *evidence, by []int) (out []string) {
 			continue
 		}
 		if c.v.local > 0 && c.v.unsure && c.v.words == 0 {
-			out = append(out, fmt.Sprintf(`%s.%s is %s, which may be one number or two, and stays a text. If it is one: %s`, s.name, c.Name, clean(c.v.distinct[0], 40), s.answer(c.Name, "decimal", ",")))
+			out = append(out, findingf(`%s.%s is %s, which may be one number or two, and stays a text. If it is one: %s`, s.name, c.Name, clean(c.v.distinct[0], 40), s.answer(c.Name, "decimal", ",")))
 		} else if at := slices.IndexFunc(c.v.distinct, beyondRange.MatchString); at >= 0 && c.hasNumber() {
-			out = append(out, fmt.Sprintf("%s.%s has texts such as %s, which means and limits do not see. For an alert, write a rule with LIKE '%.1[3]s%%'", s.name, c.Name, clean(c.v.distinct[at], 40)))
+			out = append(out, findingf("%s.%s has texts such as %s, which means and limits do not see. For an alert, write a rule with LIKE '%.1[3]s%%'", s.name, c.Name, clean(c.v.distinct[at], 40)))
 		} else if text := s.withNumbers(e, i, by); text != "" {
 			list = append(list, fmt.Sprintf("%s ('%s')", c.Name, clean(text, 40)))
 		} else if at := slices.IndexFunc(c.v.distinct, numberAndLetters.MatchString); at >= 0 && quantityWord.MatchString(lastPart(c.Name)) && !c.hasNumber() { // although it has not changed
@@ -56,15 +57,15 @@ func (s *stream) buried(e *evidence, by []int) (out []string) {
 	if len(list) == 0 {
 		return out
 	}
-	note := fmt.Sprintf("%s: numbers stay within the text of %s. If they are measurements, let the sender write JSON, or take them out: %s", s.name, clean(strings.Join(list, ", "), 240), s.answer("NAME", "from", "part("+firstListed(list)+", 'T={} *')"))
+	note := findingf("%s: numbers stay within the text of %s. If they are measurements, let the sender write JSON, or take them out: %s", s.name, clean(strings.Join(list, ", "), 240), s.answer("NAME", "from", "part("+firstListed(list)+", 'T={} *')"))
 	if s.main() == nil {
-		note += ". A time or the name of a device in that text is not used either"
+		note.Message += ". A time or the name of a device in that text is not used either"
 	}
 	return append(out, note)
 }
 
 // withZeros names short numbers that stay texts because zeros stand before them.
-func (s *stream) withZeros() string {
+func (s *stream) withZeros(_ *evidence) []Finding {
 	var list []string
 	for _, c := range s.columns {
 		if c.Type == "STRING" && c.v.padded() && c.v.hi > 0 && len(c.v.first()) < 6 && !c.key && !c.topic && !c.apart && !c.describes() && !namesIt(c.Name, c.v) && c.called() != device && c.coding() == "" {
@@ -72,9 +73,9 @@ func (s *stream) withZeros() string {
 		}
 	}
 	if len(list) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: %s have zeros in front, and stay texts. If they are measurements: %s", s.name, clean(strings.Join(list, ", "), maxNamed), s.answer(firstListed(list), "type", "DOUBLE"))
+	return oneFinding("%s: %s have zeros in front, and stay texts. If they are measurements: %s", s.name, clean(strings.Join(list, ", "), maxNamed), s.answer(firstListed(list), "type", "DOUBLE"))
 }
 
 // hasParts reports JSON that is kept as text, and whose members have columns, too.
@@ -155,7 +156,7 @@ func digitsOf(text string) string {
 }
 
 // mixed names texts that hold numbers in different units, or with and without one.
-func (s *stream) mixed() (out []string) {
+func (s *stream) mixed(_ *evidence) (out []Finding) {
 	for _, c := range s.columns {
 		if c.Type != "STRING" || c.key || c.topic || c.text || c.apart || c.v.words == 0 || c.v.unit == "" {
 			continue
@@ -169,7 +170,7 @@ func (s *stream) mixed() (out []string) {
 			}
 		}
 		if other != "" && n*2 > len(c.v.distinct) {
-			out = append(out, fmt.Sprintf("%s.%s has different units (%s, %s), so it stays a text", s.name, c.Name, clean(c.v.distinct[0], 24), clean(other, 24)))
+			out = append(out, findingf("%s.%s has different units (%s, %s), so it stays a text", s.name, c.Name, clean(c.v.distinct[0], 24), clean(other, 24)))
 		}
 	}
 	return out
@@ -181,9 +182,9 @@ var noneWord = lazy(`(?i)^(unknown|unavailable|undefined|n/a|not[ _]available|di
 var ofProgramsOnly = lazy(`(?i)^(null|nan)$`)
 
 // wordsForNone names words that stay in a text column, although it is called as a measurement is, or its other values are yes and no.
-func (s *stream) wordsForNone() string {
+func (s *stream) wordsForNone(_ *evidence) []Finding {
 	var list []string
-	answer := ""
+	var answer fmt.Stringer
 	for _, c := range s.columns {
 		at := slices.IndexFunc(c.v.distinct, noneWord.MatchString)
 		rest := slices.DeleteFunc(slices.Clone(c.v.distinct), noneWord.MatchString)
@@ -195,7 +196,7 @@ func (s *stream) wordsForNone() string {
 		}
 	}
 	if len(list) == 0 {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: a word is taken as a reading, so these are texts: %s. If it means no value: %s", s.name, clean(strings.Join(list, ", "), maxNamed), answer)
+	return oneFinding("%s: a word is taken as a reading, so these are texts: %s. If it means no value: %s", s.name, clean(strings.Join(list, ", "), maxNamed), answer)
 }

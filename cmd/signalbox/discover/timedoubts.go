@@ -20,9 +20,16 @@ var inFix = lazy(`(?i)\.(position|location|gps|gnss)\.`)
 var lastUpdate = lazy(`^last_?update`)
 
 // doubtTime names what speaks against the one of some times that was taken.
-func (a *analysis) doubtTime(list []candidate, stamps []stamp, at int) {
+func (a *timeChooser) doubtTime(list []candidate, stamps []stamp, at int) {
 	best := stamps[at]
 	var others []string
+	var fix fmt.Stringer = advice("edit time in edge.yaml")
+	add := func(c *candidate, said string) {
+		if others == nil && c.v.n > c.v.nulls && c.plus == nil {
+			fix = a.setting("from", c.path)
+		}
+		others = append(others, said)
+	}
 	for i, s := range stamps {
 		if c := &list[i]; s.score <= 0 && c.plus == nil && (len(c.v.distinct) > 1 || ofUpdate.MatchString(snake(c.key))) && c.v.areRecent() && !notNow.MatchString(snake(c.key)) && !former.MatchString(c.path) { // whatever it is called
 			s = c.try("")
@@ -37,14 +44,14 @@ func (a *analysis) doubtTime(list []candidate, stamps []stamp, at int) {
 			if s.local == best.local {
 				said = clean(list[i].path, 80) + " (the same so far; it may stop while old values are sent again)"
 			}
-			others = append(others, said)
+			add(&list[i], said)
 		}
 		if i != at && apart >= leastApart && s.score > 0 && (s.score == best.score || (earlier || inFix.MatchString(list[at].path) || !sentTime.MatchString(snake(list[i].key))) && s.off.Abs() < maxBehind) && (list[i].depth/outside <= list[at].depth/outside || !timeNames.MatchString(snake(list[at].key))) && !slices.Contains(others, said) {
-			others = append(others, said)
+			add(&list[i], said)
 		}
 	}
-	if line := fmt.Sprintf("beside %s: %s", clean(list[at].path, 80), strings.Join(others, ", ")); len(others) > 0 && !slices.Contains(a.otherTimes, line) {
-		a.otherTimes = append(a.otherTimes, line)
+	if len(others) > 0 {
+		a.note(TimeField, a.stream, "other timestamps beside %s: %s. If one is the time of the measurement: %s", clean(list[at].path, 80), strings.Join(others, ", "), fix)
 	}
 	outer, around := false, false // an object around it, or around its list, has a time that advances with each message
 	for i, s := range stamps {
@@ -56,13 +63,13 @@ func (a *analysis) doubtTime(list []candidate, stamps []stamp, at int) {
 	switch _, known := rankOfTime(key); {
 	case c.path == "$": // on a topic of its own, which has another remark
 	case around && c.growsOld():
-		a.note("%s is the same in later messages, so it may be the time of the last change. Then a steady value looks old, and its device silent. %s", clean(c.path, 60), advice)
+		a.note(TimeField, a.stream, "%s is the same in later messages, so it may be the time of the last change. Then a steady value looks old, and its device silent. %s", clean(c.path, 60), advice)
 	case (outer || !timeNames.MatchString(key)) && best.spread > 10*time.Second && !ownPlace.MatchString(c.path):
-		a.note("%s is now older, now newer. %s", clean(c.path, 60), advice)
+		a.note(TimeField, a.stream, "%s is now older, now newer. %s", clean(c.path, 60), advice)
 	case (strings.Contains(key, "last") || !known && !ownPlace.MatchString(c.path) && !ending.MatchString(key)) && best.ahead() < -maxAhead && best.off > -maxBehind:
-		a.note("%s is %s before the receipt. %s", clean(c.path, 60), spell(-best.ahead()), advice)
+		a.note(TimeField, a.stream, "%s is %s before the receipt. %s", clean(c.path, 60), spell(-best.ahead()), advice)
 	case toMinutes.MatchString(c.v.first()) && best.ahead() < -oneMoment && best.ahead() > -time.Minute:
-		a.note("%s has no seconds, so readings of one minute have the same time. %s", clean(c.path, 60), advice)
+		a.note(TimeField, a.stream, "%s has no seconds, so readings of one minute have the same time. %s", clean(c.path, 60), advice)
 	}
 }
 
@@ -103,7 +110,7 @@ func (c *candidate) runs() bool {
 }
 
 // noteTimes names what is called a time, changes as times do, and cannot be read as such.
-func (a *analysis) noteTimes(list []candidate) {
+func (a *timeChooser) noteTimes(list []candidate) {
 	for i := range list {
 		c := &list[i]
 		if v := c.v; c.runs() && !c.short && !c.isDisplay() && !v.areRecent() {
@@ -111,7 +118,7 @@ func (a *analysis) noteTimes(list []candidate) {
 				return
 			}
 			a.unreadable = append(a.unreadable, c.path)
-			a.note("%s is %s: nobody can read that as a time, and the time of receipt is taken. If it is the time of the measurement, say its pattern in time.format, or let the sender write seconds since 1970", clean(c.key, 40), clean(v.times[0].text, 40))
+			a.note(TimeField, a.stream, "%s is %s: nobody can read that as a time, and the time of receipt is taken. If it is the time of the measurement, say its pattern in time.format, or let the sender write seconds since 1970", clean(c.key, 40), clean(v.times[0].text, 40))
 			return
 		}
 	}
@@ -173,12 +180,12 @@ func (c *candidate) comesBefore(s *stamp, taken *candidate, have *stamp) bool {
 }
 
 // dateInParts names a time whose year and day stand in members of their own, and which the readings do not get.
-func (s *stream) dateInParts() string {
+func (s *stream) dateInParts(_ *evidence) []Finding {
 	for _, c := range s.columns {
 		time, ok := strings.CutSuffix(c.Name, "_year")
 		if ok && timeNames.MatchString(time) && slices.ContainsFunc(s.columns, func(o col) bool { return o.Name == time+"_day" }) {
-			return fmt.Sprintf("%s: %s, %s_day and others are a time that the readings do not get. If these are stored readings, they hide newer ones: give them a mapping of their own, with where and time.plus", s.name, c.Name, time)
+			return oneFinding("%s: %s, %s_day and others are a time that the readings do not get. If these are stored readings, they hide newer ones: give them a mapping of their own, with where and time.plus", s.name, c.Name, time)
 		}
 	}
-	return ""
+	return nil
 }

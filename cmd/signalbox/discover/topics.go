@@ -159,7 +159,7 @@ func (n *node) shapes() map[string]*shape {
 }
 
 // alike reports whether two siblings, the children of n, are names of two things of a kind.
-func (a *analysis) alike(n, x, y *node) bool {
+func (a *grouper) alike(n, x, y *node) bool {
 	s, t := x.shapes(), y.shapes()
 	one, other := lone(s), lone(t)
 	switch {
@@ -240,7 +240,7 @@ func (n *node) markBesideQuantity() {
 const manyMembers = 6
 
 // alikeMessages compares messages. measured says that the level above names a measurement: temperature/cellar.
-func (a *analysis) alikeMessages(x, y *node, s, t *shape, measured bool) bool {
+func (a *grouper) alikeMessages(x, y *node, s, t *shape, measured bool) bool {
 	if endsInThing(x.text) && endsInThing(y.text) && s.plain != nil && t.plain != nil && x.parents < 2 && y.parents < 2 && s.plain.kind("") == t.plain.kind("") && s.plain.kind("") != "DOUBLE" {
 		return true // front_door and bath_window
 	}
@@ -303,7 +303,7 @@ func firstWord(name string) string {
 }
 
 // branch finds the variable levels below a node, and calls found for each pattern that has messages.
-func (a *analysis) branch(n *node, levels []level, found func([]level, *node)) {
+func (a *grouper) branch(n *node, levels []level, found func([]level, *node)) {
 	if len(levels) > 0 && len(n.samples) > 0 {
 		found(levels, n)
 	}
@@ -335,7 +335,7 @@ func markRooms(list []*node) {
 func (n *node) plainName() bool { return len(n.kids) == 0 && !n.variable && !isWord(n.text) }
 
 // grouped returns the children of a node, those that are names of things of a kind as one.
-func (a *analysis) grouped(n *node, levels []level) (out []*node) {
+func (a *grouper) grouped(n *node, levels []level) (out []*node) {
 	letters := map[string]bool{} // with a number behind them: V1, I1 and P1 are of one device
 	for _, k := range n.kids {
 		if shortName.MatchString(k.text) && k.hasValue() && k.valueKind() != "BOOLEAN" {

@@ -28,7 +28,7 @@ func meterWatch(t *testing.T) (s *Watch, send func(topic, payload string)) {
 
 func TestARenamedMetricNeedsItsEmptied(t *testing.T) {
 	var moves Moves
-	moves.ask(&decode.Mapping{Format: "sparkplug", Stream: "pump"}, decode.Column{Name: "t", From: "@['Motor/Temperature']"}, &member{source: source{from: "@['Motor/Temp']", v: &values{}}}, false, Options{})
+	moves.ask(&decode.Mapping{Format: "sparkplug", Stream: "pump"}, decode.Column{Name: "t", From: "@['Motor/Temperature']"}, &member{source: source{from: "@['Motor/Temp']", v: &values{}}}, false, AddOptions{})
 	if got := strings.Join(moves.Notes, "\n"); !strings.HasSuffix(got, "in pump_now: OR contains(emptied, '|Motor/Temp|')") {
 		t.Error(got)
 	}

@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -27,26 +28,28 @@ var (
 const maxNamed = 600
 
 // inPartsNotes names numbers that were divided without an answer, and those that are too large for what they measure.
-func (s *stream) inPartsNotes(e *evidence) (out []string) {
+func (s *stream) inPartsNotes(e *evidence) (out []Finding) {
 	var taken, large []string
+	var fix fmt.Stringer
 	for _, c := range slices.Concat(s.columns, s.rowsAsColumns(e)) {
 		switch {
 		case c.guessed:
 			taken = append(taken, fmt.Sprintf("%s %s for %s", c.Name, short(c.undivided(c.v.farthest())), short(c.v.farthest())))
 		case s.inParts(&c):
 			large = append(large, c.withValue())
+			if c.Value == "" { // not a single row
+				fix = cmp.Or(fix, s.answer(c.Name, "divide", "10"))
+			}
 		}
 	}
 	if len(taken) > 0 {
-		out = append(out, fmt.Sprintf("%s: not sure, some numbers were divided: %s. If the device shows other values: %s", s.name, clean(strings.Join(taken, ", "), maxNamed), s.answer(firstListed(taken), "divide", "1")))
+		out = append(out, findingf("%s: not sure, some numbers were divided: %s. If the device shows other values: %s", s.name, clean(strings.Join(taken, ", "), maxNamed), s.answer(firstListed(taken), "divide", "1")))
 	}
 	if len(large) > 0 {
-		out = append(out, fmt.Sprintf("%s: %s may count tenths, hundredths or thousandths. %s", s.name, clean(strings.Join(large, ", "), maxNamed), adviceOnParts))
+		out = append(out, findingf("%s: %s may count tenths, hundredths or thousandths. Compare with the display of the device. For tenths: %s", s.name, clean(strings.Join(large, ", "), maxNamed), cmp.Or[fmt.Stringer](fix, advice("divide in SQL"))))
 	}
 	return out
 }
-
-const adviceOnParts = "Compare with the display or the manual of the device. For tenths: --set STREAM.COLUMN.divide=10, or divide: 10 in edge.yaml; divide a single row in SQL"
 
 func (c *col) withValue() string {
 	if c.Value != "" { // of rowsAsColumns
@@ -56,14 +59,18 @@ func (c *col) withValue() string {
 }
 
 // asSent lists the other whole numbers of a stream. Where some count parts, nothing is whole for sure.
-func (s *stream) asSent(e *evidence) (list []string) {
+func (s *stream) asSent(e *evidence) (list []observation) {
 	unsure := slices.ContainsFunc(s.columns, func(c col) bool { return c.guessed && !position.MatchString(c.Name) || s.inParts(&c) })
 	for _, c := range slices.Concat(s.columns, s.rowsAsColumns(e)) {
 		last := lastPart(strings.TrimRight(c.Name, "0123456789_"))
 		usual := s.inMillivolts(&c) && c.v.lo > 2400 || inWholeUnits.MatchString(last) && !slices.Contains([]string{"mv", "ma", "mm", "cm", "ml", "g", "s"}, strings.TrimRight(c.Name, "0123456789_")) && !(ofThing.MatchString(last) && (hasMeasurement(s.what(&c)) || c.v.size() > 100))
 		cell := strings.HasPrefix(last, "bat") && c.v.lo >= 20 && c.v.hi <= 42 // percents, or tenths of a volt
 		if s.measuresWhole(&c) && !s.inParts(&c) && (unsure || !usual || cell) {
-			list = append(list, c.withValue())
+			o := observation{text: c.withValue()}
+			if c.Value == "" { // a single row can be divided only in SQL
+				o.fix = s.answer(c.Name, "divide", "10")
+			}
+			list = append(list, o)
 		}
 	}
 	return list

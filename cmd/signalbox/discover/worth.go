@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -112,11 +111,11 @@ func (s *stream) mainFirst(list []*col) []*col {
 }
 
 // unfollowed names the others.
-func (s *stream) unfollowed() string {
+func (s *stream) unfollowed(_ *evidence) []Finding {
 	list, others := s.followed()
 	if others == nil {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("%s: %d numbers get a mean and a time of their own, and %d do not: %s. Add those that you need to the tables in pipeline.sql",
+	return oneFinding("%s: %d numbers get a mean and a time of their own, and %d do not: %s. Add those that you need to the tables in pipeline.sql",
 		s.name, len(list), len(others), clean(joined(others, func(c *col) string { return c.Name }), maxNamed))
 }

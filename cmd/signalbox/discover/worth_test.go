@@ -39,8 +39,8 @@ func TestMeasurementsBehindManyNumbers(t *testing.T) {
 		if rowsWhere(t, f, "mill_now WHERE grit_time < time") != 1 || rowsWhere(t, f, "mill_minutes WHERE grit = 4.1") != 1 || !slices.Contains(f.streams[0].shown(), "grit") {
 			t.Errorf("%d: shown are %v\n%s", n, f.streams[0].shown(), f.pipelineSQL())
 		}
-		if strings.Contains(fmt.Sprint(f.Notes), "do not: limit_") != (n > maxMeans) {
-			t.Errorf("%d: %q", n, f.Notes)
+		if strings.Contains(fmt.Sprint(notes(f)), "do not: limit_") != (n > maxMeans) {
+			t.Errorf("%d: %q", n, notes(f))
 		}
 	}
 }
@@ -85,8 +85,8 @@ func TestWhatALaterMessageLeaves(t *testing.T) {
 func TestNamesInOtherCapitals(t *testing.T) {
 	for _, lines := range [][]string{{"a/b mem,host=a used=1#,Used=2#"}, {"a/b mem,host=a used=1#", "a/b mem,Host=b Used=2#"}, {"a/b mem,host=a Time=2#,used=1#"}} {
 		f := found(t, rounds(lines...), Options{})
-		if rowsWhere(t, f, "mem_now WHERE host = 'a' AND used = 15") != 1 || !strings.Contains(fmt.Sprint(f.Notes), "differ only in their capitals") {
-			t.Errorf("%q: %q", lines, f.Notes)
+		if rowsWhere(t, f, "mem_now WHERE host = 'a' AND used = 15") != 1 || !strings.Contains(fmt.Sprint(notes(f)), "differ only in their capitals") {
+			t.Errorf("%q: %q", lines, notes(f))
 		}
 	}
 }

@@ -95,16 +95,21 @@ func (t *group) lineLength() (n int) {
 }
 
 // edgeYAML writes the configuration of the agent.
-func (f *Findings) edgeYAML() string {
+func (f *layout) edgeYAML() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# What signalbox reads from the broker, and how. %s\n", f.from())
 	b.WriteString("# A column says where its value is in the message ($) or in the topic ({…}). Take out what you do not need. All keys: docs/mapping.md\n")
-	for _, flag := range f.options.said() {
+	for _, flag := range f.flags {
 		b.WriteString(saidMark + flag + "\n")
 	}
 	b.WriteString("\n")
 	f.place(&b)
-	f.remarks(&b, "#")
+	for line := range strings.Lines(f.explanation) {
+		if line != "\n" {
+			b.WriteString("# ")
+		}
+		b.WriteString(line)
+	}
 	f.others(&b)
 	b.WriteString("\nmappings:\n")
 	for _, t := range f.tables {
@@ -114,7 +119,7 @@ func (f *Findings) edgeYAML() string {
 }
 
 // place says where the messages come from.
-func (f *Findings) place(b *strings.Builder) {
+func (f *layout) place(b *strings.Builder) {
 	indent, s := "  ", f.Broker.Source
 	if s == nil {
 		fmt.Fprintf(b, "mqtt:\n  brokers: [%s]\n", quote(f.Broker.URL))
@@ -139,7 +144,7 @@ func (f *Findings) place(b *strings.Builder) {
 }
 
 // others says which topics signalbox up does not name although no mapping reads them.
-func (f *Findings) others(b *strings.Builder) {
+func (f *layout) others(b *strings.Builder) {
 	if len(f.watch) > 0 {
 		fmt.Fprintf(b, "\n# New topics are looked for here only\nwatch: %s\n", quotes(f.watch))
 	}
@@ -173,52 +178,8 @@ func joined[T any](names []T, write func(T) string) string {
 	return strings.Join(out, ", ")
 }
 
-func (f *Findings) from() string {
+func (f *layout) from() string {
 	return fmt.Sprintf("Found in %s on %s.", count(f.Messages, "message"), count(f.Topics, "topic"))
-}
-
-// remarks lists what is not sure and what is not read.
-func (f *Findings) remarks(b *strings.Builder, mark string) {
-	list := func(head string, lines []string) {
-		for i, line := range lines {
-			if i == 0 {
-				fmt.Fprintf(b, "\n%s %s\n", mark, strings.ReplaceAll(head, "\n", "\n"+mark+" "))
-			}
-			fmt.Fprintf(b, "%s   - %s\n", mark, clean(line, maxRemark))
-		}
-	}
-	list("Please check:", f.Notes)
-	var guesses []string
-	for _, g := range f.guesses {
-		guesses = append(guesses, g.String())
-	}
-	list("Guesses of what a device is. No message says so.\nIf one is wrong, run discover again with what stands at the end of its line:", guesses)
-	list("Whole numbers that were taken as sent. Some devices count tenths, hundredths or other steps, and no message says so.\n"+adviceOnParts+".\nFor an offset say plus=-40, for a flag bits=3:", f.AsSent)
-	list("Numbers that stood still on some device, or were far from its other ones, and were taken as readings. A sensor that is broken or not fitted may say such a one for: no value.\nThen say the number as it is sent: --set STREAM.COLUMN.no_value=0, or no_value: [0] in edge.yaml:", f.Unchanged)
-	list("Other times, which the readings do not get. If one is that of the measurement: --set 'STREAM.time.from=PATH', with its path or its column. Of one value only: --set 'STREAM.COLUMN.time=PATH'.\nIf it is that of earlier readings in the message, these need a mapping with rows:", f.OtherTimes)
-	list("Alerts:", f.OnAlerts)
-	for i, u := range f.Unread {
-		if i == 0 {
-			fmt.Fprintf(b, "\n%s Not read:\n", mark)
-		}
-		if i == maxListed {
-			fmt.Fprintf(b, "%s   - and %d more\n", mark, len(f.Unread)-i)
-			break
-		}
-		fmt.Fprintf(b, "%s   - %s (%s): %s\n", mark, clean(u.topic, 80), count(u.messages, "message"), clean(u.why, maxNamed))
-	}
-}
-
-// inLines writes a list of columns in as many remarks as it needs. One that is cut off would be a doubt without a word.
-func inLines(stream string, list []string) (out []string) {
-	for _, item := range list {
-		if last := len(out) - 1; last >= 0 && len(out[last])+len(item) < maxNamed {
-			out[last] += ", " + item
-		} else {
-			out = append(out, stream+": "+item)
-		}
-	}
-	return out
 }
 
 // maxRemark is how many letters one has.
@@ -385,7 +346,7 @@ func quoteIf(s string) string {
 }
 
 // pageYAML writes what the page cannot know: units, and which values are good.
-func (f *Findings) pageYAML() string {
+func (f *layout) pageYAML() string {
 	var b strings.Builder
 	b.WriteString("# How the page shows values: title, unit, and when they are orange (warn) or red (bad). All keys: docs/page.md\npage:\n")
 	if f.page == "" {
@@ -424,7 +385,7 @@ func (f *Findings) pageYAML() string {
 }
 
 // ownPage shows what was added to a folder beside the pages that people have made.
-func (f *Findings) ownPage(b *strings.Builder) {
+func (f *layout) ownPage(b *strings.Builder) {
 	fmt.Fprintf(b, "  name: %s\n  title: %s\n", quote(f.page), quote(title(f.streams[0].name)))
 	beside(b, "  columns_of: ["+joined(f.streams, func(s *stream) string { return joined(s.objects(), quoteIf) })+"]", "#", "titles and limits of other pages do not count for these")
 	charts := "  charts:\n"

@@ -1,0 +1,178 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"signalbox/cmd/signalbox/discover"
+	"signalbox/core/output"
+	"signalbox/engine/text"
+)
+
+const cardHelp = `  Enter    accept this stream
+  all      accept this and all remaining streams
+  NUMBER   try that alternative and see its rows
+  FLAGS    try a correction: --key %[1]s=COLUMN,COLUMN   --pivot %[1]s=COLUMN
+           --devices 'shop/{device}/+'   --set %[1]s.COLUMN.divide=10
+  undo     take back the last correction
+  explain  show all findings
+`
+
+// confirmation leads the user through the cards of a plan.
+type confirmation struct {
+	talk     *dialog
+	plans    []*discover.Findings // one more for each correction; the last is current
+	accepted map[string]string    // the text of each accepted card, by stream
+	asking   bool
+	explain  bool
+}
+
+// confirmPlan shows a card for each stream and, on a terminal, takes corrections. It returns the accepted plan.
+// save, if not nil, gets each version of the plan before it is shown.
+func (d *dialog) confirmPlan(plan *discover.Findings, explain bool, save func(*discover.Findings) error) (*discover.Findings, error) {
+	c := confirmation{talk: d, plans: []*discover.Findings{plan}, accepted: map[string]string{}, asking: d.in != nil, explain: explain}
+	if names := plan.Products(); names != nil {
+		fmt.Fprintf(d.out, "Recognised: %s\n", strings.Join(names, ", "))
+	}
+	fmt.Fprint(d.out, plan.Remainder())
+	for done := false; !done; {
+		var err error
+		if save != nil {
+			if err = save(c.current()); err != nil {
+				return nil, err
+			}
+		}
+		if done, err = c.showCards(); err != nil {
+			return nil, err
+		}
+	}
+	if c.current() != plan {
+		fmt.Fprintf(d.out, "\nTo repeat these corrections: %s\n", strings.Join(c.current().Flags(), " "))
+	}
+	return c.current(), nil
+}
+
+func (c *confirmation) current() *discover.Findings { return c.plans[len(c.plans)-1] }
+
+// showCards shows the cards that were not accepted in their present form, until a correction changes the plan.
+func (c *confirmation) showCards() (done bool, err error) {
+	plan := c.current()
+	cards, err := plan.Cards()
+	if err != nil {
+		return false, err
+	}
+	for _, card := range cards {
+		var b strings.Builder
+		if err := printCard(&b, card, c.explain); err != nil {
+			return false, err
+		}
+		if c.accepted[card.Stream] == b.String() {
+			continue
+		}
+		fmt.Fprint(c.talk.out, b.String())
+		if c.ask(card); c.current() != plan {
+			if now := c.current().Remainder(); now != plan.Remainder() {
+				fmt.Fprint(c.talk.out, now)
+			}
+			return false, nil
+		}
+		c.accepted[card.Stream] = b.String()
+	}
+	return true, nil
+}
+
+// ask prompts until the card is accepted or the plan has changed.
+func (c *confirmation) ask(card discover.Card) {
+	name := text.Visible(card.Stream)
+	for c.asking {
+		line := c.talk.ask("\nAccept "+name+"? Press Enter, or type a number, a flag or help:", "")
+		switch word := strings.ToLower(line); {
+		case word == "all", c.talk.ended:
+			c.asking = false
+		case slices.Contains([]string{"", "y", "yes", "ok"}, word):
+			return
+		case word == "explain":
+			printFindings(c.talk.out, card.Findings)
+		case word == "undo" && len(c.plans) > 1:
+			c.plans = c.plans[:len(c.plans)-1]
+			return
+		default:
+			overrides := typedOverrides(card, line)
+			if overrides == nil {
+				fmt.Fprintf(c.talk.err, cardHelp, name)
+				continue
+			}
+			next, err := c.current().With(overrides...)
+			if err == nil {
+				c.plans = append(c.plans, next)
+				return
+			}
+			fmt.Fprintln(c.talk.err, err)
+		}
+	}
+}
+
+// typedOverrides reads the number of an alternative, or flags. It returns nil for anything else.
+func typedOverrides(card discover.Card, line string) []discover.Override {
+	var all []discover.Alternative
+	for _, d := range card.Decisions {
+		all = append(all, d.Alternatives...)
+	}
+	if n, err := strconv.Atoi(line); err == nil && n >= 1 && n <= len(all) {
+		return all[n-1].Overrides
+	}
+	if strings.HasPrefix(line, "--") || strings.Contains(line, "=") {
+		return discover.ParseOverrides(line)
+	}
+	return nil
+}
+
+func printCard(w io.Writer, card discover.Card, explain bool) error {
+	fmt.Fprintf(w, "\n%s", text.Visible(card.Stream))
+	if card.HiddenColumns > 0 {
+		fmt.Fprintf(w, ", %s more", output.Count(card.HiddenColumns, "column"))
+	}
+	if card.TotalRows > card.Rows.Len {
+		fmt.Fprintf(w, ", the first %d of %d rows", card.Rows.Len, card.TotalRows)
+	}
+	fmt.Fprintln(w)
+	table, err := output.New("table", w, card.Rows.Schema)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(table.Write(card.Rows, nil), table.Close()); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
+	const row = "  %-8s %s\n"
+	number := 0
+	for _, d := range card.Decisions {
+		fmt.Fprintf(w, row, d.Subject, d.Value)
+		for _, reason := range d.Reasons {
+			fmt.Fprintf(w, row, "", reason)
+		}
+		for _, a := range d.Alternatives {
+			number++
+			fmt.Fprintf(w, row, "", fmt.Sprintf("%d) %s  (%s)", number, a, a.When))
+		}
+	}
+	shown := card.Findings
+	if !explain {
+		shown = shown[:min(len(shown), discover.MaxCardFindings)]
+	}
+	printFindings(w, shown)
+	if more := len(card.Findings) - len(shown); more > 0 {
+		fmt.Fprintf(w, "  and %d more: see --explain\n", more)
+	}
+	return nil
+}
+
+func printFindings(w io.Writer, list []discover.Finding) {
+	for _, f := range list {
+		fmt.Fprintf(w, "  ! [%s] %s\n", f.Check, f.Message)
+	}
+}
