@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"signalbox/core/output"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
 	"signalbox/engine/sql"
 )
@@ -55,9 +57,15 @@ func (s *Server) export(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	isStream := slices.ContainsFunc(s.Tables(), func(t engine.TableInfo) bool {
+		return t.Kind == ddl.KindStream && strings.EqualFold(t.Name, q.Get("table"))
+	})
 	var out output.Writer
 	err = s.Queries.each(r.Context(), text, func(rows *column.Batch) (err error) {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(exportTimeout)) // a writer of a test may have none
+		if isStream && rows.Len == 0 {
+			return nil
+		}
 		if out == nil {
 			w.Header().Set("Content-Type", output.MediaType(format))
 			w.Header().Set("Cache-Control", "no-store")
