@@ -3,6 +3,7 @@ package core_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -68,6 +69,14 @@ func TestASingleNodeReportsLostHistory(t *testing.T) {
 	c.counts(m, "0")
 	if s, err := c.status(m); err != nil || !strings.Contains(fmt.Sprint(s.Notices), "History on this node has lost") {
 		t.Errorf("%q, %v", s.Notices, err)
+	}
+	res, err := http.Get("http://" + m.cfg.Listen + "/v1/query?q=SELECT+*+FROM+bus")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	if got := res.Header.Get("Signalbox-Notice"); !strings.Contains(got, "the history of bus is complete only after") {
+		t.Errorf("notice %q", got)
 	}
 }
 

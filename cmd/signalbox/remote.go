@@ -86,6 +86,9 @@ func queryCommand() *cobra.Command {
 		} else {
 			_, err = c.OutOrStdout().Write(rows.Text)
 		}
+		for _, n := range rows.Notices {
+			text.Fprintf(c.ErrOrStderr(), "note: %s\n", n)
+		}
 		fmt.Fprintf(c.ErrOrStderr(), "%s as of log index %d\n", output.Count(rows.Len, "row"), rows.Index)
 		return err
 	})

@@ -520,6 +520,7 @@ components:
       description: The result.
       headers:
         Signalbox-Index: {description: The log index that the result reflects., required: true, schema: {type: integer}}
+        Signalbox-Notice: {description: Where history begins if the query reaches further back., schema: {type: string}}
         Signalbox-Rows: {description: The number of rows., required: true, schema: {type: integer}}
       content:
         application/json: {schema: {$ref: "#/components/schemas/Rows"}}

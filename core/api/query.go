@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -179,7 +180,7 @@ func (q *Queries) answer(ctx context.Context, d engine.Dialect, text string, lan
 			return errLong
 		}
 		return share.Hold(bytes)
-	}})
+	}, Notice: func(text string) { a.Notices = append(a.Notices, text) }})
 	if err != nil {
 		a.Close()
 		return nil, err
@@ -206,6 +207,9 @@ func (q *Queries) serve(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	defer a.Close()
+	for _, n := range a.Notices {
+		w.Header().Add(NoticeHeader, strings.Trim(strconv.QuoteToASCII(n), `"`))
+	}
 	var svg []byte
 	if picture != nil {
 		if svg, err = plot.SVG(a.Rows, *picture); err != nil {
@@ -224,12 +228,17 @@ func (q *Queries) serve(w http.ResponseWriter, r *http.Request) (any, error) {
 	return nil, sendRows(out, a.Index, a.Rows, format)
 }
 
+// NoticeHeader carries each of Answer.Notices.
+const NoticeHeader = "Signalbox-Notice"
+
 // Answer is what a query gave. It has a place and memory until it is closed.
 type Answer struct {
 	Rows  *column.Batch
 	Index uint64 // the entry after which it was answered
-	place *place
-	share *memory.Share
+	// Notices are what a reader of the rows should know, such as where history begins.
+	Notices []string
+	place   *place
+	share   *memory.Share
 }
 
 // Wait gives the place to others, while whoever asked takes his time to fetch the rows.

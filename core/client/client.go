@@ -210,7 +210,7 @@ func (c *Client) send(ctx context.Context, node string, r request, into any) err
 		return errcode.Errorf(errcode.Unavailable, "%s: %w", target, err)
 	}
 	if t, ok := into.(*Text); ok && res.StatusCode < 300 {
-		t.Text = answer
+		t.Text, t.Notices = answer, res.Header.Values(api.NoticeHeader)
 		_, err := fmt.Sscan(res.Header.Get("Signalbox-Index")+" "+res.Header.Get("Signalbox-Rows"), &t.Index, &t.Len)
 		return err
 	}
@@ -277,9 +277,10 @@ func (c *Client) QueryParams(ctx context.Context, sql string, params ...any) (*R
 
 // Text is the answer to a query, written for people or for another program.
 type Text struct {
-	Index uint64
-	Len   int // rows
-	Text  []byte
+	Index   uint64
+	Len     int // rows
+	Text    []byte
+	Notices []string // such as where history begins
 }
 
 // QueryText asks for the rows of a SELECT in one of output.Formats, or as a picture: svg.

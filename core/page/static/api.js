@@ -3,7 +3,11 @@
 export async function get(path, options) {
   const answer = await fetch(path, options);
   const text = await answer.text();
-  if (answer.ok) return /\d{16}/.test(text) ? JSON.parse(text, exact) : JSON.parse(text); // exact looks at every value
+  if (answer.ok) {
+    const body = /\d{16}/.test(text) ? JSON.parse(text, exact) : JSON.parse(text); // exact looks at every value
+    const notice = answer.headers.get('Signalbox-Notice');
+    return notice ? { ...body, notice } : body;
+  }
   if (answer.status === 401) location.replace('/login.html' + location.hash);
   let reason = text.slice(0, 300);
   try { reason = JSON.parse(text).error; } catch { /* a proxy does not answer in JSON */ }

@@ -80,6 +80,7 @@ async function rowsOf(sql, tables) {
   const drawable = rows.length > 1 && columns.some((c) => isTime(c.type)) && columns.some((c) => isNumber(c.type));
   return [drawable ? card('Over time', '', chart(sql, 'The rows over time', { wide: true })) : null,
     card(plural(rows.length, 'row'), 'in ' + took + ' ms, as of log index ' + number(answer.index) + (rows.length > most ? '; the first ' + most + ' are shown' : ''),
+      answer.notice ? h('p', { class: 'warn' }, 'Note: ' + answer.notice) : null,
       grid('sql-rows', 'Rows', columns.map((c) => ({ ...c, head: c.name, from: tablesIn(sql), key: keys.has(c.name) })), rows.slice(0, most)))];
 }
 
