@@ -70,8 +70,10 @@ const MAX_NEWEST = 20;
 // newestCard shows the newest readings, when this node keeps them.
 async function newestCard(t) {
   if (!t.time) return null;
-  const answer = await query('SELECT * FROM ' + quoteName(t.name) + ' ORDER BY ' + quoteName(t.time) + ' DESC LIMIT ' + MAX_NEWEST).catch(() => null);
-  return answer && answer.rows.length > 0 ? card('Newest readings', '', tableGrid(t, t.columns, answer.rows)) : null;
+  const answer = await query('SELECT * FROM ' + quoteName(t.name) + ' ORDER BY ' + quoteName(t.time) + ' DESC LIMIT ' + MAX_NEWEST).catch((error) => ({ error }));
+  if (answer.error?.message.includes('STREAM_NOT_KEPT')) return null;
+  if (answer.error) return card('Newest readings', '', h('p', { class: 'warn', role: 'alert' }, answer.error.message));
+  return answer.rows.length > 0 ? card('Newest readings', '', tableGrid(t, t.columns, answer.rows)) : null;
 }
 
 // streamCard shows what readings bring.
