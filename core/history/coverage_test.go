@@ -284,7 +284,10 @@ func TestAFullDiskDropsOnlyTheOldest(t *testing.T) {
 	oldest := a.segments[0].covers.UpTo
 	full := func(*segment, encoded) (*blockRef, error) { return nil, syscall.ENOSPC }
 	a.append = full
-	for range 10 {
+	for i := range 10 {
+		if a.append = full; i == 1 { // the freed space is there for a moment
+			a.append = (*segment).append
+		}
 		a.Retry()
 		l.feed(t, 2, a, peer)
 	}

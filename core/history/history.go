@@ -46,7 +46,7 @@ type Store struct {
 	disk     sync.Mutex // held while the set of files or the manifest changes; readers never take it
 	active   *segment   // the file that grows; nil = the next block begins one
 	cutShort bool       // compaction ended the last active file, so the next one says nothing about the pace of history
-	freed    int64      // bytes evicted for a full disk since the last successful write
+	freed    int64      // bytes evicted for a full disk, less those written since
 	append   func(*segment, encoded) (*blockRef, error)
 
 	mu        sync.Mutex

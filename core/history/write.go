@@ -116,7 +116,7 @@ func (s *Store) store(b *block) error {
 	for {
 		err := s.storeOnce(e)
 		if err == nil {
-			s.freed = 0
+			s.freed = max(0, s.freed-int64(len(e.body)))
 			return nil
 		}
 		s.seal()
