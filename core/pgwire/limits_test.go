@@ -99,6 +99,7 @@ func TestPlanningEnds(t *testing.T) {
 	}
 	for _, q := range []struct{ query, want string }{
 		{"SELECT " + nested("regexp_replace(%s::text, '6', '7')", 40) + " FROM trips LIMIT 1", "70"},
+		{"SELECT count(*) FROM trips WHERE bus_id = ANY('{" + strings.Repeat("x,", 12_000) + "b01}')", "30"},
 		{"SELECT " + nested("avg(%s)", 60) + " FROM trips", "54001"},
 		{"SELECT " + nested("(%s BETWEEN 0 AND 1)::int", 60) + " FROM trips", "54000"},
 		{"SET statement_timeout = 1; " + slow, "57014"},

@@ -68,14 +68,14 @@ func (p *parser) withOrdinality(f *TableFunc) {
 	}
 }
 
-// nodesPerToken bounds what a dialect may make of a text. Some of its rewrites use an argument twice, and nesting
+// These bound what a dialect may make of a text. Some of its rewrites use an argument twice, and nesting
 // those doubles the work of every walk over the tree.
-const nodesPerToken = 16
+const nodesPerByte, maxNodes = 8, 2 * MaxQueryBytes
 
 // checkExpansion counts the nodes of a tree against the budget of the whole text. It does not recurse.
 func (p *parser) checkExpansion(n Node) {
 	for stack := []Node{n}; len(stack) > 0; p.pg.nodes++ {
-		if p.pg.nodes > MaxTreeHeight+nodesPerToken*len(p.toks) {
+		if p.pg.nodes > min(MaxTreeHeight+nodesPerByte*len(p.src), maxNodes) {
 			p.failAt(n.Position(), "QUERY_TOO_LARGE", "54001", "the statement is too complex", "nest fewer expressions")
 		}
 		last := len(stack) - 1
