@@ -272,7 +272,8 @@ func TestFunctionsAreDocumented(t *testing.T) {
 	words := strings.FieldsFunc(string(page), func(c rune) bool { return strings.ContainsRune(" `(\n", c) })
 	ofCatalog := regexp.MustCompile(`^(_?pg|has|inet|txid)_|_description$`)
 	for _, f := range dialect.Functions() {
-		if !ofCatalog.MatchString(f.Name) && !slices.Contains(words, f.Name) && !slices.Contains(words, strings.Replace(f.Name, "jsonb", "json", 1)) {
+		listed := slices.Contains(words, f.Name) || slices.Contains(words, strings.Replace(f.Name, "jsonb", "json", 1))
+		if !listed && !ofCatalog.MatchString(f.Name) {
 			t.Error("docs/postgres.md lacks", f.Name)
 		}
 	}
