@@ -57,6 +57,9 @@ func sentencesOf(s string) []string {
 		for j < len(r) && strings.ContainsRune(`.!?"')`, r[j]) {
 			j++
 		}
+		if j < start { // a line break within the blanks after a sentence
+			continue
+		}
 		k := j
 		for k < len(r) && unicode.IsSpace(r[k]) {
 			k++
