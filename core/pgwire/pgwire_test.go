@@ -13,8 +13,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"signalbox/core/api"
 	"signalbox/core/auth"
 	"signalbox/core/fsm"
+	"signalbox/core/pgwire"
+	"signalbox/engine"
 )
 
 func must(t testing.TB, n *node, more string) *pgx.Conn {
@@ -151,6 +154,26 @@ func TestPortal(t *testing.T) {
 	}
 	if err := tx.Rollback(t.Context()); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestNotices(t *testing.T) {
+	f := must(t, start(t, true, nil, func(n *node, o *pgwire.Options) {
+		o.Ask = func(ctx context.Context, d engine.Dialect, text string) (*api.Answer, error) {
+			a, err := n.queries.Ask(ctx, d, text)
+			if err == nil {
+				a.Notices = []string{"history is incomplete"}
+			}
+			return a, err
+		}
+	}), "").PgConn().Frontend()
+	f.Send(&pgproto3.Query{String: "SELECT 1"})
+	if err := f.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	m, err := f.Receive()
+	if notice, ok := m.(*pgproto3.NoticeResponse); !ok || notice.Message != "history is incomplete" {
+		t.Error(m, err)
 	}
 }
 

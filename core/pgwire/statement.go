@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/jackc/pgx/v5/pgproto3"
+
 	"signalbox/core/pgwire/internal/dialect"
 	"signalbox/engine"
 	"signalbox/engine/column"
@@ -110,6 +112,9 @@ func (x *session) ask(tag string, d engine.Dialect, text string) (*portal, error
 	a, err := x.server.opts.Ask(ctx, d, text)
 	if err != nil {
 		return nil, err
+	}
+	for _, text := range a.Notices {
+		x.out.Send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: text})
 	}
 	p := newPortal(tag, a.Rows)
 	p.result.answer = a
