@@ -176,6 +176,7 @@ func (m metrics) queries(pg pgwire.Counts, q api.QueryCounts) {
 	m.gauge("postgres_sessions", "Clients of PostgreSQL that are connected.", float64(pg.Sessions))
 	m.counter("postgres_refused_total", "Clients of PostgreSQL that were refused: a wrong password, no TLS, or too many.", pg.Refused)
 	m.gauge("queries_running", "Queries that are answered now, at most query_concurrent long ones and as many short ones.", float64(q.Running))
+	m.counter("query_results_evicted_total", "Unread results and idle cursors dropped for lack of memory.", q.Evicted)
 	m.gauge("queries_waiting", "Queries that wait for their turn.", float64(q.Waiting))
 	m.counters("queries_total", "Queries by outcome: too_large by query_rows or query_bytes, timed_out by query_timeout, busy refused at once, gone with their client.", "outcome", map[string]uint64{"answered": q.Answered, "invalid": q.Invalid, "too_large": q.TooLarge, "timed_out": q.TimedOut, "busy": q.Busy, "gone": q.Gone})
 }
