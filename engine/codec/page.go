@@ -47,7 +47,38 @@ func (p *Pages) Append(dst []byte, c *column.Column) []byte {
 			p.ints[i] /= 1000
 		}
 	}
-	return pack.AppendInts(binary.AppendUvarint(dst, unit), p.ints)
+	from := len(dst)
+	dst = pack.AppendInts(binary.AppendUvarint(dst, unit), p.ints)
+	if plain := len(dst); unit == 1 && toSteps(p.ints) < n/4 {
+		if dst = pack.AppendInts(append(dst, stepsUnit), p.ints); len(dst)-plain < plain-from {
+			return append(dst[:from], dst[plain:]...)
+		}
+		return dst[:plain]
+	}
+	return dst
+}
+
+// stepsUnit marks a page of integers that holds their differences, which is shorter when they rarely change.
+const stepsUnit = 0
+
+// toSteps replaces values by their zigzag-coded differences, and returns how many are not zero.
+func toSteps(values []int64) (changes int) {
+	last := int64(0)
+	for i, v := range values {
+		d := v - last
+		if values[i], last = d<<1^d>>63, v; d != 0 {
+			changes++
+		}
+	}
+	return changes
+}
+
+func fromSteps(values []int64) {
+	last := int64(0)
+	for i, v := range values {
+		last += int64(uint64(v)>>1) ^ -(v & 1)
+		values[i] = last
+	}
 }
 
 func packs(s column.Storage) bool {
@@ -103,7 +134,9 @@ func (p *Pages) Read(r *Reader, c *column.Column, n int) {
 	default:
 		unit, values := int64(r.Uvarint()), c.I64
 		r.Unpack(func(b []byte) ([]byte, error) { return pack.Ints(b, values) })
-		if unit != 1 {
+		if unit == stepsUnit {
+			fromSteps(values)
+		} else if unit != 1 {
 			for i := range values {
 				values[i] *= unit
 			}
