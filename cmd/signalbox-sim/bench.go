@@ -133,7 +133,7 @@ func benchReplay(out io.Writer, cfg replayConfig) error {
 	}
 	fmt.Fprintf(out, "W1: seed %d, %d s, %d buses; CPU = user + system of the whole process, median of %d pairs\n", cfg.W1.Seed, cfg.W1.Seconds, cfg.W1.Buses, cfg.Runs)
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "query\twhat\tloop M lines/CPU-s\treplay M lines/CPU-s\tratio\tasked\tanswers")
+	fmt.Fprintln(t, "query\twhat\tloop M lines/CPU-s\treplay M lines/CPU-s\tratio\tanswers")
 	b := bencher{cfg: cfg, dir: dir, self: self, schema: schema, text: input}
 	for _, q := range w1.Queries() {
 		line, err := b.query(q, input, answers[q.Name])
@@ -143,7 +143,7 @@ func benchReplay(out io.Writer, cfg replayConfig) error {
 		fmt.Fprintln(t, line)
 	}
 	q1 := w1.Queries()[0]
-	q1.What, q1.Bar = "window per route, from frames", framesBar
+	q1.What = "window per route, from frames"
 	line, err := b.query(q1, recorded, answers[q1.Name])
 	if err != nil {
 		return fmt.Errorf("Q1 from frames: %w", err)
@@ -151,9 +151,6 @@ func benchReplay(out io.Writer, cfg replayConfig) error {
 	fmt.Fprintln(t, line)
 	return t.Flush()
 }
-
-// framesBar is the ratio asked of Q1 when it reads columnar frames instead of text.
-const framesBar = 8.5
 
 // bencher holds what every query of one bench shares.
 type bencher struct {
@@ -186,7 +183,7 @@ func (b bencher) query(q w1.Query, input string, want []string) (string, error) 
 		loops, replays = append(loops, lines/loop.Seconds()/1e6), append(replays, lines/replay.Seconds()/1e6)
 		ratios = append(ratios, loop.Seconds()/replay.Seconds())
 	}
-	return fmt.Sprintf("%s\t%s\t%.2f\t%.2f\t%.2f\t%.1f\t%s", q.Name, q.What, median(loops), median(replays), median(ratios), q.Bar, compare(q.Name, rows, want)), nil
+	return fmt.Sprintf("%s\t%s\t%.2f\t%.2f\t%.2f\t%s", q.Name, q.What, median(loops), median(replays), median(ratios), compare(q.Name, rows, want)), nil
 }
 
 // cpu runs a command and returns the processor time of the whole process, and its output.

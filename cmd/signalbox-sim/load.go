@@ -200,9 +200,6 @@ func loadOnce(ctx context.Context, cfg loadConfig) (*load.Report, error) {
 	return load.Measure(ctx, o)
 }
 
-// latencyBar is what is asked: the 99th percentile of publish to alert over the floor's.
-const latencyBar = 4.0
-
 func medians(out io.Writer, how string, reports []*load.Report) {
 	of := func(f func(*load.Report) float64) float64 {
 		var v []float64
@@ -212,8 +209,8 @@ func medians(out io.Writer, how string, reports []*load.Report) {
 		return median(v)
 	}
 	millis := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-	fmt.Fprintf(out, "\nmedian of %d runs%s: publish to alert p50 %.2f ms, p99 %.2f ms; floor p50 %.2f ms, p99 %.2f ms; p99 over the floor's p99 %.2f (asked: at most %.1f)\n", len(reports), how,
+	fmt.Fprintf(out, "\nmedian of %d runs%s: publish to alert p50 %.2f ms, p99 %.2f ms; floor p50 %.2f ms, p99 %.2f ms; p99 over the floor's p99 %.2f\n", len(reports), how,
 		of(func(r *load.Report) float64 { return millis(r.Alert.P50) }), of(func(r *load.Report) float64 { return millis(r.Alert.P99) }),
 		of(func(r *load.Report) float64 { return millis(r.Floor.P50) }), of(func(r *load.Report) float64 { return millis(r.Floor.P99) }),
-		of((*load.Report).Ratio), latencyBar)
+		of((*load.Report).Ratio))
 }
