@@ -135,6 +135,8 @@ func (s *Session) Handle(m wire.Message, now int64) (Effects, error) {
 		return s.ack(m)
 	case *wire.Expect:
 		return s.expected(m, now)
+	case *wire.Idle: // for whoever sends the heartbeats
+		return Effects{}, nil
 	case *wire.SlowDown:
 		return s.slowDown(m, now), nil
 	case *wire.Conflict:

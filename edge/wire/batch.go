@@ -53,6 +53,14 @@ func LaneOf(body []byte) Lane {
 	return Lane(body[1])
 }
 
+// Lingered returns how long after its newest reading a body was sealed, in ns, without reading the rest.
+func Lingered(body []byte) int64 {
+	r := reader{b: body, what: "batch"}
+	r.take(2)  // version and lane
+	r.varint() // Sealed
+	return -r.varint()
+}
+
 // HashBody returns the hash that identifies a canonical body.
 func HashBody(body []byte) Hash { return xxh3.Hash128(body).Bytes() }
 

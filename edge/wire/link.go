@@ -39,7 +39,7 @@ const (
 )
 
 // Message is one message of the agent link: *Hello, *Welcome, *BatchMessage,
-// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect or *Goodbye.
+// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye or *Idle.
 type Message interface {
 	Record
 	kind() byte
@@ -57,6 +57,9 @@ const (
 	kindSlowDown
 	kindRedirect
 	kindGoodbye
+	kindCompact // from here on only with Features.Compact
+	kindShortBatch
+	kindIdle
 )
 
 // SeqHash names a batch by sequence and content.
@@ -195,6 +198,7 @@ type Goodbye struct {
 var messages = map[byte]func() Message{
 	kindHello: empty[Hello], kindWelcome: empty[Welcome], kindBatch: empty[BatchMessage], kindAck: empty[Ack], kindExpect: empty[Expect],
 	kindConflict: empty[Conflict], kindHeartbeat: empty[Heartbeat], kindSlowDown: empty[SlowDown], kindRedirect: empty[Redirect], kindGoodbye: empty[Goodbye],
+	kindIdle: empty[Idle],
 }
 
 func empty[T any, P interface {

@@ -1,0 +1,79 @@
+package wire
+
+import (
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// featuresHeader is a header of the WebSocket handshake, with a URL-encoded value.
+const featuresHeader = "Signalbox-Link"
+
+// Features are the optional parts of the agent link. The agent offers them in its handshake, and the core answers with
+// those it accepts. Both ignore unknown keys, and a program that predates the header has the zero value. Nothing of
+// this reaches the Raft log, so a new feature needs no new Protocol.
+type Features struct {
+	Compact  bool          // the agent may send what a Compactor writes, and understands Idle
+	Linger   time.Duration // the agent's setting
+	AckDelay time.Duration // how long the core may withhold an Ack so that it covers several batches
+}
+
+// MaxAckDelay bounds Features.AckDelay, well below the time after which an agent gives up a silent link.
+const MaxAckDelay = 3 * time.Second
+
+// AgentFeatures are those that an agent with this linger offers.
+func AgentFeatures(linger time.Duration) Features {
+	f := Features{Compact: true, Linger: linger}
+	if linger < MaxAckDelay { // otherwise no second batch comes in time
+		f.AckDelay = min(3*linger, MaxAckDelay)
+	}
+	return f
+}
+
+// AddTo sets the features in the headers of a handshake, and returns these.
+func (f Features) AddTo(h http.Header) http.Header {
+	v := url.Values{}
+	if f.Compact {
+		v.Set("compact", "1")
+	}
+	if f.Linger > 0 {
+		v.Set("linger", f.Linger.String())
+	}
+	if f.AckDelay > 0 {
+		v.Set("ack_delay", f.AckDelay.String())
+	}
+	h.Set(featuresHeader, v.Encode())
+	return h
+}
+
+// FeaturesOf reads the headers of a handshake. A malformed value turns its feature off.
+func FeaturesOf(h http.Header) Features {
+	v, _ := url.ParseQuery(h.Get(featuresHeader))
+	duration := func(key string) time.Duration {
+		d, _ := time.ParseDuration(v.Get(key))
+		return max(d, 0)
+	}
+	return Features{
+		Compact:  v.Get("compact") == "1",
+		Linger:   duration("linger"),
+		AckDelay: min(duration("ack_delay"), MaxAckDelay),
+	}
+}
+
+// Compactor returns the encoder for a connection on which the core has accepted these features.
+func (f Features) Compactor() *Compactor {
+	if !f.Compact {
+		return nil
+	}
+	return &Compactor{}
+}
+
+// Idle tells an agent that no readings reach the cluster, so that its heartbeats hold up nobody's results.
+type Idle struct {
+	Heartbeat int64 // ns, the longest allowed interval between heartbeats; 0 = the cluster is busy again
+}
+
+func (*Idle) kind() byte { return kindIdle }
+
+// Fields implements Record.
+func (m *Idle) Fields(f *Fields) { f.Int(&m.Heartbeat) }
