@@ -13,7 +13,8 @@ import (
 const (
 	storedPoll   = 10 * time.Millisecond
 	storedStall  = deliver.WriteTimeout // results.db counts as stuck when it makes no progress for so long
-	backfillWait = 5 * time.Second      // how long a query waits for a backfill of its table
+	flushWait    = 2 * time.Second
+	backfillWait = 5 * time.Second // how long a query waits for a backfill of its table
 )
 
 // database returns the sink that keeps this node's result rows, or nil.
@@ -39,8 +40,18 @@ func (n *Node) readStored(p *parts, ask engine.Past) error {
 		if err := n.awaitTable(p, ask.Table, index, ask.Interrupt); err != nil {
 			return err
 		}
+	} else {
+		n.flushStored(p, ask.Table)
 	}
 	return n.database().(sinks.Historian).History(ask)
+}
+
+// flushStored commits the rows that wait for the database, but does not wait long for one that is behind or stuck.
+func (n *Node) flushStored(p *parts, table string) {
+	ctx, cancel := context.WithTimeout(context.Background(), flushWait)
+	defer cancel()
+	index, _ := p.machine.Chain()
+	_ = n.awaitTable(p, table, index, ctx.Err) // status reports such a database
 }
 
 // awaitBackfill waits while a backfill rewrites rows that a query reads.
@@ -74,6 +85,7 @@ func (n *Node) awaitTable(p *parts, table string, index uint64, interrupt func()
 	}
 	outbox := p.machine.Outbox().Stats()
 	index = min(index, max(outbox.Newest, outbox.Trimmed)) // later entries had no output
+	p.delivery.Flush(db.Name(), index)
 	var last deliver.Status
 	for moved := time.Now(); ; time.Sleep(storedPoll) {
 		for _, s := range p.delivery.Status() {

@@ -84,10 +84,6 @@ type Options struct {
 	Notice  func(text string)           // what an operator should find in the log; nil = nobody reads it
 }
 
-// gatherFor is the least time between two writes to a sink that every node keeps for itself, while it keeps up: what
-// arrives meanwhile shares a transaction and its fsync, which the log needs more. Nobody is alerted from there.
-const gatherFor = 200 * time.Millisecond
-
 // CursorName is the name under which a sink's position is replicated.
 func CursorName(s sinks.Sink, node string) string {
 	if s.Scope() == sinks.EveryNode {
@@ -118,7 +114,8 @@ func New(opts Options) *Delivery {
 		if s.Scope() == sinks.EveryNode {
 			scope = "every node"
 		}
-		d.workers = append(d.workers, &worker{d: d, sink: s, cursor: CursorName(s, opts.Node), status: Status{Name: s.Name(), Scope: scope}})
+		d.workers = append(d.workers, &worker{d: d, sink: s, flush: make(chan struct{}, 1),
+			cursor: CursorName(s, opts.Node), status: Status{Name: s.Name(), Scope: scope}})
 	}
 	return d
 }

@@ -36,6 +36,10 @@ type worker struct {
 	held  map[string]*heldTable // changed under mu
 	ahead map[string]uint64     // tables that were beyond the cursor at the start of this term
 
+	repaid  time.Time     // when the whole burst of commits is available again
+	awaited uint64        // see Flush; guarded by mu
+	flush   chan struct{} // awaited has changed
+
 	mu     sync.Mutex
 	status Status // but for Lag and the held tables
 }
@@ -172,13 +176,13 @@ func (w *worker) step(ctx context.Context) error {
 	if catchingUp {
 		w.drained = time.Time{}
 	}
-	if d := gatherFor - time.Since(w.drained); w.sink.Scope() == sinks.EveryNode && d > 0 && !Pause(ctx, d) {
+	if !w.gather(ctx, ob) {
 		return nil
 	}
 	changed := ob.Changed()
 	defs, tables := ob.Tables()
 	end := ob.Stats().End // all rows of older definitions are before it
-	batches, upTo, err := ob.Read(w.upTo(), ReadBytes, w.lost)
+	batches, upTo, err := ob.Read(w.upTo(), w.readBytes(), w.lost)
 	if errors.Is(err, outbox.ErrGap) {
 		return w.refill(ctx, ob)
 	}
@@ -206,7 +210,7 @@ func (w *worker) step(ctx context.Context) error {
 		w.drained = time.Time{} // more was there than one write takes: no pause
 		return nil
 	}
-	w.drained = time.Now()
+	w.caughtUp()
 	w.hasAll()
 	return w.prepare(ctx, defs, tables)
 }
