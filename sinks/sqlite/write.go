@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/text"
@@ -41,6 +42,7 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, batches []sinks.Batch, upTo uint64) error {
 	var now int64
 	writers := map[writerKey]*writer{} // their statements end with the transaction
+	stale := superseded(batches)
 	for i := range batches {
 		b := &batches[i]
 		if err := ctx.Err(); err != nil {
@@ -60,7 +62,7 @@ func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, batches []sinks.Batch, 
 		if b.Rows == nil || b.Rows.Len == 0 {
 			continue
 		}
-		if err := s.writeRows(tx, writers, b); err != nil {
+		if err := s.writeRows(tx, writers, b, stale[i]); err != nil {
 			return blame(b.Table.Name, fmt.Errorf("table %s at index %d: %w", b.Table.Name, b.Index, err))
 		}
 	}
@@ -83,7 +85,28 @@ type writerKey struct {
 	schema *column.Schema
 }
 
-func (s *Sink) writeRows(tx *sql.Tx, writers map[writerKey]*writer, b *sinks.Batch) error {
+// superseded marks, by batch, the rows whose ID comes again later: in one transaction nobody would see them.
+func superseded(batches []sinks.Batch) [][]bool {
+	marks := make([][]bool, len(batches))
+	later := map[writerKey]map[engine.RowID]bool{}
+	for i, b := range slices.Backward(batches) {
+		if b.Rows == nil || b.Table.AppendOnly {
+			continue
+		}
+		key := writerKey{b.Table.Name, b.Rows.Schema}
+		if later[key] == nil {
+			later[key] = map[engine.RowID]bool{}
+		}
+		seen := later[key]
+		marks[i] = make([]bool, len(b.IDs))
+		for j, id := range slices.Backward(b.IDs) {
+			marks[i][j], seen[id] = seen[id], true
+		}
+	}
+	return marks
+}
+
+func (s *Sink) writeRows(tx *sql.Tx, writers map[writerKey]*writer, b *sinks.Batch, stale []bool) error {
 	if err := row.Check(b); err != nil {
 		return err
 	}
@@ -97,6 +120,9 @@ func (s *Sink) writeRows(tx *sql.Tx, writers map[writerKey]*writer, b *sinks.Bat
 		writers[key] = w
 	}
 	for i := range b.Rows.Len {
+		if stale != nil && stale[i] && w.time < 0 { // with a time in the primary key, the later row may be another one
+			continue
+		}
 		if err := w.write(b, i); err != nil {
 			return fmt.Errorf("row %d (%x): %w", i, b.IDs[i], err)
 		}
