@@ -21,12 +21,12 @@ type Config struct {
 	DataDir       string           `yaml:"data_dir" default:"./data/edge" help:"directory of the spool, which holds acknowledged messages until the core has them"`
 	Linger        time.Duration    `yaml:"linger" default:"1s" help:"maximum wait to fill a batch; 1s saves bandwidth on a device, 0 minimizes latency on a gateway"`
 	BatchReadings int              `yaml:"batch_readings" default:"1000" help:"number of readings that seals a batch before linger expires"`
-	Heartbeat     time.Duration    `yaml:"heartbeat" default:"5s" help:"interval of progress reports to the core when no batches are sent; capped at 30s"`
+	Heartbeat     time.Duration    `yaml:"heartbeat" default:"5s" help:"interval of progress reports to the core, up to tripled while the whole cluster is idle; capped at 30s"`
 	IdleAfter     time.Duration    `yaml:"idle_after" default:"5s" help:"time without readings after which the agent reports its data as complete up to now"`
 	LiveWindow    time.Duration    `yaml:"live_window" default:"60s" help:"readings unsent for this long become backlog, which is sent alongside live data and does not trigger live alerts"`
 	LiveBytes     int              `yaml:"live_bytes" default:"33554432" help:"memory for unsent live readings (32 MiB is about a minute at 20,000 readings/s); the oldest beyond it are demoted to backlog and counted"`
 	HoldDelay     time.Duration    `yaml:"hold_delay" default:"20ms" help:"with linger 0: maximum wait for the core to accept another batch, so that one fsync covers both reading and batch"`
-	MaxBackoff    time.Duration    `yaml:"max_backoff" default:"30s" help:"maximum delay between attempts to reach the core, with jitter"`
+	MaxBackoff    time.Duration    `yaml:"max_backoff" default:"30s" help:"maximum delay between attempts to reach the core, with jitter; a refused agent waits up to 30 times as long"`
 	HTTP          string           `yaml:"http" default:"127.0.0.1:7480" help:"address of /metrics and /healthz; empty = disabled"`
 	TLS           certs.Files      `yaml:"tls" help:"for the uplink; ca_file turns it on, and cert_file names the agent; empty = the files from signalbox-edge enroll"`
 	MQTT          mqtt.Config      `yaml:"mqtt" help:"the MQTT source"`

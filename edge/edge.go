@@ -46,6 +46,8 @@ type Options struct {
 	Hold    <-chan struct{} // nothing is sent before it is closed: readings wait in the spool; nil = no waiting
 	// Connect opens a connection to a core node in this process; nil = the network.
 	Connect func(context.Context) (net.Conn, error)
+	// PublishersWait says that the broker acknowledges a message only after the agent has, so none waits to share an fsync.
+	PublishersWait bool
 }
 
 // Agent is the edge agent.
@@ -130,6 +132,7 @@ func (a *Agent) open(opt Options) error {
 		}
 	}
 	a.up = &uplink{open: opt.Connect, addrs: a.cfg.Core, tls: conf, max: a.cfg.MaxBackoff, rand: newRand()}
+	a.up.offer, a.up.certificate = wire.AgentFeatures(a.cfg.Linger), a.certificateEnd
 	a.up.next = a.up.rand.IntN(len(a.cfg.Core)) // agents spread over the nodes
 	if a.cfg.HTTP != "" {
 		if a.http, err = net.Listen("tcp", a.cfg.HTTP); err != nil {
@@ -180,7 +183,11 @@ func (a *Agent) Run(ctx context.Context) error {
 
 	// In this order: what is durable is acknowledged to the broker while it is
 	// still connected, and the core acknowledges what was sent and hears a goodbye.
+	a.stopGathering()
 	a.drain(stopTimeout)
+	if a.loop.session.Waiting() > 0 {
+		a.heartbeat() // the core withholds no acknowledgement after it
+	}
 	stopReading()
 	if a.loop.link != nil {
 		a.drainUntil(func() bool { return a.loop.link == nil || a.loop.session.Waiting() == 0 }, time.Second)
@@ -224,6 +231,9 @@ func (a *Agent) initLoop(opt Options) error {
 	st := a.spool.State()
 	l.coder, l.bodies = coder, map[uint64]*spool.Sealed{}
 	l.hold, l.linger, l.resume, l.silence = stoppedTimer(), stoppedTimer(), stoppedTimer(), time.NewTimer(silentAfter)
+	if l.gathered = stoppedTimer(); !opt.PublishersWait {
+		l.gatherer.period = min(a.cfg.Linger/2, maxGather)
+	}
 	l.session = session.New(session.Config{Agent: a.cfg.Agent, Install: st.Install, Session: random(), Version: opt.Version, Generation: st.Generation},
 		st.Epoch, st.NextSeq, st.Applied, a.waiting())
 	l.clock, l.parts = newClock(), map[partID]*partFront{}

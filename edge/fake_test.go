@@ -42,6 +42,7 @@ type fakeCore struct {
 	clocks   wire.Clocks // that the agent had reported
 	rows     []string
 	redirect string
+	accepts  wire.Features                           // none, like a released core
 	greet    func(m *wire.Hello) wire.Message        // nil, or a nil message = welcome
 	answer   func(m *wire.BatchMessage) wire.Message // nil = apply; a nil message = say nothing
 	conns    map[*websocket.Conn]bool
@@ -66,6 +67,7 @@ func (c *fakeCore) cut() {
 }
 
 func (c *fakeCore) serve(w http.ResponseWriter, r *http.Request) {
+	c.set(func() { c.accepts.AddTo(w.Header()) })
 	conn, err := websocket.Accept(w, r, nil)
 	if err != nil || r.URL.Path != wire.Path {
 		return
@@ -74,6 +76,10 @@ func (c *fakeCore) serve(w http.ResponseWriter, r *http.Request) {
 	conn.SetReadLimit(wire.MaxMessageBytes)
 	c.mu.Lock()
 	c.conns[conn] = true
+	decode := wire.DecodeMessage
+	if c.accepts.Compact {
+		decode = new(wire.Expander).Decode
+	}
 	c.mu.Unlock()
 	coder, _ := wire.NewCoder()
 	for {
@@ -81,7 +87,7 @@ func (c *fakeCore) serve(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			break
 		}
-		m, err := wire.DecodeMessage(raw)
+		m, err := decode(raw)
 		if err != nil {
 			c.t.Errorf("the agent sent garbage: %v", err)
 			break

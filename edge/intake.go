@@ -35,7 +35,7 @@ func (a *Agent) takeMessages() {
 	if l.clock.wasSet(time.Now()) && l.link != nil {
 		l.link.close(errClock)
 	}
-	if !l.ready || l.group != nil || l.closing || l.failed != nil || a.timeIsComing() {
+	if !l.ready || l.group != nil || l.closing || l.failed != nil || a.timeIsComing() || a.gathering() {
 		return
 	}
 	direct := a.cfg.Linger == 0 && l.tail.empty()
@@ -58,7 +58,7 @@ func (a *Agent) takeMessages() {
 		return
 	}
 	if direct && a.canSeal() && time.Since(g.part.at) <= a.cfg.LiveWindow {
-		if lane, _ := l.session.Lane(true, a.hasBacklog()); lane == wire.Live && a.sealGroup(g) {
+		if lane, _ := l.session.Lane(true, a.backlogMayGo()); lane == wire.Live && a.sealGroup(g) {
 			return
 		}
 	}
@@ -273,7 +273,7 @@ func (a *Agent) persisted(g *group, number uint64, err error) {
 	}
 	g.part.number = number
 	if l.tail.empty() && a.cfg.Linger > 0 {
-		l.linger.Reset(a.cfg.Linger)
+		l.linger.Reset(a.cfg.Linger - l.gatherer.held)
 	}
 	l.tail.add(g.part)
 	l.due = l.due || a.cfg.Linger == 0 || l.tail.rows >= a.cfg.BatchReadings

@@ -42,6 +42,9 @@ type loop struct {
 	space   <-chan struct{}  // closed when a blocked group, or sealing, should try again; nil = nothing waits for room
 	full    bool             // the spool took no sealed batch: none is tried until space
 
+	gatherer gatherer
+	gathered *time.Timer // its wait is over
+
 	clock   clock
 	tail    tail
 	due     bool   // the tail has waited for its linger
@@ -107,6 +110,7 @@ func (a *Agent) work(ctx context.Context, sourceFailed <-chan struct{}) error {
 			l.intake = intakeOverdue
 		case <-l.linger.C:
 			l.due = true
+		case <-l.gathered.C:
 		case <-l.resume.C: // the core's pause is over
 		case <-l.space:
 			a.retry()

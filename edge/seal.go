@@ -18,6 +18,20 @@ func (a *Agent) hasBacklog() bool {
 	return a.loop.backlog || len(a.loop.held) > 0 || len(a.loop.again.list) > 0
 }
 
+// backlogMayGo reports whether there is a backlog, and room on the link for another batch of it. The link is up.
+func (a *Agent) backlogMayGo() bool {
+	if !a.hasBacklog() {
+		return false
+	}
+	room, _ := a.loop.link.pacer.Limit()
+	for _, b := range a.spool.Waiting() {
+		if b.Lane == wire.Backlog {
+			room--
+		}
+	}
+	return room > 0
+}
+
 // canSeal reports whether a batch that is sealed now could be sent at once.
 func (a *Agent) canSeal() bool { return a.loop.session.CanSeal(a.loop.clock.since(), a.loop.sealing) }
 
@@ -115,7 +129,7 @@ func (a *Agent) sealBatches() {
 	l := &a.loop
 	a.demote()
 	for !l.closing && l.failed == nil && !l.full && a.canSeal() {
-		lane, some := l.session.Lane(l.due && !l.tail.empty(), a.hasBacklog())
+		lane, some := l.session.Lane(l.due && !l.tail.empty(), a.backlogMayGo())
 		if !some {
 			return
 		}
@@ -152,7 +166,8 @@ func (a *Agent) sealBacklog() {
 		if !l.tail.empty() {
 			before = min(before, l.tail.parts[0].number)
 		}
-		data, err := a.spool.ReadBacklog(before, a.cfg.BatchReadings, session.BacklogBytes(live))
+		_, size := l.link.pacer.Limit()
+		data, err := a.spool.ReadBacklog(before, a.cfg.BatchReadings, min(size, session.BacklogBytes(live)))
 		if err != nil {
 			l.failed = err
 			return

@@ -38,8 +38,13 @@ func (a *Agent) linkMessage(from *link, m wire.Message) {
 	if l.link != from {
 		return // of a connection that was given up
 	}
-	if _, ok := m.(*wire.SlowDown); ok {
+	switch m := m.(type) {
+	case *wire.SlowDown:
 		l.slowdowns++
+	case *wire.Ack:
+		from.pacer.Acked(m.Applied, l.clock.since())
+	case *wire.Idle:
+		from.idle = time.Duration(m.Heartbeat)
 	}
 	fx, err := l.session.Handle(m, l.clock.since())
 	switch {
@@ -218,9 +223,11 @@ func (a *Agent) sendBatches() {
 			l.failed = err
 			return
 		}
-		msg := l.coder.Pack(b.Epoch, b.Seq, b.Hash, body)
+		msg := l.link.compactor.Pack(l.coder, b.Epoch, b.Seq, b.Hash, body)
 		msg.First = b.First()
 		l.link.send(msg)
+		l.link.pacer.Sent(it, l.clock.since())
+		l.link.idle = 0
 	}
 }
 
@@ -246,6 +253,26 @@ func (a *Agent) beat() {
 		l.link.close(errSilent)
 		return
 	}
+	if l.link != nil && !l.link.skipsBeat(min(a.cfg.Heartbeat, mostHeartbeat)) {
+		a.heartbeat()
+	}
+}
+
+// maxSkippedBeats keeps an agent with a short heartbeat setting responsive in an idle cluster.
+const maxSkippedBeats = 2
+
+// skipsBeat reports whether the heartbeat after this one is soon enough.
+func (l *link) skipsBeat(every time.Duration) bool {
+	l.skipped++
+	if l.skipped > maxSkippedBeats || time.Duration(l.skipped+1)*every > l.idle {
+		l.skipped = 0
+	}
+	return l.skipped > 0
+}
+
+// heartbeat reports progress and counters, if there is a link.
+func (a *Agent) heartbeat() {
+	l := &a.loop
 	if l.link == nil || !l.session.Up() {
 		return
 	}

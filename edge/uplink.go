@@ -16,6 +16,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"signalbox/edge/session"
 	"signalbox/edge/wire"
 )
 
@@ -30,19 +31,23 @@ const (
 	maxReason     = 1 << 10              // bytes of an answer that are read
 	maxRedirects  = 4                    // in a row, then the backoff holds again
 	lastingAtMost = 10 * time.Second     // a connection that lasted longer starts the backoff anew
+	refusedFactor = 30                   // a refused agent waits up to so many times max_backoff
+	tcpKeepAlive  = 2 * mostHeartbeat    // probes between heartbeats would only cost data
 )
 
 // uplink keeps one connection to one of the core nodes. It decides where to
 // connect and when; what is said is the session's business.
 type uplink struct {
-	open   func(context.Context) (net.Conn, error) // nil = the network
-	addrs  []string
-	leader string             // preferred, remembered over connections
-	tls    func() *tls.Config // of the next connection; nil = plain
-	max    time.Duration
-	rand   *rand.Rand
-	next   int
-	sent   atomic.Uint64 // bytes, framing included
+	open        func(context.Context) (net.Conn, error) // nil = the network
+	addrs       []string
+	leader      string             // preferred, remembered over connections
+	tls         func() *tls.Config // of the next connection; nil = plain
+	max         time.Duration
+	rand        *rand.Rand
+	next        int
+	sent        atomic.Uint64 // bytes, framing included
+	offer       wire.Features
+	certificate func() time.Time // its expiry, which changes when it is replaced
 	// up is called with a new connection, down after its end; message for what it receives. All from run's goroutine.
 	up      func(*link)
 	message func(*link, wire.Message)
@@ -55,6 +60,12 @@ type link struct {
 	out      chan []byte
 	cancel   context.CancelCauseFunc
 	redirect chan string // 1 deep
+
+	// These belong to the agent's loop.
+	compactor *wire.Compactor
+	pacer     session.Pacer
+	idle      time.Duration // see wire.Idle
+	skipped   int           // heartbeats in a row
 }
 
 var errRedirect = errors.New("redirected")
@@ -62,7 +73,7 @@ var errRedirect = errors.New("redirected")
 // send queues a message; when the queue is full the connection is given up.
 func (l *link) send(m wire.Message) {
 	select {
-	case l.out <- wire.AppendMessage(nil, m):
+	case l.out <- l.compactor.Append(nil, m):
 	default:
 		l.cancel(fmt.Errorf("edge: %s takes no messages", l.addr))
 	}
@@ -99,7 +110,7 @@ func (l *link) bye() {
 }
 
 func (u *uplink) run(ctx context.Context) {
-	backoff, redirects := firstBackoff, 0
+	backoff, redirects, refusals := firstBackoff, 0, 0
 	for ctx.Err() == nil {
 		started := time.Now()
 		err := u.connection(ctx)
@@ -111,19 +122,39 @@ func (u *uplink) run(ctx context.Context) {
 			continue
 		}
 		redirects = 0
-		switch {
-		case errors.Is(err, errRefused): // it will say the same: do not ask often
-			backoff = u.max
-		case time.Since(started) > lastingAtMost:
+		if time.Since(started) > lastingAtMost {
 			backoff = firstBackoff
 		}
-		wait := backoff/2 + time.Duration(u.rand.Int64N(int64(backoff)))
-		backoff = min(2*backoff, u.max)
+		if isRefusal(err) { // it will say the same, and every handshake costs kilobytes
+			refusals = min(max(1, 2*refusals), refusedFactor)
+			u.pause(ctx, u.max, refusals)
+			continue
+		}
+		u.pause(ctx, backoff, 1)
+		backoff, refusals = min(2*backoff, u.max), 0
+	}
+}
+
+// pause waits for some periods, with jitter. A new certificate ends it after the current one.
+func (u *uplink) pause(ctx context.Context, period time.Duration, periods int) {
+	for before := u.certificate(); periods > 0 && u.certificate().Equal(before); periods-- {
 		select {
 		case <-ctx.Done():
-		case <-time.After(wait):
+			return
+		case <-time.After(period/2 + time.Duration(u.rand.Int64N(int64(period)))):
 		}
 	}
+}
+
+// isRefusal reports that the core was reached and rejects this agent or its certificate.
+func isRefusal(err error) bool {
+	if a, ok := errors.AsType[*answer](err); ok {
+		return a.status == http.StatusForbidden || a.status == http.StatusUnauthorized
+	}
+	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" { // crypto/tls has no type for it
+		return strings.Contains(alert.Err.Error(), "certificate")
+	}
+	return errors.Is(err, errRefused)
 }
 
 // order is in which nodes are tried: the remembered leader, then all in turn.
@@ -142,9 +173,10 @@ func (u *uplink) order() (list []string) {
 
 // reached is what became of a dial.
 type reached struct {
-	addr string
-	conn *websocket.Conn
-	err  error
+	addr     string
+	conn     *websocket.Conn
+	accepted wire.Features
+	err      error
 }
 
 // reach connects to the first node that answers. Each has a head start, half as long as the one before, so that neither a slow network
@@ -162,10 +194,7 @@ func (u *uplink) reach(ctx context.Context) (first reached) {
 		case <-next.C:
 			if begun < len(list) {
 				addr := list[begun]
-				go func() {
-					conn, err := u.dial(ctx, addr)
-					results <- reached{addr, conn, err}
-				}()
+				go func() { results <- u.dial(ctx, addr) }()
 				begun++
 				next.Reset(start)
 				start = max(start/2, leastStart)
@@ -208,6 +237,7 @@ func (u *uplink) connection(ctx context.Context) error {
 	conn.SetReadLimit(wire.MaxMessageBytes)
 	running, cancel := context.WithCancelCause(ctx)
 	l := &link{addr: addr, out: make(chan []byte, sendQueue), cancel: cancel, redirect: make(chan string, 1)}
+	l.compactor = r.accepted.Compactor()
 	defer cancel(nil)
 	writer := make(chan struct{})
 	go func() {
@@ -230,23 +260,25 @@ func (u *uplink) connection(ctx context.Context) error {
 	return err
 }
 
-func (u *uplink) dial(ctx context.Context, addr string) (*websocket.Conn, error) {
+func (u *uplink) dial(ctx context.Context, addr string) reached {
 	url := "ws://" + addr + wire.Path
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	t.DialContext = (&net.Dialer{KeepAlive: tcpKeepAlive}).DialContext
 	if u.tls != nil {
 		url, t.TLSClientConfig = "wss://"+addr+wire.Path, u.tls()
 	}
 	if u.open != nil {
 		t.Proxy, t.DialContext = nil, func(ctx context.Context, _, _ string) (net.Conn, error) { return u.open(ctx) }
 	}
-	conn, resp, err := websocket.Dial(ctx, url, &websocket.DialOptions{HTTPClient: &http.Client{Transport: t}, CompressionMode: websocket.CompressionDisabled})
+	opts := &websocket.DialOptions{HTTPClient: &http.Client{Transport: t}, HTTPHeader: u.offer.AddTo(http.Header{})}
+	conn, resp, err := websocket.Dial(ctx, url, opts)
 	if err != nil && resp != nil {
-		return nil, &answer{addr, resp.StatusCode, reason(resp)}
+		return reached{err: &answer{addr, resp.StatusCode, reason(resp)}}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("edge: connect to %s: %w", addr, err)
+		return reached{err: fmt.Errorf("edge: connect to %s: %w", addr, err)}
 	}
-	return conn, nil
+	return reached{addr: addr, conn: conn, accepted: wire.FeaturesOf(resp.Header)}
 }
 
 // answer is what came instead of a link: from the core, or from a proxy in front of it.

@@ -81,6 +81,7 @@ func (r *run) agent(ctx context.Context, cfg edge.Config, file *edits) error {
 	}
 	opt := edge.Options{Logger: slog.New(slog.NewTextHandler(r.Log, &slog.HandlerOptions{Level: level})), Version: r.Version, Hold: r.hold, Connect: r.node.Connect, Sources: sources.All()}
 	schemas := edits{done: schemaStamp(cfg.Mappings)}
+	opt.PublishersWait = r.Broker
 	a, err := edge.New(cfg, opt)
 	if errors.Is(err, syscall.EADDRINUSE) { // by an agent of another folder
 		fmt.Fprintf(r.Out, "the agent has no metrics, because %s is taken; `http` in %s chooses another port\n", cfg.HTTP, edgeFile)

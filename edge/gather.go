@@ -1,0 +1,76 @@
+package edge
+
+import "time"
+
+// Bounds of gathering.
+const (
+	gatherMessages = 10 // half of mosquitto's default in-flight window, so that the broker sends on during the fsync
+	maxGather      = 100 * time.Millisecond
+	maxGatherPause = 10 * time.Second
+)
+
+// gatherer lets MQTT messages wait, unacknowledged, so that several share one fsync.
+//
+// MQTT 3.1.1 does not reveal the broker's in-flight window. If messages stop coming during a wait, the window may be
+// full and waiting would throttle the broker, so gathering pauses: twice as long each time that happens in a row.
+type gatherer struct {
+	period time.Duration // between two syncs at most; 0 = off
+
+	taken   time.Time     // when the last group was taken
+	held    time.Duration // how long it had waited, which is part of its linger
+	began   time.Time     // of the wait
+	waiting int           // messages at the last look; 0 = no wait is under way
+	grown   time.Time     // when that number last rose
+	pause   time.Duration
+	resume  time.Time
+}
+
+// wait returns how much longer the queued messages should wait; 0 means that they are taken now.
+func (g *gatherer) wait(now time.Time, queued int) time.Duration {
+	gathering := g.waiting > 0
+	if !gathering {
+		g.began = now
+	}
+	if queued > g.waiting {
+		g.waiting, g.grown = queued, now
+	}
+	untilDue, untilStalled := g.period-now.Sub(g.taken), g.period/2-now.Sub(g.grown)
+	switch {
+	case queued == 0 || now.Before(g.resume):
+	case untilStalled <= 0:
+		g.resume, g.pause = now.Add(g.pause), min(max(2*g.pause, g.period), maxGatherPause)
+	case queued < gatherMessages && untilDue > 0:
+		return min(untilDue, untilStalled)
+	case gathering:
+		g.pause = 0
+	}
+	g.taken, g.held, g.waiting = now, now.Sub(g.began), 0
+	return 0
+}
+
+// gathering reports whether the queued messages should wait for more. Those of other sources never do: they come in
+// batches anyway, or their sender waits for the answer.
+func (a *Agent) gathering() bool {
+	l := &a.loop
+	if l.gatherer.period == 0 || a.broker == nil {
+		return false
+	}
+	queued := a.broker.Stats().Queued
+	others := len(a.sources) > 1 && a.source.Status().Waiting > queued
+	if others || l.tail.rows+queued >= a.cfg.BatchReadings {
+		queued = gatherMessages
+	}
+	wait := l.gatherer.wait(time.Now(), queued)
+	if wait > 0 {
+		l.gathered.Reset(wait)
+	}
+	return wait > 0
+}
+
+// stopGathering takes what still waits when the agent stops: a broker does not resend messages of QoS 0.
+func (a *Agent) stopGathering() {
+	if l := &a.loop; l.gatherer.waiting > 0 {
+		l.gatherer = gatherer{}
+		a.takeMessages()
+	}
+}
