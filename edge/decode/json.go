@@ -44,6 +44,7 @@ type node struct {
 // finds out. Where a document ends too early nobody knows what is missing: that is an error.
 type document struct {
 	text  []byte
+	copy  string // of the message, made on demand: values are substrings of it
 	nodes []node
 	at    int
 	size  int      // of the message: behind it lies what strings held
@@ -62,7 +63,7 @@ type syntaxError struct {
 func (e *syntaxError) Error() string { return fmt.Sprintf("byte %d: %s", e.offset, e.what) }
 
 // load starts with a message, which may hold several documents.
-func (d *document) load(text []byte) { d.text, d.at, d.size = text, 0, len(text) }
+func (d *document) load(text []byte) { d.text, d.copy, d.at, d.size = text, "", 0, len(text) }
 
 // more reports whether something follows that is not blank.
 func (d *document) more() bool { d.space(); return d.at < d.size }
@@ -127,15 +128,16 @@ func wordKind(w []byte) jsonKind {
 
 // word passes a bare value: up to what ends it in an array or object, or to the end of the line when it is all there is.
 func (d *document) word(depth int) {
-	start := d.at
-	for ; d.at < len(d.text); d.at++ {
-		if c := d.text[d.at]; c == '\n' || depth > 0 && (c == ',' || c == ']' || c == '}') {
+	text, at := d.text, d.at
+	for ; at < len(text); at++ {
+		if c := text[at]; c == '\n' || depth > 0 && (c == ',' || c == ']' || c == '}') {
 			break
 		}
 	}
-	for d.at > start && d.text[d.at-1] <= ' ' {
-		d.at--
+	for at > d.at && text[at-1] <= ' ' {
+		at--
 	}
+	d.at = at
 }
 
 func (d *document) peek(c byte) bool { return d.at < len(d.text) && d.text[d.at] == c }
@@ -238,10 +240,20 @@ func unquote(s []byte) []byte {
 
 // textOf returns a value as text.
 func (d *document) textOf(n *node) string {
+	from, to := n.start, n.end
 	if n.kind == jsonString {
-		return string(unquote(d.text[n.start:n.end]))
+		if quoted := d.text[from:to]; quoted[0] != '"' || bytes.IndexByte(quoted, '\\') >= 0 {
+			return string(unquote(quoted))
+		}
+		from, to = from+1, to-1
 	}
-	return string(d.text[n.start:n.end])
+	if to > d.size { // JSON that a string held
+		return string(d.text[from:to])
+	}
+	if d.copy == "" {
+		d.copy = string(d.text[:d.size])
+	}
+	return d.copy[from:to]
 }
 
 // numbersApart makes commas of what stands between numbers: 21,5;40 or 21.5|40.

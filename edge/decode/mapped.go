@@ -346,7 +346,7 @@ func (d *Decoder) cell(m *mapping, s *source, c *column.Column, root, at int) (s
 	}
 	if s.path == nil {
 		d.scratch = s.text.appendTo(d.scratch[:0], d.levels, &d.msg)
-		text, fits := printable(d.scratch, maxTopic), true
+		text, fits := d.expanded(s.text), true
 		if s.part != nil {
 			text, fits = s.part.Cut(text)
 		}
@@ -393,6 +393,16 @@ func (d *Decoder) cell(m *mapping, s *source, c *column.Column, root, at int) (s
 		v.unit = " " + unit.text
 	}
 	return v.some, d.put(m, s, c, v)
+}
+
+// expanded returns the text of a template, which is in d.scratch. One level of the topic needs no copy.
+func (d *Decoder) expanded(t template) string {
+	if len(t) == 1 && t[0].level >= 0 {
+		if s := d.levels[t[0].level]; len(s) <= maxTopic && utf8.ValidString(s) && !strings.Contains(s, "\x00") {
+			return s
+		}
+	}
+	return printable(d.scratch, maxTopic)
 }
 
 // put appends a value as the column's type. Blank text that should be a number is NULL: devices write it for "not known".

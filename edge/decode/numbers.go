@@ -45,6 +45,9 @@ func boolean(s string) (v, ok bool) {
 // decimal reads a number as JSON writes it: no NaN, no infinity, no 0x1p3 and no 1_000, which Go would read. Scales write blanks behind
 // the sign.
 func decimal(s string) (float64, error) {
+	if f, ok := shortDecimal(s); ok {
+		return f, nil
+	}
 	if len(s) > 1 && s[1] == ' ' && (s[0] == '+' || s[0] == '-') {
 		s = s[:1] + strings.TrimLeft(s[1:], " ")
 	}
@@ -55,6 +58,30 @@ func decimal(s string) (float64, error) {
 		return typed(s)
 	}
 	return strconv.ParseFloat(s, 64) // what does not fit is an error
+}
+
+// shortDecimal reads a number like -12.5 of up to 15 digits. Digits and scale are then exact, and so their quotient
+// is rounded correctly.
+func shortDecimal(s string) (f float64, ok bool) {
+	s, negative := strings.CutPrefix(s, "-")
+	if s == "" || s == "." || len(s) > 15 {
+		return 0, false
+	}
+	digits, scale := int64(0), int64(0) // 0 = no point so far
+	for i := range len(s) {
+		switch c := s[i]; {
+		case c-'0' <= 9:
+			digits, scale = 10*digits+int64(c-'0'), 10*scale
+		case c == '.' && scale == 0:
+			scale = 1
+		default:
+			return 0, false
+		}
+	}
+	if f = float64(digits) / float64(max(scale, 1)); negative {
+		f = -f
+	}
+	return f, true
 }
 
 var typeBits = map[string]int{"fl": 32, "u8": 8, "u1": 16, "u3": 32, "u6": 64, "i8": 8, "i1": 16, "i3": 32, "i6": 64}

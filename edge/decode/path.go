@@ -259,6 +259,24 @@ func (d *document) find(steps []step, at int, f func(i int) bool) bool {
 	return found < 0 || d.find(steps[1:], found, f)
 }
 
+// member is find for the usual path, which has only keys and meets only objects; -1 = there is no such value.
+// ok is false for any other.
+func (d *document) member(steps []step, at int) (found int, ok bool) {
+	nodes := d.nodes
+	for i := 0; i < len(steps) && at >= 0; i++ {
+		if steps[i].kind != stepKey || nodes[at].kind != jsonObject {
+			return -1, false
+		}
+		key, c, end := steps[i].key, at+1, nodes[at].next
+		for at = -1; c < end; c = nodes[c].next {
+			if k := nodes[c].key; len(k) == len(key) && (len(k) == 0 || k[0] == key[0]) && string(k) == key {
+				at = c
+			}
+		}
+	}
+	return at, true
+}
+
 // isOnly reports an element of XML that stands alone where a step expects a list, and that the step would take of one.
 func (d *document) isOnly(at int, st *step) bool {
 	switch kind := d.nodes[at].kind; {

@@ -17,16 +17,16 @@ func (m *mapping) unpack(payload []byte) ([]byte, *refusal) {
 		return payload, &refusal{Oversized, fmt.Sprintf("payload of %d bytes or more, at most %d are allowed (max_bytes)", len(payload), limit)}
 	}
 	out, err := io.Reader(nil), error(nil)
-	switch in := bytes.NewReader(payload); {
+	switch {
 	case encoding == "" && m.packed == "bytes": // a number may begin as gzip does
 	case encoding == "gzip" || encoding == "" && bytes.HasPrefix(payload, []byte{0x1f, 0x8b}):
 		encoding = "gzip"
-		out, err = gzip.NewReader(in)
+		out, err = gzip.NewReader(bytes.NewReader(payload))
 	case encoding == "zlib" || encoding == "" && len(payload) > 1 && payload[0] == 0x78 && strings.IndexByte("\x01\x9c\xda", payload[1]) >= 0:
 		encoding = "zlib"
-		out, err = zlib.NewReader(in)
+		out, err = zlib.NewReader(bytes.NewReader(payload))
 	case encoding == "deflate":
-		out = flate.NewReader(in)
+		out = flate.NewReader(bytes.NewReader(payload))
 	}
 	if out != nil && err == nil {
 		var text []byte

@@ -60,6 +60,14 @@ func (d *Decoder) named(p *path, root, row int) (v value, err error) {
 			return v, nil
 		}
 	}
+	if p.fn == "" && !p.lists {
+		if at, ok := d.doc.member(p.steps, root); ok {
+			if v.some = at >= 0; v.some && d.doc.nodes[at].kind != jsonNull {
+				v.kind, v.text = d.doc.nodes[at].kind, d.doc.textOf(&d.doc.nodes[at])
+			}
+			return v, nil
+		}
+	}
 	n, sum := 0, 0.0
 	var add func(at int) bool
 	add = func(at int) bool {
