@@ -115,6 +115,7 @@ func DecodeSet(b []byte, opt Options) (*Set, error) {
 		return nil, fmt.Errorf("alert: snapshot: %w", err)
 	}
 	s.rules, s.lastSilence, s.silences = states, last, silences
+	s.regroup()
 	s.weigh()
 	return s, nil
 }

@@ -25,18 +25,18 @@ func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
 		if key.past >= 0 {
 			r.pasts[key.past] = past{machine: newMachine()}
 		}
-		if key.trace >= 0 {
-			r.traces[key.trace], key.trace = Trace{}, -1
-		}
 	}
+	r.group.erase(by)
 	return ended
 }
 
 // matching returns the keys that have these values of by.
-func (r *ruleState) matching(by map[string]string) (keys []int32) {
-	for k, packed := range r.packed {
+func (r *ruleState) matching(by map[string]string) []int32 { return r.c.matching(r.packed, by) }
+
+func (c *compiled) matching(all []string, by map[string]string) (keys []int32) {
+	for k, packed := range all {
 		same := 0
-		for _, l := range r.c.byLabels(packed) {
+		for _, l := range c.byLabels(packed) {
 			if value, ok := by[l.Name]; ok && value == l.Value {
 				same++
 			}

@@ -96,7 +96,7 @@ func (r *Rule) Tables() (names []string) {
 // TraceMinutes is how far back a Trace goes.
 const TraceMinutes = 60
 
-// maxTraces bounds the traces of a rule, of about 250 bytes each; further alerts have none.
+// maxTraces bounds the traces of a keyGroup, of about 250 bytes each; further alerts have none.
 const maxTraces = 10_000
 
 // Trace is what a rule measured for one alert lately: the last number of each minute. It is for pictures, and no part of
@@ -158,15 +158,9 @@ func (r *ruleState) trace(k int32, value *column.Column, i int, at int64, live b
 	if v-v != 0 { // infinite, or no number
 		return
 	}
-	key := &r.keys[k]
-	if key.trace < 0 {
-		if len(r.traces) >= maxTraces {
-			return
-		}
-		key.trace = int32(len(r.traces))
-		r.traces = append(r.traces, Trace{})
+	if t := r.traceFor(k); t != nil {
+		t.Add(at, v, live)
 	}
-	r.traces[key.trace].Add(at, v, live)
 }
 
 // Trace returns what a rule measured for the alert with these labels.
@@ -189,8 +183,8 @@ func (s *Set) Trace(group, rule string, labels []Label) (t Trace, ok bool) {
 			}
 			packed = pack(packed, v)
 		}
-		if k, found := r.index[string(packed)]; found && r.keys[k].trace >= 0 {
-			return r.traces[r.keys[k].trace], true
+		if at, found := r.group.index[string(packed)]; found && r.group.traces[at].newest != 0 {
+			return r.group.traces[at], true
 		}
 	}
 	return Trace{}, false

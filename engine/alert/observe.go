@@ -104,7 +104,9 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		}
 		if obs.Agent != nil {
 			if name := obs.Agent(i); name != sender {
-				sender, agent = name, r.agentNumber(name)
+				if sender, agent = name, r.keys[k].agent; r.agents[agent] != name { // a device rarely changes its agent
+					agent = r.agentNumber(name)
+				}
 			}
 		}
 		key, t := &r.keys[k], v.time.I64[i]
@@ -333,7 +335,7 @@ func (s *Set) find(r *ruleState, v *view, i int) int32 {
 			s.stats.Refused++
 			return -1
 		}
-		k = r.add(string(buf))
+		k = r.add(r.group.intern(buf))
 		s.kept++ // its length in lasts
 	}
 	r.cache.put(v.by, i, k)

@@ -56,13 +56,14 @@ type Set struct {
 	Fades  func(rule int) bool
 	Oldest int64 // µs: readings from before are history when they come now
 
-	opt   Options
-	rules []*ruleState
-	stats Stats
-	out   []Transition
-	url   string // see SetExternalURL
-	kept  int    // bytes of the lasts of all rules
-	buf   []byte // of a reading
+	opt    Options
+	rules  []*ruleState
+	groups map[string]*keyGroup
+	stats  Stats
+	out    []Transition
+	url    string // see SetExternalURL
+	kept   int    // bytes of the lasts of all rules
+	buf    []byte // of a reading
 
 	silences    Silences // never changed in place
 	lastSilence uint64   // ID
@@ -96,6 +97,7 @@ func NewSet(rules []Rule, opt Options) (*Set, error) {
 		}
 		s.rules = append(s.rules, newRuleState(c))
 	}
+	s.regroup()
 	return s, nil
 }
 
@@ -141,6 +143,7 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 		}
 	}
 	s.rules = next.rules
+	s.regroup()
 	s.SetExternalURL(s.url)
 	s.weigh()
 	return s.take(), nil
@@ -170,7 +173,6 @@ type key struct {
 	queued int64 // earliest entry in the timer heap
 	text   int32 // index in texts, -1 = none
 	past   int32 // index in pasts, -1 = none
-	trace  int32 // index in traces, -1 = none
 	agent  int32 // index in agents: who sent the last reading
 	lag    lag
 
@@ -208,7 +210,8 @@ type ruleState struct {
 	texts    []texts
 	pasts    []past
 	lasts    lasts
-	traces   []Trace
+	group    *keyGroup
+	traceOf  []int32       // by key: index in group.traces
 	timers   deadline.Heap // of keys
 	awaiting []int32       // keys that may have a verdict, ascending
 	clock    int64
@@ -227,7 +230,7 @@ func newRuleState(c *compiled) *ruleState {
 // adopt takes over the keys of an older version of the rule; deadlines follow the new durations. With byName, columns that both
 // versions show keep their texts: a silent device does not send them again.
 func (r *ruleState) adopt(old *ruleState, byName bool) {
-	r.index, r.packed, r.keys, r.texts, r.pasts, r.clock, r.active, r.progress, r.agents, r.traces, r.lasts = old.index, old.packed, old.keys, old.texts, old.pasts, old.clock, old.active, old.progress, old.agents, old.traces, old.lasts
+	r.index, r.packed, r.keys, r.texts, r.pasts, r.clock, r.active, r.progress, r.agents, r.lasts = old.index, old.packed, old.keys, old.texts, old.pasts, old.clock, old.active, old.progress, old.agents, old.lasts
 	r.w.since = old.w.since
 	for i := range r.texts {
 		if slices.Equal(r.c.extra, old.c.extra) {
@@ -272,7 +275,7 @@ func (r *ruleState) add(packed string) int32 {
 	r.index[packed] = k
 	r.packed = append(r.packed, packed)
 	r.lasts.add(k)
-	r.keys = append(r.keys, key{machine: newMachine(), queued: never, text: -1, past: -1, trace: -1})
+	r.keys = append(r.keys, key{machine: newMachine(), queued: never, text: -1, past: -1})
 	return k
 }
 
@@ -296,7 +299,8 @@ func (r *ruleState) evict() int {
 	for _, k := range drop {
 		gone[k] = true
 	}
-	r.timers, r.cache, r.traces, r.awaiting = nil, codeCache{}, nil, nil
+	r.timers, r.cache, r.awaiting = nil, codeCache{}, nil
+	r.group.reset()
 	n, kept, readings := int32(0), make([]texts, 0, len(r.texts)), lasts(nil)
 	for k := range r.keys {
 		if gone[k] {
@@ -305,7 +309,7 @@ func (r *ruleState) evict() int {
 		}
 		r.keys[n], r.packed[n] = r.keys[k], r.packed[k]
 		r.index[r.packed[n]] = n
-		r.keys[n].queued, r.keys[n].trace = never, -1
+		r.keys[n].queued = never
 		if t := r.keys[n].text; t >= 0 {
 			r.keys[n].text = int32(len(kept))
 			kept = append(kept, r.texts[t])

@@ -1,0 +1,98 @@
+package alert
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/engine/sql"
+)
+
+// keyGroup is what rules with the same source, key and measured value share: the text of each key, and its trace,
+// which is larger than all other state of an alert. Neither shows in a snapshot or a transition.
+type keyGroup struct {
+	rules  []*ruleState
+	index  map[string]int32 // in packed and traces
+	packed []string
+	traces []Trace
+}
+
+// groupOf names the keyGroup of a rule.
+func groupOf(r *Rule) string {
+	value, _ := measure(r)
+	measures := r.Value
+	if id, ok := value.(*sql.Ident); ok {
+		measures = strings.Join(id.Parts, ".")
+	} else if measures == "" { // a part of its expr
+		measures = r.Group + "\x00" + r.Name
+	}
+	return strings.Join(slices.Concat([]string{r.From, r.Time, measures}, r.By), "\x00")
+}
+
+// regroup gives every rule its keyGroup. One that is still needed keeps its traces.
+func (s *Set) regroup() {
+	former := s.groups
+	s.groups = map[string]*keyGroup{}
+	for _, r := range s.rules {
+		name := groupOf(&r.c.Rule)
+		g := s.groups[name]
+		if g == nil {
+			if g = former[name]; g == nil {
+				g = &keyGroup{index: map[string]int32{}}
+			}
+			s.groups[name], g.rules = g, nil
+		}
+		r.group, r.traceOf, g.rules = g, nil, append(g.rules, r)
+	}
+}
+
+// reset drops all traces, to make room for those of the keys that are still in use.
+func (g *keyGroup) reset() {
+	g.index, g.packed, g.traces = map[string]int32{}, nil, nil
+	for _, r := range g.rules {
+		r.traceOf = nil
+	}
+}
+
+// intern returns a packed key, without a copy if another rule has it.
+func (g *keyGroup) intern(packed []byte) string {
+	if at, ok := g.index[string(packed)]; ok {
+		return g.packed[at]
+	}
+	return string(packed)
+}
+
+// traceFor returns the trace of a key, or nil when there is no room for it.
+func (r *ruleState) traceFor(k int32) *Trace {
+	for len(r.traceOf) <= int(k) {
+		r.traceOf = append(r.traceOf, traceUnknown)
+	}
+	if r.traceOf[k] == traceUnknown {
+		r.traceOf[k] = r.group.place(r.packed[k])
+	}
+	if r.traceOf[k] == traceNoRoom {
+		return nil
+	}
+	return &r.group.traces[r.traceOf[k]]
+}
+
+// Values of ruleState.traceOf.
+const traceUnknown, traceNoRoom = -1, -2
+
+func (g *keyGroup) place(packed string) int32 {
+	if at, ok := g.index[packed]; ok {
+		return at
+	}
+	if len(g.traces) >= maxTraces {
+		return traceNoRoom
+	}
+	g.index[packed] = int32(len(g.traces))
+	g.packed, g.traces = append(g.packed, packed), append(g.traces, Trace{})
+	return g.index[packed]
+}
+
+// erase empties the traces of the keys that have these values of by, also those that this rule has not seen.
+func (g *keyGroup) erase(by map[string]string) {
+	for _, at := range g.rules[0].c.matching(g.packed, by) {
+		g.traces[at] = Trace{}
+	}
+}
