@@ -50,7 +50,14 @@ func until(ctx context.Context, limits engine.QueryLimits) engine.QueryLimits {
 		}
 		return nil
 	}
-	limits.Dialect.Interrupt = limits.Interrupt
+	limits.Dialect.Interrupt = func() error { // while planning, also before the state is captured
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		default:
+			return nil
+		}
+	}
 	return limits
 }
 
