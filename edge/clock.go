@@ -11,6 +11,7 @@ type clock struct {
 	began  time.Time
 	synced time.Time // when the core said its time, zero = not yet
 	core   int64     // ns, what it said
+	asked  time.Time // when the last Hello was sent
 	marks  []mark
 
 	looked time.Time // when the device's own clock was looked at,
@@ -49,6 +50,19 @@ func (c *clock) since() int64 { return int64(time.Since(c.began)) + 1 }
 func (c *clock) elapsed(at time.Time) int64 { return int64(at.Sub(c.began)) }
 
 func (c *clock) sync(core int64) { c.core, c.synced, c.set = core, time.Now(), time.Time{} }
+
+// estimate is the core's time now, given what its Welcome says. It read its clock at some point of the round trip, so
+// any time in a range of that length may be right, and a clock that shows one of them is left alone.
+func (c *clock) estimate(said int64) int64 {
+	now := time.Now()
+	roundTrip := int64(now.Sub(c.asked))
+	for _, own := range []int64{c.stamp(now), now.UnixNano()} {
+		if said <= own && own <= said+roundTrip {
+			return own
+		}
+	}
+	return said + roundTrip/2
+}
 
 // stamp is the time of a moment, in ns.
 func (c *clock) stamp(at time.Time) int64 {

@@ -24,3 +24,17 @@ func TestTheOwnClockWasSet(t *testing.T) {
 		}
 	})
 }
+
+func TestASlowWelcomeMovesNoClockThatMayBeRight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const trip = 12 * time.Second
+		for _, x := range []struct{ said, moves time.Duration }{{0, 0}, {trip, 0}, {time.Hour, time.Hour - trip/2}} {
+			c := newClock()
+			c.asked = time.Now()
+			time.Sleep(trip)
+			if got := time.Until(time.Unix(0, c.estimate(c.asked.Add(x.said).UnixNano()))); got != x.moves {
+				t.Errorf("%+v: %s", x, got)
+			}
+		}
+	})
+}

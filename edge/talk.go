@@ -15,7 +15,7 @@ const behindAfter = 10 * time.Second
 
 func (a *Agent) linkUp(l *link) {
 	a.sourceLimit() // by now most sources are connected, which starts their replay
-	a.loop.link = l
+	a.loop.link, a.loop.clock.asked = l, time.Now()
 	l.send(a.loop.session.Connect(a.loop.clock.since()))
 }
 
@@ -70,6 +70,7 @@ func (a *Agent) linkMessage(from *link, m wire.Message) {
 	}
 	w, welcome := m.(*wire.Welcome)
 	if fx.Clock != 0 {
+		fx.Clock = l.clock.estimate(fx.Clock)
 		if l.clock.synced.IsZero() && welcome {
 			a.decoder.Know(w.Clocks, fx.Clock)
 		}
