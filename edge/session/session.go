@@ -271,6 +271,9 @@ func (s *Session) Next(now int64) (Item, bool) {
 	if !s.up || now < s.pause || s.sent >= len(s.queue) || s.sent >= s.credit {
 		return Item{}, false
 	}
+	if s.sent == 0 {
+		s.lastMessage = now // the core has owed nothing until now
+	}
 	it := s.queue[s.sent]
 	s.sent++
 	return it, true

@@ -321,3 +321,18 @@ func TestFrontiersNeverCertifyWhatIsUnsent(t *testing.T) {
 		}
 	}
 }
+
+func TestTheWaitForAnAnswerBeginsWithTheBatch(t *testing.T) {
+	s := New(Config{}, 1, 1, 0, nil)
+	s.Connect(1)
+	if _, err := s.Handle(&wire.Welcome{Epoch: 1, Credit: 4}, 2); err != nil {
+		t.Fatal(err)
+	}
+	s.Sealed(Item{Seq: 1})
+	s.Sealed(Item{Seq: 2})
+	s.Next(10 * ackTimeout)
+	s.Next(11 * ackTimeout)
+	if s.Stalled(11*ackTimeout) || !s.Stalled(11*ackTimeout+1) {
+		t.Error("the timeout does not count from the first unanswered batch")
+	}
+}
