@@ -86,6 +86,10 @@ func (s *state) grant(h *wire.Hello) Result {
 		return Result{Verdict: Refused, Reason: fmt.Sprintf("the agent's name %s has characters that nobody can see", seen)}
 	}
 	a := s.writable(s.agents[h.Agent])
+	var elsewhere []wire.SeqHash
+	if s.level >= 3 && (a == nil || a.install != h.Install || a.epoch != h.Epoch) {
+		elsewhere = s.appliedElsewhere(h)
+	}
 	switch {
 	case h.Generation > s.generation:
 		return Result{Verdict: Refused, Reason: fmt.Sprintf("this cluster is of %s, and the agent %q has followed one of %s: does an old node run on old data? If this data is meant, give `generation` a higher number on every node",
@@ -124,7 +128,25 @@ func (s *state) grant(h *wire.Hello) Result {
 	if a.prevEpoch == a.epoch {
 		w.Prev, w.Hashes = a.applied, slices.Clone(a.hashes)
 	}
+	w.Hashes = append(w.Hashes, elsewhere...)
+	w.Hashes = w.Hashes[max(0, len(w.Hashes)-wire.MaxHashes):]
 	return Result{Verdict: Applied, Epoch: a.epoch, Seq: a.applied, Welcome: w}
+}
+
+// appliedElsewhere finds the unacknowledged batches of a gateway that were applied under its former name.
+func (s *state) appliedElsewhere(h *wire.Hello) (applied []wire.SeqHash) {
+	for _, a := range s.order {
+		if a.name == h.Agent || a.epoch < h.Epoch {
+			continue
+		}
+		for _, b := range h.Sealed {
+			if known, _ := a.hashOf(b.Seq); known != b.Hash && !slices.Contains(a.prevHashes, b) {
+				break // batches are applied in order
+			}
+			applied = append(applied, b)
+		}
+	}
+	return applied
 }
 
 // nextEpoch is above all that the agent and this state know, and above those that the cluster granted after the backup from
