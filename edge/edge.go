@@ -130,6 +130,7 @@ func (a *Agent) open(opt Options) error {
 		if conf, a.identity, err = a.cfg.TLS.EachTime(); err != nil {
 			return fmt.Errorf("tls: %w", err)
 		}
+		conf = a.cfg.behindNAT(conf)
 	}
 	a.up = &uplink{open: opt.Connect, addrs: a.cfg.Core, tls: conf, max: a.cfg.MaxBackoff, rand: newRand()}
 	a.up.offer, a.up.certificate = wire.AgentFeatures(a.cfg.Linger), a.certificateEnd

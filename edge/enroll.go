@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"signalbox/edge/certs"
+	"signalbox/edge/spool"
 	"signalbox/edge/wire"
 )
 
@@ -55,7 +56,50 @@ func (c *Config) findCertificates() {
 
 // Enroll fetches the certificate that a code of `signalbox agents invite` is for. The key is made here and stays here.
 func Enroll(ctx context.Context, dataDir, code string) (agent string, err error) {
+	return Enrollment{DataDir: dataDir}.Run(ctx, code)
+}
+
+// Enrollment is Enroll with options.
+type Enrollment struct {
+	DataDir string
+	Core    []string // where the nodes are reached, if not at the addresses in the code
+	Force   bool     // take a new name although readings of the former one wait in the spool
+}
+
+// Enrollment is that of an agent with this configuration.
+func (c *Config) Enrollment() Enrollment {
+	if slices.Equal(c.Core, []string{defaultCore}) {
+		return Enrollment{DataDir: c.DataDir}
+	}
+	return Enrollment{DataDir: c.DataDir, Core: c.Core}
+}
+
+// checkSpool refuses a new name while readings wait, which a stream's option agents might then reject.
+func (e Enrollment) checkSpool(name string) error {
+	if e.Force || name == "" {
+		return nil
+	}
+	const advice = "run signalbox-edge until it has delivered them, then enroll again (the code is still good), " +
+		"or add --force to send them under the new name"
+	former, waiting, err := spool.Peek(filepath.Join(e.DataDir, "spool"))
+	enrolled := Config{DataDir: e.DataDir}
+	enrolled.findCertificates() // an agent that has never connected has no name in its spool
+	switch former = cmp.Or(former, enrolled.Agent); {
+	case former == name:
+	case err != nil:
+		return fmt.Errorf("cannot tell whether readings wait in the spool: %w; %s", err, advice)
+	case former != "" && waiting > 0:
+		return fmt.Errorf("%d readings of the agent %s wait in the spool, and the code is for %s: %s", waiting, former, name, advice)
+	}
+	return nil
+}
+
+// Run enrolls the agent and returns its name.
+func (e Enrollment) Run(ctx context.Context, code string) (agent string, err error) {
 	inv, err := wire.ReadInvitation(strings.TrimSpace(code))
+	if err == nil {
+		err = e.checkSpool(inv.Agent)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -64,13 +108,14 @@ func Enroll(ctx context.Context, dataDir, code string) (agent string, err error)
 		return "", err
 	}
 	// The code works once, so it is used when nothing is left that can fail here.
-	room, err := certs.Reserve(filepath.Join(dataDir, certs.Folder), certs.CAFile, coreFile, certs.AgentFile)
+	room, err := certs.Reserve(filepath.Join(e.DataDir, certs.Folder), certs.CAFile, coreFile, nodesFile, certs.AgentFile)
 	if err != nil {
 		return "", fmt.Errorf("the certificate can't be written; the code is still good: %w", err)
 	}
 	defer room.Close()
 	var errs []error
-	for _, node := range inv.Core {
+	addresses := slices.Concat(e.Core, inv.Core)
+	for _, node := range addresses {
 		ca, err := authority(ctx, node, inv.CA)
 		if err != nil {
 			errs = append(errs, err)
@@ -78,13 +123,17 @@ func Enroll(ctx context.Context, dataDir, code string) (agent string, err error)
 		}
 		pool := x509.NewCertPool()
 		pool.AppendCertsFromPEM(ca)
-		client := &http.Client{Timeout: enrollTimeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: pool}, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
+		conf, core, nodes := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: pool}, inv.Core, ""
+		if !slices.Contains(inv.Core, node) {
+			conf, core, nodes = acceptHosts(conf, addresses), e.Core, strings.Join(inv.Core, "\n")
+		}
+		client := &http.Client{Timeout: enrollTimeout, Transport: &http.Transport{TLSClientConfig: conf, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
 		made, err := ask(ctx, client, node, wire.EnrollPath, wire.Enroll{Token: inv.Token, Request: string(request)})
 		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
-		if err := room.Write(ca, []byte(strings.Join(inv.Core, "\n")+"\n"), slices.Concat([]byte(made.Certificate), key)); err != nil {
+		if err := room.Write(ca, []byte(strings.Join(core, "\n")+"\n"), []byte(nodes), slices.Concat([]byte(made.Certificate), key)); err != nil {
 			return "", fmt.Errorf("the certificate of %s can't be written, and the code is used up: make another one with signalbox agents invite: %w", made.Agent, err)
 		}
 		return made.Agent, nil

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -18,6 +19,7 @@ import (
 
 	"signalbox/cmd/config"
 	"signalbox/edge/certs"
+	"signalbox/edge/spool"
 	"signalbox/edge/wire"
 )
 
@@ -83,7 +85,7 @@ func (s *issuing) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (s *issuing) code(ca []byte, token string) string {
 	print := certs.Fingerprints(ca)[0]
-	text, _ := json.Marshal(wire.Invitation{Core: []string{s.Listener.Addr().String()}, CA: []string{hex.EncodeToString(print[:16])}, Token: token})
+	text, _ := json.Marshal(wire.Invitation{Core: []string{s.Listener.Addr().String()}, CA: []string{hex.EncodeToString(print[:16])}, Token: token, Agent: "bus1"})
 	return base64.RawURLEncoding.EncodeToString(text)
 }
 
@@ -126,5 +128,60 @@ func TestEnrolAndRenew(t *testing.T) {
 	}
 	if now := id.Current().Leaf; len(core.asked) != 2 || !now.NotBefore.Equal(half.Truncate(time.Second)) || now.URIs[0].Path != "/agent/bus1" {
 		t.Errorf("asked %v; the certificate is from %v", core.asked, now.NotBefore)
+	}
+}
+
+// The core's certificate names 127.0.0.1 only, so localhost stands for its public address.
+func TestEnrolBehindNAT(t *testing.T) {
+	core, cfg := newIssuing(t), config.Defaults[Config]()
+	cfg.DataDir = t.TempDir()
+	own := core.Listener.Addr().String()
+	public := strings.Replace(own, "127.0.0.1", "localhost", 1)
+	_, err := Enrollment{DataDir: cfg.DataDir, Core: []string{public}}.Run(t.Context(), core.code(core.ca, "right"))
+	if err = errors.Join(err, nameAgent(&cfg)); err != nil || cfg.Core[0] != public {
+		t.Fatal(cfg.Core, err)
+	}
+	conf, _, err := cfg.TLS.EachTime()
+	if err != nil {
+		t.Fatal(err)
+	}
+	accepts := func(address string, conf *tls.Config) bool {
+		conn, err := tls.Dial("tcp", address, conf)
+		return err == nil && conn.Close() == nil
+	}
+	if !accepts(public, cfg.behindNAT(conf)()) || accepts(public, conf()) {
+		t.Error("the public address must work with the nodes of the invitation, and only with them")
+	}
+	if accepts(newIssuing(t).Listener.Addr().String(), cfg.behindNAT(conf)()) || accepts(own, acceptHosts(conf(), []string{public})) {
+		t.Error("a certificate of another CA or host was accepted")
+	}
+}
+
+func TestEnrolKeepsTheNameOfABacklog(t *testing.T) {
+	core := newIssuing(t)
+	for _, c := range []struct {
+		former         string
+		readings       int
+		force, refused bool
+	}{{"bus2", 20, false, true}, {"bus2", 20, true, false}, {"bus2", 0, false, false}, {"bus1", 20, false, false}} {
+		dir, written := t.TempDir(), make(chan error, 1)
+		fs, err := spool.Dir(filepath.Join(dir, "spool"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := spool.Open(fs, config.Defaults[spool.Config](), random())
+		if err == nil {
+			err = s.Append(spool.Data{Readings: c.readings, Payload: []byte("x")}, func(_ uint64, err error) { written <- err })
+		}
+		if err == nil {
+			err = errors.Join(<-written, s.SetAccount(spool.Account{Name: c.former}), s.Close())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = Enrollment{DataDir: dir, Force: c.force}.Run(t.Context(), core.code(core.ca, "right"))
+		if (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "20 readings of the agent bus2") {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }

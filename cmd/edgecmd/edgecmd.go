@@ -63,7 +63,7 @@ func doctorCommand() *cobra.Command {
 
 func enrollCommand() *cobra.Command {
 	var cfg edge.Config
-	code := ""
+	code, force := "", false
 	c := config.Command("enroll CODE", "Request a certificate with a code from signalbox agents invite; - reads it from stdin", "SIGNALBOX_EDGE_", &cfg, func(c *cobra.Command) error {
 		if code == "-" {
 			text, err := io.ReadAll(io.LimitReader(c.InOrStdin(), 64<<10))
@@ -72,12 +72,15 @@ func enrollCommand() *cobra.Command {
 			}
 			code = string(text)
 		}
-		name, err := edge.Enroll(c.Context(), cfg.DataDir, code)
+		enrollment := cfg.Enrollment()
+		enrollment.Force = force
+		name, err := enrollment.Run(c.Context(), code)
 		if err == nil {
 			fmt.Fprintf(c.OutOrStdout(), "this device is the agent %s; its certificate is in %s and renews itself. Start signalbox-edge\n", name, filepath.Join(cfg.DataDir, certs.Folder))
 		}
 		return err
 	})
+	c.Flags().BoolVar(&force, "force", false, "take a new name although readings of the former one wait in the spool")
 	run := c.RunE
 	c.Args = cobra.ExactArgs(1)
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -40,13 +40,13 @@ type Invitation struct {
 }
 
 // code is an invitation as text.
-func (a *Authority) code(secret string) (string, error) {
+func (a *Authority) code(agent, secret string) (string, error) {
 	ca, err := a.CA()
 	var prints []string
 	for _, p := range certs.Fingerprints(ca) {
 		prints = append(prints, hex.EncodeToString(p[:16]))
 	}
-	text, _ := json.Marshal(wire.Invitation{Core: a.Nodes(), CA: prints, Token: secret}) // strings only
+	text, _ := json.Marshal(wire.Invitation{Core: a.Nodes(), CA: prints, Token: secret, Agent: agent}) // strings only
 	return base64.RawURLEncoding.EncodeToString(text), err
 }
 
@@ -76,7 +76,7 @@ func (s *Server) invite(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	secret, hash := newSecret()
-	code, err := s.Authority.code(secret)
+	code, err := s.Authority.code(name, secret)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ type Invitation struct {
 	Core  []string `json:"core"` // nodes, host:port
 	CA    []string `json:"ca"`   // beginnings of the SHA-256 of the authority's certificates, hexadecimal
 	Token string   `json:"token"`
+	Agent string   `json:"agent,omitempty"` // empty in codes of older cores
 }
 
 // ReadInvitation reads a code.
