@@ -97,6 +97,9 @@ func (e *Engine) Tables() []TableInfo {
 			t.Rows = r.Rows.Len
 		case ddl.KindStreaming:
 			t.SQL, t.Options, t.Mode, t.Plan, t.Notes = r.Query.SQL, r.Options, r.Query.Mode, r.Query.Root, r.Query.Notes
+			if e.level >= 3 {
+				t.Device = e.cat.deviceColumns(r)
+			}
 			if r.Outage != "" {
 				t.Notes = append(slices.Clip(t.Notes), r.Outage)
 			}

@@ -214,6 +214,7 @@ type TableInfo struct {
 	Schema    *column.Schema
 	Key       []string // columns that identify a row (window columns first); empty: the row id does
 	Entity    []string // Key without the window columns; of a stream the columns that tell one device from another
+	Device    []string // of a streaming table, from feature level 3: columns that copy the key of a stream
 	Time      string   // column that orders rows in time, or ""
 	Windowed  bool     // <table>$windows is there
 	Mode      plan.Mode

@@ -32,6 +32,7 @@ type Table struct {
 	Schema *column.Schema
 	Key    []string // key columns (window start first, when there is one); empty for a stateless query: the row id is the key
 	Entity []string // Key without the window columns: what Cassandra partitions by, together with a time bucket
+	Device []string // columns that copy the key of a stream: what Cassandra partitions by without Entity
 	Time   string   // the column that orders rows in time (window start, or the event time), or ""
 
 	AppendOnly bool // each row is emitted once: none is revised or deleted
@@ -41,7 +42,8 @@ type Table struct {
 func Tables(relations []engine.TableInfo) (out []Table) {
 	for _, r := range relations {
 		if r.Kind == ddl.KindStreaming {
-			out = append(out, Table{Name: r.Name, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Time: r.Time, AppendOnly: r.Changelog == plan.AppendOnly})
+			out = append(out, Table{Name: r.Name, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Device: r.Device, Time: r.Time,
+				AppendOnly: r.Changelog == plan.AppendOnly})
 		}
 	}
 	return out

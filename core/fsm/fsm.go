@@ -454,7 +454,9 @@ func (m *Machine) raise(level int) {
 	}
 	s.level, s.chain = level, 0
 	clear(m.recent[:])
-	s.engine.Raise(level)
+	if s.engine.Raise(level); level >= 3 {
+		s.outbox.Define(sinks.Tables(s.engine.Tables())) // with their device columns
+	}
 	m.level.Store(int64(level))
 	if len(s.engine.Tables()) == 0 {
 		return // new data: no older release ran it

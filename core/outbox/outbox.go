@@ -119,6 +119,9 @@ func sameTable(a, b sinks.Table) bool {
 	if a.Name != b.Name || a.Time != b.Time || a.AppendOnly != b.AppendOnly || !slices.Equal(a.Key, b.Key) || !slices.Equal(a.Entity, b.Entity) {
 		return false
 	}
+	if !slices.Equal(a.Device, b.Device) {
+		return false
+	}
 	return a.Schema == b.Schema || slices.EqualFunc(a.Schema.Fields, b.Schema.Fields, func(x, y column.Field) bool { return x.Name == y.Name && x.Type.Equal(y.Type) })
 }
 

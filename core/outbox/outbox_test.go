@@ -220,3 +220,23 @@ func TestReceiversHoldNoRows(t *testing.T) {
 		t.Errorf("%+v: want the two alerts that the one receiver lacks", st)
 	}
 }
+
+func TestSnapshotKeepsDeviceColumns(t *testing.T) {
+	ob, copied := open(t, outbox.Options{}), open(t, outbox.Options{})
+	ob.Define([]sinks.Table{{Name: "t", Schema: &schema}})
+	ob.Define([]sinks.Table{{Name: "t", Schema: &schema, Device: []string{"k"}}})
+	ob.Register([]string{"a"})
+	ob.Append(1, 1, changes(1, 3), nil)
+	var buf bytes.Buffer
+	f := ob.Freeze()
+	defer f.Release()
+	if err := f.Write(&buf); err != nil {
+		t.Fatal(err)
+	}
+	if err := copied.Load(&buf); err != nil {
+		t.Fatal(err)
+	}
+	if _, got := copied.Tables(); len(got) != 1 || len(got[0].Device) != 1 {
+		t.Errorf("%+v", got)
+	}
+}

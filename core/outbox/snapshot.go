@@ -41,6 +41,11 @@ func (o *Outbox) Freeze() *Frozen {
 			f.spans = append(f.spans, s.span(0, s.size))
 		}
 	}
+	for i, d := range o.defs { // only feature level 3 has any
+		if len(d.Device) > 0 {
+			h = appendStrings(binary.AppendUvarint(h, uint64(i)), d.Device)
+		}
+	}
 	f.head = h
 	return f
 }
@@ -130,6 +135,13 @@ func (o *Outbox) Load(in io.Reader) error {
 			if err := o.loadSegment(l, in, r); err != nil {
 				return err
 			}
+		}
+	}
+	for r.Err() == nil && r.Left() > 0 {
+		if i := r.Uvarint(); i < uint64(len(o.defs)) {
+			o.defs[i].Device = readStrings(r)
+		} else {
+			r.Fail("device columns of table %d of %d", i, len(o.defs))
 		}
 	}
 	return r.End()

@@ -78,6 +78,8 @@ type layout struct {
 	entity []int    // ordinals of the entity columns
 	time   int      // ordinal of the time column in the key, or -1
 	keep   bool     // rows of this table may be replaced after deletion: NULLs are always written
+
+	former *layout // not partitioned by device, as a table may already exist; nil = the same
 }
 
 // layoutOf maps a result table. Rows that are ordered in time are partitioned
@@ -86,6 +88,15 @@ type layout struct {
 func layoutOf(t *sinks.Table) *layout {
 	l := &layout{name: tableName(t.Name), names: row.Names(t.Schema), comment: t.Name}
 	l.entity, l.time = row.Place(t)
+	bounded := l.time >= 0 || !t.AppendOnly // else the partition of a device would grow for ever
+	if len(l.entity) == 0 && len(t.Device) > 0 && bounded {
+		plain := *t
+		plain.Device = nil
+		l.former = layoutOf(&plain)
+		for _, name := range t.Device {
+			l.entity = append(l.entity, t.Schema.Ordinal(name))
+		}
+	}
 	l.addKey(t)
 	for i, f := range t.Schema.Fields {
 		if !l.isKey(i) {

@@ -87,7 +87,10 @@ func (s *Sink) place(ctx context.Context, l *layout) (*layout, error) {
 		if len(missing) > 0 { // it is not the latest
 			found, missing = nil, nil
 		}
-		if lacks, why := l.compare(have); why == "" && isOurs(have) {
+		if _, why := l.compare(have); why != "" && l.former != nil {
+			next = l.former.version(version)
+		}
+		if lacks, why := next.compare(have); why == "" && isOurs(have) {
 			found, missing = next, lacks
 		}
 	}

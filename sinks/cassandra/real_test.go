@@ -95,6 +95,28 @@ func schemaByHand(t *testing.T, o Options, reader *gocql.Session) {
 	}
 }
 
+// devicePartitions writes to a table from before its device columns were known, and to a new one.
+func devicePartitions(t *testing.T, o Options, reader *gocql.Session) {
+	write := func(name string, id byte, device ...string) {
+		table := busTable(name)
+		table.Key, table.Entity, table.Device, table.AppendOnly = nil, nil, device, true
+		if err := openTest(t, o).Write(t.Context(), []sinks.Batch{busBatch(table, uint64(id), 1, id, column.I64(7))}, uint64(id)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("former", 1)
+	write("former", 2, "route")
+	write("recent", 3, "route")
+	write("recent", 4, "route")
+	for _, partition := range []string{`former WHERE`, `recent WHERE route = '10' AND`} {
+		var n int
+		query := fmt.Sprintf(`SELECT count(*) FROM %s.%s "_bucket" = '1970-01-01T00:00:00Z'`, o.Keyspace, partition)
+		if err := reader.Query(query).Scan(&n); err != nil || n != 2 {
+			t.Errorf("%s: %d, %v", query, n, err)
+		}
+	}
+}
+
 // nullKeys stores rows whose key columns are NULL or empty, where Cassandra allows neither.
 func nullKeys(t *testing.T, o Options, reader *gocql.Session) {
 	s := openTest(t, o)

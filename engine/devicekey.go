@@ -1,0 +1,39 @@
+package engine
+
+import (
+	"slices"
+
+	"signalbox/engine/ddl"
+	"signalbox/engine/internal/lineage"
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+)
+
+// deviceColumns names the columns of a streaming table that copy the key of a stream, and that no revision changes.
+func (c *catalog) deviceColumns(r *relation) []string {
+	for _, s := range c.streams(r.Reads, nil) {
+		if len(s.Entity) == 0 {
+			continue
+		}
+		rows := c.keyLineage(r, s.Entity)
+		if key := rows.Key(); key != nil && (!rows.Mixed || r.Changelog == plan.AppendOnly) {
+			return lists.Map(key, func(i int) string { return r.Schema.Fields[i].Name })
+		}
+	}
+	return nil
+}
+
+// keyLineage follows a key from all streams that declare it.
+func (c *catalog) keyLineage(r *relation, key []string) lineage.Rows {
+	switch {
+	case r != nil && r.Kind == ddl.KindStreaming:
+		return lineage.Of(r.Query.Root, func(s *plan.Scan) lineage.Rows {
+			rows := c.keyLineage(c.find(s.Table), key)
+			rows.Retracts = false // so that ranking across devices counts as mixing them
+			return rows
+		})
+	case r == nil || !slices.Equal(r.Entity, key):
+		return lineage.Rows{}
+	}
+	return lineage.Rows{Copies: lists.Map(key, func(name string) []int { return []int{ddl.Ordinal(r.Schema, name)} })}
+}
