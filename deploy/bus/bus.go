@@ -28,3 +28,13 @@ var VehicleTypes string
 //
 //go:embed page.yaml
 var Page string
+
+// Doors declares the stream of the door counters and the load per trip.
+//
+//go:embed doors.sql
+var Doors string
+
+// DoorRules is the capacity alert on that load.
+//
+//go:embed doors.yaml
+var DoorRules string

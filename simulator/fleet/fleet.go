@@ -51,6 +51,7 @@ type Config struct {
 	Pace     float64       `yaml:"pace" default:"1" help:"speed-up factor for the time between stops"`
 	Crowding float64       `yaml:"crowding" default:"0.01" help:"share of stops where a crowd waits: without crowds no alert ever fires"`
 	NoFix    float64       `yaml:"no_fix" default:"0.25" help:"share of readings without a position, as in the Helsinki recordings"`
+	Doors    bool          `yaml:"doors" help:"also send the counts of each door at each stop, for deploy/bus/doors.sql"`
 }
 
 // Reading is what one bus reports at one moment.
@@ -66,6 +67,7 @@ type Reading struct {
 	Speed       float64 // m/s
 	Lat, Lon    float64
 	HasPosition bool
+	Stop        Stop // with Config.Doors
 }
 
 // Fleet yields the readings of all buses in the order of their time.
@@ -89,6 +91,9 @@ type bus struct {
 	speed      float64
 	lat, lon   float64
 	heading    float64
+	stops      int // served so far
+	trip       string
+	stop       Stop // of this interval
 }
 
 // New makes a fleet.
@@ -130,6 +135,7 @@ func (f *Fleet) Next() Reading {
 
 // advance moves a bus by one interval: it drives, stops, lets people off and on.
 func (b *bus) advance(cfg Config, at time.Time) {
+	b.stop = Stop{}
 	b.drive(cfg.Interval)
 	if b.dwell > 0 {
 		b.dwell -= cfg.Interval
@@ -157,7 +163,7 @@ func (b *bus) drive(dt time.Duration) {
 
 // atStop lets a fifth of the passengers off and boards by the hour; a crowd fills the bus within a few stops.
 func (b *bus) atStop(cfg Config, at time.Time) {
-	off := int64(0)
+	before, off := b.passengers, int64(0)
 	for range b.passengers {
 		if b.rng.Float64() < 0.2 {
 			off++
@@ -173,6 +179,9 @@ func (b *bus) atStop(cfg Config, at time.Time) {
 		mean = float64(b.kind.Capacity) * 0.6
 	}
 	b.passengers = min(b.passengers-off+poisson(b.rng, mean), b.kind.Capacity+2)
+	if cfg.Doors {
+		b.countDoors(at, before, off)
+	}
 }
 
 // poisson draws from a Poisson distribution (Knuth; the means here are small).
@@ -190,14 +199,14 @@ func (b *bus) report(cfg Config, i int, at time.Time) Reading {
 	noise := func() float64 { return b.rng.NormFloat64() * 5 / 111_320 } // 5 m
 	return Reading{
 		Bus: i, BusID: b.id, Route: b.route, VehicleType: b.kind.Name, Time: at.UnixNano(), Seq: b.seq,
-		Passengers: b.passengers, Capacity: b.kind.Capacity,
+		Passengers: b.passengers, Capacity: b.kind.Capacity, Stop: b.stop,
 		Speed: math.Round(b.speed*100) / 100,
 		Lat:   math.Round((b.lat+noise())*1e5) / 1e5, Lon: math.Round((b.lon+noise())*1e5) / 1e5,
 		HasPosition: b.rng.Float64() >= cfg.NoFix,
 	}
 }
 
-// AppendLine appends a reading in line protocol, with a newline.
+// AppendLine appends a reading in line protocol, with a newline, and then the door counts of its stop.
 func AppendLine(dst []byte, r Reading) []byte {
 	dst = append(dst, "bus,bus_id="...)
 	dst = append(dst, r.BusID...)
@@ -221,7 +230,7 @@ func AppendLine(dst []byte, r Reading) []byte {
 	dst = strconv.AppendInt(dst, r.Seq, 10)
 	dst = append(dst, "i "...)
 	dst = strconv.AppendInt(dst, r.Time, 10)
-	return append(dst, '\n')
+	return appendDoors(append(dst, '\n'), &r)
 }
 
 // VehicleTypesCSV is the static table vehicle_types.

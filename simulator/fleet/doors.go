@@ -1,0 +1,56 @@
+package fleet
+
+import (
+	"fmt"
+	"time"
+)
+
+// DoorsPerBus is how many counters report at each stop.
+const DoorsPerBus = 3
+
+const (
+	stopsPerTrip = 12
+	missedShare  = 0.03 // of the people who pass a counter
+)
+
+// Stop is what the door counters report when a bus has served a stop. The zero value is no stop.
+type Stop struct {
+	Trip              string // the time of its first stop
+	Boarded, Alighted [DoorsPerBus]int64
+}
+
+// countDoors reports the exchange at a stop, after which b.passengers are on board. At the terminus everybody leaves.
+func (b *bus) countDoors(at time.Time, before, off int64) {
+	if b.stops%stopsPerTrip == 0 {
+		b.trip, before, off = at.UTC().Format("20060102-150405"), 0, 0
+	}
+	if b.stops++; b.stops%stopsPerTrip == 0 {
+		b.passengers, off = 0, before
+	}
+	b.stop = Stop{Trip: b.trip, Boarded: b.throughDoors(b.passengers - before + off), Alighted: b.throughDoors(off)}
+}
+
+func (b *bus) throughDoors(people int64) (counted [DoorsPerBus]int64) {
+	for range people {
+		if b.rng.Float64() >= missedShare {
+			counted[b.rng.IntN(DoorsPerBus)]++
+		}
+	}
+	return counted
+}
+
+// Lines is how many lines AppendLine writes: one, and at a stop one more for each door.
+func (r Reading) Lines() int {
+	if r.Stop.Trip == "" {
+		return 1
+	}
+	return 1 + DoorsPerBus
+}
+
+func appendDoors(dst []byte, r *Reading) []byte {
+	for door := range r.Lines() - 1 {
+		dst = fmt.Appendf(dst, "door,bus_id=%s,vehicle_type=%s,trip=%s,door=%d boarded=%di,alighted=%di %d\n",
+			r.BusID, r.VehicleType, r.Stop.Trip, door+1, r.Stop.Boarded[door], r.Stop.Alighted[door], r.Time)
+	}
+	return dst
+}
