@@ -14,8 +14,13 @@ import (
 
 func demoCommand() *cobra.Command {
 	opt := demo.Options{
-		Pipeline: []catalog.File{catalog.Text("pipeline.sql", bus.Pipeline), catalog.Text("history.sql", bus.History), catalog.Text("rules.yaml", bus.Rules), catalog.Text("page.yaml", bus.Page), catalog.Text("vehicle_types.csv", bus.VehicleTypes)},
-		Version:  version,
+		Pipeline: []catalog.File{
+			catalog.Text("pipeline.sql", bus.Pipeline), catalog.Text("rules.yaml", bus.Rules),
+			catalog.Text("doors.sql", bus.Doors), catalog.Text("doors.yaml", bus.DoorRules),
+			catalog.Text("history.sql", bus.History), catalog.Text("page.yaml", bus.Page),
+			catalog.Text("vehicle_types.csv", bus.VehicleTypes),
+		},
+		Version: version,
 	}
 	c := &cobra.Command{
 		Use:   "demo",
@@ -30,7 +35,7 @@ func demoCommand() *cobra.Command {
 	config.DurationVar(f, &opt.Duration, "duration", 0, "stop after this time; 0 runs until ctrl-C")
 	f.BoolVar(&opt.Headless, "headless", false, "for scripts: print a summary at the end; the exit status is not 0 when a reading was lost or counted twice")
 	f.StringVar(&opt.Listen, "listen", "127.0.0.1:0", "address of the web UI; port 0 = any free port")
-	f.IntVar(&opt.Agents, "agents", 3, "number of agents")
+	f.IntVar(&opt.Agents, "agents", 3, "number of depot agents; one more rides on the bus that drives through tunnels")
 	f.IntVar(&opt.Buses, "buses", 60, "number of buses")
 	f.Uint64Var(&opt.Seed, "seed", uint64(time.Now().Unix()), "seed of the simulated buses")
 	f.StringVar(&opt.Dir, "data", "", "folder for data and logs; empty = a temporary one that is removed")

@@ -62,6 +62,7 @@ type world struct {
 	addrs  []string
 	core   *client.Client
 	agents []*edge.Agent
+	link   local.Link // of tunnelBus
 	page   string
 	begun  time.Time
 
@@ -175,9 +176,13 @@ func (w *world) load(ctx context.Context) error {
 }
 
 func (w *world) startAgents(ctx context.Context, wg *sync.WaitGroup) error {
-	for i := range w.opt.Agents {
-		cfg := config.Defaults[edge.Config]()
+	w.link.Nodes = w.addrs
+	for i := range w.opt.Agents + 1 {
+		cfg, opt := config.Defaults[edge.Config](), edge.Options{Version: w.opt.Version}
 		cfg.Agent = fmt.Sprintf("depot%d", i+1)
+		if i == w.opt.Agents {
+			cfg.Agent, cfg.MaxBackoff, opt.Connect = tunnelBus, time.Second, w.link.Connect
+		}
 		cfg.Core = w.addrs
 		cfg.DataDir = filepath.Join(w.dir, cfg.Agent)
 		cfg.Linger = 0
@@ -189,7 +194,8 @@ func (w *world) startAgents(ctx context.Context, wg *sync.WaitGroup) error {
 		if err != nil {
 			return err
 		}
-		a, err := edge.New(cfg, edge.Options{Logger: slog.New(slog.NewTextHandler(log, nil)), Version: w.opt.Version})
+		opt.Logger = slog.New(slog.NewTextHandler(log, nil))
+		a, err := edge.New(cfg, opt)
 		if err != nil {
 			log.Close()
 			return err
@@ -234,7 +240,7 @@ func (w *world) startPage(ctx context.Context, wg *sync.WaitGroup) error {
 }
 
 func (w *world) announce() {
-	w.say("\nSignalbox demo: %d core nodes, %d agents, %d buses, running after %s\n", coreNodes, w.opt.Agents, w.opt.Buses, time.Since(w.begun).Round(100*time.Millisecond))
+	w.say("\nSignalbox demo: %d core nodes, %d agents, %d buses, running after %s\n", coreNodes, len(w.agents), w.opt.Buses, time.Since(w.begun).Round(100*time.Millisecond))
 	w.say("  live page   %s", w.page)
 	for _, c := range w.cores {
 		pid, _ := c.pid()
@@ -250,6 +256,7 @@ func (w *world) announce() {
   %[4]s query  --core %[1]s "SELECT * FROM fleet_now"
   %[4]s query  --core %[1]s "SELECT bus_id, passengers, capacity FROM bus_now ORDER BY passengers / nullif(capacity, 0) DESC LIMIT 5"
   %[4]s query  --core %[1]s "SELECT * FROM alerts"
+  %[4]s query  --core %[1]s "SELECT time, trip, on_board FROM trip_load WHERE bus_id = 'b0001' AND door = '1'"
   kill -9 %[2]d        # a core node: the page stays up, the node restarts after %[3]s, nothing is lost
 ctrl-C stops everything and says whether each reading was counted exactly once.
 `, w.page, pid, restartAfter, w.opt.Program)
@@ -257,17 +264,22 @@ ctrl-C stops everything and says whether each reading was counted exactly once.
 
 // drive publishes the fleet until the end.
 func (w *world) drive(ctx context.Context) error {
-	run := ctx
+	var tunnels sync.WaitGroup
+	defer tunnels.Wait()
+	run, stop := context.WithCancel(ctx)
+	defer stop()
 	if w.opt.Duration > 0 {
 		var cancel context.CancelFunc
-		run, cancel = context.WithTimeout(ctx, w.opt.Duration)
+		run, cancel = context.WithTimeout(run, w.opt.Duration)
 		defer cancel()
 	}
 	p, err := load.Connect(ctx, load.PublisherConfig{Broker: w.broker, ClientID: "demo-buses", Topic: "%s", Connections: w.opt.Agents, InFlight: 64, Timeout: 30 * time.Second})
 	if err != nil {
 		return err
 	}
-	f := fleet.New(fleet.Config{Seed: w.opt.Seed, Buses: w.opt.Buses, Routes: 6, Start: time.Now(), Interval: 500 * time.Millisecond, Pace: 8, Crowding: 0.06, NoFix: 0.25})
+	f := fleet.New(fleet.Config{Seed: w.opt.Seed, Buses: w.opt.Buses, Routes: 6, Start: time.Now(), Interval: 500 * time.Millisecond,
+		Pace: 8, Crowding: 0.06, NoFix: 0.25, Doors: true})
+	tunnels.Go(func() { w.driveThroughTunnels(run) })
 	if w.opt.Kill {
 		go w.killLeader(run)
 	}
@@ -280,11 +292,16 @@ func (w *world) drive(ctx context.Context) error {
 }
 
 func (w *world) publish(ctx context.Context, p *load.Publisher, s *fleet.Sender) error {
-	topic := func(r fleet.Reading) string { return fmt.Sprintf("fleet/depot%d/%s", r.Bus%w.opt.Agents+1, r.BusID) }
+	topic := func(r fleet.Reading) string {
+		if r.BusID == tunnelBus {
+			return "fleet/" + tunnelBus + "/telemetry"
+		}
+		return fmt.Sprintf("fleet/depot%d/%s", r.Bus%w.opt.Agents+1, r.BusID)
+	}
 	return load.Run(ctx, p, s, load.RunConfig{Speed: 1, Topic: topic, Sent: func(d fleet.Delivery) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.sent.readings++
+		w.sent.readings += int64(d.Reading.Lines())
 		w.sent.perBus[d.Reading.BusID]++
 	}})
 }

@@ -1,0 +1,38 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/simulator/load"
+)
+
+// tunnelBus has an agent of its own, named like the bus, whose link comes and goes.
+const tunnelBus = "b0001"
+
+// driveThroughTunnels leaves the link up when it returns.
+func (w *world) driveThroughTunnels(ctx context.Context) {
+	road, tunnel := 30*time.Second, 45*time.Second
+	if quarter := w.opt.Duration / 4; quarter > 0 {
+		road, tunnel = min(road, quarter), min(tunnel, quarter)
+	}
+	agent := w.agents[len(w.agents)-1]
+	for ; deliver.Pause(ctx, road); road = 3 * time.Minute {
+		w.say("  bus %s enters a tunnel for %s; its agent spools the readings", tunnelBus, tunnel)
+		w.link.Cut()
+		deliver.Pause(ctx, tunnel)
+		before := agent.Status()
+		w.link.Restore(0)
+		err := load.Eventually(ctx, settleWithin, "the backlog", func(context.Context) error {
+			if now := agent.Status(); now.Shipped < before.Shipped+before.InFlight {
+				return fmt.Errorf("%d readings are left", now.InFlight)
+			}
+			return nil
+		})
+		if err == nil {
+			w.say("  bus %s has left the tunnel and delivered a backlog of %d readings", tunnelBus, before.InFlight)
+		}
+	}
+}
