@@ -20,6 +20,7 @@ import (
 	"signalbox/edge/decode"
 	"signalbox/edge/source"
 	"signalbox/edge/source/inbox"
+	"signalbox/simulator/load/local"
 	"signalbox/sinks"
 	"signalbox/sinks/sqlite"
 )
@@ -123,6 +124,7 @@ func (s *sim) startNodes(nodes ...*node) {
 type agent struct {
 	*process
 	running *edge.Agent
+	link    *local.Link // of a bus
 }
 
 func (s *sim) startAgents() {
@@ -142,10 +144,12 @@ func (s *sim) startAgent(a *agent) {
 	cfg.Linger, cfg.Heartbeat, cfg.IdleAfter, cfg.MaxBackoff = 0, brisk, brisk, brisk
 	cfg.Sources = []source.Config{config.Fill(source.Config{Listen: "http://" + a.addr})}
 	cfg.Mappings = []decode.Mapping{config.Fill(decode.Mapping{Topic: "#", Time: decode.Time{Clock: "keep"}})}
+	opt := edge.Options{Logger: slog.New(slog.NewTextHandler(a.log, nil)), Sources: source.Kinds{"listen http": inbox.Open}}
+	if a.link != nil { // a short outage gives a backlog of many batches
+		opt.Connect, cfg.LiveWindow, cfg.BatchReadings = a.link.Connect, 2*brisk, 1
+	}
 	var err error
-	a.running, err = edge.New(cfg, edge.Options{
-		Logger: slog.New(slog.NewTextHandler(a.log, nil)), Sources: source.Kinds{"listen http": inbox.Open},
-	})
+	a.running, err = edge.New(cfg, opt)
 	s.must(err)
 	s.launch(a.process, a.running.Run)
 	s.awaitAgent(a)
@@ -155,17 +159,23 @@ func (s *sim) startAgent(a *agent) {
 func (s *sim) awaitAgent(a *agent) {
 	s.await(a.name, func() error {
 		st := a.running.Status()
-		synced := math.Abs(st.ClockOffset-s.clock.ahead().Seconds()) < 15
-		if st.Connected && st.Broker && synced && st.InFlight+st.Again == 0 {
+		if st.Connected && st.Broker && s.synced(st) && st.InFlight+st.Again == 0 {
 			return nil
 		}
 		return fmt.Errorf("its status is %+v", st)
 	})
 }
 
+func (s *sim) synced(st edge.Status) bool {
+	return math.Abs(st.ClockOffset-s.clock.ahead().Seconds()) < 15
+}
+
 // write returns when a reading is in the agent's spool.
 func (s *sim) write(a *agent, r reading) {
-	line := fmt.Sprintf("meter,device=%s kwh=%di %d\n", r.device, r.kwh, r.at.UnixNano())
+	s.writeLine(a, fmt.Sprintf("meter,device=%s kwh=%di %d\n", r.device, r.kwh, r.at.UnixNano()))
+}
+
+func (s *sim) writeLine(a *agent, line string) {
 	req, err := http.NewRequest(http.MethodPost, "http://"+a.addr+"/write?db=site", strings.NewReader(line))
 	s.must(err)
 	req.Close = true // the agent may be restarted before the next one

@@ -71,6 +71,8 @@ type model struct {
 	tables  []*table
 	latest  map[string]reading // by device, without retired ones
 	known   map[string]bool    // devices that have sent since they were last forgotten
+
+	journeys []*journey
 }
 
 func newModel() *model {
@@ -175,7 +177,8 @@ func (m *model) expectTable(t *table) expectation {
 	return x
 }
 
-func (m *model) expectTables() (all []expectation) {
+func (m *model) expectTables() []expectation {
+	all := m.expectFleet()
 	for _, t := range m.tables {
 		all = append(all, m.expectTable(t))
 	}

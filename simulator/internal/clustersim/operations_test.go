@@ -43,7 +43,12 @@ var operations = []operation{
 	{"damage history", 2, func(s *sim) { s.outage(s.damageHistory) }},
 	{"damage log", 1, func(s *sim) { s.outage(s.damageLog) }},
 	{"damage results", 1, func(s *sim) { s.outage(s.damageResults) }},
-	{"backup and restore", 1, (*sim).backupAndRestore},
+	{"backup and restore", 1, func(s *sim) { s.restoreAfter(func() { s.readings(); s.awaitDelivered() }) }},
+	{"tunnel", 1, trip((*sim).tunnel)},
+	{"slow link", 1, trip((*sim).slowLink)},
+	{"second tunnel", 1, trip((*sim).secondTunnel)},
+	{"night", 1, trip((*sim).night)},
+	{"restore in a tunnel", 1, trip((*sim).restoreInTunnel)},
 }
 
 func (s *sim) nextOperation() operation {
@@ -291,8 +296,8 @@ func (s *sim) damageResults(n *node) {
 	s.must(os.WriteFile(n.resultsPath(), bytes.Repeat([]byte("damage"), 1000), 0o600))
 }
 
-// backupAndRestore loses all nodes. The agents resend what came after the backup.
-func (s *sim) backupAndRestore() {
+// restoreAfter takes a backup, lets something happen and loses all nodes. The agents resend what came after the backup.
+func (s *sim) restoreAfter(meanwhile func()) {
 	from, to := pick(s, s.nodes), pick(s, s.nodes)
 	s.note("back up %s, restore to %s", from.name, to.name)
 	var saved []byte
@@ -305,8 +310,7 @@ func (s *sim) backupAndRestore() {
 		saved, err = io.ReadAll(body)
 		return err
 	})
-	s.readings()
-	s.awaitDelivered()
+	meanwhile()
 	s.stopCluster()
 	for _, n := range s.nodes {
 		s.wipe(n)

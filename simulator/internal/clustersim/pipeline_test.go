@@ -11,7 +11,7 @@ func (m *model) pipeline() string {
 	for _, t := range m.tables {
 		sql += fmt.Sprintf("CREATE STREAMING TABLE %s AS %s;\n", t.name, t.query())
 	}
-	return sql + `
+	return sql + fleetPipeline + `
 CREATE STREAMING TABLE top3 AS SELECT device, kwh FROM STREAM totals ORDER BY kwh DESC, device LIMIT 3;
 CREATE STREAMING TABLE latest OPTIONS (state_ttl '1000 days') AS
 SELECT device, max(time) AS time, max_by(kwh, time) AS kwh FROM STREAM meter GROUP BY device;`

@@ -62,6 +62,7 @@ type sim struct {
 	clock  clock
 	nodes  []*node
 	agents []*agent
+	buses  []bus
 	model  *model
 	trace  []string
 	chains map[logPosition]string // output hashes that nodes have reported

@@ -72,6 +72,9 @@ func (s *sim) awaitDelivered() (index uint64) {
 	for _, a := range s.agents {
 		s.awaitAgent(a)
 	}
+	for _, b := range s.buses {
+		s.awaitAgent(b.agent)
+	}
 	for _, n := range s.nodes {
 		if n.cancel == nil {
 			continue
