@@ -1,10 +1,12 @@
 package engine_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"signalbox/engine"
+	"signalbox/engine/column"
 )
 
 const keyedDoors = "CREATE STREAM door (time TIMESTAMP, bus STRING, route STRING, n BIGINT) OPTIONS (key 'bus')"
@@ -33,5 +35,32 @@ func TestQueriesThatAnOutageCanChangeAreReported(t *testing.T) {
 		if !strings.Contains(warning, c.want) || c.want == "" && warning != "" || note != warning {
 			t.Errorf("%s: warning %q, note %q", c.query, warning, note)
 		}
+	}
+}
+
+// BenchmarkPerDeviceWatermarks applies one reading per entry. Its cost should not depend on the number of agents.
+func BenchmarkPerDeviceWatermarks(b *testing.B) {
+	for _, agents := range []int{20, 2000} {
+		b.Run(fmt.Sprint(agents, " agents"), func(b *testing.B) {
+			e := engine.New(engine.DefaultOptions())
+			if err := e.Execute(keyedDoors + "; CREATE STREAMING TABLE q AS SELECT sum(n) OVER (PARTITION BY bus ORDER BY time) AS n " +
+				"FROM STREAM door WATERMARK time DELAY OF INTERVAL 2 SECONDS"); err != nil {
+				b.Fatal(err)
+			}
+			rows, now := column.NewBatch(e.Schema("door"), 1), int64(1_700_000_000*second)
+			for i := 1; b.Loop(); i++ {
+				agent := fmt.Sprint("b", i%agents)
+				now += second / int64(agents)
+				rows.Reset()
+				rows.AppendRow(column.I64(now), column.Str(agent), column.NullDatum, column.I64(1))
+				_, err := e.Apply(&engine.Input{Index: uint64(i), Time: now,
+					Batches:   []engine.StreamBatch{{Stream: "door", Rows: rows, Origin: engine.Origin{Agent: agent, Seq: uint64(i)}}},
+					Certified: []engine.Certified{{Stream: "door", LowWater: now - second, AgentsComplete: agents, AgentsExpected: agents}},
+					Frontiers: []engine.Frontier{{Stream: "door", Agent: agent, Low: now / 1000 * 1000}}})
+				if err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }
