@@ -30,7 +30,7 @@ type Config struct {
 	TLSCA   string `yaml:"tls_ca" help:"CA certificate for nodes and agents (PEM)"`
 
 	Heartbeat       time.Duration `yaml:"heartbeat" default:"500ms" help:"Raft heartbeat timeout; followers start an election after one to two times this, so failover takes about a second"`
-	TickEvery       time.Duration `yaml:"tick_every" default:"500ms" help:"interval at which cluster time advances without readings; bounds the delay in detecting idle agents and missing readings"`
+	TickEvery       time.Duration `yaml:"tick_every" default:"500ms" help:"interval at which cluster time advances without readings, and so the precision of timeouts; an idle cluster stretches it up to 8s, unless it is below 500ms"`
 	IdleTimeout     time.Duration `yaml:"idle_timeout" default:"30s" help:"watermarks stop waiting for an agent that is silent this long; must match on all nodes"`
 	MaxAgents       int           `yaml:"max_agents" default:"100000" help:"maximum number of agents, about 2 KB each; must match on all nodes"`
 	MaxKeys         int           `yaml:"max_keys" default:"1048576" help:"maximum keys per query, about 300 bytes each (twice that before garbage collection); further keys are rejected as state_limit; must match on all nodes"`

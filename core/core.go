@@ -247,6 +247,7 @@ func (n *Node) run(ctx context.Context) error {
 	spawn(func(ctx context.Context) { n.reportHealth(ctx, p) })
 	spawn(func(ctx context.Context) { n.keepCertificates(ctx, p) })
 	spawn(func(ctx context.Context) { p.proposer.Tick(ctx, n.cfg.TickEvery) })
+	spawn(func(ctx context.Context) { p.agents.WatchIdle(ctx, n.cfg.IdleTimeout, p.machine.Batches) })
 	spawn(func(ctx context.Context) { n.watchNodes(ctx, p) })
 	if p.history != nil {
 		spawn(func(ctx context.Context) { n.keepHistory(ctx, p) })
@@ -278,6 +279,7 @@ func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup, ser
 	p.agents.Close()
 	p.events.Close()
 	p.postgres.Close()
+	n.flushStored(p, "")
 	cancel()
 	wg.Wait()
 	if err := p.store.Close(); err != nil {
@@ -534,6 +536,7 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 		},
 		Notice:   n.say,
 		Diverged: n.say,
+		Now:      p.now,
 	})
 }
 

@@ -23,7 +23,7 @@ func (n *Node) status(p *parts) api.Status {
 	r, s := p.store.Status(), p.machine.Status()
 	leader, _ := p.store.Leader()
 	out := api.Status{Node: n.cfg.NodeID, Version: n.opts.Version, Role: r.Role, Ready: p.members.Ready() == nil, Term: r.Term,
-		Index: s.Index, Commit: r.CommitIndex, Time: api.Timestamp(s.Tick), Clock: setBack(s.Time - s.Tick), Chain: fmt.Sprintf("%016x", s.Chain), Fault: cmp.Or(r.Fault, s.Diverged),
+		Index: s.Index, Commit: r.CommitIndex, Time: api.Timestamp(p.now(s.Tick)), Clock: setBack(s.Time - s.Tick), Chain: fmt.Sprintf("%016x", s.Chain), Fault: cmp.Or(r.Fault, s.Diverged),
 		Readings: api.Readings{Received: s.Counters.Received, Applied: s.Counters.Applied, Duplicate: s.Counters.Duplicate,
 			Rejected: s.Counters.Rejected, Late: s.Engine.Late, ClockAhead: s.Engine.ClockAhead, ClockBehind: s.Alerts.Behind},
 		Rejected: s.Engine.Rejected, Outbox: api.OutboxStatus{Bytes: s.Outbox.Bytes, Records: s.Outbox.Records, Dropped: s.Outbox.Dropped, Error: s.Outbox.Failure},

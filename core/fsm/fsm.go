@@ -50,6 +50,8 @@ type Options struct {
 	History *history.Store
 	// Diverged is called once when this node's state is not that of the node that leads; it must be quick.
 	Diverged func(problem string)
+	// Now gives ad hoc queries their time, from that of the last entry (µs); nil = they get the latter.
+	Now func(tick int64) int64
 }
 
 // DefaultMaxAgents bounds the registry of agents.

@@ -91,6 +91,9 @@ func (m *Machine) view(p *engine.Prepared) (*engine.View, uint64, error) {
 		return nil, 0, m.dead
 	}
 	v, err := m.st.engine.View(p)
+	if err == nil && m.opts.Now != nil {
+		v.SetNow(m.opts.Now(m.st.tick))
+	}
 	return v, m.st.index, err
 }
 
@@ -114,6 +117,13 @@ func (m *Machine) Alerts(resolved int) (active, over []alert.Active, index uint6
 	})
 	defer v.Release()
 	return v.Active(), v.Resolved(resolved), index
+}
+
+// Batches counts the batches that agents have sent.
+func (m *Machine) Batches() uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.st.counts.Batches
 }
 
 // Silences returns the silences in force.

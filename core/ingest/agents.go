@@ -48,6 +48,9 @@ type AgentServer struct {
 	closed   bool
 	inFlight atomic.Int64
 	stats    AgentStats
+
+	idleHeartbeat atomic.Int64 // see wire.Idle
+	coders        sync.Pool    // of *wire.Coder: too large to keep one for each agent
 }
 
 // AgentStats counts.
@@ -89,6 +92,8 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	by := auth.Of(r.Context())
+	features := wire.FeaturesOf(r.Header)
+	wire.Features{Compact: features.Compact}.AddTo(w.Header())
 	conn, err := websocket.Accept(w, r, nil)
 	if err != nil {
 		return
@@ -96,7 +101,7 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	conn.SetReadLimit(wire.MaxMessageBytes)
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	x := &session{server: s, conn: conn, cancel: cancel, wake: make(chan struct{}, 1)}
+	x := &session{server: s, conn: conn, cancel: cancel, features: features, wake: make(chan struct{}, 1)}
 	defer conn.CloseNow()
 	bye := x.serve(ctx, by)
 	if bye != nil {
@@ -114,16 +119,21 @@ type session struct {
 	cancel  context.CancelFunc
 	agent   string
 	process [16]byte // random, of the agent's process
-	coder   *wire.Coder
 	epoch   uint64
 	wake    chan struct{}
-	beat    atomic.Bool // a heartbeat is under way: newer ones wait for the next
+	beats   atomic.Int32 // heartbeats under way
+
+	features      wire.Features
+	idleHeartbeat int64 // as the agent was last told
 
 	welcomed time.Time // when the agent got the time
 	clock    time.Time // what it got
 
 	mu       sync.Mutex
-	acked    uint64
+	acked    uint64 // highest applied sequence
+	told     uint64 // highest one in an Ack
+	wanted   uint64 // no Ack is withheld up to here
+	ackTimer *time.Timer
 	ackDue   bool
 	dups     uint64
 	expected uint64    // last gap announced, so that four batches in flight give one answer
@@ -162,9 +172,7 @@ func (x *session) serve(ctx context.Context, by auth.Caller) *wire.Goodbye {
 		return &wire.Goodbye{Code: wire.GoodbyeRefused, Reason: res.Reason}
 	}
 	x.epoch, x.acked = res.Welcome.Epoch, res.Welcome.Applied
-	if x.coder, err = wire.NewCoder(); err != nil {
-		return &wire.Goodbye{Code: wire.GoodbyeShutdown, Reason: err.Error()}
-	}
+	x.told = x.acked
 	x.server.enter(x)
 	defer x.server.leave(x)
 	if !x.server.Log.IsLeader() {
@@ -314,18 +322,22 @@ func (x *session) notify() {
 
 func (x *session) read(ctx context.Context) {
 	var msg bytes.Buffer // used again: what is kept of a message is a copy
+	var expander wire.Expander
+	// One timer for the connection: a context for each message costs as much as reading it.
+	silence := time.AfterFunc(silenceTimeout, x.cancel)
+	defer silence.Stop()
+	defer context.AfterFunc(ctx, func() { _ = x.conn.CloseNow() })()
 	for {
-		rctx, cancel := context.WithTimeout(ctx, silenceTimeout)
-		_, in, err := x.conn.Reader(rctx)
+		silence.Reset(silenceTimeout)
+		_, in, err := x.conn.Reader(context.Background())
 		if err == nil {
 			msg.Reset()
 			_, err = msg.ReadFrom(in)
 		}
-		cancel()
 		if err != nil {
 			return
 		}
-		m, err := wire.DecodeMessage(msg.Bytes())
+		m, err := expander.Decode(msg.Bytes())
 		if err != nil {
 			x.malformed(err)
 			return
@@ -363,7 +375,7 @@ func (x *session) malformed(err error) {
 // batch checks size and hash and proposes. Its content is decoded after the log, once per node: a sealed batch
 // that cannot be decoded must be set aside there, in its place in the sequence, or its agent would never get on.
 func (x *session) batch(m *wire.BatchMessage) bool {
-	body, err := x.coder.Body(m)
+	body, err := x.server.body(m)
 	if err != nil {
 		x.malformed(err)
 		return false
@@ -372,6 +384,7 @@ func (x *session) batch(m *wire.BatchMessage) bool {
 	if x.expected == m.Seq {
 		x.expected = 0
 	}
+	interval := x.pace(m.Seq, body)
 	x.mu.Unlock()
 	if x.server.Admit != nil {
 		if err := x.server.Admit(wire.LaneOf(body)); err != nil {
@@ -387,7 +400,7 @@ func (x *session) batch(m *wire.BatchMessage) bool {
 	}
 	it := fsm.BatchItem(wire.BatchID{Agent: x.agent, Epoch: m.Epoch, Seq: m.Seq, First: m.First}, m.Hash, body)
 	seq := m.Seq
-	err = x.server.Proposer.Enqueue(it, func(r fsm.Result, err error) {
+	err = x.server.Proposer.EnqueueGrouped(it, interval, func(r fsm.Result, err error) {
 		x.server.inFlight.Add(-size)
 		x.settle(seq, r, err)
 	})
@@ -398,18 +411,35 @@ func (x *session) batch(m *wire.BatchMessage) bool {
 	return true
 }
 
+// body undoes the transport coding of a batch.
+func (s *AgentServer) body(m *wire.BatchMessage) (_ []byte, err error) {
+	coder, ok := s.coders.Get().(*wire.Coder)
+	if !ok {
+		if coder, err = wire.NewCoder(); err != nil {
+			return nil, err
+		}
+	}
+	defer s.coders.Put(coder)
+	return coder.Body(m)
+}
+
 func (x *session) heartbeat(m *wire.Heartbeat) {
-	if !x.beat.CompareAndSwap(false, true) {
+	x.wantAck(m.Sent)
+	if x.beats.Load() >= maxHeartbeats {
 		return
 	}
-	err := x.server.Proposer.Enqueue(fsm.HeartbeatItem(x.agent, m), func(r fsm.Result, err error) {
-		x.beat.Store(false)
+	interval := x.paceHeartbeat()
+	if x.beats.Add(1) > 1 {
+		interval = 0
+	}
+	err := x.server.Proposer.EnqueueGrouped(fsm.HeartbeatItem(x.agent, m), interval, func(r fsm.Result, err error) {
+		x.beats.Add(-1)
 		if err == nil && r.Verdict == fsm.Fenced {
 			x.fenced()
 		}
 	})
 	if err != nil {
-		x.beat.Store(false) // the next heartbeat says the same and more
+		x.beats.Add(-1) // the next heartbeat says the same and more
 	}
 }
 
@@ -447,13 +477,12 @@ func (x *session) settle(seq uint64, r fsm.Result, err error) {
 	switch r.Verdict {
 	case fsm.Applied, fsm.Rejected, fsm.Duplicate:
 		x.mu.Lock()
-		x.acked, x.ackDue = max(x.acked, r.Seq), true
+		x.applied(r.Seq, r.Verdict == fsm.Duplicate)
 		if r.Verdict == fsm.Duplicate {
 			x.dups++
 		}
 		x.expected = 0
 		x.mu.Unlock()
-		x.notify()
 	case fsm.Gap:
 		x.mu.Lock()
 		announced := x.expected == r.Seq
@@ -508,9 +537,8 @@ func (x *session) write(ctx context.Context) {
 		x.mu.Lock()
 		out := x.outbox
 		x.outbox = nil
-		if x.ackDue {
-			out = append(out, &wire.Ack{Epoch: x.epoch, Applied: x.acked, Credit: wire.MaxInFlight, Duplicates: x.dups})
-			x.ackDue = false
+		if ack := x.takeAck(); ack != nil {
+			out = append(out, ack)
 		}
 		bye := x.bye
 		x.mu.Unlock()

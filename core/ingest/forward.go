@@ -242,6 +242,8 @@ func (p *Proposer) takeForwarded(r *request, reply func(*answer)) {
 	}
 	var mu sync.Mutex
 	left := len(r.Items)
+	p.mu.Lock() // once, so that the group which the other node gathered stays one entry
+	defer p.mu.Unlock()
 	for i, it := range r.Items {
 		done := func(res fsm.Result, err error) {
 			mu.Lock()
@@ -252,7 +254,7 @@ func (p *Proposer) takeForwarded(r *request, reply func(*answer)) {
 				go reply(a) // done must not block
 			}
 		}
-		if err := p.Enqueue(it, done); err != nil {
+		if err := p.enqueue(waiting{item: it, done: done}); err != nil {
 			done(fsm.Result{}, err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,7 +65,7 @@ type Options struct {
 }
 
 // Proposer gathers items into entries: what arrives while entries are in flight shares the next one;
-// an idle proposer sends at once.
+// an idle proposer sends at once, unless all that is queued came by EnqueueGrouped.
 type Proposer struct {
 	opts   Options
 	mu     sync.Mutex
@@ -78,13 +79,17 @@ type Proposer struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 	stats  ProposerStats
-	last   time.Time // of the last entry, for ticks
-	entry  []byte    // memory for the next entry: the log takes a copy
+	last   time.Time   // of the last entry
+	worked time.Time   // of the last entry with work, see isWork
+	due    time.Time   // the earliest of the queue
+	alarm  *time.Timer // wakes run then
+	entry  []byte      // memory for the next entry: the log takes a copy
 }
 
 type waiting struct {
 	item fsm.Item
 	done func(fsm.Result, error)
+	due  time.Time // when it stops waiting for company
 }
 
 // ProposerStats counts.
@@ -97,6 +102,7 @@ type ProposerStats struct {
 func NewProposer(opts Options) *Proposer {
 	p := &Proposer{opts: opts, wake: make(chan struct{}, 1), slots: make(chan struct{}, InFlight)}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.alarm = time.AfterFunc(0, p.signal)
 	p.wg.Go(p.run)
 	if opts.Remote != nil {
 		p.wg.Go(p.follow)
@@ -120,8 +126,20 @@ func (p *Proposer) follow() {
 
 // Enqueue adds an item; done is called once, from another goroutine and in the order of the log. It must not block.
 func (p *Proposer) Enqueue(it fsm.Item, done func(fsm.Result, error)) error {
+	return p.EnqueueGrouped(it, 0, done)
+}
+
+// EnqueueGrouped is Enqueue with group commit: the item joins the next entry, but causes one only when the previous
+// entry is interval old. So it waits for at most interval, and on a quiet node not at all.
+func (p *Proposer) EnqueueGrouped(it fsm.Item, interval time.Duration, done func(fsm.Result, error)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.enqueue(waiting{it, done, p.last.Add(interval)})
+}
+
+// enqueue adds to the queue. mu is held.
+func (p *Proposer) enqueue(w waiting) error {
+	it := w.item
 	if p.closed {
 		return ErrClosed
 	}
@@ -129,11 +147,19 @@ func (p *Proposer) Enqueue(it fsm.Item, done func(fsm.Result, error)) error {
 		p.stats.Overloaded++
 		return fmt.Errorf("%w: %d bytes are queued", ErrOverloaded, p.bytes)
 	}
-	p.queue = append(p.queue, waiting{it, done})
+	p.queue = append(p.queue, w)
 	p.bytes += len(it.Data)
-	p.signal()
+	if len(p.queue) == 1 || w.due.Before(p.due) {
+		p.due = w.due
+		p.signal()
+	} else if p.full() {
+		p.signal()
+	}
 	return nil
 }
+
+// full reports whether the queue fills an entry. mu is held.
+func (p *Proposer) full() bool { return len(p.queue) >= EntryItems || p.bytes >= EntryBytes }
 
 func (p *Proposer) signal() {
 	select {
@@ -206,9 +232,14 @@ func (p *Proposer) run() {
 func (p *Proposer) take() []waiting {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.flying > BusyBytes && p.bytes < EntryBytes {
+	if len(p.queue) == 0 || p.flying > BusyBytes && p.bytes < EntryBytes {
 		return nil
 	}
+	if wait := time.Until(p.due); wait > 0 && !p.full() {
+		p.alarm.Reset(wait)
+		return nil
+	}
+	p.last = time.Now()
 	n, size := 0, 0
 	for n < len(p.queue) && n < EntryItems {
 		it := p.queue[n].item
@@ -228,6 +259,9 @@ func (p *Proposer) take() []waiting {
 	if len(p.queue) == 0 {
 		p.queue = nil // its memory grew with the backlog
 	}
+	if len(p.queue) > 0 && !p.full() {
+		p.due = slices.MinFunc(p.queue, func(a, b waiting) int { return a.due.Compare(b.due) }).due
+	}
 	p.bytes -= size
 	p.flying += size
 	return batch
@@ -240,7 +274,9 @@ func (p *Proposer) dispatch(batch []waiting) {
 	}
 	p.mu.Lock()
 	p.stats.Items += uint64(len(items))
-	p.last = time.Now()
+	if slices.ContainsFunc(items, isWork) {
+		p.worked = p.last
+	}
 	p.mu.Unlock()
 	if p.opts.Log.IsLeader() {
 		p.local(batch, items)
@@ -333,35 +369,6 @@ func (p *Proposer) finish(batch []waiting, res []fsm.Result, err error) {
 	}
 }
 
-// checkEvery is how often the leader lets the others compare, busy or not.
-const checkEvery = 10 * time.Second
-
-// Tick keeps time moving: every interval it proposes a tick, unless another entry carried the time. It returns when ctx ends.
-func (p *Proposer) Tick(ctx context.Context, every time.Duration) {
-	t := time.NewTicker(every)
-	defer t.Stop()
-	var checked time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
-		p.mu.Lock()
-		now := time.Now()
-		busy := len(p.queue) > 0 || now.Sub(p.last) < every
-		p.mu.Unlock()
-		if !p.opts.Log.Ready() || busy && now.Sub(checked) < checkEvery {
-			continue
-		}
-		it := fsm.TickItem()
-		if p.opts.Check != nil && now.Sub(checked) >= checkEvery {
-			it, checked = p.opts.Check(), now
-		}
-		_ = p.Enqueue(it, func(fsm.Result, error) {})
-	}
-}
-
 // Stats returns the counters.
 func (p *Proposer) Stats() ProposerStats {
 	p.mu.Lock()
@@ -380,6 +387,7 @@ func (p *Proposer) Close() {
 	p.mu.Unlock()
 	p.cancel()
 	p.wg.Wait()
+	p.alarm.Stop()
 	for _, w := range queue {
 		w.done(fsm.Result{}, ErrClosed)
 	}

@@ -1,0 +1,110 @@
+package ingest
+
+import (
+	"context"
+	"time"
+
+	"signalbox/edge/wire"
+)
+
+// This file decides what on an agent link may wait for company: batches and heartbeats for a shared log entry, and
+// acknowledgements for the next batch.
+const (
+	groupInterval     = 100 * time.Millisecond // between entries that hold nothing urgent
+	idleGroupInterval = time.Second            // the same in an idle cluster
+	lingerDivisor     = 10                     // a batch waits for at most this fraction of its agent's linger
+	evidentLinger     = 250 * time.Millisecond // a batch that was sealed so long after its last reading has lingered
+	batchesPerAck     = wire.MaxInFlight - 1   // the agent keeps credit for one while the Ack travels
+	maxHeartbeats     = 4                      // of one agent, proposed and not yet applied; more are dropped
+	idleAfter         = time.Minute            // without a batch from any agent
+	maxIdleHeartbeat  = silenceTimeout / 3
+)
+
+// pace returns the group interval for a batch, and notes if its Ack is wanted at once. x.mu is held.
+func (x *session) pace(seq uint64, body []byte) time.Duration {
+	linger := x.features.Linger
+	if !x.features.Compact { // an older agent does not tell its setting
+		if waited := time.Duration(wire.Lingered(body)); waited >= evidentLinger {
+			linger = waited
+		}
+	}
+	// A backlog, or batches that follow each other closely, are limited by credit: any delay would cost throughput.
+	hurried := linger == 0 || seq > x.acked+1 || wire.LaneOf(body) == wire.Backlog
+	if hurried || x.features.AckDelay == 0 || seq >= x.told+batchesPerAck {
+		x.wanted = max(x.wanted, seq)
+	}
+	if hurried {
+		return 0
+	}
+	return min(linger/lingerDivisor, groupInterval)
+}
+
+// applied notes that the batches up to seq are committed, and schedules their Ack. x.mu is held.
+func (x *session) applied(seq uint64, duplicate bool) {
+	first := x.acked == x.told
+	x.acked = max(x.acked, seq)
+	switch {
+	case duplicate || x.told < x.wanted:
+		x.ackDue = true
+		x.notify()
+	case x.ackTimer == nil:
+		x.ackTimer = time.AfterFunc(x.features.AckDelay, func() { x.wantAck(0) })
+	case first:
+		x.ackTimer.Reset(x.features.AckDelay)
+	}
+}
+
+// wantAck sends a withheld Ack, and withholds none for the batches up to seq.
+func (x *session) wantAck(seq uint64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.wanted = max(x.wanted, seq)
+	if x.acked > x.told {
+		x.ackDue = true
+		x.notify()
+	}
+}
+
+// takeAck returns the Ack to send now, or nil. A withheld one precedes a Goodbye. x.mu is held.
+func (x *session) takeAck() *wire.Ack {
+	if !x.ackDue && (x.bye == nil || x.acked == x.told) {
+		return nil
+	}
+	x.ackDue, x.told = false, x.acked
+	if x.ackTimer != nil {
+		x.ackTimer.Stop()
+	}
+	return &wire.Ack{Epoch: x.epoch, Applied: x.acked, Credit: wire.MaxInFlight, Duplicates: x.dups}
+}
+
+// paceHeartbeat returns the group interval for a heartbeat, and tells the agent when the cluster turns idle or busy.
+func (x *session) paceHeartbeat() time.Duration {
+	allowed := x.server.idleHeartbeat.Load()
+	if x.features.Compact && allowed != x.idleHeartbeat {
+		x.idleHeartbeat = allowed
+		x.push(&wire.Idle{Heartbeat: allowed})
+	}
+	if allowed > 0 {
+		return min(idleGroupInterval, time.Duration(allowed)/idleDivisor)
+	}
+	return groupInterval
+}
+
+// WatchIdle lets agents send fewer heartbeats while the cluster's count of batches stands still. In a busy cluster
+// they must not: windows wait for the heartbeat of an agent without readings. It returns when ctx ends.
+func (s *AgentServer) WatchIdle(ctx context.Context, idleTimeout time.Duration, batches func() uint64) {
+	count, since := batches(), time.Now()
+	for look := time.Tick(time.Second); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-look:
+		}
+		if n := batches(); n != count {
+			count, since = n, time.Now()
+			s.idleHeartbeat.Store(0)
+		} else if time.Since(since) >= idleAfter {
+			s.idleHeartbeat.Store(int64(min(idleTimeout/2, maxIdleHeartbeat)))
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package ingest
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"signalbox/core/fsm"
+)
+
+// MaxTickInterval is how far apart the ticks of an idle cluster get. It is below the step that the state machine
+// takes for a clock that was set.
+const MaxTickInterval = 8 * time.Second
+
+const (
+	checkEvery  = 10 * time.Second       // how often the leader lets the others compare their state, busy or not
+	defaultTick = 500 * time.Millisecond // a shorter interval asks for precision, and is never stretched
+	idleDivisor = 10                     // a timer fires late by at most this fraction of the time without work
+)
+
+// tickInterval stretches the interval of an idle cluster, where each tick costs an fsync and rarely changes anything.
+func tickInterval(every, idle time.Duration) time.Duration {
+	if every < defaultTick {
+		return every
+	}
+	return max(every, min(idle/idleDivisor, MaxTickInterval))
+}
+
+// isWork is false for what an idle cluster proposes, too. Output that time alone causes counts through its sink cursor.
+func isWork(it fsm.Item) bool {
+	return it.Kind != fsm.ItemTick && it.Kind != fsm.ItemHeartbeat && it.Kind != fsm.ItemHealth
+}
+
+// Tick keeps time moving: it proposes a tick when no other entry has carried the time for an interval.
+// It returns when ctx ends.
+func (p *Proposer) Tick(ctx context.Context, every time.Duration) {
+	t := time.NewTicker(every)
+	defer t.Stop()
+	var checked time.Time
+	var pending atomic.Bool
+	followed := time.Now() // a follower does not see the work of other nodes
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		if !p.opts.Log.Ready() {
+			followed = time.Now()
+			continue
+		}
+		p.mu.Lock()
+		interval := tickInterval(every, min(time.Since(p.worked), time.Since(followed)))
+		due := time.Since(p.last) >= interval
+		p.mu.Unlock()
+		check := p.opts.Check != nil && time.Since(checked) >= checkEvery
+		if !due && !check || pending.Swap(true) {
+			continue
+		}
+		it := fsm.TickItem()
+		if check {
+			it, checked = p.opts.Check(), time.Now()
+		}
+		if p.EnqueueGrouped(it, interval, func(fsm.Result, error) { pending.Store(false) }) != nil {
+			pending.Store(false)
+		}
+	}
+}
