@@ -43,10 +43,12 @@ var allowed = map[string][]string{
 	"cmd/signalbox-edge": {"cmd/config", "cmd/edgecmd"},
 	"cmd/signalbox-core": {"core/...", "raftstore/...", "engine/...", "sinks/...", "cmd/config", "cmd/corecmd"},
 	"cmd/corecmd":        {"core/...", "raftstore/...", "engine/...", "sinks/...", "cmd/config", "cmd/datadir", "edge/certs"},
-	"cmd/signalbox-sim":  {"simulator/...", "engine/...", "cmd/config"},
+	"cmd/signalbox-sim":  {"simulator/...", "engine/...", "cmd/config", "cmd/signalbox-sim/internal/..."},
 	"cmd/signalbox":      {"..."},
 	"cmd/signalbox/...":  {"..."},
 	"cmd/...":            {"cmd/config"},
+
+	"cmd/signalbox-sim/internal/...": {"simulator/...", "core/...", "edge/...", "engine/...", "deploy/bus"},
 }
 
 // testsAlso may be imported by tests of any package besides its own rule: the real services, and the defaults of a configuration.

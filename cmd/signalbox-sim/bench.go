@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
+	"signalbox/cmd/signalbox-sim/internal/fleetbench"
 	"signalbox/simulator/load/frames"
 	"signalbox/simulator/w1"
 )
@@ -87,7 +88,7 @@ func benchCommand() *cobra.Command {
 		fmt.Fprintln(c.OutOrStdout())
 		return errors.Join(err, benchCluster(c.Context(), c.OutOrStdout(), clusterConfig{W1: cfg.W1, Runs: cfg.Runs, Nodes: 3, Agents: 12, BatchSize: 1000, Core: cfg.Core}))
 	})
-	all.AddCommand(benchReplayCommand(), benchClusterCommand(), benchFramesCommand())
+	all.AddCommand(benchReplayCommand(), benchClusterCommand(), benchFramesCommand(), benchFleetCommand())
 	return all
 }
 
@@ -95,6 +96,24 @@ func benchReplayCommand() *cobra.Command {
 	var cfg replayConfig
 	return config.Command("replay", "Measure signalbox replay on W1 against a loop over the line-protocol library", "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
 		return benchReplay(c.OutOrStdout(), cfg)
+	})
+}
+
+func benchFleetCommand() *cobra.Command {
+	var cfg fleetbench.Config
+	const short = "Measure CPU, disk writes, wire bytes and alert latency with one agent per bus"
+	return config.Command("fleet", short, "SIGNALBOX_SIM_", &cfg, func(c *cobra.Command) error {
+		dir, done, err := workDir(cfg.Dir, "signalbox-fleet-")
+		if err != nil {
+			return err
+		}
+		defer done()
+		cfg.Dir, cfg.Core = dir, locate(cfg.Core)
+		report, err := fleetbench.Run(c.Context(), cfg)
+		if err != nil {
+			return err
+		}
+		return report.Print(c.OutOrStdout())
 	})
 }
 

@@ -4,15 +4,14 @@
 //
 // It promises the agent's side of the protocol, as package session decides it,
 // and that Push is done only when everything is acknowledged. It refuses to know
-// spools, brokers and what the readings mean, and it does not survive a lost
-// connection.
+// spools, brokers and what the readings mean, and it does not reconnect by itself.
 package uplink
 
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/coder/websocket"
@@ -27,45 +26,88 @@ type Batch struct {
 	Hash wire.Hash
 }
 
-// Agent is one connection. It is not safe for concurrent use.
-type Agent struct {
-	conn    *websocket.Conn
-	coder   *wire.Coder
-	session *session.Session
-	in      chan wire.Message
-	failed  error // why in was closed
-	sent    uint64
+// Options of a link.
+type Options struct {
+	Features  wire.Features
+	Transport *http.Transport // with a TLSClientConfig the link uses TLS; nil = the default
 }
+
+// Agent is one agent with its connection. It is not safe for concurrent use.
+type Agent struct {
+	addr      string
+	opts      Options
+	conn      *websocket.Conn
+	coder     *wire.Coder
+	compactor *wire.Compactor
+	session   *session.Session
+	bodies    [][]byte // of the last batches, among them all that are not acknowledged
+	in        chan wire.Message
+	failed    error // why in was closed
+	sent      uint64
+}
+
+// inbox is how many messages of the core may wait to be handled.
+const inbox = 64
 
 func now() int64 { return time.Now().UnixNano() }
 
-// Dial connects as a new install of the agent called name.
+// Dial connects as a new install of the agent called name. It announces an agent's default linger, but wants every
+// acknowledgement at once, because Push waits for it.
 func Dial(ctx context.Context, addr, name string) (*Agent, error) {
-	conn, _, err := websocket.Dial(ctx, "ws://"+addr+wire.Path, &websocket.DialOptions{CompressionMode: websocket.CompressionDisabled})
-	if err != nil {
-		return nil, fmt.Errorf("agent %s: connect to %s: %w", name, addr, err)
-	}
-	conn.SetReadLimit(wire.MaxMessageBytes)
-	a := &Agent{conn: conn, in: make(chan wire.Message, 1024)}
-	go a.read(context.WithoutCancel(ctx))
+	return DialWith(ctx, addr, name, Options{Features: wire.Features{Compact: true, Linger: time.Second}})
+}
+
+// DialWith is Dial with options.
+func DialWith(ctx context.Context, addr, name string, opts Options) (_ *Agent, err error) {
 	cfg := session.Config{Agent: name, Version: "simulator"}
 	_, _ = rand.Read(cfg.Install[:]) // it never fails
 	_, _ = rand.Read(cfg.Session[:])
-	a.session = session.New(cfg, 0, 1, 0, nil)
+	a := &Agent{addr: addr, opts: opts, session: session.New(cfg, 0, 1, 0, nil)}
 	if a.coder, err = wire.NewCoder(); err == nil {
-		err = a.send(ctx, a.session.Connect(now()))
-	}
-	for err == nil && !a.session.Up() {
-		err = a.receive(ctx)
+		err = a.Reconnect(ctx)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("agent %s: %w", name, err), conn.CloseNow())
+		return nil, fmt.Errorf("agent %s: %w", name, err)
 	}
 	return a, nil
 }
 
+// Reconnect replaces the connection. The next Send or Push resends what is not acknowledged.
+func (a *Agent) Reconnect(ctx context.Context) error {
+	a.hangUp()
+	scheme, dial := "ws://", &websocket.DialOptions{HTTPHeader: a.opts.Features.AddTo(http.Header{})}
+	if t := a.opts.Transport; t != nil {
+		if dial.HTTPClient = (&http.Client{Transport: t}); t.TLSClientConfig != nil {
+			scheme = "wss://"
+		}
+	}
+	conn, resp, err := websocket.Dial(ctx, scheme+a.addr+wire.Path, dial)
+	if err != nil {
+		return fmt.Errorf("connect to %s: %w", a.addr, err)
+	}
+	conn.SetReadLimit(wire.MaxMessageBytes)
+	a.conn, a.in, a.compactor = conn, make(chan wire.Message, inbox), wire.FeaturesOf(resp.Header).Compactor()
+	go a.read(context.WithoutCancel(ctx))
+	err = a.send(ctx, a.session.Connect(now()))
+	for err == nil && !a.session.Up() {
+		err = a.receive(ctx)
+	}
+	if err != nil {
+		a.hangUp()
+	}
+	return err
+}
+
+func (a *Agent) hangUp() {
+	if a.conn != nil {
+		_ = a.conn.CloseNow() // what the core still says does not matter
+		for range a.in {
+		}
+	}
+}
+
 func (a *Agent) send(ctx context.Context, m wire.Message) error {
-	raw := wire.AppendMessage(nil, m)
+	raw := a.compactor.Append(nil, m)
 	a.sent += uint64(len(raw))
 	return a.conn.Write(ctx, websocket.MessageBinary, raw)
 }
@@ -89,26 +131,42 @@ func (a *Agent) read(ctx context.Context) {
 
 // Certify sends a heartbeat after everything that was pushed: the frontiers hold once that is applied.
 func (a *Agent) Certify(ctx context.Context, fs ...wire.Frontier) error {
-	return a.send(ctx, &wire.Heartbeat{Epoch: a.session.Epoch(), Sent: a.session.Applied(), Frontiers: fs})
+	return a.send(ctx, &wire.Heartbeat{Epoch: a.session.Epoch(), Sent: a.last(), Frontiers: fs})
 }
 
-// Push sends batches and returns when the core has acknowledged all of them.
-func (a *Agent) Push(ctx context.Context, batches []Batch) error {
+// last is the sequence of the newest batch.
+func (a *Agent) last() uint64 { return a.session.Applied() + uint64(a.session.Waiting()) }
+
+// Push sends batches and returns when the core has acknowledged all of them, and all earlier ones.
+func (a *Agent) Push(ctx context.Context, batches []Batch) error { return a.push(ctx, batches, 0) }
+
+// Send sends a batch. It waits for credit, but not for the acknowledgement.
+func (a *Agent) Send(ctx context.Context, b Batch) error {
+	return a.push(ctx, []Batch{b}, wire.MaxInFlight)
+}
+
+// push returns when at most so many batches are unacknowledged.
+func (a *Agent) push(ctx context.Context, batches []Batch, unacknowledged int) error {
+	a.bodies = a.bodies[len(a.bodies)-a.session.Waiting():]
 	first := a.session.Applied() + 1
-	for i, b := range batches {
-		a.session.Sealed(session.Item{Seq: first + uint64(i), Hash: b.Hash})
+	for _, b := range batches {
+		a.session.Sealed(session.Item{Seq: a.last() + 1, Hash: b.Hash})
+		a.bodies = append(a.bodies, b.Body)
 	}
-	for a.session.Waiting() > 0 {
+	for {
 		for it, ok := a.session.Next(now()); ok; it, ok = a.session.Next(now()) {
-			if err := a.send(ctx, a.coder.Pack(a.session.Epoch(), it.Seq, it.Hash, batches[it.Seq-first].Body)); err != nil {
+			m := a.compactor.Pack(a.coder, a.session.Epoch(), it.Seq, it.Hash, a.bodies[it.Seq-first])
+			if err := a.send(ctx, m); err != nil {
 				return err
 			}
+		}
+		if a.session.Waiting() <= unacknowledged && len(a.in) == 0 {
+			return nil
 		}
 		if err := a.receive(ctx); err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
 // receive waits for a message, or for the end of a pause.
@@ -149,8 +207,6 @@ func (a *Agent) SentBytes() uint64 { return a.sent }
 // Close says goodbye.
 func (a *Agent) Close(ctx context.Context) error {
 	err := a.send(ctx, &wire.Goodbye{Code: wire.GoodbyeShutdown})
-	_ = a.conn.CloseNow() // the goodbye is said; what the core answers does not matter any more
-	for range a.in {
-	}
+	a.hangUp()
 	return err
 }

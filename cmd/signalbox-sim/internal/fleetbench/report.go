@@ -1,0 +1,139 @@
+package fleetbench
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"text/tabwriter"
+	"time"
+
+	"github.com/prometheus/procfs"
+
+	"signalbox/core/client"
+	"signalbox/core/deliver"
+	"signalbox/engine/alert"
+	"signalbox/simulator/load"
+	"signalbox/simulator/load/local"
+)
+
+// Every reading of every 97th bus changes the state of the probe rule. A prime spreads them over nodes and time.
+const (
+	probeRule = "Probe"
+	probeExpr = "seq % 2 = 0 AND CAST(substr(bus_id, 2) AS INT) % 97 = 1"
+)
+
+// watchAlerts records the time from a probe reading to its alert event, until ctx ends.
+func watchAlerts(ctx context.Context, addr string, from time.Time) (*load.Histogram, error) {
+	events, err := client.New(addr).Open(ctx, "/v1/events?table=full_bus") // a small table; alerts come with any
+	if err != nil {
+		return nil, err
+	}
+	latency := load.NewHistogram()
+	go func() {
+		defer events.Close()
+		for lines := bufio.NewScanner(events); lines.Scan(); {
+			var t alert.Transition
+			data, ok := bytes.CutPrefix(lines.Bytes(), []byte("data: "))
+			if ok && json.Unmarshal(data, &t) == nil && t.Rule == probeRule && t.At >= from.UnixMicro() {
+				latency.Record(time.Since(time.UnixMicro(t.At)))
+			}
+		}
+	}()
+	return latency, nil
+}
+
+// sample has the counters at one moment.
+type sample struct {
+	at                  time.Time
+	readings, wireBytes int64
+	index               uint64
+	loadAverage         float64
+	nodes               []usage
+}
+
+type usage struct {
+	role          string
+	cpu           float64 // seconds
+	written, peak uint64  // bytes
+}
+
+func (r *run) sampleAt(ctx context.Context, at time.Time) (sample, error) {
+	if !deliver.Pause(ctx, time.Until(at)) {
+		return sample{}, ctx.Err()
+	}
+	s := sample{at: time.Now(), readings: r.sent.Load(), wireBytes: r.wireBytes.Load()}
+	if err := s.readProc(r.cores.Nodes); err != nil {
+		return s, fmt.Errorf("cannot measure the nodes, which must be running, on Linux: %w", err)
+	}
+	for i, addr := range r.cores.Addrs {
+		status, err := client.New(addr).Status(ctx)
+		if err != nil {
+			return s, err
+		}
+		s.nodes[i].role, s.index = status.Role, cmp.Or(s.index, status.Index)
+	}
+	return s, nil
+}
+
+func (s *sample) readProc(nodes []*local.Process) error {
+	fs, err := procfs.NewDefaultFS()
+	if err != nil {
+		return err
+	}
+	average, err := fs.LoadAvg()
+	if err != nil {
+		return err
+	}
+	s.loadAverage = average.Load1
+	for _, node := range nodes {
+		p, err := fs.Proc(node.Pid())
+		if err != nil {
+			return err
+		}
+		stat, statErr := p.Stat()
+		disk, diskErr := p.IO()
+		memory, memoryErr := p.NewStatus()
+		if err := cmp.Or(statErr, diskErr, memoryErr); err != nil {
+			return err
+		}
+		s.nodes = append(s.nodes, usage{cpu: stat.CPUTime(), written: disk.WriteBytes, peak: memory.VmHWM})
+	}
+	return nil
+}
+
+// Report is the outcome of a run.
+type Report struct {
+	Config
+	Alerts         load.Summary
+	Total, Backlog int // readings, with those of the warm-up
+	Reconnects     int64
+
+	before, after sample
+}
+
+// Print writes the report.
+func (r *Report) Print(out io.Writer) error {
+	const day, month = 86400, 30 * 86400 // seconds
+	seconds, readings := r.after.at.Sub(r.before.at).Seconds(), float64(r.after.readings-r.before.readings)
+	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(t, "%d agents, %.0f %% offline, %s: %.0f readings/s in %.0f log entries/s; load average %.1f\n\n",
+		r.Agents, 100*r.Offline, r.Duration, readings/seconds, float64(r.after.index-r.before.index)/seconds,
+		r.after.loadAverage)
+	fmt.Fprintln(t, "node\tCPU µs/reading\tof one core\tbytes written/reading\tGB written/day\tpeak MiB")
+	for i, n := range r.after.nodes {
+		cpu, written := n.cpu-r.before.nodes[i].cpu, float64(n.written-r.before.nodes[i].written)
+		fmt.Fprintf(t, "%s\t%.0f\t%.0f %%\t%.0f\t%.1f\t%d\n",
+			n.role, 1e6*cpu/readings, 100*cpu/seconds, written/readings, written/seconds*day/1e9, n.peak>>20)
+	}
+	wire := float64(r.after.wireBytes-r.before.wireBytes) / readings
+	fmt.Fprintf(t, "\nwire: %.0f bytes/reading inside TCP, both ways; %.0f MB per agent in 30 days; %d reconnects\n",
+		wire, wire*month/r.Interval.Seconds()/1e6, r.Reconnects)
+	fmt.Fprintf(t, "batch to alert: p50 %.1f ms, p99 %.1f ms, of %d alerts\n",
+		1e3*r.Alerts.P50.Seconds(), 1e3*r.Alerts.P99.Seconds(), r.Alerts.Count)
+	fmt.Fprintf(t, "reconciled: %d readings, %d of them backlog, counted once on every node\n", r.Total, r.Backlog)
+	return t.Flush()
+}
