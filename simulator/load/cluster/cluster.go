@@ -191,6 +191,9 @@ func push(ctx context.Context, core *client.Client, addrs []string, w *Work) (se
 			return 0, err
 		}
 	}
+	if err := expected(ctx, core, len(agents)); err != nil {
+		return 0, err
+	}
 	errs := make([]error, len(agents))
 	var wg sync.WaitGroup
 	for i, a := range agents {
@@ -214,6 +217,22 @@ func push(ctx context.Context, core *client.Client, addrs []string, w *Work) (se
 		err = errors.Join(err, a.Close(ctx))
 	}
 	return sent, err
+}
+
+// expected waits until the first heartbeat of every agent is applied: heartbeats are not acknowledged.
+func expected(ctx context.Context, core *client.Client, agents int) error {
+	return load.Eventually(ctx, time.Minute, "the watermark to include every agent", func(ctx context.Context) error {
+		s, err := core.Status(ctx)
+		if err != nil {
+			return err
+		}
+		for _, stream := range s.Streams {
+			if stream.Stream == "bus" && stream.Expected == agents {
+				return nil
+			}
+		}
+		return fmt.Errorf("%+v so far", s.Streams)
+	})
 }
 
 // closed waits until every window has been emitted.
