@@ -49,7 +49,7 @@ func (s *stream) guard() {
 			c.when = s.quality(c)
 			continue
 		}
-		when := []string{cmp.Or(s.quality(c), c.standIn.condition()), c.withoutStrays()}
+		when := []string{s.quality(c), c.withoutStrays()}
 		if other := cmp.Or(s.otherCoordinate(c), s.otherOfClimate(c)); other != nil && (c.From == "$" || c.When != nil) && position.MatchString(c.Name) { // which comes apart from the other
 			when = append(when, sql.QuoteName(c.Name)+" <> 0")
 		} else if other != nil { // a receiver without a fix, a sensor that does not answer

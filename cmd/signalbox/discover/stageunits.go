@@ -6,7 +6,6 @@ import "slices"
 func withValidity(s *stream, e *evidence) *stream {
 	s = s.clone()
 	s.findNumbers(e, s.keyPlaces())
-	s.findStandIns(e)
 	s.findStrays(e)
 	s.guard()
 	return s

@@ -47,7 +47,7 @@ func hasMoved(own []float64) bool { return len(own) > 0 && slices.Min(own) < sli
 // hasRemarkOn reports a number that is left out, or named in another place.
 func (c *col) hasRemarkOn(f float64) bool {
 	guarded := slices.ContainsFunc(strings.Split(c.when, " AND "), func(condition string) bool { return sqlLeavesOut(condition, c.Name, f) })
-	return guarded || c.leavesOut(f) || c.standIn != nil && c.standIn.number == f || c.Else != "" && f == 0 ||
+	return guarded || c.leavesOut(f) || c.Else != "" && f == 0 ||
 		slices.ContainsFunc(c.strays, func(o stray) bool { return o.number == f })
 }
 

@@ -91,31 +91,6 @@ func (s *stream) heeds(c *col) bool {
 	return slices.ContainsFunc(append(s.positions(), s.main()), func(v *col) bool { return v != nil && strings.Contains(v.when, sql.QuoteName(c.Name)) })
 }
 
-// doubted names such a column that was false beside numbers already. It gets no alert, because that may be the rule.
-func (s *stream) doubted(e *evidence) (out []Finding) {
-	for i := range s.columns {
-		c := &s.columns[i]
-		no := slices.IndexFunc(e.texts[i], func(text string) bool { return text == "false" || c.v.hi == 1 && plainValue(text) == "0" })
-		grades := c.Type == "STRING" && qualityName.MatchString(c.Name) && !graded.MatchString(s.tables[0].samples[0].Topic)
-		if grades {
-			no = slices.IndexFunc(e.texts[i], failedWord.MatchString)
-		}
-		if no < 1 || c.key || !grades && !s.vouches(c) || s.heeds(c) {
-			continue
-		}
-		for row, code := range e.codes[i] {
-			if code == no && slices.ContainsFunc(e.telling, func(m int) bool {
-				value := &s.columns[m]
-				return e.codes[m][row] > 0 && m != i && value.standIn == nil && !value.isAside() && !value.isFlag() && !value.v.whole && (value.Type == "DOUBLE" || value.hasNumber())
-			}) {
-				out = append(out, findingf("%s: numbers come while %s is %s, and are taken as readings. If they are old then, leave them out with a condition in pipeline.sql", s.name, c.Name, clean(plainValue(e.texts[i][no]), 40)))
-				break
-			}
-		}
-	}
-	return out
-}
-
 // Names of what is true while all is well, and of what is false then.
 var (
 	wellName = lazy(`(^|_)(ok|valid|healthy|reachable)$`)

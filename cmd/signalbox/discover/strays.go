@@ -42,7 +42,7 @@ func (s *stream) findStrays(e *evidence) {
 	by, measures := e.by(s.keyPlaces()), s.measures()
 	for i := range s.columns {
 		c := &s.columns[i]
-		if !slices.Contains(measures, c) && !ofCompass.MatchString(c.Name) || c.Type == "STRING" || c.allCount() || c.standIn != nil || s.quality(c) != "" || scaleName.MatchString(c.Name) {
+		if !slices.Contains(measures, c) && !ofCompass.MatchString(c.Name) || c.Type == "STRING" || c.allCount() || s.quality(c) != "" || scaleName.MatchString(c.Name) {
 			continue
 		}
 		all := e.series(i, by)

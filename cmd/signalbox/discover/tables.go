@@ -80,8 +80,7 @@ type col struct {
 
 	lacks int // how often the object that holds it was null
 
-	standIn *standIn // nil = it has none
-	strays  []stray
+	strays []stray
 
 	passed  bool // it is called as a device is, and was taken for a state
 	asked   bool // a person was asked whether it is a key
