@@ -1,9 +1,6 @@
 package discover
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // The table of newest values keeps a text until the next one comes. One that is over must not stand there with the time of now.
 
@@ -54,33 +51,6 @@ func (s *stream) keptOverNull(_ *evidence) []Finding {
 	return oneFinding("%s: some messages say that there is no value for %s. The row keeps the last number, with its time in %s. The page shows it in grey",
 		s.name, clean(strings.Join(names, ", "), maxNamed), names[0]+ownTime)
 }
-
-// withoutDefaults names members that come and go in the messages of a sender that never says 0 or false. Protobuf and many programs leave these out.
-func (s *stream) withoutDefaults(e *evidence) []Finding {
-	by := e.by(s.keyPlaces())
-	saysZero := func(c col) bool {
-		return !c.key && slices.ContainsFunc(c.v.distinct, func(v string) bool { return plainValue(v) == "0" || v == "false" })
-	}
-	if len(s.tables) != 1 || s.sendsChanges() || slices.ContainsFunc(s.columns, saysZero) {
-		return nil
-	}
-	var list []col
-	steady := false // a measurement that each message has: they are of one kind, and have more than what has changed
-	for i, c := range s.columns {
-		steady = steady || (c.isMeasured() || c.hasFractions()) && e.filled(i) == len(e.at)
-		rests := c.v.bools > 0 || c.Type == "DOUBLE" && mayRestAtZero.MatchString(c.Name)
-		if rests && !c.key && !c.passes && !c.onlyOn && c.When == nil && strings.Count(c.From, ".") == 1 && !s.isCleared(&c) && e.leaves(i, by) {
-			list = append(list, c)
-		}
-	}
-	if !steady || list == nil {
-		return nil
-	}
-	return oneFinding("%s: some messages lack %s, and the row keeps the value before. If the sender leaves out 0 and false: %s",
-		s.name, columnList(list), s.answer(list[0].Name, "else", map[bool]string{true: "false", false: "0"}[list[0].v.bools > 0]))
-}
-
-var mayRestAtZero = lazy(`pow|watt|current|speed|rpm|flow|load|rain`)
 
 // keptOverEmpty names a list that may be empty.
 func (s *stream) keptOverEmpty(_ *evidence) []Finding {

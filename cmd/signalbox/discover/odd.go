@@ -134,38 +134,6 @@ func (s *stream) zerosLeftOut(_ *evidence) []Finding {
 	return oneFinding("%s: some messages lack counts that are never 0, and the lack was taken for 0: %s. If it means: unchanged, take else out of edge.yaml", s.name, clean(strings.Join(names, ", "), maxNamed))
 }
 
-// leftOutState names a state that a message lacks which has nothing else to say. Protobuf leaves out the first of its states, and false.
-func (s *stream) leftOutState(e *evidence) []Finding {
-	by := e.by(s.keyPlaces())
-	if len(s.tables) != 1 || s.tables[0].rows != "" || s.main() != nil {
-		return nil
-	}
-	for i := range s.columns {
-		c, had := &s.columns[i], map[int]bool{}
-		if c.key || c.When != nil || c.v.nulls > 0 || s.isCleared(c) || c.Type != "BOOLEAN" && !c.saysOnline() && !stateName.MatchString(c.Name) {
-			continue
-		}
-		for row, device := range by {
-			if e.codes[i][row] == 0 && had[device] && s.onlyNamesDevice(e, row) {
-				return oneFinding("%s: a message has no %s, and says nothing else. The row keeps the one before (%s). If its lack means something: %s",
-					s.name, c.Name, c.v.examples(), s.answer(c.Name, "else", map[bool]string{true: "false", false: "WORD"}[c.Type == "BOOLEAN"]))
-			}
-			had[device] = had[device] || e.codes[i][row] > 0
-		}
-	}
-	return nil
-}
-
-// onlyNamesDevice reports a reading that has only what each reading has, and what never changes.
-func (s *stream) onlyNamesDevice(e *evidence, row int) bool {
-	for i := range s.columns {
-		if _, changed := e.changes(i, s.keyPlaces()); e.codes[i][row] > 0 && (changed > 0 || e.filled(i) < len(e.at)) {
-			return false
-		}
-	}
-	return true
-}
-
 // thousands are numbers whose mark may be a decimal one, or one between thousands.
 var thousands = lazy(`^[+-]?[1-9]\d{0,2}[.,]\d{3}([^\d.,].*)?$`)
 

@@ -50,10 +50,8 @@ func TestARowThatMayBeWrongIsNamed(t *testing.T) {
 	const moves = "«20.9¦21.1¦21.0¦21.3¦21.4»"
 	for remark, lines := range map[string][]string{
 		"leave out the last weight of 1 row":    {`* scale/s1 {"weight":` + moves + `,"valid":«true¦true¦true¦false¦false»}`},
-		"some messages lack power":              {`* evse/e1 {"voltage":` + moves + `«,"power":7100.5¦¦,"power":7200.5¦¦»}`},
 		"no value for r1/co2":                   {`* air/r1 {"type":"temperature","value":` + moves + `}`, `* air/r1 {"type":"co2"«,"value":800¦,"value":810¦¦¦»}`},
 		"only the stream has status":            {`* hub/object/acousticActivityLevel {"Present_Value":` + moves + `,"status":0}`, `* hub/object/combinedOccupancy {"Present_Value":1,"status":0}`},
-		"door_open.else=false":                  {`* cold/c1 {"temp":` + moves + `«,"doorOpen":true¦¦¦,"doorOpen":true¦»}`},
 		"the list $.jobs may be empty":          {`* lab/p1 {"temp":` + moves + `,"jobs":[«{"name":"A12","active":true}¦¦{"name":"A12","active":true}¦¦»]}`},
 		"one row has several of status":         {`* park/p1 {"status":"free","count":9}`, `* park/p1 {"status":"occupied","count":31}`},
 		"while buffered is false":               {`* log/l7 {"temp":` + moves + `,"buffered":false}`, `3+30 log/l7 {"temp":20.5,"buffered":true}`},

@@ -385,7 +385,6 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"with an object under one of its names":        {rounds(`up/t1 {"name":"temperature","data":"2#.5"}`, `up/t1 {"name":"humidity","data":"4#.5"}`, `up/t1 {"name":"modem","data":{"band":"a"}}`), 1, "a | 25.5 | ", ""},
 		"with the date of its last test":               {rounds(`ups/u1 {"lastTestDate":"2026-03-01T12:40:02Z","volts":23#.5}`), 1, "06:05:05", ""},
 		"with the times of last changes":               {rounds(`mill/m1 {"time":NOW,"items":[{"id":"A17","timestamp":"2026-03-17T05:10:00Z","rpm":90.5},{"id":"B17","timestamp":NOW,"rpm":7#.5}]}`), 2, "05:10", "time of the last change"},
-		"with a state that is left out":                {append(rounds(`gw/g1/conn {"gatewayId":"g1","state":"ONLINE"}`)[:1], recording.Message{Topic: "gw/g1/conn", Payload: []byte(`{"gatewayId":"g1"}`), At: start.Add(time.Minute)}), 1, "ONLINE", ".state.else=WORD"},
 		"numbered with floats":                         {rounds(`plc/data {"slave":1.0,"temp":7.#5}`, `plc/data {"slave":2.0,"temp":13.#5}`), 2, "2 | 2026", ""},
 		"alone in a list so far":                       {rounds(`yard/gate1 {"trucks":[{"number":41,"fuel":6#.5}]}`), 1, "gate1 | 41 | 2026", ""},
 		"whose name looks like a word":                 {rounds("solar/inv1/power 99#.5", "solar/inv2/power 12#.5"), 2, "inv2 | 2026", ""},

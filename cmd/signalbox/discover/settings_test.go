@@ -41,7 +41,7 @@ func TestSettings(t *testing.T) {
 		{`p/p1 {"ts":NOW,"gas":{"m3":7.#,"at":OLD}}`, "p.time.from=gas_at", "second(time) = 25", ""},
 		{`p/p1 {"level":"0a1#","n":1.#}`, "p.level.name=frame p.level.from=hex(frame, 0, uint8)", "level = 10 AND frame = '0a15'", ""},
 		{`p/p1 {"r":[17254,#2768]}`, "p.volts.from=registers(r_1, r_2, float32)", "round(volts, 1) = 230.8", "r_1 with r_2 (about 230)"},
-		{`p/p1 {"band":"a","state":"ONLINE"}` + "\n" + `p/p1 {"band":"a"}`, "p.state.else=OFFLINE", "state = 'OFFLINE'", "has no state"},
+		{`p/p1 {"band":"a","state":"ONLINE"}` + "\n" + `p/p1 {"band":"a"}`, "p.state.else=OFFLINE", "state = 'OFFLINE'", ""},
 		{`p/p1 {"soc":0.7#}`, "p.soc.divide=0.01", "soc = 75", "If that is 75 %"},
 		{`p/p1 {"w":150#}`, "p.w.divide=-10", "w = -150.5", ""},
 		{`p/p1 {"mode":"GONE","w":1.#}` + "\n" + `p/p2 {"mode":"auto","w":1.#}`, "p.mode.no_value=GONE", "mode IS NULL", ""},
