@@ -33,7 +33,7 @@ var allChecks = []Check{
 	{ValueLost, "A value in the messages reaches no column, or a reading is rejected.",
 		[]detector{every((*stream).unfilled, (*stream).namedTwice, (*stream).falseHeading, typeConflict)}},
 	{DevicesShareRow, "Readings in one row contradict each other, so the key probably lacks a column.",
-		[]detector{sharedRow, firstOfAll((*stream).twoKinds, (*stream).rareKind)}},
+		[]detector{sharedRow, every((*stream).rareKind)}},
 	{KeyUnproven, "A key column may be a state or a message ID, so one device would get several rows.",
 		[]detector{unprovenKey}},
 	{TimeField, "The event time may come from the wrong field, or cannot be parsed.",
@@ -95,18 +95,6 @@ func every(list ...func(*stream, *evidence) []Finding) detector {
 			out = append(out, detect(in.stream, in.readings)...)
 		}
 		return out, nil
-	}
-}
-
-// firstOfAll combines detectors that would report the same problem.
-func firstOfAll(list ...func(*stream, *evidence) []Finding) detector {
-	return func(in *checkInput) ([]Finding, error) {
-		for _, detect := range list {
-			if out := detect(in.stream, in.readings); out != nil {
-				return out, nil
-			}
-		}
-		return nil, nil
 	}
 }
 

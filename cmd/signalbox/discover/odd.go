@@ -205,45 +205,6 @@ func (s *values) hasDecimals() bool {
 
 var behindComma = lazy(`^[+-]?\d+,(\d+)`)
 
-// twoKinds names a number that two kinds of messages of a device have in turn, each with a size of its own: they may mean different things.
-func (s *stream) twoKinds(e *evidence) []Finding {
-	by := e.by(s.keyPlaces())
-	kinds := make([]string, len(by)) // which columns each row has
-	for row := range by {
-		has := make([]byte, len(s.columns))
-		for i := range has {
-			has[i] = byte(min(1, e.codes[i][row]))
-		}
-		kinds[row] = string(has)
-	}
-	for _, i := range e.telling {
-		c := &s.columns[i]
-		if c.Type != "DOUBLE" || c.key || c.describes() || placeWord.MatchString(c.Name) || noLimit.MatchString(c.Name) || c.v.whole && c.v.size() <= 1 || counts.MatchString(lastPart(c.Name)) {
-			continue
-		}
-		last, turns, stays, said := map[int]int{}, 0, 0, ""
-		for row, device := range by {
-			if e.codes[i][row] == 0 {
-				continue
-			}
-			before, ok := last[device]
-			last[device] = row
-			x, y := e.numbers[i][before], e.numbers[i][row]
-			switch other, far := kinds[before] != kinds[row], math.Abs(x-y) > (math.Abs(x)+math.Abs(y))/3; {
-			case !ok:
-			case other && far:
-				turns, said = turns+1, short(x)+" in one kind of message, and "+short(y)
-			case other || far:
-				stays++
-			}
-		}
-		if turns > 2 && stays*2 < turns {
-			return oneFinding("%s.%s is %s in another. They share a column, and the last one wins. If they mean different things, write a mapping for each kind with where in edge.yaml", s.name, c.Name, said)
-		}
-	}
-	return nil
-}
-
 // rareKind names a main value that is another one together with a second column, right after a reading or with another unit. One message
 // of another kind is too little to find a key in.
 func (s *stream) rareKind(e *evidence) []Finding {

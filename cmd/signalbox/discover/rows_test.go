@@ -280,7 +280,6 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"with an id in one word":                       {rounds(`bays/all {"bays":[{"zone_number":75,"kerbsideid":57940,"free":true},{"zone_number":75,"kerbsideid":57942,"free":false},{"zone_number":76,"kerbsideid":61218,"free":false},{"zone_number":76,"kerbsideid":61221,"free":true}]}`)[:1], 4, "57942", ""},
 		"with inputs that are off":                     {rounds(`uni/u1 {"inputs":[{"input":0,"count":#},{"input":0,"count":1#}]}`), 2, "15", "known by their place"},
 		"with power that is called output":             {rounds(`store/s1 {"apparent_output":9#2,"hz":49.9#}`), 1, "952", ""},
-		"with one number in two kinds of messages":     {rounds(`mesh/n1 {"voltage":3.9#,"battery":8#.5}`, `mesh/n1 {"voltage":0,"temp":4.#}`), 1, "n1", "in one kind of message"},
 		"with codes of events in its topic":            {rounds(`panel/events/1 {"armed":true}`, `panel/events/0 {"armed":false}`), 2, "true", "codes of what has happened"},
 		"with a name before its number":                {rounds("feeder/f1/data temperature/2#", "feeder/f2/data temperature/1#")[:4], 2, "21.0", "were taken apart"},
 		"with a clock that is ahead":                   {rounds(`lawn/s1 {"time":17737311#5,"wet":35.#}`)[:2], 1, "06:01:05", "after its receipt"},
