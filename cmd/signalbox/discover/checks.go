@@ -48,7 +48,7 @@ var allChecks = []Check{
 	{NumberFormat, "A decimal separator or leading zeros can be read in two ways.",
 		[]detector{every((*stream).withZeros, (*stream).asDecimal)}},
 	{ScaleUnknown, "A scale or sign was guessed, or numbers are implausible without one.",
-		[]detector{every((*stream).inPartsNotes, (*stream).scales, (*stream).signs, (*stream).unsigned, (*stream).signsApart)}},
+		[]detector{every((*stream).inPartsNotes, (*stream).scales, (*stream).signs, (*stream).signsApart)}},
 	{MixedUnits, "One column receives values in different units.",
 		[]detector{every((*stream).leaps, (*stream).otherScales, (*stream).inSeveralUnits, (*stream).mixed)}},
 	{NoValueMarker, "A sentinel such as -127, or a quality flag, seems to mark a missing value.",

@@ -99,16 +99,6 @@ func tensAbove(large, small float64) bool {
 	return tens > 0.5 && tens < 3.5 && math.Abs(tens-math.Round(tens)) < 0.15*math.Round(tens)
 }
 
-// unsigned names numbers that may be below zero in a register.
-func (s *stream) unsigned(_ *evidence) (out []Finding) {
-	for _, c := range s.columns {
-		if c.Type == "DOUBLE" && c.unscaled() && c.v.inSteps() && !c.says("signed") && c.v.hi > 65000 && c.v.hi < 65535 && saysWhat(c.Name) && (c.v.lo > 65000 || c.v.lo < 1000) {
-			out = append(out, findingf("%s.%s is %s, which may be %s in 16 bits. If so: %s", s.name, c.Name, short(c.v.hi), short(c.v.hi-65536), s.answer(c.Name, "signed", "16")))
-		}
-	}
-	return out
-}
-
 // ofCounts are names of objects with a count for each kind of thing.
 var ofCounts = lazy(`(^|_)(counts?|occupancy|people|persons|vehicles|objects|classes)$`)
 

@@ -57,7 +57,6 @@ func TestWholeNumbers(t *testing.T) {
 		{`{"voltage":230#}`, " 2305.0 ", "voltage (2305) may count", ""},
 		{`{"l1_volts":230#,"volts_sf":-1,"dc_volts":41#,"dc_volts_sf":0}`, " 230.5 | 2026-03-17T06:05:05.000000Z | -1.0 | 2026-03-17T06:05:05.000000Z | 415.0", "", ""},
 		{`{"w":412#,"w_scale":10}`, " 4125.0 ", "how other numbers are to be scaled", ""},
-		{`{"power":6552#}`, " 65525.0 ", "in 16 bits", "power (65525)"},
 		{`{"t":21#,"r7":4#}`, " 215.0 ", "", "t (215), r7 (45)"},
 		{`{"wind_speed":3#,"energy_today":14#,"r7":4.#}`, " 35.0 ", "", "wind_speed (35), energy_today (145)"}, // beside a fraction, too
 		{`{"points":[{"id":"n1","value":35#},{"id":"n2","value":2.#}]}`, " 355.0", "nothing says what value", "the row n1 (355)"},

@@ -26,7 +26,7 @@ func TestSettings(t *testing.T) {
 		{`p/p1 {"temp":21#,"humidity":4#}`, "p.temp.divide=1", "temp = 215", "were divided"},
 		{`p/p1 {"temp":21#,"humidity":4#}`, "p.temp.name=probe --set p.temp.unit=°C", "probe = 21.5", ""},
 		{`p/p1 {"k":294#}`, "p.k.plus=-273.15 --set p.k.divide=10", "k = 21.35", "k (2945)"},
-		{`p/p1 {"flow":6530#}`, "p.flow.signed=16", "flow = -231", "in 16 bits"},
+		{`p/p1 {"flow":6530#}`, "p.flow.signed=16", "flow = -231", ""},
 		{`p/p1 {"temp":4.#,"t2":-400}`, "p.t2.divide=10 --set p.t2.no_value=-400", "t2 IS NULL AND temp = 4.5", "t2 (-400)"},
 		{`p/p1 {"temp":-127.0}` + "\n" + `p/p2 {"temp":4.#}`, "p.temp.no_value=-", "temp = -127", "leave out"},
 		{`p/p1 {"data":"0a00d#"}`, "p.celsius.from=hex(value, 1, int16) --set p.celsius.divide=10", "celsius = 21.3", "within the bytes"},
