@@ -56,7 +56,7 @@ var allChecks = []Check{
 	{DevicesInColumns, "Several columns look like one measurement of different devices.",
 		[]detector{every((*stream).inColumns, (*stream).sameColumns, (*stream).twoPlaces)}},
 	{StaleValue, "A field is sometimes null or absent, so its row may keep an outdated value.",
-		[]detector{every((*stream).keptOverNull, (*stream).keptOverEmpty, (*stream).zerosLeftOut)}},
+		[]detector{every((*stream).keptOverNull, (*stream).zerosLeftOut)}},
 	{UnnamedColumns, "The messages do not say what a value measures, or its name was guessed.",
 		[]detector{every((*stream).nameless)}},
 	{AlertCoverage, "An alert is disabled, will fire at once, or does not cover every value.",

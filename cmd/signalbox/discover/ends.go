@@ -51,11 +51,3 @@ func (s *stream) keptOverNull(_ *evidence) []Finding {
 	return oneFinding("%s: some messages say that there is no value for %s. The row keeps the last number, with its time in %s. The page shows it in grey",
 		s.name, clean(strings.Join(names, ", "), maxNamed), names[0]+ownTime)
 }
-
-// keptOverEmpty names a list that may be empty.
-func (s *stream) keptOverEmpty(_ *evidence) []Finding {
-	if t := s.tables[0]; t.empties && !t.timed() {
-		return oneFinding("%s: the list %s may be empty. Then its rows stay, with their last time", s.name, clean(t.rows, 60))
-	}
-	return nil
-}

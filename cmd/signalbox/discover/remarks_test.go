@@ -52,7 +52,6 @@ func TestARowThatMayBeWrongIsNamed(t *testing.T) {
 		"leave out the last weight of 1 row":    {`* scale/s1 {"weight":` + moves + `,"valid":«true¦true¦true¦false¦false»}`},
 		"no value for r1/co2":                   {`* air/r1 {"type":"temperature","value":` + moves + `}`, `* air/r1 {"type":"co2"«,"value":800¦,"value":810¦¦¦»}`},
 		"only the stream has status":            {`* hub/object/acousticActivityLevel {"Present_Value":` + moves + `,"status":0}`, `* hub/object/combinedOccupancy {"Present_Value":1,"status":0}`},
-		"the list $.jobs may be empty":          {`* lab/p1 {"temp":` + moves + `,"jobs":[«{"name":"A12","active":true}¦¦{"name":"A12","active":true}¦¦»]}`},
 		"one row has several of status":         {`* park/p1 {"status":"free","count":9}`, `* park/p1 {"status":"occupied","count":31}`},
 		"while buffered is false":               {`* log/l7 {"temp":` + moves + `,"buffered":false}`, `3+30 log/l7 {"temp":20.5,"buffered":true}`},
 		"minutes_ago (4) seems to say":          {`* cgm/c1 {"glucose":` + moves + `,"minutes_ago":4}`},
