@@ -52,7 +52,7 @@ var allChecks = []Check{
 	{MixedUnits, "One column receives values in different units.",
 		[]detector{every((*stream).leaps, (*stream).otherScales, (*stream).inSeveralUnits, (*stream).mixed)}},
 	{NoValueMarker, "A sentinel such as -127, or a quality flag, seems to mark a missing value.",
-		[]detector{every((*stream).strays, (*stream).wordsForNone), noteDistrusted}},
+		[]detector{every((*stream).strays), noteDistrusted}},
 	{DevicesInColumns, "Several columns look like one measurement of different devices.",
 		[]detector{every((*stream).inColumns, (*stream).sameColumns, (*stream).twoPlaces)}},
 	{StaleValue, "A field is sometimes null or absent, so its row may keep an outdated value.",

@@ -100,7 +100,6 @@ func TestValuesThatAreNone(t *testing.T) {
 	}{
 		"null after a number":  {eachOf(`cold/f1 {"temp":4.#,"watts":WORD}`, "103.5 104.1 null null"), "watts = 104.1 AND watts_time < time", "no value for watts. The row keeps the last number"},
 		"called as a time":     {eachOf(`car/c1 {"soc":4#,"timeToFinish":"WORD"}`, "15 8 null"), "time_to_finish = 8 AND time_to_finish_time < time", "no value for time_to_finish"},
-		"null in quotes":       {rounds(`lock/l1 {"temp":2#.5,"angle":"null"}`), "true", "a word is taken as a reading, so these are texts: angle (null)"},
 		"a radio at 0":         {rounds(`boat/b1 {"speed":2.#,"rssi":0}`), "true", "rssi (0)"},
 		"a status of 32 bits":  {rounds(`mow/m1 {"amps":2.#,"charger_status":285212929}`), "true", "charger_status (285212929)"},
 		"False, and no mode":   {rounds(`panel/p1 {"volts":13.#,"alarms_in_memory":"False"}`), "NOT alarms_in_memory", ""},

@@ -47,7 +47,7 @@ func TestSettings(t *testing.T) {
 		{`p/p1 {"mode":"GONE","w":1.#}` + "\n" + `p/p2 {"mode":"auto","w":1.#}`, "p.mode.no_value=GONE", "mode IS NULL", ""},
 		{`p/pump1 {"rate":"No Link","t":1.#}` + "\n" + `p/pump2 {"rate":"1# W","t":1.#}`, "p.rate.no_value=No Link", "typeof(rate) = 'double' AND rate = 15", ""},
 		{`p/pump1 {"time_to_go":65535,"t":1.#}` + "\n" + `p/pump2 {"time_to_go":22#,"t":1.#}`, "p.time_to_go.no_value=65535", "time_to_go IS NULL", "time_to_go (65535)"},
-		{`p/pump1 {"lid":"unknown","t":1.#}` + "\n" + `p/pump2 {"lid":"on","t":1.#}`, "p.lid.no_value=unknown", "lid", "lid (unknown)"},
+		{`p/pump1 {"lid":"unknown","t":1.#}` + "\n" + `p/pump2 {"lid":"on","t":1.#}`, "p.lid.no_value=unknown", "lid", ""},
 		{`p/p1 {"w":150#,"q":-2}`, "p.w.exponent=$.q", "w = 15.05", ""},
 		{`p/p1 {"ts":NOW,"lag":3,"m3":7.#}`, "p.time.plus=-lag", "second(time) = 2", ""},
 		{`p/p1 {"x":"0#:02:06 17/03/2026","m3":7.#}`, "p.time.from=$.x p.time.format=mm:ss:HH dd/MM/yyyy", "second(time) = 2 AND hour(time) = 6", ""},

@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -174,29 +173,4 @@ func (s *stream) mixed(_ *evidence) (out []Finding) {
 		}
 	}
 	return out
-}
-
-var noneWord = lazy(`(?i)^(unknown|unavailable|undefined|n/a|not[ _]available|disabled|invalid|null|nan)$`)
-
-// ofProgramsOnly are those that are never a state.
-var ofProgramsOnly = lazy(`(?i)^(null|nan)$`)
-
-// wordsForNone names words that stay in a text column, although it is called as a measurement is, or its other values are yes and no.
-func (s *stream) wordsForNone(_ *evidence) []Finding {
-	var list []string
-	var answer fmt.Stringer
-	for _, c := range s.columns {
-		at := slices.IndexFunc(c.v.distinct, noneWord.MatchString)
-		rest := slices.DeleteFunc(slices.Clone(c.v.distinct), noneWord.MatchString)
-		if at < 0 || c.Type != "STRING" || c.key || c.topic || c.text || c.settings != nil {
-			continue
-		}
-		if len(rest) == 0 && (measures.MatchString(lastPart(c.Name)) || ofProgramsOnly.MatchString(c.v.first())) || len(rest) > 0 && !slices.ContainsFunc(rest, func(v string) bool { return !answers.MatchString(v) }) {
-			list, answer = append(list, fmt.Sprintf("%s (%s)", c.Name, c.v.distinct[at])), cmp.Or(answer, s.answer(c.Name, "no_value", c.v.distinct[at]))
-		}
-	}
-	if len(list) == 0 {
-		return nil
-	}
-	return oneFinding("%s: a word is taken as a reading, so these are texts: %s. If it means no value: %s", s.name, clean(strings.Join(list, ", "), maxNamed), answer)
 }
