@@ -37,7 +37,7 @@ var allChecks = []Check{
 	{KeyUnproven, "A key column may be a state or a message ID, so one device would get several rows.",
 		[]detector{unprovenKey}},
 	{TimeField, "The event time may come from the wrong field, or cannot be parsed.",
-		[]detector{unusedTime, every((*stream).dateInParts)}},
+		[]detector{unusedTime}},
 	{TimeZone, "A timestamp has no zone, or its day and month are ambiguous.", nil},
 	{TimeStalled, "Timestamps are old or do not advance, so the latest value is unknown.",
 		[]detector{every((*stream).stands, (*stream).onlyKept), noteRowless}},

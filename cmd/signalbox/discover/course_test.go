@@ -25,8 +25,7 @@ func halls(member, values string) (out []recording.Message) {
 // A number that depends on a member does not make that a key: it depends on the states of a device, too.
 func TestWhatOnlyAManualExplainsIsNamed(t *testing.T) {
 	for line, want := range map[string]string{
-		`cold/a {"time":NOW,"temp":4.#,"timestamp":{"day":28,"hours":7,"month":"December","year":2025}}`: "timestamp_year, timestamp_day and others",
-		`cam/a {"speed":9.#,"altitudeValue":800001.0}`:                                                   "altitude_value (800001)",
+		`cam/a {"speed":9.#,"altitudeValue":800001.0}`: "altitude_value (800001)",
 	} {
 		if got := found(t, rounds(line), Options{}).edgeYAML(); !strings.Contains(got, want) {
 			t.Errorf("%q is not in:\n%s", want, got)

@@ -178,14 +178,3 @@ func (c *candidate) comesBefore(s *stamp, taken *candidate, have *stamp) bool {
 	}
 	return have.off-s.off >= leastApart && s.ahead() > -2*time.Minute && len(c.v.distinct)*2 > len(c.v.times) && !slices.Contains(clocks, s.time.Format)
 }
-
-// dateInParts names a time whose year and day stand in members of their own, and which the readings do not get.
-func (s *stream) dateInParts(_ *evidence) []Finding {
-	for _, c := range s.columns {
-		time, ok := strings.CutSuffix(c.Name, "_year")
-		if ok && timeNames.MatchString(time) && slices.ContainsFunc(s.columns, func(o col) bool { return o.Name == time+"_day" }) {
-			return oneFinding("%s: %s, %s_day and others are a time that the readings do not get. If these are stored readings, they hide newer ones: give them a mapping of their own, with where and time.plus", s.name, c.Name, time)
-		}
-	}
-	return nil
-}
