@@ -135,7 +135,7 @@ func (s *stream) aside(e *evidence, unreadable []string) []Finding {
 		case len(s.tables) == 1 && c.From != "" && c.From == s.tables[0].time.From: // it is the time
 		case c.From != "$" && slices.Contains(unreadable, c.From):
 		case strings.HasSuffix(c.Name, ofMinute), notNow.MatchString(c.Name) && c.Name != "since" && (timed || !c.startsAnew()):
-		case c.holdsTimes(better), c.v.showClock(), s.showsMinute(&c), !timed && (c.looksLikeTime() || e.brief && c.v.showDay()):
+		case c.holdsTimes(better), c.v.showClock(), !timed && (c.looksLikeTime() || e.brief && c.v.showDay()):
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, clean(c.v.distinct[0], 40)))
 			if c.When == nil && !c.topic && (len(list) > 1 || !slices.ContainsFunc(s.tables, func(t *table) bool { return t.hasColumn(c.Name) && t.time.From == c.From })) {
 				answer = cmp.Or(answer, s.timeFrom(&c))
@@ -239,17 +239,6 @@ func (s *stream) statesWithTimes() (names []string) {
 		}
 	}
 	return names
-}
-
-// showsMinute reports a number that is the minute of its receipt: with the hour, or beside one that is the year.
-func (s *stream) showsMinute(c *col) bool {
-	always := func(v *values, part func(time.Time) int) bool {
-		return len(v.times) > 2 && !v.times[0].near.IsZero() && !slices.ContainsFunc(v.times, func(m moment) bool { return plainValue(m.text) != strconv.Itoa(part(m.near)) })
-	}
-	withHour := func(t time.Time) int { return 100*t.Hour() + t.Minute() }
-	return always(c.v, withHour) && len(c.v.distinct) > 1 || always(c.v, time.Time.Minute) && (len(c.v.distinct) > 1 || c.v.hi > 0 || strings.Contains(c.Name, "min")) && slices.ContainsFunc(s.columns, func(o col) bool {
-		return always(o.v, time.Time.Year) || always(o.v, func(t time.Time) int { return t.Year() % 100 })
-	})
 }
 
 // epochs are other counts of time: their units in seconds, and when they begin. Spreadsheets, small controllers, Windows.
