@@ -42,30 +42,13 @@ func (s *stream) sameColumns(e *evidence) []Finding {
 	if (len(same) < 2 || n*3 <= 2*all) && !e.varies(s.keyPlaces()) {
 		same, n = inSeries(names)
 	}
-	if len(same) < 2 || n*3 <= 2*all {
-		same = numberedMachines(every)
+	if n*3 <= 2*all {
+		return nil
 	}
 	if len(same) < 2 || slices.ContainsFunc(same, ofFlow.MatchString) {
 		return nil
 	}
 	return oneFinding("%s: %s have columns of their own, and seem to measure the same. If they are devices, write a mapping for each in edge.yaml, with its name as the value of a column", s.name, clean(strings.Join(same, ", "), 80))
-}
-
-// withNumber are words such as press1, pump_2.
-var withNumber = lazy(`(?:^|_)(\pL{3,}?)_?\d{1,3}(?:_|$)`)
-
-// numberedMachines finds the machines that stand with a number in the names of columns.
-func numberedMachines(list []*col) (names []string) {
-	for _, c := range list {
-		m := withNumber.FindStringSubmatch(c.Name)
-		if m == nil || !machineWord.MatchString(m[1]) && !kindName.MatchString(m[1]) || slices.Contains([]string{"sensor", "line", "fan", "bus"}, m[1]) || c.Type != "DOUBLE" || !saysWhat(c.Name) {
-			continue
-		}
-		if name := strings.Trim(m[0], "_"); !slices.Contains(names, name) && (names == nil || sameStem(name, names[0])) {
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 // ofOneKind finds columns whose names are no measurements, and whose values are alike: kitchen and cellar.

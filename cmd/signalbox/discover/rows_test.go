@@ -313,7 +313,6 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"with the piece that it works on":              {slices.Concat(rounds(`bath {"piece_id":"B02612410","ph":3.0#}`)[:3], rounds(`bath {"piece_id":"B02612420","ph":3.0#}`)[3:]), 1, "B02612420", "was taken for a value"},
 		"with descriptions beside its values":          {rounds(`saw/s1 {"Values":{"nRpm":29#0.5,"fFeed":3.#},"MetaData":{"nRpm":{"label":"Speed","unit":"rpm"},"fFeed":{"label":"Feed","unit":"m/min"}}}`), 1, "3.5", ""},
 		"with air that flows through it":               {rounds("vent/outdoor_air_temp 2.#", "vent/outdoor_air_hum 8#.5", "vent/extract_air_temp 21.#", "vent/extract_air_hum 4#.5"), 1, "21.5", ""},
-		"in the columns of its line":                   {rounds("/l1/press1_temp 57.#", "/l1/press2_temp 61.#", "/l2/press1_temp 55.#"), 2, "61.5", "press1, press2 have columns"},
 		"with a pump that is off":                      {rounds(`espresso {"pump":0,"temp":9#.5}`), 1, "0.0", ""},
 		"before the number of an entry":                {rounds(`feed/c1 {"feeds":[{"created_at":OLD,"entry_id":880#0,"cm":11#.4},{"created_at":NOW,"entry_id":880#1,"cm":11#.5}]}`), 1, "115.5", "entry_id"},
 		"beside the UUID of an event":                  {rounds(`export {"id":"3054b1c#-5d4c-4a7b-85f3-a5e484889acc","deviceName":"FlowMeter-In","m3":13#.5}`, `export {"id":"1b83f04#-8714-4bed-b340-ab0680b6809f","deviceName":"FlowMeter-Out","m3":12#.5}`)[:4], 2, "121.5", "id"},
