@@ -33,8 +33,7 @@ func TestWhatDiscoverWritesForShapesThatLookLikeDevices(t *testing.T) {
 
 func TestANumberThatMayBeNoReadingIsNamed(t *testing.T) {
 	for want, c := range map[string][3]string{
-		"temperature (150 beside 46.05)": {`plant/pump_1/temperature 46.#5`, `plant/pump_2/temperature 38.#5`, "150.0"},
-		"floor (-1 beside 0)":            {`house/lift1 {"floor":#}`, `house/lift2 {"floor":#}`, `{"floor":-1}`},
+		"floor (-1 beside 0)": {`house/lift1 {"floor":#}`, `house/lift2 {"floor":#}`, `{"floor":-1}`},
 	} {
 		list := rounds(c[0], c[1])
 		list[4].Payload = []byte(c[2])

@@ -85,9 +85,6 @@ func (s *stream) strayOf(c *col, f float64, own []float64, all [][]float64) (odd
 		return stray{beside: short(own[len(own)-1]), sure: true}, true
 	}
 	never := s.cannotBe(c, f)
-	if !never && !full && !c.isAside() && isSpike(f, own) && (s.isClimate(c) || !c.v.whole && f == 100*math.Round(f/100) && !oftenZero.MatchString(name)) {
-		return stray{number: f, beside: valuesOf(slices.DeleteFunc(slices.Clone(own), func(g float64) bool { return g == f })).first()}, true
-	}
 	if !never && (c.isAside() || c.isFlag() || f == -1 && c.isCode() || strings.HasPrefix(name, "is_") || !full && (f != 0 || !neverZero.MatchString(name) && c.decimals() < maxDecimals)) {
 		return odd, false
 	}
@@ -132,15 +129,6 @@ func wasUnread(own []float64) bool {
 	rest := slices.DeleteFunc(slices.Clone(own), func(f float64) bool { return f == 0 })
 	last := own[len(own)-1]
 	return len(rest) > 2 && slices.IsSorted(rest) && rest[0] > 100 && last > rest[0] && last < 1.01*rest[0]
-}
-
-// isSpike reports a round number that is far above all other readings of a device: the end of its scale, or a fault.
-func isSpike(f float64, own []float64) bool {
-	if f < 50 || f != 10*math.Round(f/10) || f != slices.Max(own) {
-		return false
-	}
-	others := slices.DeleteFunc(slices.Clone(own), func(g float64) bool { return g == f })
-	return len(others) > 2 && f > slices.Max(others)+max(f/4, (slices.Max(others)-slices.Min(others))/4)
 }
 
 // onDisplay is what a display shows with all its segments.
