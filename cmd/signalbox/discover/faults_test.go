@@ -234,8 +234,6 @@ func TestWhatChangesLater(t *testing.T) {
 		"parked":                       {`{"coolant_temp":8#.5,"ignition":true}`, `{"ignition":false}`, "", ""},
 		"driving":                      {`{"coolant_temp":8#.5,"ignition":true}`, `{"ignition":true}`, "CoolantTempGone", ""},
 		"a short unit":                 {`{"power":{"v":90#.5,"u":"W"}}`, `{"power":{"v":1.2,"u":"kW"}}`, "Unit", ""},
-		"a time of its own":            {`{"ts":NOW,"bar":{"value":4.#,"ts":NOW},"flow":{"value":1.#,"ts":NOW}}`, `{"bar":{"value":4.5,"ts":1773727800},"flow":{"value":7.5,"ts":1773734400}}`, "BarGone", "| 7.5 |"},
-		"in milliseconds":              {`{"ts":NOW000,"bar":{"value":4.#,"ts":NOW000},"flow":{"value":1.#,"ts":NOW000}}`, `{"bar":{"value":4.5,"ts":1773727800000},"flow":{"value":7.5,"ts":1773734400000}}`, "BarGone", "| 4.5 | 2026-03-17T06:10:00"},
 		"a mode":                       {`{"temp":4.#,"mode":"normal"}`, `{"temp":4.5,"mode":"eco"}`, "", ""},
 		"an error":                     {`{"temp":4.#,"error":false}`, `{"temp":0,"error":true}`, "ErrorOn", ""},
 		"a shorter list":               {`{"werte":[71.#,48.2,1.81]}`, `{"werte":[48.2,1.81]}`, "", "| 71.5 |"},

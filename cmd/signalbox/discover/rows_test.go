@@ -194,7 +194,6 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"with its time in two places":                  {slices.Concat(rounds(`cart/c1 {"env":{"temp":4.#,"ts":OLD}}`)[:4], rounds(`cart/c1 {"fix":{"kmh":9.#,"ts":OLD}}`)[4:]), 1, "c1 | 2026-03-17T06:04:25", ""},
 		"beside a switch":                              {rounds(`cellar/boiler_data {"circPump":0,"flow":45.#}`), 1, "45.5", ""},
 		"beside kinds of messages":                     {rounds(`mast/hub_state {"type":"hub_state","serial":"S1","hub":"H1","ts":NOW,"volts":2.#}`, `mast/gusts {"type":"gusts","serial":"S1","hub":"H1","ts":NOW,"knots":7.#}`), 1, "S1", ""},
-		"with the time of each value":                  {rounds(`car/c1 {"ts":NOW,"data":{"soc":{"ts":OLD,"value":5#.5}}}`), 1, "c1 | 2026-03-17T06:04:25", ""},
 		"with the telegram of a meter":                 {rounds("p1/m1/raw /XMX5\r\n\r\n0-0:1.0.0(260317070#05W)\r\n1-0:1.8.1(001234.56#*kWh)\r\n1-0:21.7.0(00.31#*kW)\r\n1-0:1.7.0(00.91#*kW)\r\n0-1:24.2.1(260317070000W)(00812.12#*m3)\r\n!A1B#"), 1, "812.125", "were taken apart"},
 		"beside a number called after its sensor":      {rounds(`chest/data {"temperature":-18.#,"lightSensor":"#"}`), 1, "-18.5", ""},
 		"beside what was before":                       {rounds(`ha/events {"entity_id":"a1","old":{"name":"A","w":1.#},"new":{"w":2.#}}`, `ha/events {"entity_id":"b1","old":{"name":"B","w":7.#},"new":{"w":8.#}}`), 2, "b1 | 2026", ""},

@@ -61,7 +61,6 @@ func (a *timeChooser) chooseTime(t *table) {
 			list[i].ofFix = inFix.MatchString(list[i].path) && heardAt.MatchString(snake(list[i].key)) // which then is the time of the position
 		}
 	}
-	reported := len(a.report)
 	zone := ""
 	if t.parent != nil {
 		zone = t.parent.time.Zone
@@ -70,9 +69,6 @@ func (a *timeChooser) chooseTime(t *table) {
 	t.timeOfList(list)
 	t.timeInTopic()
 	a.timesElsewhere(t, list)
-	if t.timeOfValues() { // which of two times it is, is no question then
-		a.report = a.report[:reported]
-	}
 	t.time.Will = t.will()
 	if t.form.packed == "sparkplug" { // no metric, also where its clock is wrong
 		used = append(used, "@.time")
@@ -85,7 +81,7 @@ func (a *timeChooser) chooseTime(t *table) {
 		return named && slices.Contains(used, s.from) && len(t.sources) > 1 // a time with another name may be more than that
 	})
 	t.sources = slices.DeleteFunc(t.sources, func(s source) bool {
-		return len(t.sources) > 1 && !s.text && !strings.HasPrefix(t.time.From, "max(") && timeNames.MatchString(snake(s.called())) && slices.ContainsFunc(t.all, func(o source) bool {
+		return len(t.sources) > 1 && !s.text && timeNames.MatchString(snake(s.called())) && slices.ContainsFunc(t.all, func(o source) bool {
 			return slices.Contains(used, o.from) && o.v != s.v && !heardAt.MatchString(snake(s.from[strings.LastIndexByte(s.from, '.')+1:])) && len(s.v.distinct) > 1 && slices.Equal(s.v.times, o.v.times)
 		})
 	})
@@ -271,40 +267,6 @@ func (a *timeChooser) timesElsewhere(t *table, list []candidate) {
 	if len(paths) > 1 {
 		t.time.From = "first(" + strings.Join(paths, ", ") + ")"
 	}
-}
-
-// timeOfValues prefers the times that the values of a message have to that of its envelope, where those of one message agree. It reports whether they do.
-func (t *table) timeOfValues() bool {
-	if t.rows != "" || t.time.Plus != "" || t.time.Format != "" || t.time.Zone != "" || t.time.From[0] != '$' || strings.Count(t.time.From, ".") > 1 {
-		return false
-	}
-	path, said := "", map[time.Time]time.Time{} // by receipt
-	numbers, always := true, false
-	for _, s := range t.sources {
-		last := len(s.names) - 1
-		if last < 1 || s.owner == nil || !s.owner.described() || !timeNames.MatchString(snake(s.names[last])) {
-			continue
-		}
-		each := strings.TrimSuffix(s.from, step(s.names[last-1])+step(s.names[last])) + ".*" + step(s.names[last])
-		if path = cmp.Or(path, each); path != each {
-			return false
-		}
-		numbers, always = numbers && s.v.words == 0 && s.v.run(), always || s.v.n == len(t.samples)
-		for _, m := range s.v.times {
-			at, err := decode.ReadTime(m.text)
-			if have, ok := said[m.near]; err != nil || m.near.Sub(at).Abs() > maxAhead || ok && have.Sub(at).Abs() > oneBurst {
-				return false
-			}
-			said[m.near] = at
-		}
-	}
-	if path == "" {
-		return false
-	}
-	if t.time.From = "first(" + path + ", " + t.time.From + ")"; numbers && always { // one that stops must not make the others old
-		t.time.From = "max(" + path + ")"
-	}
-	return true
 }
 
 // receivers are lists of those who have heard a radio message.
