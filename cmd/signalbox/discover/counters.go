@@ -27,26 +27,10 @@ func (s *stream) passages() (out []*col) {
 			}
 		}
 		if len(out) == had {
-			return s.countOfWay()
+			return nil
 		}
 	}
 	return out
-}
-
-// countOfWay is the one count of messages that say in a word which way it is of. A vehicle with a position says which way it drives.
-func (s *stream) countOfWay() []*col {
-	at := slices.IndexFunc(s.columns, func(c col) bool { return (c.Name == "count" || c.Name == "data_count") && c.Type != "STRING" })
-	if at < 0 || !slices.ContainsFunc(s.columns, col.isWay) || s.positions() != nil {
-		return nil
-	}
-	return []*col{&s.columns[at]}
-}
-
-func (c col) isWay() bool {
-	is := func(way lazyRegexp) bool {
-		return slices.ContainsFunc(c.v.distinct, func(v string) bool { return way.MatchString(strings.ToLower(v)) })
-	}
-	return !c.topic && c.v.words == c.v.n && len(c.v.distinct) == 2 && is(wayIn) && is(wayOut)
 }
 
 // isPassage reports one of them. Most columns are known by their name to be none, without a look at all the others.
@@ -108,7 +92,7 @@ func (s *stream) isVehicle(c *col) bool {
 
 // ofCounter reports a key that needs no other proof.
 func (s *stream) ofCounter(c *col) bool {
-	return c.class && !c.isWay() || s.isDoor(c) || s.isVehicle(c)
+	return c.class || s.isDoor(c) || s.isVehicle(c)
 }
 
 // findSums marks the counts that begin anew with each event. Others are totals, or are repeated at a pace.
@@ -147,9 +131,6 @@ var className = lazy(`(^|_)(class|category|klasse)$`)
 // isClass reports the sort that an element counts: adult, pram, out. It names the element, but is no device that could be silent.
 func (s *stream) isClass(e *evidence, i int) bool {
 	c := &s.columns[i]
-	if c.isWay() {
-		return s.countOfWay() != nil
-	}
 	if !strings.HasPrefix(c.From, "@.") || c.Type != "STRING" || c.v.words < c.v.n || e.filled(i) < len(e.at) {
 		return false
 	}

@@ -131,13 +131,6 @@ func TestSumsOfMinutesAddUp(t *testing.T) {
 	}
 }
 
-func TestAWayBesideOneCount(t *testing.T) {
-	f := found(t, rounds(`bus/b1 {"direction":"in","count":#}`, `bus/b1 {"direction":"out","count":#}`, `bus/b2 {"direction":"in","count":#}`), Options{})
-	if rowCounts(t, f)[0] != 3 || !strings.Contains(f.Why(), "each direction") || !strings.Contains(f.rulesYAML(), "by: [bus]\n        absent_for") {
-		t.Error(f.Why(), f.rulesYAML())
-	}
-}
-
 func TestCountsAtAnEvenPaceAreSummedIfEachIsOfAnotherStop(t *testing.T) {
 	for repeats, want := range map[int]bool{1: true, 2: false} {
 		var messages []recording.Message
