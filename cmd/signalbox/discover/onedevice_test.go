@@ -14,7 +14,6 @@ func TestWhatDiscoverWritesForShapesThatLookLikeDevices(t *testing.T) {
 		"a will with a flag":           {lines: []string{`pond/p1/link {"sensorOnline":true,"ts":NOW}`}, has: `will: "@.sensorOnline=='false'"`},
 		"readings are no wills":        {lines: []string{`pond/p1 {"status":"online","temp":4.#5,"ts":NOW}`}, has: "$.ts", hasNot: "will:"},
 		"nor are whole ones":           {lines: []string{`wallbox/w1 {"connected":true,"power":36#0,"ts":NOW}`}, has: "$.ts", hasNot: "will:"},
-		"values and who sends them":    {lines: []string{`meter/live [{"power":61#.5,"time":NOW},{"serial":"EBZ5DD3107"}]`}, has: "$[1].serial", hasNot: "rows:"},
 		"kinds of messages":            {lines: []string{`dam/river/data {"level":2.#,"flow":8.#,"rain":1.#}`, `dam/weather/data {"humidity":8#.5,"temperature":2#.5,"rain":1.#}`}, has: "dam/weather/data", hasNot: `from: "{`},
 		"parts of a measurement":       {lines: []string{`house/energy 383#.5`, `house/energy/delivery 520#.5`, `house/energy/redelivery 437#.5`}, has: "house/energy/delivery", hasNot: `from: "{`},
 		"settings":                     {lines: []string{`pump/set/curve 9.#`, `pump/set/slope 8.#`}, has: "pump/set/curve", hasNot: `from: "{`},

@@ -200,7 +200,6 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"in a list in a list":                          {rounds(`tag/t1 {"batches":[[{"type":"Air Temperature","value":7.#},{"type":"Light","value":9.5}]]}`), 2, "Air Temperature | 2026-03-17T06:05:05.000000Z | 7.5", ""},
 		"beside the channel of its radio":              {slices.Concat(rounds(`lns/e1 {"Channel":"LC1","SpFact":9,"c":4.#}`, `lns/e1 {"Channel":"LC2","SpFact":9,"c":4.#}`)), 1, "4.5", ""},
 		"with a clock without seconds":                 {rounds("gw/hello hi", "gw/hello hi", "gw/hello hi", `stat/s1 {"datetime":"17.03.2026 06:0#","temp":20.#}`), 1, "20.5", "has no seconds"},
-		"with what describes its values":               {rounds(`vav/v1/all [{"ZoneTemp":21.#,"Flow":310.5},{"ZoneTemp":{"units":"C","type":"float"},"Flow":{"units":"m3/h","type":"float"}}]`), 1, "21.5", ""},
 		"with a word before each value":                {rounds("ul/spot1/attrs s|free|d|2.#|b|8.5"), 1, "2.5", ""},
 		"named within its message":                     {rounds(`pump/p1 {"message":{"name":"LIVELLO","value":1.#}}`, `pump/p1 {"message":{"name":"PREVALENZA","value":23.#}}`), 2, "PREVALENZA", ""},
 		"with the minute of its energy":                {rounds(`plug/p1 {"apower":10.#,"aenergy":{"total":5.#,"minute_ts":OLD}}`), 1, "2026-03-17T06:05:05.000000Z | 10.5", ""},

@@ -122,10 +122,7 @@ func (a *drafter) tablesOf(g *group) []*table {
 	})
 	t := &table{group: g}
 	c := collector{a: a, tables: []*table{t}}
-	switch halves := root.halves(); {
-	case halves != nil:
-		c.object(t, halves[0], "$[0]", nil, nil)
-		c.object(t, halves[1], "$[1]", nil, nil)
+	switch {
 	case list: // the elements of a message that is an array; the message itself when it is none
 		item := of("", root.arrays, nil)
 		if len(root.objects) == 0 && c.worded(t, root, item, "$", nil) {
@@ -164,25 +161,6 @@ func (a *drafter) tablesOf(g *group) []*table {
 	return slices.DeleteFunc(c.tables, func(t *table) bool {
 		return !slices.ContainsFunc(t.sources, func(s source) bool { return s.from != "index(@)" }) || t.covered(c.tables)
 	})
-}
-
-// halves parts messages that are two objects: values, and who sends them or, under the same names, what describes each. nil = they are others.
-func (f *field) halves() []*field {
-	said, about := &field{}, &field{}
-	for _, a := range f.arrays {
-		if len(a.Members) != 2 {
-			return nil
-		}
-		said.add(&a.Members[0], a.near)
-		about.add(&a.Members[1], a.near)
-	}
-	describes := !slices.ContainsFunc(about.kids, func(k *field) bool {
-		return len(k.objects) < k.n || said.index[k.key] == nil || !said.index[k.key].some()
-	})
-	if len(f.arrays) < f.n || len(about.kids) == 0 || !describes && (len(said.kids) == 0 || !f.isOneObject()) {
-		return nil
-	}
-	return []*field{said, about}
 }
 
 // wrapper returns what is in messages that have one key, when that is different in each kind of message: {"VP":{…}}, {"DUE":{…}}.
