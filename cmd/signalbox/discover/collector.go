@@ -65,11 +65,6 @@ func (c *collector) object(t *table, f *field, path string, names []string, arou
 		case !k.some() && len(k.objects) > 0 && k.elementMark() != "": // a list in some messages, and an object in others
 			c.object(t, k, at, names, around)
 			c.rows(t, of(k.key, k.arrays, nil), at+"[?@."+k.elementMark()+"]", names, around, false)
-		case k.mayBeRange() && slices.ContainsFunc(f.kids, (*field).isRange):
-			c.places(t, k, at, names, 3)
-			three := t.sources[len(t.sources)-3:]
-			three[0].names, three[2].names = append(slices.Clone(names), "min"), append(slices.Clone(names), "max")
-			three[1].names, three[1].from = names, "first("+at+"[1], "+at+")"
 		case groups > 0 && (k.some() || len(k.objects) > 0 && len(k.arrays) > 0): // now this, now that: its text, and what can be named
 			t.add(source{from: "json(" + at + ")", names: names, v: &k.v, owner: f, text: true})
 			if len(k.objects) > 0 {

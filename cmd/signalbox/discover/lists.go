@@ -1,7 +1,6 @@
 package discover
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -137,19 +136,6 @@ func (f *field) beginsWithName() bool {
 func (f *field) isOneObject() bool {
 	return !slices.ContainsFunc(f.arrays, func(a part) bool {
 		return slices.ContainsFunc(of("", []part{a}, nil).kids, func(k *field) bool { return k.n > 1 || k.v.n < k.n })
-	})
-}
-
-// isRange reports a number that is sometimes written as its least, its mean and its most.
-func (f *field) isRange() bool { return f.v.numbers > 0 && f.mayBeRange() }
-
-func (f *field) mayBeRange() bool {
-	return len(f.objects) == 0 && len(f.arrays) > 0 && !slices.ContainsFunc(f.arrays, func(a part) bool {
-		return len(a.Members) != 3 || !slices.IsSortedFunc(a.Members, func(x, y decode.Value) int {
-			p, _ := decode.Number(x.Text)
-			q, _ := decode.Number(y.Text)
-			return cmp.Compare(p, q)
-		})
 	})
 }
 

@@ -233,7 +233,6 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"with a unit for a tag":                        {rounds("pv/lp solar,unit=kWh made=118.#", "pv/lp solar,unit=W power=99#"), 1, "118.5", "comes 2 times"},
 		"with a list of single values":                 {rounds(`room/r1 {"channels":[{"temp":20.#},{"humidity":41.#}]}`), 1, "41.5", ""},
 		"with lists of name, value and unit":           {rounds(`wx/w1 {"groups":[{"title":"Out","list":[["Temperature","3.#","°C"],["Humidity","86.#","%"]]}]}`), 1, "3.5", ""},
-		"with least, mean and most":                    {slices.Concat(rounds(`ac/a1 {"home":19.#}`)[:3], rounds(`ac/a1 {"home":[19.1,20.#,21.0]}`)[3:]), 1, "20.5", ""},
 		"with a unit below each value":                 {rounds("inv/now/grid_voltage/value 231.#", "inv/now/grid_voltage/unit V", "inv/now/load_power/value 41#.5", "inv/now/load_power/unit W"), 1, "415.5", ""},
 		"with the end of a count":                      {rounds(`door/d1 {"records":[{"from":OLD,"to":NOW,"people":#}]}`), 1, "06:05:05", "@.from (40s apart)"},
 		"with the time at which it was heard":          {rounds(`radio/e1 {"c":4.#,"baseStations":[{"eui":"a1","rssi":-9#.5,"rxTime":OLD}]}`), 1, "06:04:25", ""},
