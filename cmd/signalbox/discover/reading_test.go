@@ -63,8 +63,6 @@ func TestReadingsAreNoKeys(t *testing.T) {
 		"the phase of a program": {slices.Concat(eachOf(`cafe/m1/state {WORD}`, brews), eachOf(`cafe/m2/state {WORD}`, brews)), "device"},
 		"a number that some lack": {eachOf(`stove {WORD}`, `"room":21.5,"draft":104 "room":19.0,"draft":101 "room":21.5,"draft":104 "room":20.5 "room":19.0,"draft":101 "room":17.0,"draft":107
 			"room":21.5,"draft":104 "room":17.0,"draft":107 "room":18.5 "room":19.0,"draft":101 "room":21.5,"draft":104`), ""},
-		"the number of an input": {slices.Concat(eachOf(`io/b1/input {WORD}`, `"channel":1,"state":true "channel":0,"state":true "channel":0,"state":false "channel":4,"state":true "channel":1,"state":false "channel":1,"state":false "channel":0,"state":true "channel":4,"state":false "channel":1,"state":true`),
-			eachOf(`io/b2/input {WORD}`, `"channel":4,"state":true "channel":4,"state":false "channel":0,"state":true "channel":1,"state":true "channel":0,"state":false "channel":4,"state":true`)), "device channel"},
 		"a sender that one lacks":  {eachOf(`site/rx {WORD}`, strings.Repeat(`"sender":17,"temp":-18.# "sender":42,"temp":4.# "sender":131,"temp":21.# "sender":42,"temp":4.# "sender":17,"temp":-18.# `, 3)+`"uptime":2212`), "sender"},
 		"a timer that begins anew": {timers(), "mill"},
 		"bytes that each sends":    {motions(), "device eui64"},

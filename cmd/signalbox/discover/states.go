@@ -72,8 +72,6 @@ func (s *stream) passesBy(e *evidence, rest []int, c int) bool {
 		return false
 	}
 	switch {
-	case s.numbersInputs(e, rest, c):
-		return false
 	case visitor.MatchString(col.Name), !e.again(slices.Concat(rest, []int{c})) && s.repeated(): // nearly each message has another one
 		return true
 	case k.returns == 0 && k.stays > k.changes && e.varies(s.inTopic(rest)) && col.called() != place: // each stays for a while: a workpiece
@@ -82,16 +80,6 @@ func (s *stream) passesBy(e *evidence, rest []int, c int) bool {
 		return false
 	}
 	return !s.proves(e, k, rest, c) && (e.shared(rest, c) || !col.identifies())
-}
-
-// numbersInputs reports the number of a channel beside nothing but a state, which is mostly another one when that channel comes again.
-func (s *stream) numbersInputs(e *evidence, rest []int, c int) bool {
-	state := slices.IndexFunc(s.columns, func(o col) bool { return o.Name == "state" && len(o.v.distinct) == 2 })
-	if state < 0 || len(s.columns) != len(rest)+2 || !partNumber.MatchString(s.columns[c].Name) {
-		return false
-	}
-	pairs, same := e.repeats(state, append(slices.Clone(rest), c))
-	return pairs > 5 && same*6 <= pairs
 }
 
 // steady finds the fewest keys with which each of several rows has a pace of its own; nil = there are none.
