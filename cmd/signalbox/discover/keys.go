@@ -29,9 +29,6 @@ func (s *stream) chooseKeys(batches []*column.Batch, log *keyLog) {
 		if ranks[i] == anyName && !inTopic && c.Type == "STRING" && machineWord.MatchString(snake(c.Name)) && (isID(c.v.distinct[0]) || e.course(nil, i).inTurn || e.returns(i) && s.main() == nil && !things.MatchString(c.Name)) {
 			ranks[i] = device
 		}
-		if ranks[i] == kind && !s.hasValue() && s.saysState(e, i) {
-			ranks[i] = noKey
-		}
 		if ranks[i] == device && inTopic && ofSender.MatchString(c.Name) && !(e.returns(i) && strings.HasSuffix(c.From, ".id")) { // of the message, then
 			ranks[i] = noKey
 		}

@@ -231,16 +231,6 @@ func (s *stream) namesNumber(c int) bool {
 	return areMeasured(s.columns[c].v.distinct) && !ways.MatchString(s.columns[c].v.first()) || s.hasValue() && slices.ContainsFunc(s.columns, changes)
 }
 
-// saysState reports a code that says in other signs what the state beside it says.
-func (s *stream) saysState(e *evidence, code int) bool {
-	for i, c := range s.columns {
-		if i != code && c.v.words > 0 && len(c.v.distinct) > 2 && stateName.MatchString(c.Name) && slices.Equal(e.by([]int{i}), e.by([]int{code})) {
-			return true
-		}
-	}
-	return false
-}
-
 // ownsNumbers reports a level of the topic behind which each name has its own small numbers: sensor 2 is not motor 2.
 func (s *stream) ownsNumbers(e *evidence, keys []int, c int) bool {
 	col := &s.columns[c]
