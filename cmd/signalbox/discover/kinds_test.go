@@ -246,18 +246,6 @@ func TestATimeInTheTopic(t *testing.T) {
 	}
 }
 
-func TestAWorkpieceIsNoDevice(t *testing.T) {
-	for stays, want := range map[int]string{2: "tool", 6: "vin"} {
-		heard := rounds(`line {"vin":"WDB9634031000?1","tool":"PF1","torque":40.#}`, `line {"vin":"WDB9634031000?2","tool":"PF2","torque":41.#}`)
-		for i := range heard {
-			heard[i].Payload = []byte(strings.Replace(string(heard[i].Payload), "?", fmt.Sprint(i/2/stays), 1))
-		}
-		if got := strings.Join(found(t, heard, Options{}).streams[0].keys(), " "); got != want {
-			t.Errorf("%d: %s", stays, got)
-		}
-	}
-}
-
 func TestTwoFormatsOnOneTopicRefuseNothing(t *testing.T) {
 	f := found(t, rounds(`cold/r1 {"temp":4.#,"hum":51.5}`, `cold/r2 <r><temp>5.#</temp><hum>51.5</hum></r>`), Options{})
 	d, err := decode.New([]decode.Mapping{f.tables[0].mapping(), f.tables[1].mapping()})

@@ -15,7 +15,7 @@ func (s *stream) surer(e *evidence, keys []int, k int, ranks []rank) int {
 	weak := ranks[k] == built || ranks[k] == kind && (strings.HasSuffix(c.Name, "type") || c.Type != "STRING" && !c.identifies()) || c.mayMeasure()
 	made := c.mayBeOfMessage() && uuid.MatchString(c.v.first()) && !c.v.again
 	weak = (weak || made) && !c.topic && !c.fixed && !areMeasured(c.v.distinct) && !s.hasValue()
-	if own := max(s.ownID(e, keys, k), s.outlasts(e, keys, k), s.firstInLine(e, keys, k), s.worksOn(e, keys, k)); own >= 0 {
+	if own := max(s.ownID(e, keys, k), s.outlasts(e, keys, k), s.firstInLine(e, keys, k)); own >= 0 {
 		return own
 	}
 	for i, c := range s.columns {
@@ -89,26 +89,4 @@ func (s *stream) firstInLine(e *evidence, keys []int, k int) int {
 // hasNames reports words that come again, and are no states or units.
 func (c *col) hasNames() bool {
 	return c.Type == "STRING" && c.v.words == c.v.n && c.mayName() && !c.v.areStates() && !c.v.areUnits()
-}
-
-// workpiece are names of a device, and also of what one works on.
-var workpiece = lazy(`^(vin|plate|sn|(part_|product_)?serial(_?(no|number))?|(part|workpiece|item|pallet|sample|lot)_?id)$`)
-
-// worksOn finds the machines at which the names of such a key stay for a while, one after the other, and never come back. -1 = there are none.
-func (s *stream) worksOn(e *evidence, keys []int, k int) int {
-	key := &s.columns[k]
-	if key.topic || key.fixed || !workpiece.MatchString(key.Name) {
-		return -1
-	}
-	for i := range s.columns {
-		c, with := &s.columns[i], append(without(keys, k), i)
-		if slices.Contains(keys, i) || !c.hasNames() || c.called() != anyName && c.called() != device || aroundWord.MatchString(c.Name) || !e.returns(i) {
-			continue
-		}
-		if own := e.course(with, k); own.returns == 0 && own.changes >= 2*e.rows(with) && own.stays >= own.changes {
-			key.passed = true
-			return i
-		}
-	}
-	return -1
 }
