@@ -96,7 +96,6 @@ func TestTheKeyIsTheNameAndNotWhatDescribesIt(t *testing.T) {
 		"nr":      {`farm/up {"nr":11,"level":43.#,"content":"wheat"}`, `farm/up {"nr":12,"level":13.#,"content":"barley"}`},
 		"value_2": {`farm/up Berlin,dev01,18.#,42`, `farm/up Hamburg,dev02,11.#,47`},
 		"place":   {`farm/up {"place":"shed","temp":4.#,"model":"TH1"}`, `farm/up {"place":"cellar","temp":13.#,"model":"TH2"}`},
-		"value_1": {`farm/up shed,4.#,40.#,TH1`, `farm/up cellar,13.#,49.#,TH2`},
 		"unit":    {`farm/up {"sensors":[{"unit":"shed","temp":-18.#,"battery":80},{"unit":"east","temp":-19.#,"battery":84}]}`},
 	} {
 		if got := found(t, rounds(lines...), Options{}).streams[0].keys(); !slices.Equal(got, []string{want}) {

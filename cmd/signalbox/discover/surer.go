@@ -15,7 +15,7 @@ func (s *stream) surer(e *evidence, keys []int, k int, ranks []rank) int {
 	weak := ranks[k] == built || ranks[k] == kind && (strings.HasSuffix(c.Name, "type") || c.Type != "STRING" && !c.identifies()) || c.mayMeasure()
 	made := c.mayBeOfMessage() && uuid.MatchString(c.v.first()) && !c.v.again
 	weak = (weak || made) && !c.topic && !c.fixed && !areMeasured(c.v.distinct) && !s.hasValue()
-	if own := max(s.ownID(e, keys, k), s.outlasts(e, keys, k), s.firstInLine(e, keys, k)); own >= 0 {
+	if own := max(s.ownID(e, keys, k), s.outlasts(e, keys, k)); own >= 0 {
 		return own
 	}
 	for i, c := range s.columns {
@@ -65,26 +65,6 @@ func (s *stream) ownName(e *evidence, keys []int, k int) int {
 
 // ofOwnName are members that may hold what people call a device, and also something else.
 var ofOwnName = lazy(`^(src|source|sender|origin|unit|client|place|loc|alias|label|title)$`)
-
-// firstInLine finds the name with which lines begin, for a key that stands behind their values: each battery has a charge of its own, so
-// that parts devices, too. -1 = there is none.
-func (s *stream) firstInLine(e *evidence, keys []int, k int) int {
-	key := &s.columns[k]
-	at := func(place string) int {
-		return slices.IndexFunc(s.columns, func(c col) bool { return c.From == key.From[:1]+place })
-	}
-	if key.fixed || key.said || !ownPlace.MatchString(key.From) || isHardID(key.v.first()) {
-		return -1
-	}
-	first, second := at("[0]"), at("[1]")
-	if first < 0 || second < 0 || slices.Contains(keys, first) || !s.columns[first].hasNames() || !s.columns[second].hasFractions() {
-		return -1
-	}
-	if with := append(without(keys, k), first); e.rows(append(with, k)) > e.rows(keys) || e.twice(with) > 0 {
-		return -1
-	}
-	return first
-}
 
 // hasNames reports words that come again, and are no states or units.
 func (c *col) hasNames() bool {
