@@ -17,7 +17,7 @@ func (s *stream) withoutNeedless(e *evidence, keys []int, remarks bool) []int {
 		case s.ownsNumbers(e, keys, i):
 		case s.repeatsTopic(e, rest, i), !c.topic && !c.fixed && withFirmware.MatchString(c.v.first()) && len(rest) > 0 && e.rows(rest) == e.rows(keys):
 			keys = rest
-		case !c.said && (c.topic || areMeasured(c.v.distinct)) && e.twice(rest) <= e.twice(keys) && (s.onlySays(e, i, keys) || s.saysTwice(e, i, keys)):
+		case !c.said && (c.topic || areMeasured(c.v.distinct)) && e.twice(rest) <= e.twice(keys) && s.onlySays(e, i, keys):
 			keys = rest
 		case !c.fixed && remarks && !c.said && (s.relays(e, rest, i) && s.main() != nil && saysWhat(s.main().Name) || s.isRoute(e, keys, i)):
 			keys, c.passed = rest, true
@@ -119,12 +119,6 @@ func (s *stream) isAboutMessage(e *evidence, i, kind int) bool {
 		return true
 	}
 	return c.describes() && !position.MatchString(c.Name) || ofProgram.MatchString(c.Name) || c.Name == "sequence" || lastPart(c.Name) == "ms"
-}
-
-// saysTwice reports words in the topic under which each device sends the same readings.
-func (s *stream) saysTwice(e *evidence, level int, keys []int) bool {
-	rest := without(keys, level)
-	return len(rest) > 0 && rest[0] < level && !slices.ContainsFunc(s.columns[level].v.distinct, isID) && s.copies(e, rest, level) && slices.ContainsFunc(s.columns[level].v.distinct, isWord)
 }
 
 // component is the number of a part of a Shelly: temperature:0.
