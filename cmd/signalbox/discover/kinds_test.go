@@ -31,8 +31,6 @@ func TestKeysOfStreams(t *testing.T) {
 		"plates at cameras":         {seen(`{"camera_name":%q,"plate_number":%q}`, "HHZE9012", "SEMW7730", "ODLB204", "HHKT482"), "camera_name"},
 		"birds at cameras":          {seen(`{"camera":%q,"common_name":%q}`, "Blue Jay", "House Finch", "Wren"), "camera"},
 		"equal plugs":               {shifted(rounds(`plugs/mixer {"volts":229.#,"hz":50.0#}`), "mixer", "kettle"), "plug"},
-		"tanks heard once":          {rounds(`fuel/st1 {"type":1,"volume":12000.5}`, `fuel/st1 {"type":2,"volume":4000.5}`, `fuel/st2 {"type":1,"volume":11000.5}`, `fuel/st2 {"type":2,"volume":3000.5}`)[:4], "device,type"},
-		"ports heard once":          {rounds(`cp/cp1 {"port":1,"kw":11.1}`, `cp/cp1 {"port":2,"kw":11.2}`, `cp/cp2 {"port":1,"kw":10.9}`, `cp/cp2 {"port":2,"kw":11.0}`)[:4], "device,port"},
 		"codes of equal freezers":   {rounds(`store {"code":"F1","temp":-18.#}`, `store {"code":"F2","temp":-18.#}`), "code"},
 		"meters behind gateways":    {rounds(`ami/gwA/up {"meter_id":"M-1001","kw":4.#}`, `ami/gwA/up {"meter_id":"M-1002","kw":9.#}`, `ami/gwB/up {"meter_id":"M-1003","kw":2.#}`), "meter_id"},
 		"addresses of each gateway": {rounds(`ami/gwA/up {"meter_id":"M1","kw":4.#}`, `ami/gwA/up {"meter_id":"M2","kw":9.#}`, `ami/gwB/up {"meter_id":"M3","kw":2.#}`), "device,meter_id"},

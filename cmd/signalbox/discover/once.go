@@ -94,30 +94,8 @@ func (s *stream) jumps(e *evidence, keys []int) bool {
 // sluggish are measurements that change little within a minute.
 var sluggish = lazy(`(^|_)(level|volume|fill|lit(er|re)s|m3|kwh|energy|total|soc)(_|$)`)
 
-// partOnce finds a number that each device has said once with each of its values, beside the same measurement: its tanks, its ports. -1 = there is none.
-func (s *stream) partOnce(e *evidence, keys []int) int {
-	main := s.mainPlace()
-	if main < 0 || e.filled(main) < len(e.at) {
-		return -1
-	}
-	for i := range s.columns {
-		c := &s.columns[i]
-		part := c.called() == place && !strings.HasPrefix(lastPart(c.Name), "chan") && !s.isRadioChannel(c)
-		if slices.Contains(keys, i) || c.topic || c.asked || len(c.v.distinct) < 2 || c.v.areStates() || !part && (c.called() != kind || !s.jumps(e, keys)) {
-			continue
-		}
-		if e.brief && e.varies(keys) && e.rows(append(slices.Clone(keys), i)) == len(e.at) && len(e.at) == e.rows(keys)*len(c.v.distinct) {
-			return i
-		}
-	}
-	return -1
-}
-
 // heardOnce adds keys whose values never come again in a row, or hardly.
 func (s *stream) heardOnce(e *evidence, keys []int, log *keyLog) []int {
-	if c := s.partOnce(e, keys); c >= 0 && s.confirmKey(e, c, keys, log) {
-		keys, s.columns[c].passed = append(keys, c), false
-	}
 	for {
 		c := s.likeliestName(e, keys)
 		if c < 0 {
