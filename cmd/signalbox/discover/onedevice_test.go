@@ -17,7 +17,6 @@ func TestWhatDiscoverWritesForShapesThatLookLikeDevices(t *testing.T) {
 		"kinds of messages":            {lines: []string{`dam/river/data {"level":2.#,"flow":8.#,"rain":1.#}`, `dam/weather/data {"humidity":8#.5,"temperature":2#.5,"rain":1.#}`}, has: "dam/weather/data", hasNot: `from: "{`},
 		"parts of a measurement":       {lines: []string{`house/energy 383#.5`, `house/energy/delivery 520#.5`, `house/energy/redelivery 437#.5`}, has: "house/energy/delivery", hasNot: `from: "{`},
 		"settings":                     {lines: []string{`pump/set/curve 9.#`, `pump/set/slope 8.#`}, has: "pump/set/curve", hasNot: `from: "{`},
-		"a pump among switches":        {lines: []string{`tank/state {"pump":1,"air":1,"heater":1,"feeder":0}`}, has: `from: "$.pump", type: DOUBLE`},
 	} {
 		f, err := Find(rounds(c.lines...), Options{Now: start})
 		if err != nil {

@@ -216,7 +216,7 @@ var laterInLine = lazy(`^\$\[([2-9]|\d\d+)\]$`)
 func (s *stream) rankBeside(i int) rank {
 	c := &s.columns[i]
 	r := rankOf(c)
-	if s.isAroundReceivers(c) || s.isReading(c) || s.isRadioChannel(c) || s.isCard(c) || s.isField(c) || s.amongSwitches(c) || r != device && s.repeatsLevel(c) {
+	if s.isAroundReceivers(c) || s.isReading(c) || s.isRadioChannel(c) || s.isCard(c) || s.isField(c) || r != device && s.repeatsLevel(c) {
 		return noKey
 	}
 	if r == noKey && (c.Name == "unit" || c.Name == "num") && c.Type != "STRING" && c.v.whole && c.v.lo >= 0 && c.v.lo < c.v.hi && c.v.again && !s.hasValue() { // beside a value, it is the code of its unit
@@ -237,18 +237,6 @@ func (s *stream) rankBeside(i int) rank {
 // isSwitch reports a number that is 0 or 1, and whose name only ends as that of a device does: circulation_pump.
 func (c *col) isSwitch() bool {
 	return c.Type != "STRING" && c.v.lo >= 0 && c.v.hi <= 1 && (lastPart(c.Name) != c.Name && (things.MatchString(lastPart(c.Name)) || (c.v.hi == 0 || strings.Count(c.Name, "_") > 1) && kindName.MatchString(lastPart(c.Name))) || c.v.hi == 0 && things.MatchString(c.Name) && strings.HasPrefix(c.From, "$"))
-}
-
-// amongSwitches reports a number that is 0 or 1 where most are: pump beside heater and lights.
-func (s *stream) amongSwitches(c *col) bool {
-	if !things.MatchString(c.Name) || !strings.HasPrefix(c.From, "$") {
-		return false
-	}
-	binary := func(o col) bool {
-		return o.Type != "STRING" && o.v.whole && o.v.lo >= 0 && o.v.lo <= o.v.hi && o.v.hi <= 1
-	}
-	others := slices.DeleteFunc(slices.Clone(s.columns), func(o col) bool { return !binary(o) })
-	return binary(*c) && len(others) > 2 && len(others)*2 > len(s.columns)
 }
 
 // isSensorValue reports a number that is called after what measures it, and bytes: light_sensor, and the process data of IO-Link.
