@@ -101,21 +101,7 @@ func (s *stream) measurandColumns(e *evidence, fixed bool) (by, gone []int) {
 	if len(by) == 0 || e.rows(by) > maxProperties || e.rows(slices.Concat(devices, by)) == e.rows(devices) {
 		return nil, nil
 	}
-	if !fixed {
-		by = slices.Concat(s.groupsOf(e, by, devices), by)
-	}
 	return by, gone
-}
-
-// groupsOf finds the keys that only sort the measurements of each device: all devices have each name under the same one.
-func (s *stream) groupsOf(e *evidence, by, devices []int) (out []int) {
-	for _, k := range devices {
-		c, rest := &s.columns[k], without(devices, k)
-		if c.topic && !c.fixed && !slices.ContainsFunc(c.v.distinct, isPart) && e.rows(rest) < e.rows(devices) && e.shared(rest, k) && e.rows(slices.Concat(by, []int{k})) == e.rows(by) {
-			out = append(out, k)
-		}
-	}
-	return out
 }
 
 // numberedPairs finds a key that only numbers the pairs of a device and a measurement which two other columns name, and makes a key of the

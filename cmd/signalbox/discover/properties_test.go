@@ -55,12 +55,6 @@ func TestPropertiesAndPlaces(t *testing.T) {
 }
 
 func TestNoDeviceIsInventedOrMixed(t *testing.T) {
-	grouped := func(device string) (out []string) {
-		for _, of := range [][3]string{{"0402/0000", "temperature", "°C"}, {"0405/0000", "humidity", "%"}, {"0403/0010", "pressure", "hPa"}} {
-			out = append(out, fmt.Sprintf(`zb/%s/%s {"name":%q,"value":46.#,"unit":%q,"endpoint":1}`, device, of[0], of[1], of[2]))
-		}
-		return out
-	}
 	for name, c := range map[string]struct {
 		messages []recording.Message
 		rows     []int
@@ -75,7 +69,6 @@ func TestNoDeviceIsInventedOrMixed(t *testing.T) {
 		"numbers of each kind":      {rounds(`tt/house/sensor/2/state {"state":"ON","temp":20.#,"hum":40}`, `tt/house/sensor/7/state {"state":"ON","temp":18.#,"hum":41}`, `tt/house/motor/2/state {"state":"OFF","position":1#,"left":3}`), []int{2, 1}},
 		"a service lift":            {rounds("lifts/service/floor #", "lifts/service/trips 1#", "lifts/guest/floor #", "lifts/guest/trips 2#", "lifts/guest/fault 0"), []int{2}},
 		"a name twice in the topic": {rounds("hub/attic/f/attic:temperature 20.#", "hub/attic/f/attic:humidity 4#", "hub/porch/f/porch:temperature 9.#", "hub/porch/f/porch:humidity 7#"), []int{2}},
-		"groups of measurements":    {rounds(slices.Concat(grouped("b1"), grouped("b2"))...), []int{2}},
 		"presses":                   {rounds(`gw/up [{"id":"Hall.Press1.OilTemp","v":45.#},{"id":"Hall.Press1.Speed","v":16.#},{"id":"Hall.Press2.OilTemp","v":48.#},{"id":"Hall.Press2.Speed","v":19.#}]`), []int{2}},
 		"all of them":               {rounds(`bike/pack/0/status {"volts":50.#,"soc":71}`, `bike/pack/1/status {"volts":51.#,"soc":74}`, `bike/pack/all/status {"total_power":48#.5,"avg_volts":51}`), []int{2, 1}},
 		"events":                    {rounds(`mast/hd/sc-40917 [{"sensor_id":"Temperature","value":23.#}]`, `mast/hd/sc-41152 [{"sensor_id":"Temperature","value":27.#}]`, `mast/events/sc-41152 [{"sensor_id":"Temperature","state":"WARM"}]`), []int{2, 1}},
