@@ -54,16 +54,6 @@ func calledAfterPurpose(names ...string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return !byPurpose.MatchString(snake(name)) })
 }
 
-// areDetectors reports two such names with much the same topics or members below them. A value would have one.
-func areDetectors(x, y *node) bool {
-	if x.parents > 1 || y.parents > 1 || !calledAfterPurpose(x.text, y.text) {
-		return false
-	}
-	share, topics := likeness(paths(x), paths(y))
-	same, members := likeness(x.members(), y.members())
-	return share >= 0.5 && (topics > 1 || members > 2 && same >= 0.8)
-}
-
 // isOneOf reports a name whose messages are those of some others, while they say themselves what they measure.
 func (n *node) isOneOf(set []*node) bool {
 	at := slices.IndexFunc(set, func(o *node) bool { return !o.known && !o.variable && isOwnName(o.text) })

@@ -104,19 +104,6 @@ func TestTheKeyIsTheNameAndNotWhatDescribesIt(t *testing.T) {
 	}
 }
 
-func TestDevicesMayBeCalledAfterTheirPurpose(t *testing.T) {
-	for _, names := range [][2]string{{"side_door", "den_motion"}, {"cold_water", "hot_water"}, {"HallSmoke", "BathLeak"}} {
-		for _, form := range []string{"%s", `{"status":%s}`} {
-			var lines []string
-			for i, name := range names {
-				topic, battery := "* alarm/zone/"+name, fmt.Sprint(70+i)
-				lines = append(lines, topic+"/battery "+fmt.Sprintf(form, battery), topic+"/state "+fmt.Sprintf(form, "true"), `want {"kind":"k","of":["`+name+`"],"values":[`+battery+`,true]}`)
-			}
-			checkSite(t, siteOf(lines...))
-		}
-	}
-}
-
 func TestEqualSensorsShareATableAndOthersDoNot(t *testing.T) {
 	for streams, lines := range map[int][]string{
 		1: {`aula {"co2":50#,"voc":2#}`, `mensa {"co2":60#,"voc":3#}`, `library {"co2":70#,"voc":4#}`},

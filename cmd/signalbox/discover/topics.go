@@ -174,8 +174,6 @@ func (a *grouper) alike(n, x, y *node) bool {
 		return false
 	case (len(s) > 1 || len(allKeys(s)) > 1 && maps.Equal(allKeys(s), allKeys(t))) && sameTopics(s, t) && (sameStem(x.text, y.text) || endsInThing(x.text) && endsInThing(y.text) || len(s) > 2 && lastPart(x.text) == lastPart(y.text)): // whatever their names may mean
 		return true
-	case areDetectors(x, y):
-		return true
 	case !x.isID() && !y.isID() && measureLittleAlike(s, t):
 		return false
 	case isWord(x.text) && isWord(y.text) && !(sameStem(x.text, y.text) && (parts.MatchString(x.text) || len(allKeys(s)) > 0 || x.parents < 2 && slices.ContainsFunc(x.kids, func(k *node) bool { return k.level.measures() }))):
