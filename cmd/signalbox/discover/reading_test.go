@@ -78,7 +78,6 @@ func TestReadingsAreNoKeys(t *testing.T) {
 
 func TestTopicsOfValuesAndOfDevices(t *testing.T) {
 	for want, lines := range map[string][]string{
-		"1":     {"car/climate/interiorTemperature 1#", "car/climate/remoteState off", "car/climate/rearHeating off"},
 		"2 1":   {"shop/climate/freezer -18.#", "shop/climate/fridge 4.#", "shop/climate/outside_temp 9.#"},
 		"2":     {"cold-room/temperature-degrees-celsius 4.#", "cold-room/relative-humidity-percent 8#.5", "dry-store/temperature-degrees-celsius 17.#", "dry-store/relative-humidity-percent 4#.5"},
 		"3":     {`scales/peso/2 {"value":2#.5}`, `scales/peso/3 {"value":4#.5}`, `scales/peso/5 {"value":8#.5}`, `scales/dosifica/2 {"value":25}`, `scales/dosifica/3 {"value":40}`, `scales/dosifica/5 {"value":90}`},

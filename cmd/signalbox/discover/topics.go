@@ -464,7 +464,7 @@ func (n *node) areDevices(levels []level, set []*node) bool {
 	if last >= 0 && levels[last].quantity && !each {
 		return true
 	}
-	if last >= 0 && isMeasured(levels[last].text) && (!each || measures.MatchString(unaccented(levels[last].text))) && !holds && !saysNothing.MatchString(levels[last].text) && !n.hasStates(set) { // temperature/kitchen
+	if last >= 0 && isMeasured(levels[last].text) && (!each || measures.MatchString(unaccented(levels[last].text))) && !holds && !saysNothing.MatchString(levels[last].text) { // temperature/kitchen
 		return true
 	}
 	beside := holds || n.measures(set)
@@ -482,14 +482,6 @@ func (n *node) areDevices(levels []level, set []*node) bool {
 		}
 	}
 	return !beside && !shared // else columns, which lose nothing
-}
-
-// hasStates reports topics without numbers, of which one is called as a state is, beside one that names a measurement:
-// climate/remoteState and climate/interiorTemperature.
-func (n *node) hasStates(set []*node) bool {
-	return !slices.ContainsFunc(set, func(k *node) bool { return !k.hasValue() || k.valueKind() == "DOUBLE" }) &&
-		slices.ContainsFunc(set, func(k *node) bool { return stateName.MatchString(snake(k.text)) }) &&
-		slices.ContainsFunc(n.kids, func(k *node) bool { return !k.variable && k.hasValue() && measureIn(k.text) != "" })
 }
 
 // sayValues reports topics with a number each whose names differ in more than their digits, and mostly say what is measured.
