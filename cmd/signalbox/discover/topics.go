@@ -451,7 +451,7 @@ var collection = lazy(`(?i)^(measurements?|metrics?|values?|readings?|alarms?|er
 
 // areDevices decides on names whose messages are alike. With one value each they may be rooms, or what is measured.
 func (n *node) areDevices(levels []level, set []*node) bool {
-	if n.besideQuantity(set) || sayValues(set) || n.hasParts(set) || sayAspects(levels, set) || !n.level.measures() && sayProperties(set) {
+	if sayValues(set) || n.hasParts(set) || sayAspects(levels, set) || !n.level.measures() && sayProperties(set) {
 		return false
 	}
 	if !slices.ContainsFunc(set, func(n *node) bool { return !n.saysItsName() }) {
@@ -520,15 +520,6 @@ func (n *node) saysItsKind() bool {
 	}
 	return len(own.samples) > 0 && len(own.samples[0].docs) > 0 && !n.isID() && slices.ContainsFunc(own.samples[0].docs[0].Members, func(v decode.Value) bool {
 		return v.Text == n.text && (slices.Contains([]string{"type", "code", "event"}, strings.ToLower(v.Key)) || messageKind.MatchString(snake(v.Key)))
-	})
-}
-
-// besideQuantity reports names without numbers that have the same messages as a measurement beside them: they are measurements, too.
-func (n *node) besideQuantity(set []*node) bool {
-	first := lone(set[0].shapes())
-	return first != nil && first.keys != nil && !slices.ContainsFunc(set, (*node).isID) && slices.ContainsFunc(n.kids, func(k *node) bool {
-		one := lone(k.shapes())
-		return !slices.Contains(set, k) && !k.variable && (hasMeasurement(k.text) || measurement.MatchString(k.text)) && one != nil && maps.Equal(one.keys, first.keys)
 	})
 }
 
