@@ -57,23 +57,11 @@ func propertyOf(name string) string {
 			return propertyEnd.FindStringSubmatch(stem)[0] + end
 		case whichWords[word]: // ac1 is a machine
 			end = stem + end
-		case gluedProperty(stem) != "":
-			return gluedProperty(stem) + end
 		case stem != "" && (i == 0 || stem != "sensor" && (len(stem) < 2 || !isUnitText(stem))):
 			return ""
 		}
 	}
 	return end
-}
-
-// gluedProperty is a long one at the end of a word, "" = there is none: filterhours.
-func gluedProperty(word string) string {
-	for at := 3; at+5 <= len(word); at++ {
-		if propertyWords[word[at:]] {
-			return word[at:]
-		}
-	}
-	return ""
 }
 
 // areProperties reports names of which most say a property, and not all the same one: bath_open and hall_open are two windows.

@@ -39,7 +39,7 @@ func rowCounts(t *testing.T, f *Findings) (out []int) {
 // Properties are values of one device, and places are devices, wherever their names stand and however alike their values are.
 func TestPropertiesAndPlaces(t *testing.T) {
 	for names, rows := range map[string]int{
-		"efficiency modulation": 1, "filterhours burnerStarts": 1, "进水压力 水池液位": 1, "heatDemand valvePosition": 1,
+		"efficiency modulation": 1, "进水压力 水池液位": 1, "heatDemand valvePosition": 1,
 		"attic cellar": 2, "ac1 ac2 heat1": 3, "production warehouse": 2, "storage garage": 2, "production quality": 2,
 	} {
 		for _, way := range []string{"site/%s 4%d.#", `site/all {"name":"%s","value":4%d.#}`} {
