@@ -75,13 +75,6 @@ func (s *stream) guessedKeys(e *evidence) (out []guess) {
 		c, before := &s.columns[i], order[:n]
 		parts := e.rows(order[:n+1]) > e.rows(before)
 		switch {
-		case !c.fixed && s.goesAlong(e, i):
-			g := s.asRows(c, c.v.distinct, false)
-			g.unless, g.devices, g.pivot, g.key = "they say what a device works on now", "", nil, nil
-			for _, k := range slices.DeleteFunc(slices.Clone(keys), func(k int) bool { return s.goesAlong(e, k) }) {
-				g.key = append(g.key, s.columns[k].Name)
-			}
-			out = append(out, g)
 		case c.said, s.ofCounter(c), e.counted[i], s.sureness(e, i) > 0 && (c.fixed || !e.varies(before) && (c.topic || !e.shared(without(keys, i), i))):
 		case !parts && !(c.topic && s.oneValueEach() && saysWhat(firstWord(snake(c.v.first())))) && (c.topic || c.Type == "STRING" || c.identifies()): // one small number may be a reading that has not changed yet
 		case !c.topic && s.sureness(e, i) > 0 && e.course(without(keys, i), i).together && !e.shared(without(keys, i), i):
@@ -149,13 +142,6 @@ func (s *stream) guessedParts() []guess {
 
 // deviceID are paths that name a device, and nothing else.
 var deviceID = lazy(`(?i)\.((sensor|device|node|probe)_?id|serial|mac)$`)
-
-// goesAlong reports a level of the topic behind the first of three or more that each tell all rows apart. Not all of these are devices.
-func (s *stream) goesAlong(e *evidence, i int) bool {
-	keys := s.keyPlaces()
-	alone := slices.DeleteFunc(s.inTopic(keys), func(k int) bool { return e.rows([]int{k}) < max(2, e.rows(keys)) })
-	return len(alone) > 2 && slices.Index(alone, i) > 0
-}
 
 // mayPart reports a column that changes within a row, and is called as a device or a part is, or has the same names in each list.
 func (s *stream) mayPart(e *evidence, keys []int, i int) bool {

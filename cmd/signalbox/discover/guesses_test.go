@@ -17,7 +17,6 @@ func TestGuessesCanBeTurned(t *testing.T) {
 	}{
 		"registers":         {rounds("pump/modbus/40004 2.#", "pump/modbus/40008 34.#"), "40004, 40008", "--devices pump/modbus/+", 2, 1},
 		"rooms or not":      {rounds("house/anna 21.#", "house/bert 20.#"), "anna, bert", "--devices house/+", 2, 1},
-		"orders":            {rounds(`plant/CNC-11/FA264410/WZ-004/data {"temp":3#.5,"rpm":900}`, `plant/BZ-3/FA264424/WZ-117/data {"temp":2#.5,"rpm":700}`), "FA264410, FA264424", "--key plant_data=site", 2, 2},
 		"ports":             {rounds(`fry/f1 {"port":"a_s","temp":3#.5}`, `fry/f1 {"port":"b_s","temp":18#.5}`), "a_s, b_s", "--pivot fry=port", 2, 1},
 		"in a list":         {rounds(`line/l1 {"vs":[{"p":"11433","time":NOW,"y":52.5#},{"p":"11587","time":NOW.5,"y":52.4#}]}`)[:2], "11433, 11587", "--key l1=p", 1, 2},
 		"with ids":          {rounds(`mill/l1/temperature {"sensor_id":"t-15","value":6#.5}`, `mill/l1/vibration {"sensor_id":"v-06","value":3.#}`), "t-15, v-06", "--devices 'mill/l1/{sensor}'", 1, 2},
