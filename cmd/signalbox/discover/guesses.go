@@ -2,7 +2,6 @@ package discover
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,7 +91,7 @@ func (s *stream) guessedKeys(e *evidence) (out []guess) {
 			out = append(out, guess{stream: s.name, made: fmt.Sprintf("one row has several of %s", c.Name), names: c.v.distinct, unless: "they are devices or their parts", key: append(s.keys(), c.Name)})
 		}
 	}
-	return slices.Concat(out, s.guessedRival(e), s.guessedFirst(), s.guessedParts())
+	return slices.Concat(out, s.guessedRival(e), s.guessedFirst())
 }
 
 // ofItself are names of what stays with a device, whatever it is.
@@ -117,31 +116,6 @@ func (s *stream) guessedRival(e *evidence) []guess {
 	}
 	return nil
 }
-
-// guessedParts is the guess that topics which share a row are of one device, although each has an id of its own in its messages.
-func (s *stream) guessedParts() []guess {
-	ids, at := map[string][]string{}, len(s.tables[0].levels)-1 // by path
-	for _, t := range s.tables {
-		if len(t.levels) != at+1 || t.levels[at].variable || t.levels[at].said || t.dialect != nil {
-			return nil
-		}
-		for _, c := range t.columns {
-			if first := c.v.first(); deviceID.MatchString(c.From) && first != "" && !c.v.ofMessages() && !slices.Contains(ids[c.From], first) {
-				ids[c.From] = append(ids[c.From], first)
-			}
-		}
-	}
-	for _, from := range slices.Sorted(maps.Keys(ids)) {
-		if len(ids[from]) == len(s.tables) && len(s.tables) > 1 && !slices.ContainsFunc(s.columns, func(c col) bool { return c.key && c.From == from }) {
-			levels := append(slices.Clone(s.tables[0].levels[:at]), level{variable: true, name: "sensor"})
-			return []guess{{stream: s.name, made: "topics with different " + clean(from, 40) + " are columns of one row", names: ids[from], unless: "each is a device", devices: Devices(pattern(levels))}}
-		}
-	}
-	return nil
-}
-
-// deviceID are paths that name a device, and nothing else.
-var deviceID = lazy(`(?i)\.((sensor|device|node|probe)_?id|serial|mac)$`)
 
 // mayPart reports a column that changes within a row, and is called as a device or a part is, or has the same names in each list.
 func (s *stream) mayPart(e *evidence, keys []int, i int) bool {

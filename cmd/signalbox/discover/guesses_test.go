@@ -19,7 +19,6 @@ func TestGuessesCanBeTurned(t *testing.T) {
 		"rooms or not":      {rounds("house/anna 21.#", "house/bert 20.#"), "anna, bert", "--devices house/+", 2, 1},
 		"ports":             {rounds(`fry/f1 {"port":"a_s","temp":3#.5}`, `fry/f1 {"port":"b_s","temp":18#.5}`), "a_s, b_s", "--pivot fry=port", 2, 1},
 		"in a list":         {rounds(`line/l1 {"vs":[{"p":"11433","time":NOW,"y":52.5#},{"p":"11587","time":NOW.5,"y":52.4#}]}`)[:2], "11433, 11587", "--key l1=p", 1, 2},
-		"with ids":          {rounds(`mill/l1/temperature {"sensor_id":"t-15","value":6#.5}`, `mill/l1/vibration {"sensor_id":"v-06","value":3.#}`), "t-15, v-06", "--devices 'mill/l1/{sensor}'", 1, 2},
 		"pairs":             {rounds(`depot/up {"charger_id":"C1","bus_id":"B7","kw":4#.5}`, `depot/up {"charger_id":"C2","bus_id":"B9","kw":14#.5}`), "C1, C2", "--key depot_up=bus_id", 2, 2},
 		"tags":              {rounds(coldTags...), "Temperature, Power", "--key cold=device,tag", 1, 2},
 		"tags with devices": {rounds(`gw/up [{"tag":"W1:Level","value":18.#},{"tag":"W1:Flow","value":61.#},{"tag":"W2:Level","value":21.#},{"tag":"W2:Flow","value":73.#}]`), "Level, Flow", "--key gw_up=tag", 2, 4},
