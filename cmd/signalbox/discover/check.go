@@ -392,7 +392,7 @@ func (f *Findings) review(a *analysis, t *trial) error {
 		f.findings.add(list...)
 		f.integers[s.name], f.constants[s.name] = s.asSent(e), s.standstills(e)
 	}
-	f.guesses = once(slices.Concat(f.guesses, guessedLevels(f.tables), guessedLone(f.streams), guessedOnly(f.streams)))
+	f.guesses = once(slices.Concat(f.guesses, guessedLevels(f.tables), guessedOnly(f.streams)))
 	slices.SortStableFunc(f.findings, bySeverity)
 	return nil
 }

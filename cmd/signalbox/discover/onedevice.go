@@ -63,21 +63,3 @@ func sayProperties(set []*node) bool {
 	}
 	return areProperties(names) && !haveDevices(names)
 }
-
-// guessedLone lists words in topics that were each taken for the only device of a stream, if there are several: one device may have them all.
-func guessedLone(streams []*stream) (out []guess) {
-	for _, s := range streams {
-		keys := s.keyPlaces()
-		if len(keys) != 1 {
-			continue
-		}
-		c := &s.columns[keys[0]]
-		if c.topic && !c.fixed && s.tables[0].dialect == nil && len(c.v.distinct) == 1 && !isID(c.v.first()) && !slices.ContainsFunc(out, func(g guess) bool { return g.names[0] == c.v.first() }) {
-			out = append(out, s.asRows(c, c.v.distinct, false))
-		}
-	}
-	if len(out) < 2 {
-		return nil
-	}
-	return out
-}

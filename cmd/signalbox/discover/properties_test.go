@@ -110,7 +110,6 @@ func TestWhatIsSaidAloud(t *testing.T) {
 		"has a row: voltage_12v":                   {"car/power/voltage_12v 14.#", "car/motion/speed 9#.5"},
 		") or last_update (":                       {"vent/v1/date OLD", "vent/v1/last_update NOW", "vent/v1/temp 21.#"},
 		"$.last_seen (the same so far":             {`cold/c1 {"timestamp":NOW,"last_seen":NOW,"temp":4.#}`},
-		"has a row: quick":                         {`ess/second/quick {"soc":46.#,"power":82#}`, `ess/minute/slow {"hz":49.9#,"kwh":211.#}`},
 	} {
 		var out strings.Builder
 		if err := show(found(t, rounds(lines...), Options{}), &out); err != nil || !strings.Contains(out.String(), want) {
