@@ -51,6 +51,25 @@ var allowed = map[string][]string{
 	"cmd/signalbox-sim/internal/...": {"simulator/...", "core/...", "edge/...", "engine/...", "deploy/bus"},
 }
 
+const discoverInternal = "edge/discover/internal/"
+
+// The shared packages of discover import only those before them. Its stages import only shared packages, never each
+// other. trial, infer and extend, which run the stages, fall under the rule for edge.
+func init() {
+	may := []string{"edge/decode/...", "edge/recording", "engine/..."}
+	for _, shared := range []string{"prose", "vocab", "payload", "catalog", "model", "traits", "naming", "flatten"} {
+		allowed[discoverInternal+shared] = slices.Clone(may)
+		may = append(may, discoverInternal+shared)
+	}
+	allowed[discoverInternal+"..."] = may
+	for _, runner := range []string{"trial", "infer", "extend"} {
+		allowed[discoverInternal+runner] = allowed["edge/..."]
+	}
+}
+
+// testsOf lists further imports for the tests of one package. discover's run its output as a core would.
+var testsOf = map[string][]string{"edge/discover": {"core", "core/catalog"}}
+
 // testsAlso may be imported by tests of any package besides its own rule: the real services, and the defaults of a configuration.
 var testsAlso = []string{"cmd/config", "deploy/dev", "sinks/sinktest", "edge/source/sourcetest", "edge/wire", "engine/..."}
 
@@ -278,7 +297,7 @@ func TestTestImports(t *testing.T) {
 		name := strings.TrimPrefix(path, module)
 		for _, d := range strings.Split(deps, ",") {
 			dep, ours := strings.CutPrefix(d, module)
-			if ours && dep != name && !anyMatch(dep, allowed[rule(name)]) && !anyMatch(dep, testsAlso) {
+			if ours && dep != name && !anyMatch(dep, allowed[rule(name)]) && !anyMatch(dep, testsAlso) && !anyMatch(dep, testsOf[name]) {
 				t.Errorf("tests of %s import %s: not allowed by %q", name, dep, rule(name))
 			}
 		}
@@ -295,7 +314,7 @@ func TestEdgeBinaryLinks(t *testing.T) {
 		if dep = strings.TrimSpace(dep); dep == "signalbox/raftstore/atomicfile" || dep == "signalbox/raftstore/disk" { // they know no Raft
 			continue
 		}
-		for _, banned := range []string{"hashicorp/raft", "gocql", "sqlite", "bbolt", "signalbox/core", "signalbox/raftstore", "franz-go", "amqp091", "aws-sdk"} {
+		for _, banned := range []string{"hashicorp/raft", "gocql", "sqlite", "bbolt", "signalbox/core", "signalbox/raftstore", "signalbox/edge/discover", "franz-go", "amqp091", "aws-sdk"} {
 			if strings.Contains(dep, banned) {
 				t.Errorf("signalbox-edge links %s", dep)
 			}
@@ -322,6 +341,7 @@ func TestPlantedViolations(t *testing.T) {
 		"engine to disk": {"engine/column/planted.go", "package column\nimport _ \"signalbox/raftstore/disk\"", "imports raftstore/disk"},
 		"raft to engine": {"raftstore/planted.go", "package raftstore\nimport _ \"signalbox/engine/column\"", "imports engine/column"},
 		"edge to raft":   {"edge/wire/planted.go", "package wire\nimport _ \"signalbox/raftstore\"", "imports raftstore"},
+		"stage to stage": {discoverInternal + "units/planted.go", "package units\nimport _ \"signalbox/edge/discover/internal/keys\"", "imports " + discoverInternal + "keys"},
 		"sink to sink":   {"sinks/planted.go", "package sinks\nimport _ \"signalbox/edge/wire\"", "imports edge/wire"},
 	}
 	files, overlays := map[string]string{}, map[string]map[string]string{} // one for each folder, with all its plants

@@ -18,12 +18,12 @@ import (
 	"golang.org/x/term"
 
 	"signalbox/cmd/config"
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/replay"
 	"signalbox/core"
 	"signalbox/core/output"
 	"signalbox/edge/decode"
 	"signalbox/edge/decode/protobuf"
+	"signalbox/edge/discover"
 	"signalbox/edge/recording"
 	"signalbox/engine/errcode"
 	"signalbox/engine/text"
@@ -46,8 +46,12 @@ If the broker wants a password, it asks for it. Scripts set SIGNALBOX_EDGE_MQTT_
 // discoverFlags are the flags of discover.
 type discoverFlags struct {
 	brokerFlags
-	formats map[string]string // --decode
-	explain bool
+	keys, pivots map[string][]string // by stream
+	devices      []discover.Devices
+	set          []discover.Setting
+	bytes        []string
+	formats      map[string]string // --decode
+	explain      bool
 }
 
 func discoverCommand() *cobra.Command {
@@ -176,20 +180,20 @@ func (b *discoverFlags) discover(c *cobra.Command, args []string, listen time.Du
 }
 
 // write writes the folder at once and after each correction, so that Ctrl-C at a prompt loses nothing.
-func (b *discoverFlags) write(talk *dialog, found *discover.Findings, folder string) error {
-	save := func(plan *discover.Findings) error { return plan.Write(folder, b.password) }
+func (b *discoverFlags) write(talk *dialog, found *discover.Plan, folder string) error {
+	save := func(plan *discover.Plan) error { return plan.Write(folder, b.password) }
 	_, err := talk.confirmPlan(found, b.explain, save)
 	return err
 }
 
 // find finds out what messages are.
-func (b *discoverFlags) find(messages []recording.Message, opt discover.Options) (*discover.Findings, error) {
+func (b *discoverFlags) find(messages []recording.Message, opt discover.Options) (*discover.Plan, error) {
 	signal.Reset(os.Interrupt, syscall.SIGTERM) // the first signal ended the listening; from here on one ends the program
 	opt.Broker, opt.Zone, opt.Now, opt.Schema = b.broker, discover.LocalZone(), time.Now(), b.schema
 	opt.Engine = core.EngineOptions()
 	found, err := discover.Infer(messages, b.withFacts(opt))
 	if err != nil {
-		return nil, fmt.Errorf("%w%s", err, found.Why())
+		return nil, fmt.Errorf("%w%s", err, found.Explain())
 	}
 	return found, nil
 }

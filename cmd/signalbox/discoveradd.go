@@ -17,12 +17,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core"
+	"signalbox/core/document"
 	"signalbox/edge"
 	"signalbox/edge/decode"
+	"signalbox/edge/discover"
 	"signalbox/edge/recording"
+	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
 )
 
@@ -92,7 +94,7 @@ func (b *discoverFlags) reads(c *cobra.Command, folder string, cfg *edge.Config)
 }
 
 // findNew finds and shows what a folder does not read: devices that have moved or write another format, members that no column reads, and new topics.
-func (b *discoverFlags) findNew(talk *dialog, have discover.Have, fresh, heard []recording.Message) (moves discover.Moves, found []*discover.Findings, err error) {
+func (b *discoverFlags) findNew(talk *dialog, have discover.Folder, fresh, heard []recording.Message) (moves discover.Moves, found []*discover.Plan, err error) {
 	signal.Reset(os.Interrupt, syscall.SIGTERM) // the first signal ended the listening
 	for _, m := range have.Mappings {
 		b.schema = cmp.Or(b.schema, m.Schema)
@@ -102,9 +104,7 @@ func (b *discoverFlags) findNew(talk *dialog, have discover.Have, fresh, heard [
 	if talk.in != nil {
 		opt.Ask = talk.ask
 	}
-	if opt.Taken, err = discover.Declared(have.Folder); err != nil {
-		return moves, nil, err
-	}
+	opt.Taken = have.Declared()
 	for _, s := range b.set {
 		if err := s.RefuseFor(opt.Taken); err != nil {
 			return moves, nil, err
@@ -123,23 +123,23 @@ func (b *discoverFlags) findNew(talk *dialog, have discover.Have, fresh, heard [
 		return moves, nil, err
 	}
 	opt.Settings = b.set
-	members, err := have.With(moves).Members(all, opt.Options)
+	members, err := have.With(moves).NewFields(all, opt.Options)
 	if err != nil {
 		return moves, nil, err
 	}
 	made := ""
 	if members != nil {
-		made = ". It makes " + strings.Join(members.Streams(), ", ")
-		found, opt.Taken = append(found, members), append(opt.Taken, members.Streams()...)
+		made = ". It makes " + strings.Join(members.StreamNames(), ", ")
+		found, opt.Taken = append(found, members), append(opt.Taken, members.StreamNames()...)
 		b.set = slices.DeleteFunc(slices.Clone(b.set), members.Took)
-		maps.DeleteFunc(b.keys, func(stream string, _ []string) bool { return slices.Contains(members.Streams(), stream) })
+		maps.DeleteFunc(b.keys, func(stream string, _ []string) bool { return slices.Contains(members.StreamNames(), stream) })
 	}
 	lines, err := have.Measurements(heard, opt.Options)
 	if err != nil {
 		return moves, nil, err
 	}
 	if lines != nil {
-		found, opt.Taken = append(found, lines), append(opt.Taken, lines.Streams()...)
+		found, opt.Taken = append(found, lines), append(opt.Taken, lines.StreamNames()...)
 	}
 	if len(fresh) == 0 && len(b.keys) > 0 {
 		return moves, nil, errcode.Errorf(errcode.Invalid, "--key: --add makes no stream %s%s. The key of an old one is in its CREATE STREAM: change it there", strings.Join(slices.Sorted(maps.Keys(b.keys)), ", "), made)
@@ -175,7 +175,11 @@ func (b *discoverFlags) findNew(talk *dialog, have discover.Have, fresh, heard [
 }
 
 func (b *discoverFlags) addMessages(c *cobra.Command, talk *dialog, folder string, cfg *edge.Config, heard []recording.Message) error {
-	unread, have := cfg.Unread(), discover.Have{Folder: folder, Mappings: cfg.Mappings, LeftOut: cfg.LeftOut}
+	have, err := readExisting(folder, cfg)
+	if err != nil {
+		return err
+	}
+	unread := cfg.Unread()
 	isFresh := func(m recording.Message) bool {
 		return unread(m.Topic) && discover.Wanted(m.Topic) && len(m.Payload) > 0
 	}
@@ -219,4 +223,22 @@ func (b *discoverFlags) addMessages(c *cobra.Command, talk *dialog, folder strin
 	}
 	fmt.Fprintf(talk.out, "\nWritten. If %s up runs there, it counts at once.\n", program(c))
 	return nil
+}
+
+// readExisting reads what --add has to know about a folder.
+func readExisting(dir string, cfg *edge.Config) (have discover.Folder, err error) {
+	have = discover.Folder{Dir: dir, Mappings: cfg.Mappings, LeftOut: cfg.LeftOut, DefaultPage: document.DefaultName}
+	have.EdgeFile = folder.Settings(filepath.Join(dir, "edge.yaml"))
+	have.Files, err = folder.Texts(dir)
+	kinds := []document.Kind{{Key: "page", Kind: ddl.KindPage, Check: func(func(any) error) error { return nil }}}
+	for _, f := range have.Files {
+		if strings.EqualFold(filepath.Ext(f.Name), ".sql") {
+			continue
+		}
+		pages, _, _ := document.Read(f, kinds) // apply reports errors in it
+		for _, page := range pages {
+			have.Pages = append(have.Pages, page.Name)
+		}
+	}
+	return have, err
 }

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/core/output"
+	"signalbox/edge/discover"
 	"signalbox/engine/text"
 )
 
@@ -25,16 +25,17 @@ const cardHelp = `  Enter    accept this stream
 // confirmation leads the user through the cards of a plan.
 type confirmation struct {
 	talk     *dialog
-	plans    []*discover.Findings // one more for each correction; the last is current
-	accepted map[string]string    // the text of each accepted card, by stream
+	plans    []*discover.Plan  // one more for each correction; the last is current
+	accepted map[string]string // the text of each accepted card, by stream
 	asking   bool
 	explain  bool
 }
 
 // confirmPlan shows a card for each stream and, on a terminal, takes corrections. It returns the accepted plan.
 // save, if not nil, gets each version of the plan before it is shown.
-func (d *dialog) confirmPlan(plan *discover.Findings, explain bool, save func(*discover.Findings) error) (*discover.Findings, error) {
-	c := confirmation{talk: d, plans: []*discover.Findings{plan}, accepted: map[string]string{}, asking: d.in != nil, explain: explain}
+func (d *dialog) confirmPlan(plan *discover.Plan, explain bool, save func(*discover.Plan) error) (*discover.Plan, error) {
+	c := confirmation{talk: d, plans: []*discover.Plan{plan}, accepted: map[string]string{}, asking: d.in != nil,
+		explain: explain}
 	if names := plan.Products(); names != nil {
 		fmt.Fprintf(d.out, "Recognised: %s\n", strings.Join(names, ", "))
 	}
@@ -56,7 +57,7 @@ func (d *dialog) confirmPlan(plan *discover.Findings, explain bool, save func(*d
 	return c.current(), nil
 }
 
-func (c *confirmation) current() *discover.Findings { return c.plans[len(c.plans)-1] }
+func (c *confirmation) current() *discover.Plan { return c.plans[len(c.plans)-1] }
 
 // showCards shows the cards that were not accepted in their present form, until a correction changes the plan.
 func (c *confirmation) showCards() (done bool, err error) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/cmd/signalbox/discover"
+	"signalbox/edge/discover"
 )
 
 func TestDiscoverCardAnswers(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/cmd/signalbox/discover"
+	"signalbox/edge/discover"
 )
 
 func TestKindsThatComeTogetherStayApart(t *testing.T) {

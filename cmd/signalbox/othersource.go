@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/sources"
+	"signalbox/edge/discover"
 	"signalbox/edge/recording"
 	"signalbox/edge/source"
 	"signalbox/engine/errcode"

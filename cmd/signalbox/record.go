@@ -20,9 +20,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/core/output"
 	"signalbox/edge/decode/sparkplug"
+	"signalbox/edge/discover"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/recording"
 	"signalbox/edge/source"
@@ -115,17 +115,12 @@ func sessionOf(file string) string {
 // brokerFlags are how a broker is reached.
 type brokerFlags struct {
 	topics   []string
-	broker   discover.Broker     // as edge.yaml will have it
-	wait     bool                // for others to send, at the address
-	source   *source.Config      // what edge.yaml reads instead, nil = nothing
-	session  string              // name under which the broker keeps messages while the connection is lost, "" = it does not
-	registry string              // URL of a schema registry
-	schema   string              // .proto file of binary messages
-	keys     map[string][]string // that tell devices apart, by stream
-	pivots   map[string][]string
-	devices  []discover.Devices
-	set      []discover.Setting
-	bytes    []string
+	broker   discover.Broker // as edge.yaml will have it
+	wait     bool            // for others to send, at the address
+	source   *source.Config  // what edge.yaml reads instead, nil = nothing
+	session  string          // name under which the broker keeps messages while the connection is lost, "" = it does not
+	registry string          // URL of a schema registry
+	schema   string          // .proto file of binary messages
 	earlier  map[string]bool // topics of which --add has messages from signalbox up
 	password string          // to be kept beside edge.yaml, "" = it is not, or it comes from the environment
 }

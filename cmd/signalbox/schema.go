@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/cmd/signalbox/replay"
+	"signalbox/edge/discover"
 	"signalbox/engine"
 	"signalbox/engine/errcode"
 	"signalbox/engine/lineproto"

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/cmd/signalbox/up"
 	"signalbox/core/catalog"
+	"signalbox/edge/discover"
 	"signalbox/engine/errcode"
 )
 

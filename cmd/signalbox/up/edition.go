@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/edge/decode"
+	"signalbox/edge/discover"
 )
 
 // edition is what edge.yaml says, as hashes. It tells an edit that answers the notices from one that is about something else.

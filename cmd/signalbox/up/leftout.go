@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/edge"
 	"signalbox/edge/decode"
+	"signalbox/edge/discover"
 	"signalbox/engine/text"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/edge"
+	"signalbox/edge/discover"
 	"signalbox/engine/lists"
 	"signalbox/raftstore/atomicfile"
 )

@@ -11,11 +11,12 @@ import (
 	"sync"
 	"time"
 
-	"signalbox/cmd/signalbox/discover"
+	"signalbox/cmd/signalbox/folder"
 	"signalbox/core/deliver"
 	"signalbox/edge"
 	"signalbox/edge/decode"
 	"signalbox/edge/decode/sparkplug"
+	"signalbox/edge/discover"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/recording"
 	"signalbox/engine/text"
@@ -68,7 +69,8 @@ type others struct {
 
 // newOthers begins with what was found before edge.yaml changed, or before the start if before is nil, as far as it is still true.
 func newOthers(cfg *edge.Config, before *others) *others {
-	o := &others{brokers: cfg.MQTT.Brokers, unread: cfg.Unread(), lossy: map[string]bool{}, watch: discover.NewWatch(".", cfg.Mappings)}
+	files, _ := folder.Texts(".") // apply reports unreadable files
+	o := &others{brokers: cfg.MQTT.Brokers, unread: cfg.Unread(), lossy: map[string]bool{}, watch: discover.NewWatch(files, cfg.Mappings)}
 	o.kept.changed = true
 	var topics []string
 	var kept []recording.Message

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/cmd/signalbox/discover"
 	"signalbox/core/catalog"
 	"signalbox/edge/decode"
+	"signalbox/edge/discover"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"

@@ -1,0 +1,202 @@
+package alerts
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/engine/sql"
+)
+
+// Some devices say themselves that somebody should come. That needs no limit.
+
+// noAlarms are lists that have none.
+var noAlarms = []string{"", EmptyList, "[ ]", "null"}
+
+const EmptyList = "[]"
+
+func isAlarm(s *model.Stream, c *model.Column) bool {
+	sure, raised := traits.Alarms(s)
+	return slices.Contains(sure, c) || slices.Contains(raised, c)
+}
+
+// findRaised marks the strings that had an alarm already.
+func findRaised(s *model.Stream, e *model.Readings) {
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		c.Raised = (traits.AlarmsInWords(c) || traits.SaysDry(s, c)) &&
+			slices.ContainsFunc(e.Texts[i], func(text string) bool {
+				return !traits.NoAlarm.MatchString(text) && !slices.Contains(noAlarms, text)
+			})
+	}
+}
+
+// findAlong marks the alarms that came with each main value. After an update, a device may say one only while it is on.
+func findAlong(s *model.Stream, e *model.Readings) {
+	main := s.MainIndex()
+	if main < 0 || vocab.PowerSupply.MatchString(s.Columns[main].Name) || len(s.Drafts) != 1 || s.LongestGap == 0 ||
+		s.SendsChanges() {
+		return
+	}
+	sure, raised := traits.Alarms(s)
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		c.SentWithMain = i != main && c.When == nil && !vocab.MustBeEnded.MatchString(c.Name) && !traits.SaysDry(s, c) &&
+			(slices.Contains(sure, c) || slices.Contains(raised, c))
+		for row := 0; c.SentWithMain && row < len(e.Codes[main]); row++ {
+			c.SentWithMain = e.Codes[main][row] == 0 || e.Codes[i][row] != 0
+		}
+		if i != main && c.When == nil && (isAlarm(s, c) && OnlyYes(c.Stats) || SaysFault(c.Name, c.Stats)) &&
+			comesWhileOn(s, e, i, main) {
+			c.SentWithMain, c.OnlyOn = true, true
+		}
+	}
+}
+
+func OnlyYes(s *payload.Stats) bool {
+	return len(s.Distinct) == 1 && (model.PlainValue(s.First()) == "true" || model.PlainValue(s.First()) == "1")
+}
+
+// comesWhileOn reports an alarm that some readings lack, and that a device says again with its next one, or as an
+// element of a list.
+func comesWhileOn(s *model.Stream, e *model.Readings, alarm, main int) bool {
+	lacks, again := false, false
+	for _, rows := range e.RowsByDevice(s.KeyIndexes(), main) {
+		for i, row := range rows {
+			lacks = lacks || e.Codes[alarm][row] == 0
+			again = again || i > 0 && e.Codes[alarm][row] != 0 && e.Codes[alarm][rows[i-1]] != 0
+		}
+	}
+	return lacks && (again || s.Drafts[0].Rows != "" && disappears(e, alarm, e.GroupBy(s.KeyIndexes())))
+}
+
+// alarmRules writes a rule for each, so that one alarm hides no other. They read the latest values: a device may say
+// it only once.
+func alarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
+	write := func(list []*model.Column, off bool, comment string) {
+		for i, c := range list {
+			if i == 0 {
+				fmt.Fprintf(b, "\n      # %s\n", comment)
+			}
+			on, summary := sql.QuoteName(c.Name), label(s)+" reports "+vocab.Snake(c.Name)
+			switch c.Type {
+			case "STRING":
+				if c.AsJSON {
+					on = fmt.Sprintf("coalesce(%s, '') NOT IN (%s)", on, prose.Join(noAlarms, sql.QuoteString))
+				} else {
+					on = fmt.Sprintf("coalesce(%s, '') NOT RLIKE '%s'", on, traits.NoAlarmWords)
+				}
+				summary += ": {{ $labels." + c.Name + " }}"
+			case "DOUBLE":
+				if traits.IsErrorNumber(c) {
+					on = "abs(" + on + ")"
+				}
+				on += " >= 1"
+			}
+			if c.SentWithMain && c.Type != "STRING" {
+				on = "if(" + on + ", true, false)" // NULL would end nothing, and coalesce would take a column that has become a string
+			}
+			writeRule(s, b, off, "alert: "+traits.AlertName(s, c, "On", taken),
+				"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)), "expr: "+prose.Quote(on), byClause(s),
+				"annotations: {summary: "+prose.Quote(summary)+"}")
+		}
+	}
+	sure, raised := traits.Alarms(s)
+	write(sure, false, "The device itself reports an alarm.")
+	write(raised, true, "This was on while discover listened. If it is an alarm, take the # away:")
+}
+
+// isWill reports a topic with yes while its device is there.
+func isWill(c model.Column) bool { return c.Type == "BOOLEAN" && c.From == "$" && c.Name == "online" }
+
+// willRule proposes an alert for a last will. It waits for the user: a device that sleeps is offline, too.
+func willRule(s *model.Stream, b *strings.Builder, taken map[string]int) {
+	first := true
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		if will := isWill(*c) ||
+			c.Type == "STRING" && traits.SaysOnline(c) && payload.Opposites("online", c.Stats.First()); !will ||
+			!first && c.When == nil {
+			continue
+		}
+		alert, who, away := prose.Camel(vocab.Snake(s.Name))+"Offline", label(s),
+			"coalesce("+sql.QuoteName(c.Name)+" ILIKE 'offline', false)" // the next reading may empty it
+		if first = false; isWill(*c) {
+			away = "NOT online"
+		} else if c.When != nil { // of one part
+			alert, who = traits.AlertName(s, c, "Offline", taken), who+": "+vocab.Snake(c.Name)
+		}
+		b.WriteString("\n      # A device says for five minutes that it is offline. If yours do not sleep, " +
+			"take the # away:\n")
+		writeRule(s, b, true, "alert: "+alert, "from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
+			"expr: "+prose.Quote(away), byClause(s), "for: 5m",
+			"annotations: {summary: "+prose.Quote(who+" is offline")+"}")
+	}
+}
+
+// Words by which a machine says that it has a fault, and those that take them back.
+const (
+	faultWords = `(?i)(^|[^a-z])(fault(ed|y)?|error|alarm|fail(ed|ure)?|tripped|out.?of.?order|e.?stop|emergency.?stop|st(ö|oe)rung|fehler)([^a-z]|$)`
+	overWords  = `(?i)(^|[^a-z])(no|not|keine?)[ _-](active.|in.)?(fa[ui]l|error|alarm|trip|st.e?rung|fehler)|(fault|error|alarm|stop)[ _:=-]+(0|none|ok|off|free|inactive|clear(ed)?|reset|test)$`
+)
+
+var FaultWord, overWord = vocab.Compile(faultWords), vocab.Compile(overWords)
+
+// SaysFault reports a string that has only said what is wrong: by its name, or as a state.
+func SaysFault(name string, v *payload.Stats) bool {
+	return v.Words > 0 && !vocab.AboutAlarm.MatchString(name) && !slices.ContainsFunc(v.Distinct, func(text string) bool {
+		return traits.NoAlarmWord.MatchString(text) || overWord.MatchString(text) ||
+			!vocab.NamesFault.MatchString(name) && !(vocab.MachineState.MatchString(name) && FaultWord.MatchString(text))
+	})
+}
+
+func saysWhatItDoes(c *model.Column) bool {
+	if vocab.MayTellFault.MatchString(c.Name) {
+		return !slices.ContainsFunc(c.Stats.Distinct, FaultWord.MatchString) // a sensor may be set to the mode alarm
+	}
+	return (vocab.MachineState.MatchString(c.Name) || vocab.MachineState.MatchString(vocab.Snake(c.From))) &&
+		!vocab.AboutAlarm.MatchString(c.Name)
+}
+
+// faultRules writes a rule for each of them. Nobody knows all words of a machine that is well, so it asks for those
+// of one that is not.
+func faultRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
+	if traits.IsCommand(s) || traits.HasSettings(s) {
+		return
+	}
+	for i, n := 0, 0; i < len(s.Columns) && n < maxInRule; i++ {
+		c := &s.Columns[i]
+		if c.Type != "STRING" || c.Key || c.AsJSON || c.Stats.Words == 0 || !saysWhatItDoes(c) ||
+			!vocab.TemplateName.MatchString(c.Name) {
+			continue
+		}
+		if s.MainValue() == nil && !s.Extends() || isAlarm(s, c) ||
+			len(c.Stats.Distinct) == 1 && traits.ReportsHealthy(s, c) { // the last two have rules
+			continue
+		}
+		n++
+		b.WriteString("\n      # A state is a word for a fault. If your devices have others, add them.\n")
+		writeRule(s, b, false, "alert: "+traits.AlertName(s, c, "Fault", taken),
+			"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
+			"expr: "+prose.Quote(fmt.Sprintf("coalesce(%s RLIKE '%s' AND %[1]s NOT RLIKE '%[3]s', false)",
+				sql.QuoteName(c.Name), faultWords, overWords)), byClause(s),
+			"annotations: {summary: "+prose.Quote(label(s)+": "+vocab.Snake(c.Name)+" is {{ $labels."+c.Name+" }}")+"}")
+	}
+}
+
+// disappears reports a column that a device has, and lacks in a later reading.
+func disappears(e *model.Readings, c int, by []int) bool {
+	had := map[int]bool{}
+	for row, device := range by {
+		if had[device] && e.Codes[c][row] == 0 {
+			return true
+		}
+		had[device] = had[device] || e.Codes[c][row] > 0
+	}
+	return false
+}

@@ -1,0 +1,129 @@
+package catalog
+
+import (
+	"cmp"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/edge/recording"
+)
+
+// Description is a described value.
+type Description struct {
+	Path                      string // in the message, "$" = it is the message
+	Name, Class, Unit, Device string
+	Divide                    float64 // the number by this is the value, 0 if it is the value
+	Plus                      float64 // and this is added
+	Formula                   string  // a template that does more than these two
+	Unlike                    string  // a topic whose device has another unit or scale than one before it
+	Known                     bool    // the last level of the topic is a value of the device, not a device
+}
+
+// Keys may be abbreviated.
+var shortKeys = map[string]string{"stat_t": "state_topic", "val_tpl": "value_template",
+	"unit_of_meas": "unit_of_measurement", "dev_cla": "device_class", "dev": "device", "cmps": "components"}
+
+// template finds the field that a value_template shows: {{ value_json.power | round(1) }}.
+var (
+	template = vocab.Compile(`value_json((?:\.\w+|\[\s*(?:'[^']+'|"[^"]+"|\d+)\s*\])+)`)
+	Wordy    = vocab.Compile(`\pL{3}`) // a name that says something, unlike t1
+)
+
+// Describes reports a topic on which a device may describe its values.
+func Describes(topic string) bool {
+	return strings.HasSuffix(topic, "/config") || strings.HasSuffix(topic, "/$description") ||
+		vocab.UnitBelow.MatchString(topic)
+}
+
+// Descriptions collects what the messages say about other messages, by topic.
+func Descriptions(messages []recording.Message) map[string][]Description {
+	out := map[string][]Description{}
+	for i := range messages {
+		m := &messages[i]
+		if of := vocab.UnitBelow.FindStringSubmatch(m.Topic); of != nil && len(m.Payload) > 0 {
+			out[of[1]] = append(out[of[1]], Description{Path: "$", Unit: prose.Clean(string(m.Payload), 30)})
+			continue
+		}
+		if !Describes(m.Topic) || len(m.Payload) == 0 || m.Payload[0] != '{' {
+			continue
+		}
+		docs, err := decode.Look("json", "", "", false, m.Payload)
+		if err != nil || len(docs) != 1 {
+			continue
+		}
+		all := FieldsByName(&docs[0])
+		if device, ok := strings.CutSuffix(m.Topic, "$description"); ok {
+			addProperties(out, device, all["nodes"])
+			continue
+		}
+		parts := []decode.Value{docs[0]}
+		if c := all["components"]; c.Kind == decode.Object {
+			parts = c.Members
+		}
+		for j := range parts {
+			addEntity(out, all, FieldsByName(&parts[j]))
+		}
+	}
+	siblings := map[string]int{} // topics of a device that differ in the last level
+	for topic, list := range out {
+		siblings[topic[:strings.LastIndexByte(topic, '/')+1]+"\x00"+list[0].Device]++
+	}
+	for topic, list := range out {
+		at := strings.LastIndexByte(topic, '/') + 1
+		list[0].Known = siblings[topic[:at]+"\x00"+list[0].Device] > 1 &&
+			(!Wordy.MatchString(topic[at:]) || list[0].Device != "" && list[0].Path == "$")
+	}
+	for _, m := range messages {
+		addBirth(out, m)
+	}
+	return out
+}
+
+func FieldsByName(v *decode.Value) map[string]decode.Value {
+	out := map[string]decode.Value{}
+	for _, m := range v.Members {
+		out[cmp.Or(shortKeys[m.Key], m.Key)] = m
+	}
+	return out
+}
+
+// addProperties adds the units that a device of Homie 5 describes.
+func addProperties(out map[string][]Description, device string, nodes decode.Value) {
+	for _, node := range nodes.Members {
+		for _, p := range FieldsByName(&node)["properties"].Members {
+			topic := device + node.Key + "/" + p.Key
+			out[topic] = append(out[topic], Description{Path: "$", Unit: prose.Clean(FieldsByName(&p)["unit"].Text, 30)})
+		}
+	}
+}
+
+// addEntity adds a part of a configuration; what it does not say stands in the whole.
+func addEntity(out map[string][]Description, whole, part map[string]decode.Value) {
+	say := func(key string) string { return cmp.Or(part[key].Text, whole[key].Text) }
+	topic := say("state_topic")
+	if base := whole["~"].Text; base != "" {
+		topic = strings.Replace(topic, "~", base, 1)
+	}
+	if topic == "" {
+		return
+	}
+	device := whole["device"]
+	e := Description{Path: "$", Name: part["name"].Text, Class: part["device_class"].Text,
+		Unit: part["unit_of_measurement"].Text, Device: FieldsByName(&device)["name"].Text}
+	e.Name = strings.TrimSpace(strings.TrimPrefix(e.Name, e.Device))
+	if t := shownField(part["value_template"].Text); t != nil {
+		for _, key := range strings.FieldsFunc(t[1], func(r rune) bool { return strings.ContainsRune(".[]'\" ", r) }) {
+			e.Path += payload.PathStep(key)
+		}
+	}
+	var followed bool
+	if e.Divide, e.Plus, followed = calculationOf(part["value_template"].Text); !followed {
+		if e.Formula = part["value_template"].Text; e.Divide == 0 {
+			e.Unit = "" // it is that of the result
+		}
+	}
+	out[topic] = append(out[topic], e)
+}

@@ -1,0 +1,407 @@
+// Package check is the stage that reports what the user should verify, and alternatives to the device key.
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/engine"
+	"signalbox/engine/sql"
+)
+
+// Input is what the checks know about one stream.
+type Input struct {
+	Stream     *model.Stream
+	Readings   *model.Readings
+	Engine     *engine.Engine // after the trial run
+	Faults     []decode.Fault
+	Unreadable []string // paths of timestamps that the clock stage has reported
+	UserKey    bool     // the user chose the key
+}
+
+// Check is one kind of finding. Earlier stages report under the same names what only they can see.
+type Check struct {
+	Name      model.CheckName
+	Doc       string
+	detectors []detector
+}
+
+type detector func(*Input) ([]model.Finding, error)
+
+// All lists the checks, the most severe first. docs/discover-reference.md is generated from it.
+var All = []Check{
+	{model.ValueLost, "A value in the messages reaches no column, or a reading is rejected.",
+		[]detector{every(emptyColumns, namedTwice, falseHeading, typeConflict)}},
+	{model.DevicesShareRow, "Readings in one row contradict each other, so the key probably lacks a column.",
+		[]detector{sharedRow, every(rareKind)}},
+	{model.KeyUnproven, "A key column may be a state or a message ID, so one device would get several rows.",
+		[]detector{unprovenKey}},
+	{model.TimeField, "The event time may come from the wrong field, or cannot be parsed.",
+		[]detector{unusedTime}},
+	{model.TimeZone, "A timestamp has no zone, or its day and month are ambiguous.", nil},
+	{model.TimeStalled, "Timestamps are old or do not advance, so the latest value is unknown.",
+		[]detector{every(stalledTime, retainedOnly), devicesWithoutRows}},
+	{model.UndecodedBytes, "Measurements seem to be inside binary data, or its format was guessed.",
+		[]detector{every(undecoded, inTwoRegisters, inHex)}},
+	{model.NumbersInText, "Numbers remain inside a string, or were extracted by a guessed pattern.",
+		[]detector{every(numbersInStrings, takenApart)}},
+	{model.NumberFormat, "A decimal separator or leading zeros can be read in two ways.",
+		[]detector{every(withZeros, asDecimal)}},
+	{model.ScaleUnknown, "A scale or sign was guessed, or numbers are implausible without one.",
+		[]detector{every(guessedScales, unappliedScales, guessedSigns, signsApart)}},
+	{model.MixedUnits, "One column receives values in different units.",
+		[]detector{every(magnitudeJumps, otherScales, inSeveralUnits, mixedUnitStrings)}},
+	{model.NoValueMarker, "A sentinel such as -127, or a quality flag, seems to mark a missing value.",
+		[]detector{every(reportSentinels), invalidatedValues}},
+	{model.DevicesInColumns, "Several columns look like one measurement of different devices.",
+		[]detector{every(inColumns, sameColumns, splitMeasurement)}},
+	{model.StaleValue, "A field is sometimes null or absent, so its row may keep an outdated value.",
+		[]detector{every(keptOverNull, zerosLeftOut)}},
+	{model.UnnamedColumns, "The messages do not say what a value measures, or its name was guessed.",
+		[]detector{every(unnamedValues)}},
+	{model.AlertCoverage, "An alert is disabled, will fire at once, or does not cover every value.",
+		[]detector{every(raisedAlarms, comesLate, withoutMeans), neverMeasured}},
+}
+
+// Run runs all checks on one stream.
+func Run(in *Input) (out model.Report, err error) {
+	for _, c := range All {
+		for _, detect := range c.detectors {
+			list, err := detect(in)
+			if err != nil {
+				return nil, fmt.Errorf("check %s: %w", c.Name, err)
+			}
+			for _, f := range list {
+				f.Check, f.Stream = c.Name, in.Stream.Name
+				out.Add(f)
+			}
+		}
+	}
+	return out, nil
+}
+
+// BySeverity orders findings as their checks are listed.
+func BySeverity(x, y model.Finding) int {
+	index := func(f model.Finding) int {
+		return slices.IndexFunc(All, func(c Check) bool { return c.Name == f.Check })
+	}
+	return index(x) - index(y)
+}
+
+// every combines detectors that need only the readings.
+func every(list ...func(*model.Stream, *model.Readings) []model.Finding) detector {
+	return func(in *Input) (out []model.Finding, _ error) {
+		for _, detect := range list {
+			out = append(out, detect(in.Stream, in.Readings)...)
+		}
+		return out, nil
+	}
+}
+
+func oneFinding(format string, args ...any) []model.Finding {
+	return []model.Finding{model.Findingf(format, args...)}
+}
+
+func typeConflict(s *model.Stream, _ *model.Readings) []model.Finding {
+	if s.Conflict == nil {
+		return nil
+	}
+	return oneFinding("%v", s.Conflict)
+}
+
+func sharedRow(in *Input) ([]model.Finding, error) {
+	s, e := in.Stream, in.Readings
+	key := s.KeyIndexes()
+	by := e.GroupBy(key)
+	if in.UserKey {
+		return keyFinding(s, withoutKey(s, e), overwrittenReadings(s, e, key), alternatingValues(s, e, by),
+			burstValues(s, e, by, true), cyclingValues(s, e)), nil
+	}
+	return keyFinding(s, overwrittenReadings(s, e, key), missingKeyColumns(s, e, key), alternatingValues(s, e, by),
+		burstValues(s, e, by, false), cyclingValues(s, e)), nil
+}
+
+func unprovenKey(in *Input) ([]model.Finding, error) {
+	if in.UserKey {
+		return nil, nil
+	}
+	s, e, key := in.Stream, in.Readings, in.Stream.KeyIndexes()
+	return keyFinding(s, unprovenColumns(s, e, key), disjointFields(s, e, key), transientElements(s, e, key)), nil
+}
+
+// keyFinding reports the first of some objections to the key that is not empty.
+func keyFinding(s *model.Stream, objections ...string) []model.Finding {
+	first := cmp.Or(objections...)
+	if first == "" {
+		return nil
+	}
+	return oneFinding("%s: %s. The key is now %s", s.Name, first, model.ColumnsOverride("--key", s.Name, s.Keys()).String())
+}
+
+func unusedTime(in *Input) ([]model.Finding, error) {
+	out := unusedTimestamps(in.Stream, in.Readings, in.Unreadable)
+	if out == nil {
+		out = timesBeside(in.Stream, in.Readings)
+	}
+	return append(out, untimed(in.Stream, in.Faults)...), nil
+}
+
+// Observation is a number that was taken as sent. That is usually right, so it goes on the card and is no finding.
+type Observation struct {
+	Text string
+	Fix  fmt.Stringer // a Setting, if one applies
+}
+
+// raisedAlarms names those whose rules wait.
+func raisedAlarms(s *model.Stream, _ *model.Readings) []model.Finding {
+	_, raised := traits.Alarms(s)
+	if raised == nil {
+		return nil
+	}
+	return oneFinding("%s: a device reports %s already. If that is an alarm, take the # away from its rule",
+		s.Name, prose.Clean(prose.Join(raised, func(c *model.Column) string { return c.Name }), prose.MaxListLength))
+}
+
+// emptyColumns names columns that stay empty although the messages have values for them. A 1 that is lost looks like
+// any other 1 of its message.
+func emptyColumns(s *model.Stream, e *model.Readings) []model.Finding {
+	var names []string
+	for i, c := range s.Columns {
+		own := strings.HasPrefix(c.From, "@") && !strings.HasPrefix(c.From, "@^") ||
+			strings.HasPrefix(c.From, "$") && s.Drafts[0].Rows == "" // what stands around rows may be of messages without any
+		if own && c.Stats.Count > c.Stats.Nulls+c.Stats.Unknown && e.Filled(i) == 0 && !e.Partial {
+			names = append(names, c.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return oneFinding("%s: no value arrives in %s, although the messages have some. Correct rows and from of its "+
+		"mapping in edge.yaml", s.Name, prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
+}
+
+// keptOverNull names numbers that were null after a value. Without a word, the number in the row would seem to be of
+// now.
+func keptOverNull(s *model.Stream, _ *model.Readings) []model.Finding {
+	var names []string
+	timed := traits.WithOwnTime(s)
+	for _, c := range s.Columns {
+		if c.Type == "DOUBLE" && c.Intermittent && timed[c.Name] {
+			names = append(names, c.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return oneFinding("%s: some messages say that there is no value for %s. The row keeps the last number, with its "+
+		"time in %s. The page shows it in grey",
+		s.Name, prose.Clean(strings.Join(names, ", "), prose.MaxListLength), names[0]+traits.OwnTime)
+}
+
+// invalidatedValues names the values that some row does not take now, because of what stands beside them. That may
+// mean something else.
+func invalidatedValues(in *Input) (out []model.Finding, err error) {
+	s := in.Stream
+	under := map[string][]model.Column{}
+	for _, c := range slices.Concat(s.Measurements(), traits.Positions(s)) {
+		if condition := traits.QualityCondition(s, c); condition != "" && c.When == nil {
+			under[condition] = append(under[condition], *c)
+		}
+	}
+	for _, condition := range slices.Sorted(maps.Keys(under)) {
+		rows, err := in.Engine.Query(fmt.Sprintf("SELECT 1 FROM %s WHERE NOT %s",
+			sql.QuoteName(s.Name+model.NowTable), condition))
+		if err != nil {
+			return out, err
+		}
+		if rows.Len > 0 {
+			out = append(out,
+				model.Findingf("%s: the tables leave out the last %s of %s, which its message seems to call invalid. "+
+					"If that is wrong, take this condition out of the tables and rules of this stream: %s",
+					s.Name, traits.ColumnList(under[condition]), prose.Count(rows.Len, "row"), condition))
+		}
+	}
+	return out, nil
+}
+
+// GuessedOnly lists words that all topics of a first level begin with, and that were not taken for such a name.
+func GuessedOnly(streams []*model.Stream) (out []model.Guess) {
+	for _, s := range streams {
+		if len(s.Keys()) > 0 || s.Drafts[0].Profile != nil {
+			continue
+		}
+		levels, alone := commonStart(s, streams)
+		for i, l := range slices.Backward(levels) {
+			// The first level more often is the product or the site, and as a device it would stand for all topics.
+			if name := vocab.IsID(l.Text) ||
+				l.IsGivenName(); name && !l.UserSet && (i > 0 || alone && strings.ContainsAny(l.Text, "-_")) {
+				said := append(slices.Clone(levels[:i]), model.Level{Variable: true, Name: "device"})
+				out = append(out,
+					model.Guess{Stream: s.Name, Made: "only topics with this word are read", Names: []string{l.Text},
+						Unless:  "more devices will come, each with its own",
+						Devices: model.Devices(model.TopicPattern(said))})
+				break
+			}
+		}
+	}
+	return out
+}
+
+// CommonStart are the fixed levels with which the topics of a stream begin, and all others of its first level. alone
+// says that there is no other first level, and no other device.
+func commonStart(s *model.Stream, streams []*model.Stream) (levels []model.Level, alone bool) {
+	levels, alone = s.Drafts[0].Levels[:len(s.Drafts[0].Levels)-1], true
+	for _, o := range streams {
+		for _, t := range o.Drafts {
+			own := t.Levels[0].Text == traits.Branch(s)
+			if alone = alone && own && len(o.Keys()) == 0; own {
+				levels = levels[:model.CommonLevels(levels, t.Levels)]
+			}
+		}
+	}
+	return levels, alone
+}
+
+// comesLate names that.
+func comesLate(s *model.Stream, _ *model.Readings) []model.Finding {
+	if s.Late == 0 {
+		return nil
+	}
+	return oneFinding("%s: readings were up to %s old when they came. Its rules take those of the last %s for new "+
+		"ones, with their key time. Older ones alert nobody", s.Name, prose.Duration(s.Late.Round(time.Minute)),
+		prose.Duration(s.CountsFor()))
+}
+
+// neverMeasured names devices that will get an alert for a value which they have never had.
+func neverMeasured(in *Input) (out []model.Finding, err error) {
+	s := in.Stream
+	main, keys := s.MainValue(), s.Keys()
+	if main == nil || keys == nil || !main.Watched || s.Extends() || s.Occasional || !traits.WithOwnTime(s)[main.Name] {
+		return out, nil
+	}
+	rows, err := in.Engine.Query(fmt.Sprintf("SELECT concat_ws(' ', %s) FROM %s WHERE %s IS NULL AND %s IS NOT "+
+		"NULL ORDER BY 1", prose.QuoteNames(keys), sql.QuoteName(s.Name+model.NowTable), sql.QuoteName(main.Name),
+		sql.QuoteName(main.Name+traits.OwnTime)))
+	if err != nil || rows.Len == 0 {
+		return out, err
+	}
+	var names []string
+	for row := range rows.Len {
+		names = append(names, rows.Cols[0].Datum(row).S)
+	}
+	out = append(out,
+		model.Findingf("%s: no %s came from %s, so the alert %s will come. If no such sensor is fitted, add to its "+
+			"expr: AND %s IS NOT NULL",
+			s.Name, main.Name, prose.Clean(strings.Join(names, ", "), prose.MaxListLength),
+			traits.AlertName(s, main, "Gone", map[string]int{}), sql.QuoteName(main.Name)))
+	return out, nil
+}
+
+// inSeveralUnits names the fields that are left with several units of one quantity, as °C and °F.
+func inSeveralUnits(s *model.Stream, _ *model.Readings) (out []model.Finding) {
+	for _, c := range s.Columns {
+		other := func(unit string) bool { return !sameQuantity(unit, c.Stats.First()) }
+		differs := func(unit string) bool {
+			return strings.TrimPrefix(unit, "°") != strings.TrimPrefix(c.Stats.First(), "°")
+		}
+		if c.IsUnitColumn() && slices.ContainsFunc(c.Stats.Distinct, differs) &&
+			!slices.ContainsFunc(c.Stats.Distinct, other) {
+			out = append(out,
+				model.Findingf("%s.%s is %s, and the numbers are not converted. A limit fits only one of them. Set "+
+					"the devices to one unit, or convert in SQL", s.Name, c.Name, c.Stats.Examples()))
+		}
+	}
+	return out
+}
+
+func sameQuantity(unit, other string) bool {
+	return traits.DimensionOf(unit) == traits.DimensionOf(other) ||
+		vocab.DegreesTerm.MatchString(unit) && vocab.DegreesTerm.MatchString(other)
+}
+
+// takenApart names the strings of a stream whose pieces have columns.
+func takenApart(s *model.Stream, _ *model.Readings) []model.Finding {
+	var list []string
+	for _, c := range s.Columns {
+		if c.Split && !c.Explained && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
+			return strings.HasPrefix(o.From, "part("+c.From+",")
+		}) {
+			list = append(list, "'"+prose.Clean(c.Stats.Richest(), 40)+"'")
+		}
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	made := slices.DeleteFunc(slices.Clone(s.Columns), func(c model.Column) bool { return !c.IsPiece() })
+	return oneFinding("%s: texts such as %s were taken apart: %s. Look at their names and values, and whether one is "+
+		"the device or the time, or counts tenths", s.Name, prose.Clean(strings.Join(list, " and "), 200),
+		traits.ColumnList(made))
+}
+
+// GuessedPivot is the guess that some names are no devices.
+func GuessedPivot(s *model.Stream) []model.Guess {
+	p := s.Pivoted()
+	if p == nil || p.Said {
+		return nil
+	}
+	return []model.Guess{{Stream: s.Name, Made: fmt.Sprintf("each %s has a column", strings.Join(p.By, " and ")),
+		Names: p.Names, Unless: "they are devices", Key: p.Key}}
+}
+
+// reportSentinels names them.
+func reportSentinels(s *model.Stream, _ *model.Readings) (out []model.Finding) {
+	lists, answers := map[bool][]string{}, map[bool]fmt.Stringer{}
+	measures := s.Measurements()
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		if c.Stats.Sentinel != 0 && len(c.Stats.SentinelCounts) > 0 && (c.Stats.Max < 65000 || c.Stats.Max > 65535) &&
+			slices.Contains(measures, c) {
+			lists[true] = append(lists[true], fmt.Sprintf("%s (%s)", c.Name, prose.Number(c.Stats.Sentinel)))
+			answers[true] = cmp.Or(answers[true], s.FixFor(c.Name, "no_value", model.NoColumns))
+		} else if c.Stats.Sentinel != 0 && c.Type == "DOUBLE" && !c.Key && !c.Scaled && c.ValidWhen == "" &&
+			!slices.Contains(measures, c) { // time_to_go
+			lists[false] = append(lists[false], fmt.Sprintf("%s (%s)", c.Name, prose.Number(c.Stats.Sentinel)))
+			answers[false] = cmp.Or(answers[false], s.FixFor(c.Name, "no_value", c.AsNoValue(c.Stats.Sentinel)))
+		}
+		for _, odd := range c.Sentinels {
+			lists[odd.Sure] = append(lists[odd.Sure],
+				fmt.Sprintf("%s (%s)", c.Name,
+					strings.TrimSuffix(fmt.Sprintf("%.10g beside %s", odd.Number, odd.Beside), " beside ")))
+			answers[odd.Sure] = cmp.Or(answers[odd.Sure],
+				s.FixFor(c.Name, "no_value",
+					map[bool]string{true: model.NoColumns, false: c.AsNoValue(odd.Number)}[odd.Sure]))
+		}
+	}
+	if list := lists[true]; len(list) > 0 {
+		out = append(out,
+			model.Findingf("%s: the tables leave out numbers that seem to mean no value: %s. If one is measured: %s",
+				s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), answers[true]))
+	}
+	if list := lists[false]; len(list) > 0 {
+		out = append(out,
+			model.Findingf("%s: one number is far from all others, and is taken as a reading: %s. If it means no value: %s",
+				s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), answers[false]))
+	}
+	return out
+}
+
+// withoutMeans names the others.
+func withoutMeans(s *model.Stream, _ *model.Readings) []model.Finding {
+	list, others := traits.AveragedColumns(s)
+	if others == nil {
+		return nil
+	}
+	return oneFinding("%s: %d numbers get a mean and a time of their own, and %d do not: %s. Add those that you need "+
+		"to the tables in pipeline.sql",
+		s.Name, len(list), len(others),
+		prose.Clean(prose.Join(others, func(c *model.Column) string { return c.Name }), prose.MaxListLength))
+}

@@ -1,0 +1,51 @@
+package check
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"signalbox/edge/discover/internal/model"
+)
+
+// maxRound is how many devices without names are found in one row.
+const maxRound = 64
+
+// cycleTime finds a time after which the numbers of a row come again, while those in between are others. 0 if there
+// is none.
+func cycleTime(e *model.Readings, rows []int, c int) time.Duration {
+	rows = rows[:min(len(rows), 4*maxRound)]
+	var steps []float64
+	for i := 1; i < len(rows); i++ {
+		steps = append(steps, math.Abs(e.Numbers[c][rows[i]]-e.Numbers[c][rows[i-1]]))
+	}
+	if slices.Sort(steps); len(steps) < 7 || steps[len(steps)/3] <= model.MinJump*math.Abs(e.Numbers[c][rows[0]]) {
+		return 0
+	}
+	for n := 2; n <= maxRound && 2*n < len(rows); n++ {
+		for _, from := range []int{1, len(rows)/2 - n/2, len(rows) - n - 1} {
+			if wait := e.Times[rows[from+n]].Sub(e.Times[rows[from]]); wait >= model.MinInterval &&
+				comeAgain(e, rows, c, wait, steps[len(steps)/2]/6) {
+				return wait
+			}
+		}
+	}
+	return 0
+}
+
+// comeAgain reports numbers that are nearly the same after a time, where a reading is there then.
+func comeAgain(e *model.Readings, rows []int, c int, wait time.Duration, near float64) bool {
+	pairs, same, next := 0, 0, 0
+	for _, row := range rows {
+		off := func(i int) time.Duration { return (e.Times[rows[i]].Sub(e.Times[row]) - wait).Abs() }
+		for next+1 < len(rows) && off(next+1) <= off(next) {
+			next++
+		}
+		if off(next) <= wait/50 {
+			if pairs++; math.Abs(e.Numbers[c][row]-e.Numbers[c][rows[next]]) <= near {
+				same++
+			}
+		}
+	}
+	return same >= max(5, len(rows)/3) && same*4 >= pairs*3
+}

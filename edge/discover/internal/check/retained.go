@@ -1,0 +1,49 @@
+package check
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
+)
+
+// retainedOnly names devices of which there is nothing but what the broker has kept, while most others send again and
+// again. Such a message may be years old, and without a time of its own it looks like one of now.
+func retainedOnly(s *model.Stream, _ *model.Readings) []model.Finding {
+	live, topics := map[string]int{}, map[string]string{}
+	var all []string
+	for _, t := range s.Drafts {
+		if t.Time.From != "received" || s.MainValue() == nil {
+			return nil
+		}
+		for _, m := range t.Samples {
+			who := strings.TrimPrefix(NamesIn(t.Levels, m.Topic), "/")
+			if topics[who] == "" {
+				all, topics[who] = append(all, who), m.Topic
+			}
+			if !m.Retained {
+				live[who]++
+			}
+		}
+	}
+	kept := slices.DeleteFunc(slices.Clone(all), func(who string) bool { return live[who] > 0 })
+	busy := slices.DeleteFunc(all, func(who string) bool { return live[who] < 2*len(s.Drafts) })
+	if len(kept) == 0 || len(busy) < len(kept) {
+		return nil
+	}
+	return oneFinding("%s: nothing came from %s but what the broker had kept. Nobody knows how old that is: it gets "+
+		"the time of the first start. If the device is gone, delete its message: mosquitto_pub -r -n -t %s",
+		s.Name, prose.Clean(strings.Join(kept, ", "), prose.MaxListLength),
+		prose.ShellWord(prose.Clean(topics[kept[0]], 200)))
+}
+
+// NamesIn are the levels of a topic that are variable in its pattern.
+func NamesIn(levels []model.Level, topic string) (out string) {
+	for i, part := range strings.Split(topic, "/") {
+		if i >= len(levels) || levels[i].Variable {
+			out += "/" + part
+		}
+	}
+	return out
+}

@@ -1,0 +1,71 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/engine"
+	"signalbox/engine/sql"
+)
+
+// stalledTime names a time that does not go on while the values change: then the newest value is not known.
+func stalledTime(s *model.Stream, e *model.Readings) []model.Finding {
+	by := e.GroupBy(s.KeyIndexes())
+	if len(s.Drafts) != 1 || s.Drafts[0].Time.From == "received" ||
+		traits.HasRowTimes(s.Drafts[0]) && s.Drafts[0].Rows != "" {
+		return nil
+	}
+	for _, i := range e.Indicators {
+		c := &s.Columns[i]
+		if c.Type != "DOUBLE" || c.From == s.Drafts[0].Time.From ||
+			c != s.MainValue() &&
+				(traits.IsMetadata(c) || vocab.Diagnostic.MatchString(c.Name) || !vocab.NamesQuantity(c.Name)) {
+			continue
+		}
+		last, pairs, still := map[int]int{}, 0, 0
+		for row, device := range by {
+			if before, ok := last[device]; ok && e.Codes[i][row] > 0 && e.Codes[i][before] > 0 &&
+				e.Message(row) != e.Message(before) {
+				if pairs++; e.Codes[i][row] != e.Codes[i][before] && !e.Times[row].After(e.Times[before]) {
+					still++
+				}
+			}
+			last[device] = row
+		}
+		if still > 1 && still*4 >= pairs {
+			return oneFinding("%s: %s changes while its time (%s) does not advance, so nobody knows the newest "+
+				"value. If several devices or measurements share the row, run discover again with --key. If that is "+
+				"the time of something else, write time: {from: received} in edge.yaml", s.Name, c.Name,
+				prose.Clean(s.Drafts[0].Time.From, 60))
+		}
+	}
+	return nil
+}
+
+// devicesWithoutRows names devices that have readings, and are not among the latest values.
+func devicesWithoutRows(in *Input) (out []model.Finding, err error) {
+	s := in.Stream
+	e := in.Readings
+	n, err := RowCount(in.Engine, s)
+	if all := e.GroupCount(s.KeyIndexes()); err == nil && len(e.Instants) > 0 && n < all {
+		out = append(out,
+			model.Findingf("%s: the newest values have only %d of %s. The others have times such as %s, which is "+
+				"long ago. Set the clocks of these devices; if that is the time of something else, write time: "+
+				"{from: received} in edge.yaml",
+				s.Name, n, prose.Count(all, "row"), slices.MinFunc(e.Times, time.Time.Compare).UTC().Format(time.DateOnly)))
+	}
+	return out, err
+}
+
+// RowCount counts the latest values of a stream.
+func RowCount(eng *engine.Engine, s *model.Stream) (int, error) {
+	all, err := eng.Query("SELECT count(*) FROM " + sql.QuoteName(s.Name+model.NowTable))
+	if err != nil {
+		return 0, err
+	}
+	return int(all.Cols[0].I64[0]), nil
+}

@@ -1,0 +1,59 @@
+package check
+
+import (
+	"slices"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// Gateways pass on a register of Modbus without its sign: a freezer at -19.5 °C says 65341.
+
+// guessedSigns names the columns that got one.
+func guessedSigns(s *model.Stream, _ *model.Readings) []model.Finding {
+	list := slices.DeleteFunc(slices.Clone(s.Columns), func(c model.Column) bool {
+		return c.Signed == 0 || c.HasSetting("signed")
+	})
+	if len(list) == 0 {
+		return nil
+	}
+	return oneFinding("%s: numbers just below 65536 were taken for those below 0, as registers have them: %s. If "+
+		"they are that large: %s", s.Name, traits.ColumnList(list), s.FixFor(list[0].Name, "signed", "0"))
+}
+
+var south, west = vocab.Compile(`(?i)^s(outh)?$`), vocab.Compile(`(?i)^w(est)?$`)
+
+// signsApart names signs that their numbers do not get. Only the user can turn a column: the next device may write
+// its minus itself.
+func signsApart(s *model.Stream, _ *model.Readings) (out []model.Finding) {
+	turned := slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Divide < 0 })
+	for _, c := range s.Columns {
+		isSign := vocab.SignTerm.MatchString(c.Name) && len(c.Stats.Distinct) <= 2 &&
+			(c.Type == "BOOLEAN" || len(c.Stats.First()) == 1 || c.Stats.First() == "-1")
+		switch {
+		case isSouthOrWest(s, &c):
+			out = append(out,
+				model.Findingf("%s.%s is south or west, and has no minus. If that is so for all devices: %s",
+					s.Name, c.Name, s.FixFor(c.Name, "divide", "-1")))
+		case isSign && !turned && s.MainValue() != nil:
+			out = append(out,
+				model.Findingf("%s: %s (%s) may be the sign of a number, which does not get it. If that is always "+
+					"below 0: --set %[1]s.COLUMN.divide=-1. Else turn it in SQL", s.Name, c.Name, c.Stats.Examples()))
+		}
+	}
+	return out
+}
+
+// isSouthOrWest reports a coordinate above 0 with such a letter behind it, or in a field of its own.
+func isSouthOrWest(s *model.Stream, c *model.Column) bool {
+	_, latitude, ok := traits.Coordinate(c)
+	side := west
+	if latitude {
+		side = south
+	}
+	return ok && c.Stats.Max > 0 &&
+		(side.MatchString(c.Unit) || c.Stats.Min >= 0 && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
+			return vocab.HemisphereTerm.MatchString(o.Name) && slices.ContainsFunc(o.Stats.Distinct, side.MatchString)
+		}))
+}

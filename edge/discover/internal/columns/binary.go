@@ -1,0 +1,127 @@
+package columns
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/decode/frames"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// Gateways pass on the bytes of a sensor as text. What they mean stands in its manual, unless they say it themselves.
+
+// unpack adds columns for the values within bytes of a known format.
+func (a *drafter) unpack(t *model.Draft) {
+	if len(t.Columns) > vocab.MaxColumns-payload.MaxPositions ||
+		slices.ContainsFunc(t.Columns, func(c model.Column) bool {
+			return vocab.DecodedIn.MatchString(c.From) || c.Name == "temperature"
+		}) || vocab.DecodedIn.MatchString(t.Rows) { // the gateway decodes them, too
+		return
+	}
+	for i, c := range t.Columns {
+		coding := traits.ByteEncoding(&c)
+		if coding == "" || c.AsJSON || !strings.ContainsAny(c.From[:1], "$@") {
+			continue
+		}
+		format, found := a.formatOf(t.Stream, &c, coding)
+		if format == nil {
+			continue
+		}
+		if at := slices.IndexFunc(c.Stats.Times, func(m payload.TimedValue) bool {
+			_, err := frameOf(m.Text, coding, format)
+			return err != nil
+		}); at >= 0 {
+			a.Note(model.UndecodedBytes, t.Stream, "%s: %s was read as %s, but some messages do not fit that (%s). "+
+				"If other kinds of devices send these, their values are missing or wrong: give each kind a mapping "+
+				"with where in edge.yaml",
+				t.Stream, c.Name, format.Product, prose.Clean(c.Stats.Times[at].Text, 24))
+		} else if format.Name != "ble" { // whose frames say their maker
+			a.Note(model.UndecodedBytes, t.Stream, "%s: the bytes of %s fit %s, and were read so: %s. Other bytes "+
+				"may fit by chance. If the device is of another kind, take these columns out of edge.yaml", t.Stream,
+				c.Name, format.Product, traits.ColumnList(found))
+		}
+		t.Columns[i].Split, t.Product = true, format.Product
+		for _, n := range found {
+			n.From = fmt.Sprintf("%s(%s, %s.%s)", coding, c.From, format.Name, n.Name)
+			for slices.ContainsFunc(t.Columns, func(o model.Column) bool { return o.Name == n.Name }) {
+				n.Name = "sensor_" + n.Name
+			}
+			t.Columns = append(t.Columns, n)
+		}
+	}
+}
+
+// formatOf finds the format that bytes are written in, and their values. Where they fit two, the first is taken and
+// reported. nil if they fit none.
+func (a *drafter) formatOf(stream string, c *model.Column, coding string) (*frames.Format, []model.Column) {
+	var names []string
+	found := map[string][]model.Column{}
+	for _, f := range frames.Formats {
+		if found[f.Name] = valuesIn(c.Stats.Times, coding, &f); found[f.Name] != nil {
+			names = append(names, f.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil, nil
+	}
+	name, subject := names[0], stream+"."+c.Name
+	if chosen := a.Formats[subject]; found[chosen] != nil {
+		name = chosen
+	} else if len(names) > 1 {
+		a.Note(model.UndecodedBytes, stream, "the bytes of %s (%s) fit several formats (%s), and are read as the "+
+			"first. For another: %s", c.Name, prose.Clean(c.Stats.First(), 24), strings.Join(names, ", "),
+			model.Override{Flag: "--decode", Value: subject + "=" + names[1]})
+	}
+	return &frames.Formats[slices.IndexFunc(frames.Formats, func(f frames.Format) bool { return f.Name == name })],
+		found[name]
+}
+
+func frameOf(text, coding string, f *frames.Format) ([]frames.Value, error) {
+	frame, err := decode.Bytes(coding, text)
+	if err != nil {
+		return nil, err
+	}
+	return f.Read(frame)
+}
+
+// ValuesIn reads strings as frames. Some bytes fit a format by chance, so nearly all must be read to their end, none
+// may have an impossible value, and one must have several. nil if that is not so.
+func valuesIn(texts []payload.TimedValue, coding string, f *frames.Format) (out []model.Column) {
+	unread, most := 0, 0
+	for _, m := range texts {
+		list, err := frameOf(m.Text, coding, f)
+		if err != nil {
+			unread++
+			continue
+		}
+		most = max(most, len(list))
+		for _, v := range list {
+			if usual, ok := possible[v.Unit]; ok && (v.Number < usual[0] || v.Number > usual[1]) ||
+				v.Name == "battery_voltage" && (v.Number < 1.5 || v.Number > 4.5) {
+				return nil
+			}
+			at := slices.IndexFunc(out, func(c model.Column) bool { return c.Name == v.Name })
+			if at < 0 {
+				at, out = len(out),
+					append(out, model.Column{Column: decode.Column{Name: v.Name, Type: "DOUBLE"}, Stats: &payload.Stats{},
+						DisplayUnit: v.Unit, Scaled: true})
+			}
+			out[at].Stats.Add(decode.Value{Kind: decode.Word, Text: prose.Number(v.Number)}, m.Received)
+		}
+	}
+	if unread*4 > len(texts) || most < 2 || len(out) > payload.MaxPositions ||
+		!slices.ContainsFunc(out, func(c model.Column) bool { return c.DisplayUnit != "" }) {
+		return nil
+	}
+	return out
+}
+
+// possible is what radio sensors measure, by unit.
+var possible = map[string][2]float64{"°C": {-90, 130}, "%": {0, 110}, "hPa": {300, 1200}, "ppm": {0, 20000},
+	"°": {-180, 360}}

@@ -1,0 +1,206 @@
+package columns
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"signalbox/edge/discover/internal/catalog"
+	"signalbox/edge/discover/internal/flatten"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// Home Assistant discovery: many programs and devices publish, for each of their values, on which topic and in which
+// field of the message it is, with its name, its unit and the name of the device. Homie and Wiren Board say the unit
+// of a topic below it.
+
+// described returns what is known about a value of a table: what all its devices agree on.
+func (a *drafter) describedAs(t *model.Draft, path string) (e catalog.Description) {
+	first := true
+	for _, s := range t.Samples[:min(len(t.Samples), payload.MaxDistinct)] {
+		list := a.Described[catalog.BirthOf(s.Topic)]
+		i := slices.IndexFunc(list, func(x catalog.Description) bool { return x.Path == path })
+		i = max(i, slices.IndexFunc(list, func(x catalog.Description) bool {
+			return x.Path == path && x.Formula == "" && x.Plus == 0 && x.Divide >= 0
+		})) // before what is derived from it
+		switch {
+		case i < 0:
+		case first:
+			e, first = list[i], false
+		default:
+			if e.Divide != list[i].Divide {
+				e.Divide, e.Plus, e.Unlike = 0, 0, s.Topic
+			}
+			if e.Plus != list[i].Plus {
+				e.Plus, e.Unlike = 0, s.Topic
+			}
+			if e.Name != list[i].Name {
+				e.Name = ""
+			}
+			if e.Class != list[i].Class {
+				e.Class = ""
+			}
+			if e.Unit != list[i].Unit {
+				if e.Unit != "" && list[i].Unit != "" {
+					e.Unlike = s.Topic
+				}
+				e.Unit = ""
+			}
+		}
+	}
+	twice := len(t.Samples) > 0 &&
+		slices.ContainsFunc(a.Described[catalog.BirthOf(t.Samples[0].Topic)], func(x catalog.Description) bool {
+			return x.Path != path && x.Class == e.Class
+		})
+	if !twice { // else it would not say which is which: tx and rx are both a data_size
+		e.Name = cmp.Or(e.Name, e.Class)
+	}
+	return e
+}
+
+// OneDeviceTerm reports topics most of which are described, and all these as values of the same device; or of which
+// the user has said so.
+func (a *drafter) ofOneDevice(list []*model.Group) bool {
+	var names []string
+	for _, g := range list {
+		if e := a.Described[g.Samples[0].Topic]; len(e) > 0 && e[0].Device != "" {
+			names = append(names, e[0].Device)
+		}
+	}
+	return len(names)*2 > len(list) && len(slices.Compact(names)) == 1 ||
+		!slices.ContainsFunc(list, func(g *model.Group) bool { return !g.Levels[len(g.Levels)-1].UserSet })
+}
+
+// deviceNames returns how people call the devices at a level of the topic, when each has one name and its own.
+func (a *drafter) deviceNames(t *model.Draft, at int) map[string]string {
+	out, ids := map[string]string{}, map[string]string{}
+	for _, s := range t.Samples {
+		parts := strings.Split(s.Topic, "/")
+		for _, e := range a.Described[s.Topic] {
+			id, name := parts[at], prose.Clean(e.Device, 100)
+			if name == "" || !utf8.ValidString(id) || t.Levels[at].Name == "domain" {
+				continue
+			}
+			if have, ok := out[id]; ok && have != name || ids[name] != "" && ids[name] != id {
+				return nil
+			}
+			out[id], ids[name] = name, id
+		}
+	}
+	if !slices.ContainsFunc(t.Levels[at].Names, func(id string) bool {
+		return out[id] != "" && vocab.Snake(out[id]) != vocab.Snake(id)
+	}) {
+		return nil
+	}
+	return out
+}
+
+// shareNames gives a device the same name in all mappings, also in those of topics that nothing describes.
+func shareNames(list []*model.Draft) {
+	all := map[string]map[string]string{} // by the topic up to the level
+	each := func(do func(c *model.Column, place string)) {
+		for _, t := range list {
+			for i, l := range t.Levels {
+				if at := slices.IndexFunc(t.Columns, func(c model.Column) bool {
+					return c.From == "{"+l.Name+"}"
+				}); at >= 0 && l.Variable && !l.Rest {
+					do(&t.Columns[at], model.TopicFilter(t.Levels[:i+1]))
+				}
+			}
+		}
+	}
+	each(func(c *model.Column, place string) {
+		for id, name := range c.Names {
+			if all[place] == nil {
+				all[place] = map[string]string{}
+			}
+			if all[place][id] == "" && !slices.Contains(slices.Collect(maps.Values(all[place])), name) {
+				all[place][id] = name
+			}
+		}
+	})
+	each(func(c *model.Column, place string) {
+		if c.Names = nil; slices.ContainsFunc(c.Stats.Distinct, func(id string) bool { return all[place][id] != "" }) {
+			c.Names = all[place]
+		}
+	})
+}
+
+// nameSources gives values the names and units that the devices describe. A name that says something stays.
+func (a *drafter) nameSources(t *model.Draft) {
+	for i := range t.Sources {
+		s := &t.Sources[i]
+		if len(a.Described) == 0 {
+			continue
+		}
+		e := a.describedAs(t, s.From)
+		if e.Formula != "" {
+			a.Note(model.ScaleUnknown, t.Stream, "%s: Home Assistant shows %s as %s. No mapping can do all of that. "+
+				"Compare the numbers, and calculate the rest in SQL", prose.Clean(model.TopicPattern(t.Levels), 50),
+				prose.Clean(s.From, 60), prose.Clean(e.Formula, 160))
+		}
+		if name := vocab.Snake(s.LeafName()); e.Divide == 1 &&
+			(vocab.PartNumber.MatchString(name) || vocab.IDWord.MatchString(name)) { // a key that people count from 1
+			e.Divide, e.Plus = 0, 0
+		}
+		if s.Unit, s.Divide, s.Plus = e.Unit, e.Divide, e.Plus; e.Unlike != "" {
+			a.Note(model.ScaleUnknown, t.Stream, "%s: the devices describe %s with different units or scales, so "+
+				"their numbers cannot be compared. Give those that are like %s a mapping of their own in "+
+				"edge.yaml, with divide", prose.Clean(model.TopicPattern(t.Levels), 50), prose.Clean(s.From, 60),
+				prose.Clean(e.Unlike, 80))
+		}
+		if last := len(s.Names) - 1; e.Name != "" && (!catalog.Wordy.MatchString(s.Names[last]) || e.Divide < 0) { // a distance becomes a level
+			s.Names = append(slices.Clone(s.Names[:last]), e.Name)
+		}
+	}
+}
+
+// nameNumbers gives the rows of a list that have only an id and a value the names that another list has for these ids.
+func nameNumbers(list []*model.Draft) {
+	for _, t := range list {
+		has := func(from string) int {
+			return slices.IndexFunc(t.Columns, func(c model.Column) bool { return c.From == from })
+		}
+		id := has("@.id")
+		if id < 0 || has("@.name") >= 0 || t.Columns[id].Type != "STRING" || t.Columns[id].Names != nil ||
+			!slices.ContainsFunc(t.Columns, func(c model.Column) bool { return vocab.GenericValue.MatchString(c.Name) }) {
+			continue
+		}
+		for _, o := range list {
+			if names := namesByID(o); names != nil &&
+				!slices.ContainsFunc(t.Columns[id].Stats.Distinct, func(id string) bool { return names[id] == "" }) {
+				t.Columns[id].Names = names
+			}
+		}
+	}
+}
+
+// namesByID is what rows call their ids, with the id behind a name that several have. nil if they have no names, or
+// an id has several.
+func namesByID(t *model.Draft) map[string]string {
+	at := slices.IndexFunc(t.Sources, func(s model.Candidate) bool { return s.From == "@.id" && s.Owner != nil })
+	if at < 0 {
+		return nil
+	}
+	names, ids := map[string]string{}, map[string]int{}
+	for _, o := range t.Sources[at].Owner.Objects {
+		id, name := flatten.FieldText(o, "id"), prose.Clean(flatten.FieldText(o, "name"), 100)
+		switch have := names[id]; {
+		case name == "", have != "" && have != name, len(names) > payload.MaxDistinct, !utf8.ValidString(id):
+			return nil
+		case have == "":
+			names[id], ids[name] = name, ids[name]+1
+		}
+	}
+	for id, name := range names {
+		if ids[name] > 1 {
+			names[id] += " " + id
+		}
+	}
+	return names
+}

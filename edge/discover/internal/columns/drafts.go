@@ -1,0 +1,187 @@
+package columns
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/flatten"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/naming"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// finish chooses the event time, and the names and types of the columns, of the tables of a stream.
+func (a *drafter) finish(list []*model.Draft) {
+	var taken []string
+	var sources []model.Candidate
+	for _, t := range list {
+		a.nameSources(t)
+		knowProduct(t)
+		takeApart(t)
+		*t = *a.WithTime(t)
+		a.nameRemaining(t)
+		if len(t.Sources) > vocab.MaxColumns {
+			a.Note(model.ValueLost, t.Stream, "%s has %d different values; the first %d get columns",
+				prose.Clean(model.TopicPattern(t.Levels), 80), len(t.Sources), vocab.MaxColumns)
+			t.Sources = t.Sources[:vocab.MaxColumns]
+		}
+		a.ofTopic(t)
+		addRecordKey(t)
+		for _, c := range t.Columns {
+			taken = append(taken, c.Name)
+		}
+		sources = append(sources, t.Sources...)
+	}
+	first := sameElsewhere(list)
+	var own []model.Candidate
+	for i, s := range sources {
+		if first[i] == i {
+			if slices.ContainsFunc(sources[i+1:], func(o model.Candidate) bool { return namesSame(&s, &o) }) { // it is not of one topic
+				s.Names = s.Names[len(s.Names)-1:]
+			}
+			own = append(own, s)
+		}
+	}
+	names, unique := make([]string, len(sources)), naming.ColumnNames(own, taken)
+	for i := range sources {
+		if names[i] = names[first[i]]; first[i] == i {
+			names[i], unique = unique[0], unique[1:]
+		}
+	}
+	for _, t := range list {
+		for _, s := range t.Sources {
+			c := naming.NewColumn(t, s, names[0])
+			a.chooseDecimalMark(t.Stream, &c, sources)
+			t.Columns, names = append(t.Columns, c), names[1:]
+		}
+		a.unpack(t)
+		findExponents(t)
+		slices.SortStableFunc(t.Columns, func(x, y model.Column) int { return cmp.Compare(x.SortOrder(), y.SortOrder()) })
+	}
+}
+
+// sameElsewhere finds for each source of the tables of a stream the first one that is the same measurement of other
+// devices, which write it to another topic; mostly it is the first itself.
+func sameElsewhere(list []*model.Draft) (first []int) {
+	type place struct {
+		t *model.Draft
+		s model.Candidate
+	}
+	var all []place
+	for _, t := range list {
+		for _, s := range t.Sources {
+			at := slices.IndexFunc(all, func(p place) bool {
+				return p.t != t && ownName(&p.s) == ownName(&s) && p.s.Stats.ColumnType("") == s.Stats.ColumnType("") &&
+					p.s.Stats.Unit == s.Stats.Unit && aspectOf(p.s.Names) == aspectOf(s.Names) && disjoint(p.t, t) ||
+					p.t != t && namesSame(&p.s, &s)
+			})
+			if all = append(all, place{t, s}); at < 0 {
+				at = len(all) - 1
+			}
+			first = append(first, at)
+		}
+	}
+	return first
+}
+
+// namesSame reports one field on two topics that has the names of the same devices.
+func namesSame(s *model.Candidate, o *model.Candidate) bool {
+	shared := slices.ContainsFunc(s.Stats.Distinct, func(name string) bool {
+		return slices.Contains(o.Stats.Distinct, name)
+	})
+	return s.Key && s.From == o.From && shared && max(len(s.Stats.Distinct), len(o.Stats.Distinct)) > 1 && s.Stats.Repeats
+}
+
+// ownName is the last of its names, with the one before when that says nothing: unit.
+func ownName(s *model.Candidate) string {
+	last := len(s.Names) - 1
+	if name := vocab.Snake(s.Names[last]); last == 0 || !slices.Contains(vocab.GenericNames, name) ||
+		vocab.GenericValue.MatchString(name) {
+		return name
+	}
+	return vocab.Snake(s.Names[last-1] + "_" + s.Names[last])
+}
+
+// disjoint reports whether two tables are about different devices.
+func disjoint(t *model.Draft, o *model.Draft) bool {
+	device := func(t *model.Draft, topic string) (out string) {
+		out = t.Name
+		for i, part := range strings.Split(topic, "/") {
+			if i < len(t.Levels) && t.Levels[i].Variable {
+				out += "/" + part
+			}
+		}
+		return out
+	}
+	mine := map[string]bool{"": true} // without a name they are all the same
+	for _, s := range t.Samples {
+		mine[device(t, s.Topic)] = true
+	}
+	return !slices.ContainsFunc(o.Samples, func(s payload.Sample) bool { return mine[device(o, s.Topic)] })
+}
+
+// ofTopic makes columns of the variable levels of the topic.
+func (a *drafter) ofTopic(t *model.Draft) {
+	for i, l := range t.Levels {
+		if !l.Variable || l.Name == model.AnyLevel || l.Name == model.TimeColumn {
+			continue
+		}
+		name, key := strings.Replace(vocab.Snake(l.Name), "window", "window_name", 1), t.Profile.Keys() == nil ||
+			slices.Contains(t.Profile.Keys(), l.Name)
+		if l.Rest {
+			name, key = "rest", len(l.Names) > 0
+			if key { // of a device's many values
+				name = "name"
+			}
+		}
+		v := &payload.Stats{}
+		for _, n := range l.Names {
+			v.Add(decode.Value{Kind: decode.Text, Text: n}, time.Time{})
+		}
+		if when := t.TimesAt(i); when.BeginsWithTime() { // each message has another one
+			v, key = when, false
+		}
+		c := decode.Column{Name: name, From: "{" + l.Name + "}", Type: "STRING"}
+		if behind := model.TopicPattern(t.Levels[i+1:]); behind != "" && i == t.DeviceDepth()-1 && AreStates(t.Group) {
+			c.From += "/" + behind
+		} else if !l.Rest && len(a.Described) > 0 {
+			c.Names = a.deviceNames(t, i)
+		}
+		t.Columns = append(t.Columns,
+			model.Column{Column: c, Stats: v, Key: key, InTopic: true, KeyFixed: l.UserSet || t.Profile.Keys() != nil,
+				UserKey: l.UserSet})
+	}
+	if t.Name != "" {
+		name := "device"
+		if slices.ContainsFunc(t.Columns, func(c model.Column) bool { return c.Name == name }) {
+			name = "part"
+		}
+		t.Columns = append(t.Columns,
+			model.Column{Column: decode.Column{Name: name, Value: t.Name, Type: "STRING"}, Stats: t.Names, Key: true,
+				InTopic: true, KeyFixed: true})
+	}
+}
+
+// aspectOf are the words of families before the last of some names: battery/voltage is not grid/voltage, whoever
+// sends them.
+func aspectOf(names []string) (said string) {
+	for word := range strings.SplitSeq(vocab.Snake(strings.Join(names[:len(names)-1], "_")), "_") {
+		has := func(family map[string]bool) bool { return family[word] }
+		if slices.ContainsFunc(vocab.FamiliesOfValues, has) || slices.ContainsFunc(vocab.FamiliesOfParts, has) {
+			said += word + " "
+		}
+	}
+	return said
+}
+
+// AreStates reports messages that each have the field by which their profile knows those of a device.
+func AreStates(g *model.Group) bool {
+	return g.Profile != nil && g.Profile.StateField != "" && !slices.ContainsFunc(g.Samples, func(s payload.Sample) bool {
+		return len(s.Docs) == 0 || flatten.FieldText(payload.Container{Value: &s.Docs[0]}, g.Profile.StateField) == ""
+	})
+}

@@ -1,0 +1,59 @@
+package columns
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// ofPhase are the values of SunSpec for one phase or between two, with the letter of their power of ten: AphB,
+// PhVphA, PPVphAB.
+var ofPhase = vocab.Compile(`^(?:Ph|PP)?([AV])ph[ABC]{1,2}$`)
+
+// isScaledBy reports a field whose power of ten is called after of; "" = after nothing.
+func isScaledBy(member, of string) bool {
+	if m := ofPhase.FindStringSubmatch(member); m != nil {
+		return strings.EqualFold(m[1], of)
+	}
+	if len(of) < 2 { // current_a is not scaled by A_SF for its last letter
+		return vocab.Snake(member) == of || of == "" && vocab.GenericValue.MatchString(member)
+	}
+	return strings.HasSuffix("_"+vocab.Snake(member), "_"+of)
+}
+
+// findExponents gives integers the powers of ten that stand beside them. One must be below zero: a scale of 1 or 10
+// is a factor.
+func findExponents(t *model.Draft) {
+	own := func(c *model.Column) string { return vocab.Snake(c.From[strings.LastIndexByte(c.From, '.')+1:]) }
+	holder := func(c *model.Column) string { return c.From[:strings.LastIndexByte(c.From, '.')+1] }
+	list := slices.DeleteFunc(slices.Clone(t.Columns), func(c model.Column) bool {
+		return c.Type != "DOUBLE" || !c.Stats.Integers || c.Stats.Magnitude() > 9 || !vocab.ExponentOf.MatchString(own(&c))
+	})
+	if !slices.ContainsFunc(list, func(c model.Column) bool { return c.Stats.Min < 0 }) {
+		return
+	}
+	slices.SortStableFunc(list, func(x, y model.Column) int { return len(own(&y)) - len(own(&x)) }) // voltage_dc before voltage
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		at := slices.IndexFunc(list, func(o model.Column) bool {
+			return holder(&o) == holder(c) &&
+				isScaledBy(c.From[len(holder(c)):], vocab.ExponentOf.FindStringSubmatch(own(&o))[1])
+		})
+		if scaled := func(o model.Column) bool {
+			return holder(&o) == holder(c) && strings.HasSuffix(own(&o), "_scaled_value")
+		}; slices.ContainsFunc(t.Columns, scaled) { // of Zigbee: only that one has it
+			at = slices.IndexFunc(list, func(o model.Column) bool {
+				return holder(&o) == holder(c) && own(&o)+"d_value" == own(c)
+			})
+		}
+		if at < 0 || c.Type != "DOUBLE" || !c.Stats.Integers || c.Scaled {
+			continue
+		}
+		traits.SetDivisor(c, math.Pow(10, -list[at].Stats.Min)) // for what the files say about its values
+		c.Divide, c.Exponent = 0, list[at].From
+	}
+}

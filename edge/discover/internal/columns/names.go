@@ -1,0 +1,84 @@
+package columns
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/engine/ddl"
+	"signalbox/engine/sql"
+)
+
+// streamName names the stream of a topic by its last fixed level that says something.
+func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
+	if old := a.oldAt(g.Levels); old != nil && old.Stream != "" {
+		return a.Unique(old.Stream + "_other")
+	}
+	var parts []string
+	for _, l := range levels {
+		if !l.Variable && l.Text != "" {
+			parts = append(parts, l.Text)
+		}
+	}
+	if d := g.Profile; d != nil { // and by the last level that it does not know
+		name, known := d.Name, strings.Split(d.Pattern, "/")
+		for i, l := range levels {
+			if !l.Variable && (i >= len(known) || !slices.Contains(strings.Split(known[i], "|"), l.Text)) {
+				name = d.Name + "_" + l.Text
+			}
+		}
+		return a.Unique(vocab.Snake(strings.ToLower(name)))
+	}
+	if len(parts) == 0 {
+		parts = []string{"devices"}
+	}
+	from := len(parts) - 1
+	for from > 0 && (vocab.VagueLevel.MatchString(parts[from]) || len(parts[from]) == 1) {
+		from--
+	}
+	if at := vocab.QuantityAt(parts[:from+1]); at > 0 && vocab.Qualified(parts[at+1:from+1]) { // energy/day
+		from = at
+	} else if at < from && from > 0 &&
+		(vocab.QuantityWord.MatchString(parts[from-1]) || vocab.GenericProperty.MatchString(parts[from-1])) { // level/river
+		from--
+	}
+	if from > 1 && vocab.GenericProperty.MatchString(parts[from]) && vocab.SaysWhose(parts[from-1], parts[from]) { // ram/load
+		from--
+	}
+	if len(parts[from]) == 1 {
+		parts[from] = "devices"
+	}
+	for ; from > 0 && slices.Contains(a.Used, vocab.Snake(strings.Join(parts[from:], "_"))); from-- {
+	}
+	return a.Unique(vocab.Snake(strings.Join(parts[from:], "_")))
+}
+
+// Unique makes a name of a stream that no other has, nor its tables.
+func (a *StreamNames) Unique(name string) string {
+	if sql.QuoteName(name) != name && name[0] < 128 || ddl.Reserved(name) != "" {
+		name += "_readings"
+	}
+	base := name
+	for n := 2; slices.ContainsFunc(a.Used, func(s string) bool {
+		return prose.Camel(vocab.Snake(s)) == prose.Camel(name) || s == name+model.NowTable || s+model.NowTable == name ||
+			s+model.MeanTable == name
+	}); n++ {
+		name = fmt.Sprintf("%s_%d", base, n)
+	}
+	a.Used = append(a.Used, name)
+	return name
+}
+
+// oldAt is the first old mapping with some levels, nil if there is none.
+func (a *drafter) oldAt(levels []model.Level) *decode.Mapping {
+	if at := slices.IndexFunc(a.Old, func(m decode.Mapping) bool {
+		return model.TopicFilter(model.LevelsOf(m.Topic)) == model.TopicFilter(levels)
+	}); at >= 0 {
+		return &a.Old[at]
+	}
+	return nil
+}

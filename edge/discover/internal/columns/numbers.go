@@ -1,0 +1,128 @@
+package columns
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// piecesWithComma takes one of them apart.
+func piecesWithComma(text string) []vocab.Piece {
+	list := vocab.Pieces(strings.Replace(text, ",", ".", 1))
+	for i := len(list) - 1; i >= 0; i-- {
+		if list[i].Number {
+			list[i].Text = strings.Replace(list[i].Text, ".", ",", 1)
+			break
+		}
+	}
+	return list
+}
+
+// thousands are numbers whose mark may be a decimal one, or one between thousands.
+var thousands = vocab.Compile(`^[+-]?[1-9]\d{0,2}[.,]\d{3}([^\d.,].*)?$`)
+
+// chooseDecimalMark decides what 1,234 means when no other value of the column shows it, going by the device's other
+// fields.
+func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.Candidate) {
+	uses := func(decimal string) bool {
+		return slices.ContainsFunc(all, func(s model.Candidate) bool {
+			return decimal == "." &&
+				(s.Stats.Quoted > 0 && !s.Stats.Integers && s.Stats.Localized+s.Stats.Units == 0 ||
+					s.Stats.Units > 0 && s.Stats.Decimal == "" && strings.Contains(s.Stats.First(), ".") &&
+						!thousands.MatchString(s.Stats.First())) ||
+				s.Stats.Decimal == decimal && slices.ContainsFunc(s.Stats.Distinct, func(v string) bool {
+					return strings.Contains(v, ",") && !thousands.MatchString(v)
+				})
+		})
+	}
+	if marked := func(v string) bool {
+		return strings.ContainsAny(v, ".,")
+	}; c.Type == "DOUBLE" && c.Stats.Numbers == 0 && !slices.ContainsFunc(c.Stats.Distinct, marked) &&
+		c.From != "$" && uses(",") {
+		c.Decimal = "," // 967 now, 1.204 later
+		return
+	}
+	if c.Units != nil && !slices.ContainsFunc(c.Stats.Distinct, func(text string) bool {
+		return mayHaveThousands(c.Stats, text)
+	}) {
+		return
+	}
+	mark, word, other := ",", "comma", "."
+	if c.Decimal == "" && c.Type == "DOUBLE" && c.Stats.Numbers == 0 && c.From != "$" &&
+		!vocab.Position.MatchString(c.Name) && measureWithComma(all) ||
+		c.Decimal == "" && c.Unit != "" && (uses(",") || vocab.InThousands()[c.Unit] && !uses(".")) {
+		mark, word, other = ".", "point", ","
+	} else if !strings.HasPrefix(c.Decimal, ",") {
+		return
+	}
+	at := slices.IndexFunc(c.Stats.Distinct, func(v string) bool { return strings.Contains(v, mark) })
+	if at < 0 {
+		return
+	}
+	if slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
+		return strings.Contains(v, mark) && !thousands.MatchString(v)
+	}) {
+		points := func(s model.Candidate) bool {
+			return !s.Stats.Integers &&
+				(s.Stats.Numbers > 0 || s.Stats.Quoted > 0 && !thousands.MatchString(s.Stats.First())) &&
+				s.Stats.Localized+s.Stats.Units == 0
+		}
+		if mark == "," && c.Unit == "" && !c.Stats.CommaCertain && slices.ContainsFunc(all, points) {
+			a.Note(model.NumberFormat, stream, "%s is %s, and was read with a decimal comma. Other numbers of the "+
+				"device have a point. If these are two values, take them apart with part in edge.yaml", c.Name,
+				prose.Clean(c.Stats.Distinct[at], 30))
+		}
+		return
+	}
+	separatesThousands := uses(other) || c.Units != nil || slices.ContainsFunc(c.Stats.Distinct, hundreds.MatchString)
+	role, opposite := "decimal", other
+	if separatesThousands {
+		role, opposite = "thousands", mark
+	}
+	a.Note(model.NumberFormat, stream, "%s is %s, and the %s was read as a %s separator. If that is wrong: %s",
+		c.Name, prose.Clean(c.Stats.Distinct[at], 30), word, role,
+		model.Setting{Stream: stream, Column: c.Name, Key: "decimal", Value: opposite})
+	if separatesThousands {
+		c.Decimal, c.Stats.Min, c.Stats.Max = other, math.Inf(1), math.Inf(-1)
+		for _, text := range c.Stats.Distinct {
+			if f, ok := c.Stats.ParseInUnit(text, other); ok {
+				c.Stats.Min, c.Stats.Max = min(c.Stats.Min, f), max(c.Stats.Max, f)
+			}
+		}
+	} else if mark == "," && c.Stats.Magnitude() < 100 && !slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
+		return !vocab.BehindComma.MatchString(v)
+	}) {
+		c.Decimal = decode.LastMark // it always has its decimals, so 12.375 will not be thousands
+	}
+}
+
+// hundreds are numbers that need no mark yet: 992 beside 1,001.
+var hundreds = vocab.Compile(`^-?[1-9]\d\d([^\d.,]|$)`)
+
+// measureWithComma reports strings of which one moves and has a decimal comma, while none has a decimal point for sure.
+func measureWithComma(all []model.Candidate) bool {
+	sure := func(s model.Candidate, mark string) bool {
+		return slices.ContainsFunc(s.Stats.Distinct, func(v string) bool {
+			return strings.Contains(v, mark) && !thousands.MatchString(v)
+		})
+	}
+	return slices.ContainsFunc(all, func(s model.Candidate) bool {
+		return s.Stats.Decimal == "," && len(s.Stats.Distinct) > 2 && sure(s, ",")
+	}) &&
+		!slices.ContainsFunc(all, func(s model.Candidate) bool { return s.Stats.Quoted > 0 && sure(s, ".") })
+}
+
+// mayHaveThousands reports a string such as 1.020 W in the smallest unit. 1.020 kW beside 993 W has none.
+func mayHaveThousands(s *payload.Stats, text string) bool {
+	_, unit, _, _ := payload.ParseQuantity(text)
+	return thousands.MatchString(text) &&
+		cmp.Or(s.Multiples[unit], 1) <= min(1, slices.Min(slices.Collect(maps.Values(s.Multiples))))
+}

@@ -1,0 +1,276 @@
+package columns
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/flatten"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// draftsOfSingleValues makes tables of topics with one value each: what a device sends on several topics is one
+// stream with a column for each.
+func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft) {
+	sets := map[string][]*model.Group{}
+	var names []string
+	said := map[string]bool{} // what has topics below it that say something
+	for _, g := range list {
+		last := len(g.Levels) - 1
+		said[model.TopicPattern(g.Levels[:last])] = said[model.TopicPattern(g.Levels[:last])] || !ofAnyValue(g.Levels[last])
+	}
+	for _, g := range list {
+		last := len(g.Levels) - 1
+		g.Lone = last > 1 && ofAnyValue(g.Levels[last]) && !said[model.TopicPattern(g.Levels[:last])]
+	}
+	var short []string
+	for _, g := range list {
+		if len(g.Levels) == 1 && !g.Levels[0].Variable {
+			short = append(short, vocab.Snake(g.Levels[0].Text))
+		}
+	}
+	_, covered := vocab.InterchangeableWords(short[:min(len(short), vocab.MaxColumns)])
+	inNames := covered > 2 && covered*2 > len(short)
+	for _, g := range list {
+		key := model.TopicPattern(deviceLevels(g))
+		if len(g.Levels) == 1 && !g.Levels[0].Variable && inNames { // site.cellar.temperature
+			key = ""
+		}
+		if g.Profile != nil { // what it sends on several branches
+			key = g.Profile.Name
+			for _, l := range g.Levels[:g.DeviceDepth()] {
+				if l.Variable {
+					key += " " + l.Name
+				}
+			}
+			if n := g.DeviceDepth(); n > 2 && !g.Levels[n-2].Variable &&
+				(g.Levels[n-1].Name == "channel" && vocab.Plural.MatchString(g.Levels[n-2].Text) ||
+					g.Levels[n-1].Variable && !g.Levels[n-2].Known && vocab.AnyPlantTerm.MatchString(g.Levels[n-2].Text)) { // zone 1 is not partition 1
+				key += " " + g.Levels[n-2].Text
+			}
+		}
+		if sets[key] == nil {
+			names = append(names, key)
+		}
+		sets[key] = append(sets[key], g)
+	}
+	slices.SortStableFunc(names, func(x, y string) int { return len(sets[y]) - len(sets[x]) }) // the first one gets the short name
+	for _, key := range names {
+		set := sets[key]
+		levels := set[0].Levels[:set[0].DeviceDepth()]
+		switch same := func(g *model.Group) bool {
+			return model.TopicPattern(g.Levels[:g.DeviceDepth()]) == model.TopicPattern(levels)
+		}; {
+		case slices.ContainsFunc(set, func(g *model.Group) bool { return !same(g) }):
+			levels = deviceLevels(set[0])
+		case len(set) == 1 && set[0].Profile != nil:
+			levels = set[0].Levels
+		}
+		var tables []*model.Draft
+		shortest := slices.MinFunc(set, func(x, y *model.Group) int { return x.DeviceDepth() - y.DeviceDepth() })
+		for _, g := range set {
+			t, n := &model.Draft{Group: g}, g.DeviceDepth()
+			if key == "" && inNames {
+				n, levels = 0, nil
+			}
+			if g.Profile != nil && !g.Levels[n-1].Variable &&
+				model.CommonLevels(g.Levels, shortest.Levels) >= shortest.DeviceDepth() {
+				n = shortest.DeviceDepth() // site/grid/power beside site/homePower
+			}
+			if g.Profile != nil && n > 1 && n == g.DeviceDepth() && !g.Levels[n-1].Variable &&
+				vocab.NamesQuantity(g.Levels[n-1].Text) && model.TopicPattern(g.Levels[:n]) != model.TopicPattern(levels) {
+				n-- // consumption/gas/delivered
+			}
+			property(t, g.Levels[n:], g.Levels[:n])
+			tables = append(tables, t)
+		}
+		var devices []*model.Draft
+		others := tables
+		if !a.ofOneDevice(set) {
+			devices, others = splitDevicesInNames(tables)
+		}
+		if len(devices) == 0 && len(set) > model.MaxProperties && !areManyValues(set) && levels != nil {
+			out = append(out, a.namedValues(set, levels)...)
+			continue
+		}
+		for _, tables := range [][]*model.Draft{devices, others} {
+			if len(tables) == 0 {
+				continue
+			}
+			stream := a.streamName(levels, set[0])
+			for _, t := range tables {
+				t.Stream = stream
+			}
+			a.finish(tables)
+			out = append(out, tables...)
+		}
+	}
+	return out
+}
+
+// areManyValues reports topics that get columns although they are more: they say that they are different
+// measurements. An inverter has a hundred.
+func areManyValues(set []*model.Group) bool {
+	var names []string
+	for _, g := range set {
+		names = append(names, model.TopicPattern(g.Levels[g.DeviceDepth():]))
+	}
+	return len(set) <= vocab.MaxColumns && vocab.QuantitiesIn(names) > 2 && !vocab.HaveDevices(names)
+}
+
+// deviceLevels is the part of a topic that names a device, without what is measured before it: temperature/{room} and
+// humidity/{room} are one.
+func deviceLevels(g *model.Group) []model.Level {
+	levels := slices.Clone(g.Levels[:g.DeviceDepth()])
+	rest := g.Levels[len(levels):]
+	if len(rest) > 1 ||
+		len(rest) == 1 &&
+			!(vocab.NeutralLevel.MatchString(rest[0].Text) && slices.ContainsFunc(levels, model.Level.NamesQuantity)) {
+		return levels
+	}
+	return slices.DeleteFunc(levels, namesKind)
+}
+
+// namesKind reports a fixed level that says what kind of value or message it is.
+func namesKind(l model.Level) bool {
+	return !l.Variable && (l.Quantity || vocab.IsKnownWord(l.Text) && !vocab.NeutralLevel.MatchString(l.Text))
+}
+
+// ofAnyValue reports a level that may stand below each measurement: its value, or its unit.
+func ofAnyValue(l model.Level) bool {
+	return vocab.NeutralLevel.MatchString(l.Text) || l.Text == "unit"
+}
+
+// property takes the value of a topic, and what the message says besides.
+func property(t *model.Draft, rest, device []model.Level) {
+	var names []string
+	for _, l := range rest {
+		names = append(names, withoutDevice(t, l.Text, device))
+	}
+	if last := len(names) - 1; last > 0 && vocab.NeutralLevel.MatchString(names[last]) &&
+		(t.Lone || !vocab.StateWord.MatchString(names[last]) && names[last] != "raw") {
+		if vocab.VagueLevel.MatchString(names[last-1]) && !vocab.CoreQuantity.MatchString(names[last-1]) { // OUT/STATE beside OUT/STATUS
+			names[last-1] = names[last]
+		}
+		names = names[:last]
+	}
+	for len(names) > 1 && vocab.NeutralLevel.MatchString(names[0]) && !vocab.CoreQuantity.MatchString(names[1]) { // sensor/temperature beside temperature
+		names = names[1:]
+	}
+	says := namesKind
+	switch {
+	case len(names) == 0:
+		names = []string{"value"}
+	case len(names) == 1 && vocab.NeutralLevel.MatchString(names[0]): // temperature/{room}/state
+		says = model.Level.NamesQuantity
+	default:
+		device = nil
+	}
+	for _, l := range device {
+		if says(l) {
+			names = []string{l.Text}
+		}
+	}
+	if last := len(rest) - 1; last >= 0 && rest[last].Text == "status" &&
+		vocab.CoreQuantity.MatchString(names[len(names)-1]) && payload.FieldOf(t.Samples).Stats.Words > 0 {
+		names = append(names, "status") // of the sensor, beside its reading
+	}
+	addValues(t, names)
+}
+
+// withoutDevice is the name of a level without that of the one device that has it: attic/sensor/attic_temperature.
+func withoutDevice(t *model.Draft, name string, device []model.Level) string {
+	for i, d := range device {
+		who := strings.Split(t.Samples[0].Topic, "/")[i] + "_"
+		other := func(s payload.Sample) bool { return strings.Split(s.Topic, "/")[i]+"_" != who }
+		if d.Variable && len(name) > len(who) &&
+			(strings.HasPrefix(name, who[:len(who)-1]) && strings.ContainsAny(name[len(who)-1:len(who)], "_:-") ||
+				strings.HasPrefix(name, strings.ReplaceAll(who, "-", "_"))) && !slices.ContainsFunc(t.Samples, other) {
+			return name[len(who):]
+		}
+	}
+	return name
+}
+
+// addValues makes sources of messages with one value.
+func addValues(t *model.Draft, names []string) {
+	root := payload.FieldOf(t.Samples)
+	if root.Stats.Count > 0 {
+		last := names[len(names)-1]
+		root.Stats.CommaAmbiguous = !vocab.IsKnownWord(last) || vocab.VagueLevel.MatchString(last)
+		flatten.Add(t, model.Candidate{From: "$", Names: names, Stats: &root.Stats})
+	}
+	if len(root.Arrays) > 0 {
+		flatten.AddPositions(t, root, "$", names, len(root.Arrays[0].Members))
+	}
+	for _, k := range root.Children {
+		own := slices.Clone(names)
+		if !vocab.GenericValue.MatchString(k.Key) && !strings.EqualFold(k.Key, names[len(names)-1]) {
+			own = append(own, k.Key)
+		}
+		if len(k.Arrays) > 0 { // a list of its own
+			for _, in := range payload.MergeFields(k.Key, k.Arrays, nil).Children {
+				flatten.Add(t,
+					model.Candidate{From: "$" + payload.PathStep(k.Key) + "[0]" + payload.PathStep(in.Key),
+						Names: append(slices.Clone(own), in.Key), Stats: &in.Stats})
+			}
+		}
+		for _, in := range k.Children { // who it is about
+			flatten.Add(t,
+				model.Candidate{From: "$" + payload.PathStep(k.Key) + payload.PathStep(in.Key),
+					Names: []string{k.Key, in.Key}, Stats: &in.Stats})
+		}
+		if len(k.Children)+len(k.Arrays) > 0 || repeats(t, k.Key) {
+			continue
+		}
+		flatten.Add(t,
+			model.Candidate{From: "$" + payload.PathStep(k.Key), Names: own, Stats: &k.Stats,
+				Key: vocab.KeyName.MatchString(vocab.Snake(k.Key)) || vocab.KindKey.MatchString(k.Key)})
+	}
+}
+
+// repeats reports a field that says what the topic says. The value does so only by chance: relay/1 with 1. An error
+// may be empty so far.
+func repeats(t *model.Draft, key string) bool {
+	return !vocab.GenericValue.MatchString(key) && !vocab.ErrorName.MatchString(vocab.Snake(key)) &&
+		!slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
+			return slices.ContainsFunc(s.Docs, func(d decode.Value) bool {
+				text := flatten.FieldText(payload.Container{Value: &d}, key)
+				return text != "" && !slices.Contains(strings.Split(s.Topic, "/"), text)
+			})
+		})
+}
+
+// namedValues makes rows with a name and a value of very many topics.
+func (a *drafter) namedValues(set []*model.Group, levels []model.Level) (out []*model.Draft) {
+	stream := a.streamName(levels, set[0])
+	rest := model.Level{Variable: true, Rest: true, Name: "#"}
+	for _, g := range set[:min(len(set), payload.MaxDistinct)] {
+		rest.Names = append(rest.Names, model.TopicPattern(g.Levels[len(levels):]))
+	}
+	levels = append(slices.Clone(levels), rest)
+	forms := map[bool]*model.Draft{} // by whether the message is the value
+	for _, g := range set {
+		for _, s := range g.Samples {
+			bare := len(s.Docs) > 0 && s.Docs[0].Kind < decode.Array
+			t := forms[bare]
+			if t == nil {
+				t = &model.Draft{Group: &model.Group{Levels: levels, Format: g.Format, Profile: g.Profile}, Stream: stream}
+				forms[bare] = t
+				out = append(out, t)
+			}
+			t.Samples = append(t.Samples, s)
+		}
+	}
+	for _, t := range out {
+		t.Shared = len(out) > 1
+		if t.Shared {
+			t.Format.Name = "json"
+		}
+		addValues(t, []string{"value"})
+	}
+	a.finish(out)
+	return out
+}

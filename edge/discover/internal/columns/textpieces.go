@@ -1,0 +1,340 @@
+package columns
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// Meters write a line for each register, which is called by its OBIS code (IEC 62056-21): 1-0:1.8.0(001234.567*kWh).
+
+// Texts that are always built the same way, as 192 Watt(21 %) or well,119.6, are taken apart: each number in them
+// gets a column, and each word that changes.
+
+// textLayout is what all strings of a place have in common.
+type textLayout struct {
+	texts []string
+	cut   [][]vocab.Piece // of each text
+}
+
+// textLayoutOf returns it, nil = the strings are not built the same way.
+func textLayoutOf(v *payload.Stats) *textLayout {
+	b := &textLayout{}
+	same := func(x, y vocab.Piece) bool {
+		return x.Number == y.Number && strings.TrimSpace(x.Before) == strings.TrimSpace(y.Before)
+	}
+	texts := slices.DeleteFunc(slices.Clone(v.Distinct), func(text string) bool {
+		return slices.Contains(payload.MissingWords, strings.ToLower(text))
+	})
+	if len(texts) < 2 {
+		return nil
+	}
+	cut, comma := vocab.Pieces, model.HaveDecimalComma(texts)
+	if comma {
+		cut = piecesWithComma
+	}
+	usual := cut(v.Richest())
+	if len(usual) < 3 || len(usual) > vocab.MaxPieces {
+		return nil
+	}
+	for _, text := range texts {
+		if !comma && twoOrOne.MatchString(text) && strings.Count(text, ",") < 2 {
+			return nil
+		}
+		if list := cut(text); slices.EqualFunc(list, usual, same) {
+			b.texts, b.cut = append(b.texts, text), append(b.cut, list)
+		}
+	}
+	if others := len(texts) - len(b.texts); others > 2 || others*4 > len(b.texts) { // more than a greeting
+		return nil
+	}
+	return b
+}
+
+// twoOrOne are digits with a comma that may be a decimal one.
+var twoOrOne = vocab.Compile(`(^|[^\d.])\d+,\d+($|[^\d.])`)
+
+// variants counts the different strings at a place.
+func (b *textLayout) variants(at int) int {
+	seen := map[string]bool{}
+	for _, list := range b.cut {
+		seen[list[at].Text] = true
+	}
+	return len(seen)
+}
+
+// word is what all strings say at a place, "" if that is a number, or changes.
+func (b *textLayout) word(at int) string {
+	if at < 0 || b.cut[0][at].Number || b.variants(at) > 1 ||
+		strings.ContainsAny(b.cut[0][at].Text, "0123456789") && len(b.cut[0][at].Text) > 5 {
+		return ""
+	}
+	return b.cut[0][at].Text
+}
+
+// unit reports a piece that says the unit of the number before it.
+func (b *textLayout) unit(at int) bool {
+	return at > 0 && b.cut[0][at-1].Number && strings.TrimSpace(b.cut[0][at].Before) == "" &&
+		slices.ContainsFunc(b.cut, func(list []vocab.Piece) bool {
+			return vocab.IsUnitText(list[at].Text) || vocab.IsUnit(strings.ToLower(list[at].Text)) ||
+				strings.Contains(list[at].Text, "/")
+		})
+}
+
+// inName reports a number that is a part of the word before it: L1, PM2.5.
+func (b *textLayout) inName(at int) bool {
+	p := b.cut[0][at]
+	return p.Number && p.Before == "" && b.word(at-1) != "" && b.variants(at) == 1
+}
+
+// measured reports a number that changes as a measurement does, and not as the names of a few devices.
+func (b *textLayout) measured(at, messages int) bool {
+	p, n := b.cut[0][at], b.variants(at)
+	return p.Number && n > 1 &&
+		(strings.ContainsAny(p.Text, ".,") || b.unit(at+1) || b.word(at-1) == "%" ||
+			at == 1 && len(b.cut[0]) == 3 && vocab.CoreQuantity.MatchString(b.word(0)) ||
+			n > 3 && len(b.texts)*2 > min(messages, payload.MaxDistinct))
+}
+
+// pattern is the shortest that finds a piece in all strings by the words before it, or by its place; "" if there is
+// none.
+func (b *textLayout) pattern(at int) string {
+	said := func(i int) string {
+		if b.word(i) != "" || b.inName(i) {
+			return b.cut[0][i].Text
+		}
+		return "*"
+	}
+	signs := func(i int) string {
+		if slices.ContainsFunc(b.cut, func(list []vocab.Piece) bool { return list[i].Before != b.cut[0][i].Before }) {
+			return strings.TrimSpace(b.cut[0][i].Before)
+		}
+		return b.cut[0][i].Before
+	}
+	last := len(b.cut[0]) - 1
+	behind, end := signs(at+1), at+1
+	if end < last && (behind == "" || b.unit(end)) {
+		behind, end = behind+said(end)+signs(end+1), end+1
+	}
+	for ; end < last && !b.labelled(at); end++ { // all places: when a value is missing, the others must not take its own
+		behind += "*" + signs(end+1)
+	}
+	if end < last {
+		behind += "*"
+	}
+	for from, text := at, "{}"+behind; from >= 0; from-- {
+		if from < at {
+			text = said(from) + text
+		}
+		text = signs(from) + text
+		whole := text
+		if from > 0 {
+			if whole = "*" + text; from == at || b.word(from) == "" || b.unit(from) {
+				continue
+			}
+		}
+		if whole = unsayable.ReplaceAllString(whole, "*"); b.finds(whole, at) {
+			return whole
+		}
+	}
+	return ""
+}
+
+// unsayable is what a pattern cannot have, and stars behind each other.
+var unsayable = regexp.MustCompile(`['*]+`)
+
+// finds reports a pattern that gives a piece of each text.
+func (b *textLayout) finds(pattern string, at int) bool {
+	c, err := decode.NewCutter(pattern)
+	for i := 0; err == nil && i < len(b.texts); i++ {
+		if text, _ := c.Cut(b.texts[i]); text != b.cut[i][at].Text {
+			return false
+		}
+	}
+	return err == nil
+}
+
+// labelled reports a piece behind a word that says what it is.
+func (b *textLayout) labelled(at int) bool {
+	p := b.cut[0][at]
+	return b.word(at-1) != "" && !b.unit(at-1) && (p.Number || strings.ContainsAny(p.Before, ":=")) &&
+		!strings.ContainsAny(p.Before, ",;|")
+}
+
+// name is what a piece is called behind the name of its text, "" if nothing says that.
+func (b *textLayout) name(at int) string {
+	label := at - 1
+	if label > 0 && b.inName(label) {
+		return b.word(label-1) + b.cut[0][label].Text
+	}
+	switch p := b.cut[0][at]; {
+	case b.unit(at):
+		return strings.TrimSpace(b.name(at-1) + " unit")
+	case b.labelled(at):
+		return b.word(label)
+	case vocab.FullTime.MatchString(p.Text) && !p.Number, vocab.UnixTime.MatchString(p.Text),
+		vocab.ClockOnly.MatchString(p.Text):
+		return "time"
+	}
+	return ""
+}
+
+// takeApart adds the pieces of the strings of a table as its sources.
+func takeApart(t *model.Draft) {
+	for i, s := range t.Sources {
+		more := ofTelegram(s)
+		if more == nil && mayHavePieces(&s) {
+			if b := textLayoutOf(s.Stats); b != nil {
+				more = b.sources(s)
+			}
+		}
+		if last := len(s.Names) - 1; len(more) > 0 {
+			t.Sources[i].Names, t.Sources[i].Split, t.Sources[i].Key = append(slices.Clone(s.Names[:last]),
+				s.LeafName()+"_text"), true, false
+			t.Sources = append(t.Sources, more...)
+		}
+	}
+}
+
+// mayHavePieces reports a string of the message that is no name and no time.
+func mayHavePieces(s *model.Candidate) bool {
+	switch name := vocab.Snake(s.LeafName()); {
+	case s.Text, s.Stats.Words == 0, s.Stats.Mixed(), !strings.ContainsAny(s.From[:1], "$@"),
+		vocab.TimeNames.MatchString(name), model.NamesIt(name, s.Stats):
+		return false
+	case s.Key, vocab.ProductInfo.MatchString(name):
+		return s.Stats.Sentences()
+	case len(s.Stats.Times) > 0 &&
+		s.Stats.Times[len(s.Stats.Times)-1].Received.Sub(s.Stats.Times[0].Received) < model.Briefly &&
+		!slices.ContainsFunc(s.Stats.Distinct, func(v string) bool { return !numberedName.MatchString(v) }):
+		return false // of devices that have sent once or twice, perhaps
+	}
+	return !slices.ContainsFunc(s.Stats.Distinct, isOneThing)
+}
+
+var numberedName = vocab.Compile(`^\pL+[-_]?\d+$`)
+
+// isOneThing reports a string that is a time, an address or undecoded bytes.
+func isOneThing(text string) bool {
+	bare := !strings.ContainsFunc(text, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '-' && r != '_' && r != '=' && r != '+'
+	})
+	return vocab.WholeTime.MatchString(text) && !vocab.SeveralDecimals.MatchString(text) ||
+		len(payload.PatternsOf(text)) > 0 && (strings.Contains(text, ":") || vocab.DateOnly.MatchString(text)) ||
+		strings.Contains(text, "://") || vocab.Colour.MatchString(text) || strings.HasPrefix(text, "/Date(") ||
+		bare && (len(text) > 7 || vocab.Hexadecimal.MatchString(text))
+}
+
+// values are those of a piece, in the order in which their strings came.
+func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
+	v := &payload.Stats{}
+	add := func(m payload.TimedValue) {
+		i := slices.Index(b.texts, m.Text)
+		if i < 0 {
+			return
+		}
+		m.Text = b.cut[i][at].Text
+		kind := decode.Text
+		if b.cut[0][at].Number && len(m.Text) < 10 && !strings.HasPrefix(m.Text, "0") && !strings.Contains(m.Text, ",") { // whatever it is called
+			kind = decode.Word
+		}
+		v.Add(decode.Value{Kind: kind, Text: m.Text}, m.Received)
+	}
+	for _, m := range texts.Times {
+		add(m)
+	}
+	for _, text := range b.texts {
+		if !slices.ContainsFunc(texts.Times, func(m payload.TimedValue) bool { return m.Text == text }) {
+			add(payload.TimedValue{Text: text})
+		}
+	}
+	return v
+}
+
+// sources are the pieces of a string that get columns. There are none unless one is measured, and each can be found.
+func (b *textLayout) sources(text model.Candidate) (out []model.Candidate) {
+	measures := false
+	var nameless []int
+	for at := range len(b.cut[0]) - 1 {
+		if b.word(at) != "" || b.inName(at) {
+			continue
+		}
+		s, pattern := text, b.pattern(at)
+		if pattern == "" {
+			return nil
+		}
+		s.Key = false
+		s.From, s.Stats, s.Owner, s.Names = fmt.Sprintf("part(%s, '%s')", text.From, pattern), b.values(text.Stats, at),
+			nil, slices.Clone(text.Names)
+		if b.unit(at + 1) {
+			s.Unit = b.word(at + 1)
+		}
+		if name := b.name(at); name != "" {
+			s.Names = append(s.Names, name)
+		} else {
+			nameless = append(nameless, len(out))
+		}
+		out, measures = append(out, s), measures || b.measured(at, text.Stats.Count) ||
+			text.From == "$" && vocab.UnixTime.MatchString(b.cut[0][at].Text)
+	}
+	for n, i := range nameless { // the first one is named as the text is, unless all are equal
+		if s := &out[i]; n > 0 || len(nameless) > 1 && s.Unit == "" && out[nameless[1]].Stats.ColumnType("") == "DOUBLE" {
+			s.Names = append(s.Names, cmp.Or(model.Quantities[s.Unit], fmt.Sprint(n+1)))
+		}
+	}
+	if !measures {
+		return nil
+	}
+	return out
+}
+
+// registerLine is one with a time, or with a number and its unit. Before these may stand the time at which another
+// meter was read.
+var registerLine = regexp.MustCompile(`(?m)^((?:\d-\d+:)?(\d+\.\d+\.\d+)(?:\*255)?)(\(\d+[SW]\))?\((?:-?[\d.]+\*(\w+)|\d{12}[SW])\)`)
+
+// registers are the usual codes.
+var registers = map[string]string{
+	"1.8.0": "energy in", "1.8.1": "energy in tariff 1", "1.8.2": "energy in tariff 2", "2.8.0": "energy out",
+	"2.8.1": "energy out tariff 1", "2.8.2": "energy out tariff 2",
+	"1.0.0": "time", "1.7.0": "power in", "2.7.0": "power out", "16.7.0": "power", "14.7.0": "frequency",
+	"21.7.0": "power in l1", "41.7.0": "power in l2", "61.7.0": "power in l3", "22.7.0": "power out l1",
+	"42.7.0": "power out l2", "62.7.0": "power out l3",
+	"31.7.0": "current l1", "51.7.0": "current l2", "71.7.0": "current l3", "32.7.0": "voltage l1", "52.7.0": "voltage l2",
+	"72.7.0": "voltage l3",
+}
+
+// ofTelegram are the registers of a string, nil if it is no telegram.
+func ofTelegram(text model.Candidate) (out []model.Candidate) {
+	if text.Text || text.Stats.Words == 0 || text.From[0] != '$' && text.From[0] != '@' {
+		return nil
+	}
+	for _, m := range registerLine.FindAllStringSubmatch(text.Stats.Richest(), vocab.MaxColumns) {
+		pattern := "* " + m[1] + map[bool]string{true: "(*)"}[m[3] != ""] + "({})*"
+		if strings.HasPrefix(text.Stats.Richest(), m[0]) { // without a heading
+			pattern = strings.TrimPrefix(pattern, "* ")
+		}
+		cutter, err := decode.NewCutter(pattern)
+		if err != nil {
+			return nil
+		}
+		s := model.Candidate{From: fmt.Sprintf("part(%s, '%s')", text.From, pattern),
+			Names: []string{cmp.Or(registers[m[2]], "obis "+m[1])}, Stats: &payload.Stats{}, Unit: m[4]}
+		for _, said := range text.Stats.Times {
+			if value, ok := cutter.Cut(said.Text); ok {
+				s.Stats.Add(decode.Value{Kind: decode.Text, Text: value}, said.Received)
+			}
+		}
+		if s.Stats.Count > 0 && !slices.ContainsFunc(out, func(o model.Candidate) bool { return o.From == s.From }) {
+			out = append(out, s)
+		}
+	}
+	return out
+}

@@ -1,0 +1,39 @@
+// Package drift watches running devices for changes that their mappings do not expect.
+package drift
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+)
+
+// TwoNames lists devices that mappings of one level of a topic call differently.
+func TwoNames(mappings []decode.Mapping) (out []string) {
+	type first struct {
+		stream string
+		names  map[string]string
+	}
+	firsts := map[[2]string]first{}
+	for _, m := range mappings {
+		for _, c := range m.Columns {
+			place := [2]string{model.UpTo(m.Topic, c), c.Name}
+			f, known := firsts[place]
+			if !known || place[0] == "" {
+				firsts[place] = first{m.Stream, c.Names}
+				continue
+			}
+			for _, sent := range slices.Concat(slices.Sorted(maps.Keys(f.names)), slices.Sorted(maps.Keys(c.Names))) {
+				one, other := cmp.Or(f.names[sent], sent), cmp.Or(c.Names[sent], sent)
+				if said := fmt.Sprintf("%s in %s is %s in %s", one, f.stream, other, m.Stream); one != other &&
+					m.Stream != f.stream && !slices.Contains(out, said) {
+					out = append(out, said)
+				}
+			}
+		}
+	}
+	return out
+}

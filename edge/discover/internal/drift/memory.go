@@ -1,0 +1,185 @@
+package drift
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+)
+
+// SeriesKept is how long a value that does not come is remembered: as long as its device stays among the latest values.
+const SeriesKept = 30 * 24 * time.Hour
+
+// Memory is what a Watch hands to the next one, as JSON. So a change is seen that came while none ran.
+type Memory struct {
+	Columns map[string]*columnState                             // by STREAM.COLUMN
+	Series  map[string]*series                                  // by STREAM.COLUMN of DEVICE
+	Words   map[string]*stateFormat                             // the same, of states
+	Units   map[string]string                                   // what the first description of a value said
+	Found   struct{ Scales, Shared, Changes map[string]string } // by what it is about
+	Now     int64                                               // s, the receipt of the last message
+}
+
+// columnState is what is known of a column, whichever device fills it.
+type columnState struct {
+	Calculation string // what its mappings do with a number
+	Wild        bool   // it jumps by itself, as power and light do
+
+	largest series       // of the calm ones
+	mapped  model.Column // as its last mapping has it
+	noValue bool         // which may say no_value
+}
+
+// see takes a value of one device.
+func (c *columnState) see(v *series) {
+	if v.Calm >= CalmReadings && v.From == 0 && math.Abs(v.Last) >= math.Abs(c.largest.Last) {
+		c.largest = *v
+	}
+}
+
+// Edit says whether the user has changed how a column of a stream is read.
+type Edit func(stream, column string) bool
+
+// These stand for a column there: anything in the mappings of the stream, and which rows they take.
+const (
+	AnyPart = "*"
+	ItsRows = "[]"
+)
+
+// Answered reports an edit of what a notice is about. That is a column, a stream, or a value that a topic describes.
+func (w *Watch) Answered(about string, edited Edit) bool {
+	subject := about
+	if kind, rest, has := strings.Cut(about, " of "); has && !strings.Contains(kind, ".") { // sign of shop.t1
+		subject = rest
+	}
+	first, _, _ := strings.Cut(subject, " ")
+	if stream, column, _ := strings.Cut(first, "."); edited(stream, column) {
+		return true
+	}
+	at := strings.LastIndex(about, " of ")
+	return at >= 0 && w.Units[strings.TrimPrefix(about, "unit of ")] != "" &&
+		slices.ContainsFunc(w.mappings, func(m decode.Mapping) bool {
+			return hasTopic(&m, about[at+len(" of "):]) && edited(m.Stream, AnyPart)
+		})
+}
+
+func hasTopic(m *decode.Mapping, topic string) bool {
+	topics, _ := decode.ParseTopics([]string{m.Topic}) // the agent says what is wrong with it
+	return topics.Has(topic)
+}
+
+// recalculated reports a column, or any of a stream, whose mappings do something else with a number than before, or
+// do not name it.
+func (w *Watch) recalculated(old *Memory, stream, column string) bool {
+	for name, was := range old.Columns {
+		about := name == stream+"."+column || column == AnyPart && strings.HasPrefix(name, stream+".")
+		if c := w.Columns[name]; about &&
+			(was == nil || c == nil || c.mapped.Name == "" || c.Calculation != was.Calculation) {
+			return true
+		}
+	}
+	return false
+}
+
+// Recall continues where another Watch ended. A column that is calculated in another way begins anew. An edit ends
+// what was found about that which it changes, if it can mend that.
+func (w *Watch) Recall(old *Memory, edited Edit) {
+	rescaled := func(stream, column string) bool { // no_value and the like mend no unit and no clock
+		return edited(stream, column) && (edited(stream, ItsRows) || w.recalculated(old, stream, column))
+	}
+	ends := func(about, _ string) bool {
+		if old.Found.Scales[about] != "" || strings.HasPrefix(about, aboutDegrees) ||
+			strings.HasPrefix(about, "unit of ") || strings.HasPrefix(about, aboutFall) {
+			return w.Answered(about, rescaled)
+		}
+		return w.Answered(about, edited)
+	}
+	jumped := map[string]bool{} // a divide that mends these columns for one device spoils them for the others
+	for who := range old.Found.Scales {
+		name, _, _ := strings.Cut(who, " of ")
+		jumped[name] = true
+	}
+	for who, v := range old.Series {
+		name, device, _ := strings.Cut(who, " of ")
+		w.topics.recall(device)
+		was := old.Columns[name]
+		if v == nil || was == nil || old.Now-v.Heard > int64(SeriesKept.Seconds()) {
+			continue
+		}
+		if c := w.Column(name); c.Calculation == was.Calculation || jumped[name] && v.From == 0 {
+			w.Series[who], c.Wild = v, was.Wild
+			c.see(v)
+		}
+	}
+	for who, v := range old.Words {
+		if v != nil && old.Now-v.Heard <= int64(SeriesKept.Seconds()) &&
+			(!w.Answered(who, edited) || old.Found.Changes[AboutWords+who] == "") {
+			w.Words[who] = v
+		}
+	}
+	w.Now = old.Now
+	maps.Copy(w.Units, old.Units)
+	maps.Copy(w.Found.Scales, old.Found.Scales)
+	maps.Copy(w.Found.Shared, old.Found.Shared)
+	maps.Copy(w.Found.Changes, old.Found.Changes)
+	maps.DeleteFunc(w.Found.Scales, ends)
+	maps.DeleteFunc(w.Found.Changes, ends)
+	maps.DeleteFunc(w.Found.Shared, func(stream, _ string) bool { return edited(stream, ItsRows) })
+	for who := range old.Found.Scales {
+		if ends(who, "") {
+			delete(w.Units, who)
+		}
+	}
+}
+
+// Mended ends what was found about some topics: a new mapping reads them in another way.
+func (w *Watch) Mended(topics decode.Topics) {
+	for _, found := range []map[string]string{w.Found.Scales, w.Found.Changes} {
+		maps.DeleteFunc(found, func(about, _ string) bool {
+			_, device, _ := strings.Cut(about[strings.LastIndex(about, " of ")+1:], " ")
+			return slices.ContainsFunc(strings.Fields(device), topics.Has)
+		})
+	}
+}
+
+// Rename moves what is known of some devices to their new names.
+func (m *Memory) Rename(list []NewName) {
+	m.Series, m.Words = underNewNames(m.Series, list), underNewNames(m.Words, list)
+	m.Found.Scales, m.Found.Changes = underNewNames(m.Found.Scales, list), underNewNames(m.Found.Changes, list)
+}
+
+func underNewNames[T any](old map[string]T, list []NewName) map[string]T {
+	out, moved := map[string]T{}, map[string]T{}
+	for about, v := range old {
+		if now := underNewName(about, list); now != about {
+			moved[now] = v
+		} else {
+			out[about] = v
+		}
+	}
+	maps.Copy(out, moved) // in the place of the device that had the name
+	return out
+}
+
+// underNewName rewrites a string that ends with a device: its topic, and those of its names that are no levels of that.
+func underNewName(about string, list []NewName) string {
+	for _, x := range list {
+		_, column, _ := strings.Cut(" "+about, " "+x.Stream+".")
+		_, device, _ := strings.Cut(column, " of ")
+		topic, named := strings.CutSuffix(device, " "+x.From)
+		switch head := strings.TrimSuffix(about, device); {
+		case device == "", !named && !isLevel(x.From, topic):
+		case isLevel(x.To, topic):
+			return head + topic
+		default:
+			return head + topic + " " + x.To
+		}
+	}
+	return about
+}
+
+func isLevel(name, topic string) bool { return strings.Contains("/"+topic+"/", "/"+name+"/") }

@@ -1,0 +1,72 @@
+package drift
+
+import (
+	"strings"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// Any text fits a column of strings. So nothing is refused when a door that said open says true, and a rule that asks
+// for open never fires.
+
+// stateFormat is how one device has written a state so far.
+type stateFormat struct {
+	Word   string // the last one
+	Heard  int64  // s
+	Varies bool   // it also says numbers that are no states
+}
+
+// formOf says how a state is written, "" if it is another text.
+func formOf(text string) string {
+	switch lower := strings.ToLower(text); {
+	case lower == "true", lower == "false":
+		return "true or false"
+	case text == "0", text == "1":
+		return "number"
+	case strings.HasPrefix(text, "{"):
+		return "JSON"
+	case !vocab.TwoWays.MatchString(lower):
+		return ""
+	case text == lower:
+		return "small letters"
+	case text == strings.ToUpper(text):
+		return "capitals"
+	}
+	return "first capital"
+}
+
+// word takes a string of a device.
+func (w *Watch) word(stream, col, device, text string) {
+	who, form := stream+"."+col+" of "+device, formOf(text)
+	if was := w.Words[who]; was != nil && form == "" && !payload.NotNumber(text) { // the position of a blind
+		was.Varies = true
+		delete(w.Found.Changes, AboutWords+who)
+	}
+	if form == "" || vocab.ToDevice.MatchString(vocab.LastPart(device)) ||
+		w.Words[who] == nil && !vocab.TwoWays.MatchString(strings.ToLower(text)) {
+		return
+	}
+	was, about := watched(w, w.Words, who, stateFormat{Word: text}), AboutWords+who
+	if was == nil {
+		return
+	}
+	switch was.Heard = w.Now; {
+	case form == formOf(was.Word):
+		was.Word = text
+		delete(w.Found.Changes, about)
+	case was.Varies:
+	case form == "JSON":
+		w.note(about, "%s says %s, and had words such as %s. No rule finds the word in that. signalbox discover "+
+			"--add gives the topic a mapping with format: json", prose.Clean(who, 120), prose.Clean(text, 60), was.Word)
+	default:
+		w.note(about, "%s says %s, and had words such as %s. Rules and the page know only the old words. Say for the "+
+			"column in %s what each new one means: names: {%[2]q: OLD-WORD, …}", prose.Clean(who, 120), text, was.Word,
+			model.EdgeFile)
+	}
+}
+
+// AboutWords begins the subject of such a change.
+const AboutWords = "words of "

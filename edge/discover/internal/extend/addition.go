@@ -1,0 +1,281 @@
+package extend
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/columns"
+	"signalbox/edge/discover/internal/infer"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/render"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/trial"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/edge/recording"
+	"signalbox/engine/errcode"
+	"signalbox/raftstore/atomicfile"
+)
+
+// Devices of one kind may send on several topics, and get an update one after the other. A field that they gain fills
+// one stream, however many runs of --add it takes.
+
+// Addition is what a folder needs to read more messages. What people wrote in it stays as it is: mappings come behind
+// theirs in edge.yaml, unless a wider one would take their messages, and everything else into files of its own.
+type Addition struct {
+	Mappings []decode.Mapping // the old ones and the new ones
+
+	folder string
+	edge   *EdgeText
+	files  []string // that are new: name, text, name, text
+}
+
+// Add prepares the addition of moved devices, and of findings. Each of these gets its own files.
+func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
+	edge, err := readEdge(h.EdgeFile, h.Mappings)
+	if err != nil {
+		return nil, err
+	}
+	pages := h.Pages
+	streams := model.DeclaredStreams(h.Files)
+	there := slices.Collect(maps.Keys(streams))
+	a, tables := &Addition{folder: h.Dir, edge: edge, Mappings: slices.Clone(h.Mappings)}, slices.Clone(moves.tables)
+	for _, r := range moves.renames {
+		if err := edge.change(r); err != nil {
+			return nil, err
+		}
+		r.in(a.Mappings)
+	}
+	for _, f := range found {
+		tables = append(tables, f.Drafts...)
+		if f.Streams = slices.DeleteFunc(f.Streams, func(s *model.Stream) bool {
+			return slices.Contains(there, strings.ToLower(s.Name))
+		}); len(f.Streams) == 0 {
+			continue // its mappings fill streams that are there
+		}
+		for _, s := range f.Streams {
+			there = append(there, strings.ToLower(s.Name))
+		}
+		name := h.freeName(f.Streams[0].Name)
+		f.Group = name
+		a.files = append(a.files, name+".sql", f.PipelineSQL(), name+"-rules.yaml", f.RulesYAML())
+		for i, page := range byLimits(f) {
+			if i > 0 {
+				name = h.freeName(page.Streams[0].Name)
+			}
+			if len(pages) > 0 { // the first by name is the overview, and stays it
+				page.Page = slices.Max(pages) + "-" + name
+			} else {
+				pages = []string{h.DefaultPage}
+			}
+			a.files = append(a.files, name+"-page.yaml", page.PageYAML())
+		}
+	}
+	slices.SortStableFunc(tables, func(x, y *model.Draft) int { return columns.CompareTopics(x.Levels, y.Levels) })
+	var lines []string
+	var places []int
+	for _, t := range tables {
+		var b strings.Builder
+		render.WriteMapping(t, &b)
+		at := placeOf(t.Mapping(), a.Mappings)
+		lines, places, a.Mappings = append(lines, b.String()), append(places, at),
+			slices.Insert(a.Mappings, at, t.Mapping())
+	}
+	if _, err := decode.New(a.Mappings); err != nil {
+		return nil, fmt.Errorf("%s would not work with these mappings beside yours: %w\n\n%s",
+			model.EdgeFile, err, strings.Join(lines, ""))
+	}
+	for i := range lines {
+		if !edge.Insert(places[i], lines[i]) {
+			return nil, errcode.Errorf(errcode.Invalid, "%s has no list of mappings with a line for each. Write it "+
+				"like this, and add these:\n\nmappings:\n%s", model.EdgeFile, strings.Join(lines, ""))
+		}
+	}
+	return a, nil
+}
+
+// FreeName is how the new files of a stream begin.
+func (h Folder) freeName(stream string) string {
+	name := stream
+	for n := 2; exists(h.Dir, name+".sql") || exists(h.Dir, name+"-rules.yaml") || exists(h.Dir, name+"-page.yaml"); n++ {
+		name = fmt.Sprintf("%s-%d", stream, n)
+	}
+	return name
+}
+
+// byLimits parts the streams into pages. A page has one limit for each name of a column, and an oven needs another
+// than a fridge.
+func byLimits(f *infer.Plan) []*render.Input {
+	out, taken := []*render.Input{{}}, map[string]bool{}
+	for _, s := range f.Streams {
+		main := s.MainValue()
+		if main != nil && taken[main.Name] {
+			out = append(out, &render.Input{Streams: []*model.Stream{s}})
+			continue
+		}
+		if out[0].Streams = append(out[0].Streams, s); main != nil {
+			taken[main.Name] = true
+		}
+	}
+	return out
+}
+
+// placeOf is the place of a new mapping: before the first one that would take all its messages, or else the end.
+func placeOf(m decode.Mapping, among []decode.Mapping) int {
+	text := func(topic string) decode.Mapping { // only the topics count here
+		return decode.Mapping{Topic: topic, Format: "text", Stream: "s", Columns: []decode.Column{{Name: "v", From: "$"}}}
+	}
+	for i, o := range among {
+		if _, err := decode.New([]decode.Mapping{text(o.Topic), text(m.Topic)}); err != nil {
+			return i
+		}
+	}
+	return len(among)
+}
+
+func exists(folder, name string) bool {
+	_, err := os.Stat(filepath.Join(folder, name))
+	return err == nil
+}
+
+// Show prints what would change.
+func (a *Addition) Show(w io.Writer) {
+	if a.edge.shown != "" {
+		fmt.Fprintf(w, "\n%s gets:\n%s", filepath.Base(a.edge.path), a.edge.shown)
+	}
+	var names []string
+	for i := 0; i < len(a.files); i += 2 {
+		names = append(names, a.files[i])
+	}
+	fmt.Fprintln(w)
+	if last := len(names) - 1; last > 0 {
+		fmt.Fprintf(w, "New files: %s and %s. ", strings.Join(names[:last], ", "), names[last])
+	}
+	fmt.Fprintln(w, "Nothing else changes.")
+	if rules := slices.DeleteFunc(names, func(name string) bool {
+		return !strings.HasSuffix(name, "-rules.yaml")
+	}); len(rules) > 0 {
+		fmt.Fprintf(w, "Your limits do not count for a new stream: set its own in %s.\n", strings.Join(rules, " and "))
+	}
+}
+
+// Write makes the change. edge.yaml is the last file: what runs the folder needs the streams first.
+func (a *Addition) Write() error {
+	if err := a.edge.unchanged(); err != nil {
+		return err
+	}
+	for i := 0; i < len(a.files); i += 2 {
+		if err := atomicfile.Write(filepath.Join(a.folder, a.files[i]), []byte(a.files[i+1]), 0o644); err != nil {
+			return err
+		}
+	}
+	return a.edge.write()
+}
+
+var declared = regexp.MustCompile("(?i)\\bCREATE\\s+(?:OR\\s+\\w+\\s+)?(?:STREAMING\\s+TABLE|STREAM|TABLE)\\s+(?:IF\\s+NOT\\s+EXISTS\\s+)?[`\"]?([^\\s`\"(]+)")
+
+// Declared lists the names that the folder's SQL files declare.
+func (h Folder) Declared() (out []string) {
+	for _, f := range h.Files {
+		if model.IsSQL(f) {
+			for _, m := range declared.FindAllStringSubmatch(f.Text, -1) {
+				out = append(out, m[1])
+			}
+		}
+	}
+	return out
+}
+
+// AddOptions configure the search for changes to existing streams, which need the user's consent.
+type AddOptions struct {
+	infer.Options
+	Ask func(question, defaultAnswer string) string // nil without a terminal
+}
+
+// sameMessageKind reports mappings for one kind of messages: they fill the same stream, and a column that is no key.
+func sameMessageKind(x, y *decode.Mapping, key []decode.Column) bool {
+	return x.Stream == y.Stream && x.Rows == y.Rows && slices.ContainsFunc(x.Columns, func(c decode.Column) bool {
+		same := func(o decode.Column) bool { return strings.EqualFold(o.Name, c.Name) }
+		return c.From != "" && !ofTopic(c) && !slices.ContainsFunc(key, same) && slices.ContainsFunc(y.Columns, same)
+	})
+}
+
+// giveStream says which stream a field fills: the one that has it from another topic, or else a new one for what
+// known devices send besides, or one for devices of which nothing was read. streams are the new ones so far.
+func (h Folder) giveStream(a *infer.Pass, old *decode.Mapping, m *traits.NewField, samples []payload.Sample,
+	keys map[string][]string, streams map[string]string) {
+	key := keyOfMapping(old, keys)
+	finds := func(c decode.Column) bool { finds, _ := through(m, c, old, samples, a.Now); return finds }
+	m.Known = m.Known && (len(key) == 0 || slices.ContainsFunc(key, ofTopic) || slices.ContainsFunc(key, finds)) // a topic that all share says nothing
+	suffix, other := "_more", "_other"
+	if !m.Known {
+		suffix, other = other, suffix
+	}
+	isAkin := func(o decode.Mapping) bool { return sameMessageKind(old, &o, key) }
+	for i := range h.Mappings {
+		o := &h.Mappings[i]
+		at := slices.IndexFunc(o.Columns, func(c decode.Column) bool {
+			return len(c.When) == 0 && (c.From == m.From || slices.Contains(traits.PathsOf(c), m.From))
+		})
+		if at < 0 || o.Rows != old.Rows ||
+			!slices.ContainsFunc(h.Mappings, func(k decode.Mapping) bool { return k.Topic == o.Topic && isAkin(k) }) {
+			continue
+		}
+		c := o.Columns[at]
+		c.Required, c.Type = false, cmp.Or(strings.ToUpper(c.Type), "STRING")
+		if o.Stream == old.Stream { // a second mapping would make two readings of each message
+			a.Note(model.AlertCoverage, "", "the stream %s has the column %s for %s on %s, and its alerts do not "+
+				"count for it on %s. If it is the same, write that column into this mapping, too",
+				old.Stream, c.Name, prose.Clean(m.From, 60), prose.Clean(o.Topic, 80), prose.Clean(old.Topic, 80))
+		} else if _, fits := through(m, c, old, samples, a.Now); fits &&
+			!strings.Contains(strings.TrimPrefix(o.Stream, vocab.Snake(old.Stream)), other) &&
+			slices.Equal(namesOf(key), namesOf(keyOfMapping(o, keys))) {
+			m.Stream, m.Like = o.Stream, &c
+			return
+		}
+	}
+	first := old.Columns
+	if i := slices.IndexFunc(h.Mappings, isAkin); i >= 0 {
+		first = h.Mappings[i].Columns
+	}
+	kind := fmt.Sprint(old.Stream, suffix, old.Rows, first)
+	if streams[kind] == "" {
+		streams[kind] = a.Unique(strings.TrimSuffix(vocab.Snake(old.Stream), suffix) + suffix)
+	}
+	m.Stream = streams[kind]
+}
+
+func namesOf(columns []decode.Column) (out []string) {
+	for _, c := range columns {
+		out = append(out, strings.ToLower(c.Name))
+	}
+	return slices.Sorted(slices.Values(out))
+}
+
+// through runs the messages that have a field through one column. It reports whether that finds values, and whether
+// all of them fit.
+func through(m *traits.NewField, c decode.Column, old *decode.Mapping, samples []payload.Sample,
+	now time.Time) (finds, fits bool) {
+	with := *old
+	with.Columns, with.Time, with.Where = []decode.Column{c}, decode.Time{From: "received"}, ""
+	var messages []recording.Message
+	for _, i := range slices.Compact(slices.Clone(m.In)) {
+		messages = append(messages, *samples[i].Message)
+	}
+	tried, err := trial.Decode([]decode.Mapping{with}, messages, now, func(string) bool { return false }, nil)
+	if err != nil {
+		return false, false
+	}
+	return len(tried.Batches) > 0,
+		!slices.ContainsFunc(tried.Faults, func(f decode.Fault) bool { return f.Reason == decode.WrongType })
+}

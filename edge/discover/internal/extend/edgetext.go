@@ -1,0 +1,181 @@
+package extend
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/engine/errcode"
+	"signalbox/engine/textfile"
+	"signalbox/engine/yamlfile"
+	"signalbox/raftstore/atomicfile"
+)
+
+// EdgeText is edge.yaml as the user has written it. A change leaves all other bytes as they are.
+type EdgeText struct {
+	path  string
+	Was   []byte
+	Lines []string // with their ends
+	shown string   // the lines that change, behind - and +
+}
+
+// readEdge reads the file from which some mappings are. Somebody may have saved it while --add listened.
+func readEdge(path string, mappings []decode.Mapping) (*EdgeText, error) {
+	e := &EdgeText{path: path}
+	var err error
+	if e.Was, err = os.ReadFile(e.path); err != nil {
+		return nil, err
+	}
+	if !utf8.Valid(e.Was) || bytes.IndexByte(e.Was, 0) >= 0 {
+		return nil, errcode.Errorf(errcode.Invalid, "%s: save it as UTF-8, and run --add again", e.path)
+	}
+	e.Lines = slices.Collect(strings.Lines(string(e.Was)))
+	root := e.root()
+	root.StraightQuotes()
+	if !slices.EqualFunc(under(root, "mappings").List, mappings, func(n *yamlfile.Node, m decode.Mapping) bool {
+		return under(n, "topic").Text == m.Topic
+	}) {
+		return nil, e.saved()
+	}
+	return e, nil
+}
+
+func (e *EdgeText) saved() error {
+	return errcode.Errorf(errcode.Conflict, "%s was changed in the meantime, so nothing was written. Run --add again",
+		e.path)
+}
+
+// root is what the text says now. It is empty if that is no YAML.
+func (e *EdgeText) root() *yamlfile.Node {
+	text, _ := textfile.Read([]byte(strings.Join(e.Lines, "")), nil)
+	if docs, _ := yamlfile.Parse(e.path, text); len(docs) == 1 {
+		return docs[0]
+	}
+	return &yamlfile.Node{}
+}
+
+// under is the value of a key, or an empty one.
+func under(n *yamlfile.Node, key string) *yamlfile.Node {
+	if entry := n.Get(key); entry != nil {
+		return entry.Value
+	}
+	return &yamlfile.Node{}
+}
+
+// Insert puts a mapping, indented by two blanks, at a place of the list. It reports whether the text has one more then.
+func (e *EdgeText) Insert(place int, mapping string) bool {
+	list := e.root().Get("mappings")
+	if list == nil { // so far it only says where the broker is
+		e.put(len(e.Lines), "\nmappings:\n"+mapping)
+		return len(under(e.root(), "mappings").List) == 1
+	}
+	ends, indent := e.items(list.Key.Line)
+	if len(ends) != len(list.Value.List)+1 || place >= len(ends) {
+		return false
+	}
+	text := ""
+	for line := range strings.Lines(mapping) {
+		text += strings.Repeat(" ", indent) + strings.TrimPrefix(line, "  ")
+	}
+	e.put(ends[place], text)
+	return len(under(e.root(), "mappings").List) == len(ends)
+}
+
+// items finds how a list is indented, and the lines behind its key and behind each of its items. A column that the
+// user has put behind # stays with its mapping.
+func (e *EdgeText) items(first int) (ends []int, indent int) {
+	ends, indent = []int{first}, 2
+	for i := first; i < len(e.Lines); i++ {
+		line, last := e.Lines[i], len(ends)-1
+		content := strings.TrimLeft(line, " ")
+		switch blanks := len(line) - len(content); {
+		case strings.TrimSpace(line) == "":
+		case content[0] == '#':
+			if last > 0 && ends[last] == i && len(line)-len(strings.TrimLeft(line, " #")) > indent+2 {
+				ends[last]++
+			}
+		case content[0] == '-' && !strings.HasPrefix(line, "---") && (last == 0 || blanks == indent):
+			ends, indent = append(ends, i+1), blanks
+		case last == 0 || blanks <= indent: // the next key
+			return ends, indent
+		default:
+			ends[last] = i + 1
+		}
+	}
+	return ends, indent
+}
+
+// put inserts lines, with the line ends of the file.
+func (e *EdgeText) put(at int, text string) {
+	end := "\n"
+	if bytes.Contains(e.Was, []byte("\r\n")) {
+		end = "\r\n"
+	}
+	if at > 0 && !strings.HasSuffix(e.Lines[at-1], "\n") {
+		e.Lines[at-1] += end
+	}
+	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
+		e.Lines, e.shown = slices.Insert(e.Lines, at+i, line+end), e.shown+"+ "+line+"\n"
+	}
+}
+
+// change gives the column of a rename its new path.
+func (e *EdgeText) change(r rename) error {
+	for _, m := range slices.Backward(under(e.root(), "mappings").List) { // a change moves what stands behind it in its line
+		if m.StraightQuotes(); under(m, "topic").Text != r.topic || under(m, "stream").Text != r.stream {
+			continue
+		}
+		for _, c := range under(m, "columns").List {
+			if from := under(c, "from"); under(c, "name").Text == r.column && from.Text == r.was &&
+				!e.replace(from, r.now) {
+				return errcode.Errorf(errcode.Invalid, "%s: the column %s of %s is written in another way. Write for "+
+					"it yourself: from: %s", model.EdgeFile, r.column, r.topic, prose.Quote(r.now))
+			}
+		}
+	}
+	return nil
+}
+
+// replace writes another text for a value, whatever quotes it has.
+func (e *EdgeText) replace(value *yamlfile.Node, now string) bool {
+	line := e.Lines[value.Line-1]
+	start := len(string([]rune(line)[:min(max(0, value.Col-2), utf8.RuneCountInString(line))]))
+	for _, was := range []string{prose.Quote(value.Text),
+		"'" + strings.ReplaceAll(value.Text, "'", "''") + "'", value.Text} {
+		if before, after, ok := strings.Cut(line[start:], was); ok && strings.Trim(before, " :") == "" {
+			e.Lines[value.Line-1] = line[:start] + before + prose.Quote(now) + after
+			e.shown += "- " + strings.TrimRight(line, "\r\n") + "\n+ " +
+				strings.TrimRight(e.Lines[value.Line-1], "\r\n") + "\n"
+			return true
+		}
+	}
+	return strings.HasPrefix(strings.TrimLeft(line[start:], " :"), prose.Quote(now)) // two mappings may share it by an anchor
+}
+
+// write replaces the file. It keeps who may read it, because a password may stand in it, and a link stays one.
+func (e *EdgeText) write() error {
+	path, err := filepath.EvalSymlinks(e.path)
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(path, []byte(strings.Join(e.Lines, "")), info.Mode().Perm())
+}
+
+// unchanged says when somebody has saved the file since it was read.
+func (e *EdgeText) unchanged() error {
+	now, err := os.ReadFile(e.path)
+	if err == nil && !bytes.Equal(now, e.Was) {
+		return e.saved()
+	}
+	return err
+}

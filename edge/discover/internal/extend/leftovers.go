@@ -1,0 +1,131 @@
+package extend
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/catalog"
+	"signalbox/edge/discover/internal/infer"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/trial"
+	"signalbox/edge/recording"
+	"signalbox/engine/column"
+	"signalbox/engine/sql"
+)
+
+// Left says what the mappings still do not take of messages on their topics, and what the user can do about it; "" if
+// nothing.
+func (h Folder) Left(messages []recording.Message) (string, error) {
+	lost, err := trial.Lost(h.Mappings, messages)
+	if err != nil || len(h.Mappings) == 0 {
+		return "", err
+	}
+	streams := model.DeclaredStreams(h.Files)
+	d, err := decode.New(h.Mappings)
+	if err != nil {
+		return "", err
+	}
+	var unread, misfits, refused, undeclared []string
+	isRefused := slices.ContainsFunc(lost, func(l model.Loss) bool { return l.Key == trial.WholeMessage }) &&
+		!slices.Contains(h.LeftOut, trial.WholeMessage)
+	topics := map[string]bool{}
+	for _, m := range slices.Concat(h.byMapping(catalog.ResolveSparkplug(messages))...) {
+		if infer.IsPresence(string(m.Payload)) {
+			continue
+		}
+		readings, _ := d.Decode(Received(&m))
+		for _, b := range d.Take() {
+			if b.Schema.Name != decode.RejectedStream {
+				undeclared = append(undeclared, h.undeclared(b, streams[strings.ToLower(b.Schema.Name)], undeclared)...)
+			} else if isRefused && readings == 0 && !topics[m.Topic] {
+				list := &refused
+				if decode.Reason(b.Cols[3].Datum(0).S) == decode.WrongType && !h.takesForValue(&m) { // a message with one value is refused with it
+					list = &misfits
+				}
+				topics[m.Topic], *list = true,
+					append(*list, prose.Clean(m.Topic, 80)+": "+prose.Clean(b.Cols[4].Datum(0).S, 200))
+			}
+		}
+	}
+	for _, f := range d.Faults(0) {
+		before := len(lost)
+		lost = slices.DeleteFunc(lost, func(l model.Loss) bool { return !f.Expected() && h.reads(&f, l.Key) })
+		if len(f.Examples) == 0 { // no device is wrong
+			continue
+		}
+		last := f.Examples[len(f.Examples)-1]
+		noValue := len(lost) == before && slices.ContainsFunc(payload.MissingWords, func(word string) bool {
+			return strings.Contains(strings.ToLower(last.Detail), `"`+word+`"`)
+		})
+		if !noValue && !topics[last.Topic] {
+			misfits = append(misfits,
+				fmt.Sprintf("%s, as on %s: %s", f.Stream, prose.Clean(last.Topic, 80), prose.Clean(last.Detail, 200)))
+		}
+	}
+	for _, l := range lost {
+		if l.Key != trial.WholeMessage && !slices.Contains(h.LeftOut, l.Key) {
+			unread = append(unread, l.String())
+		}
+	}
+	return listed("No column reads these, and --add cannot make one. If you want one, add it to its mapping in "+
+		"edge.yaml and to its stream", unread) +
+		listed("These do not fit their mapping. Correct it in edge.yaml", misfits) +
+		listed("Messages on these topics are refused, and --add cannot read them. Such a topic needs a mapping of "+
+			"its own in edge.yaml, before the one that has it now.\n"+
+			"signalbox discover BROKER OTHER-FOLDER --topic TOPIC writes one to copy. In the copy, write the whole "+
+			"topic without {…},\n"+
+			"and value: NAME in place of from: \"{…}\". With the old stream and the old names of columns, your "+
+			"tables and alerts count for it", refused) +
+		listed("These values are left out, because their stream does not declare them. If you want one, add it to "+
+			"CREATE STREAM.\n"+
+			"A tag that tells devices apart also belongs into its key, into SELECT and GROUP BY of its tables, and "+
+			"into `by` of its rules", undeclared), nil
+}
+
+// takesForValue reports a document on a topic whose mappings expect something else. No change of a column reads it.
+func (h Folder) takesForValue(m *recording.Message) bool {
+	format := formatOf(m)
+	return (format == "json" || format == "xml") && !slices.ContainsFunc(h.Mappings, func(o decode.Mapping) bool {
+		topics, _ := decode.ParseTopics([]string{o.Topic}) // the decoder has taken it
+		return o.Format == format && topics.Has(m.Topic)
+	})
+}
+
+// reads reports a field that the column of a fault reads.
+func (h Folder) reads(f *decode.Fault, key string) bool {
+	return slices.ContainsFunc(h.Mappings, func(m decode.Mapping) bool {
+		return m.Stream == f.Stream && slices.ContainsFunc(m.Columns, func(c decode.Column) bool {
+			return c.Name == f.Column && (strings.Contains(pathEnds.Replace(c.From)+" ", payload.PathStep(key)+" ") ||
+				strings.Contains(c.From, payload.PathStep(key)+"["))
+		})
+	})
+}
+
+// undeclared lists the columns of readings that their stream lacks, unless they are listed already.
+func (h Folder) undeclared(b *column.Batch, stream *sql.CreateStream, have []string) (out []string) {
+	for i, f := range b.Schema.Fields {
+		if stream == nil || i == b.Schema.Time || slices.Contains(h.LeftOut, f.Name) ||
+			slices.ContainsFunc(stream.Columns, func(c sql.ColumnDef) bool { return strings.EqualFold(c.Name, f.Name) }) {
+			continue
+		}
+		if line := prose.Clean(fmt.Sprintf("%s: %s %s", stream.Name, sql.QuoteName(f.Name),
+			strings.ToUpper(f.Type.String())), 200); !slices.Contains(have, line) {
+			out = append(out, line)
+		}
+	}
+	return out
+}
+
+func listed(head string, lines []string) string {
+	if len(lines) == 0 {
+		return ""
+	}
+	if more := len(lines) - infer.MaxListed; more > 0 {
+		lines = append(lines[:infer.MaxListed], fmt.Sprintf("and %d more", more))
+	}
+	return "\n" + head + ":\n  " + strings.Join(lines, "\n  ") + "\n"
+}

@@ -1,0 +1,84 @@
+package extend
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/discover/internal/columns"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/sample"
+	"signalbox/edge/discover/internal/topics"
+	"signalbox/edge/recording"
+)
+
+// A name of Zigbee2MQTT may have slashes. Without them the device would simply appear beside the others, under their
+// limits. So it gets copies of their mappings.
+
+// withLongerNames adds these copies, and returns the other messages.
+func (h Folder) withLongerNames(moves *Moves, fresh, heard []recording.Message) (rest []recording.Message) {
+	copies := map[string][]*model.Draft{} // by topic
+	for i := range fresh {
+		levels, at := longerName(&fresh[i])
+		topic := model.TopicFilter(levels)
+		if _, done := copies[topic]; !done && levels != nil {
+			if copies[topic] = h.copiesFor(levels, at); slices.ContainsFunc(heard, func(m recording.Message) bool {
+				return m.Topic == model.TopicPattern(levels[:at])
+			}) {
+				copies[topic] = nil // hall/{device} would take the commands to a device that is called hall
+			}
+			for _, c := range copies[topic] {
+				moves.tables = append(moves.tables, c)
+				moves.Notes = append(moves.Notes,
+					fmt.Sprintf("%s fills the stream %s, so the tables and alerts of that count for it",
+						prose.Clean(model.TopicPattern(c.Levels), 80), c.Stream))
+			}
+		}
+		for _, c := range copies[topic] {
+			c.Samples = append(c.Samples, payload.Sample{Message: &fresh[i]})
+		}
+		if copies[topic] == nil {
+			rest = append(rest, fresh[i])
+		}
+	}
+	return rest
+}
+
+// longerName are the levels of a message whose device has such a name. The last part of that is variable, and stands
+// at a place. nil if it has none.
+func longerName(m *recording.Message) (levels []model.Level, at int) {
+	parts := strings.Split(m.Topic, "/")
+	at = len(parts) - 1
+	if parts[at] == "availability" {
+		at--
+	}
+	_, d := topics.MatchTopic(strings.Join(parts[:at+1], "/"))
+	state := &model.Group{Profile: d, Samples: []payload.Sample{(*sample.Schema)(nil).Sample(m)}}
+	if at < 2 || d == nil || d.StateField == "" || at == len(parts)-1 && !columns.AreStates(state) ||
+		strings.ContainsAny(m.Topic, "{}$@") {
+		return nil, 0
+	}
+	levels = topics.PlainLevels(parts)
+	levels[at] = model.Level{Variable: true}
+	return levels, at
+}
+
+// copiesFor are the mappings that would read such a topic if its name had no slash.
+func (h Folder) copiesFor(levels []model.Level, at int) (out []*model.Draft) {
+	for i := range h.Mappings {
+		old := &h.Mappings[i]
+		if model.TopicFilter(model.LevelsOf(old.Topic)) != model.TopicFilter(slices.Concat(levels[:1], levels[at:])) {
+			continue
+		}
+		c := copyOf(old, &model.Draft{Group: &model.Group{Levels: levels, Format: payload.Format{Name: old.Format}}})
+		for j := range c.Columns {
+			if from := &c.Columns[j].From; *from == model.TopicPattern(c.Levels[at:at+1]) {
+				*from = model.TopicPattern(c.Levels[1 : at+1])
+			}
+		}
+		out = append(out, c)
+	}
+	return out
+}

@@ -1,0 +1,57 @@
+package extend
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"signalbox/edge/discover/internal/columns"
+	"signalbox/edge/discover/internal/infer"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/recording"
+)
+
+// Measurements finds streams for lines of line protocol that an old mapping reads and that no SQL file declares, nil
+// if there are none.
+func (h Folder) Measurements(messages []recording.Message, opt infer.Options) (*infer.Plan, error) {
+	streams := model.DeclaredStreams(h.Files)
+	a, f, topics := infer.NewPass(opt), infer.NewPlan(infer.Options{Engine: opt.Engine}), map[string]bool{}
+	var used []recording.Message
+	for i, list := range h.byMapping(messages) {
+		old := &h.Mappings[i]
+		if cmp.Or(old.Format, "line_protocol") != "line_protocol" {
+			continue
+		}
+		t := copyOf(old,
+			&model.Draft{Group: &model.Group{Levels: model.LevelsOf(old.Topic),
+				Format: payload.Format{Name: "line_protocol"}}})
+		for j := range list {
+			s := a.Schema.Sample(&list[j])
+			for name := range columns.Tags((&model.Draft{Group: &model.Group{Samples: []payload.Sample{s}}})) {
+				if streams[strings.ToLower(name)] == nil && !slices.Contains(h.LeftOut, name) {
+					t.Samples, used, topics[s.Topic] = append(t.Samples, s), append(used, list[j]), true
+					break
+				}
+			}
+		}
+		if len(t.Samples) > 0 {
+			f.Drafts = append(f.Drafts, t)
+		}
+	}
+	if len(f.Drafts) == 0 {
+		return nil, nil
+	}
+	f.Messages, f.Topics = len(used), len(topics)
+	if err := f.Complete(a, used, opt.Now); err != nil {
+		return nil, err
+	}
+	f.Drafts, f.Guesses = nil, nil // the mappings are there
+	f.Streams = slices.DeleteFunc(f.Streams, func(s *model.Stream) bool {
+		return streams[strings.ToLower(s.Name)] != nil || slices.Contains(h.LeftOut, s.Name)
+	})
+	if len(f.Streams) == 0 {
+		return nil, nil
+	}
+	return f, nil
+}

@@ -1,0 +1,424 @@
+package extend
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/check"
+	"signalbox/edge/discover/internal/infer"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/pivot"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/trial"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/edge/recording"
+)
+
+// Moves are devices that send the messages of an old mapping on a new topic or in a new format, and fields that have
+// a new name.
+type Moves struct {
+	tables  []*model.Draft
+	renames []rename
+	keys    []string        // fields that seem to be keys with a new name, and those that come only with them: they get no stream
+	decided map[string]bool // new topics of which it was said whether they fill an old stream
+	Notes   []string
+}
+
+// With is what a folder reads with these devices.
+func (h Folder) With(m Moves) Folder {
+	h.Mappings, h.LeftOut = slices.Clone(h.Mappings), slices.Concat(h.LeftOut, m.keys)
+	for _, r := range m.renames {
+		r.in(h.Mappings)
+	}
+	for _, t := range m.tables {
+		h.Mappings = append(h.Mappings, t.Mapping())
+	}
+	return h
+}
+
+// Some reports that a device has moved, or that a column is to read a new name.
+func (m Moves) Some() bool { return len(m.tables)+len(m.renames) > 0 }
+
+// Moved finds them among new messages, and returns the other ones. heard are the messages of the old topics.
+func (h Folder) Moved(fresh, heard []recording.Message, opt AddOptions) (moves Moves, rest []recording.Message) {
+	before := h.byMapping(heard)
+	moves.decided = map[string]bool{}
+	rest = h.withLongerNames(&moves, fresh, heard)
+	rest = h.take(&moves, h.fitted(rest, withVersion), slices.Clone(rest), before, opt)
+	rest = h.takeReworded(&moves, h.fitted(rest, withLastWord), slices.Clone(rest), before, opt)
+	rest = h.take(&moves, h.fitted(rest, withEnding), slices.Clone(rest), before, opt)
+	if behind := h.fitted(rest, withGateway); len(behind) <= maxGateways {
+		rest = h.take(&moves, behind, slices.Clone(rest), before, opt)
+	}
+	quiet := opt.Options
+	quiet.Keys, quiet.Pivots = nil, nil
+	if f, err := infer.Infer(rest, quiet); err == nil { // else the search for the rest says why
+		rest = h.take(&moves, f.Drafts, rest, before, opt)
+	}
+	return moves, rest
+}
+
+// fitted groups the messages whose topic is an old one with a small change. One device alone does not show which
+// level is its name.
+func (h Folder) fitted(messages []recording.Message,
+	change func(old []model.Level, topic []string) []model.Level) (out []*model.Draft) {
+	of := map[string]*model.Draft{} // by topic and by pattern, nil if none
+	for i := range messages {
+		m := &messages[i]
+		t, known := of[m.Topic]
+		for j := 0; !known && t == nil && j < len(h.Mappings); j++ {
+			if old := &h.Mappings[j]; old.Stream != "" {
+				if levels := change(model.LevelsOf(old.Topic), strings.Split(m.Topic, "/")); levels != nil {
+					if t = of[model.TopicPattern(levels)]; t == nil {
+						t = &model.Draft{Group: &model.Group{Levels: levels, Format: payload.Format{Name: old.Format}},
+							Stream: old.Stream}
+						of[model.TopicPattern(levels)], out = t, append(out, t)
+					}
+				}
+			}
+		}
+		if of[m.Topic] = t; t != nil {
+			t.Samples = append(t.Samples, payload.Sample{Message: m})
+		}
+	}
+	return out
+}
+
+// withVersion makes an old pattern fit a topic by one of its versions, nil if there is no way, or more than one.
+func withVersion(old []model.Level, topic []string) (out []model.Level) {
+	for i, part := range topic {
+		levels := slices.Clone(old)
+		switch {
+		case !version.MatchString(part):
+			continue
+		case len(topic) == len(old)+1:
+			levels = slices.Insert(levels, i, model.Level{Text: part})
+		case len(topic) == len(old) && version.MatchString(old[i].Text):
+			levels[i].Text = part
+		default:
+			continue
+		}
+		if fitsLevels(levels, topic) {
+			if out != nil {
+				return nil
+			}
+			out = levels
+		}
+	}
+	return out
+}
+
+// withGateway makes an old pattern fit a topic by a word before one of its first words, nil if there is no way. Next
+// to the name of a device, only the search can say which of the two levels that is.
+func withGateway(old []model.Level, topic []string) []model.Level {
+	for i := range min(len(topic), slices.IndexFunc(old, func(l model.Level) bool { return l.Variable })) {
+		if levels := slices.Insert(slices.Clone(old), i, model.Level{Text: topic[i]}); fitsLevels(levels, topic) &&
+			!strings.ContainsAny(topic[i], "{}") {
+			return levels
+		}
+	}
+	return nil
+}
+
+// withEnding makes an old pattern fit a topic by a last word that says nothing, such as state; nil if there is no way.
+func withEnding(old []model.Level, topic []string) []model.Level {
+	last := topic[len(topic)-1]
+	if levels := append(slices.Clone(old), model.Level{Text: last}); (vocab.VagueLevel.MatchString(last) ||
+		vocab.NeutralLevel.MatchString(last)) && !old[len(old)-1].Rest && fitsLevels(levels, topic) {
+		return levels
+	}
+	return nil
+}
+
+func fitsLevels(levels []model.Level, topic []string) bool {
+	return slices.EqualFunc(levels, topic, func(l model.Level, part string) bool { return l.Variable || l.Text == part })
+}
+
+// take adds the tables that have moved, and returns the messages without theirs. before are those of each old mapping.
+func (h Folder) take(moves *Moves, tables []*model.Draft, rest []recording.Message, before [][]recording.Message,
+	opt AddOptions) []recording.Message {
+	own := map[string]bool{}
+	for _, t := range tables {
+		topic := model.TopicPattern(t.Levels)
+		if moves.knows(t) ||
+			slices.ContainsFunc(tables, func(o *model.Draft) bool {
+				return o != t && model.TopicPattern(o.Levels) == topic
+			}) {
+			continue
+		}
+		best, sure := h.likest(moves, t, before, opt)
+		if best == nil {
+			rest = h.take(moves, byGateway(t), rest, before, opt)
+			continue
+		}
+		old, now := best.Base, prose.Clean(model.TopicPattern(best.Levels), 80)
+		same := fmt.Sprintf("%s has the members of %s%s", now, old.Topic, best.TimeReason)
+		if one, other := h.onBoth(moves, best, before); one != "" {
+			same = fmt.Sprintf("Both %s and %s send. In one stream one device would count twice, and two would share "+
+				"a row. %s is like %s%s", prose.Clean(other, 80), prose.Clean(one, 80), now, old.Topic, best.TimeReason)
+		}
+		if moves.learn(t); moves.fills(same, old.Stream, sure, opt) {
+			h.copyAll(moves, old, t, own, opt)
+		}
+	}
+	return slices.DeleteFunc(rest, func(m recording.Message) bool { return own[m.Topic] })
+}
+
+// likest is the copy of an old mapping that fits a table best, nil if none fits. It is sure if nobody needs to be
+// asked.
+func (h Folder) likest(moves *Moves, t *model.Draft, before [][]recording.Message,
+	opt AddOptions) (best *model.Draft, sure bool) {
+	topic := model.TopicPattern(t.Levels)
+	for i := range h.Mappings {
+		c := h.copied(&h.Mappings[i], t, opt)
+		if c == nil || isOneValue(c.Base) && lastWord(c.Base.Topic) != lastWord(topic) {
+			continue
+		}
+		both, _ := h.onBoth(moves, c, before)
+		if both != "" && !slices.Contains(wordsOf(topic), lastWord(c.Base.Topic)) { // oven/1 is not freezer/1
+			continue
+		}
+		if c.TimeReason += otherScale(c, c.Base, before[i], opt); keepsWords(c.Base.Topic, topic) &&
+			c.TimeReason == "" && both == "" {
+			return c, true
+		}
+		best = cmp.Or(best, c)
+	}
+	return best, false
+}
+
+// isOneValue reports a mapping of whose value only the topic says what it is.
+func isOneValue(m *decode.Mapping) bool { return m.Format == "text" || m.Format == "bytes" }
+
+// copyAll gives the topic of a table an old mapping, with those of fields that were added to it. own gets its topics.
+func (h Folder) copyAll(moves *Moves, old *decode.Mapping, t *model.Draft, own map[string]bool, opt AddOptions) {
+	for i := range h.Mappings {
+		if o := &h.Mappings[i]; o.Topic == old.Topic {
+			c := cmp.Or(h.copied(o, t, opt), copyOf(o, t))
+			c.TimeReason, moves.tables = "", append(moves.tables, c)
+		}
+	}
+	for _, s := range t.Samples {
+		own[s.Topic] = true
+	}
+}
+
+// learn keeps a later search from asking about the topics of a table again.
+func (moves *Moves) learn(t *model.Draft) {
+	for _, s := range t.Samples {
+		moves.decided[s.Topic] = true
+	}
+}
+
+func (moves *Moves) knows(t *model.Draft) bool {
+	return !slices.ContainsFunc(t.Samples, func(s payload.Sample) bool { return !moves.decided[s.Topic] })
+}
+
+// maxGateways is how many of them get a question each. More are the sites of a fleet.
+const maxGateways = 8
+
+// byGateway parts a table by the first of several names in its topic, which becomes a fixed level: gw2 looks like the
+// name of a device.
+func byGateway(t *model.Draft) (out []*model.Draft) {
+	at := slices.IndexFunc(t.Levels, func(l model.Level) bool { return l.Variable })
+	if len(t.Levels)-len(wordsOf(model.TopicPattern(t.Levels))) < 2 || t.Levels[at].UserSet {
+		return nil
+	}
+	for _, s := range t.Samples {
+		word := strings.Split(s.Topic, "/")[at]
+		i := slices.IndexFunc(out, func(o *model.Draft) bool { return o.Levels[at].Text == word })
+		if i < 0 {
+			if len(out) == maxGateways || strings.ContainsAny(word, "{}") {
+				return nil
+			}
+			part, g := *t, *t.Group
+			g.Levels, g.Samples, part.Group = slices.Clone(t.Levels), nil, &g
+			g.Levels[at] = model.Level{Text: word}
+			i, out = len(out), append(out, &part)
+		}
+		out[i].Samples = append(out[i].Samples, s)
+	}
+	return out
+}
+
+// fills decides whether messages that are like those of an old stream fill it, and says so.
+func (moves *Moves) fills(same, stream string, sure bool, opt AddOptions) bool {
+	switch {
+	case sure:
+	case opt.Ask == nil: // an oven may send what a freezer sends
+		moves.Notes = append(moves.Notes,
+			fmt.Sprintf("%s, and gets a stream of its own. If these are devices of the stream %s, give their mapping "+
+				"in %s this topic, that stream and the columns of the old mapping, and delete the new stream with "+
+				"its tables, rules and page", same, stream, model.EdgeFile))
+		return false
+	case !strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s. Are these devices of the stream %s, for which its alerts count?",
+		same, stream), "no")), "y"):
+		return false
+	}
+	moves.Notes = append(moves.Notes,
+		fmt.Sprintf("%s. It fills the stream %s, so the tables and alerts of that count for it", same, stream))
+	return true
+}
+
+// copyOf is an old mapping with the topic of a table, nil if it has another number of names in its topic.
+func copyOf(old *decode.Mapping, t *model.Draft) *model.Draft {
+	g := *t.Group
+	g.Levels, g.Where, g.Profile = slices.Clone(t.Levels), old.Where, nil
+	names := slices.DeleteFunc(model.LevelsOf(old.Topic), func(l model.Level) bool { return !l.Variable })
+	pin(t, g.Levels, model.LevelsOf(old.Topic), len(names))
+	for i, l := range g.Levels {
+		if l.Variable {
+			if len(names) == 0 || names[0].Rest != l.Rest {
+				return nil
+			}
+			g.Levels[i], names = names[0], names[1:]
+		}
+	}
+	if len(names) > 0 {
+		return nil
+	}
+	out := &model.Draft{Group: &g, Rows: old.Rows, Stream: old.Stream, Time: old.Time, Addition: model.Addition{Base: old}}
+	for _, c := range old.Columns {
+		c.Type = cmp.Or(strings.ToUpper(c.Type), "STRING")
+		out.Columns = append(out.Columns, model.Column{Column: c, Stats: &payload.Stats{Count: 1}}) // without a comment on values
+	}
+	return out
+}
+
+// pin makes a level fixed where the old topic has a fixed one, and all messages have the same word: the name of a new
+// gateway.
+func pin(t *model.Draft, levels, old []model.Level, names int) {
+	if len(levels) != len(old) || len(levels)-len(wordsOf(model.TopicPattern(levels))) <= names {
+		return
+	}
+	for i, l := range levels {
+		word := func(s payload.Sample) string { return strings.Split(s.Topic, "/")[i] }
+		if l.Variable && !l.Rest && !old[i].Variable && !slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
+			return word(s) != word(t.Samples[0])
+		}) {
+			levels[i] = model.Level{Text: word(t.Samples[0])}
+		}
+	}
+}
+
+// copied is such a copy if it reads the messages of the table: each column gets values. Only an update may have
+// brought further ones, or taken some away; then its note names them.
+func (h Folder) copied(old *decode.Mapping, t *model.Draft, opt AddOptions) *model.Draft {
+	c := copyOf(old, t)
+	if c == nil || old.Stream == "" || t.Stream == "" || old.Format != t.Mapping().Format {
+		return nil
+	}
+	tried, err := trial.Decode([]decode.Mapping{c.Mapping()}, pivot.Messages(t), opt.Now, func(string) bool {
+		return false
+	}, nil)
+	if err != nil ||
+		slices.ContainsFunc(tried.Faults, func(f decode.Fault) bool {
+			return f.Reason != decode.Missing && f.Reason != decode.NoColumn
+		}) || !keepsWords(old.Topic, model.TopicPattern(t.Levels)) &&
+		slices.ContainsFunc(tried.Losses, func(l model.Loss) bool {
+			return !slices.Contains(h.LeftOut, l.Key) && !h.names(view{Mapping: old}, "$"+payload.PathStep(l.Key), " ")
+		}) {
+		return nil
+	}
+	var lacks []string
+	for i := range c.Columns {
+		if v := valuesOf(tried, i+1); v.Count > 0 {
+			c.Columns[i].Stats = v
+		} else if from := c.Columns[i].From; from != model.Emptied.From && from != "" && !ofTopic(c.Columns[i].Column) {
+			lacks = append(lacks, c.Columns[i].Name)
+		}
+	}
+	if len(lacks) > 0 {
+		if !keepsWords(old.Topic, model.TopicPattern(t.Levels)) ||
+			len(samplesOf(old, pivot.Messages(t), trial.SchemaIn([]decode.Mapping{c.Mapping()}, pivot.Messages(t)))) == 0 {
+			return nil
+		}
+		c.TimeReason = fmt.Sprintf(" (but nothing for %s)", prose.Clean(strings.Join(lacks, ", "), 120))
+	}
+	return c
+}
+
+// otherScale names a number of a copy that is of another size than those of the devices that have not moved, or
+// impossible.
+func otherScale(t *model.Draft, like *decode.Mapping, unmoved []recording.Message, opt AddOptions) string {
+	old, err := trial.Decode([]decode.Mapping{*like}, unmoved, opt.Now, func(string) bool { return false }, nil)
+	s := &model.Stream{Name: t.Stream, Columns: t.Columns, Drafts: []*model.Draft{t}}
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		if err != nil || c.Type != "DOUBLE" || vocab.NotAveraged.MatchString(c.Name) {
+			continue
+		}
+		v, size := valuesOf(old, i+1), c.Stats.Magnitude()
+		sent := model.Column{Column: decode.Column{Name: vocab.Snake(c.From), Type: c.Type}, Stats: &payload.Stats{}}
+		for _, text := range c.Stats.Distinct {
+			sent.Stats.Add(decode.Value{Kind: decode.Word, Text: strings.TrimSuffix(text, ".0")}, opt.Now)
+		}
+		if v.Count > 0 && v.Min*v.Max > 0 && size > 0 &&
+			(size > 7*v.Magnitude() || 7*size < min(math.Abs(v.Min), math.Abs(v.Max))) ||
+			v.Count == 0 && traits.LooksScaled(s, &sent) {
+			return fmt.Sprintf(" (but the old mapping makes %[2]s of its %[1]s, which may be another unit)",
+				c.Name, prose.Number(c.Stats.Farthest()))
+		}
+	}
+	return ""
+}
+
+func lastWord(topic string) string {
+	words := slices.DeleteFunc(wordsOf(topic), vocab.GenericValue.MatchString)
+	return strings.Join(words[max(0, len(words)-1):], "")
+}
+
+// wordsOf lists the fixed levels of a topic.
+func wordsOf(topic string) (out []string) {
+	for _, l := range model.LevelsOf(topic) {
+		if !l.Variable {
+			out = append(out, l.Text)
+		}
+	}
+	return out
+}
+
+var version = vocab.Compile(`^v\d[\d.]*$`)
+
+// keepsWords reports two topics with the same words, but for a version. Any other word may be another place or
+// another kind of device.
+func keepsWords(old, topic string) bool {
+	return slices.Equal(slices.DeleteFunc(wordsOf(old), version.MatchString),
+		slices.DeleteFunc(wordsOf(topic), version.MatchString))
+}
+
+// onBoth finds a name that fills the columns of a copy from another topic, after it has come on the new one: two
+// devices, or one that two gateways hear. It returns both topics, "" if there is none.
+func (h Folder) onBoth(moves *Moves, t *model.Draft, before [][]recording.Message) (topic, other string) {
+	first := map[string]payload.Sample{}
+	for _, s := range slices.Backward(t.Samples) {
+		first[check.NamesIn(t.Levels, s.Topic)] = s
+	}
+	look := func(like *decode.Mapping, levels []model.Level, messages []recording.Message) {
+		if like.Topic != t.Base.Topic &&
+			(like.Stream != t.Stream ||
+				!slices.EqualFunc(like.Columns, t.Base.Columns, func(x, y decode.Column) bool {
+					return x.Name == y.Name
+				})) {
+			return
+		}
+		for _, m := range messages {
+			if s, ok := first[check.NamesIn(levels, m.Topic)]; topic == "" && ok && !m.Retained && m.At.After(s.At) {
+				topic, other = s.Topic, m.Topic
+			}
+		}
+	}
+	for i := range h.Mappings {
+		look(&h.Mappings[i], model.LevelsOf(h.Mappings[i].Topic), before[i])
+	}
+	for _, o := range moves.tables {
+		look(o.Base, o.Levels, pivot.Messages(o))
+	}
+	return topic, other
+}

@@ -1,0 +1,323 @@
+package extend
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/catalog"
+	"signalbox/edge/discover/internal/infer"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/naming"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/pivot"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/topics"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/trial"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/edge/recording"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+	"signalbox/engine/text"
+)
+
+// Mappings with the same topic all get its messages. So fields that no column reads get a mapping beside the old one,
+// with its key and its time, and a stream of their own.
+
+// Folder is what a folder reads already.
+type Folder struct {
+	Files       []ddl.File // the folder's SQL and YAML files
+	Pages       []string   // the names of its dashboard pages
+	DefaultPage string     // the name of a page that has none
+	EdgeFile    string     // the path of its edge.yaml
+	Dir         string
+	Mappings    []decode.Mapping
+	LeftOut     []string // fields that nobody wants
+}
+
+// NewFields finds mappings for the fields that no column reads. It returns nil if there are none that it can add.
+func (h Folder) NewFields(messages []recording.Message, opt infer.Options) (*infer.Plan, error) {
+	keys := model.StreamKeys(h.Files)
+	a, f := infer.NewPass(opt), infer.NewPlan(opt)
+	f.Rerun = func(next infer.Options) (*infer.Plan, error) { return h.newFieldsAgain(messages, opt, next) }
+	topics, streams := map[string]bool{}, map[string]string{}
+	var used []recording.Message
+	var unwanted []string // perhaps
+	messages = catalog.ResolveSparkplug(messages)
+	a.Schema = trial.SchemaIn(h.Mappings, messages)
+	has := map[*recording.Message]bool{}
+	err := h.eachUnread(messages,
+		func(old view, list []recording.Message, samples []payload.Sample, members []*traits.NewField) {
+			for _, m := range members {
+				h.giveStream(a, old.Mapping, m, samples, keys, streams)
+				if name := m.Names[len(m.Names)-1]; m.Known && !slices.Contains(unwanted, name) {
+					unwanted = append(unwanted, name)
+				}
+			}
+			tables := memberTables(a, old.Mapping, keyOfMapping(old.Mapping, keys, traits.NameColumns(old.Mapping)...),
+				samples, members)
+			for _, t := range tables {
+				h.keepApart(t)
+			}
+			for j := range list {
+				if m := &list[j]; !has[m] && slices.ContainsFunc(tables, func(t *model.Draft) bool { return t.Has[m] }) {
+					used, topics[m.Topic], has[m] = append(used, *m), true, true
+				}
+			}
+			f.Drafts = append(f.Drafts, tables...)
+		})
+	if err != nil {
+		return nil, err
+	}
+	names, err := h.newNames(a, messages, keys)
+	if err != nil {
+		return nil, err
+	}
+	if f.Drafts = append(f.Drafts, names...); len(f.Drafts) == 0 {
+		return nil, nil
+	}
+	fresh := map[string]bool{} // topics
+	for _, t := range names {
+		for _, s := range t.Samples {
+			fresh[s.Topic], topics[s.Topic] = true, true
+		}
+	}
+	used = slices.Concat(slices.DeleteFunc(used, func(m recording.Message) bool { return fresh[m.Topic] }),
+		slices.DeleteFunc(slices.Clone(messages), func(m recording.Message) bool { return !fresh[m.Topic] }))
+	for _, t := range f.Drafts {
+		if key, said := opt.Keys[t.Stream]; said {
+			a.Keys[t.Stream] = key
+		}
+	}
+	a.Settings = slices.DeleteFunc(slices.Clone(opt.Settings), func(s model.Setting) bool { return !f.Took(s) })
+	f.Messages, f.Topics = len(used), len(topics)
+	err = f.Complete(a, used, opt.Now)
+	if len(unwanted) > 0 {
+		f.Findings.Note(model.UnnamedColumns, "", "to leave out a new field, add it to left_out in %s: %s",
+			model.EdgeFile, prose.Clean(strings.Join(unwanted, ", "), 400))
+	}
+	f.Losses, f.Guesses = nil, nil // the old mappings read the rest, and have said what a device is
+	return f, err
+}
+
+// eachUnread visits the ways in which the mappings see messages, with the fields that no column reads there.
+func (h Folder) eachUnread(messages []recording.Message,
+	visit func(old view, list []recording.Message, samples []payload.Sample, members []*traits.NewField)) error {
+	schema := trial.SchemaIn(h.Mappings, messages)
+	for i, list := range h.byMapping(messages) {
+		if len(list) == 0 {
+			continue
+		}
+		lost, err := trial.Lost(h.Mappings, list)
+		if err != nil {
+			return err
+		}
+		for _, v := range h.views(h.Mappings[i].Topic) {
+			var taken []string // a new mapping reads its field in messages of all kinds
+			kinds, lists := h.kinds(v, v.withoutOthers(list))
+			for j, old := range kinds {
+				samples := samplesOf(old.Mapping, lists[j], schema)
+				members := slices.DeleteFunc(h.unread(old, samples, lost), func(m *traits.NewField) bool {
+					return slices.Contains(taken, m.From)
+				})
+				for _, m := range members {
+					taken = append(taken, m.From)
+				}
+				visit(old, lists[j], samples, members)
+			}
+		}
+	}
+	return nil
+}
+
+// kinds gives each message of a view to the first mapping that reads it: kinds of devices may share a topic, each
+// with its own key.
+func (h Folder) kinds(v view, messages []recording.Message) (kinds []view, lists [][]recording.Message) {
+	d, _ := decode.New(h.Mappings) // they have found what is lost
+	kinds, lists = []view{v}, make([][]recording.Message, 1)
+	for _, m := range messages {
+		d.Decode(Received(&m))
+		batches, at := d.Take(), 0
+		if i := slices.IndexFunc(h.Mappings, func(o decode.Mapping) bool {
+			return o.Topic == v.Topic && o.Rows == v.Rows && o.SameTurn(v.Mapping) &&
+				slices.ContainsFunc(batches, func(b *column.Batch) bool { return b.Schema.Name == o.Stream })
+		}); i >= 0 {
+			if at = slices.IndexFunc(kinds, func(k view) bool { return k.Mapping == &h.Mappings[i] }); at < 0 {
+				at, kinds, lists = len(kinds), append(kinds, view{&h.Mappings[i], v.apart}), append(lists, nil)
+			}
+		}
+		lists[at] = append(lists[at], m)
+	}
+	return kinds, lists
+}
+
+// Received is a message as the agent gets it.
+func Received(m *recording.Message) decode.Message {
+	return decode.Message{Topic: m.Topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers,
+		Received: cmp.Or(m.At, time.Now()).UnixNano(), Unsure: true}
+}
+
+// byMapping gives each message to the first mapping that has its topic.
+func (h Folder) byMapping(messages []recording.Message) [][]recording.Message {
+	out, topicSet := make([][]recording.Message, len(h.Mappings)), topics.TopicsOfEach(h.Mappings)
+	for _, m := range messages {
+		if i := slices.IndexFunc(topicSet, func(t decode.Topics) bool { return t.Has(m.Topic) }); i >= 0 &&
+			trial.Wanted(m.Topic) && len(m.Payload) > 0 {
+			out[i] = append(out[i], m)
+		}
+	}
+	return out
+}
+
+// keyOfMapping are the columns of a mapping that tell its devices apart, and some more.
+func keyOfMapping(old *decode.Mapping, keys map[string][]string, more ...string) (out []decode.Column) {
+	key := keys[strings.ToLower(old.Stream)]
+	for _, c := range old.Columns {
+		if isKey(key, c) || isKey(more, c) || key == nil && ofTopic(c) && !isKey(traits.NameColumns(old), c) {
+			c.Required, c.Type = false, cmp.Or(strings.ToUpper(c.Type), "STRING")
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// memberTables makes the mappings that fill the streams of some fields.
+func memberTables(a *infer.Pass, old *decode.Mapping, keys []decode.Column, samples []payload.Sample,
+	members []*traits.NewField) (out []*model.Draft) {
+	taken := []string{"time"}
+	for _, c := range keys {
+		taken = append(taken, c.Name)
+	}
+	for at, first := range members {
+		stream := first.Stream
+		if slices.ContainsFunc(members[:at], func(m *traits.NewField) bool { return m.Stream == stream }) {
+			continue
+		}
+		list := slices.DeleteFunc(slices.Clone(members), func(m *traits.NewField) bool { return m.Stream != stream })
+		var sources []model.Candidate
+		for _, m := range list {
+			sources = append(sources, m.Candidate)
+		}
+		names := naming.ColumnNames(sources, taken)
+		// A key in the message is found in old messages, too, and an array does not fit. A required column keeps these out.
+		guard := slices.ContainsFunc(keys, func(c decode.Column) bool { return c.From != "" && !ofTopic(c) }) ||
+			slices.ContainsFunc(list, func(m *traits.NewField) bool { return m.Shaped })
+		together := map[string]*model.Draft{}
+		for i, m := range list {
+			with, lack := "", unsaid(m, samples)
+			if guard {
+				with = fmt.Sprint(m.In, lack)
+			}
+			t := together[with]
+			if t == nil {
+				t = &model.Draft{Group: &model.Group{Levels: model.LevelsOf(old.Topic), Format: samples[0].Format},
+					Stream: stream, Rows: old.Rows, Time: old.Time,
+					Addition: model.Addition{Base: old, Known: m.Known, Has: map[*recording.Message]bool{}}}
+				together[with], out = t, append(out, t)
+			}
+			c := naming.NewColumn(t, m.Candidate, names[i])
+			if lack != "" {
+				c.Else, c.OnlyOn = lack, !c.AsJSON || vocab.AlarmText.MatchString(c.Name)
+				a.Note(model.StaleValue, stream, "%s: a message without %s ends that alarm. If your devices say "+
+					"themselves when it is over, take else out of its column in %s", stream, c.Name, model.EdgeFile)
+			}
+			if m.Like != nil {
+				c.Column, c.Scaled = *m.Like, true
+			}
+			c.Required = guard && (m.Shaped || len(t.Columns) == 0)
+			if !slices.ContainsFunc(t.Columns, func(o model.Column) bool { return o.Name == c.Name }) { // an old column may read two fields
+				t.Columns = append(t.Columns, c)
+			}
+			for _, at := range m.In {
+				t.Has[samples[at].Message] = true
+			}
+		}
+	}
+	slices.SortStableFunc(out, func(x, y *model.Draft) int { return cmp.Compare(x.Stream, y.Stream) })
+	for _, t := range out {
+		t.Samples = slices.DeleteFunc(slices.Clone(samples), func(s payload.Sample) bool { return !t.Has[s.Message] })
+		takeKeys(a, t, keys)
+	}
+	return out
+}
+
+// takeKeys gives a table those of the old keys that its messages have, and the time of receipt if they lack the old
+// time.
+func takeKeys(a *infer.Pass, t *model.Draft, keys []decode.Column) {
+	m := t.Mapping()
+	m.Columns, m.Time.Else = slices.Concat(keys, m.Columns), ""
+	key := slices.Clone(a.Keys[t.Stream])
+	if tried, err := trial.Decode([]decode.Mapping{m}, pivot.Messages(t), a.Now, func(string) bool {
+		return false
+	}, nil); err == nil { // check says what is wrong
+		if slices.ContainsFunc(tried.Faults, func(f decode.Fault) bool { return f.Reason == decode.NoTime }) {
+			t.Time = decode.Time{From: "received"}
+		}
+		for i, c := range slices.Backward(keys) {
+			if v := valuesOf(tried, i+1); v.Count > 0 {
+				t.Columns = slices.Insert(t.Columns, 0,
+					model.Column{Column: c, Stats: v, Key: true, KeyFixed: true, UserKey: true, InTopic: ofTopic(c)})
+				key = append(key, c.Name)
+			}
+		}
+	}
+	if len(key) == 0 && len(keys) > 0 { // other devices, whose key is still to be found
+		return
+	}
+	slices.Sort(key)
+	a.Keys[t.Stream] = slices.Compact(key)
+}
+
+// ValuesOf collects a column of the readings of one mapping.
+func valuesOf(t *model.Trial, column int) *payload.Stats {
+	v := &payload.Stats{}
+	for i, b := range t.Batches {
+		for row := range b.Len {
+			if d := b.Cols[column].Datum(row); !d.Null {
+				v.Add(decode.Value{Kind: decode.Text, Text: text.Of(b.Schema.Fields[column].Type, d)}, t.At[i])
+			}
+		}
+	}
+	v.ResolveSentinel()
+	return v
+}
+
+func ofTopic(c decode.Column) bool {
+	return strings.HasPrefix(c.From, "part({") || decode.OfLevels(c.From)
+}
+
+// newFieldsAgain repeats Fields with more overrides, and refuses those that it would ignore.
+func (h Folder) newFieldsAgain(messages []recording.Message, before, opt infer.Options) (*infer.Plan, error) {
+	f, err := h.NewFields(messages, opt)
+	if err != nil {
+		return nil, err
+	}
+	for _, flag := range f.Overrides {
+		o := infer.ParseOverrides(flag)[0]
+		stream := o.Value[:max(0, strings.IndexAny(o.Value, ".="))]
+		applies := (o.Flag == "--key" || o.Flag == "--set") && slices.Contains(f.StreamNames(), stream)
+		if !applies && !slices.Contains(before.AsFlags(), flag) {
+			return nil, errcode.Errorf(errcode.Invalid, "%s: only --key and --set for %s apply here",
+				flag, strings.Join(f.StreamNames(), ", "))
+		}
+	}
+	return f, nil
+}
+
+// keepApart lets a table with new fields read only the messages of the gateway, or only those of its devices.
+func (h Folder) keepApart(t *model.Draft) {
+	for _, m := range h.Mappings {
+		switch {
+		case m.Topic != t.Base.Topic || m.Rows != t.Rows || !isKeyless(&m):
+		case isKeyless(t.Base):
+			t.Where = t.Base.Where
+		case slices.ContainsFunc(t.Columns, func(c model.Column) bool { return c.From == "$"+m.Where[len("!@"):] }):
+			t.Where = m.Where[len("!"):]
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package extend
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/infer"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/pivot"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/edge/recording"
+)
+
+// A name that no when asks for is as a field that no column reads: --add gives it a column in a stream beside the old
+// one.
+
+// newNames makes the mappings for such names.
+func (h Folder) newNames(a *infer.Pass, messages []recording.Message,
+	keys map[string][]string) (out []*model.Draft, err error) {
+	for i, list := range h.byMapping(messages) {
+		for j := i; j < len(h.Mappings) && len(list) > 0; j++ {
+			old := &h.Mappings[j]
+			if old.Topic != h.Mappings[i].Topic ||
+				!slices.ContainsFunc(old.Columns, func(c decode.Column) bool { return len(c.When) > 0 && !c.Required }) {
+				continue
+			}
+			t, err := h.tableOfNames(a, old, list, namesOf(keyOfMapping(old, keys)))
+			if err != nil {
+				return nil, err
+			}
+			if t != nil {
+				out = append(out, t)
+			}
+		}
+	}
+	return out, nil
+}
+
+// withoutWhen is a stream with the columns of a mapping that all readings have, and with one for each path that only
+// those with when read.
+func withoutWhen(old *decode.Mapping, messages []recording.Message) *model.Stream {
+	t := copyOf(old,
+		&model.Draft{Group: &model.Group{Levels: model.LevelsOf(old.Topic), Format: payload.Format{Name: old.Format}}})
+	for i := range messages {
+		t.Samples = append(t.Samples, payload.Sample{Message: &messages[i]})
+	}
+	t.Columns = slices.DeleteFunc(t.Columns, func(c model.Column) bool { return len(c.When) > 0 })
+	for _, c := range old.Columns {
+		if c.From != "" && !slices.ContainsFunc(t.Columns, func(o model.Column) bool { return o.From == c.From }) {
+			t.Columns = append(t.Columns,
+				model.Column{Column: decode.Column{Name: t.FreeName("value", "value_2"), From: c.From, Type: "STRING"},
+					Stats: &payload.Stats{}})
+		}
+	}
+	return &model.Stream{Name: old.Stream, Drafts: []*model.Draft{t}, Columns: slices.Clone(t.Columns)}
+}
+
+// tableOfNames is a mapping for the names that an old one has no columns for, nil if there are none.
+func (h Folder) tableOfNames(a *infer.Pass, old *decode.Mapping, messages []recording.Message,
+	key []string) (*model.Draft, error) {
+	s := withoutWhen(old, messages)
+	e, err := pivot.AsWritten(s, a.Decode)
+	if err != nil {
+		return nil, err
+	}
+	t, p := s.Drafts[0], &model.Pivot{By: traits.NameColumns(old), Said: true}
+	var by, of []int
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		c.Stats, c.InTopic, c.Key = e.ValuesIn(i, pivot.AllRows(e)), ofTopic(c.Column),
+			slices.Contains(key, strings.ToLower(c.Name))
+		if slices.Contains(p.By, c.Name) {
+			by = append(by, i)
+		} else if traits.IsPivoted(old, c.From) {
+			of = append(of, i)
+		}
+		if t.Columns[i] = *c; !c.Key {
+			p.Long = append(p.Long, *c)
+		}
+	}
+	heard := s.GroupByName(e, by)
+	list := slices.DeleteFunc(slices.Clone(heard), func(m model.Measurement) bool {
+		return IsLeftOut(m.Name, h.LeftOut) || m.Name == s.UnitUnder(e, m.Rows) || h.asksFor(old, m.When)
+	})
+	if len(list) == 0 {
+		return nil, nil
+	}
+	wide := pivot.ColumnsFor(s, e, list, of, by, false)
+	if wide = wide[:min(len(wide), max(0, vocab.MaxColumns-len(s.Columns)))]; len(wide) == 0 { // the next run takes the others
+		return nil, nil
+	}
+	for i := range wide {
+		wide[i].Required = true
+	}
+	pivot.Widen(t, p, wide)
+	t.Stream, t.Known = a.Unique(vocab.Snake(old.Stream)+"_more"), true
+	a.Keys[t.Stream] = s.Keys()
+	var empty []string
+	for _, c := range old.Columns {
+		if len(c.When) > 0 && !slices.ContainsFunc(heard, func(m model.Measurement) bool { return isFor(c, m.When) }) {
+			empty = append(empty, c.Name)
+		}
+	}
+	if len(empty) > 0 {
+		a.Note(model.AlertCoverage, t.Stream, "%s: nothing came for %s. If one has a new name or unit now, the "+
+			"alerts of %[1]s do not count for it in %[3]s: change its when in %s, and for another unit its divide and plus",
+			old.Stream, prose.Clean(strings.Join(empty, ", "), prose.MaxListLength), t.Stream, model.EdgeFile)
+	}
+	return t, nil
+}
+
+// IsLeftOut reports the name of a measurement that stands in a list, with or without its unit.
+func IsLeftOut(name string, list []string) bool {
+	return slices.ContainsFunc(list, func(out string) bool {
+		return strings.HasPrefix(name+"/", out+"/") || strings.HasSuffix(name, "/"+out)
+	})
+}
+
+// isFor reports a column whose when fits some names.
+func isFor(c decode.Column, names map[string]string) bool {
+	for column, name := range c.When {
+		if names[column] != name {
+			return false
+		}
+	}
+	return len(c.When) > 0
+}
+
+// asksFor reports a column for readings with these names, in a mapping with the topic and the rows of an old one.
+func (h Folder) asksFor(old *decode.Mapping, names map[string]string) bool {
+	fits := func(c decode.Column) bool { return isFor(c, names) }
+	return slices.ContainsFunc(h.Mappings, func(m decode.Mapping) bool {
+		return m.Topic == old.Topic && m.Rows == old.Rows && slices.ContainsFunc(m.Columns, fits)
+	})
+}

@@ -1,0 +1,243 @@
+package extend
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/catalog"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/render"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/edge/recording"
+	"signalbox/engine/column"
+)
+
+// An update may give a field another name. In a stream of its own no limit counts for it, and a key does not tell
+// devices apart there. Only the old column can read both names, and only the user may change it.
+
+// rename is another from for a column of an old mapping.
+type rename struct{ topic, stream, column, was, now string }
+
+// oldColumn is a column with its mapping.
+type oldColumn struct {
+	*decode.Column
+	of *decode.Mapping
+}
+
+// Renamed finds fields that may have taken the place of those of old columns, and asks. Without the user it says what
+// to write.
+func (h Folder) Renamed(moves Moves, messages []recording.Message, opt AddOptions) (Moves, error) {
+	h = h.With(moves)
+	keys := model.StreamKeys(h.Files)
+	err := h.eachUnread(catalog.ResolveSparkplug(messages),
+		func(old view, _ []recording.Message, samples []payload.Sample, members []*traits.NewField) {
+			replaced := make([]oldColumn, len(members))
+			for i, m := range members {
+				replaced[i] = h.replaced(old, m, samples, members)
+			}
+			for i, m := range members {
+				if at := replaced[i]; at.Column != nil && !slices.Contains(replaced[:i], at) &&
+					!slices.Contains(replaced[i+1:], at) { // two are new ones
+					key := isKey(slices.Concat(keys[strings.ToLower(at.of.Stream)], traits.NameColumns(at.of)), *at.Column)
+					moves.Ask(at.of, *at.Column, m, key, opt)
+					for _, o := range members { // without their key, nobody knows whose they are
+						if key && opt.Ask == nil && !slices.ContainsFunc(o.In, func(i int) bool {
+							_, has := slices.BinarySearch(m.In, i)
+							return !has
+						}) {
+							moves.keys = append(moves.keys, o.Names[len(o.Names)-1])
+						}
+					}
+				}
+			}
+		})
+	return moves, err
+}
+
+func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField, key bool, opt AddOptions) {
+	r := rename{old.Topic, old.Stream, c.Name, c.From, traits.WithPath(c, m.From)}
+	said := fmt.Sprintf("Messages on %s have %s (%s), and no %s", prose.Clean(old.Topic, 80), prose.Clean(m.From, 60),
+		m.Stats.Examples(), prose.Clean(traits.PathsOf(c)[0], 60))
+	names := []string{c.Name}
+	for _, o := range old.Columns {
+		if len(o.When) > 0 && o.From == c.From {
+			names = append(names, o.Name)
+		}
+	}
+	all := strings.Join(names, " and ")
+	same := sameAs(c)
+	switch {
+	case opt.Ask == nil:
+		loss := fmt.Sprintf("the alerts of %s do not count for it", old.Stream)
+		if key {
+			loss = "their devices share one row, and --add leaves their other new members for its next run"
+		}
+		moves.Notes = append(moves.Notes,
+			fmt.Sprintf("%s, so %s. If it is %s, write for the column %s in %s: from: %s",
+				said, loss, same, all, model.EdgeFile, prose.Quote(r.now)))
+		moves.Notes = append(moves.Notes, alsoEmptied(old, m)...)
+	case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s. Is it %s? Then your column %s is changed, and "+
+		"reads both. If not, the alerts of %s do not count for it.", said, same, all, old.Stream), "no")), "y"):
+		for _, r.column = range names {
+			moves.rename(r)
+		}
+		moves.Notes = append(moves.Notes, alsoEmptied(old, m)...)
+	}
+}
+
+// sameAs says what a value must be to fill a column.
+func sameAs(c decode.Column) string {
+	if c.UnitFrom != "" {
+		return "the same, with its unit still in " + prose.Clean(c.UnitFrom, 60)
+	}
+	if c.Divide != 0 {
+		return "the same, in the same unit before divide: " + prose.Number(c.Divide)
+	}
+	return "the same, in the same unit"
+}
+
+func (moves *Moves) rename(r rename) {
+	moves.renames = append(moves.renames, r)
+	for _, t := range moves.tables { // which are not in the file yet
+		if i := slices.IndexFunc(t.Columns, func(o model.Column) bool { return o.Name == r.column }); i >= 0 &&
+			model.TopicPattern(t.Levels) == r.topic && t.Stream == r.stream {
+			t.Columns[i].From = r.now
+		}
+	}
+}
+
+func isKey(key []string, c decode.Column) bool {
+	return slices.ContainsFunc(key, func(k string) bool { return strings.EqualFold(k, c.Name) })
+}
+
+// replaced finds the old column whose field none of the messages with a new one has: that whose name begins alike, or
+// else the only one if the new one is alone, too, or the only text for a string. Columns of the other mappings of the
+// topic count only by their names.
+func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample, all []*traits.NewField) oldColumn {
+	has := map[string]bool{}
+	for _, i := range m.In {
+		h.notePaths(has, old, among(m, samples[i].Docs), m.From[:1])
+	}
+	var mappings []*decode.Mapping // in their order: the first has the limits of people
+	for i := range h.Mappings {
+		if o := &h.Mappings[i]; o.Topic == old.Topic && o.Rows == old.Rows && o.SameTurn(old.Mapping) {
+			mappings = append(mappings, o)
+		}
+	}
+	if !slices.Contains(mappings, old.Mapping) {
+		mappings = slices.Insert(mappings, 0, old.Mapping)
+	}
+	var gone []oldColumn
+	best, most := oldColumn{}, -1.0
+	for _, o := range mappings {
+		for i, c := range o.Columns {
+			paths := traits.PathsOf(c)
+			if paths == nil || len(c.When) > 0 || c.From == model.Emptied.From || paths[0][0] != m.From[0] || m.Shaped ||
+				slices.ContainsFunc(paths, func(p string) bool { return has[p] }) {
+				continue
+			}
+			if m.IsCalledAs(c.Name, paths) {
+				if near := h.nearness(old, paths, has, samples) + sameWords(c.Name, m.Names); near > most {
+					best, most = oldColumn{&o.Columns[i], o}, near
+				}
+			}
+			if o == old.Mapping {
+				gone = append(gone, oldColumn{&o.Columns[i], o})
+			}
+		}
+		if best.Column != nil {
+			return best
+		}
+	}
+	if len(gone) != 1 || m.Stats.Bools == m.Stats.Count && gone[0].Kind() == column.Double { // yes and no would not fit it
+		return oldColumn{}
+	}
+	isText := func(o *traits.NewField) bool { return o.Stats.ColumnType("") == "STRING" }
+	onlyText := m.Read && isText(m) && strings.EqualFold(cmp.Or(gone[0].Type, "STRING"), "STRING") &&
+		!slices.ContainsFunc(all, func(o *traits.NewField) bool { return o != m && isText(o) })
+	if len(all) == 1 || onlyText {
+		return gone[0]
+	}
+	return oldColumn{}
+}
+
+// sameWords is 1 for a field that is only spelt in another way than a column, else 0.
+func sameWords(column string, names []string) float64 {
+	if vocab.Snake(strings.Join(names, "_")) == vocab.Snake(column) {
+		return 1
+	}
+	return 0
+}
+
+// notePaths adds the paths of the values of some rows.
+func (h Folder) notePaths(has map[string]bool, old view, rows []decode.Value, root string) {
+	eachField(rows, root, nil, func(v decode.Value, path string, _ []string) {
+		has[path] = has[path] || v.Kind != decode.Object
+		h.eachNamed(old, v, path, func(_ decode.Value, path, _ string) { has[path] = true })
+	})
+}
+
+// nearness says, from 0 to 1, how much the messages that still fill a column are like those with some paths: a mixer
+// has not lost the temperature of a boiler. A column that none fills any more is the nearest.
+func (h Folder) nearness(old view, column []string, has map[string]bool, samples []payload.Sample) float64 {
+	beside := map[string]bool{}
+	for _, s := range samples {
+		own := map[string]bool{}
+		if h.notePaths(own, old, s.Docs, column[0][:1]); slices.ContainsFunc(column, func(path string) bool {
+			return own[path]
+		}) {
+			maps.Copy(beside, own)
+		}
+	}
+	if len(beside) == 0 {
+		return 1
+	}
+	share, _ := vocab.Similarity(has, beside)
+	return share
+}
+
+// among are the rows of a message that have a field: each may be a device with a firmware of its own.
+func among(m *traits.NewField, rows []decode.Value) []decode.Value {
+	if m.From[0] != '@' || !vocab.MemberPath.MatchString(m.From) {
+		return rows
+	}
+	return slices.DeleteFunc(slices.Clone(rows), func(row decode.Value) bool {
+		has := false
+		eachField([]decode.Value{row}, "@", nil, func(_ decode.Value, path string, _ []string) {
+			has = has || path == m.From
+		})
+		return !has
+	})
+}
+
+// in changes the mappings.
+func (r rename) in(mappings []decode.Mapping) {
+	for i := range mappings {
+		if m := &mappings[i]; m.Topic == r.topic && m.Stream == r.stream {
+			m.Columns = slices.Clone(m.Columns)
+			for j := range m.Columns {
+				if c := &m.Columns[j]; c.Name == r.column && c.From == r.was {
+					c.From = r.now
+				}
+			}
+		}
+	}
+}
+
+// alsoEmptied says what the table of latest values needs when a column reads a metric under a second name.
+func alsoEmptied(old *decode.Mapping, m *traits.NewField) []string {
+	name := render.MetricOf.FindStringSubmatch(m.From)
+	if old.Format != "sparkplug" || name == nil {
+		return nil
+	}
+	return []string{prose.Clean(fmt.Sprintf("A column that reads both keeps its last value when the new one is "+
+		"emptied. So write beside its contains(%s, …) in %s%s: OR contains(%[1]s, '|%[4]s|')", model.Emptied.Name,
+		old.Stream, model.NowTable, name[1]+name[2]), 400)}
+}

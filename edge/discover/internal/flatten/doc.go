@@ -1,0 +1,2 @@
+// Package flatten finds the rows and the candidate columns in nested documents.
+package flatten

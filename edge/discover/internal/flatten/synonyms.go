@@ -1,0 +1,111 @@
+package flatten
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// Firmware may call its values after the chip that measures them: {"AM2301":{"Temperature":21}} here, {"SI7021":{…}}
+// there. They are the same measurements, and one limit must count for all.
+
+// makes collects such objects of a message as one, and returns them. Each topic has one of them, and always the same.
+func (c *collector) makes(t *model.Draft, f *payload.Field, path string) (list []*payload.Field) {
+	if path != "$" || t.Rows != "" {
+		return nil
+	}
+	for _, k := range f.Children {
+		flat := len(k.Objects) == k.Count && !slices.ContainsFunc(k.Children, func(m *payload.Field) bool {
+			return m.Stats.Count < m.Count
+		})
+		if flat && vocab.DigitsOf(k.Key) != "" && slices.ContainsFunc(k.Children, func(m *payload.Field) bool {
+			return vocab.CoreQuantity.MatchString(m.Key)
+		}) && (list == nil || list[0].Like(k)) {
+			list = append(list, k)
+		}
+	}
+	if len(list) < 2 {
+		return nil
+	}
+	has := map[string]string{} // by topic
+	for _, s := range t.Samples {
+		for _, doc := range s.Docs {
+			for _, m := range doc.Members {
+				if !slices.Contains(list, f.Index[m.Key]) {
+					continue
+				}
+				if have, ok := has[s.Topic]; ok && have != m.Key {
+					return nil
+				}
+				has[s.Topic] = m.Key
+			}
+		}
+	}
+	all := payload.MergeFields("", f.Objects, func(v *decode.Value) bool { return slices.Contains(list, f.Index[v.Key]) })
+	for _, m := range all.Children {
+		var paths []string
+		for _, k := range list {
+			paths = append(paths, path+payload.PathStep(k.Key)+payload.PathStep(m.Key))
+		}
+		Add(t, model.Candidate{From: "first(" + strings.Join(paths, ", ") + ")", Names: []string{m.Key}, Stats: &m.Stats})
+	}
+	return list
+}
+
+// spellings finds the fields that say what one says in other words, where no message has two of them and the numbers
+// are alike: firmware of two ages. The first is that one.
+func spellings(f *payload.Field, k *payload.Field) (list []*payload.Field) {
+	numbers := func(o *payload.Field) bool {
+		return o.Stats.Count == o.Count && o.Stats.Words == 0 && o.Stats.Min <= o.Stats.Max
+	}
+	what := vocab.MeasureOf(k.Key)
+	if what == "" || !numbers(k) {
+		return nil
+	}
+	for _, o := range f.Children {
+		if numbers(o) && vocab.MeasureOf(o.Key) == what {
+			if o.Stats.Integers != k.Stats.Integers || o.Stats.Min > k.Stats.Max+maxApart ||
+				o.Stats.Max < k.Stats.Min-maxApart {
+				return nil
+			}
+			list = append(list, o)
+		}
+	}
+	twice := func(o payload.Container) bool {
+		n := 0
+		for _, m := range o.Members {
+			if slices.Contains(list, f.Index[m.Key]) {
+				n++
+			}
+		}
+		return n > 1
+	}
+	if len(list) < 2 || slices.ContainsFunc(f.Objects, twice) {
+		return nil
+	}
+	return list
+}
+
+// maxApart is less than a room has more in °F than in °C.
+const maxApart = 30
+
+// spelled collects them as one, and returns them.
+func (c *collector) spelled(t *model.Draft, f, k *payload.Field, path string, names []string) []*payload.Field {
+	list := spellings(f, k)
+	all := payload.MergeFields("", f.Objects, func(v *decode.Value) bool { return slices.Contains(list, f.Index[v.Key]) })
+	var keys []string
+	for _, k := range list {
+		keys = append(keys, k.Key)
+	}
+	from := "first(" + prose.Join(keys, func(key string) string { return path + payload.PathStep(key) }) + ")"
+	Add(t, model.Candidate{From: from, Names: names, Stats: &all.Stats, Owner: f})
+	c.Note(model.UnnamedColumns, "", "%s: no message has two of %s, so they fill one column. If they differ in what "+
+		"they measure, or in its unit, give each a column in edge.yaml and pipeline.sql",
+		prose.Clean(model.TopicPattern(t.Levels), 50), prose.Clean(strings.Join(keys, ", "), 80))
+	return list
+}

@@ -1,0 +1,314 @@
+package infer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/discover/internal/alerts"
+	"signalbox/edge/discover/internal/check"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/render"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/engine/column"
+	"signalbox/engine/sql"
+	"signalbox/engine/text"
+)
+
+const (
+	shownRows    = 5
+	shownColumns = 8
+)
+
+// CardColumns are the columns that the user sees first.
+func CardColumns(s *model.Stream) []string {
+	names := append(s.Keys(), "time")
+	if name, _ := render.DeviceColumn(s); name != "" {
+		names = append(names, name)
+	}
+	var list []*model.Column
+	for i := range s.Columns {
+		if !s.Columns[i].Key {
+			list = append(list, &s.Columns[i])
+		}
+	}
+	if room := max(0, shownColumns-len(names)); len(list) > room {
+		list = traits.MainFirst(s, traits.ByRelevance(list))[:room]
+	}
+	for _, c := range list {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// Card is what the user confirms about one stream.
+type Card struct {
+	Stream                   string
+	Rows                     *column.Batch // the first latest values
+	TotalRows, HiddenColumns int
+	Decisions                []Decision      // device, time, units and silence
+	Findings                 []model.Finding // the most severe first
+}
+
+// Decision is one choice, with its reason.
+type Decision struct {
+	Subject, Value string
+	Reasons        []string
+	Alternatives   []Alternative
+}
+
+// Alternative is another choice, and the overrides that make it.
+type Alternative struct {
+	When      string // it is right; may be empty
+	Overrides []model.Override
+}
+
+func (a Alternative) String() string { return model.FlagsOf(a.Overrides) }
+
+func (d *Decision) offer(when string, list ...model.Override) {
+	known := slices.ContainsFunc(d.Alternatives, func(a Alternative) bool { return slices.Equal(a.Overrides, list) })
+	if len(list) > 0 && !known {
+		d.Alternatives = append(d.Alternatives, Alternative{when, list})
+	}
+}
+
+// offerFixes offers the fixes of the findings of some checks.
+func (d *Decision) offerFixes(list []model.Finding, names ...model.CheckName) {
+	for _, found := range list {
+		if slices.Contains(names, found.Check) {
+			d.offer("see "+string(found.Check), found.Fix...)
+		}
+	}
+}
+
+// MaxCardFindings is how many findings a card shows unless all are asked for.
+const MaxCardFindings = 3
+
+const (
+	setByUser   = "set by you"
+	maxExamples = 3   // devices on a card
+	maxCardText = 200 // characters of a list on a card
+)
+
+// Cards returns a card for each stream.
+func (f *Plan) Cards() (cards []Card, err error) {
+	for _, s := range f.Streams {
+		c, names := Card{Stream: s.Name}, CardColumns(s)
+		if c.TotalRows, err = check.RowCount(f.Engine, s); err != nil {
+			return nil, err
+		}
+		query := fmt.Sprintf("SELECT %s FROM %s ORDER BY 1 LIMIT %d",
+			prose.QuoteNames(names), sql.QuoteName(s.Name+model.NowTable), shownRows)
+		if c.Rows, err = f.Engine.Query(query); err != nil {
+			return nil, err
+		}
+		for i := range s.Columns {
+			if !slices.Contains(names, s.Columns[i].Name) {
+				c.HiddenColumns++
+			}
+		}
+		c.Findings = f.findingsWhere(func(found model.Finding) bool { return found.Stream == s.Name })
+		c.Decisions = []Decision{f.deviceDecision(s, &c), timeDecision(s, &c), f.unitsDecision(s, &c), SilenceDecision(s)}
+		cards = append(cards, c)
+	}
+	return cards, nil
+}
+
+// findingsWhere selects findings, and makes their messages safe to print.
+func (f *Plan) findingsWhere(keep func(model.Finding) bool) (out []model.Finding) {
+	for _, found := range f.Findings {
+		if keep(found) {
+			found.Message = prose.Clean(found.Message, maxFindingLength)
+			out = append(out, found)
+		}
+	}
+	return out
+}
+
+func (f *Plan) deviceDecision(s *model.Stream, c *Card) Decision {
+	d := Decision{Subject: "Device", Value: "one device", Reasons: []string{"no topic level or field tells devices apart"}}
+	if key := s.Keys(); len(key) > 0 {
+		d.Value = prose.Clean(strings.Join(key, " + ")+": "+exampleDevices(c, len(key)), maxCardText)
+		d.Reasons = []string{prose.Join(s.KeyIndexes(), func(i int) string { return keyReason(s, &s.Columns[i]) })}
+	}
+	if _, ok := f.Options.Keys[s.Name]; ok {
+		d.Reasons = []string{setByUser}
+	}
+	for _, g := range f.Guesses {
+		if g.Stream == s.Name || slices.ContainsFunc(g.Also, func(o model.Guess) bool { return o.Stream == s.Name }) {
+			d.offer(prose.Clean(fmt.Sprintf("%s: %s; if %s", g.Made, prose.Clean(strings.Join(g.Names, ", "), 60),
+				g.Unless), maxFindingLength), g.Overrides()...)
+		}
+	}
+	d.offerFixes(c.Findings, model.DevicesShareRow, model.KeyUnproven, model.ValueLost)
+	return d
+}
+
+// exampleDevices lists the keys of the first rows, which are their first columns.
+func exampleDevices(c *Card, width int) string {
+	var list []string
+	for row := range min(c.Rows.Len, maxExamples) {
+		cells := slices.Repeat([]string{"NULL"}, width)
+		for i := range cells {
+			if v := c.Rows.Cols[i].Datum(row); !v.Null {
+				cells[i] = text.Of(c.Rows.Schema.Fields[i].Type, v)
+			}
+		}
+		list = append(list, strings.Join(cells, "/"))
+	}
+	if more := c.TotalRows - len(list); more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(list, ", "), more)
+	}
+	return strings.Join(list, ", ")
+}
+
+func keyReason(s *model.Stream, c *model.Column) string {
+	t, reason := s.Drafts[0], ""
+	switch {
+	case c.UserKey:
+		reason = "is " + setByUser
+	case t.Profile != nil && (c.KeyFixed || check.Names(t.Profile, c.From)):
+		reason = "comes from the " + t.Profile.Name + " profile"
+	case c.InTopic:
+		reason = "is part of the topic " + model.TopicPattern(t.Levels)
+	case c.From == "{key}":
+		reason = "is the record key"
+	case c.Tag:
+		reason = "is a tag"
+	case strings.HasPrefix(c.From, "index("):
+		reason = "is the position in a list"
+	case traits.HasDeviceName(c):
+		reason = "is named like a device ID"
+	default:
+		reason = "separates readings that would overwrite each other"
+	}
+	return prose.Clean(c.Name+" "+reason, maxCardText)
+}
+
+func timeDecision(s *model.Stream, c *Card) Decision {
+	at := slices.IndexFunc(s.Drafts, func(t *model.Draft) bool { return t.Time.From != "received" && t.Time.From != "$" })
+	t := s.Drafts[max(0, at)]
+	d, reason := Decision{Subject: "Time", Value: prose.Clean(t.Time.From, maxCardText)},
+		cmp.Or(t.TimeReason, "the timestamp in the message")
+	switch {
+	case t.Stream == "":
+		d.Value, reason = "timestamp of each line", "line protocol; the time of receipt if a line has none"
+	case at < 0:
+		d.Value, reason = "time of receipt", cmp.Or(t.TimeReason, "no timestamp beside the values")
+	case t.Time.Zone != "":
+		d.Value += " in " + t.Time.Zone
+	}
+	d.Reasons = []string{prose.Clean(reason, maxCardText)}
+	if t.Time.Every != "" {
+		d.Reasons = append(d.Reasons,
+			"the numbers of "+prose.Clean(t.Rows, 60)+" are consecutive readings, the newest last")
+	}
+	if t.Stream != "" && t.Base == nil { // otherwise the time cannot be set
+		d.offerFixes(c.Findings, model.TimeField, model.TimeZone, model.TimeStalled)
+		if at >= 0 {
+			d.offer("if the device's clock is unreliable",
+				model.Setting{Stream: s.Name, Column: model.TimeColumn, Key: "from", Value: "received"}.Override())
+		}
+	}
+	return d
+}
+
+func (f *Plan) unitsDecision(s *model.Stream, c *Card) Decision {
+	d := Decision{Subject: "Units"}
+	var list []string
+	for i := range s.Columns {
+		if how := conversion(&s.Columns[i]); how != "" {
+			list = append(list, s.Columns[i].Name+how)
+			if reason := unitReason(s, &s.Columns[i]); !slices.Contains(d.Reasons, reason) {
+				d.Reasons = append(d.Reasons, reason)
+			}
+		}
+	}
+	if d.Value = prose.Clean(strings.Join(list, ", "), maxCardText); list == nil {
+		d.Value, d.Reasons = "as sent", []string{"no unit or scale was recognized"}
+	}
+	d.offerFixes(c.Findings, model.ScaleUnknown, model.NumberFormat, model.NoValueMarker, model.NumbersInText,
+		model.UndecodedBytes, model.StaleValue)
+	d.observe(unscaledIntegers, "if it counts tenths", f.Integers[s.Name])
+	d.observe(ConstantNumbers, "if that number means no value", f.Constants[s.Name])
+	return d
+}
+
+const (
+	unscaledIntegers = "unscaled integers"
+	ConstantNumbers  = "constant or outlying"
+)
+
+// observe lists numbers that were taken as sent, and offers to change the first.
+func (d *Decision) observe(label, when string, list []check.Observation) {
+	if len(list) == 0 {
+		return
+	}
+	d.Reasons = append(d.Reasons, label+": "+prose.Clean(Observed(list), maxCardText))
+	if fix, ok := list[0].Fix.(model.Setting); ok {
+		d.offer(when, fix.Override())
+	}
+}
+
+func Observed(list []check.Observation) string {
+	return prose.Join(list, func(o check.Observation) string { return prose.Clean(o.Text, maxCardText) })
+}
+
+// conversion describes the scale and the unit of a column. It is empty if there are none.
+func conversion(c *model.Column) (how string) {
+	if c.Divide != 0 {
+		how += " / " + prose.Number(c.Divide)
+	}
+	if c.Exponent != "" {
+		how += " × 10^" + c.Exponent
+	}
+	if c.Plus != 0 {
+		how += fmt.Sprintf(" %+g", c.Plus)
+	}
+	if c.DisplayUnit != "" {
+		how += " in " + c.DisplayUnit
+	}
+	return how
+}
+
+func unitReason(s *model.Stream, c *model.Column) string {
+	at := slices.IndexFunc(s.Drafts, func(t *model.Draft) bool { return t.Product != "" && t.HasColumn(c.Name) })
+	switch {
+	case c.ScaleGuessed:
+		return "guessed from the size of the numbers"
+	case c.Settings != nil:
+		return setByUser
+	case at >= 0:
+		return "from the " + s.Drafts[at].Product + " profile"
+	}
+	return "stated by the device"
+}
+
+func SilenceDecision(s *model.Stream) Decision {
+	after, reason := alerts.SilenceAndWhy(s)
+	d := Decision{Subject: "Silence", Value: "alert after " + prose.Duration(after)}
+	when, other := "if devices may be off for a weekend", alerts.ParkedFor
+	if after >= alerts.OverAnHour {
+		when, other = "if devices report every few minutes", 15*time.Minute
+	}
+	switch excuse := alerts.SilenceExcuse(s); {
+	case s.UserSilence <= 0 && s.HasBirths():
+		d.Value, reason = "alert when a device goes offline", "Sparkplug B sends death certificates"
+	case s.UserSilence <= 0 && s.Extends():
+		d.Value, reason = "no alert of its own", "the existing stream watches these devices"
+	case excuse != "":
+		d.Value, reason, when, other = "no alert", excuse, "if devices report at least hourly", alerts.OverAnHour
+	case s.DrivingSQL != "" && after < alerts.ParkedFor:
+		d.Value += ", or " + prose.Duration(alerts.ParkedFor) + " when parked"
+	case s.MeasuringSQL != "" && after < alerts.LongSilence:
+		d.Value += ", or " + prose.Duration(alerts.LongSilence) + " for devices that measure nothing"
+	}
+	d.Reasons = []string{reason}
+	d.offer(when,
+		model.Setting{Stream: s.Name, Column: model.TimeColumn, Key: model.SilenceKey,
+			Value: prose.ShortDuration(other)}.Override())
+	return d
+}

@@ -1,0 +1,83 @@
+package infer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
+)
+
+// Products lists the profiles that matched.
+func (f *Plan) Products() (names []string) {
+	for _, t := range f.Drafts {
+		if t.Profile != nil {
+			names = append(names, t.Profile.Name)
+		}
+		if t.Product != "" {
+			names = append(names, t.Product)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Remainder describes what is on no card: lost values, unread topics, and findings that belong to no stream.
+func (f *Plan) Remainder() string {
+	streams := f.StreamNames()
+	return f.problems(func(found model.Finding) bool { return !slices.Contains(streams, found.Stream) })
+}
+
+// Explain describes every finding, guess and observation, and what was not read.
+func (f *Plan) Explain() string {
+	var guesses, numbers []string
+	for _, g := range f.Guesses {
+		guesses = append(guesses, prose.Clean(g.String(), maxFindingLength))
+	}
+	for _, s := range f.Streams {
+		if list := f.Integers[s.Name]; list != nil {
+			numbers = append(numbers, prose.Clean(s.Name, 60)+", "+unscaledIntegers+": "+Observed(list))
+		}
+		if list := f.Constants[s.Name]; list != nil {
+			numbers = append(numbers, prose.Clean(s.Name, 60)+", "+ConstantNumbers+": "+Observed(list))
+		}
+	}
+	return f.problems(func(model.Finding) bool { return true }) + section("Alternative device keys", guesses) +
+		section("Taken as sent", numbers)
+}
+
+func (f *Plan) problems(keep func(model.Finding) bool) string {
+	var lost, others, skipped []string
+	for _, l := range f.Losses {
+		lost = append(lost, fmt.Sprintf("[%s] no column reads %s", model.ValueLost, l))
+	}
+	for _, found := range f.findingsWhere(keep) {
+		others = append(others, fmt.Sprintf("[%s] %s", found.Check, found.Message))
+	}
+	for _, u := range f.Unread {
+		skipped = append(skipped,
+			fmt.Sprintf("%s (%s): %s", prose.Clean(u.Topic, 80), prose.Count(u.Messages, "message"),
+				prose.Clean(u.Why, prose.MaxListLength)))
+	}
+	return section("Please check", append(truncated(lost), others...)) + section("Not read", truncated(skipped))
+}
+
+func truncated(lines []string) []string {
+	if more := len(lines) - MaxListed; more > 0 {
+		return append(lines[:MaxListed], fmt.Sprintf("and %d more", more))
+	}
+	return lines
+}
+
+func section(heading string, lines []string) string {
+	if len(lines) == 0 {
+		return ""
+	}
+	return "\n" + heading + ":\n  - " + strings.Join(lines, "\n  - ") + "\n"
+}
+
+// maxFindingLength is how many letters one has.
+const maxFindingLength = 900
+
+const MaxListed = 20 // topics that are not read, in comments and on the terminal

@@ -1,0 +1,65 @@
+package infer
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"signalbox/raftstore/atomicfile"
+)
+
+// passwordFile holds the password of the broker, for its owner only.
+const passwordFile = "mqtt-password"
+
+const signature = "Written by signalbox discover ("
+
+// withSignature puts a first line before a string by which Edited knows it again.
+func withSignature(name, text string) string {
+	mark := "#"
+	if strings.HasSuffix(name, ".sql") {
+		mark = "--"
+	}
+	return fmt.Sprintf("%s %s%08x). Change what you like: it asks before it writes over your changes.\n%s",
+		mark, signature, crc32.ChecksumIEEE([]byte(text)), text)
+}
+
+// Edited lists the files in a folder that discover would write over and that somebody has written or changed.
+func Edited(folder string) (out []string) {
+	for _, name := range slices.Sorted(maps.Keys((&Plan{}).Files())) {
+		have, err := os.ReadFile(filepath.Join(folder, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		_, text, _ := strings.Cut(string(have), "\n")
+		if err != nil || string(have) != withSignature(name, text) {
+			out = append(out, name)
+		}
+	}
+	return out
+}
+
+// Write writes the files, and the password if there is one. Each appears at once and whole.
+func (f *Plan) Write(folder, password string) error {
+	if err := os.MkdirAll(folder, 0o755); err != nil {
+		return err
+	}
+	if password != "" {
+		if err := atomicfile.Write(filepath.Join(folder, passwordFile), []byte(password+"\n"), 0o600); err != nil {
+			return err
+		}
+	}
+	files := f.Files()
+	for _, name := range []string{"pipeline.sql", "rules.yaml", "page.yaml", "edge.yaml"} { // what runs the folder reads the streams first
+		if err := atomicfile.Write(filepath.Join(folder, name), []byte(withSignature(name, files[name])),
+			0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}

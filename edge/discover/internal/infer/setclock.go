@@ -1,0 +1,79 @@
+package infer
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/pivot"
+	"signalbox/edge/discover/internal/traits"
+)
+
+// One value of a message may be older than the others: a meter for power repeats what the one for gas told it an hour
+// ago, also when that is dead. The user says where the time of such a value stands.
+
+// setClock gives a stream a column with the time of one value.
+func (a *Pass) setClock(tables, having []*model.Draft, s model.Setting) error {
+	value := columnNamed(having[0], s.Column)
+	if value.Key || (&model.Stream{Drafts: tables}).SendsChanges() {
+		return errors.New("a key and a metric of Sparkplug B have no time of their own")
+	}
+	clock := model.ValueClock{Column: value.Name + "_measured"}
+	for _, name := range []string{clock.Column, value.Name + traits.OwnTime} {
+		if slices.ContainsFunc(tables, func(t *model.Draft) bool { return t.HasColumn(name) }) {
+			return fmt.Errorf("there is a column %s already. Give that another name first: %s",
+				name, model.Setting{Stream: s.Stream, Column: name, Key: "name", Value: value.Name + "_sent"})
+		}
+	}
+	list, err := a.origins(tables, s.Value, value.When)
+	if err != nil {
+		return err
+	}
+	for _, p := range list {
+		if row := p.Time.From; !traits.OnlyTime(p.Draft) &&
+			(strings.Contains(row, p.from) || strings.Contains(row, ".*")) &&
+			!a.Settings.Says(s.Stream, model.TimeColumn, "from") {
+			return fmt.Errorf("the whole message has its time from %s, so this value could never be older. Say that "+
+				"one, too: %s, or its path", row,
+				model.Setting{Stream: s.Stream, Column: model.TimeColumn, Key: "from", Value: "received"})
+		}
+		c := model.Column{Column: decode.Column{Name: clock.Column, From: p.from, When: value.When, Type: "TIMESTAMP"},
+			Stats: p.v, Split: true}
+		if p.of != nil {
+			c.When = p.of.When
+		}
+		if _, err := a.rawValues(p.Draft, c.Column); err != nil {
+			return err
+		}
+		p.Columns = append(p.Columns, c)
+		oldest, err := a.oldestIn(p.Draft, c.Name)
+		if err != nil {
+			return err
+		}
+		clock.Oldest = max(clock.Oldest, oldest)
+	}
+	for _, t := range having {
+		columnNamed(t, s.Column).Clock = clock
+	}
+	return nil
+}
+
+// oldestIn is how long before their receipt the times in a column are, at most.
+func (a *Pass) oldestIn(t *model.Draft, column string) (oldest time.Duration, err error) {
+	tried, err := a.Decode(t.Mapping(), pivot.Messages(t))
+	if err != nil {
+		return 0, err
+	}
+	for i, b := range tried.Batches {
+		for row := range b.Len {
+			if d := b.Cols[b.Schema.Ordinal(column)].Datum(row); !d.Null {
+				oldest = max(oldest, tried.At[i].Sub(time.Unix(0, d.I)))
+			}
+		}
+	}
+	return oldest, nil
+}

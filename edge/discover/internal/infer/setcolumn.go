@@ -1,0 +1,347 @@
+package infer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/naming"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/pivot"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/units"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// A column that the user has changed is read again from the messages, so that its limits and findings are those of
+// its new values.
+
+// setColumn writes a Setting into each table of a stream that has its column.
+func (a *Pass) setColumn(tables []*model.Draft, s model.Setting) error {
+	for _, t := range tables {
+		if c := columnNamed(t, s.Column); c != nil && c.Name != s.Column && s.Key == "from" { // its old name is free for a new one
+			c.OldName = ""
+		}
+	}
+	having := slices.DeleteFunc(slices.Clone(tables), func(t *model.Draft) bool { return columnNamed(t, s.Column) == nil })
+	switch each := madeOf(tables, s.Column); {
+	case each != nil && s.Key != "from" && s.Key != "name":
+		for _, s.Column = range each {
+			if err := a.setColumn(tables, s); err != nil {
+				return fmt.Errorf("%s: %w", s.Column, err)
+			}
+		}
+		return nil
+	case s.Key == "from" && s.Value != model.NoColumns:
+		return a.setFrom(tables, having, s)
+	case len(having) == 0:
+		return noColumn(tables, s.Column)
+	case slices.ContainsFunc(tables, func(t *model.Draft) bool {
+		return slices.ContainsFunc(t.Columns, func(c model.Column) bool { return c.Clock.Column == s.Column })
+	}):
+		return fmt.Errorf("%s is the time of another column, and stays as it is", s.Column)
+	case s.Key == "time":
+		return a.setClock(tables, having, s)
+	case s.Key == "name":
+		return a.rename(tables, columnNamed(having[0], s.Column).Name, s.Value)
+	}
+	for _, t := range having {
+		c := columnNamed(t, s.Column)
+		switch name := c.Name; {
+		case c.Key && (s.Key != "type" || !strings.EqualFold(s.Value, "STRING")):
+			return fmt.Errorf("%s tells the devices apart. If it does not, run discover again with --key and the "+
+				"columns that do", name)
+		case s.Key == "from":
+			t.Columns = slices.DeleteFunc(t.Columns, func(o model.Column) bool { return o.Name == name })
+			if !slices.ContainsFunc(t.MappedColumns(), func(o model.Column) bool { return !o.InTopic && o.From != "" }) {
+				return fmt.Errorf("it is the only value of %s. Leave that out with --topic",
+					prose.Clean(model.TopicPattern(t.Levels), 80))
+			}
+		default:
+			if err := a.calculate(t, c, s); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// madeOf are the columns that parts got for one measurement, such as temp.
+func madeOf(tables []*model.Draft, long string) (names []string) {
+	for _, t := range tables {
+		for _, c := range t.Columns {
+			if c.PivotOf != nil && c.PivotOf.Name == long && !vocab.GenericValue.MatchString(long) &&
+				!slices.Contains(names, c.Name) {
+				names = append(names, c.Name)
+			}
+		}
+	}
+	return names
+}
+
+// columnNamed is the column that has a name, or had it before the user gave it another. nil if there is none.
+func columnNamed(t *model.Draft, name string) (had *model.Column) {
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.Name == name {
+			return c
+		} else if c.OldName == name {
+			had = c
+		}
+	}
+	return had
+}
+
+func noColumn(tables []*model.Draft, name string) error {
+	names := []string{model.TimeColumn}
+	for _, t := range tables {
+		if t.Pivot != nil && slices.ContainsFunc(t.Pivot.Long, func(c model.Column) bool { return c.Name == name }) {
+			return fmt.Errorf("%s stays as it came, for all measurements. Name the column of one: %s",
+				name, traits.ColumnList(slices.DeleteFunc(slices.Clone(t.Columns), func(c model.Column) bool {
+					return c.PivotOf == nil
+				})))
+		}
+		for _, c := range t.Columns {
+			if !slices.Contains(names, c.Name) {
+				names = append(names, c.Name)
+			}
+		}
+	}
+	return fmt.Errorf("%s has no column %s. There are %s",
+		tables[0].Stream, prose.Clean(name, 60), prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
+}
+
+func (a *Pass) rename(tables []*model.Draft, old, name string) error {
+	for _, t := range tables {
+		if old != name && slices.ContainsFunc(t.MappedColumns(), func(c model.Column) bool { return c.Name == name }) {
+			return fmt.Errorf("there is a column %s already. Give that another name first", name)
+		}
+		if c := columnNamed(t, old); c != nil {
+			c.Name, c.OldName = name, cmp.Or(c.OldName, old)
+		}
+	}
+	if key := slices.Clone(a.Keys[tables[0].Stream]); slices.Contains(key, old) {
+		key[slices.Index(key, old)] = name
+		a.Keys[tables[0].Stream] = key
+	}
+	return nil
+}
+
+// ofColumn is a path that has the name of a column in the place of $: hex(status, 2, int16).
+var ofColumn = vocab.Compile(`(?s)^((?:\w+\( *)*)([\pL_][\pL\d_]*)( *[,)].*)?$`)
+
+// origin is where a table has what the user has written as from.
+type origin struct {
+	*model.Draft
+	from string
+	of   *model.Column // that it names, nil if it is a path
+	v    *payload.Stats
+}
+
+// origins finds the tables in whose messages a from has values. when is that of the column which gets it.
+func (a *Pass) origins(tables []*model.Draft, from string, when map[string]string) (out []origin, err error) {
+	m, why := ofColumn.FindStringSubmatch(from), error(nil)
+	if m != nil && !slices.ContainsFunc(tables, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {
+		return nil, noColumn(tables, m[2])
+	}
+	for _, t := range tables {
+		p := origin{Draft: t, from: from}
+		if m != nil {
+			if p.of = columnNamed(t, m[2]); p.of == nil {
+				continue
+			}
+			p.from, when = m[1]+p.of.From+m[3], p.of.When
+			if strings.HasPrefix(m[1], "registers") {
+				if p.from, err = resolveRegisters(t, from); err != nil {
+					return nil, err
+				}
+			}
+		}
+		if p.v, err = a.rawValues(t, decode.Column{From: p.from, When: when}); err == nil {
+			out = append(out, p)
+		}
+		why = cmp.Or(why, err)
+	}
+	if len(out) == 0 {
+		return nil, why
+	}
+	return out, nil
+}
+
+// setFrom says where a column is, which may be a new one.
+func (a *Pass) setFrom(tables, having []*model.Draft, s model.Setting) error {
+	old := model.Column{Column: decode.Column{Name: s.Column}}
+	if len(having) > 0 {
+		if m := ofColumn.FindStringSubmatch(s.Value); m != nil && columnNamed(having[0], m[2]) == nil &&
+			slices.ContainsFunc(tables, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {
+			return fmt.Errorf("%s comes on another topic than %s. Make a new column of it", m[2], s.Column)
+		}
+		old, tables = *columnNamed(having[0], s.Column), having
+	} else if err := columnKeys["name"](&old.Column, s.Column); err != nil {
+		return err
+	}
+	list, err := a.origins(tables, s.Value, old.When)
+	if err != nil {
+		return err
+	}
+	if len(having) == 0 && len(list) > 1 && wholeMessage.MatchString(s.Value) {
+		return errors.New("$ is the message of several topics. Write the name of a column in its place")
+	}
+	kind := "" // the same in all tables
+	for _, p := range list {
+		c := naming.NewColumn(p.Draft, model.Candidate{From: p.from, Names: []string{old.Name}, Stats: p.v}, old.Name)
+		kind = cmp.Or(kind, c.Type)
+		c.Type, c.Key, c.OldName, c.When, c.PivotOf, c.IsPivotValue, c.Required = kind, old.Key, old.OldName, old.When,
+			old.PivotOf, old.IsPivotValue, old.Required
+		if c.Clock = old.Clock; p.of != nil {
+			c.When, c.PivotOf, c.IsPivotValue, p.of.Split, p.of.Explained = p.of.When, p.of.PivotOf, p.of.IsPivotValue,
+				p.of.Split || p.of.Type == "STRING", true
+		}
+		if p.of != nil && p.of.From == c.From { // it gets the same numbers
+			c.NoValue = p.of.NoValue
+		}
+		if have := columnNamed(p.Draft, old.Name); have != nil {
+			*have = c
+		} else {
+			p.Columns = append(p.Columns, c)
+		}
+		err = cmp.Or(err, validateMapping(p.Draft))
+		for _, before := range old.Settings {
+			err = cmp.Or(err, a.calculate(p.Draft, columnNamed(p.Draft, old.Name), before))
+		}
+	}
+	return err
+}
+
+var wholeMessage = vocab.Compile(`^(\w+\( *)*\$ *([,)]|$)`)
+
+// calculate changes how the values of a column are read.
+func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error {
+	guessed := c.Undivided(c.Stats.Sentinel) // to mean: no value
+	switch c.Settings = append(slices.Clone(c.Settings), s); s.Key {
+	case "unit":
+		if c.DisplayUnit = strings.TrimPrefix(s.Value, model.NoColumns); c.Type == "STRING" { // it stands behind the numbers
+			c.Unit = c.DisplayUnit
+		}
+	case "divide", "exponent", "bits":
+		if c.ScaleGuessed {
+			c.Divide = 0
+		}
+		c.Scaled, c.ScaleGuessed = true, false
+	}
+	if s.Key == "no_value" && c.Type == "STRING" && !c.HasSetting("type") { // without that word the rest may be numbers
+		rest := c.Column
+		rest.NoValue = append(slices.Clone(c.NoValue), s.Value)
+		if v, err := a.rawValues(t, rest); err == nil && v.Count > 0 {
+			as := naming.NewColumn(t, model.Candidate{From: c.From, Names: []string{c.Name}, Stats: v}, c.Name)
+			c.Type, c.Unit, c.Units, c.Decimal, c.DisplayUnit = as.Type, as.Unit, as.Units, as.Decimal,
+				cmp.Or(c.DisplayUnit, as.DisplayUnit)
+		}
+	}
+	if s.Key != "type" && s.Key != "no_value" && s.Key != "else" && (c.Type != "BIGINT" || s.Key != "unit") &&
+		(s.Key != "bits" || !c.HasSetting("type")) {
+		c.Type = "DOUBLE"
+	}
+	if s.Key == "bits" && !c.HasSetting("signed") { // what was guessed of the integer does not hold for a part
+		c.Signed = 0
+	}
+	if s.Key == "bits" && vocab.Digits.MatchString(s.Value) && !c.HasSetting("type") && !c.HasSetting("divide") &&
+		!c.HasSetting("plus") {
+		c.Type, c.Divide, c.Plus, c.Scaled = "BOOLEAN", 0, 0, false
+	}
+	if err := cmp.Or(columnKeys[s.Key](&c.Column, s.Value), validateMapping(t)); err != nil {
+		return err
+	}
+	if c.Unit != "" && !c.HasSetting("unit") && (cmp.Or(c.Divide, 1) != 1 || c.Plus != 0) { // 1500 W are not 1.5 W
+		c.DisplayUnit = ""
+	}
+	v, err := a.rawValues(t, c.Column)
+	if err != nil && c.Stats.Count > c.Stats.Nulls+c.Stats.Unknown { // else its probe is not there yet
+		return err
+	}
+	v.Integers = v.Integers && (c.Stats.Integers || c.Stats.Min > c.Stats.Max) // the device writes 21.0
+	if c.HasNoSentinels() {
+		for f := range v.SentinelCounts {
+			v.Min, v.Max = min(v.Min, f), max(v.Max, f)
+		}
+		clear(v.SentinelCounts)
+	} else if c.Stats.Sentinel != 0 && len(c.Stats.SentinelCounts) == 0 { // as the manual of a product says
+		v.Sentinel = guessed
+	}
+	v.ResolveSentinel()
+	if c.Stats, c.AsJSON = v, false; c.Divide != 0 {
+		traits.SetDivisor(c, c.Divide)
+	}
+	traits.SetOffset(c, c.Plus)
+	return nil
+}
+
+// rawValues reads the values of a column as the devices send them: before they are divided, and without those that
+// mean no value.
+func (a *Pass) rawValues(t *model.Draft, c decode.Column) (*payload.Stats, error) {
+	const name = "as sent" // which no other has
+	m := t.Mapping()
+	c.Name, c.Divide, c.Plus, c.Required = name, 0, 0, false
+	m.Time, m.Retained, m.Columns = decode.Time{From: "received", Zone: m.Time.Zone}, "keep", append(m.Columns, c)
+	tried, err := a.Decode(m, pivot.Messages(t))
+	if err != nil {
+		return units.ValuesOf(nil), innermost(err)
+	}
+	e := (&model.Stream{Name: t.Stream, Drafts: []*model.Draft{t},
+		Columns: []model.Column{{Column: c, Stats: &payload.Stats{}}}}).Readings(tried.Batches)
+	for i, text := range e.Texts[0] {
+		if f, ok := decode.Number(text); ok && c.Type == "DOUBLE" { // 214.0 was 214
+			e.Texts[0][i] = prose.Number(f)
+		}
+	}
+	v := e.ValuesIn(0, pivot.AllRows(e))
+	if v.Count > 0 {
+		return v, nil
+	}
+	for _, f := range tried.Faults {
+		switch {
+		case f.Column == name && f.Reason == decode.NoValue:
+			return units.ValuesOf(nil), nil
+		case f.Column == name && f.Reason == decode.WrongType:
+			return units.ValuesOf(nil), errors.New(strings.TrimPrefix(f.Detail, "column "+name+": "))
+		}
+	}
+	return units.ValuesOf(nil),
+		fmt.Errorf("it finds no value in messages such as %s", prose.Clean(string(t.Samples[0].Payload), 200))
+}
+
+// validateMapping says what the agent has against the mapping of a table.
+func validateMapping(t *model.Draft) error {
+	_, err := decode.New([]decode.Mapping{t.Mapping()})
+	return innermost(err)
+}
+
+// innermost is an error of a mapping without its number, its topic and its column: a Setting says where it is.
+func innermost(err error) error {
+	for range 3 {
+		err = cmp.Or(errors.Unwrap(err), err)
+	}
+	return err
+}
+
+// resolveRegisters writes the paths of the columns that the user has named in registers(…). These are no measurements
+// of their own then.
+func resolveRegisters(t *model.Draft, from string) (string, error) {
+	args := strings.Split(strings.TrimPrefix(from, "registers("), ",")
+	for i, name := range args[:len(args)-1] {
+		c := columnNamed(t, strings.TrimSpace(name))
+		switch {
+		case c == nil:
+			return "", noColumn([]*model.Draft{t}, strings.TrimSpace(name))
+		case c.When != nil:
+			return "", fmt.Errorf("%s is a reading of its own. Write the paths within the message: "+
+				"registers($.values[0], $.values[1], float32)", c.Name)
+		}
+		args[i], c.Explained, c.Split = " "+c.From, true, true
+	}
+	return "registers(" + strings.TrimSpace(strings.Join(args, ",")), nil
+}

@@ -1,0 +1,248 @@
+package infer
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/alerts"
+	"signalbox/edge/discover/internal/columns"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/render"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/edge/recording"
+	"signalbox/engine/errcode"
+)
+
+// Some facts stand only in the manual of a device: a scale, a sentinel, the meaning of a byte. The user says each
+// once, with the key that a mapping has for it, and all four files follow.
+
+// columnKeys write the value of a Setting into a column.
+var columnKeys = map[string]func(c *decode.Column, value string) error{
+	"name": func(c *decode.Column, v string) error {
+		if c.Name = v; !plainName.MatchString(v) || slices.Contains([]string{model.TimeColumn, "window", "readings"}, v) {
+			return errors.New("a name has up to 60 small letters, digits and _, begins with a letter, and is not " +
+				"time, window or readings")
+		}
+		return nil
+	},
+	"from": func(c *decode.Column, v string) error { c.From = v; return nil },
+	"type": func(c *decode.Column, v string) error {
+		if v = strings.ToUpper(v); v != "BIGINT" && v != "DOUBLE" && v != c.Type {
+			*c = decode.Column{Name: c.Name, From: c.From, Value: c.Value, When: c.When, Bits: c.Bits, Required: c.Required}
+		}
+		c.Type = v
+		return nil
+	},
+	"unit":    func(*decode.Column, string) error { return nil }, // that of the page
+	"time":    func(*decode.Column, string) error { return nil }, // which gets a column of its own
+	"bits":    func(c *decode.Column, v string) error { c.Bits = v; return nil },
+	"decimal": func(c *decode.Column, v string) error { c.Decimal = v; return nil },
+	"else": func(c *decode.Column, v string) error {
+		c.Else = map[bool]string{false: v}[v == model.NoColumns]
+		return nil
+	},
+	"exponent": func(c *decode.Column, v string) error { c.Exponent = v; return nil },
+	"plus":     func(c *decode.Column, v string) (err error) { c.Plus, err = numberOf(v); return err },
+	"divide": func(c *decode.Column, v string) (err error) {
+		if c.Divide, err = numberOf(v); err == nil && c.Divide == 0 {
+			return errors.New("write a number that is not 0. With 1 the numbers stay as they are sent")
+		}
+		return err
+	},
+	"signed": func(c *decode.Column, v string) (err error) {
+		if c.Signed, err = strconv.Atoi(v); err != nil {
+			return errors.New("write the bits of the register: 8, 16 or 32. With 0 the numbers stay as they are sent")
+		}
+		return nil
+	},
+	"no_value": func(c *decode.Column, v string) error {
+		if v == model.NoColumns {
+			c.NoValue = nil
+			return nil
+		}
+		if _, err := numberOf(v); err != nil && strings.Contains(v, ",") && strings.Trim(v, "0123456789+-,. ") == "" { // 19,5, or two numbers
+			return err
+		}
+		c.NoValue = append(slices.Clone(c.NoValue), v)
+		return nil
+	},
+}
+
+// timeKeys are the places in a time that a Setting writes.
+func timeKeys(t *decode.Time) map[string]*string {
+	return map[string]*string{"from": &t.From, "plus": &t.Plus, "every": &t.Every, "format": &t.Format, "unit": &t.Unit,
+		"zone": &t.Zone, "clock": &t.Clock}
+}
+
+var (
+	settingForm = vocab.Compile(`(?s)^([^.=]+)\.([^.=]+)\.(\w+) *= *(.+)$`)
+	plainName   = vocab.Compile(`^[\p{Ll}\p{Lo}][\p{Ll}\p{Lo}\d_]{0,59}$`)
+)
+
+func numberOf(text string) (float64, error) {
+	f, ok := decode.Number(text)
+	if !ok {
+		return 0, fmt.Errorf("%s is no number. Write one as -40 or 0.5", prose.Clean(text, 30))
+	}
+	return f, nil
+}
+
+// ParseSetting reads STREAM.COLUMN.KEY=VALUE, also as it is copied from a finding. It refuses what is wrong whatever
+// the messages are.
+func ParseSetting(text string) (model.Setting, error) {
+	m := settingForm.FindStringSubmatch(unquoted(text))
+	if m == nil {
+		return model.Setting{},
+			errcode.Errorf(errcode.Invalid, "--set %s: write STREAM.COLUMN.KEY=VALUE, such as shop.temperature.divide=10",
+				prose.Clean(text, 80))
+	}
+	s, keys := model.Setting{Stream: m[1], Column: m[2], Key: m[3], Value: unquoted(m[4])},
+		slices.Sorted(maps.Keys(columnKeys))
+	if s.Column == model.TimeColumn {
+		keys = append(slices.Sorted(maps.Keys(timeKeys(&decode.Time{}))), model.SilenceKey)
+	}
+	switch {
+	case !slices.Contains(keys, s.Key):
+		return s, s.Refused(fmt.Errorf("there is no key %s. There are %s", s.Key, strings.Join(keys, ", ")))
+	case s.IsSilence():
+		_, err := silenceOf(s.Value)
+		return s, s.Refused(err)
+	case s.Column == model.TimeColumn:
+		return s, nil
+	}
+	return s, s.Refused(columnKeys[s.Key](&decode.Column{}, s.Value))
+}
+
+// unquoted is a word as a shell passes it on.
+func unquoted(text string) string {
+	text = strings.TrimSpace(text)
+	if n := len(text); n > 2 && text[0] == text[n-1] && strings.Contains(`'"`, text[:1]) {
+		return strings.ReplaceAll(text[1:n-1], `'\''`, "'")
+	}
+	return text
+}
+
+// splitSettings parts them by when they count. Most come last, so that they meet the columns that the user has seen,
+// and change nothing else. Those that make a column which is named for a stream, as by --key, come first.
+func splitSettings(list []model.Setting, named ...map[string][]string) (first, last []model.Setting) {
+	needed := map[string][]string{}
+	for _, columns := range named {
+		for stream, names := range columns {
+			needed[stream] = append(needed[stream], names...)
+		}
+	}
+	for _, s := range slices.Backward(list) {
+		switch {
+		case s.Key == "name" && slices.Contains(needed[s.Stream], s.Value):
+			needed[s.Stream] = append(needed[s.Stream], s.Column)
+		case s.Key == "from" && slices.Contains(needed[s.Stream], s.Column):
+			if m := ofColumn.FindStringSubmatch(s.Value); m != nil {
+				needed[s.Stream] = append(needed[s.Stream], m[2])
+			}
+		default:
+			last = slices.Insert(last, 0, s)
+			continue
+		}
+		first = slices.Insert(first, 0, s)
+	}
+	return first, last
+}
+
+// setLast writes Settings into mappings that are settled. Their streams keep their keys.
+func (f *Plan) setLast(a *Pass, list []model.Setting, messages []recording.Message, now time.Time) (*model.Trial, error) {
+	said := a.Keys
+	defer func() { a.Keys = said }() // the others stay guesses
+	a.Keys = maps.Clone(said)
+	for _, s := range f.Streams {
+		if slices.ContainsFunc(list, func(o model.Setting) bool { return o.Stream == s.Name }) {
+			a.Keys[s.Name] = s.Keys()
+		}
+	}
+	if err := f.applySettings(a, list); err != nil {
+		return nil, err
+	}
+	t, err := f.Settle(a, messages, now)
+	if err == nil {
+		f.noteUnheard(a, t.Faults)
+	}
+	return t, err
+}
+
+// noteUnheard names columns whose sentinels did not come. The user may have said them as the table shows them.
+func (f *Plan) noteUnheard(a *Pass, faults []decode.Fault) {
+	for _, s := range f.Streams {
+		for _, c := range s.Columns {
+			if c.NoValue != nil && !slices.ContainsFunc(faults, func(o decode.Fault) bool {
+				return o.Stream == s.Name && o.Column == c.Name && o.Reason == decode.NoValue
+			}) {
+				a.Note(model.NoValueMarker, s.Name, "%s.%s: no message had %s so far. no_value has the values as "+
+					"they are sent, before signed, divide and plus", s.Name, c.Name,
+					prose.Join(c.NoValue, render.NumberOrQuoted))
+			}
+		}
+	}
+}
+
+// applySettings writes Settings into the mappings.
+func (f *Plan) applySettings(a *Pass, list []model.Setting) error {
+	for i, s := range list {
+		tables := slices.DeleteFunc(slices.Clone(f.Drafts), func(t *model.Draft) bool { return t.Stream != s.Stream })
+		var err error
+		switch {
+		case len(tables) == 0:
+			err = f.noMapping(s.Stream)
+		case s.Column == model.TimeColumn:
+			if settlesTime(list, i) {
+				err = a.setTime(tables)
+			}
+		default:
+			err = a.setColumn(tables, s)
+		}
+		if err != nil {
+			return s.Refused(err)
+		}
+	}
+	return nil
+}
+
+// noMapping says why no mapping has the name of a stream.
+func (f *Plan) noMapping(stream string) error {
+	var names []string
+	for _, t := range f.Drafts {
+		if columns.Tags(t)[stream] != nil {
+			return errors.New("line protocol names its columns and its time itself. Calculate in pipeline.sql")
+		}
+		if t.Stream != "" && !slices.Contains(names, t.Stream) {
+			names = append(names, t.Stream)
+		}
+	}
+	return fmt.Errorf("there is no stream %s. There are %s",
+		prose.Clean(stream, 60), prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
+}
+
+// Took reports a Setting for one of its streams.
+func (f *Plan) Took(s model.Setting) bool {
+	return slices.ContainsFunc(f.Drafts, func(t *model.Draft) bool { return t.Stream == s.Stream })
+}
+
+// maxSilence is below the 30 days after which a device leaves the latest values.
+const maxSilence = 28 * 24 * time.Hour
+
+func silenceOf(text string) (time.Duration, error) {
+	if text == model.NoColumns {
+		return alerts.AnySilence, nil
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d < time.Minute || d > maxSilence || d%time.Minute != 0 {
+		return 0, errors.New("write whole minutes or hours from 1m to " + prose.ShortDuration(maxSilence) +
+			", such as 30m or 48h. With - silence gives no alert")
+	}
+	return d, nil
+}

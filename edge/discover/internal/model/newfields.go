@@ -1,0 +1,89 @@
+package model
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/recording"
+	"signalbox/engine/ddl"
+	"signalbox/engine/sql"
+)
+
+// Addition is what a table has that goes with an old mapping.
+type Addition struct {
+	Base  *decode.Mapping             // nil if there is none
+	Known bool                        // its devices fill the old stream, too
+	Has   map[*recording.Message]bool // the messages with its fields
+}
+
+// LevelsOf takes the topic of a mapping apart.
+func LevelsOf(topic string) (out []Level) {
+	for part := range strings.SplitSeq(topic, "/") {
+		switch {
+		case part == "#" || part == "+":
+			out = append(out, Level{Variable: true, Rest: part == "#"})
+		case strings.HasPrefix(part, "{") && strings.HasSuffix(part, "}"):
+			out = append(out, Level{Variable: true, Name: part[1 : len(part)-1]})
+		default:
+			out = append(out, Level{Text: part})
+		}
+	}
+	return out
+}
+
+// DeclaredStreams returns the streams of some files, by their lowercase names.
+func DeclaredStreams(files []ddl.File) map[string]*sql.CreateStream {
+	out := map[string]*sql.CreateStream{}
+	for _, f := range files {
+		if !IsSQL(f) {
+			continue
+		}
+		list, _ := sql.ParseScript(f.Text) // apply reports errors in it
+		for _, statement := range list {
+			if s, ok := statement.(*sql.CreateStream); ok {
+				out[strings.ToLower(s.Name)] = s
+			}
+		}
+	}
+	return out
+}
+
+func IsSQL(f ddl.File) bool { return strings.EqualFold(filepath.Ext(f.Name), ".sql") }
+
+// StreamKeys reads their keys.
+func StreamKeys(files []ddl.File) map[string][]string {
+	streams := DeclaredStreams(files)
+	out := map[string][]string{}
+	for name, s := range streams {
+		if i := slices.IndexFunc(s.Options, func(o sql.Option) bool { return o.Key == "key" }); i >= 0 {
+			out[name] = KeyColumns(s.Options[i].Value)
+		}
+	}
+	return out
+}
+
+// keep gives a mapping what people have said in the old one about the messages.
+func (a *Addition) keep(m *decode.Mapping) {
+	if old := a.Base; old != nil {
+		m.Format, m.Separator, m.Encoding, m.Values, m.Schema, m.Message = old.Format, old.Separator, old.Encoding,
+			old.Values, old.Schema, old.Message
+		m.Fallback = old.Fallback
+		if m.Retained, m.MaxBytes = cmp.Or(old.Retained, m.Retained), old.MaxBytes; m.MaxBytes == 64<<10 { // defaults are not written
+			m.MaxBytes = 0
+		}
+		m.Time.Clock, m.Time.Else = strings.TrimPrefix(m.Time.Clock, "right"), strings.TrimPrefix(m.Time.Else, "received")
+		m.Time.From = cmp.Or(m.Time.From,
+			map[bool]string{true: "$.time",
+				false: "received"}[!slices.Contains([]string{"csv", "pairs", "text", "bytes"}, m.Format)])
+	}
+}
+
+// KeyColumns reads a key as people write it: site,meter.
+func KeyColumns(text string) []string {
+	return slices.DeleteFunc(strings.FieldsFunc(text, func(r rune) bool {
+		return r == ',' || r == ' '
+	}), func(name string) bool { return name == NoColumns })
+}

@@ -1,0 +1,67 @@
+package naming
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+func NewColumn(t *model.Draft, s model.Candidate, name string) model.Column {
+	s.Stats.ResolveSentinel()
+	c := model.Column{Column: decode.Column{Name: name, From: s.From, Type: s.Stats.ColumnType(name)}, Stats: s.Stats,
+		Key: s.Key || vocab.KindName.MatchString(name) && !vocab.ValueAttribute.MatchString(name), AsJSON: s.Text,
+		Split: s.Split, DisplayUnit: cmp.Or(s.Unit, s.Stats.Unit)}
+	if c.MayBeNumbered() && t.WritesOnlyFloats() {
+		c.Stats.Integers = true
+	}
+	if s.Owner != nil {
+		c.ParentNulls = s.Owner.Stats.Nulls
+	}
+	if s.Owner != nil && s.Owner.LacksZeros() && c.Type != "STRING" {
+		c.Else, c.Key = "0", false
+	}
+	if t.Format.Packed == model.NMEA && c.Type != "BOOLEAN" { // also in a garage, where all are null
+		if c.Type = "DOUBLE"; c.Stats.Count == c.Stats.Nulls {
+			c.Stats.Min, c.Stats.Max = math.Inf(1), math.Inf(-1)
+		}
+	}
+	if s.Codes != nil {
+		c.Type, c.Names = "STRING", s.Codes
+	}
+	if c.Type == "DOUBLE" && !s.Text {
+		c.Unit, c.Units, c.Decimal = s.Stats.Unit, s.Stats.Multiples, s.Stats.Decimal
+		if s.Stats.HasDecimals() {
+			c.Decimal = decode.LastMark
+		}
+		if s.Divide == 0 {
+			traits.FindSign(&c)
+		}
+		traits.SetDivisor(&c, s.Divide)
+		traits.SetOffset(&c, s.Plus)
+	}
+	if c.Type == "STRING" || s.Stats.Units+s.Stats.Unknown+s.Stats.Nulls < s.Stats.Count { // class 3A is no current, and some values have no unit
+		c.DisplayUnit = s.Unit
+	}
+	if s.Text || strings.HasPrefix(s.From, "key(") {
+		c.Type = "STRING"
+	} else if strings.HasPrefix(s.From, "index(") {
+		c.Type = "BIGINT"
+	}
+	if keys := t.Profile.Keys(); t.Rows == "" && slices.ContainsFunc(keys, func(k string) bool { return k[0] == '$' }) {
+		if c.Key, c.KeyFixed = slices.Contains(keys, s.From), true; c.Key {
+			c.Type = "STRING"
+		}
+	}
+	c.Required, c.Raw = t.Shared && s.From == "$" || s.From == t.Needs, t.Format == model.RawForm && s.From == "$"
+	if s.From == "$" && t.Format.Name == "text" && c.Type == "STRING" && (s.Stats.Words > 0 || traits.AlarmsInWords(&c)) &&
+		vocab.AlarmTerm.MatchString(name) {
+		c.Else = "none"
+	}
+	return c
+}

@@ -1,0 +1,89 @@
+// Package pivot is the stage that turns name and value pairs into a column per measurement.
+package pivot
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/engine/errcode"
+)
+
+// Input is what the stage needs besides a stream and its readings.
+type Input struct {
+	Pivots, Keys map[string][]string // from the user, by stream
+	SqlRoom      int                 // bytes left in pipeline.sql
+	Decode       decodeFunc
+}
+
+// Result replaces the drafts of a stream.
+type Result struct {
+	Drafts   []*model.Draft // in the order of the stream's drafts; nil if it is not pivoted
+	SqlBytes int            // that the new columns add to pipeline.sql
+	model.Report
+}
+
+type pivoter struct {
+	Input
+	model.Report
+}
+
+// Apply gives each measurement its own column, if the readings are pairs of a name and a value.
+func Apply(s *model.Stream, t *model.Trial, in Input) (Result, error) {
+	s = s.Clone()
+	s.Drafts = slices.Clone(s.Drafts)
+	for i, draft := range s.Drafts {
+		s.Drafts[i] = draft.Clone()
+	}
+	a := &pivoter{Input: in}
+	if done, err := a.pivotStream(s, t); !done {
+		return Result{Report: a.Report}, err
+	}
+	return Result{s.Drafts, in.SqlRoom - a.SqlRoom, a.Report}, nil
+}
+
+// pivotStream does so for one stream, and reports whether it has such names.
+func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
+	names, said := a.Pivots[s.Name]
+	key, fixed := a.Keys[s.Name]
+	refuse := func(why string) (bool, error) {
+		return false, errcode.Errorf(errcode.Invalid, "--pivot %s=%s: %s", s.Name, strings.Join(names, ","), why)
+	}
+	var by, gone []int
+	for i, c := range s.Columns {
+		switch {
+		case !slices.Contains(names, c.Name):
+		case !traits.MayPivot(s):
+			return refuse("line protocol and Sparkplug B name their columns themselves")
+		case slices.Contains(key, c.Name):
+			return refuse(c.Name + " is in --key, too. Its names get rows or columns: take it out of one")
+		case c.Type != "STRING" && !c.Stats.Integers:
+			return refuse(c.Name + " has values, and no names. There are " + traits.Choices(s))
+		default:
+			by = append(by, i)
+		}
+	}
+	if !said && traits.MayPivot(s) {
+		by, gone = measurandColumns(s, s.Readings(t.Batches), fixed)
+	}
+	if len(by) == 0 {
+		return false, nil
+	}
+	if said && !fixed && !slices.ContainsFunc(by, func(k int) bool { return s.Columns[k].Key }) { // they name what was known by its place
+		gone = slices.DeleteFunc(s.KeyIndexes(), func(k int) bool { return s.Columns[k].From != "index(@)" })
+	}
+	done, err := a.pivot(s, by, gone, said)
+	switch {
+	case done || err != nil:
+		return done, err
+	case said:
+		return refuse(fmt.Sprintf("that gives no column, or more than the %d of a stream, or than pipeline.sql "+
+			"holds. Choose another column, or a part of the broker with --topic", vocab.MaxColumns))
+	}
+	a.Note(model.UnnamedColumns, s.Name, "some measurements have rows, because there is no room for a column of "+
+		"each. Run discover with --topic, for a part of the broker")
+	return false, nil
+}

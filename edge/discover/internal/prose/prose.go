@@ -1,0 +1,127 @@
+// Package prose formats names, numbers and lists for messages and generated files.
+package prose
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"signalbox/engine/sql"
+)
+
+// Clean makes text of a message safe for a comment and a terminal: one line, no control characters, not long.
+func Clean(text string, limit int) string {
+	text = strings.Map(func(r rune) rune {
+		if r < ' ' || r == 0x7f || r == utf8.RuneError || r >= 0x80 && r < 0xa0 || r == 0x2028 || r == 0x2029 ||
+			r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 {
+			return '·'
+		}
+		return r
+	}, text)
+	if r := []rune(text); len(r) > limit {
+		text = string(r[:limit-1]) + "…"
+	}
+	return text
+}
+
+func QuoteNames(names []string) string { return Join(names, sql.QuoteName) }
+
+func Duration(d time.Duration) string {
+	if d < time.Hour || d%time.Hour != 0 {
+		return Count(int(d.Minutes()), "minute")
+	}
+	return Count(int(d.Hours()), "hour")
+}
+
+func ShortDuration(d time.Duration) string {
+	if d < time.Hour || d%time.Hour != 0 {
+		return fmt.Sprintf("%dm", int(d.Minutes()))
+	}
+	return fmt.Sprintf("%dh", int(d.Hours()))
+}
+
+func Camel(s string) string {
+	var b strings.Builder
+	for part := range strings.SplitSeq(s, "_") {
+		r := []rune(part)
+		if len(r) > 0 {
+			b.WriteString(string(unicode.ToUpper(r[0])) + string(r[1:]))
+		}
+	}
+	return b.String()
+}
+
+var plainWord = regexp.MustCompile(`^[\pL\d_@%+=:,./-]+$`)
+
+// ShellWord writes a string so that the user can copy it into a command.
+func ShellWord(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	if strings.Contains(s, "'") && !strings.ContainsAny(s, "\"$`\\!") {
+		return `"` + s + `"`
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+func Number(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
+
+// MaxListLength is how many letters a list of columns has in a finding.
+const MaxListLength = 600
+
+// Quote writes a string for YAML: JSON is a part of it.
+func Quote(s string) string {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	if enc.Encode(strings.ToValidUTF8(s, "\uFFFD")) != nil {
+		return `""`
+	}
+	return strings.TrimSpace(b.String())
+}
+
+// Quotes writes strings as a list for YAML.
+func Quotes(list []string) string {
+	return "[" + Join(list, Quote) + "]"
+}
+
+// Join writes each of some names, with commas between them.
+func Join[T any](names []T, write func(T) string) string {
+	out := make([]string, len(names))
+	for i, n := range names {
+		out[i] = write(n)
+	}
+	return strings.Join(out, ", ")
+}
+
+// QuoteIf quotes a name where YAML would read it as something else.
+func QuoteIf(s string) string {
+	plain := s != "" &&
+		!strings.ContainsFunc(s, func(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	if plain && !unicode.IsDigit(rune(s[0])) &&
+		!slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off", "y", "n"}, strings.ToLower(s)) {
+		return s
+	}
+	return Quote(s)
+}
+
+// Title makes a name for people of a column: oil_temp is Oil temp.
+func Title(name string) string {
+	r := []rune(strings.ReplaceAll(name, "_", " "))
+	r[0] = unicode.ToUpper(r[0])
+	return string(r)
+}
+
+func Count(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}

@@ -1,0 +1,59 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/engine/sql"
+)
+
+// DeviceColumn is the name of that column and its expression, "" if there is none.
+func DeviceColumn(s *model.Stream) (name, expression string) {
+	free := slices.DeleteFunc([]string{"device", "machine"}, func(name string) bool {
+		return slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Name == name })
+	})
+	for _, c := range s.Columns {
+		if !c.Key || c.Type != "STRING" || len(free) == 0 || !s.HasValue() ||
+			vocab.MacAddress.MatchString(c.Stats.First()) {
+			continue
+		}
+		for _, separator := range []string{":", "/", ".", "_"} {
+			if n := devicePieces(c.Stats.Distinct, separator); n > 0 {
+				return free[0], fmt.Sprintf("substring_index(%s, '%s', %d)", sql.QuoteName(c.Name), separator, n)
+			}
+		}
+	}
+	return "", ""
+}
+
+// devicePieces is how many pieces of names are their devices: the fewest that make several, which are no
+// measurements, and of which most have the same names behind them. 0 if there are none.
+func devicePieces(names []string, separator string) int {
+	for n := 1; n <= traits.MaxNameLevels; n++ {
+		devices, of := map[string]bool{}, map[string]int{}
+		for _, name := range names {
+			if pieces := strings.Split(name, separator); len(pieces) > n {
+				if vocab.NamesQuantity(pieces[n-1]) && !vocab.IsID(pieces[n-1]) && !vocab.IsMachine(pieces[n-1]) {
+					return 0
+				}
+				devices[strings.Join(pieces[:n], separator)] = true
+				of[strings.Join(pieces[n:], separator)]++
+			}
+		}
+		shared, kinds := 0, 0
+		for what, count := range of {
+			if count > 1 && strings.ContainsFunc(what, unicode.IsLetter) {
+				shared, kinds = shared+count, kinds+1
+			}
+		}
+		if len(devices) > 1 && kinds > 1 && shared*2 > len(names) {
+			return n
+		}
+	}
+	return 0
+}

@@ -1,0 +1,301 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/engine/sql"
+)
+
+// PipelineSQL writes the streams and two tables for each.
+func (f *Input) PipelineSQL() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "-- The streams that edge.yaml fills, and two tables for each: the newest values, and means of "+
+		"each minute.\n-- %s More ideas: docs/cookbook.md\n", f.provenance())
+	for _, s := range f.Streams {
+		WriteStream(s, &b)
+		writeLatestTable(s, &b)
+		writeMeansTable(s, &b)
+	}
+	return b.String()
+}
+
+// objects are the names of a stream and of its tables.
+func objects(s *model.Stream) []string {
+	return []string{s.Name, s.Name + model.NowTable, s.Name + model.MeanTable}
+}
+
+func WriteStream(s *model.Stream, b *strings.Builder) {
+	fmt.Fprintf(b, "\nCREATE STREAM %s (\n", sql.QuoteName(s.Name))
+	writeCommented(b, "  time TIMESTAMP,", "--", "when it was measured")
+	if s.SendsChanges() {
+		writeCommented(b, "  "+model.Emptied.Name+" STRING,", "--", "metrics that have no value from now on. Others "+
+			"that a reading lacks have not changed")
+	}
+	all := slices.Concat(s.Columns, s.LongColumns())
+	for i, c := range all {
+		comma := ","
+		if i == len(all)-1 {
+			comma = ""
+		}
+		writeCommented(b, fmt.Sprintf("  %s %s%s", sql.QuoteName(c.Name), c.Type, comma), "--", summary(c.Stats, c.Type))
+	}
+	b.WriteString(")" + sql.KeyOption(s.Keys()) + ";\n")
+}
+
+// keyClauses are the keys as the first columns of a SELECT, and as its GROUP BY.
+func keyClauses(s *model.Stream) (columns, group string) {
+	if keys := prose.QuoteNames(s.Keys()); keys != "" {
+		return keys + ", ", "\nGROUP BY " + keys
+	}
+	return "", ""
+}
+
+func writeLatestTable(s *model.Stream, b *strings.Builder) {
+	keys, group := keyClauses(s)
+	fmt.Fprintf(b, "\n-- The newest values%s. What is silent for 30 days leaves the table.\n", ofEach(s.Keys()))
+	if slices.ContainsFunc(s.Columns, func(c model.Column) bool { return traits.HasBound(&c) }) {
+		fmt.Fprintf(b, "-- A temperature of %d or less is no measurement, but a cut probe.\n", payload.Coldest)
+	}
+	fmt.Fprintf(b, "CREATE STREAMING TABLE %s OPTIONS (mode 'update', state_ttl '30 days') AS\nSELECT %smax(time) AS time",
+		sql.QuoteName(s.Name+model.NowTable), keys)
+	if name, expression := DeviceColumn(s); name != "" {
+		fmt.Fprintf(b, ",\n       %s AS %s", expression, name)
+	}
+	timed := traits.WithOwnTime(s)
+	for i, c := range s.Columns {
+		if c.Key {
+			continue
+		}
+		if s.SendsChanges() {
+			lastChange(s, b, &s.Columns[i])
+			continue
+		}
+		filter := " FILTER (WHERE " + traits.PresentSQL(s, &c) + ")"
+		if !timed[c.Name] && traits.IsCleared(s, &c) || c.Cleared {
+			filter = ""
+		} else if c.SentWithMain {
+			filter = " FILTER (WHERE " + traits.PresentSQL(s, &c) + " OR " + sql.QuoteName(s.MainValue().Name) +
+				" IS NOT NULL)"
+		} else if c.EndsWithName {
+			filter = " FILTER (WHERE " + whenSQL(c.When) + ")"
+		}
+		fmt.Fprintf(b, ",\n       max_by(%s, time)%s AS %[1]s", sql.QuoteName(c.Name), filter)
+		if timed[c.Name] {
+			fmt.Fprintf(b, ", %s AS %s", timeOf(s, &c), sql.QuoteName(c.Name+traits.OwnTime))
+		}
+		if as := c.Name + "_number"; c.HoldsNumbers() && !slices.ContainsFunc(s.Columns, func(c model.Column) bool {
+			return c.Name == as
+		}) {
+			fmt.Fprintf(b, ",\n       max_by(%s, time) FILTER (WHERE %s IS NOT NULL) AS %s",
+				traits.ValidNumberSQL(&c), sql.QuoteName(c.Name), sql.QuoteName(as))
+		}
+	}
+	fmt.Fprintf(b, "\nFROM STREAM %s%s;\n", sql.QuoteName(s.Name), group)
+}
+
+// timeOf is the time of the newest value of a column. A bridge may repeat old values, and say beside them how old
+// they are.
+func timeOf(s *model.Stream, value *model.Column) string {
+	last := func(c *model.Column) string { return "max(time) FILTER (WHERE " + traits.PresentSQL(s, c) + ")" }
+	const older = "CASE WHEN %s < %s THEN %[1]s ELSE %[2]s END"
+	if said := value.Clock.Column; said != "" {
+		return fmt.Sprintf(older, fmt.Sprintf("max_by(%s, time) FILTER (WHERE %[1]s IS NOT NULL)", sql.QuoteName(said)),
+			last(value))
+	}
+	if c := traits.ClockBeside(s, value); c != nil {
+		return fmt.Sprintf(older, last(c), last(value))
+	}
+	newest := last(value)
+	heard, _ := traits.HeardBeside(s, value)
+	if own := cmp.Or(clockWithin(s, value), heard); own != "" {
+		newest = fmt.Sprintf("max(least(time, %s)) FILTER (WHERE %s)", own, traits.PresentSQL(s, value))
+	}
+	if value.When != nil { // which may never have worked
+		return orFirst(s, newest, value)
+	}
+	if main := s.MainValue(); main != nil && main.Name == value.Name && len(s.Drafts) == 1 &&
+		traits.InEachMessage(s, value.Name) && !value.Partial {
+		if has := hasProbe(s, value); has != "" { // which never worked, on a new device
+			return fmt.Sprintf("coalesce(%s, min(time)%s)",
+				newest, strings.TrimSuffix(" FILTER (WHERE "+has+")", " FILTER (WHERE true)"))
+		}
+	}
+	return newest
+}
+
+// orFirst is the time of the last value of a name; or that of the first number, if none of them counts.
+func orFirst(s *model.Stream, last string, c *model.Column) string {
+	if sent := sql.QuoteName(c.Name) + " IS NOT NULL"; traits.PresentSQL(s, c) != sent {
+		return fmt.Sprintf("coalesce(%s, min(time) FILTER (WHERE %s))", last, sent)
+	}
+	return last
+}
+
+// hasProbe is the condition that a device is of the kind that measures a value: it sends a number that is none, or
+// the other measurements that all had so far. A door may come on the topic of thermometers, and has a battery, too.
+// "" if nothing shows it.
+func hasProbe(s *model.Stream, of *model.Column) string {
+	if slices.ContainsFunc(s.Keys(), vocab.IsKind) && (traits.IsTemperature(s, of) || vocab.OwnProbe.MatchString(of.Name)) { // each freezer has one
+		return "true"
+	}
+	var signs, others []string
+	if of.ValidWhen != "" || of.Stats.Sentinel != 0 {
+		signs = append(signs, sql.QuoteName(of.Name)+" IS NOT NULL")
+	}
+	for _, c := range s.Measurements() {
+		if c.Name != of.Name && traits.InEachMessage(s, c.Name) && vocab.NamesQuantity(c.Name) &&
+			!vocab.PowerSupply.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name) && len(others) < 3 {
+			others = append(others, sql.QuoteName(c.Name)+" IS NOT NULL")
+		}
+	}
+	if len(others) > 0 {
+		signs = append(signs, strings.Join(others, " AND "))
+	}
+	return strings.Join(signs, " OR ")
+}
+
+func ofEach(keys []string) string {
+	if len(keys) == 0 {
+		return ""
+	}
+	return " of each " + prose.Clean(strings.Join(keys, " and "), 100)
+}
+
+// windowNames are the columns that say which minute a mean is of.
+func windowNames(s *model.Stream) (start, end string) {
+	if slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Name == "start" || c.Name == "end" }) {
+		return "window_start", "window_end"
+	}
+	return "start", "end"
+}
+
+func writeMeansTable(s *model.Stream, b *strings.Builder) {
+	keys, _ := keyClauses(s)
+	start, end := windowNames(s)
+	list, _ := traits.AveragedColumns(s)
+	for i, c := range s.Columns { // W and kW have no common mean
+		if c.Type == "STRING" && !c.Key && vocab.UnitName.MatchString(vocab.Snake(c.Name)) &&
+			!slices.Contains(list, &s.Columns[i]) {
+			keys += sql.QuoteName(c.Name) + ", "
+		}
+	}
+	fmt.Fprintf(b, "\n-- Means of each minute%s, for curves.\n", ofEach(s.Keys()))
+	if len(list) == 0 {
+		b.WriteString("-- There are no numbers so far: it counts readings.\n")
+	} else if s.SendsChanges() {
+		b.WriteString(meansOfChanges)
+	}
+	fmt.Fprintf(b, "CREATE STREAMING TABLE %s AS\nSELECT window.start AS %s, window.end AS %s, %scount(*) AS readings",
+		sql.QuoteName(s.Name+model.MeanTable), start, end, keys)
+	main := s.MainValue()
+	for _, c := range traits.MainFirst(s, traits.ByRelevance(list)) { // the page of a device draws the first ones
+		if c.Name == "readings" {
+			continue
+		}
+		mean := "avg(" + traits.ValidNumberSQL(c) + ")"
+		if max(math.Abs(c.Stats.Min), math.Abs(c.Stats.Max)) >= 1 { // fewer digits would hide a small value
+			mean = fmt.Sprintf("round(%s, %d)", mean, traits.Decimals(c))
+		}
+		fmt.Fprintf(b, ",\n       %s AS %s", mean, sql.QuoteName(c.Name))
+		if as := c.Name + "_sum"; c.IsDelta && !slices.ContainsFunc(s.Columns, func(x model.Column) bool {
+			return x.Name == as
+		}) {
+			fmt.Fprintf(b, ", sum(%s) AS %s", traits.ValidNumberSQL(c), sql.QuoteName(as))
+		}
+		if c == main && !slices.ContainsFunc(s.Columns, func(x model.Column) bool {
+			return x.Name == c.Name+"_min" || x.Name == c.Name+"_max"
+		}) {
+			fmt.Fprintf(b, ", min(%s) AS %s, max(%s) AS %s", traits.ValidNumberSQL(c), sql.QuoteName(c.Name+"_min"),
+				traits.ValidNumberSQL(c), sql.QuoteName(c.Name+"_max"))
+		}
+	}
+	by := strings.TrimSuffix("window(time, '1 minute'), "+keys, ", ")
+	fmt.Fprintf(b, "\nFROM STREAM %s WATERMARK time DELAY OF INTERVAL 10 SECONDS\nGROUP BY %s;\n",
+		sql.QuoteName(s.Name), by)
+}
+
+// clockWithin is the time that stands with a value in an object of its own, in SQL. "" if there is none, or it does
+// not run: then it may be that of the last change.
+func clockWithin(s *model.Stream, value *model.Column) string {
+	at := strings.LastIndexByte(value.From, '.') + 1
+	if at < 3 || !vocab.GenericValue.MatchString(value.From[at:]) {
+		return ""
+	}
+	for _, c := range s.Columns {
+		member, beside := strings.CutPrefix(c.From, value.From[:at])
+		if beside && vocab.TimeNames.MatchString(vocab.Snake(member)) && c.Stats.FollowReceipt() &&
+			traits.TimeSQL(&c) != "" {
+			return traits.TimeSQL(&c)
+		}
+	}
+	return ""
+}
+
+// whenSQL is the same as a condition.
+func whenSQL(when map[string]string) string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(when)) {
+		all = append(all,
+			fmt.Sprintf("coalesce(CAST(%s AS STRING), '') = %s", sql.QuoteName(name), sql.QuoteString(when[name])))
+	}
+	return strings.Join(all, " AND ")
+}
+
+// MetricOf finds the name of a metric in a path.
+var MetricOf = vocab.Compile(`@(?:\.(\w+)|\['([^'\\]*)'\])`)
+
+// lastChange writes the newest value of a metric, which may be none.
+func lastChange(s *model.Stream, b *strings.Builder, c *model.Column) {
+	name := sql.QuoteName(c.Name)
+	value, said := name, name+" IS NOT NULL"
+	if when := traits.PresentSQL(s, c); when != said {
+		value = fmt.Sprintf("if(%s, %s, NULL)", when, name)
+	}
+	if m := MetricOf.FindStringSubmatch(c.From); m != nil && c.Name != "online" {
+		said += fmt.Sprintf(" OR contains(%s, '|%s|')", model.Emptied.Name, m[1]+m[2])
+	}
+	fmt.Fprintf(b, ",\n       max_by(%s, time) FILTER (WHERE %s) AS %s", value, said, name)
+	if s.SaysGone(c) {
+		fmt.Fprintf(b, ",\n       max_by(%s IS NULL, time) FILTER (WHERE %s) AS %s",
+			value, said, sql.QuoteName(c.Name+model.GoneColumn))
+	}
+}
+
+// meansOfChanges is what the user has to know of the means of Sparkplug B.
+const meansOfChanges = "-- Nodes send only changes. So these are means of the changes, and a minute without one has none.\n"
+
+// summary says in a comment what the values were.
+func summary(s *payload.Stats, kind string) string {
+	some := s.Count - s.Nulls
+	switch {
+	case some == 0:
+		return "null so far"
+	case (kind == "DOUBLE" || kind == "BIGINT") && s.Min < s.Max:
+		text := fmt.Sprintf("%s to %s", prose.Number(s.Min), prose.Number(s.Max))
+		if s.Sentinel != 0 {
+			text += fmt.Sprintf("; %s seems to mean: no value", prose.Number(s.Sentinel))
+		}
+		if s.Unknown > 0 {
+			text += "; texts such as n/a are left out and counted"
+		}
+		return text
+	}
+	var list []string
+	for _, v := range s.Distinct[:min(3, len(s.Distinct))] {
+		list = append(list, prose.Clean(v, 24))
+	}
+	if len(s.Distinct) > 3 {
+		list = append(list, "…")
+	}
+	return strings.Join(list, ", ")
+}

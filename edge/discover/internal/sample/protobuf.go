@@ -1,0 +1,117 @@
+package sample
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/decode/packed"
+	"signalbox/edge/decode/protobuf"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/traits"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/edge/recording"
+)
+
+// Schema is a .proto file that somebody has named, and which of its messages come on which topic.
+type Schema struct {
+	path   string
+	Topics map[string]*protobuf.Message
+}
+
+// UnknownField stands for the fields of a message that its schema lacks: a device has been updated, and the file has
+// not.
+const UnknownField = "unknown_field"
+
+// schemaOf finds out which messages of a .proto file the topics have: those that fit all payloads, and of them the
+// one that the topic names, or that is used most.
+func (a *sampler) schemaOf(path string, messages []recording.Message) (*Schema, error) {
+	file, err := protobuf.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	out := &Schema{path: path, Topics: map[string]*protobuf.Message{}}
+	fits := map[string][]float64{}
+	for _, m := range messages {
+		if len(m.Payload) == 0 {
+			continue
+		}
+		have := fits[m.Topic]
+		if have == nil {
+			have = make([]float64, len(file.Roots()))
+			fits[m.Topic] = have
+		}
+		for i, kind := range file.Roots() {
+			if fit := kind.Fit(m.Payload); fit == 0 || have[i] < 0 {
+				have[i] = -1
+			} else {
+				have[i] += fit
+			}
+		}
+	}
+	for _, topic := range slices.Sorted(maps.Keys(fits)) {
+		have := fits[topic]
+		var best []*protobuf.Message
+		for i, kind := range file.Roots() {
+			if have[i] > 0 && have[i] == slices.Max(have) {
+				best = append(best, kind)
+			}
+			if have[i] > 0 &&
+				slices.Contains(strings.Split(strings.ToLower(topic), "/"), strings.ToLower(vocab.LastPart(kind.Name))) {
+				best = []*protobuf.Message{kind}
+				break
+			}
+		}
+		if len(best) > 0 {
+			out.Topics[topic] = a.chooseType(topic, best)
+		}
+	}
+	return out, nil
+}
+
+// chooseType picks among the message types that fit a topic. An override also applies to topics that differ only in
+// digits.
+func (a *sampler) chooseType(topic string, fit []*protobuf.Message) *protobuf.Message {
+	family := traits.DigitRun.ReplaceAllString(topic, "")
+	for _, other := range slices.Concat([]string{topic}, slices.Sorted(maps.Keys(a.Formats))) {
+		at := slices.IndexFunc(fit, func(m *protobuf.Message) bool { return m.Name == a.Formats[other] })
+		if at >= 0 && traits.DigitRun.ReplaceAllString(other, "") == family {
+			return fit[at]
+		}
+	}
+	if len(fit) > 1 && !a.reported[family] {
+		a.reported[family] = true
+		a.Note(model.UndecodedBytes, "", "the messages of %s fit several types (%s), and are read as the first. "+
+			"For another: %s", prose.Clean(topic, 60), prose.Join(fit, func(m *protobuf.Message) string { return m.Name }),
+			model.Override{Flag: "--decode", Value: topic + "=" + fit[1].Name})
+	}
+	return fit[0]
+}
+
+// read reads a message that the schema describes; nil if it does not.
+func (s *Schema) read(m *recording.Message) *payload.Sample {
+	if s == nil || s.Topics[m.Topic] == nil {
+		return nil
+	}
+	kind := s.Topics[m.Topic]
+	v, err := kind.Decode(m.Payload, true)
+	if err != nil {
+		if v, err = kind.Decode(m.Payload, false); err != nil {
+			return nil
+		}
+		v[UnknownField] = "(first replace the .proto file)"
+	}
+	text, err := packed.JSON(v)
+	if err != nil {
+		return nil
+	}
+	docs, err := decode.Look("json", "", "", false, text)
+	if err != nil {
+		return nil
+	}
+	return &payload.Sample{Message: m, Docs: docs,
+		Format: payload.Format{Name: "json", Packed: "protobuf", Schema: s.path, Message: kind.Name}}
+}

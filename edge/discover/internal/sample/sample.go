@@ -1,0 +1,82 @@
+// Package sample is the stage that detects payload formats and parses messages.
+package sample
+
+import (
+	"slices"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/catalog"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/recording"
+	"signalbox/engine/errcode"
+)
+
+// Small devices send their numbers as they have them in memory. Such a message may look like a string, like protobuf
+// or like nothing, so the user says on which topics they come.
+
+// Input is what the user has said about payload formats.
+type Input struct {
+	SchemaFile string            // a .proto file, or empty
+	RawTopics  []string          // topic filters whose payloads are plain bytes
+	Formats    map[string]string // protobuf message types, by topic
+}
+
+// Result holds the parsed messages.
+type Result struct {
+	Samples   []payload.Sample
+	Described map[string][]catalog.Description // what devices announce about their values, by topic
+	Schema    *Schema                          // nil without a .proto file
+	model.Report
+}
+
+type sampler struct {
+	Input
+	Result
+	raw      decode.Topics
+	reported map[string]bool // ambiguous topics, without their digits
+}
+
+// Read detects the format of each message and parses it.
+func Read(messages []recording.Message, in Input) (_ *Result, err error) {
+	a := &sampler{Input: in, reported: map[string]bool{}}
+	if a.raw, err = rawTopics(in.RawTopics, messages); err != nil {
+		return nil, err
+	}
+	if in.SchemaFile != "" {
+		if a.Schema, err = a.schemaOf(in.SchemaFile, messages); err != nil {
+			return nil, err
+		}
+	}
+	a.Samples, a.Described = make([]payload.Sample, len(messages)), catalog.Descriptions(messages)
+	for i := range messages {
+		a.Samples[i] = a.sample(&messages[i])
+	}
+	return &a.Result, nil
+}
+
+// rawTopics reads those topics. Each must have a message.
+func rawTopics(list []string, messages []recording.Message) (all decode.Topics, err error) {
+	for _, topic := range list {
+		one, err := decode.ParseTopics([]string{topic})
+		if err != nil {
+			return all, errcode.Errorf(errcode.Invalid, "--bytes: %w", err)
+		}
+		if !slices.ContainsFunc(messages, func(m recording.Message) bool { return one.Has(m.Topic) }) {
+			return all, errcode.Errorf(errcode.Invalid, "--bytes %s: no message has such a topic. Write + for one "+
+				"level, and # for all further ones", prose.ShellWord(prose.Clean(topic, 80)))
+		}
+	}
+	return decode.ParseTopics(list)
+}
+
+// sample finds out how a payload is written, unless the user has said it.
+func (a *sampler) sample(m *recording.Message) payload.Sample {
+	if a.raw.Has(m.Topic) {
+		if docs, err := decode.Look(model.RawForm.Packed, "", "", false, m.Payload); err == nil {
+			return payload.Sample{Message: m, Format: model.RawForm, Docs: docs}
+		}
+	}
+	return a.Schema.Sample(m)
+}

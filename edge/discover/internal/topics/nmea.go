@@ -1,0 +1,66 @@
+package topics
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/edge/discover/internal/vocab"
+)
+
+// The router of a vehicle may pass on the sentences of its receiver for GPS. The standard says what they mean.
+
+// asNMEA reads a group in that way, nil = its messages are others.
+func asNMEA(g *model.Group) *model.Group {
+	if !slices.ContainsFunc(g.Samples, func(s payload.Sample) bool { return bytes.HasPrefix(s.Payload, []byte("$")) }) {
+		return nil
+	}
+	out, read := *g, 0
+	out.Format, out.Samples = payload.Format{Name: "json", Packed: model.NMEA}, nil
+	for _, s := range g.Samples {
+		if vocab.OtherSentence.MatchString(string(s.Payload)) {
+			return nil
+		}
+		if docs, err := decode.Look(model.NMEA, "", "", false, s.Payload); err == nil {
+			if read++; len(docs) == 1 && len(docs[0].Members) > 0 {
+				out.Samples = append(out.Samples,
+					payload.Sample{Message: s.Message, Format: out.Format, Docs: docs[0].Members})
+			}
+		}
+	}
+	if out.Samples == nil || read*4 < len(g.Samples)*3 { // a serial line spoils some
+		return nil
+	}
+	return &out
+}
+
+// noteSentences names those of such a group whose values get no column.
+func (a *grouper) noteSentences(g *model.Group) {
+	var names []string
+	for _, text := range texts(g) {
+		for line := range strings.Lines(text) {
+			if name, _, is := strings.Cut(line, ","); is && !vocab.FixTerm.MatchString(name) &&
+				!slices.Contains(names, name) && len(names) < payload.MaxDistinct {
+				names = append(names, name)
+			}
+		}
+	}
+	if names != nil {
+		a.Note(model.ValueLost, "", "%s: the sentences %s are not read. If you need one, write a mapping for it, "+
+			"with format: csv and where", prose.Clean(model.TopicPattern(g.Levels), 80),
+			prose.Clean(strings.Join(names, ", "), 200))
+	}
+}
+
+// withoutSentence makes one topic of those that end with the name of their sentence: bus/7/GPRMC, bus/7/gga.
+func withoutSentence(levels []model.Level, payload []byte) {
+	last, start := &levels[len(levels)-1], string(payload[:min(len(payload), len("$GPRMC"))])
+	if len(levels) > 1 && !last.UserSet && len(last.Text) >= len("RMC") && strings.HasPrefix(start, "$G") &&
+		strings.HasSuffix(start, strings.ToUpper(last.Text)) {
+		*last = model.Level{Variable: true, Name: model.AnyLevel, Names: []string{last.Text}}
+	}
+}

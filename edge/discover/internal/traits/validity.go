@@ -1,0 +1,209 @@
+package traits
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/vocab"
+	"signalbox/engine/sql"
+)
+
+// While discover listens, most probes are well. What they say when they are not is known before it is seen.
+
+// Positions are latitudes and longitudes that come in pairs.
+func Positions(s *model.Stream) (out []*model.Column) {
+	for i := range s.Columns {
+		if OtherCoordinate(s, &s.Columns[i]) != nil {
+			out = append(out, &s.Columns[i])
+		}
+	}
+	return out
+}
+
+// OtherCoordinate is the longitude of a latitude, or the other way round; nil if there is none.
+func OtherCoordinate(s *model.Stream, c *model.Column) *model.Column {
+	of, latitude, ok := Coordinate(c)
+	for i := 0; ok && i < len(s.Columns); i++ {
+		if same, is, ok := Coordinate(&s.Columns[i]); ok && same == of && is != latitude {
+			return &s.Columns[i]
+		}
+	}
+	return nil
+}
+
+// Coordinate says of what a column is the latitude or the longitude.
+func Coordinate(c *model.Column) (of string, latitude, ok bool) {
+	if c.Type != "DOUBLE" || c.Key || !vocab.Position.MatchString(c.Name) {
+		return "", false, false
+	}
+	word := vocab.Position.FindStringSubmatch(c.Name)[0]
+	return strings.TrimSuffix(c.Name, word), strings.Contains(word, "lat"), true
+}
+
+func IsTemperature(s *model.Stream, c *model.Column) bool {
+	return c.Type == "DOUBLE" && c.Stats.Min <= c.Stats.Max &&
+		(slices.Contains([]string{"°C", "°F", "℃", "℉"}, c.DisplayUnit) ||
+			slices.Contains([]string{"", "C", "F", "°"}, c.DisplayUnit) &&
+				vocab.Temperature.MatchString(QuantityName(s, c)))
+}
+
+// MayBeProbe reports numbers that could be temperatures, and whose name says nothing else: T1, evaporator, value.
+func MayBeProbe(s *model.Stream, c *model.Column) bool {
+	fits := c.Type == "DOUBLE" && !c.Stats.Integers && c.Stats.Min <= c.Stats.Max && c.Stats.Min > MinProbeDegrees &&
+		c.Stats.Max <= maxProbeDegrees && c.Stats.Magnitude() > 1 && c.Stats.Sentinel == 0
+	other := slices.ContainsFunc(strings.Split(QuantityName(s, c), "_"), func(word string) bool {
+		return len(word) > 1 && !vocab.Temperature.MatchString(word) &&
+			(vocab.NamesQuantity(word) || vocab.QuantityWord.MatchString(word) ||
+				vocab.PropertyWords()[word] && !vocab.GenericValue.MatchString(word) || vocab.EndsInUnit.MatchString(word))
+	})
+	return fits && !other && (c.DisplayUnit == "" || c.DisplayUnit == "C") && !vocab.PowerSupply.MatchString(c.Name) &&
+		!vocab.Position.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name) && !c.IsSetting() &&
+		len(s.Measurements()) <= FewMeans
+}
+
+func IsClimate(s *model.Stream, c *model.Column) bool {
+	return IsTemperature(s, c) || vocab.Humidity.MatchString(c.Name)
+}
+
+// QualityCondition is the condition that what a message says about a value is not bad, "" if it says nothing.
+func QualityCondition(s *model.Stream, value *model.Column) string {
+	if value.When != nil {
+		return value.QualitySQL
+	}
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		has := func(text string) bool {
+			return slices.ContainsFunc(c.Stats.Distinct, func(v string) bool { return strings.EqualFold(v, text) })
+		}
+		switch name := sql.QuoteName(c.Name); {
+		case c.Key || c == value || !qualifies(s, c, value):
+		case strings.HasSuffix(c.Name, "code"): // of OPC UA, where the highest bit says bad
+			if c.Type == "STRING" && (has("0") || has("good")) {
+				return fmt.Sprintf("coalesce(try_cast(%s AS BIGINT) < 2147483648, %[1]s NOT ILIKE 'bad%%', true)", name)
+			}
+		case vocab.ErrorName.MatchString(c.Name):
+			if c.Type == "DOUBLE" && has("0") && c.Stats.Integers && len(c.Stats.Distinct) < 3 &&
+				!slices.ContainsFunc(s.Columns, func(o model.Column) bool { return vocab.SetPoint.MatchString(o.Name) }) ||
+				c.Type == "BOOLEAN" && has("false") {
+				return "coalesce(" + name + " = " + map[string]string{"DOUBLE": "0", "BOOLEAN": "false"}[c.Type] + ", true)"
+			}
+		case vocab.LastPart(c.Name) == "stale":
+			if c.Type == "BOOLEAN" {
+				return "coalesce(NOT " + name + ", true)"
+			}
+		case vocab.LastPart(c.Name) == "fix" && c.Type == "STRING":
+			return "coalesce(" + name + " NOT RLIKE '(?i)^no([^r]|$)|invalid', true)"
+		case c.Name == "gps_status":
+			if has("A") { // as NMEA says it
+				return "coalesce(" + name + " <> 'V', true)"
+			}
+		case c.Type == "BOOLEAN" && (has("true") || !vocab.QualityName.MatchString(c.Name)):
+			return "coalesce(" + name + ", true)"
+		case c.Type == "DOUBLE" && c.Stats.Min >= 0 && c.Stats.Max == 1 && c.Stats.Integers &&
+			!strings.HasPrefix(vocab.LastPart(c.Name), "q"):
+			return "coalesce(" + name + " <> 0, true)"
+		case c.Type == "STRING" && has("good") &&
+			!vocab.GradedQuantity.MatchString(s.Drafts[0].Samples[0].Topic+" "+value.From):
+			return "coalesce(" + name + " NOT ILIKE 'bad%', true)"
+		case c.Type == "DOUBLE" && has("192"):
+			return "coalesce(" + name + " >= 64, true)"
+		}
+	}
+	return cmp.Or(inLoop(s, value), ownSensor(s, value))
+}
+
+const brokenWords = `(?i)^(cut.?off|(open|short).?circuit|circuit|broken|disconnected)$`
+
+var brokenWord, probeState, satellites = vocab.Compile(brokenWords), vocab.Compile(`^(sensor|probe)(_(status|state))?$`), vocab.Compile(`(^|_)(sats?|satellites)$`)
+
+// ownSensor is the condition that a probe is not called broken, or that a receiver sees satellites. A word and a
+// count must have said so already.
+func ownSensor(s *model.Stream, value *model.Column) string {
+	for _, c := range s.Columns {
+		switch {
+		case c.Key, len(s.Drafts) != 1:
+		case c.Type == "STRING" && probeState.MatchString(c.Name) &&
+			slices.ContainsFunc(c.Stats.Distinct, brokenWord.MatchString) && value == s.MainValue():
+			return fmt.Sprintf("coalesce(%s NOT RLIKE '%s', true)", sql.QuoteName(c.Name), brokenWords)
+		case c.Type == "BOOLEAN" && vocab.BrokenWire.MatchString(c.Name) && value == s.MainValue():
+			return "coalesce(NOT " + sql.QuoteName(c.Name) + ", true)"
+		case c.Type == "DOUBLE" && c.Stats.Min == 0 && c.Stats.Max > 3 && satellites.MatchString(c.Name) &&
+			(vocab.Position.MatchString(value.Name) || vocab.Altitude.MatchString(value.Name)):
+			return "coalesce(" + sql.QuoteName(c.Name) + " > 0, true)"
+		}
+	}
+	return ""
+}
+
+// inLoop is the condition that the wire of a sensor for 4 to 20 mA is whole (NAMUR NE 43), for the one value that is
+// made of its current.
+func inLoop(s *model.Stream, value *model.Column) string {
+	if len(s.Drafts) != 1 || !vocab.LoopTerm.MatchString(value.Name) {
+		return ""
+	}
+	at := slices.IndexFunc(s.Columns, func(c model.Column) bool {
+		return c.Type == "DOUBLE" && c.Stats.Max >= 4 && c.Stats.Max < 21 && vocab.LoopCurrent.MatchString(c.Name)
+	})
+	other := func(c *model.Column) bool {
+		return !vocab.LoopTerm.MatchString(c.Name) || vocab.PowerSupply.MatchString(c.Name)
+	}
+	if at < 0 || !slices.Equal(slices.DeleteFunc(s.Measurements(), other), []*model.Column{value}) {
+		return ""
+	}
+	return "coalesce(" + sql.QuoteName(s.Columns[at].Name) + " > 3.6, true)"
+}
+
+// qualifies reports a field that says whether a value is one: it is called after it, or stands beside it or around it.
+func qualifies(s *model.Stream, flag, value *model.Column) bool {
+	at := strings.LastIndexByte(flag.From, '.') + 1
+	member := flag.From[at:]
+	own, within := strings.CutPrefix(value.From, flag.From[:at])
+	if name := vocab.Snake(member); vocab.LikeValid.MatchString(name) {
+		if member = "valid"; (strings.Contains(name, "gps") || strings.Contains(name, "fix")) &&
+			!vocab.Position.MatchString(value.Name) {
+			return false
+		}
+		if main := s.MainValue(); (strings.Contains(name, "sensor") || strings.Contains(name, "probe")) && main != nil &&
+			IsClimate(s, main) && !IsClimate(s, value) { // a current has another sensor
+			return false
+		}
+	}
+	switch of := vocab.ValidityTerm.FindStringSubmatch(vocab.Snake(member)); {
+	case at == 0 || !within:
+		return false
+	case of != nil && of[1] != "":
+		return of[1] == vocab.Snake(own) && (of[2] == "valid" || IsClimate(s, value))
+	case vocab.GenericValue.MatchString(own): // of one topic, if several fill the stream
+		return vocab.QualityName.MatchString(member) &&
+			(flag.Name == vocab.Snake(member) ||
+				slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
+					return t.HasColumn(flag.Name) && t.HasColumn(value.Name)
+				}))
+	case strings.EqualFold(member, "quality") && flag.Stats.Max == 192 && len(flag.Stats.Distinct) < 3 &&
+		len(s.Drafts) == 1: // of OPC. In words it may be that of a product
+		return value.IsMeasurement()
+	case of == nil || of[2] != "valid" || len(s.Drafts) > 1 ||
+		slices.ContainsFunc(s.Columns, func(c model.Column) bool { return vocab.VisitorTerm.MatchString(c.Name) }):
+		return false
+	}
+	if slices.ContainsFunc(s.Columns, func(c model.Column) bool { return vocab.Position.MatchString(c.Name) }) { // of the fix: the battery is measured without one
+		return vocab.Position.MatchString(value.Name)
+	}
+	return (vocab.NamesQuantity(value.Name) || vocab.SlowQuantity.MatchString(value.Name)) &&
+		!vocab.PowerSupply.MatchString(value.Name) && !vocab.Diagnostic.MatchString(value.Name)
+}
+
+// HasBound reports a column that counts only above coldest.
+func HasBound(c *model.Column) bool {
+	return strings.HasSuffix(c.ValidWhen, fmt.Sprint(" > ", payload.Coldest))
+}
+
+// MinProbeDegrees is the lowest reading of a common temperature probe.
+const MinProbeDegrees = -60
+
+// maxProbeDegrees is the highest reading of a common temperature probe.
+const maxProbeDegrees = 125

@@ -1,0 +1,59 @@
+package vocab
+
+import (
+	"cmp"
+	_ "embed"
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/goccy/go-yaml"
+)
+
+//go:embed vocabulary.yaml
+var vocabularyFile []byte
+
+// entry is one concept of vocabulary.yaml, whose header describes the fields.
+type entry struct {
+	Words          []string
+	Match, Pattern string
+	IgnoreCase     bool `yaml:"ignore_case"`
+}
+
+var matchPatterns = map[string]string{
+	"":          "WORDS",
+	"whole":     "^(WORDS)$",
+	"word":      "(^|_)(WORDS)(_|$)",
+	"last_word": "(^|_)(WORDS)$",
+}
+
+// vocabulary is parsed on first use, because most commands never need it.
+var vocabulary = sync.OnceValue(func() (entries map[string]entry) {
+	if err := yaml.UnmarshalWithOptions(vocabularyFile, &entries, yaml.Strict()); err != nil {
+		panic(err) // the file is part of the program
+	}
+	return entries
+})
+
+var include = regexp.MustCompile(`<([a-z_]+)>`)
+
+func (e entry) expression() string {
+	expr := strings.Replace(cmp.Or(e.Pattern, matchPatterns[e.Match]), "WORDS", strings.Join(e.Words, "|"), 1)
+	expr = include.ReplaceAllStringFunc(expr, func(name string) string {
+		return strings.Join(vocabulary()[strings.Trim(name, "<>")].Words, "|")
+	})
+	if e.IgnoreCase {
+		return "(?i)" + expr
+	}
+	return expr
+}
+
+func concept(name string) Pattern {
+	compile := func() *regexp.Regexp { return regexp.MustCompile(vocabulary()[name].expression()) }
+	return Pattern{sync.OnceValue(compile), &matchCache{}}
+}
+
+// wordSet is a concept whose words are compared literally.
+func wordSet(name string) func() map[string]bool {
+	return sync.OnceValue(func() map[string]bool { return setOf(strings.Join(vocabulary()[name].Words, " ")) })
+}

@@ -1,0 +1,28 @@
+package vocab
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"testing"
+)
+
+func TestVocabularyMatchesConcepts(t *testing.T) {
+	code, err := os.ReadFile("concepts.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	unused := maps.Clone(vocabulary())
+	uses := regexp.MustCompile(`\("(\w+)"\)`).FindAllStringSubmatch(string(code), -1)
+	for _, m := range append(uses, include.FindAllStringSubmatch(fmt.Sprint(unused), -1)...) {
+		e := vocabulary()[m[1]]
+		if _, err := regexp.Compile(e.expression()); err != nil || len(e.Words) == 0 || matchPatterns[e.Match] == "" {
+			t.Errorf("%s is missing or invalid: %+v, %v", m[1], e, err)
+		}
+		delete(unused, m[1])
+	}
+	for name := range unused {
+		t.Errorf("%s is not in concepts.go", name)
+	}
+}
