@@ -16,7 +16,8 @@ func label(s *model.Stream) string {
 	var parts []string
 	for _, k := range s.KeyIndexes() {
 		if c := &s.Columns[k]; vocab.TemplateName.MatchString(c.Name) {
-			if vocab.Digits.MatchString(c.Stats.First()) && len(c.Stats.First()) < 4 && c.Names == nil { // 1 says nothing on a telephone
+			// 1 says nothing on a telephone
+			if vocab.Digits.MatchString(c.Stats.First()) && len(c.Stats.First()) < 4 && c.Names == nil {
 				parts = append(parts, c.Name)
 			}
 			parts = append(parts, "{{ $labels."+c.Name+" }}")

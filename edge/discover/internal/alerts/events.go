@@ -41,7 +41,8 @@ func sendsEvents(s *model.Stream, e *model.Readings) bool {
 		}
 	}
 	measures := s.Measurements()
-	if c := s.MainValue(); c != nil && traits.IsTemperature(s, c) && len(c.Stats.Distinct) > 2 { // a freezer must not be missed for two days
+	// a freezer must not be missed for two days
+	if c := s.MainValue(); c != nil && traits.IsTemperature(s, c) && len(c.Stats.Distinct) > 2 {
 		return false
 	}
 	for i := range s.Columns { // two kinds of messages come in turn, or a string has the measurements

@@ -87,7 +87,8 @@ func writeMissingRules(s *model.Stream, b *strings.Builder, taken map[string]int
 func addedGone(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		probe := c.IsPivotValue || traits.IsTemperature(s, c) || vocab.OwnProbe.MatchString(c.Name) // a current may come only during a defrost
+		// a current may come only during a defrost
+		probe := c.IsPivotValue || traits.IsTemperature(s, c) || vocab.OwnProbe.MatchString(c.Name)
 		if s.SendsChanges() || !probe || !c.Periodic || !c.IsMeasurement() || c.IsSetting() {
 			continue
 		}
@@ -114,7 +115,8 @@ func goneRule(s *model.Stream, b *strings.Builder, c *model.Column, alert string
 	if s.LongestGap > 0 && !c.IsMeasurement() && onlyRetained(s, c) { // a fact of its make, said once
 		return
 	}
-	if (isAlarm(s, c) || OnlyYes(c.Stats) && !c.IsMeasurement() && !traits.InEachMessage(s, c.Name)) && !c.Periodic { // it may be said only when it changes
+	// it may be said only when it changes
+	if (isAlarm(s, c) || OnlyYes(c.Stats) && !c.IsMeasurement() && !traits.InEachMessage(s, c.Name)) && !c.Periodic {
 		return
 	}
 	after := Silence(s)
@@ -123,7 +125,8 @@ func goneRule(s *model.Stream, b *strings.Builder, c *model.Column, alert string
 	} else if s.UserSilence > 0 && hasInterval(s) && !s.Sleeps && !s.EventDriven {
 		after = min(after, timeoutFor(s.LongestGap))
 	}
-	wait := "for: " + prose.ShortDuration(min(2*s.LongestGap, 10*time.Minute).Truncate(time.Minute)+time.Minute) // a device that is back may say something else first
+	// a device that is back may say something else first
+	wait := "for: " + prose.ShortDuration(min(2*s.LongestGap, 10*time.Minute).Truncate(time.Minute)+time.Minute)
 	if len(s.Drafts) > 1 || !traits.InEachMessage(s, c.Name) {
 		after = max(after, cmp.Or(c.Timeout, time.Hour)) // if it is not known how often it comes
 	}
@@ -144,7 +147,8 @@ func goneRule(s *model.Stream, b *strings.Builder, c *model.Column, alert string
 			slices.ContainsFunc(s.Columns[at].Stats.Distinct, inProgram.MatchString)) { // of the vehicle at a charger
 		expr += fmt.Sprintf(" AND coalesce(%s NOT RLIKE %s, true)", sql.QuoteName(s.Columns[at].Name), atRest)
 	}
-	if len(s.Drafts) > 1 && !s.Sleeps && c.Type == "DOUBLE" && vocab.ComesToRest.MatchString(c.Name) { // on a topic of its own, its 0 may be said once
+	// on a topic of its own, its 0 may be said once
+	if len(s.Drafts) > 1 && !s.Sleeps && c.Type == "DOUBLE" && vocab.ComesToRest.MatchString(c.Name) {
 		expr += fmt.Sprintf(" AND coalesce(%s <> 0, true)", sql.QuoteName(c.Name))
 	}
 	if moves {

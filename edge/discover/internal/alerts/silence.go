@@ -238,7 +238,8 @@ func writeSilenceRules(s *model.Stream, b *strings.Builder) {
 func ownDevices(s *model.Stream) string {
 	keys, d := s.Keys(), s.Drafts[0].Profile
 	switch {
-	case s.MeasuringSQL != "" && slices.ContainsFunc(s.Columns, isWill): // who sends nothing else here has its readings in another stream
+	// who sends nothing else here has its readings in another stream
+	case s.MeasuringSQL != "" && slices.ContainsFunc(s.Columns, isWill):
 		return "online IS NULL"
 	case len(keys) == 1 && s.Columns[s.KeyIndexes()[0]].InTopic && slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return model.TopicFilter(t.Levels) == "+/status"

@@ -17,12 +17,11 @@ import (
 // decoded reports a stream with measurements that are not about the radio or the device itself.
 func decoded(s *model.Stream) bool {
 	return slices.ContainsFunc(s.Columns, func(c model.Column) bool {
-		return vocab.DecodedIn.MatchString(c.From) ||
-			c.Type == "DOUBLE" && !c.Key &&
-				(vocab.NamesQuantity(c.Name) ||
-					vocab.GenericValue.MatchString(c.Name) && !vocab.OwnPlace.MatchString(c.From)) &&
-				!vocab.RadioTerm.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name) && !traits.IsMetadata(&c) &&
-				!vocab.TransientName.MatchString(c.Name) && !vocab.PlaceWord.MatchString(c.Name)
+		namedAsValue := vocab.NamesQuantity(c.Name) ||
+			vocab.GenericValue.MatchString(c.Name) && !vocab.OwnPlace.MatchString(c.From)
+		notTechnical := !vocab.RadioTerm.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name) &&
+			!traits.IsMetadata(&c) && !vocab.TransientName.MatchString(c.Name) && !vocab.PlaceWord.MatchString(c.Name)
+		return vocab.DecodedIn.MatchString(c.From) || c.Type == "DOUBLE" && !c.Key && namedAsValue && notTechnical
 	})
 }
 
@@ -34,9 +33,10 @@ func inHex(s *model.Stream, e *model.Readings) []model.Finding {
 		hex := c.Stats.Words > 0 && !slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
 			return !vocab.Hexadecimal.MatchString(strings.TrimPrefix(v, "0x"))
 		})
-		if hex && c.Type == "STRING" && !c.Key && !c.InTopic && !c.KeyRejected && !c.Split &&
-			traits.ByteEncoding(c) == "" && !model.NamesIt(c.Name, c.Stats) && !vocab.TransientName.MatchString(c.Name) &&
-			!vocab.Technical.MatchString(c.Name) && traits.RankByName(*c) != model.RankDevice &&
+		isValue := !c.Key && !c.InTopic && !c.KeyRejected && !c.Split
+		notAnID := !model.NamesIt(c.Name, c.Stats) && !vocab.TransientName.MatchString(c.Name) &&
+			!vocab.Technical.MatchString(c.Name) && traits.RankByName(*c) != model.RankDevice
+		if hex && c.Type == "STRING" && isValue && traits.ByteEncoding(c) == "" && notAnID &&
 			e.Sequence(s.KeyIndexes(), i).Changes > 0 {
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, prose.Clean(c.Stats.Distinct[len(c.Stats.Distinct)-1], 24)))
 		}

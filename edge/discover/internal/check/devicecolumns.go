@@ -27,12 +27,12 @@ func sameColumns(s *model.Stream, e *model.Readings) []model.Finding {
 	var list, every []*model.Column
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c.Key || c.InTopic ||
-			c.Stats.Repeats && len(c.Stats.Distinct) == 1 && len(by) > 3 && (c.Type != "BOOLEAN" || c.From != "$") ||
-			vocab.OwnPlace.MatchString(c.From) || traits.IsMetadata(c) && !vocab.Position.MatchString(c.Name) ||
-			vocab.ValueAttribute.MatchString(vocab.LastPart(c.Name)) && c.Type == "STRING" ||
-			vocab.TimeNames.MatchString(c.Name) || vocab.Technical.MatchString(c.Name) ||
-			vocab.Diagnostic.MatchString(c.Name) {
+		constant := c.Stats.Repeats && len(c.Stats.Distinct) == 1 && len(by) > 3 && (c.Type != "BOOLEAN" || c.From != "$")
+		descriptive := traits.IsMetadata(c) && !vocab.Position.MatchString(c.Name) ||
+			vocab.ValueAttribute.MatchString(vocab.LastPart(c.Name)) && c.Type == "STRING"
+		technical := vocab.TimeNames.MatchString(c.Name) || vocab.Technical.MatchString(c.Name) ||
+			vocab.Diagnostic.MatchString(c.Name)
+		if c.Key || c.InTopic || constant || vocab.OwnPlace.MatchString(c.From) || descriptive || technical {
 			continue
 		}
 		every = append(every, c)

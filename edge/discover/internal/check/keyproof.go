@@ -114,11 +114,10 @@ func isNew(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 		return true
 	}
 	k := e.Sequence(traits.Without(keys, c), c)
-	return k.Pairs > 2 && k.Changes > 0 &&
-		(col.InTopic &&
-			(col.Stats.ArePerMessage() ||
-				k.Pairs > 4 && k.Changes == k.Pairs && k.Returns == 0 && hasReturning(s, e, c)) ||
-			!col.InTopic && traits.TopicsRepeat(s) && !vocab.AreMeasured(col.Stats.Distinct))
+	neverReturns := k.Pairs > 4 && k.Changes == k.Pairs && k.Returns == 0
+	newLevel := col.InTopic && (col.Stats.ArePerMessage() || neverReturns && hasReturning(s, e, c))
+	newField := !col.InTopic && traits.TopicsRepeat(s) && !vocab.AreMeasured(col.Stats.Distinct)
+	return k.Pairs > 2 && k.Changes > 0 && (newLevel || newField)
 }
 
 // hasReturning reports another column with ids that come again, as those of devices do.

@@ -224,11 +224,12 @@ func showClock(s *payload.Stats) bool {
 		for _, at := range []time.Time{m.Received.UTC(), m.Received.UTC().Add(-time.Minute)} {
 			for i, run := range runs {
 				number, _ := strconv.ParseInt(run[:min(10, len(run))], 10, 64)
-				has = has || time.Unix(number, 0).Sub(at).Abs() < payload.MaxAhead ||
-					len(run) > 5 && strings.Contains(run, at.Format("1504")) ||
-					len(run) < 3 && int(number) == at.Minute() && s.Words > 0 &&
-						(i > 0 && len(runs) > 3 && len(runs) < 10 || strings.Contains(m.Text, run+":") ||
-							strings.Contains(m.Text, ":"+run))
+				isUnixTime := time.Unix(number, 0).Sub(at).Abs() < payload.MaxAhead
+				hasHourMinute := len(run) > 5 && strings.Contains(run, at.Format("1504"))
+				inTimestamp := i > 0 && len(runs) > 3 && len(runs) < 10 || strings.Contains(m.Text, run+":") ||
+					strings.Contains(m.Text, ":"+run)
+				isMinute := len(run) < 3 && int(number) == at.Minute() && s.Words > 0 && inTimestamp
+				has = has || isUnixTime || hasHourMinute || isMinute
 			}
 		}
 		if has {

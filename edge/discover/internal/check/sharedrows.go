@@ -87,7 +87,8 @@ func alternatingValues(s *model.Stream, e *model.Readings, by []int) string {
 		for _, list := range e.NumberSeries(i, by) {
 			list = slices.DeleteFunc(list, func(f float64) bool { return slices.Contains(payload.KnownSentinels, f) }) // a loose probe
 
-			if traits.GoesRound(list) && (!c.Stats.Integers || slices.Max(list)-slices.Min(list) > 1) { // else it is off and on, or the last digit
+			// else it is off and on, or the last digit
+			if traits.GoesRound(list) && (!c.Stats.Integers || slices.Max(list)-slices.Min(list) > 1) {
 				return fmt.Sprintf("%s goes to and fro between %s and %s. Several devices may send it",
 					c.Name, prose.Number(list[0]), prose.Number(list[1]))
 			}
@@ -119,10 +120,12 @@ func cyclingValues(s *model.Stream, e *model.Readings) string {
 // burstValues finds a value that comes several times in each round, and differs then: one device says it once.
 func burstValues(s *model.Stream, e *model.Readings, by []int, numbers bool) string {
 	for i, c := range s.Columns {
-		if numbers && c.Type != "DOUBLE" || len(s.Drafts[0].Others) > 0 || c.Key || c.From == "key($.*)" ||
-			traits.IsMetadata(&c) || vocab.TransientName.MatchString(c.Name) && c.Type != "STRING" ||
-			vocab.TimeNames.MatchString(c.Name) || vocab.Diagnostic.MatchString(c.Name) && c.Stats.Min > 0 ||
-			c.Stats.AreStates() && len(s.Keys()) > 0 {
+		excluded := numbers && c.Type != "DOUBLE" || len(s.Drafts[0].Others) > 0 || c.Key || c.From == "key($.*)"
+		metadata := traits.IsMetadata(&c) || vocab.TransientName.MatchString(c.Name) && c.Type != "STRING" ||
+			vocab.TimeNames.MatchString(c.Name)
+		diagnostic := vocab.Diagnostic.MatchString(c.Name) && c.Stats.Min > 0
+		state := c.Stats.AreStates() && len(s.Keys()) > 0
+		if excluded || metadata || diagnostic || state {
 			continue
 		}
 		devices := make([][]int, len(by)+1)
@@ -182,7 +185,8 @@ func mayDiffer(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	switch {
 	case k.Changes == 0, k.Together:
 		return false
-	case !traits.KeyNamesDevices(s, e, keys) && !k.Even && !k.Slow && k.Changes*2 > k.Pairs && isAnyText(col): // nothing else names a device, and no interval shows one
+	// nothing else names a device, and no interval shows one
+	case !traits.KeyNamesDevices(s, e, keys) && !k.Even && !k.Slow && k.Changes*2 > k.Pairs && isAnyText(col):
 		return true
 	case traits.RankByName(*col) == model.RankNone:
 		return false

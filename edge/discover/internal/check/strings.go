@@ -36,10 +36,10 @@ func numbersInStrings(s *model.Stream, e *model.Readings) (out []model.Finding) 
 	var list []string
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c.Type != "STRING" || c.Key || c.InTopic || c.Split || len(c.Stats.Distinct) == 0 && !c.AsJSON ||
-			traits.ByteEncoding(c) != "" || c.Stats.InUnitOrWords() ||
-			c.Stats.Words == 0 && (vocab.AlarmTerm.MatchString(c.Name) || vocab.IsLabel.MatchString(c.Name)) ||
-			hasValueOf(s, c) || traits.IsRadioChannel(s, c) {
+		noText := c.Type != "STRING" || c.Key || c.InTopic || c.Split || len(c.Stats.Distinct) == 0 && !c.AsJSON
+		isCode := c.Stats.Words == 0 && (vocab.AlarmTerm.MatchString(c.Name) || vocab.IsLabel.MatchString(c.Name))
+		if noText || traits.ByteEncoding(c) != "" || c.Stats.InUnitOrWords() || isCode || hasValueOf(s, c) ||
+			traits.IsRadioChannel(s, c) {
 			continue
 		}
 		if c.Stats.Localized > 0 && c.Stats.CommaAmbiguous && c.Stats.Words == 0 {
@@ -73,9 +73,10 @@ func numbersInStrings(s *model.Stream, e *model.Readings) (out []model.Finding) 
 func withZeros(s *model.Stream, _ *model.Readings) []model.Finding {
 	var list []string
 	for _, c := range s.Columns {
-		if c.Type == "STRING" && c.Stats.Padded() && c.Stats.Max > 0 && len(c.Stats.First()) < 6 && !c.Key && !c.InTopic &&
-			!c.Split && !traits.IsMetadata(&c) && !model.NamesIt(c.Name, c.Stats) &&
-			traits.RankByName(c) != model.RankDevice && traits.ByteEncoding(&c) == "" {
+		zeroPadded := c.Type == "STRING" && c.Stats.Padded() && c.Stats.Max > 0 && len(c.Stats.First()) < 6
+		isValue := !c.Key && !c.InTopic && !c.Split && !traits.IsMetadata(&c)
+		if zeroPadded && isValue && !model.NamesIt(c.Name, c.Stats) && traits.RankByName(c) != model.RankDevice &&
+			traits.ByteEncoding(&c) == "" {
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, c.Stats.First()))
 		}
 	}
@@ -102,12 +103,14 @@ func withNumbers(s *model.Stream, e *model.Readings, i int, by []int) string {
 	c := &s.Columns[i]
 	coded := vocab.RawWord.MatchString(c.Name) || vocab.GenericValue.MatchString(c.Name) || c.From == "$"
 	for _, text := range e.Texts[i] {
-		if c.AsJSON && len(e.Texts[i]) > 2 && memberNumber.MatchString(text) && !hasChildColumns(s, c) ||
-			c.AsJSON && c.HoldsNumbers() && strings.HasPrefix(text, "[") && vocab.DigitsOf(text) != "" ||
-			pairBehind.MatchString(text) && s.Drafts[0].Format.Name == "pairs" ||
-			vocab.SeveralDecimals.MatchString(text) && (len(e.Texts[i]) > 2 || c.From == "$" && len(text) > 40) &&
-				(coded || !vocab.Technical.MatchString(c.Name)) ||
-			c.From == "$" && !c.Stats.Repeats && !vocab.ProductInfo.MatchString(c.Name) && hasNumber(text) {
+		inObject := c.AsJSON && len(e.Texts[i]) > 2 && memberNumber.MatchString(text) && !hasChildColumns(s, c)
+		inList := c.AsJSON && c.HoldsNumbers() && strings.HasPrefix(text, "[") && vocab.DigitsOf(text) != ""
+		inPair := pairBehind.MatchString(text) && s.Drafts[0].Format.Name == "pairs"
+		variesOrLong := len(e.Texts[i]) > 2 || c.From == "$" && len(text) > 40
+		inSeries := vocab.SeveralDecimals.MatchString(text) && variesOrLong &&
+			(coded || !vocab.Technical.MatchString(c.Name))
+		inSentence := c.From == "$" && !c.Stats.Repeats && !vocab.ProductInfo.MatchString(c.Name) && hasNumber(text)
+		if inObject || inList || inPair || inSeries || inSentence {
 			return text
 		}
 	}
@@ -133,12 +136,14 @@ func withNumbers(s *model.Stream, e *model.Readings, i int, by []int) string {
 	for row, device := range by {
 		text := e.Texts[i][e.Codes[i][row]]
 		plain := vocab.NumberText.MatchString(strings.Trim(text, `"`)) && (c.HoldsNumbers() || coded && decoded(s))
-		bytes := !strings.ContainsAny(text, " .,:;|") && len(text) > 7 && !vocab.OneNumber.MatchString(text) // undecoded, unless the readings have measurements beside them
-		if vocab.DigitsOf(text) == "" || plain || vocab.WholeTime.MatchString(text) || vocab.MeterTime.MatchString(text) ||
-			vocab.FullTime.MatchString(text) && len(text) < 36 ||
-			len(payload.PatternsOf(text)) > 0 && vocab.DateLike.MatchString(text) &&
-				(strings.Contains(text, ":") || !strings.Contains(text, " ")) ||
-			bytes && s.MainValue() != nil && (!coded || decoded(s)) {
+		// undecoded, unless the readings have measurements beside them
+		bytes := !strings.ContainsAny(text, " .,:;|") && len(text) > 7 && !vocab.OneNumber.MatchString(text)
+		isTime := vocab.WholeTime.MatchString(text) || vocab.MeterTime.MatchString(text) ||
+			vocab.FullTime.MatchString(text) && len(text) < 36
+		isDate := len(payload.PatternsOf(text)) > 0 && vocab.DateLike.MatchString(text) &&
+			(strings.Contains(text, ":") || !strings.Contains(text, " "))
+		decodedElsewhere := bytes && s.MainValue() != nil && (!coded || decoded(s))
+		if vocab.DigitsOf(text) == "" || plain || isTime || isDate || decodedElsewhere {
 			continue
 		}
 		if before, ok := last[device]; ok && vocab.DigitsOf(before) != vocab.DigitsOf(text) {

@@ -73,7 +73,8 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 			!vocab.NotProbe.MatchString(vocab.Snake(s.LeafName()))
 	}) {
 		for i := range list {
-			list[i].ofFix = inFix.MatchString(list[i].path) && vocab.HeardAt.MatchString(vocab.Snake(list[i].key)) // which then is the time of the position
+			// which then is the time of the position
+			list[i].ofFix = inFix.MatchString(list[i].path) && vocab.HeardAt.MatchString(vocab.Snake(list[i].key))
 		}
 	}
 	zone := ""

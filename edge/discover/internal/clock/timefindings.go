@@ -53,12 +53,12 @@ func (a *Chooser) doubtTime(list []timeField, stamps []timeEstimate, at int) {
 			}
 			add(&list[i], said)
 		}
-		if i != at && apart >= leastApart && s.score > 0 &&
-			(s.score == best.score ||
-				(earlier || inFix.MatchString(list[at].path) || !vocab.SentTime.MatchString(vocab.Snake(list[i].key))) &&
-					s.off.Abs() < payload.MaxBehind) &&
-			(list[i].depth/outerDepth <= list[at].depth/outerDepth ||
-				!vocab.TimeNames.MatchString(vocab.Snake(list[at].key))) && !slices.Contains(others, said) {
+		mayBeMeasured := earlier || inFix.MatchString(list[at].path) ||
+			!vocab.SentTime.MatchString(vocab.Snake(list[i].key))
+		plausible := s.score == best.score || mayBeMeasured && s.off.Abs() < payload.MaxBehind
+		asClose := list[i].depth/outerDepth <= list[at].depth/outerDepth ||
+			!vocab.TimeNames.MatchString(vocab.Snake(list[at].key))
+		if i != at && apart >= leastApart && s.score > 0 && plausible && asClose && !slices.Contains(others, said) {
 			add(&list[i], said)
 		}
 	}

@@ -191,7 +191,8 @@ func dateTimePairs(list []timeField) (out []timeField) {
 			}
 		}
 	}
-	list = slices.DeleteFunc(slices.Clone(list), func(c timeField) bool { return !strings.ContainsAny(c.path[:1], "$@") }) // plus takes several paths, but no functions
+	// plus takes several paths, but no functions
+	list = slices.DeleteFunc(slices.Clone(list), func(c timeField) bool { return !strings.ContainsAny(c.path[:1], "$@") })
 	for i := range list {
 		for _, year := range []string{"yyyy", "yy"} {
 			if c := timeFromParts(list, i, year); c != nil {
@@ -261,7 +262,8 @@ func (c *timeField) read() (best timeEstimate) {
 	if key == model.OfMinute || vocab.CoreQuantity.MatchString(key) {
 		return best
 	}
-	other := vocab.OtherEventTime.MatchString(key) || vocab.PreviousValue.MatchString(c.path) // it may be the time all the same when it advances with each message
+	// it may be the time all the same when it advances with each message
+	other := vocab.OtherEventTime.MatchString(key) || vocab.PreviousValue.MatchString(c.path)
 	if other && !c.mayAdvance() || len(c.v.Times) == 0 || c.v.Count-c.v.Nulls < (c.v.Count+1)/2 {
 		return best
 	}
@@ -312,10 +314,12 @@ func (c *timeField) read() (best timeEstimate) {
 	for _, format := range formats {
 		if s := c.try(format); s.score > 0 && (!c.short || s.score > 1) {
 			near := s.score == scoreNearReceipt
-			if !named && !s.steady && len(c.v.Times) > 2 &&
-				(!near || s.spread > payload.MaxBehind && receipts == len(c.v.Times)) ||
-				other && (!near || !s.steady || s.ahead() > 5*time.Second) || unsure && !(near && s.steady) ||
-				format != "" && s.score < 1 && s.spread > payload.MaxBehind {
+			scattered := !near || s.spread > payload.MaxBehind && receipts == len(c.v.Times)
+			erratic := !named && !s.steady && len(c.v.Times) > 2 && scattered
+			ofOtherEvent := other && (!near || !s.steady || s.ahead() > 5*time.Second)
+			unconfirmed := unsure && !(near && s.steady)
+			wrongFormat := format != "" && s.score < 1 && s.spread > payload.MaxBehind
+			if erratic || ofOtherEvent || unconfirmed || wrongFormat {
 				continue
 			}
 			if !near && !known && !vocab.SentTime.MatchString(key) && len(c.v.Distinct)*2 <= receipts &&
@@ -390,7 +394,8 @@ func (c *timeField) weigh(s *timeEstimate, named, other bool) float64 {
 	case late && !known:
 		score = 0.8
 	}
-	if len(c.v.Distinct) == 1 && len(c.v.Times) > 2 && !(near && ofReadings.MatchString(c.path)) { // it stands still: of something that comes once an hour
+	// it stands still: of something that comes once an hour
+	if len(c.v.Distinct) == 1 && len(c.v.Times) > 2 && !(near && ofReadings.MatchString(c.path)) {
 		score--
 	}
 	switch {
@@ -485,7 +490,8 @@ func (c *timeField) try(format string) (s timeEstimate) {
 		slices.Sort(offs)
 		s.off, s.known = offs[len(offs)/2], true
 		s.spread = offs[len(offs)-1] - offs[0]
-		s.steady = good == len(c.v.Times) && (s.spread < nearReceipt || (s.spread-24*time.Hour).Abs() < nearReceipt) // a time without a day passes midnight
+		// a time without a day passes midnight
+		s.steady = good == len(c.v.Times) && (s.spread < nearReceipt || (s.spread-24*time.Hour).Abs() < nearReceipt)
 		switch {
 		case s.off.Abs() < nearReceipt || s.local && s.off.Abs() < 15*time.Hour:
 			s.score = scoreNearReceipt
@@ -507,7 +513,8 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 	switch {
 	case near && step == offset:
 		return here, "the clock shows the time of " + here
-	case !slices.ContainsFunc(v.Distinct, func(text string) bool { return !onTheHour.MatchString(text) }): // the ends of counts, which may come hours later
+	// the ends of counts, which may come hours later
+	case !slices.ContainsFunc(v.Distinct, func(text string) bool { return !onTheHour.MatchString(text) }):
 	case near && step == 0:
 		return "UTC", "the clock shows UTC; write Europe/London or another zone if it changes in summer"
 	case near && halfHours[step] != "":

@@ -90,7 +90,8 @@ func (a *drafter) markFallbacks(tables []*model.Draft) {
 	firsts, lenient := map[string]payload.Format{}, map[string]bool{}
 	for _, t := range slices.Backward(tables) {
 		firsts[model.TopicFilter(t.Levels)] = t.Format
-		lenient[model.TopicFilter(t.Levels)] = lenient[model.TopicFilter(t.Levels)] || t.Shared || t.Where != "" // it may not refuse another format
+		// it may not refuse another format
+		lenient[model.TopicFilter(t.Levels)] = lenient[model.TopicFilter(t.Levels)] || t.Shared || t.Where != ""
 	}
 	for _, t := range tables {
 		first := firsts[model.TopicFilter(t.Levels)]

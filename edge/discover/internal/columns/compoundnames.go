@@ -20,7 +20,8 @@ import (
 func splitDevicesInNames(list []*model.Draft) (devices, others []*model.Draft) {
 	var names []string
 	for _, t := range list {
-		several := slices.ContainsFunc(t.Levels, func(l model.Level) bool { return l.Variable && len(l.Names) > 1 }) // each has these: they are its parts
+		// each has these: they are its parts
+		several := slices.ContainsFunc(t.Levels, func(l model.Level) bool { return l.Variable && len(l.Names) > 1 })
 		if several || t.IsSetting() || len(t.Sources) == 0 || len(list) > vocab.MaxColumns {
 			return nil, list
 		}

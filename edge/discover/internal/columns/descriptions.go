@@ -154,7 +154,8 @@ func (a *drafter) nameSources(t *model.Draft) {
 				"edge.yaml, with divide", prose.Clean(model.TopicPattern(t.Levels), 50), prose.Clean(s.From, 60),
 				prose.Clean(e.Unlike, 80))
 		}
-		if last := len(s.Names) - 1; e.Name != "" && (!catalog.Wordy.MatchString(s.Names[last]) || e.Divide < 0) { // a distance becomes a level
+		// a distance becomes a level
+		if last := len(s.Names) - 1; e.Name != "" && (!catalog.Wordy.MatchString(s.Names[last]) || e.Divide < 0) {
 			s.Names = append(slices.Clone(s.Names[:last]), e.Name)
 		}
 	}

@@ -41,7 +41,8 @@ func (a *drafter) finish(list []*model.Draft) {
 	var own []model.Candidate
 	for i, s := range sources {
 		if first[i] == i {
-			if slices.ContainsFunc(sources[i+1:], func(o model.Candidate) bool { return namesSame(&s, &o) }) { // it is not of one topic
+			// it is not of one topic
+			if slices.ContainsFunc(sources[i+1:], func(o model.Candidate) bool { return namesSame(&s, &o) }) {
 				s.Names = s.Names[len(s.Names)-1:]
 			}
 			own = append(own, s)

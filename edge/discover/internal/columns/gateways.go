@@ -50,7 +50,8 @@ func partedBy(g *model.Group, key *payload.Field) []*model.Group {
 		several = several || cmp.Or(names[s.Topic], name) != name
 		names[s.Topic], with.Samples = name, append(with.Samples, s)
 	}
-	if !several && (len(names) > 1 || len(with.Samples) <= len(rest.Samples)) { // the topic names the device, or it is the id of an event
+	// the topic names the device, or it is the id of an event
+	if !several && (len(names) > 1 || len(with.Samples) <= len(rest.Samples)) {
 		return nil
 	}
 	named, own, common := payload.FieldOf(with.Samples), false, false
@@ -62,7 +63,8 @@ func partedBy(g *model.Group, key *payload.Field) []*model.Group {
 		case k.Stats.AreTimes():
 		case measured && (shared || !several): // of a device that says its name only in some messages
 			return nil
-		case shared && vocab.DeviceWord.MatchString(name) && !vocab.GatewayName.MatchString(name): // that is the device, and the other a card or a request
+		// that is the device, and the other a card or a request
+		case shared && vocab.DeviceWord.MatchString(name) && !vocab.GatewayName.MatchString(name):
 			return nil
 		case shared:
 			common = true

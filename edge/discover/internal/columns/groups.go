@@ -106,7 +106,8 @@ func (a *drafter) fewStreams(list []*model.Draft) []*model.Draft {
 		return cmp.Or(messages[y]-messages[x], cmp.Compare(x, y))
 	})
 	kept := 0
-	for room := sql.MaxQueryBytes - 2*StreamBytes; kept < len(names) && bytes[names[kept]]+StreamBytes < room; kept++ { // beside the stream others
+	// beside the stream others
+	for room := sql.MaxQueryBytes - 2*StreamBytes; kept < len(names) && bytes[names[kept]]+StreamBytes < room; kept++ {
 		room -= bytes[names[kept]] + StreamBytes
 	}
 	if kept == len(names) && kept <= MaxStreams {

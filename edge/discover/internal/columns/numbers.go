@@ -56,9 +56,9 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 		return
 	}
 	mark, word, other := ",", "comma", "."
-	if c.Decimal == "" && c.Type == "DOUBLE" && c.Stats.Numbers == 0 && c.From != "$" &&
-		!vocab.Position.MatchString(c.Name) && measureWithComma(all) ||
-		c.Decimal == "" && c.Unit != "" && (uses(",") || vocab.InThousands()[c.Unit] && !uses(".")) {
+	quotedField := c.Type == "DOUBLE" && c.Stats.Numbers == 0 && c.From != "$" && !vocab.Position.MatchString(c.Name)
+	thousandsLikely := c.Unit != "" && (uses(",") || vocab.InThousands()[c.Unit] && !uses("."))
+	if c.Decimal == "" && quotedField && measureWithComma(all) || c.Decimal == "" && thousandsLikely {
 		mark, word, other = ".", "point", ","
 	} else if !strings.HasPrefix(c.Decimal, ",") {
 		return

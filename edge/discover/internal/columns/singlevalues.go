@@ -151,12 +151,14 @@ func property(t *model.Draft, rest, device []model.Level) {
 	}
 	if last := len(names) - 1; last > 0 && vocab.NeutralLevel.MatchString(names[last]) &&
 		(t.Lone || !vocab.StateWord.MatchString(names[last]) && names[last] != "raw") {
-		if vocab.VagueLevel.MatchString(names[last-1]) && !vocab.CoreQuantity.MatchString(names[last-1]) { // OUT/STATE beside OUT/STATUS
+		// OUT/STATE beside OUT/STATUS
+		if vocab.VagueLevel.MatchString(names[last-1]) && !vocab.CoreQuantity.MatchString(names[last-1]) {
 			names[last-1] = names[last]
 		}
 		names = names[:last]
 	}
-	for len(names) > 1 && vocab.NeutralLevel.MatchString(names[0]) && !vocab.CoreQuantity.MatchString(names[1]) { // sensor/temperature beside temperature
+	// sensor/temperature beside temperature
+	for len(names) > 1 && vocab.NeutralLevel.MatchString(names[0]) && !vocab.CoreQuantity.MatchString(names[1]) {
 		names = names[1:]
 	}
 	says := namesKind

@@ -227,10 +227,11 @@ func isOneThing(text string) bool {
 	bare := !strings.ContainsFunc(text, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '-' && r != '_' && r != '=' && r != '+'
 	})
-	return vocab.WholeTime.MatchString(text) && !vocab.SeveralDecimals.MatchString(text) ||
-		len(payload.PatternsOf(text)) > 0 && (strings.Contains(text, ":") || vocab.DateOnly.MatchString(text)) ||
-		strings.Contains(text, "://") || vocab.Colour.MatchString(text) || strings.HasPrefix(text, "/Date(") ||
-		bare && (len(text) > 7 || vocab.Hexadecimal.MatchString(text))
+	isTime := vocab.WholeTime.MatchString(text) && !vocab.SeveralDecimals.MatchString(text)
+	isDate := len(payload.PatternsOf(text)) > 0 && (strings.Contains(text, ":") || vocab.DateOnly.MatchString(text))
+	isToken := bare && (len(text) > 7 || vocab.Hexadecimal.MatchString(text))
+	return isTime || isDate || strings.Contains(text, "://") || vocab.Colour.MatchString(text) ||
+		strings.HasPrefix(text, "/Date(") || isToken
 }
 
 // values are those of a piece, in the order in which their strings came.
@@ -243,7 +244,8 @@ func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
 		}
 		m.Text = b.cut[i][at].Text
 		kind := decode.Text
-		if b.cut[0][at].Number && len(m.Text) < 10 && !strings.HasPrefix(m.Text, "0") && !strings.Contains(m.Text, ",") { // whatever it is called
+		// whatever it is called
+		if b.cut[0][at].Number && len(m.Text) < 10 && !strings.HasPrefix(m.Text, "0") && !strings.Contains(m.Text, ",") {
 			kind = decode.Word
 		}
 		v.Add(decode.Value{Kind: kind, Text: m.Text}, m.Received)

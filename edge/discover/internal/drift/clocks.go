@@ -112,7 +112,8 @@ func (w *Watch) fellBack(stream, device string, at, received int64) {
 		f.age, f.since, f.readings = age, received, 0
 	}
 	switch f.readings++; {
-	case at > f.from, time.Duration(age).Abs() < time.Duration(farBack), received-f.since >= decode.ClockProof: // the agent puts these right
+	// the agent puts these right
+	case at > f.from, time.Duration(age).Abs() < time.Duration(farBack), received-f.since >= decode.ClockProof:
 		f.from, f.readings = 0, 0
 		delete(w.Found.Changes, about)
 	case f.readings >= CalmReadings && received-f.since >= runsFor:

@@ -216,7 +216,8 @@ func (h Folder) giveStream(a *infer.Pass, old *decode.Mapping, m *traits.NewFiel
 	keys map[string][]string, streams map[string]string) {
 	key := keyOfMapping(old, keys)
 	finds := func(c decode.Column) bool { finds, _ := through(m, c, old, samples, a.Now); return finds }
-	m.Known = m.Known && (len(key) == 0 || slices.ContainsFunc(key, ofTopic) || slices.ContainsFunc(key, finds)) // a topic that all share says nothing
+	// a topic that all share says nothing
+	m.Known = m.Known && (len(key) == 0 || slices.ContainsFunc(key, ofTopic) || slices.ContainsFunc(key, finds))
 	suffix, other := "_more", "_other"
 	if !m.Known {
 		suffix, other = other, suffix

@@ -43,7 +43,8 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 				undeclared = append(undeclared, h.undeclared(b, streams[strings.ToLower(b.Schema.Name)], undeclared)...)
 			} else if isRefused && readings == 0 && !topics[m.Topic] {
 				list := &refused
-				if decode.Reason(b.Cols[3].Datum(0).S) == decode.WrongType && !h.takesForValue(&m) { // a message with one value is refused with it
+				// a message with one value is refused with it
+				if decode.Reason(b.Cols[3].Datum(0).S) == decode.WrongType && !h.takesForValue(&m) {
 					list = &misfits
 				}
 				topics[m.Topic], *list = true,

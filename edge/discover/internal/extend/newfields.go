@@ -230,7 +230,8 @@ func memberTables(a *infer.Pass, old *decode.Mapping, keys []decode.Column, samp
 				c.Column, c.Scaled = *m.Like, true
 			}
 			c.Required = guard && (m.Shaped || len(t.Columns) == 0)
-			if !slices.ContainsFunc(t.Columns, func(o model.Column) bool { return o.Name == c.Name }) { // an old column may read two fields
+			// an old column may read two fields
+			if !slices.ContainsFunc(t.Columns, func(o model.Column) bool { return o.Name == c.Name }) {
 				t.Columns = append(t.Columns, c)
 			}
 			for _, at := range m.In {

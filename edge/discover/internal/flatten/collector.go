@@ -56,7 +56,8 @@ func (c *collector) object(t *model.Draft, f *payload.Field, path string, names 
 		case !k.HasValues() && len(k.Objects) > 0 && elementMark(k) != "": // a list in some messages, and an object in others
 			c.object(t, k, at, names, around)
 			c.rows(t, payload.MergeFields(k.Key, k.Arrays, nil), at+"[?@."+elementMark(k)+"]", names, around, false)
-		case groups > 0 && (k.HasValues() || len(k.Objects) > 0 && len(k.Arrays) > 0): // now this, now that: its text, and what can be named
+		// now this, now that: its text, and what can be named
+		case groups > 0 && (k.HasValues() || len(k.Objects) > 0 && len(k.Arrays) > 0):
 			Add(t, model.Candidate{From: "json(" + at + ")", Names: names, Stats: &k.Stats, Owner: f, Text: true})
 			if len(k.Objects) > 0 {
 				c.object(t, k, at, names, around)

@@ -95,7 +95,8 @@ func inherit(t *model.Draft) {
 	for _, s := range t.Parent.Sources {
 		if from := t.PathToParent(s); from != "" &&
 			(few && !((t.Passes || anonymous(t)) && s.Moves()) || s.Key && len(out) < 4) {
-			if s.From, s.Outer = from, true; !s.Key && !vocab.IDWord.MatchString(vocab.Snake(s.LeafName())) { // rows within these get only the names
+			// rows within these get only the names
+			if s.From, s.Outer = from, true; !s.Key && !vocab.IDWord.MatchString(vocab.Snake(s.LeafName())) {
 				s.Owner = nil
 			}
 			out = append(out, s)

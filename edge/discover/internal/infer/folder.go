@@ -55,7 +55,8 @@ func (f *Plan) Write(folder, password string) error {
 		}
 	}
 	files := f.Files()
-	for _, name := range []string{"pipeline.sql", "rules.yaml", "page.yaml", "edge.yaml"} { // what runs the folder reads the streams first
+	// what runs the folder reads the streams first
+	for _, name := range []string{"pipeline.sql", "rules.yaml", "page.yaml", "edge.yaml"} {
 		if err := atomicfile.Write(filepath.Join(folder, name), []byte(withSignature(name, files[name])),
 			0o644); err != nil {
 			return err

@@ -67,7 +67,8 @@ var columnKeys = map[string]func(c *decode.Column, value string) error{
 			c.NoValue = nil
 			return nil
 		}
-		if _, err := numberOf(v); err != nil && strings.Contains(v, ",") && strings.Trim(v, "0123456789+-,. ") == "" { // 19,5, or two numbers
+		// 19,5, or two numbers
+		if _, err := numberOf(v); err != nil && strings.Contains(v, ",") && strings.Trim(v, "0123456789+-,. ") == "" {
 			return err
 		}
 		c.NoValue = append(slices.Clone(c.NoValue), v)

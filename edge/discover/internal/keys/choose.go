@@ -31,8 +31,8 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 			ranks[i] > model.RankKind && ranks[i] != model.RankPosition && len(c.Stats.Distinct) == 1:
 			ranks[i] = model.RankNone
 		}
-		if ranks[i] == model.RankAnyName && !inTopic && c.Type == "STRING" &&
-			vocab.MachineWord.MatchString(vocab.Snake(c.Name)) &&
+		namedAsMachine := c.Type == "STRING" && vocab.MachineWord.MatchString(vocab.Snake(c.Name))
+		if ranks[i] == model.RankAnyName && !inTopic && namedAsMachine &&
 			(vocab.IsID(c.Stats.Distinct[0]) || e.Sequence(nil, i).InTurn ||
 				e.Returns(i) && s.MainValue() == nil && !vocab.ActuatorName.MatchString(c.Name)) {
 			ranks[i] = model.RankDevice
@@ -44,9 +44,8 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 		if c.Key && (c.InTopic || c.KeyFixed || strings.HasPrefix(c.From, "key(")) {
 			keys = append(keys, i)
 		}
-		settled = settled ||
-			c.KeyFixed && !c.UserKey && !isOpen(s.Drafts[0].Profile) &&
-				(len(c.Stats.Distinct) > 1 || s.Drafts[0].Rows == "")
+		keyedByProfile := c.KeyFixed && !c.UserKey && !isOpen(s.Drafts[0].Profile)
+		settled = settled || keyedByProfile && (len(c.Stats.Distinct) > 1 || s.Drafts[0].Rows == "")
 	}
 	withoutCounts(s, ranks)
 	withoutPassing(s, e, ranks)
@@ -79,7 +78,8 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 			keys = withoutStates(s, e, ranks, keys)
 		}
 		had := len(keys)
-		if keys = endContradictions(s, e, keys, ranks, log); log != nil && len(keys) > had+1 { // the second one may make the first needless
+		// the second one may make the first needless
+		if keys = endContradictions(s, e, keys, ranks, log); log != nil && len(keys) > had+1 {
 			keys = withoutStates(s, e, ranks, keys)
 		}
 	}
@@ -127,12 +127,12 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 func mostFilledDeviceColumn(s *model.Stream, e *model.Readings, ranks []model.Rank) int {
 	best, most := -1, 0
 	for c, r := range ranks {
-		if n := e.Filled(c); r == model.RankDevice &&
-			(n > most || n == most && best >= 0 && vocab.Visitor.MatchString(s.Columns[best].Name) &&
-				vocab.MachineWord.MatchString(s.Columns[c].Name) ||
-				n == most && best >= 0 && traits.HasDeviceOnlyName(&s.Columns[c]) &&
-					vocab.IDWord.MatchString(s.Columns[c].Name) &&
-					(!traits.HasDeviceOnlyName(&s.Columns[best]) || mayBeModel(&s.Columns[best], &s.Columns[c]))) {
+		n := e.Filled(c)
+		machineOverVisitor := best >= 0 && vocab.Visitor.MatchString(s.Columns[best].Name) &&
+			vocab.MachineWord.MatchString(s.Columns[c].Name)
+		clearerID := best >= 0 && traits.HasDeviceOnlyName(&s.Columns[c]) && vocab.IDWord.MatchString(s.Columns[c].Name) &&
+			(!traits.HasDeviceOnlyName(&s.Columns[best]) || mayBeModel(&s.Columns[best], &s.Columns[c]))
+		if r == model.RankDevice && (n > most || n == most && machineOverVisitor || n == most && clearerID) {
 			best, most = c, n
 		}
 	}
@@ -321,7 +321,8 @@ func mayNameElements(s *model.Stream, e *model.Readings, keys []int, c int, r mo
 
 // separatesDevices reports a column whose name and values say that it tells devices apart.
 func separatesDevices(s *model.Stream, e *model.Readings, c int, ranks []model.Rank, keys []int) bool {
-	r, around := ranks[c], vocab.RelayName.MatchString(vocab.Snake(s.Columns[c].Name)) && s.Columns[c].From != "@.server_id" // of Modbus
+	// of Modbus
+	r, around := ranks[c], vocab.RelayName.MatchString(vocab.Snake(s.Columns[c].Name)) && s.Columns[c].From != "@.server_id"
 	if len(keys) == 0 {
 		return r == model.RankDevice
 	}
@@ -376,7 +377,8 @@ func endContradictions(s *model.Stream, e *model.Readings, keys []int, ranks []m
 					continue
 				}
 				gain := traits.ContradictionsResolved(e, s, keys, i)
-				if want == model.RankAnyName && s.Columns[i].Type != "STRING" { // of two that do, the one with words, or with fewer numbers
+				// of two that do, the one with words, or with fewer numbers
+				if want == model.RankAnyName && s.Columns[i].Type != "STRING" {
 					gain /= float64(len(s.Columns[i].Stats.Distinct))
 				}
 				if want == model.RankAnyName && e.SideBySide(e.Sequence(keys, i), keys, i) { // before one that only follows it
@@ -428,8 +430,10 @@ func alternatingColumn(s *model.Stream, e *model.Readings, keys []int, ranks []m
 	for i, r := range ranks {
 		v := s.Columns[i].Stats
 		text := s.Columns[i].Type == "STRING" && v.Words > 0
-		named := r == model.RankAnyName && v.AreIDs() && (s.Columns[i].Type == "STRING" || v.Integers && v.Max > 1) ||
-			(r == model.RankKind || r == model.RankPart) && text && v.AreIDs() && !v.AreStates() && s.MainValue() != nil
+		unnamedIDs := r == model.RankAnyName && v.AreIDs() && (s.Columns[i].Type == "STRING" || v.Integers && v.Max > 1)
+		partIDs := (r == model.RankKind || r == model.RankPart) && text && v.AreIDs() && !v.AreStates() &&
+			s.MainValue() != nil
+		named := unnamedIDs || partIDs
 		named = named && e.KeysRepeat(append(slices.Clone(keys), i))
 		if slices.Contains(keys, i) || slices.Contains(refused, i) ||
 			!named && (r != model.RankUnlikely || hasDeviceKey(s, keys, &s.Columns[i]) ||
@@ -521,7 +525,8 @@ func ofEvents(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank
 			ranks[i] == model.RankAnyName && !e.Varies(keys) && strings.HasSuffix(c.Name, "id") &&
 				vocab.IsHardID(c.Stats.Distinct[0]), // who sends it
 			ranks[i] == model.RankPart && (c.Type != "STRING" || !e.Varies(keys) && vocab.IDWord.MatchString(c.Name)), // line 2
-			ranks[i] == model.RankKind && c.Type == "STRING" && s.HasValue():                                          // what the value is
+			// what the value is
+			ranks[i] == model.RankKind && c.Type == "STRING" && s.HasValue():
 			return []int{i}
 		}
 	}

@@ -61,7 +61,8 @@ func likelyKey(s *model.Stream, e *model.Readings, c int, keys []int) bool {
 	case vocab.PersonWord.MatchString(col.Name) && k.Returns == 0 && len(traits.InTopic(s, keys)) > 0 &&
 		len(s.Measurements()) == 0: // who passes a gate
 		return false
-	case vocab.UUID.MatchString(col.Stats.First()) && traits.MayBeMessageID(col) && k.Even && k.Returns == 0 && k.Pairs > 3: // at the interval of one device
+	// at the interval of one device
+	case vocab.UUID.MatchString(col.Stats.First()) && traits.MayBeMessageID(col) && k.Even && k.Returns == 0 && k.Pairs > 3:
 		return false
 	case onlyChanges(s, e, k, c, keys), isKindOfUplink(s, e, keys, c):
 		return false

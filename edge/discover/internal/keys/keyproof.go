@@ -81,9 +81,10 @@ func isKindOfMessage(s *model.Stream, e *model.Readings, keys []int, key int) bo
 	if all && (words || last) && names > 1 && shared == 0 && !s.HasValue() && !c.Tag {
 		return true
 	}
-	return names > 1 && (words || numbers || port) && own > 1 && changed > 0 &&
-		(e.Shared(rest, key) || !c.InTopic && traits.RankByName(*c) == model.RankKind && !e.Varies(rest)) &&
-		!s.HasValue() && s.Drafts[0].Rows == "" && !c.Tag
+	ownFields := names > 1 && (words || numbers || port) && own > 1 && changed > 0
+	kindOfOneDevice := !c.InTopic && traits.RankByName(*c) == model.RankKind && !e.Varies(rest)
+	wholeMessages := !s.HasValue() && s.Drafts[0].Rows == "" && !c.Tag
+	return ownFields && (e.Shared(rest, key) || kindOfOneDevice) && wholeMessages
 }
 
 // ofOneSender reports a key of words under which messages have other fields, while they say by an id that one device

@@ -90,7 +90,8 @@ func isTransient(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 		return false
 	}
 	switch {
-	case vocab.Visitor.MatchString(col.Name), !e.KeysRepeat(slices.Concat(rest, []int{c})) && traits.TopicsRepeat(s): // nearly each message has another one
+	// nearly each message has another one
+	case vocab.Visitor.MatchString(col.Name), !e.KeysRepeat(slices.Concat(rest, []int{c})) && traits.TopicsRepeat(s):
 		return true
 	case k.Returns == 0 && k.Stays > k.Changes && e.Varies(traits.InTopic(s, rest)) &&
 		traits.RankByName(*col) != model.RankPart: // each stays for a while: a workpiece
@@ -132,7 +133,8 @@ func comesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest []i
 		(k.Even && k.Pairs > 5 || col.Stats.Max > payload.MaxPositions && e.Grows(rest, c, 1)) &&
 		!slices.ContainsFunc(col.Stats.Distinct, payload.NotNumber): // of each request
 		return true
-	case col.InTopic && e.Varies(traits.InTopic(s, rest)) && once && k.Slow && !e.Brief && col.Stats.ArePerMessage(): // of each measurement
+	// of each measurement
+	case col.InTopic && e.Varies(traits.InTopic(s, rest)) && once && k.Slow && !e.Brief && col.Stats.ArePerMessage():
 		return true
 	case col.InTopic && k.Returns == 0 && k.Stays > 2*k.Changes && len(rest) > 0 && slices.Max(rest) > c &&
 		slices.ContainsFunc(s.Columns, traits.Moving): // where it drives now
@@ -141,7 +143,8 @@ func comesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest []i
 		before := slices.DeleteFunc(traits.InTopic(s, rest), func(i int) bool {
 			return i > c && !slices.ContainsFunc(s.Columns[i].Stats.Distinct, payload.NotNumber)
 		}) // numbers behind it are its parts
-		words := e.Varies(before) && shared && !slices.ContainsFunc(col.Stats.Distinct, vocab.IsID) // under each device that the topic names
+		// under each device that the topic names
+		words := e.Varies(before) && shared && !slices.ContainsFunc(col.Stats.Distinct, vocab.IsID)
 		return words && !e.SideBySide(k, rest, c) && (col.Stats.AreStates() || idle && k.Returns > 1 && !traits.Regular(s))
 	case known && k.Even && k.Pairs > 2: // trips of a bus, cards at a charger
 		return idle || !k.InTurn && (needless || k.Returns < 2) && (!once || shared || col.Type != "STRING")
@@ -191,14 +194,15 @@ func describesEvent(s *model.Stream, e *model.Readings, rest []int, c int) bool 
 	col, k := &s.Columns[c], e.Sequence(rest, c)
 	sure := func(i int) bool {
 		o := &s.Columns[i]
-		return o.InTopic && s.Drafts[0].Profile != nil && k.Returns == 0 && col.Type == "STRING" &&
-			!traits.Identifies(col) ||
-			len(o.Stats.Distinct) > 1 &&
-				(o.InTopic || traits.HasDeviceOnlyName(o) || i < c && vocab.IsHardID(o.Stats.First()) && e.Returns(i))
+		byProfile := o.InTopic && s.Drafts[0].Profile != nil && k.Returns == 0 && col.Type == "STRING" &&
+			!traits.Identifies(col)
+		recurringID := i < c && vocab.IsHardID(o.Stats.First()) && e.Returns(i)
+		return byProfile || len(o.Stats.Distinct) > 1 && (o.InTopic || traits.HasDeviceOnlyName(o) || recurringID)
 	}
-	if col.InTopic || col.Tag || k.Together || k.Changes == 0 || len(col.Stats.Distinct) < 2 ||
-		traits.RankByName(*col) == model.RankPart ||
-		traits.HasDeviceOnlyName(col) && (col.Name != "name" || k.Returns > 0) || traits.NamesNumber(s, c) ||
+	notSequential := k.Together || k.Changes == 0 || len(col.Stats.Distinct) < 2
+	namedAsKey := traits.RankByName(*col) == model.RankPart ||
+		traits.HasDeviceOnlyName(col) && (col.Name != "name" || k.Returns > 0)
+	if col.InTopic || col.Tag || notSequential || namedAsKey || traits.NamesNumber(s, c) ||
 		!slices.ContainsFunc(rest, sure) {
 		return false
 	}

@@ -133,12 +133,13 @@ func (c *Column) IsUnitColumn() bool {
 
 // isSwitch reports a number that is 0 or 1, and whose name only ends as that of a device does: circulation_pump.
 func (c *Column) isSwitch() bool {
-	return c.Type != "STRING" && c.Stats.Min >= 0 && c.Stats.Max <= 1 &&
-		(vocab.LastPart(c.Name) != c.Name &&
-			(vocab.ActuatorName.MatchString(vocab.LastPart(c.Name)) ||
-				(c.Stats.Max == 0 || strings.Count(c.Name, "_") > 1) &&
-					vocab.KindName.MatchString(vocab.LastPart(c.Name))) ||
-			c.Stats.Max == 0 && vocab.ActuatorName.MatchString(c.Name) && strings.HasPrefix(c.From, "$"))
+	binary := c.Type != "STRING" && c.Stats.Min >= 0 && c.Stats.Max <= 1
+	endsAsMachine := (c.Stats.Max == 0 || strings.Count(c.Name, "_") > 1) &&
+		vocab.KindName.MatchString(vocab.LastPart(c.Name))
+	idleActuator := c.Stats.Max == 0 && vocab.ActuatorName.MatchString(c.Name) && strings.HasPrefix(c.From, "$")
+	return binary &&
+		(vocab.LastPart(c.Name) != c.Name && (vocab.ActuatorName.MatchString(vocab.LastPart(c.Name)) || endsAsMachine) ||
+			idleActuator)
 }
 
 // isSensorValue reports a number that is called after what measures it, and bytes: light_sensor, and the process data

@@ -68,7 +68,8 @@ func FieldDevices(f *payload.Field) (list []*payload.Field, all bool) {
 			len(list) == 2 && len(list[0].Children) > 2 && maps.Equal(list[0].Members(), list[1].Members())) &&
 			len(list)+times == len(f.Children):
 		return list, all
-	case !groups && all && len(list) > 2 && ids*2 >= len(list) && list[0].Stats.ColumnType("") == "DOUBLE": // freezer1, freezer2, cellar
+	// freezer1, freezer2, cellar
+	case !groups && all && len(list) > 2 && ids*2 >= len(list) && list[0].Stats.ColumnType("") == "DOUBLE":
 		return list, all
 	case !groups && all && len(list) > 3 && f.Varied() && !slices.ContainsFunc(list, func(k *payload.Field) bool {
 		return vocab.ValueAttribute.MatchString(k.Key) || vocab.GenericValue.MatchString(k.Key)

@@ -42,7 +42,8 @@ func (g *Group) DeviceDepth() int {
 // IsSingleValue reports messages that have one value each.
 func (g *Group) IsSingleValue() bool {
 	last := g.Levels[len(g.Levels)-1]
-	silent := last.Variable || vocab.VagueLevel.MatchString(last.Text) || vocab.NeutralLevel.MatchString(last.Text) // the topic does not say what the value is
+	// the topic does not say what the value is
+	silent := last.Variable || vocab.VagueLevel.MatchString(last.Text) || vocab.NeutralLevel.MatchString(last.Text)
 	for i := range g.Samples {
 		for j := range g.Samples[i].Docs {
 			if doc := &g.Samples[i].Docs[j]; payload.SingleValue(doc) == nil &&

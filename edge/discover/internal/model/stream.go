@@ -173,7 +173,8 @@ func (s *Stream) LongColumns() (out []Column) {
 // HasValue reports a column whose name does not say what it measures.
 func (s *Stream) HasValue() bool {
 	return slices.ContainsFunc(s.Columns, func(c Column) bool {
-		if c.When != nil || strings.HasSuffix(c.Name, "_value") && !vocab.GenericValue.MatchString(vocab.LastPart(c.From)) { // from_value: from is a word of SQL
+		// from_value: from is a word of SQL
+		if c.When != nil || strings.HasSuffix(c.Name, "_value") && !vocab.GenericValue.MatchString(vocab.LastPart(c.From)) {
 			return false
 		}
 		return (vocab.GenericValue.MatchString(vocab.LastPart(c.Name)) ||

@@ -45,7 +45,8 @@ func NewColumn(t *model.Draft, s model.Candidate, name string) model.Column {
 		traits.SetDivisor(&c, s.Divide)
 		traits.SetOffset(&c, s.Plus)
 	}
-	if c.Type == "STRING" || s.Stats.Units+s.Stats.Unknown+s.Stats.Nulls < s.Stats.Count { // class 3A is no current, and some values have no unit
+	// class 3A is no current, and some values have no unit
+	if c.Type == "STRING" || s.Stats.Units+s.Stats.Unknown+s.Stats.Nulls < s.Stats.Count {
 		c.DisplayUnit = s.Unit
 	}
 	if s.Text || strings.HasPrefix(s.From, "key(") {

@@ -157,7 +157,8 @@ func onPath(names []string, paths map[string]int) []string {
 			parts[j] = strings.Replace(parts[j], "/", " ", 1)
 		}
 	}
-	if parts = strings.FieldsFunc(strings.Join(parts, "/"), func(r rune) bool { return r == '/' }); len(parts) == 0 { // a level or a field without a name
+	// a level or a field without a name
+	if parts = strings.FieldsFunc(strings.Join(parts, "/"), func(r rune) bool { return r == '/' }); len(parts) == 0 {
 		return []string{"value"}
 	}
 	return parts

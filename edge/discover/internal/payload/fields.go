@@ -31,8 +31,9 @@ type Container struct {
 
 // Format is how a payload is written: the keys of a mapping that say it.
 type Format struct {
-	Name       string // of a mapping; "" if nobody can read it
-	Packed     string // cbor, msgpack, xml, senml, nmea, protobuf or sparkplug: format is json then, as paths see it. Of bytes it is text
+	Name string // of a mapping; "" if nobody can read it
+	// cbor, msgpack, xml, senml, nmea, protobuf or sparkplug: format is json then, as paths see it. Of bytes it is text
+	Packed     string
 	Separator  string
 	Encoding   string
 	Header     bool   // csv: the first line has the names
@@ -323,7 +324,8 @@ func PathStep(key string) string {
 func (f *Field) LacksZeros() bool {
 	other := func(k *Field) bool { return k.Stats.Numbers < k.Count || !k.Stats.Integers || k.Stats.Min < 1 }
 	lacks := func(k *Field) bool { return k.Count < len(f.Objects) && k.Stats.Min <= 3 }
-	inTurn := len(f.Children) > 1 && !slices.ContainsFunc(f.Objects, func(o Container) bool { return len(o.Members) != 1 }) // each has messages of its own
+	// each has messages of its own
+	inTurn := len(f.Children) > 1 && !slices.ContainsFunc(f.Objects, func(o Container) bool { return len(o.Members) != 1 })
 	return vocab.CountsTerm.MatchString(vocab.Snake(f.Key)) && !inTurn && !slices.ContainsFunc(f.Children, other) &&
 		slices.ContainsFunc(f.Children, lacks)
 }

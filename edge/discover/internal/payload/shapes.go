@@ -23,7 +23,8 @@ func KeysOf(v *decode.Value, path string, out map[string]bool) {
 	for i := range v.Members {
 		m := &v.Members[i]
 		name := m.Key
-		if v.Kind == decode.Array || vocab.IsID(name) || path == "" && len(v.Members) == 1 { // the one key of a message may be its kind
+		// the one key of a message may be its kind
+		if v.Kind == decode.Array || vocab.IsID(name) || path == "" && len(v.Members) == 1 {
 			name = "+"
 		}
 		if KeysOf(m, path+"/"+name, out); v.Kind == decode.Array && path == "" && m.Kind < decode.Array &&
@@ -79,7 +80,8 @@ func inUnit(doc *decode.Value) (v *decode.Value) {
 		m := &doc.Members[i]
 		switch _, number := decode.Number(m.Text); {
 		case m.Kind == decode.Text && !number:
-			if vocab.IsKnownWord(m.Text) && !vocab.IsUnitText(m.Text) && !vocab.ValueAttribute.MatchString(m.Key) { // it says what is measured, so the topic does not
+			// it says what is measured, so the topic does not
+			if vocab.IsKnownWord(m.Text) && !vocab.IsUnitText(m.Text) && !vocab.ValueAttribute.MatchString(m.Key) {
 				return nil
 			}
 			unit = unit || vocab.IsUnitText(m.Text) || vocab.UnitName.MatchString(vocab.Snake(m.Key))

@@ -129,7 +129,8 @@ func (s *Stats) Add(v decode.Value, near time.Time) {
 	default:
 		s.addText(text)
 	}
-	if s.Failures > 0 && s.Words == s.Failures && s.Min <= s.Max && (!s.Integers || s.Min < s.Max) { // among numbers they are as n/a is
+	// among numbers they are as n/a is
+	if s.Failures > 0 && s.Words == s.Failures && s.Min <= s.Max && (!s.Integers || s.Min < s.Max) {
 		s.Words, s.Failures, s.Unknown = 0, 0, s.Unknown+s.Failures
 	}
 }

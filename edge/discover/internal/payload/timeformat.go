@@ -69,7 +69,8 @@ func inOrder(parts []string, fields, year string) string {
 			switch {
 			case letter == "y":
 				letters, size = year, len(year)
-			case len(part) == 1, len(part) == 2 && strings.Contains("Mdh", letter) && !strings.HasSuffix(b.String(), "_"): // 12 now, 1 next month
+			// 12 now, 1 next month
+			case len(part) == 1, len(part) == 2 && strings.Contains("Mdh", letter) && !strings.HasSuffix(b.String(), "_"):
 				letters, size = letter, len(part)
 			}
 			if len(rest) < size {

@@ -72,7 +72,8 @@ func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 	if len(by) == 0 {
 		return false, nil
 	}
-	if said && !fixed && !slices.ContainsFunc(by, func(k int) bool { return s.Columns[k].Key }) { // they name what was known by its place
+	// they name what was known by its place
+	if said && !fixed && !slices.ContainsFunc(by, func(k int) bool { return s.Columns[k].Key }) {
 		gone = slices.DeleteFunc(s.KeyIndexes(), func(k int) bool { return s.Columns[k].From != "index(@)" })
 	}
 	done, err := a.pivot(s, by, gone, said)

@@ -355,7 +355,8 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, of
 		first := true
 		for _, i := range of {
 			long, v := &s.Columns[i], e.ValuesIn(i, m.Rows)
-			if first && !slices.ContainsFunc(of, func(i int) bool { return e.ValuesIn(i, m.Rows).Count > 0 }) { // a probe that is not there yet
+			// a probe that is not there yet
+			if first && !slices.ContainsFunc(of, func(i int) bool { return e.ValuesIn(i, m.Rows).Count > 0 }) {
 				v.Add(decode.Value{}, time.Time{})
 			}
 			if said && tellsFaults(long) { // which may have none so far

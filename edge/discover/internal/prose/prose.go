@@ -19,8 +19,10 @@ import (
 // Clean makes text of a message safe for a comment and a terminal: one line, no control characters, not long.
 func Clean(text string, limit int) string {
 	text = strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f || r == utf8.RuneError || r >= 0x80 && r < 0xa0 || r == 0x2028 || r == 0x2029 ||
-			r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 {
+		control := r < ' ' || r == 0x7f || r == utf8.RuneError || r >= 0x80 && r < 0xa0
+		lineBreak := r == 0x2028 || r == 0x2029
+		bidi := r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069
+		if control || lineBreak || bidi {
 			return '·'
 		}
 		return r

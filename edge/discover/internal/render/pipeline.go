@@ -145,7 +145,8 @@ func orFirst(s *model.Stream, last string, c *model.Column) string {
 // the other measurements that all had so far. A door may come on the topic of thermometers, and has a battery, too.
 // "" if nothing shows it.
 func hasProbe(s *model.Stream, of *model.Column) string {
-	if slices.ContainsFunc(s.Keys(), vocab.IsKind) && (traits.IsTemperature(s, of) || vocab.OwnProbe.MatchString(of.Name)) { // each freezer has one
+	// each freezer has one
+	if slices.ContainsFunc(s.Keys(), vocab.IsKind) && (traits.IsTemperature(s, of) || vocab.OwnProbe.MatchString(of.Name)) {
 		return "true"
 	}
 	var signs, others []string

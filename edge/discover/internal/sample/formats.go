@@ -37,7 +37,8 @@ func (d *Schema) Sample(m *recording.Message) payload.Sample {
 		}
 		return s
 	}
-	if len(text) > 0 && !utf8.RuneStart(text[0]) || packedFloat(text) != "" { // as a small map or array begins. Without a control byte it would pass for old text
+	// as a small map or array begins. Without a control byte it would pass for old text
+	if len(text) > 0 && !utf8.RuneStart(text[0]) || packedFloat(text) != "" {
 		if packed, ok := unpacked(s); ok {
 			return packed
 		}
@@ -175,12 +176,14 @@ func isLines(text string) bool {
 
 // plain tells values, pairs and lines of values apart.
 func plain(s payload.Sample, text string) payload.Sample {
-	if _, _, _, ok := payload.ParseQuantity(text); ok || vocab.NumberText.MatchString(text) { // 21,5 °C is one value, and so is 3.2E-07
+	// 21,5 °C is one value, and so is 3.2E-07
+	if _, _, _, ok := payload.ParseQuantity(text); ok || vocab.NumberText.MatchString(text) {
 		return s.As("text", "")
 	}
 	for _, separator := range []string{"&", ";", "|", "\n", "\t", ","} {
 		if arePairs(text, separator) {
-			if separator != "&" && separator != "," && !strings.Contains(text, "\n") && pairWithin.MatchString(text) { // now this separator, now that
+			// now this separator, now that
+			if separator != "&" && separator != "," && !strings.Contains(text, "\n") && pairWithin.MatchString(text) {
 				separator = " "
 			}
 			return s.As("pairs", strings.TrimSuffix(separator, "&"))

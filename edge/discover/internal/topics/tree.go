@@ -131,7 +131,8 @@ func (n *Node) shapes() map[string]*shape {
 			name = "+"
 		}
 		for path, s := range k.shapes() {
-			if path = "/" + name + path; len(n.Text) > 3 && !n.Variable && strings.Contains(path, n.Text) { // attic/sensor/attic_temperature is as cellar/sensor/cellar_temperature
+			// attic/sensor/attic_temperature is as cellar/sensor/cellar_temperature
+			if path = "/" + name + path; len(n.Text) > 3 && !n.Variable && strings.Contains(path, n.Text) {
 				path = strings.NewReplacer("/"+n.Text+"_", "/_", "/"+n.Text+":", "/_", "/"+n.Text+"-", "/_",
 					"_"+n.Text+"/", "_/", "-"+n.Text+"/", "_/").Replace(path)
 			}
@@ -180,7 +181,8 @@ func (a *grouper) alike(n, x, y *Node) bool {
 		return false
 	}
 	common := 0
-	near := n.Text != "" || n.Variable || x.isID() && y.isID() // on the first level stand things that have nothing to do with each other
+	// on the first level stand things that have nothing to do with each other
+	near := n.Text != "" || n.Variable || x.isID() && y.isID()
 	for path := range s {
 		if u := t[path]; u != nil && (u.Keys == nil) == (s[path].Keys == nil) && !otherMessages(x, y, path) &&
 			(near || strings.Trim(path, "/+") != "" || sameFields(s[path].Keys, u.Keys, near)) {
@@ -194,7 +196,8 @@ func (a *grouper) alike(n, x, y *Node) bool {
 		return true
 	}
 	m := measurements(s)
-	return !vocab.IsKnownWord(x.Text) && !vocab.IsKnownWord(y.Text) && len(m) > 0 && maps.Equal(m, measurements(t)) // kitchen/fridge/power, hall/lamp/power
+	// kitchen/fridge/power, hall/lamp/power
+	return !vocab.IsKnownWord(x.Text) && !vocab.IsKnownWord(y.Text) && len(m) > 0 && maps.Equal(m, measurements(t))
 }
 
 // markQuantities finds names that are measurements, whatever they are called, where each of several parents has them:
@@ -255,7 +258,8 @@ func (a *grouper) alikeMessages(x, y *Node, s, t *shape, measured bool) bool {
 	}
 	if vocab.IsKnownWord(x.Text) || vocab.IsKnownWord(y.Text) ||
 		model.FirstWord(x.Text) == model.FirstWord(y.Text) && vocab.CoreQuantity.MatchString(model.FirstWord(x.Text)) { // and tempAct beside tempSet
-		share, common := vocab.Similarity(s.Keys, t.Keys)       // window_bath and window_hall, door1 and door2, lamp and fan, but not temperature and humidity
+		// window_bath and window_hall, door1 and door2, lamp and fan, but not temperature and humidity
+		share, common := vocab.Similarity(s.Keys, t.Keys)
 		if vocab.MeasureIn(x.Text) != vocab.MeasureIn(y.Text) { // power_delivered and voltage_l1
 			return false
 		}
@@ -263,14 +267,14 @@ func (a *grouper) alikeMessages(x, y *Node, s, t *shape, measured bool) bool {
 			return true
 		}
 		several := vocab.SameStem(x.Text, y.Text) || strings.Contains(x.Text, "_") && strings.Contains(y.Text, "_")
-		return share == 1 && common > 2 && vocab.SideName.MatchString(x.Text) && vocab.SideName.MatchString(y.Text) ||
-			share >= mostFields &&
-				(several && (common > 1 ||
-					vocab.SameStem(x.Text, y.Text) && x.parents < 2 && vocab.AnyNamesQuantity(s.numbers) ||
-					s.Keys["/+"]) ||
-					common > 2 && (vocab.ActuatorName.MatchString(x.Text) || vocab.ActuatorName.MatchString(y.Text)))
+		twoSides := share == 1 && common > 2 && vocab.SideName.MatchString(x.Text) && vocab.SideName.MatchString(y.Text)
+		numberedSensors := vocab.SameStem(x.Text, y.Text) && x.parents < 2 && vocab.AnyNamesQuantity(s.numbers)
+		series := several && (common > 1 || numberedSensors || s.Keys["/+"])
+		actuators := common > 2 && (vocab.ActuatorName.MatchString(x.Text) || vocab.ActuatorName.MatchString(y.Text))
+		return twoSides || share >= mostFields && (series || actuators)
 	}
-	ids := x.isID() && y.isID() && (x.parents < 2 || y.parents < 2 || vocab.SameStem(x.Text, y.Text)) // what each device has is measured
+	// what each device has is measured
+	ids := x.isID() && y.isID() && (x.parents < 2 || y.parents < 2 || vocab.SameStem(x.Text, y.Text))
 	if !x.isID() && !y.isID() && measureOthers(s, t) {
 		return false
 	}
@@ -279,7 +283,8 @@ func (a *grouper) alikeMessages(x, y *Node, s, t *shape, measured bool) bool {
 			share < halfOfFields && len(s.numbers)+len(t.numbers) > 0 { // live and end, of each charger
 			return false
 		}
-		if share, common := vocab.Similarity(s.Keys, t.Keys); !s.Keys["/+0"] || ids || x.parents < 2 || y.parents < 2 { // lists that each device has are some of its values
+		// lists that each device has are some of its values
+		if share, common := vocab.Similarity(s.Keys, t.Keys); !s.Keys["/+0"] || ids || x.parents < 2 || y.parents < 2 {
 			return share >= halfOfFields || ids && common > 0 || common >= 2 && share >= 0.2
 		}
 		return false

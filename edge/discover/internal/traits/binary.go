@@ -12,13 +12,14 @@ import (
 // mayHoldBytes reports a column that is called so, or that is too long for an address and has no name or always
 // another text.
 func mayHoldBytes(c *model.Column) bool {
-	return vocab.RawWord.MatchString(c.Name) || vocab.GenericValue.MatchString(c.Name) ||
-		vocab.CalledBytes.MatchString(c.Name) ||
+	namedAsBytes := vocab.RawWord.MatchString(c.Name) || vocab.GenericValue.MatchString(c.Name) ||
+		vocab.CalledBytes.MatchString(c.Name)
+	alwaysNew := len(c.Stats.Distinct) > 1 && !c.Stats.Repeats
+	unknownName := !model.NamesIt(c.Name, c.Stats) && !vocab.PlaceWord.MatchString(c.Name) &&
+		!vocab.TransientName.MatchString(c.Name) && !vocab.Technical.MatchString(c.Name)
+	return namedAsBytes ||
 		len(c.Stats.First()) > LongToken &&
-			(vocab.OwnPlace.MatchString(c.From) ||
-				len(c.Stats.Distinct) > 1 && !c.Stats.Repeats && !model.NamesIt(c.Name, c.Stats) &&
-					!vocab.PlaceWord.MatchString(c.Name) && !vocab.TransientName.MatchString(c.Name) &&
-					!vocab.Technical.MatchString(c.Name) && !c.Stats.ArePerMessage())
+			(vocab.OwnPlace.MatchString(c.From) || alwaysNew && unknownName && !c.Stats.ArePerMessage())
 }
 
 // ByteEncoding is how a column has bytes as text: hex or base64; "" if it has none.

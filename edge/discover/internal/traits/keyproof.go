@@ -36,7 +36,8 @@ func Proves(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c 
 	case !col.InTopic && k.Returns == 0 && k.Changes == k.Pairs &&
 		(MayBeMessageID(col) || !HasDeviceName(col) && e.Grows(rest, c, 1) || col.Type != "STRING" && !Identifies(col)): // of the message, or a reading
 		return false
-	case k.Even && !k.InTurn && k.Returns > 0 && !col.InTopic && col.Type != "STRING" && !Identifies(col): // at one interval, and in no order: a reading
+	// at one interval, and in no order: a reading
+	case k.Even && !k.InTurn && k.Returns > 0 && !col.InTopic && col.Type != "STRING" && !Identifies(col):
 		return false
 	case alone && (col.InTopic || callsDevice(col) && (Identifies(col) || s.MainValue() == nil)), e.SideBySide(k, rest, c),
 		k.InTurn && k.Quick*2 >= k.Changes:
@@ -241,7 +242,8 @@ func Toggles(s *model.Stream, e *model.Readings, keys []int, add ...int) bool {
 func ContradictionsResolved(e *model.Readings, s *model.Stream, keys []int, add ...int) (gain float64) {
 	c := add[0]
 	v := s.Columns[c].Stats
-	few := len(add) == 1 && s.Columns[c].Type == "STRING" && len(v.Distinct) > 1 && len(v.Distinct) <= 2+v.Count*3/4 && // names that hardly came again so far
+	// names that hardly came again so far
+	few := len(add) == 1 && s.Columns[c].Type == "STRING" && len(v.Distinct) > 1 && len(v.Distinct) <= 2+v.Count*3/4 &&
 		(model.RankOf(&s.Columns[c]) == model.RankKind ||
 			!slices.ContainsFunc(keys, func(k int) bool { return !s.Columns[k].InTopic })) &&
 		(len(keys) == 0 || model.RankOf(&s.Columns[c]) < model.RankAnyName)
@@ -257,7 +259,8 @@ func ContradictionsResolved(e *model.Readings, s *model.Stream, keys []int, add 
 		before, _ := e.Jump(m, i, keys)
 		after, n := e.Jump(m, i, slices.Concat(keys, add))
 		switch {
-		case before < model.MinJump && (n < 2 || before < model.MinJump/20 || after > before/10): // unless they are two values in turn, for sure
+		// unless they are two values in turn, for sure
+		case before < model.MinJump && (n < 2 || before < model.MinJump/20 || after > before/10):
 		case n > 1 && again && after <= before/3:
 			gain += before - after
 		case n < 2 && few:

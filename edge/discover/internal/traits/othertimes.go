@@ -60,8 +60,10 @@ func ClockBeside(s *model.Stream, value *model.Column) *model.Column {
 	var list []*model.Column
 	for _, t := range s.Drafts {
 		for i := range t.Columns {
-			if c := &t.Columns[i]; c.From == t.Time.From && len(t.Sources) == 1 && len(s.Drafts) > 1 && value != nil &&
-				c.Name != value.Name && (c.When == nil || maps.Equal(c.When, value.When)) &&
+			c := &t.Columns[i]
+			timeTopic := c.From == t.Time.From && len(t.Sources) == 1 && len(s.Drafts) > 1
+			besideValue := value != nil && c.Name != value.Name && (c.When == nil || maps.Equal(c.When, value.When))
+			if timeTopic && besideValue &&
 				(t.UserTime || c.Stats.Count*2 > value.Stats.Count && !vocab.OtherEventTime.MatchString(c.Name) &&
 					!ofOtherBranch(s, t, value)) {
 				if t.UserTime || strings.TrimSuffix(c.Name, "_"+vocab.LastPart(c.Name)) == value.Name {

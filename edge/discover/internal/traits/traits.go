@@ -303,14 +303,16 @@ func MeasuresWhole(s *model.Stream, c *model.Column) bool {
 	only = only || c.From == "$" && len(s.Drafts) == 1 && s.Drafts[0].Levels[len(s.Drafts[0].Levels)-1].Variable &&
 		vocab.Direction.MatchString(last) // of the topics
 	only = only || vocab.StateName.MatchString(c.Name) && c.Stats.Max > math.MaxUint16 // several values in its bits
-	known := vocab.CountOrCode.MatchString(last) && !lasts && !vocab.HasMeasurement(name) && !only ||
-		vocab.ProgramTerm.MatchString(name) || model.FirstWord(name) == "num" || c.IsCarrier() || percent ||
-		HasUnit(s, c) || c.Key || c.Scaled || c.Split || IsStop(s, c) || IsPassage(s, c) || c.DisplayUnit != ""
+	isCount := vocab.CountOrCode.MatchString(last) && !lasts && !vocab.HasMeasurement(name) && !only
+	technical := vocab.ProgramTerm.MatchString(name) || model.FirstWord(name) == "num" || c.IsCarrier()
+	explained := c.Key || c.Scaled || c.Split
+	ofCounter := IsStop(s, c) || IsPassage(s, c)
+	known := isCount || technical || percent || HasUnit(s, c) || explained || ofCounter || c.DisplayUnit != ""
 	number := c.Type == "DOUBLE" || c.Type == "BIGINT" && c.From == "" && !vocab.CountWord.MatchString(c.Name) // 241i of line protocol
-	return number && (c.Stats.Integers || PassesRegisters(s, c)) && c.Stats.Min <= c.Stats.Max &&
-		c.Stats.Magnitude() > 1 && !c.InTopic && !known &&
-		(lasts || len(c.Name) < 3 && c.Stats.Magnitude() < 1e6 || !vocab.TimeNames.MatchString(c.Name)) &&
-		!vocab.ScaleName.MatchString(c.Name) && !c.Stats.AreTimes()
+	integral := number && (c.Stats.Integers || PassesRegisters(s, c)) && c.Stats.Min <= c.Stats.Max &&
+		c.Stats.Magnitude() > 1
+	notTimeName := lasts || len(c.Name) < 3 && c.Stats.Magnitude() < 1e6 || !vocab.TimeNames.MatchString(c.Name)
+	return integral && !c.InTopic && !known && notTimeName && !vocab.ScaleName.MatchString(c.Name) && !c.Stats.AreTimes()
 }
 
 // PassesRegisters reports a number that moves as 215.0, 216.0 and 218.0 do, while no other of its stream has a

@@ -190,7 +190,8 @@ func qualifies(s *model.Stream, flag, value *model.Column) bool {
 		slices.ContainsFunc(s.Columns, func(c model.Column) bool { return vocab.VisitorTerm.MatchString(c.Name) }):
 		return false
 	}
-	if slices.ContainsFunc(s.Columns, func(c model.Column) bool { return vocab.Position.MatchString(c.Name) }) { // of the fix: the battery is measured without one
+	// of the fix: the battery is measured without one
+	if slices.ContainsFunc(s.Columns, func(c model.Column) bool { return vocab.Position.MatchString(c.Name) }) {
 		return vocab.Position.MatchString(value.Name)
 	}
 	return (vocab.NamesQuantity(value.Name) || vocab.SlowQuantity.MatchString(value.Name)) &&

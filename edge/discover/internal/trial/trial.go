@@ -62,7 +62,8 @@ func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, 
 			for _, path := range decode.Registers(c.From) { // an element is named as its list is
 				out.Paths += " " + path + " " + strings.TrimSuffix(strings.TrimRight(path, "0123456789]"), "[") + " "
 			}
-			if maps[i].Rows != "" && strings.HasPrefix(c.From, "$.") && vocab.UnitName.MatchString(c.Name) { // messages without these rows may say it, too
+			// messages without these rows may say it, too
+			if maps[i].Rows != "" && strings.HasPrefix(c.From, "$.") && vocab.UnitName.MatchString(c.Name) {
 				out.Paths += " " + c.From + " "
 			}
 			if m := ofPieces.FindStringSubmatch(c.From); m != nil { // no column need have all of the text
@@ -99,10 +100,12 @@ func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, 
 					return o.Fallback && o.Topic == maps[at].Topic && o.Stream == rows[0].Schema.Name
 				}))
 			}
-			if at >= 0 && s.Format.Name == "text" && (maps[at].Format == "csv" || maps[at].Format == "pairs") { // one message alone does not show that
+			// one message alone does not show that
+			if at >= 0 && s.Format.Name == "text" && (maps[at].Format == "csv" || maps[at].Format == "pairs") {
 				s = s.As(maps[at].Format, maps[at].Separator)
 			}
-			if at >= 0 && (maps[at].Format == model.RawForm.Packed || maps[at].Format == model.NMEA) { // what looks like a value in them is none
+			// what looks like a value in them is none
+			if at >= 0 && (maps[at].Format == model.RawForm.Packed || maps[at].Format == model.NMEA) {
 				s.Docs = nil
 			}
 			compare(out, &s, rows, at < 0 ||

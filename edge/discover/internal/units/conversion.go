@@ -27,7 +27,8 @@ func valueOfUnit(s *model.Stream, unit *model.Column) int {
 			(strings.TrimSuffix(member, "_value") == of ||
 				of == "" && (vocab.GenericValue.MatchString(member) || vocab.QuantityOf(member) == quantity)):
 			at = i
-		case of == "" && !c.IsTime() && (vocab.QuantityOf(member) == "" || vocab.QuantityOf(member) == quantity): // it may have that unit, too
+		// it may have that unit, too
+		case of == "" && !c.IsTime() && (vocab.QuantityOf(member) == "" || vocab.QuantityOf(member) == quantity):
 			return -1
 		}
 	}

@@ -25,12 +25,12 @@ func findNumbers(s *model.Stream, e *model.Readings, keys []int) {
 		}
 		some = some || c.Type == "DOUBLE" && c.Stats.Padded() // since the last try
 		all := !c.Key && !c.InTopic && !c.AsJSON && c.Stats.Numbers+c.Stats.Quoted == c.Stats.Count-c.Stats.Nulls
-		c.Numeric = all &&
-			(howMany.MatchString(c.Name) && c.Stats.Quoted == 0 && c.Stats.Max < 1e6 ||
-				(!c.Stats.Integers || isNumberedInput(c)) && changed*2 > pairs ||
-				c.Stats.Padded() && c.Stats.Max < 1e5 && vocab.NamesQuantity(c.Name) &&
-					!vocab.NotAveraged.MatchString(c.Name) && !vocab.RawWord.MatchString(c.Name) &&
-					!vocab.IDWord.MatchString(c.Name))
+		isCount := howMany.MatchString(c.Name) && c.Stats.Quoted == 0 && c.Stats.Max < 1e6
+		keepsChanging := (!c.Stats.Integers || isNumberedInput(c)) && changed*2 > pairs
+		namedAsQuantity := vocab.NamesQuantity(c.Name) && !vocab.NotAveraged.MatchString(c.Name) &&
+			!vocab.RawWord.MatchString(c.Name) && !vocab.IDWord.MatchString(c.Name)
+		paddedQuantity := c.Stats.Padded() && c.Stats.Max < 1e5 && namedAsQuantity
+		c.Numeric = all && (isCount || keepsChanging || paddedQuantity)
 	}
 	for i := range s.Columns {
 		c := &s.Columns[i]

@@ -98,9 +98,10 @@ func movesBelow(s *payload.Stats, bound float64) bool {
 func likelyDivisor(s *model.Stream, c *model.Column) float64 {
 	by, name, witness, finest := provenDivisor(s, c), traits.QuantityName(s, c), false, 1.0
 	thermal := vocab.Temperature.MatchString(name) || vocab.SetPoint.MatchString(name) && c.Stats.Magnitude() >= 100
-	if !traits.Unscaled(c) || !c.Stats.Integers && !traits.PassesRegisters(s, c) || c.Stats.Magnitude() == 0 ||
-		vocab.ScaleName.MatchString(name) || writesFractionsOf(s, c) ||
-		isSet.MatchString(name) && c.Stats.Magnitude() < 50 || !traits.LooksScaled(s, c) && !thermal {
+	notScalable := !traits.Unscaled(c) || !c.Stats.Integers && !traits.PassesRegisters(s, c) || c.Stats.Magnitude() == 0
+	setpointInDegrees := isSet.MatchString(name) && c.Stats.Magnitude() < 50
+	if notScalable || vocab.ScaleName.MatchString(name) || writesFractionsOf(s, c) || setpointInDegrees ||
+		!traits.LooksScaled(s, c) && !thermal {
 		return 1
 	}
 	for i := range s.Columns {
@@ -119,7 +120,8 @@ func likelyDivisor(s *model.Stream, c *model.Column) float64 {
 		return 10
 	case by > 1 || !witness || !traits.LooksScaled(s, c):
 		return by
-	case vocab.Temperature.MatchString(name) && size < maxAmbientTenths && finest < 100 && movesBelow(c.Stats, -100): // freezers among fridges
+	// freezers among fridges
+	case vocab.Temperature.MatchString(name) && size < maxAmbientTenths && finest < 100 && movesBelow(c.Stats, -100):
 		return 10
 	case vocab.Temperature.MatchString(name) && size < maxAmbientTenths && finest < 100: // else it may as well be hundredths
 		return divisorFor(c.Stats, 100)

@@ -61,15 +61,17 @@ func ValuesOf(list []float64) *payload.Stats {
 // sentinelOf holds a number against the other readings of its device; or those of the other devices, if it has none.
 func sentinelOf(s *model.Stream, c *model.Column, f float64, own []float64, all [][]float64) (odd model.Sentinel, ok bool) {
 	name, sent := traits.QuantityName(s, c), c.RawNumber(f)
+	unknownSignal := f == 99 && (vocab.LastPart(name) == "csq" || name == "signal" && c.Stats.Integers && c.Stats.Min <= 31)
+	powerOnValue := f == traits.PowerOn && !c.Stats.Integers && (traits.IsTemperature(s, c) || !vocab.NamesQuantity(name))
 	full := f != 0 && slices.Contains(model.FullScale, sent) || onDisplay.MatchString(prose.Number(sent)) ||
-		f == 99 && (vocab.LastPart(name) == "csq" || name == "signal" && c.Stats.Integers && c.Stats.Min <= 31) ||
-		f == traits.PowerOn && !c.Stats.Integers && (traits.IsTemperature(s, c) || !vocab.NamesQuantity(name))
+		unknownSignal || powerOnValue
 	if f == 0 && vocab.MeterReadingTerm.MatchString(name) && !vocab.PeriodTerm.MatchString(name) && wasUnread(own) {
 		return model.Sentinel{Beside: prose.Number(own[len(own)-1]), Sure: true}, true
 	}
 	never := cannotBe(s, c, f)
-	if !never && (c.IsDiagnostic() || c.IsFlag() || f == -1 && c.IsCode() || strings.HasPrefix(name, "is_") ||
-		!full && (f != 0 || !vocab.NeverZero.MatchString(name) && traits.Decimals(c) < traits.MaxDecimals)) {
+	notMeasured := c.IsDiagnostic() || c.IsFlag() || f == -1 && c.IsCode() || strings.HasPrefix(name, "is_")
+	ordinary := !full && (f != 0 || !vocab.NeverZero.MatchString(name) && traits.Decimals(c) < traits.MaxDecimals)
+	if !never && (notMeasured || ordinary) {
 		return odd, false
 	}
 	is := func(g float64) bool { return g == f || slices.Contains(payload.KnownSentinels, c.RawNumber(g)) }

@@ -40,7 +40,8 @@ func setValidity(s *model.Stream) {
 			when = append(when,
 				fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name), sql.QuoteName(other.Name)))
 		}
-		if vocab.Altitude.MatchString(c.Name) && len(at) == 2 && len(s.Drafts) == 1 && c.Type == "DOUBLE" && c.When == nil { // without a fix it is 0, too
+		// without a fix it is 0, too
+		if vocab.Altitude.MatchString(c.Name) && len(at) == 2 && len(s.Drafts) == 1 && c.Type == "DOUBLE" && c.When == nil {
 			when = append(when,
 				fmt.Sprintf("(%s <> 0 OR coalesce(%s <> 0, true))", sql.QuoteName(c.Name), sql.QuoteName(at[0].Name)))
 		}

@@ -74,10 +74,11 @@ func InterchangeableWords(names []string) (words []string, covered int) {
 		}
 	}
 	all := slices.DeleteFunc(slices.Sorted(maps.Keys(rests)), func(w string) bool {
-		return Digits.MatchString(w) || ofBand.MatchString(w) || len(w) == 1 || HasMeasurement(w) ||
-			IsKnownWord(w) && len(LastPart(w)) > 1 && !ActuatorName.MatchString(strings.TrimRight(w, "0123456789")) &&
-				!ActuatorName.MatchString(LastPart(w)) || SideName.MatchString(LastPart(w)) ||
-			NumberedPart.MatchString(w) || Aspects.MatchString(w)
+		isIndex := Digits.MatchString(w) || ofBand.MatchString(w) || len(w) == 1
+		isValueWord := IsKnownWord(w) && len(LastPart(w)) > 1 &&
+			!ActuatorName.MatchString(strings.TrimRight(w, "0123456789")) && !ActuatorName.MatchString(LastPart(w))
+		isPartWord := SideName.MatchString(LastPart(w)) || NumberedPart.MatchString(w) || Aspects.MatchString(w)
+		return isIndex || HasMeasurement(w) || isValueWord || isPartWord
 	})
 	for _, word := range all {
 		var same []string

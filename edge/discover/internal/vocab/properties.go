@@ -24,7 +24,8 @@ func PropertyOf(name string) string {
 	for i, word := range slices.Backward(list) {
 		stem := strings.TrimRight(word, "0123456789")
 		switch {
-		case QuantityOrThing.MatchString(stem), stem == "duty", NumberedPart.MatchString(name): // a battery, a pump on duty or an input may be the device
+		// a battery, a pump on duty or an input may be the device
+		case QuantityOrThing.MatchString(stem), stem == "duty", NumberedPart.MatchString(name):
 			return ""
 		case PropertyWords()[stem], PropertyWords()[strings.TrimSuffix(stem, "s")], QuantityWord.MatchString(word):
 			return stem + end
