@@ -101,7 +101,7 @@ func namesSame(s *model.Candidate, o *model.Candidate) bool {
 // ownName is the last of its names, with the one before when that says nothing: unit.
 func ownName(s *model.Candidate) string {
 	last := len(s.Names) - 1
-	if name := vocab.Snake(s.Names[last]); last == 0 || !slices.Contains(vocab.GenericNames, name) ||
+	if name := vocab.Snake(s.Names[last]); last == 0 || !slices.Contains(vocab.GenericNames(), name) ||
 		vocab.GenericValue.MatchString(name) {
 		return name
 	}
@@ -173,7 +173,7 @@ func (a *drafter) ofTopic(t *model.Draft) {
 func aspectOf(names []string) (said string) {
 	for word := range strings.SplitSeq(vocab.Snake(strings.Join(names[:len(names)-1], "_")), "_") {
 		has := func(family map[string]bool) bool { return family[word] }
-		if slices.ContainsFunc(vocab.FamiliesOfValues, has) || slices.ContainsFunc(vocab.FamiliesOfParts, has) {
+		if slices.ContainsFunc(vocab.FamiliesOfValues(), has) || slices.ContainsFunc(vocab.FamiliesOfParts(), has) {
 			said += word + " "
 		}
 	}

@@ -32,7 +32,7 @@ func textLayoutOf(v *payload.Stats) *textLayout {
 		return x.Number == y.Number && strings.TrimSpace(x.Before) == strings.TrimSpace(y.Before)
 	}
 	texts := slices.DeleteFunc(slices.Clone(v.Distinct), func(text string) bool {
-		return slices.Contains(payload.MissingWords, strings.ToLower(text))
+		return slices.Contains(vocab.MissingWords(), strings.ToLower(text))
 	})
 	if len(texts) < 2 {
 		return nil

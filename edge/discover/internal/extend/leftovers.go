@@ -12,6 +12,7 @@ import (
 	"signalbox/edge/discover/internal/payload"
 	"signalbox/edge/discover/internal/prose"
 	"signalbox/edge/discover/internal/trial"
+	"signalbox/edge/discover/internal/vocab"
 	"signalbox/edge/recording"
 	"signalbox/engine/column"
 	"signalbox/engine/sql"
@@ -59,7 +60,7 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 			continue
 		}
 		last := f.Examples[len(f.Examples)-1]
-		noValue := len(lost) == before && slices.ContainsFunc(payload.MissingWords, func(word string) bool {
+		noValue := len(lost) == before && slices.ContainsFunc(vocab.MissingWords(), func(word string) bool {
 			return strings.Contains(strings.ToLower(last.Detail), `"`+word+`"`)
 		})
 		if !noValue && !topics[last.Topic] {

@@ -281,7 +281,7 @@ func (h Folder) passed(old view) func(v decode.Value, topic string) bool {
 		return v.Kind != decode.Text && !strings.Contains(paths, pathEnds.Replace(payload.PathStep(v.Key))+" ") &&
 			!vocab.TimeNames.MatchString(vocab.Snake(v.Key)) &&
 			!slices.Contains(strings.Split(topic, "/"), v.Text) &&
-			!slices.Contains(payload.MissingWords, strings.ToLower(strings.TrimSpace(v.Text)))
+			!slices.Contains(vocab.MissingWords(), strings.ToLower(strings.TrimSpace(v.Text)))
 	}
 }
 

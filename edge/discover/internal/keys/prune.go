@@ -104,7 +104,7 @@ func onlySays(s *model.Stream, e *model.Readings, level int, keys []int) bool {
 				continue
 			}
 			if c := &s.Columns[i]; s.Columns[level].InTopic && c.Type == "DOUBLE" &&
-				(slices.Contains(vocab.GenericNames, c.Name) ||
+				(slices.Contains(vocab.GenericNames(), c.Name) ||
 					strings.HasSuffix(c.Name, "_value") && vocab.GenericValue.MatchString(vocab.LastPart(c.From))) &&
 				c.From != "$" { // free, of what?
 				return false

@@ -103,7 +103,7 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 		clash := false
 		for name, who := range used {
 			if len(who) > 1 || saysLess(&list[who[0]], name, length[who[0]], used) ||
-				slices.Contains(vocab.GenericNames, name) && list[who[0]].From == "$" &&
+				slices.Contains(vocab.GenericNames(), name) && list[who[0]].From == "$" &&
 					!vocab.GenericValue.MatchString(name) || slices.Contains(taken, name) || name == "time" {
 				for _, i := range who {
 					clash = clash || length[i] < len(list[i].Names)

@@ -47,9 +47,7 @@ const (
 )
 
 var (
-	switches     = []string{"on", "off", "yes", "no", "true", "false"}
-	MissingWords = []string{"", "-", "--", "---", "*", "n/a", "na", "nan", "null", "none", "unknown", "unavailable",
-		"undef", "nil", "inf", "-inf", "+inf", "infinity"}
+	switches       = []string{"on", "off", "yes", "no", "true", "false"}
 	KnownSentinels = []float64{-127, 999, 999.9, -999, -9999, -99999, -999.9, 9999, 9999.9999, 99999, 32767, -32768, 65535,
 		3276.7, -3276.8, 6553.5, 327.67, 327.6, -327.67, -327.68, -99.9, 655.35, 2147483647, 4294967295,
 		1.4e-45, 5e-324, 3.4028235e38, -3.4028235e38} // the least and the largest of their types
@@ -122,7 +120,7 @@ func (s *Stats) Add(v decode.Value, near time.Time) {
 	case ok && (v.Kind != decode.Text || strings.Trim(text, "0123456789+-−. ") == "" || vocab.Exponent.MatchString(text) ||
 		vocab.Typed.MatchString(text)):
 		s.addNumber(v, text, f)
-	case slices.Contains(MissingWords, strings.ToLower(text)):
+	case slices.Contains(vocab.MissingWords(), strings.ToLower(text)):
 		s.Unknown++
 	case slices.Contains(switches, strings.ToLower(text)):
 		s.switches++
@@ -183,27 +181,13 @@ func (s *Stats) addNumber(v decode.Value, text string, f float64) {
 // AreIntegral reports numbers without fractions, however they are written: a gateway may pass a register on as 215.0.
 func (s *Stats) AreIntegral() bool { return s.Integers || s.ZeroFraction }
 
-// stateGroups are pairs of words that one thing says in turn.
-var stateGroups = [][]string{{"on", "off"}, {"true", "false"}, {"yes", "no"},
-	{"open", "opened", "closed", "close", "shut"},
-	{"abierta", "cerrada", "abierto", "cerrado", "ouvert", "ferme", "aperto", "chiuso"}, {"success", "failed", "failure"},
-	{"online", "offline"}, {"up", "down", "stop", "stopped", "idle", "unreachable", "lost"}, {"locked", "unlocked"},
-	{"lock", "unlock"}, {"active", "inactive"}, {"ok", "na", "normal", "warning", "alarm", "fault", "fail", "error"},
-	{"auf", "zu"}, {"offen", "geschlossen", "zu"}, {"an", "aus"}, {"connected", "disconnected"},
-	{"home", "not_home", "away"}, {"detected", "clear"}, {"occupied", "free", "vacant", "unoccupied", "busy"},
-	{"present", "absent"}, {"awake", "asleep", "alive", "dead"}, {"wet", "dry"}, {"st", "us", "ol"},
-	{"full", "empty", "ok", "low"}, {"low", "medium", "high", "auto", "manual", "eco", "off"},
-	{"opening", "closing", "open", "closed", "moving", "stopped", "jammed"},
-	{"new", "update", "end", "begin", "start", "stop", "started", "stopped", "finished", "running", "idle", "paused",
-		"done", "complete", "completed"}}
-
 func Opposites(v, w string) bool {
 	if x, y := vocab.LastPart(v),
 		vocab.LastPart(w); x != v && x != y && strings.TrimSuffix(v, x) == strings.TrimSuffix(w, y) { // lock.open and lock.closed
 		v, w = x, y
 	}
-	return slices.ContainsFunc(stateGroups, func(s []string) bool {
-		return slices.Contains(s, strings.ToLower(v)) && slices.Contains(s, strings.ToLower(w))
+	return slices.ContainsFunc(vocab.StateGroups(), func(group map[string]bool) bool {
+		return group[strings.ToLower(v)] && group[strings.ToLower(w)]
 	})
 }
 

@@ -159,7 +159,7 @@ func compare(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed bool
 		}
 		value := strings.TrimSpace(v.Text)
 		isValue := v.Kind != decode.Null && v.Kind < decode.Array &&
-			!slices.Contains(payload.MissingWords, strings.ToLower(value))
+			!slices.Contains(vocab.MissingWords(), strings.ToLower(value))
 		if !isValue || cells[model.PlainValue(value)] {
 			return
 		}
@@ -305,7 +305,7 @@ func says(s *payload.Sample) bool {
 	some = func(v decode.Value) bool {
 		return slices.ContainsFunc(v.Members, some) ||
 			!vocab.TimeNames.MatchString(v.Key) && v.Kind != decode.Null && v.Kind < decode.Array &&
-				!slices.Contains(payload.MissingWords, strings.ToLower(strings.TrimSpace(v.Text)))
+				!slices.Contains(vocab.MissingWords(), strings.ToLower(strings.TrimSpace(v.Text)))
 	}
 	return s.Format.Unreadable == "" && (s.Docs == nil || slices.ContainsFunc(s.Docs, some))
 }

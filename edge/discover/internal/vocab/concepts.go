@@ -266,4 +266,10 @@ var (
 	WorkTerm          = concept("work_term")
 	WrapperName       = concept("wrapper_name")
 	YesOrNo           = concept("yes_or_no")
+
+	FamiliesOfValues = wordGroups("families_of_values")
+	FamiliesOfParts  = wordGroups("families_of_parts")
+	GenericNames     = wordList("generic_names")
+	MissingWords     = wordList("missing_words")
+	StateGroups      = wordGroups("state_groups")
 )

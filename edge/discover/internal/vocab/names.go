@@ -109,15 +109,11 @@ func CommonStart(names []string) string {
 	return strings.TrimRight(start, "0123456789")
 }
 
-// GenericNames names say nothing without the name of the object that they are in.
-var GenericNames = strings.Fields("value val v unit units uom state status name id type time ts timestamp min max " +
-	"avg mean sum set total count usage percent used free n x y z last raw raw_data quality data desc description")
-
 // NeedsHolder reports a name that says too little without that of what holds it: l1 of voltage, level of battery.
 func NeedsHolder(outer, name string) bool {
 	switch own := Snake(name); {
 	case IsUnit(name), WrapperName.MatchString(name) && !IsWrapper(outer),
-		len(name) == 1 && !WrapperName.MatchString(outer), slices.Contains(GenericNames, own),
+		len(name) == 1 && !WrapperName.MatchString(outer), slices.Contains(GenericNames(), own),
 		GenericValue.MatchString(name), strings.Trim(name, "0123456789") == "":
 		return true
 	case strings.Contains(own, Snake(outer)):

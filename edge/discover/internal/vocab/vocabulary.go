@@ -57,3 +57,18 @@ func concept(name string) Pattern {
 func wordSet(name string) func() map[string]bool {
 	return sync.OnceValue(func() map[string]bool { return setOf(strings.Join(vocabulary()[name].Words, " ")) })
 }
+
+// wordList is like wordSet, for words that may be empty.
+func wordList(name string) func() []string {
+	return sync.OnceValue(func() []string { return vocabulary()[name].Words })
+}
+
+// wordGroups is a concept whose items are groups of words, separated by blanks.
+func wordGroups(name string) func() []map[string]bool {
+	return sync.OnceValue(func() (groups []map[string]bool) {
+		for _, group := range vocabulary()[name].Words {
+			groups = append(groups, setOf(group))
+		}
+		return groups
+	})
+}

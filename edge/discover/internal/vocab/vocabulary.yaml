@@ -1415,3 +1415,79 @@ yes_or_no:
   ignore_case: true
   match: whole
   words: ['on', 'off', 'yes', 'no?', 'y', 'true', 'false']
+
+# Words that distinguish the values of one device, a family per item.
+families_of_values:
+  words:
+    - in out input output incoming outgoing inbound outbound inflow outflow entering leaving entered exited
+    -   positive negative pos neg plus minus import export imported exported received recv delivered returned sent
+      consumed produced generated bought sold buy sell feedin
+    -   supply return flow exhaust extract fresh waste intake inlet outlet suction discharge vorlauf rucklauf ruecklauf
+      zuluft abluft fortluft aanvoer retour mandata ritorno
+    -   relative absolute rel abs sealevel gauge differential
+    -   active reactive apparent real true magnetic
+    -   raw filtered calibrated compensated corrected smoothed scaled
+    -   actual current target desired reported requested measured calculated nominal rated forecast previous next daily
+      hourly weekly monthly yearly
+    -   sags swells dips surges
+    -   req request resp res response rsp reply ack
+    -   processed consumed defective good rejected scrap
+    -   gross net tare
+    -   roll pitch yaw
+    -   peak offpeak shoulder
+
+# The same, but only below a device: elsewhere left and right may be two gates.
+families_of_parts:
+  words:
+    - top middle bottom upper lower
+    -   left right front rear fl fr rl rr driver passenger trunk boot bonnet hood frunk tailgate sunroof
+    -   dipped main low high
+    -   solar pv grid mains battery bat load home house inverter inv charger generator
+    -   battery charging climatisation climate fuel engine drivetrain tyres tires adblue oil coolant
+    -   heating cooling dhw hotwater defrost
+    -   compressor condenser evaporator
+    -   cpu gpu ram memory swap disk
+    -   accelerometer gyroscope magnetometer barometer accel gyro mag
+    -   cyan magenta yellow black
+
+# Names that mean nothing without the name of their object.
+generic_names:
+  words: ['value', 'val', 'v', 'unit', 'units', 'uom', 'state', 'status', 'name', 'id', 'type', 'time', 'ts',
+    'timestamp', 'min', 'max', 'avg', 'mean', 'sum', 'set', 'total', 'count', 'usage', 'percent', 'used', 'free', 'n',
+    'x', 'y', 'z', 'last', 'raw', 'raw_data', 'quality', 'data', 'desc', 'description']
+
+# Strings that stand for a missing value.
+missing_words:
+  words: ['', '-', '--', '---', '*', 'n/a', 'na', 'nan', 'null', 'none', 'unknown', 'unavailable', 'undef', 'nil',
+    'inf', '-inf', '+inf', 'infinity']
+
+# States that one thing reports in turn, a group per item.
+state_groups:
+  words:
+    - on off
+    - true false
+    - yes no
+    - open opened closed close shut
+    - abierta cerrada abierto cerrado ouvert ferme aperto chiuso
+    - success failed failure
+    - online offline
+    - up down stop stopped idle unreachable lost
+    - locked unlocked
+    - lock unlock
+    - active inactive
+    - ok na normal warning alarm fault fail error
+    - auf zu
+    - offen geschlossen zu
+    - an aus
+    - connected disconnected
+    - home not_home away
+    - detected clear
+    - occupied free vacant unoccupied busy
+    - present absent
+    - awake asleep alive dead
+    - wet dry
+    - st us ol
+    - full empty ok low
+    - low medium high auto manual eco off
+    - opening closing open closed moving stopped jammed
+    - new update end begin start stop started stopped finished running idle paused done complete completed

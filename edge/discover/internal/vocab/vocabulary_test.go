@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -14,10 +15,12 @@ func TestVocabularyMatchesConcepts(t *testing.T) {
 		t.Fatal(err)
 	}
 	unused := maps.Clone(vocabulary())
-	uses := regexp.MustCompile(`\("(\w+)"\)`).FindAllStringSubmatch(string(code), -1)
+	uses := regexp.MustCompile(`\w+\("(\w+)"\)`).FindAllStringSubmatch(string(code), -1)
 	for _, m := range append(uses, include.FindAllStringSubmatch(fmt.Sprint(unused), -1)...) {
 		e := vocabulary()[m[1]]
-		if _, err := regexp.Compile(e.expression()); err != nil || len(e.Words) == 0 || matchPatterns[e.Match] == "" {
+		_, err := regexp.Compile(e.expression())
+		literal := strings.HasPrefix(m[0], "word")
+		if err != nil && !literal || len(e.Words) == 0 || matchPatterns[e.Match] == "" {
 			t.Errorf("%s is missing or invalid: %+v, %v", m[1], e, err)
 		}
 		delete(unused, m[1])
