@@ -2,6 +2,7 @@ package discover
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -87,4 +88,33 @@ func TestReferenceListsTheChecks(t *testing.T) {
 		rows += fmt.Sprintf("| `%s` | %s |\n", c.Name, c.Doc)
 	}
 	compareGolden(t, path, before+header+rows+"\n"+after)
+}
+
+func TestDecodeChoosesAFrameFormat(t *testing.T) {
+	f := found(t, rounds("lns/a1 0367d00004685#", "lns/a2 0367d10004685#"), Options{})
+	next, err := corrected(f, "--decode lns.value=elsys")
+	if err != nil || !strings.Contains(next.EdgeYAML(), "elsys.") || strings.Contains(next.Explain(), "several formats") {
+		t.Error(err, f.Explain())
+	}
+	for _, typo := range []string{"--decode lns.value=elsis", "--decode lns.valu=elsys", "--decode elsys"} {
+		if _, err := corrected(f, typo); err == nil {
+			t.Errorf("%s was accepted", typo)
+		}
+	}
+}
+
+func TestDecodeChoosesAProtobufType(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "plant.proto")
+	const schema = `syntax = "proto3"; message Boiler { int32 bar = 1; } message Fan { int32 rpm = 1; }`
+	if err := os.WriteFile(path, []byte(schema), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f := found(t, rounds("plant/m1 \x08#", "plant/m2 \x08#"), Options{Schema: path})
+	if !strings.Contains(f.Remainder(), "--decode plant/m1=Fan") {
+		t.Error(f.Remainder())
+	}
+	next, err := corrected(f, "--decode plant/m1=Fan")
+	if err != nil || strings.Contains(next.EdgeYAML(), "Boiler") || len(newest(t, next)) != 2 {
+		t.Error(err, next.EdgeYAML())
+	}
 }
