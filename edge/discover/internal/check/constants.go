@@ -53,7 +53,7 @@ func hasMoved(own []float64) bool { return len(own) > 0 && slices.Min(own) < sli
 // hasRemarkOn reports a number that is left out, or named in another place.
 func hasRemarkOn(c *model.Column, f float64) bool {
 	guarded := slices.ContainsFunc(strings.Split(c.ValidWhen, " AND "), func(condition string) bool {
-		return traits.SqlLeavesOut(condition, c.Name, f)
+		return traits.SQLLeavesOut(condition, c.Name, f)
 	})
 	return guarded || traits.LeavesOut(c, f) || c.Else != "" && f == 0 ||
 		slices.ContainsFunc(c.Sentinels, func(o model.Sentinel) bool { return o.Number == f })

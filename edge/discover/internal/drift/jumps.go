@@ -182,7 +182,7 @@ func (c *columnState) toLeaveOut(col string, x float64) string {
 }
 
 // LeavesOut reports a number for which the SQL of the folder has a condition, as discover writes it.
-func (w *Watch) leavesOut(col string, x float64) bool { return traits.SqlLeavesOut(w.sql, col, x) }
+func (w *Watch) leavesOut(col string, x float64) bool { return traits.SQLLeavesOut(w.sql, col, x) }
 
 // pointMoved tells another scale from a kettle that is switched on: the decimals move with the size. Whole numbers
 // have none to show it.

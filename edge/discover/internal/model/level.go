@@ -1,9 +1,11 @@
 package model
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"signalbox/edge/decode"
 	"signalbox/edge/discover/internal/vocab"
 )
 
@@ -63,4 +65,30 @@ func (l *Level) Key() string {
 func FirstWord(name string) string {
 	first, _, _ := strings.Cut(vocab.Snake(name), "_")
 	return first
+}
+
+// CommonLevels is how many fixed levels two topics begin with.
+func CommonLevels(x, y []Level) (n int) {
+	for n < min(len(x), len(y)) && !x[n].Variable && !y[n].Variable && x[n].Text == y[n].Text {
+		n++
+	}
+	return n
+}
+
+// TopicFilter is a topic pattern as a broker sees it.
+func TopicFilter(levels []Level) string {
+	plain := slices.Clone(levels)
+	for i := range plain {
+		plain[i].Name = ""
+	}
+	return TopicPattern(plain)
+}
+
+// UpTo is the topic of a mapping as far as the level that a column has, "" if it has none.
+func UpTo(topic string, c decode.Column) string {
+	before, _, has := strings.Cut(topic, c.From)
+	if !has || !vocab.LevelName.MatchString(c.From) {
+		return ""
+	}
+	return TopicFilter(LevelsOf(before + c.From))
 }

@@ -6,47 +6,16 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"signalbox/edge/decode"
 	"signalbox/edge/discover/internal/payload"
 	"signalbox/edge/discover/internal/prose"
 	"signalbox/edge/discover/internal/vocab"
-	"signalbox/engine/column"
 )
 
 // Truhe -18,6 may be a line of two values, the first of which is Truhe -18. People who write a decimal comma mean one.
 
-// Loss is a value of the messages that the mappings do not take.
-type Loss struct {
-	Topic, Key, Value string // of the first one
-	Count             int
-}
-
-// Trial is what the agent's own decoder makes of the messages.
-type Trial struct {
-	Batches  []*column.Batch // in the order of the messages, for each stream and chunk
-	At       []time.Time     // of receipt
-	Losses   []Loss
-	Faults   []decode.Fault
-	Divided  []float64 // by which mappings divide numbers
-	Switches string    // paths of the columns in which 1 is true
-	Paths    string    // of columns and times
-}
-
-// Unread are messages that get no mapping.
-type Unread struct {
-	Topic, Why string
-	Messages   int
-	Wanted     bool // they may hold readings
-}
-
 const EdgeFile = "edge.yaml"
-
-func (l Loss) String() string {
-	return fmt.Sprintf("%s = %s of %s (%s)", prose.Clean(l.Key, 40), prose.Clean(l.Value, 40), prose.Clean(l.Topic, 60),
-		prose.Count(l.Count, "time"))
-}
 
 // PlainValue makes the same text of the ways to write a value.
 func PlainValue(s string) string {
@@ -106,32 +75,6 @@ var FullScale = []float64{0, -1, 99.9, 127, 127.5, 128, 254, 255, 511, 1023, 409
 
 // MaxFlagValues is how many values a flag has.
 const MaxFlagValues = 5
-
-// CommonLevels is how many fixed levels two topics begin with.
-func CommonLevels(x, y []Level) (n int) {
-	for n < min(len(x), len(y)) && !x[n].Variable && !y[n].Variable && x[n].Text == y[n].Text {
-		n++
-	}
-	return n
-}
-
-// TopicFilter is a topic pattern as a broker sees it.
-func TopicFilter(levels []Level) string {
-	plain := slices.Clone(levels)
-	for i := range plain {
-		plain[i].Name = ""
-	}
-	return TopicPattern(plain)
-}
-
-// UpTo is the topic of a mapping as far as the level that a column has, "" if it has none.
-func UpTo(topic string, c decode.Column) string {
-	before, _, has := strings.Cut(topic, c.From)
-	if !has || !vocab.LevelName.MatchString(c.From) {
-		return ""
-	}
-	return TopicFilter(LevelsOf(before + c.From))
-}
 
 const NMEA = "nmea"
 

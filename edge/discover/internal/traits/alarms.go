@@ -1,10 +1,12 @@
 package traits
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
 	"signalbox/edge/discover/internal/vocab"
 	"signalbox/engine/sql"
 )
@@ -102,4 +104,33 @@ func UsedInValidity(s *model.Stream, c *model.Column) bool {
 	return slices.ContainsFunc(append(Positions(s), s.MainValue()), func(v *model.Column) bool {
 		return v != nil && strings.Contains(v.ValidWhen, sql.QuoteName(c.Name))
 	})
+}
+
+// AlertName is that of a rule about one column.
+func AlertName(s *model.Stream, c *model.Column, what string, taken map[string]int) string {
+	alert := prose.Camel(vocab.Snake(s.Name)+"_"+vocab.Snake(c.Name)) + what
+	if taken[alert]++; taken[alert] > 1 { // v1_1 and v11
+		alert += fmt.Sprint(taken[alert])
+	}
+	return alert
+}
+
+// ReportsHealthy reports a column that has said so all the time.
+func ReportsHealthy(s *model.Stream, c *model.Column) bool {
+	switch said := c.Stats.First(); {
+	case said == "false" || said == "0":
+		return vocab.ErrorName.MatchString(c.Name) || vocab.FaultName.MatchString(c.Name) ||
+			said == "false" && vocab.IllName.MatchString(c.Name) // a 0 may be a count
+	case said == "true" || said == "1":
+		return isHealthFlag(s, c)
+	default:
+		return c.Type == "STRING" && vocab.WellWord.MatchString(said) && !vocab.ModeName.MatchString(c.Name)
+	}
+}
+
+// isHealthFlag reports a column that is true while all is well. On a topic of its own, online is the last will, and
+// the alert for silence comes.
+func isHealthFlag(s *model.Stream, c *model.Column) bool {
+	return vocab.WellName.MatchString(c.Name) && !strings.Contains(c.Name, "packets") ||
+		vocab.LinkName.MatchString(c.Name) && len(s.Drafts) == 1 && !s.HasBirths()
 }

@@ -278,3 +278,123 @@ func IsMetadata(c *model.Column) bool {
 func IsLoRa(s *model.Stream) bool {
 	return len(s.Drafts) > 0 && vocab.LoRaTerm.MatchString(string(s.Drafts[0].Samples[0].Payload))
 }
+
+// Unsettled are the columns that change within a row at no steady interval, come again, and are not called as values
+// are.
+func Unsettled(s *model.Stream, e *model.Readings, keys []int, rank func(int) model.Rank) (out []int) {
+	for i, c := range s.Columns {
+		r := rank(i)
+		switch {
+		case len(out) == model.MaxPaired, r == model.RankNone, r == model.RankPosition, slices.Contains(keys, i),
+			IsStop(s, &c), IsPassage(s, &c):
+		case r == model.RankUnlikely && !vocab.ActuatorName.MatchString(c.Name),
+			r > model.RankKind && c.Type == "DOUBLE" && (len(c.Stats.Distinct) > MaxRooms || c.Stats.Max <= 1): // a measurement, or off and on
+		case vocab.EventAttribute.MatchString(c.Name) && (r > model.RankKind || !s.HasValue()):
+		default:
+			if k := e.Sequence(keys, i); k.Returns > 0 && k.Changes > 2 && !k.Even &&
+				e.KeysRepeat(slices.Concat(keys, []int{i})) {
+				out = append(out, i)
+			}
+		}
+	}
+	return out
+}
+
+// MaxRooms is how many numbers still look like names when nothing else speaks for that.
+const MaxRooms = 8
+
+// ExplainingColumn finds a column that is no key, whatever it is called, although the measurements only stop jumping
+// with it; -1 if there is none. sure wants values that come as those of devices do, too.
+func ExplainingColumn(s *model.Stream, e *model.Readings, keys, refused []int, sure bool) int {
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		if slices.Contains(keys, i) || slices.Contains(refused, i) || c.KeyGuessed || !MayName(c) {
+			continue
+		}
+		k := e.Sequence(keys, i)
+		if k.Returns < 2 || k.Even && !k.InTurn || ContradictionsResolved(e, s, keys, i) == 0 {
+			continue
+		}
+		if !sure || c.Type == "STRING" && !c.Stats.AreUnits() && e.SideBySide(k, keys, i) {
+			return i
+		}
+	}
+	return -1
+}
+
+func Without(keys []int, c int) []int {
+	return slices.DeleteFunc(slices.Clone(keys), func(k int) bool { return k == c })
+}
+
+// KeyNamesDevices reports keys that tell devices apart, and not only what they measure.
+func KeyNamesDevices(s *model.Stream, e *model.Readings, keys []int) bool {
+	return e.Varies(slices.DeleteFunc(slices.Clone(keys), func(k int) bool {
+		return RankByName(s.Columns[k]) == model.RankKind || e.IsPosition[k] ||
+			vocab.AreMeasured(s.Columns[k].Stats.Distinct)
+	}))
+}
+
+// Jumps reports a temperature or a level that changes from one reading of a row to the next as none does.
+func Jumps(s *model.Stream, e *model.Readings, keys []int) bool {
+	at, least := slices.IndexFunc(s.Columns, func(c model.Column) bool {
+		return c.Type == "DOUBLE" && vocab.Temperature.MatchString(c.Name)
+	}), model.MinJump
+	if at < 0 {
+		at, least = slices.IndexFunc(s.Columns, func(c model.Column) bool {
+			return c.Type == "DOUBLE" && vocab.SlowQuantity.MatchString(c.Name)
+		}), 5*model.MinJump
+	}
+	if at < 0 {
+		return false
+	}
+	mean, _ := e.Jump(&s.Columns[at], at, keys)
+	return mean > least
+}
+
+// GoesRound reports numbers that are far from the one before, and near the one two, three or four before.
+func GoesRound(list []float64) bool {
+	apart := func(n int) (least, most float64) {
+		least = math.Inf(1)
+		for i := n; i < len(list); i++ {
+			d := math.Abs(list[i] - list[i-n])
+			least, most = min(least, d), max(most, d)
+		}
+		return least, most
+	}
+	least, _ := apart(1)
+	for n := 2; n <= 4 && len(list) >= 3*n; n++ {
+		if _, most := apart(n); least > 4*most && least > model.MinJump*math.Abs(list[0]) && least > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Splits reports a key that some readings lack, while others of the same device have it and the same measurement.
+func Splits(s *model.Stream, e *model.Readings, rest []int, c int) bool {
+	by := e.GroupBy(rest)
+	for i := range s.Columns {
+		if m := &s.Columns[i]; m.InTopic || IsMetadata(m) || vocab.TimeNames.MatchString(m.Name) ||
+			m.Type == "STRING" && !vocab.GenericValue.MatchString(m.Name) {
+			continue
+		}
+		has := map[int]int{} // by device: 1 without the key, 2 with it
+		for row, device := range by {
+			if e.Codes[i][row] > 0 {
+				if has[device] |= 1 << min(1, e.Codes[c][row]); has[device] == 3 {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// NamesNumber reports a column that may say what the one value of a reading is.
+func NamesNumber(s *model.Stream, c int) bool {
+	changes := func(o model.Column) bool {
+		return !o.Key && vocab.GenericValue.MatchString(vocab.LastPart(o.Name)) && len(o.Stats.Distinct) > 1
+	}
+	return vocab.AreMeasured(s.Columns[c].Stats.Distinct) && !vocab.Direction.MatchString(s.Columns[c].Stats.First()) ||
+		s.HasValue() && slices.ContainsFunc(s.Columns, changes)
+}

@@ -103,3 +103,9 @@ func OnlyTime(t *model.Draft) bool { return len(t.Sources) == 1 && t.Time.From =
 var writtenAs = regexp.MustCompile(`_?(utc|local|unix|iso|epoch|ms)$`)
 
 var DigitRun = regexp.MustCompile(`\d+`)
+
+// HasRowTimes reports rows that have times of their own: their places in a list say nothing.
+func HasRowTimes(t *model.Draft) bool {
+	return t.Every != "" || strings.HasPrefix(t.Time.From, "@.") || strings.HasPrefix(t.Time.From, "@[") ||
+		strings.Contains(t.Time.Plus, "@.") || strings.HasPrefix(t.Time.From, "key(")
+}

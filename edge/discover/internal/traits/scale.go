@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 
 	"signalbox/edge/discover/internal/model"
 	"signalbox/edge/discover/internal/vocab"
@@ -92,3 +93,66 @@ func SetOffset(c *model.Column, plus float64) {
 
 // suspiciousDegrees is a temperature from which an integer may count tenths.
 const suspiciousDegrees = 130
+
+// Applies reports a column that is the exponent of another one.
+func Applies(s *model.Stream, exponent *model.Column) bool {
+	return slices.ContainsFunc(s.Columns, func(c model.Column) bool {
+		return c.Exponent != "" && c.Exponent == exponent.From
+	})
+}
+
+// ByTens is 1, 2 or 3 for numbers of which one is about ten, a hundred or a thousand times the other, else 0.
+func ByTens(x, y float64) float64 {
+	tens := math.Abs(math.Log10(math.Abs(y / x)))
+	if whole := math.Round(tens); whole <= 3 && math.Abs(tens-whole) < 0.03 {
+		return whole
+	}
+	return 0
+}
+
+// TensAbove reports a number that is roughly ten, a hundred or a thousand times that of another device.
+func TensAbove(large, small float64) bool {
+	tens := math.Log10(large / small)
+	return tens > 0.5 && tens < 3.5 && math.Abs(tens-math.Round(tens)) < 0.15*math.Round(tens)
+}
+
+// MeasuresWhole reports an integer that is no count, no time, and not known to be in its unit.
+func MeasuresWhole(s *model.Stream, c *model.Column) bool {
+	name, last := QuantityName(s, c), vocab.LastPart(strings.TrimRight(c.Name, "0123456789_"))
+	percent := c.Stats.Magnitude() <= 100 && slices.ContainsFunc(vocab.Percents, func(m vocab.PlausibleRange) bool {
+		return m.Name.MatchString(name)
+	})
+	lasts := last == "time" && last != c.Name && c.Stats.Magnitude() < 1e4 && len(c.Stats.Distinct) > 1 // how long something takes
+	only := vocab.StateName.MatchString(c.Name) && c.Stats.Magnitude() >= 10 &&
+		(c.From == "$" && c.Name == "state" || len(s.Measurements()) == 1 && len(c.Stats.Distinct) > 2) // any value may be called so
+	only = only || c.From == "$" && len(s.Drafts) == 1 && s.Drafts[0].Levels[len(s.Drafts[0].Levels)-1].Variable &&
+		vocab.Direction.MatchString(last) // of the topics
+	only = only || vocab.StateName.MatchString(c.Name) && c.Stats.Max > math.MaxUint16 // several values in its bits
+	isCount := vocab.CountOrCode.MatchString(last) && !lasts && !vocab.HasMeasurement(name) && !only
+	technical := vocab.ProgramTerm.MatchString(name) || model.FirstWord(name) == "num" || c.IsCarrier()
+	explained := c.Key || c.Scaled || c.Split
+	ofCounter := IsStop(s, c) || IsPassage(s, c)
+	known := isCount || technical || percent || HasUnit(s, c) || explained || ofCounter || c.DisplayUnit != ""
+	number := c.Type == "DOUBLE" || c.Type == "BIGINT" && c.From == "" && !vocab.CountWord.MatchString(c.Name) // 241i of line protocol
+	integral := number && (c.Stats.Integers || PassesRegisters(s, c)) && c.Stats.Min <= c.Stats.Max &&
+		c.Stats.Magnitude() > 1
+	notTimeName := lasts || len(c.Name) < 3 && c.Stats.Magnitude() < 1e6 || !vocab.TimeNames.MatchString(c.Name)
+	return integral && !c.InTopic && !known && notTimeName && !vocab.ScaleName.MatchString(c.Name) && !c.Stats.AreTimes()
+}
+
+// PassesRegisters reports a number that moves as 215.0, 216.0 and 218.0 do, while no other of its stream has a
+// fraction either.
+func PassesRegisters(s *model.Stream, c *model.Column) bool {
+	return c.Stats.ZeroFraction && len(c.Stats.Distinct) > 2 &&
+		!slices.ContainsFunc(s.Measurements(), func(o *model.Column) bool {
+			return o.Stats.Min <= o.Stats.Max && !o.Stats.AreIntegral()
+		})
+}
+
+// HasUnit reports a column beside which the message says a unit.
+func HasUnit(s *model.Stream, c *model.Column) bool {
+	return slices.ContainsFunc(s.Columns, func(o model.Column) bool {
+		return o.Stats.AreUnits() && vocab.UnitName.MatchString(o.Name) &&
+			(strings.HasPrefix(o.Name, c.Name+"_") || vocab.GenericValue.MatchString(c.Name))
+	})
+}

@@ -8,6 +8,7 @@ import (
 
 	"signalbox/edge/discover/internal/model"
 	"signalbox/edge/discover/internal/payload"
+	"signalbox/edge/discover/internal/prose"
 	"signalbox/edge/discover/internal/vocab"
 	"signalbox/engine/sql"
 )
@@ -208,3 +209,24 @@ const MinProbeDegrees = -60
 
 // maxProbeDegrees is the highest reading of a common temperature probe.
 const maxProbeDegrees = 125
+
+// FarDegrees is more than a freezer cools between two readings.
+const FarDegrees = 50
+
+func SQLLeavesOut(text, col string, x float64) bool {
+	name := sql.QuoteName(col)
+	_, list, _ := strings.Cut(text, name+" NOT IN (")
+	list, _, _ = strings.Cut(list, ")")
+	return slices.Contains(strings.Split(list, ", "), prose.Number(x)) ||
+		strings.Contains(text, fmt.Sprintf("nullif(%s, %s)", name, prose.Number(x))) ||
+		x <= payload.Coldest && strings.Contains(text, fmt.Sprint(name, " > ", payload.Coldest))
+}
+
+// PowerOn is what a DS18B20 says before it has measured, in °C.
+const PowerOn = 85
+
+// LeavesOut reports a number that is no reading.
+func LeavesOut(c *model.Column, f float64) bool {
+	return f != 0 && f == c.Stats.Sentinel ||
+		slices.ContainsFunc(c.Sentinels, func(o model.Sentinel) bool { return o.Sure && o.Number == f })
+}

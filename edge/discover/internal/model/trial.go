@@ -1,0 +1,39 @@
+package model
+
+import (
+	"fmt"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/discover/internal/prose"
+	"signalbox/engine/column"
+)
+
+// Loss is a value of the messages that the mappings do not take.
+type Loss struct {
+	Topic, Key, Value string // of the first one
+	Count             int
+}
+
+func (l Loss) String() string {
+	return fmt.Sprintf("%s = %s of %s (%s)", prose.Clean(l.Key, 40), prose.Clean(l.Value, 40), prose.Clean(l.Topic, 60),
+		prose.Count(l.Count, "time"))
+}
+
+// Trial is what the agent's own decoder makes of the messages.
+type Trial struct {
+	Batches  []*column.Batch // in the order of the messages, for each stream and chunk
+	At       []time.Time     // of receipt
+	Losses   []Loss
+	Faults   []decode.Fault
+	Divided  []float64 // by which mappings divide numbers
+	Switches string    // paths of the columns in which 1 is true
+	Paths    string    // of columns and times
+}
+
+// Unread are messages that get no mapping.
+type Unread struct {
+	Topic, Why string
+	Messages   int
+	Wanted     bool // they may hold readings
+}
