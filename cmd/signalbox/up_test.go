@@ -284,7 +284,7 @@ func TestADeviceThatSendsRarelyIsAdded(t *testing.T) {
 	stopped := time.Now()
 	s.start()
 	s.says("does not read: shop/leak/cellar")
-	if out, failure := command(t, "discover", "--add", s.folder, "--for", "1s"); failure != "" || !strings.Contains(out, "has heard before") || !strings.Contains(out, "alert for silence is a guess") || !strings.Contains(out, "+   - topic: \"shop/leak/{device}\"") {
+	if out, failure := command(t, "discover", "--add", s.folder, "--for", "1s"); failure != "" || !strings.Contains(out, "has heard before") || !strings.Contains(out, "How often a device sends is not known") || !strings.Contains(out, "+   - topic: \"shop/leak/{device}\"") {
 		t.Fatal(failure, out)
 	}
 	s.says("")
