@@ -169,7 +169,7 @@ func keyReason(s *model.Stream, c *model.Column) string {
 	t, reason := s.Drafts[0], ""
 	switch {
 	case c.UserKey:
-		reason = "is " + setByUser
+		reason = "comes from --devices or an existing mapping"
 	case t.Profile != nil && (c.KeyFixed || check.Names(t.Profile, c.From)):
 		reason = "comes from the " + t.Profile.Name + " profile"
 	case c.InTopic:
