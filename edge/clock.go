@@ -12,6 +12,7 @@ type clock struct {
 	synced time.Time // when the core said its time, zero = not yet
 	core   int64     // ns, what it said
 	asked  time.Time // when the last Hello was sent
+	again  bool      // the last Welcome was too slow, see askAgain
 	marks  []mark
 
 	looked time.Time // when the device's own clock was looked at,
@@ -53,15 +54,22 @@ func (c *clock) sync(core int64) { c.core, c.synced, c.set = core, time.Now(), t
 
 // estimate is the core's time now, given what its Welcome says. It read its clock at some point of the round trip, so
 // any time in a range of that length may be right, and a clock that shows one of them is left alone.
-func (c *clock) estimate(said int64) int64 {
+func (c *clock) estimate(said int64) (core int64, doubt time.Duration) {
 	now := time.Now()
 	roundTrip := int64(now.Sub(c.asked))
 	for _, own := range []int64{c.stamp(now), now.UnixNano()} {
 		if said <= own && own <= said+roundTrip {
-			return own
+			return own, 0
 		}
 	}
-	return said + roundTrip/2
+	return said + roundTrip/2, time.Duration(roundTrip / 2)
+}
+
+// askAgain reports whether a Welcome was too slow to correct a wrong clock by. The next one counts in any case.
+func (c *clock) askAgain(said int64) bool {
+	_, doubt := c.estimate(said)
+	c.again = !c.again && said != 0 && doubt > time.Second
+	return c.again
 }
 
 // stamp is the time of a moment, in ns.

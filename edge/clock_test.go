@@ -32,7 +32,12 @@ func TestASlowWelcomeMovesNoClockThatMayBeRight(t *testing.T) {
 			c := newClock()
 			c.asked = time.Now()
 			time.Sleep(trip)
-			if got := time.Until(time.Unix(0, c.estimate(c.asked.Add(x.said).UnixNano()))); got != x.moves {
+			said := c.asked.Add(x.said).UnixNano()
+			if c.askAgain(said) != (x.moves != 0) || c.askAgain(said) {
+				t.Errorf("%+v: only a wrong clock asks again, and only once", x)
+			}
+			core, _ := c.estimate(said)
+			if got := time.Until(time.Unix(0, core)); got != x.moves {
 				t.Errorf("%+v: %s", x, got)
 			}
 		}

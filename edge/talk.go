@@ -46,6 +46,10 @@ func (a *Agent) linkMessage(from *link, m wire.Message) {
 	case *wire.Idle:
 		from.idle = time.Duration(m.Heartbeat)
 	}
+	if w, ok := m.(*wire.Welcome); ok && l.clock.askAgain(w.Clock) {
+		from.close(errors.New("edge: this device's clock is wrong, and the handshake was too slow to take the core's time"))
+		return
+	}
 	fx, err := l.session.Handle(m, l.clock.since())
 	switch {
 	case err != nil:
@@ -70,7 +74,7 @@ func (a *Agent) linkMessage(from *link, m wire.Message) {
 	}
 	w, welcome := m.(*wire.Welcome)
 	if fx.Clock != 0 {
-		fx.Clock = l.clock.estimate(fx.Clock)
+		fx.Clock, _ = l.clock.estimate(fx.Clock)
 		if l.clock.synced.IsZero() && welcome {
 			a.decoder.Know(w.Clocks, fx.Clock)
 		}
