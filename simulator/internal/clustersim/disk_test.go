@@ -69,3 +69,16 @@ func (s *sim) damageFile(dir, suffix string) {
 		s.must(os.WriteFile(path, content, 0o600))
 	}
 }
+
+// awaitCompacted waits until a node has a history file of the columnar format.
+func (s *sim) awaitCompacted(n *node) {
+	s.await("compaction in "+n.dir, func() error {
+		files, err := readFolder(filepath.Join(n.dir, "history"))
+		for path, content := range files { // unordered: any will do
+			if strings.HasSuffix(path, ".history") && bytes.HasPrefix(content, []byte("SBXHIST\x02")) {
+				return nil
+			}
+		}
+		return errors.Join(err, errors.New("no file is columnar"))
+	})
+}

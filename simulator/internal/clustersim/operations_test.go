@@ -217,7 +217,10 @@ func (s *sim) passHours() {
 		return
 	}
 	s.send(s.model.since.Add(time.Duration(s.rand.IntN(int(age.Hours())+1))*time.Hour), s.someDevices())
-	s.stepClock(time.Duration(1+s.rand.IntN(2)) * time.Hour)
+	by := time.Duration(1+s.rand.IntN(2)) * time.Hour
+	if s.stepClock(by); by > retention/8 { // which ends the history file; the other nodes compact meanwhile
+		s.awaitCompacted(s.nodes[0])
+	}
 }
 
 // passRetention lets all history expire.
