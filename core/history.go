@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -61,7 +62,11 @@ func (n *Node) keepHistory(ctx context.Context, p *parts) {
 func (n *Node) sweepHistory(ctx context.Context, s *history.Store) {
 	for wait := sweepEvery; deliver.Pause(ctx, wait); {
 		wait = sweepEvery
-		if err := s.SweepContext(ctx); err != nil && ctx.Err() == nil {
+		expired, err := s.Expire(ctx)
+		if expired {
+			wait = 0
+		}
+		if err := errors.Join(err, s.SweepContext(ctx)); err != nil && ctx.Err() == nil {
 			n.say(fmt.Sprintf("history: cannot rewrite a file, trying again in %s: %v", sweepRetry, err))
 			wait = sweepRetry
 		}

@@ -96,7 +96,7 @@ func (e *Engine) Tables() []TableInfo {
 		case ddl.KindStatic:
 			t.Rows = r.Rows.Len
 		case ddl.KindStreaming:
-			t.SQL, t.Options, t.Mode, t.Plan, t.Notes = r.Query.SQL, r.Options, r.Query.Mode, r.Query.Root, r.Query.Notes
+			t.SQL, t.Mode, t.Plan, t.Notes = r.Query.SQL, r.Query.Mode, r.Query.Root, r.Query.Notes
 			if e.level >= 3 {
 				t.Device = e.cat.deviceColumns(r)
 			}
@@ -123,7 +123,8 @@ func (e *Engine) Schema(name string) *column.Schema {
 
 // describe says what never changes about a relation.
 func (r *relation) describe() TableInfo {
-	return TableInfo{Name: r.Name, Kind: r.Kind, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Time: r.Time, Changelog: r.Changelog}
+	return TableInfo{Name: r.Name, Kind: r.Kind, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Time: r.Time,
+		Changelog: r.Changelog, Options: r.Options}
 }
 
 func (c *catalog) describe() []TableInfo {

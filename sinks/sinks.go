@@ -9,6 +9,7 @@ package sinks
 import (
 	"context"
 	"errors"
+	"time"
 
 	"signalbox/engine"
 	"signalbox/engine/alert"
@@ -35,7 +36,8 @@ type Table struct {
 	Device []string // columns that copy the key of a stream: what Cassandra partitions by without Entity
 	Time   string   // the column that orders rows in time (window start, or the event time), or ""
 
-	AppendOnly bool // each row is emitted once: none is revised or deleted
+	AppendOnly bool          // each row is emitted once: none is revised or deleted
+	Retention  time.Duration // as declared; 0 = the sink's default
 }
 
 // Tables describes the streaming tables among relations.
@@ -43,7 +45,7 @@ func Tables(relations []engine.TableInfo) (out []Table) {
 	for _, r := range relations {
 		if r.Kind == ddl.KindStreaming {
 			out = append(out, Table{Name: r.Name, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Device: r.Device, Time: r.Time,
-				AppendOnly: r.Changelog == plan.AppendOnly})
+				AppendOnly: r.Changelog == plan.AppendOnly, Retention: r.Options.Retention})
 		}
 	}
 	return out

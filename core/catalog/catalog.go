@@ -160,6 +160,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		uploads, change.Tables = append(uploads, u), append(change.Tables, r.Table)
 	}
 	c.askSinks(p)
+	c.planRetention(p)
 	a := Answer{DryRun: dry, Version: p.Version, Steps: p.Steps, Others: p.Others}
 	if r.Preview != "" {
 		a.Preview, err = c.preview(ctx, p, r.Preview)

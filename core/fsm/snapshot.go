@@ -122,6 +122,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	for _, t := range st.tombstones {
 		m.forgetReadings(t.Device, t.Index)
 	}
+	m.retain()
 	m.passes.Store(&st.passes)
 	m.level.Store(int64(st.level))
 	clear(m.recent[:])

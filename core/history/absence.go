@@ -28,6 +28,17 @@ type horizon struct {
 	newest, arrived int64 // µs: in that column, and in log time
 }
 
+func horizonFields(f *wire.Fields, list *[]horizon) {
+	wire.List(f, list, math.MaxInt, "streams", func(h *horizon) {
+		f.String(&h.stream, &h.column)
+		f.Int(&h.newest, &h.arrived)
+	})
+}
+
+func (h *head) horizonOf(s Span) horizon {
+	return horizon{s.Stream, s.Time, min(s.Max, latestEvent(h.to)), h.to}
+}
+
 // latestEvent bounds the event times of what had arrived by a log time: the engine replaces later ones.
 func latestEvent(arrived int64) int64 {
 	return min(arrived, math.MaxInt64-engine.ClockTolerance) + engine.ClockTolerance
@@ -38,9 +49,9 @@ func unknown(g Gap, arrived int64) absence {
 }
 
 func absenceOf(h *head, tables []tableMark) absence {
-	a := absence{Gap: h.covers(), arrived: h.to, readings: readings(h.streams)}
+	a := absence{Gap: h.covers(), arrived: h.to, readings: readings(h.streams), streams: slices.Clone(h.expired)}
 	for _, s := range h.streams {
-		a.streams = append(a.streams, horizon{s.Stream, s.Time, min(s.Max, latestEvent(h.to)), h.to})
+		a.streams = append(a.streams, h.horizonOf(s))
 	}
 	for _, t := range tables {
 		a.tables = append(a.tables, t.packed())
@@ -127,10 +138,7 @@ func (list *absences) Fields(f *wire.Fields) {
 		f.Int(&a.arrived, &a.unknown)
 		f.Bool(&a.lost)
 		wire.Uint(f, &a.readings)
-		wire.List(f, &a.streams, math.MaxInt, "streams", func(h *horizon) {
-			f.String(&h.stream, &h.column)
-			f.Int(&h.newest, &h.arrived)
-		})
+		horizonFields(f, &a.streams)
 		wire.List(f, &a.tables, math.MaxInt, "tables", func(t *tableMark) {
 			var text []byte
 			if t.name != "" { // it is written

@@ -30,8 +30,9 @@ type block struct {
 	groups    []*group
 	tables    []tableMark
 	streams   []Span
-	bytes     int  // of what is in memory, about
-	complete  bool // see head
+	expired   []horizon // see head
+	bytes     int       // of what is in memory, about
+	complete  bool      // see head
 	after     uint64
 
 	originOf map[engine.Origin]int32 // of the writer

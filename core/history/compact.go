@@ -158,10 +158,11 @@ func (v *View) compactFirst(blocks []*blockRef, c Compaction) (e encoded, n int,
 type builder struct {
 	*block
 	bySchema map[string]int32
+	omit     []string // streams
 }
 
 func newBuilder(after uint64) *builder {
-	b := &builder{newBlock(), map[string]int32{}}
+	b := &builder{block: newBlock(), bySchema: map[string]int32{}}
 	b.after, b.complete = after, after == 0
 	return b
 }
@@ -173,8 +174,10 @@ func (b *builder) take(e encoded, g Gap, forgotten []Forgotten) error {
 	if err != nil {
 		return err
 	}
+	b.expired = append(b.expired, e.head.expired...)
 	clear(b.groupOf) // the schemas of the previous block
 	err = v.Entries(Ask{After: g.After}, func(in *engine.Input) error {
+		b.omitFrom(in)
 		for i := range in.Batches {
 			b.register(&in.Batches[i])
 		}

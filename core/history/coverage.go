@@ -89,11 +89,8 @@ func (v *View) Horizon(stream, timeColumn string) (newest int64, truncated bool)
 			newest, truncated = t, true
 		}
 	}
-	for _, a := range v.absent {
-		if a.unknown != 0 {
-			note(latestEvent(a.unknown))
-		}
-		for _, h := range a.streams {
+	noteAll := func(list []horizon) {
+		for _, h := range list {
 			switch {
 			case !strings.EqualFold(h.stream, stream):
 			case strings.EqualFold(h.column, timeColumn) && h.newest != math.MinInt64:
@@ -102,6 +99,15 @@ func (v *View) Horizon(stream, timeColumn string) (newest int64, truncated bool)
 				note(latestEvent(h.arrived))
 			}
 		}
+	}
+	for _, a := range v.absent {
+		if a.unknown != 0 {
+			note(latestEvent(a.unknown))
+		}
+		noteAll(a.streams)
+	}
+	for x := range v.blocks() {
+		noteAll(x.head.expired)
 	}
 	return newest, truncated
 }

@@ -21,11 +21,13 @@ type head struct {
 	after       uint64 // the entry before first, so that a missing block shows; see link
 	tables      int    // how often static tables got new rows
 	streams     []Span
-	contents    int // bytes of the contents of a columnar block; 0 = it is a row block
+	contents    int       // bytes of the contents of a columnar block; 0 = it is a row block
+	expired     []horizon // of the streams that retention has cut out of it
 }
 
 func (b *block) head() head {
-	return head{first: b.first(), last: b.last(), from: b.entries[0].time, to: b.entries[len(b.entries)-1].time, complete: b.complete, after: b.after, tables: len(b.tables), streams: b.streams}
+	return head{first: b.first(), last: b.last(), from: b.entries[0].time, to: b.entries[len(b.entries)-1].time, complete: b.complete, after: b.after,
+		tables: len(b.tables), streams: b.streams, expired: b.expired}
 }
 
 // Fields implements wire.Record.
@@ -40,8 +42,11 @@ func (h *head) Fields(f *wire.Fields) {
 		wire.Uint(f, &s.Readings, &s.Bytes)
 		f.Int(&s.Min, &s.Max)
 	})
-	if f.More(h.contents > 0) {
+	if f.More(h.contents > 0 || len(h.expired) > 0) {
 		wire.Uint(f, &h.contents)
+	}
+	if f.More(len(h.expired) > 0) {
+		horizonFields(f, &h.expired)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"signalbox/engine"
@@ -37,6 +38,7 @@ type Options struct {
 // Store is the history of one node. Its locks are taken in the order in which they are declared.
 type Store struct {
 	opt       Options
+	policy    atomic.Pointer[policy]
 	firstAdd  sync.Once
 	holeFound chan struct{}
 	done      chan struct{}
@@ -86,6 +88,7 @@ func Open(opt Options) (*Store, error) {
 	}
 	s := &Store{opt: opt, done: make(chan struct{}), holeFound: make(chan struct{}, 1), append: (*segment).append}
 	s.changed.L = &s.mu
+	s.Retain(nil)
 	if err := s.load(); err != nil {
 		return nil, fmt.Errorf("history: %w", errors.Join(err, s.closeFiles()))
 	}

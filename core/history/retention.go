@@ -16,7 +16,10 @@ const (
 )
 
 // fileTime is how much log time a file may span, in µs.
-func (s *Store) fileTime() int64 { return min(segmentTime, s.opt.Keep/minSegments).Microseconds() }
+func (s *Store) fileTime() int64 {
+	p := s.policy.Load()
+	return min(segmentTime, max(p.shortest/minSegments, p.longest/maxSegments)).Microseconds()
+}
 
 // continues reports whether a block belongs at the end of a file.
 func (s *Store) continues(seg *segment, h *head) bool {
@@ -56,7 +59,7 @@ func (s *Store) makeRoom(now int64, allowance int) {
 		if s.active != nil {
 			size -= s.active.size
 		}
-		overdue := now - s.segments[0].to - s.opt.Keep.Microseconds()
+		overdue := now - s.segments[0].to - s.policy.Load().longest.Microseconds()
 		old, large := overdue > 0, most > 0 && size > most
 		switch {
 		case large && s.opt.MaxBytes > 0, old && overdue <= plausibleOverdue.Microseconds():

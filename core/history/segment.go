@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 
 	"signalbox/edge/wire"
@@ -38,11 +39,12 @@ type segment struct {
 	// Once it belongs to a store, these change under both Store.disk and Store.mu.
 	size        int64
 	covers      Gap
-	from, to    int64  // log time, µs
-	headSum     uint32 // of the heads of its blocks
-	swept       uint64 // the fingerprint of the tombstones that were applied to it
-	rowBlocks   bool   // it has some
-	uncompacted int    // readings in them
+	from, to    int64    // log time, µs
+	headSum     uint32   // of the heads of its blocks
+	swept       uint64   // the fingerprint of the tombstones that were applied to it
+	rowBlocks   bool     // it has some
+	uncompacted int      // readings in them
+	streams     []string // that have readings in it
 
 	// These change under Store.rewriting.
 	cutShort bool // compaction ended it
@@ -216,6 +218,11 @@ func (s *segment) note(x *blockRef) {
 	s.covers.UpTo, s.to = max(s.covers.UpTo, x.head.last), max(s.to, x.head.to)
 	s.headSum, s.swept = s.headSum+x.headSum, 0
 	s.applied.Store(0)
+	for _, span := range x.head.streams {
+		if !slices.Contains(s.streams, span.Stream) {
+			s.streams = append(s.streams, span.Stream)
+		}
+	}
 	if isRowBlock(x) {
 		s.rowBlocks, s.uncompacted = true, s.uncompacted+readings(x.head.streams)
 	}

@@ -197,6 +197,11 @@ func (e encoded) filter(g Gap, forgotten []Forgotten) (encoded, error) {
 	if err := b.take(e, g, forgotten); err != nil {
 		return e, err
 	}
+	return b.encodeLike(e)
+}
+
+// encodeLike uses the format and the sort keys of another block.
+func (b *builder) encodeLike(e encoded) (encoded, error) {
 	if e.head.contents == 0 {
 		return b.encoded()
 	}

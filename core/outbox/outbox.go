@@ -116,6 +116,9 @@ func (o *Outbox) define(t sinks.Table) int {
 }
 
 func sameTable(a, b sinks.Table) bool {
+	if a.Retention != b.Retention {
+		return false
+	}
 	if a.Name != b.Name || a.Time != b.Time || a.AppendOnly != b.AppendOnly || !slices.Equal(a.Key, b.Key) || !slices.Equal(a.Entity, b.Entity) {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"time"
 
 	"signalbox/engine/codec"
 	"signalbox/sinks"
@@ -42,8 +43,9 @@ func (o *Outbox) Freeze() *Frozen {
 		}
 	}
 	for i, d := range o.defs { // only feature level 3 has any
-		if len(d.Device) > 0 {
+		if len(d.Device) > 0 || d.Retention != 0 {
 			h = appendStrings(binary.AppendUvarint(h, uint64(i)), d.Device)
+			h = binary.AppendVarint(h, int64(d.Retention))
 		}
 	}
 	f.head = h
@@ -139,7 +141,7 @@ func (o *Outbox) Load(in io.Reader) error {
 	}
 	for r.Err() == nil && r.Left() > 0 {
 		if i := r.Uvarint(); i < uint64(len(o.defs)) {
-			o.defs[i].Device = readStrings(r)
+			o.defs[i].Device, o.defs[i].Retention = readStrings(r), time.Duration(r.Varint())
 		} else {
 			r.Fail("device columns of table %d of %d", i, len(o.defs))
 		}

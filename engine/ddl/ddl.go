@@ -65,7 +65,7 @@ type Step struct {
 	Effect  Effect `json:"effect"`
 	Reason  string `json:"reason,omitempty"`
 	Warning string `json:"warning,omitempty"`
-	// Lost says what a recomputed table has now and cannot get back from history.
+	// Lost says what a recomputed table has now and cannot get back from history, or what a shorter retention deletes.
 	Lost string `json:"lost,omitempty"`
 	// Storage says what happens to the rows that databases have. It is empty here.
 	Storage []string `json:"storage,omitempty"`
@@ -86,9 +86,9 @@ func (s *Step) Learns(from string) {
 	s.Because(from)
 }
 
-// Lose says that a recomputed table loses something.
+// Lose says that a recomputation or a shorter retention loses something.
 func (s *Step) Lose(what string) {
-	s.Lost = what
+	s.Lost = strings.TrimPrefix(s.Lost+"; "+what, "; ")
 	s.Because("loses " + what)
 }
 

@@ -101,8 +101,12 @@ func (s *State) stream(st *sql.CreateStream) (*Relation, error) {
 			if r.Entity, err = readKey(o, cols); err != nil {
 				return nil, err
 			}
+		case "retention":
+			if r.Options.Retention, err = s.retention(o); err != nil {
+				return nil, err
+			}
 		default:
-			return nil, unknownOption(o, "time", "agents", "key")
+			return nil, unknownOption(o, "time", "agents", "key", "retention")
 		}
 	}
 	return r, nil
@@ -142,7 +146,7 @@ const undecided = -1
 
 // streaming analyses the query of a streaming table.
 func (s *State) streaming(st *sql.CreateStreamingTable, known analyze.Catalog, was *Relation) (*Relation, []error) {
-	opts, err := tableOptions(st.Options)
+	opts, err := s.tableOptions(st.Options)
 	if err != nil {
 		return nil, []error{err}
 	}
@@ -219,7 +223,7 @@ func positioned(err error, pos sql.Pos) error {
 }
 
 // tableOptions reads OPTIONS of a streaming table.
-func tableOptions(list []sql.Option) (plan.Options, error) {
+func (s *State) tableOptions(list []sql.Option) (plan.Options, error) {
 	var o plan.Options
 	for _, x := range list {
 		var err error
@@ -233,13 +237,15 @@ func tableOptions(list []sql.Option) (plan.Options, error) {
 			o.StateTTL, err = duration(x)
 		case "allowed_lateness":
 			o.AllowedLateness, err = duration(x)
+		case "retention":
+			o.Retention, err = s.retention(x)
 		case "watermark_policy":
 			o.WatermarkMax = strings.EqualFold(x.Value, "max")
 			if !o.WatermarkMax && !strings.EqualFold(x.Value, "min") {
 				err = Errorf(x.ValuePos, "INVALID_OPTION", "watermark_policy is min or max, not %s", x.Value)
 			}
 		default:
-			err = unknownOption(x, "mode", "state_ttl", "allowed_lateness", "watermark_policy")
+			err = unknownOption(x, "mode", "state_ttl", "allowed_lateness", "watermark_policy", "retention")
 		}
 		if err != nil {
 			return o, err

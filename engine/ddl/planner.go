@@ -288,6 +288,9 @@ func (p *planner) plain(old *Relation, st sql.Statement) (*Relation, []error) {
 	if old.Senders.String() != r.Senders.String() {
 		changed = append(changed, "which agents may send it")
 	}
+	if old.Options.Retention != r.Options.Retention {
+		changed = append(changed, r.retentionChange())
+	}
 	if len(changed) == 0 {
 		p.step(old, Unchanged, "")
 		return old, nil
@@ -408,6 +411,9 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 				s.Because("a table that it reads is recomputed")
 			}
 			s.Effect, s.Reason = StartsEmpty, cmp.Or(s.Reason, "its query changed")
+		}
+		if old.Options.Retention != r.Options.Retention {
+			s.Because(r.retentionChange())
 		}
 		r.continues(old)
 		if r.Version = old.Version; s.Effect == StartsEmpty {

@@ -6,6 +6,8 @@
 package plan
 
 import (
+	"time"
+
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
@@ -317,6 +319,9 @@ type Options struct {
 	StateTTL        int64 // µs of event time, 0 = none: a key expires when its event time + StateTTL <= watermark
 	AllowedLateness int64 // µs, second horizon; 0 = windows close at first emission
 	WatermarkMax    bool  // watermark_policy 'max'
+
+	// Retention is how long rows are stored, also of a stream; 0 = as the settings say.
+	Retention time.Duration
 }
 
 // ChangelogMode says what a relation emits (the word is Flink's).

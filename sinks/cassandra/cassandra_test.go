@@ -271,6 +271,7 @@ func TestRealCassandra(t *testing.T) {
 		})
 	})
 	t.Run("SchemaByHand", func(t *testing.T) { schemaByHand(t, options(keyspace()), reader) })
+	t.Run("Retention", func(t *testing.T) { retention(t, options(keyspace()), reader) })
 	t.Run("NullKeys", func(t *testing.T) { nullKeys(t, options(keyspace()), reader) })
 	t.Run("DevicePartitions", func(t *testing.T) { devicePartitions(t, options(keyspace()), reader) })
 	t.Run("Refusals", func(t *testing.T) { refusals(t, options(keyspace()), reader) })

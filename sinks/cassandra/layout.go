@@ -73,6 +73,7 @@ type layout struct {
 	descending string // clustering column that is newest first, or ""
 	ages       bool   // rows have a time: TTL and time-window compaction
 	comment    string
+	retention  time.Duration // see sinks.Table
 
 	names  []string // of the result's columns, by ordinal
 	entity []int    // ordinals of the entity columns
@@ -86,7 +87,7 @@ type layout struct {
 // by (entity, time bucket) and clustered newest first; tables of current state
 // are partitioned by entity alone, or by row id where they have none.
 func layoutOf(t *sinks.Table) *layout {
-	l := &layout{name: tableName(t.Name), names: row.Names(t.Schema), comment: t.Name}
+	l := &layout{name: tableName(t.Name), names: row.Names(t.Schema), comment: t.Name, retention: t.Retention}
 	l.entity, l.time = row.Place(t)
 	bounded := l.time >= 0 || !t.AppendOnly // else the partition of a device would grow for ever
 	if len(l.entity) == 0 && len(t.Device) > 0 && bounded {
@@ -185,10 +186,10 @@ func (l *layout) create(o SchemaOptions) string {
 		}
 		fmt.Fprintf(&b, "CLUSTERING ORDER BY (%s)\n  AND ", strings.Join(order, ", "))
 	}
-	if l.ages && o.TTL > 0 {
-		size, unit := compactionWindow(o.TTL)
+	if l.ages && (o.TTL > 0 || l.retention > 0) {
+		size, unit := compactionWindow(cmp.Or(l.retention, o.TTL))
 		fmt.Fprintf(&b, "default_time_to_live = %d\n  AND compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': '%s', 'compaction_window_size': %d}\n  AND ",
-			int64(o.TTL.Seconds()), unit, size)
+			int64(max(0, o.TTL).Seconds()), unit, size)
 	}
 	fmt.Fprintf(&b, "comment = %s", literal("signalbox: "+l.comment))
 	return b.String()

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gocql/gocql"
 
@@ -38,13 +39,14 @@ func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 
 // definition recognises a table's definition.
 type definition struct {
-	table  string
-	schema *column.Schema
+	table     string
+	schema    *column.Schema
+	retention time.Duration
 }
 
 // follow returns the table for a definition, made to fit as Change says.
 func (s *Sink) follow(ctx context.Context, t *sinks.Table) (*layout, error) {
-	key := definition{t.Name, t.Schema}
+	key := definition{t.Name, t.Schema, t.Retention}
 	if l := s.tables[key]; l != nil {
 		return l, nil
 	}

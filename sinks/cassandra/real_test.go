@@ -303,3 +303,20 @@ func BenchmarkRealCassandra(b *testing.B) {
 	}
 	b.ReportMetric(float64(index)/b.Elapsed().Seconds(), "rows/s")
 }
+
+func retention(t *testing.T, o Options, reader *gocql.Session) {
+	o.TTL = time.Hour
+	s, table := openTest(t, o), busTable("route_load")
+	for i, x := range []struct{ declared, ttl time.Duration }{{48 * time.Hour, 48 * time.Hour}, {2 * mostTTL, 0}, {0, time.Hour}} {
+		table.Retention = x.declared
+		b := busBatch(table, uint64(i+1), uint32(i+1), 1, column.I64(1))
+		if err := s.Write(t.Context(), []sinks.Batch{b}, b.Index); err != nil {
+			t.Fatal(err)
+		}
+		var seconds int
+		err := reader.Query(`SELECT TTL("_index") FROM ` + o.Keyspace + ".route_load").Scan(&seconds)
+		if got := time.Duration(seconds) * time.Second; err != nil || got.Round(time.Hour) != x.ttl {
+			t.Errorf("retention %s: the TTL is %s, want %s: %v", x.declared, got, x.ttl, err)
+		}
+	}
+}

@@ -191,7 +191,8 @@ func (l *layout) insert(keyspace string) string {
 		names[i] = c.Name
 	}
 	marks := strings.TrimSuffix(strings.Repeat("?, ", len(names)), ", ")
-	return "INSERT INTO " + quote(keyspace) + "." + quote(l.name) + " (" + quoteAll(names) + ") VALUES (" + marks + ") USING TIMESTAMP ?"
+	return "INSERT INTO " + quote(keyspace) + "." + quote(l.name) + " (" + quoteAll(names) + ") VALUES (" + marks + ") USING TIMESTAMP ?" +
+		l.usingTTL()
 }
 
 // remove is the statement that deletes a row: timestamp first, then the key.

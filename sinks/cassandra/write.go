@@ -79,7 +79,7 @@ func classify(err error) error {
 	}
 	switch code := request.Code(); {
 	case code == gocql.ErrCodeInvalid && says("expiration date"): // 2038-01-19, where the storage is as in Cassandra 4
-		return fmt.Errorf("%w (set a lower cassandra.ttl, and for each table that is there ALTER TABLE … WITH default_time_to_live = SECONDS)", err)
+		return fmt.Errorf("%w (declare a shorter retention, or set a lower cassandra.ttl, and for each table that is there ALTER TABLE … WITH default_time_to_live = SECONDS)", err)
 	case code == gocql.ErrCodeInvalid && says("does not exist", "unconfigured table", "undefined column", "unknown keyspace", // somebody dropped it
 		"disk usage", "is not allowed", "are not allowed", "modification timestamp"): // guardrails that are not about the row
 		return err

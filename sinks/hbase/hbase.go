@@ -46,8 +46,8 @@ type Sink struct {
 	opt    Options
 	client *http.Client
 
-	tables map[string]bool
-	least  int64 // ms: the least time of cells that are written now, see send
+	tables map[string]time.Duration // that exist, with their declared retention
+	least  int64                    // ms: the least time of cells that are written now, see send
 }
 
 var namespaces = regexp.MustCompile(`^[A-Za-z0-9_]{1,100}$`)
@@ -66,7 +66,7 @@ func Open(o Options) (*Sink, error) {
 	}
 	o.URL = strings.TrimRight(o.URL, "/")
 	client := &http.Client{Timeout: cmp.Or(o.Timeout, 10*time.Second), Transport: &http.Transport{TLSClientConfig: o.TLS, Proxy: http.ProxyFromEnvironment}}
-	return &Sink{Remote: sinks.Remote{Disconnect: client.CloseIdleConnections}, opt: o, tables: map[string]bool{}, client: client}, nil
+	return &Sink{Remote: sinks.Remote{Disconnect: client.CloseIdleConnections}, opt: o, tables: map[string]time.Duration{}, client: client}, nil
 }
 
 // Name returns the name of the sink.

@@ -136,6 +136,7 @@ func TestHBase(t *testing.T) {
 			}
 		})
 	})
+	t.Run("retention", func(t *testing.T) { retention(t, fresh()) })
 	t.Run("keys", func(t *testing.T) { keys(t, fresh()) })
 	t.Run("a write that was given up arrives late", func(t *testing.T) { lateWrite(t, fresh()) })
 	t.Run("killed while writing", func(t *testing.T) { killed(t, node, fresh()) })
@@ -255,6 +256,28 @@ func killed(t *testing.T, node *devservices.HBaseNode, o Options) {
 	for id, r := range found {
 		if r.Values["passengers"] != fmt.Sprint(writes) {
 			t.Errorf("row %x: %v", id, r)
+		}
+	}
+}
+
+// retention is declared, changed and removed again. Rows and the other attributes of the family stay.
+func retention(t *testing.T, o Options) {
+	o.TTL = time.Hour
+	s := openTest(t, o)
+	for i, want := range []struct {
+		declared time.Duration
+		ttl      string
+	}{{48 * time.Hour, "172800"}, {2 * time.Hour, "7200"}, {0, "3600"}} {
+		b := window(int64(i+1), byte(i), "b1", 1)
+		b.Table.Retention = want.declared
+		var have schema
+		err := errors.Join(s.Write(t.Context(), []sinks.Batch{b}, b.Index),
+			s.ask(t.Context(), http.MethodGet, s.path("windows")+"/schema", nil, &have))
+		if err != nil || have.Families[0].TTL != want.ttl || have.Families[0].Encoding != "FAST_DIFF" {
+			t.Fatalf("retention %s: %+v, %v", want.declared, have, err)
+		}
+		if stored, err := scan(t.Context(), s, "windows"); err != nil || len(stored) != i+1 {
+			t.Fatalf("retention %s: %d rows, %v", want.declared, len(stored), err)
 		}
 	}
 }

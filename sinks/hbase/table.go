@@ -1,6 +1,7 @@
 package hbase
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -49,34 +50,40 @@ type columnFamily struct {
 	Versions string `json:"VERSIONS,omitempty"`
 	TTL      string `json:"TTL,omitempty"`
 	Encoding string `json:"DATA_BLOCK_ENCODING,omitempty"`
+	Declared string `json:"SIGNALBOX_RETENTION,omitempty"` // see declaredAttribute
 }
 
 // ensure makes a table exist. It looks first: to put the schema of a table that is there deletes its other families, with all data.
-func (s *Sink) ensure(ctx context.Context, table string, ages bool) error {
-	if s.tables[table] {
+func (s *Sink) ensure(ctx context.Context, table string, ages bool, retention time.Duration) error {
+	if known, ok := s.tables[table]; ok && known == retention {
 		return nil
 	}
 	path := s.path(table) + "/schema"
 	var have schema
 	err := s.ask(ctx, http.MethodGet, path, nil, &have)
 	want := schema{Name: s.opt.Namespace + ":" + table, Families: []columnFamily{{Name: family, Versions: "1", Encoding: "FAST_DIFF"}}}
-	if ages && s.opt.TTL > 0 {
-		want.Families[0].TTL = fmt.Sprint(int64(s.opt.TTL / time.Second))
+	if ages {
+		want.Families[0].TTL, want.Families[0].Declared = s.ttl(retention), declaredText(retention)
 	}
+	ours := slices.IndexFunc(have.Families, func(f columnFamily) bool { return f.Name == family })
 	switch {
 	case refused(err).is(http.StatusNotFound):
 		err = s.ask(ctx, http.MethodPost, "/namespaces/"+s.opt.Namespace, nil, nil)
 		if r := refused(err); err == nil || r != nil && strings.Contains(r.text, "already exists") {
 			err = s.ask(ctx, http.MethodPut, path, want, nil)
 		}
-	case err == nil && !slices.ContainsFunc(have.Families, func(f columnFamily) bool { return f.Name == family }):
+	case err == nil && ours < 0:
 		return fmt.Errorf("%s exists and was not created by Signalbox (it has no column family %s), so it is left alone: "+
 			"use another table name or another hbase.namespace, or add that family to share it", want.Name, family)
+	case err == nil && ages && cmp.Or(have.Families[ours].Declared, "0") != declaredText(retention):
+		if err := s.setRetention(ctx, table, retention); err != nil {
+			return err
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("create table %s with the column family %s: %w", want.Name, family, err)
 	}
-	s.tables[table] = true
+	s.tables[table] = retention
 	return nil
 }
 
@@ -84,7 +91,9 @@ func (s *Sink) ensure(ctx context.Context, table string, ages bool) error {
 func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 	for i := range tables {
 		l := layoutOf(&tables[i])
-		ensure := func() error { return s.blame(ctx, tables[i].Name, s.ensure(ctx, l.table, l.time >= 0)) }
+		ensure := func() error {
+			return s.blame(ctx, tables[i].Name, s.ensure(ctx, l.table, l.time >= 0, tables[i].Retention))
+		}
 		if err := s.Use(ctx, ensure); err != nil {
 			return fmt.Errorf("hbase: %w", err)
 		}

@@ -66,7 +66,7 @@ func (s *Sink) writeTable(ctx context.Context, batches []sinks.Batch) error {
 		return err
 	}
 	for _, c := range changes {
-		if err := s.ensure(ctx, c.table, c.ages); err != nil {
+		if err := s.ensure(ctx, c.table, c.ages, batches[len(batches)-1].Table.Retention); err != nil {
 			return err
 		}
 		if err := s.send(ctx, c); err != nil {

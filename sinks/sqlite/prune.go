@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"database/sql"
 	"fmt"
 	"slices"
@@ -48,7 +49,6 @@ func (s *state) oldest(now int64, retention time.Duration) int64 {
 	for i := len(s.runs) - 1; i > 0 && s.runs[i].began > at; i-- {
 		at -= s.runs[i].began - s.runs[i-1].ended - maxJump
 	}
-	s.runs = slices.DeleteFunc(s.runs, func(r run) bool { return r.ended < at })
 	return at
 }
 
@@ -94,16 +94,19 @@ func (s *state) saveRuns(tx *sql.Tx) error {
 }
 
 // aging are rows that leave with their age.
-type aging struct{ table, key, time, which string }
+type aging struct {
+	table, key, time, which string
+	retention               time.Duration // 0 = Options.Retention
+}
 
 func (s *state) aging() []aging {
 	out := []aging{
-		{"alerts_history", "id, seq, historical, _index", "at", "true"},
-		{"alerts", "id", "since", "state IN ('resolved', 'inactive')"},
+		{"alerts_history", "id, seq, historical, _index", "at", "true", 0},
+		{"alerts", "id", "since", "state IN ('resolved', 'inactive')", 0},
 	}
 	for _, t := range s.tables {
 		if t.time != "" {
-			out = append(out, aging{quote(t.name), t.key(), quote(t.time), quote(t.time) + " > ''"})
+			out = append(out, aging{quote(t.name), t.key(), quote(t.time), quote(t.time) + " > ''", t.retention})
 		}
 	}
 	return out
@@ -113,13 +116,18 @@ func (s *state) aging() []aging {
 // have to agree: either may have been set wrongly, and that of the log does not go back.
 func (s *Sink) prune(tx *sql.Tx, logged int64) error {
 	now := min(logged, s.opt.Now().UnixMicro())
-	if passed := now - s.pruned; s.opt.Retention <= 0 || logged == 0 || passed >= 0 && passed < s.opt.PruneEvery.Microseconds() {
+	longest := s.longestRetention()
+	if passed := now - s.pruned; longest <= 0 || logged == 0 || passed >= 0 && passed < s.opt.PruneEvery.Microseconds() {
 		return nil
 	}
 	full := false
 	if s.state.look(now) {
-		limit := text.Timestamp(s.state.oldest(now, s.opt.Retention))
 		for _, a := range s.state.aging() {
+			retention := cmp.Or(a.retention, s.opt.Retention)
+			if retention <= 0 {
+				continue
+			}
+			limit := text.Timestamp(s.state.oldest(now, retention))
 			result, err := tx.Exec(fmt.Sprintf("DELETE FROM %s WHERE (%s) IN (SELECT %s FROM %s WHERE %s < ? AND %s ORDER BY %s LIMIT ?)", a.table, a.key, a.key, a.table, a.time, a.which, a.time), limit, s.room)
 			if err != nil {
 				return fmt.Errorf("delete rows older than %s: %w", limit, err)
@@ -130,6 +138,8 @@ func (s *Sink) prune(tx *sql.Tx, logged int64) error {
 			}
 			full = full || n >= int64(s.room)
 		}
+		oldest := s.state.oldest(now, longest)
+		s.state.runs = slices.DeleteFunc(s.state.runs, func(r run) bool { return r.ended < oldest })
 	}
 	if err := s.state.saveRuns(tx); err != nil {
 		return err

@@ -134,3 +134,27 @@ func TestPausesOfANode(t *testing.T) {
 		s.restart()
 	}
 }
+
+// A table's own retention holds after a restart, although only another table is written then.
+func TestRetentionPerTable(t *testing.T) {
+	s := newShop(t)
+	for name, retention := range map[string]time.Duration{"short": 2 * watch, "long": 2 * keeps * watch} {
+		table := counterTable()
+		table.Name, table.Retention = name, retention
+		s.index++
+		b := counterBatch(table, s.index, 1)
+		b.Time, b.Rows.Cols[0].I64[0] = 0, shopOpens.UnixMicro()
+		if err := s.sink.Write(t.Context(), []sinks.Batch{b}, s.index); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.restart()
+	for _, want := range []struct{ watches, short, long int64 }{{1, 1, 1}, {3, 0, 1}, {keeps, 0, 1}, {keeps, 0, 0}} {
+		s.run(want.watches, 0)
+		got := want
+		err := s.sink.db.QueryRow("SELECT (SELECT count(*) FROM short), (SELECT count(*) FROM long)").Scan(&got.short, &got.long)
+		if err != nil || got != want {
+			t.Errorf("%+v, want %+v: %v", got, want, err)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"signalbox/engine/column"
 	"signalbox/sinks"
@@ -23,6 +24,7 @@ CREATE TABLE IF NOT EXISTS _signalbox_cluster (id INTEGER PRIMARY KEY CHECK (id 
 CREATE TABLE IF NOT EXISTS _signalbox_lives (name TEXT PRIMARY KEY, began TEXT NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS _signalbox_runs (began INTEGER PRIMARY KEY, ended INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS _signalbox_tables (name TEXT PRIMARY KEY, time_column TEXT NOT NULL) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS _signalbox_retention (name TEXT PRIMARY KEY, nanoseconds INTEGER NOT NULL) WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS alerts (
   id TEXT PRIMARY KEY, seq INTEGER NOT NULL, episode TEXT NOT NULL, rule_group TEXT NOT NULL, rule TEXT NOT NULL,
   state TEXT NOT NULL, since TEXT NOT NULL, value TEXT NOT NULL, reason TEXT NOT NULL, labels TEXT NOT NULL, annotations TEXT NOT NULL,
@@ -50,6 +52,8 @@ type table struct {
 	time    string       // column that retention looks at, "" = none
 	byTime  bool         // the primary key is (time, _id), else _id
 	columns []row.Column // a type is as declared: a word of ours, and one that sets SQLite's affinity
+
+	retention time.Duration // 0 = Options.Retention
 }
 
 // load reads what earlier transactions left, which is nothing in a new file.
@@ -64,7 +68,8 @@ func load(db *sql.DB) (*state, error) {
 	if err := db.QueryRow(`SELECT coalesce(max(up_to), 0), (SELECT coalesce(max(what), '') FROM _signalbox_missing) FROM _signalbox_cursor`).Scan(&s.upTo, &s.missing); err != nil {
 		return nil, err
 	}
-	rows, err := db.Query(`SELECT t.name, t.time_column, c.name, c.type, c.pk FROM _signalbox_tables t, pragma_table_info(t.name) c`)
+	rows, err := db.Query(`SELECT t.name, t.time_column, c.name, c.type, c.pk, coalesce(r.nanoseconds, 0)
+FROM _signalbox_tables t LEFT JOIN _signalbox_retention r ON r.name = t.name, pragma_table_info(t.name) c`)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +78,7 @@ func load(db *sql.DB) (*state, error) {
 		var t table
 		var f row.Column
 		var key int
-		if err := rows.Scan(&t.name, &t.time, &f.Name, &f.Type, &key); err != nil {
+		if err := rows.Scan(&t.name, &t.time, &f.Name, &f.Type, &key, &t.retention); err != nil {
 			return nil, err
 		}
 		known := s.tables[strings.ToLower(t.name)]
@@ -138,7 +143,7 @@ func tableOf(t *sinks.Table) (*table, error) {
 		return nil, fmt.Errorf("%w: table %s: SQLite takes at most %d columns, with ours it has %d", errTooWide, t.Name, maxColumns, len(out.columns))
 	}
 	if i, fixed := row.TimeColumn(t); i >= 0 {
-		out.time, out.byTime = names[i], fixed
+		out.time, out.byTime, out.retention = names[i], fixed, t.Retention
 	}
 	return out, nil
 }
@@ -215,7 +220,11 @@ func (s *Sink) follow(tx *sql.Tx, t *sinks.Table) (*table, error) {
 		}
 	}
 	have.columns = append(have.columns, missing...)
-	return have, nil
+	if have.retention == want.retention {
+		return have, nil
+	}
+	have.retention, s.pruned = want.retention, 0
+	return have, saveRetention(tx, have)
 }
 
 func (s *Sink) create(tx *sql.Tx, t *table) error {
@@ -244,7 +253,10 @@ func (t *table) key() string {
 func (s *Sink) register(tx *sql.Tx, t *table) error {
 	s.state.tables[strings.ToLower(t.name)] = t
 	_, err := tx.Exec(`INSERT INTO _signalbox_tables (name, time_column) VALUES (?, ?)`, t.name, t.time)
-	return err
+	if err != nil {
+		return err
+	}
+	return saveRetention(tx, t)
 }
 
 // oldName is the name that a table will have when it is set aside. Its index is called after it from the beginning: SQLite

@@ -1,0 +1,69 @@
+package catalog
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+	"signalbox/sinks"
+	sinkrow "signalbox/sinks/row"
+)
+
+// planRetention marks the steps that shorten a retention as losses. The planner cannot: the defaults are settings.
+func (c *Catalog) planRetention(p *engine.Plan) {
+	before, after := p.Tables()
+	for _, r := range after {
+		var was time.Duration
+		if old := p.Was.Find(r.Name); old != nil {
+			was = old.Options.Retention
+		}
+		switch {
+		case was == r.Options.Retention:
+		case r.Kind == ddl.KindStream:
+			c.planStreamRetention(p, r.Name, was, r.Options.Retention)
+		case r.Kind == ddl.KindStreaming:
+			from, existed := findTable(before, r.Name)
+			to, _ := findTable(after, r.Name)
+			if i, _ := sinkrow.TimeColumn(&to); i < 0 && to.Retention != 0 {
+				p.Warn(r.Kind, r.Name, "retention has no effect: no TIMESTAMP column has the time of its rows")
+			} else if existed {
+				c.planTableRetention(p.Step(r.Kind, r.Name), from, to)
+			}
+		}
+	}
+}
+
+func (c *Catalog) planStreamRetention(p *engine.Plan, stream string, was, is time.Duration) {
+	if c.History == nil {
+		p.Warn(ddl.KindStream, stream, "retention has no effect: history.keep is 0, which disables history")
+		return
+	}
+	view := c.History()
+	was, is = cmp.Or(was, view.DefaultRetention()), cmp.Or(is, view.DefaultRetention())
+	if existed := p.Was.Find(stream) != nil || readingsOf(view, []string{stream}) > 0; existed && is < was {
+		p.Step(ddl.KindStream, stream).Lose("readings older than " + ddl.RetentionText(is))
+	}
+}
+
+func (c *Catalog) planTableRetention(step *ddl.Step, from, to sinks.Table) {
+	var losses []string
+	for _, s := range c.Sinks {
+		if was, is := retentionIn(s, from), retentionIn(s, to); is != 0 && (was == 0 || is < was) {
+			losses = append(losses, ddl.RetentionText(is)+" in "+s.Name())
+		}
+	}
+	if slices.Sort(losses); losses != nil {
+		step.Lose("rows older than " + strings.Join(losses, ", "))
+	}
+}
+
+// retentionIn is how long a sink keeps the rows of a table; 0 = for ever.
+func retentionIn(sink any, t sinks.Table) time.Duration {
+	if r, ok := sink.(sinks.Retainer); ok {
+		return r.Retention(t)
+	}
+	return 0
+}

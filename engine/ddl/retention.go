@@ -1,0 +1,55 @@
+package ddl
+
+import (
+	"fmt"
+	"time"
+
+	"signalbox/engine/expr"
+	"signalbox/engine/sql"
+)
+
+const (
+	retentionLevel = 3
+	oneDay         = 24 * time.Hour
+	daysIn4Years   = 4*365 + 1
+	maxMonths      = 100 * 12
+
+	minRetention = time.Minute
+	maxRetention = maxMonths / 48 * daysIn4Years * oneDay
+)
+
+// retention reads OPTIONS (retention '5 years'). Months and years have their average length, rounded up to whole days.
+func (s *State) retention(o sql.Option) (time.Duration, error) {
+	if *s.Level < retentionLevel {
+		return 0, Errorf(o.Pos, "UNSUPPORTED_FEATURE",
+			"OPTIONS (retention …) needs feature level %d: finish the upgrade of all nodes", retentionLevel)
+	}
+	micros, err := duration(o)
+	if months, days, rest, bad := expr.ParseInterval(o.Value); bad == nil && months > 0 && months <= maxMonths {
+		whole := (int64(months)*daysIn4Years+47)/48 + int64(days)
+		micros, err = whole*oneDay.Microseconds()+int64(rest), nil
+	}
+	if err != nil || micros < minRetention.Microseconds() || micros > maxRetention.Microseconds() {
+		return 0, Errorf(o.ValuePos, "INVALID_OPTION",
+			"retention is a duration from '1 minute' to '100 years', such as '30 days', not '%s'", o.Value)
+	}
+	return time.Duration(micros) * time.Microsecond, nil
+}
+
+// RetentionText formats a retention for messages.
+func RetentionText(d time.Duration) string {
+	switch {
+	case d > oneDay && d%oneDay == 0:
+		return fmt.Sprintf("%d days", d/oneDay)
+	case d > time.Hour && d%time.Hour == 0:
+		return fmt.Sprintf("%d hours", d/time.Hour)
+	}
+	return d.String()
+}
+
+func (r *Relation) retentionChange() string {
+	if r.Options.Retention == 0 {
+		return "its retention is the default"
+	}
+	return "its retention is " + RetentionText(r.Options.Retention)
+}
