@@ -187,6 +187,7 @@ func (d *described) dataRoutes() {
 	d.post("/v1/retire", `{"stream": "bus", "key": {"bus": "bus1"}}`)
 	d.post("/v1/agents/retire", `{"agent": "bus1"}`)
 	d.post("/v1/refresh", `{"table": "vehicle_positions"}`)
+	d.post("/v1/import", `{"do": "plan", "stream": "bus", "from": 1}`)
 	d.post("/v1/forget", `{"stream": "bus", "key": {"bus": "bus1"}}`)
 	d.event(events, "reload", "ReloadEvent")
 }

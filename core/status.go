@@ -57,6 +57,7 @@ func (n *Node) status(p *parts) api.Status {
 		out.Sinks = append(out.Sinks, sinkStatus(k, s))
 	}
 	out.Learning, out.Missed = p.catalog.Learning(), p.catalog.Missed()
+	out.Notices = append(out.Notices, p.catalog.ImportNotices()...)
 	if p.history != nil {
 		spans, _ := p.history.Kept()
 		for _, x := range spans {

@@ -36,6 +36,9 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 	e.advance(in)
 	e.batches = e.batches[:0]
 	for i := range in.Batches {
+		if in.Batches[i].imported() && !in.Reordered {
+			continue
+		}
 		if a, ok := e.adaptBatch(&in.Batches[i]); ok {
 			e.skipOlder(&a.b)
 			e.batches = append(e.batches, a)

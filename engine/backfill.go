@@ -18,6 +18,8 @@ type Backfill struct {
 	Column string
 	From   int64
 	To     int64 // and Column < To, unless it is 0
+	// AddBefore, unless it is 0: rows with Column < AddBefore may be added, but none is replaced or deleted.
+	AddBefore int64
 	// Overlay: older rows must stay, but no column tells their time. Rows are replaced by id, and none is deleted.
 	Overlay bool
 	// Loss says what the table has now and cannot get back from history; "" = nothing.
@@ -37,6 +39,14 @@ func (b *Backfill) Covers(rows *column.Batch) func(row int) bool {
 		}
 		return !d.Null && d.I >= b.From && (b.To == 0 || d.I < b.To)
 	}
+}
+
+// Protects returns a test for the rows of a batch that lie before AddBefore.
+func (b *Backfill) Protects(rows *column.Batch) func(row int) bool {
+	if b.AddBefore == 0 {
+		return func(int) bool { return false }
+	}
+	return (&Backfill{Column: b.Column, From: b.From, To: b.AddBefore}).Covers(rows)
 }
 
 // Horizon returns the newest event time (µs) of a stream's readings that a backfill will not see. truncated is false

@@ -34,6 +34,9 @@ type StreamBatch struct {
 	Replayed bool  // backlog: history, never fires or resolves an alert "now"
 }
 
+// imported reports a batch that has a sequence number but no agent.
+func (b *StreamBatch) imported() bool { return b.Origin.Agent == "" && b.Origin.Seq != 0 }
+
 // Certified is a certified watermark of a stream: no more on-time row with a time below LowWater will come.
 // The engine subtracts each query's DELAY.
 type Certified struct {
@@ -57,6 +60,7 @@ type Input struct {
 	Certified []Certified // sorted by Stream; a stream named here once is in certified mode from then on
 	Frontiers []Frontier  // a later one replaces an earlier one of its agent and stream
 	End       bool        // bounded input is over: every window closes
+	Reordered bool        // it is from a replay in event-time order; no other counts imported readings
 }
 
 // RowID identifies a result row for ever: equal for every node and every replay.

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"io"
+
 	"github.com/spf13/cobra"
 
 	"signalbox/core/catalog"
@@ -29,14 +31,18 @@ func refreshCommand() *cobra.Command {
 		if stop(); err != nil {
 			return err
 		}
-		for _, t := range done.Tables {
-			if t.Recomputed {
-				text.Fprintf(a.out, "~ %s  refreshed\n", t.Table)
-			}
-			if t.Skipped != "" {
-				text.Fprintf(a.out, "! %s  skipped: %s\n", t.Table, t.Skipped)
-			}
-		}
+		printRefreshed(a.out, done.Tables)
 		return nil
 	})
+}
+
+func printRefreshed(w io.Writer, tables []catalog.RefreshedTable) {
+	for _, t := range tables {
+		if t.Recomputed {
+			text.Fprintf(w, "~ %s  refreshed\n", t.Table)
+		}
+		if t.Skipped != "" {
+			text.Fprintf(w, "! %s  skipped: %s\n", t.Table, t.Skipped)
+		}
+	}
 }

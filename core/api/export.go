@@ -49,8 +49,11 @@ func (s *Server) forget(w http.ResponseWriter, r *http.Request) (any, error) {
 
 func (s *Server) export(w http.ResponseWriter, r *http.Request) (any, error) {
 	q := r.URL.Query()
-	format := cmp.Or(q.Get("format"), "csv")
-	text, err := s.exportQuery(q.Get("table"), q.Get("from"), q.Get("to"))
+	return s.exportRange(w, r, q.Get("table"), q.Get("from"), q.Get("to"), cmp.Or(q.Get("format"), "csv"))
+}
+
+func (s *Server) exportRange(w http.ResponseWriter, r *http.Request, table, from, to, format string) (any, error) {
+	text, err := s.exportQuery(table, from, to)
 	if err == nil {
 		err = output.Check(format)
 	}
@@ -58,7 +61,7 @@ func (s *Server) export(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	isStream := slices.ContainsFunc(s.Tables(), func(t engine.TableInfo) bool {
-		return t.Kind == ddl.KindStream && strings.EqualFold(t.Name, q.Get("table"))
+		return t.Kind == ddl.KindStream && strings.EqualFold(t.Name, table)
 	})
 	var out output.Writer
 	err = s.Queries.each(r.Context(), text, func(rows *column.Batch) (err error) {
@@ -77,7 +80,7 @@ func (s *Server) export(w http.ResponseWriter, r *http.Request) (any, error) {
 	})
 	switch {
 	case out == nil && err == nil: // the stream has no reading in that time
-		err = errcode.Errorf(errcode.NotFound, "export: %s has no rows in that time", q.Get("table"))
+		err = errcode.Errorf(errcode.NotFound, "export: %s has no rows in that time", table)
 	case out != nil && (err != nil || out.Close() != nil):
 		panic(http.ErrAbortHandler) // the client must not take a part for the whole
 	}

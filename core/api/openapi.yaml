@@ -218,6 +218,23 @@ paths:
           description: What was recomputed, and what was skipped.
           content:
             application/json: {schema: {$ref: "#/components/schemas/CatalogRefreshed"}}
+  /v1/import:
+    post:
+      operationId: importStep
+      summary: Do one step of signalbox import
+      description: >-
+        "do" is "plan" (warnings), "stored" (the readings that history has in the range), "add" (store one frame) or
+        "finish" (update the tables). "after" is "frames" of the previous answer. Times are microseconds since 1970.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/CatalogImportRequest"}}
+      responses:
+        "200":
+          description: The result of the step; Parquet for "stored".
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/CatalogImportAnswer"}}
+            application/vnd.apache.parquet: {schema: {type: string, format: binary}}
   /v1/forget:
     post:
       operationId: forget

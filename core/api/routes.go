@@ -47,6 +47,7 @@ func (s *Server) routes() []route {
 		{pattern: "POST /v1/retire", role: auth.Operate, what: "say that a device is gone for good", serve: now(s.retireDevice)},
 		{pattern: "POST /v1/apply", role: auth.Admin, what: "change streams, tables, alerts and receivers", serve: now(s.apply)},
 		{pattern: "POST /v1/refresh", role: auth.Admin, what: "recompute a table from history", serve: now(s.refresh)},
+		{pattern: "POST " + ImportPath, role: auth.Admin, what: "import past readings", serve: now(s.importStep)},
 		{pattern: "POST /v1/forget", role: auth.Admin, what: "remove the data of a device or a person", serve: now(s.forget)},
 		{pattern: "POST " + MembersPath, role: auth.Admin, what: "change the cluster's members", serve: s.atLeader(s.members)},
 		{pattern: "POST " + BackupPath, role: auth.Admin, what: "get a backup: it has everything", serve: now(s.backup)},

@@ -34,6 +34,8 @@ type backfill struct {
 	tables  []fsm.JobTable
 	ordered bool        // replay in event-time order
 	rows    *fsm.Pieces // for the sinks; only below jobLevel
+
+	rejected refusals // set by compute
 }
 
 func tableNames(tables []fsm.JobTable) []string {
@@ -205,7 +207,7 @@ func (c *Catalog) compute(ctx context.Context, b *backfill, change *fsm.Change) 
 	defer c.learning.Store(nil)
 	job := &change.Job
 	job.Owner, job.Tables, job.From, job.Fixed = c.Node, b.tables, b.from, fixedTables(b.plan)
-	if b.ordered || b.plan.Refreshed(tableNames(b.tables)) {
+	if names := tableNames(b.tables); b.ordered || b.plan.Refreshed(names) || c.hasImports(b.plan.Streams(names)) {
 		job.Ordered, _ = b.view.End()
 	}
 	run, err := c.newReplay(b.plan, job, phaseComputing, func(rows engine.Changes) {
@@ -230,6 +232,7 @@ func (c *Catalog) compute(ctx context.Context, b *backfill, change *fsm.Change) 
 		return err
 	}
 	late.warn(b.plan, "arrived too late for it (signalbox refresh includes them)")
+	b.rejected = rejected
 	rejected.warn(b.plan, "were rejected by it")
 	state, err := run.engine.Snapshot()
 	if err != nil {

@@ -62,6 +62,7 @@ type Catalog struct {
 	learning   atomic.Pointer[Learning]
 	replayed   atomic.Pointer[replayed]
 	recomputed atomic.Pointer[Forgotten] // what the last forget on this node did to tables across devices
+	leftOut    atomic.Pointer[leftOut]   // by the last job on this node
 	working    atomic.Bool               // on the cluster's job
 	runner     jobRunner
 }

@@ -22,6 +22,8 @@ type jobState interface {
 	Delivered(index uint64) bool
 	Footprint(engine.Selector) engine.Footprint
 	Tombstones() []sinks.Tombstone
+	Imports() []fsm.Imports
+	Clock() int64
 }
 
 const (

@@ -98,6 +98,8 @@ type tableRewrite struct {
 	swept   bool        // there are no more
 	time    int         // ordinal of the column that orders stored rows, or -1
 	pending engine.Changes
+	stored  sinks.Table
+	leftOut leftOutRows
 }
 
 func (w *rewriter) newTableRewrite(b engine.Backfill) (*tableRewrite, error) {
@@ -106,7 +108,7 @@ func (w *rewriter) newTableRewrite(b engine.Backfill) (*tableRewrite, error) {
 		return nil, ddl.ErrOutdated
 	}
 	held, err := w.job.Held(b.Table)
-	t := &tableRewrite{Backfill: b, swept: b.Overlay, time: -1}
+	t := &tableRewrite{Backfill: b, swept: b.Overlay, time: -1, stored: table}
 	t.stale = engine.Past{Table: b.Table, Schema: table.Schema, From: math.MinInt64, Before: w.job.Index, Except: held}
 	i, fixed := table.Schema.Ordinal(table.Time), table.AppendOnly || slices.Contains(table.Key, table.Time)
 	if i >= 0 && fixed && table.Schema.Fields[i].Type.Kind == column.Timestamp {
@@ -133,6 +135,7 @@ func (w *rewriter) backfill(ctx context.Context) error {
 			return err
 		}
 	}
+	left := &leftOut{w.job.Index, map[string]leftOutRows{}}
 	for _, t := range tables {
 		if err := w.flush(ctx, t); err != nil {
 			return err
@@ -140,7 +143,9 @@ func (w *rewriter) backfill(ctx context.Context) error {
 		if err := w.sweep(ctx, t, math.MaxInt64, nil); err != nil {
 			return err
 		}
+		left.rows[t.Table] = t.leftOut
 	}
+	w.leftOut.Store(left)
 	return nil
 }
 
@@ -207,6 +212,8 @@ func (w *rewriter) viewsFor(p *engine.Plan, tables []*tableRewrite) ([]*history.
 		now := p.Backfill(t.Table, tableNames(w.job.Tables), horizon(view, w.job.From))
 		switch {
 		case now.Since <= t.Since || !w.job.Table(t.Table).Evicted:
+		case now.Column == t.Column && t.AddBefore != 0:
+			t.AddBefore = max(t.AddBefore, now.From)
 		case now.Column == t.Column:
 			t.From, t.swept = max(t.From, now.From), now.Overlay
 		case !w.job.RowsOnly:
@@ -230,6 +237,12 @@ func (w *rewriter) flush(ctx context.Context, t *tableRewrite) error {
 	if err := w.sweep(ctx, t, upTo, rows.IDs); err != nil {
 		return err
 	}
+	if t.AddBefore != 0 {
+		var err error
+		if rows, err = w.onlyNew(ctx, t, rows); err != nil {
+			return err
+		}
+	}
 	return w.send(ctx, w.job.RowItems(rows)...)
 }
 
@@ -246,8 +259,9 @@ func (w *rewriter) sweep(ctx context.Context, t *tableRewrite, upTo int64, repla
 		t.stale.To = min(upTo, t.To)
 	}
 	err := w.scanStored(ctx, t.stale, func(old engine.Changes) error {
-		covered := t.Covers(old.Rows)
-		return w.send(ctx, w.job.RowItems(old.Filter(func(i int) bool { return covered(i) && !stays[old.IDs[i]] }))...)
+		covered, protected := t.Covers(old.Rows), t.Protects(old.Rows)
+		stale := old.Filter(func(i int) bool { return covered(i) && !protected(i) && !stays[old.IDs[i]] })
+		return w.send(ctx, w.job.RowItems(stale)...)
 	})
 	t.stale.From, t.swept = upTo+1, upTo == math.MaxInt64
 	return err

@@ -41,6 +41,7 @@ const (
 	ItemTombstone                        // replaces ItemForget from feature level 3
 	ItemJob                              // a step of the job that completes a backfill or a forget
 	ItemRefresh                          // begins a job that recomputes a range of rows
+	ItemImport                           // readings for history alone, or the end of their import
 )
 
 // Entry format and bounds.

@@ -117,6 +117,7 @@ type state struct {
 	backfill    [][]byte // rows that such tables have from before, for the sinks, see pieces
 	job         Job
 	tombstones  []sinks.Tombstone // never changed in place
+	imports     []Imports         // never changed in place
 	beyond      bool              // it was said that there are more than maxStreams; of this process
 	arena       []engine.Behind   // memory of the last certificates
 	frontiers   []engine.Frontier // that this entry has changed
@@ -537,6 +538,8 @@ func (m *Machine) item(it Item, poison bool) Result {
 		err = m.tombstone(it.Data)
 	case ItemRefresh:
 		err = s.refresh(it.Data)
+	case ItemImport:
+		err = m.importStep(it.Data)
 	case ItemJob:
 		err = m.jobStep(it.Data)
 	case ItemRetireDevice:

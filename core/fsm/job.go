@@ -51,7 +51,7 @@ func (j *Job) Fields(f *wire.Fields) {
 	f.Bool(&j.Flushing)
 	wire.List(f, &j.Tables, math.MaxInt, "tables", func(t *JobTable) {
 		f.String(&t.Table, &t.Column)
-		f.Int(&t.Since, &t.From, &t.To)
+		f.Int(&t.Since, &t.From, &t.To, &t.AddBefore)
 		f.Bool(&t.Overlay)
 		f.Bool(&t.Evicted)
 		f.Bool(&t.Existed)
@@ -187,8 +187,11 @@ func (m *Machine) emitPiece(piece []byte) error {
 	} else if !sameFields(schema, c.Rows.Schema) && !s.job.Flushing {
 		return ddl.ErrOutdated
 	}
-	covered, newer := table.Covers(c.Rows), s.job.newer()
+	covered, protected, newer := table.Covers(c.Rows), table.Protects(c.Rows), s.job.newer()
 	c = c.Filter(func(i int) bool {
+		if protected(i) && s.engine.InMemory(c.Table, c.IDs[i]) {
+			return false
+		}
 		if c.Deleted[i] && !s.job.RowsOnly {
 			return covered(i) && !s.engine.InMemory(c.Table, c.IDs[i])
 		}

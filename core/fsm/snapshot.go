@@ -220,6 +220,7 @@ func (s *state) back(f *wire.Fields) {
 	if s.level >= 3 {
 		s.tombstoneFields(f)
 		s.job.Fields(f)
+		wire.List(f, &s.imports, math.MaxInt, "imports", func(x *Imports) { x.Fields(f) })
 	}
 }
 

@@ -123,7 +123,7 @@ func (b *block) certify(c *engine.Certified) {
 
 func (b *block) batch(x *engine.StreamBatch, frame []byte) {
 	m := batchMark{group: -1, origin: -1, seq: x.Origin.Seq, first: int32(x.First), replayed: x.Replayed}
-	if x.Origin.Agent != "" {
+	if x.Origin != (engine.Origin{}) {
 		m.origin = b.origin(engine.Origin{Agent: x.Origin.Agent, Epoch: x.Origin.Epoch})
 	}
 	lo, hi := timesOf(x.Rows)

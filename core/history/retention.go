@@ -3,6 +3,7 @@ package history
 import (
 	"errors"
 	"io/fs"
+	"math"
 	"os"
 	"slices"
 	"time"
@@ -42,6 +43,16 @@ func (s *Store) room() (size, most int64) {
 		most = (s.opt.Room() + size) / DefaultShare
 	}
 	return size, most
+}
+
+// Room is how many bytes history may grow before its quota drops files.
+func (v *View) Room() int64 {
+	v.store.mu.Lock()
+	defer v.store.mu.Unlock()
+	if size, most := v.store.room(); most > 0 {
+		return max(0, most-size)
+	}
+	return math.MaxInt64
 }
 
 // Neither a wrong date nor a disk that is full for a moment may end history. So only gradual files go for each new one

@@ -16,6 +16,8 @@ import (
 // MaxCell bounds a value, in bytes: a quote without its other half would take the rest of the file.
 const MaxCell = 64 << 20
 
+var errSeparator = errors.New("a separator is missing")
+
 // csvCell is a value of CSV.
 type csvCell struct {
 	text   string
@@ -70,7 +72,7 @@ func (r *csvReader) read() ([]csvCell, error) {
 		case !cell.quoted:
 			cell.text = strings.TrimSpace(rest[:end])
 		case end > 0:
-			return nil, fmt.Errorf(`line %d: a separator is missing before %q; a " within a value is written ""`, r.line, rest[:min(end, 40)])
+			return nil, fmt.Errorf(`line %d: %w before %q; a " within a value is written ""`, r.line, errSeparator, rest[:min(end, 40)])
 		}
 		r.cells = append(r.cells, cell)
 		if end == len(rest) {
@@ -214,10 +216,16 @@ func (t *reader) eachCSV(text io.Reader, row func(line int) error) error {
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
-		if err != nil {
+		some := false
+		if err == nil {
+			some, err = t.take(cells, in.line)
+		} else if !errors.Is(err, errSeparator) {
 			return err
 		}
-		some, err := t.take(cells, in.line)
+		if err != nil && t.malformed != nil {
+			t.malformed(in.line, err)
+			continue
+		}
 		if err == nil && some { // a spreadsheet writes ;;; for an empty row
 			err = row(in.line)
 		}

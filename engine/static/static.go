@@ -68,24 +68,53 @@ type reader struct {
 	ordinalOf map[string]int
 	others    []string
 	otherAt   int // line of the first of others
+
+	malformed func(line int, why error) // takes a line that cannot be parsed; nil = it is an error
+	byLine    bool                      // JSON is parsed line by line
 }
 
 // Read reads all rows into the columns of schema, which are matched by name, in any case. The first line of CSV names them, below titles perhaps, and
 // an empty field is NULL. Commas, semicolons or tabs separate them.
 func Read(open Open, schema *column.Schema, o Options) (*Table, error) {
-	t := &reader{Options: o, schema: schema, open: open, cells: make([]cell, len(schema.Fields)), named: make([]bool, len(schema.Fields)), ordinalOf: map[string]int{}}
-	if err := t.begin(); err != nil {
+	t := newReader(open, schema, o)
+	columns, rows, err := t.learn(MaxRows)
+	if err != nil {
 		return nil, err
 	}
+	out := &Table{Batch: column.NewBatch(schema, rows), Lacks: t.missing()}
+	if rows > 0 {
+		out.Notes = t.notes()
+	}
+	err = t.convert(columns, func(_ int, row []column.Datum) error {
+		out.AppendRow(row...)
+		return nil
+	})
+	if total(out.Batch) {
+		out.Notes = append(out.Notes, "the last row has the sums of all others: take it out if it is a total")
+	}
+	out.Batch = out.Frozen() // nobody adds to it
+	return out, err
+}
+
+func newReader(open Open, schema *column.Schema, o Options) *reader {
+	return &reader{Options: o, schema: schema, open: open, cells: make([]cell, len(schema.Fields)),
+		named: make([]bool, len(schema.Fields)), ordinalOf: map[string]int{}}
+}
+
+// learn is the first pass. It returns how each column is written, and the number of rows.
+func (t *reader) learn(most int) ([]*values.Column, int, error) {
+	if err := t.begin(); err != nil {
+		return nil, 0, err
+	}
 	file := &values.File{Exact: t.json || t.Exact, Plain: t.json || t.header.comma == ','}
-	columns := make([]*values.Column, len(schema.Fields))
-	for i, f := range schema.Fields {
+	columns := make([]*values.Column, len(t.schema.Fields))
+	for i, f := range t.schema.Fields {
 		columns[i] = file.Column(f.Type.Kind)
 	}
 	rows := 0
 	err := t.each(func(line int) error {
-		if rows++; rows > MaxRows {
-			return fmt.Errorf("line %d: more than %d rows (MaxRows)", line, MaxRows)
+		if rows++; rows > most {
+			return fmt.Errorf("line %d: more than %d rows (MaxRows)", line, most)
 		}
 		for i, c := range t.cells {
 			if c.ok {
@@ -97,19 +126,7 @@ func Read(open Open, schema *column.Schema, o Options) (*Table, error) {
 	if err == nil {
 		err = t.fits()
 	}
-	if err != nil {
-		return nil, err
-	}
-	out := &Table{Batch: column.NewBatch(schema, rows), Lacks: t.missing()}
-	if rows > 0 {
-		out.Notes = t.notes()
-	}
-	err = t.convert(columns, out.Batch)
-	if total(out.Batch) {
-		out.Notes = append(out.Notes, "the last row has the sums of all others: take it out if it is a total")
-	}
-	out.Batch = out.Frozen() // nobody adds to it
-	return out, err
+	return columns, rows, err
 }
 
 // begin finds out how the file is written.
@@ -127,7 +144,7 @@ func (t *reader) begin() error {
 		return err
 	}
 	text := afterComments(string(head))
-	t.array = strings.HasPrefix(text, "[")
+	t.array, t.byLine = strings.HasPrefix(text, "["), t.malformed != nil && isJSONLines(text)
 	if t.json = t.array || strings.HasPrefix(text, "{"); t.json {
 		return nil
 	}
@@ -146,7 +163,9 @@ func (t *reader) each(row func(line int) error) error {
 	}
 	defer in.Close()
 	each := t.eachCSV
-	if t.json {
+	if t.byLine {
+		each = t.eachJSONLine
+	} else if t.json {
 		each = t.eachJSON
 	}
 	return each(textfile.Reader(in), func(line int) error {
@@ -162,11 +181,14 @@ func (t *reader) each(row func(line int) error) error {
 }
 
 // convert reads the values into columns, as CAST does, and names the first that does not fit.
-func (t *reader) convert(columns []*values.Column, to *column.Batch) error {
+func (t *reader) convert(columns []*values.Column, use func(line int, row []column.Datum) error) error {
 	parse := make([]func(string) (column.Datum, bool), len(columns))
 	for i, f := range t.schema.Fields {
 		var err error
 		if parse[i], err = expr.Parser(f.Type); err != nil && t.named[i] {
+			if t.malformed != nil {
+				return fmt.Errorf("column %s: %s cannot be read from CSV or JSON; use Parquet", f.Name, f.Type)
+			}
 			return fmt.Errorf("column %s: a static table has no %s; declare it STRING, and write from_json(%s, '%s') in the query", f.Name, f.Type, f.Name, f.Type)
 		}
 	}
@@ -182,8 +204,7 @@ func (t *reader) convert(columns []*values.Column, to *column.Batch) error {
 				return fmt.Errorf("line %d, %w", line, err)
 			}
 		}
-		to.AppendRow(row...)
-		return nil
+		return use(line, row)
 	})
 }
 

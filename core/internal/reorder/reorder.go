@@ -126,7 +126,8 @@ func (r *Replay) emit(in engine.Input, upTo int64) error {
 	rows, last := 0, int64(0)
 	for x := range r.readings.until(upTo) {
 		if rows >= entryRows && x.time > last { // readings of one time stay together, or the later ones would be late
-			if err := r.Use(&engine.Input{Index: in.Index, Time: min(last, in.Time), Batches: in.Batches}); err != nil {
+			part := engine.Input{Index: in.Index, Time: min(last, in.Time), Batches: in.Batches, Reordered: true}
+			if err := r.Use(&part); err != nil {
 				return err
 			}
 			in.Batches, rows = nil, 0
@@ -136,6 +137,7 @@ func (r *Replay) emit(in engine.Input, upTo int64) error {
 	if r.readings.err != nil {
 		return r.readings.err
 	}
+	in.Reordered = true
 	return r.Use(&in)
 }
 

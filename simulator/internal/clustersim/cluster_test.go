@@ -109,7 +109,7 @@ func (s *sim) startNodes(nodes ...*node) {
 		}
 		cfg.Heartbeat, cfg.TickEvery = 250*time.Millisecond, 100*time.Millisecond
 		cfg.SnapshotEvery, cfg.SnapshotEntries, cfg.TrailingEntries = 200*time.Millisecond, snapshotEntries, trailingEntries
-		cfg.History.Keep = retention
+		cfg.History.Keep = s.model.keep
 		s.must(os.MkdirAll(n.dir, 0o700))
 		results, err := sqlite.Open(sqlite.Options{Path: n.resultsPath(), Retention: -1, Now: s.clock.now})
 		s.must(err)

@@ -11,7 +11,7 @@ import (
 
 // The model imports nothing of Signalbox. It is the specification of what the pipeline's tables contain.
 
-// retention is history.keep. History is dropped by files, so the schedule avoids the grey zone: a reading is either
+// retention is that of the stream. History is dropped by files, so the schedule avoids the grey zone: a reading is either
 // clearly within retention or clearly beyond it.
 const retention = 12 * time.Hour
 
@@ -63,14 +63,16 @@ func (t *table) add(r reading) {
 }
 
 type model struct {
-	hour    time.Time // the current hour: windows that end by then are closed
-	since   time.Time // the hour in which history was last empty
-	horizon time.Time // the newest event time dropped from history; zero = history is complete
-	sent    int
-	history []reading
-	tables  []*table
-	latest  map[string]reading // by device, without retired ones
-	known   map[string]bool    // devices that have sent since they were last forgotten
+	hour     time.Time // the current hour: windows that end by then are closed
+	since    time.Time // the hour in which history was last empty
+	horizon  time.Time // the newest event time dropped from history; zero = history is complete
+	sent     int
+	imported int
+	keep     time.Duration // history.keep; if it is not retention, the stream declares that
+	history  []reading
+	tables   []*table
+	latest   map[string]reading // by device, without retired ones
+	known    map[string]bool    // devices that have sent since they were last forgotten
 
 	journeys []*journey
 }
@@ -166,6 +168,12 @@ func expectReadings(from string, readings []reading) expectation {
 }
 
 func (m *model) expectStream() expectation { return expectReadings("meter", m.history) }
+
+// expectRecent is what results.db has of the table recent, once retention has passed.
+func (m *model) expectRecent() []expectation {
+	expired := func(r reading) bool { return m.hour.Sub(r.at) > retention }
+	return []expectation{expectReadings("recent", slices.DeleteFunc(slices.Clone(m.history), expired))}
+}
 
 func (m *model) expectTable(t *table) expectation {
 	x := expectation{query: "SELECT " + t.columns() + " FROM " + t.name}

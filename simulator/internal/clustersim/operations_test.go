@@ -32,6 +32,7 @@ var operations = []operation{
 	{"new table", 1, (*sim).newTable},
 	{"forget", 4, func(s *sim) { s.forget(pick(s, s.nodes)) }},
 	{"interrupted forget", 1, (*sim).interruptForget},
+	{"import", 3, (*sim).importReadings},
 	{"retire", 2, (*sim).retire},
 	{"hours pass", 4, (*sim).passHours},
 	{"retention passes", 2, (*sim).passRetention},
@@ -236,6 +237,7 @@ func (s *sim) passRetention() {
 	s.readings()
 	for _, n := range s.nodes {
 		s.awaitAnswer(n, s.model.expectStream())
+		s.await("the retention of recent on "+n.name, func() error { return compareResults(n.resultsPath(), s.model.expectRecent()) })
 	}
 }
 

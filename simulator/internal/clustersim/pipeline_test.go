@@ -7,7 +7,12 @@ import (
 
 // pipeline is the SQL that the model describes.
 func (m *model) pipeline() string {
-	sql := "CREATE STREAM meter (time TIMESTAMP, device STRING, kwh BIGINT) OPTIONS (key 'device');\n"
+	options, retained := "key 'device'", fmt.Sprintf("retention '%s'", retention)
+	if m.keep != retention {
+		options += ", " + retained
+	}
+	sql := "CREATE STREAM meter (time TIMESTAMP, device STRING, kwh BIGINT) OPTIONS (" + options + ");\n" +
+		"CREATE STREAMING TABLE recent OPTIONS (" + retained + ") AS SELECT * FROM STREAM meter;\n"
 	for _, t := range m.tables {
 		sql += fmt.Sprintf("CREATE STREAMING TABLE %s AS %s;\n", t.name, t.query())
 	}

@@ -74,6 +74,7 @@ func simulate(t *testing.T, seed uint64) {
 		t.Fatal(err)
 	}
 	s := &sim{t: t, rand: rand.New(rand.NewPCG(seed, 0)), dir: dir, model: newModel(), chains: map[logPosition]string{}}
+	s.model.keep = []time.Duration{retention, 10 * retention}[seed%2]
 	t.Cleanup(func() {
 		if !t.Failed() {
 			s.must(os.RemoveAll(dir))

@@ -1,0 +1,123 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"signalbox/cmd/signalbox/internal/importer"
+	"signalbox/core/client"
+	"signalbox/core/output"
+	"signalbox/engine/errcode"
+	"signalbox/engine/text"
+)
+
+const importHelp = `Import readings with their timestamps, and update the tables that read the stream.
+
+  signalbox import meter export.lp.gz --dry-run     check the files and the retention
+  signalbox import meter 2025.csv 2026.parquet
+
+Files are line protocol, CSV or JSON Lines (plain, gzip or zstd), or Parquet, in any order of time. No alerts fire.
+Readings that the cluster has already are skipped, so repeating the command resumes an interrupted import.
+Bad rows are reported and the others are imported; the exit status is then not 0.`
+
+const importProgressEvery = 2 * time.Second
+
+type importing struct {
+	importer.Options
+	dryRun, yes, again bool
+	listed             int
+}
+
+func importCommand() *cobra.Command {
+	c := &cobra.Command{Use: "import STREAM FILE…", Short: "Import past readings from files", Long: importHelp, Args: cobra.MinimumNArgs(2)}
+	var o importing
+	f := c.Flags()
+	f.BoolVar(&o.dryRun, "dry-run", false, "read the files and show the warnings, but change nothing")
+	f.BoolVar(&o.yes, "yes", false, "do not ask for confirmation after a warning")
+	f.BoolVar(&o.again, "again", false, "repeat a finished import, for example after raising the retention")
+	f.StringVar(&o.Measurement, "measurement", "", "line protocol measurement to import (default STREAM)")
+	f.StringVar(&o.Unit, "unit", "", "line protocol timestamp precision: s, ms, us or ns; inferred by default")
+	f.StringToStringVar(&o.Columns, "column", nil, "map a stream column to a name in the files, for example celsius=temp (repeatable)")
+	f.StringVar(&o.TempDir, "temp-dir", ".", "folder for sorting; needs about the uncompressed size of the files")
+	f.IntVar(&o.listed, "list-bad", 100, "how many bad rows to list; all are counted")
+	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
+		o.Stream = args[0]
+		o.reportTo(c.ErrOrStderr())
+		m, err := importer.Begin(c.Context(), core, o.Options)
+		if err != nil {
+			return err
+		}
+		defer m.Close()
+		for _, path := range args[1:] {
+			if err := m.Read(c.Context(), path); err != nil {
+				return err
+			}
+		}
+		if m.Rows == 0 {
+			return errcode.Errorf(errcode.Invalid, "nothing was imported: the files have no valid reading of %s", o.Stream)
+		}
+		a := &applying{in: c.InOrStdin(), out: c.OutOrStdout(), core: core, asks: isTerminal(c.InOrStdin())}
+		if err := o.run(c.Context(), a, m); err != nil || m.Rejected == 0 {
+			return err
+		}
+		return errcode.Errorf(errcode.Invalid, "skipped %s: correct the files and repeat the command",
+			output.Count(int(m.Rejected), "bad row"))
+	})
+}
+
+func (o *importing) reportTo(w io.Writer) {
+	o.Note = func(note string) { text.Fprintf(w, "%s\n", note) }
+	o.Reject = func(file string, line int64, why string) {
+		if o.listed--; o.listed >= 0 {
+			text.Fprintf(w, "%s:%d: %s\n", file, line, why)
+		}
+	}
+	reported := time.Now()
+	o.Progress = func(phase string, done, total int64) {
+		if time.Since(reported) < importProgressEvery {
+			return
+		}
+		if reported = time.Now(); total > 0 {
+			text.Fprintf(w, "%s: %d %%\n", phase, 100*done/total)
+		} else {
+			text.Fprintf(w, "%s: %d rows\n", phase, done)
+		}
+	}
+}
+
+func (o *importing) run(ctx context.Context, a *applying, m *importer.Import) error {
+	plan, err := m.Plan(ctx)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(a.out, "%s from %s to %s\n", output.Count(int(m.Rows), "row"), text.Timestamp(m.From), text.Timestamp(m.To))
+	if plan.Finished && !o.again {
+		fmt.Fprintln(a.out, "nothing was changed: these readings were imported before (--again repeats the import)")
+		return nil
+	}
+	for _, warning := range plan.Warnings {
+		text.Fprintf(a.out, "! %s\n", warning)
+	}
+	if o.dryRun {
+		fmt.Fprintln(a.out, "nothing was changed (dry run)")
+		return nil
+	}
+	if ask := len(plan.Warnings) > 0 && a.asks && !o.yes; ask && !a.agreed() {
+		return errcode.Errorf(errcode.Invalid, "nothing was changed")
+	}
+	if err := m.Send(ctx); err != nil {
+		return fmt.Errorf("the import is not finished; repeat the command to resume it: %w", err)
+	}
+	text.Fprintf(a.out, "+ %s  %s added, %d already there\n", o.Stream, output.Count(int(m.Added), "reading"), m.Known)
+	stop := a.follow(ctx)
+	tables, err := m.Finish(ctx)
+	if stop(); err != nil {
+		return fmt.Errorf("the readings are stored, but the tables are not updated; repeat the command: %w", err)
+	}
+	printRefreshed(a.out, tables)
+	return nil
+}

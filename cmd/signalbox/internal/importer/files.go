@@ -1,0 +1,190 @@
+package importer
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"signalbox/cmd/signalbox/replay"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+	"signalbox/engine/lineproto"
+	"signalbox/engine/static"
+	"signalbox/engine/textfile"
+)
+
+// headBytes of a file decide its format.
+const headBytes = 64 << 10
+
+// units of line protocol timestamps, in ns.
+var units = map[string]int64{"s": 1e9, "ms": 1e6, "us": 1e3, "ns": 1}
+
+var (
+	pointLine    = regexp.MustCompile(`(?m)^[^\s#{\["](?:\\.|\S)* (?:\\.|[^\s=])+=.* (\d+)\r?$`)
+	otherFormats = regexp.MustCompile(`(?i)\.(csv|tsv|json|jsonl|ndjson)(\.gz|\.zst)?$`)
+	lineFormats  = regexp.MustCompile(`(?i)\.(lp|line)(\.gz|\.zst)?$`)
+)
+
+func (m *Import) checkOptions() error {
+	if m.opt.Unit != "" && units[m.opt.Unit] == 0 {
+		return errcode.Errorf(errcode.Invalid, "--unit is s, ms, us or ns, not %q", m.opt.Unit)
+	}
+	for name := range m.opt.Columns {
+		if ddl.Ordinal(m.schema, name) < 0 {
+			return errcode.Errorf(errcode.Invalid, "--column: %s has no column %q; write COLUMN=NAME_IN_FILE", m.schema.Name, name)
+		}
+	}
+	return nil
+}
+
+// fileSchema is the stream with the names that files use.
+func (m *Import) fileSchema() *column.Schema {
+	s := &column.Schema{Name: cmp.Or(m.opt.Measurement, m.schema.Name), Fields: slices.Clone(m.schema.Fields), Time: m.schema.Time}
+	for ours, theirs := range m.opt.Columns {
+		s.Fields[ddl.Ordinal(m.schema, ours)].Name = theirs
+	}
+	return s
+}
+
+// Read takes the rows of a file. It changes nothing in the cluster.
+func (m *Import) Read(ctx context.Context, path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	m.files++
+	notes, err := m.read(ctx, file)
+	if err != nil {
+		return errcode.Errorf(errcode.Invalid, "%s: %w; nothing was imported", path, err)
+	}
+	for _, note := range notes {
+		m.opt.Note(path + ": " + note)
+	}
+	return nil
+}
+
+func (m *Import) read(ctx context.Context, file *os.File) (notes []string, err error) {
+	plain, err := replay.Decompress(file)
+	if err != nil {
+		return nil, err
+	}
+	head, _ := plain.Peek(headBytes) // the reader meets the error again
+	path, point := file.Name(), pointLine.FindSubmatch(head)
+	switch {
+	case bytes.HasPrefix(head, []byte("PAR1")):
+		return readParquet(file, m.fileSchema(), func(number int64, row []column.Datum, bad error) error {
+			if bad != nil {
+				m.reject(path, number, bad.Error())
+				return ctx.Err()
+			}
+			return m.take(ctx, path, number, 0, row)
+		})
+	case point != nil && !otherFormats.MatchString(path):
+		return m.readLines(ctx, path, plain, cmp.Or(m.opt.Unit, unitOf(point[1])))
+	case lineFormats.MatchString(path):
+		return m.readLines(ctx, path, plain, cmp.Or(m.opt.Unit, "ns"))
+	}
+	open := func() (io.ReadCloser, error) {
+		if _, err := file.Seek(0, io.SeekStart); err != nil {
+			return nil, fmt.Errorf("CSV and JSON are read twice, so they cannot come from a pipe: %w", err)
+		}
+		plain, err := replay.Decompress(file)
+		return io.NopCloser(plain), err
+	}
+	o := static.Options{Partly: true, Refuse: func(line int, why error) { m.reject(path, int64(line), why.Error()) }}
+	return static.Scan(open, m.fileSchema(), o, func(line int, row []column.Datum) error {
+		return m.take(ctx, path, int64(line), 0, row)
+	})
+}
+
+// unitOf infers the unit of a timestamp from 1973 or later by its number of digits.
+func unitOf(timestamp []byte) string {
+	return []string{"s", "ms", "us", "ns"}[min(max(len(timestamp)/3-3, 0), 3)]
+}
+
+// readLines reads line protocol row by row, because each needs its line number and its series.
+func (m *Import) readLines(ctx context.Context, path string, in *bufio.Reader, unit string) (notes []string, err error) {
+	var unread bytes.Buffer // the text from offset on, as far as the reader has fetched it
+	offset, others, example := int64(0), 0, ""
+	upTo := func(end int64) []byte {
+		passed := unread.Next(int(end - offset))
+		offset = end
+		return passed
+	}
+	schema := m.fileSchema()
+	o := lineproto.ReaderOptions{Streams: []lineproto.Stream{{Schema: schema}}, Rows: 1, Unit: units[unit]}
+	o.OnError = func(e *lineproto.LineError) {
+		switch upTo(max(offset, e.Offset)); {
+		case bytes.HasPrefix(e.Text, []byte("CREATE DATABASE ")): // influx_inspect begins with it
+		case e.Reason == lineproto.UnknownStream:
+			others, example = others+1, e.Stream
+		default:
+			m.reject(path, e.Line, e.Detail)
+		}
+	}
+	lines, err := lineproto.NewReader(io.TeeReader(textfile.Lines(in), &unread), o)
+	row, filled := make([]column.Datum, len(schema.Fields)), make([]bool, len(schema.Fields))
+	for err == nil {
+		var batches []*column.Batch
+		if batches, err = lines.Next(); err != nil {
+			break
+		}
+		for i, c := range batches[0].Cols {
+			row[i] = c.Datum(0)
+			filled[i] = filled[i] || !row[i].Null
+		}
+		passed, line := upTo(lines.Offset()), lines.Lines()
+		if !bytes.HasSuffix(passed, []byte("\n")) {
+			line++
+		}
+		err = m.take(ctx, path, line, pointOf(passed), row)
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	if others > 0 {
+		notes = append(notes, fmt.Sprintf("skipped %d lines of other measurements, such as %q; --measurement chooses one", others, example))
+	}
+	return append(notes, absentColumns(schema, filled)...), nil
+}
+
+// absentColumns returns a note if a file lacks columns.
+func absentColumns(s *column.Schema, present []bool) []string {
+	var names []string
+	for i, f := range s.Fields {
+		if !present[i] {
+			names = append(names, f.Name)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return []string{"not in the file, and so NULL: " + strings.Join(names, ", ")}
+}
+
+// pointOf hashes the measurement, tags and exact timestamp of the last line of a text. It is never 0.
+func pointOf(text []byte) uint64 {
+	line := bytes.TrimSpace(text)
+	if bytes.IndexByte(line, '\n') >= 0 {
+		for last := range lineproto.Lines(text) {
+			line = bytes.TrimSpace(last)
+		}
+	}
+	end := 0
+	for end < len(line) && (line[end] != ' ' || line[end-1] == '\\') {
+		end++
+	}
+	return xxh3.HashSeed(line[:end], xxh3.Hash(line[bytes.LastIndexByte(line, ' ')+1:])) | 1
+}

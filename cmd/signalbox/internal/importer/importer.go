@@ -1,0 +1,229 @@
+// Package importer loads files of readings into the history of a cluster.
+//
+// It sorts them by time on disk, together with the readings that the cluster has in that range, and sends only those
+// that the cluster lacks. So an import may be repeated, resumed or overlap another, and needs no state of its own.
+package importer
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/zeebo/xxh3"
+
+	"signalbox/core/catalog"
+	"signalbox/core/client"
+	"signalbox/core/fsm"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/errcode"
+	"signalbox/engine/text"
+)
+
+// A frame is sent when it has so many rows, or so many bytes before compression.
+const (
+	frameRows  = 16 << 10
+	frameBytes = 2 << 20
+)
+
+// Options of an import.
+type Options struct {
+	Stream      string
+	Measurement string            // of line protocol; "" = Stream
+	Unit        string            // of its timestamps: s, ms, us or ns; "" = inferred
+	Columns     map[string]string // the names that files have for columns of the stream
+	TempDir     string
+
+	Note     func(string)
+	Reject   func(file string, line int64, why string)
+	Progress func(phase string, done, total int64) // in rows; total is 0 if it is unknown
+}
+
+// Import is one run: Read each file, then Plan, Send and Finish.
+type Import struct {
+	Rows, Rejected int64 // of the files
+	From, To       int64 // their event times, µs
+	Added, Known   int64 // readings that were sent, and that the cluster or another file had
+
+	opt    Options
+	core   *client.Client
+	schema *column.Schema
+	latest int64
+	frames uint64
+	digest uint64 // of the rows in any order
+	files  uint64
+	sorted sorter
+	record []byte
+	enc    wire.Encoder
+}
+
+// Begin asks the cluster for the stream.
+func Begin(ctx context.Context, core *client.Client, o Options) (*Import, error) {
+	plan, err := core.Import(ctx, catalog.ImportRequest{Do: catalog.ImportPlan, Stream: o.Stream})
+	if err != nil {
+		return nil, err
+	}
+	e := engine.New(engine.Options{})
+	if err := e.Execute(plan.Declaration); err != nil {
+		return nil, err
+	}
+	m := &Import{opt: o, core: core, schema: e.Schema(o.Stream), latest: plan.Latest, sorted: sorter{limit: runBytes}}
+	if err := m.checkOptions(); err != nil {
+		return nil, err
+	}
+	m.sorted.file, err = tempFile(o.TempDir)
+	return m, err
+}
+
+// Close frees the temporary file.
+func (m *Import) Close() error { return m.sorted.file.Close() }
+
+// take checks a row of a file and stores it for sorting. point identifies a point of line protocol, and is otherwise 0.
+func (m *Import) take(ctx context.Context, file string, line int64, point uint64, row []column.Datum) error {
+	if err := m.check(row); err != nil {
+		m.reject(file, line, err.Error())
+		return ctx.Err()
+	}
+	source, at := m.files+firstFile, row[m.schema.Time].I
+	if point != 0 {
+		source = lineProtocol
+	}
+	cells := m.encode(source, point, row)
+	m.From, m.To, m.digest = min(cmp.Or(m.From, at), at), max(m.To, at), m.digest+xxh3.Hash(cells)
+	if m.Rows++; m.Rows%frameRows == 0 {
+		if m.opt.Progress("reading "+file, m.Rows, 0); ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+	return m.sorted.add(at, m.record)
+}
+
+// encode sets m.record, and returns its cells.
+func (m *Import) encode(source, point uint64, row []column.Datum) []byte {
+	m.record = binary.AppendUvarint(binary.AppendUvarint(m.record[:0], source), point)
+	from := len(m.record)
+	m.record = appendCells(m.record, m.schema, row)
+	return m.record[from:]
+}
+
+func (m *Import) check(row []column.Datum) error {
+	switch at := row[m.schema.Time]; {
+	case at.Null:
+		return errors.New("it has no " + m.schema.Fields[m.schema.Time].Name)
+	case at.I <= 0 || at.I > m.latest:
+		return fmt.Errorf("its time %s is not between 1970 and now", text.Timestamp(at.I))
+	}
+	for i := range row {
+		if len(row[i].S) > wire.MaxStringBytes {
+			return fmt.Errorf("column %s has more than %d bytes (MaxStringBytes)", m.schema.Fields[i].Name, wire.MaxStringBytes)
+		}
+	}
+	return nil
+}
+
+func (m *Import) reject(file string, line int64, why string) {
+	m.Rejected++
+	m.opt.Reject(file, line, why)
+}
+
+func (m *Import) request(do string) catalog.ImportRequest {
+	return catalog.ImportRequest{Do: do, Stream: m.schema.Name, From: m.From, To: m.To, Readings: m.Rows,
+		Digest: fmt.Sprintf("%x-%x", m.Rows, m.digest), After: m.frames}
+}
+
+// Plan changes nothing.
+func (m *Import) Plan(ctx context.Context) (*catalog.ImportAnswer, error) {
+	plan, err := m.core.Import(ctx, m.request(catalog.ImportPlan))
+	m.frames = plan.Frames
+	return plan, err
+}
+
+// Send stores the readings that the cluster lacks in its history.
+func (m *Import) Send(ctx context.Context) error {
+	stored, err := m.readStored(ctx)
+	if err != nil {
+		return fmt.Errorf("comparing with the readings in history: %w", err)
+	}
+	rows, bytes, done := column.NewBatch(m.schema, 0), 0, int64(0)
+	same := newInstant(m.schema)
+	err = m.sorted.each(func(records [][]byte) error {
+		fresh, known := same.missing(records)
+		m.Known, done = m.Known+int64(known), done+int64(len(records))
+		for _, cells := range fresh {
+			r := codec.NewReader(cells, "reading")
+			for _, c := range rows.Cols {
+				c.Append(r.Value(c.Type))
+			}
+			rows.Len, bytes = rows.Len+1, bytes+len(cells)
+		}
+		if rows.Len < frameRows && bytes < frameBytes {
+			return ctx.Err()
+		}
+		err := m.send(ctx, rows)
+		rows, bytes = column.NewBatch(m.schema, rows.Len), 0
+		m.opt.Progress("sending", done, m.Rows+stored)
+		return err
+	})
+	if err != nil || rows.Len == 0 {
+		return err
+	}
+	return m.send(ctx, rows)
+}
+
+// readStored adds the readings that the cluster has in the range to those that are sorted.
+func (m *Import) readStored(ctx context.Context) (n int64, err error) {
+	body, err := m.core.ImportStored(ctx, m.request(catalog.ImportStored))
+	if errcode.Of(err) == errcode.NotFound {
+		return 0, nil
+	} else if err != nil {
+		return 0, err
+	}
+	defer body.Close()
+	file, err := tempFile(m.opt.TempDir)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	if _, err := io.Copy(file, body); err != nil {
+		return 0, err
+	}
+	_, err = readParquet(file, m.schema, func(_ int64, row []column.Datum, bad error) error {
+		if n++; n%frameRows == 0 {
+			m.opt.Progress("comparing with history", n, 0)
+		}
+		m.encode(inHistory, 0, row)
+		return cmp.Or(bad, ctx.Err(), m.sorted.add(row[m.schema.Time].I, m.record))
+	})
+	return n, err
+}
+
+func (m *Import) send(ctx context.Context, rows *column.Batch) error {
+	frame, err := m.enc.Encode(nil, rows)
+	if tooLarge := err != nil || len(frame) > fsm.MaxChunkBytes; tooLarge && rows.Len > 1 {
+		if err := m.send(ctx, rows.Slice(0, rows.Len/2)); err != nil {
+			return err
+		}
+		return m.send(ctx, rows.Slice(rows.Len/2, rows.Len))
+	} else if err != nil {
+		return err
+	}
+	r := m.request(catalog.ImportAdd)
+	r.Frame = base64.StdEncoding.EncodeToString(frame)
+	answer, err := m.core.Import(ctx, r)
+	if err == nil {
+		m.frames, m.Added = answer.Frames, m.Added+int64(rows.Len)
+	}
+	return err
+}
+
+// Finish updates the tables that read the stream.
+func (m *Import) Finish(ctx context.Context) ([]catalog.RefreshedTable, error) {
+	answer, err := m.core.Import(ctx, m.request(catalog.ImportFinish))
+	return answer.Tables, err
+}

@@ -1,0 +1,37 @@
+package api
+
+import (
+	"encoding/json"
+	"net/http"
+	"time"
+
+	"signalbox/core/catalog"
+	"signalbox/edge/wire"
+	"signalbox/engine/errcode"
+	"signalbox/engine/text"
+)
+
+// ImportPath takes the steps of an import, see catalog.ImportRequest.
+const ImportPath = "/v1/import"
+
+// maxImportBytes has room for the largest frame in base64.
+const maxImportBytes = wire.MaxBatchBytes * 3 / 2
+
+func (s *Server) importStep(w http.ResponseWriter, r *http.Request) (any, error) {
+	var req catalog.ImportRequest
+	dec := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxImportBytes))
+	dec.DisallowUnknownFields()
+	if err := dec.Decode(&req); err != nil {
+		return nil, errcode.Errorf(errcode.Invalid, `import: the body must be {"do": "STEP", "stream": "NAME", …}: %w`, err)
+	}
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // a replay takes as long as it takes
+	if req.Do != catalog.ImportAdd {
+		if err := s.Catalog.CatchUp(r.Context()); err != nil {
+			return nil, err
+		}
+	}
+	if req.Do == catalog.ImportStored {
+		return s.exportRange(w, r, req.Stream, text.Timestamp(req.From), text.Timestamp(req.To+1), "parquet")
+	}
+	return s.Catalog.Import(r.Context(), req)
+}

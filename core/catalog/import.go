@@ -1,0 +1,179 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/core/fsm"
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+)
+
+// The steps of an import, in order.
+const (
+	ImportPlan   = "plan"   // changes nothing
+	ImportStored = "stored" // the API returns the readings that history has in the range
+	ImportAdd    = "add"    // stores one frame in history
+	ImportFinish = "finish" // updates the tables
+)
+
+const (
+	maxDigestBytes = 64
+	bytesPerValue  = 3 // in history, estimated generously
+)
+
+// ImportRequest is one step of an import.
+type ImportRequest struct {
+	Do       string `json:"do"`
+	Stream   string `json:"stream"`
+	From     int64  `json:"from,omitempty"` // event times of the whole import, µs, inclusive
+	To       int64  `json:"to,omitempty"`
+	Readings int64  `json:"readings,omitempty"`
+	Digest   string `json:"digest,omitempty"` // identifies its content
+	After    uint64 `json:"after,omitempty"`  // Frames of the previous answer
+	Frame    string `json:"frame,omitempty"`  // base64 of a wire frame with the declared columns
+}
+
+// ImportAnswer answers a step.
+type ImportAnswer struct {
+	Frames uint64 `json:"frames"`
+
+	// Of a plan.
+	Declaration string   `json:"declaration,omitempty"`
+	Latest      int64    `json:"latest,omitempty"`   // the latest event time that the cluster accepts, µs
+	Finished    bool     `json:"finished,omitempty"` // an import with this digest was finished before
+	Warnings    []string `json:"warnings,omitempty"`
+
+	Tables []RefreshedTable `json:"tables,omitempty"` // of finish
+}
+
+// Import does one step of an import. Every step may be repeated.
+func (c *Catalog) Import(ctx context.Context, r ImportRequest) (out ImportAnswer, err error) {
+	stream, err := c.importTarget(r.Stream)
+	if err != nil {
+		return out, err
+	}
+	step := fsm.ImportStep{Stream: stream.Name, After: r.After, Digest: r.Digest}
+	switch r.Do {
+	case ImportPlan:
+		return c.planImport(stream, r), nil
+	case ImportAdd:
+		if step.Frame, err = base64.StdEncoding.DecodeString(r.Frame); err != nil || len(step.Frame) == 0 {
+			return out, errcode.Errorf(errcode.Invalid, "import: frame must be base64 and not empty")
+		}
+		_, err = c.submit(ctx, fsm.ImportItem(step))
+		return ImportAnswer{Frames: r.After + 1}, err
+	case ImportFinish:
+		return c.finishImport(ctx, r, step)
+	}
+	return out, errcode.Errorf(errcode.Invalid, "import: do is plan, stored, add or finish, not %q", r.Do)
+}
+
+func (c *Catalog) importTarget(name string) (stream engine.TableInfo, err error) {
+	for _, t := range c.State.Tables() {
+		if t.Kind == ddl.KindStream && t.Name != ddl.HealthStream && strings.EqualFold(t.Name, name) {
+			stream = t
+		}
+	}
+	switch {
+	case stream.Name == "":
+		err = errcode.Errorf(errcode.NotFound, "there is no stream %q: declare it with CREATE STREAM and signalbox apply", name)
+	case stream.Time == "":
+		err = errcode.Errorf(errcode.Invalid, "import needs an event time, and %s has no TIMESTAMP column", stream.Name)
+	case c.History == nil:
+		err = errcode.Errorf(errcode.Invalid, "import needs history: set history.keep in core.yaml")
+	case c.Level() < jobLevel:
+		err = errcode.Errorf(errcode.Conflict, "import needs feature level %d: finish the upgrade of all nodes", jobLevel)
+	}
+	return stream, err
+}
+
+func (c *Catalog) imports(stream string) fsm.Imports {
+	if s, ok := c.State.(jobState); ok {
+		for _, x := range s.Imports() {
+			if strings.EqualFold(x.Stream, stream) {
+				return x
+			}
+		}
+	}
+	return fsm.Imports{}
+}
+
+// ImportNotices reports the imports that have stored readings, and not updated the tables yet.
+func (c *Catalog) ImportNotices() (out []string) {
+	s, ok := c.State.(jobState)
+	if !ok {
+		return nil
+	}
+	for _, x := range s.Imports() {
+		if x.To != 0 && len(c.State.Readers(x.Stream)) > 0 {
+			out = append(out, fmt.Sprintf("An import into %s is not finished, so tables lack its readings from %s to %s. "+
+				"If it was interrupted, repeat signalbox import", x.Stream, clock(x.From), clock(x.To)))
+		}
+	}
+	return out
+}
+
+// hasImports reports whether a replay of streams needs event-time order, which alone counts imported readings.
+func (c *Catalog) hasImports(streams []string) bool {
+	return slices.ContainsFunc(streams, func(name string) bool { return c.imports(name).Frames > 0 })
+}
+
+func (c *Catalog) planImport(stream engine.TableInfo, r ImportRequest) ImportAnswer {
+	view, known := c.History(), c.imports(stream.Name)
+	_, now := view.End()
+	out := ImportAnswer{Frames: known.Frames, Declaration: stream.SQL, Latest: now + engine.ClockTolerance}
+	if out.Finished = known.To == 0 && slices.Contains(known.Finished, r.Digest); r.From == 0 {
+		return out
+	}
+	warn := func(format string, args ...any) { out.Warnings = append(out.Warnings, fmt.Sprintf(format, args...)) }
+	age := time.Duration(now-r.From) * time.Microsecond
+	if keep := cmp.Or(stream.Options.Retention, view.DefaultRetention()); keep < age {
+		warn("%s: retention will delete the raw readings %s after this import", stream.Name, ddl.RetentionText(keep))
+	}
+	if size, room := r.Readings*int64(len(stream.Schema.Fields))*bytesPerValue, view.Room(); size > room {
+		warn("%s: the readings take about %d MiB, and history deletes its oldest files after %d MiB more: raise history.bytes",
+			stream.Name, size>>20, room>>20)
+	}
+	relations := c.State.Tables()
+	for _, name := range c.State.Readers(stream.Name) {
+		table, ok := findTable(relations, name)
+		if !ok {
+			continue
+		}
+		for _, s := range c.Sinks {
+			if keep := retentionIn(s, table); keep != 0 && keep < age {
+				warn("%s: retention in %s is %s, which will delete imported rows; to keep them, first declare "+
+					"OPTIONS (retention '…')", name, s.Name(), ddl.RetentionText(keep))
+			}
+		}
+	}
+	return out
+}
+
+func (c *Catalog) finishImport(ctx context.Context, r ImportRequest, end fsm.ImportStep) (out ImportAnswer, err error) {
+	if _, now := c.History().End(); r.From <= 0 || r.To < r.From || r.To > now+engine.ClockTolerance {
+		return out, errcode.Errorf(errcode.Invalid, "import: from and to must be a range between 1970 and now, in µs")
+	}
+	if len(r.Digest) > maxDigestBytes {
+		return out, errcode.Errorf(errcode.Invalid, "import: the digest has more than %d bytes", maxDigestBytes)
+	}
+	pending := c.imports(end.Stream) // also of other imports that were interrupted
+	from, to := min(r.From, cmp.Or(pending.From, r.From)), max(r.To, pending.To)
+	for range maxTries {
+		if out.Tables, err = c.countImported(ctx, end.Stream, from, to+1); !errors.Is(err, ddl.ErrOutdated) {
+			break
+		}
+	}
+	if out.Frames = r.After; err == nil {
+		_, err = c.Do(ctx, "import", end.Stream, clock(from)+" to "+clock(to), fsm.ImportItem(end))
+	}
+	return out, err
+}

@@ -1,0 +1,24 @@
+package client
+
+import (
+	"context"
+	"io"
+
+	"signalbox/core/api"
+	"signalbox/core/catalog"
+)
+
+// Import does one step of an import.
+func (c *Client) Import(ctx context.Context, r catalog.ImportRequest) (*catalog.ImportAnswer, error) {
+	var answer catalog.ImportAnswer
+	return &answer, c.ask(ctx, request{path: api.ImportPath, endless: r.Do == catalog.ImportFinish, again: true}, r, &answer)
+}
+
+// ImportStored returns the readings that the cluster has in the range of an import, as Parquet. Unlike Export it never
+// answers from a node that is behind. Without any, its error may be errcode.NotFound.
+func (c *Client) ImportStored(ctx context.Context, r catalog.ImportRequest) (io.ReadCloser, error) {
+	var s stream
+	r.Do = catalog.ImportStored
+	err := c.ask(ctx, request{path: api.ImportPath, endless: true, again: true}, r, &s)
+	return s.body, err
+}

@@ -1,0 +1,122 @@
+package fsm
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/errcode"
+)
+
+// maxImports is how many finished imports of a stream are remembered.
+const maxImports = 4096
+
+// Imports is what the cluster remembers of the imports into a stream (feature level 3).
+type Imports struct {
+	Stream   string
+	Frames   uint64   // imported so far
+	From, To int64    // event times (µs, inclusive) of the readings that tables have not counted yet; 0 = none
+	Finished []string // digests of their content, oldest first
+	last     uint64   // hash of the newest frame
+}
+
+// Fields implements wire.Record.
+func (x *Imports) Fields(f *wire.Fields) {
+	f.String(&x.Stream)
+	wire.Uint(f, &x.Frames, &x.last)
+	f.Int(&x.From, &x.To)
+	f.Strings(&x.Finished)
+}
+
+// ImportStep adds readings to history, which the running tables and rules do not see. Without a frame it ends an import.
+type ImportStep struct {
+	Stream string
+	// After must equal Imports.Frames. The importer has left out what history had by then, so nothing is added twice.
+	After  uint64
+	Digest string
+	Frame  []byte
+}
+
+// Fields implements wire.Record.
+func (x *ImportStep) Fields(f *wire.Fields) {
+	f.String(&x.Stream, &x.Digest)
+	wire.Uint(f, &x.After)
+	f.Rest(&x.Frame)
+}
+
+// ImportItem encodes x. Repeating the newest step changes nothing.
+func ImportItem(x ImportStep) Item { return record(ItemImport, &x) }
+
+// Imports lists the streams that were imported into. The caller must not modify it.
+func (m *Machine) Imports() []Imports {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.st.imports
+}
+
+func (m *Machine) importStep(d []byte) error {
+	var step ImportStep
+	if err := wire.ReadRecord(d, "import item", &step); err != nil {
+		return err
+	}
+	all := slices.Clone(m.st.imports)
+	i := slices.IndexFunc(all, func(x Imports) bool { return strings.EqualFold(x.Stream, step.Stream) })
+	if i < 0 {
+		i, all = len(all), append(all, Imports{Stream: step.Stream})
+	}
+	switch x, hash := &all[i], xxh3.Hash(step.Frame); {
+	case step.After+1 == x.Frames && hash == x.last:
+	case step.After != x.Frames:
+		return errcode.Errorf(errcode.Conflict, "another import into %s is running: repeat this one afterwards", x.Stream)
+	case len(step.Frame) == 0:
+		others := slices.DeleteFunc(slices.Clone(x.Finished), func(digest string) bool { return digest == step.Digest })
+		x.From, x.To, x.Finished = 0, 0, append(others[max(0, len(others)+1-maxImports):], step.Digest)
+	default:
+		if err := m.importFrame(x, step.Frame); err != nil {
+			m.frames = m.frames[:len(m.input.Batches)]
+			return err
+		}
+		x.Frames, x.last = x.Frames+1, hash
+	}
+	m.st.imports = all
+	return nil
+}
+
+func (m *Machine) importFrame(x *Imports, frame []byte) error {
+	s := m.st
+	rows, err := m.frame(frame)
+	if err != nil {
+		return err
+	}
+	declared, t := s.engine.Schema(x.Stream), rows.Schema.Time
+	if declared == nil || declared.Name != rows.Schema.Name || declared.Time != t || !sameFields(declared, rows.Schema) {
+		return errcode.Errorf(errcode.Conflict, "the readings do not have the columns of %s: repeat the import", x.Stream)
+	}
+	if t < 0 || rows.Len == 0 || rows.Cols[t].HasNulls() {
+		return errcode.Errorf(errcode.Invalid, "imported readings need an event time")
+	}
+	from, to := slices.Min(rows.Cols[t].I64[:rows.Len]), slices.Max(rows.Cols[t].I64[:rows.Len])
+	if from <= 0 || to > s.time+engine.ClockTolerance {
+		return errcode.Errorf(errcode.Invalid, "imported readings must be from between 1970 and now")
+	}
+	x.From, x.To = min(cmp.Or(x.From, from), from), max(x.To, to)
+	origin := engine.Origin{Epoch: s.generation, Seq: x.Frames + 1}
+	m.input.Batches = append(m.input.Batches, engine.StreamBatch{Stream: declared.Name, Rows: rows, Origin: origin})
+	s.startWatermark(declared.Name)
+	return nil
+}
+
+// startWatermark lets a stream that no agent has sent follow the clock, or its last imported windows would stay open.
+func (s *state) startWatermark(stream string) {
+	begun := func(c certified) bool { return strings.EqualFold(c.name, stream) && c.low != math.MinInt64 }
+	if !slices.ContainsFunc(s.streams, begun) {
+		i := s.streamNamed(stream)
+		c := &s.streams[i]
+		c.low, c.dirty, c.behind = s.tick-s.idleTimeout, true, ^c.behind // the engine has to hear of it
+	}
+}

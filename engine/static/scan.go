@@ -1,0 +1,62 @@
+package static
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strings"
+
+	"signalbox/engine/column"
+)
+
+// Scan is Read for files of any size: use gets each row, valid during the call. Options.Refuse is required, and also
+// gets the malformed lines of CSV and JSON Lines. It returns Table.Notes.
+func Scan(open Open, schema *column.Schema, o Options, use func(line int, row []column.Datum) error) ([]string, error) {
+	t := newReader(open, schema, o)
+	t.malformed = func(int, error) {} // the second pass reports them
+	columns, _, err := t.learn(math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	t.malformed = func(line int, why error) {
+		o.Refuse(line, errors.New(strings.TrimPrefix(why.Error(), fmt.Sprintf("line %d: ", line))))
+	}
+	return t.notes(), t.convert(columns, use)
+}
+
+// isJSONLines reports whether a text begins with a line that is a whole object.
+func isJSONLines(text string) bool {
+	first, _, _ := strings.Cut(text, "\n")
+	strict, _ := io.ReadAll(newLenientJSON(strings.NewReader(first))) // from memory
+	return strings.HasPrefix(first, "{") && json.Valid(strict)
+}
+
+// eachJSONLine is eachJSON for one object per line, so that a malformed line affects no other.
+func (t *reader) eachJSONLine(text io.Reader, row func(line int) error) error {
+	in, object := bufio.NewScanner(text), map[string]json.RawMessage{}
+	in.Buffer(nil, MaxCell)
+	for line := 1; in.Scan(); line++ {
+		if afterComments(in.Text()) == "" {
+			continue
+		}
+		clear(object)
+		err := json.Unmarshal(in.Bytes(), &object)
+		if err != nil {
+			strict, _ := io.ReadAll(newLenientJSON(bytes.NewReader(in.Bytes()))) // from memory
+			err = json.Unmarshal(strict, &object)
+		}
+		if err == nil {
+			err = t.object(object, line)
+		}
+		if err != nil {
+			t.malformed(line, jsonError(line, err))
+		} else if err := row(line); err != nil {
+			return err
+		}
+	}
+	return in.Err()
+}
