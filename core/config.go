@@ -45,6 +45,7 @@ type Config struct {
 	AllowedHosts    []string      `yaml:"allowed_hosts" help:"additional Host names accepted without TLS, such as a proxy's; IP addresses, localhost and the names in listen and peers are always accepted"`
 	Backup          Backups       `yaml:"backup" help:"scheduled cluster backups, taken by the leader"`
 	History         History       `yaml:"history" help:"raw readings stored on every node, for queries and backfill"`
+	Archive         Archive       `yaml:"archive" help:"continuous Parquet archive of raw readings, written by the leader"`
 	ExternalURL     string        `yaml:"external_url" help:"public URL of the web UI, for links in notifications; empty = listen, unless that is loopback"`
 	FeatureLevel    int           `yaml:"feature_level" default:"0" help:"pins the feature level during an upgrade, so that nodes can be rolled back; 0 = raise it once all nodes are upgraded"`
 	Generation      uint32        `yaml:"generation" default:"0" help:"increase on all nodes after a permanent loss of quorum: one node with data starts a new cluster, and empty nodes join it"`
@@ -136,6 +137,7 @@ func (c *Config) Validate() error {
 	if c.Backup.To != "" && (c.Backup.Every < time.Minute || c.Backup.Keep < 1) {
 		bad("backup.every must be at least 1m, backup.keep at least 1")
 	}
+	errs = append(errs, c.Archive.validate(c.History))
 	if c.QueryConcurrent < 1 || c.QueryRows < 1 || c.QueryBytes < 1<<20 || c.QueryTimeout < time.Second {
 		bad("query_concurrent and query_rows must be at least 1, query_bytes at least 1048576, query_timeout at least 1s")
 	}

@@ -53,6 +53,7 @@ func (n *Node) keepHistory(ctx context.Context, p *parts) {
 	wg.Go(func() { n.repairHistory(ctx, p) })
 	wg.Go(func() { n.sweepHistory(ctx, p.history) })
 	wg.Go(func() { n.compactHistory(ctx, p) })
+	wg.Go(func() { n.keepArchive(ctx, p) })
 	wg.Go(func() { scrubHistory(ctx, p.history) })
 	for deliver.Pause(ctx, writeRetryEvery) {
 		p.history.Retry()

@@ -67,6 +67,7 @@ func (n *Node) status(p *parts) api.Status {
 		}
 		out.Coverage = p.historyCoverage()
 		out.Notices = append(out.Notices, n.historyNotices(p.history.Health(), s.Time)...)
+		out.Notices = append(out.Notices, n.archiveNotices(p)...)
 	}
 	out.Memory = n.memoryStatus()
 	for _, x := range s.Suspended {
@@ -172,7 +173,7 @@ func (n *Node) reportHealth(ctx context.Context, p *parts) {
 		Status: func() health.Status {
 			s := p.machine.Status()
 			leader, _ := p.store.Leader()
-			return health.Status{Tick: s.Tick, Agents: s.Agents, Cleared: s.Cleared, Nodes: n.nodes(p, leader), Receivers: p.notifier.Status(), Sinks: p.delivery.Status(), Backup: n.backupStatus(p)}
+			return health.Status{Tick: s.Tick, Agents: s.Agents, Cleared: s.Cleared, Nodes: n.nodes(p, leader), Receivers: p.notifier.Status(), Sinks: n.sinkHealth(p), Backup: n.backupStatus(p)}
 		}}
 	deliver.WhileLeading(ctx, p.store, func(ctx context.Context) { health.Report(ctx, o) })
 }

@@ -42,6 +42,7 @@ const (
 	ItemJob                              // a step of the job that completes a backfill or a forget
 	ItemRefresh                          // begins a job that recomputes a range of rows
 	ItemImport                           // readings for history alone, or the end of their import
+	ItemArchive                          // moves an ArchiveCursor
 )
 
 // Entry format and bounds.

@@ -118,6 +118,7 @@ type state struct {
 	job         Job
 	tombstones  []sinks.Tombstone // never changed in place
 	imports     []Imports         // never changed in place
+	archived    []ArchiveCursor   // never changed in place
 	beyond      bool              // it was said that there are more than maxStreams; of this process
 	arena       []engine.Behind   // memory of the last certificates
 	frontiers   []engine.Frontier // that this entry has changed
@@ -540,6 +541,8 @@ func (m *Machine) item(it Item, poison bool) Result {
 		err = s.refresh(it.Data)
 	case ItemImport:
 		err = m.importStep(it.Data)
+	case ItemArchive:
+		err = s.moveArchive(it.Data)
 	case ItemJob:
 		err = m.jobStep(it.Data)
 	case ItemRetireDevice:

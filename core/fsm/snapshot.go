@@ -221,6 +221,7 @@ func (s *state) back(f *wire.Fields) {
 		s.tombstoneFields(f)
 		s.job.Fields(f)
 		wire.List(f, &s.imports, math.MaxInt, "imports", func(x *Imports) { x.Fields(f) })
+		wire.List(f, &s.archived, math.MaxInt, "cursors", func(c *ArchiveCursor) { c.Fields(f) })
 	}
 }
 

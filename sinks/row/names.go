@@ -34,3 +34,9 @@ func Plain(name string, most int) string {
 	}
 	return Short(b.String(), most)
 }
+
+// ArchiveFolder names the folder of a stream in the archive.
+func ArchiveFolder(stream string) string {
+	const most = 200
+	return Plain(strings.ToLower(stream), most)
+}

@@ -1,0 +1,60 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/core/fsm"
+	"signalbox/core/internal/archive"
+)
+
+// Archive says where readings are archived. S3 credentials are those of Backups.
+type Archive struct {
+	To    string        `yaml:"to" help:"directory that all nodes share, or s3://BUCKET/PREFIX; must match on all nodes; empty = no archive"`
+	Every time.Duration `yaml:"every" default:"1h" help:"time between writes; each adds one file per stream and date"`
+}
+
+func (a Archive) validate(h History) error {
+	switch {
+	case a.To == "":
+	case strings.Contains(strings.TrimPrefix(a.To, "s3://"), "://"):
+		return errors.New("core: archive.to must be a directory or s3://BUCKET/PREFIX")
+	case a.Every < time.Second || a.Every >= h.Keep:
+		return fmt.Errorf("core: archive.every %s must be at least 1s and below history.keep (%s), "+
+			"because the archive is written from history", a.Every, h.Keep)
+	}
+	return nil
+}
+
+func (n *Node) keepArchive(ctx context.Context, p *parts) {
+	if n.cfg.Archive.To == "" {
+		return
+	}
+	a := &archive.Archiver{To: n.cfg.Archive.To, Every: n.cfg.Archive.Every, TempDir: n.cfg.DataDir,
+		State: p.machine, History: p.history.View, Notice: n.say,
+		Submit: func(ctx context.Context, it fsm.Item) error {
+			_, err := p.catalog.Do(ctx, "", "", "", it)
+			return err
+		}}
+	deliver.WhileLeading(ctx, p.store, a.Run)
+}
+
+func (n *Node) archiveNotices(p *parts) (notices []string) {
+	if n.cfg.Archive.To != "" {
+		_, notices = archive.Status(p.machine)
+	}
+	return notices
+}
+
+// sinkHealth counts the archive as a sink, so that the built-in alert about sinks covers it.
+func (n *Node) sinkHealth(p *parts) []deliver.Status {
+	if n.cfg.Archive.To == "" {
+		return p.delivery.Status()
+	}
+	behind, _ := archive.Status(p.machine)
+	return append(p.delivery.Status(), deliver.Status{Name: "archive", Behind: behind})
+}

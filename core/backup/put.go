@@ -1,0 +1,49 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+
+	"signalbox/raftstore/atomicfile"
+)
+
+// Putter stores files other than backups. Every Place that At returns is one.
+type Putter interface {
+	// Put creates or replaces a file as a whole. Its name may have folders, separated by slashes.
+	Put(ctx context.Context, name string, content *io.SectionReader) error
+}
+
+// Put implements Putter. The file is readable for the group, as which other programs may run.
+func (f folder) Put(_ context.Context, name string, content *io.SectionReader) error {
+	path := filepath.Join(string(f), filepath.FromSlash(name))
+	dir := filepath.Dir(path)
+	if err := atomicfile.MkdirAll(dir, 0o750); err != nil {
+		return err
+	}
+	files, _ := os.ReadDir(dir) // Create reports what is wrong with it
+	for _, file := range files {
+		if strings.HasPrefix(file.Name(), "."+filepath.Base(path)+atomicfile.Unfinished) {
+			_ = os.Remove(filepath.Join(dir, file.Name())) // left by a killed process
+		}
+	}
+	out, err := atomicfile.Create(path, 0o640)
+	if err != nil {
+		return err
+	}
+	defer out.Close()
+	if _, err := io.Copy(out, content); err != nil {
+		return err
+	}
+	return out.Commit()
+}
+
+// Put implements Putter with a single request, so that a killed process leaves no parts.
+func (b *bucket) Put(ctx context.Context, name string, content *io.SectionReader) error {
+	_, err := b.client.PutObject(ctx, b.bucket, b.key(name), content, content.Size(), minio.PutObjectOptions{DisableMultipart: true})
+	return said(err)
+}

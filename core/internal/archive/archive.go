@@ -1,0 +1,139 @@
+// Package archive copies the readings of history to Parquet files, partitioned by stream and date.
+//
+// The leader announces a range of log entries, writes its files, and then marks it done. Names and contents follow from
+// the announcement alone, so a repeated attempt replaces files instead of adding any. See docs/archive.md.
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/core/fsm"
+	"signalbox/core/history"
+	"signalbox/core/internal/panics"
+	"signalbox/engine/ddl"
+	"signalbox/engine/text"
+)
+
+const (
+	level         = 3
+	rangeReadings = 8 << 20 // about the most in one range, while the archive catches up
+	lookEvery     = time.Second
+	retryEvery    = 30 * time.Second
+	missedFor     = 30 * 24 * time.Hour // how long a gap is reported
+)
+
+// Archiver writes the archive while its node leads.
+type Archiver struct {
+	To      string // a folder or s3://BUCKET/PREFIX
+	Every   time.Duration
+	TempDir string
+	State   *fsm.Machine
+	History func() *history.View
+	Submit  func(context.Context, fsm.Item) error // returns when this node has applied the item
+	Notice  func(string)
+}
+
+// Run archives until ctx ends.
+func (a *Archiver) Run(ctx context.Context) {
+	for wait := lookEvery; deliver.Pause(ctx, wait); {
+		wait = lookEvery
+		if err := a.Step(ctx); err != nil && ctx.Err() == nil {
+			a.Notice(fmt.Sprintf("archive: %v", err))
+			wait = min(a.Every, retryEvery)
+		}
+	}
+}
+
+// Step archives one range of each stream that is due.
+func (a *Archiver) Step(ctx context.Context) (err error) {
+	defer panics.From(ctx).Recover("the archive", &err)
+	if a.State.Level() < level {
+		return nil
+	}
+	declarations := map[string]string{}
+	for _, c := range a.State.Archived() { // a dropped stream keeps its last one
+		declarations[c.Stream] = c.Declaration
+	}
+	for _, t := range a.State.Tables() {
+		if t.Kind == ddl.KindStream && t.Name != ddl.HealthStream {
+			declarations[strings.ToLower(t.Name)] = t.SQL
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(declarations)) {
+		if failed := a.announce(ctx, a.cursor(name), declarations[name]); failed != nil {
+			return failed
+		}
+		if c := a.cursor(name); c.Next > c.Done {
+			err = errors.Join(err, a.complete(ctx, c))
+		}
+	}
+	return err
+}
+
+func (a *Archiver) cursor(stream string) fsm.ArchiveCursor {
+	all := a.State.Archived()
+	if i := slices.IndexFunc(all, func(c fsm.ArchiveCursor) bool { return c.Stream == stream }); i >= 0 {
+		return all[i]
+	}
+	return fsm.ArchiveCursor{Stream: stream}
+}
+
+func (a *Archiver) announce(ctx context.Context, c fsm.ArchiveCursor, declaration string) error {
+	view := a.History()
+	if _, now := view.End(); c.Next > c.Done || now-c.DoneAt < a.Every.Microseconds() {
+		return nil
+	}
+	c.Next, c.NextAt = view.Reach(c.Stream, c.Done, rangeReadings)
+	c.Declaration = declaration
+	return a.Submit(ctx, fsm.ArchiveItem(c))
+}
+
+func (a *Archiver) complete(ctx context.Context, c fsm.ArchiveCursor) error {
+	view := a.History()
+	failed := a.write(ctx, view, c)
+	switch {
+	case failed == nil:
+		if c.Done > 0 && view.Dropped(c.Stream, history.Gap{After: c.Done, UpTo: c.Next}, c.DoneAt) {
+			c.MissedAt = c.NextAt
+			a.Notice(missed(c))
+		}
+		c.Done, c.DoneAt, c.Error = c.Next, c.NextAt, ""
+	case failed.Error() == c.Error:
+		return failed
+	default:
+		c.Error = failed.Error()
+	}
+	return errors.Join(failed, a.Submit(ctx, fsm.ArchiveItem(c)))
+}
+
+func missed(c fsm.ArchiveCursor) string {
+	return fmt.Sprintf("The archive lacks readings of %s that arrived before %s: history dropped them first",
+		c.Stream, text.Timestamp(c.MissedAt))
+}
+
+// Status returns how long the archive is overdue, and what an operator should know. All nodes give the same answer.
+func Status(state *fsm.Machine) (behind time.Duration, notices []string) {
+	if state.Level() < level {
+		return 0, []string{fmt.Sprintf("The archive begins at feature level %d: finish the upgrade of all nodes", level)}
+	}
+	since := func(at int64) time.Duration { return time.Duration(state.Clock()-at) * time.Microsecond }
+	for _, c := range state.Archived() {
+		if c.Next > c.Done {
+			behind = max(behind, since(c.NextAt))
+		}
+		if c.Error != "" {
+			notices = append(notices, fmt.Sprintf("The archive of %s is behind, and will catch up from history: %s", c.Stream, c.Error))
+		}
+		if c.MissedAt != 0 && since(c.MissedAt) < missedFor {
+			notices = append(notices, missed(c))
+		}
+	}
+	return behind, notices
+}

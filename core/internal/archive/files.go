@@ -1,0 +1,164 @@
+package archive
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"signalbox/core/backup"
+	"signalbox/core/fsm"
+	"signalbox/core/history"
+	"signalbox/engine"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
+	"signalbox/sinks/parquet"
+	"signalbox/sinks/row"
+)
+
+const (
+	bufferBytes = 4 << 20 // of readings in memory, for all dates together
+	putTimeout  = 15 * time.Minute
+	dayMicros   = 24 * 3600 * 1_000_000
+)
+
+// write stores the announced range of a stream, one file for each date.
+func (a *Archiver) write(ctx context.Context, view *history.View, c fsm.ArchiveCursor) error {
+	place, _, err := backup.At(a.To)
+	if err != nil {
+		return err
+	}
+	stream := engine.New(engine.Options{})
+	if err := stream.Execute(c.Declaration); err != nil {
+		return err
+	}
+	file, err := os.CreateTemp(a.TempDir, "archive-*")
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	_ = os.Remove(file.Name()) // so that a crash leaves nothing behind
+	p := &partitions{schema: stream.Schema(c.Stream), file: file, days: map[int64]*partition{}}
+	err = view.Entries(history.Ask{Streams: []string{c.Stream}, After: c.Done, UpTo: c.Next}, func(in *engine.Input) error {
+		for i := range in.Batches {
+			stream.Accepted(&in.Batches[i], func(rows *column.Batch, row int) { p.add(rows, row, in.Time) })
+		}
+		return cmp.Or(ctx.Err(), p.spill(bufferBytes))
+	})
+	if err = cmp.Or(err, p.spill(0)); err != nil {
+		return err
+	}
+	for _, day := range slices.Sorted(maps.Keys(p.days)) {
+		content, err := p.parquet(ctx, p.days[day])
+		if err != nil {
+			return err
+		}
+		limited, cancel := context.WithTimeout(ctx, putTimeout)
+		err = place.(backup.Putter).Put(limited, fileName(c, p.schema, day), content)
+		if cancel(); err != nil {
+			return fmt.Errorf("%s: %w", place, err)
+		}
+	}
+	return nil
+}
+
+// fileName sorts in order of arrival. It ends with a checksum of the columns, so that readers can tell versions apart.
+func fileName(c fsm.ArchiveCursor, s *column.Schema, day int64) string {
+	key := "date"
+	for ddl.Ordinal(s, key) >= 0 { // readers would hide the column
+		key += "_"
+	}
+	date, columns := time.UnixMicro(day).UTC().Format(time.DateOnly), crc32.ChecksumIEEE(codec.AppendSchema(nil, s))
+	return fmt.Sprintf("%s/%s=%s/%010d-%012d-%012d-%08x.parquet",
+		row.ArchiveFolder(c.Stream), key, date, c.Generation, c.Done+1, c.Next, columns)
+}
+
+// partitions groups readings by date in a temporary file: after an import, one range has hundreds of dates.
+type partitions struct {
+	schema   *column.Schema
+	days     map[int64]*partition // by their start, µs
+	buffered int
+	file     *os.File
+	size     int64
+}
+
+type partition struct {
+	buffer []byte
+	pieces []*io.SectionReader
+}
+
+// add goes by event time, or by the time of arrival if the stream has none.
+func (p *partitions) add(rows *column.Batch, row int, at int64) {
+	if t := p.schema.Time; t >= 0 {
+		at = rows.Cols[t].I64[row]
+	}
+	day := at - (at%dayMicros+dayMicros)%dayMicros
+	to := p.days[day]
+	if to == nil {
+		to = &partition{}
+		p.days[day] = to
+	}
+	before := len(to.buffer)
+	for _, c := range rows.Cols {
+		to.buffer = codec.AppendValue(to.buffer, c.Type, c.Datum(row))
+	}
+	p.buffered += len(to.buffer) - before
+}
+
+// spill writes the buffers if they exceed a size.
+func (p *partitions) spill(above int) error {
+	if p.buffered <= above {
+		return nil
+	}
+	for _, x := range p.days {
+		n, err := p.file.WriteAt(x.buffer, p.size)
+		if err != nil {
+			return err
+		}
+		if n > 0 {
+			x.buffer, x.pieces = nil, append(x.pieces, io.NewSectionReader(p.file, p.size, int64(n)))
+		}
+		p.size, p.buffered = p.size+int64(n), p.buffered-n
+	}
+	return nil
+}
+
+// parquet encodes a partition behind all pieces. The result is valid until the next call.
+func (p *partitions) parquet(ctx context.Context, x *partition) (*io.SectionReader, error) {
+	end := io.NewOffsetWriter(p.file, p.size)
+	buffered := bufio.NewWriter(end)
+	out := parquet.New(buffered, p.schema, lists.Map(p.schema.Fields, func(f column.Field) string { return f.Name }))
+	for _, piece := range x.pieces {
+		if err := cmp.Or(ctx.Err(), p.copy(out, piece)); err != nil {
+			return nil, err
+		}
+	}
+	if err := cmp.Or(out.Close(), buffered.Flush()); err != nil {
+		return nil, err
+	}
+	size, err := end.Seek(0, io.SeekCurrent)
+	return io.NewSectionReader(p.file, p.size, size), err
+}
+
+func (p *partitions) copy(to *parquet.Writer, piece io.Reader) error {
+	const batchRows = 4096
+	cells, err := io.ReadAll(piece)
+	for r := codec.NewReader(cells, "readings"); err == nil && r.Left() > 0; {
+		rows := column.NewBatch(p.schema, 0)
+		for ; rows.Len < batchRows && r.Left() > 0; rows.Len++ {
+			for _, c := range rows.Cols {
+				c.Append(r.Value(c.Type))
+			}
+		}
+		err = cmp.Or(r.Err(), to.Write(rows, nil))
+	}
+	return err
+}
