@@ -40,3 +40,18 @@ func runPython(t testing.TB, input []byte, args ...string) string {
 	}
 	return string(text)
 }
+
+// SparkSubmit runs a job with spark-submit, on one local core.
+func SparkSubmit(t testing.TB, job ...string) {
+	t.Helper()
+	python := fetch(t, "Python with Apache Spark", "spark/python.sh")
+	args := []string{"--master", "local[1]", "--driver-java-options", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}
+	for _, setting := range []string{"ui.enabled=false", "driver.host=127.0.0.1", "sql.shuffle.partitions=1", "log.level=ERROR"} {
+		args = append(args, "--conf", "spark."+setting)
+	}
+	run := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(python), "spark-submit"), append(args, job...)...)
+	run.Dir, run.Env = t.TempDir(), append(run.Environ(), "PYSPARK_PYTHON="+python, "SPARK_LOCAL_IP=127.0.0.1")
+	if out, err := run.CombinedOutput(); err != nil {
+		t.Fatalf("spark-submit: %v\n%s", err, out)
+	}
+}

@@ -1,0 +1,115 @@
+// Package sparkjob writes a self-contained PySpark program that computes the tables of a pipeline over the archive.
+package sparkjob
+
+import (
+	_ "embed"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"text/template"
+
+	"signalbox/engine/agg"
+	"signalbox/engine/expr"
+	"signalbox/engine/sql"
+	"signalbox/sinks/row"
+)
+
+// Job is a pipeline as Spark runs it.
+type Job struct {
+	Streams, Static []Source
+	Tables          []Table // each after those that it reads
+}
+
+// Source is a stream or a static table.
+type Source struct {
+	Name, Columns string
+	Rows          string // of a static table, as JSON Lines; the caller sets it
+}
+
+// Table is a streaming table.
+type Table struct {
+	Name, SQL string
+	Skipped   string   // why Spark cannot compute it
+	Notes     []string // how its rows may differ from the cluster's
+}
+
+func (t *Table) note(text string) {
+	if !slices.Contains(t.Notes, text) {
+		t.Notes = append(t.Notes, text)
+	}
+}
+
+// Add takes declarations, in the order in which they depend on each other.
+func (j *Job) Add(script string) error {
+	statements, errs := sql.ParseScript(script)
+	for _, st := range statements {
+		switch st := st.(type) {
+		case *sql.CreateStream:
+			j.Streams = append(j.Streams, source(st.Name, st.Columns))
+		case *sql.CreateTable:
+			j.Static = append(j.Static, source(st.Name, st.Columns))
+		case *sql.CreateStreamingTable:
+			t := Table{Name: st.Name, SQL: st.QueryText}
+			j.inspect(&t, st)
+			errs = append(errs, j.translate(&t))
+			j.Tables = append(j.Tables, t)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func source(name string, columns []sql.ColumnDef) Source {
+	var list []string
+	for _, c := range columns {
+		list = append(list, quote(c.Name)+" "+c.Type.Type.String())
+	}
+	return Source{Name: name, Columns: strings.Join(list, ", ")}
+}
+
+func (j *Job) inspect(t *Table, st *sql.CreateStreamingTable) {
+	if slices.ContainsFunc(st.Options, func(o sql.Option) bool { return o.Key == "state_ttl" }) {
+		t.note("state_ttl does not apply: keys never expire")
+	}
+	sql.Walk(st.Query, func(n sql.Node) bool {
+		switch n := n.(type) {
+		case *sql.Call:
+			if beyondSpark(n.Name) {
+				t.Skipped = "Spark has no function " + n.Name
+			} else if slices.Contains([]string{"now", "current_timestamp", "current_date"}, n.Name) {
+				t.note(n.Name + "() is the time at which the job runs")
+			}
+		case *sql.Table:
+			skipped := func(x Table) bool { return x.Skipped != "" && strings.EqualFold(x.Name, n.Name) }
+			if strings.Contains(n.Name, "$") || slices.ContainsFunc(j.Tables, skipped) {
+				t.Skipped = "it reads " + n.Name + ", which the job does not have"
+			}
+		}
+		return true
+	})
+}
+
+func beyondSpark(function string) bool {
+	for _, f := range agg.Functions() {
+		if f.Name == function {
+			return f.BeyondSpark
+		}
+	}
+	return slices.ContainsFunc(expr.Functions(), func(f expr.FuncInfo) bool { return f.Name == function && f.BeyondSpark })
+}
+
+//go:embed job.py.tmpl
+var program string
+
+// Write writes the program. Users' text appears only in string literals, which Go and Python quote alike.
+func (j *Job) Write(w io.Writer) error {
+	t, err := template.New("job").Funcs(template.FuncMap{
+		"str": strconv.Quote, "lines": strings.Lines, "folder": row.ArchiveFolder,
+		"arrival": func() string { return arrivalSuffix },
+	}).Parse(program)
+	if err != nil {
+		return err
+	}
+	return t.Execute(w, j)
+}

@@ -1,0 +1,74 @@
+package sparkjob
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/engine/lists"
+	"signalbox/engine/sql"
+)
+
+// arrivalSuffix names the view of a stream that also has the column _arrival.
+const arrivalSuffix = "__arrival"
+
+func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+
+// translate rewrites the streaming clauses of a query as batch SQL, one at a time. All other text stays as it is.
+func (j *Job) translate(t *Table) error {
+	for {
+		inputs, err := sql.StreamInputs(t.SQL)
+		if err != nil || len(inputs) == 0 {
+			return err
+		}
+		in := inputs[0]
+		t.SQL = t.SQL[:in.Start] + j.batchRelation(t, in) + t.SQL[in.End:]
+	}
+}
+
+func (j *Job) batchRelation(t *Table, in sql.StreamInput) string {
+	from, arrival := t.SQL[in.Start:in.Clauses], false
+	if in.Table != nil {
+		from = quote(in.Table.Name)
+		isStream := slices.ContainsFunc(j.Streams, func(s Source) bool { return strings.EqualFold(s.Name, in.Table.Name) })
+		if arrival = in.Table.Stream && isStream && in.Dedup != nil && len(in.Dedup.Keys) > 0; arrival {
+			from = quote(in.Table.Name + arrivalSuffix)
+		}
+	}
+	plain := from
+	if in.Watermark != nil && in.Watermark.Alias != "" {
+		from = fmt.Sprintf("(SELECT *, %s AS %s FROM %s)", in.Time, quote(in.Watermark.Alias), from)
+	}
+	if in.Dedup != nil {
+		from = t.dedup(from, in, arrival)
+	}
+	if from != plain && in.Table != nil && !in.Aliased {
+		from += " AS " + quote(in.Table.Name)
+	}
+	return from
+}
+
+// dedup keeps the first row of each key: by arrival if that is known, otherwise by event time.
+func (t *Table) dedup(from string, in sql.StreamInput, arrival bool) string {
+	if len(in.Dedup.Keys) == 0 {
+		return "(SELECT DISTINCT * FROM " + from + ")"
+	}
+	keys := strings.Join(lists.Map(in.Dedup.Keys, quote), ", ")
+	order, helpers := cmp.Or(in.Time, keys), "_first"
+	if arrival {
+		order, helpers = "_arrival", "_first, _arrival"
+	} else {
+		t.note("of duplicates that differ outside the keys of DEDUP BY, Spark may keep another one")
+	}
+	first := fmt.Sprintf("row_number() OVER (PARTITION BY %s ORDER BY %s) = 1", keys, order)
+	switch {
+	case in.Dedup.Within && in.Watermark == nil:
+		t.Skipped = "DEDUP … WITHIN WATERMARK is translated only directly after its WATERMARK clause"
+	case in.Dedup.Within:
+		t.note("DEDUP … WITHIN WATERMARK drops each row that follows one of its key within the delay")
+		first = fmt.Sprintf("coalesce(lag(%[1]s) OVER (PARTITION BY %[2]s ORDER BY %[1]s, %[3]s) + %[4]s < (%[1]s), true)",
+			in.Time, keys, order, in.Delay)
+	}
+	return fmt.Sprintf("(SELECT * EXCEPT (%s) FROM (SELECT *, %s AS _first FROM %s) WHERE _first)", helpers, first, from)
+}

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"signalbox/cmd/signalbox/internal/sparkjob"
+	"signalbox/core/client"
+	"signalbox/engine"
+	"signalbox/engine/errcode"
+	"signalbox/engine/text"
+	"signalbox/raftstore/atomicfile"
+)
+
+const sparkHelp = `Write a job for spark-submit that computes the running pipeline's tables over the archive.
+
+  signalbox spark job.py
+  spark-submit job.py s3a://BUCKET/archive s3a://BUCKET/tables
+
+The file includes the rows of the static tables. Tables that Spark cannot compute are listed with the reason.`
+
+func sparkCommand() *cobra.Command {
+	c := &cobra.Command{Use: "spark FILE.py", Short: "Write the pipeline as a Spark job", Long: sparkHelp, Args: cobra.ExactArgs(1)}
+	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
+		if filepath.Ext(args[0]) != ".py" {
+			return errcode.Errorf(errcode.Invalid, "%s: spark-submit needs a file name that ends in .py", args[0])
+		}
+		job, err := sparkJob(c.Context(), core)
+		if err != nil {
+			return err
+		}
+		var program bytes.Buffer
+		if err := job.Write(&program); err != nil {
+			return err
+		}
+		if err := atomicfile.Write(args[0], program.Bytes(), 0o644); err != nil {
+			return err
+		}
+		for _, t := range job.Tables {
+			if t.Skipped != "" {
+				text.Fprintf(c.OutOrStdout(), "! %s  skipped: %s\n", t.Name, t.Skipped)
+			} else {
+				text.Fprintf(c.OutOrStdout(), "+ %s\n", strings.TrimSpace(t.Name+"  "+strings.Join(t.Notes, "; ")))
+			}
+		}
+		text.Fprintf(c.OutOrStdout(), "run it with: spark-submit %s ARCHIVE OUTPUT\n", args[0])
+		return nil
+	})
+}
+
+func sparkJob(ctx context.Context, core *client.Client) (*sparkjob.Job, error) {
+	declared, err := core.Query(ctx, "SELECT text FROM `"+engine.DeclarationsTable+"` "+
+		"WHERE kind IN ('stream', 'static', 'streaming') AND instr(name, '$') = 0")
+	if err != nil {
+		return nil, err
+	}
+	job := &sparkjob.Job{}
+	for _, row := range declared.Rows {
+		var statement string
+		if err := scan(row, &statement); err != nil {
+			return nil, err
+		}
+		if err := job.Add(statement); err != nil {
+			return nil, err
+		}
+	}
+	if len(job.Tables) == 0 {
+		return nil, errcode.Errorf(errcode.NotFound, "there is no streaming table: apply a pipeline first")
+	}
+	for i := 0; err == nil && i < len(job.Static); i++ {
+		job.Static[i].Rows, err = staticRows(ctx, core, job.Static[i].Name)
+	}
+	return job, err
+}
+
+func staticRows(ctx context.Context, core *client.Client, table string) (string, error) {
+	body, err := core.Export(ctx, table, "", "", "jsonl")
+	if errcode.Of(err) == errcode.NotFound { // it is empty
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	defer body.Close()
+	rows, err := io.ReadAll(body)
+	return string(rows), err
+}

@@ -1,0 +1,72 @@
+package sql
+
+// StreamInput is a relation in FROM that is written with STREAM, WATERMARK or DEDUP, and where it is in the text.
+type StreamInput struct {
+	Table     *Table // nil for a subquery or a join in parentheses
+	Watermark *Watermark
+	Dedup     *Dedup
+	Aliased   bool
+
+	Start, Clauses, End int    // byte offsets of the relation, of what follows it, and of the end of both clauses
+	Time, Delay         string // of the watermark, as written
+}
+
+// StreamInputs parses a query for tools that rewrite its text. Outer relations come before those inside them.
+func StreamInputs(text string) ([]StreamInput, error) {
+	return parseAll(text, nil, func(p *parser) (out []StreamInput) {
+		tokenAt := map[Pos]int{}
+		for i := range p.toks {
+			tokenAt[p.toks[i].pos] = i
+		}
+		query := p.loneQuery()
+		end := p.i
+		Walk(query, func(n Node) bool {
+			if in, ok := streamInput(n); ok {
+				p.locate(&in, tokenAt[n.Position()])
+				out = append(out, in)
+			}
+			return true
+		})
+		p.i = end
+		return out
+	})
+}
+
+func streamInput(n Node) (in StreamInput, ok bool) {
+	switch n := n.(type) {
+	case *Table:
+		in, ok = StreamInput{Table: n, Watermark: n.Watermark, Dedup: n.Dedup, Aliased: n.Alias != nil}, n.Stream
+	case *Subquery:
+		in = StreamInput{Watermark: n.Watermark, Dedup: n.Dedup, Aliased: n.Alias != nil}
+	case *ParenRelation:
+		in = StreamInput{Watermark: n.Watermark, Dedup: n.Dedup, Aliased: n.Alias != nil}
+	}
+	return in, ok || in.Watermark != nil || in.Dedup != nil
+}
+
+// locate parses a relation again from its first token, to find where its parts end.
+func (p *parser) locate(in *StreamInput, first int) {
+	written := func(from int) string { return p.src[p.toks[from].off:p.toks[p.i-1].end] }
+	if in.Start, p.i = p.toks[first].off, first; in.Table != nil && in.Table.Stream {
+		p.i++
+	}
+	if t := p.peek(); t.op("(") {
+		p.i = int(t.match) + 1
+	} else {
+		p.dotted("a name")
+	}
+	clauses := p.i
+	if in.Clauses = p.toks[clauses-1].end; in.Watermark != nil {
+		p.i++
+		p.expr()
+		in.Time = written(clauses + 1)
+		p.optionalName("a column name")
+		p.expect("DELAY", "OF")
+		delay := p.i
+		p.interval()
+		in.Delay = written(delay)
+	}
+	p.i = clauses
+	p.streamClauses()
+	in.End = p.toks[p.i-1].end
+}
