@@ -11,12 +11,19 @@ import (
 	"signalbox/edge/recording"
 )
 
-// Field is a place of a document, with what all messages have there.
+const (
+	minSharedFields   = 2   // between the items of a collection
+	minItemSimilarity = 0.8 // share of common fields between the items of a collection
+	minLikeSimilarity = 0.5 // share of common paths between two fields of one kind
+	maxSmallCount     = 3   // a count this low can be expected to reach 0
+)
+
+// Field aggregates the values that all messages have at one path.
 type Field struct {
 	Key      string
 	Root     bool // the message itself
 	Count    int
-	Stats    Stats // of what is neither array nor object
+	Stats    Stats // of scalar values
 	Objects  []Container
 	Arrays   []Container
 	Children []*Field // of the objects
@@ -29,10 +36,10 @@ type Container struct {
 	Received time.Time
 }
 
-// Format is how a payload is written: the keys of a mapping that say it.
+// Format describes a payload's encoding, in the terms of a mapping.
 type Format struct {
-	Name string // of a mapping; "" if nobody can read it
-	// cbor, msgpack, xml, senml, nmea, protobuf or sparkplug: format is json then, as paths see it. Of bytes it is text
+	Name string // the mapping's format; "" if unreadable
+	// cbor, msgpack, xml, senml, nmea, protobuf or sparkplug, for which Name is json; or bytes, for which it is text
 	Packed     string
 	Separator  string
 	Encoding   string
@@ -40,7 +47,7 @@ type Format struct {
 	Schema     string // protobuf: the .proto file
 	Message    string // and its message
 	List       bool   // json: an array, not of objects
-	Unreadable string // it cannot be read
+	Unreadable string // why the payload cannot be parsed
 }
 
 // Sample is a message as its mapping will see it.
@@ -65,7 +72,7 @@ func (f *Field) Add(v *decode.Value, near time.Time) {
 	}
 }
 
-// FieldOf puts all that messages hold into one field.
+// FieldOf merges the documents of all samples into one root field.
 func FieldOf(list []Sample) *Field {
 	root := &Field{Root: true}
 	for i := range list {
@@ -88,7 +95,7 @@ func (f *Field) child(key string) *Field {
 	return f.Index[key]
 }
 
-// MergeFields makes one field of many parts: the elements of arrays, or the fields of objects.
+// MergeFields merges the elements of arrays, or the fields of objects, into one field.
 func MergeFields(key string, list []Container, want func(*decode.Value) bool) *Field {
 	out := &Field{Key: key}
 	for _, p := range list {
@@ -97,7 +104,7 @@ func MergeFields(key string, list []Container, want func(*decode.Value) bool) *F
 			if want != nil && !want(m) {
 				continue
 			}
-			if m.Kind == decode.Array && p.Kind == decode.Object { // under a name stand several
+			if m.Kind == decode.Array && p.Kind == decode.Object { // several items under one key
 				for j := range m.Members {
 					out.Add(&m.Members[j], p.Received)
 				}
@@ -109,7 +116,7 @@ func MergeFields(key string, list []Container, want func(*decode.Value) bool) *F
 	return out
 }
 
-// HasValues reports values that say something.
+// HasValues reports whether any value is neither null nor a placeholder such as n/a.
 func (f *Field) HasValues() bool { return f.Stats.Count-f.Stats.Nulls-f.Stats.Unknown > 0 }
 
 // Lengths returns how many elements the arrays have.
@@ -121,15 +128,19 @@ func (f *Field) Lengths() (least, most int) {
 	return least, most
 }
 
-// CalledAsValue reports the name of a measurement. What holds measurements itself is none, although chiller_a ends as
-// a unit does.
+// CalledAsValue reports whether the key names a measurement. An object that contains measurements is not one,
+// even if its key seems to end in a unit, as chiller_a does.
 func (f *Field) CalledAsValue() bool {
 	name := f.Key[strings.LastIndexByte(f.Key, '/')+1:]
-	return vocab.IsKnownWord(name) && (len(f.Children) < 2 || f.Described() || vocab.KnownWord.MatchString(name) ||
-		!slices.ContainsFunc(f.Children, func(k *Field) bool { return vocab.HasMeasurement(k.Key) }))
+	if !vocab.IsKnownWord(name) {
+		return false
+	}
+	single := len(f.Children) < 2 || f.Described()
+	return single || vocab.KnownWord.MatchString(name) ||
+		!slices.ContainsFunc(f.Children, func(k *Field) bool { return vocab.HasMeasurement(k.Key) })
 }
 
-// Grouped is 1 for several values below an address or a long number: others are compared with it.
+// Grouped returns 1 for several values keyed by an address or a long number. Siblings are compared with such a field.
 func (f *Field) Grouped() int {
 	if len(f.Children) > 1 && vocab.IsHardID(f.Key) {
 		return 1
@@ -137,32 +148,41 @@ func (f *Field) Grouped() int {
 	return 0
 }
 
-// Boxed reports a value in a list of its own: [21.5].
+// Boxed reports a scalar wrapped in an array: [21.5].
 func (f *Field) Boxed() bool {
 	return len(f.Arrays) == f.Count && f.Count > 0 && !slices.ContainsFunc(f.Arrays, func(a Container) bool {
 		return len(a.Members) != 1 || a.Members[0].Kind >= decode.Array
 	})
 }
 
-// Several reports an object whose own name says that it holds several things of a kind:
+// Several reports a collection of similar objects under a plural key:
 // "cameras":{"front":{…},"back":{…}}.
 func (f *Field) Several() bool {
-	said := func(k *Field) bool { return k.Described() && (vocab.IsKnownWord(k.Key) || vocab.HasMeasurement(k.Key)) }
-	return vocab.Plural.MatchString(f.Key) && !vocab.VagueLevel.MatchString(f.Key) && len(f.Children) > 1 &&
-		!slices.ContainsFunc(f.Children, said) && !slices.ContainsFunc(f.Children, func(k *Field) bool {
+	if !vocab.Plural.MatchString(f.Key) || vocab.VagueLevel.MatchString(f.Key) || len(f.Children) < 2 {
+		return false
+	}
+	isMeasurement := func(k *Field) bool {
+		return k.Described() && (vocab.IsKnownWord(k.Key) || vocab.HasMeasurement(k.Key))
+	}
+	return !slices.ContainsFunc(f.Children, isMeasurement) && !slices.ContainsFunc(f.Children, func(k *Field) bool {
 		share, common := vocab.Similarity(f.Children[0].Members(), k.Members())
-		return len(k.Objects) < k.Count || common < 2 || share < 0.8 || vocab.NumberedPart.MatchString(k.Key)
+		differs := common < minSharedFields || share < minItemSimilarity
+		return len(k.Objects) < k.Count || differs || vocab.NumberedPart.MatchString(k.Key)
 	})
 }
 
-// InTurn reports fields that differ in their numbers only, and of which each message has one: {"probe_1":…}, then
-// {"probe_2":…}.
+// InTurn reports numbered fields that arrive one per message: {"probe_1":…}, then {"probe_2":…}.
 func (f *Field) InTurn() bool {
-	return len(f.Children) > 1 && !slices.ContainsFunc(f.Objects, func(o Container) bool { return len(o.Members) != 1 }) &&
+	return f.oneChildPerObject() &&
 		!slices.ContainsFunc(f.Children, func(k *Field) bool { return !vocab.SameStem(k.Key, f.Children[0].Key) })
 }
 
-// OfPoints reports fields that are called by paths, and hold lists of values with their times:
+// oneChildPerObject reports several fields that never arrive together.
+func (f *Field) oneChildPerObject() bool {
+	return len(f.Children) > 1 && !slices.ContainsFunc(f.Objects, func(o Container) bool { return len(o.Members) != 1 })
+}
+
+// OfPoints reports arrays of timestamped values that are keyed by path:
 // "plant/pump1/flow":[{"v":5,"ts":…}].
 func (f *Field) OfPoints() bool {
 	return len(f.Children) > 2 && !slices.ContainsFunc(f.Children, func(k *Field) bool {
@@ -171,7 +191,7 @@ func (f *Field) OfPoints() bool {
 	})
 }
 
-// OfGateway reports fields that each hold lists of values with their times, as ThingsBoard wants them of a gateway:
+// OfGateway reports the ThingsBoard gateway format, with an array of timestamped values per device:
 // "pump":[{"ts":…,"values":{…}}].
 func (f *Field) OfGateway() bool {
 	return len(f.Children) > 1 && !slices.ContainsFunc(f.Children, func(k *Field) bool {
@@ -180,17 +200,16 @@ func (f *Field) OfGateway() bool {
 	})
 }
 
-// ByTime reports fields that are called by their times. The next message has others.
+// ByTime reports fields keyed by timestamp, whose keys change with every message.
 func (f *Field) ByTime() bool {
-	return len(f.Children) > 0 && !slices.ContainsFunc(f.Children, func(k *Field) bool { return !k.calledByTime() })
+	return len(f.Children) > 0 && !slices.ContainsFunc(f.Children, func(k *Field) bool { return !k.hasTimeKey() })
 }
 
-func (f *Field) calledByTime() bool {
+func (f *Field) hasTimeKey() bool {
 	return vocab.FullTime.MatchString(f.Key) && (NotNumber(f.Key) || vocab.UnixTime.MatchString(f.Key))
 }
 
-// InUnits reports fields that end with their units, which differ: F1_A, F1_kV. They are no devices, whatever they
-// begin with.
+// InUnits reports keys that end in different units: F1_A, F1_kV. They are not devices, whatever their prefix.
 func (f *Field) InUnits() bool {
 	units := map[string]bool{}
 	for _, k := range f.Children {
@@ -211,8 +230,8 @@ func (f *Field) InUnits() bool {
 	return len(units) > 1
 }
 
-// InSizes reports fields with one number each, of very different sizes: B12101 and B13003. Plain numbers of addresses
-// are of devices.
+// InSizes reports numeric fields, such as B12101 and B13003, whose values differ greatly in magnitude.
+// Scalars keyed by an address are ignored, because those keys are devices.
 func (f *Field) InSizes() bool {
 	type number struct {
 		key string
@@ -220,10 +239,10 @@ func (f *Field) InSizes() bool {
 	}
 	var list []number
 	for _, k := range f.Children {
+		scalar := len(k.Objects)+len(k.Arrays) == 0 && k.Stats.Count > 0
 		if len(k.Children) == 1 && vocab.GenericValue.MatchString(k.Children[0].Key) {
 			list = append(list, number{k.Key, &k.Children[0].Stats})
-		} else if len(k.Objects)+len(k.Arrays) == 0 && k.Stats.Count > 0 && !vocab.IsHardID(k.Key) &&
-			!vocab.TimeNames.MatchString(vocab.Snake(k.Key)) {
+		} else if scalar && !vocab.IsHardID(k.Key) && !vocab.TimeNames.MatchString(vocab.Snake(k.Key)) {
 			list = append(list, number{k.Key, &k.Stats})
 		}
 	}
@@ -250,12 +269,12 @@ func (f *Field) Described() bool {
 	return len(f.Objects) > 0 || f.PairName() != ""
 }
 
-// PairName says what stands behind a number in lists of two, "unit" or "timestamp"; "" if they are other lists.
+// PairName returns what follows the number in two-element arrays: "unit" or "timestamp", or "" for other arrays.
 func (f *Field) PairName() string {
 	second := &Stats{}
 	for _, a := range f.Arrays {
-		if len(a.Members) != 2 || !vocab.NumberText.MatchString(a.Members[0].Text) ||
-			vocab.FullTime.MatchString(a.Members[0].Text) || a.Members[1].Kind >= decode.Array {
+		isPair := len(a.Members) == 2 && a.Members[1].Kind < decode.Array
+		if !isPair || !vocab.NumberText.MatchString(a.Members[0].Text) || vocab.FullTime.MatchString(a.Members[0].Text) {
 			return ""
 		}
 		second.Add(a.Members[1], a.Received)
@@ -269,7 +288,7 @@ func (f *Field) PairName() string {
 	return ""
 }
 
-// Mixed reports objects beside plain values.
+// Mixed reports an object with both nested and scalar fields.
 func (f *Field) Mixed() bool {
 	groups := 0
 	for _, k := range f.Children {
@@ -280,17 +299,18 @@ func (f *Field) Mixed() bool {
 	return groups > 0 && groups < len(f.Children)
 }
 
+// Varied reports whether some field is missing from most of the objects.
 func (f *Field) Varied() bool {
 	return len(f.Objects) > 2 && slices.ContainsFunc(f.Children, func(k *Field) bool { return k.Count*2 < len(f.Objects) })
 }
 
-// CalledLike reports two objects under addresses of one length: one may say nothing but that it is offline.
+// CalledLike reports two objects keyed by addresses of equal length. Their fields may differ if one is offline.
 func (f *Field) CalledLike(o *Field) bool {
-	return len(f.Objects) > 0 && len(o.Objects) > 0 && vocab.IsHardID(f.Key) && vocab.IsHardID(o.Key) &&
-		len(f.Key) == len(o.Key)
+	addressed := func(k *Field) bool { return len(k.Objects) > 0 && vocab.IsHardID(k.Key) }
+	return len(f.Key) == len(o.Key) && addressed(f) && addressed(o)
 }
 
-// Like reports whether two fields look like two things of a kind.
+// Like reports whether two fields have a similar structure.
 func (f *Field) Like(o *Field) bool {
 	if len(f.Objects) > 0 != (len(o.Objects) > 0) || len(f.Arrays) > 0 != (len(o.Arrays) > 0) {
 		return false
@@ -306,10 +326,10 @@ func (f *Field) Like(o *Field) bool {
 		KeysOf(p.Value, "", b)
 	}
 	share, common := vocab.Similarity(a, b)
-	return share >= 0.5 || common > 0 && common == min(len(a), len(b))
+	return share >= minLikeSimilarity || common > 0 && common == min(len(a), len(b))
 }
 
-// PathStep writes a field of a path.
+// PathStep formats a key as a JSONPath segment.
 func PathStep(key string) string {
 	switch {
 	case vocab.PlainKey.MatchString(key):
@@ -320,19 +340,19 @@ func PathStep(key string) string {
 	return "['" + key + "']"
 }
 
-// LacksZeros reports small counts that are never 0, and that their object sometimes lacks.
+// LacksZeros reports small counts that seem to be omitted when they are 0.
 func (f *Field) LacksZeros() bool {
-	other := func(k *Field) bool { return k.Stats.Numbers < k.Count || !k.Stats.Integers || k.Stats.Min < 1 }
-	lacks := func(k *Field) bool { return k.Count < len(f.Objects) && k.Stats.Min <= 3 }
-	// each has messages of its own
-	inTurn := len(f.Children) > 1 && !slices.ContainsFunc(f.Objects, func(o Container) bool { return len(o.Members) != 1 })
-	return vocab.CountsTerm.MatchString(vocab.Snake(f.Key)) && !inTurn && !slices.ContainsFunc(f.Children, other) &&
-		slices.ContainsFunc(f.Children, lacks)
+	if !vocab.CountsTerm.MatchString(vocab.Snake(f.Key)) || f.oneChildPerObject() {
+		return false
+	}
+	notCount := func(k *Field) bool { return k.Stats.Numbers < k.Count || !k.Stats.Integers || k.Stats.Min < 1 }
+	omitted := func(k *Field) bool { return k.Count < len(f.Objects) && k.Stats.Min <= maxSmallCount }
+	return !slices.ContainsFunc(f.Children, notCount) && slices.ContainsFunc(f.Children, omitted)
 }
 
 func NotNumber(text string) bool { return !vocab.NumberText.MatchString(text) }
 
-// PathTo is the path of an object within another one.
+// PathTo returns the path from f to a nested field.
 func (f *Field) PathTo(inner *Field) (path string, found bool) {
 	for _, k := range f.Children {
 		if path, found := k.PathTo(inner); found {

@@ -7,11 +7,14 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// SplitNumberLists takes strings with two coordinates or several numbers apart, as $.pos[0] does.
+const (
+	minCoordinateLength = 8 // characters from which a number is a coordinate under any key
+	maxNameWords        = 3 // more words before the first pair make a sentence
+)
+
+// SplitNumberLists turns strings of coordinates or of several numbers into arrays, as the path $.pos[0] does.
 func SplitNumberLists(v *decode.Value) {
-	if v.Kind == decode.Text && v.Key != "" && vocab.SeveralValues.MatchString(v.Text) &&
-		!vocab.TwoDegrees.MatchString(v.Text) && !vocab.Grouped.MatchString(v.Text) &&
-		strings.Count(vocab.DigitsOf(strings.ReplaceAll(v.Text, ".", "")), " ") < MaxPositions { // more would need rows
+	if v.Kind == decode.Text && v.Key != "" && isNumberList(v.Text) {
 		v.Kind = decode.Array
 		for part := range strings.FieldsFuncSeq(v.Text, func(r rune) bool {
 			return strings.ContainsRune("; |", r) || r == ',' && !strings.ContainsAny(v.Text, ";|")
@@ -20,8 +23,7 @@ func SplitNumberLists(v *decode.Value) {
 		}
 		return
 	}
-	if m := vocab.TwoDegrees.FindStringSubmatch(v.Text); v.Kind == decode.Text && m != nil &&
-		(vocab.PlaceName.MatchString(v.Key) || len(m[1]) > 7 && len(m[2]) > 7) {
+	if m := vocab.TwoDegrees.FindStringSubmatch(v.Text); v.Kind == decode.Text && m != nil && isPosition(v.Key, m[1], m[2]) {
 		v.Kind, v.Members = decode.Array,
 			[]decode.Value{{Kind: decode.Word, Key: "latitude", Text: m[1]},
 				{Kind: decode.Word, Key: "longitude", Text: m[2]}}
@@ -34,25 +36,36 @@ func SplitNumberLists(v *decode.Value) {
 	}
 }
 
-// AreSpoken reports pairs between blanks, and no sentence with a colon in it.
+// isNumberList reports a string of numbers that are few enough for a column each. More would need rows.
+func isNumberList(text string) bool {
+	if !vocab.SeveralValues.MatchString(text) || vocab.TwoDegrees.MatchString(text) || vocab.Grouped.MatchString(text) {
+		return false
+	}
+	return strings.Count(vocab.DigitsOf(strings.ReplaceAll(text, ".", "")), " ") < MaxPositions
+}
+
+func isPosition(key, latitude, longitude string) bool {
+	return vocab.PlaceName.MatchString(key) || min(len(latitude), len(longitude)) >= minCoordinateLength
+}
+
+// AreSpoken reports space-separated key-value pairs, as opposed to a sentence that contains a colon.
 func AreSpoken(docs []decode.Value) bool {
 	if len(docs) != 1 {
 		return false
 	}
-	n, numbers := 0, 0
-	for _, v := range docs[0].Members {
-		if v.Key == "name" && len(strings.Fields(v.Text)) > 3 || !vocab.Pair.MatchString(v.Key+"="+v.Text) {
+	fields, numbers := docs[0].Members, 0
+	for _, v := range fields {
+		if v.Key == "name" && len(strings.Fields(v.Text)) > maxNameWords || !vocab.Pair.MatchString(v.Key+"="+v.Text) {
 			return false
-		}
-		if v.Key != "name" {
-			n++
 		}
 		if _, _, _, ok := ParseQuantity(v.Text); ok || vocab.NumberText.MatchString(v.Text) {
 			numbers++
 		}
 	}
-	return numbers > 0 &&
-		(n > 1 || len(docs[0].Members) > 1 || len(docs[0].Members[0].Key) > 1 && vocab.IsKnownWord(docs[0].Members[0].Key))
+	if numbers == 0 {
+		return false
+	}
+	return len(fields) > 1 || len(fields[0].Key) > 1 && vocab.IsKnownWord(fields[0].Key)
 }
 
 const MaxPositions = 32 // elements of an array that get columns of their own

@@ -7,13 +7,14 @@ import (
 	"signalbox/edge/decode"
 )
 
+// As parses the sample in the given format.
 func (s Sample) As(format, separator string) Sample {
 	s.Format.Name, s.Format.Separator = format, separator
 	s.Docs, _ = decode.Look(format, separator, s.Format.Encoding, s.Format.Header, s.Payload)
-	if at := (decode.Value{Kind: decode.Text, Key: s.Topic, Text: strings.TrimSpace(string(s.Payload))}); format ==
-		"csv" && !s.Format.Header {
-		if SplitNumberLists(&at); len(s.Docs) == 1 && len(at.Members) == len(s.Docs[0].Members) {
-			s.Docs[0].Members = at.Members
+	if format == "csv" && !s.Format.Header {
+		line := decode.Value{Kind: decode.Text, Key: s.Topic, Text: strings.TrimSpace(string(s.Payload))}
+		if SplitNumberLists(&line); len(s.Docs) == 1 && len(line.Members) == len(s.Docs[0].Members) {
+			s.Docs[0].Members = line.Members
 		}
 	}
 	return s

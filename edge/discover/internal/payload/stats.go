@@ -13,26 +13,26 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Stats is what was seen in one place of the messages.
+// Stats summarizes the scalar values of one field.
 type Stats struct {
 	Count, Nulls                      int
-	Numbers, Quoted, Localized, Units int // numbers as they are, in quotes, as people write them (1.250,5), with a unit
+	Numbers, Quoted, Localized, Units int // numbers: plain, quoted, localized (1.250,5), with a unit
 	Bools, switches, Words, Unknown   int // true; on and off; other strings; n/a and the like
-	Failures                          int // those of words that say that nothing was measured
+	Failures                          int // Words that report a failed measurement
 	Integers, wide                    bool
 	ZeroFraction                      bool               // none has a fraction, but some are written as 215.0
 	LooksLikeID                       bool               // some have leading zeros, or are too long for a measurement
-	Blanks                            bool               // some have blanks around them, which distinct lacks
-	Repeats                           bool               // one came again
+	Blanks                            bool               // some have surrounding spaces, which Distinct omits
+	Repeats                           bool               // some value occurred twice
 	CommaAmbiguous                    bool               // 21,5 may be two values
 	CommaCertain                      bool               // 1.234,5 can be one number only
-	Unit, Decimal                     string             // of units and local
-	Multiples                         map[string]float64 // other units that came, and how many of unit each is
-	Min, Max                          float64            // without wrong
-	Sentinel                          float64            // a number that devices send for "no value", 0 if none
+	Unit, Decimal                     string             // of Units and Localized
+	Multiples                         map[string]float64 // other units seen, with their factor to Unit
+	Min, Max                          float64            // excluding Sentinel
+	Sentinel                          float64            // the number that means "no value", 0 if none
 	SentinelCounts                    map[float64]int
 	Distinct                          []string
-	Times                             []TimedValue // of the first ones
+	Times                             []TimedValue // the first MaxMoments values
 }
 
 // TimedValue is a string that may be a time, and when it was received.
@@ -42,8 +42,25 @@ type TimedValue struct {
 }
 
 const (
-	MaxDistinct = 200 // different strings of one place that are counted
-	MaxMoments  = 50
+	MaxDistinct = 200 // distinct values kept per field
+	MaxMoments  = 50  // values kept with their time of receipt
+)
+
+const (
+	maxExactInteger   = 1 << 53 // in a float64
+	maxQuantityDigits = 14      // a longer integer is a code
+	minIDDigits       = 10      // a quoted integer this long is an ID
+	longIDAbove       = 1e13    // an IMEI, for example
+	unixSecondsDigits = 10
+	macColons         = 5
+	minUniqueValues   = 4 // fewer may differ by chance
+)
+
+const (
+	// A sentinel is outside the observed range by sentinelMargin plus sentinelSpans times the width of that range.
+	sentinelMargin, sentinelSpans = 50, 3
+	largeSentinel                 = 1e9      // above it, a sentinel's fraction is ignored
+	probeMin, probeMax            = -60, 125 // °C, the range of common temperature probes
 )
 
 var (
@@ -53,8 +70,8 @@ var (
 		1.4e-45, 5e-324, 3.4028235e38, -3.4028235e38} // the least and the largest of their types
 )
 
-// ParseQuantity reads a number with a unit, or one that is written as people do: 21,5 and 1.250,5 °C. decimal is its
-// decimal mark if the mapping must say it.
+// ParseQuantity parses a localized number or one with a unit: 21,5 or 1.250,5 °C. decimal is the decimal mark, if
+// the mapping must specify it.
 func ParseQuantity(text string) (f float64, unit, decimal string, ok bool) {
 	var m []string
 	for _, form := range []vocab.Pattern{vocab.NumberWithUnit, vocab.UnitWord, vocab.LetterUnit} {
@@ -62,21 +79,7 @@ func ParseQuantity(text string) (f float64, unit, decimal string, ok bool) {
 			break
 		}
 	}
-	if m == nil {
-		return 0, "", "", false
-	}
-	if digits := strings.TrimLeft(m[1], "+-"); len(digits) > 14 && strings.Count(digits, ".") != 1 ||
-		len(digits) > 1 && digits[0] == '0' && !strings.ContainsAny(digits, ".,") &&
-			strings.Trim(m[2], "abcdefABCDEF") == "" { // hexadecimal, perhaps
-		return 0, "", "", false
-	}
-	if strings.HasPrefix(text, "0x") ||
-		vocab.Hexadecimal.MatchString(text) && len(m[2]) > 1 && m[2] == strings.ToUpper(m[2]) ||
-		vocab.MeterTime.MatchString(text) {
-		return 0, "", "", false
-	}
-	if code := m[2]; len(code) > 2 && code == strings.ToUpper(code) && text == m[1]+code && !vocab.IsUnitText(code) &&
-		vocab.Digits.MatchString(m[1]) { // 256QAM
+	if m == nil || isCode(text, m[1], m[2]) {
 		return 0, "", "", false
 	}
 	marked := strings.ContainsAny(m[1], "'’\u00a0\u202f") // 12'345.6
@@ -84,8 +87,10 @@ func ParseQuantity(text string) (f float64, unit, decimal string, ok bool) {
 	if f, ok = decode.Number(m[1]); ok {
 		return f, m[2], "", m[2] != ""
 	}
+	address := comma < 0 && m[2] == "" && !marked
+	list := strings.Count(m[1], ",") > 1 && point < comma
 	switch {
-	case comma < 0 && m[2] == "" && !marked, strings.Count(m[1], ",") > 1 && point < comma: // an address, a list
+	case address, list:
 		return 0, "", "", false
 	case comma < point && (comma >= 0 || marked):
 		decimal = "."
@@ -96,6 +101,28 @@ func ParseQuantity(text string) (f float64, unit, decimal string, ok bool) {
 	return f, m[2], decimal, ok
 }
 
+// isCode reports a string that splits into a number and a suffix but is an ID, a hexadecimal value or a timestamp.
+func isCode(text, number, suffix string) bool {
+	digits := strings.TrimLeft(number, "+-")
+	tooLong := len(digits) > maxQuantityDigits && strings.Count(digits, ".") != 1
+	zeroPadded := len(digits) > 1 && digits[0] == '0' && !strings.ContainsAny(digits, ".,")
+	if tooLong || zeroPadded && strings.Trim(suffix, "abcdefABCDEF") == "" {
+		return true
+	}
+	upper := len(suffix) > 1 && suffix == strings.ToUpper(suffix)
+	hex := strings.HasPrefix(text, "0x") || upper && vocab.Hexadecimal.MatchString(text)
+	if hex || vocab.MeterTime.MatchString(text) {
+		return true
+	}
+	acronym := upper && len(suffix) > 2 && text == number+suffix // 256QAM
+	return acronym && !vocab.IsUnitText(suffix) && vocab.Digits.MatchString(number)
+}
+
+func isNumericString(text string) bool {
+	return strings.Trim(text, "0123456789+-−. ") == "" || vocab.Exponent.MatchString(text) || vocab.Typed.MatchString(text)
+}
+
+// Add records a value and its time of receipt.
 func (s *Stats) Add(v decode.Value, near time.Time) {
 	if s.Count++; v.Kind == decode.Null {
 		s.Nulls++
@@ -117,8 +144,7 @@ func (s *Stats) Add(v decode.Value, near time.Time) {
 	switch {
 	case v.Kind == decode.Boolean:
 		s.Bools++
-	case ok && (v.Kind != decode.Text || strings.Trim(text, "0123456789+-−. ") == "" || vocab.Exponent.MatchString(text) ||
-		vocab.Typed.MatchString(text)):
+	case ok && (v.Kind != decode.Text || isNumericString(text)):
 		s.addNumber(v, text, f)
 	case slices.Contains(vocab.MissingWords(), strings.ToLower(text)):
 		s.Unknown++
@@ -127,8 +153,9 @@ func (s *Stats) Add(v decode.Value, near time.Time) {
 	default:
 		s.addText(text)
 	}
-	// among numbers they are as n/a is
-	if s.Failures > 0 && s.Words == s.Failures && s.Min <= s.Max && (!s.Integers || s.Min < s.Max) {
+	onlyFailures := s.Failures > 0 && s.Words == s.Failures
+	measured := s.Min <= s.Max && (!s.Integers || s.Min < s.Max)
+	if onlyFailures && measured { // among measurements, failure words count as n/a
 		s.Words, s.Failures, s.Unknown = 0, 0, s.Unknown+s.Failures
 	}
 }
@@ -144,7 +171,9 @@ func (s *Stats) addText(text string) {
 		}
 		s.Multiples[unit], f, unit = many, f*many, s.Unit
 	}
-	if !ok || s.Unit != "" && s.Unit != unit || s.Decimal != "" && decimal != "" && s.Decimal != decimal {
+	otherUnit := s.Unit != "" && s.Unit != unit
+	otherDecimal := s.Decimal != "" && decimal != "" && s.Decimal != decimal
+	if !ok || otherUnit || otherDecimal {
 		if s.Words++; vocab.Failure.MatchString(text) {
 			s.Failures++
 		}
@@ -160,18 +189,22 @@ func (s *Stats) addText(text string) {
 }
 
 func (s *Stats) addNumber(v decode.Value, text string, f float64) {
-	if v.Kind == decode.Text || len(text) >= 10 && text[0] == '0' && !strings.Contains(text, ".") {
+	long, zeroPadded := len(text) >= minIDDigits, len(text) > 1 && text[0] == '0'
+	unquotedID := long && zeroPadded && !strings.Contains(text, ".")
+	if v.Kind == decode.Text || unquotedID {
 		s.Quoted++
 		digits := strings.Trim(text, "0123456789") == ""
-		s.LooksLikeID = s.LooksLikeID || digits && (len(text) > 1 && text[0] == '0' || len(text) >= 10)
+		if digits && (zeroPadded || long) {
+			s.LooksLikeID = true
+		}
 	} else {
 		s.Numbers++
 	}
 	if f != math.Trunc(f) || strings.ContainsAny(text, ".eE") {
 		s.Integers, s.ZeroFraction = false, f == math.Trunc(f) && (s.Integers || s.ZeroFraction)
 	}
-	s.wide = s.wide || math.Abs(f) > 1<<53
-	if slices.Contains(KnownSentinels, f) || f > 1e9 && slices.Contains(KnownSentinels, math.Trunc(f)) {
+	s.wide = s.wide || math.Abs(f) > maxExactInteger
+	if slices.Contains(KnownSentinels, f) || f > largeSentinel && slices.Contains(KnownSentinels, math.Trunc(f)) {
 		s.SentinelCounts[f]++
 		return
 	}
@@ -181,9 +214,10 @@ func (s *Stats) addNumber(v decode.Value, text string, f float64) {
 // AreIntegral reports numbers without fractions, however they are written: a gateway may pass a register on as 215.0.
 func (s *Stats) AreIntegral() bool { return s.Integers || s.ZeroFraction }
 
+// Opposites reports two words of one state group, such as open and closed.
 func Opposites(v, w string) bool {
-	if x, y := vocab.LastPart(v),
-		vocab.LastPart(w); x != v && x != y && strings.TrimSuffix(v, x) == strings.TrimSuffix(w, y) { // lock.open and lock.closed
+	x, y := vocab.LastPart(v), vocab.LastPart(w)
+	if x != v && x != y && strings.TrimSuffix(v, x) == strings.TrimSuffix(w, y) { // lock.open and lock.closed
 		v, w = x, y
 	}
 	return slices.ContainsFunc(vocab.StateGroups(), func(group map[string]bool) bool {
@@ -191,15 +225,14 @@ func Opposites(v, w string) bool {
 	})
 }
 
-// AreStates reports words of which one thing says one at a time.
+// AreStates reports mutually exclusive state words.
 func (s *Stats) AreStates() bool {
 	return len(s.Distinct) > 1 && slices.ContainsFunc(s.Distinct[1:], func(v string) bool {
 		return Opposites(s.Distinct[0], v)
 	})
 }
 
-// ResolveSentinel decides whether a number such as -127 is a value or the lack of one: it is if the others are far
-// from it.
+// ResolveSentinel treats a number such as -127 as a sentinel if it is far from all other values.
 func (s *Stats) ResolveSentinel() {
 	if s.CommaCertain { // then 1.235 beside 1.234,5 is more than a thousand
 		s.Min, s.Max = math.Inf(1), math.Inf(-1)
@@ -209,11 +242,13 @@ func (s *Stats) ResolveSentinel() {
 			}
 		}
 	}
+	likeProbe := !s.Integers && s.Min > probeMin && s.Max <= probeMax
 	for f := range s.SentinelCounts {
-		far := f < s.Min-50-3*(s.Max-s.Min) || f > s.Max+50+3*(s.Max-s.Min)
+		span := s.Max - s.Min
+		far := f < s.Min-sentinelMargin-sentinelSpans*span || f > s.Max+sentinelMargin+sentinelSpans*span
 		if s.Min > s.Max { // there are no others
 			far = f < 0 || f == 327.67 || f == 327.6
-		} else if f < Coldest && !s.Integers && s.Min > -60 && s.Max <= 125 { // however far freezers and ovens are apart
+		} else if f < Coldest && likeProbe { // even if freezers and ovens make the span wide
 			far = true
 		}
 		if far && (s.Sentinel == 0 || f < s.Sentinel) {
@@ -227,34 +262,24 @@ func (s *Stats) ResolveSentinel() {
 	}
 }
 
-// ColumnType chooses the type of a column by what was seen, so that what comes later fits too: a number that was
-// whole so far may have decimals.
+// ColumnType chooses a type that also fits future values: a field with only integers so far may get decimals.
 func (s *Stats) ColumnType(name string) string {
-	some, numbers := s.Count-s.Nulls, s.Numbers+s.Quoted+s.Localized
+	allUnknown := s.nonNull() == s.Unknown
 	switch {
-	case some == s.Unknown && vocab.QuantityWord.MatchString(vocab.LastPart(name)) &&
-		!vocab.StateOrNumber.MatchString(name): // a probe that is not there yet
+	case allUnknown && vocab.QuantityWord.MatchString(vocab.LastPart(name)) &&
+		!vocab.StateOrNumber.MatchString(name): // a probe that is not connected yet
 		return "DOUBLE"
-	case some == s.Unknown, s.Unknown > 0 && vocab.AlarmTerm.MatchString(name),
-		s.Quoted == some && s.Integers && vocab.IsLabel.MatchString(name),
-		s.switches > 0 && s.Bools+numbers == 0 && vocab.HasMoreStates.MatchString(name) &&
-			!vocab.TrueOrFalse.MatchString(s.First()):
+	case allUnknown, s.areLabels(name):
 		return "STRING"
-	case s.Bools+s.switches > 0 && s.Bools+s.switches+s.Unknown+numbers == some &&
-		(numbers == 0 || s.Integers && s.Min >= 0 && s.Max <= 1) && (s.Bools > 0 || s.Unknown == 0):
+	case s.areBooleans():
 		return "BOOLEAN"
-	case name != "" && s.Units > 0 && len(s.Distinct) == 1 && vocab.HexByte.MatchString(s.Distinct[0]) &&
-		(!vocab.IsKnownWord(vocab.LastPart(name)) || vocab.Diagnostic.MatchString(name)): // 2F may be a code
+	case name != "" && s.mayBeHexCode(name):
 		return "STRING"
-	case s.Units > 0 && s.Units+s.Unknown+s.Quoted+s.Localized == some && !s.LooksLikeID &&
-		!vocab.IDWord.MatchString(name) &&
-		!(vocab.IsLabel.MatchString(name) && len(s.Unit) == 1 && !strings.ContainsAny(s.First(), ". ")):
+	case s.areQuantities(name):
 		return "DOUBLE"
-	case numbers == 0 || numbers+s.Unknown < some ||
-		s.Localized > 0 && s.CommaAmbiguous && !s.CommaCertain && s.Unknown == 0 || s.LooksLikeID ||
-		s.Quoted > 0 && s.Integers && vocab.RawWord.MatchString(name) && !vocab.HasMeasurement(name):
+	case !s.areNumbers(name):
 		return "STRING"
-	case s.wide && s.Integers, s.Integers && vocab.CountWord.MatchString(name):
+	case s.Integers && (s.wide || vocab.CountWord.MatchString(name)):
 		return "BIGINT"
 	case vocab.IDWord.MatchString(name):
 		return "STRING"
@@ -262,12 +287,65 @@ func (s *Stats) ColumnType(name string) string {
 	return "DOUBLE"
 }
 
-// Padded reports numbers that may be measured although they look like names: 0045, or a counter of ten digits.
-func (s *Stats) Padded() bool {
-	return s.LooksLikeID && s.Quoted == s.Count-s.Nulls-s.Unknown && s.Max < 1<<53
+func (s *Stats) nonNull() int { return s.Count - s.Nulls }
+
+// unitless counts the numbers without a unit.
+func (s *Stats) unitless() int { return s.Numbers + s.Quoted + s.Localized }
+
+// areLabels reports values that look like numbers or booleans, under a name that suggests other strings will follow.
+func (s *Stats) areLabels(name string) bool {
+	alarm := s.Unknown > 0 && vocab.AlarmTerm.MatchString(name)
+	label := s.Quoted == s.nonNull() && s.Integers && vocab.IsLabel.MatchString(name)
+	onOff := s.switches > 0 && s.Bools+s.unitless() == 0
+	mode := onOff && vocab.HasMoreStates.MatchString(name) && !vocab.TrueOrFalse.MatchString(s.First())
+	return alarm || label || mode
 }
 
-// AreIDs reports names that each look like one of many.
+// areBooleans reports booleans or on/off words, possibly mixed with 0 and 1.
+func (s *Stats) areBooleans() bool {
+	flags := s.Bools + s.switches
+	if flags == 0 || flags+s.Unknown+s.unitless() != s.nonNull() {
+		return false
+	}
+	bits := s.Integers && s.Min >= 0 && s.Max <= 1
+	thirdState := s.Bools == 0 && s.Unknown != 0
+	return (s.unitless() == 0 || bits) && !thirdState
+}
+
+// mayBeHexCode reports a constant such as 2F, unless the name suggests a measurement.
+func (s *Stats) mayBeHexCode(name string) bool {
+	hexByte := s.Units > 0 && len(s.Distinct) == 1 && vocab.HexByte.MatchString(s.Distinct[0])
+	return hexByte && (!vocab.IsKnownWord(vocab.LastPart(name)) || vocab.Diagnostic.MatchString(name))
+}
+
+// areQuantities reports numbers with a unit, as opposed to IDs and labels such as 12A.
+func (s *Stats) areQuantities(name string) bool {
+	if s.Units == 0 || s.Units+s.Unknown+s.Quoted+s.Localized != s.nonNull() {
+		return false
+	}
+	label := vocab.IsLabel.MatchString(name) && len(s.Unit) == 1 && !strings.ContainsAny(s.First(), ". ")
+	return !s.LooksLikeID && !vocab.IDWord.MatchString(name) && !label
+}
+
+// areNumbers reports values that a numeric column holds without loss.
+func (s *Stats) areNumbers(name string) bool {
+	if s.unitless() == 0 || s.unitless()+s.Unknown < s.nonNull() || s.LooksLikeID {
+		return false
+	}
+	mayBePairs := s.Localized > 0 && s.CommaAmbiguous && !s.CommaCertain
+	if mayBePairs && s.Unknown == 0 {
+		return false
+	}
+	rawDigits := s.Quoted > 0 && s.Integers && vocab.RawWord.MatchString(name)
+	return !rawDigits || vocab.HasMeasurement(name)
+}
+
+// Padded reports numbers that look like IDs but may be measurements: 0045, or a ten-digit counter.
+func (s *Stats) Padded() bool {
+	return s.LooksLikeID && s.Quoted == s.nonNull()-s.Unknown && s.Max < maxExactInteger
+}
+
+// AreIDs reports whether every value looks like an ID.
 func (s *Stats) AreIDs() bool {
 	return !slices.ContainsFunc(s.Distinct, func(v string) bool { return !vocab.IsID(v) })
 }
@@ -277,7 +355,7 @@ func (s *Stats) AreUnits() bool {
 	return s.Words > 0 && !slices.ContainsFunc(s.Distinct, func(v string) bool { return !vocab.IsUnitText(v) })
 }
 
-// AreTimes reports numbers since 1970 that are names of fields.
+// AreTimes reports whether every value is a full timestamp.
 func (s *Stats) AreTimes() bool {
 	return s.Count > 0 && !slices.ContainsFunc(s.Distinct, func(v string) bool {
 		_, err := decode.ReadTime(v)
@@ -285,19 +363,19 @@ func (s *Stats) AreTimes() bool {
 	})
 }
 
-// BeginsWithTime reports names that were made a short time ago, of the seconds since 1970: of events, not of devices.
+// BeginsWithTime reports IDs that start with a recent Unix time. They identify events, not devices.
 func (s *Stats) BeginsWithTime() bool {
 	return len(s.Times) > 0 && !slices.ContainsFunc(s.Times, func(m TimedValue) bool {
-		seconds, err := strconv.ParseInt(m.Text[:min(10, len(m.Text))], 10, 64)
+		seconds, err := strconv.ParseInt(m.Text[:min(unixSecondsDigits, len(m.Text))], 10, 64)
 		return err != nil || time.Unix(seconds, 0).Sub(m.Received).Abs() > MaxBehind
 	})
 }
 
-// ArePerMessage reports names that are made for one message: times, and UUIDs.
+// ArePerMessage reports values that are generated per message: timestamps and UUIDs.
 func (s *Stats) ArePerMessage() bool {
 	return !slices.ContainsFunc(s.Distinct, func(v string) bool {
-		return !vocab.UnixTime.MatchString(v) && (!vocab.DateLike.MatchString(v) || strings.Count(v, ":") == 5) &&
-			!vocab.UUID.MatchString(v)
+		isTime := vocab.UnixTime.MatchString(v) || vocab.DateLike.MatchString(v) && strings.Count(v, ":") != macColons
+		return !isTime && !vocab.UUID.MatchString(v)
 	})
 }
 
@@ -314,13 +392,16 @@ func (s *Stats) Examples() string {
 	return prose.Clean(strings.Join(s.Distinct[:min(3, len(s.Distinct))], ", "), 80)
 }
 
-// Mixed reports numbers that a STRING column holds, because they may be two values or words stand between them.
+// Mixed reports numbers that need a STRING column, because they may be pairs or are mixed with words.
 func (s *Stats) Mixed() bool {
 	if s.Words > 0 && !slices.ContainsFunc(s.Distinct, func(v string) bool { return !vocab.Hexadecimal.MatchString(v) }) {
 		return false
 	}
-	return s.Localized > 0 || s.InUnitOrWords() ||
-		(s.Numbers > 0 || s.Quoted > 1 && (!s.Integers || s.switches > 0)) && s.Others()
+	if s.Localized > 0 || s.InUnitOrWords() {
+		return true
+	}
+	quotedNumbers := s.Quoted > 1 && (!s.Integers || s.switches > 0)
+	return (s.Numbers > 0 || quotedNumbers) && s.Others()
 }
 
 // InUnitOrWords reports numbers in one unit, and words between them: 40%, full.
@@ -331,10 +412,10 @@ func (s *Stats) InUnitOrWords() bool {
 	})
 }
 
-// Others reports values that are no measured numbers.
+// Others reports whether any value is not a numeric measurement.
 func (s *Stats) Others() bool { return s.Words+s.switches+s.Bools > 0 || s.LooksLikeID }
 
-// FollowReceipt reports times that are each about as old when they are received.
+// FollowReceipt reports timestamps at a small, nearly constant offset from the time of receipt.
 func (s *Stats) FollowReceipt() bool {
 	var ages []time.Duration
 	for _, m := range s.Times {
@@ -344,18 +425,19 @@ func (s *Stats) FollowReceipt() bool {
 		}
 		ages = append(ages, m.Received.Sub(at))
 	}
-	return len(s.Distinct) > 1 && len(ages) > 1 && slices.Max(ages)-slices.Min(ages) < OneMoment && ages[0].Abs() < MaxAhead
+	advances := len(s.Distinct) > 1 && len(ages) > 1
+	return advances && slices.Max(ages)-slices.Min(ages) < OneMoment && ages[0].Abs() < MaxAhead
 }
 
-// lately is how old a time may be that is known by its size alone.
-const lately = 30 * 24 * time.Hour
+// maxRecentAge is the maximum age of a timestamp that is recognized by its value alone.
+const maxRecentAge = 30 * 24 * time.Hour
 
-// AreRecent reports values that can each be read as a time of the last weeks, whatever they are called.
+// AreRecent reports whether every value parses as a recent timestamp, regardless of the field's name.
 func (s *Stats) AreRecent() bool {
 	return !slices.ContainsFunc(s.Times, func(m TimedValue) bool {
 		ns, _, err := InUTC.Read(m.Text, "", m.Received)
 		age := m.Received.Sub(time.Unix(0, ns))
-		return err != nil || age > lately || age < -MaxAhead
+		return err != nil || age > maxRecentAge || age < -MaxAhead
 	})
 }
 
@@ -366,15 +448,15 @@ const (
 	MaxBehind = 25 * time.Hour
 )
 
-// OneMoment is how far apart the times of devices may be that one message tells of. What is further apart may be a
-// series of one.
+// OneMoment is the maximum spread of the device timestamps in one message. A wider spread may be a time series of
+// one device.
 const OneMoment = 10 * time.Second
 
-// Coldest is below what no thermometer of a shop or a plant goes. A cut probe says -127, -99.9, -999 or -3276.8. Most
-// that say a large number instead fire the alert for too high a one.
+// Coldest is the lowest plausible temperature in a shop or plant. A disconnected probe sends -127, -99.9, -999 or
+// -3276.8. Large sentinels mostly trigger the high-temperature alert anyway.
 const Coldest = -99
 
-// ParseInUnit reads one of the strings with some decimal mark, in the unit of them all.
+// ParseInUnit parses a value with the given decimal mark and converts it to s.Unit.
 func (s *Stats) ParseInUnit(text, decimal string) (float64, bool) {
 	_, unit, _, _ := ParseQuantity(text)
 	many, other := s.Multiples[unit]
@@ -385,21 +467,25 @@ func (s *Stats) ParseInUnit(text, decimal string) (float64, bool) {
 	return f * many, ok
 }
 
-// HasDecimals reports numbers that always have their decimals behind a comma, and not just one if they are near a
-// thousand. When 1.452 comes, its sender has changed to the point.
+// HasDecimals reports numbers that always have a decimal comma, with more than one decimal if they approach a
+// thousand. A later 1.452 then means that the sender has switched to a decimal point.
 func (s *Stats) HasDecimals() bool {
+	const groupDigits, nearThousand = 3, 100
 	return s.Decimal == "," && !s.CommaCertain && !slices.ContainsFunc(s.Distinct, func(text string) bool {
 		m := vocab.BehindComma.FindStringSubmatch(text)
-		return m == nil || len(m[1]) == 3 || len(m[1]) == 1 && s.Magnitude() >= 100
+		if m == nil {
+			return true
+		}
+		return len(m[1]) == groupDigits || len(m[1]) == 1 && s.Magnitude() >= nearThousand
 	})
 }
 
-// Richest is the text with the most digits: no greeting.
+// Richest returns the value with the most digits, which is unlikely to be a startup banner.
 func (s *Stats) Richest() string {
 	return slices.MaxFunc(s.Distinct, func(x, y string) int { return len(vocab.DigitsOf(x)) - len(vocab.DigitsOf(y)) })
 }
 
-// AreShown reports strings most of which are measurements as a display has them: 35.2°C.
+// AreShown reports whether most values are measurements formatted for display: 35.2°C.
 func (s *Stats) AreShown() bool {
 	n := 0
 	for _, text := range s.Distinct {
@@ -411,9 +497,9 @@ func (s *Stats) AreShown() bool {
 }
 
 // LongNumbers reports digits in quotes that are too many for a reading: an IMEI.
-func (s *Stats) LongNumbers() bool { return s.LooksLikeID && s.Min > 1e13 }
+func (s *Stats) LongNumbers() bool { return s.LooksLikeID && s.Min > longIDAbove }
 
-// Magnitude is that of the number that is farthest from zero.
+// Magnitude returns the largest absolute value.
 func (s *Stats) Magnitude() float64 { return math.Abs(s.Farthest()) }
 
 func (s *Stats) Farthest() float64 {
@@ -423,13 +509,13 @@ func (s *Stats) Farthest() float64 {
 	return s.Max
 }
 
-// NeverRepeat reports names that are new with each message: its number, or its UUID.
-func (s *Stats) NeverRepeat() bool { return s.Count-s.Nulls >= 4 && !s.Repeats }
+// NeverRepeat reports values that are unique per message, such as a sequence number or UUID.
+func (s *Stats) NeverRepeat() bool { return s.nonNull() >= minUniqueValues && !s.Repeats }
 
-// Sentences reports strings with a fraction among several words or numbers, which hardly come again.
+// Sentences reports mostly unique strings that contain a decimal number among other words or numbers.
 func (s *Stats) Sentences() bool {
-	return len(s.Distinct)*2 > min(s.Count, MaxDistinct) && len(s.Distinct) > 3 &&
-		slices.ContainsFunc(vocab.Pieces(s.Distinct[0]), func(p vocab.Piece) bool {
-			return p.Number && strings.Contains(p.Text, ".")
-		}) && strings.ContainsAny(s.Distinct[0], " ;|\n")
+	mostlyUnique := len(s.Distinct)*2 > min(s.Count, MaxDistinct) && len(s.Distinct) >= minUniqueValues
+	isDecimal := func(p vocab.Piece) bool { return p.Number && strings.Contains(p.Text, ".") }
+	return mostlyUnique && slices.ContainsFunc(vocab.Pieces(s.Distinct[0]), isDecimal) &&
+		strings.ContainsAny(s.Distinct[0], " ;|\n")
 }

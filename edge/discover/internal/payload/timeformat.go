@@ -7,33 +7,36 @@ import (
 	"time"
 )
 
-// A time that is written in a way of its own shows its pattern: signs and words stay, and its numbers are tried in
-// each order that people use.
+// The pattern of a custom timestamp is inferred by keeping its punctuation and words, and trying its numbers in each
+// common order.
 
-// orders of year, month, day, hour, minute and second, the usual ones first. The seconds may be missing.
-var orders = []string{"yMdHms", "dMyHms", "MdyHms", "HmsyMd", "HmsdMy", "HmsMdy", "MdHmsy"}
+const maxTimeParts = 30 // numbers, words and separators
+
+// timeOrders lists orders of year, month, day, hour, minute and second, most common first. Seconds are optional.
+var timeOrders = []string{"yMdHms", "dMyHms", "MdyHms", "HmsyMd", "HmsdMy", "HmsMdy", "MdHmsy"}
 
 var (
-	timePart = regexp.MustCompile(`\d+|\pL+|[^\d\pL]+`)
-	saysUTC  = regexp.MustCompile(` ?(UTC|GMT)$`)
-	// timeEnd are the decimals of a second and the zone. A mapping reads decimals and UTC by itself.
+	timePart  = regexp.MustCompile(`\d+|\pL+|[^\d\pL]+`)
+	utcSuffix = regexp.MustCompile(` ?(UTC|GMT)$`)
+	// timeEnd matches fractional seconds and the zone. A mapping reads fractions and UTC without a pattern.
 	timeEnd = regexp.MustCompile(`(:\d\d?:\d\d?|\d{6})(?:[.,]\d+|:\d{3})?([^\d+\-Z]*?)(Z|[+-]\d\d(?::?\d\d)?)?(?: ?UTC| ?GMT)?$`)
 )
 
-// PatternsOf returns the patterns that a string with a day and a time of day may have.
+// PatternsOf returns the candidate patterns of a string with a date and a time of day.
 func PatternsOf(text string) (out []string) {
 	zone := ""
 	if m := timeEnd.FindStringSubmatchIndex(text); m != nil {
-		if m[6] >= 0 && (m[3] < m[6] || text[m[2]] == ':' || m[2] > 0) {
+		afterTime := m[3] < m[6] || text[m[2]] == ':' || m[2] > 0 // not directly after a leading six-digit date
+		if hasZone := m[6] >= 0; hasZone && afterTime {
 			zone = map[int]string{1: "XXX", 3: "X", 5: "XX", 6: "XXX"}[m[7]-m[6]]
 		}
 		text = text[:m[3]] + text[m[4]:m[5]]
 	}
-	parts := timePart.FindAllString(saysUTC.ReplaceAllString(text, ""), 30)
-	for _, order := range orders {
+	parts := timePart.FindAllString(utcSuffix.ReplaceAllString(text, ""), maxTimeParts)
+	for _, order := range timeOrders {
 		for _, fields := range []string{order, strings.Replace(order, "s", "", 1)} {
 			for _, year := range []string{"yyyy", "yy"} {
-				if p := inOrder(parts, fields, year); p != "" && !slices.Contains(out, p+zone) {
+				if p := patternFor(parts, fields, year); p != "" && !slices.Contains(out, p+zone) {
 					out = append(out, p+zone)
 				}
 			}
@@ -42,8 +45,8 @@ func PatternsOf(text string) (out []string) {
 	return out
 }
 
-// inOrder writes the pattern of parts whose numbers are these fields, "" if they are not.
-func inOrder(parts []string, fields, year string) string {
+// patternFor returns the pattern that reads the numbers in parts as the given fields, or "" if they do not fit.
+func patternFor(parts []string, fields, year string) string {
 	var b strings.Builder
 	hour := "H"
 	if slices.ContainsFunc(parts, func(p string) bool { return wordLetters(p) == "a" }) {
@@ -66,11 +69,12 @@ func inOrder(parts []string, fields, year string) string {
 			}
 			letter := strings.Replace(fields[:1], "H", hour, 1)
 			letters, size := letter+letter, 2
+			// 12 now may be 1 next month
+			mayShrink := len(part) == 2 && strings.Contains("Mdh", letter) && !strings.HasSuffix(b.String(), "_")
 			switch {
 			case letter == "y":
 				letters, size = year, len(year)
-			// 12 now, 1 next month
-			case len(part) == 1, len(part) == 2 && strings.Contains("Mdh", letter) && !strings.HasSuffix(b.String(), "_"):
+			case len(part) == 1, mayShrink:
 				letters, size = letter, len(part)
 			}
 			if len(rest) < size {
@@ -86,7 +90,7 @@ func inOrder(parts []string, fields, year string) string {
 	return b.String()
 }
 
-// wordLetters is what a pattern has for signs or a word of a time, "" if no time has it.
+// wordLetters returns the pattern for punctuation or a word, or "" if it cannot occur in a timestamp.
 func wordLetters(word string) string {
 	if !strings.ContainsFunc(word, func(r rune) bool { return !strings.ContainsRune(" .,:;/-_()[]", r) }) {
 		return word
