@@ -15,15 +15,21 @@ import (
 	"signalbox/engine/lineproto"
 )
 
+const (
+	minSentenceLength = 40 // from here on, a string is prose rather than a name or value
+	maxFlagLength     = 3  // a scale's status flag or unit
+	minAddressParts   = 6
+)
+
 var onePair = vocab.Compile(`^\s*[A-Za-z_][\w .,\-/]*=[^=&;,]*$`)
 
-// xmlStart is a first element; <Idle|12.5> is none.
+// xmlStart matches an opening element, but not <Idle|12.5>.
 var xmlStart = vocab.Compile(`^<[?!\pL_][\pL\d_.:\-]*(\s[^<]*)?/?>`)
 
-// labelled are lines that begin as JSON does: [pump-2] bar=3.1, and a quoted time before other values.
+// labelled matches lines that only start like JSON: [pump-2] bar=3.1, or a quoted timestamp before other values.
 var labelled = vocab.Compile(`^\[[^\[\]",{}]+\] +\pL|^"[^"]*"[,;]`)
 
-// Sample finds out how a payload is written.
+// Sample detects the format of a payload and parses it.
 func (d *Schema) Sample(m *recording.Message) payload.Sample {
 	if s := d.read(m); s != nil {
 		return *s
@@ -31,15 +37,15 @@ func (d *Schema) Sample(m *recording.Message) payload.Sample {
 	s := payload.Sample{Message: m}
 	text := m.Payload
 	if sparkplug.Said(m.Topic, text) {
-		if s = json(s); s.Format.Unreadable == "" {
+		if s = sampleJSON(s); s.Format.Unreadable == "" {
 			s.Format.Packed = "sparkplug"
 			WithoutEmptied(s.Docs)
 		}
 		return s
 	}
-	// as a small map or array begins. Without a control byte it would pass for old text
+	// A small binary map or array starts this way. Without a control byte it would pass for text in a legacy encoding.
 	if len(text) > 0 && !utf8.RuneStart(text[0]) || packedFloat(text) != "" {
-		if packed, ok := unpacked(s); ok {
+		if packed, ok := samplePacked(s); ok {
 			return packed
 		}
 	}
@@ -55,21 +61,22 @@ func (d *Schema) Sample(m *recording.Message) payload.Sample {
 			return sampleText(s, docs[0].Text)
 		}
 	}
-	if packed, ok := unpacked(s); ok {
+	if packed, ok := samplePacked(s); ok {
 		return packed
 	}
 	s.Format.Unreadable = model.BinaryWhy
 	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) { // a control character within JSON
-		return json(s)
+		return sampleJSON(s)
 	}
 	return s
 }
 
-// unpacked reads CBOR or MessagePack.
-func unpacked(s payload.Sample) (payload.Sample, bool) {
+// samplePacked parses CBOR or MessagePack.
+func samplePacked(s payload.Sample) (payload.Sample, bool) {
 	for _, format := range []string{"cbor", "msgpack"} {
-		if docs, err := decode.Look(format, "", "", false, s.Payload); err == nil && len(docs) == 1 &&
-			(len(docs[0].Members) > 0 || packedFloat(s.Payload) == format) {
+		docs, err := decode.Look(format, "", "", false, s.Payload)
+		parsed := err == nil && len(docs) == 1
+		if parsed && (len(docs[0].Members) > 0 || packedFloat(s.Payload) == format) {
 			s.Docs, s.Format = docs, payload.Format{Name: "json", Packed: format}
 			return senML(s), true
 		}
@@ -77,8 +84,8 @@ func unpacked(s payload.Sample) (payload.Sample, bool) {
 	return s, false
 }
 
-// packedFloat is the format of a message that is nothing but a number of 32 or 64 bits, "" if it is none. Other lone
-// values look like any bytes.
+// packedFloat returns the format of a payload that is a single 32- or 64-bit float, or "". Other scalars cannot be
+// distinguished from arbitrary bytes.
 func packedFloat(payload []byte) string {
 	if n := len(payload); n != 5 && n != 9 || utf8.Valid(payload) {
 		return ""
@@ -87,16 +94,19 @@ func packedFloat(payload []byte) string {
 		{0xCB, 9}: "msgpack"}[[2]int{int(payload[0]), len(payload)}]
 }
 
-// senML reads a pack of SenML (RFC 8428) as such: its first record has a base field. In CBOR their names are numbers.
+// senML reparses a SenML pack (RFC 8428), recognized by a base field in its first record. CBOR uses numeric labels.
 func senML(s payload.Sample) payload.Sample {
 	has := func(names ...string) func(decode.Value) bool {
 		return func(record decode.Value) bool {
 			return slices.ContainsFunc(record.Members, func(v decode.Value) bool { return slices.Contains(names, v.Key) })
 		}
 	}
-	if pack := s.Docs[0].Members; len(pack) > 0 &&
-		(has("bn", "bt", "bu")(pack[0]) && slices.ContainsFunc(pack, has("v", "vs", "vb", "s")) ||
-			has("-2", "-3", "-4")(pack[0])) {
+	pack := s.Docs[0].Members
+	if len(pack) == 0 {
+		return s
+	}
+	textLabels := has("bn", "bt", "bu")(pack[0]) && slices.ContainsFunc(pack, has("v", "vs", "vb", "s"))
+	if textLabels || has("-2", "-3", "-4")(pack[0]) {
 		if docs, err := decode.Look("senml", "", s.Format.Encoding, false, s.Payload); err == nil {
 			s.Docs, s.Format.Packed = docs, "senml"
 		}
@@ -115,10 +125,11 @@ func sampleText(s payload.Sample, text string) payload.Sample {
 			s.Format.Name, s.Format.Unreadable = "", "XML that is cut off or broken"
 		}
 	case labelled.MatchString(trimmed):
-		return plain(s, trimmed)
+		return sampleDelimited(s, trimmed)
 	case strings.IndexByte("{[\"", trimmed[0]) >= 0:
-		if j := json(s); j.Format.Unreadable == "" && j.Docs[0].Kind >= decode.Array &&
-			(trimmed[0] == '{' || j.Docs[len(j.Docs)-1].Kind >= decode.Array) {
+		j := sampleJSON(s)
+		structured := j.Format.Unreadable == "" && j.Docs[0].Kind >= decode.Array
+		if structured && (trimmed[0] == '{' || j.Docs[len(j.Docs)-1].Kind >= decode.Array) {
 			return senML(j)
 		} else if trimmed[0] != '"' && !strings.HasPrefix(trimmed, "[") {
 			return j
@@ -126,12 +137,12 @@ func sampleText(s payload.Sample, text string) payload.Sample {
 		return s.As("text", "")
 	case bytes.HasPrefix(s.Payload, []byte(`"`)): // the quotes make it one value
 		return s.As("text", "")
-	case behindWord(s, trimmed):
-		return json(s)
-	case isLines(trimmed):
+	case isPrefixedJSON(s, trimmed):
+		return sampleJSON(s)
+	case isLineProtocol(trimmed):
 		s.Format.Name, s.Lines = "line_protocol", trimmed
 	default:
-		if parts := plain(s, trimmed); len(parts.Docs) > 0 {
+		if parts := sampleDelimited(s, trimmed); len(parts.Docs) > 0 {
 			return parts
 		}
 		return s.As("text", "") // such as CSV with a quote in the wrong place
@@ -139,16 +150,16 @@ func sampleText(s payload.Sample, text string) payload.Sample {
 	return s
 }
 
-// behindWord reports JSON behind a word, as a mapping reads it.
-func behindWord(s payload.Sample, text string) bool {
+// isPrefixedJSON reports a JSON object after a prefix that the decoder skips.
+func isPrefixedJSON(s payload.Sample, text string) bool {
 	if !strings.HasSuffix(strings.TrimRight(text, " |>;#$*"), "}") { // nearly always
 		return false
 	}
-	j := json(s)
+	j := sampleJSON(s)
 	return j.Format.Unreadable == "" && len(j.Docs) == 1 && j.Docs[0].Kind == decode.Object
 }
 
-func json(s payload.Sample) payload.Sample {
+func sampleJSON(s payload.Sample) payload.Sample {
 	docs, err := decode.Look("json", "", s.Format.Encoding, false, s.Payload)
 	if s.Docs, s.Format.Name, s.Format.Unreadable = docs, "json", ""; err != nil {
 		s.Format.Name, s.Format.Unreadable = "", "JSON that is cut off or broken"
@@ -163,8 +174,8 @@ func json(s payload.Sample) payload.Sample {
 	return s
 }
 
-// isLines reports line protocol. The library takes a=1 b=2 for it, too.
-func isLines(text string) bool {
+// isLineProtocol reports line protocol. The library alone would also accept a=1 b=2.
+func isLineProtocol(text string) bool {
 	stream, rest, ok := strings.Cut(text, " ")
 	if stream, _, _ = strings.Cut(stream, ","); !ok || strings.ContainsAny(stream, "=:") || !strings.Contains(rest, "=") {
 		return false
@@ -174,30 +185,31 @@ func isLines(text string) bool {
 	return d.Append([]byte(text), 0) > refused
 }
 
-// plain tells values, pairs and lines of values apart.
-func plain(s payload.Sample, text string) payload.Sample {
+// sampleDelimited distinguishes single values, key-value pairs and CSV.
+func sampleDelimited(s payload.Sample, text string) payload.Sample {
 	// 21,5 °C is one value, and so is 3.2E-07
 	if _, _, _, ok := payload.ParseQuantity(text); ok || vocab.NumberText.MatchString(text) {
 		return s.As("text", "")
 	}
+	oneLine := !strings.Contains(text, "\n")
 	for _, separator := range []string{"&", ";", "|", "\n", "\t", ","} {
 		if arePairs(text, separator) {
-			// now this separator, now that
-			if separator != "&" && separator != "," && !strings.Contains(text, "\n") && pairWithin.MatchString(text) {
+			mayMixSeparators := oneLine && separator != "&" && separator != ","
+			if mayMixSeparators && pairWithin.MatchString(text) {
 				separator = " "
 			}
 			return s.As("pairs", strings.TrimSuffix(separator, "&"))
 		}
 	}
-	if arePairsOfLines(text) {
+	if areTabbedPairs(text) {
 		return s.As("pairs", "\n")
 	}
-	spoken, one := s.As("pairs", " "), onePair.MatchString(text)
-	if !strings.Contains(text, "\n") && payload.AreSpoken(spoken.Docs) &&
-		(!one || slices.ContainsFunc(spoken.Docs[0].Members, func(v decode.Value) bool {
-			return v.Key == "name" && vocab.IsID(v.Text)
-		})) {
-		return spoken
+	spaced, one := s.As("pairs", " "), onePair.MatchString(text)
+	if oneLine && payload.AreSpoken(spaced.Docs) {
+		isDeviceID := func(v decode.Value) bool { return v.Key == "name" && vocab.IsID(v.Text) }
+		if !one || slices.ContainsFunc(spaced.Docs[0].Members, isDeviceID) {
+			return spaced
+		}
 	}
 	if one {
 		return s.As("pairs", "")
@@ -208,26 +220,26 @@ func plain(s payload.Sample, text string) payload.Sample {
 		separators[2], separators[3] = ",", "|"
 	}
 	for _, separator := range separators {
-		if s.Format.Header = several && areNames(first, separator); s.Format.Header || areValues(first, separator) {
+		if s.Format.Header = several && isHeader(first, separator); s.Format.Header || areValues(first, separator) {
 			return s.As("csv", strings.TrimSuffix(separator, ","))
 		}
 	}
 	return s.As("text", "")
 }
 
-// pairWithin is a pair behind a comma: 12:30 | room1: free, room2: full.
+// pairWithin matches a pair after a comma: 12:30 | room1: free, room2: full.
 var pairWithin = vocab.Compile(`[=:][^=:|;]*[^=:|;\s], *\pL[^\s=:,|;]*: *[^\s=:|;]`)
 
-// formPart is a pair of a form: whatever stands behind the sign is its value.
+// formPart matches a URL-encoded pair, whose value is everything after the equals sign.
 var formPart = vocab.Compile(`^[\pL_][\pL\d_.\-%]*=`)
 
-// arePairs reports pairs between separators. The first parts may say whose they are, and 20,5 may have a comma.
+// arePairs reports delimited key-value pairs. Leading parts may name the device, and 20,5 may be one value.
 func arePairs(text, separator string) bool {
 	n, before := 0, 0
 	for part := range strings.SplitSeq(strings.TrimRight(text, separator+" \r\n"), separator) {
+		inForm := separator == "&" && formPart.MatchString(part)
 		switch {
-		case separator == "&" && formPart.MatchString(part),
-			vocab.Pair.MatchString(part) && !strings.ContainsAny(part, "&;"):
+		case inForm, vocab.Pair.MatchString(part) && !strings.ContainsAny(part, "&;"):
 			n++
 		case n == 0:
 			before++
@@ -235,19 +247,20 @@ func arePairs(text, separator string) bool {
 			return false
 		}
 	}
-	return n > 1 && (before < 2 || before <= n && separator != "\n")
+	shortPrefix := before < 2 || before <= n && separator != "\n"
+	return n > 1 && shortPrefix
 }
 
-// arePairsOfLines reports lines with a name, a tab and its value. A table has a first line with names, and numbers
-// below it.
-func arePairsOfLines(text string) bool {
+// areTabbedPairs reports lines of name, tab and value, as opposed to a table with a header and numbers below it.
+func areTabbedPairs(text string) bool {
 	seen, numbers, words := map[string]bool{}, 0, 0
 	for line := range strings.Lines(text) {
 		name, value, ok := strings.Cut(strings.TrimSpace(line), "\t")
 		if !ok && name == "" {
 			continue
 		}
-		if !ok || seen[name] || strings.Contains(value, "\t") || vocab.NumberText.MatchString(name) {
+		twoCells := ok && !strings.Contains(value, "\t")
+		if !twoCells || seen[name] || vocab.NumberText.MatchString(name) {
 			return false
 		}
 		if seen[name] = true; vocab.NumberText.MatchString(value) {
@@ -256,22 +269,23 @@ func arePairsOfLines(text string) bool {
 			words++
 		}
 	}
-	return len(seen) > 2 && numbers > 0 && (words > 0 || numbers == len(seen))
+	likeTable := words == 0 && numbers != len(seen)
+	return len(seen) > 2 && numbers > 0 && !likeTable
 }
 
 // fraction is what follows a decimal comma.
 var fraction = vocab.Compile(`^\d+\D{0,4}$`)
 
-// areNames reports a first line with the names of what is below it.
-func areNames(line, separator string) bool {
+// isHeader reports a CSV header line.
+func isHeader(line, separator string) bool {
 	parts := strings.Split(strings.TrimSpace(line), separator)
 	return len(parts) > 1 && !strings.Contains(" #/:-", separator) && !slices.ContainsFunc(parts, func(v string) bool {
-		return vocab.NumberText.MatchString(v) || strings.TrimSpace(v) == "" || len(v) >= 40
+		return vocab.NumberText.MatchString(v) || strings.TrimSpace(v) == "" || len(v) >= minSentenceLength
 	})
 }
 
-// areValues reports a line of values. Where a separator may stand in a sentence, a date or a time, they must be
-// numbers.
+// areValues reports a line of delimited values. If the separator also occurs in sentences, dates or times, the values
+// must be numbers.
 func areValues(line, separator string) bool {
 	parts := strings.Split(strings.TrimSpace(line), separator)
 	if separator == " " {
@@ -280,48 +294,69 @@ func areValues(line, separator string) bool {
 	numbers, words, times, short := 0, 0, 0, 0
 	for _, v := range parts {
 		v = strings.Trim(v, "\" \t\r")
-		if _, _, _, ok := payload.ParseQuantity(v); ok || vocab.NumberText.MatchString(v) || v == "nan" && numbers > 0 {
+		nan := v == "nan" && numbers > 0
+		if _, _, _, ok := payload.ParseQuantity(v); ok || vocab.NumberText.MatchString(v) || nan {
 			numbers, short = numbers+1, short+1
-		} else if len(v) < 4 { // states of a scale, and its unit
+		} else if len(v) <= maxFlagLength {
 			words, short = words+1, short+1
 		} else if vocab.FullTime.MatchString(v) {
 			times++
-		} else if len(v) < 40 || !strings.Contains(v, " ") {
+		} else if len(v) < minSentenceLength || !strings.Contains(v, " ") {
 			words++
 		}
 	}
 	isTime := separator == " " && len(parts) == 2 && vocab.DateOnly.MatchString(parts[0])
+	oneValue := len(parts) < 2 || isTime || vocab.Colour.MatchString(line)
+	numeric := numbers+times == len(parts)
 	switch {
-	case len(parts) < 2 || isTime || vocab.Colour.MatchString(line), separator == " " && signApart.MatchString(line),
-		separator == "-" && hasExponent.MatchString(line):
+	case oneValue, splitsNumber(line, separator):
 		return false
 	case separator == "#":
 		return numbers > 1
 	case strings.Contains("/:-", separator):
-		if (slices.ContainsFunc(parts, vocab.UnixTime.MatchString) ||
-			len(payload.PatternsOf(parts[0])) > 0 && numbers == len(parts)-1) && separator == "/" && len(parts) > 2 &&
-			!strings.Contains(line, " ") { // A17/1767247201/1
+		if separator == "/" && !strings.Contains(line, " ") && isTimedRecord(parts, numbers) {
 			return true
 		}
-		return numbers == len(parts) && !vocab.DateOnly.MatchString(line) &&
-			(strings.Contains(line, ".") || separator == ":" && !vocab.WholeTime.MatchString(line) && !isAddress(parts))
+		if numbers != len(parts) || vocab.DateOnly.MatchString(line) {
+			return false
+		}
+		colonList := separator == ":" && !vocab.WholeTime.MatchString(line) && !isAddress(parts)
+		return strings.Contains(line, ".") || colonList
+	case numbers == 0:
+		return false
 	case separator == " ":
-		return numbers > 0 && (numbers+times == len(parts) || short == len(parts)) || numbers > 1 && numbers*2 >= len(parts)
+		halfNumbers := numbers > 1 && numbers*2 >= len(parts)
+		return numeric || short == len(parts) || halfNumbers
 	}
-	return numbers > 0 &&
-		(numbers+times == len(parts) ||
-			numbers+times+words == len(parts) && (!strings.Contains(line, ", ") || numbers > 2 && numbers*2 > len(parts)))
+	mostlyNumbers := numbers > 2 && numbers*2 > len(parts)
+	sentence := strings.Contains(line, ", ") && !mostlyNumbers
+	return numeric || numbers+times+words == len(parts) && !sentence
 }
 
-// isAddress reports the parts of a MAC address, or of a day with its time.
+// splitsNumber reports a separator that would cut the sign or the exponent off a number.
+func splitsNumber(line, separator string) bool {
+	if separator == " " {
+		return detachedSign.MatchString(line)
+	}
+	return separator == "-" && hasExponent.MatchString(line)
+}
+
+// isTimedRecord reports a timestamp with at least two other parts: A17/1767247201/1.
+func isTimedRecord(parts []string, numbers int) bool {
+	timed := slices.ContainsFunc(parts, vocab.UnixTime.MatchString) ||
+		len(payload.PatternsOf(parts[0])) > 0 && numbers == len(parts)-1
+	return timed && len(parts) > 2
+}
+
+// isAddress reports the parts of a MAC address, or of a date and time.
 func isAddress(parts []string) bool {
-	return len(parts) > 5 && !slices.ContainsFunc(parts[1:], func(p string) bool { return len(p) != 2 })
+	return len(parts) >= minAddressParts && !slices.ContainsFunc(parts[1:], func(p string) bool { return len(p) != 2 })
 }
 
-// Signs that are parts of a number, and would be lost between values. Scales write them in a fixed place.
-var signApart, hasExponent = vocab.Compile(`(^|[ \pL])(\+|- ) +\d`), vocab.Compile(vocab.WithExponent)
+// These match signs that belong to a number. Scales print the sign at a fixed position, apart from the digits.
+var detachedSign, hasExponent = vocab.Compile(`(^|[ \pL])(\+|- ) +\d`), vocab.Compile(vocab.WithExponent)
 
-// WithoutEmptied takes that field, and the units, out of messages: they are no values.
+// WithoutEmptied removes the Sparkplug metadata fields Emptied and Units.
 func WithoutEmptied(docs []decode.Value) {
 	for i := range docs {
 		docs[i].Members = slices.DeleteFunc(docs[i].Members, func(v decode.Value) bool {

@@ -16,18 +16,17 @@ import (
 	"signalbox/edge/recording"
 )
 
-// Schema is a .proto file that somebody has named, and which of its messages come on which topic.
+// Schema is the user's .proto file, with the message type of each topic.
 type Schema struct {
 	path   string
 	Topics map[string]*protobuf.Message
 }
 
-// UnknownField stands for the fields of a message that its schema lacks: a device has been updated, and the file has
-// not.
+// UnknownField stands for fields that the schema lacks, because the firmware is newer than the .proto file.
 const UnknownField = "unknown_field"
 
-// schemaOf finds out which messages of a .proto file the topics have: those that fit all payloads, and of them the
-// one that the topic names, or that is used most.
+// schemaOf assigns a message type to each topic. Among the types that fit all payloads, it prefers the one that the
+// topic names, then the best fit.
 func (a *sampler) schemaOf(path string, messages []recording.Message) (*Schema, error) {
 	file, err := protobuf.Open(path)
 	if err != nil {
@@ -91,7 +90,7 @@ func (a *sampler) chooseType(topic string, fit []*protobuf.Message) *protobuf.Me
 	return fit[0]
 }
 
-// read reads a message that the schema describes; nil if it does not.
+// read parses a message with the schema. It returns nil if the schema does not describe it.
 func (s *Schema) read(m *recording.Message) *payload.Sample {
 	if s == nil || s.Topics[m.Topic] == nil {
 		return nil

@@ -13,10 +13,9 @@ import (
 	"signalbox/engine/errcode"
 )
 
-// Small devices send their numbers as they have them in memory. Such a message may look like a string, like protobuf
-// or like nothing, so the user says on which topics they come.
+// Small devices send numbers as raw bytes. These can resemble text or protobuf, so the user must list their topics.
 
-// Input is what the user has said about payload formats.
+// Input holds the user's format overrides.
 type Input struct {
 	SchemaFile string            // a .proto file, or empty
 	RawTopics  []string          // topic filters whose payloads are plain bytes
@@ -56,7 +55,7 @@ func Read(messages []recording.Message, in Input) (_ *Result, err error) {
 	return &a.Result, nil
 }
 
-// rawTopics reads those topics. Each must have a message.
+// rawTopics parses the --bytes filters. Each must match a message.
 func rawTopics(list []string, messages []recording.Message) (all decode.Topics, err error) {
 	for _, topic := range list {
 		one, err := decode.ParseTopics([]string{topic})
@@ -71,7 +70,7 @@ func rawTopics(list []string, messages []recording.Message) (all decode.Topics, 
 	return decode.ParseTopics(list)
 }
 
-// sample finds out how a payload is written, unless the user has said it.
+// sample parses a message, detecting its format unless the user has set it.
 func (a *sampler) sample(m *recording.Message) payload.Sample {
 	if a.raw.Has(m.Topic) {
 		if docs, err := decode.Look(model.RawForm.Packed, "", "", false, m.Payload); err == nil {
