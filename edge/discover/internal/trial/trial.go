@@ -27,11 +27,11 @@ import (
 	"signalbox/engine/text"
 )
 
-// WholeMessage is the Key of a message that is refused.
+// WholeMessage is the Loss.Key of a rejected message.
 const WholeMessage = "the whole message"
 
-// ofPieces are the paths of strings of which a column has a piece.
-var ofPieces = vocab.Compile(`^(?:(?:part|hex|base64)\( *)+([$@][^,]*),`)
+// partialPath captures the path of a string that a column reads only in part.
+var partialPath = vocab.Compile(`^(?:(?:part|hex|base64)\( *)+([$@][^,]*),`)
 
 // Decode runs the messages through the mappings, and looks for each of their values in the readings.
 func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, skipped func(topic string) bool,
@@ -53,7 +53,8 @@ func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, 
 			if c.Kind() == column.Boolean {
 				out.Switches += c.From + " "
 			}
-			recoded := c.Signed != 0 || c.Bits != "" || c.Names != nil || c.NoValue != nil
+			bitwise := c.Signed != 0 || c.Bits != ""
+			recoded := bitwise || c.Names != nil || c.NoValue != nil
 			shifted := c.Exponent != "" || c.Plus != 0 || c.Units != nil
 			divided := c.Divide < 0 || c.Divide > 0 && c.Unit+c.Decimal != ""
 			if recoded || shifted || divided { // the reading has another value than the message
@@ -62,11 +63,11 @@ func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, 
 			for _, path := range decode.Registers(c.From) { // an element is named as its list is
 				out.Paths += " " + path + " " + strings.TrimSuffix(strings.TrimRight(path, "0123456789]"), "[") + " "
 			}
-			// messages without these rows may say it, too
+			// the unit may also occur in messages without these rows
 			if maps[i].Rows != "" && strings.HasPrefix(c.From, "$.") && vocab.UnitName.MatchString(c.Name) {
 				out.Paths += " " + c.From + " "
 			}
-			if m := ofPieces.FindStringSubmatch(c.From); m != nil { // no column need have all of the text
+			if m := partialPath.FindStringSubmatch(c.From); m != nil { // no column need have all of the text
 				out.Paths += " " + m[1] + " "
 			}
 			if c.Divide > 0 && !slices.Contains(out.Divided, c.Divide) {
@@ -89,8 +90,8 @@ func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, 
 		s := schema.Sample(m)
 		if refused > 0 {
 			bad := rows[len(rows)-1]
-			if rows = rows[:len(rows)-1]; len(rows) == 0 && says(&s) {
-				lose(out, m.Topic, WholeMessage, bad.Cols[4].Datum(0).S)
+			if rows = rows[:len(rows)-1]; len(rows) == 0 && hasValue(&s) {
+				recordLoss(out, m.Topic, WholeMessage, bad.Cols[4].Datum(0).S)
 			}
 		}
 		if len(rows) > 0 || refused == 0 {
@@ -100,15 +101,16 @@ func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, 
 					return o.Fallback && o.Topic == maps[at].Topic && o.Stream == rows[0].Schema.Name
 				}))
 			}
-			// one message alone does not show that
-			if at >= 0 && s.Format.Name == "text" && (maps[at].Format == "csv" || maps[at].Format == "pairs") {
+			// a single message may not reveal its format
+			delimited := at >= 0 && (maps[at].Format == "csv" || maps[at].Format == "pairs")
+			if delimited && s.Format.Name == "text" {
 				s = s.As(maps[at].Format, maps[at].Separator)
 			}
-			// what looks like a value in them is none
+			// format detection finds spurious values in these
 			if at >= 0 && (maps[at].Format == model.RawForm.Packed || maps[at].Format == model.NMEA) {
 				s.Docs = nil
 			}
-			compare(out, &s, rows, at < 0 ||
+			findLosses(out, &s, rows, at < 0 ||
 				slices.ContainsFunc(maps, func(o decode.Mapping) bool {
 					return o.Topic == maps[at].Topic && o.Time.From != "received"
 				}))
@@ -121,12 +123,12 @@ func Decode(maps []decode.Mapping, messages []recording.Message, now time.Time, 
 	return out, nil
 }
 
-// compare looks for the values of a message in its readings. timed says that these may have their time from it.
-func compare(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed bool) {
+// findLosses records the values that a message's readings lack. timed means the event time may come from the message.
+func findLosses(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed bool) {
 	if s.Docs == nil || s.Format.Unreadable != "" {
 		return
 	}
-	cells, times, long := map[string]bool{}, map[int64]bool{}, ""
+	cells, times, jsonCells := map[string]bool{}, map[int64]bool{}, ""
 	for _, b := range rows {
 		for i, f := range b.Schema.Fields {
 			for r := range b.Len {
@@ -137,7 +139,7 @@ func compare(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed bool
 					}
 					cell := text.Of(f.Type, v)
 					if cells[model.PlainValue(cell)] = true; strings.ContainsAny(cell, "{[\"") {
-						long += cell
+						jsonCells += cell
 					}
 				}
 			}
@@ -158,20 +160,18 @@ func compare(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed bool
 			walk(&v.Members[i], name)
 		}
 		value := strings.TrimSpace(v.Text)
-		isValue := v.Kind != decode.Null && v.Kind < decode.Array &&
-			!slices.Contains(vocab.MissingWords(), strings.ToLower(value))
-		if !isValue || cells[model.PlainValue(value)] {
+		if !isValue(v) || cells[model.PlainValue(value)] {
 			return
 		}
-		converted := key != "" && strings.Contains(t.Paths, payload.PathStep(key)+" ") ||
-			len(rows) > 0 && strings.Contains(t.Paths, "$"+key+" ")
+		converted := key != "" && strings.Contains(t.Paths, payload.PathStep(key)+" ")
+		converted = converted || len(rows) > 0 && strings.Contains(t.Paths, "$"+key+" ")
 		selects := strings.Contains(t.Paths, "=='"+value+"'") || slices.Contains(strings.Split(s.Topic, "/"), value)
-		inJSONColumn := long != "" && strings.Contains(long, value)
+		inJSONColumn := jsonCells != "" && strings.Contains(jsonCells, value)
 		if converted || selects || inJSONColumn {
 			return
 		}
-		if (value == "1" && cells["true"] || value == "0" && cells["false"]) &&
-			strings.Contains(t.Switches, payload.PathStep(key)+" ") {
+		asTrue, asFalse := value == "1" && cells["true"], value == "0" && cells["false"]
+		if (asTrue || asFalse) && strings.Contains(t.Switches, payload.PathStep(key)+" ") {
 			return
 		}
 		_, unit, _, _ := payload.ParseQuantity(value)
@@ -186,26 +186,42 @@ func compare(t *model.Trial, s *payload.Sample, rows []*column.Batch, timed bool
 		}) {
 			return
 		}
-		if f, _, _, ok := payload.ParseQuantity(value); ok && cells[prose.Number(f)] ||
-			timed && len(rows) > 0 && (vocab.TimeNames.MatchString(vocab.Snake(key)) || isTime(value, times) ||
-				vocab.DateOnly.MatchString(value) || vocab.ClockOnly.MatchString(value)) {
-			return // it may be the event time, which has another form
+		if f, _, _, ok := payload.ParseQuantity(value); ok && cells[prose.Number(f)] {
+			return
 		}
-		lose(t, s.Topic, key, value)
+		if timed && len(rows) > 0 && mayBeEventTime(key, value, times) {
+			return
+		}
+		recordLoss(t, s.Topic, key, value)
 	}
 	for i := range s.Docs {
 		walk(&s.Docs[i], "")
 	}
 }
 
-// IsTime reports a time of a reading, or one that does not say its zone.
-func isTime(text string, times map[int64]bool) bool {
-	ns, unit, err := payload.InUTC.Read(text, "", time.Time{})
-	return err == nil && (unit == "rfc3339" || times[ns/1e3]) || clock.SixDigits.MatchString(text) && ofTime(text, times)
+// isValue reports a scalar that is neither null nor a placeholder such as n/a.
+func isValue(v *decode.Value) bool {
+	return v.Kind != decode.Null && v.Kind < decode.Array &&
+		!slices.Contains(vocab.MissingWords(), strings.ToLower(strings.TrimSpace(v.Text)))
 }
 
-// ofTime reports six digits that are the day of a reading, or its minute and second.
-func ofTime(text string, times map[int64]bool) bool {
+// mayBeEventTime reports a field that may have become the event time, or a part of it.
+func mayBeEventTime(key, value string, times map[int64]bool) bool {
+	if vocab.TimeNames.MatchString(vocab.Snake(key)) || isTime(value, times) {
+		return true
+	}
+	return vocab.DateOnly.MatchString(value) || vocab.ClockOnly.MatchString(value)
+}
+
+// isTime reports the event time of a reading, or a formatted timestamp, which may lack its zone.
+func isTime(text string, times map[int64]bool) bool {
+	ns, unit, err := payload.InUTC.Read(text, "", time.Time{})
+	fullTime := err == nil && (unit == "rfc3339" || times[ns/1e3])
+	return fullTime || clock.SixDigits.MatchString(text) && isPartOfTime(text, times)
+}
+
+// isPartOfTime reports six digits that match a reading's date, or its minute and second.
+func isPartOfTime(text string, times map[int64]bool) bool {
 	for us := range times {
 		t := time.UnixMicro(us).UTC()
 		if text == t.Format("020106") || text == t.Format("060102") || text[2:6] == t.Format("0405") {
@@ -215,7 +231,7 @@ func ofTime(text string, times map[int64]bool) bool {
 	return false
 }
 
-func lose(t *model.Trial, topic, key, value string) {
+func recordLoss(t *model.Trial, topic, key, value string) {
 	i := slices.IndexFunc(t.Losses, func(l model.Loss) bool { return l.Key == key })
 	if i < 0 {
 		i = len(t.Losses)
@@ -224,7 +240,7 @@ func lose(t *model.Trial, topic, key, value string) {
 	t.Losses[i].Count++
 }
 
-// Run gives the readings to the engine with the pipeline, as a core node would, and returns what the tables hold.
+// Run applies the pipeline and the readings to a new engine, as a core node would, and returns that engine.
 func Run(t *model.Trial, opt engine.Options, change ddl.Change) (*engine.Engine, []engine.Refused, error) {
 	eng := engine.New(opt)
 	p, err := eng.Plan(change)
@@ -254,7 +270,7 @@ func Run(t *model.Trial, opt engine.Options, change ddl.Change) (*engine.Engine,
 	return eng, refused, nil
 }
 
-// WidenTypes makes a column hold whatever comes when a value did not fit.
+// WidenTypes changes a column to STRING if a value did not fit its type.
 func WidenTypes(tables []*model.Draft, faults []decode.Fault) (changed bool) {
 	for _, f := range faults {
 		if f.Reason != decode.WrongType {
@@ -262,14 +278,20 @@ func WidenTypes(tables []*model.Draft, faults []decode.Fault) (changed bool) {
 		}
 		for _, t := range tables {
 			for i := range t.Columns {
-				if c := &t.Columns[i]; t.Stream == f.Stream && c.Name == f.Column && c.Type != "STRING" &&
-					c.Stats.Unknown == 0 && !c.IsPiece() && !c.Scaled && c.Settings == nil {
+				if c := &t.Columns[i]; t.Stream == f.Stream && c.Name == f.Column && canWiden(c) {
 					c.Type, c.Unit, c.Units, c.Signed, c.Relaxed, changed = "STRING", "", nil, 0, true, true
 				}
 			}
 		}
 	}
 	return changed
+}
+
+func canWiden(c *model.Column) bool {
+	if c.Type == "STRING" || c.Stats.Unknown != 0 {
+		return false
+	}
+	return !c.IsPiece() && !c.Scaled && c.Settings == nil
 }
 
 const batchesPerInput = 512 // in the trial run
@@ -289,7 +311,7 @@ func Lost(mappings []decode.Mapping, messages []recording.Message) ([]model.Loss
 	for _, m := range mappings {
 		list = append(list, m.Topic)
 	}
-	topics, _ := decode.ParseTopics(list) // the decoder says what is wrong with them
+	topics, _ := decode.ParseTopics(list) // the decoder reports errors
 	t, err := Decode(mappings, messages, cmp.Or(messages[len(messages)-1].At, time.Now()), func(topic string) bool {
 		return !Wanted(topic) || !topics.Has(topic)
 	}, SchemaIn(mappings, messages))
@@ -299,26 +321,24 @@ func Lost(mappings []decode.Mapping, messages []recording.Message) ([]model.Loss
 	return t.Losses, nil
 }
 
-// says reports a message that can be read and has a value, not only a word for the lack of one.
-func says(s *payload.Sample) bool {
+// hasValue reports a readable message with a value other than a timestamp or placeholder.
+func hasValue(s *payload.Sample) bool {
 	var some func(v decode.Value) bool
 	some = func(v decode.Value) bool {
-		return slices.ContainsFunc(v.Members, some) ||
-			!vocab.TimeNames.MatchString(v.Key) && v.Kind != decode.Null && v.Kind < decode.Array &&
-				!slices.Contains(vocab.MissingWords(), strings.ToLower(strings.TrimSpace(v.Text)))
+		return slices.ContainsFunc(v.Members, some) || !vocab.TimeNames.MatchString(v.Key) && isValue(&v)
 	}
 	return s.Format.Unreadable == "" && (s.Docs == nil || slices.ContainsFunc(s.Docs, some))
 }
 
-// SchemaIn is what mappings say about the topics of some messages.
+// SchemaIn returns the protobuf types that the mappings assign to the messages' topics.
 func SchemaIn(mappings []decode.Mapping, messages []recording.Message) *sample.Schema {
 	out := &sample.Schema{Topics: map[string]*protobuf.Message{}}
-	for _, m := range slices.Backward(mappings) { // the first one counts
+	for _, m := range slices.Backward(mappings) { // the first mapping wins
 		if m.Format != "protobuf" {
 			continue
 		}
 		file, err := protobuf.Open(m.Schema)
-		if err != nil { // the decoder says so
+		if err != nil { // the decoder reports it
 			continue
 		}
 		kind, _ := file.Find(m.Message)
