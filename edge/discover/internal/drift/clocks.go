@@ -14,20 +14,18 @@ import (
 	"signalbox/edge/recording"
 )
 
-// An update or a fault may change what a message means while each of its values still fits.
-
-// clockState is what the clock of one device has said.
+// clockState tracks one device's timestamps, to detect a frozen clock.
 type clockState struct {
 	time    int64
 	numbers string // of the last reading
-	stands  int    // readings with that time and other numbers
-	since   int64  // the receipt of the first one
+	repeats int    // readings with this time but different numbers
+	since   int64  // when the first of them was received
 }
 
-// A clock stands after so many readings with one time, if they have taken longer than a clock without seconds stands.
+// A clock is frozen after this many readings with one timestamp, over longer than minute resolution explains.
 const (
-	standingAfter = 5
-	standingFor   = int64(2 * time.Minute)
+	frozenReadings = 5
+	frozenFor      = int64(2 * time.Minute)
 )
 
 // note keeps the first example of a change, so that its notice is printed once.
@@ -37,17 +35,17 @@ func (w *Watch) note(about, format string, args ...any) {
 	}
 }
 
-// keyless notes a reading with measurements that lacks each key which its message should have.
-func (w *Watch) keyless(stream, topic string, missing []string) {
+// noteMissingKey reports a reading that has measurements but no device key.
+func (w *Watch) noteMissingKey(stream, topic string, missing []string) {
 	w.note("key of "+stream, "readings of %s come without %s, as on %s, and share one row. If the member has another "+
 		"name now, write both in %s: from: \"first($.old, $.new)\"",
 		stream, strings.Join(missing, " and "), prose.Clean(topic, 80), model.EdgeFile)
 }
 
-// clock takes the time of a reading. A gateway that repeats the last one repeats its numbers, too.
-func (w *Watch) clock(stream, device string, at, received int64, numbers []float64) {
+// checkFrozenClock reports values that change under one timestamp. A gateway that resends a reading repeats both.
+func (w *Watch) checkFrozenClock(stream, device string, at, received int64, numbers []float64) {
 	who, now := "clock of "+stream+" "+device, fmt.Sprint(numbers)
-	h := watched(w, w.habits, who, clockState{})
+	h := track(w, w.clocks, who, clockState{})
 	switch {
 	case h == nil:
 	case at != h.time:
@@ -56,64 +54,64 @@ func (w *Watch) clock(stream, device string, at, received int64, numbers []float
 		}
 		*h = clockState{time: at, numbers: now, since: received}
 	case now != h.numbers:
-		if h.numbers, h.stands = now, h.stands+1; h.stands >= standingAfter && received-h.since > standingFor {
+		if h.numbers, h.repeats = now, h.repeats+1; h.repeats >= frozenReadings && received-h.since > frozenFor {
 			w.note(who, "the clock of %s stands still while its values change, so they seem old. Set it, or write "+
 				"time: {from: received} in %s", prose.Clean(device, 100), model.EdgeFile)
 		}
 	}
 }
 
-// clockJump is how the times of one device go on.
+// clockJump tracks one device's timestamps, to detect a backward jump.
 type clockJump struct {
 	last, before int64 // the times of its last two messages
 	from         int64 // the time from which its clock fell back; 0 if it did not
-	age, since   int64 // of the first one of the readings that are equally old, and its receipt
+	age, since   int64 // age and receipt of the first in a run of readings of equal age
 	readings     int
 }
 
-// A clock has fallen back if it is far behind what it said, and then runs for some readings and some time: stored
-// ones come faster.
+// A clock has jumped back if it is far behind its earlier timestamps and then keeps running at normal speed.
+// Buffered readings arrive faster.
 const (
-	farBack   = int64(time.Minute)
-	runsFor   = int64(5 * time.Second)
-	ageWavers = int64(2 * time.Second) // and a tenth of the time since
+	minClockJump = int64(time.Minute)
+	runsFor      = int64(5 * time.Second)
+	ageJitter    = int64(2 * time.Second) // and a tenth of the time since
 )
 
-const aboutFall = "fall of "
+const aboutClockJump = "fall of "
 
-// times takes the newest time that a message has of each device.
-func (w *Watch) times(m *recording.Message, stream string, newest map[string]int64) {
-	if m.Retained || stream == decode.RejectedStream { // nobody knows when the broker got a retained one
+// checkClockJumps checks the newest timestamp of each device in a message.
+func (w *Watch) checkClockJumps(m *recording.Message, stream string, newest map[string]int64) {
+	if m.Retained || stream == decode.RejectedStream { // the age of a retained message is unknown
 		return
 	}
 	for device, at := range newest {
 		if own, mapped := w.ownTimes[stream]; own || !mapped && w.ownTimes[""] { // line protocol names its streams itself
 			at = m.At.UnixNano()
 		}
-		w.fellBack(stream, device, at, m.At.UnixNano())
+		w.checkClockJump(stream, device, at, m.At.UnixNano())
 	}
 }
 
-// fellBack notes such a clock. Until the agent has its proof, no table of latest values takes its readings.
-func (w *Watch) fellBack(stream, device string, at, received int64) {
-	about, age := aboutFall+stream+".time of "+device, received-at
-	f := watched(w, w.falls, about, clockJump{})
+// checkClockJump reports a backward jump. Latest-value tables ignore such readings until the agent corrects them.
+func (w *Watch) checkClockJump(stream, device string, at, received int64) {
+	about, age := aboutClockJump+stream+".time of "+device, received-at
+	f := track(w, w.clockJumps, about, clockJump{})
 	if f == nil || at == f.last {
 		return
 	}
 	switch {
-	case f.last == 0 && w.Found.Changes[about] != "": // after a new start the agent begins its proof anew
+	case f.last == 0 && w.Found.Changes[about] != "": // after a restart the agent must confirm the jump again
 		f.from = math.MaxInt64
-	case f.from == 0 && at < min(f.last, f.before)-farBack: // what was stored in a pause lies between these two
+	case f.from == 0 && at < min(f.last, f.before)-minClockJump: // readings buffered in an outage lie between the two
 		f.from = f.last
 	}
 	f.last, f.before = at, f.last
-	if time.Duration(age-f.age).Abs() > time.Duration(ageWavers+(received-f.since)/10) || f.readings == 0 {
+	if time.Duration(age-f.age).Abs() > time.Duration(ageJitter+(received-f.since)/10) || f.readings == 0 {
 		f.age, f.since, f.readings = age, received, 0
 	}
 	switch f.readings++; {
-	// the agent puts these right
-	case at > f.from, time.Duration(age).Abs() < time.Duration(farBack), received-f.since >= decode.ClockProof:
+	// the clock has recovered, or the agent corrects it
+	case at > f.from, time.Duration(age).Abs() < time.Duration(minClockJump), received-f.since >= decode.ClockProof:
 		f.from, f.readings = 0, 0
 		delete(w.Found.Changes, about)
 	case f.readings >= CalmReadings && received-f.since >= runsFor:
@@ -123,7 +121,7 @@ func (w *Watch) fellBack(stream, device string, at, received int64) {
 	}
 }
 
-// Changes says what else is not as it was, each with what to do.
+// Changes returns the notices not covered by Scales and Shared, each with a remedy.
 func (w *Watch) Changes() []string {
 	return slices.Concat(slices.Sorted(maps.Values(w.given.found)),
 		slices.Compact(slices.Sorted(maps.Values(w.Found.Changes)))) // a clock may be that of several streams

@@ -19,26 +19,26 @@ import (
 	"signalbox/engine/text"
 )
 
-// A new sensor gets the name of the one that it replaces. While both send, the cold one hides the warm one.
+// This file detects three changes to device names:
+//
+//   - A new sensor gets the name of the one it replaces. While both send, one hides the other's alerts.
+//   - A bridge renames a device: it clears the old topic and at once republishes the last message on the new one.
+//     An empty message alone proves nothing: it may be a last will, and a dead device must keep its alert.
+//   - A message has a label and an ID, and the label is the key so that alerts show it. When the label changes, the
+//     ID shows that the old row is not a silent device. The ID could be a gateway's, so the new label must continue
+//     at the old reporting interval.
 
-// A bridge that gives a device another name empties its old topic, and at once sends the last message again on the
-// new one. An empty message alone says nothing: it may be a last will, and a device that is dead must keep its alert.
-
-// A message may have both what people call a device and its id. The name is the key, so that alerts say it. When
-// somebody changes it, the id shows that the old row is of no silent device. It could also be that of a gateway, so
-// the new name must go on at the interval of the old.
-
-// renamedWithin is how soon the new topic follows.
+// renamedWithin is the maximum delay between clearing the old topic and publishing on the new one.
 const renamedWithin = 3 * time.Second
 
-// maxCleared is how many emptied topics wait for a new one. More at once are somebody who tidies a broker up.
+// maxCleared limits the cleared topics that await a successor. More at once indicate a broker cleanup.
 const maxCleared = 16
 
-// NewName is what a device is called in a column of a stream, before and now.
+// NewName is the renaming of a device in a key column.
 type NewName struct{ Stream, Column, From, To string }
 
-// topicsHeard follows which topics are emptied, and which are new.
-type topicsHeard struct {
+// topicTracker tracks cleared and new topics.
+type topicTracker struct {
 	last    map[string]uint64 // the hash of the last message; 0 if it came before this start
 	cleared []emptiedTopic
 	wills   bool // a topic was emptied and came back: these devices have empty last wills
@@ -51,8 +51,8 @@ type emptiedTopic struct {
 	last  uint64
 }
 
-// recall takes a device of an earlier Watch: its topic, and perhaps more of its key behind a blank.
-func (h *topicsHeard) recall(device string) {
+// recall restores a device of an earlier Watch: a topic, optionally followed by space-separated key values.
+func (h *topicTracker) recall(device string) {
 	for at, r := range device + " " {
 		if r == ' ' {
 			h.last[device[:at]] = 0
@@ -60,14 +60,14 @@ func (h *topicsHeard) recall(device string) {
 	}
 }
 
-// follow takes a message of a topic that a mapping reads.
-func (w *Watch) follow(m *recording.Message) {
+// trackTopic records a message on a mapped topic.
+func (w *Watch) trackTopic(m *recording.Message) {
 	h := &w.topics
 	last, known := h.last[m.Topic]
 	h.cleared = slices.DeleteFunc(h.cleared, func(c emptiedTopic) bool {
 		return c.topic == m.Topic || m.At.Sub(c.at) > renamedWithin
 	})
-	if !known && len(h.last) >= MaxWatched || !known && len(m.Payload) == 0 {
+	if !known && (len(h.last) >= MaxWatched || len(m.Payload) == 0) {
 		return
 	}
 	h.last[m.Topic] = xxh3.Hash(m.Payload)
@@ -77,28 +77,26 @@ func (w *Watch) follow(m *recording.Message) {
 	case last == xxh3.Hash(nil):
 		h.wills = h.wills || len(m.Payload) > 0
 	case !known && !m.Retained && !h.wills:
-		w.succeed(m)
+		w.matchClearedTopic(m)
 	}
 }
 
-// succeed takes the first message of a topic for that of the device which sent the same before its topic was emptied.
-// Of several, nobody knows which it is.
-func (w *Watch) succeed(m *recording.Message) {
+// matchClearedTopic records a rename if a topic's first message equals the last one of exactly one cleared topic.
+func (w *Watch) matchClearedTopic(m *recording.Message) {
 	h := &w.topics
 	same := slices.DeleteFunc(slices.Clone(h.cleared), func(c emptiedTopic) bool { return c.last != h.last[m.Topic] })
 	if len(same) != 1 {
 		return
 	}
-	if names := w.otherNames(same[0].topic, m); len(names) > 0 {
+	if names := w.changedKeys(same[0].topic, m); len(names) > 0 {
 		h.names, h.cleared = append(h.names, names...),
 			slices.DeleteFunc(h.cleared, func(c emptiedTopic) bool { return c == same[0] })
 		delete(h.last, same[0].topic) // it may get that name again
 	}
 }
 
-// otherNames reads a message as if it had come on another topic, and lists the keys in which that alone makes a
-// difference.
-func (w *Watch) otherNames(topic string, m *recording.Message) (out []NewName) {
+// changedKeys returns the key values that differ if the message is decoded under the given old topic.
+func (w *Watch) changedKeys(topic string, m *recording.Message) (out []NewName) {
 	before, now := w.keysIn(topic, m), w.keysIn(m.Topic, m)
 	for _, stream := range slices.Sorted(maps.Keys(now)) {
 		var differ []NewName
@@ -114,8 +112,8 @@ func (w *Watch) otherNames(topic string, m *recording.Message) (out []NewName) {
 	return out
 }
 
-// keysIn is the key of the first reading that a message makes on a topic, by stream. Only one with a measurement
-// counts: many devices have the same state, and a Watch does not remember them.
+// keysIn decodes a message under a topic and returns the key of its first reading, by stream. Readings without a
+// measurement are ignored: many devices send the same state, and a Watch does not remember them.
 func (w *Watch) keysIn(topic string, m *recording.Message) map[string][]string {
 	out := map[string][]string{}
 	w.decoder.Decode(decode.Message{Topic: topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers,
@@ -138,31 +136,31 @@ func (w *Watch) keysIn(topic string, m *recording.Message) map[string][]string {
 	return out
 }
 
-// TakeNewNames returns the devices that have got another name since the last call.
+// TakeNewNames returns the devices renamed since the last call.
 func (w *Watch) TakeNewNames() (names []NewName) {
 	names, w.topics.names = w.topics.names, nil
 	return names
 }
 
-// givenNames follows who sends under the names that people have given. A new start forgets it: what is still wrong
-// shows again at once.
+// givenNames tracks which device sends under each user-assigned name. It is not persisted, because a conflict
+// reappears right after a restart.
 type givenNames struct {
 	decoder *decode.Decoder        // also reads each name as it was sent; nil if none is given
 	senders map[string]*lastSender // by stream, key and columns
 	found   map[string]string      // by stream and key
 }
 
-// asItCame is behind the name of a column, for its values before names.
-const asItCame = " as it came"
+// rawSuffix marks the copy of a column that has its values before names are applied.
+const rawSuffix = " as it came"
 
-// lastSender is who has sent last for a row, as its messages call it.
+// lastSender is the raw name of the device that last wrote a row.
 type lastSender struct {
 	name    string
 	changes int
 }
 
-// inTurns is after how many changes of the sender two devices live side by side.
-const inTurns = 4
+// minSenderChanges is how often a row's sender must change to show that two devices are active.
+const minSenderChanges = 4
 
 func newGivenNames(mappings []decode.Mapping) givenNames {
 	g, some := givenNames{senders: map[string]*lastSender{}, found: map[string]string{}}, false
@@ -171,19 +169,19 @@ func newGivenNames(mappings []decode.Mapping) givenNames {
 		m := &mappings[i]
 		for _, c := range m.Columns {
 			if len(c.Names) > 0 {
-				c.Name, c.Names = c.Name+asItCame, nil
+				c.Name, c.Names = c.Name+rawSuffix, nil
 				m.Columns, some = append(slices.Clone(m.Columns), c), true
 			}
 		}
 	}
 	if some {
-		g.decoder, _ = decode.New(mappings) // what is wrong with them is said by the agent
+		g.decoder, _ = decode.New(mappings) // the agent reports errors
 	}
 	return g
 }
 
-// senders notes two devices that take turns under one name.
-func (w *Watch) senders(m *recording.Message) {
+// checkSenders reports two devices that alternate under one name.
+func (w *Watch) checkSenders(m *recording.Message) {
 	g := &w.given
 	if g.decoder == nil || m.Retained {
 		return
@@ -202,26 +200,26 @@ func (w *Watch) senders(m *recording.Message) {
 			}
 			var sent, called []string
 			for _, key := range w.Keys[strings.ToLower(stream)] {
-				sent, called = append(sent, cmp.Or(cell(key+asItCame), cell(key))), append(called, cell(key))
+				sent, called = append(sent, cmp.Or(cell(key+rawSuffix), cell(key))), append(called, cell(key))
 			}
 			filled := ""
 			for i, f := range b.Schema.Fields {
-				if !b.Cols[i].IsNull(row) && !strings.HasSuffix(f.Name, asItCame) {
+				if !b.Cols[i].IsNull(row) && !strings.HasSuffix(f.Name, rawSuffix) {
 					filled += " " + f.Name
 				}
 			}
-			w.sender(stream, strings.Join(called, " "), strings.Join(sent, " "), filled)
+			w.trackSender(stream, strings.Join(called, " "), strings.Join(sent, " "), filled)
 		}
 	}
 }
 
-// sender takes a reading. A door and a probe may have one name on purpose: they have filled other columns.
-func (w *Watch) sender(stream, called, sent, filled string) {
-	last := watched(w, w.given.senders, stream+" "+called+filled, lastSender{name: sent})
+// trackSender records a reading. Devices that fill different columns, such as a door and a probe, may share a name.
+func (w *Watch) trackSender(stream, called, sent, filled string) {
+	last := track(w, w.given.senders, stream+" "+called+filled, lastSender{name: sent})
 	if last == nil || last.name == sent {
 		return
 	}
-	if last.changes++; last.changes == inTurns {
+	if last.changes++; last.changes == minSenderChanges {
 		both := []string{prose.Clean(last.name, 60), prose.Clean(sent, 60)}
 		slices.Sort(both)
 		w.given.found[stream+" "+called] = fmt.Sprintf("%s and %s are both called %s in %s, and both send: one "+
@@ -239,28 +237,29 @@ type labels struct {
 	shared      bool // it has several, side by side or in turn
 }
 
-// SettledAfter is after how many readings a name is taken for that of its id. A scanner stays at each of its probes
-// for a few.
+// SettledAfter is the number of readings after which a label belongs to its ID. A scanner stays on each of its probes
+// for fewer.
 const SettledAfter = 20
 
-// see takes a reading, and reports whether its name has taken the place of the one before.
+// see records a reading and reports whether its label has replaced the previous one.
 func (l *labels) see(name string, at time.Time) bool {
+	const maxGapIntervals = 3
 	if name != l.now.Name {
 		l.shared, l.first = l.shared || name == l.first, cmp.Or(l.first, name)
-		if l.before = l.now; l.readings < SettledAfter || l.now.even == 0 ||
-			at.Sub(l.now.At) > max(3*l.now.pace, time.Minute) { // a device may start anew with its new name
-			l.before.pace = 0
+		if l.before = l.now; l.readings < SettledAfter || l.now.regular == 0 ||
+			at.Sub(l.now.At) > max(maxGapIntervals*l.now.interval, time.Minute) { // a device may restart when renamed
+			l.before.interval = 0
 		}
 		l.now, l.readings = Cadence{Name: name, At: at}, 1
 		return false
 	}
 	l.readings++
-	l.now.beat(at, nil)
-	return !l.shared && l.now.even > 0 && (l.now.pace-l.before.pace).Abs() <= l.before.pace/4
+	l.now.record(at, nil)
+	return !l.shared && l.now.regular > 0 && (l.now.interval-l.before.interval).Abs() <= l.before.jitter()
 }
 
-// relabelled follows the names of readings.
-func (w *Watch) relabelled(b *column.Batch, key []string, at time.Time) {
+// trackLabels detects devices whose label changes while their ID stays the same.
+func (w *Watch) trackLabels(b *column.Batch, key []string, at time.Time) {
 	fields, stream := b.Schema.Fields, b.Schema.Name
 	name := slices.IndexFunc(fields, func(f column.Field) bool {
 		return slices.Contains(key, f.Name) && f.Type.Kind == column.String && vocab.LabelName.MatchString(f.Name)
@@ -287,7 +286,7 @@ func (w *Watch) relabelled(b *column.Batch, key []string, at time.Time) {
 		for _, i := range ids {
 			who += text.Of(fields[i].Type, b.Cols[i].Datum(row)) + "\x00"
 		}
-		if l := watched(w, w.labels, who, labels{}); l != nil && l.see(b.Cols[name].Datum(row).S, at) {
+		if l := track(w, w.labels, who, labels{}); l != nil && l.see(b.Cols[name].Datum(row).S, at) {
 			if !w.hasLabel(stream, l.before.Name) {
 				w.topics.names = append(w.topics.names, NewName{stream, fields[name].Name, l.before.Name, l.now.Name})
 			}
@@ -296,7 +295,7 @@ func (w *Watch) relabelled(b *column.Batch, key []string, at time.Time) {
 	}
 }
 
-// hasLabel reports a name that some device has now.
+// hasLabel reports whether any device currently uses the label.
 func (w *Watch) hasLabel(stream, name string) bool {
 	for who, l := range w.labels {
 		if l.now.Name == name && strings.HasPrefix(who, stream+"\x00") {

@@ -11,7 +11,7 @@ import (
 	"signalbox/edge/discover/internal/model"
 )
 
-// TwoNames lists devices that mappings of one level of a topic call differently.
+// TwoNames lists devices that get different names from mappings of the same topic level.
 func TwoNames(mappings []decode.Mapping) (out []string) {
 	type first struct {
 		stream string
@@ -28,9 +28,9 @@ func TwoNames(mappings []decode.Mapping) (out []string) {
 			}
 			for _, sent := range slices.Concat(slices.Sorted(maps.Keys(f.names)), slices.Sorted(maps.Keys(c.Names))) {
 				one, other := cmp.Or(f.names[sent], sent), cmp.Or(c.Names[sent], sent)
-				if said := fmt.Sprintf("%s in %s is %s in %s", one, f.stream, other, m.Stream); one != other &&
-					m.Stream != f.stream && !slices.Contains(out, said) {
-					out = append(out, said)
+				if message := fmt.Sprintf("%s in %s is %s in %s", one, f.stream, other, m.Stream); one != other &&
+					m.Stream != f.stream && !slices.Contains(out, message) {
+					out = append(out, message)
 				}
 			}
 		}

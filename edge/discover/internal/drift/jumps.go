@@ -16,12 +16,26 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// After an update a device may count in another unit, and no message says so. Its numbers show it.
+// A firmware update may change a unit without notice. Only a jump in the values reveals it.
 
-// CalmReadings are alike before a jump, and after it.
+// CalmReadings is the number of similar readings required before and after a jump.
 const CalmReadings = 3
 
-// series is what is known of one value of one device.
+// Distances between readings, in powers of ten.
+const (
+	calmDecades                = 0.3 // a factor of 2
+	jumpDecades                = 0.7 // a factor of 5
+	kiloDecades, kiloTolerance = 3, 0.5
+)
+
+const (
+	// A sentinel differs from the last reading by more than sentinelMargin plus sentinelFactor times that reading.
+	sentinelMargin, sentinelFactor = 50, 3
+	largeSentinel                  = 30000 // a smaller positive one may result from a unit conversion by chance
+	maxUnscaled                    = 100   // temperatures, humidities and voltages above it may be scaled integers
+)
+
+// series is the state of one column of one device.
 type series struct {
 	Last     float64
 	Calm     int     // readings that were like Last
@@ -32,63 +46,82 @@ type series struct {
 	Heard    int64   // s
 	Motion   motion  `json:",omitzero"`
 
-	Instead map[string]int `json:",omitempty"` // its readings since a twin had one, by that
+	Instead map[string]int `json:",omitempty"` // readings since each column that it may replace had one
 
-	fellFrom float64 // see fallen
+	fellFrom float64 // see checkSentinelStep
 }
 
-// Number takes the next reading of a column.
+// Number checks the next value of a numeric column.
 func (w *Watch) Number(stream, col, device string, x float64) {
 	name := stream + "." + col
 	who := name + " of " + device
 	known := w.Series[who] != nil
-	v := watched(w, w.Series, who, series{Last: x})
+	v := track(w, w.Series, who, series{Last: x})
 	if v == nil {
 		return
 	}
 	c := w.Column(name)
 	v.Heard = w.Now
-	w.instead(name, device)
+	w.checkRenamedField(name, device)
 	if x := unconverted(&c.mapped, x); slices.Contains(payload.KnownSentinels, x) {
-		if far := math.Abs(x-v.Last) > 50+3*math.Abs(v.Last); far && v.Calm > 0 && !c.Wild && !w.leavesOut(col, x) {
+		jumped := v.Calm > 0 && math.Abs(x-v.Last) > sentinelMargin+sentinelFactor*math.Abs(v.Last)
+		if jumped && !c.Wild && !w.leavesOut(col, x) {
 			w.note("no value of "+name, "%s says %s after %s. If that means: no value, %s",
-				prose.Clean(who, 120), prose.Number(x), prose.Number(v.Last), c.toLeaveOut(col, x))
+				prose.Clean(who, 120), prose.Number(x), prose.Number(v.Last), c.sentinelAdvice(col, x))
 			v.Calm = -v.Calm // once, until a reading comes
 		}
 		return
 	}
 	v.Calm = max(v.Calm, -v.Calm)
-	if x == traits.PowerOn && v.Calm > 0 && v.Last < traits.PowerOn/2 && vocab.Temperature.MatchString(col) &&
-		!w.leavesOut(col, x) {
+	temperature := vocab.Temperature.MatchString(col)
+	powerOn := x == traits.PowerOn && v.Calm > 0 && v.Last < traits.PowerOn/2
+	if temperature && powerOn && !w.leavesOut(col, x) {
 		w.note("no value of "+name, "%s says %d after %s, as a probe does that has lost its power. If that "+
-			"is no reading, %s", prose.Clean(who, 120), traits.PowerOn, prose.Number(v.Last), c.toLeaveOut(col, x))
+			"is no reading, %s", prose.Clean(who, 120), traits.PowerOn, prose.Number(v.Last), c.sentinelAdvice(col, x))
 	}
-	if by := cmp.Or(c.mapped.Divide, 1); x*by > traits.InRegister-traits.NearZero && x*by < traits.InRegister &&
-		v.Last*by < traits.NearZero && vocab.Temperature.MatchString(col) {
+	by := cmp.Or(c.mapped.Divide, 1)
+	wrapped := x*by > traits.InRegister-traits.NearZero && x*by < traits.InRegister && v.Last*by < traits.NearZero
+	if temperature && wrapped {
 		w.note("sign of "+name,
 			"%s says %s after %s. If that is a register below 0, write signed: 16 for the column in %s",
 			prose.Clean(who, 120), prose.Number(x), prose.Number(v.Last), model.EdgeFile)
 	}
-	if like := &c.largest; !known && math.Abs(x) > math.Abs(like.Last) &&
-		(like.inTenths(col, x) || !c.Wild && like.Decimals > 0 && x == math.Trunc(x) && traits.TensAbove(x, like.Last)) { // as a sensor of another make may do
-		v.From, v.To, v.Before, v.New = like.Last, x, like.Decimals, true
+	if !known && math.Abs(x) > math.Abs(c.largest.Last) && c.scaledAboveOthers(col, x) {
+		v.From, v.To, v.Before, v.New = c.largest.Last, x, c.largest.Decimals, true
 	}
-	if vocab.Temperature.MatchString(col) {
-		w.otherDegrees(who, v, x)
+	if temperature {
+		w.checkDegrees(who, v, x)
 	}
-	w.stuck(who, col, v, x)
-	w.fallen(name, who, col, v, x)
+	w.checkStuck(who, col, v, x)
+	w.checkSentinelStep(name, who, col, v, x)
+	w.checkScale(who, col, c, v, x)
+}
+
+// scaledAboveOthers reports a first reading that is powers of ten above other devices', as from another vendor's sensor.
+func (c *columnState) scaledAboveOthers(col string, x float64) bool {
+	peer := &c.largest
+	lostDecimals := !c.Wild && peer.Decimals > 0 && x == math.Trunc(x)
+	return peer.inTenths(col, x) || lostDecimals && traits.TensAbove(x, peer.Last)
+}
+
+// checkScale advances the series to x and reports a lasting jump by a power of ten.
+func (w *Watch) checkScale(who, col string, c *columnState, v *series, x float64) {
 	tens := math.Log10(x / v.Last)
 	_, fraction, _ := strings.Cut(prose.Number(x), ".")
-	switch calm := v.Calm >= CalmReadings; {
-	case v.From != 0 && math.Abs(math.Log10(x/v.From)) < 0.3 && math.Abs(tens) > 0.7: // it is as it was
+	reverted := v.From != 0 && math.Abs(math.Log10(x/v.From)) < calmDecades && math.Abs(tens) > jumpDecades
+	// integer watts never gain decimals, however much they jump
+	toKilo := fraction != "" && v.Decimals == 0 && math.Abs(tens+kiloDecades) < kiloTolerance
+	rescaled := func() bool {
+		byTens := !c.Wild && x*v.Last > 0 && traits.ByTens(v.Last, x) > 0
+		return toKilo || byTens || v.inTenths(col, x)
+	}
+	switch {
+	case reverted:
 		v.From, v.Calm, v.Decimals, c.Wild = 0, 1, max(v.Decimals, v.Before), true
 		delete(w.Found.Scales, who)
-	case calm && fraction != "" && v.Decimals == 0 && math.Abs(tens+3) < 0.5, // whole watts have no decimals, however they jump
-		calm && !c.Wild && x*v.Last > 0 && traits.ByTens(v.Last, x) > 0,
-		calm && v.inTenths(col, x):
+	case v.Calm >= CalmReadings && rescaled():
 		v.From, v.To, v.Calm, v.Before, v.Decimals, v.New = v.Last, x, 1, v.Decimals, 0, false
-	case x == v.Last || math.Abs(tens) <= 0.3:
+	case x == v.Last || math.Abs(tens) <= calmDecades:
 		v.Calm++
 	default:
 		v.Calm, c.Wild = 1, true
@@ -105,21 +138,27 @@ func (w *Watch) Number(stream, col, device string, x float64) {
 	default:
 		w.Found.Scales[who] = fmt.Sprintf("%s jumped from %s to %s", prose.Clean(who, 120), prose.Number(v.From),
 			prose.Number(v.To))
-		if c.mapped.Unit != "" && c.mapped.Decimal == "" && v.Before == 0 && v.From < 1000 && v.To >= 1 &&
-			v.To*100 < v.From { // 985 kg, 1.020 kg
+		if c.mapped.Unit != "" && c.mapped.Decimal == "" && v.crossedThousand() {
 			w.Found.Scales[who] += ` (if the point parts thousands, write decimal: "," for the column)`
 		}
 	}
 }
 
-// otherDegrees notes a temperature that steps to what it was in the other one of °C and °F, and stays there. It needs
-// no notice when it is back.
-func (w *Watch) otherDegrees(who string, v *series, x float64) {
+// crossedThousand reports a drop that a thousands separator explains: 985 kg, then 1.020 kg.
+func (v *series) crossedThousand() bool {
+	const minDrop = 100 // ratio
+	wasSmallInteger := v.Before == 0 && v.From < 1000
+	return wasSmallInteger && v.To >= 1 && v.To*minDrop < v.From
+}
+
+// checkDegrees reports a lasting switch between °C and °F. Switching back clears the notice.
+func (w *Watch) checkDegrees(who string, v *series, x float64) {
 	about, step := aboutDegrees+who, w.steps[who]
 	near := func(x, y float64) bool { return math.Abs(x-y) <= nearDegrees }
-	converted := math.Abs(x-v.Last) > 5*nearDegrees && sameDegrees(x, v.Last)
+	converted := math.Abs(x-v.Last) > minDegreeStep && sameDegrees(x, v.Last)
+	reverted := step != nil && near(x, step.from)
 	switch {
-	case step != nil && near(x, step.from), converted && w.Found.Changes[about] != "":
+	case reverted, converted && w.Found.Changes[about] != "":
 		delete(w.Found.Changes, about)
 		delete(w.steps, who)
 	case step != nil && step.stayed >= CalmReadings:
@@ -130,7 +169,7 @@ func (w *Watch) otherDegrees(who string, v *series, x float64) {
 				prose.Number(step.from), prose.Number(step.to))
 		}
 	case converted:
-		watched(w, w.steps, who, degreeStep{from: v.Last, to: x, stayed: 1})
+		track(w, w.steps, who, degreeStep{from: v.Last, to: x, stayed: 1})
 	default:
 		delete(w.steps, who)
 	}
@@ -143,65 +182,80 @@ func sameDegrees(x, y float64) bool {
 
 const aboutDegrees = "degrees of "
 
-// degreeStep is such a step.
+// degreeStep is a suspected switch between °C and °F.
 type degreeStep struct {
 	from, to float64
 	stayed   int // readings
 }
 
-// nearDegrees is how far two readings of one temperature may be apart.
-const nearDegrees = 1.5
+const (
+	nearDegrees   = 1.5 // tolerance between two readings of one temperature
+	minDegreeStep = 5 * nearDegrees
+)
 
-// inTenths reports a temperature or a humidity that leaves its decimals for an integer that is tens larger, or comes
-// from there. Where it passes 100 the factor need not be exact: a room is colder after a night.
+// inTenths reports a temperature or humidity that switches between decimals and integers scaled by a power of ten.
+// If it crosses maxUnscaled the factor may be inexact: a room cools overnight.
 func (v *series) inTenths(col string, x float64) bool {
+	const (
+		minFactor, maxFactor       = 5, 2000
+		tightDecades, looseDecades = 0.06, 0.2
+	)
 	small, large := min(math.Abs(x), math.Abs(v.Last)), max(math.Abs(x), math.Abs(v.Last))
 	up := math.Abs(x) == large
-	if up && x < 0 && v.Last < 0 && large-small > traits.FarDegrees && v.Decimals > 0 && x == math.Trunc(x) &&
-		vocab.Temperature.MatchString(col) { // a freezer that warms while it begins to count tenths
+	toInteger := up && v.Decimals > 0 && x == math.Trunc(x)
+	freezerJump := x < 0 && v.Last < 0 && large-small > traits.FarDegrees
+	if toInteger && freezerJump && vocab.Temperature.MatchString(col) { // it may warm up while it switches to tenths
 		return true
 	}
-	if x*v.Last <= 0 || small < 1 || large < 5*small || large > 2000*small || up != (v.Decimals > 0) ||
-		up && x != math.Trunc(x) {
+	fromInteger := !up && v.Decimals <= 0
+	if !toInteger && !fromInteger {
 		return false
 	}
-	tens, within := math.Log10(large/small), 0.06
-	if small <= 100 && large > 100 {
-		within = 0.2
+	factorOutOfRange := large < minFactor*small || large > maxFactor*small
+	if x*v.Last <= 0 || small < 1 || factorOutOfRange {
+		return false
+	}
+	tens, within := math.Log10(large/small), tightDecades
+	if small <= maxUnscaled && large > maxUnscaled {
+		within = looseDecades
 	}
 	return math.Abs(tens-math.Round(tens)) < within &&
 		(vocab.Temperature.MatchString(col) || vocab.Humidity.MatchString(col))
 }
 
-// toLeaveOut says how a number becomes no value. In the mapping that changes no table, so these keep what they have.
-func (c *columnState) toLeaveOut(col string, x float64) string {
+// sentinelAdvice explains how to turn x into NULL. It prefers the mapping, because tables then keep their data.
+func (c *columnState) sentinelAdvice(col string, x float64) string {
 	if !c.noValue {
 		return fmt.Sprintf("write nullif(%s, %s) for it in the tables and rules", col, prose.Number(x))
 	}
 	return fmt.Sprintf("write no_value: [%s] for the column in %s", c.mapped.AsNoValue(x), model.EdgeFile)
 }
 
-// LeavesOut reports a number for which the SQL of the folder has a condition, as discover writes it.
+// leavesOut reports whether the folder's SQL already filters x out, in the form that discover generates.
 func (w *Watch) leavesOut(col string, x float64) bool { return traits.SQLLeavesOut(w.sql, col, x) }
 
-// pointMoved tells another scale from a kettle that is switched on: the decimals move with the size. Whole numbers
-// have none to show it.
+// pointMoved distinguishes a new scale from a real jump, such as a kettle switching on: the number of decimals changes
+// with the magnitude. Integers are judged by the column name instead.
 func (v *series) pointMoved(col string) bool {
-	if v.Decimals+v.Before == 0 && vocab.MovesSlowly(col) && min(math.Abs(v.From), math.Abs(v.To)) >= 100 {
+	if v.Decimals+v.Before == 0 && vocab.MovesSlowly(col) && min(math.Abs(v.From), math.Abs(v.To)) >= maxUnscaled {
 		return true
 	}
 	if math.Abs(v.To) < math.Abs(v.From) {
 		return v.Decimals > v.Before
 	}
-	return v.Decimals < v.Before ||
-		v.Decimals == 0 && math.Abs(v.To) > 100 &&
-			(vocab.Temperature.MatchString(col) || vocab.Voltage.MatchString(col) || vocab.Humidity.MatchString(col))
+	largeInteger := v.Decimals == 0 && math.Abs(v.To) > maxUnscaled
+	return v.Decimals < v.Before || largeInteger && isOftenScaled(col)
 }
 
-// unconverted is a sentinel as it was sent, in whichever unit of its column. Another number stays.
+func isOftenScaled(col string) bool {
+	return vocab.Temperature.MatchString(col) || vocab.Voltage.MatchString(col) || vocab.Humidity.MatchString(col)
+}
+
+// unconverted undoes the column's unit conversion if f was sent as a sentinel. Otherwise it returns f.
 func unconverted(c *model.Column, f float64) float64 {
-	for _, many := range slices.Sorted(maps.Values(c.Units)) {
-		if sent := catalog.Rounded(f / many); (sent < 0 || sent > 30000) && slices.Contains(payload.KnownSentinels, sent) {
+	for _, factor := range slices.Sorted(maps.Values(c.Units)) {
+		sent := catalog.Rounded(f / factor)
+		if (sent < 0 || sent > largeSentinel) && slices.Contains(payload.KnownSentinels, sent) {
 			return sent
 		}
 	}

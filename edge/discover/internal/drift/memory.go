@@ -11,30 +11,30 @@ import (
 	"signalbox/edge/discover/internal/model"
 )
 
-// SeriesKept is how long a value that does not come is remembered: as long as its device stays among the latest values.
+// SeriesKept is the retention of an idle series. It matches that of latest-value tables.
 const SeriesKept = 30 * 24 * time.Hour
 
-// Memory is what a Watch hands to the next one, as JSON. So a change is seen that came while none ran.
+// Memory is the state of a Watch, stored as JSON so that changes during downtime are detected.
 type Memory struct {
 	Columns map[string]*columnState                             // by STREAM.COLUMN
 	Series  map[string]*series                                  // by STREAM.COLUMN of DEVICE
 	Words   map[string]*stateFormat                             // the same, of states
-	Units   map[string]string                                   // what the first description of a value said
-	Found   struct{ Scales, Shared, Changes map[string]string } // by what it is about
+	Units   map[string]string                                   // the first announced unit of each value
+	Found   struct{ Scales, Shared, Changes map[string]string } // notices, by subject
 	Now     int64                                               // s, the receipt of the last message
 }
 
-// columnState is what is known of a column, whichever device fills it.
+// columnState is the state of a column across all devices.
 type columnState struct {
 	Calculation string // what its mappings do with a number
 	Wild        bool   // it jumps by itself, as power and light do
 
-	largest series       // of the calm ones
-	mapped  model.Column // as its last mapping has it
-	noValue bool         // which may say no_value
+	largest series       // the stable series with the largest magnitude
+	mapped  model.Column // from its last mapping
+	noValue bool         // that mapping supports no_value
 }
 
-// see takes a value of one device.
+// see updates the largest stable series.
 func (c *columnState) see(v *series) {
 	if v.Calm >= CalmReadings && v.From == 0 && math.Abs(v.Last) >= math.Abs(c.largest.Last) {
 		c.largest = *v
@@ -44,13 +44,13 @@ func (c *columnState) see(v *series) {
 // Edit says whether the user has changed how a column of a stream is read.
 type Edit func(stream, column string) bool
 
-// These stand for a column there: anything in the mappings of the stream, and which rows they take.
+// Special column arguments of an Edit: any part of the stream's mappings, and their row selection.
 const (
 	AnyPart = "*"
 	ItsRows = "[]"
 )
 
-// Answered reports an edit of what a notice is about. That is a column, a stream, or a value that a topic describes.
+// Answered reports whether the user has edited a notice's subject: a column, a stream or a value that a topic describes.
 func (w *Watch) Answered(about string, edited Edit) bool {
 	subject := about
 	if kind, rest, has := strings.Cut(about, " of "); has && !strings.Contains(kind, ".") { // sign of shop.t1
@@ -68,37 +68,38 @@ func (w *Watch) Answered(about string, edited Edit) bool {
 }
 
 func hasTopic(m *decode.Mapping, topic string) bool {
-	topics, _ := decode.ParseTopics([]string{m.Topic}) // the agent says what is wrong with it
+	topics, _ := decode.ParseTopics([]string{m.Topic}) // the agent reports errors
 	return topics.Has(topic)
 }
 
-// recalculated reports a column, or any of a stream, whose mappings do something else with a number than before, or
-// do not name it.
+// recalculated reports whether a column (with AnyPart, any column) has a new calculation or is not in a mapping.
 func (w *Watch) recalculated(old *Memory, stream, column string) bool {
 	for name, was := range old.Columns {
 		about := name == stream+"."+column || column == AnyPart && strings.HasPrefix(name, stream+".")
-		if c := w.Columns[name]; about &&
-			(was == nil || c == nil || c.mapped.Name == "" || c.Calculation != was.Calculation) {
+		c := w.Columns[name]
+		unmapped := was == nil || c == nil || c.mapped.Name == ""
+		if about && (unmapped || c.Calculation != was.Calculation) {
 			return true
 		}
 	}
 	return false
 }
 
-// Recall continues where another Watch ended. A column that is calculated in another way begins anew. An edit ends
-// what was found about that which it changes, if it can mend that.
+// Recall restores the state of an earlier Watch. Columns with a new calculation start over. An edit clears the notices
+// that it can fix.
 func (w *Watch) Recall(old *Memory, edited Edit) {
-	rescaled := func(stream, column string) bool { // no_value and the like mend no unit and no clock
+	rescaled := func(stream, column string) bool { // no_value and the like fix neither units nor clocks
 		return edited(stream, column) && (edited(stream, ItsRows) || w.recalculated(old, stream, column))
 	}
 	ends := func(about, _ string) bool {
-		if old.Found.Scales[about] != "" || strings.HasPrefix(about, aboutDegrees) ||
-			strings.HasPrefix(about, "unit of ") || strings.HasPrefix(about, aboutFall) {
+		ofUnit := old.Found.Scales[about] != "" || strings.HasPrefix(about, aboutDegrees) ||
+			strings.HasPrefix(about, "unit of ")
+		if ofUnit || strings.HasPrefix(about, aboutClockJump) {
 			return w.Answered(about, rescaled)
 		}
 		return w.Answered(about, edited)
 	}
-	jumped := map[string]bool{} // a divide that mends these columns for one device spoils them for the others
+	jumped := map[string]bool{} // a divide that fixes these columns for one device breaks them for the others
 	for who := range old.Found.Scales {
 		name, _, _ := strings.Cut(who, " of ")
 		jumped[name] = true
@@ -116,8 +117,8 @@ func (w *Watch) Recall(old *Memory, edited Edit) {
 		}
 	}
 	for who, v := range old.Words {
-		if v != nil && old.Now-v.Heard <= int64(SeriesKept.Seconds()) &&
-			(!w.Answered(who, edited) || old.Found.Changes[AboutWords+who] == "") {
+		recent := v != nil && old.Now-v.Heard <= int64(SeriesKept.Seconds())
+		if recent && (!w.Answered(who, edited) || old.Found.Changes[AboutWords+who] == "") {
 			w.Words[who] = v
 		}
 	}
@@ -136,7 +137,7 @@ func (w *Watch) Recall(old *Memory, edited Edit) {
 	}
 }
 
-// Mended ends what was found about some topics: a new mapping reads them in another way.
+// Mended clears the notices about topics that have a new mapping.
 func (w *Watch) Mended(topics decode.Topics) {
 	for _, found := range []map[string]string{w.Found.Scales, w.Found.Changes} {
 		maps.DeleteFunc(found, func(about, _ string) bool {
@@ -146,7 +147,7 @@ func (w *Watch) Mended(topics decode.Topics) {
 	}
 }
 
-// Rename moves what is known of some devices to their new names.
+// Rename moves the state of devices to their new names.
 func (m *Memory) Rename(list []NewName) {
 	m.Series, m.Words = underNewNames(m.Series, list), underNewNames(m.Words, list)
 	m.Found.Scales, m.Found.Changes = underNewNames(m.Found.Scales, list), underNewNames(m.Found.Changes, list)
@@ -161,11 +162,11 @@ func underNewNames[T any](old map[string]T, list []NewName) map[string]T {
 			out[about] = v
 		}
 	}
-	maps.Copy(out, moved) // in the place of the device that had the name
+	maps.Copy(out, moved) // replaces the previous owner of the name
 	return out
 }
 
-// underNewName rewrites a string that ends with a device: its topic, and those of its names that are no levels of that.
+// underNewName renames the device at the end of a subject: a topic, followed by the key values that are not in it.
 func underNewName(about string, list []NewName) string {
 	for _, x := range list {
 		_, column, _ := strings.Cut(" "+about, " "+x.Stream+".")

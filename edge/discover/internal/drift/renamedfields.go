@@ -12,17 +12,17 @@ import (
 	"signalbox/engine/spelling"
 )
 
-// A field with a new name may have got a stream of its own. Then no value is new when the next device is updated, but
-// no limit counts for it either.
+// A renamed field may have been given its own stream. When the next device is updated, the field is no longer reported
+// as new, but the old alert thresholds do not apply to it.
 
-// renamedColumn is a column of a later mapping of a topic, which is called nearly as one of an earlier mapping.
+// renamedColumn pairs two similarly named columns of an earlier and a later mapping of one topic.
 type renamedColumn struct {
 	old, fresh string // as STREAM.COLUMN
 	path, both string // the from of the later one, and one that reads both
 }
 
-// apart is how much their names differ. One that is only cut short does not.
-func (t renamedColumn) apart() int {
+// nameDistance returns the edit distance of the names, or 0 if one is a prefix of the other.
+func (t renamedColumn) nameDistance() int {
 	_, x, _ := strings.Cut(t.old, ".")
 	_, y, _ := strings.Cut(t.fresh, ".")
 	if strings.HasPrefix(x, y) || strings.HasPrefix(y, x) {
@@ -31,18 +31,19 @@ func (t renamedColumn) apart() int {
 	return spelling.Distance(x, y)
 }
 
-// twinsOf lists them by each of their columns, the most alike first.
-func twinsOf(mappings []decode.Mapping) map[string][]renamedColumn {
+// renameCandidates indexes the pairs by both of their columns, most similar first.
+func renameCandidates(mappings []decode.Mapping) map[string][]renamedColumn {
 	var all []renamedColumn
 	for i := range mappings {
 		for j := range i {
-			if old, m := &mappings[j], &mappings[i]; old.Topic == m.Topic && old.Rows == m.Rows &&
-				old.Stream != m.Stream && old.SameTurn(m) {
-				all = append(all, twinsIn(old, m)...)
+			old, m := &mappings[j], &mappings[i]
+			sameInput := old.Topic == m.Topic && old.Rows == m.Rows && old.SameTurn(m)
+			if sameInput && old.Stream != m.Stream {
+				all = append(all, renamesBetween(old, m)...)
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(a, b renamedColumn) int { return a.apart() - b.apart() })
+	slices.SortStableFunc(all, func(a, b renamedColumn) int { return a.nameDistance() - b.nameDistance() })
 	out := map[string][]renamedColumn{}
 	for _, t := range all {
 		out[t.old], out[t.fresh] = append(out[t.old], t), append(out[t.fresh], t)
@@ -50,7 +51,7 @@ func twinsOf(mappings []decode.Mapping) map[string][]renamedColumn {
 	return out
 }
 
-func twinsIn(old, m *decode.Mapping) (out []renamedColumn) {
+func renamesBetween(old, m *decode.Mapping) (out []renamedColumn) {
 	isNumber := func(c decode.Column) bool {
 		return c.Kind() == column.Double && len(c.When) == 0 && traits.PathsOf(c) != nil
 	}
@@ -71,18 +72,16 @@ func twinsIn(old, m *decode.Mapping) (out []renamedColumn) {
 	return out
 }
 
-const aboutTwin = "new name of "
+const aboutRename = "new name of "
 
-// hasBoth stands in series.Instead for a device that has both values. If one of its probes dies, the other must not
-// stand in for it.
+// hasBoth marks, in series.Instead, a device that sends both fields. If one probe fails, that is not a rename.
 const hasBoth = -1
 
-// instead takes a number of a device, and notes when it comes in the place of another one: once, so that the user can
-// end the notice.
-func (w *Watch) instead(name, device string) {
+// checkRenamedField reports a field that a device sends in place of another, only once so that the user can dismiss it.
+func (w *Watch) checkRenamedField(name, device string) {
 	of, named := " of "+device, false
-	delete(w.Found.Changes, aboutTwin+name+of)
-	for _, t := range w.twins[name] {
+	delete(w.Found.Changes, aboutRename+name+of)
+	for _, t := range w.renames[name] {
 		v := w.Series[t.fresh+of]
 		if v == nil || w.Series[t.old+of] == nil || v.Instead[t.old] == hasBoth {
 			continue
@@ -95,7 +94,7 @@ func (w *Watch) instead(name, device string) {
 		} else if v.Instead[t.old]++; v.Instead[t.old] == CalmReadings && !named {
 			stream, col, _ := strings.Cut(t.old, ".")
 			other, _, _ := strings.Cut(t.fresh, ".")
-			w.note(aboutTwin+t.old+of, "%s no longer sends %s, and sends %s, which goes into %s. Its row keeps the "+
+			w.note(aboutRename+t.old+of, "%s no longer sends %s, and sends %s, which goes into %s. Its row keeps the "+
 				"old number, and the limits of %s do not count. If it is the same, in the same unit, write for the "+
 				"column %[2]s in %[6]s: from: %[7]s",
 				prose.Clean(device, 100), col, prose.Clean(t.path, 60), other, stream, model.EdgeFile, prose.Quote(t.both))

@@ -14,117 +14,134 @@ import (
 	"signalbox/engine/column"
 )
 
-// A device that was alone gets a neighbour, and what names them is no part of the key. A state takes the place of
-// another one. A second device comes in between, at a regular interval of its own, while the first keeps its
-// interval.
+// A second device may appear whose name is not part of the key. A state change replaces the old value, whereas a second
+// device interleaves at its own regular interval while the first keeps reporting.
 
-// forgetAfter is after how many readings of the first name another one that did not come again is forgotten.
+// forgetAfter is the number of readings of the first name after which an absent second name is dropped.
 const forgetAfter = 20
 
-// mayNameDevice reports a string, or a number that is named as ids are. Who passes a message on is not its device.
+// mayNameDevice reports a string column, or a numeric one named like an ID. Columns that name a relay are excluded.
 func mayNameDevice(f column.Field) bool {
-	number := f.Type.Kind == column.Double || f.Type.Kind == column.BigInt
-	return !vocab.RelayName.MatchString(f.Name) &&
-		(f.Type.Kind == column.String ||
-			number && (vocab.IDWord.MatchString(f.Name) || vocab.KeyName.MatchString(f.Name) ||
-				vocab.PartNumber.MatchString(f.Name)))
+	if vocab.RelayName.MatchString(f.Name) {
+		return false
+	}
+	if !isNumeric(f) {
+		return f.Type.Kind == column.String
+	}
+	return vocab.IDWord.MatchString(f.Name) || vocab.KeyName.MatchString(f.Name) || vocab.PartNumber.MatchString(f.Name)
 }
 
-// mayNumberDevice reports any other number whose name does not say what it measures: axle, stn.
+func isNumeric(f column.Field) bool {
+	return f.Type.Kind == column.Double || f.Type.Kind == column.BigInt
+}
+
+// mayNumberDevice reports a numeric column that is not named for a measurement: axle, stn.
 func mayNumberDevice(f column.Field) bool {
-	return (f.Type.Kind == column.Double || f.Type.Kind == column.BigInt) && !vocab.RelayName.MatchString(f.Name) &&
-		!vocab.NamesQuantity(f.Name) && !vocab.GenericValue.MatchString(f.Name) && !vocab.CodeTerm.MatchString(f.Name)
+	if !isNumeric(f) || vocab.RelayName.MatchString(f.Name) {
+		return false
+	}
+	return !vocab.NamesQuantity(f.Name) && !vocab.GenericValue.MatchString(f.Name) && !vocab.CodeTerm.MatchString(f.Name)
 }
 
-// Sharing follows a column of one row.
+// Sharing tracks one column of a row, to detect two devices that write to it.
 type Sharing struct {
 	first, other Cadence
 	since        int  // readings of first after the last one of other
 	together     bool // two serial numbers came before the first had a regular interval, as when both send from the start
 }
 
-// Cadence is how the readings with one name in that column come.
+// Cadence is the timing of the readings that have one name in that column.
 type Cadence struct {
 	Name        string
 	At          time.Time
-	pace        time.Duration
-	even        int       // pauses in a row that were as long as the one before
+	interval    time.Duration
+	regular     int       // consecutive intervals of similar length
 	now, before []float64 // the numbers of the last two readings, by column; NaN = none
 }
 
-func (p *Cadence) beat(at time.Time, numbers []float64) {
+// jitter returns the tolerated deviation from the reporting interval.
+func (p *Cadence) jitter() time.Duration { return p.interval / 4 }
+
+func (p *Cadence) record(at time.Time, numbers []float64) {
 	gap := at.Sub(p.At)
-	if p.even++; gap <= 0 || (gap-p.pace).Abs() > p.pace/4 {
-		p.even = 0
+	if p.regular++; gap <= 0 || (gap-p.interval).Abs() > p.jitter() {
+		p.regular = 0
 	}
-	p.At, p.pace, p.now, p.before = at, gap, numbers, p.now
+	p.At, p.interval, p.now, p.before = at, gap, numbers, p.now
 }
 
-// name takes what a column of a reading says. One clash of a stream is enough.
-func (w *Watch) name(stream *column.Schema, col, device string, reading Cadence) {
-	if s := watched(w, w.sharing, stream.Name+"."+col+" of "+device, Sharing{}); s != nil && s.See(reading) &&
+// checkSharedRow records a possible device name. It reports at most one clash per stream.
+func (w *Watch) checkSharedRow(stream *column.Schema, col, device string, reading Cadence) {
+	if s := track(w, w.sharing, stream.Name+"."+col+" of "+device, Sharing{}); s != nil && s.See(reading) &&
 		w.shared[stream.Name] == "" {
-		if said := s.clash(stream.Fields, col); said != "" {
-			w.shared[stream.Name] = fmt.Sprintf("%s (%s): %s", stream.Name, prose.Clean(device, 100), said)
+		if message := s.clash(stream.Fields, col); message != "" {
+			w.shared[stream.Name] = fmt.Sprintf("%s (%s): %s", stream.Name, prose.Clean(device, 100), message)
 		}
 	}
 }
 
-// See takes the next reading, and reports whether two names live side by side.
+// See records a reading and reports whether two names are active at once.
 func (s *Sharing) See(fresh Cadence) bool {
 	name, at, numbers := fresh.Name, fresh.At, fresh.now
+	starting := s.other.Name == "" && s.first.regular == 0
 	switch {
 	case name == s.first.Name:
-		s.first.beat(at, numbers)
-		if s.since++; s.first.even == 0 && !s.together || s.since > forgetAfter {
+		s.first.record(at, numbers)
+		if s.since++; s.first.regular == 0 && !s.together || s.since > forgetAfter {
 			s.other, s.together = Cadence{}, false
 		}
 	case s.together && name == s.other.Name && s.since > 0:
-		s.other.beat(at, numbers)
+		s.other.record(at, numbers)
 		s.since = 0
-		halfway := (at.Sub(s.first.At) - s.first.pace/2).Abs() < s.first.pace/8 // one device that changes its cell with each message
-		return s.other.even > 1 && s.first.even > 1 && (s.other.pace-s.first.pace).Abs() < s.first.pace/4 && !halfway
-	case s.other.Name == "" && s.first.even == 0 && model.IsLongID(s.first.Name) && model.IsLongID(name):
+		// exact alternation suggests one device that changes its cell with each message
+		halfway := (at.Sub(s.first.At) - s.first.interval/2).Abs() < s.first.jitter()/2
+		bothRegular := s.other.regular > 1 && s.first.regular > 1
+		return bothRegular && (s.other.interval-s.first.interval).Abs() < s.first.jitter() && !halfway
+	case starting && model.IsLongID(s.first.Name) && model.IsLongID(name):
 		s.other, s.since, s.together = fresh, 0, true
-	case s.first.even == 0, at.Sub(s.first.At) > s.first.pace*5/4: // the first has no interval, or has ended
+	case s.first.regular == 0, at.Sub(s.first.At) > s.first.interval*5/4: // the first has no interval, or has ended
 		*s = Sharing{first: fresh}
 	case s.other.Name == "":
 		s.other, s.since = fresh, 0
 	case name == s.other.Name:
-		s.other.beat(at, numbers)
+		s.other.record(at, numbers)
 		s.since = 0
-		return s.other.even == 1 // once: sooner or later any two series are apart
+		return s.other.regular == 1 // once: sooner or later any two series are apart
 	}
 	return false
 }
 
 // clash describes the number in which the two differ most; "" if they may be one device. Where the names are ids, any
 // difference counts.
-func (s *Sharing) clash(fields []column.Field, name string) (said string) {
+func (s *Sharing) clash(fields []column.Field, name string) (message string) {
+	const noiseFactor, minDifference = 3, 3 * model.MinJump
 	a, b, most := &s.first, &s.other, 0.0
-	if payload.Opposites(a.Name, b.Name) || len(a.now) != len(fields) || len(a.before) != len(fields) ||
-		len(b.before) != len(fields) {
+	complete := len(a.now) == len(fields) && len(a.before) == len(fields) && len(b.before) == len(fields)
+	if payload.Opposites(a.Name, b.Name) || !complete {
 		return ""
 	}
-	called := slices.ContainsFunc(fields, func(f column.Field) bool { return f.Name == name && mayNameDevice(f) })
-	if !called && (a.Name == "0" || (a.pace-b.pace).Abs() > a.pace/4) { // a switch on a timer
+	idColumn := slices.ContainsFunc(fields, func(f column.Field) bool { return f.Name == name && mayNameDevice(f) })
+	if !idColumn && (a.Name == "0" || (a.interval-b.interval).Abs() > a.jitter()) { // a switch on a timer
 		return ""
 	}
+	ids := s.together || vocab.IsID(a.Name) && vocab.IsID(b.Name)
 	for i, f := range fields {
 		x, y := a.now[i], b.now[i]
 		far, noise := math.Abs(x-y)/(math.Abs(x)+math.Abs(y)), math.Abs(x-a.before[i])+math.Abs(y-b.before[i])
-		ids, apart := s.together || vocab.IsID(a.Name) && vocab.IsID(b.Name), math.Abs(x-y) > 3*noise
-		if sure := ids && called || apart && (ids || far > 3*model.MinJump); sure && far > most && f.Name != name &&
-			!vocab.Diagnostic.MatchString(f.Name) {
-			most, said = far,
+		significant := math.Abs(x-y) > noiseFactor*noise && (ids || far > minDifference)
+		if twoDevices := ids && idColumn || significant; !twoDevices {
+			continue
+		}
+		if far > most && f.Name != name && !vocab.Diagnostic.MatchString(f.Name) {
+			most, message = far,
 				fmt.Sprintf("%s is %s with %s = %s, and %s with %s",
 					f.Name, prose.Number(x), name, prose.Clean(a.Name, 30), prose.Number(y), prose.Clean(b.Name, 30))
 		}
 	}
-	return said
+	return message
 }
 
-// turns are the last numbers of a row, since its strings are the same.
+// turns holds the latest values of a row since its strings last changed.
 type turns struct {
 	texts string
 	time  int64 // ns, of the last reading
@@ -134,7 +151,7 @@ type turns struct {
 // TurnsKept are three rounds of four devices.
 const TurnsKept = 12
 
-// Nameless notes a second device that no column names: a value that cannot change quickly goes to and fro.
+// Nameless reports a second device that no column identifies: a slow-moving value oscillates.
 func (w *Watch) Nameless(stream *column.Schema, device, texts string, when int64, numbers []float64) {
 	at := slices.IndexFunc(stream.Fields, func(f column.Field) bool {
 		return f.Type.Kind == column.Double &&
@@ -148,7 +165,7 @@ func (w *Watch) Nameless(stream *column.Schema, device, texts string, when int64
 	if at < 0 || math.IsNaN(numbers[at]) || slices.Contains(payload.KnownSentinels, numbers[at]) {
 		return
 	}
-	t := watched(w, w.turns, stream.Name+" "+device, turns{})
+	t := track(w, w.turns, stream.Name+" "+device, turns{})
 	if t == nil {
 		return
 	}
@@ -159,8 +176,10 @@ func (w *Watch) Nameless(stream *column.Schema, device, texts string, when int64
 	if t.texts != texts || len(t.last) == TurnsKept {
 		t.texts, t.last = texts, t.last[:0]
 	}
-	if t.last = append(t.last, numbers[at]); len(t.last) == TurnsKept && traits.GoesRound(t.last) &&
-		slices.Max(t.last)-slices.Min(t.last) > 1 && !slices.Contains(t.last, 0) {
+	if t.last = append(t.last, numbers[at]); len(t.last) != TurnsKept {
+		return
+	}
+	if traits.GoesRound(t.last) && slices.Max(t.last)-slices.Min(t.last) > 1 && !slices.Contains(t.last, 0) {
 		w.note("devices of "+stream.Name, "%s.%s of %s goes to and fro between %s and %s, as if two devices shared "+
 			"its row. Give each a topic of its own, or a name that is in the key of the stream",
 			stream.Name, stream.Fields[at].Name, prose.Clean(device, 100), prose.Number(t.last[0]), prose.Number(t.last[1]))

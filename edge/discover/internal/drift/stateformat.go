@@ -9,17 +9,17 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Any text fits a column of strings. So nothing is refused when a door that said open says true, and a rule that asks
+// A STRING column accepts anything. If a door switches from open to true, nothing is rejected, but a rule that tests
 // for open never fires.
 
 // stateFormat is how one device has written a state so far.
 type stateFormat struct {
 	Word   string // the last one
 	Heard  int64  // s
-	Varies bool   // it also says numbers that are no states
+	Varies bool   // the device also sends numbers other than 0 and 1
 }
 
-// formOf says how a state is written, "" if it is another text.
+// formOf classifies the notation of a state. It returns "" for other strings.
 func formOf(text string) string {
 	switch lower := strings.ToLower(text); {
 	case lower == "true", lower == "false":
@@ -38,18 +38,20 @@ func formOf(text string) string {
 	return "first capital"
 }
 
-// word takes a string of a device.
-func (w *Watch) word(stream, col, device, text string) {
+// checkStateFormat reports a device that changes its notation for states.
+func (w *Watch) checkStateFormat(stream, col, device, text string) {
 	who, form := stream+"."+col+" of "+device, formOf(text)
 	if was := w.Words[who]; was != nil && form == "" && !payload.NotNumber(text) { // the position of a blind
 		was.Varies = true
 		delete(w.Found.Changes, AboutWords+who)
 	}
-	if form == "" || vocab.ToDevice.MatchString(vocab.LastPart(device)) ||
-		w.Words[who] == nil && !vocab.TwoWays.MatchString(strings.ToLower(text)) {
+	if form == "" || vocab.ToDevice.MatchString(vocab.LastPart(device)) {
 		return
 	}
-	was, about := watched(w, w.Words, who, stateFormat{Word: text}), AboutWords+who
+	if w.Words[who] == nil && !vocab.TwoWays.MatchString(strings.ToLower(text)) {
+		return
+	}
+	was, about := track(w, w.Words, who, stateFormat{Word: text}), AboutWords+who
 	if was == nil {
 		return
 	}
@@ -68,5 +70,5 @@ func (w *Watch) word(stream, col, device, text string) {
 	}
 }
 
-// AboutWords begins the subject of such a change.
+// AboutWords is the subject prefix of notices about state notation.
 const AboutWords = "words of "

@@ -20,34 +20,33 @@ import (
 	"signalbox/engine/text"
 )
 
-// What was found in the first minute may not hold for ever, and then nothing is refused. So the readings are watched
-// while Signalbox runs.
+// What discover inferred can become wrong without any message being rejected, so readings are checked continuously.
 
-// MaxWatched is how many values of devices are followed, and how many descriptions.
+// MaxWatched limits the number of tracked series, and that of descriptions.
 const MaxWatched = 50_000
 
 // Watch follows the readings of devices.
 type Watch struct {
 	Memory
-	decoder  *decode.Decoder
-	read     decode.Topics
-	mappings []decode.Mapping
-	Keys     map[string][]string
-	naming   map[string]bool // columns that say what is measured, as stream.column
-	mixed    map[string]bool // and those that have the values of all these
-	sql      string          // all that the folder says
-	sharing  map[string]*Sharing
-	given    givenNames
-	topics   topicsHeard
-	labels   map[string]*labels
-	turns    map[string]*turns
-	habits   map[string]*clockState
-	falls    map[string]*clockJump
-	ownTimes map[string]bool // streams whose readings are not about now on purpose
-	twins    map[string][]renamedColumn
-	steps    map[string]*degreeStep
-	shared   map[string]string // the same map as Found.Shared
-	beyond   int               // readings of values that found no room
+	decoder    *decode.Decoder
+	read       decode.Topics
+	mappings   []decode.Mapping
+	Keys       map[string][]string
+	naming     map[string]bool // columns that hold measurement names, as stream.column
+	mixed      map[string]bool // columns that hold the values of all those measurements
+	sql        string          // the text of the folder's files
+	sharing    map[string]*Sharing
+	given      givenNames
+	topics     topicTracker
+	labels     map[string]*labels
+	turns      map[string]*turns
+	clocks     map[string]*clockState
+	clockJumps map[string]*clockJump
+	ownTimes   map[string]bool // streams with clock: keep
+	renames    map[string][]renamedColumn
+	steps      map[string]*degreeStep
+	shared     map[string]string // the same map as Found.Shared
+	untracked  int               // readings skipped because of MaxWatched
 }
 
 // NewWatch follows what the mappings of a folder read.
@@ -55,10 +54,10 @@ func NewWatch(files []ddl.File, mappings []decode.Mapping) *Watch {
 	w := &Watch{Memory: Memory{Columns: map[string]*columnState{}, Series: map[string]*series{},
 		Units: map[string]string{}, Words: map[string]*stateFormat{}},
 		sharing: map[string]*Sharing{}, labels: map[string]*labels{}, turns: map[string]*turns{},
-		habits: map[string]*clockState{}, steps: map[string]*degreeStep{}, shared: map[string]string{},
+		clocks: map[string]*clockState{}, steps: map[string]*degreeStep{}, shared: map[string]string{},
 		naming: map[string]bool{}, mixed: map[string]bool{}}
 	w.Found.Scales, w.Found.Shared, w.Found.Changes = map[string]string{}, w.shared, map[string]string{}
-	w.falls, w.ownTimes = map[string]*clockJump{}, map[string]bool{}
+	w.clockJumps, w.ownTimes = map[string]*clockJump{}, map[string]bool{}
 	w.mappings, w.topics.last = mappings, map[string]uint64{}
 	var topics []string
 	for _, m := range mappings {
@@ -78,9 +77,9 @@ func NewWatch(files []ddl.File, mappings []decode.Mapping) *Watch {
 			t.mapped, t.noValue = model.Column{Column: c}, m.Format != "sparkplug" && c.Exponent == ""
 		}
 	}
-	// What is wrong with the files is said by those who use them.
+	// The agent and the core report errors in these files.
 	w.decoder, _ = decode.New(mappings)
-	w.given, w.twins = newGivenNames(mappings), twinsOf(mappings)
+	w.given, w.renames = newGivenNames(mappings), renameCandidates(mappings)
 	w.read, _ = decode.ParseTopics(topics)
 	w.Keys = model.StreamKeys(files)
 	for _, f := range files {
@@ -89,7 +88,7 @@ func NewWatch(files []ddl.File, mappings []decode.Mapping) *Watch {
 	return w
 }
 
-// Column is what is known of one. Those of line protocol are in no mapping.
+// Column returns a column's state, creating it on demand: line protocol columns are in no mapping.
 func (w *Watch) Column(name string) *columnState {
 	if w.Columns[name] == nil {
 		w.Columns[name] = &columnState{}
@@ -97,7 +96,7 @@ func (w *Watch) Column(name string) *columnState {
 	return w.Columns[name]
 }
 
-// See takes the next messages.
+// See checks the next messages.
 func (w *Watch) See(messages []recording.Message) {
 	for topic, list := range catalog.Descriptions(messages) {
 		if w.read.Has(topic) {
@@ -108,7 +107,7 @@ func (w *Watch) See(messages []recording.Message) {
 		if w.decoder == nil || !w.read.Has(m.Topic) {
 			continue
 		}
-		if w.follow(&m); len(m.Payload) == 0 {
+		if w.trackTopic(&m); len(m.Payload) == 0 {
 			continue
 		}
 		w.Now = m.At.Unix()
@@ -118,10 +117,11 @@ func (w *Watch) See(messages []recording.Message) {
 		for _, b := range w.decoder.Take() {
 			w.readings(&m, b)
 		}
-		w.senders(&m)
+		w.checkSenders(&m)
 	}
 }
 
+// Descriptions reports changes in the units that a topic announces.
 func (w *Watch) Descriptions(topic string, list []catalog.Description) {
 	scale := func(e catalog.Description) string {
 		if cmp.Or(e.Divide, 1) == 1 {
@@ -131,15 +131,15 @@ func (w *Watch) Descriptions(topic string, list []catalog.Description) {
 	}
 	for _, e := range list {
 		who := fmt.Sprintf("%s of %s", cmp.Or(e.Name, e.Path), topic) // one field may be described twice, in two units
-		said := prose.Clean(strings.TrimPrefix(strings.TrimPrefix(who, "$ of "), "@."), 120)
+		message := prose.Clean(strings.TrimPrefix(strings.TrimPrefix(who, "$ of "), "@."), 120)
 		switch first, known := w.Units[who]; {
 		case e.Unit == "":
 		case !known && len(w.Units) < MaxWatched:
 			w.Units[who] = scale(e)
-			w.unitOfOthers(topic, e)
+			w.checkBirthUnit(topic, e)
 		case known && first != scale(e):
 			w.Found.Scales[who] = fmt.Sprintf("%s is described in %s, and was in %s",
-				said, prose.Clean(scale(e), 30), prose.Clean(first, 30))
+				message, prose.Clean(scale(e), 30), prose.Clean(first, 30))
 		default:
 			delete(w.Found.Scales, who)
 		}
@@ -157,7 +157,7 @@ func (w *Watch) readings(m *recording.Message, b *column.Batch) {
 		measures[i] = own && f.Type.Kind == column.Double && !vocab.NotAveraged.MatchString(vocab.OwnWords(f.Name))
 		names[i], numbered[i] = own && mayNameDevice(f), own && len(fields) <= model.MaxProperties && mayNumberDevice(f)
 	}
-	w.relabelled(b, key, m.At)
+	w.trackLabels(b, key, m.At)
 	newest := map[string]int64{} // by device
 	for row := range b.Len {
 		device, numbers := m.Topic, make([]float64, len(fields))
@@ -176,30 +176,28 @@ func (w *Watch) readings(m *recording.Message, b *column.Batch) {
 				device, named = device+" "+text.Of(f.Type, v), named || !w.naming[b.Schema.Name+"."+f.Name]
 			}
 		}
-		if len(missing) > 0 && !named &&
-			(len(missing) == len(key) || missing[0] != "name" && vocab.DeviceWord.MatchString(missing[0])) &&
-			anyNumber(numbers) {
-			w.keyless(b.Schema.Name, m.Topic, missing)
+		if !named && lacksDeviceKey(missing, key) && anyNumber(numbers) {
+			w.noteMissingKey(b.Schema.Name, m.Topic, missing)
 		}
 		at := b.Cols[b.Schema.Time].Datum(row).I
 		if newest[device] = max(newest[device], at); b.Len == 1 && at != m.At.UnixNano() {
-			w.clock(b.Schema.Name, device, at, m.At.UnixNano(), numbers)
+			w.checkFrozenClock(b.Schema.Name, device, at, m.At.UnixNano(), numbers)
 		}
 		texts := ""
 		for i, f := range fields {
 			if !math.IsNaN(numbers[i]) {
 				w.Number(b.Schema.Name, f.Name, device, numbers[i])
 			}
-			if f.Type.Kind == column.String && !isKey[i] && !b.Cols[i].IsNull(row) &&
-				b.Schema.Name != decode.RejectedStream {
-				w.word(b.Schema.Name, f.Name, device, b.Cols[i].Datum(row).S)
+			mayBeState := f.Type.Kind == column.String && !isKey[i] && !b.Cols[i].IsNull(row)
+			if mayBeState && b.Schema.Name != decode.RejectedStream {
+				w.checkStateFormat(b.Schema.Name, f.Name, device, b.Cols[i].Datum(row).S)
 			}
 			if v := b.Cols[i].Datum(row); names[i] && !v.Null {
-				w.name(b.Schema, f.Name, device,
+				w.checkSharedRow(b.Schema, f.Name, device,
 					Cadence{Name: model.PlainValue(text.Of(f.Type, v)), At: m.At, now: numbers})
 				texts += " " + text.Of(f.Type, v)
 			} else if numbered[i] && !v.Null && v.F == math.Trunc(v.F) {
-				w.name(b.Schema, f.Name, device,
+				w.checkSharedRow(b.Schema, f.Name, device,
 					Cadence{Name: model.PlainValue(text.Of(f.Type, v)), At: m.At, now: numbers})
 			}
 		}
@@ -207,38 +205,46 @@ func (w *Watch) readings(m *recording.Message, b *column.Batch) {
 			w.Nameless(b.Schema, device, texts, at, numbers)
 		}
 	}
-	w.times(m, b.Schema.Name, newest)
+	w.checkClockJumps(m, b.Schema.Name, newest)
 }
 
-// watched is what is known of something; nil = too much else is known.
-func watched[T any](w *Watch, all map[string]*T, who string, first T) *T {
+// lacksDeviceKey reports whether the missing columns are the whole key, or start with the device's ID.
+func lacksDeviceKey(missing, key []string) bool {
+	if len(missing) == 0 {
+		return false
+	}
+	return len(missing) == len(key) || missing[0] != "name" && vocab.DeviceWord.MatchString(missing[0])
+}
+
+// track returns the entry for who, initialized to first. It returns nil if a new entry would exceed MaxWatched.
+func track[T any](w *Watch, all map[string]*T, who string, first T) *T {
 	switch {
 	case all[who] != nil:
 	case len(all) < MaxWatched:
 		all[who] = &first
 	default:
-		w.beyond++
+		w.untracked++
 	}
 	return all[who]
 }
 
-// Beyond says how many readings were not followed, "" if none.
+// Beyond returns a notice about readings that were not tracked, or "".
 func (w *Watch) Beyond() string {
-	if w.beyond == 0 {
+	if w.untracked == 0 {
 		return ""
 	}
 	return fmt.Sprintf("Only %d values of devices are watched for a new unit or a second device. Readings of others: %d",
-		MaxWatched, w.beyond)
+		MaxWatched, w.untracked)
 }
 
-// Scales says which values seem to have another unit now.
+// Scales returns the notices about changed units.
 func (w *Watch) Scales() []string { return slices.Sorted(maps.Values(w.Found.Scales)) }
 
-// Shared says which rows seem to have two devices now.
+// Shared returns the notices about rows that two devices share.
 func (w *Watch) Shared() []string { return slices.Sorted(maps.Values(w.Found.Shared)) }
 
-// unitOfOthers notes a birth whose metric has another unit than that of the first device which fills the same column.
-func (w *Watch) unitOfOthers(topic string, e catalog.Description) {
+// checkBirthUnit reports a Sparkplug metric whose unit differs from that of the first device in the same column.
+func (w *Watch) checkBirthUnit(topic string, e catalog.Description) {
 	at := slices.IndexFunc(w.mappings, func(m decode.Mapping) bool {
 		return m.Format == "sparkplug" && hasTopic(&m, topic)
 	})
