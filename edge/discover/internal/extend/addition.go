@@ -27,11 +27,11 @@ import (
 	"signalbox/raftstore/atomicfile"
 )
 
-// Devices of one kind may send on several topics, and get an update one after the other. A field that they gain fills
-// one stream, however many runs of --add it takes.
+// Devices of one kind may use several topics and be updated one by one. A field that they gain goes into one stream,
+// however many runs of --add that takes.
 
-// Addition is what a folder needs to read more messages. What people wrote in it stays as it is: mappings come behind
-// theirs in edge.yaml, unless a wider one would take their messages, and everything else into files of its own.
+// Addition is a pending change to a folder. It preserves what users wrote: new mappings are appended to edge.yaml,
+// unless a broader one would shadow them, and everything else goes into new files.
 type Addition struct {
 	Mappings []decode.Mapping // the old ones and the new ones
 
@@ -40,7 +40,7 @@ type Addition struct {
 	files  []string // that are new: name, text, name, text
 }
 
-// Add prepares the addition of moved devices, and of findings. Each of these gets its own files.
+// Add prepares the changes for moved devices and new plans. Each plan gets its own files.
 func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 	edge, err := readEdge(h.EdgeFile, h.Mappings)
 	if err != nil {
@@ -48,28 +48,28 @@ func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 	}
 	pages := h.Pages
 	streams := model.DeclaredStreams(h.Files)
-	there := slices.Collect(maps.Keys(streams))
+	existing := slices.Collect(maps.Keys(streams))
 	a, tables := &Addition{folder: h.Dir, edge: edge, Mappings: slices.Clone(h.Mappings)}, slices.Clone(moves.tables)
 	for _, r := range moves.renames {
 		if err := edge.change(r); err != nil {
 			return nil, err
 		}
-		r.in(a.Mappings)
+		r.apply(a.Mappings)
 	}
 	for _, f := range found {
 		tables = append(tables, f.Drafts...)
 		if f.Streams = slices.DeleteFunc(f.Streams, func(s *model.Stream) bool {
-			return slices.Contains(there, strings.ToLower(s.Name))
+			return slices.Contains(existing, strings.ToLower(s.Name))
 		}); len(f.Streams) == 0 {
 			continue // its mappings fill streams that are there
 		}
 		for _, s := range f.Streams {
-			there = append(there, strings.ToLower(s.Name))
+			existing = append(existing, strings.ToLower(s.Name))
 		}
 		name := h.freeName(f.Streams[0].Name)
 		f.Group = name
 		a.files = append(a.files, name+".sql", f.PipelineSQL(), name+"-rules.yaml", f.RulesYAML())
-		for i, page := range byLimits(f) {
+		for i, page := range splitPages(f) {
 			if i > 0 {
 				name = h.freeName(page.Streams[0].Name)
 			}
@@ -87,7 +87,7 @@ func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 	for _, t := range tables {
 		var b strings.Builder
 		render.WriteMapping(t, &b)
-		at := placeOf(t.Mapping(), a.Mappings)
+		at := insertIndex(t.Mapping(), a.Mappings)
 		lines, places, a.Mappings = append(lines, b.String()), append(places, at),
 			slices.Insert(a.Mappings, at, t.Mapping())
 	}
@@ -104,7 +104,7 @@ func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 	return a, nil
 }
 
-// FreeName is how the new files of a stream begin.
+// freeName returns an unused base name for a stream's files.
 func (h Folder) freeName(stream string) string {
 	name := stream
 	for n := 2; exists(h.Dir, name+".sql") || exists(h.Dir, name+"-rules.yaml") || exists(h.Dir, name+"-page.yaml"); n++ {
@@ -113,9 +113,9 @@ func (h Folder) freeName(stream string) string {
 	return name
 }
 
-// byLimits parts the streams into pages. A page has one limit for each name of a column, and an oven needs another
-// than a fridge.
-func byLimits(f *infer.Plan) []*render.Input {
+// splitPages distributes streams over pages. A page has one threshold per column name, which an oven and a fridge
+// cannot share.
+func splitPages(f *infer.Plan) []*render.Input {
 	out, taken := []*render.Input{{}}, map[string]bool{}
 	for _, s := range f.Streams {
 		main := s.MainValue()
@@ -130,8 +130,8 @@ func byLimits(f *infer.Plan) []*render.Input {
 	return out
 }
 
-// placeOf is the place of a new mapping: before the first one that would take all its messages, or else the end.
-func placeOf(m decode.Mapping, among []decode.Mapping) int {
+// insertIndex returns the position for a new mapping: before the first one that would shadow it, or else the end.
+func insertIndex(m decode.Mapping, among []decode.Mapping) int {
 	text := func(topic string) decode.Mapping { // only the topics count here
 		return decode.Mapping{Topic: topic, Format: "text", Stream: "s", Columns: []decode.Column{{Name: "v", From: "$"}}}
 	}
@@ -169,7 +169,7 @@ func (a *Addition) Show(w io.Writer) {
 	}
 }
 
-// Write makes the change. edge.yaml is the last file: what runs the folder needs the streams first.
+// Write applies the change. edge.yaml is written last, because a running instance needs the streams first.
 func (a *Addition) Write() error {
 	if err := a.edge.unchanged(); err != nil {
 		return err
@@ -202,34 +202,35 @@ type AddOptions struct {
 	Ask func(question, defaultAnswer string) string // nil without a terminal
 }
 
-// sameMessageKind reports mappings for one kind of messages: they fill the same stream, and a column that is no key.
+// sameMessageKind reports mappings that share their stream, their rows and a non-key payload column.
 func sameMessageKind(x, y *decode.Mapping, key []decode.Column) bool {
 	return x.Stream == y.Stream && x.Rows == y.Rows && slices.ContainsFunc(x.Columns, func(c decode.Column) bool {
 		same := func(o decode.Column) bool { return strings.EqualFold(o.Name, c.Name) }
-		return c.From != "" && !ofTopic(c) && !slices.ContainsFunc(key, same) && slices.ContainsFunc(y.Columns, same)
+		return ofPayload(c) && !slices.ContainsFunc(key, same) && slices.ContainsFunc(y.Columns, same)
 	})
 }
 
-// giveStream says which stream a field fills: the one that has it from another topic, or else a new one for what
-// known devices send besides, or one for devices of which nothing was read. streams are the new ones so far.
-func (h Folder) giveStream(a *infer.Pass, old *decode.Mapping, m *traits.NewField, samples []payload.Sample,
+// assignStream chooses a new field's stream: the one that already reads it from another topic, or else a new one,
+// ending in _more for known devices and _other for the rest. streams holds the new streams so far.
+func (h Folder) assignStream(a *infer.Pass, old *decode.Mapping, m *traits.NewField, samples []payload.Sample,
 	keys map[string][]string, streams map[string]string) {
 	key := keyOfMapping(old, keys)
-	finds := func(c decode.Column) bool { finds, _ := through(m, c, old, samples, a.Now); return finds }
-	// a topic that all share says nothing
-	m.Known = m.Known && (len(key) == 0 || slices.ContainsFunc(key, ofTopic) || slices.ContainsFunc(key, finds))
+	finds := func(c decode.Column) bool { finds, _ := tryColumn(m, c, old, samples, a.Now); return finds }
+	if m.Known { // a topic that all devices share does not identify one
+		m.Known = len(key) == 0 || slices.ContainsFunc(key, ofTopic) || slices.ContainsFunc(key, finds)
+	}
 	suffix, other := "_more", "_other"
 	if !m.Known {
 		suffix, other = other, suffix
 	}
-	isAkin := func(o decode.Mapping) bool { return sameMessageKind(old, &o, key) }
+	isSameKind := func(o decode.Mapping) bool { return sameMessageKind(old, &o, key) }
 	for i := range h.Mappings {
 		o := &h.Mappings[i]
 		at := slices.IndexFunc(o.Columns, func(c decode.Column) bool {
 			return len(c.When) == 0 && (c.From == m.From || slices.Contains(traits.PathsOf(c), m.From))
 		})
 		if at < 0 || o.Rows != old.Rows ||
-			!slices.ContainsFunc(h.Mappings, func(k decode.Mapping) bool { return k.Topic == o.Topic && isAkin(k) }) {
+			!slices.ContainsFunc(h.Mappings, func(k decode.Mapping) bool { return k.Topic == o.Topic && isSameKind(k) }) {
 			continue
 		}
 		c := o.Columns[at]
@@ -238,7 +239,7 @@ func (h Folder) giveStream(a *infer.Pass, old *decode.Mapping, m *traits.NewFiel
 			a.Note(model.AlertCoverage, "", "the stream %s has the column %s for %s on %s, and its alerts do not "+
 				"count for it on %s. If it is the same, write that column into this mapping, too",
 				old.Stream, c.Name, prose.Clean(m.From, 60), prose.Clean(o.Topic, 80), prose.Clean(old.Topic, 80))
-		} else if _, fits := through(m, c, old, samples, a.Now); fits &&
+		} else if _, fits := tryColumn(m, c, old, samples, a.Now); fits &&
 			!strings.Contains(strings.TrimPrefix(o.Stream, vocab.Snake(old.Stream)), other) &&
 			slices.Equal(namesOf(key), namesOf(keyOfMapping(o, keys))) {
 			m.Stream, m.Like = o.Stream, &c
@@ -246,7 +247,7 @@ func (h Folder) giveStream(a *infer.Pass, old *decode.Mapping, m *traits.NewFiel
 		}
 	}
 	first := old.Columns
-	if i := slices.IndexFunc(h.Mappings, isAkin); i >= 0 {
+	if i := slices.IndexFunc(h.Mappings, isSameKind); i >= 0 {
 		first = h.Mappings[i].Columns
 	}
 	kind := fmt.Sprint(old.Stream, suffix, old.Rows, first)
@@ -263,9 +264,9 @@ func namesOf(columns []decode.Column) (out []string) {
 	return slices.Sorted(slices.Values(out))
 }
 
-// through runs the messages that have a field through one column. It reports whether that finds values, and whether
-// all of them fit.
-func through(m *traits.NewField, c decode.Column, old *decode.Mapping, samples []payload.Sample,
+// tryColumn decodes the messages that have field m with column c. It reports whether c finds values, and whether all
+// fit its type.
+func tryColumn(m *traits.NewField, c decode.Column, old *decode.Mapping, samples []payload.Sample,
 	now time.Time) (finds, fits bool) {
 	with := *old
 	with.Columns, with.Time, with.Where = []decode.Column{c}, decode.Time{From: "received"}, ""

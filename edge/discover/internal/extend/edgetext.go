@@ -21,11 +21,11 @@ import (
 type EdgeText struct {
 	path  string
 	Was   []byte
-	Lines []string // with their ends
-	shown string   // the lines that change, behind - and +
+	Lines []string // including line endings
+	shown string   // the diff, with - and + prefixes
 }
 
-// readEdge reads the file from which some mappings are. Somebody may have saved it while --add listened.
+// readEdge reads edge.yaml and checks that it still has these mappings. It may have been edited while --add listened.
 func readEdge(path string, mappings []decode.Mapping) (*EdgeText, error) {
 	e := &EdgeText{path: path}
 	var err error
@@ -38,20 +38,20 @@ func readEdge(path string, mappings []decode.Mapping) (*EdgeText, error) {
 	e.Lines = slices.Collect(strings.Lines(string(e.Was)))
 	root := e.root()
 	root.StraightQuotes()
-	if !slices.EqualFunc(under(root, "mappings").List, mappings, func(n *yamlfile.Node, m decode.Mapping) bool {
-		return under(n, "topic").Text == m.Topic
+	if !slices.EqualFunc(valueAt(root, "mappings").List, mappings, func(n *yamlfile.Node, m decode.Mapping) bool {
+		return valueAt(n, "topic").Text == m.Topic
 	}) {
-		return nil, e.saved()
+		return nil, e.conflict()
 	}
 	return e, nil
 }
 
-func (e *EdgeText) saved() error {
+func (e *EdgeText) conflict() error {
 	return errcode.Errorf(errcode.Conflict, "%s was changed in the meantime, so nothing was written. Run --add again",
 		e.path)
 }
 
-// root is what the text says now. It is empty if that is no YAML.
+// root parses the current text. It returns an empty node for invalid YAML.
 func (e *EdgeText) root() *yamlfile.Node {
 	text, _ := textfile.Read([]byte(strings.Join(e.Lines, "")), nil)
 	if docs, _ := yamlfile.Parse(e.path, text); len(docs) == 1 {
@@ -60,20 +60,20 @@ func (e *EdgeText) root() *yamlfile.Node {
 	return &yamlfile.Node{}
 }
 
-// under is the value of a key, or an empty one.
-func under(n *yamlfile.Node, key string) *yamlfile.Node {
+// valueAt returns the value of a key, or an empty node.
+func valueAt(n *yamlfile.Node, key string) *yamlfile.Node {
 	if entry := n.Get(key); entry != nil {
 		return entry.Value
 	}
 	return &yamlfile.Node{}
 }
 
-// Insert puts a mapping, indented by two blanks, at a place of the list. It reports whether the text has one more then.
+// Insert adds a mapping, given with a two-space indent, at a list index. It reports whether that succeeded.
 func (e *EdgeText) Insert(place int, mapping string) bool {
 	list := e.root().Get("mappings")
 	if list == nil { // so far it only says where the broker is
 		e.put(len(e.Lines), "\nmappings:\n"+mapping)
-		return len(under(e.root(), "mappings").List) == 1
+		return len(valueAt(e.root(), "mappings").List) == 1
 	}
 	ends, indent := e.items(list.Key.Line)
 	if len(ends) != len(list.Value.List)+1 || place >= len(ends) {
@@ -84,23 +84,24 @@ func (e *EdgeText) Insert(place int, mapping string) bool {
 		text += strings.Repeat(" ", indent) + strings.TrimPrefix(line, "  ")
 	}
 	e.put(ends[place], text)
-	return len(under(e.root(), "mappings").List) == len(ends)
+	return len(valueAt(e.root(), "mappings").List) == len(ends)
 }
 
-// items finds how a list is indented, and the lines behind its key and behind each of its items. A column that the
-// user has put behind # stays with its mapping.
+// items returns where a list's key and each of its items end, and its indent. A commented-out column stays with its
+// mapping.
 func (e *EdgeText) items(first int) (ends []int, indent int) {
 	ends, indent = []int{first}, 2
 	for i := first; i < len(e.Lines); i++ {
 		line, last := e.Lines[i], len(ends)-1
 		content := strings.TrimLeft(line, " ")
+		isItem := len(content) > 0 && content[0] == '-' && !strings.HasPrefix(line, "---")
 		switch blanks := len(line) - len(content); {
 		case strings.TrimSpace(line) == "":
 		case content[0] == '#':
 			if last > 0 && ends[last] == i && len(line)-len(strings.TrimLeft(line, " #")) > indent+2 {
 				ends[last]++
 			}
-		case content[0] == '-' && !strings.HasPrefix(line, "---") && (last == 0 || blanks == indent):
+		case isItem && (last == 0 || blanks == indent):
 			ends, indent = append(ends, i+1), blanks
 		case last == 0 || blanks <= indent: // the next key
 			return ends, indent
@@ -127,12 +128,12 @@ func (e *EdgeText) put(at int, text string) {
 
 // change gives the column of a rename its new path.
 func (e *EdgeText) change(r rename) error {
-	for _, m := range slices.Backward(under(e.root(), "mappings").List) { // a change moves what stands behind it in its line
-		if m.StraightQuotes(); under(m, "topic").Text != r.topic || under(m, "stream").Text != r.stream {
+	for _, m := range slices.Backward(valueAt(e.root(), "mappings").List) { // an edit shifts the rest of its line
+		if m.StraightQuotes(); valueAt(m, "topic").Text != r.topic || valueAt(m, "stream").Text != r.stream {
 			continue
 		}
-		for _, c := range under(m, "columns").List {
-			if from := under(c, "from"); under(c, "name").Text == r.column && from.Text == r.was &&
+		for _, c := range valueAt(m, "columns").List {
+			if from := valueAt(c, "from"); valueAt(c, "name").Text == r.column && from.Text == r.was &&
 				!e.replace(from, r.now) {
 				return errcode.Errorf(errcode.Invalid, "%s: the column %s of %s is written in another way. Write for "+
 					"it yourself: from: %s", model.EdgeFile, r.column, r.topic, prose.Quote(r.now))
@@ -142,7 +143,7 @@ func (e *EdgeText) change(r rename) error {
 	return nil
 }
 
-// replace writes another text for a value, whatever quotes it has.
+// replace rewrites a scalar in any quoting style.
 func (e *EdgeText) replace(value *yamlfile.Node, now string) bool {
 	line := e.Lines[value.Line-1]
 	start := len(string([]rune(line)[:min(max(0, value.Col-2), utf8.RuneCountInString(line))]))
@@ -158,7 +159,7 @@ func (e *EdgeText) replace(value *yamlfile.Node, now string) bool {
 	return strings.HasPrefix(strings.TrimLeft(line[start:], " :"), prose.Quote(now)) // two mappings may share it by an anchor
 }
 
-// write replaces the file. It keeps who may read it, because a password may stand in it, and a link stays one.
+// write replaces the file. It preserves symlinks, and permissions because the file may contain a password.
 func (e *EdgeText) write() error {
 	path, err := filepath.EvalSymlinks(e.path)
 	if err != nil {
@@ -171,11 +172,11 @@ func (e *EdgeText) write() error {
 	return atomicfile.Write(path, []byte(strings.Join(e.Lines, "")), info.Mode().Perm())
 }
 
-// unchanged says when somebody has saved the file since it was read.
+// unchanged returns an error if the file was modified since it was read.
 func (e *EdgeText) unchanged() error {
 	now, err := os.ReadFile(e.path)
 	if err == nil && !bytes.Equal(now, e.Was) {
-		return e.saved()
+		return e.conflict()
 	}
 	return err
 }

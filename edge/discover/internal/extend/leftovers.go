@@ -18,8 +18,7 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Left says what the mappings still do not take of messages on their topics, and what the user can do about it; "" if
-// nothing.
+// Left describes what the mappings still fail to read on their topics, with remedies. It returns "" if nothing.
 func (h Folder) Left(messages []recording.Message) (string, error) {
 	lost, err := trial.Lost(h.Mappings, messages)
 	if err != nil || len(h.Mappings) == 0 {
@@ -45,7 +44,7 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 			} else if isRefused && readings == 0 && !topics[m.Topic] {
 				list := &refused
 				// a message with one value is refused with it
-				if decode.Reason(b.Cols[3].Datum(0).S) == decode.WrongType && !h.takesForValue(&m) {
+				if decode.Reason(b.Cols[3].Datum(0).S) == decode.WrongType && !h.isUnexpectedDocument(&m) {
 					list = &misfits
 				}
 				topics[m.Topic], *list = true,
@@ -73,23 +72,23 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 			unread = append(unread, l.String())
 		}
 	}
-	return listed("No column reads these, and --add cannot make one. If you want one, add it to its mapping in "+
+	return section("No column reads these, and --add cannot make one. If you want one, add it to its mapping in "+
 		"edge.yaml and to its stream", unread) +
-		listed("These do not fit their mapping. Correct it in edge.yaml", misfits) +
-		listed("Messages on these topics are refused, and --add cannot read them. Such a topic needs a mapping of "+
+		section("These do not fit their mapping. Correct it in edge.yaml", misfits) +
+		section("Messages on these topics are refused, and --add cannot read them. Such a topic needs a mapping of "+
 			"its own in edge.yaml, before the one that has it now.\n"+
 			"signalbox discover BROKER OTHER-FOLDER --topic TOPIC writes one to copy. In the copy, write the whole "+
 			"topic without {…},\n"+
 			"and value: NAME in place of from: \"{…}\". With the old stream and the old names of columns, your "+
 			"tables and alerts count for it", refused) +
-		listed("These values are left out, because their stream does not declare them. If you want one, add it to "+
+		section("These values are left out, because their stream does not declare them. If you want one, add it to "+
 			"CREATE STREAM.\n"+
 			"A tag that tells devices apart also belongs into its key, into SELECT and GROUP BY of its tables, and "+
 			"into `by` of its rules", undeclared), nil
 }
 
-// takesForValue reports a document on a topic whose mappings expect something else. No change of a column reads it.
-func (h Folder) takesForValue(m *recording.Message) bool {
+// isUnexpectedDocument reports JSON or XML on a topic that is mapped in another format. No column edit can fix that.
+func (h Folder) isUnexpectedDocument(m *recording.Message) bool {
 	format := formatOf(m)
 	return (format == "json" || format == "xml") && !slices.ContainsFunc(h.Mappings, func(o decode.Mapping) bool {
 		topics, _ := decode.ParseTopics([]string{o.Topic}) // the decoder has taken it
@@ -97,7 +96,7 @@ func (h Folder) takesForValue(m *recording.Message) bool {
 	})
 }
 
-// reads reports a field that the column of a fault reads.
+// reads reports whether the fault's column reads the field key.
 func (h Folder) reads(f *decode.Fault, key string) bool {
 	return slices.ContainsFunc(h.Mappings, func(m decode.Mapping) bool {
 		return m.Stream == f.Stream && slices.ContainsFunc(m.Columns, func(c decode.Column) bool {
@@ -109,8 +108,11 @@ func (h Folder) reads(f *decode.Fault, key string) bool {
 
 // undeclared lists the columns of readings that their stream lacks, unless they are listed already.
 func (h Folder) undeclared(b *column.Batch, stream *sql.CreateStream, have []string) (out []string) {
+	if stream == nil {
+		return nil
+	}
 	for i, f := range b.Schema.Fields {
-		if stream == nil || i == b.Schema.Time || slices.Contains(h.LeftOut, f.Name) ||
+		if i == b.Schema.Time || slices.Contains(h.LeftOut, f.Name) ||
 			slices.ContainsFunc(stream.Columns, func(c sql.ColumnDef) bool { return strings.EqualFold(c.Name, f.Name) }) {
 			continue
 		}
@@ -122,7 +124,7 @@ func (h Folder) undeclared(b *column.Batch, stream *sql.CreateStream, have []str
 	return out
 }
 
-func listed(head string, lines []string) string {
+func section(head string, lines []string) string {
 	if len(lines) == 0 {
 		return ""
 	}

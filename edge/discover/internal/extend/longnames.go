@@ -14,8 +14,8 @@ import (
 	"signalbox/edge/recording"
 )
 
-// A name of Zigbee2MQTT may have slashes. Without them the device would simply appear beside the others, under their
-// limits. So it gets copies of their mappings.
+// A Zigbee2MQTT device name may contain slashes, so that the existing mappings miss it. It gets copies of them, and
+// thereby the same streams and alerts as other devices.
 
 // withLongerNames adds these copies, and returns the other messages.
 func (h Folder) withLongerNames(moves *Moves, fresh, heard []recording.Message) (rest []recording.Message) {
@@ -46,8 +46,8 @@ func (h Folder) withLongerNames(moves *Moves, fresh, heard []recording.Message) 
 	return rest
 }
 
-// longerName are the levels of a message whose device has such a name. The last part of that is variable, and stands
-// at a place. nil if it has none.
+// longerName returns the topic levels for a device name with slashes, or nil. The name's last part is the variable
+// level at index at.
 func longerName(m *recording.Message) (levels []model.Level, at int) {
 	parts := strings.Split(m.Topic, "/")
 	at = len(parts) - 1
@@ -55,9 +55,12 @@ func longerName(m *recording.Message) (levels []model.Level, at int) {
 		at--
 	}
 	_, d := topics.MatchTopic(strings.Join(parts[:at+1], "/"))
+	hasProfile := d != nil && d.StateField != ""
+	if at < 2 || !hasProfile || strings.ContainsAny(m.Topic, "{}$@") {
+		return nil, 0
+	}
 	state := &model.Group{Profile: d, Samples: []payload.Sample{(*sample.Schema)(nil).Sample(m)}}
-	if at < 2 || d == nil || d.StateField == "" || at == len(parts)-1 && !columns.AreStates(state) ||
-		strings.ContainsAny(m.Topic, "{}$@") {
+	if at == len(parts)-1 && !columns.AreStates(state) {
 		return nil, 0
 	}
 	levels = topics.PlainLevels(parts)
@@ -65,7 +68,7 @@ func longerName(m *recording.Message) (levels []model.Level, at int) {
 	return levels, at
 }
 
-// copiesFor are the mappings that would read such a topic if its name had no slash.
+// copiesFor copies the mappings that would match the topic if the device name had no slash.
 func (h Folder) copiesFor(levels []model.Level, at int) (out []*model.Draft) {
 	for i := range h.Mappings {
 		old := &h.Mappings[i]

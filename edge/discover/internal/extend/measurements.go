@@ -12,7 +12,7 @@ import (
 	"signalbox/edge/recording"
 )
 
-// Measurements finds streams for lines of line protocol that an old mapping reads and that no SQL file declares, nil
+// Measurements plans streams for line protocol measurements that are mapped but not declared in SQL. It returns nil
 // if there are none.
 func (h Folder) Measurements(messages []recording.Message, opt infer.Options) (*infer.Plan, error) {
 	streams := model.DeclaredStreams(h.Files)

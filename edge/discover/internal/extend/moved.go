@@ -25,16 +25,16 @@ import (
 type Moves struct {
 	tables  []*model.Draft
 	renames []rename
-	keys    []string        // fields that seem to be keys with a new name, and those that come only with them: they get no stream
-	decided map[string]bool // new topics of which it was said whether they fill an old stream
+	keys    []string        // suspected renamed keys and the fields that only occur with them; they get no stream
+	decided map[string]bool // new topics already accepted or declined for an existing stream
 	Notes   []string
 }
 
-// With is what a folder reads with these devices.
+// With returns the folder with the moves applied.
 func (h Folder) With(m Moves) Folder {
 	h.Mappings, h.LeftOut = slices.Clone(h.Mappings), slices.Concat(h.LeftOut, m.keys)
 	for _, r := range m.renames {
-		r.in(h.Mappings)
+		r.apply(h.Mappings)
 	}
 	for _, t := range m.tables {
 		h.Mappings = append(h.Mappings, t.Mapping())
@@ -45,28 +45,28 @@ func (h Folder) With(m Moves) Folder {
 // Some reports that a device has moved, or that a column is to read a new name.
 func (m Moves) Some() bool { return len(m.tables)+len(m.renames) > 0 }
 
-// Moved finds them among new messages, and returns the other ones. heard are the messages of the old topics.
+// Moved finds moved devices in fresh and returns the remaining messages. heard holds the messages of mapped topics.
 func (h Folder) Moved(fresh, heard []recording.Message, opt AddOptions) (moves Moves, rest []recording.Message) {
 	before := h.byMapping(heard)
 	moves.decided = map[string]bool{}
 	rest = h.withLongerNames(&moves, fresh, heard)
-	rest = h.take(&moves, h.fitted(rest, withVersion), slices.Clone(rest), before, opt)
-	rest = h.takeReworded(&moves, h.fitted(rest, withLastWord), slices.Clone(rest), before, opt)
-	rest = h.take(&moves, h.fitted(rest, withEnding), slices.Clone(rest), before, opt)
-	if behind := h.fitted(rest, withGateway); len(behind) <= maxGateways {
-		rest = h.take(&moves, behind, slices.Clone(rest), before, opt)
+	rest = h.addMoved(&moves, h.groupByPattern(rest, withVersion), slices.Clone(rest), before, opt)
+	rest = h.addRenamedTopics(&moves, h.groupByPattern(rest, withLastWord), slices.Clone(rest), before, opt)
+	rest = h.addMoved(&moves, h.groupByPattern(rest, withEnding), slices.Clone(rest), before, opt)
+	if behind := h.groupByPattern(rest, withGateway); len(behind) <= maxGateways {
+		rest = h.addMoved(&moves, behind, slices.Clone(rest), before, opt)
 	}
 	quiet := opt.Options
 	quiet.Keys, quiet.Pivots = nil, nil
-	if f, err := infer.Infer(rest, quiet); err == nil { // else the search for the rest says why
-		rest = h.take(&moves, f.Drafts, rest, before, opt)
+	if f, err := infer.Infer(rest, quiet); err == nil { // the caller's inference on rest reports errors
+		rest = h.addMoved(&moves, f.Drafts, rest, before, opt)
 	}
 	return moves, rest
 }
 
-// fitted groups the messages whose topic is an old one with a small change. One device alone does not show which
-// level is its name.
-func (h Folder) fitted(messages []recording.Message,
+// groupByPattern groups messages whose topic matches an existing pattern after a small change. Inference cannot tell
+// from a single device which level is its name.
+func (h Folder) groupByPattern(messages []recording.Message,
 	change func(old []model.Level, topic []string) []model.Level) (out []*model.Draft) {
 	of := map[string]*model.Draft{} // by topic and by pattern, nil if none
 	for i := range messages {
@@ -90,7 +90,7 @@ func (h Folder) fitted(messages []recording.Message,
 	return out
 }
 
-// withVersion makes an old pattern fit a topic by one of its versions, nil if there is no way, or more than one.
+// withVersion fits a pattern to a topic by adding or changing a version level. It returns nil unless exactly one fits.
 func withVersion(old []model.Level, topic []string) (out []model.Level) {
 	for i, part := range topic {
 		levels := slices.Clone(old)
@@ -114,8 +114,8 @@ func withVersion(old []model.Level, topic []string) (out []model.Level) {
 	return out
 }
 
-// withGateway makes an old pattern fit a topic by a word before one of its first words, nil if there is no way. Next
-// to the name of a device, only the search can say which of the two levels that is.
+// withGateway fits a pattern to a topic by inserting a level before one of its leading fixed levels, or returns nil.
+// A new level next to the device name is ambiguous and left to inference.
 func withGateway(old []model.Level, topic []string) []model.Level {
 	for i := range min(len(topic), slices.IndexFunc(old, func(l model.Level) bool { return l.Variable })) {
 		if levels := slices.Insert(slices.Clone(old), i, model.Level{Text: topic[i]}); fitsLevels(levels, topic) &&
@@ -126,11 +126,12 @@ func withGateway(old []model.Level, topic []string) []model.Level {
 	return nil
 }
 
-// withEnding makes an old pattern fit a topic by a last word that says nothing, such as state; nil if there is no way.
+// withEnding fits a pattern to a topic by appending a generic level such as state, or returns nil.
 func withEnding(old []model.Level, topic []string) []model.Level {
 	last := topic[len(topic)-1]
-	if levels := append(slices.Clone(old), model.Level{Text: last}); (vocab.VagueLevel.MatchString(last) ||
-		vocab.NeutralLevel.MatchString(last)) && !old[len(old)-1].Rest && fitsLevels(levels, topic) {
+	generic := vocab.VagueLevel.MatchString(last) || vocab.NeutralLevel.MatchString(last)
+	levels := append(slices.Clone(old), model.Level{Text: last})
+	if generic && !old[len(old)-1].Rest && fitsLevels(levels, topic) {
 		return levels
 	}
 	return nil
@@ -140,51 +141,50 @@ func fitsLevels(levels []model.Level, topic []string) bool {
 	return slices.EqualFunc(levels, topic, func(l model.Level, part string) bool { return l.Variable || l.Text == part })
 }
 
-// take adds the tables that have moved, and returns the messages without theirs. before are those of each old mapping.
-func (h Folder) take(moves *Moves, tables []*model.Draft, rest []recording.Message, before [][]recording.Message,
+// addMoved adds the drafts of moved devices and returns the other messages. before holds each old mapping's messages.
+func (h Folder) addMoved(moves *Moves, tables []*model.Draft, rest []recording.Message, before [][]recording.Message,
 	opt AddOptions) []recording.Message {
 	own := map[string]bool{}
 	for _, t := range tables {
 		topic := model.TopicPattern(t.Levels)
-		if moves.knows(t) ||
+		if moves.isDecided(t) ||
 			slices.ContainsFunc(tables, func(o *model.Draft) bool {
 				return o != t && model.TopicPattern(o.Levels) == topic
 			}) {
 			continue
 		}
-		best, sure := h.likest(moves, t, before, opt)
+		best, sure := h.bestCopy(moves, t, before, opt)
 		if best == nil {
-			rest = h.take(moves, byGateway(t), rest, before, opt)
+			rest = h.addMoved(moves, byGateway(t), rest, before, opt)
 			continue
 		}
 		old, now := best.Base, prose.Clean(model.TopicPattern(best.Levels), 80)
 		same := fmt.Sprintf("%s has the members of %s%s", now, old.Topic, best.TimeReason)
-		if one, other := h.onBoth(moves, best, before); one != "" {
+		if one, other := h.concurrentTopics(moves, best, before); one != "" {
 			same = fmt.Sprintf("Both %s and %s send. In one stream one device would count twice, and two would share "+
 				"a row. %s is like %s%s", prose.Clean(other, 80), prose.Clean(one, 80), now, old.Topic, best.TimeReason)
 		}
-		if moves.learn(t); moves.fills(same, old.Stream, sure, opt) {
+		if moves.markDecided(t); moves.confirmStream(same, old.Stream, sure, opt) {
 			h.copyAll(moves, old, t, own, opt)
 		}
 	}
 	return slices.DeleteFunc(rest, func(m recording.Message) bool { return own[m.Topic] })
 }
 
-// likest is the copy of an old mapping that fits a table best, nil if none fits. It is sure if nobody needs to be
-// asked.
-func (h Folder) likest(moves *Moves, t *model.Draft, before [][]recording.Message,
+// bestCopy returns a copy of the existing mapping that best fits a draft, or nil. sure means it needs no confirmation.
+func (h Folder) bestCopy(moves *Moves, t *model.Draft, before [][]recording.Message,
 	opt AddOptions) (best *model.Draft, sure bool) {
 	topic := model.TopicPattern(t.Levels)
 	for i := range h.Mappings {
-		c := h.copied(&h.Mappings[i], t, opt)
+		c := h.verifiedCopy(&h.Mappings[i], t, opt)
 		if c == nil || isOneValue(c.Base) && lastWord(c.Base.Topic) != lastWord(topic) {
 			continue
 		}
-		both, _ := h.onBoth(moves, c, before)
+		both, _ := h.concurrentTopics(moves, c, before)
 		if both != "" && !slices.Contains(wordsOf(topic), lastWord(c.Base.Topic)) { // oven/1 is not freezer/1
 			continue
 		}
-		if c.TimeReason += otherScale(c, c.Base, before[i], opt); keepsWords(c.Base.Topic, topic) &&
+		if c.TimeReason += scaleCaveat(c, c.Base, before[i], opt); keepsWords(c.Base.Topic, topic) &&
 			c.TimeReason == "" && both == "" {
 			return c, true
 		}
@@ -193,14 +193,14 @@ func (h Folder) likest(moves *Moves, t *model.Draft, before [][]recording.Messag
 	return best, false
 }
 
-// isOneValue reports a mapping of whose value only the topic says what it is.
+// isOneValue reports a mapping of a single value, which only the topic names.
 func isOneValue(m *decode.Mapping) bool { return m.Format == "text" || m.Format == "bytes" }
 
-// copyAll gives the topic of a table an old mapping, with those of fields that were added to it. own gets its topics.
+// copyAll copies all mappings of old's topic to the draft's topic, and adds the draft's topics to own.
 func (h Folder) copyAll(moves *Moves, old *decode.Mapping, t *model.Draft, own map[string]bool, opt AddOptions) {
 	for i := range h.Mappings {
 		if o := &h.Mappings[i]; o.Topic == old.Topic {
-			c := cmp.Or(h.copied(o, t, opt), copyOf(o, t))
+			c := cmp.Or(h.verifiedCopy(o, t, opt), copyOf(o, t))
 			c.TimeReason, moves.tables = "", append(moves.tables, c)
 		}
 	}
@@ -209,22 +209,21 @@ func (h Folder) copyAll(moves *Moves, old *decode.Mapping, t *model.Draft, own m
 	}
 }
 
-// learn keeps a later search from asking about the topics of a table again.
-func (moves *Moves) learn(t *model.Draft) {
+// markDecided prevents further prompts about a draft's topics.
+func (moves *Moves) markDecided(t *model.Draft) {
 	for _, s := range t.Samples {
 		moves.decided[s.Topic] = true
 	}
 }
 
-func (moves *Moves) knows(t *model.Draft) bool {
+func (moves *Moves) isDecided(t *model.Draft) bool {
 	return !slices.ContainsFunc(t.Samples, func(s payload.Sample) bool { return !moves.decided[s.Topic] })
 }
 
-// maxGateways is how many of them get a question each. More are the sites of a fleet.
+// maxGateways limits the gateways that get a prompt each. More are treated as the sites of a fleet.
 const maxGateways = 8
 
-// byGateway parts a table by the first of several names in its topic, which becomes a fixed level: gw2 looks like the
-// name of a device.
+// byGateway splits a draft by the first of several variable levels, which becomes fixed: gw2 looks like a device name.
 func byGateway(t *model.Draft) (out []*model.Draft) {
 	at := slices.IndexFunc(t.Levels, func(l model.Level) bool { return l.Variable })
 	if len(t.Levels)-len(wordsOf(model.TopicPattern(t.Levels))) < 2 || t.Levels[at].UserSet {
@@ -247,8 +246,8 @@ func byGateway(t *model.Draft) (out []*model.Draft) {
 	return out
 }
 
-// fills decides whether messages that are like those of an old stream fill it, and says so.
-func (moves *Moves) fills(same, stream string, sure bool, opt AddOptions) bool {
+// confirmStream decides whether similar messages go into an existing stream, asking if necessary, and adds a note.
+func (moves *Moves) confirmStream(same, stream string, sure bool, opt AddOptions) bool {
 	switch {
 	case sure:
 	case opt.Ask == nil: // an oven may send what a freezer sends
@@ -266,12 +265,12 @@ func (moves *Moves) fills(same, stream string, sure bool, opt AddOptions) bool {
 	return true
 }
 
-// copyOf is an old mapping with the topic of a table, nil if it has another number of names in its topic.
+// copyOf returns an existing mapping with a draft's topic, or nil if their variable levels do not correspond.
 func copyOf(old *decode.Mapping, t *model.Draft) *model.Draft {
 	g := *t.Group
 	g.Levels, g.Where, g.Profile = slices.Clone(t.Levels), old.Where, nil
 	names := slices.DeleteFunc(model.LevelsOf(old.Topic), func(l model.Level) bool { return !l.Variable })
-	pin(t, g.Levels, model.LevelsOf(old.Topic), len(names))
+	pinLevels(t, g.Levels, model.LevelsOf(old.Topic), len(names))
 	for i, l := range g.Levels {
 		if l.Variable {
 			if len(names) == 0 || names[0].Rest != l.Rest {
@@ -291,51 +290,53 @@ func copyOf(old *decode.Mapping, t *model.Draft) *model.Draft {
 	return out
 }
 
-// pin makes a level fixed where the old topic has a fixed one, and all messages have the same word: the name of a new
-// gateway.
-func pin(t *model.Draft, levels, old []model.Level, names int) {
+// pinLevels fixes each level that is fixed in the old topic and constant in the messages, such as a new gateway's name.
+func pinLevels(t *model.Draft, levels, old []model.Level, names int) {
 	if len(levels) != len(old) || len(levels)-len(wordsOf(model.TopicPattern(levels))) <= names {
 		return
 	}
 	for i, l := range levels {
 		word := func(s payload.Sample) string { return strings.Split(s.Topic, "/")[i] }
-		if l.Variable && !l.Rest && !old[i].Variable && !slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
-			return word(s) != word(t.Samples[0])
-		}) {
+		differs := func(s payload.Sample) bool { return word(s) != word(t.Samples[0]) }
+		newlyVariable := l.Variable && !l.Rest && !old[i].Variable
+		if newlyVariable && !slices.ContainsFunc(t.Samples, differs) {
 			levels[i] = model.Level{Text: word(t.Samples[0])}
 		}
 	}
 }
 
-// copied is such a copy if it reads the messages of the table: each column gets values. Only an update may have
-// brought further ones, or taken some away; then its note names them.
-func (h Folder) copied(old *decode.Mapping, t *model.Draft, opt AddOptions) *model.Draft {
+// verifiedCopy returns copyOf if it reads the draft's messages and fills every column, or else nil. Only a version
+// update may add or drop fields; TimeReason then lists the empty columns.
+func (h Folder) verifiedCopy(old *decode.Mapping, t *model.Draft, opt AddOptions) *model.Draft {
 	c := copyOf(old, t)
-	if c == nil || old.Stream == "" || t.Stream == "" || old.Format != t.Mapping().Format {
+	named := old.Stream != "" && t.Stream != ""
+	if c == nil || !named || old.Format != t.Mapping().Format {
 		return nil
 	}
 	tried, err := trial.Decode([]decode.Mapping{c.Mapping()}, pivot.Messages(t), opt.Now, func(string) bool {
 		return false
 	}, nil)
-	if err != nil ||
-		slices.ContainsFunc(tried.Faults, func(f decode.Fault) bool {
-			return f.Reason != decode.Missing && f.Reason != decode.NoColumn
-		}) || !keepsWords(old.Topic, model.TopicPattern(t.Levels)) &&
-		slices.ContainsFunc(tried.Losses, func(l model.Loss) bool {
-			return !slices.Contains(h.LeftOut, l.Key) && !h.names(view{Mapping: old}, "$"+payload.PathStep(l.Key), " ")
-		}) {
+	misread := func(f decode.Fault) bool { return f.Reason != decode.Missing && f.Reason != decode.NoColumn }
+	if err != nil || slices.ContainsFunc(tried.Faults, misread) {
+		return nil
+	}
+	isUpdate := keepsWords(old.Topic, model.TopicPattern(t.Levels))
+	isNewField := func(l model.Loss) bool {
+		return !slices.Contains(h.LeftOut, l.Key) && !h.hasPath(view{Mapping: old}, "$"+payload.PathStep(l.Key), " ")
+	}
+	if !isUpdate && slices.ContainsFunc(tried.Losses, isNewField) {
 		return nil
 	}
 	var lacks []string
 	for i := range c.Columns {
 		if v := valuesOf(tried, i+1); v.Count > 0 {
 			c.Columns[i].Stats = v
-		} else if from := c.Columns[i].From; from != model.Emptied.From && from != "" && !ofTopic(c.Columns[i].Column) {
+		} else if c.Columns[i].From != model.Emptied.From && ofPayload(c.Columns[i].Column) {
 			lacks = append(lacks, c.Columns[i].Name)
 		}
 	}
 	if len(lacks) > 0 {
-		if !keepsWords(old.Topic, model.TopicPattern(t.Levels)) ||
+		if !isUpdate ||
 			len(samplesOf(old, pivot.Messages(t), trial.SchemaIn([]decode.Mapping{c.Mapping()}, pivot.Messages(t)))) == 0 {
 			return nil
 		}
@@ -344,9 +345,8 @@ func (h Folder) copied(old *decode.Mapping, t *model.Draft, opt AddOptions) *mod
 	return c
 }
 
-// otherScale names a number of a copy that is of another size than those of the devices that have not moved, or
-// impossible.
-func otherScale(t *model.Draft, like *decode.Mapping, unmoved []recording.Message, opt AddOptions) string {
+// scaleCaveat describes a value that is implausible, or differs in magnitude from those of unmoved devices.
+func scaleCaveat(t *model.Draft, like *decode.Mapping, unmoved []recording.Message, opt AddOptions) string {
 	old, err := trial.Decode([]decode.Mapping{*like}, unmoved, opt.Now, func(string) bool { return false }, nil)
 	s := &model.Stream{Name: t.Stream, Columns: t.Columns, Drafts: []*model.Draft{t}}
 	for i := range t.Columns {
@@ -359,14 +359,19 @@ func otherScale(t *model.Draft, like *decode.Mapping, unmoved []recording.Messag
 		for _, text := range c.Stats.Distinct {
 			sent.Stats.Add(decode.Value{Kind: decode.Word, Text: strings.TrimSuffix(text, ".0")}, opt.Now)
 		}
-		if v.Count > 0 && v.Min*v.Max > 0 && size > 0 &&
-			(size > 7*v.Magnitude() || 7*size < min(math.Abs(v.Min), math.Abs(v.Max))) ||
-			v.Count == 0 && traits.LooksScaled(s, &sent) {
+		if differsInScale(size, v) || v.Count == 0 && traits.LooksScaled(s, &sent) {
 			return fmt.Sprintf(" (but the old mapping makes %[2]s of its %[1]s, which may be another unit)",
 				c.Name, prose.Number(c.Stats.Farthest()))
 		}
 	}
 	return ""
+}
+
+// differsInScale reports a magnitude far outside a range of values that excludes zero.
+func differsInScale(size float64, v *payload.Stats) bool {
+	const minFactor = 7
+	nonZero := v.Count > 0 && v.Min*v.Max > 0 && size > 0
+	return nonZero && (size > minFactor*v.Magnitude() || minFactor*size < min(math.Abs(v.Min), math.Abs(v.Max)))
 }
 
 func lastWord(topic string) string {
@@ -386,16 +391,16 @@ func wordsOf(topic string) (out []string) {
 
 var version = vocab.Compile(`^v\d[\d.]*$`)
 
-// keepsWords reports two topics with the same words, but for a version. Any other word may be another place or
-// another kind of device.
+// keepsWords reports topics whose fixed levels differ at most in a version. Any other difference may mean another site
+// or device type.
 func keepsWords(old, topic string) bool {
 	return slices.Equal(slices.DeleteFunc(wordsOf(old), version.MatchString),
 		slices.DeleteFunc(wordsOf(topic), version.MatchString))
 }
 
-// onBoth finds a name that fills the columns of a copy from another topic, after it has come on the new one: two
-// devices, or one that two gateways hear. It returns both topics, "" if there is none.
-func (h Folder) onBoth(moves *Moves, t *model.Draft, before [][]recording.Message) (topic, other string) {
+// concurrentTopics finds a device name that still sends on another topic after appearing on the new one: two devices,
+// or one in range of two gateways. It returns both topics, or empty strings.
+func (h Folder) concurrentTopics(moves *Moves, t *model.Draft, before [][]recording.Message) (topic, other string) {
 	first := map[string]payload.Sample{}
 	for _, s := range slices.Backward(t.Samples) {
 		first[check.NamesIn(t.Levels, s.Topic)] = s
@@ -409,7 +414,9 @@ func (h Folder) onBoth(moves *Moves, t *model.Draft, before [][]recording.Messag
 			return
 		}
 		for _, m := range messages {
-			if s, ok := first[check.NamesIn(levels, m.Topic)]; topic == "" && ok && !m.Retained && m.At.After(s.At) {
+			s, ok := first[check.NamesIn(levels, m.Topic)]
+			stillSends := ok && !m.Retained && m.At.After(s.At)
+			if topic == "" && stillSends {
 				topic, other = s.Topic, m.Topic
 			}
 		}

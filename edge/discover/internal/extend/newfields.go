@@ -26,10 +26,10 @@ import (
 	"signalbox/engine/text"
 )
 
-// Mappings with the same topic all get its messages. So fields that no column reads get a mapping beside the old one,
-// with its key and its time, and a stream of their own.
+// All mappings of a topic receive its messages. Unread fields therefore get an additional mapping, with the same key
+// and time, and their own stream.
 
-// Folder is what a folder reads already.
+// Folder is an existing configuration folder.
 type Folder struct {
 	Files       []ddl.File // the folder's SQL and YAML files
 	Pages       []string   // the names of its dashboard pages
@@ -37,7 +37,7 @@ type Folder struct {
 	EdgeFile    string     // the path of its edge.yaml
 	Dir         string
 	Mappings    []decode.Mapping
-	LeftOut     []string // fields that nobody wants
+	LeftOut     []string // fields that the user has excluded
 }
 
 // NewFields finds mappings for the fields that no column reads. It returns nil if there are none that it can add.
@@ -47,22 +47,22 @@ func (h Folder) NewFields(messages []recording.Message, opt infer.Options) (*inf
 	f.Rerun = func(next infer.Options) (*infer.Plan, error) { return h.newFieldsAgain(messages, opt, next) }
 	topics, streams := map[string]bool{}, map[string]string{}
 	var used []recording.Message
-	var unwanted []string // perhaps
+	var unwanted []string // candidates for left_out
 	messages = catalog.ResolveSparkplug(messages)
 	a.Schema = trial.SchemaIn(h.Mappings, messages)
 	has := map[*recording.Message]bool{}
 	err := h.eachUnread(messages,
-		func(old view, list []recording.Message, samples []payload.Sample, members []*traits.NewField) {
-			for _, m := range members {
-				h.giveStream(a, old.Mapping, m, samples, keys, streams)
+		func(old view, list []recording.Message, samples []payload.Sample, fields []*traits.NewField) {
+			for _, m := range fields {
+				h.assignStream(a, old.Mapping, m, samples, keys, streams)
 				if name := m.Names[len(m.Names)-1]; m.Known && !slices.Contains(unwanted, name) {
 					unwanted = append(unwanted, name)
 				}
 			}
-			tables := memberTables(a, old.Mapping, keyOfMapping(old.Mapping, keys, traits.NameColumns(old.Mapping)...),
-				samples, members)
+			tables := fieldDrafts(a, old.Mapping, keyOfMapping(old.Mapping, keys, traits.NameColumns(old.Mapping)...),
+				samples, fields)
 			for _, t := range tables {
-				h.keepApart(t)
+				h.inheritWhere(t)
 			}
 			for j := range list {
 				if m := &list[j]; !has[m] && slices.ContainsFunc(tables, func(t *model.Draft) bool { return t.Has[m] }) {
@@ -101,13 +101,13 @@ func (h Folder) NewFields(messages []recording.Message, opt infer.Options) (*inf
 		f.Findings.Note(model.UnnamedColumns, "", "to leave out a new field, add it to left_out in %s: %s",
 			model.EdgeFile, prose.Clean(strings.Join(unwanted, ", "), 400))
 	}
-	f.Losses, f.Guesses = nil, nil // the old mappings read the rest, and have said what a device is
+	f.Losses, f.Guesses = nil, nil // the existing mappings read the rest and define the key
 	return f, err
 }
 
-// eachUnread visits the ways in which the mappings see messages, with the fields that no column reads there.
+// eachUnread visits each view of the messages with its unread fields.
 func (h Folder) eachUnread(messages []recording.Message,
-	visit func(old view, list []recording.Message, samples []payload.Sample, members []*traits.NewField)) error {
+	visit func(old view, list []recording.Message, samples []payload.Sample, fields []*traits.NewField)) error {
 	schema := trial.SchemaIn(h.Mappings, messages)
 	for i, list := range h.byMapping(messages) {
 		if len(list) == 0 {
@@ -119,16 +119,16 @@ func (h Folder) eachUnread(messages []recording.Message,
 		}
 		for _, v := range h.views(h.Mappings[i].Topic) {
 			var taken []string // a new mapping reads its field in messages of all kinds
-			kinds, lists := h.kinds(v, v.withoutOthers(list))
+			kinds, lists := h.kinds(v, v.withoutDocuments(list))
 			for j, old := range kinds {
 				samples := samplesOf(old.Mapping, lists[j], schema)
-				members := slices.DeleteFunc(h.unread(old, samples, lost), func(m *traits.NewField) bool {
+				fields := slices.DeleteFunc(h.unread(old, samples, lost), func(m *traits.NewField) bool {
 					return slices.Contains(taken, m.From)
 				})
-				for _, m := range members {
+				for _, m := range fields {
 					taken = append(taken, m.From)
 				}
-				visit(old, lists[j], samples, members)
+				visit(old, lists[j], samples, fields)
 			}
 		}
 	}
@@ -138,17 +138,17 @@ func (h Folder) eachUnread(messages []recording.Message,
 // kinds gives each message of a view to the first mapping that reads it: kinds of devices may share a topic, each
 // with its own key.
 func (h Folder) kinds(v view, messages []recording.Message) (kinds []view, lists [][]recording.Message) {
-	d, _ := decode.New(h.Mappings) // they have found what is lost
+	d, _ := decode.New(h.Mappings) // validated by trial.Lost
 	kinds, lists = []view{v}, make([][]recording.Message, 1)
 	for _, m := range messages {
 		d.Decode(Received(&m))
 		batches, at := d.Take(), 0
 		if i := slices.IndexFunc(h.Mappings, func(o decode.Mapping) bool {
-			return o.Topic == v.Topic && o.Rows == v.Rows && o.SameTurn(v.Mapping) &&
+			return sameInput(&o, v.Mapping) &&
 				slices.ContainsFunc(batches, func(b *column.Batch) bool { return b.Schema.Name == o.Stream })
 		}); i >= 0 {
 			if at = slices.IndexFunc(kinds, func(k view) bool { return k.Mapping == &h.Mappings[i] }); at < 0 {
-				at, kinds, lists = len(kinds), append(kinds, view{&h.Mappings[i], v.apart}), append(lists, nil)
+				at, kinds, lists = len(kinds), append(kinds, view{&h.Mappings[i], v.otherRows}), append(lists, nil)
 			}
 		}
 		lists[at] = append(lists[at], m)
@@ -156,7 +156,12 @@ func (h Folder) kinds(v view, messages []recording.Message) (kinds []view, lists
 	return kinds, lists
 }
 
-// Received is a message as the agent gets it.
+// sameInput reports mappings that read the same rows of the same messages.
+func sameInput(x, y *decode.Mapping) bool {
+	return x.Topic == y.Topic && x.Rows == y.Rows && x.SameTurn(y)
+}
+
+// Received converts a recorded message to decoder input.
 func Received(m *recording.Message) decode.Message {
 	return decode.Message{Topic: m.Topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers,
 		Received: cmp.Or(m.At, time.Now()).UnixNano(), Unsure: true}
@@ -174,11 +179,12 @@ func (h Folder) byMapping(messages []recording.Message) [][]recording.Message {
 	return out
 }
 
-// keyOfMapping are the columns of a mapping that tell its devices apart, and some more.
+// keyOfMapping returns a mapping's key columns, and those named in more.
 func keyOfMapping(old *decode.Mapping, keys map[string][]string, more ...string) (out []decode.Column) {
 	key := keys[strings.ToLower(old.Stream)]
 	for _, c := range old.Columns {
-		if isKey(key, c) || isKey(more, c) || key == nil && ofTopic(c) && !isKey(traits.NameColumns(old), c) {
+		implicit := key == nil && ofTopic(c) && !isKey(traits.NameColumns(old), c)
+		if isKey(key, c) || isKey(more, c) || implicit {
 			c.Required, c.Type = false, cmp.Or(strings.ToUpper(c.Type), "STRING")
 			out = append(out, c)
 		}
@@ -186,30 +192,30 @@ func keyOfMapping(old *decode.Mapping, keys map[string][]string, more ...string)
 	return out
 }
 
-// memberTables makes the mappings that fill the streams of some fields.
-func memberTables(a *infer.Pass, old *decode.Mapping, keys []decode.Column, samples []payload.Sample,
-	members []*traits.NewField) (out []*model.Draft) {
+// fieldDrafts builds the mappings for new fields.
+func fieldDrafts(a *infer.Pass, old *decode.Mapping, keys []decode.Column, samples []payload.Sample,
+	fields []*traits.NewField) (out []*model.Draft) {
 	taken := []string{"time"}
 	for _, c := range keys {
 		taken = append(taken, c.Name)
 	}
-	for at, first := range members {
+	for at, first := range fields {
 		stream := first.Stream
-		if slices.ContainsFunc(members[:at], func(m *traits.NewField) bool { return m.Stream == stream }) {
+		if slices.ContainsFunc(fields[:at], func(m *traits.NewField) bool { return m.Stream == stream }) {
 			continue
 		}
-		list := slices.DeleteFunc(slices.Clone(members), func(m *traits.NewField) bool { return m.Stream != stream })
+		list := slices.DeleteFunc(slices.Clone(fields), func(m *traits.NewField) bool { return m.Stream != stream })
 		var sources []model.Candidate
 		for _, m := range list {
 			sources = append(sources, m.Candidate)
 		}
 		names := naming.ColumnNames(sources, taken)
-		// A key in the message is found in old messages, too, and an array does not fit. A required column keeps these out.
-		guard := slices.ContainsFunc(keys, func(c decode.Column) bool { return c.From != "" && !ofTopic(c) }) ||
+		// Old messages also have the payload key, and an array would not fit. A required column filters both out.
+		guard := slices.ContainsFunc(keys, ofPayload) ||
 			slices.ContainsFunc(list, func(m *traits.NewField) bool { return m.Shaped })
 		together := map[string]*model.Draft{}
 		for i, m := range list {
-			with, lack := "", unsaid(m, samples)
+			with, lack := "", valueIfAbsent(m, samples)
 			if guard {
 				with = fmt.Sprint(m.In, lack)
 			}
@@ -242,14 +248,14 @@ func memberTables(a *infer.Pass, old *decode.Mapping, keys []decode.Column, samp
 	slices.SortStableFunc(out, func(x, y *model.Draft) int { return cmp.Compare(x.Stream, y.Stream) })
 	for _, t := range out {
 		t.Samples = slices.DeleteFunc(slices.Clone(samples), func(s payload.Sample) bool { return !t.Has[s.Message] })
-		takeKeys(a, t, keys)
+		inheritKeys(a, t, keys)
 	}
 	return out
 }
 
-// takeKeys gives a table those of the old keys that its messages have, and the time of receipt if they lack the old
-// time.
-func takeKeys(a *infer.Pass, t *model.Draft, keys []decode.Column) {
+// inheritKeys adds the old key columns that a draft's messages have. It falls back to the time of receipt if they lack
+// the old timestamp.
+func inheritKeys(a *infer.Pass, t *model.Draft, keys []decode.Column) {
 	m := t.Mapping()
 	m.Columns, m.Time.Else = slices.Concat(keys, m.Columns), ""
 	key := slices.Clone(a.Keys[t.Stream])
@@ -274,7 +280,7 @@ func takeKeys(a *infer.Pass, t *model.Draft, keys []decode.Column) {
 	a.Keys[t.Stream] = slices.Compact(key)
 }
 
-// ValuesOf collects a column of the readings of one mapping.
+// valuesOf returns the statistics of one column in the trial of a single mapping.
 func valuesOf(t *model.Trial, column int) *payload.Stats {
 	v := &payload.Stats{}
 	for i, b := range t.Batches {
@@ -292,7 +298,10 @@ func ofTopic(c decode.Column) bool {
 	return strings.HasPrefix(c.From, "part({") || decode.OfLevels(c.From)
 }
 
-// newFieldsAgain repeats Fields with more overrides, and refuses those that it would ignore.
+// ofPayload reports a column that is neither a constant nor read from the topic.
+func ofPayload(c decode.Column) bool { return c.From != "" && !ofTopic(c) }
+
+// newFieldsAgain repeats NewFields with more overrides, and rejects those that it would ignore.
 func (h Folder) newFieldsAgain(messages []recording.Message, before, opt infer.Options) (*infer.Plan, error) {
 	f, err := h.NewFields(messages, opt)
 	if err != nil {
@@ -310,8 +319,8 @@ func (h Folder) newFieldsAgain(messages []recording.Message, before, opt infer.O
 	return f, nil
 }
 
-// keepApart lets a table with new fields read only the messages of the gateway, or only those of its devices.
-func (h Folder) keepApart(t *model.Draft) {
+// inheritWhere restricts a draft of new fields to either the gateway's own messages or those of its devices.
+func (h Folder) inheritWhere(t *model.Draft) {
 	for _, m := range h.Mappings {
 		switch {
 		case m.Topic != t.Base.Topic || m.Rows != t.Rows || !isKeyless(&m):

@@ -15,8 +15,7 @@ import (
 	"signalbox/edge/recording"
 )
 
-// A name that no when asks for is as a field that no column reads: --add gives it a column in a stream beside the old
-// one.
+// A measurement name that no `when` selects is treated like an unread field: it gets a column in an additional stream.
 
 // newNames makes the mappings for such names.
 func (h Folder) newNames(a *infer.Pass, messages []recording.Message,
@@ -28,7 +27,7 @@ func (h Folder) newNames(a *infer.Pass, messages []recording.Message,
 				!slices.ContainsFunc(old.Columns, func(c decode.Column) bool { return len(c.When) > 0 && !c.Required }) {
 				continue
 			}
-			t, err := h.tableOfNames(a, old, list, namesOf(keyOfMapping(old, keys)))
+			t, err := h.draftForNames(a, old, list, namesOf(keyOfMapping(old, keys)))
 			if err != nil {
 				return nil, err
 			}
@@ -40,8 +39,8 @@ func (h Folder) newNames(a *infer.Pass, messages []recording.Message,
 	return out, nil
 }
 
-// withoutWhen is a stream with the columns of a mapping that all readings have, and with one for each path that only
-// those with when read.
+// withoutWhen returns a stream with a mapping's unconditional columns, plus one for each path that only columns with
+// `when` read.
 func withoutWhen(old *decode.Mapping, messages []recording.Message) *model.Stream {
 	t := copyOf(old,
 		&model.Draft{Group: &model.Group{Levels: model.LevelsOf(old.Topic), Format: payload.Format{Name: old.Format}}})
@@ -59,8 +58,8 @@ func withoutWhen(old *decode.Mapping, messages []recording.Message) *model.Strea
 	return &model.Stream{Name: old.Stream, Drafts: []*model.Draft{t}, Columns: slices.Clone(t.Columns)}
 }
 
-// tableOfNames is a mapping for the names that an old one has no columns for, nil if there are none.
-func (h Folder) tableOfNames(a *infer.Pass, old *decode.Mapping, messages []recording.Message,
+// draftForNames returns a mapping for the measurement names that have no column yet, or nil.
+func (h Folder) draftForNames(a *infer.Pass, old *decode.Mapping, messages []recording.Message,
 	key []string) (*model.Draft, error) {
 	s := withoutWhen(old, messages)
 	e, err := pivot.AsWritten(s, a.Decode)
@@ -84,7 +83,7 @@ func (h Folder) tableOfNames(a *infer.Pass, old *decode.Mapping, messages []reco
 	}
 	heard := s.GroupByName(e, by)
 	list := slices.DeleteFunc(slices.Clone(heard), func(m model.Measurement) bool {
-		return IsLeftOut(m.Name, h.LeftOut) || m.Name == s.UnitUnder(e, m.Rows) || h.asksFor(old, m.When)
+		return IsLeftOut(m.Name, h.LeftOut) || m.Name == s.UnitUnder(e, m.Rows) || h.hasColumnFor(old, m.When)
 	})
 	if len(list) == 0 {
 		return nil, nil
@@ -101,7 +100,7 @@ func (h Folder) tableOfNames(a *infer.Pass, old *decode.Mapping, messages []reco
 	a.Keys[t.Stream] = s.Keys()
 	var empty []string
 	for _, c := range old.Columns {
-		if len(c.When) > 0 && !slices.ContainsFunc(heard, func(m model.Measurement) bool { return isFor(c, m.When) }) {
+		if len(c.When) > 0 && !slices.ContainsFunc(heard, func(m model.Measurement) bool { return matchesWhen(c, m.When) }) {
 			empty = append(empty, c.Name)
 		}
 	}
@@ -113,15 +112,15 @@ func (h Folder) tableOfNames(a *infer.Pass, old *decode.Mapping, messages []reco
 	return t, nil
 }
 
-// IsLeftOut reports the name of a measurement that stands in a list, with or without its unit.
+// IsLeftOut reports whether a measurement is in the list, with or without its unit.
 func IsLeftOut(name string, list []string) bool {
 	return slices.ContainsFunc(list, func(out string) bool {
 		return strings.HasPrefix(name+"/", out+"/") || strings.HasSuffix(name, "/"+out)
 	})
 }
 
-// isFor reports a column whose when fits some names.
-func isFor(c decode.Column, names map[string]string) bool {
+// matchesWhen reports whether a column's `when` selects these names.
+func matchesWhen(c decode.Column, names map[string]string) bool {
 	for column, name := range c.When {
 		if names[column] != name {
 			return false
@@ -130,9 +129,9 @@ func isFor(c decode.Column, names map[string]string) bool {
 	return len(c.When) > 0
 }
 
-// asksFor reports a column for readings with these names, in a mapping with the topic and the rows of an old one.
-func (h Folder) asksFor(old *decode.Mapping, names map[string]string) bool {
-	fits := func(c decode.Column) bool { return isFor(c, names) }
+// hasColumnFor reports whether any mapping with old's topic and rows selects these names.
+func (h Folder) hasColumnFor(old *decode.Mapping, names map[string]string) bool {
+	fits := func(c decode.Column) bool { return matchesWhen(c, names) }
 	return slices.ContainsFunc(h.Mappings, func(m decode.Mapping) bool {
 		return m.Topic == old.Topic && m.Rows == old.Rows && slices.ContainsFunc(m.Columns, fits)
 	})

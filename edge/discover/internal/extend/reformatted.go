@@ -22,8 +22,8 @@ import (
 	"signalbox/engine/column"
 )
 
-// A device may write to an old topic in another format: after an update, or because it is of another make. It gets a
-// mapping with fallback, which takes only what the old ones refuse.
+// After an update or a change of vendor, a device may use another format on an existing topic. It gets a fallback
+// mapping, which receives only what the others reject.
 
 // Reformatted finds such messages. Those with the values of an old stream fill that, and the rest is returned.
 func (h Folder) Reformatted(moves Moves, heard []recording.Message,
@@ -42,15 +42,16 @@ func (h Folder) Reformatted(moves Moves, heard []recording.Message,
 			f, err := infer.Infer(other,
 				infer.Options{Engine: opt.Engine, Zone: opt.Zone, Now: opt.Now, Schema: opt.Schema, Old: h.Mappings,
 					Taken: opt.Taken})
-			if err != nil || !slices.ContainsFunc(f.Drafts, hasReadings) && !h.takesForWord(old.Topic, &other[0]) ||
-				slices.ContainsFunc(f.StreamNames(), func(name string) bool { return slices.Contains(opt.Taken, name) }) {
-				continue // Left names them. Lines with the name of an old stream would enter it unseen
+			usable := err == nil && (slices.ContainsFunc(f.Drafts, hasReadings) || h.readsJSONAsText(old.Topic, &other[0]))
+			isTaken := func(name string) bool { return slices.Contains(opt.Taken, name) }
+			if !usable || slices.ContainsFunc(f.StreamNames(), isTaken) {
+				continue // Left reports them. Line protocol named like an existing stream would enter it unnoticed
 			}
 			first := f.Drafts[0]
-			copies, t := h.recoded(old, first, list, opt), intoOld(first, old, keys[strings.ToLower(old.Stream)])
+			copies, t := h.recoded(old, first, list, opt), mapToOldStream(first, old, keys[strings.ToLower(old.Stream)])
 			switch {
 			case copies != nil:
-				moves.fills(sendsValuesOf(first, old), old.Stream, true, opt)
+				moves.confirmStream(sendsValuesOf(first, old), old.Stream, true, opt)
 				moves.tables = append(moves.tables, copies...)
 			case t == nil || len(f.Drafts) > 1:
 				rest = append(rest, other...)
@@ -67,24 +68,24 @@ func (h Folder) Reformatted(moves Moves, heard []recording.Message,
 	return moves, rest, nil
 }
 
-// inItsFormat is an old mapping as a fallback for the messages of a table.
-func inItsFormat(t *model.Draft, old decode.Mapping) *decode.Mapping {
+// asFallback returns an existing mapping as a fallback in the draft's format.
+func asFallback(t *model.Draft, old decode.Mapping) *decode.Mapping {
 	own := t.Mapping()
 	old.Fallback, old.Format, old.Separator, old.Encoding, old.Values, old.Schema, old.Message = true, own.Format,
 		own.Separator, own.Encoding, own.Values, own.Schema, own.Message
 	return &old
 }
 
-// recoded are copies of the mappings of a topic, if nothing but the format is new. nil = the messages need other
-// paths, or another scale.
+// recoded copies a topic's mappings if only the format changed. It returns nil if paths or scales differ too.
 func (h Folder) recoded(old *decode.Mapping, t *model.Draft, heard []recording.Message,
 	opt AddOptions) (out []*model.Draft) {
-	if c := h.copied(inItsFormat(t, *old), t, opt); c == nil || c.TimeReason+otherScale(c, old, heard, opt) != "" {
+	if c := h.verifiedCopy(asFallback(t, *old), t, opt); c == nil || c.TimeReason+scaleCaveat(c, old, heard, opt) != "" {
 		return nil
 	}
 	for _, m := range h.Mappings {
-		if m.Topic == old.Topic && m.SameTurn(old) && (m.Rows == "" || t.Format.Name == "json") {
-			out = append(out, copyOf(inItsFormat(t, m), t))
+		rowsFit := m.Rows == "" || t.Format.Name == "json"
+		if m.Topic == old.Topic && m.SameTurn(old) && rowsFit {
+			out = append(out, copyOf(asFallback(t, m), t))
 		}
 	}
 	return out
@@ -105,11 +106,12 @@ func (h Folder) otherFormats(d *decode.Decoder, topic string, messages []recordi
 		readings, refused := d.Decode(Received(&m))
 		d.Take()
 		format := formatOf(&m)
-		if (readings > 0 || refused == 0) && !h.takesForWord(topic, &m) || format == "" ||
-			infer.IsPresence(string(m.Payload)) ||
-			slices.ContainsFunc(h.Mappings, func(o decode.Mapping) bool {
-				return o.Topic == topic && mayBeOf(&o, format)
-			}) {
+		accepted := (readings > 0 || refused == 0) && !h.readsJSONAsText(topic, &m)
+		if accepted || format == "" || infer.IsPresence(string(m.Payload)) {
+			continue
+		}
+		hasFormat := func(o decode.Mapping) bool { return o.Topic == topic && mayResemble(&o, format) }
+		if slices.ContainsFunc(h.Mappings, hasFormat) {
 			continue
 		}
 		if !slices.Contains(formats, format) {
@@ -121,8 +123,8 @@ func (h Folder) otherFormats(d *decode.Decoder, topic string, messages []recordi
 	return out
 }
 
-// takesForWord reports a word in JSON, such as {"state":"online"}, on a topic whose column has the whole message.
-func (h Folder) takesForWord(topic string, m *recording.Message) bool {
+// readsJSONAsText reports a wrapped word, such as {"state":"online"}, on a topic whose payload is read as one string.
+func (h Folder) readsJSONAsText(topic string, m *recording.Message) bool {
 	return isWrappedWord(m.Payload) && !strings.HasSuffix(topic, "#") &&
 		!slices.ContainsFunc(h.Mappings, func(o decode.Mapping) bool {
 			return o.Topic == topic &&
@@ -137,20 +139,19 @@ func isWrappedWord(payload []byte) bool {
 	docs, _ := decode.Look("json", "", "", false, payload)
 	return len(docs) == 1 && docs[0].Kind == decode.Object &&
 		slices.ContainsFunc(docs[0].Members, func(v decode.Value) bool {
-			return v.Kind == decode.Text &&
-				(len(docs[0].Members) == 1 || vocab.GenericValue.MatchString(v.Key) || v.Key == "state")
+			isValue := len(docs[0].Members) == 1 || vocab.GenericValue.MatchString(v.Key) || v.Key == "state"
+			return v.Kind == decode.Text && isValue
 		})
 }
 
-// formatOf is what one message looks like, "" if nothing.
+// formatOf returns the detected format of a message, or "".
 func formatOf(m *recording.Message) string {
 	how := (*sample.Schema)(nil).Sample(m).Format
 	return cmp.Or(how.Packed, how.Name)
 }
 
-// mayBeOf reports a format that broken messages of a mapping may seem to have: a line that has lost all values but
-// one is a string.
-func mayBeOf(m *decode.Mapping, format string) bool {
+// mayResemble reports a format that a mapping's corrupt messages may appear to have: CSV cut to one value is text.
+func mayResemble(m *decode.Mapping, format string) bool {
 	switch m.Format {
 	case "csv", "pairs", model.NMEA, "line_protocol", "":
 		return slices.Contains([]string{"text", "csv", "pairs", cmp.Or(m.Format, "line_protocol")}, format)
@@ -160,26 +161,36 @@ func mayBeOf(m *decode.Mapping, format string) bool {
 	return format == m.Format
 }
 
-// hasReadings reports more than a greeting or a complaint.
+// hasReadings reports a draft with measurements or states, rather than only startup or error messages.
 func hasReadings(t *model.Draft) bool {
 	return t.Format.Name == "line_protocol" || slices.ContainsFunc(t.Columns, func(c model.Column) bool {
-		return !c.InTopic && !vocab.AlarmTerm.MatchString(c.Name) && !vocab.ErrorName.MatchString(c.Name) &&
-			(c.Type != "STRING" && !c.IsPiece() && !vocab.ProgramTerm.MatchString(c.Name) &&
-				!vocab.TransportTerm.MatchString(c.Name) ||
-				payload.Opposites(c.Stats.First(), c.Stats.First()) && !traits.SaysOnline(&c) &&
-					!alerts.FaultWord.MatchString(c.Stats.First()))
+		if c.InTopic || vocab.AlarmTerm.MatchString(c.Name) || vocab.ErrorName.MatchString(c.Name) {
+			return false
+		}
+		typed := c.Type != "STRING" && !c.IsPiece()
+		if typed && !vocab.ProgramTerm.MatchString(c.Name) && !vocab.TransportTerm.MatchString(c.Name) {
+			return true
+		}
+		isState := payload.Opposites(c.Stats.First(), c.Stats.First())
+		return isState && !traits.SaysOnline(&c) && !alerts.FaultWord.MatchString(c.Stats.First())
 	})
 }
 
-// intoOld makes a table fill the stream of an old mapping, nil if it lacks the key of that, or its measurements. Its
-// note says what speaks against it.
-func intoOld(t *model.Draft, old *decode.Mapping, key []string) *model.Draft {
-	if old.Stream == "" || t.Stream == "" || t.Pivot != nil || len(traits.NameColumns(old)) > 0 ||
-		model.TopicPattern(t.Levels) != old.Topic {
+// isHousekeeping reports a column that devices of any type have, such as battery level or link quality.
+func isHousekeeping(name string) bool {
+	return vocab.PowerSupply.MatchString(name) || vocab.Diagnostic.MatchString(name)
+}
+
+// mapToOldStream adapts a draft to an existing mapping's stream, with any caveats in TimeReason. It returns nil if the
+// draft lacks that stream's key or measurements.
+func mapToOldStream(t *model.Draft, old *decode.Mapping, key []string) *model.Draft {
+	named := old.Stream != "" && t.Stream != ""
+	pivoted := t.Pivot != nil || len(traits.NameColumns(old)) > 0
+	if !named || pivoted || model.TopicPattern(t.Levels) != old.Topic {
 		return nil
 	}
 	out := &model.Draft{Group: t.Group, Rows: t.Rows, Stream: old.Stream, Time: t.Time,
-		Addition: model.Addition{Base: inItsFormat(t, *old)}}
+		Addition: model.Addition{Base: asFallback(t, *old)}}
 	if strings.HasPrefix(old.Time.From, "{") {
 		out.Time = old.Time
 	}
@@ -188,7 +199,7 @@ func intoOld(t *model.Draft, old *decode.Mapping, key []string) *model.Draft {
 	measures := false
 	for _, c := range old.Columns {
 		c.Type = cmp.Or(strings.ToUpper(c.Type), "STRING")
-		if c.From == "" || ofTopic(c) {
+		if !ofPayload(c) {
 			out.Columns = append(out.Columns, model.Column{Column: c, Stats: &payload.Stats{Count: 1}})
 			continue
 		}
@@ -200,15 +211,15 @@ func intoOld(t *model.Draft, old *decode.Mapping, key []string) *model.Draft {
 			continue
 		}
 		now := free[at]
-		now.ScaleGuessed = !sure || model.Calculation(now.Column) != model.AsSent ||
-			model.Calculation(c) != model.AsSent || now.Unit != c.Unit
+		calculated := model.Calculation(now.Column) != model.AsSent || model.Calculation(c) != model.AsSent
+		now.ScaleGuessed = !sure || calculated || now.Unit != c.Unit
 		if model.Calculation(c) != model.AsSent && (c.Divide == 0 || now.Stats.Integers) { // tenths may have become a fraction
 			now.Signed, now.Divide, now.Plus, now.Bits = c.Signed, c.Divide, c.Plus, c.Bits
 		}
 		now.Name, now.Type, now.Names, now.NoValue = c.Name, c.Type, c.Names, c.NoValue
-		measures = measures ||
-			!isKey(key, c) &&
-				(c.From == "$" || !vocab.PowerSupply.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name))
+		if !isKey(key, c) && (c.From == "$" || !isHousekeeping(c.Name)) {
+			measures = true
+		}
 		out.Columns, free = append(out.Columns, now), slices.Delete(free, at, at+1)
 	}
 	if !measures || slices.ContainsFunc(free, func(c model.Column) bool { return c.Key && len(c.Stats.Distinct) > 1 }) {
@@ -228,8 +239,7 @@ func intoOld(t *model.Draft, old *decode.Mapping, key []string) *model.Draft {
 	return out
 }
 
-// successor finds the column that has the values of an old one, -1 if none has. It is sure if it has the same name,
-// or needs none.
+// successor returns the index of the column that replaces old, or -1. sure means it has the same name or needs none.
 func successor(old decode.Column, list []model.Column) (at int, sure bool) {
 	for n, is := range []func(model.Column) bool{
 		func(c model.Column) bool { return c.Name == old.Name && c.From != "$" || c.From == old.From },
@@ -241,14 +251,15 @@ func successor(old decode.Column, list []model.Column) (at int, sure bool) {
 				[]string{old.From})
 		},
 		func(c model.Column) bool {
-			return c.From == "$" ||
-				old.From == "$" && !(vocab.CoreQuantity.MatchString(c.Name) && vocab.CoreQuantity.MatchString(old.Name))
+			bothQuantities := vocab.CoreQuantity.MatchString(c.Name) && vocab.CoreQuantity.MatchString(old.Name)
+			return c.From == "$" || old.From == "$" && !bothQuantities
 		},
 	} {
 		at = slices.IndexFunc(list, func(c model.Column) bool {
-			return is(c) &&
-				(c.Kind() == old.Kind() ||
-					n == 0 && (old.Kind() == column.String || old.Kind() == column.BigInt && c.Stats.Integers))
+			if !is(c) {
+				return false
+			}
+			return c.Kind() == old.Kind() || n == 0 && convertsTo(c, old)
 		})
 		if at >= 0 {
 			return at, n < 2
@@ -257,7 +268,12 @@ func successor(old decode.Column, list []model.Column) (at int, sure bool) {
 	return -1, false
 }
 
-// confirm decides whether such a table fills the old stream. heard are all messages of its topic.
+// convertsTo reports whether the values of c fit old, although it has another type.
+func convertsTo(c model.Column, old decode.Column) bool {
+	return old.Kind() == column.String || old.Kind() == column.BigInt && c.Stats.Integers
+}
+
+// confirm decides whether an adapted draft goes into the old stream. heard holds all messages of its topic.
 func (moves *Moves) confirm(t *model.Draft, old *decode.Mapping, heard []recording.Message, opt AddOptions) bool {
 	tried, err := trial.Decode([]decode.Mapping{t.Mapping()}, pivot.Messages(t), opt.Now, func(string) bool {
 		return false
@@ -273,13 +289,13 @@ func (moves *Moves) confirm(t *model.Draft, old *decode.Mapping, heard []recordi
 		}
 	}
 	if t.TimeReason == "" { // so it has each of the old columns
-		t.TimeReason = otherScale(t, old, heard, opt)
+		t.TimeReason = scaleCaveat(t, old, heard, opt)
 	}
-	return moves.fills(sendsValuesOf(t, old)+t.TimeReason, t.Stream, t.TimeReason == "", opt)
+	return moves.confirmStream(sendsValuesOf(t, old)+t.TimeReason, t.Stream, t.TimeReason == "", opt)
 }
 
-// withoutOthers leaves out messages that a mapping would only seem to read: JSON has colons and commas, as pairs do.
-func (v view) withoutOthers(messages []recording.Message) []recording.Message {
+// withoutDocuments drops JSON and XML that a pairs or CSV mapping would misread, because they share its delimiters.
+func (v view) withoutDocuments(messages []recording.Message) []recording.Message {
 	return slices.DeleteFunc(slices.Clone(messages), func(m recording.Message) bool {
 		return (v.Format == "pairs" || v.Format == "csv") && slices.Contains([]string{"json", "xml"}, formatOf(&m))
 	})

@@ -19,10 +19,10 @@ import (
 	"signalbox/engine/column"
 )
 
-// An update may give a field another name. In a stream of its own no limit counts for it, and a key does not tell
-// devices apart there. Only the old column can read both names, and only the user may change it.
+// An update may rename a field. In a new stream it would lose its alerts, and a renamed key would no longer separate
+// devices. The old column must read both names, which requires the user's consent.
 
-// rename is another from for a column of an old mapping.
+// rename changes the `from` of an existing column.
 type rename struct{ topic, stream, column, was, now string }
 
 // oldColumn is a column with its mapping.
@@ -31,23 +31,22 @@ type oldColumn struct {
 	of *decode.Mapping
 }
 
-// Renamed finds fields that may have taken the place of those of old columns, and asks. Without the user it says what
-// to write.
+// Renamed finds fields that may replace those of existing columns, and prompts. Without a terminal it suggests the edit.
 func (h Folder) Renamed(moves Moves, messages []recording.Message, opt AddOptions) (Moves, error) {
 	h = h.With(moves)
 	keys := model.StreamKeys(h.Files)
 	err := h.eachUnread(catalog.ResolveSparkplug(messages),
-		func(old view, _ []recording.Message, samples []payload.Sample, members []*traits.NewField) {
-			replaced := make([]oldColumn, len(members))
-			for i, m := range members {
-				replaced[i] = h.replaced(old, m, samples, members)
+		func(old view, _ []recording.Message, samples []payload.Sample, fields []*traits.NewField) {
+			replaced := make([]oldColumn, len(fields))
+			for i, m := range fields {
+				replaced[i] = h.replaced(old, m, samples, fields)
 			}
-			for i, m := range members {
+			for i, m := range fields {
 				if at := replaced[i]; at.Column != nil && !slices.Contains(replaced[:i], at) &&
 					!slices.Contains(replaced[i+1:], at) { // two are new ones
 					key := isKey(slices.Concat(keys[strings.ToLower(at.of.Stream)], traits.NameColumns(at.of)), *at.Column)
 					moves.Ask(at.of, *at.Column, m, key, opt)
-					for _, o := range members { // without their key, nobody knows whose they are
+					for _, o := range fields { // without their key, nobody knows whose they are
 						if key && opt.Ask == nil && !slices.ContainsFunc(o.In, func(i int) bool {
 							_, has := slices.BinarySearch(m.In, i)
 							return !has
@@ -82,17 +81,17 @@ func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField
 		moves.Notes = append(moves.Notes,
 			fmt.Sprintf("%s, so %s. If it is %s, write for the column %s in %s: from: %s",
 				said, loss, same, all, model.EdgeFile, prose.Quote(r.now)))
-		moves.Notes = append(moves.Notes, alsoEmptied(old, m)...)
+		moves.Notes = append(moves.Notes, emptiedAdvice(old, m)...)
 	case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s. Is it %s? Then your column %s is changed, and "+
 		"reads both. If not, the alerts of %s do not count for it.", said, same, all, old.Stream), "no")), "y"):
 		for _, r.column = range names {
 			moves.rename(r)
 		}
-		moves.Notes = append(moves.Notes, alsoEmptied(old, m)...)
+		moves.Notes = append(moves.Notes, emptiedAdvice(old, m)...)
 	}
 }
 
-// sameAs says what a value must be to fill a column.
+// sameAs words the condition under which a value may go into the column.
 func sameAs(c decode.Column) string {
 	if c.UnitFrom != "" {
 		return "the same, with its unit still in " + prose.Clean(c.UnitFrom, 60)
@@ -117,17 +116,17 @@ func isKey(key []string, c decode.Column) bool {
 	return slices.ContainsFunc(key, func(k string) bool { return strings.EqualFold(k, c.Name) })
 }
 
-// replaced finds the old column whose field none of the messages with a new one has: that whose name begins alike, or
-// else the only one if the new one is alone, too, or the only text for a string. Columns of the other mappings of the
-// topic count only by their names.
+// replaced finds the column that a new field replaces, among those absent from its messages. It prefers a similar name.
+// Otherwise it takes the only absent column, if m is the only new field or, for a STRING column, the only new string.
+// Columns of the topic's other mappings match by name only.
 func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample, all []*traits.NewField) oldColumn {
 	has := map[string]bool{}
 	for _, i := range m.In {
-		h.notePaths(has, old, among(m, samples[i].Docs), m.From[:1])
+		h.notePaths(has, old, rowsWith(m, samples[i].Docs), m.From[:1])
 	}
-	var mappings []*decode.Mapping // in their order: the first has the limits of people
+	var mappings []*decode.Mapping // in file order: the first has the user's thresholds
 	for i := range h.Mappings {
-		if o := &h.Mappings[i]; o.Topic == old.Topic && o.Rows == old.Rows && o.SameTurn(old.Mapping) {
+		if o := &h.Mappings[i]; sameInput(o, old.Mapping) {
 			mappings = append(mappings, o)
 		}
 	}
@@ -139,12 +138,15 @@ func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample,
 	for _, o := range mappings {
 		for i, c := range o.Columns {
 			paths := traits.PathsOf(c)
-			if paths == nil || len(c.When) > 0 || c.From == model.Emptied.From || paths[0][0] != m.From[0] || m.Shaped ||
-				slices.ContainsFunc(paths, func(p string) bool { return has[p] }) {
+			if paths == nil || len(c.When) > 0 || c.From == model.Emptied.From {
+				continue
+			}
+			sameRoot := paths[0][0] == m.From[0]
+			if !sameRoot || m.Shaped || slices.ContainsFunc(paths, func(p string) bool { return has[p] }) {
 				continue
 			}
 			if m.IsCalledAs(c.Name, paths) {
-				if near := h.nearness(old, paths, has, samples) + sameWords(c.Name, m.Names); near > most {
+				if near := h.similarity(old, paths, has, samples) + sameWords(c.Name, m.Names); near > most {
 					best, most = oldColumn{&o.Columns[i], o}, near
 				}
 			}
@@ -160,7 +162,8 @@ func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample,
 		return oldColumn{}
 	}
 	isText := func(o *traits.NewField) bool { return o.Stats.ColumnType("") == "STRING" }
-	onlyText := m.Read && isText(m) && strings.EqualFold(cmp.Or(gone[0].Type, "STRING"), "STRING") &&
+	bothText := isText(m) && strings.EqualFold(cmp.Or(gone[0].Type, "STRING"), "STRING")
+	onlyText := m.Read && bothText &&
 		!slices.ContainsFunc(all, func(o *traits.NewField) bool { return o != m && isText(o) })
 	if len(all) == 1 || onlyText {
 		return gone[0]
@@ -168,7 +171,7 @@ func (h Folder) replaced(old view, m *traits.NewField, samples []payload.Sample,
 	return oldColumn{}
 }
 
-// sameWords is 1 for a field that is only spelt in another way than a column, else 0.
+// sameWords returns 1 if a field and a column have the same name in snake case, else 0.
 func sameWords(column string, names []string) float64 {
 	if vocab.Snake(strings.Join(names, "_")) == vocab.Snake(column) {
 		return 1
@@ -184,9 +187,9 @@ func (h Folder) notePaths(has map[string]bool, old view, rows []decode.Value, ro
 	})
 }
 
-// nearness says, from 0 to 1, how much the messages that still fill a column are like those with some paths: a mixer
-// has not lost the temperature of a boiler. A column that none fills any more is the nearest.
-func (h Folder) nearness(old view, column []string, has map[string]bool, samples []payload.Sample) float64 {
+// similarity scores, from 0 to 1, how well the paths in has match the messages that still fill a column: a mixer has
+// not lost a boiler's temperature. A column that nothing fills scores 1.
+func (h Folder) similarity(old view, column []string, has map[string]bool, samples []payload.Sample) float64 {
 	beside := map[string]bool{}
 	for _, s := range samples {
 		own := map[string]bool{}
@@ -203,8 +206,8 @@ func (h Folder) nearness(old view, column []string, has map[string]bool, samples
 	return share
 }
 
-// among are the rows of a message that have a field: each may be a device with a firmware of its own.
-func among(m *traits.NewField, rows []decode.Value) []decode.Value {
+// rowsWith returns the rows that have field m. Each row may be a device with different firmware.
+func rowsWith(m *traits.NewField, rows []decode.Value) []decode.Value {
 	if m.From[0] != '@' || !vocab.MemberPath.MatchString(m.From) {
 		return rows
 	}
@@ -217,8 +220,8 @@ func among(m *traits.NewField, rows []decode.Value) []decode.Value {
 	})
 }
 
-// in changes the mappings.
-func (r rename) in(mappings []decode.Mapping) {
+// apply changes the column in mappings.
+func (r rename) apply(mappings []decode.Mapping) {
 	for i := range mappings {
 		if m := &mappings[i]; m.Topic == r.topic && m.Stream == r.stream {
 			m.Columns = slices.Clone(m.Columns)
@@ -231,8 +234,8 @@ func (r rename) in(mappings []decode.Mapping) {
 	}
 }
 
-// alsoEmptied says what the table of latest values needs when a column reads a metric under a second name.
-func alsoEmptied(old *decode.Mapping, m *traits.NewField) []string {
+// emptiedAdvice returns the edit that a latest-value table needs when a Sparkplug metric gets a second name.
+func emptiedAdvice(old *decode.Mapping, m *traits.NewField) []string {
 	name := render.MetricOf.FindStringSubmatch(m.From)
 	if old.Format != "sparkplug" || name == nil {
 		return nil

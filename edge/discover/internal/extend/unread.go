@@ -19,12 +19,11 @@ import (
 	"signalbox/engine/column"
 )
 
-// What no column reads is looked for where the old mappings look: in the message, in their rows, and in lists that
-// name what is measured.
+// Unread fields are searched where the existing mappings read: in the message, its rows and arrays of named values.
 
-// unsaid is what the lack of a field means, "" if nothing. A list of faults beside readings may be left out while all
-// is well. So may an alarm that was never off, and is said again and again.
-func unsaid(m *traits.NewField, samples []payload.Sample) string {
+// valueIfAbsent returns the value implied by a field's absence, or "". Devices may omit a fault list while all is well,
+// and likewise an alarm that is repeated but never seen off.
+func valueIfAbsent(m *traits.NewField, samples []payload.Sample) string {
 	name, topics, beside := vocab.Snake(strings.Join(m.Names, "_")), map[string]bool{}, map[string]bool{}
 	for _, i := range m.In {
 		topics[samples[i].Topic] = true
@@ -35,12 +34,13 @@ func unsaid(m *traits.NewField, samples []payload.Sample) string {
 			return !beside[payload.PathStep(v.Key)]
 		})
 	}
+	repeated := len(m.In) != len(topics)
+	mayBeOmitted := repeated && samples[0].Format.Packed != "sparkplug" && vocab.MemberPath.MatchString(m.From)
 	switch yes := model.PlainValue(m.Stats.First()); {
 	case !m.Read:
 	case m.Text && vocab.FaultsTerm.MatchString(m.From):
 		return alerts.EmptyList
-	case vocab.AboutAlarm.MatchString(name), len(m.In) == len(topics), samples[0].Format.Packed == "sparkplug",
-		!vocab.MemberPath.MatchString(m.From), slices.ContainsFunc(samples, otherKind):
+	case vocab.AboutAlarm.MatchString(name), !mayBeOmitted, slices.ContainsFunc(samples, otherKind):
 	case alerts.SaysFault(name, m.Stats):
 		return "none"
 	case !alerts.OnlyYes(m.Stats):
@@ -50,13 +50,13 @@ func unsaid(m *traits.NewField, samples []payload.Sample) string {
 	return ""
 }
 
-// view is a way to see the messages of a topic: as a whole, or as some rows.
+// view is one way to read a topic's messages: whole, or split into rows.
 type view struct {
 	*decode.Mapping
-	apart []string // the rows of other views
+	otherRows []string // the rows of other views
 }
 
-// views are those of all mappings of a topic.
+// views returns the views of all mappings of a topic.
 func (h Folder) views(topic string) (out []view) {
 	for i := range h.Mappings {
 		if m := &h.Mappings[i]; m.Topic == topic && !slices.ContainsFunc(out, func(v view) bool { return v.SameTurn(m) }) {
@@ -66,8 +66,8 @@ func (h Folder) views(topic string) (out []view) {
 	return out
 }
 
-// viewsBeside are, of the mappings that get the same messages, the first one without rows, and the first one for each
-// path of rows.
+// viewsBeside returns the views of the mappings that receive the same messages as first: one without rows, and one per
+// rows path.
 func (h Folder) viewsBeside(first *decode.Mapping) []view {
 	var out []view
 	whole := view{}
@@ -77,10 +77,10 @@ func (h Folder) viewsBeside(first *decode.Mapping) []view {
 		case m.Rows == "":
 			whole.Mapping = cmp.Or(whole.Mapping, m)
 		case !slices.ContainsFunc(out, func(v view) bool { return v.Rows == m.Rows }):
-			out, whole.apart = append(out, view{Mapping: m}), append(whole.apart, m.Rows)
+			out, whole.otherRows = append(out, view{Mapping: m}), append(whole.otherRows, m.Rows)
 		}
 	}
-	if whole.Mapping == nil { // what stands beside the rows has those of their columns that are not in a row
+	if whole.Mapping == nil { // derive it from the columns outside the rows
 		m := *out[0].Mapping
 		m.Rows, m.Columns = "",
 			slices.DeleteFunc(slices.Clone(m.Columns), func(c decode.Column) bool { return inRow.MatchString(c.From) })
@@ -97,15 +97,15 @@ var (
 	inRow      = vocab.Compile(`(^|[(\[ ])@`)
 )
 
-// rowsAround are the rows of other views among which a path stands.
+// rowsAround returns the rows paths of other views that enclose path.
 func (v view) rowsAround(path string) []string {
-	return slices.DeleteFunc(slices.Clone(v.apart), func(rows string) bool {
+	return slices.DeleteFunc(slices.Clone(v.otherRows), func(rows string) bool {
 		return !traits.IsWithin(path, beforeRows.FindStringSubmatch(rows)[0])
 	})
 }
 
-// passesOver reports an object beside the rows that lacks what they are chosen by: ENERGY beside those of $[?@.Id].
-func (v view) passesOver(o *decode.Value, path string) bool {
+// filtersOut reports an object that the rows filter skips, such as ENERGY with $[?@.Id].
+func (v view) filtersOut(o *decode.Value, path string) bool {
 	around := v.rowsAround(path)
 	return o.Kind == decode.Object && len(around) > 0 && !slices.ContainsFunc(around, func(rows string) bool {
 		mark, chosen := strings.CutPrefix(strings.TrimSuffix(rows, "]"),
@@ -114,16 +114,18 @@ func (v view) passesOver(o *decode.Value, path string) bool {
 	})
 }
 
-// isOfItsKind reports readings with more than what each device has: a plug shares its link quality with the
-// thermometers of its topic.
-func (h Folder) isOfItsKind(b *column.Batch) bool {
+// hasOwnMeasurement reports readings with more than housekeeping values: a plug has a link quality, just like the
+// thermometers on its topic.
+func (h Folder) hasOwnMeasurement(b *column.Batch) bool {
 	own := false
 	for _, m := range h.Mappings {
+		if m.Stream != b.Schema.Name || m.Format == "sparkplug" {
+			continue
+		}
 		for _, c := range m.Columns {
 			at := b.Schema.Ordinal(c.Name)
-			if m.Stream != b.Schema.Name || at < 0 || c.From == "" || ofTopic(c) ||
-				vocab.PowerSupply.MatchString(c.Name) || vocab.Diagnostic.MatchString(c.Name) ||
-				vocab.KeyName.MatchString(c.Name) || m.Format == "sparkplug" {
+			decoded := at >= 0 && ofPayload(c)
+			if !decoded || isHousekeeping(c.Name) || vocab.KeyName.MatchString(c.Name) {
 				continue
 			}
 			own = true
@@ -137,7 +139,7 @@ func (h Folder) isOfItsKind(b *column.Batch) bool {
 	return !own && b.Schema.Name != decode.RejectedStream
 }
 
-// samplesOf reads messages as a mapping does, if its paths name fields. The documents of one with rows are these.
+// samplesOf parses messages as a mapping with named fields does. If it has rows, each row is a document.
 func samplesOf(m *decode.Mapping, messages []recording.Message, schema *sample.Schema) (out []payload.Sample) {
 	how := payload.Format{Name: m.Format, Separator: m.Separator, Encoding: m.Encoding}
 	if slices.Contains([]string{"cbor", "msgpack", "xml", "senml", model.NMEA, "protobuf", "sparkplug"}, m.Format) {
@@ -171,7 +173,7 @@ func samplesOf(m *decode.Mapping, messages []recording.Message, schema *sample.S
 	return out
 }
 
-// rowsIn are the rows of a message, from a mapping whose one column has them as JSON.
+// rowsIn returns a message's rows, using a decoder whose only column is the row as JSON.
 func rowsIn(d *decode.Decoder, m *recording.Message) (out []decode.Value) {
 	d.Decode(Received(m))
 	for _, b := range d.Take() {
@@ -185,8 +187,8 @@ func rowsIn(d *decode.Decoder, m *recording.Message) (out []decode.Value) {
 
 // unread finds the fields that are lost: alone, or because their message is refused.
 func (h Folder) unread(old view, samples []payload.Sample, lost []model.Loss) []*traits.NewField {
-	d, _ := decode.New(h.Mappings) // they have found what is lost
-	root, passed := "$", h.passed(old)
+	d, _ := decode.New(h.Mappings) // validated by trial.Lost
+	root, isUnmapped := "$", h.unmappedTest(old)
 	if old.Rows != "" {
 		root = "@"
 	}
@@ -195,7 +197,7 @@ func (h Folder) unread(old view, samples []payload.Sample, lost []model.Loss) []
 		map[string]bool{}
 	for i, s := range samples {
 		readings, refused := d.Decode(Received(s.Message))
-		read[s.Topic] = slices.ContainsFunc(d.Take(), h.isOfItsKind) || read[s.Topic]
+		read[s.Topic] = slices.ContainsFunc(d.Take(), h.hasOwnMeasurement) || read[s.Topic]
 		whole := readings == 0 && refused > 0 && !slices.Contains(h.LeftOut, trial.WholeMessage)
 		note := func(v decode.Value, path string, names []string, isLost bool) {
 			m := byPath[path]
@@ -210,24 +212,22 @@ func (h Folder) unread(old view, samples []payload.Sample, lost []model.Loss) []
 		}
 		var noRows []string
 		eachField(s.Docs, root, nil, func(v decode.Value, path string, names []string) {
-			if old.passesOver(&v, path) {
+			if old.filtersOut(&v, path) {
 				noRows = append(noRows, path)
 			}
+			inOtherView := len(old.rowsAround(path)) > 0 &&
+				!slices.ContainsFunc(noRows, func(o string) bool { return traits.IsWithin(path, o) })
 			switch {
-			case len(old.rowsAround(path)) > 0 && !slices.ContainsFunc(noRows, func(o string) bool {
-				return traits.IsWithin(path, o)
-			}) && (v.Kind >= decode.Array || len(names) > 1):
+			case inOtherView && (v.Kind >= decode.Array || len(names) > 1):
 			case v.Kind >= decode.Array:
 				shaped[path] = true
 				isLost := slices.ContainsFunc(lost, func(l model.Loss) bool { return l.Key == v.Key })
-				fresh := isPlainList(v) && !h.names(old, path, "[") && !h.names(old, path, " ") && !h.names(old, path, ".")
-				if fresh && (vocab.FaultsTerm.MatchString(v.Key) || len(v.Members) > payload.MaxPositions ||
-					slices.ContainsFunc(v.Members, func(v decode.Value) bool {
-						return v.Kind == decode.Text && payload.NotNumber(v.Text)
-					})) {
+				fresh := isPlainList(v) && !h.hasPath(old, path, " ") && !h.readsInside(old, path)
+				wantedArray := v.Kind == decode.Array && !slices.Contains(h.LeftOut, v.Key)
+				lostArray := fresh && isLost
+				if fresh && needsJSONColumn(v) {
 					note(v, "json("+path+")", names, isLost)
-				} else if v.Kind == decode.Array && !slices.Contains(h.LeftOut, v.Key) &&
-					(fresh && isLost || h.names(old, path+"[0]", " ")) { // or a list has grown
+				} else if wantedArray && (lostArray || h.hasPath(old, path+"[0]", " ")) { // a mapped array may have grown
 					for i, element := range v.Members[:min(len(v.Members), payload.MaxPositions)] {
 						if element.Kind < decode.Array {
 							note(element, fmt.Sprintf("%s[%d]", path, i), []string{fmt.Sprintf("%s_%d", v.Key, i+1)}, true)
@@ -237,31 +237,38 @@ func (h Folder) unread(old view, samples []payload.Sample, lost []model.Loss) []
 				h.eachNamed(old, v, path, func(v decode.Value, path, name string) { note(v, path, []string{name}, true) })
 			default:
 				note(v, path, names, slices.ContainsFunc(lost, func(l model.Loss) bool { return l.Key == v.Key }) ||
-					passed(v, s.Topic))
+					isUnmapped(v, s.Topic))
 			}
 		})
 	}
 	all = slices.DeleteFunc(all, func(m *traits.NewField) bool {
-		return !wanted[m] || m.From == "$."+sample.UnknownField || slices.Contains(h.LeftOut, m.Names[len(m.Names)-1]) ||
-			h.names(old, m.From, " ") // a value that does not fit its column is no new field
+		excluded := !wanted[m] || m.From == "$."+sample.UnknownField || slices.Contains(h.LeftOut, m.Names[len(m.Names)-1])
+		return excluded || h.hasPath(old, m.From, " ") // a value that does not fit its column is not a new field
 	})
 	for _, m := range all {
-		m.Shaped = shaped[m.From] || h.names(old, m.From, "[") || h.names(old, m.From, ".")
+		m.Shaped = shaped[m.From] || h.readsInside(old, m.From)
 		m.Known = slices.ContainsFunc(m.In, func(i int) bool { return read[samples[i].Topic] })
 	}
 	return all[:min(len(all), vocab.MaxColumns)]
 }
 
-// isPlainList reports a list without lists or objects in it.
+// needsJSONColumn reports an array whose elements should not get a column each.
+func needsJSONColumn(list decode.Value) bool {
+	isWord := func(v decode.Value) bool { return v.Kind == decode.Text && payload.NotNumber(v.Text) }
+	return vocab.FaultsTerm.MatchString(list.Key) || len(list.Members) > payload.MaxPositions ||
+		slices.ContainsFunc(list.Members, isWord)
+}
+
+// isPlainList reports an array of scalars.
 func isPlainList(v decode.Value) bool {
 	return v.Kind == decode.Array && !slices.ContainsFunc(v.Members, func(v decode.Value) bool {
 		return v.Kind >= decode.Array
 	})
 }
 
-// passed makes a test for numbers, and yes or no, that no path of a topic ends in. They do not look lost where a
-// column has the same value.
-func (h Folder) passed(old view) func(v decode.Value, topic string) bool {
+// unmappedTest returns a predicate for numbers and booleans that no path reads. The trial misses their loss when some
+// column happens to have the same value.
+func (h Folder) unmappedTest(old view) func(v decode.Value, topic string) bool {
 	paths := ""
 	for _, m := range h.Mappings {
 		if model.TopicFilter(model.LevelsOf(m.Topic)) != model.TopicFilter(model.LevelsOf(old.Topic)) ||
@@ -270,25 +277,28 @@ func (h Folder) passed(old view) func(v decode.Value, topic string) bool {
 		}
 		paths += m.Where + " " + m.Rows + " " + m.Time.From + " " + m.Time.Plus + " " + m.Time.Every + " "
 		for _, c := range m.Columns {
-			if paths += c.From + " " + c.Exponent + " " + c.UnitFrom + " "; c.From == "$" || c.From == "@" ||
-				strings.Contains(c.From, "json(") || strings.Contains(pathEnds.Replace(c.From)+" ", ".* ") { // it takes what it does not name
+			paths += c.From + " " + c.Exponent + " " + c.UnitFrom + " "
+			whole := c.From == "$" || c.From == "@" || strings.Contains(c.From, "json(")
+			if whole || strings.Contains(pathEnds.Replace(c.From)+" ", ".* ") { // reads fields without naming them
 				return func(decode.Value, string) bool { return false }
 			}
 		}
 	}
 	paths = pathEnds.Replace(paths)
 	return func(v decode.Value, topic string) bool {
-		return v.Kind != decode.Text && !strings.Contains(paths, pathEnds.Replace(payload.PathStep(v.Key))+" ") &&
-			!vocab.TimeNames.MatchString(vocab.Snake(v.Key)) &&
+		if v.Kind == decode.Text || strings.Contains(paths, pathEnds.Replace(payload.PathStep(v.Key))+" ") {
+			return false
+		}
+		return !vocab.TimeNames.MatchString(vocab.Snake(v.Key)) &&
 			!slices.Contains(strings.Split(topic, "/"), v.Text) &&
 			!slices.Contains(vocab.MissingWords(), strings.ToLower(strings.TrimSpace(v.Text)))
 	}
 }
 
-// pathEnds makes a blank of what may stand behind a path.
+// pathEnds replaces the tokens that can follow a path with a space.
 var pathEnds = strings.NewReplacer(",", " ", ")", " ", "==", " ")
 
-// eachNamed visits the values of a list from which a column takes one by its name.
+// eachNamed visits the elements of an array from which a column selects by name.
 func (h Folder) eachNamed(old view, list decode.Value, path string, visit func(v decode.Value, path, name string)) {
 	for _, c := range old.Columns {
 		like := vocab.ByName.FindStringSubmatch(c.From)
@@ -297,8 +307,9 @@ func (h Folder) eachNamed(old view, list decode.Value, path string, visit func(v
 		}
 		for i := range list.Members {
 			of := catalog.FieldsByName(&list.Members[i])
-			if name, v := of[like[2]].Text, of[like[3]]; name != "" && !strings.ContainsAny(name, `'\`) && v.Key != "" &&
-				v.Kind < decode.Array {
+			name, v := of[like[2]].Text, of[like[3]]
+			quotable := name != "" && !strings.ContainsAny(name, `'\`)
+			if quotable && v.Key != "" && v.Kind < decode.Array {
 				visit(v, fmt.Sprintf("%s[?@.%s=='%s'].%s", path, like[2], name, like[3]), name)
 			}
 		}
@@ -306,7 +317,7 @@ func (h Folder) eachNamed(old view, list decode.Value, path string, visit func(v
 	}
 }
 
-// eachField visits the fields of objects, and theirs.
+// eachField visits the fields of objects recursively.
 func eachField(objects []decode.Value, path string, names []string,
 	visit func(v decode.Value, path string, names []string)) {
 	for _, o := range objects {
@@ -321,16 +332,21 @@ func eachField(objects []decode.Value, path string, names []string,
 	}
 }
 
-// names reports a path in the mappings of a topic, with a sign behind it. A blank is its end.
-func (h Folder) names(old view, path, next string) bool {
+// readsInside reports whether the topic's mappings read an element or field below path.
+func (h Folder) readsInside(old view, path string) bool {
+	return h.hasPath(old, path, "[") || h.hasPath(old, path, ".")
+}
+
+// hasPath reports whether the topic's mappings contain path followed by next. A space matches the end of a path.
+func (h Folder) hasPath(old view, path, next string) bool {
 	for _, m := range h.Mappings {
 		paths := m.Time.From + " " + m.Time.Plus + " "
 		for _, c := range m.Columns {
 			paths += c.From + " " + c.Exponent + " " + c.UnitFrom + " "
 		}
-		if m.Topic == old.Topic && m.SameTurn(old.Mapping) && isKeyless(&m) == isKeyless(old.Mapping) &&
-			(m.Rows == old.Rows || path[0] == '$') &&
-			strings.Contains(pathEnds.Replace(paths), pathEnds.Replace(path)+next) {
+		sameMessages := m.Topic == old.Topic && m.SameTurn(old.Mapping) && isKeyless(&m) == isKeyless(old.Mapping)
+		inScope := sameMessages && (m.Rows == old.Rows || path[0] == '$')
+		if inScope && strings.Contains(pathEnds.Replace(paths), pathEnds.Replace(path)+next) {
 			return true
 		}
 	}

@@ -16,17 +16,19 @@ import (
 	"signalbox/engine/column"
 )
 
-// A topic with one value is to its device what a field is to a message, and an update may give it another name as
-// well: shop/F02/temp after shop/F02/temperature. A copy of the old mapping fills the old column from it, if the user
-// says that it is the same.
+// An update may rename a single-value topic just like a field: shop/F02/temperature becomes shop/F02/temp. If the user
+// confirms, a copy of the old mapping fills the old column from it.
 
-// withLastWord makes an old pattern fit a topic by another last word, nil if that is not enough.
+// withLastWord fits a pattern to a topic by replacing its last meaningful level, or returns nil.
 func withLastWord(old []model.Level, topic []string) []model.Level {
+	if len(topic) != len(old) {
+		return nil
+	}
 	levels, last := slices.Clone(old), len(old)-1
-	for last > 0 && vocab.GenericValue.MatchString(old[last].Text) && last < len(topic) && old[last].Text == topic[last] {
+	for last > 0 && vocab.GenericValue.MatchString(old[last].Text) && old[last].Text == topic[last] {
 		last-- // temperature/state
 	}
-	if len(topic) != len(old) || old[last].Variable || strings.ContainsAny(topic[last], "{}") {
+	if old[last].Variable || strings.ContainsAny(topic[last], "{}") {
 		return nil
 	}
 	if levels[last].Text = topic[last]; !fitsLevels(levels, topic) {
@@ -35,19 +37,19 @@ func withLastWord(old []model.Level, topic []string) []model.Level {
 	return levels
 }
 
-// takeReworded adds the tables whose value is that of an old column, and returns the messages without theirs.
-func (h Folder) takeReworded(moves *Moves, tables []*model.Draft, rest []recording.Message, before [][]recording.Message,
-	opt AddOptions) []recording.Message {
+// addRenamedTopics adds the drafts whose value belongs in an existing column, and returns the other messages.
+func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []recording.Message,
+	before [][]recording.Message, opt AddOptions) []recording.Message {
 	own := map[string]bool{}
-	for _, t := range slices.DeleteFunc(slices.Clone(tables), moves.knows) {
-		c, value, alike := h.reworded(moves, t, before, opt)
+	for _, t := range slices.DeleteFunc(slices.Clone(tables), moves.isDecided) {
+		c, value, alike := h.renamedTopic(moves, t, before, opt)
 		if c == nil ||
 			!alike && slices.ContainsFunc(tables, func(o *model.Draft) bool {
 				return o != t && firstName(o) == firstName(t)
 			}) { // two are new ones
 			continue
 		}
-		moves.learn(t)
+		moves.markDecided(t)
 		topic, same := prose.Clean(model.TopicPattern(t.Levels), 80), sameAs(value.Column)
 		said := fmt.Sprintf("%s (%s) may have taken the place of %s%s",
 			topic, prose.Clean(string(t.Samples[0].Payload), 30), c.Base.Topic, c.TimeReason)
@@ -69,10 +71,9 @@ func (h Folder) takeReworded(moves *Moves, tables []*model.Draft, rest []recordi
 	return slices.DeleteFunc(rest, func(m recording.Message) bool { return own[m.Topic] })
 }
 
-// reworded is a copy of the old mapping whose value the devices of a table no longer send, with the column of that:
-// one that is called alike, or else the only one that other devices still fill with such numbers. nil if there is
-// none.
-func (h Folder) reworded(moves *Moves, t *model.Draft, before [][]recording.Message,
+// renamedTopic returns a copy of the mapping whose value the draft's devices no longer send, and its column, or nil.
+// It prefers a similar name, then the only column that other devices still fill with similar numbers.
+func (h Folder) renamedTopic(moves *Moves, t *model.Draft, before [][]recording.Message,
 	opt AddOptions) (_ *model.Draft, _ *model.Column, alike bool) {
 	word := &traits.NewField{Candidate: model.Candidate{Names: []string{lastWord(model.TopicPattern(t.Levels))}}}
 	var others []*model.Draft
@@ -87,21 +88,20 @@ func (h Folder) reworded(moves *Moves, t *model.Draft, before [][]recording.Mess
 		}
 		plain := &model.Draft{Group: &model.Group{Levels: t.Levels, Samples: t.Samples,
 			Format: payload.Format{Name: old.Format}}, Stream: old.Stream}
-		c := h.copied(old, plain, opt)
+		c := h.verifiedCopy(old, plain, opt)
 		if c == nil || old.Columns[at].Kind() == column.String && !hasWords(t) {
 			continue
 		}
-		if both, _ := h.onBoth(moves, c, before); both != "" {
+		if both, _ := h.concurrentTopics(moves, c, before); both != "" {
 			continue
 		}
 		value := &c.Columns[at]
-		if c.TimeReason += otherScale(c, old, before[i], opt); word.IsCalledAs(value.Name, []string{lastWord(old.Topic)}) {
+		if c.TimeReason += scaleCaveat(c, old, before[i], opt); word.IsCalledAs(value.Name, []string{lastWord(old.Topic)}) {
 			return c, value, true
 		}
-		if value.Type == "DOUBLE" && c.TimeReason == "" && !vocab.NamesQuantity(word.Names[0]) &&
-			slices.ContainsFunc(before[i], func(m recording.Message) bool {
-				return !m.Retained && m.At.After(t.Samples[0].At)
-			}) {
+		plausible := value.Type == "DOUBLE" && c.TimeReason == "" && !vocab.NamesQuantity(word.Names[0])
+		sentLater := func(m recording.Message) bool { return !m.Retained && m.At.After(t.Samples[0].At) }
+		if plausible && slices.ContainsFunc(before[i], sentLater) {
 			others, its = append(others, c), value
 		}
 	}
@@ -113,7 +113,7 @@ func (h Folder) reworded(moves *Moves, t *model.Draft, before [][]recording.Mess
 
 func firstName(t *model.Draft) string { return check.NamesIn(t.Levels, t.Samples[0].Topic) }
 
-// hasWords reports plain messages that are no numbers. A column for strings would take any.
+// hasWords reports whether all payloads are non-numeric text. A STRING column would accept anything.
 func hasWords(t *model.Draft) bool {
 	return !slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
 		return formatOf(s.Message) != "text" || !payload.NotNumber(string(s.Payload))
