@@ -8,8 +8,8 @@ import (
 // Some words come in families: supply and return, relative and absolute. One of them may be in the name of a room.
 // Names that differ by the words of one family are aspects of one device.
 
-// AreAspects reports names of which half or more differ by words of one family. within says that they stand within a
-// device.
+// AreAspects reports whether at least half of the names differ by words of one family. within means that the names
+// are nested in a device.
 func AreAspects(names []string, within bool) bool {
 	list := FamiliesOfValues()
 	if within {
@@ -31,19 +31,23 @@ func AreAspects(names []string, within bool) bool {
 		}
 	}
 	return slices.ContainsFunc(list, func(family map[string]bool) bool {
-		said := map[string]bool{}
+		aspects := map[string]bool{}
 		for _, words := range each {
 			own := slices.DeleteFunc(slices.Clone(words), func(w string) bool {
-				return common[w] == len(names) || !family[w] && (w == "air" || IsKnownWord(w))
+				isFiller := !family[w] && (w == "air" || IsKnownWord(w))
+				return common[w] == len(names) || isFiller
 			})
 			if len(own) > 0 && !slices.ContainsFunc(own, func(w string) bool { return !family[w] }) {
-				said[strings.Join(words, "_")] = true
+				aspects[strings.Join(words, "_")] = true
 			}
 		}
-		return len(said) > 1 && len(said)*2 >= len(names)
+		return len(aspects) > 1 && len(aspects)*2 >= len(names)
 	})
 }
 
 func IsThingOrPlace(word string) bool {
-	return word != "line" && (KindName.MatchString(word) || MachineWord.MatchString(word) || AreaName.MatchString(word))
+	if word == "line" {
+		return false
+	}
+	return KindName.MatchString(word) || MachineWord.MatchString(word) || AreaName.MatchString(word)
 }

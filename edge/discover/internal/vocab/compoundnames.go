@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// Gateways of plants name each value with its device: Well1:Level. Where all names are built in one way, they are
-// taken apart. Else each has a row, and a column says of which device it is.
+// Industrial gateways combine device and measurement in one name: Well1:Level. Names that share one structure are
+// split. Otherwise each name gets a row, with a column for its device.
 
-// CutNames finds the patterns of part that take the device and the measurement out of each of some names, "" if there
-// are none. Most devices must have the same measurements.
+// CutNames returns the part() patterns that extract the device and the measurement from each name, or "" if there are
+// none. Most devices must have the same measurements.
 func CutNames(names []string) (device, what string) {
 	for _, separator := range []string{"@", ":", "/", ".", "_", "-", " "} {
 		start := CommonStart(names)
@@ -29,17 +29,10 @@ func CutNames(names []string) (device, what string) {
 		heads, tails = slices.Compact(slices.Sorted(slices.Values(heads))),
 			slices.Compact(slices.Sorted(slices.Values(tails)))
 		first, second := start+"{}"+separator+"*", start+"*"+separator+"{}"
-		areDevices := func(list []string) bool {
-			return !slices.ContainsFunc(list, func(name string) bool {
-				return NamesQuantity(name) && !IsID(name) && !IsMachine(name) || Aspects.MatchString(Snake(name)) ||
-					SideName.MatchString(name) || NumberedPart.MatchString(name)
-			})
-		}
+		sparse := len(names)*3 < len(heads)*len(tails)*2 // under two thirds of the combinations occur
 		switch {
-		case len(heads) < 2 || len(tails) < 2 || len(names)*3 < len(heads)*len(tails)*2:
-		case areDevices(heads) &&
-			(QuantitiesIn(tails) > 0 || SameStem(heads[0], heads[1]) && !AreaName.MatchString(CommonStart(heads)) &&
-				!slices.ContainsFunc(tails, IsID)):
+		case len(heads) < 2 || len(tails) < 2 || sparse:
+		case areDevices(heads) && (QuantitiesIn(tails) > 0 || onlyHeadsNumbered(heads, tails)):
 			return first, second
 		case areDevices(tails) && QuantitiesIn(heads) > 1:
 			return second, first
@@ -48,23 +41,40 @@ func CutNames(names []string) (device, what string) {
 	return "", ""
 }
 
+// areDevices reports whether none of the names is a measurement or a part of a device.
+func areDevices(names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool {
+		if NamesQuantity(name) && !IsID(name) && !IsMachine(name) {
+			return true
+		}
+		return Aspects.MatchString(Snake(name)) || SideName.MatchString(name) || NumberedPart.MatchString(name)
+	})
+}
+
+// onlyHeadsNumbered reports heads such as Well1 and Well2 that are not areas, with no ID among the tails.
+func onlyHeadsNumbered(heads, tails []string) bool {
+	return SameStem(heads[0], heads[1]) && !AreaName.MatchString(CommonStart(heads)) && !slices.ContainsFunc(tails, IsID)
+}
+
 // IsMachine reports a numbered thing whose name is also that of a measurement: Press1, Battery2.
 func IsMachine(name string) bool {
 	stem := strings.TrimRight(Snake(name), "0123456789_")
 	return DigitsOf(name) != "" && (MachineWord.MatchString(stem) || QuantityOrThing.MatchString(stem))
 }
 
-// maxWords is how many words the name of a device has within a longer name.
-const maxWords = 3
+const (
+	maxDeviceWords   = 3   // of a device name within a longer name
+	minSharedContext = 0.5 // similarity of the names in which two interchangeable words occur
+)
 
-// InterchangeableWords finds the words that stand in place of each other in most names, and in how many:
-// plant_0_power and plant_1_power.
+// InterchangeableWords returns the words that replace each other in the most names, and the number of those names:
+// north and south in plant_north_power and plant_south_power.
 func InterchangeableWords(names []string) (words []string, covered int) {
-	rests := map[string]map[string]bool{} // what the names have besides, by word
+	rests := map[string]map[string]bool{} // the rest of each name, by word
 	for _, name := range names {
 		parts := strings.Split(name, "_")
 		for from := range parts {
-			for to := from + 1; to <= min(from+maxWords, len(parts)) && to-from < len(parts); to++ {
+			for to := from + 1; to <= min(from+maxDeviceWords, len(parts)) && to-from < len(parts); to++ {
 				w := strings.Join(parts[from:to], "_")
 				if rests[w] == nil {
 					rests[w] = map[string]bool{}
@@ -73,35 +83,42 @@ func InterchangeableWords(names []string) (words []string, covered int) {
 			}
 		}
 	}
-	all := slices.DeleteFunc(slices.Sorted(maps.Keys(rests)), func(w string) bool {
-		isIndex := Digits.MatchString(w) || ofBand.MatchString(w) || len(w) == 1
-		isValueWord := IsKnownWord(w) && len(LastPart(w)) > 1 &&
-			!ActuatorName.MatchString(strings.TrimRight(w, "0123456789")) && !ActuatorName.MatchString(LastPart(w))
-		isPartWord := SideName.MatchString(LastPart(w)) || NumberedPart.MatchString(w) || Aspects.MatchString(w)
-		return isIndex || HasMeasurement(w) || isValueWord || isPartWord
-	})
+	all := slices.DeleteFunc(slices.Sorted(maps.Keys(rests)), cannotNameDevice)
 	for _, word := range all {
 		var same []string
 		has := map[string]bool{}
 		for _, other := range all {
-			if share, _ := Similarity(rests[word], rests[other]); share >= 0.5 {
+			if share, _ := Similarity(rests[word], rests[other]); share >= minSharedContext {
 				same = append(same, other)
 				for rest := range rests[other] {
 					has[strings.Trim(strings.Replace(rest, "*", "_"+other+"_", 1), "_")] = true
 				}
 			}
 		}
-		if len(same) > 1 && (len(has) > covered || len(has) == covered && len(same) < len(words)) {
+		better := len(has) > covered || len(has) == covered && len(same) < len(words)
+		if len(same) > 1 && better {
 			words, covered = same, len(has)
 		}
 	}
 	return words, covered
 }
 
-// ofBand are frequencies at which one device measures.
-var ofBand = Compile(`(^|_)\d+_?k?hz$`)
+// cannotNameDevice reports an index, or a word for a part or a value.
+func cannotNameDevice(w string) bool {
+	last := LastPart(w)
+	isIndex := Digits.MatchString(w) || frequencyBand.MatchString(w) || len(w) == 1
+	isPart := SideName.MatchString(last) || NumberedPart.MatchString(w) || Aspects.MatchString(w)
+	if isIndex || isPart || HasMeasurement(w) {
+		return true
+	}
+	isActuator := ActuatorName.MatchString(strings.TrimRight(w, "0123456789")) || ActuatorName.MatchString(last)
+	return IsKnownWord(w) && len(last) > 1 && !isActuator
+}
 
-// Similarity is the share of places that two messages have in common.
+// frequencyBand matches a frequency at which one device measures.
+var frequencyBand = Compile(`(^|_)\d+_?k?hz$`)
+
+// Similarity returns the Jaccard index of two sets and the size of their intersection.
 func Similarity[K comparable](a, b map[K]bool) (share float64, common int) {
 	for k := range a {
 		if b[k] {
@@ -114,5 +131,6 @@ func Similarity[K comparable](a, b map[K]bool) (share float64, common int) {
 // SameStem reports names that differ in the number at their end only.
 func SameStem(x, y string) bool {
 	stem := strings.TrimRight(x, "0123456789")
-	return stem != "" && stem != x && strings.TrimRight(y, "0123456789") == stem && stem != y
+	bothNumbered := stem != x && stem != y
+	return stem != "" && bothNumbered && strings.TrimRight(y, "0123456789") == stem
 }

@@ -11,22 +11,20 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Names are made short, but never so short that they lose what is measured: that word is in the name of the column,
-// or in that of its stream.
+// Shortening a name never drops the measured quantity: it stays in the name of the column or of the stream.
 
-// NamesQuantity reports a name with a word for what is measured in it.
+// NamesQuantity reports whether a name contains a word for a quantity.
 func NamesQuantity(name string) bool {
 	return slices.ContainsFunc(strings.Split(Snake(name), "_"), QuantityWord.MatchString)
 }
 
-// IsWrapper reports a name that says nothing about what stands below it.
+// IsWrapper reports a name that does not describe its content.
 func IsWrapper(name string) bool {
 	name = withoutData(name)
-	return len(name) < 2 || MessageTerm.MatchString(name) || DataTerm.MatchString(name) || WrapperName.MatchString(name) ||
-		NeutralLevel.MatchString(name) || GenericValue.MatchString(name)
+	return len(name) < 2 || matchesAny(name, MessageTerm, DataTerm, WrapperName, NeutralLevel, GenericValue)
 }
 
-// withoutData is a name without such a word at its end: battery of batteryState.
+// withoutData removes a generic last word: batteryState becomes battery.
 func withoutData(name string) string {
 	own := Snake(name)
 	if last := LastPart(own); last != own && DataTerm.MatchString(last) {
@@ -35,42 +33,44 @@ func withoutData(name string) string {
 	return name
 }
 
-// QuantityAt is the place of the last name of a path that says what is measured, -1 if none does. The battery of
-// current.battery is no such word.
+// QuantityAt returns the index of the last quantity in a path, or -1. In current.battery, battery is a thing and not
+// a quantity.
 func QuantityAt(path []string) int {
 	for i, name := range slices.Backward(path) {
-		if NamesQuantity(name) && (i == 0 || MeasureIn(name) != "" || MeasureIn(path[i-1]) == "" ||
-			!QuantityOrThing.MatchString(LastPart(Snake(name)))) {
+		if !NamesQuantity(name) {
+			continue
+		}
+		followsMeasure := i > 0 && MeasureIn(name) == "" && MeasureIn(path[i-1]) != ""
+		if !followsMeasure || !QuantityOrThing.MatchString(LastPart(Snake(name))) {
 			return i
 		}
 	}
 	return -1
 }
 
-// Shortened leaves out the names of a path that say nothing, or what the next one says: power.value.power_l1 is
-// power_l1.
+// Shortened drops wrappers from a path, and names that the next one repeats: power.value.power_l1 becomes power_l1.
 func Shortened(names []string) (out []string) {
 	last := len(names) - 1
 	for i, name := range names[:last] {
-		again := strings.Contains("_"+Snake(names[i+1])+"_", "_"+Singular(Snake(withoutData(name)))+"_") &&
+		repeated := strings.Contains("_"+Snake(names[i+1])+"_", "_"+Singular(Snake(withoutData(name)))+"_") &&
 			!Digits.MatchString(name)
 		switch {
-		case again:
+		case repeated:
 		case !IsWrapper(name):
 			out = append(out, withoutData(name))
-		case i == 0, len(name) < 2, MessageTerm.MatchString(name): // it may be all that tells two apart
+		case i == 0, len(name) < 2, MessageTerm.MatchString(name): // may be the only difference between two paths
 			out = append(out, name)
 		}
 	}
 	return append(out, names[last])
 }
 
-// Qualified reports levels of a topic that only say which of several values it is.
+// Qualified reports whether all topic levels are qualifiers, which select one of several values.
 func Qualified(levels []string) bool {
 	return !slices.ContainsFunc(levels, func(l string) bool { return !Qualifier.MatchString(Snake(l)) })
 }
 
-// OwnWords is a name without what stands before the word for its measurement: temp_max of channel_1_temp_max.
+// OwnWords drops the words before the quantity: channel_1_temp_max becomes temp_max.
 func OwnWords(name string) string {
 	parts := strings.Split(name, "_")
 	return strings.Join(parts[max(0, slices.IndexFunc(parts, QuantityWord.MatchString)):], "_")
@@ -82,22 +82,25 @@ var (
 	Digits  = Compile(`^\d{1,3}$`)
 )
 
-// Code are names such as R01, 40004 and 1.3.6.1.4: of registers and points more often than of devices.
+// Code matches names such as R01, 40004 and 1.3.6.1.4, which identify registers and points more often than devices.
 var Code = Compile(`^(\pL{1,3}[-_]?\d{1,6}|[34]\d{4}|\d+(\.\d+){3,})$`)
 
-// Singular is one of several: a bus of buses.
+// Singular returns the singular of an English noun: buses becomes bus.
 func Singular(name string) string {
 	if stem, ok := strings.CutSuffix(name, "ies"); ok && len(stem) > 2 {
 		return stem + "y"
 	}
-	if stem, ok := strings.CutSuffix(name, "es"); ok && (strings.HasSuffix(stem, "us") || strings.HasSuffix(stem, "x") ||
-		strings.HasSuffix(stem, "ch") || strings.HasSuffix(stem, "sh") || strings.HasSuffix(stem, "ss")) {
-		return stem
+	if stem, ok := strings.CutSuffix(name, "es"); ok {
+		for _, sibilant := range []string{"us", "x", "ch", "sh", "ss"} {
+			if strings.HasSuffix(stem, sibilant) {
+				return stem
+			}
+		}
 	}
 	return strings.TrimSuffix(name, "s")
 }
 
-// CommonStart is what all names begin with, without a number that not all of them end with.
+// CommonStart returns the common prefix of the names, without trailing digits.
 func CommonStart(names []string) string {
 	start := names[0]
 	for _, n := range names {
@@ -109,34 +112,37 @@ func CommonStart(names []string) string {
 	return strings.TrimRight(start, "0123456789")
 }
 
-// NeedsHolder reports a name that says too little without that of what holds it: l1 of voltage, level of battery.
+// NeedsHolder reports a name that is ambiguous without its parent: l1 in voltage, level in battery.
 func NeedsHolder(outer, name string) bool {
 	switch own := Snake(name); {
-	case IsUnit(name), WrapperName.MatchString(name) && !IsWrapper(outer),
-		len(name) == 1 && !WrapperName.MatchString(outer), slices.Contains(GenericNames(), own),
-		GenericValue.MatchString(name), strings.Trim(name, "0123456789") == "":
+	case IsUnit(name), slices.Contains(GenericNames(), own), GenericValue.MatchString(name):
+		return true
+	case WrapperName.MatchString(name) && !IsWrapper(outer):
+		return true
+	case len(name) == 1 && !WrapperName.MatchString(outer), strings.Trim(name, "0123456789") == "":
 		return true
 	case strings.Contains(own, Snake(outer)):
 		return false
+	case matchesAny(outer, MeasuredThing, OtherSense):
+		return true
 	}
-	return MeasuredThing.MatchString(outer) || OtherSense.MatchString(outer) ||
-		CoreQuantity.MatchString(outer) && (!HasMeasurement(name) || Snake(name) == "current")
+	return CoreQuantity.MatchString(outer) && (!HasMeasurement(name) || Snake(name) == "current")
 }
 
-// SaysWhose reports a level of a topic that says what a measurement is of: coolant/temp.
+// SaysWhose reports whether the topic level outer is the subject of a measurement: coolant/temp.
 func SaysWhose(outer, name string) bool {
-	return (CoreQuantity.MatchString(name) || GenericProperty.MatchString(name)) && Letters.MatchString(outer) &&
-		!IsKnownWord(outer) && !VagueLevel.MatchString(outer) && !WrapperName.MatchString(outer) &&
-		!Collection.MatchString(outer) && !Plural.MatchString(outer)
+	if !matchesAny(name, CoreQuantity, GenericProperty) || !Letters.MatchString(outer) {
+		return false
+	}
+	return !IsKnownWord(outer) && !matchesAny(outer, VagueLevel, WrapperName, Collection, Plural)
 }
 
-// IsUnit reports a name that is a unit, and says nothing without the one before it: level/cm.
+// IsUnit reports a name that is only a unit: cm in level/cm.
 func IsUnit(name string) bool {
-	m := NumberWithUnit.FindStringSubmatch("1 " + name)
-	return len(name) > 1 && m != nil && m[2] != "" || UnitInWords.MatchString(name)
+	return len(name) > 1 && IsUnitText(name) || UnitInWords.MatchString(name)
 }
 
-// Directed are names with a sign: A+, Q- L1.
+// Directed matches names with a sign: A+, Q- L1.
 var Directed = Compile(`([\pL\d])(\+|-(?:$|[_ ]))`)
 
 func ColumnName(parts []string) string {
@@ -146,13 +152,13 @@ func ColumnName(parts []string) string {
 		parts = parts[:last]
 	}
 	name := Snake(strings.Join(parts, "_"))
-	if sql.QuoteName(name) != name && name[0] < 128 || name == "window" { // a word of SQL, which would need quotes in each query
+	if sql.QuoteName(name) != name && name[0] < utf8.RuneSelf || name == "window" { // a keyword would need quotes
 		name += "_value"
 	}
 	return name
 }
 
-// unitSpelling keep their letters together, unless they are those of two words: tankWeight.
+// unitSpelling keeps Snake from splitting kWh or pH, except where the letters belong to two words: tankWeight.
 var unitSpelling = strings.NewReplacer("kWh", "Kwh", "kWa", "kWa", "kWe", "kWe", "kWi", "kWi", "kW", "Kw", "mpH", "mpH",
 	"pHe", "pHe", "pHi", "pHi", "pHo", "pHo", "pHu", "pHu", "pH", "Ph")
 
@@ -171,7 +177,7 @@ func Snake(s string) string {
 			b.WriteString("ae")
 		case r == '%':
 			b.WriteString("_percent_")
-		case r < 128 && (unicode.IsLetter(r) || unicode.IsDigit(r)) || r >= 128 && unicode.IsLetter(r):
+		case unicode.IsLetter(r), r < utf8.RuneSelf && unicode.IsDigit(r):
 			if unicode.IsUpper(r) && i > 0 && unicode.IsLower(runes[i-1]) {
 				b.WriteByte('_')
 			}
@@ -187,7 +193,7 @@ func Snake(s string) string {
 	if name[0] >= '0' && name[0] <= '9' {
 		name = "v" + name
 	}
-	for len(name) > maxNameBytes { // the end says what it is
+	for len(name) > maxNameBytes { // keep the end, which is the most specific part
 		if _, rest, ok := strings.Cut(name, "_"); ok {
 			name = rest
 		} else {
@@ -200,10 +206,10 @@ func Snake(s string) string {
 // maxNameBytes is the length of the longest generated name.
 const maxNameBytes = 60
 
-// UnitBehind is a unit in brackets: Power [kW].
+// UnitBehind matches a trailing unit in brackets: Power [kW].
 var UnitBehind = Compile(`[\[(][^\[\]()]{1,8}[\])]$`)
 
-// HasMeasurement reports a name that says what is measured, and where: temp_10cm, Relative Flow [%].
+// HasMeasurement reports a name that contains a measurement or a unit: temp_10cm, Relative Flow [%].
 func HasMeasurement(name string) bool {
 	return UnitBehind.MatchString(name) || MeasureIn(name) != ""
 }
@@ -220,7 +226,7 @@ func MeasureIn(name string) string {
 
 func LastPart(name string) string { return name[strings.LastIndexAny(name, "./:-_ ")+1:] }
 
-// WithExponent is such a number. It needs a point or a sign: 12E4 may be hexadecimal.
+// WithExponent is a number in scientific notation. It needs a point or a sign, because 12E4 may be hexadecimal.
 const WithExponent = `[+-]?(?:\d+\.\d+[eE][+-]?\d+|\d[eE][+-]\d\d?)`
 
 var NumberWithUnit = Compile(`^(` + WithExponent +

@@ -2,12 +2,13 @@ package vocab
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 )
 
-// Pattern is compiled when it is needed first: signalbox has many commands, and only discover needs these long lists
-// of words. It remembers its answers, because the same names are asked about again and again.
+// Pattern is a regular expression compiled on first use, because only discover needs these long word lists. It caches
+// its results, because the same names are matched repeatedly.
 type Pattern struct {
 	compiled func() *regexp.Regexp
 	*matchCache
@@ -18,10 +19,10 @@ type matchCache struct {
 	matches map[string]bool
 }
 
-// How long a string may be that is remembered, and how many are.
+// Limits of the cache of one pattern.
 const (
-	maxRemembered = 64
-	maxMemory     = 1 << 14
+	maxCachedLength = 64
+	maxCacheEntries = 1 << 14
 )
 
 func Compile(text string) Pattern {
@@ -29,20 +30,24 @@ func Compile(text string) Pattern {
 }
 
 func (l Pattern) MatchString(s string) bool {
-	if len(s) > maxRemembered {
+	if len(s) > maxCachedLength {
 		return l.compiled().MatchString(s)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	matches, known := l.matches[s]
 	if !known {
-		if l.matches == nil || len(l.matches) == maxMemory {
+		if l.matches == nil || len(l.matches) == maxCacheEntries {
 			l.matches = map[string]bool{}
 		}
 		matches = l.compiled().MatchString(s)
-		l.matches[strings.Clone(s)] = matches // it may be a part of a long message
+		l.matches[strings.Clone(s)] = matches // do not retain the whole message
 	}
 	return matches
+}
+
+func matchesAny(s string, patterns ...Pattern) bool {
+	return slices.ContainsFunc(patterns, func(p Pattern) bool { return p.MatchString(s) })
 }
 
 func (l Pattern) FindStringSubmatch(s string) []string { return l.compiled().FindStringSubmatch(s) }

@@ -5,9 +5,8 @@ import (
 	"strings"
 )
 
-// People call a device after a place, a thing or the user. A program calls a value after a property, and puts that
-// word last: fan_speed, trunkOpen. One such name may still be a device; several different ones side by side are the
-// values of one.
+// Devices are named after a place, a thing or a user. Values are named after a property, which comes last: fan_speed,
+// trunkOpen. One such name may still be a device; siblings with different properties are values of one device.
 
 func setOf(list string) map[string]bool {
 	out := map[string]bool{}
@@ -17,7 +16,7 @@ func setOf(list string) map[string]bool {
 	return out
 }
 
-// PropertyOf is the end of a name from the word on that says a property, "" if it says none.
+// PropertyOf returns the end of a name, starting at its property word, or "" if it has none.
 func PropertyOf(name string) string {
 	list := strings.FieldsFunc(Snake(name), func(r rune) bool { return r == '_' })
 	end := ""
@@ -33,20 +32,26 @@ func PropertyOf(name string) string {
 			return PropertyEnd.FindStringSubmatch(stem)[0] + end
 		case WhichWords()[word]: // ac1 is a machine
 			end = stem + end
-		case stem != "" && (i == 0 || stem != "sensor" && (len(stem) < 2 || !IsUnitText(stem))):
+		case stem == "": // only digits
+		case i == 0 || !isPropertySuffix(stem):
 			return ""
 		}
 	}
 	return end
 }
 
-// AreProperties reports names of which most say a property, and not all the same one: bath_open and hall_open are two
+// isPropertySuffix reports a word that may follow a property: "sensor" or a unit.
+func isPropertySuffix(word string) bool {
+	return word == "sensor" || len(word) > 1 && IsUnitText(word)
+}
+
+// AreProperties reports whether most names have a property, and not all the same: bath_open and hall_open are two
 // windows.
 func AreProperties(names []string) bool {
 	seen, n := map[string]bool{}, 0
 	for _, name := range names {
-		if said := PropertyOf(name); said != "" {
-			seen[said], n = true, n+1
+		if property := PropertyOf(name); property != "" {
+			seen[property], n = true, n+1
 		}
 	}
 	return len(seen) > 1 && n*2 > len(names)

@@ -9,26 +9,26 @@ import (
 	"strings"
 )
 
-// Piece is a time, a number or some words of a string, with the signs before it.
+// Piece is a token of a string (a time, a number or words), with the separators before it.
 type Piece struct {
 	Before, Text string
 	Number       bool
 }
 
-// PlausibleRange is the most that a measurement is, unless it is counted in parts.
+// PlausibleRange is the upper bound of a measurement. Larger values suggest a scale factor.
 type PlausibleRange struct {
 	Name Pattern
 	Most float64
-	Sure bool // it cannot be more, and is seldom a tenth of that
+	Sure bool // a hard limit, and real values are rarely under a tenth of it
 }
 
-// AmongAlarms are topics and paths of one of several: heat/alarm/FireRisk, $.alarms.filter_dirty.
+// AmongAlarms matches a topic or path within a group of alarms: heat/alarm/FireRisk, $.alarms.filter_dirty.
 var AmongAlarms = Compile(`(?i)[/.](alarms?|faults)[/.]\w+$`)
 
-// WithZone are times of RFC 3339.
+// WithZone matches RFC 3339 timestamps.
 var WithZone = Compile(`^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$`)
 
-// DecodedIn are objects into which gateways write what they have decoded.
+// DecodedIn matches the objects in which gateways put a decoded payload.
 var DecodedIn = Compile(`(?i)decoded|parsed|\.object`)
 
 var CalledBytes = Compile(`(^|_)(b64|base_?64)(_|$)`)
@@ -38,34 +38,39 @@ var (
 	DateOnly       = Compile(`^(\d{4}[-/.]\d\d?[-/.]\d\d?|\d\d?[-/.]\d\d?[-/.]\d{4}|\d{8})$`)
 	AnyDate        = Compile(`^(\d{1,4}|\pL{3,9})[-/. ](\d\d?|\pL{3,9})[-/., ]+\d{1,4}$|^\d{8}$`)
 	FullTime       = Compile(`^\d{1,4}[-/.]\d\d?[-/.]\d{1,4}[Tt ,]+\d\d?:\d\d|^\d{10,19}(\.\d+)?$|^/Date\(\d{13}`)
-	MayBeTimestamp = Compile(`^\D{0,12}(\d\D{0,10}){9,}$`) // it may be a time: it is one when it advances as the clock here does
+	MayBeTimestamp = Compile(`^\D{0,12}(\d\D{0,10}){9,}$`) // confirmed if it advances with the local clock
 	ClockOnly      = Compile(`^\d\d?:(\d\d|\d\d?:\d\d?(\.\d+|:\d{3})?)( ?[AaPp][Mm])?$`)
 )
 
-// BehindName is such a string: the name, what stands before the number, its sign and its fraction. A unit may follow.
+// BehindName matches a name and a number with a decimal comma and an optional unit. It captures the name, the
+// separator, the sign and the fraction.
 var BehindName = Compile(`^(\pL[^,;|\n]*?)(: *| +)(-?)\d+,(\d{1,3})(?: ?[\pL°%][^\s,;\d]{0,5})?$`)
 
-// StateWord are levels that say something beside others that do: pump/state beside pump/rpm.
+// StateWord matches levels that name a value if their siblings do: pump/state beside pump/rpm.
 var StateWord = Compile(`(?i)^(state|status)$`)
 
 var ErrorName = Compile(`(^|_)err(or)?$`)
 
-// OfSpan are times over which something is averaged: 5min.
+// OfSpan matches averaging periods: 5min.
 var OfSpan = Compile(`^\d{1,3}_?(s|sec|m|min|h|d)$`)
 
 var PlainKey = Compile(`^[\pL_$][\pL\d_$:\-]*$`)
 
-// MayBeHomonym reports a word that people may also call a device.
+// MayBeHomonym reports a word that may also be a device name.
 func MayBeHomonym(name string) bool {
-	return (!MessageWord.MatchString(name) || ActuatorName.MatchString(name)) && !AnyPlantTerm.MatchString(name) &&
-		!WhichWords()[Snake(name)] && !ProgramWords()[Snake(name)] && !CoreQuantity.MatchString(Unaccented(name)) &&
-		!HasMeasurement(name)
+	switch {
+	case MessageWord.MatchString(name) && !ActuatorName.MatchString(name):
+		return false
+	case AnyPlantTerm.MatchString(name), WhichWords()[Snake(name)], ProgramWords()[Snake(name)]:
+		return false
+	}
+	return !CoreQuantity.MatchString(Unaccented(name)) && !HasMeasurement(name)
 }
 
-// AnyNamesQuantity reports names of which one says what is measured.
+// AnyNamesQuantity reports whether any of the names is a quantity.
 func AnyNamesQuantity(names map[string]bool) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(names)), func(name string) bool {
-		return NamesQuantity(name) || name == "h" || name == "rh" || name == "level"
+		return NamesQuantity(name) || slices.Contains([]string{"h", "rh", "level"}, name)
 	})
 }
 
@@ -75,8 +80,7 @@ func CalledAfterPurpose(names ...string) bool {
 
 // MovesSlowly reports the name of a measurement that no switch changes.
 func MovesSlowly(name string) bool {
-	return NamesQuantity(name) && !OftenZero.MatchString(name) && !Diagnostic.MatchString(name) &&
-		!BySwitch.MatchString(name)
+	return NamesQuantity(name) && !matchesAny(name, OftenZero, Diagnostic, BySwitch)
 }
 
 var LevelName = Compile(`^\{\pL[\pL\d_]*\}$`)
@@ -97,11 +101,11 @@ func AreMeasured(names []string) bool {
 	return len(names) > 1 && words*2 >= len(names)
 }
 
-// Words of which each names the same measurement.
+// synonyms has one pattern per measurement.
 var synonyms = []Pattern{Compile(`^temp(eratu\pL+)?$`),
 	Compile(`^(hum|humid(ity|ade|ite)?|humedad|(luft)?feuchte|(luft)?feuchtigkeit)$`)}
 
-// MeasureOf is one word for all names of a measurement, "" = the name is none.
+// MeasureOf returns an identifier shared by all synonyms of a measurement, or "" for other names.
 func MeasureOf(name string) string {
 	name = Snake(name)
 	if at := slices.IndexFunc(synonyms, func(w Pattern) bool { return w.MatchString(name) }); at >= 0 {
@@ -113,10 +117,11 @@ func MeasureOf(name string) string {
 	return ""
 }
 
-// Multiple is how many of one unit another one is; 0 if they are the same, or differ in more than a prefix.
+// Multiple returns the factor between two units, or 0 if they are equal or differ in more than a prefix.
 func Multiple(unit, of string) float64 {
 	x, y := Prefixed.FindStringSubmatch(unit), Prefixed.FindStringSubmatch(of)
-	if x == nil || y == nil || x[2] != y[2] || unit == of {
+	sameBase := x != nil && y != nil && x[2] == y[2]
+	if !sameBase || unit == of {
 		return 0
 	}
 	tens := map[string]int{"m": -3, "k": 3, "M": 6, "G": 9}
@@ -125,18 +130,21 @@ func Multiple(unit, of string) float64 {
 
 var BehindComma = Compile(`^[+-]?\d+,(\d+)`)
 
-// pieceOf finds the next one. What has letters and digits in turn is one word.
-var pieceOf = Compile(`^(?:\d{4}[-/.]\d\d?[-/.]\d\d?|\d\d?[-/.]\d\d?[-/.]\d{4})(?:[T ]\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)?)?|^\d\d?:\d\d:\d\d\b|^[[:xdigit:]]{2}(?::[[:xdigit:]]{2}){5}|^\d+(?:\.\d+){2,}` +
+// nextPiece matches the first token of a string. Alternating letters and digits are one word.
+var nextPiece = Compile(`^(?:\d{4}[-/.]\d\d?[-/.]\d\d?|\d\d?[-/.]\d\d?[-/.]\d{4})(?:[T ]\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)?)?|^\d\d?:\d\d:\d\d\b|^[[:xdigit:]]{2}(?::[[:xdigit:]]{2}){5}|^\d+(?:\.\d+){2,}` +
 	`|^(?:\pL+\d+\pL|\d+\pL+\d)[\pL\d]*\b|^(` + WithExponent +
 	`|(?:\+ *|-  +|[−-])?\d+(?:\.\d+)?(?:[eE][+-]\d+)?|[+−-]?\.\d+)|^[\pL°µ%]+(?:/\pL{1,3}\b|(?:[ _][\pL°µ%]+)*)`)
 
-// Pieces takes a string apart. The last piece has only signs.
+// Pieces tokenizes a string. The last piece has only separators.
 func Pieces(text string) (out []Piece) {
 	before := ""
 	for text != "" && len(out) <= MaxPieces && len(before) <= MaxPieces {
-		m := pieceOf.FindStringSubmatch(text)
-		if m == nil || before == "" && len(out) > 0 && strings.ContainsAny(text[:1], "+-") && out[len(out)-1].Number ||
-			text[0] == '.' && (before == "" && len(out) > 0 || strings.HasSuffix(before, ".")) { // 12-40, No.5
+		m := nextPiece.FindStringSubmatch(text)
+		adjacent := before == "" && len(out) > 0
+		afterNumber := len(out) > 0 && out[len(out)-1].Number
+		signSeparates := adjacent && afterNumber && strings.ContainsAny(text[:1], "+-")  // 12-40
+		pointSeparates := text[0] == '.' && (adjacent || strings.HasSuffix(before, ".")) // No.5
+		if m == nil || signSeparates || pointSeparates {
 			first := string([]rune(text[:min(4, len(text))])[0])
 			before, text = before+first, text[min(len(first), len(text)):]
 			continue
@@ -144,7 +152,9 @@ func Pieces(text string) (out []Piece) {
 		n := len(m[0])
 		switch first, _, several := strings.Cut(m[0], " "); {
 		case !several:
-		case len(out) > 0 && out[len(out)-1].Number && (before == "" || IsUnit(first) || IsUnitText(first)): // 21 C humidity 40
+		case afterNumber && adjacent: // 21C humidity 40
+			n = len(first)
+		case afterNumber && (IsUnit(first) || IsUnitText(first)): // 21 C humidity 40
 			n = len(first)
 		case strings.HasPrefix(text[n:], "="): // cellar temp=4
 			n = strings.LastIndexByte(m[0], ' ')
@@ -154,18 +164,18 @@ func Pieces(text string) (out []Piece) {
 	return append(out, Piece{Before: before})
 }
 
-// MaxPieces is how many a string may have that is taken apart.
+// MaxPieces limits the tokens of a string.
 const MaxPieces = 64
 
 var NumberText = Compile(`^\s*([+−-] *)?(\d+([.,]\d+)?|\.\d+)([eE][+-]?\d+)?\s*$`)
 
-// TwoDegrees are a latitude and a longitude in one text, perhaps with the altitude.
+// TwoDegrees matches a latitude, a longitude and an optional altitude.
 var TwoDegrees = Compile(`^([+-]?\d{1,2}\.\d{3,}) *, *([+-]?1?\d{1,2}\.\d{3,})(?: *, *([+-]?\d+(?:\.\d+)?))?$`)
 
-// SeveralValues are numbers in one text.
+// SeveralValues matches a delimited list of numbers.
 var SeveralValues = Compile(`^[+-]?\d+([.,]\d+)?(( *; *[+-]?\d+([.,]\d+)?)+|( *\| *[+-]?\d+([.,]\d+)?)+);?$|^[+-]?\d+\.\d+( *, *[+-]?\d+(\.\d+)?)+$`)
 
-// Grouped is one number with a point between its thousands: 1.261,6.
+// Grouped matches a number with a point as its thousands separator: 1.261,6.
 var Grouped = Compile(`^[+-]?[1-9]\d{0,2}\.\d{3},\d+$`)
 
 // Pair is a name and its value, as in temp=21.5 or "Water level": 40 %.
@@ -182,48 +192,53 @@ func IsKind(word string) bool {
 
 var AsInJSON = Compile(`^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$`)
 
-// InList are paths of a list, and of a place in it.
+// InList matches the path of a list element, and captures the list and the index.
 var InList = Compile(`^([$@].*)\[(\d+)\]$`)
 
 var MacAddress = Compile(`^([[:xdigit:]]{2}[:-]?){5,7}[[:xdigit:]]{2}$`)
 
 var (
-	// WithUnit are strings that begin with a measurement: 52% weak.
+	// WithUnit matches strings that begin with a measurement: 52% weak.
 	WithUnit = Compile(`^[+-]?\d+([.,]\d+)?( ?[%°]| \pL+ ?\()`)
-	// WithFraction are measurements with a sign before or behind them, or with the checksum of their line: *26.5, 0*4F.
+	// WithFraction matches measurements with a leading or trailing symbol, or a checksum: *26.5, 0*4F.
 	WithFraction = Compile(`^[^\pL\d]{1,2}\d+\.\d+$|^\d+\.\d+[^\pL\d]{1,2}$|\*[[:xdigit:]]{2}$`)
-	// LaterPlace are places of a list within a message, behind those where a device may say who it is.
+	// LaterPlace matches elements of a nested list after the first two, which may identify the device.
 	LaterPlace = Compile(`\w\[([2-9]|\d\d+)\]$`)
-	// Point are two or three numbers in a string.
+	// Point matches two or three numbers in a string.
 	Point = Compile(`^-?\d+(, ?-?\d+){1,2}$`)
 )
 
 func EndsInID(name string) bool {
 	stem, ok := strings.CutSuffix(name, "id")
-	return GluedID.MatchString(name) && !LikeID.MatchString(name) && !TransientName.MatchString(stem) &&
-		!WorkTerm.MatchString(stem) || ok && len(stem) > 2 && DeviceWord.MatchString(stem)
+	if GluedID.MatchString(name) && !LikeID.MatchString(name) && !matchesAny(stem, TransientName, WorkTerm) {
+		return true
+	}
+	return ok && len(stem) > 2 && DeviceWord.MatchString(stem)
 }
 
-// NamesUnits reports a column called unit that has names of devices, and not °C.
+// NamesUnits reports a column called unit that holds device names rather than units such as °C.
 func NamesUnits(name string, values []string) bool {
-	return strings.HasSuffix(name, "unit_id") ||
-		(name == "unit" || strings.HasSuffix(name, "_unit")) && !slices.ContainsFunc(values, func(v string) bool {
-			return !IsID(v) || NumberWithUnit.MatchString("1 "+v)
-		})
+	calledUnit := name == "unit" || strings.HasSuffix(name, "_unit")
+	return strings.HasSuffix(name, "unit_id") || calledUnit && !slices.ContainsFunc(values, func(v string) bool {
+		return !IsID(v) || NumberWithUnit.MatchString("1 "+v)
+	})
 }
 
-// MayBeUnit reports a string that is one, or is as short as most are.
+// MayBeUnit reports a string that is a unit or looks like one.
 func MayBeUnit(text string) bool {
-	return len(text) < 3 || IsUnitText(text) || IsKnownWord(text) || strings.ContainsAny(text, "/°%") ||
-		UnitInWords.MatchString(strings.ToLower(text))
+	const maxSymbolLength = 2
+	if len(text) <= maxSymbolLength || strings.ContainsAny(text, "/°%") {
+		return true
+	}
+	return IsUnitText(text) || IsKnownWord(text) || UnitInWords.MatchString(strings.ToLower(text))
 }
 
-// CardNumber are the four or seven bytes of an RFID card.
+// CardNumber matches the four or seven bytes of an RFID card.
 var CardNumber = Compile(`^[[:xdigit:]]{2}([ :-]?[[:xdigit:]]{2}){3}(([ :-]?[[:xdigit:]]{2}){3})?$`)
 
 var MemberPath = Compile(`^[$@](\.\w+|\['[^']*'\])+$`)
 
-// Receivers are lists of those who have heard a radio message.
+// Receivers matches lists of the gateways that received a radio message.
 var Receivers = Compile(`(?i)^\$[\w.]*\.(base_?stations|gateways|gws|hotspots|rx_?(info|metadata))$`)
 
 var Percents = []PlausibleRange{
@@ -254,18 +269,18 @@ var OfSupply = Compile(`^battery_(v|volts?)$`)
 var TemplateName = Compile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 var (
-	// SeveralDecimals are measurements one behind the other.
+	// SeveralDecimals matches a string with several measurements.
 	SeveralDecimals = Compile(`^[^{\[]*(\d\.\d+[^\d.][^{\[]*\d\.\d|\d[;|]\D*\d+[;|]\D*\d)`)
 	// OneNumber is a value within a string, perhaps with its unit, and no part of a name or a time.
 	OneNumber = Compile(`^[+-]?\d+([.,]\d+)?(\pL{1,3}|%|°\pL?)?$`)
-	// WholeTime are strings that are a day, a time of day or a duration, and nothing else.
+	// WholeTime matches a string that is only a date, a time of day or a duration.
 	WholeTime = Compile(`^(\pL{3,9},? ){0,2}([\d\-/.:, ]*[T ,\-])?\d+:[0-5]\d(:[0-5]\d([.,]\d+)?)?([Z+\- ][\d\-/.:Z+, ]*)?(\pL{2,4}[+\d]*)?( \d{4}| \(.*\))?$`)
 )
 
-// DateLike are strings that look like a day with a time, or like one of the two.
+// DateLike matches strings that seem to contain a date or a time.
 var DateLike = Compile(`\d[-/. ](\d\d?|\pL{3,9})[-/. ,]+\d|\d\d?:\d\d`)
 
-// Symbol is what people write for a measurement.
+// Symbol matches the symbol of a quantity or an axis: T1, U2, x.
 var Symbol = Compile(`(?i)^([tui]\d{1,2}|[xyz])$`)
 
 // EndsInThing reports names such as front_door.

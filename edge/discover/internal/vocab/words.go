@@ -4,13 +4,14 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 )
 
 // Unaccented writes é as e.
 func Unaccented(s string) string {
-	if strings.IndexFunc(s, func(r rune) bool { return r >= 128 }) < 0 {
+	if strings.IndexFunc(s, func(r rune) bool { return r >= utf8.RuneSelf }) < 0 {
 		return s
 	}
 	return norm.NFC.String(strings.Map(func(r rune) rune {
@@ -23,13 +24,14 @@ func Unaccented(s string) string {
 
 var versionLevel = Compile(`(?i)^(v\d+(\.\d+)*|\d\.\d+|spBv1\.0)$`)
 
-// Numbered are names that end or begin with a number, or have a part that does: freezer7, 7-north.
+// Numbered matches names that end or begin with a number, or have a part that does: freezer7, 7-north.
 var Numbered = Compile(`(\d|@.*)$|^\d|\d[-_:. ]|[-_:. ]\d`)
 
-// IsID reports a name that looks like one of many: with a number, an address, a mail address.
+// IsID reports a name that looks like an identifier: numbered, a hardware address or an email address.
 func IsID(s string) bool {
 	s = withoutRegister(s)
-	return (Numbered.MatchString(s) || IsHardID(s)) && !versionLevel.MatchString(s) && !IsKnownWord(s)
+	looksLikeID := Numbered.MatchString(s) || IsHardID(s)
+	return looksLikeID && !versionLevel.MatchString(s) && !IsKnownWord(s)
 }
 
 // IsKnownWord reports a name of a kind or a measurement.
@@ -38,7 +40,7 @@ func IsKnownWord(s string) bool {
 	return KnownWord.MatchString(Unaccented(s)) || QuantitySuffix.MatchString(s)
 }
 
-// register is the place of a value in a device, behind its name: boilertemperature_0x1f.
+// register matches a name followed by a register address: boilertemperature_0x1f.
 var register = Compile(`^(\pL{3}[\pL_]*)_0x[0-9a-f]{1,4}$`)
 
 func withoutRegister(name string) string {
@@ -53,33 +55,43 @@ func IsMeasured(s string) bool {
 	return IsKnownWord(s) && !NumberedPart.MatchString(s) && !HasSeveral.MatchString(s)
 }
 
-// hardID is a name that nobody gives to a measurement.
+// hardID matches hexadecimal IDs, UUIDs and addresses.
 var hardID = Compile(`(?i)^([0-9a-f]{2}([:-][0-9a-f]{2}){1,7}|(0x)?[0-9a-f]*\d[0-9a-f]*|[\w.+-]+@[\w.-]+|[0-9a-f-]{36}|.*[0-9a-f]{6,}.*)$`)
 
-// Token is a name that a program made of letters and digits by chance.
+// Token matches a random string of letters and digits.
 var Token = Compile(`^[A-Za-z]*(\d+[A-Za-z]+){3,}\d*$`)
 
+// Minimum lengths of identifiers, in bytes.
+const (
+	minHardIDLength = 5
+	minSerialLength = 8
+	minTokenLength  = 12
+)
+
+// IsHardID reports an identifier that cannot be the name of a measurement.
 func IsHardID(s string) bool {
-	return len(s) > 4 && (hardID.MatchString(s) || len(s) > 11 && Token.MatchString(s)) &&
-		strings.ContainsAny(s, "0123456789") && !IsKnownWord(s)
+	if len(s) < minHardIDLength {
+		return false
+	}
+	looksLikeID := hardID.MatchString(s) || len(s) >= minTokenLength && Token.MatchString(s)
+	return looksLikeID && strings.ContainsAny(s, "0123456789") && !IsKnownWord(s)
 }
 
-// QuantityOf is the last word of a name that says what is measured, "" if none does. A battery room is a room.
+// QuantityOf returns the last quantity in a name, or "". A later thing or place cancels it, as in battery_room.
 func QuantityOf(name string) string {
 	for i, word := range slices.Backward(strings.Split(Snake(name), "_")) {
 		stem := strings.TrimRight(word, "0123456789")
 		switch {
-		case i > 0 && (KindName.MatchString(stem) || AreaName.MatchString(stem) || MachineWord.MatchString(stem)) &&
-			stem != "sensor":
+		case i > 0 && matchesAny(stem, KindName, AreaName, MachineWord) && stem != "sensor":
 			return ""
-		case QuantityWord.MatchString(stem), QuantitySuffix.MatchString(stem), stem == "level", stem == "count":
+		case matchesAny(stem, QuantityWord, QuantitySuffix), stem == "level", stem == "count":
 			return stem
 		}
 	}
 	return ""
 }
 
-// QuantitiesIn counts the different ones in some names.
+// QuantitiesIn counts the distinct quantities in the names.
 func QuantitiesIn(names []string) int {
 	seen := map[string]bool{"": true}
 	for _, name := range names {
@@ -95,7 +107,7 @@ func ArePoints(names []string) bool {
 // OBIS is the code of a measurement of a meter.
 var OBIS = Compile(`^\d-\d:\d+\.\d+\.\d+|^0100[[:xdigit:]]{6}(ff|FF)$`)
 
-// IsQuantity reports a word for what is measured that no device is called: motion, but not battery.
+// IsQuantity reports a quantity that is never a device name: motion, but not battery.
 func IsQuantity(name string) bool {
 	return QuantityWord.MatchString(name) && !QuantityOrThing.MatchString(name) && DigitsOf(name) == ""
 }
@@ -103,12 +115,16 @@ func IsQuantity(name string) bool {
 // IsPart reports the name of a thing with its number: pump2.
 func IsPart(name string) bool {
 	stem := strings.TrimRight(name, "0123456789_-: ")
-	return NumberedPart.MatchString(name) ||
-		stem != name && (KindName.MatchString(stem) || MachineWord.MatchString(Snake(stem)))
+	if NumberedPart.MatchString(name) {
+		return true
+	}
+	return stem != name && (KindName.MatchString(stem) || MachineWord.MatchString(Snake(stem)))
 }
 
 // IsSerial reports a serial number or the like.
-func IsSerial(name string) bool { return len(name) > 7 && IsHardID(name) && !NamesQuantity(name) }
+func IsSerial(name string) bool {
+	return len(name) >= minSerialLength && IsHardID(name) && !NamesQuantity(name)
+}
 
 // HaveDevices reports names with several devices in them: kitchen_temperature, cellar_temperature, kitchen_humidity.
 func HaveDevices(names []string) bool {
@@ -117,10 +133,11 @@ func HaveDevices(names []string) bool {
 		plain = append(plain, Snake(name))
 	}
 	devices, covered := InterchangeableWords(plain)
-	return covered > 2 && covered*2 > len(names) && (covered > len(devices) || QuantitiesIn(names) > 0)
+	coversMost := covered > 2 && covered*2 > len(names)
+	return coversMost && (covered > len(devices) || QuantitiesIn(names) > 0)
 }
 
-// MaxColumns leaves room for those of the topic: a mapping has at most 255.
+// MaxColumns limits payload columns, leaving room for topic columns: a mapping has at most 255.
 const MaxColumns = 240
 
 func DigitsOf(text string) string {
