@@ -10,19 +10,19 @@ import (
 	"signalbox/engine/errcode"
 )
 
-// Guess is a choice, and its opposite.
+// Guess is an uncertain choice, with the alternative that reverses it.
 type Guess struct {
 	Stream, Made, Unless string
-	Names                []string // that it is about
-	Also                 []Guess  // the same, of other streams
+	Names                []string // the names concerned
+	Also                 []Guess  // the same guess in other streams
 
-	Devices Devices  // says the opposite
-	Pivot   []string // or these columns name what is measured
-	Key     []string // or, without both, this key of the stream
+	Devices Devices  // the alternative as a topic pattern
+	Pivot   []string // or as pivot columns
+	Key     []string // or, if both are empty, as the stream's key
 }
 
-// Devices is what the user says about the levels of some topics: {name} is a device or a part of its name, and no
-// other level is. + is any level, # all further ones. Without # these are left to the search.
+// Devices is a --devices topic pattern. Only its {name} levels identify a device. + matches one level and # all
+// remaining ones. Without #, the roles of the remaining levels are inferred.
 type Devices string
 
 func (g Guess) String() string {
@@ -48,8 +48,8 @@ func FlagsOf(list []Override) string {
 	return strings.Join(flags, " ")
 }
 
-// all are the guesses that are taken back with it. What is said of topics counts for all their streams, and renames
-// them.
+// all returns the guesses to reverse together. Topic patterns take precedence, because they apply to all streams of
+// their topics and rename them.
 func (g Guess) all() []Guess {
 	list := append([]Guess{g}, g.Also...)
 	if slices.ContainsFunc(list, func(o Guess) bool { return o.Devices != "" }) {
@@ -87,11 +87,11 @@ func (g Guess) Text() string {
 	return fmt.Sprintf("%s: %s: %s", prose.Clean(streams, 200), g.Made, strings.Join(shown, ", "))
 }
 
-// Check says what is wrong with it.
+// Check validates the pattern.
 func (d Devices) Check() error {
 	parts := strings.Split(string(d), "/")
 	for i, p := range parts {
-		why := ""
+		why, isWildcard := "", p == "#" || p == "+"
 		switch {
 		case d == "":
 			why = "it is empty"
@@ -103,7 +103,7 @@ func (d Devices) Check() error {
 			why = "time is the column of the time of a reading"
 		case p == "#" && i < len(parts)-1:
 			why = "# is the last level"
-		case p != "#" && p != "+" && !vocab.LevelName.MatchString(p) && strings.ContainsAny(p, "{}+#"):
+		case !isWildcard && !vocab.LevelName.MatchString(p) && strings.ContainsAny(p, "{}+#"):
 			why = "a level is a text, {name}, + or #"
 		default:
 			continue

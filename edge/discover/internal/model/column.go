@@ -13,13 +13,13 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// ValueClock is that time.
+// ValueClock is the timestamp of one value, which may be older than its message.
 type ValueClock struct {
-	Column string        // "" if nobody has said one
-	Oldest time.Duration // of the values when they came
+	Column string        // empty unless the user set one
+	Oldest time.Duration // greatest age of a value on receipt
 }
 
-// Sentinel is such a number.
+// Sentinel is a number that means "no value".
 type Sentinel struct {
 	Number float64
 	Beside string // a reading, "" if there is none
@@ -106,12 +106,12 @@ func (c *Column) IsFlag() bool {
 	return vocab.FlagName.MatchString(c.Name) || vocab.FailureTerm.MatchString(c.Name)
 }
 
-// IsDiagnostic reports a number about the radio or the program.
+// IsDiagnostic reports a radio or firmware metric.
 func (c *Column) IsDiagnostic() bool {
 	return vocab.Diagnostic.MatchString(c.Name) && !vocab.NeverZero.MatchString(c.Name)
 }
 
-// RawNumber is a number of a column as the device wrote it.
+// RawNumber reverses the column's divisor.
 func (c *Column) RawNumber(number float64) float64 {
 	if c.Divide != 0 {
 		return math.Round(number * c.Divide)
@@ -120,53 +120,63 @@ func (c *Column) RawNumber(number float64) float64 {
 }
 
 func (c *Column) HasFractions() bool {
-	return c.Stats.Min < c.Stats.Max && !c.Stats.Integers && !c.Key && !vocab.TimeNames.MatchString(c.Name)
+	varies := c.Stats.Min < c.Stats.Max
+	if !varies || c.Stats.Integers {
+		return false
+	}
+	return !c.Key && !vocab.TimeNames.MatchString(c.Name)
 }
 
-// IsPiece reports a column that has a piece of a string. Other strings, such as a greeting, do not fit it and are
-// counted.
+// IsPiece reports a column extracted from a string. Strings that do not match, such as a greeting, are counted.
 func (c *Column) IsPiece() bool { return strings.HasPrefix(c.From, "part(") }
 
 func (c *Column) IsUnitColumn() bool {
-	return c.Type == "STRING" && !c.Key && (vocab.UnitName.MatchString(c.Name) || c.Stats.AreUnits() && c.From != "$")
+	if c.Type != "STRING" || c.Key {
+		return false
+	}
+	return vocab.UnitName.MatchString(c.Name) || c.Stats.AreUnits() && c.From != "$"
 }
 
-// isSwitch reports a number that is 0 or 1, and whose name only ends as that of a device does: circulation_pump.
+// isSwitch reports a 0/1 value whose name ends like a device name: circulation_pump.
 func (c *Column) isSwitch() bool {
 	binary := c.Type != "STRING" && c.Stats.Min >= 0 && c.Stats.Max <= 1
-	endsAsMachine := (c.Stats.Max == 0 || strings.Count(c.Name, "_") > 1) &&
-		vocab.KindName.MatchString(vocab.LastPart(c.Name))
+	last := vocab.LastPart(c.Name)
+	endsAsMachine := (c.Stats.Max == 0 || strings.Count(c.Name, "_") > 1) && vocab.KindName.MatchString(last)
+	endsAsDevice := last != c.Name && (vocab.ActuatorName.MatchString(last) || endsAsMachine)
 	idleActuator := c.Stats.Max == 0 && vocab.ActuatorName.MatchString(c.Name) && strings.HasPrefix(c.From, "$")
-	return binary &&
-		(vocab.LastPart(c.Name) != c.Name && (vocab.ActuatorName.MatchString(vocab.LastPart(c.Name)) || endsAsMachine) ||
-			idleActuator)
+	return binary && (endsAsDevice || idleActuator)
 }
 
-// isSensorValue reports a number that is called after what measures it, and bytes: light_sensor, and the process data
-// of IO-Link.
+// isSensorValue reports a number named after its source (light_sensor, t_inverter), or IO-Link process data.
 func (c *Column) isSensorValue() bool {
-	symbol := c.Stats.Words == 0 && len(FirstWord(c.Name)) == 1 && strings.Contains("tuipv", FirstWord(c.Name)) &&
-		vocab.KindName.MatchString(vocab.LastPart(c.Name)) // t_inverter
-	return symbol ||
-		vocab.IsKnownWord(FirstWord(c.Name)) &&
-			(strings.HasSuffix(c.Name, "_sensor") || strings.HasSuffix(c.Name, "_probe")) && c.Stats.Words == 0 ||
-		strings.HasSuffix(c.Name, "pdin")
+	if strings.HasSuffix(c.Name, "pdin") {
+		return true
+	}
+	if c.Stats.Words != 0 {
+		return false
+	}
+	first := FirstWord(c.Name)
+	isSymbol := len(first) == 1 && strings.Contains("tuipv", first)
+	if isSymbol && vocab.KindName.MatchString(vocab.LastPart(c.Name)) {
+		return true
+	}
+	return vocab.IsKnownWord(first) && (strings.HasSuffix(c.Name, "_sensor") || strings.HasSuffix(c.Name, "_probe"))
 }
 
-// HasSetting reports a key that the user has said for a column.
+// HasSetting reports whether the user set a key for the column.
 func (c *Column) HasSetting(key string) bool {
 	return slices.ContainsFunc(c.Settings, func(s Setting) bool { return s.Key == key })
 }
 
-// HasNoSentinels reports a column of which the user has said that each number is a reading.
+// HasNoSentinels reports whether the user declared every number a valid reading.
 func (c *Column) HasNoSentinels() bool { return c.HasSetting("no_value") && c.NoValue == nil }
 
-// Undivided is a number of a column before divide and plus.
+// Undivided returns a value as it was before divide and plus.
 func (c *Column) Undivided(f float64) float64 {
 	return math.Round((f-c.Plus)*cmp.Or(c.Divide, 1)*1e6) / 1e6
 }
 
-// AsNoValue is a number of a column as no_value has it.
+// AsNoValue formats a value for no_value, which lists values as sent.
 func (c *Column) AsNoValue(f float64) string {
 	if f = c.Undivided(f); f < 0 && c.Signed > 0 {
 		f += math.Exp2(float64(c.Signed))
@@ -174,14 +184,17 @@ func (c *Column) AsNoValue(f float64) string {
 	return prose.Number(f)
 }
 
-// IsMeasurement reports a number that a device may be there for: it has fractions, or its name says what it is.
+// hasDoubles reports a DOUBLE column with at least one number.
+func (c *Column) hasDoubles() bool { return c.Type == "DOUBLE" && c.Stats.Min <= c.Stats.Max }
+
+// IsMeasurement reports a number that may be the purpose of a device: it has fractions or is named as a quantity.
 func (c *Column) IsMeasurement() bool {
-	return c.Type == "DOUBLE" && c.Stats.Min <= c.Stats.Max && (!c.Stats.AreIntegral() || vocab.NamesQuantity(c.Name)) &&
-		!vocab.ElectronicsTerm.MatchString(c.Name) && !vocab.ComputerTerm.MatchString(c.Name) &&
-		!vocab.PowerSupply.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name)
+	isQuantity := c.hasDoubles() && (!c.Stats.AreIntegral() || vocab.NamesQuantity(c.Name))
+	return isQuantity &&
+		!matchesAny(c.Name, vocab.ElectronicsTerm, vocab.ComputerTerm, vocab.PowerSupply, vocab.Diagnostic)
 }
 
-// SortOrder is a rank: devices, what people look for, the rest, what is technical.
+// SortOrder ranks columns for display: keys, important measurements, the rest, topic levels, technical values.
 func (c *Column) SortOrder() int {
 	switch at := c.Importance(); {
 	case c.Key:
@@ -196,38 +209,51 @@ func (c *Column) SortOrder() int {
 	return len(important) + 1
 }
 
-// Importance is the place of its name among the important ones, -1 if it has none.
+// Importance returns the index of the first important pattern that matches the name, or -1.
 func (c *Column) Importance() int {
 	return slices.IndexFunc(important, func(want vocab.Pattern) bool { return want.MatchString(c.Name) })
 }
 
-// MayBeNumbered reports numbers such as 1.0 and 2.0 that come again, and are not called as a value is.
+// MayBeNumbered reports recurring numbers such as 1.0 and 2.0 in a column that is not named like a value.
 func (c *Column) MayBeNumbered() bool {
-	return c.Stats.ZeroFraction && c.Stats.Repeats && len(c.Stats.Distinct) > 1 && !vocab.NamesQuantity(c.Name) &&
-		!vocab.GenericValue.MatchString(c.Name) && !vocab.UserSetting.MatchString(c.Name)
+	recurs := c.Stats.ZeroFraction && c.Stats.Repeats && len(c.Stats.Distinct) > 1
+	return recurs && !vocab.NamesQuantity(c.Name) && !matchesAny(c.Name, vocab.GenericValue, vocab.UserSetting)
 }
 
-// HoldsNumbers reports a STRING column that holds numbers beside other values. The latest values have them as
-// numbers, too.
+// HoldsNumbers reports a STRING column that mixes numbers with other values. The table of latest values also exposes
+// them as numbers.
 func (c *Column) HoldsNumbers() bool {
-	return c.Type == "STRING" && !c.InTopic &&
-		(c.Stats.Mixed() && c.Stats.Others() || c.AsJSON && c.Stats.Numbers+c.Stats.Quoted > 0)
+	if c.Type != "STRING" || c.InTopic {
+		return false
+	}
+	numbersInJSON := c.AsJSON && c.Stats.Numbers+c.Stats.Quoted > 0
+	return c.Stats.Mixed() && c.Stats.Others() || numbersInJSON
 }
 
-// Drifts reports fractions that are too many for what people choose.
-func (c *Column) Drifts() bool { return c.HasFractions() && len(c.Stats.Distinct) > 3 && !c.Split }
+const (
+	maxSettingValues = 3
+	minUnixSeconds   = 1e9
+	minCarrierHz     = 1e8
+)
+
+// Drifts reports a column with too many distinct fractions to be a setting.
+func (c *Column) Drifts() bool {
+	return c.HasFractions() && len(c.Stats.Distinct) > maxSettingValues && !c.Split
+}
 
 func (c *Column) IsSetting() bool { return vocab.SettingTerm.MatchString(c.Name) && !c.Drifts() }
 
-// IsCode reports a number that stands for a word. Any value may be called just state.
+// IsCode reports an integer enumeration. A generic name such as state is not enough.
 func (c *Column) IsCode() bool {
 	return c.Stats.Integers && vocab.CodeTerm.MatchString(c.Name) && !vocab.NeutralLevel.MatchString(c.Name)
 }
 
-// IsTime reports numbers that are each a time of the last weeks, whatever they are called.
+// IsTime reports a column of recent Unix timestamps, whatever its name.
 func (c *Column) IsTime() bool {
-	return c.Stats.Min > 1e9 && len(c.Stats.Times) > 0 && c.Stats.AreRecent()
+	return c.Stats.Min > minUnixSeconds && len(c.Stats.Times) > 0 && c.Stats.AreRecent()
 }
 
-// IsCarrier reports the frequency of a radio in Hz. LoRa has another one for each message.
-func (c *Column) IsCarrier() bool { return c.Stats.Min > 1e8 && strings.Contains(c.Name, "freq") }
+// IsCarrier reports a radio frequency in Hz. LoRa changes it with each message.
+func (c *Column) IsCarrier() bool {
+	return c.Stats.Min > minCarrierHz && strings.Contains(c.Name, "freq")
+}

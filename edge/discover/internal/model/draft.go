@@ -14,26 +14,23 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Values of a list that nothing names are known by their place. When a device leaves one out, the others move into
-// the wrong columns.
-
-// Candidate is a place that a column or the event time may come from.
+// Candidate is a possible source of a column or of the event time.
 type Candidate struct {
 	From  string
-	Names []string // keys on the way, the last one is its own
+	Names []string // the keys of its path, its own last
 	Stats *payload.Stats
 	Owner *payload.Field // the object that it is a field of
-	Text  bool           // json(): whatever stands there
+	Text  bool           // read with json(), whatever its type
 	Split bool           // a string whose pieces are sources, too
-	Outer bool           // it stands around the row
-	Key   bool           // a device: its name or its number
+	Outer bool           // in an object that encloses the row
+	Key   bool           // the name or number of a device
 	Unit  string         // as the device describes it
 
-	Divide, Plus float64           // the same
-	Codes        map[string]string // what its values are called
+	Divide, Plus float64           // as the device describes them
+	Codes        map[string]string // labels of its values
 }
 
-// Draft is a mapping that is being made: rows of one kind in the messages of a group.
+// Draft is a mapping under construction: one kind of row in the messages of a group.
 type Draft struct {
 	*Group
 	Rows       string
@@ -41,27 +38,27 @@ type Draft struct {
 	Parent     *Draft
 	Around     []*payload.Field // objects around a row
 	Everywhere bool             // each row of the parent has such rows
-	Passes     bool             // they are not the same ones in each message
-	Empties    bool             // and a message may have none
-	Several    bool             // a message may have more than one
-	Others     []string         // fields that are read as its own is
+	Passes     bool             // the set of rows changes between messages
+	Empties    bool             // a message may have no rows
+	Several    bool             // a message may have several rows
+	Others     []string         // other fields that are read the same way
 	Sources    []Candidate
-	All        []Candidate // also those that are the time
+	All        []Candidate // including time fields
 
-	Name       string         // of its one device, where the topic has it within a level
-	Names      *payload.Stats // and those of the others
-	Product    string         // that it is known to be of
-	Untimed    bool           // and whose times are known to be those of something else
+	Name       string         // of its only device, if that is part of a topic level
+	Names      *payload.Stats // names of the other devices
+	Product    string         // the recognized product
+	Untimed    bool           // the product's timestamps are not event times
 	Fallback   bool           // an old mapping has its topic, and another format
 	Stream     string
-	Every      string // path of how far its rows are apart
+	Every      string // path of the interval between rows
 	Time       decode.Time
-	TimeReason string // on the time
+	TimeReason string // why Time was chosen
 	Columns    []Column
 	Pivot      *Pivot // nil if no column names what is measured
 	Addition
 
-	UserTime bool // the user has said where it is
+	UserTime bool // the user set the time field
 }
 
 // AnyLevel is the name of a variable level that is no column.
@@ -78,14 +75,18 @@ func (t *Draft) Clone() *Draft {
 	return &out
 }
 
-// MinValues is how many values the list of a column has always had; 0 if that differs, or the column has the last one.
+// MinValues returns the constant length of the list that a column reads, or 0 if the length varies or the column
+// reads the last element. Without this check, an omitted element would shift the others into the wrong columns.
 func (t *Draft) MinValues(c *Column) (n int) {
 	own := vocab.InList.FindStringSubmatch(c.From)
 	if own != nil && c.Stats.Distinct == nil && c.Stats.Nulls == 0 { // a copy of an old column
 		return c.MinValues
 	}
-	if own == nil || vocab.Position.MatchString(c.Name) || c.Key || c.When != nil ||
-		len(own[1]) == 1 && t.Format.Name != "json" { // a position may lack its height; of CSV the mapping says it
+	if own == nil || c.Key || c.When != nil {
+		return 0
+	}
+	isCSVField := len(own[1]) == 1 && t.Format.Name != "json" // the mapping checks the line length
+	if isCSVField || vocab.Position.MatchString(c.Name) {     // a position may lack its altitude
 		return 0
 	}
 	var last *Column
@@ -96,7 +97,10 @@ func (t *Draft) MinValues(c *Column) (n int) {
 			n, last = place+1, o
 		}
 	}
-	if last == nil || last.From == c.From || last.Type != "DOUBLE" || last.Stats.Count != c.Stats.Count {
+	if last == nil || last.From == c.From {
+		return 0
+	}
+	if last.Type != "DOUBLE" || last.Stats.Count != c.Stats.Count {
 		return 0
 	}
 	return n
@@ -104,10 +108,10 @@ func (t *Draft) MinValues(c *Column) (n int) {
 
 var RawForm = payload.Format{Name: "text", Packed: "bytes"}
 
-// frameLength is how many bytes each message has that is no text, 0 if it is not always the same. A last will among
-// them must not become a number.
+// frameLength returns the size of the binary messages, or 0 if it varies. It keeps a last will on the same topic from
+// being decoded as a number.
 func (t *Draft) frameLength() (n int) {
-	if t.Format != RawForm || t.Product != "" { // whose frames say their lengths
+	if t.Format != RawForm || t.Product != "" { // a known product's frames carry their length
 		return 0
 	}
 	frames := slices.DeleteFunc(slices.Clone(t.Samples), func(s payload.Sample) bool {
@@ -122,7 +126,7 @@ func (t *Draft) frameLength() (n int) {
 	return n
 }
 
-// nodes are those whose births a table has. The agent has to ask them, too: they send nothing while nothing changes.
+// nodes lists the Sparkplug nodes that sent a birth. The agent must request rebirths, because they only send changes.
 func (t *Draft) nodes() (out []string) {
 	for _, s := range t.Samples {
 		if parts := strings.Split(s.Topic, "/"); t.Format.Packed == "sparkplug" && parts[2] == "NBIRTH" &&
@@ -136,7 +140,7 @@ func (t *Draft) nodes() (out []string) {
 
 var Emptied = decode.Column{Name: sparkplug.Emptied, From: "@." + sparkplug.Emptied, Type: "STRING"}
 
-// SendsChanges reports readings of Sparkplug B that get a column for that.
+// sendsChanges reports a Sparkplug B draft that needs the Emptied column.
 func (t *Draft) sendsChanges() bool {
 	return t.Format.Packed == "sparkplug" && t.Rows == "$" && !slices.ContainsFunc(t.Columns, func(c Column) bool {
 		return c.Name == Emptied.Name
@@ -168,19 +172,24 @@ func (t *Draft) PathToParent(s Candidate) string {
 
 // Moves reports a value that changes, and is no time or name.
 func (s Candidate) Moves() bool {
-	return !s.Key && len(s.Stats.Distinct) > 1 && !vocab.IDWord.MatchString(vocab.Snake(s.LeafName())) &&
-		(s.Stats.Words == 0 || s.Stats.Repeats && !vocab.IsID(s.Stats.Distinct[0])) &&
-		!vocab.TimeNames.MatchString(vocab.Snake(s.LeafName())) && !vocab.NotAveraged.MatchString(vocab.Snake(s.LeafName()))
+	if s.Key || len(s.Stats.Distinct) < 2 {
+		return false
+	}
+	if matchesAny(vocab.Snake(s.LeafName()), vocab.IDWord, vocab.TimeNames, vocab.NotAveraged) {
+		return false
+	}
+	return s.Stats.Words == 0 || s.Stats.Repeats && !vocab.IsID(s.Stats.Distinct[0])
 }
 
-// WritesOnlyFloats reports a sender whose point says nothing: each number has one, but for its time.
+// WritesOnlyFloats reports a sender that writes every number but the time with a decimal point.
 func (t *Draft) WritesOnlyFloats() bool {
 	return !slices.ContainsFunc(t.Sources, func(s Candidate) bool {
-		return s.Stats.Integers && !s.Stats.ZeroFraction && s.Stats.Numbers > 0 && !strings.HasPrefix(s.From, "index(")
+		plainIntegers := s.Stats.Integers && !s.Stats.ZeroFraction && s.Stats.Numbers > 0
+		return plainIntegers && !strings.HasPrefix(s.From, "index(")
 	})
 }
 
-// TimesAt are the names of a level with the times of their messages.
+// TimesAt collects the values of a topic level, with their times of receipt.
 func (t *Draft) TimesAt(level int) *payload.Stats {
 	v := &payload.Stats{}
 	for _, s := range t.Samples[:min(len(t.Samples), payload.MaxMoments)] {
@@ -191,7 +200,7 @@ func (t *Draft) TimesAt(level int) *payload.Stats {
 	return v
 }
 
-// LeafName is the last name on the way that says something: timestamp of timestamp.value.
+// LeafName returns the last meaningful name of the path: timestamp for timestamp.value.
 func (s *Candidate) LeafName() string {
 	last := len(s.Names) - 1
 	if last > 0 && (vocab.GenericValue.MatchString(s.Names[last]) || s.Names[last] == "$date") {
@@ -200,7 +209,7 @@ func (s *Candidate) LeafName() string {
 	return s.Names[last]
 }
 
-// FreeName is the first name, or the second if a column has that.
+// FreeName returns name if no column has it, or else second, made unique.
 func (t *Draft) FreeName(name, second string) string {
 	for ; t.HasColumn(name); second += "_2" {
 		name = second
@@ -229,16 +238,23 @@ func TopicPattern(levels []Level) string {
 // IsSetting reports a topic such as oven/config, or oven/config/night_temp.
 func (t *Draft) IsSetting() bool {
 	last := len(t.Levels) - 1
-	return vocab.SettingsTerm.MatchString(t.Levels[last].Text) ||
-		last > 0 && !t.Levels[last].Variable && vocab.SettingsTerm.MatchString(t.Levels[last-1].Text)
+	belowSettings := last > 0 && !t.Levels[last].Variable && vocab.SettingsTerm.MatchString(t.Levels[last-1].Text)
+	return belowSettings || vocab.SettingsTerm.MatchString(t.Levels[last].Text)
 }
 
-// Mapping is the mapping of a table.
+// A mapping's size limit is raised if a sample comes close to the default.
+const (
+	defaultMaxBytes   = 64 << 10
+	largeMessageBytes = 60 << 10
+	raisedMaxBytes    = 1 << 20
+)
+
+// Mapping converts the draft to a mapping.
 func (t *Draft) Mapping() decode.Mapping {
 	m := decode.Mapping{Topic: TopicPattern(t.Levels), Encoding: t.Format.Encoding, Fallback: t.Fallback}
 	for _, s := range t.Samples {
-		if n := len(s.Payload); n > 60<<10 {
-			m.MaxBytes = 1 << 20
+		if len(s.Payload) > largeMessageBytes {
+			m.MaxBytes = raisedMaxBytes
 		}
 	}
 	for _, c := range t.MappedColumns() {
@@ -249,16 +265,17 @@ func (t *Draft) Mapping() decode.Mapping {
 		return m
 	}
 	m.Format, m.Separator, m.Stream, m.Rows, m.Time, m.Where, m.Values = cmp.Or(t.Format.Packed, t.Format.Name),
-		t.Format.Separator, t.Stream, t.Rows, t.Time, t.Where, t.LineLength()+t.headingLength()+t.frameLength()
-	if t.Keyless != "" && t.Rows != "" { // where would ask the rows, which may list the devices
+		t.Format.Separator, t.Stream, t.Rows, t.Time, t.Where, t.LineLength()+t.headerLength()+t.frameLength()
+	if t.Keyless != "" && t.Rows != "" { // where would apply to the rows, which may list the devices
 		m.Where = ""
 	}
 	m.Schema, m.Message, m.Nodes = t.Format.Schema, t.Format.Message, t.nodes()
+	// A live message does not show whether the broker retains it.
 	if t.Time.From == "received" || t.Time.Will != "" ||
-		slices.ContainsFunc(t.Samples, func(s payload.Sample) bool { return s.Retained }) { // what is kept later looks like any other message now
+		slices.ContainsFunc(t.Samples, func(s payload.Sample) bool { return s.Retained }) {
 		m.Retained = "keep"
 	}
-	t.keep(&m)
+	t.inherit(&m)
 	return m
 }
 

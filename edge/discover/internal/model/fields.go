@@ -10,83 +10,150 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// FieldDevices returns the fields of an object whose names are those of devices, and whether these are all of them.
+const (
+	maxSymbolLength  = 3 // of a name such as t1
+	minDeviceFields  = 3 // similar fields that suggest devices even if not all names are IDs
+	minVaryingFields = 4 // the same, if the only evidence is that messages have different ones
+	minTwinFields    = 3 // fields that just two objects must share to be devices
+)
+
+// FieldDevices returns the fields of an object that are named after devices, and whether all of its fields are.
 func FieldDevices(f *payload.Field) (list []*payload.Field, all bool) {
-	if f.Several() || f.InTurn() || f.ByTime() || f.OfPoints() || f.OfGateway() {
+	if f.Several() || f.InTurn() || f.ByTime() {
+		return f.Children, true
+	}
+	if f.OfPoints() || f.OfGateway() {
 		return f.Children, true
 	}
 	kids := slices.Clone(f.Children)
 	slices.SortStableFunc(kids, func(x, y *payload.Field) int { return cmp.Compare(y.Grouped(), x.Grouped()) })
-	if f.InUnits() || len(kids) > 0 && kids[0].Grouped() == 0 && f.InSizes() {
+	flat := len(kids) > 0 && kids[0].Grouped() == 0
+	if f.InUnits() || flat && f.InSizes() {
 		return nil, false
 	}
-	hard, ids, words, times := 0, 0, 0, 0
-	says := false // a name that is more than t1
-	stems := map[string]bool{}
-	var names []string
+	d := deviceFields{parent: f, stems: map[string]bool{}}
 	for _, k := range kids {
-		if vocab.TimeNames.MatchString(vocab.Snake(k.Key)) {
-			times++
-		}
-		if list != nil && !list[0].Like(k) && !list[0].CalledLike(k) || len(k.Objects)+len(k.Arrays) == 0 && f.Mixed() {
-			continue
-		}
-		if k.CalledAsValue() && !isHomonym(f, k) || vocab.SideName.MatchString(k.Key) || vocab.OfSpan.MatchString(k.Key) ||
-			len(k.Objects)+len(k.Arrays) == 0 &&
-				(vocab.HasMeasurement(k.Key) || vocab.KeyName.MatchString(vocab.Snake(k.Key))) ||
-			vocab.TimeNames.MatchString(vocab.Snake(k.Key)) || !vocab.IsID(k.Key) && k.Described() {
-			words++
-			continue
-		}
-		if list, names = append(list, k), append(names, k.Key); vocab.IsHardID(k.Key) {
-			hard++
-		}
-		if vocab.IsID(k.Key) {
-			ids++
-		}
-		says = says || len(k.Key) > 3
-		stems[strings.TrimRight(k.Key, "0123456789")] = true
+		d.add(k)
 	}
-	if len(list) == 0 {
+	if len(d.list) == 0 || d.areProperties() || !d.areDevices() {
 		return nil, false
 	}
-	if vocab.AreProperties(names) && !vocab.HaveDevices(names) && !vocab.Temperature.MatchString(vocab.Snake(f.Key)) &&
-		!slices.ContainsFunc(list[0].Children, func(k *payload.Field) bool { return vocab.NamesQuantity(k.Key) }) ||
-		!slices.ContainsFunc(list, func(k *payload.Field) bool { return !vocab.Symbol.MatchString(k.Key) }) { // U1, U2 and U3 are of one device
-		return nil, false
-	}
-	all = len(list) == len(f.Children)
-	groups := len(list[0].Objects)+len(list[0].Arrays) > 0 && !slices.ContainsFunc(list, (*payload.Field).Boxed)
-	switch {
-	case !groups && hard == 0 && !says && len(stems) > 1: // t1, t2, p: what one device measures
-	case !groups && !slices.ContainsFunc(names, func(name string) bool {
-		return !vocab.OneDeviceTerm.MatchString(vocab.Snake(name))
-	}):
-	case hard == len(list), all && (ids == len(list) || groups) && len(list) > 1,
-		groups && ids == len(list) && len(list) > 1 && words == 0,
-		groups && (len(list) > 2 ||
-			len(list) == 2 && len(list[0].Children) > 2 && maps.Equal(list[0].Members(), list[1].Members())) &&
-			len(list)+times == len(f.Children):
-		return list, all
-	// freezer1, freezer2, cellar
-	case !groups && all && len(list) > 2 && ids*2 >= len(list) && list[0].Stats.ColumnType("") == "DOUBLE":
-		return list, all
-	case !groups && all && len(list) > 3 && f.Varied() && !slices.ContainsFunc(list, func(k *payload.Field) bool {
-		return vocab.ValueAttribute.MatchString(k.Key) || vocab.GenericValue.MatchString(k.Key)
-	}):
-		return list, all // now these, now those
-	}
-	return nil, false
+	return d.list, len(d.list) == len(f.Children)
 }
 
-// isHomonym reports a field of an object that has the measurements of a device beside it.
-func isHomonym(f *payload.Field, k *payload.Field) bool {
+// deviceFields collects the fields of an object that may be devices.
+type deviceFields struct {
+	parent        *payload.Field
+	list          []*payload.Field
+	names         []string
+	stems         map[string]bool // names without trailing digits
+	ids, hardIDs  int             // among names
+	values, times int             // fields of parent that are named like a value, or like a time
+	hasLongName   bool
+}
+
+func (d *deviceFields) add(k *payload.Field) {
+	if vocab.TimeNames.MatchString(vocab.Snake(k.Key)) {
+		d.times++
+	}
+	unlikeFirst := d.list != nil && !d.list[0].Like(k) && !d.list[0].CalledLike(k)
+	if unlikeFirst || isScalar(k) && d.parent.Mixed() {
+		return
+	}
+	if isValueField(d.parent, k) {
+		d.values++
+		return
+	}
+	d.list, d.names = append(d.list, k), append(d.names, k.Key)
+	if vocab.IsHardID(k.Key) {
+		d.hardIDs++
+	}
+	if vocab.IsID(k.Key) {
+		d.ids++
+	}
+	d.hasLongName = d.hasLongName || len(k.Key) > maxSymbolLength
+	d.stems[strings.TrimRight(k.Key, "0123456789")] = true
+}
+
+// areProperties reports fields that describe a single device.
+func (d *deviceFields) areProperties() bool {
+	if every(d.names, vocab.Symbol.MatchString) { // U1, U2, U3
+		return true
+	}
+	if !vocab.AreProperties(d.names) || vocab.HaveDevices(d.names) {
+		return false
+	}
+	return !vocab.Temperature.MatchString(vocab.Snake(d.parent.Key)) &&
+		!slices.ContainsFunc(d.list[0].Children, func(k *payload.Field) bool { return vocab.NamesQuantity(k.Key) })
+}
+
+func (d *deviceFields) areDevices() bool {
+	if isScalar(d.list[0]) || slices.ContainsFunc(d.list, (*payload.Field).Boxed) {
+		return d.scalarsAreDevices()
+	}
+	return d.groupsAreDevices()
+}
+
+// groupsAreDevices judges fields that hold objects or lists.
+func (d *deviceFields) groupsAreDevices() bool {
+	n, first := len(d.list), d.list[0]
+	switch {
+	case d.hardIDs == n:
+		return true
+	case n == 1:
+		return false
+	case n == len(d.parent.Children), d.ids == n && d.values == 0:
+		return true
+	}
+	enough := n >= minDeviceFields ||
+		len(first.Children) >= minTwinFields && maps.Equal(first.Members(), d.list[1].Members())
+	return enough && n+d.times == len(d.parent.Children)
+}
+
+// scalarsAreDevices judges fields that hold one value each.
+func (d *deviceFields) scalarsAreDevices() bool {
+	n := len(d.list)
+	switch {
+	case d.hardIDs == 0 && !d.hasLongName && len(d.stems) > 1: // t1, t2, p: measurements of one device
+		return false
+	case every(d.names, func(name string) bool { return vocab.OneDeviceTerm.MatchString(vocab.Snake(name)) }):
+		return false
+	case d.hardIDs == n:
+		return true
+	case n != len(d.parent.Children):
+		return false
+	case d.ids == n && n > 1:
+		return true
+	case n >= minDeviceFields && d.ids*2 >= n && d.list[0].Stats.ColumnType("") == "DOUBLE":
+		return true // freezer1, freezer2, cellar
+	}
+	return n >= minVaryingFields && d.parent.Varied() && !slices.ContainsFunc(d.names, func(name string) bool {
+		return matchesAny(name, vocab.ValueAttribute, vocab.GenericValue)
+	})
+}
+
+func isScalar(f *payload.Field) bool { return len(f.Objects)+len(f.Arrays) == 0 }
+
+// isValueField reports whether the field k of f is named like a value, a part or a time rather than a device.
+func isValueField(f, k *payload.Field) bool {
+	switch {
+	case k.CalledAsValue() && !isHomonym(f, k), matchesAny(k.Key, vocab.SideName, vocab.OfSpan):
+		return true
+	case isScalar(k) && (vocab.HasMeasurement(k.Key) || vocab.KeyName.MatchString(vocab.Snake(k.Key))):
+		return true
+	}
+	return vocab.TimeNames.MatchString(vocab.Snake(k.Key)) || !vocab.IsID(k.Key) && k.Described()
+}
+
+// isHomonym reports whether the field k of f, despite its name, has the same measurements as a sibling device.
+func isHomonym(f, k *payload.Field) bool {
 	members := k.Members()
 	for _, inner := range k.Children {
 		maps.Copy(members, inner.Members())
 	}
-	return vocab.MayBeHomonym(k.Key) && len(k.Objects) == k.Count && !k.Described() && vocab.AnyNamesQuantity(members) &&
-		slices.ContainsFunc(f.Children, func(o *payload.Field) bool {
-			return o != k && IsOwnName(o.Key) && maps.Equal(k.Members(), o.Members()) && k.Like(o)
-		})
+	mayBeDevice := vocab.MayBeHomonym(k.Key) && len(k.Objects) == k.Count && !k.Described()
+	return mayBeDevice && vocab.AnyNamesQuantity(members) && slices.ContainsFunc(f.Children, func(o *payload.Field) bool {
+		isOtherDevice := o != k && IsOwnName(o.Key)
+		return isOtherDevice && maps.Equal(k.Members(), o.Members()) && k.Like(o)
+	})
 }

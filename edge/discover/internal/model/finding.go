@@ -75,7 +75,7 @@ func Findingf(format string, args ...any) Finding {
 	return f
 }
 
-// Note adds a finding, formatted as by findingf.
+// Note adds a finding, formatted as by Findingf.
 func (r *Report) Note(check CheckName, stream, format string, args ...any) {
 	f := Findingf(format, args...)
 	f.Check, f.Stream = check, stream

@@ -9,20 +9,20 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Group are the messages of one topic pattern, written in one way.
+// Group holds the messages of one topic pattern and format.
 type Group struct {
 	Levels  []Level
 	Format  payload.Format
 	Samples []payload.Sample
 	Profile *catalog.TopicProfile
-	Lone    bool   // the last level of the topic says nothing, and has no sibling that does
-	Shared  bool   // messages written in another way have the same topics
+	Lone    bool   // the last topic level is generic, and has no meaningful sibling
+	Shared  bool   // its topics also carry another format
 	Named   bool   // its lines begin with the name of a device
-	InRows  bool   // the user has said that names beside values get no columns
+	InRows  bool   // the user turned pivoting off
 	Where   string // a field that only these messages have
-	Needs   string // the path of such a field, where a message that no mapping takes is to be refused
+	Needs   string // the path of such a field, if messages that match no mapping must be rejected
 	Keyless string // the field that names a device in the other messages of their topics
-	Beats   bool   // and these have come all the time
+	Beats   bool   // the keyless messages arrived throughout the capture
 }
 
 // DeviceDepth is how many levels of the topic name a device.
@@ -42,13 +42,13 @@ func (g *Group) DeviceDepth() int {
 // IsSingleValue reports messages that have one value each.
 func (g *Group) IsSingleValue() bool {
 	last := g.Levels[len(g.Levels)-1]
-	// the topic does not say what the value is
-	silent := last.Variable || vocab.VagueLevel.MatchString(last.Text) || vocab.NeutralLevel.MatchString(last.Text)
+	generic := last.Variable || matchesAny(last.Text, vocab.VagueLevel, vocab.NeutralLevel)
+	namesValue := !generic && g.DeviceDepth() != len(g.Levels)
 	for i := range g.Samples {
 		for j := range g.Samples[i].Docs {
-			if doc := &g.Samples[i].Docs[j]; payload.SingleValue(doc) == nil &&
-				(silent || !payload.OnlyField(doc) || g.DeviceDepth() == len(g.Levels)) ||
-				silent && payload.BareValue(doc) == nil {
+			doc := &g.Samples[i].Docs[j]
+			single := payload.SingleValue(doc) != nil || namesValue && payload.OnlyField(doc)
+			if !single || generic && payload.BareValue(doc) == nil {
 				return false
 			}
 		}
@@ -56,13 +56,13 @@ func (g *Group) IsSingleValue() bool {
 	return g.Format.Name != "json" || !payload.FieldOf(g.Samples).InTurn()
 }
 
-// headingLength is how many names stand above lines of CSV; 0 if no line has a value for each, or one has more.
-func (g *Group) headingLength() (n int) {
+// headerLength returns the number of CSV header fields, or 0 if no line has that many values or one has more.
+func (g *Group) headerLength() (n int) {
 	if g.Format.Name != "csv" || !g.Format.Header {
 		return 0
 	}
 	for _, s := range g.Samples {
-		lines, _ := decode.Look("csv", g.Format.Separator, g.Format.Encoding, false, s.Payload) // a broken line says nothing
+		lines, _ := decode.Look("csv", g.Format.Separator, g.Format.Encoding, false, s.Payload) // ignore bad lines
 		for i := 1; i < len(lines); i++ {
 			if names, values := len(lines[0].Members), len(lines[i].Members); values > names {
 				return 0

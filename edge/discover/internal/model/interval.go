@@ -5,11 +5,16 @@ import (
 	"time"
 )
 
-// A device keeps its interval, but a listener does not hear it so: a message is lost, some come late, and the first
-// one is what the broker had kept. Among forty devices that happens in each minute. The other readings are still on
-// the beat.
+// A steady reporting interval looks irregular to a listener: messages are lost or late, and the first may be
+// retained. With forty devices that happens every minute. The other readings are still on schedule.
 
-// RowsByDevice are the readings of each device that have a column, in the order of their times.
+const (
+	minIntervalGaps   = 3   // gaps needed to infer an interval
+	minDeviceReadings = 3   // mean readings per device needed to judge coverage
+	minCoverage       = 0.7 // share of the expected readings that must have arrived
+)
+
+// RowsByDevice returns each device's rows that have column c, in time order.
 func (e *Readings) RowsByDevice(keys []int, c int) map[int][]int {
 	devices := map[int][]int{}
 	for row, device := range e.GroupBy(keys) {
@@ -30,47 +35,49 @@ func (e *Readings) Gaps(rows []int) (out []time.Duration) {
 	return out
 }
 
-// Beats is how many paces a gap has, 0 if no integer of them.
-func Beats(gap, pace time.Duration) int {
-	if n := (gap + pace/2) / pace; (gap - n*pace).Abs() <= min(pace/16, time.Second+pace/200) {
+// Beats returns the number of intervals in a gap, or 0 if the gap is not close to a multiple.
+func Beats(gap, interval time.Duration) int {
+	if n := (gap + interval/2) / interval; (gap - n*interval).Abs() <= min(interval/16, time.Second+interval/200) {
 		return int(n)
 	}
 	return 0
 }
 
-// onBeat reports readings that come back to a regular interval after each delay, and never more often.
-func onBeat(gaps []time.Duration, pace time.Duration) bool {
+// onSchedule reports readings that return to the interval after each delay, and are never more frequent.
+func onSchedule(gaps []time.Duration, interval time.Duration) bool {
 	since, waiting := time.Duration(0), 0
 	for _, gap := range gaps {
-		if since, waiting = since+gap, waiting+1; Beats(since, pace) >= waiting {
+		if since, waiting = since+gap, waiting+1; Beats(since, interval) >= waiting {
 			since, waiting = 0, 0
-		} else if since < pace*time.Duration(waiting) {
+		} else if since < interval*time.Duration(waiting) {
 			return false
 		}
 	}
 	return waiting < 2
 }
 
-// IntervalOf is the interval that half of all gaps have and each device keeps, 0 if there is none.
+// IntervalOf returns the interval that half of all gaps have and every device follows, or 0.
 func IntervalOf(devices ...[]time.Duration) time.Duration {
 	all := slices.Concat(devices...)
-	if slices.Sort(all); len(all) < 3 || all[(len(all)-1)/2] < MinInterval {
+	if slices.Sort(all); len(all) < minIntervalGaps || all[(len(all)-1)/2] < MinInterval {
 		return 0
 	}
-	pace, n := all[(len(all)-1)/2], len(all)
-	heard := time.Duration(0)
+	interval, n := all[(len(all)-1)/2], len(all)
+	total := time.Duration(0)
 	for _, gap := range all {
-		heard += gap
+		total += gap
 	}
-	if heard > pace*time.Duration(n)*7/4 { // so many are not lost: these are bursts
+	if total > interval*time.Duration(n)*7/4 { // too long for lost messages: these are bursts
 		return 0
 	}
-	offBeat := func(gaps []time.Duration) bool { return !onBeat(gaps, pace) && !onBeat(gaps[1:], pace) } // the first may be retained
-	if slices.ContainsFunc(devices, offBeat) ||
-		len(slices.DeleteFunc(all, func(gap time.Duration) bool { return Beats(gap, pace) != 1 }))*2 < n {
+	offSchedule := func(gaps []time.Duration) bool {
+		return !onSchedule(gaps, interval) && !onSchedule(gaps[1:], interval) // the first may be retained
+	}
+	if slices.ContainsFunc(devices, offSchedule) ||
+		len(slices.DeleteFunc(all, func(gap time.Duration) bool { return Beats(gap, interval) != 1 }))*2 < n {
 		return 0
 	}
-	return pace
+	return interval
 }
 
 func (e *Readings) Interval(devices map[int][]int) time.Duration {
@@ -81,16 +88,16 @@ func (e *Readings) Interval(devices map[int][]int) time.Duration {
 	return IntervalOf(gaps...)
 }
 
-// keepsBeat reports devices with a beat at which values stay, too. Values that never do may be devices in turn, with
-// a pause after each round.
-func (e *Readings) keepsBeat(devices map[int][]int, codes []int) bool {
-	pace := e.Interval(devices)
+// repeatsOnSchedule reports whether a changing value also stays the same across one interval. Values that never do
+// may be devices polled in turn, with a pause after each round.
+func (e *Readings) repeatsOnSchedule(devices map[int][]int, codes []int) bool {
+	interval := e.Interval(devices)
 	for _, rows := range devices {
-		if pace == 0 || !slices.ContainsFunc(rows, func(row int) bool { return codes[row] != codes[rows[0]] }) {
+		if interval == 0 || !slices.ContainsFunc(rows, func(row int) bool { return codes[row] != codes[rows[0]] }) {
 			continue
 		}
 		for i, gap := range e.Gaps(rows) {
-			if codes[rows[i]] == codes[rows[i+1]] && Beats(gap, pace) == 1 {
+			if codes[rows[i]] == codes[rows[i+1]] && Beats(gap, interval) == 1 {
 				return true
 			}
 		}
@@ -98,14 +105,14 @@ func (e *Readings) keepsBeat(devices map[int][]int, codes []int) bool {
 	return false
 }
 
-// ReportsThroughout reports keys whose rows each have readings on the beat from the beginning to the end, as devices
-// do. States take turns.
+// ReportsThroughout reports whether the key values have regular readings over the whole capture. Devices do, whereas
+// states alternate.
 func (e *Readings) ReportsThroughout(keys []int, c int) bool {
 	devices := e.RowsByDevice(keys, c)
-	pace := e.Interval(devices)
-	if pace == 0 || len(devices) < 2 || e.Filled(c) < 3*len(devices) {
+	interval := e.Interval(devices)
+	if interval == 0 || len(devices) < 2 || e.Filled(c) < minDeviceReadings*len(devices) {
 		return false
 	}
-	heard := slices.MaxFunc(e.Times, time.Time.Compare).Sub(slices.MinFunc(e.Times, time.Time.Compare))
-	return float64(e.Filled(c)) >= 0.7*float64(len(devices))*float64(heard)/float64(pace)
+	span := slices.MaxFunc(e.Times, time.Time.Compare).Sub(slices.MinFunc(e.Times, time.Time.Compare))
+	return float64(e.Filled(c)) >= minCoverage*float64(len(devices))*float64(span)/float64(interval)
 }

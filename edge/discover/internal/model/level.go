@@ -13,12 +13,12 @@ import (
 type Level struct {
 	Text     string // of a fixed one
 	Known    bool   // a profile says that it is fixed
-	Quantity bool   // it says what is measured, as one beside it does
+	Quantity bool   // names a quantity, as a sibling does
 	Variable bool
 	Name     string   // of a variable one, "" if not known yet
-	Names    []string // that were there
+	Names    []string // the values seen
 	Rest     bool     // # at the end
-	UserSet  bool     // the user has said what it is
+	UserSet  bool     // the user set its role
 }
 
 // NamesQuantity reports a fixed level that says what is measured.
@@ -30,10 +30,13 @@ func (l Level) NamesQuantity() bool {
 // kind.
 func (l Level) IsGivenName() bool {
 	name := strings.ToLower(l.Text)
-	return len(name) > 2 && IsOwnName(l.Text) && !vocab.Plural.MatchString(name) &&
-		!vocab.IsKind(name) && !vocab.KindName.MatchString(name) && !vocab.AreaName.MatchString(name) &&
-		!vocab.RelayName.MatchString(vocab.Snake(name)) && !vocab.RelayName.MatchString(FirstWord(name)) &&
-		!vocab.Collection.MatchString(name) && !vocab.Channels.MatchString(name)
+	switch {
+	case len(name) <= maxAbbreviation, !IsOwnName(l.Text), vocab.IsKind(name):
+		return false
+	case vocab.RelayName.MatchString(vocab.Snake(name)), vocab.RelayName.MatchString(FirstWord(name)):
+		return false
+	}
+	return !matchesAny(name, vocab.Plural, vocab.KindName, vocab.AreaName, vocab.Collection, vocab.Channels)
 }
 
 // MayBeDevice reports a fixed level that is not known to be a measurement or a kind of message.
@@ -44,15 +47,16 @@ func (l Level) MayBeDevice() bool {
 		return false
 	case thing != l.Text && vocab.ActuatorName.MatchString(thing), vocab.EndsInThing(l.Text):
 		return true
+	case vocab.IsKnownWord(l.Text), vocab.NamesQuantity(name):
+		return false
 	}
-	return !vocab.IsKnownWord(l.Text) && !vocab.NamesQuantity(name) && !vocab.VagueLevel.MatchString(l.Text) &&
-		!vocab.BridgeTerm.MatchString(l.Text) && !vocab.TimeNames.MatchString(name) && !vocab.Technical.MatchString(name)
+	return !matchesAny(l.Text, vocab.VagueLevel, vocab.BridgeTerm) && !matchesAny(name, vocab.TimeNames, vocab.Technical)
 }
 
-// IsOwnName reports a name that nobody gives to a value or to a part of a device.
+// IsOwnName reports a name that denotes neither a value nor a part of a device.
 func IsOwnName(name string) bool {
-	return Level{Text: name}.MayBeDevice() && !vocab.SideName.MatchString(name) &&
-		!vocab.ProgramWords()[vocab.Snake(name)] && vocab.PropertyOf(name) == ""
+	mayBeDevice := Level{Text: name}.MayBeDevice() && !vocab.SideName.MatchString(name)
+	return mayBeDevice && !vocab.ProgramWords()[vocab.Snake(name)] && vocab.PropertyOf(name) == ""
 }
 
 func (l *Level) Key() string {
@@ -67,15 +71,16 @@ func FirstWord(name string) string {
 	return first
 }
 
-// CommonLevels is how many fixed levels two topics begin with.
+// CommonLevels counts the leading fixed levels that two topics share.
 func CommonLevels(x, y []Level) (n int) {
-	for n < min(len(x), len(y)) && !x[n].Variable && !y[n].Variable && x[n].Text == y[n].Text {
+	sameFixed := func(a, b Level) bool { return !a.Variable && !b.Variable && a.Text == b.Text }
+	for n < min(len(x), len(y)) && sameFixed(x[n], y[n]) {
 		n++
 	}
 	return n
 }
 
-// TopicFilter is a topic pattern as a broker sees it.
+// TopicFilter converts a topic pattern to an MQTT filter.
 func TopicFilter(levels []Level) string {
 	plain := slices.Clone(levels)
 	for i := range plain {
@@ -84,7 +89,7 @@ func TopicFilter(levels []Level) string {
 	return TopicPattern(plain)
 }
 
-// UpTo is the topic of a mapping as far as the level that a column has, "" if it has none.
+// UpTo returns the topic filter up to the level that a column reads, or "" if it reads none.
 func UpTo(topic string, c decode.Column) string {
 	before, _, has := strings.Cut(topic, c.From)
 	if !has || !vocab.LevelName.MatchString(c.From) {

@@ -12,14 +12,14 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Addition is what a table has that goes with an old mapping.
+// Addition links a draft to the existing mapping that it extends.
 type Addition struct {
 	Base  *decode.Mapping             // nil if there is none
 	Known bool                        // its devices fill the old stream, too
 	Has   map[*recording.Message]bool // the messages with its fields
 }
 
-// LevelsOf takes the topic of a mapping apart.
+// LevelsOf parses the topic pattern of a mapping.
 func LevelsOf(topic string) (out []Level) {
 	for part := range strings.SplitSeq(topic, "/") {
 		switch {
@@ -53,7 +53,7 @@ func DeclaredStreams(files []ddl.File) map[string]*sql.CreateStream {
 
 func IsSQL(f ddl.File) bool { return strings.EqualFold(filepath.Ext(f.Name), ".sql") }
 
-// StreamKeys reads their keys.
+// StreamKeys returns the key columns of the declared streams.
 func StreamKeys(files []ddl.File) map[string][]string {
 	streams := DeclaredStreams(files)
 	out := map[string][]string{}
@@ -65,23 +65,26 @@ func StreamKeys(files []ddl.File) map[string][]string {
 	return out
 }
 
-// keep gives a mapping what people have said in the old one about the messages.
-func (a *Addition) keep(m *decode.Mapping) {
+// inherit copies the message settings of the existing mapping to m.
+func (a *Addition) inherit(m *decode.Mapping) {
 	if old := a.Base; old != nil {
 		m.Format, m.Separator, m.Encoding, m.Values, m.Schema, m.Message = old.Format, old.Separator, old.Encoding,
 			old.Values, old.Schema, old.Message
 		m.Fallback = old.Fallback
-		if m.Retained, m.MaxBytes = cmp.Or(old.Retained, m.Retained), old.MaxBytes; m.MaxBytes == 64<<10 { // defaults are not written
+		m.Retained, m.MaxBytes = cmp.Or(old.Retained, m.Retained), old.MaxBytes
+		if m.MaxBytes == defaultMaxBytes { // defaults are not written
 			m.MaxBytes = 0
 		}
 		m.Time.Clock, m.Time.Else = strings.TrimPrefix(m.Time.Clock, "right"), strings.TrimPrefix(m.Time.Else, "received")
-		m.Time.From = cmp.Or(m.Time.From,
-			map[bool]string{true: "$.time",
-				false: "received"}[!slices.Contains([]string{"csv", "pairs", "text", "bytes"}, m.Format)])
+		defaultTime := "$.time"
+		if slices.Contains([]string{"csv", "pairs", "text", "bytes"}, m.Format) {
+			defaultTime = "received"
+		}
+		m.Time.From = cmp.Or(m.Time.From, defaultTime)
 	}
 }
 
-// KeyColumns reads a key as people write it: site,meter.
+// KeyColumns parses a list of key columns: site,meter.
 func KeyColumns(text string) []string {
 	return slices.DeleteFunc(strings.FieldsFunc(text, func(r rune) bool {
 		return r == ',' || r == ' '

@@ -13,11 +13,9 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Truhe -18,6 may be a line of two values, the first of which is Truhe -18. People who write a decimal comma mean one.
-
 const EdgeFile = "edge.yaml"
 
-// PlainValue makes the same text of the ways to write a value.
+// PlainValue normalizes the spelling of a number or a boolean.
 func PlainValue(s string) string {
 	s = strings.TrimSpace(s)
 	if f, ok := decode.Number(s); ok {
@@ -32,10 +30,10 @@ func PlainValue(s string) string {
 	return s
 }
 
-// OfMinute is when the minute began for which a Shelly counts energy. Its other values are of now.
+// OfMinute is the start of the minute for which a Shelly counts energy. Its other values are current.
 const OfMinute = "minute_ts"
 
-// ListOf returns the list that a path is a place of.
+// ListOf returns the path of the list that contains an element.
 func ListOf(path string) (list string, ok bool) {
 	at := strings.LastIndexByte(path, '[')
 	if at < 0 || !vocab.Digits.MatchString(strings.TrimSuffix(path[at+1:], "]")) {
@@ -44,7 +42,7 @@ func ListOf(path string) (list string, ok bool) {
 	return path[:at], true
 }
 
-// Quantities are what a number without a name measures, as its unit says.
+// Quantities maps a unit to its quantity, to name unnamed numbers.
 var Quantities = map[string]string{"°C": "temperature", "℃": "temperature", "C": "temperature", "°F": "temperature",
 	"F": "temperature", "%": "percent", "%RH": "humidity", "V": "voltage", "mV": "voltage", "A": "current",
 	"mA": "current", "W": "power", "kW": "power",
@@ -52,8 +50,8 @@ var Quantities = map[string]string{"°C": "temperature", "℃": "temperature", "
 	"kPa": "pressure", "psi": "pressure", "kg": "weight", "g": "weight", "t": "weight", "lbs": "weight",
 	"lx": "brightness", "rpm": "speed", "km/h": "speed", "m/s": "speed"}
 
-// HaveDecimalComma reports strings that all end with such a number. Tank 2,80 is a device and its value. So without a
-// colon it needs tenths, and a sign or several names.
+// HaveDecimalComma reports whether each string is a name and a number with a decimal comma (Truhe -18,6), rather than
+// two CSV fields (Tank 2,80). Without a colon, that takes exactly one decimal, and a sign or several names.
 func HaveDecimalComma(texts []string) bool {
 	colon, tenths, sign, many, names := true, true, false, false, map[string]bool{}
 	for _, text := range texts {
@@ -62,18 +60,20 @@ func HaveDecimalComma(texts []string) bool {
 			return false
 		}
 		colon, tenths, names[m[1]] = colon && strings.TrimSpace(m[2]) != "", tenths && len(m[4]) == 1, true
-		sign, many = sign || m[3] != "", many || m[4] > "3" // less may be states
+		sign, many = sign || m[3] != "", many || m[4] > "3" // smaller digits may be states
 	}
-	return colon || tenths && (sign || many && len(names) > 1)
+	likeReadings := sign || many && len(names) > 1
+	return colon || tenths && likeReadings
 }
 
-const MaxProperties = 40 // topics of a device that get columns of their own; of more each message is a row with a name and a value
+// MaxProperties is how many topics of a device get their own columns. Beyond it, each message is a name/value row.
+const MaxProperties = 40
 
-// FullScale are numbers that converters and registers hold without a sensor, and that may be readings as well.
+// FullScale lists values that converters and registers hold without a sensor, but that may also be real readings.
 var FullScale = []float64{0, -1, 99.9, 127, 127.5, 128, 254, 255, 511, 1023, 4095, 16383, 32766, 65534, -40, -50, -99,
 	-100, -128, -255, -273, -273.15, -1000, -32767}
 
-// MaxFlagValues is how many values a flag has.
+// MaxFlagValues limits the distinct values of a flag.
 const MaxFlagValues = 5
 
 const NMEA = "nmea"
@@ -82,15 +82,16 @@ const BinaryWhy = "binary. If it is protobuf, name the file that describes it: -
 	"says what each byte is: --bytes"
 
 func IsLongID(name string) bool {
-	return len(name) > 7 && len(vocab.DigitsOf(name)) > 3 && !strings.ContainsAny(name, " .")
+	const minLength, minDigits = 8, 4
+	return len(name) >= minLength && len(vocab.DigitsOf(name)) >= minDigits && !strings.ContainsAny(name, " .")
 }
 
-// IsUsualNone reports a number that many devices say without a sensor, or one at the end of a register, also in
-// tenths or hundredths.
+// IsUsualNone reports a common sentinel, or a value at the limit of a register, also in tenths or hundredths.
 func IsUsualNone(f float64) bool {
+	const maxBelowLimit = 3
 	for _, end := range []float64{1 << 15, 1 << 16, 1 << 24, 1 << 31, 1 << 32} {
 		for _, parts := range []float64{1, 10, 100} {
-			if below := end - math.Round(math.Abs(f)*parts); below >= 0 && below <= 3 {
+			if below := end - math.Round(math.Abs(f)*parts); below >= 0 && below <= maxBelowLimit {
 				return true
 			}
 		}
@@ -98,14 +99,15 @@ func IsUsualNone(f float64) bool {
 	return slices.Contains(payload.KnownSentinels, f) || slices.Contains(FullScale, f)
 }
 
-// SuggestedLimit is a number a bit above all that were seen, round enough to be changed.
+// SuggestedLimit returns a round alert threshold a little above the observed range.
 func SuggestedLimit(lo, hi float64) float64 {
-	size := max(math.Abs(hi)*0.2, hi-lo, 1)
+	const headroom = 0.2
+	size := max(math.Abs(hi)*headroom, hi-lo, 1)
 	unit := math.Pow(10, math.Floor(math.Log10(size)))
 	return math.Ceil((hi+size)/unit) * unit
 }
 
-// NamesIt reports a string that is named as names are, and is no line of several values.
+// NamesIt reports a string field that is named like a label or an ID and does not hold several values.
 func NamesIt(name string, v *payload.Stats) bool {
 	return (vocab.NoReading.MatchString(name) || vocab.IDWord.MatchString(name)) && !v.Sentences()
 }
@@ -122,3 +124,11 @@ const (
 	NowTable  = "_now"
 	MeanTable = "_minutes"
 )
+
+func matchesAny(s string, patterns ...vocab.Pattern) bool {
+	return slices.ContainsFunc(patterns, func(p vocab.Pattern) bool { return p.MatchString(s) })
+}
+
+func every(list []string, holds func(string) bool) bool {
+	return !slices.ContainsFunc(list, func(s string) bool { return !holds(s) })
+}

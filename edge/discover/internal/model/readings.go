@@ -13,24 +13,23 @@ import (
 	"signalbox/engine/text"
 )
 
-// Readings is what the readings of a stream say, as codes: equal values of a column have the same one, 0 is NULL.
+// Readings holds a stream's readings, dictionary-encoded: equal values of a column share a code, and 0 is NULL.
 type Readings struct {
 	Codes       [][]int     // by column and row
 	Texts       [][]string  // by column and code
 	Numbers     [][]float64 // of columns that hold numbers
-	Instants    []int       // rows of one message and one time have the same
+	Instants    []int       // equal for rows with the same message and time
 	Times       []time.Time
 	Partial     bool   // it is a sample of the readings
-	Brief       bool   // devices need not have sent twice
-	IsPosition  []bool // columns that only count the elements of a list
-	isFieldName []bool // and those with the names of objects that stand side by side
+	Brief       bool   // the capture is too short for every device to send twice
+	IsPosition  []bool // by column: it is a list index
+	isFieldName []bool // by column: it holds the names of sibling objects
 
-	devices    map[string][]int // what by returned
-	Indicators []int            // columns whose jumps say something about devices
+	devices    map[string][]int // cache of GroupBy
+	Indicators []int            // columns whose jumps suggest several devices
 }
 
-// How many readings are looked at, how many of their columns may show that devices differ, and how many are tried in
-// pairs.
+// Limits on the readings sampled, the indicator columns, and the columns tried in pairs.
 const (
 	MaxReadings = 5000
 	MaxTelling  = 32
@@ -39,10 +38,16 @@ const (
 
 // isIndicator reports a column whose values may show that readings are of different devices.
 func (c *Column) isIndicator() bool {
-	return !c.InTopic && !c.Split && !c.IsCarrier() &&
-		(!vocab.NotAveraged.MatchString(c.Name) || vocab.Position.MatchString(c.Name)) &&
-		(!vocab.TransientName.MatchString(vocab.Snake(c.Name)) || c.Type == "DOUBLE" && !c.Stats.Integers) &&
-		RankOf(c) != RankDevice
+	hasFractions := c.Type == "DOUBLE" && !c.Stats.Integers
+	switch {
+	case c.InTopic, c.Split, c.IsCarrier():
+		return false
+	case vocab.NotAveraged.MatchString(c.Name) && !vocab.Position.MatchString(c.Name):
+		return false
+	case vocab.TransientName.MatchString(vocab.Snake(c.Name)) && !hasFractions:
+		return false
+	}
+	return RankOf(c) != RankDevice
 }
 
 // minPerDevice is how many readings of a sampled device are kept, however many devices there are.
@@ -159,14 +164,14 @@ func (s *Stream) ReadingsUpTo(batches []*column.Batch, limit int) *Readings {
 	return e
 }
 
-// momentBits is the room in at for the times of one message.
+// momentBits is how many low bits of an instant number the times within one message.
 const momentBits = 20
 
-// Message numbers the message that a row is of.
+// Message returns the number of a row's message.
 func (e *Readings) Message(row int) int { return e.Instants[row] >> momentBits }
 
-// GroupBy numbers the devices that keys tell apart from 1 on, for each row; without keys all have 0. The result is
-// shared: nobody changes it.
+// GroupBy returns the group of each row, numbered from 1; without keys all are 0. The result is cached and must not
+// be modified.
 func (e *Readings) GroupBy(keys []int) []int {
 	if len(keys) == 0 {
 		return make([]int, len(e.Instants))
@@ -199,7 +204,7 @@ func (e *Readings) Filled(c int) (n int) {
 	return n
 }
 
-// Having are the devices that have a column.
+// Having returns the devices that have a value in column c.
 func (e *Readings) Having(c int, by []int) map[int]bool {
 	out := map[int]bool{}
 	for row, device := range by {
@@ -210,18 +215,17 @@ func (e *Readings) Having(c int, by []int) map[int]bool {
 	return out
 }
 
-// Collisions counts rows that stand beside another one of the same device, message and time, and say something else:
-// only one would be kept.
+// Collisions counts rows that conflict with another row of the same device, message and time. Only one would be kept.
 func (e *Readings) Collisions(keys []int) (n int) {
-	said := map[[2]int][]int{}
+	seen := map[[2]int][]int{}
 	for row, device := range e.GroupBy(keys) {
 		place, other := [2]int{device, e.Instants[row]}, 0
-		if said[place] == nil {
-			said[place] = make([]int, len(e.Codes))
+		if seen[place] == nil {
+			seen[place] = make([]int, len(e.Codes))
 		}
-		for c, have := range said[place] {
+		for c, have := range seen[place] {
 			if code := e.Codes[c][row]; code > 0 && !e.IsPosition[c] {
-				if said[place][c] = code; have > 0 && have != code {
+				if seen[place][c] = code; have > 0 && have != code {
 					other = 1
 				}
 			}
@@ -231,7 +235,7 @@ func (e *Readings) Collisions(keys []int) (n int) {
 	return n
 }
 
-// Changes counts how often a column follows itself in the rows of a device, and how often it is another value then.
+// Changes counts the pairs of consecutive values of a column within each device, and those that differ.
 func (e *Readings) Changes(c int, keys []int) (pairs, changed int) {
 	last := make([]int, len(e.Instants)+1)
 	for row, device := range e.GroupBy(keys) {
@@ -250,7 +254,7 @@ func (e *Readings) Changes(c int, keys []int) (pairs, changed int) {
 	return pairs, changed
 }
 
-// Returns reports a column of which a name comes again after another one.
+// Returns reports whether a value of a column recurs after a different one.
 func (e *Readings) Returns(c int) bool {
 	last, gone := 0, map[int]bool{}
 	for _, code := range e.Codes[c] {
@@ -264,9 +268,10 @@ func (e *Readings) Returns(c int) bool {
 	return false
 }
 
-// Jump is how far the values of a column are from the one before, on average, from 0 to 1, and in how many cases.
+// Jump returns the mean distance (0 to 1) between a device's consecutive values, and the number of pairs.
 func (e *Readings) Jump(c *Column, at int, keys []int) (mean float64, n int) {
-	last, degrees := make([]int, len(e.Instants)+1), vocab.Position.MatchString(c.Name) // the row of each device, from 1 on
+	last := make([]int, len(e.Instants)+1) // each device's previous row, plus 1
+	degrees := vocab.Position.MatchString(c.Name)
 	for row, device := range e.GroupBy(keys) {
 		if e.Codes[at][row] == 0 {
 			continue
@@ -291,8 +296,8 @@ func (e *Readings) Jump(c *Column, at int, keys []int) (mean float64, n int) {
 	return mean / float64(max(1, n)), n
 }
 
-// Distance is how far two values of a column are apart that holds numbers and words: one device does not go to and
-// fro between them.
+// Distance compares two values of a column that mixes numbers and words. A number and a word are farthest apart,
+// because one device rarely alternates between them.
 func Distance(a, b string) float64 {
 	x, first := decode.Number(a)
 	y, second := decode.Number(b)
@@ -305,7 +310,7 @@ func Distance(a, b string) float64 {
 	return math.Abs(x-y) / (math.Abs(x) + math.Abs(y))
 }
 
-// KeysRepeat reports keys whose numbers come again: measurements are others each time.
+// KeysRepeat reports whether key values recur, unlike measurements: at most a quarter of the rows are unique.
 func (e *Readings) KeysRepeat(keys []int) bool {
 	rows := map[int]int{}
 	for _, device := range e.GroupBy(keys) {
@@ -320,13 +325,13 @@ func (e *Readings) KeysRepeat(keys []int) bool {
 	return once*4 <= len(e.Instants)
 }
 
-// MinJump is what a column must jump before anybody looks for the reason: sensors are not exact.
+// MinJump is the smallest jump that is not attributed to sensor noise.
 const MinJump = 0.02
 
 // Varies reports keys that tell some readings apart.
 func (e *Readings) Varies(keys []int) bool { return e.GroupCount(keys) > 1 }
 
-// GroupCount counts what keys tell apart.
+// GroupCount counts the distinct values of a key.
 func (e *Readings) GroupCount(keys []int) int {
 	if len(e.Instants) == 0 {
 		return 1
@@ -347,5 +352,5 @@ func (e *Readings) Shared(keys []int, c int) bool {
 	return false
 }
 
-// Briefly is the time in which devices need not have sent twice.
+// Briefly is the capture length below which a device may have sent only once.
 const Briefly = 3 * time.Minute

@@ -9,21 +9,20 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Devices live side by side, so their names come again and again. The states of one device follow each other, at its
-// own interval.
+// Devices report concurrently, so their names recur. The states of one device succeed each other at its interval.
 
-// Sequence is how the values of columns follow each other in the readings of what other keys tell apart.
+// Sequence describes the order of the values of some columns within each group of readings.
 type Sequence struct {
 	Pairs    int  // readings that follow another one
 	Changes  int  // with another value
 	Returns  int  // with one that was there before
 	Stays    int  // with the same value, after more than a burst
 	Quick    int  // with another value, within a burst
-	Together bool // two values stand in one message
-	Slow     bool // one value never comes soon after another
+	Together bool // two values occur in one message
+	Slow     bool // the value never changes quickly
 	Even     bool // the readings come at one interval, as those of one device do
-	Regular  bool // and that holds for each device, with three readings or more
-	InTurn   bool // the values go round in one order, as those of devices do that somebody asks one after the other
+	Regular  bool // each device has a steady interval, over three readings or more
+	InTurn   bool // the values cycle in a fixed order, like polled devices
 }
 
 func (e *Readings) Sequence(keys []int, columns ...int) Sequence {
@@ -65,8 +64,9 @@ func (e *Readings) Sequence(keys []int, columns ...int) Sequence {
 		}
 	}
 	k.Together = k.Together || k.Changes > 0 && e.isFieldName[columns[0]]
-	k.Even, k.InTurn = paced*2 > k.Pairs && (!uneven || e.keepsBeat(devices, codes)), k.Returns > 1 && kept*5 >= rounds*4
-	k.Even = k.Even || k.Regular && lingers // devices that are asked in turn never follow themselves, so three readings show it
+	k.InTurn = k.Returns > 1 && kept*5 >= rounds*4
+	k.Even = paced*2 > k.Pairs && (!uneven || e.repeatsOnSchedule(devices, codes))
+	k.Even = k.Even || k.Regular && lingers // a polled device never follows itself, so three readings suffice
 	return k
 }
 
@@ -74,30 +74,32 @@ func AreEven(gaps []time.Duration) bool {
 	return slices.Min(gaps) >= MinInterval && slices.Max(gaps) <= slices.Min(gaps)*5/4
 }
 
-// OneBurst is how far apart messages are that one sender sends together.
+// OneBurst is the longest gap between messages that are sent together.
 const OneBurst = 2 * time.Second
 
-// MinInterval is below which messages may be a burst of several devices.
+// MinInterval is the shortest reporting interval. Faster messages may be a burst from several devices.
 const MinInterval = 500 * time.Millisecond
 
-// SideBySide reports values that stand in one message, or of which each comes at a regular interval of its own.
+// SideBySide reports values that occur in one message, or that each have their own steady interval.
 func (e *Readings) SideBySide(k Sequence, keys []int, c int) bool {
 	if k.Together || k.Even {
 		return k.Together
 	}
 	with := slices.Concat(keys, []int{c})
 	own := e.Sequence(with, c)
-	return own.Even || !k.Regular && (own.Regular || k.Returns > 1 && e.ReportsThroughout(with, c))
+	if own.Even || k.Regular {
+		return own.Even
+	}
+	return own.Regular || k.Returns > 1 && e.ReportsThroughout(with, c)
 }
 
-// Repeats counts the readings that follow another one of the same device, and those of them that say the same of a
-// column.
+// Repeats counts the pairs of consecutive values of a column within each device, and those that are equal.
 func (e *Readings) Repeats(c int, keys []int) (pairs, same int) {
 	pairs, changed := e.Changes(c, keys)
 	return pairs, pairs - changed
 }
 
-// NumberSeries are the numbers of a column, one after the other, of each device.
+// NumberSeries returns the numbers of a column in order, by device.
 func (e *Readings) NumberSeries(c int, by []int) [][]float64 {
 	out := make([][]float64, len(by)+1)
 	for row, device := range by {
@@ -116,15 +118,17 @@ func (e *Readings) TooFewMessages(keys []int) bool {
 			n++
 		}
 	}
-	return n < 4*e.GroupCount(keys)
+	return n < minMessages*e.GroupCount(keys)
 }
 
-// Grows reports numbers that grow with each message of a row, by a step at most.
+// Grows reports whether a column strictly increases within each device, by at most step.
 func (e *Readings) Grows(keys []int, c int, step float64) bool {
 	last := map[int]float64{}
 	for row, device := range e.GroupBy(keys) {
 		f, ok := decode.Number(e.Texts[c][e.Codes[c][row]])
-		if before, had := last[device]; !ok || had && (f <= before || f > before+step) {
+		before, had := last[device]
+		outOfStep := had && (f <= before || f > before+step)
+		if !ok || outOfStep {
 			return false
 		}
 		last[device] = f
@@ -134,7 +138,7 @@ func (e *Readings) Grows(keys []int, c int, step float64) bool {
 
 func (e *Readings) Text(c, row int) string { return e.Texts[c][e.Codes[c][row]] }
 
-// ValuesIn collects a column in some rows.
+// ValuesIn returns the statistics of a column over some rows.
 func (e *Readings) ValuesIn(c int, rows []int) *payload.Stats {
 	v := &payload.Stats{}
 	for _, row := range rows {

@@ -7,7 +7,7 @@ import (
 	"signalbox/engine/errcode"
 )
 
-// Setting is such a fact: shop.temperature.divide=10.
+// Setting is one --set flag: shop.temperature.divide=10.
 type Setting struct{ Stream, Column, Key, Value string }
 
 // SettingList holds the --set flags in their order.
@@ -18,10 +18,10 @@ type Advice string
 
 func (s Setting) String() string { return s.Override().String() }
 
-// TimeColumn is the one that each stream has.
+// TimeColumn is the event time column of every stream.
 const TimeColumn = "time"
 
-// Refused says which Setting an error is of.
+// Refused prefixes an error with the setting that caused it.
 func (s Setting) Refused(why error) error {
 	if why == nil {
 		return nil
@@ -29,10 +29,11 @@ func (s Setting) Refused(why error) error {
 	return errcode.Errorf(errcode.Invalid, "%s: %w", s, why)
 }
 
-// Says reports a Setting of a key for a column; or for any of a stream, if column is "".
+// Says reports whether a key is set for a column, or for any column of the stream if column is "".
 func (l SettingList) Says(stream, column, key string) bool {
 	return slices.ContainsFunc(l, func(s Setting) bool {
-		return s.Stream == stream && s.Key == key && (column == "" || s.Column == column)
+		matchesColumn := column == "" || s.Column == column
+		return s.Stream == stream && s.Key == key && matchesColumn
 	})
 }
 
@@ -42,12 +43,12 @@ func (s Setting) Override() Override {
 	return Override{"--set", s.Stream + "." + s.Column + "." + s.Key + "=" + s.Value}
 }
 
-// SilenceKey is that of a Setting for it: shop.time.silence=12h.
+// SilenceKey sets the timeout of the silence alert: shop.time.silence=12h.
 const SilenceKey = "silence"
 
 func (s Setting) IsSilence() bool { return s.Column == TimeColumn && s.Key == SilenceKey }
 
-// RefuseFor says where the time of an old stream stands, if the Setting is one for that.
+// RefuseFor rejects a silence setting for an existing stream, and explains where to change it.
 func (s Setting) RefuseFor(old []string) error {
 	if s.IsSilence() && slices.Contains(old, s.Stream) {
 		return s.Refused(errors.New("--add leaves old streams as they are. Change absent_for in the rule of this " +

@@ -11,53 +11,54 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Pivot is what the tables of such a stream have besides their columns.
+// Pivot describes how name/value rows became a column per name.
 type Pivot struct {
 	By      []string // the columns with the names
-	Names   []string // that were heard
-	Long    []Column // stay in the stream, and are not in the tables: they are of one measurement, and not of the device
-	Key     []string // with which each name would have a row
-	Said    bool     // by the user
-	Rekeyed bool     // it took the place of a key: --pivot cannot say that
+	Names   []string // the names seen
+	Long    []Column // per-measurement columns, kept in the stream but not in its tables
+	Key     []string // the key that would give each name a row
+	Said    bool     // requested by the user
+	Rekeyed bool     // it replaced a key, which --pivot cannot express
 }
 
-// Measurement is one of the names, with its readings.
+// Measurement is one pivoted name, with its rows.
 type Measurement struct {
 	When map[string]string
 	Name string
 	Rows []int
 }
 
-// Stream is what the pipeline is written from: the columns that readings have, whatever mappings they come through.
+// Stream combines the columns of all mappings that fill one stream. The pipeline is generated from it.
 type Stream struct {
 	Name         string
 	Columns      []Column
 	Drafts       []*Draft
 	LongestGap   time.Duration // the longest between two messages of a device, 0 if none sent two
-	Uneven       bool          // but some may pause much longer
-	Irregular    bool          // no timer shows in the pauses
-	EventDriven  bool          // its devices send when something happens: their pauses say nothing
-	Rests        bool          // for days, as a bus or a shop does
-	Sleeps       bool          // each night
-	MeasuringSQL string        // the condition for readings of those that do not, if only some do so
-	DrivingSQL   string        // and for vehicles that are not parked, if they say so
+	Uneven       bool          // some devices may pause much longer than LongestGap
+	Irregular    bool          // the gaps show no fixed interval
+	EventDriven  bool          // devices send on events, so gaps mean nothing
+	Rests        bool          // idle for days, like a bus or a shop
+	Sleeps       bool          // idle each night
+	MeasuringSQL string        // condition for the periodic devices, if only some are
+	DrivingSQL   string        // condition for vehicles that are not parked, if they report that
 
-	Late        time.Duration   // how old its readings may be when they come, 0 if they are of now
-	DeviceNames map[string]bool // in its keys
-	Nickname    string          // the column that alerts show beside them
+	Late        time.Duration   // how old readings may be on receipt, 0 if they are current
+	DeviceNames map[string]bool // the values of its keys
+	Nickname    string          // the column that alerts show beside the key
 	Occasional  bool            // its messages come now and then, beside the readings
-	UserSilence time.Duration   // by the user, 0 if nothing
+	UserSilence time.Duration   // silence timeout from --set, 0 if none
 
-	FewMeans bool  // pipeline.sql has no room for more
-	Waits    bool  // its rows lack a key that stands around them: its own is chosen in the next try
+	FewMeans bool  // pipeline.sql has no room for all averages
+	Waits    bool  // its rows lack a parent's key, so its own is chosen in the next round
 	Conflict error // lines that do not agree on the type of a column
 }
 
-// namesFields reports words under which one message has several objects. Their times may be far apart, and they are
-// no series.
+// namesFields reports a column with the names of sibling objects in one message. They are not a time series, even if
+// their times are far apart.
 func (s *Stream) namesFields(e *Readings, c int) bool {
-	if col := &s.Columns[c]; col.From != "key(@)" || col.Stats.Words < col.Stats.Count || !col.Stats.Repeats ||
-		slices.ContainsFunc(col.Stats.Distinct, vocab.WhichOfSeries.MatchString) {
+	col := &s.Columns[c]
+	recurringNames := col.From == "key(@)" && col.Stats.Words >= col.Stats.Count && col.Stats.Repeats
+	if !recurringNames || slices.ContainsFunc(col.Stats.Distinct, vocab.WhichOfSeries.MatchString) {
 		return false
 	}
 	for row := 1; row < len(e.Instants); row++ {
@@ -68,7 +69,7 @@ func (s *Stream) namesFields(e *Readings, c int) bool {
 	return false
 }
 
-// Clone returns a copy whose columns can be changed. It shares the tables.
+// Clone returns a copy whose columns can be changed. It shares the drafts.
 func (s *Stream) Clone() *Stream {
 	out := *s
 	out.Columns = slices.Clone(s.Columns)
@@ -80,20 +81,20 @@ func (s *Stream) OneValueEach() bool {
 	return s.HasValue() || len(s.Drafts) == 1 && s.Drafts[0].IsSingleValue()
 }
 
-// LevelOf is the place of a column in the topic of the first mapping, -1 if it has none.
+// LevelOf returns the topic level that a column reads in the first mapping, or -1.
 func (s *Stream) LevelOf(c *Column) int {
 	return slices.IndexFunc(s.Drafts[0].Levels, func(l Level) bool {
 		return l.Variable && !l.Rest && "{"+l.Name+"}" == c.From
 	})
 }
 
-// CountsFor is up to which age a reading is one of now. A bridge may repeat the last one of a dead sensor for ever.
+// CountsFor is the age up to which a reading is current. A bridge may repeat a dead sensor's last reading forever.
 func (s *Stream) CountsFor() time.Duration {
 	return max(30*time.Minute, 2*s.Late).Truncate(time.Minute)
 }
 
-// Extends reports a stream that only adds fields to another one. That has the alerts for silence: a field may come
-// rarely.
+// Extends reports a stream that only adds fields to another. The other has the silence alerts, because a field may be
+// rare.
 func (s *Stream) Extends() bool { return len(s.Drafts) > 0 && s.Drafts[0].Known }
 
 // Duration is the time between the receipts of the first and the last message of a stream.
@@ -112,7 +113,7 @@ func (s *Stream) Duration() time.Duration {
 	return last.Sub(first)
 }
 
-// GroupByName groups the readings by some columns. Those without any of them are of none.
+// GroupByName groups the readings by some columns, omitting rows in which all of them are empty.
 func (s *Stream) GroupByName(e *Readings, by []int) []Measurement {
 	out := make([]Measurement, e.GroupCount(by))
 	for row, n := range e.GroupBy(by) {
@@ -129,7 +130,7 @@ func (s *Stream) GroupByName(e *Readings, by []int) []Measurement {
 	return slices.DeleteFunc(out, func(m Measurement) bool { return m.Name == "" })
 }
 
-// nameIn is what the agent calls the readings that fit a when.
+// nameIn returns the agent's name for the readings that match a when clause.
 func nameIn(when map[string]string) string {
 	var names []string
 	for _, column := range slices.Sorted(maps.Keys(when)) {
@@ -138,7 +139,7 @@ func nameIn(when map[string]string) string {
 	return decode.JoinNames(names)
 }
 
-// UnitUnder is the first unit that some readings say.
+// UnitUnder returns the first unit stated in some rows.
 func (s *Stream) UnitUnder(e *Readings, rows []int) string {
 	for i := range s.Columns {
 		if s.Columns[i].IsUnitColumn() {
@@ -150,7 +151,7 @@ func (s *Stream) UnitUnder(e *Readings, rows []int) string {
 	return ""
 }
 
-// Pivoted is that of a stream, nil if it has none.
+// Pivoted returns the stream's pivot, or nil.
 func (s *Stream) Pivoted() *Pivot {
 	if len(s.Drafts) == 0 {
 		return nil
@@ -158,7 +159,7 @@ func (s *Stream) Pivoted() *Pivot {
 	return s.Drafts[0].Pivot
 }
 
-// LongColumns are those that only the stream has.
+// LongColumns returns the unpivoted columns, which the stream has but its tables lack.
 func (s *Stream) LongColumns() (out []Column) {
 	for _, t := range s.Drafts {
 		for i := 0; t.Pivot != nil && i < len(t.Pivot.Long); i++ {
@@ -173,24 +174,26 @@ func (s *Stream) LongColumns() (out []Column) {
 // HasValue reports a column whose name does not say what it measures.
 func (s *Stream) HasValue() bool {
 	return slices.ContainsFunc(s.Columns, func(c Column) bool {
-		// from_value: from is a word of SQL
+		// from_value has its suffix only because from is an SQL keyword.
 		if c.When != nil || strings.HasSuffix(c.Name, "_value") && !vocab.GenericValue.MatchString(vocab.LastPart(c.From)) {
 			return false
 		}
-		return (vocab.GenericValue.MatchString(vocab.LastPart(c.Name)) ||
-			strings.HasSuffix(c.From, ".value") && len(s.Measurements()) < 2) && vocab.LastPart(c.Name) != "state" && !c.Key
+		last := vocab.LastPart(c.Name)
+		generic := vocab.GenericValue.MatchString(last) || strings.HasSuffix(c.From, ".value") && len(s.Measurements()) < 2
+		return generic && last != "state" && !c.Key
 	})
 }
 
 // FixFor is the Setting that fixes a finding, or advice where the mapping cannot express it, as in line protocol.
 func (s *Stream) FixFor(column, key, value string) fmt.Stringer {
-	if s.Drafts[0].Stream == "" || s.SendsChanges() && key == "no_value" && value != NoColumns {
+	addsSentinel := key == "no_value" && value != NoColumns
+	if s.Drafts[0].Stream == "" || s.SendsChanges() && addsSentinel {
 		return Advice("change that in pipeline.sql")
 	}
 	return Setting{s.Name, column, key, value}
 }
 
-// HasBirths says how devices of a stream tell that they go.
+// HasBirths reports whether devices announce their presence with Sparkplug birth and death certificates.
 func (s *Stream) HasBirths() bool {
 	return slices.ContainsFunc(s.Drafts, func(t *Draft) bool { return t.Format.Packed == "sparkplug" }) &&
 		slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Name == "online" })
@@ -198,7 +201,7 @@ func (s *Stream) HasBirths() bool {
 
 func (s *Stream) SendsChanges() bool { return slices.ContainsFunc(s.Drafts, (*Draft).sendsChanges) }
 
-// GoneColumn is behind the name of a value that is missed: it had one, and has none now.
+// GoneColumn is the suffix of the column that flags a value that has stopped arriving.
 const GoneColumn = "_gone"
 
 func (s *Stream) SaysGone(c *Column) bool {
@@ -215,7 +218,7 @@ func (s *Stream) Keys() (out []string) {
 	return out
 }
 
-// KeyIndexes are their places among the columns.
+// KeyIndexes returns the indexes of the key columns.
 func (s *Stream) KeyIndexes() (out []int) {
 	for i := range s.Columns {
 		if s.Columns[i].Key {
@@ -225,20 +228,44 @@ func (s *Stream) KeyIndexes() (out []int) {
 	return out
 }
 
-// Measurements are the columns with numbers that have a mean.
+// Measurements returns the numeric columns that can be averaged.
 func (s *Stream) Measurements() (out []*Column) {
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		numeric := c.Type == "DOUBLE" && !c.Split || c.Type == "BIGINT" ||
-			c.Type == "STRING" && c.Stats.Mixed() && !c.AsJSON || c.AsJSON && c.Stats.Numbers > 1
-		if numeric && !c.Key && !vocab.NotAveraged.MatchString(vocab.OwnWords(c.Name)) && !c.InTopic && !c.IsTime() {
+		isValue := c.hasNumbers() && !c.Key && !c.InTopic
+		if isValue && !vocab.NotAveraged.MatchString(vocab.OwnWords(c.Name)) && !c.IsTime() {
 			out = append(out, c)
 		}
 	}
 	return out
 }
 
-// MainValue is the number that a limit makes sense for, nil if none.
+func (c *Column) hasNumbers() bool {
+	switch {
+	case c.Type == "DOUBLE" && !c.Split, c.Type == "BIGINT":
+		return true
+	case c.AsJSON:
+		return c.Stats.Numbers > 1
+	}
+	return c.Type == "STRING" && c.Stats.Mixed()
+}
+
+// outranksBattery reports a measurement that shows that the device's battery is only its power supply.
+func (c *Column) outranksBattery() bool {
+	if !c.hasDoubles() || matchesAny(c.Name, vocab.PowerSupply, vocab.Diagnostic) {
+		return false
+	}
+	return vocab.NamesQuantity(c.Name) || vocab.SlowQuantity.MatchString(c.Name) || c.IsMeasurement()
+}
+
+func (c *Column) isSensorBattery() bool {
+	const maxCellVolts = 5
+	isCharge := vocab.BatteryCharge.MatchString(c.Name) && c.Name != "soc"
+	isVoltage := c.Name == "battery_voltage" || vocab.OfSupply.MatchString(c.Name) && c.Stats.Max < maxCellVolts
+	return isCharge || isVoltage
+}
+
+// MainValue returns the measurement best suited to an alert threshold, or nil.
 func (s *Stream) MainValue() *Column {
 	list := s.Measurements()
 	if slices.ContainsFunc(list, func(c *Column) bool {
@@ -251,19 +278,12 @@ func (s *Stream) MainValue() *Column {
 	if slices.ContainsFunc(list, (*Column).IsMeasurement) {
 		list = slices.DeleteFunc(list, func(c *Column) bool { return vocab.ElectronicsTerm.MatchString(c.Name) })
 	}
-	if slices.ContainsFunc(list, func(c *Column) bool {
-		return c.Type == "DOUBLE" && c.Stats.Min <= c.Stats.Max &&
-			(vocab.NamesQuantity(c.Name) || vocab.SlowQuantity.MatchString(c.Name) || c.IsMeasurement()) &&
-			!vocab.PowerSupply.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name)
-	}) { // a battery only feeds what measures that
-		list = slices.DeleteFunc(list, func(c *Column) bool {
-			return vocab.BatteryCharge.MatchString(c.Name) && c.Name != "soc" || c.Name == "battery_voltage" ||
-				vocab.OfSupply.MatchString(c.Name) && c.Stats.Max < 5
-		})
+	if slices.ContainsFunc(list, (*Column).outranksBattery) {
+		list = slices.DeleteFunc(list, (*Column).isSensorBattery)
 	}
 	for _, want := range important {
 		for _, c := range list {
-			if want.MatchString(c.Name) && c.Type == "DOUBLE" && c.Stats.Min <= c.Stats.Max {
+			if want.MatchString(c.Name) && c.hasDoubles() {
 				return c
 			}
 		}
@@ -274,25 +294,25 @@ func (s *Stream) MainValue() *Column {
 	if len(list) == 0 {
 		return nil
 	}
-	for _, says := range []func(*Column) bool{
-		func(c *Column) bool { return !c.Stats.Integers || vocab.NamesQuantity(c.Name) }, // a whole one may be that of the vehicle
+	for _, preferred := range []func(*Column) bool{
+		func(c *Column) bool { return !c.Stats.Integers || vocab.NamesQuantity(c.Name) }, // an integer may be an ID
 		func(c *Column) bool { return vocab.GenericValue.MatchString(c.Name) || vocab.WayIn.MatchString(c.Name) },
 		func(c *Column) bool { return len(c.Stats.Distinct) > 1 },
 	} {
-		if at := slices.IndexFunc(list, says); at >= 0 {
+		if at := slices.IndexFunc(list, preferred); at >= 0 {
 			return list[at]
 		}
 	}
-	for _, c := range s.Measurements() { // before a number that stands still, as that of a nozzle does
-		if c.Type == "DOUBLE" && c.Stats.Min < c.Stats.Max && strings.Contains(c.Name, "total") &&
-			!vocab.ProgramTerm.MatchString(c.Name) {
+	for _, c := range s.Measurements() { // prefer a total to a constant, such as a nozzle number
+		varies := c.Type == "DOUBLE" && c.Stats.Min < c.Stats.Max
+		if varies && strings.Contains(c.Name, "total") && !vocab.ProgramTerm.MatchString(c.Name) {
 			return c
 		}
 	}
 	return list[0]
 }
 
-// MainIndex is its place among the columns, -1 if there is none.
+// MainIndex returns the column index of MainValue, or -1.
 func (s *Stream) MainIndex() int {
 	main := s.MainValue()
 	return slices.IndexFunc(s.Columns, func(c Column) bool { return main != nil && c.Name == main.Name })

@@ -9,9 +9,9 @@ import (
 	"signalbox/engine/column"
 )
 
-// Loss is a value of the messages that the mappings do not take.
+// Loss is a value that no mapping reads.
 type Loss struct {
-	Topic, Key, Value string // of the first one
+	Topic, Key, Value string // of the first occurrence
 	Count             int
 }
 
@@ -20,13 +20,13 @@ func (l Loss) String() string {
 		prose.Count(l.Count, "time"))
 }
 
-// Trial is what the agent's own decoder makes of the messages.
+// Trial is the output of the agent's decoder for the messages.
 type Trial struct {
 	Batches  []*column.Batch // in the order of the messages, for each stream and chunk
 	At       []time.Time     // of receipt
 	Losses   []Loss
 	Faults   []decode.Fault
-	Divided  []float64 // by which mappings divide numbers
+	Divided  []float64 // the divisors in the mappings
 	Switches string    // paths of the columns in which 1 is true
 	Paths    string    // of columns and times
 }
