@@ -62,7 +62,7 @@ type Decision struct {
 
 // Alternative is another choice, and the overrides that make it.
 type Alternative struct {
-	When      string // it is right; may be empty
+	When      string // when to choose it; may be empty
 	Overrides []model.Override
 }
 
@@ -139,8 +139,8 @@ func (f *Plan) deviceDecision(s *model.Stream, c *Card) Decision {
 	}
 	for _, g := range f.Guesses {
 		if g.Stream == s.Name || slices.ContainsFunc(g.Also, func(o model.Guess) bool { return o.Stream == s.Name }) {
-			d.offer(prose.Clean(fmt.Sprintf("%s: %s; if %s", g.Made, prose.Clean(strings.Join(g.Names, ", "), 60),
-				g.Unless), maxFindingLength), g.Overrides()...)
+			d.offer(prose.Clean(fmt.Sprintf("%s: %s; if %s", g.Made,
+				prose.Clean(strings.Join(g.Names, ", "), maxNameLength), g.Unless), maxFindingLength), g.Overrides()...)
 		}
 	}
 	d.offerFixes(c.Findings, model.DevicesShareRow, model.KeyUnproven, model.ValueLost)
@@ -204,7 +204,7 @@ func timeDecision(s *model.Stream, c *Card) Decision {
 	d.Reasons = []string{prose.Clean(reason, maxCardText)}
 	if t.Time.Every != "" {
 		d.Reasons = append(d.Reasons,
-			"the numbers of "+prose.Clean(t.Rows, 60)+" are consecutive readings, the newest last")
+			"the numbers of "+prose.Clean(t.Rows, maxNameLength)+" are consecutive readings, the newest last")
 	}
 	if t.Stream != "" && t.Base == nil { // otherwise the time cannot be set
 		d.offerFixes(c.Findings, model.TimeField, model.TimeZone, model.TimeStalled)

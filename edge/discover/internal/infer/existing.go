@@ -14,21 +14,22 @@ import (
 	"signalbox/edge/recording"
 )
 
-// What the mappings of a folder say about levels and names counts for the topics beside theirs.
+// Existing mappings are evidence for the structure of new topics next to theirs.
 
-// kindsBeside says of new topics what old mappings say: beside shop/freezer/{freezer}, shop/oven/O1 has a kind and
-// then a device.
+// kindsBeside infers device patterns for sibling kinds: given shop/freezer/{freezer}, shop/oven/O1 is a kind followed
+// by a device.
 func kindsBeside(old []decode.Mapping, messages []recording.Message) (out []model.Devices) {
 	below := map[string][]*recording.Message{} // by kind
 	for _, m := range old {
 		before, name, _ := strings.Cut(m.Topic, "/{")
 		at := strings.LastIndexByte(before, '/')
 		word := vocab.Snake(vocab.Singular(before[at+1:]))
-		named := name != "" && vocab.IsKind(word) || strings.HasPrefix(name, word+"}") // and no place
+		named := name != "" && vocab.IsKind(word) || strings.HasPrefix(name, word+"}") // a kind, not a place
 		for i := 0; named && at > 0 && i < len(messages); i++ {
 			rest, beside := strings.CutPrefix(messages[i].Topic, before[:at+1])
 			kind, _, more := strings.Cut(rest, "/")
-			if !beside || !more || kind == before[at+1:] || !vocab.PlainKey.MatchString(kind) || vocab.IsID(kind) {
+			isSibling := beside && more && kind != before[at+1:]
+			if !isSibling || !vocab.PlainKey.MatchString(kind) || vocab.IsID(kind) {
 				continue
 			}
 			if _, d := topics.MatchTopic(messages[i].Topic); d == nil {
@@ -43,20 +44,18 @@ func kindsBeside(old []decode.Mapping, messages []recording.Message) (out []mode
 		if next := strings.Split(rest, "/")[1]; payload.NotNumber(next) && !vocab.IsID(next) &&
 			slices.ContainsFunc(kinds, func(other string) bool {
 				return other != kind && slices.ContainsFunc(below[other], func(m *recording.Message) bool {
-					return m.Topic == other+rest &&
-						(vocab.IsKnownWord(next) || vocab.VagueLevel.MatchString(next) || haveSameFields(list[0], m))
+					return m.Topic == other+rest && (isCommonLevel(next) || haveSameFields(list[0], m))
 				})
 			}) {
-			continue // sales/climate and store/climate are places. till/t1 and tank/t1 are not, nor are leak/cellar and smoke/cellar
+			// sales/climate and store/climate are places. till/t1 and tank/t1 are not, nor are leak/cellar and
+			// smoke/cellar.
+			continue
 		}
-		name := &topics.Node{Level: model.Level{Text: rest[1:]}}
-		docs, _ := decode.Look("json", "", "", false, list[0].Payload)
-		alone := !strings.Contains(name.Text, "/") && !slices.ContainsFunc(list, func(m *recording.Message) bool {
+		name := rest[1:]
+		alone := !strings.Contains(name, "/") && !slices.ContainsFunc(list, func(m *recording.Message) bool {
 			return m.Topic != list[0].Topic
 		})
-		if alone && len(docs) == 1 && docs[0].Kind == decode.Object && payload.SingleValue(&docs[0]) == nil &&
-			!vocab.IsID(name.Text) && !vocab.IsKnownWord(name.Text) && !vocab.VagueLevel.MatchString(name.Text) &&
-			!name.IsOfProgram() {
+		if alone && isMultiValueObject(list[0].Payload) && isChosenName(name) {
 			kind += "/{device}" // the first of its kind
 		}
 		out = append(out, model.Devices(kind))
@@ -64,17 +63,34 @@ func kindsBeside(old []decode.Mapping, messages []recording.Message) (out []mode
 	return out
 }
 
-// haveSameFields reports two messages that say the same things. One value does not say what it is.
+func isCommonLevel(level string) bool {
+	return vocab.IsKnownWord(level) || vocab.VagueLevel.MatchString(level)
+}
+
+// isChosenName reports a topic level that is neither an ID nor a word of the vocabulary.
+func isChosenName(level string) bool {
+	node := &topics.Node{Level: model.Level{Text: level}}
+	return !vocab.IsID(level) && !isCommonLevel(level) && !node.IsOfProgram()
+}
+
+func isMultiValueObject(message []byte) bool {
+	docs, _ := decode.Look("json", "", "", false, message)
+	return len(docs) == 1 && docs[0].Kind == decode.Object && payload.SingleValue(&docs[0]) == nil
+}
+
+const minFieldSimilarity = 0.8
+
+// haveSameFields reports two messages with mostly the same fields. A single value is no evidence.
 func haveSameFields(x, y *recording.Message) bool {
 	members := func(m *recording.Message) map[string]bool {
 		return topics.ShapeOf([]payload.Sample{(*sample.Schema)(nil).Sample(m)}).Keys
 	}
 	share, _ := vocab.Similarity(members(x), members(y))
-	return share >= 0.8
+	return share >= minFieldSimilarity
 }
 
-// devicesBeside says of new topics that a level is a device, where an old mapping has one with the same fixed level
-// behind it, or with a name that it has heard: lock/back/door/state beside lock/{device}/door/bolt.
+// devicesBeside applies the device level of an existing mapping to new topics that have the same fixed level after
+// it, or a known device name: lock/back/door/state beside lock/{device}/door/bolt.
 func devicesBeside(old []decode.Mapping, known, messages []recording.Message) (out []model.Devices) {
 	for _, m := range old {
 		parts := strings.Split(m.Topic, "/")
@@ -93,15 +109,19 @@ func devicesBeside(old []decode.Mapping, known, messages []recording.Message) (o
 				names[strings.Join(levels[:last+1], "/")] = true
 			}
 		}
+		hasSubtree := last > 0 && len(parts) > last+2
 		fit, belong := 0, 0
 		for _, n := range messages {
 			levels := strings.Split(n.Topic, "/")
-			if _, d := topics.MatchTopic(n.Topic); topics.Fits(device, levels) {
-				if fit++; d == nil && len(levels) > last+1 &&
-					(names[strings.Join(levels[:last+1], "/")] ||
-						last > 0 && len(parts) > last+2 && topics.Fits(deeper, levels)) {
-					belong++
-				}
+			if !topics.Fits(device, levels) {
+				continue
+			}
+			fit++
+			if _, profile := topics.MatchTopic(n.Topic); profile != nil || len(levels) <= last+1 {
+				continue
+			}
+			if names[strings.Join(levels[:last+1], "/")] || hasSubtree && topics.Fits(deeper, levels) {
+				belong++
 			}
 		}
 		if fit > 0 && belong == fit && !slices.Contains(out, device) {

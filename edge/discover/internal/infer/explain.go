@@ -37,10 +37,10 @@ func (f *Plan) Explain() string {
 	}
 	for _, s := range f.Streams {
 		if list := f.Integers[s.Name]; list != nil {
-			numbers = append(numbers, prose.Clean(s.Name, 60)+", "+unscaledIntegers+": "+Observed(list))
+			numbers = append(numbers, prose.Clean(s.Name, maxNameLength)+", "+unscaledIntegers+": "+Observed(list))
 		}
 		if list := f.Constants[s.Name]; list != nil {
-			numbers = append(numbers, prose.Clean(s.Name, 60)+", "+ConstantNumbers+": "+Observed(list))
+			numbers = append(numbers, prose.Clean(s.Name, maxNameLength)+", "+ConstantNumbers+": "+Observed(list))
 		}
 	}
 	return f.problems(func(model.Finding) bool { return true }) + section("Alternative device keys", guesses) +
@@ -77,7 +77,10 @@ func section(heading string, lines []string) string {
 	return "\n" + heading + ":\n  - " + strings.Join(lines, "\n  - ") + "\n"
 }
 
-// maxFindingLength is how many letters one has.
-const maxFindingLength = 900
+// Lengths at which text is truncated in messages, in characters.
+const (
+	maxFindingLength = 900
+	maxNameLength    = 60
+)
 
 const MaxListed = 20 // topics that are not read, in comments and on the terminal

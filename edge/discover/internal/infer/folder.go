@@ -14,12 +14,12 @@ import (
 	"signalbox/raftstore/atomicfile"
 )
 
-// passwordFile holds the password of the broker, for its owner only.
+// passwordFile holds the broker password. Only its owner can read it.
 const passwordFile = "mqtt-password"
 
 const signature = "Written by signalbox discover ("
 
-// withSignature puts a first line before a string by which Edited knows it again.
+// withSignature prepends a checksum line, by which Edited detects changes.
 func withSignature(name, text string) string {
 	mark := "#"
 	if strings.HasSuffix(name, ".sql") {
@@ -29,7 +29,7 @@ func withSignature(name, text string) string {
 		mark, signature, crc32.ChecksumIEEE([]byte(text)), text)
 }
 
-// Edited lists the files in a folder that discover would write over and that somebody has written or changed.
+// Edited lists the files that discover would overwrite and that the user wrote or changed.
 func Edited(folder string) (out []string) {
 	for _, name := range slices.Sorted(maps.Keys((&Plan{}).Files())) {
 		have, err := os.ReadFile(filepath.Join(folder, name))
@@ -44,7 +44,7 @@ func Edited(folder string) (out []string) {
 	return out
 }
 
-// Write writes the files, and the password if there is one. Each appears at once and whole.
+// Write writes each file atomically, including the password if there is one.
 func (f *Plan) Write(folder, password string) error {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
@@ -55,7 +55,7 @@ func (f *Plan) Write(folder, password string) error {
 		}
 	}
 	files := f.Files()
-	// what runs the folder reads the streams first
+	// Streams come first, so that a process watching the folder sees them before their mappings.
 	for _, name := range []string{"pipeline.sql", "rules.yaml", "page.yaml", "edge.yaml"} {
 		if err := atomicfile.Write(filepath.Join(folder, name), []byte(withSignature(name, files[name])),
 			0o644); err != nil {

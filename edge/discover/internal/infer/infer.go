@@ -11,19 +11,20 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// MayBeReading reports a message that somebody should know of, if nothing reads it. Commands and last wills come on
-// each broker.
+// MayBeReading reports a message that deserves a warning if no mapping reads it. Commands and last wills do not.
 func MayBeReading(topic string, payload []byte) bool {
 	last := topic[strings.LastIndexByte(topic, '/')+1:]
-	return trial.Wanted(topic) && !vocab.ToDevice.MatchString(last) &&
-		!(vocab.PresenceLevel.MatchString(last) && IsPresence(string(payload)))
+	if !trial.Wanted(topic) || vocab.ToDevice.MatchString(last) {
+		return false
+	}
+	return !vocab.PresenceLevel.MatchString(last) || !IsPresence(string(payload))
 }
 
-// Unreadable reports the error of a search in which no message can be read.
-func Unreadable(err error) bool { return errors.Is(err, errNothing) }
+// Unreadable reports whether err means that no message could be read.
+func Unreadable(err error) bool { return errors.Is(err, errUnreadable) }
 
-// IsPresence reports a message that only says whether its device is there, such as a last will: in a word, or in JSON
-// that has nothing else but its name and its time.
+// IsPresence reports a message that only states whether a device is online, such as a last will: a single word, or
+// JSON that otherwise has only a name and a time.
 func IsPresence(text string) bool {
 	word := func(text string) bool { return vocab.GoneWord.MatchString(text) || clock.WillWords[text] != "" }
 	if text = strings.Trim(text, "\" \r\n"); !strings.HasPrefix(text, "{") {
@@ -33,14 +34,16 @@ func IsPresence(text string) bool {
 	if err != nil || len(docs) != 1 {
 		return false
 	}
-	says := false
+	found := false
 	for _, v := range docs[0].Members {
 		switch name := vocab.Snake(v.Key); {
-		case vocab.PresenceTerm.MatchString(name) && word(v.Text), vocab.OwnLink.MatchString(name) && v.Kind < decode.Array:
-			says = true
+		case vocab.PresenceTerm.MatchString(name) && word(v.Text):
+			found = true
+		case vocab.OwnLink.MatchString(name) && v.Kind < decode.Array:
+			found = true
 		case !vocab.TimeNames.MatchString(name) && !vocab.WillTerm.MatchString(name):
 			return false
 		}
 	}
-	return says
+	return found
 }

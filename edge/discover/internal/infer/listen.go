@@ -7,14 +7,16 @@ import (
 	"signalbox/edge/recording"
 )
 
-// Bounds of what a Listener keeps. What is beyond is counted.
+// Limits of a Listener. Messages beyond them are only counted.
 const (
-	keepOfTopic  = 200
-	keepMessages = 50_000
-	keepBytes    = 64 << 20
+	maxPerSender    = 200
+	minPerSender    = 3 // kept even beyond softMaxMessages
+	softMaxMessages = 50_000
+	maxMessages     = 2 * softMaxMessages
+	maxBytes        = 64 << 20
 )
 
-// Listener keeps enough of the messages of a broker to find out what they are. Safe for concurrent use.
+// Listener keeps a bounded sample of a broker's messages. It is safe for concurrent use.
 type Listener struct {
 	mu       sync.Mutex
 	messages []recording.Message
@@ -24,7 +26,7 @@ type Listener struct {
 	bytes    int
 }
 
-// Add takes a message. Of a busy broker it keeps the first ones of each topic and record key.
+// Add records a message. On a busy broker, only the first ones of each topic and record key are kept.
 func (l *Listener) Add(m recording.Message) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -34,8 +36,8 @@ func (l *Listener) Add(m recording.Message) {
 	sender := [2]string{m.Topic, m.Key}
 	n := l.senders[sender]
 	l.heard++
-	if n >= keepOfTopic || len(l.messages) >= keepMessages && n >= 3 || len(l.messages) >= 2*keepMessages ||
-		l.bytes > keepBytes {
+	senderFull := n >= maxPerSender || len(l.messages) >= softMaxMessages && n >= minPerSender
+	if senderFull || len(l.messages) >= maxMessages || l.bytes > maxBytes {
 		return
 	}
 	l.topics[m.Topic], l.senders[sender] = true, n+1
@@ -57,15 +59,16 @@ func (l *Listener) Heard() (messages, topics int) {
 	return l.heard, len(l.topics)
 }
 
-// maxGlance bounds how many messages a progress looks at.
-const maxGlance = 2000
+// maxProgressMessages limits the messages analyzed for a progress report.
+const maxProgressMessages = 2000
 
-// Streams says how many streams there seem to be so far.
+// Streams estimates the number of streams so far.
 func (l *Listener) Streams() int {
 	messages := l.Messages()
 	names := map[string]bool{}
 	f := NewPlan(Options{})
-	_ = f.draft(NewPass(Options{}), catalog.ResolveSparkplug(messages[:min(len(messages), maxGlance)])) // only overrides can fail
+	messages = messages[:min(len(messages), maxProgressMessages)]
+	_ = f.draft(NewPass(Options{}), catalog.ResolveSparkplug(messages)) // only overrides can fail
 	for _, t := range f.Drafts {
 		names[t.Stream] = true
 	}

@@ -18,8 +18,7 @@ import (
 	"signalbox/engine/errcode"
 )
 
-// What the user has said in flags is in no message. So edge.yaml lists it, and the next run does not drop it without
-// a word.
+// Overrides cannot be inferred again, so edge.yaml records them and a later run does not drop them silently.
 
 // Add applies one override. It does not change the slices and maps that copies of the options share.
 func (o *Options) Add(v model.Override) error {
@@ -125,7 +124,7 @@ func (f *Plan) checkFormats() error {
 	return nil
 }
 
-// AsFlags are the facts of some options, as flags.
+// AsFlags returns the overrides in the options as command-line flags.
 func (o *Options) AsFlags() (flags []string) {
 	add := func(flag, value string) {
 		flags = append(flags, flag+" "+prose.ShellWord(prose.Clean(value, prose.MaxListLength)))
@@ -151,7 +150,7 @@ func (o *Options) AsFlags() (flags []string) {
 	return flags
 }
 
-// Forgotten lists the flags with which a folder was made, and that some options neither repeat nor change.
+// Forgotten lists the flags that a folder was generated with and that opt neither repeats nor replaces.
 func Forgotten(folder string, opt Options) (flags []string) {
 	subject := func(flag string) string {
 		about, _, _ := strings.Cut(strings.ReplaceAll(flag, "'", ""), "=")

@@ -25,22 +25,22 @@ import (
 	"signalbox/engine"
 )
 
-// Options of a search.
+// Options configures inference.
 type Options struct {
 	Broker   render.Broker
-	Zone     string              // of this machine: clocks that show its time have it
+	Zone     string              // local time zone, assumed for device clocks that match it
 	Now      time.Time           // of the newest message
 	Engine   engine.Options      // of the core, for the trial run
 	Old      []decode.Mapping    // of the folder that these messages are added to
-	Known    []recording.Message // that these read
-	Earlier  map[string]bool     // topics with messages from before the listening, which show no interval
+	Known    []recording.Message // messages that Old reads
+	Earlier  map[string]bool     // topics with messages from before the capture, which show no interval
 	Taken    []string            // names that streams and tables have already
-	Topics   []string            // that were listened to
-	Keys     map[string][]string // the columns that tell devices apart, by stream; those of others are found
-	Pivots   map[string][]string // the columns that say what is measured, the same way
-	Devices  []model.Devices     // which levels of topics are devices; of other topics that is found
+	Topics   []string            // the subscriptions
+	Keys     map[string][]string // key columns by stream; inferred for other streams
+	Pivots   map[string][]string // pivot columns by stream; inferred for other streams
+	Devices  []model.Devices     // device levels of topics; inferred for other topics
 	Settings []model.Setting     // facts about columns and times
-	Bytes    []string            // topics whose messages are nothing but bytes
+	Bytes    []string            // topics with raw binary payloads
 	Formats  map[string]string   // protobuf types by topic, and frame formats by STREAM.COLUMN
 	Schema   string              // .proto file of binary messages, "" if none
 }
@@ -53,7 +53,7 @@ type Plan struct {
 	Heard               []recording.Message
 	Options             Options
 	Rerun               func(Options) (*Plan, error)   // nil if the plan takes no overrides
-	Guesses             []model.Guess                  // of what a device is
+	Guesses             []model.Guess                  // uncertain device keys
 	Integers, Constants map[string][]check.Observation // by stream
 	Engine              *engine.Engine                 // after the trial run
 	Group               string                         // of the alert rules
@@ -98,7 +98,7 @@ func (f *Plan) RulesYAML() string { return alerts.RulesYAML(f.Group, f.Streams) 
 // Infer finds mappings, a pipeline and rules for messages. It never asks. After an error, the plan still explains
 // what was not read.
 func Infer(messages []recording.Message, opt Options) (*Plan, error) {
-	messages = catalog.ResolveSparkplug(withoutDeleted(withoutRepeats(atRecordTime(messages))))
+	messages = catalog.ResolveSparkplug(withoutDeleted(withoutDuplicates(atRecordTime(messages))))
 	if opt.Now.IsZero() {
 		opt.Now = time.Now()
 	}
@@ -123,7 +123,7 @@ func inferPrepared(messages []recording.Message, opt Options) (*Plan, error) {
 	a.Settings = opt.Settings
 	a.Keys, a.laterKeys = splitKeys(messages, opt)
 	err := f.Complete(a, messages, opt.Now)
-	f.Drafts, f.Explanation = withSentences(f.Drafts), f.Explain()
+	f.Drafts, f.Explanation = splitNMEATopics(f.Drafts), f.Explain()
 	return f, cmp.Or(err, f.checkFormats())
 }
 
@@ -154,26 +154,25 @@ func (f *Plan) draft(a *Pass, messages []recording.Message) error {
 	return nil
 }
 
-// withoutRepeats leaves out messages that come again at once, as a broker or a bridge may deliver them. Their numbers
-// and ids would come again as the names of devices do. A short one counts again after another one: on, off, on.
-func withoutRepeats(messages []recording.Message) (out []recording.Message) {
-	const short = 16
+// withoutDuplicates drops immediate redeliveries by a broker or bridge, whose repeated numbers and IDs would look like
+// device names. A short payload is kept if another came in between: on, off, on.
+func withoutDuplicates(messages []recording.Message) (out []recording.Message) {
+	const maxShortPayload = 16
 	last, before := map[[2]string]time.Time{}, map[string]string{}
 	for _, m := range messages {
 		sender := m.Topic + "\x00" + m.Key
-		said := [2]string{sender, string(m.Payload)}
-		at, had := last[said]
-		if had && !m.At.IsZero() && m.At.Sub(at).Abs() < model.OneBurst &&
-			(before[sender] == said[1] || len(m.Payload) > short) {
+		key := [2]string{sender, string(m.Payload)}
+		at, had := last[key]
+		sameBurst := had && !m.At.IsZero() && m.At.Sub(at).Abs() < model.OneBurst
+		if sameBurst && (before[sender] == key[1] || len(m.Payload) > maxShortPayload) {
 			continue
 		}
-		last[said], before[sender], out = m.At, said[1], append(out, m)
+		last[key], before[sender], out = m.At, key[1], append(out, m)
 	}
 	return out
 }
 
-// withoutDeleted leaves out what the broker had kept of a topic on which only an empty message came then: that device
-// is gone.
+// withoutDeleted drops retained messages that were followed only by an empty message: the device was removed.
 func withoutDeleted(messages []recording.Message) []recording.Message {
 	deleted, live := map[string]bool{}, map[string]bool{}
 	for _, m := range messages {
@@ -181,8 +180,8 @@ func withoutDeleted(messages []recording.Message) []recording.Message {
 		live[m.Topic] = live[m.Topic] || len(m.Payload) > 0 && !m.Retained
 	}
 	return slices.DeleteFunc(messages, func(m recording.Message) bool {
-		return m.Retained && len(m.Payload) > 0 && deleted[m.Topic] && !live[m.Topic] &&
-			!vocab.AlarmTerm.MatchString(vocab.LastPart(m.Topic))
+		retainedValue, removed := m.Retained && len(m.Payload) > 0, deleted[m.Topic] && !live[m.Topic]
+		return retainedValue && removed && !vocab.AlarmTerm.MatchString(vocab.LastPart(m.Topic))
 	})
 }
 
@@ -216,10 +215,10 @@ func (f *Plan) StreamNames() (out []string) {
 
 var sentenceName = vocab.Compile(`^[$\pL ]+$`)
 
-// withSentences gives each of these topics a mapping again. One for all would take the other topics of the vehicle,
-// too.
-func withSentences(tables []*model.Draft) (out []*model.Draft) {
-	for _, t := range tables {
+// splitNMEATopics gives each NMEA sentence topic its own mapping. A wildcard would also match the vehicle's other
+// topics.
+func splitNMEATopics(drafts []*model.Draft) (out []*model.Draft) {
+	for _, t := range drafts {
 		last := len(t.Levels) - 1
 		if t.Levels[last].Name != model.AnyLevel || !sentenceName.MatchString(strings.Join(t.Levels[last].Names, " ")) ||
 			!bytes.HasPrefix(t.Samples[0].Payload, []byte("$G")) {

@@ -60,14 +60,14 @@ func (f *Plan) refine(a *Pass, messages []recording.Message, now time.Time) (*mo
 	return f.Settle(a, messages, now)
 }
 
-// applyPivots gives columns to names that say what is measured, and settles the mappings again. first are the columns
-// from which a later try begins.
+// applyPivots gives each measurement name a column and settles the mappings again. first holds the columns from which
+// a later round starts.
 func (f *Plan) applyPivots(a *Pass, t *model.Trial, first [][]model.Column, messages []recording.Message,
 	now time.Time) (*model.Trial, error) {
 	if err := f.validateColumns("--pivot", a.pivots); err != nil {
 		return nil, err
 	}
-	some := false
+	pivoted := false
 	in := pivot.Input{Pivots: a.pivots, Keys: a.Keys, Decode: a.Decode,
 		SqlRoom: sql.MaxQueryBytes - columns.StreamBytes*(len(f.Streams)+1)}
 	for _, t := range f.Drafts {
@@ -80,11 +80,11 @@ func (f *Plan) applyPivots(a *Pass, t *model.Trial, first [][]model.Column, mess
 		}
 		a.Add(result.Report...)
 		for i, draft := range result.Drafts {
-			*s.Drafts[i], some = *draft, true
+			*s.Drafts[i], pivoted = *draft, true
 		}
 		in.SqlRoom -= result.SqlBytes
 	}
-	if maps.Copy(a.Keys, a.laterKeys); !some && len(a.laterKeys) == 0 {
+	if maps.Copy(a.Keys, a.laterKeys); !pivoted && len(a.laterKeys) == 0 {
 		return t, nil
 	}
 	for i, t := range f.Drafts {
@@ -95,8 +95,8 @@ func (f *Plan) applyPivots(a *Pass, t *model.Trial, first [][]model.Column, mess
 	return f.Settle(a, messages, now)
 }
 
-// splitKeys parts the keys that the user has said. One without the names of measurements counts after these have got
-// their columns: before that it would put all values into one.
+// splitKeys separates the user's keys into those that apply before and after the pivot. A key that omits the
+// measurement name must wait, or all values would end up in one column.
 func splitKeys(messages []recording.Message, opt Options) (now, later map[string][]string) {
 	now, later = map[string][]string{}, map[string][]string{}
 	if maps.Copy(now, opt.Keys); len(now) == 0 {
@@ -105,11 +105,11 @@ func splitKeys(messages []recording.Message, opt Options) (now, later map[string
 	opt.Settings, _ = splitSettings(opt.Settings, opt.Keys, opt.Pivots)
 	opt.Keys = nil
 	f, err := inferPrepared(messages, opt)
-	if err != nil { // the search with the keys says it
+	if err != nil { // the run with the keys reports it
 		return now, later
 	}
 	for _, s := range f.Streams {
-		if key, said := now[s.Name]; said && s.Pivoted() != nil && !slices.ContainsFunc(key, func(name string) bool {
+		if key, ok := now[s.Name]; ok && s.Pivoted() != nil && !slices.ContainsFunc(key, func(name string) bool {
 			return !slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Name == name })
 		}) {
 			later[s.Name] = key
@@ -119,7 +119,7 @@ func splitKeys(messages []recording.Message, opt Options) (now, later map[string
 	return now, later
 }
 
-// validateColumns says which stream or column of a flag is not there.
+// validateColumns rejects a flag that names an unknown stream or column.
 func (f *Plan) validateColumns(flag string, keyColumns map[string][]string) error {
 	var names []string
 	for _, s := range f.Streams {
@@ -131,30 +131,32 @@ func (f *Plan) validateColumns(flag string, keyColumns map[string][]string) erro
 	for _, name := range slices.Sorted(maps.Keys(keyColumns)) {
 		if !slices.Contains(names, name) {
 			return errcode.Errorf(errcode.Invalid, "%s: there is no stream %s. There are %s",
-				flag, prose.Clean(name, 60), prose.Clean(strings.Join(names, ", "), 400))
+				flag, prose.Clean(name, maxNameLength), prose.Clean(strings.Join(names, ", "), 400))
 		}
 	}
 	return nil
 }
 
-// withoutReserved leaves out lines that name a stream as none may be called, so that the others get their files.
-func withoutReserved(t *model.Trial, a *Pass) {
+// dropReserved drops line protocol measurements with reserved names, so that the others still get streams.
+func dropReserved(t *model.Trial, a *Pass) {
 	for i, b := range slices.Backward(t.Batches) {
 		if why := ddl.Reserved(strings.ToLower(b.Schema.Name)); why != "" && b.Schema.Name != decode.RejectedStream {
 			a.Note(model.ValueLost, "", "lines of the measurement %s get no stream, and will be refused: %s. Let the "+
-				"sender call it otherwise", prose.Clean(b.Schema.Name, 60), why)
+				"sender call it otherwise", prose.Clean(b.Schema.Name, maxNameLength), why)
 			t.Batches, t.At = slices.Delete(t.Batches, i, i+1), slices.Delete(t.At, i, i+1)
 		}
 	}
 }
 
-var errNothing = errors.New("no message can be read")
+var errUnreadable = errors.New("no message can be read")
 
-// propagateKeys gives the mappings the keys of their streams, and reports whether they read anything else then.
+// propagateKeys copies the keys of streams to their mappings, and reports whether a mapping changed.
 func (f *Plan) propagateKeys() (changed bool) {
 	for _, s := range f.Streams {
 		for _, t := range s.Drafts {
-			changed = t.Stream != "" && !s.Waits && pivot.ApplyKey(t, s) || changed
+			if t.Stream != "" && !s.Waits {
+				changed = pivot.ApplyKey(t, s) || changed
+			}
 		}
 	}
 	for _, t := range f.Drafts {
@@ -166,7 +168,7 @@ func (f *Plan) propagateKeys() (changed bool) {
 // Settle tries the mappings on the messages until their types and keys fit.
 func (f *Plan) Settle(a *Pass, messages []recording.Message, now time.Time) (t *model.Trial, err error) {
 	skipped := func(topic string) bool { _, d := topics.MatchTopic(topic); return d != nil && d.Skip != "" }
-	var unknown error // of the first try: later ones lack the levels of topics that are no keys
+	var unknown error // from the first round: later ones lack the topic levels that are not keys
 	for range maxRounds {
 		var maps []decode.Mapping
 		for _, t := range f.Drafts {
@@ -178,14 +180,14 @@ func (f *Plan) Settle(a *Pass, messages []recording.Message, now time.Time) (t *
 		if trial.WidenTypes(f.Drafts, t.Faults) {
 			continue
 		}
-		withoutReserved(t, a)
-		inOneSpelling(t, a)
+		dropReserved(t, a)
+		unifyCase(t, a)
 		f.Streams = streamsOf(f.Drafts, t.Batches, a.Keys, &a.keyGuesses)
 		if unknown = cmp.Or(unknown, f.validateColumns("--key", a.Keys)); !f.propagateKeys() {
 			break
 		}
 	}
-	if err := f.validateColumns("--key", a.Keys); err != nil { // rows get the keys around them in a later try
+	if err := f.validateColumns("--key", a.Keys); err != nil { // rows inherit their parents' keys in a later round
 		return nil, cmp.Or(unknown, err)
 	}
 	return t, nil
@@ -194,7 +196,7 @@ func (f *Plan) Settle(a *Pass, messages []recording.Message, now time.Time) (t *
 // Complete tries the mappings and the pipeline on the messages. What does not fit is fixed where that is possible.
 func (f *Plan) Complete(a *Pass, messages []recording.Message, now time.Time) error {
 	if len(f.Drafts) == 0 {
-		return errNothing
+		return errUnreadable
 	}
 	silences := slices.DeleteFunc(slices.Clone(a.Settings), func(s model.Setting) bool { return !s.IsSilence() })
 	a.Settings = slices.DeleteFunc(slices.Clone(a.Settings), model.Setting.IsSilence) // no mapping has them
@@ -211,7 +213,7 @@ func (f *Plan) Complete(a *Pass, messages []recording.Message, now time.Time) er
 	}
 	f.Losses = t.Losses
 	for _, s := range f.Streams {
-		s.Uneven = s.Uneven || hasAnyOf(s, f.Options.Earlier)
+		s.Uneven = s.Uneven || hasAnyTopic(s, f.Options.Earlier)
 	}
 	f.fitMeans()
 	return f.review(a, t)
@@ -270,7 +272,7 @@ func (f *Plan) isAnswered(found model.Finding) bool {
 	})
 }
 
-// RunPipeline gives the readings to the pipeline, and names what it refuses.
+// RunPipeline feeds the readings to the pipeline and reports rejections as findings.
 func (f *Plan) RunPipeline(t *model.Trial) error {
 	eng, refused, err := trial.Run(t, f.Options.Engine,
 		ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.PipelineSQL()}},
@@ -298,7 +300,7 @@ func subject(o model.Override) string {
 	return o.Flag + " " + about
 }
 
-// inheritKeys gives rows the keys that were found in what stands around them, and reports whether one was missing.
+// inheritKeys adds the keys of enclosing objects to nested rows, and reports whether it added any.
 func inheritKeys(t *model.Draft) (changed bool) {
 	for p := t.Parent; p != nil; p = p.Parent {
 		for _, s := range p.Sources {
@@ -321,27 +323,27 @@ func inheritKeys(t *model.Draft) (changed bool) {
 	return changed
 }
 
-func hasAnyOf(s *model.Stream, topics map[string]bool) bool {
+func hasAnyTopic(s *model.Stream, topics map[string]bool) bool {
 	return len(topics) > 0 && slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return slices.ContainsFunc(t.Samples, func(m payload.Sample) bool { return topics[m.Topic] })
 	})
 }
 
-// setSilences gives the streams what was said.
+// setSilences applies the user's silence timeouts.
 func (f *Plan) setSilences(list []model.Setting) error {
-	for _, said := range list {
-		at := slices.IndexFunc(f.Streams, func(s *model.Stream) bool { return s.Name == said.Stream })
+	for _, setting := range list {
+		at := slices.IndexFunc(f.Streams, func(s *model.Stream) bool { return s.Name == setting.Stream })
 		if at < 0 {
-			return f.validateColumns(said.String(), map[string][]string{said.Stream: nil})
+			return f.validateColumns(setting.String(), map[string][]string{setting.Stream: nil})
 		}
-		f.Streams[at].UserSilence, _ = silenceOf(said.Value) // ParseSetting has tried it
+		f.Streams[at].UserSilence, _ = parseSilence(setting.Value) // validated by ParseSetting
 	}
 	return nil
 }
 
-// inOneSpelling gives the tags and fields of line protocol that differ only in their capitals the first name: SQL has
-// one column for them. Of two in one line, the second is left out, as the core will do.
-func inOneSpelling(t *model.Trial, a *Pass) {
+// unifyCase gives line protocol tags and fields that differ only in case the first spelling seen, because SQL has
+// one column for them. If a line has both, the second is dropped, as in the core.
+func unifyCase(t *model.Trial, a *Pass) {
 	first := map[string]string{}
 	for i, b := range t.Batches {
 		out, has := &column.Batch{Schema: &column.Schema{Name: b.Schema.Name}, Len: b.Len}, map[string]bool{}
@@ -350,7 +352,8 @@ func inOneSpelling(t *model.Trial, a *Pass) {
 			if first[key] = cmp.Or(first[key], f.Name); first[key] != f.Name {
 				a.Note(model.ValueLost, b.Schema.Name, "%s: %s and %s differ only in their capitals, and a stream "+
 					"has one column for both. Values of %[3]s may be lost: let the sender call it otherwise",
-					prose.Clean(b.Schema.Name, 60), prose.Clean(first[key], 60), prose.Clean(f.Name, 60))
+					prose.Clean(b.Schema.Name, maxNameLength), prose.Clean(first[key], maxNameLength),
+					prose.Clean(f.Name, maxNameLength))
 				t.Batches[i] = out
 			}
 			if j == b.Schema.Time {
@@ -363,7 +366,7 @@ func inOneSpelling(t *model.Trial, a *Pass) {
 	}
 }
 
-// fitMeans chooses between the two.
+// fitMeans generates fewer averages if pipeline.sql would exceed the query size limit.
 func (f *Plan) fitMeans() {
 	long := len(f.PipelineSQL()) > sql.MaxQueryBytes
 	for _, s := range f.Streams {

@@ -13,44 +13,44 @@ import (
 	"signalbox/edge/discover/internal/traits"
 )
 
-// One value of a message may be older than the others: a meter for power repeats what the one for gas told it an hour
-// ago, also when that is dead. The user says where the time of such a value stands.
+// One value may be older than its message: a power meter repeats a gas meter's reading from an hour ago, even if that
+// meter is dead. The user can set the timestamp field of such a value.
 
 // setClock gives a stream a column with the time of one value.
-func (a *Pass) setClock(tables, having []*model.Draft, s model.Setting) error {
+func (a *Pass) setClock(drafts, having []*model.Draft, s model.Setting) error {
 	value := columnNamed(having[0], s.Column)
-	if value.Key || (&model.Stream{Drafts: tables}).SendsChanges() {
+	if value.Key || (&model.Stream{Drafts: drafts}).SendsChanges() {
 		return errors.New("a key and a metric of Sparkplug B have no time of their own")
 	}
 	clock := model.ValueClock{Column: value.Name + "_measured"}
 	for _, name := range []string{clock.Column, value.Name + traits.OwnTime} {
-		if slices.ContainsFunc(tables, func(t *model.Draft) bool { return t.HasColumn(name) }) {
+		if slices.ContainsFunc(drafts, func(t *model.Draft) bool { return t.HasColumn(name) }) {
 			return fmt.Errorf("there is a column %s already. Give that another name first: %s",
 				name, model.Setting{Stream: s.Stream, Column: name, Key: "name", Value: value.Name + "_sent"})
 		}
 	}
-	list, err := a.origins(tables, s.Value, value.When)
+	list, err := a.origins(drafts, s.Value, value.When)
 	if err != nil {
 		return err
 	}
 	for _, p := range list {
-		if row := p.Time.From; !traits.OnlyTime(p.Draft) &&
-			(strings.Contains(row, p.from) || strings.Contains(row, ".*")) &&
-			!a.Settings.Says(s.Stream, model.TimeColumn, "from") {
+		row := p.Time.From
+		isRowTime := strings.Contains(row, p.from) || strings.Contains(row, ".*")
+		if !traits.OnlyTime(p.Draft) && isRowTime && !a.Settings.Says(s.Stream, model.TimeColumn, "from") {
 			return fmt.Errorf("the whole message has its time from %s, so this value could never be older. Say that "+
 				"one, too: %s, or its path", row,
 				model.Setting{Stream: s.Stream, Column: model.TimeColumn, Key: "from", Value: "received"})
 		}
 		c := model.Column{Column: decode.Column{Name: clock.Column, From: p.from, When: value.When, Type: "TIMESTAMP"},
-			Stats: p.v, Split: true}
-		if p.of != nil {
-			c.When = p.of.When
+			Stats: p.stats, Split: true}
+		if p.column != nil {
+			c.When = p.column.When
 		}
 		if _, err := a.rawValues(p.Draft, c.Column); err != nil {
 			return err
 		}
 		p.Columns = append(p.Columns, c)
-		oldest, err := a.oldestIn(p.Draft, c.Name)
+		oldest, err := a.maxAge(p.Draft, c.Name)
 		if err != nil {
 			return err
 		}
@@ -62,8 +62,8 @@ func (a *Pass) setClock(tables, having []*model.Draft, s model.Setting) error {
 	return nil
 }
 
-// oldestIn is how long before their receipt the times in a column are, at most.
-func (a *Pass) oldestIn(t *model.Draft, column string) (oldest time.Duration, err error) {
+// maxAge returns the greatest age on receipt of the timestamps in a column.
+func (a *Pass) maxAge(t *model.Draft, column string) (oldest time.Duration, err error) {
 	tried, err := a.Decode(t.Mapping(), pivot.Messages(t))
 	if err != nil {
 		return 0, err

@@ -18,37 +18,36 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// A column that the user has changed is read again from the messages, so that its limits and findings are those of
-// its new values.
+// A column that the user changes is decoded again, so that its limits and findings reflect the new values.
 
-// setColumn writes a Setting into each table of a stream that has its column.
-func (a *Pass) setColumn(tables []*model.Draft, s model.Setting) error {
-	for _, t := range tables {
-		if c := columnNamed(t, s.Column); c != nil && c.Name != s.Column && s.Key == "from" { // its old name is free for a new one
-			c.OldName = ""
+// setColumn applies a setting to each draft that has its column.
+func (a *Pass) setColumn(drafts []*model.Draft, s model.Setting) error {
+	for _, t := range drafts {
+		if c := columnNamed(t, s.Column); c != nil && c.Name != s.Column && s.Key == "from" {
+			c.OldName = "" // frees the name for a new column
 		}
 	}
-	having := slices.DeleteFunc(slices.Clone(tables), func(t *model.Draft) bool { return columnNamed(t, s.Column) == nil })
-	switch each := madeOf(tables, s.Column); {
+	having := slices.DeleteFunc(slices.Clone(drafts), func(t *model.Draft) bool { return columnNamed(t, s.Column) == nil })
+	switch each := pivotedFrom(drafts, s.Column); {
 	case each != nil && s.Key != "from" && s.Key != "name":
 		for _, s.Column = range each {
-			if err := a.setColumn(tables, s); err != nil {
+			if err := a.setColumn(drafts, s); err != nil {
 				return fmt.Errorf("%s: %w", s.Column, err)
 			}
 		}
 		return nil
 	case s.Key == "from" && s.Value != model.NoColumns:
-		return a.setFrom(tables, having, s)
+		return a.setFrom(drafts, having, s)
 	case len(having) == 0:
-		return noColumn(tables, s.Column)
-	case slices.ContainsFunc(tables, func(t *model.Draft) bool {
+		return noColumn(drafts, s.Column)
+	case slices.ContainsFunc(drafts, func(t *model.Draft) bool {
 		return slices.ContainsFunc(t.Columns, func(c model.Column) bool { return c.Clock.Column == s.Column })
 	}):
 		return fmt.Errorf("%s is the time of another column, and stays as it is", s.Column)
 	case s.Key == "time":
-		return a.setClock(tables, having, s)
+		return a.setClock(drafts, having, s)
 	case s.Key == "name":
-		return a.rename(tables, columnNamed(having[0], s.Column).Name, s.Value)
+		return a.rename(drafts, columnNamed(having[0], s.Column).Name, s.Value)
 	}
 	for _, t := range having {
 		c := columnNamed(t, s.Column)
@@ -71,12 +70,12 @@ func (a *Pass) setColumn(tables []*model.Draft, s model.Setting) error {
 	return nil
 }
 
-// madeOf are the columns that parts got for one measurement, such as temp.
-func madeOf(tables []*model.Draft, long string) (names []string) {
-	for _, t := range tables {
+// pivotedFrom lists the columns that were pivoted from one measurement, such as temp.
+func pivotedFrom(drafts []*model.Draft, long string) (names []string) {
+	for _, t := range drafts {
 		for _, c := range t.Columns {
-			if c.PivotOf != nil && c.PivotOf.Name == long && !vocab.GenericValue.MatchString(long) &&
-				!slices.Contains(names, c.Name) {
+			pivoted := c.PivotOf != nil && c.PivotOf.Name == long
+			if pivoted && !vocab.GenericValue.MatchString(long) && !slices.Contains(names, c.Name) {
 				names = append(names, c.Name)
 			}
 		}
@@ -84,7 +83,8 @@ func madeOf(tables []*model.Draft, long string) (names []string) {
 	return names
 }
 
-// columnNamed is the column that has a name, or had it before the user gave it another. nil if there is none.
+// columnNamed finds a column by its current name, or else by its name before a rename. It returns nil if none
+// matches.
 func columnNamed(t *model.Draft, name string) (had *model.Column) {
 	for i := range t.Columns {
 		if c := &t.Columns[i]; c.Name == name {
@@ -96,9 +96,9 @@ func columnNamed(t *model.Draft, name string) (had *model.Column) {
 	return had
 }
 
-func noColumn(tables []*model.Draft, name string) error {
+func noColumn(drafts []*model.Draft, name string) error {
 	names := []string{model.TimeColumn}
-	for _, t := range tables {
+	for _, t := range drafts {
 		if t.Pivot != nil && slices.ContainsFunc(t.Pivot.Long, func(c model.Column) bool { return c.Name == name }) {
 			return fmt.Errorf("%s stays as it came, for all measurements. Name the column of one: %s",
 				name, traits.ColumnList(slices.DeleteFunc(slices.Clone(t.Columns), func(c model.Column) bool {
@@ -112,11 +112,11 @@ func noColumn(tables []*model.Draft, name string) error {
 		}
 	}
 	return fmt.Errorf("%s has no column %s. There are %s",
-		tables[0].Stream, prose.Clean(name, 60), prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
+		drafts[0].Stream, prose.Clean(name, maxNameLength), prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
 }
 
-func (a *Pass) rename(tables []*model.Draft, old, name string) error {
-	for _, t := range tables {
+func (a *Pass) rename(drafts []*model.Draft, old, name string) error {
+	for _, t := range drafts {
 		if old != name && slices.ContainsFunc(t.MappedColumns(), func(c model.Column) bool { return c.Name == name }) {
 			return fmt.Errorf("there is a column %s already. Give that another name first", name)
 		}
@@ -124,44 +124,44 @@ func (a *Pass) rename(tables []*model.Draft, old, name string) error {
 			c.Name, c.OldName = name, cmp.Or(c.OldName, old)
 		}
 	}
-	if key := slices.Clone(a.Keys[tables[0].Stream]); slices.Contains(key, old) {
+	if key := slices.Clone(a.Keys[drafts[0].Stream]); slices.Contains(key, old) {
 		key[slices.Index(key, old)] = name
-		a.Keys[tables[0].Stream] = key
+		a.Keys[drafts[0].Stream] = key
 	}
 	return nil
 }
 
-// ofColumn is a path that has the name of a column in the place of $: hex(status, 2, int16).
-var ofColumn = vocab.Compile(`(?s)^((?:\w+\( *)*)([\pL_][\pL\d_]*)( *[,)].*)?$`)
+// columnPath matches a path with a column name in place of $: hex(status, 2, int16).
+var columnPath = vocab.Compile(`(?s)^((?:\w+\( *)*)([\pL_][\pL\d_]*)( *[,)].*)?$`)
 
-// origin is where a table has what the user has written as from.
+// origin is a from setting, resolved for one draft.
 type origin struct {
 	*model.Draft
-	from string
-	of   *model.Column // that it names, nil if it is a path
-	v    *payload.Stats
+	from   string
+	column *model.Column // the column it refers to, nil for a plain path
+	stats  *payload.Stats
 }
 
-// origins finds the tables in whose messages a from has values. when is that of the column which gets it.
-func (a *Pass) origins(tables []*model.Draft, from string, when map[string]string) (out []origin, err error) {
-	m, why := ofColumn.FindStringSubmatch(from), error(nil)
-	if m != nil && !slices.ContainsFunc(tables, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {
-		return nil, noColumn(tables, m[2])
+// origins finds the drafts in whose messages from has values. when is the condition of the target column.
+func (a *Pass) origins(drafts []*model.Draft, from string, when map[string]string) (out []origin, err error) {
+	m, why := columnPath.FindStringSubmatch(from), error(nil)
+	if m != nil && !slices.ContainsFunc(drafts, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {
+		return nil, noColumn(drafts, m[2])
 	}
-	for _, t := range tables {
+	for _, t := range drafts {
 		p := origin{Draft: t, from: from}
 		if m != nil {
-			if p.of = columnNamed(t, m[2]); p.of == nil {
+			if p.column = columnNamed(t, m[2]); p.column == nil {
 				continue
 			}
-			p.from, when = m[1]+p.of.From+m[3], p.of.When
+			p.from, when = m[1]+p.column.From+m[3], p.column.When
 			if strings.HasPrefix(m[1], "registers") {
 				if p.from, err = resolveRegisters(t, from); err != nil {
 					return nil, err
 				}
 			}
 		}
-		if p.v, err = a.rawValues(t, decode.Column{From: p.from, When: when}); err == nil {
+		if p.stats, err = a.rawValues(t, decode.Column{From: p.from, When: when}); err == nil {
 			out = append(out, p)
 		}
 		why = cmp.Or(why, err)
@@ -172,19 +172,19 @@ func (a *Pass) origins(tables []*model.Draft, from string, when map[string]strin
 	return out, nil
 }
 
-// setFrom says where a column is, which may be a new one.
-func (a *Pass) setFrom(tables, having []*model.Draft, s model.Setting) error {
+// setFrom sets the path of a column, creating the column if necessary.
+func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 	old := model.Column{Column: decode.Column{Name: s.Column}}
 	if len(having) > 0 {
-		if m := ofColumn.FindStringSubmatch(s.Value); m != nil && columnNamed(having[0], m[2]) == nil &&
-			slices.ContainsFunc(tables, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {
+		if m := columnPath.FindStringSubmatch(s.Value); m != nil && columnNamed(having[0], m[2]) == nil &&
+			slices.ContainsFunc(drafts, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {
 			return fmt.Errorf("%s comes on another topic than %s. Make a new column of it", m[2], s.Column)
 		}
-		old, tables = *columnNamed(having[0], s.Column), having
+		old, drafts = *columnNamed(having[0], s.Column), having
 	} else if err := columnKeys["name"](&old.Column, s.Column); err != nil {
 		return err
 	}
-	list, err := a.origins(tables, s.Value, old.When)
+	list, err := a.origins(drafts, s.Value, old.When)
 	if err != nil {
 		return err
 	}
@@ -193,16 +193,16 @@ func (a *Pass) setFrom(tables, having []*model.Draft, s model.Setting) error {
 	}
 	kind := "" // the same in all tables
 	for _, p := range list {
-		c := naming.NewColumn(p.Draft, model.Candidate{From: p.from, Names: []string{old.Name}, Stats: p.v}, old.Name)
+		c := naming.NewColumn(p.Draft, model.Candidate{From: p.from, Names: []string{old.Name}, Stats: p.stats}, old.Name)
 		kind = cmp.Or(kind, c.Type)
 		c.Type, c.Key, c.OldName, c.When, c.PivotOf, c.IsPivotValue, c.Required = kind, old.Key, old.OldName, old.When,
 			old.PivotOf, old.IsPivotValue, old.Required
-		if c.Clock = old.Clock; p.of != nil {
-			c.When, c.PivotOf, c.IsPivotValue, p.of.Split, p.of.Explained = p.of.When, p.of.PivotOf, p.of.IsPivotValue,
-				p.of.Split || p.of.Type == "STRING", true
+		if c.Clock = old.Clock; p.column != nil {
+			c.When, c.PivotOf, c.IsPivotValue = p.column.When, p.column.PivotOf, p.column.IsPivotValue
+			p.column.Split, p.column.Explained = p.column.Split || p.column.Type == "STRING", true
 		}
-		if p.of != nil && p.of.From == c.From { // it gets the same numbers
-			c.NoValue = p.of.NoValue
+		if p.column != nil && p.column.From == c.From { // it gets the same numbers
+			c.NoValue = p.column.NoValue
 		}
 		if have := columnNamed(p.Draft, old.Name); have != nil {
 			*have = c
@@ -221,10 +221,10 @@ var wholeMessage = vocab.Compile(`^(\w+\( *)*\$ *([,)]|$)`)
 
 // calculate changes how the values of a column are read.
 func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error {
-	guessed := c.Undivided(c.Stats.Sentinel) // to mean: no value
+	guessed := c.Undivided(c.Stats.Sentinel) // the inferred sentinel
 	switch c.Settings = append(slices.Clone(c.Settings), s); s.Key {
 	case "unit":
-		if c.DisplayUnit = strings.TrimPrefix(s.Value, model.NoColumns); c.Type == "STRING" { // it stands behind the numbers
+		if c.DisplayUnit = strings.TrimPrefix(s.Value, model.NoColumns); c.Type == "STRING" { // a suffix of the numbers
 			c.Unit = c.DisplayUnit
 		}
 	case "divide", "exponent", "bits":
@@ -242,25 +242,26 @@ func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error
 				cmp.Or(c.DisplayUnit, as.DisplayUnit)
 		}
 	}
-	if s.Key != "type" && s.Key != "no_value" && s.Key != "else" && (c.Type != "BIGINT" || s.Key != "unit") &&
-		(s.Key != "bits" || !c.HasSetting("type")) {
+	if makesDouble(c, s.Key) {
 		c.Type = "DOUBLE"
 	}
-	if s.Key == "bits" && !c.HasSetting("signed") { // what was guessed of the integer does not hold for a part
+	if s.Key == "bits" && !c.HasSetting("signed") { // the sign inferred for the integer does not apply to its bits
 		c.Signed = 0
 	}
-	if s.Key == "bits" && vocab.Digits.MatchString(s.Value) && !c.HasSetting("type") && !c.HasSetting("divide") &&
-		!c.HasSetting("plus") {
+	singleBit := s.Key == "bits" && vocab.Digits.MatchString(s.Value)
+	typeIsFixed := c.HasSetting("type") || c.HasSetting("divide") || c.HasSetting("plus")
+	if singleBit && !typeIsFixed {
 		c.Type, c.Divide, c.Plus, c.Scaled = "BOOLEAN", 0, 0, false
 	}
 	if err := cmp.Or(columnKeys[s.Key](&c.Column, s.Value), validateMapping(t)); err != nil {
 		return err
 	}
-	if c.Unit != "" && !c.HasSetting("unit") && (cmp.Or(c.Divide, 1) != 1 || c.Plus != 0) { // 1500 W are not 1.5 W
+	rescaled := cmp.Or(c.Divide, 1) != 1 || c.Plus != 0
+	if c.Unit != "" && !c.HasSetting("unit") && rescaled { // 1500 W is not 1.5 W
 		c.DisplayUnit = ""
 	}
 	v, err := a.rawValues(t, c.Column)
-	if err != nil && c.Stats.Count > c.Stats.Nulls+c.Stats.Unknown { // else its probe is not there yet
+	if err != nil && c.Stats.Count > c.Stats.Nulls+c.Stats.Unknown { // otherwise its probe has sent no value yet
 		return err
 	}
 	v.Integers = v.Integers && (c.Stats.Integers || c.Stats.Min > c.Stats.Max) // the device writes 21.0
@@ -269,7 +270,7 @@ func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error
 			v.Min, v.Max = min(v.Min, f), max(v.Max, f)
 		}
 		clear(v.SentinelCounts)
-	} else if c.Stats.Sentinel != 0 && len(c.Stats.SentinelCounts) == 0 { // as the manual of a product says
+	} else if c.Stats.Sentinel != 0 && len(c.Stats.SentinelCounts) == 0 { // a product's documented sentinel
 		v.Sentinel = guessed
 	}
 	v.ResolveSentinel()
@@ -280,10 +281,22 @@ func (a *Pass) calculate(t *model.Draft, c *model.Column, s model.Setting) error
 	return nil
 }
 
-// rawValues reads the values of a column as the devices send them: before they are divided, and without those that
-// mean no value.
+// makesDouble reports whether setting a key changes the column's type to DOUBLE.
+func makesDouble(c *model.Column, key string) bool {
+	switch key {
+	case "type", "no_value", "else":
+		return false
+	case "unit":
+		return c.Type != "BIGINT"
+	case "bits":
+		return !c.HasSetting("type")
+	}
+	return true
+}
+
+// rawValues reads the values of a column as sent: unscaled, and without sentinels.
 func (a *Pass) rawValues(t *model.Draft, c decode.Column) (*payload.Stats, error) {
-	const name = "as sent" // which no other has
+	const name = "as sent" // cannot collide with a real column
 	m := t.Mapping()
 	c.Name, c.Divide, c.Plus, c.Required = name, 0, 0, false
 	m.Time, m.Retained, m.Columns = decode.Time{From: "received", Zone: m.Time.Zone}, "keep", append(m.Columns, c)
@@ -314,13 +327,13 @@ func (a *Pass) rawValues(t *model.Draft, c decode.Column) (*payload.Stats, error
 		fmt.Errorf("it finds no value in messages such as %s", prose.Clean(string(t.Samples[0].Payload), 200))
 }
 
-// validateMapping says what the agent has against the mapping of a table.
+// validateMapping checks a draft's mapping as the agent would.
 func validateMapping(t *model.Draft) error {
 	_, err := decode.New([]decode.Mapping{t.Mapping()})
 	return innermost(err)
 }
 
-// innermost is an error of a mapping without its number, its topic and its column: a Setting says where it is.
+// innermost strips the mapping number, topic and column from an error, because the setting already locates it.
 func innermost(err error) error {
 	for range 3 {
 		err = cmp.Or(errors.Unwrap(err), err)
@@ -328,8 +341,8 @@ func innermost(err error) error {
 	return err
 }
 
-// resolveRegisters writes the paths of the columns that the user has named in registers(…). These are no measurements
-// of their own then.
+// resolveRegisters replaces the column names in registers(…) with their paths. Those columns no longer count as
+// measurements.
 func resolveRegisters(t *model.Draft, from string) (string, error) {
 	args := strings.Split(strings.TrimPrefix(from, "registers("), ",")
 	for i, name := range args[:len(args)-1] {

@@ -17,23 +17,23 @@ import (
 	"signalbox/edge/discover/internal/trial"
 )
 
-// The user says where the time is. How it is written is found as for any other, unless that is said, too.
+// The user sets the time field. Its format is inferred as usual, unless that is set too.
 
-// setTime gives the tables of a stream all that was said about its time.
-func (a *Pass) setTime(tables []*model.Draft) error {
-	var said decode.Time
+// setTime applies all time settings of a stream to its drafts.
+func (a *Pass) setTime(drafts []*model.Draft) error {
+	var wanted decode.Time
 	for _, s := range a.Settings {
-		if s.Stream == tables[0].Stream && s.Column == model.TimeColumn {
-			*timeKeys(&said)[s.Key] = s.Value
+		if s.Stream == drafts[0].Stream && s.Column == model.TimeColumn {
+			*timeKeys(&wanted)[s.Key] = s.Value
 		}
 	}
-	if said.From == model.NoColumns {
-		said.From = "received"
+	if wanted.From == model.NoColumns {
+		wanted.From = "received"
 	}
-	if tables[0].Base != nil {
+	if drafts[0].Base != nil {
 		return errors.New("this stream has the time of the old mapping. Change both in edge.yaml")
 	}
-	list, err := a.timeOrigins(tables, said)
+	list, err := a.timeOrigins(drafts, wanted)
 	if err != nil {
 		return err
 	}
@@ -43,49 +43,52 @@ func (a *Pass) setTime(tables []*model.Draft) error {
 			p.Time = decode.Time{Will: p.Time.Will}
 		}
 		for key, value := range timeKeys(&p.Time) {
-			if *value = cmp.Or(*timeKeys(&said)[key], *value); *value == model.NoColumns {
+			if *value = cmp.Or(*timeKeys(&wanted)[key], *value); *value == model.NoColumns {
 				*value = ""
 			}
 		}
 		p.Time.From, p.Time.Plus, p.Time.Every = p.from, resolvePaths(p.Draft, p.Time.Plus),
 			resolvePaths(p.Draft, p.Time.Every)
-		if p.v != nil && p.Time.Plus == "" {
-			p.Time = a.Clock.CompleteTime(p.Stream, p.Time, p.v, zone)
+		if p.stats != nil && p.Time.Plus == "" {
+			p.Time = a.Clock.CompleteTime(p.Stream, p.Time, p.stats, zone)
 		}
-		if err := cmp.Or(validateMapping(p.Draft), a.readsTime(p.Draft)); err != nil {
+		if err := cmp.Or(validateMapping(p.Draft), a.validateTime(p.Draft)); err != nil {
 			return err
 		}
-		p.TimeReason, p.UserTime = "as you said", p.UserTime || said.From != ""
+		p.TimeReason, p.UserTime = "as you said", p.UserTime || wanted.From != ""
 	}
 	return nil
 }
 
-// settlesTime reports the place in a list at which that is done: where the time gets its from, as the columns are
-// called then.
-func settlesTime(list []model.Setting, at int) bool {
+// appliesTimeAt reports whether a stream's time settings are applied at list[at]: at the last time.from, so that it
+// sees the column names of that moment, or else at the last time setting.
+func appliesTimeAt(list []model.Setting, at int) bool {
 	best := -1
 	for i, s := range list {
-		if s.Stream == list[at].Stream && s.Column == model.TimeColumn &&
-			(best < 0 || s.Key == "from" || list[best].Key != "from") {
+		if s.Stream != list[at].Stream || s.Column != model.TimeColumn {
+			continue
+		}
+		if best < 0 || s.Key == "from" || list[best].Key != "from" {
 			best = i
 		}
 	}
 	return best == at
 }
 
-// timeOrigins are the tables that get it.
-func (a *Pass) timeOrigins(tables []*model.Draft, said decode.Time) (list []origin, err error) {
-	if said.From != "" && said.From != "received" {
-		list, err = a.origins(tables, said.From, nil)
-		if len(list) > 0 && list[0].of != nil && (list[0].of.When != nil || list[0].of.InTopic) {
+// timeOrigins returns the drafts that the time settings apply to.
+func (a *Pass) timeOrigins(drafts []*model.Draft, wanted decode.Time) (list []origin, err error) {
+	if wanted.From != "" && wanted.From != "received" {
+		list, err = a.origins(drafts, wanted.From, nil)
+		isColumn := len(list) > 0 && list[0].column != nil
+		if isColumn && (list[0].column.When != nil || list[0].column.InTopic) {
 			return nil, fmt.Errorf("%s does not stand beside the values in their messages. Let the sender write "+
-				"values and time into one", list[0].of.Name)
+				"values and time into one", list[0].column.Name)
 		}
 		return list, err
 	}
-	for _, t := range tables {
-		if said.From != "" || said.Every != "" || t.Time.From != "received" {
-			list = append(list, origin{Draft: t, from: cmp.Or(said.From, t.Time.From)})
+	for _, t := range drafts {
+		if wanted.From != "" || wanted.Every != "" || t.Time.From != "received" {
+			list = append(list, origin{Draft: t, from: cmp.Or(wanted.From, t.Time.From)})
 		}
 	}
 	if list == nil {
@@ -94,7 +97,7 @@ func (a *Pass) timeOrigins(tables []*model.Draft, said decode.Time) (list []orig
 	return list, nil
 }
 
-// resolvePaths puts those of columns in the place of their names.
+// resolvePaths replaces column names with their paths.
 func resolvePaths(t *model.Draft, text string) string {
 	list := strings.Split(text, " ")
 	for i, word := range list {
@@ -105,9 +108,9 @@ func resolvePaths(t *model.Draft, text string) string {
 	return strings.Join(list, " ")
 }
 
-// readsTime refuses a time that no reading gets.
-func (a *Pass) readsTime(t *model.Draft) error {
-	if !strings.ContainsAny(t.Time.Plus, "(['") { // whose blanks stand between paths
+// validateTime rejects time settings that give no reading a time.
+func (a *Pass) validateTime(t *model.Draft) error {
+	if !strings.ContainsAny(t.Time.Plus, "(['") { // then spaces only separate paths
 		for path := range strings.FieldsSeq(strings.TrimPrefix(t.Time.Plus, "-")) {
 			if _, err := a.rawValues(t, decode.Column{From: path}); err != nil {
 				return fmt.Errorf("plus: %w", err)
@@ -128,11 +131,12 @@ func (a *Pass) readsTime(t *model.Draft) error {
 	if at := slices.IndexFunc(tried.Faults, func(f decode.Fault) bool { return f.Reason == decode.OtherUnit }); at >= 0 {
 		return errors.New(tried.Faults[at].Detail + ". Leave unit out")
 	}
-	return a.judgeAge(t, tried)
+	return a.checkAge(t, tried)
 }
 
-// judgeAge looks at times that the agent would put right, although the user has said them.
-func (a *Pass) judgeAge(t *model.Draft, tried *model.Trial) error {
+// checkAge handles timestamps that the agent would correct although the user chose them: it rejects future ones and
+// keeps old ones.
+func (a *Pass) checkAge(t *model.Draft, tried *model.Trial) error {
 	var ages []time.Duration
 	for i, b := range tried.Batches {
 		_, newest, _ := decode.Times(b)

@@ -20,8 +20,8 @@ import (
 	"signalbox/engine/errcode"
 )
 
-// Some facts stand only in the manual of a device: a scale, a sentinel, the meaning of a byte. The user says each
-// once, with the key that a mapping has for it, and all four files follow.
+// Some facts are only in a device's manual: a scale, a sentinel, the meaning of a byte. The user sets each once, with
+// its mapping key, and all four files reflect it.
 
 // columnKeys write the value of a Setting into a column.
 var columnKeys = map[string]func(c *decode.Column, value string) error{
@@ -40,8 +40,8 @@ var columnKeys = map[string]func(c *decode.Column, value string) error{
 		c.Type = v
 		return nil
 	},
-	"unit":    func(*decode.Column, string) error { return nil }, // that of the page
-	"time":    func(*decode.Column, string) error { return nil }, // which gets a column of its own
+	"unit":    func(*decode.Column, string) error { return nil }, // for the dashboard
+	"time":    func(*decode.Column, string) error { return nil }, // see setClock
 	"bits":    func(c *decode.Column, v string) error { c.Bits = v; return nil },
 	"decimal": func(c *decode.Column, v string) error { c.Decimal = v; return nil },
 	"else": func(c *decode.Column, v string) error {
@@ -49,9 +49,9 @@ var columnKeys = map[string]func(c *decode.Column, value string) error{
 		return nil
 	},
 	"exponent": func(c *decode.Column, v string) error { c.Exponent = v; return nil },
-	"plus":     func(c *decode.Column, v string) (err error) { c.Plus, err = numberOf(v); return err },
+	"plus":     func(c *decode.Column, v string) (err error) { c.Plus, err = parseNumber(v); return err },
 	"divide": func(c *decode.Column, v string) (err error) {
-		if c.Divide, err = numberOf(v); err == nil && c.Divide == 0 {
+		if c.Divide, err = parseNumber(v); err == nil && c.Divide == 0 {
 			return errors.New("write a number that is not 0. With 1 the numbers stay as they are sent")
 		}
 		return err
@@ -68,7 +68,7 @@ var columnKeys = map[string]func(c *decode.Column, value string) error{
 			return nil
 		}
 		// 19,5, or two numbers
-		if _, err := numberOf(v); err != nil && strings.Contains(v, ",") && strings.Trim(v, "0123456789+-,. ") == "" {
+		if _, err := parseNumber(v); err != nil && strings.Contains(v, ",") && strings.Trim(v, "0123456789+-,. ") == "" {
 			return err
 		}
 		c.NoValue = append(slices.Clone(c.NoValue), v)
@@ -76,7 +76,7 @@ var columnKeys = map[string]func(c *decode.Column, value string) error{
 	},
 }
 
-// timeKeys are the places in a time that a Setting writes.
+// timeKeys maps the keys of time settings to their fields.
 func timeKeys(t *decode.Time) map[string]*string {
 	return map[string]*string{"from": &t.From, "plus": &t.Plus, "every": &t.Every, "format": &t.Format, "unit": &t.Unit,
 		"zone": &t.Zone, "clock": &t.Clock}
@@ -87,7 +87,7 @@ var (
 	plainName   = vocab.Compile(`^[\p{Ll}\p{Lo}][\p{Ll}\p{Lo}\d_]{0,59}$`)
 )
 
-func numberOf(text string) (float64, error) {
+func parseNumber(text string) (float64, error) {
 	f, ok := decode.Number(text)
 	if !ok {
 		return 0, fmt.Errorf("%s is no number. Write one as -40 or 0.5", prose.Clean(text, 30))
@@ -95,8 +95,8 @@ func numberOf(text string) (float64, error) {
 	return f, nil
 }
 
-// ParseSetting reads STREAM.COLUMN.KEY=VALUE, also as it is copied from a finding. It refuses what is wrong whatever
-// the messages are.
+// ParseSetting parses STREAM.COLUMN.KEY=VALUE, which may be quoted as in a finding. It validates whatever does not
+// depend on the messages.
 func ParseSetting(text string) (model.Setting, error) {
 	m := settingForm.FindStringSubmatch(unquoted(text))
 	if m == nil {
@@ -113,7 +113,7 @@ func ParseSetting(text string) (model.Setting, error) {
 	case !slices.Contains(keys, s.Key):
 		return s, s.Refused(fmt.Errorf("there is no key %s. There are %s", s.Key, strings.Join(keys, ", ")))
 	case s.IsSilence():
-		_, err := silenceOf(s.Value)
+		_, err := parseSilence(s.Value)
 		return s, s.Refused(err)
 	case s.Column == model.TimeColumn:
 		return s, nil
@@ -121,7 +121,7 @@ func ParseSetting(text string) (model.Setting, error) {
 	return s, s.Refused(columnKeys[s.Key](&decode.Column{}, s.Value))
 }
 
-// unquoted is a word as a shell passes it on.
+// unquoted removes shell quotes.
 func unquoted(text string) string {
 	text = strings.TrimSpace(text)
 	if n := len(text); n > 2 && text[0] == text[n-1] && strings.Contains(`'"`, text[:1]) {
@@ -130,8 +130,8 @@ func unquoted(text string) string {
 	return text
 }
 
-// splitSettings parts them by when they count. Most come last, so that they meet the columns that the user has seen,
-// and change nothing else. Those that make a column which is named for a stream, as by --key, come first.
+// splitSettings separates settings by when they apply. Most apply last, to the columns that the user saw, and change
+// nothing else. Those that create a column named by --key or --pivot apply first.
 func splitSettings(list []model.Setting, named ...map[string][]string) (first, last []model.Setting) {
 	needed := map[string][]string{}
 	for _, columns := range named {
@@ -144,7 +144,7 @@ func splitSettings(list []model.Setting, named ...map[string][]string) (first, l
 		case s.Key == "name" && slices.Contains(needed[s.Stream], s.Value):
 			needed[s.Stream] = append(needed[s.Stream], s.Column)
 		case s.Key == "from" && slices.Contains(needed[s.Stream], s.Column):
-			if m := ofColumn.FindStringSubmatch(s.Value); m != nil {
+			if m := columnPath.FindStringSubmatch(s.Value); m != nil {
 				needed[s.Stream] = append(needed[s.Stream], m[2])
 			}
 		default:
@@ -156,11 +156,11 @@ func splitSettings(list []model.Setting, named ...map[string][]string) (first, l
 	return first, last
 }
 
-// setLast writes Settings into mappings that are settled. Their streams keep their keys.
+// setLast applies settings to settled mappings. Their streams keep their keys.
 func (f *Plan) setLast(a *Pass, list []model.Setting, messages []recording.Message, now time.Time) (*model.Trial, error) {
-	said := a.Keys
-	defer func() { a.Keys = said }() // the others stay guesses
-	a.Keys = maps.Clone(said)
+	userKeys := a.Keys
+	defer func() { a.Keys = userKeys }() // the others stay guesses
+	a.Keys = maps.Clone(userKeys)
 	for _, s := range f.Streams {
 		if slices.ContainsFunc(list, func(o model.Setting) bool { return o.Stream == s.Name }) {
 			a.Keys[s.Name] = s.Keys()
@@ -171,13 +171,13 @@ func (f *Plan) setLast(a *Pass, list []model.Setting, messages []recording.Messa
 	}
 	t, err := f.Settle(a, messages, now)
 	if err == nil {
-		f.noteUnheard(a, t.Faults)
+		f.noteUnseenSentinels(a, t.Faults)
 	}
 	return t, err
 }
 
-// noteUnheard names columns whose sentinels did not come. The user may have said them as the table shows them.
-func (f *Plan) noteUnheard(a *Pass, faults []decode.Fault) {
+// noteUnseenSentinels reports sentinels that never occurred. The user may have given scaled values, not raw ones.
+func (f *Plan) noteUnseenSentinels(a *Pass, faults []decode.Fault) {
 	for _, s := range f.Streams {
 		for _, c := range s.Columns {
 			if c.NoValue != nil && !slices.ContainsFunc(faults, func(o decode.Fault) bool {
@@ -194,17 +194,17 @@ func (f *Plan) noteUnheard(a *Pass, faults []decode.Fault) {
 // applySettings writes Settings into the mappings.
 func (f *Plan) applySettings(a *Pass, list []model.Setting) error {
 	for i, s := range list {
-		tables := slices.DeleteFunc(slices.Clone(f.Drafts), func(t *model.Draft) bool { return t.Stream != s.Stream })
+		drafts := slices.DeleteFunc(slices.Clone(f.Drafts), func(t *model.Draft) bool { return t.Stream != s.Stream })
 		var err error
 		switch {
-		case len(tables) == 0:
+		case len(drafts) == 0:
 			err = f.noMapping(s.Stream)
 		case s.Column == model.TimeColumn:
-			if settlesTime(list, i) {
-				err = a.setTime(tables)
+			if appliesTimeAt(list, i) {
+				err = a.setTime(drafts)
 			}
 		default:
-			err = a.setColumn(tables, s)
+			err = a.setColumn(drafts, s)
 		}
 		if err != nil {
 			return s.Refused(err)
@@ -213,7 +213,7 @@ func (f *Plan) applySettings(a *Pass, list []model.Setting) error {
 	return nil
 }
 
-// noMapping says why no mapping has the name of a stream.
+// noMapping explains why a stream has no mapping.
 func (f *Plan) noMapping(stream string) error {
 	var names []string
 	for _, t := range f.Drafts {
@@ -225,10 +225,10 @@ func (f *Plan) noMapping(stream string) error {
 		}
 	}
 	return fmt.Errorf("there is no stream %s. There are %s",
-		prose.Clean(stream, 60), prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
+		prose.Clean(stream, maxNameLength), prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
 }
 
-// Took reports a Setting for one of its streams.
+// Took reports whether a setting is for one of the plan's streams.
 func (f *Plan) Took(s model.Setting) bool {
 	return slices.ContainsFunc(f.Drafts, func(t *model.Draft) bool { return t.Stream == s.Stream })
 }
@@ -236,12 +236,13 @@ func (f *Plan) Took(s model.Setting) bool {
 // maxSilence is below the 30 days after which a device leaves the latest values.
 const maxSilence = 28 * 24 * time.Hour
 
-func silenceOf(text string) (time.Duration, error) {
+func parseSilence(text string) (time.Duration, error) {
 	if text == model.NoColumns {
 		return alerts.AnySilence, nil
 	}
 	d, err := time.ParseDuration(text)
-	if err != nil || d < time.Minute || d > maxSilence || d%time.Minute != 0 {
+	inRange := d >= time.Minute && d <= maxSilence
+	if err != nil || !inRange || d%time.Minute != 0 {
 		return 0, errors.New("write whole minutes or hours from 1m to " + prose.ShortDuration(maxSilence) +
 			", such as 30m or 48h. With - silence gives no alert")
 	}

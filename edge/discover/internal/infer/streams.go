@@ -22,7 +22,7 @@ import (
 )
 
 // Assemble combines the drafts that fill the same stream. batches are the readings that came through them.
-func Assemble(tables []*model.Draft, batches []*column.Batch) (out []*model.Stream) {
+func Assemble(drafts []*model.Draft, batches []*column.Batch) (out []*model.Stream) {
 	tags := map[string]map[string]bool{} // of line protocol, by stream
 	fills := map[string][]*model.Draft{} // and the mappings that fill it
 	find := func(name string) *model.Stream {
@@ -33,7 +33,7 @@ func Assemble(tables []*model.Draft, batches []*column.Batch) (out []*model.Stre
 		}
 		return out[i]
 	}
-	for _, t := range tables {
+	for _, t := range drafts {
 		if t.Stream == "" {
 			for name, own := range columns.Tags(t) {
 				fills[name] = append(fills[name], t)
@@ -53,13 +53,13 @@ func Assemble(tables []*model.Draft, batches []*column.Batch) (out []*model.Stre
 		}
 	}
 	for _, b := range batches {
-		if !slices.ContainsFunc(tables, func(t *model.Draft) bool { return t.Stream == b.Schema.Name }) &&
+		if !slices.ContainsFunc(drafts, func(t *model.Draft) bool { return t.Stream == b.Schema.Name }) &&
 			b.Schema.Name != decode.RejectedStream {
 			addLineColumns(find(b.Schema.Name), b, tags[b.Schema.Name])
 		}
 	}
 	for _, s := range out {
-		if len(s.Drafts) == 0 { // of lines
+		if len(s.Drafts) == 0 { // line protocol
 			for _, c := range s.Columns {
 				c.Stats.ResolveSentinel()
 			}
@@ -71,9 +71,9 @@ func Assemble(tables []*model.Draft, batches []*column.Batch) (out []*model.Stre
 
 // streamsOf assembles the streams and runs the stages that work on readings. declared holds the keys from the user.
 // Uncertain keys are added to log; if it is nil, none are chosen.
-func streamsOf(tables []*model.Draft, batches []*column.Batch, declared map[string][]string,
+func streamsOf(drafts []*model.Draft, batches []*column.Batch, declared map[string][]string,
 	log *keys.Guesses) []*model.Stream {
-	out := Assemble(tables, batches)
+	out := Assemble(drafts, batches)
 	for i, s := range out {
 		key, isDeclared := declared[s.Name]
 		s.Waits = !isDeclared && slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
@@ -105,15 +105,16 @@ func streamsOf(tables []*model.Draft, batches []*column.Batch, declared map[stri
 	return out
 }
 
-// weight puts the streams first that people look for: with measurements, and with many messages.
+// weight orders streams for display: those with a main measurement first, then by message count.
 func weight(s *model.Stream) (n int) {
+	const mainValueWeight = 1 << 30
 	for _, t := range s.Drafts {
 		if n += len(t.Samples); len(t.Others) > 0 { // the same messages in each
 			break
 		}
 	}
 	if s.MainValue() != nil {
-		n += 1 << 30
+		n += mainValueWeight
 	}
 	return n
 }
@@ -140,7 +141,7 @@ func addLineColumns(s *model.Stream, b *column.Batch, tags map[string]bool) {
 		}
 		switch have := strings.ToUpper(f.Type.String()); {
 		case have == c.Type:
-		case strings.Contains("BIGINT DOUBLE", have) && strings.Contains("BIGINT DOUBLE", c.Type): // an integer here, a float there
+		case strings.Contains("BIGINT DOUBLE", have) && strings.Contains("BIGINT DOUBLE", c.Type): // integers and floats
 			c.Type = "DOUBLE"
 		default:
 			s.Conflict = fmt.Errorf("stream %s: column %s is %s in one reading and %s in another. Readings that do "+
