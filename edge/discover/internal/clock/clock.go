@@ -32,6 +32,7 @@ func (a *Chooser) setting(key, value string) model.Setting {
 	return model.Setting{Stream: a.stream, Column: model.TimeColumn, Key: key, Value: value}
 }
 
+// CompleteTime fills in the format and the zone of a time setting, where the values need them.
 // CompleteTime finds the format and the zone of times, if they need any.
 func (a *Chooser) CompleteTime(stream string, t decode.Time, v *payload.Stats, zone string) decode.Time {
 	a.stream = stream

@@ -14,11 +14,23 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// The time of a row is its own, or that of what stands around it, perhaps with a distance.
+// mayHoldTime reports whether a source is worth parsing as a timestamp.
+func mayHoldTime(s *model.Candidate) bool {
+	switch {
+	case s.Text, strings.HasPrefix(s.From, "index("):
+		return false
+	case strings.HasPrefix(s.From, "key("):
+		return s.Stats.AreTimes()
+	case len(s.From) > 1:
+		return true
+	}
+	looksLikeDate := s.Stats.Words > 0 && vocab.DateLike.MatchString(s.Stats.Distinct[0]) &&
+		vocab.MayBeTimestamp.MatchString(s.Stats.Distinct[0])
+	return looksLikeDate || vocab.TimeNames.MatchString(vocab.Snake(s.Names[0])) ||
+		vocab.TimeNames.MatchString(vocab.Snake(s.LeafName()))
+}
 
-// A device writes its last will when it connects. With the time that stands in it, "offline" would be older than all
-// that the device has said since, and would never be its newest state.
-
+// chooseTime sets the event time of rows: their own timestamp, or that of an enclosing object with an optional offset.
 func (a *Chooser) chooseTime(t *model.Draft) {
 	var list []timeField
 	depth := func(s model.Candidate) int {
@@ -28,13 +40,7 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 		return len(s.Names)
 	}
 	for _, s := range t.Sources {
-		if !s.Text &&
-			(len(s.From) > 1 ||
-				s.Stats.Words > 0 && vocab.DateLike.MatchString(s.Stats.Distinct[0]) &&
-					vocab.MayBeTimestamp.MatchString(s.Stats.Distinct[0]) ||
-				vocab.TimeNames.MatchString(vocab.Snake(s.Names[0])) ||
-				vocab.TimeNames.MatchString(vocab.Snake(s.LeafName()))) &&
-			(!strings.HasPrefix(s.From, "key(") || s.Stats.AreTimes()) && !strings.HasPrefix(s.From, "index(") {
+		if mayHoldTime(&s) {
 			c := timeField{path: s.From, key: s.LeafName(), v: s.Stats, depth: depth(s)}
 			if t.Every != "" && vocab.FirstTime.MatchString(s.From) { // the start of a series is its time
 				c.key = "time"
@@ -43,13 +49,15 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 		}
 	}
 	t.All = slices.Clone(t.Sources)
-	for p, far := t.Parent, outerDepth; p != nil; p, far = p.Parent, far+outerDepth { // behind their own
+	for p, far := t.Parent, outerDepth; p != nil; p, far = p.Parent, far+outerDepth {
 		all := p.All
-		if all == nil { // its rows say all that it would
+		if all == nil { // the parent was dropped as redundant
 			all = p.Sources
 		}
 		for _, s := range all {
-			if from := t.PathToParent(s); from != "" && !s.Text && from[0] != 'k' && from[0] != 'i' && parentHas(t, s) {
+			from := t.PathToParent(s)
+			isField := from != "" && from[0] != 'k' && from[0] != 'i' // not key() or index()
+			if isField && !s.Text && parentHas(t, s) {
 				list = append(list, timeField{path: from, key: s.LeafName(), v: s.Stats, depth: depth(s) + far})
 			}
 		}
@@ -61,20 +69,19 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 		return
 	}
 	if t.Format.Packed == model.NMEA {
-		timeOfFixes(t)
+		setNMEATime(t)
 		return
 	}
 	if t.Untimed {
 		list = nil
 	}
-	withoutKept(t, list)
+	ignoreRetained(t, list)
 	if slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
-		return !inFix.MatchString(s.From) && vocab.Temperature.MatchString(vocab.Snake(s.LeafName())) &&
+		return !positionPath.MatchString(s.From) && vocab.Temperature.MatchString(vocab.Snake(s.LeafName())) &&
 			!vocab.NotProbe.MatchString(vocab.Snake(s.LeafName()))
 	}) {
 		for i := range list {
-			// which then is the time of the position
-			list[i].ofFix = inFix.MatchString(list[i].path) && vocab.HeardAt.MatchString(vocab.Snake(list[i].key))
+			list[i].ofFix = positionPath.MatchString(list[i].path) && vocab.HeardAt.MatchString(vocab.Snake(list[i].key))
 		}
 	}
 	zone := ""
@@ -82,36 +89,37 @@ func (a *Chooser) chooseTime(t *model.Draft) {
 		zone = t.Parent.Time.Zone
 	}
 	t.Time, used, t.TimeReason = a.eventTime(slices.Concat(list, dateTimePairs(list)), zone)
-	timeOfList(t, list)
+	shareListTime(t, list)
 	timeInTopic(t)
-	a.timesElsewhere(t, list)
+	a.addFallbackTimes(t, list)
 	t.Time.Will = lastWillCondition(t)
-	if t.Format.Packed == "sparkplug" { // no metric, also where its clock is wrong
+	if t.Format.Packed == "sparkplug" { // the timestamp is not a metric, even if the clock is wrong
 		used = append(used, "@.time")
 	}
 	a.spaceSeries(t, used)
-	used = append(used, offset(t)...)
+	used = append(used, addRowOffset(t)...)
 	t.Sources = slices.DeleteFunc(t.Sources, func(s model.Candidate) bool {
 		last := s.Names[len(s.Names)-1]
-		named := vocab.TimeNames.MatchString(vocab.Snake(last)) || strings.HasPrefix(s.From, "key(") ||
-			vocab.Digits.MatchString(last) || t.Time.Plus != "" || t.Format.Name == "csv"
-		return named && slices.Contains(used, s.From) && len(t.Sources) > 1 // a time with another name may be more than that
+		nameless := strings.HasPrefix(s.From, "key(") || vocab.Digits.MatchString(last) || t.Format.Name == "csv"
+		// a field with another name may mean more than the time, and keeps its column
+		onlyTime := vocab.TimeNames.MatchString(vocab.Snake(last)) || nameless || t.Time.Plus != ""
+		return onlyTime && slices.Contains(used, s.From) && len(t.Sources) > 1
 	})
-	t.Sources = slices.DeleteFunc(t.Sources, func(s model.Candidate) bool {
-		return len(t.Sources) > 1 && !s.Text && vocab.TimeNames.MatchString(vocab.Snake(s.LeafName())) &&
-			slices.ContainsFunc(t.All, func(o model.Candidate) bool {
-				return slices.Contains(used, o.From) && o.Stats != s.Stats &&
-					!vocab.HeardAt.MatchString(vocab.Snake(s.From[strings.LastIndexByte(s.From, '.')+1:])) &&
-					len(s.Stats.Distinct) > 1 && slices.Equal(s.Stats.Times, o.Stats.Times)
-			})
+	t.Sources = slices.DeleteFunc(t.Sources, func(s model.Candidate) bool { // duplicates of the event time
+		removable := len(t.Sources) > 1 && !s.Text && vocab.TimeNames.MatchString(vocab.Snake(s.LeafName()))
+		return removable && slices.ContainsFunc(t.All, func(o model.Candidate) bool {
+			duplicate := slices.Contains(used, o.From) && o.Stats != s.Stats && slices.Equal(s.Stats.Times, o.Stats.Times)
+			return duplicate && len(s.Stats.Distinct) > 1 &&
+				!vocab.HeardAt.MatchString(vocab.Snake(s.From[strings.LastIndexByte(s.From, '.')+1:]))
+		})
 	})
 }
 
-// outerDepth is how much deeper a time counts that stands around the rows: their own is better, whatever it is called.
+// outerDepth is added to the depth of a timestamp outside the rows, so that their own wins whatever its name.
 const outerDepth = 100
 
-// parentHas reports whether what holds the rows has a value of a parent, too: elements of a list need not all have
-// the same.
+// parentHas reports whether every object that holds the rows also has a field of the parent. Elements of a list may
+// differ in their fields.
 func parentHas(t *model.Draft, s model.Candidate) bool {
 	i := slices.Index(t.Around, s.Owner)
 	if i < 0 || s.Owner == nil {
@@ -131,7 +139,7 @@ func parentHas(t *model.Draft, s model.Candidate) bool {
 	})
 }
 
-// senML gives the fields of SenML their meaning, and reports whether the rows have a base time.
+// senML names the SenML fields, and reports whether the rows have a base time.
 func senML(t *model.Draft) (based bool) {
 	if t.Format.Packed != "senml" || t.Rows != "$" {
 		return false
@@ -154,11 +162,17 @@ func senML(t *model.Draft) (based bool) {
 	return based
 }
 
-// spaceSeries gives rows that were measured one after the other their times. What is known is the time of the last
-// one, unless it is so old that it must be that of the first.
+// A timestamp is that of the first value of a series if its age is about the span of the series.
+const (
+	minSpanShare, maxSpanShare = 0.7, 1.3
+	seriesSlackNanos           = 2e9
+)
+
+// spaceSeries spaces the rows of a series by its sampling interval. The timestamp belongs to the last value, unless it
+// is so old that it must belong to the first.
 func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
 	at := slices.IndexFunc(t.All, func(s model.Candidate) bool { return s.From == t.Every })
-	if at < 0 { // it is one of many values around the list, and says nothing of it
+	if at < 0 { // the interval is one of many fields around the list, and unrelated to it
 		t.Every = ""
 		return
 	}
@@ -172,19 +186,21 @@ func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
 	span := size * t.All[at].Stats.Min * float64(most-1)
 	for _, s := range t.All {
 		clock, err := decode.NewClock(t.Time)
-		if err != nil || !slices.Contains(used, s.From) || len(s.Stats.Times) == 0 || s.Stats.Times[0].Received.IsZero() {
+		hasReceipt := len(s.Stats.Times) > 0 && !s.Stats.Times[0].Received.IsZero()
+		if err != nil || !slices.Contains(used, s.From) || !hasReceipt {
 			continue
 		}
 		ns, _, err := clock.Read(s.Stats.Times[0].Text, "", s.Stats.Times[0].Received)
-		old, named, taken, other := float64(s.Stats.Times[0].Received.UnixNano()-ns), vocab.FirstTime.MatchString(s.From),
-			"last", t.Every
+		age := float64(s.Stats.Times[0].Received.UnixNano() - ns)
+		named, taken, other := vocab.FirstTime.MatchString(s.From), "last", t.Every
 		switch {
 		case err != nil:
 			continue
-		case old > span-2e9 && (named || old > max(span*0.7, 2e9)): // nothing is measured after it was sent
+		// nothing is measured after it was sent
+		case age > span-seriesSlackNanos && (named || age > max(span*minSpanShare, seriesSlackNanos)):
 			t.Time.Every, t.TimeReason, taken, other = t.Every, "the first value has it, the others are after it",
 				"first", "-"+t.Every
-			if named || old < span*1.3+2e9 {
+			if named || age < span*maxSpanShare+seriesSlackNanos {
 				continue
 			}
 		case !named:
@@ -197,17 +213,21 @@ func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
 	t.Sources = slices.DeleteFunc(t.Sources, func(s model.Candidate) bool { return s.From == t.Every })
 }
 
-// offset adds to the time that stands around rows how far each is from it, and returns the path of that.
-func offset(t *model.Draft) []string {
-	if t.Rows == "" || t.Time.From == "received" || traits.HasRowTimes(t) || t.Time.Plus != "" || t.Time.Format != "" {
+// addRowOffset adds each row's offset field to the timestamp of the message, and returns the path of that field.
+func addRowOffset(t *model.Draft) []string {
+	plainTimestamp := t.Time.From != "received" && t.Time.Plus == "" && t.Time.Format == ""
+	if t.Rows == "" || !plainTimestamp || traits.HasRowTimes(t) {
 		return nil
 	}
+	isRowKey := func(o model.Candidate) bool { return o.Key && !o.Outer && o.From[0] != 'i' }
 	for _, s := range t.Sources {
 		m := vocab.OffsetName.FindStringSubmatch(vocab.Snake(s.LeafName()))
-		if m == nil || s.Outer || s.Stats.ColumnType("") != "DOUBLE" || len(s.Stats.Distinct) < 2 ||
-			(m[2] == "" || m[3] == "") && slices.ContainsFunc(t.Sources, func(o model.Candidate) bool {
-				return o.Key && !o.Outer && o.From[0] != 'i'
-			}) {
+		if m == nil || s.Outer {
+			continue
+		}
+		varyingNumber := s.Stats.ColumnType("") == "DOUBLE" && len(s.Stats.Distinct) > 1
+		ambiguousName := m[2] == "" || m[3] == ""
+		if !varyingNumber || ambiguousName && slices.ContainsFunc(t.Sources, isRowKey) {
 			continue
 		}
 		t.Time.Plus, t.Time.Unit, t.TimeReason = s.From, cmp.Or(m[5], "s"), "and how far each row is from it"
@@ -219,21 +239,23 @@ func offset(t *model.Draft) []string {
 	return nil
 }
 
-// timeOfList gives the elements of a list that have no time that of another one.
-func timeOfList(t *model.Draft, list []timeField) {
+// shareListTime applies the timestamp of one list element to the elements that have none.
+func shareListTime(t *model.Draft, list []timeField) {
 	at := slices.IndexFunc(list, func(c timeField) bool { return c.path == t.Time.From })
-	if at >= 0 && t.Rows == "$" && t.Time.Plus == "" && strings.HasPrefix(t.Time.From, "@.") &&
-		list[at].v.Count == len(t.Samples) && slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
+	inElement := t.Rows == "$" && t.Time.Plus == "" && strings.HasPrefix(t.Time.From, "@.")
+	oncePerMessage := at >= 0 && list[at].v.Count == len(t.Samples)
+	if inElement && oncePerMessage && slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
 		return len(s.Docs[0].Members) > 1 && s.Docs[0].Kind == decode.Array
 	}) {
 		t.Time.From = "first(" + t.Time.From + ", $[*]" + t.Time.From[1:] + ")"
 	}
 }
 
-// timesElsewhere gives the messages that lack the time that was chosen one that they have in another place.
-func (a *Chooser) timesElsewhere(t *model.Draft, list []timeField) {
+// addFallbackTimes adds alternative paths for the messages that lack the chosen timestamp.
+func (a *Chooser) addFallbackTimes(t *model.Draft, list []timeField) {
 	at := slices.IndexFunc(list, func(c timeField) bool { return c.path == t.Time.From })
-	if at < 0 || t.Rows != "" || t.Time.Plus != "" || t.Time.From[0] != '$' {
+	oneMessageField := t.Rows == "" && t.Time.Plus == ""
+	if at < 0 || !oneMessageField || t.Time.From[0] != '$' {
 		return
 	}
 	paths, has := []string{t.Time.From}, func(c *timeField, s *payload.Sample) bool {
@@ -244,8 +266,10 @@ func (a *Chooser) timesElsewhere(t *model.Draft, list []timeField) {
 	for {
 		rest := slices.DeleteFunc(slices.Clone(list), func(c timeField) bool {
 			s, key := c.try(t.Time.Format), vocab.Snake(c.key)
-			fits := s.score == scoreNearReceipt && (!s.local || t.Time.Zone != "") && c.path[0] == '$' &&
-				vocab.TimeNames.MatchString(key) && (!vocab.OtherEventTime.MatchString(key) || periodEnd.MatchString(key))
+			parses := s.score == scoreNearReceipt && (!s.local || t.Time.Zone != "")
+			named := vocab.TimeNames.MatchString(key) &&
+				(!vocab.OtherEventTime.MatchString(key) || periodEnd.MatchString(key))
+			fits := parses && c.path[0] == '$' && named
 			return !fits || !slices.ContainsFunc(lack, func(s payload.Sample) bool { return has(&c, &s) })
 		})
 		if len(rest) == 0 {
@@ -260,9 +284,9 @@ func (a *Chooser) timesElsewhere(t *model.Draft, list []timeField) {
 	}
 }
 
-// withoutKept leaves the times of retained messages out of the search, where enough others came: their receipt says
-// nothing about a clock.
-func withoutKept(t *model.Draft, list []timeField) {
+// ignoreRetained drops the timestamps of retained messages if enough others remain: their time of receipt reveals
+// nothing about the clock.
+func ignoreRetained(t *model.Draft, list []timeField) {
 	kept := map[time.Time]bool{}
 	for _, s := range t.Samples {
 		kept[s.At] = kept[s.At] || s.Retained
@@ -284,8 +308,7 @@ func lacksZone(m payload.TimedValue) bool {
 	return decode.NoZone(err)
 }
 
-// withoutZone is what is known of those of its times that do not say their zone. The others say nothing about that
-// clock.
+// withoutZone estimates from only the values that carry no zone. The others reveal nothing about the local clock.
 func (c *timeField) withoutZone(all timeEstimate) (timeEstimate, *payload.Stats) {
 	v := *c.v
 	if v.Times = slices.DeleteFunc(slices.Clone(v.Times), func(m payload.TimedValue) bool {
@@ -296,15 +319,18 @@ func (c *timeField) withoutZone(all timeEstimate) (timeEstimate, *payload.Stats)
 	return (&timeField{v: &v}).try(""), &v
 }
 
-// timeInTopic takes a level for the time of messages that have none, if it runs. One that stands is the start of
-// something.
+// timeInTopic uses a topic level as the event time of messages without one, if it advances. A constant level is a
+// start time.
 func timeInTopic(t *model.Draft) {
 	for i, l := range t.Levels {
-		if t.Time.From != "received" || !l.Variable || l.UserSet || l.Rest || l.Name == model.AnyLevel {
+		available := l.Variable && !l.UserSet
+		wildcard := l.Rest || l.Name == model.AnyLevel
+		if t.Time.From != "received" || !available || wildcard {
 			continue
 		}
-		if v := t.TimesAt(i); (v.BeginsWithTime() || vocab.WithZone.MatchString(v.First())) && v.FollowReceipt() &&
-			!repeatsTopic(t) {
+		v := t.TimesAt(i)
+		isTime := v.BeginsWithTime() || vocab.WithZone.MatchString(v.First())
+		if isTime && v.FollowReceipt() && !repeatsTopic(t) {
 			own := *t.Group
 			own.Levels, t.Group = slices.Clone(t.Levels), &own
 			t.Levels[i].Name, t.Time.From, t.TimeReason = model.TimeColumn, "{"+model.TimeColumn+"}", "a level of the topic"
@@ -312,7 +338,7 @@ func timeInTopic(t *model.Draft) {
 	}
 }
 
-// repeatsTopic reports a topic that has come again after some seconds.
+// repeatsTopic reports whether a topic recurs after its first burst of messages.
 func repeatsTopic(t *model.Draft) bool {
 	first := map[string]time.Time{}
 	return slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
@@ -321,8 +347,8 @@ func repeatsTopic(t *model.Draft) bool {
 	})
 }
 
-// timeOfFixes gives them their time. Only RMC says the day.
-func timeOfFixes(t *model.Draft) {
+// setNMEATime sets the event time of NMEA sentences. Only RMC includes the date.
+func setNMEATime(t *model.Draft) {
 	root := payload.FieldOf(t.Samples)
 	t.Time, t.TimeReason = decode.Time{From: "$.time"}, "that of the satellites"
 	if dated := root.Index["time"]; !dated.HasValues() || dated.Stats.Nulls > root.Index["clock"].Stats.Nulls {
@@ -333,18 +359,22 @@ func timeOfFixes(t *model.Draft) {
 	})
 }
 
-// WillWords are the words of a will, by the word that a device says when it has connected.
+// WillWords maps the state that a device publishes on connecting to the state in its last will.
 var WillWords = map[string]string{"online": "offline", "Online": "Offline", "ONLINE": "OFFLINE",
 	"connected": "disconnected", "Connected": "Disconnected", "CONNECTED": "DISCONNECTED"}
 
-// lastWillCondition is the condition for the last wills among messages with a time of their own, "" if there are
-// none. Few come while discover listens, so it is enough that a device says that it is there.
+// lastWillCondition returns the condition that identifies last wills among timestamped messages, or "". A will is
+// written on connecting, so by its own timestamp "offline" would never be the latest state. Wills rarely arrive during
+// discovery, so an "online" message is evidence enough.
 func lastWillCondition(t *model.Draft) string {
 	measured := func(s model.Candidate) bool { // in each message: these are readings, which may come late
-		return s.Stats.Numbers == len(t.Samples) && !s.Stats.AreTimes() &&
-			(!s.Stats.Integers || vocab.NamesQuantity(s.LeafName()) && len(s.Stats.Distinct) > 1)
+		if s.Stats.Numbers != len(t.Samples) || s.Stats.AreTimes() {
+			return false
+		}
+		return !s.Stats.Integers || vocab.NamesQuantity(s.LeafName()) && len(s.Stats.Distinct) > 1
 	}
-	if t.Rows != "" || t.Time.From == "received" || t.Format.Name != "json" || slices.ContainsFunc(t.Sources, measured) {
+	timestampedJSON := t.Rows == "" && t.Time.From != "received" && t.Format.Name == "json"
+	if !timestampedJSON || slices.ContainsFunc(t.Sources, measured) {
 		return ""
 	}
 	for _, s := range t.Sources {

@@ -13,18 +13,30 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// A time that was taken and may be the wrong one is named, and so is one that could not be taken.
+const (
+	minTimeGap     = 900 * time.Millisecond // closer timestamps in a message mark the same moment
+	erraticSpread  = 10 * time.Second       // a delay that varies more is reported
+	maxUptime      = 5 * 365 * 24 * time.Hour
+	minUptimeRate  = 0.01 // units per second
+	maxDayOfMonth  = 31
+	maxUnixSeconds = 1e10
+)
 
-// leastApart is from which distance two times of a message are two moments.
-const leastApart = 900 * time.Millisecond
-
-// inFix are times of a position. They stand still without a fix, while the device measures other things.
-var inFix = vocab.Compile(`(?i)\.(position|location|gps|gnss)\.`)
+// positionPath matches fields of a position. Their timestamp stalls without a GPS fix, while other measurements go on.
+var positionPath = vocab.Compile(`(?i)\.(position|location|gps|gnss)\.`)
 
 var lastUpdate = vocab.Compile(`^last_?update`)
 
-// doubtTime names what speaks against the one of some times that was taken.
-func (a *Chooser) doubtTime(list []timeField, stamps []timeEstimate, at int) {
+// looksCurrent reports a field of recent timestamps, even if it is not named as a time.
+func (c *timeField) looksCurrent() bool {
+	key := vocab.Snake(c.key)
+	updates := len(c.v.Distinct) > 1 || vocab.UpdateTerm.MatchString(key)
+	ofOtherEvent := vocab.OtherEventTime.MatchString(key) || vocab.PreviousValue.MatchString(c.path)
+	return updates && !ofOtherEvent && c.v.AreRecent()
+}
+
+// reportAlternatives reports other timestamps that could be the event time instead of list[at].
+func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at int) {
 	best := stamps[at]
 	var others []string
 	var fix fmt.Stringer = model.Advice("edit time in edge.yaml")
@@ -35,30 +47,31 @@ func (a *Chooser) doubtTime(list []timeField, stamps []timeEstimate, at int) {
 		others = append(others, said)
 	}
 	for i, s := range stamps {
-		if c := &list[i]; s.score <= 0 && c.plus == nil &&
-			(len(c.v.Distinct) > 1 || vocab.UpdateTerm.MatchString(vocab.Snake(c.key))) && c.v.AreRecent() &&
-			!vocab.OtherEventTime.MatchString(vocab.Snake(c.key)) && !vocab.PreviousValue.MatchString(c.path) { // whatever it is called
+		if c := &list[i]; s.score <= 0 && c.plus == nil && c.looksCurrent() {
 			s = c.try("")
+		}
+		if i == at || s.score <= 0 {
+			continue
 		}
 		apart, earlier := (s.off - best.off).Abs(), s.off < best.off
 		said := fmt.Sprintf("%s (%s apart)", prose.Clean(list[i].path, 80), apart.Round(time.Second))
-		if s.local != best.local { // nobody knows the hours between them
+		if s.local != best.local { // the zone offset between them is unknown
 			apart, earlier = (apart - apart.Round(time.Hour)).Abs(), true
 			said = fmt.Sprintf("%s (%s)", prose.Clean(list[i].path, 80), prose.Clean(list[i].v.First(), 40))
 		}
-		if key := vocab.Snake(list[i].key); i != at && apart < leastApart && s.score > 0 &&
-			(vocab.HeardAt.MatchString(key) || lastUpdate.MatchString(key)) {
+		key := vocab.Snake(list[i].key)
+		if apart < minTimeGap && (vocab.HeardAt.MatchString(key) || lastUpdate.MatchString(key)) {
 			if s.local == best.local {
 				said = prose.Clean(list[i].path, 80) + " (the same so far; it may stop while old values are sent again)"
 			}
 			add(&list[i], said)
 		}
-		mayBeMeasured := earlier || inFix.MatchString(list[at].path) ||
-			!vocab.SentTime.MatchString(vocab.Snake(list[i].key))
+		mayBeMeasured := earlier || positionPath.MatchString(list[at].path) || !vocab.SentTime.MatchString(key)
 		plausible := s.score == best.score || mayBeMeasured && s.off.Abs() < payload.MaxBehind
 		asClose := list[i].depth/outerDepth <= list[at].depth/outerDepth ||
 			!vocab.TimeNames.MatchString(vocab.Snake(list[at].key))
-		if i != at && apart >= leastApart && s.score > 0 && plausible && asClose && !slices.Contains(others, said) {
+		competes := apart >= minTimeGap && plausible && asClose
+		if competes && !slices.Contains(others, said) {
 			add(&list[i], said)
 		}
 	}
@@ -66,35 +79,44 @@ func (a *Chooser) doubtTime(list []timeField, stamps []timeEstimate, at int) {
 		a.Note(model.TimeField, a.stream, "other timestamps beside %s: %s. If one is the time of the measurement: %s",
 			prose.Clean(list[at].path, 80), strings.Join(others, ", "), fix)
 	}
-	outer, around := false, false // an object around it, or around its list, has a time that advances with each message
+}
+
+// reportDoubts reports the evidence against the chosen timestamp, list[at].
+func (a *Chooser) reportDoubts(list []timeField, stamps []timeEstimate, at int) {
+	a.reportAlternatives(list, stamps, at)
+	best := stamps[at]
+	outer, around := false, false // a running clock is in an enclosing object; outside the list
 	for i, s := range stamps {
-		runs := s.score > 0 && s.known && s.spread < 5*time.Second && !vocab.MeasuredTime.MatchString(list[at].key)
-		outer, around = outer || runs && list[i].depth < list[at].depth, around ||
-			runs && list[i].depth/outerDepth > list[at].depth/outerDepth
+		runs := s.isRunning() && !vocab.MeasuredTime.MatchString(list[at].key)
+		outer = outer || runs && list[i].depth < list[at].depth
+		around = around || runs && list[i].depth/outerDepth > list[at].depth/outerDepth
 	}
 	const advice = "It was taken for the time of the measurement; if it is that of something else, write time: " +
 		"{from: received} in edge.yaml"
 	c, key := &list[at], vocab.Snake(list[at].key)
-	switch _, known := rankOfTime(key); {
+	_, known := rankOfTime(key)
+	positional := vocab.OwnPlace.MatchString(c.path)
+	unusualName := !known && !positional && !periodEnd.MatchString(key)
+	erratic := best.spread > erraticSpread && !positional
+	late := best.ahead() < -payload.MaxAhead && best.off > -payload.MaxBehind
+	switch {
 	case c.path == "$": // on a topic of its own, which has another finding
-	case around && c.growsOld():
+	case around && c.repeatsWhenStale():
 		a.Note(model.TimeField, a.stream, "%s is the same in later messages, so it may be the time of the last "+
 			"change. Then a steady value looks old, and its device silent. %s", prose.Clean(c.path, 60), advice)
-	case (outer || !vocab.TimeNames.MatchString(key)) && best.spread > 10*time.Second &&
-		!vocab.OwnPlace.MatchString(c.path):
+	case erratic && (outer || !vocab.TimeNames.MatchString(key)):
 		a.Note(model.TimeField, a.stream, "%s is now older, now newer. %s", prose.Clean(c.path, 60), advice)
-	case (strings.Contains(key, "last") || !known && !vocab.OwnPlace.MatchString(c.path) && !periodEnd.MatchString(key)) &&
-		best.ahead() < -payload.MaxAhead && best.off > -payload.MaxBehind:
+	case late && (strings.Contains(key, "last") || unusualName):
 		a.Note(model.TimeField, a.stream, "%s is %s before the receipt. %s",
 			prose.Clean(c.path, 60), prose.Duration(-best.ahead()), advice)
-	case toMinutes.MatchString(c.v.First()) && best.ahead() < -payload.OneMoment && best.ahead() > -time.Minute:
+	case withoutSeconds.MatchString(c.v.First()) && best.ahead() < -payload.OneMoment && best.ahead() > -time.Minute:
 		a.Note(model.TimeField, a.stream, "%s has no seconds, so readings of one minute have the same time. %s",
 			prose.Clean(c.path, 60), advice)
 	}
 }
 
-// growsOld reports a field whose time comes again in a later message, when it is minutes old.
-func (c *timeField) growsOld() bool {
+// repeatsWhenStale reports a row timestamp that is repeated in a later message, when it is minutes old.
+func (c *timeField) repeatsWhenStale() bool {
 	return strings.HasPrefix(c.path, "@.") && slices.ContainsFunc(c.v.Times, func(m payload.TimedValue) bool {
 		at, err := decode.ReadTime(m.Text)
 		return err == nil && m.Received.Sub(at) > payload.MaxAhead &&
@@ -104,40 +126,45 @@ func (c *timeField) growsOld() bool {
 	})
 }
 
-// toMinutes are times that end without seconds.
-var toMinutes = vocab.Compile(`\d[T ,]+\d\d?:\d\d?$`)
+// withoutSeconds matches times without seconds.
+var withoutSeconds = vocab.Compile(`\d[T ,]+\d\d?:\d\d?$`)
 
-// runs reports what advances with each message as a clock does, and is no uptime.
-func (c *timeField) runs() bool {
+// advancesLikeClock reports a field that advances with each message and is not an uptime.
+func (c *timeField) advancesLikeClock() bool {
 	v, key := c.v, vocab.Snake(c.key)
-	if vocab.DayName.MatchString(key) && len(v.Times) > 0 && v.Words == 0 && v.Min > 31 { // 50126
+	numericDate := len(v.Times) > 0 && v.Words == 0 && v.Min > maxDayOfMonth // 50126
+	if numericDate && vocab.DayName.MatchString(key) {
 		return true
 	}
-	if len(v.Times) < 2 || len(v.Distinct) <= len(v.Times)/2 && len(v.Distinct) < 4 ||
-		vocab.OtherEventTime.MatchString(key) {
+	rarelyChanges := len(v.Distinct) <= len(v.Times)/2 && len(v.Distinct) < enoughDistinct
+	if len(v.Times) < 2 || rarelyChanges || vocab.OtherEventTime.MatchString(key) {
 		return false
 	}
 	first, last := v.Times[0], v.Times[len(v.Times)-1]
 	if v.Words > 0 {
-		return vocab.DateLike.MatchString(first.Text) &&
-			(vocab.MayBeTimestamp.MatchString(first.Text) || vocab.WordTime.MatchString(first.Text)) &&
-			(vocab.TimeNames.MatchString(key) ||
-				strings.Contains(first.Text, first.Received.Format("2006")) && strings.Contains(first.Text, ":"))
+		looksLikeDate := vocab.DateLike.MatchString(first.Text) &&
+			(vocab.MayBeTimestamp.MatchString(first.Text) || vocab.WordTime.MatchString(first.Text))
+		hasYearAndTime := strings.Contains(first.Text, first.Received.Format("2006")) && strings.Contains(first.Text, ":")
+		return looksLikeDate && (vocab.TimeNames.MatchString(key) || hasYearAndTime)
 	}
 	x, _ := decode.Number(first.Text)
 	y, _ := decode.Number(last.Text)
-	pace := (y - x) / last.Received.Sub(first.Received).Seconds()
-	uptime := pace > 0.01 && x/pace < (5*365*24*time.Hour).Seconds()
-	return v.Integers && v.Min > 1e10 && vocab.TimeNames.MatchString(key) ||
-		y > x && !uptime && (len(key) > 1 && slices.Contains(timeOrder, key) || strings.Contains(key, "stamp"))
+	rate := (y - x) / last.Received.Sub(first.Received).Seconds()
+	uptime := rate > minUptimeRate && x/rate < maxUptime.Seconds()
+	if v.Integers && v.Min > maxUnixSeconds && vocab.TimeNames.MatchString(key) {
+		return true
+	}
+	named := len(key) > 1 && slices.Contains(timeOrder, key) || strings.Contains(key, "stamp")
+	return y > x && !uptime && named
 }
 
-// noteTimes names what is called a time, changes as times do, and cannot be read as such.
-func (a *Chooser) noteTimes(list []timeField) {
+// reportUnparsable reports the first field that behaves like a timestamp but cannot be parsed.
+func (a *Chooser) reportUnparsable(list []timeField) {
 	for i := range list {
 		c := &list[i]
-		if v := c.v; c.runs() && !c.short && !c.isDisplay() && !v.AreRecent() {
-			if slices.Contains(a.Unreadable, c.path) && c.path != "$" { // on another topic
+		isTimestamp := c.advancesLikeClock() && !c.short && !c.isDisplay()
+		if v := c.v; isTimestamp && !v.AreRecent() {
+			if slices.Contains(a.Unreadable, c.path) && c.path != "$" { // already reported for another topic
 				return
 			}
 			a.Unreadable = append(a.Unreadable, c.path)
@@ -149,65 +176,69 @@ func (a *Chooser) noteTimes(list []timeField) {
 	}
 }
 
-// preferredTime is the time that the readings speak for, where the names have chosen another one.
+// preferredTime returns the candidate that the values favour over list[at], which won by name; else at.
 func preferredTime(list []timeField, stamps []timeEstimate, at int) int {
 	best, taken, have := at, &list[at], &stamps[at]
 	for i := range list {
 		c, s := &list[i], &stamps[i]
-		if s.score > 0 && (c.runsBeside(s, taken, have) || c.comesBefore(s, taken, have)) &&
-			(best == at || s.score > stamps[best].score) {
+		better := s.score > 0 && (c.runsBeside(s, taken, have) || c.comesBefore(s, taken, have))
+		if better && (best == at || s.score > stamps[best].score) {
 			best = i
 		}
 	}
 	return best
 }
 
-// sentLater reports a time that is so old that the agent would put it right, beside one of sending that shows the
-// clock to be right.
+// sentLater reports a timestamp so old that the agent would correct it, although a send time beside it shows that the
+// clock is right.
 func sentLater(list []timeField, stamps []timeEstimate, at int) bool {
 	for i, s := range stamps {
-		if s.score > 0 && !s.local && s.off.Abs() < payload.OneMoment && list[i].depth == list[at].depth &&
-			vocab.BySender.MatchString(list[i].key) {
+		accurate := s.score > 0 && !s.local && s.off.Abs() < payload.OneMoment
+		if accurate && list[i].depth == list[at].depth && vocab.BySender.MatchString(list[i].key) {
 			return !stamps[at].local && stamps[at].off < -SlowClock
 		}
 	}
 	return false
 }
 
-// runsBeside reports a running clock around a time that stands now and then: that is the time of a past event.
+// runsBeside reports a running clock outside a chosen timestamp that stalls, and so marks a past event.
 func (c *timeField) runsBeside(s *timeEstimate, taken *timeField, have *timeEstimate) bool {
-	stands := have.spread > payload.OneMoment && taken.v.Repeats && !vocab.MeasuredTime.MatchString(taken.key) &&
-		!vocab.OwnPlace.MatchString(taken.path)
-	return stands && s.known && s.spread < 5*time.Second && c.depth < taken.depth &&
-		c.depth/outerDepth == taken.depth/outerDepth
+	stalls := have.spread > payload.OneMoment && taken.v.Repeats
+	pastEvent := stalls && !vocab.MeasuredTime.MatchString(taken.key) && !vocab.OwnPlace.MatchString(taken.path)
+	encloses := c.depth < taken.depth && c.depth/outerDepth == taken.depth/outerDepth
+	return pastEvent && s.isRunning() && encloses
 }
 
-// speaksForAll are places whose time is not that of one part of a message.
-var speaksForAll = vocab.Compile(`(?i)^[$@](\.(data|payload|values|telemetry|measurements?|readings?))*\.\w+$`)
+// topLevelPath matches paths whose timestamp applies to the whole message or row.
+var topLevelPath = vocab.Compile(`(?i)^[$@](\.(data|payload|values|telemetry|measurements?|readings?))*\.\w+$`)
 
-// comesBefore reports a time that keeps interval with the messages, and is earlier than that of their sending, or of
-// the gateway that decoded it.
+// comesBefore reports a steady timestamp that precedes the chosen one, which is a send time or a gateway's time.
 func (c *timeField) comesBefore(s *timeEstimate, taken *timeField, have *timeEstimate) bool {
 	key := vocab.Snake(c.key)
+	steadilyEarlier := s.steady && s.off < have.off && s.local == have.local
+	isSendTime := vocab.SentTime.MatchString(key) && !strings.HasPrefix(key, "last_update")
+	hasDate := !slices.Contains(partialFormats, s.time.Format)
 	switch {
-	case !s.steady || s.off >= have.off || s.local != have.local || vocab.PreviousValue.MatchString(c.path):
+	case !steadilyEarlier || vocab.PreviousValue.MatchString(c.path):
 		return false
 	case vocab.DecodedIn.MatchString(c.path) && !vocab.DecodedIn.MatchString(taken.path):
-		return c.depth < outerDepth && s.off > -time.Hour && vocab.TimeNames.MatchString(c.key) &&
-			!vocab.SentTime.MatchString(c.key) && !vocab.OtherEventTime.MatchString(key)
+		named := vocab.TimeNames.MatchString(c.key) && !vocab.SentTime.MatchString(c.key) &&
+			!vocab.OtherEventTime.MatchString(key)
+		return c.depth < outerDepth && s.off > -time.Hour && named
 	case vocab.MeasuredAt.MatchString(key) && !vocab.MeasuredTime.MatchString(vocab.Snake(taken.key)) &&
 		s.ahead() < -time.Minute:
-		zone := (s.off - have.off - (s.off - have.off).Round(time.Hour)).Abs() < payload.OneMoment // it may be a local time with a Z
+		if gap := s.off - have.off; (gap - gap.Round(time.Hour)).Abs() < payload.OneMoment {
+			return false // it may be a local time marked as UTC
+		}
 		fresh := !c.rare && len(c.v.Distinct) >= len(taken.v.Distinct) && s.off > -payload.MaxBehind
-		return fresh && !zone && c.depth/outerDepth <= taken.depth/outerDepth && !slices.Contains(clocks, s.time.Format) &&
-			speaksForAll.MatchString(c.path)
-	case !vocab.SentTime.MatchString(vocab.Snake(taken.key)) || taken.plus != nil ||
-		vocab.SentTime.MatchString(key) && !strings.HasPrefix(key, "last_update"):
+		coversRow := c.depth/outerDepth <= taken.depth/outerDepth && topLevelPath.MatchString(c.path)
+		return fresh && hasDate && coversRow
+	case !vocab.SentTime.MatchString(vocab.Snake(taken.key)) || taken.plus != nil || isSendTime:
 		return false
 	}
-	return have.off-s.off >= leastApart && s.ahead() > -2*time.Minute && len(c.v.Distinct)*2 > len(c.v.Times) &&
-		!slices.Contains(clocks, s.time.Format)
+	shortlyBefore := have.off-s.off >= minTimeGap && s.ahead() > -nearReceipt
+	return shortlyBefore && len(c.v.Distinct)*2 > len(c.v.Times) && hasDate
 }
 
-// SlowClock is from which age of all readings the agent takes their clock for slow.
+// SlowClock is the age of all readings from which the agent treats their clock as slow.
 const SlowClock = 30 * time.Second

@@ -17,46 +17,74 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
+// Base scores of a timestamp, by its distance from the time of receipt.
+const (
+	scoreNearReceipt = 3
+	scoreParsed      = 1   // late, or the time of receipt is unknown
+	scoreFar         = 0.5 // an old reading, or the time of another event
+)
+
+const (
+	nearReceipt      = 2 * time.Minute // largest distance that earns scoreNearReceipt
+	nearReceiptLocal = 15 * time.Hour  // the same when the zone is unknown
+	clockJitter      = 5 * time.Second // variation in the delay of a running clock
+	pastEventAge     = 2 * time.Hour   // from this age, a repeated timestamp marks a past event
+	enoughDistinct   = 4               // this many different values show that a field changes
+	maxParseAttempts = 5               // a format is abandoned if it fails on this many leading values
+	minParsedPercent = 60
+
+	zoneTolerance                = 6 * time.Minute
+	minZoneOffset, maxZoneOffset = -12 * time.Hour, 14 * time.Hour
+)
+
+// Plausible ranges of numeric timestamps with other epochs than 1970.
+const (
+	minDays, maxDays           = 40000, 80000
+	minTicks, maxTicks         = 1e17, 1e18
+	minSince2000, maxSince2000 = 4e8, 1.4e9
+)
+
+// timeOrder lists the usual names of the event time, best first.
 var timeOrder = []string{"time", "timestamp", "tst", "ts", "datetime", "date_time", "measured_at", "event_time", "t"}
 
 var (
-	// periodEnd are ends of a count, at which it is sent.
+	// periodEnd matches the end of a counting period, which is when the count is sent.
 	periodEnd = vocab.Compile(`(^|_)(end_|to$)`)
-	// ofReadings are objects whose time is better than one of the same name in the envelope.
-	ofReadings = vocab.Compile(`(?i)\.(telemetry|measurements?|readings?|samples?|values|data|after|current)\.[^.]*$|^first\(`)
+	// readingsPath matches objects whose timestamp outranks one of the same name in the envelope.
+	readingsPath = vocab.Compile(`(?i)\.(telemetry|measurements?|readings?|samples?|values|data|after|current)\.[^.]*$|^first\(`)
 )
 
-// clocks are patterns of times without a day, a month or a year.
-var clocks = []string{"HH:mm:ss", "H:m:s", "HHmmss", "HH:mm", "h:mm:ss a", "ddHHmmX", "MMM d HH:mm:ss", "MM-dd HH:mm:ss",
-	"MM/dd HH:mm:ss", "dd/MM HH:mm:ss", "dd.MM. HH:mm:ss", "dd.MM. HH:mm"}
+// partialFormats are the time formats that lack the day, the month or the year.
+var partialFormats = []string{"HH:mm:ss", "H:m:s", "HHmmss", "HH:mm", "h:mm:ss a", "ddHHmmX", "MMM d HH:mm:ss",
+	"MM-dd HH:mm:ss", "MM/dd HH:mm:ss", "dd/MM HH:mm:ss", "dd.MM. HH:mm:ss", "dd.MM. HH:mm"}
 
-// timeField is a place that may have the event time.
+// timeField is a candidate for the event time.
 type timeField struct {
 	path, key string
 	v         *payload.Stats
 	depth     int
-	plus      []*timeField
-	format    string // it has this one
-	rare      bool   // most readings lack it
-	ofFix     bool   // and the message has a thermometer, which needs none
-	short     bool   // six digits each: a date only if it is that of today
+	plus      []*timeField // fields that complete it, such as the time of day of a date
+	format    string       // if known in advance
+	rare      bool         // missing from many readings
+	ofFix     bool         // time of a GPS fix, in a message whose temperature needs no fix
+	short     bool         // date and time of six digits each: accepted only near the time of receipt
 }
 
-// timeEstimate is what was found out about a candidate.
+// timeEstimate is the result of parsing a candidate.
 type timeEstimate struct {
 	time  decode.Time
 	score float64
 	note  string
-	local bool // the clock does not say its zone
-	off   time.Duration
-	known bool // off was measured
+	local bool          // the values carry no zone
+	off   time.Duration // median offset from the time of receipt
+	known bool          // off was measured
 
-	spread time.Duration // of how far it is from the receipt
-	steady bool          // it is always the same
-	rivals []string      // patterns that fit as well as its own
+	spread time.Duration // range of the offsets
+	steady bool          // the offset is nearly constant
+	rivals []string      // formats that fit equally well
 }
 
-// ahead is how far a time is after its receipt, whatever its zone is.
+// ahead is the offset from the time of receipt, less any zone offset.
 func (s *timeEstimate) ahead() time.Duration {
 	if s.local {
 		return s.off - s.off.Round(15*time.Minute)
@@ -64,8 +92,33 @@ func (s *timeEstimate) ahead() time.Duration {
 	return s.off
 }
 
-// eventTime chooses the event time of messages; without one it is the time of receipt. zone is that of another time
-// in them, "" if none has one.
+// isRunning reports a usable timestamp that advances with each message.
+func (s *timeEstimate) isRunning() bool { return s.score > 0 && s.known && s.spread < clockJitter }
+
+// estimate parses a candidate, and corrects the result by comparing it with this machine's zone.
+func (a *Chooser) estimate(c *timeField) timeEstimate {
+	s := c.read()
+	_, here := a.localOffset()
+	matchesNoClock := s.off.Abs() > payload.MaxAhead && (s.off-here).Abs() > payload.MaxAhead
+	if slices.Contains(partialFormats, s.time.Format) && s.local && matchesNoClock {
+		s.score = 0 // it may be a duration, and the time of receipt is as good
+	}
+	showsLocalTime := func() bool { return here != 0 && (s.off-here).Abs() < payload.OneMoment }
+	claimsZone := s.score > 0 && !s.local && s.time.Format == ""
+	wrongZone := claimsZone && s.steady && showsLocalTime()
+	if wrongZone && c.hasTimeName() {
+		c.format = decode.AsLocal
+		s = c.read()
+		s.score = min(s.score, scoreFar) // below a timestamp with a correct zone
+	}
+	if (s.time.Format == decode.InTicks || s.time.Format == decode.Since2000) && showsLocalTime() { // DateTime.Now
+		s.local = true
+	}
+	return s
+}
+
+// eventTime chooses the event time, and falls back to the time of receipt. zone is that of the enclosing message's
+// timestamp, or "".
 func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used []string, note string) {
 	best, at, ahead := timeEstimate{}, -1, time.Duration(0)
 	var early *timeField
@@ -79,28 +132,15 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 	for i := range list {
 		c := &list[i]
 		if c.plus == nil && slices.ContainsFunc(list, func(o timeField) bool {
-			return len(o.plus) == 1 && o.plus[0].path == c.path && !o.short && o.read().score > 0
+			completes := len(o.plus) == 1 && o.plus[0].path == c.path
+			return completes && !o.short && o.read().score > 0
 		}) {
 			continue // the time of day of a date
 		}
 		c.rare = c.depth < outerDepth && c.v.Count*3 < most*2
-		s := c.read()
-		if _, here := a.localOffset(); slices.Contains(clocks, s.time.Format) && s.local &&
-			s.off.Abs() > payload.MaxAhead && (s.off-here).Abs() > payload.MaxAhead {
-			s.score = 0 // it may be a duration, and the receipt is as good
-		}
-		if _, here := a.localOffset(); s.score > 0 && !s.local && s.time.Format == "" && here != 0 && s.steady &&
-			(s.off-here).Abs() < payload.OneMoment && c.isCalledTime() { // its Z is not true
-			c.format = decode.AsLocal
-			s = c.read()
-			s.score = min(s.score, 0.5) // behind a time that is what it claims
-		}
-		if _, here := a.localOffset(); (s.time.Format == decode.InTicks || s.time.Format == decode.Since2000) &&
-			here != 0 && (s.off-here).Abs() < payload.OneMoment { // as DateTime.Now counts
-			s.local = true
-		}
+		s := a.estimate(c)
 		stamps[i] = s
-		if !s.local && s.off > payload.MaxAhead { // it is no time of a reading
+		if !s.local && s.off > payload.MaxAhead { // readings are not from the future
 			ahead, early = s.off, c
 		} else if s.score > best.score {
 			best, at = s, i
@@ -118,7 +158,7 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 		return decode.Time{From: "received"}, nil,
 			"the clock of the device is " + prose.Duration(ahead.Round(time.Minute)) + " ahead"
 	case at < 0:
-		a.noteTimes(list)
+		a.reportUnparsable(list)
 		return decode.Time{From: "received"}, nil, "no time in the message"
 	case best.off < -payload.MaxBehind && !best.local:
 		old := prose.Clean(list[at].v.Times[0].Text, 30)
@@ -127,11 +167,11 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 	}
 	at = preferredTime(list, stamps, at)
 	best = stamps[at]
-	a.doubtTime(list, stamps, at)
+	a.reportDoubts(list, stamps, at)
 	if sentLater(list, stamps, at) {
 		best.time.Clock, best.note = "keep", "the readings are sent later, by a clock that is right"
 	}
-	if len(best.rivals) > 0 { // on the fifth of May
+	if len(best.rivals) > 0 { // as for 05/05
 		best.time.Format = a.chooseDateFormat(&best, list[at].v)
 	}
 	best.time.From, used = list[at].path, []string{list[at].path}
@@ -143,7 +183,8 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 		a.Note(model.TimeZone, a.stream, "%s claims to be UTC, and shows the clock of %s. It is read as local time; "+
 			"if it is UTC, take format and zone out of its time in edge.yaml", prose.Clean(best.time.From, 60), a.ZoneName)
 	}
-	if best.local && zone != "" && (best.ahead().Abs() > payload.OneMoment || best.off < -payload.MaxAhead) { // too old to show it
+	tooOldToShowZone := best.ahead().Abs() > payload.OneMoment || best.off < -payload.MaxAhead
+	if best.local && zone != "" && tooOldToShowZone {
 		best.time.Zone, best.note = zone, "the zone of the time of the message"
 	} else if best.local {
 		s, v := list[at].withoutZone(best)
@@ -166,26 +207,32 @@ var (
 
 // dateTimePairs finds dates with a time of day beside them.
 func dateTimePairs(list []timeField) (out []timeField) {
-	of := func(c *timeField, form vocab.Pattern) bool {
+	allMatch := func(c *timeField, form vocab.Pattern) bool {
 		return len(c.v.Times) > 0 && !strings.Contains(c.path, "\n") &&
 			!slices.ContainsFunc(c.v.Times, func(m payload.TimedValue) bool { return !form.MatchString(m.Text) })
 	}
+	isTimeOfDay := func(c *timeField) bool {
+		if allMatch(c, vocab.ClockOnly) || allMatch(c, dottedClock) {
+			return true
+		}
+		return allMatch(c, SixDigits) && vocab.TimeNames.MatchString(vocab.Snake(c.key))
+	}
 	for i := range list {
 		for j := range list {
-			if d, t := &list[i],
-				&list[j]; i != j &&
-				(d.depth == t.depth ||
-					d.depth >= outerDepth && t.depth < outerDepth && len(t.v.Distinct)*3 > len(t.v.Times)) &&
-				of(d, vocab.AnyDate) &&
-				(of(t, vocab.ClockOnly) || of(t, dottedClock) ||
-					of(t, SixDigits) && vocab.TimeNames.MatchString(vocab.Snake(t.key))) {
+			if i == j {
+				continue
+			}
+			d, t := &list[i], &list[j]
+			timePerRow := d.depth >= outerDepth && t.depth < outerDepth && len(t.v.Distinct)*3 > len(t.v.Times)
+			related := d.depth == t.depth || timePerRow
+			if related && allMatch(d, vocab.AnyDate) && isTimeOfDay(t) {
 				key := "datetime"
 				if vocab.OtherEventTime.MatchString(vocab.Snake(t.key)) {
 					key = t.key
 				}
 				out = append(out,
 					timeField{path: d.path, key: key, v: repeatedFor(d.v, t.v), depth: t.depth, plus: []*timeField{t}})
-			} else if i != j && d.depth == t.depth && of(d, SixDigits) && of(t, SixDigits) {
+			} else if d.depth == t.depth && allMatch(d, SixDigits) && allMatch(t, SixDigits) {
 				out = append(out,
 					timeField{path: d.path, key: "datetime", v: d.v, depth: d.depth, plus: []*timeField{t}, short: true})
 			}
@@ -203,7 +250,7 @@ func dateTimePairs(list []timeField) (out []timeField) {
 	return out
 }
 
-// dateParts are the names of the parts of a time that stand apart, and their letters in a pattern.
+// dateParts are the field names of the components of a time, with their format letters.
 var dateParts = []struct {
 	name   vocab.Pattern
 	letter string
@@ -211,8 +258,8 @@ var dateParts = []struct {
 	{vocab.Compile(`(^|_)(day|mday|dom|tag|date)$`), " d"}, {vocab.Compile(`(^|_)(hours?|hr|stunde)$`), " H"},
 	{vocab.Compile(`(^|_)(minutes?|min)$`), " m"}, {vocab.Compile(`(^|_)(seconds?|sec|sekunde)$`), " s"}}
 
-// timeFromParts finds year, month and day in fields of their own, with what they are followed by. In a line without
-// names they stand in this order.
+// timeFromParts combines separate year, month and day fields, and the time of day if present. In a positional list
+// they must come in this order.
 func timeFromParts(list []timeField, first int, year string) *timeField {
 	c := list[first]
 	holder, listed := model.ListOf(c.path)
@@ -256,106 +303,129 @@ func timeFromParts(list []timeField, first int, year string) *timeField {
 	return &c
 }
 
-// read tries to read the values as times.
+// read parses the values in each plausible format and returns the best result. A score of 0 rejects the field.
 func (c *timeField) read() (best timeEstimate) {
 	key := vocab.Snake(c.key)
 	if key == model.OfMinute || vocab.CoreQuantity.MatchString(key) {
 		return best
 	}
-	// it may be the time all the same when it advances with each message
+	// a field named after another event still qualifies if it advances with each message
 	other := vocab.OtherEventTime.MatchString(key) || vocab.PreviousValue.MatchString(c.path)
-	if other && !c.mayAdvance() || len(c.v.Times) == 0 || c.v.Count-c.v.Nulls < (c.v.Count+1)/2 {
+	sparse := len(c.v.Times) == 0 || c.v.Count-c.v.Nulls < (c.v.Count+1)/2
+	if other && !c.mayAdvance() || sparse {
 		return best
 	}
-	named := vocab.TimeNames.MatchString(key) ||
-		(strings.HasSuffix(key, "ts") || vocab.MeasuredTime.MatchString(key) && c.v.AreRecent()) &&
-			vocab.FullTime.MatchString(c.v.Times[0].Text)
-	var ticks []string
+	named := vocab.TimeNames.MatchString(key)
+	if !named && vocab.FullTime.MatchString(c.v.Times[0].Text) {
+		named = strings.HasSuffix(key, "ts") || vocab.MeasuredTime.MatchString(key) && c.v.AreRecent()
+	}
+	var dateless []string
 	if named || len(c.v.Distinct) > 2 {
-		ticks = c.ticks()
+		dateless = c.datelessFormats()
 	}
 	text := c.v.Times[0].Text
-	unsure := !vocab.FullTime.MatchString(text) && !vocab.WordTime.MatchString(text) ||
-		vocab.Digits.MatchString(c.key) && !vocab.OwnPlace.MatchString(c.path) // a place in a list that is a part of the message says nothing
-	unsure = unsure && !named && len(ticks) == 0
-	if unsure && (!vocab.MayBeTimestamp.MatchString(text) || len(c.v.Distinct) < 2) { // a number is a time only by its name
+	looksLikeTime := vocab.FullTime.MatchString(text) || vocab.WordTime.MatchString(text)
+	inNestedList := vocab.Digits.MatchString(c.key) && !vocab.OwnPlace.MatchString(c.path)
+	convincing := looksLikeTime && !inNestedList
+	unsure := !convincing && !named && len(dateless) == 0
+	if unsure && (!vocab.MayBeTimestamp.MatchString(text) || len(c.v.Distinct) < 2) { // a plain number needs a name
 		return best
 	}
 	_, known := rankOfTime(key)
 	receipts := len(slices.CompactFunc(slices.Clone(c.v.Times), func(x, y payload.TimedValue) bool {
 		return x.Received.Equal(y.Received)
 	}))
-	if !known && strings.Contains(key, "_") && len(c.v.Distinct)*3 <= receipts &&
-		vocab.NamesQuantity(model.FirstWord(key)) {
-		return best // of one value that comes rarely: gas_time
+	rarelyChanges := len(c.v.Distinct)*3 <= receipts
+	compoundName := !known && strings.Contains(key, "_")
+	if compoundName && rarelyChanges && vocab.NamesQuantity(model.FirstWord(key)) {
+		return best // the time of one infrequent value: gas_time
 	}
 	if c.isDisplay() {
 		return best
 	}
-	formats := []string{""}
-	if c.v.Numbers < c.v.Count-c.v.Nulls || c.plus != nil || len(text) == len("260105060000") {
-		formats = append(formats, payload.PatternsOf(strings.TrimSpace(text+" "+c.more(0)))...)
-	}
-	if named && !c.v.Integers && c.v.Min > 40000 && c.v.Max < 80000 && c.try(decode.InDays).score == scoreNearReceipt {
-		formats = []string{decode.InDays}
-	}
-	if c.v.Magnitude() < 1e18 && c.v.Min > 1e17 {
-		formats = []string{decode.InTicks}
-	}
-	if named && c.v.Min > 4e8 && c.v.Max < 1.4e9 && c.try(decode.Since2000).score == scoreNearReceipt {
-		formats = []string{decode.Since2000}
-	}
-	if len(ticks) > 0 {
-		formats = ticks
-	}
-	if c.format != "" {
-		formats = []string{c.format}
-	}
-	for _, format := range formats {
-		if s := c.try(format); s.score > 0 && (!c.short || s.score > 1) {
-			near := s.score == scoreNearReceipt
-			scattered := !near || s.spread > payload.MaxBehind && receipts == len(c.v.Times)
-			erratic := !named && !s.steady && len(c.v.Times) > 2 && scattered
-			ofOtherEvent := other && (!near || !s.steady || s.ahead() > 5*time.Second)
-			unconfirmed := unsure && !(near && s.steady)
-			wrongFormat := format != "" && s.score < 1 && s.spread > payload.MaxBehind
-			if erratic || ofOtherEvent || unconfirmed || wrongFormat {
-				continue
-			}
-			if !near && !known && !vocab.SentTime.MatchString(key) && len(c.v.Distinct)*2 <= receipts &&
-				(strings.Contains(key, "last") || s.off < -2*time.Hour) { // of something that has happened: last_open_time
-				continue
-			}
-			if !near && !known &&
-				(vocab.EventTerm.MatchString(key) ||
-					!named && len(c.v.Distinct) == 1 && !vocab.OwnPlace.MatchString(c.path) && c.path != "$") {
-				continue
-			}
-			s.score = c.weigh(&s, named, other)
-			if s.score > best.score {
-				best = s
-			} else if s.score == best.score && best.time.Format != "" && !slices.Contains(clocks, format) {
-				best.rivals = append(best.rivals, format)
-			}
-			if format == "" {
-				break
-			}
+	for _, format := range c.candidateFormats(named, dateless) {
+		s := c.try(format)
+		if s.score <= 0 || c.short && s.score <= scoreParsed {
+			continue
+		}
+		near := s.score == scoreNearReceipt
+		followsReceipt := near && s.steady
+		scattered := !near || s.spread > payload.MaxBehind && receipts == len(c.v.Times)
+		erratic := !s.steady && len(c.v.Times) > 2 && scattered
+		unconfirmed := unsure && !followsReceipt
+		if erratic && !named || unconfirmed {
+			continue
+		}
+		ofOtherEvent := other && (!followsReceipt || s.ahead() > clockJitter)
+		ofPastEvent := !near && !known && c.marksPastEvent(&s, named, receipts)
+		wrongFormat := format != "" && s.score < scoreParsed && s.spread > payload.MaxBehind
+		if ofOtherEvent || ofPastEvent || wrongFormat {
+			continue
+		}
+		s.score = c.weigh(&s, named, other)
+		if s.score > best.score {
+			best = s
+		} else if s.score == best.score && best.time.Format != "" && !slices.Contains(partialFormats, format) {
+			best.rivals = append(best.rivals, format)
+		}
+		if format == "" {
+			break
 		}
 	}
 	return best
 }
 
-// mayAdvance reports times that are new in most messages. Several devices may end their counts at the same moment,
-// and send them at once.
-func (c *timeField) mayAdvance() bool {
-	ends := periodEnd.MatchString(vocab.Snake(c.key))
-	if s := c.try(""); ends && s.known && s.spread < payload.OneMoment && s.ahead().Abs() < payload.OneMoment {
-		return true
+// candidateFormats lists the formats to try; "" is the decoder's default. Later rules override earlier ones.
+func (c *timeField) candidateFormats(named bool, dateless []string) []string {
+	text, formats := c.v.Times[0].Text, []string{""}
+	if c.v.Numbers < c.v.Count-c.v.Nulls || c.plus != nil || len(text) == len("260105060000") {
+		formats = append(formats, payload.PatternsOf(strings.TrimSpace(text+" "+c.suffixAt(0)))...)
 	}
-	return (ends || len(c.v.Times) > 2) && (len(c.v.Distinct)*2 > len(c.v.Times) || len(c.v.Distinct) > 3)
+	fits := func(format string, low, high float64) bool {
+		return c.v.Min > low && c.v.Max < high && c.try(format).score == scoreNearReceipt
+	}
+	if named && !c.v.Integers && fits(decode.InDays, minDays, maxDays) {
+		formats = []string{decode.InDays}
+	}
+	if c.v.Magnitude() < maxTicks && c.v.Min > minTicks {
+		formats = []string{decode.InTicks}
+	}
+	if named && fits(decode.Since2000, minSince2000, maxSince2000) {
+		formats = []string{decode.Since2000}
+	}
+	if len(dateless) > 0 {
+		formats = dateless
+	}
+	if c.format != "" {
+		formats = []string{c.format}
+	}
+	return formats
 }
 
-// isDisplay reports a topic with times that end with the minute of their receipt. The receipt is more exact.
+// marksPastEvent reports whether an old timestamp records when something last happened: last_open_time.
+func (c *timeField) marksPastEvent(s *timeEstimate, named bool, receipts int) bool {
+	key := vocab.Snake(c.key)
+	past := strings.Contains(key, "last") || s.off < -pastEventAge
+	if past && !vocab.SentTime.MatchString(key) && len(c.v.Distinct)*2 <= receipts {
+		return true
+	}
+	constantField := len(c.v.Distinct) == 1 && !vocab.OwnPlace.MatchString(c.path) && c.path != "$"
+	return vocab.EventTerm.MatchString(key) || !named && constantField
+}
+
+// mayAdvance reports timestamps that are new in most messages. The end of a counting period may repeat, because
+// several devices can close and send it at the same moment.
+func (c *timeField) mayAdvance() bool {
+	ends, s := periodEnd.MatchString(vocab.Snake(c.key)), c.try("")
+	sentAtOnce := s.known && s.spread < payload.OneMoment && s.ahead().Abs() < payload.OneMoment
+	if ends && sentAtOnce {
+		return true
+	}
+	varies := len(c.v.Distinct)*2 > len(c.v.Times) || len(c.v.Distinct) >= enoughDistinct
+	return (ends || len(c.v.Times) > 2) && varies
+}
+
+// isDisplay reports a topic that carries the current time to the minute. The time of receipt is more precise.
 func (c *timeField) isDisplay() bool {
 	return c.path == "$" && strings.Count(c.v.First(), ":") == 1 &&
 		!slices.ContainsFunc(c.v.Times, func(m payload.TimedValue) bool {
@@ -363,12 +433,12 @@ func (c *timeField) isDisplay() bool {
 		})
 }
 
-func (c *timeField) isCalledTime() bool {
+func (c *timeField) hasTimeName() bool {
 	_, known := rankOfTime(vocab.Snake(c.key))
 	return known || strings.HasSuffix(vocab.Snake(c.key), "time")
 }
 
-// rankOfTime is the place of a name among those of the event time, the best first, and whether it is one of them.
+// rankOfTime ranks a field name as the event time, 0 being best, and reports whether it is a usual name.
 func rankOfTime(key string) (rank int, known bool) {
 	if vocab.MeasuredTime.MatchString(key) {
 		return 0, true
@@ -379,55 +449,73 @@ func rankOfTime(key string) (rank int, known bool) {
 	return len(timeOrder) + 1, false
 }
 
-// weigh is how well times that were read fit as the event time. named says that they are called a time, other that it
-// is that of something else.
+// Scores and adjustments that order the candidates.
+const (
+	scoreSent        = 0.95 // below a late measurement time, above any other late time
+	scorePeriodEnd   = 0.9  // of a row: above the timestamp of its message
+	scoreLateUnusual = 0.8  // late, and without one of the usual names
+	scoreUnnamed     = 0.7  // below all recent fields that are named as times
+	scoreDateless    = 0.2  // at most
+	scoreLastResort  = 0.01 // better than no timestamp
+
+	unnamedPenalty = 0.9
+	depthPenalty   = 0.01
+	readingsBonus  = 0.002
+	rareDivisor    = 4
+	outerFactor    = 0.28 // below the rows' own timestamp, unless that is old
+)
+
+// weigh scores a parsed field as the event time. named means that its name suggests a time, other that it suggests
+// another event.
 func (c *timeField) weigh(s *timeEstimate, named, other bool) float64 {
 	key := vocab.Snake(c.key)
 	rank, known := rankOfTime(key)
 	if c.ofFix {
 		rank += len(timeOrder) + 1
 	}
-	score, near, late := s.score, s.score == scoreNearReceipt, s.score == 1
+	score, near, late := s.score, s.score == scoreNearReceipt, s.score == scoreParsed
 	switch {
 	case near && vocab.SentTime.MatchString(key):
-		score = 0.95 // behind a late measurement, before any other late time
+		score = scoreSent
 	case late && !known:
-		score = 0.8
+		score = scoreLateUnusual
 	}
-	// it stands still: of something that comes once an hour
-	if len(c.v.Distinct) == 1 && len(c.v.Times) > 2 && !(near && ofReadings.MatchString(c.path)) {
+	constant := len(c.v.Distinct) == 1 && len(c.v.Times) > 2 // such as the time of an hourly event
+	if constant && !(near && readingsPath.MatchString(c.path)) {
 		score--
 	}
 	switch {
-	case !named && near: // behind all that are called a time, and are of today
-		score = 0.7
+	case !named && near:
+		score = scoreUnnamed
 	case !named:
-		score -= 0.9
-	case slices.Contains(clocks, s.time.Format): // better with a day
-		score = min(score-1, 0.2)
+		score -= unnamedPenalty
+	case slices.Contains(partialFormats, s.time.Format):
+		score = min(score-1, scoreDateless)
 	}
 	if c.rare {
-		score /= 4
+		score /= rareDivisor
 	}
-	score += 1/float64(2+rank) - 0.01*float64(c.depth)
-	if ofReadings.MatchString(c.path) {
-		score += 0.002
+	score += 1/float64(2+rank) - depthPenalty*float64(c.depth)
+	if readingsPath.MatchString(c.path) {
+		score += readingsBonus
 	}
-	if c.depth >= outerDepth { // behind what the rows say themselves, unless that is old
-		score *= 0.28
+	if c.depth >= outerDepth {
+		score *= outerFactor
 	}
-	if near && periodEnd.MatchString(key) && strings.HasPrefix(c.path, "@") { // of a count in a list: before the time around it
-		return 0.9
+	if near && periodEnd.MatchString(key) && strings.HasPrefix(c.path, "@") {
+		return scorePeriodEnd
 	}
-	if near && (score <= 0 || other) || late && named && c.depth >= outerDepth && score <= 0 { // better than none
-		return 0.01/float64(1+c.depth) - s.ahead().Abs().Seconds()/1e9 // of the start and the end of a count, the end
+	nearButWeak := near && (score <= 0 || other)
+	lateOuter := late && named && c.depth >= outerDepth
+	if nearButWeak || lateOuter && score <= 0 {
+		return scoreLastResort/float64(1+c.depth) - s.ahead().Abs().Seconds()/1e9 // a period's end beats its start
 	}
 	return score
 }
 
-// ticks finds the pattern of times without a date that go on as the clock here does, and are no duration.
-func (c *timeField) ticks() []string {
-	return slices.DeleteFunc(slices.Clone(clocks), func(format string) bool {
+// datelessFormats returns the formats in which the values follow the wall clock, and so are not durations.
+func (c *timeField) datelessFormats() []string {
+	return slices.DeleteFunc(slices.Clone(partialFormats), func(format string) bool {
 		if c.plus != nil || len(c.v.Distinct) < 2 {
 			return true
 		}
@@ -436,8 +524,8 @@ func (c *timeField) ticks() []string {
 	})
 }
 
-// more is what completes one of its times.
-func (c *timeField) more(i int) (text string) {
+// suffixAt joins the i-th values of the fields that complete this one.
+func (c *timeField) suffixAt(i int) (text string) {
 	for _, p := range c.plus {
 		if i < len(p.v.Times) {
 			text = strings.TrimSpace(text + " " + p.v.Times[i].Text)
@@ -446,6 +534,7 @@ func (c *timeField) more(i int) (text string) {
 	return text
 }
 
+// try parses the values in one format and gives them a base score.
 func (c *timeField) try(format string) (s timeEstimate) {
 	s.time = decode.Time{From: "$.x", Format: format}
 	if c.plus != nil {
@@ -461,10 +550,10 @@ func (c *timeField) try(format string) (s timeEstimate) {
 	good, unit := 0, ""
 	var offs []time.Duration
 	for i, m := range c.v.Times {
-		if i > 4 && good == 0 {
+		if i >= maxParseAttempts && good == 0 {
 			break
 		}
-		more := c.more(i)
+		more := c.suffixAt(i)
 		ns, u, err := clock.Read(m.Text, more, m.Received)
 		if decode.NoZone(err) {
 			s.local = true
@@ -476,27 +565,27 @@ func (c *timeField) try(format string) (s timeEstimate) {
 		good, unit = good+1, cmp.Or(unit, u)
 		switch off := time.Unix(0, ns).Sub(m.Received); {
 		case m.Received.IsZero():
-		case len(offs) > 0 && m.Received.Equal(c.v.Times[i-1].Received): // of a series the newest one counts
+		case len(offs) > 0 && m.Received.Equal(c.v.Times[i-1].Received): // use the newest of a batch
 			offs[len(offs)-1] = max(offs[len(offs)-1], off)
 		default:
 			offs = append(offs, off)
 		}
 	}
-	if good*10 < len(c.v.Times)*6 {
+	if good*100 < len(c.v.Times)*minParsedPercent {
 		return timeEstimate{}
 	}
-	s.score = 1
+	s.score = scoreParsed
 	if len(offs) > 0 {
 		slices.Sort(offs)
 		s.off, s.known = offs[len(offs)/2], true
 		s.spread = offs[len(offs)-1] - offs[0]
-		// a time without a day passes midnight
+		// a time without a date wraps at midnight
 		s.steady = good == len(c.v.Times) && (s.spread < nearReceipt || (s.spread-24*time.Hour).Abs() < nearReceipt)
 		switch {
-		case s.off.Abs() < nearReceipt || s.local && s.off.Abs() < 15*time.Hour:
+		case s.off.Abs() < nearReceipt || s.local && s.off.Abs() < nearReceiptLocal:
 			s.score = scoreNearReceipt
 		case s.off.Abs() > payload.MaxBehind:
-			s.score = 0.5 // an old reading, or a time of something else
+			s.score = scoreFar
 		}
 	}
 	s.note = map[string]string{"s": "seconds since 1970", "ms": "milliseconds since 1970", "us": "microseconds since 1970",
@@ -504,23 +593,24 @@ func (c *timeField) try(format string) (s timeEstimate) {
 	return s
 }
 
-// zone finds the zone of clocks that do not say it: by how far they are from the time of receipt, else it assumes one.
+// zone infers the zone of local timestamps from their offset to the time of receipt, or else assumes one.
 func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 	here, offset := a.localOffset()
 	example := prose.Clean(v.Times[len(v.Times)-1].Text, 24)
 	step := time.Duration(math.Round(s.off.Minutes()/15)) * 15 * time.Minute
-	near := s.known && (s.off-step).Abs() < 6*time.Minute && step >= -12*time.Hour && step <= 14*time.Hour
+	validOffset := step >= minZoneOffset && step <= maxZoneOffset
+	near := s.known && (s.off-step).Abs() < zoneTolerance && validOffset
 	switch {
 	case near && step == offset:
 		return here, "the clock shows the time of " + here
-	// the ends of counts, which may come hours later
+		// ends of counting periods may arrive hours later, so their offset proves nothing
 	case !slices.ContainsFunc(v.Distinct, func(text string) bool { return !onTheHour.MatchString(text) }):
 	case near && step == 0:
 		return "UTC", "the clock shows UTC; write Europe/London or another zone if it changes in summer"
-	case near && halfHours[step] != "":
+	case near && fractionalZones[step] != "":
 		a.Note(model.TimeZone, a.stream, "times such as %s do not say their zone, and show the clock of %s: that was "+
-			"taken. If it is another one, write it in edge.yaml", example, halfHours[step])
-		return halfHours[step], "the clock shows the time of " + halfHours[step]
+			"taken. If it is another one, write it in edge.yaml", example, fractionalZones[step])
+		return fractionalZones[step], "the clock shows the time of " + fractionalZones[step]
 	case near && step%time.Hour == 0:
 		hours := int(step.Hours())
 		a.Note(model.TimeZone, a.stream, "times such as %s do not say their zone, and are %+d h from UTC: that was "+
@@ -530,7 +620,7 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 			fmt.Sprintf("the clock is %+d h from UTC. Write the name of its zone, such as Europe/Berlin, if it "+
 				"changes in summer", hours)
 	}
-	if s.known && s.off <= 0 && s.off > -offset { // here, the readings would be older
+	if s.known && s.off <= 0 && s.off > -offset { // the local zone would make the readings older
 		here = "UTC"
 	}
 	a.assumedZone = cmp.Or(a.assumedZone, here)
@@ -539,29 +629,25 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 	return a.assumedZone, fmt.Sprintf("not sure: times such as %s do not say their zone", example)
 }
 
-// halfHours are zones that are not whole hours from UTC, and do not change in summer.
-var halfHours = map[time.Duration]string{210 * time.Minute: "Asia/Tehran", 270 * time.Minute: "Asia/Kabul",
+// fractionalZones are zones that are not whole hours from UTC, and do not change in summer.
+var fractionalZones = map[time.Duration]string{210 * time.Minute: "Asia/Tehran", 270 * time.Minute: "Asia/Kabul",
 	330 * time.Minute: "Asia/Kolkata", 345 * time.Minute: "Asia/Kathmandu", 390 * time.Minute: "Asia/Yangon"}
 
 var onTheHour = vocab.Compile(`[T ]\d\d:[03]0:00$`)
 
-// LocalZone returns the zone of this machine by its name.
+// LocalZone returns the name of this machine's time zone.
 func LocalZone() string {
 	name := os.Getenv("TZ")
 	if link, err := filepath.EvalSymlinks("/etc/localtime"); name == "" && err == nil {
 		_, name, _ = strings.Cut(link, "/zoneinfo/")
 	}
-	if _, err := decode.Zone(name); name == "" || err != nil || strings.HasPrefix(name, "/") || name == "Etc/UTC" {
+	_, err := decode.Zone(name)
+	invalid := name == "" || err != nil || strings.HasPrefix(name, "/")
+	if invalid || name == "Etc/UTC" {
 		return "UTC"
 	}
 	return name
 }
-
-// scoreNearReceipt is the score of a timestamp that is close to the time of receipt.
-const scoreNearReceipt = 3
-
-// nearReceipt is how far such a timestamp may be from the receipt.
-const nearReceipt = 2 * time.Minute
 
 // localOffset is the zone of this machine, and how far its clock is from UTC now.
 func (a *Chooser) localOffset() (string, time.Duration) {
@@ -573,7 +659,7 @@ func (a *Chooser) localOffset() (string, time.Duration) {
 	return a.ZoneName, time.Duration(offset) * time.Second
 }
 
-// repeatedFor returns what stands around rows once for each of them.
+// repeatedFor repeats the values of a message-level field once per row.
 func repeatedFor(s *payload.Stats, rows *payload.Stats) *payload.Stats {
 	out := *s
 	if rows.Count > s.Count {
