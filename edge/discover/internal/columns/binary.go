@@ -14,14 +14,12 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Gateways pass on the bytes of a sensor as text. What they mean stands in its manual, unless they say it themselves.
-
-// unpack adds columns for the values within bytes of a known format.
+// unpack adds columns for the values in binary frames of a known format, which gateways forward as encoded strings.
 func (a *drafter) unpack(t *model.Draft) {
 	if len(t.Columns) > vocab.MaxColumns-payload.MaxPositions ||
 		slices.ContainsFunc(t.Columns, func(c model.Column) bool {
 			return vocab.DecodedIn.MatchString(c.From) || c.Name == "temperature"
-		}) || vocab.DecodedIn.MatchString(t.Rows) { // the gateway decodes them, too
+		}) || vocab.DecodedIn.MatchString(t.Rows) { // the gateway already decodes them
 		return
 	}
 	for i, c := range t.Columns {
@@ -41,7 +39,7 @@ func (a *drafter) unpack(t *model.Draft) {
 				"If other kinds of devices send these, their values are missing or wrong: give each kind a mapping "+
 				"with where in edge.yaml",
 				t.Stream, c.Name, format.Product, prose.Clean(c.Stats.Times[at].Text, 24))
-		} else if format.Name != "ble" { // whose frames say their maker
+		} else if format.Name != "ble" { // BLE frames identify their manufacturer
 			a.Note(model.UndecodedBytes, t.Stream, "%s: the bytes of %s fit %s, and were read so: %s. Other bytes "+
 				"may fit by chance. If the device is of another kind, take these columns out of edge.yaml", t.Stream,
 				c.Name, format.Product, traits.ColumnList(found))
@@ -57,8 +55,8 @@ func (a *drafter) unpack(t *model.Draft) {
 	}
 }
 
-// formatOf finds the format that bytes are written in, and their values. Where they fit two, the first is taken and
-// reported. nil if they fit none.
+// formatOf returns the frame format of a column and the values in it, or nil. If several formats fit, it takes the
+// first and reports the ambiguity.
 func (a *drafter) formatOf(stream string, c *model.Column, coding string) (*frames.Format, []model.Column) {
 	var names []string
 	found := map[string][]model.Column{}
@@ -90,8 +88,8 @@ func frameOf(text, coding string, f *frames.Format) ([]frames.Value, error) {
 	return f.Read(frame)
 }
 
-// ValuesIn reads strings as frames. Some bytes fit a format by chance, so nearly all must be read to their end, none
-// may have an impossible value, and one must have several. nil if that is not so.
+// valuesIn decodes strings as frames, or returns nil. Bytes can fit a format by chance, so most frames must decode
+// completely, none may hold an impossible value, and one must hold several values.
 func valuesIn(texts []payload.TimedValue, coding string, f *frames.Format) (out []model.Column) {
 	unread, most := 0, 0
 	for _, m := range texts {
@@ -102,8 +100,7 @@ func valuesIn(texts []payload.TimedValue, coding string, f *frames.Format) (out 
 		}
 		most = max(most, len(list))
 		for _, v := range list {
-			if usual, ok := possible[v.Unit]; ok && (v.Number < usual[0] || v.Number > usual[1]) ||
-				v.Name == "battery_voltage" && (v.Number < 1.5 || v.Number > 4.5) {
+			if isImpossible(v) {
 				return nil
 			}
 			at := slices.IndexFunc(out, func(c model.Column) bool { return c.Name == v.Name })
@@ -115,13 +112,21 @@ func valuesIn(texts []payload.TimedValue, coding string, f *frames.Format) (out 
 			out[at].Stats.Add(decode.Value{Kind: decode.Word, Text: prose.Number(v.Number)}, m.Received)
 		}
 	}
-	if unread*4 > len(texts) || most < 2 || len(out) > payload.MaxPositions ||
-		!slices.ContainsFunc(out, func(c model.Column) bool { return c.DisplayUnit != "" }) {
+	fits := unread*4 <= len(texts) && most > 1 && len(out) <= payload.MaxPositions
+	if !fits || !slices.ContainsFunc(out, func(c model.Column) bool { return c.DisplayUnit != "" }) {
 		return nil
 	}
 	return out
 }
 
-// possible is what radio sensors measure, by unit.
-var possible = map[string][2]float64{"°C": {-90, 130}, "%": {0, 110}, "hPa": {300, 1200}, "ppm": {0, 20000},
+func isImpossible(v frames.Value) bool {
+	const minBatteryVolts, maxBatteryVolts = 1.5, 4.5
+	if usual, ok := sensorRanges[v.Unit]; ok && (v.Number < usual[0] || v.Number > usual[1]) {
+		return true
+	}
+	return v.Name == "battery_voltage" && (v.Number < minBatteryVolts || v.Number > maxBatteryVolts)
+}
+
+// sensorRanges are the measuring ranges of wireless sensors, by unit.
+var sensorRanges = map[string][2]float64{"°C": {-90, 130}, "%": {0, 110}, "hPa": {300, 1200}, "ppm": {0, 20000},
 	"°": {-180, 360}}

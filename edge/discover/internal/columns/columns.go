@@ -58,7 +58,7 @@ func Draft(groups []*model.Group, in Input) Result {
 
 // nameRemaining names positional values where it can, and reports the others.
 func (a *drafter) nameRemaining(t *model.Draft) {
-	positional := nameRest(t) > 1 && (t.Format.Name == "csv" || t.Rows != "")
+	positional := namePositional(t) > 1 && (t.Format.Name == "csv" || t.Rows != "")
 	if (positional || slices.ContainsFunc(t.Sources, unnamed)) && !a.Settings.Says(t.Stream, "", "name") {
 		a.Note(model.UnnamedColumns, t.Stream, "%s: nothing says what the values of a line or list are. Name them "+
 			"with --set %s.COLUMN.name=NAME. If one identifies the device, use --key",
@@ -85,19 +85,18 @@ func inheritNames(old []decode.Mapping, tables []*model.Draft) {
 	}
 }
 
-// markFallbacks finds the tables whose topic another format has first.
+// markFallbacks marks the drafts whose topic is first matched by a mapping for another format.
 func (a *drafter) markFallbacks(tables []*model.Draft) {
 	firsts, lenient := map[string]payload.Format{}, map[string]bool{}
 	for _, t := range slices.Backward(tables) {
 		firsts[model.TopicFilter(t.Levels)] = t.Format
-		// it may not refuse another format
+		// such a mapping may accept another format
 		lenient[model.TopicFilter(t.Levels)] = lenient[model.TopicFilter(t.Levels)] || t.Shared || t.Where != ""
 	}
 	for _, t := range tables {
 		first := firsts[model.TopicFilter(t.Levels)]
-		t.Fallback = a.oldAt(t.Levels) != nil ||
-			first.Name == "json" && first.Packed != "protobuf" &&
-				(first.Packed != t.Format.Packed || t.Format.Name != "json" && t.Format.Name != "line_protocol") &&
-				!lenient[model.TopicFilter(t.Levels)]
+		strictJSON := first.Name == "json" && first.Packed != "protobuf" && !lenient[model.TopicFilter(t.Levels)]
+		otherFormat := first.Packed != t.Format.Packed || t.Format.Name != "json" && t.Format.Name != "line_protocol"
+		t.Fallback = a.existingMapping(t.Levels) != nil || strictJSON && otherFormat
 	}
 }

@@ -12,23 +12,34 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// The name of a device may be only a part of a level: kitchen_temperature, cellar_temperature. No pattern of a topic
-// can say that, so each topic gets a mapping with the name as a constant.
+// A device name may be only part of a topic level: kitchen_temperature, cellar_temperature. No topic pattern can
+// express that, so each topic gets a mapping with the name as a constant.
 
-// splitDevicesInNames makes rows of the devices whose names stand within those of the one-value topics of a stream,
-// and returns the other topics.
+// mostlyCompound reports whether enough of the names combine a device and a measurement.
+func mostlyCompound(compound, total int) bool {
+	const minCompoundNames = 3
+	return compound >= minCompoundNames && compound*2 > total
+}
+
+// splitDevicesInNames separates the single-value topics whose names include a device from the others.
 func splitDevicesInNames(list []*model.Draft) (devices, others []*model.Draft) {
+	if len(list) > vocab.MaxColumns {
+		return nil, list
+	}
 	var names []string
 	for _, t := range list {
-		// each has these: they are its parts
+		// names that several devices share are parts of those devices
 		several := slices.ContainsFunc(t.Levels, func(l model.Level) bool { return l.Variable && len(l.Names) > 1 })
-		if several || t.IsSetting() || len(t.Sources) == 0 || len(list) > vocab.MaxColumns {
+		if several || t.IsSetting() || len(t.Sources) == 0 {
 			return nil, list
 		}
 		names = append(names, vocab.Snake(strings.Join(t.Sources[0].Names, "_")))
 	}
 	words, covered := vocab.InterchangeableWords(names)
-	if covered*2 <= len(names) || covered < 3 || vocab.AreProperties(words) || vocab.AreAspects(words, false) ||
+	if !mostlyCompound(covered, len(names)) {
+		return nil, list
+	}
+	if vocab.AreProperties(words) || vocab.AreAspects(words, false) ||
 		slices.ContainsFunc(words, vocab.FlowTerm.MatchString) {
 		return nil, list
 	}
@@ -43,7 +54,7 @@ func splitDevicesInNames(list []*model.Draft) (devices, others []*model.Draft) {
 		return words[at], strings.Trim(strings.Replace("_"+names[i]+"_", "_"+words[at]+"_", "_", 1), "_")
 	}
 	kinds := map[string]string{}
-	for i, t := range list { // devices have the same kind of value under one name
+	for i, t := range list { // a measurement must have the same type on all devices
 		if _, what := split(i); what != "" && t.Sources[0].Stats.Unknown < t.Sources[0].Stats.Count {
 			kind := t.Sources[0].Stats.ColumnType("")
 			if kinds[what] = cmp.Or(kinds[what], kind); kinds[what] != kind && !vocab.HasMeasurement(what) ||

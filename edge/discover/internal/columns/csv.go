@@ -8,19 +8,18 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Lines of values have no names, unless words in them say what the numbers are.
-
-// nameRest names the one value of a line or a list, and the unit beside it: [time, 3.5, "L/min"]. It returns how many
-// have no name.
-func nameRest(t *model.Draft) int {
+// namePositional names the only value of a line or list, and the unit beside it: [time, 3.5, "L/min"]. It returns the
+// number of unnamed values.
+func namePositional(t *model.Draft) int {
 	nameByWords(t)
 	var rest, units, texts []*model.Candidate
 	for i := range t.Sources {
 		s := &t.Sources[i]
 		last := len(s.Names) - 1
+		positional := vocab.OwnPlace.MatchString(s.From) && last > 0 && vocab.Digits.MatchString(s.Names[last])
+		empty := s.Stats.Count > 0 && s.Stats.Count == s.Stats.Nulls+s.Stats.Unknown
 		switch {
-		case !vocab.OwnPlace.MatchString(s.From) || last < 1 || !vocab.Digits.MatchString(s.Names[last]) ||
-			s.Stats.Count > 0 && s.Stats.Count == s.Stats.Nulls+s.Stats.Unknown:
+		case !positional || empty:
 		case t.Named && s.From == "$[0]":
 			s.Names, s.Key = []string{"name"}, true
 		case t.Named && s.From == fmt.Sprintf("$[%d]", t.LineLength()-1):
@@ -57,34 +56,38 @@ func nameRest(t *model.Draft) int {
 	return 1
 }
 
-// unnamed reports a number of a list that nothing gives a name.
+// unnamed reports a number in a list that is known only by its position.
 func unnamed(s model.Candidate) bool {
 	last := len(s.Names) - 1
 	_, listed := model.ListOf(s.From)
-	return listed && last > 0 && vocab.Digits.MatchString(s.Names[last]) &&
-		(vocab.AnyValues.MatchString(s.Names[last-1]) ||
-			s.Names[last] == longList && !vocab.NamesQuantity(s.Names[last-1])) && s.Stats.ColumnType("") == "DOUBLE" &&
-		!slices.ContainsFunc(s.Names[:last-1], vocab.NamesQuantity)
+	if !listed || last < 1 || !vocab.Digits.MatchString(s.Names[last]) {
+		return false
+	}
+	list := s.Names[last-1]
+	vague := vocab.AnyValues.MatchString(list) || s.Names[last] == longList && !vocab.NamesQuantity(list)
+	return vague && s.Stats.ColumnType("") == "DOUBLE" && !slices.ContainsFunc(s.Names[:last-1], vocab.NamesQuantity)
 }
 
-// longList is the place from which a list needs names, whatever it is called.
+// longList is the position from which a list needs column names, even if its own name is not generic.
 const longList = "9"
 
-// nameByWords names the values of a line that have their names before them, always the same: b7,temp,21.5,bar,2.1.
+// nameByWords names the values of a line after the constant labels before them: b7,temp,21.5,bar,2.1.
 func nameByWords(t *model.Draft) {
 	var named []int
 	numbers := 0
 	for i := 1; i < len(t.Sources); i++ {
 		word, s, follows := t.Sources[i-1], t.Sources[i], i == 1 || slices.Contains(named, i-2)
-		if !vocab.OwnPlace.MatchString(word.From) || !vocab.OwnPlace.MatchString(s.From) ||
-			len(word.Stats.Distinct) != 1 || word.Stats.Words != word.Stats.Count || word.Stats.Count < 2 ||
-			vocab.Numbered.MatchString(word.Stats.Distinct[0][:1]) || slices.Contains(named, i-1) {
+		positional := vocab.OwnPlace.MatchString(word.From) && vocab.OwnPlace.MatchString(s.From)
+		constantWord := len(word.Stats.Distinct) == 1 && word.Stats.Words == word.Stats.Count && word.Stats.Count > 1
+		isLabel := positional && constantWord && !vocab.Numbered.MatchString(word.Stats.Distinct[0][:1])
+		if !isLabel || slices.Contains(named, i-1) {
 			continue
 		}
-		if number := s.Stats.ColumnType("") == "DOUBLE"; number &&
-			(follows || !word.Stats.AreUnits() && len(word.Stats.Distinct[0]) > 1) {
-			named, numbers = append(named, i), numbers+1
-		} else if !number && follows && (numbers > 1 || inPairs(t)) {
+		if s.Stats.ColumnType("") == "DOUBLE" {
+			if follows || !word.Stats.AreUnits() && len(word.Stats.Distinct[0]) > 1 {
+				named, numbers = append(named, i), numbers+1
+			}
+		} else if follows && (numbers > 1 || inPairs(t)) {
 			named = append(named, i)
 		}
 	}
@@ -97,12 +100,12 @@ func nameByWords(t *model.Draft) {
 	}
 }
 
-// inPairs reports lines that have the same word in each second place, from the first on: s|free|d|209|b|85.
+// inPairs reports lines that alternate constant labels and values: s|free|d|209|b|85.
 func inPairs(t *model.Draft) bool {
 	for i := 0; i < len(t.Sources); i += 2 {
 		if v := t.Sources[i].Stats; len(v.Distinct) != 1 || v.Words != v.Count {
 			return false
 		}
 	}
-	return len(t.Sources)%2 == 0 || t.Time.From != "received" // which is no source any more
+	return len(t.Sources)%2 == 0 || t.Time.From != "received" // the timestamp was removed from the sources
 }

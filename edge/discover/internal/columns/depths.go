@@ -10,11 +10,11 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Equal sensors may stand at different depths: shop/freezer1/temp, and shop/backroom/freezer4/temp. One limit must
-// count for all, so they fill one stream. The deeper ones keep their further levels in their names, because a name
-// may come at both depths later.
+// Identical sensors may publish at different topic depths: shop/freezer1/temp and shop/backroom/freezer4/temp. One
+// threshold must apply to all, so they fill one stream. The deeper ones keep the extra levels in their device names,
+// because a name may later appear at both depths.
 
-// joinDepths gives the tables of a stream to another one, if each has its equal there.
+// joinDepths moves the drafts of a stream to another stream, if each has a shallower equivalent there.
 func joinDepths(list []*model.Draft) {
 	joined := map[*model.Draft]bool{}
 	for _, first := range list {
@@ -22,8 +22,9 @@ func joinDepths(list []*model.Draft) {
 		var equals []*model.Draft
 		for _, t := range own {
 			at := slices.IndexFunc(list, func(o *model.Draft) bool {
-				_, to := below(t, o)
-				return to > 0 && o.Stream != t.Stream && (equals == nil || o.Stream == equals[0].Stream)
+				_, to := deviceLevelRange(t, o)
+				sameTarget := equals == nil || o.Stream == equals[0].Stream
+				return to > 0 && o.Stream != t.Stream && sameTarget
 			})
 			if at < 0 {
 				break
@@ -35,7 +36,7 @@ func joinDepths(list []*model.Draft) {
 		}
 		for i, t := range own {
 			o := equals[i]
-			from, to := below(t, o)
+			from, to := deviceLevelRange(t, o)
 			if !joined[o] {
 				joined[o], o.Columns[0].Stats = true, &payload.Stats{}
 				addNames(o, o.Columns[0].Stats, from, from+1)
@@ -43,41 +44,44 @@ func joinDepths(list []*model.Draft) {
 			key := o.Columns[0]
 			addNames(t, key.Stats, from, to)
 			key.From = model.TopicPattern(t.Levels[from:to])
-			t.Stream, t.Columns = o.Stream, append([]model.Column{key}, ofPayload(t)...)
+			t.Stream, t.Columns = o.Stream, append([]model.Column{key}, payloadColumns(t)...)
 		}
 	}
 }
 
-// addNames adds what some levels of the topics of a table say together.
+// addNames adds to v the device names formed by a range of topic levels.
 func addNames(t *model.Draft, v *payload.Stats, from, to int) {
 	for _, s := range t.Samples {
 		v.Add(decode.Value{Kind: decode.Text, Text: strings.Join(strings.Split(s.Topic, "/")[from:to], "/")}, s.At)
 	}
 }
 
-// below returns the levels that name the devices of a table, where its equal has one level for that. 0, 0 = the other
-// is no such table.
-func below(t *model.Draft, o *model.Draft) (from, to int) {
+// deviceLevelRange returns the range of levels that names the devices of t, where its equivalent o has a single level.
+// It returns 0, 0 if o is not equivalent.
+func deviceLevelRange(t *model.Draft, o *model.Draft) (from, to int) {
 	more := len(t.Levels) - len(o.Levels)
 	at := slices.IndexFunc(o.Levels, func(l model.Level) bool { return l.Variable })
-	if more < 1 || at < 1 || t.Format != o.Format || !namedByTopic(t) || !namedByTopic(o) ||
-		len(ofPayload(o)) != len(o.Columns)-1 || o.Columns[0].From != model.TopicPattern(o.Levels[at:at+1]) ||
-		!t.Levels[at+more].Variable {
+	deeper := more > 0 && at > 0 && t.Format == o.Format
+	if !deeper || !namedByTopic(t) || !namedByTopic(o) {
+		return 0, 0
+	}
+	oneKeyLevel := len(payloadColumns(o)) == len(o.Columns)-1 && o.Columns[0].From == model.TopicPattern(o.Levels[at:at+1])
+	if !oneKeyLevel || !t.Levels[at+more].Variable {
 		return 0, 0
 	}
 	same := func(x, y model.Column) bool {
-		return x.Name == y.Name && x.From == y.From && x.Type == y.Type && x.DisplayUnit == y.DisplayUnit &&
-			x.Divide == y.Divide
+		sameField := x.Name == y.Name && x.From == y.From && x.Type == y.Type
+		return sameField && x.DisplayUnit == y.DisplayUnit && x.Divide == y.Divide
 	}
 	if model.TopicFilter(slices.Concat(t.Levels[:at], t.Levels[at+more:])) != model.TopicFilter(o.Levels) ||
-		!slices.EqualFunc(ofPayload(t), ofPayload(o), same) {
+		!slices.EqualFunc(payloadColumns(t), payloadColumns(o), same) {
 		return 0, 0
 	}
 	names := map[string]bool{}
 	for _, s := range o.Samples {
 		names[strings.Split(s.Topic, "/")[at]] = true
 	}
-	for _, s := range t.Samples { // no parts of those devices, and no limits for them
+	for _, s := range t.Samples { // rule out parts and thresholds of o's devices
 		parts := strings.Split(s.Topic, "/")[at : at+more+1]
 		if slices.ContainsFunc(parts, func(part string) bool { return names[part] }) ||
 			!vocab.SameStem(parts[more], strings.Split(o.Samples[0].Topic, "/")[at]) {
@@ -87,16 +91,20 @@ func below(t *model.Draft, o *model.Draft) (from, to int) {
 	return at, at + more + 1
 }
 
-// namedByTopic reports a table whose devices are known by levels of the topic that nobody has said or described.
+// namedByTopic reports a draft whose key is inferred from topic levels, and not set by a user, profile or description.
 func namedByTopic(t *model.Draft) bool {
-	return t.Rows == "" && t.Stream != "" && len(ofPayload(t)) > 0 && t.Columns[0].InTopic &&
-		!slices.ContainsFunc(t.Columns, func(c model.Column) bool {
-			return c.Key != c.InTopic || c.KeyFixed || c.InTopic && c.Names != nil
-		}) &&
-		!slices.ContainsFunc(t.Levels, func(l model.Level) bool { return l.Rest || l.Name == model.AnyLevel })
+	if t.Rows != "" || t.Stream == "" || len(payloadColumns(t)) == 0 {
+		return false
+	}
+	otherKey := func(c model.Column) bool {
+		described := c.InTopic && c.Names != nil
+		return c.Key != c.InTopic || c.KeyFixed || described
+	}
+	wildcard := func(l model.Level) bool { return l.Rest || l.Name == model.AnyLevel }
+	return t.Columns[0].InTopic && !slices.ContainsFunc(t.Columns, otherKey) && !slices.ContainsFunc(t.Levels, wildcard)
 }
 
-// ofPayload are the columns that come from the message.
-func ofPayload(t *model.Draft) []model.Column {
+// payloadColumns are the columns that come from the message.
+func payloadColumns(t *model.Draft) []model.Column {
 	return slices.DeleteFunc(slices.Clone(t.Columns), func(c model.Column) bool { return c.InTopic })
 }

@@ -15,19 +15,19 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Home Assistant discovery: many programs and devices publish, for each of their values, on which topic and in which
-// field of the message it is, with its name, its unit and the name of the device. Homie and Wiren Board say the unit
-// of a topic below it.
+// Home Assistant discovery messages describe each value: its topic, field, name, unit and device name. Homie and
+// Wiren Board publish the unit of a topic on a subtopic.
 
-// described returns what is known about a value of a table: what all its devices agree on.
+// describedAs returns the parts of a value's description on which all devices of a draft agree.
 func (a *drafter) describedAs(t *model.Draft, path string) (e catalog.Description) {
 	first := true
 	for _, s := range t.Samples[:min(len(t.Samples), payload.MaxDistinct)] {
 		list := a.Described[catalog.BirthOf(s.Topic)]
 		i := slices.IndexFunc(list, func(x catalog.Description) bool { return x.Path == path })
 		i = max(i, slices.IndexFunc(list, func(x catalog.Description) bool {
-			return x.Path == path && x.Formula == "" && x.Plus == 0 && x.Divide >= 0
-		})) // before what is derived from it
+			direct := x.Formula == "" && x.Plus == 0 && x.Divide >= 0
+			return x.Path == path && direct
+		})) // prefer the value itself to those derived from it
 		switch {
 		case i < 0:
 		case first:
@@ -57,14 +57,13 @@ func (a *drafter) describedAs(t *model.Draft, path string) (e catalog.Descriptio
 		slices.ContainsFunc(a.Described[catalog.BirthOf(t.Samples[0].Topic)], func(x catalog.Description) bool {
 			return x.Path != path && x.Class == e.Class
 		})
-	if !twice { // else it would not say which is which: tx and rx are both a data_size
+	if !twice { // a shared class is ambiguous: tx and rx are both a data_size
 		e.Name = cmp.Or(e.Name, e.Class)
 	}
 	return e
 }
 
-// OneDeviceTerm reports topics most of which are described, and all these as values of the same device; or of which
-// the user has said so.
+// ofOneDevice reports topics that belong to one device, according to the user or to descriptions of most of them.
 func (a *drafter) ofOneDevice(list []*model.Group) bool {
 	var names []string
 	for _, g := range list {
@@ -76,7 +75,7 @@ func (a *drafter) ofOneDevice(list []*model.Group) bool {
 		!slices.ContainsFunc(list, func(g *model.Group) bool { return !g.Levels[len(g.Levels)-1].UserSet })
 }
 
-// deviceNames returns how people call the devices at a level of the topic, when each has one name and its own.
+// deviceNames maps the IDs at a topic level to their display names, or returns nil unless they are one-to-one.
 func (a *drafter) deviceNames(t *model.Draft, at int) map[string]string {
 	out, ids := map[string]string{}, map[string]string{}
 	for _, s := range t.Samples {
@@ -86,7 +85,8 @@ func (a *drafter) deviceNames(t *model.Draft, at int) map[string]string {
 			if name == "" || !utf8.ValidString(id) || t.Levels[at].Name == "domain" {
 				continue
 			}
-			if have, ok := out[id]; ok && have != name || ids[name] != "" && ids[name] != id {
+			nameTaken := ids[name] != "" && ids[name] != id
+			if have, ok := out[id]; ok && have != name || nameTaken {
 				return nil
 			}
 			out[id], ids[name] = name, id
@@ -131,7 +131,7 @@ func shareNames(list []*model.Draft) {
 	})
 }
 
-// nameSources gives values the names and units that the devices describe. A name that says something stays.
+// nameSources applies the names and units that devices describe. A meaningful field name is kept.
 func (a *drafter) nameSources(t *model.Draft) {
 	for i := range t.Sources {
 		s := &t.Sources[i]
@@ -161,14 +161,15 @@ func (a *drafter) nameSources(t *model.Draft) {
 	}
 }
 
-// nameNumbers gives the rows of a list that have only an id and a value the names that another list has for these ids.
-func nameNumbers(list []*model.Draft) {
+// labelIDs labels rows that have only an ID and a value with the names that another list has for these IDs.
+func labelIDs(list []*model.Draft) {
 	for _, t := range list {
 		has := func(from string) int {
 			return slices.IndexFunc(t.Columns, func(c model.Column) bool { return c.From == from })
 		}
 		id := has("@.id")
-		if id < 0 || has("@.name") >= 0 || t.Columns[id].Type != "STRING" || t.Columns[id].Names != nil ||
+		bareID := id >= 0 && t.Columns[id].Type == "STRING" && t.Columns[id].Names == nil
+		if !bareID || has("@.name") >= 0 ||
 			!slices.ContainsFunc(t.Columns, func(c model.Column) bool { return vocab.GenericValue.MatchString(c.Name) }) {
 			continue
 		}
@@ -181,8 +182,8 @@ func nameNumbers(list []*model.Draft) {
 	}
 }
 
-// namesByID is what rows call their ids, with the id behind a name that several have. nil if they have no names, or
-// an id has several.
+// namesByID maps the IDs of rows to their names, appending the ID to a shared name. It returns nil if an ID has no
+// name or several.
 func namesByID(t *model.Draft) map[string]string {
 	at := slices.IndexFunc(t.Sources, func(s model.Candidate) bool { return s.From == "@.id" && s.Owner != nil })
 	if at < 0 {
@@ -192,7 +193,9 @@ func namesByID(t *model.Draft) map[string]string {
 	for _, o := range t.Sources[at].Owner.Objects {
 		id, name := flatten.FieldText(o, "id"), prose.Clean(flatten.FieldText(o, "name"), 100)
 		switch have := names[id]; {
-		case name == "", have != "" && have != name, len(names) > payload.MaxDistinct, !utf8.ValidString(id):
+		case name == "", have != "" && have != name:
+			return nil
+		case len(names) > payload.MaxDistinct, !utf8.ValidString(id):
 			return nil
 		case have == "":
 			names[id], ids[name] = name, ids[name]+1

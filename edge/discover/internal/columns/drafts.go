@@ -15,14 +15,14 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// finish chooses the event time, and the names and types of the columns, of the tables of a stream.
+// finish chooses the event time, column names and types for the drafts of one stream.
 func (a *drafter) finish(list []*model.Draft) {
 	var taken []string
 	var sources []model.Candidate
 	for _, t := range list {
 		a.nameSources(t)
-		knowProduct(t)
-		takeApart(t)
+		applyProfile(t)
+		splitStrings(t)
 		*t = *a.WithTime(t)
 		a.nameRemaining(t)
 		if len(t.Sources) > vocab.MaxColumns {
@@ -30,19 +30,19 @@ func (a *drafter) finish(list []*model.Draft) {
 				prose.Clean(model.TopicPattern(t.Levels), 80), len(t.Sources), vocab.MaxColumns)
 			t.Sources = t.Sources[:vocab.MaxColumns]
 		}
-		a.ofTopic(t)
+		a.addTopicColumns(t)
 		addRecordKey(t)
 		for _, c := range t.Columns {
 			taken = append(taken, c.Name)
 		}
 		sources = append(sources, t.Sources...)
 	}
-	first := sameElsewhere(list)
+	first := firstEquivalents(list)
 	var own []model.Candidate
 	for i, s := range sources {
 		if first[i] == i {
-			// it is not of one topic
-			if slices.ContainsFunc(sources[i+1:], func(o model.Candidate) bool { return namesSame(&s, &o) }) {
+			// several topics share it, so drop the topic from its name
+			if slices.ContainsFunc(sources[i+1:], func(o model.Candidate) bool { return sameDeviceKey(&s, &o) }) {
 				s.Names = s.Names[len(s.Names)-1:]
 			}
 			own = append(own, s)
@@ -66,9 +66,9 @@ func (a *drafter) finish(list []*model.Draft) {
 	}
 }
 
-// sameElsewhere finds for each source of the tables of a stream the first one that is the same measurement of other
-// devices, which write it to another topic; mostly it is the first itself.
-func sameElsewhere(list []*model.Draft) (first []int) {
+// firstEquivalents returns, for each source of a stream, the index of the first source with the same measurement,
+// which other devices may publish on another topic. Usually that is its own index.
+func firstEquivalents(list []*model.Draft) (first []int) {
 	type place struct {
 		t *model.Draft
 		s model.Candidate
@@ -77,9 +77,10 @@ func sameElsewhere(list []*model.Draft) (first []int) {
 	for _, t := range list {
 		for _, s := range t.Sources {
 			at := slices.IndexFunc(all, func(p place) bool {
-				return p.t != t && ownName(&p.s) == ownName(&s) && p.s.Stats.ColumnType("") == s.Stats.ColumnType("") &&
-					p.s.Stats.Unit == s.Stats.Unit && aspectOf(p.s.Names) == aspectOf(s.Names) && disjoint(p.t, t) ||
-					p.t != t && namesSame(&p.s, &s)
+				if p.t == t {
+					return false
+				}
+				return sameMeasurement(&p.s, &s) && disjoint(p.t, t) || sameDeviceKey(&p.s, &s)
 			})
 			if all = append(all, place{t, s}); at < 0 {
 				at = len(all) - 1
@@ -90,15 +91,21 @@ func sameElsewhere(list []*model.Draft) (first []int) {
 	return first
 }
 
-// namesSame reports one field on two topics that has the names of the same devices.
-func namesSame(s *model.Candidate, o *model.Candidate) bool {
+func sameMeasurement(s, o *model.Candidate) bool {
+	sameName := ownName(s) == ownName(o) && aspectOf(s.Names) == aspectOf(o.Names)
+	return sameName && s.Stats.ColumnType("") == o.Stats.ColumnType("") && s.Stats.Unit == o.Stats.Unit
+}
+
+// sameDeviceKey reports a key field that identifies the same devices on two topics.
+func sameDeviceKey(s *model.Candidate, o *model.Candidate) bool {
 	shared := slices.ContainsFunc(s.Stats.Distinct, func(name string) bool {
 		return slices.Contains(o.Stats.Distinct, name)
 	})
-	return s.Key && s.From == o.From && shared && max(len(s.Stats.Distinct), len(o.Stats.Distinct)) > 1 && s.Stats.Repeats
+	sameKey := s.Key && s.From == o.From && s.Stats.Repeats
+	return sameKey && shared && max(len(s.Stats.Distinct), len(o.Stats.Distinct)) > 1
 }
 
-// ownName is the last of its names, with the one before when that says nothing: unit.
+// ownName is the field name of a source, prefixed with its parent's if it is generic, such as "unit".
 func ownName(s *model.Candidate) string {
 	last := len(s.Names) - 1
 	if name := vocab.Snake(s.Names[last]); last == 0 || !slices.Contains(vocab.GenericNames(), name) ||
@@ -108,7 +115,7 @@ func ownName(s *model.Candidate) string {
 	return vocab.Snake(s.Names[last-1] + "_" + s.Names[last])
 }
 
-// disjoint reports whether two tables are about different devices.
+// disjoint reports whether two drafts have no device in common.
 func disjoint(t *model.Draft, o *model.Draft) bool {
 	device := func(t *model.Draft, topic string) (out string) {
 		out = t.Name
@@ -126,8 +133,8 @@ func disjoint(t *model.Draft, o *model.Draft) bool {
 	return !slices.ContainsFunc(o.Samples, func(s payload.Sample) bool { return mine[device(o, s.Topic)] })
 }
 
-// ofTopic makes columns of the variable levels of the topic.
-func (a *drafter) ofTopic(t *model.Draft) {
+// addTopicColumns makes columns of the variable levels of the topic.
+func (a *drafter) addTopicColumns(t *model.Draft) {
 	for i, l := range t.Levels {
 		if !l.Variable || l.Name == model.AnyLevel || l.Name == model.TimeColumn {
 			continue
@@ -144,7 +151,7 @@ func (a *drafter) ofTopic(t *model.Draft) {
 		for _, n := range l.Names {
 			v.Add(decode.Value{Kind: decode.Text, Text: n}, time.Time{})
 		}
-		if when := t.TimesAt(i); when.BeginsWithTime() { // each message has another one
+		if when := t.TimesAt(i); when.BeginsWithTime() { // differs in each message
 			v, key = when, false
 		}
 		c := decode.Column{Name: name, From: "{" + l.Name + "}", Type: "STRING"}
@@ -168,8 +175,7 @@ func (a *drafter) ofTopic(t *model.Draft) {
 	}
 }
 
-// aspectOf are the words of families before the last of some names: battery/voltage is not grid/voltage, whoever
-// sends them.
+// aspectOf returns the qualifiers before the last name: battery/voltage is not grid/voltage, whoever sends them.
 func aspectOf(names []string) (said string) {
 	for word := range strings.SplitSeq(vocab.Snake(strings.Join(names[:len(names)-1], "_")), "_") {
 		has := func(family map[string]bool) bool { return family[word] }
@@ -180,7 +186,7 @@ func aspectOf(names []string) (said string) {
 	return said
 }
 
-// AreStates reports messages that each have the field by which their profile knows those of a device.
+// AreStates reports whether all messages have the field by which their profile recognizes a device's state.
 func AreStates(g *model.Group) bool {
 	return g.Profile != nil && g.Profile.StateField != "" && !slices.ContainsFunc(g.Samples, func(s payload.Sample) bool {
 		return len(s.Docs) == 0 || flatten.FieldText(payload.Container{Value: &s.Docs[0]}, g.Profile.StateField) == ""

@@ -10,13 +10,12 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// ofPhase are the values of SunSpec for one phase or between two, with the letter of their power of ten: AphB,
-// PhVphA, PPVphAB.
-var ofPhase = vocab.Compile(`^(?:Ph|PP)?([AV])ph[ABC]{1,2}$`)
+// phaseValue matches SunSpec per-phase values and captures the letter of their scale factor: AphB, PhVphA, PPVphAB.
+var phaseValue = vocab.Compile(`^(?:Ph|PP)?([AV])ph[ABC]{1,2}$`)
 
-// isScaledBy reports a field whose power of ten is called after of; "" = after nothing.
+// isScaledBy reports whether the exponent field with the prefix of, which may be empty, applies to a field.
 func isScaledBy(member, of string) bool {
-	if m := ofPhase.FindStringSubmatch(member); m != nil {
+	if m := phaseValue.FindStringSubmatch(member); m != nil {
 		return strings.EqualFold(m[1], of)
 	}
 	if len(of) < 2 { // current_a is not scaled by A_SF for its last letter
@@ -25,13 +24,16 @@ func isScaledBy(member, of string) bool {
 	return strings.HasSuffix("_"+vocab.Snake(member), "_"+of)
 }
 
-// findExponents gives integers the powers of ten that stand beside them. One must be below zero: a scale of 1 or 10
-// is a factor.
+const maxExponent = 9
+
+// findExponents links integers to the powers of ten in sibling fields. At least one must be negative, because a scale
+// of 1 or 10 is a factor.
 func findExponents(t *model.Draft) {
 	own := func(c *model.Column) string { return vocab.Snake(c.From[strings.LastIndexByte(c.From, '.')+1:]) }
 	holder := func(c *model.Column) string { return c.From[:strings.LastIndexByte(c.From, '.')+1] }
 	list := slices.DeleteFunc(slices.Clone(t.Columns), func(c model.Column) bool {
-		return c.Type != "DOUBLE" || !c.Stats.Integers || c.Stats.Magnitude() > 9 || !vocab.ExponentOf.MatchString(own(&c))
+		smallInteger := c.Type == "DOUBLE" && c.Stats.Integers && c.Stats.Magnitude() <= maxExponent
+		return !smallInteger || !vocab.ExponentOf.MatchString(own(&c))
 	})
 	if !slices.ContainsFunc(list, func(c model.Column) bool { return c.Stats.Min < 0 }) {
 		return
@@ -45,15 +47,16 @@ func findExponents(t *model.Draft) {
 		})
 		if scaled := func(o model.Column) bool {
 			return holder(&o) == holder(c) && strings.HasSuffix(own(&o), "_scaled_value")
-		}; slices.ContainsFunc(t.Columns, scaled) { // of Zigbee: only that one has it
+		}; slices.ContainsFunc(t.Columns, scaled) { // Zigbee: the exponent applies only to that field
 			at = slices.IndexFunc(list, func(o model.Column) bool {
 				return holder(&o) == holder(c) && own(&o)+"d_value" == own(c)
 			})
 		}
-		if at < 0 || c.Type != "DOUBLE" || !c.Stats.Integers || c.Scaled {
+		rawInteger := c.Type == "DOUBLE" && c.Stats.Integers && !c.Scaled
+		if at < 0 || !rawInteger {
 			continue
 		}
-		traits.SetDivisor(c, math.Pow(10, -list[at].Stats.Min)) // for what the files say about its values
+		traits.SetDivisor(c, math.Pow(10, -list[at].Stats.Min)) // scales the statistics shown in the files
 		c.Divide, c.Exponent = 0, list[at].From
 	}
 }

@@ -13,31 +13,33 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// A gateway may speak of itself on the topic of its devices: a heartbeat, a start. Among their readings that would be
-// a device without a name, so it gets a stream of its own.
+// A gateway may publish its own heartbeat or startup message on the topic of its devices. Among their readings it
+// would be a device without a name, so it gets its own stream.
 
-// withoutKeyless parts a group into the messages that name a device, and those that neither do so nor have its values.
-func withoutKeyless(g *model.Group) []*model.Group {
-	if g.Format.Name != "json" || g.Profile != nil || g.Where != "" ||
+// splitKeyless splits a group into messages with a device key, and those with neither the key nor device values.
+func splitKeyless(g *model.Group) []*model.Group {
+	plainJSON := g.Format.Name == "json" && g.Profile == nil && g.Where == ""
+	if !plainJSON ||
 		slices.ContainsFunc(g.Samples, func(s payload.Sample) bool { return len(s.Docs) != 1 || !flatten.IsObject(s) }) {
 		return []*model.Group{g}
 	}
 	for _, k := range payload.FieldOf(g.Samples).Children {
 		c := model.Column{Column: decode.Column{Name: vocab.Snake(k.Key), From: "$" + payload.PathStep(k.Key),
 			Type: k.Stats.ColumnType(k.Key)}, Stats: &k.Stats}
-		if k.Count == len(g.Samples) || k.Stats.Count-k.Stats.Nulls < k.Count ||
-			traits.RankByName(c) != model.RankDevice || !k.Stats.Repeats && !traits.HasDeviceOnlyName(&c) {
+		optionalScalar := k.Count != len(g.Samples) && k.Stats.Count-k.Stats.Nulls >= k.Count
+		mayBeKey := optionalScalar && traits.RankByName(c) == model.RankDevice
+		if !mayBeKey || !k.Stats.Repeats && !traits.HasDeviceOnlyName(&c) {
 			continue
 		}
-		if both := partedBy(g, k); both != nil {
+		if both := splitByField(g, k); both != nil {
 			return both
 		}
 	}
 	return []*model.Group{g}
 }
 
-// partedBy does that for one field. nil = the messages without it may be of the same devices.
-func partedBy(g *model.Group, key *payload.Field) []*model.Group {
+// splitByField splits a group by the presence of a field. It returns nil if both parts may come from the same devices.
+func splitByField(g *model.Group, key *payload.Field) []*model.Group {
 	with, rest := *g, *g
 	with.Samples, rest.Samples, rest.Keyless = nil, nil, key.Key
 	names, several := map[string]string{}, false // by topic
@@ -57,13 +59,13 @@ func partedBy(g *model.Group, key *payload.Field) []*model.Group {
 	named, own, common := payload.FieldOf(with.Samples), false, false
 	for _, k := range payload.FieldOf(rest.Samples).Children {
 		name := vocab.Snake(k.Key)
-		measured := k.Stats.Count < k.Count ||
-			k.Stats.Words == 0 && !vocab.NotAveraged.MatchString(name) && !vocab.TransportTerm.MatchString(name)
+		quantity := k.Stats.Words == 0 && !vocab.NotAveraged.MatchString(name) && !vocab.TransportTerm.MatchString(name)
+		measured := k.Stats.Count < k.Count || quantity
 		switch shared := named.Index[k.Key] != nil; {
 		case k.Stats.AreTimes():
-		case measured && (shared || !several): // of a device that says its name only in some messages
+		case measured && (shared || !several): // a device that sends its name only in some messages
 			return nil
-		// that is the device, and the other a card or a request
+			// this field is the device; key identifies a card or a request
 		case shared && vocab.DeviceWord.MatchString(name) && !vocab.GatewayName.MatchString(name):
 			return nil
 		case shared:
@@ -77,7 +79,8 @@ func partedBy(g *model.Group, key *payload.Field) []*model.Group {
 	if !common { // else a device whose key gets another name would pass for the gateway
 		rest.Needs = ""
 	}
-	if !own || common && rest.Needs == "" || !vocab.PlainKey.MatchString(key.Key) {
+	recognizable := own && (!common || rest.Needs != "")
+	if !recognizable || !vocab.PlainKey.MatchString(key.Key) {
 		return nil
 	}
 	with.Needs, rest.Where = "$"+payload.PathStep(key.Key), "!@"+payload.PathStep(key.Key)

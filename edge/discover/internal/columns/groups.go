@@ -24,25 +24,21 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 		switch {
 		case g.Format.Name == "line_protocol":
 			t := &model.Draft{Group: g}
-			nameLines(t)
+			addTopicTags(t)
 			addRecordKey(t)
 			for name := range Tags(t) { // it is not ours to choose
 				a.Used = append(a.Used, name)
 			}
 			out = append(out, t)
-		case g.IsSingleValue(), isShortList(g) && !g.Named && slices.ContainsFunc(all, func(o *model.Group) bool {
-			return o != g && (o.IsSingleValue() || isShortList(o)) && o.Profile == g.Profile &&
-				len(deviceLevels(o)) < len(o.Levels) &&
-				model.TopicPattern(deviceLevels(o)) == model.TopicPattern(deviceLevels(g))
-		}):
+		case g.IsSingleValue(), isListOfDevice(g, all):
 			plain = append(plain, g)
 		default:
-			whole = append(whole, withoutKeyless(g)...)
+			whole = append(whole, splitKeyless(g)...)
 		}
 	}
 	base := ""
-	for _, g := range whole { // first, so that they get the short names
-		if g.Keyless != "" { // it follows the group that it was a part of
+	for _, g := range whole { // first, so that they get the short stream names
+		if g.Keyless != "" { // directly follows the group it was split from
 			base = a.Unique(base + "_other")
 			a.Note(model.KeyUnproven, base, "some messages on %s have no %s, and other values. They fill the stream %s",
 				prose.Clean(model.TopicPattern(g.Levels), 80), prose.Clean(g.Keyless, 40), base)
@@ -55,48 +51,49 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 		}
 		list := flatten.Drafts(g, &a.Report)
 		for i, t := range list {
-			if t.Stream = base; i > 0 || len(list) > 1 && len(t.Suffix) > 0 ||
-				vocab.QuantityAt(t.Suffix) >= 0 && !vocab.NamesQuantity(base) {
+			oneOfSeveral := i > 0 || len(list) > 1 && len(t.Suffix) > 0
+			if t.Stream = base; oneOfSeveral || vocab.QuantityAt(t.Suffix) >= 0 && !vocab.NamesQuantity(base) {
 				t.Stream = a.Unique(base + "_" + draftRowsName(t, list))
 			}
 			if _, own := a.Pivots[t.Stream]; g.InRows && !own {
 				a.Pivots[t.Stream] = nil
 			}
 			a.finish([]*model.Draft{t})
-			lendTime(t)
+			useGatewayTime(t)
 			out = append(append(out, t), repeatedDrafts(t)...)
 		}
 	}
-	out = a.fewStreams(append(out, a.draftsOfSingleValues(plain)...))
+	out = a.limitStreams(append(out, a.draftsOfSingleValues(plain)...))
 	joinDepths(out)
 	shareNames(out)
-	nameNumbers(out)
+	labelIDs(out)
 	slices.SortStableFunc(out, func(x, y *model.Draft) int { return CompareTopics(x.Levels, y.Levels) })
 	return out
 }
 
-// MaxStreams is less than the 256 that an agent certifies. A broker with more kinds of messages is one that everybody
-// uses for something else.
+// MaxStreams stays below the 256 streams that an agent certifies. Only a broker shared by unrelated applications has
+// more kinds of messages.
 const MaxStreams = 200
 
-// StreamBytes is more than a stream without columns has in pipeline.sql.
+// StreamBytes is an upper bound on the size in pipeline.sql of a stream without columns.
 const StreamBytes = 1000
 
-// SqlBytes is more than a table adds to pipeline.sql. A name stands there several times, and more often if it has a
-// mean.
+// SqlBytes is an upper bound on what a draft adds to pipeline.sql.
 func SqlBytes(t *model.Draft) int {
+	const columnBytes, nameUses = 200, 4
+	const meanBytes, meanNameUses = 150, 6 // in addition, for an averaged column
 	n := 0
 	for i, c := range t.Columns {
-		if n += 200 + 4*len(c.Name); i < traits.FewMeans {
-			n += 150 + 6*len(c.Name)
+		if n += columnBytes + nameUses*len(c.Name); i < traits.FewMeans {
+			n += meanBytes + meanNameUses*len(c.Name)
 		}
 	}
 	return n
 }
 
-// fewStreams puts the messages of the rarest streams into one, as strings, when there are too many for an agent or
+// limitStreams puts the messages of the rarest streams into one, as strings, when there are too many for an agent or
 // for one file.
-func (a *drafter) fewStreams(list []*model.Draft) []*model.Draft {
+func (a *drafter) limitStreams(list []*model.Draft) []*model.Draft {
 	messages, bytes := map[string]int{}, map[string]int{}
 	for _, t := range list {
 		messages[t.Stream] += len(t.Samples)
@@ -106,7 +103,7 @@ func (a *drafter) fewStreams(list []*model.Draft) []*model.Draft {
 		return cmp.Or(messages[y]-messages[x], cmp.Compare(x, y))
 	})
 	kept := 0
-	// beside the stream others
+	// reserve room for the catch-all stream
 	for room := sql.MaxQueryBytes - 2*StreamBytes; kept < len(names) && bytes[names[kept]]+StreamBytes < room; kept++ {
 		room -= bytes[names[kept]] + StreamBytes
 	}
@@ -137,8 +134,7 @@ func (a *drafter) fewStreams(list []*model.Draft) []*model.Draft {
 	return append(list, rest)
 }
 
-// draftRowsName names rows by the last field on their path that says something, and from the one on that says what is
-// measured.
+// rowsName names rows after their path from the measured quantity on, or else after its last meaningful field.
 func rowsName(path []string) string {
 	if at := vocab.QuantityAt(path); at >= 0 {
 		return vocab.Snake(strings.Join(slices.DeleteFunc(slices.Clone(path[at:]), vocab.IsWrapper), "_"))
@@ -151,7 +147,7 @@ func rowsName(path []string) string {
 	return "rows"
 }
 
-// draftRowsName names rows by their list, and by what holds it where another list has the same name.
+// draftRowsName names rows after their list, and also after its parent if another list has the same name.
 func draftRowsName(t *model.Draft, all []*model.Draft) string {
 	name := rowsName(t.Suffix)
 	if t.Parent == nil ||
@@ -181,17 +177,25 @@ func CompareTopics(x, y []model.Level) int {
 		cmp.Compare(model.TopicPattern(x), model.TopicPattern(y)))
 }
 
-// isShortList reports messages that are a few values without names, always as many: of a device that has other
-// topics, too, they are some of its values.
+// isListOfDevice reports a short list from a device that also has other topics with single values or short lists.
+func isListOfDevice(g *model.Group, all []*model.Group) bool {
+	return isShortList(g) && !g.Named && slices.ContainsFunc(all, func(o *model.Group) bool {
+		otherValue := o != g && (o.IsSingleValue() || isShortList(o))
+		belowDevice := otherValue && o.Profile == g.Profile && len(deviceLevels(o)) < len(o.Levels)
+		return belowDevice && model.TopicPattern(deviceLevels(o)) == model.TopicPattern(deviceLevels(g))
+	})
+}
+
+// isShortList reports a subtopic of a device whose messages are a fixed, small number of unnamed values.
 func isShortList(g *model.Group) bool {
 	n := 0
 	for i := range g.Samples {
 		for _, d := range g.Samples[i].Docs {
-			if n = cmp.Or(n, len(d.Members)); d.Kind != decode.Array || len(d.Members) != n || n == 0 ||
-				n > payload.MaxPositions ||
-				slices.ContainsFunc(d.Members, func(v decode.Value) bool {
-					return v.Kind >= decode.Array || vocab.FullTime.MatchString(v.Text)
-				}) {
+			n = cmp.Or(n, len(d.Members))
+			shortFixed := len(d.Members) == n && n > 0 && n <= payload.MaxPositions
+			if d.Kind != decode.Array || !shortFixed || slices.ContainsFunc(d.Members, func(v decode.Value) bool {
+				return v.Kind >= decode.Array || vocab.FullTime.MatchString(v.Text)
+			}) {
 				return false
 			}
 		}
@@ -199,7 +203,7 @@ func isShortList(g *model.Group) bool {
 	return n > 0 && len(deviceLevels(g)) < len(g.Levels)
 }
 
-// repeatedDrafts are the tables of the other fields.
+// repeatedDrafts returns a copy of a draft for each field in its Others.
 func repeatedDrafts(t *model.Draft) (out []*model.Draft) {
 	for _, member := range t.Others {
 		other, own := *t, *t.Group
@@ -246,10 +250,12 @@ func carries(s *payload.Sample, value string) bool {
 	return inTag || slices.Contains(strings.Split(s.Topic, "/"), value) || slices.ContainsFunc(s.Docs, inField)
 }
 
-// lendTime gives a message without a time that at which it was heard.
-func lendTime(t *model.Draft) {
-	if p := t.Parent; p != nil && p.Time.From == "received" && !p.Untimed && t.Everywhere &&
-		vocab.Receivers.MatchString(t.Rows) && strings.HasPrefix(t.Time.From, "@.") && t.Time.Plus == "" {
+// useGatewayTime gives a message without a timestamp the one from its list of receiving gateways.
+func useGatewayTime(t *model.Draft) {
+	p := t.Parent
+	needsTime := p != nil && p.Time.From == "received" && !p.Untimed
+	hasTime := t.Everywhere && strings.HasPrefix(t.Time.From, "@.") && t.Time.Plus == ""
+	if needsTime && hasTime && vocab.Receivers.MatchString(t.Rows) {
 		p.Time, p.TimeReason = t.Time, "when a gateway heard it"
 		p.Time.From = "first(" + t.Rows + "[*]" + t.Time.From[1:] + ")"
 	}

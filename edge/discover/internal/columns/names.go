@@ -13,9 +13,9 @@ import (
 	"signalbox/engine/sql"
 )
 
-// streamName names the stream of a topic by its last fixed level that says something.
+// streamName names a stream after the last meaningful fixed level of its topic.
 func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
-	if old := a.oldAt(g.Levels); old != nil && old.Stream != "" {
+	if old := a.existingMapping(g.Levels); old != nil && old.Stream != "" {
 		return a.Unique(old.Stream + "_other")
 	}
 	var parts []string
@@ -24,7 +24,7 @@ func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
 			parts = append(parts, l.Text)
 		}
 	}
-	if d := g.Profile; d != nil { // and by the last level that it does not know
+	if d := g.Profile; d != nil { // the profile's name, plus the last level that its pattern lacks
 		name, known := d.Name, strings.Split(d.Pattern, "/")
 		for i, l := range levels {
 			if !l.Variable && (i >= len(known) || !slices.Contains(strings.Split(known[i], "|"), l.Text)) {
@@ -40,10 +40,12 @@ func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
 	for from > 0 && (vocab.VagueLevel.MatchString(parts[from]) || len(parts[from]) == 1) {
 		from--
 	}
+	isProperty := func(part string) bool {
+		return vocab.QuantityWord.MatchString(part) || vocab.GenericProperty.MatchString(part)
+	}
 	if at := vocab.QuantityAt(parts[:from+1]); at > 0 && vocab.Qualified(parts[at+1:from+1]) { // energy/day
 		from = at
-	} else if at < from && from > 0 &&
-		(vocab.QuantityWord.MatchString(parts[from-1]) || vocab.GenericProperty.MatchString(parts[from-1])) { // level/river
+	} else if at < from && from > 0 && isProperty(parts[from-1]) { // level/river
 		from--
 	}
 	if from > 1 && vocab.GenericProperty.MatchString(parts[from]) && vocab.SaysWhose(parts[from-1], parts[from]) { // ram/load
@@ -57,15 +59,15 @@ func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
 	return a.Unique(vocab.Snake(strings.Join(parts[from:], "_")))
 }
 
-// Unique makes a name of a stream that no other has, nor its tables.
+// Unique reserves a stream name that collides with no other stream or its tables.
 func (a *StreamNames) Unique(name string) string {
 	if sql.QuoteName(name) != name && name[0] < 128 || ddl.Reserved(name) != "" {
 		name += "_readings"
 	}
 	base := name
 	for n := 2; slices.ContainsFunc(a.Used, func(s string) bool {
-		return prose.Camel(vocab.Snake(s)) == prose.Camel(name) || s == name+model.NowTable || s+model.NowTable == name ||
-			s+model.MeanTable == name
+		tableCollides := s == name+model.NowTable || s+model.NowTable == name || s+model.MeanTable == name
+		return prose.Camel(vocab.Snake(s)) == prose.Camel(name) || tableCollides
 	}); n++ {
 		name = fmt.Sprintf("%s_%d", base, n)
 	}
@@ -73,8 +75,8 @@ func (a *StreamNames) Unique(name string) string {
 	return name
 }
 
-// oldAt is the first old mapping with some levels, nil if there is none.
-func (a *drafter) oldAt(levels []model.Level) *decode.Mapping {
+// existingMapping returns the first existing mapping with the same topic filter, or nil.
+func (a *drafter) existingMapping(levels []model.Level) *decode.Mapping {
 	if at := slices.IndexFunc(a.Old, func(m decode.Mapping) bool {
 		return model.TopicFilter(model.LevelsOf(m.Topic)) == model.TopicFilter(levels)
 	}); at >= 0 {

@@ -14,7 +14,7 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// piecesWithComma takes one of them apart.
+// piecesWithComma splits a string whose number has a decimal comma.
 func piecesWithComma(text string) []vocab.Piece {
 	list := vocab.Pieces(strings.Replace(text, ",", ".", 1))
 	for i := len(list) - 1; i >= 0; i-- {
@@ -26,27 +26,39 @@ func piecesWithComma(text string) []vocab.Piece {
 	return list
 }
 
-// thousands are numbers whose mark may be a decimal one, or one between thousands.
+// thousands matches numbers whose separator may be a decimal or a thousands separator.
 var thousands = vocab.Compile(`^[+-]?[1-9]\d{0,2}[.,]\d{3}([^\d.,].*)?$`)
+
+// maxWithFixedDecimals bounds the values that are assumed never to need a thousands separator.
+const maxWithFixedDecimals = 100
+
+// showsDecimalMark reports whether the strings of a field are evidence for a decimal separator.
+func showsDecimalMark(v *payload.Stats, mark string) bool {
+	quotedFraction := v.Quoted > 0 && !v.Integers && v.Localized+v.Units == 0
+	pointWithUnit := v.Units > 0 && v.Decimal == "" && strings.Contains(v.First(), ".")
+	usesPoint := quotedFraction || pointWithUnit && !thousands.MatchString(v.First())
+	if mark == "." && usesPoint {
+		return true
+	}
+	return v.Decimal == mark && hasUnambiguous(v, ",")
+}
+
+// hasUnambiguous reports whether a value contains the separator and can be read in only one way.
+func hasUnambiguous(v *payload.Stats, mark string) bool {
+	return slices.ContainsFunc(v.Distinct, func(text string) bool {
+		return strings.Contains(text, mark) && !thousands.MatchString(text)
+	})
+}
 
 // chooseDecimalMark decides what 1,234 means when no other value of the column shows it, going by the device's other
 // fields.
 func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.Candidate) {
 	uses := func(decimal string) bool {
-		return slices.ContainsFunc(all, func(s model.Candidate) bool {
-			return decimal == "." &&
-				(s.Stats.Quoted > 0 && !s.Stats.Integers && s.Stats.Localized+s.Stats.Units == 0 ||
-					s.Stats.Units > 0 && s.Stats.Decimal == "" && strings.Contains(s.Stats.First(), ".") &&
-						!thousands.MatchString(s.Stats.First())) ||
-				s.Stats.Decimal == decimal && slices.ContainsFunc(s.Stats.Distinct, func(v string) bool {
-					return strings.Contains(v, ",") && !thousands.MatchString(v)
-				})
-		})
+		return slices.ContainsFunc(all, func(s model.Candidate) bool { return showsDecimalMark(s.Stats, decimal) })
 	}
-	if marked := func(v string) bool {
-		return strings.ContainsAny(v, ".,")
-	}; c.Type == "DOUBLE" && c.Stats.Numbers == 0 && !slices.ContainsFunc(c.Stats.Distinct, marked) &&
-		c.From != "$" && uses(",") {
+	marked := func(v string) bool { return strings.ContainsAny(v, ".,") }
+	quotedField := c.Type == "DOUBLE" && c.Stats.Numbers == 0 && c.From != "$"
+	if quotedField && !slices.ContainsFunc(c.Stats.Distinct, marked) && uses(",") {
 		c.Decimal = "," // 967 now, 1.204 later
 		return
 	}
@@ -56,9 +68,16 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 		return
 	}
 	mark, word, other := ",", "comma", "."
-	quotedField := c.Type == "DOUBLE" && c.Stats.Numbers == 0 && c.From != "$" && !vocab.Position.MatchString(c.Name)
-	thousandsLikely := c.Unit != "" && (uses(",") || vocab.InThousands()[c.Unit] && !uses("."))
-	if c.Decimal == "" && quotedField && measureWithComma(all) || c.Decimal == "" && thousandsLikely {
+	pointMayGroup := func() bool {
+		if quotedField && !vocab.Position.MatchString(c.Name) && measureWithComma(all) {
+			return true
+		}
+		if c.Unit == "" {
+			return false
+		}
+		return uses(",") || vocab.InThousands()[c.Unit] && !uses(".")
+	}
+	if c.Decimal == "" && pointMayGroup() {
 		mark, word, other = ".", "point", ","
 	} else if !strings.HasPrefix(c.Decimal, ",") {
 		return
@@ -67,15 +86,13 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 	if at < 0 {
 		return
 	}
-	if slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
-		return strings.Contains(v, mark) && !thousands.MatchString(v)
-	}) {
+	if hasUnambiguous(c.Stats, mark) {
 		points := func(s model.Candidate) bool {
-			return !s.Stats.Integers &&
-				(s.Stats.Numbers > 0 || s.Stats.Quoted > 0 && !thousands.MatchString(s.Stats.First())) &&
-				s.Stats.Localized+s.Stats.Units == 0
+			plainNumber := s.Stats.Numbers > 0 || s.Stats.Quoted > 0 && !thousands.MatchString(s.Stats.First())
+			return !s.Stats.Integers && plainNumber && s.Stats.Localized+s.Stats.Units == 0
 		}
-		if mark == "," && c.Unit == "" && !c.Stats.CommaCertain && slices.ContainsFunc(all, points) {
+		mayBeTwoValues := mark == "," && c.Unit == "" && !c.Stats.CommaCertain
+		if mayBeTwoValues && slices.ContainsFunc(all, points) {
 			a.Note(model.NumberFormat, stream, "%s is %s, and was read with a decimal comma. Other numbers of the "+
 				"device have a point. If these are two values, take them apart with part in edge.yaml", c.Name,
 				prose.Clean(c.Stats.Distinct[at], 30))
@@ -97,27 +114,22 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 				c.Stats.Min, c.Stats.Max = min(c.Stats.Min, f), max(c.Stats.Max, f)
 			}
 		}
-	} else if mark == "," && c.Stats.Magnitude() < 100 && !slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
-		return !vocab.BehindComma.MatchString(v)
-	}) {
+	} else if mark == "," && c.Stats.Magnitude() < maxWithFixedDecimals &&
+		!slices.ContainsFunc(c.Stats.Distinct, func(v string) bool { return !vocab.BehindComma.MatchString(v) }) {
 		c.Decimal = decode.LastMark // it always has its decimals, so 12.375 will not be thousands
 	}
 }
 
-// hundreds are numbers that need no mark yet: 992 beside 1,001.
+// hundreds matches numbers just too small for a thousands separator: 992 beside 1,001.
 var hundreds = vocab.Compile(`^-?[1-9]\d\d([^\d.,]|$)`)
 
-// measureWithComma reports strings of which one moves and has a decimal comma, while none has a decimal point for sure.
+// measureWithComma reports that a changing field has a decimal comma, and no string clearly has a decimal point.
 func measureWithComma(all []model.Candidate) bool {
-	sure := func(s model.Candidate, mark string) bool {
-		return slices.ContainsFunc(s.Stats.Distinct, func(v string) bool {
-			return strings.Contains(v, mark) && !thousands.MatchString(v)
-		})
+	comma := func(s model.Candidate) bool {
+		return s.Stats.Decimal == "," && len(s.Stats.Distinct) > 2 && hasUnambiguous(s.Stats, ",")
 	}
-	return slices.ContainsFunc(all, func(s model.Candidate) bool {
-		return s.Stats.Decimal == "," && len(s.Stats.Distinct) > 2 && sure(s, ",")
-	}) &&
-		!slices.ContainsFunc(all, func(s model.Candidate) bool { return s.Stats.Quoted > 0 && sure(s, ".") })
+	point := func(s model.Candidate) bool { return s.Stats.Quoted > 0 && hasUnambiguous(s.Stats, ".") }
+	return slices.ContainsFunc(all, comma) && !slices.ContainsFunc(all, point)
 }
 
 // mayHaveThousands reports a string such as 1.020 W in the smallest unit. 1.020 kW beside 993 W has none.

@@ -12,21 +12,22 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// matchProfile is the product that has sent some messages, nil if it is none that is known.
+// matchProfile returns the profile of the product that sent the messages, or nil.
 func matchProfile(list []payload.Sample) *catalog.Profile {
 	list = list[:min(len(list), payload.MaxMoments)]
 	for i := range catalog.Profiles() {
 		p := &catalog.Profiles()[i]
-		if p.MatchAll && !slices.ContainsFunc(list, func(s payload.Sample) bool { return !p.Matches(s.Message) }) ||
-			!p.MatchAll && slices.ContainsFunc(list, func(s payload.Sample) bool { return p.Matches(s.Message) }) {
+		matches := func(s payload.Sample) bool { return p.Matches(s.Message) }
+		allMatch := p.MatchAll && !slices.ContainsFunc(list, func(s payload.Sample) bool { return !matches(s) })
+		if allMatch || !p.MatchAll && slices.ContainsFunc(list, matches) {
 			return p
 		}
 	}
 	return nil
 }
 
-// knowProduct gives the values of a known product their names, units and scales. What a device describes itself stays.
-func knowProduct(t *model.Draft) {
+// applyProfile applies the names, units and scales of a known product. A device's own description takes precedence.
+func applyProfile(t *model.Draft) {
 	p := matchProfile(t.Samples)
 	if p == nil {
 		return
@@ -36,15 +37,16 @@ func knowProduct(t *model.Draft) {
 	}
 	for i := range t.Sources {
 		s := &t.Sources[i]
-		own, place := memberOf(t, s)
-		if f := p.ValueProfile(own); f != nil && s.Unit == "" && s.Divide == 0 && apply(*f, s, place) {
+		own, place := holderOf(t, s)
+		described := s.Unit != "" || s.Divide != 0
+		if f := p.ValueProfile(own); f != nil && !described && applyValueProfile(*f, s, place) {
 			t.Product = p.Name
 		}
 	}
 }
 
-// memberOf is the field, or the level of the topic, that holds a value; and its place if that is a list, else -1.
-func memberOf(t *model.Draft, s *model.Candidate) (name string, place int) {
+// holderOf returns the field or topic level that holds a value, and its index if that is a list, else -1.
+func holderOf(t *model.Draft, s *model.Candidate) (name string, place int) {
 	path, place := slices.Concat(strings.Split(t.Samples[0].Topic, "/"), t.Suffix, s.Names), -1
 	if list, ok := model.ListOf(s.From); ok {
 		place, _ = strconv.Atoi(s.From[len(list)+1 : len(s.From)-1])
@@ -58,8 +60,11 @@ func memberOf(t *model.Draft, s *model.Candidate) (name string, place int) {
 	return "", place
 }
 
-// apply reports whether a fact says something about a value.
-func apply(f catalog.ValueProfile, s *model.Candidate, place int) bool {
+// implausibleFactor is how far scaled values may exceed their plausible range before they overrule a profile.
+const implausibleFactor = 10
+
+// applyValueProfile applies a profile entry to a source, and reports whether it fits.
+func applyValueProfile(f catalog.ValueProfile, s *model.Candidate, place int) bool {
 	if places := strings.Split(f.Positions, ", "); f.Positions != "" {
 		if place < 0 || place >= len(places) {
 			return false
@@ -69,10 +74,11 @@ func apply(f catalog.ValueProfile, s *model.Candidate, place int) bool {
 		f.Divide, _ = strconv.ParseFloat(said[2], 64)
 		s.Key = vocab.KeyName.MatchString(f.Name)
 	}
-	if f.Divide > 1 && f.Plus == 0 && f.NoValue == 0 &&
-		slices.ContainsFunc(vocab.PlausibleRanges, func(m vocab.PlausibleRange) bool {
-			return s.Stats.Min/f.Divide > 10*m.Most && m.Name.MatchString(vocab.Snake(cmp.Or(f.Name, s.LeafName())))
-		}) { // another model counts in other parts
+	onlyDivides := f.Divide > 1 && f.Plus == 0 && f.NoValue == 0
+	if onlyDivides && slices.ContainsFunc(vocab.PlausibleRanges, func(m vocab.PlausibleRange) bool {
+		tooLarge := s.Stats.Min/f.Divide > implausibleFactor*m.Most
+		return tooLarge && m.Name.MatchString(vocab.Snake(cmp.Or(f.Name, s.LeafName())))
+	}) { // another model of the product uses another scale
 		return false
 	}
 	if s.Key = s.Key && f.Unit == ""; f.Name != "" {

@@ -11,19 +11,19 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// draftsOfSingleValues makes tables of topics with one value each: what a device sends on several topics is one
-// stream with a column for each.
+// draftsOfSingleValues drafts topics with one value each. The topics of a device form one stream, with a column each.
 func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft) {
 	sets := map[string][]*model.Group{}
 	var names []string
-	said := map[string]bool{} // what has topics below it that say something
+	said := map[string]bool{} // topics that have a subtopic with a meaningful name
 	for _, g := range list {
 		last := len(g.Levels) - 1
-		said[model.TopicPattern(g.Levels[:last])] = said[model.TopicPattern(g.Levels[:last])] || !ofAnyValue(g.Levels[last])
+		parent := model.TopicPattern(g.Levels[:last])
+		said[parent] = said[parent] || !isValueOrUnit(g.Levels[last])
 	}
 	for _, g := range list {
 		last := len(g.Levels) - 1
-		g.Lone = last > 1 && ofAnyValue(g.Levels[last]) && !said[model.TopicPattern(g.Levels[:last])]
+		g.Lone = last > 1 && isValueOrUnit(g.Levels[last]) && !said[model.TopicPattern(g.Levels[:last])]
 	}
 	var short []string
 	for _, g := range list {
@@ -32,22 +32,20 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 		}
 	}
 	_, covered := vocab.InterchangeableWords(short[:min(len(short), vocab.MaxColumns)])
-	inNames := covered > 2 && covered*2 > len(short)
+	inNames := mostlyCompound(covered, len(short))
 	for _, g := range list {
 		key := model.TopicPattern(deviceLevels(g))
 		if len(g.Levels) == 1 && !g.Levels[0].Variable && inNames { // site.cellar.temperature
 			key = ""
 		}
-		if g.Profile != nil { // what it sends on several branches
+		if g.Profile != nil { // a product may publish on several branches
 			key = g.Profile.Name
 			for _, l := range g.Levels[:g.DeviceDepth()] {
 				if l.Variable {
 					key += " " + l.Name
 				}
 			}
-			if n := g.DeviceDepth(); n > 2 && !g.Levels[n-2].Variable &&
-				(g.Levels[n-1].Name == "channel" && vocab.Plural.MatchString(g.Levels[n-2].Text) ||
-					g.Levels[n-1].Variable && !g.Levels[n-2].Known && vocab.AnyPlantTerm.MatchString(g.Levels[n-2].Text)) { // zone 1 is not partition 1
+			if n := g.DeviceDepth(); n > 2 && namesPartType(g.Levels[n-2], g.Levels[n-1]) {
 				key += " " + g.Levels[n-2].Text
 			}
 		}
@@ -56,7 +54,8 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 		}
 		sets[key] = append(sets[key], g)
 	}
-	slices.SortStableFunc(names, func(x, y string) int { return len(sets[y]) - len(sets[x]) }) // the first one gets the short name
+	// the largest set gets the short stream name
+	slices.SortStableFunc(names, func(x, y string) int { return len(sets[y]) - len(sets[x]) })
 	for _, key := range names {
 		set := sets[key]
 		levels := set[0].Levels[:set[0].DeviceDepth()]
@@ -79,11 +78,12 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 				model.CommonLevels(g.Levels, shortest.Levels) >= shortest.DeviceDepth() {
 				n = shortest.DeviceDepth() // site/grid/power beside site/homePower
 			}
-			if g.Profile != nil && n > 1 && n == g.DeviceDepth() && !g.Levels[n-1].Variable &&
-				vocab.NamesQuantity(g.Levels[n-1].Text) && model.TopicPattern(g.Levels[:n]) != model.TopicPattern(levels) {
+			atProfileDepth := g.Profile != nil && n > 1 && n == g.DeviceDepth()
+			endsWithQuantity := atProfileDepth && !g.Levels[n-1].Variable && vocab.NamesQuantity(g.Levels[n-1].Text)
+			if endsWithQuantity && model.TopicPattern(g.Levels[:n]) != model.TopicPattern(levels) {
 				n-- // consumption/gas/delivered
 			}
-			property(t, g.Levels[n:], g.Levels[:n])
+			addProperty(t, g.Levels[n:], g.Levels[:n])
 			tables = append(tables, t)
 		}
 		var devices []*model.Draft
@@ -91,7 +91,8 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 		if !a.ofOneDevice(set) {
 			devices, others = splitDevicesInNames(tables)
 		}
-		if len(devices) == 0 && len(set) > model.MaxProperties && !areManyValues(set) && levels != nil {
+		tooManyColumns := len(devices) == 0 && len(set) > model.MaxProperties && !areManyValues(set)
+		if tooManyColumns && levels != nil {
 			out = append(out, a.namedValues(set, levels)...)
 			continue
 		}
@@ -110,8 +111,15 @@ func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft)
 	return out
 }
 
-// areManyValues reports topics that get columns although they are more: they say that they are different
-// measurements. An inverter has a hundred.
+// namesPartType reports a fixed level that tells what the next level identifies: zone 1 is not partition 1.
+func namesPartType(l, next model.Level) bool {
+	ofChannels := next.Name == "channel" && vocab.Plural.MatchString(l.Text)
+	ofPlant := next.Variable && !l.Known && vocab.AnyPlantTerm.MatchString(l.Text)
+	return !l.Variable && (ofChannels || ofPlant)
+}
+
+// areManyValues reports topics that get columns despite their number, because they name different measurements. An
+// inverter has a hundred.
 func areManyValues(set []*model.Group) bool {
 	var names []string
 	for _, g := range set {
@@ -125,32 +133,35 @@ func areManyValues(set []*model.Group) bool {
 func deviceLevels(g *model.Group) []model.Level {
 	levels := slices.Clone(g.Levels[:g.DeviceDepth()])
 	rest := g.Levels[len(levels):]
-	if len(rest) > 1 ||
-		len(rest) == 1 &&
-			!(vocab.NeutralLevel.MatchString(rest[0].Text) && slices.ContainsFunc(levels, model.Level.NamesQuantity)) {
+	quantityFirst := len(rest) == 1 && vocab.NeutralLevel.MatchString(rest[0].Text) &&
+		slices.ContainsFunc(levels, model.Level.NamesQuantity)
+	if len(rest) > 0 && !quantityFirst {
 		return levels
 	}
 	return slices.DeleteFunc(levels, namesKind)
 }
 
-// namesKind reports a fixed level that says what kind of value or message it is.
+// namesKind reports a fixed level that names the kind of value or message.
 func namesKind(l model.Level) bool {
-	return !l.Variable && (l.Quantity || vocab.IsKnownWord(l.Text) && !vocab.NeutralLevel.MatchString(l.Text))
+	if l.Variable {
+		return false
+	}
+	return l.Quantity || vocab.IsKnownWord(l.Text) && !vocab.NeutralLevel.MatchString(l.Text)
 }
 
-// ofAnyValue reports a level that may stand below each measurement: its value, or its unit.
-func ofAnyValue(l model.Level) bool {
+// isValueOrUnit reports a level that can follow any measurement: its value or its unit.
+func isValueOrUnit(l model.Level) bool {
 	return vocab.NeutralLevel.MatchString(l.Text) || l.Text == "unit"
 }
 
-// property takes the value of a topic, and what the message says besides.
-func property(t *model.Draft, rest, device []model.Level) {
+// addProperty adds the value of a topic and any other fields of its messages, named after the topic.
+func addProperty(t *model.Draft, rest, device []model.Level) {
 	var names []string
 	for _, l := range rest {
 		names = append(names, withoutDevice(t, l.Text, device))
 	}
-	if last := len(names) - 1; last > 0 && vocab.NeutralLevel.MatchString(names[last]) &&
-		(t.Lone || !vocab.StateWord.MatchString(names[last]) && names[last] != "raw") {
+	droppable := func(name string) bool { return t.Lone || !vocab.StateWord.MatchString(name) && name != "raw" }
+	if last := len(names) - 1; last > 0 && vocab.NeutralLevel.MatchString(names[last]) && droppable(names[last]) {
 		// OUT/STATE beside OUT/STATUS
 		if vocab.VagueLevel.MatchString(names[last-1]) && !vocab.CoreQuantity.MatchString(names[last-1]) {
 			names[last-1] = names[last]
@@ -175,21 +186,24 @@ func property(t *model.Draft, rest, device []model.Level) {
 			names = []string{l.Text}
 		}
 	}
-	if last := len(rest) - 1; last >= 0 && rest[last].Text == "status" &&
-		vocab.CoreQuantity.MatchString(names[len(names)-1]) && payload.FieldOf(t.Samples).Stats.Words > 0 {
+	isStatus := len(rest) > 0 && rest[len(rest)-1].Text == "status"
+	if isStatus && vocab.CoreQuantity.MatchString(names[len(names)-1]) && payload.FieldOf(t.Samples).Stats.Words > 0 {
 		names = append(names, "status") // of the sensor, beside its reading
 	}
 	addValues(t, names)
 }
 
-// withoutDevice is the name of a level without that of the one device that has it: attic/sensor/attic_temperature.
+// withoutDevice strips the name of the topic's only device from a level: attic/sensor/attic_temperature.
 func withoutDevice(t *model.Draft, name string, device []model.Level) string {
 	for i, d := range device {
 		who := strings.Split(t.Samples[0].Topic, "/")[i] + "_"
 		other := func(s payload.Sample) bool { return strings.Split(s.Topic, "/")[i]+"_" != who }
-		if d.Variable && len(name) > len(who) &&
-			(strings.HasPrefix(name, who[:len(who)-1]) && strings.ContainsAny(name[len(who)-1:len(who)], "_:-") ||
-				strings.HasPrefix(name, strings.ReplaceAll(who, "-", "_"))) && !slices.ContainsFunc(t.Samples, other) {
+		if !d.Variable || len(name) <= len(who) {
+			continue
+		}
+		prefixed := strings.HasPrefix(name, who[:len(who)-1]) && strings.ContainsAny(name[len(who)-1:len(who)], "_:-") ||
+			strings.HasPrefix(name, strings.ReplaceAll(who, "-", "_"))
+		if prefixed && !slices.ContainsFunc(t.Samples, other) {
 			return name[len(who):]
 		}
 	}
@@ -219,12 +233,12 @@ func addValues(t *model.Draft, names []string) {
 						Names: append(slices.Clone(own), in.Key), Stats: &in.Stats})
 			}
 		}
-		for _, in := range k.Children { // who it is about
+		for _, in := range k.Children { // metadata about the sender
 			flatten.Add(t,
 				model.Candidate{From: "$" + payload.PathStep(k.Key) + payload.PathStep(in.Key),
 					Names: []string{k.Key, in.Key}, Stats: &in.Stats})
 		}
-		if len(k.Children)+len(k.Arrays) > 0 || repeats(t, k.Key) {
+		if len(k.Children)+len(k.Arrays) > 0 || repeatsTopic(t, k.Key) {
 			continue
 		}
 		flatten.Add(t,
@@ -233,9 +247,9 @@ func addValues(t *model.Draft, names []string) {
 	}
 }
 
-// repeats reports a field that says what the topic says. The value does so only by chance: relay/1 with 1. An error
-// may be empty so far.
-func repeats(t *model.Draft, key string) bool {
+// repeatsTopic reports a field that duplicates a topic level. The value is exempt, as it matches only by chance (1 on
+// relay/1), and so is an error field, which may be empty so far.
+func repeatsTopic(t *model.Draft, key string) bool {
 	return !vocab.GenericValue.MatchString(key) && !vocab.ErrorName.MatchString(vocab.Snake(key)) &&
 		!slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
 			return slices.ContainsFunc(s.Docs, func(d decode.Value) bool {
@@ -245,7 +259,7 @@ func repeats(t *model.Draft, key string) bool {
 		})
 }
 
-// namedValues makes rows with a name and a value of very many topics.
+// namedValues drafts name and value rows for topics that are too many for a column each.
 func (a *drafter) namedValues(set []*model.Group, levels []model.Level) (out []*model.Draft) {
 	stream := a.streamName(levels, set[0])
 	rest := model.Level{Variable: true, Rest: true, Name: "#"}

@@ -14,18 +14,25 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Meters write a line for each register, which is called by its OBIS code (IEC 62056-21): 1-0:1.8.0(001234.567*kWh).
+// Strings with a fixed layout, such as "192 Watt(21 %)" or "well,119.6", are split: each number gets a column, and so
+// does each word that changes.
 
-// Texts that are always built the same way, as 192 Watt(21 %) or well,119.6, are taken apart: each number in them
-// gets a column, and each word that changes.
+const (
+	minPieces          = 3 // two, and the end of the string
+	maxOddStrings      = 2 // with another layout, such as a startup banner
+	maxLabelWithDigits = 5 // bytes; a longer word with digits is an ID
+	maxDeviceNumbers   = 3 // an integer with more variants may be a measurement
+	minTokenLength     = 8 // of an ID or encoded bytes
+	minIDDigits        = 10
+)
 
-// textLayout is what all strings of a place have in common.
+// textLayout holds the strings of a field that share one layout.
 type textLayout struct {
 	texts []string
 	cut   [][]vocab.Piece // of each text
 }
 
-// textLayoutOf returns it, nil = the strings are not built the same way.
+// textLayoutOf returns the common layout of the strings, or nil if they have none.
 func textLayoutOf(v *payload.Stats) *textLayout {
 	b := &textLayout{}
 	same := func(x, y vocab.Piece) bool {
@@ -42,27 +49,27 @@ func textLayoutOf(v *payload.Stats) *textLayout {
 		cut = piecesWithComma
 	}
 	usual := cut(v.Richest())
-	if len(usual) < 3 || len(usual) > vocab.MaxPieces {
+	if len(usual) < minPieces || len(usual) > vocab.MaxPieces {
 		return nil
 	}
 	for _, text := range texts {
-		if !comma && twoOrOne.MatchString(text) && strings.Count(text, ",") < 2 {
+		if !comma && ambiguousComma.MatchString(text) && strings.Count(text, ",") < 2 {
 			return nil
 		}
 		if list := cut(text); slices.EqualFunc(list, usual, same) {
 			b.texts, b.cut = append(b.texts, text), append(b.cut, list)
 		}
 	}
-	if others := len(texts) - len(b.texts); others > 2 || others*4 > len(b.texts) { // more than a greeting
+	if others := len(texts) - len(b.texts); others > maxOddStrings || others*4 > len(b.texts) {
 		return nil
 	}
 	return b
 }
 
-// twoOrOne are digits with a comma that may be a decimal one.
-var twoOrOne = vocab.Compile(`(^|[^\d.])\d+,\d+($|[^\d.])`)
+// ambiguousComma matches digits around a comma: one decimal number, or two integers.
+var ambiguousComma = vocab.Compile(`(^|[^\d.])\d+,\d+($|[^\d.])`)
 
-// variants counts the different strings at a place.
+// variants counts the distinct values of a piece.
 func (b *textLayout) variants(at int) int {
 	seen := map[string]bool{}
 	for _, list := range b.cut {
@@ -71,41 +78,47 @@ func (b *textLayout) variants(at int) int {
 	return len(seen)
 }
 
-// word is what all strings say at a place, "" if that is a number, or changes.
+// word returns the constant word at a position, or "" if the piece is a number or an ID, or changes.
 func (b *textLayout) word(at int) string {
-	if at < 0 || b.cut[0][at].Number || b.variants(at) > 1 ||
-		strings.ContainsAny(b.cut[0][at].Text, "0123456789") && len(b.cut[0][at].Text) > 5 {
+	if at < 0 || b.cut[0][at].Number || b.variants(at) > 1 {
+		return ""
+	}
+	if text := b.cut[0][at].Text; strings.ContainsAny(text, "0123456789") && len(text) > maxLabelWithDigits {
 		return ""
 	}
 	return b.cut[0][at].Text
 }
 
-// unit reports a piece that says the unit of the number before it.
+// unit reports a piece that is the unit of the number before it.
 func (b *textLayout) unit(at int) bool {
-	return at > 0 && b.cut[0][at-1].Number && strings.TrimSpace(b.cut[0][at].Before) == "" &&
-		slices.ContainsFunc(b.cut, func(list []vocab.Piece) bool {
-			return vocab.IsUnitText(list[at].Text) || vocab.IsUnit(strings.ToLower(list[at].Text)) ||
-				strings.Contains(list[at].Text, "/")
-		})
+	followsNumber := at > 0 && b.cut[0][at-1].Number && strings.TrimSpace(b.cut[0][at].Before) == ""
+	return followsNumber && slices.ContainsFunc(b.cut, func(list []vocab.Piece) bool {
+		return vocab.IsUnitText(list[at].Text) || vocab.IsUnit(strings.ToLower(list[at].Text)) ||
+			strings.Contains(list[at].Text, "/")
+	})
 }
 
 // inName reports a number that is a part of the word before it: L1, PM2.5.
 func (b *textLayout) inName(at int) bool {
 	p := b.cut[0][at]
-	return p.Number && p.Before == "" && b.word(at-1) != "" && b.variants(at) == 1
+	attached := p.Number && p.Before == ""
+	return attached && b.word(at-1) != "" && b.variants(at) == 1
 }
 
-// measured reports a number that changes as a measurement does, and not as the names of a few devices.
+// measured reports a number that varies like a measurement, rather than like the IDs of a few devices.
 func (b *textLayout) measured(at, messages int) bool {
 	p, n := b.cut[0][at], b.variants(at)
-	return p.Number && n > 1 &&
-		(strings.ContainsAny(p.Text, ".,") || b.unit(at+1) || b.word(at-1) == "%" ||
-			at == 1 && len(b.cut[0]) == 3 && vocab.CoreQuantity.MatchString(b.word(0)) ||
-			n > 3 && len(b.texts)*2 > min(messages, payload.MaxDistinct))
+	if !p.Number || n < 2 {
+		return false
+	}
+	if strings.ContainsAny(p.Text, ".,") || b.unit(at+1) || b.word(at-1) == "%" {
+		return true
+	}
+	followsQuantity := at == 1 && len(b.cut[0]) == minPieces && vocab.CoreQuantity.MatchString(b.word(0))
+	return followsQuantity || n > maxDeviceNumbers && len(b.texts)*2 > min(messages, payload.MaxDistinct)
 }
 
-// pattern is the shortest that finds a piece in all strings by the words before it, or by its place; "" if there is
-// none.
+// pattern returns the shortest pattern that extracts a piece from all strings, by label or by position, or "".
 func (b *textLayout) pattern(at int) string {
 	said := func(i int) string {
 		if b.word(i) != "" || b.inName(i) {
@@ -124,7 +137,7 @@ func (b *textLayout) pattern(at int) string {
 	if end < last && (behind == "" || b.unit(end)) {
 		behind, end = behind+said(end)+signs(end+1), end+1
 	}
-	for ; end < last && !b.labelled(at); end++ { // all places: when a value is missing, the others must not take its own
+	for ; end < last && !b.labelled(at); end++ { // match all positions, so that a missing value shifts no other
 		behind += "*" + signs(end+1)
 	}
 	if end < last {
@@ -141,17 +154,17 @@ func (b *textLayout) pattern(at int) string {
 				continue
 			}
 		}
-		if whole = unsayable.ReplaceAllString(whole, "*"); b.finds(whole, at) {
+		if whole = quotesAndStars.ReplaceAllString(whole, "*"); b.finds(whole, at) {
 			return whole
 		}
 	}
 	return ""
 }
 
-// unsayable is what a pattern cannot have, and stars behind each other.
-var unsayable = regexp.MustCompile(`['*]+`)
+// quotesAndStars matches what becomes a single wildcard. A pattern cannot contain quotes.
+var quotesAndStars = regexp.MustCompile(`['*]+`)
 
-// finds reports a pattern that gives a piece of each text.
+// finds reports whether a pattern extracts the piece from every string.
 func (b *textLayout) finds(pattern string, at int) bool {
 	c, err := decode.NewCutter(pattern)
 	for i := 0; err == nil && i < len(b.texts); i++ {
@@ -162,35 +175,36 @@ func (b *textLayout) finds(pattern string, at int) bool {
 	return err == nil
 }
 
-// labelled reports a piece behind a word that says what it is.
+// labelled reports a piece that follows its label.
 func (b *textLayout) labelled(at int) bool {
 	p := b.cut[0][at]
-	return b.word(at-1) != "" && !b.unit(at-1) && (p.Number || strings.ContainsAny(p.Before, ":=")) &&
-		!strings.ContainsAny(p.Before, ",;|")
+	attached := (p.Number || strings.ContainsAny(p.Before, ":=")) && !strings.ContainsAny(p.Before, ",;|")
+	return b.word(at-1) != "" && !b.unit(at-1) && attached
 }
 
-// name is what a piece is called behind the name of its text, "" if nothing says that.
+// name returns the suffix for the column name of a piece, or "" if it has none.
 func (b *textLayout) name(at int) string {
 	label := at - 1
 	if label > 0 && b.inName(label) {
 		return b.word(label-1) + b.cut[0][label].Text
 	}
-	switch p := b.cut[0][at]; {
+	p := b.cut[0][at]
+	isDateTime := !p.Number && vocab.FullTime.MatchString(p.Text)
+	switch {
 	case b.unit(at):
 		return strings.TrimSpace(b.name(at-1) + " unit")
 	case b.labelled(at):
 		return b.word(label)
-	case vocab.FullTime.MatchString(p.Text) && !p.Number, vocab.UnixTime.MatchString(p.Text),
-		vocab.ClockOnly.MatchString(p.Text):
+	case isDateTime, vocab.UnixTime.MatchString(p.Text), vocab.ClockOnly.MatchString(p.Text):
 		return "time"
 	}
 	return ""
 }
 
-// takeApart adds the pieces of the strings of a table as its sources.
-func takeApart(t *model.Draft) {
+// splitStrings adds the pieces of a draft's strings as sources.
+func splitStrings(t *model.Draft) {
 	for i, s := range t.Sources {
-		more := ofTelegram(s)
+		more := telegramSources(s)
 		if more == nil && mayHavePieces(&s) {
 			if b := textLayoutOf(s.Stats); b != nil {
 				more = b.sources(s)
@@ -204,37 +218,39 @@ func takeApart(t *model.Draft) {
 	}
 }
 
-// mayHavePieces reports a string of the message that is no name and no time.
+// mayHavePieces reports a string field that is neither a name nor a time.
 func mayHavePieces(s *model.Candidate) bool {
 	switch name := vocab.Snake(s.LeafName()); {
-	case s.Text, s.Stats.Words == 0, s.Stats.Mixed(), !strings.ContainsAny(s.From[:1], "$@"),
-		vocab.TimeNames.MatchString(name), model.NamesIt(name, s.Stats):
+	case s.Text, s.Stats.Words == 0, s.Stats.Mixed():
+		return false
+	case !strings.ContainsAny(s.From[:1], "$@"), vocab.TimeNames.MatchString(name), model.NamesIt(name, s.Stats):
 		return false
 	case s.Key, vocab.ProductInfo.MatchString(name):
 		return s.Stats.Sentences()
 	case len(s.Stats.Times) > 0 &&
 		s.Stats.Times[len(s.Stats.Times)-1].Received.Sub(s.Stats.Times[0].Received) < model.Briefly &&
 		!slices.ContainsFunc(s.Stats.Distinct, func(v string) bool { return !numberedName.MatchString(v) }):
-		return false // of devices that have sent once or twice, perhaps
+		return false // possibly the names of devices that have sent only once or twice
 	}
-	return !slices.ContainsFunc(s.Stats.Distinct, isOneThing)
+	return !slices.ContainsFunc(s.Stats.Distinct, isIndivisible)
 }
 
 var numberedName = vocab.Compile(`^\pL+[-_]?\d+$`)
 
-// isOneThing reports a string that is a time, an address or undecoded bytes.
-func isOneThing(text string) bool {
+// isIndivisible reports a string that is a time, an address or undecoded bytes.
+func isIndivisible(text string) bool {
 	bare := !strings.ContainsFunc(text, func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '-' && r != '_' && r != '=' && r != '+'
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !slices.Contains([]rune{'-', '_', '=', '+'}, r)
 	})
-	isTime := vocab.WholeTime.MatchString(text) && !vocab.SeveralDecimals.MatchString(text)
+	isTime := vocab.WholeTime.MatchString(text) && !vocab.SeveralDecimals.MatchString(text) ||
+		strings.HasPrefix(text, "/Date(")
 	isDate := len(payload.PatternsOf(text)) > 0 && (strings.Contains(text, ":") || vocab.DateOnly.MatchString(text))
-	isToken := bare && (len(text) > 7 || vocab.Hexadecimal.MatchString(text))
-	return isTime || isDate || strings.Contains(text, "://") || vocab.Colour.MatchString(text) ||
-		strings.HasPrefix(text, "/Date(") || isToken
+	isToken := bare && (len(text) >= minTokenLength || vocab.Hexadecimal.MatchString(text))
+	isOpaque := isToken || strings.Contains(text, "://") || vocab.Colour.MatchString(text)
+	return isTime || isDate || isOpaque
 }
 
-// values are those of a piece, in the order in which their strings came.
+// values returns the statistics of a piece, in order of arrival.
 func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
 	v := &payload.Stats{}
 	add := func(m payload.TimedValue) {
@@ -244,8 +260,8 @@ func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
 		}
 		m.Text = b.cut[i][at].Text
 		kind := decode.Text
-		// whatever it is called
-		if b.cut[0][at].Number && len(m.Text) < 10 && !strings.HasPrefix(m.Text, "0") && !strings.Contains(m.Text, ",") {
+		plainDigits := len(m.Text) < minIDDigits && !strings.HasPrefix(m.Text, "0") && !strings.Contains(m.Text, ",")
+		if b.cut[0][at].Number && plainDigits { // a number, whatever the column's name
 			kind = decode.Word
 		}
 		v.Add(decode.Value{Kind: kind, Text: m.Text}, m.Received)
@@ -261,7 +277,7 @@ func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
 	return v
 }
 
-// sources are the pieces of a string that get columns. There are none unless one is measured, and each can be found.
+// sources returns the pieces that get columns, or nil unless one is a measurement and all can be extracted.
 func (b *textLayout) sources(text model.Candidate) (out []model.Candidate) {
 	measures := false
 	var nameless []int
@@ -284,11 +300,13 @@ func (b *textLayout) sources(text model.Candidate) (out []model.Candidate) {
 		} else {
 			nameless = append(nameless, len(out))
 		}
-		out, measures = append(out, s), measures || b.measured(at, text.Stats.Count) ||
-			text.From == "$" && vocab.UnixTime.MatchString(b.cut[0][at].Text)
+		timestamped := text.From == "$" && vocab.UnixTime.MatchString(b.cut[0][at].Text)
+		out, measures = append(out, s), measures || b.measured(at, text.Stats.Count) || timestamped
 	}
-	for n, i := range nameless { // the first one is named as the text is, unless all are equal
-		if s := &out[i]; n > 0 || len(nameless) > 1 && s.Unit == "" && out[nameless[1]].Stats.ColumnType("") == "DOUBLE" {
+	for n, i := range nameless { // the first keeps the field's name, unless it is one of several plain numbers
+		s := &out[i]
+		oneOfSeveral := len(nameless) > 1 && s.Unit == "" && out[nameless[1]].Stats.ColumnType("") == "DOUBLE"
+		if n > 0 || oneOfSeveral {
 			s.Names = append(s.Names, cmp.Or(model.Quantities[s.Unit], fmt.Sprint(n+1)))
 		}
 	}
@@ -298,11 +316,11 @@ func (b *textLayout) sources(text model.Candidate) (out []model.Candidate) {
 	return out
 }
 
-// registerLine is one with a time, or with a number and its unit. Before these may stand the time at which another
-// meter was read.
+// registerLine matches a line of a meter telegram (IEC 62056-21): an OBIS code and a time, or a number with its unit,
+// as in 1-0:1.8.0(001234.567*kWh). The time at which a submeter was read may precede the value.
 var registerLine = regexp.MustCompile(`(?m)^((?:\d-\d+:)?(\d+\.\d+\.\d+)(?:\*255)?)(\(\d+[SW]\))?\((?:-?[\d.]+\*(\w+)|\d{12}[SW])\)`)
 
-// registers are the usual codes.
+// registers names the common OBIS codes.
 var registers = map[string]string{
 	"1.8.0": "energy in", "1.8.1": "energy in tariff 1", "1.8.2": "energy in tariff 2", "2.8.0": "energy out",
 	"2.8.1": "energy out tariff 1", "2.8.2": "energy out tariff 2",
@@ -313,9 +331,10 @@ var registers = map[string]string{
 	"72.7.0": "voltage l3",
 }
 
-// ofTelegram are the registers of a string, nil if it is no telegram.
-func ofTelegram(text model.Candidate) (out []model.Candidate) {
-	if text.Text || text.Stats.Words == 0 || text.From[0] != '$' && text.From[0] != '@' {
+// telegramSources returns a source for each register of a meter telegram, or nil for any other string.
+func telegramSources(text model.Candidate) (out []model.Candidate) {
+	isString := !text.Text && text.Stats.Words > 0
+	if !isString || text.From[0] != '$' && text.From[0] != '@' {
 		return nil
 	}
 	for _, m := range registerLine.FindAllStringSubmatch(text.Stats.Richest(), vocab.MaxColumns) {

@@ -10,7 +10,7 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// In names of line protocol blanks, commas and equal signs are escaped.
+// Line protocol escapes spaces, commas and equals signs in names.
 var (
 	hideEscapes = strings.NewReplacer(`\ `, "\x00", `\,`, "\x01", `\=`, "\x02")
 	showEscapes = strings.NewReplacer("\x00", " ", "\x01", ",", "\x02", "=")
@@ -39,8 +39,8 @@ func Tags(t *model.Draft) map[string]map[string]bool {
 	return out
 }
 
-// nameLines adds to lines what only their topic says.
-func nameLines(t *model.Draft) {
+// addTopicTags adds a column for each variable topic level that the lines do not already contain.
+func addTopicTags(t *model.Draft) {
 	for i, l := range t.Levels {
 		says := func(s payload.Sample) bool {
 			parts := strings.Split(s.Topic, "/")
