@@ -11,18 +11,19 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// collector turns a document into tables: one for what is there once, and one for each array or list of devices.
+// collector turns a document into drafts: one for its single fields, and one for each array or map of devices.
 type collector struct {
 	*model.Report
 	tables []*model.Draft
 }
 
-// object collects the fields of an object as columns of a table.
+// object collects the fields of an object as candidate columns. around holds the enclosing objects, outermost first.
 func (c *collector) object(t *model.Draft, f *payload.Field, path string, names []string, around []*payload.Field) {
 	around = append(slices.Clone(around), f)
 	list, all := model.FieldDevices(f)
-	if t.Format.Name != "json" || f.LacksZeros() || numbersFields(f, t.Format) || describesSibling(f, around) ||
-		path == "@" && t.Rows == "$" && slices.ContainsFunc(t.Samples, IsObject) { // no path names their rows
+	plainObject := t.Format.Name != "json" || f.LacksZeros() || hasIntegerKeys(f, t.Format)
+	noPathToRows := path == "@" && t.Rows == "$" && slices.ContainsFunc(t.Samples, IsObject)
+	if plainObject || describesSibling(f, around) || noPathToRows {
 		list = nil
 	}
 	if list != nil {
@@ -33,44 +34,44 @@ func (c *collector) object(t *model.Draft, f *payload.Field, path string, names 
 			ownAlways := !slices.ContainsFunc(f.Objects, func(o payload.Container) bool {
 				return !slices.ContainsFunc(o.Members, device)
 			})
-			always(c.rows(t, payload.MergeFields(f.Key, f.Objects, func(v *decode.Value) bool { return device(*v) }), rows,
-				names, around, true), ownAlways)
+			setEverywhere(c.rows(t, payload.MergeFields(f.Key, f.Objects, func(v *decode.Value) bool { return device(*v) }),
+				rows, names, around, true), ownAlways)
 		} else {
 			list = nil
 		}
 	}
-	list = slices.Concat(list, c.series(t, f, path, around), c.earlier(t, f, around))
+	list = slices.Concat(list, c.series(t, f, path, around), c.earlierReadings(t, f, around))
 	if list == nil {
-		list = c.makes(t, f, path)
+		list = c.mergeChips(t, f, path)
 	}
 	for _, k := range f.Children {
 		if slices.Contains(list, k) {
 			continue
 		}
 		at, names := path+payload.PathStep(k.Key), append(slices.Clone(names), k.Key)
+		mixedTypes := k.HasValues() || len(k.Objects) > 0 && len(k.Arrays) > 0
 		switch groups := len(k.Objects) + len(k.Arrays); {
 		case oneOrSeveral(k) != nil:
-			always(c.rows(t, oneOrSeveral(k), at, names, around, false), k.Count == len(f.Objects))
-		case t.Format.Packed == "xml" && mayList(f, k):
-			always(c.rows(t, k, at, names, around, false), k.Count == len(f.Objects))
-		case !k.HasValues() && len(k.Objects) > 0 && elementMark(k) != "": // a list in some messages, and an object in others
+			setEverywhere(c.rows(t, oneOrSeveral(k), at, names, around, false), k.Count == len(f.Objects))
+		case t.Format.Packed == "xml" && isXMLListOfOne(f, k):
+			setEverywhere(c.rows(t, k, at, names, around, false), k.Count == len(f.Objects))
+		case !k.HasValues() && len(k.Objects) > 0 && commonField(k) != "": // sometimes a list, sometimes an object
 			c.object(t, k, at, names, around)
-			c.rows(t, payload.MergeFields(k.Key, k.Arrays, nil), at+"[?@."+elementMark(k)+"]", names, around, false)
-		// now this, now that: its text, and what can be named
-		case groups > 0 && (k.HasValues() || len(k.Objects) > 0 && len(k.Arrays) > 0):
+			c.rows(t, payload.MergeFields(k.Key, k.Arrays, nil), at+"[?@."+commonField(k)+"]", names, around, false)
+		case groups > 0 && mixedTypes: // keep the JSON text, and the fields that have a path
 			Add(t, model.Candidate{From: "json(" + at + ")", Names: names, Stats: &k.Stats, Owner: f, Text: true})
 			if len(k.Objects) > 0 {
 				c.object(t, k, at, names, around)
 			} else if item := payload.MergeFields(k.Key, k.Arrays, nil); len(k.Arrays) > k.Stats.Count &&
-				len(item.Objects) == item.Count && item.Count > 0 && elementMark(k) != "" { // an error instead of the list
-				c.rows(t, item, at+"[?@."+elementMark(k)+"]", names, around, false)
+				allObjects(item) && commonField(k) != "" { // some messages have an error instead of the list
+				c.rows(t, item, at+"[?@."+commonField(k)+"]", names, around, false)
 			}
 		case len(k.Objects) > 0:
 			c.object(t, k, at, names, around)
 		case len(k.Arrays) > 0:
 			c.array(t, k, at, names, around)
-		case spellings(f, k) != nil:
-			list = append(list, c.spelled(t, f, k, path, names)...)
+		case synonymsOf(f, k) != nil:
+			list = append(list, c.mergeSynonyms(t, f, k, path, names)...)
 		default:
 			Add(t, model.Candidate{From: at, Names: names, Stats: &k.Stats, Owner: f,
 				Key: vocab.KeyName.MatchString(vocab.Snake(k.Key))})
@@ -78,66 +79,75 @@ func (c *collector) object(t *model.Draft, f *payload.Field, path string, names 
 	}
 }
 
-// mayList reports an element of XML that has stood alone so far, and has a name of its own: <Sensors><Sensor id="7">.
-// Nothing marks a list of one.
-func mayList(f *payload.Field, k *payload.Field) bool {
-	many := vocab.Snake(f.Key) == vocab.Snake(k.Key)+"s" || vocab.LastPart(vocab.Snake(f.Key)) == "set" ||
-		vocab.LastPart(vocab.Snake(f.Key)) == "list" || !f.Root && vocab.IsKind(vocab.Snake(k.Key))
-	return many && len(f.Children) == 1 && len(k.Objects) == k.Count &&
+// allObjects reports a field that occurs, and always as an object.
+func allObjects(f *payload.Field) bool { return f.Count > 0 && len(f.Objects) == f.Count }
+
+// isXMLListOfOne reports a single XML element with an ID or name, as in <Sensors><Sensor id="7">. XML does not mark a list
+// of one.
+func isXMLListOfOne(f *payload.Field, k *payload.Field) bool {
+	parent, child := vocab.Snake(f.Key), vocab.Snake(k.Key)
+	namedAsList := parent == child+"s" || vocab.LastPart(parent) == "set" || vocab.LastPart(parent) == "list"
+	many := namedAsList || !f.Root && vocab.IsKind(child)
+	onlyChild := len(f.Children) == 1 && len(k.Objects) == k.Count
+	return many && onlyChild &&
 		slices.ContainsFunc(k.Children, func(m *payload.Field) bool {
 			return m.Stats.Count == k.Count && (vocab.Snake(m.Key) == "id" || vocab.Snake(m.Key) == "name")
 		})
 }
 
-// numbersFields reports a binary message whose values have small numbers for names, to save bytes.
-func numbersFields(f *payload.Field, how payload.Format) bool {
-	return f.Root && (how.Packed == "cbor" || how.Packed == "msgpack") &&
+// hasIntegerKeys reports a binary message that uses small integers as field names, to save bytes.
+func hasIntegerKeys(f *payload.Field, how payload.Format) bool {
+	binary := how.Packed == "cbor" || how.Packed == "msgpack"
+	return f.Root && binary &&
 		!slices.ContainsFunc(f.Children, func(k *payload.Field) bool {
 			return !vocab.Digits.MatchString(k.Key) || len(k.Key) > 2 || len(k.Objects)+len(k.Arrays) > 0
 		})
 }
 
-// describesSibling reports objects under the names that another object beside them has for its values.
+// describesSibling reports an object of metadata, keyed by the names of the values in a sibling object.
 func describesSibling(f *payload.Field, around []*payload.Field) bool {
 	return len(around) > 1 && slices.ContainsFunc(around[len(around)-2].Children, func(o *payload.Field) bool {
 		return o != f && !slices.ContainsFunc(f.Children, func(k *payload.Field) bool {
-			return k.Stats.Count > 0 || o.Index[k.Key] == nil || !o.Index[k.Key].HasValues() ||
+			hasValue := o.Index[k.Key] != nil && o.Index[k.Key].HasValues()
+			return k.Stats.Count > 0 || !hasValue ||
 				slices.ContainsFunc(k.Children, func(m *payload.Field) bool { return m.Stats.Words < m.Count })
 		})
 	})
 }
 
-// series collects arrays that belong together, as {"t":[1,2,3],"temp":[5,6,7]}: one has times or names, and all are
-// equally long. Each place is a row.
+// series collects parallel arrays such as {"t":[1,2,3],"temp":[5,6,7]}: one holds times or names, and all have the
+// same length. Each index is a row.
 func (c *collector) series(t *model.Draft, f *payload.Field, path string, around []*payload.Field) (list []*payload.Field) {
 	inRows := strings.HasPrefix(path, "@") && strings.HasPrefix(t.Rows, "$.") && !strings.ContainsAny(t.Rows, "*?")
-	if !inRows && (path[0] != '$' || strings.Contains(path, "*") || t.Rows != "") {
+	inMessage := path[0] == '$' && !strings.Contains(path, "*") && t.Rows == ""
+	if !inRows && !inMessage {
 		return nil
 	}
 	var times, names *payload.Field
 	having := len(f.Objects)
-	if !inRows && len(f.Children) > 0 { // a heartbeat on their topic has none of them
+	if !inRows && len(f.Children) > 0 { // a heartbeat on the same topic has no arrays
 		having = len(slices.MaxFunc(f.Children, func(x, y *payload.Field) int {
 			return len(x.Arrays) - len(y.Arrays)
 		}).Arrays)
 	}
 	for _, k := range f.Children {
 		item := payload.MergeFields(k.Key, k.Arrays, nil)
-		if len(k.Arrays) != having || k.Count != having || item.Count != item.Stats.Count || item.Count == 0 ||
-			len(list) > 0 && !asLong(list[0], k) {
+		alwaysArray := len(k.Arrays) == having && k.Count == having
+		scalarArray := alwaysArray && item.Count == item.Stats.Count && item.Count > 0
+		if !scalarArray || len(list) > 0 && !sameLengths(list[0], k) {
 			continue
 		}
-		if list = append(list, k); times == nil &&
-			(k.Key == inMillis ||
-				vocab.TimeNames.MatchString(vocab.Snake(k.Key)) && vocab.DigitsOf(item.Stats.First()) != "" &&
-					!isHourAndMinute(k, item)) {
+		list = append(list, k)
+		mayBeNames := item.Stats.Words == item.Stats.Count || vocab.IDWord.MatchString(k.Key)
+		if times == nil && (k.Key == ppmpOffsets || holdsTimes(k, item)) {
 			times = k
-		} else if names == nil && (item.Stats.Words == item.Stats.Count || vocab.IDWord.MatchString(k.Key)) && named(k) {
+		} else if names == nil && mayBeNames && holdsUniqueNames(k) {
 			names = k
 		}
 	}
 	first := cmp.Or(times, names)
-	if first == nil || len(list) < 2 || inRows && times == nil {
+	lacksRowTimes := inRows && times == nil
+	if first == nil || len(list) < 2 || lacksRowTimes {
 		return nil
 	}
 	rows := &model.Draft{Group: t.Group, Rows: path + payload.PathStep(first.Key), Parent: t, Around: around}
@@ -153,7 +163,7 @@ func (c *collector) series(t *model.Draft, f *payload.Field, path string, around
 		if k == names && vocab.IDWord.MatchString(k.Key) {
 			s.Names = []string{vocab.Singular(k.Key)}
 		}
-		if k.Key == inMillis {
+		if k.Key == ppmpOffsets {
 			s.Names = []string{"offset_ms"}
 		}
 		Add(rows, s)
@@ -162,11 +172,17 @@ func (c *collector) series(t *model.Draft, f *payload.Field, path string, around
 	return list
 }
 
-// inMillis is how far the values of a series of PPMP are from its time.
-const inMillis = "$_time"
+// holdsTimes reports whether the array f, with the elements item, is a list of timestamps.
+func holdsTimes(f, item *payload.Field) bool {
+	return vocab.TimeNames.MatchString(vocab.Snake(f.Key)) && vocab.DigitsOf(item.Stats.First()) != "" &&
+		!isHourAndMinute(f, item)
+}
 
-// named reports arrays that name several things, each once.
-func named(f *payload.Field) bool {
+// ppmpOffsets is the field of a PPMP series that holds each value's offset from the timestamp, in milliseconds.
+const ppmpOffsets = "$_time"
+
+// holdsUniqueNames reports arrays that name several things, each once.
+func holdsUniqueNames(f *payload.Field) bool {
 	return !slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
 		seen := map[string]bool{}
 		for _, m := range a.Members {
@@ -179,8 +195,8 @@ func named(f *payload.Field) bool {
 	})
 }
 
-// asLong reports whether two arrays have the same length in each message.
-func asLong(f *payload.Field, o *payload.Field) bool {
+// sameLengths reports whether two arrays have the same length in each message.
+func sameLengths(f *payload.Field, o *payload.Field) bool {
 	for i := range f.Arrays {
 		if len(f.Arrays[i].Members) != len(o.Arrays[i].Members) {
 			return false
@@ -189,10 +205,10 @@ func asLong(f *payload.Field, o *payload.Field) bool {
 	return true
 }
 
-// filtered are paths that end with a choice among fields or elements.
+// filtered matches paths that end with a wildcard or a filter.
 var filtered = vocab.Compile(`\[(\*|\?[^\[]*)\]$`)
 
-// rows makes a table of the elements of an array or of devices.
+// rows adds a draft with a row per array element or, if named, per field of a map of devices.
 func (c *collector) rows(parent *model.Draft, item *payload.Field, path string, names []string, around []*payload.Field,
 	named bool) *model.Draft {
 	if parent.Rows != "" && path[0] == '@' {
@@ -248,4 +264,5 @@ func (c *collector) rows(parent *model.Draft, item *payload.Field, path string, 
 	return t
 }
 
+// IsObject reports whether a message is an object.
 func IsObject(s payload.Sample) bool { return len(s.Docs) > 0 && s.Docs[0].Kind == decode.Object }

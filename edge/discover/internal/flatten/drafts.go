@@ -10,9 +10,10 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
+// Add appends a candidate column to a draft.
 func Add(t *model.Draft, s model.Candidate) { t.Sources = append(t.Sources, s) }
 
-// Drafts finds out what the JSON, or the lines, of a group hold.
+// Drafts returns a draft for each kind of row in the messages of a group.
 func Drafts(g *model.Group, found *model.Report) []*model.Draft {
 	root := payload.FieldOf(g.Samples)
 	list := slices.ContainsFunc(root.Arrays, func(a payload.Container) bool {
@@ -21,9 +22,9 @@ func Drafts(g *model.Group, found *model.Report) []*model.Draft {
 	t := &model.Draft{Group: g}
 	c := collector{Report: found, tables: []*model.Draft{t}}
 	switch {
-	case list: // the elements of a message that is an array; the message itself when it is none
+	case list: // a row per element; a message that is not an array is one row
 		item := payload.MergeFields("", root.Arrays, nil)
-		if len(root.Objects) == 0 && c.worded(t, root, item, "$", nil) {
+		if len(root.Objects) == 0 && c.nameValueColumns(t, root, item, "$", nil) {
 			break
 		}
 		t.Rows = "$"
@@ -59,15 +60,15 @@ func Drafts(g *model.Group, found *model.Report) []*model.Draft {
 	}
 	return slices.DeleteFunc(c.tables, func(t *model.Draft) bool {
 		return !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool { return s.From != "index(@)" }) ||
-			covered(t, c.tables)
+			isRedundant(t, c.tables)
 	})
 }
 
-// wrapper returns what is in messages that have one key, when that is different in each kind of message: {"VP":{…}},
-// {"DUE":{…}}.
+// wrapper returns the merged contents of messages whose only key is their type: {"VP":{…}}, {"DUE":{…}}.
 func wrapper(f *payload.Field, g *model.Group) *payload.Field {
 	for _, o := range f.Objects {
-		if len(f.Children) == 0 || len(o.Members) > 1 || len(o.Members) == 1 && o.Members[0].Kind != decode.Object {
+		wrapsNoObject := len(o.Members) == 1 && o.Members[0].Kind != decode.Object
+		if len(f.Children) == 0 || len(o.Members) > 1 || wrapsNoObject {
 			return nil
 		}
 	}
@@ -76,26 +77,35 @@ func wrapper(f *payload.Field, g *model.Group) *payload.Field {
 			return strings.EqualFold(n, f.Children[0].Key)
 		})
 	})
+	if named {
+		return payload.MergeFields("", f.Objects, nil)
+	}
 	for _, k := range f.Children {
-		if _, common := vocab.Similarity(f.Children[0].Members(), k.Members()); !named &&
-			(len(f.Children) == 1 || vocab.IsID(k.Key) || !f.Children[0].Like(k) && common < 2) {
+		_, common := vocab.Similarity(f.Children[0].Members(), k.Members())
+		unrelated := common < 2 && !f.Children[0].Like(k)
+		if len(f.Children) == 1 || vocab.IsID(k.Key) || unrelated {
 			return nil
 		}
 	}
 	return payload.MergeFields("", f.Objects, nil)
 }
 
-// inherit adds to rows what stands around them: who sent them, and all of it when that is little.
+// inherit copies the parent's keys into rows, and its other fields too if they are few.
 func inherit(t *model.Draft) {
 	if t.Parent == nil {
 		return
 	}
-	few := len(t.Parent.Sources) <= maxInherited && !sharesNames(t, t.Parent) && !heardBy(t, t.Parent)
+	few := len(t.Parent.Sources) <= maxInherited && !sharesNames(t, t.Parent) && !areNearbyDevices(t, t.Parent)
+	transient := t.Passes || anonymous(t)
 	var out []model.Candidate
 	for _, s := range t.Parent.Sources {
-		if from := t.PathToParent(s); from != "" &&
-			(few && !((t.Passes || anonymous(t)) && s.Moves()) || s.Key && len(out) < 4) {
-			// rows within these get only the names
+		from := t.PathToParent(s)
+		if from == "" {
+			continue
+		}
+		asValue := few && !(transient && s.Moves())
+		if asValue || s.Key && len(out) < maxInheritedKeys {
+			// nested rows inherit only identifiers
 			if s.From, s.Outer = from, true; !s.Key && !vocab.IDWord.MatchString(vocab.Snake(s.LeafName())) {
 				s.Owner = nil
 			}
@@ -105,17 +115,21 @@ func inherit(t *model.Draft) {
 	t.Sources = append(out, t.Sources...)
 }
 
-// standsApart reports rows that must not have the values around them: these are of something else, or would grow old
-// in rows that do not come again.
+// standsApart reports rows that cannot represent their parent's values: those belong to another device, or would go
+// stale in rows that do not recur.
 func standsApart(t *model.Draft) bool {
-	return sharesNames(t, t.Parent) || heardBy(t, t.Parent) ||
-		(t.Passes || anonymous(t) || onlyNames(t)) && slices.ContainsFunc(t.Parent.Sources, model.Candidate.Moves)
+	if sharesNames(t, t.Parent) || areNearbyDevices(t, t.Parent) {
+		return true
+	}
+	transient := t.Passes || anonymous(t) || onlyNames(t)
+	return transient && slices.ContainsFunc(t.Parent.Sources, model.Candidate.Moves)
 }
 
 // onlyNames reports several rows that measure nothing themselves: who is in a room.
 func onlyNames(t *model.Draft) bool {
 	return t.Several && !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
-		return !s.Outer && !s.Key && (s.Text || s.Stats.Count > s.Stats.Nulls)
+		ownValue := !s.Outer && !s.Key
+		return ownValue && (s.Text || s.Stats.Count > s.Stats.Nulls)
 	})
 }
 
@@ -123,18 +137,23 @@ func onlyNames(t *model.Draft) bool {
 // picture.
 func anonymous(t *model.Draft) bool {
 	return t.Several && t.Every == "" && !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
-		return !s.Outer && s.From != "index(@)" &&
-			(s.Key || s.Stats.Words > 0 || s.Stats.AreTimes() || vocab.TimeNames.MatchString(vocab.Snake(s.LeafName())) ||
-				vocab.OffsetName.MatchString(vocab.Snake(s.LeafName())))
+		if s.Outer || s.From == "index(@)" {
+			return false
+		}
+		if s.Key || s.Stats.Words > 0 || s.Stats.AreTimes() {
+			return true
+		}
+		name := vocab.Snake(s.LeafName())
+		return vocab.TimeNames.MatchString(name) || vocab.OffsetName.MatchString(name)
 	})
 }
 
-// heardBy reports rows of devices in the message of one that has measurements of its own: the tags near a tracker.
-func heardBy(t *model.Draft, parent *model.Draft) bool {
+// areNearbyDevices reports rows of devices in the message of one that has measurements of its own: the tags near a tracker.
+func areNearbyDevices(t *model.Draft, parent *model.Draft) bool {
 	own := 0
 	for _, s := range parent.Sources {
-		if !s.Outer && s.Stats.ColumnType("") == "DOUBLE" && !s.Stats.Integers && len(s.Stats.Distinct) > 1 &&
-			!vocab.TimeNames.MatchString(vocab.Snake(s.LeafName())) {
+		varyingDecimal := s.Stats.ColumnType("") == "DOUBLE" && !s.Stats.Integers && len(s.Stats.Distinct) > 1
+		if !s.Outer && varyingDecimal && !vocab.TimeNames.MatchString(vocab.Snake(s.LeafName())) {
 			own++
 		}
 	}
@@ -143,20 +162,20 @@ func heardBy(t *model.Draft, parent *model.Draft) bool {
 	})
 }
 
-// sharesNames reports that rows measure the same as what is around them: the modules of a station, and the station.
+// sharesNames reports rows that measure the same as their parent: the modules of a station, and the station.
 func sharesNames(t *model.Draft, parent *model.Draft) bool {
 	own := func(s *model.Candidate) string { return s.Names[len(s.Names)-1] }
 	return slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
-		return !s.Outer && !s.Key && s.Stats.ColumnType("") == "DOUBLE" &&
-			!vocab.TimeNames.MatchString(vocab.Snake(own(&s))) &&
+		ownNumber := !s.Outer && !s.Key && s.Stats.ColumnType("") == "DOUBLE"
+		return ownNumber && !vocab.TimeNames.MatchString(vocab.Snake(own(&s))) &&
 			slices.ContainsFunc(parent.Sources, func(p model.Candidate) bool {
 				return own(&p) == own(&s) && p.Stats.ColumnType("") == "DOUBLE"
 			})
 	})
 }
 
-// covered reports whether the rows of another table say all that this one would.
-func covered(t *model.Draft, list []*model.Draft) bool {
+// isRedundant reports whether the rows of a child draft already carry all the fields of t.
+func isRedundant(t *model.Draft, list []*model.Draft) bool {
 	if len(t.Sources) > maxInherited {
 		return false
 	}
@@ -174,5 +193,7 @@ func covered(t *model.Draft, list []*model.Draft) bool {
 	return false
 }
 
-// maxInherited is up to how many surrounding values are copied into each row of a list.
-const maxInherited = 8
+const (
+	maxInherited     = 8 // a parent with more fields passes only keys to its rows
+	maxInheritedKeys = 4
+)

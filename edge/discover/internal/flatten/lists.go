@@ -14,20 +14,26 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Loggers that may miss a message send their last readings along: "1":[4.6,83.1,"2026/01/05 09:51:52"], "2":[…]. No
-// path makes rows of these, so each field gets a mapping, and all fill one stream.
+const (
+	minEarlierReadings = 3
+	maxRangeDistance   = 0.3 // relative distance between the value ranges of one measurement
+	maxInterval        = 1e8 // larger values are timestamps
+	minHeaderColumns   = 3   // for a header that is not named as one
+	minSharedFields    = 0.5 // similarity of a single object to the elements of a list
+)
 
-// Lists in a message are rows of their own, columns, or values measured one after the other.
-
-// earlier collects such fields of a message.
-func (c *collector) earlier(t *model.Draft, f *payload.Field, around []*payload.Field) (list []*payload.Field) {
+// earlierReadings collects the past readings that a logger repeats in case a message is lost:
+// "1":[4.6,83.1,"2026/01/05 09:51:52"], "2":[…]. No path selects them as rows, so each field gets a mapping, and all
+// fill one stream.
+func (c *collector) earlierReadings(t *model.Draft, f *payload.Field, around []*payload.Field) (list []*payload.Field) {
 	for _, k := range f.Children {
-		if f.Root && vocab.Digits.MatchString(k.Key) && len(k.Arrays) == k.Count && endsWithTime(k) &&
-			(list == nil || len(k.Arrays[0].Members) == len(list[0].Arrays[0].Members)) {
+		numberedArray := f.Root && vocab.Digits.MatchString(k.Key) && len(k.Arrays) == k.Count
+		isReading := numberedArray && endsWithTime(k)
+		if isReading && (list == nil || len(k.Arrays[0].Members) == len(list[0].Arrays[0].Members)) {
 			list = append(list, k)
 		}
 	}
-	if len(list) < 3 || len(list) > payload.MaxPositions {
+	if len(list) < minEarlierReadings || len(list) > payload.MaxPositions {
 		return nil
 	}
 	own, first := *t.Group, list[0]
@@ -55,15 +61,15 @@ func endsWithTime(f *payload.Field) bool {
 	})
 }
 
-// nameByValues calls the places of a list as the fields are whose numbers are nearest to theirs.
+// nameByValues names each list position after the field with the closest value range.
 func nameByValues(f *payload.Field, places []model.Candidate) {
 	free := slices.Clone(f.Children)
 	for i := range places {
-		v, best, least := places[i].Stats, -1, 0.3
+		v, best, least := places[i].Stats, -1, maxRangeDistance
 		for j, k := range free {
 			far := (math.Abs(k.Stats.Min-v.Min) + math.Abs(k.Stats.Max-v.Max)) / max(1, k.Stats.Magnitude()+v.Magnitude())
-			if k.Stats.ColumnType("") == "DOUBLE" && v.ColumnType("") == "DOUBLE" &&
-				k.Stats.Integers == v.Integers && far < least {
+			bothNumeric := k.Stats.ColumnType("") == "DOUBLE" && v.ColumnType("") == "DOUBLE"
+			if bothNumeric && k.Stats.Integers == v.Integers && far < least {
 				best, least = j, far
 			}
 		}
@@ -74,7 +80,8 @@ func nameByValues(f *payload.Field, places []model.Candidate) {
 	}
 }
 
-// rowsOf is the path of fields that are devices. Beside others they are recognised by a field that only they have.
+// rowsOf returns the path that selects the device fields, or "". Among other fields, it filters on a child that only
+// devices have.
 func rowsOf(path string, list []*payload.Field, f *payload.Field, all bool) string {
 	if all {
 		return path + ".*"
@@ -95,8 +102,8 @@ func rowsOf(path string, list []*payload.Field, f *payload.Field, all bool) stri
 	return ""
 }
 
-// elementMark is a field that each element of some lists has, "" if there is none.
-func elementMark(f *payload.Field) string {
+// commonField returns a field that every element of the arrays has, or "".
+func commonField(f *payload.Field) string {
 	item := payload.MergeFields(f.Key, f.Arrays, nil)
 	for _, k := range item.Children {
 		if k.Count == item.Count && k.Stats.Nulls == 0 && vocab.PlainKey.MatchString(k.Key) {
@@ -110,97 +117,139 @@ func elementMark(f *payload.Field) string {
 func (c *collector) array(t *model.Draft, f *payload.Field, path string, names []string, around []*payload.Field) {
 	item := payload.MergeFields(f.Key, f.Arrays, nil)
 	least, most := f.Lengths()
-	ownAlways := least > 0 && f.Count == len(f.Arrays) &&
-		(len(around) == 0 || f.Count == len(around[len(around)-1].Objects))
-	switch inner := payload.MergeFields(f.Key, item.Arrays, nil); {
-	case len(item.Arrays) == item.Count && inner.Count > 0 && len(inner.Objects) == inner.Count && path[0] == '$' &&
-		len(path) > 1: // the inner lists are only batches
+	inEveryParent := len(around) == 0 || f.Count == len(around[len(around)-1].Objects)
+	ownAlways := least > 0 && f.Count == len(f.Arrays) && inEveryParent
+	nested, scalars := len(item.Arrays) == item.Count, len(item.Objects)+len(item.Arrays) == 0
+	inner := payload.MergeFields(f.Key, item.Arrays, nil)
+	batches := nested && allObjects(inner)
+	severalObjects := most > 1 && len(item.Objects) == item.Count
+	quoted := f.Arrays[0].Quoted && len(path) > 1
+	shortFixed := least == most && most <= payload.MaxPositions
+	positional := shortFixed || t.Format.Name == "csv" || path == "@"
+	switch {
+	case batches && path[0] == '$' && len(path) > 1:
 		c.rows(t, inner, path+".*", names, around, false)
-	case vocab.FaultsTerm.MatchString(f.Key) && item.Stats.Words == item.Count && len(around) > 0 &&
-		!slices.ContainsFunc(item.Stats.Distinct, traits.NoAlarmWord.MatchString), most == 0,
-		least < most &&
-			(item.Stats.Words == item.Count ||
-				least == 0 && item.Stats.Count == item.Count && item.Stats.Integers && most <= payload.MaxPositions) &&
-			len(around) > 0 && len(around[len(around)-1].Children) > 1,
-		len(item.Objects) > 0 && len(item.Objects) < item.Count,
-		path == "@" && (item.Count != len(item.Stats.Distinct) && len(item.Objects)+len(item.Arrays) > 0 ||
-			most > payload.MaxPositions):
+	case staysJSON(f, item, path, around):
 		Add(t, model.Candidate{From: "json(" + path + ")", Names: names, Stats: &f.Stats, Text: true})
-	case most > 1 && len(item.Objects) == item.Count && path != "@" && isOneObject(f):
+	case severalObjects && path != "@" && isOneObject(f):
 		c.object(t, item, path, names, around)
-	case len(item.Arrays) == item.Count &&
-		(t.Rows != "" && !beginsWithTime(item) && !beginsWithName(item) || f.Arrays[0].Quoted && len(path) > 1): // points of a line; and no path names the lists of a list within a string
+	case nested && (isPolyline(t, item) || quoted): // no path reaches nested lists inside a string
 		Add(t, model.Candidate{From: "json(" + path + ")", Names: names, Stats: &f.Stats, Text: true})
-	case len(item.Objects)+len(item.Arrays) == 0 &&
-		(least == most && most <= payload.MaxPositions || t.Format.Name == "csv" || path == "@"):
-		if len(around) > 0 && item.Stats.ColumnType("") == "DOUBLE" && most > 1 && path[0] == '$' &&
-			!vocab.PartsTerm.MatchString(vocab.Snake(f.Key)) {
-			for _, k := range around[len(around)-1].Children {
-				if vocab.IntervalName.MatchString(vocab.Snake(k.Key)) && k.Stats.ColumnType("") == "DOUBLE" &&
-					k.Stats.Max < 1e8 && !vocab.NamesQuantity(around[len(around)-1].Key) { // the period of an energy is energy
-					rows := c.rows(t, item, path, names, around, false)
-					rows.Every = strings.TrimSuffix(path, payload.PathStep(f.Key)) + payload.PathStep(k.Key)
-					always(rows, ownAlways)
-					if at := slices.IndexFunc(rows.Sources, func(s model.Candidate) bool {
-						return s.From == "@"
-					}); !vocab.VagueLevel.MatchString(f.Key) {
-						rows.Sources[at].Names = []string{f.Key}
-					}
-					return
-				}
+	case scalars && positional:
+		if interval := intervalField(f, item, path, around); interval != nil {
+			rows := c.rows(t, item, path, names, around, false)
+			rows.Every = strings.TrimSuffix(path, payload.PathStep(f.Key)) + payload.PathStep(interval.Key)
+			setEverywhere(rows, ownAlways)
+			if !vocab.VagueLevel.MatchString(f.Key) {
+				at := slices.IndexFunc(rows.Sources, func(s model.Candidate) bool { return s.From == "@" })
+				rows.Sources[at].Names = []string{f.Key}
 			}
+			return
 		}
-		if from, _ := heading(around, most, item.Count); from != "" && most > 1 && item.Stats.Words == 0 && path != "@" &&
-			!isPoint(f, around) {
-			always(c.rows(t, item, path, names, around, false), ownAlways)
+		numberList := most > 1 && item.Stats.Words == 0 && path != "@"
+		if from, _ := heading(around, most, item.Count); from != "" && numberList && !isPoint(f, around) {
+			setEverywhere(c.rows(t, item, path, names, around, false), ownAlways)
 			return
 		}
 		AddPositions(t, f, path, names, most)
-		if second := f.PairName(); second != "" && len(path) > 1 {
-			last := len(t.Sources) - 1
-			t.Sources[last-1].Names, t.Sources[last].Names = names, append(slices.Clone(names), second)
-		}
-		if last := len(t.Sources) - 1; most == 2 && path != "$" && beginsWithTime(f) &&
-			t.Sources[last-1].Stats.AreTimes() && !t.Sources[last].Stats.AreTimes() && !t.Sources[last].Stats.LooksLikeID {
-			t.Sources[last-1].Names, t.Sources[last].Names = append(slices.Clone(names), "timestamp"), names
-		}
-		if isPoint(f, around) {
-			axes := []string{"longitude", "latitude", "altitude"}
-			if slices.ContainsFunc(around, hasOwnAxes) {
-				axes = []string{"x", "y", "z"}
-			}
-			for i := range most {
-				t.Sources[len(t.Sources)-most+i].Names = append(slices.Clone(names[:len(names)-1]), axes[i])
-			}
-		}
-		if heads := tableHead(around, most); path == "@" && heads != nil {
-			for i, name := range heads.Distinct {
-				t.Sources[len(t.Sources)-most+i].Names = []string{name}
-			}
-		}
+		namePositions(t, f, path, names, around)
 	default:
-		if c.worded(t, f, item, path, names) {
+		if c.nameValueColumns(t, f, item, path, names) {
 			return
 		}
-		if f.Arrays[0].Quoted && len(item.Arrays) == 0 && len(path) > 1 { // else the text would be the one row
+		if quoted && len(item.Arrays) == 0 { // else the string would be the only row
 			path += ".*"
 		}
 		rows := c.rows(t, item, path, names, around, false)
-		always(rows, ownAlways)
+		setEverywhere(rows, ownAlways)
 		rows.Several = most > 1
-		if last := len(rows.Sources) - 2; item.Stats.Count == item.Count && most > payload.MaxPositions && last == 0 &&
-			len(names) > 0 && !vocab.IsWrapper(f.Key) { // pixels
+		pixels := item.Stats.Count == item.Count && most > payload.MaxPositions
+		hasName := len(names) > 0 && !vocab.IsWrapper(f.Key)
+		if last := len(rows.Sources) - 2; pixels && last == 0 && hasName {
 			rows.Sources[last].Names = []string{f.Key}
 		}
 		rows.Empties = least == 0 || vocab.FaultsTerm.MatchString(f.Key)
-		rows.Passes = rows.Empties || least < most || item.Stats.Count == item.Count ||
+		lengthVaries := rows.Empties || least < most
+		rows.Passes = lengthVaries || item.Stats.Count == item.Count ||
 			slices.ContainsFunc(item.Children, func(k *payload.Field) bool {
 				return vocab.KeyName.MatchString(vocab.Snake(k.Key)) && len(k.Stats.Distinct) > most
 			})
 	}
 }
 
-// BeginsWithTime reports lists that have a time before their values.
+// staysJSON reports an array that suits neither rows nor columns. item holds its merged elements.
+func staysJSON(f, item *payload.Field, path string, around []*payload.Field) bool {
+	least, most := f.Lengths()
+	words := item.Stats.Words == item.Count
+	faults := vocab.FaultsTerm.MatchString(f.Key) && words && len(around) > 0
+	if faults && !slices.ContainsFunc(item.Stats.Distinct, traits.NoAlarmWord.MatchString) {
+		return true
+	}
+	integers := item.Stats.Count == item.Count && item.Stats.Integers
+	codes := integers && least == 0 && most <= payload.MaxPositions
+	tags := least < most && (words || codes)
+	if tags && len(around) > 0 && len(around[len(around)-1].Children) > 1 {
+		return true
+	}
+	mixedTypes := len(item.Objects) > 0 && len(item.Objects) < item.Count
+	nested := item.Count != len(item.Stats.Distinct) && len(item.Objects)+len(item.Arrays) > 0
+	complexRow := path == "@" && (nested || most > payload.MaxPositions)
+	return most == 0 || mixedTypes || complexRow
+}
+
+// isPolyline reports nested lists within a row that have neither times nor names, such as the points of a line.
+func isPolyline(t *model.Draft, item *payload.Field) bool {
+	return t.Rows != "" && !beginsWithTime(item) && !beginsWithName(item)
+}
+
+// intervalField returns the sibling that holds the sampling interval of an array of numbers, or nil.
+func intervalField(f, item *payload.Field, path string, around []*payload.Field) *payload.Field {
+	_, most := f.Lengths()
+	series := item.Stats.ColumnType("") == "DOUBLE" && most > 1 && !vocab.PartsTerm.MatchString(vocab.Snake(f.Key))
+	if !series || len(around) == 0 || path[0] != '$' {
+		return nil
+	}
+	parent := around[len(around)-1]
+	for _, k := range parent.Children {
+		isInterval := vocab.IntervalName.MatchString(vocab.Snake(k.Key)) && k.Stats.ColumnType("") == "DOUBLE" &&
+			k.Stats.Max < maxInterval
+		if isInterval && !vocab.NamesQuantity(parent.Key) { // energy.period is an energy
+			return k
+		}
+	}
+	return nil
+}
+
+// namePositions names the columns just added for an array, if it is a pair, a point or a row of a table.
+func namePositions(t *model.Draft, f *payload.Field, path string, names []string, around []*payload.Field) {
+	_, most := f.Lengths()
+	last := len(t.Sources) - 1
+	if second := f.PairName(); second != "" && len(path) > 1 {
+		t.Sources[last-1].Names, t.Sources[last].Names = names, append(slices.Clone(names), second)
+	}
+	if most == 2 && path != "$" && beginsWithTime(f) {
+		stamp, value := &t.Sources[last-1], &t.Sources[last]
+		if stamp.Stats.AreTimes() && !value.Stats.AreTimes() && !value.Stats.LooksLikeID {
+			stamp.Names, value.Names = append(slices.Clone(names), "timestamp"), names
+		}
+	}
+	if isPoint(f, around) {
+		axes := []string{"longitude", "latitude", "altitude"}
+		if slices.ContainsFunc(around, hasOwnAxes) {
+			axes = []string{"x", "y", "z"}
+		}
+		for i := range most {
+			t.Sources[len(t.Sources)-most+i].Names = append(slices.Clone(names[:len(names)-1]), axes[i])
+		}
+	}
+	if heads := tableHead(around, most); path == "@" && heads != nil {
+		for i, name := range heads.Distinct {
+			t.Sources[len(t.Sources)-most+i].Names = []string{name}
+		}
+	}
+}
+
+// beginsWithTime reports lists that have a time before their values.
 func beginsWithTime(f *payload.Field) bool {
 	return !slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
 		return len(a.Members) < 2 || !vocab.FullTime.MatchString(a.Members[0].Text)
@@ -224,7 +273,7 @@ func isOneObject(f *payload.Field) bool {
 	})
 }
 
-// hasOwnAxes reports an object that says that its points are no degrees, but those of a hall or a country.
+// hasOwnAxes reports an object whose coordinate system is not in degrees, such as an indoor or a national grid.
 func hasOwnAxes(f *payload.Field) bool {
 	crs := f.Index["crs"]
 	return crs != nil && crs.Stats.Words > 0 && !inDegrees.MatchString(crs.Stats.First())
@@ -241,8 +290,8 @@ func isPoint(f *payload.Field, around []*payload.Field) bool {
 	return kind != nil && slices.Equal(kind.Stats.Distinct, []string{"Point"})
 }
 
-// heading finds such a list anywhere in a message, with n names in each or so many in all. It returns the path of the
-// name that a row has by its place; "" if there is none.
+// heading finds a list of headings anywhere in a message, with n names each or, if its length varies, all in total.
+// It returns the path of the heading at a row's index, or "".
 func heading(around []*payload.Field, n, all int) (from string, names *payload.Stats) {
 	var find func(f *payload.Field, path string)
 	find = func(f *payload.Field, path string) {
@@ -257,8 +306,9 @@ func heading(around []*payload.Field, n, all int) (from string, names *payload.S
 		if name := item.Index["name"]; name != nil && vocab.StrictHeadings.MatchString(vocab.Snake(f.Key)) {
 			item, at = name, at+".name"
 		}
-		if least, most := f.Lengths(); least == n && most == n && item.Stats.Words == n*len(f.Arrays) ||
-			least < most && item.Stats.Words == all {
+		least, most := f.Lengths()
+		fixedLength := least == n && most == n && item.Stats.Words == n*len(f.Arrays)
+		if fixedLength || least < most && item.Stats.Words == all {
 			from, names = at, &item.Stats
 		}
 	}
@@ -268,28 +318,29 @@ func heading(around []*payload.Field, n, all int) (from string, names *payload.S
 	return from, names
 }
 
-// tableHead finds the names of the n columns of a table: a list that is called so, or else one of words that stands
-// beside the rows and is the same in each message. nil if there is none.
+// tableHead finds the names of the n columns of a table: a list named as headings, or else a constant list of words
+// beside the rows. It returns nil if there is none.
 func tableHead(around []*payload.Field, n int) *payload.Stats {
 	if _, names := heading(around, n, 0); names != nil && len(names.Distinct) == n {
 		return names
 	}
-	if len(around) == 0 || n < 3 {
+	if len(around) == 0 || n < minHeaderColumns {
 		return nil
 	}
 	for _, k := range around[len(around)-1].Children {
-		if names := &payload.MergeFields(k.Key, k.Arrays, nil).Stats; len(names.Distinct) == n &&
-			names.Words == n*len(k.Arrays) && !slices.ContainsFunc(names.Distinct, vocab.IsHardID) && !names.AreUnits() {
+		names := &payload.MergeFields(k.Key, k.Arrays, nil).Stats
+		constantWords := len(names.Distinct) == n && names.Words == n*len(k.Arrays)
+		if constantWords && !slices.ContainsFunc(names.Distinct, vocab.IsHardID) && !names.AreUnits() {
 			return names
 		}
 	}
 	return nil
 }
 
-// worded makes columns of a list that names what one device measures:
+// nameValueColumns makes columns of a list that names what one device measures:
 // [{"name":"oil_temp","value":61.5},{"name":"pressure","value":162}].
-func (c *collector) worded(t *model.Draft, f, item *payload.Field, path string, names []string) bool {
-	what, value, common := says(f, item)
+func (c *collector) nameValueColumns(t *model.Draft, f, item *payload.Field, path string, names []string) bool {
+	what, value, common := nameValueFields(f, item)
 	if what == nil || t.InRows || len(what.Stats.Distinct)*(len(item.Children)-1) > 2*payload.MaxPositions {
 		return false
 	}
@@ -324,14 +375,14 @@ func (c *collector) worded(t *model.Draft, f, item *payload.Field, path string, 
 	return true
 }
 
-// says finds the field of the elements of a list that names a measurement, the one with its value, and what all
-// elements have in common, such as their time. what is nil when the names may be those of devices, come twice in a
-// list, or have times of their own.
-func says(f *payload.Field, item *payload.Field) (what *payload.Field, value string, common []string) {
+// nameValueFields finds the fields of list elements that hold the measurement name, the value, and what all elements
+// share, such as their time. what is nil if the names may be devices, repeat within a list, or have their own times.
+func nameValueFields(f *payload.Field, item *payload.Field) (what *payload.Field, value string, common []string) {
 	for _, k := range item.Children {
 		name := vocab.Snake(k.Key)
-		switch measured := k.Count == item.Count && k.Stats.Words == k.Count && !vocab.UnitName.MatchString(name) &&
-			!vocab.OneValueTerm.MatchString(name) && vocab.AreMeasured(k.Stats.Distinct); {
+		alwaysWord := k.Count == item.Count && k.Stats.Words == k.Count
+		describesValue := vocab.UnitName.MatchString(name) || vocab.OneValueTerm.MatchString(name)
+		switch measured := alwaysWord && !describesValue && vocab.AreMeasured(k.Stats.Distinct); {
 		case len(k.Objects)+len(k.Arrays) > 0:
 			return nil, "", nil
 		case measured && what == nil:
@@ -341,28 +392,28 @@ func says(f *payload.Field, item *payload.Field) (what *payload.Field, value str
 				return k.Key == "state" && vocab.GenericValue.MatchString(vocab.LastPart(vocab.Snake(o.Key))) && o != k
 			}):
 			value = k.Key
-		case together(f, k.Key) && !vocab.OneValueTerm.MatchString(name):
+		case sameInAllElements(f, k.Key) && !vocab.OneValueTerm.MatchString(name):
 			common = append(common, k.Key)
 		case vocab.PlaceWord.MatchString(name), vocab.KeyName.MatchString(name), vocab.TimeNames.MatchString(name):
 			return nil, "", nil
 		}
 	}
-	if what == nil || value == "" || len(item.Objects) < item.Count ||
-		slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
-			seen := map[string]bool{}
-			return slices.ContainsFunc(a.Members, func(v decode.Value) bool {
-				name := FieldText(payload.Container{Value: &v}, what.Key)
-				defer func() { seen[name] = true }()
-				return seen[name]
-			})
-		}) {
+	arePairs := what != nil && value != "" && len(item.Objects) >= item.Count
+	if !arePairs || slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
+		seen := map[string]bool{}
+		return slices.ContainsFunc(a.Members, func(v decode.Value) bool {
+			name := FieldText(payload.Container{Value: &v}, what.Key)
+			defer func() { seen[name] = true }()
+			return seen[name]
+		})
+	}) {
 		return nil, "", nil
 	}
 	return what, value, common
 }
 
-// together reports a field that all elements of a list have, and with the same value.
-func together(f *payload.Field, key string) bool {
+// sameInAllElements reports a field that all elements of a list have, and with the same value.
+func sameInAllElements(f *payload.Field, key string) bool {
 	return !slices.ContainsFunc(f.Arrays, func(a payload.Container) bool {
 		return slices.ContainsFunc(a.Members, func(v decode.Value) bool {
 			text := FieldText(payload.Container{Value: &v}, key)
@@ -403,8 +454,8 @@ func AddPositions(t *model.Draft, f *payload.Field, path string, names []string,
 	}
 }
 
-// always notes whether each row of the parent has such rows, given that each object that holds them has.
-func always(t *model.Draft, holders bool) {
+// setEverywhere records whether every parent row has rows of t. holders is whether every object that holds them does.
+func setEverywhere(t *model.Draft, holders bool) {
 	t.Everywhere = holders
 	for i := len(t.Parent.Around) + 1; i < len(t.Around); i++ {
 		t.Everywhere = t.Everywhere && t.Around[i].Count == len(t.Around[i-1].Objects) &&
@@ -412,15 +463,15 @@ func always(t *model.Draft, holders bool) {
 	}
 }
 
-// oneOrSeveral are the elements of a list that is written without brackets while it has only one, as XML does. nil if
-// it is another field.
+// oneOrSeveral returns the elements of a list that is written without brackets when it has only one, as in XML. It
+// returns nil for any other field.
 func oneOrSeveral(f *payload.Field) *payload.Field {
 	if f.HasValues() || len(f.Objects) == 0 || len(f.Arrays) == 0 {
 		return nil
 	}
 	item := payload.MergeFields(f.Key, f.Arrays, nil)
 	if share, _ := vocab.Similarity(f.Members(), item.Members()); len(item.Objects) < item.Count ||
-		item.Count == 0 || share < 0.5 {
+		item.Count == 0 || share < minSharedFields {
 		return nil
 	}
 	for _, one := range f.Objects {
@@ -429,9 +480,10 @@ func oneOrSeveral(f *payload.Field) *payload.Field {
 	return item
 }
 
-// isHourAndMinute reports one time in two numbers, and no times of two readings: "remainingTime":[2,23].
+// isHourAndMinute reports one time written as two numbers, rather than two timestamps: "remainingTime":[2,23].
 func isHourAndMinute(f *payload.Field, item *payload.Field) bool {
 	least, most := f.Lengths()
-	return least == 2 && most == 2 && item.Stats.Integers && item.Stats.Min >= 0 && item.Stats.Max < 60 &&
-		strings.HasSuffix(vocab.Snake(f.Key), "_time")
+	pair := least == 2 && most == 2
+	inClockRange := item.Stats.Integers && item.Stats.Min >= 0 && item.Stats.Max < 60
+	return pair && inClockRange && strings.HasSuffix(vocab.Snake(f.Key), "_time")
 }

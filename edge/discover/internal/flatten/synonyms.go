@@ -11,11 +11,11 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Firmware may call its values after the chip that measures them: {"AM2301":{"Temperature":21}} here, {"SI7021":{…}}
-// there. They are the same measurements, and one limit must count for all.
+// Firmware may name an object after the sensor chip: {"AM2301":{"Temperature":21}} on one device, {"SI7021":{…}} on
+// another. The measurements are the same, and one threshold must apply to all.
 
-// makes collects such objects of a message as one, and returns them. Each topic has one of them, and always the same.
-func (c *collector) makes(t *model.Draft, f *payload.Field, path string) (list []*payload.Field) {
+// mergeChips merges such objects into one set of columns, and returns them. Each topic must always use the same one.
+func (c *collector) mergeChips(t *model.Draft, f *payload.Field, path string) (list []*payload.Field) {
 	if path != "$" || t.Rows != "" {
 		return nil
 	}
@@ -23,9 +23,10 @@ func (c *collector) makes(t *model.Draft, f *payload.Field, path string) (list [
 		flat := len(k.Objects) == k.Count && !slices.ContainsFunc(k.Children, func(m *payload.Field) bool {
 			return m.Stats.Count < m.Count
 		})
-		if flat && vocab.DigitsOf(k.Key) != "" && slices.ContainsFunc(k.Children, func(m *payload.Field) bool {
+		isChip := flat && vocab.DigitsOf(k.Key) != "" && slices.ContainsFunc(k.Children, func(m *payload.Field) bool {
 			return vocab.CoreQuantity.MatchString(m.Key)
-		}) && (list == nil || list[0].Like(k)) {
+		})
+		if isChip && (list == nil || list[0].Like(k)) {
 			list = append(list, k)
 		}
 	}
@@ -57,9 +58,9 @@ func (c *collector) makes(t *model.Draft, f *payload.Field, path string) (list [
 	return list
 }
 
-// spellings finds the fields that say what one says in other words, where no message has two of them and the numbers
-// are alike: firmware of two ages. The first is that one.
-func spellings(f *payload.Field, k *payload.Field) (list []*payload.Field) {
+// synonymsOf returns k and the fields that name the same measurement differently, as two firmware versions may. Their
+// values must be similar, and no message may have two of them.
+func synonymsOf(f *payload.Field, k *payload.Field) (list []*payload.Field) {
 	numbers := func(o *payload.Field) bool {
 		return o.Stats.Count == o.Count && o.Stats.Words == 0 && o.Stats.Min <= o.Stats.Max
 	}
@@ -69,8 +70,8 @@ func spellings(f *payload.Field, k *payload.Field) (list []*payload.Field) {
 	}
 	for _, o := range f.Children {
 		if numbers(o) && vocab.MeasureOf(o.Key) == what {
-			if o.Stats.Integers != k.Stats.Integers || o.Stats.Min > k.Stats.Max+maxApart ||
-				o.Stats.Max < k.Stats.Min-maxApart {
+			if o.Stats.Integers != k.Stats.Integers || o.Stats.Min > k.Stats.Max+maxSynonymGap ||
+				o.Stats.Max < k.Stats.Min-maxSynonymGap {
 				return nil
 			}
 			list = append(list, o)
@@ -91,12 +92,12 @@ func spellings(f *payload.Field, k *payload.Field) (list []*payload.Field) {
 	return list
 }
 
-// maxApart is less than a room has more in °F than in °C.
-const maxApart = 30
+// maxSynonymGap is less than the difference between a room temperature in °F and in °C.
+const maxSynonymGap = 30
 
-// spelled collects them as one, and returns them.
-func (c *collector) spelled(t *model.Draft, f, k *payload.Field, path string, names []string) []*payload.Field {
-	list := spellings(f, k)
+// mergeSynonyms merges the synonyms of k into one column, and returns them.
+func (c *collector) mergeSynonyms(t *model.Draft, f, k *payload.Field, path string, names []string) []*payload.Field {
+	list := synonymsOf(f, k)
 	all := payload.MergeFields("", f.Objects, func(v *decode.Value) bool { return slices.Contains(list, f.Index[v.Key]) })
 	var keys []string
 	for _, k := range list {
