@@ -11,9 +11,7 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Values in W and in kW are of one measurement, and nothing about them is a guess.
-
-// valueOfUnit is the place of the number whose unit a field says, -1 if that is not clear.
+// valueOfUnit returns the index of the numeric column that a unit column describes, or -1 if that is ambiguous.
 func valueOfUnit(s *model.Stream, unit *model.Column) int {
 	holder, name := splitPath(unit)
 	of := strings.TrimSuffix(strings.TrimSuffix(vocab.Snake(name), vocab.LastPart(vocab.Snake(name))), "_") // power of power_unit
@@ -21,32 +19,38 @@ func valueOfUnit(s *model.Stream, unit *model.Column) int {
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		own, member := splitPath(c)
-		switch member = vocab.Snake(member); {
-		case c.Key || c.Type != "DOUBLE" && c.Type != "BIGINT" || !strings.HasPrefix(own, holder):
-		case at < 0 && c.Type == "DOUBLE" && own == holder &&
-			(strings.TrimSuffix(member, "_value") == of ||
-				of == "" && (vocab.GenericValue.MatchString(member) || vocab.QuantityOf(member) == quantity)):
+		numeric := c.Type == "DOUBLE" || c.Type == "BIGINT"
+		if c.Key || !numeric || !strings.HasPrefix(own, holder) {
+			continue
+		}
+		member = vocab.Snake(member)
+		measures := vocab.QuantityOf(member)
+		implied := of == "" && (vocab.GenericValue.MatchString(member) || measures == quantity)
+		described := strings.TrimSuffix(member, "_value") == of || implied
+		sibling := c.Type == "DOUBLE" && own == holder
+		mayShareUnit := of == "" && (measures == "" || measures == quantity)
+		switch {
+		case at < 0 && sibling && described:
 			at = i
-		// it may have that unit, too
-		case of == "" && !c.IsTime() && (vocab.QuantityOf(member) == "" || vocab.QuantityOf(member) == quantity):
+		case mayShareUnit && !c.IsTime():
 			return -1
 		}
 	}
 	return at
 }
 
-// readsOtherwise reports that the user has said how a number or its unit is read. Such a column may have a new name
-// by then.
-func readsOtherwise(l model.SettingList, s *model.Stream, value, unit *model.Column) bool {
+// isOverridden reports whether the user has set how a value or its unit is read. The setting may refer to the
+// column by a new name.
+func isOverridden(l model.SettingList, s *model.Stream, value, unit *model.Column) bool {
 	return slices.ContainsFunc(l, func(said model.Setting) bool {
 		own := said.Column == value.Name || said.Column != model.TimeColumn && !s.Drafts[0].HasColumn(said.Column)
-		return said.Stream == s.Name &&
-			(said.Column == unit.Name || own && slices.Contains([]string{"unit", "from", "type"}, said.Key))
+		setsValue := own && slices.Contains([]string{"unit", "from", "type"}, said.Key)
+		return said.Stream == s.Name && (said.Column == unit.Name || setsValue)
 	})
 }
 
-// convert gives a column the shortest of its units, whichever came first. It reports false if a number has none, or
-// one that is no multiple of it.
+// convert converts a column in mixed units, such as W and kW, to the one with the shortest name, whatever the order
+// of arrival. It reports false if a value has no unit or an incompatible one.
 func convert(c *model.Column, e *model.Readings, at, u int, unit *model.Column) bool {
 	own := slices.MinFunc(unit.Stats.Distinct, func(x, y string) int { return cmp.Or(len(x)-len(y), cmp.Compare(x, y)) })
 	others := map[string]float64{}

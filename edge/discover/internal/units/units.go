@@ -32,7 +32,8 @@ func ChooseScaling(s *model.Stream, e *model.Readings, settings model.SettingLis
 	for u := range s.Columns {
 		unit := &s.Columns[u]
 		isField := !unit.InTopic && unit.From != "" && unit.When == nil
-		if len(s.Drafts) != 1 || !isField || !unit.IsUnitColumn() || len(unit.Stats.Distinct) < 2 {
+		mixedUnits := isField && unit.IsUnitColumn() && len(unit.Stats.Distinct) > 1
+		if len(s.Drafts) != 1 || !mixedUnits {
 			continue
 		}
 		at := valueOfUnit(s, unit)
@@ -40,7 +41,7 @@ func ChooseScaling(s *model.Stream, e *model.Readings, settings model.SettingLis
 			continue
 		}
 		c := &s.Columns[at]
-		convertible := traits.Unscaled(c) && c.Stats.Sentinel == 0 && !readsOtherwise(settings, s, c, unit)
+		convertible := traits.Unscaled(c) && c.Stats.Sentinel == 0 && !isOverridden(settings, s, c, unit)
 		if convertible && convert(c, e, at, u, unit) {
 			out.Note(model.MixedUnits, s.Name, "%s.%s comes in %s. All its numbers are converted to %s",
 				s.Name, c.Name, unit.Stats.Examples(), c.Unit)
