@@ -14,15 +14,21 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// measurandColumns finds the columns that say what is measured, and keys that only number the same. fixed says that
-// the user has given the key.
+// mayNameMeasurands reports a string column whose values are recurring names of measurements.
+func mayNameMeasurands(c *model.Column) bool {
+	recurringStrings := c.Type == "STRING" && !c.IsUnitColumn() && c.Stats.Repeats
+	return recurringStrings && vocab.AreMeasured(c.Stats.Distinct)
+}
+
+// measurandColumns finds the columns that name what is measured (by), and the keys that they make redundant (gone).
+// fixed means that the user has set the key.
 func measurandColumns(s *model.Stream, e *model.Readings, fixed bool) (by, gone []int) {
 	values, keys := traits.ValueIndexes(s), s.KeyIndexes()
 	if len(values) == 0 {
 		return nil, nil
 	}
 	if !fixed { // these two also change the key
-		if by, gone = cutKey(s, e); by != nil {
+		if by, gone = splitKey(s, e); by != nil {
 			return by, gone
 		}
 		if by, gone = numberedPairs(s, e); by != nil {
@@ -36,11 +42,10 @@ func measurandColumns(s *model.Stream, e *model.Readings, fixed bool) (by, gone 
 		case c.KeyFixed && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 			return o.InTopic && !o.Key && o.Stats.First() != ""
 		}): // the device may be in that level
-		case c.UserKey, c.Key && fixed, e.IsPosition[k], slices.Contains(values, k):
-		case c.Stats.Words == 0 && withoutName(s, e, []int{k}, values) != nil: // the number of a module, which some values are not of
-		case !c.Key &&
-			(c.Type != "STRING" || c.IsUnitColumn() || !c.Stats.Repeats || !vocab.AreMeasured(c.Stats.Distinct) ||
-				e.Sequence(slices.Concat(keys, by), k).Returns == 0):
+		case c.UserKey, c.Key && fixed:
+		case e.IsPosition[k], slices.Contains(values, k):
+		case c.Stats.Words == 0 && filledWithoutName(s, e, []int{k}, values) != nil: // an optional module number
+		case !c.Key && (!mayNameMeasurands(c) || e.Sequence(slices.Concat(keys, by), k).Returns == 0):
 		default:
 			if are, sure := traits.AreMeasurands(s, e, k, rest, values); sure {
 				by = append(by, k)
@@ -49,7 +54,7 @@ func measurandColumns(s *model.Stream, e *model.Readings, fixed bool) (by, gone 
 			}
 		}
 	}
-	if by == nil && unsure != nil { // devices differ, too: they stand before what they measure
+	if by == nil && unsure != nil { // take the last: device names come before measurement names
 		by = unsure[len(unsure)-1:]
 	}
 	for n, k := range by {
@@ -67,16 +72,20 @@ func measurandColumns(s *model.Stream, e *model.Readings, fixed bool) (by, gone 
 	return by, gone
 }
 
-// numberedPairs finds a key that only numbers the pairs of a device and a measurement which two other columns name,
-// and makes a key of the device. It returns the place of the measurement, and that of the old key.
+// numberedPairs finds a key that only numbers the (device, measurement) pairs of two other columns, and makes the
+// device column a key. It returns the indexes of the measurement column and of the old key.
 func numberedPairs(s *model.Stream, e *model.Readings) (by, gone []int) {
 	keys := s.KeyIndexes()
 	who := slices.IndexFunc(s.Columns, func(c model.Column) bool {
-		return !c.Key && c.Type == "STRING" && len(c.Stats.Distinct) > 1 && traits.NamesDevices(&c)
+		varyingString := !c.Key && c.Type == "STRING" && len(c.Stats.Distinct) > 1
+		return varyingString && traits.NamesDevices(&c)
 	})
+	if who < 0 || len(s.Drafts) > 1 {
+		return nil, nil
+	}
 	for _, k := range keys {
 		devices := append(traits.Without(keys, k), who)
-		if who < 0 || len(s.Drafts) > 1 || s.Columns[k].UserKey || traits.NamesDevices(&s.Columns[k]) ||
+		if s.Columns[k].UserKey || traits.NamesDevices(&s.Columns[k]) ||
 			e.GroupCount(devices) == e.GroupCount(traits.Without(keys, k)) {
 			continue
 		}
@@ -90,16 +99,15 @@ func numberedPairs(s *model.Stream, e *model.Readings) (by, gone []int) {
 	return nil, nil
 }
 
-// wordsFor finds a column that has words for the numbers or codes of some others, -1 if there is none.
-func wordsFor(s *model.Stream, e *model.Readings, by []int) int {
+// labelColumn returns the column with labels for the numbers or codes in the columns by, or -1.
+func labelColumn(s *model.Stream, e *model.Readings, by []int) int {
 	if slices.ContainsFunc(by, func(k int) bool { return vocab.QuantitiesIn(e.Texts[k][1:]) > 1 }) {
 		return -1
 	}
 	return traits.WordsLike(s, e, nil, by)
 }
 
-// ApplyKey gives the columns of the mappings the keys that were found in their readings, and reports whether that
-// changes what they read.
+// ApplyKey copies the key of a stream to one of its drafts, and reports whether that changes what the mapping decodes.
 func ApplyKey(t *model.Draft, s *model.Stream) (changed bool) {
 	for i := range t.Columns { // a state in the topic stays a column
 		c := &t.Columns[i]
@@ -108,8 +116,9 @@ func ApplyKey(t *model.Draft, s *model.Stream) (changed bool) {
 		})
 	}
 	t.Columns = slices.DeleteFunc(t.Columns, func(c model.Column) bool {
-		drop := (strings.HasPrefix(c.From, "index(") || c.InTopic && !c.KeyFixed && c.Key && !c.KeyRejected) &&
-			!slices.Contains(s.Keys(), c.Name)
+		guessedKey := c.Key && !c.KeyFixed && !c.KeyRejected
+		onlyForKey := strings.HasPrefix(c.From, "index(") || c.InTopic && guessedKey
+		drop := onlyForKey && !slices.Contains(s.Keys(), c.Name)
 		changed = changed || drop
 		return drop
 	})
@@ -119,7 +128,8 @@ func ApplyKey(t *model.Draft, s *model.Stream) (changed bool) {
 		if c.Key && c.Type == "DOUBLE" {
 			c.Type, c.Signed, c.Divide, c.Plus, c.Exponent, changed = "BIGINT", 0, 0, 0, "", true
 		}
-		if c.Type == "STRING" && c.Settings == nil && !c.Relaxed &&
+		guessedString := c.Type == "STRING" && c.Settings == nil && !c.Relaxed
+		if guessedString &&
 			slices.ContainsFunc(s.Columns, func(x model.Column) bool { return x.Numeric && x.Name == c.Name }) {
 			c.Type, changed = "DOUBLE", true
 		}
@@ -128,13 +138,20 @@ func ApplyKey(t *model.Draft, s *model.Stream) (changed bool) {
 	return changed
 }
 
-// cutKey gives a stream two more columns if one of its keys names a device and a measurement. It returns the place of
-// the measurement, and that of the old key.
-func cutKey(s *model.Stream, e *model.Readings) (by, gone []int) {
+// minNamesToSplit is how many key values it takes to recognize a pattern in them.
+const minNamesToSplit = 3
+
+// splitKey splits a key that names both a device and a measurement into two new columns. It returns the indexes of the
+// measurement column and of the old key.
+func splitKey(s *model.Stream, e *model.Readings) (by, gone []int) {
+	if len(s.Drafts) > 1 {
+		return nil, nil
+	}
 	for _, k := range s.KeyIndexes() {
 		whole, names := s.Columns[k], e.Texts[k][min(1, len(e.Texts[k])):]
-		if len(names) < 3 || whole.UserKey || whole.From == "" || whole.IsPiece() || whole.Names != nil ||
-			e.Shared(traits.Without(s.KeyIndexes(), k), k) || len(s.Drafts) > 1 {
+		verbatim := whole.From != "" && !whole.IsPiece() && whole.Names == nil
+		splittable := verbatim && !whole.UserKey && len(names) >= minNamesToSplit
+		if !splittable || e.Shared(traits.Without(s.KeyIndexes(), k), k) {
 			continue
 		}
 		device, what := vocab.CutNames(names)
@@ -152,11 +169,11 @@ func cutKey(s *model.Stream, e *model.Readings) (by, gone []int) {
 	return nil, nil
 }
 
-// cutColumn is a column with a piece of the names of another one.
+// cutColumn returns a column that extracts a pattern from the values of another.
 func cutColumn(whole *model.Column, names []string, pattern, name string) model.Column {
 	c := model.Column{Column: decode.Column{Name: name, From: fmt.Sprintf("part(%s, '%s')", whole.From, pattern),
 		Type: "STRING"}, Stats: &payload.Stats{}, InTopic: whole.InTopic}
-	cutter, _ := decode.NewCutter(pattern) // it has one place for the value
+	cutter, _ := decode.NewCutter(pattern) // valid: it has exactly one placeholder
 	for _, name := range names {
 		text, _ := cutter.Cut(name)
 		c.Stats.Add(decode.Value{Kind: decode.Text, Text: text}, time.Time{})

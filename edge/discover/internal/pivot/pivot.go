@@ -45,9 +45,9 @@ func Apply(s *model.Stream, t *model.Trial, in Input) (Result, error) {
 	return Result{s.Drafts, in.SqlRoom - a.SqlRoom, a.Report}, nil
 }
 
-// pivotStream does so for one stream, and reports whether it has such names.
+// pivotStream pivots by the columns from --pivot, or else by detected ones, and reports whether it did.
 func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
-	names, said := a.Pivots[s.Name]
+	names, explicit := a.Pivots[s.Name]
 	key, fixed := a.Keys[s.Name]
 	refuse := func(why string) (bool, error) {
 		return false, errcode.Errorf(errcode.Invalid, "--pivot %s=%s: %s", s.Name, strings.Join(names, ","), why)
@@ -66,21 +66,21 @@ func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 			by = append(by, i)
 		}
 	}
-	if !said && traits.MayPivot(s) {
+	if !explicit && traits.MayPivot(s) {
 		by, gone = measurandColumns(s, s.Readings(t.Batches), fixed)
 	}
 	if len(by) == 0 {
 		return false, nil
 	}
-	// they name what was known by its place
-	if said && !fixed && !slices.ContainsFunc(by, func(k int) bool { return s.Columns[k].Key }) {
+	// the names replace the list index as identifier
+	if explicit && !fixed && !slices.ContainsFunc(by, func(k int) bool { return s.Columns[k].Key }) {
 		gone = slices.DeleteFunc(s.KeyIndexes(), func(k int) bool { return s.Columns[k].From != "index(@)" })
 	}
-	done, err := a.pivot(s, by, gone, said)
+	done, err := a.pivot(s, by, gone, explicit)
 	switch {
 	case done || err != nil:
 		return done, err
-	case said:
+	case explicit:
 		return refuse(fmt.Sprintf("that gives no column, or more than the %d of a stream, or than pipeline.sql "+
 			"holds. Choose another column, or a part of the broker with --topic", vocab.MaxColumns))
 	}

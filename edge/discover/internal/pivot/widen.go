@@ -19,24 +19,24 @@ import (
 	"signalbox/edge/recording"
 )
 
-// A name beside a value is a device, or it says what the value is. In the second case each name gets a column, and
-// with it a type, a scale, a time and a limit of its own. The stream keeps name and value as they came, so a new name
-// has a history.
+// A name beside a value identifies either a device or a measurement. Each measurement gets a column, with its own type,
+// scale, time and threshold. The stream also keeps the original name and value, so a new name has a history.
 
-// tellsFaults reports a field that is the same for all parts of a device only while all is well.
-func tellsFaults(c *model.Column) bool {
+// isAlarmField reports an alarm field, which is equal for all parts of a device only while none has failed.
+func isAlarmField(c *model.Column) bool {
 	return vocab.AlarmTerm.MatchString(strings.TrimSuffix(c.Name, "_code")) || vocab.AlarmName.MatchString(c.Name) ||
 		vocab.AlarmText.MatchString(c.Name)
 }
 
-// withFactor are such units that leave no doubt, alone or as M-Bus has them: Flow temperature (1e-2 deg C). 10 min
-// may be how long a mean is.
-var withFactor = vocab.Compile(`^(?:[\pL ]+ \()?(0\.0{0,5}1|1[eE][+-]?\d|10{1,6}) *(k?Wh?|MWh|[kM]?J|m\^?[3³](?:/h)?|deg C|°[CF]|[KVA%]|bar|Hz)\)?$`)
+// unitWithFactor matches units with an unambiguous factor, alone or in M-Bus style: Flow temperature (1e-2 deg C).
+// "10 min" is excluded because it may be an averaging period.
+var unitWithFactor = vocab.Compile(`^(?:[\pL ]+ \()?(0\.0{0,5}1|1[eE][+-]?\d|10{1,6}) *(k?Wh?|MWh|[kM]?J|m\^?[3³](?:/h)?|deg C|°[CF]|[KVA%]|bar|Hz)\)?$`)
 
-// takeFactor multiplies a column whose when has such a unit.
-func takeFactor(c *model.Column) {
-	m := withFactor.FindStringSubmatch(c.DisplayUnit)
-	if m == nil || c.Scaled || c.Type != "DOUBLE" || !slices.Contains(slices.Collect(maps.Values(c.When)), c.DisplayUnit) {
+// applyUnitFactor scales a column whose when condition selects a unit with a factor.
+func applyUnitFactor(c *model.Column) {
+	m := unitWithFactor.FindStringSubmatch(c.DisplayUnit)
+	scalable := m != nil && !c.Scaled && c.Type == "DOUBLE"
+	if !scalable || !slices.Contains(slices.Collect(maps.Values(c.When)), c.DisplayUnit) {
 		return
 	}
 	factor, _ := strconv.ParseFloat(m[1], 64) // it is a number
@@ -47,6 +47,7 @@ func takeFactor(c *model.Column) {
 // decodeFunc runs messages through one mapping with the agent's decoder.
 type decodeFunc func(decode.Mapping, []recording.Message) (*model.Trial, error)
 
+// Messages returns the sampled messages of a draft.
 func Messages(t *model.Draft) (out []recording.Message) {
 	for _, s := range t.Samples {
 		out = append(out, *s.Message)
@@ -54,7 +55,7 @@ func Messages(t *model.Draft) (out []recording.Message) {
 	return out
 }
 
-// AllRows are the numbers of the rows.
+// AllRows returns the indexes of all rows.
 func AllRows(e *model.Readings) []int {
 	out := make([]int, len(e.Instants))
 	for i := range out {
@@ -63,8 +64,8 @@ func AllRows(e *model.Readings) []int {
 	return out
 }
 
-// simpleIn collects a column of JSON strings in some rows; nil = one of them is an object or a list.
-func simpleIn(e *model.Readings, c int, rows []int) *payload.Stats {
+// scalarStats returns the statistics of a JSON column in some rows, or nil if one holds an object or a list.
+func scalarStats(e *model.Readings, c int, rows []int) *payload.Stats {
 	v := &payload.Stats{}
 	for _, row := range rows {
 		if e.Codes[c][row] == 0 {
@@ -79,15 +80,14 @@ func simpleIn(e *model.Readings, c int, rows []int) *payload.Stats {
 	return v
 }
 
-// AsWritten is the evidence of a stream with its values as the messages have them: 20.0 is no integer, and 007 may be
-// a name.
+// AsWritten returns the readings of a stream in their original notation: 20.0 is not an integer, and 007 may be a name.
 func AsWritten(s *model.Stream, run decodeFunc) (*model.Readings, error) {
 	var all model.Trial
 	for _, t := range s.Drafts {
 		m := t.Mapping()
 		for i, c := range m.Columns {
-			if c.Type != "STRING" && c.From != "" && !strings.HasPrefix(c.From, "index(") &&
-				(c.Type != "BIGINT" || vocab.GenericValue.MatchString(c.Name)) {
+			converted := c.Type != "STRING" && (c.Type != "BIGINT" || vocab.GenericValue.MatchString(c.Name))
+			if converted && c.From != "" && !strings.HasPrefix(c.From, "index(") {
 				m.Columns[i] = decode.Column{Name: c.Name, From: c.From, Required: c.Required}
 			}
 		}
@@ -103,9 +103,64 @@ func AsWritten(s *model.Stream, run decodeFunc) (*model.Readings, error) {
 // maxPivotReadings is larger than the usual sample, because a name that only one device sends needs its column too.
 const maxPivotReadings = 50_000
 
-// pivot gives each name in some columns its own columns in the tables of a stream. gone are keys that say nothing
-// more then. It reports whether there are such columns, and room for them.
-func (a *pivoter) pivot(s *model.Stream, by, gone []int, said bool) (bool, error) {
+// role is what a pivot does with a column other than those it pivots by.
+type role int
+
+const (
+	perDevice     role = iota // stays an ordinary column
+	perName                   // gets a column for each name
+	perNameSteady             // the same if there is room: it has not changed so far
+	streamOnly                // is left out of the tables
+)
+
+// roleOf classifies column i. explicit means that the user asked for the pivot, valueless that there is no value column.
+func roleOf(s *model.Stream, e *model.Readings, i int, devices, by []int, explicit, valueless bool) role {
+	c := s.Columns[i]
+	switch {
+	case c.Key && slices.Contains(devices, i):
+		return perDevice
+	case c.Key:
+		return streamOnly
+	case explicit && isOutsideList(s, e, i, devices, by), onlyInUnnamedRows(e, i, by):
+		return perDevice
+	case replacesValue(s, e, i, by), valueless && isMeasurement(s, e, i, devices, by):
+		return perName
+	}
+	if explicit && !c.InTopic {
+		isAlarm := isAlarmField(&c) && !traits.IsValue(s, &c)
+		ofPart := valueless && mayBeOfPart(&c) && i != labelColumn(s, e, by)
+		wholePayload := valueless && c.From == "$"
+		if isAlarm || ofPart || wholePayload {
+			return perNameSteady
+		}
+	}
+	switch {
+	case slices.Contains(devices, i), isOfDevice(s, e, i, devices, by):
+		return perDevice
+	case traits.IsValue(s, &c), showsValue(s, e, i, by), variesPerName(s, e, i, slices.Concat(devices, by)):
+		return perName
+	case !c.InTopic && mayBeOfPart(&c) && c.Type != "STRING":
+		return perNameSteady
+	}
+	return streamOnly
+}
+
+// isMeasurement reports a column of measured numbers, counts or states.
+func isMeasurement(s *model.Stream, e *model.Readings, i int, devices, by []int) bool {
+	c := &s.Columns[i]
+	if c.Type == "DOUBLE" && !traits.IsMetadata(c) || c.Type == "BOOLEAN" {
+		return true
+	}
+	isCount := c.Type == "BIGINT" && vocab.CountWord.MatchString(c.Name) && !vocab.NotAveraged.MatchString(c.Name)
+	return isCount && !isOfDevice(s, e, i, devices, by) || c.Stats.AreStates()
+}
+
+// Upper bounds on what a pivoted column, with its time and its guards, adds to pipeline.sql.
+const columnSQLBytes, nameUses, qualityUses = 400, 16, 5
+
+// pivot adds columns to the drafts of a stream for each name in the columns by. gone are the keys that become
+// redundant. It reports false if that gives no columns, or too many.
+func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, error) {
 	e, err := AsWritten(s, a.Decode)
 	if err != nil {
 		return false, err
@@ -113,7 +168,7 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, said bool) (bool, error
 	devices := slices.DeleteFunc(s.KeyIndexes(), func(k int) bool {
 		return slices.Contains(by, k) || slices.Contains(gone, k)
 	})
-	p, valueless := &model.Pivot{Said: said, Rekeyed: gone != nil && !said}, len(traits.ValueIndexes(s)) == 0
+	p, valueless := &model.Pivot{Said: explicit, Rekeyed: gone != nil && !explicit}, len(traits.ValueIndexes(s)) == 0
 	for _, m := range s.GroupByName(e, by) {
 		p.Names = append(p.Names, m.Name)
 	}
@@ -122,74 +177,65 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, said bool) (bool, error
 	}
 	var spread, steady []int
 	for i, c := range s.Columns {
-		if c.Key && (gone == nil || !c.IsPiece()) || gone == nil && slices.Contains(by, i) {
+		keptKey := c.Key && (gone == nil || !c.IsPiece())
+		if keptKey || gone == nil && slices.Contains(by, i) {
 			p.Key = append(p.Key, c.Name)
 		}
-		switch {
-		case slices.Contains(by, i):
+		if slices.Contains(by, i) {
 			p.By = append(p.By, c.Name)
-		case said && !c.Key && isAround(s, e, i, devices, by), !c.Key && onlyWithout(e, i, by):
-			continue
-		case !c.Key &&
-			(standsForValue(s, e, i, by) ||
-				valueless && (c.Type == "DOUBLE" && !traits.IsMetadata(&c) ||
-					c.Type == "BIGINT" && vocab.CountWord.MatchString(c.Name) && !isOfDevice(s, e, i, devices, by) &&
-						!vocab.NotAveraged.MatchString(c.Name) || c.Type == "BOOLEAN" || c.Stats.AreStates())):
-			spread = append(spread, i)
-		case said && !c.Key && !c.InTopic &&
-			(tellsFaults(&c) && !traits.IsValue(s, &c) ||
-				valueless && (mayBeOfPart(&c) && i != wordsFor(s, e, by) || c.From == "$")):
-			steady = append(steady, i)
-		case slices.Contains(devices, i), !c.Key && isOfDevice(s, e, i, devices, by):
-			continue
-		case !c.Key &&
-			(traits.IsValue(s, &c) || showsValue(s, e, i, by) || movesUnder(s, e, i, slices.Concat(devices, by))):
-			spread = append(spread, i)
-		case !c.Key && !c.InTopic && mayBeOfPart(&c) && c.Type != "STRING":
-			steady = append(steady, i)
+		} else {
+			switch roleOf(s, e, i, devices, by, explicit, valueless) {
+			case perDevice:
+				continue
+			case perName:
+				spread = append(spread, i)
+			case perNameSteady:
+				steady = append(steady, i)
+			}
 		}
 		c.Key = false
 		p.Long = append(p.Long, c)
 	}
-	if !said && len(slices.DeleteFunc(slices.Concat(spread, steady), func(i int) bool {
+	if !explicit && len(slices.DeleteFunc(slices.Concat(spread, steady), func(i int) bool {
 		return !s.Columns[i].HasFractions() || traits.IsValue(s, &s.Columns[i]) ||
 			vocab.UserSetting.MatchString(s.Columns[i].Name)
-	})) < 2 { // they describe the one value of a name
+	})) < 2 { // the steady columns are only metadata of a single value
 		steady = nil
 	}
-	if at := wordsFor(s, e, by); at >= 0 && len(s.Drafts) == 1 { // the next device may have its humidity on that channel
+	// another device may use the same channel for another quantity
+	if at := labelColumn(s, e, by); at >= 0 && len(s.Drafts) == 1 {
 		by = append(slices.Clone(by), at)
 	}
 	by = withUnit(s, e, by)
-	wide := ColumnsFor(s, e, s.GroupByName(e, by), slices.Concat(spread, steady), by, said)
+	wide := ColumnsFor(s, e, s.GroupByName(e, by), slices.Concat(spread, steady), by, explicit)
 	if len(wide)+len(s.Columns) <= vocab.MaxColumns || steady == nil {
 		spread = append(spread, steady...)
 	} else {
-		wide = ColumnsFor(s, e, s.GroupByName(e, by), spread, by, said)
+		wide = ColumnsFor(s, e, s.GroupByName(e, by), spread, by, explicit)
 	}
 	bytes := 0
-	for _, c := range wide { // with its own time and its guards
-		bytes += 400 + 16*len(c.Name) + 5*len(c.QualitySQL)
+	for _, c := range wide {
+		bytes += columnSQLBytes + nameUses*len(c.Name) + qualityUses*len(c.QualitySQL)
 	}
 	if len(wide) == 0 || len(wide)+len(s.Columns) > vocab.MaxColumns || bytes > a.SqlRoom {
 		return false, nil
 	}
 	a.SqlRoom -= bytes
-	if names := withoutValue(s, e, slices.Concat(devices, by), spread); names != nil {
+	if names := emptyNames(s, e, slices.Concat(devices, by), spread); names != nil {
 		a.Note(model.ValueLost, s.Name, "%s: %s came without a value, and stay empty. If it stands elsewhere in the "+
 			"message, write both paths in edge.yaml: from: \"first(@.a, $.b)\"", s.Name,
 			prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
 	}
-	if names := endWithoutValue(s, e, slices.Concat(devices, by[:len(p.By)])); names != nil {
+	if names := staleNames(s, e, slices.Concat(devices, by[:len(p.By)])); names != nil {
 		a.Note(model.StaleValue, s.Name, "%s: the last message has no value for %s. The row keeps the one "+
 			"before, with its time", s.Name, prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
 	}
-	if lost := withoutName(s, e, by[:len(p.By)], spread); lost != nil {
+	if lost := filledWithoutName(s, e, by[:len(p.By)], spread); lost != nil {
 		a.Note(model.ValueLost, s.Name, "%s: %s also came without %s, and is only in the stream then. For a row of "+
 			"each name instead of a column: %s", s.Name, traits.ColumnList(lost), strings.Join(p.By, " and "),
 			model.Guess{Stream: s.Name, Pivot: []string{model.NoColumns}}.Flag())
 	}
-	if left := leftOut(p, wide); len(left) > 0 {
+	if left := omittedColumns(p, wide); len(left) > 0 {
 		a.Note(model.ValueLost, s.Name, "%s: only the stream has %s, and its tables do not. If you need one there, "+
 			"add it in pipeline.sql", s.Name, traits.ColumnList(left))
 	}
@@ -199,17 +245,20 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, said bool) (bool, error
 	return true, nil
 }
 
-// leftOut are the columns that neither name nor fill one of the new ones. Unless the user has asked for these, only
-// those count that may be measured.
-func leftOut(p *model.Pivot, wide []model.Column) []model.Column {
+// omittedColumns returns the columns that neither name nor fill a pivoted column. Unless the user asked for the pivot, only
+// possible measurements are included.
+func omittedColumns(p *model.Pivot, wide []model.Column) []model.Column {
 	return slices.DeleteFunc(slices.Clone(p.Long), func(c model.Column) bool {
-		unheeded := vocab.StateName.MatchString(c.Name) && !slices.ContainsFunc(wide, func(w model.Column) bool {
-			return strings.Contains(w.QualitySQL, c.Name)
-		}) // the same only while all is well
-		if !p.Said &&
-			(len(c.Stats.Distinct) < 2 && !unheeded || !mayBeOfPart(&c) ||
-				traits.ColumnRelevance(&c) > traits.RelevanceState || slices.Contains(p.Key, c.Name)) {
-			return true
+		if !p.Said {
+			// a status is constant only until something fails
+			unusedStatus := vocab.StateName.MatchString(c.Name) && !slices.ContainsFunc(wide, func(w model.Column) bool {
+				return strings.Contains(w.QualitySQL, c.Name)
+			})
+			mayChange := len(c.Stats.Distinct) > 1 || unusedStatus
+			relevant := mayChange && mayBeOfPart(&c) && traits.ColumnRelevance(&c) <= traits.RelevanceState
+			if !relevant || slices.Contains(p.Key, c.Name) {
+				return true
+			}
 		}
 		return strings.HasPrefix(c.From, "index(") ||
 			slices.ContainsFunc(wide, func(w model.Column) bool {
@@ -219,9 +268,8 @@ func leftOut(p *model.Pivot, wide []model.Column) []model.Column {
 	})
 }
 
-// onlyWithout reports a column that has its values in readings without a name, as a position has among the inputs of
-// a list.
-func onlyWithout(e *model.Readings, c int, names []int) bool {
+// onlyInUnnamedRows reports a column with values only in readings without a name, such as a position among inputs.
+func onlyInUnnamedRows(e *model.Readings, c int, names []int) bool {
 	for row, code := range e.Codes[c] {
 		if code > 0 && hasAny(e, names, row) {
 			return false
@@ -230,23 +278,30 @@ func onlyWithout(e *model.Readings, c int, names []int) bool {
 	return e.Filled(c) > 0
 }
 
-// isAround reports a field that stands around the list with the names, and so is the same for all of them.
-func isAround(s *model.Stream, e *model.Readings, i int, devices, by []int) bool {
+// isOutsideList reports a field outside the list of names, which is therefore the same for all of them.
+func isOutsideList(s *model.Stream, e *model.Readings, i int, devices, by []int) bool {
 	c := &s.Columns[i]
 	inList := !slices.ContainsFunc(by, func(k int) bool { return !strings.Contains(s.Columns[k].From, "@") })
-	return inList && len(s.Drafts[0].Rows) > 1 && !strings.Contains(c.From, "@") && !traits.IsValue(s, c) &&
-		!c.IsUnitColumn() && e.Sequence(devices, by...).Together
+	outside := inList && len(s.Drafts[0].Rows) > 1 && !strings.Contains(c.From, "@")
+	if !outside || traits.IsValue(s, c) || c.IsUnitColumn() {
+		return false
+	}
+	return e.Sequence(devices, by...).Together
 }
 
-// mayBeOfPart reports what a part may measure although it has not changed so far.
+// mayBeOfPart reports a column that may be a measurement of a device's part, even if it has not changed so far.
 func mayBeOfPart(c *model.Column) bool {
-	return !c.IsUnitColumn() && (!vocab.TimeNames.MatchString(c.Name) || c.Type == "DOUBLE") && !c.Stats.AreTimes() &&
-		!strings.HasPrefix(c.From, "index(") && !vocab.IDWord.MatchString(c.Name) && !vocab.NameTerm.MatchString(c.Name) &&
-		!vocab.KindWord.MatchString(c.Name) && (!vocab.Technical.MatchString(c.Name) || c.Type == "DOUBLE")
+	if c.IsUnitColumn() || strings.HasPrefix(c.From, "index(") {
+		return false
+	}
+	isLabel := vocab.IDWord.MatchString(c.Name) || vocab.NameTerm.MatchString(c.Name) ||
+		vocab.KindWord.MatchString(c.Name)
+	isMetadata := c.Type != "DOUBLE" && (vocab.TimeNames.MatchString(c.Name) || vocab.Technical.MatchString(c.Name))
+	return !isLabel && !isMetadata && !c.Stats.AreTimes()
 }
 
-// withoutValue are the names, with their devices, under which none of some columns ever has a value.
-func withoutValue(s *model.Stream, e *model.Readings, by, columns []int) (names []string) {
+// emptyNames returns the names, with their devices, for which all the given columns are always empty.
+func emptyNames(s *model.Stream, e *model.Readings, by, columns []int) (names []string) {
 	for _, m := range s.GroupByName(e, by) {
 		if m.When[s.Columns[by[len(by)-1]].Name] != "" && !slices.ContainsFunc(columns, func(i int) bool {
 			return e.ValuesIn(i, m.Rows).Count > 0
@@ -257,8 +312,8 @@ func withoutValue(s *model.Stream, e *model.Readings, by, columns []int) (names 
 	return names
 }
 
-// endWithoutValue are those that had a value, and whose last reading has none.
-func endWithoutValue(s *model.Stream, e *model.Readings, by []int) (names []string) {
+// staleNames returns the names that had a value, but have none in their last reading.
+func staleNames(s *model.Stream, e *model.Readings, by []int) (names []string) {
 	values := traits.ValueIndexes(s)
 	has := func(row int) bool { return hasAny(e, values, row) }
 	for _, m := range s.GroupByName(e, by) {
@@ -269,9 +324,8 @@ func endWithoutValue(s *model.Stream, e *model.Readings, by []int) (names []stri
 	return names
 }
 
-// withoutName are those of some columns that also have a value in a reading without a name. No column of a name would
-// get it.
-func withoutName(s *model.Stream, e *model.Readings, by, columns []int) (out []model.Column) {
+// filledWithoutName returns the columns that have a value in a reading without a name. No pivoted column gets it.
+func filledWithoutName(s *model.Stream, e *model.Readings, by, columns []int) (out []model.Column) {
 	for _, i := range columns {
 		if slices.ContainsFunc(AllRows(e), func(row int) bool { return e.Text(i, row) != "" && !hasAny(e, by, row) }) {
 			out = append(out, s.Columns[i])
@@ -284,8 +338,8 @@ func hasAny(e *model.Readings, columns []int, row int) bool {
 	return slices.ContainsFunc(columns, func(c int) bool { return e.Text(c, row) != "" })
 }
 
-// standsForValue reports a column that some names have in place of the value, as a state in place of a number.
-func standsForValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
+// replacesValue reports a column that some names have in place of the value, as a state in place of a number.
+func replacesValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
 	values := traits.ValueIndexes(s)
 	for row, code := range e.Codes[i] {
 		has := func(c int) bool { return e.Codes[c][row] > 0 }
@@ -296,52 +350,61 @@ func standsForValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
 	return len(values) > 0 && e.Filled(i) > 0 && !s.Columns[i].IsUnitColumn()
 }
 
-// isOfDevice reports a column that says the same whatever is measured, or that is about the message.
+// isOfDevice reports a column that describes the device or the message, whatever is measured.
 func isOfDevice(s *model.Stream, e *model.Readings, i int, devices, by []int) bool {
 	c := &s.Columns[i]
-	around := strings.Contains(s.Columns[by[0]].From, "@") && s.Drafts[0].Rows != "" && !e.Sequence(devices, i).Together &&
-		!strings.HasPrefix(c.From, "@.")
-	if traits.IsValue(s, c) || c.IsUnitColumn() ||
-		!around && (c.IsFlag() || traits.ReportsHealthy(s, c)) && e.Filled(i) == len(e.Instants) { // the same for all only while all is well
+	if traits.IsValue(s, c) || c.IsUnitColumn() {
+		return false
+	}
+	namesInList := strings.Contains(s.Columns[by[0]].From, "@") && s.Drafts[0].Rows != ""
+	around := namesInList && !e.Sequence(devices, i).Together && !strings.HasPrefix(c.From, "@.")
+	rowStatus := !around && (c.IsFlag() || traits.ReportsHealthy(s, c))
+	if rowStatus && e.Filled(i) == len(e.Instants) { // equal for all names only until one fails
 		return false
 	}
 	_, changed := e.Changes(i, devices)
 	_, moves := e.Changes(i, slices.Concat(devices, by))
-	return changed == 0 || around && (moves > 0 || e.Sequence(devices, i).Returns == 0) ||
-		c.Type != "STRING" && (vocab.PowerSupply.MatchString(c.Name) || vocab.RadioWord.MatchString(c.Name) ||
-			vocab.Position.MatchString(c.Name))
+	if changed == 0 {
+		return true
+	}
+	ofMessage := around && (moves > 0 || e.Sequence(devices, i).Returns == 0)
+	deviceWide := vocab.PowerSupply.MatchString(c.Name) || vocab.RadioWord.MatchString(c.Name) ||
+		vocab.Position.MatchString(c.Name)
+	return ofMessage || c.Type != "STRING" && deviceWide
 }
 
-// showsValue reports such a one, unless it has the words for the names.
+// showsValue reports a column with the value as display text, unless it holds the labels of the names.
 func showsValue(s *model.Stream, e *model.Readings, i int, by []int) bool {
-	return vocab.ValueInWords.MatchString(s.Columns[i].Name) && i != wordsFor(s, e, by)
+	return vocab.ValueInWords.MatchString(s.Columns[i].Name) && i != labelColumn(s, e, by)
 }
 
-// movesUnder reports a column that changes under one name, and is no number or time of the message.
-func movesUnder(s *model.Stream, e *model.Readings, i int, keys []int) bool {
+// variesPerName reports a column that changes for one name, and is not message metadata or a time.
+func variesPerName(s *model.Stream, e *model.Readings, i int, keys []int) bool {
 	c := &s.Columns[i]
 	_, changed := e.Changes(i, keys)
-	return (changed > 0 || (c.IsFlag() || vocab.StateName.MatchString(c.Name)) && len(c.Stats.Distinct) > 1) &&
-		!traits.IsMetadata(c) && !c.IsUnitColumn() && !vocab.Technical.MatchString(c.Name) &&
-		!vocab.TimeNames.MatchString(c.Name) && !c.Stats.AreTimes()
+	varyingState := (c.IsFlag() || vocab.StateName.MatchString(c.Name)) && len(c.Stats.Distinct) > 1
+	if changed == 0 && !varyingState {
+		return false
+	}
+	isMetadata := traits.IsMetadata(c) || c.IsUnitColumn() || vocab.Technical.MatchString(c.Name)
+	return !isMetadata && !vocab.TimeNames.MatchString(c.Name) && !c.Stats.AreTimes()
 }
 
-// WithUnit adds the column that says the unit to those with the names, unless it comes and goes. So W and kW never
-// meet in one column.
+// withUnit adds the unit column to by, so that W and kW never share a column, unless a name has a unit only sometimes.
 func withUnit(s *model.Stream, e *model.Readings, by []int) []int {
 	for i := range s.Columns {
 		some := func(m model.Measurement) bool { n := e.ValuesIn(i, m.Rows).Count; return n > 0 && n < len(m.Rows) }
-		if s.Columns[i].IsUnitColumn() && !slices.Contains(by, i) && len(s.Drafts) == 1 &&
-			!slices.ContainsFunc(s.GroupByName(e, by), some) {
+		candidate := s.Columns[i].IsUnitColumn() && !slices.Contains(by, i) && len(s.Drafts) == 1
+		if candidate && !slices.ContainsFunc(s.GroupByName(e, by), some) {
 			return append(slices.Clone(by), i)
 		}
 	}
 	return by
 }
 
-// ColumnsFor makes a column of each name and each of some columns that has values under it.
+// ColumnsFor returns a pivoted column for each measurement and each source column (of) that has values for it.
 func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, of, by []int,
-	said bool) (out []model.Column) {
+	explicit bool) (out []model.Column) {
 	var sources []model.Candidate
 	var taken []string
 	for _, c := range s.Columns {
@@ -355,31 +418,34 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, of
 		first := true
 		for _, i := range of {
 			long, v := &s.Columns[i], e.ValuesIn(i, m.Rows)
-			// a probe that is not there yet
+			// a probe that is not connected yet
 			if first && !slices.ContainsFunc(of, func(i int) bool { return e.ValuesIn(i, m.Rows).Count > 0 }) {
 				v.Add(decode.Value{}, time.Time{})
 			}
-			if said && tellsFaults(long) { // which may have none so far
+			if explicit && isAlarmField(long) { // there may have been no alarm so far
 				v.Add(decode.Value{}, time.Time{})
 			} else if v.Count == 0 || !first && v.Count == v.Unknown {
 				continue
 			}
-			if long.Stats.Sentinel != 0 && vocab.NamesQuantity(long.Name) { // each probe says so when it is pulled out
+			if long.Stats.Sentinel != 0 && vocab.NamesQuantity(long.Name) { // any probe sends it when unplugged
 				v.Sentinel = long.Undivided(long.Stats.Sentinel)
 			}
 			c, own := model.Column{Column: decode.Column{When: m.When}, PivotOf: long},
 				model.Candidate{From: long.From, Names: []string{labels[n]}, Stats: v, Text: long.AsJSON}
 			if long.AsJSON {
-				simple := simpleIn(e, i, m.Rows) // only other names may have objects there
+				simple := scalarStats(e, i, m.Rows) // only other names may have objects there
 				own.Stats, own.Text = cmp.Or(simple, v), simple == nil
 			}
-			if !first || !traits.IsValue(s, long) && !standsForValue(s, e, i, by) && len(of) > 1 ||
-				vocab.NamesQuantity(long.Name) && !traits.IsValue(s, long) {
+			needsSuffix := !first
+			if first && !traits.IsValue(s, long) {
+				needsSuffix = !replacesValue(s, e, i, by) && len(of) > 1 || vocab.NamesQuantity(long.Name)
+			}
+			if needsSuffix {
 				own.Names[0] += "_" + long.Name
 			} else {
 				own.Unit = cmp.Or(s.UnitUnder(e, m.Rows), long.DisplayUnit)
 			}
-			c.IsPivotValue = first || said && long.Watched
+			c.IsPivotValue = first || explicit && long.Watched
 			c.QualitySQL, first = traits.QualityCondition(s, long), false
 			sources, out = append(sources, own), append(out, c)
 		}
@@ -395,19 +461,19 @@ func ColumnsFor(s *model.Stream, e *model.Readings, list []model.Measurement, of
 			c.Exponent = long.Exponent
 		}
 		c.When, c.PivotOf, c.IsPivotValue, c.QualitySQL = made.When, made.PivotOf, made.IsPivotValue, made.QualitySQL
-		takeFactor(&c)
+		applyUnitFactor(&c)
 		c.Key, c.KeyFixed, c.Required, c.Else = false, false, false, ""
-		if said && tellsFaults(made.PivotOf) {
-			c.Else, c.EndsWithName = made.PivotOf.Else, traits.IsCleared(s, made.PivotOf) ||
-				made.PivotOf.Type == "STRING" && made.PivotOf.Stats.Nulls > 0 && len(s.Drafts) == 1
+		if explicit && isAlarmField(made.PivotOf) {
+			clearedByNull := made.PivotOf.Type == "STRING" && made.PivotOf.Stats.Nulls > 0 && len(s.Drafts) == 1
+			c.Else, c.EndsWithName = made.PivotOf.Else, traits.IsCleared(s, made.PivotOf) || clearedByNull
 		}
 		out[i] = c
 	}
 	return out
 }
 
-// columnLabels are what the columns of some names are called: as these, or as the words that come with their numbers.
-// What all begin with is left out.
+// columnLabels returns the base names of pivoted columns: the measurement names, or the labels that come with numeric
+// ones, without their common prefix.
 func columnLabels(s *model.Stream, e *model.Readings, list []model.Measurement, by []int) (out []string) {
 	if names := slices.DeleteFunc(slices.Clone(by), func(k int) bool {
 		return s.Columns[k].IsUnitColumn()
@@ -415,7 +481,7 @@ func columnLabels(s *model.Stream, e *model.Readings, list []model.Measurement, 
 		by = names
 	}
 	for _, k := range slices.Backward(by) {
-		if len(by) > 1 && wordsFor(s, e, traits.Without(by, k)) == k {
+		if len(by) > 1 && labelColumn(s, e, traits.Without(by, k)) == k {
 			by = []int{k}
 		}
 	}
@@ -428,7 +494,8 @@ func columnLabels(s *model.Stream, e *model.Readings, list []model.Measurement, 
 	}
 	start := vocab.CommonStart(out)
 	start = start[:strings.LastIndexAny(start, " ._:=")+1]
-	if len(out) > 1 && !vocab.NamesQuantity(start) && !vocab.MeasuredThing.MatchString(vocab.Snake(start)) &&
+	redundantPrefix := len(out) > 1 && !vocab.NamesQuantity(start) && !vocab.MeasuredThing.MatchString(vocab.Snake(start))
+	if redundantPrefix &&
 		!slices.ContainsFunc(out, func(name string) bool { return !vocab.BeginsWithWord.MatchString(name[len(start):]) }) {
 		for i := range out {
 			out[i] = out[i][len(start):]
@@ -446,7 +513,7 @@ func columnLabels(s *model.Stream, e *model.Readings, list []model.Measurement, 
 	return out
 }
 
-// Widen gives a table those of the new columns whose names and values it reads.
+// Widen adds to a draft the pivoted columns whose name and value fields it reads.
 func Widen(t *model.Draft, p *model.Pivot, wide []model.Column) {
 	had := slices.Clone(t.Columns)
 	find := func(name string) int {
