@@ -86,6 +86,9 @@ func (p *Plan) Backfill(table string, together []string, horizon Horizon) Backfi
 	} else {
 		b.Overlay = !rows.Current
 	}
+	if was != nil && b.Loss == "" && b.Column != "" && ddl.Ordinal(was.Schema, b.Column) < 0 {
+		b.Loss = "its older rows, which lack the column " + b.Column
+	}
 	return b
 }
 

@@ -79,6 +79,16 @@ func TestPlanReportsStateOlderThanHistory(t *testing.T) {
 	}
 }
 
+// Older rows cannot be told from stale ones without their time.
+func TestRenamingTheTimeColumnIsALoss(t *testing.T) {
+	query := "SELECT date_trunc('second', time) AS %s, count(*) AS n" + watermarked + "GROUP BY 1"
+	s := newSite(t, 2, tableOf(query, "t")).run(80)
+	renamed := strings.Replace(tableOf(query, "at"), "GROUP", newFilter+" GROUP", 1)
+	if step := stepOf(s.edit(renamed, siteTime(10)), "x"); !strings.Contains(step.Lost, "lack the column at") {
+		t.Errorf("%+v", step)
+	}
+}
+
 // Windows of another length neither overlap the old ones nor leave a gap.
 func TestWindowEditCountsEachReadingOnce(t *testing.T) {
 	query := "SELECT window.start AS t, count(*) AS n" + watermarked + "GROUP BY window(time, '%s')"
