@@ -65,7 +65,7 @@ func (c *chunk) eventTime(row int) int64 {
 	if c.time == nil || row >= c.time.Len() || c.time.IsNull(row) {
 		return 0
 	}
-	return c.time.I64[row]
+	return eventInstant(c.time, row)
 }
 
 func (c *chunk) deleted(row int) bool { return c.del != nil && c.del[row] }

@@ -82,10 +82,10 @@ func (o *keyedOp) push(c *chunk) {
 	}
 	o.any = true
 	if o.ttl > 0 && c.time != nil {
-		nulls, times := c.time.HasNulls(), c.time.I64
+		nulls := c.time.HasNulls()
 		for i, g := range gids {
 			if r := int(at(sel, i)); !nulls || !c.time.IsNull(r) {
-				o.ages.saw(g, times[r])
+				o.ages.saw(g, eventInstant(c.time, r))
 			}
 		}
 	}

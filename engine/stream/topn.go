@@ -87,7 +87,7 @@ func (o *topOp) push(c *chunk) {
 		o.views.before(g)
 		o.insert(g, r)
 		if o.ttl > 0 && c.time != nil && !c.time.IsNull(r) {
-			o.ages.saw(g, c.time.I64[r])
+			o.ages.saw(g, c.eventTime(r))
 		}
 	}
 }
