@@ -212,7 +212,7 @@ func parts(t *testing.T, kind string, body io.Reader) map[string]string {
 	}
 	for r := multipart.NewReader(body, params["boundary"]); ; {
 		p, err := r.NextPart() // it undoes quoted-printable
-		if err == io.EOF { // a missing closing boundary gives a wrapped one
+		if err == io.EOF {     // a missing closing boundary gives a wrapped one
 			return out
 		} else if err != nil {
 			t.Fatal(err)

@@ -176,7 +176,9 @@ func foreign(headers [][]string) error {
 // read reads the rows of a stream.
 func (r *rowsInput) read(name string, f *fit, open static.Open) error {
 	run := r.s.r
-	called := func(name string) string { return cmp.Or(f.names[name], f.unmatched(cmp.Or(run.opt.Columns[name], name))) }
+	called := func(name string) string {
+		return cmp.Or(f.names[name], f.unmatched(cmp.Or(run.opt.Columns[name], name)))
+	}
 	t, err := static.Read(open, f.stream.Schema, static.Options{Partly: true, Name: called, Refuse: func(line int, why error) {
 		run.refusedLines++
 		run.report("%s:%d: refused: %v", name, line, why)
