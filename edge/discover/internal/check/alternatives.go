@@ -14,63 +14,84 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// No message says that "cellar" is a device and "eday" is none. So each such choice is listed, whether or not
-// something speaks against it, with what the user says if it is wrong. Only ids, and columns that are named as
-// nothing but a device is, need no line.
+// Messages do not say that "cellar" is a device and "eday" is not. Every such guess is therefore listed with the
+// override that reverses it. Only IDs and unambiguous device columns are exempt.
 
-// GuessedKeys lists the keys that part readings, and the names that do not although they are called so.
+// Levels of confidence in a key column.
+const (
+	keyIsGuess = iota
+	keyByName
+	keyByID
+	keyIsFixed
+)
+
+// minNumericIDLength is the length from which a plain number is certainly an ID.
+const minNumericIDLength = 10
+
+// GuessedKeys lists the uncertain key columns, and the columns that look like keys but were not chosen.
 func GuessedKeys(s *model.Stream, e *model.Readings) (out []model.Guess) {
 	keys := s.KeyIndexes()
 	order := slices.Clone(keys)
-	slices.Reverse(order) // the last one says most: a site says nothing beside its devices
+	slices.Reverse(order) // most specific first: a site adds nothing to its devices
 	slices.SortStableFunc(order, func(x, y int) int { return confidence(s, e, y) - confidence(s, e, x) })
 	for n, i := range order {
-		c, before := &s.Columns[i], order[:n]
-		parts := e.GroupCount(order[:n+1]) > e.GroupCount(before)
-		switch {
-		case c.UserKey, ofCounter(s, c), e.IsPosition[i],
-			confidence(s, e, i) > 0 &&
-				(c.KeyFixed || !e.Varies(before) && (c.InTopic || !e.Shared(traits.Without(keys, i), i))):
-		case !parts &&
-			!(c.InTopic && s.OneValueEach() && vocab.NamesQuantity(model.FirstWord(vocab.Snake(c.Stats.First())))) &&
-			(c.InTopic || c.Type == "STRING" || traits.Identifies(c)): // one small number may be a reading that has not changed yet
-		case !c.InTopic && confidence(s, e, i) > 0 && e.Sequence(traits.Without(keys, i), i).Together &&
-			!e.Shared(traits.Without(keys, i), i):
-		default:
+		if c := &s.Columns[i]; isUncertainKey(s, e, keys, order[:n+1]) {
 			names := c.Stats.Distinct
-			if c.From == "key(@)" || len(s.Drafts) > 1 { // not each field is a row, and each topic has its own names
+			if c.From == "key(@)" || len(s.Drafts) > 1 { // not every field is a row, and names differ by topic
 				names = e.Texts[i][1:]
 			}
-			out = append(out, asRows(s, c, names, overwrites(s, e, i)))
+			out = append(out, rowPerNameGuess(s, c, names, hasConcurrentValues(s, e, i)))
 		}
 	}
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if !c.Key && !c.KeyGuessed && !c.KeyRejected && !traits.IsStop(s, c) && mayPart(s, e, keys, i) {
+		undecided := !c.Key && !c.KeyGuessed && !c.KeyRejected
+		if undecided && !traits.IsStop(s, c) && isKeyCandidate(s, e, keys, i) {
 			out = append(out,
 				model.Guess{Stream: s.Name, Made: fmt.Sprintf("one row has several of %s", c.Name),
 					Names: c.Stats.Distinct, Unless: "they are devices or their parts", Key: append(s.Keys(), c.Name)})
 		}
 	}
-	return slices.Concat(out, guessedRival(s, e), guessedFirst(s))
+	return slices.Concat(out, pairedEntityGuess(s, e), constantColumnGuesses(s))
 }
 
-// guessedRival is the guess which of two things is the device, when each has an id and they come in pairs: a bus and
-// its charger. One of them will meet another partner.
-func guessedRival(s *model.Stream, e *model.Readings) []model.Guess {
+// isUncertainKey reports whether the last column of ranked needs an alternative, given the better keys before it.
+func isUncertainKey(s *model.Stream, e *model.Readings, keys, ranked []int) bool {
+	before, i := ranked[:len(ranked)-1], ranked[len(ranked)-1]
+	c, rest := &s.Columns[i], traits.Without(keys, i)
+	if c.UserKey || isCounterKey(s, c) || e.IsPosition[i] {
+		return false
+	}
+	confident := confidence(s, e, i) > keyIsGuess
+	isPrimary := func() bool { return !e.Varies(before) && (c.InTopic || !e.Shared(rest, i)) }
+	if confident && (c.KeyFixed || isPrimary()) {
+		return false
+	}
+	if addsRows := e.GroupCount(ranked) > e.GroupCount(before); !addsRows {
+		quantity := c.InTopic && s.OneValueEach() && vocab.NamesQuantity(model.FirstWord(vocab.Snake(c.Stats.First())))
+		// A single small number may be a reading that has not changed yet.
+		isName := c.InTopic || c.Type == "STRING" || traits.Identifies(c)
+		if isName && !quantity {
+			return false
+		}
+	}
+	listedTogether := !c.InTopic && confident && e.Sequence(rest, i).Together
+	return !listedTogether || e.Shared(rest, i)
+}
+
+// pairedEntityGuess offers the other ID when two entities come in pairs, such as a bus and its charger. The pairing
+// will change later.
+func pairedEntityGuess(s *model.Stream, e *model.Readings) []model.Guess {
 	keys := s.KeyIndexes()
 	for _, k := range keys {
 		c, rest := &s.Columns[k], traits.Without(keys, k)
-		if c.InTopic || c.KeyFixed || c.KeyGuessed || vocab.DeviceOwnID.MatchString(c.Name) ||
-			e.GroupCount(rest) == e.GroupCount(keys) {
+		exempt := c.InTopic || c.KeyFixed || c.KeyGuessed
+		if exempt || vocab.DeviceOwnID.MatchString(c.Name) || e.GroupCount(rest) == e.GroupCount(keys) {
 			continue
 		}
 		for i := range s.Columns {
 			o := &s.Columns[i]
-			if !o.Key && (strings.HasSuffix(o.Name, "id") && traits.RankByName(*o) == model.RankDevice ||
-				o.Type == "STRING" && vocab.IsKind(o.Name) && o.Stats.AreIDs()) &&
-				model.FirstWord(o.Name) != model.FirstWord(c.Name) && !vocab.GenericID.MatchString(o.Name) &&
-				!o.Stats.ArePerMessage() && slices.Equal(e.GroupBy(keys), e.GroupBy(append(slices.Clone(rest), i))) {
+			if isOtherEntityID(o, c) && slices.Equal(e.GroupBy(keys), e.GroupBy(append(slices.Clone(rest), i))) {
 				key := slices.DeleteFunc(s.Keys(), func(name string) bool { return name == c.Name })
 				return []model.Guess{{Stream: s.Name,
 					Made: fmt.Sprintf("each %s has a row, and one %s so far", c.Name, o.Name), Names: c.Stats.Distinct,
@@ -81,15 +102,28 @@ func guessedRival(s *model.Stream, e *model.Readings) []model.Guess {
 	return nil
 }
 
-// mayPart reports a column that changes within a row, and is named as a device or a part is, or has the same names in
-// each list.
-func mayPart(s *model.Stream, e *model.Readings, keys []int, i int) bool {
-	c := &s.Columns[i]
-	switch r := traits.RankByName(*c); {
-	case len(c.Stats.Distinct) < 2, c.Stats.Words == 0 && (!c.Stats.Integers || c.Stats.Min < 0):
+// isOtherEntityID reports whether c is a non-key column that identifies a different entity than key does.
+func isOtherEntityID(c, key *model.Column) bool {
+	namedAsID := strings.HasSuffix(c.Name, "id") && traits.RankByName(*c) == model.RankDevice
+	holdsIDs := c.Type == "STRING" && vocab.IsKind(c.Name) && c.Stats.AreIDs()
+	if c.Key || !namedAsID && !holdsIDs {
 		return false
-	case !e.Varies(keys) && e.TooFewMessages(keys) && vocab.IDWord.MatchString(c.Name) && !c.Stats.ArePerMessage() &&
-		traits.Jumps(s, e, keys): // nothing else explains that
+	}
+	return model.FirstWord(c.Name) != model.FirstWord(key.Name) && !vocab.GenericID.MatchString(c.Name) &&
+		!c.Stats.ArePerMessage()
+}
+
+// isKeyCandidate reports whether column i changes within a row, and either is named like a device or part, or has the
+// same names in every list.
+func isKeyCandidate(s *model.Stream, e *model.Readings, keys []int, i int) bool {
+	c := &s.Columns[i]
+	measured := c.Stats.Words == 0 && (!c.Stats.Integers || c.Stats.Min < 0)
+	if len(c.Stats.Distinct) < 2 || measured {
+		return false
+	}
+	possibleID := !e.Varies(keys) && e.TooFewMessages(keys) && vocab.IDWord.MatchString(c.Name)
+	switch r := traits.RankByName(*c); {
+	case possibleID && !c.Stats.ArePerMessage() && traits.Jumps(s, e, keys): // nothing else explains the jumps
 		return true
 	case r == model.RankNone && s.Drafts[0].Rows == "":
 		return false
@@ -97,61 +131,96 @@ func mayPart(s *model.Stream, e *model.Readings, keys []int, i int) bool {
 		return e.Sequence(keys, i).Changes > 0 && (c.Stats.Repeats || e.Sequence(keys, i).Together)
 	}
 	k := e.Sequence(keys, i)
-	return k.Together &&
-		(traits.Identifies(c) && k.Returns == 0 || k.InTurn && k.Changes == k.Pairs && !c.Stats.AreStates())
+	if !k.Together {
+		return false
+	}
+	return traits.Identifies(c) && k.Returns == 0 || rotatesNames(c, k)
 }
 
-// confidence is how much speaks for a key, 0 if it is a guess.
+// rotates reports whether a value changes with every reading, in a fixed order.
+func rotates(k model.Sequence) bool { return k.InTurn && k.Changes == k.Pairs }
+
+func rotatesNames(c *model.Column, k model.Sequence) bool {
+	return rotates(k) && !c.Stats.AreStates()
+}
+
+// confidence rates the evidence for key column i.
 func confidence(s *model.Stream, e *model.Readings, i int) int {
 	c := &s.Columns[i]
 	names := c.Stats.Distinct
-	if c.InTopic && c.Names == nil && len(s.Drafts) > 1 && len(e.Texts[i]) > 1 { // each topic has its own
+	if perTopic := c.InTopic && c.Names == nil && len(s.Drafts) > 1; perTopic && len(e.Texts[i]) > 1 {
 		names = e.Texts[i][1:]
 	}
 	switch {
-	case len(names) == 0, c.Value != "":
-		return 0
-	case slices.ContainsFunc(names, vocab.IsMeasured):
-		return 0
+	case len(names) == 0, c.Value != "", slices.ContainsFunc(names, vocab.IsMeasured):
+		return keyIsGuess
 	case c.KeyFixed:
-		return 3
-	case c.InTopic && eachHas(s, e, i):
-		return 0
-	case s.HasValue() && !traits.NamesDevices(c) && differ(s, e, i), takesOver(s, e, i),
-		slices.ContainsFunc(names, vocab.NamesQuantity),
-		s.OneValueEach() && c.InTopic && (naming.AreCodes(names) || !vocab.IsHardID(names[0])):
-		return 0
-	case !slices.ContainsFunc(names, func(n string) bool {
-		return !vocab.IsHardID(n) || vocab.ClockOnly.MatchString(n) || len(n) < 10 && !payload.NotNumber(n)
-	}) && (c.Stats.Repeats || !c.Stats.ArePerMessage()) && (c.InTopic || traits.HasDeviceOnlyName(c) || e.Returns(i)):
-		return 2
-	case c.From == "key(@)" && (!c.Stats.AreIDs() || c.Stats.Words == 0),
-		!c.InTopic && s.HasValue() && !traits.NamesDevices(c):
-		return 0
-	case c.InTopic && Names(s.Drafts[0].Profile, c.From),
-		!c.InTopic && traits.HasDeviceOnlyName(c) && c.Name != "name" && (c.Type == "STRING" || traits.Identifies(c)) &&
-			!(vocab.GenericID.MatchString(c.Name) && s.HasValue()):
-		return 1
-	case c.InTopic && shareNothing(s, e, i):
-		return 0
-	case c.InTopic && !vocab.PlaceWord.MatchString(vocab.Snake(strings.TrimRight(names[0], "0123456789_-"))) &&
-		!slices.ContainsFunc(names[1:], func(n string) bool {
-			return !vocab.SameStem(n, names[0]) || !payload.NotNumber(n)
-		}): // freezer1 and freezer2, but not zone1
-		return 1
+		return keyIsFixed
+	case c.InTopic && repeatsBelowDevices(s, e, i), mayBeMeasurementOrState(s, e, i, names):
+		return keyIsGuess
+	case holdsDeviceIDs(s, e, i, names):
+		return keyByID
+	case c.From == "key(@)" && (!c.Stats.AreIDs() || c.Stats.Words == 0):
+		return keyIsGuess
+	case !c.InTopic && isDeviceField(s, c):
+		return keyByName
+	case c.InTopic && Names(s.Drafts[0].Profile, c.From):
+		return keyByName
+	case c.InTopic && !haveDisjointValues(s, e, i) && areNumberedDevices(names):
+		return keyByName
 	}
-	return 0
+	return keyIsGuess
 }
 
-// shareNothing reports a key whose names have no value in common.
-func shareNothing(s *model.Stream, e *model.Readings, i int) bool {
+// mayBeMeasurementOrState reports whether the names in key column i may be something other than devices.
+func mayBeMeasurementOrState(s *model.Stream, e *model.Readings, i int, names []string) bool {
+	c := &s.Columns[i]
+	mixedValues := s.HasValue() && !traits.NamesDevices(c) && valuesDifferByKey(s, e, i)
+	if mixedValues || hasSuccessiveValues(s, e, i) || slices.ContainsFunc(names, vocab.NamesQuantity) {
+		return true
+	}
+	topicPerValue := s.OneValueEach() && c.InTopic
+	return topicPerValue && (naming.AreCodes(names) || !vocab.IsHardID(names[0]))
+}
+
+// holdsDeviceIDs reports whether all names in column i are IDs of devices, rather than of messages.
+func holdsDeviceIDs(s *model.Stream, e *model.Readings, i int, names []string) bool {
+	c := &s.Columns[i]
+	notID := func(n string) bool {
+		shortNumber := len(n) < minNumericIDLength && !payload.NotNumber(n)
+		return !vocab.IsHardID(n) || vocab.ClockOnly.MatchString(n) || shortNumber
+	}
+	if slices.ContainsFunc(names, notID) || !c.Stats.Repeats && c.Stats.ArePerMessage() {
+		return false
+	}
+	return c.InTopic || traits.HasDeviceOnlyName(c) || e.Returns(i)
+}
+
+// isDeviceField reports whether the name of a payload field can only mean a device.
+func isDeviceField(s *model.Stream, c *model.Column) bool {
+	if s.HasValue() && (!traits.NamesDevices(c) || vocab.GenericID.MatchString(c.Name)) {
+		return false
+	}
+	named := traits.HasDeviceOnlyName(c) && c.Name != "name"
+	return named && (c.Type == "STRING" || traits.Identifies(c))
+}
+
+// areNumberedDevices accepts freezer1 and freezer2, but not zone1.
+func areNumberedDevices(names []string) bool {
+	unrelated := func(n string) bool { return !vocab.SameStem(n, names[0]) || !payload.NotNumber(n) }
+	return !vocab.PlaceWord.MatchString(vocab.Snake(strings.TrimRight(names[0], "0123456789_-"))) &&
+		!slices.ContainsFunc(names[1:], unrelated)
+}
+
+// haveDisjointValues reports whether the names in a key column have no value in common.
+func haveDisjointValues(s *model.Stream, e *model.Readings, i int) bool {
 	_, shared, names := traits.Spread(s, e, i)
 	return names > 1 && shared == 0
 }
 
-// eachHas reports a level of the topic whose names stand below several devices. However they look, they are no
-// addresses of their own.
-func eachHas(s *model.Stream, e *model.Readings, i int) bool {
+// repeatsBelowDevices reports whether the IDs of a topic level occur below several devices, and so are not unique
+// addresses.
+func repeatsBelowDevices(s *model.Stream, e *model.Readings, i int) bool {
 	before := slices.DeleteFunc(traits.InTopic(s, s.KeyIndexes()), func(k int) bool {
 		return s.LevelOf(&s.Columns[k]) >= s.LevelOf(&s.Columns[i])
 	})
@@ -159,8 +228,8 @@ func eachHas(s *model.Stream, e *model.Readings, i int) bool {
 		e.Shared(before, i)
 }
 
-// differ reports a key under whose names stand values of different kinds or sizes.
-func differ(s *model.Stream, e *model.Readings, i int) bool {
+// valuesDifferByKey reports whether the type or magnitude of the values depends on key column i.
+func valuesDifferByKey(s *model.Stream, e *model.Readings, i int) bool {
 	if len(e.Texts[i]) > payload.MaxDistinct {
 		return false
 	}
@@ -168,39 +237,47 @@ func differ(s *model.Stream, e *model.Readings, i int) bool {
 	return types || sizes
 }
 
-// takesOver reports a key whose values each last a while, and do not come again, in what the other keys tell apart.
-func takesOver(s *model.Stream, e *model.Readings, i int) bool {
+// hasSuccessiveValues reports whether, within the other keys, each value of column i lasts a while and never returns.
+func hasSuccessiveValues(s *model.Stream, e *model.Readings, i int) bool {
 	k := e.Sequence(traits.Without(s.KeyIndexes(), i), i)
-	return k.Changes > 0 && k.Stays > 0 && k.Returns == 0 && !k.Together
+	holdsThenChanges := k.Changes > 0 && k.Stays > 0
+	return holdsThenChanges && k.Returns == 0 && !k.Together
 }
 
-// asRows is the guess that the names of a column are devices. A shorter key puts their values into one column, so
-// that is offered only for names that may follow each other. A level of the topic that is taken back has all others
-// found anew, so --pivot comes first where more levels stand behind it.
-func asRows(s *model.Stream, c *model.Column, names []string, sideBySide bool) model.Guess {
+// rowPerNameGuess builds the guess that the names in c are devices. A shorter key merges their values into one column,
+// so it is offered only for names that may be successive. Overriding a topic level infers all others again, so --pivot
+// is preferred when more levels follow.
+func rowPerNameGuess(s *model.Stream, c *model.Column, names []string, sideBySide bool) model.Guess {
 	g := model.Guess{Stream: s.Name, Made: fmt.Sprintf("each %s has a row", c.Name), Names: names,
 		Unless: "they are states, readings or kinds of messages of one device"}
 	g.Key = slices.DeleteFunc(s.Keys(), func(name string) bool { return name == c.Name })
 	t, at := s.Drafts[0], s.LevelOf(c)
-	ofTopic := at >= 0 &&
-		(s.OneValueEach() || len(g.Key) == 0 ||
-			at == t.DeviceDepth()-1 && t.IsSingleValue() && len(s.Measurements()) > 0) && !c.Stats.ArePerMessage()
-	inMessage := s.HasValue() || c.From == "key(@)" || c.Value != "" ||
-		c.Type == "STRING" && strings.HasPrefix(c.From, "@.") && t.Several && len(s.Measurements()) > 0
-	switch pivot := pivotWith(s, c, len(names)); {
-	case ofTopic && (pivot == nil || len(names) == 1 || at == len(t.Levels)-1 && len(s.Keys()) == 1 && len(s.Drafts) == 1):
+	topicLevel := false
+	if at >= 0 && !c.Stats.ArePerMessage() {
+		lastDeviceLevel := at == t.DeviceDepth()-1 && t.IsSingleValue() && len(s.Measurements()) > 0
+		topicLevel = s.OneValueEach() || len(g.Key) == 0 || lastDeviceLevel
+	}
+	namesValue := s.HasValue() || c.From == "key(@)" || c.Value != ""
+	namesElement := c.Type == "STRING" && strings.HasPrefix(c.From, "@.") && t.Several
+	inMessage := namesValue || namesElement && len(s.Measurements()) > 0
+	pivot := pivotColumns(s, c, len(names))
+	soleKeyAtEnd := at == len(t.Levels)-1 && len(s.Keys()) == 1 && len(s.Drafts) == 1
+	preferPattern := pivot == nil || len(names) == 1 || soleKeyAtEnd
+	suitsPivot := sideBySide || inMessage && s.Pivoted() == nil
+	switch {
+	case topicLevel && preferPattern:
 		levels := slices.Clone(t.Levels[:at+1])
 		levels[at].Name = model.AnyLevel
 		g.Devices, g.Unless = model.Devices(model.TopicPattern(levels)),
 			"they are measurements, parts or kinds of messages of one device"
-	case pivot != nil && (ofTopic || sideBySide || inMessage && s.Pivoted() == nil):
+	case pivot != nil && (topicLevel || suitsPivot):
 		g.Pivot, g.Unless = pivot, "they are measurements or parts of one device"
 	}
 	return g
 }
 
-// pivotWith is what --pivot needs to give the names of a key columns, too. nil if it cannot.
-func pivotWith(s *model.Stream, c *model.Column, names int) (columns []string) {
+// pivotColumns returns the --pivot argument that also pivots c, or nil if that is impossible.
+func pivotColumns(s *model.Stream, c *model.Column, names int) (columns []string) {
 	each := len(s.Columns) - len(s.Keys())
 	if s.HasValue() && s.Pivoted() == nil {
 		each = 1
@@ -216,71 +293,75 @@ func pivotWith(s *model.Stream, c *model.Column, names int) (columns []string) {
 	return append(columns, c.Name)
 }
 
-// overwrites reports a key whose names have their values at the same time.
-func overwrites(s *model.Stream, e *model.Readings, i int) bool {
+// hasConcurrentValues reports whether the names in key column i report at the same time.
+func hasConcurrentValues(s *model.Stream, e *model.Readings, i int) bool {
 	rest := traits.Without(s.KeyIndexes(), i)
 	k := e.Sequence(rest, i)
 	return e.SideBySide(k, rest, i) || k.Returns > 0 && k.Quick > 0
 }
 
-// branchOf is a table, seen from one level of its topic.
-type branchOf struct {
+// topicBranch is a draft and one level of its topic.
+type topicBranch struct {
 	*model.Draft
 	at int
 }
 
-func (b branchOf) level() *model.Level { return &b.Levels[b.at] }
+func (b topicBranch) level() *model.Level { return &b.Levels[b.at] }
 
-// like reports topics with the same kind of message that end in the same way. Beside devices it is enough that they
-// are as long.
-func (b branchOf) like(o branchOf) bool {
-	same := model.TopicFilter(b.Levels[b.at+1:]) == model.TopicFilter(o.Levels[o.at+1:]) ||
-		o.level().Variable && b.at > 0 && len(b.Levels) == len(o.Levels)
-	if !same || b.level().Key() == o.level().Key() || b.Rows != o.Rows || b.Format.Message != o.Format.Message {
+// resembles reports whether two topics have the same kind of message and the same ending. Next to a device level, the
+// same depth is enough.
+func (b topicBranch) resembles(o topicBranch) bool {
+	besideDevices := o.level().Variable && b.at > 0 && len(b.Levels) == len(o.Levels)
+	sameEnd := model.TopicFilter(b.Levels[b.at+1:]) == model.TopicFilter(o.Levels[o.at+1:]) || besideDevices
+	sameFormat := b.Rows == o.Rows && b.Format.Message == o.Format.Message
+	if !sameEnd || b.level().Key() == o.level().Key() || !sameFormat {
 		return false
 	}
+	variableFollows := b.at < len(b.Levels)-1 && b.Levels[b.at+1].Variable
 	return slices.ContainsFunc(b.Columns, func(c model.Column) bool {
-		return !c.InTopic && !(b.at < len(b.Levels)-1 && b.Levels[b.at+1].Variable && c.Type != "DOUBLE") &&
+		relevant := !c.InTopic && (!variableFollows || c.Type == "DOUBLE")
+		return relevant &&
 			slices.ContainsFunc(o.Columns, func(k model.Column) bool { return k.From == c.From && k.Type == c.Type })
 	})
 }
 
-// GuessedLevels lists the names in topics that stand beside others of their kind, and have no rows. Names that each
-// of several devices has are its parts.
+// GuessedLevels lists similar sibling topics that were not treated as devices. Names below several devices are parts,
+// and are skipped.
 func GuessedLevels(tables []*model.Draft) (out []model.Guess) {
 	var places []string
-	beside := map[string][]branchOf{}
+	beside := map[string][]topicBranch{}
 	for _, t := range tables {
+		known := t.Name != "" || t.Product != "" || t.Profile != nil
 		for at, l := range t.Levels {
-			if t.Stream == "" || t.Name != "" || t.Product != "" || t.Profile != nil || l.Rest {
+			if t.Stream == "" || known || l.Rest {
 				break
 			}
 			place := strconv.Itoa(at) + model.TopicFilter(t.Levels[:at])
 			if beside[place] == nil {
 				places = append(places, place)
 			}
-			if beside[place] = append(beside[place], branchOf{t, at}); len(l.Names) > 1 {
+			if beside[place] = append(beside[place], topicBranch{t, at}); len(l.Names) > 1 {
 				break
 			}
 		}
 	}
 	for _, place := range places {
-		if g, ok := withoutRows(beside[place]); ok {
+		if g, ok := siblingLevelGuess(beside[place]); ok {
 			out = append(out, g)
 		}
 	}
 	return out
 }
 
-// withoutRows is the guess that some levels side by side are no devices.
-func withoutRows(list []branchOf) (g model.Guess, ok bool) {
-	open := slices.DeleteFunc(slices.Clone(list), func(b branchOf) bool {
+// siblingLevelGuess builds the guess that sibling topic levels are not devices.
+func siblingLevelGuess(list []topicBranch) (g model.Guess, ok bool) {
+	open := slices.DeleteFunc(slices.Clone(list), func(b topicBranch) bool {
 		return !b.level().Variable && !b.level().MayBeDevice() && !b.mayBeHomonym()
 	})
-	var found []branchOf
+	var found []topicBranch
 	var names []string
 	for _, b := range open {
-		if !b.level().Variable && !slices.Contains(names, b.level().Text) && slices.ContainsFunc(open, b.like) {
+		if !b.level().Variable && !slices.Contains(names, b.level().Text) && slices.ContainsFunc(open, b.resembles) {
 			found, names = append(found, b), append(names, b.level().Text)
 		}
 	}
@@ -303,7 +384,7 @@ func withoutRows(list []branchOf) (g model.Guess, ok bool) {
 	return g, true
 }
 
-// MergeGuesses puts guesses together that are made of the same names: devices have several streams.
+// MergeGuesses merges guesses about the same names, since a device may have several streams.
 func MergeGuesses(list []model.Guess) (out []model.Guess) {
 	for _, g := range list {
 		if at := slices.IndexFunc(out, func(o model.Guess) bool {
@@ -321,19 +402,19 @@ func MergeGuesses(list []model.Guess) (out []model.Guess) {
 	return out
 }
 
-// ofCounter reports a key that needs no other proof.
-func ofCounter(s *model.Stream, c *model.Column) bool {
+// isCounterKey reports whether c is a class, door or vehicle. Such keys need no further evidence.
+func isCounterKey(s *model.Stream, c *model.Column) bool {
 	return c.Class || traits.IsDoor(s, c) || traits.IsVehicle(s, c)
 }
 
-// Names reports a level that it knows to be variable.
+// Names reports whether a profile declares a variable topic level.
 func Names(d *catalog.TopicProfile, level string) bool {
 	return d != nil &&
 		(strings.Contains(d.Pattern, level) || strings.Contains(d.Pattern, strings.TrimSuffix(level, "}")+":"))
 }
 
-// guessedFirst is the guess that such a column is no name.
-func guessedFirst(s *model.Stream) (out []model.Guess) {
+// constantColumnGuesses lists constant columns that may become keys when more devices appear.
+func constantColumnGuesses(s *model.Stream) (out []model.Guess) {
 	for _, c := range s.Columns {
 		if c.MaybeKey && !c.Key {
 			out = append(out,
@@ -345,8 +426,9 @@ func guessedFirst(s *model.Stream) (out []model.Guess) {
 	return out
 }
 
-// mayBeHomonym reports such a word in the topic of lines without names: nothing shows whether it says what they are.
-func (b branchOf) mayBeHomonym() bool {
-	return b.Format.Name == "csv" && !b.level().UserSet && vocab.IsKnownWord(b.level().Text) &&
-		vocab.MayBeHomonym(b.level().Text)
+// mayBeHomonym reports an ambiguous word in a CSV topic. Without field names, nothing shows whether it describes the
+// values.
+func (b topicBranch) mayBeHomonym() bool {
+	guessedCSV := b.Format.Name == "csv" && !b.level().UserSet
+	return guessedCSV && vocab.IsKnownWord(b.level().Text) && vocab.MayBeHomonym(b.level().Text)
 }

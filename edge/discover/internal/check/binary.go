@@ -14,34 +14,45 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// decoded reports a stream with measurements that are not about the radio or the device itself.
-func decoded(s *model.Stream) bool {
+// Heuristics for a float32 that is split over two 16-bit registers.
+const (
+	minPlausibleFloat = 0.01
+	maxPlausibleFloat = 1e8
+	minLowWordRange   = 10000
+	maxHighWordRange  = 1000
+)
+
+// hasDecodedValues reports whether a stream has measurements other than radio and device diagnostics.
+func hasDecodedValues(s *model.Stream) bool {
 	return slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 		namedAsValue := vocab.NamesQuantity(c.Name) ||
 			vocab.GenericValue.MatchString(c.Name) && !vocab.OwnPlace.MatchString(c.From)
-		notTechnical := !vocab.RadioTerm.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name) &&
-			!traits.IsMetadata(&c) && !vocab.TransientName.MatchString(c.Name) && !vocab.PlaceWord.MatchString(c.Name)
-		return vocab.DecodedIn.MatchString(c.From) || c.Type == "DOUBLE" && !c.Key && namedAsValue && notTechnical
+		technical := vocab.RadioTerm.MatchString(c.Name) || vocab.Diagnostic.MatchString(c.Name)
+		metadata := traits.IsMetadata(&c) || vocab.TransientName.MatchString(c.Name) ||
+			vocab.PlaceWord.MatchString(c.Name)
+		measured := namedAsValue && !technical && !metadata
+		return vocab.DecodedIn.MatchString(c.From) || isNumericValue(&c) && measured
 	})
 }
 
-// inHex names strings of hexadecimal digits that change while the device stays, whatever they are called.
-func inHex(s *model.Stream, e *model.Readings) []model.Finding {
+// hexStrings reports hexadecimal strings that change within a device.
+func hexStrings(s *model.Stream, e *model.Readings) []model.Finding {
 	var list []string
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		hex := c.Stats.Words > 0 && !slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
 			return !vocab.Hexadecimal.MatchString(strings.TrimPrefix(v, "0x"))
 		})
-		isValue := !c.Key && !c.InTopic && !c.KeyRejected && !c.Split
-		notAnID := !model.NamesIt(c.Name, c.Stats) && !vocab.TransientName.MatchString(c.Name) &&
-			!vocab.Technical.MatchString(c.Name) && traits.RankByName(*c) != model.RankDevice
-		if hex && c.Type == "STRING" && isValue && traits.ByteEncoding(c) == "" && notAnID &&
-			e.Sequence(s.KeyIndexes(), i).Changes > 0 {
+		if !hex || !isStringField(c) || c.KeyRejected {
+			continue
+		}
+		isID := model.NamesIt(c.Name, c.Stats) || traits.RankByName(*c) == model.RankDevice
+		metadata := isID || vocab.TransientName.MatchString(c.Name) || vocab.Technical.MatchString(c.Name)
+		if !metadata && traits.ByteEncoding(c) == "" && e.Sequence(s.KeyIndexes(), i).Changes > 0 {
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, prose.Clean(c.Stats.Distinct[len(c.Stats.Distinct)-1], 24)))
 		}
 	}
-	if len(list) == 0 || decoded(s) {
+	if len(list) == 0 || hasDecodedValues(s) {
 		return nil
 	}
 	return oneFinding("%s: %s seem to be numbers in hexadecimal, and stay texts. If they are measurements, make a "+
@@ -49,14 +60,19 @@ func inHex(s *model.Stream, e *model.Readings) []model.Finding {
 		s.FixFor("NAME", "from", "hex("+firstListed(list)+", 0, uint16)"))
 }
 
-// undecoded names bytes of which no column has a measurement.
-func undecoded(s *model.Stream, _ *model.Readings) []model.Finding {
+// undecodedBytes reports binary data from which no column reads a measurement.
+func undecodedBytes(s *model.Stream, _ *model.Readings) []model.Finding {
 	var list []string
 	from := ""
 	for _, c := range s.Columns {
-		if coding := traits.ByteEncoding(&c); coding != "" && c.From != "" &&
-			(!decoded(s) || c.Raw || strings.Contains(c.Name, "pdin") ||
-				vocab.CalledBytes.MatchString(c.Name) && vocab.NamesQuantity(c.Name)) { // of IO-Link, whose master has measurements of its own
+		coding := traits.ByteEncoding(&c)
+		if coding == "" || c.From == "" {
+			continue
+		}
+		// pdin is IO-Link process data. The master has measurements of its own.
+		namedAsData := strings.Contains(c.Name, "pdin") ||
+			vocab.CalledBytes.MatchString(c.Name) && vocab.NamesQuantity(c.Name)
+		if !hasDecodedValues(s) || c.Raw || namedAsData {
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, prose.Clean(c.Stats.First(), 24)))
 			from = cmp.Or(from, fmt.Sprintf("%s(%s, 0, int16)", coding, c.Name))
 		}
@@ -70,28 +86,35 @@ func undecoded(s *model.Stream, _ *model.Readings) []model.Finding {
 		s.FixFor("NAME", "from", from))
 }
 
-// firstListed is the first column of a list in a finding, where each stands before one of its values.
+// firstListed returns the column name of the first "name (example)" entry.
 func firstListed(list []string) string { return strings.Fields(list[0])[0] }
 
-// inTwoRegisters names neighbours that are one number with a point when they are read together, as meters on Modbus
-// send it. One of them hardly changes and has the exponent of a usual value; the other takes any value.
-func inTwoRegisters(s *model.Stream, _ *model.Readings) []model.Finding {
+// splitFloats reports adjacent registers that form one float32, as Modbus meters send it. The high word is nearly
+// constant and has a plausible exponent; the low word takes any value.
+func splitFloats(s *model.Stream, _ *model.Readings) []model.Finding {
 	register := func(c *model.Column) bool {
-		return c.Type == "DOUBLE" && c.Stats.Integers && c.Stats.Min >= math.MinInt16 && c.Stats.Max <= math.MaxUint16 &&
-			!c.Key && !c.Explained && c.When == nil && c.From != "$" && !c.InTopic && !c.Scaled
+		fits16Bits := c.Stats.Integers && c.Stats.Min >= math.MinInt16 && c.Stats.Max <= math.MaxUint16
+		field := isNumericValue(c) && c.From != "$" && !c.InTopic
+		raw := !c.Explained && c.When == nil && !c.Scaled
+		return fits16Bits && field && raw
 	}
 	value := func(high float64) float64 { return float64(math.Float32frombits(uint32(int32(high)) << 16)) }
-	usual := func(high float64) bool { f := math.Abs(value(high)); return f >= 0.01 && f < 1e8 }
+	usual := func(high float64) bool {
+		f := math.Abs(value(high))
+		return f >= minPlausibleFloat && f < maxPlausibleFloat
+	}
 	halves := func(high, low *model.Column) bool {
-		return usual(high.Stats.Min) && usual(high.Stats.Max) && len(low.Stats.Distinct) > 2 &&
-			low.Stats.Max-low.Stats.Min > 10000 && (high.Stats.Max-high.Stats.Min < 1000 || !usual(low.Stats.Min))
+		plausible := usual(high.Stats.Min) && usual(high.Stats.Max)
+		lowIsNoisy := len(low.Stats.Distinct) > 2 && low.Stats.Max-low.Stats.Min > minLowWordRange
+		orderIsClear := high.Stats.Max-high.Stats.Min < maxHighWordRange || !usual(low.Stats.Min)
+		return plausible && lowIsNoisy && orderIsClear
 	}
 	var list []string
 	var answer fmt.Stringer
 	for i := 0; i+1 < len(s.Columns); i++ {
 		high, low := &s.Columns[i], &s.Columns[i+1]
-		if !register(high) || !register(low) || registerStem(high.Name) != registerStem(low.Name) ||
-			vocab.NamesQuantity(high.Name) && traits.DigitRun.MatchString(high.Name) {
+		paired := register(high) && register(low) && registerStem(high.Name) == registerStem(low.Name)
+		if !paired || vocab.NamesQuantity(high.Name) && traits.DigitRun.MatchString(high.Name) {
 			continue
 		}
 		i++ // pairs do not overlap
@@ -112,7 +135,7 @@ func inTwoRegisters(s *model.Stream, _ *model.Readings) []model.Finding {
 		s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), answer)
 }
 
-// registerStem is a name without what numbers it.
-func registerStem(name string) string { return halfName.ReplaceAllString(name, "") }
+// registerStem strips the number or the high/low suffix from a register name.
+func registerStem(name string) string { return registerSuffix.ReplaceAllString(name, "") }
 
-var halfName = regexp.MustCompile(`_?\d+$|(^|_)(h|l|hi|lo|high|low|msw|lsw)$`)
+var registerSuffix = regexp.MustCompile(`_?\d+$|(^|_)(h|l|hi|lo|high|low|msw|lsw)$`)

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +18,9 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/sql"
 )
+
+// minWrappedNegative is the lowest 16-bit value that may be a negative number read without its sign.
+const minWrappedNegative = 65000
 
 // Input is what the checks know about one stream.
 type Input struct {
@@ -40,9 +44,9 @@ type detector func(*Input) ([]model.Finding, error)
 // All lists the checks, the most severe first. docs/discover-reference.md is generated from it.
 var All = []Check{
 	{model.ValueLost, "A value in the messages reaches no column, or a reading is rejected.",
-		[]detector{every(emptyColumns, namedTwice, falseHeading, typeConflict)}},
+		[]detector{every(emptyColumns, duplicateFields, falseHeader, typeConflict)}},
 	{model.DevicesShareRow, "Readings in one row contradict each other, so the key probably lacks a column.",
-		[]detector{sharedRow, every(rareKind)}},
+		[]detector{sharedRow, every(rareMessageType)}},
 	{model.KeyUnproven, "A key column may be a state or a message ID, so one device would get several rows.",
 		[]detector{unprovenKey}},
 	{model.TimeField, "The event time may come from the wrong field, or cannot be parsed.",
@@ -51,25 +55,25 @@ var All = []Check{
 	{model.TimeStalled, "Timestamps are old or do not advance, so the latest value is unknown.",
 		[]detector{every(stalledTime, retainedOnly), devicesWithoutRows}},
 	{model.UndecodedBytes, "Measurements seem to be inside binary data, or its format was guessed.",
-		[]detector{every(undecoded, inTwoRegisters, inHex)}},
+		[]detector{every(undecodedBytes, splitFloats, hexStrings)}},
 	{model.NumbersInText, "Numbers remain inside a string, or were extracted by a guessed pattern.",
-		[]detector{every(numbersInStrings, takenApart)}},
+		[]detector{every(numbersInStrings, splitStrings)}},
 	{model.NumberFormat, "A decimal separator or leading zeros can be read in two ways.",
-		[]detector{every(withZeros, asDecimal)}},
+		[]detector{every(paddedStrings, paddedDecimals)}},
 	{model.ScaleUnknown, "A scale or sign was guessed, or numbers are implausible without one.",
-		[]detector{every(guessedScales, unappliedScales, guessedSigns, signsApart)}},
+		[]detector{every(guessedScales, unappliedScales, guessedSigns, unappliedSigns)}},
 	{model.MixedUnits, "One column receives values in different units.",
-		[]detector{every(magnitudeJumps, otherScales, inSeveralUnits, mixedUnitStrings)}},
+		[]detector{every(magnitudeJumps, deviceScaleMismatch, unconvertedUnits, mixedUnitStrings)}},
 	{model.NoValueMarker, "A sentinel such as -127, or a quality flag, seems to mark a missing value.",
 		[]detector{every(reportSentinels), invalidatedValues}},
 	{model.DevicesInColumns, "Several columns look like one measurement of different devices.",
-		[]detector{every(inColumns, sameColumns, splitMeasurement)}},
+		[]detector{every(addressedColumns, deviceLikeColumns, splitMeasurement)}},
 	{model.StaleValue, "A field is sometimes null or absent, so its row may keep an outdated value.",
-		[]detector{every(keptOverNull, zerosLeftOut)}},
+		[]detector{every(staleAfterNull, omittedZeros)}},
 	{model.UnnamedColumns, "The messages do not say what a value measures, or its name was guessed.",
 		[]detector{every(unnamedValues)}},
 	{model.AlertCoverage, "An alert is disabled, will fire at once, or does not cover every value.",
-		[]detector{every(raisedAlarms, comesLate, withoutMeans), neverMeasured}},
+		[]detector{every(raisedAlarms, lateReadings, unaveragedColumns), neverMeasured}},
 }
 
 // Run runs all checks on one stream.
@@ -111,6 +115,14 @@ func oneFinding(format string, args ...any) []model.Finding {
 	return []model.Finding{model.Findingf(format, args...)}
 }
 
+func isNumericValue(c *model.Column) bool { return c.Type == "DOUBLE" && !c.Key }
+
+// isPayloadValue reports whether c is a non-key column from the payload.
+func isPayloadValue(c *model.Column) bool { return !c.Key && !c.InTopic }
+
+// isStringField reports whether c is a non-key payload string that was not split into columns.
+func isStringField(c *model.Column) bool { return c.Type == "STRING" && isPayloadValue(c) && !c.Split }
+
 func typeConflict(s *model.Stream, _ *model.Readings) []model.Finding {
 	if s.Conflict == nil {
 		return nil
@@ -123,7 +135,7 @@ func sharedRow(in *Input) ([]model.Finding, error) {
 	key := s.KeyIndexes()
 	by := e.GroupBy(key)
 	if in.UserKey {
-		return keyFinding(s, withoutKey(s, e), overwrittenReadings(s, e, key), alternatingValues(s, e, by),
+		return keyFinding(s, incompleteUserKey(s, e), overwrittenReadings(s, e, key), alternatingValues(s, e, by),
 			burstValues(s, e, by, true), cyclingValues(s, e)), nil
 	}
 	return keyFinding(s, overwrittenReadings(s, e, key), missingKeyColumns(s, e, key), alternatingValues(s, e, by),
@@ -150,9 +162,9 @@ func keyFinding(s *model.Stream, objections ...string) []model.Finding {
 func unusedTime(in *Input) ([]model.Finding, error) {
 	out := unusedTimestamps(in.Stream, in.Readings, in.Unreadable)
 	if out == nil {
-		out = timesBeside(in.Stream, in.Readings)
+		out = recentTimeFields(in.Stream, in.Readings)
 	}
-	return append(out, untimed(in.Stream, in.Faults)...), nil
+	return append(out, missingTimestamps(in.Stream, in.Faults)...), nil
 }
 
 // Observation is a number that was taken as sent. That is usually right, so it goes on the card and is no finding.
@@ -161,7 +173,7 @@ type Observation struct {
 	Fix  fmt.Stringer // a Setting, if one applies
 }
 
-// raisedAlarms names those whose rules wait.
+// raisedAlarms reports alarms that were already active, and whose rules are therefore disabled.
 func raisedAlarms(s *model.Stream, _ *model.Readings) []model.Finding {
 	_, raised := traits.Alarms(s)
 	if raised == nil {
@@ -171,14 +183,16 @@ func raisedAlarms(s *model.Stream, _ *model.Readings) []model.Finding {
 		s.Name, prose.Clean(prose.Join(raised, func(c *model.Column) string { return c.Name }), prose.MaxListLength))
 }
 
-// emptyColumns names columns that stay empty although the messages have values for them. A 1 that is lost looks like
-// any other 1 of its message.
+// emptyColumns reports columns that stay empty although the messages have values for them. Comparing values cannot
+// find these: a lost 1 looks like any other 1 in its message.
 func emptyColumns(s *model.Stream, e *model.Readings) []model.Finding {
 	var names []string
 	for i, c := range s.Columns {
-		own := strings.HasPrefix(c.From, "@") && !strings.HasPrefix(c.From, "@^") ||
-			strings.HasPrefix(c.From, "$") && s.Drafts[0].Rows == "" // what stands around rows may be of messages without any
-		if own && c.Stats.Count > c.Stats.Nulls+c.Stats.Unknown && e.Filled(i) == 0 && !e.Partial {
+		inRow := strings.HasPrefix(c.From, "@") && !strings.HasPrefix(c.From, "@^")
+		// Fields outside the rows may come from messages without any row.
+		inMessage := strings.HasPrefix(c.From, "$") && s.Drafts[0].Rows == ""
+		expected := (inRow || inMessage) && c.Stats.Count > c.Stats.Nulls+c.Stats.Unknown
+		if expected && e.Filled(i) == 0 && !e.Partial {
 			names = append(names, c.Name)
 		}
 	}
@@ -189,9 +203,8 @@ func emptyColumns(s *model.Stream, e *model.Readings) []model.Finding {
 		"mapping in edge.yaml", s.Name, prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
 }
 
-// keptOverNull names numbers that were null after a value. Without a word, the number in the row would seem to be of
-// now.
-func keptOverNull(s *model.Stream, _ *model.Readings) []model.Finding {
+// staleAfterNull reports numbers that became null. Their last value would otherwise look current.
+func staleAfterNull(s *model.Stream, _ *model.Readings) []model.Finding {
 	var names []string
 	timed := traits.WithOwnTime(s)
 	for _, c := range s.Columns {
@@ -207,8 +220,7 @@ func keptOverNull(s *model.Stream, _ *model.Readings) []model.Finding {
 		s.Name, prose.Clean(strings.Join(names, ", "), prose.MaxListLength), names[0]+traits.OwnTime)
 }
 
-// invalidatedValues names the values that some row does not take now, because of what stands beside them. That may
-// mean something else.
+// invalidatedValues reports values that a quality field currently excludes, since that field may mean something else.
 func invalidatedValues(in *Input) (out []model.Finding, err error) {
 	s := in.Stream
 	under := map[string][]model.Column{}
@@ -233,17 +245,17 @@ func invalidatedValues(in *Input) (out []model.Finding, err error) {
 	return out, nil
 }
 
-// GuessedOnly lists words that all topics of a first level begin with, and that were not taken for such a name.
+// GuessedOnly lists fixed levels in a shared topic prefix that may name the only device so far.
 func GuessedOnly(streams []*model.Stream) (out []model.Guess) {
 	for _, s := range streams {
 		if len(s.Keys()) > 0 || s.Drafts[0].Profile != nil {
 			continue
 		}
-		levels, alone := commonStart(s, streams)
+		levels, alone := commonPrefix(s, streams)
 		for i, l := range slices.Backward(levels) {
-			// The first level more often is the product or the site, and as a device it would stand for all topics.
-			if name := vocab.IsID(l.Text) ||
-				l.IsGivenName(); name && !l.UserSet && (i > 0 || alone && strings.ContainsAny(l.Text, "-_")) {
+			// The first level is usually the product or site. As a device it would match all topics.
+			eligible := i > 0 || alone && strings.ContainsAny(l.Text, "-_")
+			if isName := vocab.IsID(l.Text) || l.IsGivenName(); isName && !l.UserSet && eligible {
 				said := append(slices.Clone(levels[:i]), model.Level{Variable: true, Name: "device"})
 				out = append(out,
 					model.Guess{Stream: s.Name, Made: "only topics with this word are read", Names: []string{l.Text},
@@ -256,9 +268,9 @@ func GuessedOnly(streams []*model.Stream) (out []model.Guess) {
 	return out
 }
 
-// CommonStart are the fixed levels with which the topics of a stream begin, and all others of its first level. alone
-// says that there is no other first level, and no other device.
-func commonStart(s *model.Stream, streams []*model.Stream) (levels []model.Level, alone bool) {
+// commonPrefix returns the fixed prefix of all topics that share the first level of s. alone means that there is no
+// other first level and no other device.
+func commonPrefix(s *model.Stream, streams []*model.Stream) (levels []model.Level, alone bool) {
 	levels, alone = s.Drafts[0].Levels[:len(s.Drafts[0].Levels)-1], true
 	for _, o := range streams {
 		for _, t := range o.Drafts {
@@ -271,8 +283,8 @@ func commonStart(s *model.Stream, streams []*model.Stream) (levels []model.Level
 	return levels, alone
 }
 
-// comesLate names that.
-func comesLate(s *model.Stream, _ *model.Readings) []model.Finding {
+// lateReadings reports a stream whose readings arrive late.
+func lateReadings(s *model.Stream, _ *model.Readings) []model.Finding {
 	if s.Late == 0 {
 		return nil
 	}
@@ -281,11 +293,14 @@ func comesLate(s *model.Stream, _ *model.Readings) []model.Finding {
 		prose.Duration(s.CountsFor()))
 }
 
-// neverMeasured names devices that will get an alert for a value which they have never had.
+// neverMeasured reports devices that will get an alert for a value they have never sent.
 func neverMeasured(in *Input) (out []model.Finding, err error) {
 	s := in.Stream
 	main, keys := s.MainValue(), s.Keys()
-	if main == nil || keys == nil || !main.Watched || s.Extends() || s.Occasional || !traits.WithOwnTime(s)[main.Name] {
+	if main == nil || keys == nil || !main.Watched {
+		return out, nil
+	}
+	if s.Extends() || s.Occasional || !traits.WithOwnTime(s)[main.Name] {
 		return out, nil
 	}
 	rows, err := in.Engine.Query(fmt.Sprintf("SELECT concat_ws(' ', %s) FROM %s WHERE %s IS NULL AND %s IS NOT "+
@@ -306,8 +321,8 @@ func neverMeasured(in *Input) (out []model.Finding, err error) {
 	return out, nil
 }
 
-// inSeveralUnits names the fields that are left with several units of one quantity, as °C and °F.
-func inSeveralUnits(s *model.Stream, _ *model.Readings) (out []model.Finding) {
+// unconvertedUnits reports fields with several units of one quantity, such as °C and °F.
+func unconvertedUnits(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	for _, c := range s.Columns {
 		other := func(unit string) bool { return !sameQuantity(unit, c.Stats.First()) }
 		differs := func(unit string) bool {
@@ -328,8 +343,8 @@ func sameQuantity(unit, other string) bool {
 		vocab.DegreesTerm.MatchString(unit) && vocab.DegreesTerm.MatchString(other)
 }
 
-// takenApart names the strings of a stream whose pieces have columns.
-func takenApart(s *model.Stream, _ *model.Readings) []model.Finding {
+// splitStrings reports strings that were split into columns.
+func splitStrings(s *model.Stream, _ *model.Readings) []model.Finding {
 	var list []string
 	for _, c := range s.Columns {
 		if c.Split && !c.Explained && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
@@ -347,7 +362,7 @@ func takenApart(s *model.Stream, _ *model.Readings) []model.Finding {
 		traits.ColumnList(made))
 }
 
-// GuessedPivot is the guess that some names are no devices.
+// GuessedPivot returns the guess that the pivoted names are not devices.
 func GuessedPivot(s *model.Stream) []model.Guess {
 	p := s.Pivoted()
 	if p == nil || p.Said {
@@ -357,26 +372,28 @@ func GuessedPivot(s *model.Stream) []model.Guess {
 		Names: p.Names, Unless: "they are devices", Key: p.Key}}
 }
 
-// reportSentinels names them.
+// reportSentinels reports the sentinel values that are excluded, and the suspected ones that are kept.
 func reportSentinels(s *model.Stream, _ *model.Readings) (out []model.Finding) {
-	lists, answers := map[bool][]string{}, map[bool]fmt.Stringer{}
+	lists, fixes := map[bool][]string{}, map[bool]fmt.Stringer{}
 	measures := s.Measurements()
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c.Stats.Sentinel != 0 && len(c.Stats.SentinelCounts) > 0 && (c.Stats.Max < 65000 || c.Stats.Max > 65535) &&
-			slices.Contains(measures, c) {
+		hasSentinel := c.Stats.Sentinel != 0
+		counted := hasSentinel && len(c.Stats.SentinelCounts) > 0
+		unwrapped := c.Stats.Max < minWrappedNegative || c.Stats.Max > math.MaxUint16
+		rawNumber := isNumericValue(c) && !c.Scaled && c.ValidWhen == ""
+		if counted && unwrapped && slices.Contains(measures, c) {
 			lists[true] = append(lists[true], fmt.Sprintf("%s (%s)", c.Name, prose.Number(c.Stats.Sentinel)))
-			answers[true] = cmp.Or(answers[true], s.FixFor(c.Name, "no_value", model.NoColumns))
-		} else if c.Stats.Sentinel != 0 && c.Type == "DOUBLE" && !c.Key && !c.Scaled && c.ValidWhen == "" &&
-			!slices.Contains(measures, c) { // time_to_go
+			fixes[true] = cmp.Or(fixes[true], s.FixFor(c.Name, "no_value", model.NoColumns))
+		} else if hasSentinel && rawNumber && !slices.Contains(measures, c) { // such as time_to_go
 			lists[false] = append(lists[false], fmt.Sprintf("%s (%s)", c.Name, prose.Number(c.Stats.Sentinel)))
-			answers[false] = cmp.Or(answers[false], s.FixFor(c.Name, "no_value", c.AsNoValue(c.Stats.Sentinel)))
+			fixes[false] = cmp.Or(fixes[false], s.FixFor(c.Name, "no_value", c.AsNoValue(c.Stats.Sentinel)))
 		}
 		for _, odd := range c.Sentinels {
 			lists[odd.Sure] = append(lists[odd.Sure],
 				fmt.Sprintf("%s (%s)", c.Name,
 					strings.TrimSuffix(fmt.Sprintf("%.10g beside %s", odd.Number, odd.Beside), " beside ")))
-			answers[odd.Sure] = cmp.Or(answers[odd.Sure],
+			fixes[odd.Sure] = cmp.Or(fixes[odd.Sure],
 				s.FixFor(c.Name, "no_value",
 					map[bool]string{true: model.NoColumns, false: c.AsNoValue(odd.Number)}[odd.Sure]))
 		}
@@ -384,18 +401,18 @@ func reportSentinels(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	if list := lists[true]; len(list) > 0 {
 		out = append(out,
 			model.Findingf("%s: the tables leave out numbers that seem to mean no value: %s. If one is measured: %s",
-				s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), answers[true]))
+				s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), fixes[true]))
 	}
 	if list := lists[false]; len(list) > 0 {
 		out = append(out,
 			model.Findingf("%s: one number is far from all others, and is taken as a reading: %s. If it means no value: %s",
-				s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), answers[false]))
+				s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), fixes[false]))
 	}
 	return out
 }
 
-// withoutMeans names the others.
-func withoutMeans(s *model.Stream, _ *model.Readings) []model.Finding {
+// unaveragedColumns reports numbers that did not fit into the table of means.
+func unaveragedColumns(s *model.Stream, _ *model.Readings) []model.Finding {
 	list, others := traits.AveragedColumns(s)
 	if others == nil {
 		return nil

@@ -15,11 +15,18 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// What looks as if a guess went wrong, although nothing contradicts it, is named for the user to look at.
+// These checks report layouts that look wrong although no reading contradicts them.
 
-// sameColumns names columns that may be devices: they are all of one kind, or come twice with one other word in their
-// names. Where there are several rows, only those count that one row has.
-func sameColumns(s *model.Stream, e *model.Readings) []model.Finding {
+const (
+	maxMagnitudeRatio = 5  // between columns of the same measurement
+	magnitudeOffset   = 10 // keeps that ratio stable near 0
+	minMeaningfulName = 3  // shorter names are abbreviations
+	longString        = 20 // longer strings are similar if their lengths are equal
+)
+
+// deviceLikeColumns reports columns that may be devices: their values are similar, or their names differ in one word.
+// With several rows, only columns that a single row fills count.
+func deviceLikeColumns(s *model.Stream, e *model.Readings) []model.Finding {
 	by := e.GroupBy(s.KeyIndexes())
 	if t := s.Drafts[0]; t.Levels[len(t.Levels)-1].UserSet && t.IsSingleValue() || t.Pivot != nil {
 		return nil
@@ -27,16 +34,18 @@ func sameColumns(s *model.Stream, e *model.Readings) []model.Finding {
 	var list, every []*model.Column
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		constant := c.Stats.Repeats && len(c.Stats.Distinct) == 1 && len(by) > 3 && (c.Type != "BOOLEAN" || c.From != "$")
-		descriptive := traits.IsMetadata(c) && !vocab.Position.MatchString(c.Name) ||
-			vocab.ValueAttribute.MatchString(vocab.LastPart(c.Name)) && c.Type == "STRING"
+		repeated := c.Stats.Repeats && len(c.Stats.Distinct) == 1 && len(by) > 3
+		constant := repeated && (c.Type != "BOOLEAN" || c.From != "$")
+		attribute := vocab.ValueAttribute.MatchString(vocab.LastPart(c.Name)) && c.Type == "STRING"
+		descriptive := traits.IsMetadata(c) && !vocab.Position.MatchString(c.Name) || attribute
 		technical := vocab.TimeNames.MatchString(c.Name) || vocab.Technical.MatchString(c.Name) ||
 			vocab.Diagnostic.MatchString(c.Name)
-		if c.Key || c.InTopic || constant || vocab.OwnPlace.MatchString(c.From) || descriptive || technical {
+		metadata := vocab.OwnPlace.MatchString(c.From) || descriptive || technical
+		if !isPayloadValue(c) || constant || metadata {
 			continue
 		}
 		every = append(every, c)
-		if len(e.Having(i, by)) == 1 || s.Drafts[0].Name != "" { // or the wrong word of the topic was taken for the device
+		if len(e.Having(i, by)) == 1 || s.Drafts[0].Name != "" { // or the wrong topic level became the device
 			list = append(list, c)
 		}
 	}
@@ -46,20 +55,18 @@ func sameColumns(s *model.Stream, e *model.Readings) []model.Finding {
 	}
 	all := len(every)
 	same, n := vocab.InterchangeableWords(names)
-	if n*3 <= 2*all &&
-		(len(list) == all ||
-			all > 2 && s.Drafts[0].IsSingleValue() && len(s.Keys()) > 0 &&
-				!slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Key && traits.Identifies(&c) })) {
-		same = ofOneKind(every)
+	tooFew := func(n int) bool { return n*3 <= 2*all }
+	keyedTopics := all > 2 && s.Drafts[0].IsSingleValue() && len(s.Keys()) > 0
+	weakKey := keyedTopics &&
+		!slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Key && traits.Identifies(&c) })
+	if tooFew(n) && (len(list) == all || weakKey) {
+		same = similarColumns(every)
 		n = len(same)
 	}
-	if (len(same) < 2 || n*3 <= 2*all) && !e.Varies(s.KeyIndexes()) {
-		same, n = inSeries(names)
+	if (len(same) < 2 || tooFew(n)) && !e.Varies(s.KeyIndexes()) {
+		same, n = numberedSeries(names)
 	}
-	if n*3 <= 2*all {
-		return nil
-	}
-	if len(same) < 2 || slices.ContainsFunc(same, vocab.FlowTerm.MatchString) {
+	if tooFew(n) || len(same) < 2 || slices.ContainsFunc(same, vocab.FlowTerm.MatchString) {
 		return nil
 	}
 	return oneFinding("%s: %s have columns of their own, and seem to measure the same. If they are devices, write a "+
@@ -67,36 +74,46 @@ func sameColumns(s *model.Stream, e *model.Readings) []model.Finding {
 		prose.Clean(strings.Join(same, ", "), 80))
 }
 
-// ofOneKind finds columns whose names are no measurements, and whose values are alike: kitchen and cellar.
-func ofOneKind(list []*model.Column) (names []string) {
+// similarColumns finds columns with similar values whose names are not measurements, such as kitchen and cellar.
+func similarColumns(list []*model.Column) (names []string) {
 	if len(list) == 0 || len(list[0].Stats.Distinct) == 0 {
 		return nil
 	}
-	first, size := list[0], func(v *payload.Stats) float64 { return 10 + max(math.Abs(v.Min), math.Abs(v.Max)) }
 	for _, c := range list {
 		known := slices.ContainsFunc(strings.Split(c.Name, "_"), func(w string) bool {
 			return vocab.IsKnownWord(w) && !vocab.ActuatorName.MatchString(w) || vocab.SideName.MatchString(w)
-		}) || vocab.HasMeasurement(c.Name) || len(c.Name) < 3
-		if !known && c.Type == first.Type && c.DisplayUnit == first.DisplayUnit &&
-			(c.Type != "DOUBLE" || size(c.Stats) < 5*size(first.Stats) && size(first.Stats) < 5*size(c.Stats)) &&
-			(c.Type != "STRING" || c.Stats.Mixed() && first.Stats.Mixed() ||
-				slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
-					return slices.Contains(first.Stats.Distinct, v) || len(v) > 20 && len(v) == len(first.Stats.Distinct[0])
-				})) {
+		}) || vocab.HasMeasurement(c.Name) || len(c.Name) < minMeaningfulName
+		if !known && haveSimilarValues(c, list[0]) {
 			names = append(names, c.Name)
 		}
 	}
 	return names
 }
 
-// byChance are names that a program made of small and capital letters and digits.
-var byChance = vocab.Compile(`^[A-Za-z]*\d[A-Za-z]+\d[A-Za-z\d]*$`)
+// haveSimilarValues compares type, unit and values. first must have a value.
+func haveSimilarValues(c, first *model.Column) bool {
+	size := func(v *payload.Stats) float64 { return magnitudeOffset + max(math.Abs(v.Min), math.Abs(v.Max)) }
+	switch {
+	case c.Type != first.Type, c.DisplayUnit != first.DisplayUnit:
+		return false
+	case c.Type == "DOUBLE":
+		x, y := size(c.Stats), size(first.Stats)
+		return x < maxMagnitudeRatio*y && y < maxMagnitudeRatio*x
+	case c.Type != "STRING", c.Stats.Mixed() && first.Stats.Mixed():
+		return true
+	}
+	return slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
+		return slices.Contains(first.Stats.Distinct, v) || len(v) > longString && len(v) == len(first.Stats.Distinct[0])
+	})
+}
 
-// onlyNumbered are names such as reg001.
+// randomName matches generated names of mixed letters and digits.
+var randomName = vocab.Compile(`^[A-Za-z]*\d[A-Za-z]+\d[A-Za-z\d]*$`)
+
+// onlyNumbered matches names such as reg001.
 var onlyNumbered = vocab.Compile(`^\pL{1,3}[\d_]+$`)
 
-// unnamedValues names one column that has the numbers of several rows of a device, while nothing says what they
-// measure.
+// unnamedValues reports a generic value column that several rows of a device use, when nothing says what they measure.
 func unnamedValues(s *model.Stream, e *model.Readings) []model.Finding {
 	if p := s.Pivoted(); p != nil && !slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 		return c.When != nil && (c.DisplayUnit != "" || !onlyNumbered.MatchString(c.Name))
@@ -105,19 +122,24 @@ func unnamedValues(s *model.Stream, e *model.Readings) []model.Finding {
 			"them titles and units in page.yaml", s.Name, prose.Clean(strings.Join(p.By, " and "), 80))
 	}
 	bare := func(c model.Column) bool {
-		return strings.HasPrefix(c.Name, "val") && vocab.GenericValue.MatchString(c.Name) &&
-			(c.Type == "DOUBLE" || c.HoldsNumbers()) && c.DisplayUnit == "" && c.Stats.Magnitude() > 1
+		generic := strings.HasPrefix(c.Name, "val") && vocab.GenericValue.MatchString(c.Name)
+		genericNumber := generic && (c.Type == "DOUBLE" || c.HoldsNumbers())
+		return genericNumber && c.DisplayUnit == "" && c.Stats.Magnitude() > 1
 	}
 	at, keys := slices.IndexFunc(s.Columns, bare), s.KeyIndexes()
-	if at < 0 || len(keys) < 2 || vocab.NamesQuantity(s.Name) || traits.HasUnit(s, &s.Columns[at]) || !e.Varies(keys[1:]) {
+	if at < 0 || len(keys) < 2 {
+		return nil
+	}
+	if vocab.NamesQuantity(s.Name) || traits.HasUnit(s, &s.Columns[at]) || !e.Varies(keys[1:]) {
 		return nil
 	}
 	for i, c := range s.Columns {
-		says := func(text string) bool {
-			return vocab.NamesQuantity(text) ||
-				i == keys[len(keys)-1] && !vocab.Numbered.MatchString(text) && !byChance.MatchString(text)
+		describes := func(text string) bool {
+			readableKey := i == keys[len(keys)-1] && !vocab.Numbered.MatchString(text) && !randomName.MatchString(text)
+			return vocab.NamesQuantity(text) || readableKey
 		}
-		if !c.InTopic && len(c.Names) > 0 || c.Type == "STRING" && slices.ContainsFunc(c.Stats.Distinct, says) {
+		hasLabels := !c.InTopic && len(c.Names) > 0
+		if hasLabels || c.Type == "STRING" && slices.ContainsFunc(c.Stats.Distinct, describes) {
 			return nil
 		}
 	}
@@ -126,8 +148,8 @@ func unnamedValues(s *model.Stream, e *model.Readings) []model.Finding {
 		prose.Clean(strings.Join(s.Keys()[1:], " and "), 80))
 }
 
-// inColumns names columns that differ only in an address or a long number: devices that should have rows of their own.
-func inColumns(s *model.Stream, _ *model.Readings) []model.Finding {
+// addressedColumns reports columns that differ only in an address or long number. These devices should have rows.
+func addressedColumns(s *model.Stream, _ *model.Readings) []model.Finding {
 	same := map[string]string{} // path without the number
 	for _, c := range s.Columns {
 		for _, key := range strings.FieldsFunc(c.From, func(r rune) bool { return strings.ContainsRune(".[]'", r) }) {
@@ -145,8 +167,7 @@ func inColumns(s *model.Stream, _ *model.Readings) []model.Finding {
 	return nil
 }
 
-// splitMeasurement names a measurement that some devices have in one column and the others in another, as after an
-// update of some.
+// splitMeasurement reports a measurement whose column differs between devices, as after a partial firmware update.
 func splitMeasurement(s *model.Stream, e *model.Readings) []model.Finding {
 	by := e.GroupBy(s.KeyIndexes())
 	first := map[string]int{} // by the name of the field
@@ -154,7 +175,7 @@ func splitMeasurement(s *model.Stream, e *model.Readings) []model.Finding {
 		name := vocab.MeasureOf(cmp.Or(strings.TrimPrefix(c.From[strings.LastIndexByte(c.From, '.')+1:], "$"), c.Name))
 		if plain := vocab.MeasureOf("temperature"); c.IsMain && traits.IsTemperature(s, &c) &&
 			slices.ContainsFunc(s.Columns, func(o model.Column) bool { return vocab.MeasureOf(o.Name) == plain }) {
-			name = plain // which does not say of what
+			name = plain // a bare "temperature" may be the same probe
 		}
 		if c.Type != "DOUBLE" || c.Key || name == "" {
 			continue
@@ -171,19 +192,18 @@ func splitMeasurement(s *model.Stream, e *model.Readings) []model.Finding {
 	return nil
 }
 
-// namedTwice names fields that an object of JSON has several times, with different values. No path reads any but the
-// last.
-func namedTwice(s *model.Stream, _ *model.Readings) []model.Finding {
+// duplicateFields reports duplicate JSON fields with different values. A path can read only the last.
+func duplicateFields(s *model.Stream, _ *model.Readings) []model.Finding {
 	var names []string
 	var walk func(v *decode.Value)
 	walk = func(v *decode.Value) {
-		said := map[string]string{}
+		seen := map[string]string{}
 		for i, m := range v.Members {
-			if before := said[m.Key]; v.Kind == decode.Object && before != "" && before != m.Text &&
-				!slices.Contains(names, m.Key) {
+			conflicts := v.Kind == decode.Object && seen[m.Key] != "" && seen[m.Key] != m.Text
+			if conflicts && !slices.Contains(names, m.Key) {
 				names = append(names, m.Key)
 			}
-			said[m.Key] = m.Text
+			seen[m.Key] = m.Text
 			walk(&v.Members[i])
 		}
 	}
@@ -199,9 +219,8 @@ func namedTwice(s *model.Stream, _ *model.Readings) []model.Finding {
 		"value a name of its own", s.Name, prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
 }
 
-// falseHeading names a first line of CSV whose names stand among the values, too. It may be a legend, in another
-// order than the values.
-func falseHeading(s *model.Stream, _ *model.Readings) []model.Finding {
+// falseHeader reports a CSV header whose names also occur as values. It may be a legend in another order.
+func falseHeader(s *model.Stream, _ *model.Readings) []model.Finding {
 	if len(s.Drafts) != 1 || !s.Drafts[0].Format.Header {
 		return nil
 	}
@@ -219,15 +238,19 @@ func falseHeading(s *model.Stream, _ *model.Readings) []model.Finding {
 	return nil
 }
 
-// serial are names with one number in them.
-var serial = vocab.Compile(`^(\D*\pL)_?(\d{1,3})(\D*)$`)
+// numberedName matches names that contain one number.
+var numberedName = vocab.Compile(`^(\D*\pL)_?(\d{1,3})(\D*)$`)
 
-// inSeries finds the numbers that several measurements each come with, and in how many names: ph1, ph2, tds1, tds2.
-func inSeries(names []string) (first []string, covered int) {
+// numberedSeries finds measurements that share a numbering (ph1, ph2, tds1, tds2). It returns one series and the
+// number of names in all of them.
+func numberedSeries(names []string) (first []string, covered int) {
 	numbers, whole := map[string][]string{}, map[string][]string{} // by the rest of the name
 	for _, name := range names {
-		if m := serial.FindStringSubmatch(name); m != nil && !vocab.MainsTerm.MatchString(m[1]) &&
-			(!vocab.PhasesTerm.MatchString(m[1]) || !slices.Contains(names, m[1]+"3"+m[3])) {
+		m := numberedName.FindStringSubmatch(name)
+		if m == nil || vocab.MainsTerm.MatchString(m[1]) {
+			continue
+		}
+		if threePhase := vocab.PhasesTerm.MatchString(m[1]) && slices.Contains(names, m[1]+"3"+m[3]); !threePhase {
 			rest := m[1] + "*" + m[3]
 			numbers[rest], whole[rest] = append(numbers[rest], m[2]), append(whole[rest], name)
 			slices.Sort(numbers[rest])

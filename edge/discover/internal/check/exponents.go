@@ -12,29 +12,33 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Some messages say the scale of their numbers in fields beside them.
+// Some messages carry the scale of their numbers in separate fields.
 
-// scaledUnit are units with a factor: 0.1 °C, 1e-2 m3.
+const (
+	minSpreadingFactor = 7 // from here on, "sf" is LoRa's spreading factor
+	maxDegrees         = 180
+	maxDegreesMinutes  = 18100 // dddmm.mm
+)
+
+// scaledUnit matches units with a factor: 0.1 °C, 1e-2 m3.
 var scaledUnit = vocab.Compile(`(^|[ (*x])(0\.0*1|1[eE][+-]?\d|10+|1/10+) *[\pL°%]`)
 
-// unappliedScales names what a stream says about the scale of its numbers, and that no column applies.
+// unappliedScales reports scale information that no column applies.
 func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	var scales []string // as SunSpec has them: W and W_SF
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if vocab.ScaleName.MatchString(c.Name) && c.Type == "DOUBLE" && (c.Stats.Integers || c.Stats.Repeats) &&
-			(c.Stats.Min != 1 || c.Stats.Max != 1 || strings.HasSuffix(c.Name, "_sf")) && !traits.Applies(s, c) &&
-			(c.Stats.Max < 7 || vocab.LastPart(c.Name) != "sf") { // else it is that of LoRa
+		if isUnappliedScale(s, c) {
 			scales = append(scales, fmt.Sprintf("%s is %s", c.Name, c.Stats.Examples()))
 		}
-		if vocab.DecimalsName.MatchString(c.Name) && c.Type == "DOUBLE" && c.Stats.Max > 0 && s.MainValue() != nil &&
-			traits.Unscaled(s.MainValue()) && s.MainValue().Stats.Integers {
+		decimals := vocab.DecimalsName.MatchString(c.Name) && c.Type == "DOUBLE" && c.Stats.Max > 0
+		if decimals && isRawInteger(s.MainValue()) {
 			out = append(out,
 				model.Findingf("%s.%s is %s, and %s has no point. If it is to have one, write divide beside its "+
 					"from in edge.yaml", s.Name, c.Name, c.Stats.Examples(), s.MainValue().Name))
 		}
-		if traits.Unscaled(c) && !c.Stats.AreIntegral() && c.Stats.Min >= 0 && c.Stats.Max <= 1 &&
-			vocab.InPercent.MatchString(c.Name) {
+		fraction := !c.Stats.AreIntegral() && c.Stats.Min >= 0 && c.Stats.Max <= 1
+		if traits.Unscaled(c) && fraction && vocab.InPercent.MatchString(c.Name) {
 			out = append(out,
 				model.Findingf("%s.%s is %s, and never above 1. If that is %.0f %%: %s",
 					s.Name, c.Name, strconv.FormatFloat(c.Stats.Max, 'g', 3, 64), 100*c.Stats.Max,
@@ -55,8 +59,8 @@ func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 				model.Findingf("%s.%s is in %s, and is not multiplied by that. For hundredths: %s",
 					s.Name, c.Name, prose.Clean(c.DisplayUnit, 50), s.FixFor(c.Name, "divide", "100")))
 		}
-		if size := c.Stats.Magnitude(); c.Type == "DOUBLE" && vocab.Position.MatchString(c.Name) && !c.Stats.Integers &&
-			size > 180 && size < 18100 {
+		coordinate := c.Type == "DOUBLE" && vocab.Position.MatchString(c.Name) && !c.Stats.Integers
+		if size := c.Stats.Magnitude(); coordinate && size > maxDegrees && size < maxDegreesMinutes {
 			out = append(out,
 				model.Findingf("%s.%s is %s, which seems to be degrees and minutes in one number: the degrees are "+
 					"floor(%[2]s / 100) + %[2]s %% 100 / 60", s.Name, c.Name, prose.Number(c.Stats.Max)))
@@ -71,9 +75,27 @@ func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	return out
 }
 
-// isFactor reports such a number that is not 1. A lamp has a ct, too, but no pt.
+func isRawInteger(c *model.Column) bool { return c != nil && traits.Unscaled(c) && c.Stats.Integers }
+
+func isAlwaysOne(c *model.Column) bool { return c.Stats.Min == 1 && c.Stats.Max == 1 }
+
+// isUnappliedScale reports whether c is a scale field that no column uses.
+func isUnappliedScale(s *model.Stream, c *model.Column) bool {
+	discrete := c.Type == "DOUBLE" && (c.Stats.Integers || c.Stats.Repeats)
+	if !discrete || !vocab.ScaleName.MatchString(c.Name) {
+		return false
+	}
+	neutral := isAlwaysOne(c) && !strings.HasSuffix(c.Name, "_sf")
+	notLoRa := c.Stats.Max < minSpreadingFactor || vocab.LastPart(c.Name) != "sf"
+	return !neutral && notLoRa && !traits.Applies(s, c)
+}
+
+// isFactor reports whether c is a multiplier other than 1. A lamp has a ct too, but no pt.
 func isFactor(s *model.Stream, c *model.Column) bool {
-	pair := (c.Name == "ct" || c.Name == "pt") && s.Drafts[0].HasColumn("ct") && s.Drafts[0].HasColumn("pt")
-	return c.Type == "DOUBLE" && (pair || vocab.FactorName.MatchString(c.Name)) && c.Stats.Min > 0 &&
-		(c.Stats.Min != 1 || c.Stats.Max != 1) && (c.Stats.Repeats || c.Stats.Count < 3)
+	transformer := c.Name == "ct" || c.Name == "pt"
+	pair := transformer && s.Drafts[0].HasColumn("ct") && s.Drafts[0].HasColumn("pt")
+	named := c.Type == "DOUBLE" && (pair || vocab.FactorName.MatchString(c.Name))
+	scales := c.Stats.Min > 0 && !isAlwaysOne(c)
+	stable := c.Stats.Repeats || c.Stats.Count < 3
+	return named && scales && stable
 }

@@ -15,10 +15,16 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Nothing in a message shows that 239 means 2.39 bar. So each integer is named, unless its name says that it is whole
-// by nature.
+// Nothing in a message shows that 239 means 2.39 bar, so every integer is listed unless its name implies an integer.
 
-// guessedScales names numbers that were divided without an answer, and those that are too large for what they measure.
+const (
+	minCellMillivolts = 2400
+	minCellDecivolts  = 20
+	maxCellDecivolts  = 42
+	maxPlainCount     = 100 // above this, an ambiguous name is treated as a measurement
+)
+
+// guessedScales reports numbers that were divided by a guess, and those too large for what they measure.
 func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	var taken, large []string
 	var fix fmt.Stringer
@@ -29,7 +35,7 @@ func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 				fmt.Sprintf("%s %s for %s", c.Name, prose.Number(c.Undivided(c.Stats.Farthest())),
 					prose.Number(c.Stats.Farthest())))
 		case traits.LooksScaled(s, &c):
-			large = append(large, withValue(&c))
+			large = append(large, nameWithExample(&c))
 			if c.Value == "" { // not a single row
 				fix = cmp.Or(fix, s.FixFor(c.Name, "divide", "10"))
 			}
@@ -50,29 +56,32 @@ func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	return out
 }
 
-func withValue(c *model.Column) string {
+func nameWithExample(c *model.Column) string {
 	if c.Value != "" { // of rowsAsColumns
 		return fmt.Sprintf("the row %s (%s)", prose.Clean(c.Value, 60), prose.Number(c.Stats.Farthest()))
 	}
 	return fmt.Sprintf("%s (%s)", c.Name, prose.Number(c.Stats.Farthest()))
 }
 
-// Integers lists the other integers of a stream. Where some count parts, nothing is whole for sure.
+// Integers lists the remaining integers that may need a scale. If any column seems scaled, all are in doubt.
 func Integers(s *model.Stream, e *model.Readings) (list []Observation) {
 	unsure := slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 		return c.ScaleGuessed && !vocab.Position.MatchString(c.Name) || traits.LooksScaled(s, &c)
 	})
 	for _, c := range slices.Concat(s.Columns, rowsAsColumns(s, e)) {
-		last := vocab.LastPart(strings.TrimRight(c.Name, "0123456789_"))
-		usual := traits.InMillivolts(s, &c) && c.Stats.Min > 2400 ||
-			vocab.InWholeUnits.MatchString(last) &&
-				!slices.Contains([]string{"mv", "ma", "mm", "cm", "ml", "g", "s"},
-					strings.TrimRight(c.Name, "0123456789_")) &&
-				!(vocab.QuantityOrThing.MatchString(last) &&
-					(vocab.HasMeasurement(traits.QuantityName(s, &c)) || c.Stats.Magnitude() > 100))
-		cell := strings.HasPrefix(last, "bat") && c.Stats.Min >= 20 && c.Stats.Max <= 42 // percents, or tenths of a volt
-		if traits.MeasuresWhole(s, &c) && !traits.LooksScaled(s, &c) && (unsure || !usual || cell) {
-			o := Observation{Text: withValue(&c)}
+		stem := strings.TrimRight(c.Name, "0123456789_")
+		last := vocab.LastPart(stem)
+		millivolts := traits.InMillivolts(s, &c) && c.Stats.Min > minCellMillivolts
+		wholeUnit := vocab.InWholeUnits.MatchString(last) &&
+			!slices.Contains([]string{"mv", "ma", "mm", "cm", "ml", "g", "s"}, stem)
+		ambiguous := vocab.QuantityOrThing.MatchString(last) &&
+			(vocab.HasMeasurement(traits.QuantityName(s, &c)) || c.Stats.Magnitude() > maxPlainCount)
+		usual := millivolts || wholeUnit && !ambiguous
+		// A battery level in this range may be percent or tenths of a volt.
+		cell := strings.HasPrefix(last, "bat") && c.Stats.Min >= minCellDecivolts && c.Stats.Max <= maxCellDecivolts
+		doubtful := unsure || !usual || cell
+		if traits.MeasuresWhole(s, &c) && !traits.LooksScaled(s, &c) && doubtful {
+			o := Observation{Text: nameWithExample(&c)}
 			if c.Value == "" { // a single row can be divided only in SQL
 				o.Fix = s.FixFor(c.Name, "divide", "10")
 			}
@@ -82,16 +91,18 @@ func Integers(s *model.Stream, e *model.Readings) (list []Observation) {
 	return list
 }
 
-// rowsAsColumns are the numbers of rows whose keys say what their one number measures, each under its name. Some may
-// be whole while others are not.
+// rowsAsColumns returns a pseudo-column per measurement name in a name/value stream, since only some may be integers.
 func rowsAsColumns(s *model.Stream, e *model.Readings) (out []model.Column) {
 	value := slices.IndexFunc(s.Columns, func(c model.Column) bool {
-		return c.When == nil && (c.Type == "DOUBLE" || c.HoldsNumbers()) &&
-			(vocab.GenericValue.MatchString(vocab.LastPart(c.From)) || vocab.GenericValue.MatchString(c.Name) ||
-				c.From == "$" || c.From == "@")
+		if numeric := c.When == nil && (c.Type == "DOUBLE" || c.HoldsNumbers()); !numeric {
+			return false
+		}
+		bare := c.From == "$" || c.From == "@"
+		return bare || vocab.GenericValue.MatchString(vocab.LastPart(c.From)) || vocab.GenericValue.MatchString(c.Name)
 	})
 	keys := slices.DeleteFunc(s.KeyIndexes(), func(k int) bool { return len(e.Texts[k]) < 3 })
-	if value < 0 || len(keys) == 0 || vocab.NamesQuantity(s.Columns[value].Name) || s.Columns[value].Scaled {
+	notKeyedValue := value < 0 || len(keys) == 0
+	if notKeyedValue || vocab.NamesQuantity(s.Columns[value].Name) || s.Columns[value].Scaled {
 		return nil
 	}
 	key := keys[len(keys)-1]
@@ -99,7 +110,7 @@ func rowsAsColumns(s *model.Stream, e *model.Readings) (out []model.Column) {
 		return slices.ContainsFunc(e.Texts[k], vocab.NamesQuantity)
 	}); at >= 0 {
 		key = keys[at]
-	} else if s.Columns[value].Stats.Integers && s.Columns[value].Type == "DOUBLE" { // the column says it for all
+	} else if s.Columns[value].Stats.Integers && s.Columns[value].Type == "DOUBLE" { // reported for the whole column
 		return nil
 	}
 	seen := make([]payload.Stats, len(e.Texts[key]))
@@ -109,9 +120,10 @@ func rowsAsColumns(s *model.Stream, e *model.Readings) (out []model.Column) {
 		}
 	}
 	for name, text := range e.Texts[key][:min(len(seen), vocab.MaxColumns)] {
-		if c := (model.Column{Column: decode.Column{Name: vocab.Snake(text), Value: text, Type: "DOUBLE"},
-			Stats: &seen[name]}); name > 0 && c.Stats.Count > 0 &&
-			(!traits.HasUnit(s, &s.Columns[value]) || traits.LooksScaled(s, &c)) {
+		c := model.Column{Column: decode.Column{Name: vocab.Snake(text), Value: text, Type: "DOUBLE"},
+			Stats: &seen[name]}
+		hasNumbers := name > 0 && c.Stats.Count > 0
+		if hasNumbers && (!traits.HasUnit(s, &s.Columns[value]) || traits.LooksScaled(s, &c)) {
 			out = append(out, c)
 		}
 	}

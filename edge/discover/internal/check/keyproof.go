@@ -12,57 +12,57 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// A key stands without a finding only where two witnesses agree: its name or its values are those of devices, and its
-// readings come as those of several devices do. No list of suspects decides, so a key of a kind that nobody has seen
-// is reported.
+// A key passes only with two kinds of evidence: its name or values look like devices, and its readings arrive like
+// those of several devices. There is no blocklist, so unfamiliar kinds of key are reported too.
 
-// unprovenColumns names the keys that lack a witness.
+// minSerialNumber is the value above which a repeating integer may be a serial number.
+const minSerialNumber = 1e6
+
+// unprovenColumns describes the key columns that lack evidence, or returns "".
 func unprovenColumns(s *model.Stream, e *model.Readings, keys []int) string {
 	var list []string
 	for _, c := range slices.Backward(keys) {
 		col, rest := &s.Columns[c], traits.Without(keys, c)
 		k := e.Sequence(rest, c)
+		singleReading := len(e.Instants) == 1 && len(keys) == 1
 		switch {
-		case col.KeyFixed, ofCounter(s, col):
-		case !col.InTopic && (traits.Splits(s, e, rest, c) || lacks(e, c, rest)):
+		case col.KeyFixed, isCounterKey(s, col):
+		case !col.InTopic && (traits.Splits(s, e, rest, c) || isSometimesMissing(e, c, rest)):
 			return fmt.Sprintf("some readings have no %s, and are in a row of their own", col.Name)
 		case e.IsPosition[c] && k.Changes > 0 && !traits.IsBareList(s):
 			return "nothing names the elements of the list, so they are known by their place. That is wrong if their " +
 				"order changes. If they were measured one after the other, their times are wrong: write time.every " +
 				"in edge.yaml. If they are parts of one device: " +
 				model.Guess{Stream: s.Name, Pivot: []string{col.Name}}.Flag().String()
-		case e.IsPosition[c] && slices.ContainsFunc(s.Columns, holdsBoth):
+		case e.IsPosition[c] && slices.ContainsFunc(s.Columns, hasMixedElements):
 			return "each place of the list has a row, but some hold numbers and others texts. They may be one value " +
 				"with its unit or its time"
 		case col.KeyGuessed || e.IsPosition[c]:
-		case !col.InTopic && withinText.MatchString(col.Stats.First()):
+		case !col.InTopic && embeddedTimestamp.MatchString(col.Stats.First()):
 			return fmt.Sprintf("%s (%s) has a time in it, so each message makes a new row",
 				col.Name, prose.Clean(col.Stats.First(), 60))
 		case !col.InTopic && vocab.DateOnly.MatchString(col.Stats.First()) && payload.NotNumber(col.Stats.First()):
 			return fmt.Sprintf("%s (%s) is a date, so each day makes a new row. If it is the time of the measurement: %s",
 				col.Name, prose.Clean(col.Stats.First(), 60), s.FixFor(model.TimeColumn, "from", col.Name))
-		case !col.InTopic && !vocab.IDWord.MatchString(col.Name) && len(col.Stats.Distinct) == 1 &&
-			(col.Stats.First() == "0" || col.Stats.First() == "1") && vocab.ActuatorName.MatchString(col.Name):
+		case !col.InTopic && mayBeSwitchState(col):
 			return fmt.Sprintf("%s is always %s. That was taken for its number, and may mean off or on",
 				col.Name, col.Stats.First())
-		case !col.InTopic && len(e.Instants) == 1 && len(keys) == 1 && traits.MayBeMessageID(col):
+		case !col.InTopic && singleReading && traits.MayBeMessageID(col):
 			return fmt.Sprintf("%s (%s) came once. It may be the number of the message, and not that of a device",
 				col.Name, col.Stats.Examples())
-		case col.InTopic && vocab.TransientName.MatchString(col.Name) && len(col.Stats.Distinct) > 1 &&
-			!slices.ContainsFunc(col.Stats.Distinct, func(v string) bool { return !vocab.Digits.MatchString(v) }):
+		case col.InTopic && mayBeEventCode(col):
 			return fmt.Sprintf("each %s (%s) has a row. These may be codes of what has happened to one device",
 				col.Name, col.Stats.Examples())
-		case isNew(s, e, keys, c):
+		case changesPerMessage(s, e, keys, c):
 			return fmt.Sprintf("nearly each message has another %s, so each makes a new row. That is right only if "+
 				"each device has sent once", col.Name)
-		case saysWhere(s, e, keys, c):
+		case isCurrentLocation(s, e, keys, c):
 			return fmt.Sprintf("%s (%s) may be where a device is now. Then it is no part of the key: a device that "+
 				"moves would leave its row behind", col.Name, col.Stats.Examples())
-		case traits.Relays(s, e, rest, c), copies(s, e, rest, c):
+		case traits.Relays(s, e, rest, c), carriesDuplicates(s, e, rest, c):
 			return fmt.Sprintf("one device seems to have a row under each %s (%s). If these only pass its messages "+
 				"on or repeat them, they are no part of the key", col.Name, col.Stats.Examples())
-		case k.Changes > 0 && (!traits.Proves(s, e, k, rest, c) || onlyFollows(s, e, k, rest, c)),
-			passesBelow(s, e, keys, c), k.Changes > 0 && !k.Together && hasRival(s, e, rest, c):
+		case lacksEvidence(s, e, k, keys, c):
 			list = append(list, fmt.Sprintf("%s (%s)", col.Name, col.Stats.Examples()))
 		}
 	}
@@ -84,25 +84,52 @@ func unprovenColumns(s *model.Stream, e *model.Readings, keys []int) string {
 	return ""
 }
 
-// onlyFollows reports a further key that is not called as a device or a part is, and whose values only come one after
-// the other. However well they go with the readings, states would do that, too.
-func onlyFollows(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
+// mayBeSwitchState reports whether c is named like an actuator and is always 0 or always 1.
+func mayBeSwitchState(c *model.Column) bool {
+	constantBit := len(c.Stats.Distinct) == 1 && (c.Stats.First() == "0" || c.Stats.First() == "1")
+	return constantBit && !vocab.IDWord.MatchString(c.Name) && vocab.ActuatorName.MatchString(c.Name)
+}
+
+func mayBeEventCode(c *model.Column) bool {
+	return vocab.TransientName.MatchString(c.Name) && len(c.Stats.Distinct) > 1 &&
+		!slices.ContainsFunc(c.Stats.Distinct, func(v string) bool { return !vocab.Digits.MatchString(v) })
+}
+
+// lacksEvidence reports whether the readings fail to show that key column c, with sequence k, separates devices.
+func lacksEvidence(s *model.Stream, e *model.Readings, k model.Sequence, keys []int, c int) bool {
+	rest := traits.Without(keys, c)
+	unproven := k.Changes > 0 && (!traits.Proves(s, e, k, rest, c) || isOnlySequential(s, e, k, rest, c))
+	if unproven || isStateLikeLevel(s, e, keys, c) {
+		return true
+	}
+	return k.Changes > 0 && !k.Together && hasCompetingKey(s, e, rest, c)
+}
+
+// isOnlySequential reports a secondary key that is not named like a device or part, and whose values only follow one
+// another. A state would correlate with the readings just as well.
+func isOnlySequential(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
 	col := &s.Columns[c]
 	named := slices.Contains([]model.Rank{model.RankDevice, model.RankPart, model.RankModel}, traits.RankByName(*col))
-	return len(rest) > 0 && !named && !col.InTopic && !col.Tag && !strings.HasPrefix(col.From, "key(") && k.Quick == 0 &&
-		!e.SideBySide(k, rest, c) && !traits.NamesNumber(s, c)
+	structural := col.InTopic || col.Tag || strings.HasPrefix(col.From, "key(")
+	if len(rest) == 0 || named || structural {
+		return false
+	}
+	return k.Quick == 0 && !e.SideBySide(k, rest, c) && !traits.NamesNumber(s, c)
 }
 
-// passesBelow reports a level of the topic that is not proved beside those before it alone. Later ones may change
-// with it.
-func passesBelow(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+// isStateLikeLevel reports a topic level that acts like a state of the levels before it. Later levels are ignored
+// because they may change with it.
+func isStateLikeLevel(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	before := keys[:slices.Index(keys, c)]
 	k := e.Sequence(before, c)
-	return s.Columns[c].InTopic && e.Varies(before) && k.Stays > k.Changes && k.Changes > 0 && (k.Even || k.Returns == 0)
+	belowDevices := s.Columns[c].InTopic && e.Varies(before)
+	changesRarely := k.Stays > k.Changes && k.Changes > 0
+	likeOneDevice := k.Even || k.Returns == 0
+	return belowDevices && changesRarely && likeOneDevice
 }
 
-// isNew reports a key whose values hardly come again, although they had their chance.
-func isNew(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+// changesPerMessage reports a key whose values rarely recur, although the capture was long enough.
+func changesPerMessage(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col, before := &s.Columns[c], keys[:slices.Index(keys, c)]
 	if !e.KeysRepeat(keys) && len(traits.InTopic(s, keys)) > traits.MaxNameLevels && col.InTopic {
 		return true
@@ -110,65 +137,73 @@ func isNew(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	if e.KeysRepeat(keys) || e.Brief && !col.Stats.ArePerMessage() {
 		return false
 	}
-	if k := e.Sequence(before, c); k.Even && k.Slow && k.Changes > 2 && e.Varies(before) {
+	outer := e.Sequence(before, c)
+	if changesSteadily := outer.Even && outer.Slow && outer.Changes > 2; changesSteadily && e.Varies(before) {
 		return true
 	}
 	k := e.Sequence(traits.Without(keys, c), c)
+	if k.Pairs <= 2 || k.Changes == 0 {
+		return false
+	}
+	if !col.InTopic {
+		return traits.TopicsRepeat(s) && !vocab.AreMeasured(col.Stats.Distinct)
+	}
 	neverReturns := k.Pairs > 4 && k.Changes == k.Pairs && k.Returns == 0
-	newLevel := col.InTopic && (col.Stats.ArePerMessage() || neverReturns && hasReturning(s, e, c))
-	newField := !col.InTopic && traits.TopicsRepeat(s) && !vocab.AreMeasured(col.Stats.Distinct)
-	return k.Pairs > 2 && k.Changes > 0 && (newLevel || newField)
+	return col.Stats.ArePerMessage() || neverReturns && hasRecurringID(s, e, c)
 }
 
-// hasReturning reports another column with ids that come again, as those of devices do.
-func hasReturning(s *model.Stream, e *model.Readings, c int) bool {
+// hasRecurringID reports whether another column has IDs that recur, as device IDs do.
+func hasRecurringID(s *model.Stream, e *model.Readings, c int) bool {
 	for i := range s.Columns {
-		if o := &s.Columns[i]; i != c && !o.Key && traits.Identifies(o) && e.Returns(i) {
+		o := &s.Columns[i]
+		if otherID := i != c && !o.Key && traits.Identifies(o); otherID && e.Returns(i) {
 			return true
 		}
 	}
 	return false
 }
 
-// hasRival reports a key that is not called as a device is, beside another column that may name the devices as well:
-// it separates the same rows, and the key has plain words or the other is named as a machine is; or it separates
-// fewer, and each has a steady interval.
-func hasRival(s *model.Stream, e *model.Readings, rest []int, c int) bool {
+// hasCompetingKey reports a key without a device-like name when another column could identify the devices. That column
+// either yields the same rows and looks more like a device, or yields fewer rows with a steady interval each.
+func hasCompetingKey(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	col := &s.Columns[c]
-	if col.InTopic || traits.RankByName(*col) == model.RankDevice && traits.HasDeviceName(col) || s.HasValue() {
+	namedAsDevice := traits.RankByName(*col) == model.RankDevice && traits.HasDeviceName(col)
+	if col.InTopic || namedAsDevice || s.HasValue() {
 		return false
 	}
 	for i := range s.Columns {
 		o, with := &s.Columns[i], append(slices.Clone(rest), i)
-		if serial := o.Stats.Integers && o.Stats.Min > 1e6 && o.Stats.Repeats; o.Key ||
-			!serial && (o.Type != "STRING" || traits.RankByName(*o) == model.RankNone) || len(o.Stats.Distinct) < 2 {
+		serialNumber := o.Stats.Integers && o.Stats.Min > minSerialNumber && o.Stats.Repeats
+		candidate := serialNumber || o.Type == "STRING" && traits.RankByName(*o) != model.RankNone
+		if o.Key || !candidate || len(o.Stats.Distinct) < 2 {
 			continue
 		}
 		better := !traits.Identifies(col) || vocab.OwnPlace.MatchString(col.From) || vocab.MachineWord.MatchString(o.Name)
-		if k := e.Sequence(with, c); k.Changes > 0 && k.Even && !k.InTurn ||
-			better && slices.Equal(e.GroupBy(with), e.GroupBy(append(slices.Clone(rest), c))) {
+		k := e.Sequence(with, c)
+		steady := k.Changes > 0 && k.Even && !k.InTurn
+		if steady || better && slices.Equal(e.GroupBy(with), e.GroupBy(append(slices.Clone(rest), c))) {
 			return true
 		}
 	}
 	return false
 }
 
-// saysWhere reports a level of the topic before the name of something that moves, which its messages have for its
-// place.
-func saysWhere(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+// isCurrentLocation reports a topic level that repeats the location field of a moving device.
+func isCurrentLocation(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	rest := traits.Without(keys, c)
-	if !s.Columns[c].InTopic || !e.Varies(traits.InTopic(s, rest)) || !slices.Equal(e.GroupBy(rest), e.GroupBy(keys)) ||
-		!slices.ContainsFunc(s.Columns, traits.Moving) {
+	redundantLevel := s.Columns[c].InTopic && e.Varies(traits.InTopic(s, rest)) &&
+		slices.Equal(e.GroupBy(rest), e.GroupBy(keys))
+	if !redundantLevel || !slices.ContainsFunc(s.Columns, traits.Moving) {
 		return false
 	}
 	return slices.ContainsFunc(s.Columns, func(o model.Column) bool {
-		return !o.InTopic && vocab.WhereWord.MatchString(o.Name) && len(o.Stats.Distinct) > 1 &&
-			slices.Contains(s.Columns[c].Stats.Distinct, o.Stats.First())
+		location := !o.InTopic && vocab.WhereWord.MatchString(o.Name) && len(o.Stats.Distinct) > 1
+		return location && slices.Contains(s.Columns[c].Stats.Distinct, o.Stats.First())
 	})
 }
 
-// copies reports a level of the topic under whose names the same numbers come at the same moment, again and again.
-func copies(s *model.Stream, e *model.Readings, rest []int, c int) bool {
+// carriesDuplicates reports a topic level whose names repeatedly carry the same numbers at the same time.
+func carriesDuplicates(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	if !s.Columns[c].InTopic {
 		return false
 	}
@@ -181,7 +216,8 @@ func copies(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 		}
 		for _, i := range e.Indicators {
 			switch x, y := e.Codes[i][before], e.Codes[i][row]; {
-			case x == 0, y == 0, s.Columns[i].Type != "DOUBLE", vocab.Diagnostic.MatchString(s.Columns[i].Name):
+			case x == 0, y == 0: // missing
+			case s.Columns[i].Type != "DOUBLE", vocab.Diagnostic.MatchString(s.Columns[i].Name): // not a measurement
 			case x != y:
 				return false
 			default:
@@ -192,20 +228,22 @@ func copies(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	return len(same) > 2
 }
 
-// withinText is a day with its time within a string.
-var withinText = vocab.Compile(`20\d\d-?[01]\d-?[0-3]\d[T ]\d\d:?\d\d`)
+// embeddedTimestamp matches a date and time inside a string.
+var embeddedTimestamp = vocab.Compile(`20\d\d-?[01]\d-?[0-3]\d[T ]\d\d:?\d\d`)
 
-// disjointFields finds a key under each of whose names stand other numbers: they may be kinds of messages of one
-// device. Where each device has these names, it is enough that most numbers are others.
+// disjointFields finds a key whose names have different fields, and so may be message types of one device. If every
+// device has these names, mostly different fields are enough.
 func disjointFields(s *model.Stream, e *model.Readings, keys []int) string {
 	for _, key := range keys {
 		c, each := &s.Columns[key], e.Shared(traits.Without(keys, key), key)
-		if c.KeyFixed || s.Drafts[0].Profile != nil || len(c.Stats.Distinct) < 2 ||
-			!each && slices.ContainsFunc(c.Stats.Distinct, vocab.IsID) {
+		exempt := c.KeyFixed || s.Drafts[0].Profile != nil || len(c.Stats.Distinct) < 2
+		if exempt || !each && slices.ContainsFunc(c.Stats.Distinct, vocab.IsID) {
 			continue
 		}
-		if own, shared, names := traits.Spread(s, e, key); names > 1 &&
-			(shared == 0 || each && own > shared && !s.HasValue() && s.Drafts[0].Rows == "") {
+		own, shared, names := traits.Spread(s, e, key)
+		flat := !s.HasValue() && s.Drafts[0].Rows == ""
+		mostlyDisjoint := each && own > shared && flat
+		if names > 1 && (shared == 0 || mostlyDisjoint) {
 			return fmt.Sprintf("%s have %s in common, and each has a row. They may be parts of one device, or kinds "+
 				"of its messages", prose.Clean(strings.Join(c.Stats.Distinct[:2], " and "), 50),
 				map[bool]string{true: "no value", false: "few values"}[shared == 0])
@@ -214,8 +252,7 @@ func disjointFields(s *model.Stream, e *model.Readings, keys []int) string {
 	return ""
 }
 
-// transientElements finds names in lists that are no addresses, and that most messages of a device lack: their rows
-// grow old.
+// transientElements finds list elements that are not addresses and are often absent. Their rows go stale.
 func transientElements(s *model.Stream, e *model.Readings, keys []int) string {
 	for _, key := range keys {
 		c := &s.Columns[key]
@@ -225,8 +262,10 @@ func transientElements(s *model.Stream, e *model.Readings, keys []int) string {
 			return fmt.Sprintf("each %s of the list has a row, but these seem to be what a camera sees pass. The row "+
 				"of one that is gone stays, with its last time", c.Name)
 		}
-		if !s.Drafts[0].Passes || !strings.Contains(c.From, "@") ||
-			slices.ContainsFunc(c.Stats.Distinct, vocab.IsHardID) || c.KeyGuessed || ofCounter(s, c) ||
+		if !s.Drafts[0].Passes || !strings.Contains(c.From, "@") || c.KeyGuessed {
+			continue
+		}
+		if slices.ContainsFunc(c.Stats.Distinct, vocab.IsHardID) || isCounterKey(s, c) ||
 			vocab.AreMeasured(c.Stats.Distinct) {
 			continue
 		}
@@ -248,11 +287,11 @@ func transientElements(s *model.Stream, e *model.Readings, keys []int) string {
 	return ""
 }
 
-// holdsBoth reports the elements of a list of which some are numbers, and others are not.
-func holdsBoth(c model.Column) bool { return c.From == "@" && c.Stats.Mixed() }
+// hasMixedElements reports a list of both numbers and other values.
+func hasMixedElements(c model.Column) bool { return c.From == "@" && c.Stats.Mixed() }
 
-// withoutKey names a column of a key that the user has said, and that some readings lack.
-func withoutKey(s *model.Stream, e *model.Readings) string {
+// incompleteUserKey describes a user-chosen key column that some readings lack.
+func incompleteUserKey(s *model.Stream, e *model.Readings) string {
 	for _, k := range s.KeyIndexes() {
 		if n := len(e.Instants) - e.Filled(k); n > 0 && !s.Columns[k].InTopic {
 			return fmt.Sprintf("%d of %d readings have no %s, and share a row. If they are of several devices, "+
@@ -262,7 +301,7 @@ func withoutKey(s *model.Stream, e *model.Readings) string {
 	return ""
 }
 
-// lacks reports readings that have none of the keys, while others have this one.
-func lacks(e *model.Readings, c int, rest []int) bool {
+// isSometimesMissing reports whether some readings lack key c, and no other key separates them.
+func isSometimesMissing(e *model.Readings, c int, rest []int) bool {
 	return e.Filled(c) < len(e.Instants) && len(e.Texts[c]) > 2 && !e.Varies(rest)
 }

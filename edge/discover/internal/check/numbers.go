@@ -15,14 +15,22 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Numbers that do not fit the others of their column are reported.
+// These checks report numbers that do not fit the rest of their column.
 
-// asDecimal names numbers that are filled up with zeros to two or four bytes.
-func asDecimal(s *model.Stream, _ *model.Readings) []model.Finding {
+const (
+	kiloExponent       = 3
+	largeJumpLog10     = 0.3 // about a factor of two
+	minScaledSlowValue = 100 // from here on, a slow quantity cannot really jump tenfold
+	maxSteadyDeviation = 0.5 // relative to a device's first reading
+)
+
+// paddedDecimals reports numbers that are zero-padded to the width of two or four hexadecimal bytes.
+func paddedDecimals(s *model.Stream, _ *model.Readings) []model.Finding {
 	var list []string
 	for _, c := range s.Columns {
-		if n := len(c.Stats.First()); c.Type == "DOUBLE" && c.Stats.Padded() && c.Stats.Integers && c.Settings == nil &&
-			(n == 4 || n == 8) {
+		padded := c.Type == "DOUBLE" && c.Stats.Padded() && c.Stats.Integers
+		hexWidth := len(c.Stats.First()) == 4 || len(c.Stats.First()) == 8
+		if padded && c.Settings == nil && hexWidth {
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, c.Stats.First()))
 		}
 	}
@@ -34,12 +42,11 @@ func asDecimal(s *model.Stream, _ *model.Readings) []model.Finding {
 		s.FixFor(firstListed(list), "type", "STRING"))
 }
 
-// magnitudeJumps names values that jump by ten, a hundred or a thousand: some of them may have another unit, or a
-// lost decimal mark.
+// magnitudeJumps reports jumps by a factor of 10, 100 or 1000, which suggest another unit or a lost decimal mark.
 func magnitudeJumps(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	by := e.GroupBy(s.KeyIndexes())
 	for i := range s.Columns {
-		c, n, wild, said := &s.Columns[i], 0, 0, ""
+		c, n, otherJumps, message := &s.Columns[i], 0, 0, ""
 		if c.Type != "DOUBLE" || !slices.Contains(s.Measurements(), c) {
 			continue
 		}
@@ -47,20 +54,22 @@ func magnitudeJumps(s *model.Stream, e *model.Readings) (out []model.Finding) {
 			for j := 1; j < len(list); j++ {
 				x, y := list[j-1], list[j]
 				if tens := traits.ByTens(x, y); tens > 0 {
-					if tens == 3 && len(list) > 3 ||
-						j > 1 && j < len(list)-1 && (movesPoint(x, y) || vocab.MovesSlowly(c.Name) && min(x, y) >= 100) { // once is enough: W, then kW
+					kilo := tens == kiloExponent && len(list) > 3
+					interior := j > 1 && j < len(list)-1
+					rescaled := movesPoint(x, y) || min(x, y) >= minScaledSlowValue && vocab.MovesSlowly(c.Name)
+					if kilo || interior && rescaled { // once is enough: W, then kW
 						n++
 					}
-					n, said = n+1,
+					n, message = n+1,
 						fmt.Sprintf("%s.%s jumps from %s to %s: has one of them another unit, or a lost decimal mark?",
 							s.Name, c.Name, prose.Number(x), prose.Number(y))
-				} else if x*y < 0 || x*y != 0 && math.Abs(math.Log10(y/x)) > 0.3 {
-					wild++
+				} else if x*y < 0 || x*y != 0 && math.Abs(math.Log10(y/x)) > largeJumpLog10 {
+					otherJumps++
 				}
 			}
 		}
-		if n > 1 && wild < 2*n { // among many other jumps these are chance
-			out = append(out, model.Finding{Column: c.Name, Message: said})
+		if n > 1 && otherJumps < 2*n { // among many other jumps these are chance
+			out = append(out, model.Finding{Column: c.Name, Message: message})
 		}
 	}
 	return out
@@ -72,21 +81,21 @@ func movesPoint(x, y float64) bool {
 	return small != math.Trunc(small) && large == math.Trunc(large)
 }
 
-// otherScales names a device whose numbers are whole, and tens larger than those with decimals of another one.
-func otherScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
+// deviceScaleMismatch reports a device whose integers are powers of ten above another device's decimals.
+func deviceScaleMismatch(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	keys, measures := s.KeyIndexes(), s.Measurements()
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c.Type != "DOUBLE" || c.Stats.Integers || vocab.GenericValue.MatchString(traits.QuantityName(s, c)) ||
-			!slices.Contains(measures, c) {
+		fractional := c.Type == "DOUBLE" && !c.Stats.Integers
+		if !fractional || vocab.GenericValue.MatchString(traits.QuantityName(s, c)) || !slices.Contains(measures, c) {
 			continue
 		}
 		var whole, others []int // the first reading of each device
 		for _, rows := range e.RowsByDevice(keys, i) {
 			first := e.Numbers[i][rows[0]]
+			deviates := func(row int) bool { return math.Abs(e.Numbers[i][row]/first-1) > maxSteadyDeviation }
 			switch {
-			case first == 0, slices.Contains(payload.KnownSentinels, first),
-				slices.ContainsFunc(rows, func(row int) bool { return math.Abs(e.Numbers[i][row]/first-1) > 0.5 }):
+			case first == 0, slices.Contains(payload.KnownSentinels, first), slices.ContainsFunc(rows, deviates):
 			case slices.ContainsFunc(rows, func(row int) bool {
 				return e.Numbers[i][row] != math.Trunc(e.Numbers[i][row])
 			}):
@@ -101,8 +110,8 @@ func otherScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 		bySize := func(x, y int) int {
 			return cmp.Or(cmp.Compare(math.Abs(e.Numbers[i][x]), math.Abs(e.Numbers[i][y])), x-y)
 		}
-		if large, small := slices.MaxFunc(whole, bySize),
-			slices.MaxFunc(others, bySize); traits.TensAbove(e.Numbers[i][large], e.Numbers[i][small]) {
+		large, small := slices.MaxFunc(whole, bySize), slices.MaxFunc(others, bySize)
+		if traits.TensAbove(e.Numbers[i][large], e.Numbers[i][small]) {
 			of := func(row int) string {
 				return prose.Number(e.Numbers[i][row]) + " on " +
 					prose.Clean(prose.Join(keys, func(k int) string { return e.Text(k, row) }), 60)
@@ -116,8 +125,8 @@ func otherScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	return out
 }
 
-// zerosLeftOut names them.
-func zerosLeftOut(s *model.Stream, _ *model.Readings) []model.Finding {
+// omittedZeros reports counts whose absence was interpreted as 0.
+func omittedZeros(s *model.Stream, _ *model.Readings) []model.Finding {
 	var names []string
 	for _, c := range s.Columns {
 		if c.Else == "0" {
@@ -131,9 +140,9 @@ func zerosLeftOut(s *model.Stream, _ *model.Readings) []model.Finding {
 		"means: unchanged, take else out of edge.yaml", s.Name, prose.Clean(strings.Join(names, ", "), prose.MaxListLength))
 }
 
-// rareKind names a main value that is another one together with a second column, right after a reading or with
-// another unit. One message of another kind is too little to find a key in.
-func rareKind(s *model.Stream, e *model.Readings) []model.Finding {
+// rareMessageType reports a main value that changes together with another column, within a burst or with a new unit. A
+// single message of another type is too little to infer a key from.
+func rareMessageType(s *model.Stream, e *model.Readings) []model.Finding {
 	main := s.MainIndex()
 	if main < 0 {
 		return nil
@@ -141,8 +150,7 @@ func rareKind(s *model.Stream, e *model.Readings) []model.Finding {
 	devices := e.RowsByDevice(s.KeyIndexes(), main)
 	for k := range s.Columns {
 		c := &s.Columns[k]
-		if k == main || c.Key || c.KeyGuessed || len(c.Stats.Distinct) > model.MaxFlagValues || c.IsMeasurement() ||
-			vocab.StateName.MatchString(c.Name) || c.Type == "STRING" && c.Stats.AreStates() || !c.Stats.Repeats {
+		if k == main || !mayBeMessageType(c) {
 			continue
 		}
 		for _, device := range slices.Sorted(maps.Keys(devices)) {
@@ -150,12 +158,14 @@ func rareKind(s *model.Stream, e *model.Readings) []model.Finding {
 			for i, gap := range e.Gaps(rows) {
 				x, y, one, other := e.Numbers[main][rows[i]], e.Numbers[main][rows[i+1]], e.Text(k, rows[i]),
 					e.Text(k, rows[i+1])
-				atOnce := gap < model.OneBurst && s.LongestGap > 10*gap && x*y != 0 &&
-					math.Abs(x-y) > max(math.Abs(x), math.Abs(y))/4
-				if one != other && one != "" && other != "" &&
-					(atOnce || x != y &&
-						(c.Type == "BOOLEAN" && vocab.NotOfNow.MatchString(c.Name) || vocab.NotOfNow.MatchString(other)) ||
-						c.IsUnitColumn() && !sameQuantity(one, other)) {
+				if one == other || one == "" || other == "" {
+					continue
+				}
+				inBurst := gap < model.OneBurst && s.LongestGap > 10*gap
+				jumpsAtOnce := inBurst && x*y != 0 && math.Abs(x-y) > max(math.Abs(x), math.Abs(y))/4
+				notCurrent := x != y && marksNotCurrent(c, other)
+				otherQuantity := c.IsUnitColumn() && !sameQuantity(one, other)
+				if jumpsAtOnce || notCurrent || otherQuantity {
 					return oneFinding("%s.%s is %s while %s is %s, and %s while it is %s. The last one wins. If "+
 						"these are kinds of messages: %s",
 						s.Name, s.Columns[main].Name, prose.Number(x), c.Name, prose.Clean(model.PlainValue(one), 30),
@@ -166,4 +176,19 @@ func rareKind(s *model.Stream, e *model.Readings) []model.Finding {
 		}
 	}
 	return nil
+}
+
+// mayBeMessageType reports whether c has a few repeating values and is not a key, measurement or state.
+func mayBeMessageType(c *model.Column) bool {
+	fewValues := len(c.Stats.Distinct) <= model.MaxFlagValues && c.Stats.Repeats
+	if c.Key || c.KeyGuessed || !fewValues {
+		return false
+	}
+	state := vocab.StateName.MatchString(c.Name) || c.Type == "STRING" && c.Stats.AreStates()
+	return !c.IsMeasurement() && !state
+}
+
+// marksNotCurrent reports whether a flag's name, or a value, says that a reading is not a live one.
+func marksNotCurrent(c *model.Column, value string) bool {
+	return c.Type == "BOOLEAN" && vocab.NotOfNow.MatchString(c.Name) || vocab.NotOfNow.MatchString(value)
 }

@@ -8,8 +8,8 @@ import (
 	"signalbox/edge/discover/internal/prose"
 )
 
-// retainedOnly names devices of which there is nothing but what the broker has kept, while most others send again and
-// again. Such a message may be years old, and without a time of its own it looks like one of now.
+// retainedOnly reports devices with only retained messages while most others are live. Such a message may be years
+// old, but looks current without a timestamp.
 func retainedOnly(s *model.Stream, _ *model.Readings) []model.Finding {
 	live, topics := map[string]int{}, map[string]string{}
 	var all []string
@@ -38,7 +38,7 @@ func retainedOnly(s *model.Stream, _ *model.Readings) []model.Finding {
 		prose.ShellWord(prose.Clean(topics[kept[0]], 200)))
 }
 
-// NamesIn are the levels of a topic that are variable in its pattern.
+// NamesIn returns the levels of a topic that are variable in its pattern.
 func NamesIn(levels []model.Level, topic string) (out string) {
 	for i, part := range strings.Split(topic, "/") {
 		if i >= len(levels) || levels[i].Variable {

@@ -12,24 +12,27 @@ import (
 	"signalbox/engine/sql"
 )
 
-// stalledTime names a time that does not go on while the values change: then the newest value is not known.
+// stalledTime reports an event time that does not advance while values change, so the latest value is unknown.
 func stalledTime(s *model.Stream, e *model.Readings) []model.Finding {
 	by := e.GroupBy(s.KeyIndexes())
-	if len(s.Drafts) != 1 || s.Drafts[0].Time.From == "received" ||
-		traits.HasRowTimes(s.Drafts[0]) && s.Drafts[0].Rows != "" {
+	hasEventTime := len(s.Drafts) == 1 && s.Drafts[0].Time.From != "received"
+	if !hasEventTime || traits.HasRowTimes(s.Drafts[0]) && s.Drafts[0].Rows != "" {
 		return nil
 	}
 	for _, i := range e.Indicators {
 		c := &s.Columns[i]
-		if c.Type != "DOUBLE" || c.From == s.Drafts[0].Time.From ||
-			c != s.MainValue() &&
-				(traits.IsMetadata(c) || vocab.Diagnostic.MatchString(c.Name) || !vocab.NamesQuantity(c.Name)) {
+		if c.Type != "DOUBLE" || c.From == s.Drafts[0].Time.From {
+			continue
+		}
+		incidental := traits.IsMetadata(c) || vocab.Diagnostic.MatchString(c.Name) || !vocab.NamesQuantity(c.Name)
+		if incidental && c != s.MainValue() {
 			continue
 		}
 		last, pairs, still := map[int]int{}, 0, 0
 		for row, device := range by {
-			if before, ok := last[device]; ok && e.Codes[i][row] > 0 && e.Codes[i][before] > 0 &&
-				e.Message(row) != e.Message(before) {
+			before, ok := last[device]
+			bothPresent := ok && e.Codes[i][row] > 0 && e.Codes[i][before] > 0
+			if bothPresent && e.Message(row) != e.Message(before) {
 				if pairs++; e.Codes[i][row] != e.Codes[i][before] && !e.Times[row].After(e.Times[before]) {
 					still++
 				}
@@ -46,7 +49,7 @@ func stalledTime(s *model.Stream, e *model.Readings) []model.Finding {
 	return nil
 }
 
-// devicesWithoutRows names devices that have readings, and are not among the latest values.
+// devicesWithoutRows reports devices that have readings but no row in the table of latest values.
 func devicesWithoutRows(in *Input) (out []model.Finding, err error) {
 	s := in.Stream
 	e := in.Readings

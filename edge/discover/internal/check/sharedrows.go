@@ -15,8 +15,10 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Each row is one device, and each device is one row. However a key was found, the readings are held against these
-// two; where they do not bear it out, the user says what the key is.
+// These checks test the readings against the rule that one row is one device, however the key was chosen.
+
+// minRounds is the number of bursts needed to establish their size.
+const minRounds = 3
 
 // overwrittenReadings finds readings of which only one would be kept.
 func overwrittenReadings(s *model.Stream, e *model.Readings, keys []int) string {
@@ -31,10 +33,15 @@ func overwrittenReadings(s *model.Stream, e *model.Readings, keys []int) string 
 func missingKeyColumns(s *model.Stream, e *model.Readings, keys []int) string {
 	var list []string
 	unsettled := traits.Unsettled(s, e, keys, func(i int) model.Rank { return traits.RankBeside(s, i) })
+	actsAsKey := func(i int) bool {
+		return rotatesInRow(s, e, keys, i) || rotatesInBursts(s, e, keys, i) || mayProveKeyLater(s, e, keys, i)
+	}
 	for i := range s.Columns {
-		if c := &s.Columns[i]; !c.KeyGuessed && !c.KeyRejected &&
-			(slices.Contains(unsettled, i) ||
-				!c.Key && (takesTurns(s, e, keys, i) || fillsBursts(s, e, keys, i) || mayDiffer(s, e, keys, i))) {
+		c := &s.Columns[i]
+		if c.KeyGuessed || c.KeyRejected {
+			continue
+		}
+		if slices.Contains(unsettled, i) || !c.Key && actsAsKey(i) {
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, c.Stats.Examples()))
 		}
 	}
@@ -48,46 +55,51 @@ func missingKeyColumns(s *model.Stream, e *model.Readings, keys []int) string {
 	return ""
 }
 
-// takesTurns reports names that go round within a row: devices may have the same readings.
-func takesTurns(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+// rotatesInRow reports names that rotate within a row. It finds devices even when their readings are equal.
+func rotatesInRow(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col := &s.Columns[c]
 	r := traits.RankBeside(s, c)
-	if r == model.RankNone || r == model.RankKind || len(col.Stats.Distinct) < 2 ||
-		col.Type != "STRING" && r != model.RankPart {
+	namedAsKey := r != model.RankNone && r != model.RankKind
+	holdsNames := col.Type == "STRING" || r == model.RankPart
+	if !namedAsKey || len(col.Stats.Distinct) < 2 || !holdsNames {
 		return false
 	}
 	k := e.Sequence(keys, c)
 	if col.Type != "STRING" { // the pins of a board
-		return k.Changes > 0 && k.Stays > 0 && !k.Even && !strings.HasPrefix(vocab.LastPart(col.Name), "chan") &&
+		irregular := k.Changes > 0 && k.Stays > 0 && !k.Even
+		return irregular && !strings.HasPrefix(vocab.LastPart(col.Name), "chan") &&
 			len(col.Stats.Distinct) <= traits.MaxRooms
 	}
-	return k.InTurn && k.Changes == k.Pairs && k.Changes > 2
+	return rotates(k) && k.Changes > 2
 }
 
-// fillsBursts reports words that go round within each burst of a row, in messages with the same fields. Whatever they
-// are called, they are no states: the last one would always win.
-func fillsBursts(s *model.Stream, e *model.Readings, keys []int, c int) bool {
-	if v := s.Columns[c].Stats; v.Words < v.Count || len(v.Distinct) < 2 || !v.Repeats || v.AreUnits() ||
-		len(s.Columns) < len(keys)+2 {
+// rotatesInBursts reports words that rotate within each burst, in messages with the same fields. They cannot be
+// states, because the last would always win.
+func rotatesInBursts(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+	v := s.Columns[c].Stats
+	repeatingWords := v.Words >= v.Count && len(v.Distinct) > 1 && v.Repeats
+	if !repeatingWords || v.AreUnits() || len(s.Columns) < len(keys)+2 {
 		return false
 	}
 	k := e.Sequence(keys, c)
-	return k.InTurn && k.Changes == k.Pairs && k.Quick*2 >= k.Changes && k.Quick < k.Changes && !traits.OtherFields(s, e, c)
+	inBursts := k.Quick*2 >= k.Changes && k.Quick < k.Changes
+	return rotates(k) && inBursts && !traits.OtherFields(s, e, c)
 }
 
-// alternatingValues finds values that go round between a few that each come again: several devices send them, and no
-// key says which.
+// alternatingValues finds a value that alternates between a few levels, as when several devices share a row.
 func alternatingValues(s *model.Stream, e *model.Readings, by []int) string {
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c.Type != "DOUBLE" || c.Key || vocab.Diagnostic.MatchString(c.Name) && c.Stats.Min < 0 ||
-			vocab.NotAveraged.MatchString(c.Name) && !vocab.Position.MatchString(c.Name) {
+		signalLevel := vocab.Diagnostic.MatchString(c.Name) && c.Stats.Min < 0
+		discrete := vocab.NotAveraged.MatchString(c.Name) && !vocab.Position.MatchString(c.Name)
+		if !isNumericValue(c) || signalLevel || discrete {
 			continue
 		}
 		for _, list := range e.NumberSeries(i, by) {
-			list = slices.DeleteFunc(list, func(f float64) bool { return slices.Contains(payload.KnownSentinels, f) }) // a loose probe
+			// A loose probe alternates with a sentinel.
+			list = slices.DeleteFunc(list, func(f float64) bool { return slices.Contains(payload.KnownSentinels, f) })
 
-			// else it is off and on, or the last digit
+			// Integers that differ by 1 are a switch, or noise in the last digit.
 			if traits.GoesRound(list) && (!c.Stats.Integers || slices.Max(list)-slices.Min(list) > 1) {
 				return fmt.Sprintf("%s goes to and fro between %s and %s. Several devices may send it",
 					c.Name, prose.Number(list[0]), prose.Number(list[1]))
@@ -97,7 +109,7 @@ func alternatingValues(s *model.Stream, e *model.Readings, by []int) string {
 	return ""
 }
 
-// cyclingValues finds the same by the clock, in the main value. So there may be many devices, and messages may be lost.
+// cyclingValues finds such a rotation in the main value by its period, which tolerates many devices and lost messages.
 func cyclingValues(s *model.Stream, e *model.Readings) string {
 	at := s.MainIndex()
 	if at < 0 || s.Columns[at].Stats.Integers && s.Columns[at].Stats.Max-s.Columns[at].Stats.Min < 2 {
@@ -117,15 +129,19 @@ func cyclingValues(s *model.Stream, e *model.Readings) string {
 	return ""
 }
 
-// burstValues finds a value that comes several times in each round, and differs then: one device says it once.
+// burstValues finds a field with several different values in every burst. One device would send it once.
 func burstValues(s *model.Stream, e *model.Readings, by []int, numbers bool) string {
 	for i, c := range s.Columns {
-		excluded := numbers && c.Type != "DOUBLE" || len(s.Drafts[0].Others) > 0 || c.Key || c.From == "key($.*)"
-		metadata := traits.IsMetadata(&c) || vocab.TransientName.MatchString(c.Name) && c.Type != "STRING" ||
-			vocab.TimeNames.MatchString(c.Name)
+		isKey := c.Key || c.From == "key($.*)"
+		wrongType := numbers && c.Type != "DOUBLE"
+		if wrongType || len(s.Drafts[0].Others) > 0 || isKey {
+			continue
+		}
+		transient := vocab.TransientName.MatchString(c.Name) && c.Type != "STRING"
+		metadata := traits.IsMetadata(&c) || transient || vocab.TimeNames.MatchString(c.Name)
 		diagnostic := vocab.Diagnostic.MatchString(c.Name) && c.Stats.Min > 0
 		state := c.Stats.AreStates() && len(s.Keys()) > 0
-		if excluded || metadata || diagnostic || state {
+		if metadata || diagnostic || state {
 			continue
 		}
 		devices := make([][]int, len(by)+1)
@@ -135,7 +151,7 @@ func burstValues(s *model.Stream, e *model.Readings, by []int, numbers bool) str
 			}
 		}
 		for _, rows := range devices {
-			n := perRound(e, rows)
+			n := burstSize(e, rows)
 			for from := 0; n > 1 && from+n <= len(rows); from += n {
 				if !slices.ContainsFunc(rows[from:from+n], func(row int) bool {
 					return e.Codes[i][row] != e.Codes[i][rows[from]]
@@ -153,10 +169,9 @@ func burstValues(s *model.Stream, e *model.Readings, by []int, numbers bool) str
 	return ""
 }
 
-// perRound is how many of some readings stand between two long pauses, when that is always the same, three times or
-// more; else 0.
-func perRound(e *model.Readings, rows []int) int {
-	for n := 2; n <= payload.MaxPositions && len(rows) >= 3*n; n++ {
+// burstSize returns the number of readings between long pauses if it is constant, or 0.
+func burstSize(e *model.Readings, rows []int) int {
+	for n := 2; n <= payload.MaxPositions && len(rows) >= minRounds*n; n++ {
 		within, between := time.Duration(0), time.Duration(math.MaxInt64)
 		for i := 1; i < len(rows); i++ {
 			if gap := e.Times[rows[i]].Sub(e.Times[rows[i-1]]); i%n == 0 {
@@ -172,35 +187,45 @@ func perRound(e *model.Readings, rows []int) int {
 	return 0
 }
 
-// mayDiffer reports a column that is no key, and changes within a row as the names of devices might. Only a longer
-// time would show it.
-func mayDiffer(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+// mayProveKeyLater reports a non-key column that changes like device names, in a capture too short to be sure.
+func mayProveKeyLater(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col := &s.Columns[c]
-	if !e.Brief || col.InTopic || col.KeyRejected || traits.RankByName(*col) == model.RankPosition ||
-		col.Stats.AreStates() || col.Stats.AreUnits() {
+	if !e.Brief || col.InTopic || col.KeyRejected {
 		return false
 	}
-	k, ids := e.Sequence(keys, c),
-		traits.Identifies(col) && (col.Stats.Words > 0 || col.Stats.Repeats || col.Stats.LongNumbers())
+	rank := traits.RankByName(*col)
+	if rank == model.RankPosition || col.Stats.AreStates() || col.Stats.AreUnits() {
+		return false
+	}
+	k := e.Sequence(keys, c)
+	idLike := col.Stats.Words > 0 || col.Stats.Repeats || col.Stats.LongNumbers()
+	ids := traits.Identifies(col) && idLike
+	erratic := !k.Even && !k.Slow && k.Changes*2 > k.Pairs
 	switch {
 	case k.Changes == 0, k.Together:
 		return false
-	// nothing else names a device, and no interval shows one
-	case !traits.KeyNamesDevices(s, e, keys) && !k.Even && !k.Slow && k.Changes*2 > k.Pairs && isAnyText(col):
+		// nothing else names a device, and no interval shows one
+	case !traits.KeyNamesDevices(s, e, keys) && erratic && isUnclassifiedString(col):
 		return true
-	case traits.RankByName(*col) == model.RankNone:
+	case rank == model.RankNone:
 		return false
 	case ids && !traits.KeyNamesDevices(s, e, keys): // and nothing else names a device
 		return e.TooFewMessages(keys) || vocab.IsHardID(col.Stats.First())
 	}
-	reading := col.Type == "DOUBLE" && traits.RankByName(*col) > model.RankPart &&
-		(traits.KeyNamesDevices(s, e, keys) || vocab.IsKnownWord(vocab.LastPart(col.Name)))
-	return e.TooFewMessages(keys) && !k.Slow && !reading ||
-		k.Changes*2 >= k.Pairs && traits.Jumps(s, e, keys) && !vocab.SlowQuantity.MatchString(col.Name)
+	weaklyNamedNumber := col.Type == "DOUBLE" && rank > model.RankPart
+	reading := weaklyNamedNumber && (traits.KeyNamesDevices(s, e, keys) || vocab.IsKnownWord(vocab.LastPart(col.Name)))
+	if e.TooFewMessages(keys) && !k.Slow && !reading {
+		return true
+	}
+	return k.Changes*2 >= k.Pairs && traits.Jumps(s, e, keys) && !vocab.SlowQuantity.MatchString(col.Name)
 }
 
-// isAnyText reports a string that is not known to be a value, a time or a number of a message.
-func isAnyText(c *model.Column) bool {
-	return (c.Stats.Words > 0 || c.Stats.LooksLikeID) && !c.Split && !c.Stats.ArePerMessage() &&
-		!vocab.TransientName.MatchString(vocab.Snake(c.Name)) && !vocab.GenericValue.MatchString(c.Name) && c.From != "$"
+// isUnclassifiedString reports a string that is not known to be a value, time or message ID.
+func isUnclassifiedString(c *model.Column) bool {
+	text := (c.Stats.Words > 0 || c.Stats.LooksLikeID) && !c.Split
+	if !text || c.Stats.ArePerMessage() {
+		return false
+	}
+	return !vocab.TransientName.MatchString(vocab.Snake(c.Name)) && !vocab.GenericValue.MatchString(c.Name) &&
+		c.From != "$"
 }

@@ -8,9 +8,9 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Gateways pass on a register of Modbus without its sign: a freezer at -19.5 °C says 65341.
+// Gateways forward Modbus registers unsigned: a freezer at -19.5 °C sends 65341.
 
-// guessedSigns names the columns that got one.
+// guessedSigns reports columns that were guessed to be signed.
 func guessedSigns(s *model.Stream, _ *model.Readings) []model.Finding {
 	list := slices.DeleteFunc(slices.Clone(s.Columns), func(c model.Column) bool {
 		return c.Signed == 0 || c.HasSetting("signed")
@@ -24,19 +24,19 @@ func guessedSigns(s *model.Stream, _ *model.Readings) []model.Finding {
 
 var south, west = vocab.Compile(`(?i)^s(outh)?$`), vocab.Compile(`(?i)^w(est)?$`)
 
-// signsApart names signs that their numbers do not get. Only the user can turn a column: the next device may write
-// its minus itself.
-func signsApart(s *model.Stream, _ *model.Readings) (out []model.Finding) {
-	turned := slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Divide < 0 })
+// unappliedSigns reports signs that are sent apart from their numbers. Only the user can negate a column, because the
+// next device may send its own minus.
+func unappliedSigns(s *model.Stream, _ *model.Readings) (out []model.Finding) {
+	negated := slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Divide < 0 })
 	for _, c := range s.Columns {
-		isSign := vocab.SignTerm.MatchString(c.Name) && len(c.Stats.Distinct) <= 2 &&
-			(c.Type == "BOOLEAN" || len(c.Stats.First()) == 1 || c.Stats.First() == "-1")
+		flagLike := c.Type == "BOOLEAN" || len(c.Stats.First()) == 1 || c.Stats.First() == "-1"
+		isSign := vocab.SignTerm.MatchString(c.Name) && len(c.Stats.Distinct) <= 2 && flagLike
 		switch {
 		case isSouthOrWest(s, &c):
 			out = append(out,
 				model.Findingf("%s.%s is south or west, and has no minus. If that is so for all devices: %s",
 					s.Name, c.Name, s.FixFor(c.Name, "divide", "-1")))
-		case isSign && !turned && s.MainValue() != nil:
+		case isSign && !negated && s.MainValue() != nil:
 			out = append(out,
 				model.Findingf("%s: %s (%s) may be the sign of a number, which does not get it. If that is always "+
 					"below 0: --set %[1]s.COLUMN.divide=-1. Else turn it in SQL", s.Name, c.Name, c.Stats.Examples()))
@@ -45,15 +45,17 @@ func signsApart(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	return out
 }
 
-// isSouthOrWest reports a coordinate above 0 with such a letter behind it, or in a field of its own.
+// isSouthOrWest reports a positive coordinate with S or W as a suffix or in a separate field.
 func isSouthOrWest(s *model.Stream, c *model.Column) bool {
 	_, latitude, ok := traits.Coordinate(c)
 	side := west
 	if latitude {
 		side = south
 	}
-	return ok && c.Stats.Max > 0 &&
-		(side.MatchString(c.Unit) || c.Stats.Min >= 0 && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
-			return vocab.HemisphereTerm.MatchString(o.Name) && slices.ContainsFunc(o.Stats.Distinct, side.MatchString)
-		}))
+	if positive := ok && c.Stats.Max > 0; !positive {
+		return false
+	}
+	return side.MatchString(c.Unit) || c.Stats.Min >= 0 && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
+		return vocab.HemisphereTerm.MatchString(o.Name) && slices.ContainsFunc(o.Stats.Distinct, side.MatchString)
+	})
 }

@@ -12,34 +12,43 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// A measurement that stays in a string has no mean and no limit. Whatever the text looks like, it shows in digits
-// that change while the device stays.
+// A measurement inside a string gets no mean and no limit. It shows as digits that change within a device.
+
+// Length thresholds, in bytes.
+const (
+	minPaddedIDLength  = 6 // shorter zero-padded numbers may be measurements
+	minEncodedLength   = 8
+	maxTimestampLength = 35
+	longPayload        = 40
+)
 
 var (
-	// beyondRange is what an instrument says that cannot measure so little, or so much.
+	// beyondRange matches an out-of-range reading, such as <0.5.
 	beyondRange = vocab.Compile(`^[<>]=? ?-?\d`)
-	// onlyNumbers are numbers between blanks.
+	// onlyNumbers matches numbers separated by spaces.
 	onlyNumbers = vocab.Compile(`^[-\d.]+( [-\d.]+)+$`)
-	// numberAndLetters may be a number in a unit that nobody knows: 1000M.
+	// numberAndLetters matches a number with an unknown unit: 1000M.
 	numberAndLetters = vocab.Compile(`^-?\d[\d.,]* ?\pL+$`)
-	// memberNumber is a number in JSON.
-	memberNumber = vocab.Compile(`": ?-?\d`)
-	// pairBehind is a value with a name of its own behind another value: 21.5, air: 40.
-	pairBehind = vocab.Compile(`, *\pL[^,;|:=]*[:=] *[^ /]`)
-	// duration are times that something takes: PT86S, 0h52.
+	// jsonNumberField matches a numeric JSON field.
+	jsonNumberField = vocab.Compile(`": ?-?\d`)
+	// trailingPair matches a named value after another value: 21.5, air: 40.
+	trailingPair = vocab.Compile(`, *\pL[^,;|:=]*[:=] *[^ /]`)
+	// duration matches PT86S and 0h52.
 	duration = vocab.Compile(`^(-?P(\d+D)?T[\d.HM-]*\d[HMS]|\d+h ?\d+(m|min)?)$`)
 )
 
-// numbersInStrings names strings that hold measurements.
+// numbersInStrings reports strings that hold measurements.
 func numbersInStrings(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	by := e.GroupBy(s.KeyIndexes())
 	var list []string
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		noText := c.Type != "STRING" || c.Key || c.InTopic || c.Split || len(c.Stats.Distinct) == 0 && !c.AsJSON
+		if !isStringField(c) || len(c.Stats.Distinct) == 0 && !c.AsJSON {
+			continue
+		}
 		isCode := c.Stats.Words == 0 && (vocab.AlarmTerm.MatchString(c.Name) || vocab.IsLabel.MatchString(c.Name))
-		if noText || traits.ByteEncoding(c) != "" || c.Stats.InUnitOrWords() || isCode || hasValueOf(s, c) ||
-			traits.IsRadioChannel(s, c) {
+		handled := traits.ByteEncoding(c) != "" || c.Stats.InUnitOrWords() || hasParsedSibling(s, c)
+		if handled || isCode || traits.IsRadioChannel(s, c) {
 			continue
 		}
 		if c.Stats.Localized > 0 && c.Stats.CommaAmbiguous && c.Stats.Words == 0 {
@@ -50,7 +59,7 @@ func numbersInStrings(s *model.Stream, e *model.Readings) (out []model.Finding) 
 			out = append(out,
 				model.Findingf("%s.%s has texts such as %s, which means and limits do not see. For an alert, write a "+
 					"rule with LIKE '%.1[3]s%%'", s.Name, c.Name, prose.Clean(c.Stats.Distinct[at], 40)))
-		} else if text := withNumbers(s, e, i, by); text != "" {
+		} else if text := measurementExample(s, e, i, by); text != "" {
 			list = append(list, fmt.Sprintf("%s ('%s')", c.Name, prose.Clean(text, 40)))
 		} else if at := slices.IndexFunc(c.Stats.Distinct, numberAndLetters.MatchString); at >= 0 &&
 			vocab.QuantityWord.MatchString(vocab.LastPart(c.Name)) && !c.HoldsNumbers() { // although it has not changed
@@ -69,14 +78,16 @@ func numbersInStrings(s *model.Stream, e *model.Readings) (out []model.Finding) 
 	return append(out, note)
 }
 
-// withZeros names short numbers that stay strings because zeros stand before them.
-func withZeros(s *model.Stream, _ *model.Readings) []model.Finding {
+// paddedStrings reports short numbers that stay strings because of leading zeros.
+func paddedStrings(s *model.Stream, _ *model.Readings) []model.Finding {
 	var list []string
 	for _, c := range s.Columns {
-		zeroPadded := c.Type == "STRING" && c.Stats.Padded() && c.Stats.Max > 0 && len(c.Stats.First()) < 6
-		isValue := !c.Key && !c.InTopic && !c.Split && !traits.IsMetadata(&c)
-		if zeroPadded && isValue && !model.NamesIt(c.Name, c.Stats) && traits.RankByName(c) != model.RankDevice &&
-			traits.ByteEncoding(&c) == "" {
+		zeroPadded := c.Stats.Padded() && c.Stats.Max > 0 && len(c.Stats.First()) < minPaddedIDLength
+		if !isStringField(&c) || !zeroPadded || traits.IsMetadata(&c) {
+			continue
+		}
+		isID := model.NamesIt(c.Name, c.Stats) || traits.RankByName(c) == model.RankDevice
+		if !isID && traits.ByteEncoding(&c) == "" {
 			list = append(list, fmt.Sprintf("%s (%s)", c.Name, c.Stats.First()))
 		}
 	}
@@ -93,30 +104,35 @@ func hasChildColumns(s *model.Stream, c *model.Column) bool {
 	return slices.ContainsFunc(s.Columns, func(o model.Column) bool { return strings.HasPrefix(o.From, path+".") })
 }
 
-// hasValueOf reports a raw text beside which the device sends its number.
-func hasValueOf(s *model.Stream, c *model.Column) bool {
+// hasParsedSibling reports whether c is the raw form of another column.
+func hasParsedSibling(s *model.Stream, c *model.Column) bool {
 	return slices.ContainsFunc(s.Columns, func(o model.Column) bool { return o.Name+"_raw" == c.Name })
 }
 
-// withNumbers returns a string of a column that holds measurements, "" if none does.
-func withNumbers(s *model.Stream, e *model.Readings, i int, by []int) string {
+// measurementExample returns a value of column i that contains measurements, or "".
+func measurementExample(s *model.Stream, e *model.Readings, i int, by []int) string {
 	c := &s.Columns[i]
 	coded := vocab.RawWord.MatchString(c.Name) || vocab.GenericValue.MatchString(c.Name) || c.From == "$"
+	changing := len(e.Texts[i]) > 2
+	mayBeSentence := c.From == "$" && !c.Stats.Repeats && !vocab.ProductInfo.MatchString(c.Name)
+	mayHoldData := coded || !vocab.Technical.MatchString(c.Name)
 	for _, text := range e.Texts[i] {
-		inObject := c.AsJSON && len(e.Texts[i]) > 2 && memberNumber.MatchString(text) && !hasChildColumns(s, c)
-		inList := c.AsJSON && c.HoldsNumbers() && strings.HasPrefix(text, "[") && vocab.DigitsOf(text) != ""
-		inPair := pairBehind.MatchString(text) && s.Drafts[0].Format.Name == "pairs"
-		variesOrLong := len(e.Texts[i]) > 2 || c.From == "$" && len(text) > 40
-		inSeries := vocab.SeveralDecimals.MatchString(text) && variesOrLong &&
-			(coded || !vocab.Technical.MatchString(c.Name))
-		inSentence := c.From == "$" && !c.Stats.Repeats && !vocab.ProductInfo.MatchString(c.Name) && hasNumber(text)
-		if inObject || inList || inPair || inSeries || inSentence {
+		if c.AsJSON {
+			inObject := changing && jsonNumberField.MatchString(text) && !hasChildColumns(s, c)
+			inList := c.HoldsNumbers() && strings.HasPrefix(text, "[") && vocab.DigitsOf(text) != ""
+			if inObject || inList {
+				return text
+			}
+		}
+		inPair := trailingPair.MatchString(text) && s.Drafts[0].Format.Name == "pairs"
+		variesOrLong := changing || c.From == "$" && len(text) > longPayload
+		inDecimals := vocab.SeveralDecimals.MatchString(text) && variesOrLong && mayHoldData
+		inSentence := mayBeSentence && hasNumber(text)
+		if inPair || inDecimals || inSentence {
 			return text
 		}
 	}
-	if text := c.Stats.First(); c.From == "$" && len(s.Measurements()) == 0 &&
-		strings.Count(vocab.DigitsOf(text), " ") > 4 && len(strings.Fields(text)) > 2 &&
-		!vocab.WholeTime.MatchString(text) && (!withinText.MatchString(text) || strings.Contains(text, "\n")) { // a report
+	if text := c.Stats.First(); c.From == "$" && len(s.Measurements()) == 0 && isTextReport(text) {
 		return text
 	}
 	if at := slices.IndexFunc(c.Stats.Distinct, func(text string) bool {
@@ -124,26 +140,21 @@ func withNumbers(s *model.Stream, e *model.Readings, i int, by []int) string {
 	}); at >= 0 && len(c.Stats.Distinct) > 1 && !vocab.NoReading.MatchString(c.Name) {
 		return c.Stats.Distinct[at]
 	}
-	if at := slices.IndexFunc(e.Texts[i], vocab.Hexadecimal.MatchString); at >= 0 && vocab.HasMeasurement(c.Name) &&
-		!c.Stats.Mixed() && c.Stats.Quoted > 0 && !vocab.RawWord.MatchString(c.Name) && !vocab.IDWord.MatchString(c.Name) {
+	measurement := vocab.HasMeasurement(c.Name) && !vocab.RawWord.MatchString(c.Name) &&
+		!vocab.IDWord.MatchString(c.Name)
+	quoted := !c.Stats.Mixed() && c.Stats.Quoted > 0
+	if at := slices.IndexFunc(e.Texts[i], vocab.Hexadecimal.MatchString); at >= 0 && measurement && quoted {
 		return e.Texts[i][at]
 	}
-	if model.NamesIt(c.Name, c.Stats) || c.KeyRejected && !onlyNumbers.MatchString(c.Stats.First()) ||
-		vocab.Technical.MatchString(c.Name) && !coded && (c.Stats.Words > 0 || c.Stats.LooksLikeID) {
+	isName := model.NamesIt(c.Name, c.Stats) || c.KeyRejected && !onlyNumbers.MatchString(c.Stats.First())
+	technical := !mayHoldData && (c.Stats.Words > 0 || c.Stats.LooksLikeID)
+	if isName || technical {
 		return ""
 	}
 	last, changes := map[int]string{}, 0
 	for row, device := range by {
 		text := e.Texts[i][e.Codes[i][row]]
-		plain := vocab.NumberText.MatchString(strings.Trim(text, `"`)) && (c.HoldsNumbers() || coded && decoded(s))
-		// undecoded, unless the readings have measurements beside them
-		bytes := !strings.ContainsAny(text, " .,:;|") && len(text) > 7 && !vocab.OneNumber.MatchString(text)
-		isTime := vocab.WholeTime.MatchString(text) || vocab.MeterTime.MatchString(text) ||
-			vocab.FullTime.MatchString(text) && len(text) < 36
-		isDate := len(payload.PatternsOf(text)) > 0 && vocab.DateLike.MatchString(text) &&
-			(strings.Contains(text, ":") || !strings.Contains(text, " "))
-		decodedElsewhere := bytes && s.MainValue() != nil && (!coded || decoded(s))
-		if vocab.DigitsOf(text) == "" || plain || isTime || isDate || decodedElsewhere {
+		if vocab.DigitsOf(text) == "" || isDateOrTime(text) || isReadElsewhere(s, c, text, coded) {
 			continue
 		}
 		if before, ok := last[device]; ok && vocab.DigitsOf(before) != vocab.DigitsOf(text) {
@@ -156,6 +167,35 @@ func withNumbers(s *model.Stream, e *model.Readings, i int, by []int) string {
 	return ""
 }
 
+// isTextReport reports whether text has several words and many numbers, and is not just a time or a log line.
+func isTextReport(text string) bool {
+	manyNumbers := strings.Count(vocab.DigitsOf(text), " ") > 4 && len(strings.Fields(text)) > 2
+	logLine := embeddedTimestamp.MatchString(text) && !strings.Contains(text, "\n")
+	return manyNumbers && !vocab.WholeTime.MatchString(text) && !logLine
+}
+
+func isDateOrTime(text string) bool {
+	timestamp := vocab.FullTime.MatchString(text) && len(text) <= maxTimestampLength
+	if timestamp || vocab.WholeTime.MatchString(text) || vocab.MeterTime.MatchString(text) {
+		return true
+	}
+	date := len(payload.PatternsOf(text)) > 0 && vocab.DateLike.MatchString(text)
+	return date && (strings.Contains(text, ":") || !strings.Contains(text, " "))
+}
+
+// isReadElsewhere reports whether text is a plain number or encoded data whose value the stream already has. coded
+// means that c looks like a raw payload.
+func isReadElsewhere(s *model.Stream, c *model.Column, text string, coded bool) bool {
+	if vocab.NumberText.MatchString(strings.Trim(text, `"`)) {
+		if c.HoldsNumbers() || coded && hasDecodedValues(s) {
+			return true
+		}
+	}
+	bytes := !strings.ContainsAny(text, " .,:;|") && len(text) >= minEncodedLength && !vocab.OneNumber.MatchString(text)
+	besideMeasurement := bytes && s.MainValue() != nil
+	return besideMeasurement && (!coded || hasDecodedValues(s))
+}
+
 // hasNumber reports a number among the words of a string.
 func hasNumber(text string) bool {
 	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\n;|/()[]<>=#", r) })
@@ -164,10 +204,11 @@ func hasNumber(text string) bool {
 	})
 }
 
-// mixedUnitStrings names strings that hold numbers in different units, or with and without one.
+// mixedUnitStrings reports strings that hold numbers in different units.
 func mixedUnitStrings(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	for _, c := range s.Columns {
-		if c.Type != "STRING" || c.Key || c.InTopic || c.AsJSON || c.Split || c.Stats.Words == 0 || c.Stats.Unit == "" {
+		hasUnits := c.Stats.Words != 0 && c.Stats.Unit != ""
+		if !isStringField(&c) || c.AsJSON || !hasUnits {
 			continue
 		}
 		other, n := "", 0

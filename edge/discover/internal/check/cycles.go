@@ -8,24 +8,27 @@ import (
 	"signalbox/edge/discover/internal/model"
 )
 
-// maxRound is how many devices without names are found in one row.
-const maxRound = 64
+const (
+	maxCycleLength  = 64 // the most unnamed devices that are detected in one row
+	minCycleSteps   = 7
+	minCycleMatches = 5
+)
 
-// cycleTime finds a time after which the numbers of a row come again, while those in between are others. 0 if there
-// is none.
+// cycleTime returns the period after which a row's values recur, with different values in between, or 0.
 func cycleTime(e *model.Readings, rows []int, c int) time.Duration {
-	rows = rows[:min(len(rows), 4*maxRound)]
+	rows = rows[:min(len(rows), 4*maxCycleLength)]
 	var steps []float64
 	for i := 1; i < len(rows); i++ {
 		steps = append(steps, math.Abs(e.Numbers[c][rows[i]]-e.Numbers[c][rows[i-1]]))
 	}
-	if slices.Sort(steps); len(steps) < 7 || steps[len(steps)/3] <= model.MinJump*math.Abs(e.Numbers[c][rows[0]]) {
+	slices.Sort(steps)
+	if len(steps) < minCycleSteps || steps[len(steps)/3] <= model.MinJump*math.Abs(e.Numbers[c][rows[0]]) {
 		return 0
 	}
-	for n := 2; n <= maxRound && 2*n < len(rows); n++ {
+	for n := 2; n <= maxCycleLength && 2*n < len(rows); n++ {
 		for _, from := range []int{1, len(rows)/2 - n/2, len(rows) - n - 1} {
 			if wait := e.Times[rows[from+n]].Sub(e.Times[rows[from]]); wait >= model.MinInterval &&
-				comeAgain(e, rows, c, wait, steps[len(steps)/2]/6) {
+				recursAfter(e, rows, c, wait, steps[len(steps)/2]/6) {
 				return wait
 			}
 		}
@@ -33,8 +36,8 @@ func cycleTime(e *model.Readings, rows []int, c int) time.Duration {
 	return 0
 }
 
-// comeAgain reports numbers that are nearly the same after a time, where a reading is there then.
-func comeAgain(e *model.Readings, rows []int, c int, wait time.Duration, near float64) bool {
+// recursAfter reports whether most readings that are wait apart have nearly the same value.
+func recursAfter(e *model.Readings, rows []int, c int, wait time.Duration, near float64) bool {
 	pairs, same, next := 0, 0, 0
 	for _, row := range rows {
 		off := func(i int) time.Duration { return (e.Times[rows[i]].Sub(e.Times[row]) - wait).Abs() }
@@ -47,5 +50,5 @@ func comeAgain(e *model.Readings, rows []int, c int, wait time.Duration, near fl
 			}
 		}
 	}
-	return same >= max(5, len(rows)/3) && same*4 >= pairs*3
+	return same >= max(minCycleMatches, len(rows)/3) && same*4 >= pairs*3
 }
