@@ -13,10 +13,10 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Some devices say themselves that somebody should come. That needs no limit.
+// Some devices report alarms themselves, so their rules need no limit.
 
-// noAlarms are lists that have none.
-var noAlarms = []string{"", EmptyList, "[ ]", "null"}
+// emptyAlarmLists are the spellings of an empty list.
+var emptyAlarmLists = []string{"", EmptyList, "[ ]", "null"}
 
 const EmptyList = "[]"
 
@@ -25,59 +25,69 @@ func isAlarm(s *model.Stream, c *model.Column) bool {
 	return slices.Contains(sure, c) || slices.Contains(raised, c)
 }
 
-// findRaised marks the strings that had an alarm already.
-func findRaised(s *model.Stream, e *model.Readings) {
+// markRaised marks the string columns that reported an alarm during the capture.
+func markRaised(s *model.Stream, e *model.Readings) {
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		c.Raised = (traits.AlarmsInWords(c) || traits.SaysDry(s, c)) &&
 			slices.ContainsFunc(e.Texts[i], func(text string) bool {
-				return !traits.NoAlarm.MatchString(text) && !slices.Contains(noAlarms, text)
+				return !traits.NoAlarm.MatchString(text) && !slices.Contains(emptyAlarmLists, text)
 			})
 	}
 }
 
-// findAlong marks the alarms that came with each main value. After an update, a device may say one only while it is on.
-func findAlong(s *model.Stream, e *model.Readings) {
+// markSentWithMain marks the alarms that came with every main value. After a firmware update, a device may send one
+// only while it is active.
+func markSentWithMain(s *model.Stream, e *model.Readings) {
 	main := s.MainIndex()
-	if main < 0 || vocab.PowerSupply.MatchString(s.Columns[main].Name) || len(s.Drafts) != 1 || s.LongestGap == 0 ||
-		s.SendsChanges() {
+	periodic := len(s.Drafts) == 1 && s.LongestGap != 0 && !s.SendsChanges()
+	if main < 0 || vocab.PowerSupply.MatchString(s.Columns[main].Name) || !periodic {
 		return
 	}
 	sure, raised := traits.Alarms(s)
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		c.SentWithMain = i != main && c.When == nil && !vocab.MustBeEnded.MatchString(c.Name) && !traits.SaysDry(s, c) &&
-			(slices.Contains(sure, c) || slices.Contains(raised, c))
+		sibling := i != main && c.When == nil
+		mayEndSilently := sibling && !vocab.MustBeEnded.MatchString(c.Name) && !traits.SaysDry(s, c)
+		c.SentWithMain = mayEndSilently && (slices.Contains(sure, c) || slices.Contains(raised, c))
 		for row := 0; c.SentWithMain && row < len(e.Codes[main]); row++ {
 			c.SentWithMain = e.Codes[main][row] == 0 || e.Codes[i][row] != 0
 		}
-		if i != main && c.When == nil && (isAlarm(s, c) && OnlyYes(c.Stats) || SaysFault(c.Name, c.Stats)) &&
-			comesWhileOn(s, e, i, main) {
+		if !sibling {
+			continue
+		}
+		alwaysActive := isAlarm(s, c) && OnlyYes(c.Stats) || SaysFault(c.Name, c.Stats)
+		if alwaysActive && isSentWhileActive(s, e, i, main) {
 			c.SentWithMain, c.OnlyOn = true, true
 		}
 	}
 }
 
+// OnlyYes reports whether the only value seen is true or 1.
 func OnlyYes(s *payload.Stats) bool {
 	return len(s.Distinct) == 1 && (model.PlainValue(s.First()) == "true" || model.PlainValue(s.First()) == "1")
 }
 
-// comesWhileOn reports an alarm that some readings lack, and that a device says again with its next one, or as an
-// element of a list.
-func comesWhileOn(s *model.Stream, e *model.Readings, alarm, main int) bool {
+// isSentWhileActive reports an alarm that some readings lack, and that repeats in consecutive readings or disappears
+// from a list element.
+func isSentWhileActive(s *model.Stream, e *model.Readings, alarm, main int) bool {
 	lacks, again := false, false
 	for _, rows := range e.RowsByDevice(s.KeyIndexes(), main) {
 		for i, row := range rows {
 			lacks = lacks || e.Codes[alarm][row] == 0
-			again = again || i > 0 && e.Codes[alarm][row] != 0 && e.Codes[alarm][rows[i-1]] != 0
+			repeated := i > 0 && e.Codes[alarm][row] != 0 && e.Codes[alarm][rows[i-1]] != 0
+			again = again || repeated
 		}
 	}
-	return lacks && (again || s.Drafts[0].Rows != "" && disappears(e, alarm, e.GroupBy(s.KeyIndexes())))
+	if !lacks {
+		return false
+	}
+	return again || s.Drafts[0].Rows != "" && disappears(e, alarm, e.GroupBy(s.KeyIndexes()))
 }
 
-// alarmRules writes a rule for each, so that one alarm hides no other. They read the latest values: a device may say
-// it only once.
-func alarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
+// writeAlarmRules writes one rule per alarm, so that none hides another. The rules read the latest values, because a
+// device may report an alarm only once.
+func writeAlarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	write := func(list []*model.Column, off bool, comment string) {
 		for i, c := range list {
 			if i == 0 {
@@ -87,7 +97,7 @@ func alarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 			switch c.Type {
 			case "STRING":
 				if c.AsJSON {
-					on = fmt.Sprintf("coalesce(%s, '') NOT IN (%s)", on, prose.Join(noAlarms, sql.QuoteString))
+					on = fmt.Sprintf("coalesce(%s, '') NOT IN (%s)", on, prose.Join(emptyAlarmLists, sql.QuoteString))
 				} else {
 					on = fmt.Sprintf("coalesce(%s, '') NOT RLIKE '%s'", on, traits.NoAlarmWords)
 				}
@@ -99,7 +109,8 @@ func alarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 				on += " >= 1"
 			}
 			if c.SentWithMain && c.Type != "STRING" {
-				on = "if(" + on + ", true, false)" // NULL would end nothing, and coalesce would take a column that has become a string
+				// NULL would not resolve the alert, and coalesce would accept a column that has become a string.
+				on = "if(" + on + ", true, false)"
 			}
 			writeRule(s, b, off, "alert: "+traits.AlertName(s, c, "On", taken),
 				"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)), "expr: "+prose.Quote(on), byClause(s),
@@ -111,17 +122,16 @@ func alarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	write(raised, true, "This was on while discover listened. If it is an alarm, take the # away:")
 }
 
-// isWill reports a topic with yes while its device is there.
+// isWill reports whether c is the boolean online topic of an MQTT last will.
 func isWill(c model.Column) bool { return c.Type == "BOOLEAN" && c.From == "$" && c.Name == "online" }
 
-// willRule proposes an alert for a last will. It waits for the user: a device that sleeps is offline, too.
-func willRule(s *model.Stream, b *strings.Builder, taken map[string]int) {
+// writeLastWillRule proposes an offline alert. It is disabled, because a sleeping device is offline too.
+func writeLastWillRule(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	first := true
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if will := isWill(*c) ||
-			c.Type == "STRING" && traits.SaysOnline(c) && payload.Opposites("online", c.Stats.First()); !will ||
-			!first && c.When == nil {
+		onlineString := c.Type == "STRING" && traits.SaysOnline(c) && payload.Opposites("online", c.Stats.First())
+		if will := isWill(*c) || onlineString; !will || !first && c.When == nil {
 			continue
 		}
 		alert, who, away := prose.Camel(vocab.Snake(s.Name))+"Offline", label(s),
@@ -139,23 +149,26 @@ func willRule(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	}
 }
 
-// Words by which a machine says that it has a fault, and those that take them back.
+// Words that report a fault, and phrases that negate or clear one.
 const (
-	faultWords = `(?i)(^|[^a-z])(fault(ed|y)?|error|alarm|fail(ed|ure)?|tripped|out.?of.?order|e.?stop|emergency.?stop|st(ö|oe)rung|fehler)([^a-z]|$)`
-	overWords  = `(?i)(^|[^a-z])(no|not|keine?)[ _-](active.|in.)?(fa[ui]l|error|alarm|trip|st.e?rung|fehler)|(fault|error|alarm|stop)[ _:=-]+(0|none|ok|off|free|inactive|clear(ed)?|reset|test)$`
+	faultWords   = `(?i)(^|[^a-z])(fault(ed|y)?|error|alarm|fail(ed|ure)?|tripped|out.?of.?order|e.?stop|emergency.?stop|st(ö|oe)rung|fehler)([^a-z]|$)`
+	clearedWords = `(?i)(^|[^a-z])(no|not|keine?)[ _-](active.|in.)?(fa[ui]l|error|alarm|trip|st.e?rung|fehler)|(fault|error|alarm|stop)[ _:=-]+(0|none|ok|off|free|inactive|clear(ed)?|reset|test)$`
 )
 
-var FaultWord, overWord = vocab.Compile(faultWords), vocab.Compile(overWords)
+var FaultWord, clearedWord = vocab.Compile(faultWords), vocab.Compile(clearedWords)
 
-// SaysFault reports a string that has only said what is wrong: by its name, or as a state.
+// SaysFault reports whether a string column has held only faults, judging by its name or its states.
 func SaysFault(name string, v *payload.Stats) bool {
 	return v.Words > 0 && !vocab.AboutAlarm.MatchString(name) && !slices.ContainsFunc(v.Distinct, func(text string) bool {
-		return traits.NoAlarmWord.MatchString(text) || overWord.MatchString(text) ||
-			!vocab.NamesFault.MatchString(name) && !(vocab.MachineState.MatchString(name) && FaultWord.MatchString(text))
+		if traits.NoAlarmWord.MatchString(text) || clearedWord.MatchString(text) {
+			return true
+		}
+		faultState := vocab.MachineState.MatchString(name) && FaultWord.MatchString(text)
+		return !vocab.NamesFault.MatchString(name) && !faultState
 	})
 }
 
-func saysWhatItDoes(c *model.Column) bool {
+func isMachineState(c *model.Column) bool {
 	if vocab.MayTellFault.MatchString(c.Name) {
 		return !slices.ContainsFunc(c.Stats.Distinct, FaultWord.MatchString) // a sensor may be set to the mode alarm
 	}
@@ -163,20 +176,20 @@ func saysWhatItDoes(c *model.Column) bool {
 		!vocab.AboutAlarm.MatchString(c.Name)
 }
 
-// faultRules writes a rule for each of them. Nobody knows all words of a machine that is well, so it asks for those
-// of one that is not.
-func faultRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
+// writeFaultRules writes a rule per machine state. It matches fault words, since healthy states cannot be enumerated.
+func writeFaultRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	if traits.IsCommand(s) || traits.HasSettings(s) {
 		return
 	}
 	for i, n := 0, 0; i < len(s.Columns) && n < maxInRule; i++ {
 		c := &s.Columns[i]
-		if c.Type != "STRING" || c.Key || c.AsJSON || c.Stats.Words == 0 || !saysWhatItDoes(c) ||
-			!vocab.TemplateName.MatchString(c.Name) {
+		if !isPrintableLabel(c) || !isMachineState(c) {
 			continue
 		}
-		if s.MainValue() == nil && !s.Extends() || isAlarm(s, c) ||
-			len(c.Stats.Distinct) == 1 && traits.ReportsHealthy(s, c) { // the last two have rules
+		if s.MainValue() == nil && !s.Extends() {
+			continue
+		}
+		if isAlarm(s, c) || len(c.Stats.Distinct) == 1 && traits.ReportsHealthy(s, c) { // these have their own rules
 			continue
 		}
 		n++
@@ -184,7 +197,7 @@ func faultRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 		writeRule(s, b, false, "alert: "+traits.AlertName(s, c, "Fault", taken),
 			"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
 			"expr: "+prose.Quote(fmt.Sprintf("coalesce(%s RLIKE '%s' AND %[1]s NOT RLIKE '%[3]s', false)",
-				sql.QuoteName(c.Name), faultWords, overWords)), byClause(s),
+				sql.QuoteName(c.Name), faultWords, clearedWords)), byClause(s),
 			"annotations: {summary: "+prose.Quote(label(s)+": "+vocab.Snake(c.Name)+" is {{ $labels."+c.Name+" }}")+"}")
 	}
 }

@@ -9,15 +9,28 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Who an alert is about. Nobody finds a freezer by its address, so a name that its messages have stands beside the key.
+// Nobody finds a freezer by its address, so alerts show a readable name next to the key.
 
-// label is how a template names who an alert is about.
+// minIDDigits is the length from which a number identifies a device without context.
+const minIDDigits = 4
+
+func isShortNumber(text string) bool {
+	return len(text) < minIDDigits && vocab.Digits.MatchString(text)
+}
+
+// isPrintableLabel reports whether c is a non-key column of words that an alert template can refer to.
+func isPrintableLabel(c *model.Column) bool {
+	words := c.Type == "STRING" && !c.AsJSON && c.Stats.Words != 0
+	return words && !c.Key && vocab.TemplateName.MatchString(c.Name)
+}
+
+// label returns the template text that names the device of an alert.
 func label(s *model.Stream) string {
 	var parts []string
 	for _, k := range s.KeyIndexes() {
 		if c := &s.Columns[k]; vocab.TemplateName.MatchString(c.Name) {
-			// 1 says nothing on a telephone
-			if vocab.Digits.MatchString(c.Stats.First()) && len(c.Stats.First()) < 4 && c.Names == nil {
+			// A bare "1" means nothing in a notification.
+			if isShortNumber(c.Stats.First()) && c.Names == nil {
 				parts = append(parts, c.Name)
 			}
 			parts = append(parts, "{{ $labels."+c.Name+" }}")
@@ -26,11 +39,11 @@ func label(s *model.Stream) string {
 	if s.Nickname != "" {
 		return strings.Join(parts, " ") + "{{ with $labels." + s.Nickname + " }} ({{ . }}){{ end }}"
 	}
-	return cmp.Or(strings.Join(parts, " "), ownTopic(s), vocab.Snake(s.Name))
+	return cmp.Or(strings.Join(parts, " "), topicPrefix(s), vocab.Snake(s.Name))
 }
 
-// ownTopic is how all topics of a stream begin. Without a key that is the name of its one device.
-func ownTopic(s *model.Stream) string {
+// topicPrefix returns the common prefix of a stream's topics. Without a key, it names the only device.
+func topicPrefix(s *model.Stream) string {
 	if len(s.Drafts) == 0 || len(s.Drafts[0].Levels) == 0 {
 		return ""
 	}
@@ -44,10 +57,10 @@ func ownTopic(s *model.Stream) string {
 	return ""
 }
 
-// plainTopic has no sign that a template reads.
+// plainTopic matches topics without template syntax.
 var plainTopic = vocab.Compile(`^[\pL\d/][\pL\d/_ .:-]{2,80}$`)
 
-// findNickname is the column with such a name, "" if there is none.
+// findNickname returns the column with a readable device name or location, or "".
 func findNickname(s *model.Stream, e *model.Readings) string {
 	keys, place := s.KeyIndexes(), ""
 	if !slices.ContainsFunc(keys, func(k int) bool {
@@ -57,14 +70,13 @@ func findNickname(s *model.Stream, e *model.Readings) string {
 	}
 	for i, c := range s.Columns {
 		own := vocab.LabelName.MatchString(c.Name) || vocab.OwnName.MatchString(c.Name)
-		if !own && !vocab.Whereabouts.MatchString(c.Name) || c.Key || c.Type != "STRING" || c.AsJSON ||
-			c.Stats.Words == 0 || !vocab.TemplateName.MatchString(c.Name) {
+		if !own && !vocab.Whereabouts.MatchString(c.Name) || !isPrintableLabel(&c) {
 			continue
 		}
 		_, changed := e.Changes(i, keys)
-		switch news := slices.ContainsFunc(e.Texts[i][1:], func(name string) bool { return !s.DeviceNames[name] }); {
-		case changed > 0 || !news:
-		case own && (len(e.Texts[i]) > 2 || len(e.Having(i, e.GroupBy(keys[:1]))) == 1): // one for all is their model
+		switch novel := slices.ContainsFunc(e.Texts[i][1:], func(name string) bool { return !s.DeviceNames[name] }); {
+		case changed > 0 || !novel:
+		case own && (len(e.Texts[i]) > 2 || len(e.Having(i, e.GroupBy(keys[:1]))) == 1): // a shared name is the model
 			return c.Name
 		case !own:
 			place = cmp.Or(place, c.Name)

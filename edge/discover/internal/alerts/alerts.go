@@ -10,9 +10,6 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// The table of latest values keeps a string until the next one comes. One that is over must not stand there with the
-// time of now.
-
 // WithIntervals returns a copy of a stream that knows how often its devices report, and which values to watch.
 func WithIntervals(s *model.Stream, e *model.Readings) *model.Stream {
 	s = s.Clone()
@@ -24,11 +21,11 @@ func WithIntervals(s *model.Stream, e *model.Readings) *model.Stream {
 	s.Uneven = s.Irregular && mayStayConstant || mayPauseLonger(s, e)
 	setValueTimeouts(s, e)
 	s.EventDriven, s.Sleeps = sendsEvents(s, e), sleepsAtNight(s, e)
-	if !hasFixes(s) {
+	if !isNMEA(s) {
 		s.MeasuringSQL, s.DrivingSQL = measuringCondition(s, e), drivingCondition(s, e)
 	}
-	findSums(s, e)
-	findRaised(s, e)
+	markDeltas(s, e)
+	markRaised(s, e)
 	for i := range s.Columns {
 		s.Columns[i].Class = s.Columns[i].Key && traits.IsClass(s, e, i)
 	}
@@ -38,9 +35,9 @@ func WithIntervals(s *model.Stream, e *model.Readings) *model.Stream {
 // WithEnds returns a copy of a stream that knows how its alarms and states end. Sentinels must be known by now.
 func WithEnds(s *model.Stream, e *model.Readings) *model.Stream {
 	s = s.Clone()
-	findEmptyPort(s, e)
-	findAlong(s, e)
-	findEnds(s, e)
+	markUnusedProbePort(s, e)
+	markSentWithMain(s, e)
+	markEnds(s, e)
 	return s
 }
 
@@ -55,31 +52,36 @@ func WithRestPeriods(all []*model.Stream) []*model.Stream {
 	return out
 }
 
-// findEnds marks the values whose end the messages show: by a null, or as elements of a list that no longer have them.
-func findEnds(s *model.Stream, e *model.Readings) {
+// markEnds marks the values that end with a null or by disappearing. The table of latest values would otherwise show
+// them as current.
+func markEnds(s *model.Stream, e *model.Readings) {
 	if len(s.Drafts) != 1 || s.SendsChanges() {
 		return
 	}
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c.Type == "DOUBLE" && !c.Key && c.When == nil && !c.IsTime() && c.Stats.Nulls+c.Stats.Unknown > 0 { // whatever it is called
+		number := c.Type == "DOUBLE" && !c.Key && c.When == nil
+		if number && !c.IsTime() && c.Stats.Nulls+c.Stats.Unknown > 0 {
 			c.Intermittent = disappears(e, i, e.GroupBy(s.KeyIndexes()))
 		}
 		if c.Type != "STRING" || c.Key || c.When != nil {
 			continue
 		}
-		c.Cleared = c.Stats.Nulls+c.ParentNulls > 0 && c.Stats.Count+c.ParentNulls == len(e.Instants) &&
-			(c.ParentNulls > 0 || s.Drafts[0].Rows != "")
+		inList := s.Drafts[0].Rows != ""
+		explicitNulls := c.Stats.Nulls+c.ParentNulls > 0 && c.Stats.Count+c.ParentNulls == len(e.Instants)
+		c.Cleared = explicitNulls && (c.ParentNulls > 0 || inList)
 		pairs, changed := e.Changes(i, s.KeyIndexes())
-		repeated := vocab.StateName.MatchString(c.Name) &&
-			(pairs > changed && e.Filled(i)*2 > len(e.Instants) || e.Filled(i)*4 > len(e.Instants)*3) &&
-			!traits.IsCleared(s, c) // so it is not sent only when it changes
-		c.Intermittent = !c.Cleared && (s.Drafts[0].Rows != "" || repeated) && disappears(e, i, e.GroupBy(s.KeyIndexes()))
+		filled := e.Filled(i)
+		// A frequent state is not sent only on change, so its absence is meaningful.
+		frequent := pairs > changed && filled*2 > len(e.Instants) || filled*4 > len(e.Instants)*3
+		repeated := vocab.StateName.MatchString(c.Name) && frequent && !traits.IsCleared(s, c)
+		absenceEnds := inList || repeated
+		c.Intermittent = !c.Cleared && absenceEnds && disappears(e, i, e.GroupBy(s.KeyIndexes()))
 	}
 }
 
-// setValueTimeouts finds out after which time a value is missed: five of its pauses, or an hour while its interval is
-// not known.
+// setValueTimeouts sets when each value counts as missing: after five intervals, or an hour if the interval is
+// unknown.
 func setValueTimeouts(s *model.Stream, e *model.Readings) {
 	keys := s.KeyIndexes()
 	for i := range s.Columns {
@@ -95,12 +97,15 @@ func setValueTimeouts(s *model.Stream, e *model.Readings) {
 		}
 		pairs, changed := e.Changes(i, keys)
 		c.Periodic = e.Interval(e.RowsByDevice(keys, i)) > 0
-		switch k := e.Sequence(keys, i); {
-		case !c.IsPivotValue && !(c.Periodic && changed < pairs):
-		case k.Even, k.Regular, c.Periodic, changed < pairs: // what only sends changes does not repeat itself
+		k := e.Sequence(keys, i)
+		regular := k.Even || k.Regular || c.Periodic
+		repeats := changed < pairs // a value that is sent only on change never repeats
+		measured := !c.Stats.Integers || vocab.NamesQuantity(c.Name)
+		switch {
+		case !c.IsPivotValue && !(c.Periodic && repeats):
+		case regular, repeats:
 			c.Timeout = timeoutFor(pause)
-		case c.Type == "DOUBLE" && !vocab.UserSetting.MatchString(c.Name) &&
-			(!c.Stats.Integers || vocab.NamesQuantity(c.Name)):
+		case c.Type == "DOUBLE" && !vocab.UserSetting.MatchString(c.Name) && measured:
 			c.Timeout = max(time.Hour, timeoutFor(pause))
 		}
 	}

@@ -13,35 +13,33 @@ import (
 	"signalbox/engine/sql"
 )
 
-// The files count on what was the same in all messages: one unit, one channel. When that changes, numbers are wrong
-// or two devices share a row, and nothing is refused. So a rule looks at it.
+// The generated files assume that constants stay constant: one unit, one channel. If one changes, numbers are wrong or
+// two devices share a row, without any error. These rules detect that.
 
-// writeChangeRules writes these rules.
+const (
+	busAddressLimit      = 100
+	registerAddressLimit = 1e6 // larger numbers may be times
+)
+
+// writeChangeRules writes the rules for units, possible keys and health states that have been constant.
 func writeChangeRules(s *model.Stream, b *strings.Builder) {
 	var units, names, states []*model.Column
 	alarms, _ := traits.Alarms(s)
 	for i := range s.Columns {
-		switch c := &s.Columns[i]; {
+		c := &s.Columns[i]
+		constantField := !c.InTopic && !c.AsJSON && len(c.Stats.Distinct) == 1
+		switch {
 		case slices.Contains(alarms, c), strings.HasSuffix(c.Name, "_on_error"): // a setting
-		case s.Sleeps && inReach.MatchString(c.Name): // see staysAway
-		case !c.Key && c.Stats.Count == c.Stats.Nulls && c.Stats.Count > 0 &&
-			(vocab.ErrorName.MatchString(c.Name) || vocab.FaultName.MatchString(c.Name)) && s.MainValue() != nil:
+		case s.Sleeps && reachableField.MatchString(c.Name): // see writeUnreachableRule
+		case !c.Key && isEmptyErrorField(c) && s.MainValue() != nil:
 			states = append(states, c)
-		case c.Key || c.InTopic || c.AsJSON || len(c.Stats.Distinct) != 1 ||
-			c.Type == "BOOLEAN" && !traits.ReportsHealthy(s, c) || c.Names != nil:
-		case c.Type == "STRING" && c.Stats.Words > 0 &&
-			(vocab.UnitName.MatchString(c.Name) || amongUnits.MatchString(c.From) ||
-				strings.HasSuffix(c.From, ".u") &&
-					(s.Drafts[0].Format.Packed == "senml" || vocab.IsUnitText(c.Stats.First()))):
-			units = append(units, c)
-		case c.Type == "STRING" && (vocab.ScaleName.MatchString(c.Name) && len(c.Stats.First()) == 1 ||
-			len(c.Stats.First()) > 1) && vocab.DegreesTerm.MatchString(c.Stats.First()),
-			c.Type == "DOUBLE" && (vocab.ScaleName.MatchString(c.Name) || vocab.DecimalsName.MatchString(c.Name)) &&
-				!traits.Applies(s, c):
+		case c.Key, !constantField, c.Names != nil:
+		case c.Type == "BOOLEAN" && !traits.ReportsHealthy(s, c):
+		case isUnitField(s, c), isScaleField(s, c):
 			units = append(units, c)
 		case traits.ReportsHealthy(s, c) && s.MainValue() != nil && !traits.UsedInValidity(s, c):
 			states = append(states, c)
-		case mayPartLater(s, c):
+		case mayBecomeKey(s, c):
 			names = append(names, c)
 		}
 	}
@@ -51,24 +49,51 @@ func writeChangeRules(s *model.Stream, b *strings.Builder) {
 		"SELECT and GROUP BY in pipeline.sql, and to by here.", "two devices may share one row")
 	writeChangeRule(s, b, states, "Status",
 		"A device no longer says that all is well. Its values may be old or wrong then.", "its status has changed")
-	staysAway(s, b)
-	statusOfNames(s, b)
+	writeUnreachableRule(s, b)
+	writeValueStatusRule(s, b)
 }
 
-// amongUnits are paths into an object with the unit of each value.
-var amongUnits = vocab.Compile(`(?i)[._](units|uom)\.\w+$`)
+// isEmptyErrorField reports whether c is an error field that has always been null.
+func isEmptyErrorField(c *model.Column) bool {
+	alwaysNull := c.Stats.Count == c.Stats.Nulls && c.Stats.Count > 0
+	return alwaysNull && (vocab.ErrorName.MatchString(c.Name) || vocab.FaultName.MatchString(c.Name))
+}
 
-// statusOfNames writes the rule for a status that each name has by itself.
-func statusOfNames(s *model.Stream, b *strings.Builder) {
+func isUnitField(s *model.Stream, c *model.Column) bool {
+	if c.Type != "STRING" || c.Stats.Words <= 0 {
+		return false
+	}
+	abbreviated := strings.HasSuffix(c.From, ".u") &&
+		(s.Drafts[0].Format.Packed == "senml" || vocab.IsUnitText(c.Stats.First()))
+	return vocab.UnitName.MatchString(c.Name) || unitObjectPath.MatchString(c.From) || abbreviated
+}
+
+// isScaleField reports whether c holds a temperature scale, or a numeric scale that no column applies.
+func isScaleField(s *model.Stream, c *model.Column) bool {
+	switch value := c.Stats.First(); c.Type {
+	case "STRING":
+		unambiguous := vocab.ScaleName.MatchString(c.Name) && len(value) == 1 || len(value) > 1
+		return unambiguous && vocab.DegreesTerm.MatchString(value)
+	case "DOUBLE":
+		return (vocab.ScaleName.MatchString(c.Name) || vocab.DecimalsName.MatchString(c.Name)) && !traits.Applies(s, c)
+	}
+	return false
+}
+
+// unitObjectPath matches paths into an object that holds the unit of each value.
+var unitObjectPath = vocab.Compile(`(?i)[._](units|uom)\.\w+$`)
+
+// writeValueStatusRule writes the rule for the per-measurement status of a pivoted stream.
+func writeValueStatusRule(s *model.Stream, b *strings.Builder) {
 	each := *s
 	each.Columns = slices.Concat(s.Columns, s.LongColumns())
 	var states []*model.Column
 	for i := len(s.Columns); i < len(each.Columns); i++ {
 		c := &each.Columns[i]
 		c.Key = slices.Contains(s.Pivoted().By, c.Name)
-		if well := len(c.Stats.Distinct) == 1 && traits.ReportsHealthy(s, c) ||
-			c.Stats.Count == c.Stats.Nulls && vocab.ErrorName.MatchString(c.Name); well && !c.Key &&
-			!traits.UsedInValidity(s, c) {
+		noError := c.Stats.Count == c.Stats.Nulls && vocab.ErrorName.MatchString(c.Name)
+		healthy := len(c.Stats.Distinct) == 1 && traits.ReportsHealthy(s, c) || noError
+		if healthy && !c.Key && !traits.UsedInValidity(s, c) {
 			states = append(states, c)
 		}
 	}
@@ -76,41 +101,45 @@ func statusOfNames(s *model.Stream, b *strings.Builder) {
 		"be old or wrong then.", "its status has changed")
 }
 
-// resting are words of a machine that is well, and has nothing to do.
-const resting = `'(?i)^(stand.?by|idle|(sleep|wait|start|defrost)(ing)?|night)$'`
+// idleStatesSQL matches the states of a healthy, idle machine.
+const idleStatesSQL = `'(?i)^(stand.?by|idle|(sleep|wait|start|defrost)(ing)?|night)$'`
 
-// mayPartLater reports a column with which a second device would come on the same topic.
-func mayPartLater(s *model.Stream, c *model.Column) bool {
+// mayBecomeKey reports whether c would distinguish a second device on the same topic.
+func mayBecomeKey(s *model.Stream, c *model.Column) bool {
 	if vocab.PartNumber.MatchString(c.Name) { // a radio changes its channel
 		return !traits.IsRadioChannel(s, c) && !slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 			return vocab.RadioWord.MatchString(o.Name)
 		})
 	}
-	if c.Name == "unit" && c.Type != "STRING" { // of Modbus, or the code of a unit: neither may change
+	if c.Name == "unit" && c.Type != "STRING" { // a Modbus unit ID or a unit code: neither may change
 		return true
 	}
-	onBus := strings.HasPrefix(c.Name, "addr") && c.Stats.Min > 0 && c.Stats.Max < 100 // of the device: the next one has another
-	if vocab.BlockStart.MatchString(c.Name) && !onBus && !c.MaybeKey &&
-		slices.ContainsFunc(s.Columns, func(o model.Column) bool {
-			return vocab.BlockTerm.MatchString(o.From) || vocab.GenericValue.MatchString(o.Name)
-		}) {
-		return c.Stats.Count > 1 && (c.Type == "STRING" && len(c.Stats.First()) < len("2026-01-01") ||
-			c.Stats.Min <= c.Stats.Max && c.Stats.Max < 1e6) // and no time
+	// A small address is that of the device, and differs for the next one.
+	onBus := strings.HasPrefix(c.Name, "addr") && c.Stats.Min > 0 && c.Stats.Max < busAddressLimit
+	blockStart := vocab.BlockStart.MatchString(c.Name) && !onBus && !c.MaybeKey
+	if blockStart && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
+		return vocab.BlockTerm.MatchString(o.From) || vocab.GenericValue.MatchString(o.Name)
+	}) {
+		shorterThanDate := c.Type == "STRING" && len(c.Stats.First()) < len("2026-01-01")
+		smallNumber := c.Stats.Min <= c.Stats.Max && c.Stats.Max < registerAddressLimit
+		return c.Stats.Count > 1 && (shorterThanDate || smallNumber)
 	}
-	if strings.HasPrefix(c.From, "@.") && c.Stats.Quoted == c.Stats.Count && c.Stats.Integers &&
-		traits.RankByName(*c) == model.RankAnyName && slices.ContainsFunc(s.Columns, isOnlyPlace) { // a number in quotes may name it
+	// A quoted integer among unquoted measurements may name the list element.
+	quotedInteger := strings.HasPrefix(c.From, "@.") && c.Stats.Quoted == c.Stats.Count && c.Stats.Integers
+	if quotedInteger && traits.RankByName(*c) == model.RankAnyName && slices.ContainsFunc(s.Columns, isSingletonIndex) {
 		return slices.ContainsFunc(s.Measurements(), func(o *model.Column) bool { return o.Stats.Quoted == 0 })
 	}
-	first := c.From == "$[0]" && c.Type == "STRING" && vocab.IsID(c.Stats.First())
-	return first || c.MaybeKey && traits.RankByName(*c) != model.RankAnyName && !vocab.RelayName.MatchString(c.Name)
+	leadingID := c.From == "$[0]" && c.Type == "STRING" && vocab.IsID(c.Stats.First())
+	candidate := c.MaybeKey && traits.RankByName(*c) != model.RankAnyName && !vocab.RelayName.MatchString(c.Name)
+	return leadingID || candidate
 }
 
-// isOnlyPlace reports the key of a list that had one element.
-func isOnlyPlace(c model.Column) bool {
+// isSingletonIndex reports whether c is the index key of a list that had one element.
+func isSingletonIndex(c model.Column) bool {
 	return c.Key && strings.HasPrefix(c.From, "index(") && len(c.Stats.Distinct) < 2
 }
 
-// writeChangeRule writes the rule that some columns have another value than so far.
+// writeChangeRule writes a rule that fires when any of the columns leaves its constant value.
 func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, alert, comment, summary string) {
 	var when, were, are []string
 	for _, c := range list[:min(len(list), maxInRule)] {
@@ -122,8 +151,8 @@ func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, 
 			when, were = append(when, name+" IS NOT NULL"), append(were, "no "+c.Name)
 			continue
 		}
-		if strings.ContainsAny(value, "'\\{}") || prose.Clean(value, 80) != value ||
-			c.Type != "STRING" && c.Type != "BOOLEAN" && payload.NotNumber(value) {
+		badNumber := c.Type != "STRING" && c.Type != "BOOLEAN" && payload.NotNumber(value)
+		if strings.ContainsAny(value, "'\\{}") || prose.Clean(value, 80) != value || badNumber {
 			continue
 		}
 		were = append(were, c.Name+" = "+value)
@@ -134,18 +163,19 @@ func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, 
 			name = "trim(" + name + ")"
 		}
 		other := name + " <> " + value
-		if c.Type == "STRING" && vocab.WellWord.MatchString(c.Stats.First()) { // an update may write OK for ok. Of units, mW is not MW
+		// New firmware may write OK for ok. Units stay case-sensitive: mW is not MW.
+		if c.Type == "STRING" && vocab.WellWord.MatchString(c.Stats.First()) {
 			other = name + " NOT ILIKE " + value
 		}
 		if when = append(when, other); strings.EqualFold(value, "'normal'") || strings.EqualFold(value, "'ok'") {
-			when[len(when)-1] += " AND " + name + " NOT RLIKE " + resting
+			when[len(when)-1] += " AND " + name + " NOT RLIKE " + idleStatesSQL
 		}
 	}
 	if len(when) == 0 {
 		return
 	}
 	from, expr, keep := s.Name, strings.Join(when, " OR "), "keep_firing_for: 1h"
-	if s.SendsChanges() && s.Pivoted() == nil { // a fault that lasts is not said again
+	if s.SendsChanges() && s.Pivoted() == nil { // a lasting fault is not sent again
 		from, expr, keep = s.Name+model.NowTable, "coalesce("+expr+", false)", ""
 	}
 	if are != nil {

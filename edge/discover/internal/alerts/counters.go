@@ -8,15 +8,15 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// onlyCounts reports a stream that measures nothing which would be missed sooner, such as a temperature.
+// onlyCounts reports whether a stream has no measurement that needs a quicker alert, such as a temperature.
 func onlyCounts(s *model.Stream) bool {
 	return !slices.ContainsFunc(s.Measurements(), func(c *model.Column) bool {
 		return !c.Stats.Integers || traits.IsTemperature(s, c)
 	})
 }
 
-// findSums marks the counts that begin anew with each event. Others are totals, or are repeated at a regular interval.
-func findSums(s *model.Stream, e *model.Readings) {
+// markDeltas marks the counts that reset with each event. Others are totals, or are repeated periodically.
+func markDeltas(s *model.Stream, e *model.Readings) {
 	counts := traits.PassengerCounts(s)
 	for i := range s.Columns {
 		if c := &s.Columns[i]; slices.Contains(counts, c) && (s.EventDriven || oncePerStop(s, e)) {
@@ -33,7 +33,7 @@ func findSums(s *model.Stream, e *model.Readings) {
 	}
 }
 
-// oncePerStop reports that each reading is of another stop than the one before, however even their interval is.
+// oncePerStop reports whether the stop changes with every reading, however regular the interval.
 func oncePerStop(s *model.Stream, e *model.Readings) bool {
 	for i := range s.Columns {
 		if traits.IsStop(s, &s.Columns[i]) {
@@ -45,10 +45,11 @@ func oncePerStop(s *model.Stream, e *model.Readings) bool {
 	return false
 }
 
-// countsOnVehicle reports a counter at the doors or stops of a vehicle that tells nothing else of it. It is off at
-// night, whatever its interval.
+// countsOnVehicle reports a door or stop counter without position or ignition data. It is off at night, whatever its
+// interval.
 func countsOnVehicle(s *model.Stream) bool {
-	return traits.OnVehicle(s) && s.DrivingSQL == "" && traits.Positions(s) == nil &&
+	noDrivingData := traits.OnVehicle(s) && s.DrivingSQL == "" && traits.Positions(s) == nil
+	return noDrivingData &&
 		slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 			return c.Key && vocab.DoorName.MatchString(c.Name) || traits.IsStop(s, &c)
 		})

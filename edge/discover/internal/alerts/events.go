@@ -12,10 +12,9 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Devices that only send when something changes have no interval, and their states do not drift. But one device does
-// not say open twice in a row: where readings do, they are of several.
+// Event-driven devices have no reporting interval, and do not send the same state twice in a row.
 
-// sendsEvents reports devices that have no interval, and either no measurement or a state that is another one in each
+// sendsEvents reports devices without an interval that have either no measurement or a state that changes in every
 // message.
 func sendsEvents(s *model.Stream, e *model.Readings) bool {
 	keys, last, gaps := s.KeyIndexes(), map[int]time.Time{}, map[int][]time.Duration{}
@@ -46,36 +45,39 @@ func sendsEvents(s *model.Stream, e *model.Readings) bool {
 		return false
 	}
 	for i := range s.Columns { // two kinds of messages come in turn, or a string has the measurements
-		if c := &s.Columns[i]; slices.Contains(measures, c) && e.Filled(i) < len(e.Instants) ||
-			c.From == "$" && c.Type == "STRING" && c.Stats.NeverRepeat() {
+		c := &s.Columns[i]
+		freeText := c.From == "$" && c.Type == "STRING" && c.Stats.NeverRepeat()
+		if slices.Contains(measures, c) && e.Filled(i) < len(e.Instants) || freeText {
 			return false
 		}
 	}
 	if len(gaps) == 0 && isContact(s) {
 		return true
 	}
-	if s.Irregular && len(measures) > 0 && !slices.ContainsFunc(measures, isNoCount) && !saysTheSameAgain(s, e) {
+	irregularCounts := s.Irregular && len(measures) > 0 && !slices.ContainsFunc(measures, isNotCount)
+	if irregularCounts && !resendsUnchanged(s, e) {
 		return true
 	}
 	if uneven == 0 || len(measures) == 0 {
 		return uneven > 0
 	}
 	for i, c := range s.Columns {
-		if pairs, same := e.Repeats(i, keys); !c.Key && len(c.Stats.Distinct) == 2 && pairs > 3 && same == 0 &&
-			e.Filled(i) == len(e.Instants) {
+		pairs, same := e.Repeats(i, keys)
+		toggles := len(c.Stats.Distinct) == 2 && pairs > 3 && same == 0
+		if !c.Key && toggles && e.Filled(i) == len(e.Instants) {
 			return true
 		}
 	}
 	return false
 }
 
-// isNoCount reports any number but one of people or things, which stays the same for a night.
-func isNoCount(c *model.Column) bool {
+// isNotCount reports any number other than a count of people or things, which may be constant overnight.
+func isNotCount(c *model.Column) bool {
 	return !c.Stats.Integers || c.Stats.Min < 0 || !vocab.HeadsTerm.MatchString(c.Name)
 }
 
-// saysTheSameAgain reports a device that has sent twice although nothing but its clock had changed.
-func saysTheSameAgain(s *model.Stream, e *model.Readings) bool {
+// resendsUnchanged reports whether a device sent two readings that differ only in time.
+func resendsUnchanged(s *model.Stream, e *model.Readings) bool {
 	last := map[int]int{}
 	for row, device := range e.GroupBy(s.KeyIndexes()) {
 		before, same := last[device]
@@ -90,7 +92,7 @@ func saysTheSameAgain(s *model.Stream, e *model.Readings) bool {
 	return false
 }
 
-// isContact reports sensors of doors that say nothing else than how their battery and their radio are.
+// isContact reports door sensors that measure only their battery and radio.
 func isContact(s *model.Stream) bool {
 	cell := slices.ContainsFunc(s.Measurements(), func(c *model.Column) bool {
 		return vocab.BatteryCharge.MatchString(c.Name)
@@ -103,30 +105,36 @@ func isContact(s *model.Stream) bool {
 	})
 }
 
-// measuringCondition is the condition for readings of devices that measure something, where others of the stream only
-// say what happens, as a door beside thermometers does, or may join them on their topic. "" if there are no others.
+// measuringCondition returns the SQL condition that selects measuring devices in a stream that has, or may get,
+// event-driven ones too, such as a door among thermometers. Otherwise it returns "".
 func measuringCondition(s *model.Stream, e *model.Readings) string {
 	by, measuring := e.GroupBy(s.KeyIndexes()), map[int]bool{}
 	var when []string
-	measures, anyKind := s.Measurements(), hasAnyKind(s)
+	measures, mixed := s.Measurements(), hasMixedDevices(s)
 	for i := range s.Columns {
-		if c := &s.Columns[i]; slices.Contains(measures, c) && !vocab.PowerSupply.MatchString(c.Name) &&
-			!vocab.Diagnostic.MatchString(c.Name) &&
-			!(anyKind && (vocab.ContactItselfTerm.MatchString(c.Name) || vocab.ActuatorTerm.MatchString(c.Name)) &&
-				e.Interval(e.RowsByDevice(s.KeyIndexes(), i)) == 0) {
+		c := &s.Columns[i]
+		if !slices.Contains(measures, c) || vocab.PowerSupply.MatchString(c.Name) ||
+			vocab.Diagnostic.MatchString(c.Name) {
+			continue
+		}
+		mayBeEvent := mixed && (vocab.ContactItselfTerm.MatchString(c.Name) || vocab.ActuatorTerm.MatchString(c.Name))
+		if !mayBeEvent || e.Interval(e.RowsByDevice(s.KeyIndexes(), i)) != 0 {
 			maps.Copy(measuring, e.Having(i, by))
 			when = append(when, sql.QuoteName(c.Name)+" IS NOT NULL")
 		}
 	}
-	if anyKind && len(measuring) == e.GroupCount(s.KeyIndexes()) && len(when) <= maxInRule && !s.EventDriven &&
-		s.MainValue() != nil && traits.IsTemperature(s, s.MainValue()) {
+	if len(when) == 0 || len(when) > maxInRule || s.EventDriven {
+		return ""
+	}
+	othersMayJoin := mixed && len(measuring) == e.GroupCount(s.KeyIndexes())
+	if othersMayJoin && s.MainValue() != nil && traits.IsTemperature(s, s.MainValue()) {
 		return strings.Join(when, " OR ")
 	}
 	for i, c := range s.Columns {
 		has := e.Having(i, by)
 		maps.DeleteFunc(has, func(device int, _ bool) bool { return measuring[device] })
-		if len(has) > 0 && len(when) > 0 && len(when) <= maxInRule && !c.Key &&
-			(c.Type == "BOOLEAN" || traits.SaysOnline(&c)) && !s.EventDriven {
+		fromOthers := len(has) > 0 && !c.Key
+		if fromOthers && (c.Type == "BOOLEAN" || traits.SaysOnline(&c)) {
 			return strings.Join(when, " OR ")
 		}
 	}

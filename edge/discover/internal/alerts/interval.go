@@ -9,11 +9,13 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// How long the devices of a stream were silent while discover listened, and whether that says anything about the next
-// days.
+const (
+	missedIntervals  = 5 // before an alert fires
+	minIrregularGaps = 5 // needed to call a stream irregular
+)
 
-// measureGaps finds the longest pause between two messages of a device, and whether it is one by chance: on its
-// topic, unless others send on it, too.
+// measureGaps sets the longest gap between a device's messages, and whether the gaps are irregular. It measures per
+// topic unless devices share one.
 func measureGaps(s *model.Stream, e *model.Readings) {
 	heard := timesOfTopics(s)
 	if keys := s.KeyIndexes(); !slices.Equal(e.GroupBy(keys), e.GroupBy(traits.InTopic(s, keys))) && e.Varies(keys) {
@@ -31,16 +33,15 @@ func measureGaps(s *model.Stream, e *model.Readings) {
 		pauses = append(pauses, own)
 	}
 	s.LongestGap = min(s.LongestGap, s.Duration()) // whatever the clocks of devices say
-	s.Irregular = s.LongestGap > briefPause && areByChance(pauses)
+	s.Irregular = s.LongestGap > briefPause && areIrregular(pauses)
 }
 
 // briefPause is so far below the shortest wait of an alert that it need not be a regular interval.
 const briefPause = 15 * time.Second
 
-// areByChance reports pauses of which none shows a timer. A timer makes the longest pause come again, whatever else a
-// device sends in between; where messages are lost, most others stay on its beat; and one that only wavers has no
-// pause of twice the usual length.
-func areByChance(devices [][]time.Duration) bool {
+// areIrregular reports whether the gaps show no timer. With a timer the longest gap recurs despite extra messages,
+// most gaps stay equal despite losses, and jitter never doubles a gap.
+func areIrregular(devices [][]time.Duration) bool {
 	timed := func(pauses []time.Duration) bool {
 		if len(pauses) < 2 {
 			return false
@@ -52,11 +53,13 @@ func areByChance(devices [][]time.Duration) bool {
 		}
 		sorted, n := slices.Sorted(slices.Values(pauses)), len(pauses)
 		longest := like(sorted[n-1])
-		return longest > 1 && longest*4 >= n || like(sorted[n/2])*3 >= n*2 || sorted[0]*2 > sorted[n-1] ||
-			model.IntervalOf(pauses) > 0
+		longestRecurs := longest > 1 && longest*4 >= n
+		mostlyEqual := like(sorted[n/2])*3 >= n*2 || sorted[0]*2 > sorted[n-1]
+		return longestRecurs || mostlyEqual || model.IntervalOf(pauses) > 0
 	}
 	all := slices.Sorted(slices.Values(slices.Concat(devices...)))
-	return len(all) > 4 && all[len(all)-1] > 2*all[(len(all)-1)/2] && !timed(all) && !slices.ContainsFunc(devices, timed)
+	spread := len(all) >= minIrregularGaps && all[len(all)-1] > 2*all[(len(all)-1)/2]
+	return spread && !timed(all) && !slices.ContainsFunc(devices, timed)
 }
 
 // isBurst reports one message, or the few that a device sends at once when it wakes up.
@@ -67,7 +70,7 @@ func isBurst(times []time.Time) bool {
 			slices.MaxFunc(times, time.Time.Compare).Sub(slices.MinFunc(times, time.Time.Compare)) < model.MinInterval
 }
 
-// timesOfTopics are those at which each had a new message.
+// timesOfTopics returns the arrival times of live messages, per topic.
 func timesOfTopics(s *model.Stream) (out [][]time.Time) {
 	for _, t := range s.Drafts {
 		places := map[string]int{}
@@ -84,7 +87,7 @@ func timesOfTopics(s *model.Stream) (out [][]time.Time) {
 	return out
 }
 
-// timesOfMessages are those of the newest reading in each message of each device.
+// timesOfMessages returns the time of each message's newest reading, per device.
 func timesOfMessages(e *model.Readings, keys []int) [][]time.Time {
 	out, last := make([][]time.Time, e.GroupCount(keys)+1), map[int]int{}
 	for row, device := range e.GroupBy(keys) {
@@ -98,8 +101,8 @@ func timesOfMessages(e *model.Readings, keys []int) [][]time.Time {
 	return out
 }
 
-// mayPauseLonger reports that the longest pause is only that of the busy devices: half of them had the time for
-// another message, and sent none. Of Zigbee, each must show a regular interval, since most send when a value changes.
+// mayPauseLonger reports whether the longest gap reflects only the busy devices: half had time for a second message
+// and sent none. Zigbee devices must each show an interval, since most send on change.
 func mayPauseLonger(s *model.Stream, e *model.Readings) bool {
 	keys := s.KeyIndexes()
 	times := timesOfMessages(e, keys)
@@ -114,33 +117,34 @@ func mayPauseLonger(s *model.Stream, e *model.Readings) bool {
 				once++
 			}
 		}
-		if hasAnyKind(s) && (once > 0 || e.Interval(devices) == 0) ||
-			once > 0 && 2*once >= len(devices) && s.Duration() > 2*s.LongestGap {
+		unproven := hasMixedDevices(s) && (once > 0 || e.Interval(devices) == 0)
+		halfSilent := once > 0 && 2*once >= len(devices) && s.Duration() > 2*s.LongestGap
+		if unproven || halfSilent {
 			return true
 		}
 	}
 	return false
 }
 
-// hasAnyKind reports topics on which devices of each kind send.
-func hasAnyKind(s *model.Stream) bool {
+// hasMixedDevices reports whether devices of any kind may publish on the stream's topics.
+func hasMixedDevices(s *model.Stream) bool {
 	return slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool { return t.Profile != nil && t.Profile.MixedDevices })
 }
 
 func hasInterval(s *model.Stream) bool { return s.LongestGap > 0 && !s.Uneven }
 
-// timeoutFor is five of them, and at least five minutes; an hour while none is known.
+// timeoutFor rounds missedIntervals gaps up to a timeout of at least five minutes. An unknown gap gives an hour.
 func timeoutFor(pause time.Duration) time.Duration {
 	if pause == 0 {
 		return time.Hour
 	}
 	for _, d := range []time.Duration{5, 10, 15, 30, 60, 120, 360, 1440} {
-		if d*time.Minute >= 5*pause {
+		if d*time.Minute >= missedIntervals*pause {
 			return d * time.Minute
 		}
 	}
 	return LongSilence
 }
 
-// LongSilence is for a sensor of doors, which says once a day that it lives, if at all.
+// LongSilence suits a door sensor, which sends a heartbeat once a day at most.
 const LongSilence = 48 * time.Hour

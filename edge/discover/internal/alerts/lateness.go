@@ -13,16 +13,16 @@ import (
 // A logger measures at one interval and sends at another, so even its newest reading may be too old for an alert. Its
 // rules go by the time at which a reading comes.
 
-// Lateness is the age of the newest reading of a message, at its most; 0 = the stream is none of loggers. received
-// has the time of each batch.
+// Lateness returns the greatest age on arrival of a message's newest reading, or 0 if the stream is not from loggers.
+// received holds the arrival time of each batch.
 func Lateness(s *model.Stream, e *model.Readings, received []time.Time) (most time.Duration) {
-	kept := map[time.Time]bool{}
+	retained := map[time.Time]bool{}
 	for _, t := range s.Drafts {
 		if vocab.LastTimeTerm.MatchString(t.Time.From) || len(t.Others) > 0 || t.Samples[0].At.IsZero() {
 			return 0
 		}
 		for _, m := range t.Samples {
-			kept[m.At] = kept[m.At] || m.Retained
+			retained[m.At] = retained[m.At] || m.Retained
 		}
 	}
 	type upload struct {
@@ -32,7 +32,7 @@ func Lateness(s *model.Stream, e *model.Readings, received []time.Time) (most ti
 	ages, last := map[upload]time.Duration{}, map[int]time.Time{}
 	for row, device := range e.GroupBy(s.KeyIndexes()) {
 		at := received[e.Message(row)]
-		if kept[at] {
+		if retained[at] {
 			continue
 		}
 		if at.Sub(last[device]) > payload.OneMoment {

@@ -10,8 +10,6 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// What is missed when it stays away.
-
 // markWatched finds the values that get an alert when they stop: the main one of each kind of device, the other
 // probes beside a temperature, each of a few measurements, and the position of what moves.
 func markWatched(s *model.Stream, e *model.Readings) {
@@ -31,8 +29,8 @@ func markWatched(s *model.Stream, e *model.Readings) {
 		}
 		c := &s.Columns[places[at]]
 		c.Partial = len(e.Having(places[at], by)) < e.GroupCount(s.KeyIndexes()) && c.Stats.Nulls+c.Stats.Unknown == 0
-		c.Watched = e.Filled(places[at])+c.Stats.Nulls+c.Stats.Unknown > 0 &&
-			(c == main || !vocab.UserSetting.MatchString(c.Name) && !vocab.ActuatorTerm.MatchString(c.Name))
+		important := c == main || !vocab.UserSetting.MatchString(c.Name) && !vocab.ActuatorTerm.MatchString(c.Name)
+		c.Watched = e.Filled(places[at])+c.Stats.Nulls+c.Stats.Unknown > 0 && important
 		c.IsMain = c.Watched
 		maps.Copy(covered, e.Having(places[at], by))
 	}
@@ -44,34 +42,53 @@ func markWatched(s *model.Stream, e *model.Readings) {
 	}
 	probes = probes[:min(len(probes), model.MaxProperties)] // each costs a rule
 	own := slices.DeleteFunc(s.Measurements(), func(c *model.Column) bool { return !c.IsMeasurement() })
-	few := len(own) <= fewMeasurements(s) && len(s.Drafts) == 1 && main != nil &&
-		(traits.IsTemperature(s, main) || main.Importance() < 0) // it may only come along
+	few := len(own) <= maxMainCandidates(s) && len(s.Drafts) == 1 && main != nil
+	mainIsTemperature := main != nil && traits.IsTemperature(s, main)
+	mainInDoubt := few && (mainIsTemperature || main.Importance() < 0) // it may be incidental
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		_, latitude, _ := traits.Coordinate(c)
 		_, changed := e.Changes(i, s.KeyIndexes())
-		beside := main != nil && traits.IsTemperature(s, main) &&
-			(traits.IsTemperature(s, c) && !c.Stats.Integers || vocab.OwnProbe.MatchString(c.Name))
-		rival := few && slices.Contains(own, c) && !traits.IsClimate(s, c) && !vocab.ActuatorTerm.MatchString(c.Name) &&
-			!vocab.MachineTerm.MatchString(c.Name) && !vocab.MayRest.MatchString(c.Name) &&
-			(!vocab.OwnPlace.MatchString(c.From) || s.Drafts[0].Format.Name == "csv") &&
-			(changed > 0 || vocab.NamesQuantity(c.Name))
-		probe := slices.Contains(probes, c) && c.Type == "DOUBLE" && (beside || rival) &&
-			!vocab.NotProbe.MatchString(c.Name) && !vocab.UserSetting.MatchString(c.Name) && !c.IsSetting()
-		c.Watched = c.Watched ||
-			traits.InEachMessage(s, c.Name) && (probe || latitude && changed > 1 && traits.OtherCoordinate(s, c) != nil)
-		if hasFixes(s) { // all go with the fix
+		secondProbe := mainIsTemperature && isTemperatureProbe(s, c)
+		rival := mainInDoubt && slices.Contains(own, c) && mayBeMainValue(s, c, changed > 0)
+		averaged := slices.Contains(probes, c) && c.Type == "DOUBLE"
+		candidate := averaged && (secondProbe || rival)
+		probe := candidate && isSensorValue(c)
+		moving := latitude && changed > 1 && traits.OtherCoordinate(s, c) != nil
+		if (probe || moving) && traits.InEachMessage(s, c.Name) {
+			c.Watched = true
+		}
+		if isNMEA(s) { // all values depend on the GPS fix
 			c.Watched = latitude
 		}
 	}
 }
 
+func isTemperatureProbe(s *model.Stream, c *model.Column) bool {
+	return traits.IsTemperature(s, c) && !c.Stats.Integers || vocab.OwnProbe.MatchString(c.Name)
+}
+
+func isSensorValue(c *model.Column) bool {
+	return !vocab.NotProbe.MatchString(c.Name) && !vocab.UserSetting.MatchString(c.Name) && !c.IsSetting()
+}
+
+// mayBeMainValue reports whether c could be what the device is there to measure.
+func mayBeMainValue(s *model.Stream, c *model.Column, changes bool) bool {
+	mayPause := vocab.ActuatorTerm.MatchString(c.Name) || vocab.MachineTerm.MatchString(c.Name) ||
+		vocab.MayRest.MatchString(c.Name)
+	positional := vocab.OwnPlace.MatchString(c.From) && s.Drafts[0].Format.Name != "csv"
+	if traits.IsClimate(s, c) || mayPause || positional {
+		return false
+	}
+	return changes || vocab.NamesQuantity(c.Name)
+}
+
 // maxKinds is how many kinds of devices in one stream get a main value.
 const maxKinds = 12
 
-// fewMeasurements is up to how many of a message each may be the main one. A machine has more values that stay away
-// while it rests.
-func fewMeasurements(s *model.Stream) int {
+// maxMainCandidates returns how many measurements a message may have for all to be watched. It is lower for machines,
+// which omit values while idle.
+func maxMainCandidates(s *model.Stream) int {
 	if slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 		return vocab.MachineTerm.MatchString(c.Name) || vocab.RunningFlag.MatchString(c.Name) ||
 			vocab.StateName.MatchString(c.Name)
@@ -81,12 +98,12 @@ func fewMeasurements(s *model.Stream) int {
 	return 6
 }
 
-// withoutFix is how long a vehicle may be in a tunnel, or look for satellites after a night.
-const withoutFix = 10 * time.Minute
+// gpsFixGrace is how long a vehicle may be in a tunnel, or look for satellites after a night.
+const gpsFixGrace = 10 * time.Minute
 
-// findEmptyPort marks the main value as one that only some devices have, if a radio sensor said "no value" all the
-// time beside a second thermometer. At a controller that is a cut probe.
-func findEmptyPort(s *model.Stream, e *model.Readings) {
+// markUnusedProbePort marks the main value as optional if a LoRa sensor with a second thermometer sent only sentinels
+// for it. On a controller, that would mean a cut probe.
+func markUnusedProbePort(s *model.Stream, e *model.Readings) {
 	main := s.MainIndex()
 	if main < 0 || !traits.IsLoRa(s) {
 		return
@@ -95,13 +112,14 @@ func findEmptyPort(s *model.Stream, e *model.Readings) {
 	builtIn := slices.ContainsFunc(s.Measurements(), func(o *model.Column) bool {
 		return o != c && o.Watched && traits.IsTemperature(s, o)
 	})
+	valid := func(f float64) bool { return !traits.LeavesOut(c, f) }
 	for _, own := range e.NumberSeries(main, e.GroupBy(s.KeyIndexes())) {
-		c.Partial = c.Partial ||
-			builtIn && len(own) > 0 &&
-				len(slices.DeleteFunc(slices.Clone(own), func(f float64) bool { return traits.LeavesOut(c, f) })) == 0
+		if builtIn && len(own) > 0 && !slices.ContainsFunc(own, valid) {
+			c.Partial = true
+		}
 	}
 }
 
-func hasFixes(s *model.Stream) bool {
+func isNMEA(s *model.Stream) bool {
 	return len(s.Drafts) > 0 && s.Drafts[0].Format.Packed == model.NMEA
 }

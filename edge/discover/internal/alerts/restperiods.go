@@ -13,16 +13,24 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Who may be silent for a night or a weekend: vehicles, counters, inverters, and machines between their jobs.
+// Vehicles, counters, inverters and machines between jobs may be silent for a night or a weekend.
+
+// Temperatures below which a load counts as refrigerated.
+const (
+	chilledCelsius    = 10
+	chilledFahrenheit = 50
+	frozenCelsius     = -10
+)
 
 // ParkedFor is how long a vehicle or a shop may rest: a weekend with a holiday.
 const ParkedFor = 96 * time.Hour
 
-// drivingCondition is the condition that a vehicle is not parked. "" if nothing says so, it has kept its interval
-// while it was, or its load must stay cold.
+// drivingCondition returns the SQL condition that a vehicle is not parked. It returns "" if no column shows that, the
+// vehicle reports while parked, or its load is refrigerated.
 func drivingCondition(s *model.Stream, e *model.Readings) string {
-	i, on := switchCalled(s, vocab.Ignition)
-	if s.EventDriven || isCooled(s) || traits.Positions(s) == nil && !traits.OnVehicle(s) {
+	i, on := findFlag(s, vocab.Ignition)
+	vehicle := traits.Positions(s) != nil || traits.OnVehicle(s)
+	if s.EventDriven || isCooled(s) || !vehicle {
 		return ""
 	}
 	if i < 0 {
@@ -42,13 +50,14 @@ func drivingCondition(s *model.Stream, e *model.Readings) string {
 	return on
 }
 
-// movingCondition is that condition for a bus that says nothing of its ignition: it is switched off where it stands.
-// A receiver at rest shows up to 2.
+// movingCondition is the fallback for a bus without an ignition field, which is switched off where it stops. A
+// stationary GPS receiver shows a speed of up to 2.
 func movingCondition(s *model.Stream) string {
 	at := slices.IndexFunc(s.Columns, func(c model.Column) bool {
 		return c.Type == "DOUBLE" && vocab.SpeedTerm.MatchString(c.Name)
 	})
-	if at < 0 || traits.Positions(s) == nil || !traits.OnVehicle(s) ||
+	trackedVehicle := at >= 0 && traits.Positions(s) != nil && traits.OnVehicle(s)
+	if !trackedVehicle ||
 		slices.ContainsFunc(s.Measurements(), func(c *model.Column) bool { return traits.IsTemperature(s, c) }) {
 		return ""
 	}
@@ -58,20 +67,27 @@ func movingCondition(s *model.Stream) string {
 // isCooled reports a load that must stay cold.
 func isCooled(s *model.Stream) bool {
 	return slices.ContainsFunc(s.Measurements(), func(c *model.Column) bool {
-		cold := traits.IsTemperature(s, c) && (c.Stats.Min < 10 || vocab.LastPart(c.Name) == "f" && c.Stats.Min < 50) ||
-			traits.MayBeProbe(s, c) && c.Stats.Max < -10
-		return cold && !vocab.MachineTerm.MatchString(c.Name) && !outdoors.MatchString(c.Name) || ofLoad.MatchString(c.Name)
+		chilled := c.Stats.Min < chilledCelsius || vocab.LastPart(c.Name) == "f" && c.Stats.Min < chilledFahrenheit
+		frozen := c.Stats.Max < frozenCelsius && traits.MayBeProbe(s, c)
+		cold := traits.IsTemperature(s, c) && chilled || frozen
+		coldInside := cold && !vocab.MachineTerm.MatchString(c.Name) && !outdoors.MatchString(c.Name)
+		return coldInside || cargoField.MatchString(c.Name)
 	})
 }
 
-var outdoors, ofLoad = vocab.Compile(`out($|[^l])|ambient|exterior`), vocab.Compile(`reefer|cargo_temp|(supply|return)_air`)
+var (
+	outdoors   = vocab.Compile(`out($|[^l])|ambient|exterior`)
+	cargoField = vocab.Compile(`reefer|cargo_temp|(supply|return)_air`)
+)
 
-// switchCalled finds a column with yes and no, or 1 and 0, and the condition that it has not said no. -1 if there is
-// none.
-func switchCalled(s *model.Stream, name vocab.Pattern) (i int, on string) {
+// findFlag returns the index of a matching boolean or 0/1 column, or -1, and the SQL condition that it is not off.
+func findFlag(s *model.Stream, name vocab.Pattern) (i int, on string) {
 	i = slices.IndexFunc(s.Columns, func(c model.Column) bool {
-		return name.MatchString(c.Name) && !c.Key &&
-			(c.Type == "BOOLEAN" || c.Type != "STRING" && c.Stats.Integers && c.Stats.Min >= 0 && c.Stats.Max <= 1)
+		if !name.MatchString(c.Name) || c.Key {
+			return false
+		}
+		zeroOrOne := c.Stats.Integers && c.Stats.Min >= 0 && c.Stats.Max <= 1
+		return c.Type == "BOOLEAN" || c.Type != "STRING" && zeroOrOne
 	})
 	if i < 0 {
 		return i, ""
@@ -80,9 +96,9 @@ func switchCalled(s *model.Stream, name vocab.Pattern) (i int, on string) {
 		map[bool]string{false: " <> 0"}[s.Columns[i].Type == "BOOLEAN"] + ", true)"
 }
 
-// silentOnTheRoad writes the alert for a vehicle that sends nothing although it was not parked. A part of the time is
-// in for, so that it can send again after a pause of Signalbox.
-func silentOnTheRoad(s *model.Stream, b *strings.Builder, after time.Duration) {
+// writeDrivingSilenceRule writes the alert for a silent vehicle that was not parked. Part of the timeout is in "for",
+// so that the vehicle can report again after Signalbox was down.
+func writeDrivingSilenceRule(s *model.Stream, b *strings.Builder, after time.Duration) {
 	first := max(time.Minute, (after / 2).Truncate(time.Minute))
 	fmt.Fprintf(b, "\n      # A vehicle sends nothing for %s, and was not parked.\n", prose.Duration(after))
 	writeRule(s, b, false, "alert: "+prose.Camel(vocab.Snake(s.Name))+"Silent",
@@ -93,13 +109,13 @@ func silentOnTheRoad(s *model.Stream, b *strings.Builder, after time.Duration) {
 		"annotations: {summary: "+prose.Quote(fmt.Sprintf("%s: no reading for %s", label(s), prose.Duration(after)))+"}")
 }
 
-// withoutClasses is the stream with the keys of its devices: a pram need not come each day, and a stop leaves the
-// list when it is passed.
+// withoutClasses returns the stream with only its device keys: a pram need not be counted every day, and a passed stop
+// leaves the list.
 func withoutClasses(s *model.Stream) *model.Stream {
 	out := *s
 	out.Columns = slices.DeleteFunc(slices.Clone(s.Columns), func(c model.Column) bool {
-		return c.Class || c.Key && strings.Contains(c.From, "@") && !strings.Contains(c.From, "@^") &&
-			ofPlans.MatchString(s.Drafts[0].Rows)
+		elementKey := c.Key && strings.Contains(c.From, "@") && !strings.Contains(c.From, "@^")
+		return c.Class || elementKey && pendingListPath.MatchString(s.Drafts[0].Rows)
 	})
 	return &out
 }
@@ -107,24 +123,27 @@ func withoutClasses(s *model.Stream) *model.Stream {
 // night is how long an inverter may sleep, also under snow or in the north.
 const night = 24 * time.Hour
 
-// In a topic of a solar plant, other names are theirs, too.
-var ofPlant, ofInverter = vocab.Compile(`(?i)(^|/)(pv|solar)\d*/`), vocab.Compile(`(^|_)((ac|dc)_?power|power_?(ac|dc)|p_?ac|yield\w*|producing|reachable)$`)
+// Under a solar topic, generic power fields also indicate an inverter.
+var (
+	solarTopic    = vocab.Compile(`(?i)(^|/)(pv|solar)\d*/`)
+	inverterField = vocab.Compile(`(^|_)((ac|dc)_?power|power_?(ac|dc)|p_?ac|yield\w*|producing|reachable)$`)
+)
 
-// sleepsAtNight reports a stream of nothing but inverters that have no power but that of their panels.
+// sleepsAtNight reports whether all devices of a stream are inverters powered only by their panels.
 func sleepsAtNight(s *model.Stream, e *model.Readings) bool {
 	at := func(name vocab.Pattern) int {
 		return slices.IndexFunc(s.Columns, func(c model.Column) bool { return name.MatchString(c.Name) })
 	}
 	keys, panels := s.KeyIndexes(), at(vocab.PanelsTerm)
-	if panels < 0 && len(s.Drafts) > 0 && ofPlant.MatchString(s.Drafts[0].Samples[0].Topic) {
-		panels = at(ofInverter)
+	if panels < 0 && len(s.Drafts) > 0 && solarTopic.MatchString(s.Drafts[0].Samples[0].Topic) {
+		panels = at(inverterField)
 	}
 	return panels >= 0 && at(vocab.StaysAwake) < 0 && len(e.Having(panels, e.GroupBy(keys))) == e.GroupCount(keys)
 }
 
-// staysAway writes the rule for an inverter that its bridge does not reach for longer than a night.
-func staysAway(s *model.Stream, b *strings.Builder) {
-	if at, on := switchCalled(s, inReach); s.Sleeps && at >= 0 {
+// writeUnreachableRule writes the rule for an inverter that is unreachable for longer than a night.
+func writeUnreachableRule(s *model.Stream, b *strings.Builder) {
+	if at, on := findFlag(s, reachableField); s.Sleeps && at >= 0 {
 		b.WriteString("\n      # An inverter does not wake up.\n")
 		writeRule(s, b, false, "alert: "+prose.Camel(vocab.Snake(s.Name))+"Away",
 			"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)), "expr: "+prose.Quote("NOT "+on), byClause(s),
@@ -134,21 +153,22 @@ func staysAway(s *model.Stream, b *strings.Builder) {
 	}
 }
 
-var inReach = vocab.Compile(`(^|_)reachable$`)
+var reachableField = vocab.Compile(`(^|_)reachable$`)
 
-var ofMeter, ofCharging = vocab.Compile(`^meter(_?values)?$`), vocab.Compile(`connector|transaction|session`)
+var meterTopic, chargingField = vocab.Compile(`^meter(_?values)?$`), vocab.Compile(`connector|transaction|session`)
 
-func hasName(s *model.Stream, name vocab.Pattern) bool {
+func hasColumn(s *model.Stream, name vocab.Pattern) bool {
 	return slices.ContainsFunc(s.Columns, func(c model.Column) bool { return name.MatchString(c.Name) })
 }
 
-// markResting finds the streams of such messages, the engines of vehicles that say when they are parked, and counters
-// without a regular interval or on a vehicle, with what stands around their lists.
+// markResting marks the streams that may rest: messages sent only during a job, engine data of vehicles that report
+// parking, and event-driven or on-board counters with their parent streams.
 func markResting(all []*model.Stream) {
 	for _, s := range all {
 		parks := func(o *model.Stream) bool { return o.DrivingSQL != "" && hasDevicesOf(o, s) }
-		ofEngine := s.DrivingSQL == "" && hasName(s, vocab.DrivingTerm) && slices.ContainsFunc(all, parks)
-		if !isCooled(s) && (ofEngine || isAbout(s, vocab.WhileWorking) || isAbout(s, ofMeter) && hasName(s, ofCharging)) {
+		engineData := s.DrivingSQL == "" && hasColumn(s, vocab.DrivingTerm) && slices.ContainsFunc(all, parks)
+		jobData := topicsMention(s, vocab.WhileWorking) || topicsMention(s, meterTopic) && hasColumn(s, chargingField)
+		if !isCooled(s) && (engineData || jobData) {
 			s.Rests = true
 		}
 		if traits.PassengerCounts(s) == nil || !s.EventDriven && !countsOnVehicle(s) {

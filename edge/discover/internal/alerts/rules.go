@@ -16,6 +16,9 @@ import (
 	"signalbox/engine/sql"
 )
 
+// A battery value whose maximum is in this range is a percentage, not a voltage.
+const minBatteryPercent, maxBatteryPercent = 30, 100
+
 // RulesYAML writes the alert rules.
 func RulesYAML(group string, streams []*model.Stream) string {
 	var b strings.Builder
@@ -28,16 +31,16 @@ func RulesYAML(group string, streams []*model.Stream) string {
 		}
 		if s.HasBirths() { // and sends nothing while nothing changes
 			writeOfflineRule(s, &b)
-			emptiedRule(s, &b, taken)
+			writeNullMetricRules(s, &b, taken)
 		} else if s.Extends() {
-			emptiedRule(s, &b, taken)
-			addedGone(s, &b, taken)
+			writeNullMetricRules(s, &b, taken)
+			writeAddedMissingRules(s, &b, taken)
 		} else {
 			writeMissingRules(s, &b, taken)
-			willRule(s, &b, taken)
+			writeLastWillRule(s, &b, taken)
 		}
-		alarmRules(s, &b, taken)
-		faultRules(s, &b, taken)
+		writeAlarmRules(s, &b, taken)
+		writeFaultRules(s, &b, taken)
 		writeChangeRules(s, &b)
 		writeLimitRules(s, &b, taken)
 	}
@@ -55,7 +58,7 @@ func byClause(s *model.Stream) string {
 // maxInRule is how many columns one rule looks at.
 const maxInRule = 12
 
-// writeRule writes a rule. One that waits for somebody's limit is a single line, so that a single # has to go.
+// writeRule writes a rule. A disabled rule takes one line, so that removing one # enables it.
 func writeRule(s *model.Stream, b *strings.Builder, off bool, lines ...string) {
 	if s.Late > 0 {
 		lines = slices.Insert(lines, 2,
@@ -69,27 +72,28 @@ func writeRule(s *model.Stream, b *strings.Builder, off bool, lines ...string) {
 	b.WriteString("      - " + strings.Join(lines, "\n        ") + "\n")
 }
 
-// areSettings reports such messages if they came once.
+// areSettings reports whether a stream holds settings that were sent only once.
 func areSettings(s *model.Stream) bool { return s.LongestGap == 0 && traits.HasSettings(s) }
 
-// writeMissingRules writes the alerts for sensors that stop while their device still sends: for those that are
-// missed, and for each that comes under its own name, since that may as well be a device.
+// writeMissingRules writes alerts for values that stop while their device still sends. It covers watched values, and
+// pivoted ones because each may be a device.
 func writeMissingRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	for i := range s.Columns {
 		if c := &s.Columns[i]; c.Watched || c.Timeout > 0 || c.Clock.Column != "" {
-			goneRule(s, b, c, traits.AlertName(s, c, "Gone", taken))
+			writeMissingRule(s, b, c, traits.AlertName(s, c, "Gone", taken))
 		}
 	}
 }
 
-// addedGone does the same for measurements that were added to a device and have a regular interval. Their stream does
-// not see what else it sends.
-func addedGone(s *model.Stream, b *strings.Builder, taken map[string]int) {
+// writeAddedMissingRules does the same for periodic measurements that were added to a device. Their stream does not
+// see the device's other messages.
+func writeAddedMissingRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		// a current may come only during a defrost
 		probe := c.IsPivotValue || traits.IsTemperature(s, c) || vocab.OwnProbe.MatchString(c.Name)
-		if s.SendsChanges() || !probe || !c.Periodic || !c.IsMeasurement() || c.IsSetting() {
+		measured := probe && c.IsMeasurement() && !c.IsSetting()
+		if s.SendsChanges() || !c.Periodic || !measured {
 			continue
 		}
 		after := max(Silence(s), c.Timeout)
@@ -101,58 +105,76 @@ func addedGone(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	}
 }
 
-// readingsWith is the from of a rule that sees only readings in which something was measured.
+// readingsWith returns a subquery for the readings in which c is present.
 func readingsWith(s *model.Stream, c *model.Column) string {
 	return fmt.Sprintf("(SELECT * FROM %s WHERE %s)", sql.QuoteName(s.Name), traits.PresentSQL(s, c))
 }
 
-func goneRule(s *model.Stream, b *strings.Builder, c *model.Column, alert string) {
-	if traits.IsCommand(s) || areSettings(s) || s.Occasional ||
-		s.Drafts[0].Keyless != "" && !traits.InEachMessage(s, c.Name) || !traits.WithOwnTime(s)[c.Name] ||
-		c.From == "$" && len(s.Columns) < 2+len(s.Keys()) && c.ValidWhen == "" && c.Stats.Sentinel == 0 {
-		return
+// needsMissingRule reports whether the absence of c can be detected and indicates a fault.
+func needsMissingRule(s *model.Stream, c *model.Column) bool {
+	if traits.IsCommand(s) || areSettings(s) || s.Occasional {
+		return false
 	}
-	if s.LongestGap > 0 && !c.IsMeasurement() && onlyRetained(s, c) { // a fact of its make, said once
-		return
+	if s.Drafts[0].Keyless != "" && !traits.InEachMessage(s, c.Name) || !traits.WithOwnTime(s)[c.Name] {
+		return false
 	}
-	// it may be said only when it changes
-	if (isAlarm(s, c) || OnlyYes(c.Stats) && !c.IsMeasurement() && !traits.InEachMessage(s, c.Name)) && !c.Periodic {
+	onlyValue := c.From == "$" && len(s.Columns) < 2+len(s.Keys())
+	if onlyValue && c.ValidWhen == "" && c.Stats.Sentinel == 0 { // the silence rule covers it
+		return false
+	}
+	if s.LongestGap > 0 && !c.IsMeasurement() && onlyRetained(s, c) { // a static property, sent once
+		return false
+	}
+	// Alarms and event flags may be sent only on change.
+	eventFlag := OnlyYes(c.Stats) && !c.IsMeasurement() && !traits.InEachMessage(s, c.Name)
+	return c.Periodic || !isAlarm(s, c) && !eventFlag
+}
+
+// pausesWhileIdle reports whether c may be absent while the state column says that the machine is idle.
+func pausesWhileIdle(s *model.Stream, c, state *model.Column) bool {
+	// At a charger, soc belongs to the vehicle.
+	machineValue := vocab.MachineTerm.MatchString(c.Name) || vocab.LastPart(c.Name) == "soc"
+	workingPressure := c.Name == "pressure" && hasColumn(s, vocab.ComesToRest)
+	return machineValue || workingPressure || slices.ContainsFunc(state.Stats.Distinct, programState.MatchString)
+}
+
+func writeMissingRule(s *model.Stream, b *strings.Builder, c *model.Column, alert string) {
+	if !needsMissingRule(s, c) {
 		return
 	}
 	after := Silence(s)
+	periodic := hasInterval(s) && !s.Sleeps && !s.EventDriven
 	if s.Rests && s.UserSilence <= 0 { // this alert needs a device that sends
 		after = time.Hour
-	} else if s.UserSilence > 0 && hasInterval(s) && !s.Sleeps && !s.EventDriven {
+	} else if s.UserSilence > 0 && periodic {
 		after = min(after, timeoutFor(s.LongestGap))
 	}
-	// a device that is back may say something else first
+	// After an outage, a device may send other values first.
 	wait := "for: " + prose.ShortDuration(min(2*s.LongestGap, 10*time.Minute).Truncate(time.Minute)+time.Minute)
 	if len(s.Drafts) > 1 || !traits.InEachMessage(s, c.Name) {
-		after = max(after, cmp.Or(c.Timeout, time.Hour)) // if it is not known how often it comes
+		after = max(after, cmp.Or(c.Timeout, time.Hour)) // an hour if the interval is unknown
 	}
-	after = max(after, missedAfter(c.Clock))
+	after = max(after, clockTimeout(c.Clock))
 	if _, oldest := traits.HeardBeside(s, c); oldest > payload.OneMoment {
-		after = max(after, afterAge(oldest))
+		after = max(after, timeoutForAge(oldest))
 	}
 	_, moves, _ := traits.Coordinate(c)
 	if moves {
-		wait = "for: " + prose.ShortDuration(withoutFix)
+		wait = "for: " + prose.ShortDuration(gpsFixGrace)
 	}
 	expr := fmt.Sprintf("time - %s > INTERVAL %d MINUTES", sql.QuoteName(c.Name+traits.OwnTime), int(after.Minutes()))
-	if _, on := switchCalled(s, vocab.RunningFlag); on != "" && (moves || vocab.MachineTerm.MatchString(c.Name)) {
+	if _, on := findFlag(s, vocab.RunningFlag); on != "" && (moves || vocab.MachineTerm.MatchString(c.Name)) {
 		expr += " AND " + on
-	} else if at := slices.IndexFunc(s.Columns, isWorking); at >= 0 &&
-		(vocab.MachineTerm.MatchString(c.Name) || vocab.LastPart(c.Name) == "soc" ||
-			c.Name == "pressure" && hasName(s, vocab.ComesToRest) ||
-			slices.ContainsFunc(s.Columns[at].Stats.Distinct, inProgram.MatchString)) { // of the vehicle at a charger
-		expr += fmt.Sprintf(" AND coalesce(%s NOT RLIKE %s, true)", sql.QuoteName(s.Columns[at].Name), atRest)
+	} else if at := slices.IndexFunc(s.Columns, isWorking); at >= 0 && pausesWhileIdle(s, c, &s.Columns[at]) {
+		expr += fmt.Sprintf(" AND coalesce(%s NOT RLIKE %s, true)", sql.QuoteName(s.Columns[at].Name), stoppedStatesSQL)
 	}
-	// on a topic of its own, its 0 may be said once
-	if len(s.Drafts) > 1 && !s.Sleeps && c.Type == "DOUBLE" && vocab.ComesToRest.MatchString(c.Name) {
+	// On a separate topic, 0 may be sent only once.
+	restsAtZero := c.Type == "DOUBLE" && vocab.ComesToRest.MatchString(c.Name)
+	if len(s.Drafts) > 1 && !s.Sleeps && restsAtZero {
 		expr += fmt.Sprintf(" AND coalesce(%s <> 0, true)", sql.QuoteName(c.Name))
 	}
 	if moves {
-		after += withoutFix
+		after += gpsFixGrace
 	}
 	fmt.Fprintf(b, "\n      # %s is not measured any more, while the device still sends.\n", vocab.Snake(c.Name))
 	writeRule(s, b, false, "alert: "+alert, "from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
@@ -162,46 +184,57 @@ func goneRule(s *model.Stream, b *strings.Builder, c *model.Column, alert string
 				label(s), vocab.Snake(traits.QuantityName(s, c)), prose.Duration(after)))+"}")
 }
 
-const atRest = `'(?i)^(stand.?by|idle|off|stop(ped)?|available|finish(ed)?|done|completed?)$'`
+const stoppedStatesSQL = `'(?i)^(stand.?by|idle|off|stop(ped)?|available|finish(ed)?|done|completed?)$'`
 
 // programSteps are those of a machine that may measure nothing between its programs.
 const programSteps = `(wash|rins|spinn|bak|cook|brew|print)ing`
 
-var atWork, inProgram = vocab.Compile(`(?i)^(run(ning)?|charging|pumping|irrigating|` + programSteps +
-	`)$`), vocab.Compile(`(?i)` + programSteps)
+var (
+	runningState = vocab.Compile(`(?i)^(run(ning)?|charging|pumping|irrigating|` + programSteps + `)$`)
+	programState = vocab.Compile(`(?i)` + programSteps)
+)
 
-// isWorking reports a state that has said in a word that its machine runs.
+// isWorking reports whether c is a state column that has shown its machine running.
 func isWorking(c model.Column) bool {
-	return c.Type == "STRING" && !c.Key && vocab.MachineState.MatchString(c.Name) &&
-		slices.ContainsFunc(c.Stats.Distinct, atWork.MatchString)
+	state := c.Type == "STRING" && !c.Key && vocab.MachineState.MatchString(c.Name)
+	return state && slices.ContainsFunc(c.Stats.Distinct, runningState.MatchString)
 }
 
-// onlyRetained reports a value of which there is nothing but what the broker had kept.
+// onlyRetained reports whether c came only in retained messages.
 func onlyRetained(s *model.Stream, c *model.Column) bool {
 	return c.From != "" && !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return t.HasColumn(c.Name) && slices.ContainsFunc(t.Samples, func(m payload.Sample) bool { return !m.Retained })
 	})
 }
 
-// writeLimitRules proposes one for the main value of each kind of device, and for the same measurement of each other
-// part.
+// writeLimitRules proposes a limit for the main value of each kind of device, and for the same measurement of other
+// parts.
 func writeLimitRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	main := s.MainValue()
 	for _, c := range s.Measurements() {
-		same := main != nil && c.PivotOf != nil && c.PivotOf == main.PivotOf && c.Type == main.Type &&
-			(vocab.NamesQuantity(c.PivotOf.Name) || traits.IsTemperature(s, c) && traits.IsTemperature(s, main))
-		if (c == main || same || c.IsMain && c.IsMeasurement()) && !isAlarm(s, c) {
+		primary := c == main || c.IsMain && c.IsMeasurement()
+		if (primary || measuresSameAs(s, c, main)) && !isAlarm(s, c) {
 			writeLimitRule(s, b, c, taken)
 		}
 	}
 }
 
+// measuresSameAs reports whether c and main are the same quantity, pivoted from one column.
+func measuresSameAs(s *model.Stream, c, main *model.Column) bool {
+	siblings := main != nil && c.PivotOf != nil && c.PivotOf == main.PivotOf
+	if !siblings || c.Type != main.Type {
+		return false
+	}
+	return vocab.NamesQuantity(c.PivotOf.Name) || traits.IsTemperature(s, c) && traits.IsTemperature(s, main)
+}
+
 func writeLimitRule(s *model.Stream, b *strings.Builder, c *model.Column, taken map[string]int) {
 	from, value := sql.QuoteName(s.Name), traits.ValidNumberSQL(c)
-	if c.Type != "STRING" && value != sql.QuoteName(c.Name) { // of a plain column, messages tell the limit, the title and the unit
+	// Notifications show the limit, title and unit only for a plain column.
+	if c.Type != "STRING" && value != sql.QuoteName(c.Name) {
 		from, value = readingsWith(s, c), sql.QuoteName(c.Name)
 	}
-	if vocab.BatteryCharge.MatchString(c.Name) && c.Stats.Max <= 100 && c.Stats.Max > 30 {
+	if vocab.BatteryCharge.MatchString(c.Name) && c.Stats.Max <= maxBatteryPercent && c.Stats.Max > minBatteryPercent {
 		fmt.Fprintf(b, "\n      # %s is below 20. Take the # away:\n", vocab.Snake(c.Name))
 		writeRule(s, b, true, "alert: "+traits.AlertName(s, c, "Low", taken), "from: "+prose.QuoteIf(from),
 			"expr: "+prose.Quote(value+" < 20"), byClause(s), "for: 10m",
@@ -221,25 +254,25 @@ func writeLimitRule(s *model.Stream, b *strings.Builder, c *model.Column, taken 
 				label(s), vocab.Snake(c.Name), prose.Clean(c.DisplayUnit, 20))))+"}")
 }
 
-func missedAfter(c model.ValueClock) time.Duration {
+func clockTimeout(c model.ValueClock) time.Duration {
 	if c.Column == "" {
 		return 0
 	}
-	return afterAge(c.Oldest)
+	return timeoutForAge(c.Oldest)
 }
 
-// afterAge is at least two hours: the age that was heard may be a small part of the interval.
-func afterAge(oldest time.Duration) time.Duration { return max(2*time.Hour, timeoutFor(oldest)) }
+// timeoutForAge is at least two hours, because the observed age may be a small part of the interval.
+func timeoutForAge(oldest time.Duration) time.Duration { return max(2*time.Hour, timeoutFor(oldest)) }
 
-// writeOfflineRule is the alert for nodes and devices that said, or whose broker said, that they go.
+// writeOfflineRule writes the alert for Sparkplug nodes and devices that are reported offline.
 func writeOfflineRule(s *model.Stream, b *strings.Builder) {
 	b.WriteString("\n      # The node or the device has gone, or lost its connection.\n")
 	writeRule(s, b, false, "alert: "+prose.Camel(vocab.Snake(s.Name))+"Offline", "from: "+prose.QuoteIf(s.Name),
 		"expr: "+prose.Quote("NOT online"), byClause(s), "annotations: {summary: "+prose.Quote(label(s)+" is offline")+"}")
 }
 
-// emptiedRule writes the alerts for values that are gone.
-func emptiedRule(s *model.Stream, b *strings.Builder, taken map[string]int) {
+// writeNullMetricRules writes the alerts for metrics that a device reports as having no value.
+func writeNullMetricRules(s *model.Stream, b *strings.Builder, taken map[string]int) {
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		if !s.SendsChanges() || !s.SaysGone(c) {

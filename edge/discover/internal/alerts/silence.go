@@ -14,18 +14,18 @@ import (
 	"signalbox/engine/sql"
 )
 
-// No message says how long its device may be silent. So the time of each alert for silence is shown, and the user may
-// say another one.
+// Messages do not say how long a device may be silent, so every timeout is shown and can be overridden.
 
-// AnySilence is said of a stream that gets no such alert.
+// AnySilence is the override that disables a stream's silence alert.
 const AnySilence time.Duration = -1
 
-// Silence is after which time a device that says nothing is worth an alert.
+// Silence returns how long a device may be silent before an alert fires.
 func Silence(s *model.Stream) time.Duration {
 	after, _ := SilenceAndWhy(s)
 	return after
 }
 
+// SilenceAndWhy returns that timeout and its explanation.
 func SilenceAndWhy(s *model.Stream) (time.Duration, string) {
 	switch after := timeoutFor(s.LongestGap); {
 	case s.UserSilence > 0:
@@ -41,7 +41,7 @@ func SilenceAndWhy(s *model.Stream) (time.Duration, string) {
 		return max(after, min(timeoutFor(4*s.LongestGap), OverAnHour)), UnknownInterval
 	case hasInterval(s):
 		return after, fmt.Sprintf("The longest pause so far was %s.", s.LongestGap.Round(time.Second))
-	case hasAnyKind(s), traits.IsLoRa(s): // which send once an hour, or lose one of three
+	case hasMixedDevices(s), traits.IsLoRa(s): // which send once an hour, or lose one of three
 		return max(after, 2*time.Hour), UnknownInterval
 	default:
 		return max(after, OverAnHour), UnknownInterval
@@ -53,36 +53,29 @@ const OverAnHour = 70 * time.Minute
 
 const UnknownInterval = "How often a device sends is not known yet: change the time."
 
-// SilenceExcuse says why the alert of a stream stands behind #, "" if it counts.
+// SilenceExcuse returns why a stream's silence alert is disabled, or "" if it is enabled.
 func SilenceExcuse(s *model.Stream) string {
 	t, measures := s.Drafts[0], s.Measurements()
-	listed := t.Parent != nil && t.Parent.Stream != "" // which has the alert for the device
+	listed := t.Parent != nil && t.Parent.Stream != "" // the parent stream has the alert for the device
 	switch {
 	case s.UserSilence == AnySilence:
 		return "You said that this is no fault"
-	case s.UserSilence > 0, isAbout(s, ofHeartbeat) && !listed:
-	case len(measures) == 0 &&
-		(s.LongestGap == 0 || vocab.AlarmTerm.MatchString(t.Levels[len(t.Levels)-1].Text) && !traits.Regular(s)),
-		s.EventDriven && !slices.ContainsFunc(measures, func(c *model.Column) bool { return len(c.Stats.Distinct) != 2 }):
+	case s.UserSilence > 0, topicsMention(s, heartbeatTopic) && !listed:
+	case maySendOnlyChanges(s, measures):
 		return "It may be that it only sends when something changes"
-	case saysStart(s):
+	case isStartupStream(s):
 		return "A gateway may say this only when it starts"
 	case traits.IsCommand(s):
 		return "These seem to be commands, which come when somebody gives one"
 	case areSettings(s):
 		return "These seem to be settings, which come when they change"
-	case s.LongestGap == 0 && len(measures) == 1 &&
-		(vocab.LinkName.MatchString(measures[0].Name) || measures[0].Name == "alive"),
-		len(measures) == 0 && slices.ContainsFunc(s.Columns, func(c model.Column) bool {
-			return traits.SaysOnline(&c) && (c.Stats.AreStates() || !traits.Regular(s))
-		}):
+	case isOnlineStatus(s, measures):
 		return "A device may say only once that it is online"
 	case listed && vocab.FaultsTerm.MatchString(t.Rows):
 		return "A list of faults is empty while all is well"
-	case listed && vocab.ReceiversTerm.MatchString(t.Rows) &&
-		(!hasMeasurements(s) || traits.IsLoRa(s) && s.MainValue() != nil && s.MainValue().Name == "frequency"):
+	case listed && vocab.ReceiversTerm.MatchString(t.Rows) && hasOnlyRadioData(s):
 		return "A gateway that is far away hears a device only now and then"
-	case listed && ofPlans.MatchString(t.Rows):
+	case listed && pendingListPath.MatchString(t.Rows):
 		return "What is done leaves this list"
 	case s.Occasional:
 		return "These messages seem to come only now and then, beside the readings"
@@ -90,13 +83,41 @@ func SilenceExcuse(s *model.Stream) string {
 	return ""
 }
 
+// maySendOnlyChanges reports a stream of states or alarms that has shown no interval.
+func maySendOnlyChanges(s *model.Stream, measures []*model.Column) bool {
+	if levels := s.Drafts[0].Levels; len(measures) == 0 {
+		if s.LongestGap == 0 || vocab.AlarmTerm.MatchString(levels[len(levels)-1].Text) && !traits.Regular(s) {
+			return true
+		}
+	}
+	notBinary := func(c *model.Column) bool { return len(c.Stats.Distinct) != 2 }
+	return s.EventDriven && !slices.ContainsFunc(measures, notBinary)
+}
+
+// isOnlineStatus reports a stream that only says whether a device is online.
+func isOnlineStatus(s *model.Stream, measures []*model.Column) bool {
+	if len(measures) == 1 {
+		return s.LongestGap == 0 && (vocab.LinkName.MatchString(measures[0].Name) || measures[0].Name == "alive")
+	}
+	return len(measures) == 0 && slices.ContainsFunc(s.Columns, func(c model.Column) bool {
+		return traits.SaysOnline(&c) && (c.Stats.AreStates() || !traits.Regular(s))
+	})
+}
+
+func hasOnlyRadioData(s *model.Stream) bool {
+	if !hasMeasurements(s) {
+		return true
+	}
+	return traits.IsLoRa(s) && s.MainValue() != nil && s.MainValue().Name == "frequency"
+}
+
 var (
-	ofHeartbeat = vocab.Compile(`^heart_?beat$`)
-	ofPlans     = vocab.Compile(`(?i)\.((node|edge|action)_?states|waypoints|(next|upcoming)_?stops|stop_?time_?updates?|departures|jobs|orders|tasks|queue)\W*$`)
+	heartbeatTopic  = vocab.Compile(`^heart_?beat$`)
+	pendingListPath = vocab.Compile(`(?i)\.((node|edge|action)_?states|waypoints|(next|upcoming)_?stops|stop_?time_?updates?|departures|jobs|orders|tasks|queue)\W*$`)
 )
 
-// isAbout reports a word in each topic of a stream, behind its first level and its devices.
-func isAbout(s *model.Stream, word vocab.Pattern) bool {
+// topicsMention reports whether every topic of a stream has a word after its first level and its device levels.
+func topicsMention(s *model.Stream, word vocab.Pattern) bool {
 	return len(s.Drafts) > 0 && !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		for i := len(t.Levels) - 1; i > 0 && (!t.Levels[i].Variable || i == len(t.Levels)-1); i-- {
 			if !t.Levels[i].Variable && word.MatchString(vocab.Snake(t.Levels[i].Text)) {
@@ -113,18 +134,17 @@ func hasMeasurements(s *model.Stream) bool {
 	})
 }
 
-// hasDevicesOf reports keys that have each name which those of another stream have. Small numbers count in one branch
-// of topics.
+// hasDevicesOf reports whether s has all the device names of o. Short numbers match only within one topic branch.
 func hasDevicesOf(s *model.Stream, o *model.Stream) bool {
 	for name := range o.DeviceNames {
-		if !s.DeviceNames[name] || len(name) < 4 && vocab.Digits.MatchString(name) && traits.Branch(s) != traits.Branch(o) {
+		if !s.DeviceNames[name] || isShortNumber(name) && traits.Branch(s) != traits.Branch(o) {
 			return false
 		}
 	}
 	return len(o.DeviceNames) > 0
 }
 
-// keyValues are all that some keys have.
+// keyValues returns the set of values in the key columns.
 func keyValues(e *model.Readings, keys []int) map[string]bool {
 	out := map[string]bool{}
 	for _, k := range keys {
@@ -136,70 +156,85 @@ func keyValues(e *model.Readings, keys []int) map[string]bool {
 	return out
 }
 
-// markOccasional finds what devices say beside their readings, and have shown no interval for: a start, a setting, an
-// event. Numbers on another topic may be slow readings.
+// markOccasional marks streams without an interval that accompany a device's readings: startups, settings, events.
+// Numbers on another topic may be slow readings.
 func markOccasional(all []*model.Stream) {
 	measuring := slices.DeleteFunc(slices.Clone(all), func(s *model.Stream) bool {
 		return !hasMeasurements(s) && (traits.Positions(s) == nil || s.LongestGap == 0)
 	})
 	for _, s := range all {
-		if slices.ContainsFunc(all, func(o *model.Stream) bool { return isKeptBeside(s, o) }) {
+		if slices.ContainsFunc(all, func(o *model.Stream) bool { return isRetainedStateOf(s, o) }) {
 			s.Occasional = true
 			continue
 		}
-		if len(measuring) == 0 || slices.Contains(measuring, s) || traits.Regular(s) || traits.PassengerCounts(s) != nil ||
-			traits.IsLoRa(s) {
+		if len(measuring) == 0 || slices.Contains(measuring, s) {
+			continue
+		}
+		if traits.Regular(s) || traits.PassengerCounts(s) != nil || traits.IsLoRa(s) {
 			continue
 		}
 		reports := slices.ContainsFunc(s.Measurements(), func(c *model.Column) bool {
 			return traits.ColumnRelevance(c) < traits.RelevanceState || vocab.TransportTerm.MatchString(c.Name)
 		})
 		beside := slices.ContainsFunc(measuring, func(o *model.Stream) bool { return hasDevicesOf(o, s) })
-		s.Occasional = isAbout(s, vocab.StartTerm) && s.LongestGap == 0 ||
-			beside && (isAbout(s, vocab.OccasionTerm) || s.LongestGap == 0 && !reports) ||
-			slices.ContainsFunc(measuring, func(o *model.Stream) bool { return isMissedBy(s, o) })
+		startup := topicsMention(s, vocab.StartTerm) && s.LongestGap == 0
+		sporadic := topicsMention(s, vocab.OccasionTerm) || s.LongestGap == 0 && !reports
+		sideEvents := beside && sporadic
+		s.Occasional = startup || sideEvents ||
+			slices.ContainsFunc(measuring, func(o *model.Stream) bool { return isCoveredBy(s, o) })
 	}
 }
 
-// isKeptBeside reports states and settings of which nothing came but what the broker had kept, while their devices
-// send at a regular interval into another stream.
-func isKeptBeside(s *model.Stream, o *model.Stream) bool {
+// isRetainedStateOf reports whether s holds only retained states and settings of devices that report periodically in
+// o.
+func isRetainedStateOf(s *model.Stream, o *model.Stream) bool {
 	live := func(t *model.Draft) bool {
 		return slices.ContainsFunc(t.Samples, func(m payload.Sample) bool { return !m.Retained })
 	}
-	reading := func(c model.Column) bool {
-		return !c.Key &&
-			(vocab.PowerSupply.MatchString(c.Name) || c.HoldsNumbers() ||
-				c.Stats.Magnitude() > 1 && !c.IsCode() && !traits.IsMetadata(&c) &&
-					(traits.IsTemperature(s, &c) ||
-						!vocab.SettingTerm.MatchString(c.Name) && !vocab.LimitTerm.MatchString(c.Name)))
-	}
-	if sure, raised := traits.Alarms(s); len(s.Drafts) == 0 || len(sure)+len(raised) > 0 ||
-		slices.ContainsFunc(s.Drafts, live) || slices.ContainsFunc(s.Columns, reading) {
+	reading := func(c model.Column) bool { return !c.Key && mayBeReading(s, &c) }
+	if hasAlarms(s) || len(s.Drafts) == 0 {
 		return false
 	}
-	return hasInterval(o) && traits.Regular(o) &&
-		(hasDevicesOf(o, s) || len(s.DeviceNames)+len(o.DeviceNames) == 0 && traits.Branch(s) == traits.Branch(o))
+	if slices.ContainsFunc(s.Drafts, live) || slices.ContainsFunc(s.Columns, reading) || !isPeriodic(o) {
+		return false
+	}
+	return hasDevicesOf(o, s) || len(s.DeviceNames)+len(o.DeviceNames) == 0 && traits.Branch(s) == traits.Branch(o)
 }
 
-// isMissedBy reports a stream that has the devices of this one at a steady interval, on topics that begin alike: its
-// alert says when one is dead. What has a battery or an alarm may be another device in the same room, and integers
-// may be slow readings.
-func isMissedBy(s *model.Stream, o *model.Stream) bool {
+// mayBeReading reports whether c may be measured, as opposed to a state or setting.
+func mayBeReading(s *model.Stream, c *model.Column) bool {
+	if vocab.PowerSupply.MatchString(c.Name) || c.HoldsNumbers() {
+		return true
+	}
+	if quantity := c.Stats.Magnitude() > 1 && !c.IsCode() && !traits.IsMetadata(c); !quantity {
+		return false
+	}
+	return traits.IsTemperature(s, c) || !vocab.SettingTerm.MatchString(c.Name) && !vocab.LimitTerm.MatchString(c.Name)
+}
+
+func isPeriodic(s *model.Stream) bool { return hasInterval(s) && traits.Regular(s) }
+
+func hasAlarms(s *model.Stream) bool {
 	sure, raised := traits.Alarms(s)
-	if len(sure)+len(raised) > 0 ||
-		slices.ContainsFunc(s.Columns, func(c model.Column) bool {
-			return vocab.PowerSupply.MatchString(c.Name) || traits.MeasuresWhole(s, &c)
-		}) || len(s.Drafts) == 0 || len(o.Drafts) == 0 {
+	return len(sure)+len(raised) > 0
+}
+
+// isCoveredBy reports whether the silence alert of o covers s: o has the same devices and topic prefix, and is
+// periodic. A battery or alarm may indicate another device in the same room, and integers may be slow readings.
+func isCoveredBy(s *model.Stream, o *model.Stream) bool {
+	needsOwnAlert := hasAlarms(s) || slices.ContainsFunc(s.Columns, func(c model.Column) bool {
+		return vocab.PowerSupply.MatchString(c.Name) || traits.MeasuresWhole(s, &c)
+	})
+	if needsOwnAlert || len(s.Drafts) == 0 || len(o.Drafts) == 0 {
 		return false
 	}
 	own, other := s.Drafts[0].Levels, o.Drafts[0].Levels
 	n := model.CommonLevels(own, other)
-	return n < min(len(own), len(other)) && own[n].Variable && other[n].Variable && hasDevicesOf(o, s) && hasInterval(o) &&
-		traits.Regular(o)
+	sameDeviceLevel := n < min(len(own), len(other)) && own[n].Variable && other[n].Variable
+	return sameDeviceLevel && hasDevicesOf(o, s) && isPeriodic(o)
 }
 
-// writeSilenceRules writes the alert.
+// writeSilenceRules writes the alerts for devices that stop sending.
 func writeSilenceRules(s *model.Stream, b *strings.Builder) {
 	after, why := SilenceAndWhy(s)
 	excuse := SilenceExcuse(s)
@@ -223,28 +258,28 @@ func writeSilenceRules(s *model.Stream, b *strings.Builder) {
 	}
 	switch {
 	case s.DrivingSQL != "" && excuse == "" && after < ParkedFor:
-		silentOnTheRoad(s, b, after)
-		write("LongSilent", ownDevices(s), "This is for those that are parked.", ParkedFor)
+		writeDrivingSilenceRule(s, b, after)
+		write("LongSilent", deviceFilter(s), "This is for those that are parked.", ParkedFor)
 	case s.MeasuringSQL == "" || after >= LongSilence:
-		write("Silent", ownDevices(s), why, after)
+		write("Silent", deviceFilter(s), why, after)
 	default:
 		write("Silent", s.MeasuringSQL, why, after)
-		write("LongSilent", ownDevices(s), "This is for those that measure nothing, and may send only when "+
+		write("LongSilent", deviceFilter(s), "This is for those that measure nothing, and may send only when "+
 			"something changes.", LongSilence)
 	}
 }
 
-// ownDevices is the condition for readings of those who are missed, "" = all are.
-func ownDevices(s *model.Stream) string {
+// deviceFilter returns the SQL condition for the devices that get a silence alert, or "" for all.
+func deviceFilter(s *model.Stream) string {
 	keys, d := s.Keys(), s.Drafts[0].Profile
 	switch {
-	// who sends nothing else here has its readings in another stream
+	// A device that sends only its last will here has its readings in another stream.
 	case s.MeasuringSQL != "" && slices.ContainsFunc(s.Columns, isWill):
 		return "online IS NULL"
 	case len(keys) == 1 && s.Columns[s.KeyIndexes()[0]].InTopic && slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return model.TopicFilter(t.Levels) == "+/status"
 	}):
-		return sql.QuoteName(keys[0]) + " <> 'homeassistant'" // which says there that it has started
+		return sql.QuoteName(keys[0]) + " <> 'homeassistant'" // it announces its startup there
 	case d != nil && d.ForeignDevices && s.MainValue() != nil:
 		var when []string
 		for _, c := range s.Columns {
@@ -258,8 +293,8 @@ func ownDevices(s *model.Stream) string {
 	return ""
 }
 
-// saysStart reports such a stream whose messages have not come all the time, and measure nothing.
-func saysStart(s *model.Stream) bool {
+// isStartupStream reports a keyless stream that is not periodic and measures nothing.
+func isStartupStream(s *model.Stream) bool {
 	return s.Drafts[0].Keyless != "" && !s.Drafts[0].Beats &&
 		!slices.ContainsFunc(s.Measurements(), func(c *model.Column) bool {
 			return traits.ColumnRelevance(c) < traits.RelevanceIncidental
