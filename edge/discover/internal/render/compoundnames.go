@@ -12,18 +12,19 @@ import (
 	"signalbox/engine/sql"
 )
 
-// DeviceColumn is the name of that column and its expression, "" if there is none.
+// DeviceColumn returns the name and SQL expression of a column that extracts the device from compound keys such as
+// pump1.speed. Both are empty if there is no such key.
 func DeviceColumn(s *model.Stream) (name, expression string) {
 	free := slices.DeleteFunc([]string{"device", "machine"}, func(name string) bool {
 		return slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Name == name })
 	})
 	for _, c := range s.Columns {
-		if !c.Key || c.Type != "STRING" || len(free) == 0 || !s.HasValue() ||
-			vocab.MacAddress.MatchString(c.Stats.First()) {
+		usable := c.Key && c.Type == "STRING" && len(free) > 0
+		if !usable || !s.HasValue() || vocab.MacAddress.MatchString(c.Stats.First()) {
 			continue
 		}
 		for _, separator := range []string{":", "/", ".", "_"} {
-			if n := devicePieces(c.Stats.Distinct, separator); n > 0 {
+			if n := devicePrefixLength(c.Stats.Distinct, separator); n > 0 {
 				return free[0], fmt.Sprintf("substring_index(%s, '%s', %d)", sql.QuoteName(c.Name), separator, n)
 			}
 		}
@@ -31,9 +32,9 @@ func DeviceColumn(s *model.Stream) (name, expression string) {
 	return "", ""
 }
 
-// devicePieces is how many pieces of names are their devices: the fewest that make several, which are no
-// measurements, and of which most have the same names behind them. 0 if there are none.
-func devicePieces(names []string, separator string) int {
+// devicePrefixLength returns how many leading pieces of the names identify a device, or 0. It picks the shortest
+// prefix that yields several devices, is not a measurement, and leaves mostly shared suffixes.
+func devicePrefixLength(names []string, separator string) int {
 	for n := 1; n <= traits.MaxNameLevels; n++ {
 		devices, of := map[string]bool{}, map[string]int{}
 		for _, name := range names {

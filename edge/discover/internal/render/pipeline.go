@@ -16,6 +16,11 @@ import (
 	"signalbox/engine/sql"
 )
 
+const (
+	maxCompanions = 3 // other measurements by which a kind of device is recognized
+	maxExamples   = 3 // values shown in a comment
+)
+
 // PipelineSQL writes the streams and two tables for each.
 func (f *Input) PipelineSQL() string {
 	var b strings.Builder
@@ -29,11 +34,12 @@ func (f *Input) PipelineSQL() string {
 	return b.String()
 }
 
-// objects are the names of a stream and of its tables.
-func objects(s *model.Stream) []string {
+// objectNames returns the names of a stream and its tables.
+func objectNames(s *model.Stream) []string {
 	return []string{s.Name, s.Name + model.NowTable, s.Name + model.MeanTable}
 }
 
+// WriteStream writes the CREATE STREAM statement.
 func WriteStream(s *model.Stream, b *strings.Builder) {
 	fmt.Fprintf(b, "\nCREATE STREAM %s (\n", sql.QuoteName(s.Name))
 	writeCommented(b, "  time TIMESTAMP,", "--", "when it was measured")
@@ -62,7 +68,7 @@ func keyClauses(s *model.Stream) (columns, group string) {
 
 func writeLatestTable(s *model.Stream, b *strings.Builder) {
 	keys, group := keyClauses(s)
-	fmt.Fprintf(b, "\n-- The newest values%s. What is silent for 30 days leaves the table.\n", ofEach(s.Keys()))
+	fmt.Fprintf(b, "\n-- The newest values%s. What is silent for 30 days leaves the table.\n", perKeyPhrase(s.Keys()))
 	if slices.ContainsFunc(s.Columns, func(c model.Column) bool { return traits.HasBound(&c) }) {
 		fmt.Fprintf(b, "-- A temperature of %d or less is no measurement, but a cut probe.\n", payload.Coldest)
 	}
@@ -77,7 +83,7 @@ func writeLatestTable(s *model.Stream, b *strings.Builder) {
 			continue
 		}
 		if s.SendsChanges() {
-			lastChange(s, b, &s.Columns[i])
+			writeLatestMetric(s, b, &s.Columns[i])
 			continue
 		}
 		filter := " FILTER (WHERE " + traits.PresentSQL(s, &c) + ")"
@@ -91,7 +97,7 @@ func writeLatestTable(s *model.Stream, b *strings.Builder) {
 		}
 		fmt.Fprintf(b, ",\n       max_by(%s, time)%s AS %[1]s", sql.QuoteName(c.Name), filter)
 		if timed[c.Name] {
-			fmt.Fprintf(b, ", %s AS %s", timeOf(s, &c), sql.QuoteName(c.Name+traits.OwnTime))
+			fmt.Fprintf(b, ", %s AS %s", valueTimeSQL(s, &c), sql.QuoteName(c.Name+traits.OwnTime))
 		}
 		if as := c.Name + "_number"; c.HoldsNumbers() && !slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 			return c.Name == as
@@ -103,13 +109,13 @@ func writeLatestTable(s *model.Stream, b *strings.Builder) {
 	fmt.Fprintf(b, "\nFROM STREAM %s%s;\n", sql.QuoteName(s.Name), group)
 }
 
-// timeOf is the time of the newest value of a column. A bridge may repeat old values, and say beside them how old
-// they are.
-func timeOf(s *model.Stream, value *model.Column) string {
+// valueTimeSQL returns the expression for the time of a column's latest value. A bridge may repeat old values together
+// with their age.
+func valueTimeSQL(s *model.Stream, value *model.Column) string {
 	last := func(c *model.Column) string { return "max(time) FILTER (WHERE " + traits.PresentSQL(s, c) + ")" }
 	const older = "CASE WHEN %s < %s THEN %[1]s ELSE %[2]s END"
-	if said := value.Clock.Column; said != "" {
-		return fmt.Sprintf(older, fmt.Sprintf("max_by(%s, time) FILTER (WHERE %[1]s IS NOT NULL)", sql.QuoteName(said)),
+	if clock := value.Clock.Column; clock != "" {
+		return fmt.Sprintf(older, fmt.Sprintf("max_by(%s, time) FILTER (WHERE %[1]s IS NOT NULL)", sql.QuoteName(clock)),
 			last(value))
 	}
 	if c := traits.ClockBeside(s, value); c != nil {
@@ -117,15 +123,16 @@ func timeOf(s *model.Stream, value *model.Column) string {
 	}
 	newest := last(value)
 	heard, _ := traits.HeardBeside(s, value)
-	if own := cmp.Or(clockWithin(s, value), heard); own != "" {
+	if own := cmp.Or(siblingTimeSQL(s, value), heard); own != "" {
 		newest = fmt.Sprintf("max(least(time, %s)) FILTER (WHERE %s)", own, traits.PresentSQL(s, value))
 	}
-	if value.When != nil { // which may never have worked
-		return orFirst(s, newest, value)
+	if value.When != nil { // the sensor may never have worked
+		return orFirstSeenSQL(s, newest, value)
 	}
-	if main := s.MainValue(); main != nil && main.Name == value.Name && len(s.Drafts) == 1 &&
-		traits.InEachMessage(s, value.Name) && !value.Partial {
-		if has := hasProbe(s, value); has != "" { // which never worked, on a new device
+	main := s.MainValue()
+	soleMain := main != nil && main.Name == value.Name && len(s.Drafts) == 1
+	if soleMain && traits.InEachMessage(s, value.Name) && !value.Partial {
+		if has := hasProbeSQL(s, value); has != "" { // a new device's probe may never have worked
 			return fmt.Sprintf("coalesce(%s, min(time)%s)",
 				newest, strings.TrimSuffix(" FILTER (WHERE "+has+")", " FILTER (WHERE true)"))
 		}
@@ -133,19 +140,19 @@ func timeOf(s *model.Stream, value *model.Column) string {
 	return newest
 }
 
-// orFirst is the time of the last value of a name; or that of the first number, if none of them counts.
-func orFirst(s *model.Stream, last string, c *model.Column) string {
+// orFirstSeenSQL falls back from last to the time of the first value, for a column that has had no valid one.
+func orFirstSeenSQL(s *model.Stream, last string, c *model.Column) string {
 	if sent := sql.QuoteName(c.Name) + " IS NOT NULL"; traits.PresentSQL(s, c) != sent {
 		return fmt.Sprintf("coalesce(%s, min(time) FILTER (WHERE %s))", last, sent)
 	}
 	return last
 }
 
-// hasProbe is the condition that a device is of the kind that measures a value: it sends a number that is none, or
-// the other measurements that all had so far. A door may come on the topic of thermometers, and has a battery, too.
-// "" if nothing shows it.
-func hasProbe(s *model.Stream, of *model.Column) string {
-	// each freezer has one
+// hasProbeSQL returns the condition that a device should measure a value, or "": it sends a sentinel, or the
+// measurements that have always come with it. A battery does not count, since a door sensor on the same topic has one
+// too.
+func hasProbeSQL(s *model.Stream, of *model.Column) string {
+	// Every freezer has a probe.
 	if slices.ContainsFunc(s.Keys(), vocab.IsKind) && (traits.IsTemperature(s, of) || vocab.OwnProbe.MatchString(of.Name)) {
 		return "true"
 	}
@@ -154,8 +161,9 @@ func hasProbe(s *model.Stream, of *model.Column) string {
 		signs = append(signs, sql.QuoteName(of.Name)+" IS NOT NULL")
 	}
 	for _, c := range s.Measurements() {
-		if c.Name != of.Name && traits.InEachMessage(s, c.Name) && vocab.NamesQuantity(c.Name) &&
-			!vocab.PowerSupply.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name) && len(others) < 3 {
+		companion := c.Name != of.Name && traits.InEachMessage(s, c.Name) && vocab.NamesQuantity(c.Name)
+		diagnostic := vocab.PowerSupply.MatchString(c.Name) || vocab.Diagnostic.MatchString(c.Name)
+		if companion && !diagnostic && len(others) < maxCompanions {
 			others = append(others, sql.QuoteName(c.Name)+" IS NOT NULL")
 		}
 	}
@@ -165,14 +173,14 @@ func hasProbe(s *model.Stream, of *model.Column) string {
 	return strings.Join(signs, " OR ")
 }
 
-func ofEach(keys []string) string {
+func perKeyPhrase(keys []string) string {
 	if len(keys) == 0 {
 		return ""
 	}
 	return " of each " + prose.Clean(strings.Join(keys, " and "), 100)
 }
 
-// windowNames are the columns that say which minute a mean is of.
+// windowNames returns the column names of the window bounds.
 func windowNames(s *model.Stream) (start, end string) {
 	if slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Name == "start" || c.Name == "end" }) {
 		return "window_start", "window_end"
@@ -185,16 +193,16 @@ func writeMeansTable(s *model.Stream, b *strings.Builder) {
 	start, end := windowNames(s)
 	list, _ := traits.AveragedColumns(s)
 	for i, c := range s.Columns { // W and kW have no common mean
-		if c.Type == "STRING" && !c.Key && vocab.UnitName.MatchString(vocab.Snake(c.Name)) &&
-			!slices.Contains(list, &s.Columns[i]) {
+		isUnit := c.Type == "STRING" && !c.Key && vocab.UnitName.MatchString(vocab.Snake(c.Name))
+		if isUnit && !slices.Contains(list, &s.Columns[i]) {
 			keys += sql.QuoteName(c.Name) + ", "
 		}
 	}
-	fmt.Fprintf(b, "\n-- Means of each minute%s, for curves.\n", ofEach(s.Keys()))
+	fmt.Fprintf(b, "\n-- Means of each minute%s, for curves.\n", perKeyPhrase(s.Keys()))
 	if len(list) == 0 {
 		b.WriteString("-- There are no numbers so far: it counts readings.\n")
 	} else if s.SendsChanges() {
-		b.WriteString(meansOfChanges)
+		b.WriteString(sparkplugMeansNote)
 	}
 	fmt.Fprintf(b, "CREATE STREAMING TABLE %s AS\nSELECT window.start AS %s, window.end AS %s, %scount(*) AS readings",
 		sql.QuoteName(s.Name+model.MeanTable), start, end, keys)
@@ -225,24 +233,24 @@ func writeMeansTable(s *model.Stream, b *strings.Builder) {
 		sql.QuoteName(s.Name), by)
 }
 
-// clockWithin is the time that stands with a value in an object of its own, in SQL. "" if there is none, or it does
-// not run: then it may be that of the last change.
-func clockWithin(s *model.Stream, value *model.Column) string {
+// siblingTimeSQL returns the expression for a timestamp in the same object as a value. It returns "" if there is none
+// or it does not advance, since it may then be the time of the last change.
+func siblingTimeSQL(s *model.Stream, value *model.Column) string {
 	at := strings.LastIndexByte(value.From, '.') + 1
 	if at < 3 || !vocab.GenericValue.MatchString(value.From[at:]) {
 		return ""
 	}
 	for _, c := range s.Columns {
-		member, beside := strings.CutPrefix(c.From, value.From[:at])
-		if beside && vocab.TimeNames.MatchString(vocab.Snake(member)) && c.Stats.FollowReceipt() &&
-			traits.TimeSQL(&c) != "" {
+		field, sibling := strings.CutPrefix(c.From, value.From[:at])
+		siblingTime := sibling && vocab.TimeNames.MatchString(vocab.Snake(field))
+		if siblingTime && c.Stats.FollowReceipt() && traits.TimeSQL(&c) != "" {
 			return traits.TimeSQL(&c)
 		}
 	}
 	return ""
 }
 
-// whenSQL is the same as a condition.
+// whenSQL converts a column's "when" to a SQL condition.
 func whenSQL(when map[string]string) string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(when)) {
@@ -255,27 +263,27 @@ func whenSQL(when map[string]string) string {
 // MetricOf finds the name of a metric in a path.
 var MetricOf = vocab.Compile(`@(?:\.(\w+)|\['([^'\\]*)'\])`)
 
-// lastChange writes the newest value of a metric, which may be none.
-func lastChange(s *model.Stream, b *strings.Builder, c *model.Column) {
+// writeLatestMetric writes the latest value of a Sparkplug metric, which may be NULL.
+func writeLatestMetric(s *model.Stream, b *strings.Builder, c *model.Column) {
 	name := sql.QuoteName(c.Name)
-	value, said := name, name+" IS NOT NULL"
-	if when := traits.PresentSQL(s, c); when != said {
+	value, reported := name, name+" IS NOT NULL"
+	if when := traits.PresentSQL(s, c); when != reported {
 		value = fmt.Sprintf("if(%s, %s, NULL)", when, name)
 	}
 	if m := MetricOf.FindStringSubmatch(c.From); m != nil && c.Name != "online" {
-		said += fmt.Sprintf(" OR contains(%s, '|%s|')", model.Emptied.Name, m[1]+m[2])
+		reported += fmt.Sprintf(" OR contains(%s, '|%s|')", model.Emptied.Name, m[1]+m[2])
 	}
-	fmt.Fprintf(b, ",\n       max_by(%s, time) FILTER (WHERE %s) AS %s", value, said, name)
+	fmt.Fprintf(b, ",\n       max_by(%s, time) FILTER (WHERE %s) AS %s", value, reported, name)
 	if s.SaysGone(c) {
 		fmt.Fprintf(b, ",\n       max_by(%s IS NULL, time) FILTER (WHERE %s) AS %s",
-			value, said, sql.QuoteName(c.Name+model.GoneColumn))
+			value, reported, sql.QuoteName(c.Name+model.GoneColumn))
 	}
 }
 
-// meansOfChanges is what the user has to know of the means of Sparkplug B.
-const meansOfChanges = "-- Nodes send only changes. So these are means of the changes, and a minute without one has none.\n"
+// sparkplugMeansNote is the caveat for means of Sparkplug B metrics.
+const sparkplugMeansNote = "-- Nodes send only changes. So these are means of the changes, and a minute without one has none.\n"
 
-// summary says in a comment what the values were.
+// summary describes the observed values for a comment.
 func summary(s *payload.Stats, kind string) string {
 	some := s.Count - s.Nulls
 	switch {
@@ -292,10 +300,10 @@ func summary(s *payload.Stats, kind string) string {
 		return text
 	}
 	var list []string
-	for _, v := range s.Distinct[:min(3, len(s.Distinct))] {
+	for _, v := range s.Distinct[:min(maxExamples, len(s.Distinct))] {
 		list = append(list, prose.Clean(v, 24))
 	}
-	if len(s.Distinct) > 3 {
+	if len(s.Distinct) > maxExamples {
 		list = append(list, "…")
 	}
 	return strings.Join(list, ", ")

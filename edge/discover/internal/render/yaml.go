@@ -12,11 +12,14 @@ import (
 	"signalbox/engine/sql"
 )
 
-// writeCommented puts a comment behind a line, where the others are.
+// commentColumn is where trailing comments are aligned.
+const commentColumn = 72
+
+// writeCommented writes a line with an aligned trailing comment.
 func writeCommented(b *strings.Builder, text, mark, comment string) {
 	b.WriteString(text)
 	if comment != "" {
-		b.WriteString(strings.Repeat(" ", max(1, 72-len([]rune(text)))) + mark + " " + comment)
+		b.WriteString(strings.Repeat(" ", max(1, commentColumn-len([]rune(text)))) + mark + " " + comment)
 	}
 	b.WriteByte('\n')
 }
@@ -46,7 +49,7 @@ func (f *Input) EdgeYAML() string {
 	return b.String()
 }
 
-// writeSource says where the messages come from.
+// writeSource writes the broker or source section.
 func (f *Input) writeSource(b *strings.Builder) {
 	indent, s := "  ", f.Broker.Source
 	if s == nil {
@@ -73,7 +76,7 @@ func (f *Input) writeSource(b *strings.Builder) {
 	}
 }
 
-// writeIgnored says which topics signalbox up does not name although no mapping reads them.
+// writeIgnored writes which unmapped topics and fields signalbox up should not report.
 func (f *Input) writeIgnored(b *strings.Builder) {
 	if len(f.Watch) > 0 {
 		fmt.Fprintf(b, "\n# New topics are looked for here only\nwatch: %s\n", prose.Quotes(f.Watch))
@@ -101,6 +104,7 @@ func (f *Input) provenance() string {
 	return fmt.Sprintf("Found in %s on %s.", prose.Count(f.Messages, "message"), prose.Count(f.Topics, "topic"))
 }
 
+// WriteMapping writes one entry of the mappings list.
 func WriteMapping(t *model.Draft, b *strings.Builder) {
 	m := t.Mapping()
 	topics := map[string]bool{}
@@ -130,7 +134,7 @@ func WriteMapping(t *model.Draft, b *strings.Builder) {
 	}
 	if m.Format == "" {
 		b.WriteString("    # line protocol: it names streams, columns and time itself\n")
-		columnsYAML(t, b)
+		writeColumns(t, b)
 		return
 	}
 	line("format", m.Format, "")
@@ -156,10 +160,10 @@ func WriteMapping(t *model.Draft, b *strings.Builder) {
 	}
 	line("retained", m.Retained, "the broker keeps the last message: it counts when the agent starts")
 	line("time", timeYAML(m.Time), t.TimeReason)
-	columnsYAML(t, b)
+	writeColumns(t, b)
 }
 
-func columnsYAML(t *model.Draft, b *strings.Builder) {
+func writeColumns(t *model.Draft, b *strings.Builder) {
 	if len(t.MappedColumns()) > 0 {
 		b.WriteString("    columns:\n")
 	}
@@ -251,7 +255,7 @@ func timeYAML(t decode.Time) string {
 	return text + "}"
 }
 
-// PageYAML writes what the page cannot know: units, and which values are good.
+// PageYAML writes the dashboard settings: titles, units and an example limit.
 func (f *Input) PageYAML() string {
 	var b strings.Builder
 	b.WriteString("# How the page shows values: title, unit, and when they are orange (warn) or red (bad). All keys: " +
@@ -259,7 +263,7 @@ func (f *Input) PageYAML() string {
 	if f.Page == "" {
 		b.WriteString("  title: Overview\n")
 	} else {
-		f.ownPage(&b)
+		f.writeSeparatePage(&b)
 	}
 	units, example, bad := map[string]string{}, "", ""
 	for _, s := range f.Streams {
@@ -291,12 +295,12 @@ func (f *Input) PageYAML() string {
 	return b.String()
 }
 
-// ownPage shows what was added to a folder beside the pages that people have made.
-func (f *Input) ownPage(b *strings.Builder) {
+// writeSeparatePage puts added streams on their own dashboard page, next to the user's pages.
+func (f *Input) writeSeparatePage(b *strings.Builder) {
 	fmt.Fprintf(b, "  name: %s\n  title: %s\n", prose.Quote(f.Page), prose.Quote(prose.Title(f.Streams[0].Name)))
 	writeCommented(b,
 		"  columns_of: ["+prose.Join(f.Streams, func(s *model.Stream) string {
-			return prose.Join(objects(s), prose.QuoteIf)
+			return prose.Join(objectNames(s), prose.QuoteIf)
 		})+"]", "#", "titles and limits of other pages do not count for these")
 	charts := "  charts:\n"
 	for _, s := range f.Streams {
@@ -316,6 +320,7 @@ func (f *Input) ownPage(b *strings.Builder) {
 	}
 }
 
+// NumberOrQuoted formats text as a YAML number if it is one, and as a string otherwise.
 func NumberOrQuoted(text string) string {
 	if f, ok := decode.Number(text); ok {
 		return prose.Number(f)
@@ -337,4 +342,5 @@ func whenYAML(when map[string]string) string {
 	}) + "}"
 }
 
+// FlagsComment starts the lines of edge.yaml that record the user's overrides.
 const FlagsComment = "# Made with: "
