@@ -16,12 +16,13 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Clean makes text of a message safe for a comment and a terminal: one line, no control characters, not long.
+// Clean makes text safe for a comment or terminal: one line, no control characters, at most limit characters.
 func Clean(text string, limit int) string {
 	text = strings.Map(func(r rune) rune {
-		control := r < ' ' || r == 0x7f || r == utf8.RuneError || r >= 0x80 && r < 0xa0
+		control := unicode.IsControl(r) || r == utf8.RuneError
 		lineBreak := r == 0x2028 || r == 0x2029
-		bidi := r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069
+		embedding, isolate := r >= 0x202a && r <= 0x202e, r >= 0x2066 && r <= 0x2069
+		bidi := embedding || isolate
 		if control || lineBreak || bidi {
 			return '·'
 		}
@@ -75,10 +76,10 @@ func ShellWord(s string) string {
 
 func Number(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
 
-// MaxListLength is how many letters a list of columns has in a finding.
+// MaxListLength is the maximum length, in characters, of a list of columns in a finding.
 const MaxListLength = 600
 
-// Quote writes a string for YAML: JSON is a part of it.
+// Quote quotes a string as JSON, which is valid YAML.
 func Quote(s string) string {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -94,7 +95,7 @@ func Quotes(list []string) string {
 	return "[" + Join(list, Quote) + "]"
 }
 
-// Join writes each of some names, with commas between them.
+// Join formats each element and joins the results with commas.
 func Join[T any](names []T, write func(T) string) string {
 	out := make([]string, len(names))
 	for i, n := range names {
@@ -114,7 +115,7 @@ func QuoteIf(s string) string {
 	return Quote(s)
 }
 
-// Title makes a name for people of a column: oil_temp is Oil temp.
+// Title turns a column name into a title: oil_temp becomes Oil temp.
 func Title(name string) string {
 	r := []rune(strings.ReplaceAll(name, "_", " "))
 	r[0] = unicode.ToUpper(r[0])
