@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Keys are the names of the levels that are a device.
+// Keys returns the names of the topic levels that identify a device.
 func (d *TopicProfile) Keys() []string {
 	if d == nil || d.Key == "" {
 		return nil
@@ -14,7 +14,7 @@ func (d *TopicProfile) Keys() []string {
 	return slices.DeleteFunc(strings.Fields(d.Key), func(k string) bool { return strings.HasSuffix(k, "?") })
 }
 
-// MayKey reports a level that is a part of the device when readings contradict each other without it.
+// MayKey reports whether a level is an optional key, used when readings conflict without it.
 func (d *TopicProfile) MayKey(level string) bool {
 	return d != nil && slices.Contains(strings.Fields(d.Key), level+"?")
 }

@@ -11,25 +11,28 @@ import (
 	"signalbox/edge/recording"
 )
 
-// Description is a described value.
+// maxUnitLength limits the units that devices publish, in characters.
+const maxUnitLength = 30
+
+// Description is the metadata that a device publishes about one value.
 type Description struct {
-	Path                      string // in the message, "$" = it is the message
+	Path                      string // in the payload; "$" is the whole payload
 	Name, Class, Unit, Device string
-	Divide                    float64 // the number by this is the value, 0 if it is the value
-	Plus                      float64 // and this is added
-	Formula                   string  // a template that does more than these two
-	Unlike                    string  // a topic whose device has another unit or scale than one before it
+	Divide                    float64 // divisor of the raw number; 0 for none
+	Plus                      float64 // offset, added after dividing
+	Formula                   string  // a template that Divide and Plus cannot express
+	Unlike                    string  // a topic whose device differs from an earlier one in unit or scale
 	Known                     bool    // the last level of the topic is a value of the device, not a device
 }
 
-// Keys may be abbreviated.
+// shortKeys expands Home Assistant's abbreviations.
 var shortKeys = map[string]string{"stat_t": "state_topic", "val_tpl": "value_template",
 	"unit_of_meas": "unit_of_measurement", "dev_cla": "device_class", "dev": "device", "cmps": "components"}
 
 // template finds the field that a value_template shows: {{ value_json.power | round(1) }}.
 var (
 	template = vocab.Compile(`value_json((?:\.\w+|\[\s*(?:'[^']+'|"[^"]+"|\d+)\s*\])+)`)
-	Wordy    = vocab.Compile(`\pL{3}`) // a name that says something, unlike t1
+	Wordy    = vocab.Compile(`\pL{3}`) // a meaningful name, unlike t1
 )
 
 // Describes reports a topic on which a device may describe its values.
@@ -38,13 +41,13 @@ func Describes(topic string) bool {
 		vocab.UnitBelow.MatchString(topic)
 }
 
-// Descriptions collects what the messages say about other messages, by topic.
+// Descriptions collects the published metadata, by the topic that it describes.
 func Descriptions(messages []recording.Message) map[string][]Description {
 	out := map[string][]Description{}
 	for i := range messages {
 		m := &messages[i]
 		if of := vocab.UnitBelow.FindStringSubmatch(m.Topic); of != nil && len(m.Payload) > 0 {
-			out[of[1]] = append(out[of[1]], Description{Path: "$", Unit: prose.Clean(string(m.Payload), 30)})
+			out[of[1]] = append(out[of[1]], Description{Path: "$", Unit: prose.Clean(string(m.Payload), maxUnitLength)})
 			continue
 		}
 		if !Describes(m.Topic) || len(m.Payload) == 0 || m.Payload[0] != '{' {
@@ -73,8 +76,9 @@ func Descriptions(messages []recording.Message) map[string][]Description {
 	}
 	for topic, list := range out {
 		at := strings.LastIndexByte(topic, '/') + 1
-		list[0].Known = siblings[topic[:at]+"\x00"+list[0].Device] > 1 &&
-			(!Wordy.MatchString(topic[at:]) || list[0].Device != "" && list[0].Path == "$")
+		hasSiblings := siblings[topic[:at]+"\x00"+list[0].Device] > 1
+		deviceValue := list[0].Device != "" && list[0].Path == "$"
+		list[0].Known = hasSiblings && (!Wordy.MatchString(topic[at:]) || deviceValue)
 	}
 	for _, m := range messages {
 		addBirth(out, m)
@@ -82,6 +86,7 @@ func Descriptions(messages []recording.Message) map[string][]Description {
 	return out
 }
 
+// FieldsByName indexes the fields of an object by their unabbreviated names.
 func FieldsByName(v *decode.Value) map[string]decode.Value {
 	out := map[string]decode.Value{}
 	for _, m := range v.Members {
@@ -95,15 +100,16 @@ func addProperties(out map[string][]Description, device string, nodes decode.Val
 	for _, node := range nodes.Members {
 		for _, p := range FieldsByName(&node)["properties"].Members {
 			topic := device + node.Key + "/" + p.Key
-			out[topic] = append(out[topic], Description{Path: "$", Unit: prose.Clean(FieldsByName(&p)["unit"].Text, 30)})
+			unit := prose.Clean(FieldsByName(&p)["unit"].Text, maxUnitLength)
+			out[topic] = append(out[topic], Description{Path: "$", Unit: unit})
 		}
 	}
 }
 
-// addEntity adds a part of a configuration; what it does not say stands in the whole.
+// addEntity adds one Home Assistant entity. Its state topic defaults to that of the whole configuration.
 func addEntity(out map[string][]Description, whole, part map[string]decode.Value) {
-	say := func(key string) string { return cmp.Or(part[key].Text, whole[key].Text) }
-	topic := say("state_topic")
+	lookup := func(key string) string { return cmp.Or(part[key].Text, whole[key].Text) }
+	topic := lookup("state_topic")
 	if base := whole["~"].Text; base != "" {
 		topic = strings.Replace(topic, "~", base, 1)
 	}
@@ -120,9 +126,9 @@ func addEntity(out map[string][]Description, whole, part map[string]decode.Value
 		}
 	}
 	var followed bool
-	if e.Divide, e.Plus, followed = calculationOf(part["value_template"].Text); !followed {
+	if e.Divide, e.Plus, followed = parseScale(part["value_template"].Text); !followed {
 		if e.Formula = part["value_template"].Text; e.Divide == 0 {
-			e.Unit = "" // it is that of the result
+			e.Unit = "" // the unit applies to the formula's result
 		}
 	}
 	out[topic] = append(out[topic], e)

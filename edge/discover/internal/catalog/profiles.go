@@ -27,7 +27,7 @@ type Profile struct {
 		Row     map[string]string
 	}
 
-	sign vocab.Pattern
+	signature vocab.Pattern
 }
 
 // ValueProfile is what a profile knows about some fields, or last topic levels.
@@ -37,7 +37,7 @@ type ValueProfile struct {
 	NoValue                      float64 `yaml:"no_value"`
 	Codes                        map[string]string
 
-	of vocab.Pattern
+	pattern vocab.Pattern
 }
 
 // TopicProfile is a topic convention of a product. profiles/README.md describes its fields.
@@ -74,9 +74,9 @@ func (p *Profile) load(file string) error {
 	if err := yaml.UnmarshalWithOptions(data, p, yaml.Strict()); err != nil {
 		return err
 	}
-	p.sign = vocab.Compile(p.Match)
+	p.signature = vocab.Compile(p.Match)
 	for i := range p.Values {
-		p.Values[i].of = vocab.Compile("^(?:" + p.Values[i].Field + ")$")
+		p.Values[i].pattern = vocab.Compile("^(?:" + p.Values[i].Field + ")$")
 	}
 	for i := range p.Topics {
 		d := &p.Topics[i]
@@ -95,17 +95,17 @@ var TopicProfiles = sync.OnceValue(func() (list []*TopicProfile) {
 	return list
 })
 
-// maxSign is how far into a message a sign is looked for.
-const maxSign = 4096
+// maxSignatureBytes is how much of a payload is searched for a profile's signature.
+const maxSignatureBytes = 4096
 
 func (p *Profile) Matches(m *recording.Message) bool {
-	return p.Match != "" &&
-		p.sign.MatchString(m.Topic+" "+strings.ReplaceAll(string(m.Payload[:min(len(m.Payload), maxSign)]), "\n", ""))
+	head := m.Payload[:min(len(m.Payload), maxSignatureBytes)]
+	return p.Match != "" && p.signature.MatchString(m.Topic+" "+strings.ReplaceAll(string(head), "\n", ""))
 }
 
-// ValueProfile is the fact about a field, nil if there is none.
-func (p *Profile) ValueProfile(member string) *ValueProfile {
-	if at := slices.IndexFunc(p.Values, func(f ValueProfile) bool { return f.of.MatchString(member) }); at >= 0 {
+// ValueProfile returns what the profile knows about a field, or nil.
+func (p *Profile) ValueProfile(field string) *ValueProfile {
+	if at := slices.IndexFunc(p.Values, func(f ValueProfile) bool { return f.pattern.MatchString(field) }); at >= 0 {
 		return &p.Values[at]
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 	"signalbox/edge/recording"
 )
 
-// ResolveSparkplug gives messages of Sparkplug B the form that their mappings see: the births among them have the
-// names, also for what came before.
+// ResolveSparkplug converts Sparkplug B messages to the form that mappings see. Birth messages supply the metric
+// names, for earlier messages too.
 func ResolveSparkplug(messages []recording.Message) []recording.Message {
 	if !slices.ContainsFunc(messages, func(m recording.Message) bool { return sparkplug.Speaks(m.Topic, m.Payload) }) {
 		return messages
@@ -27,11 +27,11 @@ func ResolveSparkplug(messages []recording.Message) []recording.Message {
 			out = append(out, m)
 			continue
 		}
-		said, err := host.Read(m.Topic, m.Payload, m.At.UnixNano())
-		if err != nil && len(said) == 0 {
-			out = append(out, m) // to be named as one that nobody can read
+		resolved, err := host.Read(m.Topic, m.Payload, m.At.UnixNano())
+		if err != nil && len(resolved) == 0 {
+			out = append(out, m) // reported later as unreadable
 		}
-		for _, s := range said {
+		for _, s := range resolved {
 			one := m
 			one.Topic, one.Payload = s.Topic, s.Payload
 			out = append(out, one)
@@ -40,7 +40,7 @@ func ResolveSparkplug(messages []recording.Message) []recording.Message {
 	return out
 }
 
-// BirthOf is the topic on which the values of another one are described.
+// BirthOf returns the birth topic of a Sparkplug topic, and any other topic unchanged.
 func BirthOf(topic string) string {
 	if parts := strings.Split(topic, "/"); sparkplug.Speaks(topic, nil) {
 		parts[2] = parts[2][:1] + "BIRTH"
@@ -49,7 +49,7 @@ func BirthOf(topic string) string {
 	return topic
 }
 
-// addBirth adds the units that a birth says.
+// addBirth adds the units that a birth message declares.
 func addBirth(out map[string][]Description, m recording.Message) {
 	if !sparkplug.Speaks(m.Topic, nil) || BirthOf(m.Topic) != m.Topic {
 		return
@@ -61,7 +61,7 @@ func addBirth(out map[string][]Description, m recording.Message) {
 		}
 		for _, u := range FieldsByName(&docs[0].Members[0])[sparkplug.Units].Members {
 			out[m.Topic] = append(out[m.Topic],
-				Description{Path: "@" + payload.PathStep(u.Key), Unit: prose.Clean(u.Text, 30)})
+				Description{Path: "@" + payload.PathStep(u.Key), Unit: prose.Clean(u.Text, maxUnitLength)})
 		}
 	}
 }

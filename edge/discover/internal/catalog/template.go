@@ -13,8 +13,8 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// A value_template of Home Assistant may calculate. A mapping can follow it where the result is the number times a
-// factor, plus an offset. Without its filters, such arithmetic of Jinja is written as that of Go.
+// A mapping can reproduce a Home Assistant value_template that is linear in the raw number. Without its filters,
+// Jinja arithmetic parses as a Go expression.
 
 // rewriting is a step from Jinja to Go.
 type rewriting struct {
@@ -22,30 +22,30 @@ type rewriting struct {
 	to   string
 }
 
-// linear is a number as it is sent, times one number, plus another. NaN = it is something else.
+// linear is the function x*times + plus. NaN marks any other expression.
 type linear struct {
 	times, plus float64
-	partly      bool // only the factor is right for all numbers, as of a register that gets its sign
+	partly      bool // only the factor holds for all inputs, as when a register is sign-converted
 }
 
 var (
-	shownPart   = regexp.MustCompile(`\{\{-?(.*?)-?\}\}`)
-	assignment  = regexp.MustCompile(`\{%-? *set +(\w+) *=(.*?)-?%\}`)
-	getField    = regexp.MustCompile(`\.get\( *('[^']*'|"[^"]*")[^()]*\)`)
-	ofCondition = regexp.MustCompile(`(?s)\b(el)?if\b.*?(\belse\b|[%}]\})|\biif\([^,]*`)
-	hasSent     = vocab.Compile(`\bx\b`)
+	outputBlock     = regexp.MustCompile(`\{\{-?(.*?)-?\}\}`)
+	assignment      = regexp.MustCompile(`\{%-? *set +(\w+) *=(.*?)-?%\}`)
+	getField        = regexp.MustCompile(`\.get\( *('[^']*'|"[^"]*")[^()]*\)`)
+	conditionClause = regexp.MustCompile(`(?s)\b(el)?if\b.*?(\belse\b|[%}]\})|\biif\([^,]*`)
+	usesInput       = vocab.Compile(`\bx\b`)
 )
 
 // shownField finds the field that a template shows. One in a condition counts only where there is no other.
 func shownField(text string) []string {
 	text = getField.ReplaceAllString(text, "[$1]")
-	if found := template.FindStringSubmatch(ofCondition.ReplaceAllString(text, " ")); found != nil {
+	if found := template.FindStringSubmatch(conditionClause.ReplaceAllString(text, " ")); found != nil {
 		return found
 	}
 	return template.FindStringSubmatch(text)
 }
 
-// toGo calls the number x, and puts || between the branches of a condition. What only rounds or writes a number goes.
+// toGo names the raw number x, joins conditional branches with ||, and drops rounding and formatting.
 var toGo = sync.OnceValue(func() (out []rewriting) {
 	for _, step := range [][2]string{
 		{`\s+`, " "},
@@ -69,16 +69,20 @@ var toGo = sync.OnceValue(func() (out []rewriting) {
 
 var notLinear = linear{times: math.NaN()}
 
-// maxFormula is how long a calculation grows with its variables put in.
+// maxFormula limits the length of an expression as variables are substituted.
 const maxFormula = 2000
 
-// calculationOf reads a template. divide is 0 if the number stays as it is; whole is false if the template does more.
-func calculationOf(template string) (divide, plus float64, whole bool) {
+// maxAssignments limits the set statements that are substituted.
+const maxAssignments = 8
+
+// parseScale reads a template. divide is 0 if the number is unchanged; whole is false if the template does more than
+// scale it.
+func parseScale(template string) (divide, plus float64, whole bool) {
 	for _, step := range toGo() {
 		template = step.from.ReplaceAllLiteralString(template, step.to)
 	}
-	sets, all := assignment.FindAllStringSubmatch(template, 8), linear{}
-	for _, part := range shownPart.FindAllStringSubmatch(template, -1) {
+	sets, all := assignment.FindAllStringSubmatch(template, maxAssignments), linear{}
+	for _, part := range outputBlock.FindAllStringSubmatch(template, -1) {
 		text := part[1]
 		for _, set := range slices.Backward(sets) {
 			if len(text)+len(set[2]) < maxFormula {
@@ -89,7 +93,7 @@ func calculationOf(template string) (divide, plus float64, whole bool) {
 		if expression, err := parser.ParseExpr(text); err == nil {
 			l = asLinear(expression)
 		}
-		if hasSent.MatchString(text) && (!math.IsNaN(l.times) || vocab.Calculates.MatchString(text)) {
+		if usesInput.MatchString(text) && (!math.IsNaN(l.times) || vocab.Calculates.MatchString(text)) {
 			all = all.or(l)
 		}
 	}
@@ -102,7 +106,7 @@ func calculationOf(template string) (divide, plus float64, whole bool) {
 	return Rounded(1 / all.times), Rounded(all.plus), !all.partly
 }
 
-// or is what two branches have in common. One without the number stands for: no value.
+// or merges two branches. A branch that does not use x means "no value".
 func (l linear) or(o linear) linear {
 	switch {
 	case l.times == 0 && o.times == 0 && l != o:
@@ -117,7 +121,7 @@ func (l linear) or(o linear) linear {
 	return notLinear
 }
 
-// Rounded is a number without the noise of its last bits.
+// Rounded removes floating-point noise by rounding to 12 significant digits.
 func Rounded(f float64) float64 {
 	f, _ = strconv.ParseFloat(strconv.FormatFloat(f, 'g', 12, 64), 64) // it is a number
 	return f
@@ -145,7 +149,7 @@ func asLinear(e ast.Expr) linear {
 		return linear{}.with(e.Op, asLinear(e.X))
 	case *ast.CallExpr:
 		if name, ok := e.Fun.(*ast.Ident); ok && len(e.Args) > 0 {
-			return ofCall(name.Name, e.Args)
+			return linearCall(name.Name, e.Args)
 		}
 	case *ast.BinaryExpr:
 		return asLinear(e.X).with(e.Op, asLinear(e.Y))
@@ -153,7 +157,7 @@ func asLinear(e ast.Expr) linear {
 	return notLinear
 }
 
-func ofCall(function string, arguments []ast.Expr) linear {
+func linearCall(function string, arguments []ast.Expr) linear {
 	l := asLinear(arguments[0])
 	switch function {
 	case "float", "int", "states":
