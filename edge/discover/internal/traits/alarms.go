@@ -11,23 +11,28 @@ import (
 	"signalbox/engine/sql"
 )
 
-// Words for: there is no alarm, and what else is none. Each make has its own ones for the opposite.
+// Words that mean "no alarm" or "unknown". Words for an active alarm differ between vendors, so they are not listed.
 const (
-	calmWords    = `-*|none|no?|keine?|(no|keine?)[ _-]?(alarm|fault|error|leak|smoke|fehler|st.e?rung)s?|not[ _-]?detected|dry|clear(ed)?|ok|success|normal|inactive|off|false|([aef]|0x)?0+`
-	NoAlarmWords = `(?i)^ *(` + calmWords + `|null|n/a|unknown|unavailable) *$`
+	allClearWords = `-*|none|no?|keine?|(no|keine?)[ _-]?(alarm|fault|error|leak|smoke|fehler|st.e?rung)s?|not[ _-]?detected|dry|clear(ed)?|ok|success|normal|inactive|off|false|([aef]|0x)?0+`
+	NoAlarmWords  = `(?i)^ *(` + allClearWords + `|null|n/a|unknown|unavailable) *$`
 )
 
-var NoAlarmWord, NoAlarm = vocab.Compile(`(?i)^(` + calmWords + `)$`), vocab.Compile(NoAlarmWords)
+var NoAlarmWord, NoAlarm = vocab.Compile(`(?i)^(` + allClearWords + `)$`), vocab.Compile(NoAlarmWords)
 
-// AlarmsInWords reports a string that has said that there is no alarm, or a list of alarms.
+// AlarmsInWords reports an alarm string that has had an all-clear value, or a list of alarms.
 func AlarmsInWords(c *model.Column) bool {
-	return c.Type == "STRING" && !c.InTopic &&
-		(vocab.AlarmName.MatchString(c.Name) || vocab.AlarmText.MatchString(c.Name)) &&
-		(c.AsJSON && vocab.FaultsTerm.MatchString(c.From) || slices.ContainsFunc(c.Stats.Distinct, NoAlarmWord.MatchString))
+	if c.Type != "STRING" || c.InTopic || !hasAlarmName(c) {
+		return false
+	}
+	faultList := c.AsJSON && vocab.FaultsTerm.MatchString(c.From)
+	return faultList || slices.ContainsFunc(c.Stats.Distinct, NoAlarmWord.MatchString)
 }
 
-// SaysDry reports the state of a sensor for leaks, where only its topic says what it is for. Soil and weather may be
-// dry, too.
+func hasAlarmName(c *model.Column) bool {
+	return vocab.AlarmName.MatchString(c.Name) || vocab.AlarmText.MatchString(c.Name)
+}
+
+// SaysDry reports the state of a leak sensor. The column or stream name must confirm it: soil and weather are dry too.
 func SaysDry(s *model.Stream, c *model.Column) bool {
 	named := vocab.WaterTerm.MatchString(c.Name) || vocab.WaterTerm.MatchString(s.Name)
 	return named && !c.InTopic && slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
@@ -40,41 +45,52 @@ func hasNoFaultYet(s *model.Stream, c *model.Column) bool {
 	if c.Type == "DOUBLE" {
 		return IsErrorNumber(c) && len(c.Stats.Distinct) == 1 && c.Stats.First() == "0"
 	}
-	return c.Stats.Nulls > 0 && c.Stats.Count == c.Stats.Nulls && !c.AsJSON &&
-		(vocab.AlarmName.MatchString(c.Name) || vocab.AlarmText.MatchString(c.Name)) && IsCleared(s, c)
+	alwaysNull := c.Stats.Nulls > 0 && c.Stats.Count == c.Stats.Nulls && !c.AsJSON
+	return alwaysNull && hasAlarmName(c) && IsCleared(s, c)
 }
 
-// IsErrorNumber reports a code that may be below 0. Of other alarms, -1 may mean that nobody knows.
+// IsErrorNumber reports an error code that may be negative. In other alarms, -1 may mean unknown.
 func IsErrorNumber(c *model.Column) bool { return c.Name == "error" || c.Name == "err" }
 
-// Alarms are such columns. One that was on already may mean that the device is armed, so its rule waits for the user.
+// Alarms returns the alarm columns. One that is already raised may only mean "armed", so the user must enable its rule.
 func Alarms(s *model.Stream) (sure, raised []*model.Column) {
 	if IsCommand(s) || HasSettings(s) {
 		return nil, nil
 	}
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		named := vocab.AlarmName.MatchString(c.Name) ||
-			c.Type == "BOOLEAN" && (vocab.SomeAlarmTerm.MatchString(c.Name) || isAmongAlarms(s, c))
-		bit := c.Type == "DOUBLE" && c.Stats.Integers && c.Stats.Min >= 0 && c.Stats.Max <= 1
 		switch {
-		case c.Key, vocab.AboutAlarm.MatchString(c.Name), !vocab.TemplateName.MatchString(c.Name),
-			vocab.ErrorName.MatchString(c.Name) && UsedInValidity(s, c):
-		case c.OnlyOn && c.Type == "STRING" && vocab.MachineState.MatchString(c.Name): // it has the rule of states
+		case c.Key, vocab.AboutAlarm.MatchString(c.Name), !vocab.TemplateName.MatchString(c.Name):
+		case vocab.ErrorName.MatchString(c.Name) && UsedInValidity(s, c):
+		case c.OnlyOn && c.Type == "STRING" && vocab.MachineState.MatchString(c.Name): // covered by the state rule
 		case c.OnlyOn && c.Name != "alarm", hasNoFaultYet(s, c):
 			sure = append(sure, c)
-		case !AlarmsInWords(c) && !SaysDry(s, c) && (!named || len(c.Stats.Distinct) == 0 || c.Type != "BOOLEAN" && !bit):
-		case c.Raised,
-			(vocab.MayBeArmed.MatchString(c.Name) || isAmongAlarms(s, c)) &&
-				slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
-					return model.PlainValue(v) == "true" || model.PlainValue(v) == "1"
-				}):
+		case !AlarmsInWords(c) && !SaysDry(s, c) && !isAlarmFlag(s, c):
+		case c.Raised, mayBeArmed(s, c):
 			raised = append(raised, c)
 		default:
 			sure = append(sure, c)
 		}
 	}
 	return sure, raised
+}
+
+// isAlarmFlag reports a boolean or 0/1 column that is named like an alarm.
+func isAlarmFlag(s *model.Stream, c *model.Column) bool {
+	switch named := vocab.AlarmName.MatchString(c.Name); {
+	case len(c.Stats.Distinct) == 0:
+		return false
+	case c.Type == "BOOLEAN":
+		return named || vocab.SomeAlarmTerm.MatchString(c.Name) || isAmongAlarms(s, c)
+	default:
+		return named && isUnsigned(c) && c.Stats.Max <= 1
+	}
+}
+
+// mayBeArmed reports a flag that has been on and may only say that the alarm is enabled.
+func mayBeArmed(s *model.Stream, c *model.Column) bool {
+	on := func(v string) bool { return model.PlainValue(v) == "true" || model.PlainValue(v) == "1" }
+	return (vocab.MayBeArmed.MatchString(c.Name) || isAmongAlarms(s, c)) && slices.ContainsFunc(c.Stats.Distinct, on)
 }
 
 func isAmongAlarms(s *model.Stream, c *model.Column) bool {
@@ -87,7 +103,7 @@ func isAmongAlarms(s *model.Stream, c *model.Column) bool {
 		})
 }
 
-// IsCommand reports a stream of what is sent to devices.
+// IsCommand reports a stream of commands sent to devices.
 func IsCommand(s *model.Stream) bool {
 	return !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return !vocab.ToDevice.MatchString(t.Levels[len(t.Levels)-1].Text)
@@ -98,15 +114,14 @@ func HasSettings(s *model.Stream) bool {
 	return !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool { return !t.IsSetting() })
 }
 
-// UsedInValidity reports a column that stands in the condition of the main value or of a position: they are gone when
-// it says so.
+// UsedInValidity reports a column that appears in the validity condition of the main value or of a position.
 func UsedInValidity(s *model.Stream, c *model.Column) bool {
 	return slices.ContainsFunc(append(Positions(s), s.MainValue()), func(v *model.Column) bool {
 		return v != nil && strings.Contains(v.ValidWhen, sql.QuoteName(c.Name))
 	})
 }
 
-// AlertName is that of a rule about one column.
+// AlertName returns a unique name for a rule about one column.
 func AlertName(s *model.Stream, c *model.Column, what string, taken map[string]int) string {
 	alert := prose.Camel(vocab.Snake(s.Name)+"_"+vocab.Snake(c.Name)) + what
 	if taken[alert]++; taken[alert] > 1 { // v1_1 and v11
@@ -115,12 +130,12 @@ func AlertName(s *model.Stream, c *model.Column, what string, taken map[string]i
 	return alert
 }
 
-// ReportsHealthy reports a column that has said so all the time.
+// ReportsHealthy reports a column whose first value means that the device is healthy.
 func ReportsHealthy(s *model.Stream, c *model.Column) bool {
 	switch said := c.Stats.First(); {
 	case said == "false" || said == "0":
-		return vocab.ErrorName.MatchString(c.Name) || vocab.FaultName.MatchString(c.Name) ||
-			said == "false" && vocab.IllName.MatchString(c.Name) // a 0 may be a count
+		notIll := said == "false" && vocab.IllName.MatchString(c.Name) // a 0 may be a count
+		return vocab.ErrorName.MatchString(c.Name) || vocab.FaultName.MatchString(c.Name) || notIll
 	case said == "true" || said == "1":
 		return isHealthFlag(s, c)
 	default:
@@ -128,9 +143,9 @@ func ReportsHealthy(s *model.Stream, c *model.Column) bool {
 	}
 }
 
-// isHealthFlag reports a column that is true while all is well. On a topic of its own, online is the last will, and
-// the alert for silence comes.
+// isHealthFlag reports a column that is true while the device is healthy. An online flag on its own topic is a last
+// will, which the silence alert covers.
 func isHealthFlag(s *model.Stream, c *model.Column) bool {
-	return vocab.WellName.MatchString(c.Name) && !strings.Contains(c.Name, "packets") ||
-		vocab.LinkName.MatchString(c.Name) && len(s.Drafts) == 1 && !s.HasBirths()
+	link := vocab.LinkName.MatchString(c.Name) && len(s.Drafts) == 1 && !s.HasBirths()
+	return link || vocab.WellName.MatchString(c.Name) && !strings.Contains(c.Name, "packets")
 }

@@ -9,41 +9,50 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// mayHoldBytes reports a column that is called so, or that is too long for an address and has no name or always
-// another text.
+// Shorter strings are valid hex or base64 by chance.
+const minHexLength, minBase64Length = 4, 8
+
+// mayHoldBytes reports a column named like a raw payload, or one that is too long for an address and is unnamed or
+// always different.
 func mayHoldBytes(c *model.Column) bool {
 	namedAsBytes := vocab.RawWord.MatchString(c.Name) || vocab.GenericValue.MatchString(c.Name) ||
 		vocab.CalledBytes.MatchString(c.Name)
 	alwaysNew := len(c.Stats.Distinct) > 1 && !c.Stats.Repeats
-	unknownName := !model.NamesIt(c.Name, c.Stats) && !vocab.PlaceWord.MatchString(c.Name) &&
-		!vocab.TransientName.MatchString(c.Name) && !vocab.Technical.MatchString(c.Name)
-	return namedAsBytes ||
-		len(c.Stats.First()) > LongToken &&
-			(vocab.OwnPlace.MatchString(c.From) || alwaysNew && unknownName && !c.Stats.ArePerMessage())
+	if namedAsBytes || len(c.Stats.First()) <= LongToken {
+		return namedAsBytes
+	}
+	knownName := vocab.PlaceWord.MatchString(c.Name) || vocab.TransientName.MatchString(c.Name) ||
+		vocab.Technical.MatchString(c.Name)
+	unexplained := !knownName && !model.NamesIt(c.Name, c.Stats) && !c.Stats.ArePerMessage()
+	return vocab.OwnPlace.MatchString(c.From) || alwaysNew && unexplained
 }
 
-// ByteEncoding is how a column has bytes as text: hex or base64; "" if it has none.
+// ByteEncoding returns hex or base64 for a column of encoded bytes, and "" for others.
 func ByteEncoding(c *model.Column) string {
 	if c.Raw && !c.Split {
 		return "hex"
 	}
-	if c.Type != "STRING" || c.Key || c.InTopic || c.Split || c.Stats.Words == 0 && !c.Stats.LooksLikeID ||
-		strings.HasSuffix(c.Name, "_raw") || vocab.SignatureName.MatchString(c.Name) || !mayHoldBytes(c) {
+	used := c.Key || c.InTopic || c.Split
+	text := c.Type == "STRING" && (c.Stats.Words != 0 || c.Stats.LooksLikeID)
+	if used || !text {
 		return ""
 	}
-	hex, other, signed := 0, 0, false // signed: one of them is no word
+	if strings.HasSuffix(c.Name, "_raw") || vocab.SignatureName.MatchString(c.Name) || !mayHoldBytes(c) {
+		return ""
+	}
+	hex, other, encoded := 0, 0, false // encoded: some value cannot be an ordinary word
 	for _, text := range c.Stats.Distinct {
 		_, err := base64.StdEncoding.DecodeString(text)
 		switch digits := strings.TrimPrefix(text, "0x"); {
-		case len(digits) > 3 && len(digits)%2 == 0 && vocab.Hexadecimal.MatchString(digits):
+		case len(digits) >= minHexLength && len(digits)%2 == 0 && vocab.Hexadecimal.MatchString(digits):
 			hex++
 		case err == nil && text != "":
-			other, signed = other+1, signed || strings.ContainsAny(text, "=+/") ||
-				len(text) > 7 && vocab.DigitsOf(text) != "" || strings.Count(text, "A") > 2
+			unlikeWord := len(text) >= minBase64Length && vocab.DigitsOf(text) != "" || strings.Count(text, "A") > 2
+			other, encoded = other+1, encoded || strings.ContainsAny(text, "=+/") || unlikeWord
 		}
 	}
 	switch {
-	case signed && (hex+other)*2 > len(c.Stats.Distinct):
+	case encoded && (hex+other)*2 > len(c.Stats.Distinct):
 		return "base64"
 	case hex*2 > len(c.Stats.Distinct):
 		return "hex"
@@ -60,5 +69,5 @@ func ColumnList(list []model.Column) string {
 	return prose.Clean(strings.Join(names, ", "), prose.MaxListLength)
 }
 
-// LongToken is the length from which a string beside the name of a device is that of a message.
+// LongToken is the length from which a string beside a device ID is taken for a message ID.
 const LongToken = 20

@@ -9,17 +9,18 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// A counter at a door says who went in and out. Such numbers never contradict each other, and they come when a bus
-// stops. So neither the readings nor a regular interval show its key, but its fields are nearly the same with all
-// makers.
+// Passenger counts never contradict each other and are sent when a bus stops, so neither values nor intervals reveal
+// the key. The field names do: they are nearly the same across vendors.
 
-// PassengerCounts are the counts of a counter, nil = the stream is none.
+// PassengerCounts returns the in and out counts, or nil if the stream is not a passenger counter.
 func PassengerCounts(s *model.Stream) (out []*model.Column) {
 	for _, way := range []vocab.Pattern{vocab.WayIn, vocab.WayOut} {
 		had := len(out)
 		for i := range s.Columns {
-			if c := &s.Columns[i]; c.Type != "STRING" && c.Type != "BOOLEAN" && c.Stats.Integers && c.Stats.Min >= 0 &&
-				way.MatchString(c.Name) && vocab.PeopleTerm.MatchString(c.Name) {
+			c := &s.Columns[i]
+			numeric := c.Type != "STRING" && c.Type != "BOOLEAN"
+			count := numeric && c.Stats.Integers && c.Stats.Min >= 0
+			if count && way.MatchString(c.Name) && vocab.PeopleTerm.MatchString(c.Name) {
 				out = append(out, c)
 			}
 		}
@@ -30,48 +31,56 @@ func PassengerCounts(s *model.Stream) (out []*model.Column) {
 	return out
 }
 
-// IsPassage reports one of them. Most columns are known by their name to be none, without a look at all the others.
+// IsPassage reports one of the PassengerCounts. It checks the name first, which avoids most scans of the columns.
 func IsPassage(s *model.Stream, c *model.Column) bool {
 	return (vocab.WayIn.MatchString(c.Name) || vocab.WayOut.MatchString(c.Name)) &&
 		slices.ContainsFunc(PassengerCounts(s), func(o *model.Column) bool { return o.Name == c.Name })
 }
 
-// IsDoor reports the number or the name of the door at which a counter is, and not whether that is open.
+// IsDoor reports the number or name of a counter's door, as opposed to its open or closed state.
 func IsDoor(s *model.Stream, c *model.Column) bool {
-	if c.InTopic || !vocab.DoorName.MatchString(c.Name) || PassengerCounts(s) == nil || c.Type == "BOOLEAN" ||
-		c.Stats.AreStates() || payload.Opposites(c.Stats.First(), c.Stats.First()) {
+	if c.InTopic || !vocab.DoorName.MatchString(c.Name) || PassengerCounts(s) == nil {
 		return false
 	}
-	return c.Stats.Words > 0 ||
-		c.Stats.Integers && (c.Stats.Max > 1 || c.Stats.Min == 1 && OnVehicle(s) || strings.Contains(c.Name, "_"))
+	if c.Type == "BOOLEAN" || c.Stats.AreStates() || payload.Opposites(c.Stats.First(), c.Stats.First()) {
+		return false
+	}
+	firstDoor := c.Stats.Min == 1 && OnVehicle(s)
+	numbered := c.Stats.Max > 1 || firstDoor || strings.Contains(c.Name, "_")
+	return c.Stats.Words > 0 || c.Stats.Integers && numbered
 }
 
-// IsStop reports where the counter of a vehicle is now.
+// IsStop reports the current location of a vehicle's passenger counter.
 func IsStop(s *model.Stream, c *model.Column) bool {
-	return !c.InTopic && vocab.OnTheWay.MatchString(c.Name) && PassengerCounts(s) != nil && OnVehicle(s)
+	named := !c.InTopic && vocab.OnTheWay.MatchString(c.Name)
+	return named && PassengerCounts(s) != nil && OnVehicle(s)
 }
 
 // OnVehicle reports a column, or a level of the topic, that names vehicles.
 func OnVehicle(s *model.Stream) bool {
 	return slices.ContainsFunc(s.Columns, func(c model.Column) bool {
-		return namesVehicle(&c) || c.InTopic && len(s.Drafts) > 0 && vocab.Vehicle.MatchString(s.Drafts[0].Samples[0].Topic)
+		if c.InTopic {
+			return len(s.Drafts) > 0 && vocab.Vehicle.MatchString(s.Drafts[0].Samples[0].Topic)
+		}
+		return namesVehicle(&c)
 	})
 }
 
 func namesVehicle(c *model.Column) bool {
-	return !c.InTopic && vocab.Vehicle.MatchString(c.Name) && HasDeviceOnlyName(c) && !vocab.OnTheWay.MatchString(c.Name)
+	named := vocab.Vehicle.MatchString(c.Name) && !vocab.OnTheWay.MatchString(c.Name)
+	return !c.InTopic && named && HasDeviceOnlyName(c)
 }
 
 func IsVehicle(s *model.Stream, c *model.Column) bool {
 	return namesVehicle(c) && PassengerCounts(s) != nil
 }
 
-// IsClass reports the sort that an element counts: adult, pram, out. It names the element, but is no device that
-// could be silent.
+// IsClass reports the category that a list element counts: adult, pram, out. It identifies the element, but is not a
+// device that could go silent.
 func IsClass(s *model.Stream, e *model.Readings, i int) bool {
 	c := &s.Columns[i]
-	if !strings.HasPrefix(c.From, "@.") || c.Type != "STRING" || c.Stats.Words < c.Stats.Count ||
-		e.Filled(i) < len(e.Instants) {
+	words := c.Type == "STRING" && c.Stats.Words >= c.Stats.Count
+	if !strings.HasPrefix(c.From, "@.") || !words || e.Filled(i) < len(e.Instants) {
 		return false
 	}
 	return PassengerCounts(s) != nil &&

@@ -16,53 +16,67 @@ import (
 // MaxNameLevels is how many levels of a topic still look like the name of a device.
 const MaxNameLevels = 7
 
-// Proves reports a key for which both witnesses speak, beside the other keys.
+// Proves reports whether both the name and the readings of column c show that it is a key beside rest.
 func Proves(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
 	col := &s.Columns[c]
 	names := col.Stats.Distinct
 	alone, own, ends := !e.Varies(rest), !e.Shared(rest, c), ContradictionsResolved(e, s, rest, c) > 0
+	once, device := k.Returns == 0 && k.Changes == k.Pairs, identifiesDevice(col)
+	plainNumber := !col.InTopic && col.Type != "STRING" && !Identifies(col)
+	unordered := k.Even && !k.InTurn && k.Returns > 0
+	directions := len(names) > 1 && vocab.Direction.MatchString(names[0]) && vocab.Direction.MatchString(names[1])
+	messageID := func() bool { return MayBeMessageID(col) || !HasDeviceName(col) && e.Grows(rest, c, 1) }
+	deviceID := func() bool { return device && (Identifies(col) || s.MainValue() == nil) }
 	switch {
 	case k.Together:
 		return !MayMeasure(col)
-	case !k.Even && Toggles(s, e, rest, c), col.InTopic && e.SideBySide(k, rest, c):
+	case !k.Even && Toggles(s, e, rest, c):
 		return true
-	case col.Stats.AreStates(),
-		len(names) > 1 && vocab.Direction.MatchString(names[0]) && vocab.Direction.MatchString(names[1]):
+	case col.InTopic && e.SideBySide(k, rest, c):
+		return true
+	case col.Stats.AreStates(), directions:
 		return false
 	case vocab.AreMeasured(names) && !vocab.SameStem(names[0], names[1]):
-		return col.InTopic && alone || !k.Even || k.InTurn || k.Returns == 0 && k.Changes == k.Pairs
+		severalSeries := !k.Even || k.InTurn || once
+		return col.InTopic && alone || severalSeries
 	case !keyLooksLikeDevices(s, c, own):
 		return false
-	case !col.InTopic && k.Returns == 0 && k.Changes == k.Pairs &&
-		(MayBeMessageID(col) || !HasDeviceName(col) && e.Grows(rest, c, 1) || col.Type != "STRING" && !Identifies(col)): // of the message, or a reading
+	case !col.InTopic && once && messageID():
 		return false
-	// at one interval, and in no order: a reading
-	case k.Even && !k.InTurn && k.Returns > 0 && !col.InTopic && col.Type != "STRING" && !Identifies(col):
+	case plainNumber && (once || unordered): // a measurement
 		return false
-	case alone && (col.InTopic || callsDevice(col) && (Identifies(col) || s.MainValue() == nil)), e.SideBySide(k, rest, c),
-		k.InTurn && k.Quick*2 >= k.Changes:
+	case alone && (col.InTopic || deviceID()):
+		return true
+	case e.SideBySide(k, rest, c), k.InTurn && k.Quick*2 >= k.Changes:
 		return true
 	case k.Returns == 0:
-		return cameOnce(s, e, k, rest, c)
+		return areDevicesSeenOnce(s, e, k, rest, c)
 	case k.Even && k.Slow && !own: // each device has its interval without it
 		return false
-	case k.Even: // a gateway asks its devices in turn
-		return (k.InTurn || alone) && (col.InTopic || callsDevice(col) || ends)
+	case k.Even: // a gateway polls its devices in turn
+		supported := col.InTopic || device || ends
+		return (k.InTurn || alone) && supported
 	case col.InTopic:
-		return own || k.InTurn || Regular(s) || slices.ContainsFunc(names, vocab.IsID)
+		separate := own || k.InTurn
+		return separate || Regular(s) || slices.ContainsFunc(names, vocab.IsID)
 	}
 	inList := s.Drafts[0].Rows != "" && !strings.HasPrefix(col.From, "@.")
-	return ends && (k.Returns > 2 && (own || k.InTurn) || k.Returns > 1 && RankByName(*col) == model.RankPart) ||
-		callsDevice(col) && k.InTurn && (own || inList)
+	recurs := k.Returns > 2 && (own || k.InTurn)
+	recurringPart := k.Returns > 1 && RankByName(*col) == model.RankPart
+	if ends && (recurs || recurringPart) {
+		return true
+	}
+	polled := device && k.InTurn
+	return polled && (own || inList)
 }
 
-// cameOnce reports values that follow each other and have not come again, as devices do that were heard once: in a
-// burst, or with names that say so. A value that has lasted before the next one came is a state.
-func cameOnce(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
+// areDevicesSeenOnce reports non-recurring values that look like devices with one message each: they arrive in a burst
+// or are named like devices. A value that lasted for a while before the next one is a state.
+func areDevicesSeenOnce(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
 	col := &s.Columns[c]
+	earlierKey := func(i int) bool { return i < c && len(s.Columns[i].Stats.Distinct) > 1 }
 	switch {
-	case col.InTopic &&
-		!slices.ContainsFunc(rest, func(i int) bool { return i < c && len(s.Columns[i].Stats.Distinct) > 1 }): // the first name in the topic
+	case col.InTopic && !slices.ContainsFunc(rest, earlierKey): // the first name in the topic
 		return true
 	case HasDeviceOnlyName(col) && col.Type == "STRING" && !e.Varies(InTopic(s, rest)): // or in the message
 		return true
@@ -71,25 +85,29 @@ func cameOnce(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, 
 	case k.Quick*2 >= k.Changes, !e.Varies(rest):
 		return k.Stays == 0 || k.Pairs < 3
 	}
-	return col.InTopic && !k.Even && !e.Grows(rest, c, math.Inf(1)) && (col.Stats.AreIDs() || !e.Shared(rest, c))
+	irregularLevel := col.InTopic && !k.Even && !e.Grows(rest, c, math.Inf(1))
+	return irregularLevel && (col.Stats.AreIDs() || !e.Shared(rest, c))
 }
 
-// Relays reports a key under several of whose names stands one address: it says who heard a device, not which it is.
+// Relays reports a topic level that names the receiver: the same device address appears under several of its values.
 func Relays(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	return s.Columns[c].InTopic && slices.ContainsFunc(rest, func(i int) bool {
 		names := s.Columns[i].Stats.Distinct
-		return i > c && len(names) > 1 && vocab.MacAddress.MatchString(names[0]) && e.Shared([]int{c}, i)
+		laterAddress := i > c && len(names) > 1 && vocab.MacAddress.MatchString(names[0])
+		return laterAddress && e.Shared([]int{c}, i)
 	})
 }
 
 func Moving(c model.Column) bool { return vocab.MovingTerm.MatchString(c.Name) }
 
-// keyLooksLikeDevices reports a key whose name or values are those of devices, of their parts, or of what one value
-// measures. own says that no two devices have the same.
+// keyLooksLikeDevices reports a key whose name or values suggest devices, their parts or measurement names. own says
+// that no two devices share a value.
 func keyLooksLikeDevices(s *model.Stream, c int, own bool) bool {
 	col := &s.Columns[c]
 	switch r := RankByName(*col); {
-	case col.InTopic, strings.HasPrefix(col.From, "key("), r == model.RankDevice, r == model.RankModel, r == model.RankPart:
+	case col.InTopic, strings.HasPrefix(col.From, "key("):
+		return true
+	case r == model.RankDevice, r == model.RankModel, r == model.RankPart:
 		return true
 	case s.HasValue() && col.Type == "STRING":
 		return true
@@ -102,7 +120,7 @@ func IsBareList(s *model.Stream) bool {
 	return slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.From == "@" })
 }
 
-// Regular reports a stream most of whose messages come on topics with a steady interval: these live side by side.
+// Regular reports a stream whose messages mostly arrive on topics with a steady interval. Such topics coexist.
 func Regular(s *model.Stream) bool {
 	times, all, steady := map[string][]time.Time{}, 0, 0
 	for _, t := range s.Drafts {
@@ -122,7 +140,7 @@ func Regular(s *model.Stream) bool {
 	return steady*2 > all
 }
 
-// TopicsRepeat reports a stream whose topics had several messages each, so that names had their chance to come again.
+// TopicsRepeat reports a stream with enough messages per topic for IDs to have recurred.
 func TopicsRepeat(s *model.Stream) bool {
 	messages, topics := 0, map[string]bool{}
 	for _, t := range s.Drafts {
@@ -130,17 +148,22 @@ func TopicsRepeat(s *model.Stream) bool {
 			messages, topics[m.Topic] = messages+1, true
 		}
 	}
-	return messages >= 4*len(topics)
+	const minMessagesPerTopic = 4
+	return messages >= minMessagesPerTopic*len(topics)
 }
 
-// Spread counts the measurements that one name of a key has alone, those that several have, and the names that have
-// any.
+// Spread counts the measurements that appear under one value of a key, those that appear under several, and the key
+// values that have any.
 func Spread(s *model.Stream, e *model.Readings, key int) (own, shared, names int) {
 	with, radio := map[int]bool{}, IsLoRa(s)
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if c.Type != "DOUBLE" || c.Key || IsMetadata(c) && !vocab.Position.MatchString(c.Name) || c.Stats.AreTimes() ||
-			i == key || radio && (c.IsCarrier() || vocab.ProgramTerm.MatchString(c.Name)) {
+		if c.Type != "DOUBLE" || c.Key || i == key {
+			continue
+		}
+		metadata := IsMetadata(c) && !vocab.Position.MatchString(c.Name)
+		aboutRadio := radio && (c.IsCarrier() || vocab.ProgramTerm.MatchString(c.Name))
+		if metadata || c.Stats.AreTimes() || aboutRadio {
 			continue
 		}
 		has := map[int]bool{}
@@ -158,7 +181,7 @@ func Spread(s *model.Stream, e *model.Readings, key int) (own, shared, names int
 	return own, shared, len(with)
 }
 
-// OtherFields reports that no two names of a key have the same columns.
+// OtherFields reports that no two values of a key come with the same set of columns.
 func OtherFields(s *model.Stream, e *model.Readings, key int) bool {
 	seen := map[string]bool{}
 	has := make([][]byte, len(e.Texts[key]))
@@ -176,7 +199,7 @@ func OtherFields(s *model.Stream, e *model.Readings, key int) bool {
 	return len(seen) == len(has)-1
 }
 
-// MayPivot reports a stream whose columns are ours to choose.
+// MayPivot reports a stream whose columns discover is free to choose.
 func MayPivot(s *model.Stream) bool {
 	return !s.SendsChanges() && !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return t.Stream == "" || t.Base != nil
@@ -195,8 +218,10 @@ func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (sa
 		for i := range s.Columns {
 			x, y := e.Numbers[i][before], e.Numbers[i][row]
 			far := math.Abs(x-y) / max(1e-9, math.Abs(x)+math.Abs(y))
-			if m := &s.Columns[i]; i != c && m.Type == "DOUBLE" && !vocab.NotAveraged.MatchString(m.Name) &&
-				e.Codes[i][before] > 0 && e.Codes[i][row] > 0 && far > most {
+			m := &s.Columns[i]
+			measured := i != c && m.Type == "DOUBLE" && !vocab.NotAveraged.MatchString(m.Name)
+			inBoth := e.Codes[i][before] > 0 && e.Codes[i][row] > 0
+			if measured && inBoth && far > most {
 				most = far
 				said = fmt.Sprintf("%s is %s with %s = %s, and %s with %s",
 					m.Name, prose.Number(x), s.Columns[c].Name,
@@ -215,38 +240,49 @@ func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (sa
 func Choices(s *model.Stream) string {
 	var names []string
 	for _, c := range s.Columns {
-		if c.When == nil && (c.Key || c.Type == "STRING" || c.Stats.Integers) {
+		if discrete := c.Key || c.Type == "STRING" || c.Stats.Integers; discrete && c.When == nil {
 			names = append(names, c.Name)
 		}
 	}
 	return cmp.Or(prose.Clean(strings.Join(names, ", "), 400), "only measurements")
 }
 
-// Toggles reports columns with which a state no longer repeats itself, in so many cases that it is no chance.
+// Toggles reports whether adding columns to the key stops a state from repeating, too often to be chance.
 func Toggles(s *model.Stream, e *model.Readings, keys []int, add ...int) bool {
+	const minPairs = 6
 	for i, m := range s.Columns[:min(len(s.Columns), model.MaxTelling)] {
-		if m.InTopic || slices.Contains(keys, i) || slices.Contains(add, i) || !m.Stats.Repeats ||
-			len(m.Stats.Distinct) < 2 {
+		isKey := m.InTopic || slices.Contains(keys, i) || slices.Contains(add, i)
+		if isKey || !m.Stats.Repeats || len(m.Stats.Distinct) < 2 {
 			continue
 		}
 		all, before := e.Repeats(i, keys)
-		if pairs, after := e.Repeats(i, slices.Concat(keys, add)); before > 1 && before*5 >= all &&
-			after == 0 && pairs >= 6 {
+		repeatsOften := before > 1 && before*5 >= all
+		if pairs, after := e.Repeats(i, slices.Concat(keys, add)); repeatsOften && after == 0 && pairs >= minPairs {
 			return true
 		}
 	}
 	return false
 }
 
-// ContradictionsResolved is how many contradictions columns end when they become a part of the key.
+// Thresholds for the jumps between consecutive readings of a measurement.
+const (
+	jumpReduction      = 3  // factor by which a key must reduce them
+	smallJumpReduction = 10 // the same below model.MinJump
+	negligibleJump     = model.MinJump / 20
+	unprovenDiscount   = 10 // divides the gain of names that have hardly recurred
+)
+
+// ContradictionsResolved scores how much adding columns to the key reduces the jumps in the measurements.
 func ContradictionsResolved(e *model.Readings, s *model.Stream, keys []int, add ...int) (gain float64) {
 	c := add[0]
 	v := s.Columns[c].Stats
-	// names that hardly came again so far
-	few := len(add) == 1 && s.Columns[c].Type == "STRING" && len(v.Distinct) > 1 && len(v.Distinct) <= 2+v.Count*3/4 &&
-		(model.RankOf(&s.Columns[c]) == model.RankKind ||
-			!slices.ContainsFunc(keys, func(k int) bool { return !s.Columns[k].InTopic })) &&
-		(len(keys) == 0 || model.RankOf(&s.Columns[c]) < model.RankAnyName)
+	// few marks plausible names that have hardly recurred so far.
+	fewValues := len(v.Distinct) > 1 && len(v.Distinct) <= 2+v.Count*3/4
+	few := len(add) == 1 && s.Columns[c].Type == "STRING" && fewValues
+	if few && len(keys) > 0 {
+		r, onlyTopicKeys := model.RankOf(&s.Columns[c]), len(InTopic(s, keys)) == len(keys)
+		few = (r == model.RankKind || onlyTopicKeys) && r < model.RankAnyName
+	}
 	if _, changed := e.Changes(c, keys); changed == 0 {
 		few = false
 	}
@@ -258,19 +294,19 @@ func ContradictionsResolved(e *model.Readings, s *model.Stream, keys []int, add 
 		}
 		before, _ := e.Jump(m, i, keys)
 		after, n := e.Jump(m, i, slices.Concat(keys, add))
+		unclear := n < 2 || before < negligibleJump || after > before/smallJumpReduction
 		switch {
-		// unless they are two values in turn, for sure
-		case before < model.MinJump && (n < 2 || before < model.MinJump/20 || after > before/10):
-		case n > 1 && again && after <= before/3:
+		case before < model.MinJump && unclear: // small jumps count only if two series clearly alternate
+		case n > 1 && again && after <= before/jumpReduction:
 			gain += before - after
 		case n < 2 && few:
-			gain += before / 10
+			gain += before / unprovenDiscount
 		}
 	}
 	return gain
 }
 
-// IsMetadata reports a column that says something about a message, and not what was measured.
+// IsMetadata reports a column that describes the message rather than a measurement.
 func IsMetadata(c *model.Column) bool {
 	return vocab.NotAveraged.MatchString(c.Name) || c.Type != "DOUBLE" && c.Stats.NeverRepeat()
 }
@@ -279,20 +315,21 @@ func IsLoRa(s *model.Stream) bool {
 	return len(s.Drafts) > 0 && vocab.LoRaTerm.MatchString(string(s.Drafts[0].Samples[0].Payload))
 }
 
-// Unsettled are the columns that change within a row at no steady interval, come again, and are not called as values
-// are.
+// Unsettled returns the columns that change irregularly within a device, recur, and are not named like values.
 func Unsettled(s *model.Stream, e *model.Readings, keys []int, rank func(int) model.Rank) (out []int) {
 	for i, c := range s.Columns {
 		r := rank(i)
+		likeReading := len(c.Stats.Distinct) > MaxRooms || c.Stats.Max <= 1 // a measurement or a switch
 		switch {
-		case len(out) == model.MaxPaired, r == model.RankNone, r == model.RankPosition, slices.Contains(keys, i),
-			IsStop(s, &c), IsPassage(s, &c):
-		case r == model.RankUnlikely && !vocab.ActuatorName.MatchString(c.Name),
-			r > model.RankKind && c.Type == "DOUBLE" && (len(c.Stats.Distinct) > MaxRooms || c.Stats.Max <= 1): // a measurement, or off and on
+		case len(out) == model.MaxPaired, r == model.RankNone, r == model.RankPosition:
+		case slices.Contains(keys, i), IsStop(s, &c), IsPassage(s, &c):
+		case r == model.RankUnlikely && !vocab.ActuatorName.MatchString(c.Name):
+		case r > model.RankKind && c.Type == "DOUBLE" && likeReading:
 		case vocab.EventAttribute.MatchString(c.Name) && (r > model.RankKind || !s.HasValue()):
 		default:
-			if k := e.Sequence(keys, i); k.Returns > 0 && k.Changes > 2 && !k.Even &&
-				e.KeysRepeat(slices.Concat(keys, []int{i})) {
+			k := e.Sequence(keys, i)
+			irregular := k.Returns > 0 && k.Changes > 2 && !k.Even
+			if irregular && e.KeysRepeat(slices.Concat(keys, []int{i})) {
 				out = append(out, i)
 			}
 		}
@@ -300,22 +337,24 @@ func Unsettled(s *model.Stream, e *model.Readings, keys []int, rank func(int) mo
 	return out
 }
 
-// MaxRooms is how many numbers still look like names when nothing else speaks for that.
+// MaxRooms is how many distinct numbers may still be IDs without other evidence.
 const MaxRooms = 8
 
-// ExplainingColumn finds a column that is no key, whatever it is called, although the measurements only stop jumping
-// with it; -1 if there is none. sure wants values that come as those of devices do, too.
+// ExplainingColumn returns a non-key column, whatever its name, that stops the measurements from jumping, or -1. With
+// sure, its values must also behave like device IDs.
 func ExplainingColumn(s *model.Stream, e *model.Readings, keys, refused []int, sure bool) int {
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if slices.Contains(keys, i) || slices.Contains(refused, i) || c.KeyGuessed || !MayName(c) {
+		decided := slices.Contains(keys, i) || slices.Contains(refused, i) || c.KeyGuessed
+		if decided || !MayName(c) {
 			continue
 		}
 		k := e.Sequence(keys, i)
-		if k.Returns < 2 || k.Even && !k.InTurn || ContradictionsResolved(e, s, keys, i) == 0 {
+		likeState := k.Returns < 2 || k.Even && !k.InTurn
+		if likeState || ContradictionsResolved(e, s, keys, i) == 0 {
 			continue
 		}
-		if !sure || c.Type == "STRING" && !c.Stats.AreUnits() && e.SideBySide(k, keys, i) {
+		if names := c.Type == "STRING" && !c.Stats.AreUnits(); !sure || names && e.SideBySide(k, keys, i) {
 			return i
 		}
 	}
@@ -334,7 +373,7 @@ func KeyNamesDevices(s *model.Stream, e *model.Readings, keys []int) bool {
 	}))
 }
 
-// Jumps reports a temperature or a level that changes from one reading of a row to the next as none does.
+// Jumps reports a temperature or level that changes implausibly between consecutive readings of a device.
 func Jumps(s *model.Stream, e *model.Readings, keys []int) bool {
 	at, least := slices.IndexFunc(s.Columns, func(c model.Column) bool {
 		return c.Type == "DOUBLE" && vocab.Temperature.MatchString(c.Name)
@@ -362,8 +401,9 @@ func GoesRound(list []float64) bool {
 		return least, most
 	}
 	least, _ := apart(1)
-	for n := 2; n <= 4 && len(list) >= 3*n; n++ {
-		if _, most := apart(n); least > 4*most && least > model.MinJump*math.Abs(list[0]) && least > 0 {
+	const maxPeriod, minCycles, minContrast = 4, 3, 4
+	for n := 2; n <= maxPeriod && len(list) >= minCycles*n; n++ {
+		if _, most := apart(n); least > minContrast*most && least > model.MinJump*math.Abs(list[0]) && least > 0 {
 			return true
 		}
 	}
@@ -374,8 +414,9 @@ func GoesRound(list []float64) bool {
 func Splits(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	by := e.GroupBy(rest)
 	for i := range s.Columns {
-		if m := &s.Columns[i]; m.InTopic || IsMetadata(m) || vocab.TimeNames.MatchString(m.Name) ||
-			m.Type == "STRING" && !vocab.GenericValue.MatchString(m.Name) {
+		m := &s.Columns[i]
+		aboutMessage := m.InTopic || IsMetadata(m) || vocab.TimeNames.MatchString(m.Name)
+		if aboutMessage || m.Type == "STRING" && !vocab.GenericValue.MatchString(m.Name) {
 			continue
 		}
 		has := map[int]int{} // by device: 1 without the key, 2 with it
@@ -390,11 +431,12 @@ func Splits(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	return false
 }
 
-// NamesNumber reports a column that may say what the one value of a reading is.
+// NamesNumber reports a column that may name the measurement in a generic value.
 func NamesNumber(s *model.Stream, c int) bool {
 	changes := func(o model.Column) bool {
 		return !o.Key && vocab.GenericValue.MatchString(vocab.LastPart(o.Name)) && len(o.Stats.Distinct) > 1
 	}
-	return vocab.AreMeasured(s.Columns[c].Stats.Distinct) && !vocab.Direction.MatchString(s.Columns[c].Stats.First()) ||
-		s.HasValue() && slices.ContainsFunc(s.Columns, changes)
+	v := s.Columns[c].Stats
+	measurementNames := vocab.AreMeasured(v.Distinct) && !vocab.Direction.MatchString(v.First())
+	return measurementNames || s.HasValue() && slices.ContainsFunc(s.Columns, changes)
 }

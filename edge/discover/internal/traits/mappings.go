@@ -10,19 +10,19 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// NewField is a value of messages that no column reads.
+// NewField is a message field that no column reads.
 type NewField struct {
 	model.Candidate
 	In     []int // the messages that have it
-	Known  bool  // one of their topics gives readings already, of more than a battery
-	Read   bool  // one of its messages gives any
+	Known  bool  // one of their topics already yields readings other than a battery level
+	Read   bool  // one of its messages yields readings
 	Shaped bool  // other messages have an array or object there
 
-	Stream string         // that it is to fill
-	Like   *decode.Column // that reads it on another topic, nil if none
+	Stream string         // the target stream
+	Like   *decode.Column // the column that reads it on another topic, or nil
 }
 
-// NameColumns are those that the when of others asks for.
+// NameColumns returns the columns that other columns' `when` conditions refer to.
 func NameColumns(m *decode.Mapping) (names []string) {
 	for _, c := range m.Columns {
 		names = slices.AppendSeq(names, maps.Keys(c.When))
@@ -36,17 +36,18 @@ func IsPivoted(m *decode.Mapping, from string) bool {
 	return slices.ContainsFunc(m.Columns, func(c decode.Column) bool { return len(c.When) > 0 && c.From == from })
 }
 
-// WithPath is the from of a column that reads one more field.
+// WithPath returns a column's `from` extended by a fallback path.
 func WithPath(c decode.Column, path string) string {
 	paths := PathsOf(c)
-	at := slices.IndexFunc(paths, func(p string) bool { return IsWithin(path, p) }) // which would find the object around the value
+	// Insert it before an enclosing path, which would match the surrounding object first.
+	at := slices.IndexFunc(paths, func(p string) bool { return IsWithin(path, p) })
 	if at < 0 {
 		at = len(paths)
 	}
 	return "first(" + strings.Join(slices.Insert(paths, at, path), ", ") + ")"
 }
 
-// PathsOf are those of a column that reads one field, or the first of several; nil if it reads something else.
+// PathsOf returns the paths of a column that reads one field or the first of several, and nil for other columns.
 func PathsOf(c decode.Column) []string {
 	paths := []string{c.From}
 	if list, ok := strings.CutPrefix(c.From, "first("); ok {
@@ -60,8 +61,8 @@ func PathsOf(c decode.Column) []string {
 	return paths
 }
 
-// IsCalledAs reports a field whose name begins as that of a column or of its field does. A value is named as what
-// holds it.
+// IsCalledAs reports a field whose name resembles that of a column or its source field. A generic value goes by the
+// name of its parent.
 func (m *NewField) IsCalledAs(name string, paths []string) bool {
 	plain := func(name string) string { return strings.ReplaceAll(vocab.Snake(name), "_", "") }
 	own, last := m.Names[len(m.Names)-1], paths[len(paths)-1]
@@ -70,9 +71,11 @@ func (m *NewField) IsCalledAs(name string, paths []string) bool {
 	}
 	return slices.ContainsFunc([]string{name, last[strings.LastIndexAny(last, ".[")+1:]}, func(name string) bool {
 		x, y := plain(name), plain(own)
-		return x == y ||
-			vocab.Temperature.MatchString(vocab.Snake(name)) && vocab.Temperature.MatchString(vocab.Snake(own)) ||
-			min(len(x), len(y)) > 2 && (strings.HasPrefix(x, y) || strings.HasPrefix(y, x))
+		const minPrefix = 3
+		prefix := min(len(x), len(y)) >= minPrefix && (strings.HasPrefix(x, y) || strings.HasPrefix(y, x))
+		temperatures := vocab.Temperature.MatchString(vocab.Snake(name)) &&
+			vocab.Temperature.MatchString(vocab.Snake(own))
+		return x == y || temperatures || prefix
 	})
 }
 

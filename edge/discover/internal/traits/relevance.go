@@ -8,15 +8,13 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// A message has what its device is there for among settings, numbers of its radio and names of its program. One order
-// says which columns come first where not all can: in the first rows that the user sees, and among the means.
-
-// Relevance is a place in that order.
+// Relevance orders columns where not all fit: in the preview rows and among the averages. Measurements come before
+// settings, radio statistics and firmware details.
 type Relevance int
 
 const (
 	RelevanceVarying    Relevance = iota // a measurement that had several values
-	RelevanceSteady                      // one that had not
+	RelevanceSteady                      // a constant measurement
 	RelevanceState                       // a state, a count or a setting
 	RelevanceIncidental                  // about the message, the radio or the program
 	RelevanceEmpty
@@ -24,17 +22,16 @@ const (
 
 func ColumnRelevance(c *model.Column) Relevance {
 	number := c.Type == "DOUBLE" || c.Type == "BIGINT" || c.HoldsNumbers()
+	driftingQuantity := c.Drifts() && vocab.NamesQuantity(c.Name)
+	constantText := !number && c.Type == "STRING" && len(c.Stats.Distinct) < 2
 	switch {
 	case c.Stats.Count == c.Stats.Nulls+c.Stats.Unknown && !c.AsJSON && c.From != "":
 		return RelevanceEmpty
-	case vocab.Position.MatchString(c.Name),
-		c.Drifts() && vocab.NamesQuantity(c.Name) && !vocab.TransportTerm.MatchString(vocab.LastPart(c.Name)):
-	case c.Split, c.AsJSON, c.InTopic, c.IsTime(), IsMetadata(c), Identifies(c), vocab.TransportTerm.MatchString(c.Name),
-		c.IsCarrier(),
-		vocab.Technical.MatchString(c.Name) && !vocab.GenericValue.MatchString(c.Name) && !vocab.NamesQuantity(c.Name):
+	case vocab.Position.MatchString(c.Name):
+	case driftingQuantity && !vocab.TransportTerm.MatchString(vocab.LastPart(c.Name)):
+	case isIncidental(c):
 		return RelevanceIncidental
-	case !number && c.Type == "STRING" && len(c.Stats.Distinct) < 2 && !vocab.StateName.MatchString(c.Name) &&
-		!payload.Opposites(c.Stats.First(), c.Stats.First()):
+	case constantText && !vocab.StateName.MatchString(c.Name) && !payload.Opposites(c.Stats.First(), c.Stats.First()):
 		return RelevanceIncidental
 	case !number, c.IsSetting(), c.IsCode():
 		return RelevanceState
@@ -45,24 +42,34 @@ func ColumnRelevance(c *model.Column) Relevance {
 	return RelevanceSteady
 }
 
-// ByRelevance sorts columns, and returns them. Those of one worth keep their order.
-func ByRelevance(list []*model.Column) []*model.Column {
-	worths := map[*model.Column]Relevance{}
-	for _, c := range list {
-		worths[c] = ColumnRelevance(c)
+func isIncidental(c *model.Column) bool {
+	if c.Split || c.AsJSON || c.InTopic {
+		return true
 	}
-	slices.SortStableFunc(list, func(x, y *model.Column) int { return int(worths[x] - worths[y]) })
+	aboutMessage := c.IsTime() || IsMetadata(c) || Identifies(c)
+	aboutLink := vocab.TransportTerm.MatchString(c.Name) || c.IsCarrier()
+	technical := vocab.Technical.MatchString(c.Name) && !vocab.GenericValue.MatchString(c.Name) &&
+		!vocab.NamesQuantity(c.Name)
+	return aboutMessage || aboutLink || technical
+}
+
+// ByRelevance sorts columns in place, stably, and returns them.
+func ByRelevance(list []*model.Column) []*model.Column {
+	relevance := map[*model.Column]Relevance{}
+	for _, c := range list {
+		relevance[c] = ColumnRelevance(c)
+	}
+	slices.SortStableFunc(list, func(x, y *model.Column) int { return int(relevance[x] - relevance[y]) })
 	return list
 }
 
-// How many numbers of a stream get a mean and a time of their own: usually, and where pipeline.sql would be too long
-// with these.
+// How many measurements of a stream get an average and their own time: normally, and if pipeline.sql would be too long.
 const (
 	MaxMeans = 100
 	FewMeans = 12
 )
 
-// AveragedColumns parts the measurements into those that get them, and the others.
+// AveragedColumns splits the measurements into those that get an average and the rest.
 func AveragedColumns(s *model.Stream) (list, others []*model.Column) {
 	most := MaxMeans
 	if s.FewMeans {

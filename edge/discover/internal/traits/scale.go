@@ -10,13 +10,26 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Unscaled reports numbers of which neither the message nor the user has said the unit.
+// Plausible ranges of raw values.
+const (
+	maxClimateValue  = 1e4 // a temperature or humidity in hundredths
+	maxDurationValue = 1e4
+	maxScaledValue   = 1e12
+	suspiciousCold   = -100 // a temperature this low may be in tenths
+
+	minCellMillivolts, maxCellMillivolts = 1500, 4400
+	minScaledHertz, maxScaledHertz       = 100, 1e5
+	minMainsDigits, maxMainsDigits       = 4.5, 6.5 // the leading digits of 50 or 60 Hz
+)
+
+// Unscaled reports numbers whose unit is given by neither the message nor the user.
 func Unscaled(c *model.Column) bool {
-	return (c.Type == "DOUBLE" || c.Type == "BIGINT") && !c.Key && !c.Scaled && c.DisplayUnit == "" &&
-		c.Stats.Min <= c.Stats.Max && !vocab.OwnScale.MatchString(vocab.OwnWords(c.Name))
+	number := (c.Type == "DOUBLE" || c.Type == "BIGINT") && hasNumbers(c)
+	explained := c.Key || c.Scaled || c.DisplayUnit != ""
+	return number && !explained && !vocab.OwnScale.MatchString(vocab.OwnWords(c.Name))
 }
 
-// QuantityName is the name that says what a column measures: that of its topic, if it has none itself.
+// QuantityName returns the name that says what a column measures. For a generic value it is the stream's name.
 func QuantityName(s *model.Stream, c *model.Column) string {
 	has := func(name string) bool {
 		return slices.ContainsFunc(s.Columns, func(o model.Column) bool { return o.Name == name && o.Type != "STRING" })
@@ -24,10 +37,14 @@ func QuantityName(s *model.Stream, c *model.Column) string {
 	switch {
 	case vocab.GenericValue.MatchString(c.Name):
 		return s.Name
-	case c.Name == "t" && c.Stats.Magnitude() < 1e4 && (has("h") || has("rh")):
-		return "temperature"
-	case c.Name == "h" && c.Stats.Min > 0 && c.Stats.Max <= 1e4 && has("t"):
-		return "humidity"
+	case c.Name == "t" && (has("h") || has("rh")):
+		if c.Stats.Magnitude() < maxClimateValue {
+			return "temperature"
+		}
+	case c.Name == "h" && has("t"):
+		if c.Stats.Min > 0 && c.Stats.Max <= maxClimateValue {
+			return "humidity"
+		}
 	}
 	return c.Name
 }
@@ -45,31 +62,34 @@ func LooksScaled(s *model.Stream, c *model.Column) bool {
 	case vocab.TimesTen.MatchString(name):
 		return true
 	case vocab.Temperature.MatchString(name):
-		return (c.Stats.Max >= suspiciousDegrees || c.Stats.Min <= -100 || c.Stats.Padded()) && size < 1e6 &&
-			!vocab.HotWord.MatchString(s.Name) && !vocab.HotWord.MatchString(name)
-	case vocab.Frequency.MatchString(name): // of the mains; a radio has another one
-		mains := size / math.Pow(10, math.Floor(math.Log10(size)))
-		return size > 100 && size < 1e5 && mains > 4.5 && mains < 6.5
+		suspicious := c.Stats.Max >= suspiciousDegrees || c.Stats.Min <= suspiciousCold || c.Stats.Padded()
+		hot := vocab.HotWord.MatchString(s.Name) || vocab.HotWord.MatchString(name)
+		return suspicious && size < maxReading && !hot
+	case vocab.Frequency.MatchString(name): // mains only, not a radio frequency
+		digits := size / math.Pow(10, math.Floor(math.Log10(size)))
+		mains := digits > minMainsDigits && digits < maxMainsDigits
+		return mains && size > minScaledHertz && size < maxScaledHertz
 	case InMillivolts(s, c):
 		return false
 	default:
-		return size < 1e12 && slices.ContainsFunc(vocab.PlausibleRanges, func(m vocab.PlausibleRange) bool {
+		return size < maxScaledValue && slices.ContainsFunc(vocab.PlausibleRanges, func(m vocab.PlausibleRange) bool {
 			return size > m.Most && m.Name.MatchString(name)
 		})
 	}
 }
 
-// InMillivolts reports what one cell has, where the name or the one voltage beside a battery says that.
+// InMillivolts reports a cell voltage in mV: by its name, or as the voltage beside a battery column.
 func InMillivolts(s *model.Stream, c *model.Column) bool {
 	beside := c.Name == "voltage" && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 		return o.Name == "battery"
 	})
-	return c.Stats.Min >= 1500 && c.Stats.Max <= 4400 &&
-		(beside || vocab.CellTerm.MatchString(c.Name) &&
-			!slices.Contains([]string{"current", "power", "energy"}, vocab.MeasureIn(c.Name)))
+	cell := vocab.CellTerm.MatchString(c.Name) &&
+		!slices.Contains([]string{"current", "power", "energy"}, vocab.MeasureIn(c.Name))
+	inRange := c.Stats.Min >= minCellMillivolts && c.Stats.Max <= maxCellMillivolts
+	return inRange && (beside || cell)
 }
 
-// SetDivisor says in which parts a column counts; 0 if that is not known.
+// SetDivisor sets a column's divisor and scales its statistics. 0 means unknown.
 func SetDivisor(c *model.Column, by float64) {
 	if c.Scaled = by != 0; c.Scaled && by != 1 {
 		v := *c.Stats
@@ -80,11 +100,11 @@ func SetDivisor(c *model.Column, by float64) {
 	}
 }
 
-// SetOffset says what is added to the numbers of a column.
+// SetOffset sets the offset added to a column and shifts its statistics.
 func SetOffset(c *model.Column, plus float64) {
 	if plus != 0 {
 		v, round := *c.Stats, func(f float64) float64 { return math.Round(f*1e6) / 1e6 }
-		if by := cmp.Or(c.Divide, 1); v.Sentinel != 0 { // to the last digit as the agent has it
+		if by := cmp.Or(c.Divide, 1); v.Sentinel != 0 { // must match the agent's arithmetic exactly
 			v.Sentinel = (round(v.Sentinel*by) + float64(plus*by)) / by
 		}
 		v.Min, v.Max, c.Stats, c.Plus = round(v.Min+plus), round(v.Max+plus), &v, plus
@@ -104,7 +124,8 @@ func Applies(s *model.Stream, exponent *model.Column) bool {
 // ByTens is 1, 2 or 3 for numbers of which one is about ten, a hundred or a thousand times the other, else 0.
 func ByTens(x, y float64) float64 {
 	tens := math.Abs(math.Log10(math.Abs(y / x)))
-	if whole := math.Round(tens); whole <= 3 && math.Abs(tens-whole) < 0.03 {
+	const tolerance = 0.03 // in powers of ten
+	if whole := math.Round(tens); whole <= 3 && math.Abs(tens-whole) < tolerance {
 		return whole
 	}
 	return 0
@@ -113,35 +134,53 @@ func ByTens(x, y float64) float64 {
 // TensAbove reports a number that is roughly ten, a hundred or a thousand times that of another device.
 func TensAbove(large, small float64) bool {
 	tens := math.Log10(large / small)
-	return tens > 0.5 && tens < 3.5 && math.Abs(tens-math.Round(tens)) < 0.15*math.Round(tens)
+	const tolerance = 0.15 // per power of ten
+	return tens > 0.5 && tens < 3.5 && math.Abs(tens-math.Round(tens)) < tolerance*math.Round(tens)
 }
 
-// MeasuresWhole reports an integer that is no count, no time, and not known to be in its unit.
+// MeasuresWhole reports an integer measurement of unknown scale that is not a count or a time.
 func MeasuresWhole(s *model.Stream, c *model.Column) bool {
 	name, last := QuantityName(s, c), vocab.LastPart(strings.TrimRight(c.Name, "0123456789_"))
 	percent := c.Stats.Magnitude() <= 100 && slices.ContainsFunc(vocab.Percents, func(m vocab.PlausibleRange) bool {
 		return m.Name.MatchString(name)
 	})
-	lasts := last == "time" && last != c.Name && c.Stats.Magnitude() < 1e4 && len(c.Stats.Distinct) > 1 // how long something takes
-	only := vocab.StateName.MatchString(c.Name) && c.Stats.Magnitude() >= 10 &&
-		(c.From == "$" && c.Name == "state" || len(s.Measurements()) == 1 && len(c.Stats.Distinct) > 2) // any value may be called so
-	only = only || c.From == "$" && len(s.Drafts) == 1 && s.Drafts[0].Levels[len(s.Drafts[0].Levels)-1].Variable &&
-		vocab.Direction.MatchString(last) // of the topics
-	only = only || vocab.StateName.MatchString(c.Name) && c.Stats.Max > math.MaxUint16 // several values in its bits
-	isCount := vocab.CountOrCode.MatchString(last) && !lasts && !vocab.HasMeasurement(name) && !only
+	timeSuffix := last == "time" && last != c.Name
+	duration := timeSuffix && c.Stats.Magnitude() < maxDurationValue && len(c.Stats.Distinct) > 1
+	namedAsCount := vocab.CountOrCode.MatchString(last) && !duration && !vocab.HasMeasurement(name)
+	isCount := namedAsCount && !measuresDespiteName(s, c, last)
 	technical := vocab.ProgramTerm.MatchString(name) || model.FirstWord(name) == "num" || c.IsCarrier()
 	explained := c.Key || c.Scaled || c.Split
-	ofCounter := IsStop(s, c) || IsPassage(s, c)
-	known := isCount || technical || percent || HasUnit(s, c) || explained || ofCounter || c.DisplayUnit != ""
-	number := c.Type == "DOUBLE" || c.Type == "BIGINT" && c.From == "" && !vocab.CountWord.MatchString(c.Name) // 241i of line protocol
-	integral := number && (c.Stats.Integers || PassesRegisters(s, c)) && c.Stats.Min <= c.Stats.Max &&
-		c.Stats.Magnitude() > 1
-	notTimeName := lasts || len(c.Name) < 3 && c.Stats.Magnitude() < 1e6 || !vocab.TimeNames.MatchString(c.Name)
-	return integral && !c.InTopic && !known && notTimeName && !vocab.ScaleName.MatchString(c.Name) && !c.Stats.AreTimes()
+	counts := isCount || IsStop(s, c) || IsPassage(s, c)
+	unitKnown := percent || HasUnit(s, c) || c.DisplayUnit != ""
+	notMeasured := counts || technical || c.InTopic
+	if notMeasured || unitKnown || explained {
+		return false
+	}
+	lineInteger := c.Type == "BIGINT" && c.From == "" && !vocab.CountWord.MatchString(c.Name) // 241i in line protocol
+	number := (c.Type == "DOUBLE" || lineInteger) && hasNumbers(c)
+	integral := number && (c.Stats.Integers || PassesRegisters(s, c))
+	abbreviated := len(c.Name) < 3 && c.Stats.Magnitude() < maxReading
+	namedAsTime := !duration && !abbreviated && vocab.TimeNames.MatchString(c.Name)
+	timeOrScale := namedAsTime || vocab.ScaleName.MatchString(c.Name) || c.Stats.AreTimes()
+	return integral && c.Stats.Magnitude() > 1 && !timeOrScale
 }
 
-// PassesRegisters reports a number that moves as 215.0, 216.0 and 218.0 do, while no other of its stream has a
-// fraction either.
+// measuresDespiteName reports a measurement that is named like a state or a count. last is the last word of its name.
+func measuresDespiteName(s *model.Stream, c *model.Column, last string) bool {
+	const maxStateCodes = 10
+	if vocab.StateName.MatchString(c.Name) {
+		stateTopic := c.From == "$" && c.Name == "state" // a common topic for any value
+		onlyValue := stateTopic || len(s.Measurements()) == 1 && len(c.Stats.Distinct) > 2
+		packed := c.Stats.Max > math.MaxUint16 // several values in its bits
+		if packed || onlyValue && c.Stats.Magnitude() >= maxStateCodes {
+			return true
+		}
+	}
+	namedByTopic := c.From == "$" && len(s.Drafts) == 1 && s.Drafts[0].Levels[len(s.Drafts[0].Levels)-1].Variable
+	return namedByTopic && vocab.Direction.MatchString(last)
+}
+
+// PassesRegisters reports integers written as floats (215.0, 216.0, 218.0) in a stream without any fractions.
 func PassesRegisters(s *model.Stream, c *model.Column) bool {
 	return c.Stats.ZeroFraction && len(c.Stats.Distinct) > 2 &&
 		!slices.ContainsFunc(s.Measurements(), func(o *model.Column) bool {
@@ -149,10 +188,10 @@ func PassesRegisters(s *model.Stream, c *model.Column) bool {
 		})
 }
 
-// HasUnit reports a column beside which the message says a unit.
+// HasUnit reports a column whose unit is in another field of the message.
 func HasUnit(s *model.Stream, c *model.Column) bool {
 	return slices.ContainsFunc(s.Columns, func(o model.Column) bool {
-		return o.Stats.AreUnits() && vocab.UnitName.MatchString(o.Name) &&
-			(strings.HasPrefix(o.Name, c.Name+"_") || vocab.GenericValue.MatchString(c.Name))
+		unit := o.Stats.AreUnits() && vocab.UnitName.MatchString(o.Name)
+		return unit && (strings.HasPrefix(o.Name, c.Name+"_") || vocab.GenericValue.MatchString(c.Name))
 	})
 }

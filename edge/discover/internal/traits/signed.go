@@ -11,18 +11,21 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// How many numbers a register holds, and how many of them are near 0 on each side.
+// The number of values in a 16-bit register, and how many on each side of 0 count as near it.
 const (
 	InRegister = 1 << 16
 	NearZero   = 3000
 )
 
-// FindSign gives integers their sign that are just below 65536: temperatures, and what is no counter and flows both
-// ways or has others just above 0.
+// FindSign marks integers just below 65536 as signed 16-bit values. This applies to temperatures, and to non-counters
+// that flow both ways or also have values just above 0.
 func FindSign(c *model.Column) {
-	if c.Type != "DOUBLE" || !c.Stats.Integers || c.Stats.Min < 0 || c.Stats.Max >= InRegister || c.Key ||
-		vocab.CountOrCode.MatchString(vocab.LastPart(c.Name)) || vocab.NotAveraged.MatchString(c.Name) ||
-		vocab.Diagnostic.MatchString(c.Name) || vocab.NeverSigned.MatchString(c.Name) {
+	outOfRange := !c.Stats.Integers || c.Stats.Min < 0 || c.Stats.Max >= InRegister
+	if c.Type != "DOUBLE" || outOfRange || c.Key {
+		return
+	}
+	metadata := vocab.NotAveraged.MatchString(c.Name) || vocab.Diagnostic.MatchString(c.Name)
+	if metadata || vocab.CountOrCode.MatchString(vocab.LastPart(c.Name)) || vocab.NeverSigned.MatchString(c.Name) {
 		return
 	}
 	v, above := &payload.Stats{}, false
@@ -35,7 +38,7 @@ func FindSign(c *model.Column) {
 			return
 		case f < NearZero:
 			above = true
-		case f == InRegister/2, f == InRegister-1: // alone they say: no value
+		case f == InRegister/2, f == InRegister-1: // on their own, these are sentinels
 			text = prose.Number(f - InRegister)
 		case f > InRegister-NearZero:
 			below, text = append(below, f), prose.Number(f-InRegister)
@@ -45,8 +48,8 @@ func FindSign(c *model.Column) {
 		v.Add(decode.Value{Kind: decode.Word, Text: text}, time.Time{})
 	}
 	counter := len(below) > 2 && slices.IsSorted(below)
-	if len(below) > 0 &&
-		(vocab.Temperature.MatchString(c.Name) || !counter && (above || vocab.BothWays.MatchString(c.Name))) {
+	crossesZero := !counter && (above || vocab.BothWays.MatchString(c.Name))
+	if len(below) > 0 && (vocab.Temperature.MatchString(c.Name) || crossesZero) {
 		v.ResolveSentinel()
 		v.Count, v.Nulls, v.Repeats, v.Times = c.Stats.Count, c.Stats.Nulls, c.Stats.Repeats, c.Stats.Times
 		c.Stats, c.Signed = v, 16

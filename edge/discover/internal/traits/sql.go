@@ -12,29 +12,29 @@ import (
 	"signalbox/engine/sql"
 )
 
-// IsCleared reports a string that each message has, and that is null while there is nothing to say: the reason of a
-// stop ends with it. So does a last will among readings when the next one comes, and an alarm that they no longer
-// have.
+// IsCleared reports a string whose latest value ends when a message omits it or sets it to null: a stop reason, a last
+// will among readings, or an alarm.
 func IsCleared(s *model.Stream, c *model.Column) bool {
-	if c.Type != "STRING" || c.When != nil || len(s.Drafts) != 1 || s.Drafts[0].Rows != "" {
+	wholeMessages := len(s.Drafts) == 1 && s.Drafts[0].Rows == ""
+	if c.Type != "STRING" || c.When != nil || !wholeMessages {
 		return false
 	}
-	if main := s.MainValue(); main != nil && InEachMessage(s, main.Name) &&
-		vocab.AlarmTerm.MatchString(strings.TrimSuffix(c.Name, "_code")) &&
-		!(AlarmsInWords(c) && vocab.MustBeEnded.MatchString(c.Name)) {
+	latched := AlarmsInWords(c) && vocab.MustBeEnded.MatchString(c.Name)
+	alarm := vocab.AlarmTerm.MatchString(strings.TrimSuffix(c.Name, "_code")) && !latched
+	if main := s.MainValue(); alarm && main != nil && InEachMessage(s, main.Name) {
 		return true
 	}
-	plug := strings.Count(c.From, ".") > 1 && payload.Opposites("connected", c.Stats.First()) // of a part, and no last will
-	return c.Stats.Nulls > 0 && c.Stats.Count == len(s.Drafts[0].Samples) ||
-		!plug && SaysOnline(c) && len(c.Stats.Distinct) == 1 && vocab.FailedWord.MatchString(c.Stats.First())
+	plug := strings.Count(c.From, ".") > 1 && payload.Opposites("connected", c.Stats.First()) // not a last will
+	nullable := c.Stats.Nulls > 0 && c.Stats.Count == len(s.Drafts[0].Samples)
+	offline := SaysOnline(c) && len(c.Stats.Distinct) == 1 && vocab.FailedWord.MatchString(c.Stats.First())
+	return nullable || offline && !plug
 }
 
-// OwnTime is behind the name of a value in the table of latest values: when it was measured. A message about a door
-// says nothing new about the temperature.
+// OwnTime is the suffix of the column that holds a value's measurement time in the table of latest values. A message
+// about a door does not refresh the temperature.
 const OwnTime = "_time"
 
-// PresentSQL is the condition that a column has a value. So a probe that says -127 is gone, as one that says nothing
-// is.
+// PresentSQL is the condition that a column has a valid value. A probe that sends -127 counts as missing.
 func PresentSQL(s *model.Stream, c *model.Column) string {
 	value := sql.QuoteName(c.Name)
 	if c.Type != "STRING" &&
@@ -50,7 +50,7 @@ func PresentSQL(s *model.Stream, c *model.Column) string {
 	return c.ValidWhen + " AND " + value + " IS NOT NULL"
 }
 
-// WithOwnTime are the names of the columns that get one.
+// WithOwnTime returns the columns that get an OwnTime column.
 func WithOwnTime(s *model.Stream) map[string]bool {
 	if s.SendsChanges() {
 		return nil
@@ -65,32 +65,38 @@ func WithOwnTime(s *model.Stream) map[string]bool {
 	}
 	for _, c := range s.Columns {
 		taken := slices.ContainsFunc(s.Columns, func(o model.Column) bool { return o.Name == c.Name+OwnTime })
-		out[c.Name] = (out[c.Name] || c.Intermittent || c.Timeout > 0 || c.NoValue != nil ||
-			vocab.CompassTerm.MatchString(c.Name) && (c.ValidWhen != "" || c.Stats.Sentinel != 0) ||
-			c.Clock.Column != "") && !taken
+		mayExpire := c.Intermittent || c.Timeout > 0 || c.NoValue != nil
+		checkedHeading := vocab.CompassTerm.MatchString(c.Name) && (c.ValidWhen != "" || c.Stats.Sentinel != 0)
+		needed := mayExpire || checkedHeading || c.Clock.Column != ""
+		out[c.Name] = (out[c.Name] || needed) && !taken
 	}
 	return out
 }
 
-// stateColumns are the words, and yes and no, that come in each message beside a measurement. One that stays away is
-// gone; one that has messages of its own may only come when it changes.
+// stateColumns returns the states and flags that accompany a measurement in every message, so that their absence is a
+// fault. A state with its own messages may be sent only on change.
 func stateColumns(s *model.Stream) (out []*model.Column) {
 	if len(s.Drafts) != 1 || s.MainValue() == nil {
 		return nil
 	}
 	for i := 0; i < len(s.Columns) && len(out) < FewMeans; i++ {
 		c := &s.Columns[i]
-		word := c.Type == "STRING" && !c.AsJSON && !c.Split &&
-			(c.Stats.AreStates() || payload.Opposites(c.Stats.First(), c.Stats.First()) ||
-				vocab.StateName.MatchString(c.Name))
-		if !c.Key && !c.InTopic && (c.Type == "BOOLEAN" || word) && InEachMessage(s, c.Name) {
+		if c.Key || c.InTopic {
+			continue
+		}
+		state := c.Type == "BOOLEAN"
+		if c.Type == "STRING" && !c.AsJSON && !c.Split {
+			state = c.Stats.AreStates() || payload.Opposites(c.Stats.First(), c.Stats.First()) ||
+				vocab.StateName.MatchString(c.Name)
+		}
+		if state && InEachMessage(s, c.Name) {
 			out = append(out, c)
 		}
 	}
 	return out
 }
 
-// ValidNumberSQL is a column as a number, where it counts.
+// ValidNumberSQL returns SQL for a column as a number, NULL where it is invalid.
 func ValidNumberSQL(c *model.Column) string {
 	if c.ValidWhen == "" {
 		return numberSQL(c)
@@ -118,10 +124,10 @@ func numberSQL(c *model.Column) string {
 	return name
 }
 
-// MaxDecimals are as many as a device measures. More are those of a binary fraction, or of a position.
+// MaxDecimals is the most that a device measures. More come from floating-point noise or a position.
 const MaxDecimals = 4
 
-// Decimals is how many a mean needs: two, or as many as the device writes.
+// Decimals returns the precision of an average: two decimals, or as many as the device writes.
 func Decimals(c *model.Column) int {
 	most := 2
 	for _, text := range c.Stats.Distinct {
@@ -132,7 +138,7 @@ func Decimals(c *model.Column) int {
 	return min(most, MaxDecimals)
 }
 
-// SaysOnline reports a column that says whether a device is there.
+// SaysOnline reports a column with a device's connection state.
 func SaysOnline(c *model.Column) bool {
 	return !c.Key && len(c.Stats.Distinct) > 0 && !slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
 		return !payload.Opposites("online", v) && !payload.Opposites("connected", v)

@@ -13,7 +13,7 @@ import (
 	"signalbox/engine/sql"
 )
 
-// While discover listens, most probes are well. What they say when they are not is known before it is seen.
+// Most probes are healthy while discover listens, so these rules anticipate how they report failures.
 
 // Positions are latitudes and longitudes that come in pairs.
 func Positions(s *model.Stream) (out []*model.Column) {
@@ -36,7 +36,7 @@ func OtherCoordinate(s *model.Stream, c *model.Column) *model.Column {
 	return nil
 }
 
-// Coordinate says of what a column is the latitude or the longitude.
+// Coordinate reports whether a column is a latitude or longitude, and returns the prefix of its name.
 func Coordinate(c *model.Column) (of string, latitude, ok bool) {
 	if c.Type != "DOUBLE" || c.Key || !vocab.Position.MatchString(c.Name) {
 		return "", false, false
@@ -46,31 +46,42 @@ func Coordinate(c *model.Column) (of string, latitude, ok bool) {
 }
 
 func IsTemperature(s *model.Stream, c *model.Column) bool {
-	return c.Type == "DOUBLE" && c.Stats.Min <= c.Stats.Max &&
-		(slices.Contains([]string{"°C", "°F", "℃", "℉"}, c.DisplayUnit) ||
-			slices.Contains([]string{"", "C", "F", "°"}, c.DisplayUnit) &&
-				vocab.Temperature.MatchString(QuantityName(s, c)))
+	if c.Type != "DOUBLE" || !hasNumbers(c) {
+		return false
+	}
+	return slices.Contains([]string{"°C", "°F", "℃", "℉"}, c.DisplayUnit) ||
+		slices.Contains([]string{"", "C", "F", "°"}, c.DisplayUnit) &&
+			vocab.Temperature.MatchString(QuantityName(s, c))
 }
 
 // MayBeProbe reports numbers that could be temperatures, and whose name says nothing else: T1, evaporator, value.
 func MayBeProbe(s *model.Stream, c *model.Column) bool {
-	fits := c.Type == "DOUBLE" && !c.Stats.Integers && c.Stats.Min <= c.Stats.Max && c.Stats.Min > MinProbeDegrees &&
-		c.Stats.Max <= maxProbeDegrees && c.Stats.Magnitude() > 1 && c.Stats.Sentinel == 0
-	other := slices.ContainsFunc(strings.Split(QuantityName(s, c), "_"), func(word string) bool {
-		return len(word) > 1 && !vocab.Temperature.MatchString(word) &&
-			(vocab.NamesQuantity(word) || vocab.QuantityWord.MatchString(word) ||
-				vocab.PropertyWords()[word] && !vocab.GenericValue.MatchString(word) || vocab.EndsInUnit.MatchString(word))
-	})
-	return fits && !other && (c.DisplayUnit == "" || c.DisplayUnit == "C") && !vocab.PowerSupply.MatchString(c.Name) &&
-		!vocab.Position.MatchString(c.Name) && !vocab.Diagnostic.MatchString(c.Name) && !c.IsSetting() &&
-		len(s.Measurements()) <= FewMeans
+	fractional := c.Type == "DOUBLE" && !c.Stats.Integers && hasNumbers(c)
+	inRange := c.Stats.Min > MinProbeDegrees && c.Stats.Max <= maxProbeDegrees && c.Stats.Magnitude() > 1
+	fits := fractional && inRange && c.Stats.Sentinel == 0
+	otherUnit := c.DisplayUnit != "" && c.DisplayUnit != "C"
+	if !fits || otherUnit || slices.ContainsFunc(strings.Split(QuantityName(s, c), "_"), namesOtherQuantity) {
+		return false
+	}
+	aboutDevice := vocab.PowerSupply.MatchString(c.Name) || vocab.Position.MatchString(c.Name) ||
+		vocab.Diagnostic.MatchString(c.Name)
+	return !aboutDevice && !c.IsSetting() && len(s.Measurements()) <= FewMeans
+}
+
+// namesOtherQuantity reports a word for a quantity, property or unit other than temperature.
+func namesOtherQuantity(word string) bool {
+	if len(word) < 2 || vocab.Temperature.MatchString(word) {
+		return false
+	}
+	quantity := vocab.NamesQuantity(word) || vocab.QuantityWord.MatchString(word) || vocab.EndsInUnit.MatchString(word)
+	return quantity || vocab.PropertyWords()[word] && !vocab.GenericValue.MatchString(word)
 }
 
 func IsClimate(s *model.Stream, c *model.Column) bool {
 	return IsTemperature(s, c) || vocab.Humidity.MatchString(c.Name)
 }
 
-// QualityCondition is the condition that what a message says about a value is not bad, "" if it says nothing.
+// QualityCondition returns the SQL condition that a value's quality field is not bad, or "" if it has none.
 func QualityCondition(s *model.Stream, value *model.Column) string {
 	if value.When != nil {
 		return value.QualitySQL
@@ -87,9 +98,10 @@ func QualityCondition(s *model.Stream, value *model.Column) string {
 				return fmt.Sprintf("coalesce(try_cast(%s AS BIGINT) < 2147483648, %[1]s NOT ILIKE 'bad%%', true)", name)
 			}
 		case vocab.ErrorName.MatchString(c.Name):
-			if c.Type == "DOUBLE" && has("0") && c.Stats.Integers && len(c.Stats.Distinct) < 3 &&
-				!slices.ContainsFunc(s.Columns, func(o model.Column) bool { return vocab.SetPoint.MatchString(o.Name) }) ||
-				c.Type == "BOOLEAN" && has("false") {
+			setPoint := func(o model.Column) bool { return vocab.SetPoint.MatchString(o.Name) }
+			twoCodes := c.Type == "DOUBLE" && c.Stats.Integers && len(c.Stats.Distinct) < 3
+			errorCode := twoCodes && has("0") && !slices.ContainsFunc(s.Columns, setPoint)
+			if errorCode || c.Type == "BOOLEAN" && has("false") {
 				return "coalesce(" + name + " = " + map[string]string{"DOUBLE": "0", "BOOLEAN": "false"}[c.Type] + ", true)"
 			}
 		case vocab.LastPart(c.Name) == "stale":
@@ -104,8 +116,7 @@ func QualityCondition(s *model.Stream, value *model.Column) string {
 			}
 		case c.Type == "BOOLEAN" && (has("true") || !vocab.QualityName.MatchString(c.Name)):
 			return "coalesce(" + name + ", true)"
-		case c.Type == "DOUBLE" && c.Stats.Min >= 0 && c.Stats.Max == 1 && c.Stats.Integers &&
-			!strings.HasPrefix(vocab.LastPart(c.Name), "q"):
+		case isUnsigned(c) && c.Stats.Max == 1 && !strings.HasPrefix(vocab.LastPart(c.Name), "q"):
 			return "coalesce(" + name + " <> 0, true)"
 		case c.Type == "STRING" && has("good") &&
 			!vocab.GradedQuantity.MatchString(s.Drafts[0].Samples[0].Topic+" "+value.From):
@@ -114,40 +125,53 @@ func QualityCondition(s *model.Stream, value *model.Column) string {
 			return "coalesce(" + name + " >= 64, true)"
 		}
 	}
-	return cmp.Or(inLoop(s, value), ownSensor(s, value))
+	return cmp.Or(currentLoopCondition(s, value), sensorHealthCondition(s, value))
 }
 
 const brokenWords = `(?i)^(cut.?off|(open|short).?circuit|circuit|broken|disconnected)$`
 
-var brokenWord, probeState, satellites = vocab.Compile(brokenWords), vocab.Compile(`^(sensor|probe)(_(status|state))?$`), vocab.Compile(`(^|_)(sats?|satellites)$`)
+var (
+	brokenWord = vocab.Compile(brokenWords)
+	probeState = vocab.Compile(`^(sensor|probe)(_(status|state))?$`)
+	satellites = vocab.Compile(`(^|_)(sats?|satellites)$`)
+)
 
-// ownSensor is the condition that a probe is not called broken, or that a receiver sees satellites. A word and a
-// count must have said so already.
-func ownSensor(s *model.Stream, value *model.Column) string {
+const (
+	opcGood          = 192 // the quality code of OPC DA
+	tooFewSatellites = 3   // for a 3D fix
+
+	minLoopMilliamps, maxLoopMilliamps = 4, 21
+)
+
+// sensorHealthCondition returns the condition that a probe is not reported broken, or that a receiver sees satellites.
+// A status word or satellite count is used only if it has already shown a failure.
+func sensorHealthCondition(s *model.Stream, value *model.Column) string {
+	needsFix := vocab.Position.MatchString(value.Name) || vocab.Altitude.MatchString(value.Name)
 	for _, c := range s.Columns {
+		status := c.Type == "STRING" && probeState.MatchString(c.Name)
+		lostFix := c.Type == "DOUBLE" && c.Stats.Min == 0 && c.Stats.Max > tooFewSatellites
 		switch {
 		case c.Key, len(s.Drafts) != 1:
-		case c.Type == "STRING" && probeState.MatchString(c.Name) &&
-			slices.ContainsFunc(c.Stats.Distinct, brokenWord.MatchString) && value == s.MainValue():
+		case status && slices.ContainsFunc(c.Stats.Distinct, brokenWord.MatchString) && value == s.MainValue():
 			return fmt.Sprintf("coalesce(%s NOT RLIKE '%s', true)", sql.QuoteName(c.Name), brokenWords)
 		case c.Type == "BOOLEAN" && vocab.BrokenWire.MatchString(c.Name) && value == s.MainValue():
 			return "coalesce(NOT " + sql.QuoteName(c.Name) + ", true)"
-		case c.Type == "DOUBLE" && c.Stats.Min == 0 && c.Stats.Max > 3 && satellites.MatchString(c.Name) &&
-			(vocab.Position.MatchString(value.Name) || vocab.Altitude.MatchString(value.Name)):
+		case needsFix && satellites.MatchString(c.Name) && lostFix:
 			return "coalesce(" + sql.QuoteName(c.Name) + " > 0, true)"
 		}
 	}
 	return ""
 }
 
-// inLoop is the condition that the wire of a sensor for 4 to 20 mA is whole (NAMUR NE 43), for the one value that is
-// made of its current.
-func inLoop(s *model.Stream, value *model.Column) string {
+// currentLoopCondition returns the condition that a 4-20 mA loop is intact (NAMUR NE 43), for the one value derived
+// from its current.
+func currentLoopCondition(s *model.Stream, value *model.Column) string {
 	if len(s.Drafts) != 1 || !vocab.LoopTerm.MatchString(value.Name) {
 		return ""
 	}
 	at := slices.IndexFunc(s.Columns, func(c model.Column) bool {
-		return c.Type == "DOUBLE" && c.Stats.Max >= 4 && c.Stats.Max < 21 && vocab.LoopCurrent.MatchString(c.Name)
+		inRange := c.Type == "DOUBLE" && c.Stats.Max >= minLoopMilliamps && c.Stats.Max < maxLoopMilliamps
+		return inRange && vocab.LoopCurrent.MatchString(c.Name)
 	})
 	other := func(c *model.Column) bool {
 		return !vocab.LoopTerm.MatchString(c.Name) || vocab.PowerSupply.MatchString(c.Name)
@@ -158,7 +182,7 @@ func inLoop(s *model.Stream, value *model.Column) string {
 	return "coalesce(" + sql.QuoteName(s.Columns[at].Name) + " > 3.6, true)"
 }
 
-// qualifies reports a field that says whether a value is one: it is called after it, or stands beside it or around it.
+// qualifies reports a validity flag of a value: it is named after it, or is in the same or an enclosing object.
 func qualifies(s *model.Stream, flag, value *model.Column) bool {
 	at := strings.LastIndexByte(flag.From, '.') + 1
 	member := flag.From[at:]
@@ -168,11 +192,14 @@ func qualifies(s *model.Stream, flag, value *model.Column) bool {
 			!vocab.Position.MatchString(value.Name) {
 			return false
 		}
-		if main := s.MainValue(); (strings.Contains(name, "sensor") || strings.Contains(name, "probe")) && main != nil &&
-			IsClimate(s, main) && !IsClimate(s, value) { // a current has another sensor
-			return false
+		if strings.Contains(name, "sensor") || strings.Contains(name, "probe") {
+			if main := s.MainValue(); main != nil && IsClimate(s, main) && !IsClimate(s, value) {
+				return false // a current, for example, has another sensor
+			}
 		}
 	}
+	// A quality in words may be that of a product.
+	opcQuality := strings.EqualFold(member, "quality") && flag.Stats.Max == opcGood && len(flag.Stats.Distinct) < 3
 	switch of := vocab.ValidityTerm.FindStringSubmatch(vocab.Snake(member)); {
 	case at == 0 || !within:
 		return false
@@ -184,22 +211,22 @@ func qualifies(s *model.Stream, flag, value *model.Column) bool {
 				slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 					return t.HasColumn(flag.Name) && t.HasColumn(value.Name)
 				}))
-	case strings.EqualFold(member, "quality") && flag.Stats.Max == 192 && len(flag.Stats.Distinct) < 3 &&
-		len(s.Drafts) == 1: // of OPC. In words it may be that of a product
+	case opcQuality && len(s.Drafts) == 1:
 		return value.IsMeasurement()
-	case of == nil || of[2] != "valid" || len(s.Drafts) > 1 ||
-		slices.ContainsFunc(s.Columns, func(c model.Column) bool { return vocab.VisitorTerm.MatchString(c.Name) }):
+	case of == nil || of[2] != "valid" || len(s.Drafts) > 1:
+		return false
+	case slices.ContainsFunc(s.Columns, func(c model.Column) bool { return vocab.VisitorTerm.MatchString(c.Name) }):
 		return false
 	}
-	// of the fix: the battery is measured without one
+	// Beside a position the flag refers to the GPS fix. The battery is measured without one.
 	if slices.ContainsFunc(s.Columns, func(c model.Column) bool { return vocab.Position.MatchString(c.Name) }) {
 		return vocab.Position.MatchString(value.Name)
 	}
-	return (vocab.NamesQuantity(value.Name) || vocab.SlowQuantity.MatchString(value.Name)) &&
-		!vocab.PowerSupply.MatchString(value.Name) && !vocab.Diagnostic.MatchString(value.Name)
+	quantity := vocab.NamesQuantity(value.Name) || vocab.SlowQuantity.MatchString(value.Name)
+	return quantity && !vocab.PowerSupply.MatchString(value.Name) && !vocab.Diagnostic.MatchString(value.Name)
 }
 
-// HasBound reports a column that counts only above coldest.
+// HasBound reports a column that is valid only above payload.Coldest.
 func HasBound(c *model.Column) bool {
 	return strings.HasSuffix(c.ValidWhen, fmt.Sprint(" > ", payload.Coldest))
 }
@@ -213,19 +240,20 @@ const maxProbeDegrees = 125
 // FarDegrees is more than a freezer cools between two readings.
 const FarDegrees = 50
 
+// SQLLeavesOut reports whether SQL text excludes the value x of a column.
 func SQLLeavesOut(text, col string, x float64) bool {
 	name := sql.QuoteName(col)
 	_, list, _ := strings.Cut(text, name+" NOT IN (")
 	list, _, _ = strings.Cut(list, ")")
-	return slices.Contains(strings.Split(list, ", "), prose.Number(x)) ||
-		strings.Contains(text, fmt.Sprintf("nullif(%s, %s)", name, prose.Number(x))) ||
-		x <= payload.Coldest && strings.Contains(text, fmt.Sprint(name, " > ", payload.Coldest))
+	belowBound := x <= payload.Coldest && strings.Contains(text, fmt.Sprint(name, " > ", payload.Coldest))
+	return belowBound || slices.Contains(strings.Split(list, ", "), prose.Number(x)) ||
+		strings.Contains(text, fmt.Sprintf("nullif(%s, %s)", name, prose.Number(x)))
 }
 
-// PowerOn is what a DS18B20 says before it has measured, in °C.
+// PowerOn is the power-on value of a DS18B20, in °C.
 const PowerOn = 85
 
-// LeavesOut reports a number that is no reading.
+// LeavesOut reports a sentinel value of a column.
 func LeavesOut(c *model.Column, f float64) bool {
 	return f != 0 && f == c.Stats.Sentinel ||
 		slices.ContainsFunc(c.Sentinels, func(o model.Sentinel) bool { return o.Sure && o.Number == f })
