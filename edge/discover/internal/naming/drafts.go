@@ -12,6 +12,7 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
+// NewColumn builds the column that reads a candidate field.
 func NewColumn(t *model.Draft, s model.Candidate, name string) model.Column {
 	s.Stats.ResolveSentinel()
 	c := model.Column{Column: decode.Column{Name: name, From: s.From, Type: s.Stats.ColumnType(name)}, Stats: s.Stats,
@@ -26,7 +27,7 @@ func NewColumn(t *model.Draft, s model.Candidate, name string) model.Column {
 	if s.Owner != nil && s.Owner.LacksZeros() && c.Type != "STRING" {
 		c.Else, c.Key = "0", false
 	}
-	if t.Format.Packed == model.NMEA && c.Type != "BOOLEAN" { // also in a garage, where all are null
+	if t.Format.Packed == model.NMEA && c.Type != "BOOLEAN" { // even without a GPS fix, when all values are null
 		if c.Type = "DOUBLE"; c.Stats.Count == c.Stats.Nulls {
 			c.Stats.Min, c.Stats.Max = math.Inf(1), math.Inf(-1)
 		}
@@ -45,7 +46,7 @@ func NewColumn(t *model.Draft, s model.Candidate, name string) model.Column {
 		traits.SetDivisor(&c, s.Divide)
 		traits.SetOffset(&c, s.Plus)
 	}
-	// class 3A is no current, and some values have no unit
+	// Ignore a parsed unit in strings (class 3A is not a current) and where some values lack it.
 	if c.Type == "STRING" || s.Stats.Units+s.Stats.Unknown+s.Stats.Nulls < s.Stats.Count {
 		c.DisplayUnit = s.Unit
 	}
@@ -60,8 +61,9 @@ func NewColumn(t *model.Draft, s model.Candidate, name string) model.Column {
 		}
 	}
 	c.Required, c.Raw = t.Shared && s.From == "$" || s.From == t.Needs, t.Format == model.RawForm && s.From == "$"
-	if s.From == "$" && t.Format.Name == "text" && c.Type == "STRING" && (s.Stats.Words > 0 || traits.AlarmsInWords(&c)) &&
-		vocab.AlarmTerm.MatchString(name) {
+	plainText := s.From == "$" && t.Format.Name == "text" && c.Type == "STRING"
+	words := plainText && (s.Stats.Words > 0 || traits.AlarmsInWords(&c))
+	if words && vocab.AlarmTerm.MatchString(name) {
 		c.Else = "none"
 	}
 	return c

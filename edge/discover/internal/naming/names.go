@@ -10,10 +10,9 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// meaning is how many names of its path a reading needs: all but those that stand before each reading of its stream.
-// Of these it needs the one that says what is measured, and the last one if its own name only says which of several
-// it is.
-func meaning(s *model.Candidate, all []model.Candidate) int {
+// partsNeeded returns how many trailing path parts a reading's name needs. Parts common to all readings are dropped,
+// except the one that names the quantity, and the parent of a name that is only a qualifier.
+func partsNeeded(s *model.Candidate, all []model.Candidate) int {
 	if !isReading(s) {
 		return 1
 	}
@@ -24,75 +23,90 @@ func meaning(s *model.Candidate, all []model.Candidate) int {
 	}
 	for i, name := range slices.Backward(s.Names[:from]) {
 		beside := func(o model.Candidate) bool { return !slices.Contains(o.Names, name) && isReading(&o) }
-		if !vocab.IsWrapper(name) &&
-			(slices.ContainsFunc(all, beside) ||
-				vocab.Qualified(s.Names[last:]) && !slices.ContainsFunc(s.Names[i+1:], vocab.NamesQuantity)) {
+		if vocab.IsWrapper(name) {
+			continue
+		}
+		if slices.ContainsFunc(all, beside) ||
+			vocab.Qualified(s.Names[last:]) && !slices.ContainsFunc(s.Names[i+1:], vocab.NamesQuantity) {
 			from = i
 		}
 	}
 	return len(s.Names) - from
 }
 
-// IsReading reports a number, a state or a unit, and no name of a device or of a message, and no time.
+// isReading reports a number, state or unit that is not an ID or a time.
 func isReading(s *model.Candidate) bool {
 	own := vocab.Snake(s.Names[len(s.Names)-1])
 	kind := s.Stats.ColumnType(own)
-	return !s.Key && (kind == "DOUBLE" || kind == "BOOLEAN" || s.Stats.AreStates() || s.Stats.AreUnits()) &&
-		!vocab.TimeNames.MatchString(own) && !vocab.NotAveraged.MatchString(own)
+	if s.Key || vocab.TimeNames.MatchString(own) || vocab.NotAveraged.MatchString(own) {
+		return false
+	}
+	typed := kind == "DOUBLE" || kind == "BOOLEAN"
+	return typed || s.Stats.AreStates() || s.Stats.AreUnits()
 }
 
-// AreCodes reports codes that have no common beginning.
+// AreCodes reports codes that are dotted or have no common prefix.
 func AreCodes(names []string) bool {
-	return len(names) > 1 && !slices.ContainsFunc(names, func(n string) bool { return !vocab.Code.MatchString(n) }) &&
-		(strings.Contains(names[0], ".") || vocab.CommonStart(names) == "")
+	codes := len(names) > 1 && !slices.ContainsFunc(names, func(n string) bool { return !vocab.Code.MatchString(n) })
+	return codes && (strings.Contains(names[0], ".") || vocab.CommonStart(names) == "")
 }
 
-// ColumnNames gives each source a short name that no other has.
+// needsParent reports a field whose name is unclear without that of its parent.
+func needsParent(s *model.Candidate) bool {
+	if len(s.Names) < 2 {
+		return false
+	}
+	parent, own := s.Names[len(s.Names)-2], s.Names[len(s.Names)-1]
+	filtered := strings.HasSuffix(s.From, "']"+payload.PathStep(own)) && strings.Contains(s.From, "=='")
+	property := (s.From == "$" || vocab.GenericProperty.MatchString(own)) && vocab.SaysWhose(parent, own)
+	return vocab.NeedsHolder(parent, own) || filtered || property
+}
+
+// ColumnNames gives each candidate a short, unique name.
 func ColumnNames(list []model.Candidate, taken []string) []string {
 	out, length := make([]string, len(list)), make([]int, len(list))
 	list = slices.Clone(list)
-	paths := map[string]int{} // how many begin with it
+	paths := map[string]int{} // number of names per first segment
 	for i := range list {
 		for _, name := range list[i].Names {
-			paths[firstOf(name)]++
+			paths[firstSegment(name)]++
 		}
 	}
 	for i := range list {
-		list[i].Names = onPath(list[i].Names, paths)
+		list[i].Names = splitPaths(list[i].Names, paths)
 	}
-	withSigns(list)
+	spellSigns(list)
 	for i, s := range list {
-		last := len(s.Names) - 1
-		if length[i] = 1; last > 0 &&
-			(vocab.NeedsHolder(s.Names[last-1], s.Names[last]) ||
-				strings.HasSuffix(s.From, "']"+payload.PathStep(s.Names[last])) && strings.Contains(s.From, "=='") ||
-				(s.From == "$" || vocab.GenericProperty.MatchString(s.Names[last])) &&
-					vocab.SaysWhose(s.Names[last-1], s.Names[last])) {
+		if length[i] = 1; needsParent(&s) {
 			length[i] = 2
 		}
-		length[i] = max(length[i], meaning(&s, list))
+		length[i] = max(length[i], partsNeeded(&s, list))
 	}
-	members := map[string]int{} // that measure something, by what holds them
-	others := map[string]bool{} // it holds more than a value and what describes that
+	numbers := map[string]int{} // numeric fields per parent
+	others := map[string]bool{} // parents with more than a value and its attributes
 	for _, s := range list {
 		if last := len(s.Names) - 1; last > 0 && !vocab.ValueAttribute.MatchString(s.Names[last]) {
-			holder := strings.Join(s.Names[:last], "/")
+			parent := strings.Join(s.Names[:last], "/")
 			if s.Stats.ColumnType("") == "DOUBLE" {
-				members[holder]++
+				numbers[parent]++
 			}
-			others[holder] = others[holder] ||
+			others[parent] = others[parent] ||
 				!vocab.GenericValue.MatchString(s.Names[last]) && !vocab.TimeNames.MatchString(vocab.Snake(s.Names[last]))
 		}
 	}
-	const maxShortened = 5 // then names that are still the same get all their words
-	for try := range 8 {
+	const maxTries, maxShortened = 8, 5 // after maxShortened tries, names keep all their words
+	for try := range maxTries {
 		used := map[string][]int{}
 		for i, s := range list {
 			own := s.Names[max(0, len(s.Names)-length[i]):]
-			last, holder := len(own)-1, strings.Join(s.Names[:len(s.Names)-1], "/")
-			if last > 0 && (members[holder] > 2 && vocab.GenericValue.MatchString(own[last]) || own[last] == "V" ||
-				others[holder] && vocab.StateWord.MatchString(own[last]) && s.Stats.ColumnType("") != "DOUBLE") { // t, v, p of a battery
-				own = append(slices.Clone(own[:last]), own[last]+"_")
+			last, parent := len(own)-1, strings.Join(s.Names[:len(s.Names)-1], "/")
+			if last > 0 {
+				// In a battery's t, v and p, the v is a voltage, not a generic value.
+				quantity := numbers[parent] > 2 && vocab.GenericValue.MatchString(own[last]) || own[last] == "V"
+				state := others[parent] && vocab.StateWord.MatchString(own[last]) && s.Stats.ColumnType("") != "DOUBLE"
+				if quantity || state {
+					own = append(slices.Clone(own[:last]), own[last]+"_")
+				}
 			}
 			if isReading(&s) && try < maxShortened {
 				own = vocab.Shortened(own)
@@ -102,9 +116,10 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 		}
 		clash := false
 		for name, who := range used {
-			if len(who) > 1 || saysLess(&list[who[0]], name, length[who[0]], used) ||
-				slices.Contains(vocab.GenericNames(), name) && list[who[0]].From == "$" &&
-					!vocab.GenericValue.MatchString(name) || slices.Contains(taken, name) || name == "time" {
+			inUse := len(who) > 1 || slices.Contains(taken, name) || name == "time"
+			vague := slices.Contains(vocab.GenericNames(), name) && list[who[0]].From == "$" &&
+				!vocab.GenericValue.MatchString(name)
+			if inUse || vague || isAmbiguousSuffix(&list[who[0]], name, length[who[0]], used) {
 				for _, i := range who {
 					clash = clash || length[i] < len(list[i].Names)
 					length[i]++
@@ -129,13 +144,15 @@ func ColumnNames(list []model.Candidate, taken []string) []string {
 	return out
 }
 
-// saysLess reports a name of so many parts that is the end of another one, and has left out what it is of: power
-// beside battery_power.
-func saysLess(s *model.Candidate, name string, parts int, all map[string][]int) bool {
+// isAmbiguousSuffix reports a name that omits a meaningful parent and ends another name: power beside battery_power.
+func isAmbiguousSuffix(s *model.Candidate, name string, parts int, all map[string][]int) bool {
 	at := len(s.Names) - parts - 1
-	if at < 0 || s.Key || s.Stats.ColumnType("") != "DOUBLE" || vocab.VagueLevel.MatchString(s.Names[at]) ||
-		vocab.WrapperName.MatchString(s.Names[at]) || vocab.Collection.MatchString(s.Names[at]) ||
-		vocab.NeutralLevel.MatchString(s.Names[at]) {
+	if at < 0 || s.Key || s.Stats.ColumnType("") != "DOUBLE" {
+		return false
+	}
+	parent := s.Names[at]
+	container := vocab.WrapperName.MatchString(parent) || vocab.Collection.MatchString(parent)
+	if container || vocab.VagueLevel.MatchString(parent) || vocab.NeutralLevel.MatchString(parent) {
 		return false
 	}
 	for other := range all {
@@ -146,14 +163,14 @@ func saysLess(s *model.Candidate, name string, parts int, all map[string][]int) 
 	return false
 }
 
-// onPath takes names apart that are paths themselves: Line 1/Oven/Temperature.
-func onPath(names []string, paths map[string]int) []string {
+// splitPaths splits names that are paths themselves: Line 1/Oven/Temperature.
+func splitPaths(names []string, paths map[string]int) []string {
 	parts := slices.Clone(names)
 	for j := range parts { // Wind (m/s)
 		if unit := vocab.UnitBehind.FindStringSubmatch(parts[j]); unit != nil {
 			parts[j] = strings.TrimSuffix(parts[j], unit[0]) + strings.ReplaceAll(unit[0], "/", " ")
 		}
-		if strings.Count(parts[j], "/") == 1 && paths[firstOf(parts[j])] < 2 { // Thermostat on/off
+		if strings.Count(parts[j], "/") == 1 && paths[firstSegment(parts[j])] < 2 { // Thermostat on/off
 			parts[j] = strings.Replace(parts[j], "/", " ", 1)
 		}
 	}
@@ -164,8 +181,8 @@ func onPath(names []string, paths map[string]int) []string {
 	return parts
 }
 
-// withSigns writes the signs of names as words, where some have a plus: a minus alone may be a dash.
-func withSigns(list []model.Candidate) {
+// spellSigns spells out + and - in names, but only if some name has a plus: a minus alone may be a dash.
+func spellSigns(list []model.Candidate) {
 	if !slices.ContainsFunc(list, func(s model.Candidate) bool {
 		return strings.Contains(strings.Join(s.Names, ""), "+")
 	}) {
@@ -180,8 +197,8 @@ func withSigns(list []model.Candidate) {
 	}
 }
 
-// firstOf is what a name has before its first slash.
-func firstOf(name string) string {
+// firstSegment returns the part of a name before its first slash.
+func firstSegment(name string) string {
 	first, _, _ := strings.Cut(name, "/")
 	return first
 }
