@@ -11,54 +11,31 @@ import (
 	"signalbox/engine/column"
 )
 
-// Which columns tell the devices of a stream apart is found in its readings. One device does not contradict itself
-// again and again: where readings do, the column that ends it is a part of the key. Names only say where to look
-// first.
+// The key is inferred from the readings. One device does not keep contradicting itself, so a column that resolves
+// such contradictions belongs to the key. Column names only decide the search order.
 
-// chooseKeys finds the columns that tell devices apart.
+const (
+	minNameLength = 3    // shorter strings match by chance
+	minPairs      = 3    // consecutive pairs of readings needed to see a pattern
+	minNumericID  = 1000 // smaller numbers may be measurements
+	jumpReduction = 3    // factor by which a key must reduce the jumps of a measurement
+)
+
+// chooseKeys marks the columns that identify devices.
 func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
-	e, keys, ranks := s.Readings(batches), []int{}, make([]model.Rank, len(s.Columns))
+	e, keys := s.Readings(batches), []int{}
 	settled := false // by a profile
-	inTopic := slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Key && c.InTopic })
-	for i := range s.Columns {
-		c := &s.Columns[i]
-		ranks[i] = rankInStream(s, e, i)
-		switch few := e.Filled(i)*2 < len(e.Instants); { // most readings would have no name
-		case c.InTopic:
-		case few && ranks[i] == model.RankDevice && vocab.IDWord.MatchString(c.Name) && len(c.Stats.Distinct) > 1:
-			ranks[i] = model.RankUnlikely
-		case few || ofOneTopic(s, c),
-			ranks[i] > model.RankKind && ranks[i] != model.RankPosition && len(c.Stats.Distinct) == 1:
-			ranks[i] = model.RankNone
-		}
-		namedAsMachine := c.Type == "STRING" && vocab.MachineWord.MatchString(vocab.Snake(c.Name))
-		if ranks[i] == model.RankAnyName && !inTopic && namedAsMachine &&
-			(vocab.IsID(c.Stats.Distinct[0]) || e.Sequence(nil, i).InTurn ||
-				e.Returns(i) && s.MainValue() == nil && !vocab.ActuatorName.MatchString(c.Name)) {
-			ranks[i] = model.RankDevice
-		}
-		if ranks[i] == model.RankDevice && inTopic && vocab.SenderTerm.MatchString(c.Name) &&
-			!(e.Returns(i) && strings.HasSuffix(c.From, ".id")) { // of the message, then
-			ranks[i] = model.RankNone
-		}
-		if c.Key && (c.InTopic || c.KeyFixed || strings.HasPrefix(c.From, "key(")) {
+	ranks := rankColumns(s, e)
+	for i, c := range s.Columns {
+		structural := c.InTopic || c.KeyFixed || strings.HasPrefix(c.From, "key(")
+		if c.Key && structural {
 			keys = append(keys, i)
 		}
-		keyedByProfile := c.KeyFixed && !c.UserKey && !isOpen(s.Drafts[0].Profile)
-		settled = settled || keyedByProfile && (len(c.Stats.Distinct) > 1 || s.Drafts[0].Rows == "")
-	}
-	withoutCounts(s, ranks)
-	withoutPassing(s, e, ranks)
-	for i := range s.Columns { // doors: [{door: 1}, {door: 2}]
-		if place, ok := strings.CutPrefix(s.Columns[i].From, "@."); ok &&
-			strings.HasSuffix(s.Drafts[0].Rows, "."+place+"s") && !vocab.HasMeasurement(place) &&
-			!vocab.GenericValue.MatchString(place) {
-			if ranks[i] = model.RankDevice; haveDuplicates(e, append(slices.Clone(keys), i)) &&
-				s.Columns[i].Stats.Max <= 1 && s.Columns[i].Stats.Words == 0 { // inputs: [{input: 0}, {input: 0}]
-				ranks[i] = model.RankNone
-			}
+		if c.KeyFixed && !c.UserKey && !mayBeGateway(s.Drafts[0].Profile) {
+			settled = settled || len(c.Stats.Distinct) > 1 || s.Drafts[0].Rows == ""
 		}
 	}
+	rankElementFields(s, e, keys, ranks)
 	if !settled || s.Drafts[0].Rows != "" {
 		keys = nameElements(s, e, keys, ranks)
 	}
@@ -74,12 +51,12 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 				}
 			}
 		}
-		if log != nil { // else nobody would hear of a key that is taken back
+		if log != nil { // otherwise a removed key could not be reported
 			keys = withoutStates(s, e, ranks, keys)
 		}
 		had := len(keys)
-		// the second one may make the first needless
-		if keys = endContradictions(s, e, keys, ranks, log); log != nil && len(keys) > had+1 {
+		// A second added key may make the first redundant.
+		if keys = resolveContradictions(s, e, keys, ranks, log); log != nil && len(keys) > had+1 {
 			keys = withoutStates(s, e, ranks, keys)
 		}
 	}
@@ -90,25 +67,26 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 		keys[n] = stableKeyFor(s, e, keys, k, ranks)
 	}
 	for i := range s.Columns {
-		if c := &s.Columns[i]; c.InTopic && !c.Key && s.Drafts[0].Profile.MayKey(c.From) && !c.Stats.NeverRepeat() &&
-			traits.ContradictionsResolved(e, s, keys, i) > 0 {
+		c := &s.Columns[i]
+		optionalLevel := c.InTopic && !c.Key && s.Drafts[0].Profile.MayKey(c.From)
+		if optionalLevel && !c.Stats.NeverRepeat() && traits.ContradictionsResolved(e, s, keys, i) > 0 {
 			keys = append(keys, i)
 		}
 	}
-	if i := nameOfValue(s, ranks, e.Brief); i >= 0 && !settled && !slices.Contains(keys, i) {
+	if i := measurementNameColumn(s, ranks, e.Brief); i >= 0 && !settled && !slices.Contains(keys, i) {
 		keys = append(keys, i)
 	}
 	if !settled {
-		keys = withoutNeedless(s, e, keys, log != nil)
+		keys = pruneKeys(s, e, keys, log != nil)
 	}
 	named := slices.ContainsFunc(keys, func(i int) bool { return !s.Columns[i].InTopic })
-	if i := elementName(s, ranks); i >= 0 && !named && !s.Columns[i].KeyRejected &&
-		(e.Filled(i) == len(e.Instants) ||
-			!slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.KeyRejected })) {
-		keys, named = append(keys, i), true
+	if i := elementName(s, ranks); i >= 0 && !named && !s.Columns[i].KeyRejected {
+		if inEveryRow(e, i) || !slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.KeyRejected }) {
+			keys, named = append(keys, i), true
+		}
 	}
 	if !settled {
-		keys = withCounted(s, e, withFirst(s, e, keys))
+		keys = withCounterKeys(s, e, withSingleDeviceID(s, e, keys))
 	}
 	named = named || slices.ContainsFunc(keys, func(i int) bool {
 		return traits.IsClass(s, e, i) || traits.IsDoor(s, &s.Columns[i]) && !haveDuplicates(e, keys)
@@ -117,40 +95,54 @@ func chooseKeys(s *model.Stream, batches []*column.Batch, log *Guesses) {
 		c := &s.Columns[i]
 		needsPosition := !named || traits.IsBareList(s) && haveDuplicates(e, keys)
 		isPosition := ranks[i] == model.RankPosition && s.Drafts[0].Rows != "$" && !traits.HasRowTimes(s.Drafts[0])
-		isSeriesTag := len(keys) == 0 && c.Tag && (!c.Stats.AreUnits() || s.HasValue()) // without a key, all tags form it
-		c.Key = slices.Contains(keys, i) || needsPosition && isPosition || isSeriesTag
+		fallbackTag := len(keys) == 0 && c.Tag // without a key, all tags form it
+		isSeriesTag := fallbackTag && (!c.Stats.AreUnits() || s.HasValue())
+		isFallback := needsPosition && isPosition || isSeriesTag
+		c.Key = slices.Contains(keys, i) || isFallback
 	}
 }
 
-// mostFilledDeviceColumn is the device column that the most rows have: the first one, unless another is named as only
-// devices are. -1 if there is none.
+// mostFilledDeviceColumn returns the device column present in the most rows, or -1. On a tie the first wins, unless
+// another has a clearer name.
 func mostFilledDeviceColumn(s *model.Stream, e *model.Readings, ranks []model.Rank) int {
 	best, most := -1, 0
 	for c, r := range ranks {
 		n := e.Filled(c)
-		machineOverVisitor := best >= 0 && vocab.Visitor.MatchString(s.Columns[best].Name) &&
-			vocab.MachineWord.MatchString(s.Columns[c].Name)
-		clearerID := best >= 0 && traits.HasDeviceOnlyName(&s.Columns[c]) && vocab.IDWord.MatchString(s.Columns[c].Name) &&
-			(!traits.HasDeviceOnlyName(&s.Columns[best]) || mayBeModel(&s.Columns[best], &s.Columns[c]))
-		if r == model.RankDevice && (n > most || n == most && machineOverVisitor || n == most && clearerID) {
+		if r != model.RankDevice {
+			continue
+		}
+		tied := best >= 0 && n == most
+		if n > most || tied && isClearerID(&s.Columns[c], &s.Columns[best]) {
 			best, most = c, n
 		}
 	}
 	return best
 }
 
-// borrowKey takes a column for a key because its names tell the devices of another stream apart: where there is no
-// key, or where it is the same value of the message.
+// isClearerID reports whether c is more clearly named as a device than other.
+func isClearerID(c, other *model.Column) bool {
+	if vocab.Visitor.MatchString(other.Name) && vocab.MachineWord.MatchString(c.Name) {
+		return true
+	}
+	namedAsID := traits.HasDeviceOnlyName(c) && vocab.IDWord.MatchString(c.Name)
+	return namedAsID && (!traits.HasDeviceOnlyName(other) || mayBeModel(other, c))
+}
+
+// borrowKey adds a column whose values identify the devices of another stream. It applies if the stream has no key,
+// or if both columns read the same field.
 func borrowKey(s *model.Stream, streams []*model.Stream) {
 	for i := range s.Columns {
 		c, first := &s.Columns[i], len(s.Keys()) == 0
-		if c.Key || c.KeyGuessed || c.Type != "STRING" || c.From == "$" || len(c.Stats.Distinct) == 0 {
+		stringField := c.Type == "STRING" && c.From != "$" && len(c.Stats.Distinct) > 0
+		if c.Key || c.KeyGuessed || !stringField {
 			continue
 		}
 		same := func(k model.Column) bool {
-			foreign := func(name string) bool { return len(name) < 3 || !slices.Contains(k.Stats.Distinct, name) }
-			return k.Key && (len(c.Stats.Distinct) > 1 || k.Name == c.Name) &&
-				(k.Stats == c.Stats || first && !slices.ContainsFunc(c.Stats.Distinct, foreign))
+			if !k.Key || len(c.Stats.Distinct) < 2 && k.Name != c.Name {
+				return false
+			}
+			foreign := func(v string) bool { return len(v) < minNameLength || !slices.Contains(k.Stats.Distinct, v) }
+			return k.Stats == c.Stats || first && !slices.ContainsFunc(c.Stats.Distinct, foreign)
 		}
 		if slices.ContainsFunc(streams, func(o *model.Stream) bool { return slices.ContainsFunc(o.Columns, same) }) {
 			c.Key, c.KeyRejected = true, false
@@ -158,9 +150,9 @@ func borrowKey(s *model.Stream, streams []*model.Stream) {
 	}
 }
 
-// nameOfValue finds what says which measurement the one value of a reading is. It has been the same for each device
-// so far, and others will come. -1 if there is none.
-func nameOfValue(s *model.Stream, ranks []model.Rank, brief bool) int {
+// measurementNameColumn returns the column that names the measurement in a generic value, or -1. It has been constant
+// per device so far, but other measurements will follow.
+func measurementNameColumn(s *model.Stream, ranks []model.Rank, brief bool) int {
 	if len(s.Drafts) != 1 ||
 		!slices.ContainsFunc(s.Measurements(), func(c *model.Column) bool {
 			return vocab.GenericValue.MatchString(c.Name)
@@ -168,8 +160,9 @@ func nameOfValue(s *model.Stream, ranks []model.Rank, brief bool) int {
 		return -1
 	}
 	for i, c := range s.Columns {
-		if ranks[i] != model.RankKind && c.Name != "name" || c.Type != "STRING" ||
-			len(c.Stats.Distinct) != 1 && (!brief || ranks[i] != model.RankKind || vocab.UnitName.MatchString(c.Name)) {
+		mayName := (ranks[i] == model.RankKind || c.Name == "name") && c.Type == "STRING"
+		mayVary := brief && ranks[i] == model.RankKind && !vocab.UnitName.MatchString(c.Name)
+		if !mayName || len(c.Stats.Distinct) != 1 && !mayVary {
 			continue
 		}
 		said := strings.Contains(strings.ToLower(s.Drafts[0].Samples[0].Topic),
@@ -183,15 +176,17 @@ func nameOfValue(s *model.Stream, ranks []model.Rank, brief bool) int {
 	return -1
 }
 
-// ofOneTopic reports what only one of several topics with a value each says beside it, and always in the same way.
-func ofOneTopic(s *model.Stream, c *model.Column) bool {
-	return len(s.Drafts) > 1 && len(c.Stats.Distinct) == 1 && slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
+// isTopicConstant reports a constant field that only some of several single-value topics have.
+func isTopicConstant(s *model.Stream, c *model.Column) bool {
+	if len(s.Drafts) < 2 || len(c.Stats.Distinct) != 1 {
+		return false
+	}
+	return slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 		return t.Rows == "" && !slices.ContainsFunc(t.Columns, func(o model.Column) bool { return o.Name == c.Name })
 	}) && !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool { return !t.IsSingleValue() })
 }
 
-// elementName finds the column that names the elements of a list, also of one that has had one element so far; -1 if
-// there is none.
+// elementName returns the column that names the elements of a list, even of a one-element list, or -1.
 func elementName(s *model.Stream, ranks []model.Rank) int {
 	room := -1
 	for i, r := range ranks {
@@ -200,22 +195,24 @@ func elementName(s *model.Stream, ranks []model.Rank) int {
 			!slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool { return len(t.Rows) > 1 }):
 		case r == model.RankDevice || c.From == "@.number" && c.Stats.Repeats:
 			return i
-		case r == model.RankPart && room < 0 && c.Stats.Words > 0 && len(c.Stats.Distinct) == 1 && !s.Drafts[0].Several &&
-			!traits.HasRowTimes(s.Drafts[0]):
-			room = i
+		case r == model.RankPart && room < 0:
+			constantWord := c.Stats.Words > 0 && len(c.Stats.Distinct) == 1
+			if constantWord && !s.Drafts[0].Several && !traits.HasRowTimes(s.Drafts[0]) {
+				room = i
+			}
 		}
 	}
 	return room
 }
 
-// withoutCounts takes back the rank of numbers that are named as devices are, when there are several:
-// {"car":41,"truck":7} counts them.
-func withoutCounts(s *model.Stream, ranks []model.Rank) {
+// demoteCounts clears the rank of numbers named after devices if there are several: {"car":41,"truck":7}.
+func demoteCounts(s *model.Stream, ranks []model.Rank) {
 	var counts []int
 	for i, c := range s.Columns {
-		found := c.Key && c.Type == "BIGINT" && !vocab.KindName.MatchString(c.Name) // a key already, since the last try
-		if ranks[i] == model.RankDevice && !c.InTopic && c.Type != "STRING" && !found &&
-			!vocab.IDWord.MatchString(c.Name) && !strings.HasSuffix(c.Name, "id") {
+		found := c.Key && c.Type == "BIGINT" && !vocab.KindName.MatchString(c.Name) // in the previous round
+		deviceNumber := ranks[i] == model.RankDevice && !c.InTopic && c.Type != "STRING"
+		namedAsID := vocab.IDWord.MatchString(c.Name) || strings.HasSuffix(c.Name, "id")
+		if deviceNumber && !found && !namedAsID {
 			counts = append(counts, i)
 		}
 	}
@@ -226,9 +223,8 @@ func withoutCounts(s *model.Stream, ranks []model.Rank) {
 	}
 }
 
-// withoutPassing takes back the rank of names that pass by while those of other columns come again: numbers of
-// messages.
-func withoutPassing(s *model.Stream, e *model.Readings, ranks []model.Rank) {
+// demoteMessageIDs clears the rank of IDs that never recur while those of another column do.
+func demoteMessageIDs(s *model.Stream, e *model.Readings, ranks []model.Rank) {
 	var passing []int
 	for i, r := range ranks {
 		if r == model.RankDevice && len(s.Columns[i].Stats.Distinct) > 2 && !e.Returns(i) {
@@ -236,7 +232,8 @@ func withoutPassing(s *model.Stream, e *model.Readings, ranks []model.Rank) {
 		}
 	}
 	for i, r := range ranks {
-		if (r == model.RankDevice || s.Columns[i].InTopic && s.Columns[i].Key) && e.Returns(i) {
+		namesDevice := r == model.RankDevice || s.Columns[i].InTopic && s.Columns[i].Key
+		if namesDevice && e.Returns(i) {
 			for _, k := range passing {
 				ranks[k] = model.RankNone
 			}
@@ -245,13 +242,13 @@ func withoutPassing(s *model.Stream, e *model.Readings, ranks []model.Rank) {
 	}
 }
 
-// nameElements finds what names the elements of a list. Their place is the last resort: others may stand there next
-// time.
+// nameElements adds the keys that identify list elements. Position is the last resort, because order may change.
 func nameElements(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank) []int {
-	for i, c := range s.Columns { // grid_on and grid_off are no states, if each list has both
-		if with := append(slices.Clone(keys), i); ranks[i] == model.RankNone && c.Stats.Words == c.Stats.Count &&
-			vocab.KindWord.MatchString(c.Name) && haveDuplicates(e, keys) && !haveDuplicates(e, with) &&
-			stableInLists(e, keys, i) {
+	for i, c := range s.Columns { // grid_on and grid_off are not states if each list has both
+		if ranks[i] != model.RankNone || c.Stats.Words != c.Stats.Count || !vocab.KindWord.MatchString(c.Name) {
+			continue
+		}
+		if haveDuplicates(e, keys) && !haveDuplicates(e, withKey(keys, i)) && stableInLists(e, keys, i) {
 			ranks[i] = model.RankKind
 		}
 	}
@@ -259,11 +256,13 @@ func nameElements(s *model.Stream, e *model.Readings, keys []int, ranks []model.
 		best, least := -1, e.Collisions(keys)
 		for want := model.RankDevice; want <= model.RankPosition; want++ {
 			for i := range s.Columns {
-				with := append(slices.Clone(keys), i)
-				n := e.Collisions(with)
-				if surer := best >= 0 && ranks[best] == want && n == least && isPlace(&s.Columns[best]) &&
-					traits.HasDeviceOnlyName(&s.Columns[i]); ranks[i] == want && (n < least || surer) &&
-					mayNameElements(s, e, keys, i, want) {
+				if ranks[i] != want {
+					continue
+				}
+				n := e.Collisions(withKey(keys, i))
+				tied := best >= 0 && ranks[best] == want && n == least
+				clearer := tied && isListIndex(&s.Columns[best]) && traits.HasDeviceOnlyName(&s.Columns[i])
+				if (n < least || clearer) && mayNameElements(s, e, keys, i, want) {
 					best, least = i, n
 				}
 			}
@@ -275,20 +274,23 @@ func nameElements(s *model.Stream, e *model.Readings, keys []int, ranks []model.
 			break
 		}
 		if ranks[best] == model.RankPosition {
-			best = numbersPlaces(s, e, best)
+			best = ordinalColumn(s, e, best)
 		}
 		keys = append(keys, best)
 	}
 	return keys
 }
 
-// numbersPlaces is a field that runs 1, 2, 3 in each list, whatever it is called, or else the place itself. The field
-// stays right when an element is missing.
-func numbersPlaces(s *model.Stream, e *model.Readings, place int) int {
+// ordinalColumn returns a field that runs 1, 2, 3 in each list, or else the position column. Unlike the position, the
+// field stays correct when an element is missing.
+func ordinalColumn(s *model.Stream, e *model.Readings, place int) int {
+	const minElements = 3
 	for i, c := range s.Columns {
 		first := e.Numbers[i][0] - e.Numbers[place][0]
-		runs := strings.HasPrefix(c.From, "@.") && c.Stats.Integers && c.Stats.Repeats && c.Stats.Words == 0 &&
-			len(e.Texts[place]) > 3 && e.Filled(i) == len(e.Instants) && (first == 0 || first == 1)
+		recurringIntegers := c.Stats.Integers && c.Stats.Repeats && c.Stats.Words == 0
+		candidate := strings.HasPrefix(c.From, "@.") && recurringIntegers && len(e.Texts[place]) > minElements
+		fromStart := first == 0 || first == 1
+		runs := candidate && fromStart && inEveryRow(e, i)
 		for row := 0; runs && row < len(e.Instants); row++ {
 			runs = e.Numbers[i][row]-e.Numbers[place][row] == first
 		}
@@ -299,8 +301,8 @@ func numbersPlaces(s *model.Stream, e *model.Readings, place int) int {
 	return place
 }
 
-// isPlace reports an id that only counts the elements of a list: 0, 1, 2.
-func isPlace(c *model.Column) bool {
+// isListIndex reports an id that only counts the elements of a list: 0, 1, 2.
+func isListIndex(c *model.Column) bool {
 	return traits.MayBeMessageID(c) && c.Stats.Min == 0 && int(c.Stats.Max) == len(c.Stats.Distinct)-1
 }
 
@@ -310,10 +312,14 @@ func mayNameElements(s *model.Stream, e *model.Readings, keys []int, c int, r mo
 	case col.Type == "STRING", r == model.RankPosition, movesInLists(s, e, keys, c):
 		return true
 	case r == model.RankAnyName:
-		return stableInLists(e, keys, c) && !haveDuplicates(e, append(slices.Clone(keys), c)) &&
-			!vocab.IsKnownWord(vocab.LastPart(col.Name)) &&
-			!(traits.MayMeasure(col) && !vocab.OwnPlace.MatchString(col.From) && !vocab.IDWord.MatchString(col.Name) &&
-				col.Stats.Max < 1000 && !(vocab.OwnNameTerm.MatchString(col.Name) && col.Stats.Quoted == col.Stats.Count))
+		unique := stableInLists(e, keys, c) && !haveDuplicates(e, withKey(keys, c))
+		if !unique || vocab.IsKnownWord(vocab.LastPart(col.Name)) {
+			return false
+		}
+		quotedName := vocab.OwnNameTerm.MatchString(col.Name) && col.Stats.Quoted == col.Stats.Count
+		namedAsID := vocab.OwnPlace.MatchString(col.From) || vocab.IDWord.MatchString(col.Name) || quotedName
+		mayBeReading := traits.MayMeasure(col) && col.Stats.Max < minNumericID
+		return namedAsID || !mayBeReading
 	default:
 		return stableInLists(e, keys, c) || vocab.IDWord.MatchString(col.Name)
 	}
@@ -321,36 +327,41 @@ func mayNameElements(s *model.Stream, e *model.Readings, keys []int, c int, r mo
 
 // separatesDevices reports a column whose name and values say that it tells devices apart.
 func separatesDevices(s *model.Stream, e *model.Readings, c int, ranks []model.Rank, keys []int) bool {
-	// of Modbus
-	r, around := ranks[c], vocab.RelayName.MatchString(vocab.Snake(s.Columns[c].Name)) && s.Columns[c].From != "@.server_id"
+	col, r := &s.Columns[c], ranks[c]
+	relay := vocab.RelayName.MatchString(vocab.Snake(col.Name)) && col.From != "@.server_id" // a device in Modbus
 	if len(keys) == 0 {
 		return r == model.RankDevice
 	}
 	pairs, changed := e.Changes(c, keys)
-	again, _ := e.Changes(c, append(slices.Clone(keys), c))
-	if s.Columns[c].Tag && changed > 1 && changed*2 >= pairs && again > 0 && r != model.RankNone { // tags name a series
+	again, _ := e.Changes(c, withKey(keys, c))
+	alternates := changed > 1 && changed*2 >= pairs && again > 0
+	if col.Tag && alternates && r != model.RankNone { // tags name a series
 		return true
 	}
 	switch r {
 	case model.RankModel:
 		return changed > 0
 	case model.RankDevice:
-		return !around && (changed > 0 || identifiesSender(s, c, keys))
-	case model.RankKind: // of the one value, which is now this and now that
-		return changed == pairs && s.Columns[c].Type == "STRING" && s.HasValue() && e.Sequence(keys, c).InTurn
+		return !relay && (changed > 0 || identifiesSender(s, c, keys))
+	case model.RankKind: // names the measurement in a generic value
+		alwaysChanges := changed == pairs && col.Type == "STRING"
+		return alwaysChanges && s.HasValue() && e.Sequence(keys, c).InTurn
 	case model.RankPart:
-		if col := &s.Columns[c]; vocab.ActuatorName.MatchString(col.Name) && col.Stats.Words == 0 && col.Stats.Max == 1 &&
-			e.Varies(keys) && s.MainValue() != nil && traits.ContradictionsResolved(e, s, keys, c) == 0 {
-			return false // off and on
+		onOff := vocab.ActuatorName.MatchString(col.Name) && col.Stats.Words == 0 && col.Stats.Max == 1
+		deviceSwitch := onOff && e.Varies(keys) && s.MainValue() != nil
+		if deviceSwitch && traits.ContradictionsResolved(e, s, keys, c) == 0 {
+			return false
 		}
-		return changed*2 >= pairs && changed > 0 &&
-			(again > 0 || pairs < 3 && traits.ContradictionsResolved(e, s, keys, c) > 0) && !isState(s, e, ranks, keys, c)
+		if changed*2 < pairs || changed == 0 {
+			return false
+		}
+		supported := again > 0 || pairs < minPairs && traits.ContradictionsResolved(e, s, keys, c) > 0
+		return supported && !isState(s, e, ranks, keys, c)
 	}
 	return false
 }
 
-// identifiesSender reports a device that stands around a list, and that no key names yet: others will send such
-// lists, too.
+// identifiesSender reports a device ID outside a list that no key covers yet. Other devices will send such lists too.
 func identifiesSender(s *model.Stream, c int, keys []int) bool {
 	outer := func(i int) bool {
 		return strings.HasPrefix(s.Columns[i].From, "$.") || strings.HasPrefix(s.Columns[i].From, "@^")
@@ -360,9 +371,12 @@ func identifiesSender(s *model.Stream, c int, keys []int) bool {
 	})
 }
 
-// endContradictions adds what ends the contradictions that are left. Where only the values speak for it, the guess is
-// logged.
-func endContradictions(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank, log *Guesses) []int {
+// sideBySideWeight favours a column whose values coexist over one that merely correlates with it.
+const sideBySideWeight = 4
+
+// resolveContradictions adds the keys that resolve the remaining contradictions. A key supported only by its values
+// is logged as a guess.
+func resolveContradictions(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank, log *Guesses) []int {
 	var refused []int
 	last := model.RankAnyName
 	if log == nil { // a guess could not be reported
@@ -372,17 +386,18 @@ func endContradictions(s *model.Stream, e *model.Readings, keys []int, ranks []m
 		best, most := -1, 0.0
 		for want := model.RankDevice; want <= last && best < 0; want++ {
 			for i := range s.Columns {
-				if ranks[i] != want || len(s.Columns[i].Stats.Distinct) < 2 || slices.Contains(keys, i) ||
-					slices.Contains(refused, i) || isState(s, e, ranks, keys, i) {
+				candidate := ranks[i] == want && len(s.Columns[i].Stats.Distinct) > 1
+				decided := slices.Contains(keys, i) || slices.Contains(refused, i)
+				if !candidate || decided || isState(s, e, ranks, keys, i) {
 					continue
 				}
 				gain := traits.ContradictionsResolved(e, s, keys, i)
-				// of two that do, the one with words, or with fewer numbers
+				// Prefer strings, then the column with fewer distinct numbers.
 				if want == model.RankAnyName && s.Columns[i].Type != "STRING" {
 					gain /= float64(len(s.Columns[i].Stats.Distinct))
 				}
-				if want == model.RankAnyName && e.SideBySide(e.Sequence(keys, i), keys, i) { // before one that only follows it
-					if gain *= 4; !e.Varies(keys) && traits.Identifies(&s.Columns[i]) {
+				if want == model.RankAnyName && e.SideBySide(e.Sequence(keys, i), keys, i) {
+					if gain *= sideBySideWeight; !e.Varies(keys) && traits.Identifies(&s.Columns[i]) {
 						gain += model.MinJump
 					}
 				}
@@ -404,7 +419,7 @@ func endContradictions(s *model.Stream, e *model.Readings, keys []int, ranks []m
 				best = traits.ExplainingColumn(s, e, keys, refused, true)
 			}
 			if best < 0 {
-				more := ofEvents(s, e, keys, ranks)
+				more := eventKeys(s, e, keys, ranks)
 				if len(more) == 0 || slices.ContainsFunc(more, denied) {
 					return keys
 				}
@@ -412,9 +427,10 @@ func endContradictions(s *model.Stream, e *model.Readings, keys []int, ranks []m
 				continue
 			}
 		}
-		if log != nil && (isTransient(s, e, keys, best) || unsure && describesEvent(s, e, keys, best)) {
-			refused, s.Columns[best].KeyRejected, ranks[best] = append(refused, best), !s.Columns[best].Stats.AreStates(),
-				model.RankNone
+		passing := func() bool { return isTransient(s, e, keys, best) || unsure && describesEvent(s, e, keys, best) }
+		if log != nil && passing() {
+			refused, ranks[best] = append(refused, best), model.RankNone
+			s.Columns[best].KeyRejected = !s.Columns[best].Stats.AreStates()
 		} else if unsure && !confirmKey(s, e, best, keys, log) {
 			refused = append(refused, best)
 		} else {
@@ -424,24 +440,35 @@ func endContradictions(s *model.Stream, e *model.Readings, keys []int, ranks []m
 	return keys
 }
 
-// alternatingColumn finds a column whose names, with numbers in them, go to and fro while the others hardly differ,
-// or one of numbers that ends contradictions although it is named as a value is; -1 if there is none.
+// holdsIDs reports a column whose values look like IDs although its rank does not say so.
+func holdsIDs(s *model.Stream, c *model.Column, r model.Rank) bool {
+	switch v := c.Stats; r {
+	case model.RankAnyName:
+		discrete := c.Type == "STRING" || v.Integers && v.Max > 1
+		return discrete && v.AreIDs()
+	case model.RankKind, model.RankPart:
+		textIDs := c.Type == "STRING" && v.Words > 0 && v.AreIDs()
+		return textIDs && !v.AreStates() && s.MainValue() != nil
+	}
+	return false
+}
+
+// alternatingColumn returns a column whose IDs alternate while the measurements hardly differ, or a numeric column
+// that resolves contradictions although it is named like a value. It returns -1 if there is none.
 func alternatingColumn(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank, refused []int) int {
 	for i, r := range ranks {
-		v := s.Columns[i].Stats
-		text := s.Columns[i].Type == "STRING" && v.Words > 0
-		unnamedIDs := r == model.RankAnyName && v.AreIDs() && (s.Columns[i].Type == "STRING" || v.Integers && v.Max > 1)
-		partIDs := (r == model.RankKind || r == model.RankPart) && text && v.AreIDs() && !v.AreStates() &&
-			s.MainValue() != nil
-		named := unnamedIDs || partIDs
-		named = named && e.KeysRepeat(append(slices.Clone(keys), i))
-		if slices.Contains(keys, i) || slices.Contains(refused, i) ||
-			!named && (r != model.RankUnlikely || hasDeviceKey(s, keys, &s.Columns[i]) ||
-				traits.ContradictionsResolved(e, s, keys, i) == 0) || isState(s, e, ranks, keys, i) {
+		if slices.Contains(keys, i) || slices.Contains(refused, i) {
+			continue
+		}
+		candidate := holdsIDs(s, &s.Columns[i], r) && e.KeysRepeat(withKey(keys, i))
+		if !candidate && r == model.RankUnlikely {
+			candidate = !hasDeviceKey(s, keys, &s.Columns[i]) && traits.ContradictionsResolved(e, s, keys, i) != 0
+		}
+		if !candidate || isState(s, e, ranks, keys, i) {
 			continue
 		}
 		pairs, changed := e.Changes(i, keys)
-		again, _ := e.Changes(i, append(slices.Clone(keys), i))
+		again, _ := e.Changes(i, withKey(keys, i))
 		if changed*2 >= pairs && changed > 1 && again > 0 {
 			return i
 		}
@@ -449,15 +476,15 @@ func alternatingColumn(s *model.Stream, e *model.Readings, keys []int, ranks []m
 	return -1
 }
 
-// keyPair finds two columns that end contradictions only together: the number of a lift, and its building.
+// keyPair finds two columns that resolve contradictions only together: a lift's number and its building.
 func keyPair(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank, last model.Rank) (best []int) {
 	if slices.ContainsFunc(keys, func(k int) bool { return !s.Columns[k].InTopic }) {
 		return nil
 	}
 	var list []int
 	for i, r := range ranks {
-		if r != model.RankNone && r <= last && !slices.Contains(keys, i) && len(s.Columns[i].Stats.Distinct) > 1 &&
-			len(list) < model.MaxPaired {
+		candidate := r != model.RankNone && r <= last && !slices.Contains(keys, i)
+		if candidate && len(s.Columns[i].Stats.Distinct) > 1 && len(list) < model.MaxPaired {
 			list = append(list, i)
 		}
 	}
@@ -472,7 +499,7 @@ func keyPair(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank,
 	return best
 }
 
-// LacksParentKey reports rows that adopt will give a key of the streams before them.
+// LacksParentKey reports a draft of list rows that does not yet read a key column of its parent's stream.
 func LacksParentKey(t *model.Draft, streams []*model.Stream) bool {
 	p := t.Parent
 	at := slices.IndexFunc(streams, func(s *model.Stream) bool { return slices.Contains(s.Drafts, p) })
@@ -488,18 +515,13 @@ func LacksParentKey(t *model.Draft, streams []*model.Stream) bool {
 // maxKeyColumns is the widest key that list elements get.
 const maxKeyColumns = 8
 
-// withCounted adds the vehicle, the door and the class to the keys of a counter, unless a key says the same. Other
-// doors and classes may come.
-func withCounted(s *model.Stream, e *model.Readings, keys []int) []int {
+// withCounterKeys adds the vehicle, door and class to a passenger counter's key, unless it covers them already. More
+// doors and classes may appear later.
+func withCounterKeys(s *model.Stream, e *model.Readings, keys []int) []int {
 	keys = slices.DeleteFunc(keys, func(k int) bool { return traits.IsStop(s, &s.Columns[k]) })
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		switch {
-		case slices.Contains(keys, i):
-		case traits.IsClass(s, e, i),
-			traits.IsDoor(s, c) && e.Filled(i) == len(e.Instants) &&
-				!slices.ContainsFunc(keys, func(k int) bool { return vocab.DoorName.MatchString(s.Columns[k].Name) }),
-			traits.IsVehicle(s, c) && e.GroupCount(append(slices.Clone(keys), i)) > e.GroupCount(keys):
+		if !slices.Contains(keys, i) && isCounterKey(s, e, keys, i) {
 			keys, c.KeyRejected = append(keys, i), false
 			if named := slices.DeleteFunc(slices.Clone(keys), func(k int) bool {
 				return e.IsPosition[k]
@@ -511,22 +533,22 @@ func withCounted(s *model.Stream, e *model.Readings, keys []int) []int {
 	return keys
 }
 
-// isOpen reports one whose device may be a gateway of several.
-func isOpen(d *catalog.TopicProfile) bool { return d != nil && strings.HasSuffix(d.Key, "?") }
+func isCounterKey(s *model.Stream, e *model.Readings, keys []int, i int) bool {
+	c := &s.Columns[i]
+	door := func(k int) bool { return vocab.DoorName.MatchString(s.Columns[k].Name) }
+	firstDoor := traits.IsDoor(s, c) && inEveryRow(e, i) && !slices.ContainsFunc(keys, door)
+	vehicle := traits.IsVehicle(s, c) && e.GroupCount(withKey(keys, i)) > e.GroupCount(keys)
+	return traits.IsClass(s, e, i) || firstDoor || vehicle
+}
 
-// ofEvents finds one or two columns that tell apart what only sends when it changes.
-func ofEvents(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank) []int {
+// mayBeGateway reports a profile whose device may be a gateway for several devices.
+func mayBeGateway(d *catalog.TopicProfile) bool { return d != nil && strings.HasSuffix(d.Key, "?") }
+
+// eventKeys finds one or two columns that identify devices that report only on change.
+func eventKeys(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank) []int {
 	list := traits.Unsettled(s, e, keys, func(i int) model.Rank { return ranks[i] })
 	for _, i := range list {
-		switch c, k := &s.Columns[i], e.Sequence(keys, i); {
-		case traits.Toggles(s, e, keys, i),
-			vocab.ActuatorName.MatchString(c.Name) && c.Stats.Integers && c.Stats.Max > 1 && len(s.Measurements()) > 1 &&
-				(k.Quick*2 >= k.Changes || k.InTurn && len(c.Stats.Distinct) > 2), // each valve of a field
-			ranks[i] == model.RankAnyName && !e.Varies(keys) && strings.HasSuffix(c.Name, "id") &&
-				vocab.IsHardID(c.Stats.Distinct[0]), // who sends it
-			ranks[i] == model.RankPart && (c.Type != "STRING" || !e.Varies(keys) && vocab.IDWord.MatchString(c.Name)), // line 2
-			// what the value is
-			ranks[i] == model.RankKind && c.Type == "STRING" && s.HasValue():
+		if traits.Toggles(s, e, keys, i) || namesEventSource(s, e, keys, i, ranks[i]) {
 			return []int{i}
 		}
 	}
@@ -540,8 +562,23 @@ func ofEvents(s *model.Stream, e *model.Readings, keys []int, ranks []model.Rank
 	return nil
 }
 
-// haveDuplicates reports two rows of one message and time that keys do not tell apart, although they may say the same
-// now.
+// namesEventSource reports a column whose name and values identify the source of an event.
+func namesEventSource(s *model.Stream, e *model.Readings, keys []int, i int, r model.Rank) bool {
+	c, k := &s.Columns[i], e.Sequence(keys, i)
+	numberedActuator := vocab.ActuatorName.MatchString(c.Name) && c.Stats.Integers && c.Stats.Max > 1
+	polled := k.Quick*2 >= k.Changes || k.InTurn && len(c.Stats.Distinct) > 2
+	switch {
+	case numberedActuator && polled && len(s.Measurements()) > 1: // each valve of an irrigation system
+		return true
+	case r == model.RankAnyName: // the sender
+		return !e.Varies(keys) && strings.HasSuffix(c.Name, "id") && vocab.IsHardID(c.Stats.Distinct[0])
+	case r == model.RankPart: // line 2
+		return c.Type != "STRING" || !e.Varies(keys) && vocab.IDWord.MatchString(c.Name)
+	}
+	return r == model.RankKind && c.Type == "STRING" && s.HasValue() // the measurement name
+}
+
+// haveDuplicates reports two rows with the same message, time and key, even if their values are equal.
 func haveDuplicates(e *model.Readings, keys []int) bool {
 	seen := map[[2]int]bool{}
 	for row, device := range e.GroupBy(keys) {

@@ -12,21 +12,26 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// What the user says about a key or a scale overrules all that was found.
+const (
+	minIDDigits  = 6  // of a number that is clearly an ID
+	minRawLength = 8  // of a raw payload in hex
+	narrowRange  = 20 // a measurement varies by less than its maximum divided by this
+)
 
-// confirmKey decides whether a column that only the readings speak for belongs to the key. An uncertain decision is
+// confirmKey decides whether a column supported only by the readings belongs to the key. Uncertain decisions are
 // logged.
 func confirmKey(s *model.Stream, e *model.Readings, c int, keys []int, log *Guesses) bool {
 	name := &s.Columns[c]
-	other := func(v string) bool { return !vocab.IsID(v) || !payload.NotNumber(v) && len(v) < 6 }
-	proved := model.RankOf(name) != model.RankNone &&
-		(len(keys) == 0 || !e.Sequence(keys, c).Even || traits.ContradictionsResolved(e, s, keys, c) > 0)
-	if proved && e.KeysRepeat(append(slices.Clone(keys), c)) && !vocab.PersonWord.MatchString(name.Name) &&
-		(vocab.AreMeasured(name.Stats.Distinct) || !slices.ContainsFunc(name.Stats.Distinct, other)) { // the values say it
-		return true
+	other := func(v string) bool { return !vocab.IsID(v) || !payload.NotNumber(v) && len(v) < minIDDigits }
+	if model.RankOf(name) != model.RankNone && !vocab.PersonWord.MatchString(name.Name) {
+		proved := len(keys) == 0 || !e.Sequence(keys, c).Even || traits.ContradictionsResolved(e, s, keys, c) > 0
+		recurs := proved && e.KeysRepeat(withKey(keys, c))
+		if recurs && (vocab.AreMeasured(name.Stats.Distinct) || !slices.ContainsFunc(name.Stats.Distinct, other)) {
+			return true
+		}
 	}
-	if values := traits.ValueIndexes(s); len(values) > 0 && !slices.Contains(values, c) && name.Stats.Repeats &&
-		name.Type == "STRING" {
+	recurringString := name.Stats.Repeats && name.Type == "STRING"
+	if values := traits.ValueIndexes(s); len(values) > 0 && !slices.Contains(values, c) && recurringString {
 		if _, sure := traits.AreMeasurands(s, e, c, keys, values); sure { // neither devices nor states
 			return true
 		}
@@ -35,69 +40,89 @@ func confirmKey(s *model.Stream, e *model.Readings, c int, keys []int, log *Gues
 	return log.decide(s, e, c, keys)
 }
 
-// inRaw are paths of bytes as they were received.
-var inRaw = vocab.Compile(`(?i)\.(raw\w*\b|data$|code$)`)
+// rawBytesPath matches the paths of undecoded payloads.
+var rawBytesPath = vocab.Compile(`(?i)\.(raw\w*\b|data$|code$)`)
 
-// ofDisplay are strings that are written for people to read, and no names.
-var ofDisplay = vocab.Compile(`\*\*|[!?]$|\.\.\.|\S  +\S`)
+// displayText matches strings written for display, which are not names.
+var displayText = vocab.Compile(`\*\*|[!?]$|\.\.\.|\S  +\S`)
 
-// likelyKey is the default for a column that only the readings speak for. It is false for a number that comes as a
-// measurement does, and for values that hardly come again where the topic names the devices.
+// likelyKey is the default for a column supported only by the readings. It is false for a number that behaves like a
+// measurement, and for rarely recurring values where the topic identifies the devices.
 func likelyKey(s *model.Stream, e *model.Readings, c int, keys []int) bool {
 	col, k := &s.Columns[c], e.Sequence(keys, c)
+	levels, numeric := traits.InTopic(s, keys), traits.MayMeasure(col)
+	namedAsID := vocab.IDWord.MatchString(col.Name)
+	quantity := numeric && (vocab.QuantityOf(col.Name) != "" || vocab.HowManyOf.MatchString(col.Name))
+	passerBy := vocab.PersonWord.MatchString(col.Name) && k.Returns == 0
+	freshUUID := vocab.UUID.MatchString(col.Stats.First()) && traits.MayBeMessageID(col) && k.Returns == 0
 	switch {
-	case slices.ContainsFunc(col.Stats.Distinct, ofDisplay.MatchString),
-		traits.MayMeasure(col) && (vocab.QuantityOf(col.Name) != "" || vocab.HowManyOf.MatchString(col.Name)) &&
-			!k.Together && !vocab.IDWord.MatchString(col.Name):
+	case slices.ContainsFunc(col.Stats.Distinct, displayText.MatchString), holdsRawBytes(s, e, keys, c):
 		return false
-	case e.Varies(traits.InTopic(s, keys)) && vocab.StateName.MatchString(col.Name):
+	case quantity && !k.Together && !namedAsID:
 		return false
-	case inRaw.MatchString(col.From) && len(keys) > 0 && len(col.Stats.First()) > 7 &&
-		vocab.Hexadecimal.MatchString(col.Stats.First()) && !e.KeysRepeat(append(slices.Clone(keys), c)):
+	case e.Varies(levels) && vocab.StateName.MatchString(col.Name):
 		return false
-	case vocab.RawWord.MatchString(col.Name) && e.Varies(keys) && e.Shared(keys, c) &&
-		vocab.Hexadecimal.MatchString(strings.TrimPrefix(col.Stats.First(), "0x")): // bytes that each device sends
+	case passerBy && len(levels) > 0 && len(s.Measurements()) == 0: // people at a gate
 		return false
-	case vocab.PersonWord.MatchString(col.Name) && k.Returns == 0 && len(traits.InTopic(s, keys)) > 0 &&
-		len(s.Measurements()) == 0: // who passes a gate
-		return false
-	// at the interval of one device
-	case vocab.UUID.MatchString(col.Stats.First()) && traits.MayBeMessageID(col) && k.Even && k.Returns == 0 && k.Pairs > 3:
+	case freshUUID && k.Even && k.Pairs > minPairs: // at the interval of one device
 		return false
 	case onlyChanges(s, e, k, c, keys), isKindOfUplink(s, e, keys, c):
 		return false
-	case vocab.IDWord.MatchString(col.Name) || model.FirstWord(col.Name) == "id" || vocab.OwnPlace.MatchString(col.From):
-	case traits.MayMeasure(col) && !e.SideBySide(k, keys, c) &&
-		(k.Changes*4 < k.Pairs*3 || col.Stats.Max-col.Stats.Min < col.Stats.Max/20 && k.Even):
-		return false
-	case traits.MayMeasure(col) && !e.SideBySide(k, keys, c) && !k.InTurn &&
-		(e.Varies(keys) || e.Filled(c)*8 < len(e.Instants)*7 && traits.Splits(s, e, keys, c)): // the devices are known, or many readings would be of none
-		return false
-	case e.Varies(traits.InTopic(s, keys)) && k.Returns < 2 && traits.RankByName(*col) == model.RankAnyName &&
-		!s.HasValue():
+	case namedAsID || model.FirstWord(col.Name) == "id" || vocab.OwnPlace.MatchString(col.From):
+		return true
+	case numeric && !e.SideBySide(k, keys, c) && behavesAsMeasurement(s, e, k, keys, c):
 		return false
 	}
-	return true
+	weak := k.Returns < 2 && traits.RankByName(*col) == model.RankAnyName
+	return !weak || !e.Varies(levels) || s.HasValue()
 }
 
-// onlyChanges reports a column without ids, beside one that names the device for sure, whose values neither stand
-// side by side nor take turns with measurements of their own.
+// holdsRawBytes reports an undecoded hex payload: one that does not recur, or that several devices send.
+func holdsRawBytes(s *model.Stream, e *model.Readings, keys []int, c int) bool {
+	col, first := &s.Columns[c], s.Columns[c].Stats.First()
+	longHex := rawBytesPath.MatchString(col.From) && len(first) >= minRawLength && vocab.Hexadecimal.MatchString(first)
+	if longHex && len(keys) > 0 && !e.KeysRepeat(withKey(keys, c)) {
+		return true
+	}
+	namedRaw := vocab.RawWord.MatchString(col.Name) && vocab.Hexadecimal.MatchString(strings.TrimPrefix(first, "0x"))
+	return namedRaw && e.Varies(keys) && e.Shared(keys, c)
+}
+
+// behavesAsMeasurement reports a number that often repeats, varies little, or follows no polling order.
+func behavesAsMeasurement(s *model.Stream, e *model.Readings, k model.Sequence, keys []int, c int) bool {
+	switch v := s.Columns[c].Stats; {
+	case k.Changes*4 < k.Pairs*3, v.Max-v.Min < v.Max/narrowRange && k.Even:
+		return true
+	case k.InTurn:
+		return false
+	}
+	sparse := e.Filled(c)*8 < len(e.Instants)*7 // many readings would have no device
+	return e.Varies(keys) || sparse && traits.Splits(s, e, keys, c)
+}
+
+// onlyChanges reports a non-ID column beside a certain device ID, whose values neither coexist nor take turns with
+// measurements of their own.
 func onlyChanges(s *model.Stream, e *model.Readings, k model.Sequence, c int, keys []int) bool {
 	own := &s.Columns[c]
 	named := slices.ContainsFunc(keys, func(i int) bool {
 		o := &s.Columns[i]
-		return !o.InTopic && traits.RankByName(*o) == model.RankDevice && vocab.IDWord.MatchString(o.Name) ||
-			o.InTopic && slices.ContainsFunc(s.Columns, func(m model.Column) bool {
-				return !m.InTopic && vocab.IDWord.MatchString(m.Name) && len(m.Stats.Distinct) > 1 &&
-					slices.Equal(m.Stats.Distinct, o.Stats.Distinct)
-			})
+		if !o.InTopic {
+			return traits.RankByName(*o) == model.RankDevice && vocab.IDWord.MatchString(o.Name)
+		}
+		return slices.ContainsFunc(s.Columns, func(m model.Column) bool {
+			idField := !m.InTopic && vocab.IDWord.MatchString(m.Name)
+			return idField && len(m.Stats.Distinct) > 1 && slices.Equal(m.Stats.Distinct, o.Stats.Distinct)
+		})
 	})
 	measured := slices.ContainsFunc(s.Measurements(), func(m *model.Column) bool { return !m.Stats.Integers })
-	return named && !s.HasValue() && (!traits.Identifies(own) || own.Name == "user") &&
-		model.FirstWord(own.Name) != "id" && (!measured || !k.InTurn && !e.SideBySide(k, keys, c))
+	isID := traits.Identifies(own) && own.Name != "user" || model.FirstWord(own.Name) == "id"
+	if !named || s.HasValue() || isID {
+		return false
+	}
+	return !measured || !k.InTurn && !e.SideBySide(k, keys, c)
 }
 
-// HasColumns says which of some names is no column.
+// HasColumns returns an error for the first name that is not a column of every reading.
 func HasColumns(s *model.Stream, names []string) error {
 	for _, name := range names {
 		at := slices.IndexFunc(s.Columns, func(c model.Column) bool { return c.Name == name })
@@ -106,14 +131,14 @@ func HasColumns(s *model.Stream, names []string) error {
 		}
 		if c := &s.Columns[at]; c.When != nil {
 			return fmt.Errorf("%s is only in the readings of one name, so the others would have no device. %s",
-				name, forAllRows(s, c))
+				name, listKeyHint(s, c))
 		}
 	}
 	return nil
 }
 
-// forAllRows says how each element of a list gets the value of one of them.
-func forAllRows(s *model.Stream, c *model.Column) string {
+// listKeyHint explains how to use the value of one list element as the key of all of them.
+func listKeyHint(s *model.Stream, c *model.Column) string {
 	t := s.Drafts[0]
 	for _, name := range s.LongColumns() {
 		if is, ok := c.When[name.Name]; ok && strings.HasPrefix(name.From, "@.") && strings.HasPrefix(c.From, "@.") {

@@ -8,9 +8,8 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// Freezers side by side have the same temperature, so their readings do not contradict each other. Their times do: a
-// device keeps its interval. Where a row has none, and each value of a field has one, that field names devices,
-// whatever it is called.
+// Neighbouring freezers have the same temperature, so their values do not contradict each other. Their timing does:
+// if readings only have a regular interval when grouped by a field, that field identifies devices, whatever its name.
 
 // keyByInterval adds the one or two columns with which the rows get a regular interval.
 func keyByInterval(s *model.Stream, e *model.Readings, keys []int, log *Guesses) []int {
@@ -21,9 +20,10 @@ func keyByInterval(s *model.Stream, e *model.Readings, keys []int, log *Guesses)
 	var tries [][]int
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		if i != main && len(tries) < model.MaxPaired && !slices.Contains(keys, i) && !c.InTopic &&
-			!traits.IsRadioChannel(s, c) && mayNameRows(c) && e.Filled(i) == len(e.Instants) &&
-			e.GroupCount(append(slices.Clone(keys), i)) > e.GroupCount(keys) {
+		if i == main || len(tries) >= model.MaxPaired || slices.Contains(keys, i) {
+			continue
+		}
+		if isCandidateField(s, c) && inEveryRow(e, i) && e.GroupCount(withKey(keys, i)) > e.GroupCount(keys) {
 			tries = append(tries, []int{i})
 		}
 	}
@@ -34,7 +34,8 @@ func keyByInterval(s *model.Stream, e *model.Readings, keys []int, log *Guesses)
 	}
 	for _, more := range tries {
 		with := slices.Concat(keys, more)
-		if !e.Sequence(with, main).Regular && !e.ReportsThroughout(with, main) || repeatsAtOnce(e, main, keys) ||
+		regular := e.Sequence(with, main).Regular || e.ReportsThroughout(with, main)
+		if !regular || repeatsInBursts(e, main, keys) ||
 			slices.ContainsFunc(more, func(i int) bool { return !confirmKey(s, e, i, keys, log) }) {
 			continue
 		}
@@ -46,27 +47,31 @@ func keyByInterval(s *model.Stream, e *model.Readings, keys []int, log *Guesses)
 	return keys
 }
 
-// keyByContinuity puts a name that lasts in the place of fields that do not: the buses, and not the zones that they
-// drive through.
+// keyByContinuity replaces transient keys with a lasting one: the bus, not the zones that it drives through.
 func keyByContinuity(s *model.Stream, e *model.Readings, keys []int, log *Guesses) []int {
 	topic := traits.InTopic(s, keys)
-	if len(topic) == len(keys) || s.MainValue() == nil || s.HasValue() || s.Drafts[0].Rows != "" ||
-		e.ReportsThroughout(keys, keys[len(keys)-1]) {
+	if len(topic) == len(keys) || s.MainValue() == nil {
+		return keys
+	}
+	if s.HasValue() || s.Drafts[0].Rows != "" || e.ReportsThroughout(keys, keys[len(keys)-1]) {
 		return keys
 	}
 	for i := range s.Columns {
-		c, with := &s.Columns[i], append(slices.Clone(topic), i)
-		if c.InTopic || !mayNameRows(c) || traits.IsRadioChannel(s, c) || e.Filled(i) < len(e.Instants) ||
-			e.GroupCount(with) == e.GroupCount(topic) || !e.ReportsThroughout(with, i) {
+		c, with := &s.Columns[i], withKey(topic, i)
+		separates := isCandidateField(s, c) && inEveryRow(e, i) && e.GroupCount(with) != e.GroupCount(topic)
+		if !separates || !e.ReportsThroughout(with, i) {
 			continue
 		}
 		passing := slices.DeleteFunc(slices.Clone(keys), func(k int) bool { return e.Sequence(with, k).Changes == 0 })
 		needed := func(k int) bool {
 			o := e.Sequence(with, k)
-			return traits.Identifies(&s.Columns[k]) || o.InTurn || o.Stays*4 < o.Pairs || !e.Shared(with, k)
+			alternates := o.InTurn || o.Stays*4 < o.Pairs
+			return traits.Identifies(&s.Columns[k]) || alternates || !e.Shared(with, k)
 		}
-		if len(passing) == 0 || slices.ContainsFunc(passing, needed) ||
-			!slices.Contains(keys, i) && !confirmKey(s, e, i, topic, log) {
+		if len(passing) == 0 || slices.ContainsFunc(passing, needed) {
+			continue
+		}
+		if !slices.Contains(keys, i) && !confirmKey(s, e, i, topic, log) {
 			continue
 		}
 		for _, k := range passing {
@@ -78,59 +83,78 @@ func keyByContinuity(s *model.Stream, e *model.Readings, keys []int, log *Guesse
 	return keys
 }
 
-// mayNameRows reports names and integers that come again, and do not say what a message is or who passed it on.
+// isCandidateField reports a payload field that timing alone may prove to be a key.
+func isCandidateField(s *model.Stream, c *model.Column) bool {
+	return !c.InTopic && mayNameRows(c) && !traits.IsRadioChannel(s, c)
+}
+
+// mayNameRows reports recurring strings and integers that describe neither the message nor its relay.
 func mayNameRows(c *model.Column) bool {
 	v := c.Stats
+	derived := c.AsJSON || c.Split || c.Scaled
+	aboutMessage := vocab.TimeNames.MatchString(c.Name) || vocab.EventAttribute.MatchString(c.Name) ||
+		vocab.RelayName.MatchString(c.Name)
 	switch {
-	case c.AsJSON, c.Split, c.Scaled, !v.Repeats, len(v.Distinct) < 2, v.AreStates(), v.Mixed(), v.AreUnits(),
-		vocab.TimeNames.MatchString(c.Name), vocab.EventAttribute.MatchString(c.Name), vocab.RelayName.MatchString(c.Name),
-		vocab.StateName.MatchString(c.Name):
+	case derived, !v.Repeats, len(v.Distinct) < 2:
+		return false
+	case v.AreStates(), v.Mixed(), v.AreUnits():
+		return false
+	case aboutMessage, vocab.StateName.MatchString(c.Name):
 		return false
 	case c.Type == "STRING":
 		return v.Quoted == 0 || v.Integers
 	}
-	return c.Type != "BOOLEAN" && v.Integers && v.Min >= 0 && v.Max > 1 && !vocab.HasMeasurement(c.Name)
+	ordinals := v.Integers && v.Min >= 0 && v.Max > 1
+	return c.Type != "BOOLEAN" && ordinals && !vocab.HasMeasurement(c.Name)
 }
 
-// repeatsAtOnce reports a measurement that only comes twice in a burst to say the same.
-func repeatsAtOnce(e *model.Readings, c int, keys []int) bool {
+// repeatsInBursts reports a measurement whose bursts only repeat the same value.
+func repeatsInBursts(e *model.Readings, c int, keys []int) bool {
 	k := e.Sequence(keys, c)
 	return k.Quick == 0 && k.Changes+k.Stays < k.Pairs
 }
 
-// outlasts finds a name under which a key changes for good while the interval stays: the lorry of a driver, the
-// freezer of an address. -1 if there is none.
-func outlasts(s *model.Stream, e *model.Readings, keys []int, k int) int {
+// longerLivedKey returns a column that keeps its interval while key k changes permanently, or -1: the lorry rather
+// than its driver, the freezer rather than its address.
+func longerLivedKey(s *model.Stream, e *model.Readings, keys []int, k int) int {
 	key := &s.Columns[k]
-	if key.InTopic || key.KeyFixed || traits.RankByName(*key) == model.RankDevice ||
-		traits.RankByName(*key) == model.RankPart || s.HasValue() {
+	rank := traits.RankByName(*key)
+	fixed, wellNamed := key.InTopic || key.KeyFixed, rank == model.RankDevice || rank == model.RankPart
+	if fixed || wellNamed || s.HasValue() {
 		return -1
 	}
 	for i := range s.Columns {
 		c, with := &s.Columns[i], append(traits.Without(keys, k), i)
-		if slices.Contains(keys, i) || c.Type != "STRING" || !mayNameRows(c) || traits.RankByName(*c) == model.RankNone {
+		candidate := !slices.Contains(keys, i) && c.Type == "STRING" && mayNameRows(c)
+		if !candidate || traits.RankByName(*c) == model.RankNone {
 			continue
 		}
-		if own := e.Sequence(with, k); own.Regular && own.Returns == 0 &&
-			(own.Changes > 0 && own.Stays > own.Changes ||
-				traits.RankByName(*key) == model.RankNone && slices.Equal(e.GroupBy(with), e.GroupBy(keys))) {
+		own := e.Sequence(with, k)
+		if !own.Regular || own.Returns != 0 {
+			continue
+		}
+		rarelyChanges := own.Changes > 0 && own.Stays > own.Changes
+		if rarelyChanges || rank == model.RankNone && canReplace(e, keys, k, i) {
 			return i
 		}
 	}
 	return -1
 }
 
-// movesInLists reports numbers of which each list has each once, at another place, while the measurements go with them.
+// movesInLists reports numbers that occur once per list, at varying positions, and that the measurements follow.
 func movesInLists(s *model.Stream, e *model.Readings, keys []int, c int) bool {
-	with := append(slices.Clone(keys), c)
+	const minMoves, minJumps = 3, 6
+	with := withKey(keys, c)
 	at := slices.Index(e.IsPosition, true)
-	if at < 0 || haveDuplicates(e, with) || !e.KeysRepeat(with) || vocab.HasMeasurement(s.Columns[c].Name) {
+	unique := at >= 0 && !haveDuplicates(e, with)
+	if !unique || !e.KeysRepeat(with) || vocab.HasMeasurement(s.Columns[c].Name) {
 		return false
 	}
-	_, moved := e.Changes(c, append(slices.Clone(keys), at))
-	return moved > 2 && slices.ContainsFunc(e.Indicators, func(i int) bool {
-		byPlace, _ := e.Jump(&s.Columns[i], i, append(slices.Clone(keys), at))
+	_, moved := e.Changes(c, withKey(keys, at))
+	return moved >= minMoves && slices.ContainsFunc(e.Indicators, func(i int) bool {
+		byPlace, _ := e.Jump(&s.Columns[i], i, withKey(keys, at))
 		byName, n := e.Jump(&s.Columns[i], i, with)
-		return i != c && s.Columns[i].Type == "DOUBLE" && n > 5 && byPlace > model.MinJump && byName <= byPlace/3
+		smoother := n >= minJumps && byPlace > model.MinJump && byName <= byPlace/jumpReduction
+		return i != c && s.Columns[i].Type == "DOUBLE" && smoother
 	})
 }

@@ -66,3 +66,14 @@ func Borrow(s *model.Stream, all []*model.Stream) *model.Stream {
 	borrowKey(s, all)
 	return s
 }
+
+// withKey returns a copy of keys with column c appended.
+func withKey(keys []int, c int) []int { return append(slices.Clone(keys), c) }
+
+// inEveryRow reports a column that is never null.
+func inEveryRow(e *model.Readings, c int) bool { return e.Filled(c) == len(e.Instants) }
+
+// canReplace reports whether column c groups the rows exactly as key k does.
+func canReplace(e *model.Readings, keys []int, k, c int) bool {
+	return slices.Equal(e.GroupBy(keys), e.GroupBy(append(traits.Without(keys, k), c)))
+}

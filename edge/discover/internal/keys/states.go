@@ -12,20 +12,21 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// A column may be called as a device is, or go with the measurements, and still be a state of one device. As a key it
-// would leave old rows behind.
+// A column may be named like a device, or correlate with the measurements, and still be a state of one device. As a
+// key it would leave stale rows.
 
-// isState reports columns whose names do not say that they tell devices apart, and whose values come as those of one
-// device do.
+// isState reports columns that are not named like keys and whose values behave like those of one device.
 func isState(s *model.Stream, e *model.Readings, ranks []model.Rank, keys []int, columns ...int) bool {
 	weak, number, binary := false, false, false
 	for _, c := range columns {
 		r, v := ranks[c], s.Columns[c].Stats
 		digits := s.Columns[c].Type != "STRING" || v.Quoted == v.Count-v.Nulls && !v.LooksLikeID
-		if r != model.RankDevice && r != model.RankModel && (r != model.RankPart || digits) &&
-			!vocab.AreMeasured(v.Distinct) {
-			weak, number, binary = true, number || digits, binary ||
-				(digits || v.Words == 0 && len(v.First()) < 3) && r > model.RankKind && v.Max <= 1
+		namedPart := r == model.RankPart && !digits
+		namedAsKey := r == model.RankDevice || r == model.RankModel || namedPart
+		if !namedAsKey && !vocab.AreMeasured(v.Distinct) {
+			numeric := digits || v.Words == 0 && len(v.First()) < minNameLength
+			bit := numeric && r > model.RankKind && v.Max <= 1
+			weak, number, binary = true, number || digits, binary || bit
 		}
 	}
 	if !weak {
@@ -39,16 +40,17 @@ func isState(s *model.Stream, e *model.Readings, ranks []model.Rank, keys []int,
 		return false
 	case binary && (k.Even || len(keys) > 0):
 		return true // off and on
-	case k.Changes == k.Pairs && k.Returns == 0: // each came once so far
-		return number && k.Pairs > 2
-	default:
-		return k.Even && !k.InTurn ||
-			number && k.Pairs > 2 && (k.Returns == 0 || !e.KeysRepeat(slices.Concat(keys, columns)))
+	case k.Changes == k.Pairs && k.Returns == 0: // each value occurred once
+		return number && k.Pairs >= minPairs
+	case k.Even && !k.InTurn:
+		return true
+	case number && k.Pairs >= minPairs:
+		return k.Returns == 0 || !e.KeysRepeat(slices.Concat(keys, columns))
 	}
+	return false
 }
 
-// withoutStates takes back keys that only their names speak for: beside the others their values come as those of one
-// device do.
+// withoutStates removes keys supported only by their names, whose values behave like states under the other keys.
 func withoutStates(s *model.Stream, e *model.Readings, ranks []model.Rank, keys []int) []int {
 	steady := steadyKey(s, e, keys)
 	for _, c := range slices.Backward(slices.Clone(keys)) {
@@ -58,15 +60,15 @@ func withoutStates(s *model.Stream, e *model.Readings, ranks []model.Rank, keys 
 		}
 		k := e.Sequence(rest, c)
 		switch {
-		case col.KeyFixed || k.Together || ownsNumbers(s, e, keys, c) ||
-			e.Collisions(traits.Without(keys, c)) > e.Collisions(keys):
+		case col.KeyFixed, k.Together, ownsNumbers(s, e, keys, c):
+		case e.Collisions(traits.Without(keys, c)) > e.Collisions(keys):
 		case !col.InTopic && k.Changes == 0 && traits.Splits(s, e, rest, c):
 			keys, ranks[c] = traits.Without(keys, c), model.RankNone
 		case isTransient(s, e, traits.Without(keys, c), c):
 			keys, ranks[c], col.KeyRejected = traits.Without(keys, c), model.RankNone, !col.Stats.AreStates()
-		case k.Changes > 0 && comesAsState(s, e, k, rest, c, ranks[c]):
-			col.KeyRejected = col.InTopic ||
-				ranks[c] == model.RankDevice && (!k.Even || k.Changes == k.Pairs || traits.Identifies(col))
+		case k.Changes > 0 && behavesAsState(s, e, k, rest, c, ranks[c]):
+			likeID := !k.Even || k.Changes == k.Pairs || traits.Identifies(col)
+			col.KeyRejected = col.InTopic || ranks[c] == model.RankDevice && likeID
 			keys, ranks[c] = traits.Without(keys, c), model.RankNone
 		case steady != nil:
 			steady = append(steady, c)
@@ -75,37 +77,45 @@ func withoutStates(s *model.Stream, e *model.Readings, ranks []model.Rank, keys 
 	return keys
 }
 
-// isTransient reports a field of the message that nothing proves to be a key, where several devices are known without
-// it: a card, a phase of a program.
+// devicesKnownWithout reports whether the other keys identify the devices without column c.
+func devicesKnownWithout(s *model.Stream, e *model.Readings, rest []int, c int) bool {
+	visitor := vocab.Visitor.MatchString(s.Columns[c].Name)
+	machine := func(i int) bool { return vocab.MachineWord.MatchString(s.Columns[i].Name) }
+	switch {
+	case e.Varies(traits.InTopic(s, rest)), visitor && slices.ContainsFunc(rest, machine): // even a daily visitor
+		return true
+	case e.Varies(rest) && e.KeysRepeat(rest) && !e.KeysRepeat(withKey(rest, c)):
+		return visitor || !e.Brief && !traits.HasDeviceOnlyName(&s.Columns[c])
+	}
+	return false
+}
+
+// isTransient reports an unproven key field where the devices are known without it: a card, a program phase.
 func isTransient(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	col, k := &s.Columns[c], e.Sequence(rest, c)
-	known := e.Varies(traits.InTopic(s, rest)) ||
-		e.Varies(rest) && e.KeysRepeat(rest) && !e.KeysRepeat(slices.Concat(rest, []int{c})) &&
-			(!e.Brief && !traits.HasDeviceOnlyName(col) || vocab.Visitor.MatchString(col.Name))
-	known = known ||
-		vocab.Visitor.MatchString(col.Name) &&
-			slices.ContainsFunc(rest, func(i int) bool { return vocab.MachineWord.MatchString(s.Columns[i].Name) }) // also if it comes each day
-	if col.InTopic || k.Together || strings.HasPrefix(col.From, "@.") && vocab.PartNumber.MatchString(col.Name) ||
-		k.Changes == 0 || k.Pairs < 3 && !k.Slow || !known || vocab.AreMeasured(col.Stats.Distinct) || s.HasValue() {
-		return false
-	}
+	partNumber := strings.HasPrefix(col.From, "@.") && vocab.PartNumber.MatchString(col.Name)
+	structural := col.InTopic || k.Together || partNumber
+	noEvidence := k.Changes == 0 || k.Pairs < minPairs && !k.Slow
+	lingers := k.Returns == 0 && k.Stays > k.Changes
+	likeDevice := k.InTurn || model.RankOf(col) == model.RankDevice
 	switch {
-	// nearly each message has another one
-	case vocab.Visitor.MatchString(col.Name), !e.KeysRepeat(slices.Concat(rest, []int{c})) && traits.TopicsRepeat(s):
+	case structural, noEvidence, !devicesKnownWithout(s, e, rest, c):
+		return false
+	case vocab.AreMeasured(col.Stats.Distinct), s.HasValue():
+		return false
+	case vocab.Visitor.MatchString(col.Name), !e.KeysRepeat(withKey(rest, c)) && traits.TopicsRepeat(s):
+		return true // nearly every message has a new value
+	case lingers && e.Varies(traits.InTopic(s, rest)) && traits.RankByName(*col) != model.RankPart: // a workpiece
 		return true
-	case k.Returns == 0 && k.Stays > k.Changes && e.Varies(traits.InTopic(s, rest)) &&
-		traits.RankByName(*col) != model.RankPart: // each stays for a while: a workpiece
-		return true
-	case e.SideBySide(k, rest, c),
-		k.Returns > 2 && traits.ContradictionsResolved(e, s, rest, c) > 0 &&
-			(k.InTurn || model.RankOf(col) == model.RankDevice): // sensors behind several gateways
+	case e.SideBySide(k, rest, c):
+		return false
+	case k.Returns > 2 && likeDevice && traits.ContradictionsResolved(e, s, rest, c) > 0: // sensors behind gateways
 		return false
 	}
 	return !traits.Proves(s, e, k, rest, c) && (e.Shared(rest, c) || !traits.Identifies(col))
 }
 
-// steadyKey finds the fewest keys with which each of several rows has a regular interval of its own; nil if there are
-// none.
+// steadyKey returns the fewest keys that give each of several devices a regular interval, or nil.
 func steadyKey(s *model.Stream, e *model.Readings, keys []int) []int {
 	topic := traits.InTopic(s, keys)
 	sure := slices.DeleteFunc(slices.Clone(keys), func(c int) bool {
@@ -119,121 +129,149 @@ func steadyKey(s *model.Stream, e *model.Readings, keys []int) []int {
 	return nil
 }
 
-// comesAsState reports a column that changes within the rows of other keys, as a state does.
-func comesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int, r model.Rank) bool {
+// behavesAsState reports a column that changes within the rows of other keys, as a state does.
+func behavesAsState(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int, r model.Rank) bool {
 	col := &s.Columns[c]
 	known, shared, once := e.Varies(rest), e.Shared(rest, c), k.Changes == k.Pairs && k.Returns == 0
 	needless := traits.ContradictionsResolved(e, s, rest, c) == 0 // without it nothing contradicts
-	idle := known && shared && needless && s.MainValue() != nil && !s.MainValue().Stats.Integers &&
-		!e.SideBySide(k, rest, c)
+	redundant := known && shared && needless
+	besideMeasurement := redundant && s.MainValue() != nil && !s.MainValue().Stats.Integers
+	idle := besideMeasurement && !e.SideBySide(k, rest, c)
+	text, unproven, oneInterval := col.Type == "STRING", needless || k.Returns < 2, k.Even && !k.InTurn
+	lingers := k.Even && k.Returns == 0 && k.Stays > k.Changes
+	namedAsKey := traits.HasDeviceName(col) || traits.RankByName(*col) == model.RankPart
+	onOff := !text && col.Stats.Max == 1 && vocab.ActuatorName.MatchString(col.Name)
+	onlyDeviceKey, newNames := len(rest) == 0 && r == model.RankDevice, text && once
 	switch {
 	case vocab.AreMeasured(col.Stats.Distinct) && !col.Stats.AreStates():
 		return false
-	case col.InTopic && e.Varies(traits.InTopic(s, rest)) && once && k.Slow &&
-		(k.Even && k.Pairs > 5 || col.Stats.Max > payload.MaxPositions && e.Grows(rest, c, 1)) &&
-		!slices.ContainsFunc(col.Stats.Distinct, payload.NotNumber): // of each request
-		return true
-	// of each measurement
-	case col.InTopic && e.Varies(traits.InTopic(s, rest)) && once && k.Slow && !e.Brief && col.Stats.ArePerMessage():
-		return true
-	case col.InTopic && k.Returns == 0 && k.Stays > 2*k.Changes && len(rest) > 0 && slices.Max(rest) > c &&
-		slices.ContainsFunc(s.Columns, traits.Moving): // where it drives now
+	case col.InTopic && isTransientLevel(s, e, k, rest, c):
 		return true
 	case col.InTopic:
 		before := slices.DeleteFunc(traits.InTopic(s, rest), func(i int) bool {
 			return i > c && !slices.ContainsFunc(s.Columns[i].Stats.Distinct, payload.NotNumber)
-		}) // numbers behind it are its parts
-		// under each device that the topic names
+		}) // later numeric levels are its parts
 		words := e.Varies(before) && shared && !slices.ContainsFunc(col.Stats.Distinct, vocab.IsID)
-		return words && !e.SideBySide(k, rest, c) && (col.Stats.AreStates() || idle && k.Returns > 1 && !traits.Regular(s))
-	case known && k.Even && k.Pairs > 2: // trips of a bus, cards at a charger
-		return idle || !k.InTurn && (needless || k.Returns < 2) && (!once || shared || col.Type != "STRING")
-	case !known && k.Even && k.Returns == 0 && k.Stays > k.Changes && !traits.HasDeviceName(col) &&
-		traits.RankByName(*col) != model.RankPart: // the workpieces of one machine
+		occasional := idle && k.Returns > 1 && !traits.Regular(s)
+		likeState := col.Stats.AreStates() || occasional
+		return words && likeState && !e.SideBySide(k, rest, c)
+	case known && k.Even && k.Pairs >= minPairs: // trips of a bus, cards at a charger
+		mayBeDevices := k.InTurn || newNames && !shared
+		return idle || unproven && !mayBeDevices
+	case !known && lingers && !namedAsKey: // the workpieces of one machine
 		return true
-	case k.Even && !k.InTurn && needless && col.Type != "STRING" && col.Stats.Max == 1 &&
-		vocab.ActuatorName.MatchString(col.Name): // off and on
+	case oneInterval && needless && onOff:
 		return true
-	case traits.Identifies(col) || len(rest) == 0 && r == model.RankDevice || col.Type == "STRING" && once:
+	case traits.Identifies(col), onlyDeviceKey, newNames:
 		return false
-	case (r == model.RankDevice || col.Type == "STRING") && tracksMeasurements(s, e, rest, c) &&
-		(shared || !e.KeysRepeat(slices.Concat(rest, []int{c}))):
+	case (r == model.RankDevice || text) && tracksMeasurements(s, e, rest, c):
+		if shared || !e.KeysRepeat(withKey(rest, c)) {
+			return true
+		}
+	}
+	if idle && text && r == model.RankDevice {
 		return true
 	}
-	drifts := col.Type != "STRING" && e.Filled(c) < len(e.Instants) && k.Returns < 2 // a count that is left out when it is zero
-	return idle && col.Type == "STRING" && r == model.RankDevice ||
-		k.Pairs > 2 && (k.Even && !k.InTurn || drifts) && (needless || k.Returns < 2)
+	sparseCount := !text && !inEveryRow(e, c) && k.Returns < 2 // omitted when zero
+	likeValue := oneInterval || sparseCount
+	return k.Pairs >= minPairs && likeValue && unproven
 }
 
-// hasDeviceKey reports keys among which one names several devices. Of two that are called so, it is the one with
-// fewer names: few buses pass many stops.
+// isTransientLevel reports a topic level that holds a request number, a measurement ID or a vehicle's location.
+func isTransientLevel(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
+	const minRequests = 6
+	if k.Returns != 0 {
+		return false
+	}
+	if v := s.Columns[c].Stats; k.Changes == k.Pairs && k.Slow && e.Varies(traits.InTopic(s, rest)) {
+		periodic := k.Even && k.Pairs >= minRequests
+		counts := periodic || v.Max > payload.MaxPositions && e.Grows(rest, c, 1)
+		requestNumber := counts && !slices.ContainsFunc(v.Distinct, payload.NotNumber)
+		if requestNumber || !e.Brief && v.ArePerMessage() {
+			return true
+		}
+	}
+	beforeDevice := len(rest) > 0 && slices.Max(rest) > c
+	return k.Stays > 2*k.Changes && beforeDevice && slices.ContainsFunc(s.Columns, traits.Moving)
+}
+
+// hasDeviceKey reports whether one of keys identifies several devices. If other is also named like a device, the column
+// with fewer values wins: few buses pass many stops.
 func hasDeviceKey(s *model.Stream, keys []int, other *model.Column) bool {
 	return slices.ContainsFunc(keys, func(i int) bool {
 		c := &s.Columns[i]
 		named := model.RankOf(c) == model.RankDevice || model.RankOf(c) == model.RankAnyName && traits.Identifies(c)
-		return len(c.Stats.Distinct) > 1 &&
-			(c.InTopic ||
-				named && (model.RankOf(other) != model.RankDevice || len(c.Stats.Distinct) <= len(other.Stats.Distinct)))
+		wins := named && (model.RankOf(other) != model.RankDevice || len(c.Stats.Distinct) <= len(other.Stats.Distinct))
+		return len(c.Stats.Distinct) > 1 && (c.InTopic || wins)
 	})
 }
 
-// tracksMeasurements reports a column that only goes with the measurements, as a state or another measurement does.
+// tracksMeasurements reports a column that merely correlates with the measurements, like a state.
 // Where the devices are known, that does not make it a key.
 func tracksMeasurements(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col, k := &s.Columns[c], e.Sequence(keys, c)
-	if !hasDeviceKey(s, keys, col) || k.Pairs < 3 || k.InTurn || e.SideBySide(k, keys, c) ||
-		traits.Toggles(s, e, keys, c) || vocab.AreMeasured(col.Stats.Distinct) && !col.Stats.AreStates() {
+	if !hasDeviceKey(s, keys, col) || k.Pairs < minPairs {
+		return false
+	}
+	likeDevices := k.InTurn || e.SideBySide(k, keys, c) || traits.Toggles(s, e, keys, c)
+	if likeDevices || vocab.AreMeasured(col.Stats.Distinct) && !col.Stats.AreStates() {
 		return false
 	}
 	return col.Type != "STRING" || e.Shared(keys, c) && !s.HasValue()
 }
 
-// describesEvent reports a field that says what has happened to a device, or who did it, beside a key that names the
-// devices for sure: no measurement contradicts itself without it, and it is not called as a part of a device is.
+// describesEvent reports a field that says what happened to a device, or who did it, beside a certain device key. It
+// resolves no contradiction and is not named like a part of a device.
 func describesEvent(s *model.Stream, e *model.Readings, rest []int, c int) bool {
 	col, k := &s.Columns[c], e.Sequence(rest, c)
+	newWords := k.Returns == 0 && col.Type == "STRING" && !traits.Identifies(col)
 	sure := func(i int) bool {
 		o := &s.Columns[i]
-		byProfile := o.InTopic && s.Drafts[0].Profile != nil && k.Returns == 0 && col.Type == "STRING" &&
-			!traits.Identifies(col)
+		byProfile := o.InTopic && s.Drafts[0].Profile != nil && newWords
 		recurringID := i < c && vocab.IsHardID(o.Stats.First()) && e.Returns(i)
-		return byProfile || len(o.Stats.Distinct) > 1 && (o.InTopic || traits.HasDeviceOnlyName(o) || recurringID)
+		identifies := o.InTopic || traits.HasDeviceOnlyName(o) || recurringID
+		return byProfile || len(o.Stats.Distinct) > 1 && identifies
 	}
 	notSequential := k.Together || k.Changes == 0 || len(col.Stats.Distinct) < 2
-	namedAsKey := traits.RankByName(*col) == model.RankPart ||
-		traits.HasDeviceOnlyName(col) && (col.Name != "name" || k.Returns > 0)
-	if col.InTopic || col.Tag || notSequential || namedAsKey || traits.NamesNumber(s, c) ||
-		!slices.ContainsFunc(rest, sure) {
+	if col.InTopic || col.Tag || notSequential {
+		return false
+	}
+	namedAsDevice := traits.HasDeviceOnlyName(col) && (col.Name != "name" || k.Returns > 0)
+	namedAsKey := namedAsDevice || traits.RankByName(*col) == model.RankPart
+	if namedAsKey || traits.NamesNumber(s, c) || !slices.ContainsFunc(rest, sure) {
 		return false
 	}
 	if names := col.Stats.Distinct; vocab.SameStem(names[0], names[1]) && payload.NotNumber(names[0]) { // chiller1, chiller2
 		return false
 	}
 	for i := range s.Columns {
-		if m := &s.Columns[i]; m.Type == "DOUBLE" && !m.Stats.Integers && !traits.IsMetadata(m) && i != c {
+		m := &s.Columns[i]
+		if fractional := m.Type == "DOUBLE" && !m.Stats.Integers; fractional && !traits.IsMetadata(m) && i != c {
 			before, _ := e.Jump(m, i, rest)
-			if after, _ := e.Jump(m, i, append(slices.Clone(rest), c)); before > model.MinJump && after <= before/3 {
+			if after, _ := e.Jump(m, i, withKey(rest, c)); before > model.MinJump && after <= before/jumpReduction {
 				return false
 			}
 		}
 	}
-	return !e.SideBySide(k, rest, c) && !traits.Toggles(s, e, rest, c) && !(k.InTurn && (k.Quick > 0 || k.Even))
+	polled := k.InTurn && (k.Quick > 0 || k.Even)
+	return !e.SideBySide(k, rest, c) && !traits.Toggles(s, e, rest, c) && !polled
 }
 
-// countsMessages reports a key beside others that is made for each message or entry: a UUID that no later message
-// has, or a number that grows with the time of the readings.
+// countsMessages reports an extra key generated per message: a UUID that never recurs, or a number that grows.
 func countsMessages(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col, rest := &s.Columns[c], traits.Without(keys, c)
 	k := e.Sequence(rest, c)
-	if col.InTopic || traits.HasDeviceOnlyName(col) || len(rest) == 0 || k.Changes == 0 || k.Together ||
-		e.Collisions(rest) > e.Collisions(keys) {
+	deviceKey := col.InTopic || traits.HasDeviceOnlyName(col) || len(rest) == 0
+	sequential := k.Changes > 0 && !k.Together
+	if deviceKey || !sequential || e.Collisions(rest) > e.Collisions(keys) {
 		return false
 	}
 	if vocab.UUID.MatchString(col.Stats.First()) {
 		return k.Returns == 0 && k.Stays == 0 && e.Varies(rest)
 	}
-	return traits.Identifies(col) && col.Stats.Words == 0 && col.Stats.Min > payload.MaxPositions*payload.MaxPositions &&
-		k.Returns == 0 && k.Changes > 1 && rises(e, rest, c)
+	large := col.Stats.Words == 0 && col.Stats.Min > payload.MaxPositions*payload.MaxPositions
+	freshIDs := traits.Identifies(col) && k.Returns == 0 && k.Changes > 1
+	return large && freshIDs && rises(e, rest, c)
 }
 
 // rises reports numbers that never fall while the time of a row advances.
@@ -252,14 +290,18 @@ func rises(e *model.Readings, keys []int, c int) bool {
 	return true
 }
 
-// ownsNumbers reports a level of the topic behind which each name has its own small numbers: sensor 2 is not motor 2.
+// ownsNumbers reports a topic level whose values each have their own numbering: sensor/2 is not motor/2.
 func ownsNumbers(s *model.Stream, e *model.Readings, keys []int, c int) bool {
 	col := &s.Columns[c]
-	return col.InTopic && !col.Stats.AreStates() && !slices.ContainsFunc(col.Stats.Distinct, vocab.IsID) &&
-		!vocab.AreProperties(col.Stats.Distinct) && (s.OneValueEach() || traits.OtherFields(s, e, c)) &&
+	words := col.InTopic && !col.Stats.AreStates() && !slices.ContainsFunc(col.Stats.Distinct, vocab.IsID)
+	if !words || vocab.AreProperties(col.Stats.Distinct) {
+		return false
+	}
+	return (s.OneValueEach() || traits.OtherFields(s, e, c)) &&
 		slices.ContainsFunc(traits.InTopic(s, keys), func(k int) bool {
 			next := &s.Columns[k]
-			return s.LevelOf(next) == s.LevelOf(col)+1 && next.Stats.Words == 0 && next.Stats.Max < vocab.MaxColumns &&
+			smallNumbers := next.Stats.Words == 0 && next.Stats.Max < vocab.MaxColumns
+			return s.LevelOf(next) == s.LevelOf(col)+1 && smallNumbers &&
 				e.GroupCount(keys) < e.GroupCount(traits.Without(keys, c))*e.GroupCount([]int{c})
 		})
 }
