@@ -13,27 +13,30 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// namedBy finds the separator of strings that say on one topic who they are about, and then what: shed:open, Kitchen
-// ON. "" if they do not.
-func namedBy(list []payload.Sample) string {
+// nameSeparator returns the separator of payloads that start with a device name, or "": shed:open, Kitchen ON.
+func nameSeparator(list []payload.Sample) string {
+	const maxParts = 4
+	phrase := func(p string) bool { return strings.ContainsAny(strings.TrimSpace(p), " \"\n") }
 	for _, separator := range []string{",", ";", "|", ":", " "} {
 		n, first, names, rests := 0, map[string]string{}, map[string]int{}, map[string]bool{}
 		differ := false
 		for _, s := range list {
 			parts := strings.Split(strings.TrimSpace(string(s.Payload)), separator)
-			if n = cmp.Or(n, len(parts)); len(parts) != n || n < 2 || n > 4 ||
-				!vocab.BeginsWithWord.MatchString(parts[0]) || payload.Opposites(parts[0], parts[0]) ||
-				slices.ContainsFunc(parts, func(p string) bool {
-					return strings.ContainsAny(strings.TrimSpace(p), " \"\n")
-				}) {
+			n = cmp.Or(n, len(parts))
+			fits := len(parts) == n && n >= 2 && n <= maxParts
+			named := fits && vocab.BeginsWithWord.MatchString(parts[0]) && !payload.Opposites(parts[0], parts[0])
+			if !named || slices.ContainsFunc(parts, phrase) {
 				n = 0
 				break
 			}
 			first[s.Topic] = cmp.Or(first[s.Topic], parts[0])
 			differ, names[parts[0]], rests[parts[n-1]] = differ || first[s.Topic] != parts[0], names[parts[0]]+1, true
 		}
-		if n > 0 && differ && len(rests) > 1 && len(names) < len(list) &&
-			(separator != " " || len(names) > 2 && !slices.ContainsFunc(slices.Collect(maps.Keys(rests)), isProse)) {
+		namesRecur := differ && len(names) < len(list)
+		if n == 0 || !namesRecur || len(rests) < 2 {
+			continue
+		}
+		if separator != " " || len(names) > 2 && !slices.ContainsFunc(slices.Collect(maps.Keys(rests)), isProse) {
 			return separator
 		}
 	}
@@ -45,9 +48,9 @@ func isProse(word string) bool {
 	return !payload.Opposites(word, word) && !vocab.OneNumber.MatchString(word)
 }
 
-// leaveShortLines leaves out lines with fewer values than their senders mostly write, as the agent does later. Where
-// some senders never write more, or the length is another one each time, all lines stay.
-func (a *grouper) leaveShortLines(g *model.Group) {
+// dropShortLines drops lines with fewer values than usual, as the agent will. All lines stay if some senders never
+// write more, or if the length varies widely.
+func (a *grouper) dropShortLines(g *model.Group) {
 	most, senders := 0, map[string]int{}
 	for _, s := range g.Samples {
 		for _, d := range s.Docs {
@@ -75,7 +78,7 @@ func (a *grouper) leaveShortLines(g *model.Group) {
 		model.EdgeFile)
 }
 
-// haveShifted reports that each short line ends as the full one before it does, and not as that is in the same place.
+// haveShifted reports values missing mid-line: each short line ends like the previous full line, at an earlier index.
 func haveShifted(list []payload.Sample, full int) (shifted bool) {
 	before := map[string][]decode.Value{} // by topic
 	for _, s := range list {

@@ -11,10 +11,15 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// The first level of topics needs more than the others before it is taken for names of devices.
+const (
+	minSiblings = 3   // similar first levels that are devices whatever their names
+	minPrefix   = 3   // length of a meaningful common prefix
+	mostTopics  = 0.6 // share of common topics in similar subtrees
+)
 
-// wideEnough reports whether the first level of topics may be variable: if not, the agent would read all of a broker.
-func (a *grouper) wideEnough(set []*Node) bool {
+// firstLevelMayVary reports whether the first topic level may be a wildcard. It needs more evidence than other levels,
+// because the agent could end up subscribing to the whole broker.
+func (a *grouper) firstLevelMayVary(set []*Node) bool {
 	ids := 0
 	for _, n := range set {
 		if n.isID() {
@@ -27,12 +32,17 @@ func (a *grouper) wideEnough(set []*Node) bool {
 			names[i] = n.Text
 		}
 		start := vocab.CommonStart(names)
-		return ids == len(set) && (catalog.Wordy.MatchString(start) || len(start) > 3) ||
-			sameMessages(set) && (len(allKeys(set[0].shapes())) > 2 || vocab.IsHardID(names[0]) ||
-				len(set) > 2 && vocab.AnyNamesQuantity(set[0].members())) || shareMeasurements(set)
+		numbered := ids == len(set) && (catalog.Wordy.MatchString(start) || len(start) > minPrefix)
+		sensors := len(set) >= minSiblings && vocab.AnyNamesQuantity(set[0].fields())
+		distinctive := len(allKeys(set[0].shapes())) > 2 || vocab.IsHardID(names[0]) || sensors
+		sameDevices := distinctive && sameMessages(set)
+		return numbered || sameDevices || shareMeasurements(set)
 	}
-	return ids*2 >= len(set) || len(set) >= 3 || narrow(set) || sameMessages(set) || sameMeasurements(set) ||
-		sameLines(set) || namesakes(set)
+	if ids*2 >= len(set) || len(set) >= minSiblings || distinctiveTopics(set) {
+		return true
+	}
+	samePayloads := sameMessages(set) || sameMeasurements(set) || sameLines(set)
+	return samePayloads || similarSubtrees(set)
 }
 
 // shareMeasurements reports topics of one level whose messages have three measurements in common: one has no more
@@ -40,9 +50,9 @@ func (a *grouper) wideEnough(set []*Node) bool {
 func shareMeasurements(set []*Node) bool {
 	common := maps.Clone(allKeys(set[0].shapes()))
 	for _, n := range set {
-		own := allKeys(n.shapes())
+		own, namedLeaf := allKeys(n.shapes()), len(n.children) == 0 && !vocab.IsKnownWord(n.Text)
 		maps.DeleteFunc(common, func(key string, _ bool) bool {
-			return !own[key] || !vocab.NamesQuantity(key) || len(n.children) > 0 || vocab.IsKnownWord(n.Text)
+			return !namedLeaf || !own[key] || !vocab.NamesQuantity(key)
 		})
 	}
 	numbered := !slices.ContainsFunc(set, func(n *Node) bool { return !vocab.SameStem(n.Text, set[0].Text) })
@@ -54,14 +64,14 @@ func shareMeasurements(set []*Node) bool {
 // kitchen/temperature.
 func sameMeasurements(set []*Node) bool {
 	first := set[0]
-	named := vocab.AnyNamesQuantity(first.members()) ||
+	named := vocab.AnyNamesQuantity(first.fields()) ||
 		!slices.ContainsFunc(first.children, func(k *Node) bool {
 			return !k.hasValue() || !k.Level.NamesQuantity() && vocab.MeasureIn(k.Text) == ""
 		})
 	return named && slices.ContainsFunc(set, func(n *Node) bool { return model.IsOwnName(n.Text) }) &&
 		!slices.ContainsFunc(set, func(n *Node) bool {
-			return len(n.samples) > 0 || vocab.IsKnownWord(n.Text) && !vocab.MayBeHomonym(n.Text) ||
-				!sameTopics(first.shapes(), n.shapes()) || !maps.Equal(first.members(), n.members())
+			notDevice := len(n.samples) > 0 || vocab.IsKnownWord(n.Text) && !vocab.MayBeHomonym(n.Text)
+			return notDevice || !sameTopics(first.shapes(), n.shapes()) || !maps.Equal(first.fields(), n.fields())
 		})
 }
 
@@ -75,9 +85,9 @@ func sameLines(set []*Node) bool {
 	return !slices.ContainsFunc(set, func(n *Node) bool { return !lines(n) || !sameTopics(set[0].shapes(), n.shapes()) })
 }
 
-// namesakes reports names that have nearly the same topics, four of them. Fewer do where they begin alike:
+// similarSubtrees reports names that share most of their topics, at least four. Fewer suffice with a common prefix:
 // battery_house, battery_bow.
-func namesakes(set []*Node) bool {
+func similarSubtrees(set []*Node) bool {
 	var names []string
 	for _, n := range set {
 		names = append(names, n.Text)
@@ -85,10 +95,12 @@ func namesakes(set []*Node) bool {
 	start := vocab.CommonStart(names)
 	return !slices.ContainsFunc(set, func(n *Node) bool {
 		share, common := vocab.Similarity(paths(set[0]), paths(n))
-		if len(start) < 3 {
-			return share < 0.6 || common < 4
+		if len(start) < minPrefix {
+			return share < mostTopics || common < 4
 		}
-		return (share < 0.6 || common < 3) && (share < 1 || common < 2 && !strings.ContainsAny(start, "-_"))
+		dissimilar := share < mostTopics || common < 3
+		weakMatch := share < 1 || common < 2 && !strings.ContainsAny(start, "-_")
+		return dissimilar && weakMatch
 	})
 }
 
@@ -104,28 +116,28 @@ func paths(n *Node) map[string]bool {
 // sameMessages reports names below which each message has the same fields, two or more: kueche/klima, bad/klima.
 func sameMessages(set []*Node) bool {
 	first := allKeys(set[0].shapes())
-	return len(first) > 1 && (!first["/+"] || len(first) > 3 && !first["/+0"]) &&
-		!slices.ContainsFunc(set, func(n *Node) bool {
-			return !sameTopics(set[0].shapes(), n.shapes()) || !maps.Equal(first, allKeys(n.shapes())) ||
-				vocab.IsKnownWord(n.Text) && len(first) < manyFields
-		})
+	distinctive := !first["/+"] || len(first) > 3 && !first["/+0"]
+	return len(first) > 1 && distinctive && !slices.ContainsFunc(set, func(n *Node) bool {
+		return !sameLayout(set[0], n) || vocab.IsKnownWord(n.Text) && len(first) < manyFields
+	})
 }
 
-// narrow reports names whose topics are the same, three or more, or with two fixed levels or more: nothing else on a
-// broker will look like them.
-func narrow(set []*Node) bool {
+// distinctiveTopics reports names with the same topics, where there are at least three or they have at least two
+// fixed levels. Nothing else on a broker will match them.
+func distinctiveTopics(set []*Node) bool {
 	shapes := set[0].shapes()
 	for path := range shapes {
-		if n := len(strings.FieldsFunc(path, func(r rune) bool { return strings.ContainsRune("/+", r) })); n == 0 &&
-			len(shapes) <= manyFields || n == 1 && len(shapes) < 3 {
+		fixed := len(strings.FieldsFunc(path, func(r rune) bool { return strings.ContainsRune("/+", r) }))
+		onlyWildcards := fixed == 0 && len(shapes) <= manyFields
+		if onlyWildcards || fixed == 1 && len(shapes) < 3 {
 			return false
 		}
 	}
 	return len(shapes) > 1 && !slices.ContainsFunc(set, func(n *Node) bool { return !sameTopics(shapes, n.shapes()) })
 }
 
-// fields are the names in the messages below a node.
-func (n *Node) members() map[string]bool {
+// fields returns the field names in the messages below a node.
+func (n *Node) fields() map[string]bool {
 	out := allKeys(n.shapes())
 	for _, s := range n.shapes() {
 		maps.Copy(out, s.numbers)

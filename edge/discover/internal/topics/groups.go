@@ -25,11 +25,11 @@ func (a *grouper) skip(u model.Unread) {
 	a.Unread = append(a.Unread, u)
 }
 
-// buildGroups sorts messages by topic pattern and by how they are written.
+// buildGroups groups messages by topic pattern and format.
 func (a *grouper) buildGroups(messages []payload.Sample) (out []*model.Group) {
 	root := &Node{}
 	a.findNodes(messages)
-	ofProduct := map[string]bool{} // by topic: its last level is a value of one
+	ofProduct := map[string]bool{} // by topic: its last level names a value of a known product
 	for _, s := range messages {
 		m := s.Message
 		levels, d := a.recognise(m.Topic)
@@ -44,12 +44,13 @@ func (a *grouper) buildGroups(messages []payload.Sample) (out []*model.Group) {
 		if _, seen := ofProduct[m.Topic]; !seen {
 			ofProduct[m.Topic] = namesValue(m)
 		}
-		if e := a.Described[m.Topic]; len(e) > 0 && e[0].Known && !vocab.IsHardID(levels[len(levels)-1].Text) ||
-			ofProduct[m.Topic] {
+		e := a.Described[m.Topic]
+		described := len(e) > 0 && e[0].Known && !vocab.IsHardID(levels[len(levels)-1].Text)
+		if described || ofProduct[m.Topic] {
 			levels[len(levels)-1].Known = true
 		}
 		if d == nil {
-			withoutSentence(levels, m.Payload)
+			wildcardSentenceLevel(levels, m.Payload)
 		}
 		n := root
 		who := ""
@@ -57,7 +58,7 @@ func (a *grouper) buildGroups(messages []payload.Sample) (out []*model.Group) {
 			if n = n.child(l); l.Variable {
 				who += "/" + strings.Join(l.Names, "")
 			} else if who != "" {
-				n.below(who)
+				n.addParent(who)
 			}
 		}
 		n.samples = append(n.samples, s)
@@ -81,14 +82,13 @@ func (a *grouper) buildGroups(messages []payload.Sample) (out []*model.Group) {
 			out = append(out, g)
 		}
 	})
-	return withSlashes(ownTopics(out))
+	return mergeSlashedNames(splitProtobufTypes(out))
 }
 
-// withSlashes puts groups together whose messages are the same, while their topics have different numbers of levels:
-// people write slashes into names, too.
-func withSlashes(list []*model.Group) (out []*model.Group) {
+// mergeSlashedNames merges groups with the same messages at different topic depths: device names may contain slashes.
+func mergeSlashedNames(list []*model.Group) (out []*model.Group) {
 	for _, g := range list {
-		i := slices.IndexFunc(out, func(o *model.Group) bool { return sameBut(o, g) })
+		i := slices.IndexFunc(out, func(o *model.Group) bool { return differOnlyInDepth(o, g) })
 		if i < 0 {
 			out = append(out, g)
 			continue
@@ -109,11 +109,14 @@ func withSlashes(list []*model.Group) (out []*model.Group) {
 	return out
 }
 
-// sameBut reports messages that differ in nothing but the number of levels of their topics.
-func sameBut(g *model.Group, o *model.Group) bool {
-	if len(g.Levels) == len(o.Levels) && !g.Levels[len(g.Levels)-1].Rest || g.Format != o.Format ||
-		g.Format.Name != "json" || g.Shared || o.Shared || g.Profile != o.Profile || g.IsSingleValue() ||
-		o.IsSingleValue() {
+// differOnlyInDepth reports groups that differ only in their number of topic levels.
+func differOnlyInDepth(g *model.Group, o *model.Group) bool {
+	sameDepth := len(g.Levels) == len(o.Levels) && !g.Levels[len(g.Levels)-1].Rest
+	if sameDepth || g.Format != o.Format || g.Profile != o.Profile {
+		return false
+	}
+	objects := func(g *model.Group) bool { return g.Format.Name == "json" && !g.Shared && !g.IsSingleValue() }
+	if !objects(g) || !objects(o) {
 		return false
 	}
 	if n := model.CommonLevels(g.Levels, o.Levels); n == 0 || n == min(len(g.Levels), len(o.Levels)) { // one would have no name
@@ -126,25 +129,28 @@ func sameBut(g *model.Group, o *model.Group) bool {
 	keys := ShapeOf(g.Samples).Keys
 	share, common := vocab.Similarity(keys, ShapeOf(o.Samples).Keys)
 	named := !vocab.IsKnownWord(g.Levels[len(g.Levels)-1].Text) && !vocab.IsKnownWord(o.Levels[len(o.Levels)-1].Text)
-	return common > 2 && share >= mostFields ||
-		common == 2 && share == 1 && named && !slices.ContainsFunc(slices.Collect(maps.Keys(keys)), func(key string) bool {
-			return !vocab.NamesQuantity(key)
-		})
+	if common > 2 {
+		return share >= mostFields
+	}
+	samePair := common == 2 && share == 1
+	return samePair && named && !slices.ContainsFunc(slices.Collect(maps.Keys(keys)), func(key string) bool {
+		return !vocab.NamesQuantity(key)
+	})
 }
 
-// markerField is a field that all messages of a group have, the least usual one; "" if there is none.
+// markerField returns the longest-named specific field that every message of a group has, or "".
 func markerField(g *model.Group) (where string) {
 	for _, k := range payload.FieldOf(g.Samples).Children {
-		if k.Count == len(g.Samples) && k.Stats.Nulls == 0 && vocab.PlainKey.MatchString(k.Key) &&
-			!vocab.TimeNames.MatchString(vocab.Snake(k.Key)) && !vocab.ValueAttribute.MatchString(k.Key) &&
-			len("@."+k.Key) > len(where) {
+		usable := k.Count == len(g.Samples) && k.Stats.Nulls == 0 && vocab.PlainKey.MatchString(k.Key)
+		generic := vocab.TimeNames.MatchString(vocab.Snake(k.Key)) || vocab.ValueAttribute.MatchString(k.Key)
+		if usable && !generic && len("@."+k.Key) > len(where) {
 			where = "@." + k.Key
 		}
 	}
 	return where
 }
 
-// splitByFormat parts a group by how its messages are written.
+// splitByFormat splits a group by payload format.
 func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	if slices.ContainsFunc(g.Samples, func(s payload.Sample) bool { return s.Format == model.RawForm }) {
 		return a.asBytes(g)
@@ -158,7 +164,7 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	if spoken := func(s payload.Sample) bool {
 		return s.Format.Name == "pairs" && s.Format.Separator == " "
 	}; slices.ContainsFunc(g.Samples, spoken) {
-		for i, s := range g.Samples { // what can be read in two ways is read as the others
+		for i, s := range g.Samples { // read ambiguous payloads like the others
 			if t := s.As("pairs", " "); s.Format.Name != "json" && payload.AreSpoken(t.Docs) {
 				g.Samples[i] = t
 			}
@@ -205,10 +211,12 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	}); part.Format.Name == "pairs" && len(usual)*4 >= len(text)*3 { // beside a greeting at the start
 		part.Samples, ownTexts = usual, nil
 	}
-	word := len(out) > 0 && (out[0].Format.Name != "json" || len(ownTexts) > 1 || !hasSeveralValues(&part))
-	if len(ownTexts) > 1 || word ||
-		part.Format.Name == "csv" &&
-			(part.Format.Separator == " " && part.LineLength() == 0 || model.HaveDecimalComma(texts(&part))) { // now a value, now a sentence with commas
+	mixed := len(ownTexts) > 1 // sometimes a value, sometimes a sentence with commas
+	word := false
+	if len(out) > 0 {
+		word = out[0].Format.Name != "json" || mixed || !hasSeveralValues(&part)
+	}
+	if mixed || word || onlyLooksLikeCSV(&part) {
 		part.Format = payload.Format{Name: "text", Encoding: text[0].Format.Encoding}
 		for i := range part.Samples {
 			s := &part.Samples[i]
@@ -216,14 +224,14 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 			*s = s.As("text", "")
 		}
 	}
-	if separator := namedBy(part.Samples); part.Format.Name == "text" && len(out) == 0 && separator != "" {
+	if separator := nameSeparator(part.Samples); part.Format.Name == "text" && len(out) == 0 && separator != "" {
 		for i, s := range part.Samples {
 			part.Samples[i] = s.As("csv", strings.TrimSuffix(separator, ","))
 		}
 		part.Format, part.Named = part.Samples[0].Format, true
 	}
 	if part.Format.Name == "csv" && !part.Format.Header && part.LineLength() == 0 {
-		a.leaveShortLines(&part)
+		a.dropShortLines(&part)
 	}
 	if word { // a word among JSON messages: read as JSON, so that the others are not taken for it
 		part.Shared, part.Format.Name = true, "json"
@@ -231,7 +239,15 @@ func (a *grouper) splitByFormat(g *model.Group) (out []*model.Group) {
 	return append(out, &part)
 }
 
-// hasSeveralValues reports strings that are readings, and no greeting: pairs, CSV or lines, with numbers that change.
+// onlyLooksLikeCSV reports sentences, or numbers with a decimal comma, that were parsed as CSV.
+func onlyLooksLikeCSV(g *model.Group) bool {
+	if g.Format.Name != "csv" {
+		return false
+	}
+	return g.Format.Separator == " " && g.LineLength() == 0 || model.HaveDecimalComma(texts(g))
+}
+
+// hasSeveralValues reports text that holds readings rather than a greeting: pairs, CSV or lines with changing numbers.
 func hasSeveralValues(g *model.Group) bool {
 	first := string(g.Samples[0].Payload)
 	several := g.Format.Name != "text" ||
@@ -241,19 +257,20 @@ func hasSeveralValues(g *model.Group) bool {
 	})
 }
 
-// joinEmptyLists takes an empty list for one of objects, where the other messages have such.
+// joinEmptyLists treats an empty list as a list of objects if other messages have objects.
 func joinEmptyLists(g *model.Group) {
 	objects := slices.ContainsFunc(g.Samples, func(s payload.Sample) bool {
 		return s.Format.Name == "json" && !s.Format.List
 	})
 	for i := range g.Samples {
-		if s := &g.Samples[i]; objects && s.Format.List && len(s.Docs) == 1 && len(s.Docs[0].Members) == 0 {
+		s := &g.Samples[i]
+		if empty := s.Format.List && len(s.Docs) == 1 && len(s.Docs[0].Members) == 0; objects && empty {
 			s.Format.List = false
 		}
 	}
 }
 
-// strings are the messages of a group.
+// texts returns the payloads of a group.
 func texts(g *model.Group) (out []string) {
 	for _, s := range g.Samples {
 		out = append(out, string(s.Payload))
@@ -261,7 +278,7 @@ func texts(g *model.Group) (out []string) {
 	return out
 }
 
-// Forms returns how the messages of a topic are written, the most frequent first.
+// Forms returns the formats of samples, the most frequent first.
 func Forms(list []payload.Sample) (out []payload.Format) {
 	n := map[payload.Format]int{}
 	for i := range list {
@@ -279,7 +296,7 @@ func Forms(list []payload.Sample) (out []payload.Format) {
 	return out
 }
 
-// namesValue reports a message whose topic ends in what a product calls one of its values: that level is no device.
+// namesValue reports a topic whose last level is a value name of a known product, and so not a device.
 func namesValue(m *recording.Message) bool {
 	last := m.Topic[strings.LastIndexByte(m.Topic, '/')+1:]
 	return slices.ContainsFunc(catalog.Profiles(), func(p catalog.Profile) bool {
@@ -288,13 +305,13 @@ func namesValue(m *recording.Message) bool {
 	})
 }
 
-// ownTopics parts messages of several types that would share a pattern. Protobuf does not say its type: each would be
-// read as the other, too.
-func ownTopics(list []*model.Group) (out []*model.Group) {
+// splitProtobufTypes gives different Protobuf types separate patterns. A payload does not state its type, so under a
+// shared pattern each would also be decoded as the other.
+func splitProtobufTypes(list []*model.Group) (out []*model.Group) {
 	for _, g := range list {
 		others := slices.DeleteFunc(slices.Clone(list), func(o *model.Group) bool {
-			return g.Format.Message == "" || o.Format.Message == "" || o.Format.Message == g.Format.Message ||
-				model.TopicFilter(o.Levels) != model.TopicFilter(g.Levels)
+			otherType := g.Format.Message != "" && o.Format.Message != "" && o.Format.Message != g.Format.Message
+			return !otherType || model.TopicFilter(o.Levels) != model.TopicFilter(g.Levels)
 		})
 		if len(others) == 0 {
 			out = append(out, g)
@@ -323,7 +340,7 @@ func sendsOn(g *model.Group, levels []model.Level) bool {
 	return slices.ContainsFunc(g.Samples, func(s payload.Sample) bool { return topics.Has(s.Topic) })
 }
 
-// asBytes makes a group of bytes. Where that was said of only some of its topics, each topic gets a mapping of its own.
+// asBytes makes a group of raw payloads. If only some topics are raw, each of them gets its own mapping.
 func (a *grouper) asBytes(g *model.Group) (out []*model.Group) {
 	rest, byTopic := *g, map[string]*model.Group{}
 	if rest.Samples = slices.DeleteFunc(slices.Clone(g.Samples), func(s payload.Sample) bool {

@@ -11,19 +11,21 @@ import (
 	"signalbox/engine/errcode"
 )
 
+// Fits reports whether a topic starts with a --devices pattern.
 func Fits(d model.Devices, topic []string) bool {
 	for i, want := range strings.Split(string(d), "/") {
 		if want == "#" {
 			break
 		}
-		if i >= len(topic) || want != topic[i] && want != "+" && !vocab.LevelName.MatchString(want) {
+		wildcard := want == "+" || vocab.LevelName.MatchString(want)
+		if i >= len(topic) || want != topic[i] && !wildcard {
 			return false
 		}
 	}
 	return true
 }
 
-// mark writes it into the levels of a topic that it fits.
+// mark applies a --devices pattern to the levels of a matching topic.
 func mark(d model.Devices, topic []string, levels []model.Level) {
 	parts := strings.Split(string(d), "/")
 	for i := range levels {
@@ -39,8 +41,7 @@ func mark(d model.Devices, topic []string, levels []model.Level) {
 	}
 }
 
-// declaredLevels are the levels of a topic as people have said them; the last one who speaks of a level counts. nil
-// if nobody has.
+// declaredLevels returns a topic's levels as the user declared them, or nil. For each level the last pattern wins.
 func declaredLevels(list []model.Devices, topic string) (levels []model.Level) {
 	parts := strings.Split(topic, "/")
 	for _, d := range list {
@@ -54,7 +55,7 @@ func declaredLevels(list []model.Devices, topic string) (levels []model.Level) {
 	return levels
 }
 
-// FitSome says which of them no message fits.
+// FitSome returns an error for the first pattern that matches no message.
 func FitSome(list []model.Devices, messages []recording.Message) error {
 	for _, d := range list {
 		if len(messages) > 0 && !slices.ContainsFunc(messages, func(m recording.Message) bool {

@@ -10,13 +10,16 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
+// minHexAddress is the length from which a name that starts with hex letters may be an address.
+const minHexAddress = 8
+
 // nameLevels names the variable levels of a topic. plain says that its messages have one value each.
 func nameLevels(levels []model.Level, plain bool) {
 	var taken []string
 	last := -1
 	number := func(n string) bool { return vocab.Digits.MatchString(n) }
 	for i, l := range levels {
-		if l.Variable && !l.Rest && (last < 0 || !slices.ContainsFunc(l.Names, number)) {
+		if single := l.Variable && !l.Rest; single && (last < 0 || !slices.ContainsFunc(l.Names, number)) {
 			last = i
 		}
 		if slices.Contains(taken, l.Name) && l.Name != model.AnyLevel { // a shorter topic gave it to the level before
@@ -46,23 +49,25 @@ func nameLevels(levels []model.Level, plain bool) {
 		}
 		name := "device"
 		stem := strings.TrimRight(vocab.CommonStart(l.Names), "-_ ")
+		hasStem := vocab.Letters.MatchString(stem) && len(stem) < len(l.Names[0])
+		address := len(l.Names[0]) >= minHexAddress && strings.Trim(stem, "abcdefABCDEF") == "" ||
+			vocab.Token.MatchString(l.Names[0])
+		numbers := !slices.ContainsFunc(l.Names, func(n string) bool { return !number(n) })
+		afterThing := vocab.DoorName.MatchString(before) || vocab.MachineWord.MatchString(before)
+		afterUserWord := i > 0 && levels[i-1].UserSet && vocab.Letters.MatchString(before)
 		switch {
-		case vocab.Letters.MatchString(stem) && len(stem) < len(l.Names[0]) &&
-			(len(l.Names[0]) < 8 || strings.Trim(stem, "abcdefABCDEF") != "") && !vocab.Token.MatchString(l.Names[0]): // freezer1, freezer2, and no address
+		case hasStem && !address: // freezer1, freezer2
 			name = vocab.Snake(stem)
-		case (vocab.DoorName.MatchString(before) || vocab.MachineWord.MatchString(before)) && !plain &&
-			!slices.ContainsFunc(l.Names, func(n string) bool { return !number(n) }):
+		case afterThing && !plain && numbers:
 			name = vocab.Snake(before)
-		case len(taken) > 0 && !slices.ContainsFunc(l.Names, func(n string) bool { return !number(n) }) &&
-			!vocab.KindName.MatchString(before):
+		case len(taken) > 0 && numbers && !vocab.KindName.MatchString(before):
 			name = "channel"
 		case vocab.Plural.MatchString(before) && before != "gps" && !vocab.GenericValue.MatchString(vocab.Singular(before)):
 			name = vocab.Snake(vocab.Singular(before))
 		case (vocab.KindName.MatchString(before) || vocab.AreaName.MatchString(before)) &&
 			slices.ContainsFunc(l.Names, vocab.IsID):
 			name = vocab.Snake(before)
-		case i > 0 && levels[i-1].UserSet && !plain && vocab.Letters.MatchString(before) &&
-			!slices.ContainsFunc(l.Names, func(n string) bool { return !number(n) }): // oven 1 is not room 1
+		case afterUserWord && !plain && numbers: // oven 1 is not room 1
 			name = vocab.Snake(before) + map[bool]string{true: "_device"}[vocab.IsKnownWord(before)]
 		case i < last:
 			name = "site"

@@ -12,9 +12,8 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// The router of a vehicle may pass on the sentences of its receiver for GPS. The standard says what they mean.
-
-// asNMEA reads a group in that way, nil = its messages are others.
+// asNMEA parses a group as NMEA sentences, which a vehicle's router may forward from its GPS. It returns nil for
+// others.
 func asNMEA(g *model.Group) *model.Group {
 	if !slices.ContainsFunc(g.Samples, func(s payload.Sample) bool { return bytes.HasPrefix(s.Payload, []byte("$")) }) {
 		return nil
@@ -32,19 +31,20 @@ func asNMEA(g *model.Group) *model.Group {
 			}
 		}
 	}
-	if out.Samples == nil || read*4 < len(g.Samples)*3 { // a serial line spoils some
+	if out.Samples == nil || read*4 < len(g.Samples)*3 { // a serial line may corrupt some
 		return nil
 	}
 	return &out
 }
 
-// noteSentences names those of such a group whose values get no column.
+// noteSentences reports the NMEA sentences that get no columns.
 func (a *grouper) noteSentences(g *model.Group) {
 	var names []string
 	for _, text := range texts(g) {
 		for line := range strings.Lines(text) {
-			if name, _, is := strings.Cut(line, ","); is && !vocab.FixTerm.MatchString(name) &&
-				!slices.Contains(names, name) && len(names) < payload.MaxDistinct {
+			name, _, found := strings.Cut(line, ",")
+			unread := found && !vocab.FixTerm.MatchString(name)
+			if unread && !slices.Contains(names, name) && len(names) < payload.MaxDistinct {
 				names = append(names, name)
 			}
 		}
@@ -56,11 +56,11 @@ func (a *grouper) noteSentences(g *model.Group) {
 	}
 }
 
-// withoutSentence makes one topic of those that end with the name of their sentence: bus/7/GPRMC, bus/7/gga.
-func withoutSentence(levels []model.Level, payload []byte) {
+// wildcardSentenceLevel merges topics that end with their sentence name: bus/7/GPRMC, bus/7/gga.
+func wildcardSentenceLevel(levels []model.Level, payload []byte) {
 	last, start := &levels[len(levels)-1], string(payload[:min(len(payload), len("$GPRMC"))])
-	if len(levels) > 1 && !last.UserSet && len(last.Text) >= len("RMC") && strings.HasPrefix(start, "$G") &&
-		strings.HasSuffix(start, strings.ToUpper(last.Text)) {
+	candidate := len(levels) > 1 && !last.UserSet && len(last.Text) >= len("RMC")
+	if candidate && strings.HasPrefix(start, "$G") && strings.HasSuffix(start, strings.ToUpper(last.Text)) {
 		*last = model.Level{Variable: true, Name: model.AnyLevel, Names: []string{last.Text}}
 	}
 }

@@ -13,15 +13,13 @@ import (
 	"signalbox/edge/discover/internal/vocab"
 )
 
-// What messages look like says whether the names of their topics are devices or measurements.
-
-// shape is what messages look like.
+// shape summarizes the structure of messages. It shows whether topic levels name devices or measurements.
 type shape struct {
-	Keys  map[string]bool // of JSON, without those that many messages have
-	plain *payload.Stats  // one value a message
-	unit  string          // that a field beside it names
+	Keys  map[string]bool // JSON fields, except ubiquitous ones
+	plain *payload.Stats  // set for single-value messages
+	unit  string          // from a field beside that value
 
-	numbers map[string]bool // those of keys that have measurements
+	numbers map[string]bool // fields that hold measurements
 }
 
 func ShapeOf(list []payload.Sample) *shape {
@@ -33,8 +31,8 @@ func ShapeOf(list []payload.Sample) *shape {
 					s.plain = &payload.Stats{}
 				}
 				for _, k := range m.Docs[i].Members {
-					if vocab.UnitName.MatchString(vocab.Snake(k.Key)) ||
-						s.unit == "" && k.Kind == decode.Text && len(k.Text) > 0 && vocab.IsUnitText(k.Text) {
+					mayBeUnit := s.unit == "" && k.Kind == decode.Text && len(k.Text) > 0
+					if vocab.UnitName.MatchString(vocab.Snake(k.Key)) || mayBeUnit && vocab.IsUnitText(k.Text) {
 						s.unit = k.Text
 					}
 				}
@@ -51,74 +49,81 @@ func ShapeOf(list []payload.Sample) *shape {
 	return s
 }
 
-// numbersOf lists the fields of a document that have a number, and are no id, time or count of messages.
+// numbersOf collects the numeric fields of a document, except IDs, times and message counters.
 func numbersOf(v *decode.Value, out map[string]bool) {
 	for i := range v.Members {
 		m := &v.Members[i]
-		if name := vocab.Snake(m.Key); m.Kind == decode.Word && m.Key != "" && !vocab.TimeNames.MatchString(name) &&
-			!vocab.NotAveraged.MatchString(name) && !vocab.ValueAttribute.MatchString(name) {
+		name := vocab.Snake(m.Key)
+		measured := m.Kind == decode.Word && m.Key != "" && !vocab.TimeNames.MatchString(name)
+		if measured && !vocab.NotAveraged.MatchString(name) && !vocab.ValueAttribute.MatchString(name) {
 			out[name] = true
 		}
 		numbersOf(m, out)
 	}
 }
 
-// measureOthers reports two kinds of messages of which each has numbers, and none that the other has. In streams of
-// their own they are right, whether they are of one device or of two.
-func measureOthers(s, t *shape) bool {
+// disjointMeasurements reports two shapes that both have measurements, but none in common. Separate streams are
+// correct for them, whether they come from one device or two.
+func disjointMeasurements(s, t *shape) bool {
 	_, common := vocab.Similarity(s.numbers, t.numbers)
 	return len(s.numbers) > 0 && len(t.numbers) > 0 && common == 0
 }
 
-// measureLittleAlike reports subtrees with one topic each, in whose messages few numbers have the same name: of the
-// weather, and of the water.
-func measureLittleAlike(s, t map[string]*shape) bool {
+// fewCommonMeasurements reports single-topic subtrees that share few measurements, such as weather and water.
+func fewCommonMeasurements(s, t map[string]*shape) bool {
+	const minMeasurements, fewInCommon = 4, 0.25
+	if len(s) != 1 || len(t) != 1 {
+		return false
+	}
 	for path, x := range s {
-		if y := t[path]; y != nil && len(s) == 1 && len(t) == 1 && min(len(x.numbers), len(y.numbers)) > 0 &&
-			len(x.numbers)+len(y.numbers) > 3 {
+		y := t[path]
+		if y != nil && min(len(x.numbers), len(y.numbers)) > 0 && len(x.numbers)+len(y.numbers) >= minMeasurements {
 			share, _ := vocab.Similarity(x.numbers, y.numbers)
-			return share < 0.25
+			return share < fewInCommon
 		}
 	}
 	return false
 }
 
-// sameFields reports messages that look alike. Lines of values always do, so of things that are not near each other
-// they say nothing.
+// sameFields reports messages with similar fields. CSV lines always look alike, so they count only for related topics.
 func sameFields(x, y map[string]bool, near bool) bool {
 	share, _ := vocab.Similarity(x, y)
-	return share >= 0.5 && (near || !x["/+"])
+	return share >= halfOfFields && (near || !x["/+"])
 }
 
-// otherKinds reports two words whose devices measure nothing alike, and have no name in common.
-func otherKinds(x, y *Node) bool {
-	if x.isID() || y.isID() || len(x.children) < 2 && !slices.ContainsFunc(x.children, (*Node).isID) ||
-		len(y.children) < 2 && !slices.ContainsFunc(y.children, (*Node).isID) {
+// groupsDevices reports a word with an ID or several names below it.
+func (n *Node) groupsDevices() bool {
+	return !n.isID() && (len(n.children) > 1 || slices.ContainsFunc(n.children, (*Node).isID))
+}
+
+// differentKinds reports two words for different kinds of device, or whose devices share no measurement and no name.
+func differentKinds(x, y *Node) bool {
+	if !x.groupsDevices() || !y.groupsDevices() {
 		return false
 	}
-	if one, other := vocab.Singular(vocab.Snake(x.Text)), vocab.Singular(vocab.Snake(y.Text)); vocab.IsKind(one) &&
-		vocab.IsKind(other) && vocab.LastPart(one) != vocab.LastPart(other) && x.parents < 2 && y.parents < 2 &&
-		!slices.ContainsFunc(slices.Concat(x.children, y.children), func(k *Node) bool { return !k.isID() }) { // a fridge needs other limits than an oven
-		return true
+	one, other := vocab.Singular(vocab.Snake(x.Text)), vocab.Singular(vocab.Snake(y.Text))
+	twoKinds := vocab.IsKind(one) && vocab.IsKind(other) && vocab.LastPart(one) != vocab.LastPart(other)
+	word := func(k *Node) bool { return !k.isID() }
+	if twoKinds && max(x.parents, y.parents) < 2 && !slices.ContainsFunc(slices.Concat(x.children, y.children), word) {
+		return true // a fridge needs different limits from an oven
 	}
 	if slices.ContainsFunc(x.children, func(k *Node) bool { _, both := y.find(&k.Level); return both }) &&
-		!(x.numbersItsOwn() && y.numbersItsOwn()) {
+		!(x.hasOwnNumbering() && y.hasOwnNumbering()) {
 		return false
 	}
-	return measureOthers(x.measured(), y.measured())
+	return disjointMeasurements(x.measured(), y.measured())
 }
 
-// numbersItsOwn reports a word below which stand small numbers, and that says nothing of messages: silo 1 is not pump
-// 1.
-func (n *Node) numbersItsOwn() bool {
-	what := !vocab.IsKnownWord(n.Text) && !n.IsOfProgram() && !vocab.NamesQuantity(n.Text) ||
-		vocab.ActuatorName.MatchString(n.Text) || vocab.KindName.MatchString(n.Text)
-	return what && !slices.ContainsFunc(n.children, func(k *Node) bool {
+// hasOwnNumbering reports a word for a thing with small numbers below it: silo/1 is not pump/1.
+func (n *Node) hasOwnNumbering() bool {
+	unknown := !vocab.IsKnownWord(n.Text) && !n.IsOfProgram() && !vocab.NamesQuantity(n.Text)
+	thing := unknown || vocab.ActuatorName.MatchString(n.Text) || vocab.KindName.MatchString(n.Text)
+	return thing && !slices.ContainsFunc(n.children, func(k *Node) bool {
 		return !vocab.Digits.MatchString(k.Text) || len(k.Text) > 2
 	})
 }
 
-// measured has the names of all numbers in the messages below a node. A line of values has its length for a name.
+// measured collects the measurement names below a node. A CSV line is represented by its length.
 func (n *Node) measured() *shape {
 	all := &shape{numbers: map[string]bool{}}
 	for _, k := range n.children {
@@ -136,15 +141,20 @@ func (n *Node) measured() *shape {
 	return all
 }
 
-// otherMessages reports two words below which devices send messages that have no field in common: boilers/b1 and
-// meters/m1.
-func otherMessages(x, y *Node, path string) bool {
+// disjointMessages reports two words whose devices send no field in common: boilers/b1 and meters/m1.
+func disjointMessages(x, y *Node, path string) bool {
 	s, t := x.shapes()[path].Keys, y.shapes()[path].Keys
 	_, common := vocab.Similarity(s, t)
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return common == 0 &&
-		(first == "+" && len(s) > 1 && len(t) > 1 || vocab.Numbered.MatchString(first) && len(s) > 0 && len(t) > 0) &&
-		!x.isID() && !y.isID()
+	fewest := min(len(s), len(t))
+	belowID, belowNumber := first == "+" && fewest > 1, vocab.Numbered.MatchString(first) && fewest > 0
+	devices := belowID || belowNumber
+	return common == 0 && devices && neitherIsID(x, y)
+}
+
+// sameLayout reports subtrees with the same topics and fields.
+func sameLayout(x, y *Node) bool {
+	return sameTopics(x.shapes(), y.shapes()) && maps.Equal(allKeys(x.shapes()), allKeys(y.shapes()))
 }
 
 // sameTopics reports subtrees with the same topics.
@@ -154,7 +164,7 @@ func sameTopics(s, t map[string]*shape) bool {
 	})
 }
 
-// measurements are the last levels of topics with one value each, by how far below they are; nil if there are others.
+// measurements returns the last level and depth of each single-value topic, or nil if there are other topics.
 func measurements(shapes map[string]*shape) map[string]bool {
 	out := map[string]bool{}
 	for path, s := range shapes {
@@ -167,8 +177,8 @@ func measurements(shapes map[string]*shape) map[string]bool {
 	return out
 }
 
-// onlyShape returns the shape when there is only one below a node, and what follows its name says nothing: /state. A
-// topic beside it may say its unit.
+// onlyShape returns a node's only shape, if it is at the node or at a neutral level such as /state. A sibling topic
+// with the unit is ignored.
 func onlyShape(s map[string]*shape) (out *shape) {
 	for path, sh := range s {
 		last := strings.TrimPrefix(path, "/")
@@ -184,7 +194,7 @@ func onlyShape(s map[string]*shape) (out *shape) {
 	return out
 }
 
-// quantity is what the unit says that a value measures, "" if there is none.
+// quantity returns the quantity that the value's unit implies, or "".
 func (s *shape) quantity() string {
 	if s.plain == nil {
 		return ""

@@ -14,7 +14,7 @@ import (
 
 const skipDescription = "describes devices; it has no readings"
 
-// recognise returns the levels of a topic as the user has said them, or as recognise does. A first level that a
+// recognise returns a topic's levels from an existing mapping, the user's patterns or a profile. A first level that a
 // profile knows as a device is one in all its topics.
 func (a *grouper) recognise(topic string) ([]model.Level, *catalog.TopicProfile) {
 	if old := a.oldLevels(topic); old != nil {
@@ -157,7 +157,7 @@ func contradictedBy(d *catalog.TopicProfile, topic []string) bool {
 
 func IsShared(topic string) bool { return strings.HasPrefix(topic, "$share/") }
 
-// oldLevels are the levels of a topic as the mapping has them that reads it, nil if none does.
+// oldLevels returns a topic's levels from the existing mapping that reads it, or nil.
 func (a *grouper) oldLevels(topic string) []model.Level {
 	at := slices.IndexFunc(a.oldTopics, func(t decode.Topics) bool { return t.Has(topic) })
 	if at < 0 || IsShared(a.Old[at].Topic) {
