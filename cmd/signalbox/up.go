@@ -27,7 +27,7 @@ signalbox-edge --config edge.yaml there.`
 func upCommand() *cobra.Command {
 	opt := up.Options{Folder: ".", Version: version, Show: printPlan}
 	c := &cobra.Command{Use: "up [FOLDER]", Short: "Run an agent and a core node in one process, from a folder", Long: upHelp, Args: cobra.MaximumNArgs(1)}
-	c.Flags().StringVar(&opt.Listen, "listen", "", "`address` of the web UI and API; overrides core.yaml (default 127.0.0.1:7400)")
+	c.Flags().StringVar(&opt.Listen, "listen", "", "address of the web UI and API; overrides `listen` in core.yaml (default 127.0.0.1:7400)")
 	c.Flags().BoolVar(&opt.Broker, "broker", false, "also run an embedded MQTT broker at the address in edge.yaml")
 	c.Flags().BoolVar(&opt.Verbose, "verbose", false, "print all log messages, not only errors")
 	c.RunE = func(c *cobra.Command, args []string) error {
