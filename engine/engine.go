@@ -35,7 +35,10 @@ type StreamBatch struct {
 }
 
 // imported reports a batch that has a sequence number but no agent.
-func (b *StreamBatch) imported() bool { return b.Origin.Agent == "" && b.Origin.Seq != 0 }
+func (b *StreamBatch) imported() bool { return b.Origin.Agent == "" && b.Origin.Epoch&ImportEpoch != 0 }
+
+// ImportEpoch is set in the epoch of an imported batch.
+const ImportEpoch = 1 << 62
 
 // Certified is a certified watermark of a stream: no more on-time row with a time below LowWater will come.
 // The engine subtracts each query's DELAY.

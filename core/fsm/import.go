@@ -105,7 +105,7 @@ func (m *Machine) importFrame(x *Imports, frame []byte) error {
 		return errcode.Errorf(errcode.Invalid, "imported readings must be from between 1970 and now")
 	}
 	x.From, x.To = min(cmp.Or(x.From, from), from), max(x.To, to)
-	origin := engine.Origin{Epoch: s.generation, Seq: x.Frames + 1}
+	origin := engine.Origin{Epoch: engine.ImportEpoch | s.generation, Seq: x.Frames + 1}
 	m.input.Batches = append(m.input.Batches, engine.StreamBatch{Stream: declared.Name, Rows: rows, Origin: origin})
 	s.startWatermark(declared.Name)
 	return nil
