@@ -167,7 +167,6 @@ func (d *described) dataRoutes() {
 	d.event(events, "alert", "AlertTransition")
 
 	d.post("/v1/alerts", `{"do": "silence", "match": ["alertname=Full"], "for": "1h"}`)
-	//lint:ignore SA1019 the forwarder has to keep working
 	_, err = client.New(d.base).Care(d.t.Context(), api.Care{Do: "ack", Match: []string{"alertname=Full"}})
 	d.must(err)
 	rows, err := client.New(d.base).QueryParams(d.t.Context(), "SELECT * FROM vehicle_positions WHERE vehicle_id = ?", "bus1")

@@ -100,7 +100,7 @@ func TestOnlyBatchesThatLingeredWaitForAGroup(t *testing.T) {
 					if time.Sleep(groupInterval - 1); x.acknowledged() != 0 {
 						t.Errorf("%s: acknowledged before the group is due", name)
 					}
-					time.Sleep(1)
+					time.Sleep(time.Nanosecond)
 				}
 			})
 			if got := x.acknowledged(); entries != 1 || got != c.batches || other.acknowledged() != 1 {

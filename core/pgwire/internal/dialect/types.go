@@ -25,7 +25,6 @@ var (
 	// durationType counts every 24 hours as a day, as the difference of two timestamps does.
 	durationType = column.Of(column.IntervalDT)
 
-	boolType    = column.Of(column.Boolean)
 	int8Type    = column.Of(column.BigInt)
 	textType    = column.Of(column.String)
 	numericType = column.DecimalType(38, numericScale)
