@@ -64,17 +64,24 @@ func (c *cluster) lastEntryTwice() bool {
 	c.t.Helper()
 	var last []uint64
 	for _, m := range c.members {
-		stores, err := walstore.Open(filepath.Join(m.cfg.DataDir, "raft"), walstore.Options{})
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		n, err := stores.Log.LastIndex()
-		if last = append(last, n); errors.Join(err, stores.Close()) != nil {
-			c.t.Fatal(err)
-		}
+		last = append(last, lastEntry(c.t, m))
 	}
 	slices.Sort(last)
 	return len(last) < 2 || last[len(last)-1] == last[len(last)-2]
+}
+
+// lastEntry is the last index in the log of a stopped node.
+func lastEntry(t testing.TB, m *member) uint64 {
+	t.Helper()
+	stores, err := walstore.Open(filepath.Join(m.cfg.DataDir, "raft"), walstore.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := stores.Log.LastIndex()
+	if err := errors.Join(err, stores.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return n
 }
 
 // startAll starts all nodes at once: none answers before the others are there.
@@ -171,6 +178,9 @@ func TestDamageWhereNobodyKnowsThePeers(t *testing.T) {
 func spoil(t *testing.T, r *rand.Rand, members []*member) {
 	t.Helper()
 	thirds, good, lost := r.IntN(2) == 0, r.IntN(len(members)), r.IntN(3*len(members))
+	if next := (good + 1) % len(members); lastEntry(t, members[good]) < lastEntry(t, members[next]) {
+		good = next // the node that stopped first may lack the last entry
+	}
 	for k, m := range members {
 		dir := filepath.Join(m.cfg.DataDir, "raft")
 		if k == lost && k != good {
