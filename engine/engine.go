@@ -34,7 +34,7 @@ type StreamBatch struct {
 	Replayed bool  // backlog: history, never fires or resolves an alert "now"
 }
 
-// imported reports a batch that has a sequence number but no agent.
+// imported reports a batch that signalbox import brought.
 func (b *StreamBatch) imported() bool { return b.Origin.Agent == "" && b.Origin.Epoch&ImportEpoch != 0 }
 
 // ImportEpoch is set in the epoch of an imported batch.
