@@ -51,6 +51,7 @@ for name in cassandra kafka flume hbase pgjdbc; do "$here/jars.sh" $name >/dev/n
 "$here/axe.sh" >/dev/null
 "$here/postgres/clients.sh" >/dev/null
 "$here/spark/python.sh" >/dev/null
+"$here/spark/lint.sh"
 "$here/superset/superset.sh" >/dev/null
 "$here/kinesis/server.sh" fetch >/dev/null
 "$here/people/servers.sh" >/dev/null

@@ -55,3 +55,12 @@ func SparkSubmit(t testing.TB, job ...string) {
 		t.Fatalf("spark-submit: %v\n%s", err, out)
 	}
 }
+
+// LintSparkJob checks a generated job with ruff and mypy.
+func LintSparkJob(t testing.TB, job string) {
+	t.Helper()
+	lint := exec.CommandContext(t.Context(), filepath.Join(scripts(t), "spark", "lint.sh"), job)
+	if out, err := lint.CombinedOutput(); err != nil {
+		t.Errorf("%s: %v\n%s", job, err, out)
+	}
+}

@@ -81,6 +81,7 @@ func TestArchiveOnSparkAndImport(t *testing.T) {
 		pairs = append(pairs, empty.exportParquet(t, table), p.exportParquet(t, table))
 	}
 	devservices.SparkSubmit(t, append([]string{job, archive, output}, tables...)...)
+	devservices.LintSparkJob(t, job)
 	if err := sameParquet(t, pairs); err != nil {
 		t.Error(err)
 	}
