@@ -86,7 +86,7 @@ func installFromClone(t *testing.T, clone, prefix string) {
 			tried++
 		}
 	}
-	if err := demo.Process.Signal(os.Interrupt); err != nil || tried != 4 {
+	if err := demo.Process.Signal(os.Interrupt); err != nil || tried != 5 {
 		t.Errorf("%d commands tried, %v", tried, err)
 	}
 	for said.Scan() { // until it has said how it ended
