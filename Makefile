@@ -12,7 +12,7 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 # only the tests with Beside in their names do. Those of SINGLE start no goroutine.
 SHARED  := ./raftstore/... ./core/... ./edge/... ./sinks/...
 STEPS   := ./core/fsm ./core/catalog
-SINGLE  := ./edge/decode/... ./edge/session ./edge/wire ./edge/recording
+SINGLE  := ./edge/decode/... ./edge/discover/... ./edge/session ./edge/wire ./edge/recording
 # These start programs and wait for them. All others of make unit only compute, and get the processor when nobody else wants it.
 WAITING := ./cmd/signalbox ./cmd/signalbox/demo ./simulator/load/... ./deploy/...
 E2E     := ./cmd/signalbox/e2e
