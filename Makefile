@@ -11,7 +11,7 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 # Each test runs once. The packages whose goroutines share memory run under the race detector. In those of STEPS one step follows the other:
 # only the tests with Beside in their names do. Those of SINGLE start no goroutine.
 SHARED  := ./raftstore/... ./core/... ./edge/... ./sinks/...
-STEPS   := ./core/fsm ./core/catalog
+STEPS   := ./core/fsm ./core/catalog ./simulator/internal/backfilltest
 SINGLE  := ./edge/decode/... ./edge/discover/... ./edge/session ./edge/wire ./edge/recording
 # These start programs and wait for them. All others of make unit only compute, and get the processor when nobody else wants it.
 WAITING := ./cmd/signalbox ./cmd/signalbox/demo ./simulator/load/... ./deploy/...
@@ -82,7 +82,7 @@ lint: ## formatting, vet and staticcheck
 
 unit: ## unit tests and fuzz seeds
 	@$(ALIKE) $(TESTS) $(WAITING)
-	@$(IDLE) $(TESTS) $(call but,./...,$(SHARED) $(WAITING) $(E2E) $(SIM)) $(SINGLE)
+	@$(IDLE) $(TESTS) $(call but,./...,$(SHARED) $(WAITING) $(E2E) $(SIM) $(STEPS)) $(SINGLE)
 	@$(IDLE) $(TESTS) -skip Beside $(STEPS)
 
 race: ## the packages that share memory, under the race detector
