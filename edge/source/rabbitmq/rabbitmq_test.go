@@ -137,11 +137,18 @@ func retention(t *testing.T, r *devservices.RabbitServer, ch *amqp.Channel) {
 		t.Fatal(err)
 	}
 	short := target(r, "short", "stream")
-	short.HiddenOffsets = 200 / 6 // one in each segment, and a segment holds more than six of these messages
+	short.HiddenOffsets = 200 / 4 // one in each segment, and a segment holds at least four of these messages
+	// One publisher only: the server lists them all at the start of each segment, and once that list fills a segment it
+	// begins new ones without end.
+	publisher := manage(t, r.URL)
+	if err := publisher.Confirm(false); err != nil {
+		t.Fatal(err)
+	}
 	short.Expire = func(payloads ...string) {
-		for chunk := range slices.Chunk(payloads, 6) { // each new segment removes old ones
-			if err := short.Send(t.Context(), chunk...); err != nil {
-				t.Fatal(err)
+		for _, p := range payloads {
+			sent, err := publisher.PublishWithDeferredConfirm("", "short", true, false, amqp.Publishing{Body: []byte(p)})
+			if err != nil || !sent.Wait() {
+				t.Fatalf("not confirmed: %v", err)
 			}
 		}
 	}
