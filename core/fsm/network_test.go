@@ -10,6 +10,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/edge/wire"
 	"signalbox/engine"
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/text"
 )
@@ -29,6 +30,7 @@ type network struct {
 	links   []*link
 	rows    map[string]map[engine.RowID]sinkRow // by table
 	alerts  []string                            // live transitions
+	fired   int                                 // live or historical
 	late    int
 	engine  *engine.Engine
 }
@@ -107,6 +109,9 @@ func (w *network) entry(items ...fsm.Item) {
 func (w *network) collect(out *engine.Output) {
 	w.late += len(out.Late)
 	for _, a := range out.Alerts {
+		if a.To == alert.Firing {
+			w.fired++
+		}
 		if !a.Historical {
 			w.alerts = append(w.alerts, fmt.Sprint(a.Rule, " ", a.To))
 		}

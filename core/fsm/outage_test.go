@@ -266,3 +266,44 @@ func TestWaitingInTheCoreSuppressesNoAlert(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEpisodeInATunnelIsRecordedOnce(t *testing.T) {
+	tables := declare("ordered", "AS SELECT time, bus, n, lag(n) OVER @ AS was FROM STREAM door ~")
+	for _, c := range []struct {
+		before       int64
+		tunnel, live []int64
+		episodes     int
+	}{
+		{10, []int64{70, 70, 10}, nil, 1},
+		{10, []int64{10, 70, 70}, nil, 1},
+		{10, []int64{10, 70, 70}, []int64{70}, 1},
+		{10, []int64{10, 70, 70}, []int64{70, 10}, 1},
+		{10, []int64{70, 70, 70}, []int64{10}, 1},
+		{10, []int64{10, 70, 70}, []int64{10, 70}, 2},
+		{10, []int64{70, 10, 70}, []int64{70}, 2},
+		{70, []int64{70, 70, 10}, []int64{10}, 1},
+	} {
+		for _, from := range []string{"door", "ordered"} {
+			w := newNetwork(t, 3, 2, tables)
+			w.entry(fullRule(from))
+			l := w.links[0]
+			for trip := 1; trip <= 2; trip++ {
+				w.read(l, c.before)
+				w.pass(5)
+				l.down = true
+				for _, n := range c.tunnel {
+					w.read(l, n)
+				}
+				w.pass(92)
+				l.down, l.capacity = false, 1
+				for _, n := range c.live {
+					w.read(l, n)
+				}
+				if w.pass(25); w.fired != trip*c.episodes {
+					t.Errorf("from %s, %v: fired %d times in %d trips", from, c, w.fired, trip)
+				}
+				w.read(l, 10)
+			}
+		}
+	}
+}

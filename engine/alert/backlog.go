@@ -58,9 +58,11 @@ func (s *Set) postpone(r *ruleState, k int32, v *view, i int, obs *Observation) 
 	r.await(k)
 }
 
-// await lists a key if it has a verdict.
+func (r *ruleState) awaits(k int32) bool { return r.keys[k].verdict != nil || r.openEpisode(k) != nil }
+
+// await lists a key if it waits for an agent to catch up.
 func (r *ruleState) await(k int32) {
-	if at, found := slices.BinarySearch(r.awaiting, k); !found && r.keys[k].verdict != nil {
+	if at, found := slices.BinarySearch(r.awaiting, k); !found && r.awaits(k) {
 		r.awaiting = slices.Insert(r.awaiting, at, k)
 	}
 }
@@ -74,7 +76,11 @@ func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent stri
 			r.keys[k].verdict = nil
 			s.conclude(r, k, x, now, noDataAfter)
 		}
-		return r.keys[k].verdict == nil
+		if x := r.openEpisode(k); x != nil && x.due <= now && caughtUp(x.agent) {
+			r.changing(k)
+			s.settleEpisode(r, k)
+		}
+		return !r.awaits(k)
 	})
 	return s.take()
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // snapshotVersion is the first byte of an encoded Set. Below feature level 3 it is 1.
-const snapshotVersion = 2
+const snapshotVersion = 3
 
 // Encode is ReadView.Encode of this moment.
 func (s *Set) Encode(dst []byte) []byte {
@@ -53,10 +53,16 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 		p.machine.fields(f)
 		p.texts.fields(f)
 		f.Pass(new([]byte)) // it has no reading
+		if version >= 3 {
+			codec.Maybe(f, &p.open, func(e *openEpisode) { e.fields(f) })
+		}
 	})
 	if version >= 2 {
 		f.Pass(&x.decided)
 		codec.Maybe(f, &x.verdict, func(v *verdict) { v.fields(f) })
+	}
+	if version >= 3 {
+		f.Pass(&x.preceded)
 	}
 }
 
@@ -143,8 +149,7 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 		k := r.add(packed)
 		key := &r.keys[k]
 		key.machine, key.seq, key.lag, key.agent = x.machine, x.seq, x.lag, x.agent
-		key.decided, key.verdict = x.decided, x.verdict
-		r.await(k)
+		key.decided, key.verdict, key.preceded = x.decided, x.verdict, x.preceded
 		if !x.text.empty() {
 			*r.text(k) = x.text
 		}
@@ -157,6 +162,7 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 		if key.machine.active() {
 			r.active++
 		}
+		r.await(k)
 		r.schedule(k)
 	}
 }

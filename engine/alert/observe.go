@@ -124,7 +124,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		if waited {
 			t = max(t, oldest, key.last) // the clock of the rule has moved on
 		} else if obs.Replayed || t < oldest {
-			s.history(r, k, &v, i)
+			s.backlog(r, k, &v, i, &obs)
 			s.postpone(r, k, &v, i, &obs)
 			continue
 		}
@@ -138,6 +138,9 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		key.agent = agent
 		cond := truth(v.cond, i)
 		if third && r.decides(key, &v, i, cond) {
+			if cond == yes && !key.active() {
+				key.preceded = key.decided
+			}
 			key.decided, key.verdict = v.time.I64[i], nil
 		}
 		if obs.Reading != nil && cond != null {

@@ -176,8 +176,9 @@ type key struct {
 	agent  int32 // index in agents: who sent the last reading
 	lag    lag
 
-	decided int64    // event time of the newest reading that decides, see ruleState.decides
-	verdict *verdict // that reading, if it is of a backlog and still to be evaluated
+	decided  int64    // event time of the newest reading that decides, see ruleState.decides
+	verdict  *verdict // that reading, if it is of a backlog and still to be evaluated
+	preceded int64    // what decided was before the current episode
 }
 
 // texts are what a transition by time shows: the value and further columns of the last reading that mattered.
@@ -198,6 +199,7 @@ func (t *texts) empty() bool {
 type past struct {
 	machine
 	texts texts
+	open  *openEpisode
 }
 
 // ruleState is the state of one rule: dense keys, found by their packed by values.
@@ -213,7 +215,7 @@ type ruleState struct {
 	group    *keyGroup
 	traceOf  []int32       // by key: index in group.traces
 	timers   deadline.Heap // of keys
-	awaiting []int32       // keys that may have a verdict, ascending
+	awaiting []int32       // keys that may have a verdict or an open episode, ascending
 	clock    int64
 	progress Progress
 	agents   []string         // the first is "", nobody; never changed in place
