@@ -47,11 +47,12 @@ func (s *Set) away(r *ruleState, key *key, at int64) string {
 	return "the agent " + r.agents[key.agent] + " is away"
 }
 
-// Sight tells a rule over a table from which devices readings came, whether the table had rows for them or not. It looks at
-// alerts only. They end when their device sends and the table had no row for it for the time leftOut; 0 = it leaves none out.
+// Sight tells a rule over a table from which devices readings came, whether the table had rows for them or not. Alerts
+// end when their device sends and the table had no row for it for the time leftOut; 0 = it leaves none out.
 func (s *Set) Sight(rule int, readings *column.Batch, agent func(i int) string, leftOut int64) []Transition {
 	r := s.rules[rule]
-	if r.active == 0 || readings.Len == 0 {
+	everyKey := r.w.absent > 0 && s.third() // Park has to find them, even before their first row
+	if r.active == 0 && !everyKey || readings.Len == 0 {
 		return nil
 	}
 	v := view{time: readings.Cols[readings.Schema.Time]}
@@ -64,15 +65,18 @@ func (s *Set) Sight(rule int, readings *column.Batch, agent func(i int) string, 
 	}
 	for i := range readings.Len {
 		k := r.known(v.by, i)
-		if k < 0 {
+		if k < 0 && everyKey {
+			k = s.find(r, &v, i)
+		} else if k < 0 {
 			k = r.lookup(&v, i)
 		}
-		if k < 0 || !r.keys[k].active() || v.time.IsNull(i) {
+		if wanted := k >= 0 && (everyKey || r.keys[k].active()); !wanted || v.time.IsNull(i) {
 			continue
 		}
 		r.changing(k)
+		r.sentBy(k, r.agentNumber(agent(i)))
 		key, t := &r.keys[k], v.time.I64[i]
-		if key.agent = r.agentNumber(agent(i)); leftOut > 0 && !r.w.alone && t >= later(key.last, leftOut) {
+		if filtered := leftOut > 0 && !r.w.alone; filtered && key.active() && t >= later(key.last, leftOut) {
 			s.end(r, k, t, "its table has no row for it any more")
 		}
 	}

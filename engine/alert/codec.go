@@ -62,7 +62,7 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 		codec.Maybe(f, &x.verdict, func(v *verdict) { v.fields(f) })
 	}
 	if version >= 3 {
-		f.Pass(&x.preceded)
+		f.Pass(&x.preceded, &x.parked, &x.excused)
 	}
 }
 

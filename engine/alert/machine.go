@@ -42,10 +42,12 @@ type machine struct {
 	at       int64 // event time of the last transition
 	began    int64 // when it fired last
 	flaps    int64 // how often it fired, never FlapCalm apart
+	excused  int64 // silence up to here does not count, see Set.Unpark
 	state    phase
 	emitted  phase // the state of the last transition
 	prior    phase // the state before no-data
 	clearing bool  // cleared, but kept firing
+	parked   bool  // see Set.Park
 }
 
 func newMachine() machine { return machine{last: unset, due: never, at: unset} }
@@ -78,7 +80,7 @@ func (m *machine) noDataAt(w timing) int64 {
 	switch {
 	case m.state == firing && !m.clearing && w.alone:
 		return later(m.seen, w.keep)
-	case m.state == firing && !m.clearing, m.state == pending:
+	case m.state == firing && !m.clearing && !m.parked, m.state == pending:
 		return m.lost
 	}
 	return never
@@ -100,8 +102,8 @@ func (m *machine) next(w timing) (at int64, byNoData bool) {
 func (m *machine) deadline(w timing) int64 {
 	due, _ := m.next(w)
 	due = max(due, m.check)
-	if w.absent > 0 && m.state != noData && m.last != unset {
-		due = min(due, later(max(m.last, w.since), w.absent))
+	if expected := m.last != unset && !m.parked; expected && w.absent > 0 && m.state != noData {
+		due = min(due, later(m.silentSince(w), w.absent))
 	}
 	if m.flaps >= FlapLimit {
 		due = min(due, later(m.at, FlapCalm))
@@ -143,7 +145,7 @@ func (m *machine) setBack(t int64, w timing) {
 	if m.lost != never {
 		m.lost += min(0, t-m.last)
 	}
-	m.last, m.at = t, min(m.at, t)
+	m.last, m.at, m.excused = t, min(m.at, t), min(m.excused, t)
 	m.episode, m.cleared, m.seen = min(m.episode, t), min(m.cleared, t), min(m.seen, t)
 	m.due = m.deadline(w)
 }

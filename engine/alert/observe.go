@@ -135,7 +135,9 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 			}
 			key.setBack(t, r.w)
 		}
-		key.agent = agent
+		if obs.Agent != nil || !third { // of a table's row, Sight knows the agent
+			r.sentBy(k, agent)
+		}
 		cond := truth(v.cond, i)
 		if third && r.decides(key, &v, i, cond) {
 			if cond == yes && !key.active() {

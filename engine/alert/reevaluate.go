@@ -186,6 +186,7 @@ func (s *Set) NoData(rule int, rows *column.Batch, at int64) []Transition {
 		}
 		r.changing(k)
 		switch key := &r.keys[k]; {
+		case key.state == firing && key.parked:
 		case key.state == firing && !key.clearing && !r.w.alone:
 			key.prior, key.state = firing, noData
 			s.emit(r, k, &key.machine, at, false, "")
