@@ -22,10 +22,13 @@ func labelFields(f *codec.Fields, lists ...*[]Label) {
 	}
 }
 
-func (r *Rule) fields(f *codec.Fields) {
+func (r *Rule) fields(f *codec.Fields, version byte) {
 	f.Pass(&r.Group, &r.Name, &r.From, &r.Time, &r.Expr, &r.Resolve, &r.Value, &r.By, &r.For, &r.KeepFiringFor, &r.AbsentFor)
 	codec.As[int64](f, &r.Limit)
 	labelFields(f, &r.Labels, &r.Annotations)
+	if version >= 3 {
+		f.Pass(&r.OnBoard)
+	}
 }
 
 func (m *machine) fields(f *codec.Fields) {
@@ -99,7 +102,7 @@ func DecodeSet(b []byte, opt Options) (*Set, error) {
 	var states []*ruleState
 	for range d.Count() {
 		var rule Rule
-		if rule.fields(f); d.Err() != nil {
+		if rule.fields(f, v); d.Err() != nil {
 			break
 		}
 		c, err := compile(rule)

@@ -62,6 +62,9 @@ func (r *Rule) settings() (list []setting) {
 	if r.Limit > 0 {
 		put("limit", strconv.Itoa(r.Limit))
 	}
+	if r.OnBoard {
+		put("on_board", "true")
+	}
 	for _, l := range [...]setting{{"labels", formatLabels(r.Labels)}, {"annotations", formatLabels(r.Annotations)}} {
 		if l.value != "" {
 			list = append(list, l)

@@ -154,7 +154,7 @@ func (c *ReadView) Encode(dst []byte) []byte {
 	return codec.Appended(append(dst, c.version), func(f *codec.Fields) {
 		codec.List(f, &c.rules, func(x **ruleView) {
 			r := *x
-			r.c.Rule.fields(f)
+			r.c.Rule.fields(f, c.version)
 			f.Pass(&r.clock, &r.since)
 			r.progress.fields(f)
 			f.Pass(&r.agents)

@@ -28,12 +28,17 @@ type Rule struct {
 
 	Labels, Annotations []Label // values are templates; sorted by name
 
+	OnBoard bool // managed agents evaluate it too
+
 	twin bool // another rule of the group has its name
 	Line int  // where it was written, for messages; no part of the rule
 }
 
 // Level is the feature level from which on every node can read the rule.
 func (r *Rule) Level() int {
+	if r.OnBoard {
+		return 3
+	}
 	later := func(l Label) bool { return laterFunctions.MatchString(l.Value) }
 	if r.twin || slices.ContainsFunc(r.Labels, later) || slices.ContainsFunc(r.Annotations, later) {
 		return 2

@@ -55,6 +55,7 @@ type rule struct {
 	Limit         int               `yaml:"limit"`
 	Labels        map[string]string `yaml:"labels"`
 	Annotations   map[string]string `yaml:"annotations"`
+	OnBoard       bool              `yaml:"on_board"`
 	Record        *yamlfile.Node    `yaml:"record" refuse:"a recording rule is a CREATE STREAMING TABLE"`
 }
 
@@ -142,7 +143,7 @@ func (f *ruleFile) rule(n *yamlfile.Node, g *group) {
 		f.fail(n.Position, "a rule needs the key alert with its name")
 		return
 	}
-	r.Line = n.Get("alert").Value.Line
+	r.Line, r.OnBoard = n.Get("alert").Value.Line, y.OnBoard
 	if err := r.Validate(); err != nil {
 		at := n.Position
 		if e, ok := errors.AsType[*keyError](err); ok && n.Get(e.key) != nil { // else its group gave it

@@ -56,6 +56,9 @@ func (p *planner) alerts() {
 	for _, r := range all {
 		if r = p.rule(r, running[r.ID()]); r != nil {
 			p.next.Rules = append(p.next.Rules, r)
+			if r.OnBoard {
+				p.checkOnBoard(r)
+			}
 		}
 	}
 }

@@ -1,0 +1,92 @@
+package ddl
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/engine/internal/lineage"
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+)
+
+// Dependencies returns the relations with these names and all that they read, in the order of the catalog.
+func (c *Catalog) Dependencies(names []string) (out []*Relation) {
+	names = slices.Clone(names)
+	for _, r := range slices.Backward(c.Relations) {
+		if named(names, r.Name) {
+			out, names = append(out, r), append(names, r.Reads...)
+		}
+	}
+	slices.Reverse(out)
+	return out
+}
+
+// checkOnBoard refuses an on-board rule that needs other agents' readings, also if only a table below it has changed.
+func (p *planner) checkOnBoard(r *Rule) {
+	switch err := p.next.needsOtherAgents(r); {
+	case err == nil:
+	case p.declares("alert " + r.ID()):
+		declared := p.rules[slices.IndexFunc(p.rules, func(x *Rule) bool { return x.ID() == r.ID() })]
+		p.mistake(File{}, declared.mistake("alert %s cannot run on board: %v, or remove on_board", r.ID(), err))
+	default:
+		p.breaks("the on-board alert "+r.ID(), r.Set, err)
+	}
+}
+
+func (c *Catalog) needsOtherAgents(rule *Rule) error {
+	var key []string
+	rows := map[*Relation]lineage.Rows{}
+	scan := func(s *plan.Scan) lineage.Rows { return rows[c.Find(s.Table)] }
+	check := func(name string, q *plan.Query) error {
+		if why := lineage.AcrossDevices(q.Root, scan); why != "" {
+			return fmt.Errorf("%s %s, and an agent has only its own readings; compute it per %s",
+				name, why, strings.Join(key, ", "))
+		}
+		return nil
+	}
+	for _, r := range c.Dependencies(rule.Reads) {
+		switch own := r.agentKey(); {
+		case r.Kind == KindStatic:
+		case r.Kind == KindStreaming:
+			if err := check("the table "+r.Name, r.Query); err != nil {
+				return err
+			}
+			rows[r] = lineage.Of(r.Query.Root, scan)
+		case r.Name == HealthStream:
+			return errors.New("only the core has " + HealthStream + "; read another stream")
+		case len(own) == 0:
+			return fmt.Errorf("the stream %s does not say which column identifies a device; declare OPTIONS (key '…')", r.Name)
+		case key != nil && len(own) != len(key):
+			return fmt.Errorf("the key of %s is not %s; give its streams the same key", r.Name, strings.Join(key, ", "))
+		default:
+			key = own
+			rows[r] = lineage.Rows{Copies: lists.Map(key, func(name string) []int { return []int{Ordinal(r.Schema, name)} })}
+		}
+	}
+	if err := check("the rule", rule.Query); err != nil {
+		return err
+	}
+	columns := lineage.Of(rule.Query.Root, scan).Key() // those of by come first
+	if columns == nil || slices.Max(columns) >= len(rule.By) {
+		return fmt.Errorf("one alert would cover the devices of several agents; add %s to by", strings.Join(key, ", "))
+	}
+	return nil
+}
+
+// agentKey names the columns of a stream whose values each come from one agent: those that spell the agent's name in
+// the option agents, or else the device key.
+func (r *Relation) agentKey() (key []string) {
+	if s := r.Senders; s != nil && len(s.names) == 1 && !s.names[0].open {
+		for _, part := range s.names[0].parts {
+			if part.column >= 0 {
+				key = append(key, r.Schema.Fields[part.column].Name)
+			}
+		}
+	}
+	if key == nil {
+		return r.Entity
+	}
+	return key
+}

@@ -1,0 +1,150 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+
+	"signalbox/engine/alert"
+	"signalbox/engine/codec"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+)
+
+// MaxOnBoardBytes bounds an encoded Program: every agent downloads it and keeps it in memory.
+const MaxOnBoardBytes = 1 << 20
+
+// Program is the on-board rules of a catalog with everything that they read. It does not change with the engine.
+type Program struct {
+	sql    string
+	rules  []alert.Rule
+	tables []StaticTable
+}
+
+// encodedProgram is a Program as agents get it.
+type encodedProgram struct {
+	sql, rules string
+	tables     []encodedTable
+}
+
+type encodedTable struct {
+	name string
+	rows []byte
+}
+
+const programFormat = 1
+
+func (p *encodedProgram) fields(f *codec.Fields) {
+	format := programFormat
+	if f.Pass(&format); format != programFormat {
+		f.R.Fail("format %d is unknown: update the agent", format)
+	}
+	f.Pass(&p.sql, &p.rules)
+	codec.List(f, &p.tables, func(t *encodedTable) { f.Pass(&t.name, &t.rows) })
+}
+
+// OnBoard captures the program for agents.
+func (e *Engine) OnBoard() Program {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return programOf(e.cat.Catalog, nil)
+}
+
+// OnBoard captures the program that agents get after the change.
+func (p *Plan) OnBoard() Program {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+	return programOf(p.Next, p.rows)
+}
+
+func programOf(c *ddl.Catalog, loaded []tableRows) (p Program) {
+	var reads []string
+	for _, r := range c.Rules {
+		if r.OnBoard {
+			p.rules, reads = append(p.rules, r.Rule), append(reads, r.Reads...)
+		}
+	}
+	for _, r := range c.Dependencies(reads) {
+		if p.sql += r.Text + "\n;\n"; r.Kind != ddl.KindStatic {
+			continue
+		}
+		rows := r.Rows
+		for _, t := range loaded {
+			if t.table.Relation == r {
+				rows = t.rows
+			}
+		}
+		p.tables = append(p.tables, StaticTable{Name: r.Name, Rows: rows.Frozen()})
+	}
+	return p
+}
+
+// Encode returns what Install takes, and nil if there are no rules. Equal programs give equal bytes.
+func (p Program) Encode() ([]byte, error) {
+	if len(p.rules) == 0 {
+		return nil, nil
+	}
+	out := encodedProgram{sql: p.sql, rules: string(alert.Format(p.rules))}
+	largest, size := "their text", len(out.sql)+len(out.rules)
+	for _, t := range p.tables {
+		rows := new(codec.RowEncoder).AppendRows(nil, t.Rows)
+		if out.tables = append(out.tables, encodedTable{t.Name, rows}); len(rows) > size {
+			largest, size = "the table "+t.Name, len(rows)
+		}
+	}
+	b := codec.Appended(nil, out.fields)
+	if len(b) > MaxOnBoardBytes {
+		return nil, errcode.Errorf(errcode.Invalid, "the on-board rules and their static tables have %d bytes, and at most "+
+			"%d are allowed (MaxOnBoardBytes); shrink %s, or remove on_board", len(b), MaxOnBoardBytes, largest)
+	}
+	return b, nil
+}
+
+// Install replaces all declarations with an encoded Program. Tables and alerts keep their state as with any other
+// change. After an error nothing has changed.
+func (e *Engine) Install(program []byte) error {
+	var p encodedProgram
+	if len(program) > 0 {
+		r := codec.NewReader(program, "on-board rules")
+		if p.fields(&codec.Fields{R: r}); r.End() != nil {
+			return r.End()
+		}
+	}
+	if err := New(e.opt).install(p); err != nil {
+		return err
+	}
+	if e.install(p) == nil {
+		return nil
+	}
+	// It is valid, but no edit leads there: an agent that was offline has missed a DROP.
+	return errors.Join(e.install(encodedProgram{}), e.install(p))
+}
+
+func (e *Engine) install(p encodedProgram) error {
+	c := ddl.Change{
+		SQL:       []ddl.File{{Text: p.sql}},
+		Rules:     []ddl.File{{Name: "rules", Text: p.rules}},
+		Documents: []ddl.Document{{Kind: ddl.KindBuiltIn, Name: "on-board"}}, // Prune refuses an empty change
+		Prune:     true,
+	}
+	for _, t := range p.tables {
+		c.Tables = append(c.Tables, t.name)
+	}
+	plan, err := e.Plan(c)
+	if err != nil {
+		return err
+	}
+	for _, t := range p.tables {
+		r, schema := codec.NewReader(t.rows, t.name), plan.Schema(t.name)
+		if schema == nil {
+			return fmt.Errorf("%w: rows of the undeclared table %s", codec.ErrCorrupt, t.name)
+		}
+		rows := r.Rows(schema)
+		if err := r.End(); err != nil {
+			return err
+		}
+		if _, err := plan.SetRows(t.name, e.version, rows); err != nil {
+			return err
+		}
+	}
+	return plan.Commit()
+}
