@@ -83,7 +83,7 @@ func (c *Compactor) Append(dst []byte, m Message) []byte {
 		if m.Coding == Plain && len(m.Payload) <= MaxCompactBytes {
 			return c.compress(dst, append(AppendMessage(nil, shortBatch{m}), m.Hash[:shortHashBytes]...))
 		}
-	case *Heartbeat:
+	case *Heartbeat, *Report:
 		if raw := AppendMessage(nil, m); len(raw) <= MaxCompactBytes {
 			return c.compress(dst, raw)
 		}

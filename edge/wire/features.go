@@ -10,12 +10,13 @@ import (
 const featuresHeader = "Signalbox-Link"
 
 // Features are the optional parts of the agent link. The agent offers them in its handshake, and the core answers with
-// those it accepts. Both ignore unknown keys, and a program that predates the header has the zero value. Nothing of
-// this reaches the Raft log, so a new feature needs no new Protocol.
+// those it accepts. Both ignore unknown keys, and a program that predates the header has the zero value. A new feature
+// needs no new Protocol; what it adds to the Raft log needs a feature level.
 type Features struct {
 	Compact  bool          // the agent may send what a Compactor writes, and understands Idle
 	Linger   time.Duration // the agent's setting
 	AckDelay time.Duration // how long the core may withhold an Ack so that it covers several batches
+	Fleet    bool          // both ends know Report, Fetch and Chunk
 }
 
 // MaxAckDelay bounds Features.AckDelay, well below the time after which an agent gives up a silent link.
@@ -23,7 +24,7 @@ const MaxAckDelay = 3 * time.Second
 
 // AgentFeatures are those that an agent with this linger offers.
 func AgentFeatures(linger time.Duration) Features {
-	f := Features{Compact: true, Linger: linger}
+	f := Features{Compact: true, Linger: linger, Fleet: true}
 	if linger < MaxAckDelay { // otherwise no second batch comes in time
 		f.AckDelay = min(3*linger, MaxAckDelay)
 	}
@@ -35,6 +36,9 @@ func (f Features) AddTo(h http.Header) http.Header {
 	v := url.Values{}
 	if f.Compact {
 		v.Set("compact", "1")
+	}
+	if f.Fleet {
+		v.Set("fleet", "1")
 	}
 	if f.Linger > 0 {
 		v.Set("linger", f.Linger.String())
@@ -55,6 +59,7 @@ func FeaturesOf(h http.Header) Features {
 	}
 	return Features{
 		Compact:  v.Get("compact") == "1",
+		Fleet:    v.Get("fleet") == "1",
 		Linger:   duration("linger"),
 		AckDelay: min(duration("ack_delay"), MaxAckDelay),
 	}

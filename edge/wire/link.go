@@ -39,7 +39,7 @@ const (
 )
 
 // Message is one message of the agent link: *Hello, *Welcome, *BatchMessage,
-// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye or *Idle.
+// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch or *Chunk.
 type Message interface {
 	Record
 	kind() byte
@@ -60,6 +60,9 @@ const (
 	kindCompact // from here on only with Features.Compact
 	kindShortBatch
 	kindIdle
+	kindReport // from here on only with Features.Fleet
+	kindFetch
+	kindChunk
 )
 
 // SeqHash names a batch by sequence and content.
@@ -198,7 +201,7 @@ type Goodbye struct {
 var messages = map[byte]func() Message{
 	kindHello: empty[Hello], kindWelcome: empty[Welcome], kindBatch: empty[BatchMessage], kindAck: empty[Ack], kindExpect: empty[Expect],
 	kindConflict: empty[Conflict], kindHeartbeat: empty[Heartbeat], kindSlowDown: empty[SlowDown], kindRedirect: empty[Redirect], kindGoodbye: empty[Goodbye],
-	kindIdle: empty[Idle],
+	kindIdle: empty[Idle], kindReport: empty[Report], kindFetch: empty[Fetch], kindChunk: empty[Chunk],
 }
 
 func empty[T any, P interface {
