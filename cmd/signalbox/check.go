@@ -57,7 +57,7 @@ func checkCommand() *cobra.Command {
 				return err
 			}
 			warnOfEarlyEnds(c.OutOrStdout(), eng)
-			agents, mistakes := checkAgents(eng, args)
+			agents, mistakes := checkAgents(p.Next, args)
 			if len(mistakes) > 0 {
 				return printMistakes(c.ErrOrStderr(), errors.Join(mistakes...))
 			}

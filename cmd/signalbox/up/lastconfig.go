@@ -11,7 +11,7 @@ import (
 
 	"signalbox/edge"
 	"signalbox/edge/decode"
-	"signalbox/engine"
+	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/raftstore/atomicfile"
 )
@@ -51,7 +51,8 @@ func (r *run) fits(next, now *edge.Config) error {
 	if missing := notIn(r.undeclared(streams(next.Mappings)), streams(now.Mappings)); len(missing) > 0 {
 		why = append(why, "It has a stream that is not declared. "+toDeclare(tables, missing, next.Mappings))
 	}
-	if types := notIn(inStreams(tables, next.Mappings, Misfits), inStreams(tables, now.Mappings, Misfits)); len(types) > 0 {
+	misfits := (*decode.Mapping).Misfits
+	if types := notIn(inStreams(tables, next.Mappings, misfits), inStreams(tables, now.Mappings, misfits)); len(types) > 0 {
 		why = append(why, doubts(types, "A stream wants another type: %s. Write the same type into CREATE STREAM and into %s"))
 	}
 	if names := inStreams(tables, next.Mappings, renamedSince(now.Mappings)); len(names) > 0 {
@@ -71,8 +72,8 @@ func notIn(list, other []string) []string {
 }
 
 // renamedSince describes the columns of a stream whose values a mapping now gives a name that the stream lacks.
-func renamedSince(before []decode.Mapping) func(*decode.Mapping, *engine.TableInfo) []string {
-	return func(m *decode.Mapping, stream *engine.TableInfo) (out []string) {
+func renamedSince(before []decode.Mapping) func(*decode.Mapping, *column.Schema) []string {
+	return func(m *decode.Mapping, stream *column.Schema) (out []string) {
 		var old []decode.Column
 		for i := range before {
 			if before[i].Stream == m.Stream && samePlace(before[i].Topic, m.Topic) {
@@ -83,11 +84,11 @@ func renamedSince(before []decode.Mapping) func(*decode.Mapping, *engine.TableIn
 			return slices.ContainsFunc(list, func(c decode.Column) bool { return strings.EqualFold(c.Name, name) })
 		}
 		for _, c := range m.Columns {
-			if ddl.Ordinal(stream.Schema, c.Name) >= 0 || has(old, c.Name) {
+			if ddl.Ordinal(stream, c.Name) >= 0 || has(old, c.Name) {
 				continue
 			}
 			if at := slices.IndexFunc(old, func(o decode.Column) bool {
-				return samePlace(o.From, c.From) && !has(m.Columns, o.Name) && ddl.Ordinal(stream.Schema, o.Name) >= 0
+				return samePlace(o.From, c.From) && !has(m.Columns, o.Name) && ddl.Ordinal(stream, o.Name) >= 0
 			}); at >= 0 {
 				out = append(out, old[at].Name+" is called "+c.Name)
 			}

@@ -35,24 +35,14 @@ func (r *run) hasStreams() bool {
 	return slices.ContainsFunc(r.node.Tables(), func(t engine.TableInfo) bool { return t.Kind == ddl.KindStream && !strings.HasPrefix(t.Name, "$") })
 }
 
-// Undeclared names the columns of a mapping that its stream lacks.
-func Undeclared(m *decode.Mapping, stream *engine.TableInfo) (out []string) {
-	for _, c := range m.Columns {
-		if ddl.Ordinal(stream.Schema, c.Name) < 0 {
-			out = append(out, c.Name)
-		}
-	}
-	return out
-}
-
 // inStreams lists what is found of each mapping and its stream, each once.
-func inStreams(tables []engine.TableInfo, mappings []decode.Mapping, find func(*decode.Mapping, *engine.TableInfo) []string) (list []string) {
+func inStreams(tables []engine.TableInfo, mappings []decode.Mapping, find func(*decode.Mapping, *column.Schema) []string) (list []string) {
 	for _, t := range tables {
 		for i := range mappings {
 			if t.Kind != ddl.KindStream || !strings.EqualFold(t.Name, mappings[i].Stream) {
 				continue
 			}
-			for _, said := range find(&mappings[i], &t) {
+			for _, said := range find(&mappings[i], t.Schema) {
 				if said = t.Name + "." + said; !slices.Contains(list, said) {
 					list = append(list, said)
 				}
@@ -64,27 +54,12 @@ func inStreams(tables []engine.TableInfo, mappings []decode.Mapping, find func(*
 
 // withoutPlace names columns whose values reach no table, with what to do.
 func withoutPlace(tables []engine.TableInfo, mappings []decode.Mapping) string {
-	return doubts(inStreams(tables, mappings, Undeclared), "No table and no alert gets the values of %s: the stream has no such column.\nIf you have given a column another name in %s, write it into the other files, too, or take it back. If it is a new one, add it to CREATE STREAM")
+	return doubts(inStreams(tables, mappings, (*decode.Mapping).Undeclared), "No table and no alert gets the values of %s: the stream has no such column.\nIf you have given a column another name in %s, write it into the other files, too, or take it back. If it is a new one, add it to CREATE STREAM")
 }
 
 // ofOtherType names columns whose values the cluster refuses, with their whole reading.
 func ofOtherType(tables []engine.TableInfo, mappings []decode.Mapping) string {
-	return doubts(inStreams(tables, mappings, Misfits), "Readings are refused, because their stream wants another type: %s.\nWrite the same type into CREATE STREAM and into %s")
-}
-
-// Misfits describes the columns of a mapping of which its stream takes no value.
-func Misfits(m *decode.Mapping, stream *engine.TableInfo) (out []string) {
-	for _, c := range m.Columns {
-		at := ddl.Ordinal(stream.Schema, c.Name)
-		if at < 0 {
-			continue
-		}
-		declared := stream.Schema.Fields[at].Type
-		if _, fits := ddl.Widen(column.Of(c.Kind()), declared, column.Datum{}); !fits {
-			out = append(out, fmt.Sprintf("%s is %s there, and %s in its mapping", c.Name, strings.ToUpper(declared.String()), strings.ToUpper(cmp.Or(c.Type, "STRING"))))
-		}
-	}
-	return out
+	return doubts(inStreams(tables, mappings, (*decode.Mapping).Misfits), "Readings are refused, because their stream wants another type: %s.\nWrite the same type into CREATE STREAM and into %s")
 }
 
 // newInLines names tags and fields of line protocol that their stream lacks, with what to do. No mapping lists them.
