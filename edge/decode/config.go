@@ -18,24 +18,25 @@ import (
 
 // Mapping says how messages of a topic become readings of a stream. docs/mapping.md has an example of every key.
 type Mapping struct {
-	Topic     string   `yaml:"topic" help:"topic pattern; {name} and + match one level, a final # any number. $share/GROUP/… is a shared subscription"`
-	Format    string   `yaml:"format" default:"line_protocol" help:"line_protocol, json, csv ($[0], $[1], …, or $.name with a header line), pairs (a=1&b=2), text (the payload is $), bytes ($ is the payload in hexadecimal); cbor, msgpack, xml, senml, nmea, protobuf (with schema) and sparkplug use the same paths as json"`
-	Schema    string   `yaml:"schema" file:"true" help:"protobuf: the .proto file that describes the messages, or a descriptor set that protoc made of it"`
-	Message   string   `yaml:"message" help:"protobuf: message type; empty = the only one that no other message uses"`
-	Nodes     []string `yaml:"nodes" json:",omitempty" help:"sparkplug: edge nodes (GROUP/NODE) that get a rebirth request at startup, even if the agent has never heard from them"`
-	Separator string   `yaml:"separator" help:"csv, pairs: delimiter; empty = , for csv and & for pairs"`
-	Values    int      `yaml:"values" help:"csv: required number of values per line (with a header: as many as it has); bytes: required payload length. Other messages are rejected; 0 = any"`
-	Encoding  string   `yaml:"encoding" help:"compression: gzip, zlib or deflate; empty = none, but gzip and zlib are detected"`
-	Bytes     string   `yaml:"bytes" json:",omitempty" help:"protobuf, cbor, msgpack, sparkplug: hex writes every bytes field in hexadecimal. Empty = only fields read with hex() and values that are not text"`
-	MaxBytes  int      `yaml:"max_bytes" default:"65536" help:"larger payloads are rejected as oversized; applies before and after decompression"`
-	Retained  string   `yaml:"retained" help:"retained MQTT messages: skip or keep; empty = keep those that have a timestamp"`
-	Unit      string   `yaml:"unit" help:"line_protocol: unit of the timestamps, s, ms, us or ns. Not needed, see time.unit"`
-	Stream    string   `yaml:"stream" help:"name of the stream, unless it is line_protocol"`
-	Rows      string   `yaml:"rows" help:"json: path of the rows: array elements ($.values), object fields ($.devices.*) or a filter ($[?@.Temperature]). Columns address a row as @. Empty = one row per message, or per element of a top-level array"`
-	Where     string   `yaml:"where" help:"row filter: @.type=='location', or @.lat for rows with that field; ! negates. Other rows are counted, not rejected"`
-	Fallback  bool     `yaml:"fallback" json:",omitempty" help:"use this mapping only for messages that the other mappings of its topic reject"`
-	Time      Time     `yaml:"time" help:"the event time; line_protocol has it at the end of a line"`
-	Columns   []Column `yaml:"columns" help:"columns; for line_protocol, extra tags from topic levels, the record key, headers and constants"`
+	Topic      string   `yaml:"topic" help:"topic pattern; {name} and + match one level, a final # any number. $share/GROUP/… is a shared subscription"`
+	Format     string   `yaml:"format" default:"line_protocol" help:"line_protocol, json, csv ($[0], $[1], …, or $.name with a header line), pairs (a=1&b=2), text (the payload is $), bytes ($ is the payload in hexadecimal); cbor, msgpack, xml, senml, nmea, protobuf (with schema) and sparkplug use the same paths as json"`
+	Schema     string   `yaml:"schema" file:"true" help:"protobuf: the .proto file that describes the messages, or a descriptor set that protoc made of it"`
+	SchemaText string   `yaml:"schema_text" json:",omitempty" help:"protobuf: the text of a .proto file, instead of schema"`
+	Message    string   `yaml:"message" help:"protobuf: message type; empty = the only one that no other message uses"`
+	Nodes      []string `yaml:"nodes" json:",omitempty" help:"sparkplug: edge nodes (GROUP/NODE) that get a rebirth request at startup, even if the agent has never heard from them"`
+	Separator  string   `yaml:"separator" help:"csv, pairs: delimiter; empty = , for csv and & for pairs"`
+	Values     int      `yaml:"values" help:"csv: required number of values per line (with a header: as many as it has); bytes: required payload length. Other messages are rejected; 0 = any"`
+	Encoding   string   `yaml:"encoding" help:"compression: gzip, zlib or deflate; empty = none, but gzip and zlib are detected"`
+	Bytes      string   `yaml:"bytes" json:",omitempty" help:"protobuf, cbor, msgpack, sparkplug: hex writes every bytes field in hexadecimal. Empty = only fields read with hex() and values that are not text"`
+	MaxBytes   int      `yaml:"max_bytes" default:"65536" help:"larger payloads are rejected as oversized; applies before and after decompression"`
+	Retained   string   `yaml:"retained" help:"retained MQTT messages: skip or keep; empty = keep those that have a timestamp"`
+	Unit       string   `yaml:"unit" help:"line_protocol: unit of the timestamps, s, ms, us or ns. Not needed, see time.unit"`
+	Stream     string   `yaml:"stream" help:"name of the stream, unless it is line_protocol"`
+	Rows       string   `yaml:"rows" help:"json: path of the rows: array elements ($.values), object fields ($.devices.*) or a filter ($[?@.Temperature]). Columns address a row as @. Empty = one row per message, or per element of a top-level array"`
+	Where      string   `yaml:"where" help:"row filter: @.type=='location', or @.lat for rows with that field; ! negates. Other rows are counted, not rejected"`
+	Fallback   bool     `yaml:"fallback" json:",omitempty" help:"use this mapping only for messages that the other mappings of its topic reject"`
+	Time       Time     `yaml:"time" help:"the event time; line_protocol has it at the end of a line"`
+	Columns    []Column `yaml:"columns" help:"columns; for line_protocol, extra tags from topic levels, the record key, headers and constants"`
 }
 
 // Time says where the event time of a message is.
@@ -217,14 +218,16 @@ func prepare(m *Mapping) (*mapping, error) {
 // unfold reads a packed format as JSON.
 func (m *mapping) unfold() error {
 	switch {
-	case m.Format != "protobuf" && m.Schema+m.Message != "":
+	case m.Format != "protobuf" && m.Schema+m.SchemaText+m.Message != "":
 		return errors.New("schema and message are for format protobuf")
 	case len(m.Nodes) > 0 && m.Format != "sparkplug" || slices.ContainsFunc(m.Nodes, func(name string) bool { return !sparkplug.IsNode(name) }):
 		return errors.New("nodes are for format sparkplug, each with its group: [bakery/hall1]")
-	case m.Format == "protobuf" && m.Schema == "":
+	case m.Schema != "" && m.SchemaText != "":
+		return errors.New("give either schema or schema_text")
+	case m.Format == "protobuf" && m.Schema+m.SchemaText == "":
 		return errors.New("format protobuf needs schema: the .proto file that describes the messages")
 	case m.Format == "protobuf":
-		s, err := protobuf.Open(m.Schema)
+		s, err := m.protoSchema()
 		if err == nil {
 			m.message, err = s.Find(m.Message)
 		}
@@ -239,6 +242,13 @@ func (m *mapping) unfold() error {
 	}
 	m.packed, m.Format = m.Format, "json"
 	return nil
+}
+
+func (m *mapping) protoSchema() (*protobuf.Schema, error) {
+	if m.Schema != "" {
+		return protobuf.Open(m.Schema)
+	}
+	return protobuf.ParseWith(m.SchemaText, map[string]string{}) // with a map, imports are not read from disk
 }
 
 func (m *mapping) prepareColumns() error {
