@@ -60,25 +60,49 @@ func (s *Source) keepID() {
 	}
 }
 
+// attach subscribes on a new connection, on which SetFilters then works until detach.
+func (s *Source) attach(ctx context.Context, c paho.Client, present bool) error {
+	s.subscribing.Lock()
+	defer s.subscribing.Unlock()
+	s.subscribed = c
+	return s.resubscribe(ctx, c, present, nil)
+}
+
+func (s *Source) detach() {
+	s.subscribing.Lock()
+	defer s.subscribing.Unlock()
+	s.subscribed = nil
+}
+
 // resubscribe repeats the subscription, because a broker that was killed has forgotten it, and ends those that the configuration does not
-// have any more, because a broker that was not remembers them.
-func (s *Source) resubscribe(ctx context.Context, c paho.Client, present bool) (refused []string, err error) {
+// have any more, because a broker that was not remembers them. Between the two steps it asks proceed, unless that is nil.
+// s.subscribing is held.
+func (s *Source) resubscribe(ctx context.Context, c paho.Client, present bool, proceed func(refused []string) error) error {
 	var left []string
 	if s.kept.client == s.cfg.ClientID && present {
 		left = slices.DeleteFunc(slices.Clone(s.kept.filters), func(f string) bool { return slices.Contains(s.filters, f) })
 	}
 	if err := s.kept.note(s.cfg.ClientID, slices.Concat(s.filters, left)); err != nil {
-		return nil, fmt.Errorf("mqtt: %w", err)
+		return fmt.Errorf("mqtt: %w", err)
 	}
-	if refused, err = s.subscribe(ctx, c); err != nil {
-		return nil, err
+	s.handOver(left, 2*subscribeTimeout)
+	defer s.handOver(left, handoverGrace)
+	refused, err := s.subscribe(ctx, c)
+	if err == nil && proceed != nil {
+		err = proceed(refused)
 	}
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.stats.Refused = refused
+	s.mu.Unlock()
 	for some := range slices.Chunk(left, maxFilters) {
 		if err := answered(ctx, c.Unsubscribe(some...)); err != nil {
-			return nil, fmt.Errorf("mqtt: unsubscribe: %w", err)
+			return fmt.Errorf("mqtt: unsubscribe: %w", err)
 		}
 	}
-	return refused, s.kept.note(s.cfg.ClientID, s.filters)
+	return s.kept.note(s.cfg.ClientID, s.filters)
 }
 
 // subscribe returns the filters that the broker refuses; it is an error when it refuses all of them.

@@ -111,12 +111,15 @@ type Source struct {
 	// Known, when set before Run, hears the topic of each retained message that was delivered before. It must not wait, nor call the Source.
 	Known func(topic string)
 
-	cfg     Config
-	ownID   string // that belongs to the agent's name, when the client id is an older one
-	kept    kept
-	filters []string
-	now     func() time.Time
-	rand    *rand.Rand
+	cfg   Config
+	ownID string // that belongs to the agent's name, when the client id is an older one
+	now   func() time.Time
+	rand  *rand.Rand
+
+	subscribing sync.Mutex  // taken before mu
+	subscribed  paho.Client // nil = there is no connection
+	kept        kept
+	filters     []string // written under both locks
 
 	mu         sync.Mutex
 	entries    map[uint16]*entry
@@ -127,6 +130,7 @@ type Source struct {
 	free       uint16      // a packet id that is free for sure, 0 = none
 	upward     int         // messages in a row that got a higher one
 	copies     copies
+	handover   handover
 	scratch    []byte
 	owed       map[uint64][]*entry // of connections that are gone, by hash: never acknowledged, so the broker has to send them again
 	topics     map[uint64]uint64   // hash of a topic -> hash of the last message on it
@@ -288,12 +292,12 @@ func (s *Source) connection(ctx context.Context, o paho.ClientOptions) error {
 	if !present {
 		s.forgetBefore(conn)
 	}
-	refused, err := s.resubscribe(ctx, c, present)
-	if err != nil {
+	defer s.detach()
+	if err := s.attach(ctx, c, present); err != nil {
 		return err
 	}
 	s.mu.Lock()
-	s.stats.Connected, s.stats.LastError, s.stats.Cause, s.stats.Refused, s.connected = true, "", Cause{}, refused, s.now()
+	s.stats.Connected, s.stats.LastError, s.stats.Cause, s.connected = true, "", Cause{}, s.now()
 	s.stats.Connects++
 	s.mu.Unlock()
 	s.report(nil)
@@ -396,6 +400,9 @@ func (s *Source) receive(conn uint64, m paho.Message) bool {
 		}
 	} else if s.Full() {
 		s.stats.Overflow++
+		return true
+	}
+	if e, _ := msg.Mark.(*entry); s.isHandoverCopy(m.Topic(), hash, e, msg.At) {
 		return true
 	}
 	s.stats.Received++
