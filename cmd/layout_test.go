@@ -48,6 +48,10 @@ var allowed = map[string][]string{
 	"cmd/signalbox/...":  {"..."},
 	"cmd/...":            {"cmd/config"},
 
+	// The core validates central mappings with the agent's decoder, and agents publish alerts with the core's sink.
+	"core/internal/fleet":   {"core/document", "edge/decode", "edge/wire", "engine/..."},
+	"edge/internal/onboard": {"raftstore/atomicfile", "edge/...", "engine/...", "sinks", "sinks/mqtt"},
+
 	"cmd/signalbox-sim/internal/...": {"simulator/...", "core/...", "edge/...", "engine/...", "deploy/bus"},
 }
 

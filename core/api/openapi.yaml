@@ -117,13 +117,13 @@ paths:
   /v1/documents:
     get:
       operationId: listDocuments
-      summary: List page or receiver declarations
+      summary: List pages, receivers or agent configs
       parameters:
         - name: kind
           in: query
           required: true
           description: Which declarations to list.
-          schema: {type: string, enum: [page, receiver]}
+          schema: {type: string, enum: [page, receiver, agent config]}
       responses:
         "200":
           description: The declarations, as text and parsed.

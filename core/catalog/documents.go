@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"signalbox/core/document"
+	"signalbox/core/internal/fleet"
 	"signalbox/core/notify"
 	"signalbox/core/page"
+	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
 )
@@ -15,6 +17,7 @@ import (
 var DocumentKinds = []document.Kind{
 	{Key: "receivers", Kind: ddl.KindReceiver, List: true, Check: notify.Check},
 	{Key: "page", Kind: ddl.KindPage, Check: page.Check},
+	{Key: "agent_configs", Kind: ddl.KindAgentConfig, List: true, Check: fleet.Check},
 }
 
 // readYAML sorts what a YAML file has into the alert rules and the documents of a change.
@@ -47,4 +50,10 @@ func DocumentFiles(docs []ddl.Document) (files []ddl.File) {
 		}
 	}
 	return files
+}
+
+// checkFleet validates what agents get after a change. The plan must have its rows.
+func checkFleet(p *engine.Plan) error {
+	_, err := p.OnBoard().Encode()
+	return errors.Join(err, fleet.CheckPlan(p.Plan))
 }

@@ -22,9 +22,10 @@ const (
 	KindAlert     Kind = "alert"
 
 	// Documents, see Document.
-	KindReceiver Kind = "receiver"
-	KindPage     Kind = "page"
-	KindBuiltIn  Kind = "built-in" // which of a program's own declarations were made; not for people
+	KindReceiver    Kind = "receiver"
+	KindPage        Kind = "page"
+	KindAgentConfig Kind = "agent config" // from feature level 3
+	KindBuiltIn     Kind = "built-in"     // which of a program's own declarations were made; not for people
 )
 
 // Relation is a stream or table as it was declared and analysed, with the little of how it runs that decides what a change does to it.

@@ -11,7 +11,7 @@ import (
 
 // dropKinds are what DROP can name.
 var dropKinds = map[sql.DropKind]Kind{sql.DropStream: KindStream, sql.DropTable: KindStatic, sql.DropStreamingTable: KindStreaming,
-	sql.DropAlert: KindAlert, sql.DropReceiver: KindReceiver, sql.DropPage: KindPage}
+	sql.DropAlert: KindAlert, sql.DropReceiver: KindReceiver, sql.DropPage: KindPage, sql.DropAgentConfig: KindAgentConfig}
 
 // id is the item.id of what a statement drops.
 func (d *drop) id() string {
@@ -26,6 +26,7 @@ func (p *planner) drop() {
 	relations, rules, documents := p.items()
 	all := slices.Concat(relations, rules, documents)
 	for _, d := range p.drops {
+		p.checkLevel(d.kind)
 		i := slices.IndexFunc(all, func(x item) bool { return x.id == d.id() })
 		switch {
 		case i < 0:

@@ -438,6 +438,13 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 	return r, nil
 }
 
+// checkLevel refuses a kind of declaration that some node may not know.
+func (p *planner) checkLevel(kind Kind) {
+	if kind == KindAgentConfig && *p.Level < 3 {
+		p.mistake(File{}, errors.New("agent configs need feature level 3: upgrade all core nodes first"))
+	}
+}
+
 // documents plans the documents; the order in which they were given means nothing.
 func (p *planner) documents() {
 	for _, old := range p.Documents {
@@ -446,6 +453,7 @@ func (p *planner) documents() {
 		}
 	}
 	for _, d := range p.c.Documents {
+		p.checkLevel(d.Kind)
 		d.Set = p.c.Set
 		s := Step{Kind: d.Kind, Name: d.Name, Effect: IsNew}
 		if i := slices.IndexFunc(p.Documents, d.same); i >= 0 {

@@ -67,9 +67,10 @@ const (
 	DropAlert          DropKind = "ALERT"
 	DropReceiver       DropKind = "RECEIVER"
 	DropPage           DropKind = "PAGE"
+	DropAgentConfig    DropKind = "AGENT CONFIG"
 )
 
-// Drop is DROP STREAM | TABLE | STREAMING TABLE | ALERT | RECEIVER | PAGE [IF EXISTS] name [CASCADE].
+// Drop is DROP STREAM | TABLE | STREAMING TABLE | ALERT | RECEIVER | PAGE | AGENT CONFIG [IF EXISTS] name [CASCADE].
 type Drop struct {
 	Pos
 	Source

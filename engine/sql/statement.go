@@ -87,8 +87,10 @@ func (p *parser) drop(start int, pos Pos) Statement {
 		d.Kind = DropReceiver
 	case p.accept("PAGE"):
 		d.Kind = DropPage
+	case p.acceptAll("AGENT", "CONFIG"):
+		d.Kind = DropAgentConfig
 	default:
-		p.unexpected("STREAM, TABLE, STREAMING TABLE, ALERT, RECEIVER or PAGE")
+		p.unexpected("STREAM, TABLE, STREAMING TABLE, ALERT, RECEIVER, PAGE or AGENT CONFIG")
 	}
 	p.acceptAll("IF", "EXISTS") // what is not there is no error
 	d.Name = p.dotted("a name")

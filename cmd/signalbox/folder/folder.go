@@ -102,14 +102,14 @@ func isRecording(path string) bool {
 
 // Keys of the YAML files that a folder may have.
 var (
-	applied  = []string{"groups", "receivers", "page"}
+	applied  = []string{"groups", "receivers", "page", "agent_configs"}
 	tested   = []string{"tests"}
 	settings = []string{"mappings", "mqtt", "core", "data_dir", "listen", "node_id", "peers", "linger", "payload"} // of signalbox-edge, signalbox-core and signalbox-sim
 )
 
 // looksLike finds keys in a file that is no YAML, or in which alone the first one is misspelt.
 var (
-	looksApplied = regexp.MustCompile(`(?m)^(groups|receivers|page|[ \t]*-[ \t{]*alert)[ \t]*:`)
+	looksApplied = regexp.MustCompile(`(?m)^(groups|receivers|page|agent_configs|[ \t]*-[ \t{]*alert)[ \t]*:`)
 	looksTested  = regexp.MustCompile(`(?m)^tests[ \t]*:`)
 )
 
@@ -125,7 +125,7 @@ func (f *Found) yaml(path string) {
 		f.Files = append(f.Files, found)
 	case filepath.Base(path) == "core.yaml": // perhaps with one setting alone
 	case !has(docs, settings, 0) && len(docs) > 0:
-		f.leave(path, "it has none of the keys groups, receivers, page and tests")
+		f.leave(path, "it has none of the keys groups, receivers, page, agent_configs and tests")
 	}
 }
 

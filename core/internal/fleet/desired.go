@@ -1,0 +1,126 @@
+package fleet
+
+import (
+	"bytes"
+	"compress/zlib"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+	"signalbox/engine/yamlfile"
+)
+
+// Bundle is one version of a wire.Part. The zero value stands for the local configuration, or for no rules.
+type Bundle struct {
+	Version string
+	Body    []byte
+	Err     error // it could not be made, and agents keep what they have
+}
+
+// Desired is what agents should run under one version of the declarations. It is safe for concurrent use.
+type Desired struct {
+	rules  func() Bundle
+	layers func() ([]layer, error)
+
+	mu      sync.Mutex
+	byAgent map[string]*Bundle
+	merged  map[string]*Bundle // by the names of the layers
+}
+
+// layer is a declaration. An agent gets all that match it, and each key from the most specific one.
+type layer struct {
+	name  string
+	match []string
+	node  *yamlfile.Node
+}
+
+// Capture takes the declarations of an engine. The work is left to the first caller of For.
+func Capture(e *engine.Engine) *Desired {
+	program, documents := e.OnBoard(), e.Documents(ddl.KindAgentConfig)
+	return &Desired{
+		rules: sync.OnceValue(func() Bundle {
+			body, err := program.Encode()
+			return bundle("", body, err)
+		}),
+		layers:  sync.OnceValues(func() ([]layer, error) { return readLayers(documents) }),
+		byAgent: map[string]*Bundle{},
+		merged:  map[string]*Bundle{},
+	}
+}
+
+func readLayers(documents []ddl.Document) (layers []layer, err error) {
+	for _, d := range documents {
+		nodes, err := yamlfile.Parse(d.Name, []byte(d.Text))
+		if err != nil {
+			return nil, err
+		}
+		for _, node := range nodes {
+			var c config
+			node.Decode(&c) // it was checked, and a key of a later release is for the agent to judge
+			layers = append(layers, layer{d.Name, c.Match, node})
+		}
+	}
+	return layers, nil
+}
+
+// For returns the bundles of an agent, by wire.Part.
+func (d *Desired) For(agent string) [wire.Parts]Bundle {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.byAgent[agent] == nil {
+		d.byAgent[agent] = d.config(agent)
+	}
+	return [...]Bundle{wire.PartConfig: *d.byAgent[agent], wire.PartRules: d.rules()}
+}
+
+func (d *Desired) config(agent string) *Bundle {
+	layers, err := d.layers()
+	rank := func(l layer) int { return specificity(l.match, agent) }
+	layers = slices.DeleteFunc(slices.Clone(layers), func(l layer) bool { return rank(l) < 0 })
+	if len(layers) == 0 {
+		return &Bundle{Err: err}
+	}
+	slices.SortStableFunc(layers, func(a, b layer) int { return rank(b) - rank(a) })
+	names := ""
+	for _, l := range layers {
+		names += l.name + "\x00"
+	}
+	if d.merged[names] == nil {
+		text, err := merge(layers).Write()
+		d.merged[names] = new(bundle(layers[0].name+"@", []byte(text), err))
+	}
+	return d.merged[names]
+}
+
+// merge leaves out name and match, so that adding an agent to a rollout changes nothing for the others.
+func merge(layers []layer) *yamlfile.Node {
+	out := *layers[0].node
+	out.Map = nil
+	for _, l := range layers {
+		for _, e := range l.node.Map {
+			setting := e.Key.Text != "name" && e.Key.Text != "match"
+			if setting && !e.Value.Empty() && out.Get(e.Key.Text) == nil {
+				out.Map = append(out.Map, e)
+			}
+		}
+	}
+	slices.SortFunc(out.Map, func(a, b yamlfile.Entry) int { return strings.Compare(a.Key.Text, b.Key.Text) })
+	return &out
+}
+
+func bundle(prefix string, body []byte, err error) Bundle {
+	if err != nil || len(body) == 0 {
+		return Bundle{Err: err}
+	}
+	var compressed bytes.Buffer
+	w := zlib.NewWriter(&compressed)
+	_, _ = w.Write(body) // Close returns its error
+	err = w.Close()
+	sum := sha256.Sum256(body)
+	return Bundle{fmt.Sprintf("%s%x", prefix, sum[:4]), compressed.Bytes(), err}
+}
