@@ -30,6 +30,7 @@ import (
 	"signalbox/core/crashes"
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
+	"signalbox/core/health"
 	"signalbox/core/history"
 	"signalbox/core/ingest"
 	"signalbox/core/internal/panics"
@@ -442,6 +443,7 @@ func (n *Node) open() (_ *parts, err error) {
 func (n *Node) attach(p *parts, was string) {
 	p.was = was
 	p.agents = &ingest.AgentServer{Proposer: p.proposer, Log: p.store, Clock: p.clocks.Now, Leader: func() string { return n.leaderForAgents(p) },
+		Machine: p.machine,
 		Admit: func(l wire.Lane) error {
 			if l == wire.Backlog {
 				return n.memory.Admit(memory.Backlog)
@@ -449,6 +451,7 @@ func (n *Node) attach(p *parts, was string) {
 			return n.memory.Admit(memory.Live)
 		}}
 	p.catalog = &catalog.Catalog{State: p.machine, Submit: p.proposer, Sinks: n.opts.Sinks, Level: p.machine.Level, Node: n.cfg.NodeID}
+	p.catalog.DeclareBuiltIn = func(ctx context.Context) error { return health.Declare(ctx, p.machine, p.catalog) }
 	p.catalog.TempDir = n.cfg.DataDir
 	p.catalog.Stored = func(ctx context.Context, index uint64) error { return n.awaitStored(p, index, ctx.Err) }
 	if p.history != nil {

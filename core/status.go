@@ -146,6 +146,7 @@ func agentStatus(a *fsm.AgentStatus, tick int64) api.AgentStatus {
 	out := api.AgentStatus{ID: a.Agent, Version: a.Version, State: a.StateName(), NoSource: api.Timestamp(a.NoSource), Epoch: a.Epoch, AppliedSeq: a.AppliedSeq,
 		LastSeen: api.Timestamp(a.Seen), Frontier: api.Timestamp(a.Frontier), LowWater: api.Timestamp(a.LowWater), Waiting: a.Waiting, Received: a.Received,
 		Applied: a.Applied, Duplicate: a.Duplicate, Rejected: a.Rejected, Dropped: a.EdgeDropped, Spool: a.Spool, Missing: a.Missing}
+	out.Reason = a.Diagnosis.Reason
 	for _, c := range a.Clocks {
 		out.Clocks = append(out.Clocks, c.String())
 	}
@@ -173,7 +174,8 @@ func (n *Node) reportHealth(ctx context.Context, p *parts) {
 		Status: func() health.Status {
 			s := p.machine.Status()
 			leader, _ := p.store.Leader()
-			return health.Status{Tick: s.Tick, Agents: s.Agents, Cleared: s.Cleared, Nodes: n.nodes(p, leader), Receivers: p.notifier.Status(), Sinks: n.sinkHealth(p), Backup: n.backupStatus(p)}
+			return health.Status{Level: p.machine.Level(), Tick: s.Tick, Agents: s.Agents, Cleared: s.Cleared,
+				Nodes: n.nodes(p, leader), Receivers: p.notifier.Status(), Sinks: n.sinkHealth(p), Backup: n.backupStatus(p)}
 		}}
 	deliver.WhileLeading(ctx, p.store, func(ctx context.Context) { health.Report(ctx, o) })
 }

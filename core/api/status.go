@@ -106,7 +106,8 @@ type NodeStatus struct {
 type AgentStatus struct {
 	ID         string `json:"id"`
 	Version    string `json:"version,omitempty"`
-	State      string `json:"state"` // live, backlog, offline or retired
+	State      string `json:"state"` // live, backlog, offline, parked, revoked or retired
+	Reason     string `json:"reason,omitempty"`
 	Epoch      uint64 `json:"epoch"`
 	AppliedSeq uint64 `json:"applied_seq"`
 	LastSeen   string `json:"last_seen,omitempty"`

@@ -58,6 +58,8 @@ type Catalog struct {
 	TempDir string
 	// Stored waits until this node's database has the output up to a log entry; nil = there is nothing to wait for.
 	Stored func(ctx context.Context, index uint64) error
+	// DeclareBuiltIn declares $health unless that was done; nil = a rule over it has to wait for the leader to do so.
+	DeclareBuiltIn func(context.Context) error
 
 	learning   atomic.Pointer[Learning]
 	replayed   atomic.Pointer[replayed]
@@ -115,6 +117,11 @@ func (c *Catalog) Apply(ctx context.Context, r Request) (Answer, error) {
 		return Answer{}, errcode.Errorf(errcode.Invalid, "the SQL and the rules have %d bytes, at most %d are allowed (MaxTextBytes); apply them in several steps", size, MaxTextBytes)
 	}
 	change.Set, change.Prune, change.Base = r.Set, r.Prune, r.Base
+	if c.DeclareBuiltIn != nil && r.Base == 0 && mentionsHealth(&change) {
+		if err := c.DeclareBuiltIn(ctx); err != nil {
+			return Answer{}, err
+		}
+	}
 	sent := map[string]fsm.Upload{}
 	for try := 1; ; try++ {
 		a, err := c.apply(ctx, change, rows, &r, sent)
@@ -140,6 +147,9 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		return Answer{}, err
 	}
 	changed, err := SetRows(p, files)
+	if err == nil {
+		err = checkFleet(p)
+	}
 	if err != nil {
 		return Answer{}, err
 	}

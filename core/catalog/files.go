@@ -186,12 +186,18 @@ func appendText(files []ddl.File, f File) ([]ddl.File, error) {
 // Plan plans what files declare, with the rows of static tables.
 func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 	change, rows, err := Read(files)
+	if err == nil && mentionsHealth(&change) {
+		err = declareHealth(eng)
+	}
 	if err != nil {
 		return nil, err
 	}
 	p, err := eng.Plan(change)
 	if err == nil {
 		_, err = SetRows(p, rows)
+	}
+	if err == nil {
+		err = checkFleet(p)
 	}
 	return p, err
 }

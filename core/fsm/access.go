@@ -73,6 +73,9 @@ func (m *Machine) pass(d []byte, kind ItemKind) error {
 		all, err = admit(all, p)
 	}
 	if err == nil {
+		if kind == ItemPass && p.Kind == PassRevoked {
+			s.noteRevoked(p.Name)
+		}
 		s.passes = all
 		m.passes.Store(&all)
 	}

@@ -34,6 +34,7 @@ type agent struct {
 	edge             edgeCounts
 	clocks           wire.Clocks
 	missing          uint64 // readings that it had sent, and that nobody has since the cluster was restored
+	standing
 }
 
 // AgentCounts is what the core did with an agent's readings:
@@ -119,6 +120,7 @@ func (s *state) grant(h *wire.Hello) Result {
 		a.install, a.pending = h.Install, nil
 	}
 	seen := a.seen * 1000
+	s.returned(a, h)
 	a.session, a.version, a.seen = h.Session, h.Version, s.tick
 	s.revive(a)
 	w := &wire.Welcome{Generation: s.generation, Epoch: a.epoch, Applied: a.applied, PrevEpoch: a.prevEpoch, Prev: a.prevApplied,
@@ -171,7 +173,7 @@ func (s *state) retire(name string) Result {
 		return Result{Verdict: Applied, Epoch: a.epoch, Seq: a.applied, Reason: "it was retired already"}
 	}
 	r := Result{Verdict: Applied, Epoch: a.epoch, Seq: a.applied}
-	if s.stateOf(a) != "offline" {
+	if s.tick-a.seen < s.idleTimeout {
 		r.Reason = fmt.Sprintf("it spoke %d s ago: when it speaks again it is expected again", (s.tick-a.seen)/1_000_000)
 	}
 	for _, f := range a.fronts {

@@ -68,6 +68,7 @@ func (m *Machine) batch(data []byte, poison bool) Result {
 		return r
 	}
 	a.lane = body.Lane
+	s.noteMessage(a, body.Received)
 	s.certify(a, body.Frontiers)
 	for _, g := range body.Gaps {
 		s.addGap(a, g)

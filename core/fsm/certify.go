@@ -115,6 +115,9 @@ func (s *state) heartbeat(a *agent, hb *wire.Heartbeat) Result {
 	if hb.Epoch != a.epoch {
 		return Result{Verdict: Fenced, Epoch: a.epoch, Seq: a.applied}
 	}
+	if a.stop == wire.Parked { // its sign-off has overtaken it
+		return Result{Verdict: Applied, Epoch: a.epoch, Seq: a.applied}
+	}
 	a.live, a.back = hb.Live, hb.Backlog
 	if hb.Backlog.Readings == 0 {
 		a.lane = wire.Live // whatever its last batch was, the backlog is through
@@ -179,7 +182,7 @@ func (s *state) behind(stream int, low int64) []engine.Behind {
 	from := len(s.arena)
 	for _, a := range s.order {
 		for _, f := range a.fronts {
-			if f.stream != stream || column.FloorMicros(f.low) >= low {
+			if f.stream != stream || column.FloorMicros(f.low) >= low || a.excused() {
 				continue
 			}
 			s.arena = append(s.arena, engine.Behind{Agent: a.name, Reason: cmp.Or(s.leftOut(a), "behind"), Low: column.FloorMicros(f.low)})
@@ -221,6 +224,9 @@ func (s *state) scanAgents(all bool) {
 		s.minima = append(s.minima, minimum{low: math.MaxInt64, lowest: math.MaxInt64, holder: -1})
 	}
 	for _, a := range s.order {
+		if a.excused() {
+			continue
+		}
 		why := s.leftOut(a)
 		for _, f := range a.fronts {
 			if !all && !s.streams[f.stream].dirty {
@@ -256,11 +262,15 @@ func (s *state) leftOut(a *agent) string {
 	return s.stateOf(a)
 }
 
-// stateOf is "" for a live agent, otherwise retired, offline or backlog.
+// stateOf is "" for a live agent, otherwise retired, revoked, parked, offline or backlog.
 func (s *state) stateOf(a *agent) string {
 	switch {
 	case a.retired != 0:
 		return "retired"
+	case a.revoked != 0:
+		return "revoked"
+	case a.stop == wire.Parked:
+		return "parked"
 	case s.tick-a.seen >= s.idleTimeout:
 		return "offline"
 	case a.back.Readings > 0 || a.lane == wire.Backlog:

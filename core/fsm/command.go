@@ -43,6 +43,8 @@ const (
 	ItemRefresh                          // begins a job that recomputes a range of rows
 	ItemImport                           // readings for history alone, or the end of their import
 	ItemArchive                          // moves an ArchiveCursor
+	ItemReport                           // an agent's diagnosis or sign-off
+	ItemFleetHealth                      // replaces ItemHealth from FleetLevel
 )
 
 // Entry format and bounds.
@@ -240,10 +242,14 @@ func RetireItem(agent string) Item {
 // AlertActionItem says what somebody does about alerts.
 func AlertActionItem(c alert.Action) Item { return Item{Kind: ItemAlertAction, Data: c.Append(nil)} }
 
-// HealthItem brings rows of engine.HealthSchema.
+// HealthItem brings rows of engine.HealthSchema or FleetHealthSchema.
 func HealthItem(rows *column.Batch) Item {
 	var enc codec.RowEncoder
-	return Item{Kind: ItemHealth, Data: enc.AppendRows(nil, rows)}
+	kind := ItemHealth
+	if rows.Schema == FleetHealthSchema {
+		kind = ItemFleetHealth
+	}
+	return Item{Kind: kind, Data: enc.AppendRows(nil, rows)}
 }
 
 // forgotten is whose readings are removed.

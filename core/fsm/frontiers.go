@@ -20,6 +20,9 @@ func (s *state) report(a *agent, f front, pending bool) {
 	if s.level < frontierLevel {
 		return
 	}
+	if a.excused() {
+		f = front{stream: f.stream} // withdraws it
+	}
 	low := max(0, column.FloorMicros(f.low)/1000*1000)
 	s.frontiers = append(s.frontiers,
 		engine.Frontier{Stream: s.streams[f.stream].name, Agent: a.name, Low: low, Pending: pending && f.low < f.max})

@@ -21,12 +21,12 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"signalbox/core/history"
+	"signalbox/core/internal/fleet"
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/codec"
-	"signalbox/engine/ddl"
 	"signalbox/engine/lists"
 	"signalbox/raftstore"
 	"signalbox/sinks"
@@ -70,6 +70,7 @@ type Machine struct {
 	clock    atomic.Int64      // the tick, for Clock
 	level    atomic.Int64      // for Level
 	passes   atomic.Pointer[[]Pass]
+	desired  atomic.Pointer[fleet.Desired]
 
 	items     []Item
 	results   []Result
@@ -111,6 +112,7 @@ type state struct {
 	counts      Counters
 	chain       uint64 // hash over all verdicts and outputs: equal on replicas
 	engine      *engine.Engine
+	desired     *fleet.Desired // derived from the engine
 	outbox      *outbox.Outbox
 	notice      func(text string)
 	tail        *tail    // nil = no table learns its past
@@ -159,6 +161,7 @@ func New(opts Options) (*Machine, error) {
 	}
 	st.engine = engine.New(m.opts.Engine)
 	m.st = st
+	m.captureDesired()
 	m.level.Store(int64(st.level))
 	return m, nil
 }
@@ -525,7 +528,11 @@ func (m *Machine) item(it Item, poison bool) Result {
 		}
 		return Result{Verdict: Applied, Reason: done}
 	case ItemHealth:
-		err = m.health(it.Data)
+		err = m.health(it.Data, engine.HealthSchema)
+	case ItemFleetHealth:
+		err = m.health(it.Data, FleetHealthSchema)
+	case ItemReport:
+		return s.agentReport(it.Data)
 	case ItemSinkAck:
 		var a SinkAck
 		if err = wire.ReadRecord(it.Data, "sink-ack item", &a); err == nil {
@@ -571,18 +578,6 @@ func (s *state) lead(d []byte) error {
 	s.outbox.Register(l.Sinks)
 	s.page = l.Page
 	s.engine.SetExternalURL(l.Page)
-	return nil
-}
-
-func (m *Machine) health(d []byte) error {
-	r := codec.NewReader(d, "health item")
-	rows := r.Rows(engine.HealthSchema)
-	if err := r.End(); err != nil {
-		return err
-	}
-	if m.st.engine.Has(ddl.HealthStream) { // else somebody dropped it
-		m.input.Batches = append(m.input.Batches, engine.StreamBatch{Stream: ddl.HealthStream, Rows: rows})
-	}
 	return nil
 }
 

@@ -169,7 +169,7 @@ type AgentStatus struct {
 	Agent             string
 	Version           string
 	Epoch, AppliedSeq uint64
-	State             string // "" = takes part in certified watermarks; otherwise backlog, offline or retired
+	State             string // "" = takes part in certified watermarks; otherwise see StateName
 	Seen              int64  // tick time of its last word, µs
 	Frontier          int64  // newest event time certified, µs; 0 = none
 	LowWater          int64  // µs; 0 = none
@@ -180,9 +180,10 @@ type AgentStatus struct {
 	Spool                                   uint64 // percent of its quota that is used
 	Clocks                                  wire.Clocks
 	Missing                                 uint64 // acknowledged, and not in the data from which the cluster was restored
+	Diagnosis                               Diagnosis
 }
 
-// StateName is live, backlog, offline or retired.
+// StateName is live, backlog, offline, parked, revoked or retired.
 func (a *AgentStatus) StateName() string { return cmp.Or(a.State, "live") }
 
 // Lag is how far its low water is behind the tick time; false = it has none.
@@ -257,6 +258,7 @@ func (s *state) agentStatus(a *agent) AgentStatus {
 	st := AgentStatus{Agent: a.name, Version: a.version, Epoch: a.epoch, AppliedSeq: a.applied, State: s.stateOf(a), Seen: a.seen,
 		Waiting: a.live.Readings + a.back.Readings, AgentCounts: a.counts,
 		EdgeReceived: a.edge.received, EdgeRejected: a.edge.rejected, EdgeDropped: a.edge.dropped, Spool: a.edge.spool, Clocks: a.clocks, Missing: a.missing}
+	st.Diagnosis = s.diagnose(a)
 	if st.State == "" {
 		st.NoSource = column.FloorMicros(a.back.NoSourceSince())
 	}
@@ -290,10 +292,7 @@ func (m *Machine) Diverged() string {
 // systemTables are the tables that only the core knows. They are captured under mu.
 func (m *Machine) systemTables() []engine.SystemTable {
 	table := func(rows func(s *state, b *column.Batch), name string, fields ...any) engine.SystemTable {
-		schema := &column.Schema{Name: name, Time: -1}
-		for i := 0; i < len(fields); i += 2 {
-			schema.Fields = append(schema.Fields, column.Field{Name: fields[i].(string), Type: column.Of(fields[i+1].(column.Kind))})
-		}
+		schema := &column.Schema{Name: name, Time: -1, Fields: fieldsOf(fields...)}
 		return engine.SystemTable{Schema: schema, Capture: func() func() *column.Batch {
 			p := m.st.readView()
 			return func() *column.Batch {
@@ -303,12 +302,14 @@ func (m *Machine) systemTables() []engine.SystemTable {
 			}
 		}}
 	}
+	agents := table((*state).agentRows, "agents$status", "agent", column.String, "version", column.String, "epoch", column.BigInt,
+		"applied_seq", column.BigInt, "state", column.String, "seen", column.Timestamp, "frontier", column.Timestamp,
+		"low_water", column.Timestamp, "waiting", column.BigInt, "received", column.BigInt, "applied", column.BigInt,
+		"duplicate", column.BigInt, "rejected", column.BigInt, "edge_received", column.BigInt, "edge_rejected", column.BigInt,
+		"edge_dropped", column.BigInt, "spool_percent", column.BigInt, "last_message", column.Timestamp)
+	agents.Schema.Fields = append(agents.Schema.Fields, diagnosisFields...)
 	return []engine.SystemTable{
-		table((*state).agentRows, "agents$status", "agent", column.String, "version", column.String, "epoch", column.BigInt,
-			"applied_seq", column.BigInt, "state", column.String, "seen", column.Timestamp, "frontier", column.Timestamp,
-			"low_water", column.Timestamp, "waiting", column.BigInt, "received", column.BigInt, "applied", column.BigInt,
-			"duplicate", column.BigInt, "rejected", column.BigInt, "edge_received", column.BigInt, "edge_rejected", column.BigInt,
-			"edge_dropped", column.BigInt, "spool_percent", column.BigInt),
+		agents,
 		table((*state).gapRows, "agents$gaps", "agent", column.String, "stream", column.String, "from", column.Timestamp,
 			"to", column.Timestamp, "readings", column.BigInt, "reason", column.String, "reported", column.Timestamp),
 		table((*state).clockRows, "agents$clocks", "agent", column.String, "device", column.String, "seconds_ahead", column.BigInt), // of devices whose clocks are wrong
@@ -321,9 +322,11 @@ func (s *state) agentRows(b *column.Batch) {
 	count := func(v uint64) column.Datum { return column.I64(int64(v)) }
 	for _, a := range s.order {
 		st := s.agentStatus(a)
-		b.AppendRow(column.Str(st.Agent), column.Str(st.Version), count(st.Epoch), count(st.AppliedSeq), column.Str(st.StateName()),
+		row := []column.Datum{column.Str(st.Agent), column.Str(st.Version), count(st.Epoch), count(st.AppliedSeq), column.Str(st.StateName()),
 			column.I64(st.Seen), column.I64(st.Frontier), column.I64(st.LowWater), count(st.Waiting), count(st.Received), count(st.Applied),
-			count(st.Duplicate), count(st.Rejected), count(st.EdgeReceived), count(st.EdgeRejected), count(st.EdgeDropped), count(st.Spool))
+			count(st.Duplicate), count(st.Rejected), count(st.EdgeReceived), count(st.EdgeRejected), count(st.EdgeDropped), count(st.Spool),
+			{I: a.lastMessage, Null: a.lastMessage == 0}}
+		b.AppendRow(append(row, st.Diagnosis.Row()...)...)
 	}
 }
 

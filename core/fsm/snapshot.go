@@ -123,6 +123,7 @@ func (m *Machine) Restore(r io.Reader) error {
 		m.forgetReadings(t.Device, t.Index)
 	}
 	m.retain()
+	m.captureDesired()
 	m.passes.Store(&st.passes)
 	m.level.Store(int64(st.level))
 	clear(m.recent[:])
@@ -222,6 +223,11 @@ func (s *state) back(f *wire.Fields) {
 		s.job.Fields(f)
 		wire.List(f, &s.imports, math.MaxInt, "imports", func(x *Imports) { x.Fields(f) })
 		wire.List(f, &s.archived, math.MaxInt, "cursors", func(c *ArchiveCursor) { c.Fields(f) })
+	}
+	if s.level >= FleetLevel && f.More(true) {
+		for _, a := range s.order {
+			a.standing.fields(f)
+		}
 	}
 }
 

@@ -33,17 +33,21 @@ var (
 	healthSinks string
 	//go:embed healthsources.yaml
 	healthSources string
+	//go:embed healthfleet.yaml
+	healthFleet string
 )
 
 // builtIn are declared once each, in this order. What is new in a release gets a name of its own, so that clusters which
 // were begun before get it too.
 var builtIn = []struct {
 	name  string
+	level int // the feature level that they need
 	files []catalog.File
 }{
-	{"alerts", []catalog.File{catalog.Text("health.sql", healthStream), catalog.Text("health.yaml", healthRules)}},
-	{"sinks", []catalog.File{catalog.Text("healthsinks.yaml", healthSinks)}},
-	{"sources", []catalog.File{catalog.Text("healthsources.yaml", healthSources)}},
+	{"alerts", 1, []catalog.File{catalog.Text("health.sql", healthStream), catalog.Text("health.yaml", healthRules)}},
+	{"sinks", 1, []catalog.File{catalog.Text("healthsinks.yaml", healthSinks)}},
+	{"sources", 1, []catalog.File{catalog.Text("healthsources.yaml", healthSources)}},
+	{"fleet", fsm.FleetLevel, []catalog.File{catalog.Text("health.sql", catalog.HealthSQL()), catalog.Text("healthfleet.yaml", healthFleet)}},
 }
 
 const (
@@ -65,6 +69,10 @@ type health struct {
 	spool                    int64 // percent
 	device                   string
 	ahead                    int64 // seconds, of the device's clock; negative = behind
+
+	version   string
+	waiting   uint64
+	diagnosis fsm.Diagnosis
 }
 
 // unknown is what is not said about something.
@@ -92,8 +100,24 @@ func (h *health) row(now int64) []column.Datum {
 	return []column.Datum{column.I64(now), text(h.agent), text(h.node), text(h.receiver), text(h.state), number(h.behind), number(h.rejected), number(h.free), number(h.full), number(h.certificates), number(h.backup), number(h.spool), text(h.device), clock, ahead}
 }
 
+// fleetRow returns the columns that fsm.FleetHealthSchema adds.
+func (h *health) fleetRow() []column.Datum {
+	other := h.agent == "" || h.device != ""
+	return append([]column.Datum{{S: h.version, Null: other}, {I: int64(h.waiting), Null: other}}, h.diagnosis.Row()...)
+}
+
+// coarse is what decides whether a row is due. The rest changes all the time on a healthy agent.
+func (h health) coarse() health {
+	h.diagnosis.BytesSent, h.diagnosis.BytesReceived = 0, 0
+	if h.state == "live" {
+		h.waiting = 0
+	}
+	return h
+}
+
 // Status is what the leader knows at one moment.
 type Status struct {
+	Level     int   // the feature level
 	Tick      int64 // µs
 	Agents    []fsm.AgentStatus
 	Cleared   map[string]uint64 // see fsm.Status
@@ -127,7 +151,7 @@ type reporter struct {
 func Report(ctx context.Context, o Options) {
 	r := reporter{Options: o, said: map[string]health{}, at: map[string]time.Time{}, seen: map[string][2]uint64{}, off: map[health]bool{}}
 	for deliver.Pause(ctx, reportEvery) {
-		err := declare(ctx, o.Machine, o.Catalog)
+		err := Declare(ctx, o.Machine, o.Catalog)
 		if err == nil {
 			err = r.report(ctx, o.Status(), time.Now())
 		}
@@ -137,15 +161,15 @@ func Report(ctx context.Context, o Options) {
 	}
 }
 
-// declare applies the built-in alerts when that was never done: whoever drops one does not get it back.
-func declare(ctx context.Context, m *fsm.Machine, c *catalog.Catalog) error {
+// Declare applies the built-in alerts when that was never done: whoever drops one does not get it back.
+func Declare(ctx context.Context, m *fsm.Machine, c *catalog.Catalog) error {
 	ctx = auth.With(ctx, auth.Caller{Name: ddl.SystemSet, Role: auth.Admin})
 	done := m.Documents(ddl.KindBuiltIn)
 	for i, b := range builtIn {
 		if i > 0 && !m.Has(ddl.HealthStream) {
 			return nil // somebody dropped it
 		}
-		if slices.ContainsFunc(done, func(d ddl.Document) bool { return d.Name == b.name }) {
+		if b.level > m.Level() || slices.ContainsFunc(done, func(d ddl.Document) bool { return d.Name == b.name }) {
 			continue
 		}
 		if _, err := c.Apply(ctx, catalog.Request{Set: ddl.SystemSet, Files: b.files,
@@ -158,13 +182,17 @@ func declare(ctx context.Context, m *fsm.Machine, c *catalog.Catalog) error {
 
 func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 	rows := column.NewBatch(engine.HealthSchema, 0)
+	if s.Level >= fsm.FleetLevel {
+		rows = column.NewBatch(fsm.FleetHealthSchema, 0)
+	}
 	say := func(h health) {
 		key := h.key()
-		if h == r.said[key] && now.Sub(r.at[key]) < reportAgain && h.state != noSource { // without new rows its rule would wait a minute longer
+		if h.coarse() == r.said[key] && now.Sub(r.at[key]) < reportAgain && h.state != noSource { // without new rows its rule would wait a minute longer
 			return
 		}
-		r.said[key], r.at[key] = h, now
-		rows.AppendRow(h.row(r.Clock().UnixMicro())...)
+		r.said[key], r.at[key] = h.coarse(), now
+		row := append(h.row(r.Clock().UnixMicro()), h.fleetRow()...)
+		rows.AppendRow(row[:len(rows.Cols)]...)
 	}
 	for i := range s.Agents {
 		say(r.agent(&s.Agents[i], s.Tick, s.Cleared[s.Agents[i].Agent]))
@@ -204,6 +232,7 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 func (r *reporter) agent(a *fsm.AgentStatus, tick int64, cleared uint64) health {
 	h := unknown
 	h.agent, h.state, h.behind, h.rejected, h.spool = a.Agent, a.StateName(), 0, 0, int64(a.Spool/10*10)
+	h.version, h.waiting, h.diagnosis = a.Version, a.Waiting, a.Diagnosis
 	if a.NoSource != 0 {
 		h.state = noSource
 	}

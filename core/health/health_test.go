@@ -37,7 +37,7 @@ func TestBuiltInAlerts(t *testing.T) {
 	}
 	a := &alone{Machine: m, clock: 1_700_000_000e6}
 	c := &catalog.Catalog{State: m, Submit: a}
-	if err := declare(t.Context(), m, c); err != nil {
+	if err := Declare(t.Context(), m, c); err != nil {
 		t.Fatal(err)
 	}
 	ok := health{agent: "shop", state: "live", free: -1, full: -1, certificates: -1, backup: -1}
@@ -116,7 +116,7 @@ func TestBuiltInAlerts(t *testing.T) {
 		if _, err := c.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("d.sql", "DROP ALERT signalbox/NodeAway")}}); err != nil {
 			t.Fatal(err)
 		}
-		if err := declare(t.Context(), m, c); err != nil {
+		if err := Declare(t.Context(), m, c); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -140,7 +140,7 @@ func newSite(t *testing.T) *site {
 	}
 	s := &site{T: t, alone: &alone{Machine: m, clock: 1_700_000_000e6}, beat: wire.Heartbeat{Epoch: 1}}
 	c := &catalog.Catalog{State: m, Submit: s.alone}
-	s.must(declare(t.Context(), m, c))
+	s.must(Declare(t.Context(), m, c))
 	_, err = c.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("lab.sql", "CREATE STREAM lab (time TIMESTAMP, t BIGINT)")}})
 	s.must(err)
 	s.submit(fsm.GrantItem(&wire.Hello{Protocol: wire.Protocol, Agent: "shop", Install: [16]byte{1}}))

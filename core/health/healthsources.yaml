@@ -4,7 +4,7 @@ groups:
       - alert: BrokerAway
         from: "`$health`"
         expr: state = 'no source'
-        resolve: state IN ('live', 'retired')
+        resolve: state IN ('live', 'parked', 'retired')
         by: [agent]
         for: 1m
         labels: {severity: critical}

@@ -40,6 +40,7 @@ type AgentServer struct {
 	Clock    func() time.Time
 	Leader   func() string         // where agents reach the node that leads
 	Admit    func(wire.Lane) error // why a batch has to wait; nil = none has to
+	Machine  *fsm.Machine          // for reports and central configuration; nil = neither
 
 	mu       sync.Mutex
 	sessions map[string]*session
@@ -93,7 +94,8 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	by := auth.Of(r.Context())
 	features := wire.FeaturesOf(r.Header)
-	wire.Features{Compact: features.Compact}.AddTo(w.Header())
+	features.Fleet = features.Fleet && s.Machine != nil
+	wire.Features{Compact: features.Compact, Fleet: features.Fleet}.AddTo(w.Header())
 	conn, err := websocket.Accept(w, r, nil)
 	if err != nil {
 		return
@@ -125,6 +127,8 @@ type session struct {
 
 	features      wire.Features
 	idleHeartbeat int64 // as the agent was last told
+
+	fleetState
 
 	welcomed time.Time // when the agent got the time
 	clock    time.Time // what it got
@@ -172,7 +176,7 @@ func (x *session) serve(ctx context.Context, by auth.Caller) *wire.Goodbye {
 		return &wire.Goodbye{Code: wire.GoodbyeRefused, Reason: res.Reason}
 	}
 	x.epoch, x.acked = res.Welcome.Epoch, res.Welcome.Applied
-	x.told = x.acked
+	x.told, x.granted = x.acked, res.Index
 	x.server.enter(x)
 	defer x.server.leave(x)
 	if !x.server.Log.IsLeader() {
@@ -353,11 +357,14 @@ func (x *session) read(ctx context.Context) {
 				return
 			}
 			x.heartbeat(m)
+			x.manage()
 		case *wire.Goodbye:
 			return
 		default:
-			x.malformed(fmt.Errorf("a core takes no %T", m))
-			return
+			if !x.features.Fleet || !x.fleetMessage(m) {
+				x.malformed(fmt.Errorf("a core takes no %T", m))
+				return
+			}
 		}
 	}
 }

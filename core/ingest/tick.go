@@ -28,7 +28,11 @@ func tickInterval(every, idle time.Duration) time.Duration {
 
 // isWork is false for what an idle cluster proposes, too. Output that time alone causes counts through its sink cursor.
 func isWork(it fsm.Item) bool {
-	return it.Kind != fsm.ItemTick && it.Kind != fsm.ItemHeartbeat && it.Kind != fsm.ItemHealth
+	switch it.Kind {
+	case fsm.ItemTick, fsm.ItemHeartbeat, fsm.ItemReport, fsm.ItemHealth, fsm.ItemFleetHealth:
+		return false
+	}
+	return true
 }
 
 // Tick keeps time moving: it proposes a tick when no other entry has carried the time for an interval.

@@ -1,0 +1,90 @@
+package ingest
+
+import (
+	"context"
+	"sync/atomic"
+
+	"signalbox/core/fsm"
+	"signalbox/edge/wire"
+)
+
+// fleetState is a session's side of wire.Features.Fleet. It belongs to the goroutine that reads the connection.
+type fleetState struct {
+	granted    uint64 // log index of the agent's Hello; 0 once this node has applied it
+	offered    [wire.Parts]*wire.Chunk
+	report     *wire.Report // the last one
+	replicated atomic.Pointer[wire.Report]
+	reporting  atomic.Bool // one is on its way to the log
+}
+
+// fleetMessage handles a message, or returns false if it is of another kind.
+func (x *session) fleetMessage(m wire.Message) bool {
+	switch m := m.(type) {
+	case *wire.Report:
+		x.reported(m)
+	case *wire.Fetch:
+		x.fetch(m)
+	default:
+		return false
+	}
+	return true
+}
+
+func (x *session) reported(m *wire.Report) {
+	x.report = m
+	if m.Stop == wire.Running {
+		x.manage()
+	} else if x.server.Machine.Level() >= fsm.FleetLevel {
+		// No heartbeat follows that could retry it, and the connection may close first.
+		ctx, cancel := context.WithTimeout(context.Background(), grantTimeout)
+		defer cancel()
+		_, _ = x.server.Proposer.Submit(ctx, fsm.ReportItem(x.agent, x.process, m)) // without it the agent goes offline
+	}
+}
+
+// manage proposes the last report unless the log has it, and offers versions that the agent has not been offered.
+func (x *session) manage() {
+	report := x.report
+	if report == nil || x.server.Machine.Level() < fsm.FleetLevel {
+		return
+	}
+	if x.replicated.Load() != report && !x.reporting.Swap(true) {
+		done := func(_ fsm.Result, err error) {
+			if err == nil {
+				x.replicated.Store(report)
+			}
+			x.reporting.Store(false)
+		}
+		if err := x.server.Proposer.EnqueueGrouped(fsm.ReportItem(x.agent, x.process, report), groupInterval, done); err != nil {
+			done(fsm.Result{}, err)
+		}
+	}
+	if !report.Managed || !x.caughtUp() {
+		return
+	}
+	for part, b := range x.server.Machine.Desired().For(x.agent) {
+		if last := x.offered[part]; b.Err == nil && (last == nil || last.Version != b.Version) {
+			x.offered[part] = &wire.Chunk{Fetch: wire.Fetch{Part: wire.Part(part), Version: b.Version}, Size: len(b.Body)}
+			x.push(x.offered[part])
+		}
+	}
+}
+
+// caughtUp reports whether this node has applied the agent's Hello. One that lags would roll the agent back.
+func (x *session) caughtUp() bool {
+	if x.granted != 0 {
+		if index, _ := x.server.Machine.Chain(); index >= x.granted {
+			x.granted = 0
+		}
+	}
+	return x.granted == 0
+}
+
+func (x *session) fetch(m *wire.Fetch) {
+	b := x.server.Machine.Desired().For(x.agent)[m.Part]
+	if b.Version != m.Version || m.Offset >= len(b.Body) {
+		x.offered[m.Part] = nil
+		return
+	}
+	x.push(&wire.Chunk{Fetch: *m, Size: len(b.Body), Data: b.Body[m.Offset:min(len(b.Body), m.Offset+wire.ChunkBytes)]})
+}
