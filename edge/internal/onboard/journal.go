@@ -1,0 +1,80 @@
+package onboard
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"os"
+
+	"signalbox/raftstore/atomicfile"
+)
+
+// journal is one file of records: a checkpoint, then the steps since. Rewriting the whole state for every reading
+// would wear out a flash card. Each record has a length and a CRC32 of 4 bytes each.
+type journal struct {
+	path             string
+	file             *os.File // nil = nothing is appended until the next checkpoint
+	checkpoint, tail int      // bytes
+}
+
+const (
+	recordHead   = 8
+	minTailBytes = 512 << 10
+)
+
+// records returns the intact records. A power cut leaves a torn or zeroed tail.
+func (j *journal) records() (list [][]byte, err error) {
+	b, err := os.ReadFile(j.path)
+	for len(b) > recordHead {
+		n, sum := binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:])
+		if b = b[recordHead:]; n == 0 || uint64(n) > uint64(len(b)) || crc32.ChecksumIEEE(b[:n]) != sum {
+			break
+		}
+		list, b = append(list, b[:n]), b[n:]
+	}
+	return list, err
+}
+
+func framed(record []byte) []byte {
+	b := binary.LittleEndian.AppendUint32(make([]byte, 0, recordHead+len(record)), uint32(len(record)))
+	return append(binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(record)), record...)
+}
+
+// restart replaces the file with a checkpoint.
+func (j *journal) restart(checkpoint []byte) (err error) {
+	j.close()
+	j.checkpoint, j.tail = len(checkpoint), 0
+	if err = atomicfile.Write(j.path, framed(checkpoint), 0o600); err == nil {
+		j.file, err = os.OpenFile(j.path, os.O_WRONLY|os.O_APPEND, 0)
+	}
+	return err
+}
+
+func (j *journal) append(record []byte) error {
+	j.tail += recordHead + len(record)
+	return j.use(func(f *os.File) error {
+		_, err := f.Write(framed(record))
+		return err
+	})
+}
+
+func (j *journal) sync() error { return j.use((*os.File).Sync) }
+
+func (j *journal) use(do func(*os.File) error) (err error) {
+	if j.file != nil {
+		err = do(j.file)
+	}
+	if err != nil {
+		j.close()
+	}
+	return err
+}
+
+// long reports whether a checkpoint is worth its cost.
+func (j *journal) long() bool { return j.tail > max(minTailBytes, j.checkpoint) }
+
+func (j *journal) close() {
+	if j.file != nil {
+		_ = j.file.Close() // what matters was synced
+		j.file = nil
+	}
+}

@@ -1,0 +1,274 @@
+// Package onboard evaluates alert rules on the agent, with the core's engine, and publishes their transitions.
+//
+// It runs on a goroutine of its own behind a bounded queue, and recovers from panics, so a rule cannot hold up
+// spooling. A transition is durable before it is published, and is published at least once. It knows nothing of the
+// uplink: the core evaluates the same rules independently.
+package onboard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"signalbox/edge/internal/panics"
+	"signalbox/edge/internal/statefile"
+	"signalbox/engine"
+	"signalbox/engine/codec"
+)
+
+// Bounds of the queue. Inputs beyond them are skipped and counted.
+const (
+	maxQueued      = 4096
+	maxQueuedBytes = 4 << 20
+)
+
+const (
+	syncEvery    = 5 * time.Second // what a power cut can take from tables
+	problemShown = 10 * time.Minute
+)
+
+// Options of a Runner.
+type Options struct {
+	Agent, Dir string
+	Publisher  Publisher // nil = the agent has no broker
+	Log        *slog.Logger
+}
+
+// Status of a Runner. Counts are since the process started.
+type Status struct {
+	Version   string // "" = there are no rules
+	Problem   string
+	Published uint64 // transitions
+	Dropped   uint64 // transitions that waited too long for the broker
+	Skipped   uint64 // readings that were not evaluated, or on which a rule or table failed
+}
+
+// program is the installed version. It has a file of its own, so that the rules outlive a corrupt journal.
+type program struct {
+	Version string
+	Body    []byte
+}
+
+// Runner evaluates the rules. Its methods are safe for concurrent use.
+type Runner struct {
+	opt         Options
+	queue       chan func()
+	queuedBytes atomic.Int64
+
+	// These belong to Run.
+	program                 program
+	state                   *state
+	journal                 journal
+	unsynced                bool // readings
+	synced, retry, reminded time.Time
+
+	mu        sync.Mutex
+	status    Status
+	problemAt time.Time
+	suspended string
+}
+
+// Open reads which version is installed. Run restores its state.
+func Open(opt Options) *Runner {
+	r := &Runner{opt: opt, queue: make(chan func(), maxQueued), journal: journal{path: filepath.Join(opt.Dir, "rules.state")}}
+	var err error
+	if r.program, err = statefile.Read[program](r.programPath()); err != nil {
+		opt.Log.Warn("on-board rules wait until the core sends them again", "error", err)
+	}
+	r.status.Version = r.program.Version
+	return r
+}
+
+func (r *Runner) programPath() string { return filepath.Join(r.opt.Dir, "rules.json") }
+
+// Run works until ctx ends, and then finishes the queue.
+func (r *Runner) Run(ctx context.Context) {
+	r.load()
+	tick := time.Tick(retryEvery)
+	for ctx.Err() == nil || len(r.queue) > 0 {
+		select {
+		case job := <-r.queue:
+			job()
+			for range len(r.queue) {
+				(<-r.queue)()
+			}
+		case <-tick:
+		case <-ctx.Done():
+		}
+		r.note(r.guard(r.publish))
+	}
+	r.note(r.journal.sync())
+	if r.journal.close(); r.opt.Publisher != nil {
+		r.note(r.opt.Publisher.Close())
+	}
+}
+
+// Feed queues an input. It never waits.
+func (r *Runner) Feed(in Input) {
+	size := int64(len(in.Batch))
+	job := func() {
+		r.queuedBytes.Add(-size)
+		r.apply(&step{Input: in})
+	}
+	if r.queuedBytes.Add(size) <= maxQueuedBytes {
+		select {
+		case r.queue <- job:
+			return
+		default:
+		}
+	}
+	r.queuedBytes.Add(-size)
+	r.skip(in.Readings, errors.New("they cannot keep up and skip readings: simplify them, or remove on_board"))
+}
+
+// Install switches to another version. If that fails the current one goes on.
+func (r *Runner) Install(ctx context.Context, version string, body []byte) error {
+	done := make(chan error, 1)
+	select {
+	case r.queue <- func() { done <- r.install(program{version, body}) }:
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (r *Runner) install(p program) error {
+	err := r.guard(func() error { return r.state.install(p.Body) })
+	if err == nil {
+		err = statefile.Write(r.programPath(), p)
+	}
+	if err != nil {
+		r.load()
+		return err
+	}
+	r.program = p
+	r.update(func(s *Status) { s.Version, s.Problem = p.Version, "" })
+	r.checkpoint()
+	if r.state.index > 0 {
+		r.apply(&step{Input: Input{Clock: r.state.clock * 1000}}) // resolves the alerts of removed rules
+	}
+	return nil
+}
+
+// load rebuilds the state from the journal, or else starts the rules without one.
+func (r *Runner) load() {
+	records, err := r.journal.records()
+	if r.state = (&state{agent: r.opt.Agent}); len(records) > 0 {
+		err = r.guard(func() error { return r.state.restore(records[0], records[1:]) })
+	} else if err == nil {
+		err = errors.New(r.journal.path + " is corrupt")
+	}
+	if err != nil {
+		if r.state = (&state{agent: r.opt.Agent, engine: engine.New(limits)}); !errors.Is(err, os.ErrNotExist) {
+			r.note(fmt.Errorf("their state was lost: %w", err))
+		}
+	}
+	if err := r.guard(func() error { return r.state.install(r.program.Body) }); err != nil {
+		r.note(err)
+		r.update(func(s *Status) { s.Version = "" })
+	}
+	r.checkpoint()
+}
+
+// apply journals a step only after it has succeeded, so that a restart never replays one that crashes.
+func (r *Runner) apply(st *step) {
+	var out *engine.Output
+	var dropped int
+	if err := r.guard(func() (err error) { out, dropped, err = r.state.apply(st); return err }); err != nil {
+		r.rollBack(st, err)
+		return
+	}
+	for _, x := range out.Rejected {
+		if x.Query != "" {
+			r.skip(1, fmt.Errorf("%s: %s", x.Query, x.Detail))
+		}
+	}
+	r.update(func(s *Status) {
+		s.Dropped, r.suspended = s.Dropped+uint64(dropped), ""
+		for _, x := range r.state.engine.Suspended() {
+			r.suspended = x.Name + " is suspended until you edit it: " + x.Why
+		}
+	})
+	r.note(r.journal.append(codec.Appended(nil, st.fields)))
+	r.unsynced = r.unsynced || st.Readings > 0
+	switch due := r.unsynced && time.Since(r.synced) >= syncEvery; {
+	case r.journal.long(), due && r.journal.file == nil:
+		r.checkpoint()
+	case due:
+		r.sync()
+	}
+}
+
+// rollBack undoes a step that failed, and repeats it without the rule or table at fault.
+func (r *Runner) rollBack(st *step, cause error) {
+	culprit := r.state.engine.Working()
+	if r.load(); !r.state.engine.Suspend(culprit, cause.Error()) {
+		r.skip(st.Readings, cause)
+		return
+	}
+	r.checkpoint()
+	r.apply(st)
+}
+
+func (r *Runner) sync() {
+	r.note(r.journal.sync())
+	r.synced, r.unsynced = time.Now(), false
+}
+
+// checkpoint may fail on a full disk. The rules then go on in memory.
+func (r *Runner) checkpoint() {
+	r.synced, r.unsynced = time.Now(), false
+	r.note(r.guard(func() error {
+		b, err := r.state.checkpoint()
+		if err != nil {
+			return err
+		}
+		return r.journal.restart(b)
+	}))
+}
+
+func (r *Runner) guard(do func() error) (err error) {
+	defer panics.Recover(r.opt.Log, "on-board rules", &err)
+	return do()
+}
+
+func (r *Runner) update(change func(*Status)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change(&r.status)
+}
+
+func (r *Runner) skip(readings int, why error) {
+	r.update(func(s *Status) { s.Skipped += uint64(readings) })
+	r.note(why)
+}
+
+// note shows a problem, unless a recent one is shown: each change is sent to the core.
+func (r *Runner) note(err error) {
+	r.update(func(s *Status) {
+		if err != nil && (s.Problem == "" || time.Since(r.problemAt) > problemShown/2) {
+			r.opt.Log.Warn("on-board rules have a problem; spooling is not affected", "error", err)
+			s.Problem, r.problemAt = err.Error(), time.Now()
+		}
+	})
+}
+
+// Status never waits for a rule.
+func (r *Runner) Status() (out Status) {
+	r.update(func(s *Status) {
+		if out = *s; r.suspended != "" || time.Since(r.problemAt) > problemShown {
+			out.Problem = r.suspended
+		}
+	})
+	return out
+}

@@ -1,0 +1,67 @@
+package onboard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"signalbox/edge/mqtt"
+	"signalbox/sinks"
+	mqttsink "signalbox/sinks/mqtt"
+)
+
+const (
+	publishTimeout = 3 * time.Second
+	retryEvery     = time.Second
+	remindEvery    = time.Minute // a broker without persistence forgets retained messages
+)
+
+// Publisher takes the transitions.
+type Publisher interface {
+	Write(ctx context.Context, batches []sinks.Batch, upTo uint64) error
+	sinks.Reminder
+	Close() error
+}
+
+// Broker returns the core's MQTT sink, pointed at the agent's broker, or nil if there is none.
+func Broker(c mqtt.Config, prefix string) (Publisher, error) {
+	if len(c.Brokers) == 0 {
+		return nil, nil
+	}
+	tls, _, err := c.Client()
+	if err != nil {
+		return nil, fmt.Errorf("mqtt: %w", err)
+	}
+	return mqttsink.Open(mqttsink.Options{Brokers: c.Brokers, Prefix: prefix, ClientID: c.ClientID + "-alerts",
+		Username: c.Username, Password: c.Password, TLS: tls})
+}
+
+// publish sends the waiting transitions, or else repeats the retained states when that is due.
+func (r *Runner) publish() error {
+	waiting := r.state.unpublished
+	switch {
+	case r.opt.Publisher == nil && len(waiting) > 0:
+		return errors.New("there is no broker to publish alerts to: set mqtt.brokers")
+	case r.opt.Publisher == nil, time.Now().Before(r.retry), len(waiting) == 0 && time.Since(r.reminded) < remindEvery:
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), publishTimeout)
+	defer cancel()
+	if len(waiting) == 0 {
+		r.reminded = time.Now()
+		if r.opt.Publisher.Remind(ctx, r.state.engine.ActiveAlerts()) != nil { // the source reports a missing broker
+			r.reminded, r.retry = time.Time{}, time.Now().Add(retryEvery)
+		}
+		return nil
+	}
+	r.sync()
+	batch := sinks.Batch{Index: r.state.index, Table: sinks.Table{Name: sinks.Alerts}, Alerts: waiting}
+	if err := r.opt.Publisher.Write(ctx, []sinks.Batch{batch}, batch.Index); err != nil {
+		r.retry = time.Now().Add(retryEvery)
+		return fmt.Errorf("cannot publish: %w", err)
+	}
+	r.update(func(s *Status) { s.Published += uint64(len(waiting)) })
+	r.apply(&step{published: true})
+	return nil
+}

@@ -1,0 +1,187 @@
+package onboard
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/alert"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/expr"
+)
+
+// limits are those of each table and rule, sized for a small device.
+var limits = engine.Options{
+	MaxStateBytes:   8 << 20,
+	MaxKeys:         50_000,
+	MaxClosedBytes:  1 << 20,
+	MaxCost:         2 * expr.MaxRowCost,
+	WindowRows:      1,
+	DefaultLateness: (10 * time.Minute).Microseconds(),
+}
+
+const (
+	stateFormat    = 1
+	maxUnpublished = 1000           // transitions that wait for the broker; beyond it the oldest are dropped
+	longPause      = 30 * 1_000_000 // µs between two steps: the agent was off, or its clock was set
+)
+
+// Input is what the agent has spooled, and how far its sources have come. Times are ns.
+type Input struct {
+	Clock     int64
+	Batch     []byte // an encoded wire.Batch; nil = only time has passed
+	Readings  int
+	Frontiers []wire.Frontier
+	Others    int64 // see wire.Heartbeat
+}
+
+// step is a record of the journal: an input, or else the note that all transitions so far were published.
+type step struct {
+	Input
+	published bool
+}
+
+func (s *step) fields(f *codec.Fields) {
+	f.Pass(&s.published, &s.Clock, &s.Batch, &s.Others)
+	codec.List(f, &s.Frontiers, func(x *wire.Frontier) { f.Pass(&x.Stream, &x.LowWater) })
+}
+
+// state is the engine and its unpublished output. The same steps always give the same state.
+type state struct {
+	agent       string
+	engine      *engine.Engine
+	index       uint64
+	time, clock int64 // µs, see engine.Input
+	unpublished []alert.Transition
+
+	streams []string // declared, sorted; nil = not looked up yet
+	frames  wire.Readings
+	buffers []*wire.FrameBuffer
+}
+
+func (s *state) install(program []byte) error {
+	s.streams = nil
+	return s.engine.Install(program)
+}
+
+// apply returns the engine's output, and how many transitions no longer fit.
+func (s *state) apply(st *step) (out *engine.Output, dropped int, err error) {
+	if st.published {
+		s.unpublished = nil
+		return &engine.Output{}, 0, nil
+	}
+	now := column.FloorMicros(st.Clock)
+	elapsed := now - s.clock
+	if max(elapsed, -elapsed) > longPause {
+		s.engine.Listen(now)
+	}
+	s.index++
+	s.time, s.clock = max(now, s.time+max(1, min(elapsed, longPause)/2)), now // as in the core, if the clock was set back
+	in := engine.Input{Index: s.index, Time: s.time, Clock: now, Certified: s.certified(&st.Input)}
+	if in.Batches, err = s.batches(st.Batch); err != nil {
+		return nil, 0, err
+	}
+	if out, err = s.engine.Apply(&in); err != nil {
+		return nil, 0, err
+	}
+	all := append(s.unpublished, out.Alerts...)
+	dropped = max(0, len(all)-maxUnpublished)
+	s.unpublished = all[dropped:]
+	return out, dropped, nil
+}
+
+// certified treats the agent as a fleet of one.
+func (s *state) certified(in *Input) (list []engine.Certified) {
+	if s.streams == nil {
+		for _, t := range s.engine.Tables() {
+			if t.Kind == ddl.KindStream {
+				s.streams = append(s.streams, t.Name)
+			}
+		}
+		slices.Sort(s.streams)
+	}
+	for _, name := range s.streams {
+		low := in.Others
+		for _, f := range in.Frontiers {
+			if strings.EqualFold(f.Stream, name) {
+				low = f.LowWater
+			}
+		}
+		if low = column.FloorMicros(min(low, in.Clock)); low > 0 {
+			list = append(list, engine.Certified{Stream: name, LowWater: low, AgentsComplete: 1, AgentsExpected: 1})
+		}
+	}
+	return list
+}
+
+func (s *state) batches(body []byte) (list []engine.StreamBatch, err error) {
+	if len(body) == 0 {
+		return nil, nil
+	}
+	b, err := wire.DecodeBatch(body)
+	if err != nil {
+		return nil, err
+	}
+	next := engine.StreamBatch{Origin: engine.Origin{Agent: s.agent, Epoch: 1, Seq: s.index}, Received: b.Received}
+	for i, frame := range b.Frames {
+		if i == len(s.buffers) {
+			s.buffers = append(s.buffers, &wire.FrameBuffer{})
+		}
+		if next.Rows, err = s.frames.Frame(frame, s.buffers[i], nil); err != nil {
+			return nil, err
+		}
+		if next.Stream = next.Rows.Schema.Name; s.engine.Has(next.Stream) {
+			list = append(list, next)
+		}
+		next.First += next.Rows.Len
+	}
+	return list, nil
+}
+
+func (s *state) fields(f *codec.Fields) {
+	format := stateFormat
+	if f.Pass(&format); format != stateFormat {
+		f.R.Fail("format %d is from a later release", format)
+	}
+	f.Pass(&s.index, &s.time, &s.clock)
+}
+
+func (s *state) checkpoint() ([]byte, error) {
+	snapshot, err := s.engine.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	defer snapshot.Release()
+	b := bytes.NewBuffer(alert.AppendTransitions(codec.Appended(nil, s.fields), s.unpublished))
+	err = snapshot.Write(b)
+	return b.Bytes(), err
+}
+
+// restore reads a checkpoint and replays the steps after it.
+func (s *state) restore(checkpoint []byte, steps [][]byte) (err error) {
+	r := codec.NewReader(checkpoint, "checkpoint")
+	s.fields(&codec.Fields{R: r})
+	if s.unpublished = alert.ReadTransitions(r); r.Err() != nil {
+		return r.Err()
+	}
+	if s.engine, err = engine.Restore(bytes.NewReader(r.Take(r.Left())), limits); err != nil {
+		return err
+	}
+	for _, record := range steps {
+		var st step
+		r := codec.NewReader(record, "step")
+		if st.fields(&codec.Fields{R: r}); r.End() != nil {
+			return r.End()
+		}
+		if _, _, err := s.apply(&st); err != nil {
+			return err
+		}
+	}
+	s.engine.Raise(engine.Level)
+	return nil
+}
