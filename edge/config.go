@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"signalbox/edge/certs"
@@ -19,6 +20,9 @@ type Config struct {
 	Agent         string           `yaml:"agent" default:"" help:"agent name, unique in the cluster; empty = the name in its certificate, or the hostname"`
 	Core          []string         `yaml:"core" default:"127.0.0.1:7400" help:"core nodes as host:port; the agent finds the leader through any of them"`
 	DataDir       string           `yaml:"data_dir" default:"./data/edge" help:"directory of the spool, which holds acknowledged messages until the core has them"`
+	Managed       bool             `yaml:"managed" json:",omitempty" help:"take mappings, batching settings and on-board rules from the core, see docs/fleet.md"`
+	ParkOnStop    bool             `yaml:"park_on_stop" json:",omitempty" help:"the devices power down with this agent: after a clean stop it is parked, not offline"`
+	AlertPrefix   string           `yaml:"alert_prefix" default:"signalbox/onboard" help:"first topic levels of on-board alerts on the agent's broker"`
 	Linger        time.Duration    `yaml:"linger" default:"1s" help:"maximum wait to fill a batch; 1s saves bandwidth on a device, 0 minimizes latency on a gateway"`
 	BatchReadings int              `yaml:"batch_readings" default:"1000" help:"number of readings that seals a batch before linger expires"`
 	Heartbeat     time.Duration    `yaml:"heartbeat" default:"5s" help:"interval of progress reports to the core, up to tripled while the whole cluster is idle; capped at 30s"`
@@ -55,13 +59,13 @@ func (c *Config) Validate() error {
 	if c.DataDir == "" {
 		errs = append(errs, errors.New("data_dir is empty: the spool needs a directory"))
 	}
-	if c.Linger < 0 || c.Linger > time.Hour {
-		errs = append(errs, fmt.Errorf("linger is %v, it must be 0 to 1h", c.Linger))
+	if c.Managed && (c.AlertPrefix == "" || strings.ContainsAny(c.AlertPrefix, "+#")) {
+		errs = append(errs, fmt.Errorf("alert_prefix is %q, it must be a topic without + and #", c.AlertPrefix))
 	}
-	if c.BatchReadings < 1 || c.BatchReadings > 10000 {
-		errs = append(errs, fmt.Errorf("batch_readings is %d, it must be 1 to 10000", c.BatchReadings))
-	}
-	for name, d := range map[string]time.Duration{"heartbeat": c.Heartbeat, "idle_after": c.IdleAfter, "live_window": c.LiveWindow, "hold_delay": c.HoldDelay, "max_backoff": c.MaxBackoff} {
+	batching := wire.Settings{Linger: &c.Linger, BatchReadings: &c.BatchReadings, Heartbeat: &c.Heartbeat,
+		IdleAfter: &c.IdleAfter, LiveWindow: &c.LiveWindow}
+	errs = append(errs, batching.Validate())
+	for name, d := range map[string]time.Duration{"hold_delay": c.HoldDelay, "max_backoff": c.MaxBackoff} {
 		if d < time.Millisecond {
 			errs = append(errs, fmt.Errorf("%s is %v, at least 1ms is needed", name, d))
 		}

@@ -21,6 +21,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"signalbox/edge/certs"
@@ -57,7 +58,7 @@ type Agent struct {
 	spool   *spool.Spool
 	source  source.Source   // all sources
 	sources []source.Source // each
-	decoder *decode.Decoder
+	decoder *decode.Decoder // see useDecoder
 	up      *uplink
 	http    net.Listener
 	events  chan func()
@@ -69,6 +70,10 @@ type Agent struct {
 	nodes    int             // how often those of Sparkplug B had changed when they were noted
 	heard    chan []string   // 1 deep: the newest list of them, for noteNodes
 	identity *certs.Identity // nil = none
+	managed  *managed        // nil = it has not opted in
+
+	sharedDecoder  atomic.Pointer[decode.Decoder]
+	publishersWait bool // see Options
 }
 
 // New opens the spool and everything else that can fail for a reason that the user should see at once.
@@ -113,9 +118,16 @@ func (a *Agent) open(opt Options) error {
 	if a.spool, err = spool.Open(fs, a.cfg.Spool, random()); err != nil {
 		return err
 	}
-	if a.decoder, err = decode.New(a.cfg.mappings()); err != nil {
+	if a.cfg.Managed {
+		if err := a.openManaged(); err != nil {
+			return err
+		}
+	}
+	decoder, err := decode.New(a.cfg.mappings())
+	if err != nil {
 		return err
 	}
+	a.useDecoder(decoder)
 	if h := a.decoder.Host(); h != nil {
 		if text, err := os.ReadFile(a.nodesFile()); err == nil {
 			h.Know(strings.Split(string(text), "\n"))
@@ -133,7 +145,10 @@ func (a *Agent) open(opt Options) error {
 		conf = a.cfg.behindNAT(conf)
 	}
 	a.up = &uplink{open: opt.Connect, addrs: a.cfg.Core, tls: conf, max: a.cfg.MaxBackoff, rand: newRand()}
-	a.up.offer, a.up.certificate = wire.AgentFeatures(a.cfg.Linger), a.certificateEnd
+	a.up.certificate, a.up.hurry = a.certificateEnd, make(chan struct{})
+	if err := a.up.traffic.open(a.cfg.DataDir); err != nil {
+		a.log.Warn("this month's byte counts restart at 0", "error", err)
+	}
 	a.up.next = a.up.rand.IntN(len(a.cfg.Core)) // agents spread over the nodes
 	if a.cfg.HTTP != "" {
 		if a.http, err = net.Listen("tcp", a.cfg.HTTP); err != nil {
@@ -141,6 +156,24 @@ func (a *Agent) open(opt Options) error {
 		}
 	}
 	return a.initLoop(opt)
+}
+
+// useDecoder sets the loop's decoder, and shares it with the sources for the methods that any goroutine may call.
+func (a *Agent) useDecoder(d *decode.Decoder) {
+	a.decoder = d
+	a.sharedDecoder.Store(d)
+	if a.managed != nil {
+		a.managed.samples.Regroup(d)
+	}
+}
+
+// tune updates what is derived from the batching settings.
+func (a *Agent) tune() {
+	a.loop.beat.Reset(min(a.cfg.Heartbeat, mostHeartbeat))
+	a.up.linger.Store(int64(a.cfg.Linger))
+	if !a.publishersWait {
+		a.loop.gatherer.period = min(a.cfg.Linger/2, maxGather)
+	}
 }
 
 func (a *Agent) closeAll() {
@@ -169,40 +202,36 @@ func (a *Agent) Run(ctx context.Context) error {
 	reading, stopReading := context.WithCancel(context.Background())
 	linking, stopLinking := context.WithCancel(context.Background())
 	var sourceErr error
-	failed := make(chan struct{})
+	working, stopWorking := context.WithCancelCause(ctx)
+	defer stopWorking(nil)
 	wg.Go(func() {
 		if sourceErr = a.source.Run(reading); sourceErr != nil {
-			close(failed)
+			stopWorking(sourceErr)
 		}
 	})
 	wg.Go(func() { a.connect(linking) })
 	wg.Go(func() { a.renew(linking) })
+	wg.Go(func() { a.saveState(linking) })
 	wg.Go(a.noteNodes)
+	stopManaged := a.managed.start()
 	serve := a.serveHTTP(&wg)
 
-	err := a.work(ctx, failed)
-
-	// In this order: what is durable is acknowledged to the broker while it is
-	// still connected, and the core acknowledges what was sent and hears a goodbye.
-	a.stopGathering()
+	failure := a.work(working, nil)
+	if failure == nil && ctx.Err() == nil {
+		failure = context.Cause(working)
+	}
 	a.drain(stopTimeout)
-	if a.loop.session.Waiting() > 0 {
-		a.heartbeat() // the core withholds no acknowledgement after it
-	}
+	sources := a.source.Status() // while they are connected
 	stopReading()
-	if a.loop.link != nil {
-		a.drainUntil(func() bool { return a.loop.link == nil || a.loop.session.Waiting() == 0 }, time.Second)
-	}
-	if a.loop.link != nil {
-		a.loop.link.bye()
-		a.drainUntil(func() bool { return a.loop.link == nil }, time.Second)
-	}
+	a.flush()
+	a.signOff(sources, failure)
 	stopLinking()
 	serve()
 	close(a.stopped)
 	close(a.heard)
+	stopManaged()
 	wg.Wait()
-	return errors.Join(err, sourceErr, a.spool.Close())
+	return errors.Join(a.loop.failed, sourceErr, a.spool.Close())
 }
 
 // connect runs the uplink; what it hears is posted to the loop.
@@ -232,8 +261,10 @@ func (a *Agent) initLoop(opt Options) error {
 	st := a.spool.State()
 	l.coder, l.bodies = coder, map[uint64]*spool.Sealed{}
 	l.hold, l.linger, l.resume, l.silence = stoppedTimer(), stoppedTimer(), stoppedTimer(), time.NewTimer(silentAfter)
-	if l.gathered = stoppedTimer(); !opt.PublishersWait {
-		l.gatherer.period = min(a.cfg.Linger/2, maxGather)
+	l.gathered, l.beat, a.publishersWait = stoppedTimer(), time.NewTicker(mostHeartbeat), opt.PublishersWait
+	a.tune()
+	if a.managed != nil {
+		l.ruleTick = time.Tick(ruleTick)
 	}
 	l.session = session.New(session.Config{Agent: a.cfg.Agent, Install: st.Install, Session: random(), Version: opt.Version, Generation: st.Generation},
 		st.Epoch, st.NextSeq, st.Applied, a.waiting())

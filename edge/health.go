@@ -44,7 +44,7 @@ func (a *Agent) look() {
 	if l.session.Up() && (l.session.Waiting() == 0 && l.tail.empty() || l.session.Applied() != h.applied) {
 		h.progress, h.applied = time.Now(), l.session.Applied()
 	}
-	if _, connected := a.sourceLimit(); connected {
+	if _, connected := a.sourceLimit(); connected || l.closing {
 		h.noSource = time.Time{}
 	} else if h.noSource.IsZero() {
 		h.noSource = time.Now()
@@ -72,6 +72,13 @@ func (a *Agent) notReady(src source.Status) []string {
 	case away > coreAway:
 		bad("no core for %v: readings wait in the spool and will be history: %s", away, cmp.Or(h.linkError, notConnected))
 	}
+	return append(out, a.localProblems()...)
+}
+
+// localProblems are those of the spool, the disk and the certificate.
+func (a *Agent) localProblems() (out []string) {
+	bad := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	l, h := &a.loop, &a.loop.health
 	st := a.spool.Stats()
 	switch err := a.spool.Err(); {
 	case err != nil:

@@ -35,6 +35,9 @@ func (a *Agent) takeMessages() {
 	if l.clock.wasSet(time.Now()) && l.link != nil {
 		l.link.close(errClock)
 	}
+	if a.managed.switching() {
+		return
+	}
 	if !l.ready || l.group != nil || l.closing || l.failed != nil || a.timeIsComing() || a.gathering() {
 		return
 	}
@@ -111,6 +114,9 @@ func (a *Agent) decode(msgs []source.Message) *group {
 
 func (a *Agent) decodeOne(m *source.Message) (readings, rejected int) {
 	in := a.message(m)
+	if a.managed != nil {
+		a.managed.samples.Add(a.decoder, in)
+	}
 	readings, rejected = a.decoder.Decode(in)
 	a.noteProgress(m, in.Received)
 	if r, ok := a.sources[m.Origin].(source.Responder); ok {
@@ -282,6 +288,7 @@ func (a *Agent) persisted(g *group, number uint64, err error) {
 
 // finishRecord continues with the rest of a group, or acknowledges it to the broker.
 func (a *Agent) finishRecord(g *group) {
+	a.evaluate(g.part.payload, g.part.rows)
 	if len(g.rest) > 0 {
 		g.part = part{at: g.part.at, oldest: g.part.oldest, rows: rowsOf(g.rest)}
 		g.batches, g.rest = g.rest, nil

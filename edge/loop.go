@@ -53,10 +53,12 @@ type loop struct {
 	sealing int    // batches on their way to the disk
 	again   again  // what a restored core lacks
 
+	beat                 *time.Ticker
+	ruleTick             <-chan time.Time // nil = the agent is not managed
 	hold, linger, resume *time.Timer
 	silence              *time.Timer // then mappings without a message are named
 	taken                time.Time   // when the newest message that was taken arrived
-	closing              bool        // nothing new is taken or sealed
+	closing              bool        // nothing new is taken, and nothing lingers
 	failed               error       // ends the loop
 	health               health
 	unsealed             uint64 // readings that the spool held unsealed when it was opened
@@ -91,17 +93,13 @@ type group struct {
 
 const mostHeartbeat = 30 * time.Second // the core ends a link that is silent for 90 s
 
-// work runs the loop until ctx ends, the source failed or the disk did.
-func (a *Agent) work(ctx context.Context, sourceFailed <-chan struct{}) error {
+// work runs the loop until ctx ends, done (if not nil) holds or the disk fails.
+func (a *Agent) work(ctx context.Context, done func() bool) error {
 	l := &a.loop
-	beat := time.NewTicker(min(a.cfg.Heartbeat, mostHeartbeat))
-	defer beat.Stop()
-	for l.failed == nil {
+	for l.failed == nil && (done == nil || !done()) {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-sourceFailed:
-			return nil // Run returns why
 		case event := <-a.events:
 			event()
 		case <-a.source.Ready():
@@ -116,7 +114,9 @@ func (a *Agent) work(ctx context.Context, sourceFailed <-chan struct{}) error {
 			a.retry()
 		case <-l.silence.C:
 			a.nameSilent()
-		case <-beat.C:
+		case <-l.ruleTick:
+			a.evaluate(nil, 0)
+		case <-l.beat.C:
 			a.beat()
 			a.takeOverdue()
 		}
@@ -147,27 +147,5 @@ func (a *Agent) retry() {
 	l.space, l.full = nil, false
 	if l.intake == intakeBlocked {
 		a.persist(l.group)
-	}
-}
-
-// drain takes events until what is on its way to the disk is there, so that it is acknowledged.
-func (a *Agent) drain(timeout time.Duration) {
-	l := &a.loop
-	a.drainUntil(func() bool { return l.intake != intakeWriting && l.sealing == 0 || l.failed != nil }, timeout)
-}
-
-// drainUntil takes events, and nothing new from the source.
-func (a *Agent) drainUntil(done func() bool, timeout time.Duration) {
-	deadline := time.NewTimer(timeout)
-	defer deadline.Stop()
-	a.loop.closing = true
-	for !done() {
-		select {
-		case event := <-a.events:
-			event()
-			a.sendBatches()
-		case <-deadline.C:
-			return
-		}
 	}
 }

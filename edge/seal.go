@@ -119,7 +119,11 @@ func (a *Agent) sealed(s *spool.Sealed, fresh *group, err error) {
 	l.session.Sealed(session.Item{Seq: s.Seq, Hash: s.Hash, Lane: s.Lane})
 	l.health.committed = time.Now() // of the next one
 	a.sendBatches()
+	if l.closing {
+		a.heartbeat() // asks for the acknowledgement at once
+	}
 	if fresh != nil {
+		a.evaluate(s.Body, s.Readings)
 		a.finishGroup(fresh)
 	}
 }
@@ -128,8 +132,8 @@ func (a *Agent) sealed(s *spool.Sealed, fresh *group, err error) {
 func (a *Agent) sealBatches() {
 	l := &a.loop
 	a.demote()
-	for !l.closing && l.failed == nil && !l.full && a.canSeal() {
-		lane, some := l.session.Lane(l.due && !l.tail.empty(), a.backlogMayGo())
+	for l.failed == nil && !l.full && a.canSeal() {
+		lane, some := l.session.Lane((l.due || l.closing) && !l.tail.empty(), a.backlogMayGo())
 		if !some {
 			return
 		}

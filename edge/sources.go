@@ -47,7 +47,8 @@ func (a *Agent) sourceEnv(key string) source.Env {
 		}
 		return a.spool.SetPositions(list)
 	}
-	return source.Env{Agent: a.cfg.Agent, Positions: a.spool.Positions().Of(key), Log: a.log, Store: store, Mapping: a.decoder.Declared}
+	declared := func(topic string) (string, int) { return a.sharedDecoder.Load().Declared(topic) }
+	return source.Env{Agent: a.cfg.Agent, Positions: a.spool.Positions().Of(key), Log: a.log, Store: store, Mapping: declared}
 }
 
 // configOf returns the entry of sources that a message comes from, or nil for the MQTT broker.
@@ -87,7 +88,10 @@ func (a *Agent) openBroker() (source.Source, error) {
 		return nil, err
 	}
 	src.Watch, src.MaxPayload = func(err error) { a.brokerSeen(src, err) }, a.decoder.MaxBytes()
-	src.Known = a.decoder.Known
+	src.Known = func(topic string) { a.sharedDecoder.Load().Known(topic) }
+	if a.managed != nil {
+		src.MaxPayload = decode.MaxPayloadBytes // max_bytes may rise while the connection stands
+	}
 	st, number := a.spool.State(), a.spool.NextNumber()
 	err = src.Remember(filepath.Join(a.cfg.DataDir, "receipts"), func(p source.Place) bool {
 		if p.Seq == 0 {
@@ -108,8 +112,8 @@ func (a *Agent) brokerSeen(src *mqtt.Source, err error) {
 	if refused := src.Stats().Refused; len(refused) > 0 {
 		a.log.Warn("some topics are not read", "error", mqtt.Refused(refused))
 	}
-	a.post(func() { a.decoder.Lost(a.loop.clock.stamp(time.Now())); a.answer() })
-	a.log.Info("subscribed to the broker", "brokers", a.cfg.MQTT.Redacted(), "topics", a.decoder.Filters())
+	a.post(func() { a.decoder.Lost(a.loop.clock.stamp(time.Now())); a.answer(); a.report() })
+	a.log.Info("subscribed to the broker", "brokers", a.cfg.MQTT.Redacted(), "topics", a.sharedDecoder.Load().Filters())
 }
 
 // ClientID is the one that the broker knows; "" = there is no broker.

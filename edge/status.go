@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/procfs"
 
 	"signalbox/edge/decode"
+	"signalbox/edge/internal/onboard"
 	"signalbox/edge/internal/panics"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/source"
@@ -61,6 +62,9 @@ type Status struct {
 	Again       uint64  // readings that a restored core lacks and that are still to be sent again
 	Queue       Queue   // what came from the broker beside readings
 	Error       string  `json:",omitempty"`
+
+	Config  wire.Rollout   `json:",omitzero"` // of a managed agent
+	OnBoard onboard.Status `json:",omitzero"`
 
 	Sources  []source.Status  // each place that messages come from
 	Streams  []decode.Stream  // what was decoded: how often each column had a value, and the newest one
@@ -120,6 +124,9 @@ func (a *Agent) status() Status {
 	}
 	for why, n := range a.decoder.Refused() {
 		s.Rejected[string(why)] = n
+	}
+	if a.managed != nil {
+		s.Config, s.OnBoard = a.managed.status(wire.PartConfig), a.managed.rules.Status()
 	}
 	s.NewNames = a.decoder.NewNames()
 	s.Streams, s.Faults, s.Clocks = a.decoder.Streams(), a.decoder.Standing(), a.decoder.Clocks()
@@ -219,6 +226,12 @@ func (a *Agent) series() []series {
 		{name: "refusals_total", help: "connections that the core refused: another agent of this name, a certificate of another one", value: func(s *Status) float64 { return float64(s.Refusals) }},
 		{name: "request_panics_total", help: "requests and connections that failed with a panic; the log has the stack trace",
 			value: func(*Status) float64 { return float64(panics.Count()) }},
+		{name: "onboard_transitions_total", help: "transitions of on-board alerts",
+			value: func(s *Status) float64 { return float64(s.OnBoard.Published) }},
+		{name: "onboard_transitions_dropped_total", help: "transitions dropped because too many waited for the broker",
+			value: func(s *Status) float64 { return float64(s.OnBoard.Dropped) }},
+		{name: "onboard_readings_skipped_total", help: "readings that on-board rules skipped or failed on; they are still shipped",
+			value: func(s *Status) float64 { return float64(s.OnBoard.Skipped) }},
 		{name: "disk_full_total", help: "writes that found the disk full and were tried again", value: func(s *Status) float64 { return float64(s.DiskWaits) }},
 		{name: "spool_bytes", help: "disk used by the spool", value: func(s *Status) float64 { return float64(s.SpoolBytes) }},
 		{name: "spool_syncs_total", help: "fsyncs", value: func(s *Status) float64 { return float64(s.Syncs) }},

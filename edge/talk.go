@@ -39,6 +39,9 @@ func (a *Agent) linkMessage(from *link, m wire.Message) {
 		return // of a connection that was given up
 	}
 	switch m := m.(type) {
+	case *wire.Chunk:
+		a.takeChunk(m)
+		return
 	case *wire.SlowDown:
 		l.slowdowns++
 	case *wire.Ack:
@@ -99,6 +102,7 @@ func (a *Agent) linkMessage(from *link, m wire.Message) {
 			return
 		}
 		a.sendAgain(w, generation)
+		a.report()
 	}
 	if now := l.clock.since(); l.session.Paused(now) != 0 {
 		l.resume.Reset(time.Duration(l.session.Paused(now) - now))
@@ -173,6 +177,7 @@ func (a *Agent) grant(from *link, g *session.Grant, account spool.Account, then 
 			a.loop.conflicted = false
 			a.loop.session.Granted(g, a.spool.State().NextSeq, a.waiting())
 			then()
+			a.report()
 			a.log.Info("new epoch", "epoch", g.Epoch, "waiting", a.loop.session.Waiting())
 		})
 	})
@@ -261,6 +266,8 @@ func (a *Agent) beat() {
 	if l.link != nil && !l.link.skipsBeat(min(a.cfg.Heartbeat, mostHeartbeat)) {
 		a.heartbeat()
 	}
+	a.rollOut()
+	a.report()
 }
 
 // maxSkippedBeats keeps an agent with a short heartbeat setting responsive in an idle cluster.

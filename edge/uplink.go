@@ -46,7 +46,9 @@ type uplink struct {
 	rand        *rand.Rand
 	next        int
 	sent        atomic.Uint64 // bytes, framing included
-	offer       wire.Features
+	traffic     traffic
+	linger      atomic.Int64     // the setting, for the next handshake
+	hurry       chan struct{}    // closed when the agent parks: it has no time to back off
 	certificate func() time.Time // its expiry, which changes when it is replaced
 	// up is called with a new connection, down after its end; message for what it receives. All from run's goroutine.
 	up      func(*link)
@@ -60,12 +62,15 @@ type link struct {
 	out      chan []byte
 	cancel   context.CancelCauseFunc
 	redirect chan string // 1 deep
+	fleet    bool        // see wire.Features
 
 	// These belong to the agent's loop.
 	compactor *wire.Compactor
 	pacer     session.Pacer
 	idle      time.Duration // see wire.Idle
 	skipped   int           // heartbeats in a row
+	report    wire.Report   // the last one sent,
+	reported  time.Time     // and when
 }
 
 var errRedirect = errors.New("redirected")
@@ -140,6 +145,9 @@ func (u *uplink) pause(ctx context.Context, period time.Duration, periods int) {
 	for before := u.certificate(); periods > 0 && u.certificate().Equal(before); periods-- {
 		select {
 		case <-ctx.Done():
+			return
+		case <-u.hurry:
+			time.Sleep(firstBackoff)
 			return
 		case <-time.After(period/2 + time.Duration(u.rand.Int64N(int64(period)))):
 		}
@@ -237,7 +245,7 @@ func (u *uplink) connection(ctx context.Context) error {
 	conn.SetReadLimit(wire.MaxMessageBytes)
 	running, cancel := context.WithCancelCause(ctx)
 	l := &link{addr: addr, out: make(chan []byte, sendQueue), cancel: cancel, redirect: make(chan string, 1)}
-	l.compactor = r.accepted.Compactor()
+	l.compactor, l.fleet = r.accepted.Compactor(), r.accepted.Fleet
 	defer cancel(nil)
 	writer := make(chan struct{})
 	go func() {
@@ -270,7 +278,9 @@ func (u *uplink) dial(ctx context.Context, addr string) reached {
 	if u.open != nil {
 		t.Proxy, t.DialContext = nil, func(ctx context.Context, _, _ string) (net.Conn, error) { return u.open(ctx) }
 	}
-	opts := &websocket.DialOptions{HTTPClient: &http.Client{Transport: t}, HTTPHeader: u.offer.AddTo(http.Header{})}
+	t.DialContext = u.traffic.metered(t.DialContext)
+	offer := wire.AgentFeatures(time.Duration(u.linger.Load()))
+	opts := &websocket.DialOptions{HTTPClient: &http.Client{Transport: t}, HTTPHeader: offer.AddTo(http.Header{})}
 	conn, resp, err := websocket.Dial(ctx, url, opts)
 	if err != nil && resp != nil {
 		return reached{err: &answer{addr, resp.StatusCode, reason(resp)}}

@@ -1,0 +1,67 @@
+package central
+
+import (
+	"bytes"
+	"compress/zlib"
+	"fmt"
+	"io"
+
+	"signalbox/edge/wire"
+)
+
+// Download collects the version of a part that the core offered last. It resumes on the next connection.
+type Download struct {
+	offer *wire.Chunk // nil = there was none
+	data  []byte
+	asked bool
+}
+
+// Take takes an offer or a chunk, and reports whether it is of a new version.
+func (d *Download) Take(c *wire.Chunk) (isNew bool) {
+	if isNew = d.offer == nil || d.offer.Version != c.Version || d.offer.Size != c.Size; isNew {
+		*d = Download{offer: c}
+	}
+	if len(c.Data) == 0 || c.Offset == len(d.data) && c.Offset < c.Size {
+		d.data, d.asked = append(d.data, c.Data...), false
+	}
+	return isNew
+}
+
+// Desired returns the offered version, or the effective one before the first offer.
+func (d *Download) Desired(effective string) string {
+	if d.offer == nil {
+		return effective
+	}
+	return d.offer.Version
+}
+
+// Complete reports whether the offered version has arrived.
+func (d *Download) Complete() bool { return len(d.data) >= d.offer.Size }
+
+// Next returns the request for the next chunk, or nil if one is under way.
+func (d *Download) Next() *wire.Fetch {
+	if d.asked {
+		return nil
+	}
+	d.asked = true
+	return &wire.Fetch{Part: d.offer.Part, Version: d.offer.Version, Offset: len(d.data)}
+}
+
+// Body decompresses a complete download. A corrupt one starts over.
+func (d *Download) Body() (body []byte, err error) {
+	if len(d.data) == 0 {
+		return nil, nil
+	}
+	r, err := zlib.NewReader(bytes.NewReader(d.data))
+	if err == nil {
+		body, err = io.ReadAll(io.LimitReader(r, wire.MaxPartBytes+1))
+	}
+	switch {
+	case err != nil:
+		d.data = nil
+		return nil, fmt.Errorf("download: %w", err)
+	case len(body) > wire.MaxPartBytes:
+		return nil, fmt.Errorf("it has more than %d bytes (MaxPartBytes)", wire.MaxPartBytes)
+	}
+	return body, nil
+}

@@ -1,0 +1,82 @@
+// Package central holds the configuration that an agent gets from the core: it downloads, validates and stores it.
+//
+// It treats the core as untrusted for anything but mappings and wire.Settings. It does not apply a configuration.
+package central
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/internal/statefile"
+	"signalbox/edge/wire"
+	"signalbox/engine/yamlfile"
+)
+
+// Config is one version. The zero value changes nothing in the local configuration.
+type Config struct {
+	wire.Settings `yaml:",inline"`
+	Mappings      []decode.Mapping `yaml:"mappings"`
+}
+
+// Parse reads and validates the body of a wire.PartConfig.
+func Parse(version, text string) (c Config, err error) {
+	nodes, err := yamlfile.Parse(version, []byte(text))
+	for _, n := range nodes {
+		err = errors.Join(append(n.Decode(&c), err)...)
+	}
+	if err == nil && c.Mappings != nil {
+		err = decode.CheckCentral(c.Mappings)
+	}
+	return c, errors.Join(err, c.Validate())
+}
+
+// maxEarlier is how many versions an agent can be rolled back to without a trial.
+const maxEarlier = 16
+
+// Store is the last good version, on disk. It is not safe for concurrent use.
+type Store struct {
+	Version, Text string
+	Earlier       []string // versions that were in effect, oldest first
+	// Rejected is the last version that failed its trial. It gets no second one: other samples might let it pass.
+	Rejected, Why string
+
+	path string
+}
+
+// OpenStore reads the store in an agent's data directory. With an error it returns an empty one.
+func OpenStore(dir string) (*Store, error) {
+	path := filepath.Join(dir, "central.json")
+	s, err := statefile.Read[Store](path)
+	s.path = path
+	return &s, err
+}
+
+// Admit runs the trial of a version, unless it has had one.
+func (s *Store) Admit(version string, trial func() error) error {
+	switch {
+	case slices.Contains(s.Earlier, version):
+		return nil
+	case s.Why != "" && s.Rejected == version:
+		return errors.New(s.Why)
+	}
+	err := trial()
+	if err != nil {
+		s.Rejected, s.Why = version, err.Error()
+		return errors.Join(err, statefile.Write(s.path, s))
+	}
+	return nil
+}
+
+// Commit makes a version the one that the agent starts from.
+func (s *Store) Commit(version, text string) error {
+	earlier := slices.Concat(s.Earlier[max(0, len(s.Earlier)-maxEarlier):], []string{version})
+	next := Store{Version: version, Text: text, Earlier: earlier, path: s.path}
+	if err := statefile.Write(s.path, next); err != nil {
+		return fmt.Errorf("cannot store it: %w", err)
+	}
+	*s = next
+	return nil
+}

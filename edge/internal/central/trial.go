@@ -1,0 +1,142 @@
+package central
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/internal/statefile"
+	"signalbox/engine/usage"
+)
+
+// Bounds of Samples.
+const (
+	samplesPerPattern = 8
+	maxSampleBytes    = 16 << 10
+)
+
+// Samples are the last messages of each mapped topic pattern. A typo in a topic or a path is a valid mapping, and only
+// real messages reveal it. They are stored, because a bus gets a new version when it starts, before its first message.
+// Samples is safe for concurrent use.
+type Samples struct {
+	mu        sync.Mutex
+	byPattern map[string][]decode.Message // a list is never changed in place
+	changed   bool
+	path      string
+}
+
+// OpenSamples reads the samples in an agent's data directory. With an error it returns an empty set.
+func OpenSamples(dir string) (*Samples, error) {
+	s := &Samples{path: filepath.Join(dir, "samples.json"), byPattern: map[string][]decode.Message{}}
+	stored, err := statefile.Read[map[string][]decode.Message](s.path)
+	maps.Copy(s.byPattern, stored)
+	return s, err
+}
+
+// Add takes a message that d has got, whether or not it could decode it.
+func (s *Samples) Add(d *decode.Decoder, m decode.Message) {
+	pattern := d.Pattern(m.Topic)
+	if unusable := m.Invalid != nil || m.Retained || len(m.Payload) > maxSampleBytes; unusable || pattern == "" {
+		return
+	}
+	m.Payload = slices.Clone(m.Payload)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	list := append(s.byPattern[pattern], m)
+	s.byPattern[pattern], s.changed = list[max(0, len(list)-samplesPerPattern):], true
+}
+
+// Regroup sorts the samples under the patterns of new mappings, so that newer messages go on replacing them.
+func (s *Samples) Regroup(d *decode.Decoder) {
+	s.mu.Lock()
+	old := s.byPattern
+	s.byPattern = map[string][]decode.Message{}
+	s.mu.Unlock()
+	for _, list := range old {
+		for _, m := range list {
+			s.Add(d, m)
+		}
+	}
+}
+
+// Save stores the samples if they have changed.
+func (s *Samples) Save() error {
+	s.mu.Lock()
+	all, changed := maps.Clone(s.byPattern), s.changed
+	s.changed = false
+	s.mu.Unlock()
+	if !changed {
+		return nil
+	}
+	return statefile.Write(s.path, all)
+}
+
+// Trial returns an error if the next mappings would lose a topic, a stream or a column that the running ones decode.
+func (s *Samples) Trial(running, next []decode.Mapping, skip []string) error {
+	s.mu.Lock()
+	all := maps.Clone(s.byPattern)
+	s.mu.Unlock()
+	skipped, err := decode.ParseTopics(skip)
+	if err != nil {
+		return fmt.Errorf("skip_trial: %w", err)
+	}
+	after, err := decode.New(next)
+	if err != nil {
+		return err
+	}
+	before, err := decode.New(running)
+	if err != nil {
+		return nil // a local schema file is gone, so there is nothing to compare with
+	}
+	for _, pattern := range slices.Sorted(maps.Keys(all)) {
+		list := slices.DeleteFunc(slices.Clone(all[pattern]), func(m decode.Message) bool { return skipped.Has(m.Topic) })
+		was, _ := decodeAll(before, list)
+		is, rejection := decodeAll(after, list)
+		if what := lost(was, is, next); what != "" {
+			return fmt.Errorf("recent messages on %s would give no %s (%s); fix the mapping, or list the topic in skip_trial",
+				list[0].Topic, what, cmp.Or(rejection, "the running version gives some"))
+		}
+	}
+	return nil
+}
+
+// decodeAll counts the values by stream, and returns the last reason for a rejection.
+func decodeAll(d *decode.Decoder, list []decode.Message) (streams map[string]usage.Stream, rejection string) {
+	for _, m := range list {
+		d.Decode(m)
+		if o := d.Outcome(); o.Reason == decode.NoMapping {
+			rejection = "no mapping has this topic"
+		} else if o.Reason != "" {
+			rejection = o.Detail
+		}
+	}
+	streams = map[string]usage.Stream{}
+	for _, b := range d.Take() {
+		if s := streams[b.Schema.Name]; b.Schema.Name != decode.RejectedStream {
+			s.Add(b)
+			streams[b.Schema.Name] = s
+		}
+	}
+	return streams, rejection
+}
+
+// lost names what the next mappings still declare but no longer deliver. To rename or remove a column is no loss.
+func lost(was, is map[string]usage.Stream, next []decode.Mapping) string {
+	for _, name := range slices.Sorted(maps.Keys(was)) {
+		before, after := was[name], is[name]
+		declared := slices.ContainsFunc(next, func(m decode.Mapping) bool { return m.Stream == name })
+		if len(is) == 0 || declared && after.Readings == 0 {
+			return "readings of " + name
+		}
+		for _, c := range after.Columns {
+			if c.Values == 0 && before.Values(c.Column) > 0 {
+				return "values of " + name + "." + c.Column
+			}
+		}
+	}
+	return ""
+}

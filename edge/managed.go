@@ -1,0 +1,238 @@
+package edge
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/internal/central"
+	"signalbox/edge/internal/onboard"
+	"signalbox/edge/internal/panics"
+	"signalbox/edge/wire"
+)
+
+const (
+	retryRolloutAfter = 5 * time.Minute // the cause may have been a full disk or the broker
+	ruleTick          = time.Second
+)
+
+var errRelink = errors.New("edge: reconnecting to tell the core the new linger")
+
+// managed is the state of an agent that takes its configuration and on-board rules from the core.
+type managed struct {
+	local    Config
+	store    *central.Store // belongs to the installer while one runs
+	samples  *central.Samples
+	rules    *onboard.Runner
+	rollouts [wire.Parts]rollout // belong to the loop
+	version  string              // of the configuration in effect; likewise
+
+	ctx        context.Context // of the installers
+	installers sync.WaitGroup
+}
+
+// rollout is the way of one part from the core's offer to its installation.
+type rollout struct {
+	central.Download
+	installing bool
+	failure    string
+	failedAt   time.Time
+}
+
+// openManaged puts the last good version in effect. A file that cannot be used never keeps the agent from starting.
+func (a *Agent) openManaged() error {
+	publisher, err := onboard.Broker(a.cfg.MQTT, a.cfg.AlertPrefix)
+	if err != nil {
+		return err
+	}
+	store, storeErr := central.OpenStore(a.cfg.DataDir)
+	samples, samplesErr := central.OpenSamples(a.cfg.DataDir)
+	rules := onboard.Open(onboard.Options{Agent: a.cfg.Agent, Dir: a.cfg.DataDir, Publisher: publisher, Log: a.log})
+	a.managed = &managed{local: a.cfg, store: store, samples: samples, rules: rules}
+	c, err := central.Parse(store.Version, store.Text)
+	if err == nil {
+		a.cfg.overlay(&a.managed.local, c)
+		a.managed.version = store.Version
+	}
+	if err = errors.Join(err, storeErr, samplesErr); err != nil {
+		a.log.Warn("stored central configuration is ignored until the core sends it again", "error", err)
+	}
+	return nil
+}
+
+// overlay writes the settings that the core may change, and no others: goroutines beside the loop read those.
+func (c *Config) overlay(local *Config, with central.Config) {
+	c.Linger = *cmp.Or(with.Linger, &local.Linger)
+	c.BatchReadings = *cmp.Or(with.BatchReadings, &local.BatchReadings)
+	c.Heartbeat = *cmp.Or(with.Heartbeat, &local.Heartbeat)
+	c.IdleAfter = *cmp.Or(with.IdleAfter, &local.IdleAfter)
+	c.LiveWindow = *cmp.Or(with.LiveWindow, &local.LiveWindow)
+	c.ParkOnStop = *cmp.Or(with.ParkOnStop, &local.ParkOnStop)
+	if c.Mappings = local.Mappings; with.Mappings != nil {
+		c.Mappings = with.Mappings
+	}
+}
+
+// start runs the rules and returns how to stop them. A runaway rule is left behind.
+func (m *managed) start() (stop func()) {
+	if m == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	m.ctx = ctx
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		m.rules.Run(ctx)
+	}()
+	return func() {
+		cancel()
+		m.installers.Wait()
+		select {
+		case <-done:
+		case <-time.After(stopTimeout):
+		}
+	}
+}
+
+// switching reports that the subscription is being changed. Messages wait in their source for the new mappings.
+func (m *managed) switching() bool { return m != nil && m.rollouts[wire.PartConfig].installing }
+
+func (m *managed) status(part wire.Part) wire.Rollout {
+	if m == nil {
+		return wire.Rollout{}
+	}
+	r, out := &m.rollouts[part], wire.Rollout{Effective: m.version}
+	if part == wire.PartRules {
+		rules := m.rules.Status()
+		out.Effective, out.Error = rules.Version, rules.Problem
+	}
+	out.Desired, out.Error = r.Desired(out.Effective), cmp.Or(r.failure, out.Error)
+	return out
+}
+
+// takeChunk ignores the core unless the agent has opted in.
+func (a *Agent) takeChunk(c *wire.Chunk) {
+	if a.managed == nil {
+		return
+	}
+	if r := &a.managed.rollouts[c.Part]; r.Take(c) {
+		r.failure, r.failedAt = "", time.Time{}
+	}
+	a.rollOut()
+}
+
+// rollOut takes the next step toward the desired version of each part.
+func (a *Agent) rollOut() {
+	if a.managed == nil || a.loop.closing {
+		return
+	}
+	for part := range wire.Parts {
+		switch r, s := &a.managed.rollouts[part], a.managed.status(part); {
+		case r.installing, s.Desired == s.Effective, time.Since(r.failedAt) < retryRolloutAfter:
+		case r.Complete():
+			a.install(part, s.Desired)
+		case a.canReport():
+			if fetch := r.Next(); fetch != nil {
+				a.loop.link.send(fetch)
+			}
+		}
+	}
+}
+
+// install works beside the loop, which must wait for neither disk nor broker.
+func (a *Agent) install(part wire.Part, version string) {
+	m, running := a.managed, a.cfg.mappings()
+	r := &m.rollouts[part]
+	r.installing = true
+	body, err := r.Body()
+	m.installers.Go(func() {
+		var activate func()
+		if err == nil && part == wire.PartConfig {
+			activate, err = a.prepareConfig(version, string(body), running)
+		} else if err == nil {
+			err = m.rules.Install(m.ctx, version, body)
+		}
+		a.post(func() {
+			if activate != nil {
+				activate()
+			}
+			a.installed(part, version, err)
+		})
+	})
+}
+
+func (a *Agent) installed(part wire.Part, version string, err error) {
+	r := &a.managed.rollouts[part]
+	log := a.log.With("part", [...]string{"configuration", "on-board rules"}[part], "version", version)
+	if r.installing, r.failure = false, ""; err == nil {
+		log.Info("a version from the core is in effect")
+	} else if r.Desired("") == version {
+		r.failure, r.failedAt = err.Error(), time.Now()
+		log.Error("a version from the core is refused; the last good one stays in effect", "error", err)
+	}
+	a.rollOut()
+	a.report()
+}
+
+// prepareConfig does all of a switch that can fail. It returns the rest, for the loop.
+func (a *Agent) prepareConfig(version, text string, running []decode.Mapping) (activate func(), err error) {
+	defer panics.Recover(a.log, "a configuration", &err)
+	m := a.managed
+	c, err := central.Parse(version, text)
+	if err != nil {
+		return nil, err
+	}
+	next := m.local
+	next.overlay(&m.local, c)
+	decoder, err := decode.New(next.mappings())
+	if ownMappings := c.Mappings == nil && len(m.local.Mappings) > 0; err == nil && !ownMappings {
+		err = m.store.Admit(version, func() error { return m.samples.Trial(running, next.mappings(), c.SkipTrial) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	commit := func() error { return m.store.Commit(version, text) }
+	if a.broker != nil {
+		err = a.broker.SetFilters(m.ctx, decoder.Filters(), commit)
+	} else {
+		err = commit()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return func() { a.activate(version, c, decoder) }, nil
+}
+
+// activate switches between two groups of messages, so each message is decoded once, by one version.
+func (a *Agent) activate(version string, c central.Config, decoder *decode.Decoder) {
+	l, linger := &a.loop, a.cfg.Linger
+	a.managed.version = version
+	a.cfg.overlay(&a.managed.local, c)
+	decoder.Continue(a.decoder)
+	a.useDecoder(decoder)
+	l.silence.Reset(silentAfter)
+	l.faults, l.due = 0, !l.tail.empty()
+	if a.tune(); a.cfg.Linger != linger && l.link != nil {
+		l.link.close(errRelink)
+	}
+}
+
+// evaluate gives the on-board rules a durable batch of the current group, or only the time.
+func (a *Agent) evaluate(batch []byte, readings int) {
+	l := &a.loop
+	if a.managed == nil || a.managed.rules.Status().Version == "" {
+		return
+	}
+	now := time.Now()
+	in := onboard.Input{Clock: l.clock.stamp(now), Batch: batch, Readings: readings}
+	limit, _ := a.sourceLimit()
+	if g := l.group; g != nil && (batch == nil || len(g.rest) > 0) {
+		limit = min(limit, g.part.oldest)
+	}
+	in.Frontiers, in.Others = l.fronts.Certify(limit, true, a.silence(now))
+	a.managed.rules.Feed(in)
+}

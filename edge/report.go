@@ -1,0 +1,105 @@
+package edge
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/source"
+	"signalbox/edge/wire"
+)
+
+// A changed wire.Condition or a first decode error is reported with the next heartbeat. Counters alone are not worth
+// the mobile data, nor the flash writes.
+const (
+	reportErrorsEvery = time.Minute
+	reportEvery       = 5 * time.Minute
+	saveEvery         = 5 * time.Minute
+)
+
+func (a *Agent) canReport() bool {
+	return a.loop.link != nil && a.loop.link.fleet && a.loop.session.Up()
+}
+
+// report sends the agent's diagnosis when it is due.
+func (a *Agent) report() {
+	if !a.canReport() || a.loop.closing {
+		return
+	}
+	link, now := a.loop.link, a.diagnosis(a.source.Status())
+	last, wait := &link.report, reportEvery
+	switch {
+	case now.Condition != last.Condition, (now.DecodeErrors == 0) != (last.DecodeErrors == 0):
+		wait = 0
+	case now.DecodeErrors != last.DecodeErrors:
+		wait = reportErrorsEvery
+	}
+	if time.Since(link.reported) >= wait {
+		link.report, link.reported = now, time.Now()
+		link.send(&now)
+	}
+}
+
+// diagnosis needs the core's time, so the link must be up.
+func (a *Agent) diagnosis(src source.Status) (r wire.Report) {
+	l, now := &a.loop, time.Now()
+	r.Managed = a.managed != nil
+	for part := range wire.Parts {
+		r.Rollouts[part] = a.managed.status(part)
+	}
+	if !src.Connected {
+		r.SourceError, src = cmp.Or(strings.Join(src.NotReady, "; "), "a source is not connected"), source.Status{}
+	}
+	r.Problem = strings.Join(append(src.NotReady, a.localProblems()...), "; ")
+	if r.Started = l.clock.stamp(l.clock.began); !l.taken.IsZero() {
+		r.LastMessage = l.clock.stamp(l.taken)
+	}
+	r.ClockOffset = int64(time.Duration(now.UnixNano() - l.clock.stamp(now)).Round(time.Second))
+	use := a.up.traffic.in(time.Unix(0, l.clock.stamp(now)))
+	r.Month, r.BytesSent, r.BytesReceived = use.Month, use.Sent, use.Received
+	describeFaults(&r, slices.Concat(a.decoder.Refusals(), a.decoder.Standing()))
+	return r
+}
+
+// describeFaults counts the decode errors, and shows the newest example of the most frequent kind.
+func describeFaults(r *wire.Report, faults []decode.Fault) {
+	var silent []string
+	most := uint64(0)
+	for _, f := range faults {
+		if f.Reason == decode.Silent {
+			silent = append(silent, f.Column)
+		}
+		if len(f.Examples) == 0 || f.Reason == decode.Cleared { // expected faults have no examples
+			continue
+		}
+		if r.DecodeErrors += f.Count; f.Count > most {
+			x := f.Examples[len(f.Examples)-1]
+			where := strings.TrimSuffix(x.Topic+", column "+f.Column, ", column ")
+			most, r.DecodeError = f.Count, fmt.Sprintf("%s: %s; message: %s", where, x.Detail, x.Message)
+		}
+	}
+	r.SilentTopics = strings.Join(slices.Compact(silent), ", ")
+}
+
+// saveState stores the byte counts and the sample messages periodically, and once more when ctx ends.
+func (a *Agent) saveState(ctx context.Context) {
+	for tick, last := time.Tick(saveEvery), false; !last; {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			last = true
+		}
+		err := a.up.traffic.save()
+		if a.managed != nil {
+			err = errors.Join(err, a.managed.samples.Save())
+		}
+		if err != nil {
+			a.log.Warn("byte counts or sample messages are not stored; readings are not affected", "error", err)
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package edge
+
+import (
+	"context"
+	"net"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"signalbox/edge/internal/statefile"
+)
+
+// monthlyUse is the TCP payload of the uplink in one month, including TLS and failed handshakes.
+type monthlyUse struct {
+	Month          int64 // its start in UTC, ns; 0 = the core has not told the time yet
+	Sent, Received uint64
+}
+
+// traffic counts it across restarts.
+type traffic struct {
+	mu         sync.Mutex
+	use, saved monthlyUse
+	path       string
+}
+
+func (t *traffic) open(dir string) (err error) {
+	t.path = filepath.Join(dir, "traffic.json")
+	t.use, err = statefile.Read[monthlyUse](t.path)
+	t.saved = t.use
+	return err
+}
+
+func (t *traffic) add(sent, received int) monthlyUse {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.use.Sent += uint64(sent)
+	t.use.Received += uint64(received)
+	return t.use
+}
+
+// in returns the counts of the current month. The time must be the core's: a device may boot in 1970.
+func (t *traffic) in(now time.Time) monthlyUse {
+	year, month, _ := now.UTC().Date()
+	start := time.Date(year, month, 1, 0, 0, 0, 0, time.UTC).UnixNano()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.use.Month != start && t.use.Month != 0 {
+		t.use = monthlyUse{}
+	}
+	t.use.Month = start
+	return t.use
+}
+
+// save must not be called concurrently.
+func (t *traffic) save() error {
+	use := t.add(0, 0)
+	if use.Sent == t.saved.Sent {
+		return nil
+	}
+	t.saved = use
+	return statefile.Write(t.path, use)
+}
+
+type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// metered counts what passes the TCP connections of a dialer. One within the process is no traffic.
+func (t *traffic) metered(dial dialFunc) dialFunc {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, network, addr)
+		if err != nil || conn.LocalAddr().Network() != "tcp" {
+			return conn, err
+		}
+		return meteredConn{conn, t}, nil
+	}
+}
+
+type meteredConn struct {
+	net.Conn
+	traffic *traffic
+}
+
+// Read implements net.Conn.
+func (c meteredConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.traffic.add(0, n)
+	return n, err
+}
+
+// Write implements net.Conn.
+func (c meteredConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	c.traffic.add(n, 0)
+	return n, err
+}
