@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -16,15 +17,16 @@ import (
 
 func agentsCommand() *cobra.Command {
 	c := &cobra.Command{Use: "agents", Short: "List agents with their state and progress"}
-	c.AddCommand(retireCommand(), inviteCommand(), revokeAgentCommand())
+	c.AddCommand(showAgentCommand(), retireCommand(), inviteCommand(), revokeAgentCommand())
 	return view(c, (*client.Client).Status, func(s *api.Status) any { return s.Agents }, printAgents)
 }
 
 func printAgents(w io.Writer, s *api.Status) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "AGENT\tSTATE\tEPOCH\tNEWEST READING\tEVERYTHING SENT UP TO\tLAG\tWAITING\tSPOOL\tLAST SEEN")
+	fmt.Fprintln(t, "AGENT\tSTATE\tEPOCH\tNEWEST READING\tEVERYTHING SENT UP TO\tLAG\tWAITING\tSPOOL\tLAST SEEN\tREASON")
 	for _, a := range s.Agents {
-		text.Fprintf(t, "%s\t%s\t%d\t%s\t%s\t%s\t%d\t%d %%\t%s\n", a.ID, a.State, a.Epoch, a.Frontier, a.LowWater, a.Lag, a.Waiting, a.Spool, a.LastSeen)
+		text.Fprintf(t, "%s\t%s\t%d\t%s\t%s\t%s\t%d\t%d %%\t%s\t%s\n",
+			a.ID, a.State, a.Epoch, a.Frontier, a.LowWater, a.Lag, a.Waiting, a.Spool, a.LastSeen, a.Reason)
 	}
 	for _, a := range s.Agents {
 		for _, c := range a.Clocks {
@@ -58,14 +60,27 @@ func retireCommand() *cobra.Command {
 }
 
 func inviteCommand() *cobra.Command {
-	c := &cobra.Command{Use: "invite NAME", Short: "Create a one-time enrollment code for an agent", Args: cobra.ExactArgs(1)}
-	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
-		i, err := core.Invite(c.Context(), args[0])
-		if err != nil {
-			return err
+	c := &cobra.Command{
+		Use: "invite NAME …", Short: "Create one-time enrollment codes for agents", Args: cobra.MinimumNArgs(1),
+		Long: "Create one-time enrollment codes for agents. With several names, each line has a name, a tab and its code.",
+	}
+	return asking(c, func(c *cobra.Command, core *client.Client, names []string) error {
+		for n, name := range names {
+			if slices.Contains(names[:n], name) {
+				continue // a second code would void the first
+			}
+			i, err := core.Invite(c.Context(), name)
+			if err != nil {
+				return fmt.Errorf("agent %q: %w", name, err)
+			}
+			if n == 0 {
+				fmt.Fprintf(c.ErrOrStderr(), "Run signalbox-edge enroll CODE on the device. A code works once, until %s:\n", i.Ends)
+			}
+			if len(names) > 1 {
+				fmt.Fprint(c.OutOrStdout(), i.Agent, "\t")
+			}
+			fmt.Fprintln(c.OutOrStdout(), i.Code)
 		}
-		fmt.Fprintf(c.ErrOrStderr(), "On the device of %s, until %s, once: signalbox-edge enroll CODE, with this code:\n", i.Agent, i.Ends)
-		fmt.Fprintln(c.OutOrStdout(), i.Code)
 		return nil
 	})
 }
