@@ -4,7 +4,7 @@ import { h } from './dom.js';
 import { isNumber, label, plural, value } from './format.js';
 import { allTemplates, lookOf, readBy, scopeOf, titleOf, tone } from './look.js';
 import { mapCard } from './map.js';
-import { alertGrid, BETWEEN, bySeverity, card, chart, concerns, fires, inAlarm, isGone, isOld, isOwnTime, keyNames, labelColumns, measuresOf, overTime, rank, rowsNamed, tableGrid, tableLink } from './parts.js';
+import { alertGrid, BETWEEN, bySeverity, card, chart, concerns, fires, inAlarm, isBuiltIn, isGone, isOld, isOwnTime, keyNames, labelColumns, measuresOf, overTime, rank, rowsNamed, tableGrid, tableLink } from './parts.js';
 import { notices, problemList } from './health.js';
 import { whyEmpty } from './empty.js';
 
@@ -27,15 +27,18 @@ export async function overview(title) {
     Promise.all(chosen.map((c) => (c.t ? tableCard(c, alerts.alerts, tables, status) : card(c.table, '', h('p', { class: 'warn' }, 'The template of this page names the table ' + c.table + ', which does not exist.')))))]);
   const firing = alerts.alerts.filter(fires).length;
   const list = bySeverity(alerts);
+  const alertCard = card(h('a', { href: '#/alerts' }, 'Alerts'), list.length > MAX_ROWS ? MAX_ROWS + ' of ' + list.length : '',
+    list.length > 0 ? alertGrid(list.slice(0, MAX_ROWS)) : h('p', { class: 'empty' }, 'No active alerts.'));
+  const urgent = alerts.alerts.some((a) => fires(a) && !isBuiltIn(a));
   return h('div', { class: 'page' },
     h('h1', { class: template.title ? undefined : 'unseen' }, template.title ?? 'Overview', allTemplates().filter((t) => t !== template).map((t) => h('a', { class: 'other', href: '#/page/' + encodeURIComponent(t.title) }, t.title))),
+    h('div', { class: 'urgent' }, urgent ? alertCard : null),
     notices(status),
     h('section', { class: 'figures', 'aria-label': 'Key figures' }, totals.flat().length > 0 ? totals : counts(own),
       figure('alerts.firing', firing, 'Active alerts', '#/alerts', firing > 0 ? 'bad' : ''),
       figure('readings', status.readings.applied, 'Readings', '#/pipeline')),
     h('section', { class: 'card strip' }, h('h2', null, 'Problems'), problemList(status)),
-    card(h('a', { href: '#/alerts' }, 'Alerts'), list.length > MAX_ROWS ? MAX_ROWS + ' of ' + list.length : '',
-      list.length > 0 ? alertGrid(list.slice(0, MAX_ROWS)) : h('p', { class: 'empty' }, 'No active alerts.')),
+    h('div', null, urgent ? null : alertCard), // both places stay, so that the other cards are not redrawn
     unknownNames(template, tables), charts, map, cards,
     results.length === 0 ? card('No tables yet', '', h('p', { class: 'empty' }, 'Declare streams and tables in SQL files, then run: signalbox apply FOLDER')) : null);
 }

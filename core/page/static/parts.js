@@ -177,9 +177,11 @@ export function inAlarm(t, alerts, asked) {
     .flatMap(({ names }) => names.filter((name) => t.entity.includes(name)));
 }
 
-// bySeverity puts what is active before what is over, and the severe first.
+export const isBuiltIn = (a) => a.group === 'signalbox';
+
+// bySeverity puts what is active before what is over, then the user's own alerts and the severe first.
 export function bySeverity(answer) {
-  const order = (a) => (fires(a) ? 0 : 4) + rank(a);
+  const order = (a) => (fires(a) ? 0 : 8) + (isBuiltIn(a) ? 4 : 0) + rank(a);
   return answer.alerts.toSorted((a, b) => order(a) - order(b)).concat(answer.resolved);
 }
 
