@@ -2,6 +2,7 @@
 import { alertsPage } from './alerts.js';
 import { consolePage } from './console.js';
 import { h, morph } from './dom.js';
+import { fleetPage } from './fleet.js';
 import { inUTC, showUTC, time } from './format.js';
 import { keyPage } from './key.js';
 import { readTemplates } from './look.js';
@@ -14,7 +15,8 @@ const main = document.getElementById('main');
 const connection = document.getElementById('connection');
 
 // pages by the first word of the address: #/table/bus_now?by=passengers
-const pages = { '': overview, page: overview, tables: tableList, table: tablePage, key: keyPage, alerts: alertsPage, pipeline: pipelinePage, sql: consolePage };
+const pages = { '': overview, page: overview, tables: tableList, table: tablePage, key: keyPage, alerts: alertsPage,
+  fleet: fleetPage, pipeline: pipelinePage, sql: consolePage };
 const once = new Set(['sql']); // drawn when the address changes, not when the data does: a query may be dear
 
 function decoded(part) {

@@ -32,6 +32,7 @@ export function problems(s) {
     if (some.length > 0) say('warn', some.length === 1 ? 'Agent ' + one : some.length + ' agents ' + more, ': ', some.slice(0, MAX_NAMED).map((a) => a.id + ' ' + each(a)).join(', '), some.length > MAX_NAMED ? ' and others.' : '.');
   };
   agents((a) => a.state === 'offline', 'is offline', 'are offline', (a) => 'since ' + time(a.last_seen));
+  agents((a) => a.state === 'revoked', 'is revoked', 'are revoked', () => '(invite or retire it)');
   agents((a) => a.no_source_since, 'cannot reach its broker or another source', 'cannot reach their brokers or other sources', (a) => 'since ' + time(a.no_source_since));
   agents((a) => a.state === 'backlog', 'is catching up', 'are catching up', (a) => 'has ' + plural(a.waiting, 'reading') + ' to send');
   agents((a) => a.dropped, 'dropped readings (spool policy)', 'dropped readings (spool policy)', (a) => number(a.dropped));
@@ -55,6 +56,8 @@ export function problemList(s) {
   const list = problems(s);
   if (list.length > 0) return h('ul', { class: 'problems', id: 'problems' }, list.map(([tone, text]) => h('li', { class: tone }, text)));
   const live = s.agents.filter((a) => a.state === 'live').length;
+  const parked = s.agents.filter((a) => a.state === 'parked').length;
+  if (parked > 0) return h('p', { class: 'empty', id: 'problems' }, 'None. Agents: ' + number(live) + ' live, ' + number(parked) + ' parked.');
   return h('p', { class: 'empty', id: 'problems' }, live === 0 ? 'No agent has connected yet.' + (s.notices?.length > 0 ? '' : ' Start one with signalbox-edge.')
     : 'None. ' + plural(live, 'agent') + (live === 1 ? ' is' : ' are') + ' live and every reading was accepted.');
 }
