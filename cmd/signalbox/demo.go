@@ -18,7 +18,7 @@ func demoCommand() *cobra.Command {
 			catalog.Text("pipeline.sql", bus.Pipeline), catalog.Text("rules.yaml", bus.Rules),
 			catalog.Text("doors.sql", bus.Doors), catalog.Text("doors.yaml", bus.DoorRules),
 			catalog.Text("history.sql", bus.History), catalog.Text("page.yaml", bus.Page),
-			catalog.Text("vehicle_types.csv", bus.VehicleTypes),
+			catalog.Text("vehicle_types.csv", bus.VehicleTypes), catalog.Text("fleet.yaml", bus.Fleet),
 		},
 		Version: version,
 	}

@@ -38,3 +38,8 @@ var Doors string
 //
 //go:embed doors.yaml
 var DoorRules string
+
+// Fleet is the central configuration of agents on buses.
+//
+//go:embed fleet.yaml
+var Fleet string

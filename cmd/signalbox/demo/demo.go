@@ -66,6 +66,9 @@ type world struct {
 	page   string
 	begun  time.Time
 
+	agentsRun    sync.WaitGroup
+	cancelAgents context.CancelFunc // nil = none was started
+
 	mu   sync.Mutex
 	sent tally
 }
@@ -101,6 +104,7 @@ func Run(ctx context.Context, opt Options) (err error) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop()
+	defer w.stopAgents() // first, so that they can sign off
 	if err := w.startAll(ctx, stopped, &wg); err != nil {
 		if ctx.Err() != nil { // what failed, failed because the demo was stopped
 			return errors.New("stopped before everything was up")
@@ -134,7 +138,7 @@ func (w *world) startAll(ctx, stopped context.Context, wg *sync.WaitGroup) error
 	if err := w.load(ctx); err != nil {
 		return err
 	}
-	if err := w.startAgents(stopped, wg); err != nil {
+	if err := w.startAgents(stopped); err != nil {
 		return err
 	}
 	if err := w.subscribed(ctx); err != nil {
@@ -175,13 +179,15 @@ func (w *world) load(ctx context.Context) error {
 	})
 }
 
-func (w *world) startAgents(ctx context.Context, wg *sync.WaitGroup) error {
+func (w *world) startAgents(ctx context.Context) error {
+	ctx, w.cancelAgents = context.WithCancel(ctx)
 	w.link.Nodes = w.addrs
 	for i := range w.opt.Agents + 1 {
 		cfg, opt := config.Defaults[edge.Config](), edge.Options{Version: w.opt.Version}
 		cfg.Agent = fmt.Sprintf("depot%d", i+1)
 		if i == w.opt.Agents {
 			cfg.Agent, cfg.MaxBackoff, opt.Connect = tunnelBus, time.Second, w.link.Connect
+			cfg.Managed = true
 		}
 		cfg.Core = w.addrs
 		cfg.DataDir = filepath.Join(w.dir, cfg.Agent)
@@ -201,7 +207,7 @@ func (w *world) startAgents(ctx context.Context, wg *sync.WaitGroup) error {
 			return err
 		}
 		w.agents = append(w.agents, a)
-		wg.Go(func() {
+		w.agentsRun.Go(func() {
 			defer log.Close()
 			if err := a.Run(ctx); err != nil && ctx.Err() == nil {
 				w.say("  agent %s: %v", cfg.Agent, err)
@@ -209,6 +215,13 @@ func (w *world) startAgents(ctx context.Context, wg *sync.WaitGroup) error {
 		})
 	}
 	return nil
+}
+
+func (w *world) stopAgents() {
+	if w.cancelAgents != nil {
+		w.cancelAgents()
+	}
+	w.agentsRun.Wait()
 }
 
 // subscribed waits for the agents: the broker keeps nothing for one that has never subscribed.
@@ -253,6 +266,7 @@ func (w *world) announce() {
 	pid, _ := w.cores[0].pid()
 	w.say(`Try, in another terminal:
   %[4]s status --core %[1]s
+  %[4]s agents show b0001 --core %[1]s
   %[4]s query  --core %[1]s "SELECT * FROM fleet_now"
   %[4]s query  --core %[1]s "SELECT bus_id, passengers, capacity FROM bus_now ORDER BY passengers / nullif(capacity, 0) DESC LIMIT 5"
   %[4]s query  --core %[1]s "SELECT * FROM alerts"

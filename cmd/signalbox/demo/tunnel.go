@@ -19,10 +19,20 @@ func (w *world) driveThroughTunnels(ctx context.Context) {
 		road, tunnel = min(road, quarter), min(tunnel, quarter)
 	}
 	agent := w.agents[len(w.agents)-1]
-	for ; deliver.Pause(ctx, road); road = 3 * time.Minute {
+	report := func(err error) {
+		if err != nil && ctx.Err() == nil {
+			w.say("  bus %s: %v", tunnelBus, err)
+		}
+	}
+	if deliver.Pause(ctx, road/3) {
+		report(w.rollOut(ctx, agent))
+	}
+	for road -= road / 3; deliver.Pause(ctx, road); road = 3 * time.Minute {
 		w.say("  bus %s enters a tunnel for %s; its agent spools the readings", tunnelBus, tunnel)
 		w.link.Cut()
-		deliver.Pause(ctx, tunnel)
+		exit := time.Now().Add(tunnel)
+		report(w.fillBus(ctx))
+		deliver.Pause(ctx, time.Until(exit))
 		before := agent.Status()
 		w.link.Restore(0)
 		err := load.Eventually(ctx, settleWithin, "the backlog", func(context.Context) error {
