@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
@@ -331,24 +329,5 @@ func (n *Node) Ordered() any {
 		}
 		return out
 	}
-	text, isString := n.Value.(string)
-	switch {
-	case isString && strings.ContainsAny(text, "\t\r"), text != "" && strings.TrimSpace(text) == "":
-		return verbatim(strconv.Quote(text))
-	case !isString && n.Value != nil && fmt.Sprint(n.Value) != n.Text: // a string setting reads 007 as written, not as 7
-		return verbatim(n.Text)
-	}
 	return n.Value
-}
-
-// verbatim is a scalar that the library would write in a way that reads back differently.
-type verbatim string
-
-// MarshalYAML implements yaml.BytesMarshaler.
-func (v verbatim) MarshalYAML() ([]byte, error) { return []byte(v), nil }
-
-// Write writes a node as YAML, without its anchors and comments.
-func (n *Node) Write() (string, error) {
-	text, err := yaml.MarshalWithOptions(n.Ordered(), yaml.IndentSequence(true))
-	return string(text), err
 }
