@@ -452,7 +452,7 @@ func (n *Node) attach(p *parts, was string) {
 		}}
 	p.catalog = &catalog.Catalog{State: p.machine, Submit: p.proposer, Sinks: n.opts.Sinks, Level: p.machine.Level, Node: n.cfg.NodeID}
 	p.catalog.DeclareBuiltIn = func(ctx context.Context) error { return health.Declare(ctx, p.machine, p.catalog) }
-	p.catalog.TempDir = n.cfg.DataDir
+	p.catalog.TempDir, p.catalog.Agents = n.cfg.DataDir, p.machine.AgentNames
 	p.catalog.Stored = func(ctx context.Context, index uint64) error { return n.awaitStored(p, index, ctx.Err) }
 	if p.history != nil {
 		p.catalog.History = p.history.View

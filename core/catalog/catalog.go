@@ -22,6 +22,7 @@ import (
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
 	"signalbox/core/history"
+	"signalbox/core/internal/fleet"
 	"signalbox/engine"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
@@ -60,6 +61,8 @@ type Catalog struct {
 	Stored func(ctx context.Context, index uint64) error
 	// DeclareBuiltIn declares $health unless that was done; nil = a rule over it has to wait for the leader to do so.
 	DeclareBuiltIn func(context.Context) error
+	// Agents names those that are not retired; nil = a plan does not say whom it affects.
+	Agents func() []string
 
 	learning   atomic.Pointer[Learning]
 	replayed   atomic.Pointer[replayed]
@@ -172,6 +175,9 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	}
 	c.askSinks(p)
 	c.planRetention(p)
+	if c.Agents != nil {
+		fleet.Describe(p.Plan, c.Agents)
+	}
 	a := Answer{DryRun: dry, Version: p.Version, Steps: p.Steps, Others: p.Others}
 	if r.Preview != "" {
 		a.Preview, err = c.preview(ctx, p, r.Preview)

@@ -102,6 +102,18 @@ func (s *state) noteRevoked(name string) {
 	}
 }
 
+// AgentNames lists the agents that are not retired.
+func (m *Machine) AgentNames() (names []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, a := range m.st.order {
+		if a.retired == 0 {
+			names = append(names, a.name)
+		}
+	}
+	return names
+}
+
 // Desired returns what agents should run as of the last entry. It never waits for Apply.
 func (m *Machine) Desired() *fleet.Desired { return m.desired.Load() }
 

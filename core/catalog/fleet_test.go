@@ -1,0 +1,74 @@
+package catalog_test
+
+import (
+	"bytes"
+	"compress/zlib"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"signalbox/core/catalog"
+	"signalbox/core/internal/fleet"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+)
+
+func declareConfigs(level int, list string) (*fleet.Desired, error) {
+	e := engine.New(engine.Options{Level: level})
+	p, err := catalog.Plan(e, []catalog.File{
+		catalog.Text("p.sql", "CREATE STREAM s (time TIMESTAMP, n BIGINT)"), catalog.Text("f.yaml", "agent_configs: "+list)})
+	if err == nil {
+		err = p.Commit()
+	}
+	return fleet.Capture(e), err
+}
+
+func TestAgentConfigMistakes(t *testing.T) {
+	const mapping = "match: [b], mappings: [{topic: t, "
+	for keys, want := range map[string]string{
+		"linger: 1s":                      "name the agents",
+		"match: ['b[']":                   "is not a pattern",
+		"match: [b], lingr: 1s":           `f.yaml:1:39: unknown key "lingr"; did you mean "linger"`,
+		"match: [b], linger: 2h":          "0 to 1h",
+		"match: [b], mappings: []":        "no mappings",
+		"match: [b], data_dir: x":         "the core cannot set paths",
+		"match: [b]}, {name: c, match: b": `a matches "b" too`,
+		mapping + "schema: x.proto}]":     "schema is a path",
+		mapping + "format: json, stream: z, columns: [{name: n, from: $.n}]}]": "z is not declared",
+		mapping + "format: json, stream: s, columns: [{name: m, from: $.n}]}]": "has no column m",
+	} {
+		if _, err := declareConfigs(3, "[{name: a, "+keys+"}]"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v", keys, err)
+		}
+	}
+	if _, err := declareConfigs(2, "[{name: a, match: [b]}]"); !strings.Contains(fmt.Sprint(err), "feature level 3") {
+		t.Errorf("during an upgrade: %v", err)
+	}
+}
+
+func TestTheMostSpecificConfigSetsEachKey(t *testing.T) {
+	desired, err := declareConfigs(3, `[{name: all, match: ["bus*"], linger: 1s, park_on_stop: true},
+  {name: few, match: ["bus[1-5]"], linger: 2s}, {name: digit, match: ["bus?"], linger: 3s},
+  {name: one, match: [bus1], park_on_stop: false}]`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for agent, want := range map[string]string{
+		"bus/77": "all linger: 1s park_on_stop: true",
+		"bus7":   "digit linger: 3s park_on_stop: true",
+		"bus2":   "few linger: 2s park_on_stop: true",
+		"bus1":   "one linger: 2s park_on_stop: false",
+		"tram":   "",
+	} {
+		b := desired.For(agent)[wire.PartConfig]
+		got, _, _ := strings.Cut(b.Version, "@")
+		if r, err := zlib.NewReader(bytes.NewReader(b.Body)); err == nil {
+			text, _ := io.ReadAll(r)
+			got += " " + strings.Join(strings.Fields(string(text)), " ")
+		}
+		if got != want {
+			t.Errorf("%s: %q, want %q", agent, got, want)
+		}
+	}
+}
