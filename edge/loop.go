@@ -115,7 +115,9 @@ func (a *Agent) work(ctx context.Context, done func() bool) error {
 		case <-l.silence.C:
 			a.nameSilent()
 		case <-l.ruleTick:
-			a.evaluate(nil, 0)
+			if !a.timeIsComing() {
+				a.evaluate(nil, 0)
+			}
 		case <-l.beat.C:
 			a.beat()
 			a.takeOverdue()

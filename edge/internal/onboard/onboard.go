@@ -46,7 +46,7 @@ type Status struct {
 	Problem   string
 	Published uint64 // transitions
 	Dropped   uint64 // transitions that waited too long for the broker
-	Skipped   uint64 // readings that were not evaluated, or on which a rule or table failed
+	Skipped   uint64 // readings that were not evaluated, were late for a table, or made a rule fail
 }
 
 // program is the installed version. It has a file of its own, so that the rules outlive a corrupt journal.
@@ -155,7 +155,7 @@ func (r *Runner) install(p program) error {
 	r.update(func(s *Status) { s.Version, s.Problem = p.Version, "" })
 	r.checkpoint()
 	if r.state.index > 0 {
-		r.apply(&step{Input: Input{Clock: r.state.clock * 1000}}) // resolves the alerts of removed rules
+		r.apply(r.state.pause()) // resolves the alerts of removed rules
 	}
 	return nil
 }
@@ -163,16 +163,21 @@ func (r *Runner) install(p program) error {
 // load rebuilds the state from the journal, or else starts the rules without one.
 func (r *Runner) load() {
 	records, err := r.journal.records()
-	if r.state = (&state{agent: r.opt.Agent}); len(records) > 0 {
+	if r.state = newState(r.opt.Agent); len(records) > 0 {
 		err = r.guard(func() error { return r.state.restore(records[0], records[1:]) })
 	} else if err == nil {
 		err = errors.New(r.journal.path + " is corrupt")
 	}
 	if err != nil {
-		if r.state = (&state{agent: r.opt.Agent, engine: engine.New(limits)}); !errors.Is(err, os.ErrNotExist) {
+		if r.state = newState(r.opt.Agent); !errors.Is(err, os.ErrNotExist) {
 			r.note(fmt.Errorf("their state was lost: %w", err))
 		}
 	}
+	r.begin()
+}
+
+// begin gives a new or restored state the installed rules and a journal.
+func (r *Runner) begin() {
 	if err := r.guard(func() error { return r.state.install(r.program.Body) }); err != nil {
 		r.note(err)
 		r.update(func(s *Status) { s.Version = "" })
@@ -182,6 +187,9 @@ func (r *Runner) load() {
 
 // apply journals a step only after it has succeeded, so that a restart never replays one that crashes.
 func (r *Runner) apply(st *step) {
+	if !st.published && st.Clock/1000 < r.state.clock-longPause {
+		r.startOver()
+	}
 	var out *engine.Output
 	var dropped int
 	if err := r.guard(func() (err error) { out, dropped, err = r.state.apply(st); return err }); err != nil {
@@ -194,6 +202,7 @@ func (r *Runner) apply(st *step) {
 		}
 	}
 	r.update(func(s *Status) {
+		s.Skipped += uint64(len(out.Late))
 		s.Dropped, r.suspended = s.Dropped+uint64(dropped), ""
 		for _, x := range r.state.engine.Suspended() {
 			r.suspended = x.Name + " is suspended until you edit it: " + x.Why
@@ -207,6 +216,23 @@ func (r *Runner) apply(st *step) {
 	case due:
 		r.sync()
 	}
+}
+
+// startOver resolves all alerts and empties the tables after the clock was set back. Watermarks never go back, so
+// every reading would otherwise be late until the clock has caught up, perhaps for years.
+func (r *Runner) startOver() {
+	r.opt.Log.Warn("the clock went back; on-board rules start over without their state")
+	old := r.state
+	r.note(r.guard(func() error {
+		err := old.install(nil)
+		if err == nil {
+			_, _, err = old.apply(old.pause())
+		}
+		return err
+	}))
+	r.state = newState(r.opt.Agent)
+	r.state.unpublished = old.unpublished
+	r.begin()
 }
 
 // rollBack undoes a step that failed, and repeats it without the rule or table at fault.

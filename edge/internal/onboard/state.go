@@ -64,6 +64,11 @@ type state struct {
 	buffers []*wire.FrameBuffer
 }
 
+func newState(agent string) *state { return &state{agent: agent, engine: engine.New(limits)} }
+
+// pause is a step in which no time passes. It emits the transitions that a change of the rules has caused.
+func (s *state) pause() *step { return &step{Input: Input{Clock: s.clock * 1000}} }
+
 func (s *state) install(program []byte) error {
 	s.streams = nil
 	return s.engine.Install(program)
@@ -77,7 +82,7 @@ func (s *state) apply(st *step) (out *engine.Output, dropped int, err error) {
 	}
 	now := column.FloorMicros(st.Clock)
 	elapsed := now - s.clock
-	if max(elapsed, -elapsed) > longPause {
+	if elapsed > longPause {
 		s.engine.Listen(now)
 	}
 	s.index++
