@@ -2,9 +2,9 @@
 import { csvLink, query, quoteText } from './api.js';
 import { h } from './dom.js';
 import { ago, bothTimes, bytes, label, number, plural, time } from './format.js';
-import { card, choices, grid, withOption } from './parts.js';
+import { agentLink, card, choices, grid, withOption } from './parts.js';
 
-const STEP = 100; // agents that are shown, and how many more each time
+const STEP = 50; // agents that are shown, and how many more each time
 const FROM = ' FROM `agents$status`';
 const NEEDS_ATTENTION = "(CASE state WHEN 'retired' THEN false"
   + " WHEN 'parked' THEN waiting > 0 OR coalesce(config_error, rules_error) IS NOT NULL"
@@ -21,7 +21,7 @@ const rollout = (effective, desired) => (desired && desired !== effective
 
 // fields are columns of agents$status. show gets a value that is not NULL, and its whole row.
 const fields = [
-  { name: 'agent', show: (v) => h('a', { href: '#/fleet/' + encodeURIComponent(v) }, v) },
+  { name: 'agent', show: (v) => h('a', { href: agentLink(v) }, v) },
   { name: 'state', show: (v) => h('span', { class: 'badge ' + tones[v] }, v) },
   { name: 'reason', show: (v) => h('span', { class: 'words', title: v }, v) },
   { name: 'last_message', show: since },

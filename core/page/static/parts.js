@@ -6,6 +6,7 @@ import { ago, bothTimes, isNumber, isPlace, isTime, label, places, time, value, 
 import { lookOf, titleOf, tone } from './look.js';
 
 export const tableLink = (name) => '#/table/' + encodeURIComponent(name);
+export const agentLink = (name) => '#/fleet/' + encodeURIComponent(name);
 export const keyLink = (name, v) => '#/key/' + encodeURIComponent(name) + '/' + encodeURIComponent(v);
 
 // withOption is an address with one of its options changed; without a value the option goes.
@@ -190,7 +191,8 @@ export function alertGrid(list, { long = false, own = '' } = {}) {
   const begun = (a) => (a.state === 'resolved' ? a.since : a.episode || a.since);
   const badge = (a) => h('span', { class: 'badge ' + (a.state === 'resolved' ? 'good' : a.silenced || !fires(a) ? 'calm' : ['bad', 'warn', 'warn', 'bad'][rank(a)]) }, a.state.replace('-', ' '));
   const others = (a) => keysOf(a).filter(([name]) => name !== own);
-  const links = (a) => h('span', null, others(a).flatMap(([name, v], i) => [i > 0 ? ', ' : '', h('a', { href: keyLink(name, v) }, v)]));
+  const target = (a, name, v) => (isBuiltIn(a) && name === 'agent' ? agentLink(v) : keyLink(name, v));
+  const links = (a) => h('span', null, others(a).flatMap(([name, v], i) => [i > 0 ? ', ' : '', h('a', { href: target(a, name, v) }, v)]));
   const about = (a) => keysOf(a).map(([, v]) => v).join(', ');
   const summary = ({ state, annotations }) => (annotations?.summary && state !== 'resolved' ? h('small', { class: 'summary', title: annotations.summary }, annotations.summary) : null);
   const care = (a) => (a.acknowledged ? (a.acknowledged.by || 'somebody') + ' acknowledged' : a.silenced ? 'silenced until ' + time(a.silenced.until) : '');
