@@ -268,3 +268,31 @@ func TestAnAgentWithoutItsBroker(t *testing.T) {
 		}
 	}
 }
+
+func TestParkedForThreeDays(t *testing.T) {
+	s := newSite(t)
+	s.submit(fsm.RaiseItem(fsm.FleetLevel))
+	c := &catalog.Catalog{State: s.Machine, Submit: s.alone}
+	s.must(Declare(t.Context(), s.Machine, c))
+	files := []catalog.File{catalog.Text("r.yaml", "groups: [{name: g, rules: [{alert: Unused, from: '`$health`', "+
+		"expr: state = 'parked' AND config = 'local', by: [agent], for: 3d}]}]")}
+	_, err := catalog.Plan(engine.New(engine.Options{}), files) // as signalbox check does
+	s.must(err)
+	_, err = c.Apply(t.Context(), catalog.Request{Files: files})
+	s.must(err)
+	s.submit(fsm.ReportItem("shop", [16]byte{}, &wire.Report{Condition: wire.Condition{Stop: wire.Parked}}))
+	for _, step := range []struct {
+		hours int
+		want  alert.State
+	}{{71, alert.Pending}, {2, alert.Firing}} {
+		for range step.hours * 60 {
+			s.clock += 60e6
+			s.submit(fsm.TickItem())
+			now := Status{Level: s.Level(), Tick: s.clock, Agents: s.Status().Agents}
+			s.must(s.reporter.report(t.Context(), now, time.UnixMicro(s.clock)))
+		}
+		if active, _, _ := s.Alerts(0); len(active) != 1 || active[0].Rule != "Unused" || active[0].State != step.want {
+			t.Errorf("want only Unused, %s: %+v", step.want, active)
+		}
+	}
+}
