@@ -1,0 +1,117 @@
+package central
+
+import (
+	"bytes"
+	"compress/zlib"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/wire"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func TestTheCoreSetsNothingLocal(t *testing.T) {
+	file := t.TempDir() + "/local.proto"
+	must(0, os.WriteFile(file, []byte(`syntax = "proto3"; message Local { int32 n = 1; }`), 0o600))
+	const mapping = "mappings: [{topic: t, stream: s, format: protobuf, columns: [{name: n, from: $.n}], %s}]"
+	must(Parse("v", fmt.Sprintf(mapping, "schema_text: 'message M { optional int32 n = 1; }'")))
+	t.Chdir(strings.TrimSuffix(file, "local.proto"))
+	for _, text := range []string{
+		"data_dir: x", "core: [x]", "http: x", "mqtt: {password: x}", "sources: []", "tls: {}", "alert_prefix: x", "heartbeat: 0s",
+		fmt.Sprintf(mapping, "schema: local.proto"),
+		fmt.Sprintf(mapping, `schema_text: 'import "local.proto"; message M { optional Local n = 1; }'`),
+	} {
+		if _, err := Parse("v", text); err == nil {
+			t.Errorf("%s is accepted", text)
+		}
+	}
+}
+
+func TestTrial(t *testing.T) {
+	const running = `mappings:
+  - {topic: lines}
+  - {topic: "bus/{id}", format: json, stream: bus, columns: [{name: a, from: $.a}, {name: b, from: $.b}]}`
+	dir, mappings := t.TempDir(), must(Parse("v", running)).Mappings
+	samples, decoder := must(OpenSamples(dir)), must(decode.New(mappings))
+	add := func(topic, payload string) {
+		samples.Add(decoder, decode.Message{Topic: topic, Payload: []byte(payload), Received: 1.8e18})
+	}
+	check := func(from, to, want string) {
+		t.Helper()
+		next := must(Parse("v", strings.Replace(running, from, to, 1)))
+		if err := samples.Trial(mappings, next.Mappings, next.SkipTrial); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s instead of %s: %v", to, from, err)
+		}
+	}
+	add("lines", "door n=1")
+	add("bus/1", `{"a": "x", "b": "y"}`)
+	add("bus/1", `{"a": "x"}`)
+	must(0, samples.Save())
+	samples = must(OpenSamples(dir))
+
+	const passes = "<nil>"
+	check("bus/{id}", "buss/{id}", "on bus/1 would give no readings of bus (no mapping has this topic)")
+	check("$.b", "$.c", "no values of bus.b")
+	check("$.b", "$.b, type: BIGINT", "no values of bus.b")
+	check("json", "cbor", "no readings of bus")
+	check("- {topic: lines}", "", "no readings of door")
+	check("mappings:\n  - {topic: lines}", "skip_trial: [lines]\nmappings:", passes)
+	check("name: b", "name: renamed", passes)
+	check("stream: bus", "stream: renamed", passes)
+	for range samplesPerPattern { // new firmware
+		add("bus/1", `{"a": "x", "c": "y"}`)
+	}
+	check("$.b", "$.c", passes)
+}
+
+func TestStoreRemembersTrials(t *testing.T) {
+	dir := t.TempDir()
+	reopen := func() *Store { return must(OpenStore(dir)) }
+	fail, pass := func() error { return errors.New("typo") }, func() error { return nil }
+	must(0, reopen().Commit("v1", "linger: 1s"))
+	must(0, reopen().Commit("v2", "linger: 2s"))
+	if reopen().Admit("v1", fail) != nil {
+		t.Error("a rollback is refused")
+	}
+	if reopen().Admit("v3", fail) == nil || reopen().Admit("v3", pass) == nil || reopen().Version != "v2" {
+		t.Errorf("a refused version gets another chance: %+v", reopen())
+	}
+	path := reopen().path
+	must(0, os.WriteFile(path, bytes.Replace(must(os.ReadFile(path)), []byte("2s"), []byte("3s"), 1), 0o600))
+	if s, err := OpenStore(dir); err == nil || s.Version != "" {
+		t.Errorf("a flipped bit: %+v", s)
+	}
+}
+
+func TestDownloadResumes(t *testing.T) {
+	body := make([]byte, 10*wire.ChunkBytes)
+	must(rand.NewChaCha8([32]byte{}).Read(body))
+	var compressed bytes.Buffer
+	w := zlib.NewWriter(&compressed)
+	must(w.Write(body))
+	must(0, w.Close())
+	var d Download
+	for range 11 { // connections that each last for one chunk
+		d.Take(&wire.Chunk{Fetch: wire.Fetch{Version: "v"}, Size: compressed.Len()})
+		f := d.Next()
+		rest := compressed.Bytes()[f.Offset:]
+		chunk := &wire.Chunk{Fetch: *f, Size: compressed.Len(), Data: rest[:min(len(rest), wire.ChunkBytes)]}
+		d.Take(chunk)
+		d.Take(chunk)
+		d.Next() // is lost
+	}
+	if !d.Complete() || !bytes.Equal(must(d.Body()), body) {
+		t.Error("the body differs")
+	}
+}
