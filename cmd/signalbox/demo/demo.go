@@ -293,7 +293,7 @@ func (w *world) drive(ctx context.Context) error {
 	}
 	f := fleet.New(fleet.Config{Seed: w.opt.Seed, Buses: w.opt.Buses, Routes: 6, Start: time.Now(), Interval: 500 * time.Millisecond,
 		Pace: 8, Crowding: 0.06, NoFix: 0.25, Doors: true})
-	tunnels.Go(func() { w.driveThroughTunnels(run) })
+	tunnels.Go(func() { w.driveThroughTunnels(ctx, run) })
 	if w.opt.Kill {
 		go w.killLeader(run)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	paho "github.com/eclipse/paho.mqtt.golang"
@@ -60,8 +61,12 @@ func (w *world) rollOut(ctx context.Context, agent *edge.Agent) error {
 		file := fmt.Sprintf("agent_configs: [{name: canary, match: [%s], linger: 2s, mappings: [{topic: %q}]}]", tunnelBus, topic)
 		var now wire.Rollout
 		err := load.Eventually(ctx, settleWithin, "the rollout", func(ctx context.Context) error {
-			now = agent.Status().Config
-			if settled := now.Error != "" || now.Effective == now.Desired; settled && now.Desired != before.Desired {
+			status := agent.Status()
+			if now = status.Config; status.Received == 0 || now.Effective == "" {
+				return errors.New("the agent has nothing to compare the mapping with")
+			}
+			offered := now.Desired != before.Desired && strings.HasPrefix(now.Desired, "canary")
+			if offered && (now.Error != "" || now.Effective == now.Desired) {
 				return nil
 			}
 			_, err := w.core.Apply(ctx, catalog.Request{Files: []catalog.File{catalog.Text("canary.yaml", file)}})

@@ -12,8 +12,8 @@ import (
 // tunnelBus has an agent of its own, named like the bus, whose link comes and goes.
 const tunnelBus = "b0001"
 
-// driveThroughTunnels leaves the link up when it returns.
-func (w *world) driveThroughTunnels(ctx context.Context) {
+// driveThroughTunnels leaves the link up when it returns. Its first round goes on when the buses stop driving.
+func (w *world) driveThroughTunnels(ctx, driving context.Context) {
 	road, tunnel := 30*time.Second, 45*time.Second
 	if quarter := w.opt.Duration / 4; quarter > 0 {
 		road, tunnel = min(road, quarter), min(tunnel, quarter)
@@ -27,12 +27,12 @@ func (w *world) driveThroughTunnels(ctx context.Context) {
 	if deliver.Pause(ctx, road/3) {
 		report(w.rollOut(ctx, agent))
 	}
-	for road -= road / 3; deliver.Pause(ctx, road); road = 3 * time.Minute {
+	for more := deliver.Pause(ctx, road*2/3); more; more = deliver.Pause(driving, 3*time.Minute) {
 		w.say("  bus %s enters a tunnel for %s; its agent spools the readings", tunnelBus, tunnel)
 		w.link.Cut()
 		exit := time.Now().Add(tunnel)
 		report(w.fillBus(ctx))
-		deliver.Pause(ctx, time.Until(exit))
+		deliver.Pause(driving, time.Until(exit))
 		before := agent.Status()
 		w.link.Restore(0)
 		err := load.Eventually(ctx, settleWithin, "the backlog", func(context.Context) error {
