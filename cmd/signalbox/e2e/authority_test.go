@@ -102,6 +102,20 @@ func (a *authority) agent(name string) string {
 	return fmt.Sprintf("tls: {ca_file: %s, cert_file: %s, key_file: %s}\n", a.path("ca.pem"), cert, key)
 }
 
+// allowEnrollment lets nodes sign the certificates of agents.
+func (a *authority) allowEnrollment() {
+	a.t.Helper()
+	key, err := x509.MarshalECPrivateKey(a.key)
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	both := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw})
+	both = append(both, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: key})...)
+	if err := os.WriteFile(a.path("sign.pem"), both, 0o600); err != nil {
+		a.t.Fatal(err)
+	}
+}
+
 // believe makes this process, and the programs it starts, believe the authority.
 func (a *authority) believe(t *testing.T) {
 	t.Helper()
