@@ -147,6 +147,7 @@ func (s *sim) startAgent(a *agent) {
 	opt := edge.Options{Logger: slog.New(slog.NewTextHandler(a.log, nil)), Sources: source.Kinds{"listen http": inbox.Open}}
 	if a.link != nil { // a short outage gives a backlog of many batches
 		opt.Connect, cfg.LiveWindow, cfg.BatchReadings = a.link.Connect, 2*brisk, 1
+		cfg.Managed, cfg.ParkOnStop = true, true
 	}
 	var err error
 	a.running, err = edge.New(cfg, opt)
