@@ -121,9 +121,7 @@ func (c *Catalog) Apply(ctx context.Context, r Request) (Answer, error) {
 	}
 	change.Set, change.Prune, change.Base = r.Set, r.Prune, r.Base
 	if c.DeclareBuiltIn != nil && r.Base == 0 && mentionsHealth(&change) {
-		if err := c.DeclareBuiltIn(ctx); err != nil {
-			return Answer{}, err
-		}
+		_ = c.DeclareBuiltIn(ctx) // if a rule is in its way, this change may be the fix
 	}
 	sent := map[string]fsm.Upload{}
 	for try := 1; ; try++ {

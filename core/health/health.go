@@ -5,6 +5,7 @@ package health
 import (
 	"context"
 	_ "embed" // the built-in alerts
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -55,6 +56,9 @@ const (
 	reportAgain = 15 * time.Minute // what did not change is reported again: a rule forgets what is silent
 	sinkBehind  = 5 * time.Minute  // a database or broker that had something left to take for so long
 )
+
+// rowsPerItem keeps log entries small when a whole fleet reports errors.
+const rowsPerItem = 200
 
 // noSource is the state of a live agent that cannot reach its broker.
 const noSource = "no source"
@@ -152,9 +156,7 @@ func Report(ctx context.Context, o Options) {
 	r := reporter{Options: o, said: map[string]health{}, at: map[string]time.Time{}, seen: map[string][2]uint64{}, off: map[health]bool{}}
 	for deliver.Pause(ctx, reportEvery) {
 		err := Declare(ctx, o.Machine, o.Catalog)
-		if err == nil {
-			err = r.report(ctx, o.Status(), time.Now())
-		}
+		err = errors.Join(err, r.report(ctx, o.Status(), time.Now())) // the alerts that are declared must go on
 		if err != nil && ctx.Err() == nil {
 			fmt.Fprintf(o.LogOutput, "core: built-in alerts: %v\n", err)
 		}
@@ -220,10 +222,11 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 	if rows.Len == 0 {
 		return nil
 	}
-	_, err := r.Submit.Submit(ctx, fsm.HealthItem(rows))
-	if err != nil {
-		clear(r.said) // all of it again
-		return err
+	for from := 0; from < rows.Len; from += rowsPerItem {
+		if _, err := r.Submit.Submit(ctx, fsm.HealthItem(rows.Slice(from, min(from+rowsPerItem, rows.Len)))); err != nil {
+			clear(r.said) // all of it again
+			return err
+		}
 	}
 	r.off = off
 	return nil
