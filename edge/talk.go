@@ -248,7 +248,7 @@ func (a *Agent) silence(now time.Time) session.Silence {
 		now = l.taken
 	}
 	since := now.Add(-a.cfg.IdleAfter)
-	if since.Before(l.clock.began) { // it has not listened for so long
+	if since.Before(l.clock.began) || l.closing { // it has not listened for so long, or no longer does
 		return session.Silence{}
 	}
 	return session.Silence{Since: l.clock.elapsed(since), Clock: l.clock.stamp(since)}
