@@ -17,7 +17,7 @@ import (
 // A changed wire.Condition or a first decode error is reported with the next heartbeat. Counters alone are not worth
 // the mobile data, nor the flash writes.
 const (
-	reportErrorsEvery = time.Minute
+	reportGrowthEvery = time.Minute
 	reportEvery       = 5 * time.Minute
 	saveEvery         = 5 * time.Minute
 )
@@ -36,8 +36,8 @@ func (a *Agent) report() {
 	switch {
 	case now.Condition != last.Condition, (now.DecodeErrors == 0) != (last.DecodeErrors == 0):
 		wait = 0
-	case now.DecodeErrors != last.DecodeErrors:
-		wait = reportErrorsEvery
+	case now.DecodeErrors != last.DecodeErrors, now.BytesSent > 2*last.BytesSent:
+		wait = reportGrowthEvery
 	}
 	if time.Since(link.reported) >= wait {
 		link.report, link.reported = now, time.Now()
