@@ -104,7 +104,7 @@ func isRecording(path string) bool {
 var (
 	applied  = []string{"groups", "receivers", "page", "agent_configs"}
 	tested   = []string{"tests"}
-	settings = []string{"mappings", "mqtt", "core", "data_dir", "listen", "node_id", "peers", "linger", "payload"} // of signalbox-edge, signalbox-core and signalbox-sim
+	settings = []string{"mappings", "mqtt", "core", "data_dir", "listen", "node_id", "peers", "linger", "managed", "payload"} // of signalbox-edge, signalbox-core and signalbox-sim
 )
 
 // looksLike finds keys in a file that is no YAML, or in which alone the first one is misspelt.
