@@ -256,7 +256,7 @@ func TestRolloutToTenAgents(t *testing.T) {
 	c.answers("SELECT agent, decode_errors FROM `agents$status` WHERE decode_error LIKE '%many%'", "bus-0,1")
 	exported := t.TempDir()
 	mustRun(t, "signalbox", "export", "config", exported, "--core", c.urls())
-	mustRun(t, "signalbox", "diff", exported, "--core", c.urls()) // fails if anything differs
+	c.prints([]string{"diff", exported}, "2 unchanged")
 }
 
 func TestInviteManyAndRevoke(t *testing.T) {
