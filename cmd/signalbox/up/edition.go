@@ -42,7 +42,8 @@ func editionOf(stamp string, text []byte, mappings []decode.Mapping) edition {
 
 // rowsOf is what a mapping says for all its columns.
 func rowsOf(m decode.Mapping) decode.Mapping {
-	return decode.Mapping{Topic: m.Topic, Format: m.Format, Separator: m.Separator, Encoding: m.Encoding, Rows: m.Rows, Where: m.Where, Schema: m.Schema, Message: m.Message}
+	return decode.Mapping{Topic: m.Topic, Format: m.Format, Separator: m.Separator, Encoding: m.Encoding, Rows: m.Rows, Where: m.Where,
+		Schema: m.Schema, SchemaText: m.SchemaText, Message: m.Message}
 }
 
 // readingOf is the hash of a mapping, whatever it calls the devices.
