@@ -188,6 +188,9 @@ func (r *Runner) begin() {
 // apply journals a step only after it has succeeded, so that a restart never replays one that crashes.
 func (r *Runner) apply(st *step) {
 	if !st.published && st.Clock/1000 < r.state.clock-longPause {
+		if st.Readings == 0 {
+			return // the right time may come before the first reading
+		}
 		r.startOver()
 	}
 	var out *engine.Output

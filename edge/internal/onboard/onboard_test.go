@@ -237,3 +237,14 @@ func TestAWrongClockDoesNotBlindTheTables(t *testing.T) {
 		b.expect("R0 firing", "")
 	})
 }
+
+func TestStateOutlivesABootWithoutTheTime(t *testing.T) {
+	onBus(t, func(b *bus) {
+		b.declare(full)
+		b.read(40)
+		b.restart()
+		b.Feed(Input{Clock: int64(time.Minute)})
+		b.read(20)
+		b.expect("R0 firing", "")
+	})
+}
