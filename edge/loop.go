@@ -147,7 +147,7 @@ func (a *Agent) post(event func()) {
 func (a *Agent) retry() {
 	l := &a.loop
 	l.space, l.full = nil, false
-	if l.intake == intakeBlocked {
+	if l.intake == intakeBlocked && !l.closing { // its source could no longer hear the acknowledgement
 		a.persist(l.group)
 	}
 }

@@ -60,6 +60,9 @@ func (a *Agent) signOff(sources source.Status, failure error) {
 		} else if a.cfg.ParkOnStop {
 			last.Stop = wire.Parked
 		}
+		if l.intake == intakeBlocked {
+			last.Unsent += uint64(l.group.part.rows)
+		}
 		l.link.send(&last)
 	}
 	l.link.bye()
