@@ -52,7 +52,9 @@ func fieldsOf(list ...any) (fields []column.Field) {
 func (d *Diagnosis) Row() []column.Datum {
 	text := func(s string) column.Datum { return column.Datum{S: strings.ToValidUTF8(s, ""), Null: s == ""} }
 	if !d.Reported {
-		return append([]column.Datum{text(d.Reason)}, slices.Repeat([]column.Datum{column.NullDatum}, len(diagnosisFields)-1)...)
+		row := slices.Repeat([]column.Datum{column.NullDatum}, len(diagnosisFields))
+		row[0] = text(d.Reason)
+		return row
 	}
 	return []column.Datum{text(d.Reason), column.I64(d.SilentMinutes),
 		text(d.Config.Effective), text(d.Config.Desired), text(d.Config.Error),

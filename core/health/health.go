@@ -48,7 +48,8 @@ var builtIn = []struct {
 	{"alerts", 1, []catalog.File{catalog.Text("health.sql", healthStream), catalog.Text("health.yaml", healthRules)}},
 	{"sinks", 1, []catalog.File{catalog.Text("healthsinks.yaml", healthSinks)}},
 	{"sources", 1, []catalog.File{catalog.Text("healthsources.yaml", healthSources)}},
-	{"fleet", fsm.FleetLevel, []catalog.File{catalog.Text("health.sql", catalog.HealthSQL()), catalog.Text("healthfleet.yaml", healthFleet)}},
+	{"fleet", fsm.FleetLevel, []catalog.File{
+		catalog.Text("health.sql", catalog.HealthSQL()), catalog.Text("healthfleet.yaml", healthFleet)}},
 }
 
 const (

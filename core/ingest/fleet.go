@@ -55,7 +55,8 @@ func (x *session) manage() {
 			}
 			x.reporting.Store(false)
 		}
-		if err := x.server.Proposer.EnqueueGrouped(fsm.ReportItem(x.agent, x.process, report), groupInterval, done); err != nil {
+		item := fsm.ReportItem(x.agent, x.process, report)
+		if err := x.server.Proposer.EnqueueGrouped(item, groupInterval, done); err != nil {
 			done(fsm.Result{}, err)
 		}
 	}

@@ -43,7 +43,8 @@ func (w *world) fillBus(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	crowd := fmt.Sprintf("door,bus_id=%s,vehicle_type=A2,trip=extra-%d,door=0 boarded=80i,alighted=0i", tunnelBus, time.Now().Unix())
+	crowd := fmt.Sprintf("door,bus_id=%s,vehicle_type=A2,trip=extra-%d,door=0 boarded=80i,alighted=0i",
+		tunnelBus, time.Now().Unix())
 	if err := wait(display.Publish("fleet/"+tunnelBus+"/telemetry", 1, false, crowd)); err != nil {
 		return err
 	}
@@ -58,7 +59,8 @@ func (w *world) fillBus(ctx context.Context) error {
 func (w *world) rollOut(ctx context.Context, agent *edge.Agent) error {
 	for _, topic := range []string{"fleet/{bus}/telemetri", "fleet/{bus}/telemetry"} {
 		before := agent.Status().Config
-		file := fmt.Sprintf("agent_configs: [{name: canary, match: [%s], linger: 2s, mappings: [{topic: %q}]}]", tunnelBus, topic)
+		file := fmt.Sprintf("agent_configs: [{name: canary, match: [%s], linger: 2s, mappings: [{topic: %q}]}]",
+			tunnelBus, topic)
 		var now wire.Rollout
 		err := load.Eventually(ctx, settleWithin, "the rollout", func(ctx context.Context) error {
 			status := agent.Status()
