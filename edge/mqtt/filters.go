@@ -43,13 +43,15 @@ func (s *Source) useFilters(filters []string) {
 	s.filters, s.copies.possible = filters, overlap(filters)
 }
 
-// handoverGrace is for copies that are still in the broker's queue when the old filters end.
-const handoverGrace = 2 * time.Second
+const (
+	handoverGrace = 2 * time.Second // for copies that are on their way when the old filters end
+	fullWindow    = 16              // unacknowledged messages: more than the agent gathers, and nearly all that mosquitto sends at once
+)
 
 // handover is the short time in which old and new filters are both subscribed. A broker may then send a message once
 // for each, and there is no time to learn whether this one does, as copies would.
 type handover struct {
-	ending []string
+	ending []string // nil = it is over
 	until  time.Time
 
 	hash  uint64 // of the last message, if a copy may follow it
@@ -65,10 +67,21 @@ func (s *Source) handOver(ending []string, lasts time.Duration) {
 	}
 }
 
+// prolongHandover is called before messages are acknowledged. A broker queues only while its in-flight window is
+// full, and copies may be at the end of that queue. mu is held.
+func (s *Source) prolongHandover(acked int) {
+	if h := &s.handover; h.ending != nil && acked+s.Queue.Status().Waiting >= fullWindow {
+		if h.at = s.now(); h.until.Before(h.at.Add(handoverGrace)) {
+			h.until = h.at.Add(handoverGrace)
+		}
+	}
+}
+
 // isHandoverCopy reports whether a message repeats the one before it, and then takes care of its acknowledgement.
 func (s *Source) isHandoverCopy(topic string, hash uint64, e *entry, now time.Time) bool {
 	h := &s.handover
 	if !now.Before(h.until) {
+		h.ending = nil
 		return false
 	}
 	if h.hash == hash && now.Sub(h.at) < copyWithin && (e == nil) == (h.entry == nil) {

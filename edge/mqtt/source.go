@@ -547,6 +547,7 @@ func (s *Source) Ack(msgs []source.Message) {
 	s.Queue.Ack(msgs)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.prolongHandover(len(msgs))
 	s.scratch = s.scratch[:0]
 	for i := range msgs {
 		e, _ := msgs[i].Mark.(*entry)
