@@ -159,6 +159,7 @@ func Report(ctx context.Context, o Options) {
 		err := Declare(ctx, o.Machine, o.Catalog)
 		err = errors.Join(err, r.report(ctx, o.Status(), time.Now())) // the alerts that are declared must go on
 		if err != nil && ctx.Err() == nil {
+			clear(r.said) // rules that are declared later need these rows too
 			fmt.Fprintf(o.LogOutput, "core: built-in alerts: %v\n", err)
 		}
 	}
