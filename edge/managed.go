@@ -57,7 +57,10 @@ func (a *Agent) openManaged() error {
 		a.cfg.overlay(&a.managed.local, c)
 		a.managed.version = store.Version
 	}
-	if err = errors.Join(err, storeErr, samplesErr); err != nil {
+	if samplesErr != nil {
+		a.log.Warn("new mappings get no trial until messages arrive", "error", samplesErr)
+	}
+	if err = errors.Join(err, storeErr); err != nil {
 		a.log.Warn("stored central configuration is ignored until the core sends it again", "error", err)
 	}
 	return nil

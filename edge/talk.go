@@ -27,7 +27,7 @@ func (a *Agent) linkDown(l *link, err error) {
 	if err != nil && !errors.Is(err, errRefused) {
 		a.loop.health.linkError = err.Error()
 	}
-	if err != nil && !a.loop.closing {
+	if err != nil && !a.loop.closing && !errors.Is(err, errRelink) {
 		a.log.Warn("no link to the core; readings wait in the spool, the next attempt follows", "error", err)
 	}
 }
