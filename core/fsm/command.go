@@ -242,6 +242,19 @@ func RetireItem(agent string) Item {
 // AlertActionItem says what somebody does about alerts.
 func AlertActionItem(c alert.Action) Item { return Item{Kind: ItemAlertAction, Data: c.Append(nil)} }
 
+func (s *state) alertAction(d []byte) Result {
+	r := codec.NewReader(d, "action on alerts")
+	c := alert.ReadAction(r)
+	if err := r.End(); err != nil {
+		return refuse(err)
+	}
+	done, err := s.engine.Act(c, s.tick)
+	if err != nil {
+		return refuse(err)
+	}
+	return Result{Verdict: Applied, Reason: done}
+}
+
 // HealthItem brings rows of engine.HealthSchema or FleetHealthSchema.
 func HealthItem(rows *column.Batch) Item {
 	var enc codec.RowEncoder

@@ -25,7 +25,6 @@ import (
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/alert"
 	"signalbox/engine/codec"
 	"signalbox/engine/lists"
 	"signalbox/raftstore"
@@ -517,16 +516,7 @@ func (m *Machine) item(it Item, poison bool) Result {
 	case ItemPass, ItemRevoke:
 		err = m.pass(it.Data, it.Kind)
 	case ItemAlertAction:
-		r := codec.NewReader(it.Data, "action on alerts")
-		c := alert.ReadAction(r)
-		if err := r.End(); err != nil {
-			return refuse(err)
-		}
-		done, err := s.engine.Act(c, s.tick)
-		if err != nil {
-			return refuse(err)
-		}
-		return Result{Verdict: Applied, Reason: done}
+		return s.alertAction(it.Data)
 	case ItemHealth:
 		err = m.health(it.Data, engine.HealthSchema)
 	case ItemFleetHealth:
