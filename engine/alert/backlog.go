@@ -32,6 +32,14 @@ func (r *ruleState) decides(key *key, v *view, i int, cond tri) bool {
 	return cond == yes || cond == no && interrupts || r.c.Resolve != "" && truth(v.resolve, i) == yes
 }
 
+// decide notes a live reading that decides.
+func (k *key) decide(at int64, cond tri) {
+	if cond == yes && !k.active() {
+		k.preceded = k.decided
+	}
+	k.decided, k.verdict = at, nil
+}
+
 // postpone keeps a historical reading that an outage has delayed, if it is the newest one that decides.
 func (s *Set) postpone(r *ruleState, k int32, v *view, i int, obs *Observation) {
 	key, t, cond := &r.keys[k], v.time.I64[i], truth(v.cond, i)

@@ -140,10 +140,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		}
 		cond := truth(v.cond, i)
 		if third && r.decides(key, &v, i, cond) {
-			if cond == yes && !key.active() {
-				key.preceded = key.decided
-			}
-			key.decided, key.verdict = v.time.I64[i], nil
+			key.decide(v.time.I64[i], cond)
 		}
 		if obs.Reading != nil && cond != null {
 			s.buf = obs.Reading(s.buf[:0], i)
