@@ -109,3 +109,20 @@ func TestTrafficIsCountedByMonthAcrossRestarts(t *testing.T) {
 		}
 	}
 }
+
+func TestDroppingTheConfigReturnsToTheLocalFile(t *testing.T) {
+	addr, _ := mosquitto(t, devservices.FreePort(t))
+	core := newFakeCore(t)
+	cfg := testConfig(t, addr, core.addr())
+	cfg.Managed = true
+	a, _ := start(t, cfg)
+	publish := publisher(t, addr)
+	offer(t, a, "v", "mappings: [{topic: central}]")
+	publish("central", "bus v=1i 1000")
+	core.wait("the central topic", func() bool { return len(core.rows) == 1 })
+	if r := offer(t, a, "", ""); r != (wire.Rollout{}) {
+		t.Fatalf("%+v", r)
+	}
+	publish("lp/bus", "bus v=2i 2000")
+	core.wait("the local topic", func() bool { return len(core.rows) == 2 })
+}

@@ -131,3 +131,23 @@ func TestAFiringAlertKeepsItsStateWhileParked(t *testing.T) {
 		t.Error(w.alerts)
 	}
 }
+
+func TestDiagnosisOfALiveAgent(t *testing.T) {
+	w := newNetwork(t, 3, 1, "")
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Full, from: door, by: [bus], expr: n > 1, on_board: true}]}]"))
+	report := &wire.Report{Condition: wire.Condition{Managed: true}, Started: w.clock * 1000, Month: w.clock * 1000, BytesSent: 7}
+	w.entry(fsm.ReportItem("b0", [16]byte{}, report))
+	restored := func() fsm.Diagnosis { return w.twin.Status().Agents[0].Diagnosis }
+	w.pass(610)
+	if d := restored(); !strings.HasPrefix(d.Reason, "no message for 10 minutes") || d.Rules.Desired == "none" {
+		t.Errorf("with a renamed topic: %+v", d)
+	}
+	w.read(w.links[0], 1)
+	if d := restored(); d.Reason != "" || d.BytesSent != 7 || d != w.m.Status().Agents[0].Diagnosis {
+		t.Errorf("after a reading: %+v", d)
+	}
+	w.clock += 32 * 86400 * second
+	if w.pass(1); restored().BytesSent != 0 {
+		t.Errorf("in the next month: %+v", restored())
+	}
+}

@@ -45,6 +45,7 @@ type bus struct {
 	t               *testing.T
 	dir             string
 	stop            func()
+	retained        []alert.Active
 	brokerDown      bool
 	published, want []alert.Transition
 	core            *engine.Engine
@@ -59,8 +60,12 @@ func (b *bus) Write(_ context.Context, batches []sinks.Batch, _ uint64) error {
 	return nil
 }
 
-func (*bus) Remind(context.Context, []alert.Active) error { return nil }
-func (*bus) Close() error                                 { return nil }
+func (b *bus) Remind(_ context.Context, states []alert.Active) error {
+	b.retained = states
+	return nil
+}
+
+func (*bus) Close() error { return nil }
 
 func onBus(t *testing.T, test func(*bus)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -246,5 +251,24 @@ func TestStateOutlivesABootWithoutTheTime(t *testing.T) {
 		b.Feed(Input{Clock: int64(time.Minute)})
 		b.read(20)
 		b.expect("R0 firing", "")
+	})
+}
+
+func TestABrokerThatReturnsGetsTheNewestTransitionsAndStates(t *testing.T) {
+	onBus(t, func(b *bus) {
+		b.declare("from: door, expr: n > 0")
+		b.stop()
+		b.brokerDown = true
+		b.restart()
+		b.read(slices.Repeat([]int64{0, 1}, 503)...)
+		dropped := b.Status().Dropped
+		b.stop()
+		b.brokerDown, b.retained = false, nil
+		b.restart()
+		b.read()
+		b.read()
+		if b.stop(); dropped != 5 || !reflect.DeepEqual(b.published, b.want[5:]) || len(b.retained) != 1 {
+			t.Errorf("%d published, %d dropped, %d retained", len(b.published), dropped, len(b.retained))
+		}
 	})
 }
