@@ -8,7 +8,7 @@ const SmallAnswer = 256 << 10
 // Keep frees the query slot and charges the rows to the memory pool until Close. Call it once, before the rows are
 // sent. Only says that the connection holds no other result. See memory.Share.Keep for evict.
 func (a *Answer) Keep(only bool, evict func()) error {
-	a.Wait()
+	defer a.Wait() // last: the query that takes over the slot needs the working memory
 	if a.share == nil {
 		return nil
 	}

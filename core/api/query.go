@@ -249,9 +249,9 @@ func (a *Answer) Wait() {
 	}
 }
 
-// Close gives everything back.
+// Close releases the memory, then the query slot.
 func (a *Answer) Close() {
-	a.Wait()
+	defer a.Wait()
 	if a.share != nil {
 		a.share.Release()
 		a.share = nil
