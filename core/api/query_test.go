@@ -152,7 +152,7 @@ func TestShortQueriesPassLongOnes(t *testing.T) {
 					return nil, context.Cause(ctx)
 				}
 			}}
-			pool := &memory.Pool{Max: 4 * shortBytes} // enough for two
+			pool := &memory.Pool{Max: 4*shortBytes + SmallAnswer} // two running queries, and the results being sent
 			q := NewQueries(long, QueryLimits{Concurrent: 2, Waiting: 8, Timeout: time.Minute, Pool: pool})
 			h := server(q).Handler()
 			codes := make(chan int, 8)
