@@ -189,6 +189,26 @@ func TestAPanicLosesOnlyItsInput(t *testing.T) {
 	})
 }
 
+func TestAPanicInATableSuspendsItAlone(t *testing.T) {
+	original := limits
+	t.Cleanup(func() { limits = original })
+	limits.ResultRows = 1
+	limits.Evicted = func(table string, _ *column.Batch, _ []engine.RowID, _ []uint32) {
+		if table == "above" {
+			panic("a planted bug")
+		}
+	}
+	onBus(t, func(b *bus) {
+		b.declare(full, "from: above, expr: n < 0")
+		b.read(40)
+		b.read(5, 5, 10) // these count exactly once, although their first evaluation panics
+		b.expect("R0 firing", "above is suspended")
+		b.restart()
+		b.read(-1)
+		b.expect("R0 firing, R0 resolved", "above is suspended")
+	})
+}
+
 func TestRulesOutliveACorruptJournal(t *testing.T) {
 	onBus(t, func(b *bus) {
 		b.declare(full)
