@@ -1,3 +1,4 @@
+// @ts-check
 // The fleet: all agents, and the diagnosis of one. The node sorts and filters, so only the visible rows are loaded.
 import { csvLink, query, quoteText } from './api.js';
 import { h } from './dom.js';
@@ -12,14 +13,26 @@ const NEEDS_ATTENTION = "(CASE state WHEN 'retired' THEN false"
 const OUTDATED = "(state <> 'retired' AND (config <> config_desired OR rules <> rules_desired))";
 
 const tones = { live: 'good', backlog: 'warn', offline: 'bad', parked: 'calm', revoked: 'bad', retired: 'calm' };
-const filters = new Map([['', 'true'], ['problems', NEEDS_ATTENTION], ['outdated', OUTDATED],
-  ...Object.keys(tones).map((state) => [state, 'state = ' + quoteText(state)])]);
+const filters = new Map([['', 'true'], ['problems', NEEDS_ATTENTION], ['outdated', OUTDATED]]);
+for (const state of Object.keys(tones)) filters.set(state, 'state = ' + quoteText(state));
 
+/** @param {string} stamp */
 const since = (stamp) => h('span', { title: bothTimes(stamp) }, ago(stamp) + ' ago');
+/** @type {(effective: string, desired: string | null) => Node | string} */
 const rollout = (effective, desired) => (desired && desired !== effective
   ? h('span', { class: 'warn' }, effective + ' → ' + desired) : effective);
 
-// fields are columns of agents$status. show gets a value that is not NULL, and its whole row.
+/** @typedef {Record<string, any>} Agent A row of agents$status. */
+
+/**
+ * @typedef {object} Field A column of agents$status.
+ * @property {string} name
+ * @property {string} [head]
+ * @property {boolean} [numeric]
+ * @property {(value: any, agent: Agent) => Node | string} [show] Not called for NULL.
+ */
+
+/** @type {Field[]} */
 const fields = [
   { name: 'agent', show: (v) => h('a', { href: agentLink(v) }, v) },
   { name: 'state', show: (v) => h('span', { class: 'badge ' + tones[v] }, v) },
@@ -34,6 +47,7 @@ const fields = [
   { name: 'config', head: 'Configuration', show: (v, a) => rollout(v, a.config_desired) },
   { name: 'version', head: 'Program' },
 ];
+/** @type {Field[]} */
 const details = [
   { name: 'rules', head: 'On-board rules', show: (v, a) => rollout(v, a.rules_desired) },
   { name: 'month_bytes_received', head: 'Received this month', show: bytes },
@@ -41,21 +55,26 @@ const details = [
 ];
 const errors = { broker_error: 'Broker', config_error: 'Configuration', rules_error: 'On-board rules', decode_error: 'Decoding' };
 
+/** @param {Field} f */
 const headOf = (f) => f.head ?? label(f.name);
 
+/** @type {(f: Field, agent: Agent) => Node | string} */
 function cell(f, agent) {
   const v = agent[f.name];
   if (v === null) return '';
   return f.show?.(v, agent) ?? (f.numeric ? number(v) : v);
 }
 
+/** @type {(sql: string) => Promise<Agent[]>} */
 async function agents(sql) {
   const { columns, rows } = await query(sql);
   return rows.map((row) => Object.fromEntries(columns.map((c, i) => [c.name, row[i]])));
 }
 
+/** @type {(name: string | undefined, options: URLSearchParams) => Promise<Element>} */
 export const fleetPage = (name, options) => (name ? agentPage(name) : listPage(options));
 
+/** @param {URLSearchParams} options */
 async function listPage(options) {
   const link = (name, v) => withOption('#/fleet', options, name, v);
   const filter = filters.has(options.get('show')) ? options.get('show') : '';
@@ -92,6 +111,7 @@ async function listPage(options) {
     total > limit ? h('a', { class: 'button more', href: link('rows', limit + STEP) }, 'Show more of ' + number(total)) : null));
 }
 
+/** @param {string} name */
 async function agentPage(name) {
   const [a] = await agents('SELECT *' + FROM + ' WHERE agent = ' + quoteText(name));
   const page = (...content) => h('div', { class: 'page wide fleet' },
