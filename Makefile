@@ -34,7 +34,7 @@ but      = $(filter-out $(shell $(GO) list $(2)),$(shell $(GO) list $(1)))
 JOBS    ?= 3
 
 .DEFAULT_GOAL := help
-.PHONY: help build install install-files release test demo bench chaos lint deps unit race e2e sim cross pi
+.PHONY: help build install install-files release test demo bench chaos lint scripts deps unit race e2e sim cross pi
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -66,7 +66,7 @@ demo: build ## three core nodes, agents, buses and the web UI; ctrl-C stops it
 
 test: deps build ## install what the tests need and run everything
 	@rm -f $(SKIPPED)
-	@$(MAKE) --no-print-directory -j$(JOBS) -o build e2e race lint unit sim cross; status=$$?; $(REPORT); exit $$status
+	@$(MAKE) --no-print-directory -j$(JOBS) -o build e2e race lint scripts unit sim cross; status=$$?; $(REPORT); exit $$status
 
 test unit race e2e: $(BIN)/testreport
 $(BIN)/testreport: deploy/dev/internal/testreport/main.go
@@ -79,6 +79,10 @@ lint: ## formatting, vet and staticcheck
 	@test -z "$$(gofmt -l cmd core deploy edge engine raftstore simulator sinks)" || { gofmt -l cmd core deploy edge engine raftstore simulator sinks; echo "not formatted: run gofmt -w on these"; exit 1; }
 	$(IDLE) $(GO) vet ./...
 	$(IDLE) $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
+
+scripts: ## lint the shell scripts and the web UI's JavaScript
+	nice -n 19 shellcheck --severity warning .ci/run $$(find deploy -name '*.sh')
+	nice -n 19 deploy/dev/web/lint.sh core/page/static/*.js
 
 unit: ## unit tests and fuzz seeds
 	@$(ALIKE) $(TESTS) $(WAITING)

@@ -17,6 +17,7 @@ want prometheus-alertmanager prometheus-alertmanager
 want promtool prometheus
 want node nodejs
 want npm npm
+want shellcheck shellcheck
 want flock util-linux
 want ip iproute2
 want nft nftables
@@ -52,6 +53,7 @@ for name in cassandra kafka flume hbase pgjdbc; do "$here/jars.sh" $name >/dev/n
 "$here/postgres/clients.sh" >/dev/null
 "$here/spark/python.sh" >/dev/null
 "$here/spark/lint.sh"
+"$here/web/lint.sh"
 "$here/superset/superset.sh" >/dev/null
 "$here/kinesis/server.sh" fetch >/dev/null
 "$here/people/servers.sh" >/dev/null

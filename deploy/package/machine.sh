@@ -104,4 +104,4 @@ test -s /var/lib/signalbox/rules.yaml
 test -s /etc/signalbox/edge.yaml
 
 kill %1
-echo done
+echo "done"

@@ -15,6 +15,7 @@ data=$dir/data log=$dir/stdout.log address=${3:-127.0.0.1}
 bin=$(ls -d /usr/lib/postgresql/*/bin 2>/dev/null | sort -V | tail -n 1)
 
 # Backends outlive a killed server for a moment, and no other one may begin meanwhile.
+# shellcheck disable=SC2010 # grep matches link targets, not file names
 idle() { ! ls -l /proc/[0-9]*/cwd 2>/dev/null | grep -q " $data\$"; }
 
 prepare() {
