@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,6 +31,10 @@ func Diagnose(ctx context.Context, cfg Config) []Finding {
 		return []Finding{{"configuration", err.Error(), "correct it; signalbox-edge --print-config explains every key"}}
 	}
 	out := []Finding{diskFinding(&cfg), policyFinding(&cfg)}
+	if cfg.Managed {
+		_, version, err := cfg.loadCentral()
+		out = append(out, centralFinding(version, err))
+	}
 	for name, f := range map[string]certs.Files{"tls": cfg.TLS, "mqtt": cfg.MQTT.Files} {
 		if f.CA != "" || f.Cert != "" {
 			out = append(out, certificateFinding(name, f))
@@ -40,6 +45,14 @@ func Diagnose(ctx context.Context, cfg Config) []Finding {
 	}
 	out = append(out, brokerFindings(ctx, &cfg)...)
 	return append(out, agentFindings(ctx, &cfg)...)
+}
+
+func centralFinding(version string, err error) Finding {
+	if err != nil {
+		return Finding{"configuration", "only the local file is checked: " + err.Error(),
+			"run doctor as the agent's user; if the stored version is corrupt, restart the agent to fetch it again"}
+	}
+	return Finding{Subject: "configuration", Says: "managed by the core; in effect: " + cmp.Or(version, "local")}
 }
 
 func diskFinding(cfg *Config) Finding {

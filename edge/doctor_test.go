@@ -1,11 +1,16 @@
 package edge
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"signalbox/edge/internal/central"
 )
 
 func TestTheDoctorFindsWhatLosesMessages(t *testing.T) {
@@ -43,4 +48,35 @@ func TestTheDoctorFindsWhatLosesMessages(t *testing.T) {
 	if got := says(); !strings.HasPrefix(got, "configuration: core is empty") {
 		t.Error(got)
 	}
+}
+
+func TestTheDoctorProbesTheTopicsInEffect(t *testing.T) {
+	addr, _ := broker(t)
+	node := httptest.NewServer(http.NotFoundHandler())
+	defer node.Close()
+	cfg := testConfig(t, addr, node.Listener.Addr().String())
+	cfg.HTTP = ""
+	store, err := central.OpenStore(cfg.DataDir)
+	if err == nil {
+		err = store.Commit("buses@1", "mappings: [{topic: depot/+/doors}]")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	expect := func(texts ...string) {
+		t.Helper()
+		got := fmt.Sprint(Diagnose(t.Context(), cfg))
+		for _, want := range texts {
+			if !strings.Contains(got, want) {
+				t.Errorf("%q is not in %s", want, got)
+			}
+		}
+	}
+	expect("read lp/#")
+	cfg.Managed = true
+	expect("buses@1", "read depot/+/doors")
+	if err := os.Truncate(filepath.Join(cfg.DataDir, "central.json"), 9); err != nil {
+		t.Fatal(err)
+	}
+	expect("central.json is corrupt", "read lp/#")
 }

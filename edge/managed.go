@@ -48,22 +48,31 @@ func (a *Agent) openManaged() error {
 	if err != nil {
 		return err
 	}
-	store, storeErr := central.OpenStore(a.cfg.DataDir)
+	local := a.cfg
+	store, version, err := a.cfg.loadCentral()
 	samples, samplesErr := central.OpenSamples(a.cfg.DataDir)
 	rules := onboard.Open(onboard.Options{Agent: a.cfg.Agent, Dir: a.cfg.DataDir, Publisher: publisher, Log: a.log})
-	a.managed = &managed{local: a.cfg, store: store, samples: samples, rules: rules}
-	c, err := central.Parse(store.Version, store.Text)
-	if err == nil {
-		a.cfg.overlay(&a.managed.local, c)
-		a.managed.version = store.Version
-	}
+	a.managed = &managed{local: local, store: store, version: version, samples: samples, rules: rules}
 	if samplesErr != nil {
 		a.log.Warn("new mappings get no trial until messages arrive", "error", samplesErr)
 	}
-	if err = errors.Join(err, storeErr); err != nil {
+	if err != nil {
 		a.log.Warn("stored central configuration is ignored until the core sends it again", "error", err)
 	}
 	return nil
+}
+
+// loadCentral overlays the stored version. After an error c is unchanged, and the store is still usable.
+func (c *Config) loadCentral() (store *central.Store, version string, err error) {
+	if store, err = central.OpenStore(c.DataDir); err != nil {
+		return store, "", err
+	}
+	stored, err := central.Parse(store.Version, store.Text)
+	if err != nil {
+		return store, "", err
+	}
+	c.overlay(c, stored)
+	return store, store.Version, nil
 }
 
 // overlay writes the settings that the core may change, and no others: goroutines beside the loop read those.
