@@ -31,6 +31,7 @@ type script struct {
 	pings   int
 	topics  []int  // in each SUBSCRIBE
 	deaf    bool   // reads no acknowledgements
+	behind  bool   // sends no SUBACK, as if it were queued behind a backlog
 	on      func() // after each acknowledgement
 }
 
@@ -77,9 +78,15 @@ func (s *script) serve(c net.Conn) {
 				a.ReturnCodes = append(a.ReturnCodes, code)
 			}
 			s.topics = append(s.topics, len(p.Topics))
-			a.Write(c)
+			if !s.behind {
+				a.Write(c)
+			}
 			s.conn = c
 			s.n++
+		case *packets.UnsubscribePacket:
+			a := packets.NewControlPacket(packets.Unsuback).(*packets.UnsubackPacket)
+			a.MessageID = p.MessageID
+			a.Write(c)
 		case *packets.PubackPacket:
 			if !s.deaf {
 				s.acks[p.MessageID]++

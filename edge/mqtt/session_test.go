@@ -136,3 +136,28 @@ func TestAPacketIDIsUsedAgain(t *testing.T) {
 		t.Errorf("%d pings, then %d", pings, b.pings)
 	}
 }
+
+func TestStoppingWhileSubscribingSendsAllAcknowledgements(t *testing.T) {
+	const backlog = 500
+	b := newScript(t)
+	b.have, b.behind = true, true
+	cfg := config.Defaults[Config]()
+	cfg.Brokers, cfg.ClientID = []string{"tcp://" + b.ln.Addr().String()}, "a"
+	s, err := newSource(cfg, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop := launch(t, s)
+	until(t, "SUBSCRIBE", func() bool { b.mu.Lock(); defer b.mu.Unlock(); return b.n > 0 })
+	for id := range uint16(backlog) {
+		b.send(id+1, fmt.Sprint(id), flags{qos: 1})
+	}
+	s.Ack(take(t, s, backlog))
+	stop()
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.acks) != backlog {
+		t.Errorf("the broker has %d of %d acknowledgements", len(b.acks), backlog)
+	}
+}

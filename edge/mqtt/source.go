@@ -276,7 +276,7 @@ func (s *Source) connection(ctx context.Context, o paho.ClientOptions) error {
 	o.SetDefaultPublishHandler(handler)
 	o.SetConnectionLostHandler(func(_ paho.Client, err error) { lost <- err })
 	c := paho.NewClient(&o)
-	defer c.Disconnect(250)
+	defer s.disconnect(ctx, c)
 	token := c.Connect()
 	select {
 	case <-token.Done():
@@ -305,12 +305,20 @@ func (s *Source) connection(ctx context.Context, o paho.ClientOptions) error {
 	case err := <-lost:
 		return fmt.Errorf("mqtt: connection lost: %w", err)
 	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// disconnect ends a connection. A source that is stopping first delivers its acknowledgements, even if it has not
+// subscribed yet: the broker sends its backlog ahead of the SUBACK.
+func (s *Source) disconnect(ctx context.Context, c paho.Client) {
+	if ctx.Err() != nil {
 		s.flush()
 		// paho hands acknowledgements from goroutine to goroutine and would overtake them with the disconnect. A round trip
 		// that changes nothing lets them pass; without it the broker sends again what is durable here.
 		c.Unsubscribe("signalbox/none").WaitTimeout(goodbyeTimeout)
-		return ctx.Err()
 	}
+	c.Disconnect(250)
 }
 
 // acker calls the acknowledgements: paho writes them to the network one by one and may

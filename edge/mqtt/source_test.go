@@ -105,6 +105,13 @@ func start(t *testing.T, addr string, filters ...string) (*Source, func()) {
 
 // run runs a source until stop.
 func run(t *testing.T, s *Source) (stop func()) {
+	stop = launch(t, s)
+	until(t, "connected", func() bool { return s.Stats().Connected })
+	return stop
+}
+
+// launch is run without waiting for the subscription.
+func launch(t *testing.T, s *Source) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -114,7 +121,6 @@ func run(t *testing.T, s *Source) (stop func()) {
 	})
 	stop = sync.OnceFunc(func() { cancel(); wg.Wait() })
 	t.Cleanup(stop)
-	until(t, "connected", func() bool { return s.Stats().Connected })
 	return stop
 }
 
