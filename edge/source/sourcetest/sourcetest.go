@@ -382,11 +382,10 @@ func between(s *stage) {
 
 // killed kills the agent at random points while messages come.
 func killed(s *stage) {
-	const maxKills = 30 // on a busy machine groups are tiny, which would mean hundreds of restarts
 	seed := rand.Uint64()
 	r := rand.New(rand.NewPCG(seed, 1))
 	s.send(numbered(0, 2000)...)
-	for kills := 0; kills < maxKills && s.missing(); {
+	for s.missing() {
 		s.open()
 		msgs, fate := s.take(1+r.IntN(400)), r.IntN(12)
 		if fate > 1 {
@@ -396,7 +395,6 @@ func killed(s *stage) {
 		}
 		if fate < 3 {
 			s.kill()
-			kills++
 		}
 	}
 	if s.finish(); s.err != nil {
