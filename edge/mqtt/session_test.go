@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -160,4 +161,21 @@ func TestStoppingWhileSubscribingSendsAllAcknowledgements(t *testing.T) {
 	if len(b.acks) != backlog {
 		t.Errorf("the broker has %d of %d acknowledgements", len(b.acks), backlog)
 	}
+}
+
+func TestStoppingGivesUpOnAFrozenBroker(t *testing.T) {
+	b := newScript(t)
+	cfg := config.Defaults[Config]()
+	cfg.Brokers, cfg.ClientID = []string{"tcp://" + b.ln.Addr().String()}, "a"
+	cfg.KeepAlive = 2 * patience // a missed ping must not end the wait
+	s, err := newSource(cfg, "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop := run(t, s)
+	b.mu.Lock() // freezes the broker
+	defer b.mu.Unlock()
+	var stopped atomic.Bool
+	go func() { stop(); stopped.Store(true) }()
+	until(t, "the end of Run", stopped.Load)
 }
