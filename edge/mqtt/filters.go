@@ -44,14 +44,16 @@ func (s *Source) useFilters(filters []string) {
 }
 
 const (
-	handoverGrace = 2 * time.Second // for copies that are on their way when the old filters end
-	fullWindow    = 16              // unacknowledged messages: more than the agent gathers, and nearly all that mosquitto sends at once
+	handoverGrace = 2 * time.Second  // for copies that are on their way when the old filters end
+	maxHandover   = 10 * time.Minute // sustained load looks like a queue that never ends
+	fullWindow    = 16               // unacknowledged messages: more than the agent gathers, and nearly all that mosquitto sends at once
 )
 
 // handover is the short time in which old and new filters are both subscribed. A broker may then send a message once
 // for each, and there is no time to learn whether this one does, as copies would.
 type handover struct {
 	ending []string // nil = it is over
+	since  time.Time
 	until  time.Time
 
 	hash  uint64 // of the last message, if a copy may follow it
@@ -63,7 +65,8 @@ func (s *Source) handOver(ending []string, lasts time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(ending) > 0 {
-		s.handover.ending, s.handover.until = ending, s.now().Add(lasts)
+		h, now := &s.handover, s.now()
+		h.ending, h.since, h.until = ending, now, now.Add(lasts)
 	}
 }
 
@@ -80,7 +83,7 @@ func (s *Source) prolongHandover(acked int) {
 // isHandoverCopy reports whether a message repeats the one before it, and then takes care of its acknowledgement.
 func (s *Source) isHandoverCopy(topic string, hash uint64, e *entry, now time.Time) bool {
 	h := &s.handover
-	if !now.Before(h.until) {
+	if !now.Before(h.until) || now.Sub(h.since) >= maxHandover {
 		h.ending = nil
 		return false
 	}
