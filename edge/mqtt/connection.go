@@ -1,0 +1,190 @@
+package mqtt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	paho "github.com/eclipse/paho.mqtt.golang"
+	"github.com/eclipse/paho.mqtt.golang/packets"
+)
+
+// connectError is a connection that was not made.
+type connectError struct {
+	brokers []string
+	err     error
+}
+
+func (e connectError) Error() string { return fmt.Sprintf("mqtt: connect to %v: %v", e.brokers, e.err) }
+func (e connectError) Unwrap() error { return e.err }
+
+// said is an error without what this package and the library put before the words of the network or the broker.
+func said(err error) string {
+	var c connectError
+	if !errors.As(err, &c) {
+		return err.Error()
+	}
+	if both, ok := c.err.(interface{ Unwrap() []error }); ok && errors.Is(c.err, packets.ErrorNetworkError) {
+		return both.Unwrap()[len(both.Unwrap())-1].Error()
+	}
+	return c.err.Error()
+}
+
+// Run keeps the subscription until ctx ends. It returns an error only for a configuration that can never work.
+func (s *Source) Run(ctx context.Context) error {
+	opts, err := s.options()
+	if err != nil {
+		return err
+	}
+	stop, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		s.acker(stop)
+	}()
+	defer func() { close(stop); <-stopped; s.saveTopics() }()
+	backoff := firstBackoff
+	for ctx.Err() == nil {
+		started := time.Now()
+		err := s.connection(ctx, *opts)
+		if ctx.Err() != nil {
+			break
+		}
+		s.mu.Lock()
+		lasted := time.Since(started) > 2*s.cfg.MaxBackoff
+		switch {
+		case lasted:
+			s.stats.Fights = 0
+		case s.stats.Connected:
+			s.stats.Fights++
+		}
+		fought, hint := s.stats.Fought(), ""
+		if fought {
+			hint = fmt.Sprintf(": the broker ended %d connections soon after they were made: does another client use the id %q? Give each agent its own name, or set mqtt.client_id", s.stats.Fights, s.cfg.ClientID)
+			if s.ownID != "" {
+				hint += fmt.Sprintf(". This agent had another name before, and now uses the id %q", s.ownID)
+				s.cfg.ClientID, s.ownID, s.stats.Fights = s.ownID, "", 0
+				opts.SetClientID(s.cfg.ClientID)
+			}
+		}
+		s.stats.Cause = Cause{Said: said(err) + hint, Denied: Denied(err), Fought: fought}
+		err = fmt.Errorf("%w%s", err, hint)
+		s.stats.Connected, s.stats.LastError = false, err.Error()
+		s.mu.Unlock()
+		s.report(err)
+		if lasted {
+			backoff = firstBackoff
+		}
+		wait := backoff/2 + time.Duration(s.rand.Int64N(int64(backoff))) // jitter: a depot's agents do not return in step
+		backoff = min(2*backoff, s.cfg.MaxBackoff)
+		select {
+		case <-ctx.Done():
+		case <-time.After(wait):
+		}
+	}
+	return nil
+}
+
+func (s *Source) report(err error) {
+	if s.Watch != nil {
+		s.Watch(err)
+	}
+}
+
+func (s *Source) options() (*paho.ClientOptions, error) {
+	t, _, err := s.cfg.Client()
+	if err != nil {
+		return nil, fmt.Errorf("mqtt: %w", err)
+	}
+	// Version 4 is MQTT 3.1.1. Without it the library tries 3.1 after a failure, which does not say whether the broker has the session.
+	o := paho.NewClientOptions().SetProtocolVersion(4).SetClientID(s.cfg.ClientID).SetUsername(s.cfg.Username).SetPassword(s.cfg.Password).SetTLSConfig(t).
+		SetCleanSession(false).SetAutoAckDisabled(true).SetOrderMatters(true).SetAutoReconnect(false).SetConnectRetry(false).
+		SetKeepAlive(s.cfg.KeepAlive).SetWriteTimeout(s.cfg.WriteTimeout).SetConnectTimeout(10 * time.Second).SetPingTimeout(s.cfg.KeepAlive / 2)
+	o.SetConnectionAttemptHandler(s.cfg.withALPN)
+	if open := s.opener(); open != nil {
+		o.SetCustomOpenConnectionFn(open)
+	}
+	for _, b := range s.cfg.Brokers {
+		o.AddBroker(b)
+	}
+	return o, nil
+}
+
+// connection lives from a connect to the loss of it. One paho client per
+// connection: a used one is not safe to use again. The error is never nil.
+func (s *Source) connection(ctx context.Context, o paho.ClientOptions) error {
+	if err := s.waitDrained(ctx); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.conn++
+	conn := s.conn
+	for id, e := range s.entries { // acknowledgements of long ago have arrived: their ids may carry other messages by now
+		if !e.done.IsZero() && s.now().Sub(e.done) > 2*s.cfg.KeepAlive && s.stats.Connects > 0 {
+			delete(s.entries, id)
+		}
+	}
+	s.owed = map[uint64][]*entry{}
+	for _, e := range s.entries {
+		if !e.ackSent {
+			s.owed[e.hash] = append(s.owed[e.hash], e)
+		}
+	}
+	s.mu.Unlock()
+	lost := make(chan error, 2)
+	handler := func(_ paho.Client, m paho.Message) {
+		if !s.receive(conn, m) {
+			select {
+			case lost <- errors.New("mqtt: queue is full: the disk or the core is too slow"):
+			default:
+			}
+		}
+	}
+	// The handler is set before connecting: queued messages come before the subscription is repeated.
+	o.SetDefaultPublishHandler(handler)
+	o.SetConnectionLostHandler(func(_ paho.Client, err error) { lost <- err })
+	c := paho.NewClient(&o)
+	defer s.disconnect(ctx, c)
+	token := c.Connect()
+	select {
+	case <-token.Done():
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if err := token.Error(); err != nil {
+		return connectError{s.cfg.Redacted(), err}
+	}
+	present := token.(*paho.ConnectToken).SessionPresent()
+	s.setClient(c)
+	defer s.setClient(nil)
+	if !present {
+		s.forgetBefore(conn)
+	}
+	defer s.detach()
+	if err := s.attach(ctx, c, present); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.stats.Connected, s.stats.LastError, s.stats.Cause, s.connected = true, "", Cause{}, s.now()
+	s.stats.Connects++
+	s.mu.Unlock()
+	s.report(nil)
+	select {
+	case err := <-lost:
+		return fmt.Errorf("mqtt: connection lost: %w", err)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// disconnect ends a connection. A source that is stopping first delivers its acknowledgements, even if it has not
+// subscribed yet: the broker sends its backlog ahead of the SUBACK.
+func (s *Source) disconnect(ctx context.Context, c paho.Client) {
+	if ctx.Err() != nil {
+		s.flush()
+		// paho hands acknowledgements from goroutine to goroutine and would overtake them with the disconnect. A round trip
+		// that changes nothing lets them pass; without it the broker sends again what is durable here.
+		c.Unsubscribe("signalbox/none").WaitTimeout(goodbyeTimeout)
+	}
+	c.Disconnect(250)
+}
