@@ -7,11 +7,47 @@ import "fmt"
 // programs know, and rises at one entry of the log. What an entry gave at its level it gives for ever.
 //
 // To correct what is emitted, or to store something in another way: keep the old way below the new level, and read both.
-// Levels 1 and 2 are released and fixed. Level 3 is unreleased and may still change.
+// Levels 1 to 3 are released and fixed. Level 4 is unreleased and may still change.
 const (
 	FirstLevel = 1 // of the first release
-	Level      = 3 // the newest that this program knows
+	Level      = 4 // the newest that this program knows
 )
+
+// Feature names a change to replicated formats or output. Its value is the level that introduces it.
+// Code asks for a feature by name. A package below engine gets the answer through its options.
+type Feature int
+
+// What each level changes. docs/formats.md lists the format versions.
+const (
+	// Level 2, release 0.2.0.
+
+	// FeatureMergedBatches merges the small batches of an entry before the queries read them.
+	FeatureMergedBatches Feature = 2
+	// FeatureRetractions propagates updates and deletions from a table to the tables that read it.
+	FeatureRetractions Feature = 2
+	// FeatureNoData changes the alert of a silent device to no data, instead of resolving it.
+	FeatureNoData Feature = 2
+	// FeatureBackfill fills a new or edited table from history.
+	FeatureBackfill Feature = 2
+
+	// Level 3, release 0.3.0.
+
+	// FeatureDeviceWatermarks tracks agent frontiers, so that a backlog revises windows, sessions and joins.
+	FeatureDeviceWatermarks Feature = 3
+	// FeatureJobs adds tombstones, imports, and replicated jobs for backfill, refresh and forget.
+	FeatureJobs Feature = 3
+	// FeatureColumnarHistory compacts history into columnar blocks.
+	FeatureColumnarHistory Feature = 3
+	// FeatureRetention adds the retention option of streams and tables.
+	FeatureRetention Feature = 3
+	// FeatureFleet adds agent reports, parking, central configuration and on-board alerts.
+	FeatureFleet Feature = 3
+
+	// Level 4, unreleased.
+)
+
+// At reports whether the feature is enabled at a feature level.
+func (f Feature) At(level int) bool { return level >= int(f) }
 
 // Level is the feature level at which the engine works.
 func (e *Engine) Level() int { return e.level }
@@ -21,7 +57,9 @@ func (e *Engine) Raise(level int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	was := e.level
-	if e.level = level; was < 3 && level >= 3 {
+	e.level = level
+	begins := func(f Feature) bool { return f.At(level) && !f.At(was) }
+	if begins(FeatureDeviceWatermarks) {
 		if err := e.adoptLevel3(); err != nil { // the same queries read their own state
 			panic(fmt.Sprintf("engine: feature level 3: %v", err))
 		}
