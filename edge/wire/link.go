@@ -167,7 +167,16 @@ type Heartbeat struct {
 	Dropped   uint64
 	Spool     uint8 // percent of its quota that is used
 	Clocks    Clocks
+	// Linger (ns) is only in the log, from feature level 4: the core copies it from the handshake. Agents leave it 0.
+	Linger int64
 }
+
+// MarkSourceBehind notes that a Kafka, Kinesis or RabbitMQ source has unread messages. It uses Live.Bytes, which no
+// released agent sets and older cores ignore.
+func (m *Heartbeat) MarkSourceBehind() { m.Live.Bytes = 1 }
+
+// SourceBehind reports whether MarkSourceBehind was called.
+func (m *Heartbeat) SourceBehind() bool { return m.Live.Bytes != 0 }
 
 // SlowDown asks the agent to send no batch for RetryAfter. Nothing is lost: what was not acknowledged is sent again.
 type SlowDown struct {
@@ -322,6 +331,9 @@ func (m *Heartbeat) Fields(f *Fields) {
 	Uint(f, &m.Received, &m.Rejected, &m.Dropped)
 	Uint(f, &m.Spool)
 	m.Clocks.Fields(f)
+	if f.More(m.Linger != 0) {
+		f.Int(&m.Linger)
+	}
 }
 
 // Fields implements Record.
