@@ -46,12 +46,14 @@ func applyCommand() *cobra.Command {
 	f.StringVar(&a.Preview, "preview", "", "show how rows and alerts would have differed over this period, such as 24h, and change nothing")
 	f.StringVar(&a.Set, "set", "", "name of this set of files: --prune drops only what was applied under the same name")
 	f.BoolVar(&a.yes, "yes", false, "do not ask before something is dropped or loses its state; --prune in a script needs it")
+	f.BoolVar(&a.refuseLoss, "refuse-loss", false, "change nothing and exit with status 4 if the plan loses data or state")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) (err error) {
 		if a.Files, err = filesOf(c, args); err != nil {
 			return err
 		}
 		a.in, a.out, a.core = c.InOrStdin(), c.OutOrStdout(), core
 		a.asks = isTerminal(a.in)
+		a.errOut = c.ErrOrStderr()
 		return a.run(c.Context())
 	})
 }
@@ -98,10 +100,14 @@ type applying struct {
 	in   io.Reader
 	out  io.Writer
 	core *client.Client
+
+	refuseLoss bool
+	errOut     io.Writer
 }
 
 // run applies the files. Who was shown a plan and agreed gets that plan, or is asked again.
 func (a *applying) run(ctx context.Context) error {
+	var tried uint64 // a second conflict on one version has another cause
 	for {
 		version, err := a.agreedOn(ctx)
 		if err != nil {
@@ -113,12 +119,13 @@ func (a *applying) run(ctx context.Context) error {
 		done, err := a.core.Apply(ctx, r)
 		stop()
 		switch {
-		case version != 0 && errcode.Of(err) == errcode.Conflict:
+		case version != 0 && version != tried && errcode.Of(err) == errcode.Conflict:
+			tried = version
 			fmt.Fprintln(a.out, "Somebody else changed what runs meanwhile. Now the plan is:")
 			continue
 		case err != nil:
 			return err
-		case version == 0, slices.ContainsFunc(done.Steps, func(s ddl.Step) bool { return s.Warning != "" }):
+		case version == 0, a.refuseLoss, slices.ContainsFunc(done.Steps, func(s ddl.Step) bool { return s.Warning != "" }):
 			a.show(done)
 		}
 		switch {
@@ -129,6 +136,7 @@ func (a *applying) run(ctx context.Context) error {
 			fmt.Fprintln(a.out, "nothing was changed (dry run)")
 		case done.Index > 0:
 			fmt.Fprintf(a.out, "applied at log index %d\n", done.Index)
+			a.warnOfLosses(done.Steps)
 			for _, s := range done.Steps {
 				if s.Kind == ddl.KindReceiver && (s.Effect == ddl.IsNew || s.Effect == ddl.Changed) {
 					fmt.Fprintf(a.out, "send a test: signalbox receivers test %q\n", s.Name)
@@ -181,6 +189,9 @@ func progressText(l *catalog.Learning) string {
 // agreedOn shows the plan and asks when something would be lost. It returns the version that the plan was made on, 0 when nobody was asked.
 // Where nobody can be asked, only --prune needs a yes: files that were forgotten would take away what they declare.
 func (a *applying) agreedOn(ctx context.Context) (version uint64, err error) {
+	if a.refuseLoss {
+		return a.lossless(ctx)
+	}
 	if a.DryRun || a.Preview != "" || a.yes || !a.asks && !a.Prune {
 		return 0, nil
 	}

@@ -1,0 +1,46 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+)
+
+// losses names the declarations that lose data or state in a plan.
+func losses(steps []ddl.Step) string {
+	var names []string
+	for _, s := range steps {
+		if s.Loses() {
+			names = append(names, s.Name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// lossless refuses a plan with a loss. It returns the catalog version for which the plan has none.
+func (a *applying) lossless(ctx context.Context) (version uint64, err error) {
+	r := a.Request
+	r.DryRun = true
+	r.Preview = ""
+	plan, err := a.core.Apply(ctx, r)
+	if err != nil {
+		return 0, err
+	}
+	if names := losses(plan.Steps); names != "" {
+		a.show(plan)
+		return 0, errcode.Errorf(errcode.Conflict, "nothing was changed: the plan loses data or state of %s. "+
+			"If that is intended, replace --refuse-loss with --yes", names)
+	}
+	return plan.Version, nil
+}
+
+// warnOfLosses reports applied losses that nobody has confirmed.
+func (a *applying) warnOfLosses(steps []ddl.Step) {
+	if names := losses(steps); names != "" && !a.asks && !a.yes {
+		fmt.Fprintf(a.errOut, "warning: this change discarded data or state of %s. "+
+			"Pass --refuse-loss to refuse such a loss, or --yes to confirm it\n", names)
+	}
+}
