@@ -73,7 +73,9 @@ func (n *Node) status(p *parts) api.Status {
 	for _, x := range s.Suspended {
 		out.Suspended = append(out.Suspended, api.Suspended{Kind: string(x.Kind), Name: x.Name, Since: api.Timestamp(x.Since), Why: x.Why, Missed: x.Missed})
 	}
-	for _, t := range p.machine.Tables() {
+	tables := p.machine.Tables()
+	out.Notices = append(out.Notices, staleTotalNotices(tables)...)
+	for _, t := range tables {
 		out.Tables = append(out.Tables, api.TableStatus{Name: t.Name, Kind: string(t.Kind), Rows: t.Rows, Version: t.Version, Watermark: api.Timestamp(t.Watermark), Columns: t.Usage.Columns, Readings: t.Usage.Readings, Ignored: t.Ignored})
 	}
 	return out

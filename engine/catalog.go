@@ -124,7 +124,7 @@ func (e *Engine) Schema(name string) *column.Schema {
 // describe says what never changes about a relation.
 func (r *relation) describe() TableInfo {
 	return TableInfo{Name: r.Name, Kind: r.Kind, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Time: r.Time,
-		Changelog: r.Changelog, Options: r.Options}
+		Changelog: r.Changelog, WasAppendOnly: r.WasAppendOnly, Options: r.Options}
 }
 
 func (c *catalog) describe() []TableInfo {

@@ -47,7 +47,12 @@ func (e *Engine) declared() *ddl.State {
 		p := &e.alerts.pipes[i]
 		p.Suspended = p.hint()
 	}
-	return &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Level: &e.level, Now: e.tick, NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
+	s := &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Level: &e.level, Now: e.tick,
+		NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
+	if FeatureOptionalHealthColumns.At(e.level) {
+		s.HealthColumns = len(HealthSchema.Fields)
+	}
+	return s
 }
 
 // Plan finds out what a change would do. Its error joins a *ddl.Mistake for everything that is wrong. The plan is good until the next

@@ -234,10 +234,13 @@ type TableInfo struct {
 	Watermark int64              // µs, of a streaming table; 0 until it moved
 	Counters  stream.Counters    // of a streaming table
 	Changelog plan.ChangelogMode // what a streaming table emits
-	Suspended string             // why a streaming table takes no rows any more, "" while it runs
-	Missed    Missed             // of a streaming table
-	Usage     usage.Stream       // of a stream: how often each column had a value
-	Ignored   []Ignored          // columns that readings of a stream have and the stream has not
+
+	WasAppendOnly bool // see ddl.Relation
+
+	Suspended string       // why a streaming table takes no rows any more, "" while it runs
+	Missed    Missed       // of a streaming table
+	Usage     usage.Stream // of a stream: how often each column had a value
+	Ignored   []Ignored    // columns that readings of a stream have and the stream has not
 }
 
 // Counters are the accounts of an Engine since it was created; they are part

@@ -44,6 +44,11 @@ const (
 	FeatureFleet Feature = 3
 
 	// Level 4, unreleased.
+
+	// FeatureRevisedReaders makes the readers of a table that gained its lateness at level 3 apply its revisions.
+	FeatureRevisedReaders Feature = 4
+	// FeatureOptionalHealthColumns resolves a column name to a joined table before a column that $health has gained.
+	FeatureOptionalHealthColumns Feature = 4
 )
 
 // At reports whether the feature is enabled at a feature level.
@@ -63,6 +68,9 @@ func (e *Engine) Raise(level int) {
 		if err := e.adoptLevel3(); err != nil { // the same queries read their own state
 			panic(fmt.Sprintf("engine: feature level 3: %v", err))
 		}
+	}
+	if begins(FeatureRevisedReaders) {
+		e.adoptRevisedReaders(FeatureDeviceWatermarks.At(was))
 	}
 }
 

@@ -361,6 +361,9 @@ func (r *relation) fields(f *codec.Fields, level int) {
 			r.lateRows.fields(f)
 			f.Pass(&r.refreshed)
 		}
+		if FeatureRevisedReaders.At(level) {
+			f.Pass(&r.WasAppendOnly)
+		}
 		r.quota.fields(f)
 	}
 }

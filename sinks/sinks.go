@@ -45,7 +45,7 @@ func Tables(relations []engine.TableInfo) (out []Table) {
 	for _, r := range relations {
 		if r.Kind == ddl.KindStreaming {
 			out = append(out, Table{Name: r.Name, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Device: r.Device, Time: r.Time,
-				AppendOnly: r.Changelog == plan.AppendOnly, Retention: r.Options.Retention})
+				AppendOnly: r.Changelog == plan.AppendOnly || r.WasAppendOnly, Retention: r.Options.Retention})
 		}
 	}
 	return out

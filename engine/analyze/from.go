@@ -84,7 +84,11 @@ func (a *analyzer) table(t *sql.Table, sc scope) *rel {
 	}
 	n.Table = cmp.Or(n.Table, t.Name)
 	a.mark(n, t.Pos)
-	return a.decorate(newRel(n, t.Name), sc, t.Watermark, t.Dedup, t.Alias)
+	r := newRel(n, t.Name)
+	for i := range r.attrs {
+		r.attrs[i].optional = found.OptionalFrom > 0 && i >= found.OptionalFrom
+	}
+	return a.decorate(r, sc, t.Watermark, t.Dedup, t.Alias)
 }
 
 func (a *analyzer) unknownTable(t *sql.Table) error {

@@ -19,6 +19,8 @@ type attr struct {
 	event  bool // carries watermarked event time
 	made   bool // a time window of this query: a column of that name in the input comes first
 	hidden bool // not part of *, and found only with its table's name when named at all
+
+	optional bool // see Relation.OptionalFrom
 }
 
 // rel is an operator with the names of its columns.
@@ -133,6 +135,10 @@ func (r *rel) lookup(parts []string) (found []int, used int) {
 		if !a.hidden && a.name != "" && strings.EqualFold(a.name, parts[0]) && !(a.made && len(found) > 0) {
 			found = append(found, i)
 		}
+	}
+	optional := func(i int) bool { return r.attrs[i].optional }
+	if slices.ContainsFunc(found, func(i int) bool { return !optional(i) }) {
+		found = slices.DeleteFunc(found, optional)
 	}
 	return found, 1
 }

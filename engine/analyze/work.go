@@ -229,6 +229,9 @@ type Relation struct {
 	Key       []string // the columns that tell one device from another; empty = nobody has said it
 	Changelog plan.ChangelogMode
 	Refuse    error // it is there and cannot be read: why, and what to do instead
+
+	// OptionalFrom is the first column whose unqualified name yields to a column of another table; 0 = none.
+	OptionalFrom int
 }
 
 // MaxOperators bounds the operators of one plan: a query that repeats a common

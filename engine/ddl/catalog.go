@@ -54,6 +54,9 @@ type Relation struct {
 	Changelog plan.ChangelogMode
 	Outage    string // how a network outage can change its rows, "" = it cannot
 	Suspended string // why it takes no rows any more and what to do, "" = it runs
+
+	// WasAppendOnly marks a table that began to declare revisions in an upgrade. It keeps its layout in sinks.
+	WasAppendOnly bool
 }
 
 // Document is a declaration that the engine keeps and does not read: a receiver of alerts, the page. It is known by its

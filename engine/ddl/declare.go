@@ -150,7 +150,7 @@ func (s *State) streaming(st *sql.CreateStreamingTable, known analyze.Catalog, w
 	if err != nil {
 		return nil, []error{err}
 	}
-	q, errs := analyze.All(st.Query, known, analyze.Options{Mode: opts.Mode, Live: true, Level: s.Level, Declared: was.Planned, Now: was.Now, Observed: s.NullTimes, Text: st.QueryText})
+	q, errs := analyze.All(st.Query, s.withOptionalColumns(known), analyze.Options{Mode: opts.Mode, Live: true, Level: s.Level, Declared: was.Planned, Now: was.Now, Observed: s.NullTimes, Text: st.QueryText})
 	switch {
 	case len(errs) > 0:
 		return nil, errs
@@ -164,7 +164,8 @@ func (s *State) streaming(st *sql.CreateStreamingTable, known analyze.Catalog, w
 		}
 	}
 	opts.AllowedLateness = s.lateness(st, q, opts, was)
-	r := &Relation{Name: st.Name, Kind: KindStreaming, Text: st.Text, Query: q, Options: opts, Now: was.Now, Level: *s.Level, Planned: was.Planned, Version: 1, Keys: keysOf(q.Root, *s.Level), Changelog: changelog(q, opts.AllowedLateness, was.Planned)}
+	r := &Relation{Name: st.Name, Kind: KindStreaming, Text: st.Text, Query: q, Options: opts, Now: was.Now, Level: *s.Level, Planned: was.Planned, Version: 1, Keys: keysOf(q.Root, *s.Level), Changelog: changelog(q, opts.AllowedLateness, was)}
+	r.WasAppendOnly = was.WasAppendOnly && r.Changelog == plan.UpsertUntilFinal
 	r.Schema = &column.Schema{Name: st.Name, Fields: root.Fields, Time: root.Time}
 	if r.Schema.Time < 0 && r.Time != "" {
 		r.Schema.Time = Ordinal(root, r.Time)

@@ -44,9 +44,9 @@ func (s *State) RaisedLateness(r *Relation) int64 {
 }
 
 // changelog is what the readers of a table are planned for. A table that has gained its lateness with feature level 3
-// keeps its mode, or they would lose their state.
-func changelog(q *plan.Query, lateness int64, planned int) plan.ChangelogMode {
-	if planned < 3 && !stream.MayBeLate(q) {
+// keeps its mode until Replan has migrated them.
+func changelog(q *plan.Query, lateness int64, was *Relation) plan.ChangelogMode {
+	if was.Planned < 3 && !was.WasAppendOnly && !stream.MayBeLate(q) {
 		lateness = 0
 	}
 	return plan.ChangelogOf(q, lateness)

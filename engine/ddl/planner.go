@@ -22,6 +22,9 @@ type State struct {
 	Now       int64  // µs: what 'now' means in a query that is new
 	NullTimes bool   // rows without event time are kept
 	Lateness  int64  // µs: the allowed_lateness of streaming tables that do not say one and may have one
+
+	// HealthColumns is how many columns of HealthStream can make a name in a rule ambiguous; 0 = all.
+	HealthColumns int
 }
 
 // planner makes the next catalog out of the one that runs and a change. What a declaration reads is made before it,
@@ -371,6 +374,7 @@ func (p *planner) analyse(old *Relation, st sql.Statement) (*Relation, []error) 
 	}
 	if old != nil && old.Planned != *p.Level {
 		as.Planned = old.Planned
+		as.WasAppendOnly = old.WasAppendOnly
 		r, errs := p.State.declare(st, p, as)
 		if len(errs) == 0 {
 			if effect, _, _ := compareState(old, r, *p.Level); effect != StartsEmpty {
@@ -378,6 +382,7 @@ func (p *planner) analyse(old *Relation, st sql.Statement) (*Relation, []error) 
 			}
 		}
 		as.Planned = *p.Level
+		as.WasAppendOnly = false
 	}
 	return p.State.declare(st, p, as)
 }

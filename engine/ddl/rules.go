@@ -137,7 +137,7 @@ func (s *State) planRule(r *Rule, as alert.Rule, known *recorder) error {
 	if err != nil {
 		return unplaced(err)
 	}
-	q, err := analyze.Query(st, known, analyze.Options{Streaming: true, Mode: plan.Append, Live: true, Level: s.Level, Text: text})
+	q, err := analyze.Query(st, s.withOptionalColumns(known), analyze.Options{Streaming: true, Mode: plan.Append, Live: true, Level: s.Level, Text: text})
 	if time := timeOf(known, as.From); err != nil && as.Time == "" && time != "" && *s.Level > 1 { // else a table that it joins has the column time
 		as.Time = time
 		return s.planRule(r, as, known)

@@ -66,6 +66,7 @@ func (n *newest) counted(c *chunk, sel []int32) []int32 {
 	if n.upTo == noMark || c.revs == nil {
 		return sel
 	}
+	n.reportUnknownDeletions(c)
 	return keep(sel, c.b.Len, &n.sel, func(r int32) bool {
 		if c.revs[r] <= 1 || n.known[r] {
 			return true

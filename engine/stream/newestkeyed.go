@@ -78,6 +78,9 @@ func (o *keyedOp) settle() {
 		}
 		x.came = append(x.came[:n], arrival{h.High, x.rows.count})
 	}
+	if x.upTo > 0 && x.upTo <= o.p.tick { // see Pipeline.Continue
+		x.upTo = noMark
+	}
 	var last uint64
 	for len(x.came) > 0 && x.came[0].high < math.MaxInt64-h.Lateness && x.came[0].high+h.Lateness <= h.Low {
 		last, x.came = x.came[0].seq, x.came[1:]

@@ -111,7 +111,9 @@ func (o *paneOp) push(c *chunk) {
 		for _, x := range o.newest.takeBack(c) {
 			o.empty(x)
 		}
-		sel = o.newest.counted(c, sel)
+		if o.lacksRows() {
+			sel = o.newest.counted(c, sel)
+		}
 	}
 	sel = o.late.drop(c, t, sel, o.late.closedEnd(o.log.lost))
 	if lenOf(sel, c.b.Len) == 0 {

@@ -177,6 +177,9 @@ type Result struct {
 
 // Options of a pipeline.
 type Options struct {
+	// RevisedReaders reports whether that feature of the engine is enabled; nil = it is not.
+	RevisedReaders func() bool
+
 	ID             string // of the query, part of row ids
 	Level          int    // the feature level at which the query was declared
 	Current        *int   // that at which the engine works; nil = the newest

@@ -1,0 +1,46 @@
+package ddl
+
+import (
+	"signalbox/engine/plan"
+	"signalbox/engine/stream"
+)
+
+// HidesRevisions reports a table that gained its lateness in an upgrade, and whose readers are still planned for
+// append-only input.
+func (r *Relation) HidesRevisions() bool {
+	return r.Kind == KindStreaming && r.Changelog != plan.ChangelogOf(r.Query, r.Options.AllowedLateness)
+}
+
+// Replan plans a running table over next, a catalog whose tables declare their revisions.
+func (s *State) Replan(old *Relation, next *Catalog) (*Relation, error) {
+	as := *old
+	as.WasAppendOnly = old.WasAppendOnly || old.Changelog == plan.AppendOnly
+	as.Planned = s.newestEquivalentPlan(old)
+	over := *s
+	over.Catalog = next
+	r, err := over.Restore(&as)
+	if err != nil {
+		return nil, err
+	}
+	if stream.Revises(old.Query, *s.Level) && !stream.Revises(r.Query, *s.Level) { // sessions over sessions
+		as.Options.AllowedLateness = 0
+		if r, err = over.Restore(&as); err != nil {
+			return nil, err
+		}
+	}
+	r.Schema = old.Schema
+	return r, nil
+}
+
+// newestEquivalentPlan moves a plan of the first release, which takes no revisions, to the next level if its meaning
+// is the same there.
+func (s *State) newestEquivalentPlan(old *Relation) (level int) {
+	const firstWithRetractions = 2
+	as := *old
+	as.Planned = max(old.Planned, firstWithRetractions)
+	r, err := s.Restore(&as)
+	if err != nil || !plan.MeaningOf(r.Query.Root).Same(plan.MeaningOf(old.Query.Root)) {
+		return old.Planned
+	}
+	return as.Planned
+}

@@ -1,0 +1,126 @@
+package stream
+
+import (
+	"signalbox/engine/agg"
+	"signalbox/engine/codec"
+)
+
+// Continue loads the state of the same query as it was planned for append-only input. What that state has counted
+// cannot be retracted. For the next pending µs, a revision of an unknown row may be one of those rows, and is
+// reported instead of being counted twice.
+func (p *Pipeline) Continue(old *Pipeline, pending int64) error {
+	w := new(codec.Writer)
+	old.Save(w)
+	if w.Err() != nil {
+		return w.Err()
+	}
+	var enable []func() error
+	if p.kinds() != old.kinds() {
+		enable = p.disableRevisions(pending)
+	}
+	r := codec.NewReader(w.Take(), "append-only state")
+	p.Load(r)
+	if err := r.End(); err != nil {
+		return err
+	}
+	for _, step := range enable {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// disableRevisions gives the operators their append-only layout. It returns the steps that undo this after a Load.
+func (p *Pipeline) disableRevisions(pending int64) (enable []func() error) {
+	for _, op := range p.ops {
+		if o, ok := op.(*keyedOp); ok && o.revised != nil {
+			enable = append(enable, o.disableRevisions(pending))
+		}
+		if o, ok := op.(*paneOp); ok && o.newest != nil {
+			enable = append(enable, o.disableRevisions())
+		}
+	}
+	if p.anew == nil {
+		return enable
+	}
+	p.anew = nil
+	return append(enable, func() error {
+		p.anew = newAnew(p)
+		for i := range p.anew.in {
+			if in := &p.anew.in[i]; in.time >= 0 && pending > 0 {
+				in.since = p.wm
+			}
+		}
+		return nil
+	})
+}
+
+func (o *keyedOp) disableRevisions(pending int64) (enable func() error) {
+	revised := o.revised
+	o.revised = nil
+	o.calls.expectNoCount()
+	return func() error {
+		o.revised = revised
+		o.calls.from = nil
+		if pending > 0 && o.keys.table.Live() > 0 {
+			revised.upTo = o.p.tick + pending
+		}
+		for g := range int32(len(o.revs)) {
+			if o.keys.table.Alive(g) {
+				o.markNonEmpty(o.accs, g)
+			}
+		}
+		growAccs(revised.final, len(o.revs))
+		return copyAccs(revised.final, 0, o.accs, 0, len(o.revs))
+	}
+}
+
+func (o *paneOp) disableRevisions() (enable func() error) {
+	rows := o.newest
+	o.newest = nil
+	o.calls.expectNoCount()
+	return func() error {
+		o.newest = rows
+		o.calls.from = nil
+		for _, pn := range o.panes.panes {
+			o.panes.unpack(pn)
+			eachBit(pn.has, func(g int32) { o.markNonEmpty(pn.accs, g) })
+			rows.upTo = max(rows.upTo, o.panes.lastEnd(pn))
+		}
+		return nil
+	}
+}
+
+// expectNoCount makes the next Load read a state without the count that withCount adds.
+func (k *calls) expectNoCount() {
+	k.from = []Saved{}
+	for i, call := range k.list[:len(k.list)-1] {
+		k.from = append(k.from, Saved{Func: call.Func, Place: i})
+	}
+}
+
+func (g *grouping) markNonEmpty(accs []agg.Accumulator, group int32) {
+	accs[len(accs)-1].Add(&g.ctx, []int32{group}, nil, []int32{0})
+}
+
+// lacksRows reports whether a window that still takes rows has counted some that cannot be retracted.
+func (o *paneOp) lacksRows() bool {
+	return !o.p.revisedReaders() || o.newest.upTo > o.late.closedEnd(o.log.lost)
+}
+
+func (p *Pipeline) revisedReaders() bool {
+	return p.opt.RevisedReaders != nil && p.opt.RevisedReaders()
+}
+
+// reportUnknownDeletions reports the deletions of rows that may have counted, and were not kept.
+func (n *newest) reportUnknownDeletions(c *chunk) {
+	if !n.p.revisedReaders() {
+		return
+	}
+	for i := range c.rows() {
+		if r := c.row(i); c.deleted(r) && c.revs[r] > 1 && !n.known[r] {
+			n.p.revised(c, r)
+		}
+	}
+}
