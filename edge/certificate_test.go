@@ -64,10 +64,12 @@ func TestARenewedCertificateIsReadAgain(t *testing.T) {
 		}
 		return c.Leaf.SerialNumber.Int64()
 	}
-	a := &Agent{cfg: config.Defaults[Config](), identity: id, source: fought{}, decoder: &decode.Decoder{}}
+	a := newAgent(config.Defaults[Config](), Options{})
+	a.identity = id
+	a.intake.source, a.intake.decoder = fought{}, &decode.Decoder{}
 	a.cfg.TLS = cfg
 	sp, _ := fullDisk(t)
-	a.spool, a.loop.health.progress = sp, time.Now()
+	a.spool, a.health.progress = sp, time.Now()
 	if n := serial(); n != 1 || len(a.warnings()) != 1 || !strings.Contains(a.warnings()[0], "expires at") {
 		t.Errorf("certificate %d, warnings %q", n, a.warnings())
 	}
@@ -86,7 +88,7 @@ func TestARenewedCertificateIsReadAgain(t *testing.T) {
 		t.Errorf("certificate %d while the file is away", n)
 	}
 	writeCertificate(t, &cfg, 3, time.Now().Add(-time.Minute))
-	if why := strings.Join(a.notReady(a.source.Status()), ";"); serial() != 3 || !strings.Contains(why, "expired at") || a.certificateEnd().IsZero() {
+	if why := strings.Join(a.notReady(a.intake.source.Status()), ";"); serial() != 3 || !strings.Contains(why, "expired at") || a.certificateEnd().IsZero() {
 		t.Errorf("an expired certificate: %q", why)
 	}
 	cfg.Cert = filepath.Join(dir, "none.pem")

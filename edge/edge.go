@@ -8,6 +8,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	crand "crypto/rand"
 	"crypto/tls"
@@ -19,15 +20,11 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"signalbox/edge/certs"
-	"signalbox/edge/decode"
 	"signalbox/edge/mqtt"
-	"signalbox/edge/session"
 	"signalbox/edge/source"
 	"signalbox/edge/spool"
 	"signalbox/edge/wire"
@@ -51,29 +48,24 @@ type Options struct {
 	PublishersWait bool
 }
 
-// Agent is the edge agent.
+// Agent is the edge agent. It wires its parts, runs their loop and reports on them.
 type Agent struct {
-	cfg     Config
-	log     *slog.Logger
-	spool   *spool.Spool
-	source  source.Source   // all sources
-	sources []source.Source // each
-	decoder *decode.Decoder // see useDecoder
-	up      *uplink
-	http    net.Listener
-	events  chan func()
-	stopped chan struct{}
-	hold    <-chan struct{}
-	loop    loop
-
-	broker   *mqtt.Source    // nil = none
-	nodes    int             // how often those of Sparkplug B had changed when they were noted
-	heard    chan []string   // 1 deep: the newest list of them, for noteNodes
-	identity *certs.Identity // nil = none
+	env
+	intake   intake
+	progress progress
+	batcher  batcher
+	sender   sender
+	up       *uplink
 	managed  *managed        // nil = it has not opted in
+	identity *certs.Identity // nil = none
 
-	sharedDecoder  atomic.Pointer[decode.Decoder]
-	publishersWait bool // see Options
+	http           net.Listener
+	hold           <-chan struct{} // see Options
+	publishersWait bool            // likewise
+	heartbeats     *time.Ticker
+	ruleTick       <-chan time.Time // nil = the agent is not managed
+	health         health
+	recovered      uint64 // readings that the spool held at the start
 }
 
 // New opens the spool and everything else that can fail for a reason that the user should see at once.
@@ -84,15 +76,33 @@ func New(cfg Config, opt Options) (*Agent, error) {
 	if err := nameAgent(&cfg); err != nil {
 		return nil, err
 	}
-	a := &Agent{cfg: cfg, log: opt.Logger, events: make(chan func(), eventQueue), stopped: make(chan struct{}), heard: make(chan []string, 1), hold: opt.Hold}
-	if a.log == nil {
-		a.log = slog.Default()
-	}
+	a := newAgent(cfg, opt)
 	if err := a.open(opt); err != nil {
 		a.closeAll()
 		return nil, fmt.Errorf("edge: %w", err)
 	}
 	return a, nil
+}
+
+// newAgent wires the parts. It opens nothing.
+func newAgent(cfg Config, opt Options) *Agent {
+	a := &Agent{hold: opt.Hold, publishersWait: opt.PublishersWait}
+	a.env = env{cfg: cfg, log: cmp.Or(opt.Logger, slog.Default()), clock: newClock(),
+		events: make(chan func(), eventQueue), stopped: make(chan struct{})}
+	a.progress = progress{env: &a.env, parts: map[partID]*partFront{},
+		sources: func() []source.Progress { return source.ProgressOf(a.intake.source) }}
+	a.intake = intake{env: &a.env, batcher: &a.batcher, progress: &a.progress,
+		paused:  func() bool { return a.managed.switching() || a.timeIsComing() },
+		durable: a.evaluate, subscribed: a.report}
+	a.batcher = batcher{env: &a.env, sender: &a.sender, progress: &a.progress, inHand: a.intake.inHand}
+	a.sender = sender{env: &a.env, on: senderEvents{
+		time:  a.learnTime,
+		ready: a.report,
+		chunk: func(c *wire.Chunk) { a.managed.takeChunk(c) },
+		gap:   func() { a.batcher.backlog = true },
+		hurry: a.heartbeat,
+	}}
+	return a
 }
 
 func nameAgent(cfg *Config) error {
@@ -123,18 +133,7 @@ func (a *Agent) open(opt Options) error {
 			return err
 		}
 	}
-	decoder, err := decode.New(a.cfg.mappings())
-	if err != nil {
-		return err
-	}
-	a.useDecoder(decoder)
-	if h := a.decoder.Host(); h != nil {
-		if text, err := os.ReadFile(a.nodesFile()); err == nil {
-			h.Know(strings.Split(string(text), "\n"))
-			a.nodes = h.Changes()
-		}
-	}
-	if err = a.openSources(opt.Sources); err != nil {
+	if err := a.intake.open(opt.Sources); err != nil {
 		return err
 	}
 	var conf func() *tls.Config // nil = plain
@@ -158,21 +157,12 @@ func (a *Agent) open(opt Options) error {
 	return a.initLoop(opt)
 }
 
-// useDecoder sets the loop's decoder, and shares it with the sources for the methods that any goroutine may call.
-func (a *Agent) useDecoder(d *decode.Decoder) {
-	a.decoder = d
-	a.sharedDecoder.Store(d)
-	if a.managed != nil {
-		a.managed.samples.Regroup(d)
-	}
-}
-
 // tune updates what is derived from the batching settings.
 func (a *Agent) tune() {
-	a.loop.beat.Reset(min(a.cfg.Heartbeat, mostHeartbeat))
+	a.heartbeats.Reset(min(a.cfg.Heartbeat, mostHeartbeat))
 	a.up.linger.Store(int64(a.cfg.Linger))
 	if !a.publishersWait {
-		a.loop.gatherer.period = min(a.cfg.Linger/2, maxGather)
+		a.intake.gatherer.period = min(a.cfg.Linger/2, maxGather)
 	}
 }
 
@@ -197,7 +187,7 @@ func newRand() *rand.Rand {
 
 // Run works until ctx ends (then it returns nil) or the disk fails. An Agent runs once.
 func (a *Agent) Run(ctx context.Context) error {
-	a.log.Info("edge agent starts", "agent", a.cfg.Agent, "core", a.cfg.Core, "sources", a.sourceNames(), "waiting", a.spool.Stats().Recovered)
+	a.log.Info("edge agent starts", "agent", a.cfg.Agent, "core", a.cfg.Core, "sources", a.intake.sourceNames(), "waiting", a.spool.Stats().Recovered)
 	var wg sync.WaitGroup
 	reading, stopReading := context.WithCancel(context.Background())
 	linking, stopLinking := context.WithCancel(context.Background())
@@ -205,14 +195,14 @@ func (a *Agent) Run(ctx context.Context) error {
 	working, stopWorking := context.WithCancelCause(ctx)
 	defer stopWorking(nil)
 	wg.Go(func() {
-		if sourceErr = a.source.Run(reading); sourceErr != nil {
+		if sourceErr = a.intake.source.Run(reading); sourceErr != nil {
 			stopWorking(sourceErr)
 		}
 	})
 	wg.Go(func() { a.connect(linking) })
 	wg.Go(func() { a.renew(linking) })
 	wg.Go(func() { a.saveState(linking) })
-	wg.Go(a.noteNodes)
+	wg.Go(a.intake.noteNodes)
 	stopManaged := a.managed.start()
 	serve := a.serveHTTP(&wg)
 
@@ -221,17 +211,17 @@ func (a *Agent) Run(ctx context.Context) error {
 		failure = context.Cause(working)
 	}
 	a.drain(stopTimeout)
-	sources := a.source.Status() // while they are connected
+	sources := a.intake.source.Status() // while they are connected
 	stopReading()
 	a.flush()
 	a.signOff(sources, failure)
 	stopLinking()
 	serve()
 	close(a.stopped)
-	close(a.heard)
+	close(a.intake.heard)
 	stopManaged()
 	wg.Wait()
-	return errors.Join(a.loop.failed, sourceErr, a.spool.Close())
+	return errors.Join(a.failed, sourceErr, a.spool.Close())
 }
 
 // connect runs the uplink; what it hears is posted to the loop.
@@ -243,66 +233,45 @@ func (a *Agent) connect(ctx context.Context) {
 		}
 	}
 	a.up.up = func(l *link) { a.post(func() { a.linkUp(l) }) }
-	a.up.message = func(l *link, m wire.Message) { a.post(func() { a.linkMessage(l, m) }) }
-	a.up.down = func(l *link, err error) { a.post(func() { a.linkDown(l, err) }) }
+	a.up.message = func(l *link, m wire.Message) { a.post(func() { a.sender.linkMessage(l, m) }) }
+	a.up.down = func(l *link, err error) { a.post(func() { a.sender.linkDown(l, err) }) }
 	a.up.run(ctx)
 }
 
-func (a *Agent) initLoop(opt Options) error {
-	coder, err := wire.NewCoder()
-	if err != nil {
-		return err
-	}
-	l := &a.loop
-	if w := a.spool.Waiting(); len(w) > wire.MaxInFlight { // none is sealed while so many wait: the core has the older ones
-		last := w[len(w)-wire.MaxInFlight-1]
-		l.shipped = uint64(a.spool.Acked(last.Epoch, last.Seq))
-	}
-	st := a.spool.State()
-	l.coder, l.bodies = coder, map[uint64]*spool.Sealed{}
-	l.hold, l.linger, l.resume, l.silence = stoppedTimer(), stoppedTimer(), stoppedTimer(), time.NewTimer(silentAfter)
-	l.gathered, l.beat, a.publishersWait = stoppedTimer(), time.NewTicker(mostHeartbeat), opt.PublishersWait
-	a.tune()
-	if a.managed != nil {
-		l.ruleTick = time.Tick(ruleTick)
-	}
-	l.session = session.New(session.Config{Agent: a.cfg.Agent, Install: st.Install, Session: random(), Version: opt.Version, Generation: st.Generation},
-		st.Epoch, st.NextSeq, st.Applied, a.waiting())
-	l.clock, l.parts = newClock(), map[partID]*partFront{}
-	a.sourceLimit() // no source is connected yet: each may begin with a backlog
-	l.health.progress, l.health.applied = time.Now(), st.Applied
-	l.recovered = a.spool.Stats().Recovered
-	l.unsealed = a.spool.Stats().UnsealedReadings
-	l.backlog = l.unsealed > 0
-	return a.recall()
+func (a *Agent) linkUp(l *link) {
+	a.progress.sourceLimit() // by now most sources are connected, which starts their replay
+	a.sender.linkUp(l)
 }
 
-// recall puts the newest readings back into the live lane: a restart in the middle of a stall makes no history of it.
-func (a *Agent) recall() error {
-	now := time.Now()
-	recent, err := a.spool.Recent(now.Add(-a.cfg.LiveWindow).UnixNano(), now.UnixNano(), a.cfg.LiveBytes/2)
-	for i := range recent {
-		d := &recent[i]
-		a.loop.tail.add(part{number: d.Number, at: now.Add(time.Duration(d.Received - now.UnixNano())), received: d.Received,
-			oldest: d.MinTime, rows: d.Readings, payload: d.Payload})
+// learnTime takes the core's time, and with the first Welcome the device clocks that are known to be wrong.
+func (a *Agent) learnTime(w *wire.Welcome) {
+	now, _ := a.clock.estimate(w.Clock)
+	if a.clock.synced.IsZero() {
+		a.intake.decoder.Know(w.Clocks, now)
 	}
-	a.loop.due = len(recent) > 0
-	return err
+	a.clock.sync(now)
+	a.health.offset = time.Duration(now - time.Now().UnixNano())
+}
+
+func (a *Agent) initLoop(opt Options) error {
+	if err := a.sender.open(opt.Version); err != nil {
+		return err
+	}
+	a.heartbeats = time.NewTicker(mostHeartbeat)
+	a.tune()
+	if a.managed != nil {
+		a.managed.broker = a.intake.broker
+		a.ruleTick = time.Tick(ruleTick)
+	}
+	a.clock = newClock()
+	a.progress.sourceLimit() // no source is connected yet: each may begin with a backlog
+	a.health.progress, a.health.applied = time.Now(), a.spool.State().Applied
+	a.recovered = a.spool.Stats().Recovered
+	return a.batcher.open()
 }
 
 func stoppedTimer() *time.Timer {
 	t := time.NewTimer(time.Hour)
 	t.Stop()
 	return t
-}
-
-// waiting rebuilds what the session has to know of the spool's sealed batches.
-func (a *Agent) waiting() []session.Item {
-	clear(a.loop.bodies)
-	var items []session.Item
-	for _, b := range a.spool.Waiting() {
-		a.loop.bodies[b.Seq] = b
-		items = append(items, session.Item{Seq: b.Seq, Hash: b.Hash, Lane: b.Lane})
-	}
-	return items
 }

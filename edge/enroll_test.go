@@ -113,7 +113,8 @@ func TestEnrolAndRenew(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &Agent{cfg: cfg, identity: id, log: slog.New(slog.DiscardHandler), up: &uplink{tls: conf}}
+	a := newAgent(cfg, Options{Logger: slog.New(slog.DiscardHandler)})
+	a.identity, a.up = id, &uplink{tls: conf}
 	first := id.Current().Leaf
 	half := first.NotBefore.Add(certs.AgentFor / 2)
 	core.begins = half

@@ -50,27 +50,26 @@ func (g *gatherer) wait(now time.Time, queued int) time.Duration {
 
 // gathering reports whether the queued messages should wait for more. Those of other sources never do: they come in
 // batches anyway, or their sender waits for the answer.
-func (a *Agent) gathering() bool {
-	l := &a.loop
-	if l.gatherer.period == 0 || a.broker == nil {
+func (in *intake) gathering() bool {
+	if in.gatherer.period == 0 || in.broker == nil {
 		return false
 	}
-	queued := a.broker.Stats().Queued
-	others := len(a.sources) > 1 && a.source.Status().Waiting > queued
-	if others || l.tail.rows+queued >= a.cfg.BatchReadings {
+	queued := in.broker.Stats().Queued
+	others := len(in.sources) > 1 && in.source.Status().Waiting > queued
+	if others || in.batcher.tail.rows+queued >= in.cfg.BatchReadings {
 		queued = gatherMessages
 	}
-	wait := l.gatherer.wait(time.Now(), queued)
+	wait := in.gatherer.wait(time.Now(), queued)
 	if wait > 0 {
-		l.gathered.Reset(wait)
+		in.gathered.Reset(wait)
 	}
 	return wait > 0
 }
 
 // stopGathering takes what still waits when the agent stops: a broker does not resend messages of QoS 0.
-func (a *Agent) stopGathering() {
-	if l := &a.loop; l.gatherer.waiting > 0 {
-		l.gatherer = gatherer{}
-		a.takeMessages()
+func (in *intake) stopGathering() {
+	if in.gatherer.waiting > 0 {
+		in.gatherer = gatherer{}
+		in.takeMessages()
 	}
 }

@@ -25,26 +25,21 @@ const notConnected = "not connected yet"
 
 // health is what the loop remembers to say how the agent is.
 type health struct {
-	progress  time.Time // last moment at which the core was there and nothing waited, or it took something
-	applied   uint64    // acknowledged then
-	linkError string    // why there is no link
-	refusal   string    // of the core, "" = none
-	refusals  uint64
-	committed time.Time // when the write that is under way began
-	drops     uint64    // as of the last look
-	dropped   time.Time
-	noSource  time.Time     // since when a source is not connected, zero = all are
-	offset    time.Duration // of the device's clock: core's less ours
+	progress time.Time // last moment at which the core was there and nothing waited, or it took something
+	applied  uint64    // acknowledged then
+	drops    uint64    // as of the last look
+	dropped  time.Time
+	noSource time.Time     // since when a source is not connected, zero = all are
+	offset   time.Duration // of the device's clock: core's less ours
 }
 
 // look is called with every heartbeat and before a status is given.
 func (a *Agent) look() {
-	l := &a.loop
-	h := &l.health
-	if l.session.Up() && (l.session.Waiting() == 0 && l.tail.empty() || l.session.Applied() != h.applied) {
-		h.progress, h.applied = time.Now(), l.session.Applied()
+	h := &a.health
+	if a.sender.session.Up() && (a.sender.session.Waiting() == 0 && a.batcher.tail.empty() || a.sender.session.Applied() != h.applied) {
+		h.progress, h.applied = time.Now(), a.sender.session.Applied()
 	}
-	if _, connected := a.sourceLimit(); connected || l.closing {
+	if _, connected := a.progress.sourceLimit(); connected || a.closing {
 		h.noSource = time.Time{}
 	} else if h.noSource.IsZero() {
 		h.noSource = time.Now()
@@ -62,15 +57,14 @@ func (a *Agent) look() {
 func (a *Agent) notReady(src source.Status) []string {
 	out := src.NotReady
 	bad := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	l := &a.loop
-	h := &l.health
+	h := &a.health
 	switch away := time.Since(h.progress).Truncate(time.Second); {
-	case h.refusal != "":
-		bad("refused by the core: %s", h.refusal)
-	case away > coreAway && l.session.Up():
+	case a.sender.refusal != "":
+		bad("refused by the core: %s", a.sender.refusal)
+	case away > coreAway && a.sender.session.Up():
 		bad("the core takes nothing for %v: readings wait in the spool and will be history", away)
 	case away > coreAway:
-		bad("no core for %v: readings wait in the spool and will be history: %s", away, cmp.Or(h.linkError, notConnected))
+		bad("no core for %v: readings wait in the spool and will be history: %s", away, cmp.Or(a.sender.linkError, notConnected))
 	}
 	return append(out, a.localProblems()...)
 }
@@ -78,16 +72,16 @@ func (a *Agent) notReady(src source.Status) []string {
 // localProblems are those of the spool, the disk and the certificate.
 func (a *Agent) localProblems() (out []string) {
 	bad := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	l, h := &a.loop, &a.loop.health
+	h := &a.health
 	st := a.spool.Stats()
 	switch err := a.spool.Err(); {
 	case err != nil:
 		bad("spool: %v", err)
 	case st.DiskWaits || st.DiskTight:
 		bad("disk full: free some on the disk of %s; until then spool.policy %s holds, and what waits is sent with the room that was reserved", a.cfg.DataDir, a.cfg.Spool.Policy)
-	case (l.intake == intakeWriting || l.sealing > 0) && time.Since(h.committed) > diskSlow:
-		bad("the disk of %s takes %v for one write", a.cfg.DataDir, time.Since(h.committed).Truncate(time.Second))
-	case l.intake == intakeBlocked || l.full:
+	case a.writeTime() > diskSlow:
+		bad("the disk of %s takes %v for one write", a.cfg.DataDir, a.writeTime().Truncate(time.Second))
+	case a.intake.state == intakeBlocked || a.sender.full:
 		bad("spool full: %d of %d bytes (spool.quota_bytes), policy %s: the broker keeps the next messages", st.Bytes, a.cfg.Spool.QuotaBytes, a.cfg.Spool.Policy)
 	case !h.dropped.IsZero() && time.Since(h.dropped) < lossShown:
 		bad("spool full: readings are dropped, policy %s: %d so far, reported as gaps", a.cfg.Spool.Policy, h.drops)
@@ -101,21 +95,21 @@ func (a *Agent) localProblems() (out []string) {
 // warnings are what somebody should look at before it becomes a reason.
 func (a *Agent) warnings() []string {
 	var out []string
-	if d := a.loop.health.offset; d.Abs() > clockFar {
+	if d := a.health.offset; d.Abs() > clockFar {
 		out = append(out, fmt.Sprintf("this device's clock differs from the core's by %v: the core's counts", -d.Truncate(time.Second)))
 	}
 	if end := a.certificateEnd(); !end.IsZero() && time.Until(end) < expiresSoon && time.Now().Before(end) {
 		out = append(out, fmt.Sprintf("the certificate expires at %s", end.UTC().Format(time.RFC3339)))
 	}
-	if n := a.loop.restored; n > 0 {
+	if n := a.sender.restored; n > 0 {
 		out = append(out, fmt.Sprintf("an old image was restored: %d readings that it held unsent may have been sent before, and count again unless the query says DEDUP BY", n))
 	}
-	out = append(out, a.source.Status().Warnings...)
-	if h := a.decoder.Host(); h != nil && len(h.Unread()) > 0 {
+	out = append(out, a.intake.source.Status().Warnings...)
+	if h := a.intake.decoder.Host(); h != nil && len(h.Unread()) > 0 {
 		out = append(out, fmt.Sprintf("these nodes of Sparkplug B send, but give no birth, so their metrics have no names and they count as offline: %.300s. "+
 			"Let the agent write to spBv1.0/+/NCMD/+, or start the nodes anew", strings.Join(h.Unread(), ", ")))
 	}
-	if s := a.loop.fronts.Beyond; s != "" {
+	if s := a.progress.fronts.Beyond; s != "" {
 		out = append(out, tooManyStreams(s))
 	}
 	return slices.Clip(out)
@@ -132,4 +126,15 @@ func (a *Agent) certificateEnd() time.Time {
 		return time.Time{}
 	}
 	return a.identity.Current().Leaf.NotAfter
+}
+
+// writeTime is how long the oldest unfinished write to the spool has taken so far.
+func (a *Agent) writeTime() (d time.Duration) {
+	if a.intake.state == intakeWriting {
+		d = time.Since(a.intake.began)
+	}
+	if a.sender.sealing > 0 {
+		d = max(d, time.Since(a.sender.began))
+	}
+	return d
 }

@@ -144,28 +144,31 @@ func TestHealthSaysThatTheCoreIsAway(t *testing.T) {
 
 // A disk that is slow or full is named while it is.
 func TestHealthSaysThatTheDiskIsFull(t *testing.T) {
-	a := &Agent{cfg: config.Defaults[Config](), source: &memorySource{}}
+	a := newAgent(config.Defaults[Config](), Options{})
+	a.intake.source = &memorySource{}
 	sp, fs := fullDisk(t)
 	a.spool = sp
-	a.loop.health.progress = time.Now()
+	a.health.progress = time.Now()
 	done := make(chan error, 1)
 	fs.full.Store(true)
 	if err := sp.Append(spool.Data{Readings: 1, Payload: []byte("x")}, func(_ uint64, err error) { done <- err }); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "named", func() bool { return strings.Contains(strings.Join(a.notReady(a.source.Status()), ";"), "disk full") })
+	until(t, "named", func() bool {
+		return strings.Contains(strings.Join(a.notReady(a.intake.source.Status()), ";"), "disk full")
+	})
 	fs.full.Store(false)
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	until(t, "ready again", func() bool { return len(a.notReady(a.source.Status())) == 0 })
-	a.loop.intake, a.loop.health.committed = intakeWriting, time.Now().Add(-11*time.Second)
-	if why := a.notReady(a.source.Status()); len(why) != 1 || !strings.Contains(why[0], "takes 11s for one write") {
+	until(t, "ready again", func() bool { return len(a.notReady(a.intake.source.Status())) == 0 })
+	a.intake.state, a.intake.began = intakeWriting, time.Now().Add(-11*time.Second)
+	if why := a.notReady(a.intake.source.Status()); len(why) != 1 || !strings.Contains(why[0], "takes 11s for one write") {
 		t.Errorf("a slow disk: %q", why)
 	}
-	a.loop.intake = intakeOpen
-	a.source = fought{}
-	if why := a.notReady(a.source.Status()); len(why) != 1 || !strings.Contains(why[0], "does another client use the id") {
+	a.intake.state = intakeOpen
+	a.intake.source = fought{}
+	if why := a.notReady(a.intake.source.Status()); len(why) != 1 || !strings.Contains(why[0], "does another client use the id") {
 		t.Errorf("a taken client id: %q", why)
 	}
 }

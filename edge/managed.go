@@ -11,6 +11,7 @@ import (
 	"signalbox/edge/internal/central"
 	"signalbox/edge/internal/onboard"
 	"signalbox/edge/internal/panics"
+	"signalbox/edge/mqtt"
 	"signalbox/edge/wire"
 )
 
@@ -23,6 +24,12 @@ var errRelink = errors.New("edge: reconnecting to tell the core the new linger")
 
 // managed is the state of an agent that takes its configuration and on-board rules from the core.
 type managed struct {
+	*env
+	sender   *sender
+	activate func(central.Config, *decode.Decoder)
+	changed  func()       // the status of a rollout
+	broker   *mqtt.Source // nil = none
+
 	local    Config
 	store    *central.Store // belongs to the installer while one runs
 	samples  *central.Samples
@@ -52,7 +59,9 @@ func (a *Agent) openManaged() error {
 	store, version, err := a.cfg.loadCentral()
 	samples, samplesErr := central.OpenSamples(a.cfg.DataDir)
 	rules := onboard.Open(onboard.Options{Agent: a.cfg.Agent, Dir: a.cfg.DataDir, Publisher: publisher, Log: a.log})
-	a.managed = &managed{local: local, store: store, version: version, samples: samples, rules: rules}
+	a.managed = &managed{env: &a.env, sender: &a.sender, activate: a.activate, changed: a.report,
+		local: local, store: store, version: version, samples: samples, rules: rules}
+	a.intake.samples = samples
 	if samplesErr != nil {
 		a.log.Warn("new mappings get no trial until messages arrive", "error", samplesErr)
 	}
@@ -127,73 +136,72 @@ func (m *managed) status(part wire.Part) wire.Rollout {
 }
 
 // takeChunk ignores the core unless the agent has opted in.
-func (a *Agent) takeChunk(c *wire.Chunk) {
-	if a.managed == nil {
+func (m *managed) takeChunk(c *wire.Chunk) {
+	if m == nil {
 		return
 	}
-	if r := &a.managed.rollouts[c.Part]; r.Take(c) {
+	if r := &m.rollouts[c.Part]; r.Take(c) {
 		r.failure, r.failedAt = "", time.Time{}
 	}
-	a.rollOut()
+	m.rollOut()
 }
 
 // rollOut takes the next step toward the desired version of each part.
-func (a *Agent) rollOut() {
-	if a.managed == nil || a.loop.closing {
+func (m *managed) rollOut() {
+	if m == nil || m.closing {
 		return
 	}
 	for part := range wire.Parts {
-		switch r, s := &a.managed.rollouts[part], a.managed.status(part); {
+		switch r, s := &m.rollouts[part], m.status(part); {
 		case r.installing, s.Desired == s.Effective, time.Since(r.failedAt) < retryRolloutAfter:
 		case r.Complete():
-			a.install(part, s.Desired)
-		case a.canReport():
+			m.install(part, s.Desired)
+		case m.sender.canReport():
 			if fetch := r.Next(); fetch != nil {
-				a.loop.link.send(fetch)
+				m.sender.link.send(fetch)
 			}
 		}
 	}
 }
 
 // install works beside the loop, which must wait for neither disk nor broker.
-func (a *Agent) install(part wire.Part, version string) {
-	m, running := a.managed, a.cfg.mappings()
+func (m *managed) install(part wire.Part, version string) {
+	running := m.cfg.mappings()
 	r := &m.rollouts[part]
 	r.installing = true
 	body, err := r.Body()
 	m.installers.Go(func() {
 		var activate func()
 		if err == nil && part == wire.PartConfig {
-			activate, err = a.prepareConfig(version, string(body), running)
+			activate, err = m.prepareConfig(version, string(body), running)
 		} else if err == nil {
 			err = m.rules.Install(m.ctx, version, body)
 		}
-		a.post(func() {
+		m.post(func() {
 			if activate != nil {
 				activate()
 			}
-			a.installed(part, version, err)
+			m.installed(part, version, err)
 		})
 	})
 }
 
-func (a *Agent) installed(part wire.Part, version string, err error) {
-	r := &a.managed.rollouts[part]
-	log := a.log.With("part", [...]string{"configuration", "on-board rules"}[part], "version", version)
+func (m *managed) installed(part wire.Part, version string, err error) {
+	r := &m.rollouts[part]
+	log := m.log.With("part", [...]string{"configuration", "on-board rules"}[part], "version", version)
 	if r.installing, r.failure = false, ""; err == nil {
 		log.Info("a version from the core is in effect")
 	} else if r.Desired("") == version {
 		r.failure, r.failedAt = err.Error(), time.Now()
 		log.Error("a version from the core is refused; the last good one stays in effect", "error", err)
 	}
-	a.rollOut()
-	a.report()
+	m.rollOut()
+	m.changed()
 }
 
 // prepareConfig does all of a switch that can fail. It returns the rest, for the loop.
-func (a *Agent) prepareConfig(version, text string, running []decode.Mapping) (activate func(), err error) {
-	defer panics.Recover(a.log, "a configuration", &err)
-	m := a.managed
+func (m *managed) prepareConfig(version, text string, running []decode.Mapping) (activate func(), err error) {
+	defer panics.Recover(m.log, "a configuration", &err)
 	c, err := central.Parse(version, text)
 	if err != nil {
 		return nil, err
@@ -208,43 +216,44 @@ func (a *Agent) prepareConfig(version, text string, running []decode.Mapping) (a
 		return nil, err
 	}
 	commit := func() error { return m.store.Commit(version, text) }
-	if a.broker != nil {
-		err = a.broker.SetFilters(m.ctx, decoder.Filters(), commit)
+	if m.broker != nil {
+		err = m.broker.SetFilters(m.ctx, decoder.Filters(), commit)
 	} else {
 		err = commit()
 	}
 	if err != nil {
 		return nil, err
 	}
-	return func() { a.activate(version, c, decoder) }, nil
+	return func() {
+		m.version = version
+		m.activate(c, decoder)
+	}, nil
 }
 
 // activate switches between two groups of messages, so each message is decoded once, by one version.
-func (a *Agent) activate(version string, c central.Config, decoder *decode.Decoder) {
-	l, linger := &a.loop, a.cfg.Linger
-	a.managed.version = version
+func (a *Agent) activate(c central.Config, decoder *decode.Decoder) {
+	linger := a.cfg.Linger
 	a.cfg.overlay(&a.managed.local, c)
-	decoder.Continue(a.decoder)
-	a.useDecoder(decoder)
-	l.silence.Reset(silentAfter)
-	l.faults, l.due = 0, !l.tail.empty()
-	if a.tune(); a.cfg.Linger != linger && l.link != nil {
-		l.link.close(errRelink)
+	decoder.Continue(a.intake.decoder)
+	a.intake.useDecoder(decoder)
+	a.batcher.due = !a.batcher.tail.empty()
+	a.tune()
+	if a.cfg.Linger != linger {
+		a.sender.reconnect(errRelink)
 	}
 }
 
 // evaluate gives the on-board rules a durable batch of the current group, or only the time.
 func (a *Agent) evaluate(batch []byte, readings int) {
-	l := &a.loop
 	if a.managed == nil || a.managed.rules.Status().Version == "" {
 		return
 	}
 	now := time.Now()
-	in := onboard.Input{Clock: l.clock.stamp(now), Batch: batch, Readings: readings}
-	limit, _ := a.sourceLimit()
-	if g := l.group; g != nil && (batch == nil || len(g.rest) > 0) {
+	in := onboard.Input{Clock: a.clock.stamp(now), Batch: batch, Readings: readings}
+	limit, _ := a.progress.sourceLimit()
+	if g := a.intake.group; g != nil && (batch == nil || len(g.rest) > 0) {
 		limit = min(limit, g.part.oldest)
 	}
-	in.Frontiers, in.Others = l.fronts.Certify(limit, true, a.silence(now))
+	in.Frontiers, in.Others = a.progress.fronts.Certify(limit, true, a.intake.silence(now))
 	a.managed.rules.Feed(in)
 }

@@ -22,7 +22,7 @@ func offer(t *testing.T, a *Agent, version, text string) (r wire.Rollout) {
 	fmt.Fprint(w, text)
 	w.Close()
 	a.post(func() {
-		a.takeChunk(&wire.Chunk{Fetch: wire.Fetch{Version: version}, Size: body.Len(), Data: body.Bytes()})
+		a.managed.takeChunk(&wire.Chunk{Fetch: wire.Fetch{Version: version}, Size: body.Len(), Data: body.Bytes()})
 	})
 	until(t, "the outcome of "+version, func() bool {
 		r = a.Status().Config
@@ -57,10 +57,10 @@ func TestSwitchingOverlappingTopicsCountsOnce(t *testing.T) {
 		n := <-sent
 		publish("lp/bus", "last v=1i 1000")
 		core.wait("the last reading", func() bool { return strings.Contains(strings.Join(core.rows, ""), "last") })
-		if stop(); a.Status().Shipped != uint64(n+1) || a.broker.Stats().Connects != 1 {
-			t.Errorf("copies %v: %d of %d readings: %+v", copies, a.Status().Shipped, n+1, a.broker.Stats())
+		if stop(); a.Status().Shipped != uint64(n+1) || a.intake.broker.Stats().Connects != 1 {
+			t.Errorf("copies %v: %d of %d readings: %+v", copies, a.Status().Shipped, n+1, a.intake.broker.Stats())
 		}
-		t.Logf("%d readings, %d copies", n, a.broker.Stats().Copies)
+		t.Logf("%d readings, %d copies", n, a.intake.broker.Stats().Copies)
 	}
 }
 

@@ -57,20 +57,20 @@ func rowsOf(list []*column.Batch) (n int) {
 
 // encode makes a group's readings ready for the disk. What one record has no room for stays in rest, for the next one:
 // rows of a message may have so little in common that a few kilobytes of text are millions of columns times rows.
-func (a *Agent) encode(g *group) error {
+func (in *intake) encode(g *group) error {
 	for {
-		fs, err := pack(&a.loop.encoder, g.batches)
+		fs, err := pack(&in.encoder, g.batches)
 		if err == nil {
 			g.part.payload, err = wire.AppendBatch(nil, &wire.Batch{Received: g.part.received, Frames: fs})
 		}
-		if err == nil || !a.halve(g) {
+		if err == nil || !in.halve(g) {
 			return err
 		}
 	}
 }
 
 // halve leaves the second half of a group's readings for later.
-func (a *Agent) halve(g *group) bool {
+func (in *intake) halve(g *group) bool {
 	first, rest, ok := split(g.batches)
 	if ok {
 		g.batches, g.rest = first, append(append([]*column.Batch(nil), rest...), g.rest...)
@@ -80,10 +80,9 @@ func (a *Agent) halve(g *group) bool {
 }
 
 // tooLarge refuses a row that no batch can carry: as a rejected row it is acknowledged like any other.
-func (a *Agent) tooLarge(g *group, err error) {
-	l := &a.loop
+func (in *intake) tooLarge(g *group, err error) {
 	if g.batches[0].Schema.Name == decode.RejectedStream {
-		l.failed = fmt.Errorf("edge: not even the refusal of a message fits a batch: %w", err)
+		in.failed = fmt.Errorf("edge: not even the refusal of a message fits a batch: %w", err)
 		return
 	}
 	m := &source.Message{At: g.part.at}
@@ -93,8 +92,8 @@ func (a *Agent) tooLarge(g *group, err error) {
 	if len(g.msgs) != 1 {
 		err = fmt.Errorf("a row of stream %s: %w", g.batches[0].Schema.Name, err)
 	}
-	a.decoder.Refuse(a.message(m), decode.Oversized, err.Error())
-	l.rejected++
-	g.batches, g.part.payload = a.decoder.Take(), nil
-	a.persist(g)
+	in.decoder.Refuse(in.message(m), decode.Oversized, err.Error())
+	in.rejected++
+	g.batches, g.part.payload = in.decoder.Take(), nil
+	in.persist(g)
 }

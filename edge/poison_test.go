@@ -53,7 +53,7 @@ func TestBadMessagesAreAcknowledgedAndCounted(t *testing.T) {
 	publish("json/1", strings.Repeat("[", 1000))
 	publish("lp/x", "bus v=2i 2000\nbus v=1e400 3000\nbus v=3i 4000")
 	core.wait("8 rows", func() bool { return len(core.rows) == 8 })
-	until(t, "acknowledged to the broker", func() bool { s := a.Status(); return s.InFlight == 0 && a.broker.Stats().Acked == 6 })
+	until(t, "acknowledged to the broker", func() bool { s := a.Status(); return s.InFlight == 0 && a.intake.broker.Stats().Acked == 6 })
 	s := a.Status()
 	if s.Received != 8 || s.Shipped != 8 || fmt.Sprint(s.Rejected) != "map[cleared:1 malformed:2 no_time:1 oversized:1]" {
 		t.Errorf("%+v", s)

@@ -6,13 +6,23 @@ import (
 	"math"
 	"time"
 
+	"signalbox/edge/decode"
 	"signalbox/edge/session"
 	"signalbox/edge/source"
-	"signalbox/edge/wire"
+	"signalbox/engine/column"
 )
 
 // nothing is the frontier that certifies no time at all.
 const nothing = 1
+
+// progress tracks how far the sources have been read, in event time.
+type progress struct {
+	*env
+	sources func() []source.Progress
+	fronts  session.Frontiers
+	parts   map[partID]*partFront
+	round   uint64 // counts the calls of sourceLimit
+}
 
 // partID names a partition, shard or queue of one source.
 type partID struct {
@@ -37,49 +47,50 @@ type replay struct {
 
 const replayQuiet = 2 * time.Second
 
-func (l *loop) partFront(id partID) *partFront {
-	if l.parts[id] == nil {
-		l.parts[id] = &partFront{newest: nothing}
+func (p *progress) partFront(id partID) *partFront {
+	if p.parts[id] == nil {
+		p.parts[id] = &partFront{newest: nothing}
 	}
-	return l.parts[id]
+	return p.parts[id]
 }
 
-// noteProgress advances the part of a message that was just decoded. received is the time it was decoded with.
-func (a *Agent) noteProgress(m *source.Message, received int64) {
-	f := a.loop.partFront(partID{m.Origin, m.Part})
-	switch newest := a.decoder.Outcome().Newest; {
+// noteMessage advances the part of a message that was just decoded. received is the time it was decoded with.
+func (p *progress) noteMessage(m *source.Message, received, newest int64) {
+	f := p.partFront(partID{m.Origin, m.Part})
+	switch {
 	case newest != 0:
-		f.newest, f.reading = max(f.newest, min(newest, a.loop.clock.stamp(m.At))), m.At
+		f.newest, f.reading = max(f.newest, min(newest, p.clock.stamp(m.At))), m.At
 	case f.reading.IsZero():
 		f.reading = m.At
-	case m.At.Sub(f.reading) > a.cfg.IdleAfter: // a busy part without readings must not hold the others back
+	case m.At.Sub(f.reading) > p.cfg.IdleAfter: // a busy part without readings must not hold the others back
 		f.newest = max(f.newest, received)
 	}
 }
 
 // sourceLimit returns the event time up to which all parts have been read, and whether all are connected.
-func (a *Agent) sourceLimit() (limit int64, connected bool) {
-	l, now := &a.loop, time.Now()
+func (p *progress) sourceLimit() (limit int64, connected bool) {
+	now := time.Now()
 	limit, connected = math.MaxInt64, true
-	l.round++
-	for _, p := range source.ProgressOf(a.source) {
-		f := l.partFront(partID{p.Origin, p.Part})
-		switch f.round = l.round; {
-		case p.State == source.Disconnected:
+	p.round++
+	for _, part := range p.sources() {
+		f := p.partFront(partID{part.Origin, part.Part})
+		f.round = p.round
+		switch {
+		case part.State == source.Disconnected:
 			limit, connected = min(limit, f.newest), false
 			f.replay = &replay{quiet: cmp.Or(f.replay, &replay{}).quiet} // a flapping connection must get through it too
-		case p.State == source.CaughtUp && !p.Time.IsZero():
-			limit = min(limit, max(f.newest, l.clock.stamp(p.Time)))
-		case p.State == source.Behind || a.replaying(f, now):
+		case part.State == source.CaughtUp && !part.Time.IsZero():
+			limit = min(limit, max(f.newest, p.clock.stamp(part.Time)))
+		case part.State == source.Behind || p.replaying(f, now):
 			limit = min(limit, f.newest)
 		}
 	}
-	maps.DeleteFunc(l.parts, func(_ partID, f *partFront) bool { return f.round != l.round })
+	maps.DeleteFunc(p.parts, func(_ partID, f *partFront) bool { return f.round != p.round })
 	return limit, connected
 }
 
 // replaying advances the replay of a connected part and reports whether it goes on.
-func (a *Agent) replaying(f *partFront, now time.Time) bool {
+func (p *progress) replaying(f *partFront, now time.Time) bool {
 	r := f.replay
 	if r == nil {
 		return false
@@ -88,17 +99,27 @@ func (a *Agent) replaying(f *partFront, now time.Time) bool {
 		r.resumed, r.seen = now, now
 	}
 	r.quiet, r.seen = min(r.quiet+now.Sub(r.seen), now.Sub(f.reading)), now
-	if r.quiet >= min(replayQuiet, a.cfg.IdleAfter) || f.newest >= a.loop.clock.stamp(r.resumed) {
+	if r.quiet >= min(replayQuiet, p.cfg.IdleAfter) || f.newest >= p.clock.stamp(r.resumed) {
 		f.replay = nil
 	}
 	return f.replay != nil
 }
 
-// certify returns the frontiers, held back by unsent readings (see unsent) and by the slowest part of any source.
-func (a *Agent) certify(sealing *group, more bool, s session.Silence) (list []wire.Frontier, others int64) {
-	limit, _ := a.sourceLimit()
-	if oldest, some := a.unsent(sealing, more); some {
-		limit = min(limit, oldest)
+// noteReadings advances the frontiers of their streams, and returns a lower bound of their event times.
+func (p *progress) noteReadings(readings []*column.Batch, received int64, arrived time.Time) (oldest int64) {
+	oldest, beyond := received, p.fronts.Beyond
+	for _, b := range readings {
+		if b.Schema.Name == decode.RejectedStream || b.Schema.Time < 0 {
+			continue
+		}
+		if first, last, ok := decode.Times(b); ok {
+			// What is later than its receipt gets the time of receipt in the core.
+			p.fronts.Note(b.Schema.Name, min(last, received), p.clock.elapsed(arrived))
+			oldest = min(oldest, first)
+		}
 	}
-	return a.loop.fronts.Certify(limit, true, s)
+	if p.fronts.Beyond != beyond {
+		p.log.Warn(tooManyStreams(p.fronts.Beyond))
+	}
+	return oldest
 }

@@ -49,7 +49,7 @@ func TestAgentCertifiesItsSlowestPart(t *testing.T) {
 		defer a.closeAll()
 		read := func(origin int, part string, age time.Duration) {
 			line := fmt.Appendf(nil, "r n=1i %d", time.Now().Add(-age).UnixNano())
-			a.decode([]source.Message{{Topic: "lp/r", Payload: line, At: time.Now(), Origin: origin, Part: part}})
+			a.intake.decode([]source.Message{{Topic: "lp/r", Payload: line, At: time.Now(), Origin: origin, Part: part}})
 		}
 		report := func(state source.State, parts ...string) {
 			for _, part := range parts {
@@ -58,7 +58,7 @@ func TestAgentCertifiesItsSlowestPart(t *testing.T) {
 		}
 		certifies := func(when string, age time.Duration) {
 			t.Helper()
-			list, others := a.certify(nil, true, a.silence(time.Now()))
+			list, others := a.batcher.certify(nil, true, a.intake.silence(time.Now()))
 			if got := time.Since(time.Unix(0, list[0].LowWater)); got != age || others > list[0].LowWater {
 				t.Errorf("%s: certifies %v ago (others %d), want %v", when, got, others, age)
 			}
@@ -128,7 +128,7 @@ func TestHTTPAnswersSayWhatWasStored(t *testing.T) {
 		{"/v1/messages/unmapped", good, "no mapping", 400, 0},
 	} {
 		w := httptest.NewRecorder()
-		a.sources[0].(http.Handler).ServeHTTP(w, httptest.NewRequest("POST", c.path, strings.NewReader(c.body)))
+		a.intake.sources[0].(http.Handler).ServeHTTP(w, httptest.NewRequest("POST", c.path, strings.NewReader(c.body)))
 		status := a.Status()
 		for _, n := range status.Rejected {
 			status.Received -= n

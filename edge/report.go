@@ -22,16 +22,12 @@ const (
 	saveEvery         = 5 * time.Minute
 )
 
-func (a *Agent) canReport() bool {
-	return a.loop.link != nil && a.loop.link.fleet && a.loop.session.Up()
-}
-
 // report sends the agent's diagnosis when it is due.
 func (a *Agent) report() {
-	if !a.canReport() || a.loop.closing {
+	if !a.sender.canReport() || a.closing {
 		return
 	}
-	link, now := a.loop.link, a.diagnosis(a.source.Status())
+	link, now := a.sender.link, a.diagnosis(a.intake.source.Status())
 	last, wait := &link.report, reportEvery
 	switch {
 	case now.Condition != last.Condition, (now.DecodeErrors == 0) != (last.DecodeErrors == 0):
@@ -47,7 +43,7 @@ func (a *Agent) report() {
 
 // diagnosis needs the core's time, so the link must be up.
 func (a *Agent) diagnosis(src source.Status) (r wire.Report) {
-	l, now := &a.loop, time.Now()
+	now := time.Now()
 	r.Managed = a.managed != nil
 	for part := range wire.Parts {
 		r.Rollouts[part] = a.managed.status(part)
@@ -56,13 +52,13 @@ func (a *Agent) diagnosis(src source.Status) (r wire.Report) {
 		r.SourceError, src = cmp.Or(strings.Join(src.NotReady, "; "), "a source is not connected"), source.Status{}
 	}
 	r.Problem = strings.Join(append(src.NotReady, a.localProblems()...), "; ")
-	if r.Started = l.clock.stamp(l.clock.began); !l.taken.IsZero() {
-		r.LastMessage = l.clock.stamp(l.taken)
+	if r.Started = a.clock.stamp(a.clock.began); !a.intake.taken.IsZero() {
+		r.LastMessage = a.clock.stamp(a.intake.taken)
 	}
-	r.ClockOffset = int64(time.Duration(now.UnixNano() - l.clock.stamp(now)).Round(time.Second))
-	use := a.up.traffic.in(time.Unix(0, l.clock.stamp(now)))
+	r.ClockOffset = int64(time.Duration(now.UnixNano() - a.clock.stamp(now)).Round(time.Second))
+	use := a.up.traffic.in(time.Unix(0, a.clock.stamp(now)))
 	r.Month, r.BytesSent, r.BytesReceived = use.Month, use.Sent, use.Received
-	describeFaults(&r, slices.Concat(a.decoder.Refusals(), a.decoder.Standing()))
+	describeFaults(&r, slices.Concat(a.intake.decoder.Refusals(), a.intake.decoder.Standing()))
 	return r
 }
 

@@ -55,8 +55,8 @@ func TestANodeWithoutABirthGoesOffline(t *testing.T) {
 		s := newStalls(t, cfg, 0)
 		defer s.boot(cfg)()
 		s.a.post(func() { // the source of this test stands for the broker
-			s.a.broker = nil
-			s.a.decoder.Lost(s.a.loop.clock.stamp(time.Now()))
+			s.a.intake.broker = nil
+			s.a.intake.decoder.Lost(s.a.clock.stamp(time.Now()))
 		})
 		for i, want := range []uint64{0, 1, 1, 1} {
 			time.Sleep(50 * time.Second)
@@ -65,7 +65,7 @@ func TestANodeWithoutABirthGoesOffline(t *testing.T) {
 			}
 		}
 		s.a.post(func() { // it sends the alias 3
-			s.a.decoder.Decode(decode.Message{Topic: "spBv1.0/g/DDATA/n/oven", Payload: []byte("\x12\x07\x10\x03\x65\x00\x00\x76\x42")})
+			s.a.intake.decoder.Decode(decode.Message{Topic: "spBv1.0/g/DDATA/n/oven", Payload: []byte("\x12\x07\x10\x03\x65\x00\x00\x76\x42")})
 		})
 		if got := strings.Join(s.a.Status().Warnings, "; "); !strings.Contains(got, "count as offline: g/n.") {
 			t.Errorf("the warnings are %q", got)
@@ -94,7 +94,7 @@ func TestAMappingWithAMessageIsNotSilent(t *testing.T) {
 
 	a, _ = start(t, cfg)
 	until(t, "the retained message again", func() bool { return a.Status().Queue.Retained > 0 })
-	a.post(a.nameSilent)
+	a.post(a.intake.nameSilent)
 	until(t, "a fault", func() bool { return len(a.Status().Faults) > 0 })
 	if f := a.Status().Faults; len(f) != 1 || f[0].Column != "leak/+" {
 		t.Fatalf("%+v", f)

@@ -13,18 +13,18 @@ import (
 )
 
 // openSources opens everything that messages come from.
-func (a *Agent) openSources(kinds source.Kinds) error {
+func (in *intake) openSources(kinds source.Kinds) error {
 	var list []source.Source
-	if len(a.cfg.MQTT.Brokers) > 0 {
-		src, err := a.openBroker()
+	if len(in.cfg.MQTT.Brokers) > 0 {
+		src, err := in.openBroker()
 		if err != nil {
 			return err
 		}
 		list = append(list, src)
 	}
 	names := map[string]bool{}
-	for i, c := range a.cfg.Sources {
-		env := a.sourceEnv(c.StorageKey())
+	for i, c := range in.cfg.Sources {
+		env := in.sourceEnv(c.StorageKey())
 		if names[c.Called()] { // the addresses differ only in what is redacted
 			c.Name = fmt.Sprintf("%s #%d", c.Called(), i+1)
 		}
@@ -35,34 +35,34 @@ func (a *Agent) openSources(kinds source.Kinds) error {
 		}
 		list = append(list, src)
 	}
-	a.sources, a.source = list, source.Several(list)
+	in.sources, in.source = list, source.Several(list)
 	return nil
 }
 
-func (a *Agent) sourceEnv(key string) source.Env {
+func (in *intake) sourceEnv(key string) source.Env {
 	store := func(positions map[string]string) error {
 		var list []source.Position
 		for part, at := range positions {
 			list = append(list, source.Position{Source: key, Part: part, At: at})
 		}
-		return a.spool.SetPositions(list)
+		return in.spool.SetPositions(list)
 	}
-	declared := func(topic string) (string, int) { return a.sharedDecoder.Load().Declared(topic) }
-	return source.Env{Agent: a.cfg.Agent, Positions: a.spool.Positions().Of(key), Log: a.log, Store: store, Mapping: declared}
+	declared := func(topic string) (string, int) { return in.sharedDecoder.Load().Declared(topic) }
+	return source.Env{Agent: in.cfg.Agent, Positions: in.spool.Positions().Of(key), Log: in.log, Store: store, Mapping: declared}
 }
 
 // configOf returns the entry of sources that a message comes from, or nil for the MQTT broker.
-func (a *Agent) configOf(m *source.Message) *source.Config {
-	if i := m.Origin - (len(a.sources) - len(a.cfg.Sources)); i >= 0 {
-		return &a.cfg.Sources[i]
+func (in *intake) configOf(m *source.Message) *source.Config {
+	if i := m.Origin - (len(in.sources) - len(in.cfg.Sources)); i >= 0 {
+		return &in.cfg.Sources[i]
 	}
 	return nil
 }
 
 // positions returns the positions after a group of messages, as the spool stores them.
-func (a *Agent) positions(msgs []source.Message) []source.Position {
-	list := a.source.Positions(msgs)
-	if c := a.configOf(&msgs[0]); c != nil {
+func (in *intake) positions(msgs []source.Message) []source.Position {
+	list := in.source.Positions(msgs)
+	if c := in.configOf(&msgs[0]); c != nil {
 		key := c.StorageKey()
 		for i := range list {
 			list[i].Source = key
@@ -82,46 +82,50 @@ func sourceStatus(src source.Source) source.Status {
 	return status
 }
 
-func (a *Agent) openBroker() (source.Source, error) {
-	src, err := mqtt.New(a.cfg.MQTT, a.decoder.Filters(), time.Now, newRand())
+func (in *intake) openBroker() (source.Source, error) {
+	src, err := mqtt.New(in.cfg.MQTT, in.decoder.Filters(), time.Now, newRand())
 	if err != nil {
 		return nil, err
 	}
-	src.Watch, src.MaxPayload = func(err error) { a.brokerSeen(src, err) }, a.decoder.MaxBytes()
-	src.Known = func(topic string) { a.sharedDecoder.Load().Known(topic) }
-	if a.managed != nil {
+	src.Watch, src.MaxPayload = func(err error) { in.brokerSeen(src, err) }, in.decoder.MaxBytes()
+	src.Known = func(topic string) { in.sharedDecoder.Load().Known(topic) }
+	if in.samples != nil {
 		src.MaxPayload = decode.MaxPayloadBytes // max_bytes may rise while the connection stands
 	}
-	st, number := a.spool.State(), a.spool.NextNumber()
-	err = src.Remember(filepath.Join(a.cfg.DataDir, "receipts"), func(p source.Place) bool {
+	st, number := in.spool.State(), in.spool.NextNumber()
+	err = src.Remember(filepath.Join(in.cfg.DataDir, "receipts"), func(p source.Place) bool {
 		if p.Seq == 0 {
 			return p.Number < number
 		}
 		return p.Epoch < st.Epoch || p.Epoch == st.Epoch && p.Seq < st.NextSeq
 	})
-	a.broker = src
+	in.broker = src
 	return src, err
 }
 
-func (a *Agent) brokerSeen(src *mqtt.Source, err error) {
-	a.post(func() { a.sourceLimit() }) // an outage may be shorter than a heartbeat
+func (in *intake) brokerSeen(src *mqtt.Source, err error) {
+	in.post(func() { in.progress.sourceLimit() }) // an outage may be shorter than a heartbeat
 	if err != nil {
-		a.log.Warn("no broker; it keeps what is sent for this agent's session, the next attempt follows", "error", err)
+		in.log.Warn("no broker; it keeps what is sent for this agent's session, the next attempt follows", "error", err)
 		return
 	}
 	if refused := src.Stats().Refused; len(refused) > 0 {
-		a.log.Warn("some topics are not read", "error", mqtt.Refused(refused))
+		in.log.Warn("some topics are not read", "error", mqtt.Refused(refused))
 	}
-	a.post(func() { a.decoder.Lost(a.loop.clock.stamp(time.Now())); a.answer(); a.report() })
-	a.log.Info("subscribed to the broker", "brokers", a.cfg.MQTT.Redacted(), "topics", a.sharedDecoder.Load().Filters())
+	in.post(func() {
+		in.decoder.Lost(in.clock.stamp(time.Now()))
+		in.answer()
+		in.subscribed()
+	})
+	in.log.Info("subscribed to the broker", "brokers", in.cfg.MQTT.Redacted(), "topics", in.sharedDecoder.Load().Filters())
 }
 
 // ClientID is the one that the broker knows; "" = there is no broker.
 func (a *Agent) ClientID() string {
-	if a.broker == nil {
+	if a.intake.broker == nil {
 		return ""
 	}
-	return a.broker.Stats().ClientID
+	return a.intake.broker.Stats().ClientID
 }
 
 // validateSources returns what is wrong with the places that messages come from.
@@ -161,8 +165,8 @@ func (c *Config) mappings() []decode.Mapping {
 	return list
 }
 
-func (a *Agent) sourceNames() (out []string) {
-	for _, s := range a.sources {
+func (in *intake) sourceNames() (out []string) {
+	for _, s := range in.sources {
 		out = append(out, s.Status().Name)
 	}
 	return out

@@ -200,7 +200,7 @@ func (s *stalls) boot(cfg Config) (stop func()) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	a.source, s.a = s.src, a
+	a.intake.source, s.a = s.src, a
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -226,7 +226,7 @@ func (s *stalls) connect(ctx context.Context) {
 		a := s.a
 		a.post(func() { a.linkUp(l) })
 		s.answer(running, l)
-		a.post(func() { a.linkDown(l, errors.New("gone")) })
+		a.post(func() { a.sender.linkDown(l, errors.New("gone")) })
 		select {
 		case <-time.After(time.Second):
 		case <-ctx.Done():
@@ -266,7 +266,7 @@ func (s *stalls) answer(ctx context.Context, l *link) {
 		}
 		if out != nil && ctx.Err() == nil {
 			a := s.a
-			a.post(func() { a.linkMessage(l, out) })
+			a.post(func() { a.sender.linkMessage(l, out) })
 		}
 	}
 }

@@ -110,30 +110,38 @@ func (a *Agent) Status() Status {
 
 func (a *Agent) status() Status {
 	a.look()
-	l, sp, src := &a.loop, a.spool.Stats(), a.source.Status()
-	s := Status{Agent: a.cfg.Agent, Connected: l.link != nil && l.session.Up(), Broker: src.Connected, Epoch: l.session.Epoch(), Applied: l.session.Applied(),
-		Received: l.received, Recovered: l.recovered, Shipped: l.shipped, Rejected: map[string]uint64{}, Dropped: sp.Dropped, Redelivered: src.Repeated,
-		Duplicates: l.session.Duplicates(), Batches: l.batches, Conflicts: l.conflicts, Demoted: l.demoted, SlowDowns: l.slowdowns, SpoolBytes: sp.Bytes + sp.Kept, Syncs: sp.Syncs,
-		DiskWaits: sp.DiskFull, Refusals: l.health.refusals, Restored: l.restored, Missing: l.missing, Again: l.again.left + sp.Again, ClockOffset: l.health.offset.Seconds(), Queue: Queue{Waiting: src.Waiting}, NotReady: a.notReady(src), NoBroker: src.NoBroker, Warnings: a.warnings()}
-	if a.broker != nil {
-		st := a.broker.Stats()
+	sp, src := a.spool.Stats(), a.intake.source.Status()
+	out := &a.sender
+	s := Status{
+		Agent: a.cfg.Agent, Connected: out.link != nil && out.session.Up(), Broker: src.Connected,
+		Epoch: out.session.Epoch(), Applied: out.session.Applied(), Duplicates: out.session.Duplicates(),
+		Received: a.intake.received, Recovered: a.recovered, Shipped: out.shipped, Demoted: a.batcher.demoted,
+		Rejected: map[string]uint64{}, Dropped: sp.Dropped, Redelivered: src.Repeated,
+		Batches: out.batches, Conflicts: out.conflicts, SlowDowns: out.slowdowns, Refusals: out.refusals,
+		Restored: out.restored, Missing: out.missing, Again: out.again.left + sp.Again,
+		SpoolBytes: sp.Bytes + sp.Kept, Syncs: sp.Syncs, DiskWaits: sp.DiskFull,
+		ClockOffset: a.health.offset.Seconds(), Queue: Queue{Waiting: src.Waiting},
+		NotReady: a.notReady(src), NoBroker: src.NoBroker, Warnings: a.warnings(),
+	}
+	if a.intake.broker != nil {
+		st := a.intake.broker.Stats()
 		s.Queue.Retained, s.Queue.Overflow, s.Error, s.Cause = st.Retained, st.Overflow, st.LastError, st.Cause
 	}
-	for _, src := range a.sources {
+	for _, src := range a.intake.sources {
 		s.Sources = append(s.Sources, sourceStatus(src))
 	}
-	for why, n := range a.decoder.Refused() {
+	for why, n := range a.intake.decoder.Refused() {
 		s.Rejected[string(why)] = n
 	}
 	if a.managed != nil {
 		s.Config, s.OnBoard = a.managed.status(wire.PartConfig), a.managed.rules.Status()
 	}
-	s.NewNames = a.decoder.NewNames()
-	s.Streams, s.Faults, s.Clocks = a.decoder.Streams(), a.decoder.Standing(), a.decoder.Clocks()
-	s.Refused, s.Heard = a.decoder.Refusals(), a.decoder.Heard()
+	s.NewNames = a.intake.decoder.NewNames()
+	s.Streams, s.Faults, s.Clocks = a.intake.decoder.Streams(), a.intake.decoder.Standing(), a.intake.decoder.Clocks()
+	s.Refused, s.Heard = a.intake.decoder.Refusals(), a.intake.decoder.Heard()
 	s.InFlight = sp.UnsealedReadings + sp.WaitingReadings
-	if l.intake == intakeBlocked {
-		s.InFlight += uint64(l.group.part.rows)
+	if a.intake.state == intakeBlocked {
+		s.InFlight += uint64(a.intake.group.part.rows)
 	}
 	return s
 }

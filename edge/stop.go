@@ -16,57 +16,50 @@ const (
 
 // drain makes the messages in hand durable, so that they are acknowledged while their source is still connected.
 func (a *Agent) drain(timeout time.Duration) {
-	l := &a.loop
-	a.stopGathering()
+	a.intake.stopGathering()
 	if a.cfg.ParkOnStop { // its broker may not keep them overnight
-		l.gatherer = gatherer{}
-		a.runUntil(func() bool { return l.group == nil && a.source.Status().Waiting == 0 }, time.Second)
+		a.intake.gatherer = gatherer{}
+		a.runUntil(func() bool { return a.intake.group == nil && a.intake.source.Status().Waiting == 0 }, time.Second)
 	}
-	l.closing = true
-	a.runUntil(func() bool { return l.intake != intakeWriting && l.sealing == 0 }, timeout)
+	a.closing = true
+	a.runUntil(func() bool { return a.intake.state != intakeWriting && a.sender.sealing == 0 }, timeout)
 }
 
 // flush sends what lingers and as much of a backlog as time allows. An agent that parks also tries to reconnect.
 func (a *Agent) flush() {
-	l, timeout := &a.loop, flushTimeout
+	timeout := flushTimeout
 	if a.cfg.ParkOnStop {
 		timeout = parkTimeout
 		close(a.up.hurry)
 	}
 	a.heartbeat() // the core withholds no acknowledgement after it
 	a.runUntil(func() bool {
-		if l.link == nil {
-			return !a.cfg.ParkOnStop || l.health.refusal != ""
+		if a.sender.link == nil {
+			return !a.cfg.ParkOnStop || a.sender.refusal != ""
 		}
-		return l.session.Up() && a.undelivered() == 0
+		return a.sender.session.Up() && a.sender.undelivered() == 0
 	}, timeout)
-}
-
-func (a *Agent) undelivered() uint64 {
-	st := a.spool.Stats()
-	return st.UnsealedReadings + st.WaitingReadings + st.Again + a.loop.again.left
 }
 
 // signOff tells the core why the agent goes, and closes the link. An agent that fails does not park.
 func (a *Agent) signOff(sources source.Status, failure error) {
-	l := &a.loop
-	if l.link == nil {
+	if a.sender.link == nil {
 		return
 	}
-	if a.canReport() {
+	if a.sender.canReport() {
 		last := a.diagnosis(sources)
-		if last.Stop, last.Unsent = wire.Stopped, a.undelivered(); failure != nil {
+		if last.Stop, last.Unsent = wire.Stopped, a.sender.undelivered(); failure != nil {
 			last.Problem = failure.Error()
 		} else if a.cfg.ParkOnStop {
 			last.Stop = wire.Parked
 		}
-		if l.intake == intakeBlocked {
-			last.Unsent += uint64(l.group.part.rows)
+		if a.intake.state == intakeBlocked {
+			last.Unsent += uint64(a.intake.group.part.rows)
 		}
-		l.link.send(&last)
+		a.sender.link.send(&last)
 	}
-	l.link.bye()
-	for deadline := time.After(flushTimeout); l.link != nil; {
+	a.sender.link.bye()
+	for deadline := time.After(flushTimeout); a.sender.link != nil; {
 		select {
 		case event := <-a.events:
 			event()

@@ -3,6 +3,7 @@ package edge
 import (
 	"time"
 
+	"signalbox/edge/spool"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
 )
@@ -92,26 +93,31 @@ func (t *tail) since(moment time.Time) (rows int, oldest int64) {
 // demote gives readings back to the disk that are too old to alert, or too many to be kept: they go out beside the live
 // ones, as history, and are counted. It continues to half of the bound: a core that accepts less than arrives would otherwise
 // be sent nothing but readings that are too old when they arrive, and so it gets some that still count.
-func (a *Agent) demote() {
-	t := &a.loop.tail
-	window := a.cfg.LiveWindow + a.cfg.Linger
-	if t.empty() || time.Since(t.parts[0].at) <= window && t.bytes <= a.cfg.LiveBytes {
+func (q *batcher) demote() {
+	t := &q.tail
+	window := q.cfg.LiveWindow + q.cfg.Linger
+	if t.empty() || time.Since(t.parts[0].at) <= window && t.bytes <= q.cfg.LiveBytes {
 		return
 	}
 	n, size := 0, t.bytes
-	for n < len(t.parts) && (time.Since(t.parts[n].at) > window/2 || size > a.cfg.LiveBytes/2) {
+	for n < len(t.parts) && (time.Since(t.parts[n].at) > window/2 || size > q.cfg.LiveBytes/2) {
 		size -= len(t.parts[n].payload)
 		n++
 	}
-	a.loop.demoted += uint64(t.drop(n))
-	a.loop.backlog = true
-	a.tailChanged()
+	q.demoted += uint64(t.drop(n))
+	q.backlog = true
+	q.tailChanged()
 }
 
 // tailChanged keeps what depends on whether the tail is empty.
-func (a *Agent) tailChanged() {
-	if l := &a.loop; l.tail.empty() {
-		l.due = false
-		l.linger.Stop()
+func (q *batcher) tailChanged() {
+	if q.tail.empty() {
+		q.due = false
+		q.linger.Stop()
 	}
+}
+
+func partOf(d *spool.Data) part {
+	return part{number: d.Number, received: d.Received, oldest: d.MinTime, rows: d.Readings,
+		payload: d.Payload, gap: d.Gap}
 }

@@ -21,89 +21,95 @@ type again struct {
 	left    uint64       // readings still to be sent
 }
 
+func (x *again) active() bool { return x.epoch != 0 }
+
+// ready reports whether the next batch to resend has been found.
+func (x *again) ready() bool { return len(x.list) > 0 }
+
 // sendAgain begins a round, when the core lacks something that was acknowledged.
-func (a *Agent) sendAgain(w *wire.Welcome, generation uint64) {
-	l := &a.loop
-	st := a.spool.State()
-	if l.again.epoch == w.Epoch {
+func (s *sender) sendAgain(w *wire.Welcome, generation uint64) {
+	st := s.spool.State()
+	if s.again.epoch == w.Epoch {
 		return
 	}
-	if l.again = (again{}); st.Lacks == 0 {
+	s.again = again{}
+	if st.Lacks == 0 {
 		return
 	}
-	l.again = again{epoch: w.Epoch, search: spool.Search{Had: w.Had, Since: st.Account.Since, Known: map[wire.Hash]bool{}, Waiting: a.spool.Waiting(), Before: a.spool.NextNumber()},
+	s.again = again{epoch: w.Epoch, search: spool.Search{Had: w.Had, Since: st.Account.Since, Known: map[wire.Hash]bool{}, Waiting: s.spool.Waiting(), Before: s.spool.NextNumber()},
 		gap: wire.Gap{Reason: wire.GapRestored, From: max(w.Seen, int64(generation)*1e9), To: w.Clock, Readings: st.Readings - min(st.Readings, w.Readings)}}
-	l.again.left = l.again.gap.Readings // at most
+	s.again.left = s.again.gap.Readings // at most
 	for _, h := range w.Hashes {
-		l.again.search.Known[h.Hash] = true
+		s.again.search.Known[h.Hash] = true
 	}
-	a.lookForLost()
+	s.lookForLost()
 }
 
 // lookForLost reads the spool beside the loop: it may be large, and what is new must not wait.
-func (a *Agent) lookForLost() {
-	x := &a.loop.again
+func (s *sender) lookForLost() {
+	x := &s.again
 	x.looking = true
 	epoch, search, last := x.epoch, x.search, x.last
 	go func() {
-		list, readings, err := a.spool.Lacking(search, last)
-		a.post(func() {
-			if a.loop.again.epoch == epoch {
-				a.foundLost(list, readings, err)
+		list, readings, err := s.spool.Lacking(search, last)
+		s.post(func() {
+			if s.again.epoch == epoch {
+				s.foundLost(list, readings, err)
 			}
 		})
 	}()
 }
 
-func (a *Agent) foundLost(list []spool.Lost, readings uint64, err error) {
-	x := &a.loop.again
+func (s *sender) foundLost(list []spool.Lost, readings uint64, err error) {
+	x := &s.again
 	x.looking, x.list = false, list
 	if err != nil {
-		a.log.Error("acknowledged batches cannot be read; what the core lacks of them is reported as a gap", "error", err)
+		s.log.Error("acknowledged batches cannot be read; what the core lacks of them is reported as a gap", "error", err)
 	}
 	if x.last == nil { // the first look: now it is known what is gone
-		x.left = readings - min(readings, a.spool.Stats().Again)
-		a.log.Warn("the core was restored from data that lacks readings of this agent; those that are still here are sent again", "readings", x.gap.Readings, "here", readings)
-		a.gone(x.gap.Readings - min(x.gap.Readings, readings))
+		x.left = readings - min(readings, s.spool.Stats().Again)
+		s.log.Warn("the core was restored from data that lacks readings of this agent; those that are still here are sent again", "readings", x.gap.Readings, "here", readings)
+		s.gone(x.gap.Readings - min(x.gap.Readings, readings))
 	}
 	if len(list) == 0 {
-		a.loop.again = again{}
-		a.spool.Resent()
+		s.again = again{}
+		s.spool.Resent()
 		return
 	}
 	x.last = &list[len(list)-1]
 }
 
 // gone reports readings that nobody has any more.
-func (a *Agent) gone(readings uint64) {
+func (s *sender) gone(readings uint64) {
 	if readings == 0 {
 		return
 	}
-	g := a.loop.again.gap
+	g := s.again.gap
 	g.Readings = readings
-	a.spool.Missing(g)
-	a.loop.missing += readings
-	a.loop.backlog = true
-	a.log.Warn("readings that the core had acknowledged are gone: it was restored, and they are not kept here any more; agents$gaps names the time", "readings", readings,
+	s.spool.Missing(g)
+	s.missing += readings
+	s.on.gap()
+	s.log.Warn("readings that the core had acknowledged are gone: it was restored, and they are not kept here any more; agents$gaps names the time", "readings", readings,
 		"from", time.Unix(0, g.From).UTC(), "to", time.Unix(0, g.To).UTC())
 }
 
 // sealAgain makes the next one a batch of this epoch. It keeps its first name, by which the core knows it if it has it after all.
-func (a *Agent) sealAgain() {
-	x := &a.loop.again
+func (s *sender) sealAgain() {
+	x := &s.again
 	b := &x.list[0]
-	body, err := a.spool.BodyOf(b)
+	body, err := s.spool.BodyOf(b)
 	if err != nil { // it had to make room for new readings
-		a.gone(uint64(b.Readings))
+		s.gone(uint64(b.Readings))
 	} else {
-		st := a.spool.State()
-		if !a.seal(&spool.Sealed{Epoch: st.Epoch, Seq: st.NextSeq, Hash: b.Hash, Readings: b.Readings, Lane: wire.Backlog, Body: body, Again: b.Name}, b.Readings, nil) {
+		sealed := &spool.Sealed{Hash: b.Hash, Readings: b.Readings, Lane: wire.Backlog, Body: body, Again: b.Name}
+		if s.seal(sealed, nil) != nil {
 			return
 		}
 		x.search.Had.Add(wire.Span{Epoch: b.Name.Epoch, From: b.Name.Seq, To: b.Name.Seq})
 	}
 	x.left -= min(x.left, uint64(b.Readings))
-	if x.list = x.list[1:]; len(x.list) == 0 {
-		a.lookForLost()
+	x.list = x.list[1:]
+	if len(x.list) == 0 {
+		s.lookForLost()
 	}
 }

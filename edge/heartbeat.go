@@ -1,0 +1,59 @@
+package edge
+
+import (
+	"time"
+
+	"signalbox/edge/wire"
+)
+
+// behindAfter is how far behind with its live readings an agent names itself as one with a backlog: results then say that it
+// is missing, and do not wait for it.
+const behindAfter = 10 * time.Second
+
+// maxSkippedBeats keeps an agent with a short heartbeat setting responsive in an idle cluster.
+const maxSkippedBeats = 2
+
+// beat sends a heartbeat, gives up a link that is silent, and moves on what became old.
+func (a *Agent) beat() {
+	a.batcher.demote()
+	a.look()
+	if a.sender.link != nil && a.sender.session.Stalled(a.clock.since()) {
+		a.sender.link.close(errSilent)
+		return
+	}
+	if a.sender.link != nil && !a.sender.link.skipsBeat(min(a.cfg.Heartbeat, mostHeartbeat)) {
+		a.heartbeat()
+	}
+	a.managed.rollOut()
+	a.report()
+}
+
+// skipsBeat reports whether the heartbeat after this one is soon enough.
+func (l *link) skipsBeat(every time.Duration) bool {
+	l.skipped++
+	if l.skipped > maxSkippedBeats || time.Duration(l.skipped+1)*every > l.idle {
+		l.skipped = 0
+	}
+	return l.skipped > 0
+}
+
+// heartbeat reports progress and counters, if there is a link.
+func (a *Agent) heartbeat() {
+	if a.sender.link == nil || !a.sender.session.Up() {
+		return
+	}
+	st := a.spool.Stats()
+	dropped := uint64(0)
+	for _, n := range st.Dropped {
+		dropped += n
+	}
+	hb := &wire.Heartbeat{Epoch: a.sender.session.Epoch(), Sent: a.spool.State().NextSeq - 1,
+		Received: a.intake.received, Rejected: a.intake.rejected, Dropped: dropped,
+		Spool: uint8(min(100, 100*st.Bytes/a.cfg.Spool.QuotaBytes)), Clocks: a.intake.decoder.Clocks()}
+	hb.Frontiers, hb.Others = a.batcher.certify(nil, true, a.intake.silence(time.Now()))
+	hb.Live, hb.Backlog = a.batcher.queues(&st)
+	if since := a.health.noSource; hb.Backlog.Readings == 0 && !since.IsZero() {
+		hb.Backlog = wire.NoSource(a.clock.stamp(since))
+	}
+	a.sender.link.send(hb)
+}

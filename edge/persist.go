@@ -1,0 +1,106 @@
+package edge
+
+import (
+	"errors"
+	"time"
+
+	"signalbox/edge/session"
+	"signalbox/edge/source"
+	"signalbox/edge/spool"
+	"signalbox/edge/wire"
+)
+
+// persist makes a group durable without sealing it.
+func (in *intake) persist(g *group) {
+	if g.part.payload == nil {
+		if err := in.encode(g); err != nil {
+			in.tooLarge(g, err)
+			return
+		}
+	}
+	in.writing(g)
+	g.part.received = in.clock.stamp(g.part.at)
+	in.clock.wrote(g.part.number, g.part.at)
+	space := in.spool.Space()
+	data := spool.Data{Readings: g.part.rows, Received: g.part.received, MinTime: g.part.oldest, Payload: g.part.payload}
+	if len(g.rest) == 0 && len(g.msgs) > 0 { // with the last record of a group that needs several
+		data.Positions = in.positions(g.msgs)
+		data.Before = func(number uint64) { in.source.Receipt(g.msgs, source.Place{Number: number}) }
+	}
+	err := in.spool.Append(data,
+		func(number uint64, err error) { in.post(func() { in.persisted(g, number, err) }) })
+	switch {
+	case err == nil:
+	case errors.Is(err, spool.ErrDropped): // the declared policy: counted, reported as a gap, acknowledged
+		in.finishRecord(g)
+	case errors.Is(err, spool.ErrFull): // not acknowledged: the broker keeps what follows
+		in.state, in.space = intakeBlocked, space
+	case errors.Is(err, spool.ErrTooLarge) && in.halve(g):
+		in.persist(g)
+	case errors.Is(err, spool.ErrTooLarge):
+		in.tooLarge(g, err)
+	default:
+		in.failed = err
+	}
+}
+
+// writing notes that a group is on its way to the disk. Its record gets the spool's next number, or a later one.
+func (in *intake) writing(g *group) {
+	in.state, in.group = intakeWriting, g
+	in.began = time.Now()
+	g.part.number = in.spool.NextNumber()
+}
+
+// persisted adds a durable record to the tail.
+func (in *intake) persisted(g *group, number uint64, err error) {
+	if err != nil {
+		in.failed = err
+		return
+	}
+	g.part.number = number
+	in.batcher.add(g.part, in.gatherer.held)
+	in.finishRecord(g)
+}
+
+// finishRecord continues with the rest of a group, or acknowledges it to the broker.
+func (in *intake) finishRecord(g *group) {
+	in.durable(g.part.payload, g.part.rows)
+	if len(g.rest) > 0 {
+		g.part = part{at: g.part.at, oldest: g.part.oldest, rows: rowsOf(g.rest)}
+		g.batches, g.rest = g.rest, nil
+		in.persist(g)
+		return
+	}
+	in.finishGroup(g)
+}
+
+func (in *intake) finishGroup(g *group) {
+	in.state, in.group = intakeOpen, nil
+	if len(g.msgs) > 0 {
+		in.source.Ack(g.msgs)
+	}
+}
+
+// retry writes a group that had found no room in the spool.
+func (in *intake) retry() {
+	if in.state == intakeBlocked && !in.closing { // its source could no longer hear the acknowledgement
+		in.persist(in.group)
+	}
+}
+
+// sealGroup seals a fresh group: one fsync makes its readings durable and the batch final.
+func (in *intake) sealGroup(g *group) bool {
+	fs, err := pack(&in.encoder, g.batches)
+	if err != nil {
+		return false // more than one batch: by way of the disk
+	}
+	in.writing(g)
+	s := &spool.Sealed{Readings: g.part.rows, Positions: in.positions(g.msgs)}
+	s.Before = func() { in.source.Receipt(g.msgs, source.Place{Epoch: s.Epoch, Seq: s.Seq}) }
+	body := wire.Batch{Lane: wire.Live, Received: g.part.received, Frames: fs}
+	body.Frontiers, _ = in.batcher.certify(g, false, session.Silence{})
+	return in.batcher.sealBatch(body, s, func() {
+		in.durable(s.Body, s.Readings)
+		in.finishGroup(g)
+	})
+}

@@ -1,0 +1,349 @@
+package edge
+
+import (
+	"errors"
+	"time"
+
+	"signalbox/edge/session"
+	"signalbox/edge/spool"
+	"signalbox/edge/wire"
+)
+
+// sender owns the conversation with the core, and each batch from its sealing to its acknowledgement.
+type sender struct {
+	*env
+	on senderEvents
+
+	session *session.Session
+	link    *link // nil = no connection
+	coder   *wire.Coder
+	resume  *time.Timer              // ends a pause that the core has asked for
+	bodies  map[uint64]*spool.Sealed // sealed and not acknowledged, by sequence
+	sealing int                      // batches on their way to the disk
+	began   time.Time                // when the first of them began to be written
+	full    bool                     // the spool took no sealed batch: none is tried until there is space
+	again   again                    // what a restored core lacks
+
+	linkError  string // why there is no link
+	refusal    string // of the core, "" = none
+	conflicted bool   // since the last epoch: numbers of this spool may name other batches in the core
+	unsealed   uint64 // readings that the spool held unsealed when it was opened
+	restored   uint64 // readings of an old image that were unsent in it and may have been sent since
+	missing    uint64 // readings that the core had acknowledged, and that nobody has since it was restored
+
+	shipped, batches, conflicts, slowdowns, refusals uint64
+}
+
+// senderEvents is what the rest of the agent hears from the sender.
+type senderEvents struct {
+	time  func(*wire.Welcome) // the core has told its time
+	ready func()              // the session is up
+	chunk func(*wire.Chunk)
+	gap   func() // the spool has a new gap record to deliver
+	hurry func() // a stopping agent needs its acknowledgements at once
+}
+
+// open continues the session that the spool holds.
+func (s *sender) open(version string) (err error) {
+	if w := s.spool.Waiting(); len(w) > wire.MaxInFlight { // none is sealed while so many wait: the core has the rest
+		last := w[len(w)-wire.MaxInFlight-1]
+		s.shipped = uint64(s.spool.Acked(last.Epoch, last.Seq))
+	}
+	s.bodies = map[uint64]*spool.Sealed{}
+	s.resume = stoppedTimer()
+	s.unsealed = s.spool.Stats().UnsealedReadings
+	st := s.spool.State()
+	cfg := session.Config{Agent: s.cfg.Agent, Install: st.Install, Session: random(), Version: version,
+		Generation: st.Generation}
+	s.session = session.New(cfg, st.Epoch, st.NextSeq, st.Applied, s.waiting())
+	s.coder, err = wire.NewCoder()
+	return err
+}
+
+// reconnect ends the connection, if there is one.
+func (s *sender) reconnect(why error) {
+	if s.link != nil {
+		s.link.close(why)
+	}
+}
+
+func (s *sender) linkUp(l *link) {
+	s.link, s.clock.asked = l, time.Now()
+	l.send(s.session.Connect(s.clock.since()))
+}
+
+func (s *sender) linkDown(l *link, err error) {
+	if l != nil && s.link == l {
+		s.link = nil
+		s.session.Disconnect()
+	}
+	if err != nil && !errors.Is(err, errRefused) {
+		s.linkError = err.Error()
+	}
+	if err != nil && !s.closing && !errors.Is(err, errRelink) {
+		s.log.Warn("no link to the core; readings wait in the spool, the next attempt follows", "error", err)
+	}
+}
+
+// linkMessage gives a message of the core to the session and does what follows from it.
+func (s *sender) linkMessage(from *link, m wire.Message) {
+	if s.link != from {
+		return // of a connection that was given up
+	}
+	switch m := m.(type) {
+	case *wire.Chunk:
+		s.on.chunk(m)
+		return
+	case *wire.SlowDown:
+		s.slowdowns++
+	case *wire.Ack:
+		from.pacer.Acked(m.Applied, s.clock.since())
+	case *wire.Idle:
+		from.idle = time.Duration(m.Heartbeat)
+	}
+	if w, ok := m.(*wire.Welcome); ok && s.clock.askAgain(w.Clock) {
+		from.close(errors.New("edge: this device's clock is wrong, and the handshake was too slow to take the core's time"))
+		return
+	}
+	fx, err := s.session.Handle(m, s.clock.since())
+	switch {
+	case err != nil:
+		from.close(err)
+		return
+	case fx.Redirect != "":
+		from.redirectTo(fx.Redirect)
+		return
+	case fx.Refused:
+		s.refusal, s.refusals = fx.Close, s.refusals+1
+		s.log.Error("the core refuses this agent; the next attempt follows in a while", "reason", fx.Close)
+		from.close(errRefused)
+		return
+	case fx.Close != "":
+		s.log.Warn("the core closes the link", "reason", fx.Close)
+		s.linkError = fx.Close
+		from.close(errGoodbye)
+		return
+	case fx.Conflict != "":
+		s.conflict(from, fx.Conflict)
+		return
+	}
+	if fx.Acked {
+		s.acked(fx.Applied)
+	}
+	if w, ok := m.(*wire.Welcome); ok {
+		s.welcomed(from, w, fx.Grant)
+	}
+	if now := s.clock.since(); s.session.Paused(now) != 0 {
+		s.resume.Reset(time.Duration(s.session.Paused(now) - now))
+	}
+}
+
+// welcomed follows the cluster that has answered. grant is nil if the epoch stays.
+func (s *sender) welcomed(from *link, w *wire.Welcome, grant *session.Grant) {
+	s.refusal, s.linkError = "", ""
+	if w.Clock != 0 {
+		s.on.time(w)
+	}
+	if w.Leader != "" {
+		from.prefer(w.Leader)
+	}
+	followed := s.spool.State().Generation
+	s.spool.Follow(w.Generation)
+	s.missing = max(s.missing, w.Missing)
+	if grant != nil {
+		s.grant(from, grant, s.account(w, followed), func() { s.sendAgain(w, followed) })
+		return
+	}
+	if err := s.spool.SetAccount(s.account(w, followed)); err != nil {
+		s.failed = err
+		return
+	}
+	s.sendAgain(w, followed)
+	s.on.ready()
+}
+
+func (s *sender) acked(applied uint64) {
+	s.shipped += uint64(s.spool.Acked(s.session.Epoch(), applied))
+	for seq := range s.bodies {
+		if seq <= applied {
+			delete(s.bodies, seq)
+		}
+	}
+}
+
+// account says under which name the core counts this spool. An agent with a new name is new to the core, which has what was acknowledged
+// under the former one. But a core that was restored from a backup older than the name, or begins anew, may lack it.
+func (s *sender) account(w *wire.Welcome, followed uint64) spool.Account {
+	st := s.spool.State()
+	now := st.Account
+	same := now.Name == s.cfg.Agent
+	if now.Name == "" { // older programs noted no name: the core knows the last batch that it acknowledged, or it was under another one
+		same = st.Applied == 0 || w.Had.Has(wire.Name{Epoch: st.Epoch, Seq: st.Applied})
+	}
+	known := w.Had.Before != 0 || len(w.Had.Spans) > 0 || w.Seen != 0 && w.Seen < int64(w.Generation)*1e9 // before it was restored
+	switch now.Name = s.cfg.Agent; {
+	case w.Generation > followed && !(same && known):
+		now.Since, now.Former = 0, 0
+	case !same:
+		now.Since, now.Former = w.Epoch, now.Former+int64(st.Readings)-int64(w.Readings)
+	}
+	return now
+}
+
+// grant makes a new epoch durable before anything is sent in it; then is called when it is.
+func (s *sender) grant(from *link, g *session.Grant, account spool.Account, then func()) {
+	old := s.spool.State().Account
+	renamed := account.Since != old.Since && account.Since != 0
+	if renamed {
+		s.log.Info("this agent has a new name; what was acknowledged under the former one is not sent again", "agent", account.Name, "former", old.Name)
+	}
+	grant := spool.Grant{Epoch: g.Epoch, Applied: g.Applied, Readings: g.Readings, Known: g.Known, Had: g.Had, Image: g.Contradicts || s.conflicted || renamed}
+	if account.Since == 0 {
+		grant.Former = old.Former
+	}
+	if g.Restored {
+		s.restoredImage(&grant)
+	}
+	before := s.spool.Stats().AckedReadings
+	err := s.spool.SetEpoch(grant, func(err error) {
+		s.post(func() {
+			if err == nil {
+				err = s.spool.SetAccount(account)
+			}
+			if err != nil {
+				s.failed = err
+				return
+			}
+			if s.link != from {
+				return // asked again on the next connection
+			}
+			s.conflicted = false
+			s.session.Granted(g, s.spool.State().NextSeq, s.waiting())
+			then()
+			s.on.ready()
+			s.log.Info("new epoch", "epoch", g.Epoch, "waiting", s.session.Waiting())
+		})
+	})
+	if err != nil {
+		s.failed = err
+		return
+	}
+	s.shipped += s.spool.Stats().AckedReadings - before // the core had them all along
+}
+
+// restoredImage counts what may be sent twice: readings that the image held unsealed and that were sealed after it was taken. They are
+// sent: of a copy that lives beside its original they are new, and nothing that was acknowledged is lost. DEDUP BY in the query counts them once.
+func (s *sender) restoredImage(g *spool.Grant) {
+	n := s.unsealed
+	for _, b := range s.spool.Waiting() {
+		if !g.Has(b) {
+			n += uint64(b.Readings)
+		}
+	}
+	s.restored += n
+	s.unsealed = 0
+	if n > 0 {
+		s.log.Warn("this spool is an old image or a copy: the core has more of it than it knows itself. What it held unsent may have been sent before",
+			"agent", s.cfg.Agent, "readings", n, "what to do", "DEDUP BY in the query counts them once; a copy needs a name of its own")
+	}
+}
+
+// conflict: the core knows another batch under one of our sequences. This spool is a
+// restored image or a clone; as a new install it gets an epoch of its own.
+func (s *sender) conflict(from *link, reason string) {
+	s.conflicts, s.conflicted = s.conflicts+1, true
+	s.log.Warn("conflict: this agent becomes a new install; is there another device of this name, or was an old image restored?", "agent", s.cfg.Agent, "reason", reason)
+	id := random()
+	if err := s.spool.SetInstall(id); err != nil {
+		s.failed = err
+		return
+	}
+	s.session.Renew(id)
+	from.close(errConflict)
+}
+
+// sendBatches sends what the session allows.
+func (s *sender) sendBatches() {
+	for s.link != nil {
+		it, ok := s.session.Next(s.clock.since())
+		if !ok {
+			return
+		}
+		b := s.bodies[it.Seq]
+		body, err := s.spool.Body(b)
+		if err != nil {
+			s.failed = err
+			return
+		}
+		msg := s.link.compactor.Pack(s.coder, b.Epoch, b.Seq, b.Hash, body)
+		msg.First = b.First()
+		s.link.send(msg)
+		s.link.pacer.Sent(it, s.clock.since())
+		s.link.idle = 0
+	}
+}
+
+// waiting rebuilds what the session has to know of the spool's sealed batches.
+func (s *sender) waiting() []session.Item {
+	clear(s.bodies)
+	var items []session.Item
+	for _, b := range s.spool.Waiting() {
+		s.bodies[b.Seq] = b
+		items = append(items, session.Item{Seq: b.Seq, Hash: b.Hash, Lane: b.Lane})
+	}
+	return items
+}
+
+// canSeal reports whether a batch that is sealed now could be sent at once.
+func (s *sender) canSeal() bool { return s.session.CanSeal(s.clock.since(), s.sealing) }
+
+func (s *sender) canReport() bool {
+	return s.link != nil && s.link.fleet && s.session.Up()
+}
+
+func (s *sender) undelivered() uint64 {
+	st := s.spool.Stats()
+	return st.UnsealedReadings + st.WaitingReadings + st.Again + s.again.left
+}
+
+// seal numbers a batch and writes it to the spool. Then it is sent, and durable is called unless it is nil.
+func (s *sender) seal(b *spool.Sealed, durable func()) error {
+	st, space := s.spool.State(), s.spool.Space()
+	b.Epoch, b.Seq = st.Epoch, st.NextSeq
+	fresh := 0 // readings that are in no record yet
+	if len(b.Consumes) == 0 {
+		fresh = b.Readings
+	}
+	err := s.spool.Seal(b, fresh, func(err error) { s.post(func() { s.sealed(b, durable, err) }) })
+	switch {
+	case err == nil:
+		if s.sealing == 0 {
+			s.began = time.Now()
+		}
+		s.sealing++
+	case errors.Is(err, spool.ErrFull):
+		s.space, s.full = space, true
+	case !errors.Is(err, spool.ErrGone):
+		s.failed = err
+	}
+	return err
+}
+
+func (s *sender) sealed(b *spool.Sealed, durable func(), err error) {
+	s.sealing--
+	if err != nil {
+		s.failed = err
+		return
+	}
+	s.batches++
+	s.bodies[b.Seq] = b
+	s.session.Sealed(session.Item{Seq: b.Seq, Hash: b.Hash, Lane: b.Lane})
+	s.began = time.Now() // of the next one
+	s.sendBatches()
+	if s.closing {
+		s.on.hurry()
+	}
+	if durable != nil {
+		durable()
+	}
+}
