@@ -49,6 +49,20 @@ const (
 	FeatureRevisedReaders Feature = 4
 	// FeatureOptionalHealthColumns resolves a column name to a joined table before a column that $health has gained.
 	FeatureOptionalHealthColumns Feature = 4
+	// FeatureBoundedWaiting leaves agents that lag, or may not write a stream, out of its watermark, and says why.
+	FeatureBoundedWaiting Feature = 4
+	// FeatureStuckClocks lets readings that keep repeating an old timestamp change alerts.
+	FeatureStuckClocks Feature = 4
+	// FeatureParking parks agents without a sign-off: by command, or by the parked_when option of a stream.
+	FeatureParking Feature = 4
+	// FeatureDeviceFinality makes rows per device final by that device's agents, and paces other final rows.
+	FeatureDeviceFinality Feature = 4
+	// FeatureChainedWatermarks passes watermarks through tables of sessions and joins.
+	FeatureChainedWatermarks Feature = 4
+	// FeatureIncrementalUpdates limits the work on closed windows, views and rules to the rows that changed.
+	FeatureIncrementalUpdates Feature = 4
+	// FeatureLaggingDeltas stores changes to the set of lagging agents in history, instead of the whole set.
+	FeatureLaggingDeltas Feature = 4
 )
 
 // At reports whether the feature is enabled at a feature level.
