@@ -38,6 +38,7 @@ type rulePipe struct {
 	streams     []*relation // from which the readings come, also through tables
 	noDataAfter int64       // see sources
 	leftOut     int64       // see sources
+	windowed    bool        // it reads windows, whose revisions repeat an old time
 	quota
 }
 
@@ -270,6 +271,8 @@ func (a *alerting) observe(rule int, r *relation, b stream.Batch, replayed bool)
 		how.Agent = func(i int) string { return b.Agent(int(from[i])) }
 	}
 	a.explainDelay(rule, r, &how)
+	// A rule that only watches for silence must go on seeing a repeated stale reading as silence.
+	how.StuckClocks = FeatureStuckClocks.At(e.level) && p.Expr != "" && !p.windowed
 	if e.clock != 0 {
 		how.Future = clockSet
 	}
@@ -329,6 +332,9 @@ func (a *alerting) sources(rule int) *rulePipe {
 	}
 	p.sourcesOf, p.noDataAfter, p.leftOut = a.e.cat, defaultNoDataAfter, 0
 	p.streams = a.e.cat.streams(p.Sources, nil)
+	p.windowed = slices.ContainsFunc(a.e.cat.Dependencies(p.Reads), func(r *ddl.Relation) bool {
+		return r.Kind == ddl.KindStreaming && rowsApart(r.Query.Root) > 0
+	})
 	for _, name := range p.Sources {
 		r := a.e.cat.find(name)
 		if r == nil || r.Kind != ddl.KindStreaming {

@@ -17,6 +17,7 @@ type Observation struct {
 	MaxAge      int64 // readings older than Tick - MaxAge are history; 0 = no bound
 	Replayed    bool  // backlog: all of them are history
 	NoDataAfter int64 // an alert ends that long after the last reading of its key; 0 = never
+	StuckClocks bool  // live rows that keep repeating an old time count as of Tick
 
 	// Agent says who sent row i; nil = nobody knows, as of the rows of a table.
 	Agent func(i int) string
@@ -28,6 +29,14 @@ type Observation struct {
 	// Reading appends the reading behind row i, for Reevaluate; nil = it is not wanted again.
 	Reading func(dst []byte, i int) []byte
 	Needed  bool // the rule judges by it as time passes: MaxKeptBytes is for the others
+}
+
+// clockError notes a live reading with the old time t, and returns how far its clock is behind; 0 = not proven.
+func (o *Observation) clockError(l *lag, t int64) int64 {
+	if o.StuckClocks {
+		return l.seeStuck(o.Tick-t, o.Tick)
+	}
+	return l.see(o.Tick-t, o.Tick)
 }
 
 // view is a batch with the columns that a rule needs.
@@ -112,7 +121,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		key, t := &r.keys[k], v.time.I64[i]
 		waited := (obs.Replayed || t < oldest) && obs.Timely != nil && t >= key.decided && obs.Timely(t)
 		if t < oldest && !obs.Replayed {
-			if by := key.lag.see(obs.Tick-t, obs.Tick); by > 0 {
+			if by := obs.clockError(&key.lag, t); by > 0 {
 				if t += by; sender != "" { // else it is a row of a window, which is always old
 					s.stats.Behind++
 				}
