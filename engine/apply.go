@@ -31,7 +31,8 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 	e.clock = in.Clock
 	e.ended = e.ended || in.End
 	e.counters.Entries++
-	e.out = Output{Changes: e.out.Changes[:0], Late: e.out.Late[:0], Partly: e.out.Partly[:0], Revised: e.out.Revised[:0], Rejected: e.out.Rejected[:0]}
+	e.out = Output{Changes: e.out.Changes[:0], Late: e.out.Late[:0], Partly: e.out.Partly[:0],
+		Revised: e.out.Revised[:0], Rejected: e.out.Rejected[:0], Parking: e.out.Parking[:0]}
 	e.working.Store(nil)
 	e.advance(in)
 	e.batches = e.batches[:0]
@@ -45,6 +46,7 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 		}
 	}
 	e.merge()
+	e.judgeParking()
 	for _, r := range e.cat.list {
 		if r.Kind == ddl.KindStreaming {
 			if err := e.run(r, in); err != nil {

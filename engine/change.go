@@ -47,7 +47,8 @@ func (e *Engine) declared() *ddl.State {
 		p := &e.alerts.pipes[i]
 		p.Suspended = p.hint()
 	}
-	s := &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Level: &e.level, Now: e.tick,
+	s := &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Parking: FeatureParking.At(e.level),
+		Level: &e.level, Now: e.tick,
 		NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
 	if FeatureOptionalHealthColumns.At(e.level) {
 		s.HealthColumns = len(HealthSchema.Fields)

@@ -15,6 +15,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/engine/usage"
@@ -109,6 +110,7 @@ type Output struct {
 	Revised  []Refused // revisions of rows of another table that came too late to count
 	Rejected []Refused
 	Alerts   []alert.Transition
+	Parking  []ParkingVerdict
 	Applied  int // rows accepted by their stream
 }
 
@@ -135,6 +137,7 @@ type Engine struct {
 	alerts   *alerting
 	sources  []stream.Source
 	batches  []accepted
+	parking  expr.Context
 
 	minTime, maxTime int64 // of the batch that was just checked, when ranged
 	ranged           bool

@@ -1,5 +1,53 @@
 package engine
 
+import (
+	"signalbox/engine/ddl"
+	"signalbox/engine/text"
+)
+
+// ParkingVerdict is what the parked_when option of a stream says about a reading.
+type ParkingVerdict struct {
+	Agent, Stream string
+	Condition     uint64 // see ddl.Condition.ID
+	Time          int64  // of the reading, µs
+	Parked        bool
+}
+
+// ParksBy reports whether a stream still has the condition of a ParkingVerdict.
+func (e *Engine) ParksBy(stream string, condition uint64) bool {
+	r := e.cat.find(stream)
+	return r != nil && r.ParkedWhen.ID == condition
+}
+
+// judgeParking evaluates parked_when on the readings of an entry. NULL is no verdict, so that a reading without a
+// position or an ignition field leaves the previous one in force.
+func (e *Engine) judgeParking() {
+	for i := range e.batches {
+		r, b := e.batches[i].rel, &e.batches[i].b
+		if r.ParkedWhen.Expr == nil || b.Origin.Agent == "" || e.past {
+			continue
+		}
+		e.parking.Reset()
+		parked := r.ParkedWhen.Expr.Eval(&e.parking, b.Rows, b.Sel)
+		for _, failure := range e.parking.Errors {
+			row := int(failure.Row)
+			origin, _, ordinal := b.From(row)
+			e.reject(r, Refused{Stream: r.Name, Query: ddl.ParkedWhen, Reason: "expression", Origin: origin,
+				Ordinal: ordinal, Detail: failure.Err.Error(), Row: text.RowJSON(r.Schema, b.Rows.Row(row))})
+		}
+		for row := range b.Count() {
+			if b.Sel != nil {
+				row = int(b.Sel[row])
+			}
+			if parked.IsNull(row) || e.parking.Failed(int32(row)) {
+				continue
+			}
+			e.out.Parking = append(e.out.Parking, ParkingVerdict{Agent: b.Agent(row), Stream: r.Name,
+				Condition: r.ParkedWhen.ID, Time: timeAt(b.Rows, r.Schema.Time, row), Parked: parked.I64[row] != 0})
+		}
+	}
+}
+
 // ParkAgent says that an agent's devices are switched off, so that their silence raises no alert.
 func (e *Engine) ParkAgent(agent string) {
 	e.mu.Lock()

@@ -64,7 +64,8 @@ func programOf(c *ddl.Catalog, loaded []tableRows) (p Program) {
 		}
 	}
 	for _, r := range c.Dependencies(reads) {
-		if p.sql += r.Text + "\n;\n"; r.Kind != ddl.KindStatic {
+		p.sql += r.OnBoardText() + "\n;\n"
+		if r.Kind != ddl.KindStatic {
 			continue
 		}
 		rows := r.Rows

@@ -37,8 +37,9 @@ type Relation struct {
 	Set    string // who declared it, see Change.Set
 	Keys
 
-	Senders *Senders // of a stream, nil = all agents
-	Newest  int64    // of a stream: the latest event time accepted, 0 = none
+	Senders    *Senders  // of a stream, nil = all agents
+	ParkedWhen Condition // of a stream
+	Newest     int64     // of a stream: the latest event time accepted, 0 = none
 
 	Rows    *column.Batch // of a static table
 	Version uint64        // of a static table's rows, as the caller counts; of a streaming table's query

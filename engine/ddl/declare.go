@@ -105,8 +105,13 @@ func (s *State) stream(st *sql.CreateStream) (*Relation, error) {
 			if r.Options.Retention, err = s.retention(o); err != nil {
 				return nil, err
 			}
+		case ParkedWhen:
+			r.ParkedWhen, err = s.parkedWhen(o, r)
+			if err != nil {
+				return nil, err
+			}
 		default:
-			return nil, unknownOption(o, "time", "agents", "key", "retention")
+			return nil, unknownOption(o, "time", "agents", "key", "retention", ParkedWhen)
 		}
 	}
 	return r, nil

@@ -21,6 +21,7 @@ type State struct {
 	Level     *int   // the feature level; queries follow it when it rises
 	Now       int64  // µs: what 'now' means in a query that is new
 	NullTimes bool   // rows without event time are kept
+	Parking   bool   // streams may have the option ParkedWhen
 	Lateness  int64  // µs: the allowed_lateness of streaming tables that do not say one and may have one
 
 	// HealthColumns is how many columns of HealthStream can make a name in a rule ambiguous; 0 = all.
@@ -287,6 +288,9 @@ func (p *planner) plain(old *Relation, st sql.Statement) (*Relation, []error) {
 	}
 	if !slices.Equal(old.Entity, r.Entity) {
 		changed = append(changed, "its key is "+cmp.Or(strings.Join(r.Entity, ", "), "not declared"))
+	}
+	if old.ParkedWhen.ID != r.ParkedWhen.ID {
+		changed = append(changed, "when its agents count as parked")
 	}
 	if old.Senders.String() != r.Senders.String() {
 		changed = append(changed, "which agents may send it")

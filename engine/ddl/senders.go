@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"slices"
 	"strings"
 
 	"signalbox/engine/column"
@@ -75,6 +76,39 @@ func (s *Senders) Reads(column int) bool {
 		}
 	}
 	return false
+}
+
+// Always reports whether an agent may send any row.
+func (s *Senders) Always(agent string) bool {
+	return slices.ContainsFunc(s.names, func(x sender) bool {
+		return !slices.ContainsFunc(x.parts, func(p senderPart) bool { return p.column >= 0 }) && x.is(agent, nil, 0)
+	})
+}
+
+// Possible reports whether an agent's name fits the option for some values of its columns.
+func (s *Senders) Possible(agent string) bool {
+	return slices.ContainsFunc(s.names, func(x sender) bool { return x.fits(agent) })
+}
+
+func (x *sender) fits(agent string) bool {
+	for i, p := range x.parts {
+		found := true
+		switch {
+		case i == len(x.parts)-1 && p.column >= 0:
+			return true
+		case p.column >= 0:
+		case i == 0:
+			agent, found = strings.CutPrefix(agent, p.text)
+		case i == len(x.parts)-1 && !x.open:
+			return strings.HasSuffix(agent, p.text)
+		default:
+			_, agent, found = strings.Cut(agent, p.text)
+		}
+		if !found {
+			return false
+		}
+	}
+	return agent == "" || x.open
 }
 
 // May reports whether an agent may send a row.

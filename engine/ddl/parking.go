@@ -1,0 +1,80 @@
+package ddl
+
+import (
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"signalbox/engine/analyze"
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+)
+
+// ParkedWhen is the option of a stream under which an agent's silence counts as parked.
+const ParkedWhen = "parked_when"
+
+// Condition is a predicate on one reading. The zero value is none.
+type Condition struct {
+	Expr expr.Expr // over the columns of the stream
+	ID   uint64    // a hash of its text
+}
+
+func (s *State) parkedWhen(o sql.Option, r *Relation) (Condition, error) {
+	invalid := func(why any) (Condition, error) {
+		return Condition{}, Errorf(o.ValuePos, "INVALID_OPTION",
+			"%s must be a condition on the columns of one reading, such as 'NOT ignition': %v", ParkedWhen, why)
+	}
+	if !s.Parking {
+		return Condition{}, Errorf(o.Pos, "UNSUPPORTED_FEATURE",
+			"%s needs this release on all nodes; signalbox status lists their versions", ParkedWhen)
+	}
+	if _, err := sql.ParseExpr(o.Value); err != nil {
+		return invalid(unplaced(err))
+	}
+	st, err := sql.ParseSelect("SELECT (" + o.Value + "\n) AS parked FROM STREAM " + sql.QuoteName(r.Name))
+	if err != nil {
+		return invalid(unplaced(err))
+	}
+	var known Catalog
+	known.Add(r)
+	q, err := analyze.Query(st, &known, analyze.Options{Live: true, Level: s.Level})
+	if err != nil {
+		return invalid(unplaced(err))
+	}
+	project, simple := q.Root.(*plan.Project)
+	if simple {
+		_, simple = project.Input.(*plan.Scan)
+	}
+	switch {
+	case !simple || q.Clock != nil:
+		return invalid("it cannot use aggregates, OVER, subqueries or now()")
+	case project.Exprs[0].Type().Kind != column.Boolean:
+		return invalid("its type is " + project.Exprs[0].Type().String())
+	}
+	return Condition{Expr: project.Exprs[0], ID: xxh3.HashString(o.Value)}, nil
+}
+
+// OnBoardText is the declaration that agents get. It lacks parked_when, which those of release 0.3.0 would refuse.
+func (r *Relation) OnBoardText() string {
+	if r.ParkedWhen.Expr == nil {
+		return r.Text
+	}
+	st, _ := r.statement() // it was parsed when the stream was declared
+	var options []string
+	for _, o := range st.(*sql.CreateStream).Options {
+		if o.Key != ParkedWhen {
+			options = append(options, o.Key+" "+sql.QuoteString(o.Value))
+		}
+	}
+	columns := lists.Map(r.Schema.Fields, func(f column.Field) string {
+		return sql.QuoteName(f.Name) + " " + f.Type.String()
+	})
+	text := "CREATE STREAM " + sql.QuoteName(r.Name) + " (" + strings.Join(columns, ", ") + ")"
+	if len(options) > 0 {
+		text += " OPTIONS (" + strings.Join(options, ", ") + ")"
+	}
+	return text
+}

@@ -1,0 +1,53 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+)
+
+// Senders returns the agents option of a stream; nil = it has none.
+func (e *Engine) Senders(stream string) *ddl.Senders {
+	if r := e.cat.find(stream); r != nil {
+		return r.Senders
+	}
+	return nil
+}
+
+// Admits reports whether an agent may write a stream. If that depends on a column, one of its readings must prove it.
+func (e *Engine) Admits(stream, agent string, readings []StreamBatch) bool {
+	r := e.cat.find(stream)
+	if r == nil || r.Senders == nil {
+		return !strings.EqualFold(stream, ddl.HealthStream)
+	}
+	return r.Senders.Always(agent) || slices.ContainsFunc(readings, func(b StreamBatch) bool {
+		return strings.EqualFold(b.Stream, stream) && r.admitsAny(agent, b.Rows)
+	})
+}
+
+func (r *relation) admitsAny(agent string, sent *column.Batch) bool {
+	rows := &column.Batch{Cols: make([]*column.Column, len(r.Schema.Fields))}
+	for i, f := range r.Schema.Fields {
+		if !r.Senders.Reads(i) {
+			continue
+		}
+		rows.Cols[i] = nullColumn(f.Type, sent.Len)
+		at := ddl.Ordinal(sent.Schema, f.Name)
+		if at < 0 || sent.Cols[at] == nil {
+			continue
+		}
+		for row := range sent.Len {
+			if value, ok := ddl.Widen(sent.Cols[at].Type, f.Type, sent.Cols[at].Datum(row)); ok {
+				rows.Cols[i].Set(row, value)
+			}
+		}
+	}
+	for row := range sent.Len {
+		if r.Senders.May(agent, rows, row) {
+			return true
+		}
+	}
+	return false
+}
