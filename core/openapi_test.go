@@ -184,6 +184,7 @@ func (d *described) dataRoutes() {
 	d.post("/v1/backup", "")
 	d.post("/v1/cluster", `{"do": "transfer", "node": "n0"}`)
 	d.post("/v1/retire", `{"stream": "bus", "key": {"bus": "bus1"}}`)
+	d.post("/v1/agents/park", `{"agent": "bus1"}`)
 	d.post("/v1/agents/retire", `{"agent": "bus1"}`)
 	d.post("/v1/refresh", `{"table": "vehicle_positions"}`)
 	d.post("/v1/import", `{"do": "plan", "stream": "bus", "from": 1}`)

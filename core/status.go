@@ -34,6 +34,7 @@ func (n *Node) status(p *parts) api.Status {
 		out.Notices = n.opts.Notices()
 	}
 	out.Notices = append(out.Notices, p.alertNotices(time.Now())...)
+	out.Notices = append(out.Notices, s.DelayNotices()...)
 	if what := p.members.Trouble(); what != "" {
 		out.Notices = append(out.Notices, what)
 	}

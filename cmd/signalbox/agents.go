@@ -17,7 +17,7 @@ import (
 
 func agentsCommand() *cobra.Command {
 	c := &cobra.Command{Use: "agents", Short: "List agents with their state and progress"}
-	c.AddCommand(showAgentCommand(), retireCommand(), inviteCommand(), revokeAgentCommand())
+	c.AddCommand(showAgentCommand(), parkCommand(), retireCommand(), inviteCommand(), revokeAgentCommand())
 	return view(c, (*client.Client).Status, func(s *api.Status) any { return s.Agents }, printAgents)
 }
 
@@ -47,6 +47,17 @@ func completeness(st api.StreamStatus) string {
 		text += "; missing: " + st.Missing
 	}
 	return text
+}
+
+func parkCommand() *cobra.Command {
+	c := &cobra.Command{Use: "park NAME …", Short: "Stop waiting for switched-off agents until they return"}
+	return askingForEach(c, func(ctx context.Context, core *client.Client, name string) (string, error) {
+		done, err := core.Park(ctx, name)
+		if err != nil {
+			return "", err
+		}
+		return strings.TrimSuffix(name+": parked until it returns; "+done.Note, "; "), nil
+	})
 }
 
 func retireCommand() *cobra.Command {

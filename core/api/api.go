@@ -198,17 +198,26 @@ func decode(w http.ResponseWriter, r *http.Request, into any, must string) error
 }
 
 func (s *Server) retire(w http.ResponseWriter, r *http.Request) (any, error) {
-	const must = `retire: the body must be {"agent": "NAME"}`
+	return changeAgent(w, r, "retire", s.Catalog.Retire)
+}
+
+func (s *Server) park(w http.ResponseWriter, r *http.Request) (any, error) {
+	return changeAgent(w, r, "park", s.Catalog.Park)
+}
+
+func changeAgent[T any](w http.ResponseWriter, r *http.Request, verb string,
+	change func(context.Context, string) (T, error)) (any, error) {
+	must := verb + `: the body must be {"agent": "NAME"}`
 	var req AgentRequest
 	if err := decode(w, r, &req, must); err != nil {
 		return nil, err
 	}
 	if req.Agent == "" {
-		return nil, errcode.Errorf(errcode.Invalid, must+": no agent is named")
+		return nil, errcode.Errorf(errcode.Invalid, "%s: no agent is named", must)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), retireTimeout)
 	defer cancel()
-	return s.Catalog.Retire(ctx, req.Agent)
+	return change(ctx, req.Agent)
 }
 
 var _ State = (*fsm.Machine)(nil)

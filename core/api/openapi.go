@@ -26,7 +26,8 @@ var openAPISource []byte
 var bodyTypes = []any{
 	Failure{}, Status{}, Table{}, Document{}, AlertsResponse{}, Action{}, ActionDone{}, ReceiverTest{}, AgentRequest{},
 	Invitation{}, ForgetRequest{}, MemberChange{}, Token{}, TokenRequest{}, Me{},
-	catalog.Answer{}, catalog.Device{}, catalog.Forgotten{}, catalog.Retired{}, catalog.RefreshRequest{}, catalog.Refreshed{},
+	catalog.Answer{}, catalog.Device{}, catalog.Forgotten{}, catalog.Retired{}, catalog.Parked{},
+	catalog.RefreshRequest{}, catalog.Refreshed{},
 	catalog.ImportRequest{}, catalog.ImportAnswer{},
 	notify.Status{}, wire.Enroll{}, wire.Certificate{}, alert.Transition{},
 }

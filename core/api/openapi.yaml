@@ -300,6 +300,19 @@ paths:
           description: The agent.
           content:
             application/json: {schema: {$ref: "#/components/schemas/AgentRequest"}}
+  /v1/agents/park:
+    post:
+      operationId: parkAgent
+      summary: Park an agent until it returns
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/AgentRequest"}}
+      responses:
+        "200":
+          description: The agent is parked.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/CatalogParked"}}
   /v1/agents/retire:
     post:
       operationId: retireAgent

@@ -43,6 +43,7 @@ func (s *Server) routes() []route {
 		{pattern: "GET " + OpenAPIPath, role: auth.Read, what: "get the OpenAPI description", serve: handler(s.serveOpenAPI)},
 		{pattern: "GET /metrics", role: auth.Read, what: "metrics for Prometheus", serve: s.Metrics},
 		{pattern: "POST /v1/alerts", role: auth.Operate, what: "silence, acknowledge and close alerts", serve: now(s.act)},
+		{pattern: "POST /v1/agents/park", role: auth.Operate, what: "park an agent", serve: now(s.park)},
 		{pattern: "POST /v1/agents/retire", role: auth.Operate, what: "say that an agent is gone for good", serve: now(s.retire)},
 		{pattern: "POST /v1/retire", role: auth.Operate, what: "say that a device is gone for good", serve: now(s.retireDevice)},
 		{pattern: "POST /v1/apply", role: auth.Admin, what: "change streams, tables, alerts and receivers", serve: now(s.apply)},

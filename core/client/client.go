@@ -335,6 +335,11 @@ func (c *Client) RetireDevice(ctx context.Context, d catalog.Device) (*api.Actio
 	return post[api.ActionDone](ctx, c, "/v1/retire", d)
 }
 
+// Park makes an agent's silence count as parked until it returns.
+func (c *Client) Park(ctx context.Context, agent string) (*catalog.Parked, error) {
+	return post[catalog.Parked](ctx, c, "/v1/agents/park", api.AgentRequest{Agent: agent})
+}
+
 // Retire says that an agent will not come back.
 func (c *Client) Retire(ctx context.Context, agent string) (*catalog.Retired, error) {
 	return post[catalog.Retired](ctx, c, "/v1/agents/retire", api.AgentRequest{Agent: agent})

@@ -35,6 +35,7 @@ type agent struct {
 	clocks           wire.Clocks
 	missing          uint64 // readings that it had sent, and that nobody has since the cluster was restored
 	standing
+	presence
 }
 
 // AgentCounts is what the core did with an agent's readings:
@@ -53,6 +54,7 @@ type edgeCounts struct {
 type front struct {
 	stream   int // position in state.streams
 	max, low int64
+	delay
 }
 
 func (s *state) agentNamed(name []byte) *agent { return s.writable(s.agents[string(name)]) }

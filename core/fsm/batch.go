@@ -60,6 +60,7 @@ func (m *Machine) batch(data []byte, poison bool) Result {
 	r.Seq = a.applied
 	a.counts.Batches++
 	m.touched = append(m.touched, a)
+	before := len(m.input.Batches)
 	if err == nil && !poison {
 		err = m.take(a, b.id, body)
 	}
@@ -69,7 +70,7 @@ func (m *Machine) batch(data []byte, poison bool) Result {
 	}
 	a.lane = body.Lane
 	s.noteMessage(a, body.Received)
-	s.certify(a, body.Frontiers)
+	s.certify(a, body.Frontiers, m.input.Batches[before:])
 	for _, g := range body.Gaps {
 		s.addGap(a, g)
 		if g.Reason == wire.GapRestored {
@@ -107,6 +108,7 @@ func (m *Machine) setAside(a *agent, b *batchItem, rows int, poison bool, err er
 		m.st.counts.Panic++
 		rj.reason, rj.detail = "poison", fmt.Sprintf("batch %d of epoch %d: Apply panicked on its entry twice", b.id.Seq, b.id.Epoch)
 	}
+	m.st.noteRejection(a, rj.detail)
 	n := uint64(rows)
 	m.st.counts.Received, m.st.counts.Rejected = m.st.counts.Received+n, m.st.counts.Rejected+n
 	a.counts.Received, a.counts.Rejected = a.counts.Received+n, a.counts.Rejected+n

@@ -43,8 +43,11 @@ func (s *state) streamNamed(name string) int {
 
 // certify takes an agent's frontiers, once everything they speak about is applied. Nobody certifies what has not happened
 // yet: a mark ahead of the tick counts as the tick, so that one fast clock behind a gateway closes nobody's windows early.
-func (s *state) certify(a *agent, fs []wire.Frontier) {
+func (s *state) certify(a *agent, fs []wire.Frontier, readings []engine.StreamBatch) {
 	for _, f := range fs {
+		if !s.mayCertify(a, f.Stream, readings) {
+			continue
+		}
 		if len(s.streams) >= maxStreams && !slices.ContainsFunc(s.streams, func(c certified) bool { return c.name == f.Stream }) {
 			if !s.beyond {
 				s.beyond = true
@@ -93,10 +96,10 @@ func (s *state) certifyOthers(a *agent, hb *wire.Heartbeat) {
 
 // noteNews marks the streams whose watermark may move because of news of an agent: those it holds back, or now would.
 func (s *state) noteNews(a *agent) {
-	a.seen = s.tick
+	s.heardFrom(a)
 	s.revive(a)
 	if a.pending != nil && a.pending.Epoch == a.epoch && a.pending.Sent <= a.applied {
-		s.certify(a, a.pending.Frontiers)
+		s.certify(a, a.pending.Frontiers, nil)
 		s.certifyOthers(a, a.pending)
 		a.pending = nil
 	}
@@ -124,6 +127,9 @@ func (s *state) heartbeat(a *agent, hb *wire.Heartbeat) Result {
 	}
 	a.edge = edgeCounts{hb.Received, hb.Rejected, hb.Dropped, uint64(hb.Spool)}
 	a.pending, a.clocks = hb, hb.Clocks
+	if s.boundsWaiting() {
+		a.linger, a.sourceBehind = hb.Linger/1000, hb.SourceBehind()
+	}
 	s.noteNews(a)
 	return Result{Verdict: Applied, Epoch: a.epoch, Seq: a.applied}
 }
@@ -134,6 +140,9 @@ func (s *state) watermarks(out []engine.Certified) []engine.Certified {
 	slot := s.tick / recertifyEvery
 	all, elapsed := slot != s.certSlot, (slot-s.certSlot)*recertifyEvery
 	s.certSlot = slot
+	if all && s.boundsWaiting() {
+		s.reviewAgents()
+	}
 	any := false
 	for i := range s.streams {
 		any = any || all || s.streams[i].dirty
@@ -185,7 +194,8 @@ func (s *state) behind(stream int, low int64) []engine.Behind {
 			if f.stream != stream || column.FloorMicros(f.low) >= low || a.excused() {
 				continue
 			}
-			s.arena = append(s.arena, engine.Behind{Agent: a.name, Reason: cmp.Or(s.leftOut(a), "behind"), Low: column.FloorMicros(f.low)})
+			reason := cmp.Or(s.leftOutOf(a, f), "behind")
+			s.arena = append(s.arena, engine.Behind{Agent: a.name, Reason: reason, Low: column.FloorMicros(f.low)})
 		}
 	}
 	out := s.arena[from:len(s.arena):len(s.arena)]
@@ -215,7 +225,7 @@ type minimum struct {
 	lowest             int64 // of all that are expected, µs
 	holder             int
 	complete, expected int
-	silent             bool // an agent is offline or cannot reach a source
+	silent             bool // an agent is offline, lags or cannot reach a source
 }
 
 func (s *state) scanAgents(all bool) {
@@ -235,7 +245,7 @@ func (s *state) scanAgents(all bool) {
 			m := &s.minima[f.stream]
 			m.expected++
 			m.lowest = min(m.lowest, column.FloorMicros(f.low))
-			if why != "" {
+			if why != "" || s.lags(a, f) {
 				m.silent = m.silent || why != "backlog"
 				continue
 			}
@@ -269,7 +279,7 @@ func (s *state) stateOf(a *agent) string {
 		return "retired"
 	case a.revoked != 0:
 		return "revoked"
-	case a.stop == wire.Parked:
+	case a.parked():
 		return "parked"
 	case s.tick-a.seen >= s.idleTimeout:
 		return "offline"

@@ -45,6 +45,7 @@ const (
 	ItemArchive                          // moves an ArchiveCursor
 	ItemReport                           // an agent's diagnosis or sign-off
 	ItemFleetHealth                      // replaces ItemHealth from FleetLevel
+	ItemPark                             // an operator parks an agent
 )
 
 // Entry format and bounds.

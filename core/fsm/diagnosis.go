@@ -17,6 +17,7 @@ import (
 // Diagnosis is how an agent is doing, from its last report and from what the core has seen.
 type Diagnosis struct {
 	Reason        string // for its state; of a live agent, what is wrong with it
+	Delay         string // the part of Reason that names a stream which it holds back or lags behind
 	SilentMinutes int64  // for which it had run without a message when it was last seen
 
 	Reported                 bool // false = its program is too old to report the rest
@@ -75,7 +76,9 @@ func (s *state) diagnose(a *agent) (d Diagnosis) {
 	if s.tick < time.Unix(0, r.Month).UTC().AddDate(0, 1, 0).UnixMicro() {
 		d.BytesSent, d.BytesReceived = r.BytesSent, r.BytesReceived
 	}
-	d.Reason = s.reason(a, r, &d)
+	d.Delay = s.delayText(a)
+	reasons := []string{d.Delay, s.reason(a, r, &d), s.rejectionText(a)}
+	d.Reason = strings.Join(slices.DeleteFunc(reasons, func(text string) bool { return text == "" }), "; ")
 	return d
 }
 
@@ -110,6 +113,8 @@ func (s *state) reason(a *agent, r *wire.Report, d *Diagnosis) string {
 		return "retired by an operator"
 	case state == "revoked":
 		return "its certificates are revoked: invite it again, or retire it"
+	case a.parkedBy != notParked:
+		return a.parkingReason()
 	case a.excused():
 		return "signed off with everything delivered"
 	case a.stop == wire.Parked:

@@ -28,9 +28,6 @@ func (x *standing) fields(f *wire.Fields) {
 	}
 }
 
-// excused reports whether the agent is parked with nothing left to send, so that no result waits for it.
-func (a *agent) excused() bool { return a.stop == wire.Parked && a.back.Readings == 0 }
-
 type reportItem struct {
 	agent   string
 	session [16]byte
@@ -59,7 +56,11 @@ func (s *state) agentReport(d []byte) Result {
 	if !current || s.level < FleetLevel {
 		return Result{Verdict: Fenced}
 	}
-	a.report, a.stop, a.seen = &x.report, x.report.Stop, s.tick
+	if x.report.Stop == wire.Running { // a sign-off is no return
+		s.heardFrom(a)
+	}
+	a.report, a.stop = &x.report, x.report.Stop
+	a.seen = s.tick
 	s.noteMessage(a, x.report.LastMessage)
 	if a.stop == wire.Parked {
 		a.live, a.back, a.lane = wire.Queue{}, wire.Queue{Readings: x.report.Unsent}, wire.Live
@@ -79,10 +80,13 @@ func (s *state) noteMessage(a *agent, at int64) {
 // returned ends an agent's absence with its Hello. It resumes at the frontiers that it left with: it may have been
 // running without a network since.
 func (s *state) returned(a *agent, h *wire.Hello) {
-	parked := a.stop == wire.Parked
-	if a.stop, a.revoked = wire.Running, 0; parked {
-		s.reportAll(a)
-		s.engine.UnparkAgent(a.name, a.seen, s.tick)
+	parked := a.parked()
+	a.stop, a.revoked = wire.Running, 0
+	if parked {
+		s.unpark(a)
+	}
+	if s.boundsWaiting() {
+		a.connected = s.tick
 	}
 	if a.version != h.Version {
 		a.report = nil

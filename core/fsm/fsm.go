@@ -294,8 +294,14 @@ func (s *state) setClock(to int64) {
 	for _, a := range s.order {
 		a = s.writable(a)
 		a.seen += step
+		if s.boundsWaiting() {
+			a.connected += step
+			a.rejectedAt += step
+			a.lastReading.time = min(a.lastReading.time, to)
+		}
 		for i := range a.fronts {
 			f := &a.fronts[i]
+			f.shift(step)
 			if f.max = min(f.max, to*1000); f.low > to*1000 {
 				f.low = to * 1000
 				s.report(a, *f, false)
@@ -333,7 +339,8 @@ func (m *Machine) finish(run bool) any {
 	}
 	out := &m.out
 	if run { // otherwise what is certified waits for the next entry: the engine must get it
-		m.input.Certified, m.input.Frontiers = s.watermarks(m.input.Certified[:0]), s.frontiers
+		m.input.Certified = s.watermarks(m.input.Certified[:0])
+		m.input.Frontiers = s.frontiers
 		var err error
 		if out, err = m.opts.Run(s.engine, &m.input); err != nil {
 			panic(fmt.Sprintf("engine: %v", err))
@@ -349,6 +356,7 @@ func (m *Machine) finish(run bool) any {
 		}
 	}
 	m.account(out)
+	s.noteParking(out.Parking)
 	s.job.observe(out.Changes)
 	changes := s.withBackfill(out.Changes)
 	if m.rewritten != nil {
@@ -380,6 +388,8 @@ func (m *Machine) account(out *engine.Output) {
 				a.counts.Rejected++
 				if r.Reason == reasonCleared {
 					m.cleared[a.name]++
+				} else if r.Topic == "" { // with a topic, the agent has rejected it and reports that itself
+					s.noteRejection(a, r.Detail)
 				}
 			}
 		}
@@ -513,6 +523,8 @@ func (m *Machine) item(it Item, poison bool) Result {
 			return refuse(err)
 		}
 		return s.retire(name)
+	case ItemPark:
+		return s.parkByOperator(string(it.Data))
 	case ItemPass, ItemRevoke:
 		err = m.pass(it.Data, it.Kind)
 	case ItemAlertAction:

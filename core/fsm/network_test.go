@@ -48,6 +48,10 @@ type link struct {
 	seq      uint64
 	live     []sample
 	backlog  []sample
+
+	slow         int64 // µs by which the clock of its devices is behind
+	linger       int64 // µs
+	sourceBehind bool
 }
 
 type sample struct {
@@ -149,7 +153,7 @@ func (w *network) expect(table string, want ...string) {
 
 // read gives an agent a door reading of its own bus, and lets a second pass.
 func (w *network) read(l *link, n int64) {
-	l.live = append(l.live, sample{"door", l.name, w.clock, n})
+	l.live = append(l.live, sample{"door", l.name, w.clock - l.slow, n})
 	w.pass(1)
 }
 
@@ -175,16 +179,21 @@ func (w *network) transmit(l *link) (items []fsm.Item) {
 	l.backlog = l.backlog[len(old):]
 	items = w.seal(items, l, wire.Backlog, old)
 	beat := &wire.Heartbeat{Epoch: 1, Sent: l.seq, Frontiers: w.frontiers(l), Backlog: wire.Queue{Readings: uint64(len(l.backlog))}}
+	beat.Linger = l.linger * 1000
+	if l.sourceBehind {
+		beat.MarkSourceBehind()
+	}
 	return append(items, fsm.HeartbeatItem(l.name, beat))
 }
 
 func (w *network) frontiers(l *link) (list []wire.Frontier) {
-	low := w.clock
+	newest := w.clock - l.slow
+	low := newest
 	for _, s := range l.backlog {
 		low = min(low, s.at)
 	}
 	for _, stream := range []string{"door", "gps", "keyless"} {
-		list = append(list, wire.Frontier{Stream: stream, MaxTime: w.clock * 1000, LowWater: low * 1000})
+		list = append(list, wire.Frontier{Stream: stream, MaxTime: newest * 1000, LowWater: low * 1000})
 	}
 	return list
 }

@@ -229,6 +229,11 @@ func (s *state) back(f *wire.Fields) {
 			a.standing.fields(f)
 		}
 	}
+	if s.boundsWaiting() {
+		for _, a := range s.order {
+			a.presenceFields(f)
+		}
+	}
 }
 
 // estimate is about the size of encode's first piece, so that it need not grow.

@@ -36,6 +36,8 @@ var (
 	healthSources string
 	//go:embed healthfleet.yaml
 	healthFleet string
+	//go:embed healthwatermarks.yaml
+	healthWatermarks string
 )
 
 // builtIn are declared once each, in this order. What is new in a release gets a name of its own, so that clusters which
@@ -50,6 +52,8 @@ var builtIn = []struct {
 	{"sources", 1, []catalog.File{catalog.Text("healthsources.yaml", healthSources)}},
 	{"fleet", fsm.FleetLevel, []catalog.File{
 		catalog.Text("health.sql", catalog.HealthSQL()), catalog.Text("healthfleet.yaml", healthFleet)}},
+	{"watermarks", int(engine.FeatureBoundedWaiting), []catalog.File{
+		catalog.Text("healthwatermarks.yaml", healthWatermarks)}},
 }
 
 const (
@@ -191,7 +195,8 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 	}
 	say := func(h health) {
 		key := h.key()
-		if h.coarse() == r.said[key] && now.Sub(r.at[key]) < reportAgain && h.state != noSource { // without new rows its rule would wait a minute longer
+		pending := h.state == noSource || h.diagnosis.Delay != "" // without new rows, rules wait a minute longer
+		if h.coarse() == r.said[key] && now.Sub(r.at[key]) < reportAgain && !pending {
 			return
 		}
 		r.said[key], r.at[key] = h.coarse(), now

@@ -18,6 +18,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/internal/panics"
 	"signalbox/edge/wire"
+	"signalbox/engine"
 )
 
 // Bounds of the agent link.
@@ -29,6 +30,7 @@ const (
 	grantTimeout     = 10 * time.Second       // a Hello waits this long for a leader
 	retryAfter       = 250 * time.Millisecond // asked of agents on overload or without a leader
 	sendTimeout      = 10 * time.Second
+	maxLinger        = time.Hour       // that an agent can be configured with
 	clockSet         = 3 * time.Second // a clock that is off by more since an agent got the time was set
 	elsewhereAfter   = 5 * time.Second // without a leader for this long an agent is sent away: another node may see one
 )
@@ -434,6 +436,10 @@ func (x *session) heartbeat(m *wire.Heartbeat) {
 	x.wantAck(m.Sent)
 	if x.beats.Load() >= maxHeartbeats {
 		return
+	}
+	m.Linger = 0 // nodes of older releases cannot read it
+	if machine := x.server.Machine; machine != nil && engine.FeatureBoundedWaiting.At(machine.Level()) {
+		m.Linger = int64(min(x.features.Linger, maxLinger))
 	}
 	interval := x.paceHeartbeat()
 	if x.beats.Add(1) > 1 {

@@ -1,0 +1,26 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+
+	"signalbox/core/fsm"
+	"signalbox/engine"
+	"signalbox/engine/errcode"
+)
+
+// Parked is the answer to Park.
+type Parked Retired
+
+// Park makes an agent's silence count as parked until it returns.
+func (c *Catalog) Park(ctx context.Context, agent string) (Parked, error) {
+	if !engine.FeatureParking.At(c.Level()) {
+		return Parked{}, errcode.Errorf(errcode.Invalid,
+			"parking an agent needs this release on all nodes; signalbox status lists their versions")
+	}
+	r, err := c.Do(ctx, "park", agent, "", fsm.ParkItem(agent))
+	if err != nil {
+		return Parked{}, fmt.Errorf("agent %s: %w", agent, err)
+	}
+	return Parked{Agent: agent, Index: r.Index, Note: r.Reason}, nil
+}
