@@ -6,6 +6,6 @@ import (
 	"signalbox/cmd/corecmd"
 )
 
-var version = "dev"
+var version = config.Version
 
 func main() { config.Main(corecmd.Command("signalbox-core", version)) }

@@ -8,7 +8,7 @@ import (
 	"signalbox/cmd/edgecmd"
 )
 
-var version = "dev"
+var version = config.Version
 
 func main() {
 	c := edgecmd.Command("signalbox-edge", version, edgecmd.Small())

@@ -9,7 +9,7 @@ import (
 	"signalbox/cmd/config"
 )
 
-var version = "dev"
+var version = config.Version
 
 func main() {
 	root := &cobra.Command{Use: "signalbox-sim", Short: "Simulated buses and other devices", Version: version, SilenceUsage: true, SilenceErrors: true}

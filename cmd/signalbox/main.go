@@ -14,7 +14,7 @@ import (
 	"signalbox/cmd/signalbox/sources"
 )
 
-var version = "dev"
+var version = config.Version
 
 func main() {
 	cobra.EnableCommandSorting = false // what a newcomer needs comes first

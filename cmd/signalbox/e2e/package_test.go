@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"signalbox/cmd/config"
 )
 
 // TestPackage does what people do before there is anything to run: build from a clone, and install a package.
@@ -62,10 +64,13 @@ func inFolder(t *testing.T, dir, command string) string {
 // installFromClone types make install, goes elsewhere, and types what the installed demo says.
 func installFromClone(t *testing.T, clone, prefix string) {
 	inFolder(t, clone, "nice -n 10 make install PREFIX="+prefix)
-	commit := strings.TrimSpace(inFolder(t, clone, "git describe --tags --always"))
+	want := config.Version
+	if strings.HasSuffix(want, "-dev") {
+		want += "-" + strings.TrimSpace(inFolder(t, clone, "git rev-parse --short HEAD"))
+	}
 	elsewhere := t.TempDir()
-	if v := inFolder(t, elsewhere, prefix+"/bin/signalbox --version"); !strings.Contains(v, strings.TrimPrefix(commit, "v")) {
-		t.Errorf("the version is %q, the commit %s", v, commit)
+	if v := inFolder(t, elsewhere, prefix+"/bin/signalbox --version"); !strings.Contains(v, want) {
+		t.Errorf("the version is %q, want %s", v, want)
 	}
 	inFolder(t, elsewhere, prefix+"/bin/signalbox test "+prefix+"/share/signalbox/deploy/freezers/tests.yaml")
 

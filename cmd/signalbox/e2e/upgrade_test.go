@@ -23,6 +23,7 @@ type release struct {
 var releases = []release{
 	{"bc293aef36b8104976ddbccbda2599fed6e54f06", 1},
 	{"fea80721b307e62dcb4f1b25345df4961a83ee17", 2},
+	{"43079caf7cad5337c875d2ebc6348eae382ee13d", 3},
 }
 
 // released builds programs of a release from the history of this repository.
