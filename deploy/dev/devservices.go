@@ -28,6 +28,9 @@ import (
 // Require skips or fails the test because something it needs is not there.
 func Require(t testing.TB, what string, err error) {
 	t.Helper()
+	if os.Getenv("SIGNALBOX_PARTS") == "unit" { // also where it happens to be installed
+		t.Fatalf("make test must run without %s: assign this test to a part in .ci/parts.txt", what)
+	}
 	if err == nil {
 		return
 	}
@@ -52,9 +55,11 @@ func scripts(t testing.TB) string {
 		places = append(places, filepath.Join(dir, "deploy", "dev"))
 	}
 	i := slices.IndexFunc(places, func(dir string) bool { return exists(filepath.Join(dir, "install.sh")) })
+	var err error
 	if i < 0 {
-		Require(t, "deploy/dev", errors.New("the folder with its scripts was not found"))
+		err = errors.New("the folder with its scripts was not found")
 	}
+	Require(t, "a server of deploy/dev", err)
 	return places[i]
 }
 

@@ -1,34 +1,68 @@
 #!/bin/bash
-# Installs what the tests need beside Go on a bare Debian: the programs below, Java and Maven for
-# Cassandra, Kafka and HBase, mmdebstrap and systemd-nspawn for a Debian of its own. The jars of the servers, those for Python and axe-core go to
-# ~/.cache/signalbox (SIGNALBOX_DEV_CACHE). May be run again at any time; when everything is there it only looks and takes no time.
+# install.sh [-q] [PART...]: installs what these parts of make integration need on a bare Debian; without any, all.
+# Programs come from apt. Jars, and packages for Python and Node.js, go to ~/.cache/signalbox (SIGNALBOX_DEV_CACHE).
+# It takes no time when everything is there.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 PATH=$PATH:/usr/sbin:/usr/local/sbin
 need=()
 want() { command -v "$1" >/dev/null || need+=("$2"); }
-want mosquitto mosquitto
-want mosquitto_pub mosquitto-clients
-want nginx nginx
-want chromium chromium
-want javac default-jdk-headless
-want mvn maven
-want prometheus-alertmanager prometheus-alertmanager
-want promtool prometheus
-want node nodejs
-want npm npm
-want shellcheck shellcheck
-want flock util-linux
-want ip iproute2
-want nft nftables
-want mmdebstrap mmdebstrap
-want systemd-nspawn systemd-container
-ls /usr/lib/rabbitmq/lib/*/sbin/rabbitmq-server >/dev/null 2>&1 || need+=(rabbitmq-server)
-/usr/bin/python3 -c 'import zmq' 2>/dev/null || need+=(python3-zmq)
-ls /usr/lib/postgresql/*/bin/postgres >/dev/null 2>&1 || need+=(postgresql)
-want psql postgresql-client
-want python3 python3
-python3 -c "import ensurepip" 2>/dev/null || need+=(python3-venv)
+fetches=()
+fetch() { want flock util-linux; fetches+=("$*"); }
+jars() { want javac default-jdk-headless; want mvn maven; fetch "$@"; }
+npm_packages() { want node nodejs; want npm npm; fetch "$@"; }
+python_packages() { python3 -c "import ensurepip" 2>/dev/null || need+=(python3 python3-venv); fetch "$@"; }
+
+require() {
+  local part
+  for part; do
+    case $part in
+      browser) require mqtt; want chromium chromium; jars axe.sh ;;
+      cassandra) require mqtt; jars jars.sh cassandra; python_packages cassandra/cqlsh.sh --version ;;
+      chaos) require cassandra; want ip iproute2; want nft nftables ;;
+      cross | long | root | sim) ;;
+      data | upgrade) require mqtt ;;
+      flume | hbase | kafka) jars jars.sh "$part" ;;
+      kinesis) npm_packages kinesis/server.sh fetch ;;
+      lint) want shellcheck shellcheck; npm_packages web/lint.sh ;;
+      mqtt) want mosquitto mosquitto; want mosquitto_pub mosquitto-clients ;;
+      nginx) want nginx nginx ;;
+      notify) want prometheus-alertmanager prometheus-alertmanager; python_packages people/servers.sh ;;
+      package)
+        want mmdebstrap mmdebstrap
+        want systemd-nspawn systemd-container
+        [ "$(id -u)" != 0 ] || fetch debian.sh
+        ;;
+      pipeline) require cassandra kafka postgres spark ;;
+      postgres)
+        ls /usr/lib/postgresql/*/bin/postgres >/dev/null 2>&1 || need+=(postgresql)
+        want psql postgresql-client
+        jars jars.sh pgjdbc
+        npm_packages postgres/clients.sh
+        python_packages postgres/clients.sh
+        ;;
+      prometheus) want promtool prometheus ;;
+      rabbitmq) ls /usr/lib/rabbitmq/lib/*/sbin/rabbitmq-server >/dev/null 2>&1 || need+=(rabbitmq-server) ;;
+      race) want gcc build-essential ;;
+      spark)
+        require mqtt
+        want javac default-jdk-headless
+        python_packages spark/python.sh
+        python_packages spark/lint.sh
+        ;;
+      superset) want chromium chromium; python_packages superset/superset.sh ;;
+      zeromq) /usr/bin/python3 -c 'import zmq' 2>/dev/null || need+=(python3-zmq) ;;
+      *) echo "install.sh: there is no part \"$part\"; the parts are ${all[*]}" >&2; exit 2 ;;
+    esac
+  done
+}
+
+mapfile -t all < <(awk '/^[a-z]/ && !seen[$1]++ {print $1}' "$here/../../.ci/parts.txt")
+all+=(cross lint race sim)
+quiet=
+[ "${1:-}" != -q ] || { quiet=yes; shift; }
+[ $# -gt 0 ] || set -- "${all[@]}"
+require "$@"
 
 if [ ${#need[@]} -gt 0 ]; then
   command -v apt-get >/dev/null || {
@@ -47,15 +81,8 @@ if [ ${#need[@]} -gt 0 ]; then
   rm -f "$log"
 fi
 
-for name in cassandra kafka flume hbase pgjdbc; do "$here/jars.sh" $name >/dev/null; done
-"$here/cassandra/cqlsh.sh" --version >/dev/null
-"$here/axe.sh" >/dev/null
-"$here/postgres/clients.sh" >/dev/null
-"$here/spark/python.sh" >/dev/null
-"$here/spark/lint.sh"
-"$here/web/lint.sh"
-"$here/superset/superset.sh" >/dev/null
-"$here/kinesis/server.sh" fetch >/dev/null
-"$here/people/servers.sh" >/dev/null
-[ "$(id -u)" != 0 ] || "$here/debian.sh" >/dev/null
-[ "${1:-}" = -q ] || echo "install.sh: all there"
+for line in "${fetches[@]}"; do
+  read -ra words <<<"$line"
+  "$here/${words[0]}" "${words[@]:1}" >/dev/null
+done
+[ -n "$quiet" ] || echo "install.sh: all there"

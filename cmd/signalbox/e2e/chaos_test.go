@@ -24,7 +24,7 @@ func TestChaos(t *testing.T) {
 	t.Parallel()
 	text := os.Getenv("SIGNALBOX_CHAOS")
 	seed := uint64(time.Now().UnixNano())
-	if text == "" && os.Getenv("CI") == "true" {
+	if text == "" && wholeSuite() {
 		text, seed = "20s", 1 // nothing is skipped there, and a change is judged by the same choices as the one before it
 	}
 	if text == "" {

@@ -23,11 +23,13 @@ func chaosOnly(t *testing.T) uint64 {
 	if os.Getenv("SIGNALBOX_CHAOS") != "" {
 		return chaosSeed(t)
 	}
-	if os.Getenv("CI") != "true" {
-		t.Skip("runs with make chaos, and with CI=true")
+	if !wholeSuite() {
+		t.Skip("runs with make chaos and make integration")
 	}
 	return 1
 }
+
+func wholeSuite() bool { return os.Getenv("SIGNALBOX_PARTS") != "" || os.Getenv("CI") == "true" }
 
 // notTested skips a test that this machine cannot run; in CI it fails.
 func notTested(t *testing.T, why string, args ...any) {

@@ -1,0 +1,99 @@
+# The test targets of the Makefile. parts.txt divides the tests between make test and make integration.
+
+SERVER_PARTS := $(sort $(shell awk '/^[a-z]/ {print $$1}' .ci/parts.txt))
+PART ?= $(SERVER_PARTS) race lint sim cross
+# Stages that run at one time: most tests wait for a server or a timeout. JOBS=1 is for less than 8 GB of memory.
+JOBS ?= 3
+
+E2E := ./cmd/signalbox/e2e
+SIM := ./simulator/internal/clustersim
+# The race detector runs on SHARED. In STEPS only the tests with Beside in their names are concurrent, in SINGLE none.
+SHARED := ./raftstore/... ./core/... ./edge/... ./sinks/...
+STEPS  := ./core/fsm ./core/catalog ./simulator/internal/backfilltest
+SINGLE := ./edge/decode/... ./edge/discover/... ./edge/session ./edge/wire ./edge/recording
+# The detector does not instrument these: they share nothing, and take up to five times as long under it.
+ALONE := modernc.org compress image regexp
+# These only compute, so they run at low priority beside the tests that have timeouts.
+COMPUTING := ./engine/... ./simulator/oracle ./cmd $(STEPS) $(SINGLE)
+
+# Import paths: of some patterns; of the first without the second; of the packages with tests of some parts.
+list     = $(shell $(GO) list $(1))
+but      = $(filter-out $(call list,$(2)),$(call list,$(1)))
+packages = $(sort $(shell awk 'index(" $(1) ", " " $$1 " ") && NF {print "signalbox/" $$2}' .ci/parts.txt))
+RACED    = $(call but,$(SHARED),$(STEPS) $(SINGLE))
+
+# testreport collects the skipped tests of all stages for one summary. Vet is part of lint.
+SKIPPED := $(BIN)/skipped-tests.txt
+REPORT  := $(BIN)/testreport $(SKIPPED)
+IDLE    := GOGC=300 $(ALIKE) nice -n 19
+DETECT  := GOGC=300 CGO_ENABLED=1 GOFLAGS=-trimpath GORACE='atexit_sleep_ms=100 suppressions="$(CURDIR)/.ci/races.txt"'
+RACE    := -race -short $(ALONE:%=-gcflags=%/...=-race=false)
+
+# $(call tests,PARTS,PACKAGES,FLAGS) runs the tests that belong to the parts.
+tests = $(if $(strip $(2)),env SIGNALBOX_PARTS='$(strip $(1))' SIGNALBOX_BIN='$(abspath $(BIN))' \
+	$(REPORT) $(GO) test -json -vet=off -timeout 40m -toolexec 'env GOGC=400 nice -n 19' \
+	-exec '"$(abspath $(BIN))/testpart" "$(CURDIR)"' $(2) $(3),true)
+# $(call e2e,PARTS) runs their end-to-end tests.
+e2e = $(ALIKE) $(call tests,$(1),$(filter %/e2e,$(call packages,$(1))),-parallel 2 -v)
+# $(call stages,TARGETS) runs all of them, even if one fails.
+stages = rm -f $(SKIPPED); $(MAKE) --no-print-directory -k -j$(JOBS) -o build $(1); status=$$?; $(REPORT); exit $$status
+
+.PHONY: test integration deps unit unit-waiting unit-computing unit-sim servers race e2e lint scripts sim cross chaos
+
+test: build ## unit tests, a short simulation and MQTT to an alert; needs only Go
+	@$(call stages,unit)
+
+integration: deps build ## everything else, installing what it needs; one part: PART=cassandra
+	@$(call stages,e2e $(filter race,$(PART)) $(if $(filter lint,$(PART)),lint scripts) servers \
+		$(filter cross sim,$(PART)))
+
+deps: ## install what make integration needs
+	@bash deploy/dev/install.sh $(PART)
+
+test integration unit-waiting unit-computing unit-sim servers race e2e: $(BIN)/testreport $(BIN)/testpart
+$(BIN)/test%: deploy/dev/internal/test%/main.go
+	@$(ALIKE) $(GO) build -o $@ ./$(<D)
+
+unit: unit-waiting unit-computing unit-sim
+
+unit-waiting: build
+	@$(ALIKE) $(call tests,unit,$(call but,./...,$(COMPUTING) $(SIM)),-p $(JOBS))
+
+unit-computing:
+	@$(IDLE) $(call tests,unit,$(COMPUTING))
+
+unit-sim:
+	@$(ALIKE) $(call tests,unit,$(SIM),-seeds 101-102 -steps 15)
+
+# Together with the part race, the tests of the concurrent packages run there instead.
+servers:
+	@$(ALIKE) $(call tests,$(PART),$(filter-out %/e2e $(if $(filter race,$(PART)),$(RACED)),$(call packages,$(PART))))
+
+race:
+	@$(DETECT) $(call tests,unit $(PART),$(RACED),$(RACE))
+	@$(DETECT) $(call tests,unit $(PART),$(STEPS),$(RACE) -run Beside)
+
+# Two runs, so that neither comes near the timeout.
+e2e: build
+	@$(call e2e,$(filter-out chaos upgrade,$(PART))); status=$$?; \
+		$(call e2e,$(filter chaos upgrade,$(PART))) && exit $$status
+
+lint: ## formatting, vet and staticcheck
+	@! gofmt -l cmd core deploy edge engine raftstore simulator sinks | sed 's/^/not formatted: /' | grep .
+	$(IDLE) $(GO) vet ./...
+	$(IDLE) $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
+
+scripts: ## lint the shell scripts and the web UI's JavaScript
+	nice -n 19 shellcheck --severity warning .ci/run $$(find deploy -name '*.sh')
+	nice -n 19 deploy/dev/web/lint.sh core/page/static/*.js
+
+sim: ## cluster simulation: SEED=7 or SEED=1-100, JOBS at a time; without SEED, as many as fit in two minutes
+	@cd $(SIM) && $(ALIKE) $(GO) test -vet=off -timeout 0 -v -run TestSimulation -jobs $(JOBS) \
+		$(if $(SEED),-seeds $(SEED),-seeds 1-100 -budget 2m) $(ARGS)
+
+cross: ## cross-compile the agent for ARM
+	GOOS=linux GOARCH=arm64 $(IDLE) $(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/arm64/signalbox-edge ./cmd/signalbox-edge
+	GOOS=linux GOARCH=arm GOARM=7 $(IDLE) $(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/armv7/signalbox-edge ./cmd/signalbox-edge
+
+chaos: build ## kill and restart processes under load for 20 minutes, seed printed
+	SIGNALBOX_BIN=$(CURDIR)/$(BIN) SIGNALBOX_CHAOS=$(or $(DURATION),20m) $(GO) test -count=1 -timeout 60m -v -run Chaos $(E2E)
