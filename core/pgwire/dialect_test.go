@@ -30,6 +30,7 @@ func TestDialect(t *testing.T) {
 	t.Run("functions", func(t *testing.T) {
 		ours, real := connect(t, "Europe/Berlin")
 		compareFunctions(t, ours, real)
+		compareOtherTypes(t, ours, real)
 	})
 	t.Run("queries", func(t *testing.T) {
 		for _, zone := range []string{"Europe/Berlin", "UTC", "America/Santiago", "Asia/Kathmandu"} {

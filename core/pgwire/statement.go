@@ -86,9 +86,13 @@ func (x *session) open(s *statement, values []*string, formats []int16) (p *port
 func (x *session) query(s *statement, values []*string) (*portal, error) {
 	d := x.dialect(s.params, values)
 	p, err := x.ask("SELECT", x.forEngine(d), s.query)
+	if d.Widen(err) {
+		p, err = x.ask("SELECT", x.forEngine(d), s.query)
+	}
 	if err != nil {
 		return nil, err
 	}
+	x.warn(d.Warnings)
 	if len(d.Types) > len(values) {
 		err = refusal("42P02", "there is no parameter $%d", len(d.Types))
 	}
@@ -105,6 +109,12 @@ func (x *session) query(s *statement, values []*string) (*portal, error) {
 	return p, nil
 }
 
+func (x *session) warn(warnings []string) {
+	for _, text := range warnings {
+		x.out.Send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: text})
+	}
+}
+
 // ask runs a query. Its result holds no query slot, only memory of the pool.
 func (x *session) ask(tag string, d engine.Dialect, text string) (*portal, error) {
 	ctx, done := x.begins()
@@ -113,9 +123,7 @@ func (x *session) ask(tag string, d engine.Dialect, text string) (*portal, error
 	if err != nil {
 		return nil, err
 	}
-	for _, text := range a.Notices {
-		x.out.Send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: text})
-	}
+	x.warn(a.Notices)
 	p := newPortal(tag, a.Rows)
 	p.result.answer = a
 	if err := a.Keep(len(x.portals)+len(x.cursors) == 0, func() { go p.result.evict(x.conn) }); err != nil {

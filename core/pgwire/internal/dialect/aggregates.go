@@ -89,6 +89,9 @@ func aggregateFunctions() []Function {
 	)
 }
 
+// otherArities lists the functions that the engine also has with a number of arguments that PostgreSQL refuses.
+var otherArities = []string{"count", "string_agg", "mode", "first_value", "last_value", "nth_value", "lag", "lead"}
+
 // rewriteAggregate checks the call of an aggregate or window function. Where overloads differ only in a type,
 // they share a rewrite, which checks that type when it is known.
 func rewriteAggregate(c *sql.Call, forms []Function) sql.Expr {
@@ -99,6 +102,9 @@ func rewriteAggregate(c *sql.Call, forms []Function) sql.Expr {
 		_, fits := place(f, nil, c.Args)
 		return !fits
 	})
+	if len(forms) == 0 && slices.Contains(otherArities, c.Name) && len(c.Args) > 0 {
+		return engineFunction(c)
+	}
 	if len(forms) == 0 {
 		panic(at(c.Pos, errNoOverload(c.Name, fmt.Sprint(len(c.Args), " arguments"))))
 	}
@@ -151,6 +157,8 @@ func summand(c *call) expr.Expr {
 		return engineCast(x, column.DecimalType(19, 0))
 	case x.Type().Equal(packedInterval):
 		return engineCast(x, column.DecimalType(38, 37))
+	case typeOf(x) == "text":
+		return lenientCast(x, "anynumber")
 	case castCost(x, "anynumber") == impossible:
 		panic(failure(noFunction, "sum and avg take a number or an interval, not %s", typeOf(x)))
 	default:

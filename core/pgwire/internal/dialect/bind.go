@@ -22,6 +22,7 @@ type binder struct {
 // Semantics is the field of that name in engine.Dialect.
 func (s *Statement) Semantics(now int64) analyze.Dialect {
 	s.Changes = nil
+	s.Warnings = nil
 	return &binder{Statement: s, now: now, untyped: map[expr.Expr]int{}, objects: map[string]*objectIndex{}}
 }
 
@@ -57,6 +58,9 @@ func (b *binder) Unify(values ...expr.Expr) (out []expr.Expr, _ error) {
 func (b *binder) function(name string, args ...expr.Expr) expr.Expr {
 	names := strings.Split(name, ",")
 	out := b.overload(names[0], names[1:], args)
+	if out == nil && len(names) == 1 {
+		out = b.lenient(name, args)
+	}
 	if out == nil {
 		panic(errNoOverload(names[0], strings.Join(lists.Map(args, typeOf), ", ")))
 	}

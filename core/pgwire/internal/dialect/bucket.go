@@ -18,6 +18,7 @@ func bucketFunctions() []Function {
 		def("date_bin(interval, timestamptz|timestamp, timestamptz|timestamp) same", bucketFrom),
 		from(Extension,
 			def(head+") same", func(c *call) expr.Expr {
+				c.warnOfOrigin()
 				c.args = append(c.args, expr.NewLiteral(c.result, fromWall(c.result, firstMonday, time.UTC)))
 				return bucketFrom(c)
 			}),
@@ -32,6 +33,25 @@ func bucketFunctions() []Function {
 			})),
 		),
 	)
+}
+
+const movedOrigin = "time_bucket counts from Monday 2000-01-03, as TimescaleDB does; Signalbox 0.2.0 counted from " +
+	"Thursday 1970-01-01. To choose, add origin => '2000-01-03T00:00Z' or origin => '1970-01-01T00:00Z'"
+
+// warnOfOrigin warns of a width whose buckets depend on the default origin.
+func (c *call) warnOfOrigin() {
+	const monthsToOrigin = 30 * 12
+	d, constant := c.constant(0)
+	if !constant || slices.Contains(c.Warnings, movedOrigin) {
+		return
+	}
+	width, distance := intervalOf(d).length(), int64(firstMonday)
+	if months := intervalOf(d).Months; months != 0 {
+		width, distance = months, monthsToOrigin
+	}
+	if width > 0 && distance%width != 0 {
+		c.Warnings = append(c.Warnings, movedOrigin)
+	}
 }
 
 // bucketFrom takes a width, a time and an origin. Its buckets are aligned in UTC, whatever the session's zone.

@@ -36,6 +36,10 @@ func (b *binder) cast(x expr.Expr, name string) expr.Expr {
 		if v, scale, ok := decimal.Parse(strings.TrimSpace(d.S)); ok && scale >= 0 && max(scale, decimal.Digits(v)) <= 38 {
 			to = column.DecimalType(uint8(max(scale, decimal.Digits(v))), uint8(scale))
 		}
+	case name == "numeric" && b.wide:
+		to = column.DecimalType(38, sql.NumericScale)
+	case name == "numeric":
+		b.scaled = true
 	}
 	return b.convert(x, to)
 }

@@ -41,7 +41,7 @@ func datetimeFunctions() []Function {
 		}),
 		def("date_trunc(unit text, timestamptz|timestamp) same", dateTrunc),
 		def("date_trunc(unit text, timestamptz, zone text) timestamptz", strict(func(r row, a []datum) datum {
-			return truncate(unitName(a[0].S), r.result, a[1], cached(r, a[2].S, zoneArgument))
+			return truncate(truncationUnit(a[0].S), r.result, a[1], cached(r, a[2].S, zoneArgument))
 		})),
 		def("date_trunc(unit text, interval) interval", strict(truncateInterval)),
 		def("timezone(zone text, timestamptz) timestamp", strict(atTimeZone)),
@@ -166,14 +166,16 @@ func (f fields) calendarField(unit string) int64 {
 		return (f.year-1)*12/unitMonths[unit] + 1
 	case "dow":
 		return int64(f.local.Weekday())
-	case "isodow":
+	case "dayofweek": // this and the second names below are the engine's
+		return int64(f.local.Weekday()) + 1
+	case "isodow", "dow_iso", "dayofweek_iso":
 		return int64(f.local.Weekday()+6)%7 + 1
 	case "doy":
 		return int64(f.local.YearDay())
 	case "week":
 		_, week := f.local.ISOWeek()
 		return int64(week)
-	case "isoyear":
+	case "isoyear", "yearofweek":
 		year, _ := f.local.ISOWeek()
 		return int64(year)
 	}
@@ -221,13 +223,15 @@ func extract(c *call) expr.Expr {
 
 func dateTrunc(c *call) expr.Expr {
 	if name, ok := c.constant(0); ok {
-		unit := unitName(name.S)
+		unit := truncationUnit(name.S)
 		truncate(unit, c.result, datum{}, time.UTC) // reports a wrong unit without waiting for a row
 		if c.inUTC(c.result) && unitMonths[unit] <= 12 {
 			return engineCast(engineCall("date_trunc", textLiteral(unit), c.args[1]), c.result)
 		}
 	}
-	return c.evaluate(false, func(r row, a []datum) datum { return truncate(cached(r, a[0].S, unitName), c.result, a[1], c.Zone) })
+	return c.evaluate(false, func(r row, a []datum) datum {
+		return truncate(cached(r, a[0].S, truncationUnit), c.result, a[1], c.Zone)
+	})
 }
 
 func truncate(unit string, t column.Type, d datum, loc *time.Location) datum {

@@ -1,7 +1,7 @@
 // Package dialect gives a query PostgreSQL's meaning: its functions, operators, casts and time zone rules.
 //
-// Every function is declared in one table (table.go) with its PostgreSQL signature. A name in the table never reaches
-// the engine's function of that name; names that PostgreSQL lacks do. The work has two phases. While the text is
+// Every function is declared in one table (table.go) with its PostgreSQL signature. The engine's functions get the names
+// that PostgreSQL lacks, and the calls that it refuses (lenient.go). The work has two phases. While the text is
 // parsed (syntax.go), aggregates and special syntax are rewritten. While it is analysed (bind.go), argument types are
 // known and select an overload.
 //
@@ -32,6 +32,11 @@ type Statement struct {
 
 	// Changes are the calls of set_config in the last plan. The session applies them if the statement succeeds.
 	Changes []Change
+	// Warnings are those of the last plan.
+	Warnings []string
+
+	scaled bool // a value was cast to a numeric whose scale PostgreSQL would choose per value
+	wide   bool // such casts keep fewer decimals and more integer digits
 }
 
 // Object is a named entry of the catalog. Of several with one ID, the first is displayed.

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"errors"
 	"math"
 	"math/big"
 	"math/bits"
@@ -19,6 +20,14 @@ func numeric(v *big.Int, scale int, t column.Type) datum {
 		panic(failure(outOfRange, "the value does not fit numeric(%d,%d); cast the operands to float8", t.Precision, t.Scale))
 	}
 	return datum{Dec: d}
+}
+
+// Widen reports whether a statement that failed should run again, with more room for the integer digits of a numeric.
+func (s *Statement) Widen(err error) bool {
+	var e *expr.Error
+	overflow := errors.As(err, &e) && e.SQLState == outOfRange
+	s.wide = overflow && s.scaled
+	return s.wide
 }
 
 // numericArithmetic keeps the decimals that Spark gives up when a result might exceed 38 digits.

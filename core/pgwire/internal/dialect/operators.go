@@ -169,10 +169,13 @@ func internalFunctions() []Function {
 		}),
 		def("type.argument(any, type text, function text) any", func(c *call) expr.Expr {
 			name, _ := c.constant(1)
-			if function, _ := c.constant(2); castCost(c.args[0], name.S) == impossible {
+			if castCost(c.args[0], name.S) != impossible {
+				return c.coerce(c.args[0], name.S)
+			}
+			if function, _ := c.constant(2); !isAtomic(c.args[0].Type()) {
 				panic(errNoOverload(function.S, typeOf(c.args[0])))
 			}
-			return c.coerce(c.args[0], name.S)
+			return c.args[0] // the engine casts or refuses it
 		}),
 		def("type.unified(any, any) any", func(c *call) expr.Expr { return c.unify(c.args...)[0] }),
 		def("type.native(any) any", func(c *call) expr.Expr { return c.native(c.args[0]) }),
