@@ -17,6 +17,7 @@ import (
 	"signalbox/core/memory"
 	"signalbox/core/metrics"
 	"signalbox/engine/ddl"
+	"signalbox/sinks"
 )
 
 func (n *Node) status(p *parts) api.Status {
@@ -35,6 +36,11 @@ func (n *Node) status(p *parts) api.Status {
 	}
 	out.Notices = append(out.Notices, p.alertNotices(time.Now())...)
 	out.Notices = append(out.Notices, s.DelayNotices()...)
+	for _, sink := range n.opts.Sinks {
+		if noticer, ok := sink.(sinks.Noticer); ok {
+			out.Notices = append(out.Notices, noticer.Notices()...)
+		}
+	}
 	if what := p.members.Trouble(); what != "" {
 		out.Notices = append(out.Notices, what)
 	}

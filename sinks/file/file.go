@@ -57,11 +57,13 @@ type Options struct {
 	Format       Format `yaml:"format" default:"jsonl" help:"jsonl, csv or parquet"`
 	RangeEntries uint64 `yaml:"range_entries" default:"100000" help:"log entries per file; it must not change while parts are open"`
 	KeepFiles    int    `yaml:"keep_files" default:"0" help:"finished files kept per table; 0 keeps all"`
+	Nested       string `yaml:"nested" help:"structs, arrays and maps in Parquet: columns, or json for strings; empty = columns, with a notice if older files have strings"`
 }
 
 // Sink writes below one folder. Its methods may be called from several goroutines; writes are serial.
 type Sink struct {
-	opt Options
+	opt   Options
+	mixed sync.Map // folders with both nested columns and JSON strings
 
 	mu     sync.Mutex
 	state  manifest
@@ -94,6 +96,8 @@ func Open(o Options) (*Sink, error) {
 		return nil, errors.New("file: no dir: set the folder that the files go to")
 	case o.Format != JSONL && o.Format != CSV && o.Format != Parquet:
 		return nil, errcode.Errorf(errcode.Invalid, "file: format %q: use jsonl, csv or parquet", o.Format)
+	case o.Nested != "" && o.Nested != nestedColumns && o.Nested != nestedJSON:
+		return nil, errcode.Errorf(errcode.Invalid, "file: nested %q: use columns or json", o.Nested)
 	case o.RangeEntries == 0:
 		return nil, errcode.Errorf(errcode.Invalid, "file: range_entries must be at least 1")
 	case o.KeepFiles < 0:
@@ -299,13 +303,13 @@ func (s *Sink) finish() error {
 		err := truncate(final+".part", s.state.Open[name])
 		switch {
 		case errors.Is(err, os.ErrNotExist):
-			if _, there := os.Stat(final); there != nil {
+			if !exists(final) && !exists(nestedPath(final)) {
 				return fmt.Errorf("%s.part was committed and is gone: restore it, or remove its line from %s", final, s.manifestPath())
 			}
 		case err != nil:
 			return err
 		case strings.HasSuffix(name, "."+string(Parquet)):
-			if err := toParquet(final+".part", final); err != nil {
+			if err := s.toParquet(final+".part", final); err != nil {
 				return err
 			}
 		default:
@@ -319,6 +323,11 @@ func (s *Sink) finish() error {
 		}
 	}
 	return nil
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // writtenUpTo is the entry up to which the table of a file is complete.

@@ -43,10 +43,18 @@ func appendPiece(dst []byte, b *column.Batch) []byte {
 }
 
 // toParquet makes the file of a part whose range is over.
-func toParquet(part, final string) error {
+func (s *Sink) toParquet(part, final string) error {
 	text, err := os.ReadFile(part)
 	if err != nil {
 		return err
+	}
+	first := codec.NewReader(codec.NewReader(text, part).Bytes(), part)
+	if schema := first.Schema(); first.Err() == nil { // else the loop below reports it
+		final = s.finishedPath(final, schema)
+	}
+	newWriter := parquet.New
+	if s.opt.Nested == nestedJSON {
+		newWriter = parquet.NewFlat
 	}
 	f, err := atomicfile.Create(final, 0o640)
 	if err != nil {
@@ -69,7 +77,7 @@ func toParquet(part, final string) error {
 			for _, f := range s.Fields {
 				names = append(names, f.Name)
 			}
-			w = parquet.New(f, s, names)
+			w = newWriter(f, s, names)
 		}
 		if err := w.Write(rows, nil); err != nil {
 			return err

@@ -40,6 +40,7 @@ func (w *Writer) optional(t column.Type, d column.Datum, at levels, leaf int) in
 // shred appends the cells of a value whose first leaf column is leaf, and returns the column after its last.
 func (w *Writer) shred(t column.Type, d column.Datum, at levels, leaf int) int {
 	switch {
+	case w.flat:
 	case t.Kind == column.Array || t.Kind == column.Map:
 		return w.repeated(t, d, at, leaf)
 	case isGroup(t):

@@ -25,6 +25,7 @@ type Writer struct {
 	schema *column.Schema
 	rows   []parquet.Row
 	cells  []parquet.Value
+	flat   bool // see NewFlat
 }
 
 // New begins a file. names are those of its columns.
