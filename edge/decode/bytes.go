@@ -22,6 +22,8 @@ type packedNumber struct {
 
 	format *frames.Format // instead of these, with the name of a value
 	name   string
+
+	unchecked *mapping // until warnOfHexText has seen a value
 }
 
 var (

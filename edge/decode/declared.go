@@ -30,6 +30,9 @@ func (m *mapping) declareBinary(p *path) {
 	if p.bytes == nil || p.bytes.coding != "hex" || p.part != nil || p.pieces != nil {
 		return
 	}
+	if m.Bytes == "" && slices.Contains([]string{"protobuf", "cbor", "msgpack", "sparkplug"}, m.packed) {
+		p.bytes.unchecked = m
+	}
 	for ; p != nil; p = p.or {
 		name := packed.AllFields
 		for _, st := range p.steps {

@@ -42,6 +42,7 @@ func (d *Decoder) value(p *path, root, row int) (v value, err error) {
 		v.kind, v.text = jsonString, text
 	}
 	if p.bytes != nil {
+		d.warnOfHexText(p, v.text)
 		v.kind = jsonWord
 		if v.text, err = p.bytes.read(v.text); v.text == "" {
 			v.kind = jsonNull
