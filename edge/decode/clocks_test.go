@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/edge/internal/timeline"
 	"signalbox/edge/wire"
 )
 
@@ -102,7 +103,7 @@ func TestClocksAgainstTheTruth(t *testing.T) {
 					for i, got := range times {
 						off := time.Duration(got - m.measured[i])
 						switch exact := m.f.off == 0 || m.f.off%(15*time.Minute) == 0; {
-						case got > m.received+clockEarly+int64(3*time.Second):
+						case got > m.received+timeline.MaxEarly+int64(3*time.Second):
 							t.Fatalf("seed %d, %s %s, %v off: a reading is %v later than its receipt", seed, m.f.topic, m.f.name, m.f.off, time.Duration(got-m.received))
 						case m.f.off != 0 && m.received < m.f.settled:
 						case exact && off != 0, off.Abs() > 10*time.Second:
@@ -154,10 +155,10 @@ func TestClocksThatDrift(t *testing.T) {
 			clock := now + int64(perDay)/int64(24*time.Hour/time.Second)*(at*every/int64(time.Second))
 			d.Decode(Message{Topic: "f/1", Payload: fmt.Appendf(nil, "freezer celsius=-18 %d", clock), Received: now})
 			off := d.Take()[0].Cols[0].I64[0] - now
-			if off > clockEarly {
+			if off > timeline.MaxEarly {
 				t.Fatalf("%v a day, after %v: %v after the receipt", perDay, time.Duration(at*every), time.Duration(off))
 			}
-			if late++; off >= -clockLate {
+			if late++; off >= -timeline.MaxLate {
 				late = 0
 			}
 			if late > ClockProof/every+1 {

@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"signalbox/edge/decode/sparkplug"
+	"signalbox/edge/internal/timeline"
 	"signalbox/engine/column"
 	"signalbox/engine/lineproto"
 )
@@ -86,7 +87,9 @@ type Decoder struct {
 	rejects  *column.Batch
 	refused  map[Reason]uint64
 	report   report
-	clocks   clocks
+	clocks   timeline.Devices
+	stamps   stamps
+	trace    *timeline.Trace // nil = none
 	host     *sparkplug.Host // nil = no mapping reads Sparkplug B
 	doc      document
 	levels   []string
@@ -208,7 +211,7 @@ func (d *Decoder) decode(i int, m *mapping, payload []byte) {
 		d.report.fault(m.Stream, "", Retained, "skipped, as the mapping of "+m.Topic+" says")
 		return
 	}
-	d.clocks.exact = false
+	d.stamps = stamps{}
 	payload, bad := m.unpack(payload)
 	if m.Format == "json" && m.packed == "" && bad == nil {
 		payload, bad = unframeJSON(payload)
@@ -231,10 +234,7 @@ func (d *Decoder) decode(i int, m *mapping, payload []byte) {
 		}
 		b, from := d.open[i], d.open[i].Len
 		d.documents(i, m, payload)
-		if m.at != nil && m.Time.Clock != "keep" {
-			d.setRight(d.sender(m), m.Stream, b.Cols[0], m.deviceOf(b), from)
-		}
-		d.outcome.noteTimes(b.Cols[0].I64[from:])
+		d.settleTimes(m, m.Stream, b.Cols[0], m.deviceOf(b), from)
 	}
 }
 
@@ -256,6 +256,9 @@ func (d *Decoder) reject(stream string, why Reason, detail string, payload []byt
 	d.report.refusal(stream, why, d.msg.Topic, detail, payload)
 	if d.rejects == nil {
 		d.rejects = column.NewBatch(&column.Schema{Name: RejectedStream, Fields: rejectedFields}, 8)
+	}
+	if d.trace != nil {
+		d.trace.Add(d.rejects.Cols[0], d.rejects.Len, timeline.Origin{Source: timeline.ReceiveTime})
 	}
 	d.rejects.AppendRow(column.I64(d.msg.Received), column.Str(printable([]byte(stream), maxTopic)), column.Str(printable([]byte(d.msg.Topic), maxTopic)),
 		column.Str(string(why)), column.Str(printable([]byte(detail), maxDetail)), column.Str(printable(payload, maxPayload)))

@@ -55,10 +55,7 @@ func (d *Decoder) lineProtocol(m *mapping, payload []byte) {
 func (d *Decoder) appendLines(text []byte) (rows int) {
 	rows = d.lines.Append(text, d.msg.Received)
 	d.lines.Appended(func(stream string, times, names *column.Column, from int) {
-		if d.mapping.Time.Clock != "keep" {
-			d.setRight(d.msg.Topic, stream, times, names, from)
-		}
-		d.outcome.noteTimes(times.I64[from:])
+		d.settleTimes(d.mapping, stream, times, names, from)
 	})
 	return rows
 }
@@ -112,6 +109,7 @@ func (d *Decoder) lineTime(stream []byte, n int64, some bool) (ns int64, why lin
 	case !some:
 		ns, bad = d.receipt(d.mapping)
 	case n >= oldestTime*1e9 && n < newestTime*1e9:
+		d.stamps.some = true
 		return n, "", ""
 	default:
 		ns, bad = d.eventTime(d.mapping, string(stream), strconv.FormatInt(n, 10), "")

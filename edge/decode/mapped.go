@@ -305,7 +305,7 @@ func (d *Decoder) eventTime(m *mapping, stream, text, more string) (int64, *refu
 	if err != nil {
 		return d.noTime(m, stream, fmt.Sprintf("%.40q %v", text, err))
 	}
-	d.clocks.exact = d.clocks.exact || ns == d.msg.Received
+	d.noteStamp(m, ns, text, more)
 	if m.Time.Unit != "" && m.Time.Unit != unit && m.layout == "" && m.plus == nil && m.every == nil {
 		d.report.fault(stream, "time", OtherUnit, fmt.Sprintf("%.40q is read as %s, the mapping says %s", text, unit, m.Time.Unit))
 	}
