@@ -115,3 +115,28 @@ func TestDownloadResumes(t *testing.T) {
 		t.Error("the body differs")
 	}
 }
+
+func TestTrialKeepsTheTimestamp(t *testing.T) {
+	mappings := func(keys string) []decode.Mapping {
+		return must(Parse("v", "mappings: [{topic: t, format: json, columns: [{name: a, from: $.a}], "+keys+"}]")).Mappings
+	}
+	running, samples := mappings("stream: s, time: {from: $.at}"), must(OpenSamples(t.TempDir()))
+	for _, payload := range []string{`{"a": "x", "at": 1799999980, "sent": 1799999999}`, `{"a": "no clock"}`} {
+		samples.Add(must(decode.New(running)), decode.Message{Topic: "t", Payload: []byte(payload), Received: 1.8e18})
+	}
+	for keys, refused := range map[string]bool{
+		"stream: s, time: {from: $.At}":              true,
+		"stream: s, time: {from: $.a}":               true,
+		"stream: s":                                  true,
+		"stream: renamed, time: {from: $.At}":        true,
+		"stream: renamed, time: {from: $.at}":        false,
+		"stream: s, time: {from: $.sent}":            false,
+		"stream: s, time: {from: $.at, clock: keep}": false,
+		"stream: s, time: {from: received}":          false,
+	} {
+		err := samples.Trial(running, mappings(keys), nil)
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "device's timestamp") {
+			t.Errorf("%s: %v", keys, err)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"signalbox/edge/decode"
 	"signalbox/edge/internal/statefile"
+	"signalbox/edge/internal/timeline"
 	"signalbox/engine/usage"
 )
 
@@ -75,7 +76,7 @@ func (s *Samples) Save() error {
 	return statefile.Write(s.path, all)
 }
 
-// Trial returns an error if the next mappings would lose a topic, a stream or a column that the running ones decode.
+// Trial returns an error if the next mappings would lose a topic, a stream, a column or the device's timestamp.
 func (s *Samples) Trial(running, next []decode.Mapping, skip []string) error {
 	s.mu.Lock()
 	all := maps.Clone(s.byPattern)
@@ -100,13 +101,27 @@ func (s *Samples) Trial(running, next []decode.Mapping, skip []string) error {
 			return fmt.Errorf("recent messages on %s would give no %s (%s); fix the mapping, or list the topic in skip_trial",
 				list[0].Topic, what, cmp.Or(rejection, "the running version gives some"))
 		}
+		if stream := lostTime(was, is, next, after, list); stream != "" {
+			return fmt.Errorf("recent messages on %s would lose the device's timestamp in %s and get their receive "+
+				"time; fix time in the mapping, or set time: {from: received} if that is intended",
+				list[0].Topic, stream)
+		}
 	}
 	return nil
 }
 
+// yield is what sample messages give for one stream.
+type yield struct {
+	usage.Stream
+	stamped, unstamped int // readings with their device's timestamp, and with their receive time
+}
+
 // decodeAll counts the values by stream, and returns the last reason for a rejection.
-func decodeAll(d *decode.Decoder, list []decode.Message) (streams map[string]usage.Stream, rejection string) {
+func decodeAll(d *decode.Decoder, list []decode.Message) (streams map[string]yield, rejection string) {
+	var trace timeline.Trace
+	d.Trace(&trace)
 	for _, m := range list {
+		m.Unsure = true // a corrected timestamp may equal the receive time
 		d.Decode(m)
 		if o := d.Outcome(); o.Reason == decode.NoMapping {
 			rejection = "no mapping has this topic"
@@ -114,18 +129,28 @@ func decodeAll(d *decode.Decoder, list []decode.Message) (streams map[string]usa
 			rejection = o.Detail
 		}
 	}
-	streams = map[string]usage.Stream{}
-	for _, b := range d.Take() {
+	streams = map[string]yield{}
+	batches := d.Take()
+	origins := trace.Take(batches)
+	for _, b := range batches {
 		if s := streams[b.Schema.Name]; b.Schema.Name != decode.RejectedStream {
 			s.Add(b)
+			for _, o := range origins[:b.Len] {
+				if o.Source == timeline.ReceiveTime {
+					s.unstamped++
+				} else {
+					s.stamped++
+				}
+			}
 			streams[b.Schema.Name] = s
 		}
+		origins = origins[b.Len:]
 	}
 	return streams, rejection
 }
 
 // lost names what the next mappings still declare but no longer deliver. To rename or remove a column is no loss.
-func lost(was, is map[string]usage.Stream, next []decode.Mapping) string {
+func lost(was, is map[string]yield, next []decode.Mapping) string {
 	for _, name := range slices.Sorted(maps.Keys(was)) {
 		before, after := was[name], is[name]
 		declared := slices.ContainsFunc(next, func(m decode.Mapping) bool { return m.Stream == name })
@@ -136,6 +161,31 @@ func lost(was, is map[string]usage.Stream, next []decode.Mapping) string {
 			if c.Values == 0 && before.Values(c.Column) > 0 {
 				return "values of " + name + "." + c.Column
 			}
+		}
+	}
+	return ""
+}
+
+// lostTime names a stream in which receive times would replace timestamps, although its mapping does not ask for them.
+func lostTime(was, is map[string]yield, next []decode.Mapping, d *decode.Decoder, list []decode.Message) string {
+	var removed yield // what a new stream may have been renamed from
+	for name, y := range was {
+		if _, kept := is[name]; !kept {
+			removed.stamped += y.stamped
+			removed.unstamped += y.unstamped
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(is)) {
+		before, known := was[name]
+		if !known {
+			before = removed
+		}
+		intended := slices.ContainsFunc(next, func(m decode.Mapping) bool {
+			reads := func(x decode.Message) bool { return d.Pattern(x.Topic) == m.Topic }
+			return m.Stream == name && m.Time.From == "received" && slices.ContainsFunc(list, reads)
+		})
+		if after := is[name]; after.stamped < before.stamped && after.unstamped > before.unstamped && !intended {
+			return name
 		}
 	}
 	return ""
