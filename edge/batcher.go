@@ -27,17 +27,21 @@ type batcher struct {
 	held    []part // older ones, read back from the spool and not sealed yet
 	readers wire.Decoder
 	demoted uint64
+
+	corrections corrections
 }
 
 // open puts the newest records back into the live lane, so that a restart during a stall makes no backlog of them.
 func (q *batcher) open() error {
 	q.linger = stoppedTimer()
 	q.backlog = q.spool.Stats().UnsealedReadings > 0
+	q.corrections.pending = true
 	now := time.Now()
-	recent, err := q.spool.Recent(now.Add(-q.cfg.LiveWindow).UnixNano(), now.UnixNano(), q.cfg.LiveBytes/2)
+	stamp := q.clock.stamp(now)
+	recent, err := q.spool.Recent(stamp-int64(q.cfg.LiveWindow), stamp, q.cfg.LiveBytes/2)
 	for i := range recent {
 		p := partOf(&recent[i])
-		p.at = now.Add(time.Duration(p.received - now.UnixNano()))
+		p.at = now.Add(time.Duration(p.received - stamp))
 		q.tail.add(p)
 	}
 	q.due = len(recent) > 0
@@ -116,6 +120,9 @@ func (q *batcher) unsent(sealing *group, more bool) (oldest int64, some bool) {
 	if g, _ := q.inHand(); g != nil && g != sealing && (!some || g.part.oldest < oldest) {
 		oldest, some = g.part.oldest, true
 	}
+	if some && q.corrections.pending {
+		oldest = min(oldest, max(nothing, q.corrections.reached))
+	}
 	return oldest, some
 }
 
@@ -171,12 +178,11 @@ func (q *batcher) sealBacklog() {
 			return
 		}
 		for _, d := range data {
-			p := partOf(&d)
-			p.received = q.clock.corrected(d.Number, d.Received)
-			q.held = append(q.held, p)
+			q.held = append(q.held, partOf(&d))
 		}
 	}
-	q.held = q.held[q.sealParts(wire.Backlog, q.held):]
+	n := q.sealParts(wire.Backlog, q.held)
+	q.held = slices.Delete(q.held, 0, n)
 }
 
 // sealParts seals the oldest of some durable records, as many as a batch has room for, and returns how many; 0 = none now.
@@ -199,18 +205,14 @@ func (q *batcher) sealParts(lane wire.Lane, parts []part) int {
 		p := &parts[i]
 		consumes = consumes.AddNumber(p.number)
 		rows += p.rows
-		if !p.at.IsZero() {
-			p.received = q.clock.stamp(p.at)
-		}
 		b.Received = max(b.Received, p.received)
 	}
-	if b.Received == 0 {
-		b.Received = q.clock.stamp(time.Now())
-	}
+	b.Received = receiveTime(b.Received, q.clock.stamp(time.Now()), list)
 	b.Frontiers, _ = q.certify(nil, lane == wire.Backlog || n < len(q.tail.parts), session.Silence{})
 	if !q.sealBatch(b, &spool.Sealed{Readings: rows, Consumes: consumes}, nil) {
 		return 0
 	}
+	q.noteSealed(lane, parts[:n])
 	return n
 }
 
@@ -227,16 +229,16 @@ func (q *batcher) gather(b *wire.Batch, parts []part) (list []*column.Batch, n i
 			b.Gaps = append(b.Gaps, *p.gap)
 			continue
 		}
-		batches, err := p.read(&q.readers)
+		err := q.load(p, b.Lane)
 		if err != nil { // its CRC was right, so a bug wrote it: it must not stop what follows it
 			q.log.Error("a record of the spool cannot be read; it is reported as a gap", "record", p.number, "readings", p.rows, "error", err)
 			b.Gaps = append(b.Gaps, wire.Gap{Reason: "unreadable", From: p.oldest, To: p.received, Readings: uint64(p.rows)})
 			continue
 		}
-		if n > 0 && len(m.list)+len(batches) > groupFrames {
+		if n > 0 && len(m.list)+len(p.readings) > groupFrames {
 			break
 		}
-		for _, rows := range batches {
+		for _, rows := range p.readings {
 			m.add(rows)
 		}
 		size += len(p.payload)

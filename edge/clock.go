@@ -1,105 +1,130 @@
 package edge
 
-import "time"
+import (
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"path/filepath"
+	"time"
 
-// maxMarks bounds how many settings of the device's clock are remembered: older ones count as the oldest known.
-const maxMarks = 32
+	"signalbox/edge/internal/statefile"
+	"signalbox/edge/internal/timeline"
+	"signalbox/edge/spool"
+	"signalbox/edge/wire"
+)
 
-// clock says what time it was for the core when something was received. A device's own clock may be a year off, or
-// be set while readings wait: durations are taken from a clock that nobody sets, and the time from the core once it is known.
+const clockFile = "clock.json"
+
+// clockState is what the agent knows about time across restarts.
+type clockState struct {
+	Boots     []timeline.Boot
+	Estimated uint64 // readings that were sent with an estimated time
+}
+
+// clock connects the model in package timeline to the gateway's clocks and to the disk.
 type clock struct {
+	model  *timeline.Clock
+	wall   func() time.Time
 	began  time.Time
-	synced time.Time // when the core said its time, zero = not yet
-	core   int64     // ns, what it said
-	asked  time.Time // when the last Hello was sent
-	again  bool      // the last Welcome was too slow, see askAgain
-	marks  []mark
+	slept  time.Duration // by the system since then, which Go's monotonic clock leaves out
+	asleep time.Duration // the last result of suspended
 
-	looked time.Time // when the device's own clock was looked at,
-	wall   time.Time // and what it showed
-	set    time.Time // when it was found set, zero = the core has said its time since
+	asked     time.Time     // when the last Hello was sent
+	set       time.Time     // when the gateway's clock was found set; zero = the core has told its time since
+	offset    time.Duration // the core's clock less the gateway's, as of the last connection
+	estimated uint64
+	unsaved   chan clockState // 1 deep: the newest state, for keep
 }
 
-// clockSet is a step of the device's own clock that nobody takes for drift.
-const clockSet = 3 * time.Second
-
-// wasSet reports that somebody has set the device's own clock since the last look. Where the core runs on the same machine
-// its time has changed, too.
-func (c *clock) wasSet(wall time.Time) bool {
-	wall = wall.Round(0)
-	first, step := c.looked.IsZero(), wall.Sub(c.wall)-time.Since(c.looked)
-	c.looked, c.wall = time.Now(), wall
-	if first || step.Abs() < clockSet {
-		return false
+func newClock(wall func() time.Time) clock {
+	if wall == nil {
+		wall = time.Now
 	}
-	c.set = c.looked
-	return true
+	c := clock{wall: wall, unsaved: make(chan clockState, 1)}
+	c.start(nil)
+	return c
 }
 
-// mark says what the records from a number on were timestamped with: base is the stamp less the time since the start.
-type mark struct {
-	number uint64
-	base   int64
+func (c *clock) start(earlier []timeline.Boot) {
+	c.asleep = suspended()
+	c.began = time.Now()
+	c.model = timeline.Start(earlier, rand.Uint32(), c.wall().UnixNano())
 }
 
-func newClock() clock { return clock{began: time.Now()} }
+// open begins a boot after those that a data directory knows. The clock works even after an error.
+func (c *clock) open(dir string, sp *spool.Spool) error {
+	path := filepath.Join(dir, clockFile)
+	saved, readErr := statefile.Read[clockState](path)
+	last, spoolErr := sp.Newest()
+	if b, err := wire.DecodeBatch(last.Payload); err == nil { // an unreadable record is reported when it is sealed
+		if note, _ := timeline.NoteOf(b); note != nil {
+			saved.Boots = timeline.Extend(saved.Boots, note.Basis, last.Received)
+		}
+	}
+	c.estimated = saved.Estimated
+	c.start(saved.Boots)
+	return errors.Join(readErr, spoolErr, statefile.Write(path, c.state()))
+}
 
-// since is the time since the start in ns, never 0: what the session counts by.
+func (c *clock) state() clockState {
+	return clockState{Boots: c.model.Boots(), Estimated: c.estimated}
+}
+
+// save hands the state to keep, because the loop must not wait for the disk.
+func (c *clock) save() {
+	select {
+	case <-c.unsaved:
+	default:
+	}
+	c.unsaved <- c.state()
+}
+
+// keep writes each state until unsaved is closed.
+func (c *clock) keep(dir string, log *slog.Logger) {
+	for state := range c.unsaved {
+		if err := statefile.Write(filepath.Join(dir, clockFile), state); err != nil {
+			log.Warn("the core's time is not stored; after a restart, unsent readings may get estimated times",
+				"error", err)
+		}
+	}
+}
+
+// since is the running time in ns, never 0: what the session counts by.
 func (c *clock) since() int64 { return int64(time.Since(c.began)) + 1 }
 
-// elapsed is how long after the start a moment was, in ns.
-func (c *clock) elapsed(at time.Time) int64 { return int64(at.Sub(c.began)) }
+// elapsed is the monotonic offset of a moment, in ns.
+func (c *clock) elapsed(at time.Time) int64 { return int64(at.Sub(c.began) + c.slept) }
 
-func (c *clock) sync(core int64) { c.core, c.synced, c.set = core, time.Now(), time.Time{} }
+// stamp is the time of a moment, in ns. It is provisional until the time is learnt.
+func (c *clock) stamp(at time.Time) int64 { return c.model.Time(c.elapsed(at)) }
 
-// estimate is the core's time now, given what its Welcome says. It read its clock at some point of the round trip, so
-// any time in a range of that length may be right, and a clock that shows one of them is left alone.
-func (c *clock) estimate(said int64) (core int64, doubt time.Duration) {
-	now := time.Now()
-	roundTrip := int64(now.Sub(c.asked))
-	for _, own := range []int64{c.stamp(now), now.UnixNano()} {
-		if said <= own && own <= said+roundTrip {
-			return own, 0
-		}
+func (c *clock) now() time.Time { return time.Unix(0, c.stamp(time.Now())) }
+
+// wasSet reports that the gateway's clock has jumped since the last look. If the core runs on the same machine, its
+// time has changed too.
+func (c *clock) wasSet() bool {
+	now, wall := time.Now(), c.wall().UnixNano()
+	stepped := c.model.Stepped(c.elapsed(now), wall)
+	if stepped {
+		total := suspended()
+		c.slept += (total - c.asleep).Round(time.Millisecond)
+		c.asleep, c.set = total, now
+		defer c.save()
 	}
-	return said + roundTrip/2, time.Duration(roundTrip / 2)
+	c.model.Observe(c.elapsed(now), wall)
+	return stepped
 }
 
-// askAgain reports whether a Welcome was too slow to correct a wrong clock by. The next one counts in any case.
-func (c *clock) askAgain(said int64) bool {
-	_, doubt := c.estimate(said)
-	c.again = !c.again && said != 0 && doubt > time.Second
-	return c.again
+func (c *clock) answer(said int64) timeline.Answer {
+	return timeline.Answer{Time: said, Asked: c.elapsed(c.asked), Answered: c.elapsed(time.Now())}
 }
 
-// stamp is the time of a moment, in ns.
-func (c *clock) stamp(at time.Time) int64 {
-	if c.synced.IsZero() {
-		return at.UnixNano()
-	}
-	return c.core + int64(at.Sub(c.synced))
-}
+func (c *clock) askAgain(said int64) bool { return c.model.AskAgain(c.answer(said)) }
 
-func (c *clock) base(at time.Time) int64 { return c.stamp(at) - int64(at.Sub(c.began)) }
-
-// wrote remembers how the record of a number was timestamped.
-func (c *clock) wrote(number uint64, at time.Time) {
-	base := c.base(at)
-	if n := len(c.marks); n > 0 && (base-c.marks[n-1].base > -int64(time.Second) && base-c.marks[n-1].base < int64(time.Second)) {
-		return
-	}
-	if len(c.marks) == maxMarks {
-		c.marks = append(c.marks[:1], c.marks[2:]...)
-	}
-	c.marks = append(c.marks, mark{number, base})
-}
-
-// corrected is what a record of this process would be timestamped with, knowing what is known now; one of an earlier process stays as it is.
-func (c *clock) corrected(number uint64, stamp int64) int64 {
-	for i := len(c.marks) - 1; i >= 0; i-- {
-		if c.marks[i].number <= number {
-			return stamp - c.marks[i].base + c.base(time.Now())
-		}
-	}
-	return stamp
+// learn takes the time of a Welcome.
+func (c *clock) learn(said int64) {
+	c.model.Learn(c.answer(said))
+	c.set = time.Time{}
+	c.offset = c.now().Sub(c.wall())
+	c.save()
 }

@@ -46,6 +46,8 @@ type Options struct {
 	Connect func(context.Context) (net.Conn, error)
 	// PublishersWait says that the broker acknowledges a message only after the agent has, so none waits to share an fsync.
 	PublishersWait bool
+	// Clock is the wall clock of the gateway; nil = time.Now.
+	Clock func() time.Time
 }
 
 // Agent is the edge agent. It wires its parts, runs their loop and reports on them.
@@ -87,7 +89,7 @@ func New(cfg Config, opt Options) (*Agent, error) {
 // newAgent wires the parts. It opens nothing.
 func newAgent(cfg Config, opt Options) *Agent {
 	a := &Agent{hold: opt.Hold, publishersWait: opt.PublishersWait}
-	a.env = env{cfg: cfg, log: cmp.Or(opt.Logger, slog.Default()), clock: newClock(),
+	a.env = env{cfg: cfg, log: cmp.Or(opt.Logger, slog.Default()), clock: newClock(opt.Clock),
 		events: make(chan func(), eventQueue), stopped: make(chan struct{})}
 	a.progress = progress{env: &a.env, parts: map[partID]*partFront{},
 		sources: func() []source.Progress { return source.ProgressOf(a.intake.source) }}
@@ -202,6 +204,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	wg.Go(func() { a.connect(linking) })
 	wg.Go(func() { a.renew(linking) })
 	wg.Go(func() { a.saveState(linking) })
+	wg.Go(func() { a.clock.keep(a.cfg.DataDir, a.log) })
 	wg.Go(a.intake.noteNodes)
 	stopManaged := a.managed.start()
 	serve := a.serveHTTP(&wg)
@@ -218,6 +221,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	stopLinking()
 	serve()
 	close(a.stopped)
+	close(a.clock.unsaved)
 	close(a.intake.heard)
 	stopManaged()
 	wg.Wait()
@@ -243,14 +247,14 @@ func (a *Agent) linkUp(l *link) {
 	a.sender.linkUp(l)
 }
 
-// learnTime takes the core's time, and with the first Welcome the device clocks that are known to be wrong.
+// learnTime takes the core's time. The first Welcome also ends the provisional times.
 func (a *Agent) learnTime(w *wire.Welcome) {
-	now, _ := a.clock.estimate(w.Clock)
-	if a.clock.synced.IsZero() {
-		a.intake.decoder.Know(w.Clocks, now)
+	first := !a.clock.model.Learnt()
+	a.clock.learn(w.Clock)
+	if first {
+		a.batcher.learnt(a.intake.learnt(w.Clocks))
+		a.progress.learnt()
 	}
-	a.clock.sync(now)
-	a.health.offset = time.Duration(now - time.Now().UnixNano())
 }
 
 func (a *Agent) initLoop(opt Options) error {
@@ -263,7 +267,9 @@ func (a *Agent) initLoop(opt Options) error {
 		a.managed.broker = a.intake.broker
 		a.ruleTick = time.Tick(ruleTick)
 	}
-	a.clock = newClock()
+	if err := a.clock.open(a.cfg.DataDir, a.spool); err != nil {
+		a.log.Warn("readings of starts without a network may keep the times of the gateway's clock", "error", err)
+	}
 	a.progress.sourceLimit() // no source is connected yet: each may begin with a backlog
 	a.health.progress, a.health.applied = time.Now(), a.spool.State().Applied
 	a.recovered = a.spool.Stats().Recovered

@@ -29,8 +29,7 @@ type health struct {
 	applied  uint64    // acknowledged then
 	drops    uint64    // as of the last look
 	dropped  time.Time
-	noSource time.Time     // since when a source is not connected, zero = all are
-	offset   time.Duration // of the device's clock: core's less ours
+	noSource time.Time // since when a source is not connected, zero = all are
 }
 
 // look is called with every heartbeat and before a status is given.
@@ -95,7 +94,7 @@ func (a *Agent) localProblems() (out []string) {
 // warnings are what somebody should look at before it becomes a reason.
 func (a *Agent) warnings() []string {
 	var out []string
-	if d := a.health.offset; d.Abs() > clockFar {
+	if d := a.clock.offset; d.Abs() > clockFar {
 		out = append(out, fmt.Sprintf("this device's clock differs from the core's by %v: the core's counts", -d.Truncate(time.Second)))
 	}
 	if end := a.certificateEnd(); !end.IsZero() && time.Until(end) < expiresSoon && time.Now().Before(end) {

@@ -10,6 +10,7 @@ import (
 
 	"signalbox/edge/decode"
 	"signalbox/edge/internal/central"
+	"signalbox/edge/internal/timeline"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/session"
 	"signalbox/edge/source"
@@ -55,6 +56,10 @@ type intake struct {
 	taken    time.Time        // when the newest message that was taken arrived
 	gatherer gatherer
 
+	// Until the time is learnt:
+	trace  timeline.Trace
+	survey timeline.Survey
+
 	gathered    *time.Timer // ends the gatherer's wait
 	holdTimer   *time.Timer // ends intakeHolding
 	silentTimer *time.Timer // reports mappings without a message
@@ -80,6 +85,7 @@ type group struct {
 	part    part
 	batches []*column.Batch // of the record that is next
 	rest    []*column.Batch // what needs further records
+	note    timeline.Note   // of batches and rest, if the part is provisional
 }
 
 // open prepares the decoder and the sources.
@@ -205,6 +211,11 @@ func (in *intake) decoded(g *group) *group { return in.holding(g, in.decoder.Tak
 func (in *intake) holding(g *group, readings []*column.Batch) *group {
 	in.taken, g.part.received = g.part.at, in.clock.stamp(g.part.at)
 	g.batches = readings
+	if !in.clock.model.Learnt() {
+		g.part.provisional = true
+		g.note = timeline.Note{Basis: in.clock.model.Basis(), Origins: in.trace.Take(readings)}
+		in.survey.Add(&g.note, readings)
+	}
 	in.received += uint64(g.part.rows)
 	g.part.oldest = in.progress.noteReadings(readings, g.part.received, g.part.at)
 	in.logFaults()
@@ -243,17 +254,14 @@ func (in *intake) noteNodes() {
 
 func (in *intake) nodesFile() string { return filepath.Join(in.cfg.DataDir, "sparkplug-nodes") }
 
-// message is what the decoder gets: received at the core's time as soon as it is known, because it may become an event time.
+// message prepares a message for the decoder.
 func (in *intake) message(m *source.Message) decode.Message {
-	out := decode.Message{Topic: m.Topic, Payload: m.Payload, Received: in.clock.stamp(m.At), Retained: m.Retained, Unsure: in.clock.synced.IsZero()}
-	out.Key, out.Headers, out.Invalid, out.KeepEmpty = m.Key, m.Headers, m.Invalid, in.configOf(m) != nil
-	if m.Sent > 0 && m.Sent < out.Received { // it waited elsewhere
-		if m.SentByProducer {
-			out.Fetched = out.Received
-		}
-		out.Received = m.Sent
-	}
-	return out
+	in.trace.Arrival = timeline.Arrival{At: in.clock.stamp(m.At), Sent: m.Sent, ByProducer: m.SentByProducer,
+		Retained: m.Retained}
+	r := in.trace.Arrival.Receipt()
+	return decode.Message{Topic: m.Topic, Payload: m.Payload, Key: m.Key, Headers: m.Headers, Invalid: m.Invalid,
+		Received: r.Received, Fetched: r.Fetched, Retained: m.Retained, Unsure: !in.clock.model.Learnt(),
+		KeepEmpty: in.configOf(m) != nil}
 }
 
 // logFaults names what is wrong with the messages, once for each stream, column and reason; /healthz and /metrics count it.
@@ -288,6 +296,9 @@ func (in *intake) silence(now time.Time) session.Silence {
 
 // useDecoder sets the loop's decoder, and shares it with the sources for the methods that any goroutine may call.
 func (in *intake) useDecoder(d *decode.Decoder) {
+	if !in.clock.model.Learnt() {
+		d.Trace(&in.trace)
+	}
 	in.decoder = d
 	in.sharedDecoder.Store(d)
 	in.faults = 0

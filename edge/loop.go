@@ -73,7 +73,8 @@ func (a *Agent) work(ctx context.Context, done func() bool) error {
 func (a *Agent) advance() {
 	a.sender.sendBatches()
 	a.batcher.sealBatches()
-	if a.clock.wasSet(time.Now()) {
+	a.batcher.settle()
+	if a.clock.wasSet() {
 		a.sender.reconnect(errClock)
 	}
 	a.intake.takeMessages()
@@ -95,7 +96,7 @@ func (a *Agent) timeIsComing() bool {
 		return time.Since(a.clock.set) < min(a.cfg.Heartbeat, mostHeartbeat)
 	}
 	firstAttempt := a.sender.linkError == "" && a.sender.refusal == ""
-	return a.clock.synced.IsZero() && firstAttempt && time.Since(a.clock.began) < a.cfg.Heartbeat
+	return !a.clock.model.Learnt() && firstAttempt && time.Since(a.clock.began) < a.cfg.Heartbeat
 }
 
 // groupBytes bounds a group by what a full spool still has room for: it keeps an eighth for batches.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"signalbox/edge/decode"
+	"signalbox/edge/internal/timeline"
 	"signalbox/edge/source"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
@@ -61,7 +62,12 @@ func (in *intake) encode(g *group) error {
 	for {
 		fs, err := pack(&in.encoder, g.batches)
 		if err == nil {
-			g.part.payload, err = wire.AppendBatch(nil, &wire.Batch{Received: g.part.received, Frames: fs})
+			b := &wire.Batch{Received: g.part.received, Frames: fs}
+			if g.part.provisional {
+				note := timeline.Note{Basis: g.note.Basis, Origins: g.note.Origins[:rowsOf(g.batches)]}
+				note.Attach(b)
+			}
+			g.part.payload, err = wire.AppendBatch(nil, b)
 		}
 		if err == nil || !in.halve(g) {
 			return err
@@ -95,5 +101,8 @@ func (in *intake) tooLarge(g *group, err error) {
 	in.decoder.Refuse(in.message(m), decode.Oversized, err.Error())
 	in.rejected++
 	g.batches, g.part.payload = in.decoder.Take(), nil
+	if g.part.provisional {
+		copy(g.note.Origins, in.trace.Take(g.batches))
+	}
 	in.persist(g)
 }

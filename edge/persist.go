@@ -19,8 +19,6 @@ func (in *intake) persist(g *group) {
 		}
 	}
 	in.writing(g)
-	g.part.received = in.clock.stamp(g.part.at)
-	in.clock.wrote(g.part.number, g.part.at)
 	space := in.spool.Space()
 	data := spool.Data{Readings: g.part.rows, Received: g.part.received, MinTime: g.part.oldest, Payload: g.part.payload}
 	if len(g.rest) == 0 && len(g.msgs) > 0 { // with the last record of a group that needs several
@@ -66,7 +64,10 @@ func (in *intake) persisted(g *group, number uint64, err error) {
 func (in *intake) finishRecord(g *group) {
 	in.durable(g.part.payload, g.part.rows)
 	if len(g.rest) > 0 {
-		g.part = part{at: g.part.at, oldest: g.part.oldest, rows: rowsOf(g.rest)}
+		if g.part.provisional {
+			g.note.Origins = g.note.Origins[rowsOf(g.batches):]
+		}
+		g.part.rows, g.part.payload = rowsOf(g.rest), nil
 		g.batches, g.rest = g.rest, nil
 		in.persist(g)
 		return

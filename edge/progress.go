@@ -22,6 +22,8 @@ type progress struct {
 	fronts  session.Frontiers
 	parts   map[partID]*partFront
 	round   uint64 // counts the calls of sourceLimit
+
+	latestStart int64 // the highest timeline.Basis that parts were measured by
 }
 
 // partID names a partition, shard or queue of one source.
@@ -56,6 +58,7 @@ func (p *progress) partFront(id partID) *partFront {
 
 // noteMessage advances the part of a message that was just decoded. received is the time it was decoded with.
 func (p *progress) noteMessage(m *source.Message, received, newest int64) {
+	p.latestStart = max(p.latestStart, p.clock.model.Time(0))
 	f := p.partFront(partID{m.Origin, m.Part})
 	switch {
 	case newest != 0:

@@ -52,10 +52,11 @@ func (a *Agent) diagnosis(src source.Status) (r wire.Report) {
 		r.SourceError, src = cmp.Or(strings.Join(src.NotReady, "; "), "a source is not connected"), source.Status{}
 	}
 	r.Problem = strings.Join(append(src.NotReady, a.localProblems()...), "; ")
-	if r.Started = a.clock.stamp(a.clock.began); !a.intake.taken.IsZero() {
+	r.Started = a.clock.model.Time(0)
+	if !a.intake.taken.IsZero() {
 		r.LastMessage = a.clock.stamp(a.intake.taken)
 	}
-	r.ClockOffset = int64(time.Duration(now.UnixNano() - a.clock.stamp(now)).Round(time.Second))
+	r.ClockOffset = int64(time.Duration(a.clock.wall().UnixNano() - a.clock.stamp(now)).Round(time.Second))
 	use := a.up.traffic.in(time.Unix(0, a.clock.stamp(now)))
 	r.Month, r.BytesSent, r.BytesReceived = use.Month, use.Sent, use.Received
 	describeFaults(&r, slices.Concat(a.intake.decoder.Refusals(), a.intake.decoder.Standing()))

@@ -252,7 +252,7 @@ func TestAClockThatIsYearsOff(t *testing.T) {
 			s.hold(true) // readings arrive before the core said its time
 			stop := s.boot(cfg)
 			s.live(10, 10, time.Second, strings.Repeat("h", 90)+"....."+strings.Repeat("h", 20)+"....."+strings.Repeat("h", 100)+".....")
-			offset, lanes := s.a.health.offset, s.lanes
+			offset, lanes := s.a.clock.offset, s.lanes
 			stop()
 			if s.late > 2*time.Second || s.core.worst > time.Minute+time.Second || lanes[wire.Backlog] == 0 || lanes[wire.Live] == 0 {
 				t.Errorf("skew %v: receipt is off by %v, a transition of now was %v old, lanes %v", skew, s.late, s.core.worst, lanes)

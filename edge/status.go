@@ -60,6 +60,7 @@ type Status struct {
 	Restored    uint64  // readings of a restored image that may have been sent before
 	Missing     uint64  // readings that were acknowledged, and that nobody has since the core was restored from a backup
 	Again       uint64  // readings that a restored core lacks and that are still to be sent again
+	Estimated   uint64  // readings with an estimated time, since the data directory was created
 	Queue       Queue   // what came from the broker beside readings
 	Error       string  `json:",omitempty"`
 
@@ -120,7 +121,7 @@ func (a *Agent) status() Status {
 		Batches: out.batches, Conflicts: out.conflicts, SlowDowns: out.slowdowns, Refusals: out.refusals,
 		Restored: out.restored, Missing: out.missing, Again: out.again.left + sp.Again,
 		SpoolBytes: sp.Bytes + sp.Kept, Syncs: sp.Syncs, DiskWaits: sp.DiskFull,
-		ClockOffset: a.health.offset.Seconds(), Queue: Queue{Waiting: src.Waiting},
+		Estimated: a.clock.estimated, ClockOffset: a.clock.offset.Seconds(), Queue: Queue{Waiting: src.Waiting},
 		NotReady: a.notReady(src), NoBroker: src.NoBroker, Warnings: a.warnings(),
 	}
 	if a.intake.broker != nil {
@@ -197,6 +198,8 @@ func (a *Agent) series() []series {
 		{name: "readings_in_flight", help: "readings durable here and not acknowledged by the core", value: func(s *Status) float64 { return float64(s.InFlight) }},
 		{name: "readings_demoted_total", help: "readings that waited for the core longer than live_window, or did not fit live_bytes: sent as history, they alert nobody now",
 			value: func(s *Status) float64 { return float64(s.Demoted) }},
+		{name: "readings_time_estimated_total", help: "readings whose time is an estimate: their boot had no network",
+			value: func(s *Status) float64 { return float64(s.Estimated) }},
 		{name: "missing_readings", help: "readings that the core acknowledged, and that nobody has since it was restored from a backup", value: func(s *Status) float64 { return float64(s.Missing) }},
 		{name: "again_readings", help: "readings that a restored core lacks and that are still to be sent again", value: func(s *Status) float64 { return float64(s.Again) }},
 		{name: "restored_readings_total", help: "readings of a restored image that may have been sent before", value: func(s *Status) float64 { return float64(s.Restored) }},

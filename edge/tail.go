@@ -25,6 +25,10 @@ type part struct {
 	rows     int
 	payload  []byte    // the readings, as on the disk: a tenth of what they take decoded
 	gap      *wire.Gap // instead of readings, in the backlog
+
+	provisional bool            // its times may need correction
+	readings    []*column.Batch // decoded and corrected; nil until batcher.load
+	estimated   int             // how many of them have an estimated time
 }
 
 func (t *tail) empty() bool { return len(t.parts) == 0 }
@@ -59,21 +63,6 @@ func (t *tail) filter(f func(number uint64) bool) {
 			t.add(p)
 		}
 	}
-}
-
-// read decodes a part's readings.
-func (p *part) read(d *wire.Decoder) ([]*column.Batch, error) {
-	b, err := wire.DecodeBatch(p.payload)
-	if err != nil {
-		return nil, err
-	}
-	out := make([]*column.Batch, len(b.Frames))
-	for i, f := range b.Frames {
-		if out[i], err = d.Decode(f, wire.DecodeOptions{}); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
 }
 
 // since returns how many rows of the tail were received before a moment, and when the oldest was.
@@ -119,5 +108,5 @@ func (q *batcher) tailChanged() {
 
 func partOf(d *spool.Data) part {
 	return part{number: d.Number, received: d.Received, oldest: d.MinTime, rows: d.Readings,
-		payload: d.Payload, gap: d.Gap}
+		payload: d.Payload, gap: d.Gap, provisional: true}
 }

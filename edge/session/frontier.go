@@ -30,11 +30,18 @@ func (f *Frontiers) Note(stream string, newest, arrived int64) {
 	i, found := slices.BinarySearchFunc(f.list, stream, func(a frontier, s string) int { return strings.Compare(a.stream, s) })
 	switch {
 	case found:
-		f.list[i].newest, f.list[i].heard = max(f.list[i].newest, newest), arrived
+		f.list[i].newest, f.list[i].heard = max(f.list[i].newest, newest), max(f.list[i].heard, arrived)
 	case len(f.list) < MaxStreams:
 		f.list = slices.Insert(f.list, i, frontier{stream, newest, arrived})
 	case f.Beyond == "":
 		f.Beyond = stream
+	}
+}
+
+// Rewind sets the newest event time of every stream back.
+func (f *Frontiers) Rewind(to int64) {
+	for i := range f.list {
+		f.list[i].newest = to
 	}
 }
 

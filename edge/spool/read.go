@@ -68,6 +68,25 @@ func (s *Spool) Recent(since, until int64, maxBytes int) ([]Data, error) {
 	return out, nil
 }
 
+// Newest returns the last readings that are in no sealed batch, or the zero value.
+func (s *Spool) Newest() (Data, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, seg := range slices.Backward(s.segments) {
+		if seg.data == 0 {
+			continue
+		}
+		all, err := s.unsealedOf(seg)
+		if err != nil {
+			return Data{}, fmt.Errorf("spool: segment %s: %w", seg.name, err)
+		}
+		if len(all) > 0 {
+			return all[len(all)-1], nil
+		}
+	}
+	return Data{}, nil
+}
+
 func (s *Spool) unsealedOf(seg *segment) (out []Data, err error) {
 	err = seg.scan(func(rec record, _ int64) error {
 		if rec.kind != kindData || s.consumed.Has(rec.number) {

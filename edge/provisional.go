@@ -1,0 +1,130 @@
+package edge
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/internal/timeline"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/column"
+)
+
+// corrections is the batcher's state for records that were written before their boot had learnt the time.
+type corrections struct {
+	lanes [wire.Backlog + 1]*timeline.Corrector // each lane is in order of arrival; nil = the time is unknown
+	// While such records may be unsealed, the event times that the spool knows of may be too late.
+	pending bool
+	reached int64 // the oldest event time of the last batch that left no older record behind
+	warned  bool
+}
+
+// learnt ends the provisional times. It returns what is known about device clocks.
+func (in *intake) learnt(known wire.Clocks) *timeline.Devices {
+	in.decoder.Trace(nil)
+	in.decoder.Know(known, in.clock.stamp(time.Now()))
+	in.survey.Conclude(in.clock.model, in.decoder.Devices())
+	return in.decoder.Devices()
+}
+
+// learnt prepares the correction of provisional times.
+func (q *batcher) learnt(devices *timeline.Devices) {
+	for lane := range q.corrections.lanes {
+		q.corrections.lanes[lane] = q.clock.model.Corrector(devices)
+	}
+}
+
+// learnt withdraws the progress that was measured in provisional times. Frontiers rise again as readings are sealed.
+func (p *progress) learnt() {
+	p.fronts.Rewind(nothing)
+	lead := max(0, p.latestStart-p.clock.model.Time(0))
+	for _, f := range p.parts {
+		f.newest = max(nothing, f.newest-lead)
+	}
+}
+
+// load decodes the readings of a record and makes their times final, once.
+func (q *batcher) load(p *part, lane wire.Lane) error {
+	if p.readings != nil {
+		return nil
+	}
+	b, err := wire.DecodeBatch(p.payload)
+	if err != nil {
+		return err
+	}
+	readings := make([]*column.Batch, len(b.Frames))
+	for i, f := range b.Frames {
+		readings[i], err = q.readers.Decode(f, wire.DecodeOptions{})
+		if err != nil {
+			return err
+		}
+	}
+	p.readings = readings
+	note, err := timeline.NoteOf(b)
+	if err != nil {
+		q.log.Error("readings keep the times of the gateway's clock", "record", p.number, "error", err)
+		p.estimated = p.rows
+	}
+	if corrector := q.corrections.lanes[lane]; note != nil && corrector != nil {
+		var shift int64
+		shift, p.estimated = corrector.Correct(note, readings)
+		p.received += shift
+		p.oldest = q.progress.noteReadings(readings, p.received, q.clock.began)
+	}
+	return nil
+}
+
+// noteSealed takes the records of a new batch.
+func (q *batcher) noteSealed(lane wire.Lane, parts []part) {
+	c, estimated, oldest := &q.corrections, 0, int64(math.MaxInt64)
+	for i := range parts {
+		estimated += parts[i].estimated
+		oldest = min(oldest, parts[i].oldest)
+	}
+	if lane == wire.Backlog || !q.hasBacklog() {
+		c.reached = oldest
+	}
+	if estimated == 0 {
+		return
+	}
+	q.clock.estimated += uint64(estimated)
+	q.clock.save()
+	if !c.warned {
+		c.warned = true
+		q.log.Warn("readings of an earlier start that never reached the core are sent with estimated times; " +
+			"estimated_times in agents$status counts them")
+	}
+}
+
+// settle forgets earlier boots once every record with provisional times is in a durable batch.
+func (q *batcher) settle() {
+	g, _ := q.inHand()
+	unsealed := q.hasBacklog() || !q.tail.empty() && q.tail.parts[0].provisional
+	if unsealed || g != nil && g.part.provisional || !q.clock.model.Learnt() {
+		return
+	}
+	q.corrections.pending = false
+	if q.sender.sealing == 0 && q.clock.model.Forget() {
+		q.clock.save()
+	}
+}
+
+// coreTolerance is how far a reading may lie after the receive time of its batch before the core replaces its time.
+const coreTolerance = engine.ClockTolerance * int64(time.Microsecond)
+
+// receiveTime is that of a batch, given that of its newest record. A record of an earlier boot or release may have one
+// that is too early, so the core is left to replace only timestamps that still lie in the future.
+func receiveTime(recorded, now int64, readings []*column.Batch) int64 {
+	received := cmp.Or(recorded, now)
+	for _, b := range readings {
+		if b.Schema.Time < 0 {
+			continue
+		}
+		if _, newest, ok := decode.Times(b); ok && newest > received+coreTolerance {
+			received = newest
+		}
+	}
+	return min(received, now)
+}
