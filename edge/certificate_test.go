@@ -65,7 +65,7 @@ func TestARenewedCertificateIsReadAgain(t *testing.T) {
 		return c.Leaf.SerialNumber.Int64()
 	}
 	a := newAgent(config.Defaults[Config](), Options{})
-	a.identity = id
+	a.credentials.identity = id
 	a.intake.source, a.intake.decoder = fought{}, &decode.Decoder{}
 	a.cfg.TLS = cfg
 	sp, _ := fullDisk(t)
@@ -88,7 +88,7 @@ func TestARenewedCertificateIsReadAgain(t *testing.T) {
 		t.Errorf("certificate %d while the file is away", n)
 	}
 	writeCertificate(t, &cfg, 3, time.Now().Add(-time.Minute))
-	if why := strings.Join(a.notReady(a.intake.source.Status()), ";"); serial() != 3 || !strings.Contains(why, "expired at") || a.certificateEnd().IsZero() {
+	if why := strings.Join(a.notReady(a.intake.source.Status()), ";"); serial() != 3 || !strings.Contains(why, "expired at") || a.credentials.expiry().IsZero() {
 		t.Errorf("an expired certificate: %q", why)
 	}
 	cfg.Cert = filepath.Join(dir, "none.pem")

@@ -18,6 +18,7 @@ const clockFile = "clock.json"
 // clockState is what the agent knows about time across restarts.
 type clockState struct {
 	Boots     []timeline.Boot
+	Told      int64  // the latest time that an authenticated core has told, ns
 	Estimated uint64 // readings that were sent with an estimated time
 }
 
@@ -32,6 +33,7 @@ type clock struct {
 	asked     time.Time     // when the last Hello was sent
 	set       time.Time     // when the gateway's clock was found set; zero = the core has told its time since
 	offset    time.Duration // the core's clock less the gateway's, as of the last connection
+	told      int64
 	estimated uint64
 	unsaved   chan clockState // 1 deep: the newest state, for keep
 }
@@ -61,13 +63,13 @@ func (c *clock) open(dir string, sp *spool.Spool) error {
 			saved.Boots = timeline.Extend(saved.Boots, note.Basis, last.Received)
 		}
 	}
-	c.estimated = saved.Estimated
+	c.told, c.estimated = saved.Told, saved.Estimated
 	c.start(saved.Boots)
 	return errors.Join(readErr, spoolErr, statefile.Write(path, c.state()))
 }
 
 func (c *clock) state() clockState {
-	return clockState{Boots: c.model.Boots(), Estimated: c.estimated}
+	return clockState{Boots: c.model.Boots(), Told: c.told, Estimated: c.estimated}
 }
 
 // save hands the state to keep, because the loop must not wait for the disk.

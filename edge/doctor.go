@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
 	"signalbox/edge/certs"
 	"signalbox/edge/decode"
+	"signalbox/edge/internal/statefile"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/spool"
 	"signalbox/raftstore/disk"
@@ -99,11 +101,14 @@ func coreFinding(ctx context.Context, cfg *Config, node string) Finding {
 	f := Finding{Subject: "core", Says: node + " is ready, and the clocks agree"}
 	scheme, client := "http://", &http.Client{Timeout: doctorTimeout}
 	if cfg.TLS.CA != "" {
-		conf, _, err := cfg.TLS.Client()
-		if err != nil {
+		var c credentials
+		if err := c.open(*cfg, time.Now); err != nil {
 			return Finding{"core", node + ": " + err.Error(), "correct the certificates first"}
 		}
-		scheme, client.Transport = "https://", &http.Transport{TLSClientConfig: conf, Proxy: http.ProxyFromEnvironment}
+		saved, _ := statefile.Read[clockState](filepath.Join(cfg.DataDir, clockFile)) // the agent reports an error
+		c.told.Store(saved.Told)
+		scheme = "https://"
+		client.Transport = &http.Transport{TLSClientConfig: c.tls(node), Proxy: http.ProxyFromEnvironment}
 	}
 	resp, err := fetch(ctx, client, scheme+node+"/readyz")
 	if err != nil {

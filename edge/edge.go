@@ -11,7 +11,6 @@ import (
 	"cmp"
 	"context"
 	crand "crypto/rand"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -23,7 +22,6 @@ import (
 	"sync"
 	"time"
 
-	"signalbox/edge/certs"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/source"
 	"signalbox/edge/spool"
@@ -53,13 +51,13 @@ type Options struct {
 // Agent is the edge agent. It wires its parts, runs their loop and reports on them.
 type Agent struct {
 	env
-	intake   intake
-	progress progress
-	batcher  batcher
-	sender   sender
-	up       *uplink
-	managed  *managed        // nil = it has not opted in
-	identity *certs.Identity // nil = none
+	intake      intake
+	progress    progress
+	batcher     batcher
+	sender      sender
+	up          *uplink
+	managed     *managed // nil = it has not opted in
+	credentials credentials
 
 	http           net.Listener
 	hold           <-chan struct{} // see Options
@@ -138,15 +136,14 @@ func (a *Agent) open(opt Options) error {
 	if err := a.intake.open(opt.Sources); err != nil {
 		return err
 	}
-	var conf func() *tls.Config // nil = plain
-	if a.cfg.TLS.CA != "" {
-		if conf, a.identity, err = a.cfg.TLS.EachTime(); err != nil {
-			return fmt.Errorf("tls: %w", err)
-		}
-		conf = a.cfg.behindNAT(conf)
+	if err := a.credentials.open(a.cfg, a.clock.wall); err != nil {
+		return fmt.Errorf("tls: %w", err)
 	}
-	a.up = &uplink{open: opt.Connect, addrs: a.cfg.Core, tls: conf, max: a.cfg.MaxBackoff, rand: newRand()}
-	a.up.certificate, a.up.hurry = a.certificateEnd, make(chan struct{})
+	a.up = &uplink{open: opt.Connect, addrs: a.cfg.Core, max: a.cfg.MaxBackoff, rand: newRand()}
+	if a.cfg.TLS.CA != "" {
+		a.up.tls = a.credentials.tls
+	}
+	a.up.certificate, a.up.hurry = a.credentials.expiry, make(chan struct{})
 	if err := a.up.traffic.open(a.cfg.DataDir); err != nil {
 		a.log.Warn("this month's byte counts restart at 0", "error", err)
 	}
@@ -202,7 +199,7 @@ func (a *Agent) Run(ctx context.Context) error {
 		}
 	})
 	wg.Go(func() { a.connect(linking) })
-	wg.Go(func() { a.renew(linking) })
+	wg.Go(func() { a.credentials.renew(linking, a.log) })
 	wg.Go(func() { a.saveState(linking) })
 	wg.Go(func() { a.clock.keep(a.cfg.DataDir, a.log) })
 	wg.Go(a.intake.noteNodes)
@@ -250,7 +247,12 @@ func (a *Agent) linkUp(l *link) {
 // learnTime takes the core's time. The first Welcome also ends the provisional times.
 func (a *Agent) learnTime(w *wire.Welcome) {
 	first := !a.clock.model.Learnt()
+	if a.up.tls != nil {
+		a.clock.told = max(a.clock.told, w.Clock)
+		a.credentials.told.Store(a.clock.told)
+	}
 	a.clock.learn(w.Clock)
+	a.credentials.reached(contact{a.sender.link.addr, a.clock.now(), true})
 	if first {
 		a.batcher.learnt(a.intake.learnt(w.Clocks))
 		a.progress.learnt()
@@ -270,6 +272,7 @@ func (a *Agent) initLoop(opt Options) error {
 	if err := a.clock.open(a.cfg.DataDir, a.spool); err != nil {
 		a.log.Warn("readings of starts without a network may keep the times of the gateway's clock", "error", err)
 	}
+	a.credentials.told.Store(a.clock.told)
 	a.progress.sourceLimit() // no source is connected yet: each may begin with a backlog
 	a.health.progress, a.health.applied = time.Now(), a.spool.State().Applied
 	a.recovered = a.spool.Stats().Recovered

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
@@ -28,7 +27,6 @@ const (
 	defaultCore   = "127.0.0.1:7400"
 	coreFile      = "core"           // in the folder of the certificates: the nodes of the invitation
 	enrollTimeout = 30 * time.Second // of one request
-	renewEvery    = time.Hour        // so often the agent looks whether its certificate is half a year old
 	maxAnswer     = 64 << 10         // bytes
 )
 
@@ -121,13 +119,13 @@ func (e Enrollment) Run(ctx context.Context, code string) (agent string, err err
 			errs = append(errs, err)
 			continue
 		}
-		pool := x509.NewCertPool()
-		pool.AppendCertsFromPEM(ca)
-		conf, core, nodes := &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: pool}, inv.Core, ""
+		t := trust{own: parseCertificates(ca), bound: time.Now()} // there is no other time to go by yet
+		core, nodes := inv.Core, ""
 		if !slices.Contains(inv.Core, node) {
-			conf, core, nodes = acceptHosts(conf, addresses), e.Core, strings.Join(inv.Core, "\n")
+			t.aliases = addresses
+			core, nodes = e.Core, strings.Join(inv.Core, "\n")
 		}
-		client := &http.Client{Timeout: enrollTimeout, Transport: &http.Transport{TLSClientConfig: conf, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
+		client := enrollClient(t.apply(&tls.Config{MinVersion: tls.VersionTLS13, RootCAs: poolOf(t.own...)}, node))
 		made, err := ask(ctx, client, node, wire.EnrollPath, wire.Enroll{Token: inv.Token, Request: string(request)})
 		if err != nil {
 			errs = append(errs, err)
@@ -143,7 +141,7 @@ func (e Enrollment) Run(ctx context.Context, code string) (agent string, err err
 
 // authority fetches the certificate of the cluster's authority. Nothing is known yet of who answers: what counts is that the code names the certificate.
 func authority(ctx context.Context, node string, prints []string) ([]byte, error) {
-	client := &http.Client{Timeout: enrollTimeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
+	client := enrollClient(&tls.Config{InsecureSkipVerify: true})
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+node+wire.CAPath, nil)
 	if err != nil {
 		return nil, err
@@ -199,40 +197,7 @@ func ask(ctx context.Context, client *http.Client, node, path string, question w
 	return answer.Certificate, nil
 }
 
-// renew keeps a certificate that Enroll has written from running out.
-func (a *Agent) renew(ctx context.Context) {
-	for {
-		if err := a.renewDue(ctx, time.Now()); err != nil && ctx.Err() == nil {
-			a.log.Warn("the certificate could not be renewed; the next attempt follows in an hour", "ends", a.certificateEnd(), "error", err)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(renewEvery):
-		}
-	}
-}
-
-func (a *Agent) renewDue(ctx context.Context, now time.Time) error {
-	if a.identity == nil || filepath.Dir(a.cfg.TLS.Cert) != a.cfg.certificates() {
-		return nil
-	}
-	if !certs.Due(a.identity.Current().Leaf, certs.AgentFor, now) { // it begins with the first one of this agent
-		return nil
-	}
-	key, request, err := certs.NewRequest()
-	if err != nil {
-		return err
-	}
-	client := &http.Client{Timeout: enrollTimeout, Transport: &http.Transport{TLSClientConfig: a.up.tls(), Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}}
-	var errs []error
-	for _, node := range a.cfg.Core {
-		made, err := ask(ctx, client, node, wire.RenewPath, wire.Enroll{Request: string(request)})
-		if err == nil {
-			a.log.Info("the certificate is renewed")
-			return certs.Write(a.cfg.certificates(), certs.AgentFile, slices.Concat([]byte(made.Certificate), key))
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
+func enrollClient(conf *tls.Config) *http.Client {
+	transport := &http.Transport{TLSClientConfig: conf, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
+	return &http.Client{Timeout: enrollTimeout, Transport: transport}
 }

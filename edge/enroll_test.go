@@ -1,14 +1,12 @@
 package edge
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -30,6 +28,7 @@ type issuing struct {
 	signer *certs.Authority
 	begins time.Time // of the certificates
 	asked  []string
+	link   http.HandlerFunc
 }
 
 func newIssuing(t *testing.T) *issuing {
@@ -62,6 +61,10 @@ func newIssuing(t *testing.T) *issuing {
 func (s *issuing) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == wire.CAPath {
 		_, _ = w.Write(s.ca)
+		return
+	}
+	if r.URL.Path == wire.Path {
+		s.link(w, r)
 		return
 	}
 	var q wire.Enroll
@@ -109,17 +112,14 @@ func TestEnrolAndRenew(t *testing.T) {
 	if err := nameAgent(&cfg); err != nil || cfg.Agent != "bus1" || len(cfg.Core) != 1 || cfg.Core[0] != core.Listener.Addr().String() {
 		t.Fatalf("%v %+v", err, cfg)
 	}
-	conf, id, err := cfg.TLS.EachTime()
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := newAgent(cfg, Options{Logger: slog.New(slog.DiscardHandler)})
-	a.identity, a.up = id, &uplink{tls: conf}
+	var c credentials
+	must(0, c.open(cfg, time.Now))
+	id := c.identity
 	first := id.Current().Leaf
 	half := first.NotBefore.Add(certs.AgentFor / 2)
 	core.begins = half
 	for _, at := range []time.Time{half.Add(-time.Second), half, half.Add(time.Second)} {
-		if err := a.renewDue(context.Background(), at); err != nil {
+		if err := c.renewDue(t.Context(), contact{node: cfg.Core[0], now: at}); err != nil {
 			t.Fatal(err)
 		}
 		later := time.Now().Add(time.Hour) // two writes in one tick of the file system's clock are two versions
@@ -142,18 +142,17 @@ func TestEnrolBehindNAT(t *testing.T) {
 	if err = errors.Join(err, nameAgent(&cfg)); err != nil || cfg.Core[0] != public {
 		t.Fatal(cfg.Core, err)
 	}
-	conf, _, err := cfg.TLS.EachTime()
-	if err != nil {
-		t.Fatal(err)
-	}
+	var c credentials
+	must(0, c.open(cfg, time.Now))
+	withoutNodes := trust{gateway: time.Now()}.apply(c.files(), public)
 	accepts := func(address string, conf *tls.Config) bool {
 		conn, err := tls.Dial("tcp", address, conf)
 		return err == nil && conn.Close() == nil
 	}
-	if !accepts(public, cfg.behindNAT(conf)()) || accepts(public, conf()) {
+	if !accepts(public, c.tls(public)) || accepts(public, withoutNodes) {
 		t.Error("the public address must work with the nodes of the invitation, and only with them")
 	}
-	if accepts(newIssuing(t).Listener.Addr().String(), cfg.behindNAT(conf)()) || accepts(own, acceptHosts(conf(), []string{public})) {
+	if accepts(newIssuing(t).Listener.Addr().String(), c.tls(public)) || accepts(own, withoutNodes) {
 		t.Error("a certificate of another CA or host was accepted")
 	}
 }

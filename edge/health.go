@@ -85,8 +85,9 @@ func (a *Agent) localProblems() (out []string) {
 	case !h.dropped.IsZero() && time.Since(h.dropped) < lossShown:
 		bad("spool full: readings are dropped, policy %s: %d so far, reported as gaps", a.cfg.Spool.Policy, h.drops)
 	}
-	if end := a.certificateEnd(); !end.IsZero() && time.Now().After(end) {
-		bad("the certificate %s expired at %s: replace it, it is read again with the next connection", a.cfg.TLS.Cert, end.UTC().Format(time.RFC3339))
+	if end := a.credentials.expiry(); !end.IsZero() && a.clock.now().After(end) {
+		bad("the certificate %s expired at %s: run signalbox agents invite and signalbox-edge enroll, or replace it",
+			a.cfg.TLS.Cert, end.UTC().Format(time.RFC3339))
 	}
 	return out
 }
@@ -97,7 +98,7 @@ func (a *Agent) warnings() []string {
 	if d := a.clock.offset; d.Abs() > clockFar {
 		out = append(out, fmt.Sprintf("this device's clock differs from the core's by %v: the core's counts", -d.Truncate(time.Second)))
 	}
-	if end := a.certificateEnd(); !end.IsZero() && time.Until(end) < expiresSoon && time.Now().Before(end) {
+	if end := a.credentials.expiry(); a.clock.now().Before(end) && end.Sub(a.clock.now()) < expiresSoon {
 		out = append(out, fmt.Sprintf("the certificate expires at %s", end.UTC().Format(time.RFC3339)))
 	}
 	if n := a.sender.restored; n > 0 {
@@ -117,14 +118,6 @@ func (a *Agent) warnings() []string {
 func tooManyStreams(first string) string {
 	return fmt.Sprintf("the agent sends more than %d streams. All readings count, but windows of %s and of every later stream do not wait for this agent. "+
 		"Put readings of one kind into one stream, with a column for what differs, or let a second agent send some", session.MaxStreams, first)
-}
-
-// certificateEnd is when the agent's certificate expires, zero when it has none.
-func (a *Agent) certificateEnd() time.Time {
-	if a.identity == nil {
-		return time.Time{}
-	}
-	return a.identity.Current().Leaf.NotAfter
 }
 
 // writeTime is how long the oldest unfinished write to the spool has taken so far.

@@ -26,6 +26,20 @@ func (a *Agent) beat() {
 	}
 	a.managed.rollOut()
 	a.report()
+	a.tendCertificate()
+}
+
+// tendCertificate keeps renewal going on a long connection, and shows the core a new certificate.
+func (a *Agent) tendCertificate() {
+	if !a.sender.session.Up() || a.closing {
+		return
+	}
+	if expiry := a.credentials.expiry(); !expiry.Equal(a.sender.link.expiry) {
+		a.log.Info("the certificate is renewed", "expires", expiry)
+		a.sender.reconnect(errRenewed)
+		return
+	}
+	a.credentials.reached(contact{node: a.sender.link.addr, now: a.clock.now()})
 }
 
 // skipsBeat reports whether the heartbeat after this one is soon enough.

@@ -80,7 +80,8 @@ func (s *sender) linkDown(l *link, err error) {
 	if err != nil && !errors.Is(err, errRefused) {
 		s.linkError = err.Error()
 	}
-	if err != nil && !s.closing && !errors.Is(err, errRelink) {
+	intended := s.closing || errors.Is(err, errRelink) || errors.Is(err, errRenewed)
+	if err != nil && !intended {
 		s.log.Warn("no link to the core; readings wait in the spool, the next attempt follows", "error", err)
 	}
 }

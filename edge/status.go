@@ -247,7 +247,7 @@ func (a *Agent) series() []series {
 		{name: "spool_bytes", help: "disk used by the spool", value: func(s *Status) float64 { return float64(s.SpoolBytes) }},
 		{name: "spool_syncs_total", help: "fsyncs", value: func(s *Status) float64 { return float64(s.Syncs) }},
 		{name: "clock_offset_seconds", help: "the core's clock less this device's, as of the last connection", value: func(s *Status) float64 { return s.ClockOffset }},
-		{name: "certificate_expires_seconds", help: "end of the certificate, seconds since 1970; 0 = none", value: func(*Status) float64 { return float64(max(0, a.certificateEnd().Unix())) }},
+		{name: "certificate_expires_seconds", help: "end of the certificate, seconds since 1970; 0 = none", value: func(*Status) float64 { return float64(max(0, a.credentials.expiry().Unix())) }},
 		{name: "uplink_bytes_total", help: "bytes sent to the core: messages and their WebSocket framing", value: func(*Status) float64 { return float64(a.up.sent.Load()) }},
 	}
 }

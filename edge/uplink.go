@@ -40,8 +40,8 @@ const (
 type uplink struct {
 	open        func(context.Context) (net.Conn, error) // nil = the network
 	addrs       []string
-	leader      string             // preferred, remembered over connections
-	tls         func() *tls.Config // of the next connection; nil = plain
+	leader      string                           // preferred, remembered over connections
+	tls         func(address string) *tls.Config // of the next connection; nil = plain
 	max         time.Duration
 	rand        *rand.Rand
 	next        int
@@ -63,6 +63,7 @@ type link struct {
 	cancel   context.CancelCauseFunc
 	redirect chan string // 1 deep
 	fleet    bool        // see wire.Features
+	expiry   time.Time   // of the certificate that it was opened with
 
 	// These belong to the agent's loop.
 	compactor *wire.Compactor
@@ -235,6 +236,7 @@ func closeOthers(results chan reached, n int) {
 }
 
 func (u *uplink) connection(ctx context.Context) error {
+	expiry := u.certificate()
 	r := u.reach(ctx)
 	addr, conn := r.addr, r.conn
 	if r.err != nil {
@@ -246,6 +248,7 @@ func (u *uplink) connection(ctx context.Context) error {
 	running, cancel := context.WithCancelCause(ctx)
 	l := &link{addr: addr, out: make(chan []byte, sendQueue), cancel: cancel, redirect: make(chan string, 1)}
 	l.compactor, l.fleet = r.accepted.Compactor(), r.accepted.Fleet
+	l.expiry = expiry
 	defer cancel(nil)
 	writer := make(chan struct{})
 	go func() {
@@ -273,7 +276,7 @@ func (u *uplink) dial(ctx context.Context, addr string) reached {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 	t.DialContext = (&net.Dialer{KeepAlive: tcpKeepAlive}).DialContext
 	if u.tls != nil {
-		url, t.TLSClientConfig = "wss://"+addr+wire.Path, u.tls()
+		url, t.TLSClientConfig = "wss://"+addr+wire.Path, u.tls(addr)
 	}
 	if u.open != nil {
 		t.Proxy, t.DialContext = nil, func(ctx context.Context, _, _ string) (net.Conn, error) { return u.open(ctx) }

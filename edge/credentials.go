@@ -1,0 +1,139 @@
+package edge
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"signalbox/edge/certs"
+	"signalbox/edge/wire"
+)
+
+// While the agent is connected, a renewal that is due is tried after firstRenewRetry, and then ever less often.
+const (
+	firstRenewRetry = 10 * time.Second
+	renewEvery      = time.Hour
+)
+
+var errRenewed = errors.New("edge: reconnecting to show the core the new certificate")
+
+// credentials are the agent's certificate and its trust in the core. They are safe for concurrent use.
+type credentials struct {
+	cfg      Config
+	wall     func() time.Time
+	files    func() *tls.Config // nil = the uplink is plain
+	identity *certs.Identity    // nil = none
+	aliases  []string           // see nodesFile
+	told     atomic.Int64       // see clockState.Told
+	contacts chan contact       // 1 deep, for renew
+}
+
+// contact says that a node is reachable, and what time it has.
+type contact struct {
+	node  string
+	now   time.Time
+	first bool // of a connection
+}
+
+func (c *credentials) open(cfg Config, wall func() time.Time) (err error) {
+	c.cfg, c.wall = cfg, wall
+	c.contacts = make(chan contact, 1)
+	if cfg.TLS.CA == "" {
+		return nil
+	}
+	text, _ := os.ReadFile(filepath.Join(cfg.certificates(), nodesFile)) // without it, the dialled address is verified
+	if nodes := strings.Fields(string(text)); len(nodes) > 0 && c.enrolled(cfg.TLS.CA) {
+		c.aliases = slices.Concat(nodes, cfg.Core)
+	}
+	c.files, c.identity, err = cfg.TLS.EachTime()
+	return err
+}
+
+func (c *credentials) enrolled(file string) bool { return filepath.Dir(file) == c.cfg.certificates() }
+
+// expiry is that of the agent's certificate, zero if it has none.
+func (c *credentials) expiry() time.Time {
+	if c.identity == nil {
+		return time.Time{}
+	}
+	return c.identity.Current().Leaf.NotAfter
+}
+
+// tls returns the configuration of the next connection to a node.
+func (c *credentials) tls(address string) *tls.Config {
+	t := trust{aliases: c.aliases, bound: time.Unix(0, c.told.Load()), gateway: c.wall()}
+	if c.identity != nil {
+		own := c.identity.Current()
+		t.own, t.bound = c.clusterCAs(own), later(t.bound, own.Leaf.NotBefore)
+	}
+	return t.apply(c.files(), address)
+}
+
+// clusterCAs are those that enrollment has written, or else those of ca_file that issued the agent's certificate.
+func (c *credentials) clusterCAs(own *tls.Certificate) []*x509.Certificate {
+	text, _ := certs.Read(c.cfg.TLS.CA) // without them, verification is only stricter
+	all := parseCertificates(text)
+	if c.enrolled(c.cfg.TLS.CA) {
+		return all
+	}
+	chain, _ := x509.ParseCertificates(slices.Concat(own.Certificate...))
+	return slices.DeleteFunc(all, func(ca *x509.Certificate) bool {
+		return !slices.ContainsFunc(chain, func(x *x509.Certificate) bool { return x.CheckSignatureFrom(ca) == nil })
+	})
+}
+
+// reached offers a chance to renew. It never waits.
+func (c *credentials) reached(at contact) {
+	select {
+	case c.contacts <- at:
+	default:
+	}
+}
+
+// renew replaces a certificate that Enroll has written, when half of its validity is over by the core's clock.
+func (c *credentials) renew(ctx context.Context, log *slog.Logger) {
+	var next time.Time
+	for retry := firstRenewRetry; ; {
+		var at contact
+		select {
+		case <-ctx.Done():
+			return
+		case at = <-c.contacts:
+		}
+		if !at.first && time.Now().Before(next) {
+			continue
+		}
+		next = time.Now().Add(renewEvery)
+		if err := c.renewDue(ctx, at); err != nil && ctx.Err() == nil {
+			log.Warn("the certificate could not be renewed", "expires", c.expiry(), "retry_in", retry, "error", err)
+			next, retry = time.Now().Add(retry), min(2*retry, renewEvery)
+		}
+	}
+}
+
+func (c *credentials) renewDue(ctx context.Context, at contact) error {
+	if c.identity == nil || !c.enrolled(c.cfg.TLS.Cert) || !certs.Due(c.identity.Current().Leaf, certs.AgentFor, at.now) {
+		return nil
+	}
+	key, request, err := certs.NewRequest()
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, node := range slices.Compact(append([]string{at.node}, c.cfg.Core...)) {
+		made, err := ask(ctx, enrollClient(c.tls(node)), node, wire.RenewPath, wire.Enroll{Request: string(request)})
+		if err == nil {
+			return certs.Write(c.cfg.certificates(), certs.AgentFile, slices.Concat([]byte(made.Certificate), key))
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}

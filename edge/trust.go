@@ -1,0 +1,93 @@
+package edge
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"net"
+	"slices"
+	"time"
+)
+
+// nodesFile, in the folder of the certificates, has the nodes of the invitation if the agent reaches them at other
+// addresses. Behind NAT their certificates name only the former.
+const nodesFile = "nodes"
+
+// trust verifies a core node without relying on the gateway's clock, which may say 1970.
+type trust struct {
+	own     []*x509.Certificate // the cluster's CAs
+	aliases []string            // host:port; a certificate for one of these hosts is good for any address
+	bound   time.Time           // it is at least this late
+	gateway time.Time           // counts only for other CAs
+}
+
+// apply returns the configuration of a connection to an address.
+func (t trust) apply(conf *tls.Config, address string) *tls.Config {
+	conf = conf.Clone()
+	conf.InsecureSkipVerify = true // VerifyConnection checks chain, validity and name
+	conf.VerifyConnection = func(s tls.ConnectionState) error {
+		err := t.verifyChain(s.PeerCertificates, conf.RootCAs)
+		if err == nil {
+			err = t.verifyName(s.PeerCertificates[0], cmp.Or(s.ServerName, hostOf(address)))
+		}
+		if err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
+		}
+		return nil
+	}
+	return conf
+}
+
+// verifyChain checks a chain of the cluster's CA as of the bound, or as of its own start if that is later.
+func (t trust) verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
+	opt, at := x509.VerifyOptions{Intermediates: poolOf(chain[1:]...)}, t.bound
+	for _, c := range chain {
+		at = later(at, c.NotBefore)
+	}
+	for _, ca := range t.own {
+		opt.Roots, opt.CurrentTime = poolOf(ca), later(at, ca.NotBefore)
+		if _, err := chain[0].Verify(opt); err == nil {
+			return nil
+		}
+	}
+	opt.Roots, opt.CurrentTime = roots, later(t.bound, t.gateway)
+	_, err := chain[0].Verify(opt)
+	return err
+}
+
+func (t trust) verifyName(leaf *x509.Certificate, host string) error {
+	if slices.ContainsFunc(t.aliases, func(a string) bool { return leaf.VerifyHostname(hostOf(a)) == nil }) {
+		return nil
+	}
+	return leaf.VerifyHostname(host)
+}
+
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	return host
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+func poolOf(list ...*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, c := range list {
+		pool.AddCert(c)
+	}
+	return pool
+}
+
+func parseCertificates(text []byte) (list []*x509.Certificate) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
+			list = append(list, c)
+		}
+	}
+	return list
+}
