@@ -69,5 +69,8 @@ func (a *Agent) heartbeat() {
 	if since := a.health.noSource; hb.Backlog.Readings == 0 && !since.IsZero() {
 		hb.Backlog = wire.NoSource(a.clock.stamp(since))
 	}
+	if a.progress.behind() {
+		hb.MarkSourceBehind()
+	}
 	a.sender.link.send(hb)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"signalbox/edge/decode"
@@ -125,4 +126,11 @@ func (p *progress) noteReadings(readings []*column.Batch, received int64, arrive
 		p.log.Warn(tooManyStreams(p.fronts.Beyond))
 	}
 	return oldest
+}
+
+// behind reports whether a partition, shard or queue has unread messages. MQTT has no named parts.
+func (p *progress) behind() bool {
+	return slices.ContainsFunc(p.sources(), func(x source.Progress) bool {
+		return x.State == source.Behind && x.Part != ""
+	})
 }
