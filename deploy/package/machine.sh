@@ -93,6 +93,37 @@ signalbox agents invite shop1 --data-dir /var/lib/core1 >code
 signalbox-edge enroll - --config /etc/signalbox/edge.yaml <code
 systemctl enable --now signalbox-edge
 soon freezers --data-dir /var/lib/core1
+
+step "switch to the agent package: certificate, spool and settings stay"
+cp /usr/bin/signalbox /usr/local/bin # to query the nodes, which keep running
+hash -r
+# delivers AGENT: that agent is live, and a reading taken from now on arrives
+delivers() {
+  local ask=(signalbox query --format csv --data-dir /var/lib/core1)
+  soon says '^true' "${ask[@]}" "SELECT max(time) > timestamp_seconds($(date +%s) + 1) FROM freezer_now"
+  soon says "^$1,live" "${ask[@]}" 'SELECT agent, state FROM `agents$status`'
+}
+identity() { sha256sum /etc/signalbox/edge.yaml /var/lib/signalbox-edge/tls/agent.pem; stat -c %i /var/lib/signalbox-edge/spool; }
+before=$(identity)
+apt-get install -y /test/signalbox-edge.deb
+test ! -e /usr/bin/signalbox-core
+systemctl is-enabled signalbox-edge
+test "$(identity)" = "$before"
+delivers shop1
+
+step "the agent package on a new device"
+apt-get purge -y signalbox-edge
+rm -r /var/lib/signalbox-edge
+says "To configure and enroll" apt-get install -y /test/signalbox-edge.deb
+idle signalbox-edge
+signalbox agents invite shop2 --data-dir /var/lib/core1 >code
+signalbox-edge enroll - --config /etc/signalbox/edge.yaml <code
+systemctl enable --now signalbox-edge
+delivers shop2
+
+step "back to the full package"
+apt-get install -y /test/signalbox.deb
+systemctl is-active signalbox-edge
 systemctl stop core1 core2 core3
 
 step "remove and purge: the data stays, and it says so"

@@ -12,10 +12,13 @@ description: |
   the time, and sends alerts. It runs on one small computer or on three servers.
 depends: [passwd]
 suggests: [mosquitto]
+conflicts: [signalbox-edge]
+replaces: [signalbox-edge]
 contents:
   - {src: "${TREE}/", dst: /, type: tree, expand: true}
 deb: {compression: "gzip:5"} # 9 takes four times as long, for 1 % less
 scripts:
+  preinstall: preinst
   postinstall: postinst
   preremove: prerm
   postremove: postrm

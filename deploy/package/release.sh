@@ -1,11 +1,11 @@
 #!/bin/bash
 # Builds what people install, into dist/: the same commit gives the same bytes, wherever it is built.
 #   release.sh VERSION            everything
-#   release.sh VERSION amd64      only the package, the archive and the image of one kind of machine (amd64, arm64, armhf)
+#   release.sh VERSION amd64      only the packages, the archives and the image of one kind of machine (amd64, arm64, armhf)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 version=${1#v}
-[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9] ]] || { echo "release.sh: \"$version\" is not a version. Type for example: make release VERSION=0.1.0" >&2; exit 2; }
+[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9] ]] || { echo "release.sh: \"$version\" is not a version. Type for example: make release VERSION=0.4.0" >&2; exit 2; }
 epoch=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH=$epoch VERSION=$version LC_ALL=C TZ=UTC
 umask 022
@@ -20,16 +20,25 @@ pack() { tar --sort=name --mtime="@$epoch" --owner=0 --group=0 --numeric-owner -
 
 (cd deploy/package/image && go build -o "$work/image" .)
 
+# package NAME ARCH TREE: an archive of TREE/local, and a Debian package of TREE/root
+package() {
+  pack - "$3/local/usr/local" | gzip -n >"$out/$1_${version}_linux_$2.tar.gz"
+  find "$3/root" -exec touch -hd "@$epoch" {} +
+  (cd deploy/package && ARCH=$2 TREE=$3/root go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.3 package \
+    --config "nfpm${1#signalbox}.yaml" --packager deb --target "$out/$1_${version}_$2.deb" >/dev/null)
+}
+
 # linux ARCH GOARCH: one kind of machine
 linux() {
   local tree=$work/$1 name=signalbox_${version}_$1
   make -s build VERSION="$version" GOOS=linux GOARCH="$2" GOARM=7 BIN="$tree/bin"
   make -s install-files BIN="$tree/bin" DESTDIR="$tree/local" PREFIX=/usr/local
   make -s install-files BIN="$tree/bin" DESTDIR="$tree/root" PREFIX=/usr
-  pack "$tree/archive" "$tree/local/usr/local"
-  gzip -n <"$tree/archive" >"$out/signalbox_${version}_linux_$1.tar.gz"
-  find "$tree/root" -exec touch -hd "@$epoch" {} +
-  (cd deploy/package && ARCH=$1 TREE=$tree/root go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.3 package --packager deb --target "$out/$name.deb" >/dev/null)
+  package signalbox "$1" "$tree"
+  mkdir "$tree/edge"
+  (cd "$tree" && cp --parents -p {local/usr/local,root/usr}/{bin/signalbox-edge,lib/systemd/system/signalbox-edge.service} \
+    {local/usr/local,root/usr}/share/signalbox/{LICENSE,docs/install.md} edge)
+  package signalbox-edge "$1" "$tree/edge"
   mkdir -m 1777 "$tree/root/tmp"
   install -d "$tree/data/var/lib/signalbox"
   pack "$tree/layer" "$tree/root"

@@ -40,13 +40,13 @@ func TestPackage(t *testing.T) {
 	})
 	t.Run("Reproducible", func(t *testing.T) {
 		t.Parallel()
-		if again := release(t, second, "077"); once != again || strings.Count(once, "\n") != 3 {
+		if again := release(t, second, "077"); once != again || strings.Count(once, "\n") != 5 {
 			t.Errorf("the same commit gives other bytes in another folder:\n%s\n%s", once, again)
 		}
 	})
 	t.Run("Debian", func(t *testing.T) {
 		t.Parallel()
-		onDebian(t, filepath.Join(first, "dist", "signalbox_0.1.0_amd64.deb"))
+		onDebian(t, filepath.Join(first, "dist"))
 	})
 }
 
@@ -102,7 +102,7 @@ func installFromClone(t *testing.T, clone, prefix string) {
 }
 
 // onDebian boots a Debian of its own, where machine.sh does what users do, with the real systemd and its sandbox.
-func onDebian(t *testing.T, deb string) {
+func onDebian(t *testing.T, dist string) {
 	if os.Geteuid() != 0 {
 		notTested(t, "a Debian of its own needs root")
 	}
@@ -119,7 +119,9 @@ func onDebian(t *testing.T, deb string) {
 		t.Fatal(err)
 	}
 	mustExec(t, "tar", "-xf", strings.TrimSpace(image), "-C", machine)
-	mustExec(t, "cp", deb, filepath.Join(test, "signalbox.deb"))
+	for _, name := range []string{"signalbox", "signalbox-edge"} {
+		mustExec(t, "cp", filepath.Join(dist, name+"_0.1.0_amd64.deb"), filepath.Join(test, name+".deb"))
+	}
 	mustExec(t, "cp", filepath.Join(repository(t), "deploy", "package", "machine.sh"), test)
 	unit := "[Service]\nType=oneshot\nExecStart=/bin/bash /test/machine.sh\n"
 	if err := os.WriteFile(filepath.Join(machine, "etc/systemd/system/machine.service"), []byte(unit), 0o600); err != nil {
