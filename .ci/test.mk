@@ -85,7 +85,7 @@ lint: ## formatting, vet and staticcheck
 
 scripts: ## lint the shell scripts and the web UI's JavaScript
 	nice -n 19 shellcheck --severity warning .ci/run $$(find deploy -name '*.sh')
-	nice -n 19 deploy/dev/web/lint.sh core/page/static/*.js
+	nice -n 19 deploy/dev/web/lint.sh core/page/static/*.js deploy/dev/oidc/*.mjs
 
 sim: ## cluster simulation: SEED=7 or SEED=1-100, JOBS at a time; without SEED, as many as fit in two minutes
 	@cd $(SIM) && $(ALIKE) $(GO) test -vet=off -timeout 0 -v -run TestSimulation -jobs $(JOBS) \

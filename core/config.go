@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/internal/sso"
 	"signalbox/core/members"
 	"signalbox/edge/certs"
 	"signalbox/engine"
@@ -46,6 +47,7 @@ type Config struct {
 	Backup          Backups       `yaml:"backup" help:"scheduled cluster backups, taken by the leader"`
 	History         History       `yaml:"history" help:"raw readings stored on every node, for queries and backfill"`
 	Archive         Archive       `yaml:"archive" help:"continuous Parquet archive of raw readings, written by the leader"`
+	OIDC            sso.Config    `yaml:"oidc" help:"single sign-on for the web UI"`
 	ExternalURL     string        `yaml:"external_url" help:"public URL of the web UI, for links in notifications; empty = listen, unless that is loopback"`
 	FeatureLevel    int           `yaml:"feature_level" default:"0" help:"pins the feature level during an upgrade, so that nodes can be rolled back; 0 = raise it once all nodes are upgraded"`
 	Generation      uint32        `yaml:"generation" default:"0" help:"increase on all nodes after a permanent loss of quorum: one node with data starts a new cluster, and empty nodes join it"`
@@ -137,7 +139,7 @@ func (c *Config) Validate() error {
 	if c.Backup.To != "" && (c.Backup.Every < time.Minute || c.Backup.Keep < 1) {
 		bad("backup.every must be at least 1m, backup.keep at least 1")
 	}
-	errs = append(errs, c.Archive.validate(c.History))
+	errs = append(errs, c.Archive.validate(c.History), c.OIDC.Validate())
 	if c.QueryConcurrent < 1 || c.QueryRows < 1 || c.QueryBytes < 1<<20 || c.QueryTimeout < time.Second {
 		bad("query_concurrent and query_rows must be at least 1, query_bytes at least 1048576, query_timeout at least 1s")
 	}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"net/http/cookiejar"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -19,6 +20,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/catalog"
 	"signalbox/core/client"
+	"signalbox/core/internal/sso/ssotest"
 	"signalbox/edge/certs"
 	"signalbox/edge/wire"
 )
@@ -196,6 +198,8 @@ func (d *described) accessRoutes() {
 	ca, c := newAuthority(d.t), newCluster(d.t, 0, nil)
 	m := c.member("n0")
 	ca.node(m.cfg.DataDir, "n0", "127.0.0.1")
+	provider := ssotest.Start(d.t)
+	m.cfg.OIDC = provider.Config()
 	c.start(m)
 	d.web, d.base = ca.as(nil), "https://"+m.cfg.Listen
 	c.poll("a ready node", func() bool { status, _ := answerOf(d.t, d.web, d.base+"/readyz"); return status == http.StatusOK })
@@ -205,6 +209,9 @@ func (d *described) accessRoutes() {
 	d.token = key.Token
 	d.post("/v1/login", `{"token": %q}`, d.post("/v1/tokens", `{"name": "app", "role": "read", "days": 1}`)["token"])
 	d.get("/v1/login", "/v1/tokens", wire.CAPath)
+	d.web.Jar, err = cookiejar.New(nil)
+	d.must(err)
+	d.post("/v1/login/oidc/finish", "%s", provider.Authorize(fmt.Sprint(d.post("/v1/login/oidc/start", "")["url"]), nil))
 	d.post("/v1/logout", "")
 	d.post("/v1/tokens/revoke", `{"name": "app"}`)
 	d.post("/v1/agents/revoke", `{"agent": "bus2"}`)

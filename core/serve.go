@@ -17,6 +17,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/auth"
 	"signalbox/core/ingest"
+	"signalbox/core/internal/sso"
 	"signalbox/core/members"
 	"signalbox/core/metrics"
 	"signalbox/core/pgwire"
@@ -49,6 +50,7 @@ func (n *Node) serve(p *parts) []*http.Server {
 		Metrics:   promhttp.HandlerFor(reg, promhttp.HandlerOpts{}),
 		Status:    func() api.Status { return n.status(p) },
 		Tables:    p.machine.Tables,
+		SSO:       sso.New(n.cfg.OIDC),
 		Documents: p.machine.Documents,
 		Ready:     func() error { return p.members.Ready() },
 		Current:   func() error { return p.members.Current() },

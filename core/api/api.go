@@ -19,6 +19,7 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/core/ingest"
+	"signalbox/core/internal/sso"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
@@ -64,6 +65,7 @@ type Server struct {
 	Receivers Receivers
 	Page      http.Handler // at "/"; nil = none
 	PageURL   string       // where people open it; "" = nowhere
+	SSO       *sso.Client  // nil = no single sign-on
 
 	// Generation returns a comparable value that changes when tables may have changed without events. May be nil.
 	Generation func() any

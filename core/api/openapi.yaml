@@ -383,6 +383,29 @@ paths:
           description: The caller.
           content:
             application/json: {schema: {$ref: "#/components/schemas/Me"}}
+  /v1/login/oidc/start:
+    post:
+      operationId: startSingleSignOn
+      summary: Start a login at the OpenID Connect provider
+      responses:
+        "200":
+          description: The provider's login page. A cookie binds the attempt to this browser.
+          content:
+            application/json: {schema: {type: object, required: [url], properties: {url: {type: string}}}}
+  /v1/login/oidc/finish:
+    post:
+      operationId: finishSingleSignOn
+      summary: Exchange the provider's authorization code for a session cookie
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object, required: [state, code], properties: {state: {type: string}, code: {type: string}}}
+      responses:
+        "200":
+          description: The caller.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Me"}}
   /v1/logout:
     post:
       operationId: logOut

@@ -59,6 +59,8 @@ func (s *Server) routes() []route {
 		{pattern: "POST /v1/tokens/revoke", role: auth.Admin, what: "revoke a token", serve: now(s.revokeToken)},
 		{pattern: "GET /v1/login", what: "ask who one is", serve: handler(s.me)},
 		{pattern: "POST /v1/login", what: "log in with a token", serve: now(s.login)},
+		{pattern: "POST /v1/login/oidc/start", what: "start single sign-on", serve: handler(s.startSSO)},
+		{pattern: "POST /v1/login/oidc/finish", what: "finish single sign-on", serve: now(s.finishSSO)},
 		{pattern: "POST /v1/logout", what: "log out", serve: now(s.logout)},
 		{pattern: "GET /healthz", what: "whether the process answers", serve: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") }), agents: true},
 		{pattern: "GET /readyz", what: "whether the node can do its part", serve: http.HandlerFunc(s.ready), agents: true},

@@ -50,7 +50,7 @@ func (s *Server) listTokens(http.ResponseWriter, *http.Request) (any, error) {
 			out[i].Logins++
 		}
 	}
-	return out, nil
+	return append(out, s.Access.ssoUsers()...), nil
 }
 
 // checkName refuses names that would look like something else in a list, a log or on a terminal.
@@ -114,11 +114,12 @@ type Me struct {
 	Name string    `json:"name"`
 	Role auth.Role `json:"role"`
 	Open bool      `json:"open,omitempty"` // nobody needs a token here
+	SSO  bool      `json:"sso,omitempty"`  // single sign-on is configured
 }
 
 func (s *Server) me(_ http.ResponseWriter, r *http.Request) (any, error) {
 	by, err := s.Access.Caller(r)
-	return Me{Name: by.Name, Role: by.Role, Open: by == auth.Local}, err
+	return Me{Name: by.Name, Role: by.Role, Open: by == auth.Local, SSO: s.SSO != nil}, err
 }
 
 // cookie is the name of the cookie of a login. With TLS no other site of the same domain can set one of this name.
@@ -131,8 +132,8 @@ func (a *Access) cookie(r *http.Request) string {
 
 func (a *Access) isSecure(r *http.Request) bool { return a.Secure != nil && a.Secure(r) }
 
-func (a *Access) setCookie(w http.ResponseWriter, r *http.Request, value string, seconds int) {
-	http.SetCookie(w, &http.Cookie{Name: a.cookie(r), Value: value, Path: "/", MaxAge: seconds, HttpOnly: true, Secure: a.isSecure(r), SameSite: http.SameSiteStrictMode})
+func (a *Access) setCookie(w http.ResponseWriter, r *http.Request, name, value string, seconds int) {
+	http.SetCookie(w, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: seconds, HttpOnly: true, Secure: a.isSecure(r), SameSite: http.SameSiteStrictMode})
 }
 
 // login takes a token and gives the browser a cookie, which is revoked with the token.
@@ -162,7 +163,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err := s.doPass(r, "", "", "", fsm.PassItem(fsm.Pass{Kind: fsm.PassLogin, Name: p.Name, Role: p.Role, Hash: hash, Ends: ends})); err != nil {
 		return nil, err
 	}
-	s.Access.setCookie(w, r, secret, int((ends-now.UnixMicro())/1_000_000))
+	s.Access.setCookie(w, r, s.Access.cookie(r), secret, int((ends-now.UnixMicro())/1_000_000))
 	return Me{Name: p.Name, Role: p.Role}, nil
 }
 
@@ -178,6 +179,6 @@ func (s *Server) logout(w http.ResponseWriter, r *http.Request) (any, error) {
 			}
 		}
 	}
-	s.Access.setCookie(w, r, "", -1)
+	s.Access.setCookie(w, r, s.Access.cookie(r), "", -1)
 	return Me{}, nil
 }

@@ -17,7 +17,7 @@ require() {
   local part
   for part; do
     case $part in
-      browser) require mqtt; want chromium chromium; jars axe.sh ;;
+      browser) require mqtt; want chromium chromium; jars axe.sh; npm_packages oidc/provider.sh ;;
       cassandra) require mqtt; jars jars.sh cassandra; python_packages cassandra/cqlsh.sh --version ;;
       chaos) require cassandra; want ip iproute2; want nft nftables ;;
       cross | long | root | sim) ;;

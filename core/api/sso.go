@@ -1,0 +1,101 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"signalbox/core/auth"
+	"signalbox/core/fsm"
+	"signalbox/core/internal/sso"
+	"signalbox/engine/errcode"
+)
+
+const (
+	ssoAttemptFor = 10 * time.Minute // to log in at the provider
+	maxSSOName    = 300              // bytes
+)
+
+// ssoAttempt checks a step of single sign-on. The provider returns to the login page of the host that was asked, and
+// a request can name no other target.
+func (s *Server) ssoAttempt(r *http.Request) (sso.Attempt, error) {
+	if s.SSO == nil {
+		return sso.Attempt{}, errcode.Errorf(errcode.NotFound, "single sign-on is not configured: set oidc in core.yaml")
+	}
+	if fromOtherSite(r) {
+		return sso.Attempt{}, &refused{http.StatusForbidden, "cross-site login refused: open this node's login page"}
+	}
+	scheme := "http"
+	if s.Access.isSecure(r) || strings.HasPrefix(r.Header.Get("Origin"), "https:") { // a proxy may terminate TLS
+		scheme = "https"
+	}
+	return sso.Attempt{RedirectURL: scheme + "://" + r.Host + "/login.html"}, nil
+}
+
+func (a *Access) attemptCookie(r *http.Request) string { return a.cookie(r) + "-oidc" }
+
+func (s *Server) startSSO(w http.ResponseWriter, r *http.Request) (any, error) {
+	attempt, err := s.ssoAttempt(r)
+	if err != nil {
+		return nil, err
+	}
+	attempt.Secret, _ = newSecret()
+	url, err := s.SSO.Start(r.Context(), attempt)
+	if err != nil {
+		return nil, err
+	}
+	s.Access.setCookie(w, r, s.Access.attemptCookie(r), attempt.Secret, int(ssoAttemptFor.Seconds()))
+	return map[string]string{"url": url}, nil
+}
+
+// finishSSO creates a replicated login, like that of a token.
+func (s *Server) finishSSO(w http.ResponseWriter, r *http.Request) (any, error) {
+	attempt, err := s.ssoAttempt(r)
+	if err != nil {
+		return nil, err
+	}
+	var req struct{ State, Code string }
+	if err := decode(w, r, &req, `the body must be {"state": "…", "code": "…"}`); err != nil {
+		return nil, err
+	}
+	if c, err := r.Cookie(s.Access.attemptCookie(r)); err == nil {
+		attempt.Secret = c.Value
+	}
+	s.Access.setCookie(w, r, s.Access.attemptCookie(r), "", -1)
+	user, err := s.SSO.Finish(r.Context(), attempt, req.State, req.Code)
+	if err == nil {
+		err = checkName(user.Name, maxSSOName)
+	} else if errcode.Of(err) == errcode.Unavailable {
+		return nil, err
+	}
+	if err != nil {
+		s.Access.count(&s.Access.counts.WrongToken)
+		return nil, &refused{http.StatusForbidden, fmt.Sprintf("single sign-on failed: %.1000v", err)}
+	}
+	secret, hash := newSecret()
+	ends := s.Access.Clock().Add(s.SSO.Session).UnixMicro()
+	pass := fsm.PassItem(fsm.Pass{Kind: fsm.PassLogin, Name: user.Name, Role: user.Role, Hash: hash, Ends: ends})
+	if err := s.doPass(r.WithContext(auth.With(r.Context(), user)), "login", user.Name, s.SSO.Issuer, pass); err != nil {
+		return nil, err
+	}
+	s.Access.setCookie(w, r, s.Access.cookie(r), secret, int(s.SSO.Session.Seconds()))
+	return Me{Name: user.Name, Role: user.Role, SSO: true}, nil
+}
+
+// ssoUsers lists the users who are logged in through the provider, each with the newest login.
+func (a *Access) ssoUsers() (users []Token) {
+	index := map[string]int{}
+	for _, p := range a.Passes() {
+		if p.Kind != fsm.PassLogin || !strings.HasPrefix(p.Name, sso.NamePrefix) || p.Ends <= a.Clock().UnixMicro() {
+			continue
+		}
+		if _, listed := index[p.Name]; !listed {
+			index[p.Name] = len(users)
+			users = append(users, Token{})
+		}
+		u := &users[index[p.Name]]
+		*u = Token{Name: p.Name, Role: p.Role, Since: Timestamp(p.Since), Ends: Timestamp(p.Ends), Logins: u.Logins + 1}
+	}
+	return users
+}

@@ -1,0 +1,69 @@
+// Package ssotest is an identity provider that signs whatever a test asks for, including what a real one never would.
+package ssotest
+
+import (
+	"crypto/ed25519"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/coreos/go-oidc/v3/oidc/oidctest"
+
+	"signalbox/core/internal/sso"
+)
+
+// Provider lives as long as its test.
+type Provider struct {
+	*httptest.Server
+	Key ed25519.PrivateKey
+	t   testing.TB
+}
+
+// Start starts a provider on loopback. Its authorization codes are the ID tokens themselves.
+func Start(t testing.TB) *Provider {
+	public, private, _ := ed25519.GenerateKey(nil) // crypto/rand never fails
+	discovery := &oidctest.Server{Algorithms: []string{oidc.EdDSA},
+		PublicKeys: []oidctest.PublicKey{{PublicKey: public, KeyID: "key", Algorithm: oidc.EdDSA}}}
+	mux := http.NewServeMux()
+	mux.Handle("/", discovery)
+	mux.HandleFunc("/token", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(map[string]string{"access_token": "unused", "id_token": r.FormValue("code")})
+	})
+	p := &Provider{Server: httptest.NewServer(mux), Key: private, t: t}
+	discovery.SetIssuer(p.URL)
+	t.Cleanup(p.Close)
+	return p
+}
+
+// Config maps the groups staff and dispatch.
+func (p *Provider) Config() sso.Config {
+	return sso.Config{Issuer: p.URL, ClientID: "signalbox", NameClaim: "email", RoleClaim: "groups",
+		Read: []string{"staff"}, Operate: []string{"dispatch"}, Session: time.Hour}
+}
+
+// Authorize returns the state and code of a login as a JSON object, with some claims replaced.
+func (p *Provider) Authorize(loginURL string, replaced map[string]any) string {
+	u, err := url.Parse(loginURL)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	claims := map[string]any{"iss": p.URL, "aud": "signalbox", "exp": time.Now().Add(time.Hour).Unix(), "sub": "17",
+		"nonce": u.Query().Get("nonce"), "email": "desk@example.org", "groups": []string{"staff", "dispatch"}}
+	maps.Copy(claims, replaced)
+	code := oidctest.SignIDToken(p.Key, "key", oidc.EdDSA, p.json(claims))
+	return p.json(map[string]string{"state": u.Query().Get("state"), "code": code})
+}
+
+func (p *Provider) json(v any) string {
+	text, err := json.Marshal(v)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return string(text)
+}
