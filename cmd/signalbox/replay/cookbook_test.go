@@ -34,28 +34,53 @@ type recipe struct {
 }
 
 // part is a heading or a block of the page.
-var part = regexp.MustCompile("(?ms)^###? ([^\n]+)$|^```([^\n]*)\n(.*?)^```$")
+var part = regexp.MustCompile("(?ms)^##? ([^\n]+)$|^```([^\n]*)\n(.*?)^```$")
 
-// Every question of docs/cookbook.md has the answer that is written there.
+// topics are the pages in docs/cookbook, in the order of the index.
+var topics = []string{"latest", "windows", "sequences", "joins", "anomalies", "invalid", "alerts"}
+
+// Every question of the cookbook has the answer that is written there, and a line in the index.
 func TestCookbook(t *testing.T) {
-	page, err := os.ReadFile(cookbook)
+	checkPage(t, cookbook, func(index string) string {
+		schema := regexp.MustCompile("(?s)```sql\n(.*?)```").FindStringSubmatch(index)[1]
+		var questions strings.Builder
+		for _, topic := range topics {
+			link := "cookbook/" + topic + ".md"
+			checkPage(t, filepath.Join(filepath.Dir(cookbook), link), func(page string) string {
+				return answerRecipes(t, page, schema, link, &questions)
+			})
+		}
+		list := regexp.MustCompile(`(?s)(<!-- questions -->\n).*(\n<!-- end of questions -->)`)
+		return list.ReplaceAllString(index, "${1}"+questions.String()+"${2}")
+	})
+}
+
+func checkPage(t *testing.T, path string, regenerate func(string) string) {
+	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+	if got := regenerate(string(page)); *update {
+		err = os.WriteFile(path, []byte(got), 0o644)
+	} else if got != string(page) {
+		err = fmt.Errorf("%s is out of date; run this test with -update", path)
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func answerRecipes(t *testing.T, page, schema, link string, questions *strings.Builder) string {
 	var r recipe
-	schema := ""
-	var questions strings.Builder
-	got := part.ReplaceAllStringFunc(string(page), func(s string) string {
+	return part.ReplaceAllStringFunc(page, func(s string) string {
 		m := part.FindStringSubmatch(s)
 		kind, name, _ := strings.Cut(m[2], " ")
 		switch {
+		case strings.HasPrefix(s, "# "):
+			fmt.Fprintf(questions, "\n## %s\n\n", m[1])
 		case strings.HasPrefix(s, "## "):
-			fmt.Fprintf(&questions, "\n**%s**\n\n", m[1])
-		case strings.HasPrefix(s, "### "):
-			fmt.Fprintf(&questions, "- [%s](#%s)\n", m[1], anchor(m[1]))
+			fmt.Fprintf(questions, "- [%s](%s#%s)\n", m[1], link, anchor(m[1]))
 			r = recipe{question: m[1], schema: schema, tables: map[string]string{}}
-		case kind == "sql" && r.question == "":
-			schema = m[3]
 		case kind == "sql":
 			r.query = m[3]
 		case kind == "yaml":
@@ -73,16 +98,6 @@ func TestCookbook(t *testing.T) {
 		}
 		return s
 	})
-	list := regexp.MustCompile(`(?s)(<!-- questions -->\n).*(\n<!-- end of questions -->)`)
-	got = list.ReplaceAllString(got, "${1}"+questions.String()+"${2}")
-	if *update {
-		err = os.WriteFile(cookbook, []byte(got), 0o644)
-	} else if got != string(page) {
-		err = errors.New("the page differs from what it says; run this test with -update")
-	}
-	if err != nil {
-		t.Error(err)
-	}
 }
 
 // Errors name questions of the cookbook that are there.
@@ -99,7 +114,7 @@ func TestErrorsNameQuestions(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range regexp.MustCompile(`docs/cookbook\.md[,:] ([^"]*\?)`).FindAllStringSubmatch(string(text), -1) {
-			if named++; !strings.Contains(string(page), "### "+m[1]+"\n") {
+			if named++; !strings.Contains(string(page), "- ["+m[1]+"](") {
 				t.Errorf("%s: the cookbook does not ask %q", f, m[1])
 			}
 		}
