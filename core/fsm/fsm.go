@@ -349,6 +349,9 @@ func (m *Machine) finish(run bool) any {
 			if s.counts.Entries == 1 {
 				m.opts.History.Begin()
 			}
+			if engine.FeatureLaggingDeltas.At(s.level) {
+				m.opts.History.UseDeltas()
+			}
 			m.opts.History.Add(&m.input, m.framesTo(len(m.input.Batches)))
 		}
 		if s.tail != nil {

@@ -34,6 +34,7 @@ type block struct {
 	bytes     int       // of what is in memory, about
 	complete  bool      // see head
 	after     uint64
+	deltas    bool // see Store.UseDeltas
 
 	originOf map[engine.Origin]int32 // of the writer
 	agentOf  map[string]int32        // the newest origin of each agent

@@ -175,6 +175,7 @@ func (b *builder) take(e encoded, g Gap, forgotten []Forgotten) error {
 		return err
 	}
 	b.expired = append(b.expired, e.head.expired...)
+	b.deltas = b.deltas || v.at(0).memory.deltas
 	clear(b.groupOf) // the schemas of the previous block
 	err = v.Entries(Ask{After: g.After}, func(in *engine.Input) error {
 		b.omitFrom(in)

@@ -175,24 +175,18 @@ func (b *block) marks(f *wire.Fields) {
 		wire.Uint(f, &o.Epoch)
 	})
 	last := map[string]engine.Certified{}
+	behind := behindCodec{f: f, reading: b.certified == nil, deltas: b.deltas, numbers: map[string]int{}}
 	wire.List(f, &b.certified, math.MaxInt, "certificates", func(c *engine.Certified) {
 		f.String(&c.Stream)
 		was, known := last[c.Stream]
 		f.Delta(&c.LowWater, was.LowWater)
 		f.Signed(&c.AgentsComplete, &c.AgentsExpected)
-		same := known && len(c.Behind) == len(was.Behind) && (len(c.Behind) == 0 || &c.Behind[0] == &was.Behind[0])
-		f.Bool(&same)
-		switch {
-		case !same:
-			wire.List(f, &c.Behind, math.MaxInt, "agents", func(x *engine.Behind) {
-				f.String(&x.Agent, &x.Reason)
-				f.Int(&x.Low)
-			})
-		case len(c.Behind) < len(was.Behind): // it is read
-			c.Behind = was.Behind
-		}
+		behind.pass(c, was.Behind, known)
 		last[c.Stream] = *c
 	})
+	if behind.deltas != b.deltas { // it was read
+		b.deltas = true
+	}
 }
 
 // readInts reads what ints wrote.

@@ -37,6 +37,8 @@ type Options struct {
 
 // Store is the history of one node. Its locks are taken in the order in which they are declared.
 type Store struct {
+	deltas atomic.Bool // see UseDeltas
+
 	opt       Options
 	policy    atomic.Pointer[policy]
 	firstAdd  sync.Once
@@ -168,6 +170,7 @@ func (s *Store) openBlock(previous uint64, in *engine.Input) {
 		}
 	}
 	s.open = newBlock()
+	s.open.deltas = s.deltas.Load()
 	s.open.after, s.open.complete = previous, previous == 0
 	if len(s.pending) == 0 && !holds(s.ranges, previous) {
 		s.wakeRepair() // the hole before this entry has an end in time now
