@@ -89,6 +89,19 @@ func (x *reevaluator) kept(k int, schema *column.Schema, keys []int32, readings 
 	return mine, b
 }
 
+// joinedVersion changes with the tables that a rule joins. Rows of the table that it watches are evaluated as they come.
+func (e *Engine) joinedVersion(p *rulePipe) (version uint64) {
+	if !FeatureIncrementalUpdates.At(e.level) {
+		return e.staticVersion(p.Query.Root)
+	}
+	for _, name := range p.reeval.static {
+		if r := e.cat.find(name); r != nil {
+			version = version*31 + r.loaded
+		}
+	}
+	return version
+}
+
 // repeat evaluates readings of a rule again when it is time.
 func (a *alerting) repeat(rule int) error {
 	p, e := &a.pipes[rule], a.e
@@ -96,7 +109,7 @@ func (a *alerting) repeat(rule int) error {
 		return nil
 	}
 	progress, now := a.set.Progress(rule), e.now()
-	version := e.staticVersion(p.Query.Root)
+	version := e.joinedVersion(p)
 	re := alert.Reevaluation{At: now, Oldest: now - e.opt.MaxAlertAge, NoDataAfter: a.sources(rule).noDataAfter}
 	switch {
 	case version != progress.Version:
