@@ -82,6 +82,7 @@ func (e *Engine) run(r *relation, in *Input) error {
 	entry := stream.Entry{Index: in.Index, Time: e.tick, Clock: e.now(), Spent: r.refill(e.tick), Sources: e.sources, End: in.End}
 	if e.level >= 3 {
 		entry.MaxAge = e.opt.MaxAlertAge
+		entry.Catalog = e.version
 		e.bind(r)
 	}
 	res, err := r.pipe.Apply(&entry)
@@ -111,6 +112,7 @@ func (e *Engine) addSource(name string) {
 	}
 	if r.Kind == ddl.KindStreaming {
 		s.Low, s.Horizon = r.pipe.Low, r.pipe.Horizon()
+		s.Evicted = r.left > 0
 		for _, c := range e.out.Changes {
 			if c.Table == r.Name {
 				s.Timely = r.pipe.Timely
@@ -140,7 +142,7 @@ func (e *Engine) collect(r *relation, res *stream.Result) {
 	}
 	rows := &column.Batch{Schema: r.Schema, Cols: res.Rows.Cols, Len: res.Rows.Len}
 	if res.Whole {
-		rows, res.IDs, res.Revisions, res.Deleted = r.results.difference(rows, res.IDs, res.Again, e.level)
+		rows, res.IDs, res.Revisions, res.Deleted = r.results.difference(rows, res, e.level)
 		res.LeftOut = res.Deleted // the SELECT leaves them out now
 	}
 	if rows.Len == 0 {

@@ -97,6 +97,11 @@ func (e *Engine) streamOptions(r *relation) stream.Options {
 		ID: strings.ToLower(r.Name), Level: r.Level, Current: &e.level, Since: r.Since, Table: r.Options, Past: e.past, Strict: e.opt.Strict,
 		MaxKeys: e.opt.MaxKeys, MaxStateBytes: e.opt.MaxStateBytes, MaxClosedBytes: e.opt.MaxClosedBytes, MaxCost: e.opt.MaxCost, ReviseEvery: e.opt.ReviseEvery,
 		FinalRows: e.opt.FinalRows, WindowRows: e.opt.WindowRows, ListPartly: e.opt.RingRows > 0,
+		Switches: stream.Switches{
+			DeviceFinality:     func() bool { return FeatureDeviceFinality.At(e.level) },
+			ChainedWatermarks:  func() bool { return FeatureChainedWatermarks.At(e.level) },
+			IncrementalUpdates: func() bool { return FeatureIncrementalUpdates.At(e.level) },
+		},
 		RevisedReaders: func() bool { return FeatureRevisedReaders.At(e.level) },
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
+	"signalbox/engine/stream"
 )
 
 // results keeps the newest revision of the rows of a streaming table. Rows are
@@ -150,10 +151,12 @@ func part(of []bool, from, to int) []bool {
 }
 
 // difference leaves of all rows of a result those that are new or differ from what is here, and adds those that are gone.
-func (r *results) difference(b *column.Batch, ids []RowID, again []bool, level int) (out *column.Batch, outIDs []RowID, revs []uint32, del []bool) {
+func (r *results) difference(b *column.Batch, res *stream.Result, level int) (
+	out *column.Batch, outIDs []RowID, revs []uint32, del []bool) {
+	ids, again := res.IDs, res.Again
 	var is, was []byte
 	var rows []int32
-	here := make(map[int32]bool, r.live)
+	here := make(map[int32]bool, b.Len)
 	for i := range b.Len {
 		rev := uint32(1)
 		if slot, known := r.index.find(&ids[i], r.id); known {
@@ -172,8 +175,17 @@ func (r *results) difference(b *column.Batch, ids []RowID, again []bool, level i
 	}
 	out = b.Pick(rows)
 	out.Schema = r.schema
-	if len(here) < r.live {
-		outIDs, revs, del = r.gone(r.leaving(here, level), out, outIDs, revs)
+	var leaving []int32
+	if res.Scope == nil && len(here) < r.live {
+		leaving = r.leaving(here, level)
+	}
+	for i := range res.Scope {
+		if slot, known := r.index.find(&res.Scope[i], r.id); known && !here[slot] {
+			leaving = append(leaving, slot)
+		}
+	}
+	if leaving != nil {
+		outIDs, revs, del = r.gone(leaving, out, outIDs, revs)
 	}
 	return out, outIDs, revs, del
 }

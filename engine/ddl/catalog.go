@@ -54,6 +54,7 @@ type Relation struct {
 	Since     int64 // it has results of windows that begin after this event time: it saw only a part of the others; 0 = of all
 	Changelog plan.ChangelogMode
 	Outage    string // how a network outage can change its rows, "" = it cannot
+	bounded   []bool // see stream.Pipeline.Bounded
 	Suspended string // why it takes no rows any more and what to do, "" = it runs
 
 	// WasAppendOnly marks a table that began to declare revisions in an upgrade. It keeps its layout in sinks.

@@ -13,7 +13,7 @@ func (c *Catalog) Upstream(name string) stream.Upstream {
 	case r == nil:
 		return stream.Upstream{}
 	case r.Kind == KindStreaming:
-		return stream.Upstream{Plan: r.Query.Root}
+		return stream.Upstream{Plan: r.Query.Root, Bounded: r.bounded}
 	default:
 		return stream.Upstream{Key: lists.Map(r.Entity, func(key string) int { return Ordinal(r.Schema, key) })}
 	}
@@ -22,8 +22,15 @@ func (c *Catalog) Upstream(name string) stream.Upstream {
 // assessOutage sets r.Outage from a pipeline of r, and returns it if it deserves a warning.
 func (c *Catalog) assessOutage(r *Relation, pipe *stream.Pipeline) (warning string) {
 	pipe.Bind(c.Upstream)
+	var stalledBy string
+	r.bounded, stalledBy = pipe.Bounded(c.Upstream)
 	if why := pipe.OutageRisk(); why != "" {
 		r.Outage = "a network outage can change its rows: " + why + "; signalbox refresh " + r.Name + " repairs them"
+		return r.Outage
+	}
+	if stalledBy != "" {
+		r.Outage = "during a pause or outage its last windows stay open, because only new rows of " + stalledBy +
+			" advance its WATERMARK; put that on an event time, or on the start or end of a window or session"
 		return r.Outage
 	}
 	if pipe.AssumesOneAgent() {

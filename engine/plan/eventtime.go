@@ -11,6 +11,15 @@ import (
 // Origin follows an expression over the rows of n down to the stream, aggregation or UNION ALL that its columns come from, and
 // gives it over that; nil when something between makes rows of its own. held: rows wait between for the watermark to pass them.
 func Origin(n Node, e expr.Expr) (from Node, made expr.Expr, held bool) {
+	from, made, held = OriginOrJoin(n, e)
+	if _, join := from.(*Join); join {
+		return nil, nil, false
+	}
+	return from, made, held
+}
+
+// OriginOrJoin is Origin that also stops at a join of two streams.
+func OriginOrJoin(n Node, e expr.Expr) (from Node, made expr.Expr, held bool) {
 	for {
 		var in Node
 		switch x := n.(type) {
@@ -38,7 +47,7 @@ func Origin(n Node, e expr.Expr) (from Node, made expr.Expr, held bool) {
 			if in = x.Left; !IsStreaming(x.Left) {
 				in, e = x.Right, expr.Moved(e, -len(x.Left.Schema().Fields))
 			} else if IsStreaming(x.Right) {
-				return nil, nil, false
+				return n, e, held
 			}
 		default:
 			if in = passedOn(n); in == nil {

@@ -177,7 +177,7 @@ func (a *paneGuard) highest(k, i int) float64 {
 	most := 0.0
 	for _, pn := range a.panes {
 		if pn.packed != nil {
-			most = max(most, pn.bounds[k])
+			most = max(most, pn.bound(k))
 		} else {
 			most = max(most, a.calls.guard(pn.accs, i).Bound())
 		}

@@ -188,6 +188,8 @@ func (b *builder) aggregate(n *plan.Aggregate, next operator) (flow, error) {
 	if n.EventKey >= 0 {
 		op.late.mark = b.keyMark(n, f.mark)
 	}
+	op.final.devices = progress{p: b.p, m: op.late.mark, keys: op.keys, inputs: []keyedInput{{n.Input, op.keys.exprs}},
+		sendersOnly: true}
 	op.begin(f.scan)
 	b.add(op)
 	return f, err

@@ -147,13 +147,25 @@ func (l *emissionLog) revised(w window.Span, all, rows []uint64, c Completeness)
 	r.revisions++
 	switch {
 	case !l.finals || !c.Known:
-	case !c.final() && !r.provisional:
-		l.provisional(r, slices.Clone(rows))
-	case !c.final() && r.rows != nil:
-		r.rows = orWords(r.rows, rows)
-	case c.final() && r.provisional:
+	case !c.final():
+		l.addProvisional(r, rows)
+	case r.provisional:
 		r.final(all, rows)
 	}
+}
+
+// addProvisional notes more rows of a window that say that agents are missing.
+func (l *emissionLog) addProvisional(r *emittedWindow, rows []uint64) {
+	if !r.provisional {
+		l.provisional(r, slices.Clone(rows))
+	} else if r.rows != nil {
+		r.rows = orWords(r.rows, rows)
+	}
+}
+
+// firstFrom is the position of the first window that does not end before end.
+func (l *emissionLog) firstFrom(end int64) int {
+	return sort.Search(len(l.windows), func(i int) bool { return l.windows[i].span.End >= end })
 }
 
 // final notes that some of all rows of a window said that it is final.
@@ -172,8 +184,9 @@ func (l *emissionLog) awaitsFinal(r *emittedWindow) bool { return r.provisional 
 
 // findProvisional looks for the first window with rows to emit as final.
 func (l *emissionLog) findProvisional() {
+	from := l.firstFrom(l.nextProvisional)
 	l.nextProvisional = never
-	for i := range l.windows {
+	for i := from; i < len(l.windows); i++ {
 		if l.awaitsFinal(&l.windows[i]) {
 			l.nextProvisional = l.windows[i].span.End
 			return
@@ -235,5 +248,6 @@ func (l *emissionLog) fields(f *fields) {
 	for i := range l.windows {
 		f.fits(i == 0 || compareEnd(l.windows[i-1], l.windows[i].span) < 0)
 	}
+	l.nextProvisional = noMark
 	l.findProvisional()
 }

@@ -8,8 +8,9 @@ import (
 // fields passes the state of operators, for a read view or to load it: each operator lists what it has once.
 type fields struct {
 	codec.Fields
-	view   *ReadView // takes what is too large to be written at once
-	level3 bool      // the state has the fields of per-device watermarks
+	view     *ReadView // takes what is too large to be written at once
+	level3   bool      // the state has the fields of per-device watermarks
+	extended bool      // see extendedSuffix
 }
 
 // cell passes a value of a column.

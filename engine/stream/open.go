@@ -77,7 +77,7 @@ func (p *Pipeline) OpenBefore(t int64) bool {
 			if o.node.Computed && t != noMark {
 				first = o.node.Ends()(t)
 			}
-			o.panes.windows(o.panes.panes, func(w window.Span, _ []*pane) {
+			o.panes.windows(o.panes.active, func(w window.Span, _ []*pane) {
 				open = open || w.Start < first && w.End > max(o.log.emitted, o.log.lost)
 			})
 		case *sessionOp:

@@ -36,6 +36,13 @@ func (p *Pipeline) Bind(find func(name string) Upstream) {
 	for _, g := range p.progress {
 		g.bind(find)
 	}
+	if p.finals != nil {
+		p.finals.final.devices.bind(find)
+	}
+	if p.whole != nil && p.whole.rowWise != nil {
+		w := p.whole.rowWise
+		w.unique = hasUniqueKeys(find(w.source.Table).Plan, w.source.Key)
+	}
 	for _, sc := range p.scans {
 		sc.streams = appendStreams(nil, sc.node, find)
 	}

@@ -13,6 +13,8 @@ import (
 // says; ok is false when nobody certifies that.
 type lower func(delay int64) (low int64, ok bool)
 
+func unknownLow(int64) (int64, bool) { return 0, false }
+
 // Low is the least value that a time column of the results has in rows that are still to come; ok is false when no agent
 // certifies that. Tables over this one close their windows by it, also while no row comes, and wait for agents that are behind.
 func (p *Pipeline) Low(col int) (low int64, ok bool) {
@@ -36,18 +38,17 @@ func (p *Pipeline) Low(col int) (low int64, ok bool) {
 
 // lowOf is Low for an expression over the rows of a part of the plan.
 func (p *Pipeline) lowOf(n plan.Node, e expr.Expr, held bool) lower {
-	unknown := func(int64) (int64, bool) { return 0, false }
-	below, e, waits := plan.Origin(n, e)
+	below, e, waits := plan.OriginOrJoin(n, e)
 	held = held || waits
 	if below == nil {
-		return unknown
+		return unknownLow
 	}
 	if u, ok := below.(*plan.Union); ok {
 		return p.leastOf(u, e, held)
 	}
 	cols := expr.Columns(nil, e)
 	if len(cols) != 1 {
-		return unknown
+		return unknownLow
 	}
 	for _, sc := range p.scans {
 		if at, ok := expr.Earliest(e); ok && plan.Node(sc.node) == below {
@@ -63,8 +64,14 @@ func (p *Pipeline) lowOf(n plan.Node, e expr.Expr, held bool) lower {
 		if o, ok := op.(*paneOp); ok && plan.Node(o.node) == below && o.late.mark != nil && cols[0] == o.node.EventKey {
 			return o.lowOf(e)
 		}
+		if o, ok := op.(*sessionOp); ok && plan.Node(o.node) == below {
+			return o.lowOf(e, cols[0])
+		}
+		if o, ok := op.(*streamJoinOp); ok && plan.Node(o.node) == below {
+			return o.lowOf(e, cols[0])
+		}
 	}
-	return unknown
+	return unknownLow
 }
 
 // leastOf is the least value in the rows of all branches.

@@ -2,16 +2,18 @@ package stream
 
 import (
 	"bytes"
+	"slices"
 
 	"signalbox/engine/agg"
 	"signalbox/engine/codec"
+	"signalbox/engine/lists"
 	"signalbox/engine/pack"
 )
 
 // A window that was emitted but may still be revised (allowed_lateness) is kept
 // packed: which groups it has, and their states without gaps, column by column
-// (see package pack). The keys stay in the table that all windows share. A late
-// row unpacks its pane, and the pane is packed again once the revision went out.
+// (see package pack). The keys stay in the table that all windows share. Late
+// rows go to its patch (see patch.go), or unpack it until the revision went out.
 
 // packClosed packs the panes whose last window ends at or before end.
 func (s *paneStore) packClosed(end int64) {
@@ -19,14 +21,15 @@ func (s *paneStore) packClosed(end int64) {
 		return
 	}
 	s.unsettled = false
-	for _, pn := range s.panes {
+	for _, pn := range s.active {
 		if pn.span == nullSpan || s.lastEnd(pn) > end {
-			return
+			break
 		}
 		if pn.packed == nil {
 			s.pack(pn)
 		}
 	}
+	s.active = slices.DeleteFunc(s.active, (*pane).settled)
 }
 
 // enforce gives up the oldest packed panes while they exceed a budget. It returns
@@ -57,24 +60,24 @@ func (s *paneStore) pack(pn *pane) {
 			return // it stays as it is: nothing was lost
 		}
 	}
-	packed, old := packGroups(s.calls, pn.has, pn.revs, accs, pn.n), *pn
+	var revs []uint32
+	if len(pn.revs) > 0 {
+		revs = make([]uint32, 0, pn.n)
+		eachBit(pn.has, func(g int32) { revs = append(revs, pn.revs[g]) })
+	}
+	s.keys.p.work.GroupsPacked += int64(pn.n)
+	packed, old := packGroups(s.calls, pn.has, revs, accs, pn.n), *pn
 	*pn = pane{span: old.span, n: old.n, packed: packed, bounds: s.calls.bounds(accs)}
 	s.closedBytes += packedBytes(pn)
 	s.reuse(&old)
-	if s.current == pn { // the next row for it must unpack it
-		s.current = nil
-	}
 }
 
-// packGroups writes a set of groups and the states of those n groups; revs, if
-// any, are those of all groups.
-func packGroups(k *calls, has []uint64, revs []uint32, accs []agg.Accumulator, n int) []byte {
+// packGroups writes a set of groups, and the revisions, if any, and states of those n groups.
+func packGroups[R uint32 | int64](k *calls, has []uint64, revs []R, accs []agg.Accumulator, n int) []byte {
 	b := pack.AppendSet(nil, has)
-	b = pack.AppendBools(b, []bool{len(revs) > 0})
-	if len(revs) > 0 {
-		list := make([]int64, 0, n)
-		eachBit(has, func(g int32) { list = append(list, int64(revs[g])) })
-		b = pack.AppendInts(b, list)
+	b = pack.AppendBools(b, []bool{revs != nil})
+	if revs != nil {
+		b = pack.AppendInts(b, lists.Map(revs, func(r R) int64 { return int64(r) }))
 	}
 	b = pack.AppendFloats(b, k.bounds(accs))
 	for _, a := range accs {
@@ -86,7 +89,7 @@ func packGroups(k *calls, has []uint64, revs []uint32, accs []agg.Accumulator, n
 // packedPane is the memory of a packed pane beside its bytes.
 const packedPane = 256
 
-func packedBytes(pn *pane) int64 { return int64(len(pn.packed)) + packedPane }
+func packedBytes(pn *pane) int64 { return int64(len(pn.packed)+len(pn.patch)) + packedPane }
 
 // unpack makes a packed pane writable again.
 func (s *paneStore) unpack(pn *pane) {
@@ -94,6 +97,7 @@ func (s *paneStore) unpack(pn *pane) {
 		s.unsettled = true
 		s.closedBytes -= packedBytes(pn)
 		*pn = *s.unpacked(pn)
+		s.activate(pn)
 	}
 }
 
@@ -105,31 +109,21 @@ func (s *paneStore) unpackAll(panes []*pane) {
 
 // unpacked returns a writable copy of a packed pane.
 func (s *paneStore) unpacked(pn *pane) *pane {
-	out := &pane{span: pn.span, n: pn.n, accs: s.calls.newAccs()}
+	out := &pane{span: pn.span, n: pn.n, accs: s.calls.newAccs(), listed: pn.listed, sel: pn.sel, gids: pn.gids}
 	s.reserve(out)
-	h, r := unpackHead(pn.packed, out.has, pn.n, len(s.calls.admission.guards))
-	if h.revs != nil {
-		out.revs = h.revisions(out.has, out.size)
-	}
-	dense := s.calls.newAccs()
-	for _, a := range dense {
-		a.Decode(r, pn.n)
-	}
-	err := r.End()
-	if err == nil {
-		err = copyRuns(out.has, func(at, g, n int) error { return copyAccs(out.accs, g, dense, at, n) })
-	}
-	if err != nil { // the bytes were made by pack or verified by a checksum
-		panic("stream: packed window: " + err.Error())
-	}
+	copy(out.has, s.packedGroups(pn))
+	copy(out.touched, pn.touched)
+	copy(out.fresh, pn.fresh)
+	s.extract(pn, out.has, out)
 	return out
 }
 
 // packedGroups returns the groups of a packed pane, valid until the next call.
 func (s *paneStore) packedGroups(pn *pane) []uint64 {
-	s.set = grown(s.set[:0], (s.keys.table.Len()+63)/64)
-	if _, _, err := pack.Set(pn.packed, s.set); err != nil {
-		panic("stream: packed window: " + err.Error())
+	s.set = s.setOf(pn.packed, s.set)
+	if pn.patch != nil {
+		s.patched = s.setOf(pn.patch, s.patched)
+		s.set = orWords(s.set, s.patched)
 	}
 	return s.set
 }
@@ -138,16 +132,6 @@ func (s *paneStore) packedGroups(pn *pane) []uint64 {
 type packedHead struct {
 	revs   []int64   // of its groups, nil when there are none
 	bounds []float64 // per call that can fail
-}
-
-// revisions spreads the revisions over n groups.
-func (h *packedHead) revisions(has []uint64, n int) []uint32 {
-	if h.revs == nil {
-		return nil
-	}
-	out, k := make([]uint32, n), 0
-	eachBit(has, func(g int32) { out[g] = uint32(h.revs[k]); k++ })
-	return out
 }
 
 // unpackHead reads the set of groups and the head; what is left to read are the states.

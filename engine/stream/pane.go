@@ -2,6 +2,7 @@ package stream
 
 import (
 	"math"
+	"slices"
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
@@ -24,6 +25,7 @@ type paneOp struct {
 	panes paneStore
 	guard paneGuard
 	log   emissionLog
+	final finality
 	out   emitter
 
 	structs  bool    // the event key is a window struct of the input
@@ -164,7 +166,7 @@ func (o *paneOp) onlyPane(c *chunk, t *column.Column, sel []int32) *pane {
 	if uint64(hi-start) >= uint64(l.Slide) {
 		return nil
 	}
-	return o.panes.pane(window.Span{Start: start, End: start + l.width()})
+	return o.panes.find(window.Span{Start: start, End: start + l.width()})
 }
 
 // split sorts rows into the lists of their panes.
@@ -214,7 +216,7 @@ func (o *paneOp) spanOf(t *column.Column, r int) window.Span {
 
 // list finds the pane of a span and puts it on the list of this batch.
 func (o *paneOp) list(s window.Span) *pane {
-	pn := o.panes.pane(s)
+	pn := o.panes.find(s)
 	if !pn.listed {
 		pn.listed = true
 		o.lists = append(o.lists, pn)
@@ -232,7 +234,9 @@ func (o *paneOp) foldOne(c *chunk, pn *pane, gids, sel []int32) {
 
 // fold adds the listed rows to their panes, but for those with which a sum would not fit any more.
 func (o *paneOp) fold(c *chunk, list []*pane) {
+	list = slices.DeleteFunc(list, func(pn *pane) bool { return pn.packed != nil && o.patch(c, pn) })
 	for _, pn := range list {
+		o.panes.unpack(pn)
 		o.panes.reserve(pn)
 	}
 	added := len(o.guard.peaks) > 0 && !o.guard.safe(list)
@@ -243,14 +247,19 @@ func (o *paneOp) fold(c *chunk, list []*pane) {
 		if len(pn.gids) > 0 {
 			o.changes(pn, pn.gids)
 			o.calls.add(&o.ctx, pn.accs, pn.gids, pn.sel, added)
-			if o.newest != nil && o.panes.lastEnd(pn) > o.newest.upTo {
-				o.newest.add(c, pn.span, pn.gids, pn.sel)
-			}
+			o.remember(c, pn)
 		}
 		pn.sel, pn.gids, pn.listed = pn.sel[:0], pn.gids[:0], false
 	}
 	if added {
 		o.panes.removeEmpty(list)
+	}
+}
+
+// remember keeps the listed rows of a pane if they may be revised.
+func (o *paneOp) remember(c *chunk, pn *pane) {
+	if o.newest != nil && o.panes.lastEnd(pn) > o.newest.upTo {
+		o.newest.add(c, pn.span, pn.gids, pn.sel)
 	}
 }
 
@@ -284,6 +293,9 @@ func (o *paneOp) fields(f *fields) {
 	o.log.fields(f)
 	o.panes.fields(f)
 	o.newest.fields(f)
+	if f.extended {
+		o.final.fields(f)
+	}
 	for i := range o.guard.peaks {
 		if f.R != nil {
 			o.guard.peaks[i] = math.Inf(1)

@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"math"
 	"math/bits"
 	"sort"
 
@@ -39,6 +38,7 @@ func (o *paneOp) close() {
 			}
 		}
 	}
+	o.panes.excerpts = nil
 	o.out.flush()
 }
 
@@ -53,37 +53,38 @@ func (o *paneOp) pass(mark int64) {
 	if o.update() && !o.log.finals {
 		return
 	}
-	o.panes.windows(o.panes.panes, func(w window.Span, panes []*pane) {
+	o.panes.windows(o.panes.active, func(w window.Span, panes []*pane) {
 		if w.End <= from || w.End > mark || w == nullSpan {
 			return
 		}
+		o.earn(panes)
 		if o.update() {
 			if o.p.completeness(o.late.mark, w.End).Known {
 				o.log.provisional(o.log.window(w), nil)
 			}
 			return
 		}
-		c := o.setCompleteness(w)
+		o.setCompleteness(w)
 		o.p.closed(o.late.mark, w)
-		o.log.first(w, o.emitWindow(w, panes, nil), c)
+		o.logEmission(w, o.emitWindow(w, panes, nil), nil)
 	})
 }
 
 // setCompleteness makes the rows of a window say how complete it is.
-func (o *paneOp) setCompleteness(w window.Span) (c Completeness) {
+func (o *paneOp) setCompleteness(w window.Span) {
+	var c Completeness
 	if o.late.mark != nil {
 		c = o.p.completeness(o.late.mark, w.End)
 		if o.update() && w.End > o.log.emitted { // still open: it says that it is final when it has been passed
 			c.Complete = 0
 		}
 	}
-	o.out.setCompleteness(c)
-	return c
+	o.final.fleet = c
 }
 
 // peek emits the windows that were not emitted yet, as if they closed now; in update mode all that are held.
 func (o *paneOp) peek() {
-	o.panes.windows(o.panes.panes, func(w window.Span, panes []*pane) {
+	o.panes.windows(o.panes.active, func(w window.Span, panes []*pane) {
 		if w.End > o.log.emitted {
 			o.emitWindow(w, panes, nil)
 		}
@@ -94,7 +95,7 @@ func (o *paneOp) peek() {
 // emitAll emits every group of every window (complete mode).
 func (o *paneOp) emitAll() {
 	o.log.passes++
-	o.panes.windows(o.panes.panes, func(w window.Span, panes []*pane) {
+	o.panes.windows(o.panes.active, func(w window.Span, panes []*pane) {
 		o.setCompleteness(w)
 		o.emitWindow(w, panes, nil)
 	})
@@ -105,19 +106,24 @@ func (o *paneOp) emitAll() {
 func (o *paneOp) emitTouched() {
 	o.log.passes++
 	closed := o.late.closedEnd(o.log.lost)
-	o.panes.windows(o.panes.panes, func(w window.Span, panes []*pane) {
+	o.panes.windows(o.panes.active, func(w window.Span, panes []*pane) {
 		if closed != noMark && w.End <= closed {
 			return
 		}
 		if o.mask = touchedIn(panes, o.mask[:0]); !anyBit(o.mask) {
 			return
 		}
-		c := o.setCompleteness(w)
-		if all := o.emitWindow(w, panes, o.mask); w.End <= o.log.emitted {
-			o.log.revised(w, all, o.mask, c)
+		o.setCompleteness(w)
+		all := o.emitWindow(w, o.panes.readable(panes, o.mask), o.mask)
+		o.panes.emitted(panes)
+		if w.End <= o.log.emitted {
+			o.logEmission(w, all, o.mask)
 		}
 	})
 	o.panes.clearTouched()
+	if o.p.opt.IncrementalUpdates.on() { // so that closed windows are packed
+		o.log.swept()
+	}
 	o.out.flush()
 }
 
@@ -126,6 +132,11 @@ func (o *paneOp) emitTouched() {
 func (o *paneOp) emitWindow(w window.Span, panes []*pane, mask []uint64) []uint64 {
 	cell, all, e := o.eventCell(w), o.panes.groups(panes), &o.out
 	many := o.panes.shared || o.complete() // rows for a reading
+	byDevice := o.final.fleet.Known && o.byDevice()
+	o.final.waiting = o.final.waiting[:0]
+	if !byDevice {
+		e.setCompleteness(o.final.fleet)
+	}
 	for i, word := range all {
 		if o.p.over() {
 			break
@@ -149,6 +160,9 @@ func (o *paneOp) emitWindow(w window.Span, panes []*pane, mask []uint64) []uint6
 				}
 				accs = accs[:len(accs)-1]
 			}
+			if byDevice {
+				o.setRowCompleteness(g, w)
+			}
 			e.out.Cols[o.evPos].Append(cell)
 			e.keyCells(o.keys.table, g, o.rest)
 			if err != nil {
@@ -169,7 +183,7 @@ func (o *paneOp) wasEmitted(panes []*pane, g int32) bool {
 	case !o.update():
 		return false
 	}
-	return o.panes.shared || panes[0].revs[g] > 0
+	return o.panes.shared || panes[0].revs[panes[0].slot(g)] > 0
 }
 
 // eventCell is the value of the event key for a window.
@@ -198,8 +212,9 @@ func (o *paneOp) revision(panes []*pane, g int32) uint32 {
 	}
 	pn := panes[0]
 	pn.views.beforeOne(g)
-	pn.revs[g]++
-	return pn.revs[g]
+	slot := pn.slot(g)
+	pn.revs[slot]++
+	return pn.revs[slot]
 }
 
 // revise emits again what late rows changed in windows that were already
@@ -216,19 +231,20 @@ func (o *paneOp) revise() {
 	l.revisedAt, o.revising = o.p.tick, true
 	l.sweeps++
 	closed := o.late.closedEnd(l.lost)
-	o.panes.windows(o.panes.panes, func(w window.Span, panes []*pane) {
+	o.panes.windows(o.panes.active, func(w window.Span, panes []*pane) {
 		if w.End > l.emitted || w.End <= closed { // not emitted yet, or closed for good: some of its panes may be gone
 			return
 		}
 		if o.mask = l.changed(w, panes, o.mask); anyBit(o.mask) {
-			o.panes.unpackAll(panes)
-			o.emitted = l.before(w, panes, o.emitted)
-			c := o.setCompleteness(w)
 			rows := o.mask
 			if o.whole {
 				rows = nil
+				o.panes.unpackAll(panes)
 			}
-			l.revised(w, o.emitWindow(w, panes, rows), o.mask, c)
+			panes = o.panes.readable(panes, o.mask)
+			o.emitted = l.before(w, panes, o.emitted)
+			o.setCompleteness(w)
+			o.logEmission(w, o.emitWindow(w, panes, rows), o.mask)
 		}
 	})
 	o.panes.clearTouched()
@@ -239,89 +255,16 @@ func (o *paneOp) revise() {
 // losesRevisions reports whether a window with changes that were not emitted yet closes for good in this pass.
 func (o *paneOp) losesRevisions() (loses bool) {
 	closed, closing := o.late.closedEnd(o.log.lost), o.late.forgottenEnd()
-	o.panes.windows(o.panes.panes, func(w window.Span, panes []*pane) {
+	if active := o.panes.active; closing <= closed || len(active) == 0 || active[0].span.Start > closing {
+		return false
+	}
+	o.panes.windows(o.panes.active, func(w window.Span, panes []*pane) {
 		if w.End > closed && w.End <= closing && !loses {
 			o.mask = touchedIn(panes, o.mask[:0])
 			loses = anyBit(o.mask)
 		}
 	})
 	return loses
-}
-
-// becameFinal reports whether there is a window that is final and does not say so everywhere.
-func (o *paneOp) becameFinal() bool {
-	return o.log.finals && o.log.nextProvisional != never && o.log.nextProvisional <= o.p.finalEnd(o.late.mark)
-}
-
-// emitFinal emits the rows of windows that became final once more, so that they
-// say so. It continues in the next entry when there are many; a window that is
-// about to be forgotten cannot wait.
-func (o *paneOp) emitFinal() {
-	l := &o.log
-	if !o.becameFinal() {
-		l.emittingFinal = false
-		return
-	}
-	end := o.p.finalEnd(o.late.mark)
-	closing, budget, started := o.late.forgottenEnd(), o.p.opt.FinalRows, false
-	for i := 0; i < len(l.windows) && l.windows[i].span.End <= end; i++ {
-		r := &l.windows[i]
-		if !l.awaitsFinal(r) {
-			continue
-		}
-		if r.span.End > closing && (!l.emittingFinal || budget <= 0) {
-			break
-		}
-		if !started {
-			started = true
-			o.nextRevision()
-		}
-		most := math.MaxInt
-		if r.span.End > closing && !o.update() && !o.panes.shared { // others would be packed again for each piece
-			most = budget
-		}
-		budget -= o.emitFinalWindow(r, most)
-	}
-	l.findProvisional()
-	l.emittingFinal = l.emittingFinal && l.nextProvisional <= end
-}
-
-func (o *paneOp) nextRevision() {
-	if o.update() {
-		o.log.passes++
-		return
-	}
-	o.log.sweeps++
-}
-
-// emitFinalWindow emits the provisional rows of a final window, at most some of them.
-// Rows that changed meanwhile are left to their revision.
-func (o *paneOp) emitFinalWindow(r *emittedWindow, most int) (rows int) {
-	panes := o.panes.panesOf(r.span)
-	if o.mask = append(o.mask[:0], r.rows...); r.rows == nil {
-		o.mask = append(o.mask, o.panes.groups(panes)...)
-	}
-	o.touched = o.log.changed(r.span, panes, o.touched)
-	if withoutWords(o.mask, o.touched); !anyBit(o.mask) {
-		return 0
-	}
-	rows = firstBits(o.mask, most)
-	c := o.p.completeness(o.late.mark, r.span.End)
-	c.Unchanged = true
-	o.out.setCompleteness(c)
-	if len(panes) == 1 && panes[0].packed != nil && !o.update() { // it stays packed
-		o.one[0] = o.panes.unpacked(panes[0])
-		panes = o.one[:]
-	}
-	o.panes.unpackAll(panes)
-	o.revising = !o.update()
-	all := o.emitWindow(r.span, panes, o.mask)
-	o.revising = false
-	o.out.flush()
-	r.revisions++
-	r.final(all, o.mask)
-	o.p.count.Finals += uint64(rows)
-	return rows
 }
 
 // forget drops the windows that end at or before mark.

@@ -39,7 +39,7 @@ func (l *paneLayout) lastEnd(pn *pane) int64 {
 var nullSpan = window.Span{Start: 1<<63 - 1, End: 1<<63 - 1}
 
 // pane is the state of one window, or of one slide of sliding windows. A packed
-// pane has only span, n, packed and bounds.
+// pane has no has, accs and revs, and touched and fresh only while its patch has changes to emit.
 type pane struct {
 	span    window.Span
 	n       int               // groups
@@ -52,6 +52,10 @@ type pane struct {
 	packed  []byte            // see packed.go
 	bounds  []float64         // of packed: per call that can fail
 	views   groupViews
+
+	patch       []byte // see patch.go
+	patchBounds []float64
+	only        []uint64 // of an excerpt: the groups in accs and revs
 
 	listed    bool // is in paneOp.lists
 	sel, gids []int32
@@ -67,7 +71,8 @@ type paneStore struct {
 	counts bool // emissions are counted per group
 
 	panes       []*pane // ascending by span, each span once
-	current     *pane   // found last: nil, or one of panes that is not packed
+	active      []*pane // of these, those that are not packed or have changes: an entry looks at no others
+	current     *pane   // found last: nil, or one of panes
 	refs        []uint32
 	held        int64 // sum of refs, which is the number of panes that hold a group
 	closedBytes int64 // of the packed panes
@@ -75,6 +80,9 @@ type paneStore struct {
 	free        []*pane
 
 	set, union []uint64 // scratch
+	patched    []uint64
+	read       []*pane
+	excerpts   map[*pane]*pane
 	starts     []int64
 	tmp        []agg.Accumulator
 }
@@ -89,8 +97,15 @@ func compareSpan(a *pane, s window.Span) int {
 	return cmp.Compare(a.span.End, s.End)
 }
 
-// pane finds or opens the pane of a span.
+// pane returns the pane of a span, unpacked.
 func (s *paneStore) pane(x window.Span) *pane {
+	pn := s.find(x)
+	s.unpack(pn)
+	return pn
+}
+
+// find finds or opens the pane of a span.
+func (s *paneStore) find(x window.Span) *pane {
 	if s.current != nil && s.current.span == x {
 		return s.current
 	}
@@ -104,10 +119,30 @@ func (s *paneStore) pane(x window.Span) *pane {
 		}
 		pn.span, s.unsettled = x, true
 		s.panes = slices.Insert(s.panes, i, pn)
+		s.activate(pn)
 	}
 	s.current = s.panes[i]
-	s.unpack(s.current)
 	return s.current
+}
+
+func (s *paneStore) activate(pn *pane) {
+	if i, found := slices.BinarySearchFunc(s.active, pn.span, compareSpan); !found {
+		s.active = slices.Insert(s.active, i, pn)
+	}
+}
+
+func (pn *pane) settled() bool { return pn.packed != nil && pn.touched == nil }
+
+// reserveChanges makes room to note which groups of a pane are added and changed.
+func (s *paneStore) reserveChanges(pn *pane) {
+	n := s.keys.table.Len()
+	s.refs = grown(s.refs, n)
+	if s.tracks {
+		pn.touched = grown(pn.touched, (n+63)/64)
+	}
+	if s.tracks && !s.counts {
+		pn.fresh = grown(pn.fresh, (n+63)/64)
+	}
 }
 
 // reserve makes room in a pane for every group of the table.
@@ -119,16 +154,10 @@ func (s *paneStore) reserve(pn *pane) {
 	}
 	pn.size = n
 	growAccs(pn.accs, n)
-	w := (n + 63) / 64
-	pn.has = grown(pn.has, w)
-	if s.tracks {
-		pn.touched = grown(pn.touched, w)
-	}
-	switch {
-	case s.counts:
+	pn.has = grown(pn.has, (n+63)/64)
+	s.reserveChanges(pn)
+	if s.counts {
 		pn.revs = grown(pn.revs, n)
-	case s.tracks:
-		pn.fresh = grown(pn.fresh, w)
 	}
 }
 
@@ -167,6 +196,10 @@ func (s *paneStore) addGroups(pn *pane, gids []int32, changed bool) {
 
 // remove forgets the panes from i to j.
 func (s *paneStore) remove(i, j int) {
+	first, last := s.panes[i].span, s.panes[j-1].span
+	s.active = slices.DeleteFunc(s.active, func(pn *pane) bool {
+		return compareSpan(pn, first) >= 0 && compareSpan(pn, last) <= 0
+	})
 	for _, pn := range s.panes[i:j] {
 		eachBit(s.groupsOf(pn), func(g int32) { s.refs[g]-- })
 		s.held -= int64(pn.n)
@@ -233,7 +266,8 @@ func (s *paneStore) sweepKeys() {
 
 func (s *paneStore) size() (keys, bytes int64) {
 	b := int64(s.keys.table.Bytes()) + int64(4*s.keys.table.Len()) + s.closedBytes
-	for _, pn := range s.panes { // those that wait to be used again are few, and no state
+	for _, pn := range s.active { // those that wait to be used again are few, and no state
+		s.keys.p.work.PanesVisited++
 		b += int64(bytesOf(pn.accs) + 8*len(pn.has) + 8*len(pn.touched) + 8*len(pn.fresh) + 4*len(pn.revs))
 	}
 	return s.held, b
@@ -242,6 +276,7 @@ func (s *paneStore) size() (keys, bytes int64) {
 // windows calls f for each window that the panes in list are part of, in
 // ascending order, with the panes of the window.
 func (s *paneStore) windows(list []*pane, f func(w window.Span, panes []*pane)) {
+	s.keys.p.work.PanesVisited += int64(len(list))
 	if !s.shared {
 		for i, pn := range list {
 			f(pn.span, list[i:i+1])
@@ -306,7 +341,7 @@ func (s *paneStore) groups(panes []*pane) []uint64 {
 // values returns the accumulators of a group of a window, merged when it has several panes, and where they are.
 func (s *paneStore) values(panes []*pane, g int32) (accs []agg.Accumulator, at int32, err error) {
 	if len(panes) == 1 {
-		return panes[0].accs, g, nil
+		return panes[0].accs, panes[0].slot(g), nil
 	}
 	if s.tmp == nil {
 		s.tmp = s.calls.newAccs()
@@ -319,7 +354,7 @@ func (s *paneStore) values(panes []*pane, g int32) (accs []agg.Accumulator, at i
 			continue
 		}
 		for i, a := range s.tmp {
-			if e := a.Merge(0, pn.accs[i], g); e != nil {
+			if e := a.Merge(0, pn.accs[i], pn.slot(g)); e != nil {
 				err = e
 			}
 		}
@@ -337,10 +372,14 @@ func touchedIn(panes []*pane, mask []uint64) []uint64 {
 
 // clearTouched begins to note changes anew.
 func (s *paneStore) clearTouched() {
-	for _, pn := range s.panes {
+	for _, pn := range s.active {
 		clear(pn.touched)
 		clear(pn.fresh)
+		if pn.packed != nil {
+			pn.touched, pn.fresh = nil, nil
+		}
 	}
+	s.active = slices.DeleteFunc(s.active, (*pane).settled)
 }
 
 // timeSpan is the earliest and the latest of the selected times; of none the first is later than the second.

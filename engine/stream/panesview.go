@@ -2,6 +2,7 @@ package stream
 
 import (
 	"signalbox/engine/codec"
+	"signalbox/engine/pack"
 )
 
 // fields passes keys and panes.
@@ -27,18 +28,16 @@ func (s *paneStore) fields(f *fields) {
 			}
 		})
 		s.held += int64(pn.n)
+		if !pn.settled() {
+			s.activate(pn)
+		}
 	})
 }
 
 func (s *paneStore) paneFields(f *fields, pn *pane) {
-	packed, revs := pn.packed, len(pn.revs) > 0
-	closed := packed != nil
+	closed, revs := pn.packed != nil, len(pn.revs) > 0
 	if f.Pass(&pn.span.Start, &pn.span.End, &closed); closed {
-		if f.Pass(&pn.n); f.R == nil {
-			f.later(func(e *codec.Writer) { e.Bytes(packed) }) // nobody writes to it
-		} else {
-			s.loadPacked(f.R, pn)
-		}
+		s.packedFields(f, pn)
 		return
 	}
 	f.Pass(&pn.has, &pn.touched, &pn.fresh, &revs)
@@ -55,44 +54,70 @@ func (s *paneStore) paneFields(f *fields, pn *pane) {
 	f.fits(len(pn.has) == (pn.size+63)/64 && (len(pn.fresh) == 0 || len(pn.fresh) == len(pn.touched)))
 }
 
-// loadPacked reads a packed pane. What a query with other functions packed is packed anew: the
-// bytes count against a budget that replicas must enforce alike.
-func (s *paneStore) loadPacked(d *codec.Reader, pn *pane) {
-	has := make([]uint64, (len(s.refs)+63)/64)
-	pn.packed = d.Bytes()
-	if s.calls.from != nil && d.Err() == nil {
-		err := s.changeFunctions(pn, has)
-		if err != nil {
-			d.Fail("%v", err)
+func (s *paneStore) packedFields(f *fields, pn *pane) {
+	part := func(field *[]byte, bounds *[]float64) {
+		if packed := *field; f.R == nil {
+			f.later(func(e *codec.Writer) { e.Bytes(packed) }) // nobody writes to it
+		} else {
+			*field, *bounds = s.loadPacked(f.R)
 		}
 	}
-	clear(has)
-	if d.Err() != nil {
+	f.Pass(&pn.n)
+	part(&pn.packed, &pn.bounds)
+	patched := pn.patch != nil
+	if f.extended {
+		f.Pass(&patched)
+	}
+	if patched {
+		part(&pn.patch, &pn.patchBounds)
+		f.Pass(&pn.touched, &pn.fresh)
+	}
+	if f.R == nil {
 		return
 	}
-	h, r := unpackHead(pn.packed, has, pn.n, len(s.calls.admission.guards))
-	top := len(s.refs) & 63 // groups without an id must not be there
-	if r.Err() != nil || top != 0 && len(has) > 0 && has[len(has)-1]>>top != 0 {
-		d.Fail("the state does not fit the query")
-		return
+	if len(pn.touched) == 0 {
+		pn.touched, pn.fresh = nil, nil
 	}
-	pn.bounds = h.bounds
+	f.fits(len(pn.touched) <= (len(s.refs)+63)/64)
 	s.closedBytes += packedBytes(pn)
 }
 
-// changeFunctions adds the functions that are new, without a value, to a packed pane, and removes those that are gone.
-func (s *paneStore) changeFunctions(pn *pane, has []uint64) error {
+// loadPacked reads a packed pane or patch. What a query with other functions packed is packed anew: the
+// bytes count against a budget that replicas must enforce alike.
+func (s *paneStore) loadPacked(d *codec.Reader) (packed []byte, bounds []float64) {
+	has := make([]uint64, (len(s.refs)+63)/64)
+	packed = d.Bytes()
+	if d.Err() != nil {
+		return nil, nil
+	}
+	n, _, err := pack.Set(packed, has)
+	if err == nil && s.calls.from != nil {
+		packed, err = s.changeFunctions(packed, has, n)
+	}
+	if err != nil {
+		d.Fail("%v", err)
+		return nil, nil
+	}
+	h, r := unpackHead(packed, has, n, len(s.calls.admission.guards))
+	top := len(s.refs) & 63 // groups without an id must not be there
+	if r.Err() != nil || n != countBits(has) || top != 0 && has[len(has)-1]>>top != 0 {
+		d.Fail("the state does not fit the query")
+	}
+	return packed, h.bounds
+}
+
+// changeFunctions adds the functions that are new, without a value, to n packed groups, and removes those that are gone.
+func (s *paneStore) changeFunctions(packed []byte, has []uint64, n int) ([]byte, error) {
 	saved, all := s.calls.savedAccs(), s.calls.newAccs()
-	growAccs(all, pn.n)
-	h, r := unpackHead(pn.packed, has, pn.n, guardsOf(saved))
+	growAccs(all, n)
+	h, r := unpackHead(packed, has, n, guardsOf(saved))
 	for _, a := range saved {
-		if a.Decode(r, pn.n); r.Err() != nil {
-			return r.Err()
+		if a.Decode(r, n); r.Err() != nil {
+			return nil, r.Err()
 		}
 	}
-	if err := s.calls.copySaved(all, 0, saved, pn.n); err != nil {
-		return err
+	if err := s.calls.copySaved(all, 0, saved, n); err != nil {
+		return nil, err
 	}
-	pn.packed = packGroups(s.calls, has, h.revisions(has, 64*len(has)), all, pn.n)
-	return r.End()
+	return packGroups(s.calls, has, h.revs, all, n), r.End()
 }

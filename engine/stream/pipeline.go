@@ -40,6 +40,7 @@ type Pipeline struct {
 	mode    plan.Mode
 	sink    *sink
 	windows *paneOp    // whose windows are those of the query, nil = none
+	finals  *paneOp    // whose rows reach the result independently of each other, nil = none
 	ops     []operator // inputs before consumers
 	scans   []*scanOp
 	names   []string
@@ -70,7 +71,9 @@ type Pipeline struct {
 	now, maxAge    int64 // of the entry
 	timely         timely
 
-	weight int64 // see weightOf
+	weight  int64 // see weightOf
+	work    Work
+	catalog uint64 // see Entry
 
 	whole *recomputeOp // nil = the results come row by row
 	anew  *anew        // nil = no row of a table below counts anew
@@ -150,6 +153,7 @@ func Compile(q *plan.Query, opt Options) (*Pipeline, error) {
 func (p *Pipeline) build() error {
 	p.ops, p.scans, p.names, p.marks, p.wms = nil, nil, nil, nil, nil
 	p.ttl, p.windows, p.whole, p.lows, p.progress = nil, nil, nil, nil, nil
+	p.finals = nil
 	p.wm, p.age = noMark, noMark
 	p.sink = newSink(p, p.root.Schema())
 	b := &builder{p: p}
@@ -221,6 +225,7 @@ func (p *Pipeline) Apply(en *Entry) (*Result, error) {
 
 func (p *Pipeline) apply(en *Entry) (*Result, error) {
 	p.index, p.tick = en.Index, en.Time
+	p.catalog = en.Catalog
 	if p.now, p.maxAge = cmp.Or(en.Clock, en.Time), en.MaxAge; p.clock != nil {
 		p.clock.Now = p.now
 	}
@@ -242,7 +247,11 @@ func (p *Pipeline) apply(en *Entry) (*Result, error) {
 	for _, g := range p.progress {
 		g.observe()
 	}
+	if p.finals != nil && p.finals.byDevice() {
+		p.finals.final.devices.observe()
+	}
 	for i := range en.Sources {
+		p.whole.noteSource(&en.Sources[i])
 		p.pushSource(&en.Sources[i])
 	}
 	p.closeAll()
@@ -462,6 +471,7 @@ func (p *Pipeline) Counters() Counters {
 		}
 		if w, ok := op.(*paneOp); ok {
 			c.ClosedBytes += w.panes.closedBytes
+			c.StateBytes += w.final.devices.senders.bytes
 			c.Incomplete += w.log.incomplete()
 		}
 	}

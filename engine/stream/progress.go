@@ -23,6 +23,10 @@ type progress struct {
 	ordered string // the operator's name, if its output waits for the watermark
 	timers  []*timers
 
+	sendersOnly bool     // no row waits for it: it only tells which agents a row expects
+	paced       bool     // an operator below releases rows no faster than the fleet, so this one must not run ahead
+	seen        []uint64 // dictionary codes of the batch at hand
+
 	feeds   []feed // nil: frontiers say nothing about the input
 	device  []int  // positions in keys
 	scope   scope
@@ -67,6 +71,7 @@ func (g *progress) bind(find func(string) Upstream) {
 	if g.feeds != nil {
 		g.device, g.scope = deviceKeys(g.feeds)
 	}
+	g.paced = slices.ContainsFunc(g.feeds, feed.followsFleet)
 	columns := ""
 	g.stored = make([]*column.Column, len(g.keys.exprs))
 	for _, i := range g.device {
@@ -124,11 +129,18 @@ func (g *progress) observe() {
 
 func (g *progress) learn(b *Batch, now int64) {
 	s := &g.senders
+	coded := g.sendersOnly && b.Parts == nil && len(g.cols) == 1 && g.cols[0].Dict != nil
+	clear(g.seen)
 	for i := range b.Count() {
 		row := int(at(b.Sel, i))
+		if coded && g.repeats(row) {
+			continue
+		}
 		d := s.find(g.cols, row)
 		if d < 0 && len(s.index) >= g.p.opt.MaxKeys {
-			g.p.count.HeldEvict++
+			if !g.sendersOnly {
+				g.p.count.HeldEvict++
+			}
 			continue
 		}
 		left := wholeFleet
@@ -151,6 +163,17 @@ func (g *progress) learn(b *Batch, now int64) {
 			}
 		}
 	}
+}
+
+// repeats reports whether an earlier row of the batch has the same dictionary code.
+func (g *progress) repeats(row int) bool {
+	if g.cols[0].IsNull(row) {
+		return false
+	}
+	code := int32(g.cols[0].Codes[row])
+	known := hasBit(g.seen, code)
+	g.seen = withBit(g.seen, code)
+	return known
 }
 
 // sweepsPerHorizon is how often senders are checked for their age.
@@ -191,7 +214,7 @@ func (g *progress) ofAgent(agent string, fleet int64, when phase) int64 {
 		f := &g.feeds[i]
 		least = min(least, g.ofPosition(f, f.Agents.position(agent, when), fleet))
 	}
-	if g.scope != perDevice || g.m == nil {
+	if g.scope != perDevice || g.m == nil || g.paced && g.p.opt.ChainedWatermarks.on() {
 		least = min(least, fleet)
 	}
 	return max(least, g.floor(fleet))

@@ -32,6 +32,12 @@ func (p *Pipeline) purge(d *lineage.Device) {
 	for _, g := range p.progress {
 		g.purge(d)
 	}
+	if p.finals != nil {
+		p.finals.final.devices.purge(d)
+	}
+	if p.whole != nil {
+		p.whole.base.valid = false
+	}
 	p.eachHeld(d, func(held []int32, remove func([]int32)) {
 		remove(held)
 		p.data = p.data || p.mode == plan.Complete
@@ -183,7 +189,7 @@ func (o *paneOp) purge(groups []int32) {
 
 // purgePane packs a closed pane again at once: a day of them would not fit in memory unpacked.
 func (o *paneOp) purgePane(pn *pane, held []int32, mask []uint64) {
-	s, wasPacked := &o.panes, pn.packed != nil
+	s, wasPacked := &o.panes, pn.packed != nil && pn.touched == nil // packing would lose changes that wait for a revision
 	s.unpack(pn)
 	pn.views.before(held)
 	for _, g := range held {

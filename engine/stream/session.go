@@ -31,6 +31,8 @@ type sessionOp struct {
 	shown int   // of held, those that were emitted as incomplete
 	first int64 // no session is due for that before it
 
+	newestStart int64 // of the sessions that were emitted, see earliestStart
+
 	progress *progress
 	timers   *timers       // of ends
 	ends     deadline.Heap // groups, at or before the end of their first session
@@ -231,6 +233,9 @@ func (o *sessionOp) size() (keys, bytes int64) {
 func (o *sessionOp) fields(f *fields) {
 	f.table(o.keys.table)
 	f.Pass(&o.slots, &o.free)
+	if f.extended {
+		f.Pass(&o.newestStart)
+	}
 	f.rows(&o.views, len(o.lists), func(f *fields, g int) {
 		if f.R != nil {
 			o.lists, o.queued = append(o.lists, nil), append(o.queued, never)

@@ -170,6 +170,9 @@ func (o *sessionOp) row(x ended, deleted bool) {
 	if x.revision == 0 && o.closes() {
 		o.p.closed(o.m, x.Span)
 	}
+	if o.p.opt.ChainedWatermarks.on() {
+		o.newestStart = max(o.newestStart, x.Start)
+	}
 	e.values(o.accs, x.slot, len(o.node.Keys))
 	e.finish(len(o.node.Keys), x.Start, x.End, x.revision+1, deleted)
 }

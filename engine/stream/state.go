@@ -24,7 +24,11 @@ func (p *Pipeline) fields(f *fields) {
 	if p.level3() && len(p.progress) > 0 {
 		kinds += level3Suffix
 	}
+	if p.opt.extendState() {
+		kinds += extendedSuffix
+	}
 	f.Pass(&kinds)
+	kinds, f.extended = strings.CutSuffix(kinds, extendedSuffix)
 	if kinds, f.level3 = strings.CutSuffix(kinds, level3Suffix); f.R != nil && kinds != p.kinds() {
 		f.R.Fail("the state is of the operators %s, the query has %s", kinds, p.kinds())
 	}

@@ -120,6 +120,8 @@ type Source struct {
 	Horizon Horizon
 	// Timely is that of the pipeline whose rows these are, nil for a stream.
 	Timely func(at int64) bool
+	// Evicted says that a table no longer has all of its rows in memory.
+	Evicted bool
 }
 
 // Horizon: a row that came when High was some time is not replaced any more once Low is Lateness later. Zero = rows are never replaced.
@@ -136,9 +138,10 @@ func (p *Pipeline) Horizon() Horizon {
 // Entry is one step of a pipeline.
 type Entry struct {
 	Index   uint64
-	Time    int64 // tick, µs
-	Clock   int64 // what current_timestamp() is; 0 = Time
-	MaxAge  int64 // µs: an older reading arrives too late to alert, see Pipeline.Timely; 0 = nobody asks
+	Time    int64  // tick, µs
+	Clock   int64  // what current_timestamp() is; 0 = Time
+	MaxAge  int64  // µs: an older reading arrives too late to alert, see Pipeline.Timely; 0 = nobody asks
+	Catalog uint64 // version of the declarations
 	Sources []Source
 	Spent   int64 // Result.Spent of the last entry, less what was refilled since
 	End     bool  // bounded input is over: every window closes
@@ -169,14 +172,16 @@ type Result struct {
 	Partly       []Refused // rows that counted, but not in all their windows; only with ListPartly
 	Revised      []Refused // revisions of rows that came too late to count; only with ListPartly
 	Failed       []Refused
-	Whole        bool   // these are all rows of the result: what differs from those before has changed
-	Again        []bool // of a whole result: rows that are emitted although they are the same; nil = none
-	Spent        int64  // what the query has cost, beyond what its readings bring
-	Over         bool   // MaxCost was reached: the query has not seen all of the entry
+	Whole        bool    // these are all rows of the result: what differs from those before has changed
+	Scope        []RowID // narrows Whole: of the earlier rows, only these may be gone; nil = any
+	Again        []bool  // of a whole result: rows that are emitted although they are the same; nil = none
+	Spent        int64   // what the query has cost, beyond what its readings bring
+	Over         bool    // MaxCost was reached: the query has not seen all of the entry
 }
 
 // Options of a pipeline.
 type Options struct {
+	Switches
 	// RevisedReaders reports whether that feature of the engine is enabled; nil = it is not.
 	RevisedReaders func() bool
 

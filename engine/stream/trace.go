@@ -11,7 +11,8 @@ import (
 
 // Upstream describes a relation that a pipeline reads, directly or through other tables.
 type Upstream struct {
-	Plan plan.Node // of a streaming table; nil for a stream
+	Plan    plan.Node // of a streaming table; nil for a stream
+	Bounded []bool    // of a streaming table, see Pipeline.Bounded
 
 	// Of a stream.
 	Key     []int // columns that identify a device
@@ -27,6 +28,13 @@ type feed struct {
 	scan    *scanOp    // of via
 	columns []int      // for each key of the operator, the column of the stream that it copies, or -1
 	lag     int64      // µs for which tables on the path hold rows back
+	waits   bool       // an operator on the path waits for a watermark
+}
+
+// followsFleet reports whether rows may wait on the path in a partition that is not known to be one device.
+func (f feed) followsFleet() bool {
+	lacks := func(c int) bool { return !slices.Contains(f.columns, c) }
+	return f.waits && (len(f.Key) == 0 || slices.ContainsFunc(f.Key, lacks))
 }
 
 // tracer follows the keys and the event time of an operator down to streams.
@@ -42,6 +50,7 @@ type path struct {
 	via     *plan.Scan
 	held    bool // an operator of an upstream table waits for the WATERMARK below
 	lag     int64
+	waits   bool
 }
 
 // watermarkTime stands for the event time of whichever WATERMARK lies below.
@@ -115,6 +124,7 @@ func (t *tracer) trace(n plan.Node, p path) bool {
 	case *plan.Analytic: // it releases rows by partition
 		p = p.keys(func(c int) int { return paired(c, x.Partition, x.Partition) })
 		p.held = p.via != nil
+		p.waits = true
 	case *plan.Filter, *plan.Dedup, *plan.Explode, *plan.TimeAssign:
 	default:
 		return false
@@ -140,7 +150,7 @@ func (t *tracer) scan(n *plan.Scan, p path) bool {
 		}
 		return c
 	})
-	t.feeds = append(t.feeds, feed{Upstream: up, stream: n, via: p.via, columns: p.columns, lag: p.lag})
+	t.feeds = append(t.feeds, feed{Upstream: up, stream: n, via: p.via, columns: p.columns, lag: p.lag, waits: p.waits})
 	return p.time >= 0 && p.time == n.Out.Time
 }
 
@@ -152,7 +162,9 @@ func (t *tracer) join(n *plan.Join, p path) bool {
 	case !plan.IsStreaming(n.Left):
 		return t.trace(n.Right, p.all(right))
 	}
-	if p.held = p.via != nil; p.held && n.Bound != nil {
+	p.waits = true
+	p.held = p.via != nil
+	if p.held && n.Bound != nil {
 		p.lag += boundDelay(n.Bound)
 	}
 	side := func(input plan.Node, keys []expr.Expr, own func(int) int) bool {

@@ -1,6 +1,8 @@
 package stream
 
 import (
+	"encoding/binary"
+
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
@@ -24,6 +26,8 @@ type recomputeOp struct {
 	c       chunk
 	repeats []int          // see plan.Recompute
 	touched map[RowID]bool // groups that got readings
+	rowWise *rowWise       // nil = it is always computed as a whole
+	base    baseline
 }
 
 // liveRows is an operator that has all rows that count now.
@@ -39,6 +43,9 @@ type leaf struct {
 }
 
 func (l *leaf) push(c *chunk) {
+	if l.o.incremental() {
+		l.o.rowWise.pending.add(l.o.p, c)
+	}
 	if l.o.changed = true; !l.ask {
 		for i, n := 0, c.rows(); l.o.repeats != nil && i < n; i++ {
 			l.o.touched[l.o.group(c.b, l.o.repeats, c.row(i))] = true
@@ -65,6 +72,7 @@ func (b *builder) recompute(n *plan.Recompute, next operator) (flow, error) {
 		o.repeats = n.Groups
 	}
 	b.p.whole = o
+	o.rowWise = newRowWise(n)
 	var err error
 	o.node = b.leavesOf(n.Input, o, &err)
 	for s := range plan.Scans(o.node) {
@@ -129,6 +137,9 @@ func (o *recomputeOp) push(*chunk) {}
 func (o *recomputeOp) wants() bool { return o.changed }
 
 func (o *recomputeOp) close() {
+	if o.incremental() && o.update() {
+		return
+	}
 	version, asks := o.p.opt.StaticVersion(o.node), o.p.clock != nil && o.p.clock.Now != o.clock
 	if o.changed = o.changed || version != o.version || asks; !o.changed {
 		return
@@ -147,24 +158,34 @@ func (o *recomputeOp) close() {
 		l.ask = false
 		o.rest -= int64(l.rows.Rows.Len)
 	}
-	rows := o.compute()
+	rows := o.compute(o.node)
 	o.changed = false
 	for _, l := range o.leaves {
 		l.rows.Rows = nil
 	}
 	if rows != nil {
 		o.rest -= int64(rows.Len)
-		o.p.sink.reset()
-		o.p.res.Whole, o.p.res.Again = true, o.again(rows)
-		o.c = chunk{b: rows, ids: o.identify(rows)}
-		o.p.sink.push(&o.c)
+		if o.incremental() {
+			o.rebase()
+		}
+		o.emit(rows, nil)
 	}
 }
 
+// emit hands on all rows of the result, or all with the ids in scope.
+func (o *recomputeOp) emit(rows *column.Batch, scope []RowID) {
+	o.p.work.RowsRecomputed += int64(rows.Len)
+	o.p.sink.reset()
+	o.p.res.Whole, o.p.res.Scope = true, scope
+	o.p.res.Again = o.again(rows)
+	o.c = chunk{b: rows, ids: o.identify(rows)}
+	o.p.sink.push(&o.c)
+}
+
 // compute runs the query. Rows that fail are left out, and named once.
-func (o *recomputeOp) compute() *column.Batch {
+func (o *recomputeOp) compute(node plan.Node) *column.Batch {
 	said := ""
-	rows, err := o.p.opt.Recompute(o.node, func(b *column.Batch, row int, err *expr.Error) {
+	rows, err := o.p.opt.Recompute(node, func(b *column.Batch, row int, err *expr.Error) {
 		if said == "" {
 			if said = err.Error(); said != o.said {
 				o.p.refuse(&chunk{b: b}, row, "expression", err)
@@ -204,26 +225,43 @@ func (o *recomputeOp) group(b *column.Batch, keys []int, r int) RowID {
 
 // identify gives rows their ids: those with equal keys are counted.
 func (o *recomputeOp) identify(b *column.Batch) []RowID {
-	ids, seen := make([]RowID, b.Len), make(map[RowID]uint64, b.Len)
+	ids, seen := make([]RowID, b.Len), make(map[RowID]int, b.Len)
 	for r := range ids {
-		o.buf = append(o.buf[:0], o.p.seed[:]...)
-		for _, k := range o.keys {
-			o.buf = codec.AppendCell(o.buf, b.Cols[k], r)
+		id := o.keyID(b, o.keys, r)
+		seen[id]++
+		ids[r] = o.copyID(id, seen[id])
+		if o.base.valid {
+			o.base.copies = max(o.base.copies, seen[id])
 		}
-		for _, c := range b.Cols {
-			if len(o.keys) == 0 {
-				o.buf = codec.AppendCell(o.buf, c, r)
-			}
-		}
-		id := hashID(o.buf)
-		if seen[id]++; seen[id] > 1 {
-			id = hashID(append(append(o.buf, id[:]...), byte(seen[id]), byte(seen[id]>>8), byte(seen[id]>>16), byte(seen[id]>>24)))
-		}
-		ids[r] = id
 	}
 	return ids
 }
 
+// keyID is the id of the first row with a key. Without key columns, all are.
+func (o *recomputeOp) keyID(b *column.Batch, keys []int, r int) RowID {
+	o.buf = append(o.buf[:0], o.p.seed[:]...)
+	for _, k := range keys {
+		o.buf = codec.AppendCell(o.buf, b.Cols[k], r)
+	}
+	for _, c := range b.Cols {
+		if len(keys) == 0 {
+			o.buf = codec.AppendCell(o.buf, c, r)
+		}
+	}
+	return hashID(o.buf)
+}
+
+// copyID is the id of the n-th row with the key of the last keyID.
+func (o *recomputeOp) copyID(first RowID, n int) RowID {
+	if n == 1 {
+		return first
+	}
+	return hashID(binary.LittleEndian.AppendUint32(append(o.buf, first[:]...), uint32(n)))
+}
+
 func (o *recomputeOp) fields(f *fields) {
 	f.Pass(&o.changed, &o.version, &o.clock, &o.rest, &o.tick, &o.said)
+	if f.extended {
+		o.base.fields(f)
+	}
 }

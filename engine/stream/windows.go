@@ -36,6 +36,9 @@ func (p *Pipeline) listWindows() {
 	for _, op := range slices.Backward(p.ops) {
 		switch o := op.(type) {
 		case *paneOp:
+			if again && o.late.mark != nil && !o.complete() {
+				p.finals = o
+			}
 			if o.panes.assigned || o.structs {
 				p.windows, o.log.listed = o, true
 				o.log.finals = again && o.late.mark != nil && (o.update() || p.mode == plan.Append && p.opt.Table.AllowedLateness > 0)

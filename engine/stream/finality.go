@@ -1,0 +1,215 @@
+package stream
+
+import (
+	"math"
+	"slices"
+
+	"signalbox/engine/window"
+)
+
+// A row of a window is final when the agents that it expects are past the window. A row grouped by the device key
+// expects the agents of its device, any other the whole fleet. One that was emitted earlier is emitted again then.
+
+// finalRowsPerSecond paces those repetitions for each table, well below what a sink can write.
+const finalRowsPerSecond = 5000
+
+// finality is what Switches.DeviceFinality adds to a paneOp.
+type finality struct {
+	devices progress // only for its senders
+	credit  int64    // rows that may be repeated now
+	paid    int64    // tick up to which credit was given
+
+	fleet   Completeness // of the window that is being emitted
+	waiting []uint64     // its rows that were just emitted as not final
+	blocked []uint64     // groups that are not final in an earlier window, during emitFinal
+}
+
+func (x *finality) fields(f *fields) {
+	f.Pass(&x.credit, &x.paid)
+	x.devices.senders.fields(f)
+}
+
+// byDevice reports whether each row has the completeness of its device.
+func (o *paneOp) byDevice() bool {
+	return o.final.devices.scope == perDevice && o.p.opt.DeviceFinality.on()
+}
+
+// rowCompleteness narrows the completeness of a window to the agents of one group.
+func (o *paneOp) rowCompleteness(g int32, w window.Span, fleet Completeness) Completeness {
+	d := o.final.devices.deviceOf(g)
+	if d < 0 {
+		return fleet
+	}
+	agents := o.final.devices.senders.devices[d].agents
+	c := Completeness{Known: true, Expected: int32(len(agents)), Unchanged: fleet.Unchanged}
+	if o.update() && w.End > o.log.emitted {
+		return c
+	}
+	for _, x := range agents {
+		if fleet.final() || o.p.isPast(x.agent, o.late.mark, w.End) {
+			c.Complete++
+		}
+	}
+	return c
+}
+
+// isPast reports whether the watermark and one agent have passed a window in every source.
+func (p *Pipeline) isPast(agent string, m *mark, end int64) bool {
+	return !slices.ContainsFunc(p.scans, func(s *scanOp) bool {
+		if !s.certified || s.agents == nil {
+			return false
+		}
+		low := s.low
+		if at := s.agents.position(agent, afterEntry); at.behind {
+			low = min(low, s.agents.frontier(at))
+		}
+		return s.certifiedEnd(m, low) < end
+	})
+}
+
+// setRowCompleteness prepares the emission of one group of a table by device.
+func (o *paneOp) setRowCompleteness(g int32, w window.Span) {
+	c := o.rowCompleteness(g, w, o.final.fleet)
+	o.out.setCompleteness(c)
+	if !c.final() {
+		o.final.waiting = withBit(o.final.waiting, g)
+	}
+}
+
+// logEmission records which rows of the last emitWindow are final. rows is nil for a window's first emission.
+func (o *paneOp) logEmission(w window.Span, all, rows []uint64) {
+	c := o.final.fleet
+	if o.byDevice() {
+		c.Complete = c.Expected // but for those that are waiting
+	}
+	if rows == nil {
+		o.log.first(w, all, c)
+	} else {
+		o.log.revised(w, all, rows, c)
+	}
+	if o.log.finals && anyBit(o.final.waiting) {
+		o.log.addProvisional(o.log.window(w), o.final.waiting)
+	}
+}
+
+// becameFinal reports whether there is a window that is final for the fleet and does not say so everywhere.
+func (o *paneOp) becameFinal() bool {
+	return o.log.finals && o.log.nextProvisional != never && o.log.nextProvisional <= o.p.finalEnd(o.late.mark)
+}
+
+// pace adds the credit for the time that has passed. Once per ReviseEvery it has the rows by device checked.
+func (o *paneOp) pace() {
+	const microsPerRow = 1_000_000 / finalRowsPerSecond
+	x, now, every := &o.final, o.p.tick, max(1, o.p.opt.ReviseEvery)
+	x.credit = min(x.credit+now/microsPerRow-x.paid/microsPerRow, max(x.credit, finalRowsPerSecond))
+	o.log.findProvisional()
+	if o.byDevice() && now/every != x.paid/every {
+		o.log.emittingFinal = true
+	}
+	x.paid = now
+}
+
+// earn adds the credit for a window that has closed, so that final rows keep up with a table of any size.
+func (o *paneOp) earn(panes []*pane) {
+	if o.p.opt.DeviceFinality.on() && o.log.finals {
+		rows := int64(countBits(o.panes.groups(panes)))
+		o.final.credit = max(o.final.credit, min(o.final.credit+rows, 2*rows+finalRowsPerSecond))
+	}
+}
+
+// emitFinal emits rows that became final once more, so that they say so. It continues in later entries when there
+// are many; a window that is about to be forgotten cannot wait.
+func (o *paneOp) emitFinal() {
+	l, budget, paced := &o.log, o.p.opt.FinalRows, o.p.opt.DeviceFinality.on()
+	if paced {
+		o.pace()
+		budget = int(min(int64(budget), o.final.credit))
+	}
+	fleetEnd := o.p.finalEnd(o.late.mark)
+	end := fleetEnd
+	if o.byDevice() {
+		end = l.emitted
+	}
+	if !l.finals || l.nextProvisional == never || l.nextProvisional > end {
+		l.emittingFinal = false
+		return
+	}
+	closing, started := o.late.forgottenEnd(), false
+	clear(o.final.blocked)
+	for i := l.firstFrom(l.nextProvisional); i < len(l.windows) && l.windows[i].span.End <= end; i++ {
+		r := &l.windows[i]
+		if !l.awaitsFinal(r) {
+			continue
+		}
+		if r.span.End > closing && (!l.emittingFinal || budget <= 0) {
+			break
+		}
+		o.selectFinal(r, fleetEnd)
+		if !started && (anyBit(o.mask) || !paced) {
+			started = true
+			o.nextRevision()
+		}
+		most := math.MaxInt
+		if r.span.End > closing && !o.update() && !o.panes.shared { // others would be packed again for each piece
+			most = budget
+		}
+		rows := o.emitFinalWindow(r, most)
+		budget -= rows
+		if paced && r.span.End > closing {
+			o.final.credit -= int64(rows)
+		}
+	}
+	l.findProvisional()
+	l.emittingFinal = l.emittingFinal && (l.nextProvisional <= fleetEnd || o.byDevice() && budget <= 0)
+}
+
+func (o *paneOp) nextRevision() {
+	if o.update() {
+		o.log.passes++
+		return
+	}
+	o.log.sweeps++
+}
+
+// selectFinal sets o.mask to the provisional rows of a window that are final now. Rows that changed meanwhile are
+// left to their revision.
+func (o *paneOp) selectFinal(r *emittedWindow, fleetEnd int64) {
+	o.p.work.PanesVisited++
+	panes := o.panes.panesOf(r.span)
+	o.mask = append(o.mask[:0], r.rows...)
+	if r.rows == nil {
+		o.mask = append(o.mask, o.panes.groups(panes)...)
+	}
+	o.touched = o.log.changed(r.span, panes, o.touched)
+	withoutWords(o.mask, o.touched)
+	if r.span.End <= fleetEnd {
+		return
+	}
+	withoutWords(o.mask, o.final.blocked)
+	eachBit(o.mask, func(g int32) {
+		if !o.rowCompleteness(g, r.span, Completeness{}).final() {
+			o.final.blocked = withBit(o.final.blocked, g)
+		}
+	})
+	withoutWords(o.mask, o.final.blocked)
+}
+
+// emitFinalWindow emits at most some of the rows in o.mask.
+func (o *paneOp) emitFinalWindow(r *emittedWindow, most int) (rows int) {
+	rows = firstBits(o.mask, most)
+	if rows == 0 {
+		return 0
+	}
+	o.final.fleet = o.p.completeness(o.late.mark, r.span.End)
+	o.final.fleet.Unchanged = true
+	panes := o.panes.panesOf(r.span)
+	o.revising = !o.update()
+	all := o.emitWindow(r.span, o.panes.readable(panes, o.mask), o.mask)
+	o.revising = false
+	o.panes.emitted(panes)
+	o.out.flush()
+	r.revisions++
+	r.final(all, o.mask)
+	o.p.count.Finals += uint64(rows)
+	return rows
+}

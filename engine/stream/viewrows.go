@@ -1,0 +1,235 @@
+package stream
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+)
+
+// rowWise lets a view compute only the keys that changed. That is possible if it filters, projects and joins with
+// static tables the rows of one keyed table, keeps their key, and uses now() only as in time > now() - INTERVAL ….
+// Anything else that changes, and a row that ages out, makes it compute everything.
+type rowWise struct {
+	source  *plan.Scan
+	node    plan.Node // the query over rows in the place of source
+	rows    *plan.StepRows
+	keys    []int // columns of source, in the order of the view's keys
+	time    int   // column of source that cutoff applies to
+	cutoff  expr.Expr
+	unique  bool // no two rows of source have the same key
+	evicted bool // not all of them are in memory
+	pending rowList
+}
+
+// baseline describes the input of a view's current rows.
+type baseline struct {
+	valid                   bool
+	catalog, tables, source uint64 // versions
+	cutoff, oldest          int64  // the value of rowWise.cutoff, and no later time of a row is before oldest
+	copies                  int    // the most rows that one key has had
+}
+
+func (b *baseline) fields(f *fields) {
+	f.Pass(&b.valid, &b.catalog, &b.tables, &b.source, &b.cutoff, &b.oldest, &b.copies)
+}
+
+// newRowWise is nil for a view that must be computed as a whole.
+func newRowWise(view *plan.Recompute) *rowWise {
+	w := &rowWise{}
+	if !w.follow(view.Input) {
+		return nil
+	}
+	for _, k := range view.Keys {
+		f := view.Schema().Fields[k]
+		w.keys = append(w.keys, w.sourceColumn(view.Input, expr.NewColumn(k, f.Name, f.Type)))
+	}
+	kept := slices.Compact(slices.Sorted(slices.Values(w.keys)))
+	if len(kept) == 0 || !slices.Equal(kept, slices.Sorted(slices.Values(w.source.Key))) {
+		return nil
+	}
+	w.rows = &plan.StepRows{Out: w.source.Out}
+	w.pending = newRowList(w.source.Out)
+	w.node = w.overRows(view.Input)
+	return w
+}
+
+func (w *rowWise) overRows(n plan.Node) plan.Node {
+	if n == plan.Node(w.source) {
+		return w.rows
+	}
+	return plan.Rebuilt(n, w.overRows, func(e expr.Expr) expr.Expr { return e })
+}
+
+func asksTime(n plan.Node) bool {
+	return slices.ContainsFunc(slices.Collect(plan.Exprs(n)), expr.AsksTime)
+}
+
+// follow finds the source and the cutoff, and reports whether each row of n depends on one row of the source.
+func (w *rowWise) follow(n plan.Node) bool {
+	switch x := n.(type) {
+	case *plan.Scan:
+		w.source = x
+		return x.Live
+	case *plan.Project:
+		return !asksTime(x) && w.follow(x.Input)
+	case *plan.Filter:
+		unsupported := func(e expr.Expr) bool { return expr.AsksTime(e) && !w.takeCutoff(x.Input, e) }
+		return w.follow(x.Input) && !slices.ContainsFunc(plan.SplitAnd(x.Cond), unsupported)
+	case *plan.Join:
+		rows, table, perRow := x.Left, x.Right, x.Kind != plan.Right && x.Kind != plan.Full
+		if plan.IsStreaming(table) {
+			rows, table = table, rows
+			perRow = x.Kind == plan.Inner || x.Kind == plan.Right
+		}
+		static := !plan.IsStreaming(table) && !plan.Any(table, asksTime)
+		return perRow && static && !asksTime(x) && w.follow(rows)
+	}
+	return false
+}
+
+func (w *rowWise) takeCutoff(input plan.Node, condition expr.Expr) bool {
+	op, args := expr.OperatorOf(condition)
+	if op == "<" || op == "<=" {
+		op, args = ">", []expr.Expr{args[1], args[0]}
+	}
+	if op != ">" && op != ">=" || w.cutoff != nil {
+		return false
+	}
+	w.time, w.cutoff = w.sourceColumn(input, args[0]), args[1]
+	timestamps := args[0].Type().Kind == column.Timestamp && w.cutoff.Type().Kind == column.Timestamp
+	return timestamps && w.time >= 0 && len(expr.Columns(nil, w.cutoff)) == 0
+}
+
+// sourceColumn is the column of the source that an expression over n copies, or -1.
+func (w *rowWise) sourceColumn(n plan.Node, e expr.Expr) int {
+	from, made, _ := plan.Origin(n, e)
+	if from != plan.Node(w.source) {
+		return -1
+	}
+	return plainColumn(made)
+}
+
+// hasUniqueKeys reports whether a table's rows are the groups of an aggregate, and these columns have all its keys.
+func hasUniqueKeys(table plan.Node, columns []int) bool {
+	groups := keyedBelow(table)
+	if groups == nil {
+		return false
+	}
+	found := make([]bool, len(groups.Keys))
+	for _, c := range columns {
+		f := table.Schema().Fields[c]
+		from, made, _ := plan.Origin(table, expr.NewColumn(c, f.Name, f.Type))
+		if from == nil || plainColumn(made) < 0 || plainColumn(made) >= len(found) {
+			return false
+		}
+		found[plainColumn(made)] = true
+	}
+	return !slices.Contains(found, false)
+}
+
+func (o *recomputeOp) incremental() bool {
+	return o.rowWise != nil && o.rowWise.unique && o.p.opt.IncrementalUpdates.on()
+}
+
+// current describes the input as it is now, without a look at its rows.
+func (o *recomputeOp) current() baseline {
+	w, version := o.rowWise, o.p.opt.StaticVersion
+	now := baseline{valid: !w.evicted, catalog: o.p.catalog, tables: version(w.node), source: version(w.source),
+		oldest: never, copies: 1}
+	if w.cutoff != nil {
+		d, err := expr.EvalDatum(w.cutoff)
+		now.cutoff = d.I
+		now.valid = now.valid && err == nil && !d.Null
+	}
+	return now
+}
+
+// noteTimes lowers oldest to the rows of the source that may be in the view.
+func (o *recomputeOp) noteTimes(rows *column.Batch) {
+	if o.rowWise.cutoff == nil {
+		return
+	}
+	times := rows.Cols[o.rowWise.time]
+	for i, t := range times.I64[:rows.Len] {
+		if !times.IsNull(i) && t >= o.base.cutoff {
+			o.base.oldest = min(o.base.oldest, t)
+		}
+	}
+}
+
+// rebase follows a computation of the whole view.
+func (o *recomputeOp) rebase() {
+	o.base = o.current()
+	if !o.base.valid {
+		return
+	}
+	rows, _, err := o.p.opt.Rows(o.rowWise.source.Table)
+	o.base.valid = err == nil
+	if err == nil {
+		o.noteTimes(rows)
+	}
+}
+
+// update computes the keys that this entry has changed. It reports false if that is not enough.
+func (o *recomputeOp) update() bool {
+	w, was, now := o.rowWise, o.base, o.current()
+	changed := w.pending
+	if changed.rows.Len > 0 {
+		w.pending = newRowList(w.source.Out)
+		was.source++
+	}
+	sameInput := now.catalog == was.catalog && now.tables == was.tables && now.source == was.source
+	nothingAged := was.cutoff <= now.cutoff && now.cutoff < was.oldest
+	o.base.valid = was.valid && now.valid && sameInput && nothingAged
+	if !o.base.valid {
+		o.changed = o.changed || was.valid
+		return false
+	}
+	o.base.source, o.base.cutoff = now.source, now.cutoff
+	if changed.rows.Len > 0 {
+		o.updateKeys(&changed)
+	}
+	o.changed = !o.base.valid
+	return o.base.valid
+}
+
+func (o *recomputeOp) updateKeys(changed *rowList) {
+	w, seen := o.rowWise, make(map[RowID]bool, changed.rows.Len)
+	var live []int32
+	var scope []RowID
+	for r := changed.rows.Len - 1; r >= 0; r-- { // the last change of a key counts
+		id := o.keyID(changed.rows, w.keys, r)
+		if seen[id] {
+			continue
+		}
+		seen[id] = true
+		for n := range o.base.copies {
+			scope = append(scope, o.copyID(id, n+1))
+		}
+		if !changed.del[r] {
+			live = append(live, int32(r))
+		}
+	}
+	slices.Reverse(live)
+	w.rows.Rows = changed.rows.Pick(live)
+	o.noteTimes(w.rows.Rows)
+	reported := o.said
+	rows := o.compute(w.node)
+	w.rows.Rows = nil
+	o.said = cmp.Or(o.said, reported) // the row that failed may still be there
+	o.base.valid = rows != nil
+	if rows != nil {
+		o.emit(rows, scope)
+	}
+}
+
+// noteSource takes what an entry says about the table that a view reads.
+func (o *recomputeOp) noteSource(s *Source) {
+	if o != nil && o.rowWise != nil && strings.EqualFold(s.Name, o.rowWise.source.Table) {
+		o.rowWise.evicted = s.Evicted
+	}
+}
