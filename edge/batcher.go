@@ -73,19 +73,7 @@ func (q *batcher) takesLive(arrived time.Time) bool {
 
 func (q *batcher) hasBacklog() bool { return q.backlog || len(q.held) > 0 || q.sender.again.ready() }
 
-// backlogMayGo reports whether there is a backlog, and room on the link for another batch of it. The link is up.
-func (q *batcher) backlogMayGo() bool {
-	if !q.hasBacklog() {
-		return false
-	}
-	room, _ := q.sender.link.pacer.Limit()
-	for _, b := range q.spool.Waiting() {
-		if b.Lane == wire.Backlog {
-			room--
-		}
-	}
-	return room > 0
-}
+func (q *batcher) backlogMayGo() bool { return q.hasBacklog() && q.sender.hasBacklogRoom() }
 
 // sealBatch encodes a batch into s and gives that to sender.seal. It returns false if the spool does not take it now.
 func (q *batcher) sealBatch(b wire.Batch, s *spool.Sealed, durable func()) bool {

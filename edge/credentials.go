@@ -120,7 +120,8 @@ func (c *credentials) renew(ctx context.Context, log *slog.Logger) {
 }
 
 func (c *credentials) renewDue(ctx context.Context, at contact) error {
-	if c.identity == nil || !c.enrolled(c.cfg.TLS.Cert) || !certs.Due(c.identity.Current().Leaf, certs.AgentFor, at.now) {
+	renewable := c.identity != nil && c.enrolled(c.cfg.TLS.Cert)
+	if !renewable || !certs.Due(c.identity.Current().Leaf, certs.AgentFor, at.now) {
 		return nil
 	}
 	key, request, err := certs.NewRequest()

@@ -35,7 +35,8 @@ type health struct {
 // look is called with every heartbeat and before a status is given.
 func (a *Agent) look() {
 	h := &a.health
-	if a.sender.session.Up() && (a.sender.session.Waiting() == 0 && a.batcher.tail.empty() || a.sender.session.Applied() != h.applied) {
+	delivered := a.sender.session.Waiting() == 0 && a.batcher.tail.empty()
+	if a.sender.session.Up() && (delivered || a.sender.session.Applied() != h.applied) {
 		h.progress, h.applied = time.Now(), a.sender.session.Applied()
 	}
 	if _, connected := a.progress.sourceLimit(); connected || a.closing {

@@ -2,6 +2,7 @@ package edge
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"signalbox/edge/session"
@@ -45,7 +46,7 @@ type senderEvents struct {
 
 // open continues the session that the spool holds.
 func (s *sender) open(version string) (err error) {
-	if w := s.spool.Waiting(); len(w) > wire.MaxInFlight { // none is sealed while so many wait: the core has the rest
+	if w := s.firstSends(); len(w) > wire.MaxInFlight { // none is sealed while so many wait: the core has the rest
 		last := w[len(w)-wire.MaxInFlight-1]
 		s.shipped = uint64(s.spool.Acked(last.Epoch, last.Seq))
 	}
@@ -98,6 +99,7 @@ func (s *sender) linkMessage(from *link, m wire.Message) {
 	case *wire.SlowDown:
 		s.slowdowns++
 	case *wire.Ack:
+		s.session.SetResending(s.again.active() || s.session.Waiting() > wire.MaxInFlight)
 		from.pacer.Acked(m.Applied, s.clock.since())
 	case *wire.Idle:
 		from.idle = time.Duration(m.Heartbeat)
@@ -296,7 +298,33 @@ func (s *sender) waiting() []session.Item {
 }
 
 // canSeal reports whether a batch that is sealed now could be sent at once.
-func (s *sender) canSeal() bool { return s.session.CanSeal(s.clock.since(), s.sealing) }
+func (s *sender) canSeal() bool {
+	if !s.session.CanSeal(s.clock.since(), s.sealing) {
+		return false
+	}
+	return s.session.Waiting()+s.sealing < wire.MaxInFlight || len(s.firstSends()) < wire.MaxInFlight
+}
+
+// firstSends are the unacknowledged batches, without those that are being resent.
+func (s *sender) firstSends() []*spool.Sealed {
+	return slices.DeleteFunc(s.spool.Waiting(), func(b *spool.Sealed) bool { return b.Again.Epoch != 0 })
+}
+
+// hasBacklogRoom reports whether the link, which is up, takes another batch of backlog without delaying live ones.
+func (s *sender) hasBacklogRoom() bool {
+	batches, bytes := 0, 0
+	for _, b := range s.spool.Waiting() {
+		if b.Lane == wire.Backlog {
+			batches++
+			bytes += len(b.Body)
+		}
+	}
+	room, size := s.link.pacer.Limit()
+	if s.again.ready() {
+		return bytes < room*size && batches < wire.MaxResentInFlight-wire.MaxInFlight
+	}
+	return batches < room
+}
 
 func (s *sender) canReport() bool {
 	return s.link != nil && s.link.fleet && s.session.Up()

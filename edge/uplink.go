@@ -27,12 +27,12 @@ const (
 	leastStart    = 100 * time.Millisecond
 	writeTimeout  = 10 * time.Second
 	firstBackoff  = 200 * time.Millisecond
-	sendQueue     = 4 * wire.MaxInFlight // messages; more means that the connection is stuck
-	maxReason     = 1 << 10              // bytes of an answer that are read
-	maxRedirects  = 4                    // in a row, then the backoff holds again
-	lastingAtMost = 10 * time.Second     // a connection that lasted longer starts the backoff anew
-	refusedFactor = 30                   // a refused agent waits up to so many times max_backoff
-	tcpKeepAlive  = 2 * mostHeartbeat    // probes between heartbeats would only cost data
+	sendQueue     = 4 * wire.MaxResentInFlight // messages; more means that the connection is stuck
+	maxReason     = 1 << 10                    // bytes of an answer that are read
+	maxRedirects  = 4                          // in a row, then the backoff holds again
+	lastingAtMost = 10 * time.Second           // a connection that lasted longer starts the backoff anew
+	refusedFactor = 30                         // a refused agent waits up to so many times max_backoff
+	tcpKeepAlive  = 2 * mostHeartbeat          // probes between heartbeats would only cost data
 )
 
 // uplink keeps one connection to one of the core nodes. It decides where to

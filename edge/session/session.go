@@ -59,6 +59,7 @@ type Session struct {
 	sent        int    // of the queue, on this connection
 	up          bool   // welcomed
 	worked      bool   // was up before: this process may have sealed batches
+	resending   bool
 	credit      int
 	pause       int64 // ns: nothing is sent before
 	lastMessage int64 // of the core, ns
@@ -221,6 +222,9 @@ func (s *Session) ack(m *wire.Ack) (Effects, error) {
 		return Effects{}, fmt.Errorf("session: the core acknowledges %d, but %d is not sealed yet", m.Applied, s.nextSeq)
 	}
 	s.credit = int(min(m.Credit, wire.MaxInFlight))
+	if s.resending {
+		s.credit = int(min(m.Credit, wire.MaxResentInFlight))
+	}
 	s.duplicates = m.Duplicates
 	s.forget(m.Applied)
 	return Effects{Acked: true, Applied: s.applied}, nil
@@ -302,6 +306,9 @@ func (s *Session) Lane(liveWaiting, backlogWaiting bool) (wire.Lane, bool) {
 	}
 	return wire.Backlog, true
 }
+
+// SetResending says whether an Ack may give credit up to wire.MaxResentInFlight.
+func (s *Session) SetResending(yes bool) { s.resending = yes }
 
 // Epoch is the one that the spool is in.
 func (s *Session) Epoch() uint64 { return s.epoch }

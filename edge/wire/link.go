@@ -38,6 +38,10 @@ const (
 	MaxTextBytes    = 1 << 10                    // a reason meant for people
 )
 
+// MaxResentInFlight replaces MaxInFlight while an agent resends to a restored core that gives this much credit. Those
+// batches are immutable and mostly tiny, so they cannot be merged as a backlog is.
+const MaxResentInFlight = MaxHashes
+
 // Message is one message of the agent link: *Hello, *Welcome, *BatchMessage,
 // *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch or *Chunk.
 type Message interface {

@@ -118,7 +118,8 @@ func TestDownloadResumes(t *testing.T) {
 
 func TestTrialKeepsTheTimestamp(t *testing.T) {
 	mappings := func(keys string) []decode.Mapping {
-		return must(Parse("v", "mappings: [{topic: t, format: json, columns: [{name: a, from: $.a}], "+keys+"}]")).Mappings
+		text := "mappings: [{topic: t, format: json, columns: [{name: a, from: $.a}], " + keys + "}]"
+		return must(Parse("v", text)).Mappings
 	}
 	running, samples := mappings("stream: s, time: {from: $.at}"), must(OpenSamples(t.TempDir()))
 	for _, payload := range []string{`{"a": "x", "at": 1799999980, "sent": 1799999999}`, `{"a": "no clock"}`} {
