@@ -14,7 +14,7 @@ LDFLAGS := -s -w -X main.version=$(VERSION)
 ALIKE   := CGO_ENABLED=0 GOFLAGS='-trimpath -buildvcs=false'
 
 .DEFAULT_GOAL := help
-.PHONY: help build install install-files release demo bench pi
+.PHONY: help build install install-files release demo bench age pi
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z0-9]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -49,6 +49,10 @@ include .ci/test.mk
 pi: ## signalbox for a Raspberry Pi: bin/arm64, and bin/armv7 for a 32-bit system
 	CGO_ENABLED=0 GOOS=linux GOARCH=arm64 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/arm64/signalbox ./cmd/signalbox
 	CGO_ENABLED=0 GOOS=linux GOARCH=arm GOARM=7 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN)/armv7/signalbox ./cmd/signalbox
+
+age: ## age a node with a simulated fleet, then measure it (Linux); ARGS=--help lists the options
+	@CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/signalbox
+	@CGO_ENABLED=0 $(GO) run -trimpath ./cmd/signalbox-sim/internal/age --cli $(BIN)/signalbox $(ARGS)
 
 bench: build ## the figures of docs/performance.md
 	@bash deploy/bench/run.sh $(ARGS)

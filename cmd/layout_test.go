@@ -52,6 +52,7 @@ var allowed = map[string][]string{
 	"core/internal/fleet":   {"core/document", "edge/decode", "edge/wire", "engine/..."},
 	"edge/internal/onboard": {"raftstore/atomicfile", "edge/...", "engine/...", "sinks", "sinks/mqtt"},
 
+	"cmd/signalbox-sim/internal/age": {"..."}, // a program of its own, with a whole node
 	"cmd/signalbox-sim/internal/...": {"simulator/...", "core/...", "edge/...", "engine/...", "deploy/bus"},
 }
 

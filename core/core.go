@@ -80,6 +80,8 @@ type Node struct {
 	execute func(*engine.Engine, *engine.Input) (*engine.Output, error) // of tests: planted bugs; nil = as it is
 	rescue  *rescue.Node                                                // for data that can't be used
 
+	simulation *Simulation // nil = none
+
 	mu        sync.Mutex
 	p         *parts
 	said      map[string]bool // lines since saidSince
@@ -431,7 +433,8 @@ func (n *Node) open() (_ *parts, err error) {
 		return nil, errors.Join(err, p.closePorts(), stores.Close())
 	}
 	p.forward = ingest.NewForwarder(p.peers.Client)
-	p.proposer = ingest.NewProposer(ingest.Options{Log: p.store, Remote: p.forward, Clock: p.clocks.Now, Check: p.machine.Check, Level: p.machine.Level})
+	p.proposer = ingest.NewProposer(ingest.Options{Log: p.store, Remote: p.forward,
+		Clock: n.simulation.entryClock(p.clocks.Now), Check: p.machine.Check, Level: p.machine.Level})
 	p.backups = n.schedule(p)
 	p.members = n.membership(p, id)
 	close(wired)

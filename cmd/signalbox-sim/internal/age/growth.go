@@ -1,0 +1,136 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"time"
+
+	"signalbox/core/rescue"
+)
+
+const (
+	readingsPerMonth   = 2000 * 30 * 24 * 3600 // of the model fleet
+	entriesPerSnapshot = 8192
+)
+
+func (b *bench) span() time.Duration { return time.Duration(b.hours * float64(time.Hour)) }
+
+func (b *bench) growth() error {
+	fmt.Fprintln(b.out, "Sizes are MB.\n hour M read µs/read  heap  peak  state closed     keys  held  open  lost  late  lag"+
+		" snapshot CPU s GB/day history B/read results rows/read")
+	for range b.steps {
+		if err := b.grow(b.span() / time.Duration(b.steps)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// grow prints one row of the growth table.
+func (b *bench) grow(span time.Duration) error {
+	n, history := b.node, filepath.Join(b.node.dir, "history")
+	was, sent := n.machine.Status().Engine, b.fleet.link.readings
+	stored, began := sizeMB(history), nodeCPU()
+	if err := b.fleet.drive(span); err != nil {
+		return err
+	}
+	n.settle()
+	driven := nodeCPU()
+	if err := n.log.Snapshot(); err != nil {
+		return err
+	}
+	snapshotCPU, snapshot := nodeCPU()-driven, n.snapshotMB()
+	var heap runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&heap)
+	is, readings := n.machine.Status().Engine, float64(b.fleet.link.readings-sent)
+	period, _ := n.meter.take()
+	snapshotsPerDay := float64(is.Entries-was.Entries) / entriesPerSnapshot * 24 / span.Hours()
+	fmt.Fprintf(b.out, "%5.1f %6.2f %7.1f %5.0f %5.0f", n.now().Sub(monday).Hours(),
+		float64(b.fleet.link.readings)/1e6, (driven-began)*1e6/readings, float64(heap.HeapAlloc)/mb, peakMB())
+	fmt.Fprintf(b.out, " %6.1f %6.1f %8d %5d %5d %5d %5d %4.0f", float64(is.StateBytes)/mb, float64(is.ClosedBytes)/mb,
+		is.Keys, is.Held, is.Incomplete, is.StateLimited+is.HeldEvict+is.ClosedEvict, is.Late, period.lag/period.watermarks)
+	fmt.Fprintf(b.out, " %8.1f %5.2f %6.1f %7.1f %6.1f %7.0f %9.2f\n", snapshot, snapshotCPU,
+		snapshot*snapshotsPerDay/1000, sizeMB(history), (sizeMB(history)-stored)*mb/readings,
+		sizeMB(n.resultsPath()), float64(is.ResultsOut-was.ResultsOut)/readings)
+	return nil
+}
+
+// snapshotMB is the size of the newest snapshot.
+func (n *node) snapshotMB() (size float64) {
+	var newest time.Time
+	paths, _ := filepath.Glob(filepath.Join(n.dir, rescue.LogDir, "snapshots", "*"))
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && info.ModTime().After(newest) {
+			newest, size = info.ModTime(), sizeMB(path)
+		}
+	}
+	return size
+}
+
+// tables prints what each table has emitted, and what it takes in results.db.
+func (b *bench) tables() error {
+	db, err := sql.Open("sqlite", "file:"+b.node.resultsPath()+"?mode=ro&_pragma=busy_timeout(5000)")
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	stored := func(pattern string) string {
+		var bytes float64
+		row := db.QueryRow("SELECT total(pgsize) FROM dbstat('main', 1) WHERE name IN "+
+			"(SELECT name FROM sqlite_schema WHERE tbl_name GLOB ?)", pattern)
+		err = errors.Join(err, row.Scan(&bytes))
+		return fmt.Sprintf("%9.1f %9.1f", bytes/mb, bytes/float64(b.fleet.link.readings)*readingsPerMonth/1e9)
+	}
+	const line = "%-18s %9v %9v %9v %9v %s\n"
+	fmt.Fprintf(b.out, "\n"+line, "table", "first", "revised", "unchanged", "final", "       MB  GB/month")
+	_, tables := b.node.meter.take()
+	for _, name := range slices.Sorted(maps.Keys(tables)) {
+		n := tables[name]
+		fmt.Fprintf(b.out, line, name, n.first, n.revised, n.unchanged, n.final, stored(name))
+	}
+	fmt.Fprintf(b.out, line+"\n", "results.db", "", "", "", "", stored("*"))
+	return err
+}
+
+// returnAfterOutage keeps the last bus without a network for hours. The first one keeps the watermark moving, and the
+// others deliver once an hour, which fills the windows at a fraction of the cost.
+func (b *bench) returnAfterOutage() error {
+	n, fleet := b.node, b.fleet
+	absent, others := fleet.vehicles[b.buses-1], fleet.vehicles[1:b.buses-1]
+	err := fleet.drive(time.Minute)
+	absent.tunnelEnds = n.now().Add(time.Duration(b.outage+1) * time.Hour)
+	for range b.outage {
+		for _, v := range others {
+			v.tunnelEnds = n.now().Add(time.Hour - 20*time.Second)
+		}
+		err = cmp.Or(err, fleet.drive(time.Hour))
+	}
+	if err := cmp.Or(err, fleet.drive(time.Minute)); err != nil {
+		return err
+	}
+	n.settle()
+	_, before := n.meter.take()
+	backlog, cpu, written := len(absent.spool), nodeCPU(), writtenMB()
+	absent.tunnelEnds = n.now()
+	if err := fleet.drive(5 * time.Minute); err != nil {
+		return err
+	}
+	n.settle()
+	period, after := n.meter.take()
+	fmt.Fprintf(b.out, "A bus returns with %d readings. The next 5 minutes take %.1f CPU s and write %.0f MB; "+
+		"the longest entry takes %.3f s.\n", backlog, nodeCPU()-cpu, writtenMB()-written, period.longestEntry)
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		fmt.Fprintf(b.out, "%-18s %9d unchanged rows\n", name, after[name].unchanged-before[name].unchanged)
+	}
+	return nil
+}

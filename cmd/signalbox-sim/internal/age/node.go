@@ -1,0 +1,191 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"signalbox/cmd/config"
+	"signalbox/core"
+	"signalbox/core/fsm"
+	"signalbox/core/ingest"
+	"signalbox/core/memory"
+	"signalbox/deploy/dev/freeport"
+	"signalbox/engine"
+	"signalbox/raftstore"
+	"signalbox/sinks"
+	"signalbox/sinks/sqlite"
+)
+
+const (
+	maxUnapplied   = 256      // entries, so that they share fsyncs
+	maxOutboxBytes = 32 << 20 // beyond it the fleet waits for results.db
+	poll           = 50 * time.Millisecond
+)
+
+var monday = time.Date(2026, time.March, 2, 7, 0, 0, 0, time.UTC)
+
+// node is a core node whose log entries and clock come from the benchmark.
+type node struct {
+	dir, addr   string
+	keep, group time.Duration
+	clock       atomic.Int64 // ns
+	meter       meter
+	stop        func() error
+
+	log       *raftstore.Store
+	machine   *fsm.Machine
+	items     []fsm.Item
+	committed time.Time
+	unapplied []func(context.Context) (any, error)
+	results   []fsm.Result // of the last applied entry
+	err       error        // the first failure; nothing is proposed after it
+}
+
+func newNode(dir string, keep, group time.Duration) *node {
+	n := &node{dir: dir, keep: keep, group: group, stop: func() error { return nil }}
+	n.clock.Store(monday.UnixNano())
+	return n
+}
+
+func (n *node) now() time.Time { return time.Unix(0, n.clock.Load()).UTC() }
+
+func (n *node) resultsPath() string { return filepath.Join(n.dir, "results.db") }
+
+func (n *node) start() error {
+	free, err := freeport.Addresses(1)
+	if err := errors.Join(err, os.MkdirAll(n.dir, 0o700)); err != nil {
+		return err
+	}
+	n.addr = cmp.Or(n.addr, free[0])
+	logFile, err := os.OpenFile(n.dir+".log", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	n.stop = logFile.Close
+	results, err := sqlite.Open(sqlite.Options{Path: n.resultsPath(), Retention: n.keep, Now: n.now})
+	if err != nil {
+		return err
+	}
+	cfg := config.Defaults[core.Config]()
+	cfg.DataDir, cfg.Listen = n.dir, n.addr
+	cfg.History.Keep = n.keep
+	cfg.SnapshotEvery = 24 * time.Hour // the benchmark takes them
+	cfg.QueryTimeout = time.Hour
+	running, err := core.New(cfg, core.Options{Clock: n.now, LogOutput: logFile, Sinks: []sinks.Sink{results}})
+	if err != nil {
+		return errors.Join(err, results.Close())
+	}
+	simulation := running.Simulate(n.meter.apply)
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error, 1)
+	go memory.Pace(ctx)
+	go func() {
+		ended <- errors.Join(running.Run(ctx), logFile.Close())
+		close(ended)
+		cancel()
+	}()
+	n.stop = func() error {
+		cancel()
+		return <-ended
+	}
+	for ; n.get("/readyz") != nil; time.Sleep(poll) {
+		if ctx.Err() != nil {
+			return <-ended
+		}
+	}
+	n.log, n.machine = simulation.Attach()
+	for n.machine.Level() < engine.Level && ctx.Err() == nil {
+		time.Sleep(poll)
+	}
+	return ctx.Err()
+}
+
+func (n *node) get(path string) error {
+	answer, err := http.Get("http://" + n.addr + path)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	if err == nil && answer.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s", answer.Status, bytes.TrimSpace(body))
+	}
+	return err
+}
+
+// setClock moves the time on, and ends the current entry as group commit would.
+func (n *node) setClock(to time.Time) {
+	n.clock.Store(to.UnixNano())
+	if len(n.items) > 0 && to.Sub(n.committed) >= n.group {
+		n.commit()
+	}
+}
+
+func (n *node) propose(item fsm.Item) {
+	n.items = append(n.items, item)
+	if len(n.items) == ingest.EntryItems {
+		n.commit()
+	}
+}
+
+func (n *node) commit() {
+	n.committed = n.now()
+	entry := fsm.EncodeEntry(nil, fsm.Header{Level: n.machine.Level(), Clock: n.committed.UnixMicro()}, n.items)
+	n.items = n.items[:0]
+	if n.err != nil {
+		return
+	}
+	wait, err := n.log.Begin(entry)
+	n.unapplied, n.err = append(n.unapplied, wait), err
+	if len(n.unapplied) >= maxUnapplied {
+		n.awaitApplied(maxUnapplied / 2)
+	}
+}
+
+func (n *node) awaitApplied(entries int) {
+	for _, wait := range n.unapplied[:entries] {
+		if n.err != nil {
+			break
+		}
+		var answer any
+		answer, n.err = wait(context.Background())
+		n.results, _ = answer.([]fsm.Result)
+		for _, r := range n.results {
+			if r.Verdict != fsm.Applied {
+				n.err = fmt.Errorf("the node refused an item: %+v", r)
+			}
+		}
+	}
+	n.unapplied = n.unapplied[entries:]
+	for n.machine.Outbox().Stats().Bytes > maxOutboxBytes {
+		time.Sleep(poll)
+	}
+}
+
+// sync applies everything that was proposed.
+func (n *node) sync() error {
+	n.commit()
+	n.awaitApplied(len(n.unapplied))
+	return n.err
+}
+
+// settle waits until delivery, compaction and jobs are done: the node then uses next to no CPU.
+func (n *node) settle() {
+	const interval, idleCPU, idleBytes = 1500 * time.Millisecond, 0.06, 1 << 20
+	for busy := true; busy; {
+		before := nodeCPU()
+		time.Sleep(interval)
+		busy = nodeCPU()-before > idleCPU || n.machine.Outbox().Stats().Bytes > idleBytes
+	}
+}

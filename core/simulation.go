@@ -1,0 +1,41 @@
+package core
+
+import (
+	"sync/atomic"
+	"time"
+
+	"signalbox/core/fsm"
+	"signalbox/engine"
+	"signalbox/raftstore"
+)
+
+// Simulation lets a benchmark write the log of a single node on simulated time.
+type Simulation struct {
+	node     *Node
+	attached atomic.Bool
+}
+
+// Simulate must be called before Run. apply replaces the call of Engine.Apply, so that it can be measured.
+func (n *Node) Simulate(apply func(*engine.Engine, *engine.Input) (*engine.Output, error)) *Simulation {
+	n.execute = apply
+	n.simulation = &Simulation{node: n}
+	return n.simulation
+}
+
+// Attach returns the log and the state machine of a node that is ready. From then on only the caller's entries carry
+// a time: one of the node's own that they overtook would set the clock back.
+func (s *Simulation) Attach() (*raftstore.Store, *fsm.Machine) {
+	s.attached.Store(true)
+	p := s.node.running()
+	return p.store, p.machine
+}
+
+// entryClock returns the time for the node's own entries. s may be nil.
+func (s *Simulation) entryClock(now func() time.Time) func() time.Time {
+	return func() time.Time {
+		if s != nil && s.attached.Load() {
+			return time.UnixMicro(0)
+		}
+		return now()
+	}
+}
