@@ -63,6 +63,8 @@ const (
 	FeatureIncrementalUpdates Feature = 4
 	// FeatureLaggingDeltas stores changes to the set of lagging agents in history, instead of the whole set.
 	FeatureLaggingDeltas Feature = 4
+	// FeatureRestoreAsOutage treats resent batches as backlog, and lets agents keep versions that a backup lacks.
+	FeatureRestoreAsOutage Feature = 4
 )
 
 // At reports whether the feature is enabled at a feature level.

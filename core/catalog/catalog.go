@@ -181,7 +181,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		a.Preview, err = c.preview(ctx, p, r.Preview)
 		return a, err
 	}
-	if dry || p.Empty() {
+	if dry || p.Empty() && !c.confirms(&change) {
 		return a, nil
 	}
 	entry := fsm.Change{Change: change, Uploads: uploads}
@@ -371,4 +371,10 @@ func Chunks(rows *column.Batch, limit int) iter.Seq2[int, []byte] {
 			}
 		}
 	}
+}
+
+// confirms reports whether a restored cluster waits for this change, even if it changes nothing.
+func (c *Catalog) confirms(change *ddl.Change) bool {
+	s, ok := c.State.(interface{ Confirms(*ddl.Change) bool })
+	return ok && s.Confirms(change)
 }

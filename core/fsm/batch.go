@@ -62,6 +62,7 @@ func (m *Machine) batch(data []byte, poison bool) Result {
 	m.touched = append(m.touched, a)
 	before := len(m.input.Batches)
 	if err == nil && !poison {
+		s.resent(a, b.id.First, body)
 		err = m.take(a, b.id, body)
 	}
 	if err != nil || poison {

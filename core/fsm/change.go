@@ -141,6 +141,7 @@ func (m *Machine) activate(c *Change) error {
 		m.keepLearnt(p)
 	}
 	m.retain()
+	s.confirm(&c.Change)
 	m.captureDesired()
 	s.outbox.Define(sinks.Tables(s.engine.Tables()))
 	s.outbox.RegisterReceivers(lists.Map(s.engine.Documents(ddl.KindReceiver), func(d ddl.Document) string { return d.Name }))

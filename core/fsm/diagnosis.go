@@ -89,6 +89,8 @@ func (s *state) rollout(a *agent, part wire.Part, unset string) wire.Rollout {
 	switch {
 	case !a.report.Managed && (part == wire.PartRules || desired.Version == ""):
 		out.Desired = ""
+	case s.desired.Keeps(a.name, part, reported.Effective):
+		out.Error = keptAfterRestore
 	case desired.Err != nil:
 		out.Error = desired.Err.Error()
 	case reported.Desired == desired.Version:

@@ -123,5 +123,6 @@ func (m *Machine) Desired() *fleet.Desired { return m.desired.Load() }
 
 func (m *Machine) captureDesired() {
 	m.st.desired = fleet.Capture(m.st.engine)
+	m.st.desired.Restore = m.st.restore
 	m.desired.Store(m.st.desired)
 }

@@ -111,7 +111,8 @@ type state struct {
 	counts      Counters
 	chain       uint64 // hash over all verdicts and outputs: equal on replicas
 	engine      *engine.Engine
-	desired     *fleet.Desired // derived from the engine
+	desired     *fleet.Desired // derived from the engine and restore
+	restore     fleet.Restore
 	outbox      *outbox.Outbox
 	notice      func(text string)
 	tail        *tail    // nil = no table learns its past
@@ -324,6 +325,9 @@ func (s *state) setClock(to int64) {
 // begin starts a generation when the cluster is not the one before: it is new, or was made from the data of another.
 func (s *state) begin(cluster string) {
 	if cluster != s.cluster {
+		if s.cluster != "" {
+			s.noteRestore()
+		}
 		s.cluster, s.generation = cluster, max(s.generation+1, uint64(s.tick/1_000_000))
 	}
 }
@@ -511,6 +515,7 @@ func (m *Machine) item(it Item, poison bool) Result {
 		return s.grant(hello)
 	case ItemLeaderReady:
 		err = s.lead(it.Data)
+		m.captureDesired()
 	case ItemTick:
 		m.check(it.Data)
 	case ItemRaise:

@@ -202,6 +202,11 @@ func (w *network) seal(items []fsm.Item, l *link, lane wire.Lane, samples []samp
 	if len(samples) == 0 {
 		return items
 	}
+	l.seq++
+	return append(items, batch(w.t, l.name, 1, l.seq, w.body(l, lane, samples)))
+}
+
+func (w *network) body(l *link, lane wire.Lane, samples []sample) []byte {
 	b := &wire.Batch{Lane: lane, Received: w.clock * 1000, Frontiers: w.frontiers(l)}
 	for _, f := range b.Frontiers {
 		rows := column.NewBatch(&column.Schema{Name: f.Stream, Fields: []column.Field{
@@ -220,6 +225,5 @@ func (w *network) seal(items []fsm.Item, l *link, lane wire.Lane, samples []samp
 	}
 	data, err := wire.AppendBatch(nil, b)
 	w.must(err)
-	l.seq++
-	return append(items, batch(w.t, l.name, 1, l.seq, data))
+	return data
 }

@@ -234,6 +234,9 @@ func (s *state) back(f *wire.Fields) {
 			a.presenceFields(f)
 		}
 	}
+	if engine.FeatureRestoreAsOutage.At(s.level) {
+		s.restore.Fields(f)
+	}
 }
 
 // estimate is about the size of encode's first piece, so that it need not grow.

@@ -139,6 +139,7 @@ type session struct {
 	acked    uint64 // highest applied sequence
 	told     uint64 // highest one in an Ack
 	wanted   uint64 // no Ack is withheld up to here
+	resent   uint64 // sequence of the last resent batch
 	ackTimer *time.Timer
 	ackDue   bool
 	dups     uint64
@@ -393,10 +394,13 @@ func (x *session) batch(m *wire.BatchMessage) bool {
 	if x.expected == m.Seq {
 		x.expected = 0
 	}
-	interval := x.pace(m.Seq, body)
+	if m.First.Epoch != 0 {
+		x.resent = m.Seq
+	}
+	interval := x.pace(m.Seq, laneOf(m, body), body)
 	x.mu.Unlock()
 	if x.server.Admit != nil {
-		if err := x.server.Admit(wire.LaneOf(body)); err != nil {
+		if err := x.server.Admit(laneOf(m, body)); err != nil {
 			x.slowDown(m.Seq, err.Error())
 			return true
 		}

@@ -63,7 +63,11 @@ func (x *session) manage() {
 	if !report.Managed || !x.caughtUp() {
 		return
 	}
-	for part, b := range x.server.Machine.Desired().For(x.agent) {
+	desired := x.server.Machine.Desired()
+	for part, b := range desired.For(x.agent) {
+		if desired.Keeps(x.agent, wire.Part(part), report.Rollouts[part].Effective) {
+			continue
+		}
 		if last := x.offered[part]; b.Err == nil && (last == nil || last.Version != b.Version) {
 			x.offered[part] = &wire.Chunk{Fetch: wire.Fetch{Part: wire.Part(part), Version: b.Version}, Size: len(b.Body)}
 			x.push(x.offered[part])

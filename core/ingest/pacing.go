@@ -20,8 +20,16 @@ const (
 	maxIdleHeartbeat  = silenceTimeout / 3
 )
 
+// laneOf is the lane in which a batch travels. The body of a resent one still names its first lane.
+func laneOf(m *wire.BatchMessage, body []byte) wire.Lane {
+	if m.First.Epoch != 0 {
+		return wire.Backlog
+	}
+	return wire.LaneOf(body)
+}
+
 // pace returns the group interval for a batch, and notes if its Ack is wanted at once. x.mu is held.
-func (x *session) pace(seq uint64, body []byte) time.Duration {
+func (x *session) pace(seq uint64, lane wire.Lane, body []byte) time.Duration {
 	linger := x.features.Linger
 	if !x.features.Compact { // an older agent does not tell its setting
 		if waited := time.Duration(wire.Lingered(body)); waited >= evidentLinger {
@@ -29,7 +37,7 @@ func (x *session) pace(seq uint64, body []byte) time.Duration {
 		}
 	}
 	// A backlog, or batches that follow each other closely, are limited by credit: any delay would cost throughput.
-	hurried := linger == 0 || seq > x.acked+1 || wire.LaneOf(body) == wire.Backlog
+	hurried := linger == 0 || seq > x.acked+1 || lane == wire.Backlog
 	if hurried || x.features.AckDelay == 0 || seq >= x.told+batchesPerAck {
 		x.wanted = max(x.wanted, seq)
 	}
@@ -74,7 +82,20 @@ func (x *session) takeAck() *wire.Ack {
 	if x.ackTimer != nil {
 		x.ackTimer.Stop()
 	}
-	return &wire.Ack{Epoch: x.epoch, Applied: x.acked, Credit: wire.MaxInFlight, Duplicates: x.dups}
+	return &wire.Ack{Epoch: x.epoch, Applied: x.acked, Credit: x.credit(), Duplicates: x.dups}
+}
+
+// maxWideBytes is how much all agents may have in flight before those that resend lose their extra credit, so that
+// live batches do not queue behind a whole fleet's.
+const maxWideBytes = 512 << 10
+
+// credit is how many batches the agent may have in flight. x.mu is held.
+func (x *session) credit() uint32 {
+	resending := x.resent != 0 && x.acked <= x.resent+wire.MaxInFlight
+	if resending && x.server.inFlight.Load() < maxWideBytes {
+		return wire.MaxResentInFlight
+	}
+	return wire.MaxInFlight
 }
 
 // paceHeartbeat returns the group interval for a heartbeat, and tells the agent when the cluster turns idle or busy.

@@ -24,6 +24,8 @@ type Bundle struct {
 
 // Desired is what agents should run under one version of the declarations. It is safe for concurrent use.
 type Desired struct {
+	Restore Restore
+
 	rules  func() Bundle
 	layers func() ([]layer, error)
 
