@@ -28,6 +28,10 @@ func (a *Agent) report() {
 		return
 	}
 	link, now := a.sender.link, a.diagnosis(a.intake.source.Status())
+	if link.accepted.Estimates && link.estimated != a.clock.estimated {
+		link.estimated = a.clock.estimated
+		link.send(&wire.Estimates{Readings: link.estimated})
+	}
 	last, wait := &link.report, reportEvery
 	switch {
 	case now.Condition != last.Condition, (now.DecodeErrors == 0) != (last.DecodeErrors == 0):

@@ -327,7 +327,7 @@ func (s *sender) hasBacklogRoom() bool {
 }
 
 func (s *sender) canReport() bool {
-	return s.link != nil && s.link.fleet && s.session.Up()
+	return s.link != nil && s.link.accepted.Fleet && s.session.Up()
 }
 
 func (s *sender) undelivered() uint64 {

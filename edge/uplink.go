@@ -62,8 +62,8 @@ type link struct {
 	out      chan []byte
 	cancel   context.CancelCauseFunc
 	redirect chan string // 1 deep
-	fleet    bool        // see wire.Features
-	expiry   time.Time   // of the certificate that it was opened with
+	accepted wire.Features
+	expiry   time.Time // of the certificate that it was opened with
 
 	// These belong to the agent's loop.
 	compactor *wire.Compactor
@@ -72,6 +72,7 @@ type link struct {
 	skipped   int           // heartbeats in a row
 	report    wire.Report   // the last one sent,
 	reported  time.Time     // and when
+	estimated uint64        // the last wire.Estimates
 }
 
 var errRedirect = errors.New("redirected")
@@ -247,7 +248,7 @@ func (u *uplink) connection(ctx context.Context) error {
 	conn.SetReadLimit(wire.MaxMessageBytes)
 	running, cancel := context.WithCancelCause(ctx)
 	l := &link{addr: addr, out: make(chan []byte, sendQueue), cancel: cancel, redirect: make(chan string, 1)}
-	l.compactor, l.fleet = r.accepted.Compactor(), r.accepted.Fleet
+	l.compactor, l.accepted = r.accepted.Compactor(), r.accepted
 	l.expiry = expiry
 	defer cancel(nil)
 	writer := make(chan struct{})

@@ -65,6 +65,8 @@ const (
 	FeatureLaggingDeltas Feature = 4
 	// FeatureRestoreAsOutage treats resent batches as backlog, and lets agents keep versions that a backup lacks.
 	FeatureRestoreAsOutage Feature = 4
+	// FeatureAgentFacts records when each agent's certificate expires, and how many of its times are estimates.
+	FeatureAgentFacts Feature = 4
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -69,6 +69,8 @@ type MuxOptions struct {
 	Notice func(string)
 	// Panicked receives a panic during a handshake, which then only closes that connection; nil = it is not recovered.
 	Panicked func(any)
+	// TLSFailed receives the error of each failed TLS handshake; nil = nobody does.
+	TLSFailed func(error)
 	// PlainHTTP takes requests without TLS, too, on a port that has it. Nodes need it all the same.
 	PlainHTTP bool
 	// Ports is how many of them share the file descriptors of this process; 0 = this is the only one.
@@ -265,6 +267,8 @@ func (m *Mux) route(c net.Conn, known func()) {
 		err := t.Handshake()
 		if err == nil {
 			_, err = io.ReadFull(t, first[:])
+		} else if m.opts.TLSFailed != nil {
+			m.opts.TLSFailed(err)
 		}
 		if err != nil {
 			m.drop(c)

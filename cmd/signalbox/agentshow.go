@@ -68,6 +68,9 @@ func printAgent(w io.Writer, r agentRow) error {
 	line("backlog", r.text("waiting")+" readings")
 	line("spool", r.text("spool_percent")+" % of its quota")
 	line("program", r.text("version"))
+	if expires := r.text("certificate_expires"); expires != "" {
+		line("certificate", "valid until "+expires)
+	}
 	if r.text("config") == "" {
 		line("diagnosis", "not reported: upgrade the agent and all core nodes")
 		return t.Flush()
@@ -78,6 +81,9 @@ func printAgent(w io.Writer, r agentRow) error {
 	line("decode errors", r.text("decode_errors"))
 	line("  example", r.text("decode_error"))
 	line("clock offset", r.text("clock_offset_seconds")+" s")
+	if n := r.text("estimated_times"); n != "" && n != "0" {
+		line("  estimated", n+" readings, from starts that never reached the core")
+	}
 	line("this month", r.text("month_bytes_sent")+" bytes sent, "+r.text("month_bytes_received")+" received")
 	return t.Flush()
 }

@@ -11,9 +11,12 @@ import (
 	"signalbox/engine/lists"
 )
 
-// HealthSQL declares $health as it is from fsm.FleetLevel on.
-func HealthSQL() string {
-	columns := lists.Map(fsm.FleetHealthSchema.Fields, func(f column.Field) string {
+// HealthSQL declares $health as it is at fsm.FleetLevel.
+func HealthSQL() string { return HealthSQLAt(fsm.FleetLevel) }
+
+// HealthSQLAt declares $health as it is at a feature level.
+func HealthSQLAt(level int) string {
+	columns := lists.Map(fsm.HealthSchemaAt(level).Fields, func(f column.Field) string {
 		return f.Name + " " + strings.ToUpper(f.Type.String())
 	})
 	return "CREATE STREAM `" + ddl.HealthStream + "` (" + strings.Join(columns, ", ") + ")"
@@ -27,7 +30,7 @@ func mentionsHealth(c *ddl.Change) bool {
 
 // declareHealth gives $health to an engine outside a cluster, so that rules over it can be checked and tested.
 func declareHealth(e *engine.Engine) error {
-	p, err := e.Plan(ddl.Change{Set: ddl.SystemSet, SQL: []ddl.File{{Text: HealthSQL()}}})
+	p, err := e.Plan(ddl.Change{Set: ddl.SystemSet, SQL: []ddl.File{{Text: HealthSQLAt(engine.Level)}}})
 	if err != nil {
 		return err
 	}

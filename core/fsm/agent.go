@@ -34,6 +34,7 @@ type agent struct {
 	edge             edgeCounts
 	clocks           wire.Clocks
 	missing          uint64 // readings that it had sent, and that nobody has since the cluster was restored
+	facts            AgentFacts
 	standing
 	presence
 }

@@ -46,6 +46,8 @@ const (
 	ItemReport                           // an agent's diagnosis or sign-off
 	ItemFleetHealth                      // replaces ItemHealth from FleetLevel
 	ItemPark                             // an operator parks an agent
+	ItemFacts                            // see AgentFacts
+	ItemFactsHealth                      // replaces ItemFleetHealth from engine.FeatureAgentFacts
 )
 
 // Entry format and bounds.
@@ -256,11 +258,14 @@ func (s *state) alertAction(d []byte) Result {
 	return Result{Verdict: Applied, Reason: done}
 }
 
-// HealthItem brings rows of engine.HealthSchema or FleetHealthSchema.
+// HealthItem brings rows of a schema of HealthSchemaAt.
 func HealthItem(rows *column.Batch) Item {
 	var enc codec.RowEncoder
 	kind := ItemHealth
-	if rows.Schema == FleetHealthSchema {
+	switch rows.Schema {
+	case FactsHealthSchema:
+		kind = ItemFactsHealth
+	case FleetHealthSchema:
 		kind = ItemFleetHealth
 	}
 	return Item{Kind: kind, Data: enc.AppendRows(nil, rows)}

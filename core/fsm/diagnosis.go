@@ -115,6 +115,8 @@ func (s *state) reason(a *agent, r *wire.Report, d *Diagnosis) string {
 		return "retired by an operator"
 	case state == "revoked":
 		return "its certificates are revoked: invite it again, or retire it"
+	case a.facts.CertificateExpires != 0 && a.facts.CertificateExpires < s.tick:
+		return ExpiredCertificate(a.name, time.UnixMicro(a.facts.CertificateExpires))
 	case a.parkedBy != notParked:
 		return a.parkingReason()
 	case a.excused():

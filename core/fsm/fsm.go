@@ -541,6 +541,10 @@ func (m *Machine) item(it Item, poison bool) Result {
 		err = m.health(it.Data, engine.HealthSchema)
 	case ItemFleetHealth:
 		err = m.health(it.Data, FleetHealthSchema)
+	case ItemFactsHealth:
+		err = m.health(it.Data, FactsHealthSchema)
+	case ItemFacts:
+		return s.agentFacts(it.Data)
 	case ItemReport:
 		return s.agentReport(it.Data)
 	case ItemSinkAck:

@@ -181,6 +181,7 @@ type AgentStatus struct {
 	Clocks                                  wire.Clocks
 	Missing                                 uint64 // acknowledged, and not in the data from which the cluster was restored
 	Diagnosis                               Diagnosis
+	Facts                                   AgentFacts
 }
 
 // StateName is live, backlog, offline, parked, revoked or retired.
@@ -258,7 +259,7 @@ func (s *state) agentStatus(a *agent) AgentStatus {
 	st := AgentStatus{Agent: a.name, Version: a.version, Epoch: a.epoch, AppliedSeq: a.applied, State: s.stateOf(a), Seen: a.seen,
 		Waiting: a.live.Readings + a.back.Readings, AgentCounts: a.counts,
 		EdgeReceived: a.edge.received, EdgeRejected: a.edge.rejected, EdgeDropped: a.edge.dropped, Spool: a.edge.spool, Clocks: a.clocks, Missing: a.missing}
-	st.Diagnosis = s.diagnose(a)
+	st.Diagnosis, st.Facts = s.diagnose(a), a.facts
 	if st.State == "" {
 		st.NoSource = column.FloorMicros(a.back.NoSourceSince())
 	}
@@ -307,7 +308,7 @@ func (m *Machine) systemTables() []engine.SystemTable {
 		"low_water", column.Timestamp, "waiting", column.BigInt, "received", column.BigInt, "applied", column.BigInt,
 		"duplicate", column.BigInt, "rejected", column.BigInt, "edge_received", column.BigInt, "edge_rejected", column.BigInt,
 		"edge_dropped", column.BigInt, "spool_percent", column.BigInt, "last_message", column.Timestamp)
-	agents.Schema.Fields = append(agents.Schema.Fields, diagnosisFields...)
+	agents.Schema.Fields = slices.Concat(agents.Schema.Fields, diagnosisFields, factFields)
 	return []engine.SystemTable{
 		agents,
 		table((*state).gapRows, "agents$gaps", "agent", column.String, "stream", column.String, "from", column.Timestamp,
@@ -326,7 +327,7 @@ func (s *state) agentRows(b *column.Batch) {
 			column.I64(st.Seen), column.I64(st.Frontier), column.I64(st.LowWater), count(st.Waiting), count(st.Received), count(st.Applied),
 			count(st.Duplicate), count(st.Rejected), count(st.EdgeReceived), count(st.EdgeRejected), count(st.EdgeDropped), count(st.Spool),
 			{I: a.lastMessage, Null: a.lastMessage == 0}}
-		b.AppendRow(append(row, st.Diagnosis.Row()...)...)
+		b.AppendRow(slices.Concat(row, st.Diagnosis.Row(), a.facts.row())...)
 	}
 }
 

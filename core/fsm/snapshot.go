@@ -237,6 +237,11 @@ func (s *state) back(f *wire.Fields) {
 	if engine.FeatureRestoreAsOutage.At(s.level) {
 		s.restore.Fields(f)
 	}
+	if engine.FeatureAgentFacts.At(s.level) {
+		for _, a := range s.order {
+			a.facts.Fields(f)
+		}
+	}
 }
 
 // estimate is about the size of encode's first piece, so that it need not grow.

@@ -36,6 +36,8 @@ var (
 	healthSources string
 	//go:embed healthfleet.yaml
 	healthFleet string
+	//go:embed healthcertificates.yaml
+	healthCertificates string
 	//go:embed healthwatermarks.yaml
 	healthWatermarks string
 )
@@ -54,6 +56,9 @@ var builtIn = []struct {
 		catalog.Text("health.sql", catalog.HealthSQL()), catalog.Text("healthfleet.yaml", healthFleet)}},
 	{"watermarks", int(engine.FeatureBoundedWaiting), []catalog.File{
 		catalog.Text("healthwatermarks.yaml", healthWatermarks)}},
+	{"certificates", int(engine.FeatureAgentFacts), []catalog.File{
+		catalog.Text("health.sql", catalog.HealthSQLAt(int(engine.FeatureAgentFacts))),
+		catalog.Text("healthcertificates.yaml", healthCertificates)}},
 }
 
 const (
@@ -79,13 +84,15 @@ type health struct {
 	device                   string
 	ahead                    int64 // seconds, of the device's clock; negative = behind
 
-	version   string
-	waiting   uint64
-	diagnosis fsm.Diagnosis
+	version          string
+	waiting          uint64
+	diagnosis        fsm.Diagnosis
+	agentCertificate int64 // days
 }
 
 // unknown is what is not said about something.
-var unknown = health{behind: -1, rejected: -1, free: -1, full: -1, certificates: -1, backup: -1, spool: -1}
+var unknown = health{behind: -1, rejected: -1, free: -1, full: -1, certificates: -1, backup: -1, spool: -1,
+	agentCertificate: -1}
 
 func (h *health) key() string { return h.agent + "@" + h.node + "@" + h.receiver + "@" + h.device }
 
@@ -189,10 +196,7 @@ func Declare(ctx context.Context, m *fsm.Machine, c *catalog.Catalog) error {
 }
 
 func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
-	rows := column.NewBatch(engine.HealthSchema, 0)
-	if s.Level >= fsm.FleetLevel {
-		rows = column.NewBatch(fsm.FleetHealthSchema, 0)
-	}
+	rows := column.NewBatch(fsm.HealthSchemaAt(s.Level), 0)
 	say := func(h health) {
 		key := h.key()
 		pending := h.state == noSource || h.diagnosis.Delay != "" // without new rows, rules wait a minute longer
@@ -201,6 +205,7 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 		}
 		r.said[key], r.at[key] = h.coarse(), now
 		row := append(h.row(r.Clock().UnixMicro()), h.fleetRow()...)
+		row = append(row, column.Datum{I: h.agentCertificate, Null: h.agentCertificate < 0})
 		rows.AppendRow(row[:len(rows.Cols)]...)
 	}
 	for i := range s.Agents {
@@ -243,6 +248,9 @@ func (r *reporter) agent(a *fsm.AgentStatus, tick int64, cleared uint64) health 
 	h := unknown
 	h.agent, h.state, h.behind, h.rejected, h.spool = a.Agent, a.StateName(), 0, 0, int64(a.Spool/10*10)
 	h.version, h.waiting, h.diagnosis = a.Version, a.Waiting, a.Diagnosis
+	if expires := a.Facts.CertificateExpires; expires != 0 && h.state != "retired" && h.state != "revoked" {
+		h.agentCertificate = max(0, expires-tick) / (24 * time.Hour).Microseconds()
+	}
 	if a.NoSource != 0 {
 		h.state = noSource
 	}

@@ -43,6 +43,8 @@ type AgentServer struct {
 	Leader   func() string         // where agents reach the node that leads
 	Admit    func(wire.Lane) error // why a batch has to wait; nil = none has to
 	Machine  *fsm.Machine          // for reports and central configuration; nil = neither
+	// Expiry returns that of the certificate of a request, or zero; nil = there are no certificates.
+	Expiry func(*http.Request) time.Time
 
 	mu       sync.Mutex
 	sessions map[string]*session
@@ -97,7 +99,8 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	by := auth.Of(r.Context())
 	features := wire.FeaturesOf(r.Header)
 	features.Fleet = features.Fleet && s.Machine != nil
-	wire.Features{Compact: features.Compact, Fleet: features.Fleet}.AddTo(w.Header())
+	wire.Features{Compact: features.Compact, Fleet: features.Fleet,
+		Estimates: features.Fleet && features.Estimates}.AddTo(w.Header())
 	conn, err := websocket.Accept(w, r, nil)
 	if err != nil {
 		return
@@ -106,6 +109,9 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	x := &session{server: s, conn: conn, cancel: cancel, features: features, wake: make(chan struct{}, 1)}
+	if s.Expiry != nil {
+		x.expiry = s.Expiry(r)
+	}
 	defer conn.CloseNow()
 	bye := x.serve(ctx, by)
 	if bye != nil {
@@ -131,6 +137,7 @@ type session struct {
 	idleHeartbeat int64 // as the agent was last told
 
 	fleetState
+	factsState
 
 	welcomed time.Time // when the agent got the time
 	clock    time.Time // what it got
@@ -220,7 +227,7 @@ func (x *session) hello(ctx context.Context) (*wire.Hello, *wire.Goodbye) {
 	return hello, nil
 }
 
-// misfit is an agent whose program and this one are of versions that do not understand each other.
+// misfit is an agent whose version does not fit this one, or whose certificate has expired.
 type misfit struct {
 	why string
 	at  time.Time
@@ -229,10 +236,10 @@ type misfit struct {
 // Agents that are turned away ask again, and are named until they are welcome or have been silent for a while.
 const (
 	maxMisfits  = 20
-	misfitShown = 10 * time.Minute
+	misfitShown = 30 * time.Minute // a refused agent waits about 15 minutes
 )
 
-func (s *AgentServer) turnAway(agent, why string) {
+func (s *AgentServer) turnAway(agent, why string) (isNew bool) {
 	s.count(&s.stats.Refused)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -241,10 +248,12 @@ func (s *AgentServer) turnAway(agent, why string) {
 	}
 	if _, known := s.misfits[agent]; known || len(s.misfits) < maxMisfits {
 		s.misfits[agent] = misfit{why, time.Now()}
+		return !known
 	}
+	return false
 }
 
-// Misfits says which agents are turned away because of their version, and what to do.
+// Misfits says which agents are turned away because of their version or an expired certificate, and what to do.
 func (s *AgentServer) Misfits() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -357,6 +366,10 @@ func (x *session) read(ctx context.Context) {
 		case *wire.Heartbeat:
 			if x.clockWasSet() {
 				x.end(wire.GoodbyeShutdown, "the cluster's clock was set: say hello again to get the time")
+				return
+			}
+			if x.certificateIsStale() {
+				x.end(wire.GoodbyeShutdown, "the certificate expires soon: connect again with the current one")
 				return
 			}
 			x.heartbeat(m)

@@ -22,6 +22,10 @@ func (x *session) fleetMessage(m wire.Message) bool {
 	switch m := m.(type) {
 	case *wire.Report:
 		x.reported(m)
+	case *wire.Estimates:
+		x.estimates = m
+		x.factsKnown.Store(false)
+		x.replicateFacts()
 	case *wire.Fetch:
 		x.fetch(m)
 	default:
@@ -44,6 +48,7 @@ func (x *session) reported(m *wire.Report) {
 
 // manage proposes the last report unless the log has it, and offers versions that the agent has not been offered.
 func (x *session) manage() {
+	x.replicateFacts()
 	report := x.report
 	if report == nil || x.server.Machine.Level() < fsm.FleetLevel {
 		return

@@ -13,10 +13,11 @@ const featuresHeader = "Signalbox-Link"
 // those it accepts. Both ignore unknown keys, and a program that predates the header has the zero value. A new feature
 // needs no new Protocol; what it adds to the Raft log needs a feature level.
 type Features struct {
-	Compact  bool          // the agent may send what a Compactor writes, and understands Idle
-	Linger   time.Duration // the agent's setting
-	AckDelay time.Duration // how long the core may withhold an Ack so that it covers several batches
-	Fleet    bool          // both ends know Report, Fetch and Chunk
+	Compact   bool          // the agent may send what a Compactor writes, and understands Idle
+	Linger    time.Duration // the agent's setting
+	AckDelay  time.Duration // how long the core may withhold an Ack so that it covers several batches
+	Fleet     bool          // both ends know Report, Fetch and Chunk
+	Estimates bool          // both ends know the message of this name
 }
 
 // MaxAckDelay bounds Features.AckDelay, well below the time after which an agent gives up a silent link.
@@ -24,7 +25,7 @@ const MaxAckDelay = 3 * time.Second
 
 // AgentFeatures are those that an agent with this linger offers.
 func AgentFeatures(linger time.Duration) Features {
-	f := Features{Compact: true, Linger: linger, Fleet: true}
+	f := Features{Compact: true, Linger: linger, Fleet: true, Estimates: true}
 	if linger < MaxAckDelay { // otherwise no second batch comes in time
 		f.AckDelay = min(3*linger, MaxAckDelay)
 	}
@@ -39,6 +40,9 @@ func (f Features) AddTo(h http.Header) http.Header {
 	}
 	if f.Fleet {
 		v.Set("fleet", "1")
+	}
+	if f.Estimates {
+		v.Set("estimates", "1")
 	}
 	if f.Linger > 0 {
 		v.Set("linger", f.Linger.String())
@@ -58,10 +62,11 @@ func FeaturesOf(h http.Header) Features {
 		return max(d, 0)
 	}
 	return Features{
-		Compact:  v.Get("compact") == "1",
-		Fleet:    v.Get("fleet") == "1",
-		Linger:   duration("linger"),
-		AckDelay: min(duration("ack_delay"), MaxAckDelay),
+		Compact:   v.Get("compact") == "1",
+		Fleet:     v.Get("fleet") == "1",
+		Estimates: v.Get("estimates") == "1",
+		Linger:    duration("linger"),
+		AckDelay:  min(duration("ack_delay"), MaxAckDelay),
 	}
 }
 

@@ -111,3 +111,12 @@ func (m *Chunk) Fields(f *Fields) {
 	}
 	f.Rest(&m.Data)
 }
+
+// Estimates counts the readings that an agent has ever sent with an estimated time, because they are from a start
+// that never reached the core. It is sent with a new connection and when it grows, unless it is 0.
+type Estimates struct{ Readings uint64 }
+
+func (*Estimates) kind() byte { return kindEstimates }
+
+// Fields implements Record.
+func (m *Estimates) Fields(f *Fields) { Uint(f, &m.Readings) }

@@ -43,7 +43,7 @@ const (
 const MaxResentInFlight = MaxHashes
 
 // Message is one message of the agent link: *Hello, *Welcome, *BatchMessage,
-// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch or *Chunk.
+// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch, *Chunk or *Estimates.
 type Message interface {
 	Record
 	kind() byte
@@ -67,6 +67,7 @@ const (
 	kindReport // from here on only with Features.Fleet
 	kindFetch
 	kindChunk
+	kindEstimates // only with Features.Estimates
 )
 
 // SeqHash names a batch by sequence and content.
@@ -215,6 +216,7 @@ var messages = map[byte]func() Message{
 	kindHello: empty[Hello], kindWelcome: empty[Welcome], kindBatch: empty[BatchMessage], kindAck: empty[Ack], kindExpect: empty[Expect],
 	kindConflict: empty[Conflict], kindHeartbeat: empty[Heartbeat], kindSlowDown: empty[SlowDown], kindRedirect: empty[Redirect], kindGoodbye: empty[Goodbye],
 	kindIdle: empty[Idle], kindReport: empty[Report], kindFetch: empty[Fetch], kindChunk: empty[Chunk],
+	kindEstimates: empty[Estimates],
 }
 
 func empty[T any, P interface {

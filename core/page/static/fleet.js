@@ -52,6 +52,8 @@ const details = [
   { name: 'rules', head: 'On-board rules', show: (v, a) => rollout(v, a.rules_desired) },
   { name: 'month_bytes_received', head: 'Received this month', show: bytes },
   { name: 'seen', head: 'Last contact', show: time },
+  { name: 'certificate_expires', show: time },
+  { name: 'estimated_times', numeric: true },
 ];
 const errors = { broker_error: 'Broker', config_error: 'Configuration', rules_error: 'On-board rules', decode_error: 'Decoding' };
 

@@ -1,0 +1,92 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+)
+
+// AgentFacts is what the cluster knows about an agent beside its report, from engine.FeatureAgentFacts on.
+type AgentFacts struct {
+	CertificateExpires int64  // µs, of the one that it last connected with; 0 = none or unknown
+	EstimatedTimes     uint64 // see wire.Estimates
+}
+
+// Fields implements wire.Record.
+func (x *AgentFacts) Fields(f *wire.Fields) {
+	f.Int(&x.CertificateExpires)
+	wire.Uint(f, &x.EstimatedTimes)
+}
+
+// factFields are the columns of AgentFacts.row in agents$status.
+var factFields = fieldsOf("certificate_expires", column.Timestamp, "estimated_times", column.BigInt)
+
+func (x *AgentFacts) row() []column.Datum {
+	return []column.Datum{{I: x.CertificateExpires, Null: x.CertificateExpires == 0},
+		column.I64(int64(x.EstimatedTimes))}
+}
+
+// FactsHealthSchema is that of $health from engine.FeatureAgentFacts on.
+var FactsHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(FleetHealthSchema.Fields,
+	fieldsOf("agent_certificate_days", column.BigInt))}
+
+// HealthSchemaAt returns the schema of $health at a feature level.
+func HealthSchemaAt(level int) *column.Schema {
+	switch {
+	case engine.FeatureAgentFacts.At(level):
+		return FactsHealthSchema
+	case engine.FeatureFleet.At(level):
+		return FleetHealthSchema
+	}
+	return engine.HealthSchema
+}
+
+type factsItem struct {
+	agent string
+	facts AgentFacts
+}
+
+// Fields implements wire.Record.
+func (x *factsItem) Fields(f *wire.Fields) {
+	f.String(&x.agent)
+	x.facts.Fields(f)
+}
+
+// FactsItem replaces the facts about an agent. It does not count as contact.
+func FactsItem(agent string, facts AgentFacts) Item {
+	return record(ItemFacts, &factsItem{agent, facts})
+}
+
+func (s *state) agentFacts(d []byte) Result {
+	var x factsItem
+	if err := wire.ReadRecord(d, "facts item", &x); err != nil {
+		return refuse(err)
+	}
+	a := s.writable(s.agents[x.agent])
+	if a == nil || !engine.FeatureAgentFacts.At(s.level) {
+		return Result{Verdict: Fenced}
+	}
+	a.facts = x.facts
+	return Result{Verdict: Applied}
+}
+
+// Facts returns those about an agent, and false if the agent is unknown or the feature level is too low.
+func (m *Machine) Facts(agent string) (AgentFacts, bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if a := m.st.agents[agent]; a != nil && engine.FeatureAgentFacts.At(m.st.level) {
+		return a.facts, true
+	}
+	return AgentFacts{}, false
+}
+
+// ExpiredCertificate describes the expired certificate of an agent, with the remedy.
+func ExpiredCertificate(agent string, expiry time.Time) string {
+	return fmt.Sprintf("its certificate expired at %s: run signalbox agents invite %s, then signalbox-edge enroll on "+
+		"the gateway, or replace its tls.cert_file", expiry.UTC().Format(time.RFC3339), agent)
+}

@@ -1,0 +1,73 @@
+package ingest
+
+import (
+	"sync/atomic"
+	"time"
+
+	"signalbox/core/fsm"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/text"
+)
+
+// An older agent does not reconnect when it has renewed its certificate. So that no alert fires for the former one,
+// a connection whose certificate expires within recheckBefore ends after recheckAfter.
+const (
+	recheckBefore = 60 * 24 * time.Hour
+	recheckAfter  = 24 * time.Hour
+)
+
+// factsState belongs to the goroutine that reads the connection.
+type factsState struct {
+	expiry     time.Time // of the agent's certificate; zero = it has none
+	estimates  *wire.Estimates
+	factsKnown atomic.Bool // the log has them, or they are on their way
+}
+
+// replicateFacts proposes what this connection has shown, if the cluster knows something else.
+func (x *session) replicateFacts() {
+	m := x.server.Machine
+	enabled := m != nil && engine.FeatureAgentFacts.At(m.Level())
+	if !enabled || x.factsKnown.Load() || !x.caughtUp() {
+		return
+	}
+	x.factsKnown.Store(true)
+	stored, _ := m.Facts(x.agent)
+	facts := fsm.AgentFacts{CertificateExpires: max(0, x.expiry.UnixMicro()), EstimatedTimes: stored.EstimatedTimes}
+	if x.estimates != nil {
+		facts.EstimatedTimes = x.estimates.Readings
+	}
+	if facts == stored {
+		return
+	}
+	done := func(_ fsm.Result, err error) {
+		if err != nil {
+			x.factsKnown.Store(false)
+		}
+	}
+	done(fsm.Result{}, x.server.Proposer.EnqueueGrouped(fsm.FactsItem(x.agent, facts), groupInterval, done))
+}
+
+func (x *session) certificateIsStale() bool {
+	if time.Since(x.welcomed) < recheckAfter {
+		return false
+	}
+	left := x.expiry.Sub(x.server.Clock())
+	return left > 0 && left < recheckBefore
+}
+
+// Expired notes that a handshake failed because of an agent's expired certificate, and returns a line for the log
+// unless that was known. The peer has not proved that it has the key, so this never replaces a known expiry.
+func (s *AgentServer) Expired(agent string, expiry time.Time) (news string) {
+	name := text.Visible(agent)
+	why := name + ": " + fsm.ExpiredCertificate(name, expiry)
+	if facts, ok := s.Machine.Facts(agent); ok && facts.CertificateExpires == 0 {
+		facts.CertificateExpires = expiry.UnixMicro()
+		// After an error, the agent's next attempt repeats it.
+		_ = s.Proposer.EnqueueGrouped(fsm.FactsItem(agent, facts), groupInterval, func(fsm.Result, error) {})
+	}
+	if !s.turnAway(agent, why) {
+		return ""
+	}
+	return "refused the agent " + why
+}
