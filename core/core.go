@@ -208,6 +208,7 @@ type parts struct {
 	members      *members.Membership
 	forward      *ingest.Forwarder
 	agents       *ingest.AgentServer
+	attached     atomic.Pointer[ingest.AgentServer] // agents, for handshakes, which begin before attach
 	inside       *inside
 	delivery     *deliver.Delivery
 	notifier     *notify.Notifier
@@ -446,7 +447,7 @@ func (n *Node) open() (_ *parts, err error) {
 func (n *Node) attach(p *parts, was string) {
 	p.was = was
 	p.agents = &ingest.AgentServer{Proposer: p.proposer, Log: p.store, Clock: p.clocks.Now, Leader: func() string { return n.leaderForAgents(p) },
-		Machine: p.machine,
+		Machine: p.machine, Expiry: expiryOf,
 		Admit: func(l wire.Lane) error {
 			if l == wire.Backlog {
 				return n.memory.Admit(memory.Backlog)
@@ -478,6 +479,7 @@ func (n *Node) attach(p *parts, was string) {
 			return err
 		},
 		Notice: n.say})
+	p.attached.Store(p.agents)
 }
 
 // listen opens the ports. Nothing is served there yet.
@@ -490,13 +492,15 @@ func (n *Node) listen(p *parts, id members.Identity) error {
 		return fmt.Errorf("core: %w", err)
 	}
 	ports := 1
+	failed := func(err error) { n.handshakeFailed(p, err) }
 	if n.cfg.AgentListen != "" {
 		ports = 2
 		la, err := net.Listen("tcp", n.cfg.AgentListen)
 		if err != nil {
 			return errors.Join(fmt.Errorf("core: agent_listen: %w", err), l.Close())
 		}
-		p.agentMux = raftstore.NewMux(la, raftstore.MuxOptions{TLS: n.tls, OnlyHTTP: true, Ports: ports, Panicked: n.handshakePanicked})
+		p.agentMux = raftstore.NewMux(la, raftstore.MuxOptions{TLS: n.tls, OnlyHTTP: true, Ports: ports,
+			Panicked: n.handshakePanicked, TLSFailed: failed})
 	}
 	if n.cfg.Postgres != "" {
 		if p.postgresPort, err = net.Listen("tcp", n.cfg.Postgres); err != nil {
@@ -507,7 +511,8 @@ func (n *Node) listen(p *parts, id members.Identity) error {
 	sec.Nodes = p.peers.Hosts
 	p.mux = raftstore.NewMux(l, raftstore.MuxOptions{Self: raftstore.Hello{Cluster: id.Cluster, Name: n.cfg.NodeID, ID: id.ID, Addr: n.advertised()}, TLS: sec,
 		Notice: n.say, Panicked: n.handshakePanicked, PlainHTTP: n.cfg.HTTP == plainHTTP, Ports: ports,
-		Locate: func(id string) string { a, _ := p.peers.Find(id); return a.Addr }})
+		TLSFailed: failed,
+		Locate:    func(id string) string { a, _ := p.peers.Find(id); return a.Addr }})
 	p.peers.Connect(p.mux)
 	return nil
 }
