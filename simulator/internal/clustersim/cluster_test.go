@@ -123,8 +123,9 @@ func (s *sim) startNodes(nodes ...*node) {
 
 type agent struct {
 	*process
-	running *edge.Agent
-	link    *local.Link // of a bus
+	idleAfter time.Duration // 0 = very short
+	running   *edge.Agent
+	link      *local.Link // of a bus
 }
 
 func (s *sim) startAgents() {
@@ -142,6 +143,7 @@ func (s *sim) startAgent(a *agent) {
 	}
 	const brisk = 200 * time.Millisecond
 	cfg.Linger, cfg.Heartbeat, cfg.IdleAfter, cfg.MaxBackoff = 0, brisk, brisk, brisk
+	cfg.IdleAfter = max(cfg.IdleAfter, a.idleAfter)
 	cfg.Sources = []source.Config{config.Fill(source.Config{Listen: "http://" + a.addr})}
 	cfg.Mappings = []decode.Mapping{config.Fill(decode.Mapping{Topic: "#", Time: decode.Time{Clock: "keep"}})}
 	opt := edge.Options{Logger: slog.New(slog.NewTextHandler(a.log, nil)), Sources: source.Kinds{"listen http": inbox.Open}}

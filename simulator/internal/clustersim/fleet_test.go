@@ -71,6 +71,10 @@ func (s *sim) goOffline(buses ...bus) {
 		b.link.Cut()
 	}
 	s.drive(4+s.rand.IntN(4), s.buses...)
+	s.passHourWithout(buses...)
+}
+
+func (s *sim) passHourWithout(buses ...bus) {
 	s.clock.offset.Add(int64(40 * time.Second)) // beyond idle_timeout, and too little to count as setting the clock
 	for _, b := range buses {
 		query := "SELECT state FROM `agents$status` WHERE agent = '" + b.name + "'"

@@ -50,6 +50,8 @@ var operations = []operation{
 	{"second tunnel", 1, trip((*sim).secondTunnel)},
 	{"night", 1, trip((*sim).night)},
 	{"restore in a tunnel", 1, trip((*sim).restoreInTunnel)},
+	{"frozen clock", 2, trip((*sim).frozenClock)},
+	{"workshop", 2, trip((*sim).workshop)},
 	{"parking", 2, trip((*sim).parking)},
 	{"rollout", 2, trip((*sim).rollout)},
 }
