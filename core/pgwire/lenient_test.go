@@ -20,7 +20,9 @@ func TestCallsWithImplicitCasts(t *testing.T) {
 	for call, want := range map[string]string{
 		"lpad(n, 5, '0')": "00407", "length(n)": "3", "substr(n, -2)": "07", "strpos(n, '7')": "3",
 		"left(t, 7)": "2026-01", "ceil(v, 1)": "2.8", "abs(digits)": "2", "sum(digits)": "2",
-		"string_agg(n, ',')": "407", "string_agg(s)": "3b00", "count(n, s)": "1",
+		"array_length(ARRAY[n, n])": "2", "decode(n, 407, 'a', 'b')": "a", "encode(s, 'hex')": "33623030",
+		"t - (digits || '025-12-31')": "1 day",
+		"string_agg(n, ',')":          "407", "string_agg(s)": "3b00", "count(n, s)": "1",
 		"regexp_replace(n, '0', '-')": "4-7", "n ~ '^4'": "t", "log(digits || '0') > 1.4": "f",
 		"extract(dayofweek FROM t)": "5", "extract(dow_iso FROM t)": "4", "extract(yearofweek FROM t)": "2026",
 		"date_trunc('MM', t + interval '3 days')": "2026-01-01 00:00:00+00",

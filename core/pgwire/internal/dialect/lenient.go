@@ -20,8 +20,11 @@ var engineNames = map[string]string{
 }
 
 // castOnly lists the functions that the engine lacks or defines differently. Their arguments are cast to an overload.
-var castOnly = strings.Fields("age date_bin date_part date_trunc decode encode extract log make_interval " +
+var castOnly = strings.Fields("age date_bin date_part date_trunc extract log make_interval " +
 	"parse_ident quote_ident regexp_replace string_to_array timezone to_char to_date to_hex to_timestamp trunc")
+
+// firstDimension lists the functions whose dimension may be left out.
+var firstDimension = []string{"array_length", "array_lower", "array_upper", "generate_subscripts"}
 
 // lenient binds a call that fits no overload; nil = it stays refused.
 func (b *binder) lenient(name string, args []expr.Expr) (out expr.Expr) {
@@ -30,9 +33,14 @@ func (b *binder) lenient(name string, args []expr.Expr) (out expr.Expr) {
 	}
 	_ = try(func() { // the caller lists the overloads, which says more than this error
 		args = lists.Map(args, b.native)
-		if slices.Contains(castOnly, name) {
+		last, _ := expr.Constant(args[len(args)-1])
+		binaryFormat := strings.HasSuffix(name, "code") && (last.S == "hex" || last.S == "base64")
+		switch {
+		case slices.Contains(firstDimension, name):
+			out = b.overload(name, nil, append(args, textLiteral("1")))
+		case slices.Contains(castOnly, name), binaryFormat:
 			out = b.castToOverload(name, args)
-		} else {
+		default:
 			out = engineCall(cmp.Or(engineNames[name], name), args...)
 		}
 	})
@@ -50,7 +58,7 @@ func postgresOnly(name string, args []expr.Expr) bool {
 	case strings.HasSuffix(name, "trim"):
 		return len(args) == 2 && typeOf(args[0]) == "bytea"
 	case name == "substring": // SIMILAR … ESCAPE
-		return len(args) == 3 && isText(args[1]) && isText(args[2])
+		return len(args) == 3 && isText(args[0]) && isText(args[1]) && isText(args[2])
 	}
 	return false
 }

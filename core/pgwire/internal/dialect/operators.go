@@ -90,6 +90,11 @@ func (b *binder) arithmetic(op string, args []expr.Expr) expr.Expr {
 		if out := b.overload(op, nil, args); out != nil {
 			return out
 		}
+		if op == "-" && slices.ContainsFunc(args, func(x expr.Expr) bool { return typeOf(x) == "text" }) {
+			if unified := b.unify(args...); isDatetime(unified[0].Type()) && isDatetime(unified[1].Type()) {
+				return b.function(op, unified...)
+			}
+		}
 		if slices.ContainsFunc(args, func(x expr.Expr) bool { return isDatetime(x.Type()) || isMarked(x.Type()) }) {
 			panic(failure(noFunction, "operator does not exist: %s %s %s", typeOf(args[0]), op, typeOf(args[1])))
 		}
