@@ -13,14 +13,11 @@ func TestScriptsCanRefuseLosses(t *testing.T) {
 	u.runs("apply --refuse-loss a.sql rules.yaml", "new: 1 rule", "applied")
 	u.reads(0, 1, 2)
 	u.write("b.sql", strings.Replace(busLoad, "10 seconds", "20 seconds", 1))
-	before := u.index
 	for _, flags := range []string{"", "--yes", "--dry-run"} {
 		u.fails("apply --refuse-loss b.sql "+flags, "! route_load", "loses data or state of route_load")
 	}
 	u.fails("apply --refuse-loss --prune --yes a.sql", "loses data or state of g/Full")
-	if u.index != before {
-		t.Fatal("a refused change reached the log")
-	}
+	u.runs("diff a.sql rules.yaml", "3 unchanged")
 	u.runs("apply b.sql", "applied", "warning: this change discarded data or state of route_load")
 	if out := u.runs("apply --yes a.sql", "applied"); strings.Contains(out, "discarded") {
 		t.Errorf("a confirmed loss gets a warning: %s", out)
