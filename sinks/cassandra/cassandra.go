@@ -25,6 +25,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/gocql/gocql"
@@ -81,6 +82,7 @@ type Sink struct {
 	session *gocql.Session
 	tables  map[definition]*layout // known to be there, as long as the session lives
 	alerts  []*layout              // the same: state now, history
+	notices sync.Map               // by table
 }
 
 // Open makes the sink; it does not connect.

@@ -98,9 +98,9 @@ func TestChangeSaysWhatHappens(t *testing.T) {
 		"a column":        {wider(column.BigInt, column.Field{Name: "speed", Type: column.Of(column.Double)}), true, "Cassandra adds to table route_load: speed"},
 		"a narrow number": {wider(column.Int), true, ""},
 		"another type": {wider(column.String), false,
-			"Cassandra keeps the old rows in table route_load, and new rows go to a new table, route_load__v2: the old one has column passengers as bigint, the result is text"},
+			"Cassandra continues route_load in the newest version that fits, or else in a new route_load__vN: the current one has column passengers as bigint, the result is text"},
 		"another key": {key, false,
-			"Cassandra keeps the old rows in table route_load, and new rows go to a new table, route_load__v2: the old one has another primary key than ((\"_bucket\"), \"start\", \"_id\")"},
+			"Cassandra continues route_load in the newest version that fits, or else in a new route_load__vN: the current one has another primary key than ((\"_bucket\"), \"start\", \"_id\")"},
 	} {
 		if what, together := s.Change(was, c.to); what != c.what || together != c.together {
 			t.Errorf("%s: %v, %q\n want %v, %q", name, together, what, c.together, c.what)
@@ -264,6 +264,7 @@ func TestRealCassandra(t *testing.T) {
 				Alerts:  func() (map[string]sinktest.Alert, error) { return readAlerts(reader, ks) },
 				Break:   func(table sinks.Table) (func() error, error) { return blockColumn(reader, options(ks), table) },
 				Foreign: func(table sinks.Table) (func() error, error) { return foreignTable(reader, ks, table) },
+				Count:   func(table sinks.Table) (int, error) { return countRows(t, reader, options(ks), table) },
 				Unreachable: func() (sinks.Sink, error) {
 					return Open(config.Fill(Options{Hosts: []string{devservices.FreeAddress(t)}, Username: "u", Password: sinktest.Secret}))
 				},
@@ -272,6 +273,8 @@ func TestRealCassandra(t *testing.T) {
 	})
 	t.Run("SchemaByHand", func(t *testing.T) { schemaByHand(t, options(keyspace()), reader) })
 	t.Run("Retention", func(t *testing.T) { retention(t, options(keyspace()), reader) })
+	t.Run("ChangedSettings", func(t *testing.T) { changedSettings(t, options(keyspace()), reader) })
+	t.Run("RevisionInAnotherVersion", func(t *testing.T) { revisionInAnotherVersion(t, options(keyspace()), reader) })
 	t.Run("NullKeys", func(t *testing.T) { nullKeys(t, options(keyspace()), reader) })
 	t.Run("DevicePartitions", func(t *testing.T) { devicePartitions(t, options(keyspace()), reader) })
 	t.Run("Refusals", func(t *testing.T) { refusals(t, options(keyspace()), reader) })

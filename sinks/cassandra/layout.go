@@ -24,7 +24,7 @@ const (
 type SchemaOptions struct {
 	Keyspace    string        `yaml:"keyspace" default:"signalbox" help:"keyspace of all result tables"`
 	Replication string        `yaml:"replication" default:"{'class': 'NetworkTopologyStrategy', 'replication_factor': 3}" help:"used when the keyspace is created"`
-	Bucket      time.Duration `yaml:"bucket" default:"24h" help:"time span of one partition"`
+	Bucket      time.Duration `yaml:"bucket" default:"24h" help:"time span of one partition in new tables"`
 	TTL         time.Duration `yaml:"ttl" default:"2160h" help:"retention of timestamped rows (90 days); negative = unlimited"`
 }
 
@@ -34,7 +34,7 @@ const (
 	mostTTL  = 20 * 365 * 24 * time.Hour
 )
 
-// Check says what is wrong with the options for new tables; those that are there keep their time to live.
+// Check reports a TTL that Cassandra cannot store. The sink rounds such a TTL up, to a second or to unlimited.
 func (o SchemaOptions) Check() error {
 	if o.TTL > 0 && (o.TTL < leastTTL || o.TTL > mostTTL) {
 		return fmt.Errorf("cassandra.ttl is %s: Cassandra takes 1s to 175200h (20 years); -1s keeps rows for ever", o.TTL)
@@ -81,6 +81,11 @@ type layout struct {
 	keep   bool     // rows of this table may be replaced after deletion: NULLs are always written
 
 	former *layout // not partitioned by device, as a table may already exist; nil = the same
+
+	// Of a table that exists.
+	bucket    time.Duration // as recorded; 0 = that of the settings
+	others    []*layout     // its other versions with the same primary key
+	unlimited bool          // the server has refused its TTL
 }
 
 // layoutOf maps a result table. Rows that are ordered in time are partitioned
@@ -138,10 +143,10 @@ func (l *layout) addKey(t *sinks.Table) {
 
 // version is the table that takes the rows when the ones before it could not be altered.
 func (l *layout) version(n int) *layout {
-	if n == 1 {
-		return l
-	}
 	next := *l
+	if n == 1 {
+		return &next
+	}
 	if next.name = fmt.Sprintf("%s__v%d", l.name, n); len(next.name) > maxName {
 		next.name = tableName(next.name)
 	}
@@ -161,6 +166,8 @@ func alertLayouts() []*layout {
 			"historical", "boolean", "from_state", "text", "to_state", "text", "at_us", "bigint"), common...)}
 	return []*layout{current, history}
 }
+
+func (l *layout) bucketSize(o SchemaOptions) time.Duration { return cmp.Or(l.bucket, o.Bucket) }
 
 // primaryKey is the key as CQL.
 func (l *layout) primaryKey() string {
@@ -189,9 +196,13 @@ func (l *layout) create(o SchemaOptions) string {
 	if l.ages && (o.TTL > 0 || l.retention > 0) {
 		size, unit := compactionWindow(cmp.Or(l.retention, o.TTL))
 		fmt.Fprintf(&b, "default_time_to_live = %d\n  AND compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': '%s', 'compaction_window_size': %d}\n  AND ",
-			int64(max(0, o.TTL).Seconds()), unit, size)
+			o.defaultTTL(), unit, size)
 	}
-	fmt.Fprintf(&b, "comment = %s", literal("signalbox: "+l.comment))
+	comment := "signalbox: " + l.comment
+	if l.ages {
+		comment += record(o.Bucket, o.defaultTTL())
+	}
+	fmt.Fprintf(&b, "comment = %s", literal(comment))
 	return b.String()
 }
 

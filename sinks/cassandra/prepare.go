@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -24,7 +25,10 @@ func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 		if _, later := sinks.FailedTable(err); err != nil && !later { // the first alert reports it
 			return err
 		}
-		for i := range tables {
+		for i, t := range tables {
+			maps.DeleteFunc(s.tables, func(d definition, _ *layout) bool { // so that an undo is reconciled too
+				return d.table == t.Name && d.retention != t.Retention
+			})
 			if _, err := s.follow(ctx, &tables[i]); err != nil {
 				return err
 			}
@@ -69,43 +73,62 @@ type existing struct {
 // place finds the table for a layout: the latest of NAME, NAME__v2, NAME__v3 and so on, with the columns that it lacked; or
 // one before it that has all columns, because rows of an older definition may be written once more; or a new one.
 func (s *Sink) place(ctx context.Context, l *layout) (*layout, error) {
+	versions, err := s.versions(ctx, l)
+	if err != nil {
+		return nil, err
+	}
 	var found *layout
+	var current stored
 	var missing []row.Column
-	for version := 1; ; version++ {
-		next := l.version(version)
-		have, err := s.describe(ctx, next.name)
-		if err != nil {
-			return nil, fmt.Errorf("look at table %s: %w", next.name, err)
+	var sameKey []*layout
+	for i, v := range versions {
+		next := l.version(i + 1)
+		if !next.hasKeyOf(v) && l.former != nil {
+			next = l.former.version(i + 1)
 		}
-		if len(have) == 0 && found == nil {
-			if err := s.opt.Check(); err != nil {
-				return nil, err
-			}
-			return next, s.alter(ctx, next.create(s.opt.SchemaOptions))
+		if !isOurs(v.columns) || !next.hasKeyOf(v) {
+			continue
 		}
-		if len(have) == 0 {
-			break
-		}
-		if len(missing) > 0 { // it is not the latest
-			found, missing = nil, nil
-		}
-		if _, why := l.compare(have); why != "" && l.former != nil {
-			next = l.former.version(version)
-		}
-		if lacks, why := next.compare(have); why == "" && isOurs(have) {
-			found, missing = next, lacks
+		next.bucket, _ = v.recorded()
+		sameKey = append(sameKey, next)
+		if lacks, why := next.compare(v.columns); why == "" && (len(lacks) == 0 || i == len(versions)-1) {
+			found = next
+			current = v
+			missing = lacks
 		}
 	}
+	if found == nil {
+		clear(s.tables) // they do not know this version
+		found = l.version(len(versions) + 1)
+		found.others = sameKey
+		return found, s.alter(ctx, found.create(s.opt.SchemaOptions))
+	}
+	found.others = slices.DeleteFunc(sameKey, func(other *layout) bool { return other == found })
+	s.reconcile(ctx, found, current)
+	return found, s.addColumns(ctx, found, missing)
+}
+
+func (l *layout) hasKeyOf(v stored) bool {
+	key := *l
+	key.columns = slices.DeleteFunc(slices.Clone(l.columns), func(c row.Column) bool {
+		kind, _ := l.role(c.Name)
+		return kind == "regular"
+	})
+	_, why := key.compare(v.columns)
+	return why == ""
+}
+
+func (s *Sink) addColumns(ctx context.Context, found *layout, missing []row.Column) error {
 	for _, c := range missing {
 		err := s.alter(ctx, fmt.Sprintf("ALTER TABLE %s.%s ADD %s %s", quote(s.opt.keyspace()), quote(found.name), quote(c.Name), c.Type)) // Cassandra 4.0 has no IF NOT EXISTS here
 		if err == nil {
 			continue
 		}
 		if have, there := s.describe(ctx, found.name); there != nil || have[c.Name].typ != c.Type { // else somebody else was faster
-			return nil, err
+			return err
 		}
 	}
-	return found, nil
+	return nil
 }
 
 // isOurs recognises a table of ours by a column that every release has given it.
@@ -139,7 +162,8 @@ func (s *Sink) Change(from, to sinks.Table) (what string, together bool) {
 	}
 	missing, why := is.compare(have)
 	if why != "" {
-		return fmt.Sprintf("Cassandra keeps the old rows in table %s, and new rows go to a new table, %s: the old one %s", was.name, is.version(2).name, why), false
+		return fmt.Sprintf("Cassandra continues %s in the newest version that fits, or else in a new %[1]s__vN: "+
+			"the current one %s", was.name, why), false
 	}
 	return row.Grows("Cassandra", was.name, missing)
 }

@@ -22,6 +22,7 @@ type statement struct {
 	args  []any
 	what  string // for errors: table and row
 	table string // of the batch
+	to    *layout
 }
 
 // Write sends the newest change of each row and waits for all acknowledgements.
@@ -36,11 +37,18 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 			}
 		}
 		p := planner{opt: s.opt.SchemaOptions, alerts: s.alerts, layout: func(t *sinks.Table) (*layout, error) { return s.follow(ctx, t) }}
-		list, err := p.plan(batches)
-		if err != nil {
-			return err
+		for {
+			p.list = nil
+			list, err := p.plan(batches)
+			if err == nil {
+				err = s.send(ctx, list)
+			}
+			var expiry expiryError
+			if !errors.As(err, &expiry) {
+				return err
+			}
+			s.dropTTL(expiry.table)
 		}
-		return s.send(ctx, list)
 	})
 }
 
@@ -54,6 +62,9 @@ func (s *Sink) send(ctx context.Context, list []statement) error {
 		}
 		group.Go(func() error {
 			if err := s.session.Query(st.cql, st.args...).WithContext(ctx).Exec(); err != nil {
+				if strings.Contains(err.Error(), "expiration date") && !st.to.unlimited {
+					return expiryError{err, st.to}
+				}
 				return blame(st.table, classify(fmt.Errorf("%s: %w", st.what, err)))
 			}
 			return nil
@@ -78,10 +89,8 @@ func classify(err error) error {
 		return slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(text, sign) })
 	}
 	switch code := request.Code(); {
-	case code == gocql.ErrCodeInvalid && says("expiration date"): // 2038-01-19, where the storage is as in Cassandra 4
-		return fmt.Errorf("%w (declare a shorter retention, or set a lower cassandra.ttl, and for each table that is there ALTER TABLE … WITH default_time_to_live = SECONDS)", err)
 	case code == gocql.ErrCodeInvalid && says("does not exist", "unconfigured table", "undefined column", "unknown keyspace", // somebody dropped it
-		"disk usage", "is not allowed", "are not allowed", "modification timestamp"): // guardrails that are not about the row
+		"disk usage", "expiration date", "is not allowed", "are not allowed", "modification timestamp"): // guardrails that are not about the row
 		return err
 	case code == gocql.ErrCodeSyntax, code == gocql.ErrCodeInvalid:
 		return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
@@ -131,24 +140,35 @@ func (p *planner) rows(b *sinks.Batch) error {
 	if err != nil {
 		return err
 	}
-	insert, remove := l.insert(p.opt.keyspace()), l.remove(p.opt.keyspace())
+	insert := l.insert(p.opt.keyspace())
 	for j := range b.Rows.Len {
 		last, again := p.newest.Has(b, j)
 		if !last {
 			continue // a later change of the row is at hand
 		}
-		st := statement{cql: insert, table: b.Table.Name, what: fmt.Sprintf("table %s, row %x", l.name, b.IDs[j])}
+		fresh := b.Revisions[j] <= 1 && !again
 		if row.Deleted(b, j) {
-			k := l.keyOf(b, j, p.opt.Bucket)
-			st.cql = remove
-			st.args = append(append([]any{b.Time}, k.partition...), k.clustering...)
+			p.remove(b, j, l)
 		} else {
-			fresh := b.Revisions[j] <= 1 && !again
-			st.args = l.insertValues(b, j, p.opt.Bucket, fresh)
+			p.add(b, j, l, insert, l.insertValues(b, j, l.bucketSize(p.opt), fresh))
 		}
-		p.list = append(p.list, st)
+		if row.Deleted(b, j) || l.ages && !fresh { // current values change too often to do this each time
+			p.remove(b, j, l.others...)
+		}
 	}
 	return nil
+}
+
+func (p *planner) add(b *sinks.Batch, i int, l *layout, cql string, args []any) {
+	what := fmt.Sprintf("table %s, row %x", l.name, b.IDs[i])
+	p.list = append(p.list, statement{cql: cql, args: args, what: what, table: b.Table.Name, to: l})
+}
+
+func (p *planner) remove(b *sinks.Batch, i int, from ...*layout) {
+	for _, l := range from {
+		k := l.keyOf(b, i, l.bucketSize(p.opt))
+		p.add(b, i, l, l.remove(p.opt.keyspace()), slices.Concat([]any{b.Time}, k.partition, k.clustering))
+	}
 }
 
 // transitions adds every transition to the history and the newest of each alert to the current state.
@@ -183,14 +203,14 @@ func (p *planner) transitions(batches []sinks.Batch) {
 
 func (p *planner) historyStatement(b *sinks.Batch, a *alert.Transition) statement {
 	l := p.alerts[1]
-	return statement{cql: l.insert(p.opt.keyspace()), what: "alert " + a.ID, args: []any{
-		a.Group, a.Rule, bucketOf(a.At, p.opt.Bucket), millis(a.At), a.ID, int64(a.Seq), a.Historical, string(a.From), string(a.To), a.At,
+	return statement{to: l, cql: l.insert(p.opt.keyspace()), what: "alert " + a.ID, args: []any{
+		a.Group, a.Rule, bucketOf(a.At, l.bucketSize(p.opt)), millis(a.At), a.ID, int64(a.Seq), a.Historical, string(a.From), string(a.To), a.At,
 		millis(a.Episode), a.Value, a.Reason, row.LabelMap(a.Labels), row.LabelMap(a.Annotations), a.Episode, int64(b.Index), b.Time}}
 }
 
 func (p *planner) currentStatement(b *sinks.Batch, a *alert.Transition) statement {
 	l := p.alerts[0]
-	return statement{cql: l.insert(p.opt.keyspace()), what: "alert " + a.ID, args: []any{
+	return statement{to: l, cql: l.insert(p.opt.keyspace()), what: "alert " + a.ID, args: []any{
 		a.Group, a.Rule, a.ID, int64(a.Seq), string(a.To), millis(a.At), a.At,
 		millis(a.Episode), a.Value, a.Reason, row.LabelMap(a.Labels), row.LabelMap(a.Annotations), a.Episode, int64(b.Index), b.Time}}
 }

@@ -19,7 +19,7 @@ CREATE TABLE IF NOT EXISTS "signalbox"."route_load" (
 ) WITH CLUSTERING ORDER BY ("start" DESC, "_id" ASC)
   AND default_time_to_live = 7776000
   AND compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': 'DAYS', 'compaction_window_size': 3}
-  AND comment = 'signalbox: route_load';
+  AND comment = 'signalbox: route_load; bucket=24h0m0s ttl=7776000';
 
 CREATE TABLE IF NOT EXISTS "signalbox"."bus__late" (
   "bus_id" text,
@@ -84,4 +84,4 @@ CREATE TABLE IF NOT EXISTS "signalbox"."alerts_history" (
 ) WITH CLUSTERING ORDER BY ("at" DESC, "id" ASC, "seq" ASC, "historical" ASC)
   AND default_time_to_live = 7776000
   AND compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': 'DAYS', 'compaction_window_size': 3}
-  AND comment = 'signalbox: transitions of alerts';
+  AND comment = 'signalbox: transitions of alerts; bucket=24h0m0s ttl=7776000';

@@ -1,0 +1,132 @@
+package cassandra
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gocql/gocql"
+
+	"signalbox/sinks"
+	"signalbox/sinks/row"
+)
+
+// Purge implements sinks.Purger for every version of a table. It has its own session, so writes do not wait for it.
+func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
+	session, err := s.newSession(ctx, s.opt.keyspace())
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	own := &Sink{opt: s.opt, session: session}
+	versions, err := own.versions(ctx, &layout{name: tableName(p.Table)})
+	if err != nil {
+		return err
+	}
+	for _, v := range versions {
+		if err := own.purge(ctx, v, p); err != nil {
+			return fmt.Errorf("table %s: %w", v.name, err)
+		}
+	}
+	return nil
+}
+
+// rawCell is a value as the server sent it, so that it can be bound again unchanged.
+type rawCell struct {
+	info gocql.TypeInfo
+	data []byte
+}
+
+func (c *rawCell) UnmarshalCQL(info gocql.TypeInfo, data []byte) error {
+	*c = rawCell{info, slices.Clone(data)}
+	return nil
+}
+
+func (c *rawCell) MarshalCQL(gocql.TypeInfo) ([]byte, error) { return c.data, nil }
+
+func (c *rawCell) integer() (n int64) {
+	_ = gocql.Unmarshal(c.info, c.data, &n) // isOurs has checked the type
+	return n
+}
+
+// cells is a row, by the selectors of its query.
+type cells map[string]*rawCell
+
+func (c cells) values(selectors []string) (values []any) {
+	for _, name := range selectors {
+		values = append(values, c[name])
+	}
+	return values
+}
+
+func (c cells) matches(want map[string]string) bool {
+	for selector, value := range want {
+		if c[selector].data == nil || string(c[selector].data) != value {
+			return false
+		}
+	}
+	return true
+}
+
+// scan pages through a query, in which * stands for the selectors.
+func (s *Sink) scan(ctx context.Context, query string, selectors []string, args []any, use func(cells) error) error {
+	found := cells{}
+	for _, name := range selectors {
+		found[name] = new(rawCell)
+	}
+	query = strings.Replace(query, "*", strings.Join(selectors, ", "), 1)
+	rows := s.session.Query(query, args...).WithContext(ctx).Iter()
+	var err error
+	for err == nil && rows.Scan(found.values(selectors)...) {
+		err = use(found)
+	}
+	return cmp.Or(err, rows.Close())
+}
+
+// purge lists the partitions, and reads only those that may have selected rows.
+func (s *Sink) purge(ctx context.Context, v stored, p sinks.Purge) error {
+	_, byTime := v.columns[bucketColumn]
+	if !isOurs(v.columns) || p.Key == nil && byTime {
+		return nil
+	}
+	inPartition, inRow := map[string]string{}, map[string]string{}
+	for name, value := range p.Key {
+		name = row.Escape(name)
+		switch selector := "CAST(" + quote(name) + " AS text)"; v.columns[name].kind {
+		case "":
+			return nil
+		case "partition_key":
+			inPartition[selector] = value
+		default:
+			inRow[selector] = value
+		}
+	}
+	partition := v.keyColumns("partition_key")
+	key := slices.Concat(partition, v.keyColumns("clustering"))
+	from := " FROM " + quote(v.name)
+	where := func(names []string) string { return " WHERE " + strings.Join(names, " = ? AND ") + " = ?" }
+	index, written := quote(row.Index), "WRITETIME("+quote(row.Index)+")"
+	remove := func(c cells) error {
+		var id [16]byte
+		copy(id[:], c[quote(row.ID)].data)
+		if !c.matches(inRow) || p.Keep[id] || uint64(c[index].integer()) > p.UpTo {
+			return nil
+		}
+		args := append([]any{c[written].integer()}, c.values(key)...) // a later write of the row wins
+		return s.session.Query("DELETE"+from+" USING TIMESTAMP ?"+where(key), args...).WithContext(ctx).Exec()
+	}
+	selectors := slices.AppendSeq(slices.Concat(key, []string{index, written, quote(row.ID)}), maps.Keys(inRow))
+	if len(inPartition) == 0 {
+		return s.scan(ctx, "SELECT *"+from, selectors, nil, remove)
+	}
+	distinct := slices.AppendSeq(slices.Clone(partition), maps.Keys(inPartition))
+	return s.scan(ctx, "SELECT DISTINCT *"+from, distinct, nil, func(c cells) error {
+		if !c.matches(inPartition) {
+			return nil
+		}
+		return s.scan(ctx, "SELECT *"+from+where(partition), selectors, c.values(partition), remove)
+	})
+}

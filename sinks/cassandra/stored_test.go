@@ -1,0 +1,83 @@
+package cassandra
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gocql/gocql"
+
+	"signalbox/engine/column"
+	"signalbox/sinks"
+)
+
+// changedSettings revises one row after each restart with other settings.
+func changedSettings(t *testing.T, o Options, reader *gocql.Session) {
+	const day = 24 * time.Hour
+	var index uint64
+	write := func(ttl time.Duration, window, notice string) string {
+		t.Helper()
+		index++
+		s, b := openTest(t, o), busBatch(busTable("route_load"), index, uint32(index), 1, column.I64(1))
+		if err := s.Write(t.Context(), []sinks.Batch{b}, index); err != nil {
+			t.Fatal(err)
+		}
+		var rows, seconds int
+		err := reader.Query(`SELECT count(*), TTL("_index") FROM `+o.Keyspace+".route_load").Scan(&rows, &seconds)
+		if got := (time.Duration(seconds) * time.Second).Round(day); err != nil || rows != 1 || got != ttl {
+			t.Errorf("%d rows with a TTL of %s, want 1 with %s: %v", rows, got, ttl, err)
+		}
+		versions, err := s.versions(t.Context(), layoutOf(&b.Table))
+		if err != nil || versions[0].compaction["compaction_window_size"] != window {
+			t.Errorf("want a compaction window of %s days: %+v, %v", window, versions, err)
+		}
+		notices := strings.Join(s.Notices(), " ")
+		if !strings.Contains(notices, notice) || notice == "" && notices != "" {
+			t.Errorf("notices %q, want %q", notices, notice)
+		}
+		return notices
+	}
+	run := func(statement string) {
+		if err := reader.Query(statement).Exec(); err != nil {
+			t.Fatal(statement, err)
+		}
+	}
+	write(90*day, "3", "")
+	o.TTL = 300 * day
+	write(300*day, "10", "")
+	o.TTL, o.AutoSchema = 60*day, false
+	_, statement, _ := strings.Cut(write(300*day, "10", "ALTER TABLE"), "run: ")
+	run(statement)
+	write(60*day, "2", "")
+	o.Bucket, o.AutoSchema = time.Second, true
+	write(60*day, "2", "keeps its bucket of 24h")
+	run("ALTER TABLE " + o.Keyspace + ".route_load WITH default_time_to_live = 8640000")
+	write(100*day, "2", "longer than cassandra.ttl")
+	o.TTL = 6900 * day
+	write(0, "230", "without a TTL")
+}
+
+// revisionInAnotherVersion revises a row after a type change, and deletes it after the undo.
+func revisionInAnotherVersion(t *testing.T, o Options, reader *gocql.Session) {
+	s := openTest(t, o)
+	for i, kind := range []column.Kind{column.BigInt, column.String, column.BigInt} {
+		b := busBatch(wider(kind), uint64(i+1), uint32(i+1), 1, column.NullDatum)
+		b.Deleted = []bool{i == 2}
+		if err := s.Write(t.Context(), []sinks.Batch{b}, b.Index); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := countRows(t, reader, o, b.Table); err != nil || n != []int{1, 1, 0}[i] {
+			t.Errorf("after write %d all versions have %d rows: %v", b.Index, n, err)
+		}
+	}
+}
+
+func countRows(t *testing.T, reader *gocql.Session, o Options, table sinks.Table) (total int, err error) {
+	versions, err := (&Sink{opt: o, session: reader}).versions(t.Context(), layoutOf(&table))
+	for i := 0; i < len(versions) && err == nil; i++ {
+		var n int
+		err = reader.Query("SELECT count(*) FROM " + o.Keyspace + "." + versions[i].name).Scan(&n)
+		total += n
+	}
+	return total, err
+}

@@ -1,0 +1,25 @@
+package sinks
+
+import (
+	"context"
+
+	"signalbox/engine"
+)
+
+// Purge selects rows that ordinary deletions do not reach: those that a sink retains longer than the cluster, or in
+// earlier versions of a table.
+type Purge struct {
+	Table string
+	UpTo  uint64 // rows that a later log entry has written stay
+
+	// Key selects the rows of a forgotten device, by column.
+	Key map[string]string
+	// Without a Key, a table of current values has started empty, and Keep has the IDs of all rows that it has now.
+	Keep map[engine.RowID]bool
+}
+
+// Purger is a sink of the leader that can search a table for rows to delete.
+type Purger interface {
+	// Purge runs beside Write, once the sink has all output up to UpTo. It may be repeated.
+	Purge(context.Context, Purge) error
+}
