@@ -25,6 +25,7 @@ const (
 	outOfResources      = "53"
 	limitExceeded       = "54"
 	serverShutdown      = "57P"
+	raisedByTrigger     = "P0"
 )
 
 func hasState(err error, prefixes ...string) bool {
@@ -36,7 +37,7 @@ func hasState(err error, prefixes ...string) bool {
 // referenced row may still be created.
 func classify(err error) error {
 	var e *pgconn.PgError
-	if !errors.As(err, &e) || !hasState(e, dataException, integrityViolation, limitExceeded) {
+	if !errors.As(err, &e) || !hasState(e, dataException, integrityViolation, limitExceeded, raisedByTrigger) {
 		return err
 	}
 	if noPartition := e.Code == checkViolation && e.ConstraintName == ""; noPartition || e.Code == foreignKeyViolation {

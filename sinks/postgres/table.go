@@ -58,9 +58,10 @@ func (s *Sink) createOwn(ctx context.Context) error {
 
 // table is a result table as its definition asks for it, or as it is in the database.
 type table struct {
-	name    string
-	columns []row.Column
-	key     []string
+	name     string
+	columns  []row.Column
+	key      []string
+	comments []string // of the columns in the database
 }
 
 // maxName is what PostgreSQL allows for a name in bytes. It cuts longer ones without a word.
@@ -78,12 +79,17 @@ func tableName(name string) string {
 func columnNames(s *column.Schema) []string {
 	out := row.Names(s)
 	for i := range out {
-		out[i] = row.Short(strings.ToLower(out[i]), maxName)
-		if slices.Contains(systemColumns, out[i]) {
-			out[i] = "_" + out[i]
-		}
+		out[i] = columnName(out[i])
 	}
 	return out
+}
+
+func columnName(name string) string {
+	name = row.Short(strings.ToLower(name), maxName)
+	if slices.Contains(systemColumns, name) {
+		return "_" + name
+	}
+	return name
 }
 
 // systemColumns are names that PostgreSQL reserves in every table.
@@ -160,11 +166,12 @@ func (s *Sink) follow(ctx context.Context, tx pgx.Tx, want *table) error {
 	}
 	name := s.qualified(want.name)
 	if have == nil {
-		return alter(ctx, tx, s.create(want))
+		return s.define(ctx, tx, s.create(want), want.name, want.columns...)
 	}
 	if err := s.checkOurs(have, row.ID, row.Revision, row.Index, timeColumn); err != nil {
 		return err
 	}
+	have.ignoreOwnerChanges(want)
 	missing, why := have.compare(want)
 	if why != "" {
 		old := ""
@@ -177,10 +184,11 @@ func (s *Sink) follow(ctx context.Context, tx pgx.Tx, want *table) error {
 		if err := alter(ctx, tx, fmt.Sprintf("ALTER TABLE %s RENAME TO %s", name, quote(old))); err != nil {
 			return err
 		}
-		return alter(ctx, tx, s.create(want))
+		return s.define(ctx, tx, s.create(want), want.name, want.columns...)
 	}
 	for _, f := range missing {
-		if err := alter(ctx, tx, fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s %s", name, quote(f.Name), f.Type)); err != nil {
+		statement := fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s %s", name, quote(f.Name), f.Type)
+		if err := s.define(ctx, tx, statement, want.name, f); err != nil {
 			return err
 		}
 	}
@@ -236,7 +244,8 @@ func (s *Sink) create(t *table) string {
 
 // describe reads what is in the database; nil = there is no such table.
 func (s *Sink) describe(ctx context.Context, tx pgx.Tx, name string) (*table, error) {
-	rows, err := tx.Query(ctx, `SELECT a.attname, format_type(a.atttypid, a.atttypmod), coalesce(a.attnum = ANY (i.indkey), false)
+	rows, err := tx.Query(ctx, `SELECT a.attname, format_type(a.atttypid, a.atttypmod), coalesce(a.attnum = ANY (i.indkey), false),
+coalesce(col_description(a.attrelid, a.attnum), '')
 FROM pg_attribute a LEFT JOIN pg_index i ON i.indrelid = a.attrelid AND i.indisprimary
 WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped`, s.qualified(name))
 	if err != nil {
@@ -245,7 +254,9 @@ WHERE a.attrelid = to_regclass($1) AND a.attnum > 0 AND NOT a.attisdropped`, s.q
 	t := &table{name: name}
 	var f row.Column
 	var key bool
-	_, err = pgx.ForEachRow(rows, []any{&f.Name, &f.Type, &key}, func() error {
+	var comment string
+	_, err = pgx.ForEachRow(rows, []any{&f.Name, &f.Type, &key, &comment}, func() error {
+		t.comments = append(t.comments, comment)
 		t.columns = append(t.columns, f)
 		if key {
 			t.key = append(t.key, f.Name)
