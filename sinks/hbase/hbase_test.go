@@ -127,6 +127,10 @@ func TestHBase(t *testing.T) {
 			take := func(table sinks.Table) (func() error, error) { return takeName(t.Context(), reader, table.Name) }
 			return sinktest.Target{
 				Break: take, Foreign: take,
+				Count: func(table sinks.Table) (int, error) {
+					all, err := rows(t.Context(), reader, table)
+					return len(all), err
+				},
 				Unreachable: func() (sinks.Sink, error) {
 					return Open(config.Fill(Options{URL: "http://" + sinktest.Secret + "@" + devservices.FreeAddress(t) + "/" + sinktest.Secret}))
 				},

@@ -143,6 +143,7 @@ func TestPostgres(t *testing.T) {
 		n++
 		return Options{URL: server.URL, Schema: fmt.Sprintf("Test %d", n)}
 	}
+	t.Run("changes by the owner", func(t *testing.T) { ownerChanges(t, fresh()) })
 	t.Run("contract", func(t *testing.T) {
 		sinktest.Run(t, func(t *testing.T) sinktest.Target {
 			o, reader := fresh(), connect(t, server.URL)
@@ -163,6 +164,12 @@ func TestPostgres(t *testing.T) {
 					return func() error {
 						return reader.QueryRow(t.Context(), "SELECT * FROM "+names.qualified(table.Name)).Scan(new(string))
 					}, nil
+				},
+				Count: func(table sinks.Table) (n int, err error) {
+					query := fmt.Sprintf("SELECT (SELECT count(*) FROM %s) + (SELECT count(*) FROM %s) + count(*) FROM %s",
+						names.qualified(table.Name), names.qualified(table.Name+"$old1"), names.qualified(table.Name+"$old2"))
+					err = reader.QueryRow(t.Context(), query).Scan(&n)
+					return n, err
 				},
 				Unreachable: func() (sinks.Sink, error) {
 					return Open(config.Fill(Options{URL: "postgres://u:" + sinktest.Secret + "@" + devservices.FreeAddress(t) + "/db"}))

@@ -48,6 +48,8 @@ type Target struct {
 	// Retained takes the place of Rows for a sink that keeps only the last message per entity.
 	Retained func(t sinks.Table) (map[[16]byte]Row, error)
 
+	// Count counts the rows of a table together with those of its earlier versions. nil = the sink is no database.
+	Count func(t sinks.Table) (int, error)
 	// Break makes the place refuse a table that does not exist yet, until repair is called.
 	Break func(t sinks.Table) (repair func() error, err error)
 	// Foreign gives another application a table of that name; intact reports any change to it. nil = the sink never

@@ -44,6 +44,16 @@ func TestContract(t *testing.T) {
 		}
 		return sinktest.Target{
 			Break: take, Foreign: take,
+			Count: func(table sinks.Table) (n int, err error) {
+				db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: path}).EscapedPath())
+				if err != nil {
+					return 0, err
+				}
+				defer db.Close()
+				const all = `SELECT (SELECT count(*) FROM %s) + (SELECT count(*) FROM "%[1]s$old1") + count(*) FROM "%[1]s$old2"`
+				err = db.QueryRow(fmt.Sprintf(all, table.Name)).Scan(&n)
+				return n, err
+			},
 			Open:   func() (sinks.Sink, error) { return Open(config.Fill(Options{Path: path})) },
 			Rows:   func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return readRows(path, table) },
 			Alerts: func() (map[string]sinktest.Alert, error) { return readAlerts(path) },

@@ -1,0 +1,75 @@
+package hbase
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"signalbox/sinks"
+	"signalbox/sinks/row"
+)
+
+// scanLines is how many rows one request of a scan returns; they must fit in maxAnswer.
+const scanLines = 200
+
+// Purge implements sinks.Purger. It scans the whole table, and marks rows as deleted in the way that Write does.
+func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
+	path := s.path(tableName(p.Table))
+	for start := ""; ; {
+		var page struct{ Row []line }
+		query := fmt.Sprintf("/*?limit=%d&startrow=%s", scanLines, url.QueryEscape(start))
+		err := s.ask(ctx, http.MethodGet, path+query, nil, &page)
+		if refused(err).is(http.StatusNotFound) {
+			return nil
+		}
+		var deleted []line
+		for _, l := range page.Row {
+			if purge(l, p) {
+				deleted = append(deleted, l)
+			}
+		}
+		if len(deleted) > 0 && err == nil {
+			err = s.ask(ctx, http.MethodPut, path+"/rows", map[string]any{"Row": deleted}, nil)
+		}
+		if err != nil || len(page.Row) < scanLines {
+			return err
+		}
+		last := string(page.Row[scanLines-1].Key)
+		if last <= start {
+			return fmt.Errorf("the scan does not advance beyond row %q", start)
+		}
+		start = last
+	}
+}
+
+// purge empties the cells of a selected row. They keep their timestamps, so a later write of the row wins.
+func purge(l line, p sinks.Purge) bool {
+	cells := map[string]*cell{}
+	for i, c := range l.Cells {
+		cells[strings.TrimPrefix(string(c.Column), family+":")] = &l.Cells[i]
+	}
+	var meta Meta
+	if c := cells["_meta"]; c == nil || json.Unmarshal(c.Value, &meta) != nil {
+		return false
+	}
+	id, _ := hex.DecodeString(meta.ID)
+	if len(id) != 16 || meta.Deleted || meta.Index > p.UpTo || p.Keep[[16]byte(id)] {
+		return false
+	}
+	for name, value := range p.Key {
+		if c := cells[row.Escape(name)]; c == nil || string(c.Value) != value {
+			return false
+		}
+	}
+	for _, c := range cells {
+		c.Value = []byte{}
+	}
+	meta.Deleted = true
+	meta.Empty = nil
+	cells["_meta"].Value, _ = json.Marshal(meta) // it was just read
+	return true
+}

@@ -1,0 +1,95 @@
+package sinktest
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/sinks"
+)
+
+// isDatabase reports a target to which the checks of changed definitions apply.
+func isDatabase(t Target) bool { return t.Count != nil }
+
+// changedRetention includes a retention that ends after 2038, and one beyond Cassandra's 20 years.
+func changedRetention(s *session) {
+	const year = 365 * 24 * time.Hour
+	t := s.load()
+	var all []change
+	for i, retention := range []time.Duration{19 * year, 100 * year, 18 * year} {
+		t.Retention = retention
+		index := uint64(i + 1)
+		all = append(all, change{id: byte(i), revision: 1})
+		s.prepare(t)
+		s.write(index, batch(t, index, all[i]))
+		s.rowsAre(t, expectAll(all...))
+	}
+}
+
+// forgetAfterTypeChanges writes a row of routes 0 and 1 before a type change, after it, and after its undo.
+func forgetAfterTypeChanges(s *session) {
+	var t sinks.Table
+	for i, kind := range []column.Kind{column.BigInt, column.String, column.BigInt} {
+		t = loadTable("route_load")
+		t.Schema.Fields = append(slices.Clip(t.Schema.Fields), field("extra", kind))
+		index := uint64(i + 1)
+		s.prepare(t)
+		s.write(index, batch(t, index, change{id: byte(4 * i), revision: 1}, change{id: byte(4*i + 1), revision: 1}))
+	}
+	s.countIs(t, 6)
+	s.write(4, batch(t, 4, change{id: 9, revision: 2, deleted: true})) // the cluster knows only this row of route 1
+	s.write(5, batch(t, 5, change{id: 13, revision: 1}))               // it sends again after forget
+	s.do(func() error {
+		key := map[string]string{"route": "route-1"}
+		if p, ok := s.Sink.(sinks.Purger); ok {
+			return p.Purge(s.ctx, sinks.Purge{Table: t.Name, UpTo: 4, Key: key})
+		}
+		if e, ok := s.Sink.(sinks.Eraser); ok {
+			return e.Erase([]sinks.Tombstone{{Index: 4, Tables: []engine.Selector{{Name: t.Name, Key: key}}}})
+		}
+		return nil
+	})
+	s.countIs(t, 4)
+}
+
+func reset(s *session) {
+	t := loadTable("route_now")
+	t.Key = t.Entity
+	kept, added := change{id: 1, revision: 1}, change{id: 2, revision: 1}
+	keep := map[engine.RowID]bool{rowID(kept.id): true}
+	mirror := func(began string) error {
+		m, ok := s.Sink.(sinks.Mirror)
+		if !ok {
+			return nil
+		}
+		return m.Mirror(map[string]string{t.Name: began}, func(string) (map[engine.RowID]bool, bool) {
+			return map[engine.RowID]bool{rowID(kept.id): true, rowID(added.id): true}, true
+		})
+	}
+	s.prepare(t)
+	s.do(func() error { return mirror("first") })
+	before := []change{kept}
+	for id := byte(3); id < 255; id++ { // more than one page of a scan
+		before = append(before, change{id: id, revision: 1})
+	}
+	s.write(2, batch(t, 1, before...), batch(t, 2, added))
+	s.do(func() error {
+		if p, ok := s.Sink.(sinks.Purger); ok {
+			return p.Purge(s.ctx, sinks.Purge{Table: t.Name, UpTo: 1, Keep: keep})
+		}
+		return mirror("second")
+	})
+	s.rowsAre(t, expectAll(kept, added))
+}
+
+func (s *session) countIs(t sinks.Table, want int) {
+	s.do(func() error {
+		got, err := s.target.Count(t)
+		if err == nil && got != want {
+			err = fmt.Errorf("all versions of %s have %d rows, want %d", t.Name, got, want)
+		}
+		return err
+	})
+}
