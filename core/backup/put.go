@@ -44,6 +44,7 @@ func (f folder) Put(_ context.Context, name string, content *io.SectionReader) e
 
 // Put implements Putter with a single request, so that a killed process leaves no parts.
 func (b *bucket) Put(ctx context.Context, name string, content *io.SectionReader) error {
-	_, err := b.client.PutObject(ctx, b.bucket, b.key(name), content, content.Size(), minio.PutObjectOptions{DisableMultipart: true})
+	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true} // Object Lock requires a checksum
+	_, err := b.client.PutObject(ctx, b.bucket, b.key(name), content, content.Size(), options)
 	return said(err)
 }

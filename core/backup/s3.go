@@ -55,7 +55,8 @@ func (b *bucket) key(name string) string { return path.Join(b.prefix, name) }
 
 func (b *bucket) Create(ctx context.Context, name string, from io.Reader) error {
 	b.sweep(ctx)
-	_, err := b.client.PutObject(ctx, b.bucket, b.key(name), from, -1, minio.PutObjectOptions{PartSize: partBytes, ContentType: "application/zstd"})
+	options := minio.PutObjectOptions{PartSize: partBytes, ContentType: "application/zstd", SendContentMd5: true}
+	_, err := b.client.PutObject(ctx, b.bucket, b.key(name), from, -1, options)
 	return said(err)
 }
 
