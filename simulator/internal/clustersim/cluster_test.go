@@ -125,7 +125,8 @@ type agent struct {
 	*process
 	idleAfter time.Duration // 0 = very short
 	running   *edge.Agent
-	link      *local.Link // of a bus
+	link      *local.Link      // of a bus
+	clock     func() time.Time // of its gateway; nil = this machine's
 }
 
 func (s *sim) startAgents() {
@@ -136,6 +137,11 @@ func (s *sim) startAgents() {
 }
 
 func (s *sim) startAgent(a *agent) {
+	s.bootAgent(a)
+	s.awaitAgent(a)
+}
+
+func (s *sim) bootAgent(a *agent) {
 	cfg := config.Defaults[edge.Config]()
 	cfg.Agent, cfg.DataDir, cfg.HTTP, cfg.Core, cfg.MQTT.Brokers = a.name, a.dir, "", nil, nil
 	for _, n := range s.nodes {
@@ -149,13 +155,13 @@ func (s *sim) startAgent(a *agent) {
 	opt := edge.Options{Logger: slog.New(slog.NewTextHandler(a.log, nil)), Sources: source.Kinds{"listen http": inbox.Open}}
 	if a.link != nil { // a short outage gives a backlog of many batches
 		opt.Connect, cfg.LiveWindow, cfg.BatchReadings = a.link.Connect, 2*brisk, 1
-		cfg.Managed, cfg.ParkOnStop = true, true
+		cfg.Managed, cfg.ParkOnStop = true, a.clock == nil // parking in a depot would wait for a network
+		opt.Clock = a.clock
 	}
 	var err error
 	a.running, err = edge.New(cfg, opt)
 	s.must(err)
 	s.launch(a.process, a.running.Run)
-	s.awaitAgent(a)
 }
 
 // awaitAgent waits until an agent is connected, has the cluster's time and has delivered everything.

@@ -12,6 +12,7 @@ import (
 
 var fleetPipeline = strings.ReplaceAll(`
 CREATE STREAM door (time TIMESTAMP, device STRING, n BIGINT) OPTIONS (key 'device');
+CREATE STREAM ignition (time TIMESTAMP, device STRING, n BIGINT) OPTIONS (key 'device');
 CREATE STREAM gps (time TIMESTAMP, device STRING, n BIGINT) OPTIONS (key 'device');
 CREATE STREAMING TABLE fleet_windows AS SELECT window.start AS time, device, sum(n) AS n
   FROM STREAM door ~ GROUP BY window(time, '10 minutes'), device;

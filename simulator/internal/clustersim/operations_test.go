@@ -52,6 +52,7 @@ var operations = []operation{
 	{"restore in a tunnel", 1, trip((*sim).restoreInTunnel)},
 	{"frozen clock", 2, trip((*sim).frozenClock)},
 	{"workshop", 2, trip((*sim).workshop)},
+	{"depot start", 2, trip((*sim).depotStart)},
 	{"parking", 2, trip((*sim).parking)},
 	{"rollout", 2, trip((*sim).rollout)},
 }
