@@ -96,7 +96,7 @@ func (e *Engine) adaptBatch(in *StreamBatch) (accepted, bool) {
 	} else if r.Schema.Time >= 0 && rows.Cols[r.Schema.Time] != nil { // replay reads only the columns that a query needs
 		r.Newest = max(r.Newest, newestOf(rows.Cols[r.Schema.Time], sel, n))
 	}
-	b := stream.Batch{Rows: rows, Sel: sel, Origin: in.Origin, First: in.First}
+	b := stream.Batch{Rows: rows, Sel: sel, Origin: in.Origin, First: in.First, Parts: in.Parts}
 	if sel == nil && e.ranged {
 		b.MinTime, b.MaxTime, b.Ranged = e.minTime, e.maxTime, true
 	}
@@ -131,6 +131,9 @@ func (e *Engine) layout(r *relation, in *StreamBatch) (*column.Batch, []bool) {
 	var bad []bool
 	for i, f := range r.Schema.Fields {
 		j := a.src[i]
+		if j >= 0 && in.Rows.Cols[j] == nil && e.past { // no query of the branch reads it
+			continue
+		}
 		if j < 0 || in.Rows.Cols[j] == nil {
 			out.Cols[i] = a.null(i, f.Type, out.Len)
 			continue
@@ -382,10 +385,11 @@ func (e *Engine) checkSender(r *relation, in *StreamBatch, rows *column.Batch, b
 		return bad
 	}
 	for i := range rows.Len {
-		if bad != nil && bad[i] || r.Senders.May(in.Origin.Agent, rows, i) {
+		origin, _ := in.From(i)
+		if bad != nil && bad[i] || r.Senders.May(origin.Agent, rows, i) {
 			continue
 		}
-		bad = e.refuseOnce(bad, r, in, i, "agent", "the agent "+in.Origin.Agent+" may not send this reading: the stream takes those of agents '"+r.Senders.String()+"'")
+		bad = e.refuseOnce(bad, r, in, i, "agent", "the agent "+origin.Agent+" may not send this reading: the stream takes those of agents '"+r.Senders.String()+"'")
 	}
 	return bad
 }

@@ -41,7 +41,7 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 			continue
 		}
 		if a, ok := e.adaptBatch(&in.Batches[i]); ok {
-			e.skipOlder(&a.b)
+			e.narrow(&a.b, in.Reordered)
 			e.batches = append(e.batches, a)
 		}
 	}
@@ -53,6 +53,7 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 				return nil, err
 			}
 			e.purgeResults(r)
+			e.useStored(r, in)
 		}
 	}
 	if err := e.alerts.run(); err != nil {

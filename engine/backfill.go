@@ -56,10 +56,16 @@ type Horizon func(stream, timeColumn string) (newest int64, truncated bool)
 // Backfill works out what history can replace of a table, as the table is after the plan. together are all tables
 // that are recomputed with it.
 func (p *Plan) Backfill(table string, together []string, horizon Horizon) Backfill {
+	return p.BackfillOver(table, together, horizon, nil)
+}
+
+// BackfillOver is Backfill when the stored rows of some tables are available, each from an event time on (0 = all).
+func (p *Plan) BackfillOver(table string, together []string, horizon Horizon, stored map[string]int64) Backfill {
 	p.e.mu.Lock()
 	defer p.e.mu.Unlock()
 	is, was, now := p.next.find(table), p.was.find(table), p.e.now()
 	analysis := coverageAnalysis{recomputed: together, horizon: horizon, now: now, floor: coverage.Complete}
+	analysis.stored = stored
 	b := Backfill{Table: is.Name}
 	rows := analysis.of(p.next, is)
 	if was != nil && was.Kind == ddl.KindStreaming {
@@ -97,6 +103,7 @@ type coverageAnalysis struct {
 	horizon    Horizon
 	now        int64
 	floor      int64 // no stream counts as covered before it
+	stored     map[string]int64
 }
 
 func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
@@ -112,6 +119,12 @@ func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
 			return coverage.Source(r.Schema, max(newest+1, a.floor))
 		}
 		return coverage.Source(r.Schema, a.floor)
+	}
+	if from, ok := a.stored[r.Name]; ok {
+		whole := *a
+		whole.stored = nil
+		whole.horizon = func(string, string) (int64, bool) { return from - 1, from != 0 }
+		return whole.of(c, r)
 	}
 	_, isView := r.Query.Root.(*plan.Recompute)
 	rows := coverage.Of(r.Query.Root, a.now, func(s *plan.Scan) coverage.Rows {

@@ -9,7 +9,6 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/lists"
-	"signalbox/engine/stream"
 )
 
 // BranchOptions say what a branch runs.
@@ -20,6 +19,12 @@ type BranchOptions struct {
 	// Since returns the event time up to which a table lacks readings, see Backfill; nil = none does.
 	Since   func(table string) int64
 	Evicted func(string, *column.Batch, []RowID, []uint32) // see Options.Evicted
+
+	To     int64   // readings from this event time on do not count; 0 = all do
+	Groups Groups  // of the stream: other readings do not count
+	Sorted *Period // these readings count only in an Input that is Reordered; nil = none
+	// Stored are tables whose rows outside the replaced range come with Input.Stored.
+	Stored []Backfill
 }
 
 // Branch makes a branch whose tables all lack the readings up to since.
@@ -41,7 +46,7 @@ func (p *Plan) NewBranch(o BranchOptions) (*Engine, error) {
 	opt := p.e.opt
 	opt.Level, opt.System, opt.Past, opt.Readings, opt.Evicted = p.e.level, nil, nil, nil, o.Evicted
 	b := New(opt)
-	b.past, b.from = true, o.From
+	b.past, b.branch = true, o
 	rules := slices.DeleteFunc(slices.Clone(cat.Rules), func(r *ddl.Rule) bool { return !slices.Contains(names, r.ID()) })
 	wanted := cat.below(names, rules)
 	for _, r := range cat.list {
@@ -195,25 +200,4 @@ func (e *Engine) Exhausted() error {
 		}
 	}
 	return nil
-}
-
-// skipOlder leaves out the readings before BranchOptions.From. The others keep their positions, and so their row ids.
-func (e *Engine) skipOlder(b *stream.Batch) {
-	t := b.Rows.Schema.Time
-	if e.from == 0 || t < 0 {
-		return
-	}
-	sel, all := []int32{}, b.Count()
-	for i := range int32(all) {
-		if b.Sel != nil {
-			i = b.Sel[i]
-		}
-		if b.Rows.Cols[t].I64[i] >= e.from {
-			sel = append(sel, i)
-		}
-	}
-	if len(sel) < all {
-		b.Sel, b.Ranged = sel, false
-		e.counters.Received -= uint64(all - len(sel))
-	}
 }

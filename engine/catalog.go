@@ -37,6 +37,8 @@ type relation struct {
 	refreshed bool     // see Plan.Refreshed
 	bound     *catalog // see Engine.bind
 	quota
+
+	provenance provenance
 }
 
 // catalog is what is declared, and what runs of it in the same order. It never changes: a change of the declarations makes a new one.

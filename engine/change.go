@@ -22,6 +22,8 @@ type Plan struct {
 	pipes []rulePipe
 	rows  []tableRows
 	moves []move
+
+	resumed bool // see Resume
 }
 
 // tableRows are the new rows of a static table.
@@ -173,6 +175,7 @@ func (p *Plan) Commit() error {
 	if !p.Empty() {
 		e.version++
 	}
+	p.noteEdits()
 	e.cat = p.next
 	for _, rule := range changed {
 		if err := e.alerts.changed(rule); err != nil {

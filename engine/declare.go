@@ -25,6 +25,7 @@ func (e *Engine) begin(c *catalog, d, replaces *ddl.Relation) (err error) {
 		}
 		if old != nil {
 			r.lateRows, r.refreshed = old.lateRows, old.refreshed
+			r.provenance = old.provenance
 		}
 		err = e.start(c, r, old)
 	case r.Kind == ddl.KindStatic && old != nil:

@@ -33,6 +33,8 @@ type StreamBatch struct {
 	First    int   // position of the first row in its BatchID: two frames of one stream in a batch must not share row ids
 	Received int64 // ns since the epoch when the first durable hop received it; 0 = unknown: no time is later than that
 	Replayed bool  // backlog: history, never fires or resolves an alert "now"
+
+	Parts []Part // of a batch that history has merged for a branch; Origin is then that of the first
 }
 
 // imported reports a batch that signalbox import brought.
@@ -65,6 +67,7 @@ type Input struct {
 	Frontiers []Frontier  // a later one replaces an earlier one of its agent and stream
 	End       bool        // bounded input is over: every window closes
 	Reordered bool        // it is from a replay in event-time order; no other counts imported readings
+	Stored    *Changes    // see BranchOptions.Stored
 }
 
 // RowID identifies a result row for ever: equal for every node and every replay.
@@ -130,8 +133,8 @@ type Engine struct {
 	tick     int64
 	clock    int64 // of the entry at hand, see Input; 0 = none was given
 	ended    bool
-	past     bool   // it is a branch, see Plan.NewBranch
-	from     int64  // see BranchOptions
+	past     bool // it is a branch, see Plan.NewBranch
+	branch   BranchOptions
 	purging  *purge // for the next entry
 	out      Output
 	alerts   *alerting

@@ -67,6 +67,9 @@ const (
 	FeatureRestoreAsOutage Feature = 4
 	// FeatureAgentFacts records when each agent's certificate expires, and how many of its times are estimates.
 	FeatureAgentFacts Feature = 4
+	// FeatureRecomputeJobs gives jobs phases from the start of computing, limits them to what they affect, and adds
+	// tombstones with a time range. Tables record since when their queries apply.
+	FeatureRecomputeJobs Feature = 4
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -17,6 +17,9 @@ func (e *Engine) merge() {
 	if e.level == FirstLevel || len(e.batches) < 2 {
 		return
 	}
+	if e.past && slices.ContainsFunc(e.batches, func(x accepted) bool { return x.b.Parts != nil }) {
+		return // history has merged them, in memory of its own
+	}
 	all := e.batches
 	e.batches = e.batches[:0]
 	for _, x := range all {

@@ -7,38 +7,11 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/internal/key"
 	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
 	"signalbox/engine/text"
 )
-
-// Selector identifies the rows of one device in a stream or table, or its alerts in a rule.
-type Selector struct {
-	Name string            // of the relation, or GROUP/RULE
-	Key  map[string]string // values as text, by column or label
-}
-
-// Matching returns the selected rows of a batch.
-func (s Selector) Matching(b *column.Batch) []int32 {
-	columns, values := s.resolve(b.Schema)
-	return lineage.Matching(b, columns, values)
-}
-
-// resolve returns the key in the order of its names, or nothing if the schema lacks a column.
-func (s Selector) resolve(schema *column.Schema) (columns []int, values []string) {
-	var names []string
-	for name := range s.Key { // unordered: sorted below
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		columns, values = append(columns, ddl.Ordinal(schema, name)), append(values, s.Key[name])
-	}
-	if slices.Contains(columns, -1) {
-		return nil, nil
-	}
-	return columns, values
-}
 
 // Footprint is where a device has left data.
 type Footprint struct {
@@ -171,7 +144,7 @@ func (e *Engine) Purge(device Selector) {
 
 func (p *purge) deletions(r *relation) Changes {
 	all := r.resultRows()
-	return all.Pick(lineage.Matching(all.Rows, p.relations[r].Key(), p.Values)).asDeletions()
+	return all.Pick(key.Match(all.Rows, p.relations[r].Key(), p.Values)).asDeletions()
 }
 
 // purgeResults deletes the result rows of a device that the table's operators have not retracted themselves.
@@ -213,23 +186,41 @@ func (p *purge) mentioned(e *Engine) func(ringRow) bool {
 		x := &row.x
 		r := e.cat.find(x.Stream)
 		if decoded := x.Topic == "" && strings.HasPrefix(x.Row, "{"); decoded && r != nil {
-			return hasFields(x.Row, p.keyIn(r))
+			return hasFields(x.Row, p.keyIn(r), FeatureRecomputeJobs.At(e.level))
 		}
 		lacks := func(word *regexp.Regexp) bool { return !word.MatchString(x.Topic + " " + x.Row) }
 		return (x.Stream == "" || p.relations[r].Reads()) && !slices.ContainsFunc(words, lacks)
 	}
 }
 
-// hasFields reports whether a row, as text.RowJSON writes it, has these values.
-func hasFields(row string, key map[string]string) bool {
+// hasFields reports whether a row, as text.RowJSON writes it, has these values. With asSent they may have the types
+// in which a device sent them.
+func hasFields(row string, values map[string]string, asSent bool) bool {
 	row = strings.TrimSuffix(row, "}") + ","
-	for name, value := range key { // unordered: all have to be there
-		field, quoted := string(text.AppendString(nil, name))+":", string(text.AppendString(nil, value))
-		if !strings.Contains(row, field+quoted+",") && !strings.Contains(row, field+value+",") {
+	for name, value := range values { // unordered: all have to be there
+		field := string(text.AppendString(nil, name)) + ":"
+		forms := []string{string(text.AppendString(nil, value)), value}
+		if asSent {
+			forms = append(forms, key.Sent(value, column.Double), key.Sent(value, column.BigInt))
+		}
+		if !slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(row, field+form+",") }) {
 			return false
 		}
 	}
-	return len(key) > 0
+	return len(values) > 0
+}
+
+// PurgeRefused deletes the late and rejected readings of a period. Without a key it deletes those of all devices.
+// Plans made before become outdated.
+func (e *Engine) PurgeRefused(device Selector, period Period) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.version++
+	selected := func(row ringRow) bool { return len(device.Key) == 0 && strings.EqualFold(row.x.Stream, device.Name) }
+	if p := e.trace(device); p != nil {
+		selected = p.mentioned(e)
+	}
+	e.deleteRefused(func(row ringRow) bool { return row.x.Time != 0 && period.Holds(row.x.Time) && selected(row) })
 }
 
 func (e *Engine) deleteRefused(gone func(ringRow) bool) {

@@ -115,20 +115,13 @@ func (e *Engine) Rewrite(c Changes) {
 	}))
 }
 
-// Accepted calls use for each reading of a batch that its stream takes, with the declared columns and the time that
-// counts. It is for a branch that runs no entries.
+// Accepted calls use for each reading of a batch that its stream takes.
+//
+// Deprecated: use Accept.
 func (e *Engine) Accepted(in *StreamBatch, use func(rows *column.Batch, row int)) {
-	e.out.Rejected = e.out.Rejected[:0]
-	a, ok := e.adaptBatch(in)
-	if !ok {
-		return
-	}
-	e.skipOlder(&a.b)
-	for row := range a.b.Count() {
-		if a.b.Sel != nil {
-			row = int(a.b.Sel[row])
-		}
-		use(a.b.Rows, row)
+	rows, accepted := e.Accept(in)
+	for _, row := range accepted {
+		use(rows, int(row))
 	}
 }
 
@@ -154,18 +147,14 @@ func (e *Engine) noteMissed(r *relation, late []stream.Refused) {
 	}
 }
 
-// Refreshed takes a range (as in Plan.Refresh) out of what a table has missed.
+// Refreshed takes a range (as in Plan.Refresh) out of what a table has missed. It serves log entries of feature
+// level 3; later ones use Repaired.
 func (e *Engine) Refreshed(table string, from, to int64) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	r := e.cat.find(table)
-	if r == nil {
-		return
-	}
-	if r.refreshed = true; to == 0 {
-		to = math.MaxInt64
-	}
-	switch m := &r.lateRows; {
+	e.Repaired(Repair{Table: table, Range: Period{from, to}, Missed: math.MaxUint64})
+}
+
+func (m *Missed) remove(p Period) {
+	switch from, to := p.From, p.End(); {
 	case from <= m.From && to > m.To:
 		*m = Missed{}
 	case from <= m.From:

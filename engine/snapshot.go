@@ -364,6 +364,9 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		if FeatureRevisedReaders.At(level) {
 			f.Pass(&r.WasAppendOnly)
 		}
+		if FeatureRecomputeJobs.At(level) {
+			r.provenance.fields(f)
+		}
 		r.quota.fields(f)
 	}
 }
@@ -423,6 +426,7 @@ func (e *Engine) decodeRelation(d *codec.Reader) error {
 		r.Rows = d.Rows(r.Schema)
 	case ddl.KindStreaming:
 		r.lateRows, r.refreshed = x.lateRows, x.refreshed
+		r.provenance = x.provenance
 		r.pipe.Load(d)
 		r.results.before = x.results.before
 		decodeResults(d, r.results)

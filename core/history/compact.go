@@ -90,7 +90,7 @@ func (s *Store) moveInto(to, old *segment, v *View, fill func(*segment) error) e
 	tail := &segment{file: to.file, size: to.size}
 	err := fill(tail)
 	if err == nil {
-		err = to.file.Sync()
+		err = s.fsync(to.file)
 	}
 	s.disk.Lock()
 	defer s.disk.Unlock()

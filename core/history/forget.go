@@ -10,8 +10,9 @@ import (
 	"strings"
 
 	"signalbox/engine"
+	"signalbox/engine/batch"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/ddl"
 	"signalbox/raftstore/atomicfile"
 )
 
@@ -20,6 +21,47 @@ type Forgotten struct {
 	Stream string            `json:"stream"`
 	Key    map[string]string `json:"key"`
 	UpTo   uint64            `json:"up_to"`
+
+	// A range of event time in the column Time, as in engine.Period. With a range, Key may be empty.
+	Time string `json:"time,omitempty"`
+	From int64  `json:"from,omitempty"`
+	To   int64  `json:"to,omitempty"`
+}
+
+func (f Forgotten) ranged() bool { return f.From != 0 || f.To != 0 }
+
+func (f Forgotten) period() engine.Period { return engine.Period{From: f.From, To: f.To} }
+
+// Matching returns the rows of a stored batch that have the key and lie in the range.
+func (f Forgotten) Matching(b *engine.StreamBatch) []int32 {
+	rows := engine.Selector{Key: f.Key}.Matching(b.Rows)
+	if !f.ranged() {
+		return rows
+	}
+	if len(f.Key) == 0 {
+		rows = batch.AppendOrdinals(nil, b.Rows.Len)
+	}
+	return slices.DeleteFunc(rows, func(row int32) bool {
+		t, ok := EventTime(b, f.Time, int(row))
+		return !ok || !f.period().Holds(t)
+	})
+}
+
+// EventTime returns the time (µs) at which a stored reading counts in a stream with this time column.
+func EventTime(b *engine.StreamBatch, timeColumn string, row int) (t int64, ok bool) {
+	at := ddl.Ordinal(b.Rows.Schema, timeColumn)
+	if at < 0 {
+		at = b.Rows.Schema.Time
+	}
+	if at < 0 {
+		return 0, false
+	}
+	c := b.Rows.Cols[at]
+	d, ok := ddl.Widen(c.Type, column.Of(column.Timestamp), c.Datum(row))
+	if received := column.FloorMicros(b.Received); b.Received != 0 && d.I > latestEvent(received) {
+		d.I = received
+	}
+	return d.I, ok && !d.Null
 }
 
 // forgottenFile remembers them: a file that comes from another node, or from a backup, may still have their readings.
@@ -36,7 +78,7 @@ func (s *Store) readForgotten() {
 		s.notice("%s is damaged and will be rebuilt from the replicated state: %v", s.path(forgottenFile), err)
 		s.unlink(s.path(forgottenFile))
 	}
-	s.forgotten = slices.DeleteFunc(s.forgotten, func(f Forgotten) bool { return len(f.Key) == 0 }) // it would match all
+	s.forgotten = slices.DeleteFunc(s.forgotten, func(f Forgotten) bool { return len(f.Key) == 0 && !f.ranged() })
 }
 
 func (s *Store) writeForgotten() error {
@@ -51,7 +93,10 @@ func (s *Store) writeForgotten() error {
 func (s *Store) Forget(f Forgotten) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if slices.ContainsFunc(s.forgotten, func(o Forgotten) bool { return o.Stream == f.Stream && o.UpTo >= f.UpTo && maps.Equal(o.Key, f.Key) }) {
+	same := func(o Forgotten) bool {
+		return o.Stream == f.Stream && maps.Equal(o.Key, f.Key) && o.period() == f.period()
+	}
+	if slices.ContainsFunc(s.forgotten, func(o Forgotten) bool { return same(o) && o.UpTo >= f.UpTo }) {
 		return nil // the log is applied again
 	}
 	s.forgotten = append(slices.Clip(s.forgotten), f)
@@ -59,40 +104,29 @@ func (s *Store) Forget(f Forgotten) error {
 	return s.writeForgotten()
 }
 
-// keep lists the rows that are not forgotten, nil = all.
-func keep(list []Forgotten, index uint64, b *column.Batch) (rows []int32) {
-	var gone []bool // by row
+// matches marks the rows of an entry's batch that are forgotten; nil = none are.
+func matches(list []Forgotten, index uint64, b *engine.StreamBatch) (gone []bool) {
 	for _, f := range list {
-		if index > f.UpTo || !strings.EqualFold(f.Stream, b.Schema.Name) {
+		if index > f.UpTo || !strings.EqualFold(f.Stream, b.Rows.Schema.Name) {
 			continue
 		}
-		var cols []*column.Column
-		var values []string
-		for name, value := range f.Key { // unordered: all have to be equal
-			if i := slices.IndexFunc(b.Schema.Fields, func(x column.Field) bool { return strings.EqualFold(x.Name, name) }); i >= 0 && b.Cols[i] != nil {
-				cols, values = append(cols, b.Cols[i]), append(values, value)
+		for _, row := range f.Matching(b) {
+			if gone == nil {
+				gone = make([]bool, b.Rows.Len)
 			}
-		}
-		if len(cols) < len(f.Key) {
-			continue
-		}
-		for i := range b.Len {
-			all := true
-			for j, c := range cols {
-				all = all && !c.IsNull(i) && text.Of(c.Type, c.Datum(i)) == values[j]
-			}
-			if all && gone == nil {
-				gone = make([]bool, b.Len)
-			}
-			if all {
-				gone[i] = true
-			}
+			gone[row] = true
 		}
 	}
+	return gone
+}
+
+// keep lists the rows that are not forgotten, nil = all.
+func keep(list []Forgotten, index uint64, b *engine.StreamBatch) (rows []int32) {
+	gone := matches(list, index, b)
 	if gone == nil {
 		return nil
 	}
-	rows = make([]int32, 0, b.Len)
+	rows = make([]int32, 0, len(gone))
 	for i, x := range gone {
 		if !x {
 			rows = append(rows, int32(i))
@@ -104,7 +138,8 @@ func keep(list []Forgotten, index uint64, b *column.Batch) (rows []int32) {
 // concerning lists the tombstones that may match readings of a block.
 func concerning(list []Forgotten, h *head) (out []Forgotten) {
 	for _, f := range list {
-		if h.first <= f.UpTo && h.has(f.Stream) {
+		ask := Ask{Streams: []string{f.Stream}, Time: f.Time, From: f.period().Start(), To: f.period().End() - 1}
+		if h.first <= f.UpTo && ask.wants(h) {
 			out = append(out, f)
 		}
 	}
@@ -123,8 +158,8 @@ func (v *View) tombstones(x *blockRef) []Forgotten {
 // withKeys also asks for the columns that say whose a reading is.
 func (a Ask) withKeys(list []Forgotten) *Ask {
 	for _, f := range list {
-		for name := range f.Key { // unordered: it is a set
-			if a.Columns != nil && !slices.Contains(a.Columns, name) {
+		for _, name := range append(slices.Collect(maps.Keys(f.Key)), f.Time) { // unordered: it is a set
+			if a.Columns != nil && name != "" && !slices.Contains(a.Columns, name) {
 				a.Columns = append(slices.Clip(a.Columns), name)
 			}
 		}

@@ -39,10 +39,14 @@ func (b *block) addFrontiers(in *engine.Input) {
 // appendFrontiers appends those of an entry, which begin at a mark.
 func (b *block) appendFrontiers(to []engine.Frontier, e *entryMark, first int) []engine.Frontier {
 	for _, m := range b.frontiers.marks[first : first+e.frontiers] {
-		to = append(to, engine.Frontier{Stream: b.frontiers.streams[m.stream], Agent: b.origins[m.origin].Agent,
-			Low: (e.time/1000 - m.age) * 1000, Pending: m.pending})
+		to = append(to, b.frontier(e, m))
 	}
 	return to
+}
+
+func (b *block) frontier(e *entryMark, m frontierMark) engine.Frontier {
+	return engine.Frontier{Stream: b.frontiers.streams[m.stream], Agent: b.origins[m.origin].Agent,
+		Low: (e.time/1000 - m.age) * 1000, Pending: m.pending}
 }
 
 // guessOrigins calls each for every frontier with the origin that it probably has: frontiers mostly come with

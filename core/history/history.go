@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -44,6 +45,9 @@ type Store struct {
 	firstAdd  sync.Once
 	holeFound chan struct{}
 	done      chan struct{}
+
+	blocksRead atomic.Uint64
+	fsync      func(*os.File) error // tests observe it
 
 	rewriting sync.Mutex // one rewrite of files at a time
 
@@ -89,6 +93,7 @@ func Open(opt Options) (*Store, error) {
 		return nil, fmt.Errorf("history: %w", err)
 	}
 	s := &Store{opt: opt, done: make(chan struct{}), holeFound: make(chan struct{}, 1), append: (*segment).append}
+	s.fsync = (*os.File).Sync
 	s.changed.L = &s.mu
 	s.Retain(nil)
 	if err := s.load(); err != nil {

@@ -29,6 +29,8 @@ type Ask struct {
 	Backwards bool
 	// Needed is asked before a part is read whose newest reading is of this time, µs. nil = all are.
 	Needed func(newest int64) bool
+	// Skip leaves a block out of Entries and Merged, by its Block.UpTo; may be nil.
+	Skip func(upTo uint64) bool
 }
 
 // wants reports whether a block can have something of the answer.
@@ -112,18 +114,8 @@ func (r *reader) backwards(wanted Gap, use func(*engine.StreamBatch) error) erro
 
 // Entries gives what the engine was given, entry by entry. An input is valid until use returns.
 func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
-	if a.Tables != nil {
-		if err := v.tables(a.After, a.Tables); err != nil {
-			return err
-		}
-	}
-	a.Time = "" // no entry is skipped, so every hole counts
-	carried := v.absentTables()
-	err := v.each(&a, func(x *blockRef, after uint64) error {
+	return v.replay(a, func(a Ask, x *blockRef, after uint64) error {
 		r, err := v.reader(&a, x)
-		if err == nil {
-			carried, err = giveTables(carried, Gap{after, x.head.after}, a.Tables)
-		}
 		if err != nil {
 			return err
 		}
@@ -149,7 +141,7 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 					return err
 				}
 				if batch++; x != nil {
-					in.Batches = appendSurvivors(in.Batches, x, keep(r.forgotten, r.index, x.Rows))
+					in.Batches = appendSurvivors(in.Batches, x, keep(r.forgotten, r.index, x))
 				}
 			}
 			if e.index > after {
@@ -159,6 +151,26 @@ func (v *View) Entries(a Ask, use func(*engine.Input) error) error {
 			}
 		}
 		return nil
+	})
+}
+
+// replay visits the blocks in log order, and passes on the versions of static tables that lie before or between them.
+func (v *View) replay(a Ask, visit func(a Ask, x *blockRef, after uint64) error) error {
+	if a.Tables != nil {
+		if err := v.tables(a.After, a.Tables); err != nil {
+			return err
+		}
+	}
+	a.Time = "" // every hole counts
+	carried := v.absentTables()
+	err := v.each(&a, func(x *blockRef, after uint64) (err error) {
+		if carried, err = giveTables(carried, Gap{after, x.head.after}, a.Tables); err != nil {
+			return err
+		}
+		if a.Skip != nil && a.Skip(min(x.head.last, a.entries().UpTo)) {
+			return nil
+		}
+		return visit(a, x, after)
 	})
 	if errors.Is(err, errEnough) {
 		return nil
@@ -221,7 +233,7 @@ func (r *reader) take(m *batchMark, wanted bool, use func(*engine.StreamBatch) e
 	if err != nil || x == nil || !wanted {
 		return err
 	}
-	left := keep(r.forgotten, r.index, x.Rows)
+	left := keep(r.forgotten, r.index, x)
 	if left == nil {
 		return use(x)
 	}

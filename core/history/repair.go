@@ -114,7 +114,7 @@ func (f *filler) install() error {
 	if f.out = nil; seg == nil {
 		return nil
 	}
-	if err := seg.file.Sync(); err != nil || len(seg.blocks) == 0 {
+	if err := s.fsync(seg.file); err != nil || len(seg.blocks) == 0 {
 		seg.discard()
 		return err
 	}

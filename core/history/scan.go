@@ -89,7 +89,7 @@ func (s *scan) block(x *blockRef, after uint64) error {
 	if err != nil {
 		return err
 	}
-	if left := keep(s.forgotten, x.head.last, rows); left != nil {
+	if left := keep(s.forgotten, x.head.last, &engine.StreamBatch{Rows: rows}); left != nil {
 		rows = rows.Pick(left)
 	}
 	s.Stats.Rows += rows.Len
@@ -167,6 +167,7 @@ func (s *scan) stored(l *layout, declared int) int {
 // batchOf returns a batch without columns, and which of them it needs.
 func (s *scan) batchOf(l *layout) (b *column.Batch, columns []int) {
 	timed := slices.ContainsFunc(s.Columns, func(name string) bool { return strings.EqualFold(name, s.Time) })
+	timed = timed || slices.ContainsFunc(s.forgotten, Forgotten.ranged)
 	for i, f := range l.schema.Fields {
 		if s.ask.column(f) || timed && i == l.schema.Time {
 			columns = append(columns, i)

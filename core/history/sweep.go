@@ -129,7 +129,7 @@ func (s *Store) rewrite(seg *segment, v *View, fill func(*segment) error) error 
 
 // replace puts a new file in the place of an old one, unless retention has dropped that meanwhile.
 func (s *Store) replace(old, with *segment) error {
-	err := with.file.Sync()
+	err := s.fsync(with.file)
 	s.disk.Lock()
 	defer s.disk.Unlock()
 	at := slices.Index(s.segments, old)

@@ -24,8 +24,28 @@ func (t *Tail) Add(in *engine.Input, frames [][]byte) {
 	}
 }
 
-// Bytes is about what it takes.
+// Bytes is about the memory that it takes, without that of strings. DecodeTail does not change it.
 func (t *Tail) Bytes() (n int) {
+	if t.open != nil {
+		n = t.open.footprint()
+	}
+	for _, b := range t.full {
+		n += b.footprint()
+	}
+	return n
+}
+
+func (b *block) footprint() int {
+	const perMark, perValue = 40, 8
+	n := len(b.frames) + perMark*(len(b.entries)+len(b.batches)+len(b.certified)+len(b.frontiers.marks))
+	for _, g := range b.groups {
+		n += perValue * g.rows.Len * len(g.rows.Cols)
+	}
+	return n
+}
+
+// DiskBytes estimates its size on disk. Feature levels 2 and 3 limit a tail by it.
+func (t *Tail) DiskBytes() (n int) {
 	if t.open != nil {
 		n = t.open.bytes
 	}

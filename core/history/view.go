@@ -123,6 +123,9 @@ func (v *View) read(x *blockRef) (encoded, error) {
 }
 
 func (v *View) block(x *blockRef, a *Ask) (*block, error) {
+	if v.store != nil {
+		v.store.blocksRead.Add(1)
+	}
 	if x.memory != nil {
 		return x.memory, nil
 	}

@@ -92,7 +92,7 @@ func (s *Store) syncActive() {
 	if s.active == nil {
 		return
 	}
-	if err := s.active.file.Sync(); err != nil {
+	if err := s.fsync(s.active.file); err != nil {
 		s.notice("%v", err)
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/internal/key"
 )
 
 // SetTTL makes keys live for another time of event time, also when they lived for ever, or do from now on. Keys whose
@@ -97,26 +97,28 @@ func keyedStateOf(op operator) (keyedState, bool) {
 }
 
 // having lists the groups whose keys have these values, as text, by name.
-func (o keyedState) having(key map[string]string) (out []int32) {
+func (o keyedState) having(device map[string]string) (out []int32) {
 	var live []int32
 	for g := range int32(o.table.Len()) {
 		if o.table.Alive(g) {
 			live = append(live, g)
 		}
 	}
-	columns := column.NewBatch(&column.Schema{Fields: o.fields}, 0).Cols
-	o.table.AppendKeys(live, columns)
-	for row, g := range live {
-		same := 0
-		for name, value := range key { // unordered: they are counted
-			at := slices.IndexFunc(o.fields, func(f column.Field) bool { return strings.EqualFold(f.Name, name) })
-			if at >= 0 && !columns[at].IsNull(row) && text.Of(columns[at].Type, columns[at].Datum(row)) == value {
-				same++
-			}
+	keys := column.NewBatch(&column.Schema{Fields: o.fields}, 0)
+	o.table.AppendKeys(live, keys.Cols)
+	keys.Len = len(live)
+	var columns []int
+	var values []string
+	for name, value := range device { // unordered: all have to match
+		at := slices.IndexFunc(o.fields, func(f column.Field) bool { return strings.EqualFold(f.Name, name) })
+		if at < 0 {
+			return nil
 		}
-		if same == len(key) {
-			out = append(out, g)
-		}
+		columns = append(columns, at)
+		values = append(values, value)
+	}
+	for _, row := range key.Match(keys, columns, values) {
+		out = append(out, live[row])
 	}
 	return out
 }

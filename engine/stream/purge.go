@@ -8,6 +8,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/deadline"
 	"signalbox/engine/expr"
+	"signalbox/engine/internal/key"
 	"signalbox/engine/internal/lineage"
 	"signalbox/engine/lists"
 	"signalbox/engine/plan"
@@ -88,7 +89,7 @@ func (k *keys) ofDevice(d *lineage.Device, input plan.Node) []int32 {
 		b.Cols = append(b.Cols, column.New(e.Type(), len(live)))
 	}
 	k.table.AppendKeys(live, b.Cols)
-	groups := lineage.Matching(b, columns, d.Values)
+	groups := key.Match(b, columns, d.Values)
 	for i, row := range groups {
 		groups[i] = live[row]
 	}
@@ -97,7 +98,7 @@ func (k *keys) ofDevice(d *lineage.Device, input plan.Node) []int32 {
 
 // ofDevice returns the slots of a device's rows. of is the operator that produced the rows.
 func (s *rowStore) ofDevice(d *lineage.Device, of plan.Node) []int32 {
-	slots := lineage.Matching(s.rows, d.In(of).Key(), d.Values)
+	slots := key.Match(s.rows, d.In(of).Key(), d.Values)
 	return slices.DeleteFunc(slots, func(slot int32) bool { return !s.alive[slot] })
 }
 
@@ -131,7 +132,7 @@ func (g *progress) purge(d *lineage.Device) {
 		exprs := lists.Map(g.device, func(i int) expr.Expr { return in.keys[i] })
 		columns := d.In(in.node).Select(exprs).Key()
 		for i, x := range g.senders.devices {
-			if len(x.agents) > 0 && lineage.Matching(x.row(exprs), columns, d.Values) != nil {
+			if len(x.agents) > 0 && key.Match(x.row(exprs), columns, d.Values) != nil {
 				g.senders.drop(int32(i), everyAgent)
 			}
 		}

@@ -30,6 +30,7 @@ type Rows struct {
 	Cumulative bool  // all of them do, as with an all-time total or a running sum
 	Reach      int64 // a reading may change rows that begin this many µs before or after it
 	Current    bool  // the rows are a current state, not a record of time that has passed
+	Assumed    bool  // the query takes another column for event time than its stream does
 
 	clocks []clock // by column
 }
@@ -59,6 +60,7 @@ func Of(n plan.Node, now int64, scan func(*plan.Scan) Rows) Rows {
 		in := Of(input, now, scan)
 		r.Start, r.Reach, r.Cumulative = max(r.Start, in.Start), max(r.Reach, in.Reach), r.Cumulative || in.Cumulative
 		r.Partial, r.Current = r.Partial || in.Partial, r.Current || in.Current
+		r.Assumed = r.Assumed || in.Assumed
 		switch _, union := n.(*plan.Union); {
 		case union && i > 0:
 			r.intersect(in.clocks)
@@ -94,6 +96,7 @@ func (r *Rows) through(n plan.Node, now int64) {
 			r.clocks = append(r.clocks, r.clockOf(n.Expr))
 		}
 		if r.clocks[n.Time].value == nil { // the query declares this column to be event time
+			r.Assumed = true
 			r.clocks[n.Time].value = func(t int64) int64 { return t }
 		}
 	case *plan.Filter:

@@ -1,0 +1,361 @@
+package history
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/engine"
+	"signalbox/engine/column"
+)
+
+// strideRows is how many readings end a run of combined entries.
+const strideRows = 8 << 10
+
+// Stride says how Merged combines entries. One Stride serves a whole replay.
+type Stride struct {
+	// Combine passes many entries as one, with their last watermarks and frontiers. A reading that is more than
+	// Lateness (µs) behind the watermark still meets the watermark that it met on arrival.
+	Combine  bool
+	Lateness int64
+	// SkipImported leaves out imported readings.
+	SkipImported bool
+
+	streams []*strideStream
+}
+
+type strideStream struct {
+	name      string
+	certified bool
+	watermark int64 // no query has a later one
+	open      *mergedRun
+}
+
+func (s *Stride) stream(name string) *strideStream {
+	for _, x := range s.streams {
+		if x.name == name || strings.EqualFold(x.name, name) {
+			return x
+		}
+	}
+	s.streams = append(s.streams, &strideStream{name: name})
+	return s.streams[len(s.streams)-1]
+}
+
+// Merged is Entries with the small batches of a stream merged into one, in log order. See engine.StreamBatch.Parts.
+func (v *View) Merged(a Ask, s *Stride, use func(*engine.Input) error) error {
+	m := &merger{stride: s, use: use}
+	return v.replay(a, func(a Ask, x *blockRef, after uint64) (err error) {
+		mayBeLate := func(span Span) bool { return a.stream(span.Stream) && span.Min < x.head.to-s.Lateness }
+		if s.Combine && s.SkipImported && slices.ContainsFunc(x.head.streams, mayBeLate) {
+			a.Columns = nil // $late shows whole readings
+		}
+		if m.reader, err = v.reader(&a, x); err != nil {
+			return err
+		}
+		if err := m.unite(); err != nil {
+			return err
+		}
+		return m.walk(Gap{after, a.entries().UpTo})
+	})
+}
+
+// merger passes on the entries of one block after another.
+type merger struct {
+	*reader
+	stride *Stride
+	use    func(*engine.Input) error
+
+	groups []mergedGroup
+	in     engine.Input
+	runs   []*mergedRun // of in, with spare ones behind them
+	count  int          // readings in it
+	latest []int32      // by stream and origin: the place of its frontier in in, plus 1
+}
+
+// mergedGroup is a group of the block, and its place in a union.
+type mergedGroup struct {
+	*source   // nil if nobody asks for it
+	stream    *strideStream
+	united    *column.Batch
+	times     []int64
+	forgotten []bool // rows that a tombstone may match; nil = none
+}
+
+// mergedRun is consecutive rows of a union, which become a batch of the next input.
+type mergedRun struct {
+	batch    int
+	united   *column.Batch
+	from, to int
+	parts    []engine.Part
+	rows     part
+}
+
+func (m *merger) unite() error {
+	var list unions
+	m.groups = make([]mergedGroup, len(m.block.groups))
+	for i, g := range m.block.groups {
+		if !m.ask.stream(g.stream()) {
+			continue
+		}
+		if err := g.load(&m.decode, m.ask.Columns); err != nil {
+			return err
+		}
+		m.groups[i] = mergedGroup{source: list.add(g.rows), stream: m.stride.stream(g.stream()),
+			forgotten: matches(m.forgotten, 0, &engine.StreamBatch{Rows: g.rows})}
+		if t := g.rows.Schema.Time; t >= 0 {
+			m.groups[i].times = g.rows.Cols[t].I64
+		}
+	}
+	for i := range m.block.batches {
+		if b := &m.block.batches[i]; b.group >= 0 && m.groups[b.group].source != nil {
+			m.groups[b.group].place(b, int(b.size))
+		}
+	}
+	for _, u := range list {
+		united := u.batch(m.ask)
+		for i := range m.groups {
+			if g := &m.groups[i]; g.source != nil && g.union == u {
+				g.united = united
+			}
+		}
+	}
+	m.latest = make([]int32, len(m.block.origins)*len(m.block.frontiers.streams))
+	return nil
+}
+
+// batch has the columns that are asked for, and the event time.
+func (u *union) batch(a *Ask) *column.Batch {
+	if len(u.sources) == 1 {
+		return u.sources[0].rows
+	}
+	b := &column.Batch{Schema: u.schema, Cols: make([]*column.Column, len(u.schema.Fields)), Len: u.rows}
+	for i, f := range u.schema.Fields {
+		if i == u.schema.Time || a.column(f) {
+			b.Cols[i] = u.column(i)
+		}
+	}
+	return b
+}
+
+func (m *merger) walk(wanted Gap) error {
+	b := m.block
+	alone, err := m.isolate(wanted)
+	if err != nil {
+		return err
+	}
+	marks, certified := b.batches, b.certified
+	frontiers, tables := b.frontiers.marks, b.tables
+	for i := range b.entries {
+		e := &b.entries[i]
+		if e.index > wanted.UpTo {
+			return cmp.Or(m.emit(), errEnough)
+		}
+		newTable := m.ask.Tables != nil && len(tables) > 0 && tables[0].index <= e.index
+		if alone[i] || i > 0 && alone[i-1] || newTable || m.count >= strideRows {
+			if err := m.emit(); err != nil {
+				return err
+			}
+		}
+		if tables, err = giveTables(tables, Gap{wanted.After, e.index}, m.ask.Tables); err != nil {
+			return err
+		}
+		m.index = e.index
+		for k := range e.batches {
+			if err := m.add(&marks[k], wanted.holds(e.index)); err != nil {
+				return err
+			}
+		}
+		if wanted.holds(e.index) {
+			m.advance(e, certified[:e.certified], frontiers[:e.frontiers])
+		}
+		marks = marks[e.batches:]
+		certified = certified[e.certified:]
+		frontiers = frontiers[e.frontiers:]
+	}
+	return m.emit()
+}
+
+// isolate finds the entries that must not be combined with others. A query judges a reading by the watermark of one
+// or two entries before it, so these are the entries that may have a late reading, and those before them.
+func (m *merger) isolate(wanted Gap) ([]bool, error) {
+	b := m.block
+	alone := slices.Repeat([]bool{!m.stride.Combine}, len(b.entries))
+	if !m.stride.Combine {
+		return alone, nil
+	}
+	ask := Ask{Streams: m.ask.Streams, Columns: []string{}}
+	ahead := &reader{block: b, ask: &ask, places: make([]int, len(b.groups))}
+	marks, certified := b.batches, b.certified
+	for i, e := range b.entries {
+		critical := i == len(b.entries)-1 || e.index == wanted.UpTo // the next one is not known
+		for k := range e.batches {
+			late, err := m.mayBeLate(ahead, &marks[k], wanted.holds(e.index))
+			if err != nil {
+				return nil, err
+			}
+			critical = critical || late
+		}
+		for _, c := range certified[:e.certified] {
+			if s := m.stride.stream(c.Stream); wanted.holds(e.index) && m.ask.stream(c.Stream) {
+				critical = critical || !s.certified || c.LowWater < s.watermark // the clock was set back
+				s.certified = true
+				s.watermark = max(s.watermark, c.LowWater)
+			}
+		}
+		if critical {
+			alone[max(0, i-1)] = true
+			alone[i] = true
+		}
+		marks = marks[e.batches:]
+		certified = certified[e.certified:]
+	}
+	return alone, nil
+}
+
+// mayBeLate moves a reader past a batch, of which it reads only the event times.
+func (m *merger) mayBeLate(r *reader, b *batchMark, wanted bool) (bool, error) {
+	var s *strideStream
+	lo, hi := int64(math.MaxInt64), int64(math.MinInt64)
+	switch {
+	case !wanted || m.skips(b):
+		r.skip(b)
+		return false, nil
+	case b.group < 0:
+		x, err := r.batch(b, 0)
+		if x == nil {
+			return false, err
+		}
+		s = m.stride.stream(x.Stream)
+		lo, hi = timesOf(x.Rows)
+	default:
+		g := &m.groups[b.group]
+		s = g.stream
+		if g.times == nil {
+			return true, nil
+		}
+		for _, t := range g.times[r.places[b.group]:][:b.size] {
+			lo, hi = min(lo, t), max(hi, t)
+		}
+		r.skip(b)
+	}
+	if b.received != 0 {
+		lo = min(lo, column.FloorMicros(b.received))
+	}
+	late := lo < s.watermark-m.stride.Lateness
+	if !s.certified {
+		s.watermark = max(s.watermark, hi)
+	}
+	return late || b.origin < 0, nil // without an origin, row ids derive from the entry
+}
+
+func (m *merger) skips(b *batchMark) bool {
+	if b.group >= 0 && m.groups[b.group].source == nil {
+		return true
+	}
+	return m.stride.SkipImported && b.origin >= 0 && imported(&m.block.origins[b.origin])
+}
+
+func imported(o *engine.Origin) bool { return o.Agent == "" && o.Epoch&engine.ImportEpoch != 0 }
+
+func (r *reader) skip(b *batchMark) {
+	if b.group < 0 {
+		r.frames += int(b.size)
+	} else {
+		r.places[b.group] += int(b.size)
+	}
+}
+
+// add takes a batch into the next input.
+func (m *merger) add(b *batchMark, wanted bool) error {
+	switch {
+	case !wanted || m.skips(b):
+	case m.mergeable(b):
+		m.merge(b)
+	default:
+		x, err := m.batch(b, len(m.in.Batches))
+		if x != nil {
+			m.stride.stream(x.Stream).open = nil
+			m.in.Batches = appendSurvivors(m.in.Batches, x, keep(m.forgotten, m.index, x))
+			m.count += x.Rows.Len
+		}
+		return err
+	}
+	m.skip(b)
+	return nil
+}
+
+// mergeable reports a small batch of an agent whose readings all count as they are stored.
+func (m *merger) mergeable(b *batchMark) bool {
+	if b.group < 0 || b.origin < 0 || m.block.origins[b.origin].Agent == "" {
+		return false
+	}
+	g, from := &m.groups[b.group], m.places[b.group]
+	if g.forgotten != nil && slices.Contains(g.forgotten[from:][:b.size], true) {
+		return false
+	}
+	return b.received == 0 || slices.Max(g.times[from:][:b.size]) <= latestEvent(column.FloorMicros(b.received))
+}
+
+func (m *merger) merge(b *batchMark) {
+	g := &m.groups[b.group]
+	at, origin := int(g.at[m.places[b.group]]), m.block.origins[b.origin]
+	origin.Seq = b.seq
+	r := g.stream.open
+	if r == nil || r.united != g.united || r.to != at || m.in.Batches[r.batch].Replayed != b.replayed {
+		m.runs = slices.Grow(m.runs, 1)[:len(m.runs)+1]
+		if m.runs[len(m.runs)-1] == nil {
+			m.runs[len(m.runs)-1] = &mergedRun{}
+		}
+		r = m.runs[len(m.runs)-1]
+		*r = mergedRun{batch: len(m.in.Batches), united: g.united, from: at, to: at, parts: r.parts[:0], rows: r.rows}
+		g.stream.open = r
+		m.in.Batches = append(m.in.Batches,
+			engine.StreamBatch{Stream: g.united.Schema.Name, Origin: origin, First: int(b.first), Replayed: b.replayed})
+	}
+	r.to += int(b.size)
+	r.parts = append(r.parts, engine.Part{To: r.to - r.from, Origin: origin, First: int(b.first)})
+	m.count += int(b.size)
+}
+
+// advance takes the time, the watermarks and the frontiers of an entry into the next input.
+func (m *merger) advance(e *entryMark, certified []engine.Certified, frontiers []frontierMark) {
+	in := &m.in
+	in.Index = e.index
+	in.Time = e.time
+	in.Clock = e.clock
+	for _, c := range certified {
+		older := func(x engine.Certified) bool { return x.Stream == c.Stream }
+		in.Certified = append(slices.DeleteFunc(in.Certified, older), c)
+	}
+	for _, f := range frontiers {
+		at := &m.latest[int(f.stream)*len(m.block.origins)+int(f.origin)]
+		if *at == 0 {
+			in.Frontiers = append(in.Frontiers, engine.Frontier{})
+			*at = int32(len(in.Frontiers))
+		}
+		in.Frontiers[*at-1] = m.block.frontier(e, f)
+	}
+}
+
+func (m *merger) emit() error {
+	in := &m.in
+	if in.Index == 0 {
+		return nil
+	}
+	for _, r := range m.runs {
+		in.Batches[r.batch].Rows = r.rows.of(r.united, r.from, r.to)
+		in.Batches[r.batch].Parts = r.parts
+	}
+	if len(in.Frontiers) > 0 {
+		clear(m.latest)
+	}
+	err := m.use(in)
+	*in = engine.Input{Batches: in.Batches[:0], Certified: in.Certified[:0], Frontiers: in.Frontiers[:0]}
+	m.runs = m.runs[:0]
+	m.count = 0
+	for _, s := range m.stride.streams {
+		s.open = nil
+	}
+	return err
+}

@@ -1,0 +1,94 @@
+// Package key decides whether a value is that of a device.
+//
+// A key is parsed once, in the declared type of its column, and then travels as that type's canonical text.
+package key
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"signalbox/engine/column"
+	"signalbox/engine/text"
+)
+
+// Parse returns the canonical text of a value. ok is false if the type has no such value.
+func Parse(t column.Type, value string) (canonical string, ok bool) {
+	switch {
+	case t.Kind.IsIntegral():
+		n, ok := integer(value)
+		return strconv.FormatInt(n, 10), ok
+	case t.Kind == column.Double, t.Kind == column.Float:
+		f, err := strconv.ParseFloat(value, 64)
+		return text.Of(t, column.F64(f)), err == nil
+	case t.Kind == column.Boolean:
+		b, err := strconv.ParseBool(value)
+		return strconv.FormatBool(b), err == nil
+	}
+	return value, true
+}
+
+// maxExact is the largest integer up to which a DOUBLE has them all.
+const maxExact = 1 << 53
+
+func integer(value string) (int64, bool) {
+	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+		return n, true
+	}
+	f, err := strconv.ParseFloat(value, 64)
+	return int64(f), err == nil && f == math.Trunc(f) && math.Abs(f) <= maxExact
+}
+
+// Sent returns the text that a value has when a device sends it in another type, which the stream converts without
+// loss: the BIGINT 4711 as the DOUBLE 4711.0, or true as 1. If there is no such conversion it returns the value.
+func Sent(value string, as column.Kind) string {
+	n, whole := integer(value)
+	asInteger, asDouble := strconv.FormatInt(n, 10), text.Of(column.Of(column.Double), column.F64(float64(n)))
+	switch {
+	case as == column.Double && whole && value == asInteger && max(n, -n) <= maxExact:
+		return asDouble
+	case !as.IsIntegral():
+	case whole && value == asDouble:
+		return asInteger
+	case value == "true":
+		return "1"
+	case value == "false":
+		return "0"
+	}
+	return value
+}
+
+// Match returns the rows in which the columns have the values. Without columns no row matches.
+func Match(b *column.Batch, columns []int, values []string) (rows []int32) {
+	for i, at := range columns {
+		c := b.Cols[at]
+		if c == nil {
+			return nil
+		}
+		has := equals(c, values[i])
+		if i > 0 {
+			rows = slices.DeleteFunc(rows, func(row int32) bool { return !has(int(row)) })
+		}
+		for row := 0; i == 0 && row < b.Len; row++ {
+			if has(row) {
+				rows = append(rows, int32(row))
+			}
+		}
+		if len(rows) == 0 {
+			return nil
+		}
+	}
+	return rows
+}
+
+func equals(c *column.Column, value string) func(row int) bool {
+	switch {
+	case c.Type.Kind == column.String:
+		return func(row int) bool { return !c.IsNull(row) && c.Str(row) == value }
+	case c.Type.Kind.IsIntegral():
+		n, _ := integer(value)
+		canonical := strconv.FormatInt(n, 10) == value
+		return func(row int) bool { return canonical && c.I64[row] == n && !c.IsNull(row) }
+	}
+	return func(row int) bool { return !c.IsNull(row) && text.Of(c.Type, c.Datum(row)) == value }
+}

@@ -1,0 +1,180 @@
+package engine
+
+import (
+	"math"
+	"slices"
+	"sort"
+	"strings"
+
+	"signalbox/engine/batch"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/plan"
+	"signalbox/engine/stream"
+)
+
+// This file is what a replay of history needs of a branch.
+
+// Part is the rows of one origin in a merged batch.
+type Part = stream.Part
+
+// Imported reports a batch that signalbox import brought.
+func (b *StreamBatch) Imported() bool { return b.imported() }
+
+// From returns the origin of a row, and its position there.
+func (b *StreamBatch) From(row int) (origin Origin, position int) {
+	if b.Parts == nil {
+		return b.Origin, b.First + row
+	}
+	i := sort.Search(len(b.Parts), func(i int) bool { return b.Parts[i].To > row })
+	if i > 0 {
+		row -= b.Parts[i-1].To
+	}
+	return b.Parts[i].Origin, b.Parts[i].First + row
+}
+
+// Needs is what a branch needs of history.
+type Needs struct {
+	Columns []string                // nil = all
+	Also    func(column.Field) bool // stored columns that decide whether a reading is accepted
+	Statics bool                    // the versions of static tables
+	// Columnar: entries may be combined, unless a reading is more than Lateness (µs) behind the watermark.
+	Columnar bool
+	Lateness int64
+}
+
+// Needs describes the tables and rules of a branch.
+func (e *Engine) Needs() Needs {
+	n := Needs{Columnar: len(e.alerts.pipes) == 0, Lateness: math.MaxInt64 / 4}
+	var queries []*plan.Query
+	var rejects []func(column.Field) bool
+	for i := range e.alerts.pipes {
+		queries = append(queries, e.alerts.pipes[i].Query)
+	}
+	allColumns := false
+	for _, r := range e.cat.list {
+		switch r.Kind {
+		case ddl.KindStatic:
+			n.Statics = true
+		case ddl.KindStream:
+			rejects = append(rejects, mayReject(r.Schema, r.Senders))
+		case ddl.KindStreaming:
+			n.Columnar = n.Columnar && e.cat.columnarSource(r) != nil
+			allColumns = !n.Columnar
+			queries = append(queries, r.Query)
+			if r.pipe.Stateful() {
+				n.Lateness = min(n.Lateness, r.Options.AllowedLateness)
+			}
+		}
+	}
+	if allColumns {
+		return n
+	}
+	for _, q := range queries {
+		for s := range plan.Scans(q.Root) {
+			for _, c := range s.Columns {
+				n.Columns = append(n.Columns, s.Out.Fields[c].Name)
+			}
+		}
+	}
+	n.Also = func(f column.Field) bool {
+		return slices.ContainsFunc(rejects, func(may func(column.Field) bool) bool { return may(f) })
+	}
+	return n
+}
+
+// Accept returns a batch with the declared columns and the times that count, and the rows that the branch takes. It is
+// for a branch that runs no entries. The caller must not modify either.
+func (e *Engine) Accept(in *StreamBatch) (rows *column.Batch, accepted []int32) {
+	e.out.Rejected = e.out.Rejected[:0]
+	a, ok := e.adaptBatch(in)
+	if !ok {
+		return nil, nil
+	}
+	e.narrow(&a.b, true)
+	if a.b.Sel == nil {
+		return a.b.Rows, batch.Ordinals(a.b.Rows.Len)
+	}
+	return a.b.Rows, a.b.Sel
+}
+
+// narrow leaves out the readings that BranchOptions exclude. The others keep their positions, and so their row ids.
+func (e *Engine) narrow(b *stream.Batch, reordered bool) {
+	o, t := &e.branch, b.Rows.Schema.Time
+	if !e.past || t < 0 {
+		return
+	}
+	wanted, elsewhere := Period{o.From, o.To}, Never()
+	if o.Sorted != nil && !reordered {
+		elsewhere = *o.Sorted
+	}
+	whole := b.Ranged && wanted.Holds(b.MinTime) && wanted.Holds(b.MaxTime)
+	if whole && o.Groups.Column == "" && !elsewhere.Overlaps(Period{b.MinTime, b.MaxTime + 1}) {
+		return
+	}
+	all := b.Sel
+	if all == nil {
+		all = batch.Ordinals(b.Rows.Len)
+	}
+	sel, inGroups := []int32{}, o.Groups.Selects(b.Rows)
+	for _, row := range all {
+		if at := b.Rows.Cols[t].I64[row]; wanted.Holds(at) && !elsewhere.Holds(at) && inGroups(int(row)) {
+			sel = append(sel, row)
+		}
+	}
+	if len(sel) < len(all) {
+		b.Sel = sel
+		b.Ranged = false
+		e.counters.Received -= uint64(len(all) - len(sel))
+	}
+}
+
+// useStored gives the readers of a table in BranchOptions.Stored its stored rows in place of incomplete ones.
+func (e *Engine) useStored(r *relation, in *Input) {
+	i := slices.IndexFunc(e.branch.Stored, func(b Backfill) bool { return b.Table == r.Name })
+	if i < 0 {
+		return
+	}
+	if n := len(e.out.Changes); n > 0 && e.out.Changes[n-1].Table == r.Name {
+		c := &e.out.Changes[n-1]
+		covered := e.branch.Stored[i].Covers(c.Rows)
+		if slices.ContainsFunc(batch.Ordinals(c.Rows.Len), func(row int32) bool { return !covered(int(row)) }) {
+			*c = c.Filter(covered)
+		}
+	}
+	if in.Stored != nil && in.Stored.Table == r.Name {
+		r.store(*in.Stored)
+		e.out.Changes = append(e.out.Changes, *in.Stored)
+	}
+}
+
+// Watermarks returns the current certificate of each stream that has one.
+func (p *Plan) Watermarks() (out []Certified) {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+	for _, r := range p.e.cat.list {
+		if r.Kind == ddl.KindStream && r.certified {
+			out = append(out, Certified{Stream: r.Name, LowWater: r.low, AgentsComplete: r.agents.Complete,
+				AgentsExpected: r.agents.Expected, Behind: slices.Clone(r.agents.Behind)})
+		}
+	}
+	return out
+}
+
+// Results returns the rows that a streaming table has in memory before the plan.
+func (p *Plan) Results(table string) Changes {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+	return p.was.find(table).resultRows()
+}
+
+// Inputs lists tables and everything that they read, after the plan.
+func (p *Plan) Inputs(tables []string) []string {
+	below := p.next.below(tables, nil)
+	return slices.DeleteFunc(p.next.Names(), func(name string) bool { return !below[strings.ToLower(name)] })
+}
+
+// Revise returns an entry with which a branch emits the revisions that it delays. The branch's clock stands still.
+func (e *Engine) Revise() *Input {
+	return &Input{Index: e.last, Time: e.tick + e.opt.ReviseEvery, Clock: e.now()}
+}

@@ -1,0 +1,80 @@
+package engine
+
+import (
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+	"signalbox/engine/internal/key"
+)
+
+// Selector identifies the rows of one device in a stream or table, or its alerts in a rule.
+type Selector struct {
+	Name string            // of the relation, or GROUP/RULE
+	Key  map[string]string // values as canonical text, by column or label
+}
+
+// Parse reads a user's key in the declared types of its columns, which the schema must have.
+func (s Selector) Parse(declared *column.Schema) (Selector, error) {
+	out := Selector{Name: s.Name, Key: map[string]string{}}
+	for _, name := range s.names() {
+		f := declared.Fields[ddl.Ordinal(declared, name)]
+		value, ok := key.Parse(f.Type, s.Key[name])
+		if !ok {
+			return s, errcode.Errorf(errcode.Invalid, "%q is not a valid %s, the type of %s", s.Key[name], f.Type, f.Name)
+		}
+		out.Key[name] = value
+	}
+	return out, nil
+}
+
+// Matching returns the selected rows of a batch. Its columns may have the types in which a device sent them.
+func (s Selector) Matching(b *column.Batch) []int32 {
+	columns, values := s.resolve(b.Schema)
+	for i, c := range columns {
+		values[i] = key.Sent(values[i], b.Schema.Fields[c].Type.Kind)
+	}
+	return key.Match(b, columns, values)
+}
+
+func (s Selector) names() (names []string) {
+	for name := range s.Key { // unordered: sorted below
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// resolve returns the key in the order of its names, or nothing if the schema lacks a column.
+func (s Selector) resolve(schema *column.Schema) (columns []int, values []string) {
+	for _, name := range s.names() {
+		columns = append(columns, ddl.Ordinal(schema, name))
+		values = append(values, s.Key[name])
+	}
+	if slices.Contains(columns, -1) {
+		return nil, nil
+	}
+	return columns, values
+}
+
+// Groups selects the rows in which a STRING column has one of some values. Without Column it selects all rows.
+type Groups struct {
+	Column string
+	Values []string // sorted
+}
+
+// Selects returns a test for the rows of a batch.
+func (g Groups) Selects(b *column.Batch) func(row int) bool {
+	if g.Column == "" {
+		return func(int) bool { return true }
+	}
+	c := b.Cols[ddl.Ordinal(b.Schema, g.Column)]
+	return func(row int) bool {
+		if c.IsNull(row) {
+			return false
+		}
+		_, found := slices.BinarySearch(g.Values, c.Str(row))
+		return found
+	}
+}

@@ -1,0 +1,117 @@
+package stream
+
+import (
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/internal/lineage"
+	"signalbox/engine/lists"
+	"signalbox/engine/window"
+)
+
+// Graftable reports whether the query has a time window whose panes hold readings by their event time.
+func (p *Pipeline) Graftable() bool { return p.graftable() != nil }
+
+func (p *Pipeline) graftable() *paneOp {
+	for _, op := range p.ops {
+		if o, ok := op.(*paneOp); ok && o.panes.assigned && o.late.mark != nil && o.late.mark.passed == nil {
+			if _, plain := expr.ColumnOrdinal(o.timeX); plain && o.newest == nil && o.panes.onePane() {
+				return o
+			}
+		}
+	}
+	return nil
+}
+
+// Graft replaces the panes that overlap the event times [from, to) by those of another pipeline of the same query.
+// Unless only is nil, it replaces just these groups. It emits nothing: the caller corrects the rows that are out.
+func (p *Pipeline) Graft(source *Pipeline, from, to int64, only []*lineage.Device) {
+	dst, src := p.graftable(), source.graftable()
+	closed := max(dst.late.closedEnd(dst.log.lost), dst.log.lost)
+	var spans []window.Span
+	for _, pn := range slices.Concat(dst.panes.panes, src.panes.panes) {
+		if pn.span != nullSpan && pn.span.End > from && pn.span.Start < to && dst.panes.lastEnd(pn) > closed {
+			spans = append(spans, pn.span)
+		}
+	}
+	slices.SortFunc(spans, func(a, b window.Span) int { return compareSpan(&pane{span: a}, b) })
+	theirs := src.groupsOf(only)
+	ours := dst.adoptKeys(src, theirs)
+	replaced := dst.groupsOf(only)
+	for _, span := range slices.Compact(spans) {
+		dst.graftPane(src.panes.pane(span), theirs, ours, replaced)
+		src.panes.pack(src.panes.pane(span))
+	}
+	dst.panes.removeEmpty(slices.Clone(dst.panes.panes))
+	for k, call := range dst.calls.admission.guards {
+		dst.guard.peaks[k] = dst.guard.highest(k, call)
+	}
+	for i := range dst.log.windows { // a row that is gone no longer waits to become final
+		if w := &dst.log.windows[i]; w.provisional {
+			all, gone := dst.panes.groups(dst.panes.panesOf(w.span)), slices.Clone(w.rows)
+			withoutWords(gone, all)
+			w.final(all, gone)
+		}
+	}
+	dst.log.findProvisional()
+	p.weigh(dst)
+}
+
+// groupsOf lists the groups of some devices; nil = all groups.
+func (o *paneOp) groupsOf(only []*lineage.Device) (groups []int32) {
+	for _, d := range only {
+		groups = append(groups, o.keys.ofDevice(d, o.node.Input)...)
+	}
+	for g := range int32(o.keys.table.Len()) {
+		if only == nil && o.keys.table.Alive(g) {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
+
+// adoptKeys returns the ids that groups of another operator have here.
+func (o *paneOp) adoptKeys(src *paneOp, groups []int32) []int32 {
+	if len(groups) == 0 {
+		return nil
+	}
+	if len(o.keys.exprs) == 0 {
+		return o.keys.table.GroupRows(len(groups), nil)
+	}
+	keys := lists.Map(o.keys.exprs, func(e expr.Expr) *column.Column { return column.New(e.Type(), len(groups)) })
+	src.keys.table.AppendKeys(groups, keys)
+	return o.keys.table.Groups(keys, nil, nil)
+}
+
+// graftPane copies the groups theirs of a pane to the groups ours, and removes the other ones of replaced.
+func (o *paneOp) graftPane(from *pane, theirs, ours, replaced []int32) {
+	s := &o.panes
+	pn := s.pane(from.span)
+	s.reserve(pn)
+	gone := make([]uint64, len(pn.has))
+	for _, g := range replaced {
+		gone[g>>6] |= pn.has[g>>6] & (1 << (g & 63))
+	}
+	for i, g := range ours {
+		if !hasBit(from.has, theirs[i]) {
+			continue
+		}
+		gone[g>>6] &^= 1 << (g & 63)
+		s.addGroups(pn, ours[i:i+1], false)
+		clearAccs(pn.accs, g)
+		if err := copyAccs(pn.accs, int(g), from.accs, int(theirs[i]), 1); err != nil {
+			panic("stream: graft: " + err.Error()) // the group is empty, so nothing can overflow
+		}
+		if s.counts {
+			pn.revs[g]++ // for the row that the caller writes
+		}
+	}
+	var held []int32
+	eachBit(gone, func(g int32) { held = append(held, g) })
+	o.purgePane(pn, held, gone)
+	o.calls.bounds(pn.accs) // measures them
+	if o.late.allowed > 0 && s.lastEnd(pn) <= o.log.emitted && pn.n > 0 && !anyBit(pn.touched) {
+		s.pack(pn) // a day of closed panes would not fit in memory unpacked
+	}
+}

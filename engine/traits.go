@@ -1,0 +1,287 @@
+package engine
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/expr"
+	"signalbox/engine/internal/coverage"
+	"signalbox/engine/internal/lineage"
+	"signalbox/engine/plan"
+)
+
+// provenance says how the rows of a streaming table came about. It is kept from FeatureRecomputeJobs on.
+type provenance struct {
+	editedAt  int64  // readings up to this event time counted under an earlier query; 0 = none did
+	editIndex uint64 // the log entry from which the current query runs
+	sorted    Period // if the table was refreshed: the readings that count in event-time order
+}
+
+func (p *provenance) fields(f *codec.Fields) {
+	f.Pass(&p.editedAt, &p.editIndex, &p.sorted.From, &p.sorted.To)
+}
+
+// noteEdits records since when the queries of a plan apply.
+func (p *Plan) noteEdits() {
+	if !FeatureRecomputeJobs.At(p.e.level) || p.resumed {
+		return
+	}
+	for _, r := range p.next.list {
+		was := p.was.find(r.Name)
+		if r.Kind != ddl.KindStreaming || r == was {
+			continue
+		}
+		switch continues := slices.ContainsFunc(p.moves, func(m move) bool { return m.to == r && !m.learnt }); {
+		case !continues: // Since says where it begins
+			r.provenance.editedAt = 0
+		case plan.MeaningOf(was.Query.Root).Same(plan.MeaningOf(r.Query.Root)):
+			continue
+		default:
+			r.provenance.editedAt = max(r.provenance.editedAt, p.next.Newest(r.Reads))
+		}
+		r.provenance.editIndex = p.e.last + 1
+	}
+}
+
+// Resume says that the tables which got their state from Learn keep their queries, and so their older rows.
+func (p *Plan) Resume() {
+	p.resumed = true
+	for _, m := range p.moves {
+		if was := p.was.find(m.to.Name); m.learnt && was != nil {
+			m.to.Since = was.Since
+			m.to.lateRows = was.lateRows
+		}
+	}
+}
+
+// NoteImport records the newest event time of imported readings, so that a later edit knows them to be older.
+func (e *Engine) NoteImport(stream string, newest int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if r := e.cat.find(stream); r != nil && FeatureRecomputeJobs.At(e.level) {
+		r.Newest = max(r.Newest, newest)
+	}
+}
+
+// Repair says that the rows of a table were recomputed in event-time order.
+type Repair struct {
+	Table  string
+	Range  Period // as the user gave it
+	Sorted Period // the readings that later jobs have to sort too
+	Missed uint64 // Missed.Rows before the replay
+	Edits  bool   // rows of earlier queries were replaced too
+}
+
+// Repaired takes the range out of what the table has missed, unless more rows came too late meanwhile.
+func (e *Engine) Repaired(x Repair) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	r := e.cat.find(x.Table)
+	if r == nil || r.Kind != ddl.KindStreaming {
+		return
+	}
+	if r.lateRows.Rows <= x.Missed {
+		r.lateRows.remove(x.Range)
+	}
+	if !x.Sorted.Empty() {
+		r.provenance.sorted = r.sorted().Hull(x.Sorted)
+		r.refreshed = true
+	}
+	if x.Edits && x.Range.Holds(r.provenance.editedAt) {
+		r.provenance.editedAt = max(0, x.Range.From-1)
+	}
+}
+
+func (r *relation) sorted() Period {
+	if !r.refreshed {
+		return Never()
+	}
+	return r.provenance.sorted
+}
+
+// Traits are what a recomputation needs to know about a streaming table and the tables that it reads.
+type Traits struct {
+	Suspended bool
+	Bounded   bool // each row depends on a bounded range of event time
+	Columnar  bool // a filter or window over one stream, which may get many log entries at once
+	Graftable bool // its state can be replaced window by window, see Engine.Graft
+	Unordered bool // the order of the readings does not matter to it
+
+	StateFrom int64  // readings before this event time no longer affect its state
+	Applies   int64  // rows from this event time on are those of the current queries; 0 = all are
+	EditedAt  int64  // the part of Applies that is due to edits which kept their state
+	EditIndex uint64 // the log entry from which the current queries run
+	Sorted    Period // the readings that a refresh has counted in event-time order
+	Missed    Missed
+	Keys      []GroupKey // of a columnar table
+}
+
+// GroupKey is a STRING column of a stream by which the rows of a table are independent of each other.
+type GroupKey struct{ InStream, InTable string }
+
+// Traits describes a streaming table as it is after the plan.
+func (p *Plan) Traits(table string) Traits {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+	r := p.next.find(table)
+	rows := p.rowsFrom(r, max(1, p.e.now()))
+	ordinal, _, _ := rows.Boundary()
+	t := Traits{Suspended: r.suspended, Missed: r.lateRows, Sorted: Never(), StateFrom: math.MaxInt64}
+	t.Bounded = ordinal >= 0 && !rows.Partial && !rows.Assumed
+	below, lateness := p.next.below([]string{table}, nil), int64(0)
+	for _, x := range p.next.list {
+		if x.Kind != ddl.KindStreaming || !below[strings.ToLower(x.Name)] {
+			continue
+		}
+		if since := max(x.Since, x.provenance.editedAt); since != 0 {
+			t.Applies = max(t.Applies, since+1)
+		}
+		t.EditedAt = max(t.EditedAt, x.provenance.editedAt)
+		t.EditIndex = max(t.EditIndex, x.provenance.editIndex)
+		t.Sorted = t.Sorted.Hull(x.sorted())
+		lateness += x.Options.AllowedLateness
+	}
+	if r.pipe.Stateful() {
+		watermark, _ := r.pipe.Watermark()
+		t.StateFrom = max(0, min(watermark, p.next.certified(r))) - lateness
+	}
+	if s := p.next.columnarSource(r); s != nil {
+		t.Columnar = true
+		t.Graftable = r.pipe.Graftable()
+		t.Unordered = ignoresOrder(r)
+		t.Keys = groupKeys(r, s)
+	}
+	return t
+}
+
+// rowsFrom describes the rows of a table if its readings began at an event time.
+func (p *Plan) rowsFrom(r *relation, t int64) coverage.Rows {
+	whole := func(string, string) (int64, bool) { return 0, false }
+	analysis := coverageAnalysis{recomputed: p.next.Names(), horizon: whole, now: p.e.now(), floor: t}
+	return analysis.of(p.next, r)
+}
+
+// Settled returns the first event time from which the rows of a bounded table need no reading before t.
+func (p *Plan) Settled(table string, t int64) int64 {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+	r := p.next.find(table)
+	rows := p.rowsFrom(r, t+p.rowsFrom(r, t).Reach)
+	_, _, start := rows.Boundary()
+	return start
+}
+
+// columnarSource returns the stream of a table that is a filter or one window aggregate over it, or else nil.
+func (c *catalog) columnarSource(r *relation) *relation {
+	if r.Query.Clock != nil || r.Query.Mode == plan.Complete || r.Options.StateTTL != 0 {
+		return nil
+	}
+	var window *plan.Aggregate
+	for n := r.Query.Root; ; n = plan.Inputs(n)[0] {
+		ok := true
+		switch x := n.(type) {
+		case *plan.Project, *plan.Filter:
+		case *plan.TimeAssign:
+			ok = x.Kind == plan.TimeWindow
+		case *plan.Watermark:
+			ok = window == nil || window.Computed || x.Expr == nil && isEventTime(x.Input, x.Time)
+		case *plan.Aggregate:
+			ok = window == nil && x.EventKey >= 0
+			window = x
+		case *plan.Join:
+			for s := range plan.Scans(x.Right) {
+				ok = ok && len(plan.Aggregates(x.Left)) == 0 && c.isKind(s.Table, ddl.KindStatic)
+			}
+		case *plan.Scan:
+			if c.isKind(x.Table, ddl.KindStream) && x.Out.Time >= 0 {
+				return c.find(x.Table)
+			}
+			return nil
+		default:
+			return nil
+		}
+		if !ok {
+			return nil
+		}
+	}
+}
+
+func (c *catalog) isKind(name string, kind ddl.Kind) bool {
+	r := c.find(name)
+	return r != nil && r.Kind == kind
+}
+
+// isEventTime reports whether a column of an operator is the event time of a stream, unchanged.
+func isEventTime(n plan.Node, ordinal int) bool {
+	f := n.Schema().Fields[ordinal]
+	below, e, _ := plan.Origin(n, expr.NewColumn(ordinal, f.Name, f.Type))
+	scan, ok := below.(*plan.Scan)
+	if !ok {
+		return false
+	}
+	at, plain := expr.ColumnOrdinal(e)
+	return plain && at == scan.Out.Time
+}
+
+// ignoresOrder errs on the safe side. A join depends on the version that a static table had when a reading arrived.
+func ignoresOrder(r *relation) bool {
+	commutative := []string{"count", "count_if", "sum", "avg", "min", "max"}
+	for _, a := range plan.Aggregates(r.Query.Root) {
+		for _, call := range a.Calls {
+			if name, _, _ := strings.Cut(call.Key, "("); !slices.Contains(commutative, name) {
+				return false
+			}
+		}
+	}
+	return !plan.Has[*plan.Join](r.Query.Root)
+}
+
+func groupKeys(r, s *relation) (keys []GroupKey) {
+	for i, f := range s.Schema.Fields {
+		rows := lineage.Of(r.Query.Root, columnOf(s, i))
+		if f.Type.Kind == column.String && !rows.Mixed && rows.Key() != nil {
+			keys = append(keys, GroupKey{f.Name, r.Schema.Fields[rows.Key()[0]].Name})
+		}
+	}
+	return keys
+}
+
+// columnOf starts the lineage of one column of a stream.
+func columnOf(s *relation, ordinal int) func(*plan.Scan) lineage.Rows {
+	return func(scan *plan.Scan) lineage.Rows {
+		if !strings.EqualFold(scan.Table, s.Name) {
+			return lineage.Rows{}
+		}
+		return lineage.Rows{Copies: [][]int{{ordinal}}}
+	}
+}
+
+// Graft replaces a part of a table's state by that of a branch: the windows that overlap a period, and in them the
+// groups of a column of the stream. The table must be Graftable. It emits nothing.
+func (e *Engine) Graft(branch *Engine, table string, period Period, groups Groups) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	r := e.cat.find(table)
+	var only []*lineage.Device
+	for _, value := range groups.Values {
+		s := e.cat.columnarSource(r)
+		scan := columnOf(s, ddl.Ordinal(s.Schema, groups.Column))
+		only = append(only, &lineage.Device{Values: []string{value}, Scan: scan})
+	}
+	r.pipe.Graft(branch.cat.find(table).pipe, period.Start(), period.End(), only)
+}
+
+// WholeRows widens a period to the rows that its readings count in, as a table is before the plan.
+func (p *Plan) WholeRows(table string, period Period) Period {
+	before := &Plan{e: p.e, was: p.was, next: p.was}
+	if !p.was.isKind(table, ddl.KindStreaming) || !before.Traits(table).Bounded {
+		return period
+	}
+	whole := func(string, string) (int64, bool) { return 0, false }
+	from := before.Refresh(table, p.was.Names(), whole, period.From, period.To).ReplayFrom
+	return Period{from, before.Settled(table, period.To) + 1}
+}
