@@ -2,9 +2,11 @@ package core
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"signalbox/core/deliver"
+	"signalbox/core/internal/job"
 	"signalbox/engine"
 	"signalbox/engine/errcode"
 	"signalbox/sinks"
@@ -56,10 +58,15 @@ func (n *Node) flushStored(p *parts, table string) {
 
 // awaitBackfill waits while a backfill rewrites rows that a query reads.
 func awaitBackfill(p *parts, ask engine.Past) error {
+	rewrites := func(j job.Job) bool {
+		t := j.Table(ask.Table)
+		if t == nil || ask.Time == "" || t.Column != ask.Time {
+			return t != nil
+		}
+		return ask.To >= t.From && (t.To == 0 || ask.From < t.To)
+	}
 	for began := time.Now(); ; time.Sleep(storedPoll) {
-		job := p.machine.Job()
-		t := job.Table(ask.Table)
-		if t == nil || ask.Time != "" && t.Column == ask.Time && ask.To < t.From {
+		if !slices.ContainsFunc(p.machine.Jobs(), rewrites) {
 			return nil
 		}
 		if err := ask.Interrupt(); err != nil {

@@ -15,3 +15,9 @@ type Eraser interface {
 	// Erase gets all tombstones, oldest first, repeatedly. The sink has stored all output up to them.
 	Erase([]Tombstone) error
 }
+
+// LeftoverLister is a sink that keeps tables which no longer run.
+type LeftoverLister interface {
+	// Leftovers names those that have rows, sorted. It leaves out the ones from which Erase deletes the rows erased.
+	Leftovers(running []Table, erased []engine.Selector) ([]string, error)
+}

@@ -23,6 +23,8 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/history"
 	"signalbox/core/internal/fleet"
+	"signalbox/core/internal/job"
+	"signalbox/core/internal/recompute"
 	"signalbox/engine"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
@@ -55,7 +57,7 @@ type Catalog struct {
 	Level func() int
 	// Node names this node as the owner of a backfill or forget.
 	Node string
-	// TempDir takes the temporary file of a refresh; "" = the system's.
+	// TempDir is not used any more: a replay sorts in memory.
 	TempDir string
 	// Stored waits until this node's database has the output up to a log entry; nil = there is nothing to wait for.
 	Stored func(ctx context.Context, index uint64) error
@@ -64,12 +66,8 @@ type Catalog struct {
 	// Agents names those that are not retired; nil = a plan does not say whom it affects.
 	Agents func() []string
 
-	learning   atomic.Pointer[Learning]
-	replayed   atomic.Pointer[replayed]
-	recomputed atomic.Pointer[Forgotten] // what the last forget on this node did to tables across devices
-	leftOut    atomic.Pointer[leftOut]   // by the last job on this node
-	working    atomic.Bool               // on the cluster's job
-	runner     jobRunner
+	local      recompute.Local
+	previewing atomic.Pointer[job.Job] // a preview is no job, but its progress is shown like that of one
 }
 
 // Request is a change as somebody asks for it.
@@ -94,6 +92,8 @@ type Answer struct {
 	Steps   []ddl.Step `json:"steps"`
 	Others  []string   `json:"others,omitempty"` // see engine.Plan
 	Preview *Preview   `json:"preview,omitempty"`
+
+	Estimate *Estimate `json:"estimate,omitempty"` // of the backfill
 }
 
 // MaxTextBytes bounds the SQL and the rules of one change, which are one entry of the log.
@@ -138,12 +138,11 @@ func (c *Catalog) Apply(ctx context.Context, r Request) (Answer, error) {
 // apply tries once. sent are the rows that the cluster has from tries before, by table and columns.
 func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r *Request, sent map[string]fsm.Upload) (Answer, error) {
 	dry := r.DryRun || r.Preview != ""
-	p, past, err := c.planChange(change, r.From)
-	for err == nil && !dry && c.mustWait(p, past) {
-		if err = c.finishJobs(ctx); err == nil {
-			p, past, err = c.planChange(change, r.From)
-		}
+	plan := c.planWhenFree
+	if dry {
+		plan = c.planChange
 	}
+	p, past, err := plan(ctx, change, r.From)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -177,6 +176,9 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		fleet.Describe(p.Plan, c.Agents)
 	}
 	a := Answer{DryRun: dry, Version: p.Version, Steps: p.Steps, Others: p.Others}
+	if past != nil {
+		a.Estimate = estimateOf(past.Planned)
+	}
 	if r.Preview != "" {
 		a.Preview, err = c.preview(ctx, p, r.Preview)
 		return a, err
@@ -186,10 +188,9 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	}
 	entry := fsm.Change{Change: change, Uploads: uploads}
 	if past != nil {
-		defer c.replayed.Store(nil)
-		if err := c.compute(ctx, past, &entry); err != nil {
-			return Answer{}, err
-		}
+		past.Change, past.Audit = entry, audit(ctx, "apply", change.Set, summary(p.Steps))
+		a.Index, err = c.backfill(ctx, past)
+		return a, err
 	}
 	what, rows := summary(p.Steps), 0
 	for _, r := range changed {
@@ -200,16 +201,8 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		debug.FreeOSMemory()
 	}
 	done, err := c.Do(ctx, "apply", change.Set, what, fsm.ChangeItem(entry))
-	if a.Index = done.Index; err == nil && past != nil {
-		err = unfinished(a.Index, c.finishJobs(ctx))
-	}
+	a.Index = done.Index
 	return a, err
-}
-
-// mustWait reports whether a change has to wait for a backfill or forget that is in progress.
-func (c *Catalog) mustWait(p *engine.Plan, past *backfill) bool {
-	job := c.job()
-	return job.Index != 0 && (past != nil || job.Blocks(p.Steps))
 }
 
 // manyRows of a change are worth a collection of garbage.
@@ -279,12 +272,16 @@ func (c *Catalog) CatchUp(ctx context.Context) error {
 // Do proposes an item for who asks, and waits until this node has applied it. Then $audit says who did what, to what; nothing of
 // that may be secret. What has no name as an action is not worth a line there.
 func (c *Catalog) Do(ctx context.Context, action, what, detail string, it fsm.Item) (fsm.Result, error) {
-	by := auth.Of(ctx)
 	if action == "" {
 		return c.submit(ctx, it)
 	}
-	it.Action = &fsm.Action{By: by.Name, Role: string(by.Role), Do: action, What: what, Detail: detail}
+	it.Action = audit(ctx, action, what, detail)
 	return c.submit(ctx, it)
+}
+
+func audit(ctx context.Context, action, what, detail string) *fsm.Action {
+	by := auth.Of(ctx)
+	return &fsm.Action{By: by.Name, Role: string(by.Role), Do: action, What: what, Detail: detail}
 }
 
 // summary is what a change does, for $audit.

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -25,10 +26,12 @@ const maxWhy = 1 << 10
 
 // RetireDevice ends the alerts of a device, and lets its rows expire. The Reason of the result says which.
 func (c *Catalog) RetireDevice(ctx context.Context, d Device) (fsm.Result, error) {
-	stream, err := c.streamOf("retire", d.Stream, d.Key)
-	if err != nil {
+	device, _, err := c.deviceOf("retire", d.Stream, d.Key)
+	if err := cmp.Or(err, needsKey("retire", d.Key)); err != nil {
 		return fsm.Result{}, err
 	}
+	stream := device.Name
+	d.Key = device.Key
 	if len(d.Why) > maxWhy {
 		return fsm.Result{}, errcode.Errorf(errcode.Invalid, "the reason has %d bytes, at most %d are kept", len(d.Why), maxWhy)
 	}
@@ -42,28 +45,34 @@ func (c *Catalog) RetireDevice(ctx context.Context, d Device) (fsm.Result, error
 	return c.Do(ctx, "retire", what, d.Why, fsm.RetireDeviceItem(stream, d.Key, why))
 }
 
-// streamOf is the declared name of a stream, if a command can be given for a key of it.
-func (c *Catalog) streamOf(command, stream string, key map[string]string) (string, error) {
+func needsKey(command string, key map[string]string) error {
+	if len(key) == 0 {
+		return errcode.Errorf(errcode.Invalid, "say whom to %s: COLUMN=VALUE", command)
+	}
+	return nil
+}
+
+// deviceOf parses the key of a command in the declared types of a stream. It also returns the stream's time column.
+func (c *Catalog) deviceOf(command, stream string, key map[string]string) (d engine.Selector, time string, err error) {
 	tables := c.State.Tables()
 	i := slices.IndexFunc(tables, func(t engine.TableInfo) bool { return t.Kind == ddl.KindStream && strings.EqualFold(t.Name, stream) })
 	switch {
 	case i < 0:
-		return "", errcode.Errorf(errcode.NotFound, "there is no stream %q; signalbox query 'SHOW TABLES' lists them", stream)
+		return d, "", errcode.Errorf(errcode.NotFound, "there is no stream %q; signalbox query 'SHOW TABLES' lists them", stream)
 	case c.Level() < 2:
-		return "", errcode.Errorf(errcode.Unavailable, "%s is possible when all nodes run this release; signalbox status says which do not", command)
-	case len(key) == 0:
-		return "", errcode.Errorf(errcode.Invalid, "say whom to %s: COLUMN=VALUE", command)
+		return d, "", errcode.Errorf(errcode.Unavailable, "%s is possible when all nodes run this release; signalbox status says which do not", command)
 	}
 	named := map[int]bool{}
 	for _, name := range slices.Sorted(maps.Keys(key)) {
 		at := slices.IndexFunc(tables[i].Schema.Fields, func(f column.Field) bool { return strings.EqualFold(f.Name, name) })
 		if at < 0 {
-			return "", errcode.Errorf(errcode.Invalid, "the stream %s has no column %s", tables[i].Name, name)
+			return d, "", errcode.Errorf(errcode.Invalid, "the stream %s has no column %s", tables[i].Name, name)
 		}
 		if named[at] {
-			return "", errcode.Errorf(errcode.Invalid, "the column %s is named twice: %s one device at a time", name, command)
+			return d, "", errcode.Errorf(errcode.Invalid, "the column %s is named twice: %s one device at a time", name, command)
 		}
 		named[at] = true
 	}
-	return tables[i].Name, nil
+	d, err = engine.Selector{Name: tables[i].Name, Key: key}.Parse(tables[i].Schema)
+	return d, tables[i].Time, err
 }

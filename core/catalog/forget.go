@@ -1,20 +1,29 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"maps"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
-	"signalbox/core/fsm"
 	"signalbox/core/history"
+	"signalbox/core/internal/job"
+	"signalbox/core/internal/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
-	"signalbox/sinks"
 )
+
+// ForgetRequest selects readings of a stream: by the values of columns, by a range of event time, or by both.
+type ForgetRequest struct {
+	Stream   string
+	Key      map[string]string
+	DryRun   bool
+	From, To string // in the forms that When reads; To is exclusive
+}
 
 // Forgotten says what Forget did, or would do.
 type Forgotten struct {
@@ -29,6 +38,12 @@ type Forgotten struct {
 	// Recomputed and Kept are the tables that combine the device with others.
 	Recomputed []string `json:"recomputed"`
 	Kept       []Kept   `json:"kept"`
+
+	Imported int `json:"imported"` // of Readings; agents sent the others
+	// Edited are the tables of Kept whose older rows are those of an earlier query.
+	Edited   []string  `json:"edited,omitempty"`
+	Remains  []Place   `json:"remains"`
+	Estimate *Estimate `json:"estimate,omitempty"`
 }
 
 // Kept is a table whose rows still include a forgotten device, because history cannot recompute them.
@@ -37,202 +52,162 @@ type Kept struct {
 	Before string `json:"before,omitempty"` // only the rows before this time; "" = all
 }
 
-// Forget deletes a device or a person: the readings of a stream in which columns have these values, and its rows and
-// alerts. Tables across devices are recomputed as far as history covers them. Once the tombstone is in the log, the
-// cluster finishes the work even if ctx ends.
+// Forget is ForgetReadings for all data of a device or a person.
 func (c *Catalog) Forget(ctx context.Context, stream string, key map[string]string) (Forgotten, error) {
-	for try := 1; ; try++ {
-		if err := c.finishJobs(ctx); err != nil {
-			return Forgotten{}, err
-		}
-		out, err := c.PlanForget(ctx, stream, key)
-		if err != nil || !out.Found {
-			return out, err
-		}
-		columns := strings.Join(slices.Sorted(maps.Keys(key)), ", ")
-		if c.Level() < jobLevel {
-			err = c.forgetWithoutJob(ctx, &out, columns)
-			return out, err
-		}
-		device := engine.Selector{Name: out.Stream, Key: key}
-		done, err := c.Do(ctx, "forget", out.Stream, columns, fsm.TombstoneItem(device, c.Node))
-		if errors.Is(err, ddl.ErrOutdated) && try < maxTries {
-			continue // another job began meanwhile
-		} else if err != nil {
-			return out, err
-		}
-		out.Index = done.Index
-		if err = c.finishJobs(ctx); err == nil {
-			err = c.erase(ctx)
-		}
-		if actual := c.recomputed.Load(); actual != nil && actual.Index == out.Index {
-			out.Recomputed, out.Kept = actual.Recomputed, actual.Kept
-		}
-		return out, unfinished(out.Index, err)
-	}
+	return c.ForgetReadings(ctx, ForgetRequest{Stream: stream, Key: key})
 }
 
 // PlanForget counts what Forget would delete, and changes nothing.
 func (c *Catalog) PlanForget(ctx context.Context, stream string, key map[string]string) (out Forgotten, err error) {
-	out = Forgotten{Key: key, Rows: map[string]int{}, Recomputed: []string{}, Kept: []Kept{}}
-	if out.Stream, err = c.streamOf("forget", stream, key); err != nil {
+	return c.ForgetReadings(ctx, ForgetRequest{Stream: stream, Key: key, DryRun: true})
+}
+
+// ForgetReadings deletes readings, and recomputes the rows that they count in as far as history covers them. Without
+// a range it also deletes the rows, state and alerts that have the key. Once the tombstone is in the log, the cluster
+// finishes the work even if ctx ends.
+func (c *Catalog) ForgetReadings(ctx context.Context, r ForgetRequest) (out Forgotten, err error) {
+	command, err := c.forgetCommand(ctx, r)
+	if err == nil && !r.DryRun { // a repeated command returns when the first one is finished
+		_, err = c.runner().Await(ctx, func(j *job.Job) bool {
+			return j.Legacy() || j.Changed && slices.Contains(j.Reads, command.Stream)
+		})
+	}
+	if err != nil {
 		return out, err
 	}
-	state, ok := c.State.(jobState)
-	if !ok {
-		return out, errcode.Errorf(errcode.Internal, "forget needs a Catalog whose State is, or embeds, an *fsm.Machine")
-	}
-	device := engine.Selector{Name: out.Stream, Key: key}
-	found := state.Footprint(device)
-	out.Tables, out.Alerts = append([]string{}, c.State.Readers(out.Stream)...), found.Alerts
-	if out.Readings, err = c.countReadings(ctx, device); err != nil {
+	if out, err = c.planForget(ctx, &command); err != nil || !out.Found || r.DryRun {
 		return out, err
 	}
-	if err := c.allStored(ctx); err != nil {
-		return out, err
+	if !engine.FeatureJobs.At(c.Level()) && len(out.Kept) > 0 {
+		return out, c.needs(out.Kept[0].Table+" is older than history, so forget", engine.FeatureJobs)
 	}
-	for i, table := range found.Tables {
-		stored := 0
-		if err := c.scanDevice(ctx, table, 0, func(rows engine.Changes) error { stored += rows.Rows.Len; return nil }); err != nil {
-			return out, err
-		}
-		if n := max(stored, found.Rows[i]); n > 0 {
-			out.Rows[table.Name] = n
-		}
-	}
-	if out.Found = out.Readings+len(out.Rows)+out.Alerts+found.Refused > 0 || found.Held; out.Found {
-		_, err = c.planRecompute(found.Mixed, &out)
+	report, err := c.recompute(ctx, command, func(*engine.Plan) ([]string, error) { return c.toRecompute(&command), nil })
+	out.Index = report.Index
+	if report.Actions != nil {
+		out.note(report.Actions)
 	}
 	return out, err
 }
 
-func (c *Catalog) countReadings(ctx context.Context, device engine.Selector) (n int, err error) {
-	if c.History == nil {
-		return 0, nil
-	}
-	view := c.History()
-	if err := view.Whole(); err != nil {
-		return 0, err
-	}
-	columns := lists.Map(slices.Collect(maps.Keys(device.Key)), strings.ToLower)
-	err = view.Rows(history.Ask{Streams: []string{device.Name}, Columns: columns}, func(b *engine.StreamBatch) error {
-		n += len(device.Matching(b.Rows))
-		return ctx.Err()
-	})
-	return n, err
-}
-
-// scanDevice reads a device's stored rows that were written before a log entry (0 = all), as deletions.
-func (c *Catalog) scanDevice(ctx context.Context, rows engine.Selector, before uint64, use func(engine.Changes) error) error {
-	table, ok := findTable(c.State.Tables(), rows.Name)
-	if !ok {
-		return nil
-	}
-	p := engine.Past{Table: table.Name, Schema: table.Schema, Before: before, Equal: map[string][]string{}}
-	for name, value := range rows.Key { // unordered: into a map
-		p.Equal[name] = []string{value}
-	}
-	return c.scanStored(ctx, p, func(part engine.Changes) error { return use(part.Pick(rows.Matching(part.Rows))) })
-}
-
-// planRecompute decides which tables across devices history can recompute without any loss, and notes that in out.
-func (c *Catalog) planRecompute(mixed []string, out *Forgotten) (*backfill, error) {
-	current, err := c.State.Plan(ddl.Change{})
+func (c *Catalog) forgetCommand(ctx context.Context, r ForgetRequest) (out recompute.Command, err error) {
+	device, timeColumn, err := c.deviceOf("forget", r.Stream, r.Key)
 	if err != nil {
-		return nil, err
+		return out, err
 	}
-	b := &backfill{}
+	out.Cause, out.Stream = job.Forget, device.Name
+	out.Readings = history.Forgotten{Stream: device.Name, Key: device.Key}
+	out.Audit = audit(ctx, "forget", device.Name, strings.Join(slices.Sorted(maps.Keys(r.Key)), ", "))
+	if r.From == "" && r.To == "" {
+		return out, cmp.Or(needsKey("forget", r.Key), c.needs("forget", engine.FeatureBackfill))
+	}
+	out.Range, err = periodOf(r.From, r.To, time.Now())
+	switch {
+	case err != nil:
+		return out, err
+	case timeColumn == "":
+		return out, errcode.Errorf(errcode.Invalid, "a range needs an event time, and %s has no TIMESTAMP column", device.Name)
+	case c.History == nil:
+		return out, errcode.Errorf(errcode.Invalid, "forgetting a range needs history: set history.keep in core.yaml")
+	case r.To != "" && out.Range.To <= 0:
+		return out, errcode.Errorf(errcode.Invalid, "the range must end after 1970-01-01")
+	case out.Range == engine.Period{}: // from 1970 on, which is a range all the same
+		out.Range.From = -1
+	}
+	out.Readings.Time = timeColumn
+	out.Readings.From, out.Readings.To = out.Range.From, out.Range.To
+	out.Audit.Detail = strings.TrimSpace(out.Audit.Detail + " from " + clock(out.Range.From))
+	if out.Range.To != 0 {
+		out.Audit.Detail += " to " + clock(out.Range.To)
+	}
+	return out, c.needs("forgetting a range", engine.FeatureRecomputeJobs)
+}
+
+// toRecompute lists the tables from which deleting by key does not remove the readings.
+func (c *Catalog) toRecompute(f *recompute.Command) []string {
+	if f.Range != (engine.Period{}) || !engine.FeatureJobs.At(c.Level()) {
+		return c.State.Readers(f.Stream)
+	}
+	return c.runner().State.Footprint(engine.Selector{Name: f.Stream, Key: f.Readings.Key}).Mixed
+}
+
+// planForget counts what a forget deletes, and notes in the command which readings that are.
+func (c *Catalog) planForget(ctx context.Context, f *recompute.Command) (out Forgotten, err error) {
+	out = Forgotten{Stream: f.Stream, Key: f.Readings.Key, Rows: map[string]int{}}
+	out.Tables = append([]string{}, c.State.Readers(f.Stream)...)
+	out.note(nil)
+	f.Tables = c.toRecompute(f)
+	p, err := c.State.Plan(ddl.Change{})
+	if err != nil || p.Next.Find(f.Stream) == nil {
+		return out, cmp.Or(err, ddl.ErrOutdated)
+	}
 	if c.History != nil {
-		b.view = c.History()
-		if err := b.view.Whole(); err != nil {
-			return nil, err
+		f.Touched = recompute.NewScope(p, f.Readings, f.Tables)
+		if err := f.Touched.Scan(ctx, c.History(), math.MaxUint64); err != nil {
+			return out, err
+		}
+		out.Readings, out.Imported = f.Touched.Readings, f.Touched.Imported
+	}
+	out.Found = out.Readings > 0
+	ranged := f.Range != engine.Period{}
+	if !ranged {
+		if err := c.countByKey(ctx, &out); err != nil {
+			return out, err
 		}
 	}
-	var unchanged []string
-	for _, name := range mixed {
-		table := current.Next.Find(name)
-		if table == nil {
-			return nil, ddl.ErrOutdated
+	if out.Remains, err = c.remains(engine.Selector{Name: f.Stream, Key: out.Key}, ranged); err != nil {
+		return out, err
+	}
+	planned, err := c.runner().Plan(ctx, f.Request, p)
+	if err != nil {
+		return out, err
+	}
+	out.note(planned.Actions)
+	if out.Found {
+		out.Estimate = estimateOf(planned)
+	} else {
+		out.Recomputed = []string{}
+	}
+	return out, nil
+}
+
+// countByKey counts the rows and alerts of a device.
+func (c *Catalog) countByKey(ctx context.Context, out *Forgotten) error {
+	r := c.runner()
+	found := r.State.Footprint(engine.Selector{Name: out.Stream, Key: out.Key})
+	err := r.AllStored(ctx)
+	for i := 0; err == nil && i < len(found.Tables); i++ {
+		stored := 0
+		err = r.ScanDevice(ctx, found.Tables[i], 0, func(rows engine.Changes) error {
+			stored += rows.Rows.Len
+			return nil
+		})
+		if n := max(stored, found.Rows[i]); n > 0 {
+			out.Rows[found.Tables[i].Name] = n
 		}
-		t := fsm.JobTable{Existed: true}
-		possible := b.view != nil && !slices.Contains(current.Readers(unchanged), name) && !c.suspended(name)
-		if possible {
-			from := table.Since // a table that began later than history must not gain older rows
-			if from != 0 {
-				from++
-			}
-			t.Backfill = current.Backfill(name, mixed, horizon(b.view, from))
+	}
+	out.Alerts = found.Alerts
+	out.Found = out.Found || found.Held || len(out.Rows)+found.Alerts+found.Refused > 0
+	return err
+}
+
+// note says what happens to the tables that are recomputed.
+func (f *Forgotten) note(actions []recompute.Action) {
+	f.Recomputed, f.Kept = []string{}, []Kept{}
+	f.Edited = nil
+	for _, a := range actions {
+		if a.Kind != recompute.Skip && !slices.Contains(f.Recomputed, a.Name()) {
+			f.Recomputed = append(f.Recomputed, a.Name())
 		}
-		if !possible || t.Loss != "" || t.Overlay {
-			unchanged, out.Kept = append(unchanged, name), append(out.Kept, Kept{Table: name})
+		switch {
+		case a.Refused():
+			f.Kept = append(f.Kept, Kept{Table: a.Name()})
+		case a.Uncovered != 0:
+			f.Kept = append(f.Kept, Kept{Table: a.Name(), Before: clock(a.Uncovered)})
+		default:
 			continue
 		}
-		if b.tables = append(b.tables, t); t.Since != 0 {
-			out.Kept = append(out.Kept, Kept{Table: name, Before: clock(t.Since + 1)})
+		if a.Edited {
+			f.Edited = append(f.Edited, a.Name())
 		}
 	}
-	out.Recomputed = append(out.Recomputed, tableNames(b.tables)...)
-	b.plan, err = c.State.Plan(ddl.Change{Base: current.Version, Anew: out.Recomputed})
-	return b, err
-}
-
-func (c *Catalog) suspended(table string) bool {
-	return slices.ContainsFunc(c.State.Tables(), func(t engine.TableInfo) bool { return t.Name == table && t.Suspended != "" })
-}
-
-// forget deletes the stored rows of the newest tombstone. Then a backfill of the tables across devices, if there are
-// any, takes the place of this job.
-func (w *rewriter) forget(ctx context.Context) error {
-	tombstones := w.state.Tombstones()
-	t := tombstones[len(tombstones)-1]
-	for _, table := range t.Tables {
-		err := w.scanDevice(ctx, table, t.Index, func(rows engine.Changes) error { return w.send(ctx, w.job.RowItems(rows)...) })
-		if err != nil {
-			return err
-		}
-	}
-	mixed, out := w.state.Footprint(t.Device).Mixed, &Forgotten{Index: t.Index, Recomputed: []string{}, Kept: []Kept{}}
-	b, err := w.planRecompute(mixed, out)
-	if err != nil {
-		return err
-	}
-	if w.recomputed.Store(out); len(b.tables) == 0 {
-		return nil
-	}
-	err = w.recompute(ctx, b, w.job.Index)
-	if errcode.Of(err) == errcode.Invalid { // a limit: no retry will get past it
-		kept := lists.Map(mixed, func(name string) Kept { return Kept{Table: name} })
-		w.recomputed.Store(&Forgotten{Index: t.Index, Recomputed: []string{}, Kept: kept})
-		return nil
-	}
-	return err
-}
-
-// recompute backfills tables that stay as they are declared. continues is the job that this replaces, or 0.
-func (c *Catalog) recompute(ctx context.Context, b *backfill, continues uint64) error {
-	change := fsm.Change{Change: ddl.Change{Base: b.plan.Version}, Job: fsm.Job{Index: continues}}
-	err := c.compute(ctx, b, &change)
-	if err == nil {
-		_, err = c.submit(ctx, fsm.ChangeItem(change))
-	}
-	return err
-}
-
-// erase applies the tombstones whose jobs are over to this node's own database.
-func (c *Catalog) erase(ctx context.Context) error {
-	state, ok := c.State.(jobState)
-	if !ok {
-		return nil
-	}
-	tombstones := state.Tombstones()
-	if len(tombstones) == 0 || state.Job().Index != 0 {
-		return nil
-	}
-	err := c.allStored(ctx)
-	for _, s := range c.Sinks {
-		if e, ok := s.(sinks.Eraser); ok && err == nil {
-			err = e.Erase(tombstones)
-		}
-	}
-	return err
 }

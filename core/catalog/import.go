@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"signalbox/core/fsm"
+	"signalbox/core/internal/job"
+	"signalbox/core/internal/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
@@ -46,10 +47,11 @@ type ImportAnswer struct {
 	Frames uint64 `json:"frames"`
 
 	// Of a plan.
-	Declaration string   `json:"declaration,omitempty"`
-	Latest      int64    `json:"latest,omitempty"`   // the latest event time that the cluster accepts, µs
-	Finished    bool     `json:"finished,omitempty"` // an import with this digest was finished before
-	Warnings    []string `json:"warnings,omitempty"`
+	Declaration string    `json:"declaration,omitempty"`
+	Latest      int64     `json:"latest,omitempty"`   // the latest event time that the cluster accepts, µs
+	Finished    bool      `json:"finished,omitempty"` // an import with this digest was finished before
+	Warnings    []string  `json:"warnings,omitempty"`
+	Estimate    *Estimate `json:"estimate,omitempty"`
 
 	Tables []RefreshedTable `json:"tables,omitempty"` // of finish
 }
@@ -63,7 +65,9 @@ func (c *Catalog) Import(ctx context.Context, r ImportRequest) (out ImportAnswer
 	step := fsm.ImportStep{Stream: stream.Name, After: r.After, Digest: r.Digest}
 	switch r.Do {
 	case ImportPlan:
-		return c.planImport(stream, r), nil
+		out = c.planImport(stream, r)
+		out.Estimate = c.estimateImport(ctx, stream.Name, r)
+		return out, nil
 	case ImportAdd:
 		if step.Frame, err = base64.StdEncoding.DecodeString(r.Frame); err != nil || len(step.Frame) == 0 {
 			return out, errcode.Errorf(errcode.Invalid, "import: frame must be base64 and not empty")
@@ -89,14 +93,14 @@ func (c *Catalog) importTarget(name string) (stream engine.TableInfo, err error)
 		err = errcode.Errorf(errcode.Invalid, "import needs an event time, and %s has no TIMESTAMP column", stream.Name)
 	case c.History == nil:
 		err = errcode.Errorf(errcode.Invalid, "import needs history: set history.keep in core.yaml")
-	case c.Level() < jobLevel:
-		err = errcode.Errorf(errcode.Conflict, "import needs feature level %d: finish the upgrade of all nodes", jobLevel)
+	default:
+		err = c.needs("import", engine.FeatureJobs)
 	}
 	return stream, err
 }
 
 func (c *Catalog) imports(stream string) fsm.Imports {
-	if s, ok := c.State.(jobState); ok {
+	if s := c.runner().State; s != nil {
 		for _, x := range s.Imports() {
 			if strings.EqualFold(x.Stream, stream) {
 				return x
@@ -108,8 +112,8 @@ func (c *Catalog) imports(stream string) fsm.Imports {
 
 // ImportNotices reports the imports that have stored readings, and not updated the tables yet.
 func (c *Catalog) ImportNotices() (out []string) {
-	s, ok := c.State.(jobState)
-	if !ok {
+	s := c.runner().State
+	if s == nil {
 		return nil
 	}
 	for _, x := range s.Imports() {
@@ -119,11 +123,6 @@ func (c *Catalog) ImportNotices() (out []string) {
 		}
 	}
 	return out
-}
-
-// hasImports reports whether a replay of streams needs event-time order, which alone counts imported readings.
-func (c *Catalog) hasImports(streams []string) bool {
-	return slices.ContainsFunc(streams, func(name string) bool { return c.imports(name).Frames > 0 })
 }
 
 func (c *Catalog) planImport(stream engine.TableInfo, r ImportRequest) ImportAnswer {
@@ -144,7 +143,7 @@ func (c *Catalog) planImport(stream engine.TableInfo, r ImportRequest) ImportAns
 	}
 	relations := c.State.Tables()
 	for _, name := range c.State.Readers(stream.Name) {
-		table, ok := findTable(relations, name)
+		table, ok := recompute.FindTable(relations, name)
 		if !ok {
 			continue
 		}
@@ -167,13 +166,40 @@ func (c *Catalog) finishImport(ctx context.Context, r ImportRequest, end fsm.Imp
 	}
 	pending := c.imports(end.Stream) // also of other imports that were interrupted
 	from, to := min(r.From, cmp.Or(pending.From, r.From)), max(r.To, pending.To)
-	for range maxTries {
-		if out.Tables, err = c.countImported(ctx, end.Stream, from, to+1); !errors.Is(err, ddl.ErrOutdated) {
-			break
+	command := recompute.Command{Request: importRequest(end.Stream, from, to)}
+	report, err := c.recompute(ctx, command, func(p *engine.Plan) ([]string, error) { return p.Next.Readers(end.Stream), nil })
+	if err != nil {
+		return out, err
+	}
+	item := fsm.ImportItem(end)
+	if engine.FeatureRecomputeJobs.At(c.Level()) && pending.To != 0 {
+		alone, err := c.runner().Alone(ctx, end.Stream)
+		if err != nil {
+			return out, err
 		}
+		item = fsm.FinishImportItem(end, alone)
 	}
-	if out.Frames = r.After; err == nil {
-		_, err = c.Do(ctx, "import", end.Stream, clock(from)+" to "+clock(to), fsm.ImportItem(end))
+	_, err = c.Do(ctx, "import", end.Stream, clock(from)+" to "+clock(to), item)
+	return ImportAnswer{Frames: r.After, Tables: refreshedTables(&report, job.Import)}, err
+}
+
+// importRequest is for readings from an event time up to another, inclusive.
+func importRequest(stream string, from, to int64) recompute.Request {
+	period := engine.Period{From: from, To: to + 1}
+	return recompute.Request{Request: job.Request{Cause: job.Import, Stream: stream, Range: period}}
+}
+
+// estimateImport returns nil while history has a hole: the import may begin all the same.
+func (c *Catalog) estimateImport(ctx context.Context, stream string, r ImportRequest) *Estimate {
+	p, err := c.State.Plan(ddl.Change{})
+	if err != nil || r.From <= 0 || r.To < r.From {
+		return nil
 	}
-	return out, err
+	request := importRequest(stream, r.From, r.To)
+	request.Tables, request.Adds = p.Next.Readers(stream), uint64(max(0, r.Readings))
+	planned, err := c.runner().Plan(ctx, request, p)
+	if err != nil {
+		return nil
+	}
+	return estimateOf(planned)
 }

@@ -4,155 +4,158 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
+	"math"
+	"slices"
 
-	"signalbox/core/deliver"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/panics"
+	"signalbox/core/internal/job"
+	"signalbox/core/internal/recompute"
 	"signalbox/engine"
+	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
-	"signalbox/raftstore"
-	"signalbox/sinks"
+	"signalbox/engine/lists"
 )
 
-// jobState is the part of the replicated state that backfill and forget need. *fsm.Machine implements it.
-type jobState interface {
-	Job() fsm.Job
-	Delivered(index uint64) bool
-	Footprint(engine.Selector) engine.Footprint
-	Tombstones() []sinks.Tombstone
-	Imports() []fsm.Imports
-	Clock() int64
-}
-
-const (
-	beatEvery     = 2 * time.Second  // the owner of a job says that it is alive
-	takeOverAfter = 10 * time.Second // without a beat, another node continues the job
-	retryAtMost   = 3 * takeOverAfter
-	lookForJob    = time.Second / 2
-	pollJob       = 20 * time.Millisecond
-)
-
-// jobRunner is what a node knows of the cluster's job.
-type jobRunner struct {
-	sync.Mutex        // held while this node works on it
-	beat       uint64 // as last seen,
-	since      time.Time
-}
-
-func (c *Catalog) job() fsm.Job {
-	if s, ok := c.State.(jobState); ok {
-		return s.Job()
+// runner does this node's jobs. Its State is nil unless that of the catalog is, or embeds, an *fsm.Machine.
+func (c *Catalog) runner() *recompute.Runner {
+	state, _ := c.State.(recompute.State)
+	upload := func(ctx context.Context, name string, parts [][]byte) (fsm.Upload, error) {
+		return c.upload(ctx, name, slices.All(parts))
 	}
-	return fsm.Job{}
+	return &recompute.Runner{Local: &c.local, Node: c.Node, State: state, Level: c.Level, History: c.History,
+		Sinks: c.Sinks, Submit: c.submit, Upload: upload, Stored: c.Stored}
 }
 
-// Run finishes backfills and forgets whose request or node has gone away, and applies tombstones to this node's
-// database, until ctx ends. current reports whether the node has caught up with the log.
+// needs refuses a command that the cluster cannot run yet.
+func (c *Catalog) needs(command string, f engine.Feature) error {
+	switch {
+	case c.runner().State == nil:
+		return errcode.Errorf(errcode.Internal, "%s needs a Catalog whose State is, or embeds, an *fsm.Machine", command)
+	case !f.At(c.Level()):
+		return errcode.Errorf(errcode.Conflict, "%s needs feature level %d: finish the upgrade of all nodes", command, f)
+	}
+	return nil
+}
+
+// Run finishes jobs whose request or node has gone away, and applies tombstones to this node's database, until ctx
+// ends. current reports whether the node has caught up with the log.
 func (c *Catalog) Run(ctx context.Context, current func() bool, notice func(string)) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() {
-		for deliver.Pause(ctx, beatEvery) {
-			if job := c.job(); c.working.Load() && job.Index != 0 && job.Owner == c.Node {
-				_, _ = c.Submit.Submit(ctx, job.ClaimItem(c.Node)) // a lost beat is repeated
-			}
+	if r := c.runner(); r.State != nil {
+		r.Run(ctx, current, notice)
+	}
+	<-ctx.Done()
+}
+
+// recompute runs a job on the current declarations, after the jobs that are in its way.
+func (c *Catalog) recompute(ctx context.Context, command recompute.Command,
+	tables func(*engine.Plan) ([]string, error)) (report recompute.Report, err error) {
+	r := c.runner()
+	for try := 1; ; {
+		if command.Catalog, err = c.State.Plan(ddl.Change{}); err != nil {
+			return report, err
 		}
-	})
-	for wait := lookForJob; deliver.Pause(ctx, wait); {
-		if !current() {
+		if command.Tables, err = tables(command.Catalog); err != nil {
+			return report, err
+		}
+		if waited, err := r.Await(ctx, r.Delaying(command.Request.Request, command.Catalog)); err != nil {
+			return report, err
+		} else if waited {
 			continue
 		}
-		if err := errors.Join(c.work(ctx), c.erase(ctx)); err == nil {
-			wait = lookForJob
-		} else if wait = min(2*wait, retryAtMost); ctx.Err() == nil {
-			notice(fmt.Sprintf("a backfill or forget is not finished, and will be retried: %v", err))
+		report, err = r.Do(ctx, command)
+		if !errors.Is(err, ddl.ErrOutdated) || try == maxTries {
+			return report, err
+		}
+		try++
+	}
+}
+
+// Estimate is the work of a job before it runs.
+type Estimate struct {
+	Readings uint64 `json:"readings"` // that it reads from history
+	Seconds  int    `json:"seconds"`  // roughly, without the time that sinks take
+	// Everything lists the tables whose rows build on all earlier readings.
+	Everything []string `json:"everything,omitempty"`
+}
+
+func estimateOf(p *recompute.Planned) *Estimate {
+	e := &Estimate{Readings: p.Readings, Seconds: int(math.Ceil(p.Seconds))}
+	for _, a := range p.Actions {
+		if a.Kind != recompute.Skip && a.Reason != "" {
+			e.Everything = append(e.Everything, a.Name())
 		}
 	}
+	return e
 }
 
-// finishJobs returns when the cluster has no job, and this node's database has all that jobs have written.
-func (c *Catalog) finishJobs(ctx context.Context) error {
-	for c.job().Index != 0 {
-		if err := c.work(ctx); err != nil {
-			return err
-		}
-		if c.job().Index != 0 && !deliver.Pause(ctx, pollJob) {
-			return context.Cause(ctx)
-		}
+// Job is a backfill, refresh, forget or import in progress.
+type Job struct {
+	ID         uint64   `json:"id"`
+	Cause      string   `json:"cause"`
+	Tables     []string `json:"tables"`
+	Phase      string   `json:"phase"` // computing, catching up, writing or flushing
+	Node       string   `json:"node"`
+	Began      string   `json:"began,omitempty"`
+	Readings   uint64   `json:"readings"` // that the current replay has read,
+	Total      uint64   `json:"total"`    // of about so many
+	Percent    int      `json:"percent"`
+	Cancelable bool     `json:"cancelable"`
+}
+
+// Jobs lists the cluster's jobs, oldest first.
+func (c *Catalog) Jobs() []Job { return append([]Job{}, lists.Map(c.runner().Jobs(), describeJob)...) }
+
+func describeJob(j job.Job) Job {
+	out := Job{ID: j.ID, Cause: j.Request.Cause.String(), Tables: append([]string{}, j.Request.Tables...),
+		Phase: j.Phase.String(), Node: j.Owner, Cancelable: j.ID != 0 && !j.Changed,
+		Readings: min(j.Progress.Readings, j.Progress.Total), Total: j.Progress.Total}
+	out.Percent = int(100 * out.Readings / max(out.Total, 1))
+	if len(j.Tables) > 0 {
+		out.Tables = j.Names()
 	}
-	return c.allStored(ctx)
-}
-
-// unfinished explains an error that came after a change took effect. It is not one that clients should retry.
-func unfinished(index uint64, err error) error {
-	if err == nil || errors.Is(err, errTooCostly) {
-		return err
+	if j.Began != 0 {
+		out.Began = clock(j.Began)
 	}
-	return errcode.Errorf(errcode.Internal, "it took effect at log index %d, but the stored rows are not rewritten yet; "+
-		"the cluster continues by itself (see signalbox status): %v", index, err)
+	return out
 }
 
-// work does the cluster's job if it is this node's, or if its owner has gone silent.
-func (c *Catalog) work(ctx context.Context) (err error) {
-	if !c.runner.TryLock() {
+// CancelJob ends a job that has changed nothing yet. The command that began it fails.
+func (c *Catalog) CancelJob(ctx context.Context, id uint64) (fsm.Result, error) {
+	if err := c.needs("canceling a job", engine.FeatureRecomputeJobs); err != nil {
+		return fsm.Result{}, err
+	}
+	return c.Do(ctx, "cancel", fmt.Sprint("job ", id), "", fsm.StepItem(&job.Step{ID: id, Op: job.OpCancel}))
+}
+
+// Learning is the progress of a job or a preview.
+type Learning struct {
+	Tables   []string `json:"tables"`
+	Phase    string   `json:"phase"` // computing, writing or forgetting
+	Node     string   `json:"node"`  // that does the work
+	At       string   `json:"at"`
+	Percent  int      `json:"percent"` // of the phase
+	Readings uint64   `json:"readings"`
+}
+
+// Learning returns the progress of a preview on this node, or else of the newest job; nil = there is neither.
+func (c *Catalog) Learning() *Learning {
+	jobs := c.runner().Jobs()
+	if preview := c.previewing.Load(); preview != nil {
+		jobs = append(jobs, *preview)
+	}
+	if len(jobs) == 0 {
 		return nil
 	}
-	defer c.runner.Unlock()
-	defer panics.From(ctx).Recover("a backfill or forget", &err)
-	job := c.job()
-	if job.Beat != c.runner.beat {
-		c.runner.beat, c.runner.since = job.Beat, time.Now()
+	j := jobs[len(jobs)-1]
+	d := describeJob(j)
+	l := &Learning{Tables: d.Tables, Phase: "writing", Node: d.Node, Percent: d.Percent, Readings: d.Readings}
+	if j.Phase < job.Writing {
+		l.Phase = "computing"
+	} else if len(j.Tables) == 0 {
+		l.Phase, l.Tables = "forgetting", []string{}
 	}
-	if job.Index == 0 || job.Owner != c.Node && time.Since(c.runner.since) < takeOverAfter {
-		return nil
+	if j.Progress.At != 0 {
+		l.At = clock(j.Progress.At)
 	}
-	c.working.Store(true)
-	defer c.working.Store(false)
-	err = c.do(ctx, &job)
-	leaderChanged := errors.Is(err, raftstore.ErrIndeterminate) && !errors.Is(err, context.DeadlineExceeded)
-	if leaderChanged || errcode.Of(err) == errcode.Conflict {
-		return nil // a step may be lost, the job has changed hands, or the tables have changed: look again
-	}
-	return err
-}
-
-func (c *Catalog) do(ctx context.Context, job *fsm.Job) error {
-	if _, err := c.submit(ctx, job.ClaimItem(c.Node)); err != nil {
-		return err
-	}
-	if *job = c.job(); job.Index == 0 || job.Owner != c.Node {
-		return nil
-	}
-	w := &rewriter{Catalog: c, state: c.State.(jobState), job: job}
-	err := c.allStored(ctx)
-	switch {
-	case err != nil, job.Flushing:
-	case len(job.Tables) == 0:
-		err = w.forget(ctx)
-	default:
-		err = w.backfill(ctx)
-	}
-	if err != nil && !errors.Is(err, errTooCostly) { // no retry gets past that limit, so the job ends
-		return err
-	}
-	for c.job().Index == job.Index {
-		if err := w.send(ctx, job.FlushItem()); err != nil {
-			return err
-		}
-	}
-	return err
-}
-
-func (c *Catalog) stored(ctx context.Context, index uint64) error {
-	if c.Stored == nil {
-		return nil
-	}
-	return c.Stored(ctx, index)
-}
-
-func (c *Catalog) allStored(ctx context.Context) error {
-	index, _ := c.State.Chain()
-	return c.stored(ctx, index)
+	return l
 }

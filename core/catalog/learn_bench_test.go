@@ -36,15 +36,15 @@ func BenchmarkPast(b *testing.B) {
 				b.Fatal(err)
 			}
 			for b.Loop() {
-				x, err := p.NewBranch(engine.BranchOptions{Next: true, Names: []string{"per_route"}})
+				run, err := (&Catalog{}).previewReplay(p, engine.BranchOptions{Next: true, Names: []string{"per_route"}})
 				if err != nil {
 					b.Fatal(err)
 				}
-				run := &replay{catalog: &Catalog{}, engine: x, see: func(*engine.Input, *engine.Output) error { return nil }}
-				if err := run.feed(b.Context(), s.View(), 0); err != nil {
+				run.See = func(*engine.Input, *engine.Output) error { return nil }
+				if err := run.Feed(b.Context(), s.View(), 0); err != nil {
 					b.Fatal(err)
 				}
-				if n := x.Counters().Applied; n != buses*seconds {
+				if n := run.Engine.Counters().Applied; n != buses*seconds {
 					b.Fatalf("%d readings", n)
 				}
 			}

@@ -11,7 +11,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"signalbox/core/internal/job"
 	"signalbox/core/internal/panics"
+	"signalbox/core/internal/recompute"
+	"signalbox/core/internal/replay"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/codec"
@@ -79,7 +82,7 @@ func (c *Catalog) preview(ctx context.Context, p *engine.Plan, length string) (*
 	d := &difference{rows: map[string]*rowPair{}, by: map[string][]string{}}
 	was, is := &emissions{out: make(chan []emission, 8)}, &emissions{out: make(chan []emission, 8)}
 	g, ctx := errgroup.WithContext(ctx)
-	defer c.learning.Store(nil)
+	defer c.previewing.Store(nil)
 	var received [2]uint64
 	for i, names := range [][]string{before, after} {
 		e := []*emissions{was, is}[i]
@@ -87,25 +90,32 @@ func (c *Catalog) preview(ctx context.Context, p *engine.Plan, length string) (*
 			close(e.out)
 			continue
 		}
-		b, err := p.NewBranch(engine.BranchOptions{Next: i == 1, Names: names, From: from.UnixMicro()})
+		run, err := c.previewReplay(p, engine.BranchOptions{Next: i == 1, Names: names, From: from.UnixMicro()})
 		if err != nil {
 			return nil, err
 		}
 		e.ctx, e.tables = ctx, names
-		for _, r := range b.Rules() {
-			d.by[r.Group+"/"+r.Name] = r.By
+		run.See = e.see
+		for _, x := range run.Imports {
+			if !x.Times.Empty() {
+				out.From = min(out.From, clock(max(x.Times.From, from.UnixMicro())))
+			}
 		}
-		run := &replay{catalog: c, engine: b, tables: after, phase: phaseComputing, from: from.UnixMicro(), see: e.see}
-		if i == 1 {
-			run.fixed = fixedTables(p)
+		for _, r := range run.Engine.Rules() {
+			d.by[r.Group+"/"+r.Name] = r.By
 		}
 		g.Go(func() (err error) {
 			defer panics.From(ctx).Recover("a preview", &err)
 			defer close(e.out)
-			if err := run.feed(ctx, view, 0); err != nil {
+			if err := run.Feed(ctx, view, 0); err != nil {
 				return err
 			}
-			received[i] = b.Counters().Received
+			if run.Engine.Needs().Columnar { // the two sides may have combined different entries
+				if err := run.Apply(ctx, run.Engine.Revise()); err != nil {
+					return err
+				}
+			}
+			received[i] = run.Engine.Counters().Received
 			return e.flush(ctx)
 		})
 	}
@@ -119,6 +129,25 @@ func (c *Catalog) preview(ctx context.Context, p *engine.Plan, length string) (*
 	out.Readings = max(received[0], received[1])
 	out.Tables, out.Alerts = d.tables(p), d.alerts(before, after)
 	return out, nil
+}
+
+func (c *Catalog) previewReplay(p *engine.Plan, branch engine.BranchOptions) (*replay.Replay, error) {
+	o := replay.Options{Branch: branch, Sorted: engine.Never()}
+	if state := c.runner().State; state != nil {
+		o.Imports = state.Imported()
+	}
+	if branch.Next {
+		o.Fixed = recompute.FixedTables(p)
+	}
+	var reported time.Time
+	o.Progress = func(now job.Progress) error {
+		if time.Since(reported) > time.Second/4 {
+			reported = time.Now()
+			c.previewing.Store(&job.Job{Owner: c.Node, Request: job.Request{Tables: branch.Names}, Progress: now})
+		}
+		return nil
+	}
+	return replay.New(p, o)
 }
 
 func clock(us int64) string { return time.UnixMicro(us).UTC().Format(time.RFC3339) }

@@ -1,13 +1,17 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
-	"signalbox/core/fsm"
+	"signalbox/core/internal/job"
+	"signalbox/core/internal/recompute"
+	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
 	"signalbox/engine/plan"
@@ -18,12 +22,15 @@ type RefreshRequest struct {
 	Table string `json:"table"`
 	From  string `json:"from,omitempty"` // "" = from the start of history
 	To    string `json:"to,omitempty"`   // exclusive; "" or "now" = no end
+
+	DryRun bool `json:"dry_run,omitempty"` // only plan
 }
 
 // Refreshed says what Refresh did to a table and to those that read it.
 type Refreshed struct {
-	Index  uint64           `json:"index"`
-	Tables []RefreshedTable `json:"tables"`
+	Index    uint64           `json:"index"`
+	Tables   []RefreshedTable `json:"tables"`
+	Estimate *Estimate        `json:"estimate,omitempty"`
 }
 
 // RefreshedTable is one table of a refresh.
@@ -35,94 +42,89 @@ type RefreshedTable struct {
 
 // Refresh recomputes a time range of a table and of its readers from history, in event-time order, so that readings
 // which were late count. It replaces no row that history does not cover.
-func (c *Catalog) Refresh(ctx context.Context, r RefreshRequest) (Refreshed, error) {
-	from, to, err := r.span(time.Now())
-	switch {
-	case err != nil:
-		return Refreshed{}, err
-	case c.History == nil:
-		return Refreshed{}, errcode.Errorf(errcode.Invalid, "refresh needs history: set history.keep in core.yaml")
-	case c.Level() < jobLevel:
-		return Refreshed{}, errcode.Errorf(errcode.Conflict, "refresh needs feature level %d: finish the upgrade of all nodes", jobLevel)
+func (c *Catalog) Refresh(ctx context.Context, r RefreshRequest) (out Refreshed, err error) {
+	if strings.EqualFold(r.To, "now") {
+		r.To = ""
 	}
-	for try := 1; ; try++ {
-		out, err := c.refresh(ctx, r.Table, from, to)
-		if !errors.Is(err, ddl.ErrOutdated) || try == maxTries {
-			return out, err
-		}
-	}
-}
-
-// span returns the range in µs; to is 0 if it has no end.
-func (r RefreshRequest) span(now time.Time) (from, to int64, err error) {
-	start, err := When(r.From, now)
-	if err != nil {
-		return 0, 0, err
-	}
-	end, err := When(r.To, now)
-	if err != nil || r.To == "" || strings.EqualFold(r.To, "now") {
-		return start.UnixMicro(), 0, err
-	}
-	if !end.After(start) {
-		return 0, 0, errcode.Errorf(errcode.Invalid, "the range is empty: %q is not before %q", r.From, r.To)
-	}
-	if end.After(now) {
-		return start.UnixMicro(), 0, nil
-	}
-	return start.UnixMicro(), end.UnixMicro(), nil
-}
-
-// refresh first rewrites the tables of which only rows change, then backfills those whose state changes too.
-func (c *Catalog) refresh(ctx context.Context, table string, from, to int64) (out Refreshed, err error) {
-	if err := c.finishJobs(ctx); err != nil {
+	command, now := recompute.Command{}, time.Now()
+	command.Cause = job.Refresh
+	if command.Range, err = periodOf(r.From, r.To, now); err != nil {
 		return out, err
+	}
+	if command.Range.To > now.UnixMicro() {
+		command.Range.To = 0
+	}
+	if c.History == nil {
+		return out, errcode.Errorf(errcode.Invalid, "refresh needs history: set history.keep in core.yaml")
 	}
 	p, err := c.State.Plan(ddl.Change{})
+	if err := cmp.Or(err, c.needs("refresh", engine.FeatureJobs)); err != nil {
+		return out, err
+	}
+	if command.Tables, err = r.tables(p); err != nil {
+		return out, err
+	}
+	planned, err := c.runner().Plan(ctx, command.Request, p)
 	if err != nil {
 		return out, err
 	}
-	first := p.Next.Find(table)
-	if first == nil || first.Kind != ddl.KindStreaming {
-		return out, errcode.Errorf(errcode.NotFound, "there is no streaming table %q; signalbox query 'SHOW TABLES' lists them", table)
-	}
-	states := &backfill{view: c.History(), ordered: true}
-	if err := states.view.Whole(); err != nil {
-		return out, err
-	}
-	rows := fsm.Refresh{Base: p.Version, From: from, To: to, Job: fsm.Job{Owner: c.Node, From: from}}
-	rows.Tables = append([]string{first.Name}, p.Next.Readers(table)...)
-	for _, name := range rows.Tables {
-		x := p.Refresh(name, rows.Tables, horizon(states.view, 0), from, to)
-		report := RefreshedTable{Table: name, Recomputed: x.Skipped == "", Skipped: x.Skipped}
-		switch t := (fsm.JobTable{Backfill: x.Backfill, Existed: true, Evicted: !x.State}); {
-		case x.Skipped != "":
-		case x.State:
-			states.tables = append(states.tables, t)
-		case c.database() == nil:
-			return out, errcode.Errorf(errcode.Invalid, "refreshing %s needs results.db: enable the sqlite sink", name)
-		default:
-			rows.Job.Tables, rows.Job.From = append(rows.Job.Tables, t), min(rows.Job.From, x.ReplayFrom)
-			if x.Uncovered != 0 {
-				report.Skipped = "rows before " + clock(x.Uncovered) + " are older than history"
-			}
+	for _, a := range planned.Actions {
+		if a.Kind == recompute.ReplaceRows && c.runner().Database() == nil {
+			return out, errcode.Errorf(errcode.Invalid, "refreshing %s needs results.db: enable the sqlite sink", a.Name())
 		}
-		out.Tables = append(out.Tables, report)
 	}
-	done, err := c.Do(ctx, "refresh", first.Name, "from "+clock(from), fsm.RefreshItem(rows))
-	if out.Index = done.Index; err != nil {
-		return out, err
+	report := recompute.Report{Actions: planned.Actions}
+	if !r.DryRun {
+		command.Audit = audit(ctx, "refresh", command.Tables[0], "from "+clock(command.Range.From))
+		report, err = c.recompute(ctx, command, r.tables)
 	}
-	if err := c.finishJobs(ctx); err != nil || len(states.tables) == 0 {
-		return out, unfinished(out.Index, err)
+	return Refreshed{report.Index, refreshedTables(&report, job.Refresh), estimateOf(planned)}, err
+}
+
+func (r RefreshRequest) tables(p *engine.Plan) ([]string, error) {
+	first := p.Next.Find(r.Table)
+	if first == nil || first.Kind != ddl.KindStreaming {
+		return nil, errcode.Errorf(errcode.NotFound,
+			"there is no streaming table %q; signalbox query 'SHOW TABLES' lists them", r.Table)
 	}
-	defer c.replayed.Store(nil)
-	if states.plan, err = c.State.Plan(ddl.Change{Base: p.Version, Anew: tableNames(states.tables)}); err == nil {
-		err = c.recompute(ctx, states, 0)
+	return append([]string{first.Name}, p.Next.Readers(r.Table)...), nil
+}
+
+// refreshedTables reports one table for all its actions.
+func refreshedTables(report *recompute.Report, cause job.Cause) (out []RefreshedTable) {
+	for _, a := range report.Actions {
+		if a.Imported { // it follows the main action of its table
+			out[len(out)-1].Recomputed = true
+			continue
+		}
+		var skipped []string
+		switch x := report.Of(a.Name()); {
+		case x.Existing+x.Expired > 0:
+			where := "outside history's coverage"
+			if a.Edited {
+				where = "before the edit of its query"
+			}
+			text := fmt.Sprintf("%s, %d rows exist already and %d are beyond retention", where, x.Existing, x.Expired)
+			skipped = append(skipped, text)
+		case a.Uncovered != 0 && hasImported(report.Actions, a.Name()):
+			if report.Adopted || cause == job.Refresh {
+				skipped = append(skipped, "rows before "+clock(a.Uncovered)+" that do not stem from imports alone")
+			}
+		case a.Refused():
+			skipped = append(skipped, a.Reason)
+		case a.Uncovered != 0:
+			skipped = append(skipped, "rows before "+clock(a.Uncovered)+" are older than history")
+		}
+		if x := report.Of(a.Name()).Rejected; x.Readings > 0 {
+			skipped = append(skipped, fmt.Sprintf("%d readings that the table rejects, such as: %s", x.Readings, x.Example))
+		}
+		out = append(out, RefreshedTable{a.Name(), a.Kind != recompute.Skip, strings.Join(skipped, "; ")})
 	}
-	if err != nil {
-		return out, err
-	}
-	return out, unfinished(out.Index, c.finishJobs(ctx))
+	return out
+}
+
+func hasImported(actions []recompute.Action, table string) bool {
+	return slices.ContainsFunc(actions, func(a recompute.Action) bool { return a.Imported && a.Name() == table })
 }
 
 // MissedRows tells an operator how to repair a table for which rows came too late.
@@ -134,7 +136,7 @@ type MissedRows struct {
 
 // Missed lists the tables that have missed late rows since they were last refreshed.
 func (c *Catalog) Missed() (out []MissedRows) {
-	if c.History == nil || c.database() == nil {
+	if c.History == nil || c.runner().Database() == nil {
 		return nil
 	}
 	for _, t := range c.State.Tables() {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/internal/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/sinks"
@@ -25,8 +26,8 @@ func (c *Catalog) planRetention(p *engine.Plan) {
 		case r.Kind == ddl.KindStream:
 			c.planStreamRetention(p, r.Name, was, r.Options.Retention)
 		case r.Kind == ddl.KindStreaming:
-			from, existed := findTable(before, r.Name)
-			to, _ := findTable(after, r.Name)
+			from, existed := recompute.FindTable(before, r.Name)
+			to, _ := recompute.FindTable(after, r.Name)
 			if i, _ := sinkrow.TimeColumn(&to); i < 0 && to.Retention != 0 {
 				p.Warn(r.Kind, r.Name, "retention has no effect: no TIMESTAMP column has the time of its rows")
 			} else if existed {

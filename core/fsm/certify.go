@@ -167,7 +167,7 @@ func (s *state) watermarks(out []engine.Certified) []engine.Certified {
 			low = s.idleWatermark(low, elapsed)
 		}
 		c.holder, c.holderLow = m.holder, m.low
-		if low == math.MinInt64 {
+		if low == math.MinInt64 || m.expected == 0 && s.hasLaterSpelling(i) {
 			continue
 		}
 		var behind []engine.Behind

@@ -104,7 +104,8 @@ func (m *Machine) activate(c *Change) error {
 	if err != nil {
 		return err
 	}
-	if err := s.job.admit(c, p.Steps); err != nil {
+	j := c.Job.unwrap()
+	if err := s.jobs.Admit(j, p.Plan); err != nil {
 		return err
 	}
 	var loaded []tableRows
@@ -118,9 +119,9 @@ func (m *Machine) activate(c *Change) error {
 		}
 		loaded = append(loaded, tableRows{u.Table, rows})
 	}
-	var branch *engine.Engine
+	var branch *caughtUp
 	if len(c.Learn.Tables) > 0 {
-		if branch, err = m.learn(p, &c.Learn, &c.Job); err != nil {
+		if branch, err = m.learn(p, &c.Learn, j); err != nil {
 			return err
 		}
 	}
@@ -132,13 +133,13 @@ func (m *Machine) activate(c *Change) error {
 			m.opts.History.Table(s.index, t.name, t.rows)
 		}
 	}
+	s.jobs.Declared(p, j.ID)
 	switch {
 	case branch == nil:
-		s.pruneJob()
 	case len(c.Job.Tables) > 0:
-		m.beginJob(p, branch, c.Job)
+		s.jobs.CommitState(s.entry(), *j, p, branch.Engine, branch.older.All())
 	default:
-		m.keepLearnt(p)
+		s.keepLearnt(p, branch.older.All())
 	}
 	m.retain()
 	s.confirm(&c.Change)

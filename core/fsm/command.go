@@ -71,7 +71,8 @@ const withAction = 0x80
 
 // Control reports whether the item changes the catalog: it gets an entry of its own.
 func (i Item) Control() bool {
-	return i.Kind == ItemChunk || i.Kind == ItemChange || i.Kind == ItemTombstone || i.Kind == ItemJob
+	return i.Kind == ItemChunk || i.Kind == ItemChange || i.Kind == ItemTombstone || i.Kind == ItemJob ||
+		i.Kind == ItemRefresh
 }
 
 // Header is what every entry carries.

@@ -22,6 +22,7 @@ import (
 
 	"signalbox/core/history"
 	"signalbox/core/internal/fleet"
+	"signalbox/core/internal/job"
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
@@ -71,17 +72,15 @@ type Machine struct {
 	passes   atomic.Pointer[[]Pass]
 	desired  atomic.Pointer[fleet.Desired]
 
-	items     []Item
-	results   []Result
-	readings  wire.Readings
-	pool      []*wire.FrameBuffer
-	evicted   Pieces           // while tables learn
-	rewritten []engine.Changes // what a job adds to the output of this entry
-	frames    [][]byte         // of the batches in input, as they came; nil = there is none
-	input     engine.Input
-	out       engine.Output // of an entry that needs no engine
-	touched   []*agent
-	hashBuf   []byte
+	items    []Item
+	results  []Result
+	readings wire.Readings
+	pool     []*wire.FrameBuffer
+	frames   [][]byte // of the batches in input, as they came; nil = there is none
+	input    engine.Input
+	out      engine.Output // of an entry that needs no engine
+	touched  []*agent
+	hashBuf  []byte
 }
 
 // state is everything that is replicated.
@@ -115,16 +114,17 @@ type state struct {
 	restore     fleet.Restore
 	outbox      *outbox.Outbox
 	notice      func(text string)
-	tail        *tail    // nil = no table learns its past
-	backfill    [][]byte // rows that such tables have from before, for the sinks, see pieces
-	job         Job
-	tombstones  []sinks.Tombstone // never changed in place
-	imports     []Imports         // never changed in place
-	archived    []ArchiveCursor   // never changed in place
-	beyond      bool              // it was said that there are more than maxStreams; of this process
-	arena       []engine.Behind   // memory of the last certificates
-	frontiers   []engine.Frontier // that this entry has changed
-	resumed     bool              // this entry is the first of a leader
+	backfill    [][]byte // see legacy.go
+	jobs        job.Set
+	imported    job.Imports         // never changed in place
+	deleted     []history.Forgotten // tombstones with a time range; never changed in place
+	tombstones  []sinks.Tombstone   // never changed in place
+	imports     []Imports           // never changed in place
+	archived    []ArchiveCursor     // never changed in place
+	beyond      bool                // it was said that there are more than maxStreams; of this process
+	arena       []engine.Behind     // memory of the last certificates
+	frontiers   []engine.Frontier   // that this entry has changed
+	resumed     bool                // this entry is the first of a leader
 }
 
 // AgentGap is what an agent dropped by declared policy.
@@ -358,16 +358,13 @@ func (m *Machine) finish(run bool) any {
 			}
 			m.opts.History.Add(&m.input, m.framesTo(len(m.input.Batches)))
 		}
-		if s.tail != nil {
-			s.tail.add(s.index, &m.input, m.framesTo(len(m.input.Batches)))
-		}
+		m.keepForJobs()
 	}
 	m.account(out)
 	s.noteParking(out.Parking)
-	s.job.observe(out.Changes)
 	changes := s.withBackfill(out.Changes)
-	if m.rewritten != nil {
-		changes, m.rewritten = append(m.rewritten, changes...), nil
+	if rewritten := s.jobs.Output(out.Changes); rewritten != nil {
+		changes = append(rewritten, changes...)
 	}
 	s.outbox.Append(s.index, s.time, changes, out.Alerts)
 	m.extendChain(out)
@@ -475,6 +472,7 @@ func (m *Machine) raise(level int) {
 	if level <= s.level {
 		return
 	}
+	s.raiseJobs(level)
 	s.level, s.chain = level, 0
 	clear(m.recent[:])
 	if s.engine.Raise(level); level >= 3 {
@@ -559,7 +557,7 @@ func (m *Machine) item(it Item, poison bool) Result {
 	case ItemTombstone:
 		err = m.tombstone(it.Data)
 	case ItemRefresh:
-		err = s.refresh(it.Data)
+		err = m.refresh(it.Data)
 	case ItemImport:
 		err = m.importStep(it.Data)
 	case ItemArchive:
@@ -569,7 +567,7 @@ func (m *Machine) item(it Item, poison bool) Result {
 	case ItemRetireDevice:
 		return s.retireDevice(it.Data)
 	case ItemMark:
-		s.tail = &tail{mark: string(it.Data)}
+		s.jobs.Mark(it.Data)
 	case ItemChange:
 		err = m.change(it.Data)
 	default:

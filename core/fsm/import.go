@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"signalbox/core/history"
+	"signalbox/core/internal/job"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/errcode"
@@ -49,6 +52,52 @@ func (x *ImportStep) Fields(f *wire.Fields) {
 	f.Rest(&x.Frame)
 }
 
+// FinishImportItem ends an import from FeatureRecomputeJobs on. alone is that of job.Imported.
+func FinishImportItem(x ImportStep, alone engine.Period) Item {
+	x.Frame = wire.AppendRecord([]byte(endOfImport), periodFields(&alone))
+	return ImportItem(x)
+}
+
+// endOfImport stands in place of a frame. No frame begins like it.
+const endOfImport = "\x00end"
+
+func periodFields(p *engine.Period) wire.RecordFunc {
+	return func(f *wire.Fields) { f.Int(&p.From, &p.To) }
+}
+
+// Imported says where imported readings are in history.
+func (m *Machine) Imported() job.Imports {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.st.allImported()
+}
+
+func (s *state) allImported() (list job.Imports) {
+	if engine.FeatureRecomputeJobs.At(s.level) {
+		return s.imported
+	}
+	for _, x := range s.imports {
+		if x.Frames > 0 {
+			list = list.Begin(job.Imported{Stream: x.Stream, Entries: history.Gap{UpTo: s.index}, Times: engine.Never()})
+		}
+	}
+	return list
+}
+
+// noteImported must be called before the frame is added to x.
+func (s *state) noteImported(x *Imports, times engine.Period) {
+	entry := history.Gap{After: s.index - 1, UpTo: s.index}
+	frame := job.Imported{Stream: x.Stream, Entries: entry, Arrived: s.time, Times: times}
+	switch {
+	case !engine.FeatureRecomputeJobs.At(s.level):
+	case x.To == 0:
+		s.imported = s.imported.Begin(frame)
+	default:
+		s.imported = s.imported.Continue(frame)
+	}
+	s.engine.NoteImport(x.Stream, times.To-1)
+}
+
 // ImportItem encodes x. Repeating the newest step changes nothing.
 func ImportItem(x ImportStep) Item { return record(ItemImport, &x) }
 
@@ -64,6 +113,13 @@ func (m *Machine) importStep(d []byte) error {
 	if err := wire.ReadRecord(d, "import item", &step); err != nil {
 		return err
 	}
+	alone, located := engine.Never(), engine.FeatureRecomputeJobs.At(m.st.level)
+	if rest, ends := bytes.CutPrefix(step.Frame, []byte(endOfImport)); located && ends {
+		if err := wire.ReadRecord(rest, "import item", periodFields(&alone)); err != nil {
+			return err
+		}
+		step.Frame = nil
+	}
 	all := slices.Clone(m.st.imports)
 	i := slices.IndexFunc(all, func(x Imports) bool { return strings.EqualFold(x.Stream, step.Stream) })
 	if i < 0 {
@@ -74,6 +130,9 @@ func (m *Machine) importStep(d []byte) error {
 	case step.After != x.Frames:
 		return errcode.Errorf(errcode.Conflict, "another import into %s is running: repeat this one afterwards", x.Stream)
 	case len(step.Frame) == 0:
+		if located && x.To != 0 {
+			m.st.imported = m.st.imported.Finish(x.Stream, alone)
+		}
 		others := slices.DeleteFunc(slices.Clone(x.Finished), func(digest string) bool { return digest == step.Digest })
 		x.From, x.To, x.Finished = 0, 0, append(others[max(0, len(others)+1-maxImports):], step.Digest)
 	default:
@@ -94,7 +153,7 @@ func (m *Machine) importFrame(x *Imports, frame []byte) error {
 		return err
 	}
 	declared, t := s.engine.Schema(x.Stream), rows.Schema.Time
-	if declared == nil || declared.Name != rows.Schema.Name || declared.Time != t || !sameFields(declared, rows.Schema) {
+	if declared == nil || declared.Name != rows.Schema.Name || declared.Time != t || !job.SameFields(declared, rows.Schema) {
 		return errcode.Errorf(errcode.Conflict, "the readings do not have the columns of %s: repeat the import", x.Stream)
 	}
 	if t < 0 || rows.Len == 0 || rows.Cols[t].HasNulls() {
@@ -104,6 +163,7 @@ func (m *Machine) importFrame(x *Imports, frame []byte) error {
 	if from <= 0 || to > s.time+engine.ClockTolerance {
 		return errcode.Errorf(errcode.Invalid, "imported readings must be from between 1970 and now")
 	}
+	s.noteImported(x, engine.Period{From: from, To: to + 1})
 	x.From, x.To = min(cmp.Or(x.From, from), from), max(x.To, to)
 	origin := engine.Origin{Epoch: engine.ImportEpoch | s.generation, Seq: x.Frames + 1}
 	m.input.Batches = append(m.input.Batches, engine.StreamBatch{Stream: declared.Name, Rows: rows, Origin: origin})
@@ -119,4 +179,11 @@ func (s *state) startWatermark(stream string) {
 		c := &s.streams[i]
 		c.low, c.dirty, c.behind = s.tick-s.idleTimeout, true, ^c.behind // the engine has to hear of it
 	}
+}
+
+// hasLaterSpelling reports whether agents have certified a stream in another case after an import started its watermark.
+// Theirs is then the only one.
+func (s *state) hasLaterSpelling(stream int) bool {
+	same := func(c certified) bool { return strings.EqualFold(c.name, s.streams[stream].name) }
+	return engine.FeatureRecomputeJobs.At(s.level) && slices.ContainsFunc(s.streams[stream+1:], same)
 }

@@ -5,12 +5,13 @@ import (
 	"signalbox/engine/ddl"
 )
 
-// Refresh begins a job that recomputes rows of running tables and leaves their state alone (feature level 3).
+// Refresh commits a pass that recomputes a range of rows of running tables (feature level 3).
 type Refresh struct {
 	Base     uint64   // version of the declarations that it was planned on
 	Tables   []string // all that were asked for, also those that the job leaves out
 	From, To int64    // see engine.Plan.Refresh
 	Job      Job
+	Graft    Upload // from FeatureRecomputeJobs: state for the windows of the range; without parts there is none
 }
 
 // Fields implements wire.Record.
@@ -19,25 +20,36 @@ func (r *Refresh) Fields(f *wire.Fields) {
 	f.Strings(&r.Tables)
 	f.Int(&r.From, &r.To)
 	r.Job.Fields(f)
+	if f.More(r.Graft.Parts > 0) {
+		r.Graft.Fields(f)
+	}
 }
 
 // RefreshItem encodes r. Its verdict is Outdated while another job runs.
 func RefreshItem(r Refresh) Item { return record(ItemRefresh, &r) }
 
-func (s *state) refresh(d []byte) error {
+func (m *Machine) refresh(d []byte) error {
 	var r Refresh
 	if err := wire.ReadRecord(d, "refresh item", &r); err != nil {
 		return err
 	}
-	if version, _ := s.engine.Lives(r.Base); version != r.Base || s.job.Index != 0 {
+	s, j := m.st, r.Job.unwrap()
+	if s.entry().Current(r.Base) != nil || j.Legacy() && len(s.jobs.List()) > 0 {
 		return ddl.ErrOutdated
+	}
+	err := s.jobs.Admit(j, &ddl.Plan{})
+	branch := &caughtUp{}
+	if err == nil && r.Graft.Parts > 0 {
+		branch, err = m.catchUp(&Learn{State: r.Graft}, j)
+	}
+	if err != nil {
+		return err
 	}
 	for _, table := range r.Tables {
 		s.engine.Refreshed(table, r.From, r.To)
 	}
-	if j := r.Job; len(j.Tables) > 0 {
-		j.Index, j.Beat, j.Mark, j.Ordered, j.RowsOnly = s.index, s.index, s.index, s.index, true
-		s.job = j
+	if len(j.Tables) > 0 {
+		s.jobs.CommitRows(s.entry(), *j, branch.Engine)
 	}
 	return nil
 }

@@ -64,9 +64,7 @@ func (s *state) readView() *state {
 		p.uploads[i].parts = slices.Clone(p.uploads[i].parts)
 	}
 	p.backfill = slices.Clip(s.backfill)
-	if s.tail != nil {
-		p.tail = &tail{mark: s.tail.mark, from: s.tail.from, over: s.tail.over, view: s.tail.entries.View()}
-	}
+	p.jobs = s.jobs.Capture()
 	p.agents, p.minima, p.arena, p.engine, p.outbox, p.notice = nil, nil, nil, nil, nil, nil
 	return &p
 }
@@ -121,6 +119,9 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.st, m.dead, m.diverged = st, nil, ""
 	for _, t := range st.tombstones {
 		m.forgetReadings(t.Device, t.Index)
+	}
+	for _, readings := range st.deleted {
+		m.deleteReadings(readings)
 	}
 	m.retain()
 	m.captureDesired()
@@ -213,14 +214,15 @@ func (s *state) back(f *wire.Fields) {
 	}
 	f.Int(&s.doubt)
 	if f.More(true) { // else it was written before there was such a thing
-		s.learning(f)
+		wire.List(f, &s.backfill, math.MaxInt, "pieces", f.Bytes)
+		s.jobs.MarkFields(f)
 	}
 	if f.More(true) {
 		f.String(&s.page)
 	}
 	if s.level >= 3 {
 		s.tombstoneFields(f)
-		s.job.Fields(f)
+		s.jobFields(f)
 		wire.List(f, &s.imports, math.MaxInt, "imports", func(x *Imports) { x.Fields(f) })
 		wire.List(f, &s.archived, math.MaxInt, "cursors", func(c *ArchiveCursor) { c.Fields(f) })
 	}

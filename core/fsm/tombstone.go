@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"signalbox/core/history"
+	"signalbox/core/internal/job"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
@@ -14,14 +15,42 @@ import (
 
 // TombstoneItem forgets a device of a stream, and begins the job that completes it (feature level 3).
 func TombstoneItem(device engine.Selector, owner string) Item {
-	return record(ItemTombstone, tombstoneItem(&device, &owner))
+	return ForgetJobItem(history.Forgotten{Stream: device.Name, Key: device.Key}, job.Job{Owner: owner}, 0)
 }
 
-func tombstoneItem(device *engine.Selector, owner *string) wire.RecordFunc {
-	return func(f *wire.Fields) {
-		selectorFields(f, device)
-		f.String(owner)
+// ForgetJobItem deletes readings, and begins a job that was planned on a version of the declarations.
+func ForgetJobItem(readings history.Forgotten, j job.Job, base uint64) Item {
+	return record(ItemTombstone, &tombstoneItem{readings, j, base})
+}
+
+type tombstoneItem struct {
+	readings history.Forgotten
+	job      job.Job
+	base     uint64
+}
+
+// Fields implements wire.Record.
+func (x *tombstoneItem) Fields(f *wire.Fields) {
+	deviceFields(f, &x.readings)
+	f.String(&x.job.Owner)
+	if f.More(!x.job.Legacy()) {
+		rangeFields(f, &x.readings)
+		wire.Uint(f, &x.base)
+		x.job.Fields(f)
 	}
+}
+
+func deviceFields(f *wire.Fields, x *history.Forgotten) {
+	device := engine.Selector{Name: x.Stream, Key: x.Key}
+	selectorFields(f, &device)
+	if x.Key == nil {
+		x.Stream, x.Key = device.Name, device.Key
+	}
+}
+
+func rangeFields(f *wire.Fields, x *history.Forgotten) {
+	f.String(&x.Time)
+	f.Int(&x.From, &x.To)
 }
 
 // selectorFields leaves a selector untouched when it writes it: snapshots are written beside its readers.
@@ -44,29 +73,42 @@ func (s *state) tombstoneFields(f *wire.Fields) {
 }
 
 func (m *Machine) tombstone(d []byte) error {
-	s, owner := m.st, ""
-	t := sinks.Tombstone{Index: s.index}
-	if err := wire.ReadRecord(d, "tombstone item", tombstoneItem(&t.Device, &owner)); err != nil {
+	s, x := m.st, tombstoneItem{}
+	if err := wire.ReadRecord(d, "tombstone item", &x); err != nil {
 		return err
 	}
-	if s.job.Index != 0 {
+	if !x.job.Legacy() && s.entry().Current(x.base) != nil {
 		return ddl.ErrOutdated
 	}
-	found := s.engine.Footprint(t.Device)
-	t.Tables, t.Rules = found.Tables, found.Rules
-	s.engine.Purge(t.Device)
-	s.tombstones, s.job = append(slices.Clip(s.tombstones), t), Job{Index: s.index, Beat: s.index, Owner: owner}
-	s.tail = nil // it has readings of the device, and its plan is outdated
-	m.forgetReadings(t.Device, t.Index)
+	x.job.Request.Cause = job.Forget
+	if err := s.jobs.Begin(s.entry(), x.job); err != nil {
+		return err
+	}
+	x.readings.UpTo = s.index
+	m.deleteReadings(x.readings)
+	device := engine.Selector{Name: x.readings.Stream, Key: x.readings.Key}
+	if period := (engine.Period{From: x.readings.From, To: x.readings.To}); period != (engine.Period{}) {
+		s.engine.PurgeRefused(device, period)
+		s.deleted = append(slices.Clip(s.deleted), x.readings)
+		return nil
+	}
+	found := s.engine.Footprint(device)
+	s.engine.Purge(device)
+	t := sinks.Tombstone{Index: s.index, Device: device, Tables: found.Tables, Rules: found.Rules}
+	s.tombstones = append(slices.Clip(s.tombstones), t)
 	return nil
 }
 
-// forgetReadings passes a tombstone to this node's history. A failure is local, so it must not change the verdict.
 func (m *Machine) forgetReadings(device engine.Selector, upTo uint64) {
+	m.deleteReadings(history.Forgotten{Stream: device.Name, Key: device.Key, UpTo: upTo})
+}
+
+// deleteReadings passes a tombstone to this node's history. A failure is local, so it must not change the verdict.
+func (m *Machine) deleteReadings(f history.Forgotten) {
 	if m.opts.History == nil {
 		return
 	}
-	if err := m.opts.History.Forget(history.Forgotten{Stream: device.Name, Key: device.Key, UpTo: upTo}); err != nil {
+	if err := m.opts.History.Forget(f); err != nil {
 		m.st.notify("history: %v", err)
 	}
 }

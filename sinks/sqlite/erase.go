@@ -3,6 +3,7 @@ package sqlite
 import (
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 
 	"signalbox/engine"
@@ -73,4 +74,35 @@ func (t *table) erase(tx *sql.Tx, rows engine.Selector, upTo uint64) error {
 	}
 	_, err := tx.Exec("DELETE FROM "+quote(t.name)+" WHERE "+where, args...)
 	return err
+}
+
+// Leftovers implements sinks.LeftoverLister.
+func (s *Sink) Leftovers(running []sinks.Table, erased []engine.Selector) (names []string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.ready(); err != nil {
+		return nil, err
+	}
+	for name, t := range s.state.tables {
+		runs := func(x sinks.Table) bool { return name == strings.ToLower(outside(x.Name)) }
+		isErased := func(rows engine.Selector) bool {
+			hasKey := strings.HasPrefix(name, strings.ToLower(outside(rows.Name))+"$old")
+			for column := range rows.Key {
+				hasKey = hasKey && t.typeOf(row.Escape(column)) != ""
+			}
+			return hasKey
+		}
+		if slices.ContainsFunc(running, runs) || slices.ContainsFunc(erased, isErased) {
+			continue
+		}
+		hasRows := false
+		if err := s.db.QueryRow("SELECT EXISTS (SELECT 1 FROM " + quote(t.name) + ")").Scan(&hasRows); err != nil {
+			return nil, fmt.Errorf("sqlite: %s: %w", t.name, err)
+		}
+		if hasRows {
+			names = append(names, t.name)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
 }

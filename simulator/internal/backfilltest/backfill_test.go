@@ -154,10 +154,9 @@ func TestTableHasAllRowsOfEveryType(t *testing.T) {
 
 func TestBackfillReportsWhatItCannotCount(t *testing.T) {
 	s := newSite(t, 7, "").run(50)
-	entries := len(s.log)
 	costly := "CREATE STREAMING TABLE x AS SELECT explode(sequence(passengers, 20000)) AS i FROM STREAM bus"
-	if _, err := s.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("q.sql", costly)}}); errcode.Of(err) != errcode.Invalid || len(s.log) != entries {
-		t.Errorf("a table beyond MaxCost: %v, and %d log entries", err, len(s.log)-entries)
+	if _, err := s.Apply(t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("q.sql", costly)}}); errcode.Of(err) != errcode.Invalid || len(s.Jobs()) > 0 || len(s.State.Readers("bus")) > 0 {
+		t.Errorf("a table beyond MaxCost: %v, jobs %+v, tables %v", err, s.Jobs(), s.State.Readers("bus"))
 	}
 	failing := s.edit("CREATE STREAMING TABLE y AS SELECT 1 / (passengers % 2) AS q FROM STREAM bus", "")
 	if warning := stepOf(failing, "y").Warning; !strings.Contains(warning, "DIVIDE_BY_ZERO") {

@@ -70,6 +70,9 @@ func (r *replica) machine(t *testing.T) {
 	opt := engine.DefaultOptions()
 	opt.ResultRows = 60 // so that most rows are in the sinks only
 	opt.Past = r.past
+	if r.history != nil {
+		opt.Readings = func() engine.Readings { return r.history.View().Readings }
+	}
 	m, err := fsm.New(fsm.Options{Engine: opt, Outbox: outbox.Options{MaxBytes: 1 << 30}, History: r.history})
 	if err != nil {
 		t.Fatal(err)

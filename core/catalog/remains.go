@@ -1,0 +1,56 @@
+package catalog
+
+import (
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+	"signalbox/sinks"
+)
+
+// Place is somewhere that a forget does not reach.
+type Place struct {
+	Where string `json:"where"`
+	What  string `json:"what"`
+}
+
+// remains lists the places, beside running tables, that may still have forgotten readings or what was made of them.
+func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err error) {
+	relations := c.State.Tables()
+	var erased []engine.Selector
+	if ranged {
+		out = append(out, Place{"alerts", "all of them: a range deletes none"})
+	} else {
+		erased = c.runner().State.Footprint(device).Tables
+	}
+	for _, s := range c.Sinks {
+		db, ok := s.(sinks.LeftoverLister)
+		if !ok {
+			out = append(out, Place{"sink " + s.Name(), "alerts, dropped tables, and rows that results.db no longer has; " +
+				"a file or topic keeps every row, followed by its deletion"})
+			continue
+		}
+		tables, err := db.Leftovers(sinks.Tables(relations), erased)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range tables {
+			out = append(out, Place{"results.db, table " + name, "rows of a table that was dropped or set aside"})
+		}
+		out = append(out, Place{"results.db", "alerts of dropped rules, and free pages until SQLite reuses them"})
+	}
+	for _, t := range relations {
+		hasKey := t.Kind != ddl.KindStreaming && t.Name != device.Name && t.Name != ddl.HealthStream && !ranged
+		for name := range device.Key { // unordered: all have to be there
+			hasKey = hasKey && ddl.Ordinal(t.Schema, name) >= 0
+		}
+		if hasKey && t.Kind == ddl.KindStream {
+			out = append(out, Place{"stream " + t.Name, "readings with the same key: forget them too"})
+		} else if hasKey {
+			out = append(out, Place{"static table " + t.Name, "rows with the same key: load it without them"})
+		}
+	}
+	return append(out,
+		Place{"history files", "the key; readings until a background sweep ends; messages that could not be decoded"},
+		Place{"Raft log and snapshots", "the key; readings and rows until later snapshots replace them"},
+		Place{"agents", "batches in their spools, and the notes of signalbox up"},
+		Place{"archive, exports and backups", "everything that was written before now"}), nil
+}

@@ -1,0 +1,45 @@
+package fsm
+
+import (
+	"slices"
+
+	"signalbox/core/internal/job"
+	"signalbox/engine"
+)
+
+// A backfill of feature level 2 has no job: the state machine keeps all its rows, and emits a piece with each entry.
+// This file is frozen.
+
+// keepLearnt notes the rows that the sinks have to get: first the older ones.
+func (s *state) keepLearnt(p *engine.Plan, older [][]byte) {
+	s.backfill = append(slices.Clip(s.backfill), older...)
+	for _, c := range p.Learnt() {
+		s.backfill = job.AppendPieces(s.backfill, &c)
+	}
+}
+
+// withBackfill puts the next piece before the changes of an entry, without the rows that were emitted again since.
+func (s *state) withBackfill(changes []engine.Changes) []engine.Changes {
+	if len(s.backfill) == 0 {
+		return changes
+	}
+	return append(s.nextBackfill(), changes...)
+}
+
+func (s *state) nextBackfill() []engine.Changes {
+	all, err := job.ReadPiece(s.backfill[0])
+	if s.backfill = s.backfill[1:]; err != nil {
+		return s.unreadable(err)
+	}
+	c := all.Filter(func(i int) bool { return s.engine.Revision(all.Table, all.IDs[i]) <= all.Revisions[i] })
+	if now := s.engine.Schema(c.Table); now == nil || !job.SameFields(now, c.Rows.Schema) || c.Rows.Len == 0 {
+		return nil // the table was dropped, or changed again
+	}
+	return []engine.Changes{c}
+}
+
+// unreadable leaves a piece out: it belongs to no entry that could be set aside, and every start would meet it again.
+func (s *state) unreadable(err error) []engine.Changes {
+	s.notify("rows of a table that learnt its past do not reach the databases (log index %d): %v", s.index, err)
+	return nil
+}

@@ -1,0 +1,173 @@
+package job
+
+import (
+	"math"
+
+	"signalbox/core/history"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+)
+
+// Level3Fields are the fields that feature level 3 has.
+func (j *Job) Level3Fields(f *wire.Fields) {
+	flushing := j.Phase == Flushing
+	wire.Uint(f, &j.Index, &j.Beat, &j.Mark, &j.Ordered)
+	f.Bool(&j.RowsOnly)
+	f.String(&j.Owner)
+	f.Int(&j.Read.From)
+	f.Strings(&j.Fixed)
+	f.Bool(&flushing)
+	wire.List(f, &j.Tables, math.MaxInt, "tables", func(t *Table) {
+		backfillFields(f, &t.Backfill)
+		f.Bool(&t.Evicted)
+		f.Bool(&t.Existed)
+	})
+	wire.List(f, &j.held, math.MaxInt, "pieces", f.Bytes)
+	wire.List(f, &j.revised, math.MaxInt, "rows", func(id *engine.RowID) { f.Fixed(id[:]) })
+	if j.ID == 0 && j.Legacy() { // it is read
+		j.FromLevel3()
+		j.Phase = Writing
+	}
+	if flushing {
+		j.Phase = Flushing
+	}
+}
+
+func backfillFields(f *wire.Fields, b *engine.Backfill) {
+	f.String(&b.Table, &b.Column)
+	f.Int(&b.Since, &b.From, &b.To, &b.AddBefore)
+	f.Bool(&b.Overlay)
+}
+
+// Fields implements wire.Record for the end of a log item, where FeatureRecomputeJobs appends its fields.
+func (j *Job) Fields(f *wire.Fields) {
+	j.Level3Fields(f)
+	if f.More(!j.Legacy()) {
+		j.level4Fields(f)
+	}
+}
+
+func (j *Job) level4Fields(f *wire.Fields) {
+	r := &j.Request
+	wire.Uint(f, &j.ID)
+	wire.Uint(f, &j.Phase)
+	wire.Uint(f, &r.Cause)
+	if j.Phase > Flushing || r.Cause > Import {
+		f.Fail("a job with phase %d and cause %d", j.Phase, r.Cause)
+	}
+	f.String(&j.Token, &r.Stream, &j.Groups.Column)
+	f.Int(&j.Began, &r.Range.From, &r.Range.To, &j.Read.To, &j.Sorted.From, &j.Sorted.To)
+	f.Bool(&j.Changed)
+	f.Bool(&j.ChangedOnly)
+	for _, list := range []*[]string{&r.Tables, &j.Reads, &j.Writes, &j.Groups.Values} {
+		f.Strings(list)
+	}
+	j.Progress.fields(f)
+	for i := range j.Tables {
+		t := &j.Tables[i]
+		f.String(&t.GroupColumn)
+		f.Int(&t.Graft.From, &t.Graft.To)
+	}
+	wire.List(f, &j.Sources, math.MaxInt, "tables", func(s *Source) {
+		backfillFields(f, &s.Backfill)
+		f.Int(&s.Oldest)
+	})
+}
+
+func (p *Progress) fields(f *wire.Fields) {
+	wire.Uint(f, &p.Readings, &p.Total)
+	f.Int(&p.At)
+}
+
+// Fields implements wire.Record.
+func (s *Step) Fields(f *wire.Fields) {
+	wire.Uint(f, &s.ID, &s.Beat)
+	f.String(&s.Owner)
+	wire.Uint(f, &s.Op)
+	switch s.Op {
+	case OpBegin:
+		wire.Uint(f, &s.Base)
+		s.Job.Fields(f)
+	case OpBeat:
+		s.Progress.fields(f)
+	case OpFinish:
+		wire.List(f, &s.Repairs, math.MaxInt, "tables", func(r *engine.Repair) {
+			f.String(&r.Table)
+			f.Int(&r.Range.From, &r.Range.To, &r.Sorted.From, &r.Sorted.To)
+			wire.Uint(f, &r.Missed)
+			f.Bool(&r.Edits)
+		})
+	default:
+		f.Rest(&s.Piece)
+	}
+}
+
+// Capture returns a copy that may be encoded while the set changes.
+func (s *Set) Capture() Set {
+	out := Set{canceled: s.canceled, marked: s.marked.capture()}
+	for _, j := range s.List() {
+		j.tail = j.tail.capture()
+		out.jobs = append(out.jobs, &j)
+	}
+	return out
+}
+
+// MarkFields are the tail of feature levels 2 and 3 in a snapshot.
+func (s *Set) MarkFields(f *wire.Fields) { tailFields(f, &s.marked) }
+
+// Fields are the jobs in a snapshot.
+func (s *Set) Fields(f *wire.Fields, level int) {
+	if !engine.FeatureRecomputeJobs.At(level) {
+		only := &Job{}
+		if len(s.jobs) > 0 {
+			only = s.jobs[0]
+		}
+		only.Level3Fields(f)
+		if only.ID != 0 {
+			s.jobs = []*Job{only}
+		}
+		return
+	}
+	wire.List(f, &s.canceled, maxCanceled, "jobs", func(id *uint64) { wire.Uint(f, id) })
+	wire.List(f, &s.jobs, MaxJobs, "jobs", func(j **Job) {
+		if *j == nil { // it is read
+			*j = &Job{}
+		}
+		f.Nested("job", *j)
+		tailFields(f, &(*j).tail)
+		if t := (*j).tail; t != nil {
+			wire.Uint(f, &t.logged)
+		}
+	})
+}
+
+func tailFields(f *wire.Fields, tail **Tail) {
+	present := *tail != nil
+	f.Bool(&present)
+	if !present {
+		return
+	}
+	var entries []byte
+	t := *tail
+	if t == nil { // it is read
+		t = &Tail{}
+	} else if text, err := t.view.Encode(nil); err == nil {
+		entries = text
+	} else {
+		t.over = true
+	}
+	f.String(&t.mark)
+	wire.Uint(f, &t.from)
+	f.Bool(&t.over)
+	f.Bytes(&entries)
+	if *tail != nil {
+		return
+	}
+	read, err := history.DecodeTail(entries)
+	if err != nil {
+		f.Fail("%v", err)
+		return
+	}
+	t.entries = *read
+	*tail = t
+}

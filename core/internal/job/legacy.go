@@ -1,0 +1,63 @@
+package job
+
+import (
+	"signalbox/core/history"
+	"signalbox/engine"
+)
+
+// At feature levels 2 and 3 no job exists while a node computes, and the one tail has no owner. This file is frozen.
+
+// Mark starts that tail, in place of an earlier one.
+func (s *Set) Mark(mark []byte) { s.marked = &Tail{mark: string(mark)} }
+
+// Unmark drops it, when FeatureRecomputeJobs begins.
+func (s *Set) Unmark() { s.marked = nil }
+
+func (s *Set) recordMarked(in *engine.Input, frames [][]byte) {
+	t := s.marked
+	if t == nil || t.over {
+		return
+	}
+	t.add(in, frames, 0)
+	if t.entries.DiskBytes() > MaxTailBytes {
+		t.over = true
+		t.entries = history.Tail{}
+	}
+}
+
+func (s *Set) takeMarked(mark []byte) *Tail {
+	t := s.marked
+	if t == nil || t.mark != string(mark) || t.over {
+		return nil
+	}
+	s.marked = nil
+	return t
+}
+
+// committing returns the job of an admitted pass. At feature level 3 that is a new one, which may replace a forget.
+func (s *Set) committing(e Entry, c *Job) *Job {
+	if !c.Legacy() {
+		return s.find(c.ID)
+	}
+	s.end(s.find(c.ID))
+	c.Index = e.Index
+	c.FromLevel3()
+	s.jobs = append(s.jobs, c)
+	return c
+}
+
+// FromLevel3 derives the fields that a job of feature level 3 does not store.
+func (j *Job) FromLevel3() {
+	j.ID = j.Index
+	j.Changed = true
+	j.Sorted = engine.Never()
+	if j.Ordered != 0 {
+		j.Sorted = engine.Period{}
+	}
+	switch {
+	case len(j.Tables) == 0:
+		j.Request.Cause = Forget
+	case j.RowsOnly:
+		j.Request.Cause = Refresh
+	}
+}

@@ -1,0 +1,170 @@
+package job
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"signalbox/engine"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+)
+
+// pieceRows is how many older rows go to the sinks with one entry.
+const pieceRows = 4096
+
+// AppendPieces cuts rows into pieces that are passed on one after the other.
+func AppendPieces(to [][]byte, c *engine.Changes) [][]byte {
+	var enc codec.RowEncoder
+	for from := 0; from < c.Rows.Len; from += pieceRows {
+		end := min(from+pieceRows, c.Rows.Len)
+		d := codec.AppendSchema(codec.AppendString(nil, c.Table), c.Rows.Schema)
+		d = enc.AppendRows(d, c.Rows.Slice(from, end))
+		for i := from; i < end; i++ {
+			d = binary.AppendUvarint(append(d, c.IDs[i][:]...), uint64(c.Revisions[i]))
+			d = codec.AppendBool(d, c.Deleted != nil && c.Deleted[i])
+		}
+		to = append(to, d)
+	}
+	return to
+}
+
+// ReadPiece reads what AppendPieces wrote.
+func ReadPiece(piece []byte) (engine.Changes, error) {
+	r := codec.NewReader(piece, "rows from the past")
+	c := engine.Changes{Table: r.String()}
+	schema := r.Schema()
+	if r.Err() != nil {
+		return c, r.Err()
+	}
+	c.Rows = r.Rows(schema)
+	for range c.Rows.Len {
+		c.IDs = append(c.IDs, r.Hash())
+		c.Revisions = append(c.Revisions, uint32(r.Uvarint()))
+		c.Deleted = append(c.Deleted, r.Bool())
+	}
+	return c, r.End()
+}
+
+// Split is AppendPieces with pieces of at most so many bytes, unless a single row is larger.
+func Split(c engine.Changes, limit int) [][]byte {
+	pieces, half := AppendPieces(nil, &c), c.Rows.Len/2
+	if half == 0 || !slices.ContainsFunc(pieces, func(p []byte) bool { return len(p) > limit }) {
+		return pieces
+	}
+	first, second := c.Filter(func(i int) bool { return i < half }), c.Filter(func(i int) bool { return i >= half })
+	return append(Split(first, limit), Split(second, limit)...)
+}
+
+// Pieces collects result rows that leave the memory of an engine, as Options.Evicted gives them.
+type Pieces struct {
+	open []engine.Changes
+	Full [][]byte
+}
+
+// Add takes a copy of rows.
+func (p *Pieces) Add(rows engine.Changes) {
+	i := slices.IndexFunc(p.open, func(c engine.Changes) bool { return c.Table == rows.Table })
+	if i < 0 {
+		i = len(p.open)
+		p.open = append(p.open, engine.Changes{})
+	}
+	p.open[i].Append(rows)
+	if p.open[i].Rows.Len >= pieceRows {
+		p.Full = AppendPieces(p.Full, &p.open[i])
+		p.open = slices.Delete(p.open, i, i+1)
+	}
+}
+
+// All are the pieces, the oldest rows first.
+func (p *Pieces) All() [][]byte {
+	for i := range p.open {
+		p.Full = AppendPieces(p.Full, &p.open[i])
+	}
+	p.open = nil
+	return p.Full
+}
+
+// SameFields reports whether two schemas have the same names and types.
+func SameFields(a, b *column.Schema) bool {
+	same := func(x, y column.Field) bool { return x.Name == y.Name && x.Type.Equal(y.Type) }
+	return slices.EqualFunc(a.Fields, b.Fields, same)
+}
+
+// Held returns the rows of a table that were in memory when the pass was committed.
+func (j *Job) Held(table string) (rows engine.Changes, err error) {
+	for _, piece := range j.held {
+		c, err := ReadPiece(piece)
+		if err != nil {
+			return rows, err
+		}
+		if c.Table == table {
+			rows.Append(c)
+		}
+	}
+	return rows, nil
+}
+
+// emit passes rows of a job on to the sinks, except those that live readings have superseded.
+func (s *Set) emit(e Entry, j *Job, piece []byte) error {
+	if len(piece) == 0 {
+		return nil
+	}
+	c, err := ReadPiece(piece)
+	if err != nil {
+		return err
+	}
+	table := j.Table(c.Table)
+	if len(j.Tables) == 0 {
+		table = &Table{} // deletions for a tombstone
+	}
+	if schema := e.Engine.Schema(c.Table); table == nil || schema == nil {
+		return nil // dropped meanwhile
+	} else if !SameFields(schema, c.Rows.Schema) && j.Phase != Flushing {
+		return ddl.ErrOutdated
+	}
+	covered, protected, newer := table.Covers(c.Rows), table.Protects(c.Rows), j.newer()
+	c = c.Filter(func(i int) bool {
+		if protected(i) && e.Engine.InMemory(c.Table, c.IDs[i]) {
+			return false
+		}
+		if c.Deleted[i] && !j.RowsOnly {
+			return covered(i) && !e.Engine.InMemory(c.Table, c.IDs[i])
+		}
+		return covered(i) && !newer[c.IDs[i]]
+	})
+	for i := 0; table.Existed && i < len(c.Revisions); i++ {
+		c.Revisions[i] = max(c.Revisions[i], 2) // sinks may skip the NULLs of a first revision
+	}
+	if j.RowsOnly {
+		e.Engine.Rewrite(c)
+	}
+	j.Changed = true
+	s.out = append(s.out, c)
+	return nil
+}
+
+func (j *Job) newer() map[engine.RowID]bool {
+	if j.isNewer == nil {
+		j.isNewer = map[engine.RowID]bool{}
+		for _, id := range j.revised {
+			j.isNewer[id] = true
+		}
+	}
+	return j.isNewer
+}
+
+// observe notes the rows of the job's tables that an entry has revised or deleted.
+func (j *Job) observe(changes []engine.Changes) {
+	for i := range changes {
+		c := &changes[i]
+		if j.Table(c.Table) == nil {
+			continue
+		}
+		for row, id := range c.IDs {
+			if (c.Revisions[row] > 1 || c.IsDeleted(row)) && !j.newer()[id] {
+				j.isNewer[id], j.revised = true, append(j.revised, id)
+			}
+		}
+	}
+}

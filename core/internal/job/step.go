@@ -1,0 +1,132 @@
+package job
+
+import (
+	"slices"
+
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+)
+
+// Op is what a step does. Append, never renumber. Feature level 3 has the first two.
+type Op uint8
+
+// The operations.
+const (
+	OpRows    Op = iota // emits Piece. Without one it only claims the job
+	OpFlush             // emits the next held piece, and ends the pass after the last
+	OpBegin             // adds Job
+	OpBeat              // says that the owner is alive
+	OpMark              // starts a tail
+	OpEndPass           // ends the pass without its held rows
+	OpFinish            // ends the job
+	OpAbandon           // ends the job if it is tentative
+	OpCancel            // of a user: ends the job if it has changed nothing
+)
+
+// Step is a log item about a job. A node other than the owner gets the job if Beat is still current.
+type Step struct {
+	ID, Beat uint64
+	Owner    string
+	Op       Op
+
+	Piece    []byte          // OpRows
+	Job      Job             // OpBegin
+	Base     uint64          // OpBegin: the version of the declarations that it was planned on
+	Progress Progress        // OpBeat
+	Repairs  []engine.Repair // OpFinish
+}
+
+// Step returns a step of the job's owner.
+func (j *Job) Step(op Op) *Step { return &Step{ID: j.ID, Owner: j.Owner, Op: op} }
+
+// Claim returns the step with which a node takes the job over.
+func (j *Job) Claim(node string) *Step { return &Step{ID: j.ID, Beat: j.Beat, Owner: node} }
+
+// Current returns ddl.ErrOutdated unless the declarations have this version.
+func (e Entry) Current(base uint64) error {
+	if version, _ := e.Engine.Lives(base); version != base {
+		return ddl.ErrOutdated
+	}
+	return nil
+}
+
+// Apply does a step.
+func (s *Set) Apply(e Entry, step *Step) error {
+	j := s.find(step.ID)
+	switch {
+	case step.Op > OpCancel, step.Op > OpFlush && !engine.FeatureRecomputeJobs.At(e.Engine.Level()):
+		return errcode.Errorf(errcode.Conflict, "this job operation needs a newer feature level: finish the upgrade")
+	case step.Op == OpBegin:
+		if err := e.Current(step.Base); err != nil {
+			return err
+		}
+		return s.Begin(e, step.Job)
+	case step.Op == OpCancel:
+		return s.cancel(j, step.ID)
+	case j == nil, step.Owner != j.Owner && step.Beat != j.Beat:
+		return ErrNotOwner
+	case !step.fits(j.Phase):
+		return ddl.ErrOutdated
+	}
+	j.Owner, j.Beat = step.Owner, e.Index
+	switch step.Op {
+	case OpRows:
+		return s.emit(e, j, step.Piece)
+	case OpFlush:
+		return s.flush(e, j)
+	case OpBeat:
+		j.Progress = step.Progress
+	case OpMark:
+		j.enter(CatchingUp)
+		j.Mark = e.Index
+		j.tail = &Tail{}
+	case OpEndPass:
+		s.endPass(j)
+	case OpFinish:
+		for _, r := range step.Repairs {
+			e.Engine.Repaired(r)
+		}
+		s.end(j)
+	case OpAbandon:
+		if j.Tentative() {
+			s.end(j)
+		}
+	}
+	return nil
+}
+
+// fits reports whether the step is possible in a phase.
+func (s *Step) fits(phase Phase) bool {
+	switch {
+	case s.Op == OpFlush, s.Op == OpEndPass, len(s.Piece) > 0:
+		return phase >= Writing
+	case s.Op == OpMark, s.Op == OpFinish:
+		return phase < Writing
+	}
+	return true
+}
+
+func (s *Set) cancel(j *Job, id uint64) error {
+	switch {
+	case j == nil:
+		return errcode.Errorf(errcode.NotFound, "there is no job %d; signalbox jobs lists them", id)
+	case j.Changed:
+		return errcode.Errorf(errcode.Conflict, "job %d has already changed data, so it has to finish", id)
+	}
+	s.canceled = append(slices.Clone(s.canceled[max(0, len(s.canceled)+1-maxCanceled):]), id)
+	s.end(j)
+	return nil
+}
+
+func (s *Set) flush(e Entry, j *Job) (err error) {
+	j.enter(Flushing)
+	if len(j.held) > 0 {
+		err = s.emit(e, j, j.held[0])
+		j.held = j.held[1:]
+	}
+	if len(j.held) == 0 {
+		s.endPass(j)
+	}
+	return err
+}

@@ -1,0 +1,244 @@
+package recompute
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/core/history"
+	"signalbox/core/internal/job"
+	"signalbox/core/internal/replay"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
+	"signalbox/sinks"
+)
+
+// Planned is a plan with what it was made on.
+type Planned struct {
+	Actions  []Action
+	Readings uint64  // that its replays read
+	Seconds  float64 // a rough estimate of the time for that
+
+	catalog *engine.Plan
+	view    *history.View
+}
+
+// Replay speeds for estimates, in readings a second.
+const (
+	columnarSpeed = 2_000_000
+	entrySpeed    = 300_000
+)
+
+// Plan plans a request on what this node has stored.
+func (r *Runner) Plan(ctx context.Context, request Request, catalog *engine.Plan) (*Planned, error) {
+	p, db := &Planned{catalog: catalog}, &storedRows{Runner: r, ctx: ctx}
+	c := Coverage{Level: r.Level(), Now: r.State.Clock()}
+	if r.Database() != nil {
+		c.Stored = db
+	}
+	if r.History != nil {
+		p.view = r.History()
+		if err := p.view.Whole(); err != nil {
+			return nil, err
+		}
+		c.Horizon = func(from int64) engine.Horizon { return horizon(p.view, from) }
+		for _, x := range r.State.Imported() {
+			if p.view.Dropped(x.Stream, x.Entries, x.Arrived-1) {
+				c.Dropped = append(c.Dropped, x)
+			} else {
+				c.Imports = append(c.Imports, x)
+			}
+		}
+	}
+	p.Actions = Plan(request, catalog, c)
+	for _, x := range passes(p.Actions, request.Cause) {
+		streams := lists.Map(catalog.Streams(x.Names()), func(name string) *column.Schema { return catalog.Next.Find(name).Schema })
+		n := replay.Readings(replay.Needed(p.view.Blocks(history.Gap{UpTo: math.MaxUint64}), streams, x.Read, false), streams)
+		n += request.Adds
+		p.Readings += n
+		if x.columnar {
+			p.Seconds += float64(n) / columnarSpeed
+		} else {
+			p.Seconds += float64(n) / entrySpeed
+		}
+	}
+	return p, db.err
+}
+
+// horizon is that of a view of which only the readings from a time on count; 0 = all.
+func horizon(view *history.View, from int64) engine.Horizon {
+	spans := view.Spans()
+	return func(stream, timeColumn string) (int64, bool) {
+		newest, truncated := view.Horizon(stream, timeColumn)
+		excludes := slices.ContainsFunc(spans, func(s history.Span) bool {
+			return strings.EqualFold(s.Stream, stream) && (s.Min < from || !strings.EqualFold(s.Time, timeColumn))
+		})
+		if from != 0 && excludes && (!truncated || newest < from) {
+			return from - 1, true
+		}
+		return newest, truncated
+	}
+}
+
+// storedRows implements Stored with this node's database.
+type storedRows struct {
+	*Runner
+	ctx context.Context
+	err error
+}
+
+// Oldest implements Stored.
+func (r *Runner) Oldest(name string) int64 {
+	table, ok := FindTable(r.State.Tables(), name)
+	if db, retains := r.Database().(sinks.Retainer); ok && table.Time != "" && retains && db.Retention(table) != 0 {
+		return max(0, r.State.Clock()-db.Retention(table).Microseconds())
+	}
+	return 0
+}
+
+var errEnough = errors.New("enough rows")
+
+// First implements Stored.
+func (s *storedRows) First(rows engine.Backfill, groups engine.Groups, before uint64) (least int64, found bool) {
+	table, ok := FindTable(s.State.Tables(), rows.Table)
+	if !ok || ddl.Ordinal(table.Schema, rows.Column) < 0 {
+		return rows.From, ok
+	}
+	ask := askFor(table, &rows, groups)
+	ask.Before = before
+	least = math.MaxInt64
+	err := cmp.Or(s.AllStored(s.ctx), s.scanStored(s.ctx, ask, func(old engine.Changes) error {
+		covered, selected := rows.Covers(old.Rows), groups.Selects(old.Rows)
+		for i := range old.IDs {
+			if covered(i) && selected(i) {
+				least = min(least, timeOf(old.Rows, rows.Column, i))
+				found = true
+			}
+		}
+		if found && ask.Time == rows.Column {
+			return errEnough
+		}
+		return nil
+	}))
+	if !errors.Is(err, errEnough) {
+		s.err = cmp.Or(s.err, err)
+	}
+	return least, found
+}
+
+// timeOf is a time of a row; of a window, its start.
+func timeOf(rows *column.Batch, name string, row int) int64 {
+	d := rows.Cols[ddl.Ordinal(rows.Schema, name)].Datum(row)
+	if len(d.L) > 0 {
+		return d.L[0].I
+	}
+	return d.I
+}
+
+// askFor asks for some stored rows, in the order of their time if it never changes. Others may come too.
+func askFor(table sinks.Table, rows *engine.Backfill, groups engine.Groups) engine.Past {
+	ask := engine.Past{Table: table.Name, Schema: table.Schema, From: math.MinInt64, To: math.MaxInt64}
+	i, fixed := table.Schema.Ordinal(table.Time), table.AppendOnly || slices.Contains(table.Key, table.Time)
+	if i >= 0 && fixed && table.Schema.Fields[i].Type.Kind == column.Timestamp {
+		ask.Time = table.Time
+	}
+	if ask.Time != "" && rows.Column == ask.Time {
+		ask.From, ask.To = rows.From, cmp.Or(rows.To, math.MaxInt64)
+	}
+	if groups.Column != "" {
+		ask.Equal = map[string][]string{groups.Column: groups.Values}
+	}
+	return ask
+}
+
+// Database returns the sink that keeps this node's result rows, or nil.
+func (r *Runner) Database() sinks.Historian {
+	for _, s := range r.Sinks {
+		if h, ok := s.(sinks.Historian); ok {
+			return h
+		}
+	}
+	return nil
+}
+
+// FindTable describes a streaming table, if there is one of that name.
+func FindTable(relations []engine.TableInfo, name string) (t sinks.Table, ok bool) {
+	tables := sinks.Tables(relations)
+	if i := slices.IndexFunc(tables, func(t sinks.Table) bool { return strings.EqualFold(t.Name, name) }); i >= 0 {
+		return tables[i], true
+	}
+	return t, false
+}
+
+// scanStored reads rows of this node's database, as deletions. A node without a database has none.
+func (r *Runner) scanStored(ctx context.Context, p engine.Past, use func(engine.Changes) error) (err error) {
+	p.Interrupt = ctx.Err
+	p.Use = func(rows *column.Batch, ids []engine.RowID) bool {
+		err = use(asDeletions(engine.Changes{Table: p.Table, Rows: rows, IDs: ids}))
+		return err == nil
+	}
+	if db := r.Database(); db != nil {
+		failed := p.Read(db.History)
+		return cmp.Or(err, failed)
+	}
+	return nil
+}
+
+func asDeletions(c engine.Changes) engine.Changes {
+	c.Revisions = slices.Repeat([]uint32{math.MaxUint32}, c.Rows.Len)
+	c.Deleted = slices.Repeat([]bool{true}, c.Rows.Len)
+	return c
+}
+
+// ScanDevice reads a device's stored rows that were written before a log entry (0 = all), as deletions.
+func (r *Runner) ScanDevice(ctx context.Context, rows engine.Selector, before uint64, use func(engine.Changes) error) error {
+	table, ok := FindTable(r.State.Tables(), rows.Name)
+	if !ok {
+		return nil
+	}
+	p := engine.Past{Table: table.Name, Schema: table.Schema, Before: before, Equal: map[string][]string{}}
+	for name, value := range rows.Key { // unordered: into a map
+		p.Equal[name] = []string{value}
+	}
+	return r.scanStored(ctx, p, func(part engine.Changes) error { return use(part.Pick(rows.Matching(part.Rows))) })
+}
+
+// feedSource gives a branch the stored rows of a table that history does not cover, oldest first.
+func (r *Runner) feedSource(ctx context.Context, run *replay.Replay, s job.Source) error {
+	table, ok := FindTable(r.State.Tables(), s.Table)
+	if !ok {
+		return ddl.ErrOutdated
+	}
+	older := engine.Backfill{Column: s.Column, From: math.MinInt64, To: s.From}
+	ask := askFor(table, &older, engine.Groups{})
+	ask.Schema, ask.Time = run.Engine.Schema(s.Table), s.Column
+	ask.From = engine.Period{From: s.Oldest}.Start()
+	var pending engine.Changes
+	give := func(before int64) error { // rows of one time stay together, or the later ones would be late
+		due := func(row int) bool { return timeOf(pending.Rows, s.Column, row) < before }
+		rows := pending.Filter(due)
+		pending = pending.Filter(func(row int) bool { return !due(row) })
+		rows.Revisions, rows.Deleted = slices.Repeat([]uint32{1}, rows.Rows.Len), nil
+		rows.Rows.Schema = ask.Schema
+		if rows.Rows.Len == 0 {
+			return nil
+		}
+		return run.Apply(ctx, &engine.Input{Time: timeOf(rows.Rows, s.Column, 0), Stored: &rows})
+	}
+	err := cmp.Or(r.AllStored(ctx), r.scanStored(ctx, ask, func(part engine.Changes) error {
+		pending.Append(part.Filter(older.Covers(part.Rows)))
+		if pending.Rows.Len == 0 || table.Schema.Fields[table.Schema.Ordinal(s.Column)].Type.Kind != column.Timestamp {
+			return nil // the database orders by nothing else
+		}
+		return give(timeOf(pending.Rows, s.Column, pending.Rows.Len-1))
+	}))
+	if err != nil || pending.Rows == nil {
+		return err
+	}
+	return give(math.MaxInt64)
+}

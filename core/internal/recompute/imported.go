@@ -1,0 +1,144 @@
+package recompute
+
+import (
+	"cmp"
+	"slices"
+
+	"signalbox/core/internal/job"
+	"signalbox/engine"
+)
+
+// This file plans the imported ranges that lie before coverage. A stored row there may include readings that history
+// has dropped, so it is replaced only if it is known to stem from imports that history still has.
+
+// importedIn returns the imported parts of a period, in order. Those that share rows of the table are one.
+func (p *planner) importedIn(t table, period engine.Period) (out []engine.Period) {
+	if p.Stored == nil || !p.ranged {
+		return nil
+	}
+	list := p.Imports.Into(p.catalog.Streams([]string{t.name}))
+	slices.SortFunc(list, func(a, b job.Imported) int { return cmp.Compare(a.Times.From, b.Times.From) })
+	for _, x := range list {
+		switch part, last := x.Times.Within(period), len(out)-1; {
+		case part.Empty():
+		case last >= 0 && p.needs(t, part.From) <= p.catalog.Settled(t.name, out[last].To):
+			out[last] = out[last].Hull(part)
+		default:
+			out = append(out, part)
+		}
+	}
+	return out
+}
+
+func (p *planner) correctImported(t table, period engine.Period, covered int64) {
+	if p.Cause == job.Import {
+		p.uncovered(t, period, covered)
+		return
+	}
+	main := len(p.actions) - 1
+	for _, part := range p.importedIn(t, period) {
+		if t.Bounded && p.uncovered(t, part, covered) && p.onlyImports(t) {
+			p.actions[main].Uncovered = 0
+		}
+	}
+}
+
+// onlyImports reports whether all stored rows in the range of a forget, before coverage, stem from imports.
+func (p *planner) onlyImports(t table) bool {
+	covered, _ := p.rows(t, p.Horizon(t.Applies), p.Range)
+	rows, read := p.before(t, p.Range, covered.From)
+	return p.Range != engine.Period{} && p.trusted(t, rows, read) == rows
+}
+
+// before is planner.rows for the rows before a value of their time column, as if history were complete.
+func (p *planner) before(t table, period engine.Period, value int64) (engine.Backfill, engine.Period) {
+	start := int64(0)
+	if p.Cause == job.Backfill {
+		start = p.Range.From
+	}
+	rows, read := p.rows(t, from(start), period)
+	rows.To = min(cmp.Or(rows.To, value), value)
+	return rows.Backfill, read
+}
+
+// uncovered plans the rows of a period that lie before the covered ones. It reports whether all are replaced.
+func (p *planner) uncovered(t table, period engine.Period, covered int64) bool {
+	rows, read := p.before(t, period, covered)
+	trusted := p.trusted(t, rows, read)
+	if p.Cause == job.Forget { // it adds no rows to a table that began later
+		if _, found := p.Stored.First(trusted, engine.Groups{}, 0); found {
+			p.addImported(t, ReplaceRows, trusted, read)
+		}
+		return trusted == rows
+	}
+	older, newer := rows, rows
+	older.To, newer.From = trusted.From, trusted.To
+	p.addImported(t, AddRows, older, read)
+	p.addImported(t, ReplaceRows, trusted, read)
+	p.addImported(t, AddRows, newer, read)
+	return trusted == rows
+}
+
+func (p *planner) addImported(t table, kind Kind, rows engine.Backfill, read engine.Period) {
+	if rows.Column == "" || rows.From >= rows.To {
+		return
+	}
+	a := p.add(t, kind, rows)
+	a.Imported = true
+	a.Read = read
+	a.Groups, a.GroupColumn = p.groups(t)
+	if kind == AddRows {
+		a.AddBefore = rows.To
+	}
+}
+
+// trusted narrows rows to those that only retained imports can have produced. The result may be empty.
+func (p *planner) trusted(t table, rows engine.Backfill, read engine.Period) engine.Backfill {
+	none := rows
+	none.From = rows.To
+	streams := p.catalog.Streams([]string{t.name})
+	overlaps := func(x job.Imported) bool { return x.Times.Overlaps(read) }
+	if !t.Bounded || slices.ContainsFunc(p.Dropped.Into(streams), overlaps) {
+		return none
+	}
+	alone, since := engine.Period{From: p.Stored.Oldest(t.name)}, uint64(0)
+	for _, stream := range streams {
+		imports := p.Imports.Into([]string{stream})
+		i := slices.IndexFunc(imports, overlaps)
+		if i < 0 {
+			return none
+		}
+		alone = alone.Within(imports[i].Alone)
+		since = max(since, imports[i].Entries.After+1)
+	}
+	if p.Cause == job.Forget || p.Cause == job.Import {
+		since = max(since, t.EditIndex)
+	}
+	first, _ := p.rows(t, from(alone.From), engine.Period{})
+	beyond, _ := p.rows(t, from(0), engine.Period{From: cmp.Or(alone.To, p.Now)})
+	rows.From, rows.To = max(rows.From, first.From), min(rows.To, beyond.From)
+	if alone.Empty() || rows.From >= rows.To {
+		return none
+	}
+	groups, column := p.groups(t)
+	if older, found := p.Stored.First(rows, engine.Groups{Column: column, Values: groups.Values}, since); found {
+		rows.To = older
+	}
+	if rows.From >= rows.To {
+		return none
+	}
+	return rows
+}
+
+// backfillImported fills the imported ranges before the covered rows. Rows of an earlier query may have other windows,
+// so a range that has any is replaced as a whole or not at all.
+func (p *planner) backfillImported(t table, covered engine.Backfill) {
+	for _, period := range p.importedIn(t, p.Range.Within(engine.Period{To: covered.Since + 1})) {
+		rows, read := p.before(t, p.catalog.WholeRows(t.name, period), covered.From)
+		if _, found := p.Stored.First(rows, engine.Groups{}, 0); !found || p.catalog.Next.Find(t.name).Version <= 1 {
+			p.addImported(t, AddRows, rows, read)
+		} else if p.trusted(t, rows, read) == rows {
+			p.addImported(t, ReplaceRows, rows, read)
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package recompute
+
+import (
+	"context"
+
+	"signalbox/core/fsm"
+	"signalbox/core/internal/job"
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+)
+
+// During a rolling upgrade the runner writes the log items of feature levels 2 and 3. At level 3 each pass is a job of
+// its own. Level 2 has no jobs: a change replaces tables as a whole, and carries all their rows.
+
+// downgrade makes a pass say what a node of feature level 3 reads from it.
+func (t *task) downgrade(p *job.Pass, catalog *engine.Plan) {
+	p.ChangedOnly = false
+	if p.Sorted.Empty() && len(t.State.Imported().Into(catalog.Streams(p.Names()))) == 0 {
+		p.Ordered = 0
+	} else {
+		p.Sorted = engine.Period{}
+	}
+}
+
+// uploadRows uploads what a job would send: the deletions of a forget, and the rows that left memory.
+func (t *task) uploadRows(ctx context.Context, evicted *job.Pieces) (u fsm.Upload, err error) {
+	var pieces [][]byte
+	for _, table := range t.State.Footprint(engine.Selector{Name: t.Stream, Key: t.Readings.Key}).Tables {
+		err := t.ScanDevice(ctx, table, 0, func(rows engine.Changes) error {
+			pieces = job.AppendPieces(pieces, &rows)
+			return nil
+		})
+		if err != nil {
+			return u, err
+		}
+	}
+	pieces = append(pieces, evicted.All()...)
+	if len(pieces) == 0 {
+		return u, nil
+	}
+	return t.Upload(ctx, "$rows", pieces)
+}
+
+func (t *task) finishLegacy(ctx context.Context) error {
+	if t.Cause != job.Refresh {
+		return t.flush(ctx) // a forget without tables to recompute
+	}
+	catalog, err := t.State.Plan(ddl.Change{})
+	if err == nil {
+		done := fsm.Refresh{Base: catalog.Version, Tables: t.Tables, From: t.Range.From, To: t.Range.To}
+		_, err = t.takeEffect(ctx, fsm.RefreshItem(done))
+	}
+	return err
+}

@@ -1,0 +1,380 @@
+// Package recompute plans and runs backfill, refresh, forget and import. DESIGN.md describes it.
+package recompute
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"signalbox/core/internal/job"
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+	"signalbox/engine/plan"
+)
+
+// Request asks to recompute tables, which are in dependency order.
+type Request struct {
+	job.Request
+	Touched *Scope // the readings that a forget deletes; nil = any of its range
+	Adds    uint64 // readings that an import has yet to store, for the estimate
+	// Committed: the tables of a backfill are in force, and only imported ranges may be missing.
+	Committed bool
+}
+
+// Coverage is what a node has stored.
+type Coverage struct {
+	Level int
+	Now   int64 // µs
+	// Horizon describes history if only the readings from an event time on count (0 = all); nil = there is none.
+	Horizon func(from int64) engine.Horizon
+	Imports job.Imports // that history still has
+	Dropped job.Imports // that it has not
+	Stored  Stored      // nil = there is no results.db
+}
+
+// Stored describes the rows in results.db.
+type Stored interface {
+	// Oldest is the time from which retention keeps the rows of a table; 0 = it keeps all.
+	Oldest(table string) int64
+	// First returns the least value of Column in the stored rows that were written before a log entry (0 = any).
+	First(rows engine.Backfill, groups engine.Groups, before uint64) (value int64, found bool)
+}
+
+// Kind is what happens to a table.
+type Kind int
+
+// The kinds of action, in the order in which they run.
+const (
+	Skip         Kind = iota
+	ReplaceRows       // of a time range, and the state of its windows if Graft is set
+	AddRows           // that do not exist yet, where history may lack readings
+	ReplaceState      // and the rows
+)
+
+func (k Kind) String() string {
+	return [...]string{"skip", "replace rows", "add rows", "replace state"}[k]
+}
+
+// Action is one thing that happens to a table. A table has further ones for imported ranges outside coverage.
+type Action struct {
+	job.Table
+	Kind      Kind
+	Reason    string // why it is skipped, or needs all of history
+	Uncovered int64  // rows before this event time stay as they are; 0 = none do
+	Edited    bool   // because they are those of an earlier query
+	Imported  bool   // it is for an imported range outside coverage
+
+	Read      engine.Period
+	GraftFrom int64 // the readings from this time on suffice for Graft
+	Sorted    engine.Period
+	Groups    engine.Groups // of the stream
+	Columnar  bool
+	Sources   []job.Source
+	Repair    *engine.Repair
+}
+
+// Name is that of the table.
+func (a *Action) Name() string { return a.Table.Table }
+
+// Plan decides what happens to each table. It changes nothing, and knows history and results.db only through coverage.
+func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
+	r.Tables = slices.DeleteFunc(slices.Clone(r.Tables), func(name string) bool {
+		t := catalog.Next.Find(name)
+		return t == nil || t.Kind != ddl.KindStreaming
+	})
+	p := &planner{Request: r, Coverage: coverage, catalog: catalog, ranged: engine.FeatureRecomputeJobs.At(coverage.Level)}
+	for _, name := range r.Tables {
+		t := table{name, catalog.Traits(name)}
+		switch {
+		case p.Horizon == nil:
+			p.skip(t, "this node has no history")
+		case r.Cause == job.Backfill:
+			p.backfill(t)
+		case r.Cause == job.Refresh:
+			p.refresh(t)
+		default:
+			p.correct(t)
+		}
+	}
+	if p.ranged && (r.Cause == job.Forget || r.Cause == job.Import) {
+		p.narrowState()
+	}
+	return p.actions
+}
+
+type planner struct {
+	Request
+	Coverage
+	catalog *engine.Plan
+	ranged  bool // the feature level allows passes that are limited to what they affect
+	actions []Action
+}
+
+type table struct {
+	name string
+	engine.Traits
+}
+
+func (p *planner) add(t table, kind Kind, rows engine.Backfill) *Action {
+	a := Action{Kind: kind, Sorted: t.Sorted, Columnar: t.Columnar}
+	a.Table = job.Table{Backfill: rows, Evicted: kind != ReplaceState, Graft: engine.Never()}
+	a.Existed = p.catalog.Was.Find(t.name) != nil
+	if p.sorts(t) {
+		a.Sorted = engine.Period{}
+	}
+	p.actions = append(p.actions, a)
+	return &p.actions[len(p.actions)-1]
+}
+
+func (p *planner) skip(t table, reason string) *Action {
+	a := p.add(t, Skip, engine.Backfill{Table: t.name})
+	a.Reason = reason
+	return a
+}
+
+// reads reports whether a table reads another one with an action of a kind. Being unaffected is no Skip.
+func (p *planner) reads(t table, kind Kind) bool {
+	inputs := p.catalog.Inputs([]string{t.name})
+	return slices.ContainsFunc(p.actions, func(a Action) bool {
+		return a.Kind == kind && (kind != Skip || a.Refused()) && slices.Contains(inputs, a.Name())
+	})
+}
+
+// rows finds the rows that the readings of a period count in, and the readings that these rows need.
+func (p *planner) rows(t table, limit engine.Horizon, period engine.Period) (engine.Refresh, engine.Period) {
+	rows := p.catalog.Refresh(t.name, p.Tables, limit, max(0, period.From), period.To)
+	read := engine.Period{From: rows.ReplayFrom}
+	if t.Bounded && period.To != 0 && p.ranged {
+		read.To = p.catalog.Settled(t.name, p.catalog.Settled(t.name, period.To))
+	}
+	return rows, read
+}
+
+// from is the horizon of a history that has every reading from an event time on; 0 = all.
+func from(t int64) engine.Horizon {
+	return func(string, string) (int64, bool) { return t - 1, t != 0 }
+}
+
+// needs returns the event time from which readings are needed for the rows of another one, and all later rows.
+func (p *planner) needs(t table, at int64) int64 {
+	_, read := p.rows(t, from(0), engine.Period{From: at})
+	return read.From
+}
+
+func (p *planner) backfill(t table) {
+	start := p.Range.From
+	if p.Committed {
+		start = t.Applies
+	}
+	sources, oldest := p.sources(t)
+	rows := p.catalog.BackfillOver(t.name, p.Tables, p.Horizon(start), oldest)
+	if !p.Committed {
+		a := p.add(t, ReplaceState, rows)
+		a.Read.From = start
+		a.Sources = sources
+		if t.Columnar && rows.Column != "" && p.ranged {
+			a.Read.From = rows.Since + 1
+		}
+	}
+	if t.Bounded && rows.Column != "" && sources == nil {
+		p.backfillImported(t, rows)
+	}
+}
+
+// sources finds the inputs of a table whose stored rows reach further back than history can compute them.
+func (p *planner) sources(t table) (list []job.Source, oldest map[string]int64) {
+	oldest = map[string]int64{}
+	inputs := p.catalog.Inputs([]string{t.name})
+	for _, name := range inputs {
+		r := p.catalog.Next.Find(name)
+		if !p.ranged || p.Stored == nil || r.Kind != ddl.KindStreaming || !p.feeds(r) {
+			continue
+		}
+		limit := p.Horizon(max(p.Range.From, p.catalog.Traits(name).Applies))
+		s := job.Source{Backfill: p.catalog.Backfill(name, inputs, limit), Oldest: max(p.Stored.Oldest(name), p.Range.From)}
+		if s.Column != "" && s.Oldest <= s.Since {
+			list = append(list, s)
+			oldest[name] = s.Oldest
+		}
+	}
+	return list, oldest
+}
+
+// feeds reports whether a table stays as it is, and a recomputed one reads it as a record of the past.
+func (p *planner) feeds(r *ddl.Relation) bool {
+	if p.catalog.Was.Find(r.Name) == nil || slices.Contains(p.Tables, r.Name) {
+		return false
+	}
+	for _, name := range p.Tables {
+		root := p.catalog.Next.Find(name).Query.Root
+		_, view := root.(*plan.Recompute)
+		for scan := range plan.Scans(root) {
+			current := r.Changelog == plan.Upsert && (scan.Live || view) // see engine.Plan.Seed
+			if p.catalog.Next.Find(scan.Table) == r && !current {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// sorts reports whether the job makes the late readings of its range count.
+func (p *planner) sorts(t table) bool {
+	if p.Cause != job.Import {
+		return p.Cause == job.Refresh
+	}
+	return slices.ContainsFunc(p.catalog.Inputs([]string{t.name}), func(name string) bool {
+		return p.catalog.Next.Find(name).Kind == ddl.KindStreaming && missed(p.catalog.Traits(name), p.Range)
+	})
+}
+
+func missed(t engine.Traits, period engine.Period) bool {
+	return t.Missed.Rows > 0 && period.Overlaps(engine.Period{From: t.Missed.From, To: t.Missed.To + 1})
+}
+
+// repair notes what later jobs have to sort, so that they do not undo this one.
+func (p *planner) repair(t table, a *Action) {
+	if !p.sorts(t) {
+		return
+	}
+	a.Repair = &engine.Repair{Table: t.name, Range: p.Range, Missed: t.Missed.Rows}
+	a.Repair.Edits = p.Cause == job.Refresh && a.Kind != Skip
+	switch {
+	case a.Kind == Skip, t.Unordered && !missed(t.Traits, a.Read):
+		a.Repair.Sorted = engine.Never()
+	case t.Unordered:
+		a.Repair.Sorted = a.Read.Within(engine.Period{From: t.Missed.From, To: t.Missed.To + 1})
+	case t.Columnar:
+		a.Repair.Sorted = a.Read.Within(engine.Period{To: p.Now + engine.ClockTolerance})
+	}
+}
+
+const needsEverything = "its rows build on all earlier readings"
+
+func (p *planner) refresh(t table) {
+	rows, read := p.rows(t, p.Horizon(0), p.Range)
+	var a *Action
+	switch {
+	case rows.Skipped != "":
+		a = p.skip(t, rows.Skipped)
+	case rows.State:
+		a = p.add(t, ReplaceState, rows.Backfill)
+	default:
+		a = p.add(t, ReplaceRows, rows.Backfill)
+		a.Read = read
+	}
+	a.Uncovered = rows.Uncovered
+	if !t.Bounded && a.Read.From == 0 {
+		a.Reason = cmp.Or(a.Reason, needsEverything)
+	}
+	p.repair(t, a)
+	if rows.Uncovered != 0 && t.Bounded {
+		for _, period := range p.importedIn(t, p.Range) {
+			p.uncovered(t, period, rows.From)
+		}
+	}
+}
+
+// affected is the period of the readings that a forget or an import has changed, as far as it reaches into a table.
+func (p *planner) affected(t table) engine.Period {
+	period := p.Range
+	if p.Touched != nil {
+		period = period.Within(p.Touched.Times)
+	}
+	if t.Bounded && !t.Columnar && !period.Empty() { // with OVER, a reading changes the other rows of its day
+		period.From = p.needs(t, period.From)
+		if period.To != 0 {
+			period.To = p.catalog.Settled(t.name, period.To)
+		}
+	}
+	return period
+}
+
+// correct follows a forget or an import. It replaces no row that an earlier query has computed.
+func (p *planner) correct(t table) {
+	limit, period := p.Horizon(t.Applies), p.affected(t)
+	whole := p.catalog.Backfill(t.name, p.Tables, limit)
+	rows, read := p.rows(t, limit, period)
+	inState := read.End() > t.StateFrom
+	grafts := inState && t.Graftable && p.ranged
+	hasRows := rows.Column != "" && p.Stored != nil && (p.ranged || p.Cause == job.Import)
+	var a *Action
+	switch {
+	case t.Suspended:
+		p.skip(t, "it is suspended")
+		return
+	case p.reads(t, Skip):
+		p.skip(t, "it reads a table that history cannot recompute")
+		return
+	case t.Bounded && (period.Empty() || rows.Skipped != ""):
+		a = p.skip(t, "")
+	case t.Bounded && hasRows && (!inState || grafts) && !p.reads(t, ReplaceState):
+		a = p.add(t, ReplaceRows, rows.Backfill)
+		a.Read = read
+		a.Groups, a.GroupColumn = p.groups(t)
+		if grafts {
+			a.Graft = period.Within(engine.Period{From: rows.Uncovered})
+			a.GraftFrom = max(read.From, p.needs(t, t.StateFrom))
+		}
+	case whole.Loss == "" && !whole.Overlay:
+		a = p.add(t, ReplaceState, whole)
+		if !t.Bounded {
+			a.Reason = needsEverything
+		}
+	case hasRows && rows.Skipped == "" && p.Cause == job.Import:
+		a = p.add(t, ReplaceRows, rows.Backfill)
+		a.Read = read
+	case t.EditedAt != 0:
+		a = p.skip(t, "its query was edited; signalbox refresh applies the current one to all readings")
+	default:
+		a = p.skip(t, cmp.Or(rows.Skipped, "its rows build on readings that are older than history"))
+	}
+	if whole.Since != 0 && p.Range.Start() <= whole.Since && !a.Refused() {
+		a.Uncovered = whole.Since + 1
+	}
+	a.Edited = t.EditedAt != 0 && whole.Since > p.catalog.Backfill(t.name, p.Tables, p.Horizon(0)).Since
+	if a.Kind != Skip {
+		p.repair(t, a)
+	}
+	if hasRows && rows.Uncovered != 0 {
+		p.correctImported(t, period, rows.From)
+	}
+}
+
+// Refused reports a table that the job affects and cannot recompute.
+func (a *Action) Refused() bool { return a.Kind == Skip && a.Reason != "" }
+
+// groups limits a table to the groups that the deleted readings were in.
+func (p *planner) groups(t table) (inStream engine.Groups, inTable string) {
+	for _, key := range t.Keys {
+		values := p.Touched.Values(key.InStream)
+		if len(values) > 0 && (inTable == "" || len(values) < len(inStream.Values)) {
+			inStream, inTable = engine.Groups{Column: key.InStream, Values: values}, key.InTable
+		}
+	}
+	return inStream, inTable
+}
+
+// narrowState starts the tables whose state is replaced as late as all of them allow. They share one replay.
+func (p *planner) narrowState() {
+	start, narrowed := p.Now, slices.Clone(p.actions)
+	for _, a := range narrowed {
+		if t := (table{a.Name(), p.catalog.Traits(a.Name())}); a.Kind == ReplaceState && t.Bounded {
+			start = min(start, p.needs(t, min(t.StateFrom, p.affected(t).From)))
+		} else if a.Kind == ReplaceState {
+			return
+		}
+	}
+	for i := range narrowed {
+		if a := &narrowed[i]; a.Kind == ReplaceState {
+			a.Backfill = p.catalog.Backfill(a.Name(), p.Tables, p.Horizon(max(start, p.catalog.Traits(a.Name()).Applies)))
+			a.Read.From = start
+			if a.Loss != "" || a.Overlay {
+				return
+			}
+		}
+	}
+	p.actions = narrowed
+}
+
+func clock(us int64) string { return time.UnixMicro(us).UTC().Format(time.RFC3339) }

@@ -1,0 +1,190 @@
+package recompute
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"signalbox/core/deliver"
+	"signalbox/core/fsm"
+	"signalbox/core/history"
+	"signalbox/core/internal/job"
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+)
+
+// Backpressure of a job, in log entries of at most fsm.MaxChunkBytes. Without it a large backfill would push live
+// results out of the outbox.
+const (
+	aheadOfDatabase = 16  // this node's results.db
+	aheadOfSinks    = 256 // the sinks that the leader writes
+)
+
+// send passes rows through the log to the sinks.
+func (t *task) send(ctx context.Context, rows engine.Changes) error {
+	for _, piece := range job.Split(rows, fsm.MaxChunkBytes) {
+		step := t.step(job.OpRows)
+		step.Piece = piece
+		if err := t.pace(ctx, step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *task) pace(ctx context.Context, step *job.Step) error {
+	r, err := t.Submit(ctx, fsm.StepItem(step))
+	if err != nil {
+		return err
+	}
+	t.sent = append(t.sent, r.Index)
+	if len(t.sent) > aheadOfDatabase {
+		if err := t.stored(ctx, t.sent[len(t.sent)-aheadOfDatabase]); err != nil {
+			return err
+		}
+	}
+	for len(t.sent) > aheadOfSinks && t.writing() {
+		if t.State.Delivered(t.sent[0]) {
+			t.sent = t.sent[1:]
+		} else if !deliver.Pause(ctx, pollJob) {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+func (t *task) writing() bool {
+	j, lost := t.job()
+	return lost == nil && j.Phase >= job.Writing
+}
+
+// flush ends the pass with its held rows.
+func (t *task) flush(ctx context.Context) error {
+	for t.writing() {
+		if err := t.pace(ctx, t.step(job.OpFlush)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// write brings the sinks in line with the committed pass. c is nil if it was computed elsewhere.
+func (t *task) write(ctx context.Context, c *computed) (err error) {
+	if j, _ := t.job(); j.Phase == job.Writing {
+		err = t.rewrite(ctx, &j, c)
+		if err == nil && j.ChangedOnly {
+			return t.pace(ctx, t.step(job.OpEndPass))
+		}
+	}
+	if err != nil && !errors.Is(err, errTooCostly) { // no retry gets past that limit, so the pass ends
+		return err
+	}
+	return cmp.Or(t.flush(ctx), err)
+}
+
+func (t *task) rewrite(ctx context.Context, j *job.Job, c *computed) error {
+	catalog, err := t.State.Plan(ddl.Change{})
+	if err != nil {
+		return err
+	}
+	j.Tables = slices.Clone(j.Tables)
+	if slices.ContainsFunc(j.Names(), func(name string) bool { return catalog.Next.Find(name) == nil }) {
+		return ddl.ErrOutdated
+	}
+	replays := slices.ContainsFunc(j.Tables, func(x job.Table) bool { return x.Evicted })
+	if replays && t.History == nil {
+		return errors.New("this node has no history (history.keep)")
+	}
+	if replays && c == nil {
+		c = &computed{views: []*history.View{t.History()}}
+		narrow(&j.Pass, catalog, c.views[0])
+	}
+	writers := map[string]*tableWriter{}
+	for _, x := range j.Tables {
+		if writers[x.Table], err = t.newTableWriter(j, x, catalog); err != nil {
+			return err
+		}
+	}
+	err = t.AllStored(ctx)
+	if err == nil && replays {
+		err = t.replayRows(ctx, &j.Pass, catalog, c, writers)
+	}
+	for i := 0; err == nil && i < len(j.Tables); i++ {
+		err = writers[j.Tables[i].Table].close(ctx)
+	}
+	return err
+}
+
+// narrow limits a resumed pass to the rows that the history of this node covers now.
+func narrow(p *job.Pass, catalog *engine.Plan, view *history.View) {
+	stored := map[string]int64{}
+	for i := range p.Sources {
+		stored[p.Sources[i].Table] = p.Sources[i].Oldest
+		if now := catalog.Backfill(p.Sources[i].Table, catalog.Next.Names(), horizon(view, 0)); now.Since > p.Sources[i].Since {
+			p.Sources = slices.Clone(p.Sources)
+			p.Sources[i].Backfill = now
+		}
+	}
+	for i := range p.Tables {
+		t := &p.Tables[i]
+		switch now := catalog.BackfillOver(t.Table, p.Names(), horizon(view, p.Read.From), stored); {
+		case now.Since <= t.Since || !t.Evicted:
+		case now.Column == t.Column && t.AddBefore != 0:
+			t.AddBefore = max(t.AddBefore, now.From)
+		case now.Column == t.Column:
+			t.From, t.Overlay = max(t.From, now.From), now.Overlay
+		case !p.RowsOnly:
+			t.Backfill = now
+		}
+	}
+}
+
+// replayRows replays history, and gives the rows to their writers as they leave memory.
+func (t *task) replayRows(ctx context.Context, p *job.Pass, catalog *engine.Plan, c *computed,
+	writers map[string]*tableWriter) (err error) {
+	c.evicted = func(rows engine.Changes) { writers[rows.Table].add(rows) }
+	run := c.run
+	if !c.whole {
+		if run, err = t.newReplay(catalog, p, c.evicted); err != nil {
+			return err
+		}
+	}
+	for i := 0; p.RowsOnly && c.run != nil && !c.whole && i < len(p.Tables); i++ {
+		t.report.Of(p.Tables[i].Table).Rejected = Refusals{} // they are counted again
+	}
+	c.run = nil
+	run.See = func(_ *engine.Input, out *engine.Output) error {
+		err := t.check(run, p, out, p.RowsOnly)
+		for _, rows := range out.Changes { // a row may be deleted after it has left memory
+			if w := writers[rows.Table]; w != nil && w.Evicted && slices.Contains(rows.Deleted, true) {
+				w.add(rows.Filter(rows.IsDeleted))
+			}
+		}
+		for i := 0; err == nil && i < len(p.Tables); i++ {
+			err = writers[p.Tables[i].Table].drain(ctx)
+		}
+		return err
+	}
+	for _, s := range p.Sources {
+		if err := t.feedSource(ctx, run, s); err != nil {
+			return err
+		}
+	}
+	for _, view := range append(c.views, t.History()) {
+		if err := run.Feed(ctx, view, p.Mark); err != nil {
+			return err
+		}
+	}
+	for range catalog.Inputs(p.Names()) { // each table may delay the revisions of the one before
+		if p.RowsOnly || run.Engine.Needs().Columnar {
+			err = cmp.Or(err, run.Apply(ctx, run.Engine.Revise()))
+		}
+	}
+	for _, x := range p.Tables {
+		if x.Evicted {
+			c.evicted(run.Engine.Results(x.Table))
+		}
+	}
+	return err
+}

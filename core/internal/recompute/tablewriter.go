@@ -1,0 +1,244 @@
+package recompute
+
+import (
+	"bytes"
+	"context"
+	"math"
+	"slices"
+
+	"signalbox/core/internal/job"
+	"signalbox/engine"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/sinks"
+)
+
+// How many rows of a table wait before some are written.
+const (
+	rewriteRows = 4096
+	compareRows = 1 << 18 // if only changed ones are: a backlog may still revise them
+)
+
+// tableWriter replaces the stored rows of one table, oldest first. Stale rows are deleted just before the new rows of
+// their time are written: a sink that goes by key columns would otherwise lose a new row with the key of a stale one.
+type tableWriter struct {
+	job.Table
+	task     *task
+	stored   sinks.Table
+	groups   engine.Groups
+	compares bool        // rows that results.db has already are left out
+	stale    engine.Past // the old rows that have not been looked at
+	swept    bool        // there are no more
+	time     int         // ordinal of the column that orders stored rows, or -1
+	oldest   int64       // see Stored.Oldest
+
+	pending engine.Changes
+	held    engine.Changes // of a ChangedOnly pass; otherwise the state machine emits them
+	// expired are the rows in memory that results.db no longer has, and that the replay has not produced yet.
+	expired engine.Changes
+}
+
+func (t *task) newTableWriter(j *job.Job, x job.Table, catalog *engine.Plan) (*tableWriter, error) {
+	table, ok := FindTable(t.State.Tables(), x.Table)
+	if !ok {
+		return nil, ddl.ErrOutdated
+	}
+	w := &tableWriter{Table: x, task: t, stored: table, compares: j.ChangedOnly, oldest: t.Oldest(x.Table),
+		groups: engine.Groups{Column: x.GroupColumn, Values: j.Groups.Values}}
+	w.swept = x.Overlay || x.AddBefore != 0 && x.AddBefore == x.To
+	w.stale = askFor(table, &x.Backfill, w.groups)
+	w.stale.Before = j.Index
+	w.time = table.Schema.Ordinal(w.stale.Time)
+	held, err := j.Held(x.Table)
+	w.stale.Except = idSet(held.IDs)
+	if j.ChangedOnly {
+		w.held = held
+	}
+	if j.RowsOnly && w.time >= 0 && w.stale.From < w.oldest {
+		live := catalog.Results(x.Table)
+		w.expired = live.Filter(func(i int) bool { return live.Rows.Cols[w.time].I64[i] < w.oldest })
+	}
+	return w, err
+}
+
+func idSet(ids []engine.RowID) map[engine.RowID]bool {
+	set := make(map[engine.RowID]bool, len(ids))
+	for _, id := range ids {
+		set[id] = true
+	}
+	return set
+}
+
+// add takes rows of the replay. The held ones are newer.
+func (w *tableWriter) add(rows engine.Changes) {
+	covered := w.Covers(rows.Rows)
+	w.pending.Append(rows.Filter(func(i int) bool { return covered(i) && !w.stale.Except[rows.IDs[i]] }))
+}
+
+// drain writes some rows if many are waiting.
+func (w *tableWriter) drain(ctx context.Context) error {
+	switch n := len(w.pending.IDs); {
+	case n < rewriteRows, w.compares && n < compareRows:
+		return nil
+	case w.compares && w.time >= 0:
+		return w.write(ctx, slices.Sorted(slices.Values(w.pending.Rows.Cols[w.time].I64[:n]))[n/2])
+	}
+	w.compares = false // without a time, each comparison would read the whole table
+	return w.write(ctx, math.MaxInt64)
+}
+
+func (w *tableWriter) close(ctx context.Context) error {
+	if len(w.held.IDs) > 0 {
+		w.pending.Append(w.held.Filter(w.Covers(w.held.Rows)))
+	}
+	if err := w.write(ctx, math.MaxInt64); err != nil {
+		return err
+	}
+	if err := w.sweep(ctx, math.MaxInt64, nil); err != nil || len(w.expired.IDs) == 0 {
+		return err
+	}
+	return w.delete(ctx, asDeletions(w.expired), nil)
+}
+
+// write sends the last version of each waiting row up to a time.
+func (w *tableWriter) write(ctx context.Context, upTo int64) (err error) {
+	all, last := w.pending, map[engine.RowID]int{}
+	if len(all.IDs) == 0 {
+		return nil
+	}
+	for i, id := range all.IDs {
+		last[id] = i
+	}
+	due := func(i int) bool { return w.time < 0 || all.Rows.Cols[w.time].I64[i] <= upTo }
+	rows := all.Filter(func(i int) bool { return last[all.IDs[i]] == i && due(i) })
+	w.pending = engine.Changes{}
+	w.pending.Append(all.Filter(func(i int) bool { return !due(i) }))
+	produced := idSet(rows.IDs)
+	if len(w.expired.IDs) > 0 {
+		w.expired = w.expired.Filter(func(i int) bool { return !produced[w.expired.IDs[i]] })
+	}
+	if err := w.sweep(ctx, w.around(rows).To, produced); err != nil {
+		return err
+	}
+	switch {
+	case w.AddBefore != 0:
+		rows, err = w.onlyNew(ctx, rows)
+	case w.compares:
+		rows, err = w.onlyChanged(ctx, rows)
+	}
+	if err != nil {
+		return err
+	}
+	return w.task.send(ctx, rows)
+}
+
+// around asks for the stored rows in the time range of some new ones.
+func (w *tableWriter) around(rows engine.Changes) engine.Past {
+	ask := w.stale
+	ask.Except = nil
+	if w.time >= 0 {
+		times := rows.Rows.Cols[w.time].I64[:rows.Rows.Len]
+		ask.From, ask.To = slices.Min(times), slices.Max(times)
+	}
+	return ask
+}
+
+// sweep deletes the old rows up to a time, except those that are about to be replaced.
+func (w *tableWriter) sweep(ctx context.Context, upTo int64, replaced map[engine.RowID]bool) error {
+	if w.swept || upTo < w.stale.From {
+		return nil
+	}
+	ask := w.stale
+	ask.To = min(ask.To, upTo)
+	w.stale.From, w.swept = upTo+1, upTo == math.MaxInt64
+	return w.task.scanStored(ctx, ask, func(old engine.Changes) error { return w.delete(ctx, old, replaced) })
+}
+
+func (w *tableWriter) delete(ctx context.Context, old engine.Changes, except map[engine.RowID]bool) error {
+	covered, protected, selected := w.Covers(old.Rows), w.Protects(old.Rows), w.groups.Selects(old.Rows)
+	replaced := func(i int) bool { return covered(i) && selected(i) && !protected(i) }
+	return w.task.send(ctx, old.Filter(func(i int) bool { return replaced(i) && !except[old.IDs[i]] }))
+}
+
+// onlyChanged removes the rows that results.db has with the same values, and deletions of rows that it has not.
+func (w *tableWriter) onlyChanged(ctx context.Context, rows engine.Changes) (engine.Changes, error) {
+	if err := w.task.AllStored(ctx); err != nil { // an earlier version may be on its way
+		return rows, err
+	}
+	place, same := map[engine.RowID]int{}, make([]bool, len(rows.IDs))
+	for i, id := range rows.IDs {
+		place[id] = i
+		same[i] = rows.IsDeleted(i)
+	}
+	ask := w.around(rows)
+	ask.Before = 0
+	var was, is []byte
+	err := w.task.scanStored(ctx, ask, func(old engine.Changes) error {
+		for k, id := range old.IDs {
+			if i, found := place[id]; found {
+				was, is = appendRow(was[:0], old.Rows, k), appendRow(is[:0], rows.Rows, i)
+				same[i] = !rows.IsDeleted(i) && bytes.Equal(was, is)
+			}
+		}
+		return nil
+	})
+	return rows.Filter(func(i int) bool { return !same[i] || rows.IsDeleted(i) && w.isExpired(rows, i) }), err
+}
+
+func appendRow(dst []byte, rows *column.Batch, row int) []byte {
+	for _, c := range rows.Cols {
+		dst = codec.AppendCell(dst, c, row)
+	}
+	return dst
+}
+
+func (w *tableWriter) isExpired(rows engine.Changes, row int) bool {
+	return w.time >= 0 && w.oldest != 0 && rows.Rows.Cols[w.time].I64[row] < w.oldest
+}
+
+// onlyNew removes the rows before AddBefore that would replace a stored one. That includes those beyond the retention
+// of results.db, which other sinks may still have.
+func (w *tableWriter) onlyNew(ctx context.Context, rows engine.Changes) (engine.Changes, error) {
+	protected, exists := w.Protects(rows.Rows), map[string]bool{}
+	for i := range rows.IDs {
+		exists[w.identity(rows.Rows, i)] = false
+	}
+	err := w.task.scanStored(ctx, w.around(rows), func(old engine.Changes) error {
+		for i := range old.IDs {
+			id := w.identity(old.Rows, i)
+			if _, wanted := exists[id]; wanted {
+				exists[id] = true
+			}
+		}
+		return nil
+	})
+	outcome := w.task.report.Of(w.stored.Name)
+	return rows.Filter(func(i int) bool {
+		switch {
+		case !protected(i):
+			return true
+		case rows.IsDeleted(i):
+		case exists[w.identity(rows.Rows, i)]:
+			outcome.Existing++
+		case w.Existed && w.isExpired(rows, i):
+			outcome.Expired++
+		default:
+			return true
+		}
+		return false
+	}), err
+}
+
+// identity is the key of a row, or else its time and strings. Row ids do not serve: that of an imported reading differs
+// from the one that it had when an agent sent it.
+func (w *tableWriter) identity(rows *column.Batch, row int) string {
+	var id []byte
+	for i, f := range rows.Schema.Fields {
+		tag := len(w.stored.Key) == 0 && f.Type.Kind == column.String
+		if tag || f.Name == w.Column || slices.Contains(w.stored.Key, f.Name) {
+			id = codec.AppendCell(id, rows.Cols[i], row)
+		}
+	}
+	return string(id)
+}

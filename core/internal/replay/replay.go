@@ -1,0 +1,246 @@
+// Package replay feeds history to a branch of the engine.
+//
+// Live readings come with the log entries that brought them, so late ones stay late. Imported readings, and live ones
+// on request, come at their event time instead. It reads only the blocks and columns that the branch needs. Its memory
+// is bounded, and it writes no files.
+package replay
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/core/fsm"
+	"signalbox/core/history"
+	"signalbox/core/idle"
+	"signalbox/core/internal/job"
+	"signalbox/core/internal/panics"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/lists"
+	"signalbox/engine/text"
+)
+
+// Options describe a replay.
+type Options struct {
+	Branch engine.BranchOptions
+	Fixed  []string // static tables that keep their current rows throughout
+	// Up to the entry Ordered, the readings of Imports and those of Sorted come in event-time order.
+	// 0 = up to the end of the first view. Later imports are left out.
+	Ordered uint64
+	Imports job.Imports
+	Sorted  engine.Period
+	// Reference replays every block entry by entry, with all columns. Tests compare the fast path with it.
+	Reference bool
+	SortRows  int // in place of maxSortedRows, unless it is 0
+
+	See      func(*engine.Input, *engine.Output) error // gets the output of each input
+	Progress func(job.Progress) error                  // may be nil
+}
+
+// Replay is a branch and its position in history.
+type Replay struct {
+	Options
+	Engine *engine.Engine
+
+	fit       *engine.Engine // has the streams declared and runs nothing
+	streams   []*column.Schema
+	certified []engine.Certified // the streams that have a watermark
+	needs     engine.Needs
+	stride    history.Stride
+	after     uint64 // the last entry applied
+	clock     int64
+	progress  job.Progress
+}
+
+// New makes the branch.
+func New(p *engine.Plan, o Options) (r *Replay, err error) {
+	r = &Replay{Options: o}
+	o.Branch.Sorted = &r.Sorted
+	if r.Engine, err = p.NewBranch(o.Branch); err != nil {
+		return nil, err
+	}
+	names := r.Engine.Streams()
+	o.Branch.Names = names
+	r.Imports = r.Imports.Into(names)
+	r.streams = lists.Map(names, r.Engine.Schema)
+	r.certified = slices.DeleteFunc(p.Watermarks(), func(c engine.Certified) bool { return !r.reads(c.Stream) })
+	r.needs = r.Engine.Needs()
+	if o.Reference {
+		r.needs = engine.Needs{Statics: true}
+	}
+	r.stride = history.Stride{Combine: r.needs.Columnar, Lateness: r.needs.Lateness, SkipImported: true}
+	r.fit, err = p.NewBranch(o.Branch)
+	return r, err
+}
+
+func (r *Replay) reads(name string) bool { return r.Engine.Schema(name) != nil }
+
+func (r *Replay) period() engine.Period { return engine.Period{From: r.Branch.From, To: r.Branch.To} }
+
+// Feed applies the entries of a view that it has not applied yet, up to an index; 0 = all.
+func (r *Replay) Feed(ctx context.Context, view *history.View, upTo uint64) error {
+	if err := view.Whole(); err != nil {
+		return err
+	}
+	end, _ := view.End()
+	end = min(end, cmp.Or(upTo, end))
+	return idle.Do(func() (err error) {
+		defer panics.From(ctx).Recover("a replay of history", &err)
+		if r.after == 0 && end > 0 {
+			if err := r.feedPast(ctx, view, min(end, cmp.Or(r.Ordered, end))); err != nil {
+				return err
+			}
+		}
+		if r.after >= end {
+			return nil
+		}
+		ask := r.ask(history.Gap{After: r.after, UpTo: end})
+		return r.read(view, ask, func(in *engine.Input) error { return r.Apply(ctx, in) })
+	})
+}
+
+func (r *Replay) ask(g history.Gap) history.Ask {
+	return history.Ask{Streams: append([]string{}, r.Engine.Streams()...), Columns: r.needs.Columns, Also: r.needs.Also,
+		After: g.After, UpTo: g.UpTo}
+}
+
+func (r *Replay) read(view *history.View, ask history.Ask, use func(*engine.Input) error) error {
+	if r.needs.Statics {
+		ask.Tables = r.loadTable
+	}
+	if r.Reference {
+		return view.Entries(ask, use)
+	}
+	return view.Merged(ask, &r.stride, use)
+}
+
+// feedPast applies the first entries, of which it may skip some and reorder the readings.
+func (r *Replay) feedPast(ctx context.Context, view *history.View, end uint64) error {
+	blocks := view.Blocks(history.Gap{UpTo: end})
+	needed := Needed(blocks, r.streams, r.period(), r.needs.Statics)
+	if r.Reference {
+		needed = blocks
+	}
+	r.progress.Total = Readings(needed, r.streams)
+	m, err := r.newMerge(ctx, view, blocks, needed)
+	if err != nil {
+		return err
+	}
+	ask := r.ask(history.Gap{UpTo: end})
+	ask.Skip = func(upTo uint64) bool {
+		_, found := slices.BinarySearchFunc(needed, upTo, func(b history.Block, i uint64) int { return cmp.Compare(b.UpTo, i) })
+		return !found
+	}
+	if len(needed) > 0 {
+		ask.After = needed[0].After
+	}
+	if m.sortsAll { // only the streams without event time are left
+		ask.Streams = slices.DeleteFunc(ask.Streams, func(name string) bool { return r.Engine.Schema(name).Time >= 0 })
+	}
+	if err := r.read(view, ask, m.entry); err != nil {
+		return err
+	}
+	err = m.finish(end)
+	r.after = end
+	r.Sorted = engine.Never()
+	return err
+}
+
+// Needed selects the blocks that a replay of a period reads. The block before one with readings has their watermark.
+func Needed(blocks []history.Block, streams []*column.Schema, period engine.Period, statics bool) (out []history.Block) {
+	wanted := make([]bool, len(blocks)+1)
+	last := -1 // with readings of the period
+	for i := range blocks {
+		if _, times := blocks[i].Times(streams...); times.Overlaps(period) {
+			wanted[i] = true
+			last = i
+		}
+	}
+	wanted[len(blocks)] = period.To == 0
+	for i, b := range blocks {
+		switch {
+		case period.To == 0: // time passes in every entry up to now
+			wanted[i] = wanted[i] || period.Start() <= b.Arrived || i > 0 && wanted[i-1]
+		case statics && b.Statics && i < last:
+			wanted[i] = period.Start() <= blocks[i+1].Arrived || slices.Contains(wanted[:i+1], true)
+		}
+	}
+	for i, b := range blocks {
+		if wanted[i] || wanted[i+1] {
+			out = append(out, b)
+		}
+	}
+	return out
+}
+
+// Readings counts the readings of some streams in blocks.
+func Readings(blocks []history.Block, streams []*column.Schema) (sum uint64) {
+	for i := range blocks {
+		n, _ := blocks[i].Times(streams...)
+		sum += uint64(n)
+	}
+	return sum
+}
+
+// Apply gives the branch one input.
+func (r *Replay) Apply(ctx context.Context, in *engine.Input) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if r.clock > 0 && in.Clock-r.clock > fsm.WasDown {
+		r.Engine.Listen(in.Clock)
+	}
+	r.after = in.Index
+	r.clock = cmp.Or(in.Clock, r.clock)
+	for i := range in.Batches {
+		r.progress.Readings += uint64(in.Batches[i].Rows.Len)
+	}
+	r.progress.At = in.Time
+	if r.Progress != nil {
+		if err := r.Progress(r.progress); err != nil {
+			return err
+		}
+	}
+	out, err := r.Engine.Apply(in)
+	if err == nil {
+		err = r.See(in, out)
+	}
+	if err != nil {
+		return fmt.Errorf("at the readings of %s: %w", text.Timestamp(in.Time), err)
+	}
+	return nil
+}
+
+// loadTable gives a static table the rows that it had then. If they no longer fit its columns, the current rows stay.
+func (r *Replay) loadTable(name string, rows *column.Batch) {
+	if r.reads(name) && !slices.ContainsFunc(r.Fixed, func(fixed string) bool { return strings.EqualFold(fixed, name) }) {
+		_ = r.Engine.LoadTable(name, r.after+1, rows)
+	}
+}
+
+// scan reads the readings of a block in large batches, whatever their entries.
+func scan(view *history.View, ask history.Ask, use func(*engine.Input) error) error {
+	return view.Merged(ask, &history.Stride{Combine: true, Lateness: math.MaxInt64 / 4}, use)
+}
+
+// Scan reads the stored batches of a stream in some blocks, with some columns and the event time.
+func Scan(ctx context.Context, view *history.View, blocks []history.Block, ask history.Ask,
+	use func(*engine.StreamBatch)) error {
+	for _, b := range blocks {
+		ask.After, ask.UpTo = b.After, b.UpTo
+		err := scan(view, ask, func(in *engine.Input) error {
+			for i := range in.Batches {
+				use(&in.Batches[i])
+			}
+			return context.Cause(ctx)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,209 @@
+package replay
+
+import (
+	"cmp"
+	"container/heap"
+	"context"
+	"math"
+	"slices"
+
+	"signalbox/core/history"
+	"signalbox/core/internal/job"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/lists"
+)
+
+const (
+	inputRows = 4096 // sorted readings in one input, unless they have the same time
+	// maxSortedRows is how many readings may wait in memory. Beyond it a block is read inputRows at a time.
+	maxSortedRows = 1 << 20
+	// backlogAge (µs) splits a block: its older readings are sorted first, and it is read again for the others.
+	backlogAge = 10 * 60 * 1_000_000
+)
+
+// sorter gives readings in event-time order. History's blocks are its runs: it sorts each in memory when its oldest
+// reading is due, and merges them.
+type sorter struct {
+	*Replay
+	ctx     context.Context
+	view    *history.View
+	runs    runHeap
+	waiting int // readings in memory
+	budget  int
+}
+
+// run is the readings of a block that are still to come.
+type run struct {
+	history.Block
+	readings []reading // in memory, sorted
+	from     int64     // the others are from this time on,
+	next     int64     // and none is earlier than this; math.MaxInt64 = there are none
+}
+
+type reading struct {
+	time         int64
+	of           *piece
+	row, arrival int32
+}
+
+// piece is a copy of some readings of a batch.
+type piece struct {
+	rows    *column.Batch
+	origins []engine.Part // by row
+}
+
+func (r *run) due() int64 {
+	if len(r.readings) > 0 {
+		return r.readings[0].time
+	}
+	return r.next
+}
+
+func (r *Replay) newSorter(ctx context.Context, view *history.View, blocks []history.Block) *sorter {
+	s := &sorter{Replay: r, ctx: ctx, view: view, budget: cmp.Or(r.SortRows, maxSortedRows)}
+	imports := lists.Map(r.Imports, func(x job.Imported) history.Gap { return x.Entries })
+	for _, b := range blocks {
+		_, times := b.Times(r.streams...)
+		if !b.In(imports) {
+			times = times.Within(r.Sorted)
+		}
+		if times.Overlaps(r.period()) {
+			s.runs = append(s.runs, &run{Block: b, from: math.MinInt64, next: times.Within(r.period()).Start()})
+		}
+	}
+	heap.Init(&s.runs)
+	return s
+}
+
+func (s *sorter) done() bool { return len(s.runs) == 0 || s.runs[0].due() == math.MaxInt64 }
+
+// take removes the next readings up to a time, which are at most span apart. Readings of one time stay together, or
+// the later ones would be late.
+func (s *sorter) take(upTo, span int64) (batches []engine.StreamBatch, newest int64, err error) {
+	var taken []reading
+	for !s.done() && s.runs[0].due() <= upTo {
+		r := s.runs[0]
+		if len(taken) > 0 && r.due() > newest && (len(taken) >= inputRows || r.due()-taken[0].time > span) {
+			break
+		}
+		if len(r.readings) > 0 {
+			newest = r.due()
+			taken = append(taken, r.pop())
+			s.waiting--
+		} else if err := s.load(r); err != nil {
+			return nil, 0, err
+		}
+		heap.Fix(&s.runs, 0)
+	}
+	return batchesOf(taken), newest, nil
+}
+
+func (r *run) pop() reading {
+	x := r.readings[0]
+	r.readings = r.readings[1:]
+	if len(r.readings) == 0 {
+		r.readings = nil
+	}
+	return x
+}
+
+// load reads the next readings of a run.
+func (s *sorter) load(r *run) error {
+	limit := int64(math.MaxInt64)
+	if r.next < r.Arrived-backlogAge {
+		limit = r.Arrived - backlogAge
+	}
+	err := s.read(r, limit)
+	if few := min(inputRows, s.budget); err == nil && s.waiting >= s.budget && len(r.readings) > 2*few {
+		limit = r.readings[few].time + 1
+		err = s.read(r, limit)
+	}
+	r.from = limit
+	s.waiting += len(r.readings)
+	return err
+}
+
+func (s *sorter) read(r *run, limit int64) error {
+	r.readings = nil
+	r.next = math.MaxInt64
+	var picked []int32
+	err := Scan(s.ctx, s.view, []history.Block{r.Block}, s.ask(r.Gap), func(b *engine.StreamBatch) {
+		if s.Engine.Schema(b.Stream).Time < 0 || s.Sorted.Empty() && !b.Imported() {
+			return
+		}
+		rows, accepted := s.fit.Accept(b)
+		p := &piece{}
+		picked = picked[:0]
+		for _, row := range accepted {
+			switch t := rows.Cols[rows.Schema.Time].I64[row]; {
+			case t < r.from, !b.Imported() && !s.Sorted.Holds(t):
+			case t >= limit:
+				r.next = min(r.next, t)
+			default:
+				r.readings = append(r.readings, reading{time: t, of: p, row: int32(len(picked))})
+				picked = append(picked, row)
+			}
+		}
+		if len(picked) > 0 {
+			p.rows = rows.Pick(picked)
+			p.origins = lists.Map(picked, func(row int32) (x engine.Part) {
+				x.Origin, x.First = b.From(int(row))
+				return x
+			})
+		}
+	})
+	sortByTime(r.readings)
+	return err
+}
+
+// sortByTime keeps readings of one time in log order.
+func sortByTime(list []reading) {
+	for i := range list {
+		list[i].arrival = int32(i)
+	}
+	slices.SortFunc(list, func(a, b reading) int {
+		if a.time != b.time {
+			return cmp.Compare(a.time, b.time)
+		}
+		return cmp.Compare(a.arrival, b.arrival)
+	})
+}
+
+// batchesOf keeps the origin and position of each reading, from which row ids derive.
+func batchesOf(list []reading) (batches []engine.StreamBatch) {
+	var rows []int32
+	for len(list) > 0 {
+		p := list[0].of
+		rows = rows[:0]
+		for len(rows) < len(list) && list[len(rows)].of == p {
+			rows = append(rows, list[len(rows)].row)
+		}
+		list = list[len(rows):]
+		parts := make([]engine.Part, len(rows))
+		for i, row := range rows {
+			parts[i] = p.origins[row]
+			parts[i].To = i + 1
+		}
+		batches = append(batches, engine.StreamBatch{Stream: p.rows.Schema.Name, Rows: p.rows.Pick(rows),
+			Origin: parts[0].Origin, First: parts[0].First, Parts: parts})
+	}
+	return batches
+}
+
+type runHeap []*run
+
+func (h runHeap) Len() int      { return len(h) }
+func (h runHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h *runHeap) Push(x any)   { *h = append(*h, x.(*run)) }
+
+func (h runHeap) Less(i, j int) bool {
+	a, b := h[i].due(), h[j].due()
+	return a < b || a == b && h[i].UpTo < h[j].UpTo
+}
+
+func (h *runHeap) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}
