@@ -188,6 +188,8 @@ func (d *described) dataRoutes() {
 	d.post("/v1/retire", `{"stream": "bus", "key": {"bus": "bus1"}}`)
 	d.post("/v1/agents/park", `{"agent": "bus1"}`)
 	d.post("/v1/agents/retire", `{"agent": "bus1"}`)
+	d.get("/v1/jobs")
+	d.call(http.StatusNotFound, "POST /v1/jobs/cancel", "application/json", `{"id": 1}`)
 	d.post("/v1/refresh", `{"table": "vehicle_positions"}`)
 	d.post("/v1/import", `{"do": "plan", "stream": "bus", "from": 1}`)
 	d.post("/v1/forget", `{"stream": "bus", "key": {"bus": "bus1"}}`)

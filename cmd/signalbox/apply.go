@@ -213,6 +213,9 @@ func (a *applying) agreedOn(ctx context.Context) (version uint64, err error) {
 
 func (a *applying) show(plan *catalog.Answer) {
 	printPlan(a.out, plan.Steps)
+	if plan.DryRun && plan.Preview == nil {
+		printEstimate(a.out, plan.Estimate)
+	}
 	if len(plan.Others) > 0 {
 		fmt.Fprintf(a.out, "not in these files, and still running: %s (--prune drops what is not in them)\n", ddl.Few(plan.Others, 5))
 	}

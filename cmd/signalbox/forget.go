@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -24,40 +26,50 @@ const forgetHelp = `Delete the readings, result rows and alerts of a device or a
   signalbox forget bus b0012                   by the key that the stream declares
   signalbox forget meter site=12 meter=7       by column values
   signalbox forget bus b0012 --dry-run         count what would be deleted
+  signalbox forget bus --from 2026-03-01 --to 2026-04-01
+                                               only the readings of a time range, such as a wrong import
+
+With a range the key is optional. Live readings in the range are deleted too, and alerts stay.
 
 Rows of other devices do not change. Aggregates across devices are recomputed as far as history covers them; the
 command lists the rest. Later readings count again, and older backups still have the data.`
 
 func forgetCommand() *cobra.Command {
-	c := &cobra.Command{Use: "forget STREAM KEY …", Short: "Delete the data of a device or a person", Long: forgetHelp, Args: cobra.MinimumNArgs(2)}
+	c := &cobra.Command{Use: "forget STREAM [KEY …]", Short: "Delete the data of a device, a person or a time range", Long: forgetHelp}
+	var r api.ForgetRequest
 	yes := c.Flags().Bool("yes", false, "do not ask for confirmation; required in scripts")
-	dryRun := c.Flags().Bool("dry-run", false, "count what would be deleted, and change nothing")
-	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
-		key, err := keyOf(c, core, args[0], args[1:])
-		if err != nil {
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "count what would be deleted, and change nothing")
+	c.Flags().StringVar(&r.From, "from", "", "delete only readings from this event time on: '3 days ago', a date or a time")
+	c.Flags().StringVar(&r.To, "to", "", "delete only readings before this event time")
+	c.Args = func(c *cobra.Command, args []string) error {
+		if c.Flags().Changed("from") && r.From == "" || c.Flags().Changed("to") && r.To == "" { // an unset shell variable
+			return errcode.Errorf(errcode.Invalid, "--from or --to is empty: give a time, or leave the flag out")
+		}
+		if r.From+r.To != "" {
+			return cobra.MinimumNArgs(1)(c, args)
+		}
+		return cobra.MinimumNArgs(2)(c, args)
+	}
+	return asking(c, func(c *cobra.Command, core *client.Client, args []string) (err error) {
+		r.Stream = args[0]
+		if r.Key, err = keyOf(c, core, args[0], args[1:]); err != nil {
 			return err
 		}
 		a := applying{in: c.InOrStdin(), out: c.OutOrStdout(), core: core, asks: isTerminal(c.InOrStdin())}
-		who := strings.Join(args[1:], ", ") + " in " + args[0]
-		if !*yes && !*dryRun {
-			if !a.asks {
-				return errcode.Errorf(errcode.Invalid, "nothing was changed: this can't be undone, and there is no terminal "+
-					"to confirm it. Check with --dry-run, then repeat the command with --yes")
-			}
-			text.Fprintf(a.out, "All data of %s will be deleted, and that can't be undone.\n", who)
-			if !a.agreed() {
-				return errcode.Errorf(errcode.Invalid, "nothing was changed")
+		who := cmp.Or(strings.Join(args[1:], ", "), "the range") + " in " + args[0]
+		if !*yes && !r.DryRun {
+			if err := a.confirmForget(c.Context(), r, who); err != nil {
+				return err
 			}
 		}
 		stop := a.follow(c.Context())
-		done, err := core.Forget(c.Context(), api.ForgetRequest{Stream: args[0], Key: key, DryRun: *dryRun})
+		done, err := core.Forget(c.Context(), r)
 		stop()
 		if err != nil {
 			return err
 		}
-		if done.Found { // a node of an older release does not count
-			printForgotten(a.out, done)
-		}
+		printForgotten(a.out, done, r)
+		printRemains(a.out, done.Remains)
 		switch {
 		case done.Index != 0:
 			fmt.Fprintf(a.out, "forgotten at log index %d\n", done.Index)
@@ -70,21 +82,70 @@ func forgetCommand() *cobra.Command {
 	})
 }
 
-func printForgotten(w io.Writer, f *catalog.Forgotten) {
+// confirmForget shows the plan of a range first, because that may include live readings.
+func (a *applying) confirmForget(ctx context.Context, r api.ForgetRequest, who string) error {
+	if !a.asks {
+		return errcode.Errorf(errcode.Invalid, "nothing was changed: this can't be undone, and there is no terminal "+
+			"to confirm it. Check with --dry-run, then repeat the command with --yes")
+	}
+	what := "All data of " + who
+	if r.From+r.To != "" {
+		r.DryRun = true
+		plan, err := a.core.Forget(ctx, r)
+		if err != nil {
+			return err
+		}
+		printForgotten(a.out, plan, r)
+		what = output.Count(plan.Readings, "reading")
+	}
+	text.Fprintf(a.out, "%s will be deleted, and that can't be undone.\n", what)
+	if !a.agreed() {
+		return errcode.Errorf(errcode.Invalid, "nothing was changed")
+	}
+	return nil
+}
+
+func printForgotten(w io.Writer, f *catalog.Forgotten, r api.ForgetRequest) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	text.Fprintf(t, "- %s\t%s, %s\n", f.Stream, output.Count(f.Readings, "reading"), output.Count(f.Alerts, "alert"))
+	what, detail := "the device", ", "+output.Count(f.Alerts, "alert")
+	if r.From+r.To != "" {
+		what, detail = "the readings", fmt.Sprintf(": %d imported, %d live", f.Imported, f.Readings-f.Imported)
+	}
+	if f.Found { // a node of an older release does not count
+		text.Fprintf(t, "- %s\t%s%s\n", f.Stream, output.Count(f.Readings, "reading"), detail)
+	} else {
+		what = "any matching readings that history has dropped"
+	}
 	for _, table := range slices.Sorted(maps.Keys(f.Rows)) {
 		text.Fprintf(t, "- %s\t%s\n", table, output.Count(f.Rows[table], "row"))
 	}
 	for _, table := range f.Recomputed {
-		text.Fprintf(t, "~ %s\trecomputed without the device\n", table)
+		text.Fprintf(t, "~ %s\trecomputed without %s\n", table, what)
 	}
 	for _, kept := range f.Kept {
-		if kept.Before == "" {
-			text.Fprintf(t, "! %s\tstill includes the device: history cannot recompute it\n", kept.Table)
-		} else {
-			text.Fprintf(t, "! %s\trows before %s still include the device\n", kept.Table, kept.Before)
+		why := "history cannot recompute it"
+		if slices.Contains(f.Edited, kept.Table) {
+			why = "its query was edited; signalbox refresh applies the current one to older rows"
 		}
+		if kept.Before == "" {
+			text.Fprintf(t, "! %s\tstill includes %s: %s\n", kept.Table, what, why)
+		} else {
+			text.Fprintf(t, "! %s\trows before %s still include %s: %s\n", kept.Table, kept.Before, what, why)
+		}
+	}
+	_ = t.Flush()
+	if r.DryRun {
+		printEstimate(w, f.Estimate)
+	}
+}
+
+func printRemains(w io.Writer, places []catalog.Place) {
+	if len(places) > 0 {
+		fmt.Fprintln(w, "data may stay in:")
+	}
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	for _, p := range places {
+		text.Fprintf(t, "  %s\t%s\n", p.Where, p.What)
 	}
 	_ = t.Flush()
 }

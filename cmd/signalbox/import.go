@@ -102,6 +102,7 @@ func (o *importing) run(ctx context.Context, a *applying, m *importer.Import) er
 	for _, warning := range plan.Warnings {
 		text.Fprintf(a.out, "! %s\n", warning)
 	}
+	printEstimate(a.out, plan.Estimate)
 	if o.dryRun {
 		fmt.Fprintln(a.out, "nothing was changed (dry run)")
 		return nil

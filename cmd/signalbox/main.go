@@ -49,7 +49,8 @@ func rootCommand() *cobra.Command {
 		{"Get started:", []*cobra.Command{discoverCommand(), upCommand(), demoCommand()}},
 		{"Inspect:", []*cobra.Command{statusCommand(), queryCommand(), alertsCommand(), agentsCommand()}},
 		{"Manage the pipeline:", []*cobra.Command{applyCommand(), diffCommand(), checkCommand(), testCommand(), explainCommand(),
-			importCommand(), exportCommand(), sparkCommand(), retireDeviceCommand(), refreshCommand(), forgetCommand(), schemaCommand()}},
+			importCommand(), exportCommand(), sparkCommand(), retireDeviceCommand(), refreshCommand(), forgetCommand(),
+			jobsCommand(), schemaCommand()}},
 		{"Operate:", []*cobra.Command{edgecmd.Command("agent", version, sources.All()), receiversCommand(), tokenCommand(), certCommand(), clusterCommand(), backupCommand(), restoreCommand()}},
 		{"Record and replay:", []*cobra.Command{recordCommand(), replayCommand()}},
 	} {

@@ -23,6 +23,7 @@ func refreshCommand() *cobra.Command {
 	var r catalog.RefreshRequest
 	c.Flags().StringVar(&r.From, "from", "", "start of the range: '3 days ago', a date or a time (default all of history)")
 	c.Flags().StringVar(&r.To, "to", "", "end of the range, exclusive (default now)")
+	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show the plan and an estimate, and change nothing")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		r.Table = args[0]
 		a := applying{out: c.OutOrStdout(), core: core, asks: isTerminal(c.InOrStdin())}
@@ -31,15 +32,25 @@ func refreshCommand() *cobra.Command {
 		if stop(); err != nil {
 			return err
 		}
+		if r.DryRun {
+			printRecomputed(a.out, done.Tables, "would be refreshed")
+			printEstimate(a.out, done.Estimate)
+			text.Fprintf(a.out, "nothing was changed (dry run)\n")
+			return nil
+		}
 		printRefreshed(a.out, done.Tables)
 		return nil
 	})
 }
 
 func printRefreshed(w io.Writer, tables []catalog.RefreshedTable) {
+	printRecomputed(w, tables, "refreshed")
+}
+
+func printRecomputed(w io.Writer, tables []catalog.RefreshedTable, verb string) {
 	for _, t := range tables {
 		if t.Recomputed {
-			text.Fprintf(w, "~ %s  refreshed\n", t.Table)
+			text.Fprintf(w, "~ %s  %s\n", t.Table, verb)
 		}
 		if t.Skipped != "" {
 			text.Fprintf(w, "! %s  skipped: %s\n", t.Table, t.Skipped)

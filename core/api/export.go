@@ -28,8 +28,10 @@ const exportTimeout = 5 * time.Minute
 // ForgetRequest is the body of POST /v1/forget: whose readings are to go, as the values of columns.
 type ForgetRequest struct {
 	Stream string            `json:"stream"`
-	Key    map[string]string `json:"key"`
+	Key    map[string]string `json:"key,omitempty"`
 	DryRun bool              `json:"dry_run,omitempty"` // only count
+	From   string            `json:"from,omitempty"`    // a range of event time, with which Key is optional
+	To     string            `json:"to,omitempty"`      // exclusive
 }
 
 func (s *Server) forget(w http.ResponseWriter, r *http.Request) (any, error) {
@@ -41,10 +43,7 @@ func (s *Server) forget(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err := s.Catalog.CatchUp(r.Context()); err != nil {
 		return nil, err
 	}
-	if req.DryRun {
-		return s.Catalog.PlanForget(r.Context(), req.Stream, req.Key)
-	}
-	return s.Catalog.Forget(r.Context(), req.Stream, req.Key)
+	return s.Catalog.ForgetReadings(r.Context(), catalog.ForgetRequest(req))
 }
 
 func (s *Server) export(w http.ResponseWriter, r *http.Request) (any, error) {

@@ -27,7 +27,7 @@ var bodyTypes = []any{
 	Failure{}, Status{}, Table{}, Document{}, AlertsResponse{}, Action{}, ActionDone{}, ReceiverTest{}, AgentRequest{},
 	Invitation{}, ForgetRequest{}, MemberChange{}, Token{}, TokenRequest{}, Me{},
 	catalog.Answer{}, catalog.Device{}, catalog.Forgotten{}, catalog.Retired{}, catalog.Parked{},
-	catalog.RefreshRequest{}, catalog.Refreshed{},
+	catalog.RefreshRequest{}, catalog.Refreshed{}, JobsResponse{}, CancelRequest{},
 	catalog.ImportRequest{}, catalog.ImportAnswer{},
 	notify.Status{}, wire.Enroll{}, wire.Certificate{}, alert.Transition{},
 }

@@ -203,6 +203,28 @@ paths:
           description: What was done.
           content:
             application/json: {schema: {$ref: "#/components/schemas/ActionDone"}}
+  /v1/jobs:
+    get:
+      operationId: listJobs
+      summary: List the backfills, refreshes, forgets and imports in progress
+      responses:
+        "200":
+          description: The jobs, oldest first.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/JobsResponse"}}
+  /v1/jobs/cancel:
+    post:
+      operationId: cancelJob
+      summary: Cancel a job that has changed nothing yet
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/CancelRequest"}}
+      responses:
+        "200":
+          description: The jobs that are left.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/JobsResponse"}}
   /v1/refresh:
     post:
       operationId: refresh
@@ -240,7 +262,8 @@ paths:
       operationId: forget
       summary: Erase the data of a device or person
       description: >-
-        "key" maps columns of the stream to values. This cannot be undone.
+        "key" maps columns of the stream to values. "from" and "to" limit it to a range of event time, and make
+        "key" optional. This cannot be undone.
       requestBody:
         required: true
         content:

@@ -47,6 +47,8 @@ func (s *Server) routes() []route {
 		{pattern: "POST /v1/agents/retire", role: auth.Operate, what: "say that an agent is gone for good", serve: now(s.retire)},
 		{pattern: "POST /v1/retire", role: auth.Operate, what: "say that a device is gone for good", serve: now(s.retireDevice)},
 		{pattern: "POST /v1/apply", role: auth.Admin, what: "change streams, tables, alerts and receivers", serve: now(s.apply)},
+		{pattern: "GET /v1/jobs", role: auth.Read, what: "list recompute jobs", serve: now(s.jobs)},
+		{pattern: "POST /v1/jobs/cancel", role: auth.Admin, what: "cancel a recompute job", serve: now(s.cancelJob)},
 		{pattern: "POST /v1/refresh", role: auth.Admin, what: "recompute a table from history", serve: now(s.refresh)},
 		{pattern: "POST " + ImportPath, role: auth.Admin, what: "import past readings", serve: now(s.importStep)},
 		{pattern: "POST /v1/forget", role: auth.Admin, what: "remove the data of a device or a person", serve: now(s.forget)},
