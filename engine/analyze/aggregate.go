@@ -316,7 +316,7 @@ func (b *binder) aggregateCall(c *sql.Call) plan.AggCall {
 // inTime makes first and last of a stream those in event time: the order of arrival is nobody's question, and Spark promises none.
 // Rows without a value do not count when present is set.
 func (b *binder) inTime(c *sql.Call, args *[]expr.Expr) (name string, present expr.Expr) {
-	if !isTimed(c.Name) || len(*args) == 0 || c.Distinct || !plan.IsStreaming(b.rel.node) {
+	if !isTimed(c.Name) || len(*args) == 0 || c.Distinct || !b.a.hasEventOrder(b.rel.node) {
 		return c.Name, nil
 	}
 	at := b.rel.eventColumn()
@@ -339,7 +339,25 @@ func (b *binder) inTime(c *sql.Call, args *[]expr.Expr) (name string, present ex
 		present = call(c.Pos, "isnotnull", x)
 	}
 	*args = []expr.Expr{x, b.rel.column(at)}
-	return map[bool]string{true: "min_by", false: "max_by"}[strings.HasPrefix(c.Name, "first")], present
+	name = map[bool]string{true: "min_by", false: "max_by"}[strings.HasPrefix(c.Name, "first")]
+	if time := b.rel.attrs[at]; b.a.opt.Ordered != nil {
+		b.a.opt.Ordered(Ordered{Pos: c.Pos, Function: name, Table: time.table, Column: time.name, IgnoreNulls: ignore})
+	}
+	return name, present
+}
+
+// Ordered is a call of first or last that is computed by event time.
+type Ordered struct {
+	Pos           sql.Pos
+	Function      string // min_by or max_by
+	Table, Column string // of the event time
+	IgnoreNulls   bool
+}
+
+// hasEventOrder reports rows of a stream, live or from history, that the query has not sorted itself.
+func (a *analyzer) hasEventOrder(n plan.Node) bool {
+	recorded := plan.Any(n, func(n plan.Node) bool { return slices.Contains(a.recorded, n) })
+	return plan.IsStreaming(n) || recorded && !plan.Has[*plan.Sort](n)
 }
 
 // isTimed reports whether other databases give an aggregate the time as its second argument.

@@ -84,6 +84,9 @@ func (a *analyzer) table(t *sql.Table, sc scope) *rel {
 	}
 	n.Table = cmp.Or(n.Table, t.Name)
 	a.mark(n, t.Pos)
+	if found.Recorded {
+		a.recorded = append(a.recorded, n)
+	}
 	r := newRel(n, t.Name)
 	for i := range r.attrs {
 		r.attrs[i].optional = found.OptionalFrom > 0 && i >= found.OptionalFrom

@@ -11,6 +11,8 @@ import (
 
 // analyzer is the work on one query.
 type analyzer struct {
+	recorded []plan.Node // scans of history
+
 	cat       Catalog
 	opt       Options
 	operators int
@@ -205,6 +207,8 @@ type Options struct {
 	Level *int
 	// Declared is the feature level at which a continuous query was declared, 0 = the newest: what it counts stays as it was.
 	Declared int
+	// Ordered, if set, is told of such calls.
+	Ordered func(Ordered)
 	// Text is the query as written; kept in Query.SQL.
 	Text string
 	// Plain leaves filters and constants where they were written: for tests that

@@ -13,22 +13,13 @@ type StreamInput struct {
 
 // StreamInputs parses a query for tools that rewrite its text. Outer relations come before those inside them.
 func StreamInputs(text string) ([]StreamInput, error) {
-	return parseAll(text, nil, func(p *parser) (out []StreamInput) {
-		tokenAt := map[Pos]int{}
-		for i := range p.toks {
-			tokenAt[p.toks[i].pos] = i
+	return locateAll(text, func(l locator, n Node) []StreamInput {
+		in, ok := streamInput(n)
+		if !ok {
+			return nil
 		}
-		query := p.loneQuery()
-		end := p.i
-		Walk(query, func(n Node) bool {
-			if in, ok := streamInput(n); ok {
-				p.locate(&in, tokenAt[n.Position()])
-				out = append(out, in)
-			}
-			return true
-		})
-		p.i = end
-		return out
+		l.locate(&in, l.tokenAt[n.Position()])
+		return []StreamInput{in}
 	})
 }
 

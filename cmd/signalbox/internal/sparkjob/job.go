@@ -2,6 +2,7 @@
 package sparkjob
 
 import (
+	"cmp"
 	_ "embed"
 	"errors"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"text/template"
 
+	"signalbox/engine"
 	"signalbox/engine/agg"
 	"signalbox/engine/expr"
 	"signalbox/engine/sql"
@@ -20,6 +22,9 @@ import (
 type Job struct {
 	Streams, Static []Source
 	Tables          []Table // each after those that it reads
+
+	engine  *engine.Engine
+	catalog catalog
 }
 
 // Source is a stream or a static table.
@@ -33,6 +38,10 @@ type Table struct {
 	Name, SQL string
 	Skipped   string   // why Spark cannot compute it
 	Notes     []string // how its rows may differ from the cluster's
+
+	Time       string // the column that a date range selects by
+	MarginDays int64  // how far outside a range its readings may lie
+	Unbounded  string // why it needs the whole archive; "" = it does not
 }
 
 func (t *Table) note(text string) {
@@ -45,6 +54,7 @@ func (t *Table) note(text string) {
 func (j *Job) Add(script string) error {
 	statements, errs := sql.ParseScript(script)
 	for _, st := range statements {
+		unplanned := j.declare(st) // it may read a system table
 		switch st := st.(type) {
 		case *sql.CreateStream:
 			j.Streams = append(j.Streams, source(st.Name, st.Columns))
@@ -53,6 +63,13 @@ func (j *Job) Add(script string) error {
 		case *sql.CreateStreamingTable:
 			t := Table{Name: st.Name, SQL: st.QueryText}
 			j.inspect(&t, st)
+			if unplanned != nil {
+				t.Skipped = cmp.Or(t.Skipped, unplanned.Error())
+			} else if t.Skipped == "" {
+				j.bound(&t)
+				errs = append(errs, j.orderByEventTime(&t))
+				j.skipRejected(&t)
+			}
 			errs = append(errs, j.translate(&t))
 			j.Tables = append(j.Tables, t)
 		}

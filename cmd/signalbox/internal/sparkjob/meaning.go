@@ -1,0 +1,169 @@
+package sparkjob
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"signalbox/engine"
+	"signalbox/engine/analyze"
+	"signalbox/engine/civil"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+)
+
+// catalog has the declarations so far, by lower-case name.
+type catalog map[string]engine.TableInfo
+
+func (c catalog) Names() []string { return slices.Sorted(maps.Keys(c)) }
+
+func (c catalog) Relation(name string) (analyze.Relation, bool) {
+	t, ok := c[strings.ToLower(name)]
+	return analyze.Relation{Schema: t.Schema, Stream: t.Kind != ddl.KindStatic, Changelog: t.Changelog, Key: t.Entity}, ok
+}
+
+// declare plans a statement as the cluster does.
+func (j *Job) declare(st sql.Statement) error {
+	if j.engine == nil {
+		j.engine = engine.New(engine.Options{DefaultLateness: civil.Day})
+		j.catalog = catalog{}
+	}
+	err := j.engine.Execute(st.SQL())
+	for _, t := range j.engine.Tables() {
+		j.catalog[strings.ToLower(t.Name)] = t
+	}
+	return err
+}
+
+func (j *Job) analyze(t *Table, text string, ordered func(analyze.Ordered)) error {
+	q, err := sql.ParseSelect(text)
+	if err == nil {
+		mode := j.catalog[strings.ToLower(t.Name)].Options.Mode
+		_, err = analyze.Query(q, j.catalog, analyze.Options{Mode: mode, Live: true, Text: text, Ordered: ordered})
+	}
+	return err
+}
+
+// orderByEventTime rewrites first and last, for which Spark promises no order.
+func (j *Job) orderByEventTime(t *Table) error {
+	edits := map[sql.CallText]string{}
+	err := j.analyze(t, t.SQL, func(o analyze.Ordered) {
+		c, found := sql.LocateCall(t.SQL, o.Pos)
+		if !found || o.Column == "" {
+			t.Skipped = "first and last need the event time as a named column"
+			return
+		}
+		time := quote(o.Column)
+		if o.Table != "" {
+			time = quote(o.Table) + "." + time
+		}
+		if o.IgnoreNulls {
+			time = fmt.Sprintf("if((%s) IS NULL, NULL, %s)", c.Argument, time)
+		}
+		edits[c] = fmt.Sprintf("%s(%s, %s)", o.Function, c.Argument, time)
+	})
+	for _, c := range slices.SortedFunc(maps.Keys(edits), func(a, b sql.CallText) int { return b.Start - a.Start }) {
+		t.SQL = t.SQL[:c.Start] + edits[c] + t.SQL[c.End:]
+	}
+	return err
+}
+
+// skipRejected filters out the rows that the cluster rejects for a division by zero or a failed cast.
+func (j *Job) skipRejected(t *Table) {
+	guards, _ := sql.Guards(t.SQL) // pipe syntax has none; the job then warns of such rows
+	guards = slices.DeleteFunc(guards, func(g sql.Guard) bool { return j.analyze(t, guarded(t.SQL, g), nil) != nil })
+	t.SQL = guarded(t.SQL, guards...)
+}
+
+func guarded(text string, guards ...sql.Guard) string {
+	inserts := map[int]string{}
+	for i, g := range guards {
+		last := i+1 == len(guards) || guards[i+1].Start != g.Start
+		switch {
+		case g.Start == g.End:
+			inserts[g.Start] = cmp.Or(inserts[g.Start], " WHERE true") + " AND " + g.Condition
+		case last:
+			inserts[g.Start] += g.Condition + " AND ("
+			inserts[g.End] = ")"
+		default:
+			inserts[g.Start] += g.Condition + " AND "
+		}
+	}
+	for _, at := range slices.Backward(slices.Sorted(maps.Keys(inserts))) {
+		text = text[:at] + inserts[at] + text[at:]
+	}
+	return text
+}
+
+// bound finds out whether a date range of a table can be computed alone.
+func (j *Job) bound(t *Table) {
+	info := j.catalog[strings.ToLower(t.Name)]
+	for n := range plan.All(info.Plan) {
+		t.Unbounded = cmp.Or(t.Unbounded, unbounded(n))
+		s, isScan := n.(*plan.Scan)
+		i := slices.IndexFunc(j.Tables, func(x Table) bool { return isScan && strings.EqualFold(x.Name, s.Table) })
+		if i < 0 {
+			continue
+		}
+		t.MarginDays = max(t.MarginDays, j.Tables[i].MarginDays)
+		if !s.Stream || j.Tables[i].Unbounded != "" {
+			t.Unbounded = cmp.Or(t.Unbounded, "it reads all of "+s.Table)
+		}
+	}
+	t.MarginDays += (span(info.Plan) + civil.Day - 1) / civil.Day
+	t.Time = info.Time
+	if i := ddl.Ordinal(info.Schema, t.Time); i < 0 || info.Schema.Fields[i].Type.Kind != column.Timestamp {
+		t.Unbounded = cmp.Or(t.Unbounded, "no TIMESTAMP column has the event time of its rows")
+	}
+}
+
+// span is at least how far apart the readings of one row can be, in µs.
+func span(root plan.Node) (total int64) {
+	for n := range plan.All(root) {
+		if w, ok := n.(*plan.TimeAssign); ok {
+			total += w.Size
+		}
+		if a, ok := n.(*plan.Aggregate); ok && a.Computed {
+			period := plan.Period(a)
+			if period >= 28*civil.Day { // Period does not tell months from years
+				period = 366 * civil.Day
+			}
+			total += period + civil.Day // for the time zone
+		}
+	}
+	return total
+}
+
+// unbounded says why a row of an operator may depend on readings of any date; "" = it does not.
+func unbounded(n plan.Node) string {
+	if !plan.IsStreaming(n) {
+		return ""
+	}
+	switch n := n.(type) {
+	case *plan.Scan, *plan.Filter, *plan.Project, *plan.Explode, *plan.Union:
+	case *plan.Watermark:
+		if n.Expr != nil || n.Time != n.Input.Schema().Time {
+			return "its event time is not that of its input"
+		}
+	case *plan.TimeAssign:
+		if _, plain := expr.ColumnOrdinal(n.Time); n.Gap != nil || !plain {
+			return "it has sessions, or windows over a computed time"
+		}
+	case *plan.Aggregate:
+		if n.EventKey < 0 {
+			return "it aggregates over all time"
+		}
+	case *plan.Join:
+		if plan.IsStreaming(n.Left) && plan.IsStreaming(n.Right) {
+			return "it joins two streams"
+		}
+	default:
+		return "it has OVER, DEDUP or a ranking, so its rows depend on others"
+	}
+	return ""
+}
