@@ -100,7 +100,7 @@ func (e *Engine) Tables() []TableInfo {
 		case ddl.KindStreaming:
 			t.SQL, t.Mode, t.Plan, t.Notes = r.Query.SQL, r.Query.Mode, r.Query.Root, r.Query.Notes
 			if e.level >= 3 {
-				t.Device = e.cat.deviceColumns(r)
+				t.Device = e.deviceColumns(r)
 			}
 			if r.Outage != "" {
 				t.Notes = append(slices.Clip(t.Notes), r.Outage)

@@ -10,12 +10,27 @@ import (
 )
 
 // deviceColumns names the columns of a streaming table that copy the key of a stream, and that no revision changes.
-func (c *catalog) deviceColumns(r *relation) []string {
+func (e *Engine) deviceColumns(r *relation) []string {
+	columns := e.cat.deviceColumns(r, slices.Equal)
+	if columns == nil && FeatureSharedDeviceKey.At(e.level) {
+		columns = e.cat.deviceColumns(r, includes)
+	}
+	return columns
+}
+
+// keyMatch reports whether the declared key of a stream counts as another key.
+type keyMatch func(declared, key []string) bool
+
+func includes(declared, key []string) bool {
+	return !slices.ContainsFunc(key, func(name string) bool { return !slices.Contains(declared, name) })
+}
+
+func (c *catalog) deviceColumns(r *relation, matches keyMatch) []string {
 	for _, s := range c.streams(r.Reads, nil) {
 		if len(s.Entity) == 0 {
 			continue
 		}
-		rows := c.keyLineage(r, s.Entity)
+		rows := c.keyLineage(r, s.Entity, matches)
 		if key := rows.Key(); key != nil && (!rows.Mixed || r.Changelog == plan.AppendOnly) {
 			return lists.Map(key, func(i int) string { return r.Schema.Fields[i].Name })
 		}
@@ -24,15 +39,15 @@ func (c *catalog) deviceColumns(r *relation) []string {
 }
 
 // keyLineage follows a key from all streams that declare it.
-func (c *catalog) keyLineage(r *relation, key []string) lineage.Rows {
+func (c *catalog) keyLineage(r *relation, key []string, matches keyMatch) lineage.Rows {
 	switch {
 	case r != nil && r.Kind == ddl.KindStreaming:
 		return lineage.Of(r.Query.Root, func(s *plan.Scan) lineage.Rows {
-			rows := c.keyLineage(c.find(s.Table), key)
+			rows := c.keyLineage(c.find(s.Table), key, matches)
 			rows.Retracts = false // so that ranking across devices counts as mixing them
 			return rows
 		})
-	case r == nil || !slices.Equal(r.Entity, key):
+	case r == nil || !matches(r.Entity, key):
 		return lineage.Rows{}
 	}
 	return lineage.Rows{Copies: lists.Map(key, func(name string) []int { return []int{ddl.Ordinal(r.Schema, name)} })}

@@ -49,6 +49,10 @@ const (
 	FeatureRevisedReaders Feature = 4
 	// FeatureOptionalHealthColumns resolves a column name to a joined table before a column that $health has gained.
 	FeatureOptionalHealthColumns Feature = 4
+	// FeatureSharedDeviceKey finds the device columns of a table over streams whose keys include one another.
+	FeatureSharedDeviceKey Feature = 4
+	// FeatureArchiveStatus records the archive's last write and restores, and marks imports that come from it.
+	FeatureArchiveStatus Feature = 4
 	// FeatureBoundedWaiting leaves agents that lag, or may not write a stream, out of its watermark, and says why.
 	FeatureBoundedWaiting Feature = 4
 	// FeatureStuckClocks lets readings that keep repeating an old timestamp change alerts.
