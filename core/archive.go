@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/api"
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
 	"signalbox/core/internal/archive"
@@ -48,6 +49,14 @@ func (n *Node) archiveNotices(p *parts) (notices []string) {
 		_, notices = archive.Status(p.machine)
 	}
 	return notices
+}
+
+func (n *Node) archiveStatus(p *parts) *api.ArchiveStatus {
+	if n.cfg.Archive.To == "" {
+		return nil
+	}
+	written, lag := archive.Progress(p.machine)
+	return &api.ArchiveStatus{To: n.cfg.Archive.To, Last: api.Timestamp(written), Lag: int64(lag.Seconds())}
 }
 
 // sinkHealth counts the archive as a sink, so that the built-in alert about sinks covers it.

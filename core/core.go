@@ -33,7 +33,9 @@ import (
 	"signalbox/core/health"
 	"signalbox/core/history"
 	"signalbox/core/ingest"
+	"signalbox/core/internal/archive"
 	"signalbox/core/internal/panics"
+	"signalbox/core/internal/purge"
 	"signalbox/core/members"
 	"signalbox/core/memory"
 	"signalbox/core/nodecert"
@@ -195,6 +197,7 @@ func (n *Node) Run(ctx context.Context) error {
 
 // parts is what lives from one start to the next.
 type parts struct {
+	purgers      []*purge.Worker
 	mux          *raftstore.Mux
 	agentMux     *raftstore.Mux // of agent_listen; nil = agents use the other port
 	postgresPort net.Listener   // of postgres_listen; nil = there is none
@@ -245,6 +248,9 @@ func (n *Node) run(ctx context.Context) error {
 	spawn := func(f func(context.Context)) { wg.Go(func() { f(runCtx) }) }
 	spawn(p.delivery.Run)
 	spawn(p.notifier.Run)
+	for _, w := range p.purgers {
+		spawn(w.Run)
+	}
 	spawn(func(ctx context.Context) {
 		p.catalog.Run(ctx, func() bool { return p.members.Current() == nil }, n.say)
 	})
@@ -461,6 +467,10 @@ func (n *Node) attach(p *parts, was string) {
 	if p.history != nil {
 		p.catalog.History = p.history.View
 	}
+	if n.cfg.Archive.To != "" {
+		p.catalog.Archive = archive.Settings(n.cfg.Archive)
+	}
+	p.purgers = n.purgers(p)
 	p.delivery = deliver.New(deliver.Options{
 		Node: n.cfg.NodeID, Sinks: n.opts.Sinks, Source: p.machine, Leadership: p.store, Submit: p.proposer,
 		Rand:      rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),

@@ -17,7 +17,6 @@ import (
 	"signalbox/core/memory"
 	"signalbox/core/metrics"
 	"signalbox/engine/ddl"
-	"signalbox/sinks"
 )
 
 func (n *Node) status(p *parts) api.Status {
@@ -36,11 +35,8 @@ func (n *Node) status(p *parts) api.Status {
 	}
 	out.Notices = append(out.Notices, p.alertNotices(time.Now())...)
 	out.Notices = append(out.Notices, s.DelayNotices()...)
-	for _, sink := range n.opts.Sinks {
-		if noticer, ok := sink.(sinks.Noticer); ok {
-			out.Notices = append(out.Notices, noticer.Notices()...)
-		}
-	}
+	out.Notices = append(out.Notices, n.sinkNotices(p)...)
+	out.Archive = n.archiveStatus(p)
 	if what := p.members.Trouble(); what != "" {
 		out.Notices = append(out.Notices, what)
 	}
@@ -194,7 +190,8 @@ func (n *Node) metrics(p *parts) metrics.Status {
 	ahead, _ := p.clocks.Ahead("")
 	return metrics.Status{State: p.machine.Status(), Log: p.store.Status(), WriteTime: p.store.WriteTime(), ClockAhead: ahead,
 		Memory: n.memoryStatus(), Disk: n.disk.Status(n.cfg.DataDir, time.Now()), Backup: n.backupStatus(p), Certificate: n.cert.Current(),
-		Panics: n.panics.Count(), PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
+		Archive: n.archiveStatus(p),
+		Panics:  n.panics.Count(), PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
 		History:  p.historyCoverage(),
 		Postgres: p.postgres.Counts(), Queries: p.queries.Counts(), Sinks: p.delivery.Status(), Receivers: p.notifier.Status()}
 }

@@ -43,6 +43,9 @@ func (b *StreamBatch) imported() bool { return b.Origin.Agent == "" && b.Origin.
 // ImportEpoch is set in the epoch of an imported batch.
 const ImportEpoch = 1 << 62
 
+// ArchivedEpoch is set beside ImportEpoch if the readings come from the archive of this cluster.
+const ArchivedEpoch = 1 << 61
+
 // Certified is a certified watermark of a stream: no more on-time row with a time below LowWater will come.
 // The engine subtracts each query's DELAY.
 type Certified struct {

@@ -136,6 +136,12 @@ func size(bytes int64) string {
 }
 
 // printBackup says whether the machines may be lost.
+func printArchive(w io.Writer, a *api.ArchiveStatus) {
+	if a != nil {
+		fmt.Fprintf(w, "archive: %s, last write %s, lag %s\n", a.To, cmp.Or(a.Last, "never"), time.Duration(a.Lag)*time.Second)
+	}
+}
+
 func printBackup(w io.Writer, b *api.BackupStatus) {
 	switch {
 	case b == nil:

@@ -169,6 +169,7 @@ func printStatus(w io.Writer, s *api.Status) error {
 		text.Fprintf(t, "%s\n", progressText(l))
 	}
 	printBackup(t, s.Backup)
+	printArchive(t, s.Archive)
 	fmt.Fprintln(t)
 	printNodes(t, s)
 	printDisks(t, s)

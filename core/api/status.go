@@ -42,6 +42,7 @@ type Status struct {
 	Outbox   OutboxStatus      `json:"outbox"`
 	Disk     *DiskStatus       `json:"disk,omitempty"` // of this node
 	Backup   *BackupStatus     `json:"backup,omitempty"`
+	Archive  *ArchiveStatus    `json:"archive,omitempty"`
 	Memory   *MemoryStatus     `json:"memory,omitempty"`  // of this node
 	History  []HistoryStatus   `json:"history,omitempty"` // readings that this node keeps
 	// Coverage is nil on a node that keeps no history.
@@ -243,4 +244,11 @@ func shown(list []alert.Active) []Alert {
 			Acked: ack(a.Acked), Silenced: silence(a.Silenced)})
 	}
 	return out
+}
+
+// ArchiveStatus is the progress of the Parquet archive.
+type ArchiveStatus struct {
+	To   string `json:"to"`
+	Last string `json:"last,omitempty"` // when a file was last written
+	Lag  int64  `json:"lag_seconds"`    // normally up to archive.every
 }

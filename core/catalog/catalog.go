@@ -48,6 +48,8 @@ type Submitter interface {
 
 // Catalog changes what the cluster runs.
 type Catalog struct {
+	Archive Archive // nil = none
+
 	State  State
 	Submit Submitter
 	Sinks  []sinks.Sink // asked what a change does to their tables
@@ -208,8 +210,19 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 // manyRows of a change are worth a collection of garbage.
 const manyRows = 100_000
 
+// Archive is the Parquet archive of readings.
+type Archive interface {
+	// Warn adds a warning to the steps that leave it incomplete.
+	Warn(*ddl.Plan)
+	// Has reports whether the folder of a stream has a file.
+	Has(ctx context.Context, stream, name string) (bool, error)
+}
+
 // askSinks adds to the steps what happens to the rows that databases have.
 func (c *Catalog) askSinks(p *engine.Plan) {
+	if c.Archive != nil {
+		c.Archive.Warn(p.Plan)
+	}
 	before, after := p.Tables()
 	next := map[string]sinks.Table{}
 	for _, t := range sinks.Tables(after) {

@@ -40,6 +40,9 @@ type ImportRequest struct {
 	Digest   string `json:"digest,omitempty"` // identifies its content
 	After    uint64 `json:"after,omitempty"`  // Frames of the previous answer
 	Frame    string `json:"frame,omitempty"`  // base64 of a wire frame with the declared columns
+
+	ArchiveFile string `json:"archive_file,omitempty"` // a plan looks for it in the stream's archive folder
+	Archived    bool   `json:"archived,omitempty"`     // the frame comes from the archive, which then skips it
 }
 
 // ImportAnswer answers a step.
@@ -52,6 +55,10 @@ type ImportAnswer struct {
 	Finished    bool      `json:"finished,omitempty"` // an import with this digest was finished before
 	Warnings    []string  `json:"warnings,omitempty"`
 	Estimate    *Estimate `json:"estimate,omitempty"`
+
+	Forgotten  []map[string]string `json:"forgotten,omitempty"` // the keys of forgotten devices
+	HasArchive bool                `json:"has_archive,omitempty"`
+	Archived   bool                `json:"archived,omitempty"` // the archive has ArchiveFile
 
 	Tables []RefreshedTable `json:"tables,omitempty"` // of finish
 }
@@ -67,8 +74,16 @@ func (c *Catalog) Import(ctx context.Context, r ImportRequest) (out ImportAnswer
 	case ImportPlan:
 		out = c.planImport(stream, r)
 		out.Estimate = c.estimateImport(ctx, stream.Name, r)
-		return out, nil
+		out.Forgotten = c.forgottenKeys(stream.Name)
+		out.HasArchive = c.Archive != nil
+		if out.HasArchive && r.ArchiveFile != "" {
+			out.Archived, err = c.Archive.Has(ctx, stream.Name, r.ArchiveFile)
+		}
+		return out, err
 	case ImportAdd:
+		if r.Archived {
+			step.Digest = fsm.FromArchive
+		}
 		if step.Frame, err = base64.StdEncoding.DecodeString(r.Frame); err != nil || len(step.Frame) == 0 {
 			return out, errcode.Errorf(errcode.Invalid, "import: frame must be base64 and not empty")
 		}
@@ -78,6 +93,17 @@ func (c *Catalog) Import(ctx context.Context, r ImportRequest) (out ImportAnswer
 		return c.finishImport(ctx, r, step)
 	}
 	return out, errcode.Errorf(errcode.Invalid, "import: do is plan, stored, add or finish, not %q", r.Do)
+}
+
+func (c *Catalog) forgottenKeys(stream string) (keys []map[string]string) {
+	if s := c.runner().State; s != nil {
+		for _, t := range s.Tombstones() {
+			if strings.EqualFold(t.Device.Name, stream) {
+				keys = append(keys, t.Device.Key)
+			}
+		}
+	}
+	return keys
 }
 
 func (c *Catalog) importTarget(name string) (stream engine.TableInfo, err error) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"signalbox/edge/wire"
+	"signalbox/engine"
 	"signalbox/engine/errcode"
 )
 
@@ -22,6 +23,29 @@ type ArchiveCursor struct {
 
 	Error    string // of the last attempt
 	MissedAt int64  // history dropped readings unarchived that had arrived by this time; 0 = none
+
+	// From FeatureArchiveStatus on. The state machine sets all but WrittenTo.
+	WrittenTo     string // where the last file went
+	WrittenAt     int64
+	RestoredAt    int64  // when a new generation began to archive
+	RestoredAfter uint64 // Done at that time
+}
+
+func (c *ArchiveCursor) snapshotFields(f *wire.Fields, level int) {
+	c.Fields(f)
+	if engine.FeatureArchiveStatus.At(level) {
+		f.String(&c.WrittenTo)
+		f.Int(&c.WrittenAt, &c.RestoredAt)
+		wire.Uint(f, &c.RestoredAfter)
+	}
+}
+
+// ArchiveWrittenItem is ArchiveItem for a range that had files. It needs FeatureArchiveStatus.
+func ArchiveWrittenItem(c ArchiveCursor, to string) Item {
+	return record(ItemArchive, wire.RecordFunc(func(f *wire.Fields) {
+		c.Fields(f)
+		f.String(&to)
+	}))
 }
 
 // Fields implements wire.Record.
@@ -43,7 +67,14 @@ func (m *Machine) Archived() []ArchiveCursor {
 
 func (s *state) moveArchive(d []byte) error {
 	var c ArchiveCursor
-	if err := wire.ReadRecord(d, "archive item", &c); err != nil {
+	err := wire.ReadRecord(d, "archive item", wire.RecordFunc(func(f *wire.Fields) {
+		c.Fields(f)
+		if engine.FeatureArchiveStatus.At(s.level) && f.More(false) {
+			f.String(&c.WrittenTo)
+			c.WrittenAt = s.tick
+		}
+	}))
+	if err != nil {
 		return err
 	}
 	all := slices.Clone(s.archived)
@@ -56,6 +87,14 @@ func (s *state) moveArchive(d []byte) error {
 	}
 	if c.Version++; c.Next != all[i].Next {
 		c.Generation = s.generation
+	}
+	was := all[i]
+	if c.WrittenTo == "" {
+		c.WrittenTo, c.WrittenAt = was.WrittenTo, was.WrittenAt
+	}
+	c.RestoredAt, c.RestoredAfter = was.RestoredAt, was.RestoredAfter
+	if engine.FeatureArchiveStatus.At(s.level) && was.Version > 0 && c.Generation != was.Generation {
+		c.RestoredAt, c.RestoredAfter = s.tick, c.Done
 	}
 	all[i], s.archived = c, all
 	return nil

@@ -16,6 +16,9 @@ import (
 	"signalbox/engine/errcode"
 )
 
+// FromArchive marks a frame whose readings the archive has already (FeatureArchiveStatus).
+const FromArchive = "from the archive"
+
 // maxImports is how many finished imports of a stream are remembered.
 const maxImports = 4096
 
@@ -41,7 +44,7 @@ type ImportStep struct {
 	Stream string
 	// After must equal Imports.Frames. The importer has left out what history had by then, so nothing is added twice.
 	After  uint64
-	Digest string
+	Digest string // of the whole import at its end; with a frame only FromArchive has a meaning
 	Frame  []byte
 }
 
@@ -136,7 +139,7 @@ func (m *Machine) importStep(d []byte) error {
 		others := slices.DeleteFunc(slices.Clone(x.Finished), func(digest string) bool { return digest == step.Digest })
 		x.From, x.To, x.Finished = 0, 0, append(others[max(0, len(others)+1-maxImports):], step.Digest)
 	default:
-		if err := m.importFrame(x, step.Frame); err != nil {
+		if err := m.importFrame(x, step.Frame, step.Digest == FromArchive); err != nil {
 			m.frames = m.frames[:len(m.input.Batches)]
 			return err
 		}
@@ -146,7 +149,7 @@ func (m *Machine) importStep(d []byte) error {
 	return nil
 }
 
-func (m *Machine) importFrame(x *Imports, frame []byte) error {
+func (m *Machine) importFrame(x *Imports, frame []byte, archived bool) error {
 	s := m.st
 	rows, err := m.frame(frame)
 	if err != nil {
@@ -166,6 +169,9 @@ func (m *Machine) importFrame(x *Imports, frame []byte) error {
 	s.noteImported(x, engine.Period{From: from, To: to + 1})
 	x.From, x.To = min(cmp.Or(x.From, from), from), max(x.To, to)
 	origin := engine.Origin{Epoch: engine.ImportEpoch | s.generation, Seq: x.Frames + 1}
+	if archived && engine.FeatureArchiveStatus.At(s.level) {
+		origin.Epoch |= engine.ArchivedEpoch
+	}
 	m.input.Batches = append(m.input.Batches, engine.StreamBatch{Stream: declared.Name, Rows: rows, Origin: origin})
 	s.startWatermark(declared.Name)
 	return nil

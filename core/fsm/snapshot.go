@@ -224,7 +224,7 @@ func (s *state) back(f *wire.Fields) {
 		s.tombstoneFields(f)
 		s.jobFields(f)
 		wire.List(f, &s.imports, math.MaxInt, "imports", func(x *Imports) { x.Fields(f) })
-		wire.List(f, &s.archived, math.MaxInt, "cursors", func(c *ArchiveCursor) { c.Fields(f) })
+		wire.List(f, &s.archived, math.MaxInt, "cursors", func(c *ArchiveCursor) { c.snapshotFields(f, s.level) })
 	}
 	if s.level >= FleetLevel && f.More(true) {
 		for _, a := range s.order {

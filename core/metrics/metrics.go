@@ -24,9 +24,10 @@ type Status struct {
 	ClockAhead  time.Duration        // of the median of the nodes
 	History     *api.HistoryCoverage // nil = none is kept
 	Memory      *api.MemoryStatus
-	Disk        *api.DiskStatus   // nil = the system does not say
-	Backup      *api.BackupStatus // nil = no leader is known
-	Certificate *x509.Certificate // nil = none
+	Disk        *api.DiskStatus    // nil = the system does not say
+	Backup      *api.BackupStatus  // nil = no leader is known
+	Archive     *api.ArchiveStatus // nil = none
+	Certificate *x509.Certificate  // nil = none
 	PortRefused uint64
 	Panics      uint64
 	Access      api.AccessCounts
@@ -98,6 +99,7 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 	m.counters("refused_batches_total", "Batches that were not applied, by reason.", "reason", map[string]uint64{"gap": s.Counters.Gaps, "conflict": s.Counters.Conflicts, "fenced": s.Counters.Fenced, "poison": s.Counters.Panic})
 	m.counter("bad_entries_total", "Log entries this program could not read.", s.Counters.BadEntries)
 	m.disk(n.Disk, n.Backup)
+	m.archive(n.Archive)
 	m.history(n.History)
 	m.gauge("applied_index", "Log index applied.", float64(s.Index))
 	m.gauge("commit_index", "Log index committed.", float64(r.CommitIndex))
@@ -134,6 +136,15 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 		m.counter("receiver_retries_total", "Messages that did not arrive and are sent again.", r.Retries, "receiver", r.Name)
 		m.gauge("receiver_waiting_alerts", "Alerts of which the receiver has not heard yet.", float64(r.Waiting), "receiver", r.Name)
 	}
+}
+
+func (m metrics) archive(a *api.ArchiveStatus) {
+	if a == nil {
+		return
+	}
+	last, _ := time.Parse(time.RFC3339, a.Last)
+	m.gauge("archive_last_write_timestamp_seconds", "When a file was last archived; 0 = never.", float64(max(0, last.Unix())))
+	m.gauge("archive_lag_seconds", "Age of the oldest log entry that is not archived.", float64(a.Lag))
 }
 
 func (m metrics) disk(d *api.DiskStatus, b *api.BackupStatus) {

@@ -17,6 +17,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/history"
 	"signalbox/core/internal/panics"
+	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/text"
 )
@@ -26,7 +27,7 @@ const (
 	rangeReadings = 8 << 20 // about the most in one range, while the archive catches up
 	lookEvery     = time.Second
 	retryEvery    = 30 * time.Second
-	missedFor     = 30 * 24 * time.Hour // how long a gap is reported
+	missedFor     = 30 * 24 * time.Hour // how long a gap or a restore is reported
 )
 
 // Archiver writes the archive while its node leads.
@@ -97,7 +98,7 @@ func (a *Archiver) announce(ctx context.Context, c fsm.ArchiveCursor, declaratio
 
 func (a *Archiver) complete(ctx context.Context, c fsm.ArchiveCursor) error {
 	view := a.History()
-	failed := a.write(ctx, view, c)
+	files, failed := a.write(ctx, view, c)
 	switch {
 	case failed == nil:
 		if c.Done > 0 && view.Dropped(c.Stream, history.Gap{After: c.Done, UpTo: c.Next}, c.DoneAt) {
@@ -105,6 +106,9 @@ func (a *Archiver) complete(ctx context.Context, c fsm.ArchiveCursor) error {
 			a.Notice(missed(c))
 		}
 		c.Done, c.DoneAt, c.Error = c.Next, c.NextAt, ""
+		if files > 0 && engine.FeatureArchiveStatus.At(a.State.Level()) {
+			return a.Submit(ctx, fsm.ArchiveWrittenItem(c, a.To))
+		}
 	case failed.Error() == c.Error:
 		return failed
 	default:
@@ -130,6 +134,10 @@ func Status(state *fsm.Machine) (behind time.Duration, notices []string) {
 		}
 		if c.Error != "" {
 			notices = append(notices, fmt.Sprintf("The archive of %s is behind, and will catch up from history: %s", c.Stream, c.Error))
+		}
+		if c.RestoredAt != 0 && since(c.RestoredAt) < missedFor {
+			notices = append(notices, fmt.Sprintf("The archive of %s may have readings twice since the restore: in files "+
+				"with a GENERATION below %d and a FIRST above %d. See docs/archive.md#restores", c.Stream, c.Generation, c.RestoredAfter))
 		}
 		if c.MissedAt != 0 && since(c.MissedAt) < missedFor {
 			notices = append(notices, missed(c))

@@ -31,43 +31,49 @@ const (
 )
 
 // write stores the announced range of a stream, one file for each date.
-func (a *Archiver) write(ctx context.Context, view *history.View, c fsm.ArchiveCursor) error {
+func (a *Archiver) write(ctx context.Context, view *history.View, c fsm.ArchiveCursor) (files int, err error) {
+	if err := a.checkMounted(c); err != nil {
+		return 0, err
+	}
 	place, _, err := backup.At(a.To)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	stream := engine.New(engine.Options{})
 	if err := stream.Execute(c.Declaration); err != nil {
-		return err
+		return 0, err
 	}
 	file, err := os.CreateTemp(a.TempDir, "archive-*")
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer file.Close()
 	_ = os.Remove(file.Name()) // so that a crash leaves nothing behind
 	p := &partitions{schema: stream.Schema(c.Stream), file: file, days: map[int64]*partition{}}
 	err = view.Entries(history.Ask{Streams: []string{c.Stream}, After: c.Done, UpTo: c.Next}, func(in *engine.Input) error {
 		for i := range in.Batches {
+			if o := in.Batches[i].Origin; o.Agent == "" && o.Epoch&engine.ArchivedEpoch != 0 {
+				continue
+			}
 			stream.Accepted(&in.Batches[i], func(rows *column.Batch, row int) { p.add(rows, row, in.Time) })
 		}
 		return cmp.Or(ctx.Err(), p.spill(bufferBytes))
 	})
 	if err = cmp.Or(err, p.spill(0)); err != nil {
-		return err
+		return 0, err
 	}
 	for _, day := range slices.Sorted(maps.Keys(p.days)) {
 		content, err := p.parquet(ctx, p.days[day])
 		if err != nil {
-			return err
+			return 0, err
 		}
 		limited, cancel := context.WithTimeout(ctx, putTimeout)
 		err = place.(backup.Putter).Put(limited, fileName(c, p.schema, day), content)
 		if cancel(); err != nil {
-			return fmt.Errorf("%s: %w", place, err)
+			return 0, fmt.Errorf("%s: %w", place, err)
 		}
 	}
-	return nil
+	return len(p.days), nil
 }
 
 // fileName sorts in order of arrival. It ends with a checksum of the columns, so that readers can tell versions apart.

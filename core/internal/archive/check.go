@@ -1,0 +1,90 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/core/backup"
+	"signalbox/core/fsm"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+	"signalbox/sinks/row"
+)
+
+// Settings answers what apply and import need to know of the archive.
+type Settings struct {
+	To    string
+	Every time.Duration
+}
+
+// Has reports whether the folder of a stream has a file.
+func (s Settings) Has(ctx context.Context, stream, name string) (bool, error) {
+	if !fs.ValidPath(name) {
+		return false, errcode.Errorf(errcode.Invalid, "%q is not the name of an archive file", name)
+	}
+	place, _, err := backup.At(s.To)
+	if err != nil {
+		return false, err
+	}
+	file, err := place.Open(ctx, row.ArchiveFolder(strings.ToLower(stream))+"/"+name)
+	switch {
+	case err == nil:
+		return true, file.Close()
+	case errors.Is(err, fs.ErrNotExist), errcode.Of(err) == errcode.NotFound:
+		return false, nil
+	}
+	return false, fmt.Errorf("checking whether the archive has this file: %w", err)
+}
+
+// Warn adds a warning to the steps that leave the archive incomplete.
+func (s Settings) Warn(p *ddl.Plan) {
+	for i := range p.Steps {
+		step := &p.Steps[i]
+		was, is := p.Was.Find(step.Name), p.Next.Find(step.Name)
+		if step.Kind != ddl.KindStream || is == nil || is.Name == ddl.HealthStream {
+			continue
+		}
+		warn := func(text string) { step.Warning = strings.TrimPrefix(step.Warning+"; "+text, "; ") }
+		if keep := is.Options.Retention; keep > 0 && keep <= s.Every {
+			warn(fmt.Sprintf("readings may expire before they are archived: raise the retention above archive.every (%s)", s.Every))
+		}
+		if was != nil && slices.ContainsFunc(is.Schema.Fields, func(f column.Field) bool { return !has(was.Schema, f) }) {
+			warn("archived files are not rewritten, so they lack values that only the new columns or types accept; " +
+				"signalbox export has those while they are in history")
+		}
+	}
+}
+
+func has(s *column.Schema, f column.Field) bool {
+	i := ddl.Ordinal(s, f.Name)
+	return i >= 0 && s.Fields[i].Type.Equal(f.Type)
+}
+
+// checkMounted keeps files from going to the empty mount point of a share.
+func (a *Archiver) checkMounted(c fsm.ArchiveCursor) error {
+	if c.WrittenTo != a.To || strings.HasPrefix(a.To, "s3://") {
+		return nil
+	}
+	if _, err := os.Stat(filepath.Join(a.To, row.ArchiveFolder(c.Stream))); err != nil {
+		return fmt.Errorf("a folder that was written before is gone; mount it, or create it to start again: %w", err)
+	}
+	return nil
+}
+
+// Progress returns when a file was last written (µs; 0 = never), and the age of the oldest unarchived log entry.
+func Progress(state *fsm.Machine) (written int64, lag time.Duration) {
+	for _, c := range state.Archived() {
+		written = max(written, c.WrittenAt)
+		lag = max(lag, time.Duration(state.Clock()-cmp.Or(c.DoneAt, c.NextAt))*time.Microsecond)
+	}
+	return written, lag
+}

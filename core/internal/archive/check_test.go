@@ -1,0 +1,67 @@
+package archive
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"signalbox/core/fsm"
+	"signalbox/edge/wire"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+)
+
+func TestAMissingShareIsAnError(t *testing.T) {
+	n := newNode(t, filepath.Join(t.TempDir(), "share"), 0)
+	n.readings()
+	n.must(n.Step(t.Context()))
+	written, _ := Progress(n.State)
+	n.must(os.Rename(n.To, n.To+".unmounted"))
+	n.readings()
+	if err := n.Step(t.Context()); err == nil || !strings.Contains(err.Error(), "mount it") {
+		t.Fatalf("without the share: %v", err)
+	}
+	if still, lag := Progress(n.State); written == 0 || still != written || lag < time.Minute {
+		t.Errorf("last write %d, then %d; lag %s", written, still, lag)
+	}
+	n.must(os.Rename(n.To+".unmounted", n.To))
+	n.must(n.Step(t.Context()))
+}
+
+func TestReadingsFromTheArchiveAreNotArchivedAgain(t *testing.T) {
+	n := newNode(t, t.TempDir(), 0)
+	n.readings()
+	n.must(n.Step(t.Context()))
+	rows := column.NewBatch(n.State.Tables()[0].Schema, 0)
+	rows.AppendRow(column.I64(start.UnixMicro()), column.I64(0))
+	frame, err := wire.EncodeFrame(nil, rows)
+	n.must(err)
+	n.must(n.submit(t.Context(), fsm.ImportItem(fsm.ImportStep{Stream: "meter", After: 1, Digest: fsm.FromArchive, Frame: frame})))
+	n.must(n.Step(t.Context()))
+	files, _ := filepath.Glob(n.To + "/meter/*/*")
+	if len(files) != 3 {
+		t.Fatalf("files: %q", files)
+	}
+	for name, want := range map[string]bool{strings.TrimPrefix(files[0], n.To+"/meter/"): true, "other.parquet": false} {
+		if got, err := (Settings{To: n.To}).Has(t.Context(), "Meter", name); got != want || err != nil {
+			t.Errorf("%s: %v, %v", name, got, err)
+		}
+	}
+}
+
+func TestEditsThatLeaveTheArchiveIncompleteGetAWarning(t *testing.T) {
+	n := newNode(t, t.TempDir(), 0)
+	for rest, want := range map[string]string{
+		"n DOUBLE)": "not rewritten", "n BIGINT, v INT)": "not rewritten",
+		"n BIGINT) OPTIONS (retention '1 hour')": "expire", "n BIGINT) OPTIONS (retention '1 day')": "",
+	} {
+		p, err := n.State.Plan(ddl.Change{SQL: []ddl.File{{Text: "CREATE STREAM Meter (time TIMESTAMP, " + rest}}})
+		n.must(err)
+		Settings{Every: time.Hour}.Warn(p.Plan)
+		if got := p.Steps[0].Warning; !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: %q", rest, got)
+		}
+	}
+}

@@ -1,0 +1,147 @@
+// Package purge deletes from an external database what ordinary deletions do not reach: the old rows of a forgotten
+// device, and the rows of a table of current values that has started empty.
+//
+// It runs beside delivery, so a long scan or a missing privilege delays no result. Each node notes its progress in a
+// local file. Purging is idempotent, and a new leader repeats what it has not done itself.
+package purge
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/core/internal/panics"
+	"signalbox/engine"
+	"signalbox/raftstore/atomicfile"
+	"signalbox/sinks"
+)
+
+const (
+	checkEvery = time.Second
+	retryEvery = 30 * time.Second
+)
+
+// State is the replicated state.
+type State interface {
+	Lives(known uint64) (version, index uint64, began map[string]string)
+	Shown(table string) (ids map[engine.RowID]bool, all bool)
+	Tombstones() []sinks.Tombstone
+}
+
+// Worker purges one sink.
+type Worker struct {
+	Name  string
+	Sink  sinks.Purger
+	State State
+	Path  string // of its progress
+	// Current reports whether this node has replayed its log.
+	Current func() bool
+	// Delivered reports whether this node writes to the sink, and has written all output up to a log entry.
+	Delivered func(index uint64) bool
+
+	done    progress
+	version uint64            // of the declarations
+	since   uint64            // when this node first saw that version
+	began   map[string]string // of that version
+	notice  atomic.Pointer[string]
+}
+
+type progress struct {
+	Forgotten uint64            `json:"forgotten"` // index of the last tombstone
+	Began     map[string]string `json:"began"`     // see sinks.Mirror
+}
+
+// Run works until ctx ends.
+func (w *Worker) Run(ctx context.Context) {
+	for wait := checkEvery; deliver.Pause(ctx, wait); {
+		wait = checkEvery
+		var notice *string
+		if err := w.step(ctx); err != nil {
+			wait = retryEvery
+			notice = new(fmt.Sprintf("The %s sink still has rows that should be deleted; retrying: %v", w.Name, err))
+		}
+		w.notice.Store(notice)
+	}
+}
+
+// Notices reports a purge that keeps failing.
+func (w *Worker) Notices() []string {
+	if notice := w.notice.Load(); notice != nil {
+		return []string{*notice}
+	}
+	return nil
+}
+
+func (w *Worker) step(ctx context.Context) (err error) {
+	defer panics.From(ctx).Recover("purging a sink", &err)
+	if !w.Current() {
+		return nil
+	}
+	if w.done.Began == nil {
+		w.done.Began = map[string]string{}
+		text, _ := os.ReadFile(w.Path) // without it, all tombstones are applied again
+		_ = json.Unmarshal(text, &w.done)
+	}
+	return errors.Join(w.reset(ctx), w.forget(ctx))
+}
+
+func (w *Worker) reset(ctx context.Context) error {
+	if version, index, began := w.State.Lives(w.version); version != w.version {
+		w.version = version
+		w.since = index
+		w.began = began
+	}
+	for table, began := range w.began {
+		before, known := w.done.Began[table]
+		if before == began || known && !w.Delivered(w.since) {
+			continue
+		}
+		if ids, all := w.State.Shown(table); known && all {
+			if err := w.Sink.Purge(ctx, sinks.Purge{Table: table, UpTo: w.since, Keep: ids}); err != nil {
+				return fmt.Errorf("%s started empty: %w", table, err)
+			}
+		}
+		w.done.Began[table] = began
+		if err := w.save(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *Worker) forget(ctx context.Context) error {
+	for _, t := range w.State.Tombstones() {
+		if t.Index <= w.done.Forgotten {
+			continue
+		}
+		if !w.Delivered(t.Index) {
+			return nil
+		}
+		for _, rows := range t.Tables {
+			if len(rows.Key) == 0 {
+				continue
+			}
+			if err := w.Sink.Purge(ctx, sinks.Purge{Table: rows.Name, UpTo: t.Index, Key: rows.Key}); err != nil {
+				return fmt.Errorf("forget in %s: %w", rows.Name, err)
+			}
+		}
+		w.done.Forgotten = t.Index
+		if err := w.save(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *Worker) save() error {
+	text, err := json.Marshal(w.done)
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(w.Path, text, 0o600)
+}

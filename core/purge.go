@@ -1,0 +1,41 @@
+package core
+
+import (
+	"path/filepath"
+	"slices"
+
+	"signalbox/core/deliver"
+	"signalbox/core/internal/purge"
+	"signalbox/sinks"
+)
+
+// purgers returns a worker for each sink that can search for rows to delete.
+func (n *Node) purgers(p *parts) (workers []*purge.Worker) {
+	for _, sink := range n.opts.Sinks {
+		purger, ok := sink.(sinks.Purger)
+		if !ok {
+			continue
+		}
+		workers = append(workers, &purge.Worker{Name: sink.Name(), Sink: purger, State: p.machine,
+			Path:    filepath.Join(n.cfg.DataDir, "purged-"+sink.Name()+".json"),
+			Current: func() bool { return p.members.Current() == nil },
+			Delivered: func(index uint64) bool {
+				return slices.ContainsFunc(p.delivery.Status(), func(s deliver.Status) bool {
+					return s.Name == sink.Name() && s.Active && (s.UpTo >= index || s.Lag == 0)
+				})
+			}})
+	}
+	return workers
+}
+
+func (n *Node) sinkNotices(p *parts) (notices []string) {
+	for _, sink := range n.opts.Sinks {
+		if noticer, ok := sink.(sinks.Noticer); ok {
+			notices = append(notices, noticer.Notices()...)
+		}
+	}
+	for _, w := range p.purgers {
+		notices = append(notices, w.Notices()...)
+	}
+	return notices
+}
