@@ -29,6 +29,7 @@ const importProgressEvery = 2 * time.Second
 type importing struct {
 	importer.Options
 	dryRun, yes, again bool
+	refuseConflicts    bool
 	listed             int
 }
 
@@ -39,6 +40,10 @@ func importCommand() *cobra.Command {
 	f.BoolVar(&o.dryRun, "dry-run", false, "read the files and show the warnings, but change nothing")
 	f.BoolVar(&o.yes, "yes", false, "do not ask for confirmation after a warning")
 	f.BoolVar(&o.again, "again", false, "repeat a finished import, for example after raising the retention")
+	f.BoolVar(&o.refuseConflicts, "refuse-conflicts", false, "change nothing if the files contradict history or have forgotten devices")
+	f.StringVar(&o.TimeZone, "time-zone", "", "zone of times that name none, for example Europe/Berlin (default UTC)")
+	f.StringVar(&o.Database, "database", "", "database to import from an InfluxDB 1 export")
+	f.StringVar(&o.Policy, "retention-policy", "", "retention policy to import from an InfluxDB 1 export")
 	f.StringVar(&o.Measurement, "measurement", "", "line protocol measurement to import (default STREAM)")
 	f.StringVar(&o.Unit, "unit", "", "line protocol timestamp precision: s, ms, us or ns; inferred by default")
 	f.StringToStringVar(&o.Columns, "column", nil, "map a stream column to a name in the files, for example celsius=temp (repeatable)")
@@ -56,6 +61,9 @@ func importCommand() *cobra.Command {
 			if err := m.Read(c.Context(), path); err != nil {
 				return err
 			}
+		}
+		if err := m.CheckPolicies(); err != nil {
+			return err
 		}
 		if m.Rows == 0 {
 			return errcode.Errorf(errcode.Invalid, "nothing was imported: the files have no valid reading of %s", o.Stream)
@@ -95,6 +103,9 @@ func (o *importing) run(ctx context.Context, a *applying, m *importer.Import) er
 		return err
 	}
 	fmt.Fprintf(a.out, "%s from %s to %s\n", output.Count(int(m.Rows), "row"), text.Timestamp(m.From), text.Timestamp(m.To))
+	for _, line := range m.Summary() {
+		text.Fprintf(a.out, "  %s\n", line)
+	}
 	if plan.Finished && !o.again {
 		fmt.Fprintln(a.out, "nothing was changed: these readings were imported before (--again repeats the import)")
 		return nil
@@ -103,11 +114,21 @@ func (o *importing) run(ctx context.Context, a *applying, m *importer.Import) er
 		text.Fprintf(a.out, "! %s\n", warning)
 	}
 	printEstimate(a.out, plan.Estimate)
+	if err := m.Compare(ctx); err != nil {
+		return err
+	}
+	conflicts := m.Conflicts(plan)
+	for _, warning := range conflicts {
+		text.Fprintf(a.out, "warning: %s\n", warning)
+	}
+	if o.refuseConflicts && len(conflicts) > 0 {
+		return errcode.Errorf(errcode.Conflict, "nothing was changed: resolve the warnings, or leave out --refuse-conflicts")
+	}
 	if o.dryRun {
 		fmt.Fprintln(a.out, "nothing was changed (dry run)")
 		return nil
 	}
-	if ask := len(plan.Warnings) > 0 && a.asks && !o.yes; ask && !a.agreed() {
+	if ask := len(plan.Warnings)+len(conflicts) > 0 && a.asks && !o.yes; ask && !a.agreed() {
 		return errcode.Errorf(errcode.Invalid, "nothing was changed")
 	}
 	if err := m.Send(ctx); err != nil {

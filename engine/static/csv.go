@@ -248,6 +248,8 @@ func (t *reader) take(cells []csvCell, line int) (some bool, err error) {
 		case i >= len(t.ordinals) && c.text != "":
 			return false, fmt.Errorf("line %d has %d values, but line %d names %d columns", line, len(cells), t.header.line, len(t.ordinals))
 		case i >= len(t.ordinals):
+		case t.Export && i == 0 && t.header.cells[i].text == "":
+		case t.Export && !c.quoted && c.text == `\N`:
 		case t.header.cells[i].text == "" && c.text != "":
 			return false, fmt.Errorf("line %d: %q is in column %d, which has no name in line %d", line, c.text, i+1, t.header.line)
 		case t.ordinals[i] >= 0:

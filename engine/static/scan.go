@@ -25,6 +25,9 @@ func Scan(open Open, schema *column.Schema, o Options, use func(line int, row []
 	t.malformed = func(line int, why error) {
 		o.Refuse(line, errors.New(strings.TrimPrefix(why.Error(), fmt.Sprintf("line %d: ", line))))
 	}
+	if o.Columns != nil {
+		o.Columns(t.named)
+	}
 	return t.notes(), t.convert(columns, use)
 }
 

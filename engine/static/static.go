@@ -38,6 +38,10 @@ type Options struct {
 	Name   func(name string) string               // what a column of the file is called here, "" = nothing; nil = the same
 	Value  func(ordinal int, value string) string // changes a value before it is read; nil = none
 	Refuse func(line int, why error)              // takes a row that does not fit, and the others count; nil = it is an error
+
+	Export  bool                           // a first column without a name is an index, and \N is NULL
+	Columns func(present []bool)           // Scan reports which columns the file has; may be nil
+	Parsing func(ordinal int, text string) // sees each value as CAST gets it; may be nil
 }
 
 // Table is what was read.
@@ -216,6 +220,9 @@ func (t *reader) value(in *values.Column, parse func(string) (column.Datum, bool
 	text, err := in.Text(c.text)
 	if err != nil {
 		return column.NullDatum, fmt.Errorf("column %s: %w", f.Name, err)
+	}
+	if t.Parsing != nil {
+		t.Parsing(i, text)
 	}
 	d, ok := parse(text)
 	if !ok {

@@ -22,6 +22,7 @@ import (
 	"signalbox/engine/lineproto"
 	"signalbox/engine/static"
 	"signalbox/engine/textfile"
+	"signalbox/engine/zone"
 )
 
 // headBytes of a file decide its format.
@@ -39,6 +40,12 @@ var (
 func (m *Import) checkOptions() error {
 	if m.opt.Unit != "" && units[m.opt.Unit] == 0 {
 		return errcode.Errorf(errcode.Invalid, "--unit is s, ms, us or ns, not %q", m.opt.Unit)
+	}
+	if m.opt.TimeZone != "" {
+		var known bool
+		if m.local.zone, known = zone.Find(m.opt.TimeZone); !known {
+			return errcode.Errorf(errcode.Invalid, "--time-zone %q is unknown: use a name such as Europe/Berlin", m.opt.TimeZone)
+		}
 	}
 	for name := range m.opt.Columns {
 		if ddl.Ordinal(m.schema, name) < 0 {
@@ -64,8 +71,17 @@ func (m *Import) Read(ctx context.Context, path string) error {
 		return err
 	}
 	defer file.Close()
+	if info, err := file.Stat(); err == nil && info.IsDir() {
+		return m.readFolder(ctx, path)
+	}
 	m.files++
+	clear(m.present)
+	clear(m.local.previous)
+	before := m.Rows
 	notes, err := m.read(ctx, file)
+	if err == nil && m.Rows > before {
+		err = cmp.Or(m.checkColumns(), m.noteArchived(ctx, path))
+	}
 	if err != nil {
 		return errcode.Errorf(errcode.Invalid, "%s: %w; nothing was imported", path, err)
 	}
@@ -82,20 +98,34 @@ func (m *Import) read(ctx context.Context, file *os.File) (notes []string, err e
 	}
 	head, _ := plain.Peek(headBytes) // the reader meets the error again
 	path, point := file.Name(), pointLine.FindSubmatch(head)
+	flux := fluxHeader.Find(head)
 	switch {
 	case bytes.HasPrefix(head, []byte("PAR1")):
-		return readParquet(file, m.fileSchema(), func(number int64, row []column.Datum, bad error) error {
+		a := &assembler{path: path, present: m.present, local: m.local.marked}
+		return a.read(file, m.fileSchema(), func(number int64, row []column.Datum, bad error) error {
 			if bad != nil {
 				m.reject(path, number, bad.Error())
 				return ctx.Err()
 			}
 			return m.take(ctx, path, number, 0, row)
 		})
+	case bytes.Contains(flux, []byte(",_field")) && ddl.Ordinal(m.fileSchema(), "_value") < 0:
+		return m.readFlux(ctx, path, plain)
 	case point != nil && !otherFormats.MatchString(path):
 		return m.readLines(ctx, path, plain, cmp.Or(m.opt.Unit, unitOf(point[1])))
 	case lineFormats.MatchString(path):
 		return m.readLines(ctx, path, plain, cmp.Or(m.opt.Unit, "ns"))
 	}
+	return m.readTable(ctx, file, flux != nil)
+}
+
+// readTable reads CSV or JSON. pivoted says that it is from InfluxDB 2, with a column per field.
+func (m *Import) readTable(ctx context.Context, file *os.File, pivoted bool) (notes []string, err error) {
+	path, schema := file.Name(), m.fileSchema()
+	if pivoted && schema.Fields[schema.Time].Name == m.schema.Fields[schema.Time].Name {
+		schema.Fields[schema.Time].Name = "_time"
+	}
+	isTime := func(i int) bool { return schema.Fields[i].Type.Kind == column.Timestamp }
 	open := func() (io.ReadCloser, error) {
 		if _, err := file.Seek(0, io.SeekStart); err != nil {
 			return nil, fmt.Errorf("CSV and JSON are read twice, so they cannot come from a pipe: %w", err)
@@ -103,8 +133,17 @@ func (m *Import) read(ctx context.Context, file *os.File) (notes []string, err e
 		plain, err := replay.Decompress(file)
 		return io.NopCloser(plain), err
 	}
-	o := static.Options{Partly: true, Refuse: func(line int, why error) { m.reject(path, int64(line), why.Error()) }}
-	return static.Scan(open, m.fileSchema(), o, func(line int, row []column.Datum) error {
+	o := static.Options{Partly: true, Export: true,
+		Refuse:  func(line int, why error) { m.reject(path, int64(line), why.Error()) },
+		Columns: func(present []bool) { copy(m.present, present) },
+		Parsing: func(i int, text string) { m.local.marked[i] = isTime(i) && lacksZone(text) },
+		Value: func(i int, text string) string {
+			if isTime(i) {
+				return fromUnix(text)
+			}
+			return text
+		}}
+	return static.Scan(open, schema, o, func(line int, row []column.Datum) error {
 		return m.take(ctx, path, int64(line), 0, row)
 	})
 }
@@ -134,8 +173,8 @@ func (m *Import) readLines(ctx context.Context, path string, in *bufio.Reader, u
 			m.reject(path, e.Line, e.Detail)
 		}
 	}
-	lines, err := lineproto.NewReader(io.TeeReader(textfile.Lines(in), &unread), o)
-	row, filled := make([]column.Datum, len(schema.Fields)), make([]bool, len(schema.Fields))
+	lines, err := lineproto.NewReader(io.TeeReader(m.filterPolicies(bufio.NewReader(textfile.Lines(in))), &unread), o)
+	row, filled := make([]column.Datum, len(schema.Fields)), m.present
 	for err == nil {
 		var batches []*column.Batch
 		if batches, err = lines.Next(); err != nil {

@@ -12,6 +12,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"github.com/zeebo/xxh3"
 
@@ -34,18 +36,20 @@ const (
 
 // Options of an import.
 type Options struct {
-	Stream      string
-	Measurement string            // of line protocol; "" = Stream
-	Unit        string            // of its timestamps: s, ms, us or ns; "" = inferred
-	Columns     map[string]string // the names that files have for columns of the stream
-	TempDir     string
+	Stream           string
+	Measurement      string            // of line protocol; "" = Stream
+	Unit             string            // of its timestamps: s, ms, us or ns; "" = inferred
+	Columns          map[string]string // the names that files have for columns of the stream
+	TempDir          string
+	TimeZone         string // of times without one; "" = UTC
+	Database, Policy string // of an InfluxDB 1 export; "" = the only one
 
 	Note     func(string)
 	Reject   func(file string, line int64, why string)
 	Progress func(phase string, done, total int64) // in rows; total is 0 if it is unknown
 }
 
-// Import is one run: Read each file, then Plan, Send and Finish.
+// Import is one run: Read each file, then Plan, Compare, Send and Finish.
 type Import struct {
 	Rows, Rejected int64 // of the files
 	From, To       int64 // their event times, µs
@@ -61,6 +65,15 @@ type Import struct {
 	sorted sorter
 	record []byte
 	enc    wire.Encoder
+
+	found    contents
+	present  []bool // the columns that the current file has
+	local    localTimes
+	policies map[string]bool // those that have the measurement, and whether they are chosen
+	archives bool            // the cluster has an archive
+	archived map[uint64]bool // by source: the file is from there
+	stored   int64           // readings that history has in the range
+	overlap  overlap
 }
 
 // Begin asks the cluster for the stream.
@@ -74,6 +87,12 @@ func Begin(ctx context.Context, core *client.Client, o Options) (*Import, error)
 		return nil, err
 	}
 	m := &Import{opt: o, core: core, schema: e.Schema(o.Stream), latest: plan.Latest, sorted: sorter{limit: runBytes}}
+	m.found = newContents(e.Tables()[0])
+	m.present = make([]bool, len(m.schema.Fields))
+	m.local = localTimes{marked: make([]bool, len(m.schema.Fields)), previous: map[string]position{}}
+	m.policies = map[string]bool{}
+	m.archives = plan.HasArchive
+	m.archived = map[uint64]bool{}
 	if err := m.checkOptions(); err != nil {
 		return nil, err
 	}
@@ -86,10 +105,12 @@ func (m *Import) Close() error { return m.sorted.file.Close() }
 
 // take checks a row of a file and stores it for sorting. point identifies a point of line protocol, and is otherwise 0.
 func (m *Import) take(ctx context.Context, file string, line int64, point uint64, row []column.Datum) error {
-	if err := m.check(row); err != nil {
+	m.found.identify(m.schema, row)
+	if err := cmp.Or(m.local.convert(row, m.schema.Time, m.found.device), m.check(row)); err != nil {
 		m.reject(file, line, err.Error())
 		return ctx.Err()
 	}
+	m.found.add(m.schema, row)
 	source, at := m.files+firstFile, row[m.schema.Time].I
 	if point != 0 {
 		source = lineProtocol
@@ -129,6 +150,7 @@ func (m *Import) check(row []column.Datum) error {
 
 func (m *Import) reject(file string, line int64, why string) {
 	m.Rejected++
+	clear(m.local.marked)
 	m.opt.Reject(file, line, why)
 }
 
@@ -144,36 +166,64 @@ func (m *Import) Plan(ctx context.Context) (*catalog.ImportAnswer, error) {
 	return plan, err
 }
 
-// Send stores the readings that the cluster lacks in its history.
-func (m *Import) Send(ctx context.Context) error {
-	stored, err := m.readStored(ctx)
+// Compare reads what history has in the range of the files. It changes nothing.
+func (m *Import) Compare(ctx context.Context) (err error) {
+	m.stored, err = m.readStored(ctx)
 	if err != nil {
 		return fmt.Errorf("comparing with the readings in history: %w", err)
 	}
-	rows, bytes, done := column.NewBatch(m.schema, 0), 0, int64(0)
-	same := newInstant(m.schema)
+	if m.stored == 0 {
+		return nil
+	}
+	same := newInstant(m.schema, &m.found)
 	err = m.sorted.each(func(records [][]byte) error {
+		same.missing(records)
+		return ctx.Err()
+	})
+	m.overlap = same.overlap
+	return err
+}
+
+// Send stores the readings that the cluster lacks in its history.
+func (m *Import) Send(ctx context.Context) error {
+	if slices.Contains(slices.Collect(maps.Values(m.archived)), true) {
+		if err := m.sendAll(ctx, true); err != nil {
+			return err
+		}
+	}
+	return m.sendAll(ctx, false)
+}
+
+// sendAll sends either the readings that come from the archive, or the others.
+func (m *Import) sendAll(ctx context.Context, archived bool) error {
+	rows, bytes, done := column.NewBatch(m.schema, 0), 0, int64(0)
+	same := newInstant(m.schema, &m.found)
+	m.Known = 0
+	err := m.sorted.each(func(records [][]byte) error {
 		fresh, known := same.missing(records)
 		m.Known, done = m.Known+int64(known), done+int64(len(records))
-		for _, cells := range fresh {
-			r := codec.NewReader(cells, "reading")
+		for _, x := range fresh {
+			if m.archived[x.source] != archived {
+				continue
+			}
+			r := codec.NewReader(x.cells, "reading")
 			for _, c := range rows.Cols {
 				c.Append(r.Value(c.Type))
 			}
-			rows.Len, bytes = rows.Len+1, bytes+len(cells)
+			rows.Len, bytes = rows.Len+1, bytes+len(x.cells)
 		}
 		if rows.Len < frameRows && bytes < frameBytes {
 			return ctx.Err()
 		}
-		err := m.send(ctx, rows)
+		err := m.send(ctx, archived, rows)
 		rows, bytes = column.NewBatch(m.schema, rows.Len), 0
-		m.opt.Progress("sending", done, m.Rows+stored)
+		m.opt.Progress("sending", done, m.Rows+m.stored)
 		return err
 	})
 	if err != nil || rows.Len == 0 {
 		return err
 	}
-	return m.send(ctx, rows)
+	return m.send(ctx, archived, rows)
 }
 
 // readStored adds the readings that the cluster has in the range to those that are sorted.
@@ -193,7 +243,7 @@ func (m *Import) readStored(ctx context.Context) (n int64, err error) {
 	if _, err := io.Copy(file, body); err != nil {
 		return 0, err
 	}
-	_, err = readParquet(file, m.schema, func(_ int64, row []column.Datum, bad error) error {
+	_, err = new(assembler).read(file, m.schema, func(_ int64, row []column.Datum, bad error) error {
 		if n++; n%frameRows == 0 {
 			m.opt.Progress("comparing with history", n, 0)
 		}
@@ -203,17 +253,18 @@ func (m *Import) readStored(ctx context.Context) (n int64, err error) {
 	return n, err
 }
 
-func (m *Import) send(ctx context.Context, rows *column.Batch) error {
+func (m *Import) send(ctx context.Context, archived bool, rows *column.Batch) error {
 	frame, err := m.enc.Encode(nil, rows)
 	if tooLarge := err != nil || len(frame) > fsm.MaxChunkBytes; tooLarge && rows.Len > 1 {
-		if err := m.send(ctx, rows.Slice(0, rows.Len/2)); err != nil {
+		if err := m.send(ctx, archived, rows.Slice(0, rows.Len/2)); err != nil {
 			return err
 		}
-		return m.send(ctx, rows.Slice(rows.Len/2, rows.Len))
+		return m.send(ctx, archived, rows.Slice(rows.Len/2, rows.Len))
 	} else if err != nil {
 		return err
 	}
 	r := m.request(catalog.ImportAdd)
+	r.Archived = archived
 	r.Frame = base64.StdEncoding.EncodeToString(frame)
 	answer, err := m.core.Import(ctx, r)
 	if err == nil {

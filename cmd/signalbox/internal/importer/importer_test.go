@@ -54,7 +54,7 @@ func TestParquetOfEveryTypeReadsBack(t *testing.T) {
 	must(t, w.Write(rows, nil))
 	must(t, w.Close())
 	var got, want []string
-	_, err = readParquet(file, rows.Schema, func(_ int64, row []column.Datum, bad error) error {
+	_, err = new(assembler).read(file, rows.Schema, func(_ int64, row []column.Datum, bad error) error {
 		got = append(got, text.RowJSON(rows.Schema, row))
 		return bad
 	})

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"math"
+	"slices"
 
 	"github.com/zeebo/xxh3"
 
@@ -29,12 +30,14 @@ func appendCells(dst []byte, s *column.Schema, row []column.Datum) []byte {
 
 // instant compares the records of one timestamp.
 type instant struct {
-	schema   *column.Schema
-	readings []reading
-	points   map[uint64]int          // position in readings
-	have     map[xxh3.Uint128]int    // copies that history has or gets
-	seen     map[readingInSource]int // copies so far
-	fresh    [][]byte
+	schema        *column.Schema
+	readings      []reading
+	points        map[uint64]int          // position in readings
+	have          map[xxh3.Uint128]int    // copies that history has or gets
+	seen          map[readingInSource]int // copies so far
+	fresh, stored []reading
+	inFiles       map[xxh3.Uint128]bool
+	overlap       overlap
 }
 
 type reading struct {
@@ -47,24 +50,29 @@ type readingInSource struct {
 	source  uint64
 }
 
-func newInstant(s *column.Schema) *instant {
-	return &instant{schema: s, points: map[uint64]int{}, have: map[xxh3.Uint128]int{}, seen: map[readingInSource]int{}}
+func newInstant(s *column.Schema, c *contents) *instant {
+	return &instant{schema: s, points: map[uint64]int{}, have: map[xxh3.Uint128]int{}, seen: map[readingInSource]int{},
+		inFiles: map[xxh3.Uint128]bool{}, overlap: overlap{schema: s, key: c.key, keyed: c.keyed}}
 }
 
 // missing returns the readings that history lacks, and counts the others. Equal readings end up as often as the source
 // with the most has them: an export keeps its duplicates, and overlapping files add none.
-func (x *instant) missing(records [][]byte) (fresh [][]byte, known int) {
+func (x *instant) missing(records [][]byte) (fresh []reading, known int) {
 	x.gather(records)
 	clear(x.seen)
+	clear(x.inFiles)
 	x.fresh = x.fresh[:0]
 	for _, r := range x.readings {
 		id := readingInSource{xxh3.Hash128(r.cells), r.source}
+		x.inFiles[id.content] = true
 		if x.seen[id]++; x.seen[id] > x.have[id.content] {
 			x.have[id.content]++
-			x.fresh = append(x.fresh, r.cells)
+			x.fresh = append(x.fresh, r)
 		}
 	}
-	return x.fresh, len(x.readings) - len(x.fresh)
+	unmatched := slices.DeleteFunc(x.stored, func(r reading) bool { return x.inFiles[xxh3.Hash128(r.cells)] })
+	fresh = x.overlap.withoutDuplicates(x.fresh, unmatched)
+	return fresh, len(x.readings) - len(fresh)
 }
 
 // gather counts what history has, and joins the lines of each point: InfluxDB exports a line for each field.
@@ -72,6 +80,7 @@ func (x *instant) gather(records [][]byte) {
 	clear(x.points)
 	clear(x.have)
 	x.readings = x.readings[:0]
+	x.stored = x.stored[:0]
 	for _, record := range records {
 		r := codec.NewReader(record, "record")
 		source, point := r.Uvarint(), r.Uvarint()
@@ -79,6 +88,7 @@ func (x *instant) gather(records [][]byte) {
 		switch i, again := x.points[point]; {
 		case source == inHistory:
 			x.have[xxh3.Hash128(cells)]++
+			x.stored = append(x.stored, reading{source, cells})
 		case source == lineProtocol && again:
 			x.readings[i].cells = x.overlay(x.readings[i].cells, cells)
 		default:

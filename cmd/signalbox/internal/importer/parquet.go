@@ -16,8 +16,8 @@ import (
 	sinkrow "signalbox/sinks/row"
 )
 
-// readParquet passes on each row in the columns of a schema, with its number from 1, and why it does not fit.
-func readParquet(file *os.File, s *column.Schema, use func(int64, []column.Datum, error) error) (notes []string, err error) {
+// read passes on each row in the columns of a schema, with its number from 1, and why it does not fit.
+func (a *assembler) read(file *os.File, s *column.Schema, use func(int64, []column.Datum, error) error) (notes []string, err error) {
 	info, err := file.Stat()
 	if err != nil {
 		return nil, err
@@ -26,8 +26,10 @@ func readParquet(file *os.File, s *column.Schema, use func(int64, []column.Datum
 	if err != nil {
 		return nil, err
 	}
-	a := &assembler{}
 	fields, err := a.fields(in.Schema(), s, level{})
+	if err == nil {
+		err = addPartitions(a.path, s, fields)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -35,6 +37,7 @@ func readParquet(file *os.File, s *column.Schema, use func(int64, []column.Datum
 	for i, f := range fields {
 		present[i] = f != nil
 	}
+	copy(a.present, present)
 	if !present[s.Time] {
 		return nil, fmt.Errorf("it has no column %s: name its time with --column %[1]s=NAME", s.Fields[s.Time].Name)
 	}
@@ -82,6 +85,13 @@ type assembler struct {
 	leaves  [][]parquet.Value // what is left of the current row
 	bad     error             // its first value that does not fit
 	ignored []string
+
+	// Optional.
+	path    string // for its partition folders
+	present []bool // gets the columns that the file has
+	local   []bool // gets the columns in which the current row has a time without a zone
+
+	column int // the top-level TIMESTAMP column whose reader is being built, or -1
 }
 
 // level counts the optional or repeated nodes above a node, and the repeated ones.
@@ -102,11 +112,16 @@ func readAll(fields []next, into []column.Datum) []column.Datum {
 // fields matches the children of a group by name. Those that the file lacks are nil.
 func (a *assembler) fields(group parquet.Node, s *column.Schema, at level) (out []next, err error) {
 	out = make([]next, len(s.Fields))
+	_, top := group.(*parquet.Schema)
 	exported := sinkrow.Names(s)
 	for _, f := range group.Fields() {
 		i := slices.Index(exported, f.Name())
 		if i < 0 {
 			i = ddl.Ordinal(s, f.Name())
+		}
+		a.column = -1
+		if i >= 0 && top && s.Fields[i].Type.Kind == column.Timestamp {
+			a.column = i
 		}
 		if i >= 0 {
 			if out[i], err = a.value(f, s.Fields[i], at); err != nil {
@@ -192,7 +207,12 @@ func (a *assembler) list(repeated parquet.Node, name string, at level, types ...
 }
 
 func (a *assembler) leaf(n parquet.Node, f column.Field) next {
-	i, convert := len(a.leaves), converter(n.Type(), f.Type)
+	ordinal := a.column
+	i, convert := len(a.leaves), converter(n.Type(), f.Type, func() {
+		if ordinal >= 0 && a.local != nil {
+			a.local[ordinal] = true
+		}
+	})
 	a.leaves = append(a.leaves, nil)
 	return func() column.Datum {
 		d, err := convert(a.leaves[i][0])

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/big"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -17,8 +18,9 @@ import (
 )
 
 // converter reads Parquet values as a declared type: directly where that loses nothing, otherwise as CAST reads their text.
-func converter(stored parquet.Type, to column.Type) func(parquet.Value) (column.Datum, error) {
-	kind, read := decoder(stored)
+// It calls local for a time without a zone.
+func converter(stored parquet.Type, to column.Type, local func()) func(parquet.Value) (column.Datum, error) {
+	kind, read := decoder(stored, to)
 	from := column.Of(kind)
 	if kind == column.String && to.Kind == column.Binary {
 		from = to
@@ -27,8 +29,20 @@ func converter(stored parquet.Type, to column.Type) func(parquet.Value) (column.
 	return func(v parquet.Value) (column.Datum, error) {
 		value := read(v)
 		d, ok := ddl.Widen(from, to, value)
+		if kind == column.TimestampNTZ {
+			local()
+		}
 		if !ok && parse != nil {
-			d, ok = parse(text.Of(from, value))
+			written := text.Of(from, value)
+			if to.Kind == column.Timestamp {
+				if kind == column.Double {
+					written = strconv.FormatFloat(value.F, 'f', -1, 64)
+				}
+				if written = fromUnix(written); lacksZone(written) {
+					local()
+				}
+			}
+			d, ok = parse(written)
 		}
 		if !ok || to.Kind == column.String && !utf8.ValidString(d.S) {
 			return column.NullDatum, fmt.Errorf("%.80q is not %s", text.Of(from, value), to)
@@ -37,7 +51,7 @@ func converter(stored parquet.Type, to column.Type) func(parquet.Value) (column.
 	}
 }
 
-func decoder(t parquet.Type) (column.Kind, func(parquet.Value) column.Datum) {
+func decoder(t parquet.Type, to column.Type) (column.Kind, func(parquet.Value) column.Datum) {
 	var logical any
 	if l := t.LogicalType(); l != nil {
 		logical = l.Value
@@ -48,7 +62,21 @@ func decoder(t parquet.Type) (column.Kind, func(parquet.Value) column.Datum) {
 	case *format.DateType:
 		return column.Date, integer
 	case *format.DecimalType:
-		return column.String, func(v parquet.Value) column.Datum { return column.Str(decimalText(v, l.Scale)) }
+		return column.String, func(v parquet.Value) column.Datum {
+			written := decimalText(v, l.Scale)
+			if whole, fraction, _ := strings.Cut(written, "."); to.Kind.IsIntegral() && strings.Trim(fraction, "0") == "" {
+				written = whole
+			}
+			return column.Str(written)
+		}
+	case *format.UUIDType:
+		if to.Kind == column.String {
+			return column.String, func(v parquet.Value) column.Datum {
+				var b [16]byte
+				copy(b[:], v.ByteArray())
+				return column.Str(fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]))
+			}
+		}
 	case *format.IntType:
 		if !l.IsSigned {
 			mask := ^uint64(0) >> (64 - l.BitWidth)

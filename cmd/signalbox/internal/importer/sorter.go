@@ -85,7 +85,7 @@ func (s *sorter) each(use func(records [][]byte) error) error {
 	}
 	var runs runHeap
 	for i, section := range s.runs {
-		r := &run{number: i, in: bufio.NewReader(section)}
+		r := &run{number: i, in: bufio.NewReader(io.NewSectionReader(section, 0, section.Size()))}
 		if err := r.next(); err != nil {
 			return err
 		}

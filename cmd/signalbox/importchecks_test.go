@@ -1,0 +1,79 @@
+package main
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/parquet-go/parquet-go"
+)
+
+func TestImportReportsWhatItWouldGetWrong(t *testing.T) {
+	u := newNodeUser(t, meterSQL)
+	u.write("nokey.csv", "time,kwh\n2024-05-01,1\n")
+	u.fails("import meter nokey.csv", "no key column", "--column device=")
+	u.write("novalue.csv", "time,device,energy\n2024-05-01,a,1\n")
+	u.fails("import meter novalue.csv", "no value column")
+
+	u.write("a.csv", "time,device,kwh\n2024-05-01,a,1\n2024-05-01,b,2\n2024-05-02,,\n")
+	u.runs("import meter a.csv", "column time, without a zone, read as UTC", "devices: 3 (a, b", "columns: time, device, kwh",
+		`"device":"a"`, "3 readings added")
+	u.write("wider.csv", "time,device,kwh,note\n2024-05-01,a,1,x\n2024-05-01,c,1,x\n2024-05-01,b,,part\n")
+	u.runs("import meter wider.csv", "warning: history has 1 reading with fewer columns", "2 readings added, 1 already")
+	u.write("other.csv", "time,device,kwh\n2024-05-01,a,5\n")
+	u.runs("import meter other.csv --dry-run", "warning: history has other values")
+	u.fails("import meter other.csv --refuse-conflicts", "nothing was changed")
+	u.csv("SELECT sum(kwh) FROM meter", "4")
+	u.runs("import meter other.csv", "1 reading added")
+	u.runs("forget meter b --yes")
+	u.runs("import meter a.csv --again --dry-run", "warning: the files would bring back forgotten devices: b")
+}
+
+func TestImportOrdinaryExports(t *testing.T) {
+	u := newNodeUser(t, meterSQL)
+	section := func(database, policy, line string) string {
+		return "# CONTEXT-DATABASE:" + database + "\n# CONTEXT-RETENTION-POLICY:" + policy + "\n" + line + " 1700000000\n"
+	}
+	u.write("v1.lp", section("_internal", "monitor", "meters n=1")+section("site", "raw", "meter,device=v1 kwh=1i")+
+		section("site", "daily", "meter,device=v1 kwh=24i"))
+	u.fails("import meter v1.lp", `"daily"`, `"raw"`)
+	u.fails("import meter v1.lp --retention-policy typo", `"raw"`)
+	u.runs("import meter v1.lp --retention-policy raw")
+
+	u.write("v2.csv", "#default,_result,,,,,,v2\r\n,result,table,_time,_value,_field,_measurement,device\r\n"+
+		",,0,2024-05-01T00:00:00Z,2,kwh,meter,\r\n,,1,2024-05-01T00:00:00Z,9,kwh,other,\r\n\r\n"+
+		",result,table,_time,_field,_value,_measurement,device\r\n,,2,2024-05-01T00:00:00Z,note,x,meter,v2\r\n")
+	u.write("pandas.csv", ",time,device,kwh,note\n0,1300000000,pandas,3,\\N\n")
+	type row struct {
+		Time int64    `parquet:"time"`
+		KWh  int64    `parquet:"kwh,decimal(2:18)"`
+		Note [16]byte `parquet:"note,uuid"`
+	}
+	if err := os.MkdirAll("lake/device=h%2F1", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := parquet.WriteFile("lake/device=h%2F1/0.parquet", []row{{1_600_000_000_000, 400, [16]byte{15: 1}}}); err != nil {
+		t.Fatal(err)
+	}
+	u.runs("import meter v2.csv pandas.csv lake", "other.kwh")
+	u.csv("SELECT device, year(time), kwh, note FROM meter ORDER BY kwh",
+		"v1,2023,1, v2,2024,2,x pandas,2011,3, h/1,2020,4,00000000-0000-0000-0000-000000000001")
+	u.csv("SELECT first(kwh), last(kwh) FROM STREAM meter", "3,2") // by event time, not in the order of imports
+}
+
+func TestImportLocalTimes(t *testing.T) {
+	u := newNodeUser(t, meterSQL)
+	rows := []string{"2024-03-31 02:30,X,0", "2024-03-31 04:30,X,1", "2024-10-27 02:30,X,2", "2024-10-27 03:00,X,3",
+		"2024-10-27 03:30,X,4", "2024-10-27 03:00,X,5", "2024-10-27 03:30,X,6", "2024-10-27 04:00,X,7", "2024-10-27 09:00Z,X,8"}
+	for _, device := range []string{"ascending", "descending"} {
+		u.write("a.csv", "time,device,kwh\n"+strings.ReplaceAll(strings.Join(rows, "\n"), "X", device))
+		u.runs("import meter a.csv --time-zone Europe/Helsinki", "read as Europe/Helsinki; 4 in a repeated hour")
+		u.csv("SELECT date_format(time, 'HHmm') FROM meter WHERE device = '"+device+"' ORDER BY kwh",
+			"0030 0130 2330 0000 0030 0100 0130 0200 0900")
+		slices.Reverse(rows)
+	}
+	u.write("a.csv", "time,device,kwh\n2024-03-31 03:30,a,1\n")
+	u.fails("import meter a.csv --time-zone Europe/Helsinki", "a.csv:2: 2024-03-31 03:30:00 does not exist")
+	u.fails("import meter a.csv --time-zone Helsinki", "Europe/Berlin")
+}

@@ -1,0 +1,135 @@
+package importer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/core/catalog"
+	"signalbox/core/output"
+	"signalbox/engine"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
+	"signalbox/engine/text"
+)
+
+// maxDevices bounds the devices that are listed and checked against those that were forgotten.
+const maxDevices = 1 << 20
+
+// contents is what the files have, for the user to check.
+type contents struct {
+	key     []int // the declared key, or else the STRING columns
+	keyed   bool
+	filled  []bool
+	first   string
+	devices *column.Batch // their keys
+	seen    map[string]bool
+	device  []byte
+}
+
+func newContents(stream engine.TableInfo) contents {
+	s := stream.Schema
+	c := contents{keyed: len(stream.Entity) > 0, filled: make([]bool, len(s.Fields)), seen: map[string]bool{}}
+	keys := &column.Schema{Time: -1}
+	for i, f := range s.Fields {
+		if slices.Contains(stream.Entity, f.Name) || !c.keyed && f.Type.Kind == column.String {
+			c.key = append(c.key, i)
+			keys.Fields = append(keys.Fields, f)
+		}
+	}
+	c.devices = column.NewBatch(keys, 0)
+	return c
+}
+
+// identify sets c.device.
+func (c *contents) identify(s *column.Schema, row []column.Datum) {
+	c.device = c.device[:0]
+	for _, i := range c.key {
+		c.device = codec.AppendValue(c.device, s.Fields[i].Type, row[i])
+	}
+}
+
+// add notes the row that was identified last.
+func (c *contents) add(s *column.Schema, row []column.Datum) {
+	if c.first == "" {
+		c.first = text.RowJSON(s, row)
+	}
+	for i := range row {
+		c.filled[i] = c.filled[i] || !row[i].Null
+	}
+	if !c.seen[string(c.device)] && len(c.seen) < maxDevices {
+		c.seen[string(c.device)] = true
+		c.devices.AppendRow(lists.Map(c.key, func(i int) column.Datum { return row[i] })...)
+	}
+}
+
+func (c *contents) name(device int) string {
+	return strings.Join(lists.Map(c.devices.Cols, func(col *column.Column) string {
+		return text.Of(col.Type, col.Datum(device))
+	}), "/")
+}
+
+// checkColumns refuses a file that has none of the key columns, or none of the value columns.
+func (m *Import) checkColumns() error {
+	for _, kind := range []string{"key", "value"} {
+		var names []string
+		supplied := false
+		for i, f := range m.schema.Fields {
+			isKey := m.found.keyed && slices.Contains(m.found.key, i)
+			if i != m.schema.Time && isKey == (kind == "key") {
+				names = append(names, f.Name)
+				supplied = supplied || m.present[i]
+			}
+		}
+		if names != nil && !supplied {
+			return fmt.Errorf("it has no %s column of %s (%s): map one with --column %s=NAME_IN_FILE",
+				kind, m.schema.Name, strings.Join(names, ", "), names[0])
+		}
+	}
+	return nil
+}
+
+// Summary says how the files were understood.
+func (m *Import) Summary() []string {
+	c, names := &m.found, m.fileSchema().Fields
+	lines := []string{fmt.Sprintf("time:      column %s, %s", names[m.schema.Time].Name, &m.local)}
+	if c.keyed {
+		var devices []string
+		for i := range c.devices.Len {
+			devices = append(devices, c.name(i))
+		}
+		lines = append(lines, fmt.Sprintf("devices:   %d (%s)", len(devices), ddl.Few(devices, 5)))
+	}
+	var filled []string
+	for i, f := range m.schema.Fields {
+		if c.filled[i] {
+			filled = append(filled, f.Name)
+		}
+	}
+	return append(lines, "columns:   "+strings.Join(filled, ", "), fmt.Sprintf("first row: %.400s", c.first))
+}
+
+// Conflicts lists what the user probably does not want to import. It needs Compare.
+func (m *Import) Conflicts(plan *catalog.ImportAnswer) (warnings []string) {
+	replace := fmt.Sprintf("To replace stored readings, first run signalbox forget %s with --from and --to", m.schema.Name)
+	if x := m.overlap; x.conflicts > 0 {
+		warnings = append(warnings, fmt.Sprintf("history has other values for the same device and time in %s, "+
+			"such as %.400s. Both versions would count. %s", output.Count(x.conflicts, "reading"), x.example, replace))
+	}
+	if x := m.overlap; x.wider > 0 {
+		warnings = append(warnings, fmt.Sprintf("history has %s with fewer columns than the files. They are "+
+			"duplicates, so the other values are not imported. %s", output.Count(x.wider, "reading"), replace))
+	}
+	var forgotten []string
+	for _, key := range plan.Forgotten {
+		for _, i := range (engine.Selector{Key: key}).Matching(m.found.devices) {
+			forgotten = append(forgotten, m.found.name(int(i)))
+		}
+	}
+	if slices.Sort(forgotten); forgotten != nil {
+		warnings = append(warnings, "the files would bring back forgotten devices: "+ddl.Few(slices.Compact(forgotten), 5))
+	}
+	return warnings
+}
