@@ -19,8 +19,8 @@ func TestResentBatchesGiveTheRowsOfAnUndisturbedRun(t *testing.T) {
 	for name, query := range outageQueries {
 		tables += declare(name, query)
 	}
-	run := func(restored bool) *network {
-		w, data := newNetwork(t, engine.Level, 1, tables), rand.New(rand.NewPCG(1, 1))
+	run := func(level int, restored bool) *network {
+		w, data := newNetwork(t, level, 1, tables), rand.New(rand.NewPCG(1, 1))
 		l, epoch, lost := w.links[0], uint64(1), map[uint64][]byte{}
 		send := func(first wire.Name, body []byte) {
 			l.seq++
@@ -56,8 +56,11 @@ func TestResentBatchesGiveTheRowsOfAnUndisturbedRun(t *testing.T) {
 		}
 		return w
 	}
-	restored := run(true)
-	if wrong := differing(run(false), restored); wrong != nil || restored.late > 0 {
+	if run(3, true).late == 0 {
+		t.Error("feature level 3 must keep its late rows")
+	}
+	restored := run(engine.Level, true)
+	if wrong := differing(run(engine.Level, false), restored); wrong != nil || restored.late > 0 {
 		t.Errorf("%v differ, %d late rows", wrong, restored.late)
 	}
 }
