@@ -64,6 +64,8 @@ type Options struct {
 	Notices   func() []string  // what the program around the node wants people to know: in its status and on the page; nil = nothing
 	// LogSegmentBytes is the size of a segment of the log, 0 = the default: truncated entries stay readable until theirs is full.
 	LogSegmentBytes int
+	// ResultRows and LargeFleet are those of engine.Options and fsm.Options, 0 = the default. Equal on all nodes.
+	ResultRows, LargeFleet int
 }
 
 // Node is one member of the cluster.
@@ -462,7 +464,7 @@ func (n *Node) attach(p *parts, was string) {
 		}}
 	p.catalog = &catalog.Catalog{State: p.machine, Submit: p.proposer, Sinks: n.opts.Sinks, Level: p.machine.Level, Node: n.cfg.NodeID}
 	p.catalog.DeclareBuiltIn = func(ctx context.Context) error { return health.Declare(ctx, p.machine, p.catalog) }
-	p.catalog.TempDir, p.catalog.Agents = n.cfg.DataDir, p.machine.AgentNames
+	p.catalog.Agents = p.machine.AgentNames
 	p.catalog.Stored = func(ctx context.Context, index uint64) error { return n.awaitStored(p, index, ctx.Err) }
 	if p.history != nil {
 		p.catalog.History = p.history.View
@@ -538,6 +540,7 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 		os.Exit(1)
 	})
 	opt := n.cfg.engineOptions()
+	opt.ResultRows = cmp.Or(n.opts.ResultRows, opt.ResultRows)
 	if opt.WholeTables = true; n.database() != nil {
 		opt.Past = func(ask engine.Past) error { return n.readStored(p, ask) }
 	}
@@ -547,7 +550,7 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 	return fsm.New(fsm.Options{
 		Engine:      opt,
 		Outbox:      outbox.Options{Dir: filepath.Join(n.cfg.DataDir, rescue.OutboxDir), MaxBytes: n.cfg.OutboxBytes},
-		IdleTimeout: n.cfg.IdleTimeout.Microseconds(), MaxAgents: n.cfg.MaxAgents,
+		IdleTimeout: n.cfg.IdleTimeout.Microseconds(), MaxAgents: n.cfg.MaxAgents, LargeFleet: n.opts.LargeFleet,
 		Crashes: crashed, History: p.history,
 		Run: n.execute,
 		Observe: func(index uint64, time int64, out *engine.Output) {

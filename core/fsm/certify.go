@@ -103,7 +103,7 @@ func (s *state) noteNews(a *agent) {
 		s.certifyOthers(a, a.pending)
 		a.pending = nil
 	}
-	if s.level >= frontierLevel && len(s.order) > largeFleet {
+	if s.level >= frontierLevel && len(s.order) > s.largeFleet {
 		return
 	}
 	for _, f := range a.fronts {

@@ -39,6 +39,7 @@ type Options struct {
 	Outbox      outbox.Options
 	IdleTimeout int64 // µs of tick time
 	MaxAgents   int
+	LargeFleet  int // in place of largeFleet, unless it is 0; equal on all nodes
 	Crashes     Crashes
 	// Run executes an entry on the engine; nil = as it is. It is the one place where tests plant bugs.
 	Run func(*engine.Engine, *engine.Input) (*engine.Output, error)
@@ -90,6 +91,7 @@ type state struct {
 	generation  uint64 // when that cluster began or was restored, s
 	idleTimeout int64
 	maxAgents   int
+	largeFleet  int
 
 	index, term uint64
 	level       int   // the feature level, see engine.Level
@@ -175,7 +177,8 @@ func (m *Machine) newState() (*state, error) {
 		return nil, err
 	}
 	return &state{group: m.opts.Group, level: m.opts.Engine.Level, idleTimeout: m.opts.IdleTimeout,
-		maxAgents: m.opts.MaxAgents, agents: map[string]*agent{}, outbox: ob, notice: m.opts.Notice}, nil
+		maxAgents: m.opts.MaxAgents, largeFleet: cmp.Or(m.opts.LargeFleet, largeFleet),
+		agents: map[string]*agent{}, outbox: ob, notice: m.opts.Notice}, nil
 }
 
 // Outbox returns the outbox; after a Restore it is another one.

@@ -115,6 +115,7 @@ func (s *sim) startNodes(nodes ...*node) {
 		s.must(err)
 		running, err := core.New(cfg, core.Options{
 			Sinks: []sinks.Sink{results}, Clock: s.clock.now, LogOutput: n.log, LogSegmentBytes: 4 << 10,
+			ResultRows: s.resultRows, LargeFleet: s.largeFleet,
 		})
 		s.must(err)
 		s.launch(n.process, running.Run)

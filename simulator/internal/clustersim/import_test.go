@@ -20,6 +20,9 @@ func (s *sim) importReadings() {
 	ancient := time.Now().UTC().Truncate(24 * time.Hour).Add(-time.Duration(s.model.imported) * 48 * time.Hour)
 	hour, via := pick(s, []time.Time{s.model.hour, ancient}), pick(s, s.nodes)
 	s.note("import for %s via %s", hour.Format("Jan 2 15h"), via.name)
+	if hour.Equal(ancient) {
+		s.model.ancient = append(s.model.ancient, hour)
+	}
 	rows := column.NewBatch(meterSchema, 0)
 	var readings []reading
 	for i, device := range s.someDevices() {

@@ -68,6 +68,7 @@ type model struct {
 	horizon  time.Time // the newest event time dropped from history; zero = history is complete
 	sent     int
 	imported int
+	ancient  []time.Time   // hours that have only imported readings, which history still has
 	keep     time.Duration // history.keep; if it is not retention, the stream declares that
 	history  []reading
 	tables   []*table
@@ -116,11 +117,14 @@ func (m *model) expire() {
 		}
 	}
 	m.history, m.since = nil, m.hour
+	m.ancient = nil
 }
 
 // backfill replaces the rows that history covers. An all-time total is recomputed from whatever history has.
 func (m *model) backfill(t *table) {
-	covered := func(g group) bool { return t.window == allTime || g.start.After(m.horizon) }
+	covered := func(g group) bool {
+		return t.window == allTime || g.start.After(m.horizon) || slices.Contains(m.ancient, g.start.Truncate(time.Hour))
+	}
 	maps.DeleteFunc(t.sums, func(g group, _ int) bool { return covered(g) })
 	for _, r := range m.history {
 		if covered(t.groupOf(r)) {

@@ -66,6 +66,8 @@ type sim struct {
 	model  *model
 	trace  []string
 	chains map[logPosition]string // output hashes that nodes have reported
+
+	resultRows, largeFleet int // small, so that a few devices exceed them; 0 = the default
 }
 
 func simulate(t *testing.T, seed uint64) {
@@ -83,6 +85,8 @@ func simulate(t *testing.T, seed uint64) {
 		t.Logf("repeat with: make sim SEED=%d\ndata and logs are in %s\n%s", seed, dir, strings.Join(s.trace, "\n"))
 	})
 	s.begin(0, "start")
+	s.resultRows, s.largeFleet = pick(s, []int{8, 16, 64}), pick(s, []int{1, 3, 0})
+	s.note("ResultRows %d, largeFleet %d", s.resultRows, s.largeFleet)
 	s.startCluster()
 	s.apply(s.nodes[0])
 	s.startAgents()
