@@ -41,6 +41,7 @@ type Needs struct {
 	// Columnar: entries may be combined, unless a reading is more than Lateness (µs) behind the watermark.
 	Columnar bool
 	Lateness int64
+	Order    bool // an aggregate such as first depends on the order of the readings
 }
 
 // Needs describes the tables and rules of a branch.
@@ -60,6 +61,7 @@ func (e *Engine) Needs() Needs {
 			rejects = append(rejects, mayReject(r.Schema, r.Senders))
 		case ddl.KindStreaming:
 			n.Columnar = n.Columnar && e.cat.columnarSource(r) != nil
+			n.Order = n.Order || !commutes(r)
 			allColumns = !n.Columnar
 			queries = append(queries, r.Query)
 			if r.pipe.Stateful() {

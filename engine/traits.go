@@ -152,7 +152,7 @@ func (p *Plan) Traits(table string) Traits {
 	if s := p.next.columnarSource(r); s != nil {
 		t.Columnar = true
 		t.Graftable = r.pipe.Graftable()
-		t.Unordered = ignoresOrder(r)
+		t.Unordered = commutes(r) && !plan.Has[*plan.Join](r.Query.Root) // a static table has versions
 		t.Keys = groupKeys(r, s)
 	}
 	return t
@@ -227,8 +227,8 @@ func isEventTime(n plan.Node, ordinal int) bool {
 	return plain && at == scan.Out.Time
 }
 
-// ignoresOrder errs on the safe side. A join depends on the version that a static table had when a reading arrived.
-func ignoresOrder(r *relation) bool {
+// commutes reports whether the aggregates of a table are known to ignore the order of their rows.
+func commutes(r *relation) bool {
 	commutative := []string{"count", "count_if", "sum", "avg", "min", "max"}
 	for _, a := range plan.Aggregates(r.Query.Root) {
 		for _, call := range a.Calls {
@@ -237,7 +237,7 @@ func ignoresOrder(r *relation) bool {
 			}
 		}
 	}
-	return !plan.Has[*plan.Join](r.Query.Root)
+	return true
 }
 
 func groupKeys(r, s *relation) (keys []GroupKey) {

@@ -19,6 +19,8 @@ type Stride struct {
 	// Lateness (µs) behind the watermark still meets the watermark that it met on arrival.
 	Combine  bool
 	Lateness int64
+	// Alone, unless it is nil, is asked whether the entry of a log time must not be combined.
+	Alone func(time int64) bool
 	// SkipImported leaves out imported readings.
 	SkipImported bool
 
@@ -151,6 +153,7 @@ func (m *merger) walk(wanted Gap) error {
 		if e.index > wanted.UpTo {
 			return cmp.Or(m.emit(), errEnough)
 		}
+		alone[i] = alone[i] || m.stride.Alone != nil && m.stride.Alone(e.time)
 		newTable := m.ask.Tables != nil && len(tables) > 0 && tables[0].index <= e.index
 		if alone[i] || i > 0 && alone[i-1] || newTable || m.count >= strideRows {
 			if err := m.emit(); err != nil {

@@ -81,26 +81,26 @@ func (r *Replay) reads(name string) bool { return r.Engine.Schema(name) != nil }
 
 func (r *Replay) period() engine.Period { return engine.Period{From: r.Branch.From, To: r.Branch.To} }
 
-// Feed applies the entries of a view that it has not applied yet, up to an index; 0 = all.
+// Feed applies the entries of a view that it has not applied yet, up to an index; 0 = all. It runs at idle priority.
 func (r *Replay) Feed(ctx context.Context, view *history.View, upTo uint64) error {
-	if err := view.Whole(); err != nil {
-		return err
-	}
-	end, _ := view.End()
-	end = min(end, cmp.Or(upTo, end))
 	return idle.Do(func() (err error) {
 		defer panics.From(ctx).Recover("a replay of history", &err)
-		if r.after == 0 && end > 0 {
-			if err := r.feedPast(ctx, view, min(end, cmp.Or(r.Ordered, end))); err != nil {
-				return err
-			}
-		}
-		if r.after >= end {
-			return nil
-		}
-		ask := r.ask(history.Gap{After: r.after, UpTo: end})
-		return r.read(view, ask, func(in *engine.Input) error { return r.Apply(ctx, in) })
+		return r.feed(ctx, view, upTo)
 	})
+}
+
+func (r *Replay) feed(ctx context.Context, view *history.View, upTo uint64) error {
+	end, _ := view.End()
+	end = min(end, cmp.Or(upTo, end))
+	err := view.Whole()
+	if err == nil && r.after == 0 && end > 0 {
+		err = r.feedPast(ctx, view, min(end, cmp.Or(r.Ordered, end)))
+	}
+	if err != nil || r.after >= end {
+		return err
+	}
+	ask := r.ask(history.Gap{After: r.after, UpTo: end})
+	return r.read(view, ask, func(in *engine.Input) error { return r.Apply(ctx, in) })
 }
 
 func (r *Replay) ask(g history.Gap) history.Ask {
@@ -140,6 +140,8 @@ func (r *Replay) feedPast(ctx context.Context, view *history.View, end uint64) e
 	}
 	if m.sortsAll { // only the streams without event time are left
 		ask.Streams = slices.DeleteFunc(ask.Streams, func(name string) bool { return r.Engine.Schema(name).Time >= 0 })
+	} else if r.needs.Order {
+		r.stride.Alone = m.sorter.dueBy
 	}
 	if err := r.read(view, ask, m.entry); err != nil {
 		return err

@@ -78,11 +78,13 @@ func (r *Replay) newSorter(ctx context.Context, view *history.View, blocks []his
 
 func (s *sorter) done() bool { return len(s.runs) == 0 || s.runs[0].due() == math.MaxInt64 }
 
+func (s *sorter) dueBy(t int64) bool { return !s.done() && s.runs[0].due() <= t }
+
 // take removes the next readings up to a time, which are at most span apart. Readings of one time stay together, or
 // the later ones would be late.
 func (s *sorter) take(upTo, span int64) (batches []engine.StreamBatch, newest int64, err error) {
 	var taken []reading
-	for !s.done() && s.runs[0].due() <= upTo {
+	for s.dueBy(upTo) {
 		r := s.runs[0]
 		if len(taken) > 0 && r.due() > newest && (len(taken) >= inputRows || r.due()-taken[0].time > span) {
 			break
