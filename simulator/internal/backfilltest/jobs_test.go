@@ -2,6 +2,7 @@ package backfilltest
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,8 @@ import (
 
 	"signalbox/core/catalog"
 	"signalbox/core/fsm"
+	"signalbox/core/history"
+	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/errcode"
 )
@@ -155,5 +158,25 @@ func TestJobsAtLevel3(t *testing.T) {
 		commands(s)
 		s.hasTablesOf(ref)
 		raised = items >= raiseAt
+	}
+}
+
+func TestAnImportAddsNoSecondWatermark(t *testing.T) {
+	s := newSite(t, 1, tableOf(perRoute, ""))
+	s.load(trip("b1", "r1", -500, -499))
+	for i := range int64(100) { // an agent that writes the stream in another case advances slowly
+		s.clock += 1_000_000
+		low := (siteStart + i*1000) * 1000
+		s.add(fsm.HeartbeatItem("depot0", &wire.Heartbeat{Epoch: 1, Frontiers: []wire.Frontier{{Stream: "BUS", MaxTime: low, LowWater: low}}}))
+	}
+	var last []string
+	s.must(s.History().Entries(history.Ask{After: uint64(len(s.log) - 90)}, func(in *engine.Input) error {
+		for _, c := range in.Certified {
+			last = append(last, c.Stream)
+		}
+		return nil
+	}))
+	if got := slices.Compact(last); !slices.Equal(got, []string{"BUS"}) {
+		t.Errorf("watermarks of %v", got)
 	}
 }

@@ -1,0 +1,64 @@
+package history
+
+import (
+	"os"
+	"testing"
+)
+
+// watchSyncs returns a check that no file of the store has bytes which a power cut could lose.
+func (n *node) watchSyncs() (durable func(after string)) {
+	synced := map[*os.File]int64{}
+	n.fsync = func(f *os.File) error {
+		info, err := f.Stat()
+		if err == nil {
+			synced[f] = info.Size()
+		}
+		return err
+	}
+	return func(after string) {
+		n.t.Helper()
+		if len(n.segments) == 0 {
+			n.t.Errorf("after %s there are no files", after)
+		}
+		for _, seg := range n.segments {
+			if synced[seg.file] != seg.size {
+				n.t.Errorf("after %s, %d of the %d bytes of %s are synced", after, synced[seg.file], seg.size, seg.path)
+			}
+		}
+	}
+}
+
+func TestFilesAreSyncedBeforeTheyCount(t *testing.T) {
+	l, a, b := newLog(1), newNode(t, Options{}), newNode(t, Options{})
+	durable, repaired := a.watchSyncs(), b.watchSyncs()
+	for range 2 { // the second compaction appends to the file of the first
+		l.feed(t, 5, a)
+		durable("writing")
+		a.compact(1 << 20)
+		durable("compaction")
+	}
+	must(t, a.Forget(Forgotten{Stream: "bus", Key: map[string]string{"bus_id": "bus-7"}, UpTo: l.index}))
+	must(t, a.Sweep())
+	durable("a sweep")
+	b.Restored(l.index)
+	b.repair(a)
+	repaired("a repair")
+}
+
+func TestTailSizeSurvivesASnapshot(t *testing.T) {
+	l, tail, values := newLog(2), &Tail{}, 0
+	for range 200 {
+		in, frames := l.next(t, func() int { return 3 })
+		tail.Add(in, frames)
+		for _, b := range in.Batches {
+			values += b.Rows.Len * len(b.Rows.Cols)
+		}
+	}
+	saved, err := tail.View().Encode(nil)
+	must(t, err)
+	restored, err := DecodeTail(saved)
+	must(t, err)
+	if tail.Bytes() < 8*values || restored.Bytes() != tail.Bytes() {
+		t.Errorf("%d values count as %d bytes, and as %d after a snapshot", values, tail.Bytes(), restored.Bytes())
+	}
+}
