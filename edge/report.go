@@ -28,7 +28,7 @@ func (a *Agent) report() {
 		return
 	}
 	link, now := a.sender.link, a.diagnosis(a.intake.source.Status())
-	if link.accepted.Estimates && link.estimated != a.clock.estimated {
+	if link.estimates && link.estimated != a.clock.estimated {
 		link.estimated = a.clock.estimated
 		link.send(&wire.Estimates{Readings: link.estimated})
 	}

@@ -58,12 +58,13 @@ type uplink struct {
 
 // link is one connection.
 type link struct {
-	addr     string
-	out      chan []byte
-	cancel   context.CancelCauseFunc
-	redirect chan string // 1 deep
-	accepted wire.Features
-	expiry   time.Time // of the certificate that it was opened with
+	addr      string
+	out       chan []byte
+	cancel    context.CancelCauseFunc
+	redirect  chan string // 1 deep
+	accepted  wire.Features
+	estimates bool      // see wire.AcceptsEstimates
+	expiry    time.Time // of the certificate that it was opened with
 
 	// These belong to the agent's loop.
 	compactor *wire.Compactor
@@ -183,10 +184,11 @@ func (u *uplink) order() (list []string) {
 
 // reached is what became of a dial.
 type reached struct {
-	addr     string
-	conn     *websocket.Conn
-	accepted wire.Features
-	err      error
+	addr      string
+	conn      *websocket.Conn
+	accepted  wire.Features
+	estimates bool // see wire.AcceptsEstimates
+	err       error
 }
 
 // reach connects to the first node that answers. Each has a head start, half as long as the one before, so that neither a slow network
@@ -249,7 +251,7 @@ func (u *uplink) connection(ctx context.Context) error {
 	running, cancel := context.WithCancelCause(ctx)
 	l := &link{addr: addr, out: make(chan []byte, sendQueue), cancel: cancel, redirect: make(chan string, 1)}
 	l.compactor, l.accepted = r.accepted.Compactor(), r.accepted
-	l.expiry = expiry
+	l.expiry, l.estimates = expiry, r.estimates
 	defer cancel(nil)
 	writer := make(chan struct{})
 	go func() {
@@ -292,7 +294,8 @@ func (u *uplink) dial(ctx context.Context, addr string) reached {
 	if err != nil {
 		return reached{err: fmt.Errorf("edge: connect to %s: %w", addr, err)}
 	}
-	return reached{addr: addr, conn: conn, accepted: wire.FeaturesOf(resp.Header)}
+	return reached{addr: addr, conn: conn, accepted: wire.FeaturesOf(resp.Header),
+		estimates: wire.AcceptsEstimates(resp.Header)}
 }
 
 // answer is what came instead of a link: from the core, or from a proxy in front of it.

@@ -99,8 +99,10 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	by := auth.Of(r.Context())
 	features := wire.FeaturesOf(r.Header)
 	features.Fleet = features.Fleet && s.Machine != nil
-	wire.Features{Compact: features.Compact, Fleet: features.Fleet,
-		Estimates: features.Fleet && features.Estimates}.AddTo(w.Header())
+	wire.Features{Compact: features.Compact, Fleet: features.Fleet}.AddTo(w.Header())
+	if features.Fleet {
+		wire.AcceptEstimates(w.Header())
+	}
 	conn, err := websocket.Accept(w, r, nil)
 	if err != nil {
 		return

@@ -13,11 +13,10 @@ const featuresHeader = "Signalbox-Link"
 // those it accepts. Both ignore unknown keys, and a program that predates the header has the zero value. A new feature
 // needs no new Protocol; what it adds to the Raft log needs a feature level.
 type Features struct {
-	Compact   bool          // the agent may send what a Compactor writes, and understands Idle
-	Linger    time.Duration // the agent's setting
-	AckDelay  time.Duration // how long the core may withhold an Ack so that it covers several batches
-	Fleet     bool          // both ends know Report, Fetch and Chunk
-	Estimates bool          // both ends know the message of this name
+	Compact  bool          // the agent may send what a Compactor writes, and understands Idle
+	Linger   time.Duration // the agent's setting
+	AckDelay time.Duration // how long the core may withhold an Ack so that it covers several batches
+	Fleet    bool          // both ends know Report, Fetch and Chunk
 }
 
 // MaxAckDelay bounds Features.AckDelay, well below the time after which an agent gives up a silent link.
@@ -25,7 +24,7 @@ const MaxAckDelay = 3 * time.Second
 
 // AgentFeatures are those that an agent with this linger offers.
 func AgentFeatures(linger time.Duration) Features {
-	f := Features{Compact: true, Linger: linger, Fleet: true, Estimates: true}
+	f := Features{Compact: true, Linger: linger, Fleet: true}
 	if linger < MaxAckDelay { // otherwise no second batch comes in time
 		f.AckDelay = min(3*linger, MaxAckDelay)
 	}
@@ -40,9 +39,6 @@ func (f Features) AddTo(h http.Header) http.Header {
 	}
 	if f.Fleet {
 		v.Set("fleet", "1")
-	}
-	if f.Estimates {
-		v.Set("estimates", "1")
 	}
 	if f.Linger > 0 {
 		v.Set("linger", f.Linger.String())
@@ -62,12 +58,20 @@ func FeaturesOf(h http.Header) Features {
 		return max(d, 0)
 	}
 	return Features{
-		Compact:   v.Get("compact") == "1",
-		Fleet:     v.Get("fleet") == "1",
-		Estimates: v.Get("estimates") == "1",
-		Linger:    duration("linger"),
-		AckDelay:  min(duration("ack_delay"), MaxAckDelay),
+		Compact:  v.Get("compact") == "1",
+		Fleet:    v.Get("fleet") == "1",
+		Linger:   duration("linger"),
+		AckDelay: min(duration("ack_delay"), MaxAckDelay),
 	}
+}
+
+// AcceptEstimates adds to the core's answer, after Features.AddTo, that it takes the message Estimates.
+func AcceptEstimates(h http.Header) { h.Set(featuresHeader, h.Get(featuresHeader)+"&estimates=1") }
+
+// AcceptsEstimates reports whether the core has called AcceptEstimates.
+func AcceptsEstimates(h http.Header) bool {
+	v, _ := url.ParseQuery(h.Get(featuresHeader))
+	return v.Get("estimates") == "1"
 }
 
 // Compactor returns the encoder for a connection on which the core has accepted these features.

@@ -67,7 +67,7 @@ const (
 	kindReport // from here on only with Features.Fleet
 	kindFetch
 	kindChunk
-	kindEstimates // only with Features.Estimates
+	kindEstimates // only after AcceptEstimates
 )
 
 // SeqHash names a batch by sequence and content.
