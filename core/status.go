@@ -41,7 +41,7 @@ func (n *Node) status(p *parts) api.Status {
 		out.Notices = append(out.Notices, what)
 	}
 	for _, why := range p.agents.Misfits() {
-		out.Notices = append(out.Notices, "An agent is turned away: "+why)
+		out.Notices = append(out.Notices, "An agent is rejected: "+why)
 	}
 	for _, r := range p.notifier.Status() {
 		if r.Error != "" {

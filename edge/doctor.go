@@ -67,7 +67,7 @@ func diskFinding(cfg *Config) Finding {
 		f.Says, f.Advice = err.Error(), "put data_dir on a local disk"
 	} else if free < uint64(max(0, cfg.Spool.QuotaBytes)) {
 		f.Says = fmt.Sprintf("%s has %d MB free, the spool may grow to %d MB", cfg.DataDir, free>>20, cfg.Spool.QuotaBytes>>20)
-		f.Advice = "free some, or set spool.quota_bytes lower: a full disk stops the agent earlier than its quota"
+		f.Advice = "free disk space, or set spool.quota_bytes lower: a full disk stops the agent earlier than its quota"
 	}
 	return f
 }
@@ -140,11 +140,11 @@ func brokerFindings(ctx context.Context, cfg *Config) []Finding {
 	case err != nil && sent == 0:
 		return []Finding{{"broker", err.Error(), "correct mqtt.brokers, the password or the access rules; nothing arrives until then"}}
 	case err != nil:
-		return []Finding{{"broker", "what it keeps for an agent that is away could not be tried: " + err.Error(), "allow this client to write to " + mqtt.ProbeTopic + ", or check the broker's settings: " + advice}}
+		return []Finding{{"broker", "its queue for offline clients could not be tested: " + err.Error(), "allow this client to write to " + mqtt.ProbeTopic + ", or check the broker's settings: " + advice}}
 	case kept < sent*99/100: // a few may be on their way while the trial's client leaves; a queue that is too short loses a sixth
-		return []Finding{{"broker", fmt.Sprintf("it kept %d of %d messages for a client that was away: the rest is lost when the agent restarts", kept, sent), advice}}
+		return []Finding{{"broker", fmt.Sprintf("it kept %d of %d messages for an offline client: the rest is lost when the agent restarts", kept, sent), advice}}
 	}
-	return []Finding{{Subject: "broker", Says: fmt.Sprintf("it lets the agent read %s, and kept all of %d messages while a client was away", strings.Join(d.Filters(), ", "), sent)}}
+	return []Finding{{Subject: "broker", Says: fmt.Sprintf("it lets the agent read %s, and kept all of %d messages while a client was offline", strings.Join(d.Filters(), ", "), sent)}}
 }
 
 // agentFindings asks the agent that runs with this configuration, if there is one.
@@ -168,7 +168,7 @@ func agentFindings(ctx context.Context, cfg *Config) (out []Finding) {
 		out = append(out, Finding{"messages", fmt.Sprintf("%d × %s %s: %s: %s", x.Count, x.Stream, x.Column, x.Reason, x.Detail), "correct the device or the mapping, see docs/mapping.md"})
 	}
 	if len(out) == 0 {
-		out = append(out, Finding{Subject: "agent", Says: s.Agent + " runs and has nothing to complain about"})
+		out = append(out, Finding{Subject: "agent", Says: s.Agent + " is running and reports no problems"})
 	}
 	return out
 }

@@ -270,7 +270,7 @@ func TestARuleOverAnAgeIsWarnedOf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if w := p.Steps[0].Warning; strings.Contains(w, "ask in expr") != warned {
+		if w := p.Steps[0].Warning; strings.Contains(w, "use now() in expr") != warned {
 			t.Errorf("%s: the warning is %q", expr, w)
 		}
 	}

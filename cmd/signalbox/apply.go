@@ -121,7 +121,7 @@ func (a *applying) run(ctx context.Context) error {
 		switch {
 		case version != 0 && version != tried && errcode.Of(err) == errcode.Conflict:
 			tried = version
-			fmt.Fprintln(a.out, "Somebody else changed what runs meanwhile. Now the plan is:")
+			fmt.Fprintln(a.out, "Somebody else changed the pipeline meanwhile. Now the plan is:")
 			continue
 		case err != nil:
 			return err
@@ -203,7 +203,7 @@ func (a *applying) agreedOn(ctx context.Context) (version uint64, err error) {
 	}
 	a.show(plan)
 	if !a.asks {
-		return 0, errcode.Errorf(errcode.Invalid, "nothing was changed: --prune would drop what is not in these files, and nobody can be asked here. If the plan is right, repeat the command with --yes")
+		return 0, errcode.Errorf(errcode.Invalid, "nothing was changed: --prune would drop what is not in these files, and there is no terminal to confirm it. If the plan is right, repeat the command with --yes")
 	}
 	if !a.agreed() {
 		return 0, errors.New("nothing was changed")

@@ -147,7 +147,7 @@ func printBackup(w io.Writer, b *api.BackupStatus) {
 	case b == nil:
 		return
 	case b.To == "":
-		fmt.Fprintln(w, "backup: none is made, see `backup` in the core's configuration, or signalbox backup --help")
+		fmt.Fprintln(w, "backup: not configured; set `backup` in core.yaml, or see signalbox backup --help")
 	case b.Last == "":
 		fmt.Fprintf(w, "backup: there is none yet in %s\n", b.To)
 	default:

@@ -66,7 +66,7 @@ func TestWrongRows(t *testing.T) {
 	u.write("new.csv", "type,seats\nlong,90\n")
 	u.fails("apply p.sql new.csv", "new.csv: there is no static table new", "TABLE=new.csv")
 	u.fails("apply . types=new.csv", "the table types gets rows from two files")
-	u.fails("apply types=p.sql", "after types= belongs a .csv, .xlsx or .jsonl file")
+	u.fails("apply types=p.sql", "types= must be followed by a .csv, .xlsx or .jsonl file")
 }
 
 // A path may be named twice, and a folder may have any name.

@@ -139,15 +139,15 @@ func printStatus(w io.Writer, s *api.Status) error {
 		text.Fprintf(t, "the cluster's clock: %s\n", s.Clock)
 	}
 	if s.HTTP != "" {
-		fmt.Fprintln(t, "http: plain: tokens and answers cross the network without encryption")
+		fmt.Fprintln(t, "http: plain: tokens and responses cross the network without encryption")
 	}
 	r := s.Readings
 	text.Fprintf(t, "readings: received %d = applied %d + duplicate %d + rejected %d; late rows %d\n", r.Received, r.Applied, r.Duplicate, r.Rejected, r.Late)
 	if r.ClockBehind > 0 {
-		text.Fprintf(t, "%d readings of devices whose clock is behind: alerts judged them by their receipt\n", r.ClockBehind)
+		text.Fprintf(t, "%d readings of devices whose clock is behind: alerts used their receive time\n", r.ClockBehind)
 	}
 	if r.ClockAhead > 0 {
-		text.Fprintf(t, "%d readings of devices whose clock is ahead: the time of their receipt counted\n", r.ClockAhead)
+		text.Fprintf(t, "%d readings of devices whose clock is ahead: their receive time was used\n", r.ClockAhead)
 	}
 	for _, reason := range slices.Sorted(maps.Keys(s.Rejected)) {
 		text.Fprintf(t, "  rejected %s: %d\n", reason, s.Rejected[reason])
@@ -215,7 +215,7 @@ func printStatus(w io.Writer, s *api.Status) error {
 	}
 	for _, x := range s.Tables {
 		for _, c := range x.Ignored {
-			text.Fprintf(w, "%s: %d readings had a column %s, which the stream has not\n", x.Name, c.Readings, c.Column)
+			text.Fprintf(w, "%s: %d readings had a column %s, which the stream does not declare\n", x.Name, c.Readings, c.Column)
 		}
 	}
 	return nil

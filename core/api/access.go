@@ -160,7 +160,7 @@ func (a *Access) refuseToken(r *http.Request) error {
 		return &refused{http.StatusTooManyRequests, "too many wrong tokens from this address: wait a minute"}
 	}
 	a.counts.WrongToken++
-	return &refused{http.StatusUnauthorized, "this token is not in force: it is mistyped, has ended or was revoked"}
+	return &refused{http.StatusUnauthorized, "this token is not valid: it is mistyped, has expired or was revoked"}
 }
 
 // source is the network that an address belongs to: who has one IPv6 address has 2^64.
@@ -198,7 +198,7 @@ func (s *Server) guard(rt *route, next http.Handler) http.Handler {
 		}
 		if fromOtherSite(r) {
 			s.Access.count(&s.Access.counts.OtherSite)
-			reply(w, http.StatusForbidden, Failure{"requests from another site are refused: open the page of this node itself. A proxy in front must pass the name on that the browser asked for (Host)", errcode.Invalid})
+			reply(w, http.StatusForbidden, Failure{"requests from another site are refused: open the page of this node itself. A reverse proxy must forward the Host header", errcode.Invalid})
 			return
 		}
 		by, err := s.Access.permitted(r, rt.role)
@@ -269,7 +269,7 @@ func (a *Access) permit(by auth.Caller, needed auth.Role) error {
 		return &refused{http.StatusForbidden, "readings are taken from agents only: an agent shows the certificate that it has from `signalbox cert agent` or `signalbox-edge enroll`"}
 	case by.Name == "":
 		a.count(&a.counts.NoToken)
-		return &refused{http.StatusUnauthorized, "a token is needed: log in on the page, or set SIGNALBOX_TOKEN. Who has none gets one on a core node's machine with `signalbox token create NAME --data-dir DATA_DIR`"}
+		return &refused{http.StatusUnauthorized, "a token is needed: log in on the page, or set SIGNALBOX_TOKEN. Create one on a core node with `signalbox token create NAME --data-dir DATA_DIR`"}
 	}
 	a.count(&a.counts.Role)
 	return &refused{http.StatusForbidden, fmt.Sprintf("%s has the role %s, and this needs %s", by.Name, by.Role, needed)}

@@ -57,7 +57,7 @@ func (s *Server) listTokens(http.ResponseWriter, *http.Request) (any, error) {
 func checkName(name string, longest int) error {
 	odd := func(r rune) bool { return !unicode.IsPrint(r) || r == unicode.ReplacementChar }
 	if name == "" || len(name) > longest || strings.ContainsFunc(name, odd) || strings.TrimSpace(name) != name {
-		return errcode.Errorf(errcode.Invalid, "a name has 1 to %d bytes, of letters, digits and signs that can be seen", longest)
+		return errcode.Errorf(errcode.Invalid, "a name has 1 to %d bytes, of printable characters", longest)
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error
 		return nil, errcode.Errorf(errcode.Invalid, "the role %q is not known: there are read, operate and admin", req.Role)
 	}
 	if req.Days < 0 || req.Days > 36500 {
-		return nil, errcode.Errorf(errcode.Invalid, "a token ends after 1 to 36500 days, or never (0)")
+		return nil, errcode.Errorf(errcode.Invalid, "a token expires after 1 to 36500 days, or never (0)")
 	}
 	if err := checkName(req.Name, MaxTokenName); err != nil {
 		return nil, err
@@ -142,7 +142,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) (any, error) {
 		Token string `json:"token"`
 	}
 	if fromOtherSite(r) {
-		return nil, &refused{http.StatusForbidden, "log in on the page of this node itself. A proxy in front must pass the name on that the browser asked for (Host)"}
+		return nil, &refused{http.StatusForbidden, "log in on the page of this node itself. A reverse proxy must forward the Host header"}
 	}
 	if decode(w, r, &req, "") != nil {
 		return nil, errcode.Errorf(errcode.Invalid, `the body must be {"token": "…"}`) // not what it was: it may be a token
@@ -152,7 +152,7 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, s.Access.refuseToken(r)
 	}
 	if p.Kind != fsm.PassToken {
-		return nil, &refused{http.StatusForbidden, "admin.key opens nothing on the page: make a token with `signalbox token create NAME --data-dir DATA_DIR`"}
+		return nil, &refused{http.StatusForbidden, "admin.key cannot log in to the web UI: create a token with `signalbox token create NAME --data-dir DATA_DIR`"}
 	}
 	now := s.Access.Clock()
 	ends := now.Add(loginFor).UnixMicro()

@@ -32,7 +32,7 @@ func (m *Membership) Levels() (now, next int, waits string) {
 	now = m.Machine.Level()
 	next, who := nextLevel(now, m.Store.Members(), append(m.Peers.All(), m.self()))
 	if now < engine.Level && len(who) > 0 {
-		waits = fmt.Sprintf("level %d begins when every node can work at it: %s", engine.Level, strings.Join(who, ", "))
+		waits = fmt.Sprintf("level %d begins when every node supports it: %s", engine.Level, strings.Join(who, ", "))
 	}
 	return now, next, waits
 }

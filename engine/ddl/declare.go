@@ -123,9 +123,9 @@ func readKey(o sql.Option, s *column.Schema) (key []string, err error) {
 		i := Ordinal(s, strings.TrimSpace(name))
 		switch {
 		case i < 0:
-			return nil, Errorf(o.ValuePos, "INVALID_OPTION", "the key names the columns that tell one device from another, as 'site, meter'; there is no column `%s`", strings.TrimSpace(name))
+			return nil, Errorf(o.ValuePos, "INVALID_OPTION", "the key names the columns that identify a device, as 'site, meter'; there is no column `%s`", strings.TrimSpace(name))
 		case i == s.Time:
-			return nil, Errorf(o.ValuePos, "INVALID_OPTION", "`%s` is the time of a reading; the key names the columns that tell one device from another", s.Fields[i].Name)
+			return nil, Errorf(o.ValuePos, "INVALID_OPTION", "`%s` is the time of a reading; the key names the columns that identify a device", s.Fields[i].Name)
 		case slices.Contains(key, s.Fields[i].Name):
 			return nil, Errorf(o.ValuePos, "INVALID_OPTION", "the key names `%s` twice", s.Fields[i].Name)
 		}
@@ -267,7 +267,7 @@ func duration(x sql.Option) (int64, error) {
 		micros, err = quantity.Micros(x.Value)
 	}
 	if err != nil || months != 0 || days < 0 || micros < 0 || days > 100_000 {
-		return 0, Errorf(x.ValuePos, "INVALID_OPTION", "%s is a length of time like '15 minutes' or '24 hours', not %s", x.Key, x.Value)
+		return 0, Errorf(x.ValuePos, "INVALID_OPTION", "%s must be a duration such as '15 minutes' or '24 hours', not %s", x.Key, x.Value)
 	}
 	return int64(days)*24*3600*1_000_000 + int64(micros), nil
 }

@@ -26,7 +26,7 @@ func (p *planner) readRules() {
 		for _, r := range rules {
 			d := &Rule{Rule: r, file: f.Name, Set: p.c.Set}
 			if r.Level() > *p.Level {
-				p.mistake(File{}, d.mistake("the alert %s has what not every node knows yet: apply it when all of them run this release", d.ID()))
+				p.mistake(File{}, d.mistake("the alert %s uses a feature that not every node supports yet: apply it when all of them run this release", d.ID()))
 				continue
 			}
 			if other := first[d.ID()]; other != nil {
@@ -212,7 +212,7 @@ var promQL = regexp.MustCompile(`\{[^{}]*=[^{}]*\}|\[\d+[smhdwy]\]|(?i)\b(sum|av
 func (p *planner) stale(rule *Rule) string {
 	for _, name := range rule.Sources {
 		if r := p.next.Find(name); r != nil && r.Kind == KindStreaming && r.Query.Clock != nil && rule.Query.Clock == nil {
-			return "the table " + r.Name + " asks for the time only when a row changes, so that this alert does not see time pass; ask in expr, for example now() - time > INTERVAL 5 MINUTES"
+			return "the table " + r.Name + " evaluates now() only when a row changes, so that this alert does not see time pass; use now() in expr, for example now() - time > INTERVAL 5 MINUTES"
 		}
 	}
 	return ""

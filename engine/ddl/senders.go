@@ -38,7 +38,7 @@ func readSenders(o sql.Option, s *column.Schema) (*Senders, error) {
 		for name != "" {
 			before, rest, some := strings.Cut(name, "{")
 			if strings.Contains(before, "*") {
-				return bad("* stands at the end of a name only")
+				return bad("* is allowed only at the end of a name")
 			}
 			if before != "" {
 				x.parts = append(x.parts, senderPart{before, -1})
@@ -49,7 +49,7 @@ func readSenders(o sql.Option, s *column.Schema) (*Senders, error) {
 			col, after, closed := strings.Cut(rest, "}")
 			at := Ordinal(s, col)
 			if !closed || at < 0 || s.Fields[at].Type.Kind != column.String {
-				return bad("{%s} is no STRING column of the stream", col)
+				return bad("{%s} is not a STRING column of the stream", col)
 			}
 			x.parts, name = append(x.parts, senderPart{"", at}), after
 		}

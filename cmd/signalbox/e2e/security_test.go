@@ -141,7 +141,7 @@ func TestLogin(t *testing.T) {
 	const asked = "location.pathname === '/login.html' && document.activeElement.id === 'token' && !document.querySelector('form button').disabled"
 	shows("the question for a token", asked)
 	logIn("sbx_wrong")
-	shows("what is wrong", "document.getElementById('said').textContent.includes('not in force')")
+	shows("what is wrong", "document.getElementById('said').textContent.includes('not valid')")
 	logIn(secret)
 	shows("the page that was asked for, and the way out", "location.pathname === '/' && location.hash === '#/tables' && document.querySelector('.switches button[title^=\"ann\"]') !== null")
 	if seen, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("document.cookie")); err != nil || seen != "" {

@@ -58,7 +58,7 @@ func Look(dir string) (f Found, err error) {
 		}
 		switch ext := strings.ToLower(filepath.Ext(path)); {
 		case ext == ".jsonl" && isRecording(path):
-			f.leave(path, "it has messages of a broker, and no rows of a table")
+			f.leave(path, "it is a message recording, not table data")
 		case ext == ".sql", ext == ".csv", ext == ".jsonl":
 			f.Files = append(f.Files, catalog.Disk(path, path))
 		case ext == ".yaml", ext == ".yml":
@@ -232,7 +232,7 @@ func Paths(args []string) (all Found, err error) {
 		case !rows:
 			return all, err
 		case !catalog.IsRows(path):
-			return all, errcode.Errorf(errcode.Invalid, "%s: after %s= belongs a .csv, .xlsx or .jsonl file with the rows of that table", arg, table)
+			return all, errcode.Errorf(errcode.Invalid, "%s: %s= must be followed by a .csv, .xlsx or .jsonl file with the rows of that table", arg, table)
 		default:
 			all.Files = append(all.Files, catalog.Disk(table, path))
 		}

@@ -56,7 +56,7 @@ func (r *run) runAgent(ctx context.Context) {
 		if err == nil {
 			err = r.agent(ctx, cfg, &file)
 		} else if exists(edgeFile) {
-			err = errors.Join(err, advice("Until this is mended, nothing is read, and no limit is watched"))
+			err = errors.Join(err, advice("Until this is fixed, no messages are read and no thresholds are checked"))
 		}
 		if wait = 0; err != nil {
 			wait = lookEvery
@@ -127,7 +127,7 @@ func (r *run) agent(ctx context.Context, cfg edge.Config, file *edits) error {
 		if w.look(status); status.Broker { // which may let the agent in first
 			listen()
 			if earlier := others.takeAdded(time.Now()); len(earlier) > 0 {
-				fmt.Fprintf(r.Out, "%s  what was added gets the messages that came before. An alert about them may be old\n", time.Now().Format(time.TimeOnly))
+				fmt.Fprintf(r.Out, "%s  the new mappings also process earlier messages. An alert about them may be old\n", time.Now().Format(time.TimeOnly))
 				a.AddEarlier(earlier)
 			}
 		}
@@ -172,10 +172,10 @@ func schemaStamp(mappings []decode.Mapping) (all string) {
 func (r *run) agentConfig() (cfg edge.Config, err error) {
 	cfg, err = r.configIn(folder.Settings(edgeFile))
 	if errors.Is(err, fs.ErrNotExist) && !exists(edgeFile) && r.Broker {
-		return cfg, advice(fmt.Sprintf("%s has no %s, which says what your devices send. When they publish here, type in another terminal: %s discover --add %[1]s\nWhat it writes counts at once", r.Folder, edgeFile, r.Program))
+		return cfg, advice(fmt.Sprintf("%s has no %s, which says what your devices send. When they publish here, type in another terminal: %s discover --add %[1]s\nIts files take effect immediately", r.Folder, edgeFile, r.Program))
 	}
 	if errors.Is(err, fs.ErrNotExist) && !exists(edgeFile) {
-		return cfg, advice(fmt.Sprintf("%s has no %s, which says where your devices publish. Type in another terminal: %s discover BROKER %[1]s\nBROKER is the address of your MQTT broker, for example 127.0.0.1. What it writes counts at once", r.Folder, edgeFile, r.Program))
+		return cfg, advice(fmt.Sprintf("%s has no %s, which says where your devices publish. Type in another terminal: %s discover BROKER %[1]s\nBROKER is the address of your MQTT broker, for example 127.0.0.1. Its files take effect immediately", r.Folder, edgeFile, r.Program))
 	}
 	return cfg, err
 }
@@ -235,13 +235,13 @@ func (w *watcher) broker(s *edge.Status) string {
 	case brokers == "":
 		return "" // there are other sources
 	case !s.Broker && s.Cause.Said != "":
-		return fmt.Sprintf("No connection to the broker %s: %s. %s. It is tried again all the time", brokers, text.Visible(s.Cause.Said), w.advice(s.Cause))
+		return fmt.Sprintf("No connection to the broker %s: %s. %s. The agent keeps retrying", brokers, text.Visible(s.Cause.Said), w.advice(s.Cause))
 	case s.Broker && s.Received == 0 && s.Queue.Retained == 0 && time.Since(w.begun) > quietAfter && !w.mayPause(w.cfg.Mappings...):
 		var topics []string
 		for _, m := range w.cfg.Mappings {
 			topics = append(topics, m.Topic)
 		}
-		return fmt.Sprintf("The broker %s answers, but no message has come on %s. Do the devices publish, and there? To see what comes: %s discover %s",
+		return fmt.Sprintf("The broker %s answers, but no message has come on %s. Check that the devices publish to this broker and topic. To list active topics: %s discover %s",
 			brokers, cmp.Or(strings.Join(topics, ", "), "the default topic"), w.Program, w.cfg.MQTT.Redacted()[0])
 	}
 	return ""
@@ -261,7 +261,7 @@ func (w *watcher) silent(s *edge.Status) string {
 			topics = append(topics, f.Column)
 		}
 	}
-	return doubts(topics, "No message has come on %s since the start. The first one ends this notice.\nDo the devices write the topic as %s does, and may Signalbox read it? If they are gone, delete the mapping")
+	return doubts(topics, "No message has come on %s since the start. The first one ends this notice.\nCheck that the topic in %s matches the devices, and that Signalbox may subscribe to it. If they are gone, delete the mapping")
 }
 
 // advice says what helps against a cause.
@@ -273,7 +273,7 @@ func (w *watcher) advice(why mqtt.Cause) string {
 	case why.Denied:
 		return "Write `mqtt.username` and `mqtt.password` into " + edgeFile
 	case here && !w.Broker:
-		return fmt.Sprintf("Start it, or correct `mqtt` in %s. If there is none, this brings one: %s up --broker %s", edgeFile, w.Program, w.Folder)
+		return fmt.Sprintf("Start it, or correct `mqtt` in %s. If there is none, start the embedded one: %s up --broker %s", edgeFile, w.Program, w.Folder)
 	}
 	return "Start it, or correct `mqtt` in " + edgeFile
 }
@@ -307,5 +307,5 @@ func clocks(s *edge.Status) string {
 	if len(out) == 0 {
 		return ""
 	}
-	return "The clock of " + some(out, shownTopics, ", ") + ". Their readings get the right times. Set their time zone, or let them ask a time server"
+	return "The clock of " + some(out, shownTopics, ", ") + ". Their timestamps are corrected. Set their time zone, or enable NTP"
 }

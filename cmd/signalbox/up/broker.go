@@ -24,7 +24,7 @@ func (r *run) startBroker(cfg *mqtt.Config, agent string) error {
 	addr, loopback := address(cfg.Brokers[0])
 	switch {
 	case addr == "":
-		return advice(fmt.Sprintf("--broker brings a broker for an address like tcp://127.0.0.1:1883, not for %s", cfg.Brokers[0]))
+		return advice(fmt.Sprintf("--broker starts a broker for an address like tcp://127.0.0.1:1883, not for %s", cfg.Brokers[0]))
 	case !loopback && (cfg.Username == "" || cfg.Password == ""):
 		return advice(fmt.Sprintf("The broker on %s would be open to everybody on the network. Write `mqtt.username` and `mqtt.password` into %s, and give them to the devices", addr, edgeFile))
 	}
@@ -36,7 +36,7 @@ func (r *run) startBroker(cfg *mqtt.Config, agent string) error {
 		r.broker, err = broker.StartFor(l, cfg.Username, cfg.Password, agent)
 	}
 	if err == nil {
-		fmt.Fprintf(r.Out, "a broker listens on %s; what devices sent is kept by Signalbox, not by the broker\n", addr)
+		fmt.Fprintf(r.Out, "a broker listens on %s; Signalbox stores the messages, the broker does not\n", addr)
 	}
 	if err == nil && loopback {
 		fmt.Fprintf(r.Out, "Only this machine reaches it. For other devices, write this machine's address in the network into `mqtt.brokers` of %s, with `mqtt.username` and `mqtt.password`\n", edgeFile)

@@ -70,7 +70,7 @@ func (r *run) followFiles(ctx context.Context) {
 			r.readingsMayGo()
 		}
 		if stamp(folder.Settings(coreFile)) != core {
-			r.notices.set(coreFile, coreFile+" has changed. It counts when signalbox up starts the next time")
+			r.notices.set(coreFile, coreFile+" has changed. Restart signalbox up to apply it")
 		}
 		if !deliver.Pause(ctx, lookEvery) {
 			return
@@ -83,7 +83,7 @@ func (r *run) withoutFiles() error {
 	if !exists(edgeFile) {
 		return nil
 	}
-	return advice("There is no .sql file. Readings come in and wait, because nothing says what to do with them. A file that says it: " + r.Program + " discover writes one, and docs/cookbook.md explains more")
+	return advice("There is no .sql file. Readings are not processed until a file declares their stream: " + r.Program + " discover writes one, and docs/cookbook.md explains more")
 }
 
 // advice is an error for a person, in sentences.
@@ -146,7 +146,7 @@ func (r *run) apply(ctx context.Context, files []catalog.File) (failure error) {
 	}
 	if lost := losses(plan.Steps); lost != "" {
 		r.show(plan.Steps)
-		return errors.Join(mistake, advice(fmt.Sprintf("The files would lose something: %s. What ran before continues, and other edits wait, too. If you want the change, type: %s apply %s", lost, r.Program, r.Folder)))
+		return errors.Join(mistake, advice(fmt.Sprintf("The files would lose something: %s. The previous pipeline keeps running, and other edits are pending too. If you want the change, type: %s apply %s", lost, r.Program, r.Folder)))
 	}
 	r.foresee(ctx, good, plan.Steps)
 	done, err := r.node.Apply(ctx, catalog.Request{Files: good, Base: plan.Version})
@@ -221,7 +221,7 @@ func (r *run) onlyEdits(ctx context.Context, files []catalog.File, all catalog.A
 		}
 	}
 	if len(names) > 0 {
-		differs = advice(fmt.Sprintf("%s: what runs is not what the files say. It was applied from elsewhere, and stays. If the files are right, type: %s apply %s", ddl.Few(names, 5), r.Program, r.Folder))
+		differs = advice(fmt.Sprintf("%s: the running pipeline differs from the files. It was applied from elsewhere, and stays. If the files are right, type: %s apply %s", ddl.Few(names, 5), r.Program, r.Folder))
 	}
 	return edited, plan, differs
 }
@@ -265,7 +265,7 @@ func waiting(all, good []catalog.File) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return advice("Until this is mended, nothing that is new or changed in " + ddl.Few(names, 5) + " runs, not even what is right")
+	return advice("Until this is fixed, nothing that is new or changed in " + ddl.Few(names, 5) + " takes effect, including valid edits")
 }
 
 // first is the first mistake of several: often the others follow from it.

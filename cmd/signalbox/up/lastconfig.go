@@ -53,18 +53,18 @@ func (r *run) fits(next, now *edge.Config) error {
 	}
 	misfits := (*decode.Mapping).Misfits
 	if types := notIn(inStreams(tables, next.Mappings, misfits), inStreams(tables, now.Mappings, misfits)); len(types) > 0 {
-		why = append(why, doubts(types, "A stream wants another type: %s. Write the same type into CREATE STREAM and into %s"))
+		why = append(why, doubts(types, "A stream declares another type: %s. Write the same type into CREATE STREAM and into %s"))
 	}
 	if names := inStreams(tables, next.Mappings, renamedSince(now.Mappings)); len(names) > 0 {
-		why = append(why, doubts(names, "%s in %s. Write the new name into the other files, too, or take it back"))
+		why = append(why, doubts(names, "%s in %s. Write the new name into the other files, too, or undo the rename"))
 	}
 	if why == nil {
 		return nil
 	}
 	if r.notices.has(theFiles) {
-		why = append(why, "If the other files say so already, they wait, too: mend or apply that first")
+		why = append(why, "If the other files already match, they are pending too: fix or apply them first")
 	}
-	return advice(edgeFile + " waits, and the agent continues with what it said before.\n" + strings.Join(why, "\n"))
+	return advice(edgeFile + " waits, and the agent continues with its previous configuration.\n" + strings.Join(why, "\n"))
 }
 
 func notIn(list, other []string) []string {

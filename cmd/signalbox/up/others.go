@@ -185,9 +185,9 @@ func (o *others) notice(program, folder string) string {
 	if len(o.topics) == 0 {
 		return ""
 	}
-	said := fmt.Sprintf("Devices send on topics that %s does not read: %s. To add them, type: %s discover --add %s\nIf nobody wants them, write them into %[1]s: ignore: [TOPIC, …]", edgeFile, some(o.topics, shownTopics, ", "), program, folder)
+	said := fmt.Sprintf("Devices send on topics that %s does not read: %s. To add them, type: %s discover --add %s\nTo ignore them, list them in %[1]s: ignore: [TOPIC, …]", edgeFile, some(o.topics, shownTopics, ", "), program, folder)
 	if o.kept.beyond > 0 {
-		said += fmt.Sprintf("\nMessages that found no room in %s: %d. For devices that send rarely, let --add listen longer: --for 1h", unreadFile, o.kept.beyond)
+		said += fmt.Sprintf("\nMessages that did not fit in %s: %d. For devices that send rarely, let --add listen longer: --for 1h", unreadFile, o.kept.beyond)
 	}
 	return said
 }
@@ -217,7 +217,7 @@ func (o *others) compare(cfg *edge.Config, program, folder string) string {
 	if more := len(o.values) - len(shown); more > 0 {
 		shown, names = append(shown, fmt.Sprintf("and %d more", more)), append(names, "…")
 	}
-	return fmt.Sprintf("Devices send values that no column reads: %s. To add them, type: %s discover --add %s\nIf nobody wants them, write them into %s: left_out: [%s]",
+	return fmt.Sprintf("Devices send values that no column reads: %s. To add them, type: %s discover --add %s\nTo ignore them, list them in %s: left_out: [%s]",
 		text.Visible(strings.Join(shown, ", ")), program, folder, edgeFile, text.Visible(strings.Join(names, ", ")))
 }
 
@@ -232,23 +232,23 @@ func newNames(list []decode.NewName, leftOut []string, program, folder string) s
 	if len(shown) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Devices send measurements that have no column: %s. To add them, type: %s discover --add %s\nIf nobody wants them, write them into %s: left_out: [%s]",
+	return fmt.Sprintf("Devices send measurements that have no column: %s. To add them, type: %s discover --add %s\nTo ignore them, list them in %s: left_out: [%s]",
 		some(shown, shownTopics, ", "), program, folder, edgeFile, strings.Join(names[:min(len(names), shownTopics)], ", "))
 }
 
 // rescaled names values that seem to have another unit now, with what to do.
 func (o *others) rescaled() string {
-	return doubts(o.watch.Scales(), "Values may have another unit or scale now: %s. Limits and means do not know that.\nIf so, set the device back, or write `divide` for the column in %s. That counts for all devices of the mapping: if only some have changed, see \"Calculations\" in docs/mapping.md. To end this notice without that, save the file unchanged")
+	return doubts(o.watch.Scales(), "Values may have another unit or scale now: %s. Thresholds and averages still assume the old one.\nIf so, restore the device's setting, or write `divide` for the column in %s. That applies to all devices of the mapping: if only some have changed, see \"Calculations\" in docs/mapping.md. To end this notice without that, save the file unchanged")
 }
 
 // shared names rows that seem to have two devices now, with what to do.
 func (o *others) shared() string {
-	return doubts(o.watch.Shared(), "Two devices may share one row, and write over each other: %s.\nIf so, add that column to the key of the stream, to SELECT and GROUP BY of its tables, and to `by` of its rules. To end this notice, save %s unchanged")
+	return doubts(o.watch.Shared(), "Two devices may share one row, and overwrite each other: %s.\nIf so, add that column to the key of the stream, to SELECT and GROUP BY of its tables, and to `by` of its rules. To end this notice, save %s unchanged")
 }
 
 // changed names other signs that messages do not mean what they did, each with what to do.
 func (o *others) changed() string {
-	return doubts(o.watch.Changes(), "Messages are not as they were: %s.\nIf that is mended or as it should be, and this notice stays, save %s unchanged")
+	return doubts(o.watch.Changes(), "The message format has changed: %s.\nIf that is fixed or intended, and this notice stays, save %s unchanged")
 }
 
 // doubts is a notice with a place for them and one for the file of the agent, "" = there are none.

@@ -27,7 +27,7 @@ func pause(spool string, mappings []decode.Mapping, now time.Time) string {
 	said := fmt.Sprintf("Nothing was read since %s. A broker keeps only some of what was sent meanwhile: see max_queued_messages in docs/install.md.\n", last.Format("2006-01-02 15:04"))
 	untimed := streams(slices.DeleteFunc(slices.Clone(mappings), func(m decode.Mapping) bool { return m.Time.From != "received" }))
 	if slices.Sort(untimed); len(untimed) > 0 {
-		said += fmt.Sprintf("Messages of %s do not say their time, so those that it kept count as of now.\n", some(slices.Compact(untimed), shownFaults, ", "))
+		said += fmt.Sprintf("Messages of %s have no timestamp, so the queued ones get the current time.\n", some(slices.Compact(untimed), shownFaults, ", "))
 	}
 	return said
 }

@@ -31,7 +31,7 @@ func (w *watcher) followRejected(ctx context.Context) {
 	rows, err := w.node.Query(ctx, fmt.Sprintf("SELECT DISTINCT detail FROM `$rejected` WHERE reason = 'type' AND coalesce(topic, '') = '' AND time > now() - INTERVAL %d SECONDS ORDER BY 1", int(back.Seconds())))
 	if err != nil {
 		if ctx.Err() == nil {
-			w.notices.set(otherTypes, fmt.Sprintf("Whether readings were refused is not known: %v.\nAsk yourself: %s query 'SELECT * FROM `$rejected`'", err, w.Program))
+			w.notices.set(otherTypes, fmt.Sprintf("Cannot check for rejected readings: %v.\nTo check manually: %s query 'SELECT * FROM `$rejected`'", err, w.Program))
 		}
 		return
 	}

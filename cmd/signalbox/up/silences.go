@@ -26,7 +26,7 @@ func (w *watcher) followSilences(ctx context.Context, x rename) error {
 		if !slices.ContainsFunc(all, func(o alert.Silence) bool { return o.Until >= s.Until && o.Match.String() == match.String() }) {
 			conditions := lists.Map(match, func(m alert.Matcher) string { return alert.Matchers{m}.String() })
 			if err := w.node.Act(ctx, alert.Action{Do: alert.DoSilence, Match: conditions, Until: s.Until, By: s.By, Why: s.Why}); err != nil {
-				return fmt.Errorf("silence %d does not count for the new name %s: %w. To make one: %s alerts silence", s.ID, x.To, err, w.Program)
+				return fmt.Errorf("silence %d does not apply to the new name %s: %w. To make one: %s alerts silence", s.ID, x.To, err, w.Program)
 			}
 		}
 	}

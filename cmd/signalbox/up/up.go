@@ -97,10 +97,10 @@ func Run(ctx context.Context, opt Options) error {
 		if opt.Listen == "" { // else that is the address of this start
 			page = " Its page is at " + cfg.Core.Listen + "."
 		}
-		return errcode.Errorf(errcode.Conflict, "%s runs already: %w.%s Edits of the files count without a new start", opt.Folder, err, page)
+		return errcode.Errorf(errcode.Conflict, "%s runs already: %w.%s Edits of the files take effect without a restart", opt.Folder, err, page)
 	}
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
-		return fmt.Errorf("%w. The data is in the folder, too: copy %s to where you may write, or set data_dir in %s and %s", err, opt.Folder, coreFile, edgeFile)
+		return fmt.Errorf("%w. The data is in the folder, too: copy %s to a writable location, or set data_dir in %s and %s", err, opt.Folder, coreFile, edgeFile)
 	}
 	if err != nil {
 		return err
