@@ -107,6 +107,7 @@ func (r *relation) sorted() Period {
 type Traits struct {
 	Suspended bool
 	Bounded   bool // each row depends on a bounded range of event time
+	Sessions  bool // but for sessions, which may have any length
 	Columnar  bool // a filter or window over one stream, which may get many log entries at once
 	Graftable bool // its state can be replaced window by window, see Engine.Graft
 	Unordered bool // the order of the readings does not matter to it
@@ -143,6 +144,7 @@ func (p *Plan) Traits(table string) Traits {
 		t.EditedAt = max(t.EditedAt, x.provenance.editedAt)
 		t.EditIndex = max(t.EditIndex, x.provenance.editIndex)
 		t.Sorted = t.Sorted.Hull(x.sorted())
+		t.Sessions = t.Sessions || plan.Any(x.Query.Root, isSession)
 		lateness += x.Options.AllowedLateness
 	}
 	if r.pipe.Stateful() {
@@ -156,6 +158,11 @@ func (p *Plan) Traits(table string) Traits {
 		t.Keys = groupKeys(r, s)
 	}
 	return t
+}
+
+func isSession(n plan.Node) bool {
+	assign, ok := n.(*plan.TimeAssign)
+	return ok && assign.Kind != plan.TimeWindow
 }
 
 // rowsFrom describes the rows of a table if its readings began at an event time.

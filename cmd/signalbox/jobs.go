@@ -64,6 +64,6 @@ func printEstimate(w io.Writer, e *catalog.Estimate) {
 	takes := time.Duration(e.Seconds) * time.Second
 	fmt.Fprintf(w, "estimate: replays %s in about %s\n", output.Count(int(e.Readings), "reading"), takes)
 	if len(e.Everything) > 0 {
-		text.Fprintf(w, "all of history is needed for %s, whose rows build on all earlier readings\n", ddl.Few(e.Everything, 5))
+		text.Fprintf(w, "all of history is needed for %s, whose rows may depend on any earlier reading\n", ddl.Few(e.Everything, 5))
 	}
 }

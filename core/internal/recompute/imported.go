@@ -6,6 +6,7 @@ import (
 
 	"signalbox/core/internal/job"
 	"signalbox/engine"
+	"signalbox/engine/ddl"
 )
 
 // This file plans the imported ranges that lie before coverage. A stored row there may include readings that history
@@ -111,6 +112,9 @@ func (p *planner) trusted(t table, rows engine.Backfill, read engine.Period) eng
 		alone = alone.Within(imports[i].Alone)
 		since = max(since, imports[i].Entries.After+1)
 	}
+	if t.EditIndex >= since { // it may have been filled from the stored rows of its inputs
+		alone = alone.Within(p.inputsImported(t, read, since))
+	}
 	if p.Cause == job.Forget || p.Cause == job.Import {
 		since = max(since, t.EditIndex)
 	}
@@ -128,6 +132,21 @@ func (p *planner) trusted(t table, rows engine.Backfill, read engine.Period) eng
 		return none
 	}
 	return rows
+}
+
+// inputsImported returns a period in which the tables that t reads have no row of some readings from before an entry.
+func (p *planner) inputsImported(t table, read engine.Period, since uint64) (period engine.Period) {
+	for _, name := range p.catalog.Inputs([]string{t.name}) {
+		if name == t.name || p.catalog.Next.Find(name).Kind != ddl.KindStreaming {
+			continue
+		}
+		rows, _ := p.rows(table{name: name}, from(0), read)
+		if _, found := p.Stored.First(rows.Backfill, engine.Groups{}, since); found {
+			return engine.Never()
+		}
+		period.From = max(period.From, p.Stored.Oldest(name))
+	}
+	return period
 }
 
 // backfillImported fills the imported ranges before the covered rows. Rows of an earlier query may have other windows,

@@ -115,6 +115,9 @@ type table struct {
 	engine.Traits
 }
 
+// local reports whether readings affect only rows near their own time.
+func (t table) local() bool { return t.Bounded && !t.Sessions }
+
 func (p *planner) add(t table, kind Kind, rows engine.Backfill) *Action {
 	a := Action{Kind: kind, Sorted: t.Sorted, Columnar: t.Columnar}
 	a.Table = job.Table{Backfill: rows, Evicted: kind != ReplaceState, Graft: engine.Never()}
@@ -144,7 +147,7 @@ func (p *planner) reads(t table, kind Kind) bool {
 func (p *planner) rows(t table, limit engine.Horizon, period engine.Period) (engine.Refresh, engine.Period) {
 	rows := p.catalog.Refresh(t.name, p.Tables, limit, max(0, period.From), period.To)
 	read := engine.Period{From: rows.ReplayFrom}
-	if t.Bounded && period.To != 0 && p.ranged {
+	if t.local() && period.To != 0 && p.ranged {
 		read.To = p.catalog.Settled(t.name, p.catalog.Settled(t.name, period.To))
 	}
 	return rows, read
@@ -249,7 +252,7 @@ func (p *planner) repair(t table, a *Action) {
 	}
 }
 
-const needsEverything = "its rows build on all earlier readings"
+const needsEverything = "its rows may depend on any earlier reading"
 
 func (p *planner) refresh(t table) {
 	rows, read := p.rows(t, p.Horizon(0), p.Range)
@@ -308,7 +311,7 @@ func (p *planner) correct(t table) {
 		return
 	case t.Bounded && (period.Empty() || rows.Skipped != ""):
 		a = p.skip(t, "")
-	case t.Bounded && hasRows && (!inState || grafts) && !p.reads(t, ReplaceState):
+	case t.local() && hasRows && (!inState || grafts) && !p.reads(t, ReplaceState):
 		a = p.add(t, ReplaceRows, rows.Backfill)
 		a.Read = read
 		a.Groups, a.GroupColumn = p.groups(t)
@@ -318,7 +321,7 @@ func (p *planner) correct(t table) {
 		}
 	case whole.Loss == "" && !whole.Overlay:
 		a = p.add(t, ReplaceState, whole)
-		if !t.Bounded {
+		if !t.local() {
 			a.Reason = needsEverything
 		}
 	case hasRows && rows.Skipped == "" && p.Cause == job.Import:
@@ -359,7 +362,7 @@ func (p *planner) groups(t table) (inStream engine.Groups, inTable string) {
 func (p *planner) narrowState() {
 	start, narrowed := p.Now, slices.Clone(p.actions)
 	for _, a := range narrowed {
-		if t := (table{a.Name(), p.catalog.Traits(a.Name())}); a.Kind == ReplaceState && t.Bounded {
+		if t := (table{a.Name(), p.catalog.Traits(a.Name())}); a.Kind == ReplaceState && t.local() {
 			start = min(start, p.needs(t, min(t.StateFrom, p.affected(t).From)))
 		} else if a.Kind == ReplaceState {
 			return

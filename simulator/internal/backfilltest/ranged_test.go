@@ -264,11 +264,14 @@ func TestASecondImportKeepsRowsOfDroppedReadings(t *testing.T) {
 	s := aged(t, tableOf(perRoute, ""))
 	want := s.rows("x")
 	s.load(trip("a", "r1", 20, 60))
+	s.edit("CREATE STREAMING TABLE y AS SELECT window.start AS t, sum(p) AS p FROM STREAM x GROUP BY window(t, '20 seconds')", "")
+	filled := s.rows("y")
 	s.load(trip("b", "r1", 20, 60))
 	s.refresh("x", 0, 100)
-	if done := s.forgetRange(nil, 20, 60); len(done.Kept) != 1 {
+	if done := s.forgetRange(nil, 20, 60); len(done.Kept) != 2 {
 		t.Errorf("%+v", done)
 	}
+	sameRows(t, "y", s.rows("y"), filled)
 	sameRows(t, "x", s.rows("x"), want)
 }
 
@@ -323,4 +326,16 @@ func TestForgetParsesItsKeyAndNamesWhatStays(t *testing.T) {
 	if _, err := s.Forget(t.Context(), "bus", map[string]string{"passengers": "seven"}); err == nil {
 		t.Error("a key that is no number was accepted")
 	}
+}
+
+func TestForgetSplitsASessionOfManyDays(t *testing.T) {
+	const day = 24 * 3600
+	s := newSite(t, 1, tableOf("SELECT session_window.start AS t, count(*) AS n"+watermarked+"%s GROUP BY session_window(time, '30 hours')", ""))
+	daily := column.NewBatch(busSchema, 0)
+	for at := -60 * day; at < -20*day; at += day {
+		daily.Extend(trip("b1", "r1", at, at+1))
+	}
+	s.run(30).load(daily)
+	s.forgetRange(nil, -40*day, -39*day)
+	s.holds("(SELECT count(*) = 2 AND sum(n) = 39 FROM x)")
 }
