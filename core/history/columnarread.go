@@ -247,11 +247,18 @@ func (e *encoded) expand(a *Ask) (*block, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, err := decodeBlock(text)
+	b, err := a.decodeBlock(text)
 	if err != nil {
 		return nil, err
 	}
 	members, next := make([][]int32, len(c.shapes)), make([]int32, len(c.sorted))
+	sizes := make([]int, len(c.shapes))
+	for i := range b.batches {
+		sizes[b.batches[i].group] += int(b.batches[i].size)
+	}
+	for i, n := range sizes {
+		members[i] = make([]int32, 0, n)
+	}
 	for _, m := range b.batches {
 		at := &next[c.shapes[m.group].sorted]
 		for range m.size {

@@ -212,7 +212,9 @@ func count(r *codec.Reader) int {
 	return int(n)
 }
 
-func decodeBlock(body []byte) (*block, error) {
+func decodeBlock(body []byte) (*block, error) { return (&Ask{}).decodeBlock(body) }
+
+func (a *Ask) decodeBlock(body []byte) (*block, error) {
 	r := codec.NewReader(body, "history")
 	b := &block{}
 	b.decodeEntries(r)
@@ -244,6 +246,9 @@ func decodeBlock(body []byte) (*block, error) {
 		for range r.Count() {
 			b.tables = append(b.tables, readTable(r))
 		}
+	}
+	if a.noFrontiers {
+		return b, r.Err()
 	}
 	if r.Err() == nil && r.Left() > 0 {
 		b.decodeFrontiers(r)

@@ -102,6 +102,7 @@ func (b *block) decodeFrontiers(r *codec.Reader) {
 	if r.Err() != nil {
 		return
 	}
+	b.frontiers.marks = make([]frontierMark, 0, len(origins))
 	b.guessOrigins(func(i int, origin int32) int32 {
 		if origins[i] != 0 {
 			origin = int32(origins[i] - 1)

@@ -21,6 +21,8 @@ type Stride struct {
 	Lateness int64
 	// Alone, unless it is nil, is asked whether the entry of a log time must not be combined.
 	Alone func(time int64) bool
+	// FrontiersFrom is the log time before which frontiers may be left out.
+	FrontiersFrom int64
 	// SkipImported leaves out imported readings.
 	SkipImported bool
 
@@ -52,6 +54,7 @@ func (v *View) Merged(a Ask, s *Stride, use func(*engine.Input) error) error {
 		if s.Combine && s.SkipImported && slices.ContainsFunc(x.head.streams, mayBeLate) {
 			a.Columns = nil // $late shows whole readings
 		}
+		a.noFrontiers = x.head.to < s.FrontiersFrom
 		if m.reader, err = v.reader(&a, x); err != nil {
 			return err
 		}

@@ -31,6 +31,8 @@ type Ask struct {
 	Needed func(newest int64) bool
 	// Skip leaves a block out of Entries and Merged, by its Block.UpTo; may be nil.
 	Skip func(upTo uint64) bool
+
+	noFrontiers bool // they need not be decoded
 }
 
 // wants reports whether a block can have something of the answer.

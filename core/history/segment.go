@@ -84,7 +84,7 @@ func (e *encoded) decode(a *Ask) (b *block, err error) {
 	if e.head.contents > 0 {
 		b, err = e.expand(a)
 	} else {
-		b, err = decodeBlock(e.body)
+		b, err = a.decodeBlock(e.body)
 	}
 	if err == nil {
 		b.begin(&e.head)

@@ -165,7 +165,7 @@ func (e *encoded) hasForgotten(list []Forgotten) (bool, error) {
 	if concerning(list, &e.head) == nil {
 		return false, nil
 	}
-	a := Ask{Columns: []string{}}
+	a := Ask{Columns: []string{}, noFrontiers: true}
 	v, err := e.view(&a, list)
 	if err != nil {
 		return false, err

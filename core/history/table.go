@@ -78,7 +78,7 @@ func (v *View) tablesOf(x *blockRef) ([]tableMark, error) {
 	if x.head.tables == 0 {
 		return nil, nil
 	}
-	b, err := v.block(x, &Ask{Streams: []string{}})
+	b, err := v.block(x, &Ask{Streams: []string{}, noFrontiers: true})
 	if err != nil {
 		return nil, err
 	}

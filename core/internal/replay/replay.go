@@ -24,6 +24,10 @@ import (
 	"signalbox/engine/text"
 )
 
+// recentFrontiers (µs) are all that windows need: frontiers decide only when their rows are final, and the watermark
+// names the agents that have been silent for longer.
+const recentFrontiers = 5 * 60 * 1_000_000
+
 // Options describe a replay.
 type Options struct {
 	Branch engine.BranchOptions
@@ -124,6 +128,9 @@ func (r *Replay) feedPast(ctx context.Context, view *history.View, end uint64) e
 	needed := Needed(blocks, r.streams, r.period(), r.needs.Statics)
 	if r.Reference {
 		needed = blocks
+	}
+	if _, now := view.End(); r.needs.Columnar {
+		r.stride.FrontiersFrom = now - recentFrontiers
 	}
 	r.progress.Total = Readings(needed, r.streams)
 	m, err := r.newMerge(ctx, view, blocks, needed)
@@ -226,7 +233,7 @@ func (r *Replay) loadTable(name string, rows *column.Batch) {
 
 // scan reads the readings of a block in large batches, whatever their entries.
 func scan(view *history.View, ask history.Ask, use func(*engine.Input) error) error {
-	return view.Merged(ask, &history.Stride{Combine: true, Lateness: math.MaxInt64 / 4}, use)
+	return view.Merged(ask, &history.Stride{Combine: true, Lateness: math.MaxInt64 / 4, FrontiersFrom: math.MaxInt64}, use)
 }
 
 // Scan reads the stored batches of a stream in some blocks, with some columns and the event time.
