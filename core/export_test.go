@@ -1,8 +1,11 @@
 package core
 
 import (
+	"context"
 	"slices"
 
+	"signalbox/core/fsm"
+	"signalbox/core/internal/job"
 	"signalbox/core/outbox"
 	"signalbox/engine"
 	"signalbox/raftstore"
@@ -24,4 +27,13 @@ func (n *Node) ReceiverHas(name string) bool {
 	return slices.ContainsFunc(n.running().machine.Outbox().Cursors(), func(c outbox.Cursor) bool {
 		return c.Name == outbox.ReceiverCursor(name) && c.UpTo > 0
 	})
+}
+
+// BeginJob begins a job of another node, and returns its id.
+func (n *Node) BeginJob(ctx context.Context) (uint64, error) {
+	p := n.running()
+	version, _, _ := p.machine.Lives(0)
+	step := &job.Step{Op: job.OpBegin, Base: version, Job: job.Job{Token: "test", Owner: "elsewhere"}}
+	done, err := p.catalog.Do(ctx, "", "", "", fsm.StepItem(step))
+	return done.Index, err
 }

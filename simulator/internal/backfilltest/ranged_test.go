@@ -330,7 +330,7 @@ func TestForgetParsesItsKeyAndNamesWhatStays(t *testing.T) {
 
 func TestForgetSplitsASessionOfManyDays(t *testing.T) {
 	const day = 24 * 3600
-	s := newSite(t, 1, tableOf("SELECT session_window.start AS t, count(*) AS n"+watermarked+"%s GROUP BY session_window(time, '30 hours')", ""))
+	s := newSite(t, 1, tableOf("SELECT session_window.start AS t, count(*) AS n"+watermarked+"%s GROUP BY session_window(time, '30 hours'), bus", ""))
 	daily := column.NewBatch(busSchema, 0)
 	for at := -60 * day; at < -20*day; at += day {
 		daily.Extend(trip("b1", "r1", at, at+1))
