@@ -62,3 +62,27 @@ func TestTailSizeSurvivesASnapshot(t *testing.T) {
 		t.Errorf("%d values count as %d bytes, and as %d after a snapshot", values, tail.Bytes(), restored.Bytes())
 	}
 }
+
+// Row blocks are swept batch by batch, which is the reference for columnar ones.
+func TestSweepGivesTheSameInBothFormats(t *testing.T) {
+	l, rows, columns := newLog(3), newNode(t, Options{}), newNode(t, Options{})
+	l.feed(t, 40, rows, columns)
+	columns.compact(1 << 20)
+	span := rows.View().Spans()[0]
+	third := (span.Max - span.Min) / 3
+	for _, n := range []*node{rows, columns} {
+		must(t, n.Forget(Forgotten{Stream: "bus", Key: map[string]string{"bus_id": "bus-7"}, UpTo: l.index - 5}))
+		must(t, n.Forget(Forgotten{Stream: span.Stream, Time: span.Time, From: span.Min + third, To: span.Max - third, UpTo: l.index}))
+	}
+	want := positions(t, rows.View(), nil)
+	for _, n := range []*node{rows, columns} {
+		must(t, n.Sweep())
+		n.restart(l.index, nil)
+		v := n.View()
+		v.forgotten = nil
+		same(t, "on disk", positions(t, v, nil), want)
+		if got := readings(v.Spans()); got != len(want) {
+			t.Errorf("the heads count %d of %d readings", got, len(want))
+		}
+	}
+}

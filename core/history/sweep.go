@@ -171,8 +171,10 @@ func (e *encoded) hasForgotten(list []Forgotten) (bool, error) {
 		return false, err
 	}
 	left := 0
-	err = v.Rows(a, func(b *engine.StreamBatch) error {
-		left += b.Rows.Len
+	err = v.Merged(a, &Stride{}, func(in *engine.Input) error {
+		for i := range in.Batches {
+			left += in.Batches[i].Rows.Len
+		}
 		return nil
 	})
 	return left != readings(e.head.streams), err
@@ -191,6 +193,13 @@ func (e encoded) filter(g Gap, forgotten []Forgotten) (encoded, error) {
 	if g.contains(e.head.covers()) {
 		if dirty, err := e.hasForgotten(forgotten); !dirty || err != nil {
 			return e, err
+		}
+	}
+	if g.contains(e.head.covers()) && e.head.contents > 0 {
+		if b, err := e.decode(&Ask{}); err == nil && b.purge(forgotten) {
+			b.after, b.complete = e.head.after, e.head.complete
+			b.expired = e.head.expired
+			return (&builder{block: b}).encodeLike(e)
 		}
 	}
 	b := newBuilder(max(e.head.after, g.After))

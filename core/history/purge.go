@@ -1,0 +1,69 @@
+package history
+
+import (
+	"slices"
+
+	"signalbox/engine"
+	"signalbox/engine/column"
+)
+
+// purge removes forgotten readings from a block that has only groups. Unlike builder.take it copies whole columns.
+// It reports false, and leaves the block unusable, if a group would be empty.
+func (b *block) purge(list []Forgotten) bool {
+	r := &reader{block: b, ask: &Ask{}, places: make([]int, len(b.groups))}
+	suspects, kept := make([][]bool, len(b.groups)), make([][]int32, len(b.groups))
+	for i, g := range b.groups {
+		suspects[i] = matches(list, 0, &engine.StreamBatch{Rows: g.rows})
+		kept[i] = make([]int32, 0, g.rows.Len)
+	}
+	ranged, marks := slices.ContainsFunc(list, Forgotten.ranged), b.batches
+	b.batches = make([]batchMark, 0, len(marks))
+	retain := func(m batchMark, from int) {
+		b.batches = append(b.batches, m)
+		for row := range m.size {
+			kept[m.group] = append(kept[m.group], int32(from)+row)
+		}
+	}
+	for i := range b.entries {
+		e, before := &b.entries[i], len(b.batches)
+		for _, m := range marks[:e.batches] {
+			from := r.places[m.group]
+			suspect := suspects[m.group] != nil && slices.Contains(suspects[m.group][from:][:m.size], true)
+			if corrected := ranged && m.received != 0; !suspect && !corrected {
+				r.skip(&m)
+				retain(m, from)
+				continue
+			}
+			x, err := r.batch(&m, 0)
+			if err != nil {
+				return false
+			}
+			for _, run := range appendSurvivors(nil, x, keep(list, e.index, x)) {
+				m.first, m.size = int32(run.First), int32(run.Rows.Len)
+				retain(m, from+run.First-x.First)
+			}
+		}
+		marks = marks[e.batches:]
+		e.batches = len(b.batches) - before
+	}
+	return b.retainRows(kept)
+}
+
+// retainRows cuts each group down to some rows, and works out the spans again.
+func (b *block) retainRows(kept [][]int32) bool {
+	b.streams = nil
+	for i, g := range b.groups {
+		if len(kept[i]) == 0 {
+			return false
+		}
+		g.rows = g.rows.Pick(kept[i])
+		lo, hi := timesOf(g.rows)
+		for k := range b.batches {
+			if m := &b.batches[k]; m.received != 0 && int(m.group) == i {
+				lo = min(lo, column.FloorMicros(m.received))
+			}
+		}
+		b.span(&engine.StreamBatch{Stream: g.rows.Schema.Name, Rows: g.rows}, lo, hi)
+	}
+	return true
+}
