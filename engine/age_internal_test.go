@@ -186,6 +186,21 @@ func TestABacklogCostsTheSameInTenTimesTheFleet(t *testing.T) {
 	}
 }
 
+func TestAMassReturnPacksAWindowAboutOnce(t *testing.T) {
+	r := newAgeRig(t, Level, 800, ageByBus)
+	r.drive(1)
+	work := r.work("t0", func() {
+		for bus := range 100 {
+			r.read(bus, ageStart, 1)
+			r.pass(1000)
+		}
+		r.pass(10 * ageSecond)
+	})
+	if work.GroupsPacked > 900 {
+		t.Errorf("%+v", work)
+	}
+}
+
 func TestARowWaitsForEveryAgentOfItsDevice(t *testing.T) {
 	r := newAgeRig(t, Level, 3, ageByBus)
 	r.read(2, ageStart, 1)

@@ -157,7 +157,8 @@ func (o *paneOp) patch(c *chunk, pn *pane) bool {
 	for _, g := range pn.gids {
 		o.mask = withBit(o.mask, g)
 	}
-	if !s.fitsPatch(pn, o.mask) {
+	// When many devices return at once, unpacking once costs less than rewriting the patch for each of them.
+	if !s.fitsPatch(pn, o.mask) || countBits(pn.touched) >= groupsPerPatched {
 		return false
 	}
 	x, slots := s.excerpt(pn, o.mask), make([]int32, len(pn.gids))
