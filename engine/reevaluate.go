@@ -89,7 +89,7 @@ func (x *reevaluator) kept(k int, schema *column.Schema, keys []int32, readings 
 	return mine, b
 }
 
-// joinedVersion changes with the tables that a rule joins. Rows of the table that it watches are evaluated as they come.
+// joinedVersion changes with the tables that a rule joins. The rows that it watches are evaluated as they come.
 func (e *Engine) joinedVersion(p *rulePipe) (version uint64) {
 	if !FeatureIncrementalUpdates.At(e.level) {
 		return e.staticVersion(p.Query.Root)

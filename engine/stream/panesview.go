@@ -106,7 +106,7 @@ func (s *paneStore) loadPacked(d *codec.Reader) (packed []byte, bounds []float64
 	return packed, h.bounds
 }
 
-// changeFunctions adds the functions that are new, without a value, to n packed groups, and removes those that are gone.
+// changeFunctions adds new functions, without a value, to n packed groups, and removes those that are gone.
 func (s *paneStore) changeFunctions(packed []byte, has []uint64, n int) ([]byte, error) {
 	saved, all := s.calls.savedAccs(), s.calls.newAccs()
 	growAccs(all, n)

@@ -25,8 +25,8 @@ const (
 func (b *bench) span() time.Duration { return time.Duration(b.hours * float64(time.Hour)) }
 
 func (b *bench) growth() error {
-	fmt.Fprintln(b.out, "Sizes are MB.\n hour M read µs/read  heap  peak  state closed     keys  held  open  lost  late  lag"+
-		" snapshot CPU s GB/day history B/read results rows/read")
+	fmt.Fprintln(b.out, "Sizes are MB.\n hour M read µs/read  heap  peak  state closed     keys  held  open"+
+		"  lost  late  lag snapshot CPU s GB/day history B/read results rows/read")
 	for range b.steps {
 		if err := b.grow(b.span() / time.Duration(b.steps)); err != nil {
 			return err
