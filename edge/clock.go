@@ -24,11 +24,10 @@ type clockState struct {
 
 // clock connects the model in package timeline to the gateway's clocks and to the disk.
 type clock struct {
-	model  *timeline.Clock
-	wall   func() time.Time
-	began  time.Time
-	slept  time.Duration // by the system since then, which Go's monotonic clock leaves out
-	asleep time.Duration // the last result of suspended
+	model *timeline.Clock
+	wall  func() time.Time
+	began time.Time
+	sleep sleep
 
 	asked     time.Time     // when the last Hello was sent
 	set       time.Time     // when the gateway's clock was found set; zero = the core has told its time since
@@ -42,14 +41,14 @@ func newClock(wall func() time.Time) clock {
 	if wall == nil {
 		wall = time.Now
 	}
-	c := clock{wall: wall, unsaved: make(chan clockState, 1)}
+	c := clock{wall: wall, sleep: sleep{system: suspended}, unsaved: make(chan clockState, 1)}
 	c.start(nil)
 	return c
 }
 
 func (c *clock) start(earlier []timeline.Boot) {
-	c.asleep = suspended()
 	c.began = time.Now()
+	c.sleep.start(c.began, c.wall().UnixNano())
 	c.model = timeline.Start(earlier, rand.Uint32(), c.wall().UnixNano())
 }
 
@@ -95,7 +94,7 @@ func (c *clock) keep(dir string, log *slog.Logger) {
 func (c *clock) since() int64 { return int64(time.Since(c.began)) + 1 }
 
 // elapsed is the monotonic offset of a moment, in ns.
-func (c *clock) elapsed(at time.Time) int64 { return int64(at.Sub(c.began) + c.slept) }
+func (c *clock) elapsed(at time.Time) int64 { return int64(at.Sub(c.began) + c.sleep.until(at)) }
 
 // stamp is the time of a moment, in ns. It is provisional until the time is learnt.
 func (c *clock) stamp(at time.Time) int64 { return c.model.Time(c.elapsed(at)) }
@@ -107,10 +106,9 @@ func (c *clock) now() time.Time { return time.Unix(0, c.stamp(time.Now())) }
 func (c *clock) wasSet() bool {
 	now, wall := time.Now(), c.wall().UnixNano()
 	stepped := c.model.Stepped(c.elapsed(now), wall)
+	c.sleep.look(now, wall)
 	if stepped {
-		total := suspended()
-		c.slept += (total - c.asleep).Round(time.Millisecond)
-		c.asleep, c.set = total, now
+		c.set = now
 		defer c.save()
 	}
 	c.model.Observe(c.elapsed(now), wall)

@@ -45,3 +45,30 @@ func TestASlowWelcomeMovesNoClockThatMayBeRight(t *testing.T) {
 		}
 	})
 }
+
+func TestReceiveTimesAcrossSuspends(t *testing.T) {
+	for _, learnt := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			slept := time.Hour
+			wall := func() time.Time { return time.Now().Add(slept) }
+			c := newClock(wall)
+			c.sleep.system = func() time.Duration { return slept }
+			c.start(nil)
+			if learnt {
+				c.asked = time.Now()
+				c.learn(wall().UnixNano())
+			}
+			for _, pause := range []time.Duration{9 * time.Hour, 2 * time.Second, time.Minute} {
+				queued, want := time.Now(), wall().UnixNano()
+				c.wasSet()
+				slept += pause
+				time.Sleep(time.Second)
+				c.wasSet()
+				before, after := time.Duration(c.stamp(queued)-want), c.now().Sub(wall())
+				if before != 0 || after != 0 {
+					t.Errorf("learnt %v, suspended for %v: off by %v before and %v after", learnt, pause, before, after)
+				}
+			}
+		})
+	}
+}

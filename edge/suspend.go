@@ -1,0 +1,44 @@
+package edge
+
+import "time"
+
+// minSuspend is how far the gateway's clock must jump before the system is asked whether it was suspended.
+const minSuspend = 100 * time.Millisecond
+
+// sleep measures how long the system was suspended while the agent ran. Go's monotonic clock leaves that out.
+type sleep struct {
+	system  func() time.Duration // see suspended
+	initial time.Duration        // its result at the start
+
+	looked time.Time
+	wall   int64 // the gateway's clock at that moment, ns
+
+	awake         time.Time     // the last look before the latest suspend
+	before, total time.Duration // without and with that suspend
+}
+
+func (s *sleep) start(now time.Time, wall int64) {
+	*s = sleep{system: s.system, initial: s.system(), looked: now, wall: wall}
+}
+
+// look notices a suspend since the last look.
+func (s *sleep) look(now time.Time, wall int64) {
+	jump := time.Duration(wall-s.wall) - now.Sub(s.looked)
+	if jump.Abs() >= minSuspend {
+		total := s.system() - s.initial
+		if total-s.total >= minSuspend {
+			s.awake = s.looked
+			s.before = s.total
+			s.total = total
+		}
+	}
+	s.looked, s.wall = now, wall
+}
+
+// until returns the time spent suspended before a moment. A message may wait in its source across a suspend.
+func (s *sleep) until(at time.Time) time.Duration {
+	if at.After(s.awake) {
+		return s.total
+	}
+	return s.before
+}
