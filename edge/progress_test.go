@@ -15,6 +15,7 @@ import (
 	"signalbox/edge/decode"
 	"signalbox/edge/source"
 	"signalbox/edge/source/inbox"
+	"signalbox/edge/wire"
 )
 
 // pushed is a source that the test fills; partitioned also reports its parts.
@@ -84,6 +85,33 @@ func TestAgentCertifiesItsSlowestPart(t *testing.T) {
 		certifies("it sends its backlog", 40*time.Second)
 		time.Sleep(a.cfg.IdleAfter)
 		certifies("it has gone quiet", a.cfg.IdleAfter)
+	})
+}
+
+func TestHeartbeatsReportASourceThatIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := partitioned{pushed{source.NewQueue("log")}}
+		open := func(source.Config, source.Env) (source.Source, error) { return log, nil }
+		a := idleAgent(t, t.TempDir(), open, "kafka://log")
+		defer a.closeAll()
+		log.Up()
+		l := &link{out: make(chan []byte, sendQueue), cancel: func(err error) { t.Error(err) }}
+		a.linkUp(l)
+		a.sender.linkMessage(l, &wire.Welcome{Epoch: 1, Credit: 1, Clock: time.Now().UnixNano()})
+		a.runUntil(nil, time.Second)
+		for _, c := range []struct {
+			part  string
+			state source.State
+			want  bool
+		}{{"a", source.Behind, true}, {"b", source.CaughtUp, true}, {"a", source.CaughtUp, false},
+			{"", source.Behind, false}} {
+			log.Report(source.Progress{Part: c.part, State: c.state, Time: time.Now()})
+			l.out = make(chan []byte, 1)
+			a.heartbeat()
+			if got := must(wire.DecodeMessage(<-l.out)).(*wire.Heartbeat).SourceBehind(); got != c.want {
+				t.Errorf("%+v: behind is %v", c, got)
+			}
+		}
 	})
 }
 
