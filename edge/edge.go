@@ -99,6 +99,7 @@ func newAgent(cfg Config, opt Options) *Agent {
 		time:  a.learnTime,
 		ready: a.report,
 		chunk: func(c *wire.Chunk) { a.managed.takeChunk(c) },
+		level: func(level int) { a.managed.takeLevel(level) },
 		gap:   func() { a.batcher.backlog = true },
 		hurry: a.heartbeat,
 	}}

@@ -146,6 +146,12 @@ func (m *managed) takeChunk(c *wire.Chunk) {
 	m.rollOut()
 }
 
+func (m *managed) takeLevel(level int) {
+	if m != nil {
+		m.rules.Follow(level)
+	}
+}
+
 // rollOut takes the next step toward the desired version of each part.
 func (m *managed) rollOut() {
 	if m == nil || m.closing {

@@ -40,8 +40,9 @@ type senderEvents struct {
 	time  func(*wire.Welcome) // the core has told its time
 	ready func()              // the session is up
 	chunk func(*wire.Chunk)
-	gap   func() // the spool has a new gap record to deliver
-	hurry func() // a stopping agent needs its acknowledgements at once
+	level func(int) // the cluster's feature level
+	gap   func()    // the spool has a new gap record to deliver
+	hurry func()    // a stopping agent needs its acknowledgements at once
 }
 
 // open continues the session that the spool holds.
@@ -95,6 +96,9 @@ func (s *sender) linkMessage(from *link, m wire.Message) {
 	switch m := m.(type) {
 	case *wire.Chunk:
 		s.on.chunk(m)
+		return
+	case *wire.Level:
+		s.on.level(m.Level)
 		return
 	case *wire.SlowDown:
 		s.slowdowns++

@@ -286,7 +286,8 @@ func (u *uplink) dial(ctx context.Context, addr string) reached {
 	}
 	t.DialContext = u.traffic.metered(t.DialContext)
 	offer := wire.AgentFeatures(time.Duration(u.linger.Load()))
-	opts := &websocket.DialOptions{HTTPClient: &http.Client{Transport: t}, HTTPHeader: offer.AddTo(http.Header{})}
+	header := wire.AskLevel(offer.AddTo(http.Header{}))
+	opts := &websocket.DialOptions{HTTPClient: &http.Client{Transport: t}, HTTPHeader: header}
 	conn, resp, err := websocket.Dial(ctx, url, opts)
 	if err != nil && resp != nil {
 		return reached{err: &answer{addr, resp.StatusCode, reason(resp)}}

@@ -111,6 +111,7 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	x := &session{server: s, conn: conn, cancel: cancel, features: features, wake: make(chan struct{}, 1)}
+	x.asksLevel = wire.AsksLevel(r.Header)
 	if s.Expiry != nil {
 		x.expiry = s.Expiry(r)
 	}

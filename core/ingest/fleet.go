@@ -15,6 +15,8 @@ type fleetState struct {
 	report     *wire.Report // the last one
 	replicated atomic.Pointer[wire.Report]
 	reporting  atomic.Bool // one is on its way to the log
+	asksLevel  bool        // see wire.AskLevel
+	level      int         // as the agent was last told
 }
 
 // fleetMessage handles a message, or returns false if it is of another kind.
@@ -67,6 +69,11 @@ func (x *session) manage() {
 	}
 	if !report.Managed || !x.caughtUp() {
 		return
+	}
+	level := x.server.Machine.Level()
+	if x.asksLevel && level != x.level {
+		x.level = level
+		x.push(&wire.Level{Level: level})
 	}
 	desired := x.server.Machine.Desired()
 	for part, b := range desired.For(x.agent) {

@@ -74,6 +74,18 @@ func AcceptsEstimates(h http.Header) bool {
 	return v.Get("estimates") == "1"
 }
 
+// AskLevel adds to the agent's offer, after Features.AddTo, that it takes the message Level. It returns h.
+func AskLevel(h http.Header) http.Header {
+	h.Set(featuresHeader, h.Get(featuresHeader)+"&level=1")
+	return h
+}
+
+// AsksLevel reports whether the agent has called AskLevel.
+func AsksLevel(h http.Header) bool {
+	v, _ := url.ParseQuery(h.Get(featuresHeader))
+	return v.Get("level") == "1"
+}
+
 // Compactor returns the encoder for a connection on which the core has accepted these features.
 func (f Features) Compactor() *Compactor {
 	if !f.Compact {

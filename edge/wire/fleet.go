@@ -120,3 +120,11 @@ func (*Estimates) kind() byte { return kindEstimates }
 
 // Fields implements Record.
 func (m *Estimates) Fields(f *Fields) { Uint(f, &m.Readings) }
+
+// Level tells a managed agent the cluster's feature level, with a new connection and when it rises.
+type Level struct{ Level int }
+
+func (*Level) kind() byte { return kindLevel }
+
+// Fields implements Record.
+func (m *Level) Fields(f *Fields) { Uint(f, &m.Level) }

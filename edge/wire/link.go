@@ -43,7 +43,8 @@ const (
 const MaxResentInFlight = MaxHashes
 
 // Message is one message of the agent link: *Hello, *Welcome, *BatchMessage,
-// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch, *Chunk or *Estimates.
+// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch, *Chunk, *Estimates
+// or *Level.
 type Message interface {
 	Record
 	kind() byte
@@ -68,6 +69,7 @@ const (
 	kindFetch
 	kindChunk
 	kindEstimates // only after AcceptEstimates
+	kindLevel     // only after AskLevel
 )
 
 // SeqHash names a batch by sequence and content.
@@ -216,7 +218,7 @@ var messages = map[byte]func() Message{
 	kindHello: empty[Hello], kindWelcome: empty[Welcome], kindBatch: empty[BatchMessage], kindAck: empty[Ack], kindExpect: empty[Expect],
 	kindConflict: empty[Conflict], kindHeartbeat: empty[Heartbeat], kindSlowDown: empty[SlowDown], kindRedirect: empty[Redirect], kindGoodbye: empty[Goodbye],
 	kindIdle: empty[Idle], kindReport: empty[Report], kindFetch: empty[Fetch], kindChunk: empty[Chunk],
-	kindEstimates: empty[Estimates],
+	kindEstimates: empty[Estimates], kindLevel: empty[Level],
 }
 
 func empty[T any, P interface {

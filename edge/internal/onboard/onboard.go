@@ -60,6 +60,7 @@ type Runner struct {
 	opt         Options
 	queue       chan func()
 	queuedBytes atomic.Int64
+	level       atomic.Int64 // see Follow
 
 	// These belong to Run.
 	program                 program
@@ -127,6 +128,23 @@ func (r *Runner) Feed(in Input) {
 	r.skip(in.Readings, errors.New("they cannot keep up and skip readings: simplify them, or remove on_board"))
 }
 
+// Follow takes the cluster's feature level, and never waits. The rules rise to it but not beyond, so that they give
+// the core's results, and the previous release can read their state for as long as it can read the core's.
+func (r *Runner) Follow(level int) { r.level.Store(int64(min(level, engine.Level))) }
+
+// raise begins a new level with a checkpoint, so that each step is replayed at the level that it had.
+func (r *Runner) raise() {
+	level := int(r.level.Load())
+	if level <= r.state.engine.Level() {
+		return
+	}
+	r.note(r.guard(func() error {
+		r.state.engine.Raise(level)
+		return nil
+	}))
+	r.checkpoint()
+}
+
 // Install switches to another version. If that fails the current one goes on.
 func (r *Runner) Install(ctx context.Context, version string, body []byte) error {
 	done := make(chan error, 1)
@@ -143,6 +161,7 @@ func (r *Runner) Install(ctx context.Context, version string, body []byte) error
 }
 
 func (r *Runner) install(p program) error {
+	r.raise()
 	err := r.guard(func() error { return r.state.install(p.Body) })
 	if err == nil {
 		err = statefile.Write(r.programPath(), p)
@@ -187,6 +206,7 @@ func (r *Runner) begin() {
 
 // apply journals a step only after it has succeeded, so that a restart never replays one that crashes.
 func (r *Runner) apply(st *step) {
+	r.raise()
 	if !st.published && st.Clock/1000 < r.state.clock-longPause {
 		if st.Readings == 0 {
 			return // the right time may come before the first reading
@@ -234,6 +254,7 @@ func (r *Runner) startOver() {
 		return err
 	}))
 	r.state = newState(r.opt.Agent)
+	r.state.engine.Raise(old.engine.Level())
 	r.state.unpublished = old.unpublished
 	r.begin()
 }

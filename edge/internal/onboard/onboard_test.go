@@ -91,6 +91,7 @@ func (b *bus) declare(rules ...string) {
 		text += fmt.Sprintf("  - {alert: R%d, by: [bus], on_board: true, %s}\n", i, r)
 	}
 	must(0, must(b.core.Plan(ddl.Change{SQL: []ddl.File{{Text: pipeline}}, Rules: []ddl.File{{Text: text}}, Prune: true})).Commit())
+	b.Follow(b.core.Level())
 	must(0, b.Install(b.t.Context(), text, must(b.core.OnBoard().Encode())))
 	synctest.Wait()
 }
@@ -290,5 +291,21 @@ func TestABrokerThatReturnsGetsTheNewestTransitionsAndStates(t *testing.T) {
 		if b.stop(); dropped != 5 || !reflect.DeepEqual(b.published, b.want[5:]) || len(b.retained) != 1 {
 			t.Errorf("%d published, %d dropped, %d retained", len(b.published), dropped, len(b.retained))
 		}
+	})
+}
+
+func TestStoredStateFollowsTheLevelOfTheCluster(t *testing.T) {
+	onBus(t, func(b *bus) {
+		b.core = engine.New(engine.Options{Level: 3})
+		b.declare(full)
+		for _, c := range []struct{ told, want int }{{3, 3}, {4, 4}, {3, 4}, {engine.Level + 1, engine.Level}} {
+			b.Follow(c.told)
+			b.read(15)
+			b.restart()
+			if got := b.state.engine.Level(); got != c.want {
+				t.Errorf("%+v: restored at level %d", c, got)
+			}
+		}
+		b.expect("R0 firing", "")
 	})
 }

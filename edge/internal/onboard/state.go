@@ -17,6 +17,7 @@ import (
 
 // limits are those of each table and rule, sized for a small device.
 var limits = engine.Options{
+	Level:           int(engine.FeatureFleet), // see Runner.Follow
 	MaxStateBytes:   8 << 20,
 	MaxKeys:         50_000,
 	MaxClosedBytes:  1 << 20,
@@ -187,6 +188,5 @@ func (s *state) restore(checkpoint []byte, steps [][]byte) (err error) {
 			return err
 		}
 	}
-	s.engine.Raise(engine.Level)
 	return nil
 }
