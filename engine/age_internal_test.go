@@ -330,3 +330,26 @@ func TestWindowsThatCannotCloseGetAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestAViewIsRecomputedOncePerCutoffAndSilentBus(t *testing.T) {
+	const buses, silent, steps = 2000, 3, 60
+	r := newAgeRig(t, Level, buses, strings.Replace(ageLatest, "90 seconds", "15 minutes", 1),
+		strings.Replace(agePositions, "1 MINUTE", "5 MINUTES", 1))
+	r.drive(1)
+	whole := 0
+	for step := range steps {
+		if step < silent {
+			r.leave()
+		}
+		if r.work("t1", func() { r.pass(10 * ageSecond) }).RowsRecomputed > 0 {
+			whole++
+		}
+		for bus := len(r.behind); bus < buses; bus++ {
+			r.read(bus, r.in.Time-ageSecond, 1)
+		}
+		r.pass(0)
+	}
+	if whole < silent || whole > silent+2 {
+		t.Errorf("recomputed %d times in ten minutes", whole)
+	}
+}
