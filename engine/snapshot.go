@@ -333,6 +333,9 @@ func (e *Engine) fields(f *codec.Fields) {
 			c.Rejected[x.name] = x.rows
 		}
 	})
+	if FeatureStuckClocks.At(e.level) {
+		e.clocks.fields(f)
+	}
 }
 
 // fields are what is small of a relation.
