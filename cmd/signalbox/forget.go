@@ -35,11 +35,13 @@ Rows of other devices do not change. Aggregates across devices are recomputed as
 command lists the rest. Later readings count again, and older backups still have the data.`
 
 func forgetCommand() *cobra.Command {
-	c := &cobra.Command{Use: "forget STREAM [KEY …]", Short: "Delete the data of a device, a person or a time range", Long: forgetHelp}
+	c := &cobra.Command{Use: "forget STREAM [KEY …]",
+		Short: "Delete the data of a device, a person or a time range", Long: forgetHelp}
 	var r api.ForgetRequest
 	yes := c.Flags().Bool("yes", false, "do not ask for confirmation; required in scripts")
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "count what would be deleted, and change nothing")
-	c.Flags().StringVar(&r.From, "from", "", "delete only readings from this event time on: '3 days ago', a date or a time")
+	c.Flags().StringVar(&r.From, "from", "",
+		"delete only readings from this event time on: '3 days ago', a date or a time")
 	c.Flags().StringVar(&r.To, "to", "", "delete only readings before this event time")
 	c.Args = func(c *cobra.Command, args []string) error {
 		if c.Flags().Changed("from") && r.From == "" || c.Flags().Changed("to") && r.To == "" { // an unset shell variable

@@ -21,7 +21,8 @@ import (
 
 func jobsCommand() *cobra.Command {
 	c := &cobra.Command{Use: "jobs", Short: "Show or cancel backfills, refreshes, forgets and imports"}
-	c.AddCommand(askingForEach(&cobra.Command{Use: "cancel ID …", Short: "Cancel a job that has changed nothing yet"}, cancelJob))
+	c.AddCommand(askingForEach(&cobra.Command{Use: "cancel ID …",
+		Short: "Cancel a job that has changed nothing yet"}, cancelJob))
 	return view(c, (*client.Client).Jobs, func(r *api.JobsResponse) any { return r.Jobs }, printJobs)
 }
 
@@ -64,6 +65,7 @@ func printEstimate(w io.Writer, e *catalog.Estimate) {
 	takes := time.Duration(e.Seconds) * time.Second
 	fmt.Fprintf(w, "estimate: replays %s in about %s\n", output.Count(int(e.Readings), "reading"), takes)
 	if len(e.Everything) > 0 {
-		text.Fprintf(w, "all of history is needed for %s, whose rows may depend on any earlier reading\n", ddl.Few(e.Everything, 5))
+		text.Fprintf(w, "all of history is needed for %s, whose rows may depend on any earlier reading\n",
+			ddl.Few(e.Everything, 5))
 	}
 }

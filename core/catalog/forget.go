@@ -105,7 +105,8 @@ func (c *Catalog) forgetCommand(ctx context.Context, r ForgetRequest) (out recom
 	case err != nil:
 		return out, err
 	case timeColumn == "":
-		return out, errcode.Errorf(errcode.Invalid, "a range needs an event time, and %s has no TIMESTAMP column", device.Name)
+		return out, errcode.Errorf(errcode.Invalid,
+			"a range needs an event time, and %s has no TIMESTAMP column", device.Name)
 	case c.History == nil:
 		return out, errcode.Errorf(errcode.Invalid, "forgetting a range needs history: set history.keep in core.yaml")
 	case r.To != "" && out.Range.To <= 0:

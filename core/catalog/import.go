@@ -193,7 +193,8 @@ func (c *Catalog) finishImport(ctx context.Context, r ImportRequest, end fsm.Imp
 	pending := c.imports(end.Stream) // also of other imports that were interrupted
 	from, to := min(r.From, cmp.Or(pending.From, r.From)), max(r.To, pending.To)
 	command := recompute.Command{Request: importRequest(end.Stream, from, to)}
-	report, err := c.recompute(ctx, command, func(p *engine.Plan) ([]string, error) { return p.Next.Readers(end.Stream), nil })
+	report, err := c.recompute(ctx, command,
+		func(p *engine.Plan) ([]string, error) { return p.Next.Readers(end.Stream), nil })
 	if err != nil {
 		return out, err
 	}

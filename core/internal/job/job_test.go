@@ -52,12 +52,14 @@ func (c *cluster) do(node, verb, name string) error {
 	case "flood":
 		return nil
 	}
-	ops := map[string]Op{"beat": OpBeat, "mark": OpMark, "flush": OpFlush, "finish": OpFinish, "abandon": OpAbandon, "cancel": OpCancel}
+	ops := map[string]Op{"beat": OpBeat, "mark": OpMark, "flush": OpFlush,
+		"finish": OpFinish, "abandon": OpAbandon, "cancel": OpCancel}
 	return c.Apply(c.Entry, j.Step(ops[verb]))
 }
 
 func (c *cluster) edit(table string) error {
-	sql := fmt.Sprintf("CREATE STREAM m (time TIMESTAMP); CREATE STREAMING TABLE %s AS SELECT %d AS n FROM STREAM m", table, c.Index)
+	sql := fmt.Sprintf("CREATE STREAM m (time TIMESTAMP); "+
+		"CREATE STREAMING TABLE %s AS SELECT %d AS n FROM STREAM m", table, c.Index)
 	p, err := c.Engine.Plan(ddl.Change{SQL: []ddl.File{{Text: sql}}})
 	if err == nil {
 		err = c.Admit(&Job{}, p.Plan)

@@ -57,7 +57,8 @@ func (r *Runner) Plan(ctx context.Context, request Request, catalog *engine.Plan
 	}
 	p.Actions = Plan(request, catalog, c)
 	for _, x := range passes(p.Actions, request.Cause) {
-		streams := lists.Map(catalog.Streams(x.Names()), func(name string) *column.Schema { return catalog.Next.Find(name).Schema })
+		streams := lists.Map(catalog.Streams(x.Names()),
+			func(name string) *column.Schema { return catalog.Next.Find(name).Schema })
 		n := replay.Readings(replay.Needed(p.view.Blocks(history.Gap{UpTo: math.MaxUint64}), streams, x.Read, false), streams)
 		n += request.Adds
 		p.Readings += n
@@ -196,7 +197,8 @@ func asDeletions(c engine.Changes) engine.Changes {
 }
 
 // ScanDevice reads a device's stored rows that were written before a log entry (0 = all), as deletions.
-func (r *Runner) ScanDevice(ctx context.Context, rows engine.Selector, before uint64, use func(engine.Changes) error) error {
+func (r *Runner) ScanDevice(ctx context.Context, rows engine.Selector, before uint64,
+	use func(engine.Changes) error) error {
 	table, ok := FindTable(r.State.Tables(), rows.Name)
 	if !ok {
 		return nil

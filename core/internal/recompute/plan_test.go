@@ -29,7 +29,8 @@ func atHour1000(t *testing.T) *engine.Plan {
 	e := engine.New(opt)
 	err := e.Execute(`CREATE STREAM m (time TIMESTAMP, site STRING, kwh BIGINT);
 		CREATE STREAMING TABLE large AS SELECT time, kwh FROM STREAM m WHERE kwh > 9;
-		CREATE STREAMING TABLE hourly AS SELECT window.start AS t, site, sum(kwh)` + marked + `GROUP BY window(time, '1 hour'), site;
+		CREATE STREAMING TABLE hourly AS
+SELECT window.start AS t, site, sum(kwh)` + marked + `GROUP BY window(time, '1 hour'), site;
 		CREATE STREAMING TABLE daily AS SELECT date_trunc('day', time) AS t, sum(kwh)` + marked + `GROUP BY 1;
 		CREATE STREAMING TABLE total AS SELECT sum(kwh) FROM STREAM m`)
 	if err == nil {
@@ -90,11 +91,13 @@ func TestPlan(t *testing.T) {
 		period := engine.Period{From: epoch + c.at*hour, To: epoch + (c.at+1)*hour}
 		r := Request{Request: job.Request{Cause: c.cause, Tables: []string{c.table}, Range: period}}
 		if c.cause == job.Forget {
-			r.Range, r.Touched = engine.Period{}, &Scope{Times: period, values: map[string]map[string]bool{"site": {"north": true}}}
+			r.Range, r.Touched = engine.Period{}, &Scope{Times: period,
+				values: map[string]map[string]bool{"site": {"north": true}}}
 		}
 		history := func(start int64) engine.Horizon { return from(max(start, min(c.kept, 1)*(epoch+c.kept*hour))) }
 		var got []string
-		for _, a := range Plan(r, catalog, Coverage{Level: engine.Level, Now: epoch + 1000*hour, Horizon: history, Stored: noRows{}}) {
+		for _, a := range Plan(r, catalog,
+			Coverage{Level: engine.Level, Now: epoch + 1000*hour, Horizon: history, Stored: noRows{}}) {
 			got = append(got, summary(a))
 		}
 		if strings.Join(got, ", ") != c.want {

@@ -121,7 +121,8 @@ func narrow(p *job.Pass, catalog *engine.Plan, view *history.View) {
 	stored := map[string]int64{}
 	for i := range p.Sources {
 		stored[p.Sources[i].Table] = p.Sources[i].Oldest
-		if now := catalog.Backfill(p.Sources[i].Table, catalog.Next.Names(), horizon(view, 0)); now.Since > p.Sources[i].Since {
+		now := catalog.Backfill(p.Sources[i].Table, catalog.Next.Names(), horizon(view, 0))
+		if now.Since > p.Sources[i].Since {
 			p.Sources = slices.Clone(p.Sources)
 			p.Sources[i].Backfill = now
 		}

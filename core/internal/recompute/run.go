@@ -212,7 +212,8 @@ func (t *task) begin(ctx context.Context) error {
 	if t.legacy() {
 		return nil
 	}
-	done, err := t.Submit(ctx, fsm.StepItem(&job.Step{Op: job.OpBegin, Base: t.Catalog.Version, Job: t.describe(t.Catalog)}))
+	step := &job.Step{Op: job.OpBegin, Base: t.Catalog.Version, Job: t.describe(t.Catalog)}
+	done, err := t.Submit(ctx, fsm.StepItem(step))
 	t.id = done.Index
 	return err
 }

@@ -91,7 +91,8 @@ func (s *Scope) add(b *engine.StreamBatch) {
 		}
 		for name, seen := range s.values { // unordered: each by itself
 			at := ddl.Ordinal(b.Rows.Schema, name)
-			if at < 0 || b.Rows.Cols[at].Type.Kind != column.String || b.Rows.Cols[at].IsNull(int(row)) || len(seen) > maxGroups {
+			missing := at < 0 || b.Rows.Cols[at].Type.Kind != column.String || b.Rows.Cols[at].IsNull(int(row))
+			if missing || len(seen) > maxGroups {
 				delete(s.values, name)
 			} else {
 				seen[b.Rows.Cols[at].Str(int(row))] = true

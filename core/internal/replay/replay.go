@@ -139,7 +139,8 @@ func (r *Replay) feedPast(ctx context.Context, view *history.View, end uint64) e
 	}
 	ask := r.ask(history.Gap{UpTo: end})
 	ask.Skip = func(upTo uint64) bool {
-		_, found := slices.BinarySearchFunc(needed, upTo, func(b history.Block, i uint64) int { return cmp.Compare(b.UpTo, i) })
+		_, found := slices.BinarySearchFunc(needed, upTo,
+			func(b history.Block, i uint64) int { return cmp.Compare(b.UpTo, i) })
 		return !found
 	}
 	if len(needed) > 0 {
@@ -160,7 +161,8 @@ func (r *Replay) feedPast(ctx context.Context, view *history.View, end uint64) e
 }
 
 // Needed selects the blocks that a replay of a period reads. The block before one with readings has their watermark.
-func Needed(blocks []history.Block, streams []*column.Schema, period engine.Period, statics bool) (out []history.Block) {
+func Needed(blocks []history.Block, streams []*column.Schema, period engine.Period,
+	statics bool) (out []history.Block) {
 	wanted := make([]bool, len(blocks)+1)
 	last := -1 // with readings of the period
 	for i := range blocks {

@@ -21,7 +21,8 @@ const (
 	from   = " FROM STREAM bus WATERMARK time DELAY OF INTERVAL 2 SECONDS "
 	script = `CREATE STREAM bus (time TIMESTAMP, bus STRING, n BIGINT, lat DOUBLE) OPTIONS (key 'bus');
 CREATE TABLE seats (bus STRING, seats BIGINT);
-CREATE STREAMING TABLE strict AS SELECT window.start, bus, sum(n), last(n)` + from + `GROUP BY window(time, '10 seconds'), bus;
+CREATE STREAMING TABLE strict AS
+SELECT window.start, bus, sum(n), last(n)` + from + `GROUP BY window(time, '10 seconds'), bus;
 CREATE STREAMING TABLE rare AS SELECT window.start, count(*)` + from + `WHERE n < 2 GROUP BY window(time, '1 second');
 CREATE STREAMING TABLE lenient OPTIONS (allowed_lateness '40 seconds') AS
   SELECT window.start, first(n), avg(lat)` + from + `GROUP BY window(time, '20 seconds', '5 seconds');
@@ -86,7 +87,8 @@ func (f *fleet) entry(t *testing.T, index uint64) {
 	}
 	var frames [][]byte
 	for _, bus := range f.Perm(5)[:f.IntN(6)] {
-		b := engine.StreamBatch{Stream: "bus", Origin: engine.Origin{Agent: fmt.Sprint("b", bus), Epoch: 1, Seq: index}, Received: now * 1000}
+		b := engine.StreamBatch{Stream: "bus", Origin: engine.Origin{Agent: fmt.Sprint("b", bus), Epoch: 1, Seq: index},
+			Received: now * 1000}
 		rows, age, shape := 1+f.IntN(2), int64(2*second), f.shapes[f.IntN(2)]
 		switch f.IntN(150) {
 		case 0, 1, 2, 3:
@@ -188,11 +190,13 @@ func TestSortedReplayIgnoresWhoWasBehind(t *testing.T) {
 	opt.DefaultLateness = 3600 * second
 	f := &fleet{live: engine.New(opt), store: store}
 	must(t, f.live.Execute(script+`; CREATE STREAMING TABLE driven OPTIONS (allowed_lateness '2 seconds') AS
-		SELECT window.start, count(*) FROM STREAM steps WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '2 seconds')`))
+		SELECT window.start, count(*) FROM STREAM steps WATERMARK time DELAY OF INTERVAL 1 SECOND
+GROUP BY window(time, '2 seconds')`))
 	waiting := column.NewBatch(f.live.Schema("bus"), 0)
 	for i := range int64(60) {
 		now := start + i*second
-		in := &engine.Input{Index: uint64(i + 1), Time: now, Certified: []engine.Certified{{Stream: "bus", LowWater: now, AgentsComplete: 1, AgentsExpected: 2}}}
+		in := &engine.Input{Index: uint64(i + 1), Time: now,
+			Certified: []engine.Certified{{Stream: "bus", LowWater: now, AgentsComplete: 1, AgentsExpected: 2}}}
 		waiting.AppendRow(column.I64(now), column.Str("b1"), column.I64(i), column.F64(0))
 		if i > 5 && i < 40 {
 			in.Certified[0].Behind = []engine.Behind{{Agent: "b1", Reason: "offline", Low: start + 5*second}}

@@ -167,7 +167,8 @@ func TestAnImportAddsNoSecondWatermark(t *testing.T) {
 	for i := range int64(100) { // an agent that writes the stream in another case advances slowly
 		s.clock += 1_000_000
 		low := (siteStart + i*1000) * 1000
-		s.add(fsm.HeartbeatItem("depot0", &wire.Heartbeat{Epoch: 1, Frontiers: []wire.Frontier{{Stream: "BUS", MaxTime: low, LowWater: low}}}))
+		s.add(fsm.HeartbeatItem("depot0",
+			&wire.Heartbeat{Epoch: 1, Frontiers: []wire.Frontier{{Stream: "BUS", MaxTime: low, LowWater: low}}}))
 	}
 	var last []string
 	s.must(s.History().Entries(history.Ask{After: uint64(len(s.log) - 90)}, func(in *engine.Input) error {

@@ -15,10 +15,12 @@ import (
 	"signalbox/engine/ddl"
 )
 
-const perRoute = "SELECT window.start AS t, route, sum(passengers) AS p" + watermarked + "%s GROUP BY window(time, '10 seconds'), route"
+const perRoute = "SELECT window.start AS t, route, sum(passengers) AS p" + watermarked +
+	"%s GROUP BY window(time, '10 seconds'), route"
 
 func revisable(name, lateness, query string) string {
-	return fmt.Sprintf("CREATE STREAMING TABLE %s OPTIONS (allowed_lateness '%s') AS %s;\n", name, lateness, strings.Replace(query, "%s", "", 1))
+	return fmt.Sprintf("CREATE STREAMING TABLE %s OPTIONS (allowed_lateness '%s') AS %s;\n",
+		name, lateness, strings.Replace(query, "%s", "", 1))
 }
 
 // trip is one passenger on a bus in each second of a range.
@@ -54,7 +56,8 @@ func (s *site) load(rows *column.Batch) catalog.ImportAnswer {
 
 func (s *site) forgetRange(key map[string]string, from, to int) catalog.Forgotten {
 	s.t.Helper()
-	done, err := s.ForgetReadings(s.t.Context(), catalog.ForgetRequest{Stream: "bus", Key: key, From: siteTime(from), To: siteTime(to)})
+	done, err := s.ForgetReadings(s.t.Context(),
+		catalog.ForgetRequest{Stream: "bus", Key: key, From: siteTime(from), To: siteTime(to)})
 	s.must(err)
 	return done
 }
@@ -106,7 +109,8 @@ func TestWorkDoesNotGrowWithHistory(t *testing.T) {
 			read = append(read, [2]uint64{refreshed, imported})
 		}
 		if read[0] != read[1] || read[0][0] == 0 {
-			t.Errorf("lateness %s: refresh and import read %v blocks, and %v at ten times the history", lateness, read[0], read[1])
+			t.Errorf("lateness %s: refresh and import read %v blocks, and %v at ten times the history",
+				lateness, read[0], read[1])
 		}
 	}
 }
@@ -140,10 +144,13 @@ func TestForgetSendsOnlyChangedRows(t *testing.T) {
 // readings arrive during the jobs.
 func TestRangedJobsAgreeWithTheQuery(t *testing.T) {
 	queries := []string{perRoute, perBus,
-		"SELECT window.end AS t, count(*) AS n, min(passengers) AS p" + watermarked + "GROUP BY window(time, '30 seconds', '10 seconds')",
-		"SELECT window.start AS t, route, count(DISTINCT bus) AS n" + watermarked + "GROUP BY window(time, '25 seconds', '10 seconds'), route",
+		"SELECT window.end AS t, count(*) AS n, min(passengers) AS p" + watermarked +
+			"GROUP BY window(time, '30 seconds', '10 seconds')",
+		"SELECT window.start AS t, route, count(DISTINCT bus) AS n" + watermarked +
+			"GROUP BY window(time, '25 seconds', '10 seconds'), route",
 		"SELECT date_trunc('minute', time) AS t, route, count(*) AS n" + watermarked + "GROUP BY 1, 2",
-		"SELECT window.start AS t, route, count(*) AS n" + watermarked + "GROUP BY window(time, '7 seconds'), route HAVING n % 2 = 0",
+		"SELECT window.start AS t, route, count(*) AS n" + watermarked +
+			"GROUP BY window(time, '7 seconds'), route HAVING n % 2 = 0",
 	}
 	sql := ""
 	for i, query := range queries {
@@ -194,7 +201,8 @@ func TestRangedForgetUndoesAnImport(t *testing.T) {
 	s, ref := newSite(t, 1, perDevice).inBlocks(6), newSite(t, 1, perDevice).inBlocks(6)
 	s.load(trip("b3", "r7", -60, 110))
 	plan, err := s.ForgetReadings(t.Context(), catalog.ForgetRequest{Stream: "bus", To: siteTime(30), DryRun: true})
-	if live := len(ref.rows("bus WHERE time < TIMESTAMP '" + siteTime(30) + "'")); plan.Imported != 90 || plan.Readings != 90+live {
+	if live := len(ref.rows("bus WHERE time < TIMESTAMP '" + siteTime(30) + "'")); plan.Imported != 90 ||
+		plan.Readings != 90+live {
 		t.Errorf("%+v, %v; want 90 imported and %d live readings", plan, err, live)
 	}
 	if done := s.forgetRange(map[string]string{"route": "r7"}, -60, 110); len(done.Kept)+len(s.nodes[0].Tombstones()) > 0 {
@@ -239,7 +247,8 @@ func TestImportedRangesCountAsCovered(t *testing.T) {
 	s := aged(t, tableOf(perRoute, ""))
 	has := func(table string, passengers int) {
 		t.Helper()
-		s.holds(fmt.Sprintf("(SELECT coalesce(sum(p), 0) FROM %s WHERE t < TIMESTAMP '%s') = %d", table, siteTime(-100), passengers))
+		s.holds(fmt.Sprintf("(SELECT coalesce(sum(p), 0) FROM %s WHERE t < TIMESTAMP '%s') = %d",
+			table, siteTime(-100), passengers))
 	}
 	s.load(trip("a", "r1", -905, -805))
 	s.load(trip("b", "r1", -905, -805))
@@ -264,7 +273,8 @@ func TestASecondImportKeepsRowsOfDroppedReadings(t *testing.T) {
 	s := aged(t, tableOf(perRoute, ""))
 	want := s.rows("x")
 	s.load(trip("a", "r1", 20, 60))
-	s.edit("CREATE STREAMING TABLE y AS SELECT window.start AS t, sum(p) AS p FROM STREAM x GROUP BY window(t, '20 seconds')", "")
+	s.edit("CREATE STREAMING TABLE y AS "+
+		"SELECT window.start AS t, sum(p) AS p FROM STREAM x GROUP BY window(t, '20 seconds')", "")
 	filled := s.rows("y")
 	s.load(trip("b", "r1", 20, 60))
 	s.refresh("x", 0, 100)
@@ -277,7 +287,8 @@ func TestASecondImportKeepsRowsOfDroppedReadings(t *testing.T) {
 
 func TestNewTableIsFilledFromStoredRows(t *testing.T) {
 	const readers = `
-		CREATE STREAMING TABLE y AS SELECT window.start AS t, bus, sum(p) AS p FROM STREAM x GROUP BY window(t, '20 seconds'), bus;
+		CREATE STREAMING TABLE y AS SELECT window.start AS t, bus, sum(p) AS p
+FROM STREAM x GROUP BY window(t, '20 seconds'), bus;
 		CREATE STREAMING TABLE ever AS SELECT bus, sum(p) AS p FROM STREAM y GROUP BY bus;
 		CREATE STREAMING TABLE large AS SELECT * FROM STREAM x WHERE p > 100;`
 	for _, lateness := range []string{"0 seconds", "1 hour"} {
@@ -303,7 +314,8 @@ func TestABackfillAfterAnImportKeepsLateReadingsLate(t *testing.T) {
 func TestPreviewSeesImportedReadings(t *testing.T) {
 	s := newSite(t, 1, "").run(20)
 	s.load(trip("old", "r9", -9000, -8000))
-	rule := catalog.Text("r.yaml", `groups: [{name: g, rules: [{alert: A, from: bus, expr: "route = 'r9'", by: [bus], for: 5m}]}]`)
+	rule := catalog.Text("r.yaml",
+		`groups: [{name: g, rules: [{alert: A, from: bus, expr: "route = 'r9'", by: [bus], for: 5m}]}]`)
 	table := catalog.Text("q.sql", tableOf(perRoute, "WHERE route = 'r9'"))
 	a, err := s.Apply(t.Context(), catalog.Request{Files: []catalog.File{rule, table}, Preview: siteTime(-10000)})
 	s.must(err)
@@ -319,7 +331,8 @@ func TestForgetParsesItsKeyAndNamesWhatStays(t *testing.T) {
 		strings.Replace(base, "passengers BIGINT", "passengers DOUBLE", 1)}}}}))
 	readings := len(s.rows("bus WHERE passengers = 7"))
 	done, err := s.Forget(t.Context(), "bus", map[string]string{"passengers": "07"})
-	if err != nil || readings == 0 || done.Readings != readings || !strings.Contains(fmt.Sprint(done.Remains), "results.db, table x") {
+	if err != nil || readings == 0 || done.Readings != readings ||
+		!strings.Contains(fmt.Sprint(done.Remains), "results.db, table x") {
 		t.Errorf("%+v, %v; want %d readings", done, err, readings)
 	}
 	s.holds("(SELECT count(*) FROM bus WHERE passengers = 7) = 0")
@@ -330,7 +343,8 @@ func TestForgetParsesItsKeyAndNamesWhatStays(t *testing.T) {
 
 func TestForgetSplitsASessionOfManyDays(t *testing.T) {
 	const day = 24 * 3600
-	s := newSite(t, 1, tableOf("SELECT session_window.start AS t, count(*) AS n"+watermarked+"%s GROUP BY session_window(time, '30 hours'), bus", ""))
+	s := newSite(t, 1, tableOf("SELECT session_window.start AS t, count(*) AS n"+watermarked+"%s GROUP BY "+
+		"session_window(time, '30 hours'), bus", ""))
 	daily := column.NewBatch(busSchema, 0)
 	for at := -60 * day; at < -20*day; at += day {
 		daily.Extend(trip("b1", "r1", at, at+1))
