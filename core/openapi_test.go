@@ -192,7 +192,7 @@ func (d *described) dataRoutes() {
 	d.must(err)
 	d.get("/v1/jobs")
 	d.post("/v1/jobs/cancel", `{"id": %d}`, job)
-	d.call(http.StatusNotFound, "POST /v1/jobs/cancel", "application/json", `{"id": 1}`)
+	d.call(http.StatusBadRequest, "POST /v1/jobs/cancel", "application/json", `{"id": 1}`)
 	d.post("/v1/refresh", `{"table": "vehicle_positions"}`)
 	d.post("/v1/import", `{"do": "plan", "stream": "bus", "from": 1}`)
 	d.post("/v1/forget", `{"stream": "bus", "key": {"bus": "bus1"}}`)
