@@ -40,7 +40,11 @@ type watchedClock struct {
 func (c *watchedClock) stuck() bool { return c.changed && c.last-c.first >= alert.StuckProof }
 
 func (w *clockWatch) fields(f *codec.Fields) {
-	keys := slices.Sorted(maps.Keys(w.devices))
+	var keys []string
+	for key := range w.devices { // unordered: sorted below
+		keys = append(keys, key)
+	}
+	slices.Sort(keys)
 	codec.List(f, &keys, func(key *string) {
 		f.Pass(key)
 		if f.R != nil {
