@@ -26,10 +26,14 @@ const (
 	retryEvery = 30 * time.Second
 )
 
+// spared stands for the beginning of a table with rows of the past. They also stay when it changes to current values.
+const spared = "spared"
+
 // State is the replicated state.
 type State interface {
 	Lives(known uint64) (version, index uint64, began map[string]string)
 	Shown(table string) (ids map[engine.RowID]bool, all bool)
+	Tables() []engine.TableInfo
 	Tombstones() []sinks.Tombstone
 }
 
@@ -95,13 +99,19 @@ func (w *Worker) reset(ctx context.Context) error {
 		w.version = version
 		w.since = index
 		w.began = began
+		all := tables(w.State.Tables())
+		for table := range began {
+			if all.hasPast(table) {
+				began[table] = spared
+			}
+		}
 	}
 	for table, began := range w.began {
 		before, known := w.done.Began[table]
 		if before == began || known && !w.Delivered(w.since) {
 			continue
 		}
-		if ids, all := w.State.Shown(table); known && all {
+		if ids, all := w.State.Shown(table); known && all && before != spared && began != spared {
 			if err := w.Sink.Purge(ctx, sinks.Purge{Table: table, UpTo: w.since, Keep: ids}); err != nil {
 				return fmt.Errorf("%s started empty: %w", table, err)
 			}

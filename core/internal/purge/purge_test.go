@@ -12,6 +12,7 @@ import (
 )
 
 type cluster struct {
+	tables     []engine.TableInfo
 	began      string
 	tombstones []sinks.Tombstone
 	failure    error
@@ -22,6 +23,7 @@ func (c *cluster) Lives(uint64) (version, index uint64, began map[string]string)
 	return 1, 10, map[string]string{"now": c.began}
 }
 func (c *cluster) Shown(string) (map[engine.RowID]bool, bool) { return nil, true }
+func (c *cluster) Tables() []engine.TableInfo                 { return c.tables }
 func (c *cluster) Tombstones() []sinks.Tombstone              { return c.tombstones }
 
 func (c *cluster) Purge(_ context.Context, p sinks.Purge) error {
@@ -51,4 +53,46 @@ func TestAPurgeWaitsForDeliveryAndIsRetriedUntilItSucceeds(t *testing.T) {
 	step(19, "now")
 	step(20, "trips")
 	step(20)
+}
+
+func TestAResetDeletesOnlyCurrentValues(t *testing.T) {
+	const door = " FROM STREAM door WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY bus, "
+	const sources = `CREATE STREAM door (time TIMESTAMP, bus STRING, n BIGINT);
+CREATE STREAMING TABLE latest AS SELECT bus, max(time) AS time, last(n) AS n FROM STREAM door GROUP BY bus;
+CREATE STREAMING TABLE dated AS SELECT date_format(time, 'yyyy-MM') AS m, n FROM STREAM door;
+CREATE STREAMING TABLE trips AS SELECT session_window.start, bus, sum(n) n` + door + `session_window(time, '1 hour');
+CREATE STREAMING TABLE hours OPTIONS (mode 'update') AS SELECT window.start, sum(n) n` + door + `window(time, '1 hour');
+CREATE STREAMING TABLE now AS SELECT `
+	for query, want := range map[string]bool{
+		"bus, max(time) AS time FROM STREAM door GROUP BY bus": true,
+		"* FROM STREAM latest WHERE n > 1":                     true,
+		"bus, sum(n) n FROM STREAM trips GROUP BY bus":         true,
+		"sum(n) n FROM STREAM door":                            true,
+
+		"* FROM STREAM trips WHERE n > 1":                                    false,
+		"* FROM STREAM hours WHERE n > 1":                                    false,
+		"start, sum(n) n FROM STREAM trips GROUP BY start":                   false,
+		"m, sum(n) n FROM STREAM dated GROUP BY m":                           false,
+		"to_date(time) d, sum(n) n FROM STREAM door GROUP BY 1":              false,
+		"to_date(window.start) d, sum(n) n" + door + "window(time, '1 day')": false,
+	} {
+		opt := engine.DefaultOptions()
+		opt.DefaultLateness = 3600e6
+		e := engine.New(opt)
+		if err := e.Execute(sources + query); err != nil {
+			t.Fatal(err)
+		}
+		c, path := &cluster{tables: e.Tables()}, filepath.Join(t.TempDir(), "progress")
+		for _, began := range []string{"first", "edited"} {
+			c.began = began
+			w := &Worker{Sink: c, State: c, Path: path, Current: func() bool { return true },
+				Delivered: func(uint64) bool { return true }}
+			if err := w.step(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := len(c.purged) > 0; got != want {
+			t.Errorf("%s: purged = %v", query, got)
+		}
+	}
 }

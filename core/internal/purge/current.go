@@ -1,0 +1,77 @@
+package purge
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+)
+
+type tables []engine.TableInfo
+
+// find returns a table without a plan unless the name is that of a streaming table.
+func (all tables) find(name string) engine.TableInfo {
+	for _, t := range all {
+		if strings.EqualFold(t.Name, name) {
+			return t
+		}
+	}
+	return engine.TableInfo{}
+}
+
+// hasPast reports whether a table has rows per reading, window or period, which a reset must spare. Its key does not
+// tell: a query may select a window's local date, or filter another table's sessions.
+func (all tables) hasPast(name string) bool {
+	t := all.find(name)
+	if t.Plan == nil {
+		return false
+	}
+	if t.Changelog != plan.Upsert || slices.ContainsFunc(t.Key, func(k string) bool { return all.fromTime(t.Plan, k) }) {
+		return true
+	}
+	for n := range plan.All(t.Plan) {
+		switch n := n.(type) {
+		case *plan.Aggregate: // the outermost one decides
+			return n.Window >= 0 || slices.ContainsFunc(n.Keys, func(k expr.Expr) bool { return all.usesTime(n.Input, k) })
+		case *plan.Scan:
+			if all.hasPast(n.Table) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func isTime(t column.Type) bool {
+	return t.Kind == column.Timestamp || t.Kind == column.TimestampNTZ || t.Kind == column.Date
+}
+
+func (all tables) usesTime(input plan.Node, e expr.Expr) bool {
+	return slices.ContainsFunc(expr.Columns(nil, e), func(i int) bool {
+		f := input.Schema().Fields[i]
+		return expr.Holds(f.Type, isTime) || all.fromTime(input, f.Name)
+	})
+}
+
+// fromTime reports whether a column of that name is computed from a time anywhere in a plan.
+func (all tables) fromTime(root plan.Node, name string) (found bool) {
+	for n := range plan.All(root) {
+		i := n.Schema().Ordinal(name)
+		if found || i < 0 {
+			continue
+		}
+		switch n := n.(type) {
+		case *plan.Project:
+			found = all.usesTime(n.Input, n.Exprs[i])
+		case *plan.Aggregate:
+			found = i < len(n.Keys) && all.usesTime(n.Input, n.Keys[i])
+		case *plan.Scan:
+			source := all.find(n.Table).Plan
+			found = source != nil && all.fromTime(source, name)
+		}
+	}
+	return found
+}
