@@ -3,6 +3,7 @@ package cassandra
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -71,6 +72,20 @@ func (c cells) matches(want map[string]string) bool {
 	return true
 }
 
+// hasNullIn reports whether a column of a key is NULL, which a primary key stores as 0 or as empty text.
+func (c cells) hasNullIn(key map[string]string) bool {
+	var altered map[string]string
+	if cell := c[quote(keysColumn)]; cell == nil || json.Unmarshal(cell.data, &altered) != nil {
+		return false
+	}
+	for name := range key {
+		if altered[row.Escape(name)] == "null" {
+			return true
+		}
+	}
+	return false
+}
+
 // scan pages through a query, in which * stands for the selectors.
 func (s *Sink) scan(ctx context.Context, query string, selectors []string, args []any, use func(cells) error) error {
 	found := cells{}
@@ -112,13 +127,16 @@ func (s *Sink) purge(ctx context.Context, v stored, p sinks.Purge) error {
 	remove := func(c cells) error {
 		var id [16]byte
 		copy(id[:], c[quote(row.ID)].data)
-		if !c.matches(inRow) || p.Keep[id] || uint64(c[index].integer()) > p.UpTo {
+		if !c.matches(inRow) || c.hasNullIn(p.Key) || p.Keep[id] || uint64(c[index].integer()) > p.UpTo {
 			return nil
 		}
 		args := append([]any{c[written].integer()}, c.values(key)...) // a later write of the row wins
 		return s.session.Query("DELETE"+from+" USING TIMESTAMP ?"+where(key), args...).WithContext(ctx).Exec()
 	}
 	selectors := slices.AppendSeq(slices.Concat(key, []string{index, written, quote(row.ID)}), maps.Keys(inRow))
+	if _, has := v.columns[keysColumn]; has {
+		selectors = append(selectors, quote(keysColumn))
+	}
 	if len(inPartition) == 0 {
 		return s.scan(ctx, "SELECT *"+from, selectors, nil, remove)
 	}

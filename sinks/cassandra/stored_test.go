@@ -81,3 +81,15 @@ func countRows(t *testing.T, reader *gocql.Session, o Options, table sinks.Table
 	}
 	return total, err
 }
+
+func TestAPurgeTellsANullKeyFromZero(t *testing.T) {
+	for _, d := range []column.Datum{column.NullDatum, column.I64(0)} {
+		var k key
+		k.value("meter", column.Of(column.BigInt), d, true)
+		note, _ := k.alteredText().(string)
+		c := cells{quote(keysColumn): {data: []byte(note)}}
+		if c.hasNullIn(map[string]string{"meter": "0"}) != d.Null || c.hasNullIn(map[string]string{"site": "0"}) {
+			t.Errorf("NULL = %v, stored as %q", d.Null, note)
+		}
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 
 	"signalbox/sinks"
@@ -15,6 +17,10 @@ import (
 
 // scanLines is how many rows one request of a scan returns; they must fit in maxAnswer.
 const scanLines = 200
+
+// timedKey matches the key of a window or a reading. All versions of a result share one table, and a reset of current
+// values must spare those rows.
+var timedKey = regexp.MustCompile(`\dT\d\d:\d\d:[\d.]+Z/[0-9a-f]{32}$`)
 
 // Purge implements sinks.Purger. It scans the whole table, and marks rows as deleted in the way that Write does.
 func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
@@ -48,6 +54,9 @@ func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
 
 // purge empties the cells of a selected row. They keep their timestamps, so a later write of the row wins.
 func purge(l line, p sinks.Purge) bool {
+	if p.Key == nil && timedKey.Match(l.Key) {
+		return false
+	}
 	cells := map[string]*cell{}
 	for i, c := range l.Cells {
 		cells[strings.TrimPrefix(string(c.Column), family+":")] = &l.Cells[i]
@@ -61,7 +70,8 @@ func purge(l line, p sinks.Purge) bool {
 		return false
 	}
 	for name, value := range p.Key {
-		if c := cells[row.Escape(name)]; c == nil || string(c.Value) != value {
+		name = row.Escape(name)
+		if c := cells[name]; c == nil || string(c.Value) != value || value == "" && !slices.Contains(meta.Empty, name) {
 			return false
 		}
 	}
