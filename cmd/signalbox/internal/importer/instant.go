@@ -2,7 +2,6 @@ package importer
 
 import (
 	"math"
-	"slices"
 
 	"github.com/zeebo/xxh3"
 
@@ -36,7 +35,6 @@ type instant struct {
 	have          map[xxh3.Uint128]int    // copies that history has or gets
 	seen          map[readingInSource]int // copies so far
 	fresh, stored []reading
-	inFiles       map[xxh3.Uint128]bool
 	overlap       overlap
 }
 
@@ -51,8 +49,9 @@ type readingInSource struct {
 }
 
 func newInstant(s *column.Schema, c *contents) *instant {
-	return &instant{schema: s, points: map[uint64]int{}, have: map[xxh3.Uint128]int{}, seen: map[readingInSource]int{},
-		inFiles: map[xxh3.Uint128]bool{}, overlap: overlap{schema: s, key: c.key, keyed: c.keyed}}
+	seen := map[readingInSource]int{}
+	return &instant{schema: s, points: map[uint64]int{}, have: map[xxh3.Uint128]int{}, seen: seen,
+		overlap: overlap{schema: s, key: c.key, keyed: c.keyed, seen: seen}}
 }
 
 // missing returns the readings that history lacks, and counts the others. Equal readings end up as often as the source
@@ -60,18 +59,15 @@ func newInstant(s *column.Schema, c *contents) *instant {
 func (x *instant) missing(records [][]byte) (fresh []reading, known int) {
 	x.gather(records)
 	clear(x.seen)
-	clear(x.inFiles)
 	x.fresh = x.fresh[:0]
 	for _, r := range x.readings {
 		id := readingInSource{xxh3.Hash128(r.cells), r.source}
-		x.inFiles[id.content] = true
 		if x.seen[id]++; x.seen[id] > x.have[id.content] {
 			x.have[id.content]++
 			x.fresh = append(x.fresh, r)
 		}
 	}
-	unmatched := slices.DeleteFunc(x.stored, func(r reading) bool { return x.inFiles[xxh3.Hash128(r.cells)] })
-	fresh = x.overlap.withoutDuplicates(x.fresh, unmatched)
+	fresh = x.overlap.withoutDuplicates(x.fresh, x.stored)
 	return fresh, len(x.readings) - len(fresh)
 }
 

@@ -3,6 +3,8 @@ package importer
 import (
 	"slices"
 
+	"github.com/zeebo/xxh3"
+
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/text"
@@ -13,6 +15,7 @@ type overlap struct {
 	schema *column.Schema
 	key    []int // see contents
 	keyed  bool
+	seen   map[readingInSource]int // see instant
 
 	conflicts int    // readings with other values than a stored one of the same device
 	example   string // the first of them
@@ -21,15 +24,18 @@ type overlap struct {
 
 // decoded is a reading, with a byte per column in has: 1 if it is not NULL.
 type decoded struct {
-	row     []column.Datum
-	has     string
-	matched bool
+	readingInSource
+	row      []column.Datum
+	has      string
+	matched  bool       // of a new reading
+	partners []*decoded // of a stored one
 }
 
 // decode groups readings by the columns that they have. There are few such groups.
 func (o *overlap) decode(readings []reading) (all []*decoded, groups [][]*decoded) {
 	for _, x := range readings {
-		d, r := &decoded{}, codec.NewReader(x.cells, "reading")
+		d := &decoded{readingInSource: readingInSource{xxh3.Hash128(x.cells), x.source}}
+		r := codec.NewReader(x.cells, "reading")
 		has := make([]byte, len(o.schema.Fields))
 		for i, f := range o.schema.Fields {
 			d.row = append(d.row, r.Value(f.Type))
@@ -77,7 +83,7 @@ func (o *overlap) withoutDuplicates(fresh, stored []reading) (rest []reading) {
 	return rest
 }
 
-// match pairs readings of one device, each at most once.
+// match pairs readings of one device.
 func (o *overlap) match(ours, theirs [][]*decoded, equal bool, paired func(a, b *decoded)) {
 	for _, a := range ours {
 		for _, b := range theirs {
@@ -110,17 +116,28 @@ func (o *overlap) join(ours, theirs []*decoded, columns []int, paired func(a, b 
 	}
 	index := map[string][]*decoded{}
 	for _, b := range theirs {
-		if key := values(b); !b.matched {
-			index[key] = append(index[key], b)
-		}
+		key := values(b)
+		index[key] = append(index[key], b)
 	}
+	type search struct {
+		key    string
+		source uint64
+	}
+	next := map[search]int{} // position in index
 	for _, a := range ours {
-		if key := values(a); !a.matched && len(index[key]) > 0 {
-			b := index[key][0]
-			index[key] = index[key][1:]
-			a.matched = true
-			b.matched = true
-			paired(a, b)
+		for s := (search{values(a), a.source}); !a.matched && next[s] < len(index[s.key]); next[s]++ {
+			if b := index[s.key][next[s]]; !o.taken(b, a) {
+				a.matched = true
+				b.partners = append(b.partners, a)
+				paired(a, b)
+			}
 		}
 	}
+}
+
+// taken reports whether another row in the file of a new reading already stands for a stored one. Other files, and
+// rows with other columns, may repeat the same stored reading.
+func (o *overlap) taken(stored, fresh *decoded) bool {
+	alike := func(d *decoded) bool { return d.source == fresh.source && d.has == fresh.has }
+	return o.seen[readingInSource{stored.content, fresh.source}] > 0 || slices.ContainsFunc(stored.partners, alike)
 }
