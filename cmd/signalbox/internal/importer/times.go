@@ -44,8 +44,24 @@ type localTimes struct {
 
 // position is the last event time of a device.
 type position struct {
-	at         int64
-	descending bool
+	at               int64
+	descending       bool
+	step             int64 // distance from the time before; 0 = unknown
+	rows, rowsBefore int   // with this time, and with the time before
+}
+
+// continues reports whether a row with the same wall-clock time is of the same instant. In hourly data it is of the
+// other pass, once this instant has as many rows as the one before.
+func (p position) continues(shift int64) bool {
+	return p.step > 0 && p.step < shift || p.rows < p.rowsBefore
+}
+
+func (p position) next(at int64) position {
+	if at == p.at {
+		p.rows++
+		return p
+	}
+	return position{at: at, descending: p.descending, step: max(at-p.at, p.at-at), rows: 1, rowsBefore: p.rows}
 }
 
 func (l *localTimes) convert(row []column.Datum, eventTime int, device []byte) error {
@@ -83,12 +99,15 @@ func (l *localTimes) choose(device []byte, first, second int64) int64 {
 		if outside := p.at > second+(second-first) || !l.ambiguous(p.at); outside {
 			p.descending = p.at > second
 		}
-		if p.descending && second < p.at || !p.descending && first <= p.at {
+		switch {
+		case (p.at == first || p.at == second) && p.continues(second-first):
+			at = p.at
+		case p.descending && second < p.at, !p.descending && first <= p.at:
 			at = second
 		}
 	}
 	if known || len(l.previous) < maxDevices {
-		l.previous[string(device)] = position{at, p.descending}
+		l.previous[string(device)] = p.next(at)
 	}
 	return at
 }
