@@ -24,8 +24,7 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 	for _, s := range c.Sinks {
 		db, ok := s.(sinks.LeftoverLister)
 		if !ok {
-			out = append(out, Place{"sink " + s.Name(), "alerts, dropped tables, and rows that results.db no longer has; " +
-				"a file or topic keeps every row, followed by its deletion"})
+			out = append(out, Place{"sink " + s.Name(), remainsIn(s, ranged)})
 			continue
 		}
 		tables, err := db.Leftovers(sinks.Tables(relations), erased)
@@ -53,4 +52,13 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 		Place{"Raft log and snapshots", "the key; readings and rows until later snapshots replace them"},
 		Place{"agents", "batches in their spools, and the notes of signalbox up"},
 		Place{"archive, exports and backups", "everything that was written before now"}), nil
+}
+
+// remainsIn says what a sink other than results.db may retain.
+func remainsIn(s sinks.Sink, ranged bool) string {
+	if _, purges := s.(sinks.Purger); purges && !ranged {
+		return "alerts and dropped tables; older rows until a background scan ends, whose errors status shows"
+	}
+	return "alerts, dropped tables, and rows that results.db no longer has; " +
+		"a file or topic keeps every row, followed by its deletion"
 }
