@@ -135,13 +135,13 @@ func size(bytes int64) string {
 	return fmt.Sprintf("%d MB", bytes/1e6)
 }
 
-// printBackup says whether the machines may be lost.
 func printArchive(w io.Writer, a *api.ArchiveStatus) {
 	if a != nil {
 		fmt.Fprintf(w, "archive: %s, last write %s, lag %s\n", a.To, cmp.Or(a.Last, "never"), time.Duration(a.Lag)*time.Second)
 	}
 }
 
+// printBackup says whether the machines may be lost.
 func printBackup(w io.Writer, b *api.BackupStatus) {
 	switch {
 	case b == nil:

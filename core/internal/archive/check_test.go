@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -62,6 +63,28 @@ func TestEditsThatLeaveTheArchiveIncompleteGetAWarning(t *testing.T) {
 		Settings{Every: time.Hour}.Warn(p.Plan)
 		if got := p.Steps[0].Warning; !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: %q", rest, got)
+		}
+	}
+}
+
+func TestARestoreIsReported(t *testing.T) {
+	n := newNode(t, t.TempDir(), 0)
+	archiveAs := func(cluster string) string {
+		n.must(n.submit(t.Context(), fsm.LeaderReadyItem(fsm.LeaderReady{Term: 1, Node: "n1", Cluster: cluster})))
+		n.readings()
+		n.must(n.Step(t.Context()))
+		_, notices := Status(n.State)
+		return strings.Join(notices, "\n")
+	}
+	if got := archiveAs("first") + archiveAs("first"); got != "" {
+		t.Errorf("without a restore: %s", got)
+	}
+	done := n.cursor("meter").Done
+	for range 2 { // the second time from a snapshot
+		got := archiveAs("restored")
+		want := fmt.Sprintf("GENERATION below %d and a FIRST above %d.", n.cursor("meter").Generation, done)
+		if !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
 		}
 	}
 }
