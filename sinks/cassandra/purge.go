@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math/big"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -63,9 +65,25 @@ func (c cells) values(selectors []string) (values []any) {
 	return values
 }
 
-func (c cells) matches(want map[string]string) bool {
+// keyValue is a value to look for in a column of a CQL type.
+type keyValue struct{ text, typ string }
+
+// equals compares numbers by value: the server writes 1.2345678E7, and an earlier version may have 7.0 for 7.
+func (k keyValue) equals(stored string) bool {
+	if stored == k.text || !slices.Contains([]string{"bigint", "float", "double", "decimal"}, k.typ) {
+		return stored == k.text
+	}
+	a, _ := new(big.Rat).SetString(stored)
+	b, _ := new(big.Rat).SetString(k.text)
+	return a != nil && b != nil && plainNumber.MatchString(k.text) && a.Cmp(b) == 0
+}
+
+// plainNumber excludes names such as 007 or 0x10, which are other devices than 7 and 16.
+var plainNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$`)
+
+func (c cells) matches(want map[string]keyValue) bool {
 	for selector, value := range want {
-		if c[selector].data == nil || string(c[selector].data) != value {
+		if c[selector].data == nil || !value.equals(string(c[selector].data)) {
 			return false
 		}
 	}
@@ -107,9 +125,10 @@ func (s *Sink) purge(ctx context.Context, v stored, p sinks.Purge) error {
 	if !isOurs(v.columns) || p.Key == nil && byTime {
 		return nil
 	}
-	inPartition, inRow := map[string]string{}, map[string]string{}
-	for name, value := range p.Key {
+	inPartition, inRow := map[string]keyValue{}, map[string]keyValue{}
+	for name, text := range p.Key {
 		name = row.Escape(name)
+		value := keyValue{text, v.columns[name].typ}
 		switch selector := "CAST(" + quote(name) + " AS text)"; v.columns[name].kind {
 		case "":
 			return nil

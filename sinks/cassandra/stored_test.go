@@ -93,3 +93,17 @@ func TestAPurgeTellsANullKeyFromZero(t *testing.T) {
 		}
 	}
 }
+
+func TestAPurgeComparesNumericKeysByValue(t *testing.T) {
+	for c, want := range map[[3]string]bool{
+		{"12345678.0", "double", "1.2345678E7"}:            true,
+		{"7.0", "bigint", "7"}:                             true,
+		{"7.0", "text", "7"}:                               false,
+		{"007", "bigint", "7"}:                             false,
+		{"9007199254740993", "bigint", "9007199254740992"}: false,
+	} {
+		if (keyValue{c[0], c[1]}).equals(c[2]) != want {
+			t.Errorf("%q: want %v", c, want)
+		}
+	}
+}
