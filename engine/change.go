@@ -168,6 +168,7 @@ func (p *Plan) Commit() error {
 			return err
 		}
 	}
+	p.noteEdits()
 	for _, t := range p.rows {
 		t.table.Rows, t.table.Version = t.rows, t.version
 		t.table.loaded++
@@ -175,7 +176,6 @@ func (p *Plan) Commit() error {
 	if !p.Empty() {
 		e.version++
 	}
-	p.noteEdits()
 	e.cat = p.next
 	for _, rule := range changed {
 		if err := e.alerts.changed(rule); err != nil {

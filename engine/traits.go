@@ -36,6 +36,8 @@ func (p *Plan) noteEdits() {
 			continue
 		}
 		switch continues := slices.ContainsFunc(p.moves, func(m move) bool { return m.to == r && !m.learnt }); {
+		case !continues && p.backdatesRows(r):
+			r.provenance.editedAt = max(0, p.next.Newest(r.Reads))
 		case !continues: // Since says where it begins
 			r.provenance.editedAt = 0
 		case plan.MeaningOf(was.Query.Root).Same(plan.MeaningOf(r.Query.Root)):
@@ -45,6 +47,17 @@ func (p *Plan) noteEdits() {
 		}
 		r.provenance.editIndex = p.e.last + 1
 	}
+}
+
+// backdatesRows reports whether the plan backfills a table with new rows of a static table that had others before.
+// A later replay would join the same readings with those others. It must run before the new rows are installed.
+func (p *Plan) backdatesRows(r *relation) bool {
+	backfilled := slices.ContainsFunc(p.moves, func(m move) bool { return m.to == r && m.learnt })
+	inputs := p.next.below([]string{r.Name}, nil)
+	return backfilled && slices.ContainsFunc(p.rows, func(t tableRows) bool {
+		name := t.table.Name
+		return inputs[strings.ToLower(name)] && p.was.isKind(name, ddl.KindStatic) && p.was.find(name).Rows.Len > 0
+	})
 }
 
 // Resume says that the tables which got their state from Learn keep their queries, and so their older rows.
