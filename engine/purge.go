@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -71,20 +72,41 @@ func (p *purge) keyIn(r *relation) map[string]string {
 }
 
 // labelsIn returns the device's key as the labels of a rule, or nil if the rule does not alert by the whole key.
-func (p *purge) labelsIn(e *Engine, rule int) map[string]string {
+// Labels are text, so an alert from before a type change has another form of a number. It returns each form.
+func (p *purge) labelsIn(e *Engine, rule int) []map[string]string {
 	by := e.alerts.set.By(rule)
 	for _, source := range e.alerts.pipes[rule].Sources {
-		key, labels := p.keyIn(e.cat.find(source)), map[string]string{}
-		for name, value := range key { // unordered: into a map
+		r := e.cat.find(source)
+		device, sets := Selector{Key: p.keyIn(r)}, []map[string]string{{}}
+		for _, name := range device.names() {
+			forms := key.Forms(r.Schema.Fields[ddl.Ordinal(r.Schema, name)].Type.Kind, device.Key[name])
+			if !FeatureRecomputeJobs.At(e.level) || len(sets) >= maxLabelSets {
+				forms = forms[:1]
+			}
 			if i := slices.IndexFunc(by, func(label string) bool { return strings.EqualFold(label, name) }); i >= 0 {
-				labels[by[i]] = value
+				sets = withLabel(sets, by[i], forms)
 			}
 		}
-		if key != nil && len(labels) == len(key) {
-			return labels
+		if device.Key != nil && len(sets[0]) == len(device.Key) {
+			return sets
 		}
 	}
 	return nil
+}
+
+// maxLabelSets bounds the forms of one key. Each numeric column doubles them.
+const maxLabelSets = 64
+
+// withLabel extends each set of labels by each value of a further label.
+func withLabel(sets []map[string]string, name string, values []string) (out []map[string]string) {
+	for _, set := range sets {
+		for _, value := range values {
+			labels := maps.Clone(set)
+			labels[name] = value
+			out = append(out, labels)
+		}
+	}
+	return out
 }
 
 // Footprint finds a device of a stream. It changes nothing.
@@ -106,7 +128,7 @@ func (e *Engine) Footprint(device Selector) (f Footprint) {
 		f.Held = f.Held || r.pipe.Holds(&p.Device)
 	}
 	for i := range e.alerts.pipes {
-		if labels := p.labelsIn(e, i); labels != nil {
+		for _, labels := range p.labelsIn(e, i) {
 			f.Rules = append(f.Rules, Selector{e.alerts.pipes[i].ID(), labels})
 			f.Alerts += e.alerts.set.Count(i, labels)
 		}
@@ -137,7 +159,7 @@ func (e *Engine) Purge(device Selector) {
 		}
 	}
 	for i := range e.alerts.pipes {
-		if labels := p.labelsIn(e, i); labels != nil {
+		for _, labels := range p.labelsIn(e, i) {
 			e.alerts.pending = append(e.alerts.pending, e.alerts.set.Erase(i, labels, e.now())...)
 		}
 	}

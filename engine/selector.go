@@ -38,6 +38,11 @@ func (s Selector) Matching(b *column.Batch) []int32 {
 	return key.Match(b, columns, values)
 }
 
+// TextAs returns the text that the value of a key column has where it is stored in another type.
+func (s Selector) TextAs(name string, stored column.Kind) string {
+	return key.Sent(s.Key[name], stored)
+}
+
 func (s Selector) names() (names []string) {
 	for name := range s.Key { // unordered: sorted below
 		names = append(names, name)

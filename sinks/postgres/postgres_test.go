@@ -144,6 +144,7 @@ func TestPostgres(t *testing.T) {
 		return Options{URL: server.URL, Schema: fmt.Sprintf("Test %d", n)}
 	}
 	t.Run("changes by the owner", func(t *testing.T) { ownerChanges(t, fresh()) })
+	t.Run("forget a numeric key", func(t *testing.T) { forgetNumericKey(t, fresh()) })
 	t.Run("contract", func(t *testing.T) {
 		sinktest.Run(t, func(t *testing.T) sinktest.Target {
 			o, reader := fresh(), connect(t, server.URL)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"signalbox/engine"
+	"signalbox/engine/column"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )
@@ -48,10 +50,15 @@ func (s *Sink) forget(ctx context.Context, tx pgx.Tx, name string, p sinks.Purge
 		return err
 	}
 	where, args := []string{"_index <= $1"}, []any{int64(p.UpTo)}
-	for name, value := range p.Key {
-		name = columnName(row.Escape(name))
-		if !slices.ContainsFunc(t.columns, func(c row.Column) bool { return c.Name == name }) {
+	for key, value := range p.Key {
+		name := columnName(row.Escape(key))
+		i := slices.IndexFunc(t.columns, func(c row.Column) bool { return c.Name == name })
+		if i < 0 {
 			return nil
+		}
+		switch t.columns[i].Type {
+		case "smallint", "integer", "bigint", "real", "double precision": // their text for 4711.0 is 4711
+			value = engine.Selector{Key: p.Key}.TextAs(key, column.BigInt)
 		}
 		args = append(args, value)
 		where = append(where, fmt.Sprintf("%s::text = $%d", quote(name), len(args)))

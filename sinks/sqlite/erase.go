@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"signalbox/engine"
+	"signalbox/engine/column"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )
@@ -67,10 +68,15 @@ func (s *Sink) erase(tx *sql.Tx, t sinks.Tombstone) error {
 func (t *table) erase(tx *sql.Tx, rows engine.Selector, upTo uint64) error {
 	where, args := row.Index+" <= ?", []any{int64(upTo)}
 	for name, value := range rows.Key {
-		if name = row.Escape(name); t.typeOf(name) == "" {
+		stored := quote(row.Escape(name))
+		switch t.typeOf(row.Escape(name)) {
+		case "":
 			return nil
+		case "INTEGER": // SQLite's own conversion would miss true, and take 007 for 7
+			stored = "CAST(" + stored + " AS TEXT)"
+			value = rows.TextAs(name, column.BigInt)
 		}
-		where, args = where+" AND "+quote(name)+" = ?", append(args, value)
+		where, args = where+" AND "+stored+" = ?", append(args, value)
 	}
 	_, err := tx.Exec("DELETE FROM "+quote(t.name)+" WHERE "+where, args...)
 	return err
@@ -87,8 +93,8 @@ func (s *Sink) Leftovers(running []sinks.Table, erased []engine.Selector) (names
 		runs := func(x sinks.Table) bool { return name == strings.ToLower(outside(x.Name)) }
 		isErased := func(rows engine.Selector) bool {
 			hasKey := strings.HasPrefix(name, strings.ToLower(outside(rows.Name))+"$old")
-			for column := range rows.Key {
-				hasKey = hasKey && t.typeOf(row.Escape(column)) != ""
+			for key := range rows.Key {
+				hasKey = hasKey && t.typeOf(row.Escape(key)) != ""
 			}
 			return hasKey
 		}

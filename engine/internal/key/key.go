@@ -5,10 +5,12 @@ package key
 
 import (
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
 
 	"signalbox/engine/column"
+	"signalbox/engine/decimal"
 	"signalbox/engine/text"
 )
 
@@ -24,8 +26,23 @@ func Parse(t column.Type, value string) (canonical string, ok bool) {
 	case t.Kind == column.Boolean:
 		b, err := strconv.ParseBool(value)
 		return strconv.FormatBool(b), err == nil
+	case t.Kind == column.Decimal:
+		return parseDecimal(t, value)
 	}
 	return value, true
+}
+
+// parseDecimal refuses a value that the type would round: that would be the key of another device.
+func parseDecimal(t column.Type, value string) (string, bool) {
+	n, scale, ok := decimal.Parse(value)
+	if !ok {
+		return "", false
+	}
+	if extra := scale - int(t.Scale); extra > 0 && new(big.Int).Rem(n, decimal.Pow10(extra)).Sign() != 0 {
+		return "", false
+	}
+	d, ok := decimal.Cast(n, scale, t)
+	return text.Of(t, column.Datum{Dec: d}), ok
 }
 
 // maxExact is the largest integer up to which a DOUBLE has them all.
@@ -56,6 +73,18 @@ func Sent(value string, as column.Kind) string {
 		return "0"
 	}
 	return value
+}
+
+// Forms returns a value of a declared type, and the text that it had if its column was of another numeric type.
+func Forms(declared column.Kind, value string) []string {
+	other := Sent(value, column.BigInt)
+	if declared.IsIntegral() {
+		other = Sent(value, column.Double)
+	}
+	if declared == column.String || other == value {
+		return []string{value}
+	}
+	return []string{value, other}
 }
 
 // Match returns the rows in which the columns have the values. Without columns no row matches.

@@ -1,0 +1,45 @@
+package backfilltest
+
+import (
+	"database/sql"
+	"fmt"
+	"strings"
+	"testing"
+
+	"signalbox/core/fsm"
+	"signalbox/engine/ddl"
+)
+
+func TestForgetFindsAKeyFromBeforeATypeChange(t *testing.T) {
+	const rules = `groups: [{name: g, rules: [{alert: A, from: bus, expr: "bus = 'b9'", by: [passengers]}]}]`
+	for _, c := range []struct {
+		was, is, key string
+		left         int
+	}{
+		{"BIGINT", "DOUBLE", "1", 0},
+		{"DOUBLE", "BIGINT", "1", 0},
+		{"BIGINT", "BOOLEAN", "true", 0},
+		{"BOOLEAN", "BOOLEAN", "TRUE", 0},
+		{"BIGINT", "DOUBLE", "2", 1},
+	} {
+		declared := func(key, other string) string {
+			return strings.Replace(base, "passengers BIGINT", "passengers "+key, 1) +
+				fmt.Sprintf("CREATE STREAMING TABLE x AS SELECT time, passengers, %s AS other FROM STREAM bus", other)
+		}
+		s := newSite(t, 1, declared(c.was, "1"))
+		s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}}))
+		s.send("depot0", trip("b9", "r1", 0, 1))
+		s.run(20).edit(declared(c.is, "'a'"), "")
+		done, err := s.Forget(t.Context(), "bus", map[string]string{"passengers": c.key})
+		s.must(err)
+		db, err := sql.Open("sqlite", s.path)
+		s.must(err)
+		var alerts, rows int
+		s.must(db.QueryRow(`SELECT EXISTS (SELECT 1 FROM alerts_history),
+			EXISTS (SELECT 1 FROM "x$old1" WHERE passengers = 1)`).Scan(&alerts, &rows))
+		s.must(db.Close())
+		if done.Alerts != 1-c.left || alerts != c.left || rows != c.left {
+			t.Errorf("%+v: %d alerts were erased; results.db has alerts: %d, old rows: %d", c, done.Alerts, alerts, rows)
+		}
+	}
+}
