@@ -178,7 +178,7 @@ func TestUpWithMistakes(t *testing.T) {
 	s.edit("pipeline.sql", "CREATE STREM", "CREATE STREAM")
 	s.counted("F01") // it had waited
 	s.says("rules.yaml:5:")
-	s.says("nothing that is new or changed in rules.yaml runs")
+	s.says("nothing that is new or changed in rules.yaml takes effect")
 	s.edit("rules.yaml", "celsus", "celsius")
 	s.says("")
 

@@ -159,6 +159,6 @@ func (l *leftOut) notice(s *edge.Status, program, folder string, now time.Time) 
 	if n := len(lines) - shownFaults; n > 0 {
 		lines = append(lines[:shownFaults], fmt.Sprintf("%d more", n))
 	}
-	return fmt.Sprintf("Some of what the devices send is left out: %s\nLook at the device, or at its mapping in %s: see docs/mapping.md. This notice ends a day after the last error, when you fix the mapping, or when you save that file unchanged%s",
+	return fmt.Sprintf("Some of what the devices send is left out: %s\nLook at the device, or at its mapping in %s: see docs/mapping.md. This notice ends a day after the last occurrence, when you fix the mapping, or when you save that file unchanged%s",
 		strings.Join(lines, "\nAlso: "), edgeFile, add+more)
 }
