@@ -37,7 +37,7 @@ func TestWhoMaySendAStream(t *testing.T) {
 			t.Errorf("%s, agent %s: %d taken, rejected %+v", c.option, c.agent, out.Applied, out.Rejected)
 		}
 	}
-	for option, want := range map[string]string{"a*b": "at the end", "a,,b": "missing", "{nobody}": "not a STRING column", "{passengers}": "no STRING column", "{bus": "no STRING column", "": "missing"} {
+	for option, want := range map[string]string{"a*b": "at the end", "a,,b": "missing", "{nobody}": "not a STRING column", "{passengers}": "not a STRING column", "{bus": "not a STRING column", "": "missing"} {
 		if _, err := e.Plan(ddl.Change{SQL: []ddl.File{{Text: columns + " OPTIONS (agents '" + option + "')"}}}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("agents '%s': %v", option, err)
 		}
