@@ -4,7 +4,6 @@ package recompute
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"signalbox/core/internal/job"
 	"signalbox/engine"
@@ -379,5 +378,3 @@ func (p *planner) narrowState() {
 	}
 	p.actions = narrowed
 }
-
-func clock(us int64) string { return time.UnixMicro(us).UTC().Format(time.RFC3339) }
