@@ -53,7 +53,7 @@ func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, t
 		out.To = part.Value(ordinal, to-1+part.Reach) + 1
 	}
 	if !complete {
-		if covered := all.Value(ordinal, all.Start-1) + 1; covered > out.From {
+		if covered := all.FirstCovered(ordinal); covered > out.From {
 			out.From, out.Uncovered = covered, all.Start
 		}
 	}

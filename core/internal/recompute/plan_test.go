@@ -105,3 +105,13 @@ func TestPlan(t *testing.T) {
 		}
 	}
 }
+
+// Before an edit the table may have had hourly rows. Those of the day that history covers in part must stay.
+func TestPlanReplacesNoRowWithinAPartlyCoveredWindow(t *testing.T) {
+	history := func(int64) engine.Horizon { return from(epoch + 490*hour) }
+	r := Request{Request: job.Request{Cause: job.Refresh, Tables: []string{"daily"}}}
+	actions := Plan(r, atHour1000(t), Coverage{Level: engine.Level, Now: epoch + 1000*hour, Horizon: history})
+	if len(actions) != 1 || actions[0].From != epoch+504*hour {
+		t.Errorf("want the rows from the next midnight on: %+v", actions)
+	}
+}

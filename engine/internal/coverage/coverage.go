@@ -246,6 +246,13 @@ func (r *Rows) Boundary() (ordinal int, from, start int64) {
 // Value returns the value that the column of Boundary has for an event time.
 func (r *Rows) Value(ordinal int, t int64) int64 { return r.clocks[ordinal].value(t) }
 
+// FirstCovered returns the value that the column of Boundary has in the first row with all its input. Lower values may
+// belong to the shorter windows of an earlier query.
+func (r *Rows) FirstCovered(ordinal int) int64 {
+	_, start := r.finest(r.clocks[ordinal : ordinal+1])
+	return max(r.Value(ordinal, start), r.Value(ordinal, r.Start-1)+1)
+}
+
 func (r *Rows) clocksOf(list []expr.Expr) []clock {
 	out := make([]clock, len(list))
 	for i, e := range list {
