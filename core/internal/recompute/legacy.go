@@ -2,6 +2,7 @@ package recompute
 
 import (
 	"context"
+	"slices"
 
 	"signalbox/core/fsm"
 	"signalbox/core/internal/job"
@@ -20,6 +21,13 @@ func (t *task) downgrade(p *job.Pass, catalog *engine.Plan) {
 	} else {
 		p.Sorted = engine.Period{}
 	}
+}
+
+// hasLegacyImport reports whether a table reads a stream with an import from feature level 3. That import counted all
+// readings in event-time order. Later jobs must too, or late readings would drop out or join other static rows.
+func (p *planner) hasLegacyImport(t table) bool {
+	imports := slices.Concat(p.Imports, p.Dropped).Into(p.catalog.Streams([]string{t.name}))
+	return slices.ContainsFunc(imports, func(x job.Imported) bool { return x.Arrived == 0 })
 }
 
 // uploadRows uploads what a job would send: the deletions of a forget, and the rows that left memory.

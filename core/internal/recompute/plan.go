@@ -121,7 +121,7 @@ func (p *planner) add(t table, kind Kind, rows engine.Backfill) *Action {
 	a := Action{Kind: kind, Sorted: t.Sorted, Columnar: t.Columnar}
 	a.Table = job.Table{Backfill: rows, Evicted: kind != ReplaceState, Graft: engine.Never()}
 	a.Existed = p.catalog.Was.Find(t.name) != nil
-	if p.sorts(t) {
+	if p.sorts(t) || p.hasLegacyImport(t) {
 		a.Sorted = engine.Period{}
 	}
 	p.actions = append(p.actions, a)

@@ -115,3 +115,14 @@ func TestPlanReplacesNoRowWithinAPartlyCoveredWindow(t *testing.T) {
 		t.Errorf("want the rows from the next midnight on: %+v", actions)
 	}
 }
+
+func TestPlanSortsAllReadingsAfterAnImportOfLevel3(t *testing.T) {
+	for arrived, want := range map[int64]bool{0: true, epoch: false} {
+		r := Request{Request: job.Request{Cause: job.Backfill, Tables: []string{"total"}}}
+		actions := Plan(r, atHour1000(t), Coverage{Level: engine.Level, Now: epoch + 1000*hour, Horizon: from,
+			Imports: job.Imports{{Stream: "m", Arrived: arrived, Times: engine.Never()}}})
+		if got := actions[0].Sorted == (engine.Period{}); got != want {
+			t.Errorf("import that arrived at %d: sorts all = %v", arrived, got)
+		}
+	}
+}
