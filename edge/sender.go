@@ -179,7 +179,7 @@ func (s *sender) acked(applied uint64) {
 }
 
 // account says under which name the core counts this spool. An agent with a new name is new to the core, which has what was acknowledged
-// under the former one. But a core that was restored from a backup older than the name, or begins anew, may lack it.
+// under the former one. But a core that was restored from a backup older than the name, or starts empty, may lack it.
 func (s *sender) account(w *wire.Welcome, followed uint64) spool.Account {
 	st := s.spool.State()
 	now := st.Account

@@ -30,7 +30,7 @@ const (
 	sendQueue     = 4 * wire.MaxResentInFlight // messages; more means that the connection is stuck
 	maxReason     = 1 << 10                    // bytes of an answer that are read
 	maxRedirects  = 4                          // in a row, then the backoff holds again
-	lastingAtMost = 10 * time.Second           // a connection that lasted longer starts the backoff anew
+	lastingAtMost = 10 * time.Second           // a connection that lasted longer resets the backoff
 	refusedFactor = 30                         // a refused agent waits up to so many times max_backoff
 	tcpKeepAlive  = 2 * mostHeartbeat          // probes between heartbeats would only cost data
 )

@@ -82,7 +82,7 @@ func (s *paneStore) packedFields(f *fields, pn *pane) {
 	s.closedBytes += packedBytes(pn)
 }
 
-// loadPacked reads a packed pane or patch. What a query with other functions packed is packed anew: the
+// loadPacked reads a packed pane or patch. What a query with other functions packed is repacked: the
 // bytes count against a budget that replicas must enforce alike.
 func (s *paneStore) loadPacked(d *codec.Reader) (packed []byte, bounds []float64) {
 	has := make([]uint64, (len(s.refs)+63)/64)
