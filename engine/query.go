@@ -33,6 +33,8 @@ type QueryLimits struct {
 	Dialect Dialect
 	// Notice gets what a reader of the result should know, such as where history begins. May be nil.
 	Notice func(text string)
+	// Began gets the log index that the result reflects, before the first row. May be nil.
+	Began func(index uint64)
 }
 
 func (l QueryLimits) options() batch.Options {
@@ -233,6 +235,9 @@ func (v *View) Each(l QueryLimits, use func(*column.Batch) error) error {
 func (v *View) prepare(l QueryLimits) (batch.Source, batch.Options, error) {
 	opt := l.options()
 	v.interrupt = opt.Interrupt
+	if l.Began != nil {
+		l.Began(v.index)
+	}
 	var err error
 	if v.query, err = planText(v.text, v.dialect, v.cat, v.now); err != nil {
 		return nil, opt, err

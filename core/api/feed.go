@@ -48,7 +48,7 @@ func (s *Server) positions(w http.ResponseWriter, r *http.Request) (any, error) 
 		return nil, err
 	}
 	defer out.done()
-	setHead(out, a.Index, a.Rows, kind)
+	setHead(out, a.Index, a.Rows.Len, kind)
 	_, _ = out.Write(body)
 	return nil, nil
 }

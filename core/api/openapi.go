@@ -10,6 +10,7 @@ import (
 
 	"signalbox/core/auth"
 	"signalbox/core/catalog"
+	"signalbox/core/internal/series"
 	"signalbox/core/notify"
 	"signalbox/edge/wire"
 	"signalbox/engine/alert"
@@ -29,7 +30,7 @@ var bodyTypes = []any{
 	catalog.Answer{}, catalog.Device{}, catalog.Forgotten{}, catalog.Retired{}, catalog.Parked{},
 	catalog.RefreshRequest{}, catalog.Refreshed{}, JobsResponse{}, CancelRequest{},
 	catalog.ImportRequest{}, catalog.ImportAnswer{},
-	notify.Status{}, wire.Enroll{}, wire.Certificate{}, alert.Transition{},
+	notify.Status{}, wire.Enroll{}, wire.Certificate{}, alert.Transition{}, series.Chart{},
 }
 
 type object = map[string]any

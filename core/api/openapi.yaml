@@ -26,6 +26,9 @@ paths:
         - $ref: "#/components/parameters/height"
         - $ref: "#/components/parameters/theme"
         - $ref: "#/components/parameters/zone"
+        - $ref: "#/components/parameters/series"
+        - $ref: "#/components/parameters/from"
+        - $ref: "#/components/parameters/to"
       responses:
         "200":
           $ref: "#/components/responses/Rows"
@@ -39,6 +42,9 @@ paths:
         - $ref: "#/components/parameters/height"
         - $ref: "#/components/parameters/theme"
         - $ref: "#/components/parameters/zone"
+        - $ref: "#/components/parameters/series"
+        - $ref: "#/components/parameters/from"
+        - $ref: "#/components/parameters/to"
       requestBody:
         required: true
         content:
@@ -565,8 +571,23 @@ components:
     format:
       name: format
       in: query
-      description: Another format than JSON. svg is a chart over time.
-      schema: {type: string, enum: [csv, sheet, jsonl, table, parquet, prometheus, svg]}
+      description: Another format than JSON. svg is a chart, and chart is its data.
+      schema: {type: string, enum: [csv, sheet, jsonl, table, parquet, prometheus, svg, chart]}
+    from:
+      name: from
+      in: query
+      description: Restricts the time series that the query reads. A date, an RFC 3339 time, or an age such as 24h.
+      schema: {type: string}
+    to:
+      name: to
+      in: query
+      description: Exclusive end of that range, written like from.
+      schema: {type: string}
+    series:
+      name: series
+      in: query
+      description: The series to chart. The default is those with the highest values.
+      schema: {type: array, maxItems: 8, items: {type: string}}
     width:
       name: width
       in: query
@@ -601,6 +622,7 @@ components:
       content:
         application/json: {schema: {$ref: "#/components/schemas/Rows"}}
         text/plain: {schema: {type: string}}
+        application/vnd.signalbox.chart+json: {schema: {$ref: "#/components/schemas/SeriesChart"}}
         image/svg+xml: {schema: {type: string}}
         application/vnd.apache.parquet: {schema: {type: string, format: binary}}
   schemas:

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,13 +15,11 @@ import (
 
 	"signalbox/core/memory"
 	"signalbox/core/output"
-	"signalbox/core/plot"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/errcode"
 	"signalbox/engine/expr"
 	"signalbox/engine/text"
-	"signalbox/engine/zone"
 )
 
 // QueryLimits bound the queries of a node.
@@ -160,8 +157,11 @@ func (q *Queries) enter(ctx context.Context, lane chan struct{}) (*place, error)
 	return &place{q: q, lane: lane}, nil
 }
 
+// execution runs a query and fills in its answer. It is repeated if the query has to change lanes.
+type execution func(ctx context.Context, l engine.QueryLimits, a *Answer) error
+
 // answer works on a query in a lane.
-func (q *Queries) answer(ctx context.Context, d engine.Dialect, text string, lane chan struct{}) (*Answer, error) {
+func (q *Queries) answer(ctx context.Context, d engine.Dialect, run execution, lane chan struct{}) (*Answer, error) {
 	p, err := q.enter(ctx, lane)
 	if err != nil {
 		return nil, err
@@ -175,12 +175,12 @@ func (q *Queries) answer(ctx context.Context, d engine.Dialect, text string, lan
 			cancel(errLong)
 		}
 	}).Stop()
-	a.Rows, a.Index, err = q.state.Query(ctx, text, engine.QueryLimits{Dialect: d, MaxRows: q.limits.Rows, MaxBytes: q.limits.Bytes, Held: func(bytes int64) error {
+	err = run(ctx, engine.QueryLimits{Dialect: d, MaxRows: q.limits.Rows, MaxBytes: q.limits.Bytes, Held: func(bytes int64) error {
 		if bytes > shortBytes && !p.goOn() {
 			return errLong
 		}
 		return share.Hold(bytes)
-	}, Notice: func(text string) { a.Notices = append(a.Notices, text) }})
+	}, Notice: func(text string) { a.Notices = append(a.Notices, text) }}, a)
 	if err != nil {
 		a.Close()
 		return nil, err
@@ -188,44 +188,45 @@ func (q *Queries) answer(ctx context.Context, d engine.Dialect, text string, lan
 	return a, nil
 }
 
-func (q *Queries) serve(w http.ResponseWriter, r *http.Request) (any, error) {
+func (s *Server) query(w http.ResponseWriter, r *http.Request) (any, error) {
 	text, dialect, err := readQuery(w, r)
-	format := r.URL.Query().Get("format")
-	var picture *plot.Options
-	switch {
-	case err != nil || format == "":
-	case format == "svg":
-		picture, err = pictureOptions(r.URL.Query())
-	default:
-		err = output.Check(format)
-	}
 	if err != nil {
 		return nil, err
 	}
-	a, err := q.Ask(r.Context(), dialect, text)
+	within, err := s.readRange(r.URL.Query(), time.Now())
+	if err != nil {
+		return nil, err
+	}
+	if within != nil {
+		dialect = within.restrict(dialect)
+	}
+	format := r.URL.Query().Get("format")
+	if format == "svg" || format == "chart" {
+		return nil, s.Queries.serveChart(w, r, dialect, text, within)
+	}
+	if format != "" {
+		if err := output.Check(format); err != nil {
+			return nil, err
+		}
+	}
+	a, err := s.Queries.Ask(r.Context(), dialect, text)
 	if err != nil {
 		return nil, err
 	}
 	defer a.Close()
-	for _, n := range a.Notices {
-		w.Header().Add(NoticeHeader, strings.Trim(strconv.QuoteToASCII(n), `"`))
-	}
-	var svg []byte
-	if picture != nil {
-		if svg, err = plot.SVG(a.Rows, *picture); err != nil {
-			return nil, err
-		}
-	}
+	setNotices(w, a)
 	out, err := keep(w, a)
 	if err != nil {
 		return nil, err
 	}
 	defer out.done()
-	if picture != nil {
-		sendPicture(out, a.Index, a.Rows, svg)
-		return nil, nil
-	}
 	return nil, sendRows(out, a.Index, a.Rows, format)
+}
+
+func setNotices(w http.ResponseWriter, a *Answer) {
+	for _, n := range a.Notices {
+		w.Header().Add(NoticeHeader, strings.Trim(strconv.QuoteToASCII(n), `"`))
+	}
 }
 
 // NoticeHeader carries each of Answer.Notices.
@@ -260,12 +261,19 @@ func (a *Answer) Close() {
 
 // Ask answers a question within the limits. Who gets an answer must close it.
 func (q *Queries) Ask(ctx context.Context, d engine.Dialect, text string) (*Answer, error) {
+	return q.execute(ctx, d, func(ctx context.Context, l engine.QueryLimits, a *Answer) (err error) {
+		a.Rows, a.Index, err = q.state.Query(ctx, text, l)
+		return err
+	})
+}
+
+func (q *Queries) execute(ctx context.Context, d engine.Dialect, run execution) (*Answer, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, q.limits.Timeout, fmt.Errorf("%w: no answer within %s (query_timeout); "+
 		"filter, name fewer columns, or put the aggregate into a streaming table", errTimeout, q.limits.Timeout))
 	defer cancel()
-	a, err := q.answer(limited, d, text, q.short)
+	a, err := q.answer(limited, d, run, q.short)
 	if errors.Is(err, errLong) {
-		a, err = q.answer(limited, d, text, q.long)
+		a, err = q.answer(limited, d, run, q.long)
 	}
 	became := answered
 	if err != nil {
@@ -290,39 +298,13 @@ func outcomeOf(ctx context.Context, err error) outcome {
 	return invalid
 }
 
-// pictureOptions reads width, height, theme=dark and zone=Europe/Helsinki.
-func pictureOptions(q url.Values) (*plot.Options, error) {
-	o := &plot.Options{Dark: q.Get("theme") == "dark"}
-	for name, into := range map[string]*int{"width": &o.Width, "height": &o.Height} {
-		if v := q.Get(name); v != "" {
-			var err error
-			if *into, err = strconv.Atoi(v); err != nil {
-				return nil, errcode.Errorf(errcode.Invalid, "query: %s is a number of pixels, not %q", name, v)
-			}
-		}
-	}
-	if name := q.Get("zone"); name != "" {
-		var ok bool
-		if o.Zone, ok = zone.Find(name); !ok {
-			return nil, errcode.Errorf(errcode.Invalid, "query: there is no time zone %q; write a name like Europe/Helsinki", name)
-		}
-	}
-	return o, nil
-}
-
-func sendPicture(w http.ResponseWriter, index uint64, rows *column.Batch, svg []byte) {
-	setHead(w, index, rows, "image/svg+xml")
-	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // it may be opened as a page
-	_, _ = w.Write(svg)
-}
-
 // setHead says what kind of answer follows, and gives the client time to read it.
-func setHead(w http.ResponseWriter, index uint64, rows *column.Batch, kind string) {
+func setHead(w http.ResponseWriter, index uint64, rows int, kind string) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(answerTimeout)) // a writer of a test may have none
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	h.Set("Signalbox-Index", strconv.FormatUint(index, 10))
-	h.Set("Signalbox-Rows", strconv.Itoa(rows.Len))
+	h.Set("Signalbox-Rows", strconv.Itoa(rows))
 	h.Set("Content-Type", kind)
 }
 
@@ -330,13 +312,13 @@ func setHead(w http.ResponseWriter, index uint64, rows *column.Batch, kind strin
 // error is that of rows that the format does not take, before anything is written.
 func sendRows(w http.ResponseWriter, index uint64, rows *column.Batch, format string) error {
 	if format != "" {
-		setHead(w, index, rows, output.MediaType(format))
+		setHead(w, index, rows.Len, output.MediaType(format))
 		if err := output.Print(format, w, rows); errcode.Of(err) == errcode.Invalid {
 			return err
 		}
 		return nil // others are those of a client that has gone
 	}
-	setHead(w, index, rows, "application/json")
+	setHead(w, index, rows.Len, "application/json")
 	writeRows(w, index, rows) // what goes wrong is that the client has gone
 	return nil
 }

@@ -29,6 +29,9 @@ type Table struct {
 	Watermark string        `json:"watermark,omitempty"`
 	Suspended string        `json:"suspended,omitempty"` // why its query takes no rows any more
 	SQL       string        `json:"sql"`
+
+	TimeSeries    bool    `json:"time_series,omitempty"` // from and to of a query restrict it
+	WindowSeconds float64 `json:"window_seconds,omitempty"`
 }
 
 // TableColumn is a column of a Table.
@@ -67,6 +70,8 @@ func (s *Server) documents(_ http.ResponseWriter, r *http.Request) (any, error) 
 func describe(t *engine.TableInfo) Table {
 	out := Table{Name: t.Name, Kind: t.Kind, Mode: t.Mode, Columns: []TableColumn{}, Key: append([]string{}, t.Key...), Entity: append([]string{}, t.Entity...),
 		Time: t.Time, Single: single(t), Windowed: t.Windowed, Reads: []string{}, Rows: t.Rows, Readings: t.Usage.Readings, Watermark: Timestamp(t.Watermark), Suspended: t.Suspended, SQL: t.SQL}
+	out.TimeSeries = isTimeSeries(t)
+	out.WindowSeconds = windowSize(t).Seconds()
 	for _, f := range t.Schema.Fields {
 		out.Columns = append(out.Columns, TableColumn{f.Name, f.Type.String()})
 	}

@@ -1,12 +1,15 @@
 package plot
 
 import (
-	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/go-analyze/charts"
+
+	"signalbox/core/internal/series"
 )
 
 // Sizes in pixels.
@@ -34,52 +37,74 @@ func theme(dark bool, ground, words, lines string, curves ...string) charts.Colo
 		BackgroundColor: charts.ColorFromHex(ground), TextColor: charts.ColorFromHex(words), SeriesColors: colors})
 }
 
-func draw(curves []*curve, all int, s slots, o Options) ([]byte, error) {
-	size := func(v, otherwise int) int { return min(max(cmp.Or(v, otherwise), minSize), maxSize) }
-	width, height := size(o.Width, defaultWidth), size(o.Height, defaultHeight)
-	p := charts.NewPainter(charts.PainterOptions{OutputFormat: charts.ChartOutputSVG, Width: width, Height: height, Theme: themes[o.Dark]})
-	if len(curves) == 0 {
-		ground := themes[o.Dark].GetBackgroundColor()
-		p.FilledRect(0, 0, width, height, ground, ground, 0)
-		p.Text("no values yet", width/2-widthOfLabel/3, height/2, 0, charts.FontStyle{FontSize: textSize, FontColor: themes[o.Dark].GetLegendTextColor()})
+// Draw renders a reduced result as SVG.
+func Draw(c *series.Chart, o Options) ([]byte, error) {
+	width, height := o.Size()
+	theme := themes[o.Dark]
+	p := charts.NewPainter(charts.PainterOptions{OutputFormat: charts.ChartOutputSVG, Width: width, Height: height, Theme: theme})
+	p.FilledRect(0, 0, width, height, theme.GetBackgroundColor(), theme.GetBackgroundColor(), 0)
+	if len(c.Series) == 0 {
+		style := charts.FontStyle{FontSize: textSize, FontColor: theme.GetLegendTextColor()}
+		p.Text("no values yet", width/2-widthOfLabel/3, height/2, 0, style)
 		return p.Bytes()
 	}
-	var values [][]float64
 	var names []string
-	for _, c := range curves {
-		values, names = append(values, c.points()), append(names, clip(c.name))
+	for _, s := range c.Series {
+		names = append(names, clip(s.Name))
 	}
-	names = append(names, more(len(curves), all))
-	opt := charts.NewLineChartOptionWithData(values)
-	opt.Theme = themes[o.Dark]
-	opt.Legend.Show = charts.Ptr(false) // ours has room for many names
-	opt.Padding = charts.NewBox(4, 8, 16, 4)
-	if len(curves) > 1 { // whoever asked for one curve knows what it is
-		opt.Padding.Top += legend(p, opt.Theme, names, false)
+	names = append(names, omitted(c))
+	hasLegend := len(c.Series) > 1 || omitted(c) != ""
+	top := 12
+	if hasLegend {
+		top = min(top+legend(p, theme, names, false), height/2)
 	}
-	opt.XAxis.Labels, opt.XAxis.LabelCount, opt.XAxis.BoundaryGap = s.labels(o.Zone), min(s.n, max(2, width/widthOfLabel)), charts.Ptr(false)
-	opt.XAxis.LabelFontStyle.FontSize, opt.YAxis[0].LabelFontStyle.FontSize = textSize, textSize
-	setScale(&opt.YAxis[0], values, height/heightOfLabel)
-	opt.LineStrokeWidth = 1.8
-	if s.n > 1 {
-		opt.Symbol.Shape = charts.SymbolNone
-	}
-	opt.ValueFormatter = number
-	if err := p.LineChart(opt); err != nil {
+	if !c.Bars {
+		drawLines(p, c, top, o)
+	} else if err := drawBars(p, c, top, theme); err != nil {
 		return nil, fmt.Errorf("plot: %w", err)
 	}
-	if len(curves) > 1 {
-		legend(p, opt.Theme, names, true)
+	if hasLegend {
+		legend(p, theme, names, true)
 	}
 	return p.Bytes()
 }
 
-// more says that there are more curves than are drawn.
-func more(drawn, all int) string {
-	if drawn >= all {
-		return ""
+func drawBars(p *charts.Painter, c *series.Chart, top int, theme charts.ColorPalette) error {
+	var values [][]float64
+	for _, s := range c.Series {
+		bars := slices.Repeat([]float64{charts.GetNullValue()}, len(c.Categories))
+		for _, xy := range s.Segments[0] {
+			bars[int(xy[0])] = xy[1]
+		}
+		values = append(values, bars)
 	}
-	return fmt.Sprintf("the highest %d of %d", drawn, all)
+	opt := charts.NewBarChartOptionWithData(values)
+	opt.Theme = theme
+	opt.Legend.Show = charts.Ptr(false) // ours has room for many names
+	opt.Padding = charts.NewBox(4, top, 16, 4)
+	opt.ValueFormatter = number
+	for _, name := range c.Categories {
+		opt.CategoryAxis.Labels = append(opt.CategoryAxis.Labels, clip(name))
+	}
+	opt.CategoryAxis.LabelFontStyle.FontSize = textSize
+	opt.ValueAxis = []charts.ValueAxisOption{{LabelFontStyle: charts.FontStyle{FontSize: textSize}}}
+	setScale(&opt.ValueAxis[0], append(values, []float64{0}), p.Height()/heightOfLabel)
+	return p.BarChart(opt)
+}
+
+// omitted counts the series and categories that are not drawn.
+func omitted(c *series.Chart) string {
+	var notes []string
+	count := fmt.Sprintf("%d of %d", len(c.Series), len(c.Series)+c.OmittedSeries)
+	if c.Envelope != nil {
+		notes = append(notes, "the highest "+count)
+	} else if c.OmittedSeries > 0 {
+		notes = append(notes, count+" series")
+	}
+	if c.OmittedCategories > 0 {
+		notes = append(notes, fmt.Sprintf("%d smaller categories omitted", c.OmittedCategories))
+	}
+	return strings.Join(notes, ", ")
 }
 
 // legend names the curves in lines above the picture, each behind a piece of its colour; the last name has none. It returns its height.

@@ -164,3 +164,28 @@ func TestAlert(t *testing.T) {
 		t.Error("one point is no curve")
 	}
 }
+
+// One reading in 200,000 is enough to stretch the axis.
+func TestPeakInManyRows(t *testing.T) {
+	b := rowsOf(field("time", column.Timestamp), field("celsius", column.Double))
+	for i := range int64(200_000) {
+		b.AppendRow(column.I64(i*second), column.F64(-20))
+	}
+	b.Cols[1].F64[77_777] = -2
+	svg, err := SVG(b, Options{})
+	if err != nil || !slices.Contains(words(t, svg), "-5") {
+		t.Errorf("%q, %v", words(t, svg), err)
+	}
+}
+
+func TestBars(t *testing.T) {
+	b := rowsOf(field("stop", column.String), field("load", column.Double))
+	for i, stop := range []string{"<script>", "Harbour"} {
+		b.AppendRow(column.Str(stop), column.F64(float64(40+i)))
+		svg, err := SVG(b, Options{})
+		shown := words(t, svg)
+		if err != nil || !slices.Contains(shown, stop) || !slices.Contains(shown, "0") {
+			t.Errorf("%q, %v", shown, err)
+		}
+	}
+}

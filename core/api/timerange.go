@@ -1,0 +1,130 @@
+package api
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/core/catalog"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+)
+
+// timeRange restricts every time series that a query reads to ?from= and ?to=.
+type timeRange struct {
+	from, to time.Time // to is exclusive; zero = open
+	tables   []engine.TableInfo
+	applied  bool // the query reads a time series
+}
+
+// readRange returns nil if the request has no range.
+func (s *Server) readRange(q url.Values, now time.Time) (r *timeRange, err error) {
+	from, to := q.Get("from"), q.Get("to")
+	if from == "" && to == "" {
+		return nil, nil
+	}
+	r = &timeRange{tables: s.Tables()}
+	r.from, err = catalog.When(from, now)
+	if err != nil || to == "" {
+		return r, err
+	}
+	r.to, err = catalog.When(to, now)
+	if err == nil && !r.to.After(r.from) {
+		err = errcode.Errorf(errcode.Invalid, "the time range is empty: %q is not before %q", from, to)
+	}
+	return r, err
+}
+
+// restrict shadows each time series with a common table expression that filters it. The filter thus applies before
+// aggregates and joins, and is pushed down to storage.
+func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
+	parse := d.Parse
+	if parse == nil {
+		parse = sql.ParseSelect
+	}
+	d.Parse = func(text string) (*sql.Query, error) {
+		q, err := parse(text)
+		if err != nil {
+			return nil, err
+		}
+		outer := &sql.Query{Pos: q.Pos, Body: q}
+		for _, name := range tableNames(q) {
+			i := slices.IndexFunc(r.tables, func(t engine.TableInfo) bool {
+				return strings.EqualFold(t.Name, strings.TrimSuffix(name, "$history")) && isTimeSeries(&t)
+			})
+			if i < 0 {
+				continue
+			}
+			rows, err := sql.ParseSelect("SELECT * FROM " + sql.QuoteName(name) + " WHERE " + r.condition(&r.tables[i]))
+			if err != nil {
+				return nil, err
+			}
+			outer.With = append(outer.With, sql.CTE{Pos: q.Pos, Name: name, Query: rows})
+			r.applied = true
+		}
+		return outer, nil
+	}
+	return d
+}
+
+// condition selects the rows in the range, and the windows that overlap it.
+func (r *timeRange) condition(t *engine.TableInfo) string {
+	compare := func(op string, at time.Time) string {
+		return fmt.Sprintf("%s %s TIMESTAMP '%s'", sql.QuoteName(t.Time), op, at.UTC().Format("2006-01-02T15:04:05.000000Z"))
+	}
+	condition := compare(">", r.from.Add(-max(windowSize(t), time.Microsecond)))
+	if !r.to.IsZero() {
+		condition += " AND " + compare("<", r.to)
+	}
+	return condition
+}
+
+// charts reports whether a time belongs on a chart. If no input could be restricted, the x axis is.
+func (r *timeRange) charts(us int64) bool {
+	if r.applied {
+		return true
+	}
+	return us >= r.from.UnixMicro() && (r.to.IsZero() || us < r.to.UnixMicro())
+}
+
+func tableNames(q *sql.Query) (names []string) {
+	sql.Walk(q, func(n sql.Node) bool {
+		switch n := n.(type) {
+		case *sql.Table:
+			names = append(names, strings.ToLower(n.Name))
+		case *sql.TableBody:
+			names = append(names, strings.ToLower(n.Name))
+		}
+		return true
+	})
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// isTimeSeries reports whether rows accumulate over time, unlike those of a table of latest values.
+func isTimeSeries(t *engine.TableInfo) bool {
+	i := ddl.Ordinal(t.Schema, t.Time)
+	if i < 0 || t.Schema.Fields[i].Type.Kind != column.Timestamp {
+		return false
+	}
+	return t.Kind == ddl.KindStream || len(t.Key) == 0 || slices.Contains(t.Key, t.Time)
+}
+
+// windowSize is 0 unless a table has windows of a fixed length.
+func windowSize(t *engine.TableInfo) time.Duration {
+	if t.Plan == nil || !t.Windowed {
+		return 0
+	}
+	for n := range plan.All(t.Plan) {
+		if w, ok := n.(*plan.TimeAssign); ok {
+			return time.Duration(w.Size) * time.Microsecond
+		}
+	}
+	return 0
+}

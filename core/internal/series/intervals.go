@@ -1,0 +1,143 @@
+package series
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// A pause is a gap if it is more than gapFactor times the median of the gapContext pauses on either side. The
+// comparison is local because a device may change its reporting interval.
+const (
+	gapFactor  = 4
+	gapContext = 5
+)
+
+type sample struct {
+	at    int64
+	value float64
+	of    *trace
+}
+
+// interval summarizes the samples in a part of the x axis.
+type interval struct {
+	first, last, low, high sample
+	count                  int
+}
+
+// extreme is the value furthest from zero.
+func (v *interval) extreme() float64 {
+	if -v.low.value > v.high.value {
+		return v.low.value
+	}
+	return v.high.value
+}
+
+// intervals are keyed by position >> shift.
+type intervals map[int64]*interval
+
+func (m intervals) merge(v *interval, shift int) {
+	into := m[v.first.at>>shift]
+	if into == nil {
+		copied := *v
+		m[v.first.at>>shift] = &copied
+		return
+	}
+	into.count += v.count
+	if v.first.at < into.first.at {
+		into.first = v.first
+	}
+	if v.last.at > into.last.at {
+		into.last = v.last
+	}
+	if v.low.value < into.low.value || v.low.value == into.low.value && v.low.at < into.low.at {
+		into.low = v.low
+	}
+	if v.high.value > into.high.value || v.high.value == into.high.value && v.high.at < into.high.at {
+		into.high = v.high
+	}
+}
+
+func (m intervals) coarsened(shift int) intervals {
+	out := intervals{}
+	for _, v := range m {
+		out.merge(v, shift)
+	}
+	return out
+}
+
+// segments sorts the intervals and splits them at gaps that are longer than an interval.
+func (m intervals) segments(step int64) (out [][]*interval) {
+	list := slices.SortedFunc(maps.Values(m), func(a, b *interval) int { return cmp.Compare(a.first.at, b.first.at) })
+	var pauses []float64
+	before := make([]int, len(list)) // index of the pause before each interval
+	for i, v := range list {
+		if i > 0 {
+			before[i] = len(pauses)
+			pauses = append(pauses, float64(v.first.at)-float64(list[i-1].last.at))
+		}
+		if v.last.at > v.first.at {
+			pauses = append(pauses, float64(v.last.at-v.first.at)/float64(v.count-1))
+		}
+	}
+	for i, v := range list {
+		if i == 0 || pauses[before[i]] > float64(step) && isGap(pauses, before[i]) {
+			out = append(out, nil)
+		}
+		out[len(out)-1] = append(out[len(out)-1], v)
+	}
+	return out
+}
+
+func isGap(pauses []float64, i int) bool {
+	usual := max(median(pauses[max(0, i-gapContext):i]), median(pauses[i+1:min(len(pauses), i+1+gapContext)]))
+	return usual > 0 && pauses[i] > gapFactor*usual
+}
+
+func median(values []float64) float64 {
+	if len(values) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(values))[(len(values)-1)/2]
+}
+
+// line returns the extremes of each interval and the ends of each segment, and whether that leaves out any sample.
+func (m intervals) line(step int64) (out [][][2]float64, reduced bool) {
+	for _, segment := range m.segments(step) {
+		samples, count := []sample{segment[0].first}, 0
+		for _, v := range segment {
+			samples = append(samples, v.low, v.high)
+			count += v.count
+		}
+		samples = append(samples, segment[len(segment)-1].last)
+		slices.SortStableFunc(samples, func(a, b sample) int { return cmp.Compare(a.at, b.at) })
+		var points [][2]float64
+		for _, s := range slices.Compact(samples) {
+			points = append(points, [2]float64{millis(s.at), s.value})
+		}
+		out = append(out, points)
+		reduced = reduced || len(points) < count
+	}
+	return out, reduced
+}
+
+func (m intervals) envelope(step int64) (out [][]Extent) {
+	for _, segment := range m.segments(step) {
+		var extents []Extent
+		for _, v := range segment {
+			extents = append(extents, Extent{millis(v.high.at), v.low.value, v.high.value, v.low.of.name, v.high.of.name})
+		}
+		out = append(out, extents)
+	}
+	return out
+}
+
+func (m intervals) bars(categories []int64) [][][2]float64 {
+	points := [][2]float64{}
+	for i, ordinal := range categories {
+		if m[ordinal] != nil {
+			points = append(points, [2]float64{float64(i), m[ordinal].extreme()})
+		}
+	}
+	return [][][2]float64{points}
+}

@@ -1,0 +1,113 @@
+package plot
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/go-analyze/charts"
+
+	"signalbox/core/internal/series"
+)
+
+// frame maps times and values to pixels. The library's line chart needs evenly spaced points, which extremes are not.
+type frame struct {
+	box                    charts.Box
+	first, last, low, high float64
+}
+
+func (f frame) point(at, v float64) charts.Point {
+	return charts.Point{X: f.box.Left + share(at, f.first, f.last, f.box.Width()),
+		Y: f.box.Bottom - share(v, f.low, f.high, f.box.Height())}
+}
+
+func share(v, from, to float64, pixels int) int {
+	part := (v - from) / (to - from)
+	if math.IsNaN(part) {
+		part = 0.5
+	}
+	return int(math.Round(part * float64(pixels)))
+}
+
+func drawLines(p *charts.Painter, c *series.Chart, top int, o Options) {
+	theme := themes[o.Dark]
+	f := drawAxes(p, c, top, o)
+	for _, segment := range c.Envelope {
+		var outline []charts.Point
+		for _, e := range segment {
+			outline = append(outline, f.point(e.At, e.Max))
+		}
+		for _, e := range slices.Backward(segment) {
+			outline = append(outline, f.point(e.At, e.Min))
+		}
+		shade := theme.GetLegendTextColor().WithAlpha(50)
+		p.FillArea(outline, shade)
+		p.LineStroke(outline, shade, 1)
+	}
+	for i, s := range c.Series {
+		color := theme.GetSeriesColor(i)
+		for _, segment := range s.Segments {
+			var points []charts.Point
+			for _, xy := range segment {
+				points = append(points, f.point(xy[0], xy[1]))
+			}
+			points = slices.Compact(points)
+			if len(points) == 1 {
+				p.Dots(points, color, color, 1, 2)
+			} else {
+				p.LineStroke(points, color, 1.5)
+			}
+		}
+	}
+}
+
+func drawAxes(p *charts.Painter, c *series.Chart, top int, o Options) frame {
+	const left, right, bottom = 56, 16, 26 // pixels
+	theme := themes[o.Dark]
+	style := charts.FontStyle{FontSize: textSize, FontColor: theme.GetLegendTextColor()}
+	times, values := coordinates(c)
+	low, high, steps := scale([][]float64{values}, p.Height()/heightOfLabel)
+	f := frame{charts.NewBox(left, top, p.Width()-right, p.Height()-bottom), slices.Min(times), slices.Max(times), low, high}
+	for i := range steps + 1 {
+		v := low + (high-low)*float64(i)/float64(steps)
+		y := f.point(f.first, v).Y
+		p.LineStroke([]charts.Point{{X: left, Y: y}, {X: f.box.Right, Y: y}}, theme.GetAxisSplitLineColor(), 1)
+		p.Text(number(v), left-8-p.MeasureText(number(v), 0, style).Width(), y+4, 0, style)
+	}
+	layout := timeLayout(time.Duration(f.last-f.first) * time.Millisecond)
+	parts := max(1, p.Width()/widthOfLabel-1)
+	for i := range parts + 1 {
+		at := f.first + (f.last-f.first)*float64(i)/float64(parts)
+		label := time.UnixMilli(int64(at)).In(cmp.Or(o.Zone, time.UTC)).Format(layout)
+		width := p.MeasureText(label, 0, style).Width()
+		p.Text(label, min(f.point(at, low).X-width/2, p.Width()-width-4), p.Height()-8, 0, style)
+	}
+	return f
+}
+
+func coordinates(c *series.Chart) (times, values []float64) {
+	for _, s := range c.Series {
+		for _, xy := range slices.Concat(s.Segments...) {
+			times = append(times, xy[0])
+			values = append(values, xy[1])
+		}
+	}
+	for _, e := range slices.Concat(c.Envelope...) {
+		times = append(times, e.At)
+		values = append(values, e.Min, e.Max)
+	}
+	return times, values
+}
+
+func timeLayout(span time.Duration) string {
+	switch {
+	case span > 7*24*time.Hour:
+		return "2006-01-02"
+	case span > 24*time.Hour:
+		return "01-02 15:04"
+	case span > 10*time.Minute:
+		return "15:04"
+	}
+	return "15:04:05"
+}
