@@ -173,6 +173,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		uploads, change.Tables = append(uploads, u), append(change.Tables, r.Table)
 	}
 	c.askSinks(p)
+	warnOfBrokenPanels(p)
 	c.planRetention(p)
 	if c.Agents != nil {
 		fleet.Describe(p.Plan, c.Agents)

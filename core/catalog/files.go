@@ -197,6 +197,7 @@ func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 		_, err = SetRows(p, rows)
 	}
 	if err == nil {
+		warnOfBrokenPanels(p)
 		err = checkFleet(p)
 	}
 	return p, err

@@ -16,11 +16,12 @@ type Template struct {
 	Name      string          `yaml:"name"` // tells several apart
 	Title     string          `yaml:"title"`
 	Figures   []Figure        `yaml:"figures"`    // the large numbers, in this order
-	Charts    []Chart         `yaml:"charts"`     // curves over time
+	Charts    []Chart         `yaml:"charts"`     // lines over time, or bars
 	Tables    []Card          `yaml:"tables"`     // the tables that are shown, in this order; none = all
 	Columns   map[string]Look `yaml:"columns"`    // by name, in every table that no page has in ColumnsOf
 	ColumnsOf []string        `yaml:"columns_of"` // if any: Columns count for these streams and tables only
 	Map       *Map            `yaml:"map"`
+	Range     string          `yaml:"range"` // the default time range, such as 24h
 }
 
 // Figure is the first value of a query.
@@ -36,6 +37,9 @@ type Figure struct {
 type Chart struct {
 	Title string `yaml:"title"`
 	Query string `yaml:"query"`
+	Unit  string `yaml:"unit"`
+	Warn  string `yaml:"warn"` // threshold lines; the default is that of the charted column
+	Bad   string `yaml:"bad"`
 }
 
 // Card is a table on the overview.
@@ -43,6 +47,7 @@ type Card struct {
 	Table   string   `yaml:"table"`
 	Title   string   `yaml:"title"`
 	Columns []string `yaml:"columns"` // none = those that seem to matter
+	Query   string   `yaml:"query"`   // instead of Table and Columns
 }
 
 // Look is how a column is called, and when its values are orange or red.
@@ -71,12 +76,17 @@ func Check(read func(into any) error) error {
 // limit is what Warn and Bad may say.
 var limit = regexp.MustCompile(`^(<|<=|>|>=|=|!=) *(-?\d+(\.\d+)?|(-?\d+(\.\d+)? *\* *)?[\pL_][\pL\d_]*)$`)
 
+var rangeText = regexp.MustCompile(`^[1-9]\d{0,3}[mhd]$`)
+
 // hostName keeps the page's policy, which names the host, from saying anything else.
 var hostName = regexp.MustCompile(`^[\w.-]+(:\d+)?$`)
 
 func (t *Template) check() error {
 	if t.Title == "" {
 		return document.At("title", "the page needs a title")
+	}
+	if t.Range != "" && !rangeText.MatchString(t.Range) {
+		return document.At("range", "%q is not a time range; write minutes, hours or days, such as 30m, 6h or 7d", t.Range)
 	}
 	for _, f := range t.Figures {
 		if f.Title == "" || f.Query == "" {
@@ -90,10 +100,16 @@ func (t *Template) check() error {
 		if c.Title == "" || c.Query == "" {
 			return document.At("charts", "each needs a title and a query, such as SELECT start, freezer, temperature FROM freezer_load")
 		}
+		if err := checkLimits("charts", c.Title, c.Warn, c.Bad); err != nil {
+			return err
+		}
 	}
 	for _, c := range t.Tables {
-		if c.Table == "" {
-			return document.At("tables", "each needs the name of a table: table: freezer_now")
+		if c.Query != "" && (c.Title == "" || c.Table != "" || len(c.Columns) > 0) {
+			return document.At("tables", "an entry with a query needs a title, and takes neither table nor columns")
+		}
+		if c.Table == "" && c.Query == "" {
+			return document.At("tables", "each needs the name of a table (table: freezer_now) or a query")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.Columns)) {
