@@ -43,3 +43,13 @@ var DoorRules string
 //
 //go:embed fleet.yaml
 var Fleet string
+
+// Planning declares the load by stop and the crowded departures.
+//
+//go:embed planning.sql
+var Planning string
+
+// PlanningPage is the dashboard on those tables.
+//
+//go:embed planning.yaml
+var PlanningPage string

@@ -17,6 +17,7 @@ const (
 type Stop struct {
 	Trip              string // the time of its first stop
 	Boarded, Alighted [DoorsPerBus]int64
+	Number            int // along the route, from 1
 }
 
 // countDoors reports the exchange at a stop, after which b.passengers are on board. At the terminus everybody leaves.
@@ -28,6 +29,7 @@ func (b *bus) countDoors(at time.Time, before, off int64) {
 		b.passengers, off = 0, before
 	}
 	b.stop = Stop{Trip: b.trip, Boarded: b.throughDoors(b.passengers - before + off), Alighted: b.throughDoors(off)}
+	b.stop.Number = (b.stops-1)%stopsPerTrip + 1
 }
 
 func (b *bus) throughDoors(people int64) (counted [DoorsPerBus]int64) {
@@ -49,8 +51,9 @@ func (r Reading) Lines() int {
 
 func appendDoors(dst []byte, r *Reading) []byte {
 	for door := range r.Lines() - 1 {
-		dst = fmt.Appendf(dst, "door,bus_id=%s,vehicle_type=%s,trip=%s,door=%d boarded=%di,alighted=%di %d\n",
-			r.BusID, r.VehicleType, r.Stop.Trip, door+1, r.Stop.Boarded[door], r.Stop.Alighted[door], r.Time)
+		dst = fmt.Appendf(dst, "door,bus_id=%s,vehicle_type=%s,trip=%s,door=%d,route=%s boarded=%di,alighted=%di,stop=%di %d\n",
+			r.BusID, r.VehicleType, r.Stop.Trip, door+1, r.Route,
+			r.Stop.Boarded[door], r.Stop.Alighted[door], r.Stop.Number, r.Time)
 	}
 	return dst
 }
