@@ -19,6 +19,7 @@ func demoCommand() *cobra.Command {
 			catalog.Text("doors.sql", bus.Doors), catalog.Text("doors.yaml", bus.DoorRules),
 			catalog.Text("history.sql", bus.History), catalog.Text("page.yaml", bus.Page),
 			catalog.Text("vehicle_types.csv", bus.VehicleTypes), catalog.Text("fleet.yaml", bus.Fleet),
+			catalog.Text("planning.sql", bus.Planning), catalog.Text("planning.yaml", bus.PlanningPage),
 		},
 		Version: version,
 	}
@@ -37,6 +38,7 @@ func demoCommand() *cobra.Command {
 	f.StringVar(&opt.Listen, "listen", "127.0.0.1:0", "address of the web UI; port 0 = any free port")
 	f.IntVar(&opt.Agents, "agents", 3, "number of depot agents; one more rides on the bus that drives through tunnels")
 	f.IntVar(&opt.Buses, "buses", 60, "number of buses")
+	f.IntVar(&opt.Days, "days", 0, "start with this many days of simulated history, at one reading a minute")
 	f.Uint64Var(&opt.Seed, "seed", uint64(time.Now().Unix()), "seed of the simulated buses")
 	f.StringVar(&opt.Dir, "data", "", "folder for data and logs; empty = a temporary one that is removed")
 	f.BoolVar(&opt.Kill, "kill", false, "kill the leader after half of --duration")

@@ -41,6 +41,7 @@ type Options struct {
 	Listen   string        // address of the live page
 	Agents   int
 	Buses    int
+	Days     int // of simulated history
 	Seed     uint64
 	Dir      string // data; "" = a temporary folder that is removed
 	Kill     bool   // kill -9 a core node half-way, the leader
@@ -82,6 +83,9 @@ type tally struct {
 // Run runs a demo until its duration is over or the context ends, and
 // reconciles what was published with what the cluster applied.
 func Run(ctx context.Context, opt Options) (err error) {
+	if opt.Days < 0 || opt.Days > MaxDays {
+		return fmt.Errorf("--days must be between 0 and %d, not %d", MaxDays, opt.Days)
+	}
 	again := make(chan os.Signal, 1)
 	signal.Notify(again, os.Interrupt) // a second ctrl-C during the start must not leave the folder behind
 	w := &world{opt: opt, dir: opt.Dir, begun: time.Now(), sent: tally{perBus: map[string]int64{}}}
@@ -136,6 +140,9 @@ func (w *world) startAll(ctx, stopped context.Context, wg *sync.WaitGroup) error
 		return err
 	}
 	if err := w.load(ctx); err != nil {
+		return err
+	}
+	if err := w.importPast(ctx); err != nil {
 		return err
 	}
 	if err := w.startAgents(stopped); err != nil {
@@ -291,8 +298,7 @@ func (w *world) drive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f := fleet.New(fleet.Config{Seed: w.opt.Seed, Buses: w.opt.Buses, Routes: 6, Start: time.Now(), Interval: 500 * time.Millisecond,
-		Pace: 8, Crowding: 0.06, NoFix: 0.25, Doors: true})
+	f := fleet.New(w.opt.fleetConfig(time.Now()))
 	tunnels.Go(func() { w.driveThroughTunnels(ctx, run) })
 	if w.opt.Kill {
 		go w.killLeader(run)
