@@ -325,8 +325,8 @@ func TestWindowsThatCannotCloseGetAWarning(t *testing.T) {
 			"AS SELECT count(*) AS n FROM STREAM t0 WATERMARK at DELAY OF INTERVAL 1 SECOND GROUP BY window(at, '1 minute')")
 		r.drive(1)
 		r.pass(120 * ageSecond)
-		if t1 := r.e.cat.find("t1"); (t1.Outage != "") != warned || (t1.results.len() == 0) != warned {
-			t.Errorf("%s: %d rows, warning %q", time, t1.results.len(), t1.Outage)
+		if t1 := r.e.cat.find("t1"); (t1.Outage != "") != warned || (t1.results.Len() == 0) != warned {
+			t.Errorf("%s: %d rows, warning %q", time, t1.results.Len(), t1.Outage)
 		}
 	}
 }

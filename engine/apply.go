@@ -144,14 +144,14 @@ func (e *Engine) collect(r *relation, res *stream.Result) {
 	}
 	rows := &column.Batch{Schema: r.Schema, Cols: res.Rows.Cols, Len: res.Rows.Len}
 	if res.Whole {
-		rows, res.IDs, res.Revisions, res.Deleted = r.results.difference(rows, res, e.level)
+		rows, res.IDs, res.Revisions, res.Deleted = r.results.Difference(rows, res, e.level)
 		res.LeftOut = res.Deleted // the SELECT leaves them out now
 	}
 	if rows.Len == 0 {
 		return
 	}
-	if r.Query.Mode == plan.Complete && r.Planned > FirstLevel && !r.results.once {
-		rows, res.IDs, res.Revisions, res.Deleted = r.results.left(rows, res.IDs, res.Revisions, res.Deleted, e.level)
+	if r.Query.Mode == plan.Complete && r.Planned > FirstLevel && !r.results.Once {
+		rows, res.IDs, res.Revisions, res.Deleted = r.results.AddRemoved(rows, res.IDs, res.Revisions, res.Deleted, e.level)
 		res.LeftOut = res.Deleted
 	}
 	c := Changes{Table: r.Name, Rows: rows, IDs: res.IDs, Revisions: res.Revisions, Deleted: res.Deleted, leftOut: res.LeftOut}
@@ -160,9 +160,9 @@ func (e *Engine) collect(r *relation, res *stream.Result) {
 	e.out.Changes = append(e.out.Changes, c)
 	e.counters.ResultsOut += uint64(rows.Len)
 	if r.Query.Mode == plan.Complete {
-		r.results.clear()
+		r.results.Clear()
 	}
-	left := r.results.apply(rows, res.IDs, res.Revisions, res.Deleted, c.Unchanged)
+	left := r.results.Apply(rows, res.IDs, res.Revisions, res.Deleted, c.Unchanged)
 	r.loaded, r.left = r.loaded+1, r.left+left
 	e.counters.ResultsEvict += left
 }
@@ -264,7 +264,7 @@ func (e *Engine) rowsFor(n plan.Node) batch.Source {
 				return nil, err
 			}
 		}
-		rows, _, _ := r.results.readView().list()
+		rows, _, _ := r.results.View().List()
 		return []*column.Batch{rows}, nil
 	}
 }
@@ -277,7 +277,7 @@ func (e *Engine) rowsOf(table string) (*column.Batch, []RowID, error) {
 		if r.left > 0 {
 			err = r.lacks(nil)
 		}
-		rows, ids, _ := r.results.readView().list()
+		rows, ids, _ := r.results.View().List()
 		return rows, ids, err
 	}
 	copied, err := e.compile(r, r.pipe.Save)
@@ -293,12 +293,12 @@ func (r *relation) lacks(n plan.Node) error {
 	hint := "read the stream that it is made of"
 	if t := r.Schema.Time; t >= 0 && n != nil {
 		name := r.Schema.Fields[t].Name
-		if from, _ := plan.Span(n, r.Name, name); from > r.results.before {
+		if from, _ := plan.Span(n, r.Name, name); from > r.results.EvictedUpTo {
 			return nil
 		}
 		hint = fmt.Sprintf("leave out older ones, as with WHERE %s > now() - INTERVAL 1 DAY, or %s", name, hint)
 	}
-	return fmt.Errorf("%s has had more than %d rows, and only the newest are kept for other tables: %s", r.Name, r.results.max, hint)
+	return fmt.Errorf("%s has had more than %d rows, and only the newest are kept for other tables: %s", r.Name, r.results.Cap(), hint)
 }
 
 // staticVersion combines the versions of the static tables a sub-plan reads.

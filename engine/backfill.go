@@ -186,9 +186,9 @@ func (p *Plan) Splice(branch *Engine, b *Backfill) (recomputed, deleted Changes)
 	is, was := p.next.find(b.Table), p.was.find(b.Table)
 	all := is.resultRows()
 	recomputed, deleted = all.Filter(b.Covers(all.Rows)), all.Pick(nil)
-	once := is.results.once
-	is.results.clear()
-	is.results.once = once
+	once := is.results.Once
+	is.results.Clear()
+	is.results.Once = once
 	if was != nil && was.Kind == ddl.KindStreaming {
 		deleted = is.keepOlder(was, recomputed, b)
 	}
@@ -211,7 +211,7 @@ func (r *relation) keepOlder(was *relation, recomputed Changes, b *Backfill) (de
 		return recomputed.Pick(nil) // columns of other types: databases set the old table aside
 	}
 	if b.Column != "" || b.Overlay {
-		r.left, r.results.before = r.left+was.left, max(r.results.before, was.results.before)
+		r.left, r.results.EvictedUpTo = r.left+was.left, max(r.results.EvictedUpTo, was.results.EvictedUpTo)
 	}
 	covered, timed := b.Covers(old.Rows), ddl.Ordinal(was.Schema, b.Column) >= 0
 	stays := func(row int) bool { return b.Overlay || timed && !covered(row) }

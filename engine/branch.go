@@ -143,7 +143,7 @@ func (p *Plan) Learn(from *Engine, names []string) error {
 // Revision is the newest revision of a result row in memory, 0 = it is not there.
 func (e *Engine) Revision(table string, id RowID) uint32 {
 	if r := e.cat.find(table); r != nil && r.Kind == ddl.KindStreaming {
-		return r.results.revision(id)
+		return r.results.Revision(id)
 	}
 	return 0
 }
@@ -155,7 +155,7 @@ func (p *Plan) Learnt() (out []Changes) {
 		if !m.learnt {
 			continue
 		}
-		rows, ids, revs := m.to.results.readView().list()
+		rows, ids, revs := m.to.results.View().List()
 		c := Changes{Table: m.to.Name, Rows: rows, IDs: ids, Revisions: revs, Deleted: make([]bool, rows.Len)}
 		if was := p.was.find(m.to.Name); was != nil && was.Kind == ddl.KindStreaming {
 			c.addGone(was, m.to)
@@ -173,7 +173,7 @@ func (c *Changes) addGone(was, is *relation) {
 	for _, id := range c.IDs {
 		here[id] = true
 	}
-	rows, ids, revs := was.results.readView().list()
+	rows, ids, revs := was.results.View().List()
 	old, err := ddl.Conform(is.Schema, rows)
 	if err != nil {
 		return // columns of other types: databases begin a new table for them

@@ -8,6 +8,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/internal/results"
 	"signalbox/engine/lists"
 	"signalbox/engine/stream"
 	"signalbox/engine/usage"
@@ -32,7 +33,7 @@ type relation struct {
 	// streaming table
 	left      uint64 // results that made room for newer ones
 	pipe      *stream.Pipeline
-	results   *results
+	results   *results.Store
 	lateRows  Missed
 	refreshed bool     // see Plan.Refreshed
 	bound     *catalog // see Engine.bind
@@ -105,7 +106,7 @@ func (e *Engine) Tables() []TableInfo {
 			if r.Outage != "" {
 				t.Notes = append(slices.Clip(t.Notes), r.Outage)
 			}
-			t.Rows, t.Counters = r.results.len(), r.pipe.Counters()
+			t.Rows, t.Counters = r.results.Len(), r.pipe.Counters()
 			t.Missed = r.lateRows
 			t.Watermark, _ = r.pipe.Watermark()
 			t.Windowed, t.Suspended = r.pipe.Windowed(), r.hint()

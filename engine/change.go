@@ -210,9 +210,8 @@ func (m *move) do(e *Engine, newest int64) (err error) {
 			m.to.pipe.Settle()
 		}
 	}
-	gives := m.to.results.gives // not that of a branch
-	m.to.results.adopt(m.from.results)
-	if m.to.results.gives = gives; e.level >= 3 {
+	m.to.adoptRows(m.from)
+	if e.level >= 3 {
 		m.to.left = m.from.left
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"signalbox/engine/column"
+	"signalbox/engine/ddl"
 	"signalbox/engine/lists"
 )
 
@@ -66,13 +67,29 @@ func idSet(ids []RowID) map[RowID]bool {
 
 // resultRows returns the rows that a streaming table has in memory, least recently written first.
 func (r *relation) resultRows() Changes {
-	rows, ids, revisions := r.results.readView().list()
+	rows, ids, revisions := r.results.View().List()
 	rows.Schema = r.Schema
 	return Changes{Table: r.Name, Rows: rows, IDs: ids, Revisions: revisions}
 }
 
 // store applies changes that do not come from the table's own query to its rows in memory.
 func (r *relation) store(c Changes) {
-	r.left += r.results.apply(c.Rows, c.IDs, c.Revisions, c.Deleted, nil)
+	r.left += r.results.Apply(c.Rows, c.IDs, c.Revisions, c.Deleted, nil)
 	r.loaded++
+}
+
+// adoptRows takes over the rows in memory of the table that r continues. A new column is NULL until its row is emitted
+// again.
+func (r *relation) adoptRows(was *relation) {
+	if ddl.SameSchema(was.Schema, r.Schema) {
+		evicted := r.results.Evicted // not that of a branch
+		*r.results = *was.results
+		r.results.Evicted = evicted
+		return
+	}
+	old := was.resultRows()
+	r.results.EvictedUpTo = was.results.EvictedUpTo
+	if rows, err := ddl.Conform(r.Schema, old.Rows); err == nil {
+		r.results.Apply(rows, old.IDs, old.Revisions, nil, nil)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/internal/results"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 )
@@ -56,7 +57,7 @@ func (e *Engine) start(c *catalog, r, old *relation) (err error) {
 	if r.pipe, err = e.compile(r, nil); err != nil {
 		return err
 	}
-	r.results = newResults(r.Schema, e.opt.ResultRows)
+	r.results = results.New(r.Schema, e.opt.ResultRows)
 	if slices.ContainsFunc(r.pipe.Sources(), func(name string) bool { s := c.find(name); return s != nil && s.Kind == ddl.KindStreaming }) {
 		if r.late = newRing(rejectedSchema, e.opt.RingRows); old != nil && old.late != nil {
 			r.late = old.late
@@ -64,16 +65,16 @@ func (e *Engine) start(c *catalog, r, old *relation) (err error) {
 	}
 	_, whole := r.Query.Root.(*plan.Recompute)
 	for s := range plan.Scans(r.Query.Root) { // its rows are needed here, whoever else wants them
-		if t := c.find(s.Table); t != nil && t.Kind == ddl.KindStreaming && t.results.max == 0 && (whole || !s.Stream) {
-			t.results = newResults(t.Schema, DefaultResultRows)
+		if t := c.find(s.Table); t != nil && t.Kind == ddl.KindStreaming && t.results.Cap() == 0 && (whole || !s.Stream) {
+			t.results = results.New(t.Schema, DefaultResultRows)
 		}
 	}
-	if (whole || r.Query.Mode == plan.Complete) && r.results.max == 0 {
-		r.results = newResults(r.Schema, DefaultResultRows)
+	if (whole || r.Query.Mode == plan.Complete) && r.results.Cap() == 0 {
+		r.results = results.New(r.Schema, DefaultResultRows)
 	}
-	r.results.once = filters(c, r.Query.Root)
+	r.results.Once = filters(c, r.Query.Root)
 	if gives := e.opt.Evicted; gives != nil {
-		r.results.gives = func(rows *column.Batch, ids []RowID, revisions []uint32) { gives(r.Name, rows, ids, revisions) }
+		r.results.Evicted = func(rows *column.Batch, ids []RowID, revisions []uint32) { gives(r.Name, rows, ids, revisions) }
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
+	"signalbox/engine/internal/results"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/engine/usage"
@@ -206,6 +207,9 @@ const (
 	DefaultWindowRows     = 1000
 	DefaultMaxAlertAge    = 60 * 1_000_000
 )
+
+// MaxResultBytes is what the long result rows (over 1 KiB) of a streaming table may take; the oldest are evicted.
+const MaxResultBytes = results.MaxBytes
 
 // DefaultOptions returns the options that are right without tuning.
 func DefaultOptions() Options {

@@ -64,9 +64,9 @@ func (r *relation) historySchema() *column.Schema {
 
 // readTable reads all rows of a streaming table: those in memory, and those up to a time that are only in the database.
 func (e *Engine) readTable(v *View, name string, r *relation, until int64) batch.Parts {
-	memory := r.results.readView()
+	memory := r.results.View()
 	return func(o batch.Order, use func(*column.Batch) bool) error {
-		newest, ids, _ := memory.list()
+		newest, ids, _ := memory.List()
 		if o.Backwards && !use(newest) {
 			return nil
 		}
@@ -146,7 +146,7 @@ func (r *relation) timeIsEventTime() bool {
 // storedUntil returns the newest time that a row can have which is only in the database. beyond is false if queries
 // read the table from memory alone.
 func (e *Engine) storedUntil(r *relation) (until int64, beyond bool) {
-	until = r.results.before
+	until = r.results.EvictedUpTo
 	evicted := r.left > 0 || until > math.MinInt64
 	if evicted && (!r.timeIsEventTime() || until == math.MinInt64) {
 		until = math.MaxInt64

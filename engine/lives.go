@@ -29,11 +29,5 @@ func (e *Engine) Shown(table string) (ids map[RowID]bool, all bool) {
 	if r == nil || r.Kind != ddl.KindStreaming {
 		return nil, false
 	}
-	ids = make(map[RowID]bool, r.results.live)
-	for slot := range int32(r.results.slots) {
-		if row := r.results.row(slot); row.seq != 0 {
-			ids[row.id] = true
-		}
-	}
-	return ids, r.left == 0 && r.results.live < r.results.max && r.results.long < MaxResultBytes/2
+	return r.results.IDs(), r.left == 0 && !r.results.NearLimit()
 }

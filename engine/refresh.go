@@ -86,10 +86,7 @@ func (e *Engine) InMemory(table string, id RowID) bool {
 	if r == nil || r.Kind != ddl.KindStreaming {
 		return false
 	}
-	if r.results.once {
-		r.results.reindex()
-	}
-	return r.results.revision(id) != 0
+	return r.results.Has(id)
 }
 
 // Rewrite corrects the rows of a table in memory, and raises the revisions in c above those that they replace. A new
@@ -98,10 +95,10 @@ func (e *Engine) Rewrite(c Changes) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r := e.cat.find(c.Table)
-	room := r.results.max - r.results.live
+	room := r.results.Cap() - r.results.Len()
 	r.store(c.Filter(func(i int) bool {
 		if e.InMemory(c.Table, c.IDs[i]) {
-			c.Revisions[i] = max(c.Revisions[i], r.results.revision(c.IDs[i])+1)
+			c.Revisions[i] = max(c.Revisions[i], r.results.Revision(c.IDs[i])+1)
 			return true
 		}
 		if c.IsDeleted(i) {
@@ -109,7 +106,7 @@ func (e *Engine) Rewrite(c Changes) {
 		}
 		if room--; room < 0 {
 			r.left++
-			r.results.before = max(r.results.before, timeAt(c.Rows, r.Schema.Time, i))
+			r.results.EvictedUpTo = max(r.results.EvictedUpTo, timeAt(c.Rows, r.Schema.Time, i))
 		}
 		return room >= 0
 	}))

@@ -17,6 +17,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/codec"
 	"signalbox/engine/ddl"
+	"signalbox/engine/internal/results"
 )
 
 // The snapshot format, all integers little endian or varint: magic, feature level,
@@ -294,9 +295,9 @@ func (e *Engine) view(s *Snapshot) error {
 		case ddl.KindStreaming:
 			pipe := r.pipe.ReadView(s.held.lock)
 			s.held.give = append(s.held.give, pipe.Release)
-			results := r.results.readView()
+			view := r.results.View()
 			later(pipe.Write)
-			later(func(s *codec.Writer) { encodeResults(s, results) })
+			later(func(s *codec.Writer) { view.Save(s) })
 			ring(cmp.Or(r.late, newRing(rejectedSchema, 0)))
 		}
 	}
@@ -358,7 +359,7 @@ func (r *relation) fields(f *codec.Fields, level int) {
 	case ddl.KindStreaming:
 		f.Pass(&r.Now, &r.Since, &r.Options.AllowedLateness)
 		if level > FirstLevel {
-			f.Pass(&r.Level, &r.Planned, &r.loaded, &r.left, &r.results.before)
+			f.Pass(&r.Level, &r.Planned, &r.loaded, &r.left, &r.results.EvictedUpTo)
 		}
 		if level >= 3 {
 			r.lateRows.fields(f)
@@ -411,7 +412,8 @@ func (e *Engine) decode(body []byte) error {
 
 func (e *Engine) decodeRelation(d *codec.Reader) error {
 	f := &codec.Fields{R: d}
-	x := relation{Relation: &ddl.Relation{Level: FirstLevel, Planned: FirstLevel}, results: &results{before: math.MinInt64}}
+	x := relation{Relation: &ddl.Relation{Level: FirstLevel, Planned: FirstLevel},
+		results: &results.Store{EvictedUpTo: math.MinInt64}}
 	if x.fields(f, e.level); d.Err() != nil {
 		return d.Err()
 	}
@@ -431,31 +433,9 @@ func (e *Engine) decodeRelation(d *codec.Reader) error {
 		r.lateRows, r.refreshed = x.lateRows, x.refreshed
 		r.provenance = x.provenance
 		r.pipe.Load(d)
-		r.results.before = x.results.before
-		decodeResults(d, r.results)
+		r.results.EvictedUpTo = x.results.EvictedUpTo
+		r.results.Load(d)
 		cmp.Or(r.late, newRing(rejectedSchema, 0)).fields(f)
 	}
 	return d.Err()
-}
-
-func encodeResults(s *codec.Writer, r *results) {
-	b, ids, revs := r.list()
-	s.Rows(b)
-	for i := range ids {
-		s.Bytes(ids[i][:])
-		s.Uvarint(uint64(revs[i]))
-	}
-}
-
-func decodeResults(d *codec.Reader, r *results) {
-	b := d.Rows(r.schema)
-	ids, revs := make([]RowID, 0, 16), make([]uint32, 0, 16)
-	for i := 0; i < b.Len && d.Err() == nil; i++ {
-		var id RowID
-		copy(id[:], d.Bytes())
-		ids, revs = append(ids, id), append(revs, uint32(d.Uvarint()))
-	}
-	if d.Err() == nil {
-		r.apply(b, ids, revs, nil, nil)
-	}
 }

@@ -176,9 +176,9 @@ func (e *Engine) readRelation(v *View, r *relation) (viewTable, error) {
 		v.parts[name] = e.readTable(v, name, r, until)
 		return rowsOf(nil), nil
 	}
-	c := r.results.readView()
+	c := r.results.View()
 	return later(func() *column.Batch {
-		b, _, _ := c.list()
+		b, _, _ := c.List()
 		return b
 	}), nil
 }

@@ -1,4 +1,4 @@
-package engine
+package results
 
 import (
 	"encoding/binary"
@@ -49,8 +49,8 @@ func TestResultsWithoutAnIndex(t *testing.T) {
 	s := &column.Schema{Name: "t", Fields: []column.Field{{Name: "n", Type: column.Of(column.BigInt)}, {Name: "s", Type: column.Of(column.String)}}}
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 1))
-		once, plain := newResults(s, 700), newResults(s, 700)
-		once.once = true
+		once, plain := New(s, 700), New(s, 700)
+		once.Once = true
 		next, until := uint64(0), rng.IntN(60)
 		for round := range 60 {
 			n := rng.IntN(40)
@@ -65,14 +65,14 @@ func TestResultsWithoutAnIndex(t *testing.T) {
 				binary.BigEndian.PutUint64(ids[i][8:], id)
 				b.AppendRow(column.I64(rng.Int64()), column.Str(string(rune('a'+rng.IntN(20)))))
 			}
-			if once.apply(b, ids, revs, del, nil) != plain.apply(b, ids, revs, del, nil) || once.len() != plain.len() {
-				t.Fatalf("seed %d round %d: %d rows, want %d", seed, round, once.len(), plain.len())
+			if once.Apply(b, ids, revs, del, nil) != plain.Apply(b, ids, revs, del, nil) || once.Len() != plain.Len() {
+				t.Fatalf("seed %d round %d: %d rows, want %d", seed, round, once.Len(), plain.Len())
 			}
-			if round <= until && (!once.once || once.index.n != 0) {
+			if round <= until && (!once.Once || once.index.n != 0) {
 				t.Fatalf("seed %d round %d: an index of %d rows", seed, round, once.index.n)
 			}
-			rows, got, _ := once.readView().list()
-			want, same, _ := plain.readView().list()
+			rows, got, _ := once.View().List()
+			want, same, _ := plain.View().List()
 			for i := range same {
 				if got[i] != same[i] || rows.Cols[0].I64[i] != want.Cols[0].I64[i] || rows.Cols[1].Str(i) != want.Cols[1].Str(i) {
 					t.Fatalf("seed %d round %d: row %d differs", seed, round, i)
