@@ -74,6 +74,8 @@ const (
 	// FeatureRecomputeJobs gives jobs phases from the start of computing, limits them to what they affect, and adds
 	// tombstones with a time range. Tables record since when their queries apply.
 	FeatureRecomputeJobs Feature = 4
+	// FeatureAlertEpisodes describes an alert by the readings that met its condition, and records whole episodes.
+	FeatureAlertEpisodes Feature = 4
 )
 
 // At reports whether the feature is enabled at a feature level.
