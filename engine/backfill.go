@@ -92,7 +92,7 @@ func (p *Plan) BackfillOver(table string, together []string, horizon Horizon, st
 	} else {
 		b.Overlay = !rows.Current
 	}
-	if was != nil && b.Loss == "" && b.Column != "" && ddl.Ordinal(was.Schema, b.Column) < 0 {
+	if was != nil && b.Loss == "" && b.Column != "" && !is.inherits(was, b.Column) {
 		b.Loss = "its older rows, which lack the column " + b.Column
 	}
 	return b
@@ -158,7 +158,7 @@ func (p *Plan) Seed(branch *Engine, recomputed []string) (*Output, error) {
 		case live != nil && live.seeds(recomputed):
 			current := live.resultRows()
 			var err error
-			if current.Rows, err = ddl.Conform(r.Schema, current.Rows); err != nil {
+			if current.Rows, err = ddl.Conform(r.Schema, r.editsSince(live).Apply(current.Rows)); err != nil {
 				continue
 			}
 			for i := range current.Revisions { // a filter retracts only a row that is a revision
@@ -207,13 +207,13 @@ func (p *Plan) Splice(branch *Engine, b *Backfill) (recomputed, deleted Changes)
 func (r *relation) keepOlder(was *relation, recomputed Changes, b *Backfill) (deleted Changes) {
 	old := was.resultRows().without(recomputed)
 	var err error
-	if old.Rows, err = ddl.Conform(r.Schema, old.Rows); err != nil {
+	if old.Rows, err = ddl.Conform(r.Schema, r.editsSince(was).Apply(old.Rows)); err != nil {
 		return recomputed.Pick(nil) // columns of other types: databases set the old table aside
 	}
 	if b.Column != "" || b.Overlay {
 		r.left, r.results.EvictedUpTo = r.left+was.left, max(r.results.EvictedUpTo, was.results.EvictedUpTo)
 	}
-	covered, timed := b.Covers(old.Rows), ddl.Ordinal(was.Schema, b.Column) >= 0
+	covered, timed := b.Covers(old.Rows), r.inherits(was, b.Column)
 	stays := func(row int) bool { return b.Overlay || timed && !covered(row) }
 	r.store(old.Filter(stays))
 	return old.Filter(func(row int) bool { return !b.Overlay && covered(row) }).asDeletions()

@@ -47,15 +47,19 @@ type catalog struct {
 	*ddl.Catalog
 	list   []*relation
 	byName map[string]*relation
+	times  map[*relation]ddl.EventTime // depends on the tables that a relation reads
 }
 
-func newCatalog(d *ddl.Catalog) *catalog { return &catalog{Catalog: d, byName: map[string]*relation{}} }
+func newCatalog(d *ddl.Catalog) *catalog {
+	return &catalog{Catalog: d, byName: map[string]*relation{}, times: map[*relation]ddl.EventTime{}}
+}
 
 func (c *catalog) find(name string) *relation { return c.byName[strings.ToLower(name)] }
 
 func (c *catalog) add(r *relation) {
 	c.list = append(c.list, r)
 	c.byName[strings.ToLower(r.Name)] = r
+	c.times[r] = c.EventTime(r.Relation)
 }
 
 // certified is up to when all agents have sent everything that a streaming table reads, also through other tables.
@@ -88,7 +92,7 @@ func (c *catalog) streams(names []string, to []*relation) []*relation {
 func (e *Engine) Tables() []TableInfo {
 	var out []TableInfo
 	for _, r := range e.cat.list {
-		t := r.describe()
+		t := e.cat.describe(r, e.level)
 		t.Version, t.SQL = r.Version, r.Text
 		switch r.Kind {
 		case ddl.KindStream:
@@ -125,13 +129,19 @@ func (e *Engine) Schema(name string) *column.Schema {
 }
 
 // describe says what never changes about a relation.
-func (r *relation) describe() TableInfo {
-	return TableInfo{Name: r.Name, Kind: r.Kind, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Time: r.Time,
-		Changelog: r.Changelog, WasAppendOnly: r.WasAppendOnly, Options: r.Options}
+func (c *catalog) describe(r *relation, level int) TableInfo {
+	t := TableInfo{Name: r.Name, Kind: r.Kind, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Time: r.Time,
+		Changelog: r.Changelog, WasAppendOnly: r.WasAppendOnly, Options: r.Options, Edits: r.Edits}
+	if at := c.times[r]; at.Column != "" && FeatureStoredResults.At(level) {
+		t.EventTime = at
+		t.AwaitsRetention = !r.Expires && r.Options.Retention == 0
+		t.Compressible = r.Compressible(at)
+	}
+	return t
 }
 
-func (c *catalog) describe() []TableInfo {
-	return lists.Map(c.list, (*relation).describe)
+func (c *catalog) describeAll(level int) []TableInfo {
+	return lists.Map(c.list, func(r *relation) TableInfo { return c.describe(r, level) })
 }
 
 // Counters returns a copy of the accounts.

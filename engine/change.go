@@ -16,6 +16,7 @@ import (
 type Plan struct {
 	*ddl.Plan
 	entry uint64 // the last one when it was made
+	level int
 	e     *Engine
 	was   *catalog
 	next  *catalog
@@ -50,7 +51,7 @@ func (e *Engine) declared() *ddl.State {
 		p.Suspended = p.hint()
 	}
 	s := &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Parking: FeatureParking.At(e.level),
-		Level: &e.level, Now: e.tick,
+		Level: &e.level, Now: e.tick, StoredResults: FeatureStoredResults.At(e.level),
 		NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
 	if FeatureOptionalHealthColumns.At(e.level) {
 		s.HealthColumns = len(HealthSchema.Fields)
@@ -65,7 +66,7 @@ func (e *Engine) Plan(c ddl.Change) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Plan: d, entry: e.last, e: e, was: e.cat, next: newCatalog(d.Next)}
+	p := &Plan{Plan: d, entry: e.last, level: e.level, e: e, was: e.cat, next: newCatalog(d.Next)}
 	for _, r := range d.Next.Relations {
 		if was := e.cat.find(r.Name); was != nil && was.Relation == r {
 			p.next.add(was)
@@ -95,7 +96,9 @@ func (e *Engine) Plan(c ddl.Change) (*Plan, error) {
 func (p *Plan) Empty() bool { return !p.Changes && len(p.rows) == 0 }
 
 // Tables describes what is declared before and after the change: names, columns and keys.
-func (p *Plan) Tables() (before, after []TableInfo) { return p.was.describe(), p.next.describe() }
+func (p *Plan) Tables() (before, after []TableInfo) {
+	return p.was.describeAll(p.level), p.next.describeAll(p.level)
+}
 
 // SetRows gives a static table new rows with the change; columns are matched by name, a missing one is NULL. Results
 // carry version. Rows that the table has already change nothing: it reports whether these are others.
@@ -210,7 +213,11 @@ func (m *move) do(e *Engine, newest int64) (err error) {
 			m.to.pipe.Settle()
 		}
 	}
-	m.to.adoptRows(m.from)
+	edits := m.to.editsSince(m.from)
+	if m.learnt { // the branch ran the new query
+		edits = nil
+	}
+	m.to.adoptRows(m.from, edits)
 	if e.level >= 3 {
 		m.to.left = m.from.left
 	}

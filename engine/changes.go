@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"strings"
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
@@ -80,8 +81,8 @@ func (r *relation) store(c Changes) {
 
 // adoptRows takes over the rows in memory of the table that r continues. A new column is NULL until its row is emitted
 // again.
-func (r *relation) adoptRows(was *relation) {
-	if ddl.SameSchema(was.Schema, r.Schema) {
+func (r *relation) adoptRows(was *relation, edits ddl.Edits) {
+	if len(edits) == 0 && ddl.SameSchema(was.Schema, r.Schema) {
 		evicted := r.results.Evicted // not that of a branch
 		*r.results = *was.results
 		r.results.Evicted = evicted
@@ -89,7 +90,17 @@ func (r *relation) adoptRows(was *relation) {
 	}
 	old := was.resultRows()
 	r.results.EvictedUpTo = was.results.EvictedUpTo
-	if rows, err := ddl.Conform(r.Schema, old.Rows); err == nil {
+	if rows, err := ddl.Conform(r.Schema, edits.Apply(old.Rows)); err == nil {
 		r.results.Apply(rows, old.IDs, old.Revisions, nil, nil)
 	}
+}
+
+// editsSince returns the column edits between an earlier definition of the table and this one.
+func (r *relation) editsSince(was *relation) ddl.Edits { return r.Edits.After(was.Edits.Version()) }
+
+// inherits reports whether a column has values in the rows of an earlier definition.
+func (r *relation) inherits(was *relation, name string) bool {
+	return slices.ContainsFunc(was.Schema.Fields, func(f column.Field) bool {
+		return name != "" && strings.EqualFold(r.editsSince(was).Successor(f.Name), name)
+	})
 }

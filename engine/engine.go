@@ -252,6 +252,12 @@ type TableInfo struct {
 
 	WasAppendOnly bool // see ddl.Relation
 
+	// From FeatureStoredResults on.
+	Edits           ddl.Edits
+	EventTime       ddl.EventTime
+	AwaitsRetention bool // rows that an earlier release never expired stay until a retention is declared
+	Compressible    bool // it may have compress_after
+
 	Suspended string       // why a streaming table takes no rows any more, "" while it runs
 	Missed    Missed       // of a streaming table
 	Usage     usage.Stream // of a stream: how often each column had a value

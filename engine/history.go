@@ -34,6 +34,19 @@ type Past struct {
 	Interrupt func() error
 	// Use gets the rows part by part, until it wants no more. A part is valid until it returns.
 	Use func(part *column.Batch, ids []RowID) (more bool)
+
+	// Edits lead to Schema. The database may not have applied the newest yet.
+	Edits ddl.Edits
+	// Version is that of the declarations with Schema: a database that has applied a newer edit refuses. 0 = unknown.
+	Version uint64
+
+	// The other fields are hints that save work.
+
+	Ranges     []batch.Range // of the needed rows, by ordinal in Schema
+	Ends       *batch.Ends   // if Time is the event time
+	ExceptFrom int64         // no row of Except has an earlier Time; 0 = unknown
+	// Lean allows parts with nil for the ids and for unneeded columns, and with timestamps that are not text.
+	Lean bool
 }
 
 // Read asks a database for the rows, and converts the values that it stores as text to the types of Schema.
@@ -65,14 +78,19 @@ func (r *relation) historySchema() *column.Schema {
 // readTable reads all rows of a streaming table: those in memory, and those up to a time that are only in the database.
 func (e *Engine) readTable(v *View, name string, r *relation, until int64) batch.Parts {
 	memory := r.results.View()
+	fixedTime := -1
+	if r.timeIsEventTime() && (r.Changelog == plan.AppendOnly || slices.Contains(r.Key, r.Time)) {
+		fixedTime = r.Schema.Time
+	}
 	return func(o batch.Order, use func(*column.Batch) bool) error {
-		newest, ids, _ := memory.List()
-		if o.Backwards && !use(newest) {
+		useMemory := func() bool { return use(memory.Select(v.used(name, r.Schema), o.Ranges)) }
+		if o.Backwards && !useMemory() {
 			return nil
 		}
 		p, more := v.past(name, r, r.Schema), true
 		if p.To = min(p.To, until); p.From <= p.To && (!r.ordersBy(o) || o.Needed(p.To)) {
-			p.Except, p.AsOf = idSet(ids), v.index
+			p.Except, p.ExceptFrom = memory.IDsBetween(fixedTime, p.From, p.To)
+			p.AsOf = v.index
 			err := e.readStored(p, r, o, func(rows *column.Batch) bool {
 				more = use(rows)
 				return more
@@ -82,7 +100,7 @@ func (e *Engine) readTable(v *View, name string, r *relation, until int64) batch
 			}
 		}
 		if more && !o.Backwards {
-			use(newest)
+			useMemory()
 		}
 		return nil
 	}
@@ -97,9 +115,10 @@ func (e *Engine) readHistory(v *View, name string, r *relation) batch.Parts {
 
 // past asks for the rows and columns of a table that the query can use.
 func (v *View) past(name string, r *relation, schema *column.Schema) Past {
-	p := Past{Table: r.Name, Schema: schema, Time: r.Time, Interrupt: v.interrupt}
+	p := Past{Table: r.Name, Schema: schema, Time: r.Time, Interrupt: v.interrupt,
+		Edits: r.Edits, Version: v.version, Lean: true}
 	p.From, p.To = plan.Span(v.query.Root, name, r.Time)
-	p.Columns = append([]string{}, v.columns(name, schema)...)
+	p.Columns = columnNames(schema, v.used(name, schema))
 	return p
 }
 
@@ -109,6 +128,10 @@ func (e *Engine) readStored(p Past, r *relation, o batch.Order, use func(*column
 			"and this node has no results.db: query a recent time range, or enable the sqlite sink", r.Name, e.opt.ResultRows)
 	}
 	p.Backwards, p.Equal = o.Backwards, equalities(p.Schema, o.Ranges)
+	p.Ranges = o.Ranges
+	if r.timeIsEventTime() {
+		p.Ends = o.Ends
+	}
 	p.Use = func(part *column.Batch, _ []RowID) bool {
 		if r.ordersBy(o) && part.Len > 0 && !o.Needed(part.Cols[r.Schema.Time].I64[0]) {
 			return false
@@ -158,6 +181,9 @@ func (e *Engine) storedUntil(r *relation) (until int64, beyond bool) {
 	edited := r.Version > 1 && r.Since != 0
 	if fixed := r.Changelog == plan.AppendOnly || slices.Contains(r.Key, r.Time); edited && fixed && r.Time != "" {
 		return max(until, r.Since), true
+	}
+	if edited && e.cat.times[r].Column != "" {
+		return math.MaxInt64, true
 	}
 	return until, evicted
 }

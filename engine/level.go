@@ -49,6 +49,9 @@ const (
 	FeatureRevisedReaders Feature = 4
 	// FeatureOptionalHealthColumns resolves a column name to a joined table before a column that $health has gained.
 	FeatureOptionalHealthColumns Feature = 4
+	// FeatureStoredResults keeps the past of renamed and converted columns, applies retention to every table with an
+	// event time, and adds the compress_after option.
+	FeatureStoredResults Feature = 4
 	// FeatureSharedDeviceKey finds the device columns of a table over streams whose keys include one another.
 	FeatureSharedDeviceKey Feature = 4
 	// FeatureArchiveStatus records the archive's last write and restores, and marks imports that come from it.

@@ -144,6 +144,7 @@ type View struct {
 	now     int64
 	cat     readable
 	index   uint64
+	version uint64 // of the declarations
 	names   []string
 	tables  []viewTable            // of names
 	parts   map[string]batch.Parts // of streams
@@ -173,7 +174,8 @@ func (e *Engine) View(p *Prepared) (*View, error) {
 		return nil, err
 	}
 	v := &View{text: p.text, dialect: p.dialect, now: e.now(), index: e.last, names: p.names, analyze: analyze,
-		parts: map[string]batch.Parts{}, held: &heldState{lock: &e.mu}, cat: e.readable(p.dialect)}
+		parts: map[string]batch.Parts{}, held: &heldState{lock: &e.mu}, cat: e.readable(p.dialect),
+		version: e.version}
 	for _, name := range p.names {
 		t := v.cat.find(name)
 		if t == nil {

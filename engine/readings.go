@@ -145,15 +145,7 @@ func mayReject(s *column.Schema, senders *ddl.Senders) func(column.Field) bool {
 	}
 }
 
-// columns are those that a query reads of a table, and its event time.
-func (v *View) columns(table string, s *column.Schema) []string {
-	used := v.used(table, s)
-	if s.Time >= 0 {
-		used[s.Time] = true
-	}
-	return columnNames(s, used)
-}
-
+// used marks the columns that a query reads of a table.
 func (v *View) used(table string, s *column.Schema) []bool {
 	used := make([]bool, len(s.Fields))
 	for scan := range plan.Scans(v.query.Root) {

@@ -371,6 +371,10 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		if FeatureRecomputeJobs.At(level) {
 			r.provenance.fields(f)
 		}
+		if FeatureStoredResults.At(level) {
+			f.Pass(&r.Expires)
+			r.Edits.Fields(f)
+		}
 		r.quota.fields(f)
 	}
 }

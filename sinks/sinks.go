@@ -38,14 +38,26 @@ type Table struct {
 
 	AppendOnly bool          // each row is emitted once: none is revised or deleted
 	Retention  time.Duration // as declared; 0 = the sink's default
+
+	// From feature level 4 on; see engine.TableInfo.
+	Edits           ddl.Edits
+	EventTime       ddl.EventTime
+	AwaitsRetention bool
+	Compressible    bool
+	CompressAfter   time.Duration // as declared; not positive = rows stay plain
 }
+
+// Expires reports whether retention applies to the table even where a sink does not store it by Time.
+func (t *Table) Expires() bool { return t.EventTime.Column != "" && !t.AwaitsRetention }
 
 // Tables describes the streaming tables among relations.
 func Tables(relations []engine.TableInfo) (out []Table) {
 	for _, r := range relations {
 		if r.Kind == ddl.KindStreaming {
 			out = append(out, Table{Name: r.Name, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Device: r.Device, Time: r.Time,
-				AppendOnly: r.Changelog == plan.AppendOnly || r.WasAppendOnly, Retention: r.Options.Retention})
+				AppendOnly: r.Changelog == plan.AppendOnly || r.WasAppendOnly, Retention: r.Options.Retention,
+				Edits: r.Edits, EventTime: r.EventTime, AwaitsRetention: r.AwaitsRetention,
+				Compressible: r.Compressible, CompressAfter: r.Options.CompressAfter})
 		}
 	}
 	return out

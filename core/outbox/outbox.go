@@ -116,7 +116,7 @@ func (o *Outbox) define(t sinks.Table) int {
 }
 
 func sameTable(a, b sinks.Table) bool {
-	if a.Retention != b.Retention {
+	if a.Retention != b.Retention || !slices.Equal(appendStorage(nil, &a), appendStorage(nil, &b)) {
 		return false
 	}
 	if a.Name != b.Name || a.Time != b.Time || a.AppendOnly != b.AppendOnly || !slices.Equal(a.Key, b.Key) || !slices.Equal(a.Entity, b.Entity) {

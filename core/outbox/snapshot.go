@@ -48,8 +48,24 @@ func (o *Outbox) Freeze() *Frozen {
 			h = binary.AppendVarint(h, int64(d.Retention))
 		}
 	}
+	for i, d := range o.defs { // only feature level 4 has any
+		if len(d.Edits) > 0 || d.EventTime.Column != "" || d.CompressAfter != 0 {
+			h = appendStorage(binary.AppendUvarint(h, uint64(len(o.defs)+i)), &d)
+		}
+	}
 	f.head = h
 	return f
+}
+
+func appendStorage(dst []byte, t *sinks.Table) []byte {
+	return codec.Appended(dst, func(f *codec.Fields) { storageFields(f, t) })
+}
+
+// storageFields are what engine.FeatureStoredResults adds to a definition.
+func storageFields(f *codec.Fields, t *sinks.Table) {
+	t.Edits.Fields(f)
+	f.Pass(&t.EventTime.Column, (*int64)(&t.EventTime.Period), &t.AwaitsRetention)
+	f.Pass(&t.Compressible, (*int64)(&t.CompressAfter))
 }
 
 func (o *Outbox) appendDefs(h []byte) []byte {
@@ -142,6 +158,8 @@ func (o *Outbox) Load(in io.Reader) error {
 	for r.Err() == nil && r.Left() > 0 {
 		if i := r.Uvarint(); i < uint64(len(o.defs)) {
 			o.defs[i].Device, o.defs[i].Retention = readStrings(r), time.Duration(r.Varint())
+		} else if i < 2*uint64(len(o.defs)) {
+			storageFields(&codec.Fields{R: r}, &o.defs[int(i)-len(o.defs)])
 		} else {
 			r.Fail("device columns of table %d of %d", i, len(o.defs))
 		}

@@ -59,6 +59,9 @@ type Relation struct {
 
 	// WasAppendOnly marks a table that began to declare revisions in an upgrade. It keeps its layout in sinks.
 	WasAppendOnly bool
+	// Expires says that the default retention applies to its EventTime. Tables of earlier releases have to opt in.
+	Expires bool
+	Edits   Edits
 }
 
 // Document is a declaration that the engine keeps and does not read: a receiver of alerts, the page. It is known by its

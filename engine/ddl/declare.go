@@ -245,13 +245,15 @@ func (s *State) tableOptions(list []sql.Option) (plan.Options, error) {
 			o.AllowedLateness, err = duration(x)
 		case "retention":
 			o.Retention, err = s.retention(x)
+		case compressAfter:
+			o.CompressAfter, err = s.compressAfter(x)
 		case "watermark_policy":
 			o.WatermarkMax = strings.EqualFold(x.Value, "max")
 			if !o.WatermarkMax && !strings.EqualFold(x.Value, "min") {
 				err = Errorf(x.ValuePos, "INVALID_OPTION", "watermark_policy is min or max, not %s", x.Value)
 			}
 		default:
-			err = unknownOption(x, "mode", "state_ttl", "allowed_lateness", "watermark_policy", "retention")
+			err = unknownOption(x, "mode", "state_ttl", "allowed_lateness", "watermark_policy", "retention", compressAfter)
 		}
 		if err != nil {
 			return o, err

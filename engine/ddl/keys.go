@@ -168,4 +168,6 @@ func windowPart(e expr.Expr) string {
 // continues gives a streaming table the beginning and the feature level of the one that it was, and the keys of that level.
 func (r *Relation) continues(was *Relation) {
 	r.Since, r.Level, r.Keys = was.Since, was.Level, keysOf(r.Query.Root, was.Level)
+	r.Expires = was.Expires
+	r.Edits = was.Edits
 }

@@ -26,6 +26,8 @@ type State struct {
 
 	// HealthColumns is how many columns of HealthStream can make a name in a rule ambiguous; 0 = all.
 	HealthColumns int
+	// StoredResults enables compress_after, Relation.Edits and Relation.Expires.
+	StoredResults bool
 }
 
 // planner makes the next catalog out of the one that runs and a change. What a declaration reads is made before it,
@@ -428,6 +430,9 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 		if r.Version = old.Version; s.Effect == StartsEmpty {
 			r.Version++
 		}
+	}
+	if err := p.planStorage(old, r, st, &s); err != nil {
+		return nil, []error{err}
 	}
 	if s.Effect == IsNew || s.Effect == StartsEmpty {
 		r.Since = p.next.Newest(r.Reads)

@@ -18,22 +18,29 @@ const (
 	maxRetention = maxMonths / 48 * daysIn4Years * oneDay
 )
 
-// retention reads OPTIONS (retention '5 years'). Months and years have their average length, rounded up to whole days.
+// retention reads OPTIONS (retention '5 years').
 func (s *State) retention(o sql.Option) (time.Duration, error) {
 	if *s.Level < retentionLevel {
 		return 0, Errorf(o.Pos, "UNSUPPORTED_FEATURE",
 			"OPTIONS (retention …) needs feature level %d: finish the upgrade of all nodes", retentionLevel)
 	}
+	retention, ok := longDuration(o, minRetention)
+	if !ok {
+		return 0, Errorf(o.ValuePos, "INVALID_OPTION",
+			"retention is a duration from '1 minute' to '100 years', such as '30 days', not '%s'", o.Value)
+	}
+	return retention, nil
+}
+
+// longDuration reads a duration up to maxRetention. Months and years have their average length, rounded up to days.
+func longDuration(o sql.Option, least time.Duration) (d time.Duration, ok bool) {
 	micros, err := duration(o)
 	if months, days, rest, bad := expr.ParseInterval(o.Value); bad == nil && months > 0 && months <= maxMonths {
 		whole := (int64(months)*daysIn4Years+47)/48 + int64(days)
 		micros, err = whole*oneDay.Microseconds()+int64(rest), nil
 	}
-	if err != nil || micros < minRetention.Microseconds() || micros > maxRetention.Microseconds() {
-		return 0, Errorf(o.ValuePos, "INVALID_OPTION",
-			"retention is a duration from '1 minute' to '100 years', such as '30 days', not '%s'", o.Value)
-	}
-	return time.Duration(micros) * time.Microsecond, nil
+	ok = err == nil && micros >= least.Microseconds() && micros <= maxRetention.Microseconds()
+	return time.Duration(micros) * time.Microsecond, ok
 }
 
 // RetentionText formats a retention for messages.
@@ -41,6 +48,8 @@ func RetentionText(d time.Duration) string {
 	switch {
 	case d > oneDay && d%oneDay == 0:
 		return fmt.Sprintf("%d days", d/oneDay)
+	case d == time.Hour:
+		return "1 hour"
 	case d > time.Hour && d%time.Hour == 0:
 		return fmt.Sprintf("%d hours", d/time.Hour)
 	}

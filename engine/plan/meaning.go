@@ -37,10 +37,18 @@ type Meaning struct {
 type columns struct{ plain, typed []string }
 
 // MeaningOf is the meaning of a plan.
-func MeaningOf(n Node) *Meaning {
+func MeaningOf(n Node) *Meaning { return meaningOf(n, nil) }
+
+// Expressions says what each column of a plan computes, whatever the query calls it. rename, unless it is nil, gives
+// the columns of the scanned tables other names.
+func Expressions(n Node, rename func(table, column string) string) []string {
+	return meaningOf(n, rename).columns.plain
+}
+
+func meaningOf(n Node, rename func(table, column string) string) *Meaning {
 	m := &Meaning{Node: n}
 	for _, in := range Inputs(n) {
-		m.Inputs = append(m.Inputs, MeaningOf(in))
+		m.Inputs = append(m.Inputs, meaningOf(in, rename))
 	}
 	in := inputColumns(m.Inputs)
 	m.Operator, m.typed = n.describe(in.plain), n.describe(in.typed)
@@ -53,6 +61,9 @@ func MeaningOf(n Node) *Meaning {
 	case *Scan:
 		m.columns = columns{}
 		for _, f := range n.Out.Fields {
+			if rename != nil {
+				f.Name = rename(n.Table, f.Name)
+			}
 			m.columns.plain = append(m.columns.plain, f.Name)
 			m.columns.typed = append(m.columns.typed, f.Name+" "+f.Type.String())
 		}

@@ -322,6 +322,8 @@ type Options struct {
 
 	// Retention is how long rows are stored, also of a stream; 0 = as the settings say.
 	Retention time.Duration
+	// CompressAfter is the age at which stored rows are compressed; 0 = not declared, negative = never.
+	CompressAfter time.Duration
 }
 
 // ChangelogMode says what a relation emits (the word is Flink's).

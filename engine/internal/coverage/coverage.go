@@ -246,6 +246,15 @@ func (r *Rows) Boundary() (ordinal int, from, start int64) {
 // Value returns the value that the column of Boundary has for an event time.
 func (r *Rows) Value(ordinal int, t int64) int64 { return r.clocks[ordinal].value(t) }
 
+// Step returns the value that a column has just before Start, and the event time at which it next rises.
+func (r *Rows) Step(ordinal int) (value, until int64, rises bool) {
+	found, until := r.finest(r.clocks[ordinal : ordinal+1])
+	if found < 0 || r.Start == Complete {
+		return 0, 0, false
+	}
+	return r.Value(ordinal, r.Start-1), until, true
+}
+
 // FirstCovered returns the value that the column of Boundary has in the first row with all its input. Lower values may
 // belong to the shorter windows of an earlier query.
 func (r *Rows) FirstCovered(ordinal int) int64 {
