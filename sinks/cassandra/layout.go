@@ -71,7 +71,8 @@ type layout struct {
 	partition  []string
 	clustering []string
 	descending string // clustering column that is newest first, or ""
-	ages       bool   // rows have a time: TTL and time-window compaction
+	ages       bool   // the key has a time and its bucket
+	expires    bool   // rows have a TTL, and time-window compaction
 	comment    string
 	retention  time.Duration // see sinks.Table
 
@@ -104,6 +105,7 @@ func layoutOf(t *sinks.Table) *layout {
 		}
 	}
 	l.addKey(t)
+	l.expires = l.ages || t.Expires()
 	for i, f := range t.Schema.Fields {
 		if !l.isKey(i) {
 			l.columns = append(l.columns, row.Column{Name: l.names[i], Type: cqlType(f.Type)})
@@ -160,7 +162,7 @@ func alertLayouts() []*layout {
 	current := &layout{name: alertsTable, comment: "newest state of each alert", partition: []string{"rule_group", "rule"}, clustering: []string{"id"},
 		columns: append(row.Columns("rule_group", "text", "rule", "text", "id", "text", "seq", "bigint", "state", "text",
 			"since", "timestamp", "since_us", "bigint"), common...)}
-	history := &layout{name: historyTable, comment: "transitions of alerts", ages: true, descending: "at",
+	history := &layout{name: historyTable, comment: "transitions of alerts", ages: true, expires: true, descending: "at",
 		partition: []string{"rule_group", "rule", bucketColumn}, clustering: []string{"at", "id", "seq", "historical"},
 		columns: append(row.Columns("rule_group", "text", "rule", "text", bucketColumn, "timestamp", "at", "timestamp", "id", "text", "seq", "bigint",
 			"historical", "boolean", "from_state", "text", "to_state", "text", "at_us", "bigint"), common...)}
@@ -193,13 +195,13 @@ func (l *layout) create(o SchemaOptions) string {
 		}
 		fmt.Fprintf(&b, "CLUSTERING ORDER BY (%s)\n  AND ", strings.Join(order, ", "))
 	}
-	if l.ages && (o.TTL > 0 || l.retention > 0) {
+	if l.expires && (o.TTL > 0 || l.retention > 0) {
 		size, unit := compactionWindow(cmp.Or(l.retention, o.TTL))
 		fmt.Fprintf(&b, "default_time_to_live = %d\n  AND compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': '%s', 'compaction_window_size': %d}\n  AND ",
 			o.defaultTTL(), unit, size)
 	}
 	comment := "signalbox: " + l.comment
-	if l.ages {
+	if l.expires {
 		comment += record(o.Bucket, o.defaultTTL())
 	}
 	fmt.Fprintf(&b, "comment = %s", literal(comment))

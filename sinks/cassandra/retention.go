@@ -14,7 +14,7 @@ func (s *Sink) Retention(t sinks.Table) time.Duration { return layoutOf(&t).ttl(
 // ttl is that of new rows; 0 = none.
 func (l *layout) ttl(byDefault time.Duration) time.Duration {
 	ttl := cmp.Or(l.retention, byDefault)
-	if !l.ages || ttl <= 0 || ttl > mostTTL {
+	if !l.expires || ttl <= 0 || ttl > mostTTL {
 		return 0
 	}
 	return max(leastTTL, ttl)
@@ -22,7 +22,7 @@ func (l *layout) ttl(byDefault time.Duration) time.Duration {
 
 // defaultTTL is the default_time_to_live of tables, in seconds.
 func (o SchemaOptions) defaultTTL() int64 {
-	return int64((&layout{ages: true}).ttl(o.TTL) / time.Second)
+	return int64((&layout{expires: true}).ttl(o.TTL) / time.Second)
 }
 
 // expiryError says that the server cannot store when the rows of a table would expire: by default, after 2038-01-19.
@@ -44,7 +44,7 @@ func (l *layout) usingTTL() string {
 	if l.unlimited {
 		return " AND TTL 0"
 	}
-	if !l.ages || l.retention == 0 {
+	if !l.expires || l.retention == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" AND TTL %d", l.ttl(0)/time.Second)

@@ -74,14 +74,14 @@ func (v stored) recorded() (bucket time.Duration, ttl int64) {
 // reconcile makes the options of a table follow the settings. What it may not change becomes a notice: rows can be
 // written regardless.
 func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
-	if !l.ages {
+	if !l.expires || !l.ages && l.retention != 0 { // the latter may be an older table that has only row TTLs
 		return
 	}
 	_, ownTTL := v.recorded()
 	bucket, ttl := l.bucketSize(s.opt.SchemaOptions), s.opt.defaultTTL()
 	alter := "ALTER TABLE " + quote(s.opt.keyspace()) + "." + quote(v.name) + " WITH "
 	var notices, options []string
-	if bucket != s.opt.Bucket {
+	if l.ages && bucket != s.opt.Bucket {
 		notices = append(notices, fmt.Sprintf("It keeps its bucket of %s; cassandra.bucket applies to new tables.", bucket))
 	}
 	setTTL := fmt.Sprint("default_time_to_live = ", ttl)

@@ -17,7 +17,7 @@ const declaredAttribute = "SIGNALBOX_RETENTION"
 
 // Retention implements sinks.Retainer.
 func (s *Sink) Retention(t sinks.Table) time.Duration {
-	if layoutOf(&t).time < 0 {
+	if !layoutOf(&t).expires {
 		return 0
 	}
 	return max(0, cmp.Or(t.Retention, s.opt.TTL))

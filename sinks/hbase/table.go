@@ -92,7 +92,7 @@ func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 	for i := range tables {
 		l := layoutOf(&tables[i])
 		ensure := func() error {
-			return s.blame(ctx, tables[i].Name, s.ensure(ctx, l.table, l.time >= 0, tables[i].Retention))
+			return s.blame(ctx, tables[i].Name, s.ensure(ctx, l.table, l.expires, tables[i].Retention))
 		}
 		if err := s.Use(ctx, ensure); err != nil {
 			return fmt.Errorf("hbase: %w", err)
@@ -107,11 +107,14 @@ type layout struct {
 	names  []string // of the result's columns, by ordinal
 	entity []int    // ordinals of the columns that name the device
 	time   int      // ordinal of the time column when a row keeps its time, else -1
+
+	expires bool
 }
 
 func layoutOf(t *sinks.Table) *layout {
 	l := &layout{table: tableName(t.Name), names: row.Names(t.Schema)}
 	l.entity, l.time = row.Place(t)
+	l.expires = l.time >= 0 || t.Expires()
 	return l
 }
 

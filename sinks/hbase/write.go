@@ -137,7 +137,7 @@ func (s *Sink) plan(batches []sinks.Batch) (out []*change, err error) {
 		t.Schema = b.Rows.Schema
 		l := layoutOf(&t)
 		for j := range b.Rows.Len {
-			put(l.table, l.time >= 0, l.line(b, j, ms))
+			put(l.table, l.expires, l.line(b, j, ms))
 		}
 	}
 	return out, nil
