@@ -28,11 +28,37 @@ func (s *Sink) Erase(tombstones []sinks.Tombstone) error {
 		if t.Index <= done {
 			continue
 		}
+		if err := s.exposeCompressed(t.Tables); err != nil {
+			return fmt.Errorf("sqlite: forget at log index %d: %w", t.Index, err)
+		}
 		if err := s.inTransaction(func(tx *sql.Tx) error { return s.erase(tx, t) }); err != nil {
 			return fmt.Errorf("sqlite: forget at log index %d: %w", t.Index, err)
 		}
 		if _, err := s.db.Exec(`PRAGMA wal_checkpoint(TRUNCATE)`); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// exposeCompressed deals with the compressed rows that no deletion reaches. It drops those that retention has hidden,
+// and finishes decompressing the tables that were set aside.
+func (s *Sink) exposeCompressed(tables []engine.Selector) (err error) {
+	for _, rows := range tables {
+		current := strings.ToLower(outside(rows.Name))
+		for name, t := range s.state.tables {
+			if name == current && len(t.partitions) > 0 {
+				err = s.inTransaction(func(tx *sql.Tx) error { return s.chunksOf(tx, t).dropHidden() })
+			}
+			for err == nil && strings.HasPrefix(name, current+"$old") && len(t.partitions) > 0 {
+				err = s.inTransaction(func(tx *sql.Tx) error {
+					_, err := s.decompress(tx, t)
+					return err
+				})
+			}
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -105,7 +131,7 @@ func (s *Sink) Leftovers(running []sinks.Table, erased []engine.Selector) (names
 		if err := s.db.QueryRow("SELECT EXISTS (SELECT 1 FROM " + quote(t.name) + ")").Scan(&hasRows); err != nil {
 			return nil, fmt.Errorf("sqlite: %s: %w", t.name, err)
 		}
-		if hasRows {
+		if hasRows || len(t.partitions) > 0 {
 			names = append(names, t.name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"signalbox/engine/column"
 	"signalbox/engine/text"
 )
 
@@ -97,19 +98,43 @@ func (s *state) saveRuns(tx *sql.Tx) error {
 type aging struct {
 	table, key, time, which string
 	retention               time.Duration // 0 = Options.Retention
+	results                 *table        // nil for alerts
 }
 
 func (s *state) aging() []aging {
 	out := []aging{
-		{"alerts_history", "id, seq, historical, _index", "at", "true", 0},
-		{"alerts", "id", "since", "state IN ('resolved', 'inactive')", 0},
+		{"alerts_history", "id, seq, historical, _index", "at", "true", 0, nil},
+		{"alerts", "id", "since", "state IN ('resolved', 'inactive')", 0, nil},
 	}
 	for _, t := range s.tables {
 		if t.time != "" {
-			out = append(out, aging{quote(t.name), t.key(), quote(t.time), quote(t.time) + " > ''", t.retention})
+			out = append(out, aging{quote(t.name), t.key(), quote(t.time), quote(t.time) + " > ''", t.retention, t})
 		}
 	}
 	return out
+}
+
+// expire deletes at most room plain rows, and some partitions, from before a time. It reports whether more may be left.
+func (a *aging) expire(tx *sql.Tx, before int64, room int) (more bool, err error) {
+	prefix := ""
+	if t := a.results; t != nil {
+		before -= t.period.Microseconds()
+		if t.typeOf(t.time) == types[column.Struct] { // a window
+			prefix = `{"start":"`
+		}
+		more, err = t.expirePartitions(tx, before)
+		if err != nil {
+			return false, err
+		}
+	}
+	limit := text.Timestamp(before)
+	const remove = "DELETE FROM %s WHERE (%s) IN (SELECT %[2]s FROM %[1]s WHERE %[3]s < ? AND %[4]s ORDER BY %[3]s LIMIT ?)"
+	result, err := tx.Exec(fmt.Sprintf(remove, a.table, a.key, a.time, a.which), prefix+limit, room)
+	if err != nil {
+		return false, fmt.Errorf("delete rows older than %s: %w", limit, err)
+	}
+	n, err := result.RowsAffected()
+	return more || n >= int64(room), err
 }
 
 // prune deletes a bounded number of rows that are older than the retention. The time of the log and the clock of this node
@@ -127,16 +152,11 @@ func (s *Sink) prune(tx *sql.Tx, logged int64) error {
 			if retention <= 0 {
 				continue
 			}
-			limit := text.Timestamp(s.state.oldest(now, retention))
-			result, err := tx.Exec(fmt.Sprintf("DELETE FROM %s WHERE (%s) IN (SELECT %s FROM %s WHERE %s < ? AND %s ORDER BY %s LIMIT ?)", a.table, a.key, a.key, a.table, a.time, a.which, a.time), limit, s.room)
-			if err != nil {
-				return fmt.Errorf("delete rows older than %s: %w", limit, err)
-			}
-			n, err := result.RowsAffected()
+			more, err := a.expire(tx, s.state.oldest(now, retention), s.room)
 			if err != nil {
 				return err
 			}
-			full = full || n >= int64(s.room)
+			full = full || more
 		}
 		oldest := s.state.oldest(now, longest)
 		s.state.runs = slices.DeleteFunc(s.state.runs, func(r run) bool { return r.ended < oldest })

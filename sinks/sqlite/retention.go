@@ -11,7 +11,7 @@ import (
 
 // Retention implements sinks.Retainer.
 func (s *Sink) Retention(t sinks.Table) time.Duration {
-	if i, _ := row.TimeColumn(&t); i < 0 {
+	if i, _ := row.TimeColumn(&t); i < 0 && !t.Expires() {
 		return 0
 	}
 	return max(0, cmp.Or(t.Retention, s.opt.Retention))

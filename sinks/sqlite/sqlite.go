@@ -20,6 +20,8 @@
 // time and new rows all touch one end of one B-tree. Other tables have the primary
 // key _id and an index on the time column. The last change of a row is what remains.
 //
+// With compress_after, Maintain moves older rows into columnar chunks: see partition.go.
+//
 // A table follows its definition, see Change. A damaged database is set aside
 // under another name, and a new one begins: see Renew.
 package sqlite
@@ -68,7 +70,9 @@ func (o Options) withDefaults() (Options, error) {
 
 // Sink writes to one database file. Its methods may be called from several goroutines; writes are serial.
 type Sink struct {
-	opt Options
+	opt   Options
+	sizes chunkSizes
+	work  chunkWork
 
 	mu      sync.Mutex // guards all below and serialises writers
 	db      *sql.DB    // one connection
@@ -79,6 +83,8 @@ type Sink struct {
 	missing string // what Missing will say, as long as the new database does not say it
 	pruned  int64  // time of the last look that found nothing more
 	room    int    // rows that may leave each table in the next Write
+
+	maintenance
 }
 
 // Open opens or creates the database.
@@ -90,7 +96,9 @@ func Open(o Options) (*Sink, error) {
 	if err := atomicfile.MkdirAll(filepath.Dir(o.Path), 0o750); err != nil {
 		return nil, fmt.Errorf("sqlite: folder of the database: %w", err)
 	}
-	s := &Sink{opt: o, room: o.PruneRows}
+	s := &Sink{opt: o, room: o.PruneRows, sizes: defaultSizes}
+	s.retryAt = map[string]time.Time{}
+	s.largeRows = largeTableRows
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.db.Close())
 	}

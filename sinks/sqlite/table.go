@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,7 +54,11 @@ type table struct {
 	byTime  bool         // the primary key is (time, _id), else _id
 	columns []row.Column // a type is as declared: a word of ours, and one that sets SQLite's affinity
 
-	retention time.Duration // 0 = Options.Retention
+	retention time.Duration // 0 = Options.Retention, negative = unlimited
+
+	layout
+	savedLayout string      // as the database has it
+	partitions  []partition // oldest first
 }
 
 // load reads what earlier transactions left, which is nothing in a new file.
@@ -61,7 +66,10 @@ func load(db *sql.DB) (*state, error) {
 	if err := checkOwner(db); err != nil {
 		return nil, err
 	}
-	if _, err := db.Exec(metaTables); err != nil {
+	if err := enableShrinking(db); err != nil {
+		return nil, err
+	}
+	if _, err := db.Exec(layoutTable + partitionTables + metaTables); err != nil {
 		return nil, err
 	}
 	s := &state{tables: map[string]*table{}}
@@ -89,7 +97,10 @@ FROM _signalbox_tables t LEFT JOIN _signalbox_retention r ON r.name = t.name, pr
 		known.columns = append(known.columns, f)
 		known.byTime = known.byTime || key > 0 && f.Name != row.ID
 	}
-	return s, cmp.Or(rows.Err(), rows.Close(), s.loadRuns(db)) // there is one connection
+	if err := cmp.Or(rows.Err(), rows.Close()); err != nil { // there is one connection
+		return nil, err
+	}
+	return s, cmp.Or(s.loadRuns(db), s.loadPartitions(db), s.loadLayouts(db))
 }
 
 // outside returns the name of a result table in the database.
@@ -144,8 +155,45 @@ func tableOf(t *sinks.Table) (*table, error) {
 	}
 	if i, fixed := row.TimeColumn(t); i >= 0 {
 		out.time, out.byTime, out.retention = names[i], fixed, t.Retention
+	} else if t.EventTime.Column != "" {
+		out.orderByEventTime(t)
 	}
+	device := t.Device
+	if len(device) == 0 {
+		device = t.Entity
+	}
+	for _, name := range device {
+		if name := row.Escape(name); name != out.time {
+			out.device = append(out.device, name)
+		}
+	}
+	if t.Compressible {
+		out.compressAfter = t.CompressAfter
+	}
+	out.edit = t.Edits.Version()
 	return out, nil
+}
+
+// orderByEventTime gives a time column to a table that had none in earlier releases.
+func (t *table) orderByEventTime(def *sinks.Table) {
+	t.time = row.Escape(def.EventTime.Column)
+	fixed := def.AppendOnly || slices.Contains(def.Key, def.EventTime.Column)
+	t.byTime = fixed && t.typeOf(t.time) == timestampText
+	t.anyKey = true
+	t.period = def.EventTime.Period
+	t.retention = def.Retention
+	if def.AwaitsRetention {
+		t.retention = -1
+	}
+}
+
+// keyFits reports whether the primary key and time column of t suit the rows of want.
+func (t *table) keyFits(want *table) bool {
+	sameTime := sameName(t.time, want.time) && t.typeOf(t.time) == want.typeOf(want.time)
+	if (t.anyKey || want.anyKey) && !t.byTime {
+		return sameTime || t.time == "" && t.typeOf(want.time) != ""
+	}
+	return sameTime && t.byTime == want.byTime
 }
 
 var errTooWide = fmt.Errorf("%w: too many columns", sinks.ErrPermanent)
@@ -153,7 +201,7 @@ var errTooWide = fmt.Errorf("%w: too many columns", sinks.ErrPermanent)
 // compare returns the columns that t has to gain to hold the rows of want, or why it cannot hold them. Columns that want
 // does not have stay, and are NULL in new rows.
 func (t *table) compare(want *table) (missing []row.Column, why string) {
-	if t.byTime != want.byTime || !sameName(t.time, want.time) {
+	if !t.keyFits(want) {
 		return nil, fmt.Sprintf("its rows were ordered by %s, now by %s", cmp.Or(t.time, "nothing"), cmp.Or(want.time, "nothing"))
 	}
 	missing, why = row.Missing(t.columns, want.columns, sameName)
@@ -163,9 +211,9 @@ func (t *table) compare(want *table) (missing []row.Column, why string) {
 	return missing, why
 }
 
-// Change says what happens to the stored rows when a table gets another definition: it gains the new columns, or, where
-// SQLite cannot alter it, is renamed to NAME$old1, NAME$old2 and so on, and a new one begins. Rows leave with their age as
-// before.
+// Change says what happens to the stored rows when a table gets another definition: it follows the column edits and gains
+// the new columns. Where SQLite cannot alter it, it is renamed to NAME$old1, NAME$old2 and so on, and a new one begins.
+// Rows expire as before.
 func (s *Sink) Change(from, to sinks.Table) (what string, together bool) {
 	if to.Schema == nil {
 		return fmt.Sprintf("SQLite keeps table %s with its rows", outside(from.Name)), true
@@ -175,7 +223,7 @@ func (s *Sink) Change(from, to sinks.Table) (what string, together bool) {
 	if err = errors.Join(err, err2); err != nil {
 		return err.Error(), false
 	}
-	missing, why := was.compare(want)
+	missing, why := was.edited(to.Edits).compare(want)
 	return row.Follows("SQLite", was.name, missing, why)
 }
 
@@ -207,24 +255,45 @@ func (s *Sink) follow(tx *sql.Tx, t *sinks.Table) (*table, error) {
 	if have == nil {
 		return want, s.create(tx, want)
 	}
-	missing, why := have.compare(want)
+	next := have.edited(t.Edits)
+	missing, why := next.compare(want)
 	if why != "" {
 		if err := s.setAside(tx, have); err != nil {
 			return nil, err
 		}
 		return want, s.create(tx, want)
 	}
-	for _, f := range missing {
-		if _, err := tx.Exec(fmt.Sprintf("ALTER TABLE %s ADD COLUMN %s %s", quote(have.name), quote(f.Name), f.Type)); err != nil {
+	next.columns = append(next.columns, missing...)
+	if err := have.alter(tx, next); err != nil {
+		return nil, err
+	}
+	usesTime := want.retention >= 0 || want.compressAfter > 0
+	if next.time == "" && want.time != "" && usesTime {
+		next.time = want.time
+		if err := s.indexTime(tx, next); err != nil {
 			return nil, err
 		}
 	}
-	have.columns = append(have.columns, missing...)
-	if have.retention == want.retention {
-		return have, nil
+	next.retention = want.retention
+	next.period = want.period
+	next.device = want.device
+	next.compressAfter = want.compressAfter
+	next.anyKey = next.anyKey || want.anyKey
+	if next.time != have.time || next.retention != have.retention {
+		s.pruned = 0
+		return next, s.register(tx, next)
 	}
-	have.retention, s.pruned = want.retention, 0
-	return have, saveRetention(tx, have)
+	s.state.tables[strings.ToLower(next.name)] = next
+	return next, next.saveLayout(tx)
+}
+
+// indexTime lets retention find the oldest rows of a table that is not stored in time order.
+func (s *Sink) indexTime(tx *sql.Tx, t *table) error {
+	if t.time == "" || t.byTime {
+		return nil
+	}
+	_, err := tx.Exec(fmt.Sprintf("CREATE INDEX %s ON %s (%s)", quote("_time_"+s.oldName(t)), quote(t.name), quote(t.time)))
+	return err
 }
 
 func (s *Sink) create(tx *sql.Tx, t *table) error {
@@ -233,10 +302,10 @@ func (s *Sink) create(tx *sql.Tx, t *table) error {
 		fmt.Fprintf(&columns, "%s %s, ", quote(f.Name), f.Type)
 	}
 	text := fmt.Sprintf("CREATE TABLE %s (%sPRIMARY KEY (%s)) WITHOUT ROWID", quote(t.name), columns.String(), t.key())
-	if t.time != "" && !t.byTime { // for retention
-		text += fmt.Sprintf("; CREATE INDEX %s ON %s (%s)", quote("_time_"+s.oldName(t)), quote(t.name), quote(t.time))
-	}
 	if _, err := tx.Exec(text); err != nil {
+		return err
+	}
+	if err := s.indexTime(tx, t); err != nil {
 		return err
 	}
 	return s.register(tx, t)
@@ -252,11 +321,11 @@ func (t *table) key() string {
 
 func (s *Sink) register(tx *sql.Tx, t *table) error {
 	s.state.tables[strings.ToLower(t.name)] = t
-	_, err := tx.Exec(`INSERT INTO _signalbox_tables (name, time_column) VALUES (?, ?)`, t.name, t.time)
+	_, err := tx.Exec(`INSERT OR REPLACE INTO _signalbox_tables (name, time_column) VALUES (?, ?)`, t.name, t.time)
 	if err != nil {
 		return err
 	}
-	return saveRetention(tx, t)
+	return cmp.Or(saveRetention(tx, t), t.saveLayout(tx))
 }
 
 // oldName is the name that a table will have when it is set aside. Its index is called after it from the beginning: SQLite
@@ -274,6 +343,11 @@ func (s *Sink) oldName(t *table) string {
 func (s *Sink) setAside(tx *sql.Tx, t *table) error {
 	old := *t
 	old.name = s.oldName(t)
+	old.savedLayout = ""
+	old.compressAfter = 0 // only other programs can read it from now on
+	if _, err := tx.Exec(`UPDATE _signalbox_partitions SET name = ? WHERE name = ?`, old.name, t.name); err != nil {
+		return err
+	}
 	if _, err := tx.Exec(fmt.Sprintf("ALTER TABLE %s RENAME TO %s", quote(t.name), quote(old.name))); err != nil {
 		return err
 	}

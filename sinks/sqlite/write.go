@@ -4,13 +4,12 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"math"
 	"slices"
-	"strings"
 
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
+	"signalbox/engine/lists"
 	"signalbox/engine/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
@@ -41,7 +40,7 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 
 func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, batches []sinks.Batch, upTo uint64) error {
 	var now int64
-	writers := map[writerKey]*writer{} // their statements end with the transaction
+	writers := map[string]*writer{} // by table; their statements end with the transaction
 	stale := superseded(batches)
 	for i := range batches {
 		b := &batches[i]
@@ -66,6 +65,11 @@ func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, batches []sinks.Batch, 
 			return blame(b.Table.Name, fmt.Errorf("table %s at index %d: %w", b.Table.Name, b.Index, err))
 		}
 	}
+	for name, w := range writers {
+		if err := w.compressed.flush(); err != nil {
+			return blame(name, fmt.Errorf("table %s: %w", name, err))
+		}
+	}
 	if err := s.prune(tx, now); err != nil {
 		return err
 	}
@@ -75,9 +79,15 @@ func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, batches []sinks.Batch, 
 
 // writer has the statements for the rows of one definition of a table.
 type writer struct {
+	table          *table
+	schema         *column.Schema
 	insert, remove *sql.Stmt
-	time           int // ordinal of the time column when it is part of the primary key, else -1
+	time           int // ordinal of the time column if it decides where a row is stored, else -1
 	args           []any
+
+	compressed *revisions
+	positions  []int // of args in stored rows
+	cells      []any // args by position
 }
 
 type writerKey struct {
@@ -106,21 +116,26 @@ func superseded(batches []sinks.Batch) [][]bool {
 	return marks
 }
 
-func (s *Sink) writeRows(tx *sql.Tx, writers map[writerKey]*writer, b *sinks.Batch, stale []bool) error {
+func (s *Sink) writeRows(tx *sql.Tx, writers map[string]*writer, b *sinks.Batch, stale []bool) (err error) {
 	if err := row.Check(b); err != nil {
 		return err
 	}
-	key := writerKey{b.Table.Name, b.Rows.Schema}
-	w := writers[key]
-	if w == nil {
-		var err error
-		if w, err = s.newWriter(tx, b); err != nil {
+	w := writers[b.Table.Name]
+	if w != nil && w.schema != b.Rows.Schema {
+		if err := w.compressed.flush(); err != nil {
 			return err
 		}
-		writers[key] = w
+		w = nil
+	}
+	if w == nil {
+		w, err = s.newWriter(tx, b)
+		if err != nil {
+			return err
+		}
+		writers[b.Table.Name] = w
 	}
 	for i := range b.Rows.Len {
-		if stale != nil && stale[i] && w.time < 0 { // with a time in the primary key, the later row may be another one
+		if stale != nil && stale[i] && w.time < 0 { // with another time, the later row is stored in another place
 			continue
 		}
 		if err := w.write(b, i); err != nil {
@@ -137,19 +152,22 @@ func (s *Sink) newWriter(tx *sql.Tx, b *sinks.Batch) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &writer{time: -1}
+	w := &writer{table: t, schema: target.Schema, time: -1, compressed: newRevisions(s.chunksOf(tx, t))}
+	names := row.Names(target.Schema)
+	if t.byTime || len(t.partitions) > 0 {
+		w.time = slices.IndexFunc(names, func(name string) bool { return sameName(name, t.time) })
+	}
+	names = append([]string{row.ID, row.Revision, row.Complete, row.Expected, row.Index}, names...)
+	if len(t.partitions) > 0 {
+		w.positions = lists.Map(names, t.position)
+		w.cells = make([]any, len(t.columns)+1)
+	}
 	where := row.ID + " = ?"
 	if t.byTime {
-		w.time, _ = row.TimeColumn(&target)
 		where += " AND " + quote(t.time) + " = ?"
 	}
-	list := []string{row.ID, row.Revision, row.Complete, row.Expected, row.Index}
-	for _, name := range row.Names(b.Rows.Schema) {
-		list = append(list, quote(name))
-	}
-	marks := strings.Repeat(", ?", len(list))[2:]
 	// Changes arrive once and in the order of the log: the last is the newest.
-	w.insert, err = tx.Prepare(fmt.Sprintf("INSERT OR REPLACE INTO %s (%s) VALUES (%s)", quote(t.name), strings.Join(list, ", "), marks))
+	w.insert, err = t.prepareInsert(tx, names)
 	if err == nil {
 		w.remove, err = tx.Prepare(fmt.Sprintf("DELETE FROM %s WHERE %s", quote(t.name), where))
 	}
@@ -157,43 +175,55 @@ func (s *Sink) newWriter(tx *sql.Tx, b *sinks.Batch) (*writer, error) {
 }
 
 func (w *writer) write(b *sinks.Batch, i int) error {
-	w.args = append(w.args[:0], b.IDs[i][:])
-	if row.Deleted(b, i) {
-		if w.time >= 0 {
-			w.args = append(w.args, w.value(b, w.time, i))
-		}
-		_, err := w.remove.Exec(w.args...)
+	at := row.Cell(b.Rows, w.time, i)
+	if p, holds := w.table.partitionAt(at.I); holds && !at.Null {
+		w.revise(b, i, p, p)
+		return nil
+	}
+	if !row.Deleted(b, i) {
+		_, err := w.insert.Exec(w.values(b, i)...)
 		return err
 	}
-	w.args = append(w.args, int64(b.Revisions[i]), row.Agents(b.Complete, i, nil), row.Agents(b.Expected, i, nil), int64(b.Index))
+	w.args = append(w.args[:0], b.IDs[i][:])
+	if w.table.byTime {
+		w.args = append(w.args, w.value(b, w.time, i))
+	}
+	result, err := w.remove.Exec(w.args...)
+	if err != nil || w.table.byTime || !at.Null || len(w.table.partitions) == 0 {
+		return err
+	}
+	removed, err := result.RowsAffected()
+	if removed == 0 { // without its time, the row may be in any partition
+		w.revise(b, i, 0, len(w.table.partitions)-1)
+	}
+	return err
+}
+
+// revise hands a change to the partitions first to last.
+func (w *writer) revise(b *sinks.Batch, i, first, last int) {
+	for k, v := range w.values(b, i) {
+		w.cells[w.positions[k]] = v
+	}
+	w.compressed.add(w.cells, row.Deleted(b, i), first, last)
+}
+
+// values are the arguments of the insert statement.
+func (w *writer) values(b *sinks.Batch, i int) []any {
+	w.args = append(w.args[:0], b.IDs[i][:], int64(b.Revisions[i]))
+	w.args = append(w.args, row.Agents(b.Complete, i, nil), row.Agents(b.Expected, i, nil), int64(b.Index))
 	for c := range b.Rows.Cols {
 		w.args = append(w.args, w.value(b, c, i))
 	}
-	_, err := w.insert.Exec(w.args...)
-	return err
+	return w.args
 }
 
 // value is what SQLite gets of column c in row i.
 func (w *writer) value(b *sinks.Batch, c, i int) any {
-	d, t := row.Cell(b.Rows, c, i), b.Rows.Schema.Fields[c].Type
-	switch {
-	case d.Null && c == w.time:
+	d := row.Cell(b.Rows, c, i)
+	if d.Null && c == w.time && w.table.byTime {
 		return "" // a primary key is never NULL
-	case d.Null:
-		return nil
 	}
-	switch types[t.Kind] {
-	case "INTEGER":
-		return d.I
-	case "REAL":
-		if math.IsNaN(d.F) {
-			return "NaN" // SQLite would make it NULL
-		}
-		return d.F
-	case "BLOB":
-		return []byte(d.S)
-	}
-	return text.Of(t, d)
+	return sqlValue(b.Rows.Schema.Fields[c].Type, d)
 }
 
 func writeAlert(tx *sql.Tx, index uint64, a *alert.Transition) error {

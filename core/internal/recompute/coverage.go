@@ -96,7 +96,7 @@ type storedRows struct {
 // Oldest implements Stored.
 func (r *Runner) Oldest(name string) int64 {
 	table, ok := FindTable(r.State.Tables(), name)
-	if db, retains := r.Database().(sinks.Retainer); ok && table.Time != "" && retains && db.Retention(table) != 0 {
+	if db, retains := r.Database().(sinks.Retainer); ok && retains && db.Retention(table) != 0 {
 		return max(0, r.State.Clock()-db.Retention(table).Microseconds())
 	}
 	return 0
@@ -143,7 +143,7 @@ func timeOf(rows *column.Batch, name string, row int) int64 {
 
 // askFor asks for some stored rows, in the order of their time if it never changes. Others may come too.
 func askFor(table sinks.Table, rows *engine.Backfill, groups engine.Groups) engine.Past {
-	ask := engine.Past{Table: table.Name, Schema: table.Schema, From: math.MinInt64, To: math.MaxInt64}
+	ask := engine.Past{Table: table.Name, Schema: table.Schema, Edits: table.Edits, From: math.MinInt64, To: math.MaxInt64}
 	i, fixed := table.Schema.Ordinal(table.Time), table.AppendOnly || slices.Contains(table.Key, table.Time)
 	if i >= 0 && fixed && table.Schema.Fields[i].Type.Kind == column.Timestamp {
 		ask.Time = table.Time
@@ -203,7 +203,8 @@ func (r *Runner) ScanDevice(ctx context.Context, rows engine.Selector, before ui
 	if !ok {
 		return nil
 	}
-	p := engine.Past{Table: table.Name, Schema: table.Schema, Before: before, Equal: map[string][]string{}}
+	p := engine.Past{Table: table.Name, Schema: table.Schema, Edits: table.Edits, Before: before}
+	p.Equal = map[string][]string{}
 	for name, value := range rows.Key { // unordered: into a map
 		p.Equal[name] = []string{value}
 	}
@@ -212,13 +213,13 @@ func (r *Runner) ScanDevice(ctx context.Context, rows engine.Selector, before ui
 
 // feedSource gives a branch the stored rows of a table that history does not cover, oldest first.
 func (r *Runner) feedSource(ctx context.Context, run *replay.Replay, s job.Source) error {
-	table, ok := FindTable(r.State.Tables(), s.Table)
+	table, ok := FindTable(run.Engine.Tables(), s.Table) // the same change may rename its columns
 	if !ok {
 		return ddl.ErrOutdated
 	}
 	older := engine.Backfill{Column: s.Column, From: math.MinInt64, To: s.From}
 	ask := askFor(table, &older, engine.Groups{})
-	ask.Schema, ask.Time = run.Engine.Schema(s.Table), s.Column
+	ask.Time = s.Column
 	ask.From = engine.Period{From: s.Oldest}.Start()
 	var pending engine.Changes
 	give := func(before int64) error { // rows of one time stay together, or the later ones would be late

@@ -1,0 +1,109 @@
+package sqlite
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/text"
+)
+
+// maxGather is how long rows that are due wait for more at most, so that partitions are not tiny.
+const maxGather = 30 * time.Minute
+
+// compresses reports whether old rows of the table are to be compressed.
+func (t *table) compresses() bool {
+	return t.compressAfter > 0 && t.typeOf(t.time) == timestampText
+}
+
+// compressionDue returns the time range from which plain rows should be compressed now.
+func (s *Sink) compressionDue(t *table) (from, to int64, due bool, err error) {
+	var oldest sql.NullString
+	query := fmt.Sprintf("SELECT min(%s) FROM %s WHERE %[1]s >= ? AND %[3]s", quote(t.time), quote(t.name), ownRows)
+	if err := s.db.QueryRow(query, text.Timestamp(firstTime)).Scan(&oldest); err != nil || !oldest.Valid {
+		return 0, 0, false, err
+	}
+	from = parseTimestamp(oldest.String).I
+	to = s.opt.Now().Add(-t.compressAfter).UnixMicro()
+	return from, to, to-from >= min(t.compressAfter, maxGather).Microseconds(), nil
+}
+
+// longestPartition keeps what retention hides, but cannot delete yet, to an eighth of the table.
+func (s *Sink) longestPartition(t *table) int64 {
+	if retention := cmp.Or(t.retention, s.opt.Retention); retention > 0 {
+		return retention.Microseconds() / 8
+	}
+	return lastTime - firstTime
+}
+
+// compress moves the first plain rows of a time range into a partition, and returns how many it moved.
+func (s *Sink) compress(ctx context.Context, tx *sql.Tx, t *table, from, to int64) (int, error) {
+	next, _ := t.partitionAt(from)
+	to = min(to, from+s.longestPartition(t))
+	if next < len(t.partitions) {
+		to = min(to, t.partitions[next].oldest-1)
+	}
+	between := quote(t.time) + " BETWEEN ? AND ?"
+	q := plainQuery{where: between, args: []any{text.Timestamp(from), text.Timestamp(to)}}
+	q.order = quote(t.time)
+	q.wholeTimes = true
+	rows, err := t.firstPlain(ctx, tx, q, s.sizes.fillsPartition(t.devicePositions()))
+	if err != nil {
+		return 0, err
+	}
+	moved, times := rows.Len, rows.Cols[rows.Schema.Time]
+	if moved == 0 || times.HasNulls() || !slices.IsSorted(times.I64) {
+		return 0, errors.New("its oldest plain rows include some that another program wrote: delete those")
+	}
+	newest := times.I64[moved-1]
+	remove := fmt.Sprintf("DELETE FROM %s WHERE %s AND %s", quote(t.name), between, ownRows)
+	if _, err := tx.Exec(remove, text.Timestamp(from), text.Timestamp(newest)); err != nil {
+		return 0, err
+	}
+	chunks := s.chunksOf(tx, t)
+	if next > 0 {
+		previous := t.partitions[next-1]
+		if previous.rows < s.sizes.minPartition && newest-previous.oldest <= s.longestPartition(t) {
+			older, err := chunks.take(previous)
+			if err != nil {
+				return 0, err
+			}
+			rows.Extend(older)
+		}
+	}
+	return moved, chunks.create(rows)
+}
+
+// fillsPartition returns a test for a growing batch of rows.
+func (s chunkSizes) fillsPartition(device []int) func(*column.Batch) bool {
+	devices, counted := map[string]bool{}, 0
+	var key []byte
+	return func(rows *column.Batch) bool {
+		for ; counted < rows.Len; counted++ {
+			key = key[:0]
+			for _, at := range device {
+				key = codec.AppendCell(key, rows.Cols[at], counted)
+			}
+			if !devices[string(key)] {
+				devices[string(key)] = true
+			}
+		}
+		return rows.Len >= min(s.maxPartition, max(s.minPartition, s.perDevice*len(devices)))
+	}
+}
+
+// decompress turns the oldest partition back into plain rows, and returns their number.
+func (s *Sink) decompress(tx *sql.Tx, t *table) (int, error) {
+	rows, err := s.chunksOf(tx, t).take(t.partitions[0])
+	if err != nil {
+		return 0, err
+	}
+	t.convert(rows)
+	return rows.Len, t.insertPlain(tx, rows.Pick(sortedBy(rows, []int{rows.Schema.Time, idHigh, idLow})))
+}

@@ -1,0 +1,156 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/sinks/row"
+)
+
+// conversion says that a column continues one of another type, which stays as NAME$old1. Rows from before the edit
+// have their value there and are converted when read, so an edit takes the same time for any size of table.
+type conversion struct {
+	ddl.ColumnEdit
+	from, to int // positions
+}
+
+// edited returns what the table becomes through the edits that it has not had. It changes nothing.
+func (t *table) edited(edits ddl.Edits) *table {
+	next := *t
+	next.columns = slices.Clone(t.columns)
+	next.conversions = slices.Clip(t.conversions)
+	for _, e := range edits.After(t.edit) {
+		next.apply(e)
+	}
+	if at := t.position(t.time); at >= 0 {
+		next.time = next.columnAt(at).Name
+	}
+	return &next
+}
+
+func (t *table) apply(e ddl.Edit) {
+	t.edit = e.Version
+	sources := slices.Repeat([]int{-1}, len(e.Columns))
+	for i, c := range e.Columns {
+		if name := row.Escape(c.From.Name); c.From.Name != "" && t.typeOf(name) == declared(c.From.Type) {
+			sources[i] = t.position(name)
+			t.retire(sources[i])
+		}
+	}
+	for i, c := range e.Columns {
+		to := row.Column{Name: row.Escape(c.To.Name), Type: declared(c.To.Type)}
+		returns := sources[i] < 0 && t.typeOf(to.Name) == to.Type // a removed column is added again
+		if at := t.position(to.Name); at >= 0 && !returns {
+			t.retire(at)
+		}
+		switch {
+		case sources[i] < 0:
+		case c.Widens():
+			*t.columnAt(sources[i]) = to
+		default:
+			t.columns = append(t.columns, to)
+			t.conversions = append(t.conversions, conversion{c, sources[i], t.position(to.Name)})
+			t.converting = true
+			t.convertedTo = rowKey{}
+		}
+	}
+}
+
+// retire frees the name of a column.
+func (t *table) retire(position int) {
+	c := t.columnAt(position)
+	for n := 1; ; n++ {
+		if name := fmt.Sprintf("%s$old%d", c.Name, n); t.position(name) < 0 {
+			c.Name = name
+			return
+		}
+	}
+}
+
+// alter gives the table in the database the columns of next, which has the same positions and perhaps more.
+func (t *table) alter(tx *sql.Tx, next *table) error {
+	var away, back, added []string // in two rounds, because names may swap
+	rename := "ALTER TABLE " + quote(t.name) + " RENAME COLUMN "
+	for i, c := range next.columns {
+		if i >= len(t.columns) {
+			added = append(added, t.addColumn(c))
+		} else if c.Name != t.columns[i].Name {
+			temporary := fmt.Sprint("_renaming", i)
+			away = append(away, rename+quote(t.columns[i].Name)+" TO "+temporary)
+			back = append(back, rename+temporary+" TO "+quote(c.Name))
+		}
+	}
+	if away == nil && added == nil {
+		return nil
+	}
+	// Without writable_schema, any broken view of a user would prevent the renaming.
+	_, err := tx.Exec("PRAGMA writable_schema = on; " + strings.Join(slices.Concat(away, back, added), "; "))
+	_, reset := tx.Exec("PRAGMA writable_schema = off")
+	return errors.Join(err, reset)
+}
+
+// withSources also marks the columns from which the used ones are converted.
+func (t *table) withSources(used []bool) {
+	for _, c := range slices.Backward(t.conversions) {
+		used[c.from] = used[c.from] || used[c.to]
+	}
+}
+
+func (t *table) isConverted(position int) bool {
+	return slices.ContainsFunc(t.conversions, func(c conversion) bool { return c.to == position })
+}
+
+// convert fills in the converted values that stored rows lack, and returns the rows that it changed.
+func (t *table) convert(rows *column.Batch) (changed []int32) {
+	for _, c := range t.conversions {
+		if rows.Cols[c.to] == nil || rows.Cols[c.from] == nil || !rows.Cols[c.to].HasNulls() {
+			continue
+		}
+		target := column.New(rows.Cols[c.to].Type, rows.Len)
+		target.Extend(rows.Cols[c.to])
+		converted := c.Convert(rows.Cols[c.from])
+		for i := range rows.Len {
+			if target.IsNull(i) && !converted.IsNull(i) {
+				target.Set(i, datum(sqlValue(c.To.Type, converted.Datum(i)), target.Type))
+				changed = append(changed, int32(i))
+			}
+		}
+		rows.Cols[c.to] = target
+	}
+	slices.Sort(changed)
+	return slices.Compact(changed)
+}
+
+// convertRows is how many plain rows one transaction converts.
+const convertRows = 1 << 14
+
+// convertNext stores the converted values of some plain rows, for the programs that read the file directly.
+func (t *table) convertNext(ctx context.Context, tx *sql.Tx) (rows int, err error) {
+	q := plainQuery{where: "true", order: t.key()}
+	if last := t.convertedTo; last.id != nil && t.byTime {
+		q.and("("+t.key()+") > (?, ?)", last.time, last.id)
+	} else if last.id != nil {
+		q.and(row.ID+" > ?", last.id)
+	}
+	part, err := t.firstPlain(ctx, tx, q, func(b *column.Batch) bool { return b.Len >= convertRows })
+	if err != nil {
+		return 0, err
+	}
+	t.converting = part.Len > 0
+	t.convertedTo = rowKey{}
+	if t.converting {
+		id := idAt(part, part.Len-1)
+		t.convertedTo.id = id[:]
+		if t.byTime {
+			t.convertedTo.time = t.plainValue(part, part.Schema.Time, part.Len-1).(string)
+		}
+	}
+	changed := t.convert(part)
+	return part.Len, errors.Join(t.insertPlain(tx, part.Pick(changed)), t.saveLayout(tx))
+}

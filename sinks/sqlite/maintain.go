@@ -1,0 +1,185 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// maintainRows per table and call of Maintain is more than a write brings, so that it keeps up with a backlog.
+	maintainRows = 1 << 17
+	// stepRows is what a transaction counts for at least.
+	stepRows = 1 << 12
+
+	maintainRetry = time.Minute
+
+	// largeTableRows is the size from which compression is suggested.
+	largeTableRows = 1_000_000
+
+	// Free pages beyond an eighth of the file, within these bounds, go back to the file system.
+	minFreeBytes = 1 << 20
+	maxFreeBytes = 256 << 20
+	vacuumPages  = 2048 // per call of Maintain
+)
+
+// maintenance is the state of the background work.
+type maintenance struct {
+	retryAt   map[string]time.Time // after a failure, by table; "" = the file as a whole
+	notices   sync.Map             // those failures; read without Sink.mu
+	large     sync.Map             // by table; the same
+	largeRows int                  // largeTableRows
+	checkedAt int64                // size of the file when large tables were last looked for
+}
+
+// Notices implements sinks.Noticer.
+func (s *Sink) Notices() (notices []string) {
+	for _, text := range s.notices.Range {
+		notices = append(notices, text.(string))
+	}
+	slices.Sort(notices)
+	return notices
+}
+
+// Maintain implements sinks.Maintainer. It compresses, decompresses and converts rows, and shrinks the file.
+func (s *Sink) Maintain(ctx context.Context) (more bool) {
+	for _, name := range s.tableNames() {
+		done := 0
+		for done < maintainRows {
+			rows := s.attempt(ctx, name, func() (int, error) { return s.maintainTable(ctx, s.state.tables[name]) })
+			if rows == 0 {
+				break
+			}
+			done += max(rows, stepRows)
+		}
+		more = more || done >= maintainRows
+	}
+	return s.attempt(ctx, "", s.maintainFile) > 0 || more
+}
+
+func (s *Sink) tableNames() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ready() != nil { // the next write reports it
+		return nil
+	}
+	return slices.Sorted(maps.Keys(s.state.tables))
+}
+
+// attempt runs one step, between which readers can begin, and returns its work. A failure becomes a notice.
+func (s *Sink) attempt(ctx context.Context, table string, step func() (int, error)) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx.Err() != nil || s.ready() != nil || time.Now().Before(s.retryAt[table]) {
+		return 0
+	}
+	work, err := step()
+	if err == nil || ctx.Err() != nil {
+		s.notices.Delete(table)
+		return work
+	}
+	what := "shrink the file"
+	if table != "" {
+		what = "compress or convert the rows of " + table
+	}
+	s.retryAt[table] = time.Now().Add(maintainRetry)
+	s.notices.Store(table, fmt.Sprintf("results.db cannot %s, and retries every minute: %v", what, err))
+	return 0
+}
+
+// maintainTable runs the next transaction that a table needs. It returns about how many rows that took; 0 = none is due.
+func (s *Sink) maintainTable(ctx context.Context, t *table) (rows int, err error) {
+	if t == nil { // a copy was installed meanwhile
+		return 0, nil
+	}
+	var step func(*sql.Tx) (int, error)
+	if t.compresses() {
+		from, to, due, err := s.compressionDue(t)
+		if err != nil {
+			return 0, err
+		}
+		if due {
+			step = func(tx *sql.Tx) (int, error) { return s.compress(ctx, tx, t, from, to) }
+		}
+	} else if len(t.partitions) > 0 {
+		step = func(tx *sql.Tx) (int, error) { return s.decompress(tx, t) }
+	}
+	if step == nil && t.converting {
+		step = func(tx *sql.Tx) (int, error) { return t.convertNext(ctx, tx) }
+	}
+	if step == nil {
+		return 0, nil
+	}
+	err = s.inTransaction(func(tx *sql.Tx) error {
+		rows, err = step(tx)
+		return err
+	})
+	return max(1, rows), err
+}
+
+// maintainFile looks for large tables, and releases some free pages. It returns their number.
+func (s *Sink) maintainFile() (int, error) {
+	var pageSize, pages, free, shrinks int64
+	for name, into := range map[string]*int64{
+		"page_size": &pageSize, "page_count": &pages, "freelist_count": &free, "auto_vacuum": &shrinks} {
+		if err := s.db.QueryRow("PRAGMA " + name).Scan(into); err != nil {
+			return 0, err
+		}
+	}
+	size := pages * pageSize
+	if size > s.checkedAt+s.checkedAt/8 {
+		s.checkedAt = size
+		if err := s.findLargeTables(); err != nil {
+			return 0, err
+		}
+	}
+	excess := min(vacuumPages, free-min(max(size/8, minFreeBytes), maxFreeBytes)/pageSize)
+	if shrinks == 0 || excess <= 0 {
+		return 0, nil
+	}
+	return int(excess), s.inTransaction(func(tx *sql.Tx) error {
+		rows, err := tx.Query(fmt.Sprintf("PRAGMA incremental_vacuum(%d)", excess))
+		if err != nil {
+			return err
+		}
+		defer rows.Close()
+		for rows.Next() { // each step releases one page
+		}
+		return rows.Err()
+	})
+}
+
+// enableShrinking lets a new file release its free pages. An existing one would have to be rewritten.
+func enableShrinking(db *sql.DB) error {
+	objects := 0
+	err := db.QueryRow(`SELECT count(*) FROM sqlite_schema`).Scan(&objects)
+	if err == nil && objects == 0 {
+		_, err = db.Exec(`PRAGMA auto_vacuum = incremental; VACUUM`)
+	}
+	return err
+}
+
+// IsLarge implements sinks.Compressor.
+func (s *Sink) IsLarge(table string) bool {
+	large, _ := s.large.Load(strings.ToLower(outside(table)))
+	return large == true
+}
+
+func (s *Sink) findLargeTables() error {
+	for name, t := range s.state.tables {
+		large := false
+		if t.compressAfter == 0 {
+			query := "SELECT EXISTS (SELECT 1 FROM (SELECT 1 FROM " + quote(t.name) + " LIMIT 1 OFFSET ?))"
+			if err := s.db.QueryRow(query, s.largeRows).Scan(&large); err != nil {
+				return err
+			}
+		}
+		s.large.Store(name, large)
+	}
+	return nil
+}

@@ -1,0 +1,279 @@
+package sqlite
+
+import (
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+)
+
+// A partition holds all rows of a table within a time range, sorted by device and cut into chunks. The ranges of a
+// table do not overlap, and rows outside them are plain, so a row's time says where it is.
+//
+// Each column of a chunk is a blob of its own. A partition's directory lists its chunks with their statistics.
+const partitionTables = `
+CREATE TABLE IF NOT EXISTS _signalbox_partitions (
+  id INTEGER PRIMARY KEY, name TEXT NOT NULL, oldest INTEGER NOT NULL, newest INTEGER NOT NULL,
+  rows INTEGER NOT NULL, trimmed INTEGER NOT NULL);
+CREATE TABLE IF NOT EXISTS _signalbox_chunks (id INTEGER PRIMARY KEY, data BLOB NOT NULL);`
+
+// The id of a blob consists of the partition, the column's position plus one (0 = the directory), and the chunk.
+const (
+	chunkBits    = 20
+	positionBits = 12
+)
+
+// chunkSizes are in rows. A revision lets chunks and partitions grow to twice their size before it splits them.
+type chunkSizes struct {
+	chunk                      int
+	perDevice                  int // in a partition, so that one device's day is in as many chunks for any fleet
+	minPartition, maxPartition int
+}
+
+var defaultSizes = chunkSizes{chunk: 4096, perDevice: 120, minPartition: 1 << 14, maxPartition: 1 << 19}
+
+type partition struct {
+	id             int64
+	oldest, newest int64 // µs, inclusive
+	rows           int   // including hidden ones
+	trimmed        bool  // retention has raised oldest, which hides the rows before it
+}
+
+func (p *partition) directoryID() int64 { return p.id << (chunkBits + positionBits) }
+
+func (p *partition) blobID(position, chunk int) int64 {
+	return p.directoryID() | int64(position+1)<<chunkBits | int64(chunk)
+}
+
+// directory describes the chunks of a partition.
+type directory struct {
+	partition
+	order  []int    // positions of the columns that sort the rows
+	chunks []chunk  // in that order
+	stats  [][]byte // by position, encoded: statRows values per chunk. Later columns are all NULL.
+}
+
+type chunk struct{ number, rows int }
+
+func (d *directory) fields(f *codec.Fields) {
+	codec.List(f, &d.order, func(at *int) { f.Pass(at) })
+	codec.List(f, &d.chunks, func(c *chunk) { f.Pass(&c.number, &c.rows) })
+	codec.List(f, &d.stats, func(blob *[]byte) { f.Pass(blob) })
+}
+
+// loadPartitions also deletes those of tables that another program has dropped.
+func (s *state) loadPartitions(db *sql.DB) error {
+	var orphans []partition
+	var p partition
+	var name string
+	const all = `SELECT id, name, oldest, newest, rows, trimmed FROM _signalbox_partitions ORDER BY oldest`
+	err := eachRow(db, all, []any{&p.id, &name, &p.oldest, &p.newest, &p.rows, &p.trimmed}, func() error {
+		if t := s.tables[strings.ToLower(name)]; t != nil {
+			t.partitions = append(t.partitions, p)
+		} else {
+			orphans = append(orphans, p)
+		}
+		return nil
+	})
+	for _, p := range orphans {
+		err = errors.Join(err, p.delete(db.Exec))
+	}
+	return err
+}
+
+func (p *partition) delete(exec func(string, ...any) (sql.Result, error)) error {
+	next := partition{id: p.id + 1}
+	_, err := exec(`DELETE FROM _signalbox_chunks WHERE id >= ? AND id < ?`, p.directoryID(), next.directoryID())
+	if err == nil {
+		_, err = exec(`DELETE FROM _signalbox_partitions WHERE id = ?`, p.id)
+	}
+	return err
+}
+
+// partitionAt returns the index of the first partition that ends at or after a time, and whether it holds that time.
+func (t *table) partitionAt(time int64) (i int, holds bool) {
+	i = sort.Search(len(t.partitions), func(i int) bool { return t.partitions[i].newest >= time })
+	return i, i < len(t.partitions) && t.partitions[i].oldest <= time
+}
+
+func (t *table) dropPartition(tx *sql.Tx, p partition) error {
+	i, _ := t.partitionAt(p.newest)
+	t.partitions = slices.Delete(t.partitions, i, i+1)
+	return p.delete(tx.Exec)
+}
+
+func (t *table) savePartition(tx *sql.Tx, p partition) error {
+	if i, exists := t.partitionAt(p.newest); exists {
+		t.partitions[i] = p
+	} else {
+		t.partitions = slices.Insert(t.partitions, i, p)
+	}
+	_, err := tx.Exec(`INSERT OR REPLACE INTO _signalbox_partitions VALUES (?, ?, ?, ?, ?, ?)`,
+		p.id, t.name, p.oldest, p.newest, p.rows, p.trimmed)
+	return err
+}
+
+// expirePartitions drops a few partitions that end before a time, and hides the older rows of the one that holds it.
+func (t *table) expirePartitions(tx *sql.Tx, before int64) (more bool, err error) {
+	const atOnce = 32
+	for range atOnce {
+		if len(t.partitions) == 0 || t.partitions[0].oldest >= before {
+			return false, nil
+		}
+		p := t.partitions[0]
+		if p.newest >= before {
+			p.oldest = before
+			p.trimmed = true
+			return false, t.savePartition(tx, p)
+		}
+		if err := t.dropPartition(tx, p); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// chunkStore reads and writes the chunks of one table in one transaction.
+type chunkStore struct {
+	tx     *sql.Tx
+	table  *table
+	schema *column.Schema
+	sizes  chunkSizes
+	work   *chunkWork
+	codec  columnCodec
+	get    *sql.Stmt
+}
+
+func (s *Sink) chunksOf(tx *sql.Tx, t *table) *chunkStore {
+	return &chunkStore{tx: tx, table: t, schema: t.schema(), sizes: s.sizes, work: &s.work}
+}
+
+// withBlob passes a blob to use, or nil if there is none. It is valid during the call.
+func (c *chunkStore) withBlob(id int64, use func([]byte) error) (err error) {
+	if c.get == nil {
+		c.get, err = c.tx.Prepare(`SELECT data FROM _signalbox_chunks WHERE id = ?`)
+		if err != nil {
+			return err
+		}
+	}
+	c.work.blobsRead.Add(1)
+	rows, err := c.get.Query(id)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	var blob sql.RawBytes
+	if rows.Next() {
+		err = rows.Scan(&blob)
+	}
+	if err := errors.Join(err, rows.Err()); err != nil {
+		return err
+	}
+	return use(blob)
+}
+
+func (c *chunkStore) directory(p partition) (*directory, error) {
+	d := &directory{partition: p}
+	return d, c.withBlob(p.directoryID(), func(blob []byte) error {
+		data, err := verified(blob)
+		if err != nil {
+			return err
+		}
+		r := codec.NewReader(slices.Clone(data), "partition directory")
+		d.fields(&codec.Fields{R: r})
+		return r.End()
+	})
+}
+
+// statistics decodes those of the used columns; nil = all.
+func (c *chunkStore) statistics(d *directory, used []bool) (*column.Batch, error) {
+	stats := newRows(c.schema, used, 0)
+	stats.Len = statRows * len(d.chunks)
+	for at, values := range stats.Cols {
+		if values == nil {
+			continue
+		}
+		var blob []byte
+		if at < len(d.stats) {
+			blob = d.stats[at]
+		}
+		if err := c.codec.decode(blob, values, stats.Len); err != nil {
+			return nil, err
+		}
+	}
+	return stats, nil
+}
+
+// readColumn replaces the values of into by those that a chunk has at a position.
+func (c *chunkStore) readColumn(d *directory, k chunk, position int, into *column.Column) error {
+	return c.withBlob(d.blobID(position, k.number), func(blob []byte) error { return c.codec.decode(blob, into, k.rows) })
+}
+
+// readChunk reads the used columns, nil = all, of the rows that retention has not hidden. The time must be among them.
+func (c *chunkStore) readChunk(d *directory, k chunk, used []bool) (*column.Batch, error) {
+	rows := newRows(c.schema, used, 0)
+	for at, values := range rows.Cols {
+		if values == nil {
+			continue
+		}
+		if err := c.readColumn(d, k, at, values); err != nil {
+			return nil, err
+		}
+	}
+	rows.Len = k.rows
+	times := rows.Cols[c.schema.Time].I64
+	return filterRows(rows, func(i int) bool { return times[i] >= d.oldest }), nil
+}
+
+// filterRows returns the rows that keep accepts; if that is all of them, the batch itself.
+func filterRows(rows *column.Batch, keep func(i int) bool) *column.Batch {
+	kept := make([]int32, 0, rows.Len)
+	for i := range rows.Len {
+		if keep(i) {
+			kept = append(kept, int32(i))
+		}
+	}
+	if len(kept) == rows.Len {
+		return rows
+	}
+	return rows.Pick(kept)
+}
+
+// take removes a partition and returns its rows.
+func (c *chunkStore) take(p partition) (*column.Batch, error) {
+	d, err := c.directory(p)
+	if err != nil {
+		return nil, err
+	}
+	all := newRows(c.schema, nil, p.rows)
+	for _, k := range d.chunks {
+		rows, err := c.readChunk(d, k, nil)
+		if err != nil {
+			return nil, err
+		}
+		all.Extend(rows)
+	}
+	return all, c.table.dropPartition(c.tx, p)
+}
+
+// checkChunks verifies the checksums of all blobs, which SQLite's own check does not see.
+func checkChunks(db *sql.DB, interrupt func() error) error {
+	exists := false
+	err := db.QueryRow(`SELECT count(*) > 0 FROM sqlite_schema WHERE name = '_signalbox_chunks'`).Scan(&exists)
+	if err != nil || !exists {
+		return err
+	}
+	var id int64
+	var blob sql.RawBytes
+	return eachRow(db, `SELECT id, data FROM _signalbox_chunks`, []any{&id, &blob}, func() error {
+		if _, err := verified(blob); err != nil {
+			return fmt.Errorf("%w (blob %d)", err, id)
+		}
+		return interrupt()
+	})
+}

@@ -1,0 +1,142 @@
+package sqlite
+
+import (
+	"maps"
+	"slices"
+	"sort"
+
+	"signalbox/engine/column"
+)
+
+// revisions collects the changes to the compressed rows of a table, so that a transaction rewrites each chunk once.
+type revisions struct {
+	*chunkStore
+	rows    *column.Batch
+	deleted []bool
+	byPart  map[int][]int // rows, by index in table.partitions
+}
+
+func newRevisions(c *chunkStore) *revisions {
+	return &revisions{chunkStore: c, rows: newRows(c.schema, nil, 0), byPart: map[int][]int{}}
+}
+
+// add takes a change, as SQLite values by position, for the partitions first to last.
+func (r *revisions) add(cells []any, deleted bool, first, last int) {
+	for i := first; i <= last; i++ {
+		r.byPart[i] = append(r.byPart[i], r.rows.Len)
+	}
+	appendCells(r.rows, cells)
+	r.deleted = append(r.deleted, deleted)
+}
+
+// flush writes the changes, once.
+func (r *revisions) flush() error {
+	for _, i := range slices.Backward(slices.Sorted(maps.Keys(r.byPart))) { // a change may move the later indexes
+		if err := r.revise(r.table.partitions[i], r.byPart[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// identity is the primary key of a row.
+type identity struct{ high, low, time int64 }
+
+func (r *revisions) identify(rows *column.Batch, i int) identity {
+	id := identity{high: rows.Cols[idHigh].I64[i], low: rows.Cols[idLow].I64[i]}
+	if r.table.byTime {
+		id.time = rows.Cols[r.schema.Time].I64[i]
+	}
+	return id
+}
+
+func (r *revisions) revise(p partition, changes []int) error {
+	d, err := r.directory(p)
+	if err != nil {
+		return err
+	}
+	stats, err := r.statistics(d, nil)
+	if err != nil {
+		return err
+	}
+	last := map[identity]int{}
+	for _, i := range changes {
+		last[r.identify(r.rows, i)] = i
+	}
+	added, likely := r.place(d, stats, last)
+	holds, err := r.locate(d, last, likely)
+	if err != nil || len(added) == 0 && len(holds) == 0 {
+		return err
+	}
+	w := r.newPartitionWriter(d)
+	for k, old := range d.chunks {
+		if !holds[k] && added[k] == nil {
+			w.keep(old, stats.Slice(statRows*k, statRows*(k+1)))
+			continue
+		}
+		was, err := r.readChunk(d, old, nil)
+		if err != nil {
+			return err
+		}
+		rows := newRows(r.schema, nil, was.Len+len(added[k]))
+		rows.Extend(filterRows(was, func(i int) bool {
+			_, changed := last[r.identify(was, i)]
+			return !changed
+		}))
+		rows.Extend(r.rows.Pick(added[k]))
+		w.remove(old)
+		w.add(rows)
+	}
+	if err := w.commit(); err != nil {
+		return err
+	}
+	if w.next.rows > 2*r.sizes.maxPartition && p.oldest < p.newest {
+		return r.recut(w.next.partition)
+	}
+	return nil
+}
+
+// place finds the chunk into which each change sorts. It returns the rows to add by chunk, and all those chunks.
+func (r *revisions) place(d *directory, stats *column.Batch, changes map[identity]int) (
+	added map[int][]int32, chunks map[int]bool) {
+	added = map[int][]int32{}
+	chunks = map[int]bool{}
+	for _, i := range changes {
+		k := sort.Search(len(d.chunks)-1, func(k int) bool {
+			return compareRows(r.rows, i, stats, statRows*(k+1)+statFirst, d.order) < 0
+		})
+		chunks[k] = true
+		if !r.deleted[i] {
+			added[k] = append(added[k], int32(i))
+		}
+	}
+	return added, chunks
+}
+
+// locate finds the chunks that hold earlier versions of the changed rows. Those are nearly always the likely ones, but
+// a deletion need not name its device, and an edited query may give a row another one.
+func (r *revisions) locate(d *directory, changes map[identity]int, likely map[int]bool) (map[int]bool, error) {
+	used := make([]bool, len(r.schema.Fields))
+	for _, at := range []int{idHigh, idLow, r.schema.Time} {
+		used[at] = true
+	}
+	holds, missing := map[int]bool{}, len(changes)
+	for _, round := range []bool{true, false} {
+		for k, old := range d.chunks {
+			if likely[k] != round || missing == 0 {
+				continue
+			}
+			rows, err := r.readChunk(d, old, used)
+			if err != nil {
+				return nil, err
+			}
+			for i := range rows.Len {
+				if _, changed := changes[r.identify(rows, i)]; changed {
+					holds[k] = true
+					missing--
+				}
+			}
+		}
+	}
+	return holds, nil
+}

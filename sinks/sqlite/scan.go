@@ -1,0 +1,315 @@
+package sqlite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/engine"
+	"signalbox/engine/batch"
+	"signalbox/engine/column"
+	"signalbox/engine/text"
+	"signalbox/sinks/row"
+)
+
+// Rows are passed on in parts. The first is small, so that a query with LIMIT reads little more than it needs.
+const (
+	firstPart = 1 << 7
+	partRows  = 1 << 12
+)
+
+var errEnough = errors.New("the reader wants no more rows")
+
+// scan answers one engine.Past from the plain rows and partitions of a table.
+type scan struct {
+	*chunkStore
+	ask engine.Past
+
+	edited   *table        // with the edits that the reader knows and the database has not had yet
+	sources  []int         // position of each column of the answer; -1 = it is NULL or not needed
+	wanted   []bool        // by position: what the answer is made of
+	filters  []batch.Range // by position
+	from, to int64         // of the table's time column
+	pending  []partition   // those that are still to be read, in order
+
+	buffers     chunkBuffers
+	interrupted error
+}
+
+// newScan reports false if the table is of an older definition and about to be set aside.
+func newScan(p engine.Past, chunks *chunkStore) (*scan, bool) {
+	t := chunks.table.edited(p.Edits)
+	s := &scan{chunkStore: chunks, ask: p, edited: t, wanted: make([]bool, len(t.columns)+1)}
+	s.wanted[idHigh] = !p.Lean
+	s.wanted[idLow] = !p.Lean
+	for i, name := range row.Names(p.Schema) {
+		f, have, at := p.Schema.Fields[i], t.typeOf(name), t.position(name)
+		beingAdded := have == "" && f.Name != p.Time
+		asText := f.Type.Kind == column.String && strings.HasSuffix(have, "TEXT")
+		if !beingAdded && !asText && have != declared(f.Type) {
+			return nil, false
+		}
+		if at >= 0 && !t.isConverted(at) {
+			s.addFilters(i, at)
+		}
+		if !s.needs(f) {
+			at = -1
+		} else if at >= 0 {
+			s.wanted[at] = true
+		}
+		s.sources = append(s.sources, at)
+	}
+	t.withSources(s.wanted)
+	if p.Before != 0 {
+		s.filters = append(s.filters, between(t.position(row.Index), column.BigInt, math.MinInt64, int64(p.Before-1)))
+	}
+	s.selectPartitions()
+	return s, true
+}
+
+func (s *scan) needs(f column.Field) bool {
+	listed := s.ask.Columns == nil || slices.Contains(s.ask.Columns, strings.ToLower(f.Name))
+	return listed || f.Name == s.ask.Time && (!s.ask.Lean || s.ask.Backwards)
+}
+
+func between(position int, kind column.Kind, from, to int64) batch.Range {
+	interval := batch.Interval{Lo: column.I64(from), Hi: column.I64(to)}
+	return batch.Range{Column: position, Bounds: &batch.Bounds{Type: column.Of(kind), Intervals: []batch.Interval{interval}}}
+}
+
+// addFilters adds the conditions on a column of the answer, if its stored values compare as its own do.
+func (s *scan) addFilters(ordinal, position int) {
+	p, f := &s.ask, s.ask.Schema.Fields[ordinal]
+	if f.Type.Kind.Storage() != s.schema.Fields[position].Type.Kind.Storage() {
+		return
+	}
+	if f.Name == p.Time && (p.From != math.MinInt64 || p.To != math.MaxInt64) {
+		s.filters = append(s.filters, between(position, column.Timestamp, p.From, p.To))
+	}
+	for _, r := range p.Ranges {
+		if r.Column == ordinal {
+			s.filters = append(s.filters, batch.Range{Column: position, Bounds: r.Bounds})
+		}
+	}
+	if values := p.Equal[f.Name]; len(values) > 0 && f.Type.Kind == column.String && p.Ranges == nil {
+		equal := &batch.Bounds{Type: f.Type}
+		for _, v := range values {
+			equal.Intervals = append(equal.Intervals, batch.Interval{Lo: column.Str(v), Hi: column.Str(v)})
+		}
+		s.filters = append(s.filters, batch.Range{Column: position, Bounds: equal})
+	}
+}
+
+func (s *scan) selectPartitions() {
+	s.from = math.MinInt64
+	s.to = math.MaxInt64
+	for _, f := range s.filters {
+		if f.Column == s.schema.Time && !f.Nulls {
+			lo, hi := f.Hull()
+			s.from = max(s.from, lo)
+			s.to = min(s.to, hi)
+		}
+	}
+	for _, p := range s.table.partitions {
+		if p.newest >= s.from && p.oldest <= s.to {
+			s.pending = append(s.pending, p)
+		}
+	}
+	if s.ask.Backwards {
+		slices.Reverse(s.pending)
+	}
+}
+
+// run reads the plain rows in time order, and each partition when they reach it.
+func (s *scan) run(ctx context.Context) (err error) {
+	q, size := s.plainQuery(), firstPart
+	full := func(part *column.Batch) bool { return part.Len >= size }
+	failed := s.table.readPlain(ctx, s.tx, q, full, func(part *column.Batch) bool {
+		size = min(2*size, partRows)
+		err = s.usePlain(part, q.wholeTimes)
+		return err == nil
+	})
+	err = cmp.Or(err, failed)
+	for err == nil && len(s.pending) > 0 {
+		err = s.nextPartition()
+	}
+	return err
+}
+
+// ordered is false if the reader only counts rows.
+func (s *scan) ordered() bool { return slices.Contains(s.wanted, true) }
+
+func (s *scan) plainQuery() plainQuery {
+	q := plainQuery{used: slices.Clone(s.wanted), where: "true"}
+	q.used[idHigh] = q.used[idHigh] || len(s.ask.Except) > 0
+	q.used[idLow] = q.used[idHigh]
+	if s.from != math.MinInt64 || s.to != math.MaxInt64 {
+		s.addCondition(&q, between(s.schema.Time, column.Timestamp, s.from, s.to))
+	}
+	for _, f := range s.filters {
+		if f.Column != s.schema.Time && !f.Nulls {
+			s.addCondition(&q, f)
+		}
+	}
+	by := s.schema.Time
+	if i := s.ask.Schema.Ordinal(s.ask.Time); i >= 0 && s.sources[i] >= 0 && len(s.table.partitions) == 0 {
+		by = s.sources[i]
+	}
+	if by < 0 || by >= len(s.schema.Fields) || !s.ordered() {
+		return q
+	}
+	q.order = quote(s.schema.Fields[by].Name)
+	if s.ask.Backwards {
+		q.order += " DESC"
+	}
+	q.wholeTimes = by == s.schema.Time
+	for _, at := range append(s.table.devicePositions(), by) {
+		q.used[at] = true
+	}
+	return q
+}
+
+// addCondition lets SQLite apply a filter, as far as it compares in the same way.
+func (s *scan) addCondition(q *plainQuery, f batch.Range) {
+	field := s.schema.Fields[f.Column]
+	switch field.Type.Kind {
+	case column.Timestamp:
+		if lo, hi := f.Hull(); f.Column == s.schema.Time || field.Name == s.ask.Time {
+			q.and(quote(field.Name)+" BETWEEN ? AND ?", bound(lo, ""), bound(hi, "~"))
+		}
+	case column.BigInt:
+		lo, hi := f.Hull()
+		q.and(quote(field.Name)+" BETWEEN ? AND ?", lo, hi)
+	case column.String:
+		var values []any
+		for _, x := range f.Intervals {
+			if x.Lo.Null || x.Hi.Null || x.Lo.S != x.Hi.S {
+				return
+			}
+			values = append(values, x.Lo.S)
+		}
+		q.and(quote(field.Name)+" IN ("+marks(len(values))+")", values...)
+	}
+}
+
+// usePlain passes on plain rows. If they are in time order, the partitions among them come in their places.
+func (s *scan) usePlain(rows *column.Batch, byTime bool) error {
+	if len(s.ask.Except) > 0 {
+		all := rows
+		rows = filterRows(all, func(i int) bool { return !s.ask.Except[idAt(all, i)] })
+	}
+	if !byTime {
+		return s.emit(rows)
+	}
+	times, order := rows.Cols[s.schema.Time], s.sortTies(rows)
+	beyondNext := func(i int32) bool {
+		at := times.I64[i]
+		later := !times.IsNull(int(i)) && at <= lastTime && at > s.pending[0].newest // the others sort first as text
+		return later != s.ask.Backwards
+	}
+	for len(s.pending) > 0 {
+		n := slices.IndexFunc(order, beyondNext)
+		if n < 0 {
+			break
+		}
+		if err := s.emit(rows.Pick(order[:n])); err != nil {
+			return err
+		}
+		if err := s.nextPartition(); err != nil {
+			return err
+		}
+		order = order[n:]
+	}
+	return s.emit(rows.Pick(order))
+}
+
+// sortTies orders the plain rows of each time by device. SQLite gives them by id.
+func (s *scan) sortTies(rows *column.Batch) []int32 {
+	times, device := rows.Cols[s.schema.Time], s.table.devicePositions()
+	direction := 1
+	if s.ask.Backwards {
+		direction = -1
+	}
+	order := batch.AppendOrdinals(nil, rows.Len)
+	for rest := order; len(rest) > 0 && device != nil; {
+		n := wholeTimes(times.I64, rest, 1)
+		if !times.IsNull(int(rest[0])) { // those may be spread over several parts
+			slices.SortFunc(rest[:n], func(i, j int32) int {
+				return cmp.Or(direction*compareRows(rows, int(i), rows, int(j), device), int(i-j))
+			})
+		}
+		rest = rest[n:]
+	}
+	return order
+}
+
+func (s *scan) checkInterrupt() error {
+	if s.ask.Interrupt != nil {
+		s.interrupted = s.ask.Interrupt()
+	}
+	return s.interrupted
+}
+
+// emit gives stored rows to the reader.
+func (s *scan) emit(stored *column.Batch) error {
+	if stored.Len == 0 {
+		return nil
+	}
+	rows := &column.Batch{Cols: make([]*column.Column, len(s.wanted)), Len: stored.Len}
+	for at, wanted := range s.wanted {
+		if wanted && at < len(stored.Cols) {
+			rows.Cols[at] = stored.Cols[at]
+		} else if wanted {
+			rows.Cols[at] = nulls(storedType(s.edited.columnAt(at).Type), rows.Len)
+		}
+	}
+	s.edited.convert(rows)
+	out := &column.Batch{Schema: &column.Schema{Name: s.ask.Schema.Name, Time: -1}, Len: rows.Len}
+	for i, f := range s.ask.Schema.Fields {
+		f.Type = s.answerType(f.Type)
+		var values *column.Column
+		if at := s.sources[i]; at >= 0 {
+			values = retyped(rows.Cols[at], f.Type)
+		} else if !s.ask.Lean || s.needs(f) {
+			values = nulls(f.Type, rows.Len)
+		}
+		out.Schema.Fields = append(out.Schema.Fields, f)
+		out.Cols = append(out.Cols, values)
+	}
+	var ids []engine.RowID
+	for i := 0; i < rows.Len && !s.ask.Lean; i++ {
+		ids = append(ids, idAt(rows, i))
+	}
+	if !s.ask.Use(out, ids) {
+		return errEnough
+	}
+	return s.checkInterrupt()
+}
+
+func (s *scan) answerType(t column.Type) column.Type {
+	if strings.HasSuffix(declared(t), "TEXT") && !(s.ask.Lean && t.Kind == column.Timestamp) {
+		return column.Of(column.String)
+	}
+	return t
+}
+
+// retyped gives stored values the type of the answer.
+func retyped(c *column.Column, t column.Type) *column.Column {
+	if c.Type.Kind.Storage() == t.Kind.Storage() {
+		same := *c
+		same.Type = t
+		return &same
+	}
+	texts := column.New(t, c.Len())
+	for i := range c.Len() {
+		if c.IsNull(i) {
+			texts.AppendNull()
+		} else {
+			texts.AppendString(text.Timestamp(c.I64[i]))
+		}
+	}
+	return texts
+}

@@ -1,0 +1,203 @@
+package sqlite
+
+import (
+	"slices"
+
+	"signalbox/engine/batch"
+	"signalbox/engine/column"
+)
+
+// chunkBuffers is the memory that a scan reuses.
+type chunkBuffers struct {
+	chunk    *column.Batch // the columns of the current chunk
+	loaded   []bool        // which of them were read
+	selected []int32
+	rows     *column.Batch // the selected rows of the current partition
+	part     *column.Batch
+	sorter   timeSorter
+}
+
+// nextPartition passes on the selected rows of the first pending partition.
+func (s *scan) nextPartition() error {
+	d, err := s.directory(s.pending[0])
+	if err != nil {
+		return err
+	}
+	s.pending = s.pending[1:]
+	filters := append([]batch.Range{between(s.schema.Time, column.Timestamp, d.oldest, d.newest)}, s.filters...)
+	filtered := make([]bool, len(s.schema.Fields))
+	for _, f := range filters {
+		filtered[f.Column] = true
+	}
+	stats, err := s.statistics(d, filtered)
+	if err != nil {
+		return err
+	}
+	s.resetBuffers()
+	for k := range d.chunks {
+		if undecided, possible := s.checkStatistics(filters, stats, k); possible {
+			if err := s.collect(d, d.chunks[k], undecided); err != nil {
+				return err
+			}
+		}
+	}
+	if err := s.emitCollected(); err != nil {
+		return err
+	}
+	return s.checkInterrupt()
+}
+
+func (s *scan) resetBuffers() {
+	b := &s.buffers
+	if b.chunk == nil {
+		b.chunk = newRows(s.schema, nil, 0)
+		b.loaded = make([]bool, len(s.schema.Fields))
+		b.part = newRows(s.schema, s.wanted, 0)
+		b.rows = newRows(s.schema, s.wanted, 0)
+		if s.ordered() {
+			b.rows.Cols[s.schema.Time] = column.New(column.Of(column.Timestamp), 0)
+		}
+	}
+	b.rows.Len = 0
+	for _, c := range b.rows.Cols {
+		if c != nil {
+			c.Dict = nil // or it would collect the strings of all partitions
+			c.Reset()
+		}
+	}
+}
+
+// checkStatistics reports whether chunk k can have selected rows, and returns the filters that its rows have to pass.
+func (s *scan) checkStatistics(filters []batch.Range, stats *column.Batch, k int) (
+	undecided []batch.Range, possible bool) {
+	for _, f := range filters {
+		c := stats.Cols[f.Column]
+		least, most := c.Datum(statRows*k+statMin), c.Datum(statRows*k+statMax)
+		isTime := f.Column == s.schema.Time // never NULL
+		if (isTime || !f.Nulls) && (least.Null || !f.Overlaps(least, most)) {
+			return nil, false
+		}
+		if isTime {
+			if lo, hi := f.Hull(); lo <= least.I && most.I <= hi {
+				continue
+			}
+		}
+		undecided = append(undecided, f)
+	}
+	return undecided, true
+}
+
+// load reads columns of the current chunk, unless no row of it is selected any more.
+func (s *scan) load(d *directory, k chunk, positions ...int) error {
+	b := &s.buffers
+	for _, at := range positions {
+		if b.loaded[at] || len(b.selected) == 0 {
+			continue
+		}
+		b.loaded[at] = true
+		if err := s.readColumn(d, k, at, b.chunk.Cols[at]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// collect adds the selected rows of a chunk to those of its partition.
+func (s *scan) collect(d *directory, k chunk, filters []batch.Range) error {
+	if err := s.selectRows(d, k, filters); err != nil {
+		return err
+	}
+	b := &s.buffers
+	for at, all := range b.rows.Cols {
+		if all == nil || len(b.selected) == 0 {
+			continue
+		}
+		if err := s.load(d, k, at); err != nil {
+			return err
+		}
+		values := b.chunk.Cols[at]
+		if len(b.selected) < k.rows {
+			values = column.New(values.Type, len(b.selected))
+			values.Take(b.chunk.Cols[at], b.selected)
+		}
+		all.Extend(values)
+	}
+	b.rows.Len += len(b.selected)
+	return nil
+}
+
+func (s *scan) selectRows(d *directory, k chunk, filters []batch.Range) error {
+	b := &s.buffers
+	clear(b.loaded)
+	b.selected = batch.AppendOrdinals(b.selected[:0], k.rows)
+	for _, f := range filters {
+		if err := s.load(d, k, f.Column); err != nil {
+			return err
+		}
+		b.selected = f.Select(b.chunk.Cols[f.Column], b.selected)
+	}
+	if len(s.ask.Except) > 0 && (s.ask.ExceptFrom == 0 || d.newest >= s.ask.ExceptFrom) {
+		if err := s.load(d, k, idHigh, idLow); err != nil {
+			return err
+		}
+		b.selected = slices.DeleteFunc(b.selected, func(i int32) bool { return s.ask.Except[idAt(b.chunk, int(i))] })
+	}
+	if device := d.order[:len(d.order)-3]; s.needsOnlyEnds(device) {
+		if err := s.load(d, k, device...); err != nil {
+			return err
+		}
+		b.selected = ends(b.chunk, b.selected, device)
+	}
+	return nil
+}
+
+// needsOnlyEnds reports whether the first and last row of each device answer the query.
+func (s *scan) needsOnlyEnds(device []int) bool {
+	other := func(ordinal int) bool {
+		return !slices.Contains(device, s.sources[ordinal]) || s.edited.isConverted(s.sources[ordinal])
+	}
+	return s.ask.Ends != nil && !slices.ContainsFunc(s.ask.Ends.Keys, other)
+}
+
+// ends reduces a selection of rows, which are sorted by device, to the first and last of each device.
+func ends(rows *column.Batch, selected []int32, device []int) []int32 {
+	kept := selected[:0]
+	for len(selected) > 0 {
+		n, _ := slices.BinarySearchFunc(selected, selected[0], func(i, first int32) int {
+			return compareRows(rows, int(i), rows, int(first), device) - 1
+		})
+		kept = append(kept, selected[0])
+		if n > 1 {
+			kept = append(kept, selected[n-1])
+		}
+		selected = selected[n:]
+	}
+	return kept
+}
+
+// emitCollected passes on the rows of a partition in time order.
+func (s *scan) emitCollected() error {
+	b := &s.buffers
+	if !s.ordered() {
+		return s.emit(b.rows)
+	}
+	times := b.rows.Cols[s.schema.Time].I64
+	order := b.sorter.sort(times)
+	if s.ask.Backwards {
+		slices.Reverse(order)
+	}
+	for len(order) > 0 {
+		b.part.Len = wholeTimes(times, order, partRows)
+		for at, values := range b.part.Cols {
+			if values != nil {
+				values.Reset()
+				values.Take(b.rows.Cols[at], order[:b.part.Len])
+			}
+		}
+		if err := s.emit(b.part); err != nil {
+			return err
+		}
+		order = order[b.part.Len:]
+	}
+	return nil
+}
