@@ -112,7 +112,7 @@ func (c *Catalog) describe(p *engine.Plan, a *recompute.Action) {
 		return
 	}
 	if a.Loss == "" && a.Since != 0 && c.setsAside(p, a.Name()) {
-		a.Loss = "the older rows, which results.db moves to another table"
+		a.Loss = setAsideLoss
 	}
 	step.Learns(coverageText(a))
 	if step.Effect == ddl.Recomputed && a.Loss != "" {

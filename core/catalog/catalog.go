@@ -175,6 +175,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	c.askSinks(p)
 	warnOfBrokenPanels(p)
 	c.planRetention(p)
+	c.planColumns(ctx, p, past)
 	if c.Agents != nil {
 		fleet.Describe(p.Plan, c.Agents)
 	}

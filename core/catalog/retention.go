@@ -28,7 +28,7 @@ func (c *Catalog) planRetention(p *engine.Plan) {
 		case r.Kind == ddl.KindStreaming:
 			from, existed := recompute.FindTable(before, r.Name)
 			to, _ := recompute.FindTable(after, r.Name)
-			if i, _ := sinkrow.TimeColumn(&to); i < 0 && to.Retention != 0 {
+			if i, _ := sinkrow.TimeColumn(&to); i < 0 && !to.Expires() && to.Retention != 0 {
 				p.Warn(r.Kind, r.Name, "retention has no effect: no TIMESTAMP column has the time of its rows")
 			} else if existed {
 				c.planTableRetention(p.Step(r.Kind, r.Name), from, to)

@@ -1,0 +1,112 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/core/internal/recompute"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/sql"
+)
+
+// maxValueCheck is how long a plan reads stored values. A column that it could not check counts as a loss.
+const maxValueCheck = 10 * time.Second
+
+const setAsideLoss = "the older rows, which results.db moves to another table"
+
+// querier is a State that answers queries.
+type querier interface {
+	Each(ctx context.Context, sql string, limits engine.QueryLimits, use func(*column.Batch) error) error
+}
+
+// planColumns adds to the steps what becomes of the stored values of edited tables.
+func (c *Catalog) planColumns(ctx context.Context, p *engine.Plan, past *backfill) {
+	ctx, cancel := context.WithTimeout(ctx, maxValueCheck)
+	defer cancel()
+	for i := range p.Steps {
+		step := &p.Steps[i]
+		was, is := p.Was.Find(step.Name), p.Next.Find(step.Name)
+		edited := step.Kind == ddl.KindStreaming && was != nil && is != nil && was != is && was.Kind == is.Kind
+		if !edited || past.replacesAll(step.Name) {
+			continue
+		}
+		if c.setsAside(p, step.Name) {
+			if !strings.Contains(step.Lost, setAsideLoss) && c.hasValues(ctx, was.Name, "1") {
+				step.Lose(setAsideLoss)
+			}
+			continue
+		}
+		edits := is.Edits.After(p.Version)
+		for _, from := range was.Schema.Fields {
+			if j := ddl.Ordinal(is.Schema, edits.Successor(from.Name)); j >= 0 {
+				c.planColumn(ctx, step, ddl.ColumnEdit{From: from, To: is.Schema.Fields[j]}, len(edits) > 0)
+			} else if c.hasValues(ctx, was.Name, sql.QuoteName(from.Name)) {
+				step.Lose("the stored values of " + from.Name)
+			}
+		}
+	}
+}
+
+// replacesAll reports whether the backfill recomputes every row of a table.
+func (b *backfill) replacesAll(table string) bool {
+	return b != nil && slices.ContainsFunc(b.Actions, func(a recompute.Action) bool {
+		return a.Name() == table && a.Since == 0 && !a.Imported
+	})
+}
+
+func (c *Catalog) planColumn(ctx context.Context, step *ddl.Step, edit ddl.ColumnEdit, converts bool) {
+	name, to := edit.From.Name, strings.ToUpper(edit.To.Type.String())
+	if !strings.EqualFold(name, edit.To.Name) {
+		step.Because(fmt.Sprintf("%s takes the stored values of %s", edit.To.Name, name))
+	}
+	if edit.Widens() {
+		return
+	}
+	if !converts { // below FeatureStoredResults, or the table is dropped and created again
+		if c.hasValues(ctx, step.Name, sql.QuoteName(name)) {
+			step.Lose("the stored values of " + name + ", which are not converted to " + to)
+		}
+		return
+	}
+	nulled, changed := 0, 0
+	query := "SELECT " + sql.QuoteName(name) + " FROM " + sql.QuoteName(step.Name)
+	err := c.eachPart(ctx, query, func(rows *column.Batch) {
+		n, m := edit.Losses(rows.Cols[0])
+		nulled += n
+		changed += m
+	})
+	switch {
+	case err != nil:
+		step.Lose(fmt.Sprintf("any stored values of %s that do not fit %s (not all could be checked)", name, to))
+	case nulled > 0:
+		step.Lose(fmt.Sprintf("the stored values of %s that do not convert to %s (%d)", name, to, nulled))
+	case changed > 0:
+		step.Lose(fmt.Sprintf("precision in the stored values of %s that change as %s (%d)", name, to, changed))
+	default:
+		step.Because(fmt.Sprintf("the stored values of %s are converted to %s", name, to))
+	}
+}
+
+// hasValues reports whether an expression may have a value in some row of a table.
+func (c *Catalog) hasValues(ctx context.Context, table, expression string) (found bool) {
+	query := fmt.Sprintf("SELECT 1 FROM %s WHERE %s IS NOT NULL LIMIT 1", sql.QuoteName(table), expression)
+	err := c.eachPart(ctx, query, func(rows *column.Batch) { found = found || rows.Len > 0 })
+	return found || err != nil
+}
+
+func (c *Catalog) eachPart(ctx context.Context, query string, use func(*column.Batch)) error {
+	state, ok := c.State.(querier)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	return state.Each(ctx, query, engine.QueryLimits{}, func(rows *column.Batch) error {
+		use(rows)
+		return nil
+	})
+}
