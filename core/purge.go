@@ -37,5 +37,6 @@ func (n *Node) sinkNotices(p *parts) (notices []string) {
 	for _, w := range p.purgers {
 		notices = append(notices, w.Notices()...)
 	}
-	return notices
+	tables := p.machine.Tables()
+	return slices.Concat(notices, retentionNotices(tables, n.opts.Sinks), compressionNotices(tables, n.database()))
 }

@@ -1,0 +1,42 @@
+package core
+
+import (
+	"fmt"
+	"strings"
+
+	"signalbox/engine"
+	"signalbox/sinks"
+)
+
+// retentionNotices reports the tables whose rows would begin to expire if they did not await an explicit retention.
+func retentionNotices(tables []engine.TableInfo, all []sinks.Sink) (notices []string) {
+	for _, table := range sinks.Tables(tables) {
+		expiring := table
+		expiring.AwaitsRetention = false
+		var names []string
+		for _, s := range all {
+			if r, ok := s.(sinks.Retainer); ok && r.Retention(table) != r.Retention(expiring) {
+				names = append(names, s.Name())
+			}
+		}
+		if names != nil {
+			notices = append(notices, fmt.Sprintf("Rows of %s never expire in %s, because the release that created the "+
+				"table did not apply retention to it. Declare how long to keep them, as in OPTIONS (retention '30 days').",
+				table.Name, strings.Join(names, " and ")))
+		}
+	}
+	return notices
+}
+
+// compressionNotices suggests compress_after for the large tables that do not declare it.
+func compressionNotices(tables []engine.TableInfo, database sinks.Sink) (notices []string) {
+	db, ok := database.(sinks.Compressor)
+	for _, t := range sinks.Tables(tables) {
+		if ok && t.Compressible && t.CompressAfter == 0 && db.IsLarge(t.Name) {
+			notices = append(notices, fmt.Sprintf("%s is large and uncompressed in results.db. "+
+				"Add OPTIONS (compress_after '1 hour') to save most of its space and query time, "+
+				"or compress_after 'never' if other programs read it from that file.", t.Name))
+		}
+	}
+	return notices
+}
