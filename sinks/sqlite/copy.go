@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -10,96 +9,48 @@ import (
 	"path/filepath"
 	"time"
 
-	"modernc.org/sqlite"
-
 	"signalbox/raftstore/atomicfile"
 )
 
-// copyPages are copied between two looks at the context: 8 MiB.
-const copyPages = 1024
+// copySyncBytes are written between two syncs. More would delay the Raft log's own fsync, and with it alerts.
+const copySyncBytes = 8 << 20
 
-// CopyTo writes a consistent copy of the database, cursor included, to a new file and returns the cursor in the copy. It
-// calls at, if not nil, while the database is as it will be in the copy; writers wait for at, but not for the copy. The copy is
-// checked: damage that no write meets would be in every backup.
+// CopyTo checks a Snapshot, writes it to a new file and returns its cursor.
 func (s *Sink) CopyTo(ctx context.Context, path string, at func() error) (upTo uint64, err error) {
-	from := connect(s.opt.Path, s.opt.BusyTimeout)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	from, err := s.Snapshot(ctx, at)
+	if err != nil {
+		return 0, err
+	}
 	defer from.Close()
-	c, err := from.Conn(ctx)
-	if err != nil {
-		return 0, fmt.Errorf("sqlite: copy %s: %w", s.opt.Path, err)
-	}
-	defer c.Close() // and with it the transaction
-	if upTo, err = s.freeze(ctx, c, at); err != nil {
+	if err := from.Check(); err != nil {
 		return 0, err
 	}
-	err = c.Raw(func(driver any) error { return copyAll(ctx, driver.(copier), path) })
-	if err == nil {
-		_, err = inspect(ctx, path)
-	}
-	if err == nil {
-		err = atomicfile.Sync(path)
-	}
-	if err != nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return 0, s.mend(fmt.Errorf("sqlite: copy %s to %s: %w", s.opt.Path, path, err))
-	}
-	return upTo, nil
-}
-
-// freeze begins a transaction of c that goes on seeing what is there now.
-func (s *Sink) freeze(ctx context.Context, c *sql.Conn, at func() error) (upTo uint64, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.ready(); err != nil {
-		return 0, err
-	}
-	if _, err := c.ExecContext(ctx, "BEGIN"); err != nil {
-		return 0, fmt.Errorf("sqlite: copy %s: %w", s.opt.Path, err)
-	}
-	var any int
-	if err := c.QueryRowContext(ctx, "SELECT count(*) FROM _signalbox_cursor").Scan(&any); err != nil { // the first read begins it
-		return 0, s.mend(fmt.Errorf("sqlite: copy %s: %w", s.opt.Path, err))
-	}
-	if at != nil {
-		err = at()
-	}
-	return s.state.upTo, err
-}
-
-// copier is a connection of the driver.
-type copier interface {
-	NewBackup(path string) (*sqlite.Backup, error)
-}
-
-func copyAll(ctx context.Context, from copier, path string) error {
-	if err := os.WriteFile(path, nil, 0o600); err != nil { // the library would let everybody read it
-		return err
-	}
-	b, err := from.NewBackup(path)
-	if err != nil {
-		return err
-	}
-	for more := true; more && err == nil; {
-		if more, err = b.Step(copyPages); err == nil {
-			err = errors.Join(atomicfile.Sync(path), ctx.Err()) // else the log waits for all of it, and with it alerts
+	for left := from.Size(); left > 0; left -= copySyncBytes {
+		_, err := io.CopyN(f, from, min(left, copySyncBytes))
+		if err := errors.Join(err, f.Sync()); err != nil {
+			return 0, fmt.Errorf("sqlite: copy %s to %s: %w", s.opt.Path, path, err)
 		}
 	}
-	return errors.Join(err, b.Finish())
+	return from.Cursor(), nil
 }
 
 // Install replaces the database by a copy that CopyTo made, on this node or
 // another. The copy is checked first; when it is damaged, or older than what is
 // here, nothing changes. The file at path is moved.
 func (s *Sink) Install(ctx context.Context, path string) (upTo uint64, err error) {
+	upTo, err = inspect(ctx, path) // takes minutes for a large file, so without the lock
+	if err != nil {
+		return 0, fmt.Errorf("sqlite: the copy %s is not usable: %w", path, err)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.ready(); err != nil {
 		return 0, err
-	}
-	upTo, err = inspect(ctx, path)
-	if err != nil {
-		return 0, fmt.Errorf("sqlite: the copy %s is not usable: %w", path, err)
 	}
 	if upTo < s.state.upTo {
 		return s.state.upTo, fmt.Errorf("sqlite: the copy %s ends at index %d, the database here at %d: keeping it", path, upTo, s.state.upTo)

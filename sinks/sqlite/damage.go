@@ -73,9 +73,14 @@ func checkOwner(db *sql.DB) error {
 // errDamaged is damage that only a look at the whole file finds.
 var errDamaged = errors.New("the database is damaged")
 
+// rowQuerier is a database or a transaction.
+type rowQuerier interface {
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
+}
+
 // checkWhole looks at the whole database. Where the file is too short its end may be lost, and SQLite does not notice as long as the
 // write-ahead log has the newest pages. After a power cut it may be right all the same.
-func checkWhole(ctx context.Context, db *sql.DB) error {
+func checkWhole(ctx context.Context, db rowQuerier) error {
 	verdict := ""
 	if err := db.QueryRowContext(ctx, "PRAGMA quick_check(1)").Scan(&verdict); err != nil {
 		return err

@@ -1,0 +1,23 @@
+package sinks
+
+import (
+	"context"
+	"io"
+)
+
+// Snapshotter is a sink in one local file, which it can stream while it is written to.
+type Snapshotter interface {
+	// Path is that of the file.
+	Path() string
+	// Snapshot calls at, if not nil, at the moment of the snapshot. Writers wait only for that call.
+	Snapshot(ctx context.Context, at func() error) (Snapshot, error)
+}
+
+// Snapshot reads a sink's file as it was at one moment. Later writes take extra disk space until it is closed.
+type Snapshot interface {
+	io.ReadCloser
+	Size() int64    // bytes
+	Cursor() uint64 // the log index up to which it has results
+	// Check looks for damage in the whole snapshot. Call it before Read.
+	Check() error
+}

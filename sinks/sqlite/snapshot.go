@@ -1,0 +1,104 @@
+package sqlite
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io"
+
+	"signalbox/sinks"
+)
+
+// snapshot streams the pages of the database from one read transaction.
+type snapshot struct {
+	ctx    context.Context
+	sink   *Sink
+	writer *sql.DB // the sink's handle at the time; it changes when the file is replaced
+	db     *sql.DB
+	tx     *sql.Tx
+	size   int64
+	cursor uint64
+	pages  *sql.Rows
+	unread []byte // of the current page
+}
+
+// Path implements sinks.Snapshotter.
+func (s *Sink) Path() string { return s.opt.Path }
+
+// Snapshot implements sinks.Snapshotter.
+func (s *Sink) Snapshot(ctx context.Context, at func() error) (sinks.Snapshot, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.ready(); err != nil {
+		return nil, err
+	}
+	v := &snapshot{ctx: ctx, sink: s, writer: s.db, db: connect(s.opt.Path, s.opt.BusyTimeout), cursor: s.state.upTo}
+	if err := v.begin(); err != nil {
+		return nil, s.mend(fmt.Errorf("sqlite: snapshot of %s: %w", s.opt.Path, errors.Join(err, v.Close())))
+	}
+	if at != nil {
+		if err := at(); err != nil {
+			return nil, errors.Join(err, v.Close())
+		}
+	}
+	return v, nil
+}
+
+func (v *snapshot) begin() (err error) {
+	v.tx, err = v.db.BeginTx(v.ctx, &sql.TxOptions{ReadOnly: true})
+	if err != nil {
+		return err
+	}
+	const firstRead = "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"
+	return v.tx.QueryRowContext(v.ctx, firstRead).Scan(&v.size)
+}
+
+func (v *snapshot) Size() int64    { return v.size }
+func (v *snapshot) Cursor() uint64 { return v.cursor }
+
+// Check sets a damaged database aside, as a failed write does.
+func (v *snapshot) Check() error {
+	err := checkWhole(v.ctx, v.tx)
+	if err == nil {
+		return nil
+	}
+	s := v.sink
+	err = fmt.Errorf("sqlite: check %s: %w", s.opt.Path, errors.Join(err, v.Close()))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed || s.db != v.writer {
+		return err
+	}
+	return s.mend(err)
+}
+
+func (v *snapshot) Read(p []byte) (n int, err error) {
+	if v.pages == nil {
+		v.pages, err = v.tx.QueryContext(v.ctx, "SELECT data FROM sqlite_dbpage ORDER BY pgno")
+	}
+	for err == nil && n < len(p) {
+		if len(v.unread) == 0 {
+			err = v.nextPage()
+		}
+		copied := copy(p[n:], v.unread)
+		v.unread = v.unread[copied:]
+		n += copied
+	}
+	return n, err
+}
+
+func (v *snapshot) nextPage() error {
+	if !v.pages.Next() {
+		return cmp.Or(v.pages.Err(), io.EOF)
+	}
+	return v.pages.Scan(&v.unread)
+}
+
+func (v *snapshot) Close() error {
+	if v.tx != nil {
+		_ = v.tx.Rollback() // the end of the context may have done it
+	}
+	return v.db.Close()
+}
