@@ -38,9 +38,8 @@ func (n *Node) writeBackup(ctx context.Context, p *parts, begin func(name string
 		return err
 	}
 	defer os.RemoveAll(dir)
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	go n.keepRoom(ctx, stop)
+	ctx, release := n.borrowDisk(ctx)
+	defer release()
 	about, files, err := n.stage(ctx, p, dir)
 	if err == nil {
 		err = backup.Write(untilDone{ctx, begin(backup.Name(about.Cluster, about.Time))}, about, dir, files...)
@@ -148,23 +147,6 @@ func (w untilDone) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return w.Writer.Write(p)
-}
-
-// A backup leaves a twentieth of the disk, at most maxReserve, to the log: without room for it the node ends.
-const (
-	maxReserve  = 1 << 30
-	lookForRoom = 100 * time.Millisecond
-)
-
-// keepRoom stops a backup that would fill the disk of data_dir.
-func (n *Node) keepRoom(ctx context.Context, stop context.CancelCauseFunc) {
-	for more := true; more; more = deliver.Pause(ctx, lookForRoom) {
-		if free, size, err := disk.Room(n.cfg.DataDir); err == nil && free < min(size/20, maxReserve) {
-			stop(errcode.Errorf(errcode.Conflict, "the backup was given up: the disk of %s has only %d MB left, and the log needs them. A backup needs as much room there as the state and the results take, for a while. Make room, or keep fewer backups on this disk",
-				n.cfg.DataDir, free>>20))
-			return
-		}
-	}
 }
 
 // schedule makes backups by itself, if the configuration says where.

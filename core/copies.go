@@ -1,8 +1,10 @@
 package core
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -11,12 +13,34 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/api"
 	"signalbox/core/deliver"
+	"signalbox/core/internal/blockcopy"
+	"signalbox/core/members"
 	"signalbox/raftstore"
+	"signalbox/sinks"
 )
 
-// copyTimeout is for a sink's database from another node, which may freeze meanwhile.
-const copyTimeout = 10 * time.Minute
+const (
+	// copyPath, followed by the name of a sink, is on the peer channel. POST is an exchange of package blockcopy.
+	// GET, which 0.3.0 and earlier use, returns the plain file.
+	copyPath       = "/sink/"
+	snapshotHeader = "Signalbox-Snapshot" // its size and its cursor
+
+	defaultCopyStall = time.Minute
+)
+
+func (n *Node) copyStall() time.Duration { return cmp.Or(n.opts.CopyStall, defaultCopyStall) }
+
+// copiedSink is the sink that is in backups and that new nodes copy, or nil.
+func (n *Node) copiedSink() sinks.Sink {
+	for _, s := range n.opts.Sinks {
+		if _, ok := s.(deliver.Copier); ok {
+			return s
+		}
+	}
+	return nil
+}
 
 // others are the other members.
 func (p *parts) others() []raftstore.Member {
@@ -24,30 +48,89 @@ func (p *parts) others() []raftstore.Member {
 	return slices.DeleteFunc(p.store.Members(), func(m raftstore.Member) bool { return m.ID == self })
 }
 
-// serveCopy gives another node a copy of a sink's database.
+// serveCopy streams a sink's database to another node, which checks it.
 func (n *Node) serveCopy(p *parts, w http.ResponseWriter, r *http.Request) {
-	s, ok := p.delivery.Sink(r.PathValue("name"))
-	c, can := s.(deliver.Copier)
-	if !ok || !can {
+	s, _ := p.delivery.Sink(r.PathValue("name"))
+	if _, ok := s.(deliver.Copier); !ok {
 		http.Error(w, "no such sink, or it cannot be copied", http.StatusNotFound)
 		return
 	}
+	digests, err := io.ReadAll(io.LimitReader(r.Body, blockcopy.MaxDigestBytes))
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	ctx, release := n.borrowDisk(r.Context())
+	defer release()
+	from, err := n.snapshotOf(ctx, s, nil)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	defer from.Close()
+	if from.Cursor() == 0 {
+		http.Error(w, "its database is still empty", http.StatusInternalServerError)
+		return
+	}
+	out := peerWriter{w, n.copyStall()}
+	if r.Method == http.MethodPost {
+		w.Header().Set(snapshotHeader, fmt.Sprint(from.Size(), from.Cursor()))
+		err = blockcopy.Send(out, from, from.Size(), digests)
+	} else {
+		w.Header().Set("Content-Length", fmt.Sprint(from.Size()))
+		_, err = io.Copy(out, from)
+	}
+	if err != nil {
+		n.say(fmt.Sprintf("results (%s): a copy for another node ended early: %v", s.Name(), cmp.Or(context.Cause(ctx), err)))
+		panic(http.ErrAbortHandler)
+	}
+}
+
+// peerWriter sends each write at once, and fails if the peer does not take it in time.
+type peerWriter struct {
+	w     http.ResponseWriter
+	stall time.Duration
+}
+
+func (p peerWriter) Write(data []byte) (int, error) {
+	c := http.NewResponseController(p.w)
+	if err := c.SetWriteDeadline(time.Now().Add(p.stall)); err != nil {
+		return 0, err
+	}
+	n, err := p.w.Write(data)
+	return n, cmp.Or(err, c.Flush())
+}
+
+// snapshotOf reads a deliver.Copier. One that cannot stream is staged in data_dir first.
+func (n *Node) snapshotOf(ctx context.Context, s sinks.Sink, at func() error) (sinks.Snapshot, error) {
+	if streams, ok := s.(sinks.Snapshotter); ok {
+		return streams.Snapshot(ctx, at)
+	}
 	dir, err := os.MkdirTemp(n.cfg.DataDir, "copy-")
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
+		return nil, err
 	}
-	defer os.RemoveAll(dir)
-	path := filepath.Join(dir, "copy")
-	upTo, err := c.CopyTo(r.Context(), path, nil)
-	if err == nil && upTo == 0 {
-		err = errors.New("nothing is in it yet")
+	path, staged := filepath.Join(dir, "copy"), stagedCopy{}
+	staged.cursor, err = s.(deliver.Copier).CopyTo(ctx, path, at)
+	if err == nil {
+		staged.File, err = os.Open(path)
 	}
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
+		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	http.ServeFile(w, r, path)
+	return staged, nil
+}
+
+// stagedCopy is the sinks.Snapshot of a file that CopyTo has written and checked.
+type stagedCopy struct {
+	*os.File
+	cursor uint64
+}
+
+func (c stagedCopy) Size() int64    { return fileSize(c.Name()) }
+func (c stagedCopy) Cursor() uint64 { return c.cursor }
+func (c stagedCopy) Check() error   { return nil }
+func (c stagedCopy) Close() error {
+	return errors.Join(c.File.Close(), os.RemoveAll(filepath.Dir(c.Name())))
 }
 
 // dropCopies removes copies of databases, each as large as the database, that a killed process left in the middle.
@@ -60,43 +143,35 @@ func dropCopies(dir string) {
 	}
 }
 
-// fetchCopy brings the first copy of a sink that another node gives, the leader asked first, into data_dir, which is on one
-// file system with the sink's own files.
-func (n *Node) fetchCopy(ctx context.Context, p *parts, sink string) (string, error) {
-	leader, _ := p.store.Leader()
-	from := p.others()
-	if i := slices.IndexFunc(from, func(m raftstore.Member) bool { return m.ID == leader }); i > 0 {
-		from[0], from[i] = from[i], from[0]
-	}
-	err := errors.New("no other node is known")
-	for _, peer := range from {
-		var path string
-		if path, err = n.fetchFrom(ctx, p, peer.Addr, sink); err == nil {
-			return path, nil
+// nodeData says what this node still has to get from its peers.
+func (n *Node) nodeData(p *parts) *api.NodeData {
+	d := &api.NodeData{}
+	if s := n.copiedSink(); s != nil {
+		d.NeedsResults = p.delivery.NeedsCopy(s.Name())
+		all := p.delivery.Status()
+		k := all[slices.IndexFunc(all, func(k deliver.Status) bool { return k.Name == s.Name() })]
+		switch {
+		case d.NeedsResults:
+			d.Copy = p.copying.progress.Load()
+			d.Error = k.LastError
+		case k.Behind > members.KeepsUp && k.HeldTables == 0: // such a table fails on the other nodes too
+			d.ResultsLag = k.Lag
+			d.Error = k.LastError
+		}
+		if k.Skipped > 0 {
+			d.LostResults = k.Missing
 		}
 	}
-	return "", err
-}
-
-func (n *Node) fetchFrom(ctx context.Context, p *parts, addr, sink string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, copyTimeout)
-	defer cancel()
-	body, err := p.peers.Get(ctx, addr, "/sink/"+sink)
-	if err != nil {
-		return "", err
+	if p.history == nil {
+		return d
 	}
-	defer body.Close()
-	f, err := os.CreateTemp(n.cfg.DataDir, "copy-*")
-	if err != nil {
-		return "", err
+	unreachable := p.unreachableHoles.Load()
+	for _, g := range p.history.Gaps() {
+		if unreachable != nil && slices.Contains(*unreachable, g) {
+			d.HistoryUnreachable += g.UpTo - g.After
+		} else {
+			d.HistoryPending += g.UpTo - g.After
+		}
 	}
-	_, err = io.Copy(f, body)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		_ = os.Remove(f.Name())
-		return "", err
-	}
-	return f.Name(), nil
+	return d
 }

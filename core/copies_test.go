@@ -1,6 +1,8 @@
 package core
 
 import (
+	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -22,6 +24,17 @@ func TestCopiesOfAKilledProcessAreRemoved(t *testing.T) {
 	for name, want := range map[string]bool{"copy-123": false, "copy-77": false, "copy-of-mine": true, "results.db": true} {
 		if _, err := os.Stat(filepath.Join(dir, name)); (err == nil) != want {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestACopyThatDoesNotFitIsRefusedBeforeItsFirstByte(t *testing.T) {
+	d := download{path: filepath.Join(t.TempDir(), "results.db.partial")}
+	for _, method := range []string{http.MethodPost, http.MethodGet} {
+		res := &http.Response{StatusCode: http.StatusOK, Request: &http.Request{Method: method},
+			ContentLength: 1e18, Header: http.Header{snapshotHeader: {"1000000000000000000 7"}}}
+		if err := d.receive(res, nil, nil); !errors.Is(err, errNoRoom) {
+			t.Errorf("%s: %v", method, err)
 		}
 	}
 }

@@ -66,6 +66,8 @@ type Options struct {
 	LogSegmentBytes int
 	// ResultRows and LargeFleet are those of engine.Options and fsm.Options, 0 = the default. Equal on all nodes.
 	ResultRows, LargeFleet int
+	// CopyStall is how long a copy of the results between nodes may make no progress, 0 = a minute.
+	CopyStall time.Duration
 }
 
 // Node is one member of the cluster.
@@ -234,6 +236,9 @@ type parts struct {
 	backingUp    sync.Mutex                      // one at a time: each needs room on the disk
 	registered   atomic.Pointer[fsm.LeaderReady] // what the state machine was told in this term
 	fault        chan error
+
+	copying          copyState
+	unreachableHoles atomic.Pointer[[]history.Gap] // see historyRepair
 }
 
 func (n *Node) run(ctx context.Context) error {

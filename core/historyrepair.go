@@ -54,6 +54,8 @@ func (n *Node) repairHistory(ctx context.Context, p *parts) {
 		for _, g := range slices.Backward(gaps) {
 			progress = r.repair(ctx, g) || progress
 		}
+		p.unreachableHoles.Store(new(r.unreachable))
+		r.unreachable = nil
 		var retry <-chan time.Time
 		switch {
 		case progress:
@@ -76,6 +78,8 @@ type historyRepair struct {
 	*parts
 	say  func(string)
 	said map[string]bool // the peers whose failure is in the log
+
+	unreachable []history.Gap // holes of this round that only a member that is down may fill
 }
 
 // repair reports whether a hole got smaller.
@@ -84,6 +88,7 @@ func (r *historyRepair) repair(ctx context.Context, g history.Gap) bool {
 	others := r.others()
 	membersKnown := leader != "" && len(others) < len(r.store.Members())
 	var explanations [][]byte
+	down := 0
 	for _, m := range others {
 		url := fmt.Sprintf("http://%s%s?after=%d&upto=%d", m.Addr, historyPath, g.After, g.UpTo)
 		blocks, text := 0, []byte(nil)
@@ -100,12 +105,18 @@ func (r *historyRepair) repair(ctx context.Context, g history.Gap) bool {
 				return err
 			})
 		}
+		if _, up := r.peers.Find(m.ID); err != nil && !up {
+			down++
+		}
 		if err == nil {
 			explanations = append(explanations, text)
 		} else if membersKnown && !r.said[m.ID] && ctx.Err() == nil {
 			r.said[m.ID] = true
 			r.say(fmt.Sprintf("history: cannot copy %s from %s yet: %v", g, m.Addr, err))
 		}
+	}
+	if down > 0 && len(explanations) > 0 && down+len(explanations) == len(others) {
+		r.unreachable = append(r.unreachable, g)
 	}
 	return membersKnown && r.history.Settle(g, explanations, len(others)-len(explanations))
 }
@@ -127,7 +138,7 @@ func (r *historyRepair) get(ctx context.Context, url string, read func(io.Reader
 	defer res.Body.Close()
 	switch res.StatusCode {
 	case http.StatusOK:
-		return read(watchedReader{res.Body, silence})
+		return read(watchedReader{res.Body, silence, peerSilence})
 	case http.StatusNotFound:
 		return nil
 	}
@@ -138,10 +149,11 @@ func (r *historyRepair) get(ctx context.Context, url string, read func(io.Reader
 type watchedReader struct {
 	io.Reader
 	silence *time.Timer
+	limit   time.Duration
 }
 
 func (r watchedReader) Read(p []byte) (int, error) {
-	r.silence.Reset(peerSilence)
+	r.silence.Reset(r.limit)
 	defer r.silence.Stop()
 	return r.Reader.Read(p)
 }

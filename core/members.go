@@ -34,6 +34,7 @@ func (n *Node) watchNodes(ctx context.Context, p *parts) {
 	for wait := time.Duration(0); deliver.Pause(ctx, wait); {
 		wait = p.members.Round(ctx)
 		n.heal(ctx, p)
+		n.dropPartial(p)
 	}
 }
 
@@ -54,6 +55,7 @@ func (n *Node) heal(ctx context.Context, p *parts) {
 // describe adds what membership does not know of this node.
 func (n *Node) describe(p *parts, i *members.Info) {
 	i.Agents, i.Disk = n.agentPort(), n.disk.Status(n.cfg.DataDir, time.Now())
+	i.Data = n.nodeData(p)
 	if c := n.cert.Current(); c != nil {
 		i.Ends = c.NotAfter.UnixMicro()
 	}

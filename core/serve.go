@@ -70,7 +70,7 @@ func (n *Node) serve(p *parts) []*http.Server {
 	p.peers.Handle(inner, p.members.Info)
 	inner.Handle("/v1/", onBehalf(s.LeaderHandler())) // from a node that does not lead
 	inner.HandleFunc("GET "+historyPath, func(w http.ResponseWriter, r *http.Request) { serveHistory(p, w, r) })
-	inner.HandleFunc("GET /sink/{name}", func(w http.ResponseWriter, r *http.Request) { n.serveCopy(p, w, r) })
+	inner.HandleFunc(copyPath+"{name}", func(w http.ResponseWriter, r *http.Request) { n.serveCopy(p, w, r) })
 	withTLS := func(ctx context.Context, c net.Conn) context.Context {
 		if s, ok := c.(interface {
 			ConnectionState() (tls.ConnectionState, bool)

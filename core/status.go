@@ -112,6 +112,7 @@ func (n *Node) nodes(p *parts, leader string) []api.NodeStatus {
 		}
 		if up {
 			s.Disk, s.Version = info.Disk, info.Version
+			s.Data = info.Data
 			s.Index, s.Problem, s.Ready = info.Index, info.Problem, info.Problem == ""
 			s.CertificateEnds = api.Timestamp(info.Ends)
 			s.Behind = max(lead.Index, info.Index) - info.Index

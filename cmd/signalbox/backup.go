@@ -18,6 +18,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/backup"
 	"signalbox/core/client"
+	"signalbox/core/output"
 	"signalbox/raftstore/disk"
 )
 
@@ -128,12 +129,7 @@ func giveToOwner(dir string) error {
 	})
 }
 
-func size(bytes int64) string {
-	if bytes < 10<<20 {
-		return fmt.Sprintf("%d kB", (bytes+999)/1000)
-	}
-	return fmt.Sprintf("%d MB", bytes/1e6)
-}
+func size(bytes int64) string { return output.Bytes(bytes) }
 
 func printArchive(w io.Writer, a *api.ArchiveStatus) {
 	if a != nil {

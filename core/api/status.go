@@ -99,6 +99,7 @@ type NodeStatus struct {
 	Clock     string `json:"clock,omitempty"`     // "1h0m0s ahead" of the other nodes' when it is wrong
 
 	Disk *DiskStatus `json:"disk,omitempty"`
+	Data *NodeData   `json:"data,omitempty"` // nil = not reachable, or of 0.3.0 or earlier
 	// CertificateEnds is when its certificate does; "" = it has none, or is not reachable.
 	CertificateEnds string `json:"certificate_ends,omitempty"`
 }

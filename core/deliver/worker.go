@@ -357,12 +357,12 @@ func (w *worker) mirror() error {
 
 // refill closes a gap between the sink's cursor and the oldest output kept: by a copy from another node where the sink
 // can take one, else by continuing with what is left, counted and visible. A follower waits for the leader's copy; the
-// leader asks once, because the others may be waiting for its own.
+// leader waits only for a copy that is known to exist, because the others may be waiting for its own.
 func (w *worker) refill(ctx context.Context, ob *outbox.Outbox) error {
 	if c, ok := w.sink.(Copier); ok && w.d.opts.FetchCopy != nil {
 		upTo, err := w.install(ctx, c)
 		switch {
-		case err != nil && !w.d.opts.Leadership.Ready():
+		case err != nil && !w.d.opts.Leadership.Ready(), errors.Is(err, ErrCopyPending):
 			return err
 		case err != nil:
 			w.set(func(s *Status) { s.LastError = err.Error() })

@@ -208,7 +208,17 @@ func (s *State) Remove(gone raftstore.Member, voters []Info) error {
 	if all-len(away) <= all/2 {
 		return errcode.Errorf(errcode.Conflict, "without %s there would be no majority; not ready: %s. Start or remove them first", Name(gone.ID), strings.Join(away, ", "))
 	}
+	if hasOnlyCopy(gone.ID, append(voters, s.Self)) {
+		return errcode.Errorf(errcode.Conflict, "the other nodes are still copying results or history from %s: "+
+			"wait until signalbox cluster status shows no copy", Name(gone.ID))
+	}
 	return nil
+}
+
+// hasOnlyCopy reports whether a node is the only ready one that has all results and history.
+func hasOnlyCopy(id string, voters []Info) bool {
+	complete := slices.DeleteFunc(slices.Clone(voters), func(v Info) bool { return v.Problem != "" || v.Data.Copying() })
+	return len(complete) == 1 && complete[0].ID == id
 }
 
 // Member finds a member by name; of two the one that is away.

@@ -181,7 +181,7 @@ func (m *Membership) Change(ctx context.Context, c api.MemberChange) error {
 	if !m.Store.Ready() {
 		return errcode.Errorf(errcode.Unavailable, "%s does not lead: try again in a moment", m.name())
 	}
-	s := m.state(m.self())
+	s := m.state(m.Info())
 	switch c.Do {
 	case api.AddMember:
 		return m.add(ctx, s, c.Node, c.Address)
@@ -204,6 +204,9 @@ func (m *Membership) Change(ctx context.Context, c api.MemberChange) error {
 }
 
 func (m *Membership) add(ctx context.Context, s *State, name, addr string) error {
+	if name == s.Self.Name && (addr == "" || addr == s.Self.Addr) { // a repeated command: the new node leads by now
+		return nil
+	}
 	if addr == "" {
 		i := slices.IndexFunc(s.Others, func(a Info) bool { return a.Name == name })
 		if i < 0 {

@@ -53,6 +53,7 @@ type Info struct {
 	Write int64 // µs that its disk takes for a write to the log
 
 	Disk     *api.DiskStatus
+	Data     *api.NodeData     // nil = of 0.3.0 or earlier
 	Restored string            // the backup that waits here to become a cluster
 	Backup   *api.BackupStatus // of the node that leads
 	Agents   string            // where agents reach it
