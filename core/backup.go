@@ -2,13 +2,12 @@ package core
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"signalbox/core/api"
@@ -22,7 +21,7 @@ import (
 	"signalbox/sinks"
 )
 
-// writeBackup makes a backup. begin gets its name and returns where it goes, when everything is on the disk of this node.
+// writeBackup makes a backup. begin gets its name and returns where it goes, once the state is staged.
 // Apply waits as for any snapshot; memory does not grow with the state.
 func (n *Node) writeBackup(ctx context.Context, p *parts, begin func(name string) io.Writer) error {
 	if !p.backingUp.TryLock() {
@@ -33,6 +32,9 @@ func (n *Node) writeBackup(ctx context.Context, p *parts, begin func(name string
 		return errcode.Errorf(errcode.Conflict, "%s makes no backup: %s", n.cfg.NodeID, d)
 	}
 	n.catchUp(ctx, p)
+	if n.nodeData(p).NeedsResults && len(p.peers.All()) > 0 {
+		return errcode.Errorf(errcode.Unavailable, "%s is still copying the results: use another node", n.cfg.NodeID)
+	}
 	dir, err := os.MkdirTemp(n.cfg.DataDir, "copy-")
 	if err != nil {
 		return err
@@ -40,14 +42,10 @@ func (n *Node) writeBackup(ctx context.Context, p *parts, begin func(name string
 	defer os.RemoveAll(dir)
 	ctx, release := n.borrowDisk(ctx)
 	defer release()
-	about, files, err := n.stage(ctx, p, dir)
-	if err == nil {
-		err = backup.Write(untilDone{ctx, begin(backup.Name(about.Cluster, about.Time))}, about, dir, files...)
+	if err := n.stageAndWrite(ctx, p, dir, begin); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
 	}
-	if full := context.Cause(ctx); full != nil {
-		err = full
-	}
-	return err
+	return nil
 }
 
 // catchUp waits until this node has everything that was acknowledged before the call, by an entry that says in $audit who got
@@ -61,37 +59,52 @@ func (n *Node) catchUp(ctx context.Context, p *parts) {
 	_, _ = p.catalog.Do(ctx, "backup", n.cfg.NodeID, "", fsm.TickItem())
 }
 
-// stage brings what belongs into a backup to dir. The results are as of an entry that the state has, and what came after
-// them still waits in its outbox.
-func (n *Node) stage(ctx context.Context, p *parts, dir string) (about backup.About, files []string, err error) {
-	about = backup.About{Cluster: p.mux.Self().Cluster, Time: n.opts.Clock().UTC(), Node: n.cfg.NodeID, Program: n.opts.Version, Was: p.was}
+func (n *Node) aboutBackup(p *parts) backup.About {
+	about := backup.About{Cluster: p.mux.Self().Cluster, Time: n.opts.Clock().UTC(), Node: n.cfg.NodeID,
+		Program: n.opts.Version, Was: p.was}
 	about.Host, _ = os.Hostname() // it is only shown
 	about.Folder, _ = filepath.Abs(n.cfg.DataDir)
 	for _, a := range p.machine.Status().Agents[:min(3, len(p.machine.Status().Agents))] {
 		about.Agents = append(about.Agents, a.Agent)
 	}
-	files = []string{backup.StateFile, backup.SettingsFile}
+	return about
+}
+
+// stageAndWrite stages the state and the readings in dir, and streams the results from their database. They are as of
+// an entry that the state has, and what came after them still waits in its outbox.
+func (n *Node) stageAndWrite(ctx context.Context, p *parts, dir string, begin func(string) io.Writer) (err error) {
+	about := n.aboutBackup(p)
+	files := []string{backup.StateFile, backup.SettingsFile}
 	freeze := func() (err error) {
 		about.Index, err = n.stageState(ctx, p, filepath.Join(dir, backup.StateFile))
 		about.Format = p.machine.Level()
 		return err
 	}
-	i := slices.IndexFunc(n.opts.Sinks, func(s sinks.Sink) bool { _, can := s.(deliver.Copier); return can })
-	if i < 0 {
+	var results sinks.Snapshot
+	if db := n.copiedSink(); db == nil {
 		err = freeze()
 	} else {
-		files = append(files, backup.ResultsFile)
-		_, err = n.opts.Sinks[i].(deliver.Copier).CopyTo(ctx, filepath.Join(dir, backup.ResultsFile), freeze)
+		results, err = n.snapshotOf(ctx, db, freeze)
+	}
+	if results != nil {
+		defer results.Close()
+		err = results.Check() // damage that no write meets would be in every backup
 	}
 	if err == nil && p.history != nil && n.cfg.Backup.Readings > 0 {
 		files = append(files, backup.ReadingsFile)
-		err = n.stageReadings(ctx, p, filepath.Join(dir, backup.ReadingsFile), about.Index)
+		err = n.stageReadings(ctx, p, filepath.Join(dir, backup.ReadingsFile), &about)
 	}
-	return about, files, errors.Join(err, os.WriteFile(filepath.Join(dir, backup.SettingsFile), []byte(n.opts.Settings), 0o600))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(dir, backup.SettingsFile), []byte(n.opts.Settings), 0o600)
+	}
+	if err != nil {
+		return err
+	}
+	return backup.WriteWith(untilDone{ctx, begin(backup.Name(about.Cluster, about.Time))}, about, results, dir, files...)
 }
 
 // stageReadings writes the readings up to the entry of the state: a cluster that begins with the backup goes on behind it.
-func (n *Node) stageReadings(ctx context.Context, p *parts, path string, index uint64) error {
+func (n *Node) stageReadings(ctx context.Context, p *parts, path string, about *backup.About) error {
 	most := n.cfg.Backup.Readings
 	if free, _, err := disk.Room(n.cfg.DataDir); err == nil {
 		most = min(most, int64(free/4)) // a small disk is for what nobody can compute again
@@ -100,16 +113,16 @@ func (n *Node) stageReadings(ctx context.Context, p *parts, path string, index u
 	defer cancel()
 	for {
 		v := p.history.View()
-		hole := v.Whole()
-		if hole != nil && deliver.Pause(patience, repairRetryMin) {
+		if v.Whole() != nil && deliver.Pause(patience, repairRetryMin) {
 			continue
 		}
-		err := stageFile(ctx, path, func(w io.Writer) error { return v.Save(w, index, most) })
+		err := stageFile(ctx, path, func(w io.Writer) error { return v.Save(w, about.Index, most) })
 		if errcode.Of(err) == errcode.Unavailable && deliver.Pause(ctx, repairRetryMin) {
 			continue // a damaged block, which is a hole now
 		}
-		if err == nil && hole != nil {
-			n.say(fmt.Sprintf("backup: it has all state and results, but %v", hole))
+		about.LacksReadings = v.Lacks(about.Index, most)
+		if err == nil && about.LacksReadings != "" {
+			n.say("the backup has all state and results, but lacks readings: " + about.LacksReadings)
 		}
 		return err
 	}

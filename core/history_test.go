@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"signalbox/core/backup"
 )
 
 // withHistory starts a cluster whose 1,000 readings are behind a snapshot.
@@ -77,6 +80,19 @@ func TestASingleNodeReportsLostHistory(t *testing.T) {
 	defer res.Body.Close()
 	if got := res.Header.Get("Signalbox-Notice"); !strings.Contains(got, "the history of bus is complete only after") {
 		t.Errorf("notice %q", got)
+	}
+}
+
+func TestABackupSaysThatItLacksReadings(t *testing.T) {
+	c := withHistory(t, 1, "CREATE STREAM bus (time TIMESTAMP);")
+	m := c.members[0]
+	if about, err := backup.Read(bytes.NewReader(c.backup(m)), ""); err != nil || about.LacksReadings != "" {
+		t.Errorf("a complete backup: %q, %v", about.LacksReadings, err)
+	}
+	c.loseHistory(m)
+	c.counts(m, "0")
+	if about, err := backup.Read(bytes.NewReader(c.backup(m)), ""); !strings.Contains(about.LacksReadings, "damage") {
+		t.Errorf("after a loss: %q, %v", about.LacksReadings, err)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"signalbox/core/backup"
 	"signalbox/core/client"
 	"signalbox/core/output"
+	"signalbox/engine/text"
 	"signalbox/raftstore/disk"
 )
 
@@ -42,6 +43,7 @@ func backupCommand() *cobra.Command {
 		about, err := backup.Save(c.Context(), to, name, body)
 		if err == nil {
 			fmt.Fprintf(c.OutOrStdout(), "%s\nis in %s as %s, and was read back and checked\n", about, to, name)
+			warnOfMissingReadings(c.OutOrStdout(), "this backup", about.LacksReadings)
 		}
 		return err
 	})
@@ -62,6 +64,9 @@ func backupCommand() *cobra.Command {
 		for _, e := range all {
 			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", e.Time.Format(time.RFC3339), e.Cluster, size(e.Bytes), e.Whose(), e.Name)
 		}
+		for _, e := range all {
+			warnOfMissingReadings(t, e.Name, e.About.LacksReadings)
+		}
 		return t.Flush()
 	}}
 	verify := &cobra.Command{Use: "verify FROM", Short: "Verify a backup file, or the newest backup in a location", Args: cobra.ExactArgs(1), RunE: func(c *cobra.Command, args []string) error {
@@ -71,7 +76,12 @@ func backupCommand() *cobra.Command {
 		}
 		about, err := backup.Verify(c.Context(), in, name)
 		if err == nil {
-			fmt.Fprintf(c.OutOrStdout(), "%s is whole: %s\n", name, about)
+			verdict := "is whole"
+			if about.LacksReadings != "" {
+				verdict = "can be restored"
+			}
+			fmt.Fprintf(c.OutOrStdout(), "%s %s: %s\n", name, verdict, about)
+			warnOfMissingReadings(c.OutOrStdout(), "this backup", about.LacksReadings)
 		}
 		return err
 	}}
@@ -109,6 +119,7 @@ func restoreCommand() *cobra.Command {
 		fmt.Fprintf(c.OutOrStdout(), "%s\nis in %s. Now start the node there. It begins a new cluster with the nodes of its `peers`, when all of them answer; the others start with empty folders.\n"+
 			"If this is the only machine now, name only it in `peers`, and add others later with signalbox cluster add.\n"+
 			"The configuration of %s at that time, without secrets, is in backup-core.yaml there.\n", about, *dir, about.Node)
+		warnOfMissingReadings(c.OutOrStdout(), "this backup", about.LacksReadings)
 		return nil
 	}
 	return c
@@ -149,7 +160,14 @@ func printBackup(w io.Writer, b *api.BackupStatus) {
 	default:
 		fmt.Fprintf(w, "backup: %s, %s, the newest of %d in %s\n", b.Last, size(b.Bytes), b.Kept, b.To)
 	}
+	warnOfMissingReadings(w, "the newest backup", b.LacksReadings)
 	if b.Error != "" {
 		fmt.Fprintf(w, "BACKUP FAILED: %s\n", b.Error)
+	}
+}
+
+func warnOfMissingReadings(w io.Writer, backup, lacks string) {
+	if lacks != "" {
+		text.Fprintf(w, "warning: %s has all state and results, but lacks readings: %s\n", backup, lacks)
 	}
 }

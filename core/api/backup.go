@@ -19,6 +19,8 @@ type BackupStatus struct {
 	Bytes int64  `json:"bytes"`          // of it
 	Kept  int    `json:"kept"`           // how many there are
 	Error string `json:"error,omitempty"`
+
+	LacksReadings string `json:"lacks_readings,omitempty"` // what damage or a hole has kept out of the newest one
 }
 
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) (any, error) {

@@ -58,6 +58,9 @@ type About struct {
 	Host   string   `json:"host,omitempty"`
 	Folder string   `json:"folder,omitempty"` // the data_dir of the node
 	Agents []string `json:"agents,omitempty"` // some of them
+
+	// LacksReadings says which readings are missing because of damage or a hole in the history; "" = none.
+	LacksReadings string `json:"lacks_readings,omitempty"`
 }
 
 // String names a backup in a sentence.
@@ -77,6 +80,17 @@ var (
 
 // Write writes a backup of files, which are in dir.
 func Write(w io.Writer, about About, dir string, files ...string) error {
+	return WriteWith(w, about, nil, dir, files...)
+}
+
+// Results is the content of ResultsFile.
+type Results interface {
+	io.Reader
+	Size() int64
+}
+
+// WriteWith is Write that also streams results, unless they are nil.
+func WriteWith(w io.Writer, about About, results Results, dir string, files ...string) error {
 	zw, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 	if err != nil {
 		return err
@@ -101,6 +115,11 @@ func Write(w io.Writer, about About, dir string, files ...string) error {
 	}
 	for _, name := range files {
 		if err := addFile(add, dir, name); err != nil {
+			return err
+		}
+	}
+	if results != nil {
+		if err := add(ResultsFile, results.Size(), results); err != nil {
 			return err
 		}
 	}

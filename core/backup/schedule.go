@@ -97,6 +97,7 @@ func (c *Schedule) backUp(ctx context.Context) (*api.BackupStatus, time.Duration
 	}
 	if s.Kept = len(all); s.Kept > 0 {
 		s.Last, s.Bytes = api.Timestamp(all[0].Time.UnixMicro()), all[0].Bytes
+		s.LacksReadings = all[0].About.LacksReadings
 	}
 	if err != nil {
 		s.Error = err.Error()

@@ -6,8 +6,10 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strings"
 
 	"signalbox/edge/wire"
+	"signalbox/engine/text"
 )
 
 // SavedAs is the name of a file that Save wrote, in the folder of a new Store.
@@ -43,6 +45,25 @@ func (v *View) Save(w io.Writer, upTo uint64, most int64) error {
 	}
 	trailer := encoded{body: wire.AppendRecord(nil, &absent)}
 	return writeAll(w, trailer.prefix(), trailer.body)
+}
+
+// Lacks describes the readings that Save omits because of holes and damage, not by retention or size; "" = none.
+func (v *View) Lacks(upTo uint64, most int64) string {
+	wanted := Gap{0, upTo}
+	if list := v.newest(wanted, most); len(list) > 0 && list[0] != v.at(0) {
+		wanted.After = list[0].head.after
+	}
+	var reasons []string
+	if i := slices.IndexFunc(v.gaps(), wanted.overlaps); i >= 0 {
+		reasons = append(reasons, fmt.Sprintf("%s had not been repaired yet", v.holes[i].Gap))
+	}
+	for _, a := range slices.Backward(v.absent.touching(wanted)) {
+		if a.lost {
+			reasons = append(reasons, "some received up to "+text.Timestamp(a.arrived)+" were lost to damage or a full disk")
+			break
+		}
+	}
+	return strings.Join(reasons, ", and ")
 }
 
 // Verify reads what Save wrote up to an entry. It fails if a block is damaged, or if entries are missing behind the
