@@ -65,7 +65,7 @@ type Backups struct {
 // History says how long readings are kept.
 type History struct {
 	Keep  time.Duration `yaml:"keep" default:"720h" help:"retention of raw readings; 0 disables history"`
-	Bytes int64         `yaml:"bytes" default:"0" help:"disk quota in data_dir, beyond which the oldest readings are deleted; 0 = a quarter of the free space"`
+	Bytes int64         `yaml:"bytes" default:"0" help:"disk quota in data_dir, beyond which the oldest readings are deleted; 0 = up to 80 % of the space that other files leave"`
 }
 
 // findCertificates takes the files that signalbox cert node has written, unless the configuration names others.

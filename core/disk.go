@@ -2,12 +2,18 @@ package core
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"time"
 
+	"signalbox/core/api"
 	"signalbox/core/deliver"
 	"signalbox/core/output"
 	"signalbox/engine/errcode"
 	"signalbox/raftstore/disk"
+	"signalbox/sinks"
 )
 
 const (
@@ -18,8 +24,9 @@ const (
 // logReserve is what backups and copies leave free on a disk of some size: a node whose log cannot grow stops.
 func logReserve(size uint64) uint64 { return min(size/20, maxLogReserve) }
 
-// borrowDisk is for work that takes space in data_dir until release is called. The context ends before the disk is
-// full. A disk that is nearly full already may lose half of what is left, so that its data can still be moved.
+// borrowDisk is for work that takes space in data_dir until release is called. That space evicts no history, and the
+// context ends before the disk is full. A disk that is nearly full already may lose half of what is left, so that its
+// data can still be moved.
 func (n *Node) borrowDisk(ctx context.Context) (_ context.Context, release func()) {
 	ctx, stop := context.WithCancelCause(ctx)
 	before, size, _ := disk.Room(n.cfg.DataDir) // 0 if unknown, which stops nothing
@@ -32,5 +39,82 @@ func (n *Node) borrowDisk(ctx context.Context) (_ context.Context, release func(
 			}
 		}
 	}()
-	return ctx, func() { stop(nil) }
+	end := n.disk.Loans.Begin(before)
+	return ctx, func() {
+		stop(nil)
+		end()
+	}
+}
+
+// minResultsAge is the age from which the growth of the results is extrapolated. Younger rows are not yet compressed.
+const minResultsAge = 12 * time.Hour
+
+// resultsGrowth estimates how many more bytes of data_dir's disk the results take once their retention applies.
+func (n *Node) resultsGrowth(p *parts) int64 {
+	db, ok := n.copiedSink().(interface {
+		sinks.Snapshotter
+		sinks.Retainer
+	})
+	age := p.history.View().Age()
+	if !ok || age < minResultsAge || !sameDisk(db.Path(), n.cfg.DataDir) {
+		return 0
+	}
+	var retentions []time.Duration
+	_, tables := p.machine.Outbox().Tables()
+	for _, t := range tables {
+		if d := db.Retention(t); d > 0 {
+			retentions = append(retentions, d)
+		}
+	}
+	until := n.cfg.History.Keep
+	if len(retentions) > 0 { // the median, since a table that is kept for years is usually a small rollup
+		slices.Sort(retentions)
+		until = min(until, retentions[(len(retentions)-1)/2])
+	}
+	return int64(float64(fileSize(db.Path())) * float64(max(0, until-age)) / float64(age))
+}
+
+func sameDisk(a, b string) bool {
+	x, errA := os.Stat(a)
+	y, errB := os.Stat(b)
+	return errA == nil && errB == nil && disk.Number(x) == disk.Number(y)
+}
+
+// addForecast adds how many days of history fit to a status, and a notice if that is less than the retention.
+func (n *Node) addForecast(p *parts, s *api.Status) {
+	growth := n.resultsGrowth(p)
+	f := p.history.Forecast(growth)
+	s.Coverage.Forecast = &api.HistoryForecast{Quota: f.Quota, Daily: f.Daily, Needed: f.Needed,
+		RetentionDays: f.Retention.Hours() / 24, FitDays: f.Fits.Hours() / 24}
+	if f.Needed <= f.Quota {
+		return
+	}
+	limit := "the disk leaves it %s. Enlarge the disk"
+	switch {
+	case n.cfg.History.Bytes > 0:
+		limit = "its quota is %s. Raise history.bytes"
+	case growth > 0:
+		limit = "the disk leaves it %s once the results have grown by about " + output.Bytes(growth) + ". Enlarge the disk"
+	}
+	s.Notices = append(s.Notices, fmt.Sprintf("History on this node will keep about %s instead of %s: at %s a day it "+
+		"needs %s, and "+limit+", or shorten the retention", output.Days(s.Coverage.Forecast.FitDays),
+		output.Days(s.Coverage.Forecast.RetentionDays), output.Bytes(f.Daily), output.Bytes(f.Needed), output.Bytes(f.Quota)))
+}
+
+// diskStatus also counts results that sqlite.path puts outside data_dir.
+func (n *Node) diskStatus() *api.DiskStatus {
+	s := n.disk.Status(n.cfg.DataDir, time.Now())
+	db, ok := n.copiedSink().(sinks.Snapshotter)
+	if s == nil || !ok {
+		return s
+	}
+	dir, _ := filepath.Abs(n.cfg.DataDir) // both are in use
+	path, _ := filepath.Abs(db.Path())
+	if rel, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(rel) {
+		return s
+	}
+	all := *s
+	all.Uses = append(slices.Clip(s.Uses), api.DiskUse{What: "results outside data_dir", Bound: "sqlite.retention",
+		Bytes: uint64(fileSize(path) + fileSize(path+"-wal"))})
+	return &all
 }

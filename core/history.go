@@ -29,7 +29,7 @@ func (n *Node) history() (*history.Store, error) {
 		if err != nil {
 			return 0
 		}
-		return int64(free)
+		return int64(n.disk.Loans.Free(free))
 	}})
 }
 

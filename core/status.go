@@ -49,7 +49,7 @@ func (n *Node) status(p *parts) api.Status {
 			out.Notices = append(out.Notices, "No message reaches the receiver "+r.Name+" of alerts: "+r.Error)
 		}
 	}
-	out.Disk, out.Backup = n.disk.Status(n.cfg.DataDir, time.Now()), n.backupStatus(p)
+	out.Disk, out.Backup = n.diskStatus(), n.backupStatus(p)
 	out.Cluster, out.Nodes = p.mux.Self().Cluster, n.nodes(p, leader)
 	for i := range s.Agents {
 		out.Agents = append(out.Agents, agentStatus(&s.Agents[i], s.Tick))
@@ -70,6 +70,7 @@ func (n *Node) status(p *parts) api.Status {
 			}
 		}
 		out.Coverage = p.historyCoverage()
+		n.addForecast(p, &out)
 		out.Notices = append(out.Notices, n.historyNotices(p.history.Health(), s.Time)...)
 		out.Notices = append(out.Notices, n.archiveNotices(p)...)
 	}
@@ -191,7 +192,7 @@ func (n *Node) reportHealth(ctx context.Context, p *parts) {
 func (n *Node) metrics(p *parts) metrics.Status {
 	ahead, _ := p.clocks.Ahead("")
 	return metrics.Status{State: p.machine.Status(), Log: p.store.Status(), WriteTime: p.store.WriteTime(), ClockAhead: ahead,
-		Memory: n.memoryStatus(), Disk: n.disk.Status(n.cfg.DataDir, time.Now()), Backup: n.backupStatus(p), Certificate: n.cert.Current(),
+		Memory: n.memoryStatus(), Disk: n.diskStatus(), Backup: n.backupStatus(p), Certificate: n.cert.Current(),
 		Archive: n.archiveStatus(p),
 		Panics:  n.panics.Count(), PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
 		History:  p.historyCoverage(),

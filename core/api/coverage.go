@@ -15,6 +15,17 @@ type HistoryCoverage struct {
 	Corruptions    uint64 `json:"corruptions"`
 	RepairedBlocks uint64 `json:"repaired_blocks"`
 	ScrubbedBytes  uint64 `json:"scrubbed_bytes"`
+
+	Forecast *HistoryForecast `json:"forecast,omitempty"`
+}
+
+// HistoryForecast is how history will use its quota at the average rate so far.
+type HistoryForecast struct {
+	Quota         int64   `json:"quota_bytes"` // allows for the expected growth of the results
+	Daily         int64   `json:"bytes_a_day"` // 0 = too early to tell, and so are the fields below
+	Needed        int64   `json:"needed_bytes"`
+	RetentionDays float64 `json:"retention_days"`
+	FitDays       float64 `json:"fit_days"`
 }
 
 // LogRange is a run of log entries, with both ends.

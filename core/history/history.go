@@ -23,14 +23,14 @@ import (
 // The defaults of Options.
 const (
 	DefaultKeep  = 30 * 24 * time.Hour
-	DefaultShare = 4 // history takes at most this part of what it and the free room of the disk are together
+	DefaultShare = 4 // even on a small disk, history may take this part of its own size plus the free space
 )
 
 // Options of a Store.
 type Options struct {
 	Dir      string
 	Keep     time.Duration // older readings are removed
-	MaxBytes int64         // 0 = as much as DefaultShare allows
+	MaxBytes int64         // 0 = the free space, less a reserve
 	Notice   func(text string)
 	// Room says how much is free on the disk.
 	Room func() (free int64)

@@ -414,7 +414,8 @@ func (v *View) heads() (out []*head) {
 	return out
 }
 
-// Spans says how far back the readings of each stream go.
+// Spans says how far back the readings of each stream go. Their Bytes include a share of all that blocks hold beside
+// columns, such as watermarks.
 func (v *View) Spans() (out []Span) {
 	for _, h := range v.heads() {
 		for _, s := range h.streams {
@@ -427,6 +428,16 @@ func (v *View) Spans() (out []Span) {
 			x.Newest = h.to
 			x.Readings, x.Bytes, x.Min, x.Max = x.Readings+s.Readings, x.Bytes+s.Bytes, min(x.Min, s.Min), max(x.Max, s.Max)
 		}
+	}
+	var stored, columns int64
+	for _, x := range v.stored {
+		stored += x.size
+	}
+	for _, x := range out {
+		columns += int64(x.Bytes)
+	}
+	for i := range out {
+		out[i].Bytes = int(float64(out[i].Bytes) * float64(stored) / float64(max(columns, 1)))
 	}
 	return out
 }

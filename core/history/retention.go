@@ -39,10 +39,23 @@ func (s *Store) room() (size, most int64) {
 	for _, seg := range s.segments {
 		size += seg.size
 	}
-	if most = s.opt.MaxBytes; most == 0 && s.opt.Room != nil {
-		most = (s.opt.Room() + size) / DefaultShare
+	return size, s.quota(size)
+}
+
+// By default history leaves a fifth of the space available to it, and at least minReserve, to the log, the outbox,
+// snapshots and the growth of the results.
+const (
+	reserveShare = 5
+	minReserve   = 4 << 30
+)
+
+// quota is what history may take, given what it takes now; 0 = any.
+func (s *Store) quota(size int64) int64 {
+	if s.opt.MaxBytes != 0 || s.opt.Room == nil {
+		return s.opt.MaxBytes
 	}
-	return size, most
+	available := s.opt.Room() + size
+	return max(1, available/DefaultShare, available-max(available/reserveShare, minReserve))
 }
 
 // Room is how many bytes history may grow before its quota drops files.

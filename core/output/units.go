@@ -12,3 +12,16 @@ func Bytes(n int64) string {
 	}
 	return fmt.Sprintf("%.1f GB", float64(n)/1e9)
 }
+
+// Days formats a number of days, rounded down, in a unit that suits it.
+func Days(days float64) string {
+	switch hours := days * 24; {
+	case hours < 2:
+		return Count(int(hours*60), "minute")
+	case days < 2:
+		return Count(int(hours), "hour")
+	case days < 2*365:
+		return Count(int(days), "day")
+	}
+	return Count(int(days/365), "year")
+}

@@ -32,6 +32,8 @@ type hour struct {
 
 // Watch remembers how full the disk was.
 type Watch struct {
+	Loans Loans
+
 	mu    sync.Mutex
 	at    time.Time
 	last  *api.DiskStatus

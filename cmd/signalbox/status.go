@@ -1,0 +1,179 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"signalbox/core/api"
+	"signalbox/core/client"
+	"signalbox/core/output"
+	"signalbox/engine/ddl"
+	"signalbox/engine/text"
+)
+
+func statusCommand() *cobra.Command {
+	return view(&cobra.Command{Use: "status", Short: "Show nodes, agents, sinks and rejected readings of the cluster"},
+		(*client.Client).Status, func(s *api.Status) any { return s }, printStatus)
+}
+
+// printLevel says which program answers, and what an upgrade still waits for.
+func printLevel(w io.Writer, s *api.Status) {
+	text.Fprintf(w, "signalbox %s, feature level %d", s.Version, s.Level)
+	if s.Rises != "" {
+		fmt.Fprint(w, "; "+s.Rises)
+	}
+	fmt.Fprintln(w)
+}
+
+func printStatus(w io.Writer, s *api.Status) error {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	printSummary(t, s)
+	printReadingCounts(t, s)
+	printProcessing(t, s)
+	printBackup(t, s.Backup)
+	printArchive(t, s.Archive)
+	fmt.Fprintln(t)
+	printNodes(t, s)
+	printDisks(t, s)
+	printAgentStates(t, s)
+	printSinks(t, s)
+	printTables(t, s)
+	printHistoryUse(t, s)
+	printColumnUse(t, s)
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	for _, x := range s.Tables {
+		for _, c := range x.Ignored {
+			text.Fprintf(w, "%s: %d readings had a column %s, which the stream does not declare\n",
+				x.Name, c.Readings, c.Column)
+		}
+	}
+	return nil
+}
+
+func printSummary(w io.Writer, s *api.Status) {
+	text.Fprintf(w, "node %s (%s), term %d, log entries applied %d of %d\n",
+		s.Node, strings.ToLower(s.Role), s.Term, s.Index, s.Commit)
+	printLevel(w, s)
+	if s.Fault != "" {
+		text.Fprintf(w, "FAULT: %s\n", s.Fault)
+	}
+	for _, text := range s.Notices {
+		fmt.Fprintf(w, "TO DO: %s\n", text)
+	}
+	if s.Clock != "" {
+		text.Fprintf(w, "the cluster's clock: %s\n", s.Clock)
+	}
+	if s.HTTP != "" {
+		fmt.Fprintln(w, "http: plain: tokens and responses cross the network without encryption")
+	}
+}
+
+func printReadingCounts(w io.Writer, s *api.Status) {
+	r := s.Readings
+	text.Fprintf(w, "readings: received %d = applied %d + duplicate %d + rejected %d; late rows %d\n",
+		r.Received, r.Applied, r.Duplicate, r.Rejected, r.Late)
+	if r.ClockBehind > 0 {
+		text.Fprintf(w, "%d readings of devices whose clock is behind: alerts used their receive time\n", r.ClockBehind)
+	}
+	if r.ClockAhead > 0 {
+		text.Fprintf(w, "%d readings of devices whose clock is ahead: their receive time was used\n", r.ClockAhead)
+	}
+	for _, reason := range slices.Sorted(maps.Keys(s.Rejected)) {
+		text.Fprintf(w, "  rejected %s: %d\n", reason, s.Rejected[reason])
+	}
+}
+
+func printProcessing(w io.Writer, s *api.Status) {
+	for _, x := range s.Suspended {
+		lack := fmt.Sprintf("has missed %d rows", x.Missed)
+		if x.Kind == string(ddl.KindAlert) { // its rows are not counted
+			lack = "sees no readings"
+		}
+		text.Fprintf(w, "SUSPENDED since %s: %s %s %s, because %s; change it and run signalbox apply\n",
+			x.Since, x.Kind, x.Name, lack, x.Why)
+	}
+	if m := s.Memory; m != nil && m.Queries+m.Backlog+m.Live > 0 {
+		text.Fprintf(w, "memory of %s: %d MB used of %d MB; because of that "+
+			"%d queries, %d batches of backlogs and %d live batches had to wait\n",
+			s.Node, m.Used>>20, m.Limit>>20, m.Queries, m.Backlog, m.Live)
+	}
+	for _, m := range s.Missed {
+		text.Fprintf(w, "%s has missed %d late rows; to include them: %s\n", m.Table, m.Rows, m.Command)
+	}
+	if l := s.Learning; l != nil {
+		text.Fprintf(w, "%s\n", progressText(l))
+	}
+}
+
+func printAgentStates(w io.Writer, s *api.Status) {
+	fmt.Fprintln(w, "\nAGENT\tSTATE\tBATCHES\tLAG\tWAITING\tREADINGS\tDUPLICATE\tREJECTED\tLAST SEEN")
+	for _, a := range s.Agents {
+		text.Fprintf(w, "%s\t%s\t%d\t%s\t%d\t%d\t%d\t%d\t%s\n",
+			a.ID, a.State, a.AppliedSeq, a.Lag, a.Waiting, a.Applied, a.Duplicate, a.Rejected, a.LastSeen)
+	}
+	for _, a := range s.Agents {
+		if a.NoSource != "" {
+			text.Fprintf(w, "agent %s cannot reach its broker or another source since %s: its log says why\n",
+				a.ID, a.NoSource)
+		}
+		if a.Missing > 0 {
+			text.Fprintf(w, "agent %s had sent %d readings that the restored backup lacks: see `agents$gaps`\n",
+				a.ID, a.Missing)
+		}
+	}
+}
+
+func printSinks(w io.Writer, s *api.Status) {
+	fmt.Fprintln(w, "\nSINK\tSCOPE\tENTRIES BEHIND\tROWS WRITTEN HERE\tREFUSED\tRETRIES\tERROR")
+	for _, k := range s.Sinks {
+		text.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%s\n",
+			k.Name, k.Scope, k.Lag, k.Rows, k.Refused, k.Retries, strings.Trim(k.LastError+"; "+k.Missing, "; "))
+	}
+}
+
+func printTables(w io.Writer, s *api.Status) {
+	fmt.Fprintln(w, "\nTABLE\tKIND\tROWS\tWATERMARK")
+	for _, x := range s.Tables {
+		text.Fprintf(w, "%s\t%s\t%d\t%s\n", x.Name, x.Kind, x.Rows, x.Watermark)
+	}
+}
+
+func printHistoryUse(w io.Writer, s *api.Status) {
+	fmt.Fprintln(w, "\nSTREAM\tREADINGS KEPT HERE\tSINCE\tTAKE\tA DAY")
+	for _, x := range s.History {
+		daily, take := "–", "in memory"
+		if x.Bytes > 0 {
+			take = size(int64(x.Bytes))
+		}
+		if x.Daily > 0 {
+			daily = size(int64(x.Daily))
+		}
+		text.Fprintf(w, "%s\t%d\t%s\t%s\t%s\n", x.Stream, x.Readings, x.Since, take, daily)
+	}
+	if s.Coverage == nil || s.Coverage.Forecast == nil {
+		return
+	}
+	f, outlook := s.Coverage.Forecast, "a forecast needs an hour of stored readings"
+	if f.Daily > 0 {
+		outlook = fmt.Sprintf("at %s a day, about %s will fit (retention: %s)",
+			size(f.Daily), output.Days(f.FitDays), output.Days(f.RetentionDays))
+	}
+	fmt.Fprintf(w, "history: %s of a quota of %s; %s\n", size(s.Coverage.Bytes), size(f.Quota), outlook)
+}
+
+func printColumnUse(w io.Writer, s *api.Status) {
+	fmt.Fprintln(w, "\nSTREAM\tCOLUMN\tHAD A VALUE\tNEWEST")
+	for _, x := range s.Tables {
+		for _, c := range x.Columns {
+			text.Fprintf(w, "%s\t%s\t%d %%\t%s\n", x.Name, c.Column, 100*c.Values/max(x.Readings, 1), c.Newest)
+		}
+	}
+}

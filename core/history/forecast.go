@@ -1,0 +1,81 @@
+package history
+
+import (
+	"cmp"
+	"sort"
+	"strings"
+	"time"
+)
+
+const (
+	day = 24 * time.Hour
+
+	minForecastSpan = time.Hour // less says little about a day
+	maxForecast     = 100 * 365 * day
+)
+
+// Forecast is how history will use its quota if readings keep arriving at their average rate so far.
+type Forecast struct {
+	Quota     int64         // bytes; 0 = unlimited
+	Daily     int64         // bytes; 0 = too early to tell, and the fields below are not set
+	Needed    int64         // bytes for the full retention of each stream
+	Retention time.Duration // the longest of any stream
+	Fits      time.Duration // how far back the quota lets history go
+}
+
+// Age is how long history has been recording, or 0 if it no longer has the beginning of the log.
+func (v *View) Age() time.Duration {
+	if v.len() == 0 || v.at(0).head.after > 0 {
+		return 0
+	}
+	_, end := v.End()
+	return time.Duration(end-v.Oldest()) * time.Microsecond
+}
+
+// Forecast assumes that other files on the disk will grow by so many bytes.
+func (s *Store) Forecast(growth int64) Forecast {
+	spans, _ := s.Kept()
+	var size int64
+	s.locked(func() { size, _ = s.room() })
+	own := s.policy.Load().streams
+	return forecast(spans, s.quota(size-growth), func(stream string) time.Duration {
+		return cmp.Or(own[strings.ToLower(stream)], s.opt.Keep)
+	})
+}
+
+func forecast(spans []Span, quota int64, retention func(stream string) time.Duration) Forecast {
+	f := Forecast{Quota: quota}
+	var oldest, newest, size int64
+	for _, x := range spans {
+		oldest = min(cmp.Or(oldest, x.Oldest), x.Oldest)
+		newest = max(newest, x.Newest)
+		size += int64(x.Bytes)
+	}
+	shortest := min(newest-oldest, minForecastSpan.Microseconds())
+	tooEarly := shortest < minForecastSpan.Microseconds() && size < quota/2
+	if tooEarly || min(quota, size, shortest) <= 0 {
+		return f
+	}
+	bytesIn := func(x Span, d time.Duration) int64 {
+		return int64(float64(x.Bytes) * float64(d.Microseconds()) / float64(max(newest-x.Oldest, shortest)))
+	}
+	needed := func(back time.Duration) (bytes int64) {
+		for _, x := range spans {
+			bytes += bytesIn(x, min(back, retention(x.Stream)))
+		}
+		return bytes
+	}
+	for _, x := range spans {
+		f.Daily += bytesIn(x, day)
+		f.Retention = max(f.Retention, retention(x.Stream))
+	}
+	f.Needed = needed(f.Retention)
+	if f.Needed <= quota {
+		f.Fits = time.Duration(min(float64(maxForecast), float64(f.Retention)*float64(quota)/float64(f.Needed)))
+		return f
+	}
+	f.Fits = time.Minute * time.Duration(sort.Search(int(f.Retention/time.Minute), func(minutes int) bool {
+		return needed(time.Duration(minutes+1)*time.Minute) > quota
+	}))
+	return f
+}
