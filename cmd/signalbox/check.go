@@ -14,6 +14,8 @@ import (
 	"signalbox/core"
 	"signalbox/core/catalog"
 	"signalbox/core/client"
+	"signalbox/core/health"
+	"signalbox/core/notify"
 	"signalbox/core/output"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
@@ -57,6 +59,7 @@ func checkCommand() *cobra.Command {
 				return err
 			}
 			warnOfEarlyEnds(c.OutOrStdout(), eng)
+			warnOfReceivers(c.OutOrStdout(), eng)
 			agents, mistakes := checkAgents(p.Next, args)
 			if len(mistakes) > 0 {
 				return printMistakes(c.ErrOrStderr(), errors.Join(mistakes...))
@@ -172,6 +175,19 @@ func warnOfEarlyEnds(w io.Writer, eng *engine.Engine) {
 			fmt.Fprintf(w, "warning: %s/%s: keep_firing_for without resolve ends the alert %s after the last matching "+
 				"reading, even if a device that reports only on change is still faulty; for such devices add resolve\n",
 				r.Group, r.Name, plan.DurationText(r.KeepFiringFor))
+		}
+	}
+}
+
+// warnOfReceivers reports matchers on labels that no alert has. Receivers that are checked without their rules pass.
+func warnOfReceivers(w io.Writer, eng *engine.Engine) {
+	if len(eng.Rules()) == 0 {
+		return
+	}
+	rules := append(eng.Rules(), health.Rules()...)
+	for _, d := range eng.Documents(ddl.KindReceiver) {
+		if warning := notify.MatchWarning(d, rules); warning != "" {
+			fmt.Fprintf(w, "warning: receiver %s: %s\n", d.Name, warning)
 		}
 	}
 }

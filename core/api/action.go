@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -28,6 +29,8 @@ type Action struct {
 type ActionDone struct {
 	Index uint64 `json:"index"` // of the entry in the log
 	Done  string `json:"done"`
+
+	Warning string `json:"warning,omitempty"` // about matchers on labels that the alerts never have
 }
 
 // Care is the former name of Action.
@@ -85,7 +88,14 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request) (any, error) {
 		what = strconv.FormatUint(req.Silence, 10)
 	}
 	done, err := s.Catalog.Do(ctx, req.Do, what, c.Why, fsm.AlertActionItem(c))
-	return ActionDone{Index: done.Index, Done: done.Reason}, err
+	out := ActionDone{Index: done.Index, Done: done.Reason}
+	if state, ok := s.State.(interface{ Rules() []alert.Rule }); ok {
+		out.Warning = c.Warning(state.Rules())
+	}
+	if err != nil && out.Warning != "" {
+		err = fmt.Errorf("%w; %s", err, out.Warning)
+	}
+	return out, err
 }
 
 func (s *Server) retireDevice(w http.ResponseWriter, r *http.Request) (any, error) {
