@@ -54,6 +54,7 @@ func newAlerting(e *Engine) *alerting {
 
 func (a *alerting) use(set *alert.Set) {
 	a.set, set.Heard, set.Present, set.Level, set.Fades = set, a.heard, a.present, a.e.Level, a.fades
+	set.Episodes = func() bool { return FeatureAlertEpisodes.At(a.e.level) }
 }
 
 // find returns the place of a rule by its label, -1 = there is none.

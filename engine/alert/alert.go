@@ -37,6 +37,8 @@ type Transition struct {
 	Reason      string // why it changed when no reading did it: time, a declaration, a person; "" = a reading
 	Flaps       int    // how often it began again lately, from FlapLimit on; see Notifies
 	Historical  bool   // found in replayed or old readings: "would have fired"
+
+	Incident *Incident `json:",omitempty"` // nil without Set.Episodes
 }
 
 // An alert flaps when it fires FlapLimit times, never FlapCalm apart, until it has stayed as it is for so long.

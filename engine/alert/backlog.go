@@ -18,9 +18,9 @@ type verdict struct {
 	texts         texts
 }
 
-func (x *verdict) fields(f *codec.Fields) {
+func (x *verdict) fields(f *codec.Fields, version byte) {
 	f.Pass(&x.at, &x.since, &x.due, (*uint8)(&x.cond), (*uint8)(&x.resolve), &x.agent)
-	x.texts.fields(f)
+	x.texts.fields(f, version)
 }
 
 // third reports whether feature level 3 has begun.
@@ -59,8 +59,12 @@ func (s *Set) postpone(r *ruleState, k int32, v *view, i int, obs *Observation) 
 	}
 	x := &verdict{at: t, since: t, cond: cond, resolve: truth(v.resolve, i), agent: r.agentNumber(agent)}
 	x.due = obs.Tick + obs.Holds
-	if keepTexts(&x.texts, v, i); before != nil && before.cond == yes {
-		x.since = before.since
+	keepTexts(&x.texts, v, i)
+	if before != nil && before.cond == yes {
+		x.since, x.texts.extremes = before.since, before.texts.extremes
+	}
+	if s.episodes() {
+		x.texts.extremes.add(v.value, i)
 	}
 	key.verdict = x
 	r.await(k)
@@ -102,8 +106,14 @@ func (s *Set) conclude(r *ruleState, k int32, x *verdict, now, noDataAfter int64
 	}
 	s.pass(r, k, t)
 	key.hear(t, noDataAfter, r.w)
-	if s.tells(r, x.cond, &key.machine) {
+	switch {
+	case !s.tells(r, x.cond, &key.machine):
+	case x.cond != yes && s.episodes():
+		r.text(k).latest = x.texts.value
+	default:
 		tx := r.text(k)
+		tx.matched(&key.machine)
+		tx.extremes.merge(x.texts.extremes)
 		tx.value, tx.limit, tx.extra = x.texts.value, x.texts.limit, slices.Clone(x.texts.extra)
 	}
 	s.change(r, k, t, x.since, x.cond, x.resolve, "")

@@ -7,8 +7,8 @@ import (
 	"signalbox/engine/codec"
 )
 
-// snapshotVersion is the first byte of an encoded Set. Below feature level 3 it is 1.
-const snapshotVersion = 3
+// snapshotVersion is the first byte of an encoded Set. It is 3 without Set.Episodes, and 1 below feature level 3.
+const snapshotVersion = 4
 
 // Encode is ReadView.Encode of this moment.
 func (s *Set) Encode(dst []byte) []byte {
@@ -39,9 +39,16 @@ func (m *machine) fields(f *codec.Fields) {
 	}
 }
 
-func (t *texts) fields(f *codec.Fields) {
+func (t *texts) fields(f *codec.Fields, version byte) {
 	f.Pass(&t.value, &t.limit, &t.severity, &t.extra, &t.why)
-	codec.Maybe(f, &t.ack, func(a *Ack) { f.Pass(&a.By, &a.Why, &a.At) })
+	ackFields(f, &t.ack)
+	if version >= 4 {
+		t.course.fields(f)
+	}
+}
+
+func ackFields(f *codec.Fields, ack **Ack) {
+	codec.Maybe(f, ack, func(a *Ack) { f.Pass(&a.By, &a.Why, &a.At) })
 }
 
 func (x *keyState) fields(f *codec.Fields, version byte) {
@@ -49,12 +56,12 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	f.Pass(&x.seq, &x.lag.by, &x.lag.since, &x.agent)
 	told := len(x.reading) > 0 || !x.text.empty()
 	if f.Pass(&told); told {
-		x.text.fields(f)
+		x.text.fields(f, version)
 		f.Pass(&x.reading)
 	}
 	codec.Maybe(f, &x.past, func(p *past) {
 		p.machine.fields(f)
-		p.texts.fields(f)
+		p.texts.fields(f, version)
 		f.Pass(new([]byte)) // it has no reading
 		if version >= 3 {
 			codec.Maybe(f, &p.open, func(e *openEpisode) { e.fields(f) })
@@ -62,7 +69,7 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	})
 	if version >= 2 {
 		f.Pass(&x.decided)
-		codec.Maybe(f, &x.verdict, func(v *verdict) { v.fields(f) })
+		codec.Maybe(f, &x.verdict, func(v *verdict) { v.fields(f, version) })
 	}
 	if version >= 3 {
 		f.Pass(&x.preceded, &x.parked, &x.excused)
@@ -75,8 +82,32 @@ func transitions(f *codec.Fields, list *[]Transition) {
 	codec.List(f, list, func(t *Transition) {
 		f.Pass(&t.ID, &t.Group, &t.Rule, (*string)(&t.From), (*string)(&t.To), &t.Value, &t.Limit, &t.Reason, &t.Episode, &t.At, &t.Seq)
 		labelFields(f, &t.Labels, &t.Annotations)
-		f.Pass(&t.Historical, &t.Flaps)
+		t.flagFields(f)
 	})
+}
+
+// flagFields passes the end of a transition. Without an Incident, the flags are the boolean of earlier releases.
+func (t *Transition) flagFields(f *codec.Fields) {
+	const historical, hasIncident = 1, 2
+	var flags uint8
+	if t.Historical {
+		flags |= historical
+	}
+	if t.Incident != nil {
+		flags |= hasIncident
+	}
+	if f.Pass(&flags, &t.Flaps); f.R != nil {
+		if flags > historical|hasIncident {
+			f.R.Fail("a transition with the flags %d", flags)
+		}
+		t.Historical = flags&historical != 0
+		if flags&hasIncident != 0 {
+			t.Incident = &Incident{}
+		}
+	}
+	if t.Incident != nil {
+		t.Incident.fields(f)
+	}
 }
 
 // AppendTransitions appends transitions for ReadTransitions.

@@ -24,6 +24,7 @@ type Active struct {
 	Silenced    *Silence
 	Labels      []Label
 	Annotations []Label
+	Extremes    Extremes
 }
 
 // Active lists the alerts that are pending, firing or without data, in order of rule and id.
@@ -50,8 +51,12 @@ func (c *ReadView) list(wanted func(emitted phase) bool) []Active {
 				return
 			}
 			a := Active{ID: r.c.id(packed), Group: r.c.Group, Rule: r.c.Name, State: phaseStates[x.emitted], Episode: x.episode, Since: x.at, Last: x.last, Seq: x.seq}
-			a.Value, a.Limit, a.Reason = x.text.value, x.text.limit, x.text.why
+			a.Value, a.Limit = x.text.shown(&x.machine), x.text.limit
+			a.Reason, a.Extremes = x.text.why, x.text.incident(&x.machine).Extremes
 			a.Labels, a.Annotations = r.c.expand(packed, &x.text, true)
+			if x.text.final != nil {
+				a.Annotations = x.text.final
+			}
 			a.Acked, a.Silenced = x.text.ack, c.silences.Of(a.ID, a.Group, a.Rule, a.Labels)
 			out = append(out, a)
 		})

@@ -141,12 +141,11 @@ func (t *Trace) Each(f func(at int64, v float64)) {
 	}
 }
 
-// trace notes what row i measures.
-func (r *ruleState) trace(k int32, value *column.Column, i int, at int64, live bool) {
-	if !value.Type.Kind.IsNumeric() || value.IsNull(i) || at < TraceMinutes*minute {
-		return
+// numberAt returns row i as a number, and whether it is a finite one.
+func numberAt(value *column.Column, i int) (v float64, finite bool) {
+	if !value.Type.Kind.IsNumeric() || value.IsNull(i) {
+		return 0, false
 	}
-	var v float64
 	switch value.Type.Kind.Storage() {
 	case column.StoreF64:
 		v = value.F64[i]
@@ -155,7 +154,13 @@ func (r *ruleState) trace(k int32, value *column.Column, i int, at int64, live b
 	default:
 		v = decimal.Float(value.Dec[i], int(value.Type.Scale))
 	}
-	if v-v != 0 { // infinite, or no number
+	return v, v-v == 0
+}
+
+// trace notes what row i measures.
+func (r *ruleState) trace(k int32, value *column.Column, i int, at int64, live bool) {
+	v, finite := numberAt(value, i)
+	if !finite || at < TraceMinutes*minute {
 		return
 	}
 	if t := r.traceFor(k); t != nil {

@@ -241,7 +241,7 @@ func (s *Set) steady(r *ruleState, k int32) {
 // evaluate changes the state of a key by row i at time t.
 func (s *Set) evaluate(r *ruleState, k int32, v *view, i int, t int64, cond tri, why string) {
 	if s.tells(r, cond, &r.keys[k].machine) {
-		keepTexts(r.text(k), v, i)
+		s.describe(r.text(k), &r.keys[k].machine, v, i)
 	}
 	s.change(r, k, t, t, cond, truth(v.resolve, i), why)
 }
@@ -271,6 +271,9 @@ func (s *Set) history(r *ruleState, k int32, v *view, i int) {
 	s.stats.Historical++
 	key, t, cond := &r.keys[k], v.time.I64[i], truth(v.cond, i)
 	if key.active() && key.episode <= t && cond == yes {
+		if s.episodes() {
+			r.text(k).extremes.add(v.value, i)
+		}
 		return // the alert of now covers it
 	}
 	if key.past < 0 {
@@ -290,7 +293,7 @@ func (s *Set) history(r *ruleState, k int32, v *view, i int) {
 		s.emit(r, k, &p.machine, at, true, why)
 	}
 	if s.tells(r, cond, &p.machine) {
-		keepTexts(&p.texts, v, i)
+		s.describe(&p.texts, &p.machine, v, i)
 	}
 	p.hear(t, 0, w)
 	p.machine.read(t, cond, truth(v.resolve, i), r.c.Resolve != "", w, true)

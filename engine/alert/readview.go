@@ -55,8 +55,10 @@ type keyState struct {
 // ReadView remembers the set as it is now until Release; the caller holds the lock.
 func (s *Set) ReadView(lock sync.Locker) *ReadView {
 	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence, version: 1}
-	if s.third() {
+	if s.episodes() {
 		c.version = snapshotVersion
+	} else if s.third() {
+		c.version = 3
 	}
 	for _, r := range s.rules {
 		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.since, progress: r.progress, agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, pasts: r.pasts, lasts: r.lasts,
@@ -106,7 +108,9 @@ func (c *ruleView) live(k int) keyState {
 }
 
 func (t *texts) clone() texts {
-	return texts{t.value, t.limit, t.severity, slices.Clone(t.extra), t.why, t.ack}
+	c := *t
+	c.extra = slices.Clone(t.extra)
+	return c
 }
 
 // disown leaves the arrays to the read views that read them and continues with copies: what follows renumbers keys.

@@ -52,6 +52,8 @@ type Set struct {
 	Present func(rule int) bool
 	// Level is the feature level of the engine; nil = the newest.
 	Level func() int
+	// Episodes reports whether engine.FeatureAlertEpisodes is enabled; nil = it is not.
+	Episodes func() bool
 	// Fades reports whether the alerts of a rule end when no data comes; nil = never. Before level 2 they always do.
 	Fades  func(rule int) bool
 	Oldest int64 // µs: readings from before are history when they come now
@@ -189,10 +191,12 @@ type texts struct {
 	extra    []string
 	why      string // Transition.Reason of the last transition
 	ack      *Ack   // who takes care of the alert; never changed in place
+	course
 }
 
 func (t *texts) empty() bool {
-	return t.value == "" && t.limit == "" && t.severity == "" && len(t.extra) == 0 && t.why == "" && t.ack == nil
+	noReading := t.value == "" && t.limit == "" && len(t.extra) == 0
+	return noReading && t.severity == "" && t.why == "" && t.ack == nil && t.course.empty()
 }
 
 // past is the history of a key: what would have fired.
@@ -406,10 +410,19 @@ func (s *Set) report(r *ruleState, k int32, m *machine, at int64, historical boo
 	} else {
 		tx = r.text(k)
 	}
-	if tx.why, tr.Value, tr.Limit = why, tx.value, tx.limit; !m.active() {
+	tx.why = why
+	tr.Value, tr.Limit = tx.shown(m), tx.limit
+	if s.episodes() {
+		tr.Incident = tx.record(&tr, m)
+	}
+	if !m.active() {
 		tx.ack = nil
 	}
 	tr.Labels, tr.Annotations = r.c.expand(r.packed[k], tx, s.second())
+	tx.final = nil
+	if tr.From == Firing && tr.To == Resolved && s.remembers(r) && s.episodes() {
+		tx.final = tr.Annotations
+	}
 	if r.c.severity >= 0 && !historical {
 		tx.keepSeverity(tr.Labels, m.state == firing || m.state == noData && !m.active() && s.remembers(r))
 	}

@@ -111,6 +111,9 @@ func appendAlert(dst []byte, index uint64, a *alert.Transition) []byte {
 	pair("state", string(a.To))
 	pair("value", a.Value)
 	pair("reason", a.Reason)
+	if x := a.Incident; x != nil && x.Known {
+		dst = fmt.Appendf(dst, `,"min_value":%g,"max_value":%g`, x.Min, x.Max)
+	}
 	dst = append(dst, `,"labels":`...)
 	dst = append(dst, row.Labels(a.Labels)...)
 	dst = append(dst, `,"annotations":`...)

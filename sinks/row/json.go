@@ -29,13 +29,20 @@ type AlertJSON struct {
 	Labels      json.RawMessage `json:"labels"`           // an object, sorted: equal transitions give equal bytes
 	Annotations json.RawMessage `json:"annotations"`
 	Historical  bool            `json:"historical"` // would have fired; it is over
+
+	MinValue *float64 `json:"min_value,omitempty"` // of the readings that met the condition
+	MaxValue *float64 `json:"max_value,omitempty"`
 }
 
 // Alert writes a transition as AlertJSON.
 func Alert(a *alert.Transition) []byte {
-	b, err := json.Marshal(AlertJSON{V: AlertVersion, ID: a.ID, Episode: text.Timestamp(a.Episode), Seq: a.Seq, Group: a.Group, Rule: a.Rule,
+	message := AlertJSON{V: AlertVersion, ID: a.ID, Episode: text.Timestamp(a.Episode), Seq: a.Seq, Group: a.Group, Rule: a.Rule,
 		From: a.From, State: a.To, At: text.Timestamp(a.At), Value: a.Value, Reason: a.Reason, Labels: json.RawMessage(Labels(a.Labels)),
-		Annotations: json.RawMessage(Labels(a.Annotations)), Historical: a.Historical})
+		Annotations: json.RawMessage(Labels(a.Annotations)), Historical: a.Historical}
+	if a.Incident != nil {
+		message.MinValue, message.MaxValue = a.Incident.Bounds()
+	}
+	b, err := json.Marshal(message)
 	if err != nil {
 		panic(err) // Labels writes JSON, and all else is plain
 	}

@@ -1,0 +1,148 @@
+package alert
+
+import (
+	"cmp"
+	"math"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+)
+
+// Extremes are the lowest and highest value of the readings that met a rule's condition.
+type Extremes struct {
+	Min, Max float64
+	Known    bool // false = none of them was a finite number
+}
+
+// Bounds returns both values, or nil twice.
+func (x Extremes) Bounds() (lowest, highest *float64) {
+	if !x.Known {
+		return nil, nil
+	}
+	return &x.Min, &x.Max
+}
+
+func (x *Extremes) merge(y Extremes) {
+	switch {
+	case !x.Known:
+		*x = y
+	case y.Known:
+		x.Min, x.Max = min(x.Min, y.Min), max(x.Max, y.Max)
+	}
+}
+
+func (x *Extremes) add(value *column.Column, i int) {
+	if v, finite := numberAt(value, i); finite {
+		x.merge(Extremes{v, v, true})
+	}
+}
+
+func (x *Extremes) fields(f *codec.Fields) {
+	if f.Pass(&x.Known); !x.Known {
+		return
+	}
+	lowest, highest := math.Float64bits(x.Min), math.Float64bits(x.Max)
+	if f.Pass(&lowest, &highest); f.R != nil {
+		x.Min, x.Max = math.Float64frombits(lowest), math.Float64frombits(highest)
+	}
+}
+
+// Incident describes an episode as of one transition. Times are µs of event time.
+type Incident struct {
+	Start int64  // of the first reading that met the condition, or the last one before a silence
+	Fired int64  // 0 = not yet, or not known
+	Value string // of the last reading that met the condition
+	Extremes
+	Acked *Ack
+	Over  bool // the episode had fired or had no data, and the transition ends it
+	Late  bool // it is historical, and its rule notifies people of that
+}
+
+func (x *Incident) fields(f *codec.Fields) {
+	f.Pass(&x.Start, &x.Fired, &x.Value, &x.Over, &x.Late)
+	x.Extremes.fields(f)
+	ackFields(f, &x.Acked)
+}
+
+// course is what an alert remembers of its latest episode.
+type course struct {
+	start    int64 // 0 = machine.episode
+	fired    int64
+	silent   int64 // start of a silence that interrupts no firing alert; 0 = none
+	extremes Extremes
+	latest   string  // value of a later reading that did not meet the condition
+	final    []Label // annotations at resolution, if further readings replace the columns that they show
+}
+
+func (c *course) empty() bool {
+	return c.start|c.fired|c.silent == 0 && !c.extremes.Known && c.latest == "" && c.final == nil
+}
+
+func (c *course) fields(f *codec.Fields) {
+	f.Pass(&c.start, &c.fired, &c.silent, &c.latest)
+	c.extremes.fields(f)
+	labelFields(f, &c.final)
+}
+
+func (s *Set) episodes() bool { return s.Episodes != nil && s.Episodes() }
+
+// describe updates the texts of an alert with a reading that its machine is about to evaluate.
+func (s *Set) describe(tx *texts, m *machine, v *view, i int) {
+	switch {
+	case !s.episodes():
+		keepTexts(tx, v, i)
+	case truth(v.cond, i) == yes:
+		tx.matched(m)
+		tx.extremes.add(v.value, i)
+		keepTexts(tx, v, i)
+	default:
+		tx.latest = keep(tx.latest, v.value, i)
+	}
+}
+
+// matched prepares for a reading that meets the condition.
+func (t *texts) matched(m *machine) {
+	t.latest = ""
+	if !m.active() {
+		t.course = course{silent: t.silent, fired: t.fired}
+	}
+}
+
+// shown is the value of an alert: that of the incident while it lasts, then that of the reading that cleared it.
+func (t *texts) shown(m *machine) string {
+	if m.active() {
+		return t.value
+	}
+	return cmp.Or(t.latest, t.value)
+}
+
+func (t *texts) incident(m *machine) Incident {
+	if t.silent != 0 {
+		return Incident{Start: t.silent, Fired: t.fired, Acked: t.ack}
+	}
+	return Incident{Start: cmp.Or(t.start, m.episode), Fired: t.fired, Value: t.value, Extremes: t.extremes, Acked: t.ack}
+}
+
+// record describes the episode of a transition that is being emitted.
+func (t *texts) record(tr *Transition, m *machine) *Incident {
+	if !tr.From.On() && tr.From != tr.To {
+		t.begin(tr, m)
+	}
+	x := t.incident(m)
+	silenceEnds := t.silent != 0 && tr.To != NoData
+	x.Over = silenceEnds || tr.From.On() && !tr.To.On()
+	if silenceEnds {
+		t.begin(tr, m)
+	}
+	return &x
+}
+
+func (t *texts) begin(tr *Transition, m *machine) {
+	t.fired, t.silent = 0, 0
+	if tr.To.On() {
+		t.fired = tr.At
+	}
+	if tr.To == NoData {
+		t.silent = m.last
+	}
+}
