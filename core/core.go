@@ -549,6 +549,7 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 	if opt.WholeTables = true; n.database() != nil {
 		opt.Past = func(ask engine.Past) error { return n.readStored(p, ask) }
 	}
+	opt.PastAlerts = n.pastAlerts(p)
 	if p.history != nil {
 		opt.Readings = func() engine.Readings { return p.history.View().Readings }
 	}

@@ -186,6 +186,8 @@ type Options struct {
 	System []SystemTable
 	// Past reads what the owner keeps of the rows of streaming tables, for longer than ResultRows. nil = nothing.
 	Past func(Past) error
+	// PastAlerts reads the alert transitions that the owner has stored. nil = it stores none.
+	PastAlerts func(alert.HistoryQuery) error
 	// WholeTables refuses a query that needs rows beyond ResultRows when there is no Past to read them from.
 	WholeTables bool
 	// Evicted gets the rows that make room for newer ones, see ResultRows. They are valid during the call. nil = nobody wants them.

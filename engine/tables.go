@@ -94,6 +94,7 @@ func (c readable) tablesOf(r *relation) []table {
 
 // others lists the tables that belong to no relation.
 func (c readable) others() (list []table) {
+	list = c.pastAlertTables()
 	for _, t := range c.system {
 		list = append(list, table{t.Schema.Name, t.Schema, nil, func(*View) (viewTable, error) { return later(t.Capture()), nil }})
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -20,7 +21,8 @@ import (
 
 func alertsCommand() *cobra.Command {
 	c := &cobra.Command{Use: "alerts", Short: "Show alerts; silence, acknowledge or close them",
-		Long: "Show the alerts that are pending, firing or without data, and the silences.\n\n" +
+		Long: "Show the alerts that are pending, firing or without data, and the silences.\n" +
+			"With --from or --to, show the episodes of that time range instead.\n\n" +
 			"Select alerts by rule name and label matchers, all of which must match:\n" +
 			"  signalbox alerts silence BusFull 'bus_id=~b1.*' --for 2h --why \"football match\""}
 	silence := actionCommand(alert.DoSilence, "silence RULE|LABEL=VALUE …", "Mute notifications for matching alerts for a period")
@@ -31,7 +33,20 @@ func alertsCommand() *cobra.Command {
 		actionCommand(alert.DoAck, "ack RULE|LABEL=VALUE …", "Acknowledge alerts and stop their reminders"),
 		actionCommand(alert.DoUnack, "unack RULE|LABEL=VALUE …", "Remove an acknowledgement"),
 		actionCommand(alert.DoClose, "close RULE|LABEL=VALUE …", "Resolve alerts now; the next matching reading starts them again"))
-	return view(c, (*client.Client).Alerts, func(list *api.AlertsResponse) any { return list }, printAlerts)
+	from := c.Flags().String("from", "", "start of the range: a date, a timestamp or a relative time such as '7 days ago'")
+	to := c.Flags().String("to", "", "end of the range, exclusive")
+	get := func(core *client.Client, ctx context.Context) (any, error) {
+		if *from == "" && *to == "" {
+			return core.Alerts(ctx)
+		}
+		return listEpisodes(ctx, core, *from, *to)
+	}
+	return view(c, get, func(list any) any { return list }, func(w io.Writer, list any) error {
+		if past, ok := list.(*episodeList); ok {
+			return printEpisodes(w, past)
+		}
+		return printAlerts(w, list.(*api.AlertsResponse))
+	})
 }
 
 func actionCommand(do, use, short string) *cobra.Command {
@@ -55,10 +70,14 @@ func actionCommand(do, use, short string) *cobra.Command {
 			req.Match = conditions(args)
 		}
 		done, err := core.Act(c.Context(), req)
-		if err == nil {
-			fmt.Fprintln(c.OutOrStdout(), done.Done)
+		if err != nil {
+			return err
 		}
-		return err
+		fmt.Fprintln(c.OutOrStdout(), done.Done)
+		if done.Warning != "" {
+			text.Fprintf(c.ErrOrStderr(), "warning: %s\n", done.Warning)
+		}
+		return nil
 	})
 }
 
@@ -81,15 +100,12 @@ func printAlerts(w io.Writer, list *api.AlertsResponse) error {
 		fmt.Fprintln(t, "STATE\tRULE\tSINCE\tVALUE\tLABELS\tNOTE")
 	}
 	for _, a := range list.Alerts {
-		var labels, notes []string
-		for _, name := range slices.Sorted(maps.Keys(a.By)) {
-			labels = append(labels, name+"="+a.By[name])
-		}
+		var notes []string
 		if a.Silenced != nil {
 			notes = append(notes, fmt.Sprintf("silence %d until %s", a.Silenced.ID, a.Silenced.Until))
 		}
 		if a.Acked != nil {
-			notes = append(notes, strings.TrimSuffix("acknowledged by "+a.Acked.By+": "+a.Acked.Why, ": "))
+			notes = append(notes, ackNote(a.Acked.By, a.Acked.Why))
 		}
 		if a.Reason != "" {
 			notes = append(notes, a.Reason)
@@ -97,7 +113,7 @@ func printAlerts(w io.Writer, list *api.AlertsResponse) error {
 		if summary := a.Annotations["summary"]; summary != "" {
 			notes = append(notes, strings.Join(strings.Fields(summary), " "))
 		}
-		text.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", a.State, a.Rule, a.Since, a.Value, strings.Join(labels, " "), strings.Join(notes, "; "))
+		text.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", a.State, a.Rule, a.Since, a.Value, labelList(a.By), strings.Join(notes, "; "))
 	}
 	if len(list.Silences) > 0 {
 		fmt.Fprintln(t, "\nSILENCE\tOF\tUNTIL\tBY\tWHY")
@@ -106,4 +122,14 @@ func printAlerts(w io.Writer, list *api.AlertsResponse) error {
 		text.Fprintf(t, "%d\t%s\t%s\t%s\t%s\n", s.ID, s.Match, s.Until, s.By, s.Why)
 	}
 	return t.Flush()
+}
+
+func ackNote(by, why string) string { return strings.TrimSuffix("acknowledged by "+by+": "+why, ": ") }
+
+func labelList[V any](labels map[string]V) string {
+	var list []string
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		list = append(list, fmt.Sprintf("%s=%v", name, labels[name]))
+	}
+	return strings.Join(list, " ")
 }

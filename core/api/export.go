@@ -86,11 +86,17 @@ func (s *Server) exportRange(w http.ResponseWriter, r *http.Request, table, from
 	return nil, err
 }
 
+// pastAlerts are the system tables that can be exported.
+var pastAlerts = []engine.TableInfo{
+	{Name: "alerts_history", Time: "at"}, {Name: "alerts$history", Time: "at"},
+	{Name: "alerts_episodes", Time: "started"}, {Name: "alerts$episodes", Time: "started"},
+}
+
 // exportQuery is the SELECT that gives a table.
 func (s *Server) exportQuery(table, from, to string) (string, error) {
 	name, _, _ := strings.Cut(table, "$")
-	for _, t := range s.Tables() {
-		if !strings.EqualFold(t.Name, name) {
+	for _, t := range slices.Concat(s.Tables(), pastAlerts) {
+		if !strings.EqualFold(t.Name, name) && !strings.EqualFold(t.Name, table) {
 			continue
 		}
 		text, conds := "SELECT * FROM "+sql.QuoteName(table), []string(nil)

@@ -213,6 +213,8 @@ type Alert struct {
 	Reason      string            `json:"reason,omitempty"` // why it changed last when no reading did it
 	Acked       *Ack              `json:"acknowledged,omitempty"`
 	Silenced    *Silence          `json:"silenced,omitempty"`
+	MinValue    *float64          `json:"min_value,omitempty"` // of the readings that met the condition
+	MaxValue    *float64          `json:"max_value,omitempty"`
 }
 
 // AlertsResponse is what GET /v1/alerts answers.
@@ -240,9 +242,10 @@ func (s *Server) alerts(http.ResponseWriter, *http.Request) (any, error) {
 func shown(list []alert.Active) []Alert {
 	out := []Alert{}
 	for _, a := range list {
+		lowest, highest := a.Extremes.Bounds()
 		out = append(out, Alert{ID: a.ID, State: string(a.State), Group: a.Group, Rule: a.Rule, By: row.LabelMap(a.Labels),
 			Annotations: row.LabelMap(a.Annotations), Since: Timestamp(a.Since), Episode: Timestamp(a.Episode), Seq: a.Seq, Value: a.Value, Reason: a.Reason,
-			Acked: ack(a.Acked), Silenced: silence(a.Silenced)})
+			Acked: ack(a.Acked), Silenced: silence(a.Silenced), MinValue: lowest, MaxValue: highest})
 	}
 	return out
 }

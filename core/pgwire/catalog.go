@@ -157,7 +157,7 @@ func (x *session) objects(kind string, tables func() []engine.TableInfo) (out []
 }
 
 // views are what the system knows by itself, and people want on a dashboard. More can be asked for: see docs/sql.md.
-var views = []string{"alerts", "agents$status"}
+var views = []string{"alerts", "alerts_episodes", "alerts_history", "agents$status"}
 
 const view ddl.Kind = "VIEW"
 
@@ -165,6 +165,9 @@ const view ddl.Kind = "VIEW"
 func (x *session) relations() []engine.TableInfo {
 	list := x.server.opts.Tables()
 	for _, name := range views {
+		if slices.ContainsFunc(list, func(t engine.TableInfo) bool { return strings.EqualFold(t.Name, name) }) {
+			continue
+		}
 		if s, err := x.server.opts.Describe(engine.Dialect{}, "SELECT * FROM `"+name+"`"); err == nil {
 			list = append(list, engine.TableInfo{Name: name, Kind: view, Schema: s})
 		}
@@ -207,8 +210,10 @@ func init() { // a literal would be an initialisation cycle
 		},
 		"pg_proc": fillProcedures,
 		"pg_views": func(c *contents) {
-			for _, name := range views {
-				c.add("schemaname", "public", "viewname", name, "viewowner", c.session.settings.user)
+			for _, t := range c.session.relations() {
+				if t.Kind == view {
+					c.add("schemaname", "public", "viewname", t.Name, "viewowner", c.session.settings.user)
+				}
 			}
 		},
 		"pg_type":                     fillTypes,

@@ -72,6 +72,9 @@ func load(db *sql.DB) (*state, error) {
 	if _, err := db.Exec(layoutTable + partitionTables + metaTables); err != nil {
 		return nil, err
 	}
+	if err := addEpisodes(db); err != nil {
+		return nil, err
+	}
 	s := &state{tables: map[string]*table{}}
 	if err := db.QueryRow(`SELECT coalesce(max(up_to), 0), (SELECT coalesce(max(what), '') FROM _signalbox_missing) FROM _signalbox_cursor`).Scan(&s.upTo, &s.missing); err != nil {
 		return nil, err

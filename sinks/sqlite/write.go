@@ -7,10 +7,8 @@ import (
 	"slices"
 
 	"signalbox/engine"
-	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/lists"
-	"signalbox/engine/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )
@@ -224,21 +222,4 @@ func (w *writer) value(b *sinks.Batch, c, i int) any {
 		return "" // a primary key is never NULL
 	}
 	return sqlValue(b.Rows.Schema.Fields[c].Type, d)
-}
-
-func writeAlert(tx *sql.Tx, index uint64, a *alert.Transition) error {
-	labels, annotations := row.Labels(a.Labels), row.Labels(a.Annotations)
-	at, episode := text.Timestamp(a.At), text.Timestamp(a.Episode)
-	_, err := tx.Exec(`INSERT OR REPLACE INTO alerts_history
-(id, seq, historical, at, episode, rule_group, rule, from_state, to_state, value, reason, labels, annotations, _index)
-VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
-		a.ID, int64(a.Seq), a.Historical, at, episode, a.Group, a.Rule, string(a.From), string(a.To), a.Value, a.Reason, labels, annotations, int64(index))
-	if err != nil || a.Historical { // what would have fired is history, never the state of now
-		return err
-	}
-	_, err = tx.Exec(`INSERT OR REPLACE INTO alerts
-(id, seq, episode, rule_group, rule, state, since, value, reason, labels, annotations, _index)
-VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
-		a.ID, int64(a.Seq), episode, a.Group, a.Rule, string(a.To), at, a.Value, a.Reason, labels, annotations, int64(index))
-	return err
 }

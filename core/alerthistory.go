@@ -1,0 +1,25 @@
+package core
+
+import (
+	"context"
+
+	"signalbox/engine/alert"
+	"signalbox/sinks"
+)
+
+// pastAlerts returns the reader of this node's stored alert transitions, or nil if it stores none.
+func (n *Node) pastAlerts(p *parts) func(alert.HistoryQuery) error {
+	db, ok := n.database().(sinks.AlertHistorian)
+	if !ok {
+		return nil
+	}
+	return func(q alert.HistoryQuery) error {
+		if q.Interrupt == nil {
+			q.Interrupt = context.Background().Err
+		}
+		if err := n.awaitTable(p, sinks.Alerts, q.AsOf, q.Interrupt); err != nil {
+			return err
+		}
+		return db.AlertHistory(q)
+	}
+}

@@ -1,0 +1,113 @@
+package engine
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/engine/alert"
+	"signalbox/engine/batch"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+	"signalbox/engine/plan"
+)
+
+// Past alerts are no part of the replicated state. Transitions come from the owner's database. An episode is the
+// transition that ended it, or an alert in memory that is still open.
+
+const alertPartRows = 512
+
+var alertHistorySchema, alertEpisodeSchema = alert.HistorySchema(), alert.EpisodeSchema()
+
+// pastAlertTables lists both tables. A user's table hides the plain name, but not the one with $.
+func (c readable) pastAlertTables() (list []table) {
+	for _, s := range []*column.Schema{alertHistorySchema, alertEpisodeSchema} {
+		for _, name := range []string{s.Name, strings.Replace(s.Name, "_", "$", 1)} {
+			if c.cat.find(name) == nil {
+				list = append(list, table{name: name, schema: s, view: func(v *View) (viewTable, error) {
+					return c.e.readPastAlerts(v, name, s)
+				}})
+			}
+		}
+	}
+	return list
+}
+
+func (e *Engine) readPastAlerts(v *View, name string, s *column.Schema) (viewTable, error) {
+	if e.opt.PastAlerts == nil {
+		return nil, errcode.Errorf(errcode.Invalid,
+			"%s is read from results.db, and this node has none: enable the sqlite sink", name)
+	}
+	scan := &alertScan{view: v, name: name, schema: s, database: e.opt.PastAlerts, open: column.NewBatch(s, 0)}
+	v.parts[name] = scan.parts
+	if s != alertEpisodeSchema {
+		return rowsOf(nil), nil
+	}
+	alerts, pending := e.alerts.set.ReadView(v.held.lock), slices.Clone(e.alerts.pending)
+	v.held.give = append(v.held.give, alerts.Release)
+	return later(func() *column.Batch {
+		scan.open = alerts.OpenEpisodes(v.now)
+		for _, t := range pending {
+			if t.Incident != nil && t.Incident.Over {
+				t.AppendEpisode(scan.open)
+			}
+		}
+		return nil
+	}), nil
+}
+
+// alertScan reads one of the tables for one query.
+type alertScan struct {
+	view     *View
+	name     string
+	schema   *column.Schema
+	database func(alert.HistoryQuery) error
+	open     *column.Batch // rows that the database does not have
+}
+
+func (s *alertScan) parts(o batch.Order, use func(*column.Batch) bool) error {
+	if o.Backwards && !use(s.open) {
+		return nil
+	}
+	q := s.query(o)
+	rows, more := column.NewBatch(s.schema, alertPartRows), true
+	q.Use = func(t *alert.Transition) bool {
+		if o.Backwards && o.Needed != nil && !o.Needed(t.At) { // an episode starts before it ends
+			return false
+		}
+		if q.Episodes {
+			t.AppendEpisode(rows)
+		} else {
+			t.AppendHistory(rows)
+		}
+		if rows.Len == alertPartRows {
+			more = use(rows)
+			rows = column.NewBatch(s.schema, alertPartRows)
+		}
+		return more
+	}
+	if err := s.database(q); err != nil {
+		return err
+	}
+	if more && use(rows) && !o.Backwards {
+		use(s.open)
+	}
+	return nil
+}
+
+func (s *alertScan) query(o batch.Order) alert.HistoryQuery {
+	q := alert.HistoryQuery{AsOf: s.view.index, Episodes: s.schema == alertEpisodeSchema, StartedBy: math.MaxInt64,
+		Equal: equalities(s.schema, o.Ranges), Backwards: o.Backwards, Interrupt: s.view.interrupt}
+	where := plan.FilterOf(s.view.query.Root, s.name)
+	for name, value := range where.Entries(ddl.Ordinal(s.schema, "labels")) {
+		q.Labels = append(q.Labels, alert.Label{Name: name, Value: value})
+	}
+	q.From, q.To = where.Span(s.schema.Time)
+	if q.Episodes {
+		from, to := where.Span(ddl.Ordinal(s.schema, "ended"))
+		q.StartedBy = q.To
+		q.From, q.To = max(q.From, from), to
+	}
+	return q
+}

@@ -1,0 +1,18 @@
+package expr
+
+// NullTested returns x of x IS NULL, and nil for any other expression.
+func NullTested(e Expr) Expr {
+	if test, ok := e.(*isNull); ok && !test.neg {
+		return test.e
+	}
+	return nil
+}
+
+// Subscripted takes container[index] apart, and returns nil for any other expression.
+func Subscripted(e Expr) (container, index Expr) {
+	if call, ok := e.(*scalar); ok && call.name == "[]" {
+		args := call.Children()
+		return args[0], args[1]
+	}
+	return nil, nil
+}
