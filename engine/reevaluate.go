@@ -11,6 +11,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 )
@@ -187,6 +188,11 @@ const mostForeseen = 5
 
 // foresee says what changed would do: for which alerts a rule begins to fire, and which end.
 func (a *alerting) foresee(p *rulePipe, next *catalog) string {
+	for _, name := range p.reeval.static { // the rule would be joined with the old rows
+		if was := a.e.cat.find(name); was == nil || !ddl.SameSchema(was.Schema, next.find(name).Schema) {
+			return "its effect on current alerts is not known, because the columns of " + name + " change too"
+		}
+	}
 	rule, oldest := a.find(*p.label), a.e.now()-lastDay
 	waiting := a.set.Sent(rule, nil, oldest) // for their next reading, because the last one is not kept or lacks a column
 	var begin, end []string
