@@ -6,6 +6,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
+	"signalbox/engine/stream"
 )
 
 // findReturning lists the agents that deliver a backlog to a rule in this entry.
@@ -72,6 +73,24 @@ func (a *alerting) caughtUp(rule int, agent string) bool {
 	return !slices.ContainsFunc(a.sources(rule).streams, func(r *relation) bool {
 		low, pending := r.agents.Frontier(agent)
 		return r.certified && (low < a.set.Oldest || pending && low < a.e.now()-awayDelay)
+	})
+}
+
+// behind reports whether an agent delivers a backlog to a rule, in this entry or a later one.
+func (a *alerting) behind(rule int, agent string) bool {
+	sent := func(p stream.Part) bool { return p.Origin.Agent == agent }
+	for i := range a.e.batches {
+		if x := &a.e.batches[i]; x.replayed && (x.b.Origin.Agent == agent || slices.ContainsFunc(x.b.Parts, sent)) {
+			return true
+		}
+	}
+	return agent != "" && !a.caughtUp(rule, agent)
+}
+
+func (a *alerting) owes(rule int, agent string, before int64) bool {
+	return slices.ContainsFunc(a.sources(rule).streams, func(r *relation) bool {
+		low, pending := r.agents.Frontier(agent)
+		return pending && low < before/1000*1000 // frontiers are whole milliseconds
 	})
 }
 

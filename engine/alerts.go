@@ -25,6 +25,7 @@ type alerting struct {
 	batch   [1]stream.Batch
 
 	returning []string // see findReturning; sorted
+	latest    latestTables
 }
 
 // rulePipe runs the stateless query of one rule.
@@ -55,6 +56,8 @@ func newAlerting(e *Engine) *alerting {
 func (a *alerting) use(set *alert.Set) {
 	a.set, set.Heard, set.Present, set.Level, set.Fades = set, a.heard, a.present, a.e.Level, a.fades
 	set.Episodes = func() bool { return FeatureAlertEpisodes.At(a.e.level) }
+	set.Owes = a.owes
+	set.Clocked = func(rule int) bool { return a.pipes[rule].reeval.clocked }
 }
 
 // find returns the place of a rule by its label, -1 = there is none.
@@ -76,6 +79,7 @@ func (a *alerting) replace(pipes []rulePipe) (changed []int, err error) {
 	if err != nil {
 		return nil, err
 	}
+	a.latest.cat = nil
 	a.pipes, a.pending = pipes, append(a.pending, resolved...)
 	return changed, nil
 }
@@ -204,11 +208,13 @@ func (a *alerting) feed(rule int, name string) error {
 	if r == nil {
 		return nil
 	}
-	history := len(e.batches) > 0
 	for i := range e.batches {
-		history = history && e.batches[i].replayed
 		if e.batches[i].rel == r && !a.pipes[rule].suspended {
-			if err := a.observe(rule, r, e.batches[i].b, e.batches[i].replayed); err != nil {
+			in := ruleInput{Batch: e.batches[i].b, replayed: e.batches[i].replayed}
+			if in.Origin.Agent != "" {
+				in.agent = e.batches[i].b.Agent
+			}
+			if err := a.observe(rule, r, in); err != nil {
 				return err
 			}
 		}
@@ -216,10 +222,20 @@ func (a *alerting) feed(rule int, name string) error {
 	if r.Kind != ddl.KindStreaming {
 		return nil
 	}
+	complete, err := a.feedVersions(rule, r)
+	if err != nil {
+		return err
+	}
 	for _, c := range e.out.Changes {
 		if c.Table == r.Name && !a.pipes[rule].suspended {
 			b := stream.Batch{Rows: c.Rows, Sel: c.news(), IDs: c.IDs, Revisions: c.Revisions, Deleted: c.Deleted, LeftOut: c.leftOut}
-			if err := a.observe(rule, r, b, history); err != nil {
+			if complete {
+				b.Sel = c.expired()
+				if b.Sel == nil {
+					continue
+				}
+			}
+			if err := a.observe(rule, r, ruleInput{Batch: b, replayed: a.isBacklog(nil)}); err != nil {
 				return err
 			}
 		}
@@ -247,9 +263,17 @@ func (c *Changes) news() []int32 {
 	return sel
 }
 
-func (a *alerting) observe(rule int, r *relation, b stream.Batch, replayed bool) error {
+// ruleInput is rows for a rule, and how they came.
+type ruleInput struct {
+	stream.Batch
+	replayed bool
+	agent    func(row int) string // nil = not known
+	hidden   []bool               // see latest.View.Rows
+}
+
+func (a *alerting) observe(rule int, r *relation, b ruleInput) error {
 	e, p := a.e, &a.pipes[rule]
-	a.batch[0] = b
+	a.batch[0] = b.Batch
 	a.source[0] = stream.Source{Name: r.Name, Batches: a.batch[:]}
 	a.entry = stream.Entry{Index: e.last, Time: e.tick, Clock: e.now(), Spent: p.refill(e.tick), Sources: a.source[:]}
 	res, err := p.pipe.Apply(&a.entry)
@@ -267,9 +291,17 @@ func (a *alerting) observe(rule int, r *relation, b stream.Batch, replayed bool)
 			e.out.Alerts = append(e.out.Alerts, a.left(rule, r, left, gone)...)
 		}
 	}
-	how := alert.Observation{Tick: e.now(), MaxAge: e.opt.MaxAlertAge, Replayed: replayed, NoDataAfter: a.sources(rule).noDataAfter}
-	if b.Origin.Agent != "" {
-		how.Agent = func(i int) string { return b.Agent(int(from[i])) }
+	how := alert.Observation{Tick: e.now(), MaxAge: e.opt.MaxAlertAge, Replayed: b.replayed}
+	how.NoDataAfter = a.sources(rule).noDataAfter
+	if b.hidden != nil {
+		how.Hidden = func(i int) bool { return b.hidden[from[i]] }
+	}
+	if b.agent != nil {
+		how.Agent = func(i int) string { return b.agent(int(from[i])) }
+		if FeatureAlertEpisodes.At(e.level) {
+			how.Lagging = !a.present(rule)
+			how.Behind = func(agent string) bool { return a.behind(rule, agent) && !a.fades(rule) }
+		}
 	}
 	a.explainDelay(rule, r, &how)
 	// A rule that only watches for silence must go on seeing a repeated stale reading as silence.

@@ -48,6 +48,7 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 	e.merge()
 	e.judgeParking()
 	e.watchClocks()
+	e.alerts.prepare()
 	for _, r := range e.cat.list {
 		if r.Kind == ddl.KindStreaming {
 			if err := e.run(r, in); err != nil {

@@ -61,3 +61,10 @@ func (e *Engine) UnparkAgent(agent string, parkedAt, now int64) {
 	defer e.mu.Unlock()
 	e.alerts.set.Unpark(agent, parkedAt, now)
 }
+
+// AgentRestarted says that an agent was switched off for some of the time between from and to (µs).
+func (e *Engine) AgentRestarted(agent string, from, to int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.alerts.set.Restarted(agent, from, to)
+}

@@ -337,6 +337,9 @@ func (e *Engine) fields(f *codec.Fields) {
 	if FeatureStuckClocks.At(e.level) {
 		e.clocks.fields(f)
 	}
+	if FeatureAlertEpisodes.At(e.level) {
+		e.alerts.latest.lanes.Fields(f)
+	}
 }
 
 // fields are what is small of a relation.

@@ -84,6 +84,8 @@ func (s *state) returned(a *agent, h *wire.Hello) {
 	a.stop, a.revoked = wire.Running, 0
 	if parked {
 		s.unpark(a)
+	} else if a.session != h.Session {
+		s.engine.AgentRestarted(a.name, a.seen, s.tick)
 	}
 	if s.boundsWaiting() {
 		a.connected = s.tick

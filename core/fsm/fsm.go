@@ -526,6 +526,7 @@ func (m *Machine) item(it Item, poison bool) Result {
 			return refuse(err)
 		}
 		m.raise(level)
+		m.captureDesired()
 	case ItemRetire:
 		name := ""
 		if err := wire.ReadRecord(it.Data, "retire item", wire.RecordFunc(func(f *wire.Fields) { f.String(&name) })); err != nil {

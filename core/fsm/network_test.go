@@ -33,6 +33,8 @@ type network struct {
 	fired   int                                 // live or historical
 	late    int
 	engine  *engine.Engine
+
+	transitions []alert.Transition
 }
 
 type sinkRow struct {
@@ -112,6 +114,7 @@ func (w *network) entry(items ...fsm.Item) {
 
 func (w *network) collect(out *engine.Output) {
 	w.late += len(out.Late)
+	w.transitions = append(w.transitions, out.Alerts...)
 	for _, a := range out.Alerts {
 		if a.To == alert.Firing {
 			w.fired++

@@ -24,7 +24,7 @@ func (s *Set) wait(rule int, r *ruleState, key *key) bool {
 	switch {
 	case byNoData:
 		key.check = r.clock + lookAgain
-	case !byNoData && max(at, r.w.since) >= s.Oldest:
+	case max(at, r.w.since) >= s.Oldest || s.awaitsProof(r, key):
 		key.check = r.clock + lookSoon
 	default:
 		return false

@@ -83,6 +83,9 @@ func (r *ruleState) await(k int32) {
 func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent string) bool) []Transition {
 	r := s.rules[rule]
 	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool {
+		if s.owesGap(rule, &r.keys[k]) {
+			return !r.awaits(k)
+		}
 		if x := r.keys[k].verdict; x != nil && x.due <= now && caughtUp(r.agents[x.agent]) {
 			r.changing(k)
 			r.keys[k].verdict = nil
@@ -90,7 +93,7 @@ func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent stri
 		}
 		if x := r.openEpisode(k); x != nil && x.due <= now && caughtUp(x.agent) {
 			r.changing(k)
-			s.settleEpisode(r, k)
+			s.settleEpisode(r, k, now)
 		}
 		return !r.awaits(k)
 	})
@@ -112,7 +115,7 @@ func (s *Set) conclude(r *ruleState, k int32, x *verdict, now, noDataAfter int64
 		r.text(k).latest = x.texts.value
 	default:
 		tx := r.text(k)
-		tx.matched(&key.machine)
+		tx.matched(&key.machine, x.since)
 		tx.extremes.merge(x.texts.extremes)
 		tx.value, tx.limit, tx.extra = x.texts.value, x.texts.limit, slices.Clone(x.texts.extra)
 	}

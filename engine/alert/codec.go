@@ -29,6 +29,9 @@ func (r *Rule) fields(f *codec.Fields, version byte) {
 	if version >= 3 {
 		f.Pass(&r.OnBoard)
 	}
+	if version >= 4 {
+		f.Pass(&r.NotifyLate)
+	}
 }
 
 func (m *machine) fields(f *codec.Fields) {
@@ -73,6 +76,13 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	}
 	if version >= 3 {
 		f.Pass(&x.preceded, &x.parked, &x.excused)
+	}
+	if version >= 4 {
+		f.Pass(&x.returned)
+		x.off.fields(f)
+		if x.past != nil {
+			x.past.off.fields(f)
+		}
 	}
 }
 
@@ -184,6 +194,7 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 		key := &r.keys[k]
 		key.machine, key.seq, key.lag, key.agent = x.machine, x.seq, x.lag, x.agent
 		key.decided, key.verdict, key.preceded = x.decided, x.verdict, x.preceded
+		key.returned = x.returned
 		if !x.text.empty() {
 			*r.text(k) = x.text
 		}

@@ -34,10 +34,16 @@ func (s *Set) backlog(r *ruleState, k int32, v *view, i int, obs *Observation) {
 	if obs.Delayed != nil {
 		agent = obs.Delayed(i)
 	}
-	recorded := key.state == resolved && key.episode <= t && t < key.at
+	if agent != "" && s.episodes() && truth(v.cond, i) != null {
+		s.precedes(r, k, t, agent, obs)
+	}
+	recorded := key.state == resolved && r.covers(k, t) && t < key.at
 	if agent != "" && recorded && truth(v.cond, i) == yes {
 		s.stats.Historical++
 		return
+	}
+	if x := r.openEpisode(k); x != nil && agent == "" && s.episodes() {
+		agent = x.agent
 	}
 	from := len(s.out)
 	s.release(r, k)
@@ -46,7 +52,8 @@ func (s *Set) backlog(r *ruleState, k int32, v *view, i int, obs *Observation) {
 	for open > from && (s.out[open-1].To == Pending || s.out[open-1].To == Firing) {
 		open--
 	}
-	if held := s.out[open:]; agent != "" && len(held) > 0 {
+	unfinished := key.past >= 0 && r.pasts[key.past].active() && s.episodes()
+	if held := s.out[open:]; agent != "" && (len(held) > 0 || unfinished) {
 		r.pasts[key.past].open = &openEpisode{slices.Clone(held), agent, obs.Tick + obs.Holds}
 		s.out, key.seq = s.out[:open], key.seq-uint64(len(held))
 		r.await(k)
@@ -68,7 +75,11 @@ func (s *Set) release(r *ruleState, k int32) {
 }
 
 // settleEpisode drops an open episode that the live alert has continued, and releases any other.
-func (s *Set) settleEpisode(r *ruleState, k int32) {
+func (s *Set) settleEpisode(r *ruleState, k int32, now int64) {
+	if s.episodes() {
+		s.settleOutage(r, k, now)
+		return
+	}
 	key := &r.keys[k]
 	p := &r.pasts[key.past]
 	lasted := p.state == pending || p.due >= key.episode

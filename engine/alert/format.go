@@ -62,6 +62,9 @@ func (r *Rule) settings() (list []setting) {
 	if r.Limit > 0 {
 		put("limit", strconv.Itoa(r.Limit))
 	}
+	if r.NotifyLate {
+		put("notify_late", "true")
+	}
 	if r.OnBoard {
 		put("on_board", "true")
 	}

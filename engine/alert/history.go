@@ -80,7 +80,7 @@ func (t *Transition) AppendEpisode(rows *column.Batch) {
 		onlyIf(x.Over, column.I64(t.At)), column.F64(float64(max(0, t.At-x.Start))/1e6),
 		optional(x.Value), onlyIf(x.Known, column.F64(x.Min)), onlyIf(x.Known, column.F64(x.Max)),
 		optional(t.Limit), column.Str(About(t.Rule, t.Labels, t.Annotations)),
-		optional(t.Reason), column.Bool(t.Historical),
+		optional(t.Reason), column.Bool(t.Historical && x.Replaces == 0),
 		onlyIf(x.Acked != nil, column.Str(ack.By)), onlyIf(x.Acked != nil, column.I64(ack.At)),
 		optional(ack.Why),
 		labelMap(t.Labels), labelMap(t.Annotations))
@@ -100,7 +100,7 @@ func (c *ReadView) OpenEpisodes(now int64) *column.Batch {
 	var list []Transition
 	for _, r := range c.rules {
 		r.each(c.lock, func(packed string, x *keyState) {
-			if phaseStates[x.emitted].On() {
+			if phaseStates[x.emitted].On() && !x.text.disproved {
 				list = append(list, r.c.unfinished(packed, &x.machine, &x.text, now))
 			}
 			if p := x.past; p != nil && p.emitted == firing && p.open == nil {

@@ -56,10 +56,12 @@ type Incident struct {
 	Acked *Ack
 	Over  bool // the episode had fired or had no data, and the transition ends it
 	Late  bool // it is historical, and its rule notifies people of that
+
+	Replaces int64 // Start of a live episode whose record a backlog has corrected; 0 = none
 }
 
 func (x *Incident) fields(f *codec.Fields) {
-	f.Pass(&x.Start, &x.Fired, &x.Value, &x.Over, &x.Late)
+	f.Pass(&x.Start, &x.Fired, &x.Value, &x.Over, &x.Late, &x.Replaces)
 	x.Extremes.fields(f)
 	ackFields(f, &x.Acked)
 }
@@ -72,14 +74,21 @@ type course struct {
 	extremes Extremes
 	latest   string  // value of a later reading that did not meet the condition
 	final    []Label // annotations at resolution, if further readings replace the columns that they show
+
+	// See outage.go.
+	forked    bool  // live: its past continues the episode, and no live reading has met the condition since
+	disproved bool  // live: the past has ended and recorded the episode
+	inherited bool  // past: the episode began as a live one
+	forkedAt  int64 // past: machine.last at the fork
 }
 
 func (c *course) empty() bool {
-	return c.start|c.fired|c.silent == 0 && !c.extremes.Known && c.latest == "" && c.final == nil
+	noValues := !c.extremes.Known && c.latest == "" && c.final == nil
+	return noValues && c.start|c.fired|c.silent == 0 && !c.forked
 }
 
 func (c *course) fields(f *codec.Fields) {
-	f.Pass(&c.start, &c.fired, &c.silent, &c.latest)
+	f.Pass(&c.start, &c.fired, &c.silent, &c.latest, &c.forked, &c.disproved, &c.inherited, &c.forkedAt)
 	c.extremes.fields(f)
 	labelFields(f, &c.final)
 }
@@ -92,7 +101,7 @@ func (s *Set) describe(tx *texts, m *machine, v *view, i int) {
 	case !s.episodes():
 		keepTexts(tx, v, i)
 	case truth(v.cond, i) == yes:
-		tx.matched(m)
+		tx.matched(m, m.last)
 		tx.extremes.add(v.value, i)
 		keepTexts(tx, v, i)
 	default:
@@ -101,10 +110,12 @@ func (s *Set) describe(tx *texts, m *machine, v *view, i int) {
 }
 
 // matched prepares for a reading that meets the condition.
-func (t *texts) matched(m *machine) {
+func (t *texts) matched(m *machine, since int64) {
 	t.latest = ""
 	if !m.active() {
 		t.course = course{silent: t.silent, fired: t.fired}
+	} else if t.forked {
+		t.course = course{silent: t.silent, start: since, fired: m.last}
 	}
 }
 
@@ -130,7 +141,7 @@ func (t *texts) record(tr *Transition, m *machine) *Incident {
 	}
 	x := t.incident(m)
 	silenceEnds := t.silent != 0 && tr.To != NoData
-	x.Over = silenceEnds || tr.From.On() && !tr.To.On()
+	x.Over = silenceEnds || tr.From.On() && !tr.To.On() && !t.disproved
 	if silenceEnds {
 		t.begin(tr, m)
 	}

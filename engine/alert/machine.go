@@ -43,6 +43,7 @@ type machine struct {
 	began    int64 // when it fired last
 	flaps    int64 // how often it fired, never FlapCalm apart
 	excused  int64 // silence up to here does not count, see Set.Unpark
+	off      downtime
 	state    phase
 	emitted  phase // the state of the last transition
 	prior    phase // the state before no-data
@@ -80,7 +81,7 @@ func (m *machine) noDataAt(w timing) int64 {
 	switch {
 	case m.state == firing && !m.clearing && w.alone:
 		return later(m.seen, w.keep)
-	case m.state == firing && !m.clearing && !m.parked, m.state == pending:
+	case m.state == firing && !m.clearing && !m.parked, m.state == pending && m.off.to != never:
 		return m.lost
 	}
 	return never
@@ -90,8 +91,8 @@ func (m *machine) noDataAt(w timing) int64 {
 func (m *machine) next(w timing) (at int64, byNoData bool) {
 	at = m.noDataAt(w)
 	switch {
-	case m.state == pending && later(m.episode, w.hold) <= at:
-		return later(m.episode, w.hold), false
+	case m.state == pending && m.firesAt(w) <= at:
+		return m.firesAt(w), false
 	case m.state == firing && m.clearing:
 		return later(m.cleared, w.keep), false
 	}
@@ -125,6 +126,7 @@ func (m *machine) flap(at int64) {
 
 // hear notes a reading at time t. Devices that seldom send may be without data for three times as long as they were before.
 func (m *machine) hear(t, noDataAfter int64, w timing) {
+	m.countDowntime(t)
 	m.lost = never
 	if noDataAfter > 0 && w.absent == 0 {
 		if m.last != unset && t-m.last > noDataAfter/3 {
@@ -147,6 +149,7 @@ func (m *machine) setBack(t int64, w timing) {
 	}
 	m.last, m.at, m.excused = t, min(m.at, t), min(m.excused, t)
 	m.episode, m.cleared, m.seen = min(m.episode, t), min(m.cleared, t), min(m.seen, t)
+	m.off = downtime{}
 	m.due = m.deadline(w)
 }
 
@@ -227,6 +230,7 @@ func (m *machine) read(t int64, cond, resolve tri, separate bool, w timing, mayS
 				break
 			}
 			m.episode, m.clearing, m.state = t, false, pending
+			m.off.total = 0
 		}
 	case pending:
 		if cond == no {
@@ -247,7 +251,7 @@ func (m *machine) read(t int64, cond, resolve tri, separate bool, w timing, mayS
 // settle fires or resolves what is due at the very time of the reading.
 func (m *machine) settle(t int64, w timing) (why string) {
 	switch {
-	case m.state == pending && later(m.episode, w.hold) <= t:
+	case m.state == pending && m.firesAt(w) <= t:
 		why = m.fire(t, w)
 	case m.state == firing && m.clearing && later(m.cleared, w.keep) <= t:
 		m.state, m.clearing = resolved, false

@@ -25,7 +25,12 @@ type Observation struct {
 	Timely func(at int64) bool
 	// Delayed names the agent whose outage has delayed row i, or ""; nil = none.
 	Delayed func(i int) string
-	Holds   int64 // µs for which tables hold a live row back
+	// Behind reports whether an agent still has a backlog to deliver; nil = nobody knows.
+	Behind  func(agent string) bool
+	Lagging bool // some agent is behind the others
+	// Hidden reports a row that its table leaves out, which clears the alert; nil = none.
+	Hidden func(i int) bool
+	Holds  int64 // µs for which tables hold a live row back
 	// Reading appends the reading behind row i, for Reevaluate; nil = it is not wanted again.
 	Reading func(dst []byte, i int) []byte
 	Needed  bool // the rule judges by it as time passes: MaxKeptBytes is for the others
@@ -69,6 +74,27 @@ func (r *ruleState) view(b *column.Batch) view {
 	return v
 }
 
+// hide makes some rows clear their alerts.
+func (v *view) hide(rows int, hidden func(i int) bool) {
+	if hidden == nil {
+		return
+	}
+	cond, resolve := column.New(flagType, rows), column.New(flagType, rows)
+	for i := range rows {
+		if hidden(i) {
+			cond.Append(column.Bool(false))
+			resolve.Append(column.Bool(true))
+		} else {
+			cond.Append(v.cond.Datum(i))
+			resolve.Append(v.resolve.Datum(i))
+		}
+	}
+	v.cond, v.resolve = cond, resolve
+}
+
+// Disordered is Stats().Disordered.
+func (s *Set) Disordered() uint64 { return s.stats.Disordered }
+
 func truth(c *column.Column, i int) tri {
 	switch {
 	case c.IsNull(i):
@@ -86,7 +112,8 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		return nil
 	}
 	r := s.rules[rule]
-	v := r.view(rows)
+	v, episodes := r.view(rows), s.episodes()
+	v.hide(rows.Len, obs.Hidden)
 	oldest, newest := int64(unset), int64(never)
 	if obs.Tick > 0 && obs.MaxAge > 0 {
 		oldest = obs.Tick - obs.MaxAge
@@ -148,7 +175,13 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 			r.sentBy(k, agent)
 		}
 		cond := truth(v.cond, i)
+		if key.active() && t-key.last > outageGap && !s.overtakes(r, k, cond, &obs) {
+			continue
+		}
 		if third && r.decides(key, &v, i, cond) {
+			if episodes && t-key.decided > outageGap {
+				s.noteGap(rule, key, t, &obs)
+			}
 			key.decide(v.time.I64[i], cond)
 		}
 		if obs.Reading != nil && cond != null {
@@ -255,6 +288,9 @@ func (s *Set) change(r *ruleState, k int32, t, since int64, cond, resolve tri, w
 	}
 	if !was && key.active() {
 		key.episode = since
+		if since < t && key.past >= 0 {
+			key.off.total = r.pasts[key.past].off.total
+		}
 	}
 	if r.w.hold > 0 {
 		s.emit(r, k, &key.machine, t, false, why) // pending is emitted even when it fires at once later
@@ -270,7 +306,7 @@ func (s *Set) change(r *ruleState, k int32, t, since int64, cond, resolve tri, w
 func (s *Set) history(r *ruleState, k int32, v *view, i int) {
 	s.stats.Historical++
 	key, t, cond := &r.keys[k], v.time.I64[i], truth(v.cond, i)
-	if key.active() && key.episode <= t && cond == yes {
+	if key.active() && r.covers(k, t) && cond == yes {
 		if s.episodes() {
 			r.text(k).extremes.add(v.value, i)
 		}
@@ -287,6 +323,10 @@ func (s *Set) history(r *ruleState, k int32, v *view, i int) {
 	if t < p.last {
 		s.stats.Disordered++
 		return
+	}
+	if p.off.from != key.off.from {
+		p.switchedOff(key.off.from, key.off.to)
+		p.due = p.deadline(w)
 	}
 	for p.due < t {
 		at, why := p.elapse(w)

@@ -4,7 +4,12 @@ import "slices"
 
 // Park stops the clock that measures the silence of an agent's devices: they are switched off.
 func (s *Set) Park(agent string) {
-	s.changeKeysOf(agent, func(_ *ruleState, key *key) { key.parked = true })
+	s.changeKeysOf(agent, func(_ *ruleState, key *key) {
+		key.parked = true
+		if s.episodes() {
+			key.switchedOff(0, never)
+		}
+	})
 }
 
 // Unpark restarts that clock. Silence from before still counts, so that a dead sensor is found although its vehicle
@@ -18,6 +23,9 @@ func (s *Set) Unpark(agent string, parkedAt, now int64) {
 		key.parked = false
 		key.excused = min(now, key.silentSince(r.w)+pause)
 		key.lost = later(key.lost, pause)
+		if s.episodes() {
+			key.switchedOff(parkedAt, now)
+		}
 	})
 }
 
@@ -41,6 +49,9 @@ func (r *ruleState) sentBy(k, agent int32) {
 	if key.agent = agent; key.parked {
 		key.parked = false
 		key.excused = max(key.excused, r.clock)
+		if key.off.to == never {
+			key.off.to = max(0, r.clock)
+		}
 		key.due = key.deadline(r.w)
 		r.schedule(k)
 	}

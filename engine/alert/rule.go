@@ -28,7 +28,8 @@ type Rule struct {
 
 	Labels, Annotations []Label // values are templates; sorted by name
 
-	OnBoard bool // managed agents evaluate it too
+	OnBoard    bool // managed agents evaluate it too
+	NotifyLate bool // people also hear of episodes that are found in late readings
 
 	twin bool // another rule of the group has its name
 	Line int  // where it was written, for messages; no part of the rule
@@ -36,6 +37,9 @@ type Rule struct {
 
 // Level is the feature level from which on every node can read the rule.
 func (r *Rule) Level() int {
+	if r.NotifyLate {
+		return 4
+	}
 	if r.OnBoard {
 		return 3
 	}

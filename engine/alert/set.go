@@ -54,6 +54,10 @@ type Set struct {
 	Level func() int
 	// Episodes reports whether engine.FeatureAlertEpisodes is enabled; nil = it is not.
 	Episodes func() bool
+	// Clocked reports whether a rule uses now(), and so judges devices that send nothing; nil = none does.
+	Clocked func(rule int) bool
+	// Owes reports whether an agent has readings from before a time that it has not delivered; nil = none has.
+	Owes func(rule int, agent string, before int64) bool
 	// Fades reports whether the alerts of a rule end when no data comes; nil = never. Before level 2 they always do.
 	Fades  func(rule int) bool
 	Oldest int64 // µs: readings from before are history when they come now
@@ -181,6 +185,7 @@ type key struct {
 	decided  int64    // event time of the newest reading that decides, see ruleState.decides
 	verdict  *verdict // that reading, if it is of a backlog and still to be evaluated
 	preceded int64    // what decided was before the current episode
+	returned int64    // event time of the first live reading that decided after the latest gap
 }
 
 // texts are what a transition by time shows: the value and further columns of the last reading that mattered.
@@ -414,6 +419,9 @@ func (s *Set) report(r *ruleState, k int32, m *machine, at int64, historical boo
 	tr.Value, tr.Limit = tx.shown(m), tx.limit
 	if s.episodes() {
 		tr.Incident = tx.record(&tr, m)
+		if historical {
+			r.recordPast(k, tr.Incident)
+		}
 	}
 	if !m.active() {
 		tx.ack = nil

@@ -53,6 +53,7 @@ func (o *keyedOp) push(c *chunk) {
 	if done {
 		return
 	}
+	o.tap(c, sel)
 	times := c.time
 	if wm := o.p.ttlMark(); o.ttl > 0 && wm != noMark && !o.p.ended { // the key would expire at once
 		times = c.timesForTTL(sel, wm)

@@ -78,6 +78,7 @@ type Pipeline struct {
 	whole *recomputeOp // nil = the results come row by row
 	anew  *anew        // nil = no row of a table below counts anew
 
+	tap     Tap
 	purging *lineage.Device // see Purge
 
 	clock *expr.Clock // what current_timestamp() reads, nil when the query does not ask

@@ -18,9 +18,9 @@ import (
 )
 
 // An episode is stored with the transition that ends it, so retention and forget need no second table.
-// Transitions from before feature level 4 have no such details.
+// _incident is empty in other transitions, and NULL in those from before feature level 4.
 const (
-	endsEpisode = `(_incident IS NOT NULL OR
+	endsEpisode = `coalesce(_incident <> '',
   from_state IN ('firing', 'no-data') AND to_state NOT IN ('firing', 'no-data'))`
 
 	// The index has the labels, so that a search for one device reads no other rows.
@@ -39,6 +39,7 @@ type storedIncident struct {
 	Min       *float64   `json:"min,omitempty"`
 	Max       *float64   `json:"max,omitempty"`
 	Acked     *alert.Ack `json:"ack,omitempty"`
+	Replaces  int64      `json:"replaces,omitempty"`
 }
 
 // addEpisodes extends alerts_history once. Earlier releases can still write to it.
@@ -52,10 +53,37 @@ func addEpisodes(db *sql.DB) error {
 	return err
 }
 
+// supersede withdraws the record that x corrects, if there is one, and takes over its acknowledgement.
+func (x *storedIncident) supersede(tx *sql.Tx, id string) error {
+	if x.Replaces == 0 {
+		return nil
+	}
+	const where = ` WHERE id = ? AND _started = ?`
+	started := text.Timestamp(x.Replaces)
+	var b []byte
+	err := tx.QueryRow(`SELECT _incident FROM alerts_history`+where, id, started).Scan(&b)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+	var old storedIncident
+	if err := cmp.Or(err, json.Unmarshal(b, &old)); err != nil {
+		return err
+	}
+	x.Acked = cmp.Or(old.Acked, x.Acked)
+	_, err = tx.Exec(`UPDATE alerts_history SET _incident = '', _started = NULL`+where, id, started)
+	return err
+}
+
 func writeAlert(tx *sql.Tx, index uint64, a *alert.Transition) error {
 	var started, incident any
+	if a.Incident != nil {
+		incident = ""
+	}
 	if x := a.Incident; x != nil && x.Over {
-		stored := storedIncident{Fired: x.Fired, Value: x.Value, Threshold: a.Limit, Acked: x.Acked}
+		stored := storedIncident{Fired: x.Fired, Value: x.Value, Threshold: a.Limit, Acked: x.Acked, Replaces: x.Replaces}
+		if err := stored.supersede(tx, a.ID); err != nil {
+			return err
+		}
 		stored.Min, stored.Max = x.Bounds()
 		b, err := json.Marshal(stored)
 		if err != nil {
@@ -91,13 +119,13 @@ func (s *Sink) AlertHistory(q alert.HistoryQuery) error {
 	defer stop(nil)
 	db := connect(s.opt.Path, s.opt.BusyTimeout)
 	defer db.Close()
-	if err := readAlerts(ctx, db, q); err != nil {
+	if err := selectAlerts(ctx, db, q); err != nil {
 		return cmp.Or(context.Cause(ctx), fmt.Errorf("sqlite: alerts_history: %w", err))
 	}
 	return nil
 }
 
-func readAlerts(ctx context.Context, db *sql.DB, q alert.HistoryQuery) error {
+func selectAlerts(ctx context.Context, db *sql.DB, q alert.HistoryQuery) error {
 	query, args := alertQuery(q)
 	rows, err := db.QueryContext(ctx, query, args...)
 	if err != nil {
@@ -115,7 +143,7 @@ func readAlerts(ctx context.Context, db *sql.DB, q alert.HistoryQuery) error {
 
 func alertQuery(q alert.HistoryQuery) (query string, args []any) {
 	query = `SELECT id, seq, historical, rule_group, rule, from_state, to_state, value, reason,
-at, episode, coalesce(_started, episode), labels, annotations, coalesce(_incident, '{}') FROM alerts_history`
+at, episode, coalesce(_started, episode), labels, annotations, coalesce(nullif(_incident, ''), '{}') FROM alerts_history`
 	if q.Episodes && q.Equal["id"] == nil {
 		query += " INDEXED BY _alerts_episodes"
 	}
@@ -162,7 +190,7 @@ func scanAlert(rows *sql.Rows, q alert.HistoryQuery) (t alert.Transition, err er
 		return t, err
 	}
 	t.Limit = x.Threshold
-	t.Incident = &alert.Incident{Fired: x.Fired, Value: x.Value, Acked: x.Acked, Over: true}
+	t.Incident = &alert.Incident{Fired: x.Fired, Value: x.Value, Acked: x.Acked, Replaces: x.Replaces, Over: true}
 	if x.Min != nil && x.Max != nil {
 		t.Incident.Extremes = alert.Extremes{Min: *x.Min, Max: *x.Max, Known: true}
 	}

@@ -1,0 +1,221 @@
+package fsm_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"signalbox/core/fsm"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/alert"
+)
+
+var episodeSeeds = flag.Uint64("episode-seeds", 3, "seeds of TestTunnelsChangeNoEpisode")
+
+// A negative n stands for a message without a count.
+const latestTables = `
+CREATE STREAMING TABLE latest OPTIONS (state_ttl '1 hour') AS
+SELECT bus, max(time) AS time, max_by(n, time) AS n, count(*) AS readings FROM STREAM door WHERE n >= 0 GROUP BY bus;
+CREATE STREAMING TABLE sparse AS
+SELECT bus, max(time) AS time, last(n) FILTER (WHERE n >= 0) AS n FROM STREAM door GROUP BY bus;
+CREATE STREAMING TABLE crowded AS SELECT bus, time, n FROM STREAM latest WHERE n > 40;`
+
+func episodeNetwork(t *testing.T, from, keys string) *network {
+	w := newNetwork(t, engine.Level, 2, latestTables)
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Full, from: " + from + ", by: [bus], value: n, " +
+		"expr: 'nullif(n, -1) >= 60', annotations: {summary: '{{ $value }} on board'}, " + keys + "}]}]"))
+	return w
+}
+
+// episode has times in seconds from the start.
+type episode struct{ start, end, lowest, highest int64 }
+
+func (w *network) seconds() int64 { return (w.clock - clockStart) / second }
+
+func (w *network) episodes() (list []episode) {
+	for _, t := range w.transitions {
+		if x := t.Incident; x.Over {
+			list = slices.DeleteFunc(list, func(e episode) bool { return clockStart+e.start*second == x.Replaces })
+			list = append(list, episode{(x.Start - clockStart) / second, (t.At - clockStart) / second, int64(x.Min), int64(x.Max)})
+		}
+	}
+	slices.SortFunc(list, func(a, b episode) int { return int(a.start - b.start) })
+	return list
+}
+
+// incidents is the reference: runs of counts from 60 on, in one reading a second.
+func incidents(counts []int64) (list []episode) {
+	full := false
+	for at, n := range counts {
+		switch last := len(list) - 1; {
+		case n < 0:
+			continue
+		case n >= 60 && !full:
+			list = append(list, episode{int64(at), 0, n, n})
+		case n >= 60:
+			list[last].lowest, list[last].highest = min(n, list[last].lowest), max(n, list[last].highest)
+		case full:
+			list[last].end = int64(at)
+		}
+		full = n >= 60
+	}
+	return list
+}
+
+// joinAdjacent mends the documented split of an episode whose successor starts before the backlog has arrived.
+func joinAdjacent(list []episode) (out []episode) {
+	for _, e := range list {
+		if n := len(out) - 1; n >= 0 && out[n].end == e.start {
+			out[n] = episode{out[n].start, e.end, min(out[n].lowest, e.lowest), max(out[n].highest, e.highest)}
+		} else {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+func TestTunnelsChangeNoEpisode(t *testing.T) {
+	for seed := range *episodeSeeds {
+		for _, from := range []string{"door", "latest", "sparse", "crowded"} {
+			w, r := episodeNetwork(t, from, ""), rand.New(rand.NewPCG(seed, 0))
+			l, full := w.links[0], false
+			var counts []int64
+			drive := func(seconds int) {
+				for s := range seconds {
+					full = full != (r.IntN(15) == 0)
+					n := r.Int64N(60)
+					if full {
+						n += 60
+					}
+					if s > 0 && from == "sparse" && r.IntN(2) == 0 {
+						n = -1
+					}
+					counts = append(counts, n)
+					w.read(l, n)
+				}
+			}
+			for range 4 {
+				drive(10)
+				l.down = true
+				drive(12 + r.IntN(90))
+				l.down, l.capacity = false, []int{7, 30, 1000}[r.IntN(3)]
+				drive(20)
+			}
+			w.read(l, 0)
+			if got, want := joinAdjacent(w.episodes()), incidents(append(counts, 0)); !slices.Equal(got, want) {
+				t.Errorf("seed %d, from %s:\n got %v\nwant %v", seed, from, got, want)
+			}
+		}
+	}
+}
+
+func TestEpisodesOfADeviceThatReportsChanges(t *testing.T) {
+	for _, c := range []struct {
+		keys         string
+		before       int64
+		tunnel, live []int64 // 10 s apart, from 10 and from 200
+		want         string  // a last reading at 300 clears
+	}{
+		{"", 70, []int64{80, 10}, nil, "[{0 20 70 80}]"},
+		{"", 70, []int64{10, 80}, nil, "[{0 10 70 70} {20 300 80 80}]"},
+		{"", 70, []int64{10, 80, 10}, nil, "[{0 10 70 70} {20 30 80 80}]"},
+		{"", 70, []int64{90}, nil, "[{0 300 70 90}]"},
+		{"", 10, []int64{90}, []int64{10}, "[{10 200 90 90}]"},
+		{"", 70, []int64{90, 90, 90}, []int64{80}, "[{0 300 70 90}]"},
+		{"", 10, []int64{90, 90, 90}, []int64{80, 10}, "[{10 201 80 90}]"},
+		{"for: 25s", 70, []int64{70, 10}, nil, "[]"},
+		{"for: 25s", 70, []int64{70, 10}, []int64{10}, "[]"},
+		{"for: 25s", 70, []int64{70, 80, 10}, []int64{10}, "[{0 30 70 80}]"},
+		{"for: 25s", 70, []int64{80}, nil, "[{0 300 70 80}]"},
+		{"for: 25s", 70, nil, nil, "[{0 300 70 70}]"},
+		{"for: 150s", 10, []int64{80}, []int64{70}, "[{10 300 70 80}]"},
+		{"keep_firing_for: 15s", 10, []int64{99}, nil, "[{10 25 99 99}]"},
+		{"keep_firing_for: 15s", 70, []int64{-1, -1, 99}, []int64{10}, "[{0 15 70 70} {30 45 99 99}]"},
+	} {
+		for _, from := range []string{"door", "latest"} {
+			w := episodeNetwork(t, from, c.keys)
+			l := w.links[0]
+			w.read(l, c.before)
+			l.down = true
+			for _, n := range c.tunnel {
+				w.pass(9)
+				w.read(l, n)
+			}
+			w.pass(200 - int(w.seconds()))
+			l.down, l.capacity = false, 1
+			for _, n := range c.live {
+				w.read(l, n)
+			}
+			w.pass(300 - int(w.seconds()))
+			w.read(l, 0)
+			if got := fmt.Sprint(w.episodes()); got != c.want {
+				t.Errorf("from %s, %v: %s", from, c, got)
+			}
+		}
+	}
+}
+
+func TestAlertTextDescribesTheIncident(t *testing.T) {
+	w := episodeNetwork(t, "door", "resolve: n < 50, keep_firing_for: 3s")
+	for _, n := range []int64{70, 90, 80, 55, 0} {
+		w.read(w.links[0], n)
+	}
+	if a := w.engine.ActiveAlerts()[0]; a.Value != "80" || a.Annotations[0].Value != "80 on board" {
+		t.Errorf("while it keeps firing: %+v", a)
+	}
+	w.pass(5)
+	if a := w.transitions[1]; a.Value != "0" || a.Annotations[0].Value != "80 on board" {
+		t.Errorf("resolved: %+v", a)
+	}
+	if got := fmt.Sprint(w.episodes()); got != "[{0 7 70 90}]" {
+		t.Error(got)
+	}
+}
+
+func TestForDoesNotCountTimeSwitchedOff(t *testing.T) {
+	for _, how := range []string{"parked", "power cut", "power cut without a network"} {
+		for _, from := range []string{"door", "latest"} {
+			w := episodeNetwork(t, from, "for: 20s")
+			l := w.links[0]
+			w.read(l, 0)
+			l.down = how == "power cut without a network"
+			for range 6 {
+				w.read(l, 70)
+			}
+			if l.down = true; how == "parked" {
+				w.entry(fsm.ParkItem(l.name))
+			}
+			w.pass(200)
+			w.entry(fsm.GrantItem(&wire.Hello{Protocol: wire.Protocol, Agent: l.name, Install: [16]byte{1},
+				Session: [16]byte{2}, Epoch: 1, Applied: l.seq, NextSeq: l.seq + 1}))
+			l.down = false
+			w.pass(3)
+			for range 11 {
+				w.read(l, 70)
+			}
+			early := w.fired
+			if w.pass(4); early != 0 || w.fired != 1 {
+				t.Errorf("%s, from %s: fired %d times after 19 s switched on, and %d after 23 s", how, from, early, w.fired)
+			}
+		}
+	}
+}
+
+func TestOnlyEpisodesFoundLateAreMarkedLate(t *testing.T) {
+	w := episodeNetwork(t, "door", "notify_late: true")
+	l := w.links[0]
+	for _, n := range []int64{70, 10, 80, 10, 90} {
+		w.read(l, n)
+		l.down = true
+	}
+	w.pass(90)
+	l.down = false
+	w.read(l, 90)
+	late := slices.DeleteFunc(w.transitions, func(t alert.Transition) bool { return !t.Incident.Late })
+	if len(late) != 2 || late[0].Value != "80" || late[1].At != clockStart+3*second {
+		t.Errorf("%+v", late)
+	}
+}

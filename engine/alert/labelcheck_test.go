@@ -1,0 +1,28 @@
+package alert_test
+
+import (
+	"strings"
+	"testing"
+
+	"signalbox/engine/alert"
+)
+
+func TestWarningNamesTheLabelsThatAlertsHave(t *testing.T) {
+	rules := []alert.Rule{
+		{Group: "g", Name: "Full", By: []string{"b.bus"}, Labels: []alert.Label{{Name: "severity", Value: "page"}}},
+		{Group: "h", Name: "Slow", By: []string{"route"}},
+	}
+	for match, want := range map[string]string{
+		"alertname=Full bus=b1 severity=page id=x": "",
+		"route=5":                  "",
+		"alertname=Full route=~5.": `matches none of them. Their labels are alertname, bus, group, severity;`,
+		"group=g route!=5":         `Full have no label route, so route!="5" matches all`,
+		"rout=5":                   "bus, group, route, severity",
+		"alertname=~Ful":           "no rule matches",
+	} {
+		action := alert.Action{Do: alert.DoSilence, Match: strings.Fields(match)}
+		if got := action.Warning(rules); (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("%s: %q", match, got)
+		}
+	}
+}

@@ -1,0 +1,179 @@
+package alert
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Live readings overtake the backlog of an outage, so the live alert cannot know what happened in it. Episodes are
+// therefore put together from both:
+//
+//  1. When the agent returns, an active alert forks: its past continues the episode through the backlog.
+//  2. The next live reading that meets the condition starts a provisional episode.
+//  3. When the backlog is delivered, an episode that lasted to its end joins the provisional one, or else ends.
+//
+// This changes the record, not the live transitions. A record that was already emitted is corrected by a historical
+// transition with Incident.Replaces.
+
+// outageGap is the shortest time (µs) between two readings of a key in which a backlog is expected.
+const outageGap = 2_000_000
+
+// owesGap reports whether the backlog of a key's latest gap is incomplete.
+func (s *Set) owesGap(rule int, key *key) bool {
+	return key.returned != 0 && s.Owes != nil && s.Owes(rule, s.rules[rule].agents[key.agent], key.returned)
+}
+
+// noteGap remembers where a gap ends. The gaps of a slow device do not replace one that awaits its backlog.
+func (s *Set) noteGap(rule int, key *key, t int64, obs *Observation) {
+	if !obs.Lagging || !s.owesGap(rule, key) {
+		key.returned = t
+	}
+}
+
+// fork starts the past of an active alert from its current state. It reports whether it did.
+func (r *ruleState) fork(k int32, agent string, obs *Observation) bool {
+	key := &r.keys[k]
+	if key.past < 0 {
+		key.past = int32(len(r.pasts))
+		r.pasts = append(r.pasts, past{machine: newMachine()})
+	}
+	p, tx := &r.pasts[key.past], r.text(k)
+	if p.active() || tx.disproved {
+		return false
+	}
+	*p = past{machine: key.machine, texts: tx.clone(), open: &openEpisode{agent: agent, due: obs.Tick + obs.Holds}}
+	if p.state == noData {
+		p.state, p.emitted = p.prior, p.prior
+	}
+	p.check, p.flaps = 0, 0
+	p.parked, p.excused = false, 0
+	p.lost = never
+	p.due = p.deadline(r.w.past())
+	p.texts.silent = 0
+	p.texts.inherited = p.state == firing
+	p.texts.forkedAt = p.last
+	p.texts.forked = false
+	tx.forked = true
+	r.await(k)
+	return true
+}
+
+// overtakes prepares an active alert for a live reading after a gap. It reports whether the reading counts.
+func (s *Set) overtakes(r *ruleState, k int32, cond tri, obs *Observation) bool {
+	key := &r.keys[k]
+	agent := r.agents[key.agent]
+	if obs.Behind == nil || !obs.Behind(agent) {
+		return true
+	}
+	if cond == null && key.state == pending {
+		return false
+	}
+	if r.fork(k, agent, obs) && cond == no {
+		s.cancelPending(r, k)
+	}
+	return true
+}
+
+func (s *Set) cancelPending(r *ruleState, k int32) {
+	if key := &r.keys[k]; key.state == pending {
+		s.end(r, k, key.last, "the backlog of its agent decides")
+		r.text(k).forked = false
+	}
+}
+
+// precedes prepares a key for a backlog reading.
+func (s *Set) precedes(r *ruleState, k int32, t int64, agent string, obs *Observation) {
+	key := &r.keys[k]
+	if r.openEpisode(k) != nil {
+		p := &r.pasts[key.past]
+		tooEarly := t < p.last && p.last == p.texts.forkedAt // the outage began before the fork
+		if tooEarly || t > key.last && key.last > p.last {   // or this is the next outage
+			s.settleOutage(r, k, t)
+			p.last = unset
+		}
+	}
+	if key.active() && t > key.last && !r.said(k).forked && r.fork(k, agent, obs) {
+		s.cancelPending(r, k)
+	}
+}
+
+// covers reports whether the latest live episode accounts for the readings from its start up to a time.
+func (r *ruleState) covers(k int32, t int64) bool {
+	tx := r.said(k)
+	return !tx.forked && cmp.Or(tx.start, r.keys[k].episode) <= t
+}
+
+// recordPast completes the incident of a historical transition.
+func (r *ruleState) recordPast(k int32, x *Incident) {
+	if !r.pasts[r.keys[k].past].texts.inherited {
+		x.Late = r.c.NotifyLate
+		return
+	}
+	x.Replaces = x.Start
+	if tx := r.text(k); tx.forked && r.keys[k].active() {
+		tx.disproved = true
+	}
+}
+
+// settleOutage ends the episode that is open at the end of a backlog, or joins it to the live one.
+func (s *Set) settleOutage(r *ruleState, k int32, now int64) {
+	key, tx := &r.keys[k], r.text(k)
+	p := &r.pasts[key.past]
+	start := cmp.Or(tx.start, key.episode)
+	lasted := p.state == pending || p.due >= start
+	continued := lasted && start >= p.episode && key.preceded <= p.last
+	if tx.forked {
+		continued = p.texts.inherited && !p.clearing || key.active() && !key.clearing
+	}
+	if continued && (key.active() || key.state == resolved) {
+		s.join(r, k)
+		return
+	}
+	s.release(r, k)
+	end, why := p.last, "no later reading has arrived"
+	if key.decided > p.last {
+		end, why = max(end, key.returned), "it was over when the agent returned"
+	}
+	for p.due < end || p.state == firing && p.due < now {
+		at, why := p.elapse(r.w.past())
+		s.emit(r, k, &p.machine, at, true, why)
+	}
+	if p.state == firing {
+		p.state = resolved
+	} else if p.state == pending {
+		p.state = inactive
+	}
+	p.clearing, p.due = false, never
+	s.emit(r, k, &p.machine, end, true, why)
+}
+
+// join extends the live episode back to the start of the past one.
+func (s *Set) join(r *ruleState, k int32) {
+	key, tx := &r.keys[k], r.text(k)
+	p := &r.pasts[key.past]
+	recorded := tx.incident(&key.machine)
+	if tx.forked {
+		tx.extremes = Extremes{}
+		tx.value, tx.limit = p.texts.value, p.texts.limit
+		tx.extra = slices.Clone(p.texts.extra)
+	}
+	tx.forked, tx.disproved = false, false
+	tx.start = cmp.Or(p.texts.start, p.episode)
+	tx.extremes.merge(p.texts.extremes)
+	if p.texts.inherited {
+		tx.fired = p.texts.fired
+	}
+	switch {
+	case key.state == pending:
+		p.countDowntime(key.episode)
+		key.episode, key.off.total = p.episode, p.off.total
+		s.emit(r, k, &key.machine, key.last, false, key.settle(key.last, r.w))
+		r.schedule(k)
+	case key.state == resolved && tx.incident(&key.machine) != recorded:
+		p.machine, p.texts = key.machine, tx.clone()
+		p.emitted, p.texts.inherited = firing, true
+		s.report(r, k, &p.machine, key.at, true, tx.why)
+		s.out[len(s.out)-1].Incident.Replaces = recorded.Start
+	}
+	*p = past{machine: newMachine()}
+}

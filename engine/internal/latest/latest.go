@@ -1,0 +1,109 @@
+// Package latest gives alert rules every version of the rows in a table of latest values.
+//
+// Such a table emits one row per key and log entry, and ignores a backlog that live readings have overtaken. This
+// package computes the row that the table would have had after each reading. It never changes the table.
+package latest
+
+import (
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+)
+
+// View is the way from an aggregate of latest values to the columns that a rule reads.
+type View struct {
+	Table   string // that has the aggregate
+	Node    *plan.Aggregate
+	Columns []int // of Node's output
+
+	schema *column.Schema
+	stages []stage // from the rule down
+	ctx    expr.Context
+}
+
+// stage is a filter or a projection, and the columns that are needed of it.
+type stage struct {
+	node    plan.Node
+	columns []int
+}
+
+// Find returns the view behind a scan, or nil if it reads anything but keys, latest values and their time.
+func Find(cat *ddl.Catalog, scan *plan.Scan) *View {
+	v := &View{Columns: scan.Columns, schema: cat.Find(scan.Table).Schema}
+	for n := plan.Node(scan); ; {
+		switch x := n.(type) {
+		case *plan.Scan:
+			r := cat.Find(x.Table)
+			if r == nil || r.Kind != ddl.KindStreaming || r.Query.Clock != nil {
+				return nil
+			}
+			v.Table, n = r.Name, r.Query.Root
+		case *plan.Filter:
+			v.stages = append(v.stages, stage{node: x})
+			v.Columns, n = expr.Columns(slices.Clone(v.Columns), x.Cond), x.Input
+		case *plan.Project:
+			v.stages = append(v.stages, stage{x, v.Columns})
+			var below []int
+			for _, c := range v.Columns {
+				below = expr.Columns(below, x.Exprs[c])
+			}
+			v.Columns, n = below, x.Input
+		case *plan.Aggregate:
+			if !onlyLatest(x, v.Columns) {
+				return nil
+			}
+			v.Node = x
+			return v
+		default:
+			return nil
+		}
+	}
+}
+
+func onlyLatest(n *plan.Aggregate, columns []int) bool {
+	isTime := func(e expr.Expr) bool {
+		at, plain := expr.ColumnOrdinal(e)
+		return plain && at == n.Input.Schema().Time
+	}
+	timed := false
+	for _, c := range columns {
+		if c < len(n.Keys) {
+			continue
+		}
+		call := &n.Calls[c-len(n.Keys)]
+		newest := call.Func.Name() == "max" || call.Func.Name() == "max_by"
+		if !newest || !isTime(call.Args[len(call.Args)-1]) || !call.Func.Result().Equal(call.Args[0].Type()) {
+			return false
+		}
+		timed = timed || isTime(call.Args[0])
+	}
+	return timed && n.EventKey < 0 && len(n.Keys) > 0
+}
+
+// Rows computes the rule's columns, valid until the next call. hidden marks those that a filter leaves out; nil = none.
+func (v *View) Rows(in *Versions) (rows *column.Batch, hidden []bool) {
+	v.ctx.Reset()
+	rows = in.Rows
+	for _, s := range slices.Backward(v.stages) {
+		switch n := s.node.(type) {
+		case *plan.Project:
+			out := &column.Batch{Schema: n.Schema(), Cols: make([]*column.Column, len(n.Exprs)), Len: rows.Len}
+			for _, c := range s.columns {
+				out.Cols[c] = n.Exprs[c].Eval(&v.ctx, rows, nil)
+			}
+			rows = out
+		case *plan.Filter:
+			if hidden == nil {
+				hidden = make([]bool, rows.Len)
+			}
+			cond := n.Cond.Eval(&v.ctx, rows, nil)
+			for i := range hidden {
+				hidden[i] = hidden[i] || cond.IsNull(i) || cond.I64[i] == 0
+			}
+		}
+	}
+	return &column.Batch{Schema: v.schema, Cols: rows.Cols, Len: rows.Len}, hidden
+}
