@@ -39,7 +39,7 @@ func (l *lateAlerts) observe(now int64, changes []alert.Transition) {
 		t := &changes[i]
 		open := func(a lateAlert) bool { return a.to == 0 && a.id == t.ID }
 		switch {
-		case !t.Historical, t.Group == ddl.SystemSet:
+		case !t.Historical, t.Group == ddl.SystemSet, t.Incident != nil && t.Incident.Late:
 		case t.To == alert.Firing:
 			l.list = append(l.list[max(0, len(l.list)+1-lateKept):], lateAlert{id: t.ID, about: alert.About(t.Rule, t.Labels, t.Annotations), found: now, from: t.Episode})
 		case t.From == alert.Firing:

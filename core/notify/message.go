@@ -47,6 +47,8 @@ const (
 func (n *change) what() string {
 	again := n.From == n.To // it flapped, a silence ended, or somebody is reminded
 	switch {
+	case n.Historical:
+		return foundLate
 	case n.To == alert.NoData && (n.was != alert.NoData || again || n.doubt):
 		return isNoData
 	case n.To == alert.Firing && (n.was != alert.Firing || again || n.doubt):
@@ -182,7 +184,9 @@ func printable(s string) string {
 	}, strings.ToValidUTF8(s, ""))
 }
 
-func rank(what string) int { return slices.Index([]string{isFiring, isNoData, isOver, cameWent}, what) }
+func rank(what string) int {
+	return slices.Index([]string{isFiring, isNoData, foundLate, isOver, cameWent}, what)
+}
 
 // cause is why devices have no data together: their agent is away.
 func cause(n *change) string {
@@ -206,7 +210,7 @@ func groups(list []*change) (out [][]*change) {
 
 // title says the most important: what it is when that is one thing, else how many.
 func (w *writer) title(list []*change) string {
-	if n := slices.IndexFunc(list, func(n *change) bool { return !n.To.On() }); n > 0 {
+	if n := slices.IndexFunc(list, func(n *change) bool { return !n.urgent() }); n > 0 {
 		return w.title(list[:n]) // they are sorted: what is over is not named beside what fires
 	}
 	all := groups(list)
@@ -237,6 +241,8 @@ func (w *writer) title(list []*change) string {
 	switch first.what() {
 	case isNoData:
 		return "No data: " + text
+	case foundLate:
+		return "Late: " + text
 	case isOver, cameWent:
 		return "Over: " + text
 	}
@@ -292,6 +298,8 @@ func (w *writer) heading(g []*change) string {
 		}
 	case isOver:
 		text = "Over: " + text
+	case foundLate:
+		text = "Late: " + text
 	case cameWent:
 		text = "Came and went meanwhile: " + text
 	}
@@ -347,7 +355,7 @@ func severity(n *change) string {
 // line says what, where, since when, value and limit of one alert. It leaves out what its summary says already.
 func (w *writer) line(n *change, alone bool) string {
 	text, subject := annotation(n, "summary"), w.subject(n)
-	if !n.To.On() { // it says what was wrong, with a value that is right now
+	if !n.urgent() { // it would read as if the alert still fired
 		text = ""
 	}
 	unnamed := func(key alert.Label) bool {
@@ -356,7 +364,7 @@ func (w *writer) line(n *change, alone bool) string {
 	if !strings.Contains(text, subject) && slices.ContainsFunc(w.keys(n), unnamed) || text == "" {
 		text = strings.TrimSuffix(cmp.Or(subject, n.Rule)+": "+text, ": ")
 	}
-	if d := annotation(n, "description"); alone && d != "" && n.To.On() {
+	if d := annotation(n, "description"); alone && d != "" && n.urgent() {
 		text += "\n" + d
 	}
 	var facts []string
@@ -372,6 +380,8 @@ func (w *writer) line(n *change, alone bool) string {
 	switch n.what() {
 	case isFiring:
 		facts = append(facts, "since "+w.clock(n.Episode))
+	case foundLate:
+		facts = append(facts, w.lateTimes(n))
 	case isNoData:
 		last := n.last
 		if last <= 0 {
@@ -387,7 +397,7 @@ func (w *writer) line(n *change, alone bool) string {
 	if n.reminds() && n.last > 0 && n.what() == isFiring && w.now.UnixMicro()-n.last > stale {
 		facts = append(facts, "no reading since "+w.clock(n.last))
 	}
-	if s := severity(n); alone && s != "" && n.To.On() {
+	if s := severity(n); alone && s != "" && n.urgent() {
 		facts = append(facts, s)
 	}
 	if n.Reason != "" && (alone || n.what() != isNoData) { // else the heading says it
@@ -464,6 +474,9 @@ func status(list []*change) string {
 func labelMap(n *change, list []alert.Label) map[string]string {
 	m := row.LabelMap(list)
 	m[alert.RuleLabel] = n.Rule
+	if n.Historical {
+		m["late"] = "true"
+	}
 	if _, taken := m[alert.GroupLabel]; !taken {
 		m[alert.GroupLabel] = n.Group
 	}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -38,7 +39,8 @@ func (n *Notifier) send(ctx context.Context, r *receiver, to target, hidden *sec
 // forService is the message as services for people take it.
 func (m *message) forService() service.Message {
 	first := m.Changes[0]
-	out := service.Message{ID: m.ID, Title: m.Title, Text: m.Text, Link: m.Link, Picture: m.Picture, Incident: first.ID, Over: status(m.Changes) != "firing"}
+	out := service.Message{ID: m.ID, Title: m.Title, Text: m.Text, Link: m.Link, Picture: m.Picture, Incident: first.ID}
+	out.Over = !slices.ContainsFunc(m.Changes, (*change).urgent)
 	for _, l := range first.Labels {
 		if l.Name == alert.SeverityLabel {
 			out.Severity = l.Value
@@ -77,6 +79,8 @@ type WebhookAlert struct {
 	GeneratorURL string            `json:"generatorURL"`
 	Fingerprint  string            `json:"fingerprint"` // the alert, over all its episodes
 	Seq          uint64            `json:"seq"`         // rises with every change of the alert: the highest is the newest
+	MinValue     *float64          `json:"minValue,omitempty"`
+	MaxValue     *float64          `json:"maxValue,omitempty"`
 }
 
 // MaxWebhookAlerts bounds the alerts in one call; more are counted in truncatedAlerts.
@@ -90,6 +94,9 @@ func (n *Notifier) payload(r *receiver, m message) Webhook {
 			StartsAt: time.UnixMicro(x.Episode).UTC(), GeneratorURL: n.opts.ExternalURL, Fingerprint: x.ID, Seq: x.Seq}
 		if !x.To.On() {
 			a.EndsAt = time.UnixMicro(x.At).UTC()
+		}
+		if x.Incident != nil {
+			a.MinValue, a.MaxValue = x.Incident.Bounds()
 		}
 		p.Alerts = append(p.Alerts, a)
 		if i == 0 {
@@ -211,8 +218,10 @@ func (n *Notifier) alertmanagerAlerts(m message) []managed {
 		if x.To == alert.NoData { // no label: they say which alert it is
 			a.Annotations["state"] = string(alert.NoData)
 		}
-		if !x.To.On() {
+		if !x.urgent() {
 			a.EndsAt = time.UnixMicro(x.At).UTC()
+		} else if !x.To.On() { // Alertmanager would tell nobody of an alert that has already ended
+			a.Annotations["ended"] = time.UnixMicro(x.At).UTC().Format(time.RFC3339)
 		}
 		out = append(out, a)
 	}

@@ -171,7 +171,11 @@ func (w *worker) gather(now time.Time) error {
 // take adds what happened to the changes, and drops what this receiver does not want.
 func (w *worker) take(list []alert.Transition) {
 	for _, t := range list {
-		if t.Historical || !t.Notifies() && !w.r.hearsAll() { // it would have fired; or it comes and goes all the time
+		if t.Historical {
+			w.takeLate(t)
+			continue
+		}
+		if !t.Notifies() && !w.r.hearsAll() { // it comes and goes all the time
 			continue
 		}
 		key := t.ID
@@ -361,7 +365,7 @@ func (w *worker) send(ctx context.Context, now time.Time) (more bool, err error)
 	}
 	for _, n := range part {
 		delete(w.changes, n.key)
-		if delete(w.told, n.ID); n.To.On() {
+		if delete(w.told, n.ID); n.To.On() && !n.Historical {
 			w.told[n.ID] = true
 		}
 	}

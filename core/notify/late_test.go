@@ -1,0 +1,41 @@
+package notify_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"signalbox/engine/alert"
+)
+
+func TestLateEpisodeNotifiesWithItsRealTimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, "[{name: boss, url: 'http://127.0.0.1/hook', resolved: false, time_zone: UTC}]")
+		time.Sleep(time.Hour)
+		start := time.Now().Add(-30 * time.Minute)
+		for freezer, optedIn := range map[string]bool{"f1": true, "f2": false} {
+			fired := alert.Transition{ID: freezer, Group: "cold", Rule: "TooWarm", From: alert.Inactive, To: alert.Firing,
+				Episode: start.UnixMicro(), At: start.UnixMicro(), Historical: true,
+				Labels: []alert.Label{{Name: "freezer", Value: freezer}}, Incident: &alert.Incident{Late: optedIn, Value: "-2"}}
+			ended := fired
+			ended.From, ended.To = alert.Firing, alert.Resolved
+			ended.At += 300e6
+			w.index++
+			w.ob.Append(w.index, 1, nil, []alert.Transition{fired, ended})
+		}
+		for range 2 { // the next leader does not repeat it
+			w.leads(func() { time.Sleep(time.Minute) })
+		}
+		got := w.take()
+		if len(got) != 1 || got[0].Title != "Late: TooWarm: f1" {
+			t.Fatalf("%d messages: %+v", len(got), got)
+		}
+		if !strings.Contains(got[0].Text, "-2 °C, reported late, from 00:30 UTC to 00:35 UTC") {
+			t.Error(got[0].Text)
+		}
+		if a := got[0].Alerts[0]; a.Labels["late"] != "true" || !a.StartsAt.Equal(start) || a.Fingerprint == "f1" {
+			t.Errorf("%+v", a)
+		}
+	})
+}
