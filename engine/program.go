@@ -3,11 +3,13 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"signalbox/engine/alert"
 	"signalbox/engine/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
+	"signalbox/engine/plan"
 )
 
 // MaxOnBoardBytes bounds an encoded Program: every agent downloads it and keeps it in memory.
@@ -15,9 +17,9 @@ const MaxOnBoardBytes = 1 << 20
 
 // Program is the on-board rules of a catalog with everything that they read. It does not change with the engine.
 type Program struct {
-	sql    string
+	sql    []string
 	rules  []alert.Rule
-	tables []StaticTable
+	tables []programTable
 }
 
 // encodedProgram is a Program as agents get it.
@@ -46,25 +48,34 @@ func (p *encodedProgram) fields(f *codec.Fields) {
 func (e *Engine) OnBoard() Program {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return programOf(e.cat.Catalog, nil)
+	return programOf(e.cat.Catalog, nil, e.level)
 }
 
 // OnBoard captures the program that agents get after the change.
 func (p *Plan) OnBoard() Program {
 	p.e.mu.Lock()
 	defer p.e.mu.Unlock()
-	return programOf(p.Next, p.rows)
+	return programOf(p.Next, p.rows, p.e.level)
 }
 
-func programOf(c *ddl.Catalog, loaded []tableRows) (p Program) {
+func programOf(c *ddl.Catalog, loaded []tableRows, level int) (p Program) {
 	var reads []string
+	var queries []*plan.Query
 	for _, r := range c.Rules {
 		if r.OnBoard {
-			p.rules, reads = append(p.rules, r.Rule), append(reads, r.Reads...)
+			rule := r.Rule
+			rule.NotifyLate = false // it is for the core, and agents of release 0.3.0 would refuse it
+			p.rules = append(p.rules, rule)
+			reads, queries = append(reads, r.Reads...), append(queries, r.Query)
 		}
 	}
 	for _, r := range c.Dependencies(reads) {
-		p.sql += r.OnBoardText() + "\n;\n"
+		if r.Kind == ddl.KindStreaming {
+			queries = append(queries, r.Query)
+		}
+	}
+	for _, r := range c.Dependencies(reads) {
+		p.sql = append(p.sql, r.OnBoardText())
 		if r.Kind != ddl.KindStatic {
 			continue
 		}
@@ -74,9 +85,19 @@ func programOf(c *ddl.Catalog, loaded []tableRows) (p Program) {
 				rows = t.rows
 			}
 		}
-		p.tables = append(p.tables, StaticTable{Name: r.Name, Rows: rows.Frozen()})
+		t := programTable{StaticTable: StaticTable{Name: r.Name, Rows: rows.Frozen()}, statement: len(p.sql) - 1}
+		if FeatureAlertEpisodes.At(level) {
+			t.read = columnsRead(r, queries)
+		}
+		p.tables = append(p.tables, t)
 	}
 	return p
+}
+
+// declarations is the program without the rows of its tables.
+func (p Program) declarations() encodedProgram {
+	const end = "\n;\n"
+	return encodedProgram{sql: strings.Join(p.sql, end) + end, rules: string(alert.Format(p.rules))}
 }
 
 // Encode returns what Install takes, and nil if there are no rules. Equal programs give equal bytes.
@@ -84,7 +105,8 @@ func (p Program) Encode() ([]byte, error) {
 	if len(p.rules) == 0 {
 		return nil, nil
 	}
-	out := encodedProgram{sql: p.sql, rules: string(alert.Format(p.rules))}
+	p = p.pruned()
+	out := p.declarations()
 	largest, size := "their text", len(out.sql)+len(out.rules)
 	for _, t := range p.tables {
 		rows := new(codec.RowEncoder).AppendRows(nil, t.Rows)

@@ -1,0 +1,76 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+)
+
+// programTable is a static table of a Program.
+type programTable struct {
+	StaticTable
+	statement int    // its declaration in Program.sql
+	read      []bool // by column; nil = agents get all
+}
+
+// columnsRead marks the columns of a table that some queries use.
+func columnsRead(r *ddl.Relation, queries []*plan.Query) []bool {
+	read := make([]bool, len(r.Schema.Fields))
+	for _, q := range queries {
+		for scan := range plan.Scans(q.Root) {
+			if !strings.EqualFold(scan.Table, r.Name) {
+				continue
+			}
+			for _, c := range scan.Columns {
+				read[c] = true
+			}
+		}
+	}
+	return read
+}
+
+// pruned leaves out the columns that nothing reads. If a query names one without using it, they are sent as NULL.
+func (p Program) pruned() Program {
+	narrow, blank := p, p
+	narrow.sql = slices.Clone(p.sql)
+	narrow.tables, blank.tables = slices.Clone(p.tables), slices.Clone(p.tables)
+	for i, t := range p.tables {
+		if slices.Contains(t.read, false) {
+			narrow.tables[i].Rows, blank.tables[i].Rows = t.prune()
+			narrow.sql[t.statement] = createTable(narrow.tables[i].Rows.Schema)
+		}
+	}
+	if slices.Equal(narrow.sql, p.sql) || New(DefaultOptions()).install(narrow.declarations()) != nil {
+		return blank
+	}
+	return narrow
+}
+
+// prune returns the rows without their unread columns, and with NULL in them.
+func (t *programTable) prune() (narrow, blank *column.Batch) {
+	narrow = &column.Batch{Schema: &column.Schema{Name: t.Name, Time: -1}, Len: t.Rows.Len}
+	blank = column.NewBatch(t.Rows.Schema, 0)
+	blank.Len = t.Rows.Len
+	for i, c := range t.Rows.Cols {
+		if t.read[i] {
+			narrow.Schema.Fields = append(narrow.Schema.Fields, t.Rows.Schema.Fields[i])
+			narrow.Cols = append(narrow.Cols, c)
+			blank.Cols[i] = c
+			continue
+		}
+		for range blank.Len {
+			blank.Cols[i].AppendNull()
+		}
+	}
+	return narrow, blank
+}
+
+func createTable(s *column.Schema) string {
+	columns := lists.Map(s.Fields, func(f column.Field) string { return sql.QuoteName(f.Name) + " " + f.Type.String() })
+	return "CREATE TABLE " + sql.QuoteName(s.Name) + " (" + strings.Join(columns, ", ") + ")"
+}
