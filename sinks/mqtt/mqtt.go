@@ -76,6 +76,7 @@ type Sink struct {
 	acked    map[string]bool // messages acknowledged since the last Write that succeeded; bounded by maxAcked
 
 	missing atomic.Pointer[string] // see Missing; nil = nothing
+	losses  atomic.Uint64          // of connections
 }
 
 // maxAcked bounds the memory of what was acknowledged; when it is full it is
@@ -107,6 +108,9 @@ func (s *Sink) SetCluster(number, _ string) {
 	}
 }
 
+// Connection returns a number that changes when a connection ends: the broker may have lost retained messages.
+func (s *Sink) Connection() uint64 { return s.losses.Load() }
+
 // Prepare has nothing to prepare: topics need no declaration.
 func (s *Sink) Prepare(context.Context, []sinks.Table) error { return nil }
 
@@ -132,6 +136,7 @@ func (s *Sink) connect(ctx context.Context) (*connection, error) {
 	}
 	o.SetConnectionLostHandler(func(_ paho.Client, err error) {
 		c.why = err
+		s.losses.Add(1)
 		close(c.lost)
 	})
 	c.client = paho.NewClient(o)
@@ -153,5 +158,6 @@ func (s *Sink) disconnect() {
 	if s.conn != nil {
 		s.conn.client.Disconnect(50) // ms that a last packet may take
 		s.conn = nil
+		s.losses.Add(1)
 	}
 }

@@ -65,7 +65,7 @@ func (s *Sink) Remind(ctx context.Context, states []alert.Active) error {
 	for i := range states {
 		a := &states[i]
 		t := alert.Transition{ID: a.ID, Episode: a.Episode, Seq: a.Seq, Group: a.Group, Rule: a.Rule, From: a.State, To: a.State, At: a.Since,
-			Value: a.Value, Labels: a.Labels, Annotations: a.Annotations}
+			Value: a.Value, Labels: a.Labels, Annotations: a.Annotations, Incident: &alert.Incident{Extremes: a.Extremes}}
 		if !s.selects(&t) {
 			continue
 		}

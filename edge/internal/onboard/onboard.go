@@ -68,6 +68,8 @@ type Runner struct {
 	journal                 journal
 	unsynced                bool // readings
 	synced, retry, reminded time.Time
+	remindedOn              uint64    // see Runner.connection
+	opened                  time.Time // zero once the rules know of this start
 
 	mu        sync.Mutex
 	status    Status
@@ -83,6 +85,7 @@ func Open(opt Options) *Runner {
 		opt.Log.Warn("on-board rules wait until the core sends them again", "error", err)
 	}
 	r.status.Version = r.program.Version
+	r.opened = time.Now()
 	return r
 }
 
@@ -115,6 +118,7 @@ func (r *Runner) Feed(in Input) {
 	size := int64(len(in.Batch))
 	job := func() {
 		r.queuedBytes.Add(-size)
+		r.boot(in.Clock / 1000)
 		r.apply(&step{Input: in})
 	}
 	if r.queuedBytes.Add(size) <= maxQueuedBytes {
@@ -126,6 +130,19 @@ func (r *Runner) Feed(in Input) {
 	}
 	r.queuedBytes.Add(-size)
 	r.skip(in.Readings, errors.New("they cannot keep up and skip readings: simplify them, or remove on_board"))
+}
+
+// boot tells the rules of a restart that was too quick for state.apply to notice.
+func (r *Runner) boot(now int64) {
+	s := r.state
+	if r.opened.IsZero() || now <= s.clock {
+		return
+	}
+	if now-s.clock <= longPause {
+		s.engine.AgentRestarted(s.agent, s.clock, now-time.Since(r.opened).Microseconds())
+		r.checkpoint()
+	}
+	r.opened = time.Time{}
 }
 
 // Follow takes the cluster's feature level, and never waits. The rules rise to it but not beyond, so that they give
@@ -255,7 +272,7 @@ func (r *Runner) startOver() {
 	}))
 	r.state = newState(r.opt.Agent)
 	r.state.engine.Raise(old.engine.Level())
-	r.state.unpublished = old.unpublished
+	r.state.unpublished, r.state.ended = old.unpublished, old.ended
 	r.begin()
 }
 

@@ -43,18 +43,14 @@ func (r *Runner) publish() error {
 	switch {
 	case r.opt.Publisher == nil && len(waiting) > 0:
 		return errors.New("there is no broker to publish alerts to: set mqtt.brokers")
-	case r.opt.Publisher == nil, time.Now().Before(r.retry), len(waiting) == 0 && time.Since(r.reminded) < remindEvery:
+	case r.opt.Publisher == nil, time.Now().Before(r.retry):
+		return nil
+	case len(waiting) == 0:
+		r.remind()
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), publishTimeout)
 	defer cancel()
-	if len(waiting) == 0 {
-		r.reminded = time.Now()
-		if r.opt.Publisher.Remind(ctx, r.state.engine.ActiveAlerts()) != nil { // the source reports a missing broker
-			r.reminded, r.retry = time.Time{}, time.Now().Add(retryEvery)
-		}
-		return nil
-	}
 	r.sync()
 	batch := sinks.Batch{Index: r.state.index, Table: sinks.Table{Name: sinks.Alerts}, Alerts: waiting}
 	if err := r.opt.Publisher.Write(ctx, []sinks.Batch{batch}, batch.Index); err != nil {
@@ -64,4 +60,32 @@ func (r *Runner) publish() error {
 	r.update(func(s *Status) { s.Published += uint64(len(waiting)) })
 	r.apply(&step{published: true})
 	return nil
+}
+
+// remind repeats the active states regularly, and all states when the broker may have restarted.
+func (r *Runner) remind() {
+	connection := r.connection()
+	restarted := r.reminded.IsZero() || connection != r.remindedOn
+	if !restarted && time.Since(r.reminded) < remindEvery {
+		return
+	}
+	states := r.state.engine.ActiveAlerts()
+	if restarted {
+		states = append(r.state.endedStates(), states...)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), publishTimeout)
+	defer cancel()
+	if r.opt.Publisher.Remind(ctx, states) != nil { // the source reports a missing broker
+		r.reminded, r.retry = time.Time{}, time.Now().Add(retryEvery)
+		return
+	}
+	r.reminded, r.remindedOn = time.Now(), connection
+}
+
+// connection is mqttsink.Sink.Connection.
+func (r *Runner) connection() uint64 {
+	if p, ok := r.opt.Publisher.(interface{ Connection() uint64 }); ok {
+		return p.Connection()
+	}
+	return 0
 }

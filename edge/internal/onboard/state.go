@@ -27,7 +27,7 @@ var limits = engine.Options{
 }
 
 const (
-	stateFormat    = 1
+	stateFormat    = 2              // 1 below engine.FeatureAlertEpisodes
 	maxUnpublished = 1000           // transitions that wait for the broker; beyond it the oldest are dropped
 	longPause      = 30 * 1_000_000 // µs between two steps: the agent was off, or its clock was set
 )
@@ -59,6 +59,7 @@ type state struct {
 	index       uint64
 	time, clock int64 // µs, see engine.Input
 	unpublished []alert.Transition
+	ended       []alert.Transition // see noteEnded
 
 	streams []string // declared, sorted; nil = not looked up yet
 	frames  wire.Readings
@@ -85,6 +86,7 @@ func (s *state) apply(st *step) (out *engine.Output, dropped int, err error) {
 	elapsed := now - s.clock
 	if elapsed > longPause {
 		s.engine.Listen(now)
+		s.engine.AgentRestarted(s.agent, s.clock, now)
 	}
 	s.index++
 	s.time, s.clock = max(now, s.time+max(1, min(elapsed, longPause)/2)), now // as in the core, if the clock was set back
@@ -95,6 +97,7 @@ func (s *state) apply(st *step) (out *engine.Output, dropped int, err error) {
 	if out, err = s.engine.Apply(&in); err != nil {
 		return nil, 0, err
 	}
+	s.noteEnded(out.Alerts)
 	all := append(s.unpublished, out.Alerts...)
 	dropped = max(0, len(all)-maxUnpublished)
 	s.unpublished = all[dropped:]
@@ -151,10 +154,20 @@ func (s *state) batches(body []byte) (list []engine.StreamBatch, err error) {
 
 func (s *state) fields(f *codec.Fields) {
 	format := stateFormat
-	if f.Pass(&format); format != stateFormat {
+	if !engine.FeatureAlertEpisodes.At(s.engine.Level()) {
+		format = 1
+	}
+	if f.Pass(&format); format < 1 || format > stateFormat {
 		f.R.Fail("format %d is from a later release", format)
 	}
 	f.Pass(&s.index, &s.time, &s.clock)
+	switch {
+	case format == 1:
+	case f.R != nil:
+		s.ended = alert.ReadTransitions(f.R)
+	default:
+		f.W.Write(alert.AppendTransitions(nil, s.ended))
+	}
 }
 
 func (s *state) checkpoint() ([]byte, error) {
