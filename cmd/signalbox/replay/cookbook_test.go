@@ -18,9 +18,12 @@ import (
 	"signalbox/core"
 	"signalbox/core/output"
 	"signalbox/engine"
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/text"
+	"signalbox/sinks"
+	"signalbox/sinks/sqlite"
 )
 
 var update = flag.Bool("update", false, "write answers and list of questions into docs/cookbook.md; read the difference before you commit it")
@@ -263,7 +266,20 @@ func (r *run) entry(t *testing.T, now, sent int64, batches ...engine.StreamBatch
 // alerts runs the rules as a core node does, with an entry every second, and lists how alerts change.
 func (r *recipe) alerts(t *testing.T) string {
 	var out strings.Builder
-	node := &run{opt: r.options(r.readings, 1), stderr: &out, eng: engine.New(engine.DefaultOptions())}
+	node := &run{opt: r.options(r.readings, 1), stderr: &out}
+	db, err := sqlite.Open(sqlite.Options{Path: filepath.Join(t.TempDir(), "results.db")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	opt := engine.DefaultOptions()
+	opt.PastAlerts = db.AlertHistory
+	node.eng = engine.New(opt)
+	asks := strings.HasPrefix(r.query, "SELECT") // about the alerts, once they have happened
+	if asks {
+		node.opt.Query.Text = ""
+	}
+	var all []alert.Transition
 	change := ddl.Change{SQL: []File{{Name: "schema.sql", Text: r.schema}, node.opt.Query}, Rules: []File{{Name: "rules.yaml", Text: r.rules}}}
 	if err := commit(node.eng, change); err != nil {
 		t.Fatalf("%s: %v", r.question, err)
@@ -281,7 +297,22 @@ func (r *recipe) alerts(t *testing.T) string {
 				fmt.Fprintf(&out, " %s=%s", l.Name, l.Value)
 			}
 			fmt.Fprintf(&out, ": %s → %s\n", a.From, a.To)
+			all = append(all, a)
 		}
+	}
+	if !asks {
+		return out.String()
+	}
+	if err := db.Write(t.Context(), []sinks.Batch{{Index: 1, Alerts: all}}, 1); err != nil {
+		t.Fatal(err)
+	}
+	rows, err := node.eng.Query(r.query)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out.Reset()
+	for i := range rows.Len {
+		fmt.Fprintln(&out, text.RowJSON(rows.Schema, rows.Row(i)))
 	}
 	return out.String()
 }
