@@ -4,7 +4,7 @@
 #
 #   deploy/bench/run.sh            everything, about 15 minutes on 2 cores
 #   deploy/bench/run.sh quick      the same with small inputs and single runs, about 3 minutes
-#   deploy/bench/run.sh engine | frames | replay | history | cluster | load | edge     one part
+#   deploy/bench/run.sh engine | frames | replay | history | results | cluster | load | edge     one part
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 GO=${GO:-go}
@@ -25,7 +25,7 @@ per_reading() {
     if ($0 !~ /ns\/reading/) printf "%-28s %10.1f ns/op\n", name, op }'
 }
 
-case $what in all|engine|frames|replay|history|cluster|load|edge) ;; *) sed -n '2,7p' "$0" >&2; exit 2;; esac
+case $what in all|engine|frames|replay|history|results|cluster|load|edge) ;; *) sed -n '2,7p' "$0" >&2; exit 2;; esac
 
 printf 'cores %s, load before %s, %s\n' "$(nproc)" "$(cut -d' ' -f1-3 /proc/loadavg)" "$($GO version | cut -d' ' -f3-)"
 
@@ -51,12 +51,14 @@ if wanted replay; then
   title "Replay: text to results, beside a loop over the line-protocol library"
   bin/signalbox-sim bench replay --runs "$runs" --w1-seconds "$seconds"
 fi
-if wanted history; then
-  title "History queries: $((seconds * 8000)) readings, beside DuckDB with one thread"
+for store in history results; do
+  wanted $store || continue
+  title "Queries on $store: $((seconds * 8000)) rows, beside DuckDB with one thread"
   command -v duckdb >/dev/null || echo "duckdb is not on the PATH, so there is no comparison"
-  $GO test -run '^$' -bench Queries -cpu 1 -benchtime "$benchtime" ./core/history -fleet-seconds $((seconds * 4)) |
+  $GO test -run '^$' -bench "${store^}" -cpu 1 -benchtime "$benchtime" -timeout 0 \
+    ./simulator/internal/querybench -fleet-seconds $((seconds * 4)) |
     awk '/^Benchmark.*ns\/op/ { sub(/.*\//, "", $1); printf "%-12s %10.1f ms %10s %s\n", $1, $3 / 1e6, $5, $6 }'
-fi
+done
 if wanted cluster; then
   title "Cluster: three core processes that fsync"
   bin/signalbox-sim bench cluster --runs "$runs" --w1-seconds "$seconds"

@@ -1,4 +1,4 @@
-package history
+package querybench
 
 import (
 	"flag"
@@ -12,18 +12,25 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/core/history"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/sinks"
 	"signalbox/sinks/parquet"
+	"signalbox/sinks/sqlite"
 )
 
-var benchSeconds = flag.Int64("fleet-seconds", 1000, "how long the 2,000 buses of BenchmarkQueries send")
+var benchSeconds = flag.Int64("fleet-seconds", 1000, "how long the 2,000 buses send")
+
+const fleetStart = 1_700_000_000_000_000
 
 var benchQueries = [][2]string{
+	{"range", "SELECT time, riders FROM bus WHERE id = 'bus-0815' AND time < TIMESTAMP '2023-11-14 22:20:00' ORDER BY 1"},
+	{"distinct", "SELECT DISTINCT id FROM bus"},
 	{"device", "SELECT max(riders), avg(speed) FROM bus WHERE id = 'bus-0815'"},
 	{"latest", "SELECT id, max_by(riders, time) FROM bus GROUP BY id"},
 	{"count", "SELECT count(*) FROM bus"},
-	{"grouped", "SELECT line, avg(riders) FROM bus GROUP BY line"},
+	{"grouped", "SELECT date_trunc('minute', time), line, avg(riders) FROM bus GROUP BY 1, 2"},
 	{"filtered", "SELECT count(*) FROM bus WHERE riders > 88 AND speed > 19.9"},
 	{"top", "SELECT id, time FROM bus ORDER BY speed DESC, time LIMIT 10"},
 	{"newest", "SELECT id, riders FROM bus ORDER BY time DESC LIMIT 100"},
@@ -31,14 +38,57 @@ var benchQueries = [][2]string{
 	{"lag", "SELECT max(d) FROM (SELECT riders - lag(riders) OVER (PARTITION BY id ORDER BY time) AS d FROM bus) t"},
 }
 
-// BenchmarkQueries runs beside single-threaded DuckDB if that is on the PATH. Use -cpu 1.
-func BenchmarkQueries(b *testing.B) {
-	dir := b.TempDir()
-	s := open(b, filepath.Join(dir, "history"))
+func must(b *testing.B, err error) {
+	b.Helper()
+	if err != nil {
+		b.Fatal(err)
+	}
+}
+
+const columns = "(time TIMESTAMP, id STRING, line STRING, riders BIGINT, speed DOUBLE) OPTIONS (key 'id');"
+
+func BenchmarkHistory(b *testing.B) {
+	s, err := history.Open(history.Options{Dir: b.TempDir(), Notice: func(text string) { b.Log(text) }})
+	must(b, err)
 	defer s.Close()
 	e := engine.New(engine.Options{Readings: func() engine.Readings { return s.View().Readings }})
-	must(b, e.Execute("CREATE STREAM bus (time TIMESTAMP, id STRING, line STRING, riders BIGINT, speed DOUBLE)"))
-	loadBuses(b, s, e.Schema("bus"), filepath.Join(dir, "bus.parquet"))
+	must(b, e.Execute("CREATE STREAM bus "+columns))
+	compare(b, e, "bus", func(in *engine.Input) {
+		s.Add(in, make([][]byte, 1))
+		_, err := s.Compact(b.Context(), history.Compaction{Keys: func(string) []string { return []string{"id"} }})
+		must(b, err)
+	})
+}
+
+func BenchmarkResults(b *testing.B) {
+	db, err := sqlite.Open(sqlite.Options{Path: filepath.Join(b.TempDir(), "results.db")})
+	must(b, err)
+	defer db.Close()
+	options := engine.DefaultOptions()
+	options.Past = db.History
+	e := engine.New(options)
+	must(b, e.Execute("CREATE STREAM raw "+columns+
+		"CREATE STREAMING TABLE bus OPTIONS (compress_after '1 hour') AS SELECT * FROM STREAM raw"))
+	table := sinks.Tables(e.Tables())[0]
+	compare(b, e, "raw", func(in *engine.Input) {
+		out, err := e.Apply(in)
+		must(b, err)
+		c := out.Changes[0]
+		batch := sinks.Batch{Index: in.Index, Table: table, Rows: c.Rows, Revisions: c.Revisions}
+		for _, id := range c.IDs {
+			batch.IDs = append(batch.IDs, id)
+		}
+		must(b, db.Write(b.Context(), []sinks.Batch{batch}, in.Index))
+		for in.Index == uint64(*benchSeconds) && db.Maintain(b.Context()) {
+		}
+	})
+}
+
+// compare stores the readings of a stream, and runs the queries beside single-threaded DuckDB if that is on the PATH.
+// Use -cpu 1.
+func compare(b *testing.B, e *engine.Engine, stream string, store func(*engine.Input)) {
+	dir := b.TempDir()
+	loadBuses(b, store, e.Schema(stream), filepath.Join(dir, "bus.parquet"))
 	_, noDuckDB := exec.LookPath("duckdb")
 	if noDuckDB == nil {
 		duckDB(b, dir, "CREATE TABLE bus AS FROM 'bus.parquet'")
@@ -71,8 +121,8 @@ func duckDB(b *testing.B, dir string, statements ...string) float64 {
 	return max(seconds, 1e-3)
 }
 
-// loadBuses writes the same random walks to a store, which compacts them as on a node, and to a Parquet file.
-func loadBuses(b *testing.B, s *Store, schema *column.Schema, path string) {
+// loadBuses writes the same random walks to a store and to a Parquet file.
+func loadBuses(b *testing.B, store func(*engine.Input), schema *column.Schema, path string) {
 	file, err := os.Create(path)
 	must(b, err)
 	defer file.Close()
@@ -89,10 +139,8 @@ func loadBuses(b *testing.B, s *Store, schema *column.Schema, path string) {
 				column.Str(strconv.Itoa(i%80)), column.I64(riders[i]), column.F64(float64(speed[i])/10))
 		}
 		must(b, w.Write(rows, nil))
-		batches := []engine.StreamBatch{{Stream: "bus", Rows: rows}}
-		s.Add(&engine.Input{Index: uint64(second + 1), Time: now, Batches: batches}, make([][]byte, 1))
-		_, err := s.Compact(b.Context(), Compaction{Keys: func(string) []string { return []string{"id"} }})
-		must(b, err)
+		batches := []engine.StreamBatch{{Stream: schema.Name, Rows: rows}}
+		store(&engine.Input{Index: uint64(second + 1), Time: now, Batches: batches})
 	}
 	must(b, w.Close())
 }
