@@ -1,14 +1,11 @@
 package ddl
 
 import (
-	"strings"
-
 	"github.com/zeebo/xxh3"
 
 	"signalbox/engine/analyze"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 )
@@ -55,26 +52,4 @@ func (s *State) parkedWhen(o sql.Option, r *Relation) (Condition, error) {
 		return invalid("its type is " + project.Exprs[0].Type().String())
 	}
 	return Condition{Expr: project.Exprs[0], ID: xxh3.HashString(o.Value)}, nil
-}
-
-// OnBoardText is the declaration that agents get. It lacks parked_when, which those of release 0.3.0 would refuse.
-func (r *Relation) OnBoardText() string {
-	if r.ParkedWhen.Expr == nil {
-		return r.Text
-	}
-	st, _ := r.statement() // it was parsed when the stream was declared
-	var options []string
-	for _, o := range st.(*sql.CreateStream).Options {
-		if o.Key != ParkedWhen {
-			options = append(options, o.Key+" "+sql.QuoteString(o.Value))
-		}
-	}
-	columns := lists.Map(r.Schema.Fields, func(f column.Field) string {
-		return sql.QuoteName(f.Name) + " " + f.Type.String()
-	})
-	text := "CREATE STREAM " + sql.QuoteName(r.Name) + " (" + strings.Join(columns, ", ") + ")"
-	if len(options) > 0 {
-		text += " OPTIONS (" + strings.Join(options, ", ") + ")"
-	}
-	return text
 }

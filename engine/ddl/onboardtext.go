@@ -1,0 +1,38 @@
+package ddl
+
+import (
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/lists"
+	"signalbox/engine/sql"
+)
+
+// OnBoardText is the declaration that agents get. It lacks the options that those of release 0.3.0 would refuse.
+func (r *Relation) OnBoardText() string {
+	if r.ParkedWhen.Expr == nil && r.Options.CompressAfter == 0 {
+		return r.Text
+	}
+	st, _ := r.statement() // it was parsed when it was declared
+	if table, ok := st.(*sql.CreateStreamingTable); ok {
+		return "CREATE STREAMING TABLE " + sql.QuoteName(r.Name) + onBoardOptions(table.Options) + " AS " + table.QueryText
+	}
+	columns := lists.Map(r.Schema.Fields, func(f column.Field) string {
+		return sql.QuoteName(f.Name) + " " + f.Type.String()
+	})
+	options := onBoardOptions(st.(*sql.CreateStream).Options)
+	return "CREATE STREAM " + sql.QuoteName(r.Name) + " (" + strings.Join(columns, ", ") + ")" + options
+}
+
+func onBoardOptions(all []sql.Option) string {
+	var options []string
+	for _, o := range all {
+		if o.Key != ParkedWhen && o.Key != compressAfter {
+			options = append(options, o.Key+" "+sql.QuoteString(o.Value))
+		}
+	}
+	if options == nil {
+		return ""
+	}
+	return " OPTIONS (" + strings.Join(options, ", ") + ")"
+}
