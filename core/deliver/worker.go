@@ -197,7 +197,7 @@ func (w *worker) step(ctx context.Context) error {
 		if err := w.remind(ctx, ob); err != nil {
 			return err
 		}
-		if !catchingUp {
+		if more := w.maintain(ctx); !more && !catchingUp {
 			w.idle(ctx, changed)
 		}
 		return nil
@@ -206,6 +206,7 @@ func (w *worker) step(ctx context.Context) error {
 		return err
 	}
 	w.set(func(s *Status) { s.UpTo, s.LastError = upTo, "" })
+	w.maintain(ctx)
 	if upTo < end {
 		w.drained = time.Time{} // more was there than one write takes: no pause
 		return nil
@@ -213,6 +214,12 @@ func (w *worker) step(ctx context.Context) error {
 	w.caughtUp()
 	w.hasAll()
 	return w.prepare(ctx, defs, tables)
+}
+
+// maintain lets the sink do some of its background work, and reports whether more is due.
+func (w *worker) maintain(ctx context.Context) (more bool) {
+	m, ok := w.sink.(sinks.Maintainer)
+	return ok && m.Maintain(ctx)
 }
 
 // idle waits for more output.
