@@ -76,6 +76,7 @@ var errDamaged = errors.New("the database is damaged")
 // rowQuerier is a database or a transaction.
 type rowQuerier interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
+	Query(query string, args ...any) (*sql.Rows, error)
 }
 
 // checkWhole looks at the whole database. Where the file is too short its end may be lost, and SQLite does not notice as long as the
@@ -88,7 +89,7 @@ func checkWhole(ctx context.Context, db rowQuerier) error {
 	if verdict != "ok" {
 		return fmt.Errorf("%w: %s", errDamaged, verdict)
 	}
-	return nil
+	return checkChunks(ctx, db)
 }
 
 // isDamage reports errors that stay as long as the file does.

@@ -107,7 +107,7 @@ func (t *table) addColumn(c row.Column) string {
 }
 
 // eachRow scans each row of a query into the same variables.
-func eachRow(db *sql.DB, query string, into []any, use func() error) error {
+func eachRow(db rowQuerier, query string, into []any, use func() error) error {
 	rows, err := db.Query(query)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -262,9 +263,9 @@ func (c *chunkStore) take(p partition) (*column.Batch, error) {
 }
 
 // checkChunks verifies the checksums of all blobs, which SQLite's own check does not see.
-func checkChunks(db *sql.DB, interrupt func() error) error {
+func checkChunks(ctx context.Context, db rowQuerier) error {
 	exists := false
-	err := db.QueryRow(`SELECT count(*) > 0 FROM sqlite_schema WHERE name = '_signalbox_chunks'`).Scan(&exists)
+	err := db.QueryRowContext(ctx, `SELECT count(*) > 0 FROM sqlite_schema WHERE name = '_signalbox_chunks'`).Scan(&exists)
 	if err != nil || !exists {
 		return err
 	}
@@ -274,6 +275,6 @@ func checkChunks(db *sql.DB, interrupt func() error) error {
 		if _, err := verified(blob); err != nil {
 			return fmt.Errorf("%w (blob %d)", err, id)
 		}
-		return interrupt()
+		return ctx.Err()
 	})
 }
