@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -197,6 +198,7 @@ func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 		_, err = SetRows(p, rows)
 	}
 	if err == nil {
+		new(Catalog).planColumns(context.Background(), p, nil) // without a cluster, every column may have values
 		warnOfBrokenPanels(p)
 		err = checkFleet(p)
 	}
