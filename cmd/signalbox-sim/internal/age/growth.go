@@ -26,7 +26,7 @@ func (b *bench) span() time.Duration { return time.Duration(b.hours * float64(ti
 
 func (b *bench) growth() error {
 	fmt.Fprintln(b.out, "Sizes are MB.\n hour M read µs/read  heap  peak  state closed     keys  held  open"+
-		"  lost  late  lag snapshot CPU s GB/day history B/read results rows/read")
+		"  lost  late  lag snapshot CPU s GB/day history B/read results rows/read written")
 	for range b.steps {
 		if err := b.grow(b.span() / time.Duration(b.steps)); err != nil {
 			return err
@@ -40,6 +40,7 @@ func (b *bench) grow(span time.Duration) error {
 	n, history := b.node, filepath.Join(b.node.dir, "history")
 	was, sent := n.machine.Status().Engine, b.fleet.link.readings
 	stored, began := sizeMB(history), nodeCPU()
+	written := writtenMB()
 	if err := b.fleet.drive(span); err != nil {
 		return err
 	}
@@ -59,9 +60,9 @@ func (b *bench) grow(span time.Duration) error {
 		float64(b.fleet.link.readings)/1e6, (driven-began)*1e6/readings, float64(heap.HeapAlloc)/mb, peakMB())
 	fmt.Fprintf(b.out, " %6.1f %6.1f %8d %5d %5d %5d %5d %4.0f", float64(is.StateBytes)/mb, float64(is.ClosedBytes)/mb,
 		is.Keys, is.Held, is.Incomplete, is.StateLimited+is.HeldEvict+is.ClosedEvict, is.Late, period.lag/period.watermarks)
-	fmt.Fprintf(b.out, " %8.1f %5.2f %6.1f %7.1f %6.1f %7.0f %9.2f\n", snapshot, snapshotCPU,
+	fmt.Fprintf(b.out, " %8.1f %5.2f %6.1f %7.1f %6.1f %7.0f %9.2f %7.0f\n", snapshot, snapshotCPU,
 		snapshot*snapshotsPerDay/1000, sizeMB(history), (sizeMB(history)-stored)*mb/readings,
-		sizeMB(n.resultsPath()), float64(is.ResultsOut-was.ResultsOut)/readings)
+		sizeMB(n.resultsPath()), float64(is.ResultsOut-was.ResultsOut)/readings, (writtenMB()-written)*mb/readings)
 	return nil
 }
 
@@ -84,23 +85,33 @@ func (b *bench) tables() error {
 		return err
 	}
 	defer db.Close()
-	stored := func(pattern string) string {
-		var bytes float64
-		row := db.QueryRow("SELECT total(pgsize) FROM dbstat('main', 1) WHERE name IN "+
-			"(SELECT name FROM sqlite_schema WHERE tbl_name GLOB ?)", pattern)
-		err = errors.Join(err, row.Scan(&bytes))
-		return fmt.Sprintf("%9.1f %9.1f", bytes/mb, bytes/float64(b.fleet.link.readings)*readingsPerMonth/1e9)
-	}
 	const line = "%-18s %9v %9v %9v %9v %s\n"
-	fmt.Fprintf(b.out, "\n"+line, "table", "first", "revised", "unchanged", "final", "       MB  GB/month")
+	fmt.Fprintf(b.out, "\n"+line, "table", "first", "revised", "unchanged", "final", "       MB     B/row  GB/month")
 	_, tables := b.node.meter.take()
-	for _, name := range slices.Sorted(maps.Keys(tables)) {
+	for _, name := range append(slices.Sorted(maps.Keys(tables)), "alerts_history") {
+		var plain, compressed struct{ bytes, rows float64 }
+		err = errors.Join(err, db.QueryRow(plainSize+name, name).Scan(&plain.bytes, &plain.rows),
+			db.QueryRow(compressedSize, name).Scan(&compressed.bytes, &compressed.rows))
+		aged := cmp.Or(compressed, plain) // after a month, nearly all rows are like the old ones
+		perRow := aged.bytes / max(1, aged.rows)
+		monthly := perRow * (plain.rows + compressed.rows) / float64(b.fleet.link.readings) * readingsPerMonth
+		sizes := fmt.Sprintf("%9.1f %9.1f %9.1f", (plain.bytes+compressed.bytes)/mb, perRow, monthly/1e9)
 		n := tables[name]
-		fmt.Fprintf(b.out, line, name, n.first, n.revised, n.unchanged, n.final, stored(name))
+		fmt.Fprintf(b.out, line, name, n.first, n.revised, n.unchanged, n.final, sizes)
 	}
-	fmt.Fprintf(b.out, line+"\n", "results.db", "", "", "", "", stored("*"))
+	fmt.Fprintf(b.out, "%-58s %9.1f\n\n", "results.db", sizeMB(b.node.resultsPath()))
 	return err
 }
+
+// The bytes and rows of a table. Compressed rows get their share of the pages that hold all chunks.
+const (
+	plainSize = `SELECT (SELECT total(pgsize) FROM dbstat('main', 1)
+		WHERE name IN (SELECT name FROM sqlite_schema WHERE tbl_name = ?)), count(*) FROM `
+	compressedSize = `WITH own AS (SELECT * FROM _signalbox_partitions WHERE name = ?)
+		SELECT total(length(data)) FILTER (WHERE id >> 32 IN (SELECT id FROM own)) / max(1, total(length(data)))
+		       * (SELECT pgsize FROM dbstat('main', 1) WHERE name = '_signalbox_chunks'), (SELECT total(rows) FROM own)
+		FROM _signalbox_chunks`
+)
 
 // returnAfterOutage keeps the last bus without a network for hours. The first one keeps the watermark moving, and the
 // others deliver once an hour, which fills the windows at a fraction of the cost.

@@ -114,7 +114,7 @@ func run(o *options, out io.Writer) (err error) {
 	stages := []func() error{b.node.start, b.declare, b.connect}
 	switch {
 	case o.outage > 0:
-		stages = append(stages, b.returnAfterOutage, b.queries)
+		stages = append(stages, b.returnAfterOutage, b.tables, b.queries)
 	case o.growthOnly:
 		stages = append(stages, b.growth, b.tables)
 	default:
