@@ -482,7 +482,7 @@ func (n *Node) attach(p *parts, was string) {
 		Node: n.cfg.NodeID, Sinks: n.opts.Sinks, Source: p.machine, Leadership: p.store, Submit: p.proposer,
 		Rand:      rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 		Alerts:    p.machine.Alerts,
-		Lives:     p.machine.Lives,
+		Lives:     p.currentValueTables,
 		Shown:     p.machine.Shown,
 		FetchCopy: func(ctx context.Context, sink string) (string, error) { return n.fetchCopy(ctx, p, sink) },
 		Cluster:   func() (string, string) { return p.mux.Self().Cluster, was },

@@ -40,3 +40,12 @@ func (n *Node) sinkNotices(p *parts) (notices []string) {
 	tables := p.machine.Tables()
 	return slices.Concat(notices, retentionNotices(tables, n.opts.Sinks), compressionNotices(tables, n.database()))
 }
+
+// currentValueTables is Machine.Lives for the tables whose former rows are deleted when they start empty.
+func (p *parts) currentValueTables(known uint64) (version, index uint64, began map[string]string) {
+	version, index, began = p.machine.Lives(known)
+	if len(began) > 0 {
+		purge.OnlyCurrent(began, p.machine.Tables())
+	}
+	return version, index, began
+}

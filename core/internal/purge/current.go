@@ -1,6 +1,7 @@
 package purge
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,6 +21,11 @@ func (all tables) find(name string) engine.TableInfo {
 		}
 	}
 	return engine.TableInfo{}
+}
+
+// OnlyCurrent removes from what engine.Lives returns the tables whose rows a reset must spare.
+func OnlyCurrent(began map[string]string, all []engine.TableInfo) {
+	maps.DeleteFunc(began, func(table, _ string) bool { return tables(all).hasPast(table) })
 }
 
 // hasPast reports whether a table has rows per reading, window or period, which a reset must spare. Its key does not
