@@ -22,7 +22,8 @@ type stamps struct {
 }
 
 // settleTimes takes the rows that a message became, from a row on. names says whose they are, or is nil.
-func (d *Decoder) settleTimes(m *mapping, stream string, times, names *column.Column, from int) {
+func (d *Decoder) settleTimes(m *mapping, b *column.Batch, names *column.Column, from int) {
+	stream, times := b.Schema.Name, b.Cols[0]
 	name := func(row int) string {
 		if names == nil || names.IsNull(from+row) {
 			return ""
@@ -33,13 +34,18 @@ func (d *Decoder) settleTimes(m *mapping, stream string, times, names *column.Co
 	if judged && !d.msg.Unsure && !d.clocks.Agree(rows, d.msg.Received) {
 		d.setRight(d.sender(m), stream, rows, name)
 	}
+	var unstuck []int
+	if judged {
+		unstuck = d.unstick(m, b, from, name)
+	}
 	d.outcome.noteTimes(rows)
 	if d.trace == nil {
 		return
 	}
 	for i, t := range rows {
 		o := timeline.Origin{Dateless: d.stamps.dateless}
-		if !d.stamps.some || t == d.msg.Received {
+		_, stuck := slices.BinarySearch(unstuck, i)
+		if stuck || !d.stamps.some || t == d.msg.Received {
 			o.Source = timeline.ReceiveTime
 		} else if judged {
 			o.Source, o.Device = timeline.DeviceClock, deviceName(d.sender(m), name(i))

@@ -88,6 +88,7 @@ type Decoder struct {
 	refused  map[Reason]uint64
 	report   report
 	clocks   timeline.Devices
+	hashed   []byte // scratch space of fingerprint
 	stamps   stamps
 	trace    *timeline.Trace // nil = none
 	host     *sparkplug.Host // nil = no mapping reads Sparkplug B
@@ -234,7 +235,7 @@ func (d *Decoder) decode(i int, m *mapping, payload []byte) {
 		}
 		b, from := d.open[i], d.open[i].Len
 		d.documents(i, m, payload)
-		d.settleTimes(m, m.Stream, b.Cols[0], m.deviceOf(b), from)
+		d.settleTimes(m, b, m.deviceOf(b), from)
 	}
 }
 

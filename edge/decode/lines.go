@@ -54,8 +54,8 @@ func (d *Decoder) lineProtocol(m *mapping, payload []byte) {
 // appendLines decodes lines and puts their times right.
 func (d *Decoder) appendLines(text []byte) (rows int) {
 	rows = d.lines.Append(text, d.msg.Received)
-	d.lines.Appended(func(stream string, times, names *column.Column, from int) {
-		d.settleTimes(d.mapping, stream, times, names, from)
+	d.lines.AppendedRows(func(b column.Batch, names *column.Column, from int) {
+		d.settleTimes(d.mapping, &b, names, from)
 	})
 	return rows
 }

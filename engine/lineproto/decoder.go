@@ -153,14 +153,21 @@ func (d *Decoder) put(e *entry, received int64) (Reason, string) {
 	return "", ""
 }
 
-// Appended passes what the last Append has added: for each open batch the event times, the first tag (nil = none), and the first row that is new.
+// Appended is AppendedRows with only the stream and the event times of each batch.
+//
+// Deprecated: use AppendedRows.
 func (d *Decoder) Appended(each func(stream string, times, tag *column.Column, from int)) {
+	d.AppendedRows(func(b column.Batch, tag *column.Column, from int) { each(b.Schema.Name, b.Cols[0], tag, from) })
+}
+
+// AppendedRows passes each open batch that the last Append has added to, its first tag (nil = none) and its first new row.
+func (d *Decoder) AppendedRows(each func(b column.Batch, tag *column.Column, from int)) {
 	for _, b := range d.touched {
 		var tag *column.Column
 		if b.tagged {
 			tag = b.cols[1]
 		}
-		each(b.schema.Name, b.cols[0], tag, b.from)
+		each(column.Batch{Schema: b.schema, Cols: b.cols, Len: b.n}, tag, b.from)
 	}
 }
 

@@ -1,7 +1,6 @@
 package timeline
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +22,9 @@ const (
 type Devices struct {
 	list map[string]*device
 	now  int64 // receipt of the newest message
+
+	standstills map[uint64]*standstill // by series
+	stuck       map[stuckAt]stuckClock
 }
 
 // Receipt is what the timestamps of a message are compared with.
@@ -139,20 +141,13 @@ func (d *Devices) add(who string, x *device) {
 	if d.list == nil {
 		d.list = map[string]*device{}
 	}
-	if len(d.list) >= maxDevices {
-		var heard []int64
-		for _, x := range d.list {
-			heard = append(heard, x.heard)
-		}
-		slices.Sort(heard)
-		maps.DeleteFunc(d.list, func(_ string, x *device) bool { return x.heard <= heard[len(heard)/2] })
-	}
+	forgetSilent(d.list, func(x *device) int64 { return x.heard })
 	d.list[who] = x
 }
 
 // Clocks returns the devices whose clocks are wrong, sorted by name, at most wire.MaxClocks.
 func (d *Devices) Clocks() wire.Clocks {
-	var out wire.Clocks
+	out := d.stuckClocks()
 	for who, x := range d.list {
 		if x.by != 0 && d.now-x.heard < reportFor {
 			out = append(out, wire.Clock{Device: who, Ahead: x.by})
@@ -165,6 +160,9 @@ func (d *Devices) Clocks() wire.Clocks {
 // Know takes what Clocks of an earlier process returned.
 func (d *Devices) Know(list wire.Clocks, now int64) {
 	for _, x := range list {
+		if strings.HasSuffix(x.Device, stuckSuffix) {
+			continue
+		}
 		d.add(x.Device, &device{by: x.Ahead, last: x.Ahead, since: now - Proof, heard: now})
 	}
 }

@@ -13,8 +13,6 @@ import (
 
 const (
 	second = int64(time.Second)
-	minute = int64(time.Minute)
-	hour   = int64(time.Hour)
 	epoch  = 1_800_000_000 * second
 )
 

@@ -1,0 +1,152 @@
+package timeline
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/wire"
+)
+
+const (
+	freshFor     = 2 * int64(time.Second) // a timestamp this close to its receipt is not watched
+	burstFor     = 5 * int64(time.Second) // parts and duplicates of a reading arrive within this time
+	stuckProof   = MaxLate                // a timestamp has to be repeated for so long,
+	stuckRepeats = 2                      // and so often: once may be a correction
+	maxBurst     = 256                    // distinct values that are remembered of a timestamp's first burst
+
+	minute = int64(time.Minute)
+	hour   = int64(time.Hour)
+
+	// stuckSuffix marks the device's name in wire.Clocks, where it is no offset to correct by.
+	stuckSuffix = " (stuck)"
+)
+
+// Sample is a reading, reduced to what shows whether its clock is stuck.
+type Sample struct {
+	Device              string
+	Series              uint64 // hash of the device, the stream, the strings and the names of the other fields
+	Values              uint64 // hash of those other fields
+	Timestamp, Received int64
+}
+
+// standstill is a run of readings of one series with one timestamp.
+type standstill struct {
+	timestamp, since int64
+	burst            []uint64 // the values that first came with the timestamp
+	repeats          int      // readings after that burst
+	changed          bool     // one of them had new values
+
+	// These are of the last reading that was no duplicate.
+	values        uint64
+	heard, result int64
+}
+
+// stuckAt is a device and the timestamp that it has been proven to repeat.
+type stuckAt struct {
+	device    string
+	timestamp int64
+}
+
+type stuckClock struct{ heard, longestPause int64 }
+
+// Fresh reports that a timestamp need not be passed to Unstick.
+func Fresh(timestamp, received int64) bool { return abs(received-timestamp) <= freshFor }
+
+// Unstick returns the event time of a reading: its timestamp, or its receive time if the device keeps sending new
+// values with that timestamp. A duplicate gets the time of its original. Receive times may be provisional.
+func (d *Devices) Unstick(s Sample) int64 {
+	if d.standstills == nil {
+		d.standstills = map[uint64]*standstill{}
+		d.stuck = map[stuckAt]stuckClock{}
+	}
+	x := d.standstills[s.Series]
+	if x == nil {
+		forgetSilent(d.standstills, func(x *standstill) int64 { return x.heard })
+		x = &standstill{}
+		d.standstills[s.Series] = x
+	}
+	switch {
+	case x.timestamp != s.Timestamp || s.Received < x.since:
+		*x = standstill{timestamp: s.Timestamp, since: s.Received, burst: x.burst[:0]}
+	case x.values == s.Values && abs(s.Received-x.heard) < burstFor:
+		return x.result
+	}
+	x.see(s)
+	key := stuckAt{s.Device, s.Timestamp}
+	clock, known := d.stuck[key]
+	if !known && !x.provesStuck() {
+		x.result = s.Timestamp
+		return x.result
+	}
+	if !known {
+		forgetSilent(d.stuck, func(c stuckClock) int64 { return c.heard })
+		clock.heard = x.since
+	}
+	d.stuck[key] = stuckClock{s.Received, max(clock.longestPause, s.Received-clock.heard)}
+	x.result = s.Received
+	return x.result
+}
+
+func (x *standstill) see(s Sample) {
+	novel := !slices.Contains(x.burst, s.Values)
+	switch {
+	case s.Received-x.since >= burstFor:
+		x.changed = x.changed || novel
+		if s.Received != x.heard {
+			x.repeats++
+		}
+	case novel && len(x.burst) < maxBurst:
+		x.burst = append(x.burst, s.Values)
+	}
+	x.values = s.Values
+	x.heard = s.Received
+}
+
+// provesStuck is patient with round timestamps, which may come from a coarse clock or name a period whose total is
+// still growing. A quarter of an hour can begin a day or a month in some time zone, and so never proves anything.
+func (x *standstill) provesStuck() bool {
+	proof := stuckProof
+	switch {
+	case x.timestamp%zoneStep == 0:
+		return false
+	case x.timestamp%(5*minute) == 0:
+		proof += 20 * minute // the longest period that divides an hour and can begin here
+	case x.timestamp%minute == 0:
+		proof += 2 * minute
+	}
+	return x.changed && x.repeats >= stuckRepeats && x.heard-x.since >= proof
+}
+
+// stuckClocks lists the devices that still send a stuck timestamp. Their lag is rounded, so that the list seldom changes.
+func (d *Devices) stuckClocks() (out wire.Clocks) {
+	newest := map[string]stuckAt{}
+	for key, c := range d.stuck {
+		if d.now-c.heard < min(3*c.longestPause, hour) && key.timestamp > newest[key.device].timestamp {
+			newest[key.device] = key
+		}
+	}
+	for name, key := range newest {
+		behind := max(minute, floorTo(d.stuck[key].heard-key.timestamp, minute))
+		if behind > hour {
+			behind = floorTo(behind, hour)
+		}
+		name = strings.ToValidUTF8(name[:min(len(name), wire.MaxNameBytes-len(stuckSuffix))], "")
+		out = append(out, wire.Clock{Device: name + stuckSuffix, Ahead: -behind})
+	}
+	return out
+}
+
+// forgetSilent makes room in a map of maxDevices entries by deleting the half that has been silent longest.
+func forgetSilent[K comparable, V any](m map[K]V, heard func(V) int64) {
+	if len(m) < maxDevices {
+		return
+	}
+	var times []int64
+	for _, x := range m {
+		times = append(times, heard(x))
+	}
+	slices.Sort(times)
+	maps.DeleteFunc(m, func(_ K, x V) bool { return heard(x) <= times[len(times)/2] })
+}
