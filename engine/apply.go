@@ -47,7 +47,6 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 	}
 	e.merge()
 	e.judgeParking()
-	e.watchClocks()
 	e.alerts.prepare()
 	for _, r := range e.cat.list {
 		if r.Kind == ddl.KindStreaming {

@@ -145,7 +145,6 @@ type Engine struct {
 	sources  []stream.Source
 	batches  []accepted
 	parking  expr.Context
-	clocks   clockWatch
 
 	minTime, maxTime int64 // of the batch that was just checked, when ranged
 	ranged           bool
@@ -158,7 +157,6 @@ func New(opt Options) *Engine {
 	e := &Engine{opt: opt, level: opt.Level, cat: newCatalog(&ddl.Catalog{}), version: 1, counters: Counters{Rejected: map[string]uint64{}}}
 	e.rejected = newRing(rejectedSchema, e.opt.RingRows)
 	e.alerts = newAlerting(e)
-	e.clocks.devices = map[string]*watchedClock{}
 	return e
 }
 

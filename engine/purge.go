@@ -151,7 +151,6 @@ func (e *Engine) Purge(device Selector) {
 		return
 	}
 	e.purging = p
-	clear(e.clocks.devices) // it holds keys; stuck clocks are found again
 	e.version++
 	for _, name := range e.cat.Readers(device.Name) {
 		if r := e.cat.find(name); !r.suspended {

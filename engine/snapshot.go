@@ -334,9 +334,6 @@ func (e *Engine) fields(f *codec.Fields) {
 			c.Rejected[x.name] = x.rows
 		}
 	})
-	if FeatureStuckClocks.At(e.level) {
-		e.clocks.fields(f)
-	}
 	if FeatureAlertEpisodes.At(e.level) {
 		e.alerts.latest.lanes.Fields(f)
 	}

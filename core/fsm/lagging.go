@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"signalbox/edge/wire"
@@ -153,7 +152,7 @@ func (s *state) delayText(a *agent) string {
 	return "holds back " + where + ": its readings have old timestamps; check the clocks of its devices"
 }
 
-// maxDelayNotices bounds the agents or devices that DelayNotices and ClockNotices name.
+// maxDelayNotices bounds the agents that DelayNotices names.
 const maxDelayNotices = 5
 
 // DelayNotices names the agents that hold a stream back or lag behind it.
@@ -165,26 +164,6 @@ func (s *Status) DelayNotices() (notices []string) {
 	}
 	if more := len(notices) - maxDelayNotices; more > 0 {
 		return append(notices[:maxDelayNotices], fmt.Sprintf("%d more agents are behind: see signalbox agents", more))
-	}
-	return notices
-}
-
-// ClockNotices names the devices whose clock is stuck, and the rules that this affects.
-func (s *Status) ClockNotices() (notices []string) {
-	for i, c := range s.StuckClocks {
-		if i == maxDelayNotices {
-			return append(notices, fmt.Sprintf("%d more devices have a stuck clock", len(s.StuckClocks)-i))
-		}
-		device := "a device"
-		if c.Device != "" {
-			device = fmt.Sprintf("device %q", clip(c.Device))
-		}
-		notice := fmt.Sprintf("the clock of %s (stream %s, agent %s) is stuck at %s",
-			device, c.Stream, c.Agent, time.UnixMicro(c.Timestamp).UTC().Format(time.RFC3339))
-		if len(c.Rules) > 0 {
-			notice += "; until it advances, these alerts may miss it: " + strings.Join(c.Rules, ", ")
-		}
-		notices = append(notices, notice)
 	}
 	return notices
 }

@@ -206,7 +206,6 @@ type Status struct {
 	Engine      engine.Counters
 	Alerts      alert.Stats
 	Suspended   []engine.Suspended
-	StuckClocks []engine.StuckClock
 	Outbox      outbox.Stats
 	Cursors     []outbox.Cursor
 
@@ -230,7 +229,6 @@ func (m *Machine) captureStatus() (Status, *state) {
 	s := m.st.readView()
 	out := Status{Index: s.index, Term: s.term, Time: s.time, Tick: s.tick, Group: s.group, Leader: s.leader,
 		Chain: s.chain, Diverged: m.diverged, Counters: s.counts, Engine: m.st.engine.Counters(), Alerts: m.st.engine.AlertStats(), Suspended: m.st.engine.Suspended(), Outbox: m.st.outbox.Stats(), Cursors: m.st.outbox.Cursors()}
-	out.StuckClocks = m.st.engine.StuckClocks()
 	out.Cleared = maps.Clone(m.cleared)
 	return out, s
 }

@@ -14,21 +14,21 @@ const (
 	maxLag    = 26 * 3600 * 1_000_000 // a wrong time zone, or summer time; what is older was recorded
 )
 
-// A clock is stuck once live readings have repeated one timestamp for StuckProof, at most StuckPause apart (µs).
+// A clock is stuck once live readings have repeated one timestamp for stuckProof, at most stuckPause apart (µs).
 // Duplicates come in a burst or much later, and prove nothing.
 const (
-	StuckProof = 5 * 1_000_000
-	StuckPause = 5 * 60 * 1_000_000
+	stuckProof = 5 * 1_000_000
+	stuckPause = 5 * 60 * 1_000_000
 )
 
 // seeStuck is see for a clock that may also stand still. Then a reading counts as of now.
 func (l *lag) seeStuck(age, now int64) int64 {
 	repeated, elapsed := now-age == l.since-l.by, now-l.since
 	switch {
-	case repeated && elapsed < StuckProof:
+	case repeated && elapsed < stuckProof:
 		return 0
-	case repeated && elapsed <= StuckProof+StuckPause:
-		*l = lag{by: age - StuckProof, since: now - StuckProof}
+	case repeated && elapsed <= stuckProof+stuckPause:
+		*l = lag{by: age - stuckProof, since: now - stuckProof}
 		return age
 	case age > maxLag:
 		*l = lag{by: age, since: now}

@@ -36,22 +36,6 @@ func (p *Pipeline) SetTTL(ttl, newest int64) {
 	}
 }
 
-// timesForTTL returns the times by which rows keep their keys alive. Readings of a stuck clock count as of the mark.
-func (c *chunk) timesForTTL(sel []int32, mark int64) *column.Column {
-	someStuck := c.src != nil && c.src.Stuck != nil
-	if !someStuck || c.time == nil || c.time.Type.Kind != column.Timestamp {
-		return c.time
-	}
-	times := c.time.Clone()
-	for i := range lenOf(sel, c.b.Len) {
-		row := int(at(sel, i))
-		if _, stuck := slices.BinarySearch(c.src.Stuck, c.ordinal(row)); stuck {
-			times.I64[row] = max(times.I64[row], mark)
-		}
-	}
-	return times
-}
-
 func agesOf(keys *agg.GroupTable, ttl, newest int64) ages {
 	a := newAges(ttl)
 	a.grow(keys.Len(), ttl)

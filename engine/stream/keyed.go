@@ -54,10 +54,8 @@ func (o *keyedOp) push(c *chunk) {
 		return
 	}
 	o.tap(c, sel)
-	times := c.time
 	if wm := o.p.ttlMark(); o.ttl > 0 && wm != noMark && !o.p.ended { // the key would expire at once
-		times = c.timesForTTL(sel, wm)
-		sel = o.p.dropLate(c, times, sel, wm-o.ttl, "older than state_ttl", &o.rows)
+		sel = o.p.dropLate(c, c.time, sel, wm-o.ttl, "older than state_ttl", &o.rows)
 	}
 	if o.revised != nil {
 		for _, x := range o.revised.takeBack(c) {
@@ -84,11 +82,11 @@ func (o *keyedOp) push(c *chunk) {
 		o.touched[g>>6] |= 1 << (g & 63)
 	}
 	o.any = true
-	if o.ttl > 0 && times != nil {
-		nulls := times.HasNulls()
+	if o.ttl > 0 && c.time != nil {
+		nulls := c.time.HasNulls()
 		for i, g := range gids {
-			if r := int(at(sel, i)); !nulls || !times.IsNull(r) {
-				o.ages.saw(g, eventInstant(times, r))
+			if r := int(at(sel, i)); !nulls || !c.time.IsNull(r) {
+				o.ages.saw(g, eventInstant(c.time, r))
 			}
 		}
 	}

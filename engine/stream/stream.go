@@ -50,7 +50,6 @@ type Batch struct {
 	Origin Origin
 	First  int    // position of the first row in its origin, which may have several batches of one stream
 	Parts  []Part // the batches of which this one was made, nil = it is as it came
-	Stuck  []int  // rows, ascending, that are live although their device's clock stands still
 	// IDs, Revisions and Deleted come with the rows of another streaming table; nil for a stream.
 	IDs          []RowID
 	Revisions    []uint32
