@@ -27,7 +27,7 @@ func (s *Server) ssoAttempt(r *http.Request) (sso.Attempt, error) {
 		return sso.Attempt{}, &refused{http.StatusForbidden, "cross-site login refused: open this node's login page"}
 	}
 	scheme := "http"
-	if s.Access.isSecure(r) || strings.HasPrefix(r.Header.Get("Origin"), "https:") { // a proxy may terminate TLS
+	if s.Access.browserUsesTLS(r) {
 		scheme = "https"
 	}
 	return sso.Attempt{RedirectURL: scheme + "://" + r.Host + "/login.html"}, nil

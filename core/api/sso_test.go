@@ -58,6 +58,7 @@ func TestSSORefusals(t *testing.T) {
 	for reason, claims := range map[string]map[string]any{
 		"different provider": {"iss": "https://other.example"},
 		"audience":           {"aud": "other"},
+		"another client":     {"aud": []string{"signalbox", "other"}, "azp": "other"},
 		"nonce":              {"nonce": "other"},
 		"expired":            {"exp": time.Now().Add(-time.Minute).Unix()},
 		"has no role":        {"groups": []string{"drivers", "admin"}},
@@ -105,4 +106,39 @@ func TestSSOLoginEndsAndTokensOutliveTheProvider(t *testing.T) {
 	s.Access.Clock = func() time.Time { return time.Now().Add(s.SSO.Session) }
 	s.want(send(s.h, "GET /v1/status", "", "Cookie", cookie), http.StatusUnauthorized, "")
 	s.want(send(s.h, "GET /v1/status", "", "Authorization", admin), http.StatusOK, "")
+}
+
+func TestSSOCookiesAreSecureBehindATLSProxy(t *testing.T) {
+	s := newSSOSite(t)
+	url, cookie := s.start()
+	w := send(s.h, "POST /v1/login/oidc/finish", s.provider.Authorize(url, nil),
+		"Cookie", cookie, "Origin", "https://127.0.0.1:7400")
+	s.want(w, http.StatusOK, "oidc:")
+	for _, c := range w.Result().Cookies() {
+		if !c.Secure {
+			t.Errorf("the browser would send %s without TLS", c.Name)
+		}
+	}
+}
+
+func TestSSONamesCannotBeGivenToTokens(t *testing.T) {
+	s := newSSOSite(t)
+	admin := "Bearer " + token(t, s.Server, s.h, "ops", auth.Admin, 0)
+	w := send(s.h, "POST /v1/tokens", `{"name": "oidc:desk@example.org", "role": "read"}`, "Authorization", admin)
+	s.want(w, http.StatusBadRequest, "reserved")
+}
+
+func TestSSONeedsSecureEndpoints(t *testing.T) {
+	s := newSSOSite(t)
+	for _, insecure := range []string{"authorization_endpoint", "token_endpoint", "jwks_uri", "userinfo_endpoint"} {
+		provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			own := "http://" + r.Host
+			metadata := map[string]string{"issuer": own, "authorization_endpoint": own, "token_endpoint": own}
+			metadata[insecure] = "ftp://" + r.Host
+			_ = json.NewEncoder(w).Encode(metadata)
+		}))
+		s.SSO = sso.New(sso.Config{Issuer: provider.URL})
+		s.want(send(s.h, "POST /v1/login/oidc/start", ""), http.StatusServiceUnavailable, "not https")
+		provider.Close()
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"signalbox/core/auth"
 	"signalbox/core/fsm"
+	"signalbox/core/internal/sso"
 	"signalbox/engine/errcode"
 )
 
@@ -76,6 +77,9 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error
 	if err := checkName(req.Name, MaxTokenName); err != nil {
 		return nil, err
 	}
+	if s.SSO != nil && strings.HasPrefix(req.Name, sso.NamePrefix) {
+		return nil, errcode.Errorf(errcode.Invalid, "names that begin with %q are reserved for single sign-on", sso.NamePrefix)
+	}
 	p := fsm.Pass{Kind: fsm.PassToken, Name: req.Name, Role: req.Role}
 	if req.Days > 0 {
 		p.Ends = s.Access.Clock().AddDate(0, 0, req.Days).UnixMicro()
@@ -132,8 +136,14 @@ func (a *Access) cookie(r *http.Request) string {
 
 func (a *Access) isSecure(r *http.Request) bool { return a.Secure != nil && a.Secure(r) }
 
+// browserUsesTLS also recognizes a POST through a proxy that terminates TLS.
+func (a *Access) browserUsesTLS(r *http.Request) bool {
+	return a.isSecure(r) || strings.HasPrefix(r.Header.Get("Origin"), "https:")
+}
+
 func (a *Access) setCookie(w http.ResponseWriter, r *http.Request, name, value string, seconds int) {
-	http.SetCookie(w, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: seconds, HttpOnly: true, Secure: a.isSecure(r), SameSite: http.SameSiteStrictMode})
+	http.SetCookie(w, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: seconds, HttpOnly: true,
+		Secure: a.browserUsesTLS(r), SameSite: http.SameSiteStrictMode})
 }
 
 // login takes a token and gives the browser a cookie, which is revoked with the token.

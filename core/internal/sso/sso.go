@@ -71,11 +71,22 @@ func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
 	if err != nil {
 		return nil, c.unavailable(err)
 	}
-	if !isSecure(p.Endpoint().AuthURL) || !isSecure(p.Endpoint().TokenURL) {
+	if !hasSecureEndpoints(p) {
 		return nil, c.unavailable(errors.New("its endpoints are not https URLs"))
 	}
 	c.provider.Store(p)
 	return p, nil
+}
+
+// hasSecureEndpoints includes those of the signing keys and of UserInfo: both decide who gets which role.
+func hasSecureEndpoints(p *oidc.Provider) bool {
+	var metadata claims
+	if p.Claims(&metadata) != nil {
+		return false
+	}
+	endpoints := slices.Concat([]string{p.Endpoint().AuthURL, p.Endpoint().TokenURL},
+		metadata.strings("jwks_uri"), metadata.strings("userinfo_endpoint"))
+	return !slices.ContainsFunc(endpoints, func(url string) bool { return !isSecure(url) })
 }
 
 func (c *Client) oauth(p *oidc.Provider, a Attempt) *oauth2.Config {
@@ -131,6 +142,9 @@ func (c *Client) verify(ctx context.Context, p *oidc.Provider, token *oauth2.Tok
 	var user claims
 	if err := id.Claims(&user); err != nil {
 		return nil, err
+	}
+	if party := user.strings("azp"); party != nil && party[0] != c.ClientID {
+		return nil, fmt.Errorf("the ID token was issued to another client, %s", party[0])
 	}
 	complete := user.strings(c.RoleClaim) != nil && user.strings(c.NameClaim) != nil
 	if complete || p.UserInfoEndpoint() == "" {
