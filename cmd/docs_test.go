@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -206,7 +207,27 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	if got, err := deadLinks(planted); err != nil || !slices.Equal(got, []string{"#three", "b.md"}) {
 		t.Fatalf("the check finds %q, %v", got, err)
 	}
-	dir, checked := root(t), 0
+	checkLinks(t, root(t))
+}
+
+// The installed manual lacks the source code, and links must not lead there.
+func TestLinksOfTheInstalledManual(t *testing.T) {
+	if _, err := exec.LookPath("make"); err != nil {
+		t.Skip("needs make")
+	}
+	dest := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dest, "signalbox"), nil, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	install := exec.Command("make", "-C", root(t), "install-files", "BINS=signalbox", "BIN="+dest, "DESTDIR="+dest)
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	checkLinks(t, dest)
+}
+
+func checkLinks(t *testing.T, dir string) {
+	checked := 0
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() && strings.HasPrefix(d.Name(), ".") && path != dir {
 			return errOrSkip(err)

@@ -36,8 +36,8 @@ linux() {
   make -s install-files BIN="$tree/bin" DESTDIR="$tree/root" PREFIX=/usr
   package signalbox "$1" "$tree"
   mkdir "$tree/edge"
-  (cd "$tree" && cp --parents -p {local/usr/local,root/usr}/{bin/signalbox-edge,lib/systemd/system/signalbox-edge.service} \
-    {local/usr/local,root/usr}/share/signalbox/{LICENSE,docs/install.md} edge)
+  (cd "$tree" && cp --parents -pR {local/usr/local,root/usr}/{bin/signalbox-edge,lib/systemd/system/signalbox-edge.service} \
+    {local/usr/local,root/usr}/share/signalbox edge)
   package signalbox-edge "$1" "$tree/edge"
   mkdir -m 1777 "$tree/root/tmp"
   install -d "$tree/data/var/lib/signalbox"
