@@ -40,7 +40,7 @@ type recipe struct {
 var part = regexp.MustCompile("(?ms)^##? ([^\n]+)$|^```([^\n]*)\n(.*?)^```$")
 
 // topics are the pages in docs/cookbook, in the order of the index.
-var topics = []string{"latest", "windows", "sequences", "joins", "anomalies", "invalid", "alerts"}
+var topics = []string{"latest", "windows", "sequences", "joins", "anomalies", "invalid", "alerts", "reports"}
 
 // Every question of the cookbook has the answer that is written there, and a line in the index.
 func TestCookbook(t *testing.T) {
