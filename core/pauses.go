@@ -101,7 +101,7 @@ func (l *pauses) notice(now time.Time, rules func() []alert.Rule) string {
 	if b.Len() == 0 {
 		return ""
 	}
-	return "Devices fall silent again and again, and come back. Look at their radio and their power. If such pauses are usual, write a longer time into the rule and its summary. The longest of each rule:" + b.String()
+	return "Devices repeatedly go silent and return. Check their signal and power. If such gaps are normal, raise absent_for in the rule and update its summary. The longest gap per rule:" + b.String()
 }
 
 // roundedUp writes whole minutes or hours, as a rule has them.

@@ -45,7 +45,7 @@ func (n *Node) status(p *parts) api.Status {
 	}
 	for _, r := range p.notifier.Status() {
 		if r.Error != "" {
-			out.Notices = append(out.Notices, "No message reaches the receiver "+r.Name+" of alerts: "+r.Error)
+			out.Notices = append(out.Notices, "Notifications cannot be delivered to the receiver "+r.Name+": "+r.Error)
 		}
 	}
 	out.Disk, out.Backup = n.diskStatus(), n.backupStatus(p)

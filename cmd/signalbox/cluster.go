@@ -73,10 +73,10 @@ func printNodes(w io.Writer, s *api.Status) {
 			state += "; " + progress
 		}
 		if end, err := time.Parse(time.RFC3339, n.CertificateEnds); err == nil && time.Until(end) < expiresSoon {
-			state += "; its certificate ends at " + n.CertificateEnds + ": signalbox cert node makes a new one"
+			state += "; its certificate expires at " + n.CertificateEnds + ": signalbox cert node makes a new one"
 		}
 		if n.Clock != "" {
-			state += "; its clock is " + n.Clock + " of the others': set it right (NTP)"
+			state += "; its clock is " + n.Clock + " of the others': synchronize it with NTP"
 		}
 		text.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%s\n", n.ID, n.Address, n.Role, n.Index, n.Behind, state)
 	}

@@ -29,7 +29,7 @@ func fullIn(d *api.DiskStatus, now time.Time) string {
 	at, err := time.Parse(time.RFC3339, d.Full)
 	switch left := at.Sub(now); {
 	case err != nil:
-		return "not in sight"
+		return "not predicted"
 	case left <= 0:
 		return "now"
 	case left < 48*time.Hour:

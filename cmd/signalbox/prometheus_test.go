@@ -123,7 +123,7 @@ func panels(t *testing.T, s *shop, prometheus string, board []byte) {
 			s.until(p.Title, func(ctx context.Context) error {
 				var found struct{ Result []any }
 				err := get(ctx, prometheus+"/api/v1/query?query="+url.QueryEscape(query), &found)
-				if err == nil && len(found.Result) == 0 && p.Title != "Disk full in" { // which is not in sight
+				if err == nil && len(found.Result) == 0 && p.Title != "Disk full in" { // which is not predicted
 					err = fmt.Errorf("nothing comes of %s", query)
 				}
 				return err

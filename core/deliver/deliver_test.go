@@ -180,7 +180,7 @@ func TestADeadSinkDelaysOnlyItself(t *testing.T) {
 		if behind := d.Status()[1].Behind; len(dead.rows) != 200 || dead.upTo != 100 || behind > 2*time.Second {
 			t.Errorf("after it came back: %d rows up to %d, behind for %s", len(dead.rows), dead.upTo, behind)
 		}
-		if len(w.log) != 2 || !strings.Contains(w.log[0], "results (dead): it has taken nothing for 1m0s") || !strings.Contains(w.log[1], "again") {
+		if len(w.log) != 2 || !strings.Contains(w.log[0], "results (dead): writes have failed for 1m0s") || !strings.Contains(w.log[1], "has recovered") {
 			t.Errorf("an operator reads %q", w.log)
 		}
 	})

@@ -128,14 +128,14 @@ func (w *worker) watch(ctx context.Context, err error) {
 	case ctx.Err() != nil:
 	case err == nil:
 		if w.said {
-			w.d.opts.Notice(fmt.Sprintf("results (%s): it takes results again, and gets those that waited", w.sink.Name()))
+			w.d.opts.Notice(fmt.Sprintf("results (%s): the sink has recovered and is catching up", w.sink.Name()))
 		}
 		w.failing, w.said = time.Time{}, false
 	case w.failing.IsZero():
 		w.failing = time.Now()
 	case !w.said && time.Since(w.failing) >= sayAfter:
 		w.said = true
-		w.d.opts.Notice(fmt.Sprintf("results (%s): it has taken nothing for %s; results wait in the outbox, and the oldest are dropped when it is full: %v", w.sink.Name(), sayAfter, err))
+		w.d.opts.Notice(fmt.Sprintf("results (%s): writes have failed for %s; results wait in the outbox, and the oldest are dropped when it is full: %v", w.sink.Name(), sayAfter, err))
 	}
 }
 

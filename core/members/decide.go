@@ -65,7 +65,7 @@ func (s *State) Join() (Entry, error) {
 		return Entry{}, fmt.Errorf("%s belongs to cluster %s, which has no leader: start more of its nodes (%s). %s",
 			other, other.Cluster, names(other.Members), s.forceWith(other.Name))
 	}
-	return Entry{}, fmt.Errorf("%s belongs to cluster %s, and this node is not in it. To let it in: signalbox cluster add %s=%s. If a new cluster is meant, an address in `peers` is wrong",
+	return Entry{}, fmt.Errorf("%s belongs to cluster %s, and this node is not in it. To add it: signalbox cluster add %s=%s. If a new cluster is meant, an address in `peers` is wrong",
 		other, other.Cluster, s.Self.Name, s.Self.Addr)
 }
 
@@ -230,7 +230,7 @@ func (s *State) Member(name string) (found raftstore.Member, err error) {
 		}
 	}
 	if found.ID == "" {
-		return found, errcode.Errorf(errcode.NotFound, "%s is no member: there are %s", name, names(ids))
+		return found, errcode.Errorf(errcode.NotFound, "%s is not a member; the members are %s", name, names(ids))
 	}
 	return found, nil
 }

@@ -89,7 +89,7 @@ func (m *Membership) Round(ctx context.Context) (wait time.Duration) {
 	m.Peers.AskAll(ctx, m.Store.Members())
 	if wrong := m.Peers.Clocks.Wrong(""); wrong != m.clock {
 		if m.clock = wrong; wrong != "" {
-			m.say("the clock of %s is %s of the other nodes': the cluster goes by theirs; set it right (NTP)", m.name(), wrong)
+			m.say("the clock of %s is %s of the other nodes': the cluster uses theirs; synchronize it with NTP", m.name(), wrong)
 		}
 	}
 	m.measure()
@@ -179,7 +179,7 @@ func (m *Membership) apply(ctx context.Context, c Change) (err error) {
 // Change does what an operator wants; leader only.
 func (m *Membership) Change(ctx context.Context, c api.MemberChange) error {
 	if !m.Store.Ready() {
-		return errcode.Errorf(errcode.Unavailable, "%s does not lead: try again in a moment", m.name())
+		return errcode.Errorf(errcode.Unavailable, "%s is not the leader: try again in a moment", m.name())
 	}
 	s := m.state(m.Info())
 	switch c.Do {
@@ -200,7 +200,7 @@ func (m *Membership) Change(ctx context.Context, c api.MemberChange) error {
 		}
 		return m.Store.Transfer(ctx, &who)
 	}
-	return errcode.Errorf(errcode.Invalid, "cluster: %q is no change of members: %s, %s or %s", c.Do, api.AddMember, api.RemoveMember, api.TransferLeader)
+	return errcode.Errorf(errcode.Invalid, "cluster: %q is not a membership change; use %s, %s or %s", c.Do, api.AddMember, api.RemoveMember, api.TransferLeader)
 }
 
 func (m *Membership) add(ctx context.Context, s *State, name, addr string) error {
@@ -210,7 +210,7 @@ func (m *Membership) add(ctx context.Context, s *State, name, addr string) error
 	if addr == "" {
 		i := slices.IndexFunc(s.Others, func(a Info) bool { return a.Name == name })
 		if i < 0 {
-			return errcode.Errorf(errcode.NotFound, "no node %s has asked to be let in: start it, or name its address as %s=HOST:PORT", name, name)
+			return errcode.Errorf(errcode.NotFound, "no node %s has asked to join: start it, or name its address as %s=HOST:PORT", name, name)
 		}
 		addr = s.Others[i].Addr
 	}
@@ -236,7 +236,7 @@ func (m *Membership) remove(ctx context.Context, s *State, gone raftstore.Member
 		if err := m.Store.Transfer(ctx, nil); err != nil {
 			return err
 		}
-		return errcode.Errorf(errcode.Unavailable, "%s has led and handed that over: try again", Name(gone.ID))
+		return errcode.Errorf(errcode.Unavailable, "%s has just transferred its leadership: try again", Name(gone.ID))
 	}
 	return m.apply(ctx, Change{Member: gone, Leaves: true})
 }

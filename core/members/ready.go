@@ -96,7 +96,7 @@ func (m *Membership) keeping() error {
 		return a.Leads && a.Cluster == self.Cluster && !slices.Contains(a.Members, self.ID)
 	}
 	if self.Cluster != "" && slices.ContainsFunc(m.Peers.All(), removed) {
-		return fmt.Errorf("it was removed from the cluster: stop it, or let it in again with signalbox cluster add %s=%s", self.Name, self.Addr)
+		return fmt.Errorf("it was removed from the cluster: stop it, or add it again with signalbox cluster add %s=%s", self.Name, self.Addr)
 	}
 	if err := m.Current(); err != nil {
 		return err

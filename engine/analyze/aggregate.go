@@ -223,7 +223,7 @@ func (s *selection) groupKey(in *binder, e sql.Expr) expr.Expr {
 			break // a column comes first
 		}
 		if len(findCalls(x, isAggregate)) > 0 {
-			panic(fail(e.Position(), "GROUP_BY_AGGREGATE", "42903", "`%s` is an aggregate and may not stand in GROUP BY", parts[0]))
+			panic(fail(e.Position(), "GROUP_BY_AGGREGATE", "42903", "`%s` is an aggregate and is not allowed in GROUP BY", parts[0]))
 		}
 		if hasSubquery(x) && e == name {
 			e = x
@@ -296,7 +296,7 @@ func (b *binder) aggregateCall(c *sql.Call) plan.AggCall {
 	b.rel = in.rel
 	if slices.ContainsFunc(bound, plan.HoldsOuter) {
 		panic(fail(c.Pos, "UNSUPPORTED_SUBQUERY_EXPRESSION_CATEGORY.CORRELATED_REFERENCE", "0A000",
-			"an aggregate of a sub-query may not use columns of the query around it; it may in WHERE"))
+			"an aggregate of a sub-query may not use columns of the outer query; it may in WHERE"))
 	}
 	for i := range bound {
 		bound[i] = expr.Fold(bound[i]) // an array of percentages is a constant too

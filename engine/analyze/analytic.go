@@ -264,7 +264,7 @@ func constantArg(c *sql.Call, args []expr.Expr, i int) {
 		return
 	}
 	if !plan.IsConstant(args[i]) || !args[i].Type().Kind.IsIntegral() {
-		panic(fail(c.Pos, "DATATYPE_MISMATCH.NON_FOLDABLE_INPUT", "42K09", "argument %d of %s must be a constant whole number", i+1, c.Name))
+		panic(fail(c.Pos, "DATATYPE_MISMATCH.NON_FOLDABLE_INPUT", "42K09", "argument %d of %s must be a constant integer", i+1, c.Name))
 	}
 	d := datum(c.Pos, args[i])
 	if (c.Name == "ntile" || c.Name == "nth_value") && (d.Null || d.I <= 0) {
@@ -324,7 +324,7 @@ func (b *binder) frameBound(f *sql.Frame, bound sql.Bound, n *plan.Analytic) (co
 		}
 		x = rangeOffset(f, x, n.Order[0].Expr.Type())
 	} else if !x.Type().Kind.IsIntegral() {
-		panic(fail(f.Pos, "DATATYPE_MISMATCH.SPECIFIED_WINDOW_FRAME_UNACCEPTED_TYPE", "42K09", "a ROWS frame counts rows: write a whole number, not %s", x.Type()))
+		panic(fail(f.Pos, "DATATYPE_MISMATCH.SPECIFIED_WINDOW_FRAME_UNACCEPTED_TYPE", "42K09", "a ROWS frame counts rows: write an integer, not %s", x.Type()))
 	}
 	if !plan.IsConstant(x) {
 		panic(fail(f.Pos, "DATATYPE_MISMATCH.SPECIFIED_WINDOW_FRAME_WITHOUT_FOLDABLE", "42K09", "the bounds of a frame must be constants"))
@@ -346,5 +346,5 @@ func rangeOffset(f *sql.Frame, x expr.Expr, key column.Type) expr.Expr {
 	case key.Kind.IsNumeric() && x.Type().Kind.IsNumeric():
 		return checked(f.Pos)(expr.Cast(x, key, false))
 	}
-	panic(fail(f.Pos, "DATATYPE_MISMATCH.RANGE_FRAME_INVALID_TYPE", "42K09", "a RANGE frame over %s cannot reach %s far", key, x.Type()))
+	panic(fail(f.Pos, "DATATYPE_MISMATCH.RANGE_FRAME_INVALID_TYPE", "42K09", "a RANGE frame over %s cannot have an offset of type %s", key, x.Type()))
 }

@@ -59,9 +59,9 @@ func (b *binder) bindNode(e sql.Expr) expr.Expr {
 	case *sql.Like:
 		return b.like(e)
 	case *sql.Star:
-		panic(fail(e.Pos, "INVALID_USAGE_OF_STAR_OR_REGEX", "42000", "`*` may stand only in the select list and in count(*)"))
+		panic(fail(e.Pos, "INVALID_USAGE_OF_STAR_OR_REGEX", "42000", "`*` can be used only in the select list and in count(*)"))
 	case *sql.Unit, *sql.NamedArg, *sql.Alias, *sql.Lambda:
-		panic(fail(e.Position(), "PARSE_SYNTAX_ERROR", "42601", "this may stand only as an argument of some functions"))
+		panic(fail(e.Position(), "PARSE_SYNTAX_ERROR", "42601", "this can be used only as an argument of some functions"))
 	}
 	return b.operator(e)
 }
@@ -110,7 +110,7 @@ func (b *binder) checkNull(e *sql.Binary) {
 	if l, ok := e.R.(*sql.Literal); !ok || l.Kind != sql.LitNull || is == "" || b.clause != "WHERE" || b.rel == nil || !plan.IsStreaming(b.rel.node) {
 		return
 	}
-	panic(fail(e.Pos, "COMPARISON_WITH_NULL", "42000", "a comparison with NULL is never true, so no row would come; write %s", is))
+	panic(fail(e.Pos, "COMPARISON_WITH_NULL", "42000", "a comparison with NULL is never true, so no row would match; write %s", is))
 }
 
 func (b *binder) cast(e *sql.Cast) expr.Expr {
@@ -213,11 +213,11 @@ func (b *binder) lambda(c *sql.Call, before []expr.Expr, l *sql.Lambda) expr.Exp
 func (b *binder) function(e *sql.Call) expr.Expr {
 	switch {
 	case e.Over != nil:
-		panic(fail(e.Pos, "UNSUPPORTED_EXPR_FOR_WINDOW", "42P20", "analytic functions may stand only in the select list, QUALIFY and ORDER BY, not in %s; write the whole condition in QUALIFY: WHERE removes rows before these functions see them", b.place()))
+		panic(fail(e.Pos, "UNSUPPORTED_EXPR_FOR_WINDOW", "42P20", "analytic functions can be used only in the select list, QUALIFY and ORDER BY, not in %s; write the whole condition in QUALIFY: WHERE removes rows before these functions see them", b.place()))
 	case isTimeWindow(e):
-		panic(fail(e.Pos, "UNSUPPORTED_FEATURE", "0A000", "%s(…) may not stand in %s; write it in GROUP BY or in the select list", e.Name, b.place()))
+		panic(fail(e.Pos, "UNSUPPORTED_FEATURE", "0A000", "%s(…) is not allowed in %s; write it in GROUP BY or in the select list", e.Name, b.place()))
 	case isGenerator(e):
-		panic(fail(e.Pos, "UNSUPPORTED_GENERATOR.OUTSIDE_SELECT", "42K0E", "%s may stand only as an item of the select list or in LATERAL VIEW, not in %s", e.Name, b.place()))
+		panic(fail(e.Pos, "UNSUPPORTED_GENERATOR.OUTSIDE_SELECT", "42K0E", "%s can be used only as an item of the select list or in LATERAL VIEW, not in %s", e.Name, b.place()))
 	case isAnalyticOnly(e.Name), agg.NeedsOver(e.Name):
 		time, key := b.timeAndKey()
 		panic(fail(e.Pos, "WINDOW_FUNCTION_WITHOUT_OVER_CLAUSE", "42601", "%s needs OVER; write %s OVER (PARTITION BY %s ORDER BY %s)", e.Name, oneLine(e.Text), key, inOrder(e.Name, time)))
@@ -283,7 +283,7 @@ func (b *binder) windowTime(e *sql.Call) expr.Expr {
 	}
 	x := b.bind(e.Args[0])
 	if b.group != nil && plan.IsWindow(x.Type()) { // Spark computes it below the aggregation, where it is no grouping key
-		panic(fail(e.Pos, "MISSING_AGGREGATION", "42803", "window_time may not stand beside an aggregate; write window.end, or window_time(window) in a query around this one"))
+		panic(fail(e.Pos, "MISSING_AGGREGATION", "42803", "window_time cannot be selected with an aggregate; write window.end, or window_time(window) in an outer query"))
 	}
 	return lastInstant(e.Pos, x)
 }
@@ -291,7 +291,7 @@ func (b *binder) windowTime(e *sql.Call) expr.Expr {
 // groupingFunction is grouping(key), 1 where the key was left out, and grouping_id([keys]).
 func (b *binder) groupingFunction(e *sql.Call) expr.Expr {
 	if b.group == nil || b.group.id == nil {
-		panic(fail(e.Pos, "UNSUPPORTED_GROUPING_EXPRESSION", "42K0E", "%s goes with GROUPING SETS, ROLLUP and CUBE only", e.Name))
+		panic(fail(e.Pos, "UNSUPPORTED_GROUPING_EXPRESSION", "42K0E", "%s requires GROUPING SETS, ROLLUP or CUBE", e.Name))
 	}
 	if e.Name == "grouping_id" && len(e.Args) == 0 {
 		return b.group.id

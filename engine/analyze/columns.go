@@ -47,7 +47,7 @@ func (b *binder) ident(e *sql.Ident) expr.Expr {
 		return b.now(e.Pos, low)
 	}
 	if slices.ContainsFunc(b.later, func(it sql.SelectItem) bool { return strings.EqualFold(it.Alias, name) }) {
-		panic(fail(e.Pos, "UNRESOLVED_COLUMN.WITH_SUGGESTION", "42703", "`%s` is computed after WHERE; write its condition in QUALIFY when it has OVER, in HAVING when it is an aggregate, else in a query around this one", name))
+		panic(fail(e.Pos, "UNRESOLVED_COLUMN.WITH_SUGGESTION", "42703", "`%s` is computed after WHERE; write its condition in QUALIFY when it has OVER, in HAVING when it is an aggregate, else in an outer query", name))
 	}
 	if instead := habitualColumns[strings.ToLower(name)]; instead != "" {
 		panic(fail(e.Pos, "UNRESOLVED_COLUMN.WITH_SUGGESTION", "42703", "there is no column `%s` here; write %s", name, instead))
@@ -139,7 +139,7 @@ func (b *binder) missingAggregation(pos sql.Pos, name string, global bool) error
 		instead = fmt.Sprintf("max(%s) for the newest, max_by(%s, x) for that of the largest x", time, time)
 	}
 	if global {
-		return fail(pos, "MISSING_GROUP_BY", "42803", "`%s` stands beside an aggregate, but there is no GROUP BY; write GROUP BY %s, or %s", name, name, instead)
+		return fail(pos, "MISSING_GROUP_BY", "42803", "`%s` is selected with an aggregate, but there is no GROUP BY; write GROUP BY %s, or %s", name, name, instead)
 	}
 	return fail(pos, "MISSING_AGGREGATION", "42803", "`%s` is neither in GROUP BY nor inside an aggregate; add it to GROUP BY, or write %s", name, instead)
 }

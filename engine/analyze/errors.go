@@ -88,11 +88,11 @@ var units = map[string]string{"ms": "MILLISECOND", "s": "SECOND", "m": "MINUTE",
 
 func unresolvedColumn(pos sql.Pos, name string, candidates []string) error {
 	if m := length.FindStringSubmatch(name); m != nil {
-		return fail(pos, "UNRESOLVED_COLUMN.WITH_SUGGESTION", "42703", "there is no column `%s` here; a length of time is INTERVAL %s %sS, and a window is GROUP BY window(time, '%s %ss')",
+		return fail(pos, "UNRESOLVED_COLUMN.WITH_SUGGESTION", "42703", "there is no column `%s` here; a duration is INTERVAL %s %sS, and a window is GROUP BY window(time, '%s %ss')",
 			name, m[1], units[m[2]], m[1], strings.ToLower(units[m[2]]))
 	}
 	if slices.Contains([]string{"YEAR", "QUARTER", "MONTH", "WEEK", "DAY", "HOUR", "MINUTE", "SECOND"}, strings.ToUpper(name)) {
-		return fail(pos, "UNRESOLVED_COLUMN.WITH_SUGGESTION", "42703", "there is no column `%s` here; a unit is a text and comes first: date_trunc('%s', time)", name, strings.ToUpper(name))
+		return fail(pos, "UNRESOLVED_COLUMN.WITH_SUGGESTION", "42703", "there is no column `%s` here; the unit is a string and comes first: date_trunc('%s', time)", name, strings.ToUpper(name))
 	}
 	if agg.Exists(name) {
 		return fail(pos, "UNRESOLVED_COLUMN.WITH_SUGGESTION", "42703", "there is no column `%s` here; a function has parentheses: write %s(%s)", name, name, map[bool]string{true: "*", false: "x"}[strings.EqualFold(name, "count")])

@@ -16,7 +16,7 @@ func (b *binder) explode(c *sql.Call, outer bool, table string, names []string) 
 		name, outer = base, true
 	}
 	if !isGenerator(c) {
-		panic(fail(c.Pos, "UNRESOLVABLE_TABLE_VALUED_FUNCTION", "42883", "%s makes no rows; LATERAL VIEW takes explode, posexplode and inline", c.Name))
+		panic(fail(c.Pos, "UNRESOLVABLE_TABLE_VALUED_FUNCTION", "42883", "%s is not a generator function; LATERAL VIEW takes explode, posexplode and inline", c.Name))
 	}
 	if name == "stack" {
 		rows := stackRows(c)
@@ -24,7 +24,7 @@ func (b *binder) explode(c *sql.Call, outer bool, table string, names []string) 
 	}
 	if name == "json_tuple" {
 		if len(c.Args) < 2 {
-			panic(fail(c.Pos, "WRONG_NUM_ARGS.WITHOUT_SUGGESTION", "42605", "json_tuple takes a JSON text and at least one key"))
+			panic(fail(c.Pos, "WRONG_NUM_ARGS.WITHOUT_SUGGESTION", "42605", "json_tuple takes a JSON string and at least one key"))
 		}
 		c, name = tupleRow(c), "inline"
 	}

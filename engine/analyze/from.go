@@ -208,7 +208,7 @@ func (b *binder) rangeTable(c *sql.Call) *rel {
 		x := b.bind(arg)
 		x, err := expr.ImplicitCast(x, column.Of(column.BigInt))
 		if err != nil || !plan.IsConstant(x) {
-			panic(fail(arg.Position(), "DATATYPE_MISMATCH.UNEXPECTED_INPUT_TYPE", "42K09", "range needs constant whole numbers"))
+			panic(fail(arg.Position(), "DATATYPE_MISMATCH.UNEXPECTED_INPUT_TYPE", "42K09", "range needs constant integers"))
 		}
 		d := datum(arg.Position(), x)
 		nums[i] = d.I

@@ -27,19 +27,19 @@ func (b *binder) notAggregate(e *sql.Call) error {
 		return b.unknownFunction(e)
 	}
 	return fail(e.Pos, "INVALID_SQL_SYNTAX.FUNCTION_WITH_UNSUPPORTED_SYNTAX", "42000",
-		"%s is no aggregate function: DISTINCT, FILTER and WITHIN GROUP do not go with it", e.Name)
+		"%s is not an aggregate function, so it takes no DISTINCT, FILTER or WITHIN GROUP", e.Name)
 }
 
 func (b *binder) misplacedAggregate(e *sql.Call) error {
 	switch b.clause {
 	case "WHERE":
-		return fail(e.Pos, "INVALID_WHERE_CONDITION", "42903", "the aggregate %s may not stand in WHERE; write HAVING", e.Name)
+		return fail(e.Pos, "INVALID_WHERE_CONDITION", "42903", "the aggregate %s is not allowed in WHERE; write HAVING", e.Name)
 	case "GROUP BY":
-		return fail(e.Pos, "GROUP_BY_AGGREGATE", "42903", "the aggregate %s may not stand in GROUP BY", e.Name)
+		return fail(e.Pos, "GROUP_BY_AGGREGATE", "42903", "the aggregate %s is not allowed in GROUP BY", e.Name)
 	case aggregateArgument, "FILTER":
-		return fail(e.Pos, "NESTED_AGGREGATE_FUNCTION", "42607", "the aggregate %s stands inside another aggregate; compute the inner one in a sub-query", e.Name)
+		return fail(e.Pos, "NESTED_AGGREGATE_FUNCTION", "42607", "the aggregate %s is nested in another aggregate; compute the inner one in a sub-query", e.Name)
 	}
-	return fail(e.Pos, "UNSUPPORTED_EXPR_FOR_OPERATOR", "42K0E", "the aggregate %s may not stand in %s", e.Name, b.place())
+	return fail(e.Pos, "UNSUPPORTED_EXPR_FOR_OPERATOR", "42K0E", "the aggregate %s is not allowed in %s", e.Name, b.place())
 }
 
 // now gives the functions of the current time: constants, the start of the query.

@@ -225,7 +225,7 @@ func (b *binder) quotedColumn(parts []sql.Expr) {
 		}
 	}
 	if name != nil {
-		panic(fail(name.Pos, "DOUBLE_QUOTED_COLUMN", "42601", "double quotes hold a text, so this is not the column; write `%s` or %s", name.Text, name.Text))
+		panic(fail(name.Pos, "DOUBLE_QUOTED_COLUMN", "42601", "double quotes delimit a string, so this is not the column; write `%s` or %s", name.Text, name.Text))
 	}
 }
 

@@ -74,10 +74,10 @@ func (a *analyzer) rowCount(e sql.Expr, clause string, sc scope) int64 {
 	b := &binder{a: a, scope: scope{ctes: sc.ctes}, clause: clause}
 	x := b.bind(e)
 	if !plan.IsConstant(x) {
-		panic(fail(e.Position(), "INVALID_LIMIT_LIKE_EXPRESSION.IS_UNFOLDABLE", "42K0E", "%s must be a constant whole number", clause))
+		panic(fail(e.Position(), "INVALID_LIMIT_LIKE_EXPRESSION.IS_UNFOLDABLE", "42K0E", "%s must be a constant integer", clause))
 	}
 	if k := x.Type().Kind; k != column.Int && k != column.SmallInt && k != column.TinyInt {
-		panic(fail(e.Position(), "INVALID_LIMIT_LIKE_EXPRESSION.DATA_TYPE", "42K0E", "%s must be a whole number (INT), not %s", clause, x.Type()))
+		panic(fail(e.Position(), "INVALID_LIMIT_LIKE_EXPRESSION.DATA_TYPE", "42K0E", "%s must be an integer (INT), not %s", clause, x.Type()))
 	}
 	d := datum(e.Position(), x)
 	if d.Null {

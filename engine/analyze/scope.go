@@ -107,7 +107,7 @@ func (r *rel) renamed(alias *sql.TableAlias) *rel {
 		visible++
 	}
 	if low := strings.ToLower(alias.Name); len(alias.Columns) > 0 && (strings.HasSuffix(low, "_window") || low == "interval") {
-		panic(fail(alias.Pos, "UNSUPPORTED_FEATURE", "0A000", "there is no %s(…) behind a table; write GROUP BY window(time, '1 minute'), or for one that begins and ends with a condition %s", alias.Name, grouped))
+		panic(fail(alias.Pos, "UNSUPPORTED_FEATURE", "0A000", "there is no %s(…) after a table name; write GROUP BY window(time, '1 minute'), or for one that begins and ends with a condition %s", alias.Name, grouped))
 	}
 	if len(alias.Columns) > 0 && len(alias.Columns) != visible {
 		panic(fail(alias.Pos, "ASSIGNMENT_ARITY_MISMATCH", "42802",
@@ -241,7 +241,7 @@ func projectedTime(in plan.Node, exprs []expr.Expr) int {
 
 func ambiguous(e *sql.Ident, r *rel, found []int) error {
 	names := lists.Map(found, func(i int) string { return r.attrs[i].table + "." + r.attrs[i].name })
-	return fail(e.Pos, "AMBIGUOUS_REFERENCE", "42704", "`%s` may be any of %s; write the table before the column",
+	return fail(e.Pos, "AMBIGUOUS_REFERENCE", "42704", "`%s` is ambiguous between %s; qualify it with its table",
 		strings.Join(e.Parts, "."), quoted(names))
 }
 

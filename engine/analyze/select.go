@@ -104,7 +104,7 @@ func (s *selection) bindItems() []item {
 		x := expr.NewLiteral(column.Type{}, column.NullDatum)
 		s.a.succeeds(func() { x = s.b.bind(it.Expr) })
 		if largerThan(x, MaxExpression) {
-			panic(fail(it.Pos, "QUERY_TOO_LARGE", "54000", "the expression has more than %d parts once the names in it are replaced by what they stand for", MaxExpression))
+			panic(fail(it.Pos, "QUERY_TOO_LARGE", "54000", "the expression has more than %d parts once its aliases are expanded", MaxExpression))
 		}
 		out = append(out, item{cmp.Or(it.Alias, outputName(it)), x, s.b.eventOf(it.Expr, x)})
 		if it.Alias != "" {

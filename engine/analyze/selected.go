@@ -26,7 +26,7 @@ func (s *selection) calls(c *sql.Call, what, condition string, bind func()) {
 			return !found
 		})
 		if found {
-			panic(fail(c.Pos, "UNSUPPORTED_FEATURE."+condition, "0A000", "`%s` is a name of the select list and may not stand in %s; write its expression, or compute it in a sub-query in FROM", it.Alias, what))
+			panic(fail(c.Pos, "UNSUPPORTED_FEATURE."+condition, "0A000", "`%s` is an alias from the select list and is not allowed in %s; write its expression, or compute it in a sub-query in FROM", it.Alias, what))
 		}
 	}
 	panic(err)

@@ -171,7 +171,7 @@ func (b *binder) joinSubquery(q *sql.Query, operands []sql.Expr, kind plan.JoinK
 	})
 	b.checkItems(in)
 	if plan.IsStreaming(in.rel.node) {
-		panic(fail(pos, "INVALID_SUBQUERY_EXPRESSION.STREAMING_QUERY", "42823", "EXISTS and IN cannot ask a stream: its answer would change; write FROM STREAM a LEFT SEMI JOIN STREAM b ON a.key = b.key AND b.time BETWEEN a.time AND a.time + INTERVAL 5 MINUTES"))
+		panic(fail(pos, "INVALID_SUBQUERY_EXPRESSION.STREAMING_QUERY", "42823", "EXISTS and IN cannot read a stream: the result would change; write FROM STREAM a LEFT SEMI JOIN STREAM b ON a.key = b.key AND b.time BETWEEN a.time AND a.time + INTERVAL 5 MINUTES"))
 	}
 	m := b.matcher(in)
 	right := b.inColumns(in, len(left), pos)
@@ -230,11 +230,11 @@ func (b *binder) scalarSubquery(e *sql.ScalarSubquery) expr.Expr {
 	in := b.takeApart(e.Query, func(sel *sql.Select) bool { return sel.GroupBy == nil && !sel.Distinct && !selects(sel, computedBelow) })
 	if (b.clause == "ON" || b.clause == "ORDER BY") && (in.sel != nil || len(in.params) > 0) {
 		panic(fail(e.Pos, "UNSUPPORTED_SUBQUERY_EXPRESSION_CATEGORY.UNSUPPORTED_CORRELATED_SCALAR_SUBQUERY", "0A000",
-			"a sub-query in %s that is a value may not use columns of the query around it; compute it in the select list of a sub-query in FROM", b.clause))
+			"a scalar sub-query in %s may not use columns of the outer query; compute it in the select list of a sub-query in FROM", b.clause))
 	}
 	if b.group != nil && b.clause == "the select list" && (in.sel != nil || len(in.params) > 0) {
 		panic(fail(e.Pos, "SCALAR_SUBQUERY_IS_IN_GROUP_BY_OR_AGGREGATE_FUNCTION", "0A000",
-			"a sub-query that uses columns of the query around it stands beside aggregates: group by it, or put it inside an aggregate"))
+			"a correlated sub-query is selected with aggregates: group by it, or put it inside an aggregate"))
 	}
 	if in.sel != nil {
 		return b.correlatedScalar(e, in)
@@ -328,7 +328,7 @@ func (b *binder) correlatedAggregate(e *sql.ScalarSubquery, in *inner) expr.Expr
 	if err != nil && unresolved(err) {
 		if _, outer := (&binder{a: b.a, rel: b.rel, calls: full}).try(in.sel.Items[0].Expr); outer == nil {
 			panic(fail(e.Pos, "UNSUPPORTED_SUBQUERY_EXPRESSION_CATEGORY.CORRELATED_REFERENCE", "0A000",
-				"columns of the query around a sub-query may not stand beside its aggregates; compute with them outside of it"))
+				"a sub-query cannot select outer columns with its aggregates; use them in the outer query"))
 		}
 	}
 	check(e.Pos, err)

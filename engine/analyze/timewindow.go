@@ -97,7 +97,7 @@ func checkWindow(c *sql.Call, w *plan.TimeAssign) {
 	for i, v := range []int64{w.Size, w.Slide} {
 		if v <= 0 {
 			panic(fail(c.Args[min(i+1, len(c.Args)-1)].Position(), "DATATYPE_MISMATCH.VALUE_OUT_OF_RANGE", "42K09",
-				"the size and the slide of a window must be longer than nothing"))
+				"the size and the slide of a window must be positive"))
 		}
 	}
 	if w.Slide > w.Size {
@@ -144,7 +144,7 @@ func (b *binder) duration(e sql.Expr) int64 {
 	case k == column.BigInt || k == column.Int:
 		return d.I
 	}
-	panic(fail(e.Position(), "_LEGACY_ERROR_TEMP_1207", "", "a length of time is written as text, like '5 minutes', not as %s", x.Type()))
+	panic(fail(e.Position(), "_LEGACY_ERROR_TEMP_1207", "", "a duration is written as a string, like '5 minutes', not as %s", x.Type()))
 }
 
 var errTooShort = errors.New("shorter than a microsecond")
@@ -158,7 +158,7 @@ func fixedInterval(pos sql.Pos, text string) int64 {
 		}
 	}
 	if err != nil {
-		panic(fail(pos, "CANNOT_PARSE_INTERVAL", "22006", "'%s' is no interval; write for example '30 seconds', '5 minutes' or '1 day'", text))
+		panic(fail(pos, "CANNOT_PARSE_INTERVAL", "22006", "'%s' is not a valid interval; write for example '30 seconds', '5 minutes' or '1 day'", text))
 	}
 	if months != 0 {
 		panic(inPhase(expr.Runtime, fail(pos, "_LEGACY_ERROR_TEMP_3231", "", "'%s': months and years have no fixed length; write days", text))) // Spark's class for it
@@ -196,7 +196,7 @@ func (b *binder) gap(e sql.Expr, t expr.Expr) expr.Expr {
 		return after(e.Position(), t, x)
 	}
 	panic(fail(e.Position(), "_LEGACY_ERROR_TEMP_1040", "",
-		"the gap of a session is text like '5 minutes', not %s", x.Type()))
+		"the gap of a session is a string like '5 minutes', not %s", x.Type()))
 }
 
 // gapText is a constant gap. Text that is no interval is NULL, as in a gap

@@ -77,11 +77,11 @@ func (a *analyzer) checkCertified(n *plan.Watermark, w *sql.Watermark) {
 	}
 	own := from.Out.Fields[from.Out.Time].Name
 	if i, plain := expr.ColumnOrdinal(time); plain {
-		panic(fail(w.Expr.Position(), "EVENT_TIME_IS_NOT_CERTIFIED", "0A000", "agents say how far they are in the time of %s, which is `%s`; write WATERMARK %s, or declare the stream with OPTIONS (time '%s')",
+		panic(fail(w.Expr.Position(), "EVENT_TIME_IS_NOT_CERTIFIED", "0A000", "agents report watermarks for the event time of %s, which is `%s`; write WATERMARK %s, or declare the stream with OPTIONS (time '%s')",
 			from.Table, own, own, from.Out.Fields[i].Name))
 	}
-	panic(fail(w.Expr.Position(), "EVENT_TIME_IS_NOT_CERTIFIED", "0A000", "agents say how far they are in the time of %s, which is `%s`, and this does not follow from it; "+
-		"write WATERMARK %s, or make the event time of it with + or - INTERVAL, from_utc_timestamp(%s, zone) or date_trunc(unit, %s)", from.Table, own, own, own, own))
+	panic(fail(w.Expr.Position(), "EVENT_TIME_IS_NOT_CERTIFIED", "0A000", "agents report watermarks for the event time of %s, which is `%s`, and this expression is not derived from it; "+
+		"write WATERMARK %s, or derive the event time from it with + or - INTERVAL, from_utc_timestamp(%s, zone) or date_trunc(unit, %s)", from.Table, own, own, own, own))
 }
 
 // dedup plans DEDUP BY.
@@ -103,7 +103,7 @@ func (a *analyzer) dedup(r *rel, d *sql.Dedup) *rel {
 			panic(unresolvedColumn(d.Pos, k, r.candidates()))
 		}
 		if len(found) > 1 || used == 0 {
-			panic(fail(d.Pos, "AMBIGUOUS_REFERENCE", "42704", "the key `%s` may be more than one column", k))
+			panic(fail(d.Pos, "AMBIGUOUS_REFERENCE", "42704", "the key `%s` is ambiguous", k))
 		}
 		n.Keys = append(n.Keys, found[0])
 	}

@@ -57,7 +57,7 @@ func (a *analyzer) succeeds(f func()) bool {
 type scope struct {
 	ctes  []cte
 	outer *binder   // the row of the enclosing query, nil when there is none
-	row   *outerRow // as outer, for a sub-query that is computed anew for each row
+	row   *outerRow // as outer, for a sub-query that is recomputed for each row
 }
 
 // cte is a common table expression with what was visible when it was written.

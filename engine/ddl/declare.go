@@ -88,7 +88,7 @@ func (s *State) stream(st *sql.CreateStream) (*Relation, error) {
 		switch o.Key {
 		case "time":
 			if cols.Time = Ordinal(cols, o.Value); cols.Time < 0 || cols.Fields[cols.Time].Type.Kind != column.Timestamp {
-				return nil, Errorf(o.ValuePos, "INVALID_OPTION", "the event time must be a declared TIMESTAMP column, %s is none", o.Value)
+				return nil, Errorf(o.ValuePos, "INVALID_OPTION", "the event time must be a declared TIMESTAMP column, and %s is not", o.Value)
 			}
 		case "agents":
 			if r.Senders, err = readSenders(o, cols); err != nil {

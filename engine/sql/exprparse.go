@@ -368,7 +368,7 @@ func (p *parser) nameOrCall() Expr {
 		p.i += 2
 		return &Call{Pos: t.pos, Name: "time", Args: []Expr{&Literal{Pos: next.pos, Kind: LitString, Text: next.val}}}
 	case t.kind == tWord && next.kind == tString:
-		p.failAt(t.pos, "UNSUPPORTED_TYPED_LITERAL", "0A000", "literals of the type '"+clip(t.val)+"' are not supported", "DATE, TIMESTAMP, TIMESTAMP_NTZ, INTERVAL and X stand before a string")
+		p.failAt(t.pos, "UNSUPPORTED_TYPED_LITERAL", "0A000", "literals of the type '"+clip(t.val)+"' are not supported", "DATE, TIMESTAMP, TIMESTAMP_NTZ, INTERVAL and X can prefix a string literal")
 	}
 	p.i++
 	id := &Ident{Pos: t.pos, Parts: []string{t.val}}
@@ -380,7 +380,7 @@ func (p *parser) nameOrCall() Expr {
 			return p.starExcept(&Star{Pos: t.pos, Qualifier: id.Parts})
 		case !next.isName():
 			p.i++
-			p.unexpected("a column or field name after the point")
+			p.unexpected("a column or field name after the dot")
 		case p.ahead(2).op("("):
 			p.failAt(t.pos, "UNRESOLVED_ROUTINE", "42883", "the function "+clip(strings.Join(id.Parts, "."))+"."+clip(next.val)+" has a qualifier", map[bool]string{true: "write window.end", false: "functions have plain names here"}[strings.EqualFold(id.Parts[0], "system")])
 		}

@@ -48,7 +48,7 @@ func (p *parser) interval() *Interval {
 	for p.atIntervalValue() {
 		t, sign = p.intervalValue()
 		if p.ahead(1).is("TO") {
-			p.badInterval(t.pos, "a range such as DAY TO SECOND stands alone")
+			p.badInterval(t.pos, "a range such as DAY TO SECOND cannot be combined with other units")
 		}
 		p.multiUnit(iv, t, sign)
 	}

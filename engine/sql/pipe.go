@@ -11,7 +11,7 @@ func (p *parser) fromFirst() Body {
 	if p.peek().is("SELECT") {
 		s = p.selectBody()
 		if s.From != nil {
-			p.failAt(s.From.Position(), "PARSE_SYNTAX_ERROR", "42601", "a second FROM", "FROM stands before or after SELECT")
+			p.failAt(s.From.Position(), "PARSE_SYNTAX_ERROR", "42601", "a second FROM", "put FROM either before or after SELECT")
 		}
 	}
 	s.From = from

@@ -108,7 +108,7 @@ func (p *parser) unpivot(input Relation) Relation {
 		c := UnpivotColumn{Pos: p.peek().pos, Exprs: p.columnGroup()}
 		c.Name = p.optionalName("a name")
 		if len(c.Exprs) != len(u.Values) {
-			p.failAt(c.Pos, "UNPIVOT_VALUE_SIZE_MISMATCH", "428C4", "UNPIVOT names another number of value columns than this has columns", "")
+			p.failAt(c.Pos, "UNPIVOT_VALUE_SIZE_MISMATCH", "428C4", "the number of columns differs from the number of UNPIVOT value columns", "")
 		}
 		u.Columns = append(u.Columns, c)
 	})

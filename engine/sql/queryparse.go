@@ -92,7 +92,7 @@ func (p *parser) query() *Query {
 	}
 	for _, w := range [...]string{"CLUSTER", "DISTRIBUTE", "SORT"} {
 		if p.peek().is(w) && p.ahead(1).is("BY") {
-			p.unsupported(p.peek().pos, w+" BY", "write ORDER BY; how rows are distributed is not for the query to say")
+			p.unsupported(p.peek().pos, w+" BY", "write ORDER BY; a query cannot control how rows are distributed")
 		}
 	}
 	if s, ok := q.Body.(*Select); ok && p.atWindowClause() {

@@ -84,7 +84,7 @@ func (p *parser) hexBytes(s *token) string {
 	}
 	out, err := hex.DecodeString(digits)
 	if err != nil {
-		p.failAt(s.pos, "INVALID_TYPED_LITERAL", "42604", "X'"+clip(s.val)+"' has characters that are no hexadecimal digits", "")
+		p.failAt(s.pos, "INVALID_TYPED_LITERAL", "42604", "X'"+clip(s.val)+"' has characters that are not hexadecimal digits", "")
 	}
 	return string(out)
 }

@@ -18,7 +18,7 @@ const byState = "see docs/cookbook.md, How do I group readings with the same sta
 var habits = map[string]string{
 	"TOP": "write LIMIT at the end", "FETCH": "write LIMIT", "EMIT": "OPTIONS (mode 'update') of the streaming table emits changes",
 	"TUMBLING": "write GROUP BY window(time, '1 minute')", "HOPPING": "write GROUP BY window(time, '10 minutes', '1 minute')",
-	"MATCH_RECOGNIZE": "there are no patterns; lag(x, n) OVER (PARTITION BY key ORDER BY time) gives each row the values before it: see docs/cookbook.md, How do I find three in a row?",
+	"MATCH_RECOGNIZE": "row pattern matching is not supported; lag(x, n) OVER (PARTITION BY key ORDER BY time) gives each row the values before it: see docs/cookbook.md, How do I find three in a row?",
 	"DURATION":        "write OVER (PARTITION BY key ORDER BY time RANGE BETWEEN INTERVAL 1 MINUTE PRECEDING AND CURRENT ROW)",
 	"SAMPLE":          "write GROUP BY window(time, '1 minute')", "LATEST": "write max_by(x, time) and GROUP BY key", "KEEP": "write max_by(x, time)",
 	"EVENT_WINDOW": byState, "STATE_WINDOW": byState, "COUNT_WINDOW": byState,
@@ -32,12 +32,12 @@ var habits = map[string]string{
 func (p *parser) suggest(expected string) string {
 	t := p.peek()
 	if t.kind == tString && p.src[t.off] == '"' {
-		return "double quotes hold a text; write a name as `" + clip(t.val) + "`"
+		return "double quotes delimit a string; write a name as `" + clip(t.val) + "`"
 	}
 	if prev := &p.toks[max(p.i-1, 0)]; t.is("TIME") && prev.is("AT") {
 		return "write from_utc_timestamp(time, 'Europe/Helsinki') for local time"
 	} else if t.is("ORDER") && expected == "')'" {
-		return "write listagg(x, ',') WITHIN GROUP (ORDER BY time) for a text, array_sort(collect_list(struct(time, x))) for an array"
+		return "write listagg(x, ',') WITHIN GROUP (ORDER BY time) for a string, array_sort(collect_list(struct(time, x))) for an array"
 	} else if p.i > 2 && p.toks[p.i-2].is("FROM") && p.toks[p.i-3].op(",") {
 		return "remove the comma before FROM"
 	} else if prev.op("-") && t.op(">") || prev.op("->") || t.op("->") {

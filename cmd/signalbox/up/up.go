@@ -95,7 +95,7 @@ func Run(ctx context.Context, opt Options) error {
 	if errors.Is(err, datadir.ErrInUse) {
 		page := ""
 		if opt.Listen == "" { // else that is the address of this start
-			page = " Its page is at " + cfg.Core.Listen + "."
+			page = " Its web UI is at " + cfg.Core.Listen + "."
 		}
 		return errcode.Errorf(errcode.Conflict, "%s runs already: %w.%s Edits of the files take effect without a restart", opt.Folder, err, page)
 	}
@@ -212,7 +212,7 @@ func looksRight(opt *Options) error {
 		}
 	}
 	if others > 0 {
-		return errcode.Errorf(errcode.Invalid, "%s has files, but no %s and no .sql file: is it the right folder? One for your devices is written by: %s discover BROKER NEW-FOLDER\nBROKER is the address of your MQTT broker, for example 127.0.0.1",
+		return errcode.Errorf(errcode.Invalid, "%s has files, but no %s and no .sql file: is it the right folder? To generate a project for your devices: %s discover BROKER NEW-FOLDER\nBROKER is the address of your MQTT broker, for example 127.0.0.1",
 			opt.Folder, edgeFile, opt.Program)
 	}
 	return nil
