@@ -433,3 +433,17 @@ func TestSame(t *testing.T) {
 		}
 	}
 }
+
+func TestHintsForTheFirstWord(t *testing.T) {
+	const set = "SET TIME ZONE 'Europe/Helsinki'"
+	_, inQuery := ParseSelect(set)
+	_, inScript := ParseScript(set)
+	for _, err := range []error{inQuery, errors.Join(inScript...)} {
+		if err == nil || !strings.Contains(err.Error(), "from_utc_timestamp") {
+			t.Error(err)
+		}
+	}
+	if _, err := ParseSelect("VACUUM bus"); err == nil || strings.Contains(err.Error(), "VACUUM VACUUM") {
+		t.Error(err)
+	}
+}

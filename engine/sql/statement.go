@@ -13,6 +13,9 @@ func (p *parser) statement() Statement {
 		q := p.query()
 		return &SelectStatement{Pos: pos, Source: p.source(start), Query: q}
 	}
+	if p.peek().is("SET") {
+		p.unsupported(pos, "SET", noSettings)
+	}
 	if t := p.peek(); t.kind == tWord && has(foreignStatements, t.val) {
 		p.unsupported(pos, strings.ToUpper(t.val), "to change something, change its CREATE statement and apply it again; rows of static tables come from files: signalbox apply TABLE=FILE.csv")
 	}
@@ -20,7 +23,10 @@ func (p *parser) statement() Statement {
 	return nil
 }
 
-const foreignStatements = " INSERT UPDATE DELETE MERGE ALTER SHOW DESCRIBE EXPLAIN SET USE TRUNCATE REFRESH CACHE ANALYZE GRANT REVOKE CALL BEGIN DECLARE EXECUTE "
+const noSettings = "there are no session settings, and the time zone is UTC; " +
+	"write from_utc_timestamp(time, 'Europe/Helsinki') for local time"
+
+const foreignStatements = " INSERT UPDATE DELETE MERGE ALTER SHOW DESCRIBE EXPLAIN USE TRUNCATE REFRESH CACHE ANALYZE GRANT REVOKE CALL BEGIN DECLARE EXECUTE "
 
 func (p *parser) source(start int) Source { return Source{p.text(start, p.i-1)} }
 

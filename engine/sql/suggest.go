@@ -31,6 +31,9 @@ var habits = map[string]string{
 // often read as an alias first) for a word close to a keyword.
 func (p *parser) suggest(expected string) string {
 	t := p.peek()
+	if p.i == 0 && t.is("SET") && p.pg == nil {
+		return noSettings
+	}
 	if t.kind == tString && p.src[t.off] == '"' {
 		return "double quotes delimit a string; write a name as `" + clip(t.val) + "`"
 	}
@@ -75,7 +78,9 @@ func (p *parser) suggest(expected string) string {
 		if w := nearest(t.val, suggestible); w != "" {
 			return "did you mean " + w + "?"
 		}
-		if prev := &p.toks[max(p.i-1, 0)]; prev.kind == tWord && !has(clauseWords, prev.val) && !has(clauseWords, t.val) {
+		prev := &p.toks[max(p.i-1, 0)]
+		followsName := p.i > 0 && prev.kind == tWord && !has(clauseWords, prev.val)
+		if followsName && !has(clauseWords, t.val) {
 			return "put a comma between two columns; write a name of two words as `" + clip(prev.val+" "+t.val) + "`"
 		}
 	}
