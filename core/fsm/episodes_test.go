@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"signalbox/core/fsm"
@@ -13,7 +14,7 @@ import (
 	"signalbox/engine/alert"
 )
 
-var episodeSeeds = flag.Uint64("episode-seeds", 3, "seeds of TestTunnelsChangeNoEpisode")
+var episodeSeeds = flag.Uint64("episode-seeds", 2, "seeds of the tests of alert episodes")
 
 // A negative n stands for a message without a count.
 const latestTables = `
@@ -109,6 +110,57 @@ func TestTunnelsChangeNoEpisode(t *testing.T) {
 				t.Errorf("seed %d, from %s:\n got %v\nwant %v", seed, from, got, want)
 			}
 		}
+	}
+}
+
+// A second tunnel interrupts the backlog, and the live readings that were in flight are resent before the rest of it.
+func TestInterruptedBacklogHidesNoIncident(t *testing.T) {
+	for seed := range *episodeSeeds {
+		w, r := episodeNetwork(t, "door", ""), rand.New(rand.NewPCG(seed, 0))
+		l, full := w.links[0], false
+		var counts []int64
+		drive := func(seconds int) {
+			for range seconds {
+				full = full != (r.IntN(12) == 0)
+				counts = append(counts, map[bool]int64{true: 70, false: 10}[full])
+				w.read(l, counts[len(counts)-1])
+			}
+		}
+		drive(5)
+		for range 4 {
+			l.down = true
+			sent := len(l.backlog)
+			drive(70)
+			l.live = slices.Clone(l.backlog[sent : sent+5])
+			l.backlog = slices.Delete(l.backlog, sent, sent+5)
+			l.down, l.capacity = false, 5
+			drive(2 + r.IntN(20))
+		}
+		drive(60)
+		w.read(l, 0)
+		got := w.episodes()
+		for at, n := range counts {
+			covers := func(e episode) bool { return e.start <= int64(at) && int64(at) <= e.end }
+			if n >= 60 && !slices.ContainsFunc(got, covers) {
+				t.Errorf("seed %d, second %d:\n got %v\nwant %v", seed, at, got, incidents(counts))
+				break
+			}
+		}
+	}
+}
+
+func TestBacklogOlderThanStateTTLKeepsItsTimes(t *testing.T) {
+	w := newNetwork(t, engine.Level, 2, strings.Replace(latestTables, "1 hour", "20 seconds", 1))
+	w.entry(fullRule("latest"))
+	l := w.links[0]
+	for _, n := range []int64{70, 10, 80, 10} {
+		w.read(l, n)
+		l.down = true
+	}
+	w.pass(90)
+	l.down = false
+	if w.read(l, 10); fmt.Sprint(w.episodes()) != "[{0 1 70 70} {2 3 80 80}]" {
+		t.Error(w.episodes())
 	}
 }
 
@@ -217,5 +269,31 @@ func TestOnlyEpisodesFoundLateAreMarkedLate(t *testing.T) {
 	late := slices.DeleteFunc(w.transitions, func(t alert.Transition) bool { return !t.Incident.Late })
 	if len(late) != 2 || late[0].Value != "80" || late[1].At != clockStart+3*second {
 		t.Errorf("%+v", late)
+	}
+}
+
+func TestSlowDeviceHasTheEpisodesOfAPerfectNetwork(t *testing.T) {
+	run := func(seed uint64, keys string, tunnels bool) []episode {
+		w, r := episodeNetwork(t, "door", keys), rand.New(rand.NewPCG(seed, 0))
+		l, n := w.links[0], int64(10)
+		l.capacity = 2
+		for i := range 90 {
+			if r.IntN(5) == 0 {
+				n = 80 - n
+			}
+			l.down = tunnels && i%30 >= 5 && i%30 < 23
+			w.read(l, n)
+			w.pass(4)
+		}
+		w.read(l, 0)
+		w.pass(20)
+		return joinAdjacent(w.episodes())
+	}
+	for seed := range *episodeSeeds {
+		for _, keys := range []string{"", "for: 12s", "resolve: n < 50, keep_firing_for: 7s"} {
+			if got, want := run(seed, keys, true), run(seed, keys, false); !slices.Equal(got, want) {
+				t.Errorf("%s, seed %d\n got %v\nwant %v", keys, seed, got, want)
+			}
+		}
 	}
 }

@@ -64,13 +64,15 @@ func (s *Set) postpone(r *ruleState, k int32, v *view, i int, obs *Observation) 
 		x.since, x.texts.extremes = before.since, before.texts.extremes
 	}
 	if s.episodes() {
-		x.texts.extremes.add(v.value, i)
+		x.texts.extremes.add(v.number, i)
 	}
 	key.verdict = x
 	r.await(k)
 }
 
-func (r *ruleState) awaits(k int32) bool { return r.keys[k].verdict != nil || r.openEpisode(k) != nil }
+func (r *ruleState) awaits(k int32) bool {
+	return r.keys[k].verdict != nil || r.keys[k].resent != nil || r.openEpisode(k) != nil
+}
 
 // await lists a key if it waits for an agent to catch up.
 func (r *ruleState) await(k int32) {
@@ -82,6 +84,9 @@ func (r *ruleState) await(k int32) {
 // CatchUp evaluates the newest backlog readings of agents that have delivered everything.
 func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent string) bool) []Transition {
 	r := s.rules[rule]
+	for _, k := range r.awaiting {
+		s.releaseResent(r, k, func(x *verdict) bool { return s.Owes == nil || !s.Owes(rule, r.agents[x.agent], x.at) })
+	}
 	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool {
 		if s.owesGap(rule, &r.keys[k]) {
 			return !r.awaits(k)

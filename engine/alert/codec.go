@@ -3,6 +3,7 @@ package alert
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"signalbox/engine/codec"
 )
@@ -79,6 +80,7 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	}
 	if version >= 4 {
 		f.Pass(&x.returned)
+		codec.List(f, &x.resent, func(v *verdict) { v.fields(f, version) })
 		x.off.fields(f)
 		if x.past != nil {
 			x.past.off.fields(f)
@@ -186,7 +188,9 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 			return
 		}
 		x.fields(f, version)
-		if d.Err() != nil || int(x.agent) >= len(r.agents) || x.verdict != nil && int(x.verdict.agent) >= len(r.agents) {
+		unlisted := func(v verdict) bool { return int(v.agent) >= len(r.agents) }
+		strays := x.verdict != nil && unlisted(*x.verdict) || slices.ContainsFunc(x.resent, unlisted)
+		if d.Err() != nil || int(x.agent) >= len(r.agents) || strays {
 			d.Fail("an agent that is not in the list")
 			return
 		}
@@ -194,7 +198,7 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 		key := &r.keys[k]
 		key.machine, key.seq, key.lag, key.agent = x.machine, x.seq, x.lag, x.agent
 		key.decided, key.verdict, key.preceded = x.decided, x.verdict, x.preceded
-		key.returned = x.returned
+		key.returned, key.resent = x.returned, x.resent
 		if !x.text.empty() {
 			*r.text(k) = x.text
 		}

@@ -87,6 +87,11 @@ func (c *course) empty() bool {
 	return noValues && c.start|c.fired|c.silent == 0 && !c.forked
 }
 
+func (c *course) setBack(t int64) {
+	c.start, c.fired = min(c.start, t), min(c.fired, t)
+	c.silent = min(c.silent, t)
+}
+
 func (c *course) fields(f *codec.Fields) {
 	f.Pass(&c.start, &c.fired, &c.silent, &c.latest, &c.forked, &c.disproved, &c.inherited, &c.forkedAt)
 	c.extremes.fields(f)
@@ -102,7 +107,7 @@ func (s *Set) describe(tx *texts, m *machine, v *view, i int) {
 		keepTexts(tx, v, i)
 	case truth(v.cond, i) == yes:
 		tx.matched(m, m.last)
-		tx.extremes.add(v.value, i)
+		tx.extremes.add(v.number, i)
 		keepTexts(tx, v, i)
 	default:
 		tx.latest = keep(tx.latest, v.value, i)

@@ -50,6 +50,7 @@ type view struct {
 	time          *column.Column
 	cond, resolve *column.Column
 	value, limit  *column.Column
+	number        *column.Column // value, unless that has been turned into text
 	extra         []*column.Column
 }
 
@@ -65,6 +66,7 @@ func columnOf(b *column.Batch, name string) *column.Column {
 func (r *ruleState) view(b *column.Batch) view {
 	find := func(name string) *column.Column { return columnOf(b, name) }
 	v := view{time: find(TimeColumn), cond: find(CondColumn), resolve: find(ResolveColumn), value: find(ValueColumn), limit: find(LimitColumn)}
+	v.number = v.value
 	for _, name := range r.c.by {
 		v.by = append(v.by, find(name))
 	}
@@ -160,8 +162,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		if waited {
 			t = max(t, oldest, key.last) // the clock of the rule has moved on
 		} else if obs.Replayed || t < oldest {
-			s.backlog(r, k, &v, i, &obs)
-			s.postpone(r, k, &v, i, &obs)
+			s.late(r, k, &v, i, &obs)
 			continue
 		}
 		if t < key.last {
@@ -170,6 +171,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 				continue
 			}
 			key.setBack(t, r.w)
+			r.said(k).setBack(t)
 		}
 		if obs.Agent != nil || !third { // of a table's row, Sight knows the agent
 			r.sentBy(k, agent)
@@ -308,7 +310,7 @@ func (s *Set) history(r *ruleState, k int32, v *view, i int) {
 	key, t, cond := &r.keys[k], v.time.I64[i], truth(v.cond, i)
 	if key.active() && r.covers(k, t) && cond == yes {
 		if s.episodes() {
-			r.text(k).extremes.add(v.value, i)
+			r.text(k).extremes.add(v.number, i)
 		}
 		return // the alert of now covers it
 	}

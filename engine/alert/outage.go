@@ -47,7 +47,7 @@ func (r *ruleState) fork(k int32, agent string, obs *Observation) bool {
 	}
 	p.check, p.flaps = 0, 0
 	p.parked, p.excused = false, 0
-	p.lost = never
+	p.lost, p.at = never, min(p.at, p.last)
 	p.due = p.deadline(r.w.past())
 	p.texts.silent = 0
 	p.texts.inherited = p.state == firing
@@ -86,8 +86,9 @@ func (s *Set) precedes(r *ruleState, k int32, t int64, agent string, obs *Observ
 	key := &r.keys[k]
 	if r.openEpisode(k) != nil {
 		p := &r.pasts[key.past]
-		tooEarly := t < p.last && p.last == p.texts.forkedAt // the outage began before the fork
-		if tooEarly || t > key.last && key.last > p.last {   // or this is the next outage
+		tooEarly := t < p.last && p.last == p.texts.forkedAt                // the outage began before the fork
+		skips := func(live int64) bool { return p.last < live && live < t } // this is the next outage
+		if tooEarly || skips(key.returned) || skips(key.last) {
 			s.settleOutage(r, k, t)
 			p.last = unset
 		}
@@ -133,6 +134,12 @@ func (s *Set) settleOutage(r *ruleState, k int32, now int64) {
 	end, why := p.last, "no later reading has arrived"
 	if key.decided > p.last {
 		end, why = max(end, key.returned), "it was over when the agent returned"
+		if p.state == firing {
+			end = max(end, min(later(end, r.w.keep), now))
+		}
+		if start > p.last {
+			end = min(end, start)
+		}
 	}
 	for p.due < end || p.state == firing && p.due < now {
 		at, why := p.elapse(r.w.past())

@@ -137,7 +137,7 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 		old.disown()
 		i := slices.IndexFunc(next.rules, func(r *ruleState) bool { return r.c.Group == old.c.Group && r.c.Name == old.c.Name })
 		if i >= 0 && slices.Equal(next.rules[i].c.by, old.c.by) {
-			next.rules[i].adopt(old, s.second())
+			next.rules[i].adopt(old, s.second(), s.episodes())
 			continue
 		}
 		why := "the rule was removed"
@@ -182,10 +182,11 @@ type key struct {
 	agent  int32 // index in agents: who sent the last reading
 	lag    lag
 
-	decided  int64    // event time of the newest reading that decides, see ruleState.decides
-	verdict  *verdict // that reading, if it is of a backlog and still to be evaluated
-	preceded int64    // what decided was before the current episode
-	returned int64    // event time of the first live reading that decided after the latest gap
+	decided  int64     // event time of the newest reading that decides, see ruleState.decides
+	verdict  *verdict  // that reading, if it is of a backlog and still to be evaluated
+	preceded int64     // what decided was before the current episode
+	returned int64     // event time of the first live reading that decided after the latest gap
+	resent   []verdict // see holdResent; elements are never changed in place
 }
 
 // texts are what a transition by time shows: the value and further columns of the last reading that mattered.
@@ -240,7 +241,7 @@ func newRuleState(c *compiled) *ruleState {
 
 // adopt takes over the keys of an older version of the rule; deadlines follow the new durations. With byName, columns that both
 // versions show keep their texts: a silent device does not send them again.
-func (r *ruleState) adopt(old *ruleState, byName bool) {
+func (r *ruleState) adopt(old *ruleState, byName, episodes bool) {
 	r.index, r.packed, r.keys, r.texts, r.pasts, r.clock, r.active, r.progress, r.agents, r.lasts = old.index, old.packed, old.keys, old.texts, old.pasts, old.clock, old.active, old.progress, old.agents, old.lasts
 	r.w.since = old.w.since
 	for i := range r.texts {
@@ -258,13 +259,15 @@ func (r *ruleState) adopt(old *ruleState, byName bool) {
 		}
 	}
 	for i := range r.pasts {
-		r.pasts[i].texts.extra = nil
+		if !episodes || !slices.Equal(r.c.extra, old.c.extra) {
+			r.pasts[i].texts.extra = nil
+		}
 		r.pasts[i].due = r.pasts[i].deadline(r.w.past())
 	}
 	for k := range r.keys {
 		r.keys[k].due, r.keys[k].queued = r.keys[k].deadline(r.w), never
 		if r.c.Expr != old.c.Expr || r.c.Resolve != old.c.Resolve || !slices.Equal(r.c.extra, old.c.extra) {
-			r.keys[k].verdict = nil
+			r.keys[k].verdict, r.keys[k].resent = nil, nil
 		}
 		r.await(int32(k))
 		r.schedule(int32(k))

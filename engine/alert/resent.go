@@ -1,0 +1,67 @@
+package alert
+
+import "signalbox/engine/column"
+
+// When a second outage interrupts a backlog, the agent first resends the live batches that were in flight. They are
+// history by then, but newer than the rest of the backlog, so they wait for their turn.
+
+// maxResent bounds the readings that wait, per key. Beyond it the oldest is evaluated out of turn.
+const maxResent = 256
+
+// holdResent keeps an old reading of the live lane while its agent has a backlog. It reports whether it did.
+func (s *Set) holdResent(r *ruleState, k int32, v *view, i int, obs *Observation) bool {
+	if obs.Replayed || obs.Behind == nil || !obs.Behind(obs.Agent(i)) {
+		return false
+	}
+	key := &r.keys[k]
+	x := verdict{at: v.time.I64[i], cond: truth(v.cond, i), resolve: truth(v.resolve, i), due: obs.Tick + obs.Holds}
+	x.agent = r.agentNumber(obs.Agent(i))
+	keepTexts(&x.texts, v, i)
+	x.texts.extremes.add(v.number, i)
+	key.resent = append(key.resent, x)
+	s.releaseResent(r, k, func(*verdict) bool { return len(key.resent) > maxResent })
+	r.await(k)
+	return true
+}
+
+// releaseResent evaluates the waiting readings of a key for as long as they are due.
+func (s *Set) releaseResent(r *ruleState, k int32, due func(*verdict) bool) {
+	for key := &r.keys[k]; len(key.resent) > 0 && due(&key.resent[0]); {
+		r.changing(k)
+		x := &key.resent[0]
+		key.resent = key.resent[1:]
+		if len(key.resent) == 0 {
+			key.resent = nil
+		}
+		v, obs := x.view(), &Observation{Tick: x.due, Delayed: func(int) string { return r.agents[x.agent] }}
+		s.backlog(r, k, v, 0, obs)
+		s.postpone(r, k, v, 0, obs)
+	}
+}
+
+// view returns the reading as a row.
+func (x *verdict) view() *view {
+	cell := func(t column.Type, d column.Datum) *column.Column {
+		c := column.New(t, 1)
+		c.Append(d)
+		return c
+	}
+	flag := func(t tri) *column.Column { return cell(flagType, onlyIf(t != null, column.Bool(t == yes))) }
+	tx := &x.texts
+	v := &view{time: cell(timeType, column.I64(x.at)), cond: flag(x.cond), resolve: flag(x.resolve),
+		value: cell(textType, optional(tx.value)), limit: cell(textType, optional(tx.limit)),
+		number: cell(numberType, onlyIf(tx.extremes.Known, column.F64(tx.extremes.Min)))}
+	for _, text := range tx.extra {
+		v.extra = append(v.extra, cell(textType, optional(text)))
+	}
+	return v
+}
+
+// late evaluates a reading that is too old to change the live alert at once.
+func (s *Set) late(r *ruleState, k int32, v *view, i int, obs *Observation) {
+	if !s.holdResent(r, k, v, i, obs) {
+		s.releaseResent(r, k, func(x *verdict) bool { return x.at <= v.time.I64[i] })
+		s.backlog(r, k, v, i, obs)
+	}
+	s.postpone(r, k, v, i, obs)
+}
