@@ -21,6 +21,9 @@ func trip(fault func(*sim, bus)) func(*sim) {
 		if s.model.hour.Sub(s.model.since) >= retention-4*time.Hour {
 			s.passRetention()
 		}
+		if len(s.buses) == 0 {
+			s.declareAlerts()
+		}
 		for len(s.buses) < 2 {
 			s.startBus()
 		}

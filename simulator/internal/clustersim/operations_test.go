@@ -51,6 +51,7 @@ var operations = []operation{
 	{"tunnel", 1, trip((*sim).tunnel)},
 	{"slow link", 1, trip((*sim).slowLink)},
 	{"second tunnel", 1, trip((*sim).secondTunnel)},
+	{"failover in a tunnel", 1, trip((*sim).failoverInTunnel)},
 	{"night", 1, trip((*sim).night)},
 	{"restore in a tunnel", 1, trip((*sim).restoreInTunnel)},
 	{"frozen clock", 2, trip((*sim).frozenClock)},

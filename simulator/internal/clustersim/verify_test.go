@@ -23,6 +23,7 @@ func (s *sim) verify() {
 		for _, x := range s.model.expectTables() {
 			s.awaitAnswer(n, x)
 		}
+		s.verifyAlerts(n)
 	}
 	for _, n := range s.nodes {
 		s.await("results.db of "+n.name, func() error { return compareResults(n.resultsPath(), s.model.expectTables()) })
