@@ -78,6 +78,7 @@ const (
 	// tombstones with a time range. Tables record since when their queries apply.
 	FeatureRecomputeJobs Feature = 4
 	// FeatureAlertEpisodes describes an alert by the readings that met its condition, and records whole episodes.
+	// Rules see every version of a latest value and skip downtime, and agents get only the static columns they read.
 	FeatureAlertEpisodes Feature = 4
 )
 
