@@ -16,7 +16,8 @@ import (
 )
 
 // serveChart answers format=svg and format=chart. Rows are reduced as the query produces them.
-func (q *Queries) serveChart(w http.ResponseWriter, r *http.Request, d engine.Dialect, text string, within *timeRange) error {
+func (q *Queries) serveChart(w http.ResponseWriter, r *http.Request, d engine.Dialect, text string,
+	within *timeRange) error {
 	params := r.URL.Query()
 	picture, err := pictureOptions(params)
 	if err != nil {
@@ -78,7 +79,8 @@ func pictureOptions(q url.Values) (*plot.Options, error) {
 	if name := q.Get("zone"); name != "" {
 		var ok bool
 		if o.Zone, ok = zone.Find(name); !ok {
-			return nil, errcode.Errorf(errcode.Invalid, "query: there is no time zone %q; write a name like Europe/Helsinki", name)
+			return nil,
+				errcode.Errorf(errcode.Invalid, "query: there is no time zone %q; write a name like Europe/Helsinki", name)
 		}
 	}
 	return o, nil

@@ -55,13 +55,11 @@ func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
 		}
 		outer := &sql.Query{Pos: q.Pos, Body: q}
 		for _, name := range tableNames(q) {
-			i := slices.IndexFunc(r.tables, func(t engine.TableInfo) bool {
-				return strings.EqualFold(t.Name, strings.TrimSuffix(name, "$history")) && isTimeSeries(&t)
-			})
-			if i < 0 {
+			condition := r.condition(name)
+			if condition == "" {
 				continue
 			}
-			rows, err := sql.ParseSelect("SELECT * FROM " + sql.QuoteName(name) + " WHERE " + r.condition(&r.tables[i]))
+			rows, err := sql.ParseSelect("SELECT * FROM " + sql.QuoteName(name) + " WHERE " + condition)
 			if err != nil {
 				return nil, err
 			}
@@ -73,16 +71,35 @@ func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
 	return d
 }
 
-// condition selects the rows in the range, and the windows that overlap it.
-func (r *timeRange) condition(t *engine.TableInfo) string {
-	compare := func(op string, at time.Time) string {
-		return fmt.Sprintf("%s %s TIMESTAMP '%s'", sql.QuoteName(t.Time), op, at.UTC().Format("2006-01-02T15:04:05.000000Z"))
+// condition selects the rows in the range, and the windows and episodes that overlap it; "" = all rows.
+func (r *timeRange) condition(table string) string {
+	for _, t := range r.tables {
+		if !strings.EqualFold(t.Name, strings.TrimSuffix(table, "$history")) {
+			continue
+		}
+		if !isTimeSeries(&t) {
+			return ""
+		}
+		return compareTime(t.Time, ">", r.from.Add(-max(windowSize(&t), time.Microsecond))) + r.andBeforeEnd(t.Time)
 	}
-	condition := compare(">", r.from.Add(-max(windowSize(t), time.Microsecond)))
-	if !r.to.IsZero() {
-		condition += " AND " + compare("<", r.to)
+	switch table {
+	case "alerts$history", "alerts_history":
+		return compareTime("at", ">=", r.from) + r.andBeforeEnd("at")
+	case "alerts$episodes", "alerts_episodes":
+		return "(ended IS NULL OR " + compareTime("ended", ">=", r.from) + ")" + r.andBeforeEnd("started")
 	}
-	return condition
+	return ""
+}
+
+func (r *timeRange) andBeforeEnd(name string) string {
+	if r.to.IsZero() {
+		return ""
+	}
+	return " AND " + compareTime(name, "<", r.to)
+}
+
+func compareTime(name, op string, at time.Time) string {
+	return fmt.Sprintf("%s %s TIMESTAMP '%s'", sql.QuoteName(name), op, at.UTC().Format("2006-01-02T15:04:05.000000Z"))
 }
 
 // charts reports whether a time belongs on a chart. If no input could be restricted, the x axis is.

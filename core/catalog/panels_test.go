@@ -31,7 +31,7 @@ func TestBrokenPanelsAreWarnings(t *testing.T) {
 		{"tables: [{table: high, columns: [volts]}]", "volts"},
 		{"tables: [{title: A, query: SELECT * FROM low}]", "low"},
 		{"charts: [{title: A, query: 'SELECT id, avg(v) FROM s GROUP BY id'}]", ""},
-		{"figures: [{title: A, query: 'SELECT count(*) FROM `agents$status`, alerts, `high$history`'}]", ""},
+		{"figures: [{title: A, query: 'SELECT count(*) FROM `agents$status`, `alerts$episodes`, `high$history`'}]", ""},
 	} {
 		got := apply("page.yaml", "page: {title: T, "+c.panel+"}")
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {

@@ -25,7 +25,8 @@ const (
 var curveColors = []string{"#1f6fc4", "#c2410c", "#1a7f4b", "#7c4bc0", "#b3261e", "#0f7c8a", "#8a6100", "#5b6876"}
 
 var themes = map[bool]charts.ColorPalette{false: theme(false, "#ffffff", "#566370", "#e1e6ec", curveColors...),
-	true: theme(true, "#18202a", "#9caab8", "#2a3542", "#6cb0f5", "#ffa066", "#6fd39a", "#c3a1f5", "#ff9d94", "#62cfdc", "#f0c45c", "#b4c0cc")}
+	true: theme(true, "#18202a", "#9caab8", "#2a3542", "#6cb0f5", "#ffa066", "#6fd39a", "#c3a1f5", "#ff9d94", "#62cfdc",
+		"#f0c45c", "#b4c0cc")}
 
 func theme(dark bool, ground, words, lines string, curves ...string) charts.ColorPalette {
 	var colors []charts.Color
@@ -41,7 +42,8 @@ func theme(dark bool, ground, words, lines string, curves ...string) charts.Colo
 func Draw(c *series.Chart, o Options) ([]byte, error) {
 	width, height := o.Size()
 	theme := themes[o.Dark]
-	p := charts.NewPainter(charts.PainterOptions{OutputFormat: charts.ChartOutputSVG, Width: width, Height: height, Theme: theme})
+	p := charts.NewPainter(charts.PainterOptions{OutputFormat: charts.ChartOutputSVG, Width: width, Height: height,
+		Theme: theme})
 	p.FilledRect(0, 0, width, height, theme.GetBackgroundColor(), theme.GetBackgroundColor(), 0)
 	if len(c.Series) == 0 {
 		style := charts.FontStyle{FontSize: textSize, FontColor: theme.GetLegendTextColor()}

@@ -68,7 +68,8 @@ func drawAxes(p *charts.Painter, c *series.Chart, top int, o Options) frame {
 	style := charts.FontStyle{FontSize: textSize, FontColor: theme.GetLegendTextColor()}
 	times, values := coordinates(c)
 	low, high, steps := scale([][]float64{values}, p.Height()/heightOfLabel)
-	f := frame{charts.NewBox(left, top, p.Width()-right, p.Height()-bottom), slices.Min(times), slices.Max(times), low, high}
+	f := frame{charts.NewBox(left, top, p.Width()-right, p.Height()-bottom), slices.Min(times), slices.Max(times), low,
+		high}
 	for i := range steps + 1 {
 		v := low + (high-low)*float64(i)/float64(steps)
 		y := f.point(f.first, v).Y
