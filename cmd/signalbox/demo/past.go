@@ -48,6 +48,7 @@ func (w *world) importPast(ctx context.Context) error {
 
 // writePast writes line protocol up to a time. Each track is shifted so that it ends where the live bus starts.
 func (w *world) writePast(ctx context.Context, to io.Writer, end time.Time) error {
+	end = end.Truncate(time.Minute)
 	past := w.opt.fleetConfig(end.Add(-time.Duration(w.opt.Days) * 24 * time.Hour))
 	past.Interval = time.Minute
 	past.Pace = 1
@@ -57,6 +58,7 @@ func (w *world) writePast(ctx context.Context, to io.Writer, end time.Time) erro
 	out, buses := bufio.NewWriter(to), fleet.New(past)
 	for i := 0; i < readings && ctx.Err() == nil; i++ {
 		r := buses.Next()
+		r.Time -= r.Time % int64(time.Minute) // so that a route's 10-second window has all its buses
 		r.Lat = near(starts[r.Bus].Lat, r.Lat-ends[r.Bus].Lat)
 		r.Lon = near(starts[r.Bus].Lon, r.Lon-ends[r.Bus].Lon)
 		if _, err := out.Write(fleet.AppendLine(out.AvailableBuffer(), r)); err != nil {
