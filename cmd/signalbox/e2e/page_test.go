@@ -214,7 +214,8 @@ func (b *browser) open(t *testing.T, path string) {
 		drawn, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](`(() => {
 			const [page, ...rest] = location.hash.slice(2).split('?')[0].split('/').map(decodeURIComponent);
 			const name = rest.join('/') || page;
-			return document.querySelector('main').textContent !== '' && document.title === (name ? name + ' · ' : '') + 'Signalbox';
+			return document.querySelector('main').textContent !== '' && !document.querySelector('.placeholder')?.textContent.startsWith('Loading')
+				&& document.title === (name ? name + ' · ' : '') + 'Signalbox';
 		})()`))
 		if err == nil && !drawn {
 			err = errors.New("it is not drawn")
@@ -276,7 +277,7 @@ func (b *browser) checkPictures(t *testing.T) {
 	t.Helper()
 	b.open(t, "/key/bus_id/b0001")
 	eventually(t, "the curves of a bus", func(context.Context) error {
-		drawn, err := chromedp.Run(b.ctx, chromedp.Evaluate[int64]("[...document.querySelectorAll('img.chart')].filter(i => i.complete && i.naturalWidth > 0).length"))
+		drawn, err := chromedp.Run(b.ctx, chromedp.Evaluate[int64]("document.querySelectorAll('.plot:has(.line)').length"))
 		if err == nil && drawn < 2 {
 			err = fmt.Errorf("%d pictures", drawn)
 		}
@@ -288,7 +289,7 @@ func (b *browser) checkPictures(t *testing.T) {
 // checkTry gives a rule a limit that every bus reaches, and looks what the page says of the past.
 func (b *browser) checkTry(t *testing.T) {
 	t.Helper()
-	b.open(t, "#/alerts")
+	b.open(t, "#/alerts/rules")
 	_, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](`(() => {
 		[...document.querySelectorAll('#rules button')].find((x) => x.closest('tr').textContent.includes('BusFull')).click();
 		const rule = document.querySelector('dialog textarea');

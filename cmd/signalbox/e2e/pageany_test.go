@@ -112,7 +112,7 @@ func TestPageOfAnyPipeline(t *testing.T) {
 		return nil
 	})
 	b.open(t, "/table/freezer_hour")
-	if shown, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("document.querySelector('main').textContent")); err != nil || !strings.Contains(shown, "a row appears when its window is over") {
+	if shown, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("document.querySelector('main').textContent")); err != nil || !strings.Contains(shown, "a row appears when its window closes") {
 		t.Errorf("the page does not say why there are no rows: %s (%v)", shown, err)
 	}
 	b.open(t, "/table/freezer_now?column=temperature&op=gt&value=-15")

@@ -98,7 +98,7 @@ groups:
 
 		c.answers("SELECT count(*) FROM alerts", "21")
 		b.shows(t, "/", ".urgent tr:nth-child(-n+2) [data-part=alert]", "MuchData SiteOffline")
-		b.holds(t, "document.querySelector('#alerts tr').getBoundingClientRect().bottom < 300")
+		b.holds(t, "document.querySelector('#alerts tr').getBoundingClientRect().bottom < 400") // below the figures
 	}
 	pages := []string{"/fleet", "/fleet/bus-1277"}
 	b.checkFits(t, pages...)

@@ -40,9 +40,9 @@ SELECT window.start, room, max(temperature) AS temperature FROM STREAM %[1]s WAT
 		{"/", "table:has([id='rows:freezer_now']) th", "Room Freezer temp Mains Lat Lon"},
 		{"/", ".figure.warn > span", "21 °C Air temp"},
 		{"/", ".figure.bad > span", "-9 Freezer temp"},
-		{"/", ".card:has(img[alt='Air temp over time']) h2 a", "Air temp"},
+		{"/", ".card:has([aria-label^='Air temp over time']) h2 a", "Air temp"},
 		{"/", "main p.warn", ""},
-		{"/page/Air", "main p.warn", "The template of this page names air_hours in columns_of, which is no table or stream."},
+		{"/page/Air", "main p.warn", "This dashboard lists air_hours in columns_of, but no such table or stream exists."},
 		{"/page/Typos", ".card:has(p.warn) h2", "mains temprature vots"},
 		{"/page/Air", ".figure.warn > span, .figure.bad > span", "21 °C Air temp"},
 		{"/table/air", orange, "21 21 21"},
@@ -54,7 +54,7 @@ SELECT window.start, room, max(temperature) AS temperature FROM STREAM %[1]s WAT
 		{"/sql?q=" + url.QueryEscape("select temperature from `Air_now`"), orange, "21"},
 		{"/sql?q=" + url.QueryEscape("SELECT temperature FROM freezer_now air WHERE room <> 'from air'"), red, "-9"},
 		{"/key/room/hall", "dl dt", "Air temp Volts Freezer temp Mains"},
-		{"/key/room/hall", orange, "21 °C 21 21 21"},
+		{"/key/room/hall", orange, "21 °C 21 21 21 21 21 21"}, // the latest value, raw readings, windows
 		{"/key/room/hall", "figcaption", "Air temp °C Freezer temp"},
 	} {
 		b.shows(t, c.path, c.selector, c.want)

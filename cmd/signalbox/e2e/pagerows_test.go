@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +28,9 @@ func pageOf(t *testing.T, files map[string]string, lines string) *browser {
 	shop := paho.NewClient(paho.NewClientOptions().AddBroker(broker.URL).SetClientID("devices"))
 	await(t, shop.Connect())
 	defer shop.Disconnect(100)
-	await(t, shop.Publish("shop/all", 1, false, lines))
+	for some := range slices.Chunk(slices.Collect(strings.Lines(lines)), 500) {
+		await(t, shop.Publish("shop/all", 1, false, strings.Join(some, "")))
+	}
 	return openBrowser(t, c.url(0))
 }
 
@@ -98,13 +101,7 @@ FROM STREAM probe WATERMARK time DELAY OF INTERVAL 0 SECONDS GROUP BY window(tim
 	}, lines.String())
 	for path, about := range map[string]string{"/": "c1, return", "/key/chiller/c1": "return"} {
 		b.shows(t, path, "#alerts .summary, #alerts [data-part='about']", "<b>warm "+about)
-		eventually(t, "a curve for each pipe on "+path, func(context.Context) error {
-			picture, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](`{ const r = new XMLHttpRequest(); r.open('GET', document.querySelector('img.chart').src, false); r.send(); r.responseText }`))
-			if err != nil || !strings.Contains(picture, "supply") || !strings.Contains(picture, "return") {
-				return fmt.Errorf("%.200s (%v)", picture, err)
-			}
-			return nil
-		})
+		b.until(t, `/return.*supply/.test(document.querySelector('.legend').textContent)`)
 	}
 }
 

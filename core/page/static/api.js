@@ -30,3 +30,16 @@ export const csvLink = (sql) => '/v1/query?format=sheet&q=' + encodeURIComponent
 // quoteName and quoteText write names and values into SQL: they are data, whatever they contain.
 export const quoteName = (name) => '`' + name.replaceAll('`', '``') + '`';
 export const quoteText = (text) => "'" + text.replaceAll('\\', '\\\\').replaceAll("'", "\\'").replaceAll('\n', '\\n') + "'";
+
+// tablesIn are the names after FROM and JOIN, outside of texts and comments. An answer does not say where its columns come from.
+export const tablesIn = (sql) => [...sql.matchAll(/'(?:\\.|[^'\\])*'|--.*|\/\*[^]*?\*\/|\b(?:FROM|JOIN)\s+(?:`([^`]+)`|([\p{L}\d_$]+))/giu)].flatMap((m) => m[1] ?? m[2] ?? []);
+
+/**
+ * The condition for a device's rows. It avoids a cast where it can, so that storage skips the other devices.
+ * @type {(t: import('./types.js').Table, device: import('./types.js').Device) => string}
+ */
+export function equals(t, { name, id }) {
+  const { type } = t.columns.find((c) => c.name === name);
+  if (type.endsWith('int') && /^-?\d{1,18}$/.test(id)) return quoteName(name) + ' = ' + id;
+  return (type === 'string' ? quoteName(name) : 'CAST(' + quoteName(name) + ' AS STRING)') + ' = ' + quoteText(id);
+}

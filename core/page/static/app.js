@@ -1,14 +1,18 @@
 // The frame of the live page: which page an address means, when it is drawn anew, and the switches for time and colours.
+import { alertHistoryPage } from './alerthistory.js';
+import { alertRulesPage } from './alertrules.js';
 import { alertsPage } from './alerts.js';
+import { get, tablesIn } from './api.js';
 import { consolePage } from './console.js';
 import { h, morph } from './dom.js';
 import { fleetPage } from './fleet.js';
 import { inUTC, showUTC, time } from './format.js';
 import { keyPage } from './key.js';
-import { readTemplates } from './look.js';
+import { allTemplates, readTemplates } from './look.js';
 import { overview } from './overview.js';
 import { isDark, systemIsDark } from './parts.js';
 import { pipelinePage } from './pipeline.js';
+import { currentRange, keepRange, setDefaultRange } from './range.js';
 import { tableList, tablePage } from './table.js';
 
 const main = document.getElementById('main');
@@ -16,7 +20,7 @@ const connection = document.getElementById('connection');
 
 // pages by the first word of the address: #/table/bus_now?by=passengers
 const pages = { '': overview, page: overview, tables: tableList, table: tablePage, key: keyPage, alerts: alertsPage,
-  fleet: fleetPage, pipeline: pipelinePage, sql: consolePage };
+  'alerts/history': alertHistoryPage, 'alerts/rules': alertRulesPage, fleet: fleetPage, pipeline: pipelinePage, sql: consolePage };
 const once = new Set(['sql']); // drawn when the address changes, not when the data does: a query may be dear
 
 function decoded(part) {
@@ -34,15 +38,28 @@ const notFound = async () => h('div', { class: 'page wide' }, h('h1', null, 'Pag
 let drawn = ''; // the page that is shown, without its options
 let answered = new Date(); // when the node gave the last page
 
+// chooseDefaultRange suits the windows that a dashboard charts: daily totals need more than an hour.
+function chooseDefaultRange(dashboard, tables) {
+  const names = (dashboard?.charts ?? []).flatMap((c) => tablesIn(c.query.toLowerCase())).map((name) => name.split('$')[0]);
+  const charted = tables.filter((t) => t.windowed && names.includes(t.name.toLowerCase()));
+  setDefaultRange(dashboard?.range, charted.length > 0 ? charted : tables);
+}
+
+const showsPast = (view) => currentRange().past && view.querySelector('.range') !== null;
+
 async function draw(address) {
   const { page, rest, options } = route();
   const same = drawn === page + '/' + rest;
+  const ended = currentRange().past;
   let next;
   try {
-    await readTemplates();
-    next = await (pages[page] ?? notFound)(rest, options);
+    const [tables] = await Promise.all([get('/v1/tables?age=10'), readTemplates()]);
+    chooseDefaultRange(allTemplates().find((t) => page === 'page' && t.title === rest) ?? allTemplates()[0], tables);
+    next = await (pages[page + '/' + rest] ?? pages[page] ?? notFound)(rest, options);
+    for (const a of next.querySelectorAll('a[href^="#/"]')) a.setAttribute('href', keepRange(a.getAttribute('href')));
     answered = new Date();
-    say('● ' + time(answered.toISOString()), '', 'Live: time of the last update');
+    if (showsPast(next)) say('Paused', 'warn', 'A past time range is not refreshed');
+    else say('● ' + time(answered.toISOString()), '', 'Live: time of the last update');
   } catch (error) {
     if (!error.refused) say('no response since ' + time(answered.toISOString()), 'bad', error.message);
     if (same && !error.refused) return; // old numbers are better than none, and the line above says that they are old
@@ -55,6 +72,7 @@ async function draw(address) {
   if (once.has(page)) main.querySelector('[data-focus]')?.focus({ preventScroll: true });
   drawn = page + '/' + rest;
   shown = address;
+  frozen = once.has(page) || (ended && showsPast(main));
   document.title = (rest || page ? (rest || page) + ' · ' : '') + 'Signalbox';
 }
 
@@ -66,7 +84,9 @@ function say(text, tone, title) {
 function showWhere() {
   const { page } = route();
   for (const a of document.querySelectorAll('header nav a')) {
-    if (a.hash === '#/' + (page === 'table' ? 'tables' : page)) a.setAttribute('aria-current', 'page'); else a.removeAttribute('aria-current');
+    const [path] = a.hash.split('?');
+    a.setAttribute('href', keepRange(path));
+    if (path === '#/' + ({ table: 'tables', page: '' }[page] ?? page)) a.setAttribute('aria-current', 'page'); else a.removeAttribute('aria-current');
   }
 }
 
@@ -79,6 +99,7 @@ let last = 0; // when drawing began
 let due = Infinity; // when it begins again
 let busy = null; // the address that is being drawn
 let shown = null; // the address that is shown
+let frozen = false; // it is not polled
 let timer = 0;
 
 // soon draws after wait ms, or earlier when that was said before.
@@ -92,7 +113,7 @@ function soon(wait) {
 async function refresh() {
   const address = location.hash;
   due = Infinity;
-  if (document.hidden || (once.has(route().page) && address === shown)) return undefined;
+  if (document.hidden || (frozen && address === shown)) return undefined;
   if (busy === address) return soon(RETRY);
   last = Date.now();
   busy = address;
@@ -113,12 +134,13 @@ function listen() {
   soon(0);
 }
 document.addEventListener('visibilitychange', listen);
-addEventListener('redraw', () => soon(0)); // somebody did something
+addEventListener('redraw', drawAgain); // somebody did something
 
 // A press is answered at once, before the node has, by a line below the header. The way back leads to where one was.
 addEventListener('hashchange', () => {
   main.setAttribute('aria-busy', 'true');
   showWhere();
+  shown = null;
   soon(0);
 });
 history.scrollRestoration = 'manual';

@@ -1,8 +1,10 @@
 // The SQL console: a query, its rows, and the queries that this browser asked before.
-import { csvLink, get, queryNow } from './api.js';
+import { csvLink, get, queryNow, tablesIn } from './api.js';
+import { chart } from './chart.js';
 import { h } from './dom.js';
 import { isNumber, isTime, number, plural } from './format.js';
-import { card, chart, grid, keyNames, rowsThatFit } from './parts.js';
+import { card, grid, keyNames, rowsThatFit } from './parts.js';
+import { keepRange } from './range.js';
 
 const MAX_REMEMBERED = 20; // queries
 
@@ -48,7 +50,7 @@ function editor(sql, tables) {
   const run = (event) => {
     event.preventDefault();
     const text = event.currentTarget.elements.q.value.trim();
-    if (text) location.hash = link(text) + '&at=' + Date.now().toString(36); // the same query again is another address
+    if (text) location.hash = keepRange(link(text)) + '&at=' + Date.now().toString(36); // the same query again is another address
   };
   const shortcut = (event) => {
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.form.requestSubmit();
@@ -60,9 +62,6 @@ function editor(sql, tables) {
     h('div', { class: 'tools' }, h('button', { class: 'main' }, 'Run'), hints.list, h('small', null, 'Ctrl + Enter runs the query, Tab completes a name. Queries are read-only.'),
       sql ? h('a', { class: 'button', href: csvLink(sql), download: 'query.csv' }, 'Download CSV') : null));
 }
-
-// tablesIn are the names after FROM and JOIN, outside of texts and comments. An answer does not say where its columns come from.
-const tablesIn = (sql) => [...sql.matchAll(/'(?:\\.|[^'\\])*'|--.*|\/\*[^]*?\*\/|\b(?:FROM|JOIN)\s+(?:`([^`]+)`|([\p{L}\d_$]+))/giu)].flatMap((m) => m[1] ?? m[2] ?? []);
 
 async function rowsOf(sql, tables) {
   const begun = performance.now();
@@ -77,8 +76,9 @@ async function rowsOf(sql, tables) {
   const keys = keyNames(tables);
   const { columns, rows } = answer;
   const most = rowsThatFit(columns);
-  const drawable = rows.length > 1 && columns.some((c) => isTime(c.type)) && columns.some((c) => isNumber(c.type));
-  return [drawable ? card('Over time', '', chart(sql, 'The rows over time', { wide: true })) : null,
+  const hasAxis = columns.some((c) => isTime(c.type)) || (columns.length > 1 && /\bGROUP\s+BY\b/i.test(sql));
+  const drawable = rows.length > 1 && hasAxis && columns.some((c) => isNumber(c.type));
+  return [drawable ? card('Chart', '', chart(sql, 'Query result', { unbounded: true })) : null,
     card(plural(rows.length, 'row'), 'in ' + took + ' ms, as of log index ' + number(answer.index) + (rows.length > most ? '; the first ' + most + ' are shown' : ''),
       answer.notice ? h('p', { class: 'warn' }, 'Note: ' + answer.notice) : null,
       grid('sql-rows', 'Rows', columns.map((c) => ({ ...c, head: c.name, from: tablesIn(sql), key: keys.has(c.name) })), rows.slice(0, most)))];

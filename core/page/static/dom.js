@@ -12,8 +12,9 @@ export function h(tag, attributes, ...children) {
   return el;
 }
 
-const drawn = new Set(['svg', 'path', 'image', 'text']);
-const handlers = ['onclick', 'oninput', 'onchange', 'onsubmit', 'onkeydown', 'onpointerdown', 'onpointermove', 'onpointerup', 'onwheel'];
+const drawn = new Set(['svg', 'g', 'rect', 'path', 'image', 'text']);
+const handlers = ['onclick', 'oninput', 'onchange', 'onsubmit', 'onkeydown', 'onpointerdown', 'onpointermove', 'onpointerup', 'onwheel',
+  'onpointerleave', 'onpointercancel', 'onblur'];
 
 // morph makes an element equal to another one and touches only what differs: focus, selection, scroll position and
 // what somebody is typing stay while the numbers change.
@@ -23,6 +24,12 @@ export function morph(old, next) {
     if (old.data !== next.data) old.data = next.data;
     return undefined;
   }
+  if (old.adopt) return old.adopt(next); // it manages its own content
+  const changed = (name) => old.getAttribute(name) !== next.getAttribute(name);
+  // Once a user has edited a control, its attributes no longer affect what it shows.
+  if (old.nodeName === 'INPUT' && changed('value')) old.value = next.value;
+  if (old.nodeName === 'INPUT') old.checked = next.checked;
+  if (old.nodeName === 'OPTION' && changed('selected')) old.selected = next.defaultSelected;
   for (const { name } of [...old.attributes]) {
     if (!next.hasAttribute(name) && name !== 'open') old.removeAttribute(name);
   }
@@ -35,4 +42,13 @@ export function morph(old, next) {
   while (old.childNodes.length > children.length) old.lastChild.remove();
   children.forEach((child, i) => (i < old.childNodes.length ? morph(old.childNodes[i], child) : old.append(child)));
   return undefined;
+}
+
+/** @type {(attributes: object, ...content: any[]) => HTMLDialogElement} It is removed when it closes. */
+export function showDialog(attributes, ...content) {
+  const dialog = h('dialog', { closedby: 'any', ...attributes }, content);
+  dialog.addEventListener('close', () => dialog.remove());
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
 }

@@ -4,6 +4,8 @@ import { time } from './format.js';
 export function whyEmpty(t, tables, status) {
   if (t.kind === 'static') return 'No rows yet: load them with signalbox apply ' + t.name + '.csv';
   if (t.kind === 'system') return 'No rows: no events recorded.';
+  const hasOlder = t.rows > 0 || status.history?.some((x) => x.stream === t.name && x.readings > 0);
+  if (t.time_series && hasOlder) return 'No rows in this time range.';
   const sources = sourcesOf(t, tables);
   const silent = sources.filter((s) => s.kind === 'stream' && s.readings === 0).map((s) => s.name);
   if (t.kind === 'stream' || silent.length === sources.length) {
@@ -12,8 +14,8 @@ export function whyEmpty(t, tables, status) {
   }
   if (!t.windowed) return 'No rows yet: no reading has met the conditions of the query.';
   const missing = status.streams.filter((s) => s.missing && sources.some((x) => x.name === s.stream)).map((s) => s.missing);
-  return 'No rows yet: a row appears when its window is over. Readings are complete up to ' + time(t.watermark) + '.'
-    + (missing.length > 0 ? ' Missing: ' + missing.join(', ') + '.' : '');
+  return 'No rows yet: a row appears when its window closes. The watermark is at ' + time(t.watermark) + '.'
+    + (missing.length > 0 ? ' Waiting for: ' + missing.join(', ') + '.' : '');
 }
 
 // sourcesOf follows a table down to the streams that it is made from.

@@ -45,7 +45,7 @@ const fields = [
   { name: 'clock_offset_seconds', head: 'Clock offset', numeric: true, show: (v) => number(v) + ' s' },
   { name: 'month_bytes_sent', head: 'Sent this month', numeric: true, show: bytes },
   { name: 'config', head: 'Configuration', show: (v, a) => rollout(v, a.config_desired) },
-  { name: 'version', head: 'Program' },
+  { name: 'version', head: 'Version' },
 ];
 /** @type {Field[]} */
 const details = [
@@ -118,7 +118,7 @@ async function agentPage(name) {
   const [a] = await agents('SELECT *' + FROM + ' WHERE agent = ' + quoteText(name));
   const page = (...content) => h('div', { class: 'page wide fleet' },
     h('h1', { class: 'key' }, name, h('a', { class: 'other', href: '#/fleet' }, 'All agents')), content);
-  if (!a) return page(card('Not found', '', h('p', { class: 'empty' }, 'No agent of this name has connected.')));
+  if (!a) return page(card('Not found', '', h('p', { class: 'empty' }, 'No agent with this name has connected.')));
   const [, state, , ...others] = fields;
   const problems = Object.keys(errors).filter((key) => a[key]).map((key) => h('li', { class: 'warn' }, errors[key] + ': ' + a[key]));
   return page(

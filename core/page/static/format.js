@@ -95,3 +95,21 @@ export function bytes(n) {
 }
 
 export const plural = (n, thing) => number(n) + ' ' + thing + (n === 1 ? '' : 's');
+
+/** @type {(shown: number, total: number) => string} */
+export const shownOf = (shown, total) => (shown < total ? number(shown) + ' of ' : '') + number(total);
+
+/** @type {(ms: number) => string} As 2026-03-03 07:00:00, in the selected time zone. */
+export function dateAndTime(ms) {
+  const { day, clock } = parts(new Date(ms), utc);
+  return day + ' ' + clock;
+}
+
+/** @type {(seconds: number) => string} In its two largest units: 25 min, 1 h 12 min. */
+export function duration(seconds) {
+  const s = Math.max(0, Math.round(seconds));
+  const counts = [s / 86400, (s / 3600) % 24, (s / 60) % 60, s % 60].map(Math.floor);
+  const first = counts.findIndex((n) => n > 0);
+  const units = ['d', 'h', 'min', 's'];
+  return [first, first + 1].filter((i) => counts[i] > 0).map((i) => counts[i] + ' ' + units[i]).join(' ') || '0 s';
+}

@@ -18,14 +18,14 @@ export function problems(s) {
   const say = (tone, ...text) => out.push([tone, text.join('')]);
   if (s.fault) say('bad', 'Node ', s.node, ' has halted: ', s.fault);
   if (s.backup?.error) say('warn', 'The last backup failed: ', s.backup.error);
-  for (const q of s.suspended || []) say('bad', 'The ', q.kind, ' ', q.name, ' is suspended since ', time(q.since), ': ', q.why, '. Change it and apply it again.');
+  for (const q of s.suspended || []) say('bad', 'The ', q.kind, ' ', q.name, ' has been suspended since ', time(q.since), ': ', q.why, '. Change it and apply it again.');
   for (const n of s.nodes) {
-    if (n.reachable === false) say('bad', 'Node ', n.id, ' is not reachable from ', s.node, '.');
+    if (n.reachable === false) say('bad', 'Node ', n.id, ' is unreachable from ', s.node, '.');
     else if (!n.ready) say('warn', 'Node ', n.id, ' is not ready: ', n.problem);
     if (n.disk && n.disk.free < LOW * n.disk.size) say('warn', 'The disk of node ', n.id, ' has only ', bytes(n.disk.free), ' left.');
     if (n.disk?.full && new Date(n.disk.full) - Date.now() < SOON) say('warn', 'The disk of node ', n.id, ' will be full at ', time(n.disk.full), '.');
     if (n.certificate_ends && new Date(n.certificate_ends) - Date.now() < SOON) say('warn', 'The certificate of node ', n.id, ' expires at ', time(n.certificate_ends), '.');
-    if (n.clock) say('warn', 'The clock of node ', n.id, ' is ', n.clock, ' of the others.');
+    if (n.clock) say('warn', 'The clock of node ', n.id, ' is ', n.clock, ' compared with the other nodes.');
   }
   const agents = (which, one, more, each) => {
     const some = s.agents.filter(which);
@@ -34,16 +34,16 @@ export function problems(s) {
   agents((a) => a.state === 'offline', 'is offline', 'are offline', (a) => 'since ' + time(a.last_seen));
   agents((a) => a.state === 'revoked', 'is revoked', 'are revoked', () => '(invite or retire it)');
   agents((a) => a.no_source_since, 'cannot reach its broker or another source', 'cannot reach their brokers or other sources', (a) => 'since ' + time(a.no_source_since));
-  agents((a) => a.state === 'backlog', 'is catching up', 'are catching up', (a) => 'has ' + plural(a.waiting, 'reading') + ' to send');
+  agents((a) => a.state === 'backlog', 'is catching up', 'are catching up', (a) => 'has a backlog of ' + plural(a.waiting, 'reading'));
   agents((a) => a.dropped, 'dropped readings (spool policy)', 'dropped readings (spool policy)', (a) => number(a.dropped));
-  for (const x of s.streams) if (x.missing) say('warn', 'Results of stream ', x.stream, ' lack ', x.missing, '.');
+  for (const x of s.streams) if (x.missing) say('warn', 'Results of stream ', x.stream, ' are incomplete: waiting for ', x.missing, '.');
   for (const k of s.sinks) {
-    if (k.error) say('warn', 'Sink ', k.name, ' is waiting, ', number(k.lag), ' log entries behind: ', k.error);
+    if (k.error) say('warn', 'Sink ', k.name, ' is failing, ', number(k.lag), ' log entries behind: ', k.error);
     else if (k.lag > BEHIND) say('warn', 'Sink ', k.name, ' is catching up, ', number(k.lag), ' log entries behind.');
   }
   const reasons = Object.entries(s.rejected).filter(([reason]) => reason !== 'cleared'); // so people delete what a broker kept
   if (reasons.length > 0) say('warn', plural(reasons.reduce((sum, [, n]) => sum + n, 0), 'reading'), ' rejected so far: ', reasons.map(([reason, n]) => number(n) + ' ' + reason.replaceAll('_', ' ')).join(', '), '.');
-  if (s.readings.late) say('calm', plural(s.readings.late, 'row'), ' came after their window was closed.');
+  if (s.readings.late) say('calm', plural(s.readings.late, 'row'), ' arrived after the window had closed.');
   return out;
 }
 

@@ -1,6 +1,6 @@
 // How things are called and coloured here: the templates that somebody applied (page.yaml). Without one the names of the catalog are used.
 import { get } from './api.js';
-import { label } from './format.js';
+import { label, number } from './format.js';
 
 const FRESH = 10000; // ms that templates are not asked for again
 
@@ -28,6 +28,7 @@ function templatesFor(tables) {
 
 // lookOf is what the templates say about a column: {title, unit, warn, bad}. It is from a table, or from a list of joined ones.
 // core/notify/look.go chooses in the same way.
+/** @type {(column: string, from?: string | string[]) => {title?: string, unit?: string, warn?: string, bad?: string}} */
 export const lookOf = (column, from = []) => templatesFor([from].flat()).map((t) => t.columns?.[column]).find((x) => x) ?? {};
 
 export const titleOf = (column, from) => lookOf(column, from).title ?? label(column);
@@ -44,6 +45,7 @@ function limit(text) {
 export const readBy = (look) => [look.warn, look.bad].map((text) => limit(text).column).filter((x) => x);
 
 // tone is bad, warn or nothing: which of its limits a value is beyond. The function other gives the other values of its row.
+/** @type {(look: any, v: any, other?: (column: string) => any) => string} */
 export function tone(look, v, other = () => undefined) {
   const beyond = (text) => {
     const { sign, factor, column } = limit(text);
@@ -51,4 +53,16 @@ export function tone(look, v, other = () => undefined) {
     return sign !== undefined && v !== null && v !== undefined && !Number.isNaN(at) && signs[sign](Number(v), at);
   };
   return beyond(look.bad) ? 'bad' : beyond(look.warn) ? 'warn' : '';
+}
+
+/**
+ * The limits of a look as lines on a chart. One that refers to a column needs that column's value.
+ * @type {(look: any, other?: (column: string) => any) => {tone: string, at: number, text: string}[]}
+ */
+export function thresholdsOf(look, other) {
+  return ['warn', 'bad'].filter((kind) => look[kind]).map((kind) => {
+    const { sign, factor, column } = limit(look[kind]);
+    const at = column ? Number(other?.(column) ?? NaN) * factor : factor;
+    return { tone: kind, at, text: ({ '>=': '≥', '<=': '≤' }[sign] ?? sign) + ' ' + number(Number(at.toPrecision(12))) };
+  }).filter((line) => Number.isFinite(line.at));
 }

@@ -1,14 +1,16 @@
 // A map of whatever has coordinates: where things are, and the way they came. It needs no other host: the ground is plain,
 // unless a template names a server with tiles.
-import { query, quoteName, quoteText } from './api.js';
+import { equals, query, quoteName } from './api.js';
 import { h, morph } from './dom.js';
 import { allTemplates, lookOf, readBy, titleOf, tone } from './look.js';
-import { isNumber, label, number, plural } from './format.js';
-import { card, inAlarm, keyLink, labelColumns, room } from './parts.js';
+import { isNumber, label, number, plural, time as timeText } from './format.js';
+import { download, queryRange, rangeCSV } from './panel.js';
+import { card, inAlarm, keyLink, labelColumns } from './parts.js';
+import { currentRange, keepRange } from './range.js';
 
 const MAX_PLACES = 5000;
 const MAX_PASSED = 5000; // newest rows of the past that become lines
-const PATIENCE = 30000; // ms that the lines of the past stay as they are
+const TRACK_SECONDS = 30; // between refreshes of a track
 const MAX_NAMED = 30; // places with their names beside them
 const UNITS = 2 ** 28; // around the earth; the picture counts them from its first place, so that a float holds them
 const EARTH = 40075017; // metres around
@@ -26,22 +28,56 @@ function project(lat, lon) {
   return [lon / 360 + 0.5, 0.5 - Math.log((1 + s) / (1 - s)) / (4 * Math.PI)];
 }
 
-// mapCard shows the places of all tables; with about = {name, id} those of one thing. It is nothing when there are none.
-export async function mapCard(tables, alerts, about) {
-  const located = tables.filter((t) => t.kind !== 'stream' && latitude(t) && longitude(t) && t.entity.length > 0 && (!about || t.entity[0] === about.name));
-  const places = (await Promise.all(located.filter((t) => !t.time).map((t) => placesOf(t, alerts, about)))).flat();
-  const lines = (await Promise.all(located.filter((t) => t.time).map((t) => linesOf(t, about)))).flat();
-  if (places.length === 0 && lines.length === 0) return null;
-  const title = about ? 'Location' : 'Map';
-  const name = title + (about?.id ?? '');
+const isLocated = (t) => latitude(t) && longitude(t);
+
+function mapOf(name, places, lines) {
   if (!views.has(name)) views.set(name, { origin: places[0]?.at ?? lines[0][0], chosen: false });
-  return card(title, about ? '' : places.length === MAX_PLACES ? 'the first ' + number(MAX_PLACES) : plural(places.length, 'position'), picture(viewOf(views.get(name), places, lines), places, lines),
-    places.length > 1 ? h('p', { class: 'soft', id: 'place' }, 'Select a marker for details.') : null);
+  return picture(viewOf(views.get(name), places, lines), places, lines);
 }
+
+// mapCard shows the current positions of all devices, and their newest tracks in the time range. It is null without any.
+export async function mapCard(tables, alerts) {
+  const located = tables.filter((t) => t.kind !== 'stream' && isLocated(t) && t.entity.length > 0);
+  const { past } = currentRange();
+  const lines = (await Promise.all(located.filter((t) => t.time_series).map(linesOf))).flat();
+  const showsPast = past && lines.length > 0;
+  const places = showsPast ? lines.map((line) => line.end)
+    : (await Promise.all(located.filter((t) => !t.time_series).map((t) => placesOf(t, alerts)))).flat();
+  if (places.length === 0 && lines.length === 0) return null;
+  const count = (places.length === MAX_PLACES ? 'first ' : '') + plural(places.length, showsPast ? 'position' : 'current position');
+  return card('Map', count + (showsPast ? ' at the end of the range' : ''), mapOf('', places, lines.map((line) => line.points)),
+    h('p', { class: 'soft', id: 'place' }, 'Select a marker for details.'));
+}
+
+/**
+ * Shows where a device was during the time range, or else where it is now.
+ * @type {(tables: import('./types.js').Table[], alerts: object[], device: import('./types.js').Device) => Promise<?Element>}
+ */
+export async function trackCard(tables, alerts, device) {
+  const located = tables.filter((t) => isLocated(t) && t.entity[0] === device.name);
+  const { start, end } = currentRange();
+  const seconds = Math.ceil((end - start) / 1000 / MAX_PASSED);
+  for (const t of located.filter((x) => x.time_series)) { // streams precede their tables
+    const [time, lat, lon] = [t.time, latitude(t), longitude(t)].map(quoteName);
+    const source = ' FROM ' + quoteName(t.name) + ' WHERE ' + known(t) + only(t, device);
+    const parts = t.entity.map(quoteName).join(', ');
+    const { rows } = await queryRange(`SELECT max(${time}), max_by(${lat}, ${time}), max_by(${lon}, ${time}), ${parts}${source}`
+      + ` GROUP BY unix_seconds(${time}) div ${seconds}, ${parts} ORDER BY 1`, Math.min(TRACK_SECONDS, 5 * seconds));
+    if (rows.length === 0) continue;
+    const lines = [...Map.groupBy(rows, (r) => r.slice(3).join()).values()].map((some) => some.map((r) => project(r[1], r[2])));
+    return card('Track', 'until ' + timeText(rows.at(-1)[0]),
+      download(rangeCSV(`SELECT ${time}, ${parts}, ${lat}, ${lon}${source} ORDER BY 1`), device.id + '-track'),
+      h('div', { class: 'track' }, mapOf(device.id, lines.map((line) => lastSeen(device.name, device.id, line.at(-1))), lines)));
+  }
+  const places = (await Promise.all(located.filter((t) => !t.time_series).map((t) => placesOf(t, alerts, device)))).flat();
+  return places.length > 0 ? card('Current position', '', mapOf(device.id, places, [])) : null;
+}
+
+const lastSeen = (key, id, at) => ({ key, id, at, tone: '', about: 'last position in the time range' });
 
 const known = (t) => quoteName(latitude(t)) + ' <> 0 AND ' + quoteName(longitude(t)) + ' IS NOT NULL'; // 0 is what a receiver without a fix says
 const rounded = (name) => 'round(' + quoteName(name) + ', 5)';
-const only = (about) => (about ? ' AND CAST(' + quoteName(about.name) + ' AS STRING) = ' + quoteText(about.id) : '');
+const only = (t, device) => (device ? ' AND ' + equals(t, device) : '');
 
 // placesOf are the places that a table gives now, coloured as their alerts or the limits of a template say.
 async function placesOf(t, alerts, about) {
@@ -51,7 +87,7 @@ async function placesOf(t, alerts, about) {
   const labels = labelColumns(t, alerts).filter((name) => name !== key);
   const names = [...new Set([...(measure ? [measure.name] : []), ...judged.flatMap((c) => [c.name, ...readBy(lookOf(c.name, t.name))]), ...labels])].filter((name) => t.columns.some((c) => c.name === name));
   const { rows } = await query('SELECT ' + [quoteName(key), rounded(latitude(t)), rounded(longitude(t)), ...names.map(quoteName)].join(', ')
-    + ' FROM ' + quoteName(t.name) + ' WHERE ' + known(t) + only(about) + ' LIMIT ' + MAX_PLACES);
+    + ' FROM ' + quoteName(t.name) + ' WHERE ' + known(t) + only(t, about) + ' LIMIT ' + MAX_PLACES);
   const marks = inAlarm(t, alerts, [key, ...names]);
   return rows.map(([id, lat, lon, ...values]) => {
     const tones = judged.map((c) => tone(lookOf(c.name, t.name), values[names.indexOf(c.name)], (other) => values[names.indexOf(other)]));
@@ -60,18 +96,14 @@ async function placesOf(t, alerts, about) {
   });
 }
 
-const pasts = new Map();
-
 // linesOf are the ways that things came, as far as a table remembers them.
-async function linesOf(t, about) {
+async function linesOf(t) {
   const sql = 'SELECT ' + [quoteName(t.entity[0]), rounded(latitude(t)), rounded(longitude(t))].join(', ') + ' FROM ' + quoteName(t.name)
-    + ' WHERE ' + known(t) + only(about) + ' ORDER BY ' + quoteName(t.time) + ' DESC LIMIT ' + MAX_PASSED;
-  const old = pasts.get(sql);
-  if (old && performance.now() - old.asked < PATIENCE) return old.lines;
-  const lines = [...Map.groupBy((await query(sql)).rows, (r) => r[0]).values()].map((rows) => rows.map((r) => project(r[1], r[2])));
-  for (const [key, past] of pasts) if (performance.now() - past.asked >= PATIENCE) pasts.delete(key);
-  pasts.set(sql, { asked: performance.now(), lines });
-  return lines;
+    + ' WHERE ' + known(t) + ' ORDER BY ' + quoteName(t.time) + ' DESC LIMIT ' + MAX_PASSED;
+  return [...Map.groupBy((await queryRange(sql, TRACK_SECONDS)).rows, (r) => r[0])].map(([id, rows]) => {
+    const points = rows.map((r) => project(r[1], r[2]));
+    return { points, end: lastSeen(t.entity[0], id, points[0]) };
+  });
 }
 
 // viewOf is the part of the earth that is shown: what somebody chose, or nearly all places. Some wrong ones do not count.
@@ -96,7 +128,7 @@ function spread(values) {
 
 const boxOf = (view) => [view.x - view.width / 2, view.y - view.width / 4, view.width, view.width / 2].map((v) => v.toFixed(2)).join(' ');
 
-const lettersOf = (view) => (12 * view.width) / room(false); // 12 pixels in units of the map
+const lettersOf = (view) => (12 * view.width) / Math.min(620, innerWidth - 50); // about 12 pixels in units of the map
 
 function picture(view, places, lines) {
   const put = ([x, y]) => ((x - view.origin[0]) * UNITS).toFixed(1) + ' ' + ((y - view.origin[1]) * UNITS).toFixed(1);
@@ -142,14 +174,14 @@ function moves(view, places, change) {
       }
       const p = nearest(event);
       event.currentTarget.classList.toggle('over', p !== undefined);
-      if (p) document.getElementById('place').textContent = p.id + ': ' + p.about;
+      if (p) document.getElementById('place')?.replaceChildren(p.id + ': ' + p.about);
     },
     onpointerup: (event) => {
       const moved = view.drag ? Math.hypot(view.drag.at[0] - event.clientX, view.drag.at[1] - event.clientY) : 0;
       view.drag = undefined;
       const p = nearest(event);
       if (moved > 4) change(1);
-      else if (p) location.hash = keyLink(p.key, p.id);
+      else if (p) location.hash = keepRange(keyLink(p.key, p.id));
     },
     onwheel: (event) => {
       if (!event.ctrlKey && !event.metaKey) return; // the page scrolls; two fingers on a touchpad arrive with ctrl

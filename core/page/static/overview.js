@@ -1,16 +1,26 @@
 // The overview: key figures, alerts, what is late or missing, and the newest rows of each table, all from the catalog.
-import { get, query, quoteName, quoteText } from './api.js';
+import { alertGrid } from './alertlist.js';
+import { get, query, quoteName, quoteText, tablesIn } from './api.js';
+import { chart, overTime } from './chart.js';
 import { h } from './dom.js';
-import { isNumber, label, plural, value } from './format.js';
+import { whyEmpty } from './empty.js';
+import { episodeGrid, loadEpisodes } from './episodes.js';
+import { isNumber, label, number, plural, value } from './format.js';
+import { notices, problemList, problems } from './health.js';
 import { allTemplates, lookOf, readBy, scopeOf, titleOf, tone } from './look.js';
 import { mapCard } from './map.js';
-import { alertGrid, BETWEEN, bySeverity, card, chart, concerns, fires, inAlarm, isBuiltIn, isGone, isOld, isOwnTime, keyNames, labelColumns, measuresOf, overTime, rank, rowsNamed, tableGrid, tableLink } from './parts.js';
-import { notices, problemList } from './health.js';
-import { whyEmpty } from './empty.js';
+import { download, panel, queryRange, rangeCSV, throttled } from './panel.js';
+import {
+  BETWEEN, bySeverity, card, choices, concerns, fires, grid, inAlarm, isGone, isOld, isOwnTime, keyNames, labelColumns,
+  measuresOf, rank, rowsNamed, tableGrid, tableLink,
+} from './parts.js';
+import { currentRange } from './range.js';
+import { rangeHeading } from './rangepicker.js';
 
 const MAX_CARDS = 12; // tables with a card of their own
 const MAX_COLUMNS = 7;
 const MAX_ROWS = 8;
+const MAX_QUERY_ROWS = 15;
 
 // overview is made from the catalog, and from the template of that title when there is one.
 export async function overview(title) {
@@ -18,32 +28,65 @@ export async function overview(title) {
   const [tables, alerts, status] = await Promise.all([get('/v1/tables?age=1'), get('/v1/alerts?age=1'), get('/v1/status?age=1')]);
   const results = tables.filter((t) => t.kind === 'streaming');
   const own = inScope(template, results);
-  const chosen = template.tables?.map((c) => ({ ...c, t: tables.find((t) => same(t.name, c.table)) }))
-    ?? results.filter((t) => !t.single).slice(0, MAX_CARDS).map((t) => ({ t }));
-  const [totals, charts, map, cards] = await Promise.all([
-    template.figures ? Promise.all(template.figures.map(asked)) : Promise.all(own.filter((t) => t.single).map(totalsOf)),
-    template.charts?.map((c) => card(c.title, '', chart(c.query, c.title))) ?? firstChart(results, tables),
-    mapCard(tables, alerts.alerts),
-    Promise.all(chosen.map((c) => (c.t ? tableCard(c, alerts.alerts, tables, status) : card(c.table, '', h('p', { class: 'warn' }, 'The template of this page names the table ' + c.table + ', which does not exist.')))))]);
-  const firing = alerts.alerts.filter(fires).length;
-  const list = bySeverity(alerts);
-  const alertCard = card(h('a', { href: '#/alerts' }, 'Alerts'), list.length > MAX_ROWS ? MAX_ROWS + ' of ' + list.length : '',
-    list.length > 0 ? alertGrid(list.slice(0, MAX_ROWS)) : h('p', { class: 'empty' }, 'No active alerts.'));
-  const urgent = alerts.alerts.some((a) => fires(a) && !isBuiltIn(a));
-  return h('div', { class: 'page' },
-    h('h1', { class: template.title ? undefined : 'unseen' }, template.title ?? 'Overview', allTemplates().filter((t) => t !== template).map((t) => h('a', { class: 'other', href: '#/page/' + encodeURIComponent(t.title) }, t.title))),
-    h('div', { class: 'urgent' }, urgent ? alertCard : null),
-    notices(status),
-    h('section', { class: 'figures', 'aria-label': 'Key figures' }, totals.flat().length > 0 ? totals : counts(own),
-      figure('alerts.firing', firing, 'Active alerts', '#/alerts', firing > 0 ? 'bad' : ''),
-      figure('readings', status.readings.applied, 'Readings', '#/pipeline')),
-    h('section', { class: 'card strip' }, h('h2', null, 'Problems'), problemList(status)),
-    h('div', null, urgent ? null : alertCard), // both places stay, so that the other cards are not redrawn
-    unknownNames(template, tables), charts, map, cards,
-    results.length === 0 ? card('No tables yet', '', h('p', { class: 'empty' }, 'Declare streams and tables in SQL files, then run: signalbox apply FOLDER')) : null);
+  const isMain = allTemplates().indexOf(template) <= 0;
+  const chosen = template.tables ?? results.filter((t) => !t.single).slice(0, MAX_CARDS).map((t) => ({ table: t.name }));
+  const isHandled = (a) => Boolean(a.acknowledged || a.silenced);
+  const unhandledFirst = alerts.alerts.filter(fires).sort((a, b) => isHandled(a) - isHandled(b));
+  const active = bySeverity({ alerts: unhandledFirst, resolved: [] });
+  const { past } = currentRange();
+  const [totals, alertCard, map, cards] = await Promise.all([
+    Promise.all(template.figures?.map(asked) ?? own.filter((t) => t.single).map((t) => panel(label(t.name), totalsOf(t)))),
+    past ? panel('Alert episodes', episodesCard()) : activeCard(active, alerts.alerts.length - active.length),
+    panel('Map', mapCard(isMain ? tables : inScope(template, tables), alerts.alerts)),
+    Promise.all(chosen.map((c) =>
+      panel(c.title ?? c.table, c.query ? queryCard(c, tables) : tableCard(c, alerts.alerts, tables, status))))]);
+  const charts = template.charts?.map((c) => card(c.title, c.unit, chart(c.query, c.title, { look: c })))
+    ?? firstChart(results, tables);
+  alertCard.classList.add('compact', alertCard.querySelector('table') ? 'urgent' : 'strip');
+  return h('div', { class: 'page dashboard' }, heading(template, status), h('div', null, notices(status)),
+    h('section', { class: 'figures' + (past ? ' now' : ''), 'aria-label': 'Key figures' },
+      totals.flat().length > 0 ? totals : counts(own),
+      figure('alerts.firing', active.length, 'Active alerts', '#/alerts', active.length > 0 ? 'bad' : ''),
+      figure('readings', status.readings.applied, 'Readings received', '#/pipeline')),
+    h('div', { class: 'panels' }, isMain && alertCard, map, charts),
+    h('div', { class: 'panels' }, unknownNames(template, tables), cards),
+    !isMain && alertCard,
+    results.length === 0 && card('No tables yet', '',
+      h('p', { class: 'empty' }, 'Declare streams and tables in SQL files, then run: signalbox apply FOLDER')),
+    h('section', { class: 'card strip' }, h('h2', null, 'Pipeline problems'), problemList(status)));
 }
 
-const same = (a, b) => a.toLowerCase() === b.toLowerCase();
+function heading(template, status) {
+  const others = allTemplates().filter((t) => t !== template).map((t) => [t.title, '#/page/' + encodeURIComponent(t.title)]);
+  const tones = problems(status).map(([kind]) => kind).filter((kind) => kind !== 'calm');
+  return rangeHeading(h('h1', null, template.title ?? 'Overview'), others.length > 0 && choices('Other dashboards', others),
+    h('span', null, tones.length > 0 && h('a', { class: 'badge ' + (tones.includes('bad') ? 'bad' : 'warn'), href: '#/pipeline' },
+      plural(tones.length, 'pipeline problem'))));
+}
+
+function activeCard(active, pending) {
+  const note = [active.length > 0 && number(active.length) + ' active', pending > 0 && number(pending) + ' pending'];
+  return card(h('a', { href: '#/alerts' }, 'Alerts'), note.filter((text) => text).join(', '),
+    active.length > 0 ? [h('a', { class: 'corner', href: '#/alerts' }, 'View all'), alertGrid(active.slice(0, MAX_ROWS))]
+      : h('p', { class: 'empty' }, 'No active alerts.'));
+}
+
+async function episodesCard() {
+  const { list, total } = await loadEpisodes([], MAX_ROWS);
+  return card(h('a', { href: '#/alerts/history' }, 'Alert episodes'), total > 0 && number(total) + ' in this time range',
+    episodeGrid(list, { compact: true }));
+}
+
+// queryCard shows the first rows of a dashboard's own query.
+async function queryCard({ title, query: sql }, tables) {
+  const { columns, rows } = await queryRange('SELECT * FROM (' + sql.replace(/;\s*$/, '') + '\n) LIMIT ' + (MAX_QUERY_ROWS + 1), 10);
+  if (rows.length === 0) return card(title, '', h('p', { class: 'empty' }, 'No rows in this time range.'));
+  const shown = columns.map((c) => ({ ...c, from: tablesIn(sql), key: keyNames(tables).has(c.name) }));
+  return card(title, rows.length > MAX_QUERY_ROWS ? 'first ' + MAX_QUERY_ROWS : '', download(rangeCSV(sql), title),
+    grid('rows:' + title, title, shown, rows.slice(0, MAX_QUERY_ROWS)));
+}
+
+const same = (a, b) => a.toLowerCase() === b?.toLowerCase();
 
 // inScope are the tables that a template describes.
 const inScope = (template, tables) => tables.filter((t) => scopeOf(template).length === 0 || scopeOf(template).some((name) => same(name, t.name)));
@@ -55,27 +98,27 @@ function unknownNames(template, tables) {
   const cards = (template.tables ?? []).flatMap((c) => tables.filter((t) => same(t.name, c.table)).flatMap((t) =>
     lacking([c.columns ?? []].flat(), [t]).map((name) => [name, 'for ' + t.name + ', which has no such column'])));
   return [
-    ...scopeOf(template).filter((name) => !tables.some((t) => same(t.name, name))).map((name) => [name, 'in columns_of, which is no table or stream']),
-    ...lacking(looks, inScope(template, tables)).map((name) => [name, 'in columns, but none of its tables has such a column. Unless a query makes one, write it as the table does']),
+    ...scopeOf(template).filter((name) => !tables.some((t) => same(t.name, name))).map((name) => [name, 'in columns_of, but no such table or stream exists']),
+    ...lacking(looks, inScope(template, tables)).map((name) => [name, 'in columns, but none of its tables has that column. Check the spelling']),
     ...cards,
-  ].map(([name, why]) => card(name, '', h('p', { class: 'warn' }, 'The template of this page names ' + name + ' ' + why + '.')));
+  ].map(([name, why]) => card(name, '', h('p', { class: 'warn' }, 'This dashboard lists ' + name + ' ' + why + '.')));
 }
 
 // asked is a figure of a template: the first value of its query.
 async function asked(f) {
   const link = '#/sql?' + new URLSearchParams({ q: f.query });
   try {
-    const { columns: [column], rows: [row] } = await query(f.query);
+    const { columns: [column], rows: [row] } = await throttled({ age: '1', q: f.query });
     return figure(f.title, row?.[0] ?? null, f.title, link, tone(f, row?.[0]), '', f.unit, column.type);
   } catch (error) {
-    return h('a', { class: 'figure', href: link }, h('span', { class: 'caption' }, f.title), h('small', { class: 'warn' }, error.message));
+    return h('a', { class: 'figure', href: link }, h('span', { class: 'caption' }, f.title), h('small', { class: 'bad' }, 'Query failed: ' + error.message));
   }
 }
 
 // firstChart draws the first number of the first table with windows, so that there is a curve before anybody has written a template.
 function firstChart(results, tables) {
   const keys = keyNames(tables);
-  const drawable = results.filter((x) => x.windowed && x.rows > 1 && measuresOf(x, keys).length > 0);
+  const drawable = results.filter((x) => x.windowed && x.time_series && x.rows > 1 && measuresOf(x, keys).length > 0);
   const t = drawable.find((x) => x.entity.length <= 1) ?? drawable[0];
   if (!t) return null;
   const [measure] = measuresOf(t, keys);
@@ -110,13 +153,15 @@ function things(name) {
   return one + (/(s|x|ch|sh)$/.test(one) ? 'es' : 's');
 }
 
-async function tableCard({ t, title, columns: named }, alerts, tables, status) {
+async function tableCard({ table, title, columns: named }, alerts, tables, status) {
+  const t = tables.find((x) => same(x.name, table));
+  if (!t) throw new Error('the table ' + table + ' does not exist');
   const keys = keyNames(tables);
   const chosen = named ? named.map((name) => t.columns.find((c) => c.name === name)).filter((c) => c) : importantColumns(t);
   const columns = [...chosen, ...hiddenColumns(t, chosen, alerts)];
   const troubled = troubledRows(t, alerts);
   const [{ rows }, lacking] = await Promise.all([
-    query('SELECT ' + columns.map((c) => quoteName(c.name)).join(', ') + ' FROM ' + quoteName(t.name) + order(t, troubled) + ' LIMIT ' + MAX_ROWS),
+    (t.time_series ? queryRange : query)('SELECT ' + columns.map((c) => quoteName(c.name)).join(', ') + ' FROM ' + quoteName(t.name) + order(t, troubled) + ' LIMIT ' + MAX_ROWS),
     t.windowed ? incomplete(t) : new Map()]);
   const link = h('a', { href: tableLink(t.name) }, title ?? label(t.name));
   if (rows.length === 0) return card(link, '', h('p', { class: 'empty' }, whyEmpty(t, tables, status)));
@@ -124,7 +169,7 @@ async function tableCard({ t, title, columns: named }, alerts, tables, status) {
   const shown = columns.map((c, i) => ({ ...c, key: keys.has(c.name), most: c === measure ? highest(rows.map((r) => r[i])) : 0 }));
   const start = columns.findIndex((c) => c.name === t.time);
   const whole = !rows.some((r) => lacking.has(r[start]));
-  return card(link, t.time ? 'newest of ' + plural(t.rows, 'row') : plural(t.rows, 'row'),
+  return card(link, t.time_series ? 'newest rows in the time range' : (t.rows > rows.length ? rows.length + ' of ' : '') + plural(t.rows, 'row'),
     tableGrid(t, whole ? shown : [...shown, { name: 'agents' }], whole ? rows : rows.map((r) => [...r, agents(lacking.get(r[start]))]),
       inAlarm(t, alerts, columns.map((c) => c.name))));
 }
@@ -170,4 +215,4 @@ async function incomplete(t) {
   return new Map(rows.map((r) => [r[0], r]));
 }
 
-const agents = (window) => (window ? h('span', { class: 'warn', title: 'Still missing: ' + window[3] }, window[1] + ' of ' + window[2]) : 'all');
+const agents = (window) => (window ? h('span', { class: 'warn', title: 'Waiting for: ' + window[3] }, window[1] + ' of ' + window[2]) : 'all');

@@ -1,9 +1,8 @@
-// What several pages are made of: cards, tables, curves, links.
-import { quoteName } from './api.js';
-import { actionsFor } from './actions.js';
+// What several pages are made of: cards, tables, links.
 import { h } from './dom.js';
-import { ago, bothTimes, isNumber, isPlace, isTime, label, places, time, value, zoneName } from './format.js';
+import { bothTimes, isNumber, isPlace, isTime, label, places, value } from './format.js';
 import { lookOf, titleOf, tone } from './look.js';
+import { currentRange } from './range.js';
 
 export const tableLink = (name) => '#/table/' + encodeURIComponent(name);
 export const agentLink = (name) => '#/fleet/' + encodeURIComponent(name);
@@ -34,50 +33,17 @@ export function isDark() {
   return chosen === 'dark' || (chosen !== 'light' && systemIsDark.matches);
 }
 
-// room is how wide a picture can be in a card, in pixels of a page with normal letters. The numbers are those of style.css, in rem.
-export function room(wide) {
-  const screen = innerWidth / parseFloat(getComputedStyle(document.documentElement).fontSize);
-  const page = Math.min(screen, 110) - 2 * Math.min(1.5, Math.max(0.75, screen / 50));
-  const columns = wide ? 1 : Math.max(1, Math.floor((page + 1) / 31));
-  return Math.max(240, Math.floor((((page + 1) / columns - 3.1) * 16) / 20) * 20);
-}
-
-// chart is a picture that the node draws of the rows of a query over time. Columns of text tell its curves apart. It stays as it
-// is for age seconds.
-export function chart(sql, description, { wide = false, height = 220, age = 10 } = {}) {
-  const width = room(wide);
-  const options = new URLSearchParams({ format: 'svg', age, q: sql, theme: isDark() ? 'dark' : 'light', width, height, zone: zoneName(), at: Math.floor(Date.now() / age / 1000) });
-  return h('img', { class: 'chart', src: '/v1/query?' + options, alt: description, width, height });
-}
-
-const MAX_PLOTTED = 100000; // newest rows that a picture is made of
-const RING = 100000; // rows of a table that a node has in memory
-const POINTS = 240; // of a curve over a longer time
-const spans = { day: 1, week: 7, month: 30 }; // days
-
-// overTime draws a number of a table, with a curve for each thing that its rows are about. Longer spans come from the node's
-// database, as means.
-export function overTime(t, about, measure, { where = '', span, ...size } = {}) {
-  const [at, value, keys] = [quoteName(t.time), quoteName(measure), about.map((name) => 'CAST(' + quoteName(name) + ' AS STRING)')];
-  const days = spans[span];
-  const kept = t.rows >= RING && days; // the newest rows are in memory, all of them while there are fewer
-  const old = days ? (where ? where + ' AND ' : ' WHERE ') + at + ' > now() - INTERVAL ' + days + ' DAYS' : where;
-  const sql = !kept ? 'SELECT ' + [at, ...keys, value].join(', ') + ' FROM ' + quoteName(t.name) + old + ' ORDER BY ' + at + ' DESC LIMIT ' + MAX_PLOTTED
-    : 'SELECT ' + ['min(' + at + ')', ...keys, 'avg(' + value + ')'].join(', ') + ' FROM ' + quoteName(t.name + '$history') + old + ' GROUP BY '
-      + ['unix_seconds(' + at + ') div ' + (days * 86400) / POINTS, ...keys].join(', ');
-  return chart(sql, titleOf(measure, t.name) + ' over time', { ...size, age: days ? 60 : 10 });
-}
-
 // choices are links of which one is chosen: list has [text, address, chosen].
 export function choices(title, list) {
   return h('nav', { class: 'choices', 'aria-label': title }, list.map(([text, href, chosen]) => h('a', { href, 'aria-current': chosen ? 'true' : undefined }, text)));
 }
 
-// spanChoice leads to longer spans of time.
-export function spanChoice(address, options) {
-  const now = options.get('span') ?? '';
-  return choices('Time range', ['', ...Object.keys(spans)].map((span) => [label(span || 'newest'), withOption(address, options, 'span', span), span === now]));
-}
+/** @type {(options: URLSearchParams, otherwise: number) => number} How many rows the URL asks for. */
+export const rowLimit = (options, otherwise) => Math.max(0, parseInt(options.get('rows'), 10)) || otherwise;
+
+/** @type {(address: string, options: URLSearchParams, rows: number) => Element} */
+export const showMore = (address, options, rows) =>
+  h('a', { class: 'button more', href: withOption(address, options, 'rows', rows) }, 'Show more');
 
 export function card(title, note, ...content) {
   return h('section', { class: 'card' }, h('h2', null, title, note ? h('small', null, note) : null), content);
@@ -143,7 +109,7 @@ const severities = [['critical', 'page', 'emergency', 'error'], ['warning', 'war
 export const rank = (a) => (severities.findIndex((names) => names.includes(String(a.by.severity).toLowerCase())) + 4) % 4; // unknown ones come last
 
 // keysOf names what an alert is about: its labels without those that every alert of the rule has.
-const keysOf = (a) => Object.entries(a.by).filter(([name]) => name !== 'alertname' && name !== 'severity');
+export const keysOf = (a) => Object.entries(a.by).filter(([name]) => name !== 'alertname' && name !== 'severity');
 
 // fires says whether an active alert is one now: a pending one still waits for its time.
 export const fires = (a) => a.state !== 'pending';
@@ -173,7 +139,7 @@ export const labelColumns = (t, alerts) => [...new Set(alerts.filter(fires).flat
 // inAlarm makes a function that gives the keys of a row for which an alert fires, however severe it is. All labels of the alert
 // that are columns of the table must agree with the row. The row has the values of the columns in asked.
 export function inAlarm(t, alerts, asked) {
-  const named = rowsNamed(t, alerts.filter(fires));
+  const named = t.time_series && currentRange().past ? [] : rowsNamed(t, alerts.filter(fires));
   return (row) => named.filter(({ names, values }) => values.has(joined(names.map((name) => row[asked.indexOf(name)]))))
     .flatMap(({ names }) => names.filter((name) => t.entity.includes(name)));
 }
@@ -184,24 +150,4 @@ export const isBuiltIn = (a) => a.group === 'signalbox';
 export function bySeverity(answer) {
   const order = (a) => (fires(a) ? 0 : 8) + (isBuiltIn(a) ? 4 : 0) + rank(a);
   return answer.alerts.toSorted((a, b) => order(a) - order(b)).concat(answer.resolved);
-}
-
-// alertGrid lists alerts with a way to do something about them; the long one has room for their messages, and own is the label that all share.
-export function alertGrid(list, { long = false, own = '' } = {}) {
-  const begun = (a) => (a.state === 'resolved' ? a.since : a.episode || a.since);
-  const badge = (a) => h('span', { class: 'badge ' + (a.state === 'resolved' ? 'good' : a.silenced || !fires(a) ? 'calm' : ['bad', 'warn', 'warn', 'bad'][rank(a)]) }, a.state.replace('-', ' '));
-  const others = (a) => keysOf(a).filter(([name]) => name !== own);
-  const target = (a, name, v) => (isBuiltIn(a) && name === 'agent' ? agentLink(v) : keyLink(name, v));
-  const links = (a) => h('span', null, others(a).flatMap(([name, v], i) => [i > 0 ? ', ' : '', h('a', { href: target(a, name, v) }, v)]));
-  const about = (a) => keysOf(a).map(([, v]) => v).join(', ');
-  const summary = ({ state, annotations }) => (annotations?.summary && state !== 'resolved' ? h('small', { class: 'summary', title: annotations.summary }, annotations.summary) : null);
-  const care = (a) => (a.acknowledged ? (a.acknowledged.by || 'somebody') + ' acknowledged' : a.silenced ? 'silenced until ' + time(a.silenced.until) : '');
-  const columns = [
-    ['state', badge], ['alert', (a) => h('span', null, a.rule, long ? null : summary(a))], (!own || list.some((a) => others(a).length > 0)) && ['about', links],
-    ['value', (a) => (a.value && !isNaN(a.value) ? Number(a.value) : a.value ?? ''), 'double'],
-    ['since', (a) => h('span', { title: bothTimes(begun(a)) }, long ? [time(begun(a)), h('small', null, ago(begun(a)))] : ago(begun(a)))],
-    ...(long ? [['severity', (a) => a.by.severity ?? ''], ['message', (a) => h('span', { class: 'words' }, [care(a), a.annotations?.summary, a.reason].filter((x) => x).join(' · '))]] : []),
-    ['', (a) => (a.state === 'resolved' ? '' : h('button', { type: 'button', 'aria-label': 'Actions for ' + a.rule + ' ' + about(a), title: care(a) || 'Acknowledge, silence or close', onclick: () => actionsFor(a, about(a)) }, a.acknowledged ? '✓' : '…'))],
-  ].filter((c) => c);
-  return grid('alerts', 'Alerts', columns.map(([name, , type]) => ({ name, type, part: name || 'care' })), list.map((a) => columns.map(([, cell]) => cell(a))));
 }

@@ -15,11 +15,11 @@ export async function pipelinePage() {
   const s = await get('/v1/status?age=1');
   const streams = s.tables.filter((t) => t.kind === 'stream').map((t) => t.name);
   const [rejected, late] = await Promise.all([examples(['$rejected']), examples(streams.map((name) => name + '$late'))]);
-  const role = (n) => (n.reachable === false ? 'not reachable' : n.role);
+  const role = (n) => (n.reachable === false ? 'unreachable' : n.role);
   return h('div', { class: 'page wide' }, h('h1', null, 'Pipeline'), notices(s),
     card('Problems', '', problemList(s)),
     agentCard(s.agents),
-    card('Streams', 'completeness', grid('streams', 'Streams', names('stream', 'complete up to', 'agents', 'missing'),
+    card('Streams', 'completeness', grid('streams', 'Streams', names('stream', 'complete up to', 'agents', 'waiting for'),
       s.streams.map((x) => [x.stream, time(x.low_water), x.agents_complete + ' of ' + x.agents_expected, x.missing || '–']))),
     s.learning ? h('p', { class: 'card', id: 'learning' }, progress(s.learning)) : null,
     card('History', 'on node ' + s.node, (s.history ?? []).length === 0 ? h('p', { class: 'empty' }, 'None yet.')
@@ -29,9 +29,9 @@ export async function pipelinePage() {
       s.nodes.map((n) => [n.id, role(n), n.address, n.disk ? bytes(n.disk.free) + ' of ' + bytes(n.disk.size) : '–', n.disk?.full ? time(n.disk.full) : 'not forecast',
         (n.disk?.uses ?? []).slice(0, 2).map((u) => u.what + ' ' + bytes(u.bytes)).join(', ') || '–', time(n.certificate_ends)])),
       s.backup?.to ? h('p', { class: s.backup.error ? 'warn' : 'empty', id: 'backup' }, s.backup.error ? 'The backup to ' + s.backup.to + ' failed: ' + s.backup.error
-        : s.backup.last ? 'Newest backup: ' + time(s.backup.last) + ', ' + bytes(s.backup.bytes) + ', in ' + s.backup.to + '.' : 'The first backup to ' + s.backup.to + ' is pending.')
+        : s.backup.last ? 'Last backup: ' + time(s.backup.last) + ', ' + bytes(s.backup.bytes) + ', in ' + s.backup.to + '.' : 'The first backup to ' + s.backup.to + ' is pending.')
         : h('p', { class: 'empty' }, 'Backups are disabled: set backup.to in core.yaml.')),
-    card('Sinks', '', grid('sinks', 'Sinks', [...names('sink', 'written by'), count('rows written here'), count('entries behind'), ...names('error')],
+    card('Sinks', '', grid('sinks', 'Sinks', [...names('sink', 'written by'), count('rows written by this node'), count('lag in log entries'), ...names('error')],
       s.sinks.map((k) => [k.name, k.scope, k.rows, k.lag, k.error || '–'])),
       h('p', { class: 'empty' }, 'Outbox size: ' + bytes(s.outbox.bytes) + '.')),
     exampleCard('rejected', 'Rejected readings', rejected, 'No rejected readings.'),
@@ -43,7 +43,7 @@ function agentCard(agents) {
   const list = agents.toSorted((a, b) => (a.state === 'live') - (b.state === 'live')).slice(0, MAX_AGENTS);
   const since = (stamp) => (stamp ? h('span', { title: bothTimes(stamp) }, ago(stamp)) : '–');
   return card('Agents', '', agents.length === 0 ? h('p', { class: 'empty' }, 'No agent has connected yet.')
-    : grid('agents', 'Agents', [...names('agent', 'state', 'behind', 'last seen'), count('waiting'), count('readings'), count('rejected')],
+    : grid('agents', 'Agents', [...names('agent', 'state', 'lag', 'last seen'), count('backlog'), count('readings'), count('rejected')],
       list.map((a) => [a.id, a.state === 'live' ? a.state : h('span', { class: 'warn' }, a.state), since(a.low_water), since(a.last_seen), a.waiting, a.applied, a.rejected])),
   agents.length > list.length ? h('a', { class: 'button more', href: tableLink('agents$status') }, 'All ' + plural(agents.length, 'agent')) : null);
 }

@@ -1,60 +1,83 @@
 // The list of tables, and the page of one table. What is searched, sorted and filtered is in the address, so that it can be shared.
-import { csvLink, get, query, quoteName, quoteText } from './api.js';
+import { get, query, quoteName, quoteText } from './api.js';
+import { overTime } from './chart.js';
 import { h } from './dom.js';
 import { instant, isNumber, isTime, label, number, plural, time } from './format.js';
 import { titleOf } from './look.js';
-import { card, choices, grid, inAlarm, keyNames, measuresOf, overTime, rowsThatFit, spanChoice, tableGrid, tableLink, withOption } from './parts.js';
+import { card, choices, grid, inAlarm, keyNames, measuresOf, rowLimit, rowsThatFit, showMore, tableGrid, tableLink, withOption } from './parts.js';
 import { whyEmpty } from './empty.js';
+import { download, failure, queryRange, rangeCSV } from './panel.js';
+import { currentRange } from './range.js';
+import { rangeHeading } from './rangepicker.js';
 
 const operators = { eq: ['=', '='], ne: ['≠', '<>'], gt: ['>', '>'], ge: ['≥', '>='], lt: ['<', '<'], le: ['≤', '<='] };
 
 export async function tableList() {
   const tables = await get('/v1/tables?age=1');
-  const columns = [{ name: 'name' }, { name: 'kind' }, { name: 'rows', type: 'bigint' }, { name: 'up to' }, { name: 'columns' }];
-  const kinds = { stream: 'stream of readings', static: 'static table', streaming: 'streaming table' };
-  return h('div', { class: 'page wide' }, h('h1', null, 'Tables'), card('Declared', 'streams, static tables and streaming tables', grid('tables', 'Tables', columns, tables.map((t) =>
-    [h('a', { href: tableLink(t.name) }, t.name), kinds[t.kind] + (t.suspended ? ', suspended' : ''), t.kind === 'stream' ? t.readings : t.rows, time(t.watermark), t.columns.map((c) => c.name).join(', ')]))),
-  card('System tables', '', grid('system', 'System tables', [{ name: 'name' }, { name: 'what' }], [
+  const columns = [{ name: 'name' }, { name: 'kind' }, { name: 'rows in memory', type: 'bigint' }, { name: 'readings since restart', type: 'bigint' }, { name: 'watermark' }, { name: 'columns' }];
+  const kinds = { stream: 'stream', static: 'static table', streaming: 'streaming table' };
+  return h('div', { class: 'page wide' }, h('h1', null, 'Tables'), card('Catalog', 'streams, static tables and streaming tables', grid('tables', 'Tables', columns, tables.map((t) =>
+    [h('a', { href: tableLink(t.name) }, t.name), kinds[t.kind] + (t.suspended ? ', suspended' : ''), ...(t.kind === 'stream' ? [null, t.readings] : [t.rows, null]),
+      time(t.watermark), h('span', { class: 'words' }, t.columns.map((c) => c.name).join(', '))]))),
+  card('System tables', '', grid('system', 'System tables', [{ name: 'name' }, { name: 'description' }], [
     ['$rejected', 'all rejected readings, with reasons'], ...tables.filter((t) => t.kind === 'stream').flatMap((t) =>
-      [[t.name + '$rejected', 'rejected readings of one stream'], [t.name + '$late', 'readings that came too late for a window']]),
-    ['$audit', 'audit log'], ['agents$status', 'agents with their counts'], ['agents$gaps', 'readings that an agent could not deliver']]
+      [[t.name + '$rejected', 'rejected readings of one stream'], [t.name + '$late', 'readings that arrived after their window closed']]),
+    ['$audit', 'audit log'], ['agents$status', 'agent status and counters'], ['agents$gaps', 'readings that an agent could not deliver']]
     .map(([name, what]) => [h('a', { href: tableLink(name) }, name), what]))));
 }
 
 // tablePage shows rows of a table; options are those of the address: q, by, desc, column, op, value, rows.
 export async function tablePage(name, options) {
   const [tables, status, { alerts }] = await Promise.all([get('/v1/tables?age=1'), get('/v1/status?age=1'), get('/v1/alerts?age=1')]);
-  const t = tables.find((x) => x.name === name) ?? await systemTable(name);
+  const t = tables.find((x) => x.name === name) ?? await systemTable(name, tables);
   const title = h('h1', null, label(t.name));
-  if (t.kind === 'stream') return h('div', { class: 'page wide' }, title, await newestCard(t), streamCard(t, status), definition(t));
+  const suspended = t.suspended ? h('p', { class: 'bad' }, 'This table is suspended: ', t.suspended, '.') : null;
   const where = conditions(t, options);
-  const from = ' FROM ' + quoteName(t.name) + where;
-  const sql = 'SELECT *' + from + order(t, options);
+  const sql = 'SELECT * FROM ' + quoteName(t.name) + where + order(t, options);
+  let kept = true;
+  const rows = await rowsOf(t, { sql, where, options }, { tables, status, alerts }).catch((error) => {
+    kept = !error.message.includes('STREAM_NOT_KEPT');
+    return failure(error);
+  });
+  // An export is streamed, so it has no size limit.
+  const csv = t.kind === 'stream' && t.time_series && !where && !options.has('by')
+    ? '/v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...currentRange().bounds }) : rangeCSV(sql);
+  return h('div', { class: 'page wide' }, t.time_series ? rangeHeading(title) : title, suspended,
+    kept && [plotCard(t, options, where, keyNames(tables)), h('section', { class: 'card' }, tools(t, options, csv), rows)],
+    t.kind === 'stream' && streamCard(t, status), definition(t));
+}
+
+async function rowsOf(t, { sql, where, options }, { tables, status, alerts }) {
   const step = rowsThatFit(t.columns);
-  const limit = Number(options.get('rows')) || step;
-  const [answer, { rows: [[count]] }] = await Promise.all([query(sql + ' LIMIT ' + limit), query('SELECT count(*) FROM (SELECT 1' + from + ' LIMIT ' + MOST_COUNTED + ')')]);
+  const limit = rowLimit(options, step);
+  const run = t.time_series ? queryRange : query;
+  const { rows } = await run(sql + ' LIMIT ' + limit);
+  const count = rows.length < limit ? rows.length
+    : (await run('SELECT count(*) FROM (SELECT 1 FROM ' + quoteName(t.name) + where + ' LIMIT ' + MOST_COUNTED + ')')).rows[0][0];
+  const part = count > rows.length ? number(rows.length) + ' of ' + (count === MOST_COUNTED ? 'at least ' : '') : '';
   const keys = keyNames(tables);
-  const suspended = t.suspended ? h('p', { class: 'bad' }, 'This table is not being updated: ', t.suspended, '.') : null;
-  return h('div', { class: 'page wide' }, title, suspended, count > 1 ? plotCard(t, options, where, keys) : null, h('section', { class: 'card' }, tools(t, options, sql),
-    h('p', { class: 'soft', id: 'count' }, count > answer.rows.length ? number(answer.rows.length) + ' of ' + (count === MOST_COUNTED ? 'more than ' : '') + plural(count, 'row') : plural(count, 'row')),
-    answer.rows.length > 0 ? tableGrid(t, t.columns.map((c) => ({ ...sortable(t, c, options), key: keys.has(c.name) })), answer.rows, inAlarm(t, alerts, t.columns.map((c) => c.name)))
-      : h('p', { class: 'empty' }, where ? ['No row matches. ', h('a', { href: tableLink(t.name) }, 'Show all rows')] : whyEmpty(t, tables, status)),
-    count > answer.rows.length ? h('a', { class: 'button more', href: withOption(tableLink(t.name), options, 'rows', limit + step) }, 'Show more') : null), definition(t));
+  const columns = t.columns.map((c) => ({ ...sortable(t, c, options), key: keys.has(c.name) }));
+  const empty = () => (where ? ['No rows match. ', h('a', { href: tableLink(t.name) }, 'Clear the filters')] : whyEmpty(t, tables, status));
+  return [h('p', { class: 'soft', id: 'count' }, part + plural(count, 'row')),
+    rows.length > 0 ? tableGrid(t, columns, rows, inAlarm(t, alerts, t.columns.map((c) => c.name))) : h('p', { class: 'empty' }, empty()),
+    count > rows.length && showMore(tableLink(t.name), options, limit + step)];
 }
 
 // plotCard draws a number of the table over time, with a curve for each thing that rows are about.
 function plotCard(t, options, where, keys) {
   const numbers = measuresOf(t, keys);
-  if (!t.time || numbers.length === 0 || !t.columns.some((c) => c.name === t.time && isTime(c.type))) return null;
+  if (!t.time_series || numbers.length === 0) return null;
   const shown = numbers.find((c) => c.name === options.get('plot')) ?? numbers[0];
   const about = t.entity.length > 0 ? t.entity : t.columns.map((c) => c.name).filter((name) => keys.has(name)).slice(0, 1);
   const link = tableLink(t.name);
-  return h('section', { class: 'card' }, h('div', { class: 'both' }, choices('Column to chart', numbers.map((c) => [titleOf(c.name, t.name), withOption(link, options, 'plot', c.name), c === shown])),
-    t.kind === 'streaming' ? spanChoice(link, options) : null), overTime(t, about, shown.name, { where, span: options.get('span'), wide: true }));
+  return h('section', { class: 'card' }, choices('Column to chart', numbers.map((c) => [titleOf(c.name, t.name), withOption(link, options, 'plot', c.name), c === shown])),
+    overTime(t, about, shown.name, { where }));
 }
 
 // systemTable describes a table that is not declared, such as bus$late.
-async function systemTable(name) {
+async function systemTable(name, tables) {
+  const stored = tables.find((t) => t.name + '$history' === name);
+  if (stored) return { ...stored, name };
   const { rows } = await query('DESCRIBE ' + quoteName(name));
   return { name, kind: 'system', columns: rows.map(([column, type]) => ({ name: column, type })), key: [], entity: [], reads: [], time: rows.some(([c]) => c === 'time') ? 'time' : '' };
 }
@@ -65,21 +88,10 @@ function definition(t) {
 
 const MOST_COUNTED = 100000; // rows: to count more takes longer than anybody waits
 
-const MAX_NEWEST = 20;
-
-// newestCard shows the newest readings, when this node keeps them.
-async function newestCard(t) {
-  if (!t.time) return null;
-  const answer = await query('SELECT * FROM ' + quoteName(t.name) + ' ORDER BY ' + quoteName(t.time) + ' DESC LIMIT ' + MAX_NEWEST).catch((error) => ({ error }));
-  if (answer.error?.message.includes('STREAM_NOT_KEPT')) return null;
-  if (answer.error) return card('Newest readings', '', h('p', { class: 'warn', role: 'alert' }, answer.error.message));
-  return answer.rows.length > 0 ? card('Newest readings', '', tableGrid(t, t.columns, answer.rows)) : null;
-}
-
 // streamCard shows what readings bring.
 function streamCard(t, status) {
   const usage = status.tables.find((x) => x.name === t.name);
-  const columns = [{ name: 'column' }, { name: 'type' }, { name: 'had a value', type: 'double' }, { name: 'newest' }];
+  const columns = [{ name: 'column' }, { name: 'type' }, { name: 'not null', type: 'double' }, { name: 'latest value' }];
   return card('Columns', plural(t.readings, 'reading') + ' since this node started', grid('columns:' + t.name, 'Columns', columns, t.columns.map((c) => {
     const used = usage?.columns?.find((x) => x.column === c.name);
     return [c.name, c.type, t.readings ? Math.round(100 * (used?.values ?? 0) / t.readings) + ' %' : '–', isTime(c.type) ? time(used?.newest) : used?.newest ?? '–'];
@@ -120,7 +132,7 @@ function sortable(t, c, options) {
 }
 
 // tools are the search, the filter and the download.
-function tools(t, options, sql) {
+function tools(t, options, csv) {
   const go = (event) => {
     event.preventDefault();
     const next = new URLSearchParams(options);
@@ -135,6 +147,6 @@ function tools(t, options, sql) {
     h('span', { class: 'filter' }, choice('column', 'Column to filter by', t.columns.map((c) => [c.name, titleOf(c.name, t.name)])),
       choice('op', 'Comparison', Object.entries(operators).map(([v, [sign]]) => [v, sign])),
       h('input', { name: 'value', placeholder: 'Value', 'aria-label': 'Value to compare with', value: options.get('value') ?? '' })),
-    h('button', { class: 'main' }, 'Show'),
-    h('a', { class: 'button', href: csvLink(sql), download: t.name + '.csv' }, 'Download CSV'));
+    h('button', { class: 'main' }, 'Filter'),
+    download(csv, t.name));
 }

@@ -1,6 +1,6 @@
 // Try another limit: how often an alert would have fired with it lately. Nothing changes.
 import { get, query, quoteText } from './api.js';
-import { h } from './dom.js';
+import { h, showDialog } from './dom.js';
 import { number, plural, time } from './format.js';
 import { card, grid } from './parts.js';
 
@@ -11,14 +11,14 @@ const times = (n) => (n === 0 ? 'never' : n === 1 ? 'once' : number(n) + ' times
 // rulesCard lists the alert rules of people.
 export async function rulesCard() {
   const { rows } = await query("SELECT name, text FROM `$declarations` WHERE kind = 'alert' AND declared_by <> " + quoteText(SYSTEM) + ' ORDER BY name');
-  if (rows.length === 0) return null;
+  if (rows.length === 0) return card('Rules', '', h('p', { class: 'empty' }, 'No rules. Define them in YAML and load them with signalbox apply.'));
   return card('Rules', 'preview a change against history', grid('rules', 'Rules', [{ name: 'rule' }, { name: 'condition' }, { name: '' }], rows.map(([name, text]) =>
-    [name, /^\s*expr: (.*)$/m.exec(text)?.[1] ?? '', h('button', { type: 'button', onclick: () => tryRule(name, text) }, 'Preview a change')])));
+    [name, /^\s*expr: (.*)$/m.exec(text)?.[1] ?? /absent_for: .*/.exec(text)?.[0] ?? '', h('button', { type: 'button', onclick: () => tryRule(name, text) }, 'Preview a change')])));
 }
 
 // tryRule opens a dialog with the text of a rule.
 function tryRule(name, text) {
-  const rule = h('textarea', { 'aria-label': 'The rule', rows: 12, spellcheck: 'false' });
+  const rule = h('textarea', { 'aria-label': 'Rule definition', rows: 12, spellcheck: 'false' });
   rule.value = text;
   const span = h('select', { 'aria-label': 'Time range' }, Object.entries(spans).map(([value, label]) => h('option', { value, selected: value === '7 days' || undefined }, label)));
   const note = h('div', { role: 'status' });
@@ -32,11 +32,8 @@ function tryRule(name, text) {
     }
     look.disabled = false;
   } }, 'Run preview');
-  const dialog = h('dialog', { 'aria-labelledby': 'try', closedby: 'any', class: 'wide' }, h('h2', { id: 'try' }, name), rule, h('div', { class: 'tools' }, look, h('span', null, 'on'), span), note,
+  showDialog({ 'aria-labelledby': 'try', class: 'wide' }, h('h2', { id: 'try' }, name), rule, h('div', { class: 'tools' }, look, h('span', null, 'on'), span), note,
     h('form', { method: 'dialog' }, h('button', null, 'Close')));
-  dialog.addEventListener('close', () => dialog.remove());
-  document.body.append(dialog);
-  dialog.showModal();
 }
 
 async function preview(text, span) {

@@ -1,0 +1,41 @@
+// @ts-check
+// The tabs, search and filters of the alert views. Their state is in the URL.
+import { h } from './dom.js';
+import { choices, withOption } from './parts.js';
+
+export const PAGE_ROWS = 100;
+
+/** @param {string} address */
+export const alertTabs = (address) => [h('h1', null, 'Alerts'), choices('Alert views',
+  [['Current', '#/alerts'], ['History', '#/alerts/history'], ['Rules and receivers', '#/alerts/rules']]
+    .map(([text, href]) => [text, href, href === address]))];
+
+/** @typedef {{name: string, title: string, values: string[][]}} Filter Each value comes with its text. */
+
+/** @type {Filter} */
+export const ackFilter = {
+  name: 'ack', title: 'Acknowledgement',
+  values: [['', 'Acknowledged: any'], ['no', 'Unacknowledged'], ['yes', 'Acknowledged']],
+};
+
+/** @type {(address: string, options: URLSearchParams, filters: Filter[], extra?: Element) => Element} */
+export function filterForm(address, options, filters, extra) {
+  /** @param {Event & {currentTarget: HTMLFormElement}} event */
+  const apply = (event) => {
+    event.preventDefault();
+    const next = new URLSearchParams(options);
+    new FormData(event.currentTarget).forEach((v, name) => (v ? next.set(name, String(v).trim()) : next.delete(name)));
+    location.hash = withOption(address, next, 'rows');
+  };
+  return h('form', { class: 'tools filters', role: 'search', onsubmit: apply, onchange: apply },
+    h('input', {
+      type: 'search', name: 'q', placeholder: 'Search rule, device or text', 'aria-label': 'Search alerts',
+      value: options.get('q') ?? '',
+    }),
+    filters.map(({ name, title, values }) => h('select', { name, 'aria-label': title },
+      values.map(([value, text]) => h('option', { value, selected: value === (options.get(name) ?? '') }, text)))),
+    extra);
+}
+
+/** @param {URLSearchParams} options */
+export const searchWords = (options) => (options.get('q') ?? '').toLowerCase().split(/\s+/).filter((word) => word);

@@ -1,0 +1,90 @@
+// @ts-check
+// The list of current alerts, as the overview, the alerts page and a device's page show it.
+import { actionsFor } from './actions.js';
+import { h } from './dom.js';
+import { ago, bothTimes, time } from './format.js';
+import { agentLink, fires, grid, isBuiltIn, keyLink, keysOf, rank } from './parts.js';
+import { around, withRange } from './range.js';
+/** @import { Bounds } from './range.js' */
+/** @import { Alert } from './types.js' */
+
+/** @typedef {Pick<Alert, 'group' | 'by'>} Labelled */
+
+/** @type {(a: Labelled, bounds: Bounds, except?: string) => Element} Links to its devices at the time of an alert. */
+export function deviceLinks(a, bounds, except) {
+  return h('span', null, keysOf(a).filter(([name]) => name !== except).map(([name, v], i) => {
+    const href = isBuiltIn(a) && name === 'agent' ? agentLink(v) : withRange(keyLink(name, v), bounds);
+    return [i > 0 && ', ', h('a', { href }, v)];
+  }));
+}
+
+/** @type {(by: ?string, comment: ?string) => string} */
+export const acknowledgement = (by, comment) =>
+  (by ? by + ' acknowledged' : 'Acknowledged') + (comment ? ': ' + comment : '');
+
+/** @param {Alert} a */
+export const handling = (a) => [a.acknowledged && acknowledgement(a.acknowledged.by, a.acknowledged.why),
+  a.silenced && 'silenced until ' + time(a.silenced.until)].filter((text) => text).join(' · ');
+
+/** @param {Alert} a */
+export const subject = (a) => keysOf(a).map(([, v]) => v).join(', ');
+
+/** @param {Pick<Alert, 'state' | 'by' | 'silenced'>} a */
+export function badge(a) {
+  const active = a.silenced || !fires(a) ? 'calm' : ['bad', 'warn', 'warn', 'bad'][rank(a)];
+  return h('span', { class: 'badge ' + (a.state === 'resolved' ? 'good' : active) }, a.state.replace('-', ' '));
+}
+
+/** @param {Alert} a */
+const actions = (a) => (a.state === 'resolved' ? '' : h('button', {
+  type: 'button', 'aria-label': 'Actions for ' + a.rule + ' ' + subject(a),
+  title: handling(a) || 'Acknowledge, silence or close', onclick: () => actionsFor(a, subject(a), handling(a)),
+}, a.acknowledged ? '✓' : '…'));
+
+/** @type {(parts: any[]) => Element} */
+export function message(parts) {
+  const text = parts.filter((part) => part).join(' · ');
+  return h('span', { class: 'words', title: text }, text);
+}
+
+/**
+ * @param {Alert[]} list
+ * @param {object} [options]
+ * @param {string} [options.own] A label that all share, which is not shown.
+ * @param {(a: Alert) => ?Element} [options.checkbox] Makes it the full list, with selection, severity and message.
+ */
+export function alertGrid(list, { own, checkbox } = {}) {
+  const full = Boolean(checkbox);
+  /** @type {(a: Alert) => Record<string, any>} */
+  const cells = (a) => {
+    const ended = a.state === 'resolved' ? a.since : null;
+    const begun = a.episode || a.since;
+    const since = ended ?? begun;
+    const summary = [handling(a), a.annotations?.summary].filter((text) => text).join(' · ');
+    return {
+      state: [checkbox?.(a), badge(a)],
+      alert: [a.rule, !full && summary ? h('small', { class: 'summary', title: summary }, summary) : null],
+      about: deviceLinks(a, around(begun, ended), own),
+      value: a.value && !isNaN(Number(a.value)) ? Number(a.value) : a.value ?? '',
+      since: h('span', { title: bothTimes(since) }, full ? [time(since), h('small', null, ago(since))] : ago(since)),
+      severity: a.by.severity ?? '',
+      message: message([summary, a.reason]),
+      care: actions(a),
+    };
+  };
+  const hasDevices = !own || list.some((a) => keysOf(a).length > 1);
+  const parts =
+    ['state', 'alert', hasDevices && 'about', 'value', 'since', full && 'severity', full && 'message', 'care']
+    .filter((part) => part);
+  const heads = { about: 'Device', care: h('span', { class: 'unseen' }, 'Actions') };
+  const columns =
+    parts.map((part) => ({ name: part, part, head: heads[part], type: part === 'value' ? 'double' : undefined }));
+  /** @param {any} cell */
+  const joined = (cell) => {
+    if (!Array.isArray(cell)) return cell;
+    const fragment = new DocumentFragment();
+    fragment.append(...cell.filter((child) => child));
+    return fragment;
+  };
+  return grid('alerts', 'Alerts', columns, list.map(cells).map((row) => parts.map((part) => joined(row[part]))));
+}

@@ -1,0 +1,36 @@
+// @ts-check
+// Round positions on the axes of a chart.
+import { dateAndTime, instant } from './format.js';
+
+/** @type {(low: number, high: number, most: number) => number[]} The first and last tick enclose the values. */
+export function valueTicks(low, high, most) {
+  if (high - low <= Math.abs(high) * 1e-11) {
+    const margin = Math.abs(high) / 10 || 1;
+    return valueTicks(low === 0 ? 0 : low - margin, high + margin, most);
+  }
+  const rough = high / most - low / most;
+  const step = [1, 2, 5, 10].map((n) => n * 10 ** Math.floor(Math.log10(rough))).find((n) => n >= rough) ?? rough;
+  const first = Math.floor(low / step);
+  return Array.from({ length: Math.ceil(high / step) - first + 1 }, (_, i) =>
+    Number(((first + i) * step).toPrecision(14)));
+}
+
+const DAY = 86400;
+const steps = [1, 2, 5, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200]; // seconds
+
+/** @type {(start: number, end: number, most: number) => {at: number, text: string}[]} In the selected time zone. */
+export function timeTicks(start, end, most) {
+  const rough = (end - start) / 1000 / most;
+  const step = 1000 * (steps.find((s) => s >= rough) ?? Math.ceil(rough / DAY) * DAY);
+  /** @param {number} ms */
+  const wallClock = (ms) => Date.parse(dateAndTime(ms).replace(' ', 'T') + 'Z');
+  const ticks = [];
+  for (let wall = Math.ceil(wallClock(start) / step) * step; wall <= wallClock(end); wall += step) {
+    const at = Date.parse(instant(new Date(wall).toISOString().slice(0, 19)));
+    const [date, clock] = dateAndTime(at).split(' ');
+    const day = rough > 30 * DAY ? date
+      : new Date(wall).toLocaleDateString('en', { month: 'short', day: 'numeric', timeZone: 'UTC' });
+    if (at >= start) ticks.push({ at, text: clock === '00:00:00' ? day : clock.slice(0, step < 60000 ? 8 : 5) });
+  }
+  return ticks;
+}

@@ -1,0 +1,75 @@
+// @ts-check
+// The shapes of API responses, for the type checker. The browser never loads this file.
+
+/** @typedef {{name: string, type: string}} Column */
+/** @typedef {{columns: Column[], rows: any[][], notice?: string}} Rows */
+
+/**
+ * @typedef {object} Table An entry of /v1/tables.
+ * @property {string} name
+ * @property {string} kind
+ * @property {Column[]} columns
+ * @property {string[]} entity
+ * @property {string} [time]
+ * @property {boolean} [time_series]
+ * @property {boolean} [windowed]
+ * @property {number} [window_seconds]
+ */
+
+/**
+ * @typedef {object} Alert An entry of /v1/alerts.
+ * @property {string} id
+ * @property {string} state
+ * @property {string} group
+ * @property {string} rule
+ * @property {Record<string, string>} by
+ * @property {Record<string, string>} [annotations]
+ * @property {string} since
+ * @property {string} [episode]
+ * @property {string} value
+ * @property {string} [reason]
+ * @property {{by: string, why?: string}} [acknowledged]
+ * @property {{until: string}} [silenced]
+ */
+
+/**
+ * @typedef {object} Episode A row of alerts$episodes.
+ * @property {string} rule_group
+ * @property {string} rule
+ * @property {string} state
+ * @property {string} started
+ * @property {?string} ended
+ * @property {number} duration_seconds
+ * @property {?number} min_value
+ * @property {?number} max_value
+ * @property {?string} summary
+ * @property {?string} reason
+ * @property {boolean} historical
+ * @property {?string} acknowledged_at
+ * @property {?string} acknowledged_by
+ * @property {?string} acknowledged_reason
+ * @property {Record<string, string>} labels
+ */
+
+/** @typedef {[x: number, value: number]} Point */
+/** @typedef {{name: string, column: string, segments: Point[][], color?: number}} Series */
+/** @typedef {{at: number, min: number, max: number, min_of: string, max_of: string}} Extent */
+
+/**
+ * @typedef {object} ChartData The response to /v1/query?format=chart.
+ * @property {boolean} bars
+ * @property {string} x
+ * @property {string[]} [categories]
+ * @property {Series[]} series
+ * @property {number} rows
+ * @property {number} interval_ms
+ * @property {number} omitted_categories
+ * @property {number} omitted_series
+ * @property {string[]} [others]
+ * @property {Extent[][]} [envelope]
+ * @property {string} [notice]
+ */
+
+/** @typedef {{name: string, id: string}} Device A key column and its value. */
+
+export {};
