@@ -94,5 +94,10 @@ CREATE STREAMING TABLE now AS SELECT `
 		if got := len(c.purged) > 0; got != want {
 			t.Errorf("%s: purged = %v", query, got)
 		}
+		began := map[string]string{"now": "edited"}
+		OnlyCurrent(began, c.tables)
+		if got := len(began) > 0; got != want {
+			t.Errorf("%s: reset in results.db = %v", query, got)
+		}
 	}
 }
