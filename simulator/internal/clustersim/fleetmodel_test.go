@@ -16,14 +16,17 @@ CREATE STREAM ignition (time TIMESTAMP, device STRING, n BIGINT) OPTIONS (key 'd
 CREATE STREAM gps (time TIMESTAMP, device STRING, n BIGINT) OPTIONS (key 'device');
 CREATE STREAMING TABLE fleet_windows AS SELECT window.start AS time, device, sum(n) AS n
   FROM STREAM door ~ GROUP BY window(time, '10 minutes'), device;
-CREATE STREAMING TABLE fleet_sessions AS SELECT session_window.start AS time, device, sum(n) AS n
+CREATE STREAMING TABLE fleet_sessions`+compression+` AS
+  SELECT session_window.start AS time, device, sum(n) AS n
   FROM STREAM door ~ GROUP BY session_window(time, '4 milliseconds'), device;
 CREATE STREAMING TABLE fleet_dedup AS SELECT time, device, n FROM STREAM door ~ DEDUP BY (device, time);
-CREATE STREAMING TABLE fleet_over AS SELECT time, device, sum(n) OVER (PARTITION BY device ORDER BY time) AS n
+CREATE STREAMING TABLE fleet_over`+compression+` AS
+  SELECT time, device, sum(n) OVER (PARTITION BY device ORDER BY time) AS n
   FROM STREAM door ~;
 CREATE STREAMING TABLE fleet_spans AS SELECT device, CAST(round(1000 * integral(n, time, 'last')) AS BIGINT) AS n
   FROM STREAM gps ~ GROUP BY device;
-CREATE STREAMING TABLE fleet_join AS SELECT d.time, d.device, coalesce(g.n, 0) AS n
+CREATE STREAMING TABLE fleet_join`+compression+` AS
+  SELECT d.time, d.device, coalesce(g.n, 0) AS n
   FROM STREAM door ~ AS d LEFT JOIN STREAM gps ~ AS g
   ON d.device = g.device AND g.time BETWEEN d.time AND d.time + INTERVAL 4 MILLISECONDS;
 CREATE STREAMING TABLE fleet_total AS SELECT sum(n) AS n

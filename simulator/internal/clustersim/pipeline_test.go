@@ -14,7 +14,11 @@ func (m *model) pipeline() string {
 	sql := "CREATE STREAM meter (time TIMESTAMP, device STRING, kwh BIGINT) OPTIONS (" + options + ");\n" +
 		"CREATE STREAMING TABLE recent OPTIONS (" + retained + ") AS SELECT * FROM STREAM meter;\n"
 	for _, t := range m.tables {
-		sql += fmt.Sprintf("CREATE STREAMING TABLE %s AS %s;\n", t.name, t.query())
+		head := t.name
+		if t.compressed() {
+			head += compression
+		}
+		sql += fmt.Sprintf("CREATE STREAMING TABLE %s AS %s;\n", head, t.query())
 	}
 	return sql + fleetPipeline + `
 CREATE STREAMING TABLE top3 AS SELECT device, kwh FROM STREAM totals ORDER BY kwh DESC, device LIMIT 3;

@@ -26,7 +26,7 @@ func (s *sim) verify() {
 		s.verifyAlerts(n)
 	}
 	for _, n := range s.nodes {
-		s.await("results.db of "+n.name, func() error { return compareResults(n.resultsPath(), s.model.expectTables()) })
+		s.verifyStored(n)
 	}
 }
 
