@@ -173,7 +173,8 @@ func TestReplaceOverAThrottledLink(t *testing.T) {
 	}
 	stopOld()
 
-	if got := askResults(t, newDir, "SELECT length(b) + (SELECT sum(kwh) FROM hourly) FROM ballast"); got != ballastBytes+3 {
+	got := askResults(t, newDir, "SELECT length(b) + (SELECT sum(kwh) FROM hourly) FROM ballast")
+	if got != ballastBytes+3 {
 		t.Errorf("results.db has %d, want %d", got, ballastBytes+3)
 	}
 	u.csv("SELECT device, kwh FROM meter ORDER BY device", "a,1 b,2")

@@ -45,7 +45,8 @@ func TestWeeklyReportRecipe(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil || runtime.GOOS != "linux" {
 		t.Skip("needs Linux and curl")
 	}
-	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(textOf("../../docs/cookbook", "reports.md"), -1)
+	page := textOf("../../docs/cookbook", "reports.md")
+	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(page, -1)
 	u := newNodeUser(t, "CREATE STREAM bus (time TIMESTAMP, line STRING, passengers BIGINT);\n"+
 		strings.Replace(blocks[0][1], "2 years", "99 years", 1))
 	readings := ""

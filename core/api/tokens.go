@@ -78,7 +78,7 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error
 		return nil, err
 	}
 	if s.SSO != nil && strings.HasPrefix(req.Name, sso.NamePrefix) {
-		return nil, errcode.Errorf(errcode.Invalid, "names that begin with %q are reserved for single sign-on", sso.NamePrefix)
+		return nil, errcode.Errorf(errcode.Invalid, "the prefix %q is reserved for single sign-on", sso.NamePrefix)
 	}
 	p := fsm.Pass{Kind: fsm.PassToken, Name: req.Name, Role: req.Role}
 	if req.Days > 0 {

@@ -160,7 +160,7 @@ func (d *Decoder) Appended(each func(stream string, times, tag *column.Column, f
 	d.AppendedRows(func(b column.Batch, tag *column.Column, from int) { each(b.Schema.Name, b.Cols[0], tag, from) })
 }
 
-// AppendedRows passes each open batch that the last Append has added to, its first tag (nil = none) and its first new row.
+// AppendedRows passes each batch that the last Append added to, its first tag (nil = none) and its first new row.
 func (d *Decoder) AppendedRows(each func(b column.Batch, tag *column.Column, from int)) {
 	for _, b := range d.touched {
 		var tag *column.Column

@@ -119,7 +119,7 @@ func (x *standstill) provesStuck() bool {
 	return x.changed && x.repeats >= stuckRepeats && x.heard-x.since >= proof
 }
 
-// stuckClocks lists the devices that still send a stuck timestamp. Their lag is rounded, so that the list seldom changes.
+// stuckClocks lists the devices that still send a stuck timestamp. Their lag is rounded, so it seldom changes.
 func (d *Devices) stuckClocks() (out wire.Clocks) {
 	newest := map[string]stuckAt{}
 	for key, c := range d.stuck {
