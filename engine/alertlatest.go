@@ -44,9 +44,7 @@ func (a *alerting) findLatest() {
 	l.cat = cat
 	l.views, l.recorders = make([]*latest.View, len(a.pipes)), map[string]*latest.Recorder{}
 	for i := range a.pipes {
-		if x := a.pipes[i].reeval; len(x.scans) == 1 && !x.clocked { // now() would misjudge an old version
-			l.views[i] = latest.Find(cat.Catalog, x.scans[0])
-		}
+		l.views[i] = a.latestView(i)
 		v := l.views[i]
 		if v == nil {
 			continue
@@ -57,6 +55,22 @@ func (a *alerting) findLatest() {
 		}
 		l.recorders[v.Table].Need(v.Columns)
 	}
+}
+
+func (a *alerting) latestView(rule int) *latest.View {
+	p := &a.pipes[rule]
+	if len(p.reeval.scans) != 1 || p.reeval.clocked { // now() would misjudge an old version
+		return nil
+	}
+	v := latest.Find(a.e.cat.Catalog, p.reeval.scans[0])
+	if v == nil || !v.Filters {
+		return v
+	}
+	// A row that is left out must neither be missed later, nor clear the alert of another row.
+	if p.AbsentFor > 0 || !a.identifies(rule, a.e.cat.find(v.Table)) {
+		return nil
+	}
+	return v
 }
 
 // isBacklog reports whether a batch came in the backlog lane. Rows of a table did if the whole entry did.

@@ -295,6 +295,7 @@ func (a *alerting) observe(rule int, r *relation, b ruleInput) error {
 	how.NoDataAfter = a.sources(rule).noDataAfter
 	if b.hidden != nil {
 		how.Hidden = func(i int) bool { return b.hidden[from[i]] }
+		how.WhyHidden = leftOutOf(r)
 	}
 	if b.agent != nil {
 		how.Agent = func(i int) string { return b.agent(int(from[i])) }
@@ -310,7 +311,12 @@ func (a *alerting) observe(rule int, r *relation, b ruleInput) error {
 		how.Future = clockSet
 	}
 	if how.Needed = p.reeval.varies(); how.Needed || e.level >= 2 {
-		how.Reading = func(dst []byte, i int) []byte { return p.reeval.append(dst, b.Rows, int(from[i])) }
+		how.Reading = func(dst []byte, i int) []byte {
+			if b.hidden != nil && b.hidden[from[i]] {
+				return dst
+			}
+			return p.reeval.append(dst, b.Rows, int(from[i]))
+		}
 	}
 	e.out.Alerts = append(e.out.Alerts, a.set.Observe(rule, rows, how)...)
 	return nil
@@ -322,8 +328,10 @@ func (a *alerting) left(rule int, r *relation, left, gone *column.Batch) []alert
 	if a.e.level < 2 {
 		return a.set.Gone(rule, gone, a.e.now(), "its row left "+r.Name+": it expired, or the table leaves it out now")
 	}
-	return append(a.set.Gone(rule, left, a.e.now(), "the table "+r.Name+" leaves its row out now"), a.set.NoData(rule, gone, a.e.now())...)
+	return append(a.set.Gone(rule, left, a.e.now(), leftOutOf(r)), a.set.NoData(rule, gone, a.e.now())...)
 }
+
+func leftOutOf(r *relation) string { return "the table " + r.Name + " leaves its row out now" }
 
 // splitDeleted parts the rows from those that only say that an earlier one is left out or gone; without apart both are gone.
 func splitDeleted(res *stream.Result, apart bool) (rows, left, gone *column.Batch, from []int32) {

@@ -71,7 +71,7 @@ func (s *Set) postpone(r *ruleState, k int32, v *view, i int, obs *Observation) 
 }
 
 func (r *ruleState) awaits(k int32) bool {
-	return r.keys[k].verdict != nil || r.keys[k].resent != nil || r.openEpisode(k) != nil
+	return r.keys[k].verdict != nil || r.said(k).resent != nil || r.openEpisode(k) != nil
 }
 
 // await lists a key if it waits for an agent to catch up.

@@ -80,10 +80,10 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	}
 	if version >= 4 {
 		f.Pass(&x.returned)
-		codec.List(f, &x.resent, func(v *verdict) { v.fields(f, version) })
-		x.off.fields(f)
+		codec.List(f, &x.text.resent, func(v *verdict) { v.fields(f, version) })
+		x.downtimeFields(f)
 		if x.past != nil {
-			x.past.off.fields(f)
+			x.past.downtimeFields(f)
 		}
 	}
 }
@@ -189,7 +189,7 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 		}
 		x.fields(f, version)
 		unlisted := func(v verdict) bool { return int(v.agent) >= len(r.agents) }
-		strays := x.verdict != nil && unlisted(*x.verdict) || slices.ContainsFunc(x.resent, unlisted)
+		strays := x.verdict != nil && unlisted(*x.verdict) || slices.ContainsFunc(x.text.resent, unlisted)
 		if d.Err() != nil || int(x.agent) >= len(r.agents) || strays {
 			d.Fail("an agent that is not in the list")
 			return
@@ -198,7 +198,7 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 		key := &r.keys[k]
 		key.machine, key.seq, key.lag, key.agent = x.machine, x.seq, x.lag, x.agent
 		key.decided, key.verdict, key.preceded = x.decided, x.verdict, x.preceded
-		key.returned, key.resent = x.returned, x.resent
+		key.returned = x.returned
 		if !x.text.empty() {
 			*r.text(k) = x.text
 		}

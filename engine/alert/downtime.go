@@ -15,37 +15,55 @@ type downtime struct {
 	total    int64 // µs of earlier downtime in this episode
 }
 
-func (d *downtime) fields(f *codec.Fields) { f.Pass(&d.from, &d.to, &d.total) }
+func (m *machine) off() downtime {
+	if m.downtime == nil {
+		return downtime{}
+	}
+	return *m.downtime
+}
+
+func (m *machine) setOff(from, to, total int64) {
+	if m.off() != (downtime{from, to, total}) {
+		m.downtime = &downtime{from, to, total}
+	}
+}
+
+func (m *machine) setOffTotal(total int64) { m.setOff(m.off().from, m.off().to, total) }
+
+func (m *machine) downtimeFields(f *codec.Fields) {
+	d := m.off()
+	f.Pass(&d.from, &d.to, &d.total)
+	m.setOff(d.from, d.to, d.total)
+}
 
 // offSince is the earliest time at which the device can have been switched off.
-func (m *machine) offSince() int64 { return max(m.off.from, m.last, m.episode) }
+func (m *machine) offSince() int64 { return max(m.off().from, m.last, m.episode) }
 
 // firesAt is when a pending alert has held for long enough.
 func (m *machine) firesAt(w timing) int64 {
-	at := later(m.episode, w.hold+m.off.total)
-	if since := m.offSince(); m.off.to != 0 && since < min(at, m.off.to) {
-		return later(m.off.to, at-since)
+	at := later(m.episode, w.hold+m.off().total)
+	if since := m.offSince(); m.off().to != 0 && since < min(at, m.off().to) {
+		return later(m.off().to, at-since)
 	}
 	return at
 }
 
 // countDowntime takes the gap before a reading for the downtime, unless a longer gap can still follow.
 func (m *machine) countDowntime(t int64) {
-	if m.off.to == 0 || !m.active() {
+	if m.off().to == 0 || !m.active() {
 		return
 	}
-	since, until := m.offSince(), min(t, m.off.to)
-	if since < until && until-since >= m.off.to-until {
-		m.off.total += until - since
-		m.off.to = until
+	since, until := m.offSince(), min(t, m.off().to)
+	if since < until && until-since >= m.off().to-until {
+		m.setOff(m.off().from, until, m.off().total+until-since)
 	}
 }
 
 func (m *machine) switchedOff(from, to int64) {
-	if m.off.to != never {
-		m.countDowntime(m.off.to)
+	if m.off().to != never {
+		m.countDowntime(m.off().to)
 	}
-	m.off.from, m.off.to = from, to
+	m.setOff(from, to, m.off().total)
 }
 
 // Restarted says that an agent was last seen at from, and that a new process of it runs since to.
@@ -53,8 +71,10 @@ func (s *Set) Restarted(agent string, from, to int64) {
 	if !s.episodes() || to <= from {
 		return
 	}
-	s.changeKeysOf(agent, func(_ *ruleState, key *key) {
-		key.switchedOff(from, to)
+	s.changeKeysOf(agent, func(r *ruleState, key *key) {
+		if r.w.hold > 0 {
+			key.switchedOff(from, to)
+		}
 		if key.state == pending {
 			key.lost = later(key.lost, to-from)
 		}

@@ -2,6 +2,7 @@ package alert
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 
 	"signalbox/engine/codec"
@@ -59,6 +60,9 @@ type Incident struct {
 
 	Replaces int64 // Start of a live episode whose record a backlog has corrected; 0 = none
 }
+
+// String lets a printed Transition show the incident instead of its address.
+func (x *Incident) String() string { return fmt.Sprintf("%+v", *x) }
 
 func (x *Incident) fields(f *codec.Fields) {
 	f.Pass(&x.Start, &x.Fired, &x.Value, &x.Over, &x.Late, &x.Replaces)

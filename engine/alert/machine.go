@@ -32,18 +32,18 @@ const (
 // machine is the state of one alert. A condition holds from one reading to the
 // next, so what fires does not depend on how often the clock is advanced.
 type machine struct {
-	last     int64 // event time of the last evaluated reading
-	seen     int64 // when expr was true last; valid while active
-	lost     int64 // when an alert ends because nothing more is heard; valid while active
-	check    int64 // its agent is away: when to look again; 0 = it is not
-	due      int64 // when time alone changes the state
-	episode  int64 // event time of the first true reading of the episode
-	cleared  int64 // event time of the reading that cleared it; valid while clearing
-	at       int64 // event time of the last transition
-	began    int64 // when it fired last
-	flaps    int64 // how often it fired, never FlapCalm apart
-	excused  int64 // silence up to here does not count, see Set.Unpark
-	off      downtime
+	last     int64     // event time of the last evaluated reading
+	seen     int64     // when expr was true last; valid while active
+	lost     int64     // when an alert ends because nothing more is heard; valid while active
+	check    int64     // its agent is away: when to look again; 0 = it is not
+	due      int64     // when time alone changes the state
+	episode  int64     // event time of the first true reading of the episode
+	cleared  int64     // event time of the reading that cleared it; valid while clearing
+	at       int64     // event time of the last transition
+	began    int64     // when it fired last
+	flaps    int64     // how often it fired, never FlapCalm apart
+	excused  int64     // silence up to here does not count, see Set.Unpark
+	downtime *downtime // nil = none; never changed in place
 	state    phase
 	emitted  phase // the state of the last transition
 	prior    phase // the state before no-data
@@ -81,7 +81,7 @@ func (m *machine) noDataAt(w timing) int64 {
 	switch {
 	case m.state == firing && !m.clearing && w.alone:
 		return later(m.seen, w.keep)
-	case m.state == firing && !m.clearing && !m.parked, m.state == pending && m.off.to != never:
+	case m.state == firing && !m.clearing && !m.parked, m.state == pending && m.off().to != never:
 		return m.lost
 	}
 	return never
@@ -149,7 +149,7 @@ func (m *machine) setBack(t int64, w timing) {
 	}
 	m.last, m.at, m.excused = t, min(m.at, t), min(m.excused, t)
 	m.episode, m.cleared, m.seen = min(m.episode, t), min(m.cleared, t), min(m.seen, t)
-	m.off = downtime{}
+	m.downtime = nil
 	m.due = m.deadline(w)
 }
 
@@ -230,7 +230,7 @@ func (m *machine) read(t int64, cond, resolve tri, separate bool, w timing, mayS
 				break
 			}
 			m.episode, m.clearing, m.state = t, false, pending
-			m.off.total = 0
+			m.setOffTotal(0)
 		}
 	case pending:
 		if cond == no {

@@ -29,8 +29,9 @@ type Observation struct {
 	Behind  func(agent string) bool
 	Lagging bool // some agent is behind the others
 	// Hidden reports a row that its table leaves out, which clears the alert; nil = none.
-	Hidden func(i int) bool
-	Holds  int64 // µs for which tables hold a live row back
+	Hidden    func(i int) bool
+	WhyHidden string
+	Holds     int64 // µs for which tables hold a live row back
 	// Reading appends the reading behind row i, for Reevaluate; nil = it is not wanted again.
 	Reading func(dst []byte, i int) []byte
 	Needed  bool // the rule judges by it as time passes: MaxKeptBytes is for the others
@@ -52,6 +53,8 @@ type view struct {
 	value, limit  *column.Column
 	number        *column.Column // value, unless that has been turned into text
 	extra         []*column.Column
+
+	third, episodes bool // of the Set, asked once per batch
 }
 
 func columnOf(b *column.Batch, name string) *column.Column {
@@ -114,7 +117,8 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		return nil
 	}
 	r := s.rules[rule]
-	v, episodes := r.view(rows), s.episodes()
+	v := r.view(rows)
+	v.third, v.episodes = s.third(), s.episodes()
 	v.hide(rows.Len, obs.Hidden)
 	oldest, newest := int64(unset), int64(never)
 	if obs.Tick > 0 && obs.MaxAge > 0 {
@@ -125,7 +129,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 	}
 	s.stats.Rows += uint64(rows.Len)
 	sender, agent := "", int32(0)
-	hasNullTimes, remembers, third := v.time.HasNulls(), s.remembers(r), s.third()
+	hasNullTimes, remembers := v.time.HasNulls(), s.remembers(r)
 	for i := range rows.Len {
 		if hasNullTimes && v.time.IsNull(i) {
 			s.stats.NoTime++
@@ -173,37 +177,47 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 			key.setBack(t, r.w)
 			r.said(k).setBack(t)
 		}
-		if obs.Agent != nil || !third { // of a table's row, Sight knows the agent
+		if obs.Agent != nil || !v.third { // of a table's row, Sight knows the agent
 			r.sentBy(k, agent)
 		}
-		cond := truth(v.cond, i)
-		if key.active() && t-key.last > outageGap && !s.overtakes(r, k, cond, &obs) {
-			continue
-		}
-		if third && r.decides(key, &v, i, cond) {
-			if episodes && t-key.decided > outageGap {
-				s.noteGap(rule, key, t, &obs)
-			}
-			key.decide(v.time.I64[i], cond)
-		}
-		if obs.Reading != nil && cond != null {
-			s.buf = obs.Reading(s.buf[:0], i)
-			s.keep(r, k, s.buf, obs.Needed)
-		}
-		if t < key.due && cond != yes && (key.state == inactive || key.state == resolved) {
-			key.last = t // by far the most readings: nothing changes
-			if r.w.absent > 0 {
-				key.due = key.deadline(r.w)
-				r.schedule(k)
-			}
-		} else {
-			s.read(r, k, &v, i, t, cond, obs.NoDataAfter)
-		}
+		s.live(rule, k, &v, i, t, &obs)
 		if remembers && !key.active() {
 			r.remember(k, &v, i)
 		}
 	}
 	return s.take()
+}
+
+// live evaluates a current reading, which counts as of t.
+func (s *Set) live(rule int, k int32, v *view, i int, t int64, obs *Observation) {
+	r := s.rules[rule]
+	key := &r.keys[k]
+	cond := truth(v.cond, i)
+	if key.active() && t-key.last > outageGap && !s.overtakes(r, k, cond, obs) {
+		return
+	}
+	if v.third && r.decides(key, v, i, cond) {
+		if v.episodes && t-key.decided > outageGap {
+			s.noteGap(rule, key, t, obs)
+		}
+		key.decide(v.time.I64[i], cond)
+	}
+	if obs.Reading != nil && cond != null {
+		s.buf = obs.Reading(s.buf[:0], i)
+		s.keep(r, k, s.buf, obs.Needed)
+	}
+	if obs.Hidden != nil && obs.Hidden(i) {
+		s.end(r, k, t, obs.WhyHidden)
+	}
+	if t < key.due && cond != yes && (key.state == inactive || key.state == resolved) {
+		key.last = t // by far the most readings: nothing changes
+		if r.w.absent > 0 {
+			key.due = key.deadline(r.w)
+			r.schedule(k)
+		}
+	} else {
+		s.read(r, k, v, i, t, cond, obs.NoDataAfter)
+	}
 }
 
 // remembers reports a rule whose alert for silence says more than its key: no reading brings the name or the site of the device then.
@@ -291,7 +305,7 @@ func (s *Set) change(r *ruleState, k int32, t, since int64, cond, resolve tri, w
 	if !was && key.active() {
 		key.episode = since
 		if since < t && key.past >= 0 {
-			key.off.total = r.pasts[key.past].off.total
+			key.setOffTotal(r.pasts[key.past].off().total)
 		}
 	}
 	if r.w.hold > 0 {
@@ -326,8 +340,8 @@ func (s *Set) history(r *ruleState, k int32, v *view, i int) {
 		s.stats.Disordered++
 		return
 	}
-	if p.off.from != key.off.from {
-		p.switchedOff(key.off.from, key.off.to)
+	if p.off().from != key.off().from {
+		p.switchedOff(key.off().from, key.off().to)
 		p.due = p.deadline(w)
 	}
 	for p.due < t {

@@ -173,7 +173,8 @@ func (s *Set) join(r *ruleState, k int32) {
 	switch {
 	case key.state == pending:
 		p.countDowntime(key.episode)
-		key.episode, key.off.total = p.episode, p.off.total
+		key.episode = p.episode
+		key.setOffTotal(p.off().total)
 		s.emit(r, k, &key.machine, key.last, false, key.settle(key.last, r.w))
 		r.schedule(k)
 	case key.state == resolved && tx.incident(&key.machine) != recorded:

@@ -4,9 +4,9 @@ import "slices"
 
 // Park stops the clock that measures the silence of an agent's devices: they are switched off.
 func (s *Set) Park(agent string) {
-	s.changeKeysOf(agent, func(_ *ruleState, key *key) {
+	s.changeKeysOf(agent, func(r *ruleState, key *key) {
 		key.parked = true
-		if s.episodes() {
+		if s.episodes() && r.w.hold > 0 {
 			key.switchedOff(0, never)
 		}
 	})
@@ -23,7 +23,7 @@ func (s *Set) Unpark(agent string, parkedAt, now int64) {
 		key.parked = false
 		key.excused = min(now, key.silentSince(r.w)+pause)
 		key.lost = later(key.lost, pause)
-		if s.episodes() {
+		if key.off().to == never {
 			key.switchedOff(parkedAt, now)
 		}
 	})
@@ -49,8 +49,8 @@ func (r *ruleState) sentBy(k, agent int32) {
 	if key.agent = agent; key.parked {
 		key.parked = false
 		key.excused = max(key.excused, r.clock)
-		if key.off.to == never {
-			key.off.to = max(0, r.clock)
+		if key.off().to == never {
+			key.switchedOff(0, max(0, r.clock))
 		}
 		key.due = key.deadline(r.w)
 		r.schedule(k)

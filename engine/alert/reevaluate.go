@@ -170,7 +170,7 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 		r.changing(k)
 		s.keep(r, k, nil, true)
 		key.last, key.decided, key.verdict = unset, 0, nil
-		key.resent = nil
+		r.said(k).resent = nil
 		key.due = key.deadline(r.w)
 	}
 	return s.take(), name

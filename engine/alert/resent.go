@@ -13,25 +13,25 @@ func (s *Set) holdResent(r *ruleState, k int32, v *view, i int, obs *Observation
 	if obs.Replayed || obs.Behind == nil || !obs.Behind(obs.Agent(i)) {
 		return false
 	}
-	key := &r.keys[k]
+	tx := r.text(k)
 	x := verdict{at: v.time.I64[i], cond: truth(v.cond, i), resolve: truth(v.resolve, i), due: obs.Tick + obs.Holds}
 	x.agent = r.agentNumber(obs.Agent(i))
 	keepTexts(&x.texts, v, i)
 	x.texts.extremes.add(v.number, i)
-	key.resent = append(key.resent, x)
-	s.releaseResent(r, k, func(*verdict) bool { return len(key.resent) > maxResent })
+	tx.resent = append(tx.resent, x)
+	s.releaseResent(r, k, func(*verdict) bool { return len(tx.resent) > maxResent })
 	r.await(k)
 	return true
 }
 
 // releaseResent evaluates the waiting readings of a key for as long as they are due.
 func (s *Set) releaseResent(r *ruleState, k int32, due func(*verdict) bool) {
-	for key := &r.keys[k]; len(key.resent) > 0 && due(&key.resent[0]); {
+	for tx := r.said(k); len(tx.resent) > 0 && due(&tx.resent[0]); {
 		r.changing(k)
-		x := &key.resent[0]
-		key.resent = key.resent[1:]
-		if len(key.resent) == 0 {
-			key.resent = nil
+		x := &tx.resent[0]
+		tx.resent = tx.resent[1:]
+		if len(tx.resent) == 0 {
+			tx.resent = nil
 		}
 		v, obs := x.view(), &Observation{Tick: x.due, Delayed: func(int) string { return r.agents[x.agent] }}
 		s.backlog(r, k, v, 0, obs)

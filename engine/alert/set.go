@@ -182,11 +182,10 @@ type key struct {
 	agent  int32 // index in agents: who sent the last reading
 	lag    lag
 
-	decided  int64     // event time of the newest reading that decides, see ruleState.decides
-	verdict  *verdict  // that reading, if it is of a backlog and still to be evaluated
-	preceded int64     // what decided was before the current episode
-	returned int64     // event time of the first live reading that decided after the latest gap
-	resent   []verdict // see holdResent; elements are never changed in place
+	decided  int64    // event time of the newest reading that decides, see ruleState.decides
+	verdict  *verdict // that reading, if it is of a backlog and still to be evaluated
+	preceded int64    // what decided was before the current episode
+	returned int64    // event time of the first live reading that decided after the latest gap
 }
 
 // texts are what a transition by time shows: the value and further columns of the last reading that mattered.
@@ -195,13 +194,14 @@ type texts struct {
 	limit    string
 	severity string // with which people were notified last; "" = it never changes
 	extra    []string
-	why      string // Transition.Reason of the last transition
-	ack      *Ack   // who takes care of the alert; never changed in place
+	why      string    // Transition.Reason of the last transition
+	ack      *Ack      // who takes care of the alert; never changed in place
+	resent   []verdict // see holdResent; elements are never changed in place
 	course
 }
 
 func (t *texts) empty() bool {
-	noReading := t.value == "" && t.limit == "" && len(t.extra) == 0
+	noReading := t.value == "" && t.limit == "" && len(t.extra)+len(t.resent) == 0
 	return noReading && t.severity == "" && t.why == "" && t.ack == nil && t.course.empty()
 }
 
@@ -267,7 +267,7 @@ func (r *ruleState) adopt(old *ruleState, byName, episodes bool) {
 	for k := range r.keys {
 		r.keys[k].due, r.keys[k].queued = r.keys[k].deadline(r.w), never
 		if r.c.Expr != old.c.Expr || r.c.Resolve != old.c.Resolve || !slices.Equal(r.c.extra, old.c.extra) {
-			r.keys[k].verdict, r.keys[k].resent = nil, nil
+			r.keys[k].verdict, r.said(int32(k)).resent = nil, nil
 		}
 		r.await(int32(k))
 		r.schedule(int32(k))

@@ -18,6 +18,7 @@ type View struct {
 	Table   string // that has the aggregate
 	Node    *plan.Aggregate
 	Columns []int // of Node's output
+	Filters bool  // it can leave rows out
 
 	schema *column.Schema
 	stages []stage // from the rule down
@@ -43,6 +44,7 @@ func Find(cat *ddl.Catalog, scan *plan.Scan) *View {
 			v.Table, n = r.Name, r.Query.Root
 		case *plan.Filter:
 			v.stages = append(v.stages, stage{node: x})
+			v.Filters = true
 			v.Columns, n = expr.Columns(slices.Clone(v.Columns), x.Cond), x.Input
 		case *plan.Project:
 			v.stages = append(v.stages, stage{x, v.Columns})
