@@ -38,7 +38,11 @@ func (l *Lanes) Expire(catalog uint64, now int64, behind func(table, agent strin
 
 // Fields passes the state.
 func (l *Lanes) Fields(f *codec.Fields) {
-	keys := slices.Sorted(maps.Keys(l.byKey))
+	var keys []string
+	for key := range l.byKey { // unordered: sorted below
+		keys = append(keys, key)
+	}
+	slices.Sort(keys)
 	f.Pass(&l.version)
 	codec.List(f, &keys, func(key *string) {
 		x := l.byKey[*key]
