@@ -297,3 +297,18 @@ func TestSlowDeviceHasTheEpisodesOfAPerfectNetwork(t *testing.T) {
 		}
 	}
 }
+
+func TestBacklogOfAShortGapSplitsAnEpisode(t *testing.T) {
+	w := episodeNetwork(t, "door", "")
+	l := w.links[0]
+	l.slow, l.capacity = 15*second, 0
+	w.pass(15)
+	for _, n := range []int64{70, 10, 80, 10} {
+		l.down = w.seconds() == 16
+		w.read(l, n)
+	}
+	l.capacity = 1
+	if w.pass(3); fmt.Sprint(w.episodes()) != "[{0 1 70 70} {2 3 80 80}]" {
+		t.Error(w.episodes())
+	}
+}

@@ -193,7 +193,7 @@ func (s *Set) live(rule int, k int32, v *view, i int, t int64, obs *Observation)
 	r := s.rules[rule]
 	key := &r.keys[k]
 	cond := truth(v.cond, i)
-	if key.active() && t-key.last > outageGap && !s.overtakes(r, k, cond, obs) {
+	if key.active() && s.followsGap(rule, key, t) && !s.overtakes(r, k, cond, obs) {
 		return
 	}
 	if v.third && r.decides(key, v, i, cond) {

@@ -15,8 +15,17 @@ import (
 // This changes the record, not the live transitions. A record that was already emitted is corrected by a historical
 // transition with Incident.Replaces.
 
-// outageGap is the shortest time (µs) between two readings of a key in which a backlog is expected.
+// outageGap is the time (µs) between two readings of a key from which a backlog is expected without further signs.
 const outageGap = 2_000_000
+
+// followsGap reports whether readings of a key may be missing just before t.
+func (s *Set) followsGap(rule int, key *key, t int64) bool {
+	if t-key.last > outageGap {
+		return true
+	}
+	agent := s.rules[rule].agents[key.agent]
+	return s.Owes != nil && s.Owes(rule, agent, t) && !s.Owes(rule, agent, key.last)
+}
 
 // owesGap reports whether the backlog of a key's latest gap is incomplete.
 func (s *Set) owesGap(rule int, key *key) bool {
