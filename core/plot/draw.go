@@ -85,6 +85,7 @@ func drawBars(p *charts.Painter, c *series.Chart, top int, theme charts.ColorPal
 	opt.Legend.Show = charts.Ptr(false) // ours has room for many names
 	opt.Padding = charts.NewBox(4, top, 16, 4)
 	opt.ValueFormatter = number
+	opt.BarMargin = charts.Ptr(0.0)
 	for _, name := range c.Categories {
 		opt.CategoryAxis.Labels = append(opt.CategoryAxis.Labels, clip(name))
 	}

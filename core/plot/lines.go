@@ -82,7 +82,7 @@ func drawAxes(p *charts.Painter, c *series.Chart, top int, o Options) frame {
 		at := f.first + (f.last-f.first)*float64(i)/float64(parts)
 		label := time.UnixMilli(int64(at)).In(cmp.Or(o.Zone, time.UTC)).Format(layout)
 		width := p.MeasureText(label, 0, style).Width()
-		p.Text(label, min(f.point(at, low).X-width/2, p.Width()-width-4), p.Height()-8, 0, style)
+		p.Text(label, min(f.point(at, low).X-width/2, p.Width()-width-right), p.Height()-8, 0, style)
 	}
 	return f
 }
