@@ -41,6 +41,10 @@ const actions = (a) => (a.state === 'resolved' ? '' : h('button', {
   title: handling(a) || 'Acknowledge, silence or close', onclick: () => actionsFor(a, subject(a), handling(a)),
 }, a.acknowledged ? '✓' : '…'));
 
+/** @type {(reason?: ?string) => string | undefined} The node's wording is replicated, so it cannot change. */
+export const reasonText = (reason) =>
+  reason?.replace(/it flaps: it fired (\d+) times, never (\S+) apart/, 'flapping: fired $1 times, less than $2 apart');
+
 /** @type {(parts: any[]) => Element} */
 export function message(parts) {
   const text = parts.filter((part) => part).join(' · ');
@@ -68,7 +72,7 @@ export function alertGrid(list, { own, checkbox } = {}) {
       value: a.value && !isNaN(Number(a.value)) ? Number(a.value) : a.value ?? '',
       since: h('span', { title: bothTimes(since) }, full ? [time(since), h('small', null, ago(since))] : ago(since)),
       severity: a.by.severity ?? '',
-      message: message([summary, a.reason]),
+      message: message([summary, reasonText(a.reason)]),
       care: actions(a),
     };
   };

@@ -86,8 +86,7 @@ export class Plot {
       fitting.map((t) => h('text', { x: this.x(t.at), y: this.bottom + 18, 'text-anchor': 'middle' }, t.text)),
       this.data.bars ? this.#bars() : [this.#envelope(), this.#lines()],
       this.options.thresholds.map((t) => h('g', { class: 'threshold ' + t.tone }, h('path', { d: across(t.at) }),
-        h('text', t.tone === 'bad' ? { x: this.right - 2, y: this.y(t.at) - 4, 'text-anchor': 'end' }
-          : { x: this.left + 4, y: this.y(t.at) - 4 }, t.text))));
+        h('text', { x: this.left + (t.tone === 'bad' ? 4 : 10 * LETTER), y: this.y(t.at) - 4 }, t.text))));
   }
 
   #categoryTicks() {

@@ -1,6 +1,6 @@
 // @ts-check
 // Alert episodes that overlap the time range.
-import { acknowledgement, badge, deviceLinks, message } from './alertlist.js';
+import { acknowledgement, badge, deviceLinks, message, reasonText } from './alertlist.js';
 import { h } from './dom.js';
 import { bothTimes, duration, time } from './format.js';
 import { queryRange, rangeCSV } from './panel.js';
@@ -35,7 +35,7 @@ export function episodeGrid(list, { device, compact } = {}) {
       min: e.min_value,
       max: e.max_value,
       message: message([e.summary, e.acknowledged_at && acknowledgement(e.acknowledged_by, e.acknowledged_reason),
-        e.reason, e.historical && 'detected late']),
+        reasonText(e.reason), e.historical && 'detected late']),
     };
   });
   const hidden = compact ? ['state', 'min', 'max', 'message'] : [];

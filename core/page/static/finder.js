@@ -79,3 +79,4 @@ form.onkeydown = (event) => {
 addEventListener('click', (event) => {
   if (event.target !== input) close();
 });
+addEventListener('hashchange', close);
