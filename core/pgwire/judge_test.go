@@ -82,6 +82,7 @@ func fill(t *testing.T, url string) {
 	for _, q := range []string{"ALTER DATABASE signalbox SET timezone = 'UTC'",
 		"CREATE TABLE trips (time timestamptz, bus_id text, route text, passengers int8, capacity int4, speed float8, late bool, fare numeric(10,2), day date)",
 		"CREATE VIEW alerts AS SELECT 1 AS id", `CREATE VIEW "agents$status" AS SELECT 1 AS id`,
+		"CREATE VIEW alerts_episodes AS SELECT 1 AS id", "CREATE VIEW alerts_history AS SELECT 1 AS id",
 		"CREATE TABLE bus (time timestamptz, bus_id text, passengers int8)", "CREATE TABLE bus_now (bus_id text, time timestamptz, passengers int8)"} {
 		if _, err := c.Exec(t.Context(), q); err != nil {
 			t.Fatal(err)
