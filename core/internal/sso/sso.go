@@ -157,7 +157,12 @@ func (c *Client) verify(ctx context.Context, p *oidc.Provider, token *oauth2.Tok
 	if info.Subject != id.Subject {
 		return nil, errors.New("the UserInfo response is for another subject than the ID token")
 	}
-	return user, info.Claims(&user)
+	var more claims
+	if err := info.Claims(&more); err != nil {
+		return nil, err
+	}
+	user.supplement(more)
+	return user, nil
 }
 
 // caller gives a user the highest role that is mapped.
@@ -181,6 +186,23 @@ func (c *Client) caller(user claims) (auth.Caller, error) {
 }
 
 type claims map[string]any
+
+// supplement adds the claims that c lacks, also inside objects. email_verified stays with the address that it is about.
+func (c claims) supplement(more claims) {
+	if c["email"] != nil && !slices.Equal(c.strings("email"), more.strings("email")) {
+		delete(more, "email_verified")
+	} else if c["email"] == nil && more["email_verified"] != nil {
+		delete(c, "email_verified")
+	}
+	for name, value := range more {
+		if own, isObject := c[name].(map[string]any); isObject {
+			inner, _ := value.(map[string]any)
+			claims(own).supplement(inner)
+		} else if c[name] == nil {
+			c[name] = value
+		}
+	}
+}
 
 // strings returns the values of a claim. A name that is no claim itself may be a path with dots.
 func (c claims) strings(name string) (values []string) {
