@@ -124,6 +124,15 @@ delivers shop2
 step "back to the full package"
 apt-get install -y /test/signalbox.deb
 systemctl is-active signalbox-edge
+
+step "a disabled agent stays disabled through a switch"
+systemctl disable --now signalbox-edge
+for package in signalbox-edge signalbox; do
+  apt-get install -y /test/$package.deb
+  says disabled systemctl is-enabled signalbox-edge
+  idle signalbox-edge
+done
+systemctl enable --now signalbox-edge
 systemctl stop core1 core2 core3
 
 step "remove and purge: the data stays, and it says so"
