@@ -16,7 +16,7 @@ func (d *Decoder) unstick(m *mapping, b *column.Batch, from int, name func(row i
 	}
 	times := b.Cols[0].I64[from:]
 	for i, t := range times {
-		if timeline.Fresh(t, d.msg.Received) {
+		if !d.clocks.Watches(t, d.msg.Received) {
 			continue
 		}
 		s := timeline.Sample{Device: deviceName(d.sender(m), name(i)), Timestamp: t, Received: d.msg.Received}
@@ -35,7 +35,7 @@ func (d *Decoder) unstick(m *mapping, b *column.Batch, from int, name func(row i
 func (d *Decoder) fingerprint(device string, b *column.Batch, row int) (series, values uint64) {
 	series = xxh3.HashStringSeed(device, xxh3.HashString(b.Schema.Name))
 	for i, c := range b.Cols {
-		if i == 0 || c.IsNull(row) {
+		if i == 0 || c.IsNull(row) || c.Type.Kind == column.Timestamp { // a resent reading may say when it was sent
 			continue
 		}
 		name := xxh3.HashString(b.Schema.Fields[i].Name)

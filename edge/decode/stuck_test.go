@@ -22,7 +22,7 @@ func sendAt(d *Decoder, m Message, line string, timestamp, received int64) int64
 
 func TestAStuckClockGetsReceiveTimes(t *testing.T) {
 	for _, c := range []struct{ frozen, every, provenAt int64 }{
-		{lastFix, 1, 33}, {lastFix - 86400*9, 1, 30}, {lastFix - 20, 600, 1200}, {lastFix - 47, 2, 150},
+		{lastFix, 1, 33}, {lastFix - 86400*9, 1, 30}, {lastFix - 20, 600, 3600}, {lastFix - 47, 2, 150},
 	} {
 		d, now := newDecoder(t, Mapping{Topic: "bus"}), int64(lastFix)
 		expect := func(line string, timestamp, want int64) {
@@ -85,9 +85,41 @@ func TestWhatOnlyLooksLikeAStuckClockKeepsItsTime(t *testing.T) {
 		}
 	}
 	d := newDecoder(t, Mapping{Topic: "bus"})
-	sendAt(d, Message{}, "m n=1", lastFix, lastFix+10)
-	if got := sendAt(d, Message{}, "m n=2", lastFix, lastFix+600); got != lastFix {
-		t.Errorf("a correction moved by %d s", got-lastFix)
+	for round := range int64(20) {
+		now := lastFix + 10 + round*600
+		for id := range 300 {
+			if got := sendAt(d, Message{}, fmt.Sprint("resent id=", id), lastFix, now); got != lastFix {
+				t.Fatalf("part %d of a large message moved in round %d", id, round)
+			}
+		}
+		if round < 5 && sendAt(d, Message{}, fmt.Sprint("corrected n=", round), lastFix, now) != lastFix {
+			t.Fatalf("correction %d moved", round)
+		}
+	}
+}
+
+func TestTimestampsThatAlwaysRepeatAreNoClock(t *testing.T) {
+	d, now := newDecoder(t, Mapping{Topic: "bus"}), int64(lastFix)
+	moves := func(seconds int) (moved bool) {
+		timestamp := now
+		for range seconds {
+			moved = sendAt(d, Message{}, fmt.Sprint("m signal=", now%97), timestamp, now) != timestamp || moved
+			now++
+		}
+		return moved
+	}
+	for _, seconds := range []int{20, 600, 1, 600, 4000} {
+		if moves(seconds) {
+			t.Fatalf("a last seen time that lasted %d s was replaced", seconds)
+		}
+	}
+	for tunnel := range 2 {
+		for range 5 {
+			moves(1)
+		}
+		if !moves(40) {
+			t.Errorf("a clock that had run was not found stuck in tunnel %d", tunnel)
+		}
 	}
 }
 

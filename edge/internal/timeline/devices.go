@@ -23,8 +23,9 @@ type Devices struct {
 	list map[string]*device
 	now  int64 // receipt of the newest message
 
-	standstills map[uint64]*standstill // by series
-	stuck       map[stuckAt]stuckClock
+	standstills   map[uint64]*standstill // by series
+	stuck         map[stuckAt]stuckClock
+	watchAllUntil int64 // see Watches
 }
 
 // Receipt is what the timestamps of a message are compared with.

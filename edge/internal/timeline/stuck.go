@@ -13,7 +13,8 @@ const (
 	freshFor     = 2 * int64(time.Second) // a timestamp this close to its receipt is not watched
 	burstFor     = 5 * int64(time.Second) // parts and duplicates of a reading arrive within this time
 	stuckProof   = MaxLate                // a timestamp has to be repeated for so long,
-	stuckRepeats = 2                      // and so often: once may be a correction
+	stuckRepeats = 10                     // and in so many different seconds: fewer may be corrections
+	runningProof = 3                      // unrepeated timestamps in a row show that a clock runs
 	maxBurst     = 256                    // distinct values that are remembered of a timestamp's first burst
 
 	minute = int64(time.Minute)
@@ -35,8 +36,13 @@ type Sample struct {
 type standstill struct {
 	timestamp, since int64
 	burst            []uint64 // the values that first came with the timestamp
-	repeats          int      // readings after that burst
+	repeats          int      // seconds with a reading after that burst
+	repeatedAt       int64    // the last of them
 	changed          bool     // one of them had new values
+
+	// doubt is positive if the series also repeated its previous timestamps. They are then no clock, but something like
+	// a "last seen" time or the start of a trip. Each timestamp that is not repeated lowers it.
+	doubt int
 
 	// These are of the last reading that was no duplicate.
 	values        uint64
@@ -51,8 +57,10 @@ type stuckAt struct {
 
 type stuckClock struct{ heard, longestPause int64 }
 
-// Fresh reports that a timestamp need not be passed to Unstick.
-func Fresh(timestamp, received int64) bool { return abs(received-timestamp) <= freshFor }
+// Watches reports whether a timestamp must be passed to Unstick. Fresh ones only show that a clock runs again.
+func (d *Devices) Watches(timestamp, received int64) bool {
+	return abs(received-timestamp) > freshFor || received < d.watchAllUntil
+}
 
 // Unstick returns the event time of a reading: its timestamp, or its receive time if the device keeps sending new
 // values with that timestamp. A duplicate gets the time of its original. Receive times may be provisional.
@@ -67,10 +75,15 @@ func (d *Devices) Unstick(s Sample) int64 {
 		x = &standstill{}
 		d.standstills[s.Series] = x
 	}
-	switch {
-	case x.timestamp != s.Timestamp || s.Received < x.since:
-		*x = standstill{timestamp: s.Timestamp, since: s.Received, burst: x.burst[:0]}
-	case x.values == s.Values && abs(s.Received-x.heard) < burstFor:
+	if x.timestamp != s.Timestamp || s.Received < x.since {
+		x.restart(s)
+	}
+	if s.Received-x.since >= burstFor && s.Received-x.repeatedAt >= int64(time.Second) {
+		x.repeats++
+		x.repeatedAt = s.Received
+		d.watchAllUntil = s.Received + reportFor
+	}
+	if len(x.burst) > 0 && x.values == s.Values && abs(s.Received-x.heard) < burstFor {
 		return x.result
 	}
 	x.see(s)
@@ -89,15 +102,22 @@ func (d *Devices) Unstick(s Sample) int64 {
 	return x.result
 }
 
+func (x *standstill) restart(s Sample) {
+	doubt := max(0, x.doubt-1)
+	if s.Received < x.since { // the agent's clock was set
+		doubt = x.doubt
+	} else if x.repeats > 0 {
+		doubt = runningProof
+	}
+	*x = standstill{timestamp: s.Timestamp, since: s.Received, burst: x.burst[:0], doubt: doubt}
+}
+
 func (x *standstill) see(s Sample) {
-	novel := !slices.Contains(x.burst, s.Values)
+	novel := len(x.burst) < maxBurst && !slices.Contains(x.burst, s.Values) // a full burst may have had any values
 	switch {
 	case s.Received-x.since >= burstFor:
 		x.changed = x.changed || novel
-		if s.Received != x.heard {
-			x.repeats++
-		}
-	case novel && len(x.burst) < maxBurst:
+	case novel:
 		x.burst = append(x.burst, s.Values)
 	}
 	x.values = s.Values
@@ -109,7 +129,7 @@ func (x *standstill) see(s Sample) {
 func (x *standstill) provesStuck() bool {
 	proof := stuckProof
 	switch {
-	case x.timestamp%zoneStep == 0:
+	case x.doubt > 0, x.timestamp%zoneStep == 0:
 		return false
 	case x.timestamp%(5*minute) == 0:
 		proof += 20 * minute // the longest period that divides an hour and can begin here
