@@ -48,10 +48,13 @@ type catalog struct {
 	list   []*relation
 	byName map[string]*relation
 	times  map[*relation]ddl.EventTime // depends on the tables that a relation reads
+
+	compressible map[*relation]bool // the same
 }
 
 func newCatalog(d *ddl.Catalog) *catalog {
-	return &catalog{Catalog: d, byName: map[string]*relation{}, times: map[*relation]ddl.EventTime{}}
+	return &catalog{Catalog: d, byName: map[string]*relation{}, times: map[*relation]ddl.EventTime{},
+		compressible: map[*relation]bool{}}
 }
 
 func (c *catalog) find(name string) *relation { return c.byName[strings.ToLower(name)] }
@@ -60,6 +63,7 @@ func (c *catalog) add(r *relation) {
 	c.list = append(c.list, r)
 	c.byName[strings.ToLower(r.Name)] = r
 	c.times[r] = c.EventTime(r.Relation)
+	c.compressible[r] = c.Compressible(r.Relation)
 }
 
 // certified is up to when all agents have sent everything that a streaming table reads, also through other tables.
@@ -135,7 +139,7 @@ func (c *catalog) describe(r *relation, level int) TableInfo {
 	if at := c.times[r]; at.Column != "" && FeatureStoredResults.At(level) {
 		t.EventTime = at
 		t.AwaitsRetention = !r.Expires && r.Options.Retention == 0
-		t.Compressible = r.Compressible(at)
+		t.Compressible = c.compressible[r]
 	}
 	return t
 }

@@ -75,6 +75,19 @@ func (es Edits) Successor(name string) string {
 	return name
 }
 
+// added returns the version of the edit that added a column, or 0 if the table was created with it.
+func (es Edits) added(name string) uint64 {
+	for _, e := range slices.Backward(es) {
+		if i := slices.IndexFunc(e.Columns, func(c ColumnEdit) bool { return c.To.Name == name }); i >= 0 {
+			name = e.Columns[i].From.Name
+		}
+		if name == "" {
+			return e.Version
+		}
+	}
+	return 0
+}
+
 // Apply renames and converts the columns of rows from before the edits. Conform then puts them in order.
 func (es Edits) Apply(rows *column.Batch) *column.Batch {
 	for _, e := range es {

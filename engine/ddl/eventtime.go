@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -23,33 +24,58 @@ type EventTime struct {
 var probeTime = civil.Days(2024, 8, 14)*civil.Day + 1
 
 // EventTime finds the event time column of a relation whose inputs are in the catalog.
-func (c *Catalog) EventTime(r *Relation) (best EventTime) {
+// It prefers one that never changes to one such as max(time) of a window.
+func (c *Catalog) EventTime(r *Relation) EventTime {
+	if fixed := c.eventTime(r, false); fixed.Column != "" {
+		return fixed
+	}
+	return c.eventTime(r, true)
+}
+
+func (c *Catalog) eventTime(r *Relation, approximate bool) (best EventTime) {
 	if r.Kind != KindStreaming {
 		return best
 	}
-	rows := c.timeCoverage(r)
-	if r.Changelog == plan.Upsert && (rows.Current || rows.Cumulative && len(r.Key) == 0) {
+	rows := c.timeCoverage(r, approximate)
+	if r.Changelog == plan.Upsert && (rows.Current || rows.Cumulative && (approximate || len(r.Key) == 0)) {
 		return best
 	}
-	for i, f := range r.Schema.Fields {
+	for _, i := range r.timeCandidates(approximate) {
+		f := r.Schema.Fields[i]
 		unit := timeUnit(f.Type)
 		mayChange := len(r.Key) > 0 && !slices.Contains(r.Key, f.Name)
-		if unit == 0 || mayChange {
+		if unit == 0 || mayChange && !approximate {
 			continue
 		}
 		value, until, rises := rows.Step(i)
 		if !rises {
 			continue
 		}
-		if f.Name == r.Time && f.Type.Kind == column.Timestamp {
+		if !approximate && f.Name == r.Time && f.Type.Kind == column.Timestamp {
 			return EventTime{Column: f.Name} // such rows have always aged from this value
 		}
 		period := (time.Duration(max(0, until-value*unit)) * time.Microsecond).Truncate(time.Second)
-		if best.Column == "" || period < best.Period {
+		if best.Column == "" || period < best.Period && !approximate {
 			best = EventTime{f.Name, period}
 		}
 	}
 	return best
+}
+
+// timeCandidates returns the ordinals of all columns. The stable order survives edits that add, rename or reorder them,
+// because another time column starts a new table in results.db.
+func (r *Relation) timeCandidates(stable bool) (order []int) {
+	for i := range r.Schema.Fields {
+		order = append(order, i)
+	}
+	if stable {
+		expressions := plan.Expressions(r.Query.Root, nil)
+		added := func(i int) uint64 { return r.Edits.added(r.Schema.Fields[i].Name) }
+		slices.SortStableFunc(order, func(i, j int) int {
+			return cmp.Or(cmp.Compare(added(i), added(j)), cmp.Compare(expressions[i], expressions[j]))
+		})
+	}
+	return order
 }
 
 // timeUnit is the unit of a type's values in µs, or 0 if they are not times.
@@ -63,13 +89,15 @@ func timeUnit(t column.Type) int64 {
 	return 0
 }
 
-func (c *Catalog) timeCoverage(r *Relation) coverage.Rows {
+func (c *Catalog) timeCoverage(r *Relation, approximate bool) coverage.Rows {
 	if r.Kind != KindStreaming {
-		return coverage.Source(r.Schema, probeTime)
+		rows := coverage.Source(r.Schema, probeTime)
+		rows.Approximate = approximate
+		return rows
 	}
 	rows := coverage.Of(r.Query.Root, probeTime, func(s *plan.Scan) coverage.Rows {
 		if input := c.Find(s.Table); input != nil && plan.IsStreaming(s) {
-			return c.timeCoverage(input)
+			return c.timeCoverage(input, approximate)
 		}
 		return coverage.Source(s.Out, coverage.Complete)
 	})
@@ -80,8 +108,8 @@ func (c *Catalog) timeCoverage(r *Relation) coverage.Rows {
 }
 
 // Compressible reports whether each row has a TIMESTAMP that no revision changes.
-func (r *Relation) Compressible(t EventTime) bool {
-	i := r.Schema.Ordinal(t.Column)
+func (c *Catalog) Compressible(r *Relation) bool {
+	i := r.Schema.Ordinal(c.eventTime(r, false).Column)
 	if i < 0 || r.Schema.Fields[i].Type.Kind != column.Timestamp {
 		return false
 	}
@@ -119,7 +147,7 @@ func (p *planner) planStorage(old, r *Relation, st sql.Statement, s *Step) error
 		return nil
 	}
 	after := r.Options.CompressAfter
-	if after > 0 && !r.Compressible(p.next.EventTime(r)) {
+	if after > 0 && !p.next.Compressible(r) {
 		return Errorf(st.Position(), "INVALID_OPTION", "compress_after needs rows with a fixed event time: "+
 			"select window.start or the reading's time as a TIMESTAMP column of %s, or remove the option", r.Name)
 	}

@@ -32,6 +32,10 @@ type Rows struct {
 	Current    bool  // the rows are a current state, not a record of time that has passed
 	Assumed    bool  // the query takes another column for event time than its stream does
 
+	// Approximate is set on the sources to find out only how old rows are. A column such as max(time) then stands for
+	// its window, and rankings keep the time of their partition. Such values cannot separate covered rows from others.
+	Approximate bool
+
 	clocks []clock // by column
 }
 
@@ -61,6 +65,7 @@ func Of(n plan.Node, now int64, scan func(*plan.Scan) Rows) Rows {
 		r.Start, r.Reach, r.Cumulative = max(r.Start, in.Start), max(r.Reach, in.Reach), r.Cumulative || in.Cumulative
 		r.Partial, r.Current = r.Partial || in.Partial, r.Current || in.Current
 		r.Assumed = r.Assumed || in.Assumed
+		r.Approximate = r.Approximate || in.Approximate
 		switch _, union := n.(*plan.Union); {
 		case union && i > 0:
 			r.intersect(in.clocks)
@@ -118,7 +123,9 @@ func (r *Rows) through(n plan.Node, now int64) {
 	case *plan.Join:
 		r.join(n)
 	case *plan.Recompute:
-		r.Replace()
+		if !r.Approximate {
+			r.Replace()
+		}
 	default:
 		r.lackState()
 	}
@@ -141,6 +148,7 @@ func (r *Rows) over(n *plan.Analytic) {
 		return c.Name != "lag" && c.Name != "lead" && (c.Func == nil || c.Frame.StartUnbounded)
 	}
 	switch {
+	case r.Approximate && r.group(r.clocksOf(n.Partition)):
 	case plan.LiveRows(n):
 		r.Replace()
 	case r.group(r.clocksOf(n.Partition)):
@@ -179,6 +187,7 @@ func (r *Rows) assign(n *plan.TimeAssign) {
 }
 
 func (r *Rows) aggregate(n *plan.Aggregate) {
+	input := *r
 	r.clocks = r.clocksOf(n.Keys)
 	periods := r.clocks
 	if n.Computed {
@@ -186,7 +195,44 @@ func (r *Rows) aggregate(n *plan.Aggregate) {
 	}
 	if r.Current || !r.group(periods) {
 		r.Replace()
+	} else if r.Approximate {
+		r.clocks = append(r.clocks, input.pickedTimes(n.Calls, r.clocks)...)
 	}
+}
+
+// pickedTimes gives a clock to the aggregates that return the time of one row of their group: the group's beginning.
+// It takes all groups to be as long as the one at Start.
+func (r *Rows) pickedTimes(calls []plan.AggCall, keys []clock) []clock {
+	key, end := r.finest(keys)
+	if key < 0 || r.Start == Complete {
+		return nil
+	}
+	length := end - beginning(keys[key], r.Start-1)
+	groups := window.Spec{Size: length, Slide: length, Start: end % length}
+	out := make([]clock, len(calls))
+	for i, c := range calls {
+		switch c.Func.Name() {
+		case "min", "max", "first", "last", "first_value", "last_value", "any_value", "min_by", "max_by":
+			if own := r.clockOf(c.Args[0]).value; own != nil && c.Filter == nil {
+				out[i].value = func(t int64) int64 { return own(groups.Last(t)) }
+			}
+		}
+	}
+	return out
+}
+
+// beginning is the first event time at which a clock has the value that it has at t.
+func beginning(c clock, t int64) int64 {
+	value := c.value(t)
+	lo, hi := max(0, t-longestPeriod), t
+	for lo < hi {
+		if mid := lo + (hi-lo)/2; c.value(mid) < value {
+			lo = mid + 1
+		} else {
+			hi = mid
+		}
+	}
+	return hi
 }
 
 func (r *Rows) join(n *plan.Join) {
