@@ -55,8 +55,7 @@ func (n *Node) resultsGrowth(p *parts) int64 {
 		sinks.Snapshotter
 		sinks.Retainer
 	})
-	age := p.history.View().Age()
-	if !ok || age < minResultsAge || !sameDisk(db.Path(), n.cfg.DataDir) {
+	if !ok || !sameDisk(db.Path(), n.cfg.DataDir) {
 		return 0
 	}
 	var retentions []time.Duration
@@ -66,12 +65,19 @@ func (n *Node) resultsGrowth(p *parts) int64 {
 			retentions = append(retentions, d)
 		}
 	}
-	until := n.cfg.History.Keep
+	return extrapolate(fileSize(db.Path()), p.history.View().Age(), n.cfg.History.Keep, retentions)
+}
+
+// extrapolate returns by how much results of some size and age grow until they expire, or until the age until.
+func extrapolate(size int64, age, until time.Duration, retentions []time.Duration) int64 {
+	if age < minResultsAge {
+		return 0
+	}
 	if len(retentions) > 0 { // the median, since a table that is kept for years is usually a small rollup
 		slices.Sort(retentions)
 		until = min(until, retentions[(len(retentions)-1)/2])
 	}
-	return int64(float64(fileSize(db.Path())) * float64(max(0, until-age)) / float64(age))
+	return int64(float64(size) * float64(max(0, until-age)) / float64(age))
 }
 
 func sameDisk(a, b string) bool {
