@@ -5,9 +5,9 @@ import (
 	"signalbox/engine/plan"
 )
 
-// Tap sees the rows that enter an aggregate without windows, including those too old for its state_ttl.
+// Tap sees the rows that enter an aggregate without windows or a top-N, including those too old for its state_ttl.
 type Tap struct {
-	Node *plan.Aggregate
+	Node plan.Node
 	Use  func(Tapped)
 }
 
@@ -17,10 +17,10 @@ func (p *Pipeline) SetTap(t Tap) { p.tap = t }
 // Tapped is rows that are about to be aggregated. It is valid during the call of Tap.Use.
 type Tapped struct {
 	Len    int
-	Sel    []int32 // nil = all
-	Source *Batch  // nil = an operator made them
-	From   []int32 // row of Source; nil = the same
-	Keys   []*column.Column
+	Sel    []int32            // nil = all
+	Source *Batch             // nil = an operator made them
+	From   []int32            // row of Source; nil = the same
+	Keys   []*column.Column   // of a top-N: all input columns
 	Args   [][]*column.Column // by call
 	Pass   [][]bool           // by call: the rows that its FILTER keeps; nil = all
 
@@ -30,6 +30,12 @@ type Tapped struct {
 func (o *keyedOp) tap(c *chunk, sel []int32) {
 	if o.p.tap.Node == o.node {
 		o.p.tap.Use(Tapped{c.b.Len, sel, c.src, c.ord, o.keys.cols, o.calls.args, o.calls.pass, o})
+	}
+}
+
+func (o *topOp) tap(c *chunk, sel []int32) {
+	if o.p.tap.Node == o.node {
+		o.p.tap.Use(Tapped{Len: c.b.Len, Sel: sel, Source: c.src, From: c.ord, Keys: o.in.Cols[:o.width]})
 	}
 }
 

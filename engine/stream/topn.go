@@ -70,6 +70,7 @@ func (o *topOp) push(c *chunk) {
 		return
 	}
 	sel := o.p.dropFailed(&o.ctx, c, c.sel, &o.bad)
+	o.tap(c, sel)
 	if wm := o.p.ttlMark(); o.ttl > 0 && wm != noMark && !o.p.ended {
 		sel = o.p.dropLate(c, c.time, sel, wm-o.ttl, "older than state_ttl", &o.sel)
 	}

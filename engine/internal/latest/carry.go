@@ -135,14 +135,14 @@ func (r *Recorder) lane(in *stream.Tapped, row int32, key string, v *Versions, a
 	}
 	reader := codec.NewReader([]byte(*x.of(v)), "latest values")
 	for _, call := range r.filtered {
-		values = append(values, reader.Value(r.Node.Calls[call].Func.Result()))
+		values = append(values, reader.Value(r.aggregate.Calls[call].Func.Result()))
 	}
 	return values
 }
 
 func (r *Recorder) newColumns(rows int) (out []*column.Column) {
 	for _, call := range r.filtered {
-		out = append(out, column.New(r.Node.Calls[call].Func.Result(), rows))
+		out = append(out, column.New(r.aggregate.Calls[call].Func.Result(), rows))
 	}
 	return out
 }

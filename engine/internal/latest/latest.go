@@ -15,10 +15,10 @@ import (
 
 // View is the way from an aggregate of latest values to the columns that a rule reads.
 type View struct {
-	Table   string // that has the aggregate
-	Node    *plan.Aggregate
-	Columns []int // of Node's output
-	Filters bool  // it can leave rows out
+	Table   string    // that has the aggregate
+	Node    plan.Node // an Aggregate, or an Analytic that keeps the newest row
+	Columns []int     // of Node's output
+	Filters bool      // it can leave rows out
 
 	schema *column.Schema
 	stages []stage // from the rule down
@@ -43,6 +43,10 @@ func Find(cat *ddl.Catalog, scan *plan.Scan) *View {
 			}
 			v.Table, n = r.Name, r.Query.Root
 		case *plan.Filter:
+			if onlyBoundsRowNumber(x) {
+				n = x.Input
+				continue
+			}
 			v.stages = append(v.stages, stage{node: x})
 			v.Filters = true
 			v.Columns, n = expr.Columns(slices.Clone(v.Columns), x.Cond), x.Input
@@ -59,10 +63,43 @@ func Find(cat *ddl.Catalog, scan *plan.Scan) *View {
 			}
 			v.Node = x
 			return v
+		case *plan.Analytic:
+			if !newestRow(x) || !slices.Contains(v.Columns, x.Input.Schema().Time) {
+				return nil
+			}
+			v.Node = x
+			return v
 		default:
 			return nil
 		}
 	}
+}
+
+// newestRow reports row_number() OVER (PARTITION BY … ORDER BY time DESC) with a limit of one row.
+func newestRow(n *plan.Analytic) bool {
+	if n.Top != 1 || len(n.Partition) == 0 || len(n.Order) != 1 {
+		return false
+	}
+	at, plain := expr.ColumnOrdinal(n.Order[0].Expr)
+	return plain && at == n.Input.Schema().Time && n.Order[0].Desc
+}
+
+// onlyBoundsRowNumber reports a filter above a top-N that passes every first row.
+func onlyBoundsRowNumber(f *plan.Filter) bool {
+	top, ok := f.Input.(*plan.Analytic)
+	if !ok || top.Top == 0 {
+		return false
+	}
+	first := column.NewBatch(top.Out, 1)
+	first.Len = 1
+	for _, c := range expr.Columns(nil, f.Cond) {
+		if c < len(top.Input.Schema().Fields) {
+			return false
+		}
+		first.Cols[c].AppendI64(1)
+	}
+	passes := f.Cond.Eval(new(expr.Context), first, nil)
+	return !passes.IsNull(0) && passes.I64[0] != 0
 }
 
 func onlyLatest(n *plan.Aggregate, columns []int) bool {

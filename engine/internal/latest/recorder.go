@@ -30,23 +30,28 @@ func (v *Versions) Agent(row int) string {
 // Recorder collects the versions of one table during a log entry.
 type Recorder struct {
 	Table   string
-	Node    *plan.Aggregate
+	Node    plan.Node
 	Lanes   *Lanes
 	Backlog func(*stream.Batch) bool // of a batch of the entry, or nil
 	Behind  func(agent string) bool  // its backlog is under way
 
-	columns  []int // sorted
-	filtered []int // the calls among them that have a FILTER
-	versions []Versions
-	revised  bool
+	aggregate *plan.Aggregate // Node, if it is one
+	columns   []int           // sorted
+	filtered  []int           // the calls among them that have a FILTER
+	versions  []Versions
+	revised   bool
 }
 
 // Need adds columns of the aggregate.
 func (r *Recorder) Need(columns []int) {
 	r.columns = slices.Compact(slices.Sorted(slices.Values(append(r.columns, columns...))))
 	r.filtered = nil
+	r.aggregate, _ = r.Node.(*plan.Aggregate)
+	if r.aggregate == nil {
+		return
+	}
 	for _, c := range r.columns {
-		if call := c - len(r.Node.Keys); call >= 0 && r.Node.Calls[call].Filter != nil {
+		if call := c - len(r.aggregate.Keys); call >= 0 && r.aggregate.Calls[call].Filter != nil {
 			r.filtered = append(r.filtered, call)
 		}
 	}
@@ -84,14 +89,21 @@ func (r *Recorder) Record(in stream.Tapped) {
 			v.from[i] = in.From[row]
 		}
 	}
-	v.Rows = &column.Batch{Schema: r.Node.Out, Cols: make([]*column.Column, len(r.Node.Out.Fields)), Len: len(rows)}
+	schema := r.Node.Schema()
+	v.Rows = &column.Batch{Schema: schema, Cols: make([]*column.Column, len(schema.Fields)), Len: len(rows)}
 	if r.mustCarry(&in, &v) {
 		r.carry(&in, rows, &v)
 	}
 	for _, c := range r.columns {
-		if c < len(in.Keys) {
+		switch {
+		case c < len(in.Keys):
 			v.Rows.Cols[c] = retain(&in, in.Keys[c], rows)
-		} else if v.Rows.Cols[c] == nil {
+		case r.aggregate == nil: // the row number
+			v.Rows.Cols[c] = column.New(schema.Fields[c].Type, len(rows))
+			for range rows {
+				v.Rows.Cols[c].AppendI64(1)
+			}
+		case v.Rows.Cols[c] == nil:
 			v.Rows.Cols[c] = retain(&in, in.Args[c-len(in.Keys)][0], rows)
 		}
 	}
