@@ -22,6 +22,10 @@ CREATE STREAMING TABLE latest OPTIONS (state_ttl '1 hour') AS
 SELECT bus, max(time) AS time, max_by(n, time) AS n, count(*) AS readings FROM STREAM door WHERE n >= 0 GROUP BY bus;
 CREATE STREAMING TABLE sparse AS
 SELECT bus, max(time) AS time, last(n) FILTER (WHERE n >= 0) AS n FROM STREAM door GROUP BY bus;
+CREATE STREAMING TABLE newest AS
+SELECT * FROM STREAM door QUALIFY row_number() OVER (PARTITION BY bus ORDER BY time DESC) = 1;
+CREATE STREAMING TABLE numbered AS SELECT * FROM
+(SELECT *, row_number() OVER (PARTITION BY bus ORDER BY time DESC) AS place FROM STREAM door) WHERE place < 2 AND n > 40;
 CREATE STREAMING TABLE crowded AS SELECT bus, time, n FROM STREAM latest WHERE n > 40;`
 
 func episodeNetwork(t *testing.T, from, keys string) *network {
@@ -80,7 +84,7 @@ func joinAdjacent(list []episode) (out []episode) {
 
 func TestTunnelsChangeNoEpisode(t *testing.T) {
 	for seed := range *episodeSeeds {
-		for _, from := range []string{"door", "latest", "sparse", "crowded"} {
+		for _, from := range []string{"door", "latest", "sparse", "crowded", "newest", "numbered"} {
 			w, r := episodeNetwork(t, from, ""), rand.New(rand.NewPCG(seed, 0))
 			l, full := w.links[0], false
 			var counts []int64
@@ -114,7 +118,7 @@ func TestTunnelsChangeNoEpisode(t *testing.T) {
 }
 
 // A second tunnel interrupts the backlog, and the live readings that were in flight are resent before the rest of it.
-func TestInterruptedBacklogHidesNoIncident(t *testing.T) {
+func TestInterruptedBacklogChangesNoEpisode(t *testing.T) {
 	for seed := range *episodeSeeds {
 		w, r := episodeNetwork(t, "door", ""), rand.New(rand.NewPCG(seed, 0))
 		l, full := w.links[0], false
@@ -138,13 +142,8 @@ func TestInterruptedBacklogHidesNoIncident(t *testing.T) {
 		}
 		drive(60)
 		w.read(l, 0)
-		got := w.episodes()
-		for at, n := range counts {
-			covers := func(e episode) bool { return e.start <= int64(at) && int64(at) <= e.end }
-			if n >= 60 && !slices.ContainsFunc(got, covers) {
-				t.Errorf("seed %d, second %d:\n got %v\nwant %v", seed, at, got, incidents(counts))
-				break
-			}
+		if got, want := joinAdjacent(w.episodes()), incidents(append(counts, 0)); !slices.Equal(got, want) {
+			t.Errorf("seed %d:\n got %v\nwant %v", seed, got, want)
 		}
 	}
 }
@@ -183,6 +182,7 @@ func TestEpisodesOfADeviceThatReportsChanges(t *testing.T) {
 		{"for: 25s", 70, []int64{70, 80, 10}, []int64{10}, "[{0 30 70 80}]"},
 		{"for: 25s", 70, []int64{80}, nil, "[{0 300 70 80}]"},
 		{"for: 25s", 70, nil, nil, "[{0 300 70 70}]"},
+		{"for: 191s", 10, []int64{80, 80, 80, 80, 80}, []int64{80, 80, 10}, "[{10 202 80 80}]"},
 		{"for: 150s", 10, []int64{80}, []int64{70}, "[{10 300 70 80}]"},
 		{"keep_firing_for: 15s", 10, []int64{99}, nil, "[{10 25 99 99}]"},
 		{"keep_firing_for: 15s", 70, []int64{-1, -1, 99}, []int64{10}, "[{0 15 70 70} {30 45 99 99}]"},
@@ -310,5 +310,21 @@ func TestBacklogOfAShortGapSplitsAnEpisode(t *testing.T) {
 	l.capacity = 1
 	if w.pass(3); fmt.Sprint(w.episodes()) != "[{0 1 70 70} {2 3 80 80}]" {
 		t.Error(w.episodes())
+	}
+}
+
+func TestPendingAlertThatTheBacklogConfirmsNotifies(t *testing.T) {
+	w := episodeNetwork(t, "door", "for: 15s")
+	l := w.links[0]
+	for _, n := range []int64{70, 10, 80, 10} {
+		w.read(l, n)
+		l.down = true
+		w.pass(29)
+	}
+	l.down = false
+	w.read(l, 10)
+	late := slices.DeleteFunc(w.transitions, func(t alert.Transition) bool { return !t.Incident.Late })
+	if len(late) != 2 || late[0].Value != "70" || late[1].At != clockStart+30*second {
+		t.Errorf("%+v", late)
 	}
 }

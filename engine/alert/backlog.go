@@ -84,8 +84,9 @@ func (r *ruleState) await(k int32) {
 // CatchUp evaluates the newest backlog readings of agents that have delivered everything.
 func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent string) bool) []Transition {
 	r := s.rules[rule]
+	delivered := func(x *verdict) bool { return s.Owes == nil || !s.Owes(rule, r.agents[x.agent], x.at) }
 	for _, k := range r.awaiting {
-		s.releaseResent(r, k, func(x *verdict) bool { return s.Owes == nil || !s.Owes(rule, r.agents[x.agent], x.at) })
+		s.releaseResent(r, k, now, delivered)
 	}
 	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool {
 		if s.owesGap(rule, &r.keys[k]) {

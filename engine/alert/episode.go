@@ -77,7 +77,7 @@ func (s *Set) release(r *ruleState, k int32) {
 // settleEpisode drops an open episode that the live alert has continued, and releases any other.
 func (s *Set) settleEpisode(r *ruleState, k int32, now int64) {
 	if s.episodes() {
-		s.settleOutage(r, k, now)
+		s.settleOutage(r, k, r.keys[k].returned, now)
 		return
 	}
 	key := &r.keys[k]

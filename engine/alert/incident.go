@@ -84,6 +84,7 @@ type course struct {
 	disproved bool  // live: the past has ended and recorded the episode
 	inherited bool  // past: the episode began as a live one
 	forkedAt  int64 // past: machine.last at the fork
+	recorded  int64 // past: the start that the live alert knew; 0 = the same
 }
 
 func (c *course) empty() bool {
@@ -97,7 +98,7 @@ func (c *course) setBack(t int64) {
 }
 
 func (c *course) fields(f *codec.Fields) {
-	f.Pass(&c.start, &c.fired, &c.silent, &c.latest, &c.forked, &c.disproved, &c.inherited, &c.forkedAt)
+	f.Pass(&c.start, &c.fired, &c.silent, &c.latest, &c.forked, &c.disproved, &c.inherited, &c.forkedAt, &c.recorded)
 	c.extremes.fields(f)
 	labelFields(f, &c.final)
 }

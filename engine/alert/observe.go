@@ -193,6 +193,9 @@ func (s *Set) live(rule int, k int32, v *view, i int, t int64, obs *Observation)
 	r := s.rules[rule]
 	key := &r.keys[k]
 	cond := truth(v.cond, i)
+	if t-key.last > outageGap && s.interrupted(rule, key, i, obs) && r.decides(key, v, i, cond) {
+		r.checkpoint(k, t, obs)
+	}
 	if key.active() && s.followsGap(rule, key, t) && !s.overtakes(r, k, cond, obs) {
 		return
 	}

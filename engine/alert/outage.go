@@ -39,15 +39,21 @@ func (s *Set) noteGap(rule int, key *key, t int64, obs *Observation) {
 	}
 }
 
-// fork starts the past of an active alert from its current state. It reports whether it did.
-func (r *ruleState) fork(k int32, agent string, obs *Observation) bool {
+// pastOf returns the past of a key, and creates it if necessary.
+func (r *ruleState) pastOf(k int32) *past {
 	key := &r.keys[k]
 	if key.past < 0 {
 		key.past = int32(len(r.pasts))
 		r.pasts = append(r.pasts, past{machine: newMachine()})
 	}
-	p, tx := &r.pasts[key.past], r.text(k)
-	if p.active() || tx.disproved {
+	return &r.pasts[key.past]
+}
+
+// fork starts the past of an active alert from its current state. It reports whether it did.
+func (r *ruleState) fork(k int32, agent string, obs *Observation) bool {
+	key := &r.keys[k]
+	p, tx := r.pastOf(k), r.text(k)
+	if waiting, _ := tx.checkpoints(); waiting > 0 || p.active() || tx.disproved {
 		return false
 	}
 	*p = past{machine: key.machine, texts: tx.clone(), open: &openEpisode{agent: agent, due: obs.Tick + obs.Holds}}
@@ -98,7 +104,7 @@ func (s *Set) precedes(r *ruleState, k int32, t int64, agent string, obs *Observ
 		tooEarly := t < p.last && p.last == p.texts.forkedAt                // the outage began before the fork
 		skips := func(live int64) bool { return p.last < live && live < t } // this is the next outage
 		if tooEarly || skips(key.returned) || skips(key.last) {
-			s.settleOutage(r, k, t)
+			s.settleOutage(r, k, key.returned, t)
 			p.last = unset
 		}
 	}
@@ -115,23 +121,26 @@ func (r *ruleState) covers(k int32, t int64) bool {
 
 // recordPast completes the incident of a historical transition.
 func (r *ruleState) recordPast(k int32, x *Incident) {
-	if !r.pasts[r.keys[k].past].texts.inherited {
-		x.Late = r.c.NotifyLate
+	p, tx := r.pastOf(k), r.text(k)
+	if !p.texts.inherited {
+		wasPending := p.texts.forkedAt != 0 // only the outage kept the live alert from notifying
+		x.Late = r.c.NotifyLate || wasPending
 		return
 	}
-	x.Replaces = x.Start
-	if tx := r.text(k); tx.forked && r.keys[k].active() {
+	x.Replaces = cmp.Or(p.texts.recorded, x.Start)
+	if _, later := tx.checkpoints(); later == 0 && tx.forked && r.keys[k].active() {
 		tx.disproved = true
 	}
 }
 
+func (p *past) lastsUntil(t int64) bool { return p.state == pending || p.due >= t }
+
 // settleOutage ends the episode that is open at the end of a backlog, or joins it to the live one.
-func (s *Set) settleOutage(r *ruleState, k int32, now int64) {
+func (s *Set) settleOutage(r *ruleState, k int32, returned, now int64) {
 	key, tx := &r.keys[k], r.text(k)
 	p := &r.pasts[key.past]
 	start := cmp.Or(tx.start, key.episode)
-	lasted := p.state == pending || p.due >= start
-	continued := lasted && start >= p.episode && key.preceded <= p.last
+	continued := p.lastsUntil(start) && start >= p.episode && key.preceded <= p.last
 	if tx.forked {
 		continued = p.texts.inherited && !p.clearing || key.active() && !key.clearing
 	}
@@ -139,10 +148,19 @@ func (s *Set) settleOutage(r *ruleState, k int32, now int64) {
 		s.join(r, k)
 		return
 	}
+	if continued && key.state == inactive && start == returned { // the live part alone was too short to fire
+		returned, start = key.at, key.at
+	}
+	s.endOutage(r, k, returned, start, now)
+}
+
+// endOutage ends the episode that is open at the end of a gap. start is that of the live episode.
+func (s *Set) endOutage(r *ruleState, k int32, returned, start, now int64) {
+	key, p := &r.keys[k], r.pastOf(k)
 	s.release(r, k)
 	end, why := p.last, "no later reading has arrived"
 	if key.decided > p.last {
-		end, why = max(end, key.returned), "it was over when the agent returned"
+		end, why = max(end, returned), "it was over when the agent returned"
 		if p.state == firing {
 			end = max(end, min(later(end, r.w.keep), now))
 		}
@@ -163,6 +181,15 @@ func (s *Set) settleOutage(r *ruleState, k int32, now int64) {
 	s.emit(r, k, &p.machine, end, true, why)
 }
 
+// extendBack makes an episode the continuation of a past one.
+func (t *texts) extendBack(p *past) {
+	t.start = cmp.Or(p.texts.start, p.episode)
+	t.extremes.merge(p.texts.extremes)
+	if p.texts.inherited {
+		t.fired = p.texts.fired
+	}
+}
+
 // join extends the live episode back to the start of the past one.
 func (s *Set) join(r *ruleState, k int32) {
 	key, tx := &r.keys[k], r.text(k)
@@ -174,11 +201,7 @@ func (s *Set) join(r *ruleState, k int32) {
 		tx.extra = slices.Clone(p.texts.extra)
 	}
 	tx.forked, tx.disproved = false, false
-	tx.start = cmp.Or(p.texts.start, p.episode)
-	tx.extremes.merge(p.texts.extremes)
-	if p.texts.inherited {
-		tx.fired = p.texts.fired
-	}
+	tx.extendBack(p)
 	switch {
 	case key.state == pending:
 		p.countDowntime(key.episode)

@@ -19,19 +19,23 @@ func (s *Set) holdResent(r *ruleState, k int32, v *view, i int, obs *Observation
 	keepTexts(&x.texts, v, i)
 	x.texts.extremes.add(v.number, i)
 	tx.resent = append(tx.resent, x)
-	s.releaseResent(r, k, func(*verdict) bool { return len(tx.resent) > maxResent })
+	s.releaseResent(r, k, obs.Tick, func(*verdict) bool { return len(tx.resent) > maxResent })
 	r.await(k)
 	return true
 }
 
 // releaseResent evaluates the waiting readings of a key for as long as they are due.
-func (s *Set) releaseResent(r *ruleState, k int32, due func(*verdict) bool) {
+func (s *Set) releaseResent(r *ruleState, k int32, now int64, due func(*verdict) bool) {
 	for tx := r.said(k); len(tx.resent) > 0 && due(&tx.resent[0]); {
 		r.changing(k)
 		x := &tx.resent[0]
 		tx.resent = tx.resent[1:]
 		if len(tx.resent) == 0 {
 			tx.resent = nil
+		}
+		if x.isCheckpoint() {
+			s.resume(r, k, x, now)
+			continue
 		}
 		v, obs := x.view(), &Observation{Tick: x.due, Delayed: func(int) string { return r.agents[x.agent] }}
 		s.backlog(r, k, v, 0, obs)
@@ -60,7 +64,7 @@ func (x *verdict) view() *view {
 // late evaluates a reading that is too old to change the live alert at once.
 func (s *Set) late(r *ruleState, k int32, v *view, i int, obs *Observation) {
 	if !s.holdResent(r, k, v, i, obs) {
-		s.releaseResent(r, k, func(x *verdict) bool { return x.at <= v.time.I64[i] })
+		s.releaseResent(r, k, obs.Tick, func(x *verdict) bool { return x.at <= v.time.I64[i] })
 		s.backlog(r, k, v, i, obs)
 	}
 	s.postpone(r, k, v, i, obs)

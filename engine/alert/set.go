@@ -267,7 +267,8 @@ func (r *ruleState) adopt(old *ruleState, byName, episodes bool) {
 	for k := range r.keys {
 		r.keys[k].due, r.keys[k].queued = r.keys[k].deadline(r.w), never
 		if r.c.Expr != old.c.Expr || r.c.Resolve != old.c.Resolve || !slices.Equal(r.c.extra, old.c.extra) {
-			r.keys[k].verdict, r.said(int32(k)).resent = nil, nil
+			r.keys[k].verdict = nil
+			r.said(int32(k)).keepCheckpoints(slices.Equal(r.c.extra, old.c.extra))
 		}
 		r.await(int32(k))
 		r.schedule(int32(k))
