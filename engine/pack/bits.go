@@ -65,11 +65,14 @@ func bitsFast(out []int64, src []byte, base int64, width uint) int {
 	return n
 }
 
-// bitsAt reads up to 64 bits near the end of src, byte by byte.
+// bitsAt reads up to 64 bits; near the end of src, byte by byte.
 func bitsAt(src []byte, bit, width uint) uint64 {
 	var v uint64
 	shift := bit & 7
 	at := int(bit >> 3)
+	if at+8 < len(src) {
+		return binary.LittleEndian.Uint64(src[at:])>>shift | uint64(src[at+8])<<(64-shift)
+	}
 	for got := uint(0); got < width+shift && at < len(src); got += 8 {
 		b := uint64(src[at])
 		if got >= shift {
