@@ -26,7 +26,8 @@ var errEnough = errors.New("the reader wants no more rows")
 // scan answers one engine.Past from the plain rows and partitions of a table.
 type scan struct {
 	*chunkStore
-	ask engine.Past
+	ask    engine.Past
+	except *idSet
 
 	edited   *table        // with the edits that the reader knows and the database has not had yet
 	sources  []int         // position of each column of the answer; -1 = it is NULL or not needed
@@ -43,6 +44,7 @@ type scan struct {
 func newScan(p engine.Past, chunks *chunkStore) (*scan, bool) {
 	t := chunks.table.edited(p.Edits)
 	s := &scan{chunkStore: chunks, ask: p, edited: t, wanted: make([]bool, len(t.columns)+1)}
+	s.except = newIDSet(p.Except)
 	s.wanted[idHigh] = !p.Lean
 	s.wanted[idLow] = !p.Lean
 	for i, name := range row.Names(p.Schema) {
@@ -198,8 +200,7 @@ func (s *scan) addCondition(q *plainQuery, f batch.Range) {
 // usePlain passes on plain rows. If they are in time order, the partitions among them come in their places.
 func (s *scan) usePlain(rows *column.Batch, byTime bool) error {
 	if len(s.ask.Except) > 0 {
-		all := rows
-		rows = filterRows(all, func(i int) bool { return !s.ask.Except[idAt(all, i)] })
+		rows = rows.Pick(s.except.without(rows, batch.AppendOrdinals(nil, rows.Len)))
 	}
 	if !byTime {
 		return s.emit(rows)

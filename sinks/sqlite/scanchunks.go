@@ -140,7 +140,7 @@ func (s *scan) selectRows(d *directory, k chunk, filters []batch.Range) error {
 		if err := s.load(d, k, idHigh, idLow); err != nil {
 			return err
 		}
-		b.selected = slices.DeleteFunc(b.selected, func(i int32) bool { return s.ask.Except[idAt(b.chunk, int(i))] })
+		b.selected = s.except.without(b.chunk, b.selected)
 	}
 	if device := d.order[:len(d.order)-3]; s.needsOnlyEnds(device) {
 		if err := s.load(d, k, device...); err != nil {

@@ -1,0 +1,46 @@
+package sqlite
+
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+
+	"signalbox/engine"
+	"signalbox/engine/column"
+)
+
+// idSet tests stored rows against engine.Past.Except. Hardly any is in it, so a Bloom filter spares most map lookups.
+type idSet struct {
+	ids    map[engine.RowID]bool
+	filter []uint64 // the length is a power of two
+}
+
+func newIDSet(ids map[engine.RowID]bool) *idSet {
+	const idsPerWord = 4
+	s := &idSet{ids: ids, filter: make([]uint64, 1<<bits.Len(uint(len(ids)/idsPerWord)))}
+	for id := range ids {
+		word, mask := s.place(binary.BigEndian.Uint64(id[:]), binary.BigEndian.Uint64(id[8:]))
+		*word |= mask
+	}
+	return s
+}
+
+// place ignores the top bit of each half, which stored rows invert.
+func (s *idSet) place(high, low uint64) (word *uint64, mask uint64) {
+	a, b := bits.Mul64(high&math.MaxInt64^0x9e3779b97f4a7c15, low&math.MaxInt64^0xc2b2ae3d27d4eb4f)
+	hash := a ^ b
+	return &s.filter[hash>>32&uint64(len(s.filter)-1)], 1<<(hash&63) | 1<<(hash>>6&63)
+}
+
+// without removes the rows that are in the set from a selection.
+func (s *idSet) without(rows *column.Batch, selected []int32) []int32 {
+	kept := selected[:0]
+	highs, lows := rows.Cols[idHigh].I64, rows.Cols[idLow].I64
+	for _, i := range selected {
+		word, mask := s.place(uint64(highs[i]), uint64(lows[i]))
+		if *word&mask != mask || !s.ids[idAt(rows, int(i))] {
+			kept = append(kept, i)
+		}
+	}
+	return kept
+}
