@@ -23,11 +23,12 @@ const (
 	endsEpisode = `coalesce(_incident <> '',
   from_state IN ('firing', 'no-data') AND to_state NOT IN ('firing', 'no-data'))`
 
-	// The index has the labels, so that a search for one device reads no other rows.
+	// The index covers every condition, so that a search for one device reads no other rows.
 	episodeSchema = `BEGIN;
 ALTER TABLE alerts_history ADD COLUMN _started TEXT;
 ALTER TABLE alerts_history ADD COLUMN _incident TEXT;
-CREATE INDEX _alerts_episodes ON alerts_history (at, episode, _started, rule, labels) WHERE ` + endsEpisode + `;
+CREATE INDEX _alerts_episodes ON alerts_history
+  (at, episode, _started, rule_group, rule, labels, from_state, to_state, _incident) WHERE ` + endsEpisode + `;
 COMMIT`
 )
 
@@ -144,6 +145,19 @@ func selectAlerts(ctx context.Context, db *sql.DB, q alert.HistoryQuery) error {
 func alertQuery(q alert.HistoryQuery) (query string, args []any) {
 	query = `SELECT id, seq, historical, rule_group, rule, from_state, to_state, value, reason,
 at, episode, coalesce(_started, episode), labels, annotations, coalesce(nullif(_incident, ''), '{}') FROM alerts_history`
+	filter, args := alertFilter(q)
+	if q.Episodes && len(q.Labels) > 0 { // SQLite would fetch each row of a WITHOUT ROWID table before testing it
+		const key = "id, seq, historical, _index"
+		filter = " WHERE (" + key + ") IN (SELECT " + key + " FROM alerts_history" + filter + ")"
+	}
+	query += filter + " ORDER BY at"
+	if q.Backwards {
+		query += " DESC"
+	}
+	return query, args
+}
+
+func alertFilter(q alert.HistoryQuery) (query string, args []any) {
 	if q.Episodes && q.Equal["id"] == nil {
 		query += " INDEXED BY _alerts_episodes"
 	}
@@ -166,10 +180,7 @@ at, episode, coalesce(_started, episode), labels, annotations, coalesce(nullif(_
 			}
 		}
 	}
-	if q.Backwards {
-		return query + " ORDER BY at DESC", args
-	}
-	return query + " ORDER BY at", args
+	return query, args
 }
 
 func scanAlert(rows *sql.Rows, q alert.HistoryQuery) (t alert.Transition, err error) {
