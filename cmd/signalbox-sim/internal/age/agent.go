@@ -47,7 +47,8 @@ func newUplink(n *node) uplink {
 	return uplink{node: n,
 		located:   batch("bus", tags, counts, []string{"speed", "lat", "lon"}),
 		unlocated: batch("bus", tags, counts, []string{"speed"}),
-		door:      batch("door", []string{"bus_id", "vehicle_type", "trip", "door"}, []string{"boarded", "alighted"}, nil)}
+		door: batch("door", []string{"bus_id", "vehicle_type", "trip", "door", "route"},
+			[]string{"boarded", "alighted", "stop"}, nil)}
 }
 
 func (u *uplink) frames(readings []fleet.Reading) (frames [][]byte) {
@@ -65,8 +66,8 @@ func (u *uplink) frames(readings []fleet.Reading) (frames [][]byte) {
 		bus.AppendRow([]column.Datum{at, id, kind, column.Str(r.Route), column.I64(r.Passengers),
 			column.I64(r.Capacity), column.I64(r.Seq), column.F64(r.Speed), lat, lon}[:len(bus.Cols)]...)
 		for door := 1; door < r.Lines(); door++ {
-			u.door.AppendRow(at, id, kind, column.Str(r.Stop.Trip), column.Str(strconv.Itoa(door)),
-				column.I64(r.Stop.Boarded[door-1]), column.I64(r.Stop.Alighted[door-1]))
+			u.door.AppendRow(at, id, kind, column.Str(r.Stop.Trip), column.Str(strconv.Itoa(door)), column.Str(r.Route),
+				column.I64(r.Stop.Boarded[door-1]), column.I64(r.Stop.Alighted[door-1]), column.I64(int64(r.Stop.Number)))
 		}
 	}
 	for _, rows := range []*column.Batch{bus, u.door} {

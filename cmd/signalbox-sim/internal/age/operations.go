@@ -45,7 +45,7 @@ func (b *bench) write(name, text string) error {
 func (b *bench) declare() error {
 	files := []string{"pipeline.sql", "history.sql", "doors.sql", "rules.yaml"}
 	if b.pipeline != "base" {
-		files = append(files, "passengers.sql", "doors.yaml")
+		files = append(files, "passengers.sql", "planning.sql", "doors.yaml")
 	}
 	args := []string{"apply", "vehicle_types=" + filepath.Join(b.examples, "vehicle_types.csv")}
 	for _, name := range files {
@@ -93,7 +93,8 @@ func (b *bench) queries() error {
 	_, charts, _ := strings.Cut(bus.Page, "charts:")
 	_, chart, _ := strings.Cut(charts, "query: ")
 	chart, _, _ = strings.Cut(chart, "\n")
-	b.measure("dashboard chart", func() error { return b.node.get("/v1/query?format=svg&q=" + url.QueryEscape(chart)) })
+	lastHour := url.Values{"format": {"svg"}, "q": {chart}, "from": {b.node.now().Add(-time.Hour).Format(time.RFC3339)}}
+	b.measure("dashboard chart", func() error { return b.node.get("/v1/query?" + lastHour.Encode()) })
 	return nil
 }
 
