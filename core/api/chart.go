@@ -47,6 +47,7 @@ func (q *Queries) serveChart(w http.ResponseWriter, r *http.Request, d engine.Di
 	if err != nil {
 		return err
 	}
+	within.warn(a)
 	setNotices(w, a)
 	setHead(w, a.Index, chart.Rows, kind)
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // it may be opened as a page

@@ -214,6 +214,7 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	defer a.Close()
+	within.warn(a)
 	setNotices(w, a)
 	out, err := keep(w, a)
 	if err != nil {

@@ -12,15 +12,17 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
+	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 )
 
 // timeRange restricts every time series that a query reads to ?from= and ?to=.
 type timeRange struct {
-	from, to time.Time // to is exclusive; zero = open
-	tables   []engine.TableInfo
-	applied  bool // the query reads a time series
+	from, to  time.Time // to is exclusive; zero = open
+	tables    []engine.TableInfo
+	applied   bool // the query reads a time series
+	sensitive bool // see bucketsOf
 }
 
 // readRange returns nil if the request has no range.
@@ -53,9 +55,12 @@ func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
 		if err != nil {
 			return nil, err
 		}
+		buckets, sensitive := bucketsOf(q)
+		r.sensitive = sensitive
+		whole := r.widened(buckets)
 		outer := &sql.Query{Pos: q.Pos, Body: q}
 		for _, name := range tableNames(q) {
-			condition := r.condition(name)
+			condition := whole.condition(name)
 			if condition == "" {
 				continue
 			}
@@ -71,31 +76,82 @@ func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
 	return d
 }
 
+// widened extends the range to whole buckets, so that the first and the last total of a query are complete.
+func (r *timeRange) widened(buckets []bucket) *timeRange {
+	whole := *r
+	for _, b := range buckets {
+		if start, _ := b(r.from); start.Before(whole.from) {
+			whole.from = start
+		}
+		if _, end := b(r.to.Add(-time.Microsecond)); !r.to.IsZero() && end.After(whole.to) {
+			whole.to = end
+		}
+	}
+	return &whole
+}
+
+// warn adds a notice if the range may have changed values, and not just selected them. r may be nil.
+func (r *timeRange) warn(a *Answer) {
+	if r != nil && r.applied && r.sensitive {
+		a.Notices = append(a.Notices, "Computed only from rows in the time range: totals and comparisons may be partial")
+	}
+}
+
 // condition selects the rows in the range, and the windows and episodes that overlap it; "" = all rows.
 func (r *timeRange) condition(table string) string {
 	for _, t := range r.tables {
 		if !strings.EqualFold(t.Name, strings.TrimSuffix(table, "$history")) {
 			continue
 		}
-		if !isTimeSeries(&t) {
+		name := t.Time
+		if hasPeriods(&t) {
+			name = t.EventTime.Column
+		} else if !isTimeSeries(&t) {
 			return ""
 		}
-		return compareTime(t.Time, ">", r.from.Add(-max(windowSize(&t), time.Microsecond))) + r.andBeforeEnd(t.Time)
+		size, isEnd := r.windowOf(&t, name)
+		if isEnd {
+			return compareTime(name, ">", r.from) + r.andBeforeEnd(name, size)
+		}
+		return compareTime(name, ">", r.from.Add(-max(size, time.Microsecond))) + r.andBeforeEnd(name, 0)
 	}
 	switch table {
 	case "alerts$history", "alerts_history":
-		return compareTime("at", ">=", r.from) + r.andBeforeEnd("at")
+		return compareTime("at", ">=", r.from) + r.andBeforeEnd("at", 0)
 	case "alerts$episodes", "alerts_episodes":
-		return "(ended IS NULL OR " + compareTime("ended", ">=", r.from) + ")" + r.andBeforeEnd("started")
+		return "(ended IS NULL OR " + compareTime("ended", ">=", r.from) + ")" + r.andBeforeEnd("started", 0)
 	}
 	return ""
 }
 
-func (r *timeRange) andBeforeEnd(name string) string {
+// windowOf returns the length of the window that a time column labels, also if it was copied from another table, and
+// whether the column is the window's end.
+func (r *timeRange) windowOf(t *engine.TableInfo, name string) (size time.Duration, isEnd bool) {
+	i := ddl.Ordinal(t.Schema, name)
+	if t.Plan == nil || i < 0 {
+		return 0, false
+	}
+	origin, e, _ := plan.Origin(t.Plan, expr.NewColumn(i, name, t.Schema.Fields[i].Type))
+	switch origin := origin.(type) {
+	case *plan.Aggregate:
+		field, ok := expr.FieldOrdinal(e)
+		isEnd = ok && field == 1
+	case *plan.Scan:
+		copied, ok := expr.ColumnOrdinal(e)
+		for _, input := range r.tables {
+			if ok && strings.EqualFold(input.Name, origin.Table) {
+				return r.windowOf(&input, origin.Out.Fields[copied].Name)
+			}
+		}
+	}
+	return windowSize(t), isEnd
+}
+
+func (r *timeRange) andBeforeEnd(name string, margin time.Duration) string {
 	if r.to.IsZero() {
 		return ""
 	}
-	return " AND " + compareTime(name, "<", r.to)
+	return " AND " + compareTime(name, "<", r.to.Add(margin))
 }
 
 func compareTime(name, op string, at time.Time) string {
@@ -133,8 +189,21 @@ func isTimeSeries(t *engine.TableInfo) bool {
 	return t.Kind == ddl.KindStream || len(t.Key) == 0 || slices.Contains(t.Key, t.Time)
 }
 
-// windowSize is 0 unless a table has windows of a fixed length.
+// hasPeriods reports whether a table groups by a truncated time instead of a window, as daily totals may.
+func hasPeriods(t *engine.TableInfo) bool {
+	at := t.EventTime
+	if t.Time != "" || at.Period == 0 || !slices.Contains(t.Key, at.Column) {
+		return false
+	}
+	kind := t.Schema.Fields[ddl.Ordinal(t.Schema, at.Column)].Type.Kind
+	return kind == column.Timestamp || kind == column.Date
+}
+
+// windowSize is 0 unless a table has periods, or windows of a fixed length.
 func windowSize(t *engine.TableInfo) time.Duration {
+	if hasPeriods(t) {
+		return t.EventTime.Period
+	}
 	if t.Plan == nil || !t.Windowed {
 		return 0
 	}

@@ -31,6 +31,11 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 	err := e.Execute(`CREATE STREAM s (time TIMESTAMP, id STRING, v DOUBLE);
 		CREATE STREAMING TABLE hours AS SELECT window.start AS time, id, max(v) AS v
 		FROM STREAM s WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '1 hour'), id;
+		CREATE STREAMING TABLE days OPTIONS (mode 'update') AS SELECT date_trunc('day', time) AS time, sum(v) AS v
+		FROM STREAM s GROUP BY 1;
+		CREATE STREAMING TABLE ends AS SELECT window.end AS time, max(v) AS v
+		FROM STREAM s WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '1 hour');
+		CREATE STREAMING TABLE high AS SELECT time, v FROM STREAM hours WHERE v > 1;
 		CREATE STREAMING TABLE latest OPTIONS (mode 'update') AS SELECT id, max(time) AS time FROM STREAM s GROUP BY id;`)
 	if err != nil {
 		t.Fatal(err)
@@ -43,6 +48,16 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 		{"WITH s AS (TABLE s) SELECT * FROM s UNION ALL SELECT * FROM hours", "s", "-5h0m0s -3h0m0s"},
 		{"SELECT hours.v FROM latest LEFT JOIN hours USING (id)", "hours", "-6h0m0s -3h0m0s"},
 		{"SELECT hours.v FROM latest LEFT JOIN hours USING (id)", "latest", "all"},
+		{"SELECT * FROM ends", "ends", "-5h0m0s -2h0m0s"},
+		{"SELECT * FROM high", "high", "-6h0m0s -3h0m0s"},
+		{"SELECT * FROM days", "days", "-29h0m0s -3h0m0s"},
+		{"SELECT date_trunc('DAY', time), sum(v) FROM s GROUP BY 1", "s", "-12h0m0s 12h0m0s"},
+		{"SELECT date_trunc('week', time), sum(v) FROM s GROUP BY 1", "s", "-36h0m0s 132h0m0s"},
+		{"SELECT date_trunc('month', time), sum(v) FROM s GROUP BY 1", "s", "-60h0m0s 684h0m0s"},
+		{"SELECT window.end, sum(v) FROM s GROUP BY window(time, '2 hours')", "s", "-6h0m0s -2h0m0s"},
+		{"SELECT time_bucket(INTERVAL 3 HOURS, time), sum(v) FROM s GROUP BY 1", "s", "-6h0m0s -3h0m0s"},
+		{"SELECT date_trunc('day', time), v FROM s", "s", "-5h0m0s -3h0m0s, notice"},
+		{"SELECT time, sum(v) OVER (ORDER BY time) FROM s", "s", "-5h0m0s -3h0m0s, notice"},
 	} {
 		r, err := s.readRange(url.Values{"from": {"5h"}, "to": {"2026-03-03T09:00:00Z"}}, noon)
 		if err != nil {
@@ -61,6 +76,9 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 		if from > 0 {
 			got = fmt.Sprint(time.UnixMicro(from).Sub(noon).Round(time.Second), time.UnixMicro(to).Sub(noon))
 		}
+		var a Answer
+		r.warn(&a)
+		got += strings.Repeat(", notice", len(a.Notices))
 		if got != c.want {
 			t.Errorf("%s reads %s of %s, want %s", c.query, got, c.table, c.want)
 		}

@@ -41,7 +41,7 @@ let answered = new Date(); // when the node gave the last page
 // chooseDefaultRange suits the windows that a dashboard charts: daily totals need more than an hour.
 function chooseDefaultRange(dashboard, tables) {
   const names = (dashboard?.charts ?? []).flatMap((c) => tablesIn(c.query.toLowerCase())).map((name) => name.split('$')[0]);
-  const charted = tables.filter((t) => t.windowed && names.includes(t.name.toLowerCase()));
+  const charted = tables.filter((t) => t.window_seconds > 0 && names.includes(t.name.toLowerCase()));
   setDefaultRange(dashboard?.range, charted.length > 0 ? charted : tables);
 }
 

@@ -13,6 +13,7 @@ import {
   bySeverity, card, choices, isGone, isOld, isOwnTime, keyLink, keyNames, measuresOf, rowLimit, showMore, tableGrid,
   tableLink, withOption,
 } from './parts.js';
+import { followsRange } from './range.js';
 import { rangeHeading } from './rangepicker.js';
 /** @import { Column, Device, Episode, Table } from './types.js' */
 
@@ -33,7 +34,7 @@ export async function keyPage(rest, options) {
     loadEpisodes([`labels[${quoteText(name)}] = ${quoteText(id)}`], Math.max(listed, MAX_SHADED))
       .catch((error) => ({ error, list: [] }))]);
   const found = sources.filter((s) => s.rows.length > 0);
-  const latest = found.filter((s) => !s.t.time_series && s.rows.length === 1);
+  const latest = found.filter((s) => !followsRange(s.t) && s.rows.length === 1);
   const current = bySeverity(alerts).filter((a) => a.state !== 'resolved' && a.by[name] === id);
   const keys = keyNames(tables);
   const others = sources.filter((s) => s.error || (found.includes(s) && !latest.includes(s)));

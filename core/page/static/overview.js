@@ -14,7 +14,7 @@ import {
   BETWEEN, bySeverity, card, choices, concerns, fires, grid, inAlarm, isGone, isOld, isOwnTime, keyNames, labelColumns,
   measuresOf, rank, rowsNamed, tableGrid, tableLink,
 } from './parts.js';
-import { currentRange } from './range.js';
+import { currentRange, followsRange } from './range.js';
 import { rangeHeading } from './rangepicker.js';
 
 const MAX_CARDS = 12; // tables with a card of their own
@@ -79,11 +79,11 @@ async function episodesCard() {
 
 // queryCard shows the first rows of a dashboard's own query.
 async function queryCard({ title, query: sql }, tables) {
-  const { columns, rows } = await queryRange('SELECT * FROM (' + sql.replace(/;\s*$/, '') + '\n) LIMIT ' + (MAX_QUERY_ROWS + 1), 10);
+  const { columns, rows, notice } = await queryRange('SELECT * FROM (' + sql.replace(/;\s*$/, '') + '\n) LIMIT ' + (MAX_QUERY_ROWS + 1), 10);
   if (rows.length === 0) return card(title, '', h('p', { class: 'empty' }, 'No rows in this time range.'));
   const shown = columns.map((c) => ({ ...c, from: tablesIn(sql), key: keyNames(tables).has(c.name) }));
   return card(title, rows.length > MAX_QUERY_ROWS ? 'first ' + MAX_QUERY_ROWS : '', download(rangeCSV(sql), title),
-    grid('rows:' + title, title, shown, rows.slice(0, MAX_QUERY_ROWS)));
+    grid('rows:' + title, title, shown, rows.slice(0, MAX_QUERY_ROWS)), notice && h('p', { class: 'soft' }, notice));
 }
 
 const same = (a, b) => a.toLowerCase() === b?.toLowerCase();
@@ -161,7 +161,7 @@ async function tableCard({ table, title, columns: named }, alerts, tables, statu
   const columns = [...chosen, ...hiddenColumns(t, chosen, alerts)];
   const troubled = troubledRows(t, alerts);
   const [{ rows }, lacking] = await Promise.all([
-    (t.time_series ? queryRange : query)('SELECT ' + columns.map((c) => quoteName(c.name)).join(', ') + ' FROM ' + quoteName(t.name) + order(t, troubled) + ' LIMIT ' + MAX_ROWS),
+    (followsRange(t) ? queryRange : query)('SELECT ' + columns.map((c) => quoteName(c.name)).join(', ') + ' FROM ' + quoteName(t.name) + order(t, troubled) + ' LIMIT ' + MAX_ROWS),
     t.windowed ? incomplete(t) : new Map()]);
   const link = h('a', { href: tableLink(t.name) }, title ?? label(t.name));
   if (rows.length === 0) return card(link, '', h('p', { class: 'empty' }, whyEmpty(t, tables, status)));

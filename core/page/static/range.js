@@ -87,3 +87,6 @@ export function around(started, ended) {
   if (ended) return between(start - margin, Math.min(end + margin, Math.max(end + 1000, Date.now())));
   return { from: presets.find((p) => lengthOf(p) >= end - start + margin) ?? iso(start - margin) };
 }
+
+/** @type {(t: Table) => boolean} Whether the range selects its rows: a time series, or totals by period. */
+export const followsRange = (t) => Boolean(t.time_series || t.window_seconds);

@@ -1,5 +1,5 @@
 // The list of tables, and the page of one table. What is searched, sorted and filtered is in the address, so that it can be shared.
-import { get, query, quoteName, quoteText } from './api.js';
+import { csvLink, get, query, quoteName, quoteText } from './api.js';
 import { overTime } from './chart.js';
 import { h } from './dom.js';
 import { instant, isNumber, isTime, label, number, plural, time } from './format.js';
@@ -7,7 +7,7 @@ import { titleOf } from './look.js';
 import { card, choices, grid, inAlarm, keyNames, measuresOf, rowLimit, rowsThatFit, showMore, tableGrid, tableLink, withOption } from './parts.js';
 import { whyEmpty } from './empty.js';
 import { download, failure, queryRange, rangeCSV } from './panel.js';
-import { currentRange } from './range.js';
+import { currentRange, followsRange } from './range.js';
 import { rangeHeading } from './rangepicker.js';
 
 const operators = { eq: ['=', '='], ne: ['≠', '<>'], gt: ['>', '>'], ge: ['≥', '>='], lt: ['<', '<'], le: ['≤', '<='] };
@@ -41,8 +41,9 @@ export async function tablePage(name, options) {
   });
   // An export is streamed, so it has no size limit.
   const csv = t.kind === 'stream' && t.time_series && !where && !options.has('by')
-    ? '/v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...currentRange().bounds }) : rangeCSV(sql);
-  return h('div', { class: 'page wide' }, t.time_series ? rangeHeading(title) : title, suspended,
+    ? '/v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...currentRange().bounds })
+    : (followsRange(t) ? rangeCSV : csvLink)(sql);
+  return h('div', { class: 'page wide' }, followsRange(t) ? rangeHeading(title) : title, suspended,
     kept && [plotCard(t, options, where, keyNames(tables)), h('section', { class: 'card' }, tools(t, options, csv), rows)],
     t.kind === 'stream' && streamCard(t, status), definition(t));
 }
@@ -50,7 +51,7 @@ export async function tablePage(name, options) {
 async function rowsOf(t, { sql, where, options }, { tables, status, alerts }) {
   const step = rowsThatFit(t.columns);
   const limit = rowLimit(options, step);
-  const run = t.time_series ? queryRange : query;
+  const run = followsRange(t) ? queryRange : query;
   const { rows } = await run(sql + ' LIMIT ' + limit);
   const count = rows.length < limit ? rows.length
     : (await run('SELECT count(*) FROM (SELECT 1 FROM ' + quoteName(t.name) + where + ' LIMIT ' + MOST_COUNTED + ')')).rows[0][0];
