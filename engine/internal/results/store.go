@@ -367,7 +367,7 @@ func (r *Store) evict() {
 	}
 }
 
-// compact makes the order and the dictionaries anew when most of them is stale. A read view keeps the old ones.
+// compact rebuilds the order and the dictionaries when they are mostly stale. A View keeps the old ones.
 func (r *Store) compact() {
 	if len(r.order) > 2*r.live+1024 {
 		order := make([]written, 0, r.live)
