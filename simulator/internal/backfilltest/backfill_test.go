@@ -79,14 +79,23 @@ func TestPlanReportsStateOlderThanHistory(t *testing.T) {
 	}
 }
 
-// Older rows cannot be told from stale ones without their time.
-func TestRenamingTheTimeColumnIsALoss(t *testing.T) {
+// Older rows cannot be told from stale ones without their time. From feature level 4, the column keeps its values.
+func TestRenamingTheTimeColumn(t *testing.T) {
 	query := "SELECT date_trunc('second', time) AS %s, count(*) AS n" + watermarked + "GROUP BY 1"
-	s := newSite(t, 2, tableOf(query, "t")).run(80)
 	renamed := strings.Replace(tableOf(query, "at"), "GROUP", newFilter+" GROUP", 1)
+	older := func(column string) string { return "(SELECT * FROM x WHERE " + column + " < '" + siteTime(9) + "')" }
+
+	s := newSiteAt(t, 3, 2, tableOf(query, "t")).run(80)
 	if step := stepOf(s.edit(renamed, siteTime(10)), "x"); !strings.Contains(step.Lost, "lack the column at") {
+		t.Errorf("level 3: %+v", step)
+	}
+
+	s = newSite(t, 2, tableOf(query, "t")).run(80)
+	want := s.rows(older("t"))
+	if step := stepOf(s.edit(renamed, siteTime(10)), "x"); step.Loses() {
 		t.Errorf("%+v", step)
 	}
+	sameRows(t, "older rows", s.rows(older("at")), want)
 }
 
 // Windows of another length neither overlap the old ones nor leave a gap.

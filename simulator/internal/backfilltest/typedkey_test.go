@@ -22,14 +22,14 @@ func TestForgetFindsAKeyFromBeforeATypeChange(t *testing.T) {
 		{"BOOLEAN", "BOOLEAN", "TRUE", 0},
 		{"BIGINT", "DOUBLE", "2", 1},
 	} {
-		declared := func(key, other string) string {
+		declared := func(key, time string) string {
 			return strings.Replace(base, "passengers BIGINT", "passengers "+key, 1) +
-				fmt.Sprintf("CREATE STREAMING TABLE x AS SELECT time, passengers, %s AS other FROM STREAM bus", other)
+				fmt.Sprintf("CREATE STREAMING TABLE x AS SELECT %s AS time, passengers FROM STREAM bus", time)
 		}
-		s := newSite(t, 1, declared(c.was, "1"))
+		s := newSite(t, 1, declared(c.was, "time"))
 		s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: rules}}}}))
 		s.send("depot0", trip("b9", "r1", 0, 1))
-		s.run(20).edit(declared(c.is, "'a'"), "")
+		s.run(20).edit(declared(c.is, "string(time)"), "") // another time type sets the table aside
 		done, err := s.Forget(t.Context(), "bus", map[string]string{"passengers": c.key})
 		s.must(err)
 		db, err := sql.Open("sqlite", s.path)
@@ -41,5 +41,19 @@ func TestForgetFindsAKeyFromBeforeATypeChange(t *testing.T) {
 		if done.Alerts != 1-c.left || alerts != c.left || rows != c.left {
 			t.Errorf("%+v: %d alerts were erased; results.db has alerts: %d, old rows: %d", c, done.Alerts, alerts, rows)
 		}
+	}
+}
+
+func TestForgetFindsAConvertedKey(t *testing.T) {
+	const table = "CREATE STREAMING TABLE x AS SELECT time, bus, passengers FROM STREAM bus"
+	s := newSite(t, 1, base+table)
+	s.send("depot0", trip("b9", "r1", 0, 1))
+	s.run(20).edit(strings.Replace(base, "passengers BIGINT", "passengers DOUBLE", 1)+table, "now")
+	const stored = "(SELECT passengers FROM x$history WHERE bus = 'b9')"
+	sameRows(t, "converted", s.rows(stored), s.rows("(SELECT 1D AS passengers)"))
+	_, err := s.Forget(t.Context(), "bus", map[string]string{"passengers": "1"})
+	s.must(err)
+	if left := s.rows(stored); len(left) > 0 {
+		t.Errorf("results.db still has %v", left)
 	}
 }
