@@ -16,8 +16,9 @@ func TestEndedAlertsAreRepublishedAfterARestart(t *testing.T) {
 		}
 		b.declare(resolves, pendingAgain)
 		for range 2 {
-			b.restart()
+			b.stop()
 			b.retained = nil
+			b.restart()
 			if b.read(); len(b.retained) != 3 {
 				t.Fatalf("%+v", b.retained)
 			}
