@@ -148,6 +148,11 @@ func (s *Set) settleOutage(r *ruleState, k int32, returned, now int64) {
 		s.join(r, k)
 		return
 	}
+	endsByTimer := r.w.alone || p.clearing
+	if key.decided <= p.last && !endsByTimer { // no reading has ended it, and more old ones may follow
+		s.release(r, k)
+		return
+	}
 	if continued && key.state == inactive && start == returned { // the live part alone was too short to fire
 		returned, start = key.at, key.at
 	}
