@@ -135,6 +135,9 @@ func (r *ruleState) recordPast(k int32, x *Incident) {
 
 func (p *past) lastsUntil(t int64) bool { return p.state == pending || p.due >= t }
 
+// replayAge (µs) is the age from which the readings of a key that was never live are a replay, not an outage.
+const replayAge = 7 * 24 * 3600 * 1_000_000
+
 // settleOutage ends the episode that is open at the end of a backlog, or joins it to the live one.
 func (s *Set) settleOutage(r *ruleState, k int32, returned, now int64) {
 	key, tx := &r.keys[k], r.text(k)
@@ -149,7 +152,8 @@ func (s *Set) settleOutage(r *ruleState, k int32, returned, now int64) {
 		return
 	}
 	endsByTimer := r.w.alone || p.clearing
-	if key.decided <= p.last && !endsByTimer { // no reading has ended it, and more old ones may follow
+	replayed := key.last == unset && later(p.last, replayAge) < now
+	if replayed && !endsByTimer { // no reading has ended it, and more old ones may follow
 		s.release(r, k)
 		return
 	}
