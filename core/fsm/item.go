@@ -1,0 +1,133 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/codec"
+	"signalbox/engine/lists"
+)
+
+// item executes one item; poison means: the entry ended the process before, set batches aside and change nothing else.
+func (m *Machine) item(it Item, poison bool) Result {
+	s := m.st
+	if poison && it.Kind != ItemBatch && it.Kind != ItemLeaderReady {
+		return refuse(errors.New("entry set aside: it ended the node twice"))
+	}
+	var err error
+	switch it.Kind {
+	case ItemBatch:
+		return m.batch(it.Data, poison)
+	case ItemHeartbeat:
+		name, hb, err := decodeHeartbeatItem(it.Data)
+		if err != nil {
+			return refuse(err)
+		}
+		if a := s.writable(s.agents[name]); a != nil {
+			return s.heartbeat(a, hb)
+		}
+		return Result{Verdict: Fenced}
+	case ItemGrant:
+		msg, err := wire.DecodeMessage(it.Data)
+		hello, ok := msg.(*wire.Hello)
+		if err != nil || !ok {
+			return refuse(fmt.Errorf("%w: not a hello", codec.ErrCorrupt))
+		}
+		return s.grant(hello)
+	case ItemLeaderReady:
+		err = s.lead(it.Data)
+		m.captureDesired()
+	case ItemTick:
+		m.check(it.Data)
+	case ItemRaise:
+		level := 0
+		err := wire.ReadRecord(it.Data, "raise item", wire.RecordFunc(func(f *wire.Fields) { wire.Uint(f, &level) }))
+		if err := errors.Join(err, engine.Known(level)); err != nil {
+			return refuse(err)
+		}
+		m.raise(level)
+		m.captureDesired()
+	case ItemRetire:
+		name := ""
+		if err := wire.ReadRecord(it.Data, "retire item", wire.RecordFunc(func(f *wire.Fields) { f.String(&name) })); err != nil {
+			return refuse(err)
+		}
+		return s.retire(name)
+	case ItemPark:
+		return s.parkByOperator(string(it.Data))
+	case ItemPass, ItemRevoke:
+		err = m.pass(it.Data, it.Kind)
+	case ItemAlertAction:
+		return s.alertAction(it.Data)
+	case ItemHealth:
+		err = m.health(it.Data, engine.HealthSchema)
+	case ItemFleetHealth:
+		err = m.health(it.Data, FleetHealthSchema)
+	case ItemFactsHealth:
+		err = m.health(it.Data, FactsHealthSchema)
+	case ItemFacts:
+		return s.agentFacts(it.Data)
+	case ItemReport:
+		return s.agentReport(it.Data)
+	case ItemSinkAck:
+		var a SinkAck
+		if err = wire.ReadRecord(it.Data, "sink-ack item", &a); err == nil {
+			m.sinkAck(a)
+		}
+	case ItemChunk:
+		err = m.chunk(it.Data)
+	case ItemForget:
+		err = m.forget(it.Data)
+	case ItemTombstone:
+		err = m.tombstone(it.Data)
+	case ItemRefresh:
+		err = m.refresh(it.Data)
+	case ItemImport:
+		err = m.importStep(it.Data)
+	case ItemArchive:
+		err = s.moveArchive(it.Data)
+	case ItemJob:
+		err = m.jobStep(it.Data)
+	case ItemRetireDevice:
+		return s.retireDevice(it.Data)
+	case ItemMark:
+		s.jobs.Mark(it.Data)
+	case ItemChange:
+		err = m.change(it.Data)
+	default:
+		err = fmt.Errorf("item kind %d is not known to this program", it.Kind)
+	}
+	if err != nil {
+		return refuse(err)
+	}
+	return Result{Verdict: Applied}
+}
+
+// lead takes what a new leader says of itself and the nodes.
+func (s *state) lead(d []byte) error {
+	var l LeaderReady
+	if err := wire.ReadRecord(d, "leader-ready item", &l); err != nil {
+		return err
+	}
+	s.leader = l.Node
+	s.begin(l.Cluster)
+	s.outbox.Register(l.Sinks)
+	s.page = l.Page
+	s.engine.SetExternalURL(l.Page)
+	return nil
+}
+
+func (m *Machine) sinkAck(a SinkAck) {
+	for _, c := range a.Cursors {
+		m.st.outbox.Ack(c.Name, c.UpTo)
+	}
+	if len(a.Refused) == 0 {
+		return
+	}
+	m.st.counts.SinkRefused += uint64(len(a.Refused))
+	m.reject(lists.Map(a.Refused, func(f SinkRefusal) rejection {
+		return rejection{time: f.Time, stream: f.Table, topic: f.Sink, reason: "sink", detail: f.Detail, payload: f.Row}
+	}))
+}
