@@ -12,6 +12,9 @@ type Frontier struct {
 	// unless the agent is Behind, its devices then follow the watermark of the fleet.
 	Low     int64
 	Pending bool // it has unsent readings, which newer ones may have overtaken
+	// LateFrom (µs) is set if unsent readings may lie between it and Low: an idle agent certifies by its own clock,
+	// and a device's clock can be behind that. Only alerts use it, so history does not store it.
+	LateFrom int64
 }
 
 // advance takes the certificates and frontiers of an entry.
@@ -27,6 +30,7 @@ func (e *Engine) advance(in *Input) {
 	for _, f := range in.Frontiers {
 		if r := e.cat.find(f.Stream); r != nil && r.Kind == ddl.KindStream {
 			r.agents.Report(f.Agent, f.Low, f.Pending)
+			r.agents.ReportLate(f.Agent, f.LateFrom)
 		}
 	}
 }

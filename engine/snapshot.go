@@ -354,6 +354,9 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		if level >= 3 {
 			r.agents.FrontierFields(f)
 		}
+		if FeatureAlertEpisodes.At(level) {
+			r.agents.LateFields(f)
+		}
 	case ddl.KindStatic:
 		f.Pass(&r.loaded)
 	case ddl.KindStreaming:

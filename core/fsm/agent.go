@@ -55,6 +55,7 @@ type edgeCounts struct {
 type front struct {
 	stream   int // position in state.streams
 	max, low int64
+	sent     int64 // low, without the idle time that the agent's clock has certified; 0 = not known
 	delay
 }
 

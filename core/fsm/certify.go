@@ -69,6 +69,10 @@ func (s *state) certify(a *agent, fs []wire.Frontier, readings []engine.StreamBa
 		if column.FloorMicros(f.LowWater) <= s.tick+maxLowAhead {
 			a.fronts[j].low = max(a.fronts[j].low, min(f.LowWater, s.tick*1000))
 		}
+		if engine.FeatureAlertEpisodes.At(s.level) {
+			sent := max(was.sent, min(f.LowWater, f.MaxTime))
+			a.fronts[j].sent = min(sent, a.fronts[j].low)
+		}
 		if a.fronts[j] != was {
 			s.report(a, a.fronts[j], f.LowWater < f.MaxTime)
 		}

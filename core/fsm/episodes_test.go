@@ -328,3 +328,36 @@ func TestPendingAlertThatTheBacklogConfirmsNotifies(t *testing.T) {
 		t.Errorf("%+v", late)
 	}
 }
+
+// An idle agent certifies by its own clock. A device with a slow clock then adds readings from before that frontier.
+func TestBacklogOlderThanTheFrontierChangesNoEpisode(t *testing.T) {
+	const readings = 7 // one before the outage, three in it, and three that overtake those
+	for _, from := range []string{"door", "latest"} {
+		w := episodeNetwork(t, from, "")
+		l := w.links[0]
+		var counts []int64
+		read := func(n int64) {
+			l.newest = clockStart + int64(len(counts))*second
+			l.live = append(l.live, sample{"door", l.name, l.newest, n})
+			counts = append(counts, n)
+			w.pass(1)
+		}
+		l.newest = clockStart
+		w.pass(20)
+		for pattern := range 1 << readings {
+			w.transitions, l.capacity = nil, 0
+			before := len(incidents(counts))
+			for i := range readings {
+				l.down = i >= 1 && i <= 3
+				read(int64(10 + 60*(pattern>>i&1)))
+			}
+			l.capacity = 1
+			w.pass(4)
+			counts = append(counts, -1, -1, -1, -1)
+			read(0)
+			if got, want := joinAdjacent(w.episodes()), incidents(counts)[before:]; !slices.Equal(got, want) {
+				t.Errorf("from %s, pattern %07b:\n got %v\nwant %v", from, pattern, got, want)
+			}
+		}
+	}
+}

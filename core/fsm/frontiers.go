@@ -23,10 +23,16 @@ func (s *state) report(a *agent, f front, pending bool) {
 	if a.excused() {
 		f = front{stream: f.stream} // withdraws it
 	}
-	low := max(0, column.FloorMicros(f.low)/1000*1000)
-	s.frontiers = append(s.frontiers,
-		engine.Frontier{Stream: s.streams[f.stream].name, Agent: a.name, Low: low, Pending: pending && f.low < f.max})
+	x := engine.Frontier{Stream: s.streams[f.stream].name, Agent: a.name, Low: wholeMillis(f.low)}
+	x.Pending = pending && f.low < f.max
+	if pending && f.sent < min(f.low, f.max) {
+		x.LateFrom = wholeMillis(f.sent)
+	}
+	s.frontiers = append(s.frontiers, x)
 }
+
+// wholeMillis converts ns to µs, rounded down to a millisecond.
+func wholeMillis(ns int64) int64 { return max(0, column.FloorMicros(ns)/1000*1000) }
 
 // idleWatermark advances the watermark of a stream for which no agent is live. It goes on from where it stood at the
 // pace of the clock, so that neither old event times nor the cluster's own downtime make it leap over a backlog.

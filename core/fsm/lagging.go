@@ -47,7 +47,7 @@ func (a *agent) presenceFields(f *wire.Fields) {
 	wire.Uint(f, &a.parkedBy)
 	a.lastReading.fields(f)
 	for i := range a.fronts {
-		f.Int(&a.fronts[i].slow, &a.fronts[i].overdue)
+		f.Int(&a.fronts[i].slow, &a.fronts[i].overdue, &a.fronts[i].sent)
 	}
 }
 

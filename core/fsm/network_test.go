@@ -52,6 +52,7 @@ type link struct {
 	backlog  []sample
 
 	slow         int64 // µs by which the clock of its devices is behind
+	newest       int64 // µs, of the last reading, if the agent has been idle since and certifies by its clock
 	linger       int64 // µs
 	sourceBehind bool
 }
@@ -192,6 +193,9 @@ func (w *network) transmit(l *link) (items []fsm.Item) {
 func (w *network) frontiers(l *link) (list []wire.Frontier) {
 	newest := w.clock - l.slow
 	low := newest
+	if l.newest != 0 {
+		newest, low = l.newest, w.clock
+	}
 	for _, s := range l.backlog {
 		low = min(low, s.at)
 	}

@@ -25,6 +25,7 @@ type position struct {
 	reported bool
 	frontier int64 // µs, if reported
 	pending  bool  // it has readings at or after its frontier that it has not sent
+	lateFrom int64 // µs; if not 0, it may also have unsent readings from here to its frontier
 	behind   bool
 	low      int64 // µs, if behind
 }
@@ -85,6 +86,9 @@ func (a *Agents) Report(agent string, frontier int64, pending bool) {
 	at := a.move(agent)
 	at.reported, at.frontier, at.pending = frontier != 0, frontier, pending
 }
+
+// ReportLate says from when (µs) an agent may have unsent readings before its frontier; 0 = it has none.
+func (a *Agents) ReportLate(agent string, from int64) { a.move(agent).lateFrom = from }
 
 // Names of lanes that are no agents. The name of an agent is visible and not empty.
 const (
@@ -155,6 +159,9 @@ func (a *Agents) frontier(at position) int64 {
 // Frontier is the event time up to which an agent has sent everything. pending says that it has more.
 func (a *Agents) Frontier(agent string) (low int64, pending bool) {
 	at := a.position(agent, afterEntry)
+	if at.lateFrom != 0 {
+		return at.lateFrom, true
+	}
 	return a.frontier(at), at.pending
 }
 
@@ -168,15 +175,30 @@ func (a *Agents) AppendReturning(names []string, before int64) []string {
 	return names
 }
 
-// FrontierFields passes the reported frontiers.
-func (a *Agents) FrontierFields(f *codec.Fields) {
-	var list []agentProgress
+// sorted lists the agents whose position meets a condition.
+func (a *Agents) sorted(wanted func(position) bool) (list []agentProgress) {
 	for _, x := range a.byName { // unordered: sorted below
-		if x.now.reported {
+		if wanted(x.now) {
 			list = append(list, *x)
 		}
 	}
 	slices.SortFunc(list, func(x, y agentProgress) int { return strings.Compare(x.name, y.name) })
+	return list
+}
+
+// LateFields passes what ReportLate has said.
+func (a *Agents) LateFields(f *codec.Fields) {
+	list := a.sorted(func(at position) bool { return at.lateFrom != 0 })
+	codec.List(f, &list, func(x *agentProgress) {
+		if f.Pass(&x.name, &x.now.lateFrom); f.R != nil {
+			a.ReportLate(x.name, x.now.lateFrom)
+		}
+	})
+}
+
+// FrontierFields passes the reported frontiers.
+func (a *Agents) FrontierFields(f *codec.Fields) {
+	list := a.sorted(func(at position) bool { return at.reported })
 	codec.List(f, &list, func(x *agentProgress) {
 		if f.Pass(&x.name, &x.now.frontier, &x.now.pending); f.R != nil {
 			a.Report(x.name, x.now.frontier, x.now.pending)
