@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -64,7 +65,14 @@ var operations = []operation{
 func (s *sim) nextOperation() operation {
 	var weighted []operation
 	for _, op := range operations {
-		weighted = append(weighted, slices.Repeat([]operation{op}, op.weight)...)
+		wanted, err := regexp.MatchString(*only, op.name)
+		s.must(err)
+		if wanted {
+			weighted = append(weighted, slices.Repeat([]operation{op}, op.weight)...)
+		}
+	}
+	if weighted == nil {
+		s.t.Fatalf("-only %s matches no operation", *only)
 	}
 	return pick(s, weighted)
 }

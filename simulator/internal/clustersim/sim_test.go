@@ -16,6 +16,7 @@ import (
 var (
 	seeds    = flag.String("seeds", "1", "a seed, or a range such as 1-100")
 	steps    = flag.Int("steps", 40, "operations per seed")
+	only     = flag.String("only", "", "a regular expression for the names of the operations to choose from")
 	jobs     = flag.Int("jobs", 3, "seeds that run at the same time")
 	budget   = flag.Duration("budget", 0, "start no seed that is unlikely to finish within this time; 0 = no limit")
 	patience = flag.Duration("patience", 90*time.Second, "how long to wait for one condition")
@@ -127,6 +128,7 @@ func (s *sim) await(what string, try func() error) {
 			return
 		}
 		if time.Now().After(deadline) {
+			s.note("timed out waiting for %s", what) // CI may show only the end of the trace
 			s.t.Fatalf("timed out waiting for %s: %v", what, err)
 		}
 		time.Sleep(pause)
