@@ -29,6 +29,32 @@ func (a *alerting) findReturning(rule int) {
 	slices.Sort(a.returning)
 }
 
+// findOvertaking lists the senders of this entry that deliver a backlog, in it or in a later one.
+func (a *alerting) findOvertaking() {
+	a.overtaking = a.overtaking[:0]
+	if !FeatureAlertEpisodes.At(a.e.level) || len(a.pipes) == 0 {
+		return
+	}
+	for i := range a.e.batches {
+		x := &a.e.batches[i]
+		add := func(agent string) {
+			if low, pending := x.rel.agents.Frontier(agent); x.replayed || pending && low < a.e.now()-awayDelay {
+				a.overtaking = append(a.overtaking, agent)
+			}
+		}
+		add(x.b.Origin.Agent)
+		for _, part := range x.b.Parts {
+			add(part.Origin.Agent)
+		}
+	}
+	slices.Sort(a.overtaking)
+}
+
+func (a *alerting) overtakes(agent string) bool {
+	_, found := slices.BinarySearch(a.overtaking, agent)
+	return found
+}
+
 // explainDelay tells an observation why its rows may be old: they waited in a table, or for the network.
 func (a *alerting) explainDelay(rule int, r *relation, how *alert.Observation) {
 	if r.Kind == ddl.KindStreaming && a.e.level >= 3 {

@@ -24,8 +24,9 @@ type alerting struct {
 	source  [1]stream.Source
 	batch   [1]stream.Batch
 
-	returning []string // see findReturning; sorted
-	latest    latestTables
+	returning  []string // see findReturning; sorted
+	overtaking []string // see findOvertaking; sorted
+	latest     latestTables
 }
 
 // rulePipe runs the stateless query of one rule.
@@ -181,6 +182,7 @@ func (a *alerting) run() error {
 	a.pending = nil
 	a.set.Expire(e.now())
 	a.set.Oldest = e.now() - e.opt.MaxAlertAge
+	a.findOvertaking()
 	for i := range a.pipes {
 		if a.pipes[i].suspended { // its alerts stay as they are
 			continue
@@ -299,9 +301,8 @@ func (a *alerting) observe(rule int, r *relation, b ruleInput) error {
 	}
 	if b.agent != nil {
 		how.Agent = func(i int) string { return b.agent(int(from[i])) }
-		if FeatureAlertEpisodes.At(e.level) {
-			how.Lagging = !a.present(rule)
-			how.Behind = func(agent string) bool { return a.behind(rule, agent) && !a.fades(rule) }
+		if len(a.overtaking) > 0 && !a.fades(rule) {
+			how.Overtakes = a.overtakes
 		}
 	}
 	a.explainDelay(rule, r, &how)

@@ -40,8 +40,10 @@ type episode struct{ start, end, lowest, highest int64 }
 
 func (w *network) seconds() int64 { return (w.clock - clockStart) / second }
 
-func (w *network) episodes() (list []episode) {
-	for _, t := range w.transitions {
+func (w *network) episodes() []episode { return episodesOf(w.transitions) }
+
+func episodesOf(transitions []alert.Transition) (list []episode) {
+	for _, t := range transitions {
 		if x := t.Incident; x.Over {
 			list = slices.DeleteFunc(list, func(e episode) bool { return clockStart+e.start*second == x.Replaces })
 			list = append(list, episode{(x.Start - clockStart) / second, (t.At - clockStart) / second, int64(x.Min), int64(x.Max)})
@@ -70,7 +72,7 @@ func incidents(counts []int64) (list []episode) {
 	return list
 }
 
-// joinAdjacent mends the documented split of an episode whose successor starts before the backlog has arrived.
+// joinAdjacent mends the documented split of an episode whose keep_firing_for runs out during an outage.
 func joinAdjacent(list []episode) (out []episode) {
 	for _, e := range list {
 		if n := len(out) - 1; n >= 0 && out[n].end == e.start {
@@ -110,7 +112,7 @@ func TestTunnelsChangeNoEpisode(t *testing.T) {
 				drive(20)
 			}
 			w.read(l, 0)
-			if got, want := joinAdjacent(w.episodes()), incidents(append(counts, 0)); !slices.Equal(got, want) {
+			if got, want := w.episodes(), incidents(append(counts, 0)); !slices.Equal(got, want) {
 				t.Errorf("seed %d, from %s:\n got %v\nwant %v", seed, from, got, want)
 			}
 		}
@@ -142,7 +144,7 @@ func TestInterruptedBacklogChangesNoEpisode(t *testing.T) {
 		}
 		drive(60)
 		w.read(l, 0)
-		if got, want := joinAdjacent(w.episodes()), incidents(append(counts, 0)); !slices.Equal(got, want) {
+		if got, want := w.episodes(), incidents(append(counts, 0)); !slices.Equal(got, want) {
 			t.Errorf("seed %d:\n got %v\nwant %v", seed, got, want)
 		}
 	}
@@ -181,6 +183,9 @@ func TestEpisodesOfADeviceThatReportsChanges(t *testing.T) {
 		{"for: 25s", 70, []int64{70, 10}, []int64{10}, "[]"},
 		{"for: 25s", 70, []int64{70, 80, 10}, []int64{10}, "[{0 30 70 80}]"},
 		{"for: 25s", 70, []int64{80}, nil, "[{0 300 70 80}]"},
+		{"for: 25s", 70, []int64{10, 10, 10}, []int64{70, 10}, "[]"},
+		{"for: 25s", 70, []int64{10, 10, 10}, []int64{70}, "[{200 300 70 70}]"},
+		{"for: 25s", 70, []int64{80, 80, 80}, []int64{70}, "[{0 300 70 80}]"},
 		{"for: 25s", 70, nil, nil, "[{0 300 70 70}]"},
 		{"for: 191s", 10, []int64{80, 80, 80, 80, 80}, []int64{80, 80, 10}, "[{10 202 80 80}]"},
 		{"for: 150s", 10, []int64{80}, []int64{70}, "[{10 300 70 80}]"},
@@ -272,32 +277,6 @@ func TestOnlyEpisodesFoundLateAreMarkedLate(t *testing.T) {
 	}
 }
 
-func TestSlowDeviceHasTheEpisodesOfAPerfectNetwork(t *testing.T) {
-	run := func(seed uint64, keys string, tunnels bool) []episode {
-		w, r := episodeNetwork(t, "door", keys), rand.New(rand.NewPCG(seed, 0))
-		l, n := w.links[0], int64(10)
-		l.capacity = 2
-		for i := range 90 {
-			if r.IntN(5) == 0 {
-				n = 80 - n
-			}
-			l.down = tunnels && i%30 >= 5 && i%30 < 23
-			w.read(l, n)
-			w.pass(4)
-		}
-		w.read(l, 0)
-		w.pass(20)
-		return joinAdjacent(w.episodes())
-	}
-	for seed := range *episodeSeeds {
-		for _, keys := range []string{"", "for: 12s", "resolve: n < 50, keep_firing_for: 7s"} {
-			if got, want := run(seed, keys, true), run(seed, keys, false); !slices.Equal(got, want) {
-				t.Errorf("%s, seed %d\n got %v\nwant %v", keys, seed, got, want)
-			}
-		}
-	}
-}
-
 func TestBacklogOfAShortGapSplitsAnEpisode(t *testing.T) {
 	w := episodeNetwork(t, "door", "")
 	l := w.links[0]
@@ -355,9 +334,40 @@ func TestBacklogOlderThanTheFrontierChangesNoEpisode(t *testing.T) {
 			w.pass(4)
 			counts = append(counts, -1, -1, -1, -1)
 			read(0)
-			if got, want := joinAdjacent(w.episodes()), incidents(counts)[before:]; !slices.Equal(got, want) {
+			if got, want := w.episodes(), incidents(counts)[before:]; !slices.Equal(got, want) {
 				t.Errorf("from %s, pattern %07b:\n got %v\nwant %v", from, pattern, got, want)
 			}
 		}
+	}
+}
+
+func TestBacklogContinuesAnEpisodeThatWasKeptFiring(t *testing.T) {
+	w := episodeNetwork(t, "door", "for: 2s, resolve: n < 50, keep_firing_for: 7s")
+	l := w.links[0]
+	for at, n := range []int64{70, 70, 70, 10, 10, 10, 80, 10} {
+		l.down = at > 3
+		w.read(l, n)
+	}
+	w.pass(90)
+	l.down = false
+	if w.read(l, 10); fmt.Sprint(w.episodes()) != "[{0 10 70 70} {10 14 70 80}]" {
+		t.Error(w.episodes())
+	}
+}
+
+func TestSlowBacklogOfAFlappingDeviceLosesNoEpisode(t *testing.T) {
+	w := episodeNetwork(t, "door", "")
+	l := w.links[0]
+	l.capacity = 0
+	var counts []int64
+	for at := range 400 { // more live readings than may wait
+		l.down = at >= 3 && at < 40
+		counts = append(counts, []int64{10, 70, 10}[at%3])
+		w.read(l, counts[at])
+	}
+	l.capacity = 5
+	w.pass(10)
+	if got, want := w.episodes(), incidents(counts); !slices.Equal(got, want) {
+		t.Errorf("\n got %v\nwant %v", got, want)
 	}
 }

@@ -71,7 +71,7 @@ func (s *Set) postpone(r *ruleState, k int32, v *view, i int, obs *Observation) 
 }
 
 func (r *ruleState) awaits(k int32) bool {
-	return r.keys[k].verdict != nil || r.said(k).resent != nil || r.openEpisode(k) != nil
+	return r.keys[k].verdict != nil || r.openEpisode(k) != nil && !r.pastOf(k).dormant()
 }
 
 // await lists a key if it waits for an agent to catch up.
@@ -84,13 +84,13 @@ func (r *ruleState) await(k int32) {
 // CatchUp evaluates the newest backlog readings of agents that have delivered everything.
 func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent string) bool) []Transition {
 	r := s.rules[rule]
-	delivered := func(x *verdict) bool { return s.Owes == nil || !s.Owes(rule, r.agents[x.agent], x.at) }
+	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool { return !r.awaits(k) })
 	for _, k := range r.awaiting {
-		s.releaseResent(r, k, now, delivered)
-	}
-	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool {
-		if s.owesGap(rule, &r.keys[k]) {
-			return !r.awaits(k)
+		if p := r.mergeOf(k); p != nil {
+			s.drain(r, k, func(at int64) bool { return p.open.due <= now && !s.owes(rule, p.open.agent, at) })
+			if len(p.waiting) > 0 || s.owes(rule, p.open.agent, p.open.due) {
+				continue
+			}
 		}
 		if x := r.keys[k].verdict; x != nil && x.due <= now && caughtUp(r.agents[x.agent]) {
 			r.changing(k)
@@ -99,11 +99,26 @@ func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent stri
 		}
 		if x := r.openEpisode(k); x != nil && x.due <= now && caughtUp(x.agent) {
 			r.changing(k)
-			s.settleEpisode(r, k, now)
+			if r.mergeOf(k) != nil {
+				s.settleMerge(r, k, s.delivered(rule, x.agent))
+			} else {
+				s.settleEpisode(r, k, now)
+			}
 		}
-		return !r.awaits(k)
-	})
+	}
 	return s.take()
+}
+
+func (s *Set) owes(rule int, agent string, before int64) bool {
+	return s.Owes != nil && s.Owes(rule, agent, before)
+}
+
+// delivered is the event time up to which a rule has everything from an agent.
+func (s *Set) delivered(rule int, agent string) int64 {
+	if s.Heard == nil {
+		return s.rules[rule].clock
+	}
+	return min(s.rules[rule].clock, s.Heard(rule, agent))
 }
 
 func (s *Set) conclude(r *ruleState, k int32, x *verdict, now, noDataAfter int64) {
@@ -121,9 +136,14 @@ func (s *Set) conclude(r *ruleState, k int32, x *verdict, now, noDataAfter int64
 		r.text(k).latest = x.texts.value
 	default:
 		tx := r.text(k)
-		tx.matched(&key.machine, x.since)
+		tx.matched(&key.machine)
 		tx.extremes.merge(x.texts.extremes)
 		tx.value, tx.limit, tx.extra = x.texts.value, x.texts.limit, slices.Clone(x.texts.extra)
 	}
-	s.change(r, k, t, x.since, x.cond, x.resolve, "")
+	since := x.since
+	if p := r.mergeOf(k); p != nil && p.active() && x.cond == yes {
+		since = max(since, p.episode)
+		p.texts.lastLive = x.at
+	}
+	s.change(r, k, t, since, x.cond, x.resolve, "")
 }

@@ -3,7 +3,6 @@ package alert
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"signalbox/engine/codec"
 )
@@ -79,11 +78,10 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 		f.Pass(&x.preceded, &x.parked, &x.excused)
 	}
 	if version >= 4 {
-		f.Pass(&x.returned)
-		codec.List(f, &x.text.resent, func(v *verdict) { v.fields(f, version) })
 		x.downtimeFields(f)
 		if x.past != nil {
 			x.past.downtimeFields(f)
+			x.past.mergeFields(f)
 		}
 	}
 }
@@ -188,8 +186,10 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 			return
 		}
 		x.fields(f, version)
-		unlisted := func(v verdict) bool { return int(v.agent) >= len(r.agents) }
-		strays := x.verdict != nil && unlisted(*x.verdict) || slices.ContainsFunc(x.text.resent, unlisted)
+		if x.past != nil && x.past.merging && x.past.open == nil {
+			d.Fail("a merge without an agent")
+		}
+		strays := x.verdict != nil && int(x.verdict.agent) >= len(r.agents)
 		if d.Err() != nil || int(x.agent) >= len(r.agents) || strays {
 			d.Fail("an agent that is not in the list")
 			return
@@ -198,14 +198,15 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 		key := &r.keys[k]
 		key.machine, key.seq, key.lag, key.agent = x.machine, x.seq, x.lag, x.agent
 		key.decided, key.verdict, key.preceded = x.decided, x.verdict, x.preceded
-		key.returned = x.returned
 		if !x.text.empty() {
 			*r.text(k) = x.text
 		}
 		r.lasts.put(k, x.reading)
 		if x.past != nil {
-			key.past = int32(len(r.pasts))
-			r.pasts = append(r.pasts, *x.past)
+			*r.pastOf(k) = *x.past
+		}
+		if r.mergeOf(k) != nil {
+			r.merges++
 		}
 		key.due = key.deadline(r.w)
 		if key.machine.active() {

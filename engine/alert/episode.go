@@ -30,14 +30,14 @@ func (r *ruleState) openEpisode(k int32) *openEpisode {
 
 // backlog evaluates a historical reading, which an outage may have delayed.
 func (s *Set) backlog(r *ruleState, k int32, v *view, i int, obs *Observation) {
+	if v.episodes && s.mergeLate(r, k, v, i, obs) {
+		return
+	}
 	key, t, agent := &r.keys[k], v.time.I64[i], ""
 	if obs.Delayed != nil {
 		agent = obs.Delayed(i)
 	}
-	if agent != "" && s.episodes() && truth(v.cond, i) != null {
-		s.precedes(r, k, t, agent, obs)
-	}
-	recorded := key.state == resolved && r.covers(k, t) && t < key.at
+	recorded := key.state == resolved && r.covers(k, t)
 	if agent != "" && recorded && truth(v.cond, i) == yes {
 		s.stats.Historical++
 		return
@@ -62,41 +62,55 @@ func (s *Set) backlog(r *ruleState, k int32, v *view, i int, obs *Observation) {
 
 // release emits the held transitions of a key, if it has any.
 func (s *Set) release(r *ruleState, k int32) {
-	x, key := r.openEpisode(k), &r.keys[k]
-	if x == nil {
-		return
+	if x := r.openEpisode(k); x != nil {
+		s.publish(r, k, x.held...)
+		r.pastOf(k).open = nil
 	}
-	for _, t := range x.held {
-		key.seq++
-		t.Seq = key.seq
+}
+
+// publish numbers transitions of a key and emits them.
+func (s *Set) publish(r *ruleState, k int32, list ...Transition) {
+	for _, t := range list {
+		r.keys[k].seq++
+		t.Seq = r.keys[k].seq
 		s.out = append(s.out, t)
 	}
-	r.pasts[key.past].open = nil
 }
 
 // settleEpisode drops an open episode that the live alert has continued, and releases any other.
 func (s *Set) settleEpisode(r *ruleState, k int32, now int64) {
-	if s.episodes() {
-		s.settleOutage(r, k, r.keys[k].returned, now)
-		return
-	}
-	key := &r.keys[k]
-	p := &r.pasts[key.past]
+	key, p := &r.keys[k], r.pastOf(k)
 	lasted := p.state == pending || p.due >= key.episode
 	continued := lasted && key.episode >= p.episode && key.preceded <= p.last
 	switch {
-	case continued && key.state == pending: // it may end without firing
+	case continued && key.state == pending && !s.episodes(): // it may end without firing
 	case continued && (key.active() || key.state == resolved):
-		*p = past{machine: newMachine()}
-	case key.decided > p.last: // without an end it would swallow the episode of the next outage
-		s.release(r, k)
-		end := inactive
-		if p.state == firing {
-			end = resolved
+		if s.episodes() {
+			s.extendLive(r, k)
 		}
-		p.state, p.clearing, p.due = end, false, never
-		s.emit(r, k, &p.machine, p.last, true, "it was over when the agent returned")
+		*p = past{machine: newMachine()}
 	default:
 		s.release(r, k)
+		if s.episodes() && p.state == firing && p.due < now && !r.covers(k, p.due) {
+			s.elapsePast(r, k)
+		}
+		if key.decided > p.last { // without an end it would swallow the episode of the next outage
+			s.endPast(r, k, p.last, "it was over when the agent returned")
+		}
 	}
+}
+
+// extendLive is join for a live episode that may be over. Its record is then replaced.
+func (s *Set) extendLive(r *ruleState, k int32) {
+	key, p, tx := &r.keys[k], r.pastOf(k), r.text(k)
+	recorded := tx.incident(&key.machine)
+	s.join(r, k)
+	if key.state != resolved || tx.incident(&key.machine) == recorded {
+		return
+	}
+	p.machine, p.texts = key.machine, tx.clone()
+	p.emitted = firing
+	s.report(r, k, &p.machine, key.at, true, tx.why)
+	x := s.out[len(s.out)-1].Incident
+	x.Replaces, x.Late = recorded.Start, false
 }

@@ -100,11 +100,14 @@ func (c *ReadView) OpenEpisodes(now int64) *column.Batch {
 	var list []Transition
 	for _, r := range c.rules {
 		r.each(c.lock, func(packed string, x *keyState) {
-			if phaseStates[x.emitted].On() && !x.text.disproved {
+			if x.text.superseded && x.past != nil {
+				x.past.describeRest(&x.text)
+			}
+			if phaseStates[x.emitted].On() && (!x.text.superseded || x.text.silent != 0) {
 				list = append(list, r.c.unfinished(packed, &x.machine, &x.text, now))
 			}
-			if p := x.past; p != nil && p.emitted == firing && p.open == nil {
-				t := r.c.unfinished(packed, &p.machine, &p.texts, p.last)
+			if p := x.past; p != nil && p.emitted == firing && (p.open == nil || p.texts.published) {
+				t := r.c.unfinished(packed, &p.machine, &p.texts, max(p.last, p.texts.start))
 				t.Historical, t.Incident.Over = true, true
 				t.Reason = "the late readings end here"
 				list = append(list, t)

@@ -79,17 +79,17 @@ type course struct {
 	latest   string  // value of a later reading that did not meet the condition
 	final    []Label // annotations at resolution, if further readings replace the columns that they show
 
-	// See outage.go.
-	forked    bool  // live: its past continues the episode, and no live reading has met the condition since
-	disproved bool  // live: the past has ended and recorded the episode
-	inherited bool  // past: the episode began as a live one
-	forkedAt  int64 // past: machine.last at the fork
-	recorded  int64 // past: the start that the live alert knew; 0 = the same
+	// See reconcile.go. The first is about the live alert, the others are about its past.
+	superseded bool  // the past records this episode
+	lastLive   int64 // the last reading that met the condition and that the live alert has seen too; 0 = none
+	wasPending bool  // only the outage kept the live alert from firing
+	published  bool  // its transitions are no longer held back
+	continued  bool  // it is the rest of a recorded episode
 }
 
 func (c *course) empty() bool {
 	noValues := !c.extremes.Known && c.latest == "" && c.final == nil
-	return noValues && c.start|c.fired|c.silent == 0 && !c.forked
+	return noValues && c.start|c.fired|c.silent == 0 && !c.superseded
 }
 
 func (c *course) setBack(t int64) {
@@ -98,7 +98,8 @@ func (c *course) setBack(t int64) {
 }
 
 func (c *course) fields(f *codec.Fields) {
-	f.Pass(&c.start, &c.fired, &c.silent, &c.latest, &c.forked, &c.disproved, &c.inherited, &c.forkedAt, &c.recorded)
+	f.Pass(&c.start, &c.fired, &c.silent, &c.latest)
+	f.Pass(&c.superseded, &c.lastLive, &c.wasPending, &c.published, &c.continued)
 	c.extremes.fields(f)
 	labelFields(f, &c.final)
 }
@@ -111,7 +112,7 @@ func (s *Set) describe(tx *texts, m *machine, v *view, i int) {
 	case !s.episodes():
 		keepTexts(tx, v, i)
 	case truth(v.cond, i) == yes:
-		tx.matched(m, m.last)
+		tx.matched(m)
 		tx.extremes.add(v.number, i)
 		keepTexts(tx, v, i)
 	default:
@@ -120,12 +121,10 @@ func (s *Set) describe(tx *texts, m *machine, v *view, i int) {
 }
 
 // matched prepares for a reading that meets the condition.
-func (t *texts) matched(m *machine, since int64) {
+func (t *texts) matched(m *machine) {
 	t.latest = ""
 	if !m.active() {
 		t.course = course{silent: t.silent, fired: t.fired}
-	} else if t.forked {
-		t.course = course{silent: t.silent, start: since, fired: m.last}
 	}
 }
 
@@ -137,11 +136,13 @@ func (t *texts) shown(m *machine) string {
 	return cmp.Or(t.latest, t.value)
 }
 
+func (t *texts) started(m *machine) int64 { return cmp.Or(t.start, m.episode) }
+
 func (t *texts) incident(m *machine) Incident {
 	if t.silent != 0 {
 		return Incident{Start: t.silent, Fired: t.fired, Acked: t.ack}
 	}
-	return Incident{Start: cmp.Or(t.start, m.episode), Fired: t.fired, Value: t.value, Extremes: t.extremes, Acked: t.ack}
+	return Incident{Start: t.started(m), Fired: t.fired, Value: t.value, Extremes: t.extremes, Acked: t.ack}
 }
 
 // record describes the episode of a transition that is being emitted.
@@ -151,7 +152,7 @@ func (t *texts) record(tr *Transition, m *machine) *Incident {
 	}
 	x := t.incident(m)
 	silenceEnds := t.silent != 0 && tr.To != NoData
-	x.Over = silenceEnds || tr.From.On() && !tr.To.On() && !t.disproved
+	x.Over = silenceEnds || tr.From.On() && !tr.To.On() && !t.superseded
 	if silenceEnds {
 		t.begin(tr, m)
 	}

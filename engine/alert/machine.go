@@ -153,14 +153,16 @@ func (m *machine) setBack(t int64, w timing) {
 	m.due = m.deadline(w)
 }
 
-// active reports whether the alert is pending or firing, also behind no-data.
-func (m *machine) active() bool {
-	s := m.state
-	if s == noData {
-		s = m.prior
+// phase is the state behind no-data.
+func (m *machine) phase() phase {
+	if m.state == noData {
+		return m.prior
 	}
-	return s == pending || s == firing
+	return m.state
 }
+
+// active reports whether the alert is pending or firing, also behind no-data.
+func (m *machine) active() bool { return m.phase() == pending || m.phase() == firing }
 
 // elapse changes the state by time alone, for the deadline at hand. It returns when, and why when that needs words.
 func (m *machine) elapse(w timing) (at int64, why string) {

@@ -25,9 +25,8 @@ type Observation struct {
 	Timely func(at int64) bool
 	// Delayed names the agent whose outage has delayed row i, or ""; nil = none.
 	Delayed func(i int) string
-	// Behind reports whether an agent still has a backlog to deliver; nil = nobody knows.
-	Behind  func(agent string) bool
-	Lagging bool // some agent is behind the others
+	// Overtakes reports whether the live readings of an agent overtake its backlog; nil = those of none do.
+	Overtakes func(agent string) bool
 	// Hidden reports a row that its table leaves out, which clears the alert; nil = none.
 	Hidden    func(i int) bool
 	WhyHidden string
@@ -166,7 +165,8 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		if waited {
 			t = max(t, oldest, key.last) // the clock of the rule has moved on
 		} else if obs.Replayed || t < oldest {
-			s.late(r, k, &v, i, &obs)
+			s.backlog(r, k, &v, i, &obs)
+			s.postpone(r, k, &v, i, &obs)
 			continue
 		}
 		if t < key.last {
@@ -174,13 +174,14 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 				s.stats.Disordered++
 				continue
 			}
+			r.endMerge(k)
 			key.setBack(t, r.w)
 			r.said(k).setBack(t)
 		}
 		if obs.Agent != nil || !v.third { // of a table's row, Sight knows the agent
 			r.sentBy(k, agent)
 		}
-		s.live(rule, k, &v, i, t, &obs)
+		s.live(r, k, &v, i, t, &obs)
 		if remembers && !key.active() {
 			r.remember(k, &v, i)
 		}
@@ -189,20 +190,13 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 }
 
 // live evaluates a current reading, which counts as of t.
-func (s *Set) live(rule int, k int32, v *view, i int, t int64, obs *Observation) {
-	r := s.rules[rule]
+func (s *Set) live(r *ruleState, k int32, v *view, i int, t int64, obs *Observation) {
 	key := &r.keys[k]
 	cond := truth(v.cond, i)
-	if t-key.last > outageGap && s.interrupted(rule, key, i, obs) && r.decides(key, v, i, cond) {
-		r.checkpoint(k, t, obs)
-	}
-	if key.active() && s.followsGap(rule, key, t) && !s.overtakes(r, k, cond, obs) {
-		return
+	if obs.Overtakes != nil && obs.Overtakes(r.agents[key.agent]) {
+		s.overtake(r, k, t, cond, obs)
 	}
 	if v.third && r.decides(key, v, i, cond) {
-		if v.episodes && t-key.decided > outageGap {
-			s.noteGap(rule, key, t, obs)
-		}
 		key.decide(v.time.I64[i], cond)
 	}
 	if obs.Reading != nil && cond != null {
@@ -220,6 +214,9 @@ func (s *Set) live(rule int, k int32, v *view, i int, t int64, obs *Observation)
 		}
 	} else {
 		s.read(r, k, v, i, t, cond, obs.NoDataAfter)
+	}
+	if r.mergeOf(k) != nil {
+		s.enqueueReading(r, k, v, i, t, liveReading)
 	}
 }
 
@@ -319,47 +316,6 @@ func (s *Set) change(r *ruleState, k int32, t, since int64, cond, resolve tri, w
 		s.worse(r, k, t)
 	}
 	r.schedule(k)
-}
-
-// history evaluates a reading that is too old to change what is now.
-func (s *Set) history(r *ruleState, k int32, v *view, i int) {
-	s.stats.Historical++
-	key, t, cond := &r.keys[k], v.time.I64[i], truth(v.cond, i)
-	if key.active() && r.covers(k, t) && cond == yes {
-		if s.episodes() {
-			r.text(k).extremes.add(v.number, i)
-		}
-		return // the alert of now covers it
-	}
-	if key.past < 0 {
-		if cond != yes {
-			return
-		}
-		key.past = int32(len(r.pasts))
-		r.pasts = append(r.pasts, past{machine: newMachine()})
-	}
-	p, w := &r.pasts[key.past], r.w.past()
-	if t < p.last {
-		s.stats.Disordered++
-		return
-	}
-	if p.off().from != key.off().from {
-		p.switchedOff(key.off().from, key.off().to)
-		p.due = p.deadline(w)
-	}
-	for p.due < t {
-		at, why := p.elapse(w)
-		s.emit(r, k, &p.machine, at, true, why)
-	}
-	if s.tells(r, cond, &p.machine) {
-		s.describe(&p.texts, &p.machine, v, i)
-	}
-	p.hear(t, 0, w)
-	p.machine.read(t, cond, truth(v.resolve, i), r.c.Resolve != "", w, true)
-	if w.hold > 0 {
-		s.emit(r, k, &p.machine, t, true, "")
-	}
-	s.emit(r, k, &p.machine, t, true, p.settle(t, w))
 }
 
 // tells reports whether the texts of an alert are about this reading. An event is told as it was: readings for which expr is not true come

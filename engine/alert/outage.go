@@ -3,226 +3,252 @@ package alert
 import (
 	"cmp"
 	"slices"
+
+	"signalbox/engine/codec"
 )
 
-// Live readings overtake the backlog of an outage, so the live alert cannot know what happened in it. Episodes are
-// therefore put together from both:
+// Live readings overtake the backlog of an outage, so the live alert cannot know what happened in it. Its past finds
+// out by merging both:
 //
-//  1. When the agent returns, an active alert forks: its past continues the episode through the backlog.
-//  2. The next live reading that meets the condition starts a provisional episode.
-//  3. When the backlog is delivered, an episode that lasted to its end joins the provisional one, or else ends.
+//  1. When the agent returns, the past starts as a copy of the live alert.
+//  2. It evaluates the backlog and the live readings in event-time order, as a perfect network would have delivered
+//     them. The live ones wait for their turn; see waiting.go.
+//  3. An episode that it ends is published, or corrects the record of the live alert; see reconcile.go.
+//  4. The merge ends when the agent has caught up and both are in the same state.
 //
-// This changes the record, not the live transitions. A record that was already emitted is corrected by a historical
-// transition with Incident.Replaces.
+// This needs to know that a reading overtakes others. Where nobody does, as for the rows of a window, the past
+// evaluates the backlog alone; see episode.go.
 
-// outageGap is the time (µs) between two readings of a key from which a backlog is expected without further signs.
-const outageGap = 2_000_000
+// maxMerges bounds the keys of a rule that merge at one time. The others evaluate their backlog alone.
+const maxMerges = 20_000
 
-// followsGap reports whether readings of a key may be missing just before t.
-func (s *Set) followsGap(rule int, key *key, t int64) bool {
-	if t-key.last > outageGap {
-		return true
-	}
-	agent := s.rules[rule].agents[key.agent]
-	return s.Owes != nil && s.Owes(rule, agent, t) && !s.Owes(rule, agent, key.last)
+// merge is that state of a past. While merging, past.open is not nil.
+type merge struct {
+	merging  bool
+	from     int64     // event time of the last reading before it began
+	replayed int64     // event time of the last backlog reading of an episode; unset = none
+	waiting  []waiting // by event time
 }
 
-// owesGap reports whether the backlog of a key's latest gap is incomplete.
-func (s *Set) owesGap(rule int, key *key) bool {
-	return key.returned != 0 && s.Owes != nil && s.Owes(rule, s.rules[rule].agents[key.agent], key.returned)
-}
-
-// noteGap remembers where a gap ends. The gaps of a slow device do not replace one that awaits its backlog.
-func (s *Set) noteGap(rule int, key *key, t int64, obs *Observation) {
-	if !obs.Lagging || !s.owesGap(rule, key) {
-		key.returned = t
+func (m *merge) mergeFields(f *codec.Fields) {
+	if f.Pass(&m.merging); m.merging {
+		f.Pass(&m.from, &m.replayed)
+		codec.List(f, &m.waiting, func(x *waiting) { x.fields(f) })
 	}
 }
 
-// pastOf returns the past of a key, and creates it if necessary.
-func (r *ruleState) pastOf(k int32) *past {
-	key := &r.keys[k]
-	if key.past < 0 {
-		key.past = int32(len(r.pasts))
-		r.pasts = append(r.pasts, past{machine: newMachine()})
+// mergeOf returns the past of a key if it is merging.
+func (r *ruleState) mergeOf(k int32) *past {
+	if p := r.keys[k].past; p >= 0 && r.pasts[p].merging {
+		return &r.pasts[p]
 	}
-	return &r.pasts[key.past]
+	return nil
 }
 
-// fork starts the past of an active alert from its current state. It reports whether it did.
-func (r *ruleState) fork(k int32, agent string, obs *Observation) bool {
-	key := &r.keys[k]
-	p, tx := r.pastOf(k), r.text(k)
-	if waiting, _ := tx.checkpoints(); waiting > 0 || p.active() || tx.disproved {
+// beginMerge reports whether it has begun one.
+func (s *Set) beginMerge(r *ruleState, k int32, agent string, obs *Observation) bool {
+	if r.mergeOf(k) != nil || r.merges >= maxMerges {
 		return false
 	}
-	*p = past{machine: key.machine, texts: tx.clone(), open: &openEpisode{agent: agent, due: obs.Tick + obs.Holds}}
-	if p.state == noData {
-		p.state, p.emitted = p.prior, p.prior
+	key, p := &r.keys[k], r.pastOf(k)
+	open, replayed := &openEpisode{agent: agent, due: obs.Tick + obs.Holds}, p.last
+	switch upToDate := p.last > key.last && !key.active(); {
+	case upToDate && p.open != nil:
+		open.held = p.open.held
+	case upToDate:
+		p.texts.published = p.active()
+	case p.open != nil:
+		return false
+	default:
+		s.endPast(r, k, p.last, noLaterReading)
+		p.copyLive(key, r.said(k), r.w)
 	}
-	p.check, p.flaps = 0, 0
-	p.parked, p.excused = false, 0
-	p.lost, p.at = never, min(p.at, p.last)
-	p.due = p.deadline(r.w.past())
-	p.texts.silent = 0
-	p.texts.inherited = p.state == firing
-	p.texts.forkedAt = p.last
-	p.texts.forked = false
-	tx.forked = true
+	p.open = open
+	p.merge = merge{merging: true, from: p.last, replayed: replayed}
+	r.merges++
 	r.await(k)
 	return true
 }
 
-// overtakes prepares an active alert for a live reading after a gap. It reports whether the reading counts.
-func (s *Set) overtakes(r *ruleState, k int32, cond tri, obs *Observation) bool {
+// copyLive gives a past the state that the live alert had after its last reading.
+func (p *past) copyLive(key *key, tx *texts, w timing) {
+	*p = past{machine: key.machine, texts: tx.clone()}
+	p.state = key.phase()
+	p.texts.silent = 0
+	p.texts.lastLive = max(key.seen, tx.started(&key.machine))
+	p.texts.wasPending = p.state == pending
+	if key.keptUnconfirmed(w) && !tx.superseded {
+		p.state, p.clearing = firing, true
+		p.texts.continueFrom(key.at)
+	}
+	p.emitted = p.state
+	p.check, p.flaps = 0, 0
+	p.parked, p.excused = false, 0
+	p.lost, p.at = never, min(p.at, p.last)
+	p.due = p.deadline(w.past())
+}
+
+// keptUnconfirmed reports that keep_firing_for ran out after the last reading. A backlog may show that it did not.
+func (m *machine) keptUnconfirmed(w timing) bool {
+	return m.state == resolved && m.at > m.last && m.last != unset && m.at == later(m.cleared, w.keep)
+}
+
+// overtake prepares a key for a live reading at t whose agent has a backlog.
+func (s *Set) overtake(r *ruleState, k int32, t int64, cond tri, obs *Observation) {
 	key := &r.keys[k]
-	agent := r.agents[key.agent]
-	if obs.Behind == nil || !obs.Behind(agent) {
-		return true
+	if !s.beginMerge(r, k, r.agents[key.agent], obs) || key.phase() != pending {
+		return
 	}
-	if cond == null && key.state == pending {
-		return false
-	}
-	if r.fork(k, agent, obs) && cond == no {
+	if cond == no {
 		s.cancelPending(r, k)
 	}
-	return true
+	// The outage counts towards for only when the backlog has shown no break; see join.
+	key.episode = t
+	key.setOffTotal(0)
+	key.due = key.deadline(r.w)
+	r.text(k).start, r.text(k).extremes = 0, Extremes{}
 }
 
 func (s *Set) cancelPending(r *ruleState, k int32) {
 	if key := &r.keys[k]; key.state == pending {
-		s.end(r, k, key.last, "the backlog of its agent decides")
-		r.text(k).forked = false
+		key.state = inactive
+		s.emit(r, k, &key.machine, key.last, false, "the backlog of its agent decides")
+		r.schedule(k)
 	}
 }
 
-// precedes prepares a key for a backlog reading.
-func (s *Set) precedes(r *ruleState, k int32, t int64, agent string, obs *Observation) {
-	key := &r.keys[k]
-	if r.openEpisode(k) != nil {
-		p := &r.pasts[key.past]
-		tooEarly := t < p.last && p.last == p.texts.forkedAt                // the outage began before the fork
-		skips := func(live int64) bool { return p.last < live && live < t } // this is the next outage
-		if tooEarly || skips(key.returned) || skips(key.last) {
-			s.settleOutage(r, k, key.returned, t)
-			p.last = unset
-		}
+// mergeLate passes an old reading to the merge of its key, which it may begin. It reports whether it did.
+func (s *Set) mergeLate(r *ruleState, k int32, v *view, i int, obs *Observation) bool {
+	key, t, cond := &r.keys[k], v.time.I64[i], truth(v.cond, i)
+	agent, resent := "", !obs.Replayed && obs.Overtakes != nil && obs.Overtakes(obs.Agent(i))
+	if resent { // it was in flight when a second outage interrupted the backlog
+		agent = obs.Agent(i)
+	} else if obs.Delayed != nil {
+		agent = obs.Delayed(i)
 	}
-	if key.active() && t > key.last && !r.said(k).forked && r.fork(k, agent, obs) {
+	matters := resent || cond == yes || key.active() || key.keptUnconfirmed(r.w)
+	if agent != "" && t > key.last && matters {
+		s.beginMerge(r, k, agent, obs)
+	}
+	if p := r.mergeOf(k); p != nil && t < p.from && t >= p.replayed && cond == yes && !r.covers(k, t) {
+		s.abandonMerge(r, k) // it began too late for this episode
+	}
+	p := r.mergeOf(k)
+	if p == nil {
+		return false
+	}
+	s.stats.Historical++
+	if due := obs.Tick + obs.Holds; agent != "" && due != p.open.due {
+		p.open = &openEpisode{p.open.held, agent, due}
+	}
+	if agent != "" && cond != null && t > key.decided {
 		s.cancelPending(r, k)
 	}
+	if resent {
+		s.enqueueReading(r, k, v, i, t, resentReading)
+		return true
+	}
+	s.drain(r, k, func(at int64) bool { return at <= t })
+	if p.active() || cond == yes {
+		p.replayed = max(p.replayed, t)
+	}
+	s.replay(r, k, v, i)
+	r.await(k)
+	return true
 }
 
-// covers reports whether the latest live episode accounts for the readings from its start up to a time.
-func (r *ruleState) covers(k int32, t int64) bool {
-	tx := r.said(k)
-	return !tx.forked && cmp.Or(tx.start, r.keys[k].episode) <= t
-}
-
-// recordPast completes the incident of a historical transition.
-func (r *ruleState) recordPast(k int32, x *Incident) {
-	p, tx := r.pastOf(k), r.text(k)
-	if !p.texts.inherited {
-		wasPending := p.texts.forkedAt != 0 // only the outage kept the live alert from notifying
-		x.Late = r.c.NotifyLate || wasPending
-		return
-	}
-	x.Replaces = cmp.Or(p.texts.recorded, x.Start)
-	if _, later := tx.checkpoints(); later == 0 && tx.forked && r.keys[k].active() {
-		tx.disproved = true
-	}
-}
-
-func (p *past) lastsUntil(t int64) bool { return p.state == pending || p.due >= t }
-
-// replayAge (µs) is the age from which the readings of a key that was never live are a replay, not an outage.
-const replayAge = 7 * 24 * 3600 * 1_000_000
-
-// settleOutage ends the episode that is open at the end of a backlog, or joins it to the live one.
-func (s *Set) settleOutage(r *ruleState, k int32, returned, now int64) {
-	key, tx := &r.keys[k], r.text(k)
-	p := &r.pasts[key.past]
-	start := cmp.Or(tx.start, key.episode)
-	continued := p.lastsUntil(start) && start >= p.episode && key.preceded <= p.last
-	if tx.forked {
-		continued = p.texts.inherited && !p.clearing || key.active() && !key.clearing
-	}
-	if continued && (key.active() || key.state == resolved) {
-		s.join(r, k)
-		return
-	}
-	endsByTimer := r.w.alone || p.clearing
-	replayed := key.last == unset && later(p.last, replayAge) < now
-	if replayed && !endsByTimer { // no reading has ended it, and more old ones may follow
-		s.release(r, k)
-		return
-	}
-	if continued && key.state == inactive && start == returned { // the live part alone was too short to fire
-		returned, start = key.at, key.at
-	}
-	s.endOutage(r, k, returned, start, now)
-}
-
-// endOutage ends the episode that is open at the end of a gap. start is that of the live episode.
-func (s *Set) endOutage(r *ruleState, k int32, returned, start, now int64) {
-	key, p := &r.keys[k], r.pastOf(k)
-	s.release(r, k)
-	end, why := p.last, "no later reading has arrived"
-	if key.decided > p.last {
-		end, why = max(end, returned), "it was over when the agent returned"
-		if p.state == firing {
-			end = max(end, min(later(end, r.w.keep), now))
+// agrees reports whether the live alert can go on alone.
+func (p *past) agrees(key *key, w timing) bool {
+	switch key.phase() {
+	case pending:
+		return true
+	case firing:
+		if p.state != firing || p.clearing != key.clearing {
+			return false
 		}
-		if start > p.last {
-			end = min(end, start)
+		end, _ := key.next(w)
+		return p.due == never || p.due == end && key.check == 0
+	}
+	return !p.active()
+}
+
+// dormant reports a merge that only another reading can advance.
+func (p *past) dormant() bool {
+	hasTimer := p.state == firing && p.due != never
+	return p.merging && p.active() && p.texts.published && len(p.waiting) == 0 && !hasTimer
+}
+
+// settleMerge ends a merge if it can. The agent has delivered everything up to a time.
+func (s *Set) settleMerge(r *ruleState, k int32, delivered int64) {
+	key, p := &r.keys[k], r.mergeOf(k)
+	s.drain(r, k, func(int64) bool { return true })
+	for !p.agrees(key, r.w) && p.due < delivered && (p.state == firing || key.active()) {
+		s.elapsePast(r, k)
+	}
+	switch {
+	case p.agrees(key, r.w):
+		if p.state == firing && p.texts.announced() {
+			p.texts.lastLive = 0
+			s.split(r, k, max(p.at, key.episode), "the live alert continues it")
 		}
-	}
-	for p.due < end || p.state == firing && p.due < now {
-		at, why := p.elapse(r.w.past())
-		s.emit(r, k, &p.machine, at, true, why)
-	}
-	if p.state == firing {
-		p.state = resolved
-	} else if p.state == pending {
-		p.state = inactive
-	}
-	p.clearing, p.due = false, never
-	s.emit(r, k, &p.machine, end, true, why)
-}
-
-// extendBack makes an episode the continuation of a past one.
-func (t *texts) extendBack(p *past) {
-	t.start = cmp.Or(p.texts.start, p.episode)
-	t.extremes.merge(p.texts.extremes)
-	if p.texts.inherited {
-		t.fired = p.texts.fired
+		if p.active() {
+			r.text(k).extremes = Extremes{} // the past has seen all readings
+			s.join(r, k)
+		}
+		r.endMerge(k)
+	case !key.active():
+		s.publishHeld(r, k)
 	}
 }
 
-// join extends the live episode back to the start of the past one.
+// abandonMerge stops waiting for the backlog, whose rest is then evaluated alone.
+func (s *Set) abandonMerge(r *ruleState, k int32) {
+	if p := r.mergeOf(k); p.texts.lastLive == 0 {
+		s.endPast(r, k, p.last, noLaterReading)
+	}
+	s.settleMerge(r, k, unset)
+}
+
+// endMerge drops the merge of a key, if it has one.
+func (r *ruleState) endMerge(k int32) {
+	key, p := &r.keys[k], r.mergeOf(k)
+	if p == nil {
+		return
+	}
+	if tx := r.said(k); tx.superseded && key.active() {
+		tx.start, tx.superseded = key.last, false
+	}
+	replayed := p.replayed
+	*p = past{machine: newMachine()}
+	p.last = replayed // a revised row must not repeat an episode
+	r.merges--
+	if replayed == unset {
+		r.freePasts = append(r.freePasts, key.past)
+		key.past = -1
+	}
+}
+
+// join makes the live episode the continuation of the past one.
 func (s *Set) join(r *ruleState, k int32) {
-	key, tx := &r.keys[k], r.text(k)
-	p := &r.pasts[key.past]
-	recorded := tx.incident(&key.machine)
-	if tx.forked {
-		tx.extremes = Extremes{}
-		tx.value, tx.limit = p.texts.value, p.texts.limit
+	key, p, tx := &r.keys[k], r.pastOf(k), r.text(k)
+	tx.start = p.texts.started(&p.machine)
+	tx.extremes.merge(p.texts.extremes)
+	if tx.superseded {
+		tx.fired, tx.superseded = p.texts.fired, false
+	}
+	if p.seen > key.seen {
+		tx.value, tx.limit = cmp.Or(p.texts.value, tx.value), cmp.Or(p.texts.limit, tx.limit)
 		tx.extra = slices.Clone(p.texts.extra)
 	}
-	tx.forked, tx.disproved = false, false
-	tx.extendBack(p)
-	switch {
-	case key.state == pending:
-		p.countDowntime(key.episode)
-		key.episode = p.episode
-		key.setOffTotal(p.off().total)
-		s.emit(r, k, &key.machine, key.last, false, key.settle(key.last, r.w))
-		r.schedule(k)
-	case key.state == resolved && tx.incident(&key.machine) != recorded:
-		p.machine, p.texts = key.machine, tx.clone()
-		p.emitted, p.texts.inherited = firing, true
-		s.report(r, k, &p.machine, key.at, true, tx.why)
-		s.out[len(s.out)-1].Incident.Replaces = recorded.Start
+	if key.phase() != pending {
+		return
 	}
-	*p = past{machine: newMachine()}
+	p.countDowntime(key.episode)
+	key.episode = tx.start
+	key.setOffTotal(p.off().total)
+	if p.state == firing && key.state == pending {
+		key.state = firing
+	}
+	s.emit(r, k, &key.machine, key.last, false, key.settle(key.last, r.w))
+	r.schedule(k)
 }

@@ -100,9 +100,7 @@ func (c *ruleView) live(k int) keyState {
 		out.text = c.texts[out.key.text].clone()
 	}
 	if out.key.past >= 0 {
-		p := c.pasts[out.key.past]
-		p.texts = p.texts.clone()
-		out.past = &p
+		out.past = c.pasts[out.key.past].clone()
 	}
 	return out
 }
@@ -125,7 +123,7 @@ func (r *ruleState) disown() {
 		r.texts[i] = r.texts[i].clone()
 	}
 	for i := range r.pasts {
-		r.pasts[i].texts = r.pasts[i].texts.clone()
+		r.pasts[i] = *r.pasts[i].clone()
 	}
 }
 

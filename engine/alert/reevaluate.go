@@ -141,6 +141,9 @@ func (s *Set) reevaluateKey(r *ruleState, k int32, v *view, i int, cond tri, why
 	}
 	key.check = check
 	s.evaluate(r, k, v, i, t, cond, why)
+	if r.mergeOf(k) != nil {
+		s.enqueueReading(r, k, v, i, t, liveReading)
+	}
 }
 
 // Gone ends the alerts of rows that left the table that a rule watches.
@@ -170,7 +173,7 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 		r.changing(k)
 		s.keep(r, k, nil, true)
 		key.last, key.decided, key.verdict = unset, 0, nil
-		r.said(k).resent = nil
+		r.endMerge(k)
 		key.due = key.deadline(r.w)
 	}
 	return s.take(), name

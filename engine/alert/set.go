@@ -185,7 +185,6 @@ type key struct {
 	decided  int64    // event time of the newest reading that decides, see ruleState.decides
 	verdict  *verdict // that reading, if it is of a backlog and still to be evaluated
 	preceded int64    // what decided was before the current episode
-	returned int64    // event time of the first live reading that decided after the latest gap
 }
 
 // texts are what a transition by time shows: the value and further columns of the last reading that mattered.
@@ -194,22 +193,14 @@ type texts struct {
 	limit    string
 	severity string // with which people were notified last; "" = it never changes
 	extra    []string
-	why      string    // Transition.Reason of the last transition
-	ack      *Ack      // who takes care of the alert; never changed in place
-	resent   []verdict // see holdResent; elements are never changed in place
+	why      string // Transition.Reason of the last transition
+	ack      *Ack   // who takes care of the alert; never changed in place
 	course
 }
 
 func (t *texts) empty() bool {
-	noReading := t.value == "" && t.limit == "" && len(t.extra)+len(t.resent) == 0
+	noReading := t.value == "" && t.limit == "" && len(t.extra) == 0
 	return noReading && t.severity == "" && t.why == "" && t.ack == nil && t.course.empty()
-}
-
-// past is the history of a key: what would have fired.
-type past struct {
-	machine
-	texts texts
-	open  *openEpisode
 }
 
 // ruleState is the state of one rule: dense keys, found by their packed by values.
@@ -233,6 +224,9 @@ type ruleState struct {
 	active   int
 	cache    codeCache
 	views    []*ruleView // what must see keys before they change
+
+	merges    int     // pasts that are merging
+	freePasts []int32 // pasts that belong to no key
 }
 
 func newRuleState(c *compiled) *ruleState {
@@ -244,6 +238,7 @@ func newRuleState(c *compiled) *ruleState {
 func (r *ruleState) adopt(old *ruleState, byName, episodes bool) {
 	r.index, r.packed, r.keys, r.texts, r.pasts, r.clock, r.active, r.progress, r.agents, r.lasts = old.index, old.packed, old.keys, old.texts, old.pasts, old.clock, old.active, old.progress, old.agents, old.lasts
 	r.w.since = old.w.since
+	r.merges, r.freePasts = old.merges, old.freePasts
 	for i := range r.texts {
 		if slices.Equal(r.c.extra, old.c.extra) {
 			break
@@ -260,7 +255,7 @@ func (r *ruleState) adopt(old *ruleState, byName, episodes bool) {
 	}
 	for i := range r.pasts {
 		if !episodes || !slices.Equal(r.c.extra, old.c.extra) {
-			r.pasts[i].texts.extra = nil
+			r.pasts[i].dropExtra()
 		}
 		r.pasts[i].due = r.pasts[i].deadline(r.w.past())
 	}
@@ -268,7 +263,6 @@ func (r *ruleState) adopt(old *ruleState, byName, episodes bool) {
 		r.keys[k].due, r.keys[k].queued = r.keys[k].deadline(r.w), never
 		if r.c.Expr != old.c.Expr || r.c.Resolve != old.c.Resolve || !slices.Equal(r.c.extra, old.c.extra) {
 			r.keys[k].verdict = nil
-			r.said(int32(k)).keepCheckpoints(slices.Equal(r.c.extra, old.c.extra))
 		}
 		r.await(int32(k))
 		r.schedule(int32(k))
@@ -376,6 +370,7 @@ func (s *Set) end(r *ruleState, k int32, at int64, why string) {
 		key.state = inactive
 	}
 	s.emit(r, k, &key.machine, at, false, why)
+	r.enqueue(k, waiting{kind: liveStop, at: key.at, texts: texts{why: why}})
 	key.due = key.deadline(r.w)
 	r.schedule(k)
 }
@@ -396,8 +391,7 @@ func (s *Set) report(r *ruleState, k int32, m *machine, at int64, historical boo
 		why = fmt.Sprintf("it flaps: it fired %d times, never %s apart", m.flaps, formatDuration(FlapCalm))
 	}
 	m.at = max(m.at, at)
-	key.seq++
-	tr := Transition{ID: r.c.id(r.packed[k]), Episode: m.episode, Seq: key.seq, Group: r.c.Group, Rule: r.c.Name,
+	tr := Transition{ID: r.c.id(r.packed[k]), Episode: m.episode, Group: r.c.Group, Rule: r.c.Name,
 		From: phaseStates[m.emitted], To: phaseStates[m.state], At: m.at, Reason: why, Historical: historical}
 	if m.flaps >= FlapLimit {
 		tr.Flaps = int(m.flaps)
@@ -422,10 +416,11 @@ func (s *Set) report(r *ruleState, k int32, m *machine, at int64, historical boo
 	tx.why = why
 	tr.Value, tr.Limit = tx.shown(m), tx.limit
 	if s.episodes() {
-		tr.Incident = tx.record(&tr, m)
-		if historical {
-			r.recordPast(k, tr.Incident)
+		if !historical {
+			r.noteRecord(k, &tr)
 		}
+		tr.Incident = tx.record(&tr, m)
+		tr.Incident.Late = historical && (r.c.NotifyLate || tx.wasPending)
 	}
 	if !m.active() {
 		tx.ack = nil
@@ -439,7 +434,11 @@ func (s *Set) report(r *ruleState, k int32, m *machine, at int64, historical boo
 		tx.keepSeverity(tr.Labels, m.state == firing || m.state == noData && !m.active() && s.remembers(r))
 	}
 	m.emitted = m.state
-	s.out = append(s.out, tr)
+	if historical && r.mergeOf(k) != nil {
+		s.reconcile(r, k, tr)
+	} else {
+		s.publish(r, k, tr)
+	}
 }
 
 // keepSeverity lets an alert end with the severity that people know.
