@@ -35,11 +35,7 @@ func (m *Machine) batch(data []byte, poison bool) Result {
 		s.counts.Fenced++
 		return r
 	}
-	body, err := wire.DecodeBatch(b.body)
-	rows := 0
-	if err == nil {
-		rows = countRows(body)
-	}
+	body, rows, err := m.readings.Decoder.Batch(b.body) // rows includes those that the agent itself rejected
 	if r.Verdict == Duplicate || a.knownBefore(&b) {
 		s.counts.Received += uint64(rows)
 		s.counts.Duplicate += uint64(rows)
@@ -90,16 +86,6 @@ func (s *state) addGap(a *agent, g wire.Gap) {
 		s.gaps = s.gaps[1:] // not moved: a capture may read them
 	}
 	s.gaps = append(s.gaps, AgentGap{Agent: a.name, At: s.time, Gap: g})
-}
-
-// countRows includes what the agent itself refused (frames of $rejected): received here, and rejected.
-func countRows(b *wire.Batch) (n int) {
-	for _, f := range b.Frames {
-		if info, err := wire.Info(f); err == nil {
-			n += info.Rows
-		}
-	}
-	return n
 }
 
 // setAside counts and keeps a trace of a batch that is not applied.

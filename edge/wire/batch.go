@@ -114,22 +114,30 @@ func AppendBatch(dst []byte, b *Batch) ([]byte, error) {
 // DecodeBatch reads canonical bytes. The frames alias body; only their heads are
 // read, to bound what decoding all of them (see Decoder) may take.
 func DecodeBatch(body []byte) (*Batch, error) {
+	b, _, err := new(Decoder).Batch(body)
+	return b, err
+}
+
+// Batch is DecodeBatch, and also counts the rows of all frames. It is faster for schemas that d has decoded before.
+func (d *Decoder) Batch(body []byte) (b *Batch, rows int, err error) {
 	if len(body) > MaxBatchBytes {
-		return nil, fmt.Errorf("%w: batch of %d bytes, at most %d are allowed", ErrCorrupt, len(body), MaxBatchBytes)
+		return nil, 0, fmt.Errorf("%w: batch of %d bytes, at most %d are allowed",
+			ErrCorrupt, len(body), MaxBatchBytes)
 	}
-	b := &Batch{}
+	b = &Batch{}
 	if err := ReadRecord(body, "batch", b); err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	cells := 0
 	for _, f := range b.Frames {
-		info, err := Info(f)
+		info, err := frameInfo(f, d.schemas)
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
+		rows += info.Rows
 		if cells += info.Cells; cells > MaxBatchCells {
-			return nil, fmt.Errorf("%w: batch with more than %d values in its frames", ErrCorrupt, MaxBatchCells)
+			return nil, 0, fmt.Errorf("%w: batch with more than %d values in its frames", ErrCorrupt, MaxBatchCells)
 		}
 	}
-	return b, nil
+	return b, rows, nil
 }

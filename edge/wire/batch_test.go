@@ -10,6 +10,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"signalbox/engine/column"
 )
 
 func sampleBatch(t testing.TB) *Batch {
@@ -194,4 +196,26 @@ func FuzzBatch(f *testing.F) {
 			t.Fatalf("%x encodes to %x, %v", raw, again, err)
 		}
 	})
+}
+
+// Replicas differ in the schemas that their decoders know, and must still judge every batch alike.
+func TestKnownSchemaChangesNoBatch(t *testing.T) {
+	fields := []column.Field{{Name: "time", Type: column.Of(column.TimestampNS)}}
+	rows := column.NewBatch(&column.Schema{Name: "bus", Fields: fields}, 1)
+	rows.AppendRow(column.I64(1))
+	var warm Decoder
+	frame, encodeErr := EncodeFrame(nil, rows)
+	_, decodeErr := warm.Decode(frame, DecodeOptions{})
+	body, batchErr := AppendBatch(nil, &Batch{Frames: [][]byte{frame, frame}})
+	_, n, err := warm.Batch(body)
+	if err := errors.Join(encodeErr, decodeErr, batchErr, err); err != nil || n != 2 {
+		t.Fatalf("%d rows, %v", n, err)
+	}
+	for bit := range 8 * len(body) {
+		body[bit/8] ^= 1 << (bit % 8)
+		if got, want := fmt.Sprint(warm.Batch(body)), fmt.Sprint(new(Decoder).Batch(body)); got != want {
+			t.Errorf("bit %d: %s, want %s", bit, got, want)
+		}
+		body[bit/8] ^= 1 << (bit % 8)
+	}
 }

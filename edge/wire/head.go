@@ -1,8 +1,10 @@
 package wire
 
 import (
+	"bytes"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"unicode/utf8"
 
 	"signalbox/engine/column"
@@ -45,10 +47,19 @@ type FrameInfo struct {
 }
 
 // Info reads the head of a frame. It decodes no values and does not check the CRC.
-func Info(src []byte) (FrameInfo, error) {
+func Info(src []byte) (FrameInfo, error) { return frameInfo(src, nil) }
+
+// frameInfo is Info, which does not parse a known schema again.
+func frameInfo(src []byte, known []*knownSchema) (FrameInfo, error) {
 	r := reader{b: src, what: "frame"}
 	rows := r.frameStart()
-	s := r.schema()
+	matches := func(k *knownSchema) bool { return r.err == nil && bytes.HasPrefix(r.b[r.off:], k.raw) }
+	var s *column.Schema
+	if i := slices.IndexFunc(known, matches); i >= 0 {
+		s = known[i].schema
+	} else {
+		s = r.schema()
+	}
 	if r.err == nil {
 		r.checkCells(rows, s)
 	}
