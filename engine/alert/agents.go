@@ -127,6 +127,7 @@ func (s *Set) Retire(agent string, at int64) []Transition {
 			}
 			s.end(r, int32(k), at, "the agent "+agent+" was retired")
 			r.changing(int32(k))
+			s.finishDormant(r, int32(k))
 			r.keys[k].last, r.keys[k].verdict = unset, nil // it is not missed from now on
 			r.keys[k].due = r.keys[k].deadline(r.w)
 		}

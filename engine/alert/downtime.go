@@ -83,7 +83,12 @@ func (s *Set) Restarted(agent string, from, to int64) {
 
 // awaitsProof reports a pending alert that may not fire while its agent is away: the device may have lost power.
 func (s *Set) awaitsProof(r *ruleState, key *key) bool {
-	if key.state != pending || key.agent == 0 || !s.episodes() {
+	return key.state == pending && s.dependsOnAgent(r, key)
+}
+
+// dependsOnAgent reports that only the agent of a key can tell whether its condition has lasted.
+func (s *Set) dependsOnAgent(r *ruleState, key *key) bool {
+	if key.agent == 0 || !s.episodes() {
 		return false
 	}
 	return s.Clocked == nil || !s.Clocked(slices.Index(s.rules, r))

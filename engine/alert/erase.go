@@ -17,9 +17,14 @@ func (s *Set) Count(rule int, by map[string]string) (alerts int) {
 // Erase ends the alerts of a rule that have these values of by, and deletes their values and their record. Only the
 // sequence number remains: consumers keep the highest one, and would ignore a later episode that began again at 1.
 func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
-	ended, _ := s.Forget(rule, by, at, erased)
 	r := s.rules[rule]
-	for _, k := range r.matching(by) {
+	keys := r.matching(by)
+	for _, k := range keys {
+		r.changing(k)
+		r.endMerge(k)
+	}
+	ended, _ := s.Forget(rule, by, at, erased)
+	for _, k := range keys {
 		key := &r.keys[k]
 		key.machine, *r.text(k) = newMachine(), texts{why: erased}
 		if key.past >= 0 {

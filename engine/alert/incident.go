@@ -79,7 +79,8 @@ type course struct {
 	latest   string  // value of a later reading that did not meet the condition
 	final    []Label // annotations at resolution, if further readings replace the columns that they show
 
-	// See reconcile.go. The first is about the live alert, the others are about its past.
+	// See reconcile.go. The first two are about the live alert, the others are about its past.
+	stopped    int64 // when it ended without a reading, until a merge checks that; 0 = it did not
 	superseded bool  // the past records this episode
 	lastLive   int64 // the last reading that met the condition and that the live alert has seen too; 0 = none
 	wasPending bool  // only the outage kept the live alert from firing
@@ -89,17 +90,18 @@ type course struct {
 
 func (c *course) empty() bool {
 	noValues := !c.extremes.Known && c.latest == "" && c.final == nil
-	return noValues && c.start|c.fired|c.silent == 0 && !c.superseded
+	return noValues && c.start|c.fired|c.silent|c.stopped == 0 && !c.superseded
 }
 
 func (c *course) setBack(t int64) {
 	c.start, c.fired = min(c.start, t), min(c.fired, t)
 	c.silent = min(c.silent, t)
+	c.stopped = 0
 }
 
 func (c *course) fields(f *codec.Fields) {
 	f.Pass(&c.start, &c.fired, &c.silent, &c.latest)
-	f.Pass(&c.superseded, &c.lastLive, &c.wasPending, &c.published, &c.continued)
+	f.Pass(&c.stopped, &c.superseded, &c.lastLive, &c.wasPending, &c.published, &c.continued)
 	c.extremes.fields(f)
 	labelFields(f, &c.final)
 }

@@ -174,9 +174,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 				s.stats.Disordered++
 				continue
 			}
-			r.endMerge(k)
-			key.setBack(t, r.w)
-			r.said(k).setBack(t)
+			s.setBack(r, k, t)
 		}
 		if obs.Agent != nil || !v.third { // of a table's row, Sight knows the agent
 			r.sentBy(k, agent)
@@ -187,6 +185,17 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		}
 	}
 	return s.take()
+}
+
+// setBack continues a key at t, after the clock was set back.
+func (s *Set) setBack(r *ruleState, k int32, t int64) {
+	s.finishMerge(r, k)
+	key := &r.keys[k]
+	key.setBack(t, r.w)
+	r.said(k).setBack(t)
+	if s.episodes() && key.past >= 0 && r.pastOf(k).last > t {
+		r.pastOf(k).setBack(t, r.w.past())
+	}
 }
 
 // live evaluates a current reading, which counts as of t.

@@ -52,7 +52,7 @@ func (s *Set) beginMerge(r *ruleState, k int32, agent string, obs *Observation) 
 	}
 	key, p := &r.keys[k], r.pastOf(k)
 	open, replayed := &openEpisode{agent: agent, due: obs.Tick + obs.Holds}, p.last
-	switch upToDate := p.last > key.last && !key.active(); {
+	switch upToDate := p.last > key.lastKnown(r.said(k)) && !key.active(); {
 	case upToDate && p.open != nil:
 		open.held = p.open.held
 	case upToDate:
@@ -64,19 +64,33 @@ func (s *Set) beginMerge(r *ruleState, k int32, agent string, obs *Observation) 
 		p.copyLive(key, r.said(k), r.w)
 	}
 	p.open = open
-	p.merge = merge{merging: true, from: p.last, replayed: replayed}
+	p.merge = merge{merging: true, from: p.last, replayed: replayed, waiting: p.waiting}
 	r.merges++
 	r.await(k)
 	return true
 }
 
+// lastKnown is the time of the last reading. Of a retired device only the last one of its episode is known.
+func (k *key) lastKnown(tx *texts) int64 {
+	if k.last == unset && tx.stopped != 0 {
+		return k.seen
+	}
+	return k.last
+}
+
 // copyLive gives a past the state that the live alert had after its last reading.
 func (p *past) copyLive(key *key, tx *texts, w timing) {
 	*p = past{machine: key.machine, texts: tx.clone()}
-	p.state = key.phase()
+	p.state, p.last = key.phase(), key.lastKnown(tx)
 	p.texts.silent = 0
 	p.texts.lastLive = max(key.seen, tx.started(&key.machine))
 	p.texts.wasPending = p.state == pending
+	if tx.stoppedSince(p.last) {
+		p.reopen(tx)
+	}
+	if p.active() { // a re-evaluation can have started it after the last reading
+		p.last = max(p.last, p.texts.started(&p.machine))
+	}
 	if key.keptUnconfirmed(w) && !tx.superseded {
 		p.state, p.clearing = firing, true
 		p.texts.continueFrom(key.at)
@@ -126,7 +140,7 @@ func (s *Set) mergeLate(r *ruleState, k int32, v *view, i int, obs *Observation)
 	} else if obs.Delayed != nil {
 		agent = obs.Delayed(i)
 	}
-	matters := resent || cond == yes || key.active() || key.keptUnconfirmed(r.w)
+	matters := resent || cond == yes || key.active() || key.keptUnconfirmed(r.w) || r.said(k).stoppedSince(t)
 	if agent != "" && t > key.last && matters {
 		s.beginMerge(r, k, agent, obs)
 	}
@@ -207,6 +221,24 @@ func (s *Set) abandonMerge(r *ruleState, k int32) {
 		s.endPast(r, k, p.last, noLaterReading)
 	}
 	s.settleMerge(r, k, unset)
+}
+
+// finishMerge records what the merge of a key has found so far, if it has one, and ends it.
+func (s *Set) finishMerge(r *ruleState, k int32) {
+	if r.mergeOf(k) != nil {
+		s.abandonMerge(r, k)
+	}
+	if p := r.mergeOf(k); p != nil {
+		s.endPast(r, k, p.last, noLaterReading)
+		r.endMerge(k)
+	}
+}
+
+// finishDormant is finishMerge for a device that is retired. A merge that still gets its backlog ends by itself.
+func (s *Set) finishDormant(r *ruleState, k int32) {
+	if p := r.mergeOf(k); p != nil && p.dormant() {
+		s.finishMerge(r, k)
+	}
 }
 
 // endMerge drops the merge of a key, if it has one.

@@ -72,13 +72,33 @@ func (p *past) shares(start, end int64) bool {
 	return p.texts.lastLive >= start && p.texts.started(&p.machine) <= end
 }
 
-// noteRecord tells a merge that the live alert ends an episode.
+// noteRecord tells the current merge, or the next one, that the live alert ends an episode.
 func (r *ruleState) noteRecord(k int32, tr *Transition) {
-	if tx := r.text(k); r.mergeOf(k) != nil && tr.From.On() && !tr.To.On() && tx.silent == 0 {
-		x := waiting{kind: liveRecord, at: tr.At, texts: tx.clone()}
-		x.texts.start = tx.started(&r.keys[k].machine)
-		r.enqueue(k, x)
+	key, tx := &r.keys[k], r.text(k)
+	if !tr.From.On() || tr.To.On() || tx.silent != 0 {
+		return
 	}
+	if r.mergeOf(k) != nil {
+		x := waiting{kind: liveRecord, at: tr.At, texts: tx.clone()}
+		x.texts.start = tx.started(&key.machine)
+		r.enqueue(k, x)
+	} else if tr.At > key.last && !key.keptUnconfirmed(r.w) {
+		tx.start = tx.started(&key.machine)
+		tx.stopped = tr.At
+	}
+}
+
+// stoppedSince reports an episode that was closed, or otherwise ended, after a time.
+func (c *course) stoppedSince(t int64) bool { return c.stopped != 0 && c.stopped > t }
+
+// reopen takes a past back to before the live alert was stopped, so that the backlog up to there corrects its record.
+func (p *past) reopen(live *texts) {
+	p.state, p.episode = firing, live.start
+	p.waiting = []waiting{
+		{kind: liveRecord, at: live.stopped, texts: live.clone()},
+		{kind: liveStop, at: live.stopped, texts: texts{why: live.why}},
+	}
+	live.stopped = 0
 }
 
 // checkRecord reconciles the episode of the past up to the end of a live one. Usually the next reading ends it there

@@ -2,6 +2,7 @@ package alert
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"signalbox/engine/column"
@@ -134,16 +135,30 @@ func (s *Set) reevaluateKey(r *ruleState, k int32, v *view, i int, cond tri, why
 		return
 	}
 	r.changing(k)
-	check := key.check
+	if (key.state == pending || r.w.alone && cond == yes) && s.timerUnconfirmed(r, key, t) {
+		t = key.last
+	}
+	before := key.machine
 	s.pass(r, k, t)
 	if cond == yes && key.lost != never {
 		key.lost = max(key.lost, t+re.NoDataAfter)
 	}
-	key.check = check
+	key.check = before.check
 	s.evaluate(r, k, v, i, t, cond, why)
-	if r.mergeOf(k) != nil {
+	// The backlog may hold a newer reading, so the past only learns of a changed result.
+	changed := key.active() != before.active() || key.clearing != before.clearing
+	if r.mergeOf(k) != nil && (changed || r.w.alone && key.seen != before.seen) {
 		s.enqueueReading(r, k, v, i, t, liveReading)
 	}
+}
+
+// timerUnconfirmed reports a timer that has run out by t, but waits for the agent of its key.
+func (s *Set) timerUnconfirmed(r *ruleState, key *key, t int64) bool {
+	at, _ := key.next(r.w)
+	if at > t || s.Heard == nil || !s.dependsOnAgent(r, key) {
+		return false
+	}
+	return s.Heard(slices.Index(s.rules, r), r.agents[key.agent]) <= at
 }
 
 // Gone ends the alerts of rows that left the table that a rule watches.
@@ -173,7 +188,7 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 		r.changing(k)
 		s.keep(r, k, nil, true)
 		key.last, key.decided, key.verdict = unset, 0, nil
-		r.endMerge(k)
+		s.finishDormant(r, k)
 		key.due = key.deadline(r.w)
 	}
 	return s.take(), name

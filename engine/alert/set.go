@@ -146,6 +146,7 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 		}
 		for k := range old.keys {
 			s.end(old, int32(k), at, why)
+			s.finishMerge(old, int32(k))
 		}
 	}
 	s.rules = next.rules
