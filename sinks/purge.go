@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"signalbox/engine"
+	"signalbox/engine/column"
 )
 
 // Purge selects rows that ordinary deletions do not reach: those that a sink retains longer than the cluster, or in
@@ -14,6 +15,8 @@ type Purge struct {
 
 	// Key selects the rows of a forgotten device, by column.
 	Key map[string]string
+	// Schema has the declared types of Key; nil = the table was dropped.
+	Schema *column.Schema
 	// Without a Key, a table of current values has started empty, and Keep has the IDs of all rows that it has now.
 	Keep map[engine.RowID]bool
 }

@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math/big"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -70,16 +68,9 @@ type keyValue struct{ text, typ string }
 
 // equals compares numbers by value: the server writes 1.2345678E7, and an earlier version may have 7.0 for 7.
 func (k keyValue) equals(stored string) bool {
-	if stored == k.text || !slices.Contains([]string{"bigint", "float", "double", "decimal"}, k.typ) {
-		return stored == k.text
-	}
-	a, _ := new(big.Rat).SetString(stored)
-	b, _ := new(big.Rat).SetString(k.text)
-	return a != nil && b != nil && plainNumber.MatchString(k.text) && a.Cmp(b) == 0
+	numeric := slices.Contains([]string{"bigint", "float", "double", "decimal"}, k.typ)
+	return stored == k.text || numeric && row.SameNumber(stored, k.text)
 }
-
-// plainNumber excludes names such as 007 or 0x10, which are other devices than 7 and 16.
-var plainNumber = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$`)
 
 func (c cells) matches(want map[string]keyValue) bool {
 	for selector, value := range want {

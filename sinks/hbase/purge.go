@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"signalbox/engine/column"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )
@@ -70,8 +71,9 @@ func purge(l line, p sinks.Purge) bool {
 		return false
 	}
 	for name, value := range p.Key {
-		name = row.Escape(name)
-		if c := cells[name]; c == nil || string(c.Value) != value || value == "" && !slices.Contains(meta.Empty, name) {
+		c := cells[row.Escape(name)]
+		isNull := c == nil || len(c.Value) == 0 && !slices.Contains(meta.Empty, row.Escape(name))
+		if isNull || !sameKey(row.KindOf(p.Schema, name), string(c.Value), value) {
 			return false
 		}
 	}
@@ -82,4 +84,9 @@ func purge(l line, p sinks.Purge) bool {
 	meta.Empty = nil
 	cells["_meta"].Value, _ = json.Marshal(meta) // it was just read
 	return true
+}
+
+// sameKey compares numbers by value, because a row from before a type change may have 7.0 for 7.
+func sameKey(declared column.Kind, stored, value string) bool {
+	return stored == value || declared.IsNumeric() && row.SameNumber(stored, value)
 }

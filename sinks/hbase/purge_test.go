@@ -32,3 +32,29 @@ func TestAPurgeSparesWindowsAndNullKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestAPurgeComparesNumericKeysByValue(t *testing.T) {
+	cards := func(kind column.Kind) *column.Schema {
+		return &column.Schema{Fields: []column.Field{{Name: "card", Type: column.Of(kind)}}}
+	}
+	for _, c := range []struct {
+		was, is column.Kind
+		stored  column.Datum
+		key     string
+		deleted bool
+	}{
+		{column.Double, column.BigInt, column.F64(4711), "4711", true},
+		{column.BigInt, column.Double, column.I64(4711), "4711.0", true},
+		{column.BigInt, column.BigInt, column.I64(1<<53 + 1), "9007199254740992", false},
+		{column.String, column.BigInt, column.Str("007"), "7", false},
+		{column.String, column.String, column.Str("1.10"), "1.1", false},
+	} {
+		b := sinks.Batch{Rows: column.NewBatch(cards(c.was), 1), IDs: [][16]byte{{1}}, Revisions: []uint32{1}}
+		b.Rows.AppendRow(c.stored)
+		l := layout{names: []string{"card"}, time: -1}
+		p := sinks.Purge{Key: map[string]string{"card": c.key}, Schema: cards(c.is)}
+		if got := purge(l.line(&b, 0, 1), p); got != c.deleted {
+			t.Errorf("%s %s, stored as %s: deleted = %v", c.is, c.key, c.was, got)
+		}
+	}
+}

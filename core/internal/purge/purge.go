@@ -136,7 +136,9 @@ func (w *Worker) forget(ctx context.Context) error {
 			if len(rows.Key) == 0 {
 				continue
 			}
-			if err := w.Sink.Purge(ctx, sinks.Purge{Table: rows.Name, UpTo: t.Index, Key: rows.Key}); err != nil {
+			schema := tables(w.State.Tables()).find(rows.Name).Schema
+			p := sinks.Purge{Table: rows.Name, UpTo: t.Index, Key: rows.Key, Schema: schema}
+			if err := w.Sink.Purge(ctx, p); err != nil {
 				return fmt.Errorf("forget in %s: %w", rows.Name, err)
 			}
 		}

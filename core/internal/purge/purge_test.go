@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"signalbox/engine"
+	"signalbox/engine/column"
 	"signalbox/sinks"
 )
 
@@ -17,6 +18,7 @@ type cluster struct {
 	tombstones []sinks.Tombstone
 	failure    error
 	purged     []string
+	schema     *column.Schema // of the last purge
 }
 
 func (c *cluster) Lives(uint64) (version, index uint64, began map[string]string) {
@@ -28,6 +30,7 @@ func (c *cluster) Tombstones() []sinks.Tombstone              { return c.tombsto
 
 func (c *cluster) Purge(_ context.Context, p sinks.Purge) error {
 	c.purged = append(c.purged, p.Table)
+	c.schema = p.Schema
 	return c.failure
 }
 
@@ -51,7 +54,11 @@ func TestAPurgeWaitsForDeliveryAndIsRetriedUntilItSucceeds(t *testing.T) {
 	step(20, "now", "trips")
 	c.failure = nil
 	step(19, "now")
+	c.tables = []engine.TableInfo{{Name: "trips", Schema: &column.Schema{}}}
 	step(20, "trips")
+	if c.schema != c.tables[0].Schema {
+		t.Error("the sink did not get the types of the key")
+	}
 	step(20)
 }
 
