@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"signalbox/engine"
@@ -82,7 +83,7 @@ func (s *Sink) erase(tx *sql.Tx, t sinks.Tombstone) error {
 			if !strings.HasPrefix(name, strings.ToLower(outside(rows.Name))+"$old") {
 				continue
 			}
-			if err := table.erase(tx, rows, t.Index); err != nil {
+			if err := table.erase(tx, rows, s.schemas[strings.ToLower(rows.Name)], t.Index); err != nil {
 				return err
 			}
 		}
@@ -91,9 +92,10 @@ func (s *Sink) erase(tx *sql.Tx, t sinks.Tombstone) error {
 	return err
 }
 
-func (t *table) erase(tx *sql.Tx, rows engine.Selector, upTo uint64) error {
+func (t *table) erase(tx *sql.Tx, rows engine.Selector, schema *column.Schema, upTo uint64) error {
 	where, args := row.Index+" <= ?", []any{int64(upTo)}
-	for name, value := range rows.Key {
+	for name, text := range rows.Key {
+		var value any = text
 		stored := quote(row.Escape(name))
 		switch t.typeOf(row.Escape(name)) {
 		case "":
@@ -101,6 +103,11 @@ func (t *table) erase(tx *sql.Tx, rows engine.Selector, upTo uint64) error {
 		case "INTEGER": // SQLite's own conversion would miss true, and take 007 for 7
 			stored = "CAST(" + stored + " AS TEXT)"
 			value = rows.TextAs(name, column.BigInt)
+		case "REAL": // the FLOAT 0.1 is stored as 0.10000000149011612
+			widened, err := strconv.ParseFloat(text, 32)
+			if err == nil && row.KindOf(schema, name) == column.Float {
+				value = sqlValue(column.Of(column.Float), column.F64(widened))
+			}
 		}
 		where, args = where+" AND "+stored+" = ?", append(args, value)
 	}

@@ -40,6 +40,7 @@ import (
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
+	"signalbox/engine/column"
 	"signalbox/raftstore/atomicfile"
 	"signalbox/sinks"
 )
@@ -84,6 +85,8 @@ type Sink struct {
 	pruned  int64  // time of the last look that found nothing more
 	room    int    // rows that may leave each table in the next Write
 
+	schemas map[string]*column.Schema // as last declared, by result name in lower case
+
 	maintenance
 }
 
@@ -98,6 +101,7 @@ func Open(o Options) (*Sink, error) {
 	}
 	s := &Sink{opt: o, room: o.PruneRows, sizes: defaultSizes}
 	s.retryAt = map[string]time.Time{}
+	s.schemas = map[string]*column.Schema{}
 	s.largeRows = largeTableRows
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.db.Close())

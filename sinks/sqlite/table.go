@@ -240,6 +240,7 @@ func (s *Sink) Prepare(_ context.Context, tables []sinks.Table) error {
 	}
 	return s.inTransaction(func(tx *sql.Tx) error {
 		for i := range tables {
+			s.schemas[strings.ToLower(tables[i].Name)] = tables[i].Schema
 			if _, err := s.follow(tx, &tables[i]); err != nil && !errors.Is(err, errTooWide) {
 				return blame(tables[i].Name, fmt.Errorf("sqlite: prepare table %s: %w", tables[i].Name, err))
 			}
