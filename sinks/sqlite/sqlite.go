@@ -118,7 +118,6 @@ func connect(path string, busy time.Duration) *sql.DB {
 	_, _ = sqlite.OFDLocking(true) // locks that stay when another part of this process closes the file; only Linux has them
 	settings := url.Values{"_txlock": {"immediate"}, "_pragma": {
 		fmt.Sprintf("busy_timeout(%d)", busy.Milliseconds()),
-		"page_size(8192)", // about a hundred rows: half the pages of the usual 4 KiB, and still little to write for one row
 		"journal_mode(wal)", "synchronous(full)",
 		"journal_size_limit(67108864)",
 		"secure_delete(fast)",    // deleted rows are overwritten where that costs no extra write
