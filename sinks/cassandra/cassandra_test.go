@@ -273,6 +273,7 @@ func TestRealCassandra(t *testing.T) {
 	})
 	t.Run("SchemaByHand", func(t *testing.T) { schemaByHand(t, options(keyspace()), reader) })
 	t.Run("Retention", func(t *testing.T) { retention(t, options(keyspace()), reader) })
+	t.Run("Expiry", func(t *testing.T) { expiry(t, options(keyspace()), reader) })
 	t.Run("ChangedSettings", func(t *testing.T) { changedSettings(t, options(keyspace()), reader) })
 	t.Run("RevisionInAnotherVersion", func(t *testing.T) { revisionInAnotherVersion(t, options(keyspace()), reader) })
 	t.Run("NullKeys", func(t *testing.T) { nullKeys(t, options(keyspace()), reader) })

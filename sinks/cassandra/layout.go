@@ -86,7 +86,7 @@ type layout struct {
 	// Of a table that exists.
 	bucket    time.Duration // as recorded; 0 = that of the settings
 	others    []*layout     // its other versions with the same primary key
-	unlimited bool          // the server has refused its TTL
+	unlimited bool          // the server has refused its TTL, or its default TTL is that of an earlier query
 }
 
 // layoutOf maps a result table. Rows that are ordered in time are partitioned

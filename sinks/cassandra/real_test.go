@@ -320,3 +320,12 @@ func retention(t *testing.T, o Options, reader *gocql.Session) {
 		}
 	}
 }
+
+func expiry(t *testing.T, o Options, reader *gocql.Session) {
+	o.TTL = time.Hour
+	sinktest.Expiry(t, openTest(t, o), func(table string) (time.Duration, error) {
+		var seconds int
+		err := reader.Query(`SELECT TTL("_index") FROM ` + o.Keyspace + "." + table).Scan(&seconds)
+		return time.Duration(seconds) * time.Second, err
+	})
+}

@@ -74,10 +74,11 @@ func (v stored) recorded() (bucket time.Duration, ttl int64) {
 // reconcile makes the options of a table follow the settings. What it may not change becomes a notice: rows can be
 // written regardless.
 func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
+	_, ownTTL := v.recorded()
+	l.unlimited = !l.expires && v.ttl == ownTTL
 	if !l.expires || !l.ages && l.retention != 0 { // the latter may be an older table that has only row TTLs
 		return
 	}
-	_, ownTTL := v.recorded()
 	bucket, ttl := l.bucketSize(s.opt.SchemaOptions), s.opt.defaultTTL()
 	alter := "ALTER TABLE " + quote(s.opt.keyspace()) + "." + quote(v.name) + " WITH "
 	var notices, options []string

@@ -141,6 +141,7 @@ func TestHBase(t *testing.T) {
 		})
 	})
 	t.Run("retention", func(t *testing.T) { retention(t, fresh()) })
+	t.Run("expiry", func(t *testing.T) { expiry(t, fresh()) })
 	t.Run("keys", func(t *testing.T) { keys(t, fresh()) })
 	t.Run("a write that was given up arrives late", func(t *testing.T) { lateWrite(t, fresh()) })
 	t.Run("killed while writing", func(t *testing.T) { killed(t, node, fresh()) })
@@ -284,4 +285,18 @@ func retention(t *testing.T, o Options) {
 			t.Fatalf("retention %s: %d rows, %v", want.declared, len(stored), err)
 		}
 	}
+}
+
+func expiry(t *testing.T, o Options) {
+	o.TTL = time.Hour
+	s := openTest(t, o)
+	sinktest.Expiry(t, s, func(table string) (time.Duration, error) {
+		const forever = "2147483647"
+		var have schema
+		err := s.ask(t.Context(), http.MethodGet, s.path(table)+"/schema", nil, &have)
+		if err != nil || have.Families[0].TTL == forever {
+			return 0, err
+		}
+		return time.ParseDuration(have.Families[0].TTL + "s")
+	})
 }

@@ -15,6 +15,9 @@ import (
 // when that changes, so one that an operator has chosen stays.
 const declaredAttribute = "SIGNALBOX_RETENTION"
 
+// unlimited is the retention of a table whose rows do not expire.
+const unlimited = -time.Second
+
 // Retention implements sinks.Retainer.
 func (s *Sink) Retention(t sinks.Table) time.Duration {
 	if !layoutOf(&t).expires {

@@ -55,6 +55,9 @@ type columnFamily struct {
 
 // ensure makes a table exist. It looks first: to put the schema of a table that is there deletes its other families, with all data.
 func (s *Sink) ensure(ctx context.Context, table string, ages bool, retention time.Duration) error {
+	if !ages {
+		retention = unlimited
+	}
 	if known, ok := s.tables[table]; ok && known == retention {
 		return nil
 	}
@@ -75,7 +78,8 @@ func (s *Sink) ensure(ctx context.Context, table string, ages bool, retention ti
 	case err == nil && ours < 0:
 		return fmt.Errorf("%s exists and was not created by Signalbox (it has no column family %s), so it is left alone: "+
 			"use another table name or another hbase.namespace, or add that family to share it", want.Name, family)
-	case err == nil && ages && cmp.Or(have.Families[ours].Declared, "0") != declaredText(retention):
+	case err == nil && !ages && have.Families[ours].Declared == "": // no earlier query has left a TTL
+	case err == nil && cmp.Or(have.Families[ours].Declared, "0") != declaredText(retention):
 		if err := s.setRetention(ctx, table, retention); err != nil {
 			return err
 		}

@@ -107,9 +107,10 @@ func (s *Sink) plan(batches []sinks.Batch) (out []*change, err error) {
 	put := func(table string, ages bool, l line) {
 		c := tables[table]
 		if c == nil {
-			c = &change{table: table, ages: ages, at: map[string]int{}}
+			c = &change{table: table, at: map[string]int{}}
 			tables[table], out = c, append(out, c)
 		}
+		c.ages = ages // the newest definition decides
 		if i, again := c.at[string(l.Key)]; again {
 			c.lines[i] = l
 			return
