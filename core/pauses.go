@@ -101,7 +101,8 @@ func (l *pauses) notice(now time.Time, rules func() []alert.Rule) string {
 	if b.Len() == 0 {
 		return ""
 	}
-	return "Devices repeatedly go silent and return. Check their signal and power. If such gaps are normal, raise absent_for in the rule and update its summary. The longest gap per rule:" + b.String()
+	return "Devices repeatedly go silent and return. Check their signal and power. If such gaps are normal, " +
+		"raise absent_for in the rule and update its summary. The longest gap per rule:" + b.String()
 }
 
 // roundedUp writes whole minutes or hours, as a rule has them.

@@ -133,7 +133,8 @@ func localPeriod(t time.Time, unit string) int64 {
 func TestEventTimeThatNobodyCertifies(t *testing.T) {
 	e := newEngine(t, engine.DefaultOptions(), `CREATE STREAM fix (time TIMESTAMP, seen TIMESTAMP, v BIGINT)`)
 	for w, hint := range map[string]string{
-		"seen": "OPTIONS (time 'seen')", "timestamp_seconds(v) AS t": "from_utc_timestamp(time, zone)", "to_utc_timestamp(time, 'Asia/Tokyo') AS t": "is not derived from it",
+		"seen": "OPTIONS (time 'seen')", "timestamp_seconds(v) AS t": "from_utc_timestamp(time, zone)",
+		"to_utc_timestamp(time, 'Asia/Tokyo') AS t": "is not derived from it",
 	} {
 		err := e.Execute(`CREATE STREAMING TABLE x AS SELECT v FROM STREAM fix WATERMARK ` + w + ` DELAY OF INTERVAL 1 SECOND`)
 		if err == nil || !strings.Contains(err.Error(), hint) {

@@ -135,7 +135,8 @@ func (w *worker) watch(ctx context.Context, err error) {
 		w.failing = time.Now()
 	case !w.said && time.Since(w.failing) >= sayAfter:
 		w.said = true
-		w.d.opts.Notice(fmt.Sprintf("results (%s): writes have failed for %s; results wait in the outbox, and the oldest are dropped when it is full: %v", w.sink.Name(), sayAfter, err))
+		w.d.opts.Notice(fmt.Sprintf("results (%s): writes have failed for %s; results wait in the outbox, "+
+			"and the oldest are dropped when it is full: %v", w.sink.Name(), sayAfter, err))
 	}
 }
 

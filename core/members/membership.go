@@ -200,7 +200,8 @@ func (m *Membership) Change(ctx context.Context, c api.MemberChange) error {
 		}
 		return m.Store.Transfer(ctx, &who)
 	}
-	return errcode.Errorf(errcode.Invalid, "cluster: %q is not a membership change; use %s, %s or %s", c.Do, api.AddMember, api.RemoveMember, api.TransferLeader)
+	return errcode.Errorf(errcode.Invalid, "cluster: %q is not a membership change; use %s, %s or %s",
+		c.Do, api.AddMember, api.RemoveMember, api.TransferLeader)
 }
 
 func (m *Membership) add(ctx context.Context, s *State, name, addr string) error {

@@ -324,7 +324,8 @@ func (b *binder) frameBound(f *sql.Frame, bound sql.Bound, n *plan.Analytic) (co
 		}
 		x = rangeOffset(f, x, n.Order[0].Expr.Type())
 	} else if !x.Type().Kind.IsIntegral() {
-		panic(fail(f.Pos, "DATATYPE_MISMATCH.SPECIFIED_WINDOW_FRAME_UNACCEPTED_TYPE", "42K09", "a ROWS frame counts rows: write an integer, not %s", x.Type()))
+		panic(fail(f.Pos, "DATATYPE_MISMATCH.SPECIFIED_WINDOW_FRAME_UNACCEPTED_TYPE", "42K09",
+			"a ROWS frame counts rows: write an integer, not %s", x.Type()))
 	}
 	if !plan.IsConstant(x) {
 		panic(fail(f.Pos, "DATATYPE_MISMATCH.SPECIFIED_WINDOW_FRAME_WITHOUT_FOLDABLE", "42K09", "the bounds of a frame must be constants"))
@@ -346,5 +347,6 @@ func rangeOffset(f *sql.Frame, x expr.Expr, key column.Type) expr.Expr {
 	case key.Kind.IsNumeric() && x.Type().Kind.IsNumeric():
 		return checked(f.Pos)(expr.Cast(x, key, false))
 	}
-	panic(fail(f.Pos, "DATATYPE_MISMATCH.RANGE_FRAME_INVALID_TYPE", "42K09", "a RANGE frame over %s cannot have an offset of type %s", key, x.Type()))
+	panic(fail(f.Pos, "DATATYPE_MISMATCH.RANGE_FRAME_INVALID_TYPE", "42K09",
+		"a RANGE frame over %s cannot have an offset of type %s", key, x.Type()))
 }

@@ -250,7 +250,9 @@ func lineOf(c *sql.Call, args []expr.Expr) expr.SpanKind {
 			return expr.Steady
 		}
 	}
-	panic(fail(c.Args[2].Position(), "DATATYPE_MISMATCH.NON_FOLDABLE_INPUT", "42K09", "the third argument of %s is the interpolation between two readings: 'linear', a line from one value to the next, or 'last', the last value", c.Name))
+	panic(fail(c.Args[2].Position(), "DATATYPE_MISMATCH.NON_FOLDABLE_INPUT", "42K09",
+		"the third argument of %s is the interpolation between two readings: 'linear', "+
+			"a line from one value to the next, or 'last', the last value", c.Name))
 }
 
 // project gives the parts the columns of the relation: of the earlier reading, or as the time of the part says.

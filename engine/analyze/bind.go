@@ -213,11 +213,15 @@ func (b *binder) lambda(c *sql.Call, before []expr.Expr, l *sql.Lambda) expr.Exp
 func (b *binder) function(e *sql.Call) expr.Expr {
 	switch {
 	case e.Over != nil:
-		panic(fail(e.Pos, "UNSUPPORTED_EXPR_FOR_WINDOW", "42P20", "analytic functions can be used only in the select list, QUALIFY and ORDER BY, not in %s; write the whole condition in QUALIFY: WHERE removes rows before these functions see them", b.place()))
+		panic(fail(e.Pos, "UNSUPPORTED_EXPR_FOR_WINDOW", "42P20", "analytic functions can be used only in the "+
+			"select list, QUALIFY and ORDER BY, not in %s; write the whole condition in QUALIFY: "+
+			"WHERE removes rows before these functions see them", b.place()))
 	case isTimeWindow(e):
-		panic(fail(e.Pos, "UNSUPPORTED_FEATURE", "0A000", "%s(…) is not allowed in %s; write it in GROUP BY or in the select list", e.Name, b.place()))
+		panic(fail(e.Pos, "UNSUPPORTED_FEATURE", "0A000",
+			"%s(…) is not allowed in %s; write it in GROUP BY or in the select list", e.Name, b.place()))
 	case isGenerator(e):
-		panic(fail(e.Pos, "UNSUPPORTED_GENERATOR.OUTSIDE_SELECT", "42K0E", "%s can be used only as an item of the select list or in LATERAL VIEW, not in %s", e.Name, b.place()))
+		panic(fail(e.Pos, "UNSUPPORTED_GENERATOR.OUTSIDE_SELECT", "42K0E",
+			"%s can be used only as an item of the select list or in LATERAL VIEW, not in %s", e.Name, b.place()))
 	case isAnalyticOnly(e.Name), agg.NeedsOver(e.Name):
 		time, key := b.timeAndKey()
 		panic(fail(e.Pos, "WINDOW_FUNCTION_WITHOUT_OVER_CLAUSE", "42601", "%s needs OVER; write %s OVER (PARTITION BY %s ORDER BY %s)", e.Name, oneLine(e.Text), key, inOrder(e.Name, time)))
@@ -283,7 +287,8 @@ func (b *binder) windowTime(e *sql.Call) expr.Expr {
 	}
 	x := b.bind(e.Args[0])
 	if b.group != nil && plan.IsWindow(x.Type()) { // Spark computes it below the aggregation, where it is no grouping key
-		panic(fail(e.Pos, "MISSING_AGGREGATION", "42803", "window_time cannot be selected with an aggregate; write window.end, or window_time(window) in an outer query"))
+		panic(fail(e.Pos, "MISSING_AGGREGATION", "42803", "window_time cannot be selected with an aggregate; "+
+			"write window.end, or window_time(window) in an outer query"))
 	}
 	return lastInstant(e.Pos, x)
 }

@@ -108,10 +108,12 @@ func (a *analyzer) assumed(r *rel, from *plan.Scan, grouped []int) []int {
 // note says what was taken for the key of a stream.
 func (a *analyzer) note(from *plan.Scan, r *rel, by []int) {
 	names := lists.Map(by, func(c int) string { return r.attrs[c].name })
-	text := fmt.Sprintf("readings with the same %s are assumed to come from one device; if that is right, write OPTIONS (key '%s') after the columns of CREATE STREAM %s, otherwise declare the right key",
+	text := fmt.Sprintf("readings with the same %s are assumed to come from one device; if that is right, "+
+		"write OPTIONS (key '%s') after the columns of CREATE STREAM %s, otherwise declare the right key",
 		strings.Join(names, " and "), strings.Join(names, ", "), from.Table)
 	if len(by) == 0 {
-		text = fmt.Sprintf("all readings of %s are assumed to come from one device; if there are more, write OPTIONS (key 'column') after the columns of CREATE STREAM %s", from.Table, from.Table)
+		text = fmt.Sprintf("all readings of %s are assumed to come from one device; if there are more, "+
+			"write OPTIONS (key 'column') after the columns of CREATE STREAM %s", from.Table, from.Table)
 	}
 	if !slices.Contains(a.notes, text) {
 		a.notes = append(a.notes, text)

@@ -16,7 +16,8 @@ func (b *binder) explode(c *sql.Call, outer bool, table string, names []string) 
 		name, outer = base, true
 	}
 	if !isGenerator(c) {
-		panic(fail(c.Pos, "UNRESOLVABLE_TABLE_VALUED_FUNCTION", "42883", "%s is not a generator function; LATERAL VIEW takes explode, posexplode and inline", c.Name))
+		panic(fail(c.Pos, "UNRESOLVABLE_TABLE_VALUED_FUNCTION", "42883",
+			"%s is not a generator function; LATERAL VIEW takes explode, posexplode and inline", c.Name))
 	}
 	if name == "stack" {
 		rows := stackRows(c)

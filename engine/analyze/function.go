@@ -37,7 +37,8 @@ func (b *binder) misplacedAggregate(e *sql.Call) error {
 	case "GROUP BY":
 		return fail(e.Pos, "GROUP_BY_AGGREGATE", "42903", "the aggregate %s is not allowed in GROUP BY", e.Name)
 	case aggregateArgument, "FILTER":
-		return fail(e.Pos, "NESTED_AGGREGATE_FUNCTION", "42607", "the aggregate %s is nested in another aggregate; compute the inner one in a sub-query", e.Name)
+		return fail(e.Pos, "NESTED_AGGREGATE_FUNCTION", "42607",
+			"the aggregate %s is nested in another aggregate; compute the inner one in a sub-query", e.Name)
 	}
 	return fail(e.Pos, "UNSUPPORTED_EXPR_FOR_OPERATOR", "42K0E", "the aggregate %s is not allowed in %s", e.Name, b.place())
 }

@@ -82,7 +82,8 @@ func checkLateral(j *sql.Join) {
 	case len(j.Using) > 0:
 		err = fail(j.Pos, "UNSUPPORTED_FEATURE.LATERAL_JOIN_USING", "0A000", "USING cannot be combined with LATERAL; write ON")
 	case j.Kind != sql.InnerJoin && j.Kind != sql.CrossJoin && j.Kind != sql.LeftJoin:
-		err = fail(j.Pos, "INVALID_LATERAL_JOIN_TYPE", "42613", "%s JOIN cannot be combined with LATERAL: the sub-query depends on rows of the left side; write JOIN or LEFT JOIN", j.Kind)
+		err = fail(j.Pos, "INVALID_LATERAL_JOIN_TYPE", "42613", "%s JOIN cannot be combined with LATERAL: "+
+			"the sub-query depends on rows of the left side; write JOIN or LEFT JOIN", j.Kind)
 	default:
 		return
 	}

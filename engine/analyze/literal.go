@@ -77,7 +77,9 @@ func datetimeLiteral(e *sql.Literal) expr.Expr {
 	x := checked(e.Pos)(expr.Cast(stringLiteral(written), column.Of(kind), true))
 	d, err := expr.EvalDatum(x)
 	if err != nil || d.Null {
-		panic(inPhase(expr.Parse, fail(e.Pos, "INVALID_TYPED_LITERAL", "42604", "the value '%s' is not a valid %s; write for example TIMESTAMP'2024-01-31 12:00:00' or DATE'2024-01-31'", e.Text, strings.ToUpper(kind.String()))))
+		panic(inPhase(expr.Parse, fail(e.Pos, "INVALID_TYPED_LITERAL", "42604",
+			"the value '%s' is not a valid %s; write for example TIMESTAMP'2024-01-31 12:00:00' or "+
+				"DATE'2024-01-31'", e.Text, strings.ToUpper(kind.String()))))
 	}
 	return expr.NewLiteral(column.Of(kind), d)
 }

@@ -107,7 +107,8 @@ func (r *rel) renamed(alias *sql.TableAlias) *rel {
 		visible++
 	}
 	if low := strings.ToLower(alias.Name); len(alias.Columns) > 0 && (strings.HasSuffix(low, "_window") || low == "interval") {
-		panic(fail(alias.Pos, "UNSUPPORTED_FEATURE", "0A000", "there is no %s(…) after a table name; write GROUP BY window(time, '1 minute'), or for one that begins and ends with a condition %s", alias.Name, grouped))
+		panic(fail(alias.Pos, "UNSUPPORTED_FEATURE", "0A000", "there is no %s(…) after a table name; write GROUP BY "+
+			"window(time, '1 minute'), or for one that begins and ends with a condition %s", alias.Name, grouped))
 	}
 	if len(alias.Columns) > 0 && len(alias.Columns) != visible {
 		panic(fail(alias.Pos, "ASSIGNMENT_ARITY_MISMATCH", "42802",

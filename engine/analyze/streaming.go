@@ -180,9 +180,11 @@ func (c *checker) join(n *plan.Join) error {
 	left, right := plan.IsStreaming(n.Left), plan.IsStreaming(n.Right)
 	if len(n.Params) > 0 && (left || right) {
 		if plan.Has[*plan.Aggregate](n.Right) { // Spark notices this only when the first micro-batch is planned
-			return c.failed(n, "an aggregate of a sub-query is recomputed for each row of a stream; compare with = only, so that it becomes a join with a grouped table")
+			return c.failed(n, "an aggregate of a sub-query is recomputed for each row of a stream; "+
+				"compare with = only, so that it becomes a join with a grouped table")
 		}
-		return c.refuse(n, "a sub-query that is recomputed for each row of a stream is not possible; compare with = only, without GROUP BY or LIMIT, so that it becomes a join with a table")
+		return c.refuse(n, "a sub-query that is recomputed for each row of a stream is not possible; "+
+			"compare with = only, without GROUP BY or LIMIT, so that it becomes a join with a table")
 	}
 	if left && right {
 		return c.streamJoin(n)

@@ -171,7 +171,9 @@ func (b *binder) joinSubquery(q *sql.Query, operands []sql.Expr, kind plan.JoinK
 	})
 	b.checkItems(in)
 	if plan.IsStreaming(in.rel.node) {
-		panic(fail(pos, "INVALID_SUBQUERY_EXPRESSION.STREAMING_QUERY", "42823", "EXISTS and IN cannot read a stream: the result would change; write FROM STREAM a LEFT SEMI JOIN STREAM b ON a.key = b.key AND b.time BETWEEN a.time AND a.time + INTERVAL 5 MINUTES"))
+		panic(fail(pos, "INVALID_SUBQUERY_EXPRESSION.STREAMING_QUERY", "42823",
+			"EXISTS and IN cannot read a stream: the result would change; write FROM STREAM a LEFT SEMI JOIN STREAM "+
+				"b ON a.key = b.key AND b.time BETWEEN a.time AND a.time + INTERVAL 5 MINUTES"))
 	}
 	m := b.matcher(in)
 	right := b.inColumns(in, len(left), pos)

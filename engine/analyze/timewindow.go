@@ -158,7 +158,8 @@ func fixedInterval(pos sql.Pos, text string) int64 {
 		}
 	}
 	if err != nil {
-		panic(fail(pos, "CANNOT_PARSE_INTERVAL", "22006", "'%s' is not a valid interval; write for example '30 seconds', '5 minutes' or '1 day'", text))
+		panic(fail(pos, "CANNOT_PARSE_INTERVAL", "22006",
+			"'%s' is not a valid interval; write for example '30 seconds', '5 minutes' or '1 day'", text))
 	}
 	if months != 0 {
 		panic(inPhase(expr.Runtime, fail(pos, "_LEGACY_ERROR_TEMP_3231", "", "'%s': months and years have no fixed length; write days", text))) // Spark's class for it

@@ -81,7 +81,8 @@ func (a *analyzer) checkCertified(n *plan.Watermark, w *sql.Watermark) {
 			from.Table, own, own, from.Out.Fields[i].Name))
 	}
 	panic(fail(w.Expr.Position(), "EVENT_TIME_IS_NOT_CERTIFIED", "0A000", "agents report watermarks for the event time of %s, which is `%s`, and this expression is not derived from it; "+
-		"write WATERMARK %s, or derive the event time from it with + or - INTERVAL, from_utc_timestamp(%s, zone) or date_trunc(unit, %s)", from.Table, own, own, own, own))
+		"write WATERMARK %s, or derive the event time from it with + or - INTERVAL, from_utc_timestamp(%s, "+
+		"zone) or date_trunc(unit, %s)", from.Table, own, own, own, own))
 }
 
 // dedup plans DEDUP BY.

@@ -96,7 +96,8 @@ func (p *planner) rule(r, old *Rule) *Rule {
 	case r == old:
 		p.breaks("the alert "+r.ID(), r.Set, err)
 	case promQL.MatchString(r.Expr) && !errors.As(err, new(oneRow)):
-		p.mistake(File{}, r.mistake("alert %s: expr is PromQL: write a SQL condition on a row of %s, such as celsius > 8. Aggregates belong in a CREATE STREAMING TABLE that the alert reads", r.ID(), r.From))
+		p.mistake(File{}, r.mistake("alert %s: expr is PromQL: write a SQL condition on a row of %s, such as "+
+			"celsius > 8. Aggregates belong in a CREATE STREAMING TABLE that the alert reads", r.ID(), r.From))
 	default:
 		p.mistake(File{}, r.mistake("alert %s: %v", r.ID(), err))
 	}
@@ -199,7 +200,8 @@ func timeOf(known analyze.Catalog, from string) string {
 func (p *planner) mixed(rule *Rule) string {
 	for _, name := range rule.Sources {
 		if r := p.next.Find(name); r != nil && len(rule.By) == 0 && len(r.Entity) > 0 {
-			return fmt.Sprintf("the rows of %s come from several devices, which would share one alert; for one alert per device write by: [%s]", r.Name, strings.Join(r.Entity, ", "))
+			return fmt.Sprintf("the rows of %s come from several devices, which would share one alert; "+
+				"for one alert per device write by: [%s]", r.Name, strings.Join(r.Entity, ", "))
 		}
 	}
 	return ""

@@ -368,7 +368,8 @@ func (p *parser) nameOrCall() Expr {
 		p.i += 2
 		return &Call{Pos: t.pos, Name: "time", Args: []Expr{&Literal{Pos: next.pos, Kind: LitString, Text: next.val}}}
 	case t.kind == tWord && next.kind == tString:
-		p.failAt(t.pos, "UNSUPPORTED_TYPED_LITERAL", "0A000", "literals of the type '"+clip(t.val)+"' are not supported", "DATE, TIMESTAMP, TIMESTAMP_NTZ, INTERVAL and X can prefix a string literal")
+		p.failAt(t.pos, "UNSUPPORTED_TYPED_LITERAL", "0A000", "literals of the type '"+clip(t.val)+"' are not "+
+			"supported", "DATE, TIMESTAMP, TIMESTAMP_NTZ, INTERVAL and X can prefix a string literal")
 	}
 	p.i++
 	id := &Ident{Pos: t.pos, Parts: []string{t.val}}

@@ -149,7 +149,8 @@ func (p *parser) windowFunction() {
 		names = []string{"name", "time"}
 	}
 	if t.is("CUMULATE") {
-		p.unsupported(t.pos, "the table function "+t.val, fmt.Sprintf("for a running sum that resets each hour write sum(x) OVER (PARTITION BY key, date_trunc('HOUR', %s) ORDER BY %s)", names[1], names[1]))
+		p.unsupported(t.pos, "the table function "+t.val, fmt.Sprintf("for a running sum that resets each hour "+
+			"write sum(x) OVER (PARTITION BY key, date_trunc('HOUR', %s) ORDER BY %s)", names[1], names[1]))
 	}
 	p.unsupported(t.pos, "the table function "+t.val, fmt.Sprintf("write FROM STREAM %s WATERMARK %s DELAY OF INTERVAL 10 SECONDS GROUP BY "+write, names[0], names[1], names[1]))
 }

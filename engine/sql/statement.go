@@ -26,7 +26,8 @@ func (p *parser) statement() Statement {
 const noSettings = "there are no session settings, and the time zone is UTC; " +
 	"write from_utc_timestamp(time, 'Europe/Helsinki') for local time"
 
-const foreignStatements = " INSERT UPDATE DELETE MERGE ALTER SHOW DESCRIBE EXPLAIN USE TRUNCATE REFRESH CACHE ANALYZE GRANT REVOKE CALL BEGIN DECLARE EXECUTE "
+const foreignStatements = " INSERT UPDATE DELETE MERGE ALTER SHOW DESCRIBE EXPLAIN USE TRUNCATE REFRESH CACHE " +
+	"ANALYZE GRANT REVOKE CALL BEGIN DECLARE EXECUTE "
 
 func (p *parser) source(start int) Source { return Source{p.text(start, p.i-1)} }
 

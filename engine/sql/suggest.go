@@ -18,9 +18,12 @@ const byState = "see docs/cookbook.md, How do I group readings with the same sta
 var habits = map[string]string{
 	"TOP": "write LIMIT at the end", "FETCH": "write LIMIT", "EMIT": "OPTIONS (mode 'update') of the streaming table emits changes",
 	"TUMBLING": "write GROUP BY window(time, '1 minute')", "HOPPING": "write GROUP BY window(time, '10 minutes', '1 minute')",
-	"MATCH_RECOGNIZE": "row pattern matching is not supported; lag(x, n) OVER (PARTITION BY key ORDER BY time) gives each row the values before it: see docs/cookbook.md, How do I find three in a row?",
-	"DURATION":        "write OVER (PARTITION BY key ORDER BY time RANGE BETWEEN INTERVAL 1 MINUTE PRECEDING AND CURRENT ROW)",
-	"SAMPLE":          "write GROUP BY window(time, '1 minute')", "LATEST": "write max_by(x, time) and GROUP BY key", "KEEP": "write max_by(x, time)",
+	"MATCH_RECOGNIZE": "row pattern matching is not supported; lag(x, n) OVER (PARTITION BY key ORDER BY time) " +
+		"gives each row the values before it: see docs/cookbook.md, How do I find three in a row?",
+	"DURATION":     "write OVER (PARTITION BY key ORDER BY time RANGE BETWEEN INTERVAL 1 MINUTE PRECEDING AND CURRENT ROW)",
+	"SAMPLE":       "write GROUP BY window(time, '1 minute')",
+	"LATEST":       "write max_by(x, time) and GROUP BY key",
+	"KEEP":         "write max_by(x, time)",
 	"EVENT_WINDOW": byState, "STATE_WINDOW": byState, "COUNT_WINDOW": byState,
 	"QUANTILE": "write percentile_approx(x, 0.9)",
 	"ASOF":     "see docs/cookbook.md, What did the other sensor say at that time?",

@@ -152,7 +152,8 @@ var intervalFields = []string{"YEAR", "MONTH", "DAY", "HOUR", "MINUTE", "SECOND"
 
 func (p *parser) open(t *token) {
 	if !p.acceptOp("<") {
-		p.failAt(t.pos, "INCOMPLETE_TYPE_DEFINITION."+strings.ToUpper(t.val), "42K01", "the type "+strings.ToUpper(t.val)+" needs type parameters", "write "+strings.ToUpper(t.val)+"<…>")
+		p.failAt(t.pos, "INCOMPLETE_TYPE_DEFINITION."+strings.ToUpper(t.val), "42K01",
+			"the type "+strings.ToUpper(t.val)+" needs type parameters", "write "+strings.ToUpper(t.val)+"<…>")
 	}
 }
 

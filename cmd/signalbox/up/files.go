@@ -146,7 +146,9 @@ func (r *run) apply(ctx context.Context, files []catalog.File) (failure error) {
 	}
 	if lost := losses(plan.Steps); lost != "" {
 		r.show(plan.Steps)
-		return errors.Join(mistake, advice(fmt.Sprintf("Applying the files would lose data or state: %s. The previous pipeline keeps running, and other edits are pending too. If you want the change, type: %s apply %s", lost, r.Program, r.Folder)))
+		return errors.Join(mistake, advice(fmt.Sprintf("Applying the files would lose data or state: %s. The "+
+			"previous pipeline keeps running, and other edits are pending too. If you want the change, type: "+
+			"%s apply %s", lost, r.Program, r.Folder)))
 	}
 	r.foresee(ctx, good, plan.Steps)
 	done, err := r.node.Apply(ctx, catalog.Request{Files: good, Base: plan.Version})
@@ -175,7 +177,8 @@ func (r *run) sayOthers(files []catalog.File, names []string) error {
 	before := r.others
 	r.others = ddl.Few(names, 5)
 	if deleted := r.applied.deleted(files); len(deleted) > 0 && len(names) > 0 {
-		return advice(fmt.Sprintf("%s was deleted. Still running, but no longer declared: %s.\nPut the file back, or drop these: %s apply --prune %s", ddl.Few(deleted, 5), r.others, r.Program, r.Folder))
+		return advice(fmt.Sprintf("%s was deleted. Still running, but no longer declared: %s.\nPut the file back, "+
+			"or drop these: %s apply --prune %s", ddl.Few(deleted, 5), r.others, r.Program, r.Folder))
 	}
 	if r.others != before && len(names) > 0 {
 		fmt.Fprintf(r.Out, "not in the files, and still running: %s (%s apply --prune %s drops it)\n", r.others, r.Program, r.Folder)

@@ -212,7 +212,9 @@ func looksRight(opt *Options) error {
 		}
 	}
 	if others > 0 {
-		return errcode.Errorf(errcode.Invalid, "%s has files, but no %s and no .sql file: is it the right folder? To generate a project for your devices: %s discover BROKER NEW-FOLDER\nBROKER is the address of your MQTT broker, for example 127.0.0.1",
+		return errcode.Errorf(errcode.Invalid, "%s has files, but no %s and no .sql file: is it the right folder? "+
+			"To generate a project for your devices: "+
+			"%s discover BROKER NEW-FOLDER\nBROKER is the address of your MQTT broker, for example 127.0.0.1",
 			opt.Folder, edgeFile, opt.Program)
 	}
 	return nil
