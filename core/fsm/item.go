@@ -42,13 +42,7 @@ func (m *Machine) item(it Item, poison bool) Result {
 	case ItemTick:
 		m.check(it.Data)
 	case ItemRaise:
-		level := 0
-		err := wire.ReadRecord(it.Data, "raise item", wire.RecordFunc(func(f *wire.Fields) { wire.Uint(f, &level) }))
-		if err := errors.Join(err, engine.Known(level)); err != nil {
-			return refuse(err)
-		}
-		m.raise(level)
-		m.captureDesired()
+		err = m.raiseItem(it.Data)
 	case ItemRetire:
 		name := ""
 		if err := wire.ReadRecord(it.Data, "retire item", wire.RecordFunc(func(f *wire.Fields) { f.String(&name) })); err != nil {
@@ -103,6 +97,17 @@ func (m *Machine) item(it Item, poison bool) Result {
 		return refuse(err)
 	}
 	return Result{Verdict: Applied}
+}
+
+func (m *Machine) raiseItem(data []byte) error {
+	level := 0
+	err := wire.ReadRecord(data, "raise item", wire.RecordFunc(func(f *wire.Fields) { wire.Uint(f, &level) }))
+	if err := errors.Join(err, engine.Known(level)); err != nil {
+		return err
+	}
+	m.raise(level)
+	m.captureDesired()
+	return nil
 }
 
 // lead takes what a new leader says of itself and the nodes.
