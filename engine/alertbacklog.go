@@ -122,9 +122,13 @@ func (a *alerting) owes(rule int, agent string, before int64) bool {
 
 // catchUp brings the alerts of a rule up to date with delivered backlogs: at once, or within a second.
 func (a *alerting) catchUp(rule int) []alert.Transition {
-	if len(a.returning) == 0 && !a.e.newSecond {
+	done := func(agent string) bool { return a.caughtUp(rule, agent) }
+	atOnce := len(a.returning) > 0
+	if FeatureAlertEpisodes.At(a.e.level) { // every key of a returning fleet waits: too many to visit per entry
+		atOnce = slices.ContainsFunc(a.returning, done)
+	}
+	if !atOnce && !a.e.newSecond {
 		return nil
 	}
-	done := func(agent string) bool { return a.caughtUp(rule, agent) }
 	return a.set.CatchUp(rule, a.e.now(), a.sources(rule).noDataAfter, done)
 }
