@@ -105,7 +105,8 @@ func (w *network) entry(items ...fsm.Item) {
 			w.t.Fatalf("entry %d: %+v", w.index, r)
 		}
 	}
-	if !bytes.Equal(w.m.Check().Data, w.twin.Check().Data) {
+	_, chain := w.m.Chain()
+	if _, other := w.twin.Chain(); other != chain {
 		w.t.Fatalf("entry %d: a restored replica emits something else", w.index)
 	}
 	if w.index%23 == 0 {
