@@ -12,8 +12,8 @@ type Frontier struct {
 	// unless the agent is Behind, its devices then follow the watermark of the fleet.
 	Low     int64
 	Pending bool // it has unsent readings, which newer ones may have overtaken
-	// LateFrom (µs) is set if unsent readings may lie between it and Low: an idle agent certifies by its own clock,
-	// and a device's clock can be behind that. Only alerts use it, so history does not store it.
+	// LateFrom (µs) is where unsent readings begin if Low does not show them: it is withdrawn, or the idle agent has
+	// certified by a clock that is ahead of its devices. Only alerts use it, so history does not store it.
 	LateFrom int64
 }
 

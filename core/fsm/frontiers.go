@@ -20,12 +20,14 @@ func (s *state) report(a *agent, f front, pending bool) {
 	if s.level < frontierLevel {
 		return
 	}
-	if a.excused() {
-		f = front{stream: f.stream} // withdraws it
+	x := engine.Frontier{Stream: s.streams[f.stream].name, Agent: a.name}
+	late := pending && f.sent < min(f.low, f.max)
+	if a.excused() { // its frontier is withdrawn, so whatever it still holds comes late
+		late = a.back.Readings > 0 && f.sent < f.max
+	} else {
+		x.Low, x.Pending = wholeMillis(f.low), pending && f.low < f.max
 	}
-	x := engine.Frontier{Stream: s.streams[f.stream].name, Agent: a.name, Low: wholeMillis(f.low)}
-	x.Pending = pending && f.low < f.max
-	if pending && f.sent < min(f.low, f.max) {
+	if late {
 		x.LateFrom = wholeMillis(f.sent)
 	}
 	s.frontiers = append(s.frontiers, x)

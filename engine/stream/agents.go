@@ -39,7 +39,7 @@ type agentProgress struct {
 // BeginEntry must be called before the certificates and frontiers of each entry.
 func (a *Agents) BeginEntry() {
 	for _, x := range a.moved {
-		if x.was, x.moved = x.now, false; !x.now.reported && !x.now.behind {
+		if x.was, x.moved = x.now, false; !x.now.reported && !x.now.behind && x.now.lateFrom == 0 {
 			delete(a.byName, x.name)
 		}
 	}
