@@ -371,3 +371,53 @@ func TestSlowBacklogOfAFlappingDeviceLosesNoEpisode(t *testing.T) {
 		t.Errorf("\n got %v\nwant %v", got, want)
 	}
 }
+
+func TestBacklogThatStartsWithoutAValueFiresNothing(t *testing.T) {
+	w := episodeNetwork(t, "door", "for: 20s")
+	l := w.links[0]
+	for _, n := range []int64{70, -1, 10, 10} {
+		w.read(l, n)
+		l.down = true
+	}
+	w.pass(40)
+	l.down, l.capacity = false, 1
+	w.pass(1)
+	w.read(l, 10)
+	if w.pass(5); w.fired != 0 {
+		t.Error(w.alerts)
+	}
+}
+
+func TestParkingDuringABacklogChangesNoEpisode(t *testing.T) {
+	w := episodeNetwork(t, "door", "")
+	l := w.links[0]
+	l.capacity = 0
+	for at, n := range []int64{70, 10, 80, 90, 10} {
+		l.down = at == 1 || at == 2
+		w.read(l, n)
+		w.pass(19)
+	}
+	l.down = true
+	w.entry(fsm.ParkItem(l.name))
+	w.pass(40)
+	l.down, l.capacity = false, 1
+	if w.pass(5); fmt.Sprint(w.episodes()) != "[{0 20 70 70} {40 80 80 90}]" {
+		t.Error(w.episodes())
+	}
+}
+
+// The rows of a table do not say which lane they came in, if the entry has both.
+func TestTableRowOfATunnelsLastMinuteIsAnEpisode(t *testing.T) {
+	w := newNetwork(t, engine.Level, 2, "CREATE STREAMING TABLE counts AS SELECT time, bus, n FROM STREAM door;")
+	w.entry(fullRule("counts"))
+	l := w.links[0]
+	for _, n := range []int64{10, 80, 10} {
+		w.read(l, n)
+		l.down = true
+	}
+	w.pass(40)
+	l.down = false
+	if w.read(l, 10); fmt.Sprint(w.episodes()) != "[{1 2 80 80}]" {
+		t.Error(w.episodes())
+	}
+}

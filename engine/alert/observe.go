@@ -44,6 +44,9 @@ func (o *Observation) clockError(l *lag, t int64) int64 {
 	return l.see(o.Tick-t, o.Tick)
 }
 
+// mayBeBacklog reports rows of a table, whose lane is unknown, in an entry that brings a backlog.
+func (o *Observation) mayBeBacklog() bool { return o.Agent == nil && o.Delayed != nil }
+
 // view is a batch with the columns that a rule needs.
 type view struct {
 	by            []*column.Column
@@ -77,6 +80,9 @@ func (r *ruleState) view(b *column.Batch) view {
 	}
 	return v
 }
+
+// informs reports whether a row can change the state of an alert.
+func (v *view) informs(i int) bool { return truth(v.cond, i) != null || truth(v.resolve, i) == yes }
 
 // hide makes some rows clear their alerts.
 func (v *view) hide(rows int, hidden func(i int) bool) {
@@ -162,9 +168,10 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 			key.lag = lag{} // it was late for once
 		}
 		r.trace(k, v.value, i, t, !obs.Replayed)
+		overtaken := t < key.last && key.last <= newest && v.episodes && obs.mayBeBacklog()
 		if waited {
 			t = max(t, oldest, key.last) // the clock of the rule has moved on
-		} else if obs.Replayed || t < oldest {
+		} else if obs.Replayed || t < oldest || overtaken {
 			s.backlog(r, k, &v, i, &obs)
 			s.postpone(r, k, &v, i, &obs)
 			continue

@@ -141,7 +141,7 @@ func (s *Set) mergeLate(r *ruleState, k int32, v *view, i int, obs *Observation)
 		agent = obs.Delayed(i)
 	}
 	matters := resent || cond == yes || key.active() || key.keptUnconfirmed(r.w) || r.said(k).stoppedSince(t)
-	if agent != "" && t > key.last && matters {
+	if agent != "" && t > key.last && matters && v.informs(i) {
 		s.beginMerge(r, k, agent, obs)
 	}
 	if p := r.mergeOf(k); p != nil && t < p.from && t >= p.replayed && cond == yes && !r.covers(k, t) {

@@ -73,10 +73,10 @@ func (r *ruleState) enqueue(k int32, x waiting) {
 
 // enqueueReading is enqueue for row i, which counts as of t.
 func (s *Set) enqueueReading(r *ruleState, k int32, v *view, i int, t int64, kind waitingKind) {
-	x := waiting{kind: kind, at: t, cond: truth(v.cond, i), resolve: truth(v.resolve, i)}
-	if x.cond == null && x.resolve != yes {
+	if !v.informs(i) {
 		return
 	}
+	x := waiting{kind: kind, at: t, cond: truth(v.cond, i), resolve: truth(v.resolve, i)}
 	keepTexts(&x.texts, v, i)
 	x.texts.extremes.add(v.number, i)
 	r.enqueue(k, x)
