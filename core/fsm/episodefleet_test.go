@@ -91,7 +91,11 @@ func driveRandomFleet(t *testing.T, seed uint64) (*network, []*randomBus) {
 }
 
 func TestFleetHasTheEpisodesOfAPerfectNetwork(t *testing.T) {
+	seeds := []uint64{129} // its backlog starts without a value, after keep_firing_for has run out
 	for seed := range *episodeSeeds {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range seeds {
 		w, buses := driveRandomFleet(t, seed)
 		byAlert := map[string][]alert.Transition{}
 		for _, x := range w.transitions {

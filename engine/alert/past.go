@@ -55,7 +55,9 @@ func (s *Set) history(r *ruleState, k int32, v *view, i int) {
 		if s.episodes() {
 			r.text(k).extremes.add(v.number, i)
 		}
-	case met || key.past >= 0:
+	case !met && key.past < 0:
+	case s.episodes() && !v.informs(i) && !r.pastOf(k).active(): // it must not look newer than the live alert
+	default:
 		s.replay(r, k, v, i)
 	}
 }
