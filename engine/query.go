@@ -49,6 +49,8 @@ type Dialect struct {
 	Semantics func(now int64) analyze.Dialect
 	// Interrupt is polled while the query is planned; its error ends the query. May be nil.
 	Interrupt func() error
+	// Rewrite is given a query and its plan, and returns the query to run instead. May be nil.
+	Rewrite func(q *sql.Query, root plan.Node) (*sql.Query, error)
 }
 
 // SystemTable is a table that the engine's owner knows beside the catalog (agents$…).
@@ -129,6 +131,17 @@ func planText(text string, d Dialect, c readable, now int64) (*plan.Query, error
 	q, err := c.parse(text)
 	if err != nil {
 		return nil, err
+	}
+	if rewrite := d.Rewrite; rewrite != nil {
+		d.Rewrite = nil
+		original, err := planText(text, d, c, now)
+		if err != nil {
+			return nil, err
+		}
+		q, err = rewrite(q, original.Root)
+		if err != nil {
+			return nil, err
+		}
 	}
 	var semantics analyze.Dialect
 	if d.Semantics != nil {

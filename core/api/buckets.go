@@ -1,96 +1,77 @@
 package api
 
 import (
-	"strings"
+	"slices"
 	"time"
 
 	"signalbox/engine/civil"
-	"signalbox/engine/quantity"
-	"signalbox/engine/sql"
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
 )
 
-// bucket returns the bounds of the group that a time falls into.
-type bucket func(at time.Time) (start, end time.Time)
+// maxBucketMicros bounds how far a time range grows at either end.
+const maxBucketMicros = 367 * civil.Day
 
-// bucketsOf finds the time buckets that a query groups by. It also reports whether the query relates rows across time
-// in another way, so that restricting its input may change the values that remain.
-func bucketsOf(q *sql.Query) (buckets []bucket, sensitive bool) {
-	grouped := false
-	sql.Walk(q, func(n sql.Node) bool {
-		switch n := n.(type) {
-		case *sql.Select:
-			grouped = grouped || n.GroupBy != nil
-		case *sql.Interval:
-			sensitive = true
-		case *sql.Call:
-			if b := bucketOf(n); b != nil && grouped {
-				buckets = append(buckets, b)
-				return false
+// bucket is a grouping of rows by time.
+type bucket struct {
+	label  func(us int64) int64 // equal within a bucket, and higher in later ones
+	tables []string             // whose rows are grouped
+}
+
+// bounds returns the bucket that a time falls into. ok is false if it extends beyond maxBucketMicros.
+func (b bucket) bounds(at time.Time) (start, end time.Time, ok bool) {
+	us := at.UnixMicro()
+	label := b.label(us)
+	distanceToNext := func(direction int64) int64 {
+		inside, outside := int64(0), int64(maxBucketMicros)
+		for outside-inside > 1 {
+			middle := (inside + outside) / 2
+			if b.label(us+direction*middle) == label {
+				inside = middle
+			} else {
+				outside = middle
 			}
-			switch n.Name {
-			case "window", "session_window", "time_bucket", "date_trunc", "trunc", "to_date", "date":
-				sensitive = true
-			}
-			sensitive = sensitive || n.Over != nil
 		}
-		return true
+		return outside
+	}
+	before, after := distanceToNext(-1), distanceToNext(1)
+	return time.UnixMicro(us - before + 1), time.UnixMicro(us + after), max(before, after) < maxBucketMicros
+}
+
+// bucketLabel returns nil unless grouping keys, given as functions of rowTime, divide time into consecutive periods.
+// It applies the rule by which a watermark closes the groups of a continuous query.
+func bucketLabel(keys []expr.Expr) func(us int64) int64 {
+	if skipsCalendarField(keys) {
+		return nil
+	}
+	keys = slices.DeleteFunc(keys, func(key expr.Expr) bool { // plan.Ending takes these for formatted times
+		if key.Type().Kind != column.String || len(key.Children()) != 2 {
+			return false
+		}
+		_, err := expr.Call("to_timestamp", key, key.Children()[1])
+		return err != nil
 	})
-	return buckets, sensitive
+	times := &plan.Watermark{Out: &column.Schema{Fields: []column.Field{{Name: "time", Type: rowTime.Type()}}}}
+	_, label := plan.Ending(times, keys)
+	return label
 }
 
-// bucketOf returns nil unless a call assigns a plain column to tumbling buckets in UTC.
-func bucketOf(c *sql.Call) bucket {
-	if len(c.Args) != 2 {
-		return nil
-	}
-	size, of := c.Args[0], c.Args[1]
-	if c.Name == "window" {
-		size, of = of, size
-	}
-	if _, ok := of.(*sql.Ident); !ok {
-		return nil
-	}
-	switch size := size.(type) {
-	case *sql.Interval:
-		if c.Name == "time_bucket" {
-			return fixedBucket(size.Micros, 0)
-		}
-	case *sql.Literal:
-		if c.Name == "date_trunc" {
-			return calendarBuckets[strings.ToLower(size.Text)]
-		}
-		if us, err := quantity.Micros(size.Text); err == nil && (c.Name == "window" || c.Name == "time_bucket") {
-			return fixedBucket(us, 0)
+// skipsCalendarField detects keys such as year and hour, or year and week, whose only enclosing period is much longer
+// than what the query shows.
+func skipsCalendarField(keys []expr.Expr) bool {
+	const year, yearToDay = 0b1, 0b111
+	fields := 0 // a bit for each of expr.TimeParts
+	for _, key := range keys {
+		if part := expr.TimePart(key); part >= 0 {
+			fields |= 1 << part
+		} else if key.Type().Kind == column.Date {
+			fields |= yearToDay
 		}
 	}
-	return nil
-}
-
-var calendarBuckets = map[string]bucket{
-	"minute":  fixedBucket(time.Minute.Microseconds(), 0),
-	"hour":    fixedBucket(time.Hour.Microseconds(), 0),
-	"day":     fixedBucket(civil.Day, 0),
-	"week":    fixedBucket(7*civil.Day, 4*civil.Day), // 1970-01-05 was a Monday
-	"month":   monthBucket(1),
-	"quarter": monthBucket(3),
-	"year":    monthBucket(12),
-}
-
-// fixedBucket takes microseconds.
-func fixedBucket(size, origin int64) bucket {
-	if size <= 0 {
-		return nil
+	if fields == year {
+		return len(keys) > 1
 	}
-	return func(at time.Time) (time.Time, time.Time) {
-		start := origin + civil.FloorDiv(at.UnixMicro()-origin, size)*size
-		return time.UnixMicro(start), time.UnixMicro(start + size)
-	}
-}
-
-func monthBucket(months time.Month) bucket {
-	return func(at time.Time) (time.Time, time.Time) {
-		year, month, _ := at.UTC().Date()
-		start := time.Date(year, month-(month-1)%months, 1, 0, 0, 0, 0, time.UTC)
-		return start, start.AddDate(0, int(months), 0)
-	}
+	hasGap := fields&(fields+1) != 0
+	return fields&year != 0 && hasGap
 }

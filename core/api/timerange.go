@@ -22,7 +22,7 @@ type timeRange struct {
 	from, to  time.Time // to is exclusive; zero = open
 	tables    []engine.TableInfo
 	applied   bool // the query reads a time series
-	sensitive bool // see bucketsOf
+	sensitive bool // see timeUse
 }
 
 // readRange returns nil if the request has no range.
@@ -46,21 +46,14 @@ func (s *Server) readRange(q url.Values, now time.Time) (r *timeRange, err error
 // restrict shadows each time series with a common table expression that filters it. The filter thus applies before
 // aggregates and joins, and is pushed down to storage.
 func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
-	parse := d.Parse
-	if parse == nil {
-		parse = sql.ParseSelect
-	}
-	d.Parse = func(text string) (*sql.Query, error) {
-		q, err := parse(text)
-		if err != nil {
-			return nil, err
-		}
-		buckets, sensitive := bucketsOf(q)
-		r.sensitive = sensitive
-		whole := r.widened(buckets)
+	d.Rewrite = func(q *sql.Query, root plan.Node) (*sql.Query, error) {
+		use := timeUse{within: r}
+		use.visit(root)
+		whole := r.widened(use.buckets)
+		r.sensitive = use.sensitive || shiftsTime(q) || slices.ContainsFunc(use.buckets, whole.cuts)
 		outer := &sql.Query{Pos: q.Pos, Body: q}
 		for _, name := range tableNames(q) {
-			condition := whole.condition(name)
+			condition := whole.condition(name, use.buckets)
 			if condition == "" {
 				continue
 			}
@@ -80,14 +73,23 @@ func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
 func (r *timeRange) widened(buckets []bucket) *timeRange {
 	whole := *r
 	for _, b := range buckets {
-		if start, _ := b(r.from); start.Before(whole.from) {
+		if start, _, ok := b.bounds(r.from); ok && start.Before(whole.from) {
 			whole.from = start
 		}
-		if _, end := b(r.to.Add(-time.Microsecond)); !r.to.IsZero() && end.After(whole.to) {
+		if r.to.IsZero() {
+			continue
+		}
+		if _, end, ok := b.bounds(r.to.Add(-time.Microsecond)); ok && end.After(whole.to) {
 			whole.to = end
 		}
 	}
 	return &whole
+}
+
+// cuts reports whether the range starts or ends inside a bucket, as whole months do with weeks.
+func (r *timeRange) cuts(b bucket) bool {
+	inside := func(at time.Time) bool { return at.Unix() > 0 && b.label(at.UnixMicro()-1) == b.label(at.UnixMicro()) }
+	return inside(r.from) || inside(r.to)
 }
 
 // warn adds a notice if the range may have changed values, and not just selected them. r may be nil.
@@ -97,31 +99,56 @@ func (r *timeRange) warn(a *Answer) {
 	}
 }
 
-// condition selects the rows in the range, and the windows and episodes that overlap it; "" = all rows.
-func (r *timeRange) condition(table string) string {
+// rangeColumn is the column by which a range filters a table.
+type rangeColumn struct {
+	name    string            // "" = the table is not filtered
+	table   *engine.TableInfo // nil for past alerts
+	size    time.Duration     // see windowOf
+	isEnd   bool
+	episode bool // a row lasts until its column ended
+}
+
+func (r *timeRange) columnOf(table string) rangeColumn {
 	for _, t := range r.tables {
 		if !strings.EqualFold(t.Name, strings.TrimSuffix(table, "$history")) {
 			continue
 		}
-		name := t.Time
+		c := rangeColumn{name: t.Time, table: &t}
 		if hasPeriods(&t) {
-			name = t.EventTime.Column
+			c.name = t.EventTime.Column
 		} else if !isTimeSeries(&t) {
-			return ""
+			return rangeColumn{}
 		}
-		size, isEnd := r.windowOf(&t, name)
-		if isEnd {
-			return compareTime(name, ">", r.from) + r.andBeforeEnd(name, size)
-		}
-		return compareTime(name, ">", r.from.Add(-max(size, time.Microsecond))) + r.andBeforeEnd(name, 0)
+		c.size, c.isEnd = r.windowOf(&t, c.name)
+		return c
 	}
 	switch table {
 	case "alerts$history", "alerts_history":
-		return compareTime("at", ">=", r.from) + r.andBeforeEnd("at", 0)
+		return rangeColumn{name: "at"}
 	case "alerts$episodes", "alerts_episodes":
-		return "(ended IS NULL OR " + compareTime("ended", ">=", r.from) + ")" + r.andBeforeEnd("started", 0)
+		return rangeColumn{name: "started", episode: true}
 	}
-	return ""
+	return rangeColumn{}
+}
+
+// condition selects the rows in the range, and the windows and episodes that overlap it; "" = all rows.
+func (r *timeRange) condition(table string, buckets []bucket) string {
+	c := r.columnOf(table)
+	combinesRows := func(b bucket) bool {
+		start, end, ok := b.bounds(r.from)
+		return ok && slices.Contains(b.tables, table) && end.Sub(start) > max(c.size, time.Microsecond)
+	}
+	switch {
+	case c.name == "":
+		return ""
+	case slices.ContainsFunc(buckets, combinesRows): // a row that only overlaps would add a partial bucket
+		return compareTime(c.name, ">=", r.from) + r.andBeforeEnd(c.name, 0)
+	case c.episode:
+		return "(ended IS NULL OR " + compareTime("ended", ">=", r.from) + ")" + r.andBeforeEnd(c.name, 0)
+	case c.isEnd:
+		return compareTime(c.name, ">", r.from) + r.andBeforeEnd(c.name, c.size)
+	}
+	return compareTime(c.name, ">", r.from.Add(-max(c.size, time.Microsecond))) + r.andBeforeEnd(c.name, 0)
 }
 
 // windowOf returns the length of the window that a time column labels, also if it was copied from another table, and

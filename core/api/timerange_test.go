@@ -10,6 +10,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/analyze"
 	"signalbox/engine/plan"
+	"signalbox/engine/sql"
 )
 
 type tableCatalog []engine.TableInfo
@@ -42,6 +43,15 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 	}
 	s := &Server{Tables: e.Tables}
 	noon := time.Date(2026, 3, 3, 12, 0, 0, 0, time.UTC)
+	planOf := func(q *sql.Query) plan.Node {
+		p, err := analyze.AdHoc(q, tableCatalog(e.Tables()), analyze.Options{}, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p.Root
+	}
+	const day, partial = "-12h0m0s 12h0m0s", "-5h0m0s -3h0m0s, notice"
+	groupBy := func(from, keys string) string { return "SELECT sum(v) FROM " + from + " GROUP BY " + keys }
 	for _, c := range []struct{ query, table, want string }{
 		{"SELECT time, v FROM s", "s", "-5h0m0s -3h0m0s"},
 		{"SELECT id, avg(x.v) FROM S x WHERE v > 1 GROUP BY id ORDER BY 2 LIMIT 3", "s", "-5h0m0s -3h0m0s"},
@@ -56,22 +66,56 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 		{"SELECT date_trunc('month', time), sum(v) FROM s GROUP BY 1", "s", "-60h0m0s 684h0m0s"},
 		{"SELECT window.end, sum(v) FROM s GROUP BY window(time, '2 hours')", "s", "-6h0m0s -2h0m0s"},
 		{"SELECT time_bucket(INTERVAL 3 HOURS, time), sum(v) FROM s GROUP BY 1", "s", "-6h0m0s -3h0m0s"},
-		{"SELECT date_trunc('day', time), v FROM s", "s", "-5h0m0s -3h0m0s, notice"},
+		{"SELECT date_trunc('day', time), v FROM s", "s", "-5h0m0s -3h0m0s"},
+		{groupBy("s", "CAST(time AS DATE)"), "s", day},
+		{groupBy("s", "to_date(time), id"), "s", day},
+		{groupBy("s", "date_format(time, 'yyyy-MM-dd')"), "s", day},
+		{groupBy("s", "year(time), month(time), day(time)"), "s", day},
+		{groupBy("s", "floor(unix_timestamp(time) / 86400)"), "s", day},
+		{groupBy("s", "date(time), hour(time) < 6"), "s", day},
+		{groupBy("s", "year(time), month(time)"), "s", "-60h0m0s 684h0m0s"},
+		{groupBy("s", "date(from_utc_timestamp(time, 'Europe/Helsinki'))"), "s", "-14h0m0s 10h0m0s"},
+		{groupBy("s", "time"), "s", "-5h0m0s -3h0m0s"},
+		{groupBy("hours", "time"), "hours", "-6h0m0s -3h0m0s"},
+		{groupBy("hours", "date(time)"), "hours", day},
+		{groupBy("ends", "date(time)"), "ends", day},
+		{groupBy("s", "hour(time)"), "s", partial},
+		{groupBy("s", "year(time), weekofyear(time)"), "s", partial},
+		{groupBy("s", "year(time), month(time), hour(time)"), "s", partial},
+		{groupBy("s", "date_format(time, 'EEE')"), "s", partial},
+		{groupBy("s", "left(string(time), 10)"), "s", partial},
+		{groupBy("s", "concat(id, date(time))"), "s", partial},
+		{groupBy("s", "window(time, '2 hours', '1 hour')"), "s", partial},
+		{groupBy("s", "session_window(time, '1 hour')"), "s", partial},
+		{groupBy("s", "floor(year(time) / 10)"), "s", partial},
+		{"WITH d AS (SELECT date(time) AS d, v FROM s) SELECT d, sum(v) FROM d GROUP BY ALL", "s", day},
+		{groupBy("latest JOIN s USING (id)", "date(s.time)"), "s", day},
+		{groupBy("latest JOIN s USING (id)", "date(latest.time)"), "s", "-5h0m0s -3h0m0s"},
+		{groupBy("(TABLE s UNION ALL TABLE hours)", "date(time)"), "s", day},
+		{groupBy("(SELECT window, max(v) v FROM s GROUP BY window(time, '1 hour'))", "date(window.start)"), "s", day},
+		{groupBy("(SELECT min(time) t, max(v) v FROM s GROUP BY id)", "date(t)"), "s", partial},
+		{groupBy("s", "trunc(time, 'week')") + " UNION " + groupBy("s", "trunc(time, 'month')"), "s",
+			"-60h0m0s 684h0m0s, notice"},
+		{"SELECT count(*) FROM s a JOIN s b ON date(a.time) = date(b.time)", "s", partial},
+		{groupBy("s LATERAL VIEW explode(array(date(time))) AS d", "d"), "s", partial},
+		{"SELECT (SELECT sum(v) FROM s b WHERE date(b.time) <= date(a.time)) FROM s a", "s", partial},
+		{"SELECT count(*) FROM s a JOIN s b ON a.time < b.time", "s", partial},
+		{"SELECT count(*) FROM s JOIN hours USING (time)", "s", "-5h0m0s -3h0m0s"},
 		{"SELECT time, sum(v) OVER (ORDER BY time) FROM s", "s", "-5h0m0s -3h0m0s, notice"},
 	} {
 		r, err := s.readRange(url.Values{"from": {"5h"}, "to": {"2026-03-03T09:00:00Z"}}, noon)
 		if err != nil {
 			t.Fatal(err)
 		}
-		q, err := r.restrict(engine.Dialect{}).Parse(c.query)
+		original, err := sql.ParseSelect(c.query)
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := analyze.AdHoc(q, tableCatalog(e.Tables()), analyze.Options{}, nil, nil)
+		q, err := r.restrict(engine.Dialect{}).Rewrite(original, planOf(original))
 		if err != nil {
-			t.Fatal(c.query, err)
+			t.Fatal(err)
 		}
-		from, to := plan.Span(p.Root, c.table, "time")
+		from, to := plan.Span(planOf(q), c.table, "time")
 		got := "all"
 		if from > 0 {
 			got = fmt.Sprint(time.UnixMicro(from).Sub(noon).Round(time.Second), time.UnixMicro(to).Sub(noon))
