@@ -21,7 +21,7 @@ type Alert struct {
 // Curve is what one alert measured.
 type Curve struct {
 	Name   string
-	At     []int64 // µs, rising
+	At     []int64 // µs, sorted; a time may have several values
 	Values []float64
 }
 
@@ -57,29 +57,19 @@ func (a *Alert) PNG() ([]byte, error) {
 			add(c.Name, curveColors[i%len(curveColors)], v)
 			continue
 		}
-		before, since := slices.Clone(v), slices.Repeat([]float64{charts.GetNullValue()}, s.n)
-		from := min(max(s.of(a.Since), 0), s.n)
+		before, since := slices.Clone(v), slices.Repeat([]float64{charts.GetNullValue()}, s.points())
+		from := min(max(s.of(a.Since), 0), s.n) * pointsPerSlot
 		copy(since[from:], v[from:])
-		for i := from + 1; i < s.n; i++ { // the curves touch
+		for i := from + 1; i < s.points(); i++ { // the curves touch
 			before[i] = charts.GetNullValue()
 		}
 		add(c.Name, calmColor, before)
 		add("alert since "+time.UnixMicro(a.Since).In(cmp.Or(a.Zone, time.UTC)).Format("15:04"), alertColor, since)
 	}
 	if a.Limit != nil {
-		add("limit "+number(*a.Limit), limitColor, slices.Repeat([]float64{*a.Limit}, s.n))
+		add("limit "+number(*a.Limit), limitColor, slices.Repeat([]float64{*a.Limit}, s.points()))
 	}
 	return a.draw(s, values, names, theme(false, "#ffffff", "#26323d", "#e1e6ec", colors...))
-}
-
-// values are the points of a curve by slot.
-func (s slots) values(c Curve) []float64 {
-	x := curve{sum: make([]float64, s.n), n: make([]int, s.n)}
-	for i, at := range c.At {
-		x.sum[s.of(at)] += c.Values[i]
-		x.n[s.of(at)]++
-	}
-	return x.points()
 }
 
 func (a *Alert) draw(s slots, values [][]float64, names []string, colors charts.ColorPalette) ([]byte, error) {

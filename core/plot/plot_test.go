@@ -86,23 +86,21 @@ func TestCurves(t *testing.T) {
 	}
 }
 
-// TestPoints: each window is a point, short gaps are crossed, long ones are shown.
+// TestPoints: each window is a slot, short gaps are crossed, long ones are shown.
 func TestPoints(t *testing.T) {
 	times := []int64{0, 10 * second, 30 * second, 90 * second}
 	s := newSlots(slices.Clone(times))
-	c := curve{sum: make([]float64, s.n), n: make([]int, s.n)}
-	for i, at := range times {
-		c.sum[s.of(at)], c.n[s.of(at)] = float64(i), 1
-	}
-	null := math.MaxFloat64
-	if got, want := c.points(), []float64{0, 1, 1.5, 2, null, null, null, null, null, 3}; !slices.Equal(got, want) {
+	c := Curve{At: times, Values: []float64{0, 1, 2, 3}}
+	gap := slices.Repeat([]float64{math.MaxFloat64}, 10)
+	want := slices.Concat([]float64{0, 0.5, 1, 1.25, 1.5, 1.75, 2, 2}, gap, []float64{3, 3})
+	if got := s.values(c); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 	many := make([]int64, 5000)
 	for i := range many {
 		many[i] = int64(i) * second
 	}
-	if s := newSlots(many); s.n > maxPoints || s.of(many[len(many)-1]) >= s.n {
+	if s := newSlots(many); s.n > maxSlots || s.of(many[len(many)-1]) >= s.n {
 		t.Errorf("%+v", s)
 	}
 }
@@ -162,6 +160,39 @@ func TestAlert(t *testing.T) {
 	}
 	if _, err := (&Alert{Curves: []Curve{{Name: "new", At: []int64{start}, Values: []float64{1}}}}).PNG(); err == nil {
 		t.Error("one point is no curve")
+	}
+}
+
+// A value far from the others must be visible in the image, however short or isolated it is.
+func TestAlertShowsPeak(t *testing.T) {
+	const minute = 60 * second
+	for name, c := range map[string]Curve{
+		"within a minute": {At: []int64{0, minute, 2 * minute, 2 * minute}, Values: []float64{0, 0, 100, 0}},
+		"after a gap":     {At: []int64{0, minute, 50 * minute}, Values: []float64{0, 0, 100}},
+	} {
+		limit := 80.0
+		b, err := (&Alert{Curves: []Curve{c}, Limit: &limit, Since: c.At[2] + 40*second}).PNG()
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		img, err := png.Decode(bytes.NewReader(b))
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		top := func(color string) int { // in the right third, away from the legend
+			for y := range alertHeight {
+				for x := alertWidth * 2 / 3; x < alertWidth; x++ {
+					r, g, b, _ := img.At(x, y).RGBA()
+					if fmt.Sprintf("#%02x%02x%02x", r>>8, g>>8, b>>8) == color {
+						return y
+					}
+				}
+			}
+			return alertHeight
+		}
+		if top(alertColor) >= top(limitColor) {
+			t.Errorf("%s: no peak is drawn above the limit", name)
+		}
 	}
 }
 

@@ -10,31 +10,37 @@ import (
 
 // The chart in a notification has evenly spaced points.
 const (
-	maxPoints = 240 // of a curve
-	maxGap    = 3   // points without a value that a curve crosses; a longer gap is shown
+	maxSlots      = 240 // of a curve
+	maxGap        = 3   // slots without a value that a curve crosses; a longer gap is shown
+	pointsPerSlot = 2   // its minimum and maximum
 )
 
-// curve is one line of an Alert.
-type curve struct {
-	sum []float64 // by slot of time
-	n   []int
-}
-
-// points are the means of the slots; short gaps are crossed in a straight line.
-func (c *curve) points() []float64 {
-	out := make([]float64, len(c.n))
+// values returns the points of a curve: the extremes of each slot, in their order. Short gaps are interpolated.
+// A value before a longer gap fills its slot, because a single point would not be drawn.
+func (s slots) values(c Curve) []float64 {
+	bySlot := make([][]float64, s.n)
+	for i, at := range c.At {
+		bySlot[s.of(at)] = append(bySlot[s.of(at)], c.Values[i])
+	}
+	out := slices.Repeat([]float64{charts.GetNullValue()}, s.points())
 	last := -1
-	for i, n := range c.n {
-		if out[i] = charts.GetNullValue(); n == 0 {
+	for slot, values := range bySlot {
+		if len(values) == 0 {
 			continue
 		}
-		out[i] = c.sum[i] / float64(n)
-		if gap := i - last - 1; last >= 0 && gap <= maxGap {
+		low, high := slices.Index(values, slices.Min(values)), slices.Index(values, slices.Max(values))
+		i := slot * pointsPerSlot
+		out[i] = values[min(low, high)]
+		out[i+1] = values[max(low, high)]
+		if gap := slot - last/pointsPerSlot - 1; last >= 0 && gap <= maxGap {
 			for j := last + 1; j < i; j++ {
 				out[j] = out[last] + (out[i]-out[last])*float64(j-last)/float64(i-last)
 			}
 		}
 		last = i
+		if low != high {
+			last++
+		}
 	}
 	return out
 }
@@ -57,17 +63,19 @@ func newSlots(times []int64) slots {
 	for i := range times[1:] {
 		step = min(step, times[i+1]-times[i])
 	}
-	step = max(step, span/(maxPoints-1)+1)
+	step = max(step, span/(maxSlots-1)+1)
 	return slots{first: first, step: step, n: int(span/step) + 1}
 }
 
 func (s slots) of(at int64) int { return int((at - s.first) / s.step) }
 
+func (s slots) points() int { return s.n * pointsPerSlot }
+
 func (s slots) labels(zone *time.Location) []string {
 	layout := timeLayout(time.Duration(int64(s.n)*s.step) * time.Microsecond)
-	out := make([]string, s.n)
+	out := make([]string, s.points())
 	for i := range out {
-		out[i] = time.UnixMicro(s.first + int64(i)*s.step).In(cmp.Or(zone, time.UTC)).Format(layout)
+		out[i] = time.UnixMicro(s.first + int64(i/pointsPerSlot)*s.step).In(cmp.Or(zone, time.UTC)).Format(layout)
 	}
 	return out
 }

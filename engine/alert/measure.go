@@ -96,19 +96,35 @@ func (r *Rule) Tables() (names []string) {
 // TraceMinutes is how far back a Trace goes.
 const TraceMinutes = 60
 
-// maxTraces bounds the traces of a keyGroup, of about 250 bytes each; further alerts have none.
+// maxTraces bounds the traces of a keyGroup, of about 500 bytes each; further alerts have none.
 const maxTraces = 10_000
 
-// Trace is what a rule measured for one alert lately: the last number of each minute. It is for pictures, and no part of
-// the state: after a restart it begins anew.
+// Trace is what a rule measured for one alert lately: the minimum and maximum of each minute. It is for charts and is
+// not replicated, so it is empty after a restart.
 type Trace struct {
 	newest int64 // minute since 1970
-	values [TraceMinutes]float32
+	values [TraceMinutes]extremes
 }
 
 const minute = 60 * 1_000_000 // µs
 
-var nothing = float32(math.NaN())
+// extremes are a minimum and a maximum, in order of arrival.
+type extremes [2]float32
+
+var nothing = extremes{float32(math.NaN()), float32(math.NaN())}
+
+func (e *extremes) empty() bool { return math.IsNaN(float64(e[0])) }
+
+func (e *extremes) add(v float32) {
+	switch {
+	case v > e[0] && v > e[1]:
+		*e = extremes{min(e[0], e[1]), v}
+	case v < e[0] && v < e[1]:
+		*e = extremes{max(e[0], e[1]), v}
+	case e.empty():
+		*e = extremes{v, v}
+	}
+}
 
 // Add notes a number. Of what is older than the trace, live readings begin it anew: a clock was set back.
 func (t *Trace) Add(at int64, v float64, live bool) {
@@ -126,17 +142,22 @@ func (t *Trace) Add(at int64, v float64, live bool) {
 			t.values[(t.newest+1)%TraceMinutes] = nothing
 		}
 	}
-	t.values[m%TraceMinutes] = float32(v)
+	t.values[m%TraceMinutes].add(float32(v))
 }
 
-// Each calls f with the beginning of each minute that has a value, in order.
+// Each calls f with the beginning of each minute that has a value, in order: twice if its extremes differ.
 func (t *Trace) Each(f func(at int64, v float64)) {
 	if t.newest == 0 {
 		return // nothing was measured
 	}
 	for m := t.newest - TraceMinutes + 1; m <= t.newest; m++ {
-		if v := t.values[m%TraceMinutes]; v == v {
-			f(m*minute, float64(v))
+		e := t.values[m%TraceMinutes]
+		if e.empty() {
+			continue
+		}
+		f(m*minute, float64(e[0]))
+		if e[1] != e[0] {
+			f(m*minute, float64(e[1]))
 		}
 	}
 }

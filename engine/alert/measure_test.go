@@ -41,7 +41,7 @@ func TestMeasure(t *testing.T) {
 	}
 }
 
-// TestTrace: a point for each minute, whatever order readings come in, and nothing of what a clock that was ahead said.
+// TestTrace: the extremes of each minute, in any order of readings, and nothing from a clock that was ahead.
 func TestTrace(t *testing.T) {
 	s := newSet(t, testRule())
 	rows := func(list ...[2]int64) *column.Batch {
@@ -68,11 +68,13 @@ func TestTrace(t *testing.T) {
 		replayed bool
 		want     string
 	}{
-		{[][2]int64{{1000, 1}, {1000, 2}, {1003, 3}}, false, "1000=2 1003=3"},
-		{[][2]int64{{1001, 4}, {900, 5}}, true, "1000=2 1001=4 1003=3"},
+		{[][2]int64{{1000, 1}, {1000, 2}, {1003, 3}}, false, "1000=1 1000=2 1003=3"},
+		{[][2]int64{{1001, 4}, {900, 5}}, true, "1000=1 1000=2 1001=4 1003=3"},
 		{[][2]int64{{1062, 6}}, false, "1003=3 1062=6"},
 		{[][2]int64{{9000, 7}}, false, "9000=7"},
 		{[][2]int64{{1063, 8}}, false, "1063=8"},
+		{[][2]int64{{1063, 99}, {1063, 9}}, false, "1063=8 1063=99"},
+		{[][2]int64{{1063, -5}, {1063, 8}}, false, "1063=99 1063=-5"},
 	} {
 		s.Observe(0, rows(c.rows...), Observation{Replayed: c.replayed})
 		if got() != c.want {
