@@ -58,10 +58,15 @@ func (m intervals) merge(v *interval, shift int) {
 	}
 }
 
+// coarsened reuses the intervals of m, which must not be used afterwards.
 func (m intervals) coarsened(shift int) intervals {
-	out := intervals{}
+	out := make(intervals, len(m))
 	for _, v := range m {
-		out.merge(v, shift)
+		if key := v.first.at >> shift; out[key] == nil {
+			out[key] = v
+		} else {
+			out.merge(v, shift)
+		}
 	}
 	return out
 }
