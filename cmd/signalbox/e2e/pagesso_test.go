@@ -38,7 +38,7 @@ func TestPageSingleSignOn(t *testing.T) {
 		})
 	}
 	prints("n0", "sbx_", "token", "create", "ops")
-	b := openBrowser(t, loginPage+"#//other.example")
+	b := openBrowser(t, loginPage+"?state=old&error=access_denied")
 	when := func(condition, action string) {
 		t.Helper()
 		eventually(t, condition, func(context.Context) error {
@@ -50,7 +50,9 @@ func TestPageSingleSignOn(t *testing.T) {
 			return err
 		})
 	}
-	when("!document.getElementById('sso').hidden", "document.getElementById('sso').click()")
+	when("document.querySelector('#sso + [role=alert]').innerText.includes('access_denied')",
+		"location.hash = '//other.example'")
+	when("location.hash && !document.getElementById('sso').hidden", "document.getElementById('sso').click()")
 	when("document.forms[0].password", "const f = document.forms[0]; f.login.value = 'dispatch'; f.submit()")
 	when("document.forms[0].prompt.value === 'consent'", "document.forms[0].submit()")
 	const user = "oidc:dispatch@example.org"

@@ -2,7 +2,7 @@
 // Single sign-on. The provider sends the browser back to the login page, which hands the code to the node.
 
 const button = /** @type {HTMLButtonElement} */ (document.getElementById('sso'));
-const message = /** @type {HTMLElement} */ (document.getElementById('said'));
+const message = /** @type {HTMLElement} */ (document.getElementById('sso-error'));
 
 /**
  * @param {string} step
@@ -18,7 +18,8 @@ async function post(step, body) {
 
 /** @param {Error} error */
 function show(error) {
-  message.textContent = error.message;
+  const unreachable = error instanceof TypeError || error instanceof SyntaxError; // no response, or not JSON
+  message.textContent = unreachable ? 'The node is not responding. Try again in a moment.' : error.message;
 }
 
 async function start() {
