@@ -188,3 +188,20 @@ func TestClocksOfALevel(t *testing.T) {
 		t.Errorf("%d days are over, want 1", closed)
 	}
 }
+
+func TestHourOfAMonthStaysOpenUntilTheMonthEnds(t *testing.T) {
+	const (
+		from = " FROM STREAM bus WATERMARK time DELAY OF INTERVAL 2 SECONDS"
+		keys = "year(time), month(time), hour(time)"
+	)
+	start := time.Date(2026, 1, 29, 0, 30, 0, 0, time.UTC)
+	for query, want := range map[string]string{
+		"SELECT count(*) AS n" + from + " GROUP BY " + keys:                                                         "3 3 3",
+		"SELECT count(*) OVER (PARTITION BY " + keys + ") AS n" + from:                                              "3 3 3 3 3 3 3 3 3",
+		"SELECT count(*) AS n FROM (SELECT year(time) y, month(time) m, hour(time) h" + from + ") GROUP BY y, m, h": "3 3 3",
+	} {
+		if got := strings.Join(localRows(t, query, start, 8*time.Hour, 11, true), " "); got != want {
+			t.Errorf("%s: %s, want %s", query, got, want)
+		}
+	}
+}

@@ -42,7 +42,8 @@ func (b bucket) bounds(at time.Time) (start, end time.Time, ok bool) {
 // bucketLabel returns nil unless grouping keys, given as functions of rowTime, divide time into consecutive periods.
 // It applies the rule by which a watermark closes the groups of a continuous query.
 func bucketLabel(keys []expr.Expr) func(us int64) int64 {
-	if skipsCalendarField(keys) {
+	times := &plan.Watermark{Out: &column.Schema{Fields: []column.Field{{Name: "time", Type: rowTime.Type()}}}}
+	if skipsCalendarField(times, keys) {
 		return nil
 	}
 	keys = slices.DeleteFunc(keys, func(key expr.Expr) bool { // plan.Ending takes these for formatted times
@@ -52,26 +53,21 @@ func bucketLabel(keys []expr.Expr) func(us int64) int64 {
 		_, err := expr.Call("to_timestamp", key, key.Children()[1])
 		return err != nil
 	})
-	times := &plan.Watermark{Out: &column.Schema{Fields: []column.Field{{Name: "time", Type: rowTime.Type()}}}}
 	_, label := plan.Ending(times, keys)
 	return label
 }
 
 // skipsCalendarField detects keys such as year and hour, or year and week, whose only enclosing period is much longer
 // than what the query shows.
-func skipsCalendarField(keys []expr.Expr) bool {
-	const year, yearToDay = 0b1, 0b111
-	fields := 0 // a bit for each of expr.TimeParts
-	for _, key := range keys {
-		if part := expr.TimePart(key); part >= 0 {
-			fields |= 1 << part
-		} else if key.Type().Kind == column.Date {
-			fields |= yearToDay
-		}
+func skipsCalendarField(times plan.Node, keys []expr.Expr) bool {
+	const year, month = 0, 1 // in expr.TimeParts
+	has := func(field int) bool {
+		return slices.ContainsFunc(keys, func(key expr.Expr) bool {
+			return expr.TimePart(key) == field || key.Type().Kind == column.Date
+		})
 	}
-	if fields == year {
-		return len(keys) > 1
+	if !has(year) || len(keys) == 1 {
+		return false
 	}
-	hasGap := fields&(fields+1) != 0
-	return fields&year != 0 && hasGap
+	return !has(month) || len(plan.PeriodKeys(times, keys)) < len(keys)
 }

@@ -45,7 +45,7 @@ func (s *selection) aggregate() {
 		s.noteWindow(n, i, k, &input)
 	}
 	if n.EventKey < 0 && n.Window < 0 && sets == nil {
-		computedEnd(n, input.rel.node, out)
+		input.a.computedEnd(n, input.rel.node, out)
 	}
 	s.bindCalls(&input, n, out, calls)
 	n.Keys = lists.Map(n.Keys, expr.GroupingKey)
@@ -403,8 +403,12 @@ func (b *binder) counted(star *sql.Star, c *sql.Call) (args []sql.Expr) {
 
 // computedEnd adds what ends the groups of keys that are computed from the event time: their groups end, although none of them
 // carries it.
-func computedEnd(n *plan.Aggregate, in plan.Node, out *rel) {
-	time, _ := plan.Ending(in, n.Keys)
+func (a *analyzer) computedEnd(n *plan.Aggregate, in plan.Node, out *rel) {
+	keys := n.Keys
+	if a.byPeriodKeys() {
+		keys = plan.PeriodKeys(in, keys)
+	}
+	time, _ := plan.Ending(in, keys)
 	if time == nil {
 		return
 	}
@@ -427,7 +431,7 @@ func (a *analyzer) distinct(r *rel, pos sql.Pos) *rel {
 	}
 	out := r.over(n)
 	if n.EventKey < 0 {
-		computedEnd(n, r.node, out)
+		a.computedEnd(n, r.node, out)
 	}
 	n.Out = out.schema(-1)
 	a.mark(n, pos)

@@ -125,7 +125,7 @@ func (s *selection) windowSpec(spec *sql.WindowSpec, depth int) *sql.WindowSpec 
 
 // overNode binds PARTITION BY and ORDER BY.
 func (b *binder) overNode(spec *sql.WindowSpec) (*plan.Analytic, string) {
-	n := &plan.Analytic{Partition: b.bindAll(spec.Partition)}
+	n := &plan.Analytic{Partition: b.bindAll(spec.Partition), ByPeriodKeys: b.a.byPeriodKeys()}
 	for _, o := range spec.Order {
 		n.Order = append(n.Order, plan.SortKey{Expr: b.bind(o.Expr), Desc: o.Desc, NullsFirst: o.NullsFirst})
 	}

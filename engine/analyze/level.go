@@ -39,3 +39,10 @@ func level3Feature(n plan.Node, view bool) string {
 	}
 	return ""
 }
+
+// periodKeysLevel is the first feature level whose plans use plan.PeriodKeys. The state of older ones has other keys.
+const periodKeysLevel = 4
+
+func (a *analyzer) byPeriodKeys() bool {
+	return a.opt.Declared == 0 || a.opt.Declared >= periodKeysLevel
+}

@@ -166,6 +166,7 @@ func (s *selection) before(c *sql.Call, by []expr.Expr, time, x expr.Expr, ignor
 	n, ok := s.b.rel.node.(*plan.Analytic)
 	if !ok || len(n.Order) != 1 || n.Order[0].Expr.String() != time.String() || plan.ExprTexts(n.Partition) != plan.ExprTexts(by) {
 		n = &plan.Analytic{Input: s.b.rel.node, Partition: by, Order: []plan.SortKey{{Expr: time, NullsFirst: true}}}
+		n.ByPeriodKeys = s.b.a.byPeriodKeys()
 		s.a.mark(n, c.Pos)
 	}
 	for i, have := range n.Calls {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"math/bits"
 	"slices"
 	"strings"
 
@@ -192,6 +193,23 @@ func Ending(n Node, keys []expr.Expr) (time expr.Expr, at func(t int64) int64) {
 		}
 	}
 	return nil, nil
+}
+
+// PeriodKeys leaves out the calendar fields that follow a missing one. With year, month and hour, each hour comes again
+// the next day, so only the month can end a group.
+func PeriodKeys(n Node, keys []expr.Expr) []expr.Expr {
+	const dateFields = 0b111
+	field := func(key expr.Expr) int { return expr.TimePart(OverTime(n, key)) }
+	var present uint // a bit for each of expr.TimeParts
+	for _, key := range keys {
+		if i := field(key); i >= 0 {
+			present |= 1 << i
+		} else if key.Type().Kind == column.Date && OverTime(n, key) != nil {
+			present |= dateFields
+		}
+	}
+	missing := bits.TrailingZeros(^present)
+	return slices.DeleteFunc(slices.Clone(keys), func(key expr.Expr) bool { return field(key) > missing })
 }
 
 // endings lists what may tell the end, the best first.

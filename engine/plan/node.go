@@ -268,6 +268,8 @@ type Analytic struct {
 	// Top > 0 makes it a top-N over a stream: every call is row_number, the filter above passes no number beyond Top,
 	// and emitted rows are replaced when better ones arrive.
 	Top int
+	// ByPeriodKeys lets only the PeriodKeys of Partition end a partition.
+	ByPeriodKeys bool
 }
 
 // Recursive is WITH RECURSIVE: the rows of Anchor, and those that Step makes of

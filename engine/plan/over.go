@@ -65,7 +65,11 @@ func (n *Analytic) Period() (key expr.Expr, over func(t int64) int64) {
 			}
 		}
 	}
-	key, at := Ending(n.Input, n.Partition)
+	keys := n.Partition
+	if n.ByPeriodKeys {
+		keys = PeriodKeys(n.Input, keys)
+	}
+	key, at := Ending(n.Input, keys)
 	if key == nil || len(OverTime(n.Input, key).Children()) == 0 {
 		return nil, nil
 	}
