@@ -421,3 +421,23 @@ func TestTableRowOfATunnelsLastMinuteIsAnEpisode(t *testing.T) {
 		t.Error(w.episodes())
 	}
 }
+
+func TestBacklogExtendsAnEpisodeOfATableWithoutLanes(t *testing.T) {
+	for _, arrives := range []int{3, 4} { // while the live alert fires, and after it has resolved
+		w := newNetwork(t, engine.Level, 2, "CREATE STREAMING TABLE counts AS SELECT time, bus, n FROM STREAM door;")
+		w.entry(fullRule("counts"))
+		l := w.links[0]
+		l.capacity = 0
+		for i, n := range []int64{10, 80, 90, 10} {
+			l.down = i == 1
+			w.read(l, n)
+			if i+1 == arrives {
+				l.capacity = 1
+			}
+			w.pass(69)
+		}
+		if got := fmt.Sprint(w.episodes()); got != "[{70 210 80 90}]" {
+			t.Errorf("backlog after %d readings: %s", arrives, got)
+		}
+	}
+}
