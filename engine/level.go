@@ -7,10 +7,10 @@ import "fmt"
 // programs know, and rises at one entry of the log. What an entry gave at its level it gives for ever.
 //
 // To correct what is emitted, or to store something in another way: keep the old way below the new level, and read both.
-// Levels 1 to 3 are released and fixed. Level 4 is unreleased and may still change.
+// Levels 1 to 4 are released and fixed. Level 5 is unreleased and may still change.
 const (
 	FirstLevel = 1 // of the first release
-	Level      = 4 // the newest that this program knows
+	Level      = 5 // the newest that this program knows
 )
 
 // Feature names a change to replicated formats or output. Its value is the level that introduces it.
@@ -43,7 +43,7 @@ const (
 	// FeatureFleet adds agent reports, parking, central configuration and on-board alerts.
 	FeatureFleet Feature = 3
 
-	// Level 4, unreleased.
+	// Level 4, release 0.4.0.
 
 	// FeatureRevisedReaders makes the readers of a table that gained its lateness at level 3 apply its revisions.
 	FeatureRevisedReaders Feature = 4
@@ -80,6 +80,8 @@ const (
 	// FeatureAlertEpisodes describes an alert by the readings that met its condition, and records whole episodes.
 	// Rules see every version of a latest value and skip downtime, and agents get only the static columns they read.
 	FeatureAlertEpisodes Feature = 4
+
+	// Level 5, unreleased.
 )
 
 // At reports whether the feature is enabled at a feature level.
