@@ -28,6 +28,7 @@ import (
 
 	devservices "signalbox/deploy/dev"
 	"signalbox/edge/broker"
+	"signalbox/engine"
 	"signalbox/simulator/load"
 )
 
@@ -142,6 +143,7 @@ func (s *story) read(path string) (steps []step) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	text = bytes.ReplaceAll(text, []byte(`"NEWEST_LEVEL"`), fmt.Append(nil, engine.Level))
 	d := json.NewDecoder(bytes.NewReader(s.move(text)))
 	d.UseNumber()
 	d.DisallowUnknownFields()
