@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -87,7 +88,11 @@ type pipeline struct {
 	broker    *devservices.Broker
 	cassandra *devservices.CassandraNode // nil: not part of this run
 	events    *watcher
+	example   *busExample // nil: today's
 }
+
+// busExample holds files of deploy/bus.
+type busExample struct{ pipeline, vehicleTypes string }
 
 // startPipeline starts cores and two agents beside the services, and applies the bus pipeline. settings are more lines of
 // the cores' configuration.
@@ -116,11 +121,9 @@ func (p *pipeline) startOn(t *testing.T, settings ...string) {
 		broker = "tcp://" + p.lan.relay(strings.TrimPrefix(broker, "tcp://"))
 	}
 	p.startCores(sinkConfig(broker, p.cassandra) + strings.Join(settings, ""))
-	pipeline := bus.Pipeline
-	if p.older != "" { // the first release has no keys of streams
-		pipeline = strings.Replace(pipeline, " OPTIONS (key 'bus_id')", "", 1)
-	}
-	p.apply(p.write("pipeline.sql", pipeline), p.write("revised.sql", revised), "vehicle_types="+p.write("vehicle_types.csv", bus.VehicleTypes))
+	example := cmp.Or(p.example, &busExample{pipeline: bus.Pipeline, vehicleTypes: bus.VehicleTypes})
+	p.apply(p.write("pipeline.sql", example.pipeline), p.write("revised.sql", revised),
+		"vehicle_types="+p.write("vehicle_types.csv", example.vehicleTypes))
 	p.apply(p.write("rules.yaml", rules)) // after the table that a rule joins has its rows
 	p.events = watch(t, p.broker.URL, "e2e-events", "signalbox/event/#")
 	p.agent("depot1", p.broker.URL, agentConfig(1, "0s"))

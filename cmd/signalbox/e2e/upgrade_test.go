@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -13,37 +12,6 @@ import (
 	devservices "signalbox/deploy/dev"
 	"signalbox/engine"
 )
-
-// release is a commit whose programs and data every later version keeps working with.
-type release struct {
-	commit string
-	level  int
-}
-
-var releases = []release{
-	{"bc293aef36b8104976ddbccbda2599fed6e54f06", 1},
-	{"fea80721b307e62dcb4f1b25345df4961a83ee17", 2},
-	{"43079caf7cad5337c875d2ebc6348eae382ee13d", 3},
-}
-
-// released builds programs of a release from the history of this repository.
-func released(t *testing.T, commit string, names ...string) (dir string) {
-	t.Helper()
-	src, dir := t.TempDir(), t.TempDir()
-	unpack := exec.Command("sh", "-c", `git -C "$(git rev-parse --show-toplevel)" archive "$1" | tar x -C "$2"`, "sh", commit, src)
-	if out, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("release %.7s is not in the history of this clone (git fetch --unshallow gets it): %v\n%s", commit, err, out)
-	}
-	for _, name := range names {
-		build := exec.Command("nice", "go", "build", "-trimpath", "-ldflags=-s -w", "-o", filepath.Join(dir, name), "./cmd/"+name)
-		build.Dir = src
-		build.Env = append(build.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("build %s of %.7s: %v\n%s", name, commit, err, out)
-		}
-	}
-	return dir
-}
 
 // TestUpgrade takes three nodes and two agents from each release to this one, under load and with alerts: one node after the other, and
 // one of them back while that is possible. Nothing is lost, counted twice or answered in another way, and no alert is sent again.
@@ -57,7 +25,8 @@ func TestUpgrade(t *testing.T) {
 func upgrade(t *testing.T, from release) {
 	t.Parallel()
 	p := &pipeline{broker: devservices.Mosquitto(t), cluster: newCluster(t, coreNodes)}
-	p.older = released(t, from.commit, "signalbox-core", "signalbox-edge")
+	p.older = from.build(t)
+	p.example = from.busExample(t)
 	p.startOn(t, often)
 	end := p.beginWith(t, 20261223, 60)
 	p.untilApplied(1500)
