@@ -21,7 +21,7 @@ require() {
       cassandra) require mqtt; jars jars.sh cassandra; python_packages cassandra/cqlsh.sh --version ;;
       chaos) require cassandra; want ip iproute2; want nft nftables ;;
       cross | root | sim) ;;
-      data | upgrade) require mqtt ;;
+      data) require mqtt ;;
       flume | hbase | kafka) jars jars.sh "$part" ;;
       kinesis) npm_packages kinesis/server.sh fetch ;;
       lint) want shellcheck shellcheck; npm_packages web/lint.sh ;;
@@ -51,6 +51,7 @@ require() {
         python_packages spark/lint.sh
         ;;
       superset) want chromium chromium; python_packages superset/superset.sh ;;
+      upgrade) require mqtt; want chromium chromium; jars jars.sh cassandra ;;
       zeromq) /usr/bin/python3 -c 'import zmq' 2>/dev/null || need+=(python3-zmq) ;;
       *) echo "install.sh: there is no part \"$part\"; the parts are ${all[*]}" >&2; exit 2 ;;
     esac

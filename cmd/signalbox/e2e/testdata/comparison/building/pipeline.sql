@@ -1,0 +1,5 @@
+CREATE STREAM polled (time TIMESTAMP, id STRING, wet BOOLEAN) OPTIONS (key 'id');
+CREATE STREAM leak (time TIMESTAMP, id STRING, wet BOOLEAN) OPTIONS (key 'id');
+CREATE STREAM probe (time TIMESTAMP, id STRING, celsius DOUBLE) OPTIONS (key 'id');
+CREATE STREAM radio (time TIMESTAMP, id STRING, rssi BIGINT) OPTIONS (key 'id');
+CREATE STREAM door (time TIMESTAMP, id STRING, open BOOLEAN) OPTIONS (key 'id');

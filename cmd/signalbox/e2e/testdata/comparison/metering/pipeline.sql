@@ -1,0 +1,28 @@
+CREATE STREAM charger (time TIMESTAMP, id STRING, wh BIGINT) OPTIONS (key 'id');
+CREATE STREAM quantity (time TIMESTAMP, id STRING, site STRING, kwh DOUBLE, volts DOUBLE)
+OPTIONS (key 'id');
+CREATE STREAM usage (time TIMESTAMP, id STRING, kwh DOUBLE) OPTIONS (key 'id');
+CREATE STREAM event (time TIMESTAMP, id STRING, kwh DOUBLE) OPTIONS (key 'id');
+CREATE STREAM meter (time TIMESTAMP, id STRING, kwh DOUBLE) OPTIONS (key 'id');
+
+CREATE STREAMING TABLE days AS
+SELECT window.start AS start, sum(kwh) AS kwh, count(*) AS n
+FROM STREAM usage WATERMARK time DELAY OF INTERVAL 2 SECONDS
+GROUP BY window(time, '1 day');
+
+CREATE STREAMING TABLE bills AS
+SELECT window.start AS start, id, 30 * sum(kwh) AS cents
+FROM STREAM usage WATERMARK time DELAY OF INTERVAL 2 SECONDS
+GROUP BY window(time, '1 day'), id;
+
+CREATE STREAMING TABLE event_log AS SELECT time, id, kwh FROM STREAM event;
+
+CREATE STREAMING TABLE minutes AS
+SELECT window.start AS start, sum(kwh) AS kwh
+FROM STREAM meter WATERMARK time DELAY OF INTERVAL 2 SECONDS
+GROUP BY window(time, '1 minute');
+
+CREATE STREAMING TABLE hours AS
+SELECT window.start AS start, sum(kwh) AS kwh
+FROM STREAM meter WATERMARK time DELAY OF INTERVAL 2 SECONDS
+GROUP BY window(time, '1 hour');

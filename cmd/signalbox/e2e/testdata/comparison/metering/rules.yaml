@@ -1,0 +1,7 @@
+groups:
+  - name: site
+    rules:
+      - alert: LongSession
+        from: charger
+        expr: wh > 100000
+        by: [id]

@@ -1,0 +1,16 @@
+CREATE STREAM channel (time TIMESTAMP, id STRING, tag STRING, v DOUBLE) OPTIONS (key 'id');
+CREATE STREAM shift (time TIMESTAMP, id STRING, staff BIGINT) OPTIONS (key 'id');
+CREATE STREAM batch (time TIMESTAMP, id STRING, kg BIGINT) OPTIONS (key 'id');
+
+CREATE STREAMING TABLE latest OPTIONS (mode 'update') AS
+SELECT id, max(time) AS time,
+       max_by(v, time) FILTER (WHERE tag = 'running') AS running,
+       max_by(v, time) FILTER (WHERE tag = 'flow') AS flow,
+       max_by(v, time) FILTER (WHERE tag = 'inflow') AS inflow,
+       max_by(v, time) FILTER (WHERE tag = 'outflow') AS outflow
+FROM STREAM channel GROUP BY id;
+
+CREATE STREAMING TABLE batches AS
+SELECT window.start AS start, id, sum(kg) AS kg
+FROM STREAM batch WATERMARK time DELAY OF INTERVAL 2 SECONDS
+GROUP BY window(time, '1 second'), id;
