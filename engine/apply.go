@@ -242,12 +242,21 @@ const MaxStaticRows = 10_000_000
 
 // static evaluates a sub-plan over tables.
 func (e *Engine) static(n plan.Node) (*column.Batch, error) {
-	return batch.RunNode(n, e.rowsFor(n), batch.Options{Strict: true, MaxRows: MaxStaticRows})
+	opt := e.batchOptions()
+	opt.Strict = true
+	return batch.RunNode(n, e.rowsFor(n), opt)
 }
 
 // recompute evaluates the whole query of a table.
 func (e *Engine) recompute(n plan.Node, refused func(b *column.Batch, row int, err *expr.Error)) (*column.Batch, error) {
-	return batch.RunNode(n, e.rowsFor(n), batch.Options{MaxRows: MaxStaticRows, Refused: refused})
+	opt := e.batchOptions()
+	opt.Refused = refused
+	return batch.RunNode(n, e.rowsFor(n), opt)
+}
+
+// batchOptions are those of the bounded parts of a continuous query.
+func (e *Engine) batchOptions() batch.Options {
+	return batch.Options{MaxRows: MaxStaticRows, NoJoinIndexes: !FeatureJoinIndexes.At(e.level)}
 }
 
 // rowsFor gives the rows that tables have now to a plan.

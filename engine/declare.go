@@ -103,6 +103,7 @@ func (e *Engine) streamOptions(r *relation) stream.Options {
 			DeviceFinality:     func() bool { return FeatureDeviceFinality.At(e.level) },
 			ChainedWatermarks:  func() bool { return FeatureChainedWatermarks.At(e.level) },
 			IncrementalUpdates: func() bool { return FeatureIncrementalUpdates.At(e.level) },
+			JoinIndexes:        func() bool { return FeatureJoinIndexes.At(e.level) },
 		},
 		RevisedReaders: func() bool { return FeatureRevisedReaders.At(e.level) },
 	}

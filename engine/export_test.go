@@ -7,6 +7,7 @@ import (
 
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
+	"signalbox/engine/stream"
 )
 
 // SetRules replaces all rules, as a test wants them.
@@ -38,3 +39,6 @@ func (e *Engine) ForgetSources() {
 		}
 	}
 }
+
+// Work returns the counts of a streaming table's pipeline.
+func (e *Engine) Work(table string) stream.Work { return e.cat.find(table).pipe.Work() }

@@ -82,6 +82,9 @@ const (
 	FeatureAlertEpisodes Feature = 4
 
 	// Level 5, unreleased.
+
+	// FeatureJoinIndexes indexes joins by distance, polygon or range, and charges them only for the candidates.
+	FeatureJoinIndexes Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -39,6 +39,8 @@ type Options struct {
 	Interrupt func() error
 	// Parts gives the rows of a table that comes in parts, nil = Source has them. May be nil.
 	Parts func(scan *plan.Scan) Parts
+	// NoJoinIndexes makes joins evaluate their condition for all pairs with equal keys.
+	NoJoinIndexes bool
 }
 
 // Source gives the batches of a scan; columns that are not in scan.Columns may be nil.
@@ -109,7 +111,7 @@ func (x *run) operator(n plan.Node) *column.Batch {
 	case *plan.SetOp:
 		return x.setOp(n)
 	}
-	ins := plan.Inputs(n)
+	ins := plan.ExecutedInputs(n)
 	if len(ins) != 1 {
 		panic(stop{fmt.Errorf("batch: operator %T is not supported", n)})
 	}

@@ -5,6 +5,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
+	"signalbox/engine/internal/joinindex"
 	"signalbox/engine/plan"
 )
 
@@ -26,6 +27,21 @@ type joiner struct {
 	hitLeft     []bool
 	hitRight    []bool
 	unknown     []bool // IN: a NULL may be equal
+
+	shapes *plan.JoinIndex  // nil = no index serves the condition
+	index  *joinindex.Index // of right; nil until enough rows have probed it
+	probes int              // rows of the left so far
+}
+
+// minProbes is the number of left rows from which building an index is cheaper than a nested loop.
+const minProbes = 8
+
+func (x *run) joiner(n *plan.Join) *joiner {
+	j := &joiner{x: x, n: n}
+	if !x.opt.NoJoinIndexes {
+		j.shapes = plan.IndexOf(n)
+	}
+	return j
 }
 
 func (x *run) join(n *plan.Join) *column.Batch {
@@ -39,7 +55,7 @@ func (x *run) join(n *plan.Join) *column.Batch {
 
 // joinRows joins two inputs.
 func (x *run) joinRows(n *plan.Join, left, right *column.Batch) *column.Batch {
-	j := &joiner{x: x, n: n}
+	j := x.joiner(n)
 	j.lk, j.left = x.eval(left, n.LeftKeys) // rows of the left are refused first
 	j.build(right)
 	return j.joinLeft(true)
@@ -92,7 +108,7 @@ func (j *joiner) joinLeft(last bool) *column.Batch {
 
 // match finds the pairs of rows whose first keys are equal and whose condition holds.
 func (j *joiner) match(keys int) {
-	lk := j.lk[:keys]
+	lk, candidates := j.lk[:keys], j.candidates()
 	for i := range j.left.Len {
 		if NullKey(j.n.NullSafe, lk, i) {
 			continue
@@ -101,7 +117,7 @@ func (j *joiner) match(keys int) {
 		if id < 0 {
 			continue
 		}
-		for _, r := range j.byKey[id] {
+		for _, r := range candidates(i, id) {
 			if j.pending = append(j.pending, [2]int32{int32(i), r}); len(j.pending) >= 4*pairChunk {
 				j.flush()
 			}
@@ -111,6 +127,28 @@ func (j *joiner) match(keys int) {
 		}
 	}
 	j.flush()
+}
+
+// candidates returns what lists the right rows of a key that may match a left row, valid until its next call.
+func (j *joiner) candidates() func(row int, key int32) []int32 {
+	if j.probes += j.left.Len; j.shapes == nil || j.probes < minProbes {
+		return func(_ int, key int32) []int32 { return j.byKey[key] }
+	}
+	left, right := &j.shapes.Sides[0], &j.shapes.Sides[1]
+	if j.swapped {
+		left, right = right, left
+	}
+	if j.index == nil {
+		j.x.guard.passing(joinindex.BytesPerRow * int64(j.right.Len))
+		boxes := joinindex.Boxes(nil, j.x.context(), right, j.right, nil)
+		j.index = joinindex.New(boxes, len(j.byKey), func(key int) []int32 { return j.byKey[key] })
+	}
+	boxes := joinindex.Boxes(nil, j.x.context(), left, j.left, nil)
+	var found []int32
+	return func(row int, key int32) []int32 {
+		found = j.index.Search(found[:0], key, boxes[row])
+		return found
+	}
 }
 
 // NullKey reports whether a key is NULL that equality never matches; safe are those that it does.

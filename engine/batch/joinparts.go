@@ -27,7 +27,7 @@ func (x *run) joinParts(n *plan.Join) Parts {
 	}
 	return func(_ Order, use func(*column.Batch) bool) error {
 		before := x.guard.bytes
-		j, streamed := &joiner{x: x, n: n}, left
+		j, streamed := x.joiner(n), left
 		var held *column.Batch
 		if swappable {
 			held = x.ifSmall(n.Right, right)

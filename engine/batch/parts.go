@@ -30,7 +30,8 @@ func (x *run) parts(n plan.Node) Parts {
 	case *plan.Scan:
 		return x.opt.Parts(n)
 	case *plan.Filter, *plan.Project, *plan.Watermark, *plan.TimeAssign, *plan.Explode:
-		return x.mapped(n, x.parts(plan.Inputs(n)[0]), func(part *column.Batch) *column.Batch { return x.unary(n, part) })
+		in := x.parts(plan.ExecutedInputs(n)[0])
+		return x.mapped(n, in, func(part *column.Batch) *column.Batch { return x.unary(n, part) })
 	case *plan.Join:
 		return x.joinParts(n)
 	case *plan.Analytic:

@@ -8,8 +8,8 @@ import (
 	"signalbox/engine/column"
 )
 
-// earthRadius is the mean radius of the Earth in metres (IUGG).
-const earthRadius = 6371008.8
+// EarthRadius is the mean radius of the Earth in metres (IUGG).
+const EarthRadius = 6371008.8
 
 // geoFunctions are ours: geofences on latitude and longitude in degrees (WGS 84).
 func geoFunctions() []function {
@@ -22,17 +22,18 @@ func geoFunctions() []function {
 	return []function{dist, within}
 }
 
-func onGlobe(lat, lon float64) bool { return math.Abs(lat) <= 90 && math.Abs(lon) <= 180 }
+// OnGlobe reports whether degrees are a position.
+func OnGlobe(lat, lon float64) bool { return math.Abs(lat) <= 90 && math.Abs(lon) <= 180 }
 
 func evalGeoDistance(a []column.Datum) (column.Datum, *Error) {
-	if !onGlobe(a[0].F, a[1].F) || !onGlobe(a[2].F, a[3].F) {
+	if !OnGlobe(a[0].F, a[1].F) || !OnGlobe(a[2].F, a[3].F) {
 		return column.NullDatum, nil
 	}
 	rad := math.Pi / 180
 	lat1, lat2 := a[0].F*rad, a[2].F*rad
 	sinLat, sinLon := math.Sin((lat2-lat1)/2), math.Sin((a[3].F-a[1].F)*rad/2)
 	h := float64(sinLat*sinLat) + float64(math.Cos(lat1)*math.Cos(lat2))*float64(sinLon*sinLon)
-	return column.F64(2 * earthRadius * math.Asin(math.Sqrt(min(h, 1)))), nil
+	return column.F64(2 * EarthRadius * math.Asin(math.Sqrt(min(h, 1)))), nil
 }
 
 type geoPoint struct{ x, y float64 }
@@ -40,8 +41,8 @@ type geoPoint struct{ x, y float64 }
 // geoRings are the closed rings of a polygon; a point is inside when it is inside an odd number of them.
 type geoRings [][]geoPoint
 
-// maxVertices bounds a polygon.
-const maxVertices = 10000
+// MaxVertices bounds a polygon.
+const MaxVertices = 10000
 
 // parseWKT reads POLYGON((x y, …), …) and MULTIPOLYGON(((x y, …)), …).
 func parseWKT(s string) (geoRings, bool) {
@@ -68,7 +69,7 @@ func parseWKT(s string) (geoRings, bool) {
 		case ')':
 			if at == depth {
 				ring, ok := parseRing(body[start:i])
-				if vertices += len(ring); !ok || vertices > maxVertices {
+				if vertices += len(ring); !ok || vertices > MaxVertices {
 					return nil, false
 				}
 				out = append(out, ring)
@@ -94,7 +95,7 @@ func parseRing(s string) ([]geoPoint, bool) {
 		}
 		x, err1 := strconv.ParseFloat(f[0], 64)
 		y, err2 := strconv.ParseFloat(f[1], 64)
-		if err1 != nil || err2 != nil || !onGlobe(y, x) {
+		if err1 != nil || err2 != nil || !OnGlobe(y, x) {
 			return nil, false
 		}
 		ring = append(ring, geoPoint{x, y})
@@ -121,7 +122,7 @@ func (g geoRings) contains(p geoPoint) bool {
 }
 
 func errWKT(s string) *Error {
-	return runtimeErr("INVALID_PARAMETER_VALUE.WKT", "22023", "geo_within: %q is no polygon of at most %d points; write 'POLYGON((lon lat, lon lat, …))' with the first point again at the end", clip(s), maxVertices)
+	return runtimeErr("INVALID_PARAMETER_VALUE.WKT", "22023", "geo_within: %q is no polygon of at most %d points; write 'POLYGON((lon lat, lon lat, …))' with the first point again at the end", clip(s), MaxVertices)
 }
 
 func bindGeoWithin(name string, b []Expr) (Expr, error) {
@@ -133,17 +134,56 @@ func bindGeoWithin(name string, b []Expr) (Expr, error) {
 			return nil, e
 		}
 	}
-	return typed(name, b, column.Of(column.Boolean), func(a []column.Datum) (column.Datum, *Error) {
+	within := func(c *Context, a []column.Datum) (column.Datum, *Error) {
 		g := fixed
 		if g == nil {
 			var ok bool
-			if g, ok = parseWKT(a[2].S); !ok {
+			if g, ok = c.top().polygons.parse(a[2].S); !ok {
 				return column.NullDatum, errWKT(a[2].S)
 			}
 		}
-		if !onGlobe(a[0].F, a[1].F) {
+		if !OnGlobe(a[0].F, a[1].F) {
 			return column.NullDatum, nil
 		}
 		return column.Bool(g.contains(geoPoint{a[1].F, a[0].F})), nil
-	}), nil
+	}
+	return &scalar{name: name, args: b, t: column.Of(column.Boolean), grow: within}, nil
+}
+
+// maxCachedWKT bounds the text of the polygons that a Context keeps parsed, in bytes.
+const maxCachedWKT = 32 << 20
+
+// polygonCache saves parsing a table's polygons for each reading. It changes no result and no cost.
+type polygonCache struct {
+	byText map[string]geoRings
+	bytes  int
+}
+
+func (c *polygonCache) parse(wkt string) (geoRings, bool) {
+	if g, ok := c.byText[wkt]; ok {
+		return g, true
+	}
+	g, ok := parseWKT(wkt)
+	if !ok {
+		return nil, false
+	}
+	if c.byText == nil || c.bytes > maxCachedWKT {
+		*c = polygonCache{byText: map[string]geoRings{}}
+	}
+	c.byText[wkt] = g
+	c.bytes += len(wkt)
+	return g, true
+}
+
+// PolygonBounds returns the extent of a polygon in degrees; ok is false if geo_within would refuse it.
+func PolygonBounds(wkt string) (west, south, east, north float64, ok bool) {
+	g, ok := parseWKT(wkt)
+	west, south, east, north = 180, 90, -180, -90
+	for _, ring := range g {
+		for _, p := range ring {
+			west, east = min(west, p.x), max(east, p.x)
+			south, north = min(south, p.y), max(north, p.y)
+		}
+	}
+	return west, south, east, north, ok
 }

@@ -16,3 +16,11 @@ func Subscripted(e Expr) (container, index Expr) {
 	}
 	return nil, nil
 }
+
+// CallArgs returns the arguments of a call of the named function, and nil for any other expression.
+func CallArgs(e Expr, name string) []Expr {
+	if call, ok := e.(*scalar); ok && call.name == name {
+		return call.args
+	}
+	return nil
+}

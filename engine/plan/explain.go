@@ -162,8 +162,14 @@ func explainNode(b *strings.Builder, n Node, depth int, o Options, ids map[Node]
 	if s := stateText(n, o); s != "" {
 		b.WriteString("\n" + pad + "    id " + ids[n] + "; state: " + s)
 	}
+	if j, ok := n.(*Join); ok {
+		if index := IndexOf(j); index != nil {
+			conds := strings.Join(texts(inputNames(j), index.Conds...), " AND ")
+			b.WriteString("\n" + pad + "    " + index.Kind + " index: " + conds)
+		}
+	}
 	b.WriteString("\n")
-	for _, in := range Inputs(n) {
+	for _, in := range ExecutedInputs(n) {
 		explainNode(b, in, depth+1, o, ids)
 	}
 }

@@ -188,6 +188,9 @@ type Join struct {
 	Read    []bool // for each column of left and right: it is read here or above
 	Out     *column.Schema
 	Written JoinKind // an outer join of which the filters above leave less; 0 = as Kind says
+
+	// Where is the condition of the filter directly above. It is set only in the copies that FilterInput makes.
+	Where expr.Expr
 }
 
 // Param is a column of the left side of a join that the right side uses.

@@ -41,7 +41,7 @@ func (b *builder) build(n plan.Node, next operator) (flow, error) {
 			return b.unary(x.Input, newFadeOp(b.p, x, next))
 		}
 		op := &filterOp{p: b.p, cond: x.Cond, next: next}
-		return b.unary(x.Input, op)
+		return b.unary(plan.FilterInput(x), op)
 	case *plan.Recompute:
 		return b.recompute(x, next)
 	case *plan.Project:

@@ -1,62 +1,14 @@
 package stream
 
 import (
-	"signalbox/engine/agg"
+	"slices"
+
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
+	"signalbox/engine/internal/joinindex"
 	"signalbox/engine/plan"
 )
-
-// lookup is a hash table over the rows of a static sub-plan.
-type lookup struct {
-	p       *Pipeline
-	node    plan.Node
-	keys    []expr.Expr
-	safe    []bool // per key: NULL matches NULL
-	version uint64
-	ready   bool
-	err     error
-
-	rows  *column.Batch
-	table *agg.GroupTable
-	first []int32 // per group: first row + 1
-	next  []int32 // per row: next row + 1
-	ctx   expr.Context
-	gids  []int32
-}
-
-// refresh reads the rows again when their version changed.
-func (l *lookup) refresh() {
-	version := l.p.opt.StaticVersion(l.node)
-	if l.ready && version == l.version {
-		return
-	}
-	rows, err := l.p.opt.Static(l.node)
-	l.ready, l.version, l.rows, l.err = true, version, rows, err
-	l.table = agg.NewGroupTable(lists.Map(l.keys, expr.Expr.Type))
-	l.first, l.next = l.first[:0], l.next[:0]
-	if err != nil || rows.Len == 0 {
-		return
-	}
-	l.ctx.Reset()
-	cols := make([]*column.Column, len(l.keys))
-	for i, k := range l.keys {
-		cols[i] = k.Eval(&l.ctx, rows, nil)
-	}
-	l.gids = l.table.Groups(cols, identity(rows.Len), l.gids)
-	l.first = make([]int32, l.table.Len())
-	l.next = make([]int32, rows.Len)
-	for r := rows.Len - 1; r >= 0; r-- { // backwards, so that chains run forwards
-		if l.ctx.Failed(int32(r)) || batch.NullKey(l.safe, cols, r) {
-			continue
-		}
-		g := l.gids[r]
-		l.next[r] = l.first[g]
-		l.first[g] = int32(r) + 1
-	}
-}
 
 // staticJoinOp joins the rows of a stream with a static table.
 type staticJoinOp struct {
@@ -72,7 +24,8 @@ type staticJoinOp struct {
 	ctx   expr.Context
 	cctx  expr.Context
 	m     multi
-	match []int32 // static row per built row, -1 = none
+	match []int32    // static row per built row, -1 = none
+	spare [3][]int32 // memory for m.from, m.kth and match
 	bad   []int32
 	sel   []int32
 	cols  []*column.Column
@@ -80,6 +33,13 @@ type staticJoinOp struct {
 	nl    int // columns of the stream
 
 	revised revisedRows
+
+	shape    *plan.Shape // of the stream's rows; nil = no index serves the join
+	forWhere bool        // see plan.JoinIndex
+	shapeCtx expr.Context
+	boxes    []joinindex.Box
+	found    []int32
+	joined   []int32 // with forWhere, by row of the chunk: how many rows a nested loop makes of it
 }
 
 func newStaticJoin(p *Pipeline, n *plan.Join, next operator) (*staticJoinOp, error) {
@@ -101,6 +61,12 @@ func newStaticJoin(p *Pipeline, n *plan.Join, next operator) (*staticJoinOp, err
 	if n.NullAware {
 		o.inKey -= n.InKeys
 		o.right.keys = n.RightKeys[:o.inKey]
+	}
+	if index := plan.IndexOf(n); index != nil {
+		o.shape, o.right.shape, o.forWhere = &index.Sides[0], &index.Sides[1], index.ForWhere
+		if o.swapped {
+			o.shape, o.right.shape = o.right.shape, o.shape
+		}
 	}
 	left, right := n.Left.Schema(), n.Right.Schema()
 	if o.swapped {
@@ -129,17 +95,17 @@ func (o *staticJoinOp) push(c *chunk) {
 	if sel == nil {
 		sel = identity(c.b.Len)
 	}
-	if o.node.NullAware {
+	if o.chargesWholeTable() {
 		for _, r := range sel {
 			o.ctx.Spend(r, costOfPair*int64(o.right.rows.Len))
 		}
 	}
-	o.candidates(sel)
+	o.candidates(c, sel)
 	if o.p.halved(&o.ctx, c, o.push) {
 		return
 	}
 	sel = o.p.dropFailed(&o.ctx, c, sel, &o.bad)
-	passed := o.test(c, sel)
+	passed := o.test(c)
 	switch o.kind {
 	case plan.Semi, plan.Anti, plan.Mark:
 		o.exists(c, sel, passed)
@@ -148,8 +114,14 @@ func (o *staticJoinOp) push(c *chunk) {
 	}
 }
 
-// candidates lists the pairs with equal keys in m.from and match.
-func (o *staticJoinOp) candidates(sel []int32) {
+// chargesWholeTable reports whether each row costs a comparison with all of the table, whatever its candidates.
+func (o *staticJoinOp) chargesWholeTable() bool { return o.node.NullAware && o.right.index == nil }
+
+// skipsRows reports whether the index leaves out rows of the join that the filter above would drop.
+func (o *staticJoinOp) skipsRows() bool { return o.forWhere && o.right.index != nil }
+
+// candidates lists the pairs that may match in m.from and match.
+func (o *staticJoinOp) candidates(c *chunk, sel []int32) {
 	o.m.begin()
 	o.match = o.match[:0]
 	if o.right.rows.Len == 0 {
@@ -157,37 +129,75 @@ func (o *staticJoinOp) candidates(sel []int32) {
 	}
 	cols := o.cols[:len(o.right.keys)]
 	o.gids = o.right.table.Find(cols, sel, o.gids)
+	if o.right.index != nil {
+		o.boxes = joinindex.Boxes(o.boxes, &o.shapeCtx, o.shape, c.b, c.sel)
+	}
+	if o.skipsRows() {
+		o.joined = append(o.joined[:0], make([]int32, c.b.Len)...)
+	}
 	for i, r := range sel {
-		if o.gids[i] < 0 || batch.NullKey(o.right.safe, cols, int(r)) || o.ctx.Failed(r) {
-			continue
+		if o.gids[i] >= 0 && !batch.NullKey(o.right.safe, cols, int(r)) && !o.ctx.Failed(r) {
+			o.addCandidates(c, r, o.gids[i])
 		}
-		begin, k := len(o.match), 0
-		for s := o.right.first[o.gids[i]]; s > 0 && k <= manyPairs; k, s = k+1, o.right.next[s-1] {
-			o.m.row(r, k)
-			o.match = append(o.match, s-1)
+	}
+	o.p.work.PairsCompared += int64(len(o.match))
+}
+
+// addCandidates adds the pairs of one row, unless they cost too much.
+func (o *staticJoinOp) addCandidates(c *chunk, r, g int32) {
+	group := o.right.group(int(g))
+	rows := group
+	// The filter above retracts what an earlier version of a row gave, so it has to see all pairs of a revision.
+	revises := c.deleted(int(r)) || c.revs != nil && c.revs[r] > 1
+	if o.right.index != nil && !(o.forWhere && revises) {
+		o.found = o.right.index.Search(o.found[:0], g, o.boxes[r])
+		rows = o.found
+	}
+	rows = rows[:min(len(rows), manyPairs+1)]
+	if len(rows) > fewRows && !o.chargesWholeTable() && !o.ctx.Spend(r, costOfPair*int64(len(rows))) {
+		return
+	}
+	for k, row := range rows {
+		if o.skipsRows() {
+			k, _ = slices.BinarySearch(group, row)
 		}
-		if k > fewRows && !o.node.NullAware && !o.ctx.Spend(r, costOfPair*int64(k)) {
-			o.match, o.m.from, o.m.kth = o.match[:begin], o.m.from[:begin], o.m.kth[:begin]
-		}
+		o.m.row(r, k)
+	}
+	o.match = append(o.match, rows...)
+	if o.skipsRows() {
+		o.joined[r] = int32(len(group))
 	}
 }
 
 // test evaluates the rest of the condition; it returns which pairs hold, nil = all.
-func (o *staticJoinOp) test(c *chunk, sel []int32) []bool {
+func (o *staticJoinOp) test(c *chunk) []bool {
 	if o.node.Cond == nil {
 		return nil
 	}
 	b := o.pairBatch(c)
-	o.cctx.Reset()
-	cond := o.node.Cond.Eval(&o.cctx, b, nil)
 	passed := make([]bool, b.Len)
-	for i := range passed {
-		passed[i] = !o.cctx.Failed(int32(i)) && !cond.IsNull(i) && cond.I64[i] != 0
+	o.testPairs(c, b, nil, passed)
+	return passed
+}
+
+// testPairs evaluates the condition for the pairs in sel; nil = all.
+func (o *staticJoinOp) testPairs(c *chunk, pairs *column.Batch, sel []int32, passed []bool) {
+	o.cctx.Reset()
+	cond := o.node.Cond.Eval(&o.cctx, pairs, sel)
+	if sel == nil {
+		sel = identity(pairs.Len)
+	}
+	if o.cctx.Crowded() && o.right.index != nil && len(sel) > 1 { // detailed polygons are long strings
+		o.testPairs(c, pairs, sel[:len(sel)/2], passed)
+		o.testPairs(c, pairs, sel[len(sel)/2:], passed)
+		return
+	}
+	for _, i := range sel {
+		passed[i] = !o.cctx.Failed(i) && !cond.IsNull(int(i)) && cond.I64[i] != 0
 	}
 	for _, e := range o.cctx.Errors {
 		o.p.refuse(c, int(o.m.from[e.Row]), "expression", e.Err)
 	}
-	return passed
 }
 
 // pairBatch builds the pairs in the column order of the join: left, then right.
@@ -224,17 +234,25 @@ func (o *staticJoinOp) ordered() *column.Batch {
 
 // emitPairs hands on the pairs that hold and, for an outer join, rows without one.
 func (o *staticJoinOp) emitPairs(c *chunk, sel []int32, passed []bool) {
-	from, match := o.m.from, o.match
-	o.m.from, o.m.kth, o.match, o.m.gone, o.m.dup = nil, o.m.kth[:0], nil, nil, false
+	from, kth, match := o.m.from, o.m.kth, o.match
+	o.m.from, o.m.kth, o.match = o.spare[0][:0], o.spare[1][:0], o.spare[2][:0]
+	o.m.begin()
+	o.spare = [...][]int32{from, kth, match}
 	i := 0
 	for _, r := range sel {
 		k := 0
 		for ; i < len(from) && from[i] == r; i++ {
+			if o.skipsRows() { // the skipped rows keep their numbers, from which IDs are derived
+				k = int(kth[i])
+			}
 			if passed == nil || passed[i] {
 				o.m.row(r, k)
 				o.match = append(o.match, match[i])
 				k++
 			}
+		}
+		if o.skipsRows() {
+			k = int(o.joined[r])
 		}
 		if k == 0 && o.kind == plan.Left {
 			o.m.row(r, 0)

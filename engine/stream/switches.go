@@ -6,7 +6,7 @@ type Switch func() bool
 func (s Switch) on() bool { return s != nil && s() }
 
 // Switches are the features of package engine with these names.
-type Switches struct{ DeviceFinality, ChainedWatermarks, IncrementalUpdates Switch }
+type Switches struct{ DeviceFinality, ChainedWatermarks, IncrementalUpdates, JoinIndexes Switch }
 
 // extendedSuffix marks a state that has the fields which the Switches need.
 const extendedSuffix = "+finality"
@@ -20,6 +20,7 @@ type Work struct {
 	PanesVisited   int64
 	GroupsPacked   int64
 	RowsRecomputed int64 // of a view
+	PairsCompared  int64 // by joins with static tables
 }
 
 // Work returns the counts since the pipeline was compiled.

@@ -1,0 +1,180 @@
+package joinindex
+
+import (
+	"math"
+	"math/big"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+)
+
+// Box bounds a plan.Shape, edges included. The axes of a place are longitude and latitude.
+//
+// The minimum of a range may exceed its maximum: overlaps is exactly the two inequalities that it was derived from.
+type Box struct{ min, max [2]float64 }
+
+var (
+	everywhere = Box{[2]float64{math.Inf(-1), math.Inf(-1)}, [2]float64{math.Inf(1), math.Inf(1)}}
+	nowhere    = Box{min: [2]float64{math.NaN()}} // overlaps nothing
+)
+
+func (b *Box) isNowhere() bool { return math.IsNaN(b.min[0]) }
+
+func (b *Box) overlaps(o *Box) bool {
+	return b.min[0] <= o.max[0] && o.min[0] <= b.max[0] && b.min[1] <= o.max[1] && o.min[1] <= b.max[1]
+}
+
+func (b *Box) extend(o Box) {
+	for axis := range b.min {
+		b.min[axis] = min(b.min[axis], o.min[axis])
+		b.max[axis] = max(b.max[axis], o.max[axis])
+	}
+}
+
+// Boxes computes the box of each row in sel (nil = all) into buf, by row. It resets ctx.
+// A row whose shape cannot be computed overlaps everything, so that the join's condition reports the error.
+func Boxes(buf []Box, ctx *expr.Context, s *plan.Shape, b *column.Batch, sel []int32) []Box {
+	ctx.Reset()
+	boxOf := evaluate(s, func(e expr.Expr) *column.Column { return e.Eval(ctx, b, sel) })
+	if cap(buf) < b.Len {
+		buf = make([]Box, b.Len)
+	}
+	buf = buf[:b.Len]
+	set := func(row int32) {
+		if ctx.Crowded() || ctx.Failed(row) {
+			buf[row] = everywhere
+		} else {
+			buf[row] = boxOf(int(row))
+		}
+	}
+	for _, row := range sel {
+		set(row)
+	}
+	if sel == nil {
+		for row := range int32(b.Len) {
+			set(row)
+		}
+	}
+	return buf
+}
+
+// evaluate computes the expressions of a shape, and returns what turns a row of them into a box.
+func evaluate(s *plan.Shape, eval func(expr.Expr) *column.Column) func(row int) Box {
+	switch {
+	case s.Polygon != nil:
+		polygons := eval(s.Polygon)
+		return func(row int) Box { return polygonBox(polygons, row) }
+	case s.Radius != nil:
+		lat, lon, radius := eval(s.Lat), eval(s.Lon), eval(s.Radius)
+		return func(row int) Box {
+			centre := pointBox(lat, lon, row)
+			if centre.isNowhere() || radius.IsNull(row) {
+				return nowhere
+			}
+			return circleBox(centre.min[1], centre.min[0], float64(radius.F64[row]*s.Metres))
+		}
+	case s.Lat != nil:
+		lat, lon := eval(s.Lat), eval(s.Lon)
+		return func(row int) Box { return pointBox(lat, lon, row) }
+	}
+	var ends [2][2]*column.Column
+	for axis, r := range s.Ranges {
+		ends[axis] = [2]*column.Column{eval(r.Lo.Value), eval(r.Hi.Value)}
+	}
+	return func(row int) Box { return rangeBox(s.Ranges, &ends, row) }
+}
+
+func pointBox(lat, lon *column.Column, row int) Box {
+	if lat.IsNull(row) || lon.IsNull(row) || !expr.OnGlobe(lat.F64[row], lon.F64[row]) {
+		return nowhere
+	}
+	at := [2]float64{lon.F64[row], lat.F64[row]}
+	return Box{at, at}
+}
+
+// Margins that exceed the rounding errors of geo_distance and geo_within by far.
+const (
+	relativeMargin = 1e-6
+	marginDegrees  = 1e-7 // a centimetre
+)
+
+// circleBox covers all longitudes if the circle reaches a pole or the date line.
+func circleBox(lat, lon, metres float64) Box {
+	switch {
+	case math.IsNaN(metres): // in SQL, NaN is greater than any distance
+		return everywhere
+	case metres < 0:
+		return nowhere
+	}
+	const degreesPerMetre = 180 / math.Pi / expr.EarthRadius * (1 + relativeMargin)
+	height := float64(metres*degreesPerMetre) + marginDegrees
+	box := Box{[2]float64{-180, lat - height}, [2]float64{180, lat + height}}
+	// No path from the centre leaves these latitudes, so a degree of longitude is nowhere shorter than at their edge.
+	shortest := cosineAtLeast(min(90, math.Abs(lat)+height))
+	if width := height / shortest; shortest > 0 && math.Abs(lon)+width < 180 {
+		box.min[0], box.max[0] = lon-width, lon+width
+	}
+	return box
+}
+
+// cosineAtLeast is a lower bound from the Taylor series. Unlike math.Cos, it has the same bits on every processor.
+func cosineAtLeast(degrees float64) float64 {
+	x := degrees * (math.Pi / 180)
+	square, sum := x*x, 1.0
+	for _, divisor := range [...]float64{30, 12, 2} {
+		sum = 1 - float64(square/divisor*sum)
+	}
+	return sum
+}
+
+func polygonBox(polygons *column.Column, row int) Box {
+	if polygons.IsNull(row) {
+		return nowhere
+	}
+	west, south, east, north, ok := expr.PolygonBounds(polygons.Str(row))
+	if !ok {
+		return everywhere
+	}
+	return Box{[2]float64{west - marginDegrees, south}, [2]float64{east + marginDegrees, north}}
+}
+
+func rangeBox(ranges []plan.Range, ends *[2][2]*column.Column, row int) Box {
+	box := everywhere
+	for axis, r := range ranges {
+		lo, hi := ends[axis][0], ends[axis][1]
+		if lo.IsNull(row) && !r.Lo.NullIsOpen || hi.IsNull(row) && !r.Hi.NullIsOpen {
+			return nowhere
+		}
+		if !lo.IsNull(row) {
+			box.min[axis] = position(lo, row)
+		}
+		if !hi.IsNull(row) {
+			box.max[axis] = position(hi, row)
+		}
+	}
+	return box
+}
+
+// position maps values to an axis without reversing their order. Distinct values may get the same position.
+func position(c *column.Column, row int) float64 {
+	switch c.Type.Kind.Storage() {
+	case column.StoreI64:
+		return float64(c.I64[row])
+	case column.StoreDec:
+		return decimalPosition(c.Dec[row])
+	}
+	if math.IsNaN(c.F64[row]) {
+		return math.Inf(1)
+	}
+	return c.F64[row]
+}
+
+func decimalPosition(d column.Decimal128) float64 {
+	if small := int64(d.Lo); d.Hi == small>>63 {
+		return float64(small)
+	}
+	n := big.NewInt(d.Hi)
+	f, _ := n.Add(n.Lsh(n, 64), new(big.Int).SetUint64(d.Lo)).Float64()
+	return f
+}
