@@ -85,6 +85,8 @@ const (
 
 	// FeatureJoinIndexes indexes joins by distance, polygon or range, and charges them only for the candidates.
 	FeatureJoinIndexes Feature = 5
+	// FeatureRecursiveUnion lets tables and rules have recursive queries with UNION.
+	FeatureRecursiveUnion Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -40,6 +40,9 @@ func level3Feature(n plan.Node, view bool) string {
 	return ""
 }
 
+// recursiveUnionLevel is that of engine.FeatureRecursiveUnion.
+const recursiveUnionLevel = 5
+
 // periodKeysLevel is the first feature level whose plans use plan.PeriodKeys. The state of older ones has other keys.
 const periodKeysLevel = 4
 

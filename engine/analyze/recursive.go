@@ -23,7 +23,7 @@ func (a *analyzer) recursive(c cte, t *sql.Table) *rel {
 		var r *rel
 		err := try(func() { r = a.nested.query(c.query, inside) })
 		if self.used > 0 {
-			panic(fail(c.query.Pos, "INVALID_RECURSIVE_CTE", "42836", "a recursive query must be SELECT … UNION ALL SELECT …, where the second SELECT reads `%s`", c.name))
+			panic(fail(c.query.Pos, "INVALID_RECURSIVE_CTE", "42836", "a recursive query must be SELECT … UNION [ALL] SELECT …, where the second SELECT reads `%s`", c.name))
 		}
 		check(c.query.Pos, err)
 		return r
@@ -46,8 +46,9 @@ func (a *analyzer) recursive(c cte, t *sql.Table) *rel {
 // recursion makes the operator.
 func (a *analyzer) recursion(c cte, union *sql.SetOp, anchor, step *rel, before *plan.StepRows) *rel {
 	switch {
-	case !union.All:
-		panic(fail(union.Pos, "UNION_NOT_SUPPORTED_IN_RECURSIVE_CTE", "42836", "a recursive query needs UNION ALL; equal rows can be dropped outside of it"))
+	case !union.All && a.opt.Level != nil && *a.opt.Level < recursiveUnionLevel:
+		panic(fail(union.Pos, "UNION_NOT_SUPPORTED_IN_RECURSIVE_CTE", "42836", "in a table or rule, a recursive "+
+			"UNION needs feature level %d; apply it when every node runs this release", recursiveUnionLevel))
 	case !stepOnly(step.node, before):
 		panic(fail(union.Pos, "INVALID_RECURSIVE_REFERENCE.PLACE", "42836",
 			"in its own query `%s` is not allowed below an aggregate, LIMIT, INTERSECT or EXCEPT, on the side of an outer join that may be empty, or in a sub-query", c.name))
@@ -56,6 +57,10 @@ func (a *analyzer) recursion(c cte, union *sql.SetOp, anchor, step *rel, before 
 	}
 	types := make([]column.Type, anchor.width())
 	for i, at := range anchor.attrs {
+		if !union.All && at.typ.Kind == column.Map {
+			panic(fail(union.Pos, "UNSUPPORTED_FEATURE.SET_OPERATION_ON_MAP_TYPE", "0A000",
+				"column `%s` is a map: maps cannot be compared", at.name))
+		}
 		types[i] = at.typ
 		if t, ok := expr.CommonType(at.typ, step.attrs[i].typ); !ok || !t.Equal(at.typ) {
 			panic(inPhase(expr.Runtime, fail(union.Pos, "CANNOT_MERGE_INCOMPATIBLE_DATA_TYPE", "42825", "column %d is %s in the first part and %s in the second; cast one of them", i+1, at.typ, step.attrs[i].typ))) // Spark finds it while it plans the run
@@ -63,6 +68,7 @@ func (a *analyzer) recursion(c cte, union *sql.SetOp, anchor, step *rel, before 
 	}
 	step = widened(union.Pos, step, types)
 	n := &plan.Recursive{Anchor: anchor.node, Step: step.node, Before: before, MaxLevel: c.maxLevel, Out: &column.Schema{Fields: anchor.fields(), Time: -1}}
+	n.Distinct = !union.All
 	out := &rel{node: n, attrs: anchor.attrs}
 	a.mark(n, union.Pos)
 	return out

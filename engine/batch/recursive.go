@@ -10,7 +10,20 @@ import (
 
 // recursive computes the steps of WITH RECURSIVE until one gives no rows.
 func (x *run) recursive(n *plan.Recursive) *column.Batch {
-	rows := x.node(n.Anchor)
+	seen := x.grouper()
+	produce := func(part plan.Node) *column.Batch {
+		before := x.guard.bytes
+		rows := x.node(part)
+		if !n.Distinct {
+			return rows
+		}
+		produced := x.guard.bytes - before
+		rows = unseen(seen, rows)
+		x.guard.release(produced)
+		x.guard.hold(x.guard.batchBytes(rows))
+		return rows
+	}
+	rows := produce(n.Anchor)
 	if x.steps == nil {
 		x.steps = map[*plan.StepRows]*column.Batch{}
 	}
@@ -23,10 +36,21 @@ func (x *run) recursive(n *plan.Recursive) *column.Batch {
 				Message: fmt.Sprintf("the recursive query still gives rows after %d steps; end it with a condition, or write MAX RECURSION LEVEL", n.MaxLevel)})
 		}
 		x.steps[n.Before] = &column.Batch{Schema: n.Before.Out, Cols: rows.Cols, Len: rows.Len}
-		rows = x.node(n.Step)
+		rows = produce(n.Step)
 		all = append(all, rows)
 		total += int64(rows.Len)
 		x.bound(int(total))
 	}
 	return concat(n.Out, all)
+}
+
+// unseen returns the rows that seen does not know yet, each once, and adds them to it.
+func unseen(seen *grouper, rows *column.Batch) *column.Batch {
+	keep := []int32{}
+	for i := range rows.Len {
+		if known := len(seen.first); int(seen.id(rows.Cols, i)) == known {
+			keep = append(keep, int32(i))
+		}
+	}
+	return take(rows, keep)
 }

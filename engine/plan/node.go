@@ -282,6 +282,7 @@ type Recursive struct {
 	Before       *StepRows // the leaf in Step
 	MaxLevel     int64     // more steps are the error RECURSION_LEVEL_LIMIT_EXCEEDED
 	Enough       int64     // stop when there are so many rows, 0 = never
+	Distinct     bool      // UNION: a row that was produced before is dropped, and not followed again
 	Out          *column.Schema
 }
 

@@ -318,7 +318,7 @@ func (n *Values) describe([]string) Operator {
 }
 
 func (n *Recursive) describe([]string) Operator {
-	return op("Recursive", part("steps", "at most", fmt.Sprint(n.MaxLevel, " steps")))
+	return op("Recursive", part("steps", "at most", fmt.Sprint(n.MaxLevel, " steps")), flag("distinct", n.Distinct))
 }
 
 func (n *StepRows) describe([]string) Operator { return op("Rows of the step before") }
