@@ -72,7 +72,7 @@ an error the exit status is not 0.`,
 	f.StringArrayVar(&opt.Inputs, "input", nil, "line protocol, a recording, CSV or JSON: plain, gzip or zstd; - is standard input (repeatable)")
 	f.StringToStringVar(&columns, "column", nil, "map a stream column to a CSV or JSON field, for example celsius=state (repeatable)")
 	f.StringVar(&agent, "edge", "", "edge.yaml, whose mappings read recorded messages")
-	f.StringArrayVar(&tables, "table", nil, "rows of a static table: NAME=FILE, as CSV, JSON or .xlsx (repeatable)")
+	f.StringArrayVar(&tables, "table", nil, "rows of a static table: NAME=FILE, as CSV, JSON, GeoJSON or .xlsx (repeatable)")
 	f.StringVar(&opt.Unit, "unit", "", "line protocol timestamp precision: s, ms, us or ns; inferred by default")
 	f.StringVar(&opt.Format, "format", "table", "one of "+output.Formats)
 	f.BoolVar(&opt.Strict, "strict", false, "stop at the first row on which an expression fails, as Spark does; without it such rows are rejected")

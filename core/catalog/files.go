@@ -67,7 +67,7 @@ func (f File) Text() (string, error) {
 }
 
 // Endings of files with the rows of a static table. What is in one says how it is written.
-var Endings = []string{".csv", ".jsonl", ".ndjson", ".json", ".tsv", ".tab", ".txt", ".xlsx"}
+var Endings = []string{".csv", ".jsonl", ".ndjson", ".json", ".geojson", ".tsv", ".tab", ".txt", ".xlsx"}
 
 // IsRows reports whether a file may have the rows of a static table, by its name.
 func IsRows(path string) bool {
@@ -84,7 +84,7 @@ func (f File) ReadRows(schema *column.Schema) (*static.Table, error) {
 }
 
 func (f File) readRows(schema *column.Schema) (*static.Table, error) {
-	t, err := static.Read(f.Open, schema, static.Options{})
+	t, err := static.Read(f.Open, schema, static.Options{GeoJSON: strings.EqualFold(filepath.Ext(f.Path), ".geojson")})
 	if !errors.Is(err, textfile.Workbook) {
 		return t, err
 	}
@@ -146,7 +146,7 @@ func Read(files []File) (c ddl.Change, rows []Rows, err error) {
 			}
 			rows, c.Tables = append(rows, r), append(c.Tables, r.Table)
 		default:
-			err = errcode.Errorf(errcode.Invalid, "%s: the ending %q does not say what it is: .sql, .yaml for alert rules, receivers and the page, .csv, .xlsx or .jsonl for the rows of a static table", f.Name, ext)
+			err = errcode.Errorf(errcode.Invalid, "%s: the ending %q does not say what it is: .sql, .yaml for alert rules, receivers and the page, .csv, .xlsx, .jsonl or .geojson for the rows of a static table", f.Name, ext)
 		}
 		if err != nil {
 			return c, nil, &fileError{f.Path, err}

@@ -1,5 +1,5 @@
 // Package static reads rows that people bring, of a static table or of a
-// stream, from CSV or JSON into the declared columns. It promises that a value
+// stream, from CSV, JSON or GeoJSON into the declared columns. It promises that a value
 // that does not fit is refused with its line and column, as it stands in the
 // file, and that nothing is half read; it refuses to know files and who uploads
 // them.
@@ -42,6 +42,8 @@ type Options struct {
 	Export  bool                           // a first column without a name is an index, and \N is NULL
 	Columns func(present []bool)           // Scan reports which columns the file has; may be nil
 	Parsing func(ordinal int, text string) // sees each value as CAST gets it; may be nil
+
+	GeoJSON bool // the file must be GeoJSON; Read recognizes a FeatureCollection without it
 }
 
 // Table is what was read.
@@ -75,6 +77,7 @@ type reader struct {
 
 	malformed func(line int, why error) // takes a line that cannot be parsed; nil = it is an error
 	byLine    bool                      // JSON is parsed line by line
+	geo       *geoFile                  // nil = it is not GeoJSON
 }
 
 // Read reads all rows into the columns of schema, which are matched by name, in any case. The first line of CSV names them, below titles perhaps, and
@@ -148,6 +151,10 @@ func (t *reader) begin() error {
 		return err
 	}
 	text := afterComments(string(head))
+	if t.GeoJSON || t.malformed == nil && t.isFeatureCollection(text) {
+		t.json = true
+		return t.readGeoJSON()
+	}
 	t.array, t.byLine = strings.HasPrefix(text, "["), t.malformed != nil && isJSONLines(text)
 	if t.json = t.array || strings.HasPrefix(text, "{"); t.json {
 		return nil
@@ -159,6 +166,17 @@ func (t *reader) begin() error {
 	return err
 }
 
+// text reads the whole file.
+func (t *reader) text() (string, error) {
+	in, err := t.open()
+	if err != nil {
+		return "", err
+	}
+	defer in.Close()
+	text, err := io.ReadAll(textfile.Reader(in))
+	return string(text), err
+}
+
 // each hands over the rows, one after the other, in cells.
 func (t *reader) each(row func(line int) error) error {
 	in, err := t.open()
@@ -167,7 +185,9 @@ func (t *reader) each(row func(line int) error) error {
 	}
 	defer in.Close()
 	each := t.eachCSV
-	if t.byLine {
+	if t.geo != nil {
+		each = t.eachFeature
+	} else if t.byLine {
 		each = t.eachJSONLine
 	} else if t.json {
 		each = t.eachJSON
@@ -310,5 +330,5 @@ func (t *reader) notes() (notes []string) {
 		slices.Sort(t.others)
 		notes = append(notes, "in the file, and left out because it is not declared: "+strings.Join(t.others, ", "))
 	}
-	return notes
+	return append(notes, t.geo.notes(t.schema)...)
 }
