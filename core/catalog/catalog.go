@@ -174,6 +174,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	}
 	c.askSinks(p)
 	warnOfBrokenPanels(p)
+	p.WarnOfCostlyJoins()
 	c.planRetention(p)
 	c.planColumns(ctx, p, past)
 	if c.Agents != nil {

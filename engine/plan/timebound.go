@@ -137,3 +137,21 @@ func OffsetOf(e expr.Expr) (ordinal int, offset int64, ok bool) {
 	}
 	return i, base + d.I, true
 }
+
+// Evicts reports whether a join of two streams drops the rows of both sides as the watermark advances.
+func (n *Join) Evicts() bool {
+	_, _, equal := n.EqualTimes()
+	return equal || n.Bound != nil && n.Bound.HasLo && n.Bound.HasHi
+}
+
+// EqualTimes finds a pair of keys that are plain columns, of which one is an event time.
+func (n *Join) EqualTimes() (left, right int, ok bool) {
+	for i := range n.LeftKeys {
+		l, lok := expr.ColumnOrdinal(n.LeftKeys[i])
+		r, rok := expr.ColumnOrdinal(n.RightKeys[i])
+		if lok && rok && (l == n.LeftTime || r == n.RightTime) {
+			return l, r, true
+		}
+	}
+	return 0, 0, false
+}

@@ -172,13 +172,8 @@ func (s *joinSide) prefilter(c *chunk, sel []int32) []int32 {
 
 // equalTimes finds the pair of equality keys of which one is an event time: by it rows of both sides are forgotten.
 func (o *streamJoinOp) equalTimes() {
-	for i := range o.node.LeftKeys {
-		l, ok1 := expr.ColumnOrdinal(o.node.LeftKeys[i])
-		r, ok2 := expr.ColumnOrdinal(o.node.RightKeys[i])
-		if ok1 && ok2 && (l == o.side[0].time || r == o.side[1].time) {
-			o.byKey, o.side[0].age, o.side[1].age = true, l, r
-			return
-		}
+	if l, r, ok := o.node.EqualTimes(); ok {
+		o.byKey, o.side[0].age, o.side[1].age = true, l, r
 	}
 }
 
