@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand"
 	"os"
@@ -40,7 +41,7 @@ type recipe struct {
 var part = regexp.MustCompile("(?ms)^##? ([^\n]+)$|^```([^\n]*)\n(.*?)^```$")
 
 // topics are the pages in docs/cookbook, in the order of the index.
-var topics = []string{"latest", "windows", "sequences", "joins", "anomalies", "invalid", "alerts", "reports"}
+var topics = []string{"latest", "windows", "sequences", "joins", "transit", "anomalies", "invalid", "alerts", "reports"}
 
 // Every question of the cookbook has the answer that is written there, and a line in the index.
 func TestCookbook(t *testing.T) {
@@ -73,8 +74,10 @@ func checkPage(t *testing.T, path string, regenerate func(string) string) {
 	}
 }
 
+// answerRecipes runs a page. Its recipes share the tables above the first one, and earlier blocks marked "sql shared".
 func answerRecipes(t *testing.T, page, schema, link string, questions *strings.Builder) string {
-	var r recipe
+	shared := map[string]string{}
+	r := recipe{tables: shared}
 	return part.ReplaceAllStringFunc(page, func(s string) string {
 		m := part.FindStringSubmatch(s)
 		kind, name, _ := strings.Cut(m[2], " ")
@@ -83,15 +86,18 @@ func answerRecipes(t *testing.T, page, schema, link string, questions *strings.B
 			fmt.Fprintf(questions, "\n## %s\n\n", m[1])
 		case strings.HasPrefix(s, "## "):
 			fmt.Fprintf(questions, "- [%s](%s#%s)\n", m[1], link, anchor(m[1]))
-			r = recipe{question: m[1], schema: schema, tables: map[string]string{}}
+			r = recipe{question: m[1], schema: schema, tables: maps.Clone(shared)}
 		case kind == "sql":
 			r.query = m[3]
+			if name == "shared" {
+				schema += m[3]
+			}
 		case kind == "yaml":
 			r.rules = m[3]
 		case kind == "lp":
 			r.readings = m[3]
-		case kind == "csv":
-			r.tables[name] = file(t, name+".csv", []byte(m[3]))
+		case kind == "csv", kind == "geojson":
+			r.tables[name] = file(t, name+"."+kind, []byte(m[3]))
 		case kind == "" && r.question != "":
 			answer := r.answer(t)
 			if answer != m[3] && !*update {
