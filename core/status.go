@@ -35,6 +35,7 @@ func (n *Node) status(p *parts) api.Status {
 	}
 	out.Notices = append(out.Notices, p.alertNotices(time.Now())...)
 	out.Notices = append(out.Notices, s.DelayNotices()...)
+	out.Notices = append(out.Notices, s.HintNotices()...)
 	out.Notices = append(out.Notices, n.sinkNotices(p)...)
 	out.Archive = n.archiveStatus(p)
 	if what := p.members.Trouble(); what != "" {

@@ -85,6 +85,9 @@ func describeFaults(r *wire.Report, faults []decode.Fault) {
 		}
 	}
 	r.SilentTopics = strings.Join(slices.Compact(silent), ", ")
+	if i := slices.IndexFunc(faults, func(f decode.Fault) bool { return f.Reason == decode.RepeatedTime }); i >= 0 {
+		r.AddHint(faults[i].Detail)
+	}
 }
 
 // saveState stores the byte counts and the sample messages periodically, and once more when ctx ends.

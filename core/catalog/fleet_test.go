@@ -72,3 +72,25 @@ func TestTheMostSpecificConfigSetsEachKey(t *testing.T) {
 		}
 	}
 }
+
+// Agents of 0.4.0 refuse a configuration with a key that they do not know.
+func TestRepeatedIsHiddenFromOlderAgents(t *testing.T) {
+	desired, err := declareConfigs(engine.Level, `[{name: one, match: [bus1], linger: 2s}, {name: all, match: ["bus*"],
+  mappings: [{topic: a}, {topic: b, time: {repeated: received}}, {topic: c, time: {clock: keep, repeated: keep}}]}]`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, agent := range []string{"bus1", "bus2"} { // two versions that share their mappings
+		r, err := zlib.NewReader(bytes.NewReader(desired.For(agent)[wire.PartConfig].Body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, _ := io.ReadAll(r)
+		yaml, _, _ := strings.Cut(string(text), "\n#")
+		extensions, err := wire.ExtensionsOf(string(text))
+		hidden := !strings.Contains(yaml, "repeated") && strings.Contains(yaml, "clock: keep")
+		if !hidden || err != nil || fmt.Sprint(extensions.Repeated) != "map[1:received 2:keep]" {
+			t.Errorf("%s: %v, %v from\n%s", agent, extensions, err, text)
+		}
+	}
+}

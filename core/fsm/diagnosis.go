@@ -18,6 +18,7 @@ import (
 type Diagnosis struct {
 	Reason        string // for its state; of a live agent, what is wrong with it
 	Delay         string // the part of Reason that names a stream which it holds back or lags behind
+	Hint          string // a setting that the agent suggests; nothing need be wrong
 	SilentMinutes int64  // for which it had run without a message when it was last seen
 
 	Reported                 bool // false = its program is too old to report the rest
@@ -77,6 +78,9 @@ func (s *state) diagnose(a *agent) (d Diagnosis) {
 		d.BytesSent, d.BytesReceived = r.BytesSent, r.BytesReceived
 	}
 	d.Delay = s.delayText(a)
+	if a.retired == 0 && a.revoked == 0 {
+		_, d.Hint = r.SplitProblem()
+	}
 	reasons := []string{d.Delay, s.reason(a, r, &d), s.rejectionText(a)}
 	d.Reason = strings.Join(slices.DeleteFunc(reasons, func(text string) bool { return text == "" }), "; ")
 	return d
@@ -103,7 +107,8 @@ func (s *state) rollout(a *agent, part wire.Part, unset string) wire.Rollout {
 const silentAfterMinutes = 10
 
 func (s *state) reason(a *agent, r *wire.Report, d *Diagnosis) string {
-	state, problem := s.stateOf(a), cmp.Or(r.SourceError, r.Problem)
+	reported, _ := r.SplitProblem()
+	state, problem := s.stateOf(a), cmp.Or(r.SourceError, reported)
 	withProblem := func(text string) string {
 		if problem != "" {
 			text += "; last problem: " + problem
@@ -143,6 +148,22 @@ func (s *state) reason(a *agent, r *wire.Report, d *Diagnosis) string {
 		return "an agent config matches it, but its file does not say managed: true"
 	}
 	return ""
+}
+
+// maxHintNotices bounds the agents that HintNotices names.
+const maxHintNotices = 3
+
+// HintNotices lists the settings that agents suggest.
+func (s *Status) HintNotices() (notices []string) {
+	for i := range s.Agents {
+		if a := &s.Agents[i]; a.Diagnosis.Hint != "" {
+			notices = append(notices, "agent "+a.Agent+": "+strings.ToValidUTF8(a.Diagnosis.Hint, ""))
+		}
+	}
+	if more := len(notices) - maxHintNotices; more > 0 {
+		return append(notices[:maxHintNotices], fmt.Sprintf("%d more agents suggest a setting", more))
+	}
+	return notices
 }
 
 func (m *Machine) health(d []byte, schema *column.Schema) error {

@@ -151,3 +151,16 @@ func TestDiagnosisOfALiveAgent(t *testing.T) {
 		t.Errorf("in the next month: %+v", restored())
 	}
 }
+
+func TestAHintIsANoticeAndNoProblem(t *testing.T) {
+	for _, problem := range []string{"", "the spool is full"} {
+		w := newNetwork(t, 4, 1, "")
+		report := &wire.Report{Condition: wire.Condition{Problem: problem}, Started: w.clock * 1000}
+		report.AddHint("set it; or do not")
+		w.entry(fsm.ReportItem("b0", [16]byte{}, report))
+		w.expectAgent("live: " + problem + ".")
+		if s := w.twin.Status(); fmt.Sprint(s.HintNotices()) != "[agent b0: set it; or do not]" {
+			t.Errorf("%q", s.HintNotices())
+		}
+	}
+}

@@ -22,6 +22,7 @@ func CheckCentral(mappings []Mapping) error {
 // Continue takes over what a decoder with other mappings knows about the devices, and its totals of rejected rows.
 func (d *Decoder) Continue(old *Decoder) {
 	d.clocks, d.refused = old.clocks, old.refused
+	d.repeats = old.repeats
 	if d.host != nil && old.host != nil {
 		known := old.host.Known()
 		old.host.Know(slices.DeleteFunc(d.host.Known(), func(node string) bool {

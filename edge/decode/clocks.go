@@ -31,12 +31,12 @@ func (d *Decoder) settleTimes(m *mapping, b *column.Batch, names *column.Column,
 		return names.Dict.Values[names.Codes[from+row]]
 	}
 	rows, judged := times.I64[from:], d.stamps.some && m.Time.Clock != "keep"
+	repeated := d.findRepeats(m, newRows{b, from, name})
 	if judged && !d.msg.Unsure && !d.clocks.Agree(rows, d.msg.Received) {
 		d.setRight(d.sender(m), stream, rows, name)
 	}
-	var unstuck []int
-	if judged {
-		unstuck = d.unstick(m, b, from, name)
+	for _, r := range repeated {
+		rows[r.row] = r.time
 	}
 	d.outcome.noteTimes(rows)
 	if d.trace == nil {
@@ -44,8 +44,11 @@ func (d *Decoder) settleTimes(m *mapping, b *column.Batch, names *column.Column,
 	}
 	for i, t := range rows {
 		o := timeline.Origin{Dateless: d.stamps.dateless}
-		_, stuck := slices.BinarySearch(unstuck, i)
-		if stuck || !d.stamps.some || t == d.msg.Received {
+		replaced := len(repeated) > 0 && repeated[0].row == i
+		if replaced {
+			repeated = repeated[1:]
+		}
+		if replaced || !d.stamps.some || t == d.msg.Received {
 			o.Source = timeline.ReceiveTime
 		} else if judged {
 			o.Source, o.Device = timeline.DeviceClock, deviceName(d.sender(m), name(i))

@@ -50,6 +50,8 @@ type Time struct {
 	Zone   string `yaml:"zone" help:"time zone of timestamps without one, for example Europe/Helsinki or UTC"`
 	Clock  string `yaml:"clock" default:"right" help:"right corrects timestamps of devices with a wrong clock; keep leaves them unchanged, for recorded or deliberately delayed data"`
 	Else   string `yaml:"else" default:"received" help:"for a missing or invalid timestamp, or an unset clock: received or reject"`
+
+	Repeated string `yaml:"repeated" json:",omitempty" help:"repeated timestamps: keep (default) or received"`
 }
 
 // Column says where the value of a column is.
@@ -313,6 +315,7 @@ func (m *mapping) prepareTags() error {
 func (m *mapping) prepareTime() error {
 	t := &m.Time
 	err := errors.Join(oneOf("unit", t.Unit, "rfc3339", "s", "ms", "us", "ns", ""), oneOf("else", t.Else, "received", "reject", ""), oneOf("clock", t.Clock, "right", "keep", ""))
+	err = errors.Join(err, oneOf("repeated", t.Repeated, "keep", "received", ""))
 	if t.Zone != "" && err == nil {
 		if m.zone, err = Zone(t.Zone); err != nil {
 			err = fmt.Errorf("zone: %w: write it as Europe/Helsinki or UTC", err)

@@ -58,6 +58,9 @@ const (
 	maxReasons        = 32
 )
 
+// RepeatedTime is the Reason of readings that look like those of a stuck clock. They keep their timestamps.
+const RepeatedTime Reason = "repeated"
+
 // Message is what a broker delivered.
 type Message struct {
 	Topic    string
@@ -88,7 +91,7 @@ type Decoder struct {
 	refused  map[Reason]uint64
 	report   report
 	clocks   timeline.Devices
-	hashed   []byte // scratch space of fingerprint
+	repeats  repeats
 	stamps   stamps
 	trace    *timeline.Trace // nil = none
 	host     *sparkplug.Host // nil = no mapping reads Sparkplug B
@@ -192,6 +195,7 @@ func (d *Decoder) Decode(m Message) (readings, rejected int) {
 
 func (d *Decoder) message(m Message) {
 	d.msg = m
+	d.repeats.message++
 	for _, first := range d.maps {
 		var ok bool
 		if d.levels, ok = first.topic.match(m.Topic, d.levels); !ok {

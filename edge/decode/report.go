@@ -34,7 +34,8 @@ type Example struct {
 
 // Expected reports a fault for which nothing waits for a person: somebody wants it, or it mends itself.
 func (f *Fault) Expected() bool {
-	return slices.Contains([]Reason{Missing, WrongClock, Unwanted, NoColumn, NoValue, Retained, NoBirth}, f.Reason)
+	expected := []Reason{Missing, WrongClock, RepeatedTime, Unwanted, NoColumn, NoValue, Retained, NoBirth}
+	return slices.Contains(expected, f.Reason)
 }
 
 // Stream says what was decoded for a stream since the start.

@@ -1,5 +1,7 @@
 package wire
 
+import "strings"
+
 // The messages of Features.Fleet. An agent sends a Report when it connects and when something changes. To a managed
 // agent the core offers a version of each Part, which the agent fetches chunk by chunk: on a slow link one large
 // message would hold up acknowledgements, and would start over after every tunnel.
@@ -9,7 +11,7 @@ type Part uint8
 
 // The parts. Their bodies are zlib-compressed; the version "" has none.
 const (
-	PartConfig Part = iota // YAML: Settings and mappings
+	PartConfig Part = iota // YAML: Settings, mappings and Extensions
 	PartRules              // an encoded engine.Program
 	Parts
 )
@@ -54,8 +56,25 @@ type Condition struct {
 	Rollouts     [Parts]Rollout
 	SourceError  string // why a source is not connected
 	SilentTopics string // mappings that have had no message
-	Problem      string // anything else that needs an operator
+	Problem      string // anything else that needs an operator; it may end with a hint
 	Stop         Stop
+}
+
+// hintPrefix begins the part of Condition.Problem that is only a suggestion. Cores before 0.5.0 show it as it is.
+const hintPrefix = "hint: "
+
+// AddHint appends a suggestion to Problem.
+func (c *Condition) AddHint(hint string) {
+	if c.Problem != "" {
+		c.Problem += "; "
+	}
+	c.Problem += hintPrefix + hint
+}
+
+// SplitProblem separates Problem from what AddHint has added.
+func (c *Condition) SplitProblem() (problem, hint string) {
+	problem, hint, _ = strings.Cut("; "+c.Problem, "; "+hintPrefix)
+	return strings.TrimPrefix(problem, "; "), hint
 }
 
 func (*Report) kind() byte { return kindReport }

@@ -55,8 +55,9 @@ type builder struct {
 	byName map[string]int
 	n      int
 	set    []bool
-	from   int  // its first row of the last Append
-	tagged bool // its second column is a tag
+	from   int    // its first row of the last Append
+	tagged bool   // its second column is a tag
+	isTag  []bool // by column: a line has had it as a tag
 }
 
 // Append decodes a message; received (ns) is the time of lines without a
@@ -171,6 +172,11 @@ func (d *Decoder) AppendedRows(each func(b column.Batch, tag *column.Column, fro
 	}
 }
 
+// IsTag reports whether a column of a batch that AppendedRows passes holds tags rather than fields.
+func (d *Decoder) IsTag(schema *column.Schema, col int) bool {
+	return slices.ContainsFunc(d.touched, func(b *builder) bool { return b.schema == schema && b.isTag[col] })
+}
+
 func (d *Decoder) fitting(e *entry) *builder {
 	for _, b := range d.open[string(e.name)] {
 		if b.fits(e) {
@@ -183,6 +189,7 @@ func (d *Decoder) fitting(e *entry) *builder {
 	name := string(e.name)
 	t := column.Of(column.TimestampNS)
 	b := &builder{byName: map[string]int{}, cols: []*column.Column{column.New(t, 0)}, set: make([]bool, 1), tagged: len(e.tags) > 0,
+		isTag:  make([]bool, 1),
 		schema: &column.Schema{Name: name, Fields: []column.Field{{Name: TimeColumn, Type: t}}}}
 	d.open[name] = append(d.open[name], b)
 	d.order = append(d.order, b)
@@ -214,8 +221,8 @@ func (b *builder) takes(key []byte, k column.Kind, room *int) bool {
 	return b.cols[col].Type.Kind == k
 }
 
-// column finds or adds a column and marks it as filled in this row.
-func (b *builder) column(key []byte, k column.Kind) *column.Column {
+// column finds or adds a column, marks it as filled in this row, and returns its index.
+func (b *builder) column(key []byte, k column.Kind) int {
 	col, ok := b.byName[string(key)]
 	if !ok {
 		name := string(key)
@@ -228,20 +235,24 @@ func (b *builder) column(key []byte, k column.Kind) *column.Column {
 		b.cols = append(b.cols, c)
 		b.schema.Fields = append(b.schema.Fields, column.Field{Name: name, Type: c.Type})
 		b.set = append(b.set, false)
+		b.isTag = append(b.isTag, false)
 	}
 	b.set[col] = true
-	return b.cols[col]
+	return col
 }
 
 func (b *builder) append(e *entry, ns int64) {
 	b.cols[0].AppendI64(ns)
 	b.set[0] = true
 	for _, t := range e.tags {
-		b.column(t.key, column.String).AppendBytes(t.value)
+		col := b.column(t.key, column.String)
+		b.cols[col].AppendBytes(t.value)
+		b.isTag[col] = true
 	}
 	for i := range e.fields {
 		f := &e.fields[i]
-		c := b.column(f.key, columnKind(f.kind))
+		col := b.column(f.key, columnKind(f.kind))
+		c := b.cols[col]
 		switch f.kind {
 		case lp.Int, lp.Uint:
 			c.AppendI64(intOf(f))

@@ -70,7 +70,7 @@ func (m *messages) Next() ([]byte, error) {
 			return nil, err
 		case !ok && len(m.frames) == 0:
 			for _, f := range m.dec.Faults(0) {
-				if !f.Expected() || f.Reason == decode.WrongClock {
+				if !f.Expected() || f.Reason == decode.WrongClock || f.Reason == decode.RepeatedTime {
 					m.leftOut(f)
 				}
 			}

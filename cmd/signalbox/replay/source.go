@@ -121,6 +121,10 @@ func (s *source) open(name string) error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		frames.leftOut = func(f decode.Fault) {
+			if f.Reason == decode.RepeatedTime {
+				s.r.leftOut = append(s.r.leftOut, fmt.Sprintf("%s: %s: %s", name, f.Stream, f.Detail))
+				return
+			}
 			s.r.leftOut = append(s.r.leftOut, fmt.Sprintf("%s: %s: %s left out or corrected (%s), first: %s", name, f.Stream, were(int64(f.Count), "value"), f.Reason, f.Detail))
 		}
 		s.current = &frameInput{s: s, name: name, file: file, frames: frames, buffers: map[string]*wire.FrameBuffer{}}

@@ -29,13 +29,13 @@ func TestTablesThatNeedTimeFollowAStuckClock(t *testing.T) {
 		"SELECT a.bus FROM ~ a JOIN ~ b ON a.bus = b.bus AND b.time > a.time " +
 			"AND b.time < a.time + INTERVAL 5 SECONDS WHERE a.n >= 60",
 	} {
-		for clock, want := range map[string]bool{"right": true, "keep": false} {
+		for repeated, want := range map[string]bool{"received": true, "": false} {
 			rows, stderr := replay(t, Options{Format: "csv", BatchRows: 2, Inputs: []string{file(t, "m.txt", messages)},
 				Schema:   []File{{Text: "CREATE STREAM door (time TIMESTAMP, bus STRING, n BIGINT) OPTIONS (key 'bus');"}},
 				Query:    File{Name: "q.sql", Text: strings.ReplaceAll(query, "~", door)},
-				Mappings: []decode.Mapping{{Topic: "gateway", Time: decode.Time{Clock: clock}}}})
+				Mappings: []decode.Mapping{{Topic: "gateway", Time: decode.Time{Repeated: repeated}}}})
 			if !slices.Contains(rows, "b1") || slices.Contains(rows, "b2") != want {
-				t.Errorf("clock: %s, %s: %q\n%s", clock, query, rows, stderr)
+				t.Errorf("repeated: %s, %s: %q\n%s", repeated, query, rows, stderr)
 			}
 		}
 	}

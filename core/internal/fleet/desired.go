@@ -93,8 +93,9 @@ func (d *Desired) config(agent string) *Bundle {
 		names += l.name + "\x00"
 	}
 	if d.merged[names] == nil {
-		text, err := merge(layers).Write()
-		d.merged[names] = new(bundle(layers[0].name+"@", []byte(text), err))
+		merged, extensions := splitExtensions(merge(layers))
+		text, err := merged.Write()
+		d.merged[names] = new(bundle(layers[0].name+"@", []byte(extensions.AppendTo(text)), err))
 	}
 	return d.merged[names]
 }

@@ -141,3 +141,20 @@ func TestTrialKeepsTheTimestamp(t *testing.T) {
 		}
 	}
 }
+
+func TestRepeatedArrivesAsAnExtensionAndPassesTheTrial(t *testing.T) {
+	const running = "mappings: [{topic: other}, {topic: lines}]\n"
+	before := must(Parse("v1", running)).Mappings
+	after := must(Parse("v2", wire.Extensions{Repeated: map[int]string{1: "received"}}.AppendTo(running))).Mappings
+	if after[0].Time.Repeated != "" || after[1].Time.Repeated != "received" {
+		t.Fatalf("%+v", after)
+	}
+	samples, decoder := must(OpenSamples(t.TempDir())), must(decode.New(before))
+	for n := range int64(samplesPerPattern) { // the clock is stuck during the rollout
+		line := fmt.Appendf(nil, "door n=%d 1799999000000000000", n)
+		samples.Add(decoder, decode.Message{Topic: "lines", Payload: line, Received: 1.8e18 + n*1e9})
+	}
+	if err := samples.Trial(before, after, nil); err != nil {
+		t.Error(err)
+	}
+}

@@ -27,10 +27,24 @@ func Parse(version, text string) (c Config, err error) {
 	for _, n := range nodes {
 		err = errors.Join(append(n.Decode(&c), err)...)
 	}
+	if err == nil {
+		err = c.extend(text)
+	}
 	if err == nil && c.Mappings != nil {
 		err = decode.CheckCentral(c.Mappings)
 	}
 	return c, errors.Join(err, c.Validate())
+}
+
+// extend sets the keys that travel as wire.Extensions.
+func (c *Config) extend(text string) error {
+	extensions, err := wire.ExtensionsOf(text)
+	for i := range c.Mappings {
+		if repeated, set := extensions.Repeated[i]; set {
+			c.Mappings[i].Time.Repeated = repeated
+		}
+	}
+	return err
 }
 
 // maxEarlier is how many versions an agent can be rolled back to without a trial.

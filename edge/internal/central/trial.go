@@ -85,11 +85,11 @@ func (s *Samples) Trial(running, next []decode.Mapping, skip []string) error {
 	if err != nil {
 		return fmt.Errorf("skip_trial: %w", err)
 	}
-	after, err := decode.New(next)
+	after, err := decode.New(keepingRepeats(next))
 	if err != nil {
 		return err
 	}
-	before, err := decode.New(running)
+	before, err := decode.New(keepingRepeats(running))
 	if err != nil {
 		return nil // a local schema file is gone, so there is nothing to compare with
 	}
@@ -108,6 +108,15 @@ func (s *Samples) Trial(running, next []decode.Mapping, skip []string) error {
 		}
 	}
 	return nil
+}
+
+// keepingRepeats turns time.repeated off. Otherwise the samples of a stuck clock would look like lost timestamps.
+func keepingRepeats(mappings []decode.Mapping) []decode.Mapping {
+	mappings = slices.Clone(mappings)
+	for i := range mappings {
+		mappings[i].Time.Repeated = "keep"
+	}
+	return mappings
 }
 
 // yield is what sample messages give for one stream.

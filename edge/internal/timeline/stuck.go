@@ -24,11 +24,11 @@ const (
 	stuckSuffix = " (stuck)"
 )
 
-// Sample is a reading, reduced to what shows whether its clock is stuck.
+// Sample is a reading, reduced to what shows whether it repeats a timestamp.
 type Sample struct {
 	Device              string
-	Series              uint64 // hash of the device, the stream, the strings and the names of the other fields
-	Values              uint64 // hash of those other fields
+	Series              uint64 // hash of the device, the stream, the tags and the names of the fields
+	Values              uint64 // hash of the fields
 	Timestamp, Received int64
 }
 
@@ -45,8 +45,8 @@ type standstill struct {
 	doubt int
 
 	// These are of the last reading that was no duplicate.
-	values        uint64
-	heard, result int64
+	values uint64
+	heard  int64
 }
 
 // stuckAt is a device and the timestamp that it has been proven to repeat.
@@ -57,14 +57,14 @@ type stuckAt struct {
 
 type stuckClock struct{ heard, longestPause int64 }
 
-// Watches reports whether a timestamp must be passed to Unstick. Fresh ones only show that a clock runs again.
+// Watches reports whether a timestamp must be passed to SeeStuck. Fresh ones only show that a clock runs again.
 func (d *Devices) Watches(timestamp, received int64) bool {
 	return abs(received-timestamp) > freshFor || received < d.watchAllUntil
 }
 
-// Unstick returns the event time of a reading: its timestamp, or its receive time if the device keeps sending new
-// values with that timestamp. A duplicate gets the time of its original. Receive times may be provisional.
-func (d *Devices) Unstick(s Sample) int64 {
+// SeeStuck reports whether a reading's clock looks stuck: the device keeps sending new values with one timestamp. Some
+// do that on purpose, so the answer is only for telling a person. Receive times may be provisional.
+func (d *Devices) SeeStuck(s Sample) bool {
 	if d.standstills == nil {
 		d.standstills = map[uint64]*standstill{}
 		d.stuck = map[stuckAt]stuckClock{}
@@ -83,23 +83,23 @@ func (d *Devices) Unstick(s Sample) int64 {
 		x.repeatedAt = s.Received
 		d.watchAllUntil = s.Received + reportFor
 	}
-	if len(x.burst) > 0 && x.values == s.Values && abs(s.Received-x.heard) < burstFor {
-		return x.result
+	if duplicate := len(x.burst) > 0 && x.values == s.Values && abs(s.Received-x.heard) < burstFor; !duplicate {
+		x.see(s)
 	}
-	x.see(s)
+	_, known := d.stuck[stuckAt{s.Device, s.Timestamp}]
+	return known || x.provesStuck()
+}
+
+// ReportStuck makes Clocks list the device of a reading for which SeeStuck has just returned true.
+func (d *Devices) ReportStuck(s Sample) {
 	key := stuckAt{s.Device, s.Timestamp}
 	clock, known := d.stuck[key]
-	if !known && !x.provesStuck() {
-		x.result = s.Timestamp
-		return x.result
-	}
 	if !known {
 		forgetSilent(d.stuck, func(c stuckClock) int64 { return c.heard })
-		clock.heard = x.since
+		clock.heard = d.standstills[s.Series].since
 	}
 	d.stuck[key] = stuckClock{s.Received, max(clock.longestPause, s.Received-clock.heard)}
-	x.result = s.Received
-	return x.result
+	d.now = max(d.now, s.Received)
 }
 
 func (x *standstill) restart(s Sample) {

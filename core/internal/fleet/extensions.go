@@ -1,0 +1,50 @@
+package fleet
+
+import (
+	"slices"
+
+	"signalbox/edge/wire"
+	"signalbox/engine/yamlfile"
+)
+
+// splitExtensions returns a configuration without the keys that older agents would refuse, and those keys. It does not
+// change its argument, whose nodes other configurations share.
+func splitExtensions(config *yamlfile.Node) (*yamlfile.Node, wire.Extensions) {
+	extensions := wire.Extensions{Repeated: map[int]string{}}
+	config = clone(config)
+	mappings := config.Get("mappings")
+	if mappings == nil {
+		return config, extensions
+	}
+	for i, mapping := range mappings.Value.List {
+		if time := mapping.Get("time"); time != nil {
+			if value := cut(time.Value, "repeated"); value != nil && !value.Empty() {
+				extensions.Repeated[i] = value.Text
+			}
+		}
+	}
+	return config, extensions
+}
+
+// cut removes a key and returns its value, or nil.
+func cut(n *yamlfile.Node, key string) *yamlfile.Node {
+	i := slices.IndexFunc(n.Map, func(e yamlfile.Entry) bool { return e.Key.Text == key })
+	if i < 0 {
+		return nil
+	}
+	value := n.Map[i].Value
+	n.Map = slices.Delete(n.Map, i, i+1)
+	return value
+}
+
+func clone(n *yamlfile.Node) *yamlfile.Node {
+	out := *n
+	out.Map, out.List = slices.Clone(n.Map), slices.Clone(n.List)
+	for i := range out.Map {
+		out.Map[i].Value = clone(out.Map[i].Value)
+	}
+	for i := range out.List {
+		out.List[i] = clone(out.List[i])
+	}
+	return &out
+}
