@@ -157,10 +157,11 @@ func (a *Agent) open(opt Options) error {
 	return a.initLoop(opt)
 }
 
-// tune updates what is derived from the batching settings.
+// tune updates what is derived from the settings that the core may change.
 func (a *Agent) tune() {
 	a.heartbeats.Reset(min(a.cfg.Heartbeat, mostHeartbeat))
 	a.up.linger.Store(int64(a.cfg.Linger))
+	a.up.keepsClocks.Store(a.cfg.keepsClocks())
 	if !a.publishersWait {
 		a.intake.gatherer.period = min(a.cfg.Linger/2, maxGather)
 	}

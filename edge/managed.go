@@ -20,7 +20,7 @@ const (
 	ruleTick          = time.Second
 )
 
-var errRelink = errors.New("edge: reconnecting to tell the core the new linger")
+var errRelink = errors.New("edge: reconnecting to tell the core the new settings")
 
 // managed is the state of an agent that takes its configuration and on-board rules from the core.
 type managed struct {
@@ -238,13 +238,13 @@ func (m *managed) prepareConfig(version, text string, running []decode.Mapping) 
 
 // activate switches between two groups of messages, so each message is decoded once, by one version.
 func (a *Agent) activate(c central.Config, decoder *decode.Decoder) {
-	linger := a.cfg.Linger
+	linger, keepsClocks := a.cfg.Linger, a.cfg.keepsClocks()
 	a.cfg.overlay(&a.managed.local, c)
 	decoder.Continue(a.intake.decoder)
 	a.intake.useDecoder(decoder)
 	a.batcher.due = !a.batcher.tail.empty()
 	a.tune()
-	if a.cfg.Linger != linger {
+	if a.cfg.Linger != linger || a.cfg.keepsClocks() != keepsClocks {
 		a.sender.reconnect(errRelink)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -146,6 +147,11 @@ func (c *Config) validateSources() error {
 		errs = append(errs, c.MQTT.Validate())
 	}
 	return errors.Join(errs...)
+}
+
+// keepsClocks reports whether a mapping has clock: keep.
+func (c *Config) keepsClocks() bool {
+	return slices.ContainsFunc(c.Mappings, func(m decode.Mapping) bool { return m.Time.Clock == "keep" })
 }
 
 // mappings are those of the file. Lines that come by the write API of InfluxDB need none.

@@ -48,6 +48,7 @@ type uplink struct {
 	sent        atomic.Uint64 // bytes, framing included
 	traffic     traffic
 	linger      atomic.Int64     // the setting, for the next handshake
+	keepsClocks atomic.Bool      // see wire.SayKeepsClocks
 	hurry       chan struct{}    // closed when the agent parks: it has no time to back off
 	certificate func() time.Time // its expiry, which changes when it is replaced
 	// up is called with a new connection, down after its end; message for what it receives. All from run's goroutine.
@@ -287,6 +288,9 @@ func (u *uplink) dial(ctx context.Context, addr string) reached {
 	t.DialContext = u.traffic.metered(t.DialContext)
 	offer := wire.AgentFeatures(time.Duration(u.linger.Load()))
 	header := wire.AskLevel(offer.AddTo(http.Header{}))
+	if u.keepsClocks.Load() {
+		wire.SayKeepsClocks(header)
+	}
 	opts := &websocket.DialOptions{HTTPClient: &http.Client{Transport: t}, HTTPHeader: header}
 	conn, resp, err := websocket.Dial(ctx, url, opts)
 	if err != nil && resp != nil {

@@ -104,6 +104,7 @@ func (e *Engine) streamOptions(r *relation) stream.Options {
 			ChainedWatermarks:  func() bool { return FeatureChainedWatermarks.At(e.level) },
 			IncrementalUpdates: func() bool { return FeatureIncrementalUpdates.At(e.level) },
 			JoinIndexes:        func() bool { return FeatureJoinIndexes.At(e.level) },
+			DelayedAgents:      func() bool { return FeatureDelayedAgents.At(e.level) },
 		},
 		RevisedReaders: func() bool { return FeatureRevisedReaders.At(e.level) },
 	}

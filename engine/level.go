@@ -87,6 +87,8 @@ const (
 	FeatureJoinIndexes Feature = 5
 	// FeatureRecursiveUnion lets tables and rules have recursive queries with UNION.
 	FeatureRecursiveUnion Feature = 5
+	// FeatureDelayedAgents makes tables that cannot take late readings wait for a lagging agent that advances.
+	FeatureDelayedAgents Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

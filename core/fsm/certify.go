@@ -11,6 +11,7 @@ import (
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/engine/stream"
 )
 
 // Times of certification, in µs of tick time.
@@ -67,7 +68,7 @@ func (s *state) certify(a *agent, fs []wire.Frontier, readings []engine.StreamBa
 			a.fronts[j].max = max(a.fronts[j].max, f.MaxTime)
 		}
 		if column.FloorMicros(f.LowWater) <= s.tick+maxLowAhead {
-			a.fronts[j].low = max(a.fronts[j].low, min(f.LowWater, s.tick*1000))
+			s.advanceFront(&a.fronts[j], min(f.LowWater, s.tick*1000))
 		}
 		if engine.FeatureAlertEpisodes.At(s.level) {
 			sent := max(was.sent, min(f.LowWater, f.MaxTime))
@@ -92,7 +93,7 @@ func (s *state) certifyOthers(a *agent, hb *wire.Heartbeat) {
 		f := &a.fronts[i]
 		named := slices.ContainsFunc(hb.Frontiers, func(x wire.Frontier) bool { return x.Stream == s.streams[f.stream].name })
 		if !named && low > f.low {
-			f.low = low
+			s.advanceFront(f, low)
 			s.report(a, *f, false)
 		}
 	}
@@ -133,6 +134,7 @@ func (s *state) heartbeat(a *agent, hb *wire.Heartbeat) Result {
 	a.pending, a.clocks = hb, hb.Clocks
 	if s.boundsWaiting() {
 		a.linger, a.sourceBehind = hb.Linger/1000, hb.SourceBehind()
+		a.keepsClocks = hb.KeepsClocks
 	}
 	s.noteNews(a)
 	return Result{Verdict: Applied, Epoch: a.epoch, Seq: a.applied}
@@ -191,14 +193,14 @@ func (s *state) watermarks(out []engine.Certified) []engine.Certified {
 
 // behind lists the expected agents that have not certified up to the watermark of a stream, the furthest behind
 // first: also those that came back and are waited for again, but only for what comes next.
-func (s *state) behind(stream int, low int64) []engine.Behind {
+func (s *state) behind(ordinal int, low int64) []engine.Behind {
 	from := len(s.arena)
 	for _, a := range s.order {
 		for _, f := range a.fronts {
-			if f.stream != stream || column.FloorMicros(f.low) >= low || a.excused() {
+			if f.stream != ordinal || column.FloorMicros(f.low) >= low || a.excused() {
 				continue
 			}
-			reason := cmp.Or(s.leftOutOf(a, f), "behind")
+			reason := cmp.Or(s.leftOutOf(a, f), stream.ReasonBehind)
 			s.arena = append(s.arena, engine.Behind{Agent: a.name, Reason: reason, Low: column.FloorMicros(f.low)})
 		}
 	}

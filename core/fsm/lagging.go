@@ -9,20 +9,35 @@ import (
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/engine/stream"
 )
 
 // lagging is why a connected agent is left out of a watermark: its frontier has trailed the others for too long.
 const lagging = "lagging"
+
+// From engine.FeatureDelayedAgents on, a lagging agent whose frontier advances is only delayed: tables that cannot take
+// late readings wait for it. Times are µs.
+const (
+	// maxSkew is how far it may trail unless it has clock: keep. Beyond that its clock is more likely to be wrong.
+	maxSkew = 2 * 60 * 1_000_000
+	// stallTimeouts is for how many idle timeouts, plus its linger, the frontier may stand still. With the default,
+	// that is long enough for timestamps in whole minutes.
+	stallTimeouts = 3
+)
 
 // delay says since when (µs of tick time) a frontier has trailed the newest one of its stream; 0 = it does not.
 // Reconnecting does not reset it, or an agent with a flapping link could hold a stream back for ever.
 type delay struct {
 	slow    int64 // by more than the idle timeout
 	overdue int64 // by more than that plus the agent's linger
+
+	// From engine.FeatureDelayedAgents on:
+	skewed   bool  // it trails by maxSkew or more
+	advanced int64 // when it last rose; 0 = not known
 }
 
 func (d *delay) shift(by int64) {
-	for _, since := range []*int64{&d.slow, &d.overdue} {
+	for _, since := range []*int64{&d.slow, &d.overdue, &d.advanced} {
 		if *since != 0 {
 			*since += by
 		}
@@ -34,6 +49,7 @@ type presence struct {
 	connected    int64 // its last Hello
 	linger       int64 // µs
 	sourceBehind bool  // see wire.Heartbeat.SourceBehind
+	keepsClocks  bool  // see wire.Heartbeat.KeepsClocks
 	rejection    string
 	rejectedAt   int64
 	parkedBy     parkingCause
@@ -51,7 +67,29 @@ func (a *agent) presenceFields(f *wire.Fields) {
 	}
 }
 
+// delayFields passes what engine.FeatureDelayedAgents adds.
+func (a *agent) delayFields(f *wire.Fields) {
+	f.Bool(&a.keepsClocks)
+	for i := range a.fronts {
+		f.Bool(&a.fronts[i].skewed)
+		f.Int(&a.fronts[i].advanced)
+	}
+}
+
 func (s *state) boundsWaiting() bool { return engine.FeatureBoundedWaiting.At(s.level) }
+
+func (s *state) awaitsDelayed() bool { return engine.FeatureDelayedAgents.At(s.level) }
+
+// advanceFront moves a frontier forward to low (ns), if that is ahead of it.
+func (s *state) advanceFront(f *front, low int64) {
+	if low <= f.low {
+		return
+	}
+	f.low = low
+	if s.awaitsDelayed() {
+		f.advanced = s.tick
+	}
+}
 
 // reviewAgents decides, once per recertifyEvery, whom the watermarks stop waiting for.
 func (s *state) reviewAgents() {
@@ -66,7 +104,10 @@ func (s *state) reviewAgents() {
 	for _, a := range s.order {
 		for i, f := range a.fronts {
 			gap := column.FloorMicros(newest[f.stream]) - column.FloorMicros(f.low)
-			now := delay{s.since(f.slow, gap > s.idleTimeout), s.since(f.overdue, gap > s.idleTimeout+a.linger)}
+			now := f.delay
+			now.slow = s.since(f.slow, gap > s.idleTimeout)
+			now.overdue = s.since(f.overdue, gap > s.idleTimeout+a.linger)
+			now.skewed = s.awaitsDelayed() && gap >= maxSkew
 			if now != f.delay {
 				a = s.writable(a)
 				a.fronts[i].delay = now
@@ -92,19 +133,27 @@ func (s *state) lags(a *agent, f front) bool {
 	return f.overdue != 0 && s.tick-f.overdue >= s.idleTimeout && !a.sourceBehind
 }
 
+// delayed reports whether tables that cannot take late readings wait for a frontier that lags.
+func (s *state) delayed(a *agent, f front) bool {
+	advances := f.advanced != 0 && s.tick-f.advanced < stallTimeouts*s.idleTimeout+a.linger
+	return advances && (a.keepsClocks || !f.skewed)
+}
+
 // leftOutOf is leftOut for one stream.
 func (s *state) leftOutOf(a *agent, f front) string {
-	why := s.leftOut(a)
-	if why == "" && s.lags(a, f) {
-		return lagging
+	switch why := s.leftOut(a); {
+	case why != "" || !s.lags(a, f):
+		return why
+	case s.delayed(a, f):
+		return stream.ReasonDelayed
 	}
-	return why
+	return lagging
 }
 
 // mayCertify reports whether an agent's frontier counts for a stream. readings are those that came with it.
-func (s *state) mayCertify(a *agent, stream string, readings []engine.StreamBatch) bool {
-	known := func(f front) bool { return s.streams[f.stream].name == stream }
-	return !s.boundsWaiting() || slices.ContainsFunc(a.fronts, known) || s.engine.Admits(stream, a.name, readings)
+func (s *state) mayCertify(a *agent, name string, readings []engine.StreamBatch) bool {
+	known := func(f front) bool { return s.streams[f.stream].name == name }
+	return !s.boundsWaiting() || slices.ContainsFunc(a.fronts, known) || s.engine.Admits(name, a.name, readings)
 }
 
 // dropForbiddenFronts stops expecting agents that the agents option of a stream no longer allows.
@@ -141,6 +190,8 @@ func (s *state) delayText(a *agent) string {
 	where := fmt.Sprintf("stream %s since %s",
 		s.streams[worst.stream].name, time.UnixMicro(worst.slow).UTC().Format(time.RFC3339))
 	switch {
+	case s.lags(a, worst) && s.delayed(a, worst):
+		return "lags on " + where + ": tables that cannot take late readings wait for it, and the others are revised"
 	case s.lags(a, worst):
 		return "lags on " + where + ": windows no longer wait for it, and alerts on tables may miss it; " +
 			"check the clocks of its devices"

@@ -55,6 +55,7 @@ type link struct {
 	newest       int64 // µs, of the last reading, if the agent has been idle since and certifies by its clock
 	linger       int64 // µs
 	sourceBehind bool
+	keepsClocks  bool
 }
 
 type sample struct {
@@ -185,6 +186,7 @@ func (w *network) transmit(l *link) (items []fsm.Item) {
 	items = w.seal(items, l, wire.Backlog, old)
 	beat := &wire.Heartbeat{Epoch: 1, Sent: l.seq, Frontiers: w.frontiers(l), Backlog: wire.Queue{Readings: uint64(len(l.backlog))}}
 	beat.Linger = l.linger * 1000
+	beat.KeepsClocks = l.keepsClocks
 	if l.sourceBehind {
 		beat.MarkSourceBehind()
 	}

@@ -236,6 +236,11 @@ func (s *state) back(f *wire.Fields) {
 			a.presenceFields(f)
 		}
 	}
+	if s.awaitsDelayed() {
+		for _, a := range s.order {
+			a.delayFields(f)
+		}
+	}
 	if engine.FeatureRestoreAsOutage.At(s.level) {
 		s.restore.Fields(f)
 	}

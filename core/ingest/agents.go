@@ -112,6 +112,7 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	x := &session{server: s, conn: conn, cancel: cancel, features: features, wake: make(chan struct{}, 1)}
 	x.asksLevel = wire.AsksLevel(r.Header)
+	x.keepsClocks = wire.KeepsClocks(r.Header)
 	if s.Expiry != nil {
 		x.expiry = s.Expiry(r)
 	}
@@ -457,9 +458,10 @@ func (x *session) heartbeat(m *wire.Heartbeat) {
 	if x.beats.Load() >= maxHeartbeats {
 		return
 	}
-	m.Linger = 0 // nodes of older releases cannot read it
+	m.Linger, m.KeepsClocks = 0, false // nodes of older releases cannot read them
 	if machine := x.server.Machine; machine != nil && engine.FeatureBoundedWaiting.At(machine.Level()) {
 		m.Linger = int64(min(x.features.Linger, maxLinger))
+		m.KeepsClocks = x.keepsClocks && engine.FeatureDelayedAgents.At(machine.Level())
 	}
 	interval := x.paceHeartbeat()
 	if x.beats.Add(1) > 1 {

@@ -10,13 +10,14 @@ import (
 
 // fleetState is a session's side of wire.Features.Fleet. It belongs to the goroutine that reads the connection.
 type fleetState struct {
-	granted    uint64 // log index of the agent's Hello; 0 once this node has applied it
-	offered    [wire.Parts]*wire.Chunk
-	report     *wire.Report // the last one
-	replicated atomic.Pointer[wire.Report]
-	reporting  atomic.Bool // one is on its way to the log
-	asksLevel  bool        // see wire.AskLevel
-	level      int         // as the agent was last told
+	granted     uint64 // log index of the agent's Hello; 0 once this node has applied it
+	offered     [wire.Parts]*wire.Chunk
+	report      *wire.Report // the last one
+	replicated  atomic.Pointer[wire.Report]
+	reporting   atomic.Bool // one is on its way to the log
+	asksLevel   bool        // see wire.AskLevel
+	keepsClocks bool        // see wire.SayKeepsClocks
+	level       int         // as the agent was last told
 }
 
 // fleetMessage handles a message, or returns false if it is of another kind.

@@ -86,6 +86,15 @@ func AsksLevel(h http.Header) bool {
 	return v.Get("level") == "1"
 }
 
+// SayKeepsClocks adds to the agent's offer, after Features.AddTo, that one of its mappings has clock: keep.
+func SayKeepsClocks(h http.Header) { h.Set(featuresHeader, h.Get(featuresHeader)+"&keeps_clocks=1") }
+
+// KeepsClocks reports whether the agent has called SayKeepsClocks.
+func KeepsClocks(h http.Header) bool {
+	v, _ := url.ParseQuery(h.Get(featuresHeader))
+	return v.Get("keeps_clocks") == "1"
+}
+
 // Compactor returns the encoder for a connection on which the core has accepted these features.
 func (f Features) Compactor() *Compactor {
 	if !f.Compact {

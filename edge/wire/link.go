@@ -176,6 +176,8 @@ type Heartbeat struct {
 	Clocks    Clocks
 	// Linger (ns) is only in the log, from feature level 4: the core copies it from the handshake. Agents leave it 0.
 	Linger int64
+	// KeepsClocks is likewise only in the log, from feature level 5. See SayKeepsClocks.
+	KeepsClocks bool
 }
 
 // MarkSourceBehind notes that a Kafka, Kinesis or RabbitMQ source has unread messages. It uses Live.Bytes, which no
@@ -339,8 +341,11 @@ func (m *Heartbeat) Fields(f *Fields) {
 	Uint(f, &m.Received, &m.Rejected, &m.Dropped)
 	Uint(f, &m.Spool)
 	m.Clocks.Fields(f)
-	if f.More(m.Linger != 0) {
+	if f.More(m.Linger != 0 || m.KeepsClocks) {
 		f.Int(&m.Linger)
+	}
+	if f.More(m.KeepsClocks) {
+		f.Bool(&m.KeepsClocks)
 	}
 }
 

@@ -13,11 +13,13 @@ type Agents struct {
 	Complete, Expected int      // agents that the watermark waits for, and all that are expected
 	Behind             []Behind // sorted by Low: who has not certified up to the watermark, whatever the reason
 
-	certified  bool
-	low        int64 // of the fleet, µs
-	byName     map[string]*agentProgress
-	moved      []*agentProgress // in this entry
-	wasSlowest position
+	certified        bool
+	low              int64 // of the fleet, µs
+	delay            int64 // µs by which the slowest agent whose readings are on their way trails low
+	byName           map[string]*agentProgress
+	moved            []*agentProgress // in this entry
+	wasSlowest       position
+	wasLow, wasDelay int64 // before this entry
 }
 
 // position is how far one agent has come. With the zero value, it follows the watermark of the fleet.
@@ -44,6 +46,7 @@ func (a *Agents) BeginEntry() {
 		}
 	}
 	a.moved, a.wasSlowest = a.moved[:0], a.slowest()
+	a.wasLow, a.wasDelay = a.low, a.delay
 }
 
 // move returns the position of an agent, to change it.
@@ -79,6 +82,11 @@ func (a *Agents) Certify(low int64, behind []Behind) {
 		at.behind, at.low = true, b.Low
 	}
 	a.certified, a.low, a.Behind = true, low, append(a.Behind[:0], behind...)
+	a.delay = 0
+	onItsWay := func(b Behind) bool { return b.Reason == ReasonBehind || b.Reason == ReasonDelayed }
+	if i := slices.IndexFunc(behind, onItsWay); i >= 0 {
+		a.delay = low - behind[i].Low
+	}
 }
 
 // Report takes the frontier of one agent (µs); 0 withdraws it.

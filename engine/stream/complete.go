@@ -14,9 +14,17 @@ import (
 // of its stream: what it still has to send may change windows that were emitted.
 type Behind struct {
 	Agent  string
-	Reason string // backlog, offline, behind
+	Reason string // such as backlog, offline, lagging, ReasonBehind or ReasonDelayed
 	Low    int64  // µs: it has sent everything up to here
 }
+
+// The reasons of agents whose readings are on their way. History stores them.
+const (
+	// ReasonBehind: the watermark of the fleet stands until the agent has caught up.
+	ReasonBehind = "behind"
+	// ReasonDelayed: the watermark of the fleet goes on, but the agent is connected and its frontier advances.
+	ReasonDelayed = "delayed"
+)
 
 // MaxMissing bounds the names that a text about missing agents spells out.
 const MaxMissing = 20

@@ -52,6 +52,20 @@ func (p *Pipeline) Bind(find func(name string) Upstream) {
 	} else if p.closesWindows() {
 		p.overrun = max(p.opt.Table.AllowedLateness, DefaultHorizon)
 	}
+	p.tolerance = p.lateTolerance()
+}
+
+// lateTolerance is how far (µs) behind the watermark a reading of any agent still counts.
+func (p *Pipeline) lateTolerance() int64 {
+	switch {
+	case p.unrevisable() != "", p.AssumesOneAgent():
+		return 0
+	case p.closesWindows():
+		return p.opt.Table.AllowedLateness
+	case len(p.progress) > 0:
+		return p.holdLimit()
+	}
+	return never
 }
 
 func appendStreams(list []*Agents, n plan.Node, find func(string) Upstream) []*Agents {
@@ -68,11 +82,15 @@ func appendStreams(list []*Agents, n plan.Node, find func(string) Upstream) []*A
 }
 
 // certify advances a source. While every agent is offline the clock drives the watermark, and a query follows it only
-// as far as it can take the backlog afterwards.
+// as far as it can take the backlog afterwards. Likewise it passes a delayed agent only as far as it can take that
+// agent's readings.
 func (o *scanOp) certify(low int64) {
 	excess := int64(0)
 	for _, a := range o.streams {
 		excess = max(excess, a.Unconfirmed()-o.p.overrun)
+		if o.p.opt.DelayedAgents.on() {
+			excess = max(excess, a.delay-o.p.tolerance)
+		}
 	}
 	o.certified, o.low = true, max(o.low, low-excess)
 }

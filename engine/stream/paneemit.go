@@ -218,14 +218,14 @@ func (o *paneOp) revision(panes []*pane, g int32) uint32 {
 }
 
 // revise emits again what late rows changed in windows that were already
-// emitted, at most every ReviseEvery of tick time.
+// emitted, at most every ReviseEvery of tick time, and when a delayed agent has passed a window.
 func (o *paneOp) revise() {
 	l := &o.log
 	due := l.revisedAt == noMark || o.p.tick-l.revisedAt >= o.p.opt.ReviseEvery || o.p.ended
 	if due && o.becameFinal() {
 		l.emittingFinal, l.revisedAt = true, o.p.tick
 	}
-	if !l.dirty || o.update() || !due && !o.losesRevisions() {
+	if !l.dirty || o.update() || !due && !o.losesRevisions() && !o.passedByDelayed() {
 		return
 	}
 	l.revisedAt, o.revising = o.p.tick, true
@@ -250,6 +250,26 @@ func (o *paneOp) revise() {
 	o.panes.clearTouched()
 	l.swept()
 	o.revising, o.emitted = false, nil
+}
+
+// passedByDelayed reports whether this entry has taken the slowest delayed agent past the end of a window. Tables that
+// read this one and wait for that agent may close their own windows now, so they need the revisions at once.
+func (o *paneOp) passedByDelayed() bool {
+	if !o.p.opt.DelayedAgents.on() || o.late.mark == nil {
+		return false
+	}
+	for _, s := range o.p.scans {
+		for _, a := range s.streams {
+			if a.wasDelay == 0 {
+				continue
+			}
+			was, is := s.certifiedEnd(o.late.mark, a.wasLow-a.wasDelay), s.certifiedEnd(o.late.mark, a.low-a.delay)
+			if was != noMark && is > was && (!o.panes.assigned || o.late.firstWindow(is) != o.late.firstWindow(was)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // losesRevisions reports whether a window with changes that were not emitted yet closes for good in this pass.

@@ -66,6 +66,7 @@ type Pipeline struct {
 
 	progress       []*progress // of the operators that have per-device watermarks
 	overrun        int64       // µs by which the watermark may pass every agent, see scanOp.certify
+	tolerance      int64       // µs by which it may pass a delayed agent, likewise
 	aggregates     bool
 	awaitsReadings bool  // see plan.WaitsForLater
 	now, maxAge    int64 // of the entry

@@ -6,7 +6,7 @@ type Switch func() bool
 func (s Switch) on() bool { return s != nil && s() }
 
 // Switches are the features of package engine with these names.
-type Switches struct{ DeviceFinality, ChainedWatermarks, IncrementalUpdates, JoinIndexes Switch }
+type Switches struct{ DeviceFinality, ChainedWatermarks, IncrementalUpdates, JoinIndexes, DelayedAgents Switch }
 
 // extendedSuffix marks a state that has the fields which the Switches need.
 const extendedSuffix = "+finality"
