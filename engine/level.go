@@ -89,6 +89,8 @@ const (
 	FeatureRecursiveUnion Feature = 5
 	// FeatureDelayedAgents makes tables that cannot take late readings wait for a lagging agent that advances.
 	FeatureDelayedAgents Feature = 5
+	// FeatureColumnEditsKeepPast lets import and forget reach the rows from before a column was added or removed.
+	FeatureColumnEditsKeepPast Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -42,11 +42,27 @@ func (p *Plan) noteEdits() {
 			r.provenance.editedAt = 0
 		case plan.MeaningOf(was.Query.Root).Same(plan.MeaningOf(r.Query.Root)):
 			continue
+		case FeatureColumnEditsKeepPast.At(p.e.level) && r.onlyAddsOrRemovesColumns(was):
+			continue
 		default:
 			r.provenance.editedAt = max(r.provenance.editedAt, p.next.Newest(r.Reads))
 		}
 		r.provenance.editIndex = p.e.last + 1
 	}
+}
+
+// onlyAddsOrRemovesColumns reports whether every value that an earlier definition has stored keeps its meaning.
+func (r *relation) onlyAddsOrRemovesColumns(was *relation) bool {
+	before, after := plan.MeaningOf(was.Query.Root), plan.MeaningOf(r.Query.Root)
+	edits := r.editsSince(was)
+	for i, f := range was.Schema.Fields {
+		for _, name := range []string{f.Name, edits.Successor(f.Name)} { // not every sink follows a rename
+			if j := ddl.Ordinal(r.Schema, name); j >= 0 && !before.SameColumn(i, after, j) {
+				return false
+			}
+		}
+	}
+	return before.SameRows(after)
 }
 
 // backdatesRows reports whether the plan backfills a table with new rows of a static table that had others before.

@@ -217,6 +217,25 @@ func (m *Meaning) sameParts(to *Meaning) bool {
 	return m.ID == to.ID && slices.EqualFunc(m.typed.Parts, to.typed.Parts, same) && slices.EqualFunc(m.Inputs, to.Inputs, (*Meaning).sameParts)
 }
 
+// SameRows reports whether two queries select, join and group their input alike, whatever columns they give.
+func (m *Meaning) SameRows(to *Meaning) bool {
+	if _, comparesRows := m.Node.(*SetOp); comparesRows {
+		return m.Same(to)
+	}
+	listsColumns := func(p Part) bool {
+		return p.Name == "aggregates" || p.Name == "columns read" || p.Name == "columns kept"
+	}
+	parts := func(m *Meaning) []Part { return slices.DeleteFunc(slices.Clone(m.typed.Parts), listsColumns) }
+	same := func(a, b Part) bool { return a.Name == b.Name && slices.Equal(a.Values, b.Values) }
+	return m.Name == to.Name && slices.EqualFunc(parts(m), parts(to), same) &&
+		slices.EqualFunc(m.Inputs, to.Inputs, (*Meaning).SameRows)
+}
+
+// SameColumn reports whether column i of m and column j of to are the same expression.
+func (m *Meaning) SameColumn(i int, to *Meaning, j int) bool {
+	return m.columns.typed[i] == to.columns.typed[j]
+}
+
 // Continues reports whether the groups of m are those of to, and only the aggregates differ. places[i] is where the i-th is now, -1 = it is
 // gone; added names the new ones.
 func (m *Meaning) Continues(to *Meaning) (places []int, added []string, ok bool) {
