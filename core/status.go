@@ -80,6 +80,7 @@ func (n *Node) status(p *parts) api.Status {
 	}
 	tables := p.machine.Tables()
 	out.Notices = append(out.Notices, staleTotalNotices(tables)...)
+	out.Notices = append(out.Notices, calendarNotices(tables)...)
 	for _, t := range tables {
 		out.Tables = append(out.Tables, api.TableStatus{Name: t.Name, Kind: string(t.Kind), Rows: t.Rows, Version: t.Version, Watermark: api.Timestamp(t.Watermark), Columns: t.Usage.Columns, Readings: t.Usage.Readings, Ignored: t.Ignored})
 	}

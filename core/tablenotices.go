@@ -40,3 +40,15 @@ func compressionNotices(tables []engine.TableInfo, database sinks.Sink) (notices
 	}
 	return notices
 }
+
+// calendarNotices names the tables of 0.3.0 and earlier that close their calendar groups too early.
+func calendarNotices(tables []engine.TableInfo) (notices []string) {
+	for i := range tables {
+		if t := &tables[i]; t.ClosesEarly {
+			notices = append(notices, fmt.Sprintf("%s must be recreated: its calendar fields have a gap, as in year, "+
+				"month and hour, so it closes groups too early and counts later readings as late. "+
+				"Drop it, and apply its file again.", t.Name))
+		}
+	}
+	return notices
+}

@@ -10,6 +10,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/internal/results"
 	"signalbox/engine/lists"
+	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/engine/usage"
 )
@@ -116,6 +117,9 @@ func (e *Engine) Tables() []TableInfo {
 			}
 			t.Rows, t.Counters = r.results.Len(), r.pipe.Counters()
 			t.Missed = r.lateRows
+			if outdated := FeaturePeriodKeys.At(e.level) && !FeaturePeriodKeys.At(r.Planned); outdated {
+				t.ClosesEarly = r.Query.Mode != plan.Complete && plan.SkipsCalendarField(r.Query.Root)
+			}
 			t.Watermark, _ = r.pipe.Watermark()
 			t.Windowed, t.Suspended = r.pipe.Windowed(), r.hint()
 		}

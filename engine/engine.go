@@ -251,6 +251,7 @@ type TableInfo struct {
 	Changelog plan.ChangelogMode // what a streaming table emits
 
 	WasAppendOnly bool // see ddl.Relation
+	ClosesEarly   bool // it was planned without FeaturePeriodKeys and needs it; recreating it would help
 
 	// From FeatureStoredResults on.
 	Edits           ddl.Edits

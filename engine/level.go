@@ -80,6 +80,8 @@ const (
 	// FeatureAlertEpisodes describes an alert by the readings that met its condition, and records whole episodes.
 	// Rules see every version of a latest value and skip downtime, and agents get only the static columns they read.
 	FeatureAlertEpisodes Feature = 4
+	// FeaturePeriodKeys closes the groups of new tables only by calendar fields that follow no missing one.
+	FeaturePeriodKeys Feature = 4
 
 	// Level 5, unreleased.
 
