@@ -48,6 +48,7 @@ func (q *Queries) serveChart(w http.ResponseWriter, r *http.Request, d engine.Di
 		return err
 	}
 	within.warn(a)
+	within.report(w.Header())
 	setNotices(w, a)
 	setHead(w, a.Index, chart.Rows, kind)
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // it may be opened as a page

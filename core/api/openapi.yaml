@@ -29,6 +29,7 @@ paths:
         - $ref: "#/components/parameters/series"
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
+        - $ref: "#/components/parameters/range"
       responses:
         "200":
           $ref: "#/components/responses/Rows"
@@ -45,6 +46,7 @@ paths:
         - $ref: "#/components/parameters/series"
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/to"
+        - $ref: "#/components/parameters/range"
       requestBody:
         required: true
         content:
@@ -583,6 +585,11 @@ components:
       in: query
       description: Exclusive end of that range, written like from.
       schema: {type: string}
+    range:
+      name: range
+      in: query
+      description: With default, from and to apply only if the query has no time condition of its own.
+      schema: {type: string, enum: [default]}
     series:
       name: series
       in: query
@@ -617,6 +624,7 @@ components:
       description: The result.
       headers:
         Signalbox-Index: {description: The log index that the result reflects., required: true, schema: {type: integer}}
+        Signalbox-Range: {description: A default range was not applied., schema: {type: string, enum: [ignored]}}
         Signalbox-Notice: {description: Where history begins if the query reaches further back., schema: {type: string}}
         Signalbox-Rows: {description: The number of rows., required: true, schema: {type: integer}}
       content:

@@ -215,6 +215,7 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	defer a.Close()
 	within.warn(a)
+	within.report(w.Header())
 	setNotices(w, a)
 	out, err := keep(w, a)
 	if err != nil {

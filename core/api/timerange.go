@@ -2,6 +2,7 @@ package api
 
 import (
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -21,6 +22,8 @@ import (
 type timeRange struct {
 	from, to  time.Time // to is exclusive; zero = open
 	tables    []engine.TableInfo
+	fallback  bool // nobody chose it, so it gives way to a query's own time condition
+	ignored   bool // it has given way
 	applied   bool // the query reads a time series
 	sensitive bool // see timeUse
 }
@@ -31,7 +34,10 @@ func (s *Server) readRange(q url.Values, now time.Time) (r *timeRange, err error
 	if from == "" && to == "" {
 		return nil, nil
 	}
-	r = &timeRange{tables: s.Tables()}
+	r = &timeRange{tables: s.Tables(), fallback: q.Get("range") == "default"}
+	if q.Has("range") && !r.fallback {
+		return nil, errcode.Errorf(errcode.Invalid, "range is %q: write range=default, or leave it out", q.Get("range"))
+	}
 	r.from, err = catalog.When(from, now)
 	if err != nil || to == "" {
 		return r, err
@@ -49,6 +55,10 @@ func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
 	d.Rewrite = func(q *sql.Query, root plan.Node) (*sql.Query, error) {
 		use := timeUse{within: r}
 		use.visit(root)
+		r.ignored = r.fallback && use.selects
+		if r.ignored {
+			return q, nil
+		}
 		whole := r.widened(use.buckets)
 		r.sensitive = use.sensitive || shiftsTime(q) || slices.ContainsFunc(use.buckets, whole.cuts)
 		outer := &sql.Query{Pos: q.Pos, Body: q}
@@ -96,6 +106,16 @@ func (r *timeRange) cuts(b bucket) bool {
 func (r *timeRange) warn(a *Answer) {
 	if r != nil && r.applied && r.sensitive {
 		a.Notices = append(a.Notices, "Computed only from rows in the time range: totals and comparisons may be partial")
+	}
+}
+
+// rangeHeader is "ignored" if a default range has given way to the query's own time condition.
+const rangeHeader = "Signalbox-Range"
+
+// report sets rangeHeader. r may be nil.
+func (r *timeRange) report(h http.Header) {
+	if r != nil && r.ignored {
+		h.Set(rangeHeader, "ignored")
 	}
 }
 
@@ -187,7 +207,7 @@ func compareTime(name, op string, at time.Time) string {
 
 // charts reports whether a time belongs on a chart. If no input could be restricted, the x axis is.
 func (r *timeRange) charts(us int64) bool {
-	if r.applied {
+	if r.applied || r.ignored {
 		return true
 	}
 	return us >= r.from.UnixMicro() && (r.to.IsZero() || us < r.to.UnixMicro())

@@ -133,3 +133,55 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 		}
 	}
 }
+
+func TestADefaultRangeGivesWayToATimeCondition(t *testing.T) {
+	e := engine.New(engine.Options{})
+	err := e.Execute(`CREATE STREAM s (time TIMESTAMP, id STRING, v DOUBLE);
+		CREATE STREAMING TABLE latest OPTIONS (mode 'update') AS
+		SELECT id, max(time) AS time FROM STREAM s GROUP BY id;`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, now := &Server{Tables: e.Tables}, time.Now()
+	const week = "time > now() - INTERVAL 7 DAYS"
+	for query, own := range map[string]bool{
+		"SELECT * FROM s WHERE v > 1 AND " + week:                                true,
+		"SELECT * FROM (SELECT * FROM s WHERE " + week + ") LIMIT 9":             true,
+		"SELECT * FROM s WHERE date(time) = date_sub(current_date(), 1)":         true,
+		"SELECT * FROM (SELECT year(time) AS y, v FROM s) WHERE y = 2026":        true,
+		"SELECT * FROM s WHERE time = (SELECT max(time) FROM s)":                 true,
+		"SELECT * FROM latest WHERE " + week:                                     true,
+		"SELECT id FROM s GROUP BY id HAVING max(time) < now()":                  true,
+		"SELECT sum(v) FILTER (WHERE " + week + ") FROM s":                       true,
+		"SELECT sum(CASE WHEN " + week + " THEN v END) FROM s":                   true,
+		"SELECT a.v - b.v FROM s a JOIN s b ON a.time = b.time + INTERVAL 1 DAY": true,
+		"SELECT time, v FROM s WHERE v > 1 AND id = 'a' ORDER BY time":           false,
+		"SELECT date(time), count(*) FROM s GROUP BY 1 HAVING max(v) > 1":        false,
+		"SELECT max_by(v, time) FROM s GROUP BY window(time, '1 hour')":          false,
+		"SELECT a.v - b.v FROM s a JOIN s b ON a.time = b.time AND a.id < b.id":  false,
+		"SELECT s.time, v FROM latest JOIN s USING (id)":                         false,
+	} {
+		for _, params := range []url.Values{{"from": {"6h"}}, {"from": {"6h"}, "range": {"default"}}} {
+			r, err := s.readRange(params, now)
+			if err != nil {
+				t.Fatal(err)
+			}
+			q, err := sql.ParseSelect(query)
+			if err != nil {
+				t.Fatal(err)
+			}
+			p, err := analyze.AdHoc(q, tableCatalog(e.Tables()), analyze.Options{}, nil, nil)
+			if err != nil {
+				t.Fatal(query, err)
+			}
+			rewritten, err := r.restrict(engine.Dialect{}).Rewrite(q, p.Root)
+			want := own && params.Has("range")
+			if err != nil || (rewritten == q) != want || want && !r.charts(now.AddDate(0, 0, -3).UnixMicro()) {
+				t.Errorf("%s with %v: unrestricted is %v; %v", query, params, rewritten == q, err)
+			}
+		}
+	}
+	if _, err := s.readRange(url.Values{"from": {"6h"}, "range": {"7d"}}, now); err == nil {
+		t.Error("range=7d is accepted")
+	}
+}

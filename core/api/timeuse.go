@@ -28,6 +28,7 @@ type timeUse struct {
 	within    *timeRange
 	buckets   []bucket
 	sensitive bool // filtering the input may change values even if all buckets are whole
+	selects   bool // the query has a condition on time
 }
 
 // visit describes the output columns of a node.
@@ -38,6 +39,7 @@ func (u *timeUse) visit(n plan.Node) []timeValue {
 	}
 	out := make([]timeValue, len(n.Schema().Fields))
 	copy(out, in)
+	u.selects = u.selects || hasTimeCondition(n, in)
 	switch n := n.(type) {
 	case *plan.Scan:
 		u.scan(n, out)

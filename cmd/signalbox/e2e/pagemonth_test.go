@@ -119,3 +119,23 @@ func (b *browser) checkPaused(t *testing.T) {
 		t.Error("Refresh made no request")
 	}
 }
+
+func TestPageKeepsThePeriodOfAQuery(t *testing.T) {
+	end := time.Now().UTC().Truncate(5 * time.Minute)
+	c := startCluster(t, 1, "")
+	c.apply(filepath.Join(repository(t), "deploy", "freezers", "pipeline.sql"), c.write("page.yaml", `page: {
+  title: Cold, charts: [{title: Older,
+    query: "SELECT start, max(warmest) FROM freezer_record WHERE start < now() - INTERVAL 9 DAYS GROUP BY start"}]}`))
+	lines := ""
+	for days := 12; days >= 10; days-- {
+		lines += fmt.Sprintf("freezers,freezer=F01 celsius=-18 %d\n", end.AddDate(0, 0, -days).Unix())
+	}
+	mustRun(t, "signalbox", "import", "freezers", c.write("old.lp", lines),
+		"--yes", "--temp-dir", t.TempDir(), "--core", c.url(0))
+	b := openBrowser(t, c.url(0))
+	b.open(t, "/")
+	b.contains(t, "signalbox-chart .notes", "The query sets the period")
+	b.until(t, `document.querySelector('signalbox-chart .plot') !== null`)
+	b.open(t, "/?from=24h")
+	b.contains(t, "signalbox-chart", "No data in this time range.")
+}

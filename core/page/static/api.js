@@ -5,6 +5,7 @@ export async function get(path, options) {
   const text = await answer.text();
   if (answer.ok) {
     const body = /\d{16}/.test(text) ? JSON.parse(text, exact) : JSON.parse(text); // exact looks at every value
+    if (answer.headers.has('Signalbox-Range')) body.ownPeriod = true;
     const notice = answer.headers.get('Signalbox-Notice');
     return notice ? { ...body, notice } : body;
   }

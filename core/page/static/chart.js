@@ -7,7 +7,7 @@ import { h, morph } from './dom.js';
 import { duration, label, number } from './format.js';
 import { lookOf, thresholdsOf, titleOf } from './look.js';
 import { failure, throttled } from './panel.js';
-import { currentRange } from './range.js';
+import { currentRange, rangeParams } from './range.js';
 /** @import { ChartData, Series, Table } from './types.js' */
 
 const MAX_SERIES = 8; // as on the node
@@ -60,7 +60,7 @@ class Chart extends HTMLElement {
   /** @type {(sql: string, names?: string[]) => Promise<ChartData>} */
   #fetch(sql, names = []) {
     const width = String(Math.ceil(this.#width / WIDTH_STEP) * WIDTH_STEP);
-    const range = this.spec.unbounded ? {} : { age: String(MIN_REFRESH / 1000), ...currentRange().bounds };
+    const range = this.spec.unbounded ? {} : { age: String(MIN_REFRESH / 1000), ...rangeParams() };
     const params =
       [...Object.entries({ format: 'chart', q: sql, width, ...range }), ...names.map((n) => ['series', n])];
     const refresh = (/** @type {ChartData} */ data) =>
@@ -70,7 +70,7 @@ class Chart extends HTMLElement {
 
   async #load() {
     const load = ++this.#loads;
-    const request = JSON.stringify([this.spec.sql, currentRange().bounds, this.#selected]);
+    const request = JSON.stringify([this.spec.sql, rangeParams(), this.#selected]);
     this.#width = this.clientWidth;
     this.ariaBusy = String(request !== this.#shown);
     const content = await this.#content().catch((error) => (error.name === 'AbortError' ? null : failure(error)));
@@ -94,7 +94,7 @@ class Chart extends HTMLElement {
     }
     const visible = { ...data, series: drawn(), envelope: selected.length === 0 ? data.envelope : undefined };
     const hasPoints = visible.series.some((s) => s.segments[0].length > 0);
-    const empty = this.spec.unbounded ? 'No data.' : 'No data in this time range.';
+    const empty = this.spec.unbounded || data.ownPeriod ? 'No data.' : 'No data in this time range.';
     return [hasPoints ? this.#plot(visible, singlePoints) : this.#placeholder(empty),
       this.#legend(data, listed), h('p', { class: 'notes' }, notes(visible, data.series.length + data.omitted_series))];
   }
@@ -108,7 +108,8 @@ class Chart extends HTMLElement {
     const range = currentRange();
     const times = range.explicit ? [range.start, range.end] : [range.end]; // a new cluster's data fills the chart
     const width = (this.#width * 16) / parseFloat(getComputedStyle(document.documentElement).fontSize);
-    const plot = new Plot(data, { width, height, times: unbounded ? [] : times, thresholds, episodes, scatter });
+    const axis = unbounded || data.ownPeriod ? [] : times;
+    const plot = new Plot(data, { width, height, times: axis, thresholds, episodes, scatter });
     return this.#cursor.attach(plot, title, unit, !unbounded);
   }
 
@@ -152,6 +153,7 @@ function notes(data, total) {
     data.series.length < total && (data.envelope ? 'Highest ' + count + '; the grey band spans all' : count),
     data.omitted_categories > 0 && number(data.omitted_categories) + ' smaller categories omitted',
     data.interval_ms >= 1000 && 'Min and max per ' + duration(data.interval_ms / 1000),
+    data.ownPeriod && 'The query sets the period',
     data.notice,
   ].filter((note) => note).join(' · ');
 }

@@ -79,8 +79,10 @@ async function episodesCard() {
 
 // queryCard shows the first rows of a dashboard's own query.
 async function queryCard({ title, query: sql }, tables) {
-  const { columns, rows, notice } = await queryRange('SELECT * FROM (' + sql.replace(/;\s*$/, '') + '\n) LIMIT ' + (MAX_QUERY_ROWS + 1), 10);
-  if (rows.length === 0) return card(title, '', h('p', { class: 'empty' }, 'No rows in this time range.'));
+  const { columns, rows, notice, ownPeriod } =
+    await queryRange('SELECT * FROM (' + sql.replace(/;\s*$/, '') + '\n) LIMIT ' + (MAX_QUERY_ROWS + 1), 10);
+  const empty = ownPeriod ? 'No rows.' : 'No rows in this time range.';
+  if (rows.length === 0) return card(title, '', h('p', { class: 'empty' }, empty));
   const shown = columns.map((c) => ({ ...c, from: tablesIn(sql), key: keyNames(tables).has(c.name) }));
   return card(title, rows.length > MAX_QUERY_ROWS ? 'first ' + MAX_QUERY_ROWS : '', download(rangeCSV(sql), title),
     grid('rows:' + title, title, shown, rows.slice(0, MAX_QUERY_ROWS)), notice && h('p', { class: 'soft' }, notice));

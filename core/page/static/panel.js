@@ -3,7 +3,7 @@
 import { csvLink, get } from './api.js';
 import { h } from './dom.js';
 import { card } from './parts.js';
-import { currentRange } from './range.js';
+import { rangeParams } from './range.js';
 /** @import { Rows } from './types.js' */
 
 const REST = 10; // a request is not repeated for this many times its duration
@@ -43,10 +43,10 @@ export function throttled(params, lifetime = () => 0) {
 
 /** @type {(sql: string, seconds?: number) => Promise<Rows>} The result may be that many seconds old. */
 export const queryRange = (sql, seconds = 1) =>
-  throttled({ q: sql, age: String(seconds), ...currentRange().bounds }, () => (seconds - 1) * 1000);
+  throttled({ q: sql, age: String(seconds), ...rangeParams() }, () => (seconds - 1) * 1000);
 
 /** @type {(sql: string) => string} */
-export const rangeCSV = (sql) => csvLink(sql) + '&' + new URLSearchParams(currentRange().bounds);
+export const rangeCSV = (sql) => csvLink(sql) + '&' + new URLSearchParams(rangeParams());
 
 /** @type {(href: string, name: string) => Element} */
 export const download = (href, name) => h('a', { class: 'button csv', href, download: name + '.csv' }, 'Download CSV');

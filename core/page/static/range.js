@@ -24,11 +24,13 @@ export const presets = ['15m', '1h', '6h', '24h', '7d', '30d'];
 export const lengthOf = (text) => (/^[1-9]\d{0,3}[mhd]$/.test(text) ? parseInt(text, 10) * units[text.at(-1)] : NaN);
 
 let fallback = '1h';
+let declared = false; // the dashboard sets the fallback
 
 /** @type {(configured: string | undefined, tables: Table[]) => void} */
 export function setDefaultRange(configured, tables) {
   const windows = tables.map((t) => t.window_seconds).filter((seconds) => seconds > 0);
   const longest = windows.length > 0 ? Math.min(...windows) * 1000 * DEFAULT_WINDOWS : 0;
+  declared = Boolean(configured);
   fallback = configured ?? presets.findLast((p) => lengthOf(p) <= Math.max(longest, units.h));
 }
 
@@ -58,6 +60,12 @@ export function currentRange() {
   }
   const bounds = to ? between(start, end) : { from: lengthOf(from) ? from : iso(start) };
   return { bounds, start, end, explicit: true, past: end < now };
+}
+
+/** @returns {Record<string, string>} For /v1/query. A range that nobody chose gives way to a query's time condition. */
+export function rangeParams() {
+  const { bounds, explicit } = currentRange();
+  return explicit || declared ? { ...bounds } : { ...bounds, range: 'default' };
 }
 
 /** @type {(address: string, bounds: Bounds) => string} */

@@ -2,7 +2,7 @@
 // The shapes of API responses, for the type checker. The browser never loads this file.
 
 /** @typedef {{name: string, type: string}} Column */
-/** @typedef {{columns: Column[], rows: any[][], notice?: string}} Rows */
+/** @typedef {{columns: Column[], rows: any[][], notice?: string, ownPeriod?: boolean}} Rows */
 
 /**
  * @typedef {object} Table An entry of /v1/tables.
@@ -68,6 +68,7 @@
  * @property {string[]} [others]
  * @property {Extent[][]} [envelope]
  * @property {string} [notice]
+ * @property {boolean} [ownPeriod] The default time range gave way to the condition of the query.
  */
 
 /** @typedef {{name: string, id: string}} Device A key column and its value. */
