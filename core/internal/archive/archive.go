@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -39,6 +40,8 @@ type Archiver struct {
 	History func() *history.View
 	Submit  func(context.Context, fsm.Item) error // returns when this node has applied the item
 	Notice  func(string)
+
+	marked fs.FileInfo // of the folder To, when it was last known to be the archive
 }
 
 // Run archives until ctx ends.

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -67,17 +65,6 @@ func (s Settings) Warn(p *ddl.Plan) {
 func has(s *column.Schema, f column.Field) bool {
 	i := ddl.Ordinal(s, f.Name)
 	return i >= 0 && s.Fields[i].Type.Equal(f.Type)
-}
-
-// checkMounted keeps files from going to the empty mount point of a share.
-func (a *Archiver) checkMounted(c fsm.ArchiveCursor) error {
-	if c.WrittenTo != a.To || strings.HasPrefix(a.To, "s3://") {
-		return nil
-	}
-	if _, err := os.Stat(filepath.Join(a.To, row.ArchiveFolder(c.Stream))); err != nil {
-		return fmt.Errorf("a folder that was written before is gone; mount it, or create it to start again: %w", err)
-	}
-	return nil
 }
 
 // Progress returns when a file was last written (µs; 0 = never), and the age of the oldest unarchived log entry.

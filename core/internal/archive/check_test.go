@@ -31,6 +31,38 @@ func TestAMissingShareIsAnError(t *testing.T) {
 	n.must(n.Step(t.Context()))
 }
 
+func TestAMovedFolderIsNoMissingShare(t *testing.T) {
+	for name, c := range map[string]struct {
+		moved            []string // relative to the archive
+		restart, stopped bool
+	}{
+		"the folder of a stream":   {moved: []string{"meter"}, restart: true},
+		"hidden files too":         {moved: []string{"meter", markerFile}},
+		"an archive of 0.4.0":      {moved: []string{markerFile}, restart: true},
+		"an empty mount point":     {moved: []string{"."}, stopped: true},
+		"the same after a restart": {moved: []string{"."}, restart: true, stopped: true},
+	} {
+		n := newNode(t, filepath.Join(t.TempDir(), "share"), 0)
+		n.readings()
+		n.must(n.Step(t.Context()))
+		for _, path := range c.moved {
+			n.must(os.Rename(filepath.Join(n.To, path), filepath.Join(t.TempDir(), "moved")))
+		}
+		n.must(os.MkdirAll(n.To, 0o700))
+		if c.restart {
+			n.marked = nil
+		}
+		n.readings()
+		err := n.Step(t.Context())
+		entries, _ := os.ReadDir(n.To)
+		if (err != nil) != c.stopped || len(entries) != map[bool]int{false: 2, true: 0}[c.stopped] {
+			t.Errorf("%s: %v; the folder has %v", name, err, entries)
+		}
+		n.must(os.WriteFile(filepath.Join(n.To, markerFile), nil, 0o600))
+		n.must(n.Step(t.Context()))
+	}
+}
+
 func TestReadingsFromTheArchiveAreNotArchivedAgain(t *testing.T) {
 	n := newNode(t, t.TempDir(), 0)
 	n.readings()

@@ -32,7 +32,7 @@ const (
 
 // write stores the announced range of a stream, one file for each date.
 func (a *Archiver) write(ctx context.Context, view *history.View, c fsm.ArchiveCursor) (files int, err error) {
-	if err := a.checkMounted(c); err != nil {
+	if err := a.checkMounted(); err != nil {
 		return 0, err
 	}
 	place, _, err := backup.At(a.To)
@@ -72,6 +72,9 @@ func (a *Archiver) write(ctx context.Context, view *history.View, c fsm.ArchiveC
 		if cancel(); err != nil {
 			return 0, fmt.Errorf("%s: %w", place, err)
 		}
+	}
+	if len(p.days) > 0 {
+		a.mark()
 	}
 	return len(p.days), nil
 }
