@@ -202,7 +202,7 @@ func (l *layout) create(o SchemaOptions) string {
 	}
 	comment := "signalbox: " + l.comment
 	if l.expires {
-		comment += record(o.Bucket, o.defaultTTL())
+		comment += l.record(o.Bucket, o)
 	}
 	fmt.Fprintf(&b, "comment = %s", literal(comment))
 	return b.String()

@@ -53,11 +53,30 @@ func (v stored) keyColumns(kind string) (names []string) {
 	return names
 }
 
-// The comment of a table with buckets ends in a record of their size, and of the TTL that Signalbox has set.
-var recordSyntax = regexp.MustCompile(`; bucket=(\S+) ttl=(\d+)$`)
+// The comment of a table with buckets ends in a record of their size, and of the TTL and compaction window that
+// Signalbox last asked for. A table that has others was changed by its owner. The window is left out if it is that of
+// the TTL. It comes first, so that 0.4.0 still finds the rest.
+var recordSyntax = regexp.MustCompile(`(?:; window=(\d+ \w+))?; bucket=(\S+) ttl=(\d+)$`)
 
-func record(bucket time.Duration, ttl int64) string {
-	return fmt.Sprintf("; bucket=%s ttl=%d", bucket, ttl)
+func (l *layout) record(bucket time.Duration, o SchemaOptions) string {
+	text := fmt.Sprintf("; bucket=%s ttl=%d", bucket, o.defaultTTL())
+	if window := l.window(o); window != "" && window != windowOfTTL(o.defaultTTL()) {
+		return "; window=" + window + text
+	}
+	return text
+}
+
+// window is the compaction window that fits the retention, such as "3 DAYS"; "" = rows never expire.
+func (l *layout) window(o SchemaOptions) string { return windowText(cmp.Or(l.retention, o.TTL)) }
+
+func windowOfTTL(seconds int64) string { return windowText(time.Duration(seconds) * time.Second) }
+
+func windowText(retention time.Duration) string {
+	if retention <= 0 {
+		return ""
+	}
+	size, unit := compactionWindow(retention)
+	return fmt.Sprint(size, " ", unit)
 }
 
 // recorded returns 0 and -1 for a table without a record.
@@ -66,13 +85,22 @@ func (v stored) recorded() (bucket time.Duration, ttl int64) {
 	if m == nil {
 		return 0, -1
 	}
-	bucket, _ = time.ParseDuration(m[1])
-	ttl, _ = strconv.ParseInt(m[2], 10, 64)
+	bucket, _ = time.ParseDuration(m[2])
+	ttl, _ = strconv.ParseInt(m[3], 10, 64)
 	return max(0, bucket.Truncate(time.Microsecond)), ttl
 }
 
-// reconcile makes the options of a table follow the settings. What it may not change becomes a notice: rows can be
-// written regardless.
+// recordedWindow is the compaction window that Signalbox last asked for; "" = it is not known.
+func (v stored) recordedWindow() string {
+	if m := recordSyntax.FindStringSubmatch(v.comment); m != nil && m[1] != "" {
+		return m[1]
+	}
+	_, ttl := v.recorded()
+	return windowOfTTL(ttl)
+}
+
+// reconcile makes the options that Signalbox has set follow the settings. Those that it has not recorded may be the
+// owner's, and stay. What it does not change becomes a notice: rows can be written regardless.
 func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 	_, ownTTL := v.recorded()
 	l.unlimited = !l.expires && v.ttl == ownTTL
@@ -85,17 +113,35 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 	if l.ages && bucket != s.opt.Bucket {
 		notices = append(notices, fmt.Sprintf("It keeps its bucket of %s; cassandra.bucket applies to new tables.", bucket))
 	}
-	setTTL := fmt.Sprint("default_time_to_live = ", ttl)
-	shortens := ttl != 0 && (v.ttl == 0 || ttl < v.ttl)
+	var kept, unapplied []string
+	setTTL, ownsTTL := fmt.Sprint("default_time_to_live = ", ttl), v.ttl == ownTTL
 	switch {
-	case shortens && v.ttl != ownTTL: // its owner may have raised it
-		notices = append(notices, "It keeps rows longer than cassandra.ttl. Raise that setting, or run: "+alter+setTTL+";")
-	case v.ttl != ttl:
-		options = append(v.compactionFor(l, s.opt.SchemaOptions), setTTL)
+	case v.ttl == ttl:
+	case ownsTTL:
+		options = append(options, setTTL)
 	default:
-		options = v.compactionFor(l, s.opt.SchemaOptions)
+		kept = append(kept, describeTTL(v.ttl, ttl))
+		unapplied = append(unapplied, setTTL)
 	}
-	if comment := recordSyntax.ReplaceAllString(v.comment, "") + record(bucket, ttl); comment != v.comment {
+	window, want := v.window(), l.window(s.opt.SchemaOptions)
+	followsKeptTTL := kept != nil && l.retention == 0
+	switch {
+	case want == "" || window == want:
+	case window == "":
+		notices = append(notices, "It keeps its compaction strategy, "+v.compaction["class"]+
+			", instead of TimeWindowCompactionStrategy.")
+	case window == v.recordedWindow() && !followsKeptTTL:
+		options = append(options, v.compactionWith(want))
+	default:
+		kept = append(kept, fmt.Sprintf("It keeps its compaction window of %s instead of %s.", window, want))
+		unapplied = append(unapplied, v.compactionWith(want))
+	}
+	if kept != nil {
+		notices = append(notices, kept...)
+		notices = append(notices, "To follow the settings instead, run: "+alter+strings.Join(unapplied, " AND ")+";")
+	}
+	comment := recordSyntax.ReplaceAllString(v.comment, "") + l.record(bucket, s.opt.SchemaOptions)
+	if comment != v.comment {
 		options = append(options, "comment = "+literal(comment))
 	}
 	if statement := alter + strings.Join(options, " AND "); len(options) > 0 && s.alter(ctx, statement) != nil {
@@ -107,24 +153,36 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 	}
 }
 
-// compactionFor returns the option that fits the compaction window to the retention. Another strategy stays.
-func (v stored) compactionFor(l *layout, o SchemaOptions) []string {
-	retention := cmp.Or(l.retention, o.TTL)
-	if retention <= 0 || !strings.HasSuffix(v.compaction["class"], "TimeWindowCompactionStrategy") {
-		return nil
+// describeTTL compares the default TTL of a table with that of the settings, in seconds; 0 = none.
+func describeTTL(has, configured int64) string {
+	than, text := "shorter", (time.Duration(has) * time.Second).String()
+	if has == 0 || configured != 0 && has > configured {
+		than = "longer"
 	}
-	size, unit := compactionWindow(retention)
+	if has == 0 {
+		text = "none"
+	}
+	return fmt.Sprintf("It keeps its default TTL (%s), which is %s than cassandra.ttl.", text, than)
+}
+
+// window is the compaction window, written like layout.window; "" = the table has another strategy.
+func (v stored) window() string {
+	if !strings.HasSuffix(v.compaction["class"], "TimeWindowCompactionStrategy") {
+		return ""
+	}
+	size := cmp.Or(v.compaction["compaction_window_size"], "1")
+	return size + " " + cmp.Or(v.compaction["compaction_window_unit"], "DAYS")
+}
+
+// compactionWith returns the option that changes the window, and nothing else of the compaction.
+func (v stored) compactionWith(window string) string {
 	want := maps.Clone(v.compaction)
-	want["compaction_window_size"] = fmt.Sprint(size)
-	want["compaction_window_unit"] = unit
-	if maps.Equal(want, v.compaction) {
-		return nil
-	}
+	want["compaction_window_size"], want["compaction_window_unit"], _ = strings.Cut(window, " ")
 	var pairs []string
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		pairs = append(pairs, literal(name)+": "+literal(want[name]))
 	}
-	return []string{"compaction = {" + strings.Join(pairs, ", ") + "}"}
+	return "compaction = {" + strings.Join(pairs, ", ") + "}"
 }
 
 // Notices implements sinks.Noticer.

@@ -15,10 +15,12 @@ import (
 func changedSettings(t *testing.T, o Options, reader *gocql.Session) {
 	const day = 24 * time.Hour
 	var index uint64
+	var retention time.Duration
 	write := func(ttl time.Duration, window, notice string) string {
 		t.Helper()
 		index++
 		s, b := openTest(t, o), busBatch(busTable("route_load"), index, uint32(index), 1, column.I64(1))
+		b.Table.Retention = retention
 		if err := s.Write(t.Context(), []sinks.Batch{b}, index); err != nil {
 			t.Fatal(err)
 		}
@@ -51,9 +53,33 @@ func changedSettings(t *testing.T, o Options, reader *gocql.Session) {
 	write(60*day, "2", "")
 	o.Bucket, o.AutoSchema = time.Second, true
 	write(60*day, "2", "keeps its bucket of 24h")
-	run("ALTER TABLE " + o.Keyspace + ".route_load WITH default_time_to_live = 8640000")
+	o.Bucket = day
+	alter := "ALTER TABLE " + o.Keyspace + ".route_load WITH "
+	run(alter + "default_time_to_live = 8640000")
 	write(100*day, "2", "longer than cassandra.ttl")
-	o.TTL = 6900 * day
+	run(alter + "default_time_to_live = 604800")
+	o.TTL = 90 * day
+	write(7*day, "2", "(168h0m0s), which is shorter than cassandra.ttl")
+	_, statement, _ = strings.Cut(write(7*day, "2", "window of 2 DAYS instead of 3 DAYS"), "run: ")
+	run(statement)
+	write(90*day, "3", "")
+
+	const tuned = "compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': 'HOURS', " +
+		"'compaction_window_size': 6}"
+	run(alter + tuned)
+	o.TTL = 60 * day
+	write(60*day, "6", "window of 6 HOURS instead of 2 DAYS")
+	run(alter + "comment = 'signalbox: route_load' AND default_time_to_live = 604800") // 0.3.0 recorded nothing
+	write(7*day, "6", "shorter than cassandra.ttl")
+	_, statement, _ = strings.Cut(write(7*day, "6", "window of 6 HOURS"), "run: ")
+	run(statement)
+	write(60*day, "2", "")
+
+	retention = 150 * day
+	write(150*day, "5", "")
+	retention = 120 * day
+	write(120*day, "4", "")
+	retention, o.TTL = 0, 6900*day
 	write(0, "230", "without a TTL")
 }
 
