@@ -47,6 +47,8 @@ func importCommand() *cobra.Command {
 	f.StringVar(&o.Measurement, "measurement", "", "line protocol measurement to import (default STREAM)")
 	f.StringVar(&o.Unit, "unit", "", "line protocol timestamp precision: s, ms, us or ns; inferred by default")
 	f.StringToStringVar(&o.Columns, "column", nil, "map a stream column to a name in the files, for example celsius=temp (repeatable)")
+	f.StringSliceVar(&o.Labels, "label", nil,
+		"a numeric column that describes readings, and stays with values that are added to stored ones (repeatable)")
 	f.StringVar(&o.TempDir, "temp-dir", ".", "folder for sorting; needs about the uncompressed size of the files")
 	f.IntVar(&o.listed, "list-bad", 100, "how many bad rows to list; all are counted")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
@@ -117,7 +119,7 @@ func (o *importing) run(ctx context.Context, a *applying, m *importer.Import) er
 	if err := m.Compare(ctx); err != nil {
 		return err
 	}
-	conflicts := m.Conflicts(plan)
+	conflicts := m.Conflicts()
 	for _, warning := range conflicts {
 		text.Fprintf(a.out, "warning: %s\n", warning)
 	}

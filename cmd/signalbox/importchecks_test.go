@@ -20,7 +20,7 @@ func TestImportReportsWhatItWouldGetWrong(t *testing.T) {
 	u.runs("import meter a.csv", "column time, without a zone, read as UTC", "devices: 3 (a, b", "columns: time, device, kwh",
 		`"device":"a"`, "3 readings added")
 	u.write("wider.csv", "time,device,kwh,note\n2024-05-01,a,1,x\n2024-05-01,c,1,x\n2024-05-01,b,,part\n")
-	u.runs("import meter wider.csv", "warning: history has 1 reading with fewer columns", "2 readings added, 1 already")
+	u.runs("import meter wider.csv", "warning: history has 1 reading with only some values", "3 readings added")
 	u.write("other.csv", "time,device,kwh\n2024-05-01,a,5\n")
 	u.runs("import meter other.csv --dry-run", "warning: history has other values")
 	u.fails("import meter other.csv --refuse-conflicts", "nothing was changed")
@@ -28,6 +28,36 @@ func TestImportReportsWhatItWouldGetWrong(t *testing.T) {
 	u.runs("import meter other.csv", "1 reading added")
 	u.runs("forget meter b --yes")
 	u.runs("import meter a.csv --again --dry-run", "warning: the files would bring back forgotten devices: b")
+}
+
+func TestImportAddsMissingValuesOnce(t *testing.T) {
+	u := newNodeUser(t, `CREATE STREAM m (time TIMESTAMP, id STRING, site STRING, floor BIGINT, driver STRING,
+		kwh BIGINT, volts BIGINT, amps BIGINT) OPTIONS (key 'id')`)
+	load := func(flags, header, values string, wants ...string) {
+		t.Helper()
+		u.write("in.csv", "time,id"+header+"\n2024-05-01,a"+values+"\n")
+		u.runs("import m in.csv --again"+flags, wants...)
+	}
+	const totals = "SELECT site, sum(kwh), sum(volts), sum(amps) FROM m WHERE site IS NOT NULL GROUP BY site"
+	load("", ",site,floor,kwh", ",north,2,1")
+	load(" --refuse-conflicts", ",site,volts", ",north,230", "1 reading added")
+	u.csv(totals, "north,1,230,")
+	for _, want := range []string{"without kwh, volts", "0 readings added"} {
+		load(" --label floor", ",site,floor,kwh,volts,amps", ",north,2,1,230,5", want)
+		u.csv(totals, "north,1,230,5")
+	}
+	u.csv("SELECT floor FROM m WHERE amps = 5", "2")
+	load(" --dry-run", ",site,kwh,volts", ",north,9,230", "history has other values")
+	u.fails("import m in.csv --label flor", "no such column")
+
+	for _, want := range []string{"1 reading added", "0 readings added"} {
+		load(" --refuse-conflicts", "", "", want) // a bare event
+	}
+
+	load("", ",driver", ",anna")
+	u.runs("forget m driver=anna --yes")
+	load(" --dry-run", ",driver", ",anna", "would bring back forgotten devices: driver=anna")
+	load(" --refuse-conflicts", ",driver", ",ben", "1 reading added")
 }
 
 func TestImportOrdinaryExports(t *testing.T) {

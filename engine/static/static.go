@@ -322,13 +322,16 @@ func (t *reader) names() (names []string) {
 	return names
 }
 
+// UndeclaredNote begins the note that lists the columns of a file that the schema lacks.
+const UndeclaredNote = "in the file, and left out because it is not declared: "
+
 func (t *reader) notes() (notes []string) {
 	if missing := t.missing(); len(missing) > 0 {
 		notes = append(notes, "not in the file, and so NULL: "+strings.Join(missing, ", "))
 	}
 	if len(t.others) > 0 {
 		slices.Sort(t.others)
-		notes = append(notes, "in the file, and left out because it is not declared: "+strings.Join(t.others, ", "))
+		notes = append(notes, UndeclaredNote+strings.Join(t.others, ", "))
 	}
 	return append(notes, t.geo.notes(t.schema)...)
 }

@@ -77,8 +77,11 @@ func (m *Import) Read(ctx context.Context, path string) error {
 	m.files++
 	clear(m.present)
 	clear(m.local.previous)
+	m.undeclared = false
 	before := m.Rows
 	notes, err := m.read(ctx, file)
+	leftOut := func(note string) bool { return strings.HasPrefix(note, static.UndeclaredNote) }
+	m.undeclared = m.undeclared || slices.ContainsFunc(notes, leftOut)
 	if err == nil && m.Rows > before {
 		err = cmp.Or(m.checkColumns(), m.noteArchived(ctx, path))
 	}
@@ -155,6 +158,7 @@ func unitOf(timestamp []byte) string {
 
 // readLines reads line protocol row by row, because each needs its line number and its series.
 func (m *Import) readLines(ctx context.Context, path string, in *bufio.Reader, unit string) (notes []string, err error) {
+	m.undeclared = true     // every line has a field, so a file without values has undeclared ones
 	var unread bytes.Buffer // the text from offset on, as far as the reader has fetched it
 	offset, others, example := int64(0), 0, ""
 	upTo := func(end int64) []byte {

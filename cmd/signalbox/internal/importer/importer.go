@@ -24,6 +24,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
 	"signalbox/engine/text"
 )
@@ -40,6 +41,7 @@ type Options struct {
 	Measurement      string            // of line protocol; "" = Stream
 	Unit             string            // of its timestamps: s, ms, us or ns; "" = inferred
 	Columns          map[string]string // the names that files have for columns of the stream
+	Labels           []string          // columns that count as labels although they are numbers, see overlap
 	TempDir          string
 	TimeZone         string // of times without one; "" = UTC
 	Database, Policy string // of an InfluxDB 1 export; "" = the only one
@@ -74,6 +76,9 @@ type Import struct {
 	archived map[uint64]bool // by source: the file is from there
 	stored   int64           // readings that history has in the range
 	overlap  overlap
+
+	forgotten  *forgotten
+	undeclared bool // the current file may have values that the stream has no column for
 }
 
 // Begin asks the cluster for the stream.
@@ -88,6 +93,14 @@ func Begin(ctx context.Context, core *client.Client, o Options) (*Import, error)
 	}
 	m := &Import{opt: o, core: core, schema: e.Schema(o.Stream), latest: plan.Latest, sorted: sorter{limit: runBytes}}
 	m.found = newContents(e.Tables()[0])
+	m.forgotten = newForgotten(e.Tables()[0], plan.Forgotten)
+	for _, name := range o.Labels {
+		i := ddl.Ordinal(m.schema, name)
+		if i < 0 {
+			return nil, errcode.Errorf(errcode.Invalid, "--label %s: %s has no such column", name, m.schema.Name)
+		}
+		m.found.labels = append(m.found.labels, i)
+	}
 	m.present = make([]bool, len(m.schema.Fields))
 	m.local = localTimes{marked: make([]bool, len(m.schema.Fields)), previous: map[string]position{}}
 	m.policies = map[string]bool{}
@@ -111,6 +124,7 @@ func (m *Import) take(ctx context.Context, file string, line int64, point uint64
 		return ctx.Err()
 	}
 	m.found.add(m.schema, row)
+	m.forgotten.add(row)
 	source, at := m.files+firstFile, row[m.schema.Time].I
 	if point != 0 {
 		source = lineProtocol

@@ -122,6 +122,7 @@ type fluxReader struct {
 }
 
 func (m *Import) readFlux(ctx context.Context, path string, in io.Reader) (notes []string, err error) {
+	m.undeclared = true // every row has a field, as in line protocol
 	f := &fluxReader{schema: m.fileSchema(), present: m.present}
 	for _, field := range f.schema.Fields {
 		parse, _ := expr.Parser(field.Type) // nil if no text has this type

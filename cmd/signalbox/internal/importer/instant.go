@@ -49,9 +49,10 @@ type readingInSource struct {
 }
 
 func newInstant(s *column.Schema, c *contents) *instant {
-	seen := map[readingInSource]int{}
-	return &instant{schema: s, points: map[uint64]int{}, have: map[xxh3.Uint128]int{}, seen: seen,
-		overlap: overlap{schema: s, key: c.key, keyed: c.keyed, seen: seen}}
+	have, seen := map[xxh3.Uint128]int{}, map[readingInSource]int{}
+	o := overlap{schema: s, key: c.key, keyed: c.keyed, labels: c.labels, have: have, seen: seen,
+		omitted: map[int]bool{}}
+	return &instant{schema: s, points: map[uint64]int{}, have: have, seen: seen, overlap: o}
 }
 
 // missing returns the readings that history lacks, and counts the others. Equal readings end up as often as the source

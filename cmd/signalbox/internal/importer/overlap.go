@@ -15,11 +15,15 @@ type overlap struct {
 	schema *column.Schema
 	key    []int // see contents
 	keyed  bool
-	seen   map[readingInSource]int // see instant
+	labels []int // columns that describe a reading rather than measure something
 
-	conflicts int    // readings with other values than a stored one of the same device
-	example   string // the first of them
-	wider     int    // duplicates that have a column which the stored reading lacks
+	have map[xxh3.Uint128]int    // see instant
+	seen map[readingInSource]int // likewise
+
+	conflicts int          // readings with other values than a stored one of the same device
+	example   string       // the first of them
+	trimmed   int          // readings that are added without some values, because those are stored
+	omitted   map[int]bool // the columns of these values
 }
 
 // decoded is a reading, with a byte per column in has: 1 if it is not NULL.
@@ -27,7 +31,7 @@ type decoded struct {
 	readingInSource
 	row      []column.Datum
 	has      string
-	matched  bool       // of a new reading
+	stored   []bool     // of a new reading, by column: an equal stored reading has it; nil = none is equal
 	partners []*decoded // of a stored one
 }
 
@@ -45,16 +49,22 @@ func (o *overlap) decode(readings []reading) (all []*decoded, groups [][]*decode
 		}
 		d.has = string(has)
 		all = append(all, d)
-		if at := slices.IndexFunc(groups, func(g []*decoded) bool { return g[0].has == d.has }); at >= 0 {
-			groups[at] = append(groups[at], d)
-		} else {
-			groups = append(groups, []*decoded{d})
-		}
+		groups = addToGroup(groups, d)
 	}
 	return all, groups
 }
 
-// withoutDuplicates removes the readings that equal a stored one in every column that both have.
+func addToGroup(groups [][]*decoded, d *decoded) [][]*decoded {
+	at := slices.IndexFunc(groups, func(g []*decoded) bool { return g[0].has == d.has })
+	if at < 0 {
+		return append(groups, []*decoded{d})
+	}
+	groups[at] = append(groups[at], d)
+	return groups
+}
+
+// withoutDuplicates removes what history has of each reading. A stored reading stands for a new one if they are equal
+// in every column that both have. Whatever values no such reading has become a reading of their own.
 func (o *overlap) withoutDuplicates(fresh, stored []reading) (rest []reading) {
 	if len(fresh) == 0 || len(stored) == 0 {
 		return fresh
@@ -62,28 +72,74 @@ func (o *overlap) withoutDuplicates(fresh, stored []reading) (rest []reading) {
 	all, ours := o.decode(fresh)
 	_, theirs := o.decode(stored)
 	o.match(ours, theirs, true, func(a, b *decoded) {
-		for i := range a.has {
-			if a.has[i] > b.has[i] {
-				o.wider++
-				return
-			}
+		if a.stored == nil {
+			a.stored = make([]bool, len(a.has))
+		}
+		for i := range b.has {
+			a.stored[i] = a.stored[i] || b.has[i] == 1
 		}
 	})
+	var added []*decoded
 	for i, d := range all {
-		if !d.matched {
-			rest = append(rest, fresh[i])
+		if d.stored == nil {
+			rest, added = append(rest, fresh[i]), append(added, d)
+		} else if cells, part := o.remainder(d); cells != nil {
+			rest, added = append(rest, reading{d.source, cells}), append(added, part)
 		}
 	}
+	o.noteConflicts(added, theirs)
+	return rest
+}
+
+// remainder encodes a reading without its stored values, but with its time, key and labels. It returns nil if nothing
+// is new. part has only the key and the new values.
+func (o *overlap) remainder(d *decoded) (cells []byte, part *decoded) {
+	has, row := []byte(d.has), slices.Clone(d.row)
+	var omitted []int
+	isNew := false
+	for i := range has {
+		switch {
+		case has[i] == 0, i == o.schema.Time, slices.Contains(o.key, i), !d.stored[i]:
+		case slices.Contains(o.labels, i):
+			has[i] = 0
+		default:
+			has[i], row[i] = 0, column.NullDatum
+			omitted = append(omitted, i)
+		}
+		isNew = isNew || has[i] == 1 && !d.stored[i]
+	}
+	cells = appendCells(nil, o.schema, row)
+	if inAnotherFile := omitted != nil && o.have[xxh3.Hash128(cells)] > 0; !isNew || inAnotherFile {
+		return nil, nil
+	}
+	if omitted != nil {
+		o.trimmed++
+	}
+	for _, i := range omitted {
+		o.omitted[i] = true
+	}
+	return cells, &decoded{readingInSource: d.readingInSource, row: d.row, has: string(has)}
+}
+
+// noteConflicts counts the added readings that have a column of a stored one of their device.
+func (o *overlap) noteConflicts(added []*decoded, theirs [][]*decoded) {
+	var ours [][]*decoded
+	for _, d := range added {
+		ours = addToGroup(ours, d)
+	}
+	counted := map[*decoded]bool{}
 	o.match(ours, theirs, false, func(a, _ *decoded) {
-		o.conflicts++
+		if !counted[a] {
+			counted[a] = true
+			o.conflicts++
+		}
 		if o.example == "" {
 			o.example = text.RowJSON(o.schema, a.row)
 		}
 	})
-	return rest
 }
 
-// match pairs readings of one device.
+// match pairs readings of one device. A new reading gets at most one partner in each group of stored ones.
 func (o *overlap) match(ours, theirs [][]*decoded, equal bool, paired func(a, b *decoded)) {
 	for _, a := range ours {
 		for _, b := range theirs {
@@ -125,11 +181,13 @@ func (o *overlap) join(ours, theirs []*decoded, columns []int, paired func(a, b 
 	}
 	next := map[search]int{} // position in index
 	for _, a := range ours {
-		for s := (search{values(a), a.source}); !a.matched && next[s] < len(index[s.key]); next[s]++ {
-			if b := index[s.key][next[s]]; !o.taken(b, a) {
-				a.matched = true
+		for s := (search{values(a), a.source}); next[s] < len(index[s.key]); {
+			b := index[s.key][next[s]]
+			next[s]++
+			if !o.taken(b, a) {
 				b.partners = append(b.partners, a)
 				paired(a, b)
+				break
 			}
 		}
 	}

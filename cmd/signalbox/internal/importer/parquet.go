@@ -13,6 +13,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/static"
 	sinkrow "signalbox/sinks/row"
 )
 
@@ -42,7 +43,7 @@ func (a *assembler) read(file *os.File, s *column.Schema, use func(int64, []colu
 		return nil, fmt.Errorf("it has no column %s: name its time with --column %[1]s=NAME", s.Fields[s.Time].Name)
 	}
 	if notes = absentColumns(s, present); a.ignored != nil {
-		notes = append(notes, "in the file, and left out because it is not declared: "+strings.Join(a.ignored, ", "))
+		notes = append(notes, static.UndeclaredNote+strings.Join(a.ignored, ", "))
 	}
 	number, row := int64(0), make([]column.Datum, len(fields))
 	for _, group := range in.RowGroups() {

@@ -2,26 +2,28 @@ package importer
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
-	"signalbox/core/catalog"
 	"signalbox/core/output"
 	"signalbox/engine"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/lists"
+	"signalbox/engine/plan"
 	"signalbox/engine/text"
 )
 
-// maxDevices bounds the devices that are listed and checked against those that were forgotten.
+// maxDevices bounds the devices that are listed.
 const maxDevices = 1 << 20
 
 // contents is what the files have, for the user to check.
 type contents struct {
 	key     []int // the declared key, or else the STRING columns
 	keyed   bool
+	labels  []int // see overlap
 	filled  []bool
 	first   string
 	devices *column.Batch // their keys
@@ -37,6 +39,9 @@ func newContents(stream engine.TableInfo) contents {
 		if slices.Contains(stream.Entity, f.Name) || !c.keyed && f.Type.Kind == column.String {
 			c.key = append(c.key, i)
 			keys.Fields = append(keys.Fields, f)
+		}
+		if f.Type.Kind == column.String || f.Type.Kind == column.Date || plan.IsTimestamp(f.Type) {
+			c.labels = append(c.labels, i)
 		}
 	}
 	c.devices = column.NewBatch(keys, 0)
@@ -71,7 +76,8 @@ func (c *contents) name(device int) string {
 	}), "/")
 }
 
-// checkColumns refuses a file that has none of the key columns, or none of the value columns.
+// checkColumns refuses a file that has none of the key columns, or that has undeclared columns instead of values.
+// One with only times and keys holds bare events.
 func (m *Import) checkColumns() error {
 	for _, kind := range []string{"key", "value"} {
 		var names []string
@@ -83,7 +89,7 @@ func (m *Import) checkColumns() error {
 				supplied = supplied || m.present[i]
 			}
 		}
-		if names != nil && !supplied {
+		if needed := kind == "key" || m.undeclared; needed && names != nil && !supplied {
 			return fmt.Errorf("it has no %s column of %s (%s): map one with --column %s=NAME_IN_FILE",
 				kind, m.schema.Name, strings.Join(names, ", "), names[0])
 		}
@@ -112,24 +118,21 @@ func (m *Import) Summary() []string {
 }
 
 // Conflicts lists what the user probably does not want to import. It needs Compare.
-func (m *Import) Conflicts(plan *catalog.ImportAnswer) (warnings []string) {
+func (m *Import) Conflicts() (warnings []string) {
 	replace := fmt.Sprintf("To replace stored readings, first run signalbox forget %s with --from and --to", m.schema.Name)
 	if x := m.overlap; x.conflicts > 0 {
 		warnings = append(warnings, fmt.Sprintf("history has other values for the same device and time in %s, "+
 			"such as %.400s. Both versions would count. %s", output.Count(x.conflicts, "reading"), x.example, replace))
 	}
-	if x := m.overlap; x.wider > 0 {
-		warnings = append(warnings, fmt.Sprintf("history has %s with fewer columns than the files. They are "+
-			"duplicates, so the other values are not imported. %s", output.Count(x.wider, "reading"), replace))
+	if x := m.overlap; x.trimmed > 0 {
+		names := lists.Map(slices.Sorted(maps.Keys(x.omitted)), func(i int) string { return m.schema.Fields[i].Name })
+		warnings = append(warnings, fmt.Sprintf("history has %s with only some values of the files. The missing "+
+			"values are added as readings of their own without %s, so that no value counts twice. "+
+			"If such a column only describes a reading, as a site number does, keep it with --label %s. %s",
+			output.Count(x.trimmed, "reading"), strings.Join(names, ", "), names[0], replace))
 	}
-	var forgotten []string
-	for _, key := range plan.Forgotten {
-		for _, i := range (engine.Selector{Key: key}).Matching(m.found.devices) {
-			forgotten = append(forgotten, m.found.name(int(i)))
-		}
-	}
-	if slices.Sort(forgotten); forgotten != nil {
-		warnings = append(warnings, "the files would bring back forgotten devices: "+ddl.Few(slices.Compact(forgotten), 5))
+	if names := m.forgotten.found(); names != nil {
+		warnings = append(warnings, "the files would bring back forgotten devices: "+ddl.Few(names, 5))
 	}
 	return warnings
 }

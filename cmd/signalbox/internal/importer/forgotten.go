@@ -1,0 +1,106 @@
+package importer
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"signalbox/engine"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
+)
+
+// maxUnchecked is how many distinct values are collected before they are compared with the tombstones.
+const maxUnchecked = 1 << 16
+
+// forgotten finds the devices and persons that the files have although they were forgotten.
+type forgotten struct {
+	schema *column.Schema
+	device []string // the declared key
+	groups []*forgottenBy
+	names  map[string]bool // those that were found
+	value  []byte
+}
+
+// forgottenBy holds the tombstones that name the same columns, and the distinct values of the files in these columns.
+type forgottenBy struct {
+	columns []int
+	keys    []map[string]string
+	values  *column.Batch
+	seen    map[string]bool
+}
+
+func newForgotten(stream engine.TableInfo, keys []map[string]string) *forgotten {
+	f := &forgotten{schema: stream.Schema, device: stream.Entity, names: map[string]bool{}}
+	for _, key := range keys {
+		columns := lists.Map(slices.Sorted(maps.Keys(key)), func(name string) int { return ddl.Ordinal(f.schema, name) })
+		if len(columns) == 0 || slices.Contains(columns, -1) { // a time range, or a column that was removed since
+			continue
+		}
+		slices.Sort(columns)
+		at := slices.IndexFunc(f.groups, func(g *forgottenBy) bool { return slices.Equal(g.columns, columns) })
+		if at < 0 {
+			fields := lists.Map(columns, func(i int) column.Field { return f.schema.Fields[i] })
+			values := column.NewBatch(&column.Schema{Fields: fields, Time: -1}, 0)
+			at = len(f.groups)
+			f.groups = append(f.groups, &forgottenBy{columns: columns, values: values, seen: map[string]bool{}})
+		}
+		f.groups[at].keys = append(f.groups[at].keys, key)
+	}
+	return f
+}
+
+// add takes a row of a file.
+func (f *forgotten) add(row []column.Datum) {
+	for _, g := range f.groups {
+		f.value = f.value[:0]
+		for _, i := range g.columns {
+			f.value = codec.AppendValue(f.value, f.schema.Fields[i].Type, row[i])
+		}
+		if g.seen[string(f.value)] {
+			continue
+		}
+		g.seen[string(f.value)] = true
+		g.values.AppendRow(lists.Map(g.columns, func(i int) column.Datum { return row[i] })...)
+		if g.values.Len == maxUnchecked {
+			f.check(g)
+		}
+	}
+}
+
+func (f *forgotten) check(g *forgottenBy) {
+	for _, key := range g.keys {
+		if len((engine.Selector{Key: key}).Matching(g.values)) > 0 {
+			f.names[f.name(g, key)] = true
+		}
+	}
+	g.values = column.NewBatch(g.values.Schema, 0)
+	clear(g.seen)
+}
+
+// name spells out the columns that are not in the stream's key.
+func (f *forgotten) name(g *forgottenBy, key map[string]string) string {
+	var parts []string
+	for _, field := range g.values.Schema.Fields {
+		for name, value := range key {
+			switch {
+			case !strings.EqualFold(name, field.Name):
+			case slices.Contains(f.device, field.Name):
+				parts = append(parts, value)
+			default:
+				parts = append(parts, field.Name+"="+value)
+			}
+		}
+	}
+	return strings.Join(parts, "/")
+}
+
+// found returns the sorted names of those that the rows so far would bring back.
+func (f *forgotten) found() []string {
+	for _, g := range f.groups {
+		f.check(g)
+	}
+	return slices.Sorted(maps.Keys(f.names))
+}
