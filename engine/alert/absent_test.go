@@ -21,12 +21,12 @@ func TestSilenceHasTheLabelsOfTheLastReading(t *testing.T) {
 		r.Expr = c.expr
 		s := newSet(t, r)
 		s.Level = func() int { return c.level }
-		s.Observe(0, rowsOf(reading{"a", second, null, null, "7"}, reading{"a", 2 * second, null, null, "8"}, reading{"a", 3 * second, null, null, "NULL"}), Observation{})
+		s.Observe(0, rowsOf(row{"a", second, null, null, "7"}, row{"a", 2 * second, null, null, "8"}, row{"a", 3 * second, null, null, "NULL"}), Observation{})
 		s, err := DecodeSet(s.Encode(nil), Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := append(s.Advance(200*second), s.Observe(0, rowsOf(reading{"a", 201 * second, null, null, "9"}), Observation{})...)
+		got := append(s.Advance(200*second), s.Observe(0, rowsOf(row{"a", 201 * second, null, null, "9"}), Observation{})...)
 		expect(t, got, "a:inactive>no-data@103 a:no-data>inactive@201")
 		for _, x := range got {
 			if said := fmt.Sprint(x.Labels, " ", x.Annotations[0].Value); said != c.want {
@@ -39,7 +39,7 @@ func TestSilenceHasTheLabelsOfTheLastReading(t *testing.T) {
 func TestAnEditKeepsTheLabelsOfASilentDevice(t *testing.T) {
 	r := silentRule()
 	s := newSet(t, r)
-	s.Observe(0, rowsOf(reading{"a", second, null, null, "7"}), Observation{})
+	s.Observe(0, rowsOf(row{"a", second, null, null, "7"}), Observation{})
 	r.Labels = []Label{{"garage", "{{ $labels.depot }}"}, r.Labels[0]}
 	if _, err := s.Replace([]Rule{r}, 2*second); err != nil {
 		t.Fatal(err)
@@ -51,7 +51,7 @@ func TestAnEditKeepsTheLabelsOfASilentDevice(t *testing.T) {
 
 func TestASilenceThatIsOverIsListed(t *testing.T) {
 	s := newSet(t, silentRule())
-	s.Observe(0, rowsOf(reading{"a", second, null, null, "7"}, reading{"b", 199 * second, null, null, "7"}, reading{"a", 200 * second, null, null, "7"}), Observation{})
+	s.Observe(0, rowsOf(row{"a", second, null, null, "7"}, row{"b", 199 * second, null, null, "7"}, row{"a", 200 * second, null, null, "7"}), Observation{})
 	if over := s.Resolved(9); len(over) != 1 || over[0].State != Resolved || over[0].Episode != second || over[0].Since != 200*second || s.Active() != nil {
 		t.Errorf("%+v", over)
 	}
@@ -65,7 +65,7 @@ func TestAnAgentThatLagsIsNotAway(t *testing.T) {
 	}{{2, 90, true, false}, {2, 90, false, true}, {2, 5, true, true}, {1, 90, true, true}} {
 		s := newSet(t, silentRule())
 		s.Level, s.Present, s.Heard = func() int { return c.level }, func(int) bool { return c.present }, func(int, string) int64 { return c.heard * second }
-		s.Observe(0, rowsOf(reading{"a", second, null, null, "7"}), Observation{Agent: func(int) string { return "shop" }})
+		s.Observe(0, rowsOf(row{"a", second, null, null, "7"}), Observation{Agent: func(int) string { return "shop" }})
 		if why := s.Advance(200 * second)[0].Reason; strings.Contains(why, "shop is away") != c.away {
 			t.Errorf("%+v: %q", c, why)
 		}
@@ -77,9 +77,9 @@ func TestAnotherLimitDoesNotEndASilence(t *testing.T) {
 		r := silentRule()
 		r.Expr = "passengers > 50"
 		s := newSet(t, r)
-		s.Observe(0, rowsOf(reading{"a", second, before, null, "7"}), Observation{})
+		s.Observe(0, rowsOf(row{"a", second, before, null, "7"}), Observation{})
 		s.Advance(200 * second)
-		rows := rowsOf(reading{"a", second, no, null, "7"})
+		rows := rowsOf(row{"a", second, no, null, "7"})
 		if _, ends := s.Foresee(0, &r, []int32{0}, rows, []int32{0}, 0); ends != nil {
 			t.Errorf("the plan says that it ends for %q", ends)
 		}

@@ -108,7 +108,7 @@ func (s *Set) unsilence(ends func(Silence) bool, now int64) (n int) {
 	if !slices.ContainsFunc(s.silences, ends) {
 		return 0
 	}
-	was, all := s.silences, s.second()
+	was, all := s.silences, s.env.Features().NoData
 	s.silences = slices.DeleteFunc(slices.Clone(was), ends)
 	for _, x := range was {
 		if !ends(x) {
@@ -118,10 +118,9 @@ func (s *Set) unsilence(ends func(Silence) bool, now int64) (n int) {
 		s.each(x.Match, func(r *ruleState, k int32) {
 			key := &r.keys[k]
 			labels, _ := r.c.expand(r.packed[k], r.said(k), false)
-			began := all || key.at >= x.Since-lateReading
-			if key.emitted != pending && began && s.silences.Of(r.c.id(r.packed[k]), r.c.Group, r.c.Name, labels) == nil {
-				r.changing(k)
-				s.report(r, k, &key.machine, now, false, "the silence ended")
+			began := all || key.At() >= x.Since-lateReading
+			if key.Emitted() != pending && began && s.silences.Of(r.c.id(r.packed[k]), r.c.Group, r.c.Name, labels) == nil {
+				r.update(k, func(a instance) { a.report(now, "the silence ended") })
 			}
 		})
 	}
@@ -148,24 +147,27 @@ func (s *Set) Act(c Action, now int64) (done string, changed []Transition, err e
 		return fmt.Sprintf("silence %d ended", c.Silence), s.take(), nil
 	}
 	n := s.each(match, func(r *ruleState, k int32) {
-		r.changing(k)
-		switch c.Do {
-		case DoAck:
-			r.text(k).ack = &Ack{By: c.By, Why: c.Why, At: now}
-		case DoUnack:
-			r.text(k).ack = nil
-		case DoClose:
-			why := "closed by " + c.By
-			if c.Why != "" {
-				why += ": " + c.Why
-			}
-			s.end(r, k, now, why)
-		}
+		r.update(k, func(a instance) { a.act(&c, now) })
 	})
 	if n == 0 {
 		return "", nil, errcode.Errorf(errcode.NotFound, "no alert that is pending, firing or without data matches %s", match)
 	}
 	return map[string]string{DoAck: "acknowledged ", DoUnack: "not acknowledged any more: ", DoClose: "closed "}[c.Do] + alerts(n), s.take(), nil
+}
+
+func (a instance) act(c *Action, now int64) {
+	switch c.Do {
+	case DoAck:
+		a.texts().ack = &Ack{By: c.By, Why: c.Why, At: now}
+	case DoUnack:
+		a.texts().ack = nil
+	case DoClose:
+		why := "closed by " + c.By
+		if c.Why != "" {
+			why += ": " + c.Why
+		}
+		a.end(now, why)
+	}
 }
 
 // known finds a rule that somebody names and that is not there.
@@ -211,8 +213,7 @@ func (s *Set) silence(c Action, match Matchers, now int64) (string, error) {
 func (s *Set) each(match Matchers, f func(r *ruleState, k int32)) (n int) {
 	for _, r := range s.rules {
 		for k := range r.keys {
-			key := &r.keys[k]
-			if key.emitted == inactive || key.emitted == resolved {
+			if r.keys[k].Over() {
 				continue
 			}
 			labels, _ := r.c.expand(r.packed[k], r.said(int32(k)), false)

@@ -19,7 +19,7 @@ func act(t *testing.T, s *Set, c Action, now int64) (string, []Transition) {
 // Silences and acknowledgements are state: they are restored, shown with the alerts, and end by themselves.
 func TestSilenceAckAndClose(t *testing.T) {
 	s := newSet(t, testRule())
-	s.Observe(0, rowsOf(reading{"a", 0, yes, null, "1"}, reading{"b", 0, yes, null, "2"}), Observation{})
+	s.Observe(0, rowsOf(row{"a", 0, yes, null, "1"}, row{"b", 0, yes, null, "2"}), Observation{})
 	if done, _ := act(t, s, Action{Do: DoSilence, Match: []string{"alertname=AtCapacity", "k=~a|z"}, For: 3600 * second, Why: "match"}, second); done != "silence 1 until 1970-01-01T01:00:01.000000Z, of 1 alert now" {
 		t.Error(done)
 	}
@@ -42,7 +42,7 @@ func TestSilenceAckAndClose(t *testing.T) {
 	if expect(t, list, "b:firing>resolved@3"); done != "closed 1 alert" || list[0].Reason != "closed by anna: broken sensor" {
 		t.Errorf("%s, %+v", done, list)
 	}
-	expect(t, s.Observe(0, rowsOf(reading{"b", 4 * second, yes, null, "2"}), Observation{}), "b:resolved>firing@4")
+	expect(t, s.Observe(0, rowsOf(row{"b", 4 * second, yes, null, "2"}), Observation{}), "b:resolved>firing@4")
 	if a := s.Active(); len(a) != 2 || a[0].Acked != nil || a[1].Acked != nil {
 		t.Errorf("a new alert is acknowledged already: %+v", a)
 	}
@@ -73,11 +73,11 @@ func TestSilenceAckAndClose(t *testing.T) {
 func TestSilenceEnds(t *testing.T) {
 	s := newSet(t, testRule())
 	s.Level = func() int { return 1 }
-	expect(t, s.Observe(0, rowsOf(reading{"before", 0, yes, null, ""}), Observation{}), "before:inactive>firing@0")
+	expect(t, s.Observe(0, rowsOf(row{"before", 0, yes, null, ""}), Observation{}), "before:inactive>firing@0")
 	act(t, s, Action{Do: DoSilence, Match: []string{"k=~.*"}, For: 600 * second}, 100*second)
 	act(t, s, Action{Do: DoSilence, Match: []string{"k=two"}, For: 900 * second}, 100*second)
-	expect(t, s.Observe(0, rowsOf(reading{"one", 95 * second, yes, null, ""}, reading{"two", 200 * second, yes, null, ""}, reading{"over", 200 * second, yes, null, ""},
-		reading{"over", 201 * second, no, null, ""}), Observation{}), "one:inactive>firing@95 two:inactive>firing@200 over:inactive>firing@200 over:firing>resolved@201")
+	expect(t, s.Observe(0, rowsOf(row{"one", 95 * second, yes, null, ""}, row{"two", 200 * second, yes, null, ""}, row{"over", 200 * second, yes, null, ""},
+		row{"over", 201 * second, no, null, ""}), Observation{}), "one:inactive>firing@95 two:inactive>firing@200 over:inactive>firing@200 over:firing>resolved@201")
 	s.Expire(700 * second)
 	expect(t, s.Advance(700*second), "one:firing>firing@700")
 	_, changed := act(t, s, Action{Do: DoUnsilence, Silence: 2}, 800*second)
@@ -94,7 +94,7 @@ func TestSilencesThatOverlap(t *testing.T) {
 	silence := Action{Do: DoSilence, Match: []string{"alertname=AtCapacity"}, For: 600 * second}
 	at := int64(1_700_000_000) * second
 	act(t, s, silence, at)
-	expect(t, s.Observe(0, rowsOf(reading{"a", at + 60*second, yes, null, ""}), Observation{}), "a:inactive>firing@1700000060")
+	expect(t, s.Observe(0, rowsOf(row{"a", at + 60*second, yes, null, ""}), Observation{}), "a:inactive>firing@1700000060")
 	act(t, s, silence, at+300*second)
 	act(t, s, silence, at+800*second)
 	for _, end := range []int64{600, 900} {
@@ -111,7 +111,7 @@ func TestSilencesBesideAReader(t *testing.T) {
 	r := testRule()
 	r.Value, r.Annotations = "", nil
 	s := newSet(t, r)
-	s.Observe(0, rowsOf(reading{"a", 0, yes, null, ""}), Observation{})
+	s.Observe(0, rowsOf(row{"a", 0, yes, null, ""}), Observation{})
 	s, err := DecodeSet(s.Encode(nil), Options{})
 	if err != nil {
 		t.Fatal(err)

@@ -14,44 +14,57 @@ const (
 	lookSoon  = 1_000_000      // µs, while readings may still come that count
 )
 
-// wait puts off what time alone would change, as long as the agent of a key has not sent everything up to then. It reports
+// wait puts off what time alone would change, as long as the agent has not sent everything up to then. It reports
 // whether it did.
-func (s *Set) wait(rule int, r *ruleState, key *key) bool {
-	at, byNoData := key.next(r.w)
-	if s.Heard == nil || key.due != max(at, key.check) || s.Heard(rule, r.agents[key.agent]) > at {
-		return false
-	}
+func (a instance) wait() bool {
+	r := a.rule
+	at, byNoData := a.Next(&r.w)
 	switch {
+	case !a.NextIsDue(&r.w) || r.heard(a.agentName()) > at:
+		return false
 	case byNoData:
-		key.check = r.clock + lookAgain
-	case max(at, r.w.since) >= s.Oldest || s.awaitsProof(r, key):
-		key.check = r.clock + lookSoon
+		a.Defer(r.clock+lookAgain, &r.w)
+	case max(at, r.w.Since) >= r.set.Oldest:
+		a.Defer(r.clock+lookSoon, &r.w)
+	case a.State() == pending && a.dependsOnAgent(): // the device may have lost power
+		a.Defer(r.clock+lookSoon, &r.w)
 	default:
 		return false
 	}
-	key.due = key.deadline(r.w)
 	return true
 }
 
-// away says why a device has no data when that is not its own fault.
-func (s *Set) away(r *ruleState, key *key, at int64) string {
-	if s.Heard == nil || key.agent == 0 {
+// dependsOnAgent reports that only the agent of a key can tell whether its condition has lasted.
+func (a instance) dependsOnAgent() bool {
+	return a.agent != 0 && a.rule.features().Episodes && !a.rule.set.env.Clocked(a.rule.place)
+}
+
+// whyAway says why a device has no data when that is not its own fault.
+func (a instance) whyAway(at int64) string {
+	if a.agent == 0 {
 		return ""
 	}
-	rule := slices.Index(s.rules, r)
-	heard := s.Heard(rule, r.agents[key.agent])
-	lags := s.second() && heard > at-r.w.absent/2 && s.Present != nil && s.Present(rule) // behind loggers, whose readings are old when they come
+	r := a.rule
+	heard := r.heard(a.agentName())
+	// The readings of loggers are old when they come.
+	lags := r.features().NoData && heard > at-r.w.Absent/2 && r.set.env.Present(r.place)
 	if heard >= at || lags {
 		return ""
 	}
-	return "the agent " + r.agents[key.agent] + " is away"
+	return "the agent " + a.agentName() + " is away"
+}
+
+// sentBy notes the agent of a reading. A device that sends is not parked.
+func (a instance) sentBy(agent int32) {
+	a.agent = agent
+	a.Wake(a.rule.clock, &a.rule.w)
 }
 
 // Sight tells a rule over a table from which devices readings came, whether the table had rows for them or not. Alerts
 // end when their device sends and the table had no row for it for the time leftOut; 0 = it leaves none out.
 func (s *Set) Sight(rule int, readings *column.Batch, agent func(i int) string, leftOut int64) []Transition {
 	r := s.rules[rule]
-	everyKey := r.w.absent > 0 && s.third() // Park has to find them, even before their first row
+	everyKey := r.w.Absent > 0 && r.features().Frontiers // Park has to find them, even before their first row
 	if r.active == 0 && !everyKey || readings.Len == 0 {
 		return nil
 	}
@@ -66,19 +79,20 @@ func (s *Set) Sight(rule int, readings *column.Batch, agent func(i int) string, 
 	for i := range readings.Len {
 		k := r.known(v.by, i)
 		if k < 0 && everyKey {
-			k = s.find(r, &v, i)
+			k = r.find(&v, i)
 		} else if k < 0 {
 			k = r.lookup(&v, i)
 		}
-		if wanted := k >= 0 && (everyKey || r.keys[k].active()); !wanted || v.time.IsNull(i) {
+		if wanted := k >= 0 && (everyKey || r.keys[k].Active()); !wanted || v.time.IsNull(i) {
 			continue
 		}
-		r.changing(k)
-		r.sentBy(k, r.agentNumber(agent(i)))
-		key, t := &r.keys[k], v.time.I64[i]
-		if filtered := leftOut > 0 && !r.w.alone; filtered && key.active() && t >= later(key.last, leftOut) {
-			s.end(r, k, t, "its table has no row for it any more")
-		}
+		r.update(k, func(a instance) {
+			a.sentBy(r.agentNumber(agent(i)))
+			t, filtered := v.time.I64[i], leftOut > 0 && !r.w.IsEvent()
+			if filtered && a.Active() && t >= later(a.Last(), leftOut) {
+				a.end(t, "its table has no row for it any more")
+			}
+		})
 	}
 	return s.take()
 }
@@ -106,31 +120,51 @@ func (r *ruleState) agentNumber(name string) int32 {
 // Listen says that nobody listened until now: the cluster was down. Devices get their time to be heard of again.
 func (s *Set) Listen(now int64) {
 	for _, r := range s.rules {
-		r.w.since = now
-		for k := range r.keys {
-			if key := &r.keys[k]; r.w.absent > 0 && key.due != never {
-				r.changing(int32(k))
-				key.due = key.deadline(r.w)
-				r.schedule(int32(k))
-			}
-		}
+		r.w.Since = now
+		expected := func(k *key) bool { return r.w.Absent > 0 && k.Due() != never }
+		r.updateAll(expected, func(a instance) { a.Retime(&r.w) })
 	}
 }
 
 // Retire ends the alerts of devices whose agent will not come back.
 func (s *Set) Retire(agent string, at int64) []Transition {
+	s.updateKeysOf(agent, func(a instance) {
+		a.end(at, "the agent "+agent+" was retired")
+		a.recovery.finishDormant(a)
+		a.recovery.dropVerdict()
+		a.Forget(&a.rule.w) // it is not missed from now on
+	})
+	return s.take()
+}
+
+// Park stops the clock that measures the silence of an agent's devices: they are switched off.
+func (s *Set) Park(agent string) {
+	s.updateKeysOf(agent, func(a instance) {
+		w := &a.rule.w
+		a.Park(w)
+		if a.rule.features().Episodes && w.Hold > 0 {
+			a.SwitchOff(0, never, w)
+		}
+	})
+}
+
+// Unpark restarts that clock. Silence from before still counts, so that a dead sensor is found although its vehicle
+// parks more often than absent_for.
+func (s *Set) Unpark(agent string, parkedAt, now int64) {
+	s.updateKeysOf(agent, func(a instance) { a.Unpark(parkedAt, now, &a.rule.w) })
+}
+
+// Restarted says that an agent was last seen at from, and that a new process of it runs since to.
+func (s *Set) Restarted(agent string, from, to int64) {
+	if s.env.Features().Episodes && to > from {
+		s.updateKeysOf(agent, func(a instance) { a.Restart(from, to, &a.rule.w) })
+	}
+}
+
+func (s *Set) updateKeysOf(agent string, change func(a instance)) {
 	for _, r := range s.rules {
-		n := slices.Index(r.agents, agent)
-		for k := range r.keys {
-			if n <= 0 || r.keys[k].agent != int32(n) {
-				continue
-			}
-			s.end(r, int32(k), at, "the agent "+agent+" was retired")
-			r.changing(int32(k))
-			s.finishDormant(r, int32(k))
-			r.keys[k].last, r.keys[k].verdict = unset, nil // it is not missed from now on
-			r.keys[k].due = r.keys[k].deadline(r.w)
+		if n := int32(slices.Index(r.agents, agent)); n > 0 {
+			r.updateAll(func(k *key) bool { return k.agent == n }, change)
 		}
 	}
-	return s.take()
 }

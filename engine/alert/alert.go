@@ -1,8 +1,10 @@
 // Package alert evaluates alert rules in the shape of Prometheus rule files as
 // a deterministic state machine: per rule and key inactive, pending, firing,
 // resolved. It promises that a transition is reported exactly once, with the
-// same id on every node, and refuses to know how it is delivered.
+// same id on every node, and refuses to know how it is delivered. DESIGN.md explains its parts.
 package alert
+
+import "signalbox/engine/internal/alertstate"
 
 // State is the state of one alert.
 type State string
@@ -43,8 +45,8 @@ type Transition struct {
 
 // An alert flaps when it fires FlapLimit times, never FlapCalm apart, until it has stayed as it is for so long.
 const (
-	FlapLimit = 4
-	FlapCalm  = 600 * 1_000_000 // µs
+	FlapLimit = alertstate.FlapLimit
+	FlapCalm  = alertstate.FlapCalm // µs
 )
 
 // Notifies reports whether people should hear of a transition. Of an alert that flaps they hear when it begins to, and how it

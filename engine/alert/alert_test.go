@@ -14,8 +14,8 @@ import (
 
 const second = int64(1_000_000)
 
-// reading is one row for a rule with the by column k and the extra column route.
-type reading struct {
+// row is one reading for a rule with the by column k and the extra column route.
+type row struct {
 	key           string
 	t             int64
 	cond, resolve tri
@@ -36,7 +36,7 @@ func datum(v tri) column.Datum {
 	return column.Bool(v == yes)
 }
 
-func rowsOf(list ...reading) *column.Batch {
+func rowsOf(list ...row) *column.Batch {
 	b := column.NewBatch(schemaOf(), len(list))
 	for _, r := range list {
 		key := column.Str(r.key)
@@ -95,7 +95,7 @@ func expect(t *testing.T, got []Transition, want string) {
 
 func TestFiresAtOnceAndResolves(t *testing.T) {
 	s := newSet(t, testRule())
-	got := s.Observe(0, rowsOf(reading{"a", 10 * second, yes, null, "80"}, reading{"a", 11 * second, yes, null, "81"}, reading{"b", 11 * second, no, null, "3"}), Observation{})
+	got := s.Observe(0, rowsOf(row{"a", 10 * second, yes, null, "80"}, row{"a", 11 * second, yes, null, "81"}, row{"b", 11 * second, no, null, "3"}), Observation{})
 	expect(t, got, "a:inactive>firing@10")
 	tr := got[0]
 	if tr.Seq != 1 || tr.Episode != 10*second || tr.Value != "80" || len(tr.ID) != 32 {
@@ -107,8 +107,8 @@ func TestFiresAtOnceAndResolves(t *testing.T) {
 	if !slices.Equal(tr.Labels, []Label{{"k", "a"}, {"severity", "page"}}) {
 		t.Fatalf("labels %v", tr.Labels)
 	}
-	expect(t, s.Observe(0, rowsOf(reading{"a", 12 * second, null, null, ""}, reading{"a", 9 * second, no, null, "1"}), Observation{}), "")
-	got = s.Observe(0, rowsOf(reading{"a", 12 * second, no, null, "70"}, reading{"a", 13 * second, yes, null, "90"}), Observation{})
+	expect(t, s.Observe(0, rowsOf(row{"a", 12 * second, null, null, ""}, row{"a", 9 * second, no, null, "1"}), Observation{}), "")
+	got = s.Observe(0, rowsOf(row{"a", 12 * second, no, null, "70"}, row{"a", 13 * second, yes, null, "90"}), Observation{})
 	expect(t, got, "a:firing>resolved@12 a:resolved>firing@13")
 	if got[0].Seq != 2 || got[1].Seq != 3 || got[0].Episode != 10*second || got[1].Episode != 13*second || got[0].ID != tr.ID {
 		t.Fatalf("%+v", got)
@@ -122,11 +122,11 @@ func TestForElapsesByClockAndByReading(t *testing.T) {
 	r := testRule()
 	r.For = 30 * second
 	s := newSet(t, r)
-	expect(t, s.Observe(0, rowsOf(reading{"a", 0, yes, null, ""}, reading{"b", 5 * second, yes, null, ""}), Observation{}), "a:inactive>pending@0 b:inactive>pending@5")
+	expect(t, s.Observe(0, rowsOf(row{"a", 0, yes, null, ""}, row{"b", 5 * second, yes, null, ""}), Observation{}), "a:inactive>pending@0 b:inactive>pending@5")
 	expect(t, s.Advance(30*second), "")
 	expect(t, s.Advance(31*second), "a:pending>firing@30")
-	expect(t, s.Observe(0, rowsOf(reading{"b", 35 * second, null, null, ""}), Observation{}), "b:pending>firing@35")
-	expect(t, s.Observe(0, rowsOf(reading{"a", 40 * second, no, null, ""}, reading{"c", 40 * second, yes, null, ""}, reading{"c", 70 * second, no, null, ""}), Observation{}),
+	expect(t, s.Observe(0, rowsOf(row{"b", 35 * second, null, null, ""}), Observation{}), "b:pending>firing@35")
+	expect(t, s.Observe(0, rowsOf(row{"a", 40 * second, no, null, ""}, row{"c", 40 * second, yes, null, ""}, row{"c", 70 * second, no, null, ""}), Observation{}),
 		"a:firing>resolved@40 c:inactive>pending@40 c:pending>inactive@70")
 	expect(t, s.Advance(1000*second), "")
 }
@@ -135,25 +135,25 @@ func TestKeepFiringForAndResolve(t *testing.T) {
 	r := testRule()
 	r.KeepFiringFor = 10 * second
 	s := newSet(t, r)
-	expect(t, s.Observe(0, rowsOf(reading{"a", 0, yes, null, ""}, reading{"a", 5 * second, no, null, ""}, reading{"a", 14 * second, yes, null, ""}, reading{"a", 20 * second, no, null, ""}), Observation{}), "a:inactive>firing@0")
+	expect(t, s.Observe(0, rowsOf(row{"a", 0, yes, null, ""}, row{"a", 5 * second, no, null, ""}, row{"a", 14 * second, yes, null, ""}, row{"a", 20 * second, no, null, ""}), Observation{}), "a:inactive>firing@0")
 	expect(t, s.Advance(31*second), "a:firing>resolved@30")
 
 	r = testRule()
 	r.Resolve = "passengers < 50"
 	s = newSet(t, r)
-	expect(t, s.Observe(0, rowsOf(reading{"a", 0, yes, no, ""}, reading{"a", 1 * second, no, no, ""}, reading{"a", 2 * second, yes, yes, ""}, reading{"a", 3 * second, no, null, ""},
-		reading{"a", 4 * second, null, yes, ""}), Observation{}), "a:inactive>firing@0 a:firing>resolved@4")
+	expect(t, s.Observe(0, rowsOf(row{"a", 0, yes, no, ""}, row{"a", 1 * second, no, no, ""}, row{"a", 2 * second, yes, yes, ""}, row{"a", 3 * second, no, null, ""},
+		row{"a", 4 * second, null, yes, ""}), Observation{}), "a:inactive>firing@0 a:firing>resolved@4")
 }
 
 func TestHistoryNeverChangesNow(t *testing.T) {
 	s := newSet(t, testRule())
 	now := Observation{Tick: 1000 * second, MaxAge: 60 * second}
-	expect(t, s.Observe(0, rowsOf(reading{"a", 900 * second, yes, null, ""}, reading{"a", 910 * second, no, null, ""}, reading{"a", 990 * second, no, null, ""}), now),
+	expect(t, s.Observe(0, rowsOf(row{"a", 900 * second, yes, null, ""}, row{"a", 910 * second, no, null, ""}, row{"a", 990 * second, no, null, ""}), now),
 		"!a:inactive>firing@900 !a:firing>resolved@910")
-	expect(t, s.Observe(0, rowsOf(reading{"a", 995 * second, yes, null, ""}), now), "a:inactive>firing@995")
+	expect(t, s.Observe(0, rowsOf(row{"a", 995 * second, yes, null, ""}), now), "a:inactive>firing@995")
 	replayed := now
 	replayed.Replayed = true
-	expect(t, s.Observe(0, rowsOf(reading{"a", 999 * second, no, null, ""}, reading{"a", 999 * second, yes, null, ""}), replayed), "")
+	expect(t, s.Observe(0, rowsOf(row{"a", 999 * second, no, null, ""}, row{"a", 999 * second, yes, null, ""}), replayed), "")
 	if list := s.Active(); len(list) != 1 || list[0].State != Firing || list[0].Seq != 3 {
 		t.Fatalf("%+v", list)
 	}
@@ -164,14 +164,14 @@ func TestAnEventEndsByItself(t *testing.T) {
 	r := testRule()
 	r.KeepFiringFor = 5 * second
 	s := newSet(t, r)
-	expect(t, s.Observe(0, rowsOf(reading{"a", 0, yes, null, ""}, reading{"a", 4 * second, yes, null, ""}, reading{"b", 4 * second, yes, null, ""}), Observation{}),
+	expect(t, s.Observe(0, rowsOf(row{"a", 0, yes, null, ""}, row{"a", 4 * second, yes, null, ""}, row{"b", 4 * second, yes, null, ""}), Observation{}),
 		"a:inactive>firing@0 b:inactive>firing@4")
 	got := s.Advance(10 * second)
 	expect(t, got, "b:firing>resolved@9 a:firing>resolved@9")
 	if got[0].Reason != "expr was not true again for 5s (keep_firing_for)" {
 		t.Errorf("the reason is %q", got[0].Reason)
 	}
-	expect(t, s.Observe(0, rowsOf(reading{"a", 20 * second, yes, null, ""}, reading{"a", 30 * second, yes, null, ""}), Observation{}),
+	expect(t, s.Observe(0, rowsOf(row{"a", 20 * second, yes, null, ""}, row{"a", 30 * second, yes, null, ""}), Observation{}),
 		"a:resolved>firing@20 a:firing>resolved@25 a:resolved>firing@30")
 	if over := s.Resolved(5); len(over) != 1 || over[0].Reason == "" {
 		t.Errorf("%+v", over)
@@ -192,11 +192,11 @@ func TestAnEventIsToldAsItWas(t *testing.T) {
 		shown := []string{}
 		for _, key := range []string{"now", "history"} {
 			o := Observation{Replayed: key == "history"}
-			s.Observe(0, rowsOf(reading{key, 10 * second, yes, no, "33"}, reading{key, 11 * second, yes, no, "61.5"}, reading{key, 12 * second, no, no, "8"}, reading{key, 13 * second, null, no, "-2"}), o)
+			s.Observe(0, rowsOf(row{key, 10 * second, yes, no, "33"}, row{key, 11 * second, yes, no, "61.5"}, row{key, 12 * second, no, no, "8"}, row{key, 13 * second, null, no, "-2"}), o)
 			for _, a := range s.Active() {
 				shown = append(shown, a.Value)
 			}
-			for _, x := range s.Observe(0, rowsOf(reading{key, 60 * second, yes, yes, "70"}), o) {
+			for _, x := range s.Observe(0, rowsOf(row{key, 60 * second, yes, yes, "70"}), o) {
 				if x.To == Resolved {
 					shown = append(shown, x.Value, strings.Fields(x.Annotations[0].Value)[5])
 				}
@@ -221,7 +221,7 @@ func TestNoDataIsNoEnd(t *testing.T) {
 	}{{2, false, "no-data", ""}, {2, true, "resolved", "no reading for 5m"}, {1, false, "resolved", "no reading for 5m"}} {
 		s := newSet(t, r)
 		s.Level, s.Fades = func() int { return c.level }, func(int) bool { return c.fades }
-		expect(t, s.Observe(0, rowsOf(reading{"a", 0, yes, no, ""}, reading{"a", 30 * second, null, no, ""}, reading{"rare", 0, no, no, ""}, reading{"rare", 100 * second, yes, no, ""}), how),
+		expect(t, s.Observe(0, rowsOf(row{"a", 0, yes, no, ""}, row{"a", 30 * second, null, no, ""}, row{"rare", 0, no, no, ""}, row{"rare", 100 * second, yes, no, ""}), how),
 			"a:inactive>firing@0 rare:inactive>firing@100")
 		got := s.Advance(1000 * second)
 		expect(t, got, "a:firing>"+c.end+"@120 rare:firing>"+c.end+"@400")
@@ -230,7 +230,7 @@ func TestNoDataIsNoEnd(t *testing.T) {
 		}
 		if c.end == "no-data" {
 			expect(t, s.Advance(1e6*second), "")
-			expect(t, s.Observe(0, rowsOf(reading{"a", 2e6 * second, yes, no, ""}, reading{"rare", 2e6 * second, no, yes, ""}), how), "a:no-data>firing@2000000 rare:no-data>resolved@2000000")
+			expect(t, s.Observe(0, rowsOf(row{"a", 2e6 * second, yes, no, ""}, row{"rare", 2e6 * second, no, yes, ""}), how), "a:no-data>firing@2000000 rare:no-data>resolved@2000000")
 		}
 	}
 }
@@ -248,7 +248,7 @@ func TestAnAlertThatFlapsIsToldOnce(t *testing.T) {
 		}
 	}
 	for i := range int64(20) {
-		see(s.Observe(0, rowsOf(reading{"a", i * 60 * second, tri(1 + (i+1)%2), null, ""}), Observation{}))
+		see(s.Observe(0, rowsOf(row{"a", i * 60 * second, tri(1 + (i+1)%2), null, ""}), Observation{}))
 		s, _ = DecodeSet(s.Encode(nil), Options{})
 	}
 	see(s.Advance(3600 * second))
@@ -259,7 +259,7 @@ func TestAnAlertThatFlapsIsToldOnce(t *testing.T) {
 	if last := told[len(told)-1]; told[6].Reason != "it flaps: it fired 4 times, never 10m apart" || last.Reason != "calm for 10m, after it had fired 10 times" {
 		t.Errorf("%q, %q", told[6].Reason, last.Reason)
 	}
-	expect(t, s.Observe(0, rowsOf(reading{"a", 3700 * second, yes, null, ""}), Observation{}), "a:resolved>firing@3700")
+	expect(t, s.Observe(0, rowsOf(row{"a", 3700 * second, yes, null, ""}), Observation{}), "a:resolved>firing@3700")
 }
 
 // A clock that is an hour behind, as after a summer, hides no alert for longer than a minute. What a device had stored stays history.
@@ -268,17 +268,17 @@ func TestAClockThatIsBehind(t *testing.T) {
 	var got []Transition
 	for now := 10_000 * second; now < 10_300*second; now += 10 * second {
 		at := now - 3600*second
-		got = append(got, s.Observe(0, rowsOf(reading{"summer", at, no, null, ""}), Observation{Tick: now, MaxAge: 60 * second, Agent: func(int) string { return "bus" }})...)
+		got = append(got, s.Observe(0, rowsOf(row{"summer", at, no, null, ""}), Observation{Tick: now, MaxAge: 60 * second, Agent: func(int) string { return "bus" }})...)
 		stored := now - 3600*second + 5*(now-10_000*second) // it is read out faster than it was written
-		got = append(got, s.Observe(0, rowsOf(reading{"stored", stored, no, null, ""}), Observation{Tick: now, MaxAge: 60 * second, Agent: func(int) string { return "bus" }})...)
+		got = append(got, s.Observe(0, rowsOf(row{"stored", stored, no, null, ""}), Observation{Tick: now, MaxAge: 60 * second, Agent: func(int) string { return "bus" }})...)
 	}
 	expect(t, got, "")
 	now := 10_300 * second
 	how := Observation{Tick: now, MaxAge: 60 * second, Agent: func(int) string { return "bus" }}
-	expect(t, s.Observe(0, rowsOf(reading{"summer", now - 3600*second, yes, null, ""}, reading{"stored", now - 1500*second, yes, null, ""}), how),
+	expect(t, s.Observe(0, rowsOf(row{"summer", now - 3600*second, yes, null, ""}, row{"stored", now - 1500*second, yes, null, ""}), how),
 		"summer:inactive>firing@10300 !stored:inactive>firing@8800")
 	how.Tick += 10 * second
-	expect(t, s.Observe(0, rowsOf(reading{"summer", how.Tick, no, null, ""}), how), "summer:firing>resolved@10310")
+	expect(t, s.Observe(0, rowsOf(row{"summer", how.Tick, no, null, ""}), how), "summer:firing>resolved@10310")
 	if n := s.Stats().Behind; n != 25 {
 		t.Errorf("%d readings were put right", n)
 	}
@@ -288,23 +288,23 @@ func TestNoDataIsNeverResolved(t *testing.T) {
 	r := testRule()
 	r.AbsentFor = 20 * second
 	s := newSet(t, r)
-	s.Observe(0, rowsOf(reading{"a", 0, yes, null, "7"}, reading{"b", 0, no, null, ""}), Observation{})
+	s.Observe(0, rowsOf(row{"a", 0, yes, null, "7"}, row{"b", 0, no, null, ""}), Observation{})
 	got := s.Advance(21 * second)
 	if len(got) != 2 || got[0].To != NoData || got[1].To != NoData || got[0].At != 20*second {
 		t.Fatalf("%s", brief(got))
 	}
-	expect(t, s.Observe(0, rowsOf(reading{"a", 30 * second, yes, null, ""}, reading{"b", 30 * second, no, null, ""}), Observation{}), "a:no-data>firing@30 b:no-data>inactive@30")
+	expect(t, s.Observe(0, rowsOf(row{"a", 30 * second, yes, null, ""}, row{"b", 30 * second, no, null, ""}), Observation{}), "a:no-data>firing@30 b:no-data>inactive@30")
 }
 
 func TestLimitHoldsBackAndCounts(t *testing.T) {
 	r := testRule()
 	r.Limit = 1
 	s := newSet(t, r)
-	expect(t, s.Observe(0, rowsOf(reading{"a", 0, yes, null, ""}, reading{"b", 0, yes, null, ""}), Observation{}), "a:inactive>firing@0")
+	expect(t, s.Observe(0, rowsOf(row{"a", 0, yes, null, ""}, row{"b", 0, yes, null, ""}), Observation{}), "a:inactive>firing@0")
 	if st := s.Stats(); st.Limited != 1 || st.Active != 1 {
 		t.Fatalf("%+v", st)
 	}
-	expect(t, s.Observe(0, rowsOf(reading{"a", second, no, null, ""}, reading{"b", second, yes, null, ""}), Observation{}), "a:firing>resolved@1 b:inactive>firing@1")
+	expect(t, s.Observe(0, rowsOf(row{"a", second, no, null, ""}, row{"b", second, yes, null, ""}), Observation{}), "a:firing>resolved@1 b:inactive>firing@1")
 }
 
 // TestMaxKeptBytes: beyond it readings are not kept, which is counted; a rule that needs them has them all the same. A restored set counts alike.
@@ -317,7 +317,7 @@ func TestMaxKeptBytes(t *testing.T) {
 	now := int64(0)
 	send := func(key, text string, needed bool) {
 		now++
-		s.Observe(0, rowsOf(reading{key, now, no, null, ""}), Observation{Needed: needed, Reading: func(dst []byte, i int) []byte { return append(dst, text...) }})
+		s.Observe(0, rowsOf(row{key, now, no, null, ""}), Observation{Needed: needed, Reading: func(dst []byte, i int) []byte { return append(dst, text...) }})
 	}
 	kept := func(want string, noRoom uint64) {
 		t.Helper()
@@ -351,12 +351,12 @@ func TestMaxKeysForgetsTheIdle(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Observe(0, rowsOf(reading{"a", 0, yes, null, ""}, reading{"b", 5, no, null, ""}, reading{"c", 3, no, null, ""}, reading{"d", 4, no, null, ""}), Observation{})
-	expect(t, s.Observe(0, rowsOf(reading{"e", 6, yes, null, ""}, reading{"a", 6, no, null, ""}, reading{"b", 4, yes, null, ""}), Observation{}), "e:inactive>firing@0 a:firing>resolved@0")
+	s.Observe(0, rowsOf(row{"a", 0, yes, null, ""}, row{"b", 5, no, null, ""}, row{"c", 3, no, null, ""}, row{"d", 4, no, null, ""}), Observation{})
+	expect(t, s.Observe(0, rowsOf(row{"e", 6, yes, null, ""}, row{"a", 6, no, null, ""}, row{"b", 4, yes, null, ""}), Observation{}), "e:inactive>firing@0 a:firing>resolved@0")
 	if st := s.Stats(); st.Evicted != 2 || st.Keys != 3 || st.Disordered != 1 || st.Refused != 0 {
 		t.Fatalf("%+v", st)
 	}
-	s.Observe(0, rowsOf(reading{"f", 7, yes, null, ""}, reading{"g", 7, yes, null, ""}, reading{"h", 7, yes, null, ""}, reading{"i", 7, yes, null, ""}), Observation{})
+	s.Observe(0, rowsOf(row{"f", 7, yes, null, ""}, row{"g", 7, yes, null, ""}, row{"h", 7, yes, null, ""}, row{"i", 7, yes, null, ""}), Observation{})
 	if st := s.Stats(); st.Keys != 4 || st.Refused == 0 {
 		t.Fatalf("%+v", st)
 	}
@@ -366,8 +366,8 @@ func TestReplaceKeepsWhatStays(t *testing.T) {
 	gone := testRule()
 	gone.Name = "Gone"
 	s := newSet(t, gone, testRule())
-	s.Observe(0, rowsOf(reading{"a", 0, yes, null, ""}), Observation{})
-	s.Observe(1, rowsOf(reading{"a", 0, yes, null, ""}), Observation{})
+	s.Observe(0, rowsOf(row{"a", 0, yes, null, ""}), Observation{})
+	s.Observe(1, rowsOf(row{"a", 0, yes, null, ""}), Observation{})
 	changed := testRule()
 	changed.KeepFiringFor = 5 * second
 	got, err := s.Replace([]Rule{changed}, second)
@@ -375,12 +375,12 @@ func TestReplaceKeepsWhatStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, got, "a:firing>resolved@1")
-	expect(t, s.Observe(0, rowsOf(reading{"a", 2 * second, no, null, ""}), Observation{}), "")
+	expect(t, s.Observe(0, rowsOf(row{"a", 2 * second, no, null, ""}), Observation{}), "")
 	expect(t, s.Advance(8*second), "a:firing>resolved@7")
 }
 
 // oracle computes the transitions of one key by stepping through every second of a small range of time.
-func oracle(r Rule, list []reading, end int64) []string {
+func oracle(r Rule, list []row, end int64) []string {
 	type state struct {
 		name, emitted, prior State
 		episode, cleared     int64
@@ -468,17 +468,17 @@ func TestOracle(t *testing.T) {
 			r.AbsentFor = 1 + rng.Int64N(12)
 		}
 		const end = 80
-		var list []reading
+		var list []row
 		for range 60 {
-			list = append(list, reading{string(rune('a' + rng.IntN(4))), rng.Int64N(end), tri(rng.IntN(3)), tri(rng.IntN(3)), fmt.Sprint(rng.IntN(100))})
+			list = append(list, row{string(rune('a' + rng.IntN(4))), rng.Int64N(end), tri(rng.IntN(3)), tri(rng.IntN(3)), fmt.Sprint(rng.IntN(100))})
 		}
-		slices.SortStableFunc(list, func(a, b reading) int { return int(a.t - b.t) })
+		slices.SortStableFunc(list, func(a, b row) int { return int(a.t - b.t) })
 		for i := range list { // some disorder
 			if j := i + rng.IntN(4); rng.IntN(3) == 0 && j < len(list) {
 				list[i], list[j] = list[j], list[i]
 			}
 		}
-		accepted := map[string][]reading{}
+		accepted := map[string][]row{}
 		for _, x := range list {
 			if mine := accepted[x.key]; len(mine) == 0 || x.t >= mine[len(mine)-1].t {
 				accepted[x.key] = append(mine, x)
@@ -533,7 +533,7 @@ func TestOracle(t *testing.T) {
 func TestIDs(t *testing.T) {
 	r := testRule()
 	s := newSet(t, r)
-	got := s.Observe(0, rowsOf(reading{"", 0, yes, null, ""}, reading{"NULL", 0, yes, null, ""}, reading{strings.Repeat("x", 300), 0, yes, null, ""}), Observation{})
+	got := s.Observe(0, rowsOf(row{"", 0, yes, null, ""}, row{"NULL", 0, yes, null, ""}, row{strings.Repeat("x", 300), 0, yes, null, ""}), Observation{})
 	if len(got) != 3 || got[0].Labels[0].Value != "" || len(got[2].Labels[0].Value) != 300 {
 		t.Fatalf("%+v", got)
 	}
@@ -544,7 +544,7 @@ func TestIDs(t *testing.T) {
 }
 
 func newSetID(t *testing.T) string {
-	return newSet(t, testRule()).Observe(0, rowsOf(reading{"7", 0, yes, null, ""}), Observation{})[0].ID
+	return newSet(t, testRule()).Observe(0, rowsOf(row{"7", 0, yes, null, ""}), Observation{})[0].ID
 }
 
 // TestSelect holds that the query of a rule parses and names what Observe needs.
@@ -571,8 +571,8 @@ func TestSnapshotDamage(t *testing.T) {
 	r := testRule()
 	r.For = second
 	s := newSet(t, r)
-	s.Observe(0, rowsOf(reading{"a", 0, yes, null, "1"}, reading{"b", 0, no, null, "1"}), Observation{})
-	s.Observe(0, rowsOf(reading{"a", 0, yes, null, "1"}), Observation{Replayed: true})
+	s.Observe(0, rowsOf(row{"a", 0, yes, null, "1"}, row{"b", 0, no, null, "1"}), Observation{})
+	s.Observe(0, rowsOf(row{"a", 0, yes, null, "1"}), Observation{Replayed: true})
 	b := s.Encode(nil)
 	for n := range b {
 		if _, err := DecodeSet(b[:n], Options{}); err == nil {
@@ -590,13 +590,13 @@ func TestSnapshotDamage(t *testing.T) {
 }
 
 func benchRows(keys, rows int, firing int) *column.Batch {
-	list := make([]reading, rows)
+	list := make([]row, rows)
 	for i := range list {
 		c := no
 		if i%keys < firing {
 			c = yes
 		}
-		list[i] = reading{fmt.Sprintf("bus-%d", i%keys), int64(i), c, null, "80"}
+		list[i] = row{fmt.Sprintf("bus-%d", i%keys), int64(i), c, null, "80"}
 	}
 	return rowsOf(list...)
 }
@@ -640,8 +640,8 @@ func TestTheLastValueThatIsNotNullIsShown(t *testing.T) {
 	r := testRule()
 	r.For = 3 * second
 	s := newSet(t, r)
-	s.Observe(0, rowsOf(reading{"a", 10 * second, yes, null, "70"}, reading{"a", 11 * second, null, null, "NULL"}, reading{"a", 12 * second, yes, null, "71"}), Observation{})
-	got := s.Observe(0, rowsOf(reading{"a", 13 * second, null, null, "NULL"}, reading{"a", 14 * second, null, null, "NULL"}), Observation{})
+	s.Observe(0, rowsOf(row{"a", 10 * second, yes, null, "70"}, row{"a", 11 * second, null, null, "NULL"}, row{"a", 12 * second, yes, null, "71"}), Observation{})
+	got := s.Observe(0, rowsOf(row{"a", 13 * second, null, null, "NULL"}, row{"a", 14 * second, null, null, "NULL"}), Observation{})
 	expect(t, got, "a:pending>firing@13")
 	if got[0].Value != "71" || got[0].Annotations[0].Value != "Bus a on r-a has 71 (71.0)" {
 		t.Errorf("%+v", got[0])
@@ -653,7 +653,7 @@ func TestListen(t *testing.T) {
 	r := testRule()
 	r.AbsentFor = 300 * second
 	s := newSet(t, r)
-	s.Observe(0, rowsOf(reading{"a", 0, no, null, "1"}, reading{"b", 0, no, null, "1"}), Observation{})
+	s.Observe(0, rowsOf(row{"a", 0, no, null, "1"}, row{"b", 0, no, null, "1"}), Observation{})
 	s.Listen(3600 * second)
 	s, err := DecodeSet(s.Encode(nil), Options{})
 	if err != nil {
@@ -662,7 +662,7 @@ func TestListen(t *testing.T) {
 	if got := brief(s.Advance(3800 * second)); got != "" {
 		t.Errorf("just after the cluster is back: %s", got)
 	}
-	s.Observe(0, rowsOf(reading{"a", 3800 * second, no, null, "1"}), Observation{})
+	s.Observe(0, rowsOf(row{"a", 3800 * second, no, null, "1"}), Observation{})
 	if got := brief(s.Advance(3950 * second)); got != "b:inactive>no-data@3900" {
 		t.Errorf("b still has no data: %q", got)
 	}
@@ -677,7 +677,7 @@ func TestSeverity(t *testing.T) {
 	step := func(value string, cond tri) string {
 		at += 60 * second
 		var out []string
-		for _, x := range s.Observe(0, rowsOf(reading{"a", at, cond, null, value}), Observation{}) {
+		for _, x := range s.Observe(0, rowsOf(row{"a", at, cond, null, value}), Observation{}) {
 			for _, l := range x.Labels {
 				if l.Name == SeverityLabel {
 					out = append(out, string(x.To)+" "+l.Value)

@@ -34,19 +34,12 @@ func (r *Rule) fields(f *codec.Fields, version byte) {
 	}
 }
 
-func (m *machine) fields(f *codec.Fields) {
-	f.Pass((*uint8)(&m.state), (*uint8)(&m.emitted), (*uint8)(&m.prior), &m.clearing,
-		&m.last, &m.due, &m.episode, &m.cleared, &m.at, &m.seen, &m.lost, &m.began, &m.flaps, &m.check)
-	if f.R != nil && max(m.state, m.emitted, m.prior) > resolved {
-		f.R.Fail("an alert in no known state")
-	}
-}
-
-func (t *texts) fields(f *codec.Fields, version byte) {
+// fields passes texts, and with them what recovery has noted about their episode.
+func (t *texts) fields(f *codec.Fields, m *marks, version byte) {
 	f.Pass(&t.value, &t.limit, &t.severity, &t.extra, &t.why)
 	ackFields(f, &t.ack)
 	if version >= 4 {
-		t.course.fields(f)
+		t.course.fields(f, m)
 	}
 }
 
@@ -55,34 +48,20 @@ func ackFields(f *codec.Fields, ack **Ack) {
 }
 
 func (x *keyState) fields(f *codec.Fields, version byte) {
-	x.machine.fields(f)
+	x.Fields(f)
 	f.Pass(&x.seq, &x.lag.by, &x.lag.since, &x.agent)
-	told := len(x.reading) > 0 || !x.text.empty()
+	told := len(x.reading) > 0 || !x.text.empty() || x.recovery.live != standing{}
 	if f.Pass(&told); told {
-		x.text.fields(f, version)
+		x.recovery.live.fieldsWith(f, &x.text, version)
 		f.Pass(&x.reading)
 	}
-	codec.Maybe(f, &x.past, func(p *past) {
-		p.machine.fields(f)
-		p.texts.fields(f, version)
-		f.Pass(new([]byte)) // it has no reading
-		if version >= 3 {
-			codec.Maybe(f, &p.open, func(e *openEpisode) { e.fields(f) })
-		}
-	})
-	if version >= 2 {
-		f.Pass(&x.decided)
-		codec.Maybe(f, &x.verdict, func(v *verdict) { v.fields(f, version) })
-	}
+	x.recovery.fields(f, version)
 	if version >= 3 {
-		f.Pass(&x.preceded, &x.parked, &x.excused)
+		x.ParkingFields(f)
 	}
 	if version >= 4 {
-		x.downtimeFields(f)
-		if x.past != nil {
-			x.past.downtimeFields(f)
-			x.past.mergeFields(f)
-		}
+		x.DowntimeFields(f)
+		x.recovery.mergeFields(f)
 	}
 }
 
@@ -173,7 +152,7 @@ func DecodeSet(b []byte, opt Options) (*Set, error) {
 // decode reads the state of a rule behind its text.
 func (r *ruleState) decode(f *codec.Fields, version byte) {
 	d := f.R
-	f.Pass(&r.clock, &r.w.since)
+	f.Pass(&r.clock, &r.w.Since)
 	r.progress.fields(f)
 	if f.Pass(&r.agents); len(r.agents) == 0 || r.agents[0] != "" {
 		d.Fail("no list of agents")
@@ -186,34 +165,29 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 			return
 		}
 		x.fields(f, version)
-		if x.past != nil && x.past.merging && x.past.open == nil {
-			d.Fail("a merge without an agent")
-		}
-		strays := x.verdict != nil && int(x.verdict.agent) >= len(r.agents)
+		strays := x.recovery.verdict != nil && int(x.recovery.verdict.agent) >= len(r.agents)
 		if d.Err() != nil || int(x.agent) >= len(r.agents) || strays {
 			d.Fail("an agent that is not in the list")
 			return
 		}
-		k := r.add(packed)
-		key := &r.keys[k]
-		key.machine, key.seq, key.lag, key.agent = x.machine, x.seq, x.lag, x.agent
-		key.decided, key.verdict, key.preceded = x.decided, x.verdict, x.preceded
-		if !x.text.empty() {
-			*r.text(k) = x.text
-		}
-		r.lasts.put(k, x.reading)
-		if x.past != nil {
-			*r.pastOf(k) = *x.past
-		}
-		if r.mergeOf(k) != nil {
-			r.merges++
-		}
-		key.due = key.deadline(r.w)
-		if key.machine.active() {
-			r.active++
-		}
-		r.await(k)
-		r.schedule(k)
+		r.update(r.add(packed), func(a instance) { a.restore(&x) })
+	}
+}
+
+func (a instance) restore(x *keyState) {
+	x.key.queued, x.key.text = a.queued, a.text
+	*a.key = x.key
+	if !x.text.empty() {
+		*a.texts() = x.text
+	}
+	r := a.rule
+	r.lasts.put(a.k, x.reading)
+	a.Retime(&r.w)
+	if a.Active() {
+		r.active++
+	}
+	if a.recovery.merges() {
+		r.merges++
 	}
 }
 

@@ -1,5 +1,7 @@
 package alert
 
+import "signalbox/engine/internal/alertstate"
+
 // erased is the reason of the last transition of an alert whose device was forgotten.
 const erased = "it was forgotten"
 
@@ -20,16 +22,15 @@ func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
 	r := s.rules[rule]
 	keys := r.matching(by)
 	for _, k := range keys {
-		r.changing(k)
-		r.endMerge(k)
+		r.update(k, func(a instance) { a.recovery.endMerge(a) })
 	}
 	ended, _ := s.Forget(rule, by, at, erased)
 	for _, k := range keys {
-		key := &r.keys[k]
-		key.machine, *r.text(k) = newMachine(), texts{why: erased}
-		if key.past >= 0 {
-			r.pasts[key.past] = past{machine: newMachine()}
-		}
+		r.update(k, func(a instance) {
+			a.machine = alertstate.New()
+			*a.texts() = texts{why: erased}
+			a.recovery.erase()
+		})
 	}
 	r.group.erase(by)
 	return ended

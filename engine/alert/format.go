@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"signalbox/engine/internal/alertstate"
 	"signalbox/engine/lists"
 )
 
@@ -94,17 +95,7 @@ func scalar(s string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\t", `\t`, "\r", `\r`).Replace(s) + `"`
 }
 
-// formatDuration writes microseconds as ParseDuration reads them, 0 as nothing.
-func formatDuration(us int64) string {
-	var b strings.Builder
-	for i, size := range [...]int64{86400e6, 3600e6, 60e6, 1e6, 1e3} {
-		if n := us / size; n > 0 {
-			b.WriteString(strconv.FormatInt(n, 10) + [...]string{"d", "h", "m", "s", "ms"}[i])
-			us -= n * size
-		}
-	}
-	return b.String()
-}
+func formatDuration(us int64) string { return alertstate.FormatDuration(us) }
 
 // Changes lists the keys of a rule file in which two rules differ; none when they say the same, wherever they were written.
 func Changes(was, is Rule) (keys []string) {

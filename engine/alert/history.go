@@ -100,14 +100,12 @@ func (c *ReadView) OpenEpisodes(now int64) *column.Batch {
 	var list []Transition
 	for _, r := range c.rules {
 		r.each(c.lock, func(packed string, x *keyState) {
-			if x.text.superseded && x.past != nil {
-				x.past.describeRest(&x.text)
-			}
-			if phaseStates[x.emitted].On() && (!x.text.superseded || x.text.silent != 0) {
+			recorded := x.recovery.describeRest(&x.text)
+			if stateNames[x.Emitted()].On() && (!recorded || x.text.silent != 0) {
 				list = append(list, r.c.unfinished(packed, &x.machine, &x.text, now))
 			}
-			if p := x.past; p != nil && p.emitted == firing && (p.open == nil || p.texts.published) {
-				t := r.c.unfinished(packed, &p.machine, &p.texts, max(p.last, p.texts.start))
+			if p := x.recovery.publishedPast(); p != nil {
+				t := r.c.unfinished(packed, &p.machine, &p.texts, max(p.Last(), p.texts.start))
 				t.Historical, t.Incident.Over = true, true
 				t.Reason = "the late readings end here"
 				list = append(list, t)
@@ -124,7 +122,7 @@ func (c *ReadView) OpenEpisodes(now int64) *column.Batch {
 
 func (c *compiled) unfinished(packed string, m *machine, tx *texts, at int64) Transition {
 	incident := tx.incident(m)
-	t := Transition{ID: c.id(packed), Group: c.Group, Rule: c.Name, To: phaseStates[m.emitted], At: at,
+	t := Transition{ID: c.id(packed), Group: c.Group, Rule: c.Name, To: stateNames[m.Emitted()], At: at,
 		Limit: tx.limit, Reason: tx.why, Incident: &incident}
 	t.Labels, t.Annotations = c.expand(packed, tx, true)
 	return t

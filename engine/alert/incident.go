@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"signalbox/engine/codec"
-	"signalbox/engine/column"
 )
 
 // Extremes are the lowest and highest value of the readings that met a rule's condition.
@@ -32,8 +31,8 @@ func (x *Extremes) merge(y Extremes) {
 	}
 }
 
-func (x *Extremes) add(value *column.Column, i int) {
-	if v, finite := numberAt(value, i); finite {
+func (x *Extremes) add(v float64, finite bool) {
+	if finite {
 		x.merge(Extremes{v, v, true})
 	}
 }
@@ -72,73 +71,65 @@ func (x *Incident) fields(f *codec.Fields) {
 
 // course is what an alert remembers of its latest episode.
 type course struct {
-	start    int64 // 0 = machine.episode
+	start    int64 // 0 = that of the machine
 	fired    int64
 	silent   int64 // start of a silence that interrupts no firing alert; 0 = none
 	extremes Extremes
 	latest   string  // value of a later reading that did not meet the condition
 	final    []Label // annotations at resolution, if further readings replace the columns that they show
-
-	// See reconcile.go. The first two are about the live alert, the others are about its past.
-	stopped    int64 // when it ended without a reading, until a merge checks that; 0 = it did not
-	superseded bool  // the past records this episode
-	lastLive   int64 // the last reading that met the condition and that the live alert has seen too; 0 = none
-	wasPending bool  // only the outage kept the live alert from firing
-	published  bool  // its transitions are no longer held back
-	continued  bool  // it is the rest of a recorded episode
 }
 
 func (c *course) empty() bool {
 	noValues := !c.extremes.Known && c.latest == "" && c.final == nil
-	return noValues && c.start|c.fired|c.silent|c.stopped == 0 && !c.superseded
+	return noValues && c.start|c.fired|c.silent == 0
 }
 
 func (c *course) setBack(t int64) {
 	c.start, c.fired = min(c.start, t), min(c.fired, t)
 	c.silent = min(c.silent, t)
-	c.stopped = 0
 }
 
-func (c *course) fields(f *codec.Fields) {
+func (c *course) fields(f *codec.Fields, m *marks) {
 	f.Pass(&c.start, &c.fired, &c.silent, &c.latest)
-	f.Pass(&c.stopped, &c.superseded, &c.lastLive, &c.wasPending, &c.published, &c.continued)
+	m.fields(f)
 	c.extremes.fields(f)
 	labelFields(f, &c.final)
 }
 
-func (s *Set) episodes() bool { return s.Episodes != nil && s.Episodes() }
-
-// describe updates the texts of an alert with a reading that its machine is about to evaluate.
-func (s *Set) describe(tx *texts, m *machine, v *view, i int) {
+// describe updates the texts with a reading that their machine is about to evaluate. It reports whether the reading
+// begins the course of another episode.
+func (t *texts) describe(x *reading, m *machine, episodes bool) (begins bool) {
 	switch {
-	case !s.episodes():
-		keepTexts(tx, v, i)
-	case truth(v.cond, i) == yes:
-		tx.matched(m)
-		tx.extremes.add(v.number, i)
-		keepTexts(tx, v, i)
+	case !episodes:
+		x.keepTexts(t)
+	case x.cond == yes:
+		begins = t.matched(m)
+		x.measure(&t.extremes)
+		x.keepTexts(t)
 	default:
-		tx.latest = keep(tx.latest, v.value, i)
+		t.latest = x.value(t.latest)
 	}
+	return begins
 }
 
-// matched prepares for a reading that meets the condition.
-func (t *texts) matched(m *machine) {
+// matched prepares for a reading that meets the condition, and reports whether it begins another episode.
+func (t *texts) matched(m *machine) (begins bool) {
 	t.latest = ""
-	if !m.active() {
+	if !m.Active() {
 		t.course = course{silent: t.silent, fired: t.fired}
 	}
+	return !m.Active()
 }
 
 // shown is the value of an alert: that of the incident while it lasts, then that of the reading that cleared it.
 func (t *texts) shown(m *machine) string {
-	if m.active() {
+	if m.Active() {
 		return t.value
 	}
 	return cmp.Or(t.latest, t.value)
 }
 
-func (t *texts) started(m *machine) int64 { return cmp.Or(t.start, m.episode) }
+func (t *texts) started(m *machine) int64 { return cmp.Or(t.start, m.Episode()) }
 
 func (t *texts) incident(m *machine) Incident {
 	if t.silent != 0 {
@@ -147,14 +138,14 @@ func (t *texts) incident(m *machine) Incident {
 	return Incident{Start: t.started(m), Fired: t.fired, Value: t.value, Extremes: t.extremes, Acked: t.ack}
 }
 
-// record describes the episode of a transition that is being emitted.
-func (t *texts) record(tr *Transition, m *machine) *Incident {
+// record describes the episode of a transition that is being emitted. If it is superseded, the past records its end.
+func (t *texts) record(tr *Transition, m *machine, superseded bool) *Incident {
 	if !tr.From.On() && tr.From != tr.To {
 		t.begin(tr, m)
 	}
 	x := t.incident(m)
 	silenceEnds := t.silent != 0 && tr.To != NoData
-	x.Over = silenceEnds || tr.From.On() && !tr.To.On() && !t.superseded
+	x.Over = silenceEnds || tr.From.On() && !tr.To.On() && !superseded
 	if silenceEnds {
 		t.begin(tr, m)
 	}
@@ -167,6 +158,6 @@ func (t *texts) begin(tr *Transition, m *machine) {
 		t.fired = tr.At
 	}
 	if tr.To == NoData {
-		t.silent = m.last
+		t.silent = m.Last()
 	}
 }

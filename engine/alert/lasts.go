@@ -74,7 +74,8 @@ func (l lasts) clone() lasts {
 }
 
 // keep keeps a reading as the last one of its key, if there is room.
-func (s *Set) keep(r *ruleState, k int32, reading []byte, needed bool) {
+func (a instance) keep(reading []byte, needed bool) {
+	s, r, k := a.rule.set, a.rule, a.k
 	last := r.lasts.of(k)
 	if len(last) == len(reading) { // by far the most
 		copy(last, reading)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
+	"signalbox/engine/internal/alertstate"
 )
 
 // Active is an alert that is pending, firing or without data; in the answer of Resolved, one that is over.
@@ -29,28 +30,30 @@ type Active struct {
 
 // Active lists the alerts that are pending, firing or without data, in order of rule and id.
 func (c *ReadView) Active() []Active {
-	return c.list(func(emitted phase) bool { return emitted != inactive && emitted != resolved })
+	return c.list(func(emitted alertstate.State) bool { return emitted != inactive && emitted != resolved })
 }
 
 // Resolved lists at most n alerts whose last transition was that they are over, the latest first.
 func (c *ReadView) Resolved(n int) []Active {
-	out := c.list(func(emitted phase) bool { return emitted == resolved })
+	out := c.list(func(emitted alertstate.State) bool { return emitted == resolved })
 	slices.SortStableFunc(out, func(a, b Active) int { return cmp.Compare(b.Since, a.Since) })
 	return out[:min(n, len(out))]
 }
 
-func (c *ReadView) list(wanted func(emitted phase) bool) []Active {
+func (c *ReadView) list(wanted func(emitted alertstate.State) bool) []Active {
 	var out []Active
 	for _, r := range c.rules {
 		from := len(out)
 		r.each(c.lock, func(packed string, x *keyState) {
-			if x.emitted == inactive && x.seq > 0 && r.c.Expr == "" && x.text.why != erased { // its device was silent
-				x.emitted = resolved
+			state := x.Emitted()
+			if state == inactive && x.seq > 0 && r.c.Expr == "" && x.text.why != erased { // its device was silent
+				state = resolved
 			}
-			if !wanted(x.emitted) {
+			if !wanted(state) {
 				return
 			}
-			a := Active{ID: r.c.id(packed), Group: r.c.Group, Rule: r.c.Name, State: phaseStates[x.emitted], Episode: x.episode, Since: x.at, Last: x.last, Seq: x.seq}
+			a := Active{ID: r.c.id(packed), Group: r.c.Group, Rule: r.c.Name, State: stateNames[state],
+				Episode: x.Episode(), Since: x.At(), Last: x.Last(), Seq: x.seq}
 			a.Value, a.Limit = x.text.shown(&x.machine), x.text.limit
 			a.Reason, a.Extremes = x.text.why, x.text.incident(&x.machine).Extremes
 			a.Labels, a.Annotations = r.c.expand(packed, &x.text, true)

@@ -39,7 +39,6 @@ type ruleView struct {
 	packed   []string
 	keys     []key
 	texts    []texts
-	pasts    []past
 	lasts    lasts
 	rows     cow.Rows[[]keyState]
 }
@@ -48,20 +47,19 @@ type ruleView struct {
 type keyState struct {
 	key
 	text    texts
-	past    *past
 	reading []byte
 }
 
 // ReadView remembers the set as it is now until Release; the caller holds the lock.
 func (s *Set) ReadView(lock sync.Locker) *ReadView {
 	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence, version: 1}
-	if s.episodes() {
+	if features := s.env.Features(); features.Episodes {
 		c.version = snapshotVersion
-	} else if s.third() {
+	} else if features.Frontiers {
 		c.version = 3
 	}
 	for _, r := range s.rules {
-		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.since, progress: r.progress, agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, pasts: r.pasts, lasts: r.lasts,
+		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.Since, progress: r.progress, agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, lasts: r.lasts,
 			rows: cow.New(len(r.keys), blockKeys, func() []keyState { return make([]keyState, cow.ChunkRows) })}
 		r.views = append(r.views, x)
 		c.rules = append(c.rules, x)
@@ -77,13 +75,7 @@ func (c *ReadView) Release() {
 	c.rules = nil
 }
 
-// changing must be called with a key that is about to change.
-func (r *ruleState) changing(k int32) {
-	for _, c := range r.views {
-		c.save(k)
-	}
-}
-
+// save must be called with a key that is about to change.
 func (c *ruleView) save(k int32) {
 	if c.rows.Unsaved(k) {
 		chunk, at, from, n := c.rows.Save(k)
@@ -95,20 +87,11 @@ func (c *ruleView) save(k int32) {
 
 // live copies what the arrays say of a key.
 func (c *ruleView) live(k int) keyState {
-	out := keyState{key: c.keys[k], reading: slices.Clone(c.lasts.of(int32(k)))}
+	out := keyState{key: c.keys[k].clone(), reading: slices.Clone(c.lasts.of(int32(k)))}
 	if out.key.text >= 0 {
 		out.text = c.texts[out.key.text].clone()
 	}
-	if out.key.past >= 0 {
-		out.past = c.pasts[out.key.past].clone()
-	}
 	return out
-}
-
-func (t *texts) clone() texts {
-	c := *t
-	c.extra = slices.Clone(t.extra)
-	return c
 }
 
 // disown leaves the arrays to the read views that read them and continues with copies: what follows renumbers keys.
@@ -118,12 +101,12 @@ func (r *ruleState) disown() {
 	}
 	r.views = nil
 	r.keys, r.packed = slices.Clone(r.keys), slices.Clone(r.packed)
-	r.texts, r.pasts, r.lasts = slices.Clone(r.texts), slices.Clone(r.pasts), r.lasts.clone()
+	r.texts, r.lasts = slices.Clone(r.texts), r.lasts.clone()
 	for i := range r.texts {
 		r.texts[i] = r.texts[i].clone()
 	}
-	for i := range r.pasts {
-		r.pasts[i] = *r.pasts[i].clone()
+	for i := range r.keys {
+		r.keys[i] = r.keys[i].clone()
 	}
 }
 

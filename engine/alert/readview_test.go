@@ -65,9 +65,9 @@ func (x *busySet) step() {
 			x.t.Fatal(err)
 		}
 	}
-	list := make([]reading, 1+r.IntN(60))
+	list := make([]row, 1+r.IntN(60))
 	for i := range list {
-		list[i] = reading{"k" + strconv.Itoa(r.IntN(4000)), x.clock - r.Int64N(4)*second, tri(r.IntN(3)), null, strconv.Itoa(r.IntN(100))}
+		list[i] = row{"k" + strconv.Itoa(r.IntN(4000)), x.clock - r.Int64N(4)*second, tri(r.IntN(3)), null, strconv.Itoa(r.IntN(100))}
 	}
 	rows := rowsOf(list...)
 	for i, l := range list {

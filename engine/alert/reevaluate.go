@@ -2,7 +2,6 @@ package alert
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"signalbox/engine/column"
@@ -63,17 +62,17 @@ func (s *Set) Reevaluate(rule int, keys []int32, rows *column.Batch, from []int3
 				continue // of another key now: its next reading starts it
 			}
 			found[from[i]] = found[from[i]] || k == keys[from[i]]
-			cond := truth(v.cond, i)
-			if cond == null && re.Joined != "" {
-				s.end(r, k, re.At, re.Joined+" changed: the condition is unknown now")
+			x := v.reading(i, re.At)
+			if x.cond == null && re.Joined != "" {
+				r.end(k, re.At, re.Joined+" changed: the condition is unknown now")
 				continue
 			}
-			s.reevaluateKey(r, k, &v, i, cond, why, re)
+			r.reevaluate(k, &x, why, &re)
 		}
 	}
 	for j, k := range keys {
 		if !found[j] {
-			s.end(r, k, re.At, lost)
+			r.end(k, re.At, lost)
 		}
 	}
 	return s.take()
@@ -92,8 +91,8 @@ func (s *Set) Foresee(rule int, next *Rule, keys []int32, rows *column.Batch, fr
 		}
 		into := &begin
 		switch {
-		case cond == yes && !key.active() && key.last >= oldest:
-		case clears && key.active() && (key.state != noData || next.AbsentFor == 0):
+		case cond == yes && !key.Active() && key.Last() >= oldest:
+		case clears && key.Active() && (key.State() != noData || next.AbsentFor == 0):
 			into = &end
 		default:
 			continue
@@ -112,67 +111,67 @@ func (s *Set) Sent(rule int, keys []int32, since int64) (n int) {
 	r := s.rules[rule]
 	if keys == nil {
 		for k := range r.keys {
-			if r.keys[k].last >= since {
+			if r.keys[k].Last() >= since {
 				n++
 			}
 		}
 	}
 	for _, k := range keys {
-		if r.keys[k].last >= since {
+		if r.keys[k].Last() >= since {
 			n++
 		}
 	}
 	return n
 }
 
-func (s *Set) reevaluateKey(r *ruleState, k int32, v *view, i int, cond tri, why string, re Reevaluation) {
+func (r *ruleState) end(k int32, at int64, why string) {
+	if !r.keys[k].Over() {
+		r.update(k, func(a instance) { a.end(at, why) })
+	}
+}
+
+func (r *ruleState) reevaluate(k int32, x *reading, why string, re *Reevaluation) {
 	key := &r.keys[k]
-	t := max(re.At, key.last)
-	if re.Rule && key.state == noData && cond == no && r.w.absent == 0 { // with absent_for, the silence itself is the alert
-		s.end(r, k, re.At, why)
+	x.at = max(re.At, key.Last())
+	// With absent_for, the silence itself is the alert.
+	if re.Rule && key.State() == noData && x.cond == no && r.w.Absent == 0 {
+		r.end(k, re.At, why)
 	}
-	if key.state == noData || !key.active() && (cond != yes || key.last < re.Oldest) {
-		return
+	starts := x.cond == yes && key.Last() >= re.Oldest
+	if key.State() != noData && (key.Active() || starts) {
+		r.update(k, func(a instance) { a.reevaluate(x, why, re.NoDataAfter) })
 	}
-	r.changing(k)
-	if (key.state == pending || r.w.alone && cond == yes) && s.timerUnconfirmed(r, key, t) {
-		t = key.last
+}
+
+func (a instance) reevaluate(x *reading, why string, noDataAfter int64) {
+	w := &a.rule.w
+	if (a.State() == pending || w.IsEvent() && x.cond == yes) && a.timerUnconfirmed(x.at) {
+		x.at = a.Last()
 	}
-	before := key.machine
-	s.pass(r, k, t)
-	if cond == yes && key.lost != never {
-		key.lost = max(key.lost, t+re.NoDataAfter)
-	}
-	key.check = before.check
-	s.evaluate(r, k, v, i, t, cond, why)
+	before := a.machine
+	a.pass(x.at)
+	a.Reconsider(&before, x.cond, x.at+noDataAfter, w)
+	a.evaluate(x, why)
 	// The backlog may hold a newer reading, so the past only learns of a changed result.
-	changed := key.active() != before.active() || key.clearing != before.clearing
-	if r.mergeOf(k) != nil && (changed || r.w.alone && key.seen != before.seen) {
-		s.enqueueReading(r, k, v, i, t, liveReading)
+	changed := a.Active() != before.Active() || a.Clearing() != before.Clearing()
+	if a.recovery.merges() && (changed || w.IsEvent() && a.Seen() != before.Seen()) {
+		a.recovery.enqueueReading(a, x, liveReading)
 	}
 }
 
 // timerUnconfirmed reports a timer that has run out by t, but waits for the agent of its key.
-func (s *Set) timerUnconfirmed(r *ruleState, key *key, t int64) bool {
-	at, _ := key.next(r.w)
-	if at > t || s.Heard == nil || !s.dependsOnAgent(r, key) {
-		return false
-	}
-	return s.Heard(slices.Index(s.rules, r), r.agents[key.agent]) <= at
+func (a instance) timerUnconfirmed(t int64) bool {
+	at, _ := a.Next(&a.rule.w)
+	return at <= t && a.dependsOnAgent() && a.rule.heard(a.agentName()) <= at
 }
 
 // Gone ends the alerts of rows that left the table that a rule watches.
 func (s *Set) Gone(rule int, rows *column.Batch, at int64, why string) []Transition {
-	r := s.rules[rule]
-	v := r.view(rows)
-	for i := range rows.Len {
-		if k := r.lookup(&v, i); k >= 0 {
-			s.end(r, k, at, why)
-			r.changing(k)
-			r.keys[k].verdict = nil
-			s.keep(r, k, nil, true)
-		}
-	}
+	s.rules[rule].updateRows(rows, func(a instance) {
+		a.end(at, why)
+		a.recovery.dropVerdict()
+		a.keep(nil, true)
+	})
 	return s.take()
 }
 
@@ -180,48 +179,37 @@ func (s *Set) Gone(rule int, rows *column.Batch, at int64, why string) []Transit
 func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ended []Transition, name string) {
 	r := s.rules[rule]
 	for _, k := range r.matching(by) {
-		key := &r.keys[k]
-		if key.last != unset {
+		if r.keys[k].Last() != unset {
 			name = r.c.Name
 		}
-		s.end(r, k, at, why)
-		r.changing(k)
-		s.keep(r, k, nil, true)
-		key.last, key.decided, key.verdict = unset, 0, nil
-		s.finishDormant(r, k)
-		key.due = key.deadline(r.w)
+		r.update(k, func(a instance) {
+			a.end(at, why)
+			a.keep(nil, true)
+			a.Forget(&r.w)
+			a.recovery.forget(a)
+		})
 	}
 	return s.take(), name
 }
 
 // NoData says that nothing is known any more of what some rows were about. A firing alert has no data then; what was only pending ends.
 func (s *Set) NoData(rule int, rows *column.Batch, at int64) []Transition {
-	r := s.rules[rule]
-	v := r.view(rows)
-	for i := range rows.Len {
-		k := r.lookup(&v, i)
-		if k < 0 {
-			continue
+	s.rules[rule].updateRows(rows, func(a instance) {
+		if a.State() == pending {
+			a.end(at, "nothing more was heard")
 		}
-		r.changing(k)
-		switch key := &r.keys[k]; {
-		case key.state == firing && key.parked:
-		case key.state == firing && !key.clearing && !r.w.alone:
-			key.prior, key.state = firing, noData
-			s.emit(r, k, &key.machine, at, false, "")
-			key.due = key.deadline(r.w)
-			r.schedule(k)
-		case key.state == pending:
-			s.end(r, k, at, "nothing more was heard")
-		}
-	}
+		a.Lose(&a.rule.w)
+		a.emit(at, "")
+	})
 	return s.take()
 }
 
-// lookup returns the key of row i, -1 when it is not known.
-func (r *ruleState) lookup(v *view, i int) int32 {
-	if k, ok := r.index[string(r.pack(v, i))]; ok {
-		return k
+// updateRows is update for the keys of rows, as far as they are known.
+func (r *ruleState) updateRows(rows *column.Batch, change func(a instance)) {
+	v := r.view(rows)
+	for i := range rows.Len {
+		if k := r.lookup(&v, i); k >= 0 {
+			r.update(k, change)
+		}
 	}
-	return -1
 }

@@ -2,15 +2,10 @@ package alert
 
 import (
 	"cmp"
-	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/zeebo/xxh3"
-
-	"signalbox/engine/deadline"
 	"signalbox/engine/lists"
 )
 
@@ -45,6 +40,8 @@ type Stats struct {
 }
 
 // Set evaluates a list of rules. It is not safe for concurrent use.
+//
+// Its callback fields stand in for an Environment until Attach is called. They cannot enable later Features.
 type Set struct {
 	// Heard says up to when an agent has sent everything for a rule; nil = nobody knows of agents.
 	Heard func(rule int, agent string) int64
@@ -62,6 +59,7 @@ type Set struct {
 	Fades  func(rule int) bool
 	Oldest int64 // µs: readings from before are history when they come now
 
+	env    Environment
 	opt    Options
 	rules  []*ruleState
 	groups map[string]*keyGroup
@@ -75,9 +73,6 @@ type Set struct {
 	lastSilence uint64   // ID
 }
 
-// second reports whether feature level 2 has begun.
-func (s *Set) second() bool { return s.Level == nil || s.Level() >= 2 }
-
 // NewSet compiles rules. The error names the rule that is wrong.
 func NewSet(rules []Rule, opt Options) (*Set, error) {
 	if opt.MaxKeys <= 0 {
@@ -87,6 +82,7 @@ func NewSet(rules []Rule, opt Options) (*Set, error) {
 		opt.MaxKeptBytes = DefaultMaxKeptBytes
 	}
 	s := &Set{opt: opt}
+	s.env = fieldEnvironment{s}
 	seen := map[[2]string]bool{}
 	for _, r := range rules {
 		if err := r.Validate(); err != nil {
@@ -137,17 +133,17 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 		old.disown()
 		i := slices.IndexFunc(next.rules, func(r *ruleState) bool { return r.c.Group == old.c.Group && r.c.Name == old.c.Name })
 		if i >= 0 && slices.Equal(next.rules[i].c.by, old.c.by) {
-			next.rules[i].adopt(old, s.second(), s.episodes())
+			next.rules[i].adopt(old)
 			continue
 		}
 		why := "the rule was removed"
 		if i >= 0 {
 			why = "the rule names its alerts by other columns now"
 		}
-		for k := range old.keys {
-			s.end(old, int32(k), at, why)
-			s.finishMerge(old, int32(k))
-		}
+		old.updateAll(func(*key) bool { return true }, func(a instance) {
+			a.end(at, why)
+			a.recovery.finishMerge(a)
+		})
 	}
 	s.rules = next.rules
 	s.regroup()
@@ -173,397 +169,19 @@ func (s *Set) take() []Transition {
 	return out
 }
 
-// key is the state of one alert of a rule.
-type key struct {
-	machine
-	seq    uint64
-	queued int64 // earliest entry in the timer heap
-	text   int32 // index in texts, -1 = none
-	past   int32 // index in pasts, -1 = none
-	agent  int32 // index in agents: who sent the last reading
-	lag    lag
-
-	decided  int64    // event time of the newest reading that decides, see ruleState.decides
-	verdict  *verdict // that reading, if it is of a backlog and still to be evaluated
-	preceded int64    // what decided was before the current episode
-}
-
-// texts are what a transition by time shows: the value and further columns of the last reading that mattered.
-type texts struct {
-	value    string
-	limit    string
-	severity string // with which people were notified last; "" = it never changes
-	extra    []string
-	why      string // Transition.Reason of the last transition
-	ack      *Ack   // who takes care of the alert; never changed in place
-	course
-}
-
-func (t *texts) empty() bool {
-	noReading := t.value == "" && t.limit == "" && len(t.extra) == 0
-	return noReading && t.severity == "" && t.why == "" && t.ack == nil && t.course.empty()
-}
-
-// ruleState is the state of one rule: dense keys, found by their packed by values.
-type ruleState struct {
-	c        *compiled
-	w        timing
-	index    map[string]int32
-	packed   []string
-	keys     []key
-	texts    []texts
-	pasts    []past
-	lasts    lasts
-	group    *keyGroup
-	traceOf  []int32       // by key: index in group.traces
-	timers   deadline.Heap // of keys
-	awaiting []int32       // keys that may have a verdict or an open episode, ascending
-	clock    int64
-	progress Progress
-	agents   []string         // the first is "", nobody; never changed in place
-	numbers  map[string]int32 // of agents, nil = not made yet
-	active   int
-	cache    codeCache
-	views    []*ruleView // what must see keys before they change
-
-	merges    int     // pasts that are merging
-	freePasts []int32 // pasts that belong to no key
-}
-
-func newRuleState(c *compiled) *ruleState {
-	return &ruleState{c: c, w: c.timing(), index: map[string]int32{}, clock: unset, agents: []string{""}}
-}
-
-// adopt takes over the keys of an older version of the rule; deadlines follow the new durations. With byName, columns that both
-// versions show keep their texts: a silent device does not send them again.
-func (r *ruleState) adopt(old *ruleState, byName, episodes bool) {
-	r.index, r.packed, r.keys, r.texts, r.pasts, r.clock, r.active, r.progress, r.agents, r.lasts = old.index, old.packed, old.keys, old.texts, old.pasts, old.clock, old.active, old.progress, old.agents, old.lasts
-	r.w.since = old.w.since
-	r.merges, r.freePasts = old.merges, old.freePasts
-	for i := range r.texts {
-		if slices.Equal(r.c.extra, old.c.extra) {
-			break
-		}
-		was := r.texts[i].extra
-		if r.texts[i].extra = nil; byName && len(was) > 0 {
-			r.texts[i].extra = lists.Map(r.c.extra, func(name string) string {
-				if at := slices.Index(old.c.extra, name); at >= 0 && at < len(was) {
-					return was[at]
-				}
-				return ""
-			})
-		}
-	}
-	for i := range r.pasts {
-		if !episodes || !slices.Equal(r.c.extra, old.c.extra) {
-			r.pasts[i].dropExtra()
-		}
-		r.pasts[i].due = r.pasts[i].deadline(r.w.past())
-	}
-	for k := range r.keys {
-		r.keys[k].due, r.keys[k].queued = r.keys[k].deadline(r.w), never
-		if r.c.Expr != old.c.Expr || r.c.Resolve != old.c.Resolve || !slices.Equal(r.c.extra, old.c.extra) {
-			r.keys[k].verdict = nil
-		}
-		r.await(int32(k))
-		r.schedule(int32(k))
-	}
-}
-
-// schedule makes sure that the heap holds an entry at or before the key's deadline.
-func (r *ruleState) schedule(k int32) {
-	key := &r.keys[k]
-	if key.due < key.queued {
-		key.queued = key.due
-		r.timers.Push(key.due, k)
-	}
-}
-
-// add makes the state of a new key.
-func (r *ruleState) add(packed string) int32 {
-	k := int32(len(r.keys))
-	r.index[packed] = k
-	r.packed = append(r.packed, packed)
-	r.lasts.add(k)
-	r.keys = append(r.keys, key{machine: newMachine(), queued: never, text: -1, past: -1})
-	return k
-}
-
-// evict forgets the quarter of the keys that never had an alert and had no data for longest, and returns how many.
-func (r *ruleState) evict() int {
-	var idle []int32
-	for k := range r.keys {
-		if r.keys[k].seq == 0 && !r.keys[k].active() && r.keys[k].past < 0 {
-			idle = append(idle, int32(k))
-		}
-	}
-	slices.SortFunc(idle, func(a, b int32) int {
-		if d := cmp.Compare(r.keys[a].last, r.keys[b].last); d != 0 {
-			return d
-		}
-		return int(a - b)
-	})
-	drop := idle[:min(len(idle), len(r.keys)/4+1)]
-	r.disown()
-	gone := make([]bool, len(r.keys))
-	for _, k := range drop {
-		gone[k] = true
-	}
-	r.timers, r.cache, r.awaiting = nil, codeCache{}, nil
-	r.group.reset()
-	n, kept, readings := int32(0), make([]texts, 0, len(r.texts)), lasts(nil)
-	for k := range r.keys {
-		if gone[k] {
-			delete(r.index, r.packed[k])
-			continue
-		}
-		r.keys[n], r.packed[n] = r.keys[k], r.packed[k]
-		r.index[r.packed[n]] = n
-		r.keys[n].queued = never
-		if t := r.keys[n].text; t >= 0 {
-			r.keys[n].text = int32(len(kept))
-			kept = append(kept, r.texts[t])
-		}
-		readings.add(n)
-		readings.put(n, r.lasts.of(int32(k)))
-		n++
-	}
-	r.texts, r.lasts = kept, readings
-	clear(r.packed[n:])
-	r.keys, r.packed = r.keys[:n], r.packed[:n]
-	for k := range r.keys {
-		r.await(int32(k))
-		r.schedule(int32(k))
-	}
-	return len(drop)
-}
-
-// said returns the texts of a key to read them. A read view may be reading the key.
-func (r *ruleState) said(k int32) *texts {
-	if r.keys[k].text < 0 {
-		return &texts{}
-	}
-	return &r.texts[r.keys[k].text]
-}
-
-// text returns the texts of a key, making room when it has none.
-func (r *ruleState) text(k int32) *texts {
-	if r.keys[k].text < 0 {
-		r.keys[k].text = int32(len(r.texts))
-		r.texts = append(r.texts, texts{})
-	}
-	return &r.texts[r.keys[k].text]
-}
-
-// end ends the alert of a key for another reason than a reading. A device without data is forgotten until it sends again.
-func (s *Set) end(r *ruleState, k int32, at int64, why string) {
-	key := &r.keys[k]
-	if key.emitted == inactive || key.emitted == resolved {
-		return
-	}
-	r.changing(k)
-	was := key.emitted
-	if was == noData {
-		was, key.last = key.prior, unset
-	}
-	key.state, key.clearing = resolved, false
-	if was != firing {
-		key.state = inactive
-	}
-	s.emit(r, k, &key.machine, at, false, why)
-	r.enqueue(k, waiting{kind: liveStop, at: key.at, texts: texts{why: why}})
-	key.due = key.deadline(r.w)
-	r.schedule(k)
-}
-
-// emit appends the transition of a machine whose state differs from the one emitted last.
-func (s *Set) emit(r *ruleState, k int32, m *machine, at int64, historical bool, why string) {
-	if m.state != m.emitted {
-		s.report(r, k, m, at, historical, why)
-	}
-}
-
-func (s *Set) report(r *ruleState, k int32, m *machine, at int64, historical bool, why string) {
-	key := &r.keys[k]
-	if m.state == firing && m.emitted != firing && m.emitted != noData && !historical {
-		m.flap(max(m.at, at))
-	}
-	if m.flaps >= FlapLimit && why == "" {
-		why = fmt.Sprintf("it flaps: it fired %d times, never %s apart", m.flaps, formatDuration(FlapCalm))
-	}
-	m.at = max(m.at, at)
-	tr := Transition{ID: r.c.id(r.packed[k]), Episode: m.episode, Group: r.c.Group, Rule: r.c.Name,
-		From: phaseStates[m.emitted], To: phaseStates[m.state], At: m.at, Reason: why, Historical: historical}
-	if m.flaps >= FlapLimit {
-		tr.Flaps = int(m.flaps)
-	}
-	if !historical {
-		m.due = m.deadline(r.w) // it may flap now, or no more
-	}
-	if !historical {
-		was, is := wasActive(m), m.active()
-		if is && !was {
-			r.active++
-		} else if was && !is {
-			r.active--
-		}
-	}
-	var tx *texts
-	if historical {
-		tx = &r.pasts[key.past].texts
-	} else {
-		tx = r.text(k)
-	}
-	tx.why = why
-	tr.Value, tr.Limit = tx.shown(m), tx.limit
-	if s.episodes() {
-		if !historical {
-			r.noteRecord(k, &tr)
-		}
-		tr.Incident = tx.record(&tr, m)
-		tr.Incident.Late = historical && (r.c.NotifyLate || tx.wasPending)
-	}
-	if !m.active() {
-		tx.ack = nil
-	}
-	tr.Labels, tr.Annotations = r.c.expand(r.packed[k], tx, s.second())
-	tx.final = nil
-	if tr.From == Firing && tr.To == Resolved && s.remembers(r) && s.episodes() {
-		tx.final = tr.Annotations
-	}
-	if r.c.severity >= 0 && !historical {
-		tx.keepSeverity(tr.Labels, m.state == firing || m.state == noData && !m.active() && s.remembers(r))
-	}
-	m.emitted = m.state
-	if historical && r.mergeOf(k) != nil {
-		s.reconcile(r, k, tr)
-	} else {
-		s.publish(r, k, tr)
-	}
-}
-
-// keepSeverity lets an alert end with the severity that people know.
-func (t *texts) keepSeverity(labels []Label, fires bool) {
-	i := slices.IndexFunc(labels, func(l Label) bool { return l.Name == SeverityLabel })
-	if fires || t.severity == "" {
-		t.severity = labels[i].Value
-	}
-	labels[i].Value = t.severity
-}
-
-// worse reports an alert again whose severity has changed. Whoever took care of it did so for another one.
-func (s *Set) worse(r *ruleState, k int32, t int64) {
-	key := &r.keys[k]
-	if key.state != firing || key.emitted != firing {
-		return
-	}
-	tx := r.text(k)
-	labels, _ := r.c.expand(r.packed[k], tx, false)
-	for _, l := range labels {
-		switch {
-		case l.Name != SeverityLabel || l.Value == tx.severity:
-		case key.flaps >= FlapLimit: // people hear how it is when it is calm
-			key.at = max(key.at, t)
-			key.due = key.deadline(r.w)
-		default:
-			key.flap(t)
-			tx.ack = nil
-			s.report(r, k, &key.machine, t, false, "severity was "+tx.severity+" before")
-		}
-	}
-}
-
-// wasActive reports whether the state emitted last counts as active.
-func wasActive(m *machine) bool {
-	if m.emitted == noData {
-		return m.prior == pending || m.prior == firing
-	}
-	return m.emitted == pending || m.emitted == firing
-}
-
-// id is the hex of hash(group, rule, by values sorted by label).
-func (c *compiled) id(packed string) string {
-	var b []byte
-	for _, s := range [...]string{c.Group, c.Name} {
-		b = binary.AppendUvarint(b, uint64(len(s)))
-		b = append(b, s...)
-	}
-	values := c.byLabels(packed)
-	for _, l := range values {
-		b = binary.AppendUvarint(b, uint64(len(l.Name)))
-		b = append(b, l.Name...)
-		b = binary.AppendUvarint(b, uint64(len(l.Value)))
-		b = append(b, l.Value...)
-	}
-	sum := xxh3.Hash128(b).Bytes()
-	return hex.EncodeToString(sum[:])
-}
-
-// byLabels returns the by columns of a packed key as labels, sorted by name. NULL is the empty label.
-func (c *compiled) byLabels(rest string) []Label {
-	out := make([]Label, 0, len(c.by)+len(c.labels))
-	for _, name := range c.by {
-		n, w := binary.Uvarint([]byte(rest[:min(len(rest), binary.MaxVarintLen64)]))
-		rest = rest[w:]
-		if n == 0 { // NULL
-			out = append(out, Label{name, ""})
-			continue
-		}
-		out = append(out, Label{name, rest[:n-1]})
-		rest = rest[n-1:]
-	}
-	sortLabels(out)
-	return out
-}
-
-// expand makes the labels and annotations of an alert. With signs, an annotation that was cut off shows it.
-func (c *compiled) expand(packed string, tx *texts, signs bool) (labels, annotations []Label) {
-	labels = c.byLabels(packed)
-	seen := map[string]string{}
-	for _, l := range labels {
-		seen[l.Name] = l.Value
-	}
-	for i, name := range c.extra {
-		if i < len(tx.extra) {
-			seen[name] = tx.extra[i]
-		}
-	}
-	d := newData(seen, tx.value, c.url)
-	var own []Label
-	for i, l := range c.Labels {
-		text, _ := run(c.labels[i], l.Value, d)
-		own = append(own, Label{l.Name, text})
-	}
-	labels = overlay(labels, own)
-	for i, l := range c.Annotations {
-		text, whole := run(c.annotations[i], l.Value, d)
-		if !whole && signs {
-			text = withSign(text)
-		}
-		annotations = append(annotations, Label{l.Name, text})
-	}
-	return labels, annotations
-}
-
-// pack appends the text of one by value: its length + 1, then the text; 0 is NULL.
-func pack(dst []byte, text string) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(text))+1)
-	return append(dst, text...)
-}
-
 // Advance moves the clock of every key to the given event time: durations that
 // ended before it (for, keep_firing_for, absent_for) take effect, in order of
 // event time, rule and id. A clock that goes back undoes nothing, and counts from there.
 func (s *Set) Advance(clock int64) []Transition {
-	for i := range s.rules {
-		s.advance(i, clock)
+	for _, r := range s.rules {
+		r.advance(clock)
 	}
 	return s.sorted()
 }
 
 // AdvanceRule is Advance for one rule: the watermark of its own stream.
 func (s *Set) AdvanceRule(rule int, clock int64) []Transition {
-	s.advance(rule, clock)
+	s.rules[rule].advance(clock)
 	return s.sorted()
 }
 
@@ -578,22 +196,20 @@ func (s *Set) sorted() []Transition {
 	return out
 }
 
-func (s *Set) advance(rule int, clock int64) {
-	r := s.rules[rule]
+func (r *ruleState) advance(clock int64) {
 	r.clock = clock
-	for len(r.timers) > 0 && r.timers[0].At < r.clock {
-		t, _ := r.timers.Due(r.clock)
-		key := &r.keys[t.N]
-		if key.queued != t.At {
+	for len(r.timers) > 0 && r.timers[0].At < clock {
+		t, _ := r.timers.Due(clock)
+		if r.keys[t.N].queued != t.At {
 			continue // an earlier entry has been looked at since
 		}
-		r.changing(t.N)
-		key.queued = never
-		for key.due < r.clock {
-			if !s.wait(rule, r, key) {
-				s.elapse(r, t.N)
+		r.update(t.N, func(a instance) {
+			a.queued = never
+			for a.Due() < clock {
+				if !a.wait() {
+					a.elapse()
+				}
 			}
-		}
-		r.schedule(t.N)
+		})
 	}
 }

@@ -28,11 +28,12 @@ func groupOf(r *Rule) string {
 	return strings.Join(slices.Concat([]string{r.From, r.Time, measures}, r.By), "\x00")
 }
 
-// regroup gives every rule its keyGroup. One that is still needed keeps its traces.
+// regroup gives every rule its place and its keyGroup. One that is still needed keeps its traces.
 func (s *Set) regroup() {
 	former := s.groups
 	s.groups = map[string]*keyGroup{}
-	for _, r := range s.rules {
+	for i, r := range s.rules {
+		r.set, r.place = s, i
 		name := groupOf(&r.c.Rule)
 		g := s.groups[name]
 		if g == nil {

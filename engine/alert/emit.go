@@ -1,0 +1,95 @@
+package alert
+
+import (
+	"fmt"
+	"slices"
+
+	"signalbox/engine/internal/alertstate"
+)
+
+// emit reports the alert if its state differs from the one emitted last.
+func (a instance) emit(at int64, why string) {
+	if a.Changed() {
+		a.report(at, why)
+	}
+}
+
+// report publishes a transition of the live alert, even to the same state.
+func (a instance) report(at int64, why string) {
+	r, tx := a.rule, a.texts()
+	change := a.Emit(at, &r.w)
+	r.active += change.Active
+	tr := a.transition(&a.machine, tx, change, why)
+	if r.features().Episodes {
+		a.recovery.noteRecord(a, &tr)
+		tr.Incident = tx.record(&tr, &a.machine, a.recovery.live.superseded)
+	}
+	a.label(&tr, &a.machine, tx)
+	if r.c.severity >= 0 {
+		tx.keepSeverity(tr.Labels, a.State() == firing || a.State() == noData && !a.Active() && r.remembers())
+	}
+	a.publish(tr)
+}
+
+// transition begins the transition of the live alert or its past, and keeps its reason.
+func (a instance) transition(m *machine, tx *texts, c alertstate.Change, why string) Transition {
+	if c.Flaps > 0 && why == "" {
+		why = fmt.Sprintf("it flaps: it fired %d times, never %s apart", c.Flaps, formatDuration(FlapCalm))
+	}
+	tx.why = why
+	rule := a.rule.c
+	return Transition{ID: rule.id(a.rule.packed[a.k]), Episode: m.Episode(), Group: rule.Group, Rule: rule.Name,
+		From: stateNames[c.From], To: stateNames[c.To], At: c.At, Flaps: c.Flaps,
+		Reason: why, Value: tx.shown(m), Limit: tx.limit}
+}
+
+// label completes a transition with its labels and annotations, and ends the acknowledgement with its episode.
+func (a instance) label(tr *Transition, m *machine, tx *texts) {
+	r := a.rule
+	if !m.Active() {
+		tx.ack = nil
+	}
+	tr.Labels, tr.Annotations = r.c.expand(r.packed[a.k], tx, r.features().NoData)
+	tx.final = nil
+	if tr.From == Firing && tr.To == Resolved && r.remembers() && r.features().Episodes {
+		tx.final = tr.Annotations
+	}
+}
+
+// publish numbers transitions and emits them.
+func (a instance) publish(list ...Transition) {
+	for _, t := range list {
+		a.seq++
+		t.Seq = a.seq
+		a.rule.set.out = append(a.rule.set.out, t)
+	}
+}
+
+// keepSeverity lets an alert end with the severity that people know.
+func (t *texts) keepSeverity(labels []Label, fires bool) {
+	i := slices.IndexFunc(labels, func(l Label) bool { return l.Name == SeverityLabel })
+	if fires || t.severity == "" {
+		t.severity = labels[i].Value
+	}
+	labels[i].Value = t.severity
+}
+
+// reportSeverity reports a firing alert again whose severity has changed. Whoever took care of it did so for another.
+func (a instance) reportSeverity(t int64) {
+	if a.State() != firing || a.Emitted() != firing {
+		return
+	}
+	r, tx := a.rule, a.texts()
+	labels, _ := r.c.expand(r.packed[a.k], tx, false)
+	for _, l := range labels {
+		switch {
+		case l.Name != SeverityLabel || l.Value == tx.severity:
+		case a.Flapping(): // people hear how it is when it is calm
+			a.Disturb(t, &r.w)
+		default:
+			a.Flap(t, &r.w)
+			tx.ack = nil
+			a.report(t, "severity was "+tx.severity+" before")
+		}
+	}
+}

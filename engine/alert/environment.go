@@ -1,0 +1,40 @@
+package alert
+
+// Features says which behaviour the cluster's feature level has enabled. Each includes those before it.
+type Features struct {
+	// NoData keeps the alert of a silent device instead of resolving it. It also keeps texts through edits and silence.
+	NoData bool
+	// Frontiers lets the newest reading of a backlog decide, and knows the agents behind the rows of tables.
+	Frontiers bool
+	// Episodes describes an alert by the readings that met its condition, merges backlogs and leaves out downtime.
+	Episodes bool
+}
+
+// Environment is what a Set needs to know about the sources of its rules. Times are µs of event time.
+type Environment interface {
+	Features() Features
+	// Heard says up to when an agent has sent everything for a rule; math.MaxInt64 = nobody knows of agents.
+	Heard(rule int, agent string) int64
+	// Present reports that all agents of a rule are connected.
+	Present(rule int) bool
+	// Owes reports whether an agent has readings from before a time that it has not delivered.
+	Owes(rule int, agent string, before int64) bool
+	// Fades reports whether the alerts of a rule end when no data comes.
+	Fades(rule int) bool
+	// Clocked reports whether a rule uses now(), and so judges devices that send nothing.
+	Clocked(rule int) bool
+}
+
+// Attach gives a Set its Environment. The Set then ignores its callback fields.
+func (s *Set) Attach(env Environment) { s.env = env }
+
+func (r *ruleState) features() Features { return r.set.env.Features() }
+
+func (r *ruleState) heard(agent string) int64 { return r.set.env.Heard(r.place, agent) }
+
+func (r *ruleState) owes(agent string, before int64) bool {
+	return r.set.env.Owes(r.place, agent, before)
+}
+
+// fades reports whether alerts of the rule end when nothing more is heard.
+func (r *ruleState) fades() bool { return !r.features().NoData || r.set.env.Fades(r.place) }

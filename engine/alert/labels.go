@@ -1,0 +1,78 @@
+package alert
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+
+	"github.com/zeebo/xxh3"
+)
+
+// id is the hex of hash(group, rule, by values sorted by label).
+func (c *compiled) id(packed string) string {
+	var b []byte
+	for _, s := range [...]string{c.Group, c.Name} {
+		b = binary.AppendUvarint(b, uint64(len(s)))
+		b = append(b, s...)
+	}
+	values := c.byLabels(packed)
+	for _, l := range values {
+		b = binary.AppendUvarint(b, uint64(len(l.Name)))
+		b = append(b, l.Name...)
+		b = binary.AppendUvarint(b, uint64(len(l.Value)))
+		b = append(b, l.Value...)
+	}
+	sum := xxh3.Hash128(b).Bytes()
+	return hex.EncodeToString(sum[:])
+}
+
+// byLabels returns the by columns of a packed key as labels, sorted by name. NULL is the empty label.
+func (c *compiled) byLabels(rest string) []Label {
+	out := make([]Label, 0, len(c.by)+len(c.labels))
+	for _, name := range c.by {
+		n, w := binary.Uvarint([]byte(rest[:min(len(rest), binary.MaxVarintLen64)]))
+		rest = rest[w:]
+		if n == 0 { // NULL
+			out = append(out, Label{name, ""})
+			continue
+		}
+		out = append(out, Label{name, rest[:n-1]})
+		rest = rest[n-1:]
+	}
+	sortLabels(out)
+	return out
+}
+
+// expand makes the labels and annotations of an alert. With signs, an annotation that was cut off shows it.
+func (c *compiled) expand(packed string, tx *texts, signs bool) (labels, annotations []Label) {
+	labels = c.byLabels(packed)
+	seen := map[string]string{}
+	for _, l := range labels {
+		seen[l.Name] = l.Value
+	}
+	for i, name := range c.extra {
+		if i < len(tx.extra) {
+			seen[name] = tx.extra[i]
+		}
+	}
+	d := newData(seen, tx.value, c.url)
+	var own []Label
+	for i, l := range c.Labels {
+		text, _ := run(c.labels[i], l.Value, d)
+		own = append(own, Label{l.Name, text})
+	}
+	labels = overlay(labels, own)
+	for i, l := range c.Annotations {
+		text, whole := run(c.annotations[i], l.Value, d)
+		if !whole && signs {
+			text = withSign(text)
+		}
+		annotations = append(annotations, Label{l.Name, text})
+	}
+	return labels, annotations
+}
+
+// pack appends the text of one by value: its length + 1, then the text; 0 is NULL.
+func pack(dst []byte, text string) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(text))+1)
+	return append(dst, text...)
+}

@@ -1,0 +1,118 @@
+package alert
+
+import (
+	"signalbox/engine/column"
+	"signalbox/engine/text"
+)
+
+// lookup returns the key of row i, -1 when it is not known.
+func (r *ruleState) lookup(v *view, i int) int32 {
+	if k, ok := r.index[string(r.pack(v, i))]; ok {
+		return k
+	}
+	return -1
+}
+
+// find looks up the key of row i by its by values, making it when it is new; -1 when there is no room.
+func (r *ruleState) find(v *view, i int) int32 {
+	s := r.set
+	buf := r.pack(v, i)
+	k, ok := r.index[string(buf)]
+	if !ok {
+		if len(r.keys) >= s.opt.MaxKeys {
+			s.stats.Evicted += uint64(r.evict())
+			s.weigh()
+		}
+		if len(r.keys) >= s.opt.MaxKeys {
+			s.stats.Refused++
+			return -1
+		}
+		k = r.add(r.group.intern(buf))
+		s.kept++ // its length in lasts
+	}
+	r.cache.put(v.by, i, k)
+	return k
+}
+
+// pack makes the packed by values of row i; they are valid until the next call.
+func (r *ruleState) pack(v *view, i int) []byte {
+	buf := r.cache.buf[:0]
+	for _, c := range v.by {
+		if c.IsNull(i) {
+			buf = append(buf, 0)
+			continue
+		}
+		buf = pack(buf, text.Of(c.Type, c.Datum(i)))
+	}
+	r.cache.buf = buf
+	return buf
+}
+
+// maxCachedCodes bounds the table of a codeCache, in codes.
+const maxCachedCodes = 1 << 20
+
+// codeCache remembers which key a dictionary code or an integer was, so that
+// nothing is packed and hashed for a known key of one by column. A code is
+// only a guess: the text is compared, since another batch may bring another dictionary.
+type codeCache struct {
+	codes []int32 // key + 1 by code
+	ints  map[int64]int32
+	buf   []byte
+}
+
+// known returns the key of row i, or -1 when it has to be looked up.
+func (r *ruleState) known(by []*column.Column, i int) int32 {
+	if len(by) != 1 || by[0].IsNull(i) {
+		return -1
+	}
+	switch col := by[0]; {
+	case col.Type.Kind == column.String:
+		code := col.Codes[i]
+		if uint64(code) >= uint64(len(r.cache.codes)) {
+			return -1
+		}
+		k := r.cache.codes[code] - 1
+		if k < 0 {
+			return -1
+		}
+		text, packed := col.Dict.Values[code], r.packed[k]
+		if head := len(packed) - len(text); head == uvarintLen(len(text)+1) && packed[head:] == text {
+			return k
+		}
+	case col.Type.Kind.IsIntegral():
+		if k, ok := r.cache.ints[col.I64[i]]; ok {
+			return k
+		}
+	}
+	return -1
+}
+
+func uvarintLen(v int) int {
+	n := 1
+	for ; v >= 0x80; v >>= 7 {
+		n++
+	}
+	return n
+}
+
+func (c *codeCache) put(by []*column.Column, i int, k int32) {
+	if len(by) != 1 || by[0].IsNull(i) {
+		return
+	}
+	switch col := by[0]; {
+	case col.Type.Kind == column.String:
+		code := int(col.Codes[i])
+		if code >= maxCachedCodes {
+			return
+		}
+		for len(c.codes) <= code {
+			c.codes = append(c.codes, 0)
+		}
+		c.codes[code] = k + 1
+	case col.Type.Kind.IsIntegral():
+		if c.ints == nil {
+			c.ints = map[int64]int32{}
+		}
+		c.ints[col.I64[i]] = k
+	}
+}

@@ -1,0 +1,147 @@
+package alert
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/text"
+)
+
+// view is a batch with the columns that a rule needs.
+type view struct {
+	by            []*column.Column
+	time          *column.Column
+	cond, resolve *column.Column
+	value, limit  *column.Column
+	extra         []*column.Column
+}
+
+func columnOf(b *column.Batch, name string) *column.Column {
+	for i, f := range b.Schema.Fields {
+		if f.Name == name && b.Cols[i] != nil {
+			return b.Cols[i]
+		}
+	}
+	panic(fmt.Sprintf("alert: the rows for a rule have no column %q: they do not come from Select", name))
+}
+
+func (r *ruleState) view(b *column.Batch) view {
+	find := func(name string) *column.Column { return columnOf(b, name) }
+	v := view{time: find(TimeColumn), cond: find(CondColumn), resolve: find(ResolveColumn),
+		value: find(ValueColumn), limit: find(LimitColumn)}
+	for _, name := range r.c.by {
+		v.by = append(v.by, find(name))
+	}
+	for _, name := range r.c.extra {
+		v.extra = append(v.extra, find(name))
+	}
+	return v
+}
+
+// hide makes some rows clear their alerts.
+func (v *view) hide(rows int, hidden func(i int) bool) {
+	if hidden == nil {
+		return
+	}
+	cond, resolve := column.New(flagType, rows), column.New(flagType, rows)
+	for i := range rows {
+		if hidden(i) {
+			cond.Append(column.Bool(false))
+			resolve.Append(column.Bool(true))
+		} else {
+			cond.Append(v.cond.Datum(i))
+			resolve.Append(v.resolve.Datum(i))
+		}
+	}
+	v.cond, v.resolve = cond, resolve
+}
+
+func truth(c *column.Column, i int) tri {
+	switch {
+	case c.IsNull(i):
+		return null
+	case c.I64[i] != 0:
+		return yes
+	}
+	return no
+}
+
+// reading is what a machine evaluates: a row of a batch, or one that has been stored. The values of a row become text
+// only if they are kept.
+type reading struct {
+	at            int64 // the time as of which it counts
+	cond, resolve tri
+
+	rows   *view
+	row    int
+	stored *texts // instead of rows; its number is the minimum of its extremes
+}
+
+// reading returns row i, as of a time.
+func (v *view) reading(i int, at int64) reading {
+	return reading{at: at, cond: truth(v.cond, i), resolve: truth(v.resolve, i), rows: v, row: i}
+}
+
+// informs reports whether a reading can change the state of an alert.
+func (x *reading) informs() bool { return x.cond != null || x.resolve == yes }
+
+// measure adds the value of a reading to extremes, if it is a finite number.
+func (x *reading) measure(e *Extremes) {
+	if x.stored != nil {
+		e.add(x.stored.extremes.Min, x.stored.extremes.Known)
+	} else {
+		e.add(numberAt(x.rows.value, x.row))
+	}
+}
+
+// value returns the value of a reading as text, or old if it has none.
+func (x *reading) value(old string) string {
+	if x.stored != nil {
+		return cmp.Or(x.stored.value, old)
+	}
+	return keep(old, x.rows.value, x.row)
+}
+
+// keepTexts keeps the value and the further columns of a reading, without allocating when they are as before. A reading
+// that has none, such as a position between two counts, leaves the last ones.
+func (x *reading) keepTexts(tx *texts) {
+	tx.value = x.value(tx.value)
+	if x.stored != nil {
+		tx.limit = cmp.Or(x.stored.limit, tx.limit)
+	} else {
+		tx.limit = keep(tx.limit, x.rows.limit, x.row)
+	}
+	x.keepExtra(tx)
+}
+
+func (x *reading) keepExtra(tx *texts) {
+	if x.stored != nil {
+		for j := range tx.resize(len(x.stored.extra)) {
+			tx.extra[j] = cmp.Or(x.stored.extra[j], tx.extra[j])
+		}
+		return
+	}
+	for j := range tx.resize(len(x.rows.extra)) {
+		tx.extra[j] = keep(tx.extra[j], x.rows.extra[j], x.row)
+	}
+}
+
+// resize returns the further columns, which start empty if there were not n of them.
+func (t *texts) resize(n int) []string {
+	if len(t.extra) != n {
+		t.extra = make([]string, n)
+	}
+	return t.extra
+}
+
+func keep(old string, c *column.Column, i int) string {
+	if c.IsNull(i) {
+		return old
+	}
+	if s := text.Of(c.Type, c.Datum(i)); s != old {
+		return strings.Clone(clip(s))
+	}
+	return old
+}

@@ -1,0 +1,274 @@
+package alert
+
+import (
+	"cmp"
+	"slices"
+
+	"signalbox/engine/internal/alertstate"
+)
+
+// recoveryPhase says what a key does about an outage. DESIGN.md has the diagram.
+type recoveryPhase uint8
+
+const (
+	phaseIdle    recoveryPhase = iota // nothing waits for a backlog
+	phaseAlone                        // the past evaluates a backlog, and holds back an episode that may be the live one
+	phaseMerging                      // the past evaluates a backlog and the live readings, in event-time order
+	phaseDormant                      // a merge that only another reading can advance
+)
+
+// recovery is all that a key remembers about outages and late readings. It affects the live alert only through the
+// events of its machine.
+type recovery struct {
+	decided  int64    // event time of the newest reading that decides, see instance.decides
+	preceded int64    // what decided was before the current episode
+	live     standing // of the live alert's latest episode
+	verdict  *verdict // the newest reading that decides, if it is of a backlog and still to be evaluated
+	past     *past    // nil = it has had no late reading that mattered
+}
+
+// standing is how an episode of the live alert stands with its past. The next episode resets it.
+type standing struct {
+	stopped    int64 // when it ended without a reading, until a merge checks that; 0 = it did not
+	superseded bool  // the past records this episode
+}
+
+// marks are what a past knows about its own episode. The next episode resets them.
+type marks struct {
+	standing         // of the live episode that it was copied from
+	lastLive   int64 // the last reading that met the condition and that the live alert has seen too; 0 = none
+	wasPending bool  // only the outage kept the live alert from firing
+	published  bool  // its transitions are no longer held back
+	continued  bool  // it is the rest of a recorded episode
+}
+
+// past is the history of a key: what would have fired.
+//
+// Invariants: in phaseIdle nothing is held and nothing waits; only a merge has waiting readings; and ruleState.merges
+// counts the pasts in phaseMerging. Only holdAlone, release, beginMerge and reset change the phase.
+type past struct {
+	machine
+	texts texts
+	marks
+
+	phase recoveryPhase // never phaseDormant, which recovery.phase derives
+	agent string        // whose backlog it waits for
+	due   int64         // by the clock: until then a table may still hold newer rows
+	held  []Transition  // they get their Seq when they are published; never changed in place
+
+	from     int64     // of a merge: event time of the last reading before it began
+	replayed int64     // of a merge: event time of the last backlog reading of an episode; unset = none
+	waiting  []waiting // of a merge, by event time
+}
+
+func (x *recovery) phase() recoveryPhase {
+	p := x.past
+	if p == nil {
+		return phaseIdle
+	}
+	hasTimer := p.State() == firing && p.Due() != never
+	if p.phase == phaseMerging && p.Active() && p.published && len(p.waiting) == 0 && !hasTimer {
+		return phaseDormant
+	}
+	return p.phase
+}
+
+// merges reports phaseMerging or phaseDormant.
+func (x *recovery) merges() bool { return x.past != nil && x.past.phase == phaseMerging }
+
+// awaitsAgent reports whether catchUp has something to do.
+func (x *recovery) awaitsAgent() bool {
+	if x.past == nil || x.verdict != nil {
+		return x.verdict != nil
+	}
+	phase := x.phase()
+	return phase == phaseAlone || phase == phaseMerging
+}
+
+func (x *recovery) clone() recovery {
+	c := *x
+	if x.past != nil {
+		c.past = new(*x.past)
+		c.past.texts = x.past.texts.clone()
+		c.past.waiting = slices.Clone(x.past.waiting)
+	}
+	return c
+}
+
+// needPast returns the past, and creates it if necessary.
+func (x *recovery) needPast() *past {
+	if x.past == nil {
+		x.past = new(past)
+		x.past.reset(unset)
+	}
+	return x.past
+}
+
+// reset enters phaseIdle without an episode. Readings before last are not evaluated any more.
+func (p *past) reset(last int64) { *p = past{machine: alertstate.NewAfter(last)} }
+
+// pastMachine returns the machine of the past, or nil.
+func (x *recovery) pastMachine() *machine {
+	if x.past == nil {
+		return nil
+	}
+	return &x.past.machine
+}
+
+// take evaluates a reading that is too old to change what is now. due is that of a past.
+func (x *recovery) take(a instance, r *reading, in arrival, due int64) {
+	a.rule.set.stats.Historical++
+	if !a.rule.features().Episodes || !x.mergeLate(a, r, in, due) {
+		x.takeAlone(a, r, in.delayedBy, due)
+	}
+}
+
+// CatchUp evaluates the newest backlog readings of agents that have delivered everything.
+func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent string) bool) []Transition {
+	r := s.rules[rule]
+	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool { return !r.keys[k].recovery.awaitsAgent() })
+	for _, k := range r.awaiting {
+		r.update(k, func(a instance) { a.recovery.catchUp(a, now, noDataAfter, caughtUp) })
+	}
+	return s.take()
+}
+
+func (x *recovery) catchUp(a instance, now, noDataAfter int64, caughtUp func(agent string) bool) {
+	r, p := a.rule, x.past
+	if x.merges() {
+		x.drain(a, func(at int64) bool { return p.due <= now && !r.owes(p.agent, at) })
+		if len(p.waiting) > 0 || r.owes(p.agent, p.due) {
+			return
+		}
+	}
+	if v := x.verdict; v != nil && v.due <= now && caughtUp(r.agents[v.agent]) {
+		x.conclude(a, now, noDataAfter)
+	}
+	switch {
+	case x.phase() == phaseIdle || p.due > now || !caughtUp(p.agent):
+	case x.merges():
+		x.settleMerge(a, min(r.clock, r.heard(p.agent)))
+	default:
+		x.settleAlone(a, now)
+	}
+}
+
+// adopt follows an edit of the rule.
+func (x *recovery) adopt(a instance, sameVerdicts, keepsColumns bool) {
+	if !sameVerdicts {
+		x.dropVerdict()
+	}
+	p := x.past
+	if p == nil {
+		return
+	}
+	p.Retime(&a.rule.pastW)
+	if keepsColumns {
+		return
+	}
+	p.texts.extra = nil
+	for i := range p.waiting {
+		p.waiting[i].texts.extra = nil
+	}
+}
+
+// setBack continues at t, after the clock was set back.
+func (x *recovery) setBack(a instance, t int64) {
+	x.finishMerge(a)
+	x.live.stopped = 0
+	if p := x.past; p != nil && p.Last() > t && a.rule.features().Episodes {
+		p.SetBack(t, &a.rule.pastW)
+	}
+}
+
+// forget expects no more readings of the device.
+func (x *recovery) forget(a instance) {
+	x.decided = 0
+	x.dropVerdict()
+	x.finishDormant(a)
+}
+
+// erase drops what is known of the episodes of a device, after its merge has ended.
+func (x *recovery) erase() {
+	x.live = standing{}
+	if x.past != nil {
+		x.past.reset(unset)
+	}
+}
+
+// replay lets the past evaluate a reading.
+func (x *recovery) replay(a instance, r *reading) {
+	p, w := x.needPast(), &a.rule.pastW
+	if r.at < p.Last() {
+		a.rule.set.stats.Disordered++
+		return
+	}
+	x.passPast(a, r.at)
+	if a.rule.tells(r.cond, &p.machine) && p.texts.describe(r, &p.machine, a.rule.features().Episodes) {
+		p.marks = marks{}
+	}
+	p.Hear(r.at, 0, w)
+	p.Read(r.at, r.cond, r.resolve, true, w)
+	if w.Hold > 0 {
+		x.emit(a, r.at, "")
+	}
+	x.emit(a, r.at, p.Settle(r.at, w))
+}
+
+// passPast lets time pass for the past.
+func (x *recovery) passPast(a instance, t int64) {
+	x.past.Follow(&a.machine, &a.rule.pastW)
+	for x.past.Due() < t {
+		x.elapsePast(a)
+	}
+}
+
+func (x *recovery) elapsePast(a instance) {
+	at, why := x.past.Elapse(&a.rule.pastW)
+	x.emit(a, at, why)
+}
+
+// endPast ends the episode of the past, if it has one, for another reason than a reading.
+func (x *recovery) endPast(a instance, at int64, why string) {
+	x.past.Stop(&a.rule.pastW)
+	x.emit(a, at, why)
+}
+
+// emit reports the past if its state differs from the one emitted last.
+func (x *recovery) emit(a instance, at int64, why string) {
+	p := x.past
+	if !p.Changed() {
+		return
+	}
+	tr := a.transition(&p.machine, &p.texts, p.Record(at, &a.rule.pastW), why)
+	tr.Historical = true
+	if a.rule.features().Episodes {
+		tr.Incident = p.texts.record(&tr, &p.machine, p.superseded)
+		tr.Incident.Late = a.rule.c.NotifyLate || p.wasPending
+	}
+	a.label(&tr, &p.machine, &p.texts)
+	if x.merges() {
+		x.reconcile(a, tr)
+	} else {
+		a.publish(tr)
+	}
+}
+
+// join makes the live episode the continuation of the past one.
+func (x *recovery) join(a instance) {
+	p, tx, w := x.past, a.texts(), &a.rule.w
+	tx.start = p.texts.started(&p.machine)
+	tx.extremes.merge(p.texts.extremes)
+	if x.live.superseded {
+		tx.fired = p.texts.fired
+		x.live.superseded = false
+	}
+	if p.Seen() > a.Seen() {
+		tx.value, tx.limit = cmp.Or(p.texts.value, tx.value), cmp.Or(p.texts.limit, tx.limit)
+		tx.extra = slices.Clone(p.texts.extra)
+	}
+	if a.Phase() == pending {
+		a.Continue(p.machine, tx.start, w)
+		a.emit(a.Last(), a.Settle(a.Last(), w))
+	}
+}

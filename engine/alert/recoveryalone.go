@@ -1,0 +1,102 @@
+package alert
+
+import "slices"
+
+// Where nobody knows that live readings overtake a backlog, as for the rows of a window, the past evaluates the backlog
+// alone. An episode that begins during the outage and outlasts it is then found twice: in the backlog, and by the live
+// alert. To record it once, its historical transitions wait until the backlog ends it or the agent has caught up.
+
+// takeAlone evaluates a historical reading, which the outage of an agent may have delayed.
+func (x *recovery) takeAlone(a instance, r *reading, agent string, due int64) {
+	s, episodes := a.rule.set, a.rule.features().Episodes
+	recorded := a.State() == resolved && a.covers(r.at)
+	if agent != "" && recorded && r.cond == yes {
+		return
+	}
+	if agent == "" && x.phase() == phaseAlone && episodes {
+		agent = x.past.agent
+	}
+	from := len(s.out)
+	x.release(a)
+	x.evaluateAlone(a, r)
+	open := len(s.out)
+	for open > from && (s.out[open-1].To == Pending || s.out[open-1].To == Firing) {
+		open--
+	}
+	unfinished := x.past != nil && x.past.Active() && episodes
+	if held := s.out[open:]; agent != "" && (len(held) > 0 || unfinished) {
+		x.holdAlone(slices.Clone(held), agent, due)
+		s.out = s.out[:open]
+		a.seq -= uint64(len(held))
+	}
+}
+
+func (x *recovery) evaluateAlone(a instance, r *reading) {
+	episodes := a.rule.features().Episodes
+	switch {
+	case r.cond == yes && a.Active() && a.covers(r.at):
+		if episodes {
+			r.measure(&a.texts().extremes)
+		}
+	case r.cond != yes && x.past == nil:
+	case episodes && !r.informs() && !x.past.Active(): // it must not look newer than the live alert
+	default:
+		x.replay(a, r)
+	}
+}
+
+// holdAlone enters phaseAlone.
+func (x *recovery) holdAlone(held []Transition, agent string, due int64) {
+	p := x.past
+	p.phase = phaseAlone
+	p.held, p.agent, p.due = held, agent, due
+}
+
+// release leaves phaseAlone, and publishes what was held.
+func (x *recovery) release(a instance) {
+	if x.phase() != phaseAlone {
+		return
+	}
+	p := x.past
+	a.publish(p.held...)
+	p.phase = phaseIdle
+	p.held, p.agent, p.due = nil, "", 0
+}
+
+// settleAlone drops a held episode that the live alert has continued, and releases any other.
+func (x *recovery) settleAlone(a instance, now int64) {
+	p, episodes := x.past, a.rule.features().Episodes
+	lasted := p.State() == pending || p.Due() >= a.Episode()
+	continued := lasted && a.Episode() >= p.Episode() && x.preceded <= p.Last()
+	switch {
+	case continued && a.State() == pending && !episodes: // it may end without firing
+	case continued && (a.Active() || a.State() == resolved):
+		if episodes {
+			x.extendLive(a)
+		}
+		p.reset(unset)
+	default:
+		x.release(a)
+		if episodes && p.State() == firing && p.Due() < now && !a.covers(p.Due()) {
+			x.elapsePast(a)
+		}
+		if x.decided > p.Last() { // without an end it would swallow the episode of the next outage
+			x.endPast(a, p.Last(), "it was over when the agent returned")
+		}
+	}
+}
+
+// extendLive is join for a live episode that may be over. Its record is then replaced.
+func (x *recovery) extendLive(a instance) {
+	p, tx, s := x.past, a.texts(), a.rule.set
+	recorded := tx.incident(&a.machine)
+	x.join(a)
+	if a.State() != resolved || tx.incident(&a.machine) == recorded {
+		return
+	}
+	p.machine, p.texts = a.Reissue(), tx.clone()
+	p.marks = marks{standing: x.live}
+	x.emit(a, a.At(), tx.why)
+	corrected := s.out[len(s.out)-1].Incident
+	corrected.Replaces, corrected.Late = recorded.Start, false
+}

@@ -1,0 +1,77 @@
+package alert
+
+import "signalbox/engine/codec"
+
+// The snapshot has no phase. It says whether a past is open, and later whether it is merging.
+
+func (x *recovery) fields(f *codec.Fields, version byte) {
+	codec.Maybe(f, &x.past, func(p *past) { p.fields(f, version) })
+	if version >= 2 {
+		f.Pass(&x.decided)
+		codec.Maybe(f, &x.verdict, func(v *verdict) { v.fields(f, version) })
+	}
+	if version >= 3 {
+		f.Pass(&x.preceded)
+	}
+}
+
+func (p *past) fields(f *codec.Fields, version byte) {
+	p.Fields(f)
+	p.texts.fields(f, &p.marks, version)
+	f.Pass(new([]byte)) // it has no reading
+	if version < 3 {
+		return
+	}
+	open := p.phase != phaseIdle
+	if f.Pass(&open); !open {
+		return
+	}
+	transitions(f, &p.held)
+	if f.Pass(&p.agent, &p.due); f.R != nil {
+		p.phase = phaseAlone
+	}
+}
+
+// mergeFields passes what version 4 has added to a past.
+func (x *recovery) mergeFields(f *codec.Fields) {
+	p := x.past
+	if p == nil {
+		return
+	}
+	p.DowntimeFields(f)
+	merges := x.merges()
+	if f.Pass(&merges); !merges {
+		return
+	}
+	f.Pass(&p.from, &p.replayed)
+	codec.List(f, &p.waiting, func(e *waiting) { e.fields(f) })
+	if f.R == nil {
+		return
+	}
+	if p.phase == phaseIdle {
+		f.R.Fail("a merge without an agent")
+	}
+	p.phase = phaseMerging
+}
+
+func (m *marks) fields(f *codec.Fields) {
+	f.Pass(&m.stopped, &m.superseded, &m.lastLive, &m.wasPending, &m.published, &m.continued)
+}
+
+// fieldsWith passes the texts of a live episode with its standing.
+func (s *standing) fieldsWith(f *codec.Fields, tx *texts, version byte) {
+	m := marks{standing: *s}
+	if tx.fields(f, &m, version); f.R != nil {
+		*s = m.standing
+	}
+}
+
+func (v *verdict) fields(f *codec.Fields, version byte) {
+	f.Pass(&v.at, &v.since, &v.due, (*uint8)(&v.cond), (*uint8)(&v.resolve), &v.agent)
+	v.texts.fields(f, &marks{}, version)
+}
+
+func (e *waiting) fields(f *codec.Fields) {
+	f.Pass((*uint8)(&e.kind), &e.at, (*uint8)(&e.cond), (*uint8)(&e.resolve))
+	e.standing.fieldsWith(f, &e.texts, 4)
+}

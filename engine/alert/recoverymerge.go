@@ -1,0 +1,187 @@
+package alert
+
+import "signalbox/engine/internal/alertstate"
+
+// Live readings overtake the backlog of an outage, so the live alert cannot know what happened in it. Its past finds
+// out by merging both:
+//
+//  1. When the agent returns, the past starts as a copy of the live alert.
+//  2. It evaluates the backlog and the live readings in event-time order, as a perfect network would have delivered
+//     them. The live ones wait for their turn; see recoveryqueue.go.
+//  3. An episode that it ends is published, or corrects the record of the live alert; see recoveryrecord.go.
+//  4. The merge ends when the agent has caught up and both are in the same state.
+
+// maxMerges bounds the keys of a rule that merge at one time. The others evaluate their backlog alone.
+const maxMerges = 20_000
+
+// beginMerge enters phaseMerging, and reports whether it did.
+func (x *recovery) beginMerge(a instance, agent string, due int64) bool {
+	if x.merges() || a.rule.merges >= maxMerges {
+		return false
+	}
+	p := x.needPast()
+	replayed := p.Last()
+	switch upToDate := p.Last() > x.lastKnown(a) && !a.Active(); {
+	case upToDate && p.phase == phaseAlone:
+	case upToDate:
+		p.published = p.Active()
+	case p.phase == phaseAlone:
+		return false
+	default:
+		x.endPast(a, p.Last(), noLaterReading)
+		x.copyLive(a)
+	}
+	p.phase = phaseMerging
+	p.agent, p.due = agent, due
+	p.from, p.replayed = p.Last(), replayed
+	a.rule.merges++
+	return true
+}
+
+// lastKnown is the time of the last reading. Of a retired device only the last one of its episode is known.
+func (x *recovery) lastKnown(a instance) int64 {
+	if a.Last() == unset && x.live.stopped != 0 {
+		return a.Seen()
+	}
+	return a.Last()
+}
+
+// copyLive gives the past the state that the live alert had after its last reading.
+func (x *recovery) copyLive(a instance) {
+	p, tx := x.past, a.said()
+	undo := alertstate.Rewinding{Last: x.lastKnown(a), Start: tx.start}
+	undo.Stopped = x.live.stoppedSince(undo.Last)
+	undo.Kept = a.KeptUnconfirmed(&a.rule.w) && !x.live.superseded
+	*p = past{machine: a.Rewind(undo, &a.rule.pastW), texts: tx.clone()}
+	p.texts.silent = 0
+	p.marks = marks{standing: x.live, lastLive: max(a.Seen(), a.started()), wasPending: a.Phase() == pending}
+	if undo.Stopped {
+		x.reopen(tx)
+	}
+	if undo.Kept {
+		p.continueFrom(a.At())
+	}
+}
+
+// overtake prepares for a live reading whose agent has a backlog.
+func (x *recovery) overtake(a instance, r *reading, due int64) {
+	if !x.beginMerge(a, a.agentName(), due) || a.Phase() != pending {
+		return
+	}
+	if r.cond == no {
+		a.cancel()
+	}
+	// The outage counts towards for only when the backlog has shown no break; see join.
+	a.Redate(r.at, nil, &a.rule.w)
+	tx := a.texts()
+	tx.start, tx.extremes = 0, Extremes{}
+}
+
+// cancel ends a pending alert, which the backlog may start again.
+func (a instance) cancel() {
+	if a.Cancel(&a.rule.w) {
+		a.emit(a.Last(), "the backlog of its agent decides")
+	}
+}
+
+// mergeLate passes an old reading to the merge, which it may begin. It reports whether it did.
+func (x *recovery) mergeLate(a instance, r *reading, in arrival, due int64) bool {
+	agent, resent := in.delayedBy, in.class == classResent
+	if resent {
+		agent = in.sender
+	}
+	liveMatters := a.Active() || a.KeptUnconfirmed(&a.rule.w) || x.live.stoppedSince(r.at)
+	if agent != "" && r.at > a.Last() && (resent || r.cond == yes || liveMatters) && r.informs() {
+		x.beginMerge(a, agent, due)
+	}
+	if p := x.past; x.merges() && r.at < p.from && r.at >= p.replayed && r.cond == yes && !a.covers(r.at) {
+		x.abandonMerge(a) // it began too late for this episode
+	}
+	if !x.merges() {
+		return false
+	}
+	p := x.past
+	if agent != "" && due != p.due {
+		p.agent, p.due = agent, due
+	}
+	if agent != "" && r.cond != null && r.at > x.decided {
+		a.cancel()
+	}
+	if resent {
+		x.enqueueReading(a, r, resentReading)
+		return true
+	}
+	x.drain(a, func(at int64) bool { return at <= r.at })
+	if p.Active() || r.cond == yes {
+		p.replayed = max(p.replayed, r.at)
+	}
+	x.replay(a, r)
+	return true
+}
+
+// settleMerge ends the merge if it can. The agent has delivered everything up to a time.
+func (x *recovery) settleMerge(a instance, delivered int64) {
+	p := x.past
+	agrees := func() bool { return a.Agrees(&p.machine, &a.rule.w) }
+	x.drain(a, func(int64) bool { return true })
+	for !agrees() && p.Due() < delivered && (p.State() == firing || a.Active()) {
+		x.elapsePast(a)
+	}
+	switch {
+	case agrees():
+		if p.State() == firing && p.announced() {
+			p.lastLive = 0
+			x.split(a, max(p.At(), a.Episode()), "the live alert continues it")
+		}
+		if p.Active() {
+			a.texts().extremes = Extremes{} // the past has seen all readings
+			x.join(a)
+		}
+		x.endMerge(a)
+	case !a.Active():
+		x.publishHeld(a)
+	}
+}
+
+// abandonMerge stops waiting for the backlog, whose rest is then evaluated alone.
+func (x *recovery) abandonMerge(a instance) {
+	if x.past.lastLive == 0 {
+		x.endPast(a, x.past.Last(), noLaterReading)
+	}
+	x.settleMerge(a, unset)
+}
+
+// finishMerge records what the merge has found so far, if there is one, and ends it.
+func (x *recovery) finishMerge(a instance) {
+	if x.merges() {
+		x.abandonMerge(a)
+	}
+	if x.merges() {
+		x.endPast(a, x.past.Last(), noLaterReading)
+		x.endMerge(a)
+	}
+}
+
+// finishDormant is finishMerge for a device that is retired. A merge that still gets its backlog ends by itself.
+func (x *recovery) finishDormant(a instance) {
+	if x.phase() == phaseDormant {
+		x.finishMerge(a)
+	}
+}
+
+// endMerge drops the merge, if there is one, and enters phaseIdle.
+func (x *recovery) endMerge(a instance) {
+	if !x.merges() {
+		return
+	}
+	if x.live.superseded && a.Active() {
+		a.texts().start = a.Last()
+		x.live.superseded = false
+	}
+	a.rule.merges--
+	if replayed := x.past.replayed; replayed != unset {
+		x.past.reset(replayed) // a revised row must not repeat an episode
+	} else {
+		x.past = nil
+	}
+}

@@ -1,0 +1,166 @@
+package alert
+
+import "slices"
+
+// During a merge the live alert records its episodes as always, so that they do not wait for the backlog. The past
+// holds back the transitions of an episode until it ends, and then finds one of three cases:
+//
+//   - The live alert never fired for it: the transitions are published as historical.
+//   - The live alert has recorded it correctly: they are dropped.
+//   - Otherwise only the last one is published, and replaces the record of the live alert.
+
+const noLaterReading = "no later reading has arrived"
+
+// liveEpisode is an episode of the live alert, running or ended.
+type liveEpisode struct {
+	texts      *texts // nil = there is none
+	standing   *standing
+	start, end int64 // end is never while it runs
+}
+
+// reconcile takes a transition of a merging past.
+func (x *recovery) reconcile(a instance, tr Transition) {
+	p, found := x.past, tr.Incident
+	p.held = append(slices.Clip(p.held), tr)
+	if p.Active() && !p.published {
+		return
+	}
+	live, announced := x.sharedEpisode(a), p.announced()
+	switch {
+	case !found.Over && (announced || p.lastLive == 0):
+	case !found.Over: // the live alert was pending too
+		p.held = nil
+	case live.records(&tr) && !announced, p.continued && tr.At <= found.Start:
+		p.held = nil
+	case live.texts != nil:
+		found.Replaces, found.Acked = found.Start, live.texts.ack
+		if !live.standing.superseded {
+			found.Replaces, found.Fired = live.start, min(live.texts.fired, tr.At)
+		}
+		found.Late = found.Late && announced
+		live.standing.superseded = true
+		p.held = []Transition{tr}
+	case p.continued:
+		found.Replaces, found.Late = found.Start, false
+	}
+	x.publishHeld(a)
+}
+
+// records reports whether the live alert has the right record of an episode that a transition of the past ends.
+func (e *liveEpisode) records(tr *Transition) bool {
+	if e.texts == nil || e.standing.superseded {
+		return false
+	}
+	return e.start == tr.Incident.Start && e.end == tr.At && e.texts.extremes == tr.Incident.Extremes
+}
+
+// announced reports whether consumers know of an episode from historical transitions, and so expect its end.
+func (m *marks) announced() bool { return m.published && !m.continued }
+
+// publishHeld emits what a merging past holds back. The rest of its episode is then published at once.
+func (x *recovery) publishHeld(a instance) {
+	p := x.past
+	a.publish(p.held...)
+	p.held = nil
+	p.published = p.Active()
+}
+
+// sharedEpisode finds the episode of the live alert that shares a reading with that of the past.
+func (x *recovery) sharedEpisode(a instance) liveEpisode {
+	p := x.past
+	for i := range p.waiting {
+		if e := &p.waiting[i]; e.kind == liveRecord && p.shares(e.texts.start, e.at) {
+			return liveEpisode{&e.texts, &e.standing, e.texts.start, e.at}
+		}
+	}
+	if start := a.started(); a.Phase() == firing && p.shares(start, never) {
+		return liveEpisode{a.texts(), &x.live, start, never}
+	}
+	return liveEpisode{}
+}
+
+func (p *past) shares(start, end int64) bool {
+	return p.lastLive >= start && p.texts.started(&p.machine) <= end
+}
+
+// noteRecord tells the current merge, or the next one, that the live alert ends an episode.
+func (x *recovery) noteRecord(a instance, tr *Transition) {
+	tx := a.texts()
+	if !tr.From.On() || tr.To.On() || tx.silent != 0 {
+		return
+	}
+	if x.merges() {
+		e := waiting{kind: liveRecord, at: tr.At, texts: tx.clone(), standing: x.live}
+		e.texts.start = a.started()
+		x.enqueue(a, e)
+	} else if tr.At > a.Last() && !a.KeptUnconfirmed(&a.rule.w) {
+		tx.start = a.started()
+		x.live.stopped = tr.At
+	}
+}
+
+// stoppedSince reports an episode that was closed, or otherwise ended, after a time.
+func (s *standing) stoppedSince(t int64) bool { return s.stopped != 0 && s.stopped > t }
+
+// reopen lets the past stop where the live alert was stopped, so that the backlog up to there corrects its record.
+func (x *recovery) reopen(live *texts) {
+	x.past.waiting = []waiting{
+		{kind: liveRecord, at: x.live.stopped, texts: live.clone(), standing: x.live},
+		{kind: liveStop, at: x.live.stopped, texts: texts{why: live.why}},
+	}
+	x.live.stopped = 0
+}
+
+// checkRecord reconciles the episode of the past up to the end of a live one. Usually the next reading ends it there
+// too. If a timer has ended the live one too early, the rest becomes an adjacent episode.
+func (x *recovery) checkRecord(a instance, e *waiting) {
+	p := x.past
+	if p.State() != firing || !p.shares(e.texts.start, e.at) {
+		return
+	}
+	p.texts.latest = e.texts.latest
+	x.split(a, e.at, e.texts.why)
+}
+
+// split ends the episode of the past at a time, and continues it as another one.
+func (x *recovery) split(a instance, at int64, why string) {
+	p := x.past
+	running := p.machine
+	x.endPast(a, at, why)
+	p.machine = running
+	p.continueFrom(at)
+}
+
+// continueFrom makes the episode of a past the rest of one that is recorded up to a time.
+func (p *past) continueFrom(at int64) {
+	p.texts.course = course{start: at, fired: at, extremes: p.texts.extremes}
+	p.marks = marks{continued: true}
+}
+
+// describeRest reduces a copy of a superseded live episode to what has followed the outage. It reports whether nothing
+// has, so that the past has recorded all of it.
+func (x *recovery) describeRest(tx *texts) (recorded bool) {
+	if !x.live.superseded || x.past == nil {
+		return x.live.superseded
+	}
+	recorded = true
+	for _, e := range x.past.waiting {
+		if !e.isLive() || e.cond != yes {
+			continue
+		}
+		if recorded {
+			tx.course = course{start: e.at, fired: e.at}
+			recorded = false
+		}
+		tx.extremes.merge(e.texts.extremes)
+	}
+	return recorded
+}
+
+// publishedPast returns the past if consumers know that it fires, or else nil.
+func (x *recovery) publishedPast() *past {
+	if p := x.past; p != nil && p.Emitted() == firing && (p.phase == phaseIdle || p.published) {
+		return p
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package alertstate
+
+// A second machine, the past, evaluates the backlog of an outage. These events pass state between the two. The Timing
+// of a past has no Absent: in a history no device is without data.
+
+// Rewinding says what a live alert has done since its last reading, which Rewind undoes.
+type Rewinding struct {
+	Last    int64 // the time of that reading
+	Start   int64 // of its episode, if that is not Episode; 0 = it is
+	Stopped bool  // something other than a reading has ended it
+	Kept    bool  // see KeptUnconfirmed
+}
+
+// Rewind returns a past in the state that the live alert had after its last reading.
+func (m *Machine) Rewind(r Rewinding, w *Timing) Machine {
+	p := *m
+	p.state, p.last = m.Phase(), r.Last
+	if r.Stopped {
+		p.state, p.episode = Firing, r.Start
+	}
+	if p.Active() && r.Start != 0 {
+		p.last = max(p.last, r.Start)
+	} else if p.Active() { // a re-evaluation can have started it after the last reading
+		p.last = max(p.last, p.episode)
+	}
+	if r.Kept {
+		p.state, p.clearing = Firing, true
+	}
+	p.emitted = p.state
+	p.check, p.flaps = 0, 0
+	p.parked, p.excused = false, 0
+	p.lost, p.at = Never, min(p.at, p.last)
+	p.Retime(w)
+	return p
+}
+
+// KeptUnconfirmed reports that keep_firing_for ran out after the last reading. A backlog may show that it did not.
+func (m *Machine) KeptUnconfirmed(w *Timing) bool {
+	return m.state == Resolved && m.at > m.last && m.last != Unset && m.at == Later(m.cleared, w.Keep)
+}
+
+// Reissue returns a past that is about to emit the end of a resolved alert once more.
+func (m *Machine) Reissue() Machine {
+	p := *m
+	p.emitted = Firing
+	return p
+}
+
+// Redate lets the episode begin at another time. Its downtime so far is that of a past, or none.
+func (m *Machine) Redate(episode int64, past *Machine, w *Timing) {
+	m.episode = episode
+	m.setOffTotal(0)
+	if past != nil {
+		m.setOffTotal(past.off().total)
+	}
+	m.Retime(w)
+}
+
+// Continue makes a pending alert the continuation of a past episode that began at start. Settle follows it.
+func (m *Machine) Continue(past Machine, start int64, w *Timing) {
+	past.countDowntime(m.episode)
+	if past.state == Firing && m.state == Pending {
+		m.state = Firing
+	}
+	m.Redate(start, &past, w)
+}
+
+// Follow gives a past the latest downtime of the live alert.
+func (m *Machine) Follow(live *Machine, w *Timing) {
+	if off := live.off(); m.off().from != off.from {
+		m.SwitchOff(off.from, off.to, w)
+	}
+}
+
+// Agrees reports whether a live alert can go on without its past.
+func (m *Machine) Agrees(past *Machine, w *Timing) bool {
+	switch m.Phase() {
+	case Pending:
+		return true
+	case Firing:
+		if past.state != Firing || past.clearing != m.clearing {
+			return false
+		}
+		end, _ := m.Next(w)
+		return past.due == Never || past.due == end && m.check == 0
+	}
+	return !past.Active()
+}
