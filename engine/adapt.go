@@ -235,9 +235,6 @@ func (e *Engine) checkTime(r *relation, in *StreamBatch, rows *column.Batch, bad
 // before, each by its own offset; this is for what it received before it had reached the core.
 const ClockTolerance = 10 * 1_000_000
 
-// clockSet, in µs: what is later than the cluster's clock by so much is from before that was set back.
-const clockSet = 5 * 60 * 1_000_000
-
 // correctClocks returns the rows with the times that count.
 func (e *Engine) correctClocks(r *relation, in *StreamBatch, rows *column.Batch, sel []int32) *column.Batch {
 	received := column.FloorMicros(in.Received)

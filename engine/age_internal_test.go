@@ -243,7 +243,7 @@ func TestAReadingUpdatesOneRowOfAViewAndOneKeyOfARule(t *testing.T) {
 		r.drive(2)
 		r.read(3, r.in.Time, 1)
 		work := r.work("t1", func() { r.pass(ageSecond); r.pass(ageSecond) })
-		if last := r.e.alerts.set.Progress(0).Last; work.RowsRecomputed != 1 || last > ageStart+10*ageSecond {
+		if last := r.e.alerts.Set().Progress(0).Last; work.RowsRecomputed != 1 || last > ageStart+10*ageSecond {
 			t.Errorf("%d buses: %+v, all keys were evaluated at %d", buses, work, last)
 		}
 	}

@@ -47,7 +47,7 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 	}
 	e.merge()
 	e.judgeParking()
-	e.alerts.prepare()
+	e.prepareRules()
 	for _, r := range e.cat.list {
 		if r.Kind == ddl.KindStreaming {
 			if err := e.run(r, in); err != nil {
@@ -57,7 +57,7 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 			e.useStored(r, in)
 		}
 	}
-	if err := e.alerts.run(); err != nil {
+	if err := e.runRules(); err != nil {
 		return nil, err
 	}
 	e.finishPurge()
@@ -70,7 +70,7 @@ func (e *Engine) now() int64 { return cmp.Or(e.clock, e.tick) }
 
 // run applies the entry to one streaming table.
 func (e *Engine) run(r *relation, in *Input) error {
-	if r.suspended {
+	if r.quota.Suspended {
 		e.misses(r)
 		return nil
 	}
@@ -81,7 +81,7 @@ func (e *Engine) run(r *relation, in *Input) error {
 		}
 	}
 	e.working.Store(&r.Name)
-	entry := stream.Entry{Index: in.Index, Time: e.tick, Clock: e.now(), Spent: r.refill(e.tick), Sources: e.sources, End: in.End}
+	entry := stream.Entry{Index: in.Index, Time: e.tick, Clock: e.now(), Spent: r.quota.Refill(e.tick), Sources: e.sources, End: in.End}
 	if e.level >= 3 {
 		entry.MaxAge = e.opt.MaxAlertAge
 		entry.Catalog = e.version
@@ -92,7 +92,7 @@ func (e *Engine) run(r *relation, in *Input) error {
 		return fmt.Errorf("engine: %s: %w", r.Name, err)
 	}
 	e.collect(r, res)
-	r.charge(e.tick, res)
+	r.quota.Charge(e.tick, res)
 	return nil
 }
 

@@ -70,13 +70,7 @@ func (p *Plan) NewBranch(o BranchOptions) (*Engine, error) {
 			}
 		}
 	}
-	for _, r := range rules {
-		if err := b.alerts.restore(r.Rule, r.Set, quota{}); err != nil {
-			return nil, err
-		}
-	}
-	_, err := b.alerts.replace(b.alerts.pipes)
-	return b, err
+	return b, b.runRulesOf(rules)
 }
 
 // below finds what streaming tables and rules read, with themselves.
@@ -195,7 +189,7 @@ func (p *Plan) Brings(table string) bool {
 // Exhausted returns an error if a table of a branch was suspended, so that its rows are incomplete.
 func (e *Engine) Exhausted() error {
 	for _, r := range e.cat.list {
-		if r.suspended {
+		if r.quota.Suspended {
 			return fmt.Errorf("%s would be suspended: on the readings in history it exceeds MaxCost", r.Name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/internal/budget"
 	"signalbox/engine/internal/results"
 	"signalbox/engine/lists"
 	"signalbox/engine/plan"
@@ -38,7 +39,7 @@ type relation struct {
 	lateRows  Missed
 	refreshed bool     // see Plan.Refreshed
 	bound     *catalog // see Engine.bind
-	quota
+	quota     budget.Quota
 
 	provenance provenance
 }
@@ -121,7 +122,7 @@ func (e *Engine) Tables() []TableInfo {
 				t.ClosesEarly = r.Query.Mode != plan.Complete && plan.SkipsCalendarField(r.Query.Root)
 			}
 			t.Watermark, _ = r.pipe.Watermark()
-			t.Windowed, t.Suspended = r.pipe.Windowed(), r.hint()
+			t.Windowed, t.Suspended = r.pipe.Windowed(), r.quota.Hint()
 		}
 		out = append(out, t)
 	}

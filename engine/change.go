@@ -8,6 +8,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
+	"signalbox/engine/internal/rules"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 )
@@ -20,7 +21,7 @@ type Plan struct {
 	e     *Engine
 	was   *catalog
 	next  *catalog
-	pipes []rulePipe
+	pipes []rules.Rule
 	rows  []tableRows
 	moves []move
 
@@ -44,11 +45,11 @@ type move struct {
 // declared describes the engine to who plans a change.
 func (e *Engine) declared() *ddl.State {
 	for _, r := range e.cat.list {
-		r.Suspended = r.hint()
+		r.Suspended = r.quota.Hint()
 	}
-	for i := range e.alerts.pipes {
-		p := &e.alerts.pipes[i]
-		p.Suspended = p.hint()
+	for i := range e.alerts.Rules() {
+		p := &e.alerts.Rules()[i]
+		p.Suspended = p.Quota.Hint()
 	}
 	s := &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Parking: FeatureParking.At(e.level),
 		Level: &e.level, Now: e.tick, StoredResults: FeatureStoredResults.At(e.level),
@@ -78,15 +79,15 @@ func (e *Engine) Plan(c ddl.Change) (*Plan, error) {
 		p.moves = append(p.moves, move{p.was.find(m.Was.Name), p.next.find(m.Is.Name), m, false})
 	}
 	for _, r := range d.Next.Rules {
-		pipe, err := e.alerts.next(r)
+		pipe, err := e.alerts.Next(r)
 		if err != nil {
 			return nil, err
 		}
 		p.pipes = append(p.pipes, pipe)
 	}
 	for i := range p.pipes {
-		if r := &p.pipes[i]; e.alerts.judgesAnew(r) {
-			p.Step(ddl.KindAlert, r.ID()).Because(e.alerts.foresee(r, p.next))
+		if r := &p.pipes[i]; e.alerts.JudgesOtherwise(r) {
+			p.Step(ddl.KindAlert, r.ID()).Because(e.alerts.Foresee(r, p.next))
 		}
 	}
 	return p, nil
@@ -167,7 +168,7 @@ func (p *Plan) Commit() error {
 	var changed []int
 	if p.Changes {
 		var err error
-		if changed, err = e.alerts.replace(p.pipes); err != nil {
+		if changed, err = e.alerts.Replace(p.pipes); err != nil {
 			return err
 		}
 	}
@@ -181,7 +182,7 @@ func (p *Plan) Commit() error {
 	}
 	e.cat = p.next
 	for _, rule := range changed {
-		if err := e.alerts.changed(rule); err != nil {
+		if err := e.alerts.Reconsider(rule); err != nil {
 			return err
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
 	"signalbox/engine/internal/results"
+	"signalbox/engine/internal/rules"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/engine/usage"
@@ -141,7 +142,7 @@ type Engine struct {
 	branch   BranchOptions
 	purging  *purge // for the next entry
 	out      Output
-	alerts   *alerting
+	alerts   *rules.Runner
 	sources  []stream.Source
 	batches  []accepted
 	parking  expr.Context
@@ -156,7 +157,7 @@ func New(opt Options) *Engine {
 	opt = opt.withDefaults()
 	e := &Engine{opt: opt, level: opt.Level, cat: newCatalog(&ddl.Catalog{}), version: 1, counters: Counters{Rejected: map[string]uint64{}}}
 	e.rejected = newRing(rejectedSchema, e.opt.RingRows)
-	e.alerts = newAlerting(e)
+	e.alerts = e.newRules()
 	return e
 }
 

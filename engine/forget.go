@@ -27,7 +27,7 @@ func (e *Engine) Forget(stream string, key map[string]string) {
 		return true
 	}
 	e.deleteRefused(gone)
-	e.alerts.retire(stream, key, "it was forgotten", true)
+	e.alerts.Retire(stream, key, "it was forgotten", true)
 }
 
 // Readers are the streaming tables that read a stream, directly or through others.

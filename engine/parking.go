@@ -52,19 +52,19 @@ func (e *Engine) judgeParking() {
 func (e *Engine) ParkAgent(agent string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.alerts.set.Park(agent)
+	e.alerts.Set().Park(agent)
 }
 
 // UnparkAgent says that they are expected again. Times are µs.
 func (e *Engine) UnparkAgent(agent string, parkedAt, now int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.alerts.set.Unpark(agent, parkedAt, now)
+	e.alerts.Set().Unpark(agent, parkedAt, now)
 }
 
 // AgentRestarted says that an agent was switched off for some of the time between from and to (µs).
 func (e *Engine) AgentRestarted(agent string, from, to int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.alerts.set.Restarted(agent, from, to)
+	e.alerts.Set().Restarted(agent, from, to)
 }

@@ -74,8 +74,8 @@ func (p *purge) keyIn(r *relation) map[string]string {
 // labelsIn returns the device's key as the labels of a rule, or nil if the rule does not alert by the whole key.
 // Labels are text, so an alert from before a type change has another form of a number. It returns each form.
 func (p *purge) labelsIn(e *Engine, rule int) []map[string]string {
-	by := e.alerts.set.By(rule)
-	for _, source := range e.alerts.pipes[rule].Sources {
+	by := e.alerts.Set().By(rule)
+	for _, source := range e.alerts.Rules()[rule].Sources {
 		r := e.cat.find(source)
 		device, sets := Selector{Key: p.keyIn(r)}, []map[string]string{{}}
 		for _, name := range device.names() {
@@ -127,10 +127,10 @@ func (e *Engine) Footprint(device Selector) (f Footprint) {
 		}
 		f.Held = f.Held || r.pipe.Holds(&p.Device)
 	}
-	for i := range e.alerts.pipes {
+	for i := range e.alerts.Rules() {
 		for _, labels := range p.labelsIn(e, i) {
-			f.Rules = append(f.Rules, Selector{e.alerts.pipes[i].ID(), labels})
-			f.Alerts += e.alerts.set.Count(i, labels)
+			f.Rules = append(f.Rules, Selector{e.alerts.Rules()[i].ID(), labels})
+			f.Alerts += e.alerts.Set().Count(i, labels)
 		}
 	}
 	mentioned := p.mentioned(e)
@@ -153,13 +153,13 @@ func (e *Engine) Purge(device Selector) {
 	e.purging = p
 	e.version++
 	for _, name := range e.cat.Readers(device.Name) {
-		if r := e.cat.find(name); !r.suspended {
+		if r := e.cat.find(name); !r.quota.Suspended {
 			r.pipe.Purge(&p.Device)
 		}
 	}
-	for i := range e.alerts.pipes {
+	for i := range e.alerts.Rules() {
 		for _, labels := range p.labelsIn(e, i) {
-			e.alerts.pending = append(e.alerts.pending, e.alerts.set.Erase(i, labels, e.now())...)
+			e.alerts.Queue(e.alerts.Set().Erase(i, labels, e.now()))
 		}
 	}
 }

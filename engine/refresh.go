@@ -36,7 +36,7 @@ func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, t
 	complete, out := all.Start == coverage.Complete, Refresh{Backfill: Backfill{Table: r.Name}}
 	ordinal, _, _ := part.Boundary()
 	switch {
-	case r.suspended:
+	case r.quota.Suspended:
 		out.Skipped = "it is suspended"
 	case all.Cumulative:
 		out.Skipped = "its rows build on readings that are older than history"

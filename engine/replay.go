@@ -46,11 +46,11 @@ type Needs struct {
 
 // Needs describes the tables and rules of a branch.
 func (e *Engine) Needs() Needs {
-	n := Needs{Columnar: len(e.alerts.pipes) == 0, Lateness: math.MaxInt64 / 4}
+	n := Needs{Columnar: len(e.alerts.Rules()) == 0, Lateness: math.MaxInt64 / 4}
 	var queries []*plan.Query
 	var rejects []func(column.Field) bool
-	for i := range e.alerts.pipes {
-		queries = append(queries, e.alerts.pipes[i].Query)
+	for i := range e.alerts.Rules() {
+		queries = append(queries, e.alerts.Rules()[i].Query)
 	}
 	allColumns := false
 	for _, r := range e.cat.list {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"signalbox/engine/errcode"
@@ -17,14 +16,14 @@ func (e *Engine) Retire(stream string, key map[string]string, why string) (strin
 	var left, stays, done []string
 	for _, name := range e.cat.Readers(stream) {
 		switch r := e.cat.find(name); {
-		case r.suspended:
+		case r.quota.Suspended:
 		case r.pipe.Expire(key):
 			left = append(left, r.Name)
 		case r.pipe.KeepsForEver(key):
 			stays = append(stays, r.Name)
 		}
 	}
-	if rules := e.alerts.retire(stream, key, why, false); len(rules) > 0 {
+	if rules := e.alerts.Retire(stream, key, why, false); len(rules) > 0 {
 		done = append(done, "these rules no longer watch it: "+strings.Join(rules, ", "))
 	}
 	if len(left) > 0 {
@@ -37,25 +36,4 @@ func (e *Engine) Retire(stream string, key map[string]string, why string) (strin
 		return "", errcode.Errorf(errcode.NotFound, "no table and no rule of %s has this device now. Write its name as the tables show it", stream)
 	}
 	return strings.Join(done, "; "), nil
-}
-
-// retire makes the rules forget a device, and returns those that knew it. With wider, so do those that go by only some columns of the key.
-func (a *alerting) retire(stream string, key map[string]string, why string, wider bool) (rules []string) {
-	for i := range a.pipes {
-		by, labels := a.set.By(i), map[string]string{}
-		for name, value := range key { // unordered: into a map
-			if at := slices.IndexFunc(by, func(c string) bool { return strings.EqualFold(c, name) }); at >= 0 {
-				labels[by[at]] = value
-			}
-		}
-		reads := slices.ContainsFunc(a.sources(i).streams, func(r *relation) bool { return strings.EqualFold(r.Name, stream) })
-		if !reads || len(labels) == 0 || len(labels) < len(key) && !(wider && len(labels) == len(by)) {
-			continue
-		}
-		ended, name := a.set.Forget(i, labels, a.e.now(), why)
-		if a.pending = append(a.pending, ended...); name != "" && !slices.Contains(rules, name) {
-			rules = append(rules, name)
-		}
-	}
-	return rules
 }

@@ -26,11 +26,11 @@ var declarationsSchema = &column.Schema{Name: DeclarationsTable, Time: -1, Field
 func (e *Engine) declarations() *column.Batch {
 	b := column.NewBatch(declarationsSchema, len(e.cat.list))
 	for _, r := range e.cat.list {
-		b.AppendRow(column.Str(string(r.Kind)), column.Str(r.Name), column.Str(r.Set), column.Str(r.Text), r.reason())
+		b.AppendRow(column.Str(string(r.Kind)), column.Str(r.Name), column.Str(r.Set), column.Str(r.Text), r.quota.Reason())
 	}
-	for i := range e.alerts.pipes {
-		r := &e.alerts.pipes[i]
-		b.AppendRow(column.Str(string(ddl.KindAlert)), column.Str(r.ID()), column.Str(r.Set), column.Str(string(alert.Format([]alert.Rule{r.Rule.Rule}))), r.reason())
+	for i := range e.alerts.Rules() {
+		r := &e.alerts.Rules()[i]
+		b.AppendRow(column.Str(string(ddl.KindAlert)), column.Str(r.ID()), column.Str(r.Set), column.Str(string(alert.Format([]alert.Rule{r.Rule.Rule}))), r.Quota.Reason())
 	}
 	for _, d := range e.cat.Documents {
 		b.AppendRow(column.Str(string(d.Kind)), column.Str(d.Name), column.Str(d.Set), column.Str(d.Text), column.NullDatum)

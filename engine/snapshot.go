@@ -14,7 +14,6 @@ import (
 	"sync"
 	"weak"
 
-	"signalbox/engine/alert"
 	"signalbox/engine/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/internal/results"
@@ -302,18 +301,10 @@ func (e *Engine) view(s *Snapshot) error {
 		}
 	}
 	now(func(s *codec.Writer) { documentFields(&codec.Fields{W: s}, &e.cat.Documents) })
-	alerts := e.alerts.set.ReadView(s.held.lock)
+	alerts := e.alerts.Set().ReadView(s.held.lock)
 	s.held.give = append(s.held.give, alerts.Release)
 	later(func(s *codec.Writer) { s.Bytes(alerts.Encode(nil)) })
-	now(func(s *codec.Writer) {
-		for i := range e.alerts.pipes {
-			s.String(e.alerts.pipes[i].Set)
-		}
-		for i := range e.alerts.pipes {
-			e.alerts.pipes[i].quota.fields(&codec.Fields{W: s})
-		}
-		s.Write(alert.AppendTransitions(nil, e.alerts.pending))
-	})
+	now(e.alerts.Save)
 	return err
 }
 
@@ -334,9 +325,7 @@ func (e *Engine) fields(f *codec.Fields) {
 			c.Rejected[x.name] = x.rows
 		}
 	})
-	if FeatureAlertEpisodes.At(e.level) {
-		e.alerts.latest.lanes.Fields(f)
-	}
+	e.alerts.TableFields(f)
 }
 
 // fields are what is small of a relation.
@@ -378,7 +367,7 @@ func (r *relation) fields(f *codec.Fields, level int) {
 			f.Pass(&r.Expires)
 			r.Edits.Fields(f)
 		}
-		r.quota.fields(f)
+		r.quota.Fields(f)
 	}
 }
 
@@ -411,7 +400,7 @@ func (e *Engine) decode(body []byte) error {
 	if d.Err() != nil {
 		return d.Err()
 	}
-	if err := e.alerts.decode(d); err != nil {
+	if err := e.alerts.Load(d, e.restoreRule); err != nil {
 		return err
 	}
 	return d.Err()

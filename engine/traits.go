@@ -160,7 +160,7 @@ func (p *Plan) Traits(table string) Traits {
 	r := p.next.find(table)
 	rows := p.rowsFrom(r, max(1, p.e.now()))
 	ordinal, _, _ := rows.Boundary()
-	t := Traits{Suspended: r.suspended, Missed: r.lateRows, Sorted: Never(), StateFrom: math.MaxInt64}
+	t := Traits{Suspended: r.quota.Suspended, Missed: r.lateRows, Sorted: Never(), StateFrom: math.MaxInt64}
 	t.Bounded = ordinal >= 0 && !rows.Partial && !rows.Assumed
 	below, lateness := p.next.below([]string{table}, nil), int64(0)
 	for _, x := range p.next.list {

@@ -1,4 +1,4 @@
-package engine
+package rules
 
 import (
 	"encoding/binary"
@@ -91,27 +91,27 @@ func (x *reevaluator) kept(k int, schema *column.Schema, keys []int32, readings 
 }
 
 // joinedVersion changes with the tables that a rule joins. The rows that it watches are evaluated as they come.
-func (e *Engine) joinedVersion(p *rulePipe) (version uint64) {
-	if !FeatureIncrementalUpdates.At(e.level) {
-		return e.staticVersion(p.Query.Root)
+func (r *Runner) joinedVersion(p *Rule) (version uint64) {
+	if !r.host.Features().OnlyJoined {
+		return r.host.Version(p.Query.Root)
 	}
 	for _, name := range p.reeval.static {
-		if r := e.cat.find(name); r != nil {
-			version = version*31 + r.loaded
+		if table := r.host.Catalog().Running(name); table != nil {
+			version = version*31 + table.Loaded()
 		}
 	}
 	return version
 }
 
 // repeat evaluates readings of a rule again when it is time.
-func (a *alerting) repeat(rule int) error {
-	p, e := &a.pipes[rule], a.e
+func (r *Runner) repeat(rule int) error {
+	p := &r.rules[rule]
 	if !p.reeval.varies() {
 		return nil
 	}
-	progress, now := a.set.Progress(rule), e.now()
-	version := e.joinedVersion(p)
-	re := alert.Reevaluation{At: now, Oldest: now - e.opt.MaxAlertAge, NoDataAfter: a.sources(rule).noDataAfter}
+	progress, clock := r.set.Progress(rule), r.host.Clock()
+	now, version := clock.Now, r.joinedVersion(p)
+	re := alert.Reevaluation{At: now, Oldest: now - clock.MaxAge, NoDataAfter: r.sources(rule).noDataAfter}
 	switch {
 	case version != progress.Version:
 		*progress = alert.Progress{Version: version, Began: now, Joined: true}
@@ -122,36 +122,35 @@ func (a *alerting) repeat(rule int) error {
 		return nil
 	}
 	progress.Last = now
-	if re.Joined = ""; progress.Joined {
+	if progress.Joined {
 		re.Joined = strings.Join(p.reeval.static, ", ")
 	}
 	if p.reeval.clocked {
 		re.Oldest = 0 // its age is what the rule asks for
 	}
-	return a.kept(rule, p, e.cat, func(keys []int32, res *stream.Result) {
-		p.charge(e.tick, res)
-		e.out.Alerts = append(e.out.Alerts, a.set.Reevaluate(rule, keys, res.Rows, res.From, re)...)
+	return r.kept(rule, p, r.host.Catalog(), func(keys []int32, res *stream.Result) {
+		p.Quota.Charge(clock.Tick, res)
+		r.emit(r.set.Reevaluate(rule, keys, res.Rows, res.From, re))
 	})
 }
 
-// kept runs the next readings that a rule has kept through a pipe, which may be that of its next version.
-func (a *alerting) kept(rule int, p *rulePipe, cat *catalog, use func(keys []int32, res *stream.Result)) error {
+// kept runs the next readings that a rule has kept through a query, which may be that of its next version.
+func (r *Runner) kept(rule int, p *Rule, catalog Catalog, use func(keys []int32, res *stream.Result)) error {
 	var keys []int32
 	var readings [][]byte
-	a.set.Kept(rule, MaxAgain, func(key int32, reading []byte) { keys, readings = append(keys, key), append(readings, reading) })
+	r.set.Kept(rule, MaxAgain, func(key int32, reading []byte) {
+		keys, readings = append(keys, key), append(readings, reading)
+	})
 	for k, s := range p.reeval.scans {
-		r := cat.find(s.Table)
-		if r == nil {
+		from := catalog.Declared().Find(s.Table)
+		if from == nil {
 			continue
 		}
-		mine, rows := p.reeval.kept(k, r.Schema, keys, readings)
+		mine, rows := p.reeval.kept(k, from.Schema, keys, readings)
 		if rows.Len == 0 {
 			continue
 		}
-		a.batch[0] = stream.Batch{Rows: rows}
-		a.source[0] = stream.Source{Name: r.Name, Batches: a.batch[:]}
-		a.entry = stream.Entry{Index: a.e.last, Time: a.e.tick, Clock: a.e.now(), Sources: a.source[:]}
-		res, err := p.pipe.Apply(&a.entry)
+		res, err := r.apply(p, from.Name, stream.Batch{Rows: rows}, 0)
 		if err != nil {
 			return err
 		}
@@ -163,21 +162,24 @@ func (a *alerting) kept(rule int, p *rulePipe, cat *catalog, use func(keys []int
 // lastDay is how old the last reading of a device may be to start an alert when a rule changes, µs.
 const lastDay = 86400 * 1_000_000
 
-// changed judges the last readings by a rule that is new in its place. What changes is in the output of the next entry.
-func (a *alerting) changed(rule int) error {
-	re := alert.Reevaluation{At: a.e.now(), Oldest: a.e.now() - lastDay, NoDataAfter: a.sources(rule).noDataAfter, Joined: "the rule", Rule: true}
-	return a.allKept(rule, &a.pipes[rule], a.e.cat, func(keys []int32, res *stream.Result) {
-		a.pending = append(a.pending, a.set.Reevaluate(rule, keys, res.Rows, res.From, re)...)
+// Reconsider judges the last readings by a rule that is new in its place. What changes is in the output of the next
+// entry.
+func (r *Runner) Reconsider(rule int) error {
+	now := r.host.Clock().Now
+	re := alert.Reevaluation{At: now, Oldest: now - lastDay, NoDataAfter: r.sources(rule).noDataAfter,
+		Joined: "the rule", Rule: true}
+	return r.allKept(rule, &r.rules[rule], r.host.Catalog(), func(keys []int32, res *stream.Result) {
+		r.Queue(r.set.Reevaluate(rule, keys, res.Rows, res.From, re))
 	})
 }
 
 // allKept is kept for all readings at once; the progress of the rule stays as it is.
-func (a *alerting) allKept(rule int, p *rulePipe, cat *catalog, use func(keys []int32, res *stream.Result)) error {
-	progress := a.set.Progress(rule)
+func (r *Runner) allKept(rule int, p *Rule, catalog Catalog, use func(keys []int32, res *stream.Result)) error {
+	progress := r.set.Progress(rule)
 	was := *progress
 	defer func() { *progress = was }()
 	for progress.Next = 0; ; {
-		if err := a.kept(rule, p, cat, use); err != nil || progress.Next == 0 {
+		if err := r.kept(rule, p, catalog, use); err != nil || progress.Next == 0 {
 			return err
 		}
 	}
@@ -186,19 +188,22 @@ func (a *alerting) allKept(rule int, p *rulePipe, cat *catalog, use func(keys []
 // mostForeseen is how many alerts a plan names.
 const mostForeseen = 5
 
-// foresee says what changed would do: for which alerts a rule begins to fire, and which end.
-func (a *alerting) foresee(p *rulePipe, next *catalog) string {
+// Foresee says what Reconsider would do: for which alerts a rule begins to fire, and which end.
+func (r *Runner) Foresee(p *Rule, next Catalog) string {
 	for _, name := range p.reeval.static { // the rule would be joined with the old rows
-		if was := a.e.cat.find(name); was == nil || !ddl.SameSchema(was.Schema, next.find(name).Schema) {
+		was := r.host.Catalog().Declared().Find(name)
+		if was == nil || !ddl.SameSchema(was.Schema, next.Declared().Find(name).Schema) {
 			return "its effect on current alerts is not known, because the columns of " + name + " change too"
 		}
 	}
-	rule, oldest := a.find(*p.label), a.e.now()-lastDay
-	waiting := a.set.Sent(rule, nil, oldest) // for their next reading, because the last one is not kept or lacks a column
+	rule, oldest := r.Find(*p.label), r.host.Clock().Now-lastDay
+	// These wait for their next reading, because the last one is not kept or lacks a column.
+	waiting := r.set.Sent(rule, nil, oldest)
 	var begin, end []string
-	err := a.allKept(rule, p, next, func(keys []int32, res *stream.Result) {
-		b, x := a.set.Foresee(rule, &p.Rule.Rule, keys, res.Rows, res.From, oldest)
-		begin, end, waiting = append(begin, b...), append(end, x...), waiting-a.set.Sent(rule, keys, oldest)
+	err := r.allKept(rule, p, next, func(keys []int32, res *stream.Result) {
+		b, x := r.set.Foresee(rule, &p.Rule.Rule, keys, res.Rows, res.From, oldest)
+		begin, end = append(begin, b...), append(end, x...)
+		waiting -= r.set.Sent(rule, keys, oldest)
 	})
 	if err != nil {
 		return "what it makes of the last readings is not known: " + err.Error()

@@ -1,0 +1,140 @@
+package rules
+
+import (
+	"slices"
+
+	"signalbox/engine/alert"
+	"signalbox/engine/plan"
+	"signalbox/engine/stream"
+)
+
+// findReturning lists the agents that deliver a backlog to a rule in this entry.
+func (r *Runner) findReturning(rule int) {
+	r.returning = r.returning[:0]
+	if !r.host.Features().Frontiers {
+		return
+	}
+	for _, s := range r.sources(rule).streams {
+		if _, ok := s.Certified(); !ok {
+			continue
+		}
+		r.returning = s.Frontiers().AppendReturning(r.returning, r.set.Oldest)
+		for _, b := range r.entry.Batches {
+			if b.Stream == s && b.Backlog {
+				b.eachSender(func(agent string) { r.returning = append(r.returning, agent) })
+			}
+		}
+	}
+	slices.Sort(r.returning)
+}
+
+func (b *Batch) eachSender(f func(agent string)) {
+	f(b.Origin.Agent)
+	for i := range b.Parts {
+		f(b.Parts[i].Origin.Agent)
+	}
+}
+
+// findOvertaking lists the senders of this entry that deliver a backlog, in it or in a later one.
+func (r *Runner) findOvertaking() {
+	r.overtaking = r.overtaking[:0]
+	if !r.host.Features().Episodes || len(r.rules) == 0 {
+		return
+	}
+	recent := r.host.Clock().Now - awayDelay
+	for _, b := range r.entry.Batches {
+		agents := b.Stream.Frontiers()
+		b.eachSender(func(agent string) {
+			if low, pending := agents.Frontier(agent); b.Backlog || pending && low < recent {
+				r.overtaking = append(r.overtaking, agent)
+			}
+		})
+	}
+	slices.Sort(r.overtaking)
+}
+
+func (r *Runner) overtakes(agent string) bool {
+	_, found := slices.BinarySearch(r.overtaking, agent)
+	return found
+}
+
+// explainDelay tells an observation why its rows may be old: they waited in a table, or for the network.
+func (r *Runner) explainDelay(rule int, from Relation, how *alert.Observation) {
+	if pipe := from.Pipeline(); pipe != nil && r.host.Features().Frontiers {
+		how.Timely = pipe.Timely
+	}
+	if len(r.returning) == 0 || r.sources(rule).fades {
+		return
+	}
+	how.Holds = r.holds(from)
+	sender := how.Agent
+	if sender == nil { // rows of a table may stem from any of them
+		busy := slices.IndexFunc(r.returning, func(agent string) bool { return !r.caughtUp(rule, agent) })
+		sender = func(int) string { return r.returning[max(0, busy)] }
+	}
+	how.Delayed = func(i int) string {
+		if at, found := slices.BinarySearch(r.returning, sender(i)); found {
+			return r.returning[at]
+		}
+		return ""
+	}
+}
+
+// holds is how long (µs) a live reading waits for OVER on its way into a relation.
+func (r *Runner) holds(into Relation) (longest int64) {
+	const nextHeartbeat = 5 * 1_000_000
+	if into == nil || into.Pipeline() == nil {
+		return 0
+	}
+	root := into.Declared().Query.Root
+	for n := range plan.All(root) {
+		if w, ok := n.(*plan.Watermark); ok && plan.Has[*plan.Analytic](root) {
+			longest = max(longest, w.Delay+nextHeartbeat)
+		}
+	}
+	below := int64(0)
+	for _, name := range into.Pipeline().Sources() {
+		below = max(below, r.holds(r.host.Catalog().Running(name)))
+	}
+	return longest + below
+}
+
+func (r *Runner) caughtUp(rule int, agent string) bool {
+	recent := r.host.Clock().Now - awayDelay
+	return !slices.ContainsFunc(r.sources(rule).streams, func(s Relation) bool {
+		low, pending := s.Frontiers().Frontier(agent)
+		_, certified := s.Certified()
+		return certified && (low < r.set.Oldest || pending && low < recent)
+	})
+}
+
+// behind reports whether an agent delivers a backlog to a rule, in this entry or a later one.
+func (r *Runner) behind(rule int, agent string) bool {
+	sent := func(p stream.Part) bool { return p.Origin.Agent == agent }
+	for _, b := range r.entry.Batches {
+		if b.Backlog && (b.Origin.Agent == agent || slices.ContainsFunc(b.Parts, sent)) {
+			return true
+		}
+	}
+	return agent != "" && !r.caughtUp(rule, agent)
+}
+
+func (r *Runner) owes(rule int, agent string, before int64) bool {
+	return slices.ContainsFunc(r.sources(rule).streams, func(s Relation) bool {
+		low, pending := s.Frontiers().Frontier(agent)
+		return pending && low < before/1000*1000 // frontiers are whole milliseconds
+	})
+}
+
+// catchUp brings the alerts of a rule up to date with delivered backlogs: at once, or within a second.
+func (r *Runner) catchUp(rule int) []alert.Transition {
+	done := func(agent string) bool { return r.caughtUp(rule, agent) }
+	atOnce := len(r.returning) > 0
+	if r.host.Features().Episodes { // every key of a returning fleet waits: too many to visit per entry
+		atOnce = slices.ContainsFunc(r.returning, done)
+	}
+	if !atOnce && !r.entry.NewSecond {
+		return nil
+	}
+	return r.set.CatchUp(rule, r.host.Clock().Now, r.sources(rule).noDataAfter, done)
+}

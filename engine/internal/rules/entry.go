@@ -1,0 +1,230 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/engine/alert"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/stream"
+)
+
+// Entry returns the entry to fill in before Prepare and Run. Its slices keep their memory from one entry to the next.
+func (r *Runner) Entry() *Entry { return &r.entry }
+
+// Run evaluates the rules after the tables of an entry: first the rows in order of arrival, then the clock.
+func (r *Runner) Run() ([]alert.Transition, error) {
+	r.out, r.pending = r.pending, nil
+	clock := r.host.Clock()
+	r.set.Expire(clock.Now)
+	r.set.Oldest = clock.Now - clock.MaxAge
+	r.findOvertaking()
+	for i := range r.rules {
+		if r.rules[i].Quota.Suspended { // its alerts stay as they are
+			continue
+		}
+		r.entry.Working(r.rules[i].label)
+		if err := r.run(i); err != nil {
+			return nil, err
+		}
+	}
+	return r.out, nil
+}
+
+func (r *Runner) run(rule int) error {
+	r.findReturning(rule)
+	for _, name := range r.rules[rule].Sources {
+		if err := r.feed(rule, name); err != nil {
+			return err
+		}
+	}
+	r.emit(r.catchUp(rule))
+	if err := r.repeat(rule); err != nil {
+		return err
+	}
+	r.emit(r.set.AdvanceRule(rule, r.clock(rule)))
+	return nil
+}
+
+func (r *Runner) emit(list []alert.Transition) { r.out = append(r.out, list...) }
+
+// feed runs a rule over what one relation brought.
+func (r *Runner) feed(rule int, name string) error {
+	from := r.host.Catalog().Running(name)
+	if from == nil {
+		return nil
+	}
+	if from.Declared().Kind == ddl.KindStreaming {
+		return r.feedTable(rule, from)
+	}
+	for _, b := range r.entry.Batches {
+		if b.Stream != from {
+			continue
+		}
+		in := input{Batch: *b.Batch, backlog: b.Backlog}
+		if in.Origin.Agent != "" {
+			in.agent = b.Agent
+		}
+		if err := r.observe(rule, from, &in); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Runner) feedTable(rule int, table Relation) error {
+	complete, err := r.feedVersions(rule, table)
+	if err != nil {
+		return err
+	}
+	for i := range r.entry.Changes {
+		c := &r.entry.Changes[i]
+		if c.Table != table.Declared().Name {
+			continue
+		}
+		in := input{Batch: c.Batch, backlog: r.isBacklog(nil)}
+		if in.Sel = c.news(); complete {
+			in.Sel = c.expired()
+		}
+		if complete && in.Sel == nil {
+			continue
+		}
+		if err := r.observe(rule, table, &in); err != nil {
+			return err
+		}
+	}
+	s := r.sources(rule)
+	for _, b := range r.entry.Batches {
+		if !b.Backlog && slices.Contains(s.streams, b.Stream) {
+			r.emit(r.set.Sight(rule, b.Rows, b.Agent, s.leftOut))
+		}
+	}
+	return nil
+}
+
+// news lists the rows that are more than a repetition; nil = all.
+func (c *Changes) news() []int32 {
+	if c.Unchanged == nil {
+		return nil
+	}
+	sel := []int32{}
+	for i, unchanged := range c.Unchanged {
+		if !unchanged {
+			sel = append(sel, int32(i))
+		}
+	}
+	return sel
+}
+
+// input is rows for a rule, and how they came.
+type input struct {
+	stream.Batch
+	backlog bool
+	agent   func(row int) string // nil = not known
+	hidden  []bool               // see latest.View.Rows
+}
+
+// apply runs the query of a rule over rows of a relation.
+func (r *Runner) apply(p *Rule, from string, rows stream.Batch, spent int64) (*stream.Result, error) {
+	clock := r.host.Clock()
+	r.batch[0] = rows
+	r.source[0] = stream.Source{Name: from, Batches: r.batch[:]}
+	r.input = stream.Entry{Index: clock.Index, Time: clock.Tick, Clock: clock.Now, Spent: spent, Sources: r.source[:]}
+	return p.pipe.Apply(&r.input)
+}
+
+func (r *Runner) observe(rule int, from Relation, in *input) error {
+	p, tick := &r.rules[rule], r.host.Clock().Tick
+	if p.Quota.Suspended {
+		return nil
+	}
+	res, err := r.apply(p, from.Declared().Name, in.Batch, p.Quota.Refill(tick))
+	if err != nil {
+		return fmt.Errorf("engine: %s: %w", *p.label, err)
+	}
+	for i := range res.Failed {
+		r.entry.Reject(from, *p.label, &res.Failed[i])
+	}
+	p.Quota.Charge(tick, res)
+	rows, origins := res.Rows, res.From
+	if res.Deleted != nil {
+		rows, origins = r.takeDeleted(rule, from.Declared(), res)
+	}
+	r.emit(r.set.Observe(rule, rows, r.observation(rule, from, in, origins)))
+	return nil
+}
+
+// observation says how the rows of a rule came in. origins has the row of the input behind each.
+func (r *Runner) observation(rule int, from Relation, in *input, origins []int32) alert.Observation {
+	p, s, clock, features := &r.rules[rule], r.sources(rule), r.host.Clock(), r.host.Features()
+	how := alert.Observation{Tick: clock.Now, MaxAge: clock.MaxAge, Replayed: in.backlog, NoDataAfter: s.noDataAfter}
+	if clock.Wall {
+		how.Future = clockSet
+	}
+	if in.hidden != nil {
+		how.Hidden = func(i int) bool { return in.hidden[origins[i]] }
+		how.WhyHidden = leftOutOf(from.Declared())
+	}
+	if in.agent != nil {
+		how.Agent = func(i int) string { return in.agent(int(origins[i])) }
+		if len(r.overtaking) > 0 && !s.fades {
+			how.Overtakes = r.overtakes
+		}
+	}
+	r.explainDelay(rule, from, &how)
+	// A rule that only watches for silence must go on seeing a repeated stale reading as silence.
+	how.StuckClocks = features.StuckClocks && p.Expr != "" && !s.windowed
+	if how.Needed = p.reeval.varies(); how.Needed || features.NoData {
+		how.Reading = func(dst []byte, i int) []byte {
+			if in.hidden != nil && in.hidden[origins[i]] {
+				return dst
+			}
+			return p.reeval.append(dst, in.Rows, int(origins[i]))
+		}
+	}
+	return how
+}
+
+// takeDeleted tells a rule which rows left its table, and returns the others with their origins. A row that the table
+// leaves out now is well. Of one that is gone nothing is known any more: no device of it sends. Without
+// Features.NoData both end the alert.
+func (r *Runner) takeDeleted(rule int, table *ddl.Relation, res *stream.Result) (rows *column.Batch, origins []int32) {
+	noData, now := r.host.Features().NoData, r.host.Clock().Now
+	var stay, left, gone []int32
+	for i := range int32(res.Rows.Len) {
+		switch {
+		case !res.Deleted[i]:
+			if stay = append(stay, i); len(res.From) > 0 {
+				origins = append(origins, res.From[i])
+			}
+		case noData && res.LeftOut[i]:
+			left = append(left, i)
+		default:
+			gone = append(gone, i)
+		}
+	}
+	switch {
+	case !r.identifies(rule, table):
+	case noData:
+		r.emit(r.set.Gone(rule, res.Rows.Pick(left), now, leftOutOf(table)))
+		r.emit(r.set.NoData(rule, res.Rows.Pick(gone), now))
+	default:
+		why := "its row left " + table.Name + ": it expired, or the table leaves it out now"
+		r.emit(r.set.Gone(rule, res.Rows.Pick(gone), now, why))
+	}
+	return res.Rows.Pick(stay), origins
+}
+
+func leftOutOf(table *ddl.Relation) string {
+	return "the table " + table.Name + " leaves its row out now"
+}
+
+// identifies reports whether the by columns of a rule name each row of a table: a row that leaves it ends its alert.
+func (r *Runner) identifies(rule int, table *ddl.Relation) bool {
+	by := r.set.By(rule)
+	return len(table.Key) > 0 && !slices.ContainsFunc(table.Key, func(key string) bool {
+		return !slices.ContainsFunc(by, func(c string) bool { return strings.EqualFold(c, key) })
+	})
+}

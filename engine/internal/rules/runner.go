@@ -1,0 +1,205 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/engine/alert"
+	"signalbox/engine/codec"
+	"signalbox/engine/ddl"
+	"signalbox/engine/internal/budget"
+	"signalbox/engine/stream"
+)
+
+// Runner evaluates the alert rules over streams and streaming tables.
+type Runner struct {
+	host    Host
+	set     *alert.Set // its rules are sorted by group and name
+	rules   []Rule     // in the same order
+	pending []alert.Transition
+
+	entry      Entry
+	out        []alert.Transition
+	returning  []string // see findReturning; sorted
+	overtaking []string // see findOvertaking; sorted
+	latest     latestTables
+
+	input  stream.Entry
+	source [1]stream.Source
+	batch  [1]stream.Batch
+}
+
+// Rule runs the stateless query of one rule.
+type Rule struct {
+	*ddl.Rule
+	Quota budget.Quota
+
+	pipe    *stream.Pipeline
+	reeval  *reevaluator
+	label   *string // "alert " and its ID
+	sources sources
+}
+
+// New returns a Runner without rules.
+func New(host Host) *Runner {
+	set, err := alert.NewSet(nil, alert.Options{})
+	if err != nil {
+		panic("rules: no rules are always valid: " + err.Error())
+	}
+	r := &Runner{host: host}
+	r.use(set)
+	return r
+}
+
+func (r *Runner) use(set *alert.Set) {
+	r.set = set
+	set.Attach(environment{r})
+}
+
+// Set holds the alerts.
+func (r *Runner) Set() *alert.Set { return r.set }
+
+// Rules are those in force, in the order of the Set.
+func (r *Runner) Rules() []Rule { return r.rules }
+
+// Queue keeps transitions from between two entries for the output of the next.
+func (r *Runner) Queue(list []alert.Transition) { r.pending = append(r.pending, list...) }
+
+// Queued returns what Queue has kept.
+func (r *Runner) Queued() []alert.Transition { return r.pending }
+
+// Find returns the place of a rule by its label, -1 = there is none.
+func (r *Runner) Find(label string) int {
+	return slices.IndexFunc(r.rules, func(p Rule) bool { return *p.label == label })
+}
+
+// Next is what runs a rule after a change: the same when nothing of it changes. One that is only planned again keeps
+// its quota.
+func (r *Runner) Next(d *ddl.Rule) (Rule, error) {
+	i := r.Find("alert " + d.ID())
+	if i >= 0 && r.rules[i].Rule == d {
+		return r.rules[i], nil
+	}
+	p, err := r.compile(d)
+	if i >= 0 && len(alert.Changes(r.rules[i].Rule.Rule, d.Rule)) == 0 {
+		p.Quota = r.rules[i].Quota
+	}
+	return p, err
+}
+
+func (r *Runner) compile(d *ddl.Rule) (Rule, error) {
+	label := "alert " + d.ID()
+	pipe, err := r.host.Compile(label, d.Query)
+	return Rule{Rule: d, pipe: pipe, reeval: newReevaluator(d.Query), label: &label}, err
+}
+
+// Replace puts other rules in force, and returns those that Reconsider has to be called for. A rule with the same
+// group, name and by keeps its alerts; alerts of rules that are gone are resolved with the next entry.
+func (r *Runner) Replace(rules []Rule) (changed []int, err error) {
+	list := make([]alert.Rule, len(rules))
+	for i := range rules {
+		list[i] = rules[i].Rule.Rule
+		if r.JudgesOtherwise(&rules[i]) {
+			changed = append(changed, i)
+		}
+	}
+	resolved, err := r.set.Replace(list, r.host.Clock().Tick)
+	if err != nil {
+		return nil, err
+	}
+	r.latest.catalog = nil
+	r.rules = rules
+	r.Queue(resolved)
+	return changed, nil
+}
+
+// JudgesOtherwise reports whether a rule says something else of the same readings than the one in its place, about the
+// same alerts.
+func (r *Runner) JudgesOtherwise(p *Rule) bool {
+	i := r.Find(*p.label)
+	if i < 0 || !r.host.Features().NoData {
+		return false
+	}
+	was := r.rules[i].Rule
+	return slices.Equal(was.By, p.By) && was.From == p.From && (was.Expr != p.Expr || was.Resolve != p.Resolve)
+}
+
+// Retire makes the rules forget a device, and returns those that knew it. With wider, so do those that go by only some
+// columns of the key.
+func (r *Runner) Retire(stream string, key map[string]string, why string, wider bool) (rules []string) {
+	isStream := func(s Relation) bool { return strings.EqualFold(s.Declared().Name, stream) }
+	for i := range r.rules {
+		by, labels := r.set.By(i), map[string]string{}
+		for name, value := range key { // unordered: into a map
+			if at := slices.IndexFunc(by, func(c string) bool { return strings.EqualFold(c, name) }); at >= 0 {
+				labels[by[at]] = value
+			}
+		}
+		byDevice := len(labels) == len(key) || wider && len(labels) == len(by)
+		if len(labels) == 0 || !byDevice || !slices.ContainsFunc(r.sources(i).streams, isStream) {
+			continue
+		}
+		ended, name := r.set.Forget(i, labels, r.host.Clock().Now, why)
+		r.Queue(ended)
+		if name != "" && !slices.Contains(rules, name) {
+			rules = append(rules, name)
+		}
+	}
+	return rules
+}
+
+// TableFields passes what the rules remember of tables. It is part of the engine's own fields.
+func (r *Runner) TableFields(f *codec.Fields) {
+	if r.host.Features().Episodes {
+		r.latest.lanes.Fields(f)
+	}
+}
+
+// Save writes what follows the encoded Set in a snapshot.
+func (r *Runner) Save(w *codec.Writer) {
+	for i := range r.rules {
+		w.String(r.rules[i].Set)
+	}
+	for i := range r.rules {
+		r.rules[i].Quota.Fields(&codec.Fields{W: w})
+	}
+	w.Write(alert.AppendTransitions(nil, r.pending))
+}
+
+// Load reads an encoded Set and what Save wrote. plan plans a rule as it was planned before.
+func (r *Runner) Load(d *codec.Reader, plan func(rule alert.Rule, owner string) (*ddl.Rule, error)) error {
+	b := d.Bytes()
+	if d.Err() != nil {
+		return d.Err()
+	}
+	set, err := alert.DecodeSet(b, alert.Options{})
+	if err != nil {
+		return err
+	}
+	r.use(set)
+	owners := make([]string, len(set.Rules()))
+	for i := range owners {
+		owners[i] = d.String()
+	}
+	quotas := make([]budget.Quota, len(owners))
+	for i := range quotas {
+		quotas[i].Fields(&codec.Fields{R: d})
+	}
+	if r.pending = alert.ReadTransitions(d); d.Err() != nil {
+		return d.Err()
+	}
+	for i, rule := range set.Rules() {
+		var p Rule
+		planned, err := plan(rule, owners[i])
+		if err == nil {
+			p, err = r.compile(planned)
+		}
+		if err != nil {
+			return fmt.Errorf("alert %s/%s: %w", rule.Group, rule.Name, err)
+		}
+		p.Quota = quotas[i]
+		r.rules = append(r.rules, p)
+	}
+	return nil
+}

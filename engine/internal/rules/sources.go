@@ -1,0 +1,90 @@
+package rules
+
+import (
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/plan"
+)
+
+// How long after the last reading of its key an alert ends that nothing else ends, in µs.
+const (
+	// The device sends nothing.
+	defaultNoDataAfter = 3600 * 1_000_000
+	// The table leaves out the rows that would end it. Prometheus takes a sample for the newest as long.
+	filteredNoDataAfter = 300 * 1_000_000
+)
+
+// sources says where the readings of a rule come from, and what it means there when no data comes.
+type sources struct {
+	catalog     Catalog    // for which the rest holds
+	streams     []Relation // also through tables
+	noDataAfter int64      // see alert.Observation
+	leftOut     int64      // see alert.Set.Sight
+	windowed    bool       // it reads windows, whose revisions repeat an old time
+
+	// fades says that an alert is over when nothing more is heard of it: each alert is about a time that has passed, or
+	// the table leaves out the rows that would end it, and nobody can tell them from a lack of data.
+	fades bool
+}
+
+func (r *Runner) sources(rule int) *sources {
+	p := &r.rules[rule]
+	if catalog := r.host.Catalog(); p.sources.catalog != catalog {
+		p.sources = findSources(catalog, p.Rule, r.set.By(rule))
+	}
+	return &p.sources
+}
+
+func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
+	s := sources{catalog: catalog, streams: catalog.Streams(rule.Sources), noDataAfter: defaultNoDataAfter}
+	s.windowed = slices.ContainsFunc(catalog.Declared().Dependencies(rule.Reads), func(r *ddl.Relation) bool {
+		return r.Kind == ddl.KindStreaming && rowsApart(r.Query.Root) > 0
+	})
+	s.fades = slices.ContainsFunc(rule.Query.Root.Schema().Fields[:len(by)], func(f column.Field) bool {
+		return f.Type.Kind == column.Timestamp || f.Type.Kind == column.Date
+	})
+	for _, name := range rule.Sources {
+		if table := catalog.Declared().Find(name); table != nil && table.Kind == ddl.KindStreaming {
+			s.readsTable(table.Query.Root, by)
+			break
+		}
+	}
+	return s
+}
+
+func (s *sources) readsTable(root plan.Node, by []string) {
+	apart := 2 * rowsApart(root)
+	s.noDataAfter += apart
+	if !plan.Has[*plan.Filter](root) {
+		return
+	}
+	s.leftOut = filteredNoDataAfter + apart
+	if !s.nameDevices(by) {
+		s.noDataAfter, s.fades = s.leftOut, true
+	}
+}
+
+// nameDevices reports whether readings name the devices of a rule, so that it is seen which of them still send.
+func (s *sources) nameDevices(by []string) bool {
+	return !slices.ContainsFunc(s.streams, func(r Relation) bool {
+		return slices.ContainsFunc(by, func(name string) bool { return ddl.Ordinal(r.Declared().Schema, name) < 0 })
+	})
+}
+
+// rowsApart is how long after a row the next one of the same key comes at the earliest: a window gives one when it is
+// over.
+func rowsApart(root plan.Node) (apart int64) {
+	for n := range plan.All(root) {
+		if w, ok := n.(*plan.TimeAssign); ok {
+			apart = max(apart, w.Slide)
+		}
+	}
+	for n := range plan.All(root) {
+		if g, ok := n.(*plan.Aggregate); ok && g.EventKey >= 0 && apart == 0 {
+			return 86400 * 1_000_000 // GROUP BY date_trunc('DAY', …): a day, as far as anybody knows
+		}
+	}
+	return apart
+}

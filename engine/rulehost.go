@@ -1,0 +1,129 @@
+package engine
+
+import (
+	"signalbox/engine/alert"
+	"signalbox/engine/ddl"
+	"signalbox/engine/internal/rules"
+	"signalbox/engine/plan"
+	"signalbox/engine/stream"
+)
+
+// ruleHost is an Engine as its alert rules see it.
+type ruleHost struct{ e *Engine }
+
+func (e *Engine) newRules() *rules.Runner {
+	r := rules.New(ruleHost{e})
+	r.Entry().Working = e.working.Store
+	r.Entry().Reject = func(from rules.Relation, label string, row *stream.Refused) {
+		e.reject(from.(*relation), refusedBy(label, from.Declared().Name, row))
+	}
+	return r
+}
+
+func (h ruleHost) Catalog() rules.Catalog { return h.e.cat }
+
+func (h ruleHost) Features() rules.Features {
+	level := h.e.level
+	return rules.Features{
+		Features: alert.Features{
+			NoData:    FeatureNoData.At(level),
+			Frontiers: FeatureDeviceWatermarks.At(level),
+			Episodes:  FeatureAlertEpisodes.At(level),
+		},
+		StuckClocks: FeatureStuckClocks.At(level),
+		OnlyJoined:  FeatureIncrementalUpdates.At(level),
+	}
+}
+
+func (h ruleHost) Clock() rules.Clock {
+	e := h.e
+	return rules.Clock{Index: e.last, Tick: e.tick, Now: e.now(), Wall: e.clock != 0, MaxAge: e.opt.MaxAlertAge}
+}
+
+func (h ruleHost) Version(n plan.Node) uint64 { return h.e.staticVersion(n) }
+
+func (h ruleHost) Compile(label string, q *plan.Query) (*stream.Pipeline, error) {
+	opt := h.e.streamOptions(&relation{Relation: &ddl.Relation{Name: label}})
+	opt.Static, opt.StaticVersion, opt.ListFrom = h.e.static, h.e.staticVersion, true
+	return stream.Compile(q, opt)
+}
+
+// prepareRules shows the rules the readings of an entry, before the tables run.
+func (e *Engine) prepareRules() {
+	in := e.alerts.Entry()
+	in.Version, in.NewSecond = e.version, e.newSecond
+	in.Batches = in.Batches[:0]
+	for i := range e.batches {
+		x := &e.batches[i]
+		in.Batches = append(in.Batches, rules.Batch{Batch: &x.b, Stream: x.rel, Backlog: x.replayed})
+	}
+	e.alerts.Prepare()
+}
+
+// runRules evaluates the rules after the tables.
+func (e *Engine) runRules() (err error) {
+	in := e.alerts.Entry()
+	in.Changes = in.Changes[:0]
+	for i := range e.out.Changes {
+		c := &e.out.Changes[i]
+		rows := stream.Batch{Rows: c.Rows, IDs: c.IDs, Revisions: c.Revisions, Deleted: c.Deleted, LeftOut: c.leftOut}
+		in.Changes = append(in.Changes, rules.Changes{Batch: rows, Table: c.Table, Unchanged: c.Unchanged})
+	}
+	e.out.Alerts, err = e.alerts.Run()
+	return err
+}
+
+// restoreRule declares a rule as it was planned before.
+func (e *Engine) restoreRule(r alert.Rule, set string) (*ddl.Rule, error) {
+	rule, err := e.declared().RestoreRule(r, set)
+	if err == nil {
+		e.cat.Rules = append(e.cat.Rules, rule)
+	}
+	return rule, err
+}
+
+// runRulesOf gives a new branch alert rules, without their alerts.
+func (e *Engine) runRulesOf(list []*ddl.Rule) error {
+	running := make([]rules.Rule, len(list))
+	for i, r := range list {
+		planned, err := e.restoreRule(r.Rule, r.Set)
+		if err == nil {
+			running[i], err = e.alerts.Next(planned)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	_, err := e.alerts.Replace(running)
+	return err
+}
+
+// The rest implements rules.Catalog and rules.Relation.
+
+func (c *catalog) Declared() *ddl.Catalog { return c.Catalog }
+
+func (c *catalog) Running(name string) rules.Relation {
+	if r := c.find(name); r != nil {
+		return r
+	}
+	return nil
+}
+
+func (c *catalog) Streams(names []string) (list []rules.Relation) {
+	for _, r := range c.streams(names, nil) {
+		list = append(list, r)
+	}
+	return list
+}
+
+func (c *catalog) Certified(table rules.Relation) int64 { return c.certified(table.(*relation)) }
+
+func (r *relation) Declared() *ddl.Relation { return r.Relation }
+
+func (r *relation) Certified() (low int64, ok bool) { return r.low, r.certified }
+
+func (r *relation) Frontiers() *stream.Agents { return &r.agents }
+
+func (r *relation) Pipeline() *stream.Pipeline { return r.pipe }
+
+func (r *relation) Loaded() uint64 { return r.loaded }
