@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"signalbox/core/fsm"
@@ -76,7 +77,11 @@ func newNetwork(t *testing.T, level, agents int, tables string, tune ...func(*en
 		return out, err
 	})
 	w.twin = w.machine(nil)
-	w.entry(fsm.RaiseItem(level), sqlItem(networkStreams+tables))
+	streams := networkStreams
+	if level == engine.FirstLevel {
+		streams = strings.ReplaceAll(streams, " OPTIONS (key 'bus')", "")
+	}
+	w.entry(fsm.RaiseItem(level), sqlItem(streams+tables))
 	for i := range agents {
 		l := &link{name: fmt.Sprint("b", i), capacity: 1 << 20}
 		w.links = append(w.links, l)
