@@ -1,7 +1,9 @@
 # The test targets of the Makefile. parts.txt divides the tests between make test and make integration.
 
-SERVER_PARTS := $(sort $(shell awk '/^[a-z]/ {print $$1}' .ci/parts.txt))
-PART ?= $(SERVER_PARTS) race lint sim cross
+LISTED_PARTS := $(sort $(shell awk '/^[a-z]/ {print $$1}' .ci/parts.txt))
+# These need no server, only time. make test runs a tenth of the seeds and examples of "sampled", and none of "slow".
+LONG_PARTS   := sampled slow
+PART ?= $(LISTED_PARTS) race lint sim cross
 # Stages that run at one time: most tests wait for a server or a timeout. JOBS=1 is for less than 8 GB of memory.
 JOBS ?= 3
 
@@ -21,6 +23,8 @@ list     = $(shell $(GO) list $(1))
 but      = $(filter-out $(call list,$(2)),$(call list,$(1)))
 packages = $(sort $(shell awk 'index(" $(1) ", " " $$1 " ") && NF {print "signalbox/" $$2}' .ci/parts.txt))
 RACED    = $(call but,$(SHARED),$(STEPS) $(SINGLE))
+LONG     = $(filter $(LONG_PARTS),$(PART))
+SERVED   = $(filter-out $(LONG_PARTS),$(PART))
 
 # testreport collects the skipped tests of all stages for one summary. Vet is part of lint.
 SKIPPED := $(BIN)/skipped-tests.txt
@@ -39,18 +43,19 @@ e2e = $(ALIKE) $(call tests,$(1),$(filter %/e2e,$(call packages,$(1))),-parallel
 stages = rm -f $(SKIPPED); $(MAKE) --no-print-directory -k -j$(JOBS) -o build $(1); status=$$?; $(REPORT); exit $$status
 
 .PHONY: test integration deps unit unit-waiting unit-computing unit-sim servers race e2e lint scripts sim cross chaos
+.PHONY: long-waiting long-computing
 
 test: build ## unit tests, a short simulation and MQTT to an alert; needs only Go
 	@$(call stages,unit)
 
 integration: deps build ## everything else, installing what it needs; one part: PART=cassandra
 	@$(call stages,e2e $(filter race,$(PART)) $(if $(filter lint,$(PART)),lint scripts) servers \
-		$(filter cross sim,$(PART)))
+		$(if $(LONG),long-computing long-waiting) $(filter cross sim,$(PART)))
 
 deps: ## install what make integration needs
 	@bash deploy/dev/install.sh $(PART)
 
-test integration unit-waiting unit-computing unit-sim servers race e2e: $(BIN)/testreport $(BIN)/testpart
+test integration unit-waiting unit-computing unit-sim long-waiting long-computing servers race e2e: $(BIN)/testreport $(BIN)/testpart
 $(BIN)/test%: deploy/dev/internal/test%/main.go
 	@$(ALIKE) $(GO) build -o $@ ./$(<D)
 
@@ -67,7 +72,13 @@ unit-sim:
 
 # Together with the part race, the tests of the concurrent packages run there instead.
 servers:
-	@$(ALIKE) $(call tests,$(PART),$(filter-out %/e2e $(if $(filter race,$(PART)),$(RACED)),$(call packages,$(PART))))
+	@$(ALIKE) $(call tests,$(SERVED),$(filter-out %/e2e $(if $(filter race,$(PART)),$(RACED)),$(call packages,$(SERVED))))
+
+long-waiting:
+	@$(ALIKE) $(call tests,$(LONG),$(filter-out $(call list,$(COMPUTING)),$(call packages,$(LONG))))
+
+long-computing:
+	@$(IDLE) $(call tests,$(LONG),$(filter $(call list,$(COMPUTING)),$(call packages,$(LONG))))
 
 race:
 	@$(DETECT) $(call tests,unit $(PART),$(RACED),$(RACE))

@@ -75,8 +75,12 @@ func init() {
 // testsOf lists further imports for the tests of one package. discover's run its output as a core would.
 var testsOf = map[string][]string{"edge/discover": {"core", "core/catalog"}}
 
-// testsAlso may be imported by tests of any package besides its own rule: the real services, and the defaults of a configuration.
-var testsAlso = []string{"cmd/config", "deploy/dev", "sinks/sinktest", "edge/source/sourcetest", "edge/wire", "engine/..."}
+// testsAlso may be imported by tests of any package besides its own rule: test helpers, and the defaults of a
+// configuration.
+var testsAlso = []string{
+	"cmd/config", "deploy/dev", "deploy/dev/sample", "sinks/sinktest", "edge/source/sourcetest", "edge/wire",
+	"engine/...",
+}
 
 // pure is all that engine may use from outside this module. An allow-list, since
 // a list of forbidden packages is never complete.

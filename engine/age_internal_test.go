@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
@@ -252,7 +253,7 @@ func TestAReadingUpdatesOneRowOfAViewAndOneKeyOfARule(t *testing.T) {
 // agreesWithLevel3 runs random steps on level 3, which repacks and recomputes everything, on the newest level, and
 // on a replica of that which is restarted.
 func agreesWithLevel3(t *testing.T, step func(*ageRig, *rand.Rand), tables ...string) {
-	for seed := range uint64(3) {
+	for seed := range sample.Count(t, uint64(3)) {
 		slow := newAgeRig(t, 3, 70, tables...)
 		fast, replica := newAgeRig(t, 3, 70, tables...), newAgeRig(t, 3, 70, tables...)
 		for i := range uint64(60) {

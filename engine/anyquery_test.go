@@ -5,6 +5,7 @@ import (
 	"math/rand"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 )
 
@@ -60,7 +61,7 @@ func TestAnyQueryMayFollowAnother(t *testing.T) {
 CREATE STREAMING TABLE other AS SELECT window.start AS s, count(*) AS n FROM STREAM bus WATERMARK time DELAY OF INTERVAL 10 SECONDS GROUP BY window(time, '10 seconds')`
 	r := rand.New(rand.NewSource(1))
 	list := inputs(r, randomRows(r, 60, 1_700_000_000*second), 10)
-	for i, from := range anyQueries {
+	for i, from := range sample.Of(t, anyQueries) {
 		for j, to := range anyQueries {
 			func() {
 				defer func() {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 	"signalbox/engine/analyze"
 	"signalbox/engine/batch"
@@ -90,7 +91,7 @@ func TestStreamingEqualsBatch(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", text, err)
 			}
-			for seed := range int64(3) {
+			for seed := range sample.Count(t, int64(3)) {
 				r := rand.New(rand.NewSource(seed))
 				rows, rows2 := punctual(r, 400), punctual(r, 300)
 				source := func(s *plan.Scan) ([]*column.Batch, error) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 )
 
@@ -87,7 +88,7 @@ func play(t *testing.T, r *rand.Rand, rows []busRow, most, restarts int) answers
 }
 
 func TestSameAnswersHoweverItIsCut(t *testing.T) {
-	for seed := range int64(12) {
+	for seed := range sample.Count(t, int64(12)) {
 		r := rand.New(rand.NewSource(seed))
 		rows := randomRows(r, 1000, 1_700_000_000*second)
 		for i := range rows { // nothing is later than the first horizon of q and the second of slow

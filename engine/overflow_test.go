@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 	"signalbox/engine/column"
 )
@@ -239,7 +240,7 @@ func overflowRows(r *rand.Rand, n int, nonNegative bool) []busRow {
 func TestARefusedRowLeavesNoTrace(t *testing.T) {
 	for _, c := range overflowCases {
 		t.Run(c.name, func(t *testing.T) {
-			for seed := range int64(12) {
+			for seed := range sample.Count(t, int64(12)) {
 				r := rand.New(rand.NewSource(seed))
 				sql := fmt.Sprintf(c.sql, overflowCalls)
 				options, query, _ := strings.Cut(sql, "SELECT ")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/codec"
@@ -22,10 +23,11 @@ func TestRestoreNeverChangesOutput(t *testing.T) {
 	const other = `CREATE TABLE routes (line STRING, seats BIGINT);
 		CREATE STREAMING TABLE other AS SELECT start AS s, p AS n FROM STREAM tens;`
 	var scripts []string
-	for _, q := range anyQueries {
+	for _, q := range sample.Of(t, anyQueries) {
 		scripts = append(scripts, changingTables+other+"CREATE STREAMING TABLE q "+q)
 	}
-	for seed := range int64(*restoresTried) {
+	tried := sample.Count(t, *restoresTried)
+	for seed := range int64(tried) {
 		g := selects{Rand: rand.New(rand.NewSource(seed))}
 		if seed%2 == 1 {
 			g.mid = g.between()
@@ -35,7 +37,7 @@ func TestRestoreNeverChangesOutput(t *testing.T) {
 			scripts = append(scripts, script)
 		}
 	}
-	if len(scripts) < *restoresTried*3/4 {
+	if len(scripts) < tried*3/4 {
 		t.Fatalf("only %d queries were accepted", len(scripts))
 	}
 	for seed, script := range scripts {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 	"signalbox/engine/column"
 )
@@ -255,8 +256,8 @@ var selectsTried = flag.Int("selects", 500, "how many random queries TestRandomT
 
 // TestRandomTablesAreTheirSelect: each of these queries is refused when it is declared, or right after every entry.
 func TestRandomTablesAreTheirSelect(t *testing.T) {
-	refused := 0
-	for seed := range int64(*selectsTried) {
+	refused, tried := 0, sample.Count(t, *selectsTried)
+	for seed := range int64(tried) {
 		g := selects{Rand: rand.New(rand.NewSource(seed))}
 		if seed%2 == 1 {
 			g.mid = g.between()
@@ -273,8 +274,8 @@ func TestRandomTablesAreTheirSelect(t *testing.T) {
 			t.Fatalf("seed %d, mid is %s", seed, x.mid)
 		}
 	}
-	if refused > *selectsTried/4 {
-		t.Errorf("%d of %d were refused", refused, *selectsTried)
+	if refused > tried/4 {
+		t.Errorf("%d of %d were refused", refused, tried)
 	}
 }
 
@@ -304,7 +305,7 @@ func (x ownSelect) holds(t *testing.T, seeds int64, readings int) {
 	of := strings.NewReplacer("STREAM bus", "every", "STREAM ", "").Replace(x.q)
 	inTheEnd := strings.Contains(x.q, "WATERMARK") // windows are emitted when they are over
 	still := keeps(x.q + x.mid)
-	for seed := x.seed; seed < x.seed+seeds; seed++ {
+	for seed := x.seed; seed < x.seed+sample.Count(t, seeds); seed++ {
 		r := rand.New(rand.NewSource(seed))
 		opt := engine.DefaultOptions()
 		opt.ReviseEvery = second

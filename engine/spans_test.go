@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 	"signalbox/engine/column"
 )
@@ -125,7 +126,7 @@ func TestPartsAddUpToTheWhole(t *testing.T) {
 		{"k", "GROUP BY k", func(t time.Time, r busRow) (string, bool) { return fmt.Sprint(t.Hour()), true }},
 	} {
 		t.Run(q.rest, func(t *testing.T) {
-			for seed := range int64(3) {
+			for seed := range sample.Count(t, int64(3)) {
 				r := rand.New(rand.NewSource(seed))
 				rows := randomRows(r, 120, 0)
 				for i := range rows {

@@ -20,7 +20,7 @@ require() {
       browser) require mqtt; want chromium chromium; jars axe.sh; npm_packages oidc/provider.sh ;;
       cassandra) require mqtt; jars jars.sh cassandra; python_packages cassandra/cqlsh.sh --version ;;
       chaos) require cassandra; want ip iproute2; want nft nftables ;;
-      cross | root | sim) ;;
+      cross | root | sampled | sim | slow) ;;
       data) require mqtt ;;
       flume | hbase | kafka) jars jars.sh "$part" ;;
       kinesis) npm_packages kinesis/server.sh fetch ;;

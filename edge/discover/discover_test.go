@@ -13,6 +13,7 @@ import (
 	"signalbox/cmd/config"
 	"signalbox/core"
 	"signalbox/core/catalog"
+	"signalbox/deploy/dev/sample"
 	"signalbox/edge"
 	"signalbox/edge/decode"
 	"signalbox/edge/discover/internal/columns"
@@ -61,7 +62,7 @@ func dialectCases(t testing.TB) (out []dialectCase) {
 		}
 		out = append(out, c)
 	}
-	return out
+	return sample.Of(t, out)
 }
 
 // A folder that is written for messages runs as it is: the agent reads edge.yaml, the cluster takes the other files, and each value arrives.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/edge/decode"
 	"signalbox/edge/discover/internal/model"
 	"signalbox/edge/discover/internal/prose"
@@ -26,7 +27,7 @@ var waysToName = []struct{ one, list string }{
 
 // However a fleet writes names and values, each device has one row, and each measurement its column.
 func TestNamesAndValuesGiveTheSameTable(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range sample.Count(t, uint64(12)) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		names := []string{"oil_temp", "pressure", "motor_current", "flow", "speed", "humidity"}
 		r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/edge/recording"
 )
 
@@ -76,7 +77,7 @@ func (w world) object(depth int) func() any {
 
 // Whatever devices send, the folder runs and takes every value.
 func TestRandomDevicesLoseNothing(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := range sample.Count(t, uint64(*seeds)) {
 		w := world{rand.New(rand.NewPCG(seed, 1))}
 		var messages []recording.Message
 		for kind := range 1 + w.IntN(4) {
@@ -114,7 +115,7 @@ func TestRandomDevicesLoseNothing(t *testing.T) {
 func TestRandomTopicsGiveFiles(t *testing.T) {
 	levels := []string{"", "a", "home", "report", "status", "temp", "set", "1", "2", "dev1", "dev2", "158d000375d45c", "158d00062d6d0e", "kitchen", "hall_temp", "meta", "$state"}
 	payloads := []string{`{"cmd":"report","sid":"s%d","temp":2%[1]d.5,"hum":40}`, "%d.5", "on%d", `{"id":%d,"value":null}`, `{"value":%d}`, "%d,2,3", "cpu,host=h%d v=1", `[{"name":"temp","value":%d}]`, "a=%d&b=2"}
-	for seed := range uint64(*seeds) {
+	for seed := range sample.Count(t, uint64(*seeds)) {
 		w := world{rand.New(rand.NewPCG(seed, 2))}
 		topics, usual := []string{w.pick(levels...) + "/" + w.pick(levels...)}, w.pick(payloads...)
 		for range 2 + w.IntN(8) {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/edge/discover/internal/model"
 	"signalbox/edge/discover/internal/traits"
 	"signalbox/engine/column"
@@ -26,7 +27,7 @@ func TestSites(t *testing.T) {
 	if len(files) == 0 {
 		t.Fatal("no site in", *sitesFolder)
 	}
-	for _, file := range files {
+	for _, file := range sample.Of(t, files) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			page, err := os.ReadFile(file)
 			if err != nil {

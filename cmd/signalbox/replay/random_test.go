@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"signalbox/deploy/dev/sample"
 )
 
 var queries = flag.Int("queries", 500, "how many random queries TestRandomQueries runs")
@@ -17,7 +19,7 @@ var queries = flag.Int("queries", 500, "how many random queries TestRandomQuerie
 // TestRandomQueries: whatever order readings arrive in while none is later than the delay, replay, a core node and a table
 // with the same readings say the same.
 func TestRandomQueries(t *testing.T) {
-	for seed := range int64(*queries) {
+	for seed := range sample.Count(t, int64(*queries)) {
 		g := newQuery(seed)
 		r := recipe{schema: randomSchema, query: g.text, tables: map[string]string{"vehicle": file(t, "vehicle.csv", []byte("bus_id,type,seats\nb1,long,50\nb2,short,30\nb3,long,60\n"))}}
 		inOrder, arrived := g.readings()

@@ -3,6 +3,7 @@
 //	SIGNALBOX_PARTS='kafka mqtt' go test -exec 'testpart ROOT' ./...
 //
 // ROOT/.ci/parts.txt assigns tests to parts. Every test belongs to exactly one: an unlisted test to "unit".
+// A run of "unit" also includes the part "sampled", with a few of its seeds; see package sample.
 package main
 
 import (
@@ -15,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"signalbox/deploy/dev/sample"
 )
 
 const listPath = ".ci/parts.txt"
@@ -42,14 +45,33 @@ func run(root string, command []string) error {
 		return fmt.Errorf("list the tests of %s: %w", dir, err)
 	}
 	parts := strings.Fields(os.Getenv("SIGNALBOX_PARTS"))
-	skip, err := excluded(string(list), strings.TrimPrefix(dir, root+"/"), strings.Fields(string(tests)), parts)
+	skip, reduce, err := choose(string(list), strings.TrimPrefix(dir, root+"/"), strings.Fields(string(tests)), parts)
 	if err != nil {
 		return err
 	}
 	if len(skip) > 0 {
 		command = append(command, "-test.skip=^("+strings.Join(skip, "|")+")$")
 	}
+	if err := os.Setenv(sample.Variable, strings.Join(reduce, " ")); err != nil {
+		return err
+	}
 	return syscall.Exec(command[0], command, os.Environ())
+}
+
+// choose returns the tests of a package to skip, and those to run with a sample of their seeds.
+func choose(list, pkg string, tests, parts []string) (skip, reduce []string, err error) {
+	skip, err = excluded(list, pkg, tests, parts)
+	if err != nil || !slices.Contains(parts, "unit") {
+		return skip, nil, err
+	}
+	others, err := excluded(list, pkg, tests, []string{"sampled"})
+	isSampled := func(test string) bool { return !slices.Contains(others, test) }
+	for _, test := range skip {
+		if isSampled(test) {
+			reduce = append(reduce, test)
+		}
+	}
+	return slices.DeleteFunc(skip, isSampled), reduce, err
 }
 
 // excluded returns the tests of a package that belong to none of the parts.
