@@ -276,15 +276,16 @@ func plantSite(s *site) {
 		send("pump", [2]string{"running", "flow"}, running, 30*running)
 		send("pipe", [2]string{"inflow", "outflow"}, inflow, inflow-8)
 	})
+	send("pipe", [2]string{"inflow", "outflow"}, 60, 60) // it is repaired
 	s.awaitNotified("HighInflow", "pipe", "firing")
-	s.await("SELECT count(*) = 72 FROM channel")
+	s.await("SELECT count(*) = 74 FROM channel")
 	s.compare(alertsOf("state that never existed", "RunsDry"), alertsOf("steady loss", "Loss"),
 		notificationOf("HighInflow", "pipe"))
 
 	s.stopNode(syscall.SIGKILL)
 	send("pump", [2]string{"running", "flow"}, 0, 0)
 	s.startNode()
-	s.await("SELECT count(*) = 74 FROM channel")
+	s.await("SELECT count(*) = 76 FROM channel")
 	s.compare(queried("readings", "SELECT * FROM channel ORDER BY time, id, tag"),
 		queried("latest", "SELECT * FROM latest ORDER BY id"), retainedRows("retained latest", "latest"))
 
