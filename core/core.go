@@ -34,6 +34,7 @@ import (
 	"signalbox/core/history"
 	"signalbox/core/ingest"
 	"signalbox/core/internal/archive"
+	"signalbox/core/internal/load"
 	"signalbox/core/internal/panics"
 	"signalbox/core/internal/purge"
 	"signalbox/core/members"
@@ -208,6 +209,7 @@ type parts struct {
 	machine      *fsm.Machine
 	history      *history.Store // nil = nothing is kept
 	crashes      *crashes.Notes
+	meter        *load.Meter
 	store        *raftstore.Store
 	log          walstore.Source
 	proposer     *ingest.Proposer
@@ -442,7 +444,7 @@ func (n *Node) open() (_ *parts, err error) {
 			return p.members.Begin(ctx, term) // before anything is declared in a new cluster
 		},
 		OnFault: p.end,
-	}, p.machine)
+	}, p.meter.Timed(p.machine))
 	if err != nil {
 		return nil, errors.Join(err, p.closePorts(), stores.Close())
 	}
@@ -553,12 +555,17 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 	if p.history != nil {
 		opt.Readings = func() engine.Readings { return p.history.View().Readings }
 	}
+	p.meter = load.NewMeter()
+	run := n.execute
+	if run == nil {
+		run = func(e *engine.Engine, in *engine.Input) (*engine.Output, error) { return e.ApplyMetered(in, p.meter) }
+	}
 	return fsm.New(fsm.Options{
 		Engine:      opt,
 		Outbox:      outbox.Options{Dir: filepath.Join(n.cfg.DataDir, rescue.OutboxDir), MaxBytes: n.cfg.OutboxBytes},
 		IdleTimeout: n.cfg.IdleTimeout.Microseconds(), MaxAgents: n.cfg.MaxAgents, LargeFleet: n.opts.LargeFleet,
 		Crashes: crashed, History: p.history,
-		Run: n.execute,
+		Run: run,
 		Observe: func(index uint64, time int64, out *engine.Output) {
 			p.events.Observe(index, time, out)
 			p.late.observe(time, out.Alerts)

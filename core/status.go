@@ -75,6 +75,7 @@ func (n *Node) status(p *parts) api.Status {
 		out.Notices = append(out.Notices, n.archiveNotices(p)...)
 	}
 	out.Memory = n.memoryStatus()
+	out.Processing = p.processing()
 	for _, x := range s.Suspended {
 		out.Suspended = append(out.Suspended, api.Suspended{Kind: string(x.Kind), Name: x.Name, Since: api.Timestamp(x.Since), Why: x.Why, Missed: x.Missed})
 	}
@@ -194,11 +195,13 @@ func (n *Node) metrics(p *parts) metrics.Status {
 	ahead, _ := p.clocks.Ahead("")
 	return metrics.Status{State: p.machine.Status(), Log: p.store.Status(), WriteTime: p.store.WriteTime(), ClockAhead: ahead,
 		Memory: n.memoryStatus(), Disk: n.diskStatus(), Backup: n.backupStatus(p), Certificate: n.cert.Current(),
-		Archive: n.archiveStatus(p),
-		Panics:  n.panics.Count(), PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
+		Archive: n.archiveStatus(p), Processing: p.processing(),
+		Panics: n.panics.Count(), PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
 		History:  p.historyCoverage(),
 		Postgres: p.postgres.Counts(), Queries: p.queries.Counts(), Sinks: p.delivery.Status(), Receivers: p.notifier.Status()}
 }
+
+func (p *parts) processing() *api.Processing { return p.meter.Report(p.machine.Queries()) }
 
 func (n *Node) memoryStatus() *api.MemoryStatus {
 	used, limit := n.memory.Use()

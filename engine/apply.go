@@ -17,7 +17,10 @@ import (
 
 // Apply runs one entry. An error means that Options.Strict met a failing row
 // or that the entry is out of order (a bug of the caller); the state is then undefined.
-func (e *Engine) Apply(in *Input) (*Output, error) {
+func (e *Engine) Apply(in *Input) (*Output, error) { return e.ApplyMetered(in, noMeter{}) }
+
+// ApplyMetered is Apply, and tells a meter about each table and rule.
+func (e *Engine) ApplyMetered(in *Input, meter Meter) (*Output, error) {
 	if in.Index <= e.last && e.last != 0 && !e.past { // a branch may get an entry in several parts
 		return nil, fmt.Errorf("engine: entry %d after entry %d: indexes must rise", in.Index, e.last)
 	}
@@ -48,16 +51,19 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 	e.merge()
 	e.judgeParking()
 	e.prepareRules()
+	meter.Begin()
 	for _, r := range e.cat.list {
 		if r.Kind == ddl.KindStreaming {
+			emitted := len(e.out.Changes)
 			if err := e.run(r, in); err != nil {
 				return nil, err
 			}
 			e.purgeResults(r)
 			e.useStored(r, in)
+			meter.Ran(r.Kind, r.Name, countRows(e.sources), countChanges(e.out.Changes[emitted:]))
 		}
 	}
-	if err := e.runRules(); err != nil {
+	if err := e.runRules(meter); err != nil {
 		return nil, err
 	}
 	e.finishPurge()
@@ -70,11 +76,11 @@ func (e *Engine) now() int64 { return cmp.Or(e.clock, e.tick) }
 
 // run applies the entry to one streaming table.
 func (e *Engine) run(r *relation, in *Input) error {
+	e.sources = e.sources[:0]
 	if r.quota.Suspended {
 		e.misses(r)
 		return nil
 	}
-	e.sources = e.sources[:0]
 	for _, name := range r.pipe.Sources() {
 		if !slices.ContainsFunc(e.sources, func(s stream.Source) bool { return strings.EqualFold(s.Name, name) }) {
 			e.addSource(name)

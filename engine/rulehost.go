@@ -61,7 +61,7 @@ func (e *Engine) prepareRules() {
 }
 
 // runRules evaluates the rules after the tables.
-func (e *Engine) runRules() (err error) {
+func (e *Engine) runRules(meter Meter) (err error) {
 	in := e.alerts.Entry()
 	in.Changes = in.Changes[:0]
 	for i := range e.out.Changes {
@@ -69,7 +69,7 @@ func (e *Engine) runRules() (err error) {
 		rows := stream.Batch{Rows: c.Rows, IDs: c.IDs, Revisions: c.Revisions, Deleted: c.Deleted, LeftOut: c.leftOut}
 		in.Changes = append(in.Changes, rules.Changes{Batch: rows, Table: c.Table, Unchanged: c.Unchanged})
 	}
-	e.out.Alerts, err = e.alerts.Run()
+	e.out.Alerts, err = e.alerts.Run(meter.Ran)
 	return err
 }
 

@@ -44,6 +44,7 @@ func printStatus(w io.Writer, s *api.Status) error {
 	printAgentStates(t, s)
 	printSinks(t, s)
 	printTables(t, s)
+	printQueries(t, s.Processing)
 	printHistoryUse(t, s)
 	printColumnUse(t, s)
 	if err := t.Flush(); err != nil {
@@ -144,6 +145,22 @@ func printTables(w io.Writer, s *api.Status) {
 	for _, x := range s.Tables {
 		text.Fprintf(w, "%s\t%s\t%d\t%s\n", x.Name, x.Kind, x.Rows, x.Watermark)
 	}
+}
+
+// printQueries leaves out the built-in alerts, which cost next to nothing.
+func printQueries(w io.Writer, p *api.Processing) {
+	if p == nil {
+		return
+	}
+	fmt.Fprintln(w, "\nTABLE OR RULE\tROWS IN\tPER SECOND\tROWS OUT\tPER SECOND\tSTATE\tSHARE OF TIME")
+	for _, q := range p.Queries {
+		if !strings.HasPrefix(q.Name, ddl.SystemSet+"/") {
+			text.Fprintf(w, "%s\t%d\t%.1f\t%d\t%.1f\t%s\t%.0f %%\n", q.Name, q.RowsIn, q.RowsInPerSecond,
+				q.RowsOut, q.RowsOutPerSecond, size(q.StateBytes), 100*q.Share)
+		}
+	}
+	fmt.Fprintf(w, "this node was busy for %.0f %% of the last %.0f s; rows are counted since it started\n",
+		100*p.Busy, p.WindowSeconds)
 }
 
 func printHistoryUse(w io.Writer, s *api.Status) {

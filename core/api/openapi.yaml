@@ -108,6 +108,12 @@ paths:
     get:
       operationId: status
       summary: Get the state of nodes, agents, tables and sinks
+      description: >-
+        `processing` is measured on the node that answers. `busy` is the fraction of the time that it spent applying log
+        entries. `processing.queries` has an item for each streaming table (kind `streaming`) and alert rule (kind
+        `alert`, named group/rule), with the streams and tables that it `reads`. `rows_in`, `rows_out` and `seconds`
+        count from the start of the node; a rule's output rows are its alert transitions. Rates, `busy` and `share` cover
+        the last `window_seconds`. `share` is a fraction of the busy time; the rest goes to decoding and storing.
       responses:
         "200":
           description: The cluster as this node sees it.

@@ -52,6 +52,8 @@ type Status struct {
 	Missed   []catalog.MissedRows `json:"missed,omitempty"`
 	// Suspended are the streaming tables and alert rules that take no rows any more.
 	Suspended []Suspended `json:"suspended,omitempty"`
+	// Processing is nil in the answer of 0.4.0 and earlier.
+	Processing *Processing `json:"processing,omitempty"`
 }
 
 // HistoryStatus says how far back the readings of a stream go, and what they take.

@@ -134,6 +134,9 @@ func (m *Machine) Trace(group, rule string, labels []alert.Label) (alert.Trace, 
 	return m.engine().Trace(group, rule, labels)
 }
 
+// Queries describes the streaming tables and alert rules.
+func (m *Machine) Queries() []engine.QueryInfo { return ask(m, (*engine.Engine).Queries) }
+
 // Rules returns the alert rules in force.
 func (m *Machine) Rules() []alert.Rule { return ask(m, (*engine.Engine).Rules) }
 

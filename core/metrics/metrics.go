@@ -24,6 +24,7 @@ type Status struct {
 	ClockAhead  time.Duration        // of the median of the nodes
 	History     *api.HistoryCoverage // nil = none is kept
 	Memory      *api.MemoryStatus
+	Processing  *api.Processing
 	Disk        *api.DiskStatus    // nil = the system does not say
 	Backup      *api.BackupStatus  // nil = no leader is known
 	Archive     *api.ArchiveStatus // nil = none
@@ -101,6 +102,7 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 	m.disk(n.Disk, n.Backup)
 	m.archive(n.Archive)
 	m.history(n.History)
+	m.processing(n.Processing)
 	m.gauge("applied_index", "Log index applied.", float64(s.Index))
 	m.gauge("commit_index", "Log index committed.", float64(r.CommitIndex))
 	m.gauge("agents", "Agents known.", float64(len(s.Agents)))

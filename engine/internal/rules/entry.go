@@ -15,7 +15,8 @@ import (
 func (r *Runner) Entry() *Entry { return &r.entry }
 
 // Run evaluates the rules after the tables of an entry: first the rows in order of arrival, then the clock.
-func (r *Runner) Run() ([]alert.Transition, error) {
+// It calls ran after each rule, with the rows that it read and the transitions that it made.
+func (r *Runner) Run(ran func(kind ddl.Kind, id string, rows, transitions int)) ([]alert.Transition, error) {
 	r.out, r.pending = r.pending, nil
 	clock := r.host.Clock()
 	r.set.Expire(clock.Now)
@@ -26,9 +27,12 @@ func (r *Runner) Run() ([]alert.Transition, error) {
 			continue
 		}
 		r.entry.Working(r.rules[i].label)
+		r.observed = 0
+		emitted := len(r.out)
 		if err := r.run(i); err != nil {
 			return nil, err
 		}
+		ran(ddl.KindAlert, strings.TrimPrefix(*r.rules[i].label, "alert "), r.observed, len(r.out)-emitted)
 	}
 	return r.out, nil
 }
@@ -140,6 +144,7 @@ func (r *Runner) observe(rule int, from Relation, in *input) error {
 	if p.Quota.Suspended {
 		return nil
 	}
+	r.observed += in.Count()
 	res, err := r.apply(p, from.Declared().Name, in.Batch, p.Quota.Refill(tick))
 	if err != nil {
 		return fmt.Errorf("engine: %s: %w", *p.label, err)

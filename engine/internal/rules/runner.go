@@ -21,6 +21,7 @@ type Runner struct {
 
 	entry      Entry
 	out        []alert.Transition
+	observed   int      // rows that the rule at hand has read in this entry
 	returning  []string // see findReturning; sorted
 	overtaking []string // see findOvertaking; sorted
 	latest     latestTables
