@@ -185,7 +185,8 @@ func (n *Node) reportHealth(ctx context.Context, p *parts) {
 			s := p.machine.Status()
 			leader, _ := p.store.Leader()
 			return health.Status{Level: p.machine.Level(), Tick: s.Tick, Agents: s.Agents, Cleared: s.Cleared,
-				Nodes: n.nodes(p, leader), Receivers: p.notifier.Status(), Sinks: n.sinkHealth(p), Backup: n.backupStatus(p)}
+				Nodes: n.nodes(p, leader), Receivers: p.notifier.Status(), Sinks: n.sinkHealth(p), Backup: n.backupStatus(p),
+				Processing: p.processing()}
 		}}
 	deliver.WhileLeading(ctx, p.store, func(ctx context.Context) { health.Report(ctx, o) })
 }

@@ -93,6 +93,8 @@ const (
 	FeatureDelayedAgents Feature = 5
 	// FeatureColumnEditsKeepPast lets import and forget reach the rows from before a column was added or removed.
 	FeatureColumnEditsKeepPast Feature = 5
+	// FeatureQueryHealth adds suspended queries and the leader's load to $health.
+	FeatureQueryHealth Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -48,6 +48,7 @@ const (
 	ItemPark                             // an operator parks an agent
 	ItemFacts                            // see AgentFacts
 	ItemFactsHealth                      // replaces ItemFleetHealth from engine.FeatureAgentFacts
+	ItemQueryHealth                      // replaces ItemFactsHealth from engine.FeatureQueryHealth
 )
 
 // Entry format and bounds.
@@ -264,6 +265,8 @@ func HealthItem(rows *column.Batch) Item {
 	var enc codec.RowEncoder
 	kind := ItemHealth
 	switch rows.Schema {
+	case QueryHealthSchema:
+		kind = ItemQueryHealth
 	case FactsHealthSchema:
 		kind = ItemFactsHealth
 	case FleetHealthSchema:

@@ -35,9 +35,16 @@ func (x *AgentFacts) row() []column.Datum {
 var FactsHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(FleetHealthSchema.Fields,
 	fieldsOf("agent_certificate_days", column.BigInt))}
 
+// QueryHealthSchema is that of $health from engine.FeatureQueryHealth on.
+var QueryHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(FactsHealthSchema.Fields,
+	fieldsOf("query_name", column.String, "query_suspended", column.Boolean,
+		"busy_percent", column.BigInt, "costliest_query", column.String))}
+
 // HealthSchemaAt returns the schema of $health at a feature level.
 func HealthSchemaAt(level int) *column.Schema {
 	switch {
+	case engine.FeatureQueryHealth.At(level):
+		return QueryHealthSchema
 	case engine.FeatureAgentFacts.At(level):
 		return FactsHealthSchema
 	case engine.FeatureFleet.At(level):

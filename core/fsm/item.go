@@ -61,6 +61,8 @@ func (m *Machine) item(it Item, poison bool) Result {
 		err = m.health(it.Data, FleetHealthSchema)
 	case ItemFactsHealth:
 		err = m.health(it.Data, FactsHealthSchema)
+	case ItemQueryHealth:
+		err = m.health(it.Data, QueryHealthSchema)
 	case ItemFacts:
 		return s.agentFacts(it.Data)
 	case ItemReport:

@@ -40,6 +40,8 @@ var (
 	healthCertificates string
 	//go:embed healthwatermarks.yaml
 	healthWatermarks string
+	//go:embed healthqueries.yaml
+	healthQueries string
 )
 
 // builtIn are declared once each, in this order. What is new in a release gets a name of its own, so that clusters which
@@ -59,6 +61,9 @@ var builtIn = []struct {
 	{"certificates", int(engine.FeatureAgentFacts), []catalog.File{
 		catalog.Text("health.sql", catalog.HealthSQLAt(int(engine.FeatureAgentFacts))),
 		catalog.Text("healthcertificates.yaml", healthCertificates)}},
+	{"queries", int(engine.FeatureQueryHealth), []catalog.File{
+		catalog.Text("health.sql", catalog.HealthSQLAt(int(engine.FeatureQueryHealth))),
+		catalog.Text("healthqueries.yaml", healthQueries)}},
 }
 
 const (
@@ -88,13 +93,20 @@ type health struct {
 	waiting          uint64
 	diagnosis        fsm.Diagnosis
 	agentCertificate int64 // days
+
+	query     string // a streaming table, or a rule as group/rule
+	suspended bool
+	busy      int64 // percent, in tens
+	costliest string
 }
 
 // unknown is what is not said about something.
 var unknown = health{behind: -1, rejected: -1, free: -1, full: -1, certificates: -1, backup: -1, spool: -1,
-	agentCertificate: -1}
+	agentCertificate: -1, busy: -1}
 
-func (h *health) key() string { return h.agent + "@" + h.node + "@" + h.receiver + "@" + h.device }
+func (h *health) key() string {
+	return h.agent + "@" + h.node + "@" + h.receiver + "@" + h.device + "@" + h.query
+}
 
 func (h *health) row(now int64) []column.Datum {
 	text := func(s string) column.Datum {
@@ -141,6 +153,8 @@ type Status struct {
 	Receivers []notify.Status
 	Sinks     []deliver.Status
 	Backup    *api.BackupStatus
+
+	Processing *api.Processing // nil = not measured
 }
 
 // Options are what Report works with.
@@ -161,6 +175,8 @@ type reporter struct {
 	at   map[string]time.Time
 	seen map[string][2]uint64 // by agent: readings that were received and rejected
 	off  map[health]bool      // devices whose clocks were wrong, without by how much
+
+	suspended map[string]bool // queries that were reported so; nil until the first report
 }
 
 // Report declares the built-in alerts once, and then reports on agents and nodes until ctx ends. It is for the node that leads.
@@ -199,22 +215,29 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 	rows := column.NewBatch(fsm.HealthSchemaAt(s.Level), 0)
 	say := func(h health) {
 		key := h.key()
-		pending := h.state == noSource || h.diagnosis.Delay != "" // without new rows, rules wait a minute longer
+		// Without new rows, rules wait a minute longer.
+		pending := h.state == noSource || h.diagnosis.Delay != "" || h.busy >= overloaded
 		if h.coarse() == r.said[key] && now.Sub(r.at[key]) < reportAgain && !pending {
 			return
 		}
 		r.said[key], r.at[key] = h.coarse(), now
 		row := append(h.row(r.Clock().UnixMicro()), h.fleetRow()...)
 		row = append(row, column.Datum{I: h.agentCertificate, Null: h.agentCertificate < 0})
+		row = append(row, h.queryRow()...)
 		rows.AppendRow(row[:len(rows.Cols)]...)
 	}
 	for i := range s.Agents {
 		say(r.agent(&s.Agents[i], s.Tick, s.Cleared[s.Agents[i].Agent]))
 	}
 	off := r.devices(s.Agents, say)
+	suspended := r.queries(s, say)
 	for _, node := range s.Nodes {
+		h := r.node(&node, s.Backup, now)
+		if node.Leader && s.Processing != nil && engine.FeatureQueryHealth.At(s.Level) {
+			h.addLoad(s.Processing)
+		}
 		if node.Role != "no member" {
-			say(r.node(&node, s.Backup, now))
+			say(h)
 		}
 	}
 	for _, to := range s.Receivers {
@@ -240,7 +263,7 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 			return err
 		}
 	}
-	r.off = off
+	r.off, r.suspended = off, suspended
 	return nil
 }
 

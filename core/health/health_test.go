@@ -163,7 +163,8 @@ func (s *site) submit(it fsm.Item) {
 
 // lead begins as a new leader does.
 func (s *site) lead() {
-	s.reporter = &reporter{Options: Options{Submit: s.alone, Clock: func() time.Time { return time.UnixMicro(s.clock) }},
+	s.reporter = &reporter{Options: Options{Submit: s.alone, Machine: s.Machine,
+		Clock: func() time.Time { return time.UnixMicro(s.clock) }},
 		said: map[string]health{}, at: map[string]time.Time{}, seen: map[string][2]uint64{}}
 }
 

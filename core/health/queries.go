@@ -1,0 +1,67 @@
+package health
+
+import (
+	"fmt"
+
+	"signalbox/core/api"
+	"signalbox/engine"
+	"signalbox/engine/column"
+)
+
+// overloaded is the busy_percent from which NodeOverloaded is pending.
+const overloaded = 80
+
+// queryRow returns the columns that fsm.QueryHealthSchema adds.
+func (h *health) queryRow() []column.Datum {
+	return []column.Datum{{S: h.query, Null: h.query == ""}, {I: column.Bool(h.suspended).I, Null: h.query == ""},
+		{I: h.busy, Null: h.busy < 0}, {S: h.costliest, Null: h.costliest == ""}}
+}
+
+// addLoad describes the leader's load, which is that of all nodes: they apply the same entries.
+func (h *health) addLoad(p *api.Processing) {
+	h.busy = int64(p.Busy*10) * 10
+	if q := p.Costliest(); q != nil && h.busy >= overloaded {
+		h.costliest = fmt.Sprintf("%s (%.0f %% of the processing time)", q.Name, 100*q.Share)
+	}
+}
+
+// queries reports the tables and rules that are suspended, which it returns, and those that no longer are.
+func (r *reporter) queries(s Status, say func(health)) map[string]bool {
+	if !engine.FeatureQueryHealth.At(s.Level) || s.Processing == nil {
+		return nil
+	}
+	if r.suspended == nil {
+		r.suspended = r.alertedQueries()
+	}
+	now, h := map[string]bool{}, unknown
+	for _, q := range s.Processing.Queries {
+		if q.Suspended {
+			now[q.Name] = true
+			h.query, h.suspended = q.Name, true
+			say(h)
+		}
+	}
+	for name := range r.suspended {
+		if !now[name] {
+			h.query, h.suspended = name, false
+			say(h)
+			delete(r.said, h.key()) // queries come and go
+			delete(r.at, h.key())
+		}
+	}
+	return now
+}
+
+// alertedQueries are those that an earlier leader reported as suspended.
+func (r *reporter) alertedQueries() map[string]bool {
+	names := map[string]bool{}
+	active, _, _ := r.Machine.Alerts(0)
+	for _, a := range active {
+		for _, l := range a.Labels {
+			if l.Name == "query_name" {
+				names[l.Value] = true
+			}
+		}
+	}
+	return names
+}
