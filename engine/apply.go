@@ -253,11 +253,28 @@ func (e *Engine) static(n plan.Node) (*column.Batch, error) {
 	return batch.RunNode(n, e.rowsFor(n), opt)
 }
 
-// recompute evaluates the whole query of a table.
-func (e *Engine) recompute(n plan.Node, refused func(b *column.Batch, row int, err *expr.Error)) (*column.Batch, error) {
-	opt := e.batchOptions()
-	opt.Refused = refused
-	return batch.RunNode(n, e.rowsFor(n), opt)
+// recomputer returns what evaluates the whole query of one table.
+func (e *Engine) recomputer() func(plan.Node, func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
+	joins := &batch.JoinCache{Version: func(n plan.Node) (uint64, bool) {
+		return e.staticVersion(n), !plan.Any(n, e.varies)
+	}}
+	return func(n plan.Node, refused func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
+		opt := e.batchOptions()
+		opt.Refused, opt.Joins = refused, joins
+		return batch.RunNode(n, e.rowsFor(n), opt)
+	}
+}
+
+// varies reports whether an operator's own result depends on more than static tables.
+func (e *Engine) varies(n plan.Node) bool {
+	switch n := n.(type) {
+	case *plan.StepRows:
+		return true
+	case *plan.Scan:
+		r := e.cat.find(n.Table)
+		return r == nil || r.Kind != ddl.KindStatic
+	}
+	return slices.ContainsFunc(slices.Collect(plan.Exprs(n)), expr.AsksTime)
 }
 
 // batchOptions are those of the bounded parts of a continuous query.

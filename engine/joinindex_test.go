@@ -250,6 +250,34 @@ func TestIndexedJoinsRetract(t *testing.T) {
 	}
 }
 
+// A view over the latest positions keeps the index of a static table from entry to entry, until that is replaced.
+func TestIndexedViewsEqualNestedLoops(t *testing.T) {
+	script := placeSchema + "CREATE STREAMING TABLE latest AS " +
+		"SELECT id % 20 AS id, last(lat) AS lat, last(lon) AS lon FROM STREAM bus GROUP BY id % 20;"
+	for i, form := range joinForms[:7] {
+		for k, cond := range []string{distance + " < 60000", "geo_within(b.lat, b.lon, s.shape)"} {
+			script += fmt.Sprintf("CREATE STREAMING TABLE q%d_%d AS %s;", i, k, fmt.Sprintf(form, "STREAM latest", cond))
+		}
+	}
+	opt := engine.DefaultOptions()
+	indexed := scripted(t, opt, script)
+	opt.Level = 4
+	nested := scripted(t, opt, script)
+	p := &places{Rand: rand.New(rand.NewPCG(1, 4))}
+	for entry := range 9 {
+		if entry%3 == 0 {
+			table := p.rows(nested.Schema("place"), 40)
+			loadTable(t, nested, "place", table)
+			loadTable(t, indexed, "place", table)
+		}
+		in := readings(entry+1, p.rows(nested.Schema("bus"), 12))
+		want, got := lines(apply(t, nested, in)), lines(apply(t, indexed, in))
+		if !slices.Equal(got, want) || len(want) < 50 {
+			t.Fatalf("entry %d, %d rows: %s", entry, len(want), firstDifferent(got, want))
+		}
+	}
+}
+
 // grid returns rows that are 111 m apart, with a polygon of so many points around each.
 func grid(schema *column.Schema, n, points int) *column.Batch {
 	b := column.NewBatch(schema, n)

@@ -37,6 +37,8 @@ func (x *run) apply(n *plan.Join, left *column.Batch) *column.Batch {
 		check(&expr.Error{Phase: expr.Runtime, Condition: "QUERY_TOO_LARGE", SQLState: "54000",
 			Message: fmt.Sprintf("a sub-query is computed anew for %d rows and reads %d rows each time, more than %d in all; compare with = so that it becomes a join, or filter first", len(groups), reads/len(groups), MaxNested)})
 	}
+	defer func(cache *JoinCache) { x.opt.Joins = cache }(x.opt.Joins)
+	x.opt.Joins = nil // each outer row has plan nodes of its own
 	outs := make([]*column.Batch, len(groups))
 	total := 0
 	for i, rows := range groups {

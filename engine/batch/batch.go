@@ -41,6 +41,8 @@ type Options struct {
 	Parts func(scan *plan.Scan) Parts
 	// NoJoinIndexes makes joins evaluate their condition for all pairs with equal keys.
 	NoJoinIndexes bool
+	// Joins is for a plan that runs again and again. May be nil.
+	Joins *JoinCache
 }
 
 // Source gives the batches of a scan; columns that are not in scan.Columns may be nil.
@@ -67,12 +69,13 @@ func newRun(source Source, opt Options) *run {
 
 // run is one evaluation of a plan.
 type run struct {
-	source Source
-	opt    Options
-	guard  *guard
-	rows   []int32                          // scratch of filter
-	kept   int64                            // see each
-	steps  map[*plan.StepRows]*column.Batch // of the recursions at work
+	source   Source
+	opt      Options
+	guard    *guard
+	rows     []int32                          // scratch of filter
+	polygons expr.PolygonCache                // unless Options.Joins has one
+	kept     int64                            // see each
+	steps    map[*plan.StepRows]*column.Batch // of the recursions at work
 }
 
 func (x *run) node(n plan.Node) *column.Batch {

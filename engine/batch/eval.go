@@ -66,7 +66,10 @@ const evalRows = 16 << 10
 
 // context is for the expressions of one piece. They end with the query, also in the middle of one that takes long.
 func (x *run) context() *expr.Context {
-	ctx := new(expr.Context)
+	ctx := &expr.Context{Polygons: &x.polygons}
+	if x.opt.Joins != nil {
+		ctx.Polygons = &x.opt.Joins.polygons
+	}
 	if x.guard.interrupt != nil {
 		ctx.Ask = x.guard.ask
 	}

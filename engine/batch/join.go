@@ -28,9 +28,9 @@ type joiner struct {
 	hitRight    []bool
 	unknown     []bool // IN: a NULL may be equal
 
-	shapes *plan.JoinIndex  // nil = no index serves the condition
-	index  *joinindex.Index // of right; nil until enough rows have probed it
-	probes int              // rows of the left so far
+	shapes *plan.JoinIndex // nil = no index serves the condition
+	kept   *cachedIndex    // of right; nil until enough rows have probed it
+	probes int             // rows of the left so far
 }
 
 // minProbes is the number of left rows from which building an index is cheaper than a nested loop.
@@ -131,22 +131,29 @@ func (j *joiner) match(keys int) {
 
 // candidates returns what lists the right rows of a key that may match a left row, valid until its next call.
 func (j *joiner) candidates() func(row int, key int32) []int32 {
-	if j.probes += j.left.Len; j.shapes == nil || j.probes < minProbes {
+	j.probes += j.left.Len
+	if j.shapes != nil && j.kept == nil && !j.swapped {
+		j.kept = j.x.opt.Joins.entry(j.n, j.shapes)
+	}
+	if j.shapes != nil && j.kept == nil && j.probes >= minProbes {
+		j.kept = &cachedIndex{}
+	}
+	if j.kept == nil {
 		return func(_ int, key int32) []int32 { return j.byKey[key] }
 	}
 	left, right := &j.shapes.Sides[0], &j.shapes.Sides[1]
 	if j.swapped {
 		left, right = right, left
 	}
-	if j.index == nil {
+	if j.kept.index == nil {
 		j.x.guard.passing(joinindex.BytesPerRow * int64(j.right.Len))
 		boxes := joinindex.Boxes(nil, j.x.context(), right, j.right, nil)
-		j.index = joinindex.New(boxes, len(j.byKey), func(key int) []int32 { return j.byKey[key] })
+		j.kept.index = joinindex.New(boxes, len(j.byKey), func(key int) []int32 { return j.byKey[key] })
 	}
 	boxes := joinindex.Boxes(nil, j.x.context(), left, j.left, nil)
 	var found []int32
 	return func(row int, key int32) []int32 {
-		found = j.index.Search(found[:0], key, boxes[row])
+		found = j.kept.index.Search(found[:0], key, boxes[row])
 		return found
 	}
 }

@@ -23,8 +23,8 @@ type Context struct {
 	large  bool  // a long value was computed: it must not be kept
 	// Ask is called now and then while expressions cost much; it ends them with a panic that the caller knows. May be nil.
 	Ask func()
-
-	polygons polygonCache
+	// Polygons may be shared by the contexts of one goroutine; nil = it makes its own.
+	Polygons *PolygonCache
 }
 
 // lent is a column in use, with the dictionary it owns: a result may point to another one.

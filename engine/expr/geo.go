@@ -137,10 +137,11 @@ func bindGeoWithin(name string, b []Expr) (Expr, error) {
 	within := func(c *Context, a []column.Datum) (column.Datum, *Error) {
 		g := fixed
 		if g == nil {
-			var ok bool
-			if g, ok = c.top().polygons.parse(a[2].S); !ok {
+			p := c.polygon(a[2].S)
+			if p == nil {
 				return column.NullDatum, errWKT(a[2].S)
 			}
+			g = p.rings
 		}
 		if !OnGlobe(a[0].F, a[1].F) {
 			return column.NullDatum, nil
@@ -150,40 +151,54 @@ func bindGeoWithin(name string, b []Expr) (Expr, error) {
 	return &scalar{name: name, args: b, t: column.Of(column.Boolean), grow: within}, nil
 }
 
-// maxCachedWKT bounds the text of the polygons that a Context keeps parsed, in bytes.
-const maxCachedWKT = 32 << 20
+// maxCachedWKT bounds the text of the polygons in a PolygonCache, in bytes.
+const maxCachedWKT = 64 << 20
 
-// polygonCache saves parsing a table's polygons for each reading. It changes no result and no cost.
-type polygonCache struct {
-	byText map[string]geoRings
+// PolygonCache saves parsing a table's polygons for each reading. It changes no result and no cost.
+type PolygonCache struct {
+	byText map[string]*polygon
 	bytes  int
 }
 
-func (c *polygonCache) parse(wkt string) (geoRings, bool) {
-	if g, ok := c.byText[wkt]; ok {
-		return g, true
+type polygon struct {
+	rings                    geoRings
+	west, south, east, north float64
+}
+
+// polygon parses WKT; nil = it is invalid.
+func (c *Context) polygon(wkt string) *polygon {
+	top := c.top()
+	if top.Polygons == nil {
+		top.Polygons = &PolygonCache{}
 	}
-	g, ok := parseWKT(wkt)
+	cache := top.Polygons
+	if p := cache.byText[wkt]; p != nil {
+		return p
+	}
+	rings, ok := parseWKT(wkt)
 	if !ok {
-		return nil, false
+		return nil
 	}
-	if c.byText == nil || c.bytes > maxCachedWKT {
-		*c = polygonCache{byText: map[string]geoRings{}}
+	p := &polygon{rings: rings, west: 180, south: 90, east: -180, north: -90}
+	for _, ring := range rings {
+		for _, at := range ring {
+			p.west, p.east = min(p.west, at.x), max(p.east, at.x)
+			p.south, p.north = min(p.south, at.y), max(p.north, at.y)
+		}
 	}
-	c.byText[wkt] = g
-	c.bytes += len(wkt)
-	return g, true
+	if cache.byText == nil || cache.bytes > maxCachedWKT {
+		*cache = PolygonCache{byText: map[string]*polygon{}}
+	}
+	cache.byText[wkt] = p
+	cache.bytes += len(wkt)
+	return p
 }
 
 // PolygonBounds returns the extent of a polygon in degrees; ok is false if geo_within would refuse it.
-func PolygonBounds(wkt string) (west, south, east, north float64, ok bool) {
-	g, ok := parseWKT(wkt)
-	west, south, east, north = 180, 90, -180, -90
-	for _, ring := range g {
-		for _, p := range ring {
-			west, east = min(west, p.x), max(east, p.x)
-			south, north = min(south, p.y), max(north, p.y)
-		}
+func (c *Context) PolygonBounds(wkt string) (west, south, east, north float64, ok bool) {
+	p := c.polygon(wkt)
+	if p == nil {
+		return 0, 0, 0, 0, false
 	}
-	return west, south, east, north, ok
+	return p.west, p.south, p.east, p.north, true
 }

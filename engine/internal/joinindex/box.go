@@ -36,7 +36,7 @@ func (b *Box) extend(o Box) {
 // A row whose shape cannot be computed overlaps everything, so that the join's condition reports the error.
 func Boxes(buf []Box, ctx *expr.Context, s *plan.Shape, b *column.Batch, sel []int32) []Box {
 	ctx.Reset()
-	boxOf := evaluate(s, func(e expr.Expr) *column.Column { return e.Eval(ctx, b, sel) })
+	boxOf := evaluate(ctx, s, b, sel)
 	if cap(buf) < b.Len {
 		buf = make([]Box, b.Len)
 	}
@@ -60,11 +60,12 @@ func Boxes(buf []Box, ctx *expr.Context, s *plan.Shape, b *column.Batch, sel []i
 }
 
 // evaluate computes the expressions of a shape, and returns what turns a row of them into a box.
-func evaluate(s *plan.Shape, eval func(expr.Expr) *column.Column) func(row int) Box {
+func evaluate(ctx *expr.Context, s *plan.Shape, b *column.Batch, sel []int32) func(row int) Box {
+	eval := func(e expr.Expr) *column.Column { return e.Eval(ctx, b, sel) }
 	switch {
 	case s.Polygon != nil:
 		polygons := eval(s.Polygon)
-		return func(row int) Box { return polygonBox(polygons, row) }
+		return func(row int) Box { return polygonBox(ctx, polygons, row) }
 	case s.Radius != nil:
 		lat, lon, radius := eval(s.Lat), eval(s.Lon), eval(s.Radius)
 		return func(row int) Box {
@@ -128,11 +129,11 @@ func cosineAtLeast(degrees float64) float64 {
 	return sum
 }
 
-func polygonBox(polygons *column.Column, row int) Box {
+func polygonBox(ctx *expr.Context, polygons *column.Column, row int) Box {
 	if polygons.IsNull(row) {
 		return nowhere
 	}
-	west, south, east, north, ok := expr.PolygonBounds(polygons.Str(row))
+	west, south, east, north, ok := ctx.PolygonBounds(polygons.Str(row))
 	if !ok {
 		return everywhere
 	}
