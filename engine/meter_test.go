@@ -30,7 +30,8 @@ func TestEachTableAndRuleIsMetered(t *testing.T) {
 	if _, err := e.ApplyMetered(readings(1, grid(e.Schema("bus"), 10, 3)), &got); err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"streaming Few 10 4\n", "streaming total 4 2\n", "alert g/High 10 3\n"}; !slices.Equal(got, want) {
+	want := []string{"streaming Few 10 4\n", "streaming total 4 2\n", "alert g/High 10 3\n"}
+	if !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	var described []string

@@ -68,7 +68,8 @@ func TestNewRowsWarnAboutTheRulesThatJoinThem(t *testing.T) {
 	if got := warnings(t, e, catalog.Text("q.sql", transit), rule, stops(3)); got != "" {
 		t.Errorf("with few rows: %s", got)
 	}
-	if got := warnings(t, e, stops(300)); !strings.Contains(got, "g/North: its join compares each reading with about 300") {
+	const want = "g/North: its join compares each reading with about 300 rows"
+	if got := warnings(t, e, stops(300)); !strings.Contains(got, want) {
 		t.Errorf("with many rows: %q", got)
 	}
 }

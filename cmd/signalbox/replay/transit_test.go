@@ -21,7 +21,8 @@ func transitSQL(t *testing.T, heading string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return regexp.MustCompile("(?s)" + regexp.QuoteMeta(heading) + ".*?```sql[^\n]*\n(.*?)```").FindStringSubmatch(string(page))[1]
+	block := regexp.MustCompile("(?s)" + regexp.QuoteMeta(heading) + ".*?```sql[^\n]*\n(.*?)```")
+	return block.FindStringSubmatch(string(page))[1]
 }
 
 // network returns the stops of each line, in both directions. Every stop is on a line, and lines cross nearby ones.
