@@ -558,7 +558,10 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 	p.meter = load.NewMeter()
 	run := n.execute
 	if run == nil {
-		run = func(e *engine.Engine, in *engine.Input) (*engine.Output, error) { return e.ApplyMetered(in, p.meter) }
+		run = func(e *engine.Engine, in *engine.Input) (*engine.Output, error) {
+			e.SetMeter(p.meter) // a restore replaces the engine
+			return e.Apply(in)
+		}
 	}
 	return fsm.New(fsm.Options{
 		Engine:      opt,

@@ -17,10 +17,7 @@ import (
 
 // Apply runs one entry. An error means that Options.Strict met a failing row
 // or that the entry is out of order (a bug of the caller); the state is then undefined.
-func (e *Engine) Apply(in *Input) (*Output, error) { return e.ApplyMetered(in, noMeter{}) }
-
-// ApplyMetered is Apply, and tells a meter about each table and rule.
-func (e *Engine) ApplyMetered(in *Input, meter Meter) (*Output, error) {
+func (e *Engine) Apply(in *Input) (*Output, error) {
 	if in.Index <= e.last && e.last != 0 && !e.past { // a branch may get an entry in several parts
 		return nil, fmt.Errorf("engine: entry %d after entry %d: indexes must rise", in.Index, e.last)
 	}
@@ -51,6 +48,7 @@ func (e *Engine) ApplyMetered(in *Input, meter Meter) (*Output, error) {
 	e.merge()
 	e.judgeParking()
 	e.prepareRules()
+	meter := cmp.Or[Meter](e.meter, noMeter{})
 	meter.Begin()
 	for _, r := range e.cat.list {
 		if r.Kind == ddl.KindStreaming {

@@ -128,6 +128,7 @@ type Engine struct {
 	mu       sync.Mutex // held while the state changes, and while Snapshot.Write reads a slice of it
 	open     []openState
 	working  atomic.Pointer[string]
+	meter    Meter // nil = none
 	opt      Options
 	level    int
 	cat      *catalog

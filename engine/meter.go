@@ -13,6 +13,9 @@ type Meter interface {
 	Ran(kind ddl.Kind, name string, rowsIn, rowsOut int)
 }
 
+// SetMeter makes Apply report to m. Call it between two entries. Snapshots and branches do not inherit it.
+func (e *Engine) SetMeter(m Meter) { e.meter = m }
+
 type noMeter struct{}
 
 func (noMeter) Begin()                         {}

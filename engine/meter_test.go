@@ -27,9 +27,8 @@ func TestEachTableAndRuleIsMetered(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got meterLog
-	if _, err := e.ApplyMetered(readings(1, grid(e.Schema("bus"), 10, 3)), &got); err != nil {
-		t.Fatal(err)
-	}
+	e.SetMeter(&got)
+	apply(t, e, readings(1, grid(e.Schema("bus"), 10, 3)))
 	want := []string{"streaming Few 10 4\n", "streaming total 4 2\n", "alert g/High 10 3\n"}
 	if !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
