@@ -129,6 +129,7 @@ func (a *Agent) open(opt Options) error {
 	if a.spool, err = spool.Open(fs, a.cfg.Spool, random()); err != nil {
 		return err
 	}
+	parksOnStop := a.cfg.ParkOnStop // before the central configuration overlays it
 	if a.cfg.Managed {
 		if err := a.openManaged(); err != nil {
 			return err
@@ -141,6 +142,7 @@ func (a *Agent) open(opt Options) error {
 		return fmt.Errorf("tls: %w", err)
 	}
 	a.up = &uplink{open: opt.Connect, addrs: a.cfg.Core, max: a.cfg.MaxBackoff, rand: newRand()}
+	a.up.parksOnStop = parksOnStop
 	if a.cfg.TLS.CA != "" {
 		a.up.tls = a.credentials.tls
 	}

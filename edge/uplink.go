@@ -38,6 +38,8 @@ const (
 // uplink keeps one connection to one of the core nodes. It decides where to
 // connect and when; what is said is the session's business.
 type uplink struct {
+	parksOnStop bool // by the local configuration; the core knows the central one
+
 	open        func(context.Context) (net.Conn, error) // nil = the network
 	addrs       []string
 	leader      string                           // preferred, remembered over connections
@@ -291,6 +293,7 @@ func (u *uplink) dial(ctx context.Context, addr string) reached {
 	if u.keepsClocks.Load() {
 		wire.SayKeepsClocks(header)
 	}
+	wire.SayParksOnStop(header, u.parksOnStop)
 	opts := &websocket.DialOptions{HTTPClient: &http.Client{Transport: t}, HTTPHeader: header}
 	conn, resp, err := websocket.Dial(ctx, url, opts)
 	if err != nil && resp != nil {

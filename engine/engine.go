@@ -147,6 +147,7 @@ type Engine struct {
 	sources  []stream.Source
 	batches  []accepted
 	parking  expr.Context
+	vehicle  func(agent string) bool // see SetVehicles
 
 	minTime, maxTime int64 // of the batch that was just checked, when ranged
 	ranged           bool

@@ -85,6 +85,10 @@ const (
 
 	// Level 5, unreleased.
 
+	// FeatureUnconfirmedAlerts lets silence neither stop nor end the for of an alert, adds the rule key offline, and
+	// records which agents park when they stop.
+	FeatureUnconfirmedAlerts Feature = 5
+
 	// FeatureJoinIndexes indexes joins by distance, polygon or range, and charges them only for the candidates.
 	FeatureJoinIndexes Feature = 5
 	// FeatureRecursiveUnion lets tables and rules have recursive queries with UNION.

@@ -68,3 +68,19 @@ func (e *Engine) AgentRestarted(agent string, from, to int64) {
 	defer e.mu.Unlock()
 	e.alerts.Set().Restarted(agent, from, to)
 }
+
+// AgentRelaunched says that an agent was last seen at from, and that a new process of it runs since to (µs). For alerts
+// that wait for an offline agent, it is AgentRestarted.
+func (e *Engine) AgentRelaunched(agent string, from, to int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.alerts.Set().Relaunched(agent, from, to)
+}
+
+// SetVehicles says which agents power down with their devices, so that pending alerts wait for them by default. The
+// answer must follow from replicated state, and must not lock the engine. It is no part of a snapshot.
+func (e *Engine) SetVehicles(isVehicle func(agent string) bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.vehicle = isVehicle
+}

@@ -64,7 +64,7 @@ func programOf(c *ddl.Catalog, loaded []tableRows, level int) (p Program) {
 	for _, r := range c.Rules {
 		if r.OnBoard {
 			rule := r.Rule
-			rule.NotifyLate = false // it is for the core, and agents of release 0.3.0 would refuse it
+			rule.NotifyLate, rule.Offline = false, "" // they are for the core, and older agents would refuse them
 			p.rules = append(p.rules, rule)
 			reads, queries = append(reads, r.Reads...), append(queries, r.Query)
 		}

@@ -26,9 +26,10 @@ func (h ruleHost) Features() rules.Features {
 	level := h.e.level
 	return rules.Features{
 		Features: alert.Features{
-			NoData:    FeatureNoData.At(level),
-			Frontiers: FeatureDeviceWatermarks.At(level),
-			Episodes:  FeatureAlertEpisodes.At(level),
+			NoData:      FeatureNoData.At(level),
+			Frontiers:   FeatureDeviceWatermarks.At(level),
+			Episodes:    FeatureAlertEpisodes.At(level),
+			Unconfirmed: FeatureUnconfirmedAlerts.At(level),
 		},
 		StuckClocks: FeatureStuckClocks.At(level),
 		OnlyJoined:  FeatureIncrementalUpdates.At(level),
@@ -39,6 +40,8 @@ func (h ruleHost) Clock() rules.Clock {
 	e := h.e
 	return rules.Clock{Index: e.last, Tick: e.tick, Now: e.now(), Wall: e.clock != 0, MaxAge: e.opt.MaxAlertAge}
 }
+
+func (h ruleHost) Vehicle(agent string) bool { return h.e.vehicle != nil && h.e.vehicle(agent) }
 
 func (h ruleHost) Version(n plan.Node) uint64 { return h.e.staticVersion(n) }
 

@@ -15,9 +15,10 @@ import (
 type AgentFacts struct {
 	CertificateExpires int64  // µs, of the one that it last connected with; 0 = none or unknown
 	EstimatedTimes     uint64 // see wire.Estimates
+	ParksOnStop        bool   // its own park_on_stop, from engine.FeatureUnconfirmedAlerts on
 }
 
-// Fields implements wire.Record.
+// Fields implements wire.Record. It leaves out ParksOnStop, which earlier levels do not have.
 func (x *AgentFacts) Fields(f *wire.Fields) {
 	f.Int(&x.CertificateExpires)
 	wire.Uint(f, &x.EstimatedTimes)
@@ -62,6 +63,9 @@ type factsItem struct {
 func (x *factsItem) Fields(f *wire.Fields) {
 	f.String(&x.agent)
 	x.facts.Fields(f)
+	if f.More(x.facts.ParksOnStop) {
+		f.Bool(&x.facts.ParksOnStop)
+	}
 }
 
 // FactsItem replaces the facts about an agent. It does not count as contact.

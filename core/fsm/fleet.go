@@ -3,6 +3,7 @@ package fsm
 import (
 	"signalbox/core/internal/fleet"
 	"signalbox/edge/wire"
+	"signalbox/engine"
 )
 
 // FleetLevel is the feature level from which agents report, park and get their configuration from the core.
@@ -81,11 +82,14 @@ func (s *state) noteMessage(a *agent, at int64) {
 // running without a network since.
 func (s *state) returned(a *agent, h *wire.Hello) {
 	parked := a.parked()
+	if a.stop != wire.Running && engine.FeatureUnconfirmedAlerts.At(s.level) { // older agents say it in no other way
+		a.facts.ParksOnStop = a.stop == wire.Parked
+	}
 	a.stop, a.revoked = wire.Running, 0
 	if parked {
 		s.unpark(a)
 	} else if a.session != h.Session {
-		s.engine.AgentRestarted(a.name, a.seen, s.tick)
+		s.engine.AgentRelaunched(a.name, a.seen, s.tick)
 	}
 	if s.boundsWaiting() {
 		a.connected = s.tick

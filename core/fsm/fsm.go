@@ -159,6 +159,7 @@ func New(opts Options) (*Machine, error) {
 		return nil, err
 	}
 	st.engine = engine.New(m.opts.Engine)
+	st.engine.SetVehicles(st.isVehicle)
 	m.st = st
 	m.captureDesired()
 	m.level.Store(int64(st.level))

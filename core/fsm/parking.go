@@ -39,6 +39,21 @@ func (a *agent) excused() bool {
 	return a.parkedBy == parkedByOperator || a.parked() && a.back.Readings == 0
 }
 
+// isVehicle reports whether park_on_stop or parked_when says that the devices of an agent power down with it.
+func (s *state) isVehicle(name string) bool {
+	a := s.agents[name]
+	if a == nil {
+		return false
+	}
+	if last := a.lastReading; last.stream != "" && s.engine.ParksBy(last.stream, last.condition) {
+		return true
+	}
+	if central := s.desired.ParkOnStop(name); central != nil && a.report != nil && a.report.Managed {
+		return *central
+	}
+	return a.facts.ParksOnStop
+}
+
 // ParkItem parks an agent until its next message. It needs engine.FeatureParking.
 func ParkItem(agent string) Item { return Item{Kind: ItemPark, Data: []byte(agent)} }
 

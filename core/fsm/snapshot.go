@@ -165,6 +165,7 @@ func (m *Machine) readState(r io.Reader) (*state, error) {
 		return nil, err
 	}
 	st.engine.SetExternalURL(st.page)
+	st.engine.SetVehicles(st.isVehicle)
 	return st, nil
 }
 
@@ -247,6 +248,9 @@ func (s *state) back(f *wire.Fields) {
 	if engine.FeatureAgentFacts.At(s.level) {
 		for _, a := range s.order {
 			a.facts.Fields(f)
+			if engine.FeatureUnconfirmedAlerts.At(s.level) {
+				f.Bool(&a.facts.ParksOnStop)
+			}
 		}
 	}
 }

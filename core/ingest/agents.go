@@ -113,6 +113,7 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x := &session{server: s, conn: conn, cancel: cancel, features: features, wake: make(chan struct{}, 1)}
 	x.asksLevel = wire.AsksLevel(r.Header)
 	x.keepsClocks = wire.KeepsClocks(r.Header)
+	x.parks = wire.ParksOnStop(r.Header)
 	if s.Expiry != nil {
 		x.expiry = s.Expiry(r)
 	}

@@ -21,19 +21,30 @@ const (
 type factsState struct {
 	expiry     time.Time // of the agent's certificate; zero = it has none
 	estimates  *wire.Estimates
+	parks      *bool       // see wire.ParksOnStop
+	factsLevel int         // at which they were last compared
 	factsKnown atomic.Bool // the log has them, or they are on their way
 }
 
 // replicateFacts proposes what this connection has shown, if the cluster knows something else.
 func (x *session) replicateFacts() {
 	m := x.server.Machine
-	enabled := m != nil && engine.FeatureAgentFacts.At(m.Level())
-	if !enabled || x.factsKnown.Load() || !x.caughtUp() {
+	if m == nil {
+		return
+	}
+	level := m.Level()
+	known := x.factsKnown.Load() && x.factsLevel == level
+	if known || !engine.FeatureAgentFacts.At(level) || !x.caughtUp() {
 		return
 	}
 	x.factsKnown.Store(true)
+	x.factsLevel = level
 	stored, _ := m.Facts(x.agent)
-	facts := fsm.AgentFacts{CertificateExpires: max(0, x.expiry.UnixMicro()), EstimatedTimes: stored.EstimatedTimes}
+	facts := stored
+	facts.CertificateExpires = max(0, x.expiry.UnixMicro())
+	if x.parks != nil && engine.FeatureUnconfirmedAlerts.At(level) {
+		facts.ParksOnStop = *x.parks
+	}
 	if x.estimates != nil {
 		facts.EstimatedTimes = x.estimates.Readings
 	}

@@ -246,7 +246,19 @@ func (w *writer) title(list []*change) string {
 	case isOver, cameWent:
 		return "Over: " + text
 	}
+	if !slices.ContainsFunc(list, func(n *change) bool { return n.unconfirmedSince() == 0 }) {
+		return "Unconfirmed: " + text
+	}
 	return text
+}
+
+// unconfirmedSince is since when (µs) nothing is known of an alert that has fired without proof, or else 0.
+func (n *change) unconfirmedSince() int64 {
+	since, err := time.Parse(time.RFC3339, annotation(n, alert.UnconfirmedAnnotation))
+	if err != nil {
+		return 0
+	}
+	return since.UnixMicro()
 }
 
 func (w *writer) text(list []*change) string {
@@ -400,7 +412,11 @@ func (w *writer) line(n *change, alone bool) string {
 	if s := severity(n); alone && s != "" && n.urgent() {
 		facts = append(facts, s)
 	}
-	if n.Reason != "" && (alone || n.what() != isNoData) { // else the heading says it
+	if since := n.unconfirmedSince(); since != 0 {
+		facts = append(facts, "unconfirmed: no data since "+w.clock(since))
+	}
+	repeatsThat := strings.HasPrefix(n.Reason, alert.UnconfirmedReason)
+	if n.Reason != "" && !repeatsThat && (alone || n.what() != isNoData) { // else the heading says it
 		facts = append(facts, n.Reason)
 	}
 	join := ", "

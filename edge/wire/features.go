@@ -3,6 +3,7 @@ package wire
 import (
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 )
 
@@ -93,6 +94,20 @@ func SayKeepsClocks(h http.Header) { h.Set(featuresHeader, h.Get(featuresHeader)
 func KeepsClocks(h http.Header) bool {
 	v, _ := url.ParseQuery(h.Get(featuresHeader))
 	return v.Get("keeps_clocks") == "1"
+}
+
+// SayParksOnStop adds to the agent's offer, after Features.AddTo, the park_on_stop of its local configuration.
+func SayParksOnStop(h http.Header, parks bool) {
+	h.Set(featuresHeader, h.Get(featuresHeader)+"&parks="+strconv.FormatBool(parks))
+}
+
+// ParksOnStop returns what the agent has given to SayParksOnStop, or nil.
+func ParksOnStop(h http.Header) *bool {
+	v, _ := url.ParseQuery(h.Get(featuresHeader))
+	if parks, err := strconv.ParseBool(v.Get("parks")); err == nil {
+		return &parks
+	}
+	return nil
 }
 
 // Compactor returns the encoder for a connection on which the core has accepted these features.

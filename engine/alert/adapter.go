@@ -24,6 +24,10 @@ func (e fieldEnvironment) Heard(rule int, agent string) int64 {
 	return e.set.Heard(rule, agent)
 }
 
+func (e fieldEnvironment) Frontier(rule int, agent string) int64 { return e.Heard(rule, agent) }
+
+func (e fieldEnvironment) Vehicle(int, string) bool { return false }
+
 func (e fieldEnvironment) Present(rule int) bool { return e.set.Present != nil && e.set.Present(rule) }
 
 func (e fieldEnvironment) Owes(rule int, agent string, before int64) bool {

@@ -7,38 +7,6 @@ import (
 	"signalbox/engine/column"
 )
 
-// An alert waits for an agent that is away: whether its devices still say what they said last, nobody knows meanwhile. It
-// ends when the agent is retired.
-const (
-	lookAgain = 10 * 1_000_000 // µs, while a lack of data means nothing
-	lookSoon  = 1_000_000      // µs, while readings may still come that count
-)
-
-// wait puts off what time alone would change, as long as the agent has not sent everything up to then. It reports
-// whether it did.
-func (a instance) wait() bool {
-	r := a.rule
-	at, byNoData := a.Next(&r.w)
-	switch {
-	case !a.NextIsDue(&r.w) || r.heard(a.agentName()) > at:
-		return false
-	case byNoData:
-		a.Defer(r.clock+lookAgain, &r.w)
-	case max(at, r.w.Since) >= r.set.Oldest:
-		a.Defer(r.clock+lookSoon, &r.w)
-	case a.State() == pending && a.dependsOnAgent(): // the device may have lost power
-		a.Defer(r.clock+lookSoon, &r.w)
-	default:
-		return false
-	}
-	return true
-}
-
-// dependsOnAgent reports that only the agent of a key can tell whether its condition has lasted.
-func (a instance) dependsOnAgent() bool {
-	return a.agent != 0 && a.rule.features().Episodes && !a.rule.set.env.Clocked(a.rule.place)
-}
-
 // whyAway says why a device has no data when that is not its own fault.
 func (a instance) whyAway(at int64) string {
 	if a.agent == 0 {
@@ -154,11 +122,24 @@ func (s *Set) Unpark(agent string, parkedAt, now int64) {
 	s.updateKeysOf(agent, func(a instance) { a.Unpark(parkedAt, now, &a.rule.w) })
 }
 
-// Restarted says that an agent was last seen at from, and that a new process of it runs since to.
+// Restarted says that an agent and its devices were switched off for some of the time between from and to.
 func (s *Set) Restarted(agent string, from, to int64) {
 	if s.env.Features().Episodes && to > from {
 		s.updateKeysOf(agent, func(a instance) { a.Restart(from, to, &a.rule.w) })
 	}
+}
+
+// Relaunched says that an agent was last seen at from, and that a new process of it runs since to. Only alerts that
+// wait for an offline agent conclude that their device was switched off.
+func (s *Set) Relaunched(agent string, from, to int64) {
+	if !s.env.Features().Episodes || to <= from {
+		return
+	}
+	s.updateKeysOf(agent, func(a instance) {
+		if a.waitsForAgent() {
+			a.Restart(from, to, &a.rule.w)
+		}
+	})
 }
 
 func (s *Set) updateKeysOf(agent string, change func(a instance)) {

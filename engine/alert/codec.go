@@ -7,8 +7,21 @@ import (
 	"signalbox/engine/codec"
 )
 
-// snapshotVersion is the first byte of an encoded Set. It is 3 without Set.Episodes, and 1 below feature level 3.
-const snapshotVersion = 4
+// snapshotVersion is the newest first byte of an encoded Set.
+const snapshotVersion = 5
+
+// version is that of the snapshots that every node with these features can read.
+func (f Features) version() byte {
+	switch {
+	case f.Unconfirmed:
+		return snapshotVersion
+	case f.Episodes:
+		return 4
+	case f.Frontiers:
+		return 3
+	}
+	return 1
+}
 
 // Encode is ReadView.Encode of this moment.
 func (s *Set) Encode(dst []byte) []byte {
@@ -31,6 +44,9 @@ func (r *Rule) fields(f *codec.Fields, version byte) {
 	}
 	if version >= 4 {
 		f.Pass(&r.NotifyLate)
+	}
+	if version >= 5 {
+		f.Pass(&r.Offline)
 	}
 }
 
@@ -62,6 +78,10 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	if version >= 4 {
 		x.DowntimeFields(f)
 		x.recovery.mergeFields(f)
+	}
+	if version >= 5 {
+		x.DoubtFields(f)
+		x.recovery.laterFields(f)
 	}
 }
 

@@ -50,6 +50,7 @@ func (a instance) label(tr *Transition, m *machine, tx *texts) {
 		tx.ack = nil
 	}
 	tr.Labels, tr.Annotations = r.c.expand(r.packed[a.k], tx, r.features().NoData)
+	tr.Annotations = withDoubt(tr.Annotations, m)
 	tx.final = nil
 	if tr.From == Firing && tr.To == Resolved && r.remembers() && r.features().Episodes {
 		tx.final = tr.Annotations

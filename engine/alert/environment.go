@@ -8,6 +8,8 @@ type Features struct {
 	Frontiers bool
 	// Episodes describes an alert by the readings that met its condition, merges backlogs and leaves out downtime.
 	Episodes bool
+	// Unconfirmed lets silence neither stop nor end for, unless Rule.Offline says to wait.
+	Unconfirmed bool
 }
 
 // Environment is what a Set needs to know about the sources of its rules. Times are µs of event time.
@@ -15,6 +17,10 @@ type Environment interface {
 	Features() Features
 	// Heard says up to when an agent has sent everything for a rule; math.MaxInt64 = nobody knows of agents.
 	Heard(rule int, agent string) int64
+	// Frontier is Heard for one agent alone, even if others hold the rule's sources back.
+	Frontier(rule int, agent string) int64
+	// Vehicle reports an agent whose devices are declared to power down with it.
+	Vehicle(rule int, agent string) bool
 	// Present reports that all agents of a rule are connected.
 	Present(rule int) bool
 	// Owes reports whether an agent has readings from before a time that it has not delivered.

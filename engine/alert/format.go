@@ -63,6 +63,7 @@ func (r *Rule) settings() (list []setting) {
 	if r.Limit > 0 {
 		put("limit", strconv.Itoa(r.Limit))
 	}
+	put("offline", r.Offline)
 	if r.NotifyLate {
 		put("notify_late", "true")
 	}

@@ -3,6 +3,8 @@ package alert
 import (
 	"cmp"
 	"fmt"
+
+	"signalbox/engine/internal/alertstate"
 )
 
 // instance is the live alert of one key while ruleState.update changes it.
@@ -82,9 +84,17 @@ func (a instance) describe(x *reading) {
 // apply applies the conditions of a reading. An episode that it starts dates from since.
 func (a instance) apply(x *reading, since int64, why string) {
 	r := a.rule
-	mayStart, was := r.c.Limit == 0 || r.active < r.c.Limit, a.Active()
-	if a.Read(x.at, x.cond, x.resolve, mayStart, &r.w) {
+	mayStart, was := r.hasRoom(), a.Active()
+	unconfirmed := a.Unconfirmed() != 0
+	switch a.Read(x.at, x.cond, x.resolve, mayStart, &r.w) {
+	case alertstate.HeldBack:
 		r.set.stats.Limited++
+	case alertstate.Refuted:
+		a.texts().fired = 0
+		why = refuted
+	}
+	if unconfirmed && a.Unconfirmed() == 0 {
+		a.confirm()
 	}
 	if !was && a.Active() && since != x.at {
 		a.Redate(since, a.recovery.pastMachine(), &r.w)
@@ -96,6 +106,12 @@ func (a instance) apply(x *reading, since int64, why string) {
 	if r.c.severity >= 0 {
 		a.reportSeverity(x.at)
 	}
+}
+
+// confirm ends the doubt about a firing alert. People have been told, so it needs no transition.
+func (a instance) confirm() {
+	a.Confirm()
+	a.texts().why = ""
 }
 
 // end ends the alert for another reason than a reading.
@@ -114,6 +130,9 @@ func (a instance) setBack(t int64) {
 	a.SetBack(t, &a.rule.w)
 	a.said().setBack(t)
 }
+
+// hasRoom reports whether the limit of a rule lets another alert start.
+func (r *ruleState) hasRoom() bool { return r.c.Limit == 0 || r.active < r.c.Limit }
 
 // tells reports whether the texts of an alert are about a reading. An event is told as it was: readings for which expr
 // is not true come after it. Without Features.NoData they changed its texts.

@@ -52,6 +52,9 @@ func (k *key) clone() key {
 	return c
 }
 
+// awaitsAgent reports whether CatchUp has something to do.
+func (k *key) awaitsAgent() bool { return k.Unconfirmed() != 0 || k.recovery.awaitsAgent() }
+
 // texts are what a transition by time shows: the value and further columns of the last reading that mattered.
 type texts struct {
 	value    string
@@ -134,7 +137,7 @@ func (r *ruleState) schedule(k int32) {
 		key.queued = due
 		r.timers.Push(due, k)
 	}
-	if !key.recovery.awaitsAgent() {
+	if !key.awaitsAgent() {
 		return
 	}
 	if at, found := slices.BinarySearch(r.awaiting, k); !found {

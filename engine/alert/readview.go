@@ -52,12 +52,7 @@ type keyState struct {
 
 // ReadView remembers the set as it is now until Release; the caller holds the lock.
 func (s *Set) ReadView(lock sync.Locker) *ReadView {
-	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence, version: 1}
-	if features := s.env.Features(); features.Episodes {
-		c.version = snapshotVersion
-	} else if features.Frontiers {
-		c.version = 3
-	}
+	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence, version: s.env.Features().version()}
 	for _, r := range s.rules {
 		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.Since, progress: r.progress, agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, lasts: r.lasts,
 			rows: cow.New(len(r.keys), blockKeys, func() []keyState { return make([]keyState, cow.ChunkRows) })}

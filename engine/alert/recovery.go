@@ -126,7 +126,7 @@ func (x *recovery) take(a instance, r *reading, in arrival, due int64) {
 // CatchUp evaluates the newest backlog readings of agents that have delivered everything.
 func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent string) bool) []Transition {
 	r := s.rules[rule]
-	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool { return !r.keys[k].recovery.awaitsAgent() })
+	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool { return !r.keys[k].awaitsAgent() })
 	for _, k := range r.awaiting {
 		r.update(k, func(a instance) { a.recovery.catchUp(a, now, noDataAfter, caughtUp) })
 	}
@@ -137,12 +137,15 @@ func (x *recovery) catchUp(a instance, now, noDataAfter int64, caughtUp func(age
 	r, p := a.rule, x.past
 	if x.merges() {
 		x.drain(a, func(at int64) bool { return p.due <= now && !r.owes(p.agent, at) })
-		if len(p.waiting) > 0 || r.owes(p.agent, p.due) {
+		if x.presume(a); len(p.waiting) > 0 || r.owes(p.agent, p.due) {
 			return
 		}
 	}
 	if v := x.verdict; v != nil && v.due <= now && caughtUp(r.agents[v.agent]) {
 		x.conclude(a, now, noDataAfter)
+	}
+	if a.Unconfirmed() != 0 && x.verdict == nil && caughtUp(a.agentName()) && a.frontier() > a.Presumed() {
+		x.settleDoubt(a)
 	}
 	switch {
 	case x.phase() == phaseIdle || p.due > now || !caughtUp(p.agent):
@@ -208,7 +211,10 @@ func (x *recovery) replay(a instance, r *reading) {
 		p.marks = marks{}
 	}
 	p.Hear(r.at, 0, w)
-	p.Read(r.at, r.cond, r.resolve, true, w)
+	if p.Read(r.at, r.cond, r.resolve, true, w) == alertstate.Refuted {
+		p.texts.fired = 0
+		x.emit(a, r.at, refuted)
+	}
 	if w.Hold > 0 {
 		x.emit(a, r.at, "")
 	}

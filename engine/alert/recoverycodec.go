@@ -54,6 +54,13 @@ func (x *recovery) mergeFields(f *codec.Fields) {
 	p.phase = phaseMerging
 }
 
+// laterFields passes what version 5 has added to a past.
+func (x *recovery) laterFields(f *codec.Fields) {
+	if p := x.past; p != nil {
+		p.DoubtFields(f)
+	}
+}
+
 func (m *marks) fields(f *codec.Fields) {
 	f.Pass(&m.stopped, &m.superseded, &m.lastLive, &m.wasPending, &m.published, &m.continued)
 }

@@ -36,6 +36,8 @@ type waiting struct {
 
 func (e *waiting) isLive() bool { return e.kind == liveReading || e.kind == liveRun }
 
+func (e *waiting) isReading() bool { return e.isLive() || e.kind == resentReading }
+
 func (e *waiting) reading() *reading {
 	return &reading{at: e.at, cond: e.cond, resolve: e.resolve, stored: &e.texts}
 }

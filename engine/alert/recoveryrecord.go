@@ -35,7 +35,10 @@ func (x *recovery) reconcile(a instance, tr Transition) {
 	case live.texts != nil:
 		found.Replaces, found.Acked = found.Start, live.texts.ack
 		if !live.standing.superseded {
-			found.Replaces, found.Fired = live.start, min(live.texts.fired, tr.At)
+			found.Replaces = live.start
+		}
+		if !live.standing.superseded && (found.Fired != 0 || !a.rule.features().Unconfirmed) {
+			found.Fired = min(live.texts.fired, tr.At)
 		}
 		found.Late = found.Late && announced
 		live.standing.superseded = true

@@ -17,7 +17,7 @@ type verdict struct {
 // decides reports whether a reading settles the state of an alert, whatever came before it.
 func (a instance) decides(r *reading) bool {
 	w := &a.rule.w
-	interrupts := !w.Resolves || w.Hold > 0 && a.State() != firing
+	interrupts := !w.Resolves || w.Hold > 0 && (a.State() != firing || a.Unconfirmed() != 0)
 	return r.cond == yes || r.cond == no && interrupts || w.Resolves && r.resolve == yes
 }
 

@@ -31,12 +31,25 @@ type Rule struct {
 	OnBoard    bool // managed agents evaluate it too
 	NotifyLate bool // people also hear of episodes that are found in late readings
 
+	// Offline says what a pending alert does while its agent is offline: OfflineFire, OfflineWait, or "" to wait only
+	// for vehicles.
+	Offline string
+
 	twin bool // another rule of the group has its name
 	Line int  // where it was written, for messages; no part of the rule
 }
 
+// The values of Rule.Offline.
+const (
+	OfflineFire = "fire" // it fires a minute after for, as unconfirmed
+	OfflineWait = "wait" // it waits for the backlog, and leaves out the time before a restart of the agent
+)
+
 // Level is the feature level from which on every node can read the rule.
 func (r *Rule) Level() int {
+	if r.Offline != "" {
+		return 5
+	}
 	if r.NotifyLate {
 		return 4
 	}
@@ -166,6 +179,8 @@ func (r Rule) Validate() error {
 		return fmt.Errorf("%s: expr is missing", name)
 	case r.For < 0 || r.KeepFiringFor < 0 || r.AbsentFor < 0 || r.Limit < 0:
 		return fmt.Errorf("%s: durations and limit must not be negative", name)
+	case r.Offline != "" && r.Offline != OfflineFire && r.Offline != OfflineWait:
+		return r.wrong("offline", fmt.Errorf("%q is not a value: write %s or %s", r.Offline, OfflineFire, OfflineWait))
 	}
 	if _, err := sql.ParseRelation(r.From); err != nil {
 		return r.wrong("from", err)

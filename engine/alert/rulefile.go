@@ -58,6 +58,7 @@ type rule struct {
 	Annotations   map[string]string `yaml:"annotations"`
 	OnBoard       bool              `yaml:"on_board"`
 	NotifyLate    bool              `yaml:"notify_late"`
+	Offline       string            `yaml:"offline"`
 	Record        *yamlfile.Node    `yaml:"record" refuse:"a recording rule is a CREATE STREAMING TABLE"`
 }
 
@@ -146,7 +147,7 @@ func (f *ruleFile) rule(n *yamlfile.Node, g *group) {
 		return
 	}
 	r.Line, r.OnBoard = n.Get("alert").Value.Line, y.OnBoard
-	r.NotifyLate = y.NotifyLate
+	r.NotifyLate, r.Offline = y.NotifyLate, strings.TrimSpace(y.Offline)
 	if err := r.Validate(); err != nil {
 		at := n.Position
 		if e, ok := errors.AsType[*keyError](err); ok && n.Get(e.key) != nil { // else its group gave it

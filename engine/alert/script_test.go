@@ -15,7 +15,10 @@ import (
 var rewrite = flag.Bool("rewrite", false, "write the results into testdata/*.txt; read every changed line afterwards")
 
 // scriptStart is second 0 of a scenario.
-const scriptStart = 1_800_000_000 * second
+const (
+	scriptStart = 20_000 * 86400 * second
+	scriptDay   = "2024-10-04T"
+)
 
 // scene is one rule, one device and its agent on virtual time. It is the Environment of its Set.
 type scene struct {
@@ -31,9 +34,15 @@ type scene struct {
 	parkedAt int64
 }
 
-func (s *scene) Features() Features { return Features{NoData: true, Frontiers: true, Episodes: true} }
+func (s *scene) Features() Features {
+	return Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true}
+}
 
 func (s *scene) Heard(int, string) int64 { return s.frontier }
+
+func (s *scene) Frontier(int, string) int64 { return s.frontier }
+
+func (s *scene) Vehicle(int, string) bool { return false }
 
 func (s *scene) Present(int) bool { return !s.offline }
 
@@ -125,7 +134,7 @@ func (s *scene) do(verb string, args []string) {
 		s.set.Unpark("bus", s.parkedAt, s.now)
 	case "restart":
 		s.offline = false
-		s.set.Restarted("bus", s.frontier, s.now)
+		s.set.Relaunched("bus", s.frontier, s.now)
 	case "edit":
 		s.declare(strings.Join(args, " "))
 	case "close":
@@ -209,7 +218,7 @@ func describeTransition(t *Transition) string {
 		text += "]"
 	}
 	if t.Reason != "" {
-		text += " (" + t.Reason + ")"
+		text += " (" + strings.Replace(t.Reason, scriptDay, "", 1) + ")"
 	}
 	return text
 }

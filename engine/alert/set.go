@@ -206,9 +206,7 @@ func (r *ruleState) advance(clock int64) {
 		r.update(t.N, func(a instance) {
 			a.queued = never
 			for a.Due() < clock {
-				if !a.wait() {
-					a.elapse()
-				}
+				a.expire()
 			}
 		})
 	}

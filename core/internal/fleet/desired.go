@@ -39,6 +39,7 @@ type layer struct {
 	name  string
 	match []string
 	node  *yamlfile.Node
+	parks *bool // its park_on_stop
 }
 
 // Capture takes the declarations of an engine. The work is left to the first caller of For.
@@ -64,7 +65,7 @@ func readLayers(documents []ddl.Document) (layers []layer, err error) {
 		for _, node := range nodes {
 			var c config
 			node.Decode(&c) // it was checked, and a key of a later release is for the agent to judge
-			layers = append(layers, layer{d.Name, c.Match, node})
+			layers = append(layers, layer{d.Name, c.Match, node, c.Settings.ParkOnStop})
 		}
 	}
 	return layers, nil
@@ -80,14 +81,31 @@ func (d *Desired) For(agent string) [wire.Parts]Bundle {
 	return [...]Bundle{wire.PartConfig: *d.byAgent[agent], wire.PartRules: d.rules()}
 }
 
-func (d *Desired) config(agent string) *Bundle {
+// ParkOnStop returns the central park_on_stop of an agent, or nil if its own applies.
+func (d *Desired) ParkOnStop(agent string) *bool {
+	layers, _ := d.layersOf(agent) // For reports the error
+	for _, l := range layers {
+		if l.parks != nil {
+			return l.parks
+		}
+	}
+	return nil
+}
+
+// layersOf returns the layers that match an agent, the most specific one first.
+func (d *Desired) layersOf(agent string) ([]layer, error) {
 	layers, err := d.layers()
 	rank := func(l layer) int { return specificity(l.match, agent) }
 	layers = slices.DeleteFunc(slices.Clone(layers), func(l layer) bool { return rank(l) < 0 })
+	slices.SortStableFunc(layers, func(a, b layer) int { return rank(b) - rank(a) })
+	return layers, err
+}
+
+func (d *Desired) config(agent string) *Bundle {
+	layers, err := d.layersOf(agent)
 	if len(layers) == 0 {
 		return &Bundle{Err: err}
 	}
-	slices.SortStableFunc(layers, func(a, b layer) int { return rank(b) - rank(a) })
 	names := ""
 	for _, l := range layers {
 		names += l.name + "\x00"

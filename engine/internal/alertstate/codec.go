@@ -22,3 +22,6 @@ func (m *Machine) DowntimeFields(f *codec.Fields) {
 	f.Pass(&d.from, &d.to, &d.total)
 	m.setOff(d.from, d.to, d.total)
 }
+
+// DoubtFields passes what Presume changes.
+func (m *Machine) DoubtFields(f *codec.Fields) { f.Pass(&m.doubt.fired, &m.doubt.since) }

@@ -59,17 +59,18 @@ func (w *Timing) IsEvent() bool { return w.Keep > 0 && !w.Resolves }
 //
 // A copy is an independent machine.
 type Machine struct {
-	last     int64     // event time of the last evaluated reading
-	seen     int64     // when expr was true last
-	lost     int64     // when an alert ends because nothing more is heard
-	check    int64     // its agent is away: when to look again; 0 = it is not
-	due      int64     // when time alone changes the state
-	episode  int64     // event time of the first true reading of the episode
-	cleared  int64     // event time of the reading that cleared it
-	at       int64     // event time of the last transition
-	began    int64     // when it fired last
-	flaps    int64     // how often it fired, never FlapCalm apart
-	excused  int64     // silence up to here does not count, see Unpark
+	last     int64 // event time of the last evaluated reading
+	seen     int64 // when expr was true last
+	lost     int64 // when an alert ends because nothing more is heard
+	check    int64 // its agent is away: when to look again; 0 = it is not
+	due      int64 // when time alone changes the state
+	episode  int64 // event time of the first true reading of the episode
+	cleared  int64 // event time of the reading that cleared it
+	at       int64 // event time of the last transition
+	began    int64 // when it fired last
+	flaps    int64 // how often it fired, never FlapCalm apart
+	excused  int64 // silence up to here does not count, see Unpark
+	doubt    doubt
 	downtime *downtime // nil = none; never changed in place
 	state    State
 	emitted  State // the state of the last transition
@@ -162,12 +163,25 @@ func (m *Machine) Skip(t int64, cond Tri, w *Timing) bool {
 	return true
 }
 
+// Outcome is what Read has to report beside the state.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Applied  Outcome = iota
+	HeldBack         // an alert would have started
+	Refuted          // an unconfirmed alert should not have fired, and has ended
+)
+
 // Read evaluates the conditions of a reading at time t, after every earlier deadline has elapsed. Settle follows it.
-// mayStart says whether a new alert may start. It reports whether one was held back.
-func (m *Machine) Read(t int64, cond, resolve Tri, mayStart bool, w *Timing) (held bool) {
+// mayStart says whether a new alert may start.
+func (m *Machine) Read(t int64, cond, resolve Tri, mayStart bool, w *Timing) (o Outcome) {
 	m.state = m.Phase()
 	if cond == Yes {
 		m.seen = t
+	}
+	if cond == Yes && t > m.doubt.fired {
+		m.Confirm()
 	}
 	clears := cond == No
 	if w.Resolves {
@@ -175,20 +189,24 @@ func (m *Machine) Read(t int64, cond, resolve Tri, mayStart bool, w *Timing) (he
 	}
 	switch {
 	case !m.Active() && cond == Yes && !mayStart:
-		held = true
+		o = HeldBack
 	case !m.Active() && cond == Yes:
 		m.state, m.clearing = Pending, false
 		m.episode = t
 		m.setOffTotal(0)
+		m.Confirm()
 	case m.state == Pending && cond == No:
 		m.state = Inactive
+	case m.Unconfirmed() != 0 && cond == No && t <= m.doubt.fired:
+		m.state, m.clearing = Resolved, false
+		o = Refuted
 	case m.state == Firing && cond == Yes:
 		m.clearing = false
 	case m.state == Firing && clears && !m.clearing:
 		m.clearing, m.cleared = true, t
 	}
 	m.Retime(w)
-	return held
+	return o
 }
 
 // Settle fires or resolves what is due at the very time of a reading. It returns why, when that needs words.
@@ -268,5 +286,6 @@ func (m *Machine) SetBack(t int64, w *Timing) {
 	m.last, m.at, m.excused = t, min(m.at, t), min(m.excused, t)
 	m.episode, m.cleared, m.seen = min(m.episode, t), min(m.cleared, t), min(m.seen, t)
 	m.downtime = nil
+	m.Confirm()
 	m.Retime(w)
 }

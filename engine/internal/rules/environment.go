@@ -44,6 +44,24 @@ func (e environment) Heard(rule int, agent string) int64 {
 	return up
 }
 
+func (e environment) Frontier(rule int, agent string) int64 {
+	if agent == "" {
+		return e.Heard(rule, agent)
+	}
+	up := int64(math.MaxInt64)
+	for _, s := range e.sources(rule).streams {
+		if _, ok := s.Certified(); ok {
+			low, _ := s.Frontiers().Frontier(agent)
+			up = min(up, low)
+		}
+	}
+	return up
+}
+
+func (e environment) Vehicle(rule int, agent string) bool {
+	return e.sources(rule).vehicles || e.host.Vehicle(agent)
+}
+
 func (e environment) Present(rule int) bool {
 	incomplete := func(s Relation) bool { return s.Frontiers().Complete < s.Frontiers().Expected }
 	return !slices.ContainsFunc(e.sources(rule).streams, incomplete)

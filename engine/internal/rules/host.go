@@ -14,6 +14,8 @@ type Host interface {
 	Catalog() Catalog
 	Features() Features
 	Clock() Clock
+	// Vehicle reports an agent that is declared to power down with its devices.
+	Vehicle(agent string) bool
 	// Version changes with the rows of every table that a plan reads.
 	Version(n plan.Node) uint64
 	Compile(label string, q *plan.Query) (*stream.Pipeline, error)

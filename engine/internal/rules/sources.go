@@ -22,6 +22,7 @@ type sources struct {
 	streams     []Relation // also through tables
 	noDataAfter int64      // see alert.Observation
 	leftOut     int64      // see alert.Set.Sight
+	vehicles    bool       // a stream has parked_when
 	windowed    bool       // it reads windows, whose revisions repeat an old time
 
 	// fades says that an alert is over when nothing more is heard of it: each alert is about a time that has passed, or
@@ -42,6 +43,7 @@ func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
 	s.windowed = slices.ContainsFunc(catalog.Declared().Dependencies(rule.Reads), func(r *ddl.Relation) bool {
 		return r.Kind == ddl.KindStreaming && rowsApart(r.Query.Root) > 0
 	})
+	s.vehicles = slices.ContainsFunc(s.streams, func(r Relation) bool { return r.Declared().ParkedWhen.Expr != nil })
 	s.fades = slices.ContainsFunc(rule.Query.Root.Schema().Fields[:len(by)], func(f column.Field) bool {
 		return f.Type.Kind == column.Timestamp || f.Type.Kind == column.Date
 	})

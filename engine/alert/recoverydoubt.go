@@ -1,0 +1,55 @@
+package alert
+
+import "slices"
+
+// When an agent returns, a pending alert lets the backlog decide whether its condition has lasted. That backlog may
+// never be complete: the link fails again, or a source of the agent stays down. Unless the rule waits for its agent,
+// people are then told a minute after for, as if the agent had stayed offline.
+
+// presume fires for a merge whose past is the pending alert from before the outage, once that is overdue.
+func (x *recovery) presume(a instance) {
+	p, r := x.past, a.rule
+	untold := p.wasPending && p.Active() && !p.published && a.Phase() != firing
+	if !untold || a.waitsForAgent() {
+		return
+	}
+	at := p.FiresAt(&r.pastW)
+	if !a.overdue(at) {
+		return
+	}
+	ends := slices.IndexFunc(p.waiting, func(e waiting) bool { return e.cond == no || !e.isReading() })
+	switch {
+	case ends < 0 && (a.Active() || r.hasRoom()):
+		p.wasPending = false
+		x.presumePast(a, at)
+		x.presumeLive(a, at)
+	case ends >= 0 && p.waiting[ends].isReading() && p.waiting[ends].at > at: // it is over, so they are told late
+		x.presumePast(a, at)
+		x.publishHeld(a)
+	}
+}
+
+func (x *recovery) presumePast(a instance, at int64) {
+	if p := x.past; p.State() == pending {
+		p.Presume(at, max(a.frontier(), p.Last()), &a.rule.pastW)
+		x.emit(a, at, whyUnconfirmed(&p.machine))
+	}
+}
+
+func (x *recovery) presumeLive(a instance, at int64) {
+	p, tx, w := x.past, a.texts(), &a.rule.w
+	tx.start = p.texts.started(&p.machine)
+	tx.extremes.merge(p.texts.extremes)
+	a.Redate(p.Episode(), &p.machine, w)
+	a.Presume(at, max(a.frontier(), p.Last()), w)
+	a.emit(at, whyUnconfirmed(&a.machine))
+}
+
+// settleDoubt decides about an unconfirmed alert whose agent has delivered everything.
+func (x *recovery) settleDoubt(a instance) {
+	if x.merges() && x.live.superseded && !x.past.Active() {
+		a.end(a.Last(), x.past.texts.why)
+		return
+	}
+	a.confirm()
+}

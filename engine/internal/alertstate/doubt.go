@@ -1,0 +1,31 @@
+package alertstate
+
+// doubt marks an alert that has fired although nobody knows whether its condition lasted. It matters only while the
+// alert fires; the zero value means that it is confirmed.
+type doubt struct {
+	fired int64 // when for ended
+	since int64 // since when nothing is known
+}
+
+// Presume fires an alert whose for has ended at a time, although nothing is known since an earlier one. A false
+// reading from before it fired then ends it at once, whatever else would keep it firing.
+func (m *Machine) Presume(at, since int64, w *Timing) {
+	m.state, m.clearing = Firing, false
+	m.doubt = doubt{fired: at, since: min(at, max(since, m.episode))}
+	m.check = 0
+	m.Retime(w)
+}
+
+// Confirm ends the doubt.
+func (m *Machine) Confirm() { m.doubt = doubt{} }
+
+// Unconfirmed returns since when nothing is known of an alert that has fired by Presume, or else 0.
+func (m *Machine) Unconfirmed() (since int64) {
+	if m.Phase() != Firing {
+		return 0
+	}
+	return m.doubt.since
+}
+
+// Presumed is when an Unconfirmed alert fired.
+func (m *Machine) Presumed() int64 { return m.doubt.fired }
