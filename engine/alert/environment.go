@@ -44,3 +44,6 @@ func (r *ruleState) owes(agent string, before int64) bool {
 
 // fades reports whether alerts of the rule end when nothing more is heard.
 func (r *ruleState) fades() bool { return !r.features().NoData || r.set.env.Fades(r.place) }
+
+// outlasts reports whether a pending alert goes on when nothing more is heard.
+func (r *ruleState) outlasts() bool { return r.features().Unconfirmed && !r.fades() }

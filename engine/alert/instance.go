@@ -58,7 +58,7 @@ func (a instance) elapse() {
 		a.report(a.At(), fmt.Sprintf("calm for %s, after it had fired %d times", formatDuration(FlapCalm), times))
 		return
 	}
-	w.Stays = !a.rule.fades()
+	w.Stays, w.Outlasts = !a.rule.fades(), a.rule.outlasts()
 	at, why := a.Elapse(&w)
 	if a.State() == noData {
 		why = a.whyAway(at)

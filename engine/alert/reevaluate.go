@@ -192,10 +192,11 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 	return s.take(), name
 }
 
-// NoData says that nothing is known any more of what some rows were about. A firing alert has no data then; what was only pending ends.
+// NoData says that nothing is known any more of what some rows were about. A firing alert has no data then. A pending
+// one ends, unless it outlasts silence.
 func (s *Set) NoData(rule int, rows *column.Batch, at int64) []Transition {
 	s.rules[rule].updateRows(rows, func(a instance) {
-		if a.State() == pending {
+		if a.State() == pending && !a.rule.outlasts() {
 			a.end(at, "nothing more was heard")
 		}
 		a.Lose(&a.rule.w)

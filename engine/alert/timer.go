@@ -26,6 +26,8 @@ func (a instance) expire() {
 	switch {
 	case !a.NextIsDue(&r.w) || r.heard(a.agentName()) > at:
 		a.elapse()
+	case byNoData && a.State() == pending && r.outlasts():
+		a.elapse()
 	case byNoData:
 		a.Defer(r.clock+lookAgain, &r.w)
 	case !a.overdue(at), a.State() == pending && a.dependsOnAgent() && a.waitsForAgent():

@@ -80,8 +80,13 @@ func (m *Machine) Elapse(w *Timing) (at int64, why string) {
 		m.prior, m.state = m.state, NoData
 	case !byNoData && m.state == Pending:
 		why = m.fire(at, w)
+		if w.Outlasts && m.lost <= at {
+			m.outlast(at)
+		}
 	case !byNoData:
 		m.state, m.clearing = Resolved, false
+	case m.state == Pending && w.Outlasts:
+		m.outlast(m.FiresAt(w))
 	case m.state == Pending:
 		m.state, why = Inactive, m.lostFor(at)
 	case w.IsEvent():
@@ -94,6 +99,15 @@ func (m *Machine) Elapse(w *Timing) (at int64, why string) {
 	m.check = 0
 	m.Retime(w)
 	return at, why
+}
+
+// outlast lets the time that an alert may be without data begin again when it fires.
+func (m *Machine) outlast(fires int64) {
+	if m.last == Unset {
+		m.lost = Never
+	} else {
+		m.lost = Later(fires, max(1, m.lost-m.last))
+	}
 }
 
 // fire ends the wait of a pending alert.

@@ -43,6 +43,7 @@ type Timing struct {
 	Hold, Keep, Absent int64 // for, keep_firing_for and absent_for
 	Since              int64 // since when anybody listens: a lack of data before says nothing of a device
 	Resolves           bool  // the rule has a resolve condition
+	Outlasts           bool  // a pending alert goes on without data, until its for has passed
 	Stays              bool  // an alert without data goes on, until something says that it is over
 }
 
