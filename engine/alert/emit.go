@@ -23,6 +23,10 @@ func (a instance) report(at int64, why string) {
 	if r.features().Episodes {
 		a.recovery.noteRecord(a, &tr)
 		tr.Incident = tx.record(&tr, &a.machine, a.recovery.live.superseded)
+		if tr.To == Firing && !tr.From.On() && r.features().Unconfirmed { // a backlog can have dated it back
+			tx.fired = min(tx.fired, a.FiresAt(&r.w))
+			tr.Incident.Fired = tx.fired
+		}
 	}
 	a.label(&tr, &a.machine, tx)
 	if r.c.severity >= 0 {

@@ -8,7 +8,8 @@ type Features struct {
 	Frontiers bool
 	// Episodes describes an alert by the readings that met its condition, merges backlogs and leaves out downtime.
 	Episodes bool
-	// Unconfirmed lets silence neither stop nor end for, unless Rule.Offline says to wait.
+	// Unconfirmed lets silence neither stop nor end for, unless Rule.Offline says to wait. A backlog also corrects
+	// when an episode fired.
 	Unconfirmed bool
 }
 

@@ -265,10 +265,13 @@ func (x *recovery) join(a instance) {
 	p, tx, w := x.past, a.texts(), &a.rule.w
 	tx.start = p.texts.started(&p.machine)
 	tx.extremes.merge(p.texts.extremes)
-	if x.live.superseded {
+	switch exact := a.rule.features().Unconfirmed; {
+	case x.live.superseded, exact && p.State() == firing:
 		tx.fired = p.texts.fired
-		x.live.superseded = false
+	case exact:
+		tx.fired = min(tx.fired, p.FiresAt(&a.rule.pastW))
 	}
+	x.live.superseded = false
 	if p.Seen() > a.Seen() {
 		tx.value, tx.limit = cmp.Or(p.texts.value, tx.value), cmp.Or(p.texts.limit, tx.limit)
 		tx.extra = slices.Clone(p.texts.extra)

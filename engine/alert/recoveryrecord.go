@@ -26,18 +26,19 @@ func (x *recovery) reconcile(a instance, tr Transition) {
 		return
 	}
 	live, announced := x.sharedEpisode(a), p.announced()
+	exact := a.rule.features().Unconfirmed // before, the live alert decided when an episode had fired
 	switch {
 	case !found.Over && (announced || p.lastLive == 0):
 	case !found.Over: // the live alert was pending too
 		p.held = nil
-	case live.records(&tr) && !announced, p.continued && tr.At <= found.Start:
+	case live.records(&tr, exact) && !announced, p.continued && tr.At <= found.Start:
 		p.held = nil
 	case live.texts != nil:
 		found.Replaces, found.Acked = found.Start, live.texts.ack
 		if !live.standing.superseded {
 			found.Replaces = live.start
 		}
-		if !live.standing.superseded && (found.Fired != 0 || !a.rule.features().Unconfirmed) {
+		if !live.standing.superseded && !exact {
 			found.Fired = min(live.texts.fired, tr.At)
 		}
 		found.Late = found.Late && announced
@@ -50,8 +51,8 @@ func (x *recovery) reconcile(a instance, tr Transition) {
 }
 
 // records reports whether the live alert has the right record of an episode that a transition of the past ends.
-func (e *liveEpisode) records(tr *Transition) bool {
-	if e.texts == nil || e.standing.superseded {
+func (e *liveEpisode) records(tr *Transition, exact bool) bool {
+	if e.texts == nil || e.standing.superseded || exact && e.texts.fired != tr.Incident.Fired {
 		return false
 	}
 	return e.start == tr.Incident.Start && e.end == tr.At && e.texts.extremes == tr.Incident.Extremes
