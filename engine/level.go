@@ -88,6 +88,9 @@ const (
 	// FeatureUnconfirmedAlerts lets silence neither stop nor end the for of an alert, adds the rule key offline, and
 	// records which agents park when they stop.
 	FeatureUnconfirmedAlerts Feature = 5
+	// FeatureAlertDeviceTime runs the timers of an alert by the clock of its device, evaluates readings that are
+	// overtaken by seconds, and takes a repeated timestamp for news only if its values have changed.
+	FeatureAlertDeviceTime Feature = 5
 
 	// FeatureJoinIndexes indexes joins by distance, polygon or range, and charges them only for the candidates.
 	FeatureJoinIndexes Feature = 5

@@ -29,6 +29,7 @@ func (h ruleHost) Features() rules.Features {
 			NoData:      FeatureNoData.At(level),
 			Frontiers:   FeatureDeviceWatermarks.At(level),
 			Episodes:    FeatureAlertEpisodes.At(level),
+			DeviceTime:  FeatureAlertDeviceTime.At(level),
 			Unconfirmed: FeatureUnconfirmedAlerts.At(level),
 		},
 		StuckClocks: FeatureStuckClocks.At(level),

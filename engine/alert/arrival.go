@@ -76,6 +76,14 @@ func (c *classifier) classify(key *key, i int, sender string, stamp, t int64) ar
 	return in
 }
 
+// delayOf measures the delay of a current reading. clock is that of its rule.
+func (c *classifier) delayOf(at, clock int64) delay {
+	if c.Tick == 0 || c.Windows {
+		return delay{}
+	}
+	return delay{by: c.Tick - at, trails: at < clock && (c.Timely == nil || !c.Timely(at))}
+}
+
 func (c *classifier) waited(key *key, stamp int64) bool {
 	old := c.Replayed || stamp < c.oldest
 	return old && c.Timely != nil && stamp >= key.recovery.decided && c.Timely(stamp)

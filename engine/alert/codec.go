@@ -81,6 +81,7 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	}
 	if version >= 5 {
 		x.DoubtFields(f)
+		f.Pass(&x.delay.by, &x.delay.trails)
 		x.recovery.laterFields(f)
 	}
 }

@@ -11,6 +11,8 @@ type Features struct {
 	// Unconfirmed lets silence neither stop nor end for, unless Rule.Offline says to wait. A backlog also corrects
 	// when an episode fired.
 	Unconfirmed bool
+	// DeviceTime runs timers by the clock of each device, and classifies overtaken and repeated timestamps.
+	DeviceTime bool
 }
 
 // Environment is what a Set needs to know about the sources of its rules. Times are µs of event time.

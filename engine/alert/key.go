@@ -42,6 +42,7 @@ type key struct {
 	text     int32 // index in ruleState.texts, -1 = none
 	agent    int32 // index in ruleState.agents: who sent the last reading
 	lag      lag
+	delay    delay
 	recovery recovery
 }
 
@@ -51,6 +52,27 @@ func (k *key) clone() key {
 	c.recovery = k.recovery.clone()
 	return c
 }
+
+// delay is how old the last current reading of a key was when it arrived.
+//
+// The clock of a rule is a watermark, which says that nothing older will come. A reading from before it disproves that
+// for its device: its clock is slow, or its way is long. The timers of the key then run later by its delay, so that
+// they start and end by one clock.
+type delay struct {
+	by     int64 // µs
+	trails bool  // the reading was from before the clock of the rule
+}
+
+// skew is how far (µs) the clock of a key is behind that of its rule.
+func (k *key) skew() int64 {
+	if k.delay.trails {
+		return max(0, k.delay.by)
+	}
+	return 0
+}
+
+// dueByRule is the deadline of a key by the clock of its rule.
+func (k *key) dueByRule() int64 { return later(k.Due(), k.skew()) }
 
 // awaitsAgent reports whether CatchUp has something to do.
 func (k *key) awaitsAgent() bool { return k.Unconfirmed() != 0 || k.recovery.awaitsAgent() }
@@ -133,7 +155,7 @@ func (r *ruleState) updateAll(wanted func(*key) bool, change func(a instance)) {
 // schedule makes sure that the heap holds an entry at or before the key's deadline, and that CatchUp finds the key.
 func (r *ruleState) schedule(k int32) {
 	key := &r.keys[k]
-	if due := key.Due(); due < key.queued {
+	if due := key.dueByRule(); due < key.queued {
 		key.queued = due
 		r.timers.Push(due, k)
 	}

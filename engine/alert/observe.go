@@ -9,6 +9,7 @@ type Observation struct {
 	MaxAge      int64 // readings older than Tick - MaxAge are history; 0 = no bound
 	Replayed    bool  // backlog: all of them are history
 	NoDataAfter int64 // an alert ends that long after the last reading of its key; 0 = never
+	Windows     bool  // the rows are of windows: they are always old, and revisions repeat their times
 	StuckClocks bool  // live rows that keep repeating an old time count as of Tick
 
 	// Agent says who sent row i; nil = nobody knows, as of the rows of a table.
@@ -115,6 +116,9 @@ func (o *observer) due() int64 { return o.Tick + o.Holds }
 
 // live evaluates a current reading whose own time is stamp.
 func (o *observer) live(a instance, x *reading, stamp int64) {
+	if o.features.DeviceTime {
+		a.delay = o.delayOf(x.at, a.rule.clock)
+	}
 	if o.features.Frontiers {
 		a.recovery.noteLive(a, x, stamp)
 	}

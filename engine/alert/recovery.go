@@ -265,7 +265,7 @@ func (x *recovery) join(a instance) {
 	p, tx, w := x.past, a.texts(), &a.rule.w
 	tx.start = p.texts.started(&p.machine)
 	tx.extremes.merge(p.texts.extremes)
-	switch exact := a.rule.features().Unconfirmed; {
+	switch exact := a.rule.features().Unconfirmed && tx.silent == 0; {
 	case x.live.superseded, exact && p.State() == firing:
 		tx.fired = p.texts.fired
 	case exact:

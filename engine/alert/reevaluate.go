@@ -132,7 +132,7 @@ func (r *ruleState) end(k int32, at int64, why string) {
 
 func (r *ruleState) reevaluate(k int32, x *reading, why string, re *Reevaluation) {
 	key := &r.keys[k]
-	x.at = max(re.At, key.Last())
+	x.at = max(re.At-key.skew(), key.Last())
 	// With absent_for, the silence itself is the alert.
 	if re.Rule && key.State() == noData && x.cond == no && r.w.Absent == 0 {
 		r.end(k, re.At, why)

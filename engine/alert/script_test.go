@@ -35,7 +35,7 @@ type scene struct {
 }
 
 func (s *scene) Features() Features {
-	return Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true}
+	return Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true, DeviceTime: true}
 }
 
 func (s *scene) Heard(int, string) int64 { return s.frontier }

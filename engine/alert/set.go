@@ -205,7 +205,7 @@ func (r *ruleState) advance(clock int64) {
 		}
 		r.update(t.N, func(a instance) {
 			a.queued = never
-			for a.Due() < clock {
+			for a.dueByRule() < clock {
 				a.expire()
 			}
 		})

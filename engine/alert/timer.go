@@ -23,16 +23,17 @@ const refuted = "its backlog shows that the condition did not last for long enou
 func (a instance) expire() {
 	r := a.rule
 	at, byNoData := a.Next(&r.w)
+	byRule, now := later(at, a.skew()), r.clock-a.skew()
 	switch {
-	case !a.NextIsDue(&r.w) || r.heard(a.agentName()) > at:
+	case !a.NextIsDue(&r.w) || r.heard(a.agentName()) > byRule:
 		a.elapse()
 	case byNoData && a.State() == pending && r.outlasts():
 		a.elapse()
 	case byNoData:
-		a.Defer(r.clock+lookAgain, &r.w)
+		a.Defer(now+lookAgain, &r.w)
 	case !a.overdue(at), a.State() == pending && a.dependsOnAgent() && a.waitsForAgent():
-		a.Defer(r.clock+lookSoon, &r.w)
-	case a.State() == pending && r.features().Unconfirmed && a.frontier() <= at:
+		a.Defer(now+lookSoon, &r.w)
+	case a.State() == pending && r.features().Unconfirmed && a.frontier() <= byRule:
 		a.Presume(at, max(a.frontier(), a.Last()), &r.w)
 		a.emit(at, whyUnconfirmed(&a.machine))
 	default:
@@ -41,7 +42,9 @@ func (a instance) expire() {
 }
 
 // overdue reports that a reading from before a time would be too old now to change the live alert.
-func (a instance) overdue(at int64) bool { return max(at, a.rule.w.Since) < a.rule.set.Oldest }
+func (a instance) overdue(at int64) bool {
+	return max(later(at, a.skew()), a.rule.w.Since) < a.rule.set.Oldest
+}
 
 func (a instance) frontier() int64 { return a.rule.set.env.Frontier(a.rule.place, a.agentName()) }
 

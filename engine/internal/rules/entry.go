@@ -165,6 +165,7 @@ func (r *Runner) observe(rule int, from Relation, in *input) error {
 func (r *Runner) observation(rule int, from Relation, in *input, origins []int32) alert.Observation {
 	p, s, clock, features := &r.rules[rule], r.sources(rule), r.host.Clock(), r.host.Features()
 	how := alert.Observation{Tick: clock.Now, MaxAge: clock.MaxAge, Replayed: in.backlog, NoDataAfter: s.noDataAfter}
+	how.Windows = s.windowed
 	if clock.Wall {
 		how.Future = clockSet
 	}
