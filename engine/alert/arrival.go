@@ -9,7 +9,8 @@ const (
 	classOvertaking              // it is current, and its agent still has a backlog
 	classBacklog                 // it is too old to change what is now
 	classResent                  // it was in flight when a second outage interrupted the backlog
-	classDisordered              // a newer one of its key has been evaluated
+	classOvertaken               // it is recent, but a newer one of its key has decided
+	classDisordered              // a newer one of its key has been evaluated, and it has no effect
 )
 
 // arrival is the classification of one row. Later code switches on it, and asks no callback again.
@@ -53,8 +54,9 @@ func (c *classifier) clockError(l *lag, stamp int64) int64 {
 	return 0
 }
 
-// classify classifies row i of a key. stamp is its time, and t is that with the clockError added.
-func (c *classifier) classify(key *key, i int, sender string, stamp, t int64) arrival {
+// classify classifies a row of a key. stamp is its own time, and x.at is that with the clockError added.
+func (c *classifier) classify(key *key, x *reading, sender string, stamp int64) arrival {
+	t := x.at
 	in := arrival{at: t, sender: sender}
 	overtaken := t < key.Last() && key.Last() <= c.newest
 	laneUnknown := c.Agent == nil && c.Delayed != nil // rows of a table, in an entry that brings a backlog
@@ -63,12 +65,16 @@ func (c *classifier) classify(key *key, i int, sender string, stamp, t int64) ar
 		in.class = classWaited
 		in.at = max(t, c.oldest, key.Last()) // the clock of the rule has moved on
 	case c.Replayed || t < c.oldest || overtaken && laneUnknown && c.features.Episodes:
-		return c.late(i, sender, stamp)
-	case overtaken:
+		return c.late(classBacklog, x.row, sender, stamp)
+	case !overtaken:
+		in.setsBack = t < key.Last()
+	case !c.features.DeviceTime || c.Windows || !x.informs():
 		in.class = classDisordered
 		return in
-	default:
-		in.setsBack = t < key.Last()
+	case t < key.recovery.decided:
+		return c.late(classOvertaken, x.row, sender, stamp)
+	default: // nothing that came before it has said more
+		in.at = key.Last()
 	}
 	if c.overtakes(sender) {
 		in.class = classOvertaking
@@ -92,8 +98,8 @@ func (c *classifier) waited(key *key, stamp int64) bool {
 func (c *classifier) overtakes(agent string) bool { return c.Overtakes != nil && c.Overtakes(agent) }
 
 // late classifies a row that is too old for the live alert.
-func (c *classifier) late(i int, sender string, stamp int64) arrival {
-	in := arrival{class: classBacklog, at: stamp, sender: sender}
+func (c *classifier) late(class class, i int, sender string, stamp int64) arrival {
+	in := arrival{class: class, at: stamp, sender: sender}
 	if c.Delayed != nil {
 		in.delayedBy = c.Delayed(i)
 	}

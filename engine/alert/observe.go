@@ -29,8 +29,8 @@ type Observation struct {
 	Needed  bool // the rule judges by it as time passes: MaxKeptBytes is for the others
 }
 
-// Disordered is Stats().Disordered.
-func (s *Set) Disordered() uint64 { return s.stats.Disordered }
+// Disordered counts the recent readings that came out of order: Stats().Disordered and Stats().Overtaken.
+func (s *Set) Disordered() uint64 { return s.stats.Disordered + s.stats.Overtaken }
 
 // Observe evaluates the rows of Select's query, in order of arrival, and
 // returns the transitions in that order.
@@ -73,11 +73,15 @@ func (o *observer) observe(a instance, i int) {
 		r.set.stats.Behind++
 	}
 	r.trace(a.k, o.rows.value, i, t, !o.Replayed)
-	in := o.classify(a.key, i, r.agents[agent], stamp, t)
-	x := o.rows.reading(i, in.at)
+	x := o.rows.reading(i, t)
+	in := o.classify(a.key, &x, r.agents[agent], stamp)
+	x.at = in.at
 	switch in.class {
 	case classDisordered:
 		r.set.stats.Disordered++
+	case classOvertaken:
+		r.set.stats.Overtaken++
+		fallthrough
 	case classBacklog, classResent:
 		a.recovery.take(a, &x, in, o.due())
 		if a.recovery.postpone(a, &x, in.delayedBy, o.due()) {

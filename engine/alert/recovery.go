@@ -56,6 +56,8 @@ type past struct {
 	due   int64         // by the clock: until then a table may still hold newer rows
 	held  []Transition  // they get their Seq when they are published; never changed in place
 
+	until int64 // in phaseIdle: a current reading of this time did not meet the condition; 0 = none is known
+
 	from     int64     // of a merge: event time of the last reading before it began
 	replayed int64     // of a merge: event time of the last backlog reading of an episode; unset = none
 	waiting  []waiting // of a merge, by event time
@@ -119,7 +121,7 @@ func (x *recovery) pastMachine() *machine {
 func (x *recovery) take(a instance, r *reading, in arrival, due int64) {
 	a.rule.set.stats.Historical++
 	if !a.rule.features().Episodes || !x.mergeLate(a, r, in, due) {
-		x.takeAlone(a, r, in.delayedBy, due)
+		x.takeAlone(a, r, in, due)
 	}
 }
 

@@ -7,8 +7,12 @@ import "slices"
 // alert. To record it once, its historical transitions wait until the backlog ends it or the agent has caught up.
 
 // takeAlone evaluates a historical reading, which the outage of an agent may have delayed.
-func (x *recovery) takeAlone(a instance, r *reading, agent string, due int64) {
-	s, episodes := a.rule.set, a.rule.features().Episodes
+func (x *recovery) takeAlone(a instance, r *reading, in arrival, due int64) {
+	s, agent, episodes := a.rule.set, in.delayedBy, a.rule.features().Episodes
+	if agent == "" && x.phase() == phaseIdle && a.rule.features().DeviceTime {
+		x.takeStray(a, r, in.class == classOvertaken)
+		return
+	}
 	recorded := a.State() == resolved && a.covers(r.at)
 	if agent != "" && recorded && r.cond == yes {
 		return
@@ -28,6 +32,25 @@ func (x *recovery) takeAlone(a instance, r *reading, agent string, due int64) {
 		x.holdAlone(slices.Clone(held), agent, due)
 		s.out = s.out[:open]
 		a.seq -= uint64(len(held))
+	}
+}
+
+// takeStray evaluates a late reading that no outage explains, as from the buffer of a device. No agent will catch up to
+// end its episode, so the current readings do.
+func (x *recovery) takeStray(a instance, r *reading, recent bool) {
+	if recent && r.cond == yes && a.Active() && r.at >= x.preceded { // it belongs to the live episode
+		r.measure(&a.texts().extremes)
+		return
+	}
+	if p := x.past; p != nil && p.until != 0 && r.at > p.until && !a.rule.w.IsEvent() {
+		x.endPast(a, p.Last(), "a later reading did not meet the condition")
+	}
+	x.evaluateAlone(a, r)
+	if p := x.past; p != nil && p.Last() == r.at {
+		p.until = 0
+		if p.Active() && !a.Active() && x.decided > r.at {
+			p.until = x.decided
+		}
 	}
 }
 

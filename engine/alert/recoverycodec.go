@@ -58,6 +58,7 @@ func (x *recovery) mergeFields(f *codec.Fields) {
 func (x *recovery) laterFields(f *codec.Fields) {
 	if p := x.past; p != nil {
 		p.DoubtFields(f)
+		f.Pass(&p.until)
 	}
 }
 
