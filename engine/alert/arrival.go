@@ -11,26 +11,34 @@ const (
 	classResent                  // it was in flight when a second outage interrupted the backlog
 	classOvertaken               // it is recent, but a newer one of its key has decided
 	classDisordered              // a newer one of its key has been evaluated, and it has no effect
+	classRepeated                // it repeats a timestamp and its values
 )
 
 // arrival is the classification of one row. Later code switches on it, and asks no callback again.
 type arrival struct {
 	class     class
 	at        int64  // the time as of which it counts
-	setsBack  bool   // the clock was set back since the last reading of its key
+	measured  int64  // its time in a chart
+	decides   int64  // its place among the timestamps of its key: earlier ones cannot overrule it
 	sender    string // its agent; "" = not known
-	delayedBy string // of a row that is too old: the agent whose outage has delayed it, or ""
+	delayedBy string // of a late row: the agent whose outage has delayed it, or ""
+	corrected bool   // the clock of its device is proven to be behind
+	setsBack  bool   // the clock was set back since the last reading of its key
+	stray     bool   // of a late row: it is a reading, and no outage explains it
+	current   bool   // of classRepeated: no older reading can follow it
 }
 
 // classifier classifies the rows of one Observation.
 type classifier struct {
 	*Observation
 	features       Features
+	delayed        bool  // the rows are of the backlog lane, or of a table in an entry that brings a backlog
 	oldest, newest int64 // of what is current, and of what was read before the clock was set back
 }
 
 func newClassifier(obs *Observation, features Features) classifier {
 	c := classifier{Observation: obs, features: features, oldest: unset, newest: never}
+	c.delayed = obs.Replayed || obs.Agent == nil && obs.Delayed != nil
 	if obs.Tick > 0 && obs.MaxAge > 0 {
 		c.oldest = obs.Tick - obs.MaxAge
 	}
@@ -40,54 +48,92 @@ func newClassifier(obs *Observation, features Features) classifier {
 	return c
 }
 
+// classify classifies a row, whose x.at is its own time. It updates what the key knows about its device's clock.
+func (c *classifier) classify(key *key, x *reading, sender string) arrival {
+	in := arrival{at: x.at, measured: x.at, decides: x.at, sender: sender}
+	switch c.repetition(key, x) {
+	case unchanged:
+		in.class = classRepeated
+		in.current = !c.delayed && x.informs() && !c.overtakes(sender)
+		in.at = max(c.Tick-key.delay.by, key.Last())
+		return in
+	case changed:
+		in.at, in.measured = max(c.Tick, key.Last()), c.Tick
+		in.decides = max(x.at+1, key.recovery.decided) // a backlog with this timestamp is older
+	default:
+		c.place(key, x, &in)
+	}
+	if in.class <= classWaited && c.overtakes(sender) {
+		in.class = classOvertaking
+	}
+	return in
+}
+
+// repetition says whether a row is to be treated as a repeat.
+func (c *classifier) repetition(key *key, x *reading) repetition {
+	stamp := x.at
+	switch {
+	case c.Fingerprint == nil || c.Tick == 0:
+		return firstOfStamp
+	case !x.informs() && stamp == key.Last() && key.State() == noData:
+		return unchanged
+	case !x.informs(), c.delayed && stamp < max(key.recovery.decided, key.message.stamp):
+		return firstOfStamp
+	}
+	r := key.message.note(stamp, c.Tick, c.Fingerprint(x.row))
+	soon := stamp >= c.oldest && c.Tick-key.message.first < sameMoment
+	if r == changed && c.delayed || soon { // when a backlog arrives says nothing about its readings
+		return firstOfStamp
+	}
+	return r
+}
+
+// place classifies a row by its own time.
+func (c *classifier) place(key *key, x *reading, in *arrival) {
+	t := x.at + c.clockError(&key.lag, x.at)
+	in.at, in.measured, in.corrected = t, t, t > x.at
+	overtaken := t < key.Last() && key.Last() <= c.newest
+	switch {
+	case c.waited(key, x.at):
+		in.class = classWaited
+		in.at = max(t, c.oldest, key.Last()) // the clock of the rule has moved on
+	case c.Replayed || t < c.oldest || overtaken && c.delayed && c.features.Episodes:
+		c.late(classBacklog, x, in)
+	case !overtaken:
+		in.setsBack = t < key.Last()
+	case !c.features.DeviceTime || c.Windows || !x.informs():
+		in.class = classDisordered
+	case t < key.recovery.decided:
+		c.late(classOvertaken, x, in)
+	default: // what came before it was a repeat, or has decided nothing
+		in.at = key.Last()
+	}
+}
+
+// late classifies a row that cannot change the live alert now.
+func (c *classifier) late(class class, x *reading, in *arrival) {
+	in.class, in.at = class, x.at
+	if c.Delayed != nil {
+		in.delayedBy = c.Delayed(x.row)
+	}
+	in.stray = c.features.DeviceTime && !c.Windows && in.delayedBy == ""
+	if !c.Replayed && c.overtakes(in.sender) {
+		in.class = classResent
+	}
+}
+
 // clockError notes the time of a row, and returns by how much the clock of its device is proven to be behind.
 func (c *classifier) clockError(l *lag, stamp int64) int64 {
 	switch {
 	case c.Replayed:
 	case stamp >= c.oldest:
 		*l = lag{} // it was late for once
-	case c.StuckClocks:
+	case c.StuckClocks && !c.features.DeviceTime:
 		return l.seeStuck(c.Tick-stamp, c.Tick)
 	default:
 		return l.see(c.Tick-stamp, c.Tick)
 	}
 	return 0
-}
-
-// classify classifies a row of a key. stamp is its own time, and x.at is that with the clockError added.
-func (c *classifier) classify(key *key, x *reading, sender string, stamp int64) arrival {
-	t := x.at
-	in := arrival{at: t, sender: sender}
-	overtaken := t < key.Last() && key.Last() <= c.newest
-	laneUnknown := c.Agent == nil && c.Delayed != nil // rows of a table, in an entry that brings a backlog
-	switch {
-	case c.waited(key, stamp):
-		in.class = classWaited
-		in.at = max(t, c.oldest, key.Last()) // the clock of the rule has moved on
-	case c.Replayed || t < c.oldest || overtaken && laneUnknown && c.features.Episodes:
-		return c.late(classBacklog, x.row, sender, stamp)
-	case !overtaken:
-		in.setsBack = t < key.Last()
-	case !c.features.DeviceTime || c.Windows || !x.informs():
-		in.class = classDisordered
-		return in
-	case t < key.recovery.decided:
-		return c.late(classOvertaken, x.row, sender, stamp)
-	default: // nothing that came before it has said more
-		in.at = key.Last()
-	}
-	if c.overtakes(sender) {
-		in.class = classOvertaking
-	}
-	return in
-}
-
-// delayOf measures the delay of a current reading. clock is that of its rule.
-func (c *classifier) delayOf(at, clock int64) delay {
-	if c.Tick == 0 || c.Windows {
-		return delay{}
-	}
-	return delay{by: c.Tick - at, trails: at < clock && (c.Timely == nil || !c.Timely(at))}
 }
 
 func (c *classifier) waited(key *key, stamp int64) bool {
@@ -97,14 +143,10 @@ func (c *classifier) waited(key *key, stamp int64) bool {
 
 func (c *classifier) overtakes(agent string) bool { return c.Overtakes != nil && c.Overtakes(agent) }
 
-// late classifies a row that is too old for the live alert.
-func (c *classifier) late(class class, i int, sender string, stamp int64) arrival {
-	in := arrival{class: class, at: stamp, sender: sender}
-	if c.Delayed != nil {
-		in.delayedBy = c.Delayed(i)
+// delayOf measures the delay of a current reading. clock is that of its rule.
+func (c *classifier) delayOf(at, clock int64) delay {
+	if c.Tick == 0 || c.Windows {
+		return delay{}
 	}
-	if !c.Replayed && c.overtakes(sender) {
-		in.class = classResent
-	}
-	return in
+	return delay{by: c.Tick - at, trails: at < clock && (c.Timely == nil || !c.Timely(at))}
 }

@@ -82,6 +82,7 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	if version >= 5 {
 		x.DoubtFields(f)
 		f.Pass(&x.delay.by, &x.delay.trails)
+		x.message.fields(f)
 		x.recovery.laterFields(f)
 	}
 }

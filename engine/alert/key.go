@@ -43,12 +43,14 @@ type key struct {
 	agent    int32 // index in ruleState.agents: who sent the last reading
 	lag      lag
 	delay    delay
+	message  lastMessage
 	recovery recovery
 }
 
 // clone returns a copy that shares nothing that changes in place.
 func (k *key) clone() key {
 	c := *k
+	c.message = k.message.clone()
 	c.recovery = k.recovery.clone()
 	return c
 }
@@ -177,12 +179,15 @@ func (r *ruleState) adopt(old *ruleState) {
 	if !sameColumns {
 		r.adoptColumns(old)
 	}
-	sameVerdicts := sameColumns && r.c.Expr == old.c.Expr && r.c.Resolve == old.c.Resolve
+	sameConditions := r.c.Expr == old.c.Expr && r.c.Resolve == old.c.Resolve
 	keepsColumns := sameColumns && old.features().Episodes
 	r.updateAll(func(*key) bool { return true }, func(a instance) {
 		a.Retime(&r.w)
 		a.queued = never
-		a.recovery.adopt(a, sameVerdicts, keepsColumns)
+		a.recovery.adopt(a, sameColumns && sameConditions, keepsColumns)
+		if !sameConditions || r.c.From != old.c.From { // its fingerprints may be of other columns
+			a.message = lastMessage{}
+		}
 	})
 }
 

@@ -14,29 +14,6 @@ const (
 	maxLag    = 26 * 3600 * 1_000_000 // a wrong time zone, or summer time; what is older was recorded
 )
 
-// A clock is stuck once live readings have repeated one timestamp for stuckProof, at most stuckPause apart (µs).
-// Duplicates come in a burst or much later, and prove nothing.
-const (
-	stuckProof = 5 * 1_000_000
-	stuckPause = 5 * 60 * 1_000_000
-)
-
-// seeStuck is see for a clock that may also stand still. Then a reading counts as of now.
-func (l *lag) seeStuck(age, now int64) int64 {
-	repeated, elapsed := now-age == l.since-l.by, now-l.since
-	switch {
-	case repeated && elapsed < stuckProof:
-		return 0
-	case repeated && elapsed <= stuckProof+stuckPause:
-		*l = lag{by: age - stuckProof, since: now - stuckProof}
-		return age
-	case age > maxLag:
-		*l = lag{by: age, since: now}
-		return 0
-	}
-	return l.see(age, now)
-}
-
 // see notes a reading of some age and returns by how much its time is put right, 0 = not at all.
 func (l *lag) see(age, now int64) int64 {
 	if age > maxLag {

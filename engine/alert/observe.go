@@ -10,8 +10,10 @@ type Observation struct {
 	Replayed    bool  // backlog: all of them are history
 	NoDataAfter int64 // an alert ends that long after the last reading of its key; 0 = never
 	Windows     bool  // the rows are of windows: they are always old, and revisions repeat their times
-	StuckClocks bool  // live rows that keep repeating an old time count as of Tick
+	StuckClocks bool  // without Features.DeviceTime: live rows that keep repeating an old time count as of Tick
 
+	// Fingerprint hashes the values of row i that the conditions read; nil = repeated timestamps are not looked for.
+	Fingerprint func(i int) uint32
 	// Agent says who sent row i; nil = nobody knows, as of the rows of a table.
 	Agent func(i int) string
 	// Timely reports that rows of an event time arrived in time and have only waited in a table; nil = none did.
@@ -67,26 +69,28 @@ type observer struct {
 }
 
 func (o *observer) observe(a instance, i int) {
-	r, agent, stamp := a.rule, o.sender(a, i), o.rows.time.I64[i]
-	t := stamp + o.clockError(&a.lag, stamp)
-	if t > stamp && o.Agent != nil && agent != 0 { // else it is a row of a window, which is always old
+	r, agent := a.rule, o.sender(a, i)
+	x := o.rows.reading(i, o.rows.time.I64[i])
+	stamp := x.at
+	in := o.classify(a.key, &x, r.agents[agent])
+	if in.corrected && o.Agent != nil && agent != 0 { // else it is a row of a window, which is always old
 		r.set.stats.Behind++
 	}
-	r.trace(a.k, o.rows.value, i, t, !o.Replayed)
-	x := o.rows.reading(i, t)
-	in := o.classify(a.key, &x, r.agents[agent], stamp)
+	r.trace(a.k, o.rows.value, i, in.measured, !o.Replayed)
 	x.at = in.at
 	switch in.class {
 	case classDisordered:
 		r.set.stats.Disordered++
+	case classRepeated:
+		r.set.stats.Repeated++
+		if in.current {
+			a.repeat(&x, stamp, o.NoDataAfter)
+		}
 	case classOvertaken:
 		r.set.stats.Overtaken++
-		fallthrough
+		o.late(a, &x, in)
 	case classBacklog, classResent:
-		a.recovery.take(a, &x, in, o.due())
-		if a.recovery.postpone(a, &x, in.delayedBy, o.due()) {
-			o.keepReading(a, i)
-		}
+		o.late(a, &x, in)
 	default:
 		if in.setsBack {
 			a.setBack(in.at)
@@ -97,7 +101,15 @@ func (o *observer) observe(a instance, i int) {
 		if in.class == classOvertaking {
 			a.recovery.overtake(a, &x, o.due())
 		}
-		o.live(a, &x, stamp)
+		o.live(a, &x, in.decides)
+	}
+}
+
+// late evaluates a reading that cannot change what is now, unless its agent has nothing newer.
+func (o *observer) late(a instance, x *reading, in arrival) {
+	a.recovery.take(a, x, in, o.due())
+	if a.recovery.postpone(a, x, in.delayedBy, o.due()) {
+		o.keepReading(a, x.row)
 	}
 }
 
@@ -118,7 +130,7 @@ func (o *observer) sender(a instance, i int) int32 {
 // due is until when, by the clock, a table may still hold rows that are newer than these.
 func (o *observer) due() int64 { return o.Tick + o.Holds }
 
-// live evaluates a current reading whose own time is stamp.
+// live evaluates a current reading. See arrival.decides for stamp.
 func (o *observer) live(a instance, x *reading, stamp int64) {
 	if o.features.DeviceTime {
 		a.delay = o.delayOf(x.at, a.rule.clock)

@@ -9,7 +9,7 @@ import "slices"
 // takeAlone evaluates a historical reading, which the outage of an agent may have delayed.
 func (x *recovery) takeAlone(a instance, r *reading, in arrival, due int64) {
 	s, agent, episodes := a.rule.set, in.delayedBy, a.rule.features().Episodes
-	if agent == "" && x.phase() == phaseIdle && a.rule.features().DeviceTime {
+	if in.stray && x.phase() == phaseIdle {
 		x.takeStray(a, r, in.class == classOvertaken)
 		return
 	}

@@ -100,7 +100,7 @@ func (s *scene) rows(words []string) *column.Batch {
 func (s *scene) observe(words []string, backlog bool) {
 	rows, agent := s.rows(words), func(int) string { return "bus" }
 	how := Observation{Tick: s.now, MaxAge: 60 * second, Future: 300 * second, NoDataAfter: 3600 * second,
-		Replayed: backlog, StuckClocks: true}
+		Replayed: backlog, Fingerprint: func(i int) uint32 { return uint32(rows.Cols[4].I64[i]) }}
 	if backlog {
 		how.Delayed = agent
 		s.frontier = max(s.frontier, rows.Cols[1].I64[rows.Len-1])

@@ -31,6 +31,7 @@ type Stats struct {
 	Disordered uint64 // readings older than the last evaluated one of their key: no effect
 	Historical uint64 // readings replayed or too old: history only
 	Overtaken  uint64 // those of Historical that are recent, but came after a newer one of their key
+	Repeated   uint64 // readings that repeated a timestamp and its values
 	Behind     uint64 // readings of devices whose clock is behind: they counted as if it were right
 	Limited    uint64 // true readings that could not start an alert because of the rule's limit
 	Evicted    uint64 // keys forgotten because of MaxKeys

@@ -180,14 +180,20 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 		}
 	}
 	r.explainDelay(rule, from, &how)
-	// A rule that only watches for silence must go on seeing a repeated stale reading as silence.
-	how.StuckClocks = features.StuckClocks && p.Expr != "" && !s.windowed
+	scan := p.reeval.scanOf(in.Rows)
+	switch {
+	case s.windowed:
+	case features.DeviceTime && scan >= 0:
+		how.Fingerprint = func(i int) uint32 { return fingerprint(in.Rows, p.reeval.read[scan], int(origins[i])) }
+	case p.Expr != "": // a rule that only watches for silence must go on seeing a repeat as silence
+		how.StuckClocks = features.StuckClocks
+	}
 	if how.Needed = p.reeval.varies(); how.Needed || features.NoData {
 		how.Reading = func(dst []byte, i int) []byte {
-			if in.hidden != nil && in.hidden[origins[i]] {
+			if scan < 0 || in.hidden != nil && in.hidden[origins[i]] {
 				return dst
 			}
-			return p.reeval.append(dst, in.Rows, int(origins[i]))
+			return p.reeval.append(dst, scan, in.Rows, int(origins[i]))
 		}
 	}
 	return how

@@ -22,6 +22,7 @@ type reevaluator struct {
 	clocked bool
 	static  []string // tables
 	scans   []*plan.Scan
+	read    [][]int  // of each scan: the columns that the conditions read
 	marks   []uint32 // of what each scan reads: kept readings begin with it
 }
 
@@ -35,9 +36,9 @@ const (
 	reevalPause = 10        // µs, for each reading: with more than 100,000 keys such a rule looks at each less often
 )
 
-func newReevaluator(q *plan.Query) *reevaluator {
-	x := &reevaluator{clocked: q.Clock != nil}
-	for s := range plan.Scans(q.Root) {
+func newReevaluator(rule *ddl.Rule) *reevaluator {
+	x, names := &reevaluator{clocked: rule.Query.Clock != nil}, namesRead(&rule.Rule)
+	for s := range plan.Scans(rule.Query.Root) {
 		if !s.Stream {
 			x.static = append(x.static, s.Table)
 			continue
@@ -47,23 +48,23 @@ func newReevaluator(q *plan.Query) *reevaluator {
 			mark = append(binary.AppendUvarint(mark, uint64(c)), s.Out.Fields[c].Type.String()...)
 		}
 		x.scans, x.marks = append(x.scans, s), append(x.marks, uint32(xxh3.Hash(mark)))
+		x.read = append(x.read, columnsRead(s, names))
 	}
 	slices.Sort(x.static)
 	x.static = slices.Compact(x.static)
 	return x
 }
 
-// append writes what the rule uses of a reading.
-func (x *reevaluator) append(dst []byte, rows *column.Batch, i int) []byte {
-	for k, s := range x.scans {
-		if !strings.EqualFold(s.Table, rows.Schema.Name) {
-			continue
-		}
-		dst = binary.LittleEndian.AppendUint32(dst, x.marks[k])
-		for _, c := range s.Columns {
-			dst = codec.AppendCell(dst, rows.Cols[c], i)
-		}
-		break
+// scanOf returns which of the scans reads some rows, or -1.
+func (x *reevaluator) scanOf(rows *column.Batch) int {
+	return slices.IndexFunc(x.scans, func(s *plan.Scan) bool { return strings.EqualFold(s.Table, rows.Schema.Name) })
+}
+
+// append writes what one of the scans uses of a reading.
+func (x *reevaluator) append(dst []byte, scan int, rows *column.Batch, i int) []byte {
+	dst = binary.LittleEndian.AppendUint32(dst, x.marks[scan])
+	for _, c := range x.scans[scan].Columns {
+		dst = codec.AppendCell(dst, rows.Cols[c], i)
 	}
 	return dst
 }

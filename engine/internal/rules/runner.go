@@ -92,7 +92,7 @@ func (r *Runner) Next(d *ddl.Rule) (Rule, error) {
 func (r *Runner) compile(d *ddl.Rule) (Rule, error) {
 	label := "alert " + d.ID()
 	pipe, err := r.host.Compile(label, d.Query)
-	return Rule{Rule: d, pipe: pipe, reeval: newReevaluator(d.Query), label: &label}, err
+	return Rule{Rule: d, pipe: pipe, reeval: newReevaluator(d), label: &label}, err
 }
 
 // Replace puts other rules in force, and returns those that Reconsider has to be called for. A rule with the same

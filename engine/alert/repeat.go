@@ -1,0 +1,144 @@
+package alert
+
+import (
+	"slices"
+
+	"signalbox/engine/codec"
+)
+
+// A gateway that polls repeats the time of the last change, and a frozen GPS repeats its last fix. Such a repeat is
+// news only if a value has changed that the conditions of the rule read.
+
+const (
+	// sameMoment (µs) is how soon a row must follow the first of its timestamp to count at that time, like any other.
+	// Timestamps in whole seconds, and one message per quantity, give such rows.
+	sameMoment = 5 * 1_000_000
+	// maxMessageRows bounds the rows of one key and timestamp that are compared one by one.
+	maxMessageRows = 256
+)
+
+// repetition is what a row has in common with the ones before it.
+type repetition uint8
+
+const (
+	firstOfStamp repetition = iota // it came with the first entry that had its timestamp
+	changed
+	unchanged
+)
+
+// lastMessage remembers the latest timestamp of a key, and fingerprints of the values that came with it.
+//
+// The core does not know where a message ends. It takes the rows of the first entry with a timestamp for one message,
+// and compares later rows with these in turn. An entry that stops in the middle shows that they were several messages;
+// from then on, each row is compared with the last one that was news. Equal rows in succession count as one.
+type lastMessage struct {
+	stamp    int64
+	first    int64        // the clock of the first entry that had it
+	entry    int64        // the clock of the last entry that had it; 0 = nothing is remembered
+	previous uint32       // of the last row
+	judged   uint32       // of the last row that was not unchanged
+	rows     *messageRows // nil or empty if the message has one row
+}
+
+type messageRows struct {
+	prints []uint32
+	next   int32
+}
+
+// note takes a row, and the clock of its entry.
+func (m *lastMessage) note(stamp, entry int64, print uint32) repetition {
+	sameEntry, succeeds := entry == m.entry, print == m.previous
+	isNew := stamp != m.stamp || m.entry == 0
+	m.stamp, m.entry, m.previous = stamp, entry, print
+	switch {
+	case isNew:
+		m.first = entry
+		m.rows.clear()
+	case entry == m.first:
+		if !succeeds {
+			m.addRow(print)
+		}
+	case sameEntry && succeeds:
+		return unchanged
+	default:
+		return m.compare(print, sameEntry)
+	}
+	m.judged = print
+	return firstOfStamp
+}
+
+func (r *messageRows) clear() {
+	if r != nil {
+		r.prints, r.next = r.prints[:0], 0
+	}
+}
+
+func (m *lastMessage) addRow(print uint32) {
+	if m.rows == nil {
+		m.rows = &messageRows{}
+	}
+	if len(m.rows.prints) == 0 {
+		m.rows.prints = append(m.rows.prints, m.judged)
+	}
+	if len(m.rows.prints) < maxMessageRows {
+		m.rows.prints = append(m.rows.prints, print)
+	}
+}
+
+func (m *lastMessage) compare(print uint32, sameEntry bool) repetition {
+	r, was := m.rows, m.judged
+	if r != nil && r.next != 0 && !sameEntry {
+		r.clear()
+	}
+	if r != nil && len(r.prints) > 0 {
+		was, r.prints[r.next] = r.prints[r.next], print
+		r.next = (r.next + 1) % int32(len(r.prints))
+	}
+	if print == was {
+		return unchanged
+	}
+	m.judged = print
+	return changed
+}
+
+func (m *lastMessage) clone() lastMessage {
+	c := *m
+	c.rows = nil
+	if m.rows != nil && len(m.rows.prints) > 0 {
+		c.rows = &messageRows{slices.Clone(m.rows.prints), m.rows.next}
+	}
+	return c
+}
+
+func (m *lastMessage) fields(f *codec.Fields) {
+	f.Pass(&m.stamp, &m.first, &m.entry, &m.previous, &m.judged)
+	codec.Maybe(f, &m.rows, func(r *messageRows) {
+		codec.List(f, &r.prints, func(print *uint32) { f.Pass(print) })
+		if f.Pass(&r.next); f.R != nil && (r.next < 0 || int(r.next) >= len(r.prints)) {
+			f.R.Fail("row %d of a message with %d", r.next, len(r.prints))
+		}
+	})
+}
+
+// repeat handles an unchanged repeat. It is no reading, but it shows that the state still holds at x.at.
+func (a instance) repeat(x *reading, stamp, noDataAfter int64) {
+	w := &a.rule.w
+	switch {
+	case !a.Active():
+	case x.cond == yes:
+		a.Sustain(max(x.at, a.Seen()), w)
+		if a.recovery.merges() && w.IsEvent() {
+			a.recovery.enqueueReading(a, x, liveReading)
+		}
+	case stamp > a.Last(): // its first copy was too old to end the alert
+		ending := *x
+		ending.at = stamp
+		a.recovery.noteLive(a, &ending, stamp)
+		a.hear(stamp, noDataAfter)
+		a.evaluate(&ending, "")
+	}
+	a.Defer(0, w)
+	for a.Due() < x.at {
+		a.elapse()
+	}
+}

@@ -1,0 +1,72 @@
+package rules
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+
+	"signalbox/engine/alert"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+)
+
+// namesRead lists the identifiers that the conditions of a rule depend on, in lower case. Those of from count too:
+// they find the row of a joined table, or give a column another name.
+func namesRead(rule *alert.Rule) (names []string) {
+	collect := func(n sql.Node) bool {
+		switch n := n.(type) {
+		case *sql.Ident:
+			names = append(names, n.Parts...)
+		case *sql.Join:
+			names = append(names, n.Using...)
+		}
+		return true
+	}
+	for _, text := range []string{rule.Expr, rule.Resolve} {
+		if e, err := sql.ParseExpr(text); err == nil {
+			sql.Walk(e, collect)
+		}
+	}
+	if from, err := sql.ParseRelation(rule.From); err == nil {
+		sql.Walk(from, collect)
+	}
+	for i := range names {
+		names[i] = strings.ToLower(names[i])
+	}
+	return names
+}
+
+// columnsRead returns the columns of a source that the conditions of a rule read.
+func columnsRead(s *plan.Scan, names []string) []int {
+	return slices.DeleteFunc(slices.Clone(s.Columns), func(c int) bool {
+		return !slices.Contains(names, strings.ToLower(s.Out.Fields[c].Name))
+	})
+}
+
+// fingerprint hashes some columns of a row. It is replicated state, so it must be the same on every machine.
+func fingerprint(rows *column.Batch, columns []int, i int) uint32 {
+	const odd = 0x9e3779b97f4a7c15
+	var h uint64
+	for _, at := range columns {
+		c, word := rows.Cols[at], uint64(odd)
+		switch storage := c.Type.Kind.Storage(); {
+		case c.IsNull(i):
+		case storage == column.StoreI64:
+			word = uint64(c.I64[i])
+		case storage == column.StoreF64 && !math.IsNaN(c.F64[i]):
+			word = math.Float64bits(c.F64[i])
+		case storage == column.StoreF64:
+		case storage == column.StoreDict:
+			word = xxh3.HashString(c.Dict.Values[c.Codes[i]])
+		default:
+			word = xxh3.Hash(codec.AppendCell(nil, c, i))
+		}
+		h = (h ^ word ^ word>>32) * odd
+		h ^= h >> 29
+	}
+	return uint32(h >> 32)
+}
