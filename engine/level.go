@@ -91,6 +91,9 @@ const (
 	// FeatureAlertDeviceTime runs the timers of an alert by the clock of its device, evaluates readings that are
 	// overtaken by seconds, and takes a repeated timestamp for news only if its values have changed.
 	FeatureAlertDeviceTime Feature = 5
+	// FeatureWholeRows shows rules on latest values whole messages, and makes rules on append-mode windows wait for
+	// agents that are advancing.
+	FeatureWholeRows Feature = 5
 
 	// FeatureJoinIndexes indexes joins by distance, polygon or range, and charges them only for the candidates.
 	FeatureJoinIndexes Feature = 5

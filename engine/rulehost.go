@@ -33,6 +33,7 @@ func (h ruleHost) Features() rules.Features {
 			Unconfirmed: FeatureUnconfirmedAlerts.At(level),
 		},
 		StuckClocks: FeatureStuckClocks.At(level),
+		WholeRows:   FeatureWholeRows.At(level),
 		OnlyJoined:  FeatureIncrementalUpdates.At(level),
 	}
 }

@@ -21,6 +21,7 @@ type Tapped struct {
 	Source *Batch             // nil = an operator made them
 	From   []int32            // row of Source; nil = the same
 	Keys   []*column.Column   // of a top-N: all input columns
+	Groups []*column.Column   // the columns that group the rows
 	Args   [][]*column.Column // by call
 	Pass   [][]bool           // by call: the rows that its FILTER keeps; nil = all
 
@@ -29,13 +30,14 @@ type Tapped struct {
 
 func (o *keyedOp) tap(c *chunk, sel []int32) {
 	if o.p.tap.Node == o.node {
-		o.p.tap.Use(Tapped{c.b.Len, sel, c.src, c.ord, o.keys.cols, o.calls.args, o.calls.pass, o})
+		o.p.tap.Use(Tapped{c.b.Len, sel, c.src, c.ord, o.keys.cols, o.keys.cols, o.calls.args, o.calls.pass, o})
 	}
 }
 
 func (o *topOp) tap(c *chunk, sel []int32) {
 	if o.p.tap.Node == o.node {
-		o.p.tap.Use(Tapped{Len: c.b.Len, Sel: sel, Source: c.src, From: c.ord, Keys: o.in.Cols[:o.width]})
+		o.p.tap.Use(Tapped{Len: c.b.Len, Sel: sel, Source: c.src, From: c.ord, Keys: o.in.Cols[:o.width],
+			Groups: o.keys.cols})
 	}
 }
 

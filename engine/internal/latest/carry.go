@@ -71,29 +71,34 @@ func (r *Recorder) mustCarry(in *stream.Tapped, v *Versions) bool {
 	return r.Behind(v.source.Origin.Agent) || slices.ContainsFunc(v.source.Parts, behind)
 }
 
-// carry computes the columns that have a FILTER.
-func (r *Recorder) carry(in *stream.Tapped, rows []int32, v *Versions) {
+// carry computes the columns that have a FILTER. before is the result of linker.link.
+func (r *Recorder) carry(in *stream.Tapped, rows, before []int32, v *Versions) {
 	out := r.newColumns(len(rows))
-	previous := map[string]int{} // by key: its latest row of out
-	key := codec.Appended(nil, func(f *codec.Fields) { f.Pass(&r.Table) })
-	prefix := len(key)
+	var keys []string // by row, of those that have a lane
+	agent, behind := "", r.Behind("")
 	for i, row := range rows {
-		key = key[:prefix]
-		for _, c := range in.Keys {
-			key = codec.AppendCell(key, c, int(row))
+		key, lane := "", []column.Datum(nil)
+		switch {
+		case before[i] >= 0 && keys != nil:
+			key, keys[before[i]] = keys[before[i]], ""
+		case before[i] < 0:
+			if sender := v.Agent(i); sender != agent {
+				agent, behind = sender, r.Behind(sender)
+			}
+			key, lane = r.findLane(in, row, v, agent, behind)
 		}
-		before, seen := previous[string(key)]
-		previous[string(key)] = i
-		var lane []column.Datum
-		if _, known := r.Lanes.byKey[string(key)]; !seen && (known || r.Behind(v.Agent(i))) {
-			lane = r.lane(in, row, string(key), v, v.Agent(i))
+		if key != "" {
+			if keys == nil {
+				keys = make([]string, len(rows))
+			}
+			keys[i] = key
 		}
 		for j, call := range r.filtered {
 			switch {
 			case in.Pass[call] == nil || in.Pass[call][row]:
 				out[j].Append(in.Args[call][0].Datum(int(row)))
-			case seen:
-				out[j].Append(out[j].Datum(before))
+			case before[i] >= 0:
+				out[j].Append(out[j].Datum(int(before[i])))
 			case lane != nil:
 				out[j].Append(lane[j])
 			default:
@@ -101,8 +106,9 @@ func (r *Recorder) carry(in *stream.Tapped, rows []int32, v *Versions) {
 			}
 		}
 	}
-	for key, row := range previous { // unordered: one each
-		if x, ok := r.Lanes.byKey[key]; ok {
+	for row, key := range keys { // only the last row of a key still has it
+		if key != "" {
+			x := r.Lanes.byKey[key]
 			*x.of(v) = encode(out, row)
 			r.Lanes.put(key, x)
 		}
@@ -110,6 +116,25 @@ func (r *Recorder) carry(in *stream.Tapped, rows []int32, v *Versions) {
 	for j, call := range r.filtered {
 		v.Rows.Cols[len(in.Keys)+call] = out[j]
 	}
+}
+
+// findLane returns the key of a row in Lanes and its values there, or nothing if it takes those of the table.
+func (r *Recorder) findLane(in *stream.Tapped, row int32, v *Versions, agent string, behind bool) (string, []column.Datum) {
+	if !behind && len(r.Lanes.byKey) == 0 {
+		return "", nil
+	}
+	key := codec.Appended(nil, func(f *codec.Fields) { f.Pass(&r.Table) })
+	for _, c := range in.Keys {
+		key = codec.AppendCell(key, c, int(row))
+	}
+	if _, known := r.Lanes.byKey[string(key)]; !known && !behind {
+		return "", nil
+	}
+	values := r.lane(in, row, string(key), v, agent)
+	if values == nil {
+		return "", nil
+	}
+	return string(key), values
 }
 
 func (x *lanes) of(v *Versions) *string {

@@ -35,6 +35,9 @@ type Recorder struct {
 	Backlog func(*stream.Batch) bool // of a batch of the entry, or nil
 	Behind  func(agent string) bool  // its backlog is under way
 
+	WholeMessages bool // a version follows each message, and not each row
+
+	links     linker
 	aggregate *plan.Aggregate // Node, if it is one
 	columns   []int           // sorted
 	filtered  []int           // the calls among them that have a FILTER
@@ -91,8 +94,9 @@ func (r *Recorder) Record(in stream.Tapped) {
 	}
 	schema := r.Node.Schema()
 	v.Rows = &column.Batch{Schema: schema, Cols: make([]*column.Column, len(schema.Fields)), Len: len(rows)}
+	before := r.links.link(in.Groups, rows)
 	if r.mustCarry(&in, &v) {
-		r.carry(&in, rows, &v)
+		r.carry(&in, rows, before, &v)
 	}
 	for _, c := range r.columns {
 		switch {
@@ -106,6 +110,9 @@ func (r *Recorder) Record(in stream.Tapped) {
 		case v.Rows.Cols[c] == nil:
 			v.Rows.Cols[c] = retain(&in, in.Args[c-len(in.Keys)][0], rows)
 		}
+	}
+	if r.WholeMessages {
+		r.keepWholeMessages(&in, rows, before, &v)
 	}
 	r.versions = append(r.versions, v)
 }

@@ -25,6 +25,7 @@ type Host interface {
 type Features struct {
 	alert.Features
 	StuckClocks bool // see alert.Observation
+	WholeRows   bool // rules see no part of a message, and wait for the rest of a window
 	OnlyJoined  bool // only a change of a joined table makes a rule evaluate its last readings again
 }
 

@@ -26,6 +26,7 @@ func (r *Runner) Prepare() {
 	}
 	for name, recorder := range l.recorders { // unordered: one each
 		recorder.Reset()
+		recorder.WholeMessages = r.host.Features().WholeRows
 		catalog.Running(name).Pipeline().SetTap(stream.Tap{Node: recorder.Node, Use: recorder.Record})
 	}
 	l.lanes.Expire(r.entry.Version, r.host.Clock().Now, func(table, agent string, since int64) bool {

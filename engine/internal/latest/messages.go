@@ -1,0 +1,116 @@
+package latest
+
+import (
+	"bytes"
+	"slices"
+
+	"signalbox/engine/agg"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+	"signalbox/engine/stream"
+)
+
+// maxLinkedKeys bounds the keys that a linker remembers from one batch to the next.
+const maxLinkedKeys = 100_000
+
+// linker finds the rows of a batch that have the same key. It is no replicated state.
+type linker struct {
+	table  *agg.GroupTable
+	groups []int32 // by row
+	latest []int32 // by group: its last row so far, plus one; all 0 between two batches
+	before []int32
+}
+
+// link returns, for each of some rows, the position of the previous one with its key, or -1. It is valid until the
+// next call.
+func (l *linker) link(keys []*column.Column, rows []int32) []int32 {
+	if l.table == nil || l.table.Len() > maxLinkedKeys {
+		l.table = agg.NewGroupTable(lists.Map(keys, func(c *column.Column) column.Type { return c.Type }))
+	}
+	l.groups = l.table.Groups(keys, rows, l.groups)
+	if more := l.table.Len() - len(l.latest); more > 0 {
+		l.latest = append(l.latest, make([]int32, more)...)
+	}
+	l.before = l.before[:0]
+	for i, g := range l.groups {
+		l.before = append(l.before, l.latest[g]-1)
+		l.latest[g] = int32(i) + 1
+	}
+	for _, g := range l.groups {
+		l.latest[g] = 0
+	}
+	return l.before
+}
+
+// keepWholeMessages drops the versions that show a part of a message.
+//
+// The rows of one key and timestamp in a batch are one message, and only the version after the last of them has ever
+// existed. But a message sets a column with a FILTER once: another value for it begins the next message, as when a
+// clock is frozen.
+func (r *Recorder) keepWholeMessages(in *stream.Tapped, rows, before []int32, v *Versions) {
+	times := r.times(in)
+	var partial []bool
+	var set []uint64 // by row: the columns with a FILTER that its message has set so far
+	for i, j := range before {
+		if j < 0 || times.I64[rows[i]] != times.I64[rows[j]] {
+			continue
+		}
+		if partial == nil {
+			partial, set = make([]bool, len(rows)), make([]uint64, len(rows))
+		}
+		earlier := set[j] | r.sets(in, rows[j])
+		if !r.differs(in, v, earlier&r.sets(in, rows[i]), int(j), i) {
+			partial[j], set[i] = true, earlier
+		}
+	}
+	if slices.Contains(partial, true) {
+		v.drop(partial)
+	}
+}
+
+// times returns the event times of the rows.
+func (r *Recorder) times(in *stream.Tapped) *column.Column {
+	if r.aggregate == nil {
+		return in.Keys[plan.Inputs(r.Node)[0].Schema().Time]
+	}
+	args := in.Args[r.columns[len(r.columns)-1]-len(in.Keys)] // see onlyLatest
+	return args[len(args)-1]
+}
+
+// sets returns a bit for each column with a FILTER that a row sets. Beyond 64 they share bits.
+func (r *Recorder) sets(in *stream.Tapped, row int32) (bits uint64) {
+	for n, call := range r.filtered {
+		if in.Pass[call] == nil || in.Pass[call][row] {
+			bits |= 1 << (n % 64)
+		}
+	}
+	return bits
+}
+
+// differs reports whether two versions differ in one of some columns with a FILTER.
+func (r *Recorder) differs(in *stream.Tapped, v *Versions, bits uint64, i, j int) bool {
+	var a, b [32]byte
+	for n, call := range r.filtered {
+		c := v.Rows.Cols[len(in.Keys)+call]
+		if bits>>(n%64)&1 != 0 && !bytes.Equal(codec.AppendCell(a[:0], c, i), codec.AppendCell(b[:0], c, j)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (v *Versions) drop(dropped []bool) {
+	var keep, from []int32
+	for i := range int32(len(dropped)) {
+		if dropped[i] {
+			continue
+		}
+		keep, from = append(keep, i), append(from, i)
+		if v.from != nil {
+			from[len(from)-1] = v.from[i]
+		}
+	}
+	v.Rows, v.from = v.Rows.Pick(keep), from
+}
