@@ -72,7 +72,7 @@ func (e *Engine) runRules(meter Meter) (err error) {
 	for i := range e.out.Changes {
 		c := &e.out.Changes[i]
 		rows := stream.Batch{Rows: c.Rows, IDs: c.IDs, Revisions: c.Revisions, Deleted: c.Deleted, LeftOut: c.leftOut}
-		in.Changes = append(in.Changes, rules.Changes{Batch: rows, Table: c.Table, Unchanged: c.Unchanged})
+		in.Changes = append(in.Changes, rules.Changes{Batch: rows, Table: c.Table, Unchanged: c.Unchanged, Runs: c.runs})
 	}
 	e.out.Alerts, err = e.alerts.Run(meter.Ran)
 	return err
@@ -132,3 +132,10 @@ func (r *relation) Frontiers() *stream.Agents { return &r.agents }
 func (r *relation) Pipeline() *stream.Pipeline { return r.pipe }
 
 func (r *relation) Loaded() uint64 { return r.loaded }
+
+func (r *relation) Retains(id RowID) bool { return r.results.Has(id) }
+
+func (r *relation) Lookup(ids []RowID) stream.Batch {
+	rows, found, revisions := r.results.Lookup(ids)
+	return stream.Batch{Rows: rows, IDs: found, Revisions: revisions}
+}

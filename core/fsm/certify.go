@@ -252,7 +252,7 @@ func (s *state) scanAgents(all bool) {
 			m.expected++
 			m.lowest = min(m.lowest, column.FloorMicros(f.low))
 			if why != "" || s.lags(a, f) {
-				m.silent = m.silent || why != "backlog"
+				m.silent = m.silent || why != stream.ReasonBacklog
 				continue
 			}
 			m.complete++
@@ -290,7 +290,7 @@ func (s *state) stateOf(a *agent) string {
 	case s.tick-a.seen >= s.idleTimeout:
 		return "offline"
 	case a.back.Readings > 0 || a.lane == wire.Backlog:
-		return "backlog"
+		return stream.ReasonBacklog
 	}
 	return ""
 }

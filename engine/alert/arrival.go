@@ -145,7 +145,10 @@ func (c *classifier) overtakes(agent string) bool { return c.Overtakes != nil &&
 
 // delayOf measures the delay of a current reading. clock is that of its rule.
 func (c *classifier) delayOf(at, clock int64) delay {
-	if c.Tick == 0 || c.Windows {
+	switch {
+	case c.Held:
+		return delay{by: clock - at, trails: true}
+	case c.Tick == 0 || c.Windows:
 		return delay{}
 	}
 	return delay{by: c.Tick - at, trails: at < clock && (c.Timely == nil || !c.Timely(at))}

@@ -26,6 +26,9 @@ const (
 	ReasonDelayed = "delayed"
 )
 
+// ReasonBacklog is the reason of an agent that delivers what an outage has delayed. Nothing waits for it by itself.
+const ReasonBacklog = "backlog"
+
 // MaxMissing bounds the names that a text about missing agents spells out.
 const MaxMissing = 20
 

@@ -28,6 +28,22 @@ func (r *Store) View() *View {
 	return v
 }
 
+// Lookup returns those of some rows that are here, in their order.
+func (r *Store) Lookup(ids []RowID) (rows *column.Batch, found []RowID, revisions []uint32) {
+	if r.Once {
+		r.reindex()
+	}
+	var slots []int32
+	for _, id := range ids {
+		if slot, known := r.index.find(&id, r.id); known {
+			slots, found = append(slots, slot), append(found, id)
+			revisions = append(revisions, r.row(slot).rev)
+		}
+	}
+	now := View{schema: r.schema, pages: r.pages, dicts: r.dicts} // it is read at once, so nothing has to be kept for it
+	return now.batch(slots, nil), found, revisions
+}
+
 func (v *View) row(slot int32) *resultRow { return &v.pages[slot>>pageBits].rows[slot%pageRows] }
 
 // slots lists the rows, least recently written first.

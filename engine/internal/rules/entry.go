@@ -22,6 +22,7 @@ func (r *Runner) Run(ran func(kind ddl.Kind, id string, rows, transitions int)) 
 	r.set.Expire(clock.Now)
 	r.set.Oldest = clock.Now - clock.MaxAge
 	r.findOvertaking()
+	r.holdWindows()
 	for i := range r.rules {
 		if r.rules[i].Quota.Suspended { // its alerts stay as they are
 			continue
@@ -88,7 +89,7 @@ func (r *Runner) feedTable(rule int, table Relation) error {
 		if c.Table != table.Declared().Name {
 			continue
 		}
-		in := input{Batch: c.Batch, backlog: r.isBacklog(nil)}
+		in := input{Batch: c.Batch, backlog: !c.waited && r.isBacklog(nil), waited: c.waited}
 		if in.Sel = c.news(); complete {
 			in.Sel = c.expired()
 		}
@@ -108,15 +109,15 @@ func (r *Runner) feedTable(rule int, table Relation) error {
 	return nil
 }
 
-// news lists the rows that are more than a repetition; nil = all.
+// news lists the rows that are neither a repetition nor held; nil = all.
 func (c *Changes) news() []int32 {
-	if c.Unchanged == nil {
+	if c.Unchanged == nil && c.held == nil {
 		return nil
 	}
 	sel := []int32{}
-	for i, unchanged := range c.Unchanged {
-		if !unchanged {
-			sel = append(sel, int32(i))
+	for i := range int32(c.Rows.Len) {
+		if repeated, held := c.Unchanged != nil && c.Unchanged[i], c.held != nil && c.held[i]; !repeated && !held {
+			sel = append(sel, i)
 		}
 	}
 	return sel
@@ -126,6 +127,7 @@ func (c *Changes) news() []int32 {
 type input struct {
 	stream.Batch
 	backlog bool
+	waited  bool                 // see Changes
 	agent   func(row int) string // nil = not known
 	hidden  []bool               // see latest.View.Rows
 }
@@ -180,6 +182,9 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 		}
 	}
 	r.explainDelay(rule, from, &how)
+	if how.Held = in.waited; in.waited {
+		how.Timely = func(int64) bool { return true }
+	}
 	scan := p.reeval.scanOf(in.Rows)
 	switch {
 	case s.windowed:

@@ -60,6 +60,10 @@ type Relation interface {
 	Pipeline() *stream.Pipeline
 	// Loaded changes with the rows of a table.
 	Loaded() uint64
+	// Retains reports whether a streaming table has a row in memory.
+	Retains(id stream.RowID) bool
+	// Lookup returns those of some rows that it retains, in their order.
+	Lookup(ids []stream.RowID) stream.Batch
 }
 
 // Entry is what one log entry brings.
@@ -85,4 +89,8 @@ type Changes struct {
 	stream.Batch
 	Table     string
 	Unchanged []bool // rows that repeat what was emitted before; nil = none
+	Runs      []stream.CompletenessRun
+
+	held   []bool // rows that rules do not get now, see holdWindows; nil = none
+	waited bool   // these are rows that were held
 }

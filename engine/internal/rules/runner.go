@@ -25,6 +25,7 @@ type Runner struct {
 	returning  []string // see findReturning; sorted
 	overtaking []string // see findOvertaking; sorted
 	latest     latestTables
+	held       map[string]*heldRows // by table
 
 	input  stream.Entry
 	source [1]stream.Source
@@ -48,7 +49,7 @@ func New(host Host) *Runner {
 	if err != nil {
 		panic("rules: no rules are always valid: " + err.Error())
 	}
-	r := &Runner{host: host}
+	r := &Runner{host: host, held: map[string]*heldRows{}}
 	r.use(set)
 	return r
 }
@@ -154,6 +155,9 @@ func (r *Runner) Retire(stream string, key map[string]string, why string, wider 
 func (r *Runner) TableFields(f *codec.Fields) {
 	if r.host.Features().Episodes {
 		r.latest.lanes.Fields(f)
+	}
+	if r.host.Features().WholeRows {
+		r.heldFields(f)
 	}
 }
 

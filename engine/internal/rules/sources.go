@@ -25,6 +25,8 @@ type sources struct {
 	vehicles    bool       // a stream has parked_when
 	windowed    bool       // it reads windows, whose revisions repeat an old time
 
+	appendedWindows []string // the tables that it reads directly, see appendsWindows
+
 	// fades says that an alert is over when nothing more is heard of it: each alert is about a time that has passed, or
 	// the table leaves out the rows that would end it, and nobody can tell them from a lack of data.
 	fades bool
@@ -43,6 +45,11 @@ func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
 	s.windowed = slices.ContainsFunc(catalog.Declared().Dependencies(rule.Reads), func(r *ddl.Relation) bool {
 		return r.Kind == ddl.KindStreaming && rowsApart(r.Query.Root) > 0
 	})
+	for _, name := range rule.Sources {
+		if table := catalog.Declared().Find(name); table != nil && appendsWindows(catalog.Declared(), name) {
+			s.appendedWindows = append(s.appendedWindows, table.Name)
+		}
+	}
 	s.vehicles = slices.ContainsFunc(s.streams, func(r Relation) bool { return r.Declared().ParkedWhen.Expr != nil })
 	s.fades = slices.ContainsFunc(rule.Query.Root.Schema().Fields[:len(by)], func(f column.Field) bool {
 		return f.Type.Kind == column.Timestamp || f.Type.Kind == column.Date
