@@ -53,7 +53,7 @@ func (e *Engine) declared() *ddl.State {
 	}
 	s := &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Parking: FeatureParking.At(e.level),
 		Level: &e.level, Now: e.tick, StoredResults: FeatureStoredResults.At(e.level),
-		NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
+		UntimedRules: FeatureUntimedRules.At(e.level), NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
 	if FeatureOptionalHealthColumns.At(e.level) {
 		s.HealthColumns = len(HealthSchema.Fields)
 	}

@@ -94,6 +94,8 @@ const (
 	// FeatureWholeRows shows rules on latest values whole messages, and makes rules on append-mode windows wait for
 	// agents that are advancing.
 	FeatureWholeRows Feature = 5
+	// FeatureUntimedRules gives the rows of a table without an event time the time at which a rule sees them.
+	FeatureUntimedRules Feature = 5
 
 	// FeatureJoinIndexes indexes joins by distance, polygon or range, and charges them only for the candidates.
 	FeatureJoinIndexes Feature = 5

@@ -28,6 +28,8 @@ type State struct {
 	HealthColumns int
 	// StoredResults enables compress_after, Relation.Edits and Relation.Expires.
 	StoredResults bool
+	// UntimedRules lets a rule read a table without an event time, as if it had time: now().
+	UntimedRules bool
 }
 
 // planner makes the next catalog out of the one that runs and a change. What a declaration reads is made before it,

@@ -139,7 +139,7 @@ func (s *State) planRule(r *Rule, as alert.Rule, known *recorder) error {
 		return unplaced(err)
 	}
 	q, err := analyze.Query(st, s.withOptionalColumns(known), analyze.Options{Streaming: true, Mode: plan.Append, Live: true, Level: s.Level, Text: text})
-	if time := timeOf(known, as.From); err != nil && as.Time == "" && time != "" && *s.Level > 1 { // else a table that it joins has the column time
+	if time := s.timeOf(known, as.From); err != nil && as.Time == "" && time != "" && *s.Level > 1 { // else a table that it joins has the column time
 		as.Time = time
 		return s.planRule(r, as, known)
 	}
@@ -186,14 +186,19 @@ func (table oneRow) Error() string {
 	return "a rule looks at one row at a time; put the aggregate into a streaming table, and write a rule from that table with `value` in expr: " + string(table)
 }
 
-// timeOf is the event time of a table that has no column time; "" when it has one.
-func timeOf(known analyze.Catalog, from string) string {
+// timeOf is the time of a rule on a table that has no column time; "" when it has one.
+func (s *State) timeOf(known analyze.Catalog, from string) string {
 	from, _, _ = strings.Cut(strings.TrimSpace(from), " ")
 	r, ok := known.Relation(strings.Trim(from, "`"))
-	if !ok || r.Schema == nil || r.Schema.Time < 0 || slices.ContainsFunc(r.Schema.Fields, func(f column.Field) bool { return strings.EqualFold(f.Name, "time") }) {
+	switch {
+	case !ok || r.Schema == nil || Ordinal(r.Schema, "time") >= 0:
 		return ""
+	case r.Schema.Time >= 0:
+		return sql.QuoteName(r.Schema.Fields[r.Schema.Time].Name)
+	case s.UntimedRules:
+		return "now()"
 	}
-	return sql.QuoteName(r.Schema.Fields[r.Schema.Time].Name)
+	return ""
 }
 
 // mixed warns of a rule without by over the readings of several devices.
