@@ -143,13 +143,21 @@ func (c *classifier) waited(key *key, stamp int64) bool {
 
 func (c *classifier) overtakes(agent string) bool { return c.Overtakes != nil && c.Overtakes(agent) }
 
+// inTransit (µs) is a delay that any reading may have.
+const inTransit = 2 * 1_000_000
+
 // delayOf measures the delay of a current reading. clock is that of its rule.
-func (c *classifier) delayOf(at, clock int64) delay {
+func (c *classifier) delayOf(at, clock int64, agent string) delay {
+	d := delay{by: c.Tick - at}
 	switch {
 	case c.Held:
 		return delay{by: clock - at, trails: true}
 	case c.Tick == 0 || c.Windows:
 		return delay{}
+	case at < clock:
+		d.trails = c.Timely == nil || !c.Timely(at)
+	case d.by > inTransit && c.Certified != nil: // another agent may hold the clock back, and let it leap later
+		d.trails = at < c.Certified(agent)
 	}
-	return delay{by: c.Tick - at, trails: at < clock && (c.Timely == nil || !c.Timely(at))}
+	return d
 }

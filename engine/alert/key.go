@@ -62,7 +62,7 @@ func (k *key) clone() key {
 // they start and end by one clock.
 type delay struct {
 	by     int64 // µs
-	trails bool  // the reading was from before the clock of the rule
+	trails bool  // the reading was from before the clock of the rule, or the frontier of its agent
 }
 
 // skew is how far (µs) the clock of a key is behind that of its rule.

@@ -17,6 +17,8 @@ type Observation struct {
 	Fingerprint func(i int) uint32
 	// Agent says who sent row i; nil = nobody knows, as of the rows of a table.
 	Agent func(i int) string
+	// Certified says up to when an agent had sent everything before these rows; nil = nobody knows.
+	Certified func(agent string) int64
 	// Timely reports that rows of an event time arrived in time and have only waited in a table; nil = none did.
 	Timely func(at int64) bool
 	// Delayed names the agent whose outage has delayed row i, or ""; nil = none.
@@ -134,7 +136,7 @@ func (o *observer) due() int64 { return o.Tick + o.Holds }
 // live evaluates a current reading. See arrival.decides for stamp.
 func (o *observer) live(a instance, x *reading, stamp int64) {
 	if o.features.DeviceTime {
-		a.delay = o.delayOf(x.at, a.rule.clock)
+		a.delay = o.delayOf(x.at, a.rule.clock, a.agentName())
 	}
 	if o.features.Frontiers {
 		a.recovery.noteLive(a, x, stamp)

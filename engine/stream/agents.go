@@ -173,6 +173,14 @@ func (a *Agents) Frontier(agent string) (low int64, pending bool) {
 	return a.frontier(at), at.pending
 }
 
+// FrontierBefore is the event time up to which an agent had sent everything before this entry, by its own word.
+func (a *Agents) FrontierBefore(agent string) int64 {
+	if at := a.position(agent, beforeEntry); at.reported {
+		return at.frontier
+	}
+	return noMark
+}
+
 // AppendReturning appends the agents that this entry has advanced from before an event time.
 func (a *Agents) AppendReturning(names []string, before int64) []string {
 	for _, x := range a.moved {

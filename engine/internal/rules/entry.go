@@ -177,6 +177,7 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 	}
 	if in.agent != nil {
 		how.Agent = func(i int) string { return in.agent(int(origins[i])) }
+		how.Certified = s.certifiedBefore
 		if len(r.overtaking) > 0 && !s.fades {
 			how.Overtakes = r.overtakes
 		}

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"math"
 	"slices"
 
 	"signalbox/engine/column"
@@ -73,6 +74,15 @@ func (s *sources) readsTable(root plan.Node, by []string) {
 	if !s.nameDevices(by) {
 		s.noDataAfter, s.fades = s.leftOut, true
 	}
+}
+
+// certifiedBefore is up to when an agent had sent everything of all streams before this entry.
+func (s *sources) certifiedBefore(agent string) int64 {
+	up := int64(math.MaxInt64)
+	for _, r := range s.streams {
+		up = min(up, r.Frontiers().FrontierBefore(agent))
+	}
+	return up
 }
 
 // nameDevices reports whether readings name the devices of a rule, so that it is seen which of them still send.
