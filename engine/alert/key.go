@@ -77,7 +77,9 @@ func (k *key) skew() int64 {
 func (k *key) dueByRule() int64 { return later(k.Due(), k.skew()) }
 
 // awaitsAgent reports whether CatchUp has something to do.
-func (k *key) awaitsAgent() bool { return k.Unconfirmed() != 0 || k.recovery.awaitsAgent() }
+func (k *key) awaitsAgent() bool {
+	return k.Deferred() || k.Unconfirmed() != 0 || k.recovery.awaitsAgent()
+}
 
 // texts are what a transition by time shows: the value and further columns of the last reading that mattered.
 type texts struct {

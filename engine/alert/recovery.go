@@ -130,7 +130,10 @@ func (s *Set) CatchUp(rule int, now, noDataAfter int64, caughtUp func(agent stri
 	r := s.rules[rule]
 	r.awaiting = slices.DeleteFunc(r.awaiting, func(k int32) bool { return !r.keys[k].awaitsAgent() })
 	for _, k := range r.awaiting {
-		r.update(k, func(a instance) { a.recovery.catchUp(a, now, noDataAfter, caughtUp) })
+		r.update(k, func(a instance) {
+			a.recovery.catchUp(a, now, noDataAfter, caughtUp)
+			a.hurry()
+		})
 	}
 	return s.take()
 }

@@ -41,6 +41,13 @@ func (a instance) expire() {
 	}
 }
 
+// hurry ends the minute of a pending alert on time, even while other agents hold the clock of its rule back.
+func (a instance) hurry() {
+	if a.Deferred() && a.overdue(a.FiresAt(&a.rule.w)) && !a.waitsForAgent() {
+		a.expire()
+	}
+}
+
 // overdue reports that a reading from before a time would be too old now to change the live alert.
 func (a instance) overdue(at int64) bool {
 	return max(later(at, a.skew()), a.rule.w.Since) < a.rule.set.Oldest

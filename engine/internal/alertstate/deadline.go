@@ -55,6 +55,9 @@ func (m *Machine) Defer(until int64, w *Timing) {
 	m.Retime(w)
 }
 
+// Deferred reports a pending alert that Defer has put off.
+func (m *Machine) Deferred() bool { return m.state == Pending && m.check != 0 }
+
 // Resume ends Defer, because a reading has come. The silence before it then ends no alert.
 func (m *Machine) Resume(w *Timing) {
 	if m.check == 0 {
