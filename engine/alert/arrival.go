@@ -146,8 +146,8 @@ func (c *classifier) overtakes(agent string) bool { return c.Overtakes != nil &&
 // inTransit (µs) is a delay that any reading may have.
 const inTransit = 2 * 1_000_000
 
-// delayOf measures the delay of a current reading. clock is that of its rule.
-func (c *classifier) delayOf(at, clock int64, agent string) delay {
+// delayOf measures the delay of a current reading. clock is that of its rule, and before the delay of the last.
+func (c *classifier) delayOf(at, clock int64, agent string, before delay) delay {
 	d := delay{by: c.Tick - at}
 	switch {
 	case c.Held:
@@ -156,8 +156,8 @@ func (c *classifier) delayOf(at, clock int64, agent string) delay {
 		return delay{}
 	case at < clock:
 		d.trails = c.Timely == nil || !c.Timely(at)
-	case d.by > inTransit && c.Certified != nil: // another agent may hold the clock back, and let it leap later
-		d.trails = at < c.Certified(agent)
+	case d.by > inTransit: // an outage may hold the clock back, and let it leap later
+		d.trails = before.trails || c.Certified != nil && at < c.Certified(agent)
 	}
 	return d
 }

@@ -136,7 +136,7 @@ func (o *observer) due() int64 { return o.Tick + o.Holds }
 // live evaluates a current reading. See arrival.decides for stamp.
 func (o *observer) live(a instance, x *reading, stamp int64) {
 	if o.features.DeviceTime {
-		a.delay = o.delayOf(x.at, a.rule.clock, a.agentName())
+		a.delay = o.delayOf(x.at, a.rule.clock, a.agentName(), a.delay)
 	}
 	if o.features.Frontiers {
 		a.recovery.noteLive(a, x, stamp)
