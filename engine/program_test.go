@@ -98,3 +98,23 @@ func TestEditsBelowAnOnBoardRuleAreChecked(t *testing.T) {
 		t.Errorf("a large table: %v, %v", err, large)
 	}
 }
+
+// Agents of earlier releases refuse keys that they do not know.
+func TestAgentsDoNotGetTheKeysOfTheCore(t *testing.T) {
+	program := func(keys string) string {
+		rule := "groups: [{name: g, rules: [{alert: A, from: bus, by: [id], expr: n > 1, on_board: true" + keys + "}]}]"
+		p, err := engine.New(engine.DefaultOptions()).Plan(ddl.Change{
+			SQL: []ddl.File{{Text: onBoardRelations}}, Rules: []ddl.File{{Name: "rules.yaml", Text: rule}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		encoded, err := p.OnBoard().Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(encoded)
+	}
+	if got, want := program(", offline: wait, notify_late: true"), program(""); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

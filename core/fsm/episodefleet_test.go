@@ -68,7 +68,7 @@ func driveRandomFleet(t *testing.T, seed uint64) (*network, []*randomBus) {
 	buses := make([]*randomBus, 12)
 	w, rules := newNetwork(t, engine.Level, 2*len(buses), latestTables), ""
 	for i, keys := range episodeRules {
-		rules += fmt.Sprintf("{alert: R%d, by: [bus], value: n, expr: 'nullif(n, -1) >= 60', %s}, ", i, keys)
+		rules += fmt.Sprintf("{alert: R%d, by: [bus], value: n, expr: 'nullif(n, -1) >= 60', offline: wait, %s}, ", i, keys)
 	}
 	w.entry(rulesItem("groups: [{name: g, rules: [" + rules + "]}]"))
 	for i := range buses {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"signalbox/core/fsm"
-	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 )
@@ -193,7 +192,7 @@ func TestEpisodesOfADeviceThatReportsChanges(t *testing.T) {
 		{"keep_firing_for: 15s", 70, []int64{-1, -1, 99}, []int64{10}, "[{0 15 70 70} {30 45 99 99}]"},
 	} {
 		for _, from := range []string{"door", "latest"} {
-			w := episodeNetwork(t, from, c.keys)
+			w := episodeNetwork(t, from, "offline: wait, "+c.keys)
 			l := w.links[0]
 			w.read(l, c.before)
 			l.down = true
@@ -235,7 +234,7 @@ func TestAlertTextDescribesTheIncident(t *testing.T) {
 func TestForDoesNotCountTimeSwitchedOff(t *testing.T) {
 	for _, how := range []string{"parked", "power cut", "power cut without a network"} {
 		for _, from := range []string{"door", "latest"} {
-			w := episodeNetwork(t, from, "for: 20s")
+			w := episodeNetwork(t, from, "for: 20s, offline: wait")
 			l := w.links[0]
 			w.read(l, 0)
 			l.down = how == "power cut without a network"
@@ -246,8 +245,7 @@ func TestForDoesNotCountTimeSwitchedOff(t *testing.T) {
 				w.entry(fsm.ParkItem(l.name))
 			}
 			w.pass(200)
-			w.entry(fsm.GrantItem(&wire.Hello{Protocol: wire.Protocol, Agent: l.name, Install: [16]byte{1},
-				Session: [16]byte{2}, Epoch: 1, Applied: l.seq, NextSeq: l.seq + 1}))
+			w.relaunch(l, 2)
 			l.down = false
 			w.pass(3)
 			for range 11 {
@@ -293,7 +291,7 @@ func TestBacklogOfAShortGapSplitsAnEpisode(t *testing.T) {
 }
 
 func TestPendingAlertThatTheBacklogConfirmsNotifies(t *testing.T) {
-	w := episodeNetwork(t, "door", "for: 15s")
+	w := episodeNetwork(t, "door", "for: 15s, offline: wait")
 	l := w.links[0]
 	for _, n := range []int64{70, 10, 80, 10} {
 		w.read(l, n)

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -38,6 +39,26 @@ func TestFactsReachTheLogWhenTheyChange(t *testing.T) {
 		time.Sleep(recheckAfter)
 		if got, _ := l.machine.Facts("bus"); got != want || !fresh || !x.certificateIsStale() {
 			t.Errorf("facts %+v, stale %v", got, x.certificateIsStale())
+		}
+	})
+}
+
+func TestParkOnStopReachesTheLogWhenTheLevelRises(t *testing.T) {
+	withServer(t, func(t *testing.T, l *instantLog, s *AgentServer) {
+		s.Machine = l.machine
+		offer := wire.AgentFeatures(0).AddTo(http.Header{})
+		wire.SayParksOnStop(offer, true)
+		x := join(t, s, "bus", wire.FeaturesOf(offer))
+		x.parks = wire.ParksOnStop(offer)
+		for _, level := range []int{4, 5} {
+			if _, err := s.Proposer.Submit(t.Context(), fsm.RaiseItem(level)); err != nil {
+				t.Fatal(err)
+			}
+			x.manage()
+			time.Sleep(time.Second)
+			if got, _ := l.machine.Facts("bus"); got.ParksOnStop != (level == 5) {
+				t.Errorf("level %d: %+v", level, got)
+			}
 		}
 	})
 }

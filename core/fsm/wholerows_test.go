@@ -1,0 +1,129 @@
+package fsm_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"signalbox/engine"
+)
+
+const outputTable = `CREATE STREAMING TABLE output OPTIONS (mode '%s') AS SELECT window.start AS time, %s sum(n) AS n
+FROM STREAM door WATERMARK time DELAY OF INTERVAL 2 SECONDS GROUP BY %[2]s window(time, '20 seconds');`
+
+// lateLines are three production lines that make a part a second. The feed of the second is 45 s late.
+func lateLines(t *testing.T, level int, mode, key, rule string) *network {
+	w := newNetwork(t, level, 3, fmt.Sprintf(outputTable, mode, key))
+	w.clock += (20 - w.clock/second%20) * second
+	w.links[1].slow = 45 * second
+	w.produce(200, 1)
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Low, from: output, " + rule + "}]}]"))
+	return w
+}
+
+// produce lets the late line make some parts a second, and the others one.
+func (w *network) produce(seconds int, parts int64) {
+	for range seconds {
+		for i, l := range w.links {
+			l.live = append(l.live, sample{"door", l.name, w.clock - l.slow, []int64{1, parts, 1}[i]})
+		}
+		w.pass(1)
+	}
+}
+
+func (w *network) expectAlerts(when string, want ...string) {
+	w.t.Helper()
+	if !slices.Equal(w.alerts, want) {
+		w.t.Fatalf("%s: %v, want %v", when, w.alerts, want)
+	}
+}
+
+func TestRuleOnAWindowWaitsForALateFeed(t *testing.T) {
+	for name, c := range map[string]struct {
+		key, rule string
+		offline   bool // the third line is, so that no row for the fleet is ever final
+	}{
+		"by device":             {"bus,", "by: [bus], expr: n < 20", false},
+		"for the fleet":         {"", "expr: n < 60", false},
+		"with an offline agent": {"", "expr: n < 40", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := lateLines(t, engine.Level, "append", c.key, c.rule)
+			w.links[2].down = c.offline
+			w.produce(200, 1)
+			if w.expectAlerts("at full output"); w.fired > 0 {
+				t.Fatalf("a past episode: %+v", w.transitions)
+			}
+			w.produce(100, 0)
+			w.expectAlerts("after the line has stopped", "Low firing")
+			w.produce(100, 1)
+			w.expectAlerts("after it has started", "Low firing", "Low resolved")
+		})
+	}
+}
+
+func TestHalfFilledWindowsAreJudgedWhereNothingWaits(t *testing.T) {
+	for name, w := range map[string]*network{
+		"level 4":     lateLines(t, 4, "append", "", "expr: n < 60"),
+		"update mode": lateLines(t, engine.Level, "update", "", "expr: n < 60"),
+	} {
+		if w.produce(100, 1); w.fired == 0 {
+			t.Errorf("%s: no alert", name)
+		}
+	}
+}
+
+func TestRuleOnAWindowStopsWaitingForAFeedThatFails(t *testing.T) {
+	w := lateLines(t, engine.Level, "append", "", "expr: n < 60")
+	w.links[1].down = true
+	w.produce(60, 1)
+	w.expectAlerts("a minute later", "Low firing")
+}
+
+func TestRuleOnLatestValuesSeesWholeMessages(t *testing.T) {
+	for name, c := range map[string]struct {
+		rows []int64 // of two buses in turn, under one timestamp
+		want []string
+	}{
+		"one message":                    {[]int64{1500, 1500, 2490, 2490}, nil},
+		"two messages of a frozen clock": {[]int64{1500, 1100, 2400, 2090, 1100, 1100, 2090, 2090}, []string{"Leak firing", "Leak resolved"}},
+	} {
+		w := newNetwork(t, engine.Level, 1, channelTable)
+		w.entry(rulesItem("groups: [{name: g, rules: [{alert: Leak, from: flows, by: [bus], expr: inflow - outflow > 60}]}]"))
+		for _, rows := range [][]int64{{1100, 1100, 2090, 2090}, c.rows} {
+			for i, n := range rows {
+				w.links[0].live = append(w.links[0].live, sample{"gps", fmt.Sprint("pump", i%2), w.clock, n})
+			}
+			w.pass(1)
+		}
+		w.expectAlerts(name, c.want...)
+	}
+}
+
+func TestRuleOnATableWithoutATime(t *testing.T) {
+	w := newNetwork(t, engine.Level, 2, `CREATE STREAMING TABLE total OPTIONS (mode 'update') AS
+SELECT sum(n) AS n FROM (SELECT bus, max_by(n, time) AS n FROM STREAM door GROUP BY bus);`)
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Crowded, from: total, expr: n > 50, for: 5s}]}]"))
+	w.read(w.links[0], 30)
+	w.read(w.links[1], 30)
+	w.pass(7)
+	w.read(w.links[1], 10)
+	w.expectAlerts("in the end", "Crowded pending", "Crowded firing", "Crowded resolved")
+}
+
+// A bus has a frozen GPS, and a value that only the annotation reads keeps changing.
+func TestOnlyValuesOfTheConditionMakeARepeatNews(t *testing.T) {
+	w := newNetwork(t, engine.Level, 1, "CREATE STREAMING TABLE split AS SELECT time, bus, n % 100 AS load, n DIV 100 AS rssi FROM STREAM door;")
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Full, from: split, by: [bus], expr: load >= 60, " +
+		"annotations: {summary: '{{ $labels.rssi }}'}}]}]"))
+	repeat := func(loads ...int64) {
+		for _, load := range loads {
+			w.links[0].live = append(w.links[0].live, sample{"door", "b0", clockStart - 7200*second, w.seconds()*100 + load})
+			w.pass(10)
+		}
+	}
+	repeat(70, 70, 70)
+	w.expectAlerts("with an old state")
+	repeat(75)
+	w.expectAlerts("after a change", "Full firing")
+}

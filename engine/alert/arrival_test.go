@@ -1,0 +1,51 @@
+package alert
+
+import (
+	"testing"
+
+	"signalbox/engine/internal/alertstate"
+)
+
+func TestClassify(t *testing.T) {
+	const now, last = 1000 * second, 990 * second
+	newest := Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true, DeviceTime: true}
+	level4 := Features{NoData: true, Frontiers: true, Episodes: true}
+	bus := func(int) string { return "bus" }
+	owing := func(string) bool { return true }
+	timely := func(int64) bool { return true }
+	same, other := func(int) uint32 { return 1 }, func(int) uint32 { return 2 }
+	for _, c := range []struct {
+		name     string
+		features Features
+		obs      Observation
+		stamp    int64 // s
+		cond     tri
+		class    class
+		at       int64 // s
+	}{
+		{"current", newest, Observation{}, 999, yes, classLive, 999},
+		{"before a backlog", newest, Observation{Agent: bus, Overtakes: owing}, 999, yes, classOvertaking, 999},
+		{"held by a table", newest, Observation{Timely: timely, Replayed: true}, 985, yes, classWaited, 990},
+		{"old", newest, Observation{}, 900, yes, classBacklog, 900},
+		{"from the backlog lane", newest, Observation{Replayed: true}, 995, yes, classBacklog, 995},
+		{"of a table, beside a backlog", newest, Observation{Delayed: bus}, 985, yes, classBacklog, 985},
+		{"old, in the live lane", newest, Observation{Agent: bus, Overtakes: owing}, 900, yes, classResent, 900},
+		{"overtaken", newest, Observation{}, 970, yes, classOvertaken, 970},
+		{"overtaken at level 4", level4, Observation{}, 970, yes, classDisordered, 970},
+		{"overtaken, without a value", newest, Observation{}, 970, null, classDisordered, 970},
+		{"an earlier window", newest, Observation{Windows: true}, 970, yes, classDisordered, 970},
+		{"after the last that decided", newest, Observation{}, 985, yes, classLive, 990},
+		{"an unchanged repeat", newest, Observation{Fingerprint: same}, 980, yes, classRepeated, 1000},
+		{"a changed repeat", newest, Observation{Fingerprint: other}, 980, yes, classLive, 1000},
+		{"a changed repeat in a backlog", newest, Observation{Fingerprint: other, Replayed: true}, 980, yes, classBacklog, 980},
+	} {
+		k := key{machine: alertstate.NewAfter(last), recovery: recovery{decided: 980 * second}}
+		k.message.note(980*second, 981*second, same(0))
+		c.obs.Tick, c.obs.MaxAge = now, 60*second
+		classifier := newClassifier(&c.obs, c.features)
+		in := classifier.classify(&k, &reading{at: c.stamp * second, cond: c.cond}, "bus")
+		if in.class != c.class || in.at != c.at*second {
+			t.Errorf("%s: class %d as of %d, want %d as of %d", c.name, in.class, in.at/second, c.class, c.at)
+		}
+	}
+}
