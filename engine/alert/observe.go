@@ -135,7 +135,7 @@ func (o *observer) due() int64 { return o.Tick + o.Holds }
 
 // live evaluates a current reading. See arrival.decides for stamp.
 func (o *observer) live(a instance, x *reading, stamp int64) {
-	if o.features.DeviceTime {
+	if o.features.DeviceTime && x.at > a.Last() { // a row with the same time says nothing about the clock
 		a.delay = o.delayOf(x.at, a.rule.clock, a.agentName(), a.delay)
 	}
 	if o.features.Frontiers {
