@@ -41,3 +41,27 @@ differences:
   plant/archive after its folder was moved:
     wrong: The archive stops.
     now: true
+  building/cached leak:
+    wrong: A repeated leak of five days ago notifies.
+    now: [kitchen notified firing, kitchen retained firing]
+  building/dead probe:
+    wrong: Unchanged repeats hide the silence from a rule that also has expr.
+    now: [dead notified firing, dead retained no-data]
+  building/door that is open across a restart:
+    wrong: The restart is not counted towards `for`, so nobody is told.
+    now: [cold-room notified firing, cold-room notified resolved, cold-room retained resolved]
+  building/leak of a polled sensor:
+    wrong: After repeats, the change is dropped as out of order, so nobody is told.
+    now: [cellar notified firing, cellar notified resolved, cellar retained resolved]
+  feed/rule on windows:
+    wrong: The rule fires on half-filled windows.
+    now: []
+  plant/state that never existed:
+    wrong: A rule sees half of a message, and fires.
+    now: []
+  plant/steady loss:
+    wrong: Half messages keep resetting `for`, so nobody is told.
+    now: [pipe notified firing, pipe notified resolved, pipe retained resolved]
+  shop/TooWarm during an outage:
+    wrong: F07 stays pending for as long as the broker is down.
+    now: [F03 notified firing, F03 retained firing, F07 notified firing, F07 retained firing]
