@@ -384,10 +384,7 @@ func (l *rowList) chunk() chunk {
 }
 
 func (l *rowList) add(p *Pipeline, c *chunk) {
-	if l.rows.Len == 0 || c.completeness.missing() > l.full.missing() {
-		l.full = c.completeness
-	}
-	takeBatch(l.rows, c.b, c.sel)
+	l.addValues(c)
 	for i, n := 0, c.rows(); i < n; i++ {
 		r := c.row(i)
 		l.ids = append(l.ids, c.id(p, r))
@@ -396,6 +393,21 @@ func (l *rowList) add(p *Pipeline, c *chunk) {
 			rev = c.revs[r]
 		}
 		l.revs = append(l.revs, rev)
+	}
+}
+
+// addValues is add without ids and revisions.
+func (l *rowList) addValues(c *chunk) {
+	if l.rows.Len == 0 || c.completeness.missing() > l.full.missing() {
+		l.full = c.completeness
+	}
+	takeBatch(l.rows, c.b, c.sel)
+	if c.del == nil && c.left == nil {
+		l.del, l.left = append(l.del, make([]bool, c.rows())...), append(l.left, make([]bool, c.rows())...)
+		return
+	}
+	for i, n := 0, c.rows(); i < n; i++ {
+		r := c.row(i)
 		l.del, l.left = append(l.del, c.deleted(r)), append(l.left, c.leftOut(r))
 		if c.deleted(r) {
 			l.dels++
@@ -446,7 +458,11 @@ func bounded(d *column.Dict) *column.Dict {
 
 func (o *sink) push(c *chunk) {
 	c = o.fit(c)
-	o.add(o.p, c)
+	if o.p.opt.OmitIDs {
+		o.addValues(c)
+	} else {
+		o.add(o.p, c)
+	}
 	for i, n := 0, c.rows(); o.p.opt.ListFrom && i < n; i++ {
 		o.from = append(o.from, int32(c.ordinal(c.row(i))))
 	}

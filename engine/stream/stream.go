@@ -200,6 +200,7 @@ type Options struct {
 	FinalRows      int  // rows emitted again in one entry because their windows became final
 	WindowRows     int  // closed windows kept for the list of windows
 	ListFrom       bool // only of a query without state
+	OmitIDs        bool // nobody reads the IDs and Revisions of its results
 	ListPartly     bool // report rows that are late for some of their windows, and revisions that do not count
 	// Static evaluates a sub-plan that reads no stream; StaticVersion changes when its rows do.
 	Static        func(n plan.Node) (*column.Batch, error)
