@@ -47,8 +47,8 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 	o := observer{classifier: newClassifier(&obs, r.features()), rows: r.view(rows), remembers: r.remembers()}
 	o.rows.hide(rows.Len, obs.Hidden)
 	s.stats.Rows += uint64(rows.Len)
-	hasNullTimes := o.rows.time.HasNulls()
-	for i := range rows.Len {
+	hasNullTimes, skipsRuns := o.rows.time.HasNulls(), o.skipsRuns()
+	for i := 0; i < rows.Len; i++ {
 		if hasNullTimes && o.rows.time.IsNull(i) {
 			s.stats.NoTime++
 			continue
@@ -57,9 +57,15 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 		if k < 0 {
 			k = r.find(&o.rows, i)
 		}
-		if k >= 0 {
-			r.update(k, func(a instance) { o.observe(a, i) })
+		if k < 0 {
+			continue
 		}
+		if skipsRuns {
+			for end := o.endOfQuietRun(r, k, i); i < end; i++ {
+				r.trace(k, o.rows.value, i, o.rows.time.I64[i], true)
+			}
+		}
+		r.update(k, func(a instance) { o.observe(a, i) })
 	}
 	return s.take()
 }
