@@ -109,3 +109,13 @@ func TestOnlyTablesThatMustWaitForADelayedAgentDo(t *testing.T) {
 		t.Errorf("a table waits %d s for a frontier that stands still", got)
 	}
 }
+
+func TestDefaultLatenessDoesNotWaitForAClockThatIsDaysBehind(t *testing.T) {
+	w := newDelayedNetwork(t, engine.Level)
+	w.links[0].keepsClocks = true
+	w.links[0].slow = 3 * 24 * 3600 * second
+	w.pass(150)
+	if got := w.tableDelay("revised"); got != 2 {
+		t.Errorf("a table that can be revised trails by %d s", got)
+	}
+}

@@ -53,6 +53,9 @@ func (p *Pipeline) Bind(find func(name string) Upstream) {
 		p.overrun = max(p.opt.Table.AllowedLateness, DefaultHorizon)
 	}
 	p.tolerance = p.lateTolerance()
+	if p.tolerance >= DefaultHorizon { // a longer lag is more likely a wrong date, which would stop the table for days
+		p.tolerance = never
+	}
 }
 
 // lateTolerance is how far (µs) behind the watermark a reading of any agent still counts.
