@@ -178,7 +178,9 @@ func (f *Found) tables(paths []string) {
 			free = slices.DeleteFunc(free, of(x))
 		}
 	}
-	for _, path := range paths {
+	// Another file is usually made from the GeoJSON, or the reverse, and 0.4.0 read only that one.
+	geo := slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !isGeoJSON(path) })
+	for _, path := range append(slices.DeleteFunc(paths, isGeoJSON), geo...) {
 		x := catalog.Disk(path, path)
 		switch {
 		case slices.ContainsFunc(free, of(x)):
@@ -187,6 +189,21 @@ func (f *Found) tables(paths []string) {
 			f.leave(path, "the table "+catalog.TableOf(x)+" has its rows from another file")
 		default:
 			f.leave(path, "there is no table "+catalog.TableOf(x))
+		}
+	}
+}
+
+func isGeoJSON(path string) bool { return strings.EqualFold(filepath.Ext(path), ".geojson") }
+
+// yieldGeoJSON leaves out the GeoJSON files that were found in folders, if another file has the rows of their table.
+func (f *Found) yieldGeoJSON(inFolders []catalog.File) {
+	for _, x := range inFolders {
+		rival := func(y catalog.File) bool {
+			return catalog.IsRows(y.Path) && !isGeoJSON(y.Path) && strings.EqualFold(catalog.TableOf(x), catalog.TableOf(y))
+		}
+		if isGeoJSON(x.Path) && slices.ContainsFunc(f.Files, rival) {
+			f.Files = slices.DeleteFunc(f.Files, func(y catalog.File) bool { return y.Path == x.Path && y.Name == x.Name })
+			f.leave(x.Path, "the table "+catalog.TableOf(x)+" has its rows from another file")
 		}
 	}
 }
@@ -210,6 +227,7 @@ var statement = regexp.MustCompile(`(?i)^\s*(CREATE|DROP)\s+\w+\s`)
 // Paths lists the files that arguments name: files, folders, and TABLE=FILE for the rows of a static table. SQL may be written out.
 // A file that is named twice is read once.
 func Paths(args []string) (all Found, err error) {
+	var inFolders []catalog.File
 	for _, arg := range args {
 		table, path, rows := strings.Cut(arg, "=")
 		info, err := os.Stat(arg)
@@ -222,6 +240,7 @@ func Paths(args []string) (all Found, err error) {
 			if err != nil {
 				return all, err
 			}
+			inFolders = append(inFolders, found.Files...)
 			all.Files, all.Tests, all.Left = append(all.Files, found.Files...), append(all.Tests, found.Tests...), append(all.Left, found.Left...)
 		case err == nil:
 			all.Files = append(all.Files, catalog.Disk(arg, arg))
@@ -238,6 +257,7 @@ func Paths(args []string) (all Found, err error) {
 		}
 	}
 	all.Files = withoutRepeated(all.Files)
+	all.yieldGeoJSON(inFolders)
 	slices.Sort(all.Left)
 	all.Left = slices.Compact(all.Left)
 	return all, nil
