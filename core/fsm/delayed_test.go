@@ -26,8 +26,13 @@ var delayedTables = map[string]string{
 }
 
 func newDelayedNetwork(t *testing.T, level int) *network {
-	tables := declare("chained", "OPTIONS (allowed_lateness '0 seconds') AS SELECT window.start AS time, sum(n) AS n "+
-		"FROM STREAM revised WATERMARK time DELAY OF INTERVAL 0 SECONDS GROUP BY window(time, '10 seconds')")
+	const once = "OPTIONS (allowed_lateness '0 seconds') "
+	totals := func(from, size string) string {
+		return "AS SELECT window.start AS time, sum(n) AS n FROM STREAM " + from +
+			" WATERMARK time DELAY OF INTERVAL 0 SECONDS GROUP BY window(time, '" + size + "')"
+	}
+	tables := declare("chained", once+totals("revised", "10 seconds")) +
+		declare("middle", totals("revised", "10 seconds")) + declare("third", once+totals("middle", "20 seconds"))
 	for name, query := range delayedTables {
 		tables += declare(name, query)
 	}
@@ -73,12 +78,12 @@ func TestTablesThatCannotBeRevisedWaitForADelayedAgent(t *testing.T) {
 		w.feed(seconds, c.delay)
 		for table := range punctual.rows {
 			got, want := w.table(table), punctual.table(table)
-			if equal := slices.Equal(got, want); equal != (c.complete || table == "revised") {
+			if equal := slices.Equal(got, want); equal != (c.complete || table == "revised" || table == "middle") {
 				t.Errorf("%s: %s has %d rows of %d; equal: %v", name, table, len(got), len(want), equal)
 			}
 		}
 	}
-	if len(punctual.rows) != len(delayedTables)+1 {
+	if len(punctual.rows) != len(delayedTables)+3 {
 		t.Errorf("only %d tables have rows", len(punctual.rows))
 	}
 }

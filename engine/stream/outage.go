@@ -45,6 +45,7 @@ func (p *Pipeline) Bind(find func(name string) Upstream) {
 	}
 	for _, sc := range p.scans {
 		sc.streams = appendStreams(nil, sc.node, find)
+		sc.windowed = readsWindows(sc.node, find)
 	}
 	p.overrun = never
 	if p.unrevisable() != "" {
@@ -82,6 +83,20 @@ func appendStreams(list []*Agents, n plan.Node, find func(string) Upstream) []*A
 		}
 	}
 	return list
+}
+
+// readsWindows reports whether the rows of a scan come from time windows other than sessions, however far below.
+func readsWindows(s *plan.Scan, find func(string) Upstream) bool {
+	below := find(s.Table).Plan
+	return s.Stream && below != nil && plan.Any(below, func(n plan.Node) bool {
+		switch n := n.(type) {
+		case *plan.Aggregate:
+			return n.EventKey >= 0 && n.Kind != plan.SessionWindow
+		case *plan.Scan:
+			return readsWindows(n, find)
+		}
+		return false
+	})
 }
 
 // certify advances a source. While every agent is offline the clock drives the watermark, and a query follows it only

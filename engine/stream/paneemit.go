@@ -254,6 +254,7 @@ func (o *paneOp) revise() {
 
 // passedByDelayed reports whether this entry has taken the slowest delayed agent past the end of a window. Tables that
 // read this one and wait for that agent may close their own windows now, so they need the revisions at once.
+// A table that itself reads windows hands their revisions on as they come.
 func (o *paneOp) passedByDelayed() bool {
 	if !o.p.opt.DelayedAgents.on() || o.late.mark == nil {
 		return false
@@ -262,6 +263,9 @@ func (o *paneOp) passedByDelayed() bool {
 		for _, a := range s.streams {
 			if a.wasDelay == 0 {
 				continue
+			}
+			if s.windowed {
+				return true
 			}
 			was, is := s.certifiedEnd(o.late.mark, a.wasLow-a.wasDelay), s.certifiedEnd(o.late.mark, a.low-a.delay)
 			if was != noMark && is > was && (!o.panes.assigned || o.late.firstWindow(is) != o.late.firstWindow(was)) {

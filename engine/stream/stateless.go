@@ -34,6 +34,7 @@ type scanOp struct {
 	horizon   Horizon                     // of the table that is read
 	timely    func(at int64) bool         // likewise
 	streams   []*Agents                   // of the streams behind it, see Bind
+	windowed  bool                        // it reads a table of time windows, whose revisions are paced already
 	firsts    []int32
 	c         chunk
 }
