@@ -54,7 +54,7 @@ func (c *classifier) classify(key *key, x *reading, sender string) arrival {
 	switch c.repetition(key, x) {
 	case unchanged:
 		in.class = classRepeated
-		in.current = !c.delayed && x.informs() && !c.overtakes(sender)
+		in.current = !c.Replayed && x.informs() && !c.overtakes(sender)
 		in.at = max(c.Tick-key.delay.by, key.Last())
 		return in
 	case changed:
@@ -77,12 +77,15 @@ func (c *classifier) repetition(key *key, x *reading) repetition {
 		return firstOfStamp
 	case !x.informs() && stamp == key.Last() && key.State() == noData:
 		return unchanged
-	case !x.informs(), c.delayed && stamp < max(key.recovery.decided, key.message.stamp):
+	case !x.informs(), c.Replayed && stamp < max(key.recovery.decided, key.message.stamp):
 		return firstOfStamp
 	}
-	r := key.message.note(stamp, c.Tick, c.Fingerprint(x.row))
-	soon := stamp >= c.oldest && c.Tick-key.message.first < sameMoment
-	if r == changed && c.delayed || soon { // when a backlog arrives says nothing about its readings
+	young := c.Tick-key.message.first < sameMoment
+	atOwnTime := young && stamp >= c.oldest
+	maybeUpload := young && !atOwnTime && stamp+1 < key.recovery.decided
+	live := !c.Replayed && !maybeUpload // when a backlog arrives says nothing about its readings
+	r := key.message.note(stamp, c.Tick, c.Fingerprint(x.row), live)
+	if atOwnTime || maybeUpload || r == changed && !live {
 		return firstOfStamp
 	}
 	return r

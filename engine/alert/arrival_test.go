@@ -40,7 +40,7 @@ func TestClassify(t *testing.T) {
 		{"a changed repeat in a backlog", newest, Observation{Fingerprint: other, Replayed: true}, 980, yes, classBacklog, 980},
 	} {
 		k := key{machine: alertstate.NewAfter(last), recovery: recovery{decided: 980 * second}}
-		k.message.note(980*second, 981*second, same(0))
+		k.message.note(980*second, 981*second, same(0), true)
 		c.obs.Tick, c.obs.MaxAge = now, 60*second
 		classifier := newClassifier(&c.obs, c.features)
 		in := classifier.classify(&k, &reading{at: c.stamp * second, cond: c.cond}, "bus")

@@ -11,7 +11,8 @@ import (
 
 const (
 	// sameMoment (µs) is how soon a row must follow the first of its timestamp to count at that time, like any other.
-	// Timestamps in whole seconds, and one message per quantity, give such rows.
+	// Timestamps in whole seconds, and one message per quantity, give such rows. A timestamp that is older than
+	// another of its key must also last that long to be a frozen clock, and not an upload of old readings.
 	sameMoment = 5 * 1_000_000
 	// maxMessageRows bounds the rows of one key and timestamp that are compared one by one.
 	maxMessageRows = 256
@@ -45,8 +46,9 @@ type messageRows struct {
 	next   int32
 }
 
-// note takes a row, and the clock of its entry.
-func (m *lastMessage) note(stamp, entry int64, print uint32) repetition {
+// note takes a row, and the clock of its entry. If the live alert will not get a changed one, the next row is news in
+// its place.
+func (m *lastMessage) note(stamp, entry int64, print uint32, live bool) repetition {
 	sameEntry, succeeds := entry == m.entry, print == m.previous
 	isNew := stamp != m.stamp || m.entry == 0
 	m.stamp, m.entry, m.previous = stamp, entry, print
@@ -61,7 +63,7 @@ func (m *lastMessage) note(stamp, entry int64, print uint32) repetition {
 	case sameEntry && succeeds:
 		return unchanged
 	default:
-		return m.compare(print, sameEntry)
+		return m.compare(print, sameEntry, live)
 	}
 	m.judged = print
 	return firstOfStamp
@@ -85,19 +87,22 @@ func (m *lastMessage) addRow(print uint32) {
 	}
 }
 
-func (m *lastMessage) compare(print uint32, sameEntry bool) repetition {
-	r, was := m.rows, m.judged
+func (m *lastMessage) compare(print uint32, sameEntry, live bool) repetition {
+	r, was := m.rows, &m.judged
 	if r != nil && r.next != 0 && !sameEntry {
 		r.clear()
 	}
 	if r != nil && len(r.prints) > 0 {
-		was, r.prints[r.next] = r.prints[r.next], print
+		was = &r.prints[r.next]
 		r.next = (r.next + 1) % int32(len(r.prints))
 	}
-	if print == was {
+	if print == *was {
 		return unchanged
 	}
-	m.judged = print
+	if !live {
+		print = ^print
+	}
+	*was, m.judged = print, print
 	return changed
 }
 
