@@ -182,12 +182,13 @@ func (r *ruleState) adopt(old *ruleState) {
 		r.adoptColumns(old)
 	}
 	sameConditions := r.c.Expr == old.c.Expr && r.c.Resolve == old.c.Resolve
+	sameFingerprints := r.c.From == old.c.From && slices.Equal(r.c.NamesRead(), old.c.NamesRead())
 	keepsColumns := sameColumns && old.features().Episodes
 	r.updateAll(func(*key) bool { return true }, func(a instance) {
 		a.Retime(&r.w)
 		a.queued = never
 		a.recovery.adopt(a, sameColumns && sameConditions, keepsColumns)
-		if !sameConditions || r.c.From != old.c.From { // its fingerprints may be of other columns
+		if !sameFingerprints {
 			a.message = lastMessage{}
 		}
 	})

@@ -2,6 +2,7 @@ package alert
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"signalbox/engine/column"
@@ -91,6 +92,33 @@ func (r *Rule) Tables() (names []string) {
 		return true
 	})
 	return names
+}
+
+// NamesRead lists the identifiers that the conditions of a rule depend on, sorted and in lower case. Those of from
+// count too: they find the row of a joined table, or give a column another name.
+func (r *Rule) NamesRead() (names []string) {
+	collect := func(n sql.Node) bool {
+		switch n := n.(type) {
+		case *sql.Ident:
+			names = append(names, n.Parts...)
+		case *sql.Join:
+			names = append(names, n.Using...)
+		}
+		return true
+	}
+	for _, text := range []string{r.Expr, r.Resolve} {
+		if e, err := sql.ParseExpr(text); err == nil {
+			sql.Walk(e, collect)
+		}
+	}
+	if from, err := sql.ParseRelation(r.From); err == nil {
+		sql.Walk(from, collect)
+	}
+	for i := range names {
+		names[i] = strings.ToLower(names[i])
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // TraceMinutes is how far back a Trace goes.

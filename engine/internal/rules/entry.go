@@ -190,7 +190,12 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 	switch {
 	case s.windowed:
 	case features.DeviceTime && scan >= 0:
-		how.Fingerprint = func(i int) uint32 { return fingerprint(in.Rows, p.reeval.read[scan], int(origins[i])) }
+		how.Fingerprint = func(i int) uint32 {
+			if in.hidden != nil && in.hidden[origins[i]] {
+				return leftOutPrint
+			}
+			return fingerprint(in.Rows, p.reeval.read[scan], int(origins[i]))
+		}
 	case p.Expr != "": // a rule that only watches for silence must go on seeing a repeat as silence
 		how.StuckClocks = features.StuckClocks
 	}

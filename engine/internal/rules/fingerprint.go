@@ -7,38 +7,10 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"signalbox/engine/alert"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/plan"
-	"signalbox/engine/sql"
 )
-
-// namesRead lists the identifiers that the conditions of a rule depend on, in lower case. Those of from count too:
-// they find the row of a joined table, or give a column another name.
-func namesRead(rule *alert.Rule) (names []string) {
-	collect := func(n sql.Node) bool {
-		switch n := n.(type) {
-		case *sql.Ident:
-			names = append(names, n.Parts...)
-		case *sql.Join:
-			names = append(names, n.Using...)
-		}
-		return true
-	}
-	for _, text := range []string{rule.Expr, rule.Resolve} {
-		if e, err := sql.ParseExpr(text); err == nil {
-			sql.Walk(e, collect)
-		}
-	}
-	if from, err := sql.ParseRelation(rule.From); err == nil {
-		sql.Walk(from, collect)
-	}
-	for i := range names {
-		names[i] = strings.ToLower(names[i])
-	}
-	return names
-}
 
 // columnsRead returns the columns of a source that the conditions of a rule read.
 func columnsRead(s *plan.Scan, names []string) []int {
@@ -46,6 +18,9 @@ func columnsRead(s *plan.Scan, names []string) []int {
 		return !slices.Contains(names, strings.ToLower(s.Out.Fields[c].Name))
 	})
 }
+
+// leftOutPrint is the fingerprint of every row that its table leaves out.
+const leftOutPrint = 0x6c656674
 
 // fingerprint hashes some columns of a row. It is replicated state, so it must be the same on every machine.
 func fingerprint(rows *column.Batch, columns []int, i int) uint32 {

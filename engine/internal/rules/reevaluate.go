@@ -37,7 +37,7 @@ const (
 )
 
 func newReevaluator(rule *ddl.Rule) *reevaluator {
-	x, names := &reevaluator{clocked: rule.Query.Clock != nil}, namesRead(&rule.Rule)
+	x, names := &reevaluator{clocked: rule.Query.Clock != nil}, rule.NamesRead()
 	for s := range plan.Scans(rule.Query.Root) {
 		if !s.Stream {
 			x.static = append(x.static, s.Table)
