@@ -193,11 +193,16 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 	return s.take(), name
 }
 
-// NoData says that nothing is known any more of what some rows were about. A firing alert has no data then. A pending
-// one ends, unless it outlasts silence.
+// NoData is Deleted for rows that have not expired.
 func (s *Set) NoData(rule int, rows *column.Batch, at int64) []Transition {
+	return s.Deleted(rule, rows, at, unset)
+}
+
+// Deleted says that nothing is known any more of what some rows were about. A firing alert has no data then. A pending
+// one ends, unless its row has only expired: its last reading is from before a time.
+func (s *Set) Deleted(rule int, rows *column.Batch, at, expiredBefore int64) []Transition {
 	s.rules[rule].updateRows(rows, func(a instance) {
-		if a.State() == pending && !a.rule.outlasts() {
+		if outlasts := a.Last() < expiredBefore && a.rule.outlasts(); a.State() == pending && !outlasts {
 			a.end(at, "nothing more was heard")
 		}
 		a.Lose(&a.rule.w)

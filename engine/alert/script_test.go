@@ -140,7 +140,7 @@ func (s *scene) do(verb string, args []string) {
 	case "close":
 		_, changed, err = s.set.Act(Action{Do: DoClose, By: "operator", Match: []string{"k=d"}}, s.now)
 	case "expire":
-		changed = s.set.NoData(0, s.rows([]string{"-"}), s.now)
+		changed = s.set.Deleted(0, s.rows([]string{"-"}), s.now, s.now-600*second)
 	case "retire":
 		changed, _ = s.set.Forget(0, device, s.now, "retired")
 	case "erase":

@@ -232,7 +232,7 @@ func (r *Runner) takeDeleted(rule int, table *ddl.Relation, res *stream.Result) 
 	case !r.identifies(rule, table):
 	case noData:
 		r.emit(r.set.Gone(rule, res.Rows.Pick(left), now, leftOutOf(table)))
-		r.emit(r.set.NoData(rule, res.Rows.Pick(gone), now))
+		r.emit(r.set.Deleted(rule, res.Rows.Pick(gone), now, r.sources(rule).expiredBefore(now)))
 	default:
 		why := "its row left " + table.Name + ": it expired, or the table leaves it out now"
 		r.emit(r.set.Gone(rule, res.Rows.Pick(gone), now, why))

@@ -23,6 +23,7 @@ type sources struct {
 	streams     []Relation // also through tables
 	noDataAfter int64      // see alert.Observation
 	leftOut     int64      // see alert.Set.Sight
+	ttl         int64      // the shortest state_ttl of the tables that it reads; 0 = none has one
 	vehicles    bool       // a stream has parked_when
 	windowed    bool       // it reads windows, whose revisions repeat an old time
 
@@ -51,6 +52,11 @@ func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
 			s.appendedWindows = append(s.appendedWindows, table.Name)
 		}
 	}
+	for _, r := range catalog.Declared().Dependencies(rule.Sources) {
+		if ttl := r.Options.StateTTL; ttl > 0 && (s.ttl == 0 || ttl < s.ttl) {
+			s.ttl = ttl
+		}
+	}
 	s.vehicles = slices.ContainsFunc(s.streams, func(r Relation) bool { return r.Declared().ParkedWhen.Expr != nil })
 	s.fades = slices.ContainsFunc(rule.Query.Root.Schema().Fields[:len(by)], func(f column.Field) bool {
 		return f.Type.Kind == column.Timestamp || f.Type.Kind == column.Date
@@ -74,6 +80,15 @@ func (s *sources) readsTable(root plan.Node, by []string) {
 	if !s.nameDevices(by) {
 		s.noDataAfter, s.fades = s.leftOut, true
 	}
+}
+
+// expiredBefore is the time before which the last reading of a deleted row must lie, if that has expired and was not
+// retracted. The time of a rule can be a little later than that of its table.
+func (s *sources) expiredBefore(now int64) int64 {
+	if s.ttl == 0 {
+		return math.MinInt64
+	}
+	return now - s.ttl + s.ttl/10
 }
 
 // certifiedBefore is up to when an agent had sent everything of all streams before this entry.
