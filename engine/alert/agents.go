@@ -130,7 +130,7 @@ func (s *Set) Restarted(agent string, from, to int64) {
 }
 
 // Relaunched says that an agent was last seen at from, and that a new process of it runs since to. Only alerts that
-// wait for an offline agent conclude that their device was switched off.
+// wait for an offline agent conclude that their device was switched off. The others may have missed a reading.
 func (s *Set) Relaunched(agent string, from, to int64) {
 	if !s.env.Features().Episodes || to <= from {
 		return
@@ -138,6 +138,8 @@ func (s *Set) Relaunched(agent string, from, to int64) {
 	s.updateKeysOf(agent, func(a instance) {
 		if a.waitsForAgent() {
 			a.Restart(from, to, &a.rule.w)
+		} else {
+			a.Interrupt(from)
 		}
 	})
 }

@@ -40,6 +40,9 @@ func (a instance) transition(m *machine, tx *texts, c alertstate.Change, why str
 	if c.Flaps > 0 && why == "" {
 		why = fmt.Sprintf("it flaps: it fired %d times, never %s apart", c.Flaps, formatDuration(FlapCalm))
 	}
+	if why == "" && c.From == pending && m.Unconfirmed() != 0 && c.To == firing {
+		why = whyUnconfirmed(m)
+	}
 	tx.why = why
 	rule := a.rule.c
 	return Transition{ID: rule.id(a.rule.packed[a.k]), Episode: m.Episode(), Group: rule.Group, Rule: rule.Name,

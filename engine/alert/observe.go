@@ -154,6 +154,7 @@ func (o *observer) live(a instance, x *reading, stamp int64) {
 		a.end(x.at, o.WhyHidden)
 	}
 	if !a.Skip(x.at, x.cond, &a.rule.w) {
+		vouch(&a.machine, x)
 		a.hear(x.at, o.NoDataAfter)
 		a.evaluate(x, "")
 	}

@@ -211,6 +211,7 @@ func (x *recovery) replay(a instance, r *reading) {
 		a.rule.set.stats.Disordered++
 		return
 	}
+	vouch(&p.machine, r)
 	x.passPast(a, r.at)
 	if a.rule.tells(r.cond, &p.machine) && p.texts.describe(r, &p.machine, a.rule.features().Episodes) {
 		p.marks = marks{}

@@ -131,6 +131,7 @@ func (a instance) repeat(x *reading, stamp, noDataAfter int64) {
 	switch {
 	case !a.Active():
 	case x.cond == yes:
+		vouch(&a.machine, x)
 		a.Sustain(max(x.at, a.Seen()), w)
 		if a.recovery.merges() && w.IsEvent() {
 			a.recovery.enqueueReading(a, x, liveReading)

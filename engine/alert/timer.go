@@ -76,6 +76,13 @@ func whyUnconfirmed(m *machine) string {
 	return UnconfirmedReason + "no data since " + text.Timestamp(m.Unconfirmed())
 }
 
+// vouch lets a true reading confirm a pending alert, before time passes up to it.
+func vouch(m *machine, x *reading) {
+	if x.cond == yes && m.State() == pending {
+		m.Confirm()
+	}
+}
+
 // withDoubt adds the UnconfirmedAnnotation to the annotations of an alert that needs it.
 func withDoubt(annotations []Label, m *machine) []Label {
 	if m.Unconfirmed() == 0 {

@@ -120,6 +120,9 @@ func (m *Machine) fire(at int64, w *Timing) (why string) {
 		return w.notTrueAgain()
 	}
 	m.state = Firing
+	if m.doubt.since != 0 {
+		m.doubt = doubt{fired: at, since: min(at, m.doubt.since)}
+	}
 	return ""
 }
 

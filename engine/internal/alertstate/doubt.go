@@ -1,7 +1,7 @@
 package alertstate
 
-// doubt marks an alert that has fired although nobody knows whether its condition lasted. It matters only while the
-// alert fires; the zero value means that it is confirmed.
+// doubt marks an alert that has fired although nobody knows whether its condition lasted. A pending alert with a doubt
+// will fire so. The zero value means that it is confirmed.
 type doubt struct {
 	fired int64 // when for ended
 	since int64 // since when nothing is known
@@ -14,6 +14,14 @@ func (m *Machine) Presume(at, since int64, w *Timing) {
 	m.doubt = doubt{fired: at, since: min(at, max(since, m.episode))}
 	m.check = 0
 	m.Retime(w)
+}
+
+// Interrupt says that readings may have been lost since a time. A pending alert then fires as unconfirmed, unless
+// Confirm comes first.
+func (m *Machine) Interrupt(since int64) {
+	if m.state == Pending && m.doubt.since == 0 {
+		m.doubt.since = max(since, m.last)
+	}
 }
 
 // Confirm ends the doubt.
