@@ -36,4 +36,6 @@ func (e fieldEnvironment) Owes(rule int, agent string, before int64) bool {
 
 func (e fieldEnvironment) Fades(rule int) bool { return e.set.Fades != nil && e.set.Fades(rule) }
 
+func (e fieldEnvironment) Windowed(int) bool { return false }
+
 func (e fieldEnvironment) Clocked(rule int) bool { return e.set.Clocked != nil && e.set.Clocked(rule) }

@@ -30,6 +30,8 @@ type Environment interface {
 	Owes(rule int, agent string, before int64) bool
 	// Fades reports whether the alerts of a rule end when no data comes.
 	Fades(rule int) bool
+	// Windowed reports whether a rule reads windows, whose rows can come after their agent has gone.
+	Windowed(rule int) bool
 	// Clocked reports whether a rule uses now(), and so judges devices that send nothing.
 	Clocked(rule int) bool
 }

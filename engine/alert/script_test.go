@@ -50,6 +50,8 @@ func (s *scene) Owes(_ int, _ string, before int64) bool { return s.owing && s.f
 
 func (s *scene) Fades(int) bool { return false }
 
+func (s *scene) Windowed(int) bool { return false }
+
 func (s *scene) Clocked(int) bool { return false }
 
 func (s *scene) must(err error) {

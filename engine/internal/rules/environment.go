@@ -20,6 +20,8 @@ func (e environment) Features() alert.Features { return e.host.Features().Featur
 
 func (e environment) Fades(rule int) bool { return e.sources(rule).fades }
 
+func (e environment) Windowed(rule int) bool { return e.sources(rule).windowed }
+
 func (e environment) Clocked(rule int) bool { return e.rules[rule].reeval.clocked }
 
 func (e environment) Owes(rule int, agent string, before int64) bool {
@@ -78,6 +80,9 @@ func (r *Runner) clock(rule int) int64 {
 		if from := r.host.Catalog().Running(name); from != nil {
 			c = max(c, r.watermark(from, &clock))
 		}
+	}
+	for _, table := range r.sources(rule).appendedWindows {
+		c = min(c, r.heldSince(table))
 	}
 	return c
 }

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/zeebo/xxh3"
@@ -29,6 +30,7 @@ const (
 type heldRows struct {
 	byEntity map[uint64][]heldRow // by the hash of the table's key without the window; each in order of time
 	count    int
+	oldest   int64 // the lowest mark; 0 = not computed
 }
 
 type heldRow struct {
@@ -63,6 +65,24 @@ func (r *Runner) holdWindows() {
 		g := gate{Runner: r, heldRows: r.held[name], table: r.host.Catalog().Running(name), clock: r.host.Clock()}
 		g.run()
 	}
+}
+
+// heldSince is the watermark at which a table's oldest held row was emitted. The timers of its rules wait there, or
+// they would miss a device whose rows are only held.
+func (r *Runner) heldSince(table string) int64 {
+	held := r.held[table]
+	if held == nil || held.count == 0 {
+		return math.MaxInt64
+	}
+	if held.oldest == 0 {
+		held.oldest = math.MaxInt64
+		for _, list := range held.byEntity { // unordered: a minimum
+			for i := range list {
+				held.oldest = min(held.oldest, list[i].mark)
+			}
+		}
+	}
+	return held.oldest
 }
 
 // appendsWindows reports a table whose rows all stem from append-mode windows.
@@ -120,8 +140,7 @@ func (g *gate) run() {
 }
 
 func (g *gate) findAwaited() {
-	const none = 1<<63 - 1
-	g.low, g.awaited, g.awaitedByOwn = 0, none, none
+	g.low, g.awaited, g.awaitedByOwn = 0, math.MaxInt64, math.MaxInt64
 	for _, s := range g.host.Catalog().Streams(g.table.Declared().Reads) {
 		low, _ := s.Certified()
 		g.low, g.fleet = max(g.low, low), max(g.fleet, s.Frontiers().Expected)
@@ -181,6 +200,7 @@ func (g *gate) take(entity uint64, h *heldRow, incomplete, mayHold bool) bool {
 	case mayHold && recent && g.awaits(h) && g.count < maxHeldRows && g.table.Retains(h.id):
 		g.byEntity[entity] = slices.Insert(list, earlier, *h)
 		g.count++
+		g.oldest = min(g.oldest, h.mark)
 		return true
 	}
 	g.release(entity, earlier) // a rule must see the windows of a key in order
@@ -195,6 +215,7 @@ func (g *gate) release(entity uint64, n int) {
 	}
 	g.released = append(g.released, list[:n]...)
 	g.count -= n
+	g.oldest = 0
 	if g.byEntity[entity] = list[n:]; n == len(list) {
 		delete(g.byEntity, entity)
 	}
