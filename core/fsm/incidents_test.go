@@ -36,11 +36,13 @@ type deviceKind struct {
 	delay        int64 // from a change to its message
 	onChange     bool
 	polled       bool // every message has the time of the last change
+	losesPower   bool // the readings of an outage that ends with a restart are lost
 	ownAgent     bool // the frontier of its agent is as late as its readings
 }
 
 var deviceKinds = []deviceKind{
 	{name: "periodic", stream: "door", hold: 42, period: siteStep},
+	{name: "power cuts", stream: "door", hold: 42, period: siteStep, losesPower: true},
 	{name: "on change", stream: "door", hold: 42, period: siteStep, onChange: true},
 	{name: "hourly", stream: "keyless", hold: 5400, period: 3600},
 	{name: "on change, for hours", stream: "keyless", hold: 5400, period: 3600, onChange: true},
@@ -91,6 +93,9 @@ func (d *modelDevice) step(w *network, r *rand.Rand, now int64) {
 	wasDown := d.down
 	if d.down = during(d.outages, now); wasDown && !d.down && r.IntN(2) == 0 {
 		w.relaunch(d.link, byte(r.Uint32()))
+		if d.losesPower {
+			d.backlog = nil
+		}
 	}
 	at := now - d.delay
 	holds := during(d.incidents, at)
@@ -147,10 +152,12 @@ func (d *modelDevice) check(t *testing.T) (required, wrong int) {
 	}
 	for _, n := range d.told {
 		isReal := func(x span) bool { return x.has(n.episode) && x.to-x.from > d.hold && x.from+d.hold <= n.from }
+		spanned := func(o span) bool { return o.from <= n.from && o.to >= n.episode }
 		switch {
-		case n.unconfirmed && !during(d.outages, n.from) && !during(d.outages, n.from-siteSlack):
-			t.Errorf("%s: %+v is unconfirmed, although its agent is connected", d.deviceKind.name, n)
+		case n.unconfirmed && !slices.ContainsFunc(d.outages, spanned):
+			t.Errorf("%s: %+v is unconfirmed, although its agent was connected", d.deviceKind.name, n)
 		case slices.ContainsFunc(d.incidents, isReal):
+		case d.losesPower && during(d.incidents, n.from): // true on both sides of the gap, so nobody can know better
 		case n.unconfirmed:
 			wrong++
 		default:

@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"strings"
 	"testing"
 
 	"signalbox/core/fsm"
@@ -52,5 +53,19 @@ func TestPendingAlertWaitsOnlyForVehicles(t *testing.T) {
 		if w.pass(5); early != 0 || (w.fired == 0) != c.waits {
 			t.Errorf("%s: fired %d times before and %d after a minute past for", name, early, w.fired)
 		}
+	}
+}
+
+// The core and its agent lose power together, as with signalbox up.
+func TestAlertAfterAPowerCutIsUnconfirmed(t *testing.T) {
+	w := newNetwork(t, engine.Level, 1, "")
+	w.entry(editFull("expr: n >= 60, for: 10m"))
+	w.drive(false, 70)
+	w.clock += 1200 * second
+	w.relaunch(w.links[0], 1)
+	w.drive(false, 10)
+	w.expectAlerts("afterwards", "Full pending", "Full firing", "Full resolved")
+	if reason := w.transitions[1].Reason; !strings.HasPrefix(reason, "unconfirmed") {
+		t.Errorf("its reason is %q", reason)
 	}
 }

@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"signalbox/engine"
@@ -126,4 +127,80 @@ func TestOnlyValuesOfTheConditionMakeARepeatNews(t *testing.T) {
 	w.expectAlerts("with an old state")
 	repeat(75)
 	w.expectAlerts("after a change", "Full firing")
+}
+
+// frozenDoor sends a reading with an unchanging time every 5 s.
+func (w *network) frozenDoor(seconds int, n int64, beside ...*link) {
+	for s := range seconds {
+		if s%5 == 0 {
+			w.links[0].live = append(w.links[0].live, sample{"door", "b0", clockStart, n})
+		}
+		for _, l := range beside {
+			l.live = append(l.live, sample{"door", l.name, w.clock, 10})
+		}
+		w.pass(1)
+	}
+}
+
+func TestFrozenClockAlertsOnATableBesideAnotherBacklog(t *testing.T) {
+	w := newNetwork(t, engine.Level, 2, "CREATE STREAMING TABLE plain AS SELECT time, bus, n FROM STREAM door;")
+	w.entry(fullRule("plain"))
+	other := w.links[1]
+	other.down, other.capacity = true, 1
+	w.frozenDoor(100, 10, other)
+	other.down = false
+	w.frozenDoor(20, 10, other)
+	w.frozenDoor(20, 70, other)
+	w.expectAlerts("during the backlog", "Full firing")
+}
+
+func TestFrozenClockEntersAndLeavesAFilteredTable(t *testing.T) {
+	w := newNetwork(t, engine.Level, 1, latestTables)
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Listed, from: crowded, by: [bus], expr: 'true'}]}]"))
+	for _, n := range []int64{10, 70, 10} {
+		w.frozenDoor(70, n)
+	}
+	w.expectAlerts("in the end", "Listed firing", "Listed resolved")
+}
+
+func TestEditOfAThresholdSwallowsNoChangeOfAFrozenClock(t *testing.T) {
+	w := newNetwork(t, engine.Level, 1, "")
+	w.entry(editFull("expr: n >= 60"))
+	w.frozenDoor(70, 10)
+	w.entry(editFull("expr: n >= 61"))
+	w.frozenDoor(10, 70)
+	w.expectAlerts("after the edit", "Full firing")
+}
+
+func TestRetractedRowEndsAPendingAlert(t *testing.T) {
+	w := newNetwork(t, engine.Level, 1, `CREATE STREAMING TABLE zones OPTIONS (mode 'update') AS
+SELECT zone, max(time) AS time, count(*) AS buses
+FROM (SELECT bus, max(time) AS time, max_by(n, time) AS zone FROM STREAM door GROUP BY bus) GROUP BY zone;`)
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: In, from: zones, by: [zone], expr: zone = 7, for: 30s}]}]"))
+	w.drive(false, 7, 1)
+	w.pass(40)
+	w.expectAlerts("after for", "In pending", "In inactive")
+}
+
+func TestHeldWindowIsNoAbsence(t *testing.T) {
+	w := newNetwork(t, engine.Level, 3, strings.Replace(fmt.Sprintf(outputTable, "append", "bus,"), ".start", ".end", 1))
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Silent, from: output, by: [bus], absent_for: 60s}]}]"))
+	for s := range int64(400) {
+		w.links[1].slow = min(s/2, 50) * second
+		w.produce(1, 1)
+	}
+	w.expectAlerts("while every line sends")
+}
+
+func TestRuleOnAWindowThatClosesInAnOutageIsUnconfirmed(t *testing.T) {
+	w := newNetwork(t, engine.Level, 3, fmt.Sprintf(outputTable, "append", "bus,"))
+	w.clock += (20 - w.clock/second%20) * second
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: High, from: output, by: [bus], expr: n > 90, for: 2m}]}]"))
+	w.produce(5, 100)
+	w.links[1].down = true
+	w.produce(260, 1)
+	w.expectAlerts("in the outage", "High pending", "High firing")
+	if reason := w.transitions[1].Reason; !strings.HasPrefix(reason, "unconfirmed") {
+		t.Errorf("its reason is %q", reason)
+	}
 }

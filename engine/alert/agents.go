@@ -135,14 +135,15 @@ func (s *Set) Restarted(agent string, from, to int64) {
 // Relaunched says that an agent was last seen at from, and that a new process of it runs since to. Only alerts that
 // wait for an offline agent conclude that their device was switched off. The others may have missed a reading.
 func (s *Set) Relaunched(agent string, from, to int64) {
-	if !s.env.Features().Episodes || to <= from {
+	if !s.env.Features().Episodes {
 		return
 	}
 	s.updateKeysOf(agent, func(a instance) {
-		if a.waitsForAgent() {
+		switch {
+		case !a.waitsForAgent():
+			a.Interrupt(min(from, a.frontier())) // from leaves out the time in which the cluster was down
+		case to > from:
 			a.Restart(from, to, &a.rule.w)
-		} else {
-			a.Interrupt(from)
 		}
 	})
 }
