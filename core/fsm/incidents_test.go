@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
 	"signalbox/engine"
@@ -120,7 +119,8 @@ func (d *modelDevice) step(w *network, r *rand.Rand, now int64) {
 }
 
 func (d *modelDevice) hear(t *alert.Transition, now int64) {
-	n := notification{span{now, now + 1}, (t.Episode - clockStart) / second, strings.HasPrefix(t.Reason, "unconfirmed")}
+	marked := slices.ContainsFunc(t.Annotations, func(l alert.Label) bool { return l.Name == alert.UnconfirmedAnnotation })
+	n := notification{span{now, now + 1}, (t.Episode - clockStart) / second, marked}
 	switch last := len(d.told) - 1; {
 	case t.Historical && t.Incident.Late && t.To == alert.Firing:
 		d.told = slices.Insert(d.told, 0, n)
@@ -157,7 +157,8 @@ func (d *modelDevice) check(t *testing.T) (required, wrong int) {
 		case n.unconfirmed && !slices.ContainsFunc(d.outages, spanned):
 			t.Errorf("%s: %+v is unconfirmed, although its agent was connected", d.deviceKind.name, n)
 		case slices.ContainsFunc(d.incidents, isReal):
-		case d.losesPower && during(d.incidents, n.from): // true on both sides of the gap, so nobody can know better
+		case d.losesPower && (during(d.incidents, n.from) || during(d.incidents, n.from-siteStep)):
+			// It is true on both sides of the lost readings, so nobody can know better.
 		case n.unconfirmed:
 			wrong++
 		default:
