@@ -49,19 +49,19 @@ func newClassifier(obs *Observation, features Features) classifier {
 }
 
 // classify classifies a row, whose x.at is its own time. It updates what the key knows about its device's clock.
-func (c *classifier) classify(key *key, x *reading, sender string) arrival {
+func (c *classifier) classify(key *key, l *lag, x *reading, sender string) arrival {
 	in := arrival{at: x.at, measured: x.at, decides: x.at, sender: sender}
 	switch c.repetition(key, x) {
 	case unchanged:
 		in.class = classRepeated
 		in.current = !c.Replayed && x.informs() && !c.overtakes(sender)
-		in.at = max(c.Tick-key.delay.by, key.Last())
+		in.at = max(c.Tick-int64(key.delay.by), key.Last())
 		return in
 	case changed:
 		in.at, in.measured = max(c.Tick, key.Last()), c.Tick
-		in.decides = max(x.at+1, key.recovery.decided) // a backlog with this timestamp is older
+		in.decides = max(x.at+1, key.decided) // a backlog with this timestamp is older
 	default:
-		c.place(key, x, &in)
+		c.place(key, l, x, &in)
 	}
 	if in.class <= classWaited && c.overtakes(sender) {
 		in.class = classOvertaking
@@ -77,12 +77,12 @@ func (c *classifier) repetition(key *key, x *reading) repetition {
 		return firstOfStamp
 	case !x.informs() && stamp == key.Last() && key.State() == noData:
 		return unchanged
-	case !x.informs(), c.Replayed && stamp < max(key.recovery.decided, key.message.stamp):
+	case !x.informs(), c.Replayed && stamp < max(key.decided, key.message.stamp):
 		return firstOfStamp
 	}
 	young := c.Tick-key.message.first < sameMoment
 	atOwnTime := young && stamp >= c.oldest
-	maybeUpload := young && !atOwnTime && stamp+1 < key.recovery.decided
+	maybeUpload := young && !atOwnTime && stamp+1 < key.decided
 	live := !c.Replayed && !maybeUpload // when a backlog arrives says nothing about its readings
 	r := key.message.note(stamp, c.Tick, c.Fingerprint(x.row), live)
 	if atOwnTime || maybeUpload || r == changed && !live {
@@ -92,8 +92,8 @@ func (c *classifier) repetition(key *key, x *reading) repetition {
 }
 
 // place classifies a row by its own time.
-func (c *classifier) place(key *key, x *reading, in *arrival) {
-	t := x.at + c.clockError(&key.lag, x.at)
+func (c *classifier) place(key *key, l *lag, x *reading, in *arrival) {
+	t := x.at + c.clockError(l, x.at)
 	in.at, in.measured, in.corrected = t, t, t > x.at
 	overtaken := t < key.Last() && key.Last() <= c.newest
 	switch {
@@ -106,7 +106,7 @@ func (c *classifier) place(key *key, x *reading, in *arrival) {
 		in.setsBack = t < key.Last()
 	case !c.features.DeviceTime || c.Windows || !x.informs():
 		in.class = classDisordered
-	case t < key.recovery.decided:
+	case t < key.decided:
 		c.late(classOvertaken, x, in)
 	default: // what came before it was a repeat, or has decided nothing
 		in.at = key.Last()
@@ -141,7 +141,7 @@ func (c *classifier) clockError(l *lag, stamp int64) int64 {
 
 func (c *classifier) waited(key *key, stamp int64) bool {
 	old := c.Replayed || stamp < c.oldest
-	return old && c.Timely != nil && stamp >= key.recovery.decided && c.Timely(stamp)
+	return old && c.Timely != nil && stamp >= key.decided && c.Timely(stamp)
 }
 
 func (c *classifier) overtakes(agent string) bool { return c.Overtakes != nil && c.Overtakes(agent) }
@@ -151,16 +151,16 @@ const inTransit = 2 * 1_000_000
 
 // delayOf measures the delay of a current reading. clock is that of its rule, and before the delay of the last.
 func (c *classifier) delayOf(at, clock int64, agent string, before delay) delay {
-	d := delay{by: c.Tick - at}
+	by := c.Tick - at
 	switch {
 	case c.Held:
-		return delay{by: clock - at, trails: true}
+		return delayBy(clock-at, true)
 	case c.Tick == 0 || c.Windows:
 		return delay{}
 	case at < clock:
-		d.trails = c.Timely == nil || !c.Timely(at)
-	case d.by > inTransit: // an outage may hold the clock back, and let it leap later
-		d.trails = before.trails || c.Certified != nil && at < c.Certified(agent)
+		return delayBy(by, c.Timely == nil || !c.Timely(at))
+	case by > inTransit: // an outage may hold the clock back, and let it leap later
+		return delayBy(by, before.trails || c.Certified != nil && at < c.Certified(agent))
 	}
-	return d
+	return delayBy(by, false)
 }

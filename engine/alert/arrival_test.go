@@ -39,11 +39,11 @@ func TestClassify(t *testing.T) {
 		{"a changed repeat", newest, Observation{Fingerprint: other}, 980, yes, classLive, 1000},
 		{"a changed repeat in a backlog", newest, Observation{Fingerprint: other, Replayed: true}, 980, yes, classBacklog, 980},
 	} {
-		k := key{machine: alertstate.NewAfter(last), recovery: recovery{decided: 980 * second}}
+		k := key{machine: alertstate.NewAfter(last), decided: 980 * second}
 		k.message.note(980*second, 981*second, same(0), true)
 		c.obs.Tick, c.obs.MaxAge = now, 60*second
 		classifier := newClassifier(&c.obs, c.features)
-		in := classifier.classify(&k, &reading{at: c.stamp * second, cond: c.cond}, "bus")
+		in := classifier.classify(&k, &lag{}, &reading{at: c.stamp * second, cond: c.cond}, "bus")
 		if in.class != c.class || in.at != c.at*second {
 			t.Errorf("%s: class %d as of %d, want %d as of %d", c.name, in.class, in.at/second, c.class, c.at)
 		}

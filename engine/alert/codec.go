@@ -65,14 +65,19 @@ func ackFields(f *codec.Fields, ack **Ack) {
 
 func (x *keyState) fields(f *codec.Fields, version byte) {
 	x.Fields(f)
-	f.Pass(&x.seq, &x.lag.by, &x.lag.since, &x.agent)
+	f.Pass(&x.seq, &x.recovery.lag.by, &x.recovery.lag.since, &x.agent)
 	told := len(x.reading) > 0 || !x.text.empty() || x.recovery.live != standing{}
 	if f.Pass(&told); told {
 		x.recovery.live.fieldsWith(f, &x.text, version)
 		f.Pass(&x.reading)
 	}
-	x.recovery.fields(f, version)
+	codec.Maybe(f, &x.recovery.past, func(p *past) { p.fields(f, version) })
+	if version >= 2 {
+		f.Pass(&x.decided)
+		codec.Maybe(f, &x.recovery.verdict, func(v *verdict) { v.fields(f, version) })
+	}
 	if version >= 3 {
+		f.Pass(&x.preceded)
 		x.ParkingFields(f)
 	}
 	if version >= 4 {
@@ -198,7 +203,7 @@ func (r *ruleState) decode(f *codec.Fields, version byte) {
 
 func (a instance) restore(x *keyState) {
 	x.key.queued, x.key.text = a.queued, a.text
-	*a.key = x.key
+	*a.key, *a.recovery = x.key, x.recovery
 	if !x.text.empty() {
 		*a.texts() = x.text
 	}

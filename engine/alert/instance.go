@@ -10,8 +10,9 @@ import (
 // instance is the live alert of one key while ruleState.update changes it.
 type instance struct {
 	*key
-	rule *ruleState
-	k    int32
+	recovery *recovery // never nil
+	rule     *ruleState
+	k        int32
 }
 
 // said returns the texts of the alert to read them.

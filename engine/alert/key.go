@@ -2,6 +2,7 @@ package alert
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"signalbox/engine/deadline"
@@ -41,17 +42,18 @@ type key struct {
 	queued   int64 // earliest entry in the timer heap
 	text     int32 // index in ruleState.texts, -1 = none
 	agent    int32 // index in ruleState.agents: who sent the last reading
-	lag      lag
 	delay    delay
 	message  lastMessage
-	recovery recovery
+	decided  int64     // event time of the newest reading that decides, see instance.decides
+	preceded int64     // what decided was before the current episode
+	outage   *recovery // nil = it has nothing to remember
 }
 
 // clone returns a copy that shares nothing that changes in place.
 func (k *key) clone() key {
 	c := *k
 	c.message = k.message.clone()
-	c.recovery = k.recovery.clone()
+	c.outage = k.outage.clone()
 	return c
 }
 
@@ -61,14 +63,19 @@ func (k *key) clone() key {
 // for its device: its clock is slow, or its way is long. The timers of the key then run later by its delay, so that
 // they start and end by one clock.
 type delay struct {
-	by     int64 // µs
+	by     int32 // µs
 	trails bool  // the reading was from before the clock of the rule, or the frontier of its agent
+}
+
+// delayBy returns a delay of some µs. Those of current readings are far below the bound.
+func delayBy(us int64, trails bool) delay {
+	return delay{int32(max(math.MinInt32, min(us, math.MaxInt32))), trails}
 }
 
 // skew is how far (µs) the clock of a key is behind that of its rule.
 func (k *key) skew() int64 {
 	if k.delay.trails {
-		return max(0, k.delay.by)
+		return max(0, int64(k.delay.by))
 	}
 	return 0
 }
@@ -78,7 +85,7 @@ func (k *key) dueByRule() int64 { return later(k.Due(), k.skew()) }
 
 // awaitsAgent reports whether CatchUp has something to do.
 func (k *key) awaitsAgent() bool {
-	return k.Deferred() || k.Unconfirmed() != 0 || k.recovery.awaitsAgent()
+	return k.Deferred() || k.Unconfirmed() != 0 || k.outage.awaitsAgent()
 }
 
 // texts are what a transition by time shows: the value and further columns of the last reading that mattered.
@@ -127,6 +134,7 @@ type ruleState struct {
 	active   int
 	merges   int // keys that are merging or dormant
 	cache    codeCache
+	spare    recovery    // zero; lent to a key that has none, during an update
 	views    []*ruleView // what must see keys before they change
 }
 
@@ -143,7 +151,16 @@ func (r *ruleState) update(k int32, change func(a instance)) {
 	for _, view := range r.views {
 		view.save(k)
 	}
-	change(instance{&r.keys[k], r, k})
+	key := &r.keys[k]
+	x := cmp.Or(key.outage, &r.spare)
+	change(instance{key, x, r, k})
+	switch {
+	case *x == recovery{}:
+		key.outage = nil
+	case x == &r.spare:
+		key.outage = new(r.spare)
+		r.spare = recovery{}
+	}
 	r.schedule(k)
 }
 
@@ -225,7 +242,7 @@ func (r *ruleState) add(packed string) int32 {
 func (r *ruleState) evict() int {
 	var idle []int32
 	for k := range r.keys {
-		if key := &r.keys[k]; key.seq == 0 && !key.Active() && key.recovery.past == nil {
+		if key := &r.keys[k]; key.seq == 0 && !key.Active() && (key.outage == nil || key.outage.past == nil) {
 			idle = append(idle, int32(k))
 		}
 	}

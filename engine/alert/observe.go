@@ -81,7 +81,7 @@ func (o *observer) observe(a instance, i int) {
 	r, agent := a.rule, o.sender(a, i)
 	x := o.rows.reading(i, o.rows.time.I64[i])
 	stamp := x.at
-	in := o.classify(a.key, &x, r.agents[agent])
+	in := o.classify(a.key, &a.recovery.lag, &x, r.agents[agent])
 	if in.corrected && o.Agent != nil && agent != 0 { // else it is a row of a window, which is always old
 		r.set.stats.Behind++
 	}

@@ -16,7 +16,7 @@ func (o *observer) skipsRuns() bool {
 func (o *observer) endOfQuietRun(r *ruleState, k int32, i int) int {
 	key, v := &r.keys[k], &o.rows
 	times, conds := v.time.I64, v.cond.I64
-	quiet := key.Over() && !key.recovery.merges() && conds[i] == 0 && times[i] > key.Last() && times[i] >= o.oldest
+	quiet := key.Over() && !key.outage.merges() && conds[i] == 0 && times[i] > key.Last() && times[i] >= o.oldest
 	if !quiet {
 		return i
 	}

@@ -46,8 +46,9 @@ type ruleView struct {
 // keyState is all that is known of a key.
 type keyState struct {
 	key
-	text    texts
-	reading []byte
+	recovery recovery // what key.outage points to, or zero
+	text     texts
+	reading  []byte
 }
 
 // ReadView remembers the set as it is now until Release; the caller holds the lock.
@@ -83,6 +84,9 @@ func (c *ruleView) save(k int32) {
 // live copies what the arrays say of a key.
 func (c *ruleView) live(k int) keyState {
 	out := keyState{key: c.keys[k].clone(), reading: slices.Clone(c.lasts.of(int32(k)))}
+	if out.outage != nil {
+		out.recovery = *out.outage
+	}
 	if out.key.text >= 0 {
 		out.text = c.texts[out.key.text].clone()
 	}

@@ -18,13 +18,12 @@ const (
 )
 
 // recovery is all that a key remembers about outages and late readings. It affects the live alert only through the
-// events of its machine.
+// events of its machine. Most keys have none; the methods that only read take nil for that.
 type recovery struct {
-	decided  int64    // event time of the newest reading that decides, see instance.decides
-	preceded int64    // what decided was before the current episode
-	live     standing // of the live alert's latest episode
-	verdict  *verdict // the newest reading that decides, if it is of a backlog and still to be evaluated
-	past     *past    // nil = it has had no late reading that mattered
+	lag     lag
+	live    standing // of the live alert's latest episode
+	verdict *verdict // the newest reading that decides, if it is of a backlog and still to be evaluated
+	past    *past    // nil = it has had no late reading that mattered
 }
 
 // standing is how an episode of the live alert stands with its past. The next episode resets it.
@@ -64,10 +63,10 @@ type past struct {
 }
 
 func (x *recovery) phase() recoveryPhase {
-	p := x.past
-	if p == nil {
+	if x == nil || x.past == nil {
 		return phaseIdle
 	}
+	p := x.past
 	hasTimer := p.State() == firing && p.Due() != never
 	if p.phase == phaseMerging && p.Active() && p.published && len(p.waiting) == 0 && !hasTimer {
 		return phaseDormant
@@ -76,19 +75,22 @@ func (x *recovery) phase() recoveryPhase {
 }
 
 // merges reports phaseMerging or phaseDormant.
-func (x *recovery) merges() bool { return x.past != nil && x.past.phase == phaseMerging }
+func (x *recovery) merges() bool { return x != nil && x.past != nil && x.past.phase == phaseMerging }
 
 // awaitsAgent reports whether catchUp has something to do.
 func (x *recovery) awaitsAgent() bool {
-	if x.past == nil || x.verdict != nil {
-		return x.verdict != nil
+	if x == nil || x.verdict != nil {
+		return x != nil
 	}
 	phase := x.phase()
 	return phase == phaseAlone || phase == phaseMerging
 }
 
-func (x *recovery) clone() recovery {
-	c := *x
+func (x *recovery) clone() *recovery {
+	if x == nil {
+		return nil
+	}
+	c := new(*x)
 	if x.past != nil {
 		c.past = new(*x.past)
 		c.past.texts = x.past.texts.clone()
@@ -191,7 +193,7 @@ func (x *recovery) setBack(a instance, t int64) {
 
 // forget expects no more readings of the device.
 func (x *recovery) forget(a instance) {
-	x.decided = 0
+	a.decided = 0
 	x.dropVerdict()
 	x.finishDormant(a)
 }

@@ -38,7 +38,7 @@ func (x *recovery) takeAlone(a instance, r *reading, in arrival, due int64) {
 // takeStray evaluates a late reading that no outage explains, as from the buffer of a device. No agent will catch up to
 // end its episode, so the current readings do.
 func (x *recovery) takeStray(a instance, r *reading, recent bool) {
-	if recent && r.cond == yes && a.Active() && r.at >= x.preceded { // it belongs to the live episode
+	if recent && r.cond == yes && a.Active() && r.at >= a.preceded { // it belongs to the live episode
 		r.measure(&a.texts().extremes)
 		return
 	}
@@ -48,8 +48,8 @@ func (x *recovery) takeStray(a instance, r *reading, recent bool) {
 	x.evaluateAlone(a, r)
 	if p := x.past; p != nil && p.Last() == r.at {
 		p.until = 0
-		if p.Active() && !a.Active() && x.decided > r.at {
-			p.until = x.decided
+		if p.Active() && !a.Active() && a.decided > r.at {
+			p.until = a.decided
 		}
 	}
 }
@@ -90,7 +90,7 @@ func (x *recovery) release(a instance) {
 func (x *recovery) settleAlone(a instance, now int64) {
 	p, episodes := x.past, a.rule.features().Episodes
 	lasted := p.State() == pending || p.Due() >= a.Episode()
-	continued := lasted && a.Episode() >= p.Episode() && x.preceded <= p.Last()
+	continued := lasted && a.Episode() >= p.Episode() && a.preceded <= p.Last()
 	switch {
 	case continued && a.State() == pending && !episodes: // it may end without firing
 	case continued && (a.Active() || a.State() == resolved):
@@ -103,7 +103,7 @@ func (x *recovery) settleAlone(a instance, now int64) {
 		if episodes && p.State() == firing && p.Due() < now && !a.covers(p.Due()) {
 			x.elapsePast(a)
 		}
-		if x.decided > p.Last() { // without an end it would swallow the episode of the next outage
+		if a.decided > p.Last() { // without an end it would swallow the episode of the next outage
 			x.endPast(a, p.Last(), "it was over when the agent returned")
 		}
 	}

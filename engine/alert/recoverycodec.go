@@ -4,17 +4,6 @@ import "signalbox/engine/codec"
 
 // The snapshot has no phase. It says whether a past is open, and later whether it is merging.
 
-func (x *recovery) fields(f *codec.Fields, version byte) {
-	codec.Maybe(f, &x.past, func(p *past) { p.fields(f, version) })
-	if version >= 2 {
-		f.Pass(&x.decided)
-		codec.Maybe(f, &x.verdict, func(v *verdict) { v.fields(f, version) })
-	}
-	if version >= 3 {
-		f.Pass(&x.preceded)
-	}
-}
-
 func (p *past) fields(f *codec.Fields, version byte) {
 	p.Fields(f)
 	p.texts.fields(f, &p.marks, version)

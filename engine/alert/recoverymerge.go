@@ -104,7 +104,7 @@ func (x *recovery) mergeLate(a instance, r *reading, in arrival, due int64) bool
 	if agent != "" && due != p.due {
 		p.agent, p.due = agent, due
 	}
-	if agent != "" && r.cond != null && r.at > x.decided {
+	if agent != "" && r.cond != null && r.at > a.decided {
 		a.cancel()
 	}
 	if resent {

@@ -27,9 +27,9 @@ func (x *recovery) noteLive(a instance, r *reading, stamp int64) {
 		return
 	}
 	if r.cond == yes && !a.Active() {
-		x.preceded = x.decided
+		a.preceded = a.decided
 	}
-	x.decided = stamp
+	a.decided = stamp
 	x.dropVerdict()
 }
 
@@ -38,11 +38,11 @@ func (x *recovery) dropVerdict() { x.verdict = nil }
 // postpone keeps a historical reading that the outage of an agent has delayed. It reports whether that is the newest
 // one that decides.
 func (x *recovery) postpone(a instance, r *reading, agent string, due int64) bool {
-	if agent == "" || r.at < x.decided || !a.decides(r) {
+	if agent == "" || r.at < a.decided || !a.decides(r) {
 		return false
 	}
 	before := x.verdict
-	x.decided = r.at
+	a.decided = r.at
 	x.dropVerdict()
 	if r.cond != yes && !a.Active() {
 		return true

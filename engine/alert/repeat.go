@@ -33,25 +33,28 @@ const (
 // and compares later rows with these in turn. An entry that stops in the middle shows that they were several messages;
 // from then on, each row is compared with the last one that was news. Equal rows in succession count as one.
 type lastMessage struct {
-	stamp    int64
-	first    int64        // the clock of the first entry that had it
-	entry    int64        // the clock of the last entry that had it; 0 = nothing is remembered
-	previous uint32       // of the last row
-	judged   uint32       // of the last row that was not unchanged
-	rows     *messageRows // nil or empty if the message has one row
+	stamp  int64
+	first  int64        // the clock of the first entry that had it; 0 = nothing is remembered
+	entry  uint32       // the low bits of the clock of the last one
+	judged uint32       // the fingerprint of the last row that was not unchanged
+	rows   *messageRows // nil or empty if the message has one row
 }
 
 type messageRows struct {
-	prints []uint32
-	next   int32
+	prints   []uint32
+	next     int32
+	previous uint32 // of the last row
 }
 
 // note takes a row, and the clock of its entry. If the live alert will not get a changed one, the next row is news in
 // its place.
 func (m *lastMessage) note(stamp, entry int64, print uint32, live bool) repetition {
-	sameEntry, succeeds := entry == m.entry, print == m.previous
-	isNew := stamp != m.stamp || m.entry == 0
-	m.stamp, m.entry, m.previous = stamp, entry, print
+	sameEntry, succeeds := uint32(entry) == m.entry, print == m.judged
+	if r := m.rows; r != nil && len(r.prints) > 0 {
+		succeeds, r.previous = print == r.previous, print
+	}
+	isNew := stamp != m.stamp || m.first == 0
+	m.stamp, m.entry = stamp, uint32(entry)
 	switch {
 	case isNew:
 		m.first = entry
@@ -82,6 +85,7 @@ func (m *lastMessage) addRow(print uint32) {
 	if len(m.rows.prints) == 0 {
 		m.rows.prints = append(m.rows.prints, m.judged)
 	}
+	m.rows.previous = print
 	if len(m.rows.prints) < maxMessageRows {
 		m.rows.prints = append(m.rows.prints, print)
 	}
@@ -110,16 +114,16 @@ func (m *lastMessage) clone() lastMessage {
 	c := *m
 	c.rows = nil
 	if m.rows != nil && len(m.rows.prints) > 0 {
-		c.rows = &messageRows{slices.Clone(m.rows.prints), m.rows.next}
+		c.rows = &messageRows{slices.Clone(m.rows.prints), m.rows.next, m.rows.previous}
 	}
 	return c
 }
 
 func (m *lastMessage) fields(f *codec.Fields) {
-	f.Pass(&m.stamp, &m.first, &m.entry, &m.previous, &m.judged)
+	f.Pass(&m.stamp, &m.first, &m.entry, &m.judged)
 	codec.Maybe(f, &m.rows, func(r *messageRows) {
 		codec.List(f, &r.prints, func(print *uint32) { f.Pass(print) })
-		if f.Pass(&r.next); f.R != nil && (r.next < 0 || int(r.next) >= len(r.prints)) {
+		if f.Pass(&r.next, &r.previous); f.R != nil && (r.next < 0 || int(r.next) >= len(r.prints)) {
 			f.R.Fail("row %d of a message with %d", r.next, len(r.prints))
 		}
 	})

@@ -192,7 +192,7 @@ func (s *scene) result() string {
 	s.out = nil
 	phase := phaseIdle
 	if keys := s.set.rules[0].keys; len(keys) > 0 {
-		phase = keys[0].recovery.phase()
+		phase = keys[0].outage.phase()
 	}
 	return fmt.Sprintf("| %-7s | %s", [...]string{"idle", "alone", "merging", "dormant"}[phase], strings.Join(list, "; "))
 }

@@ -24,4 +24,8 @@ func (m *Machine) DowntimeFields(f *codec.Fields) {
 }
 
 // DoubtFields passes what Presume changes.
-func (m *Machine) DoubtFields(f *codec.Fields) { f.Pass(&m.doubt.fired, &m.doubt.since) }
+func (m *Machine) DoubtFields(f *codec.Fields) {
+	d := m.doubt()
+	f.Pass(&d.fired, &d.since)
+	m.setDoubt(d.fired, d.since)
+}

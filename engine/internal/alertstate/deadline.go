@@ -120,8 +120,8 @@ func (m *Machine) fire(at int64, w *Timing) (why string) {
 		return w.notTrueAgain()
 	}
 	m.state = Firing
-	if m.doubt.since != 0 {
-		m.doubt = doubt{fired: at, since: min(at, m.doubt.since)}
+	if since := m.doubt().since; since != 0 {
+		m.setDoubt(at, min(at, since))
 	}
 	return ""
 }

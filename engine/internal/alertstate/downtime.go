@@ -10,17 +10,13 @@ type downtime struct {
 }
 
 func (m *Machine) off() downtime {
-	if m.downtime == nil {
+	if m.gaps == nil {
 		return downtime{}
 	}
-	return *m.downtime
+	return m.gaps.downtime
 }
 
-func (m *Machine) setOff(from, to, total int64) {
-	if m.off() != (downtime{from, to, total}) {
-		m.downtime = &downtime{from, to, total}
-	}
-}
+func (m *Machine) setOff(from, to, total int64) { m.setGaps(downtime{from, to, total}, m.doubt()) }
 
 func (m *Machine) setOffTotal(total int64) { m.setOff(m.off().from, m.off().to, total) }
 

@@ -71,13 +71,27 @@ type Machine struct {
 	began    int64 // when it fired last
 	flaps    int64 // how often it fired, never FlapCalm apart
 	excused  int64 // silence up to here does not count, see Unpark
-	doubt    doubt
-	downtime *downtime // nil = none; never changed in place
+	gaps     *gaps // nil = none; never changed in place
 	state    State
 	emitted  State // the state of the last transition
 	prior    State // the state before no-data
 	clearing bool  // cleared, but kept firing
 	parked   bool
+}
+
+// gaps is what few alerts have: times in which their device was off, or nothing is known of it.
+type gaps struct {
+	downtime downtime
+	doubt    doubt
+}
+
+func (m *Machine) setGaps(off downtime, d doubt) {
+	switch next := (gaps{off, d}); {
+	case next == gaps{}:
+		m.gaps = nil
+	case m.gaps == nil || *m.gaps != next:
+		m.gaps = new(next)
+	}
 }
 
 // New returns an inactive alert that has had no reading.
@@ -181,7 +195,7 @@ func (m *Machine) Read(t int64, cond, resolve Tri, mayStart bool, w *Timing) (o 
 	if cond == Yes {
 		m.seen = t
 	}
-	if cond == Yes && t > m.doubt.fired {
+	if cond == Yes && t > m.doubt().fired {
 		m.Confirm()
 	}
 	clears := cond == No
@@ -198,7 +212,7 @@ func (m *Machine) Read(t int64, cond, resolve Tri, mayStart bool, w *Timing) (o 
 		m.Confirm()
 	case m.state == Pending && cond == No:
 		m.state = Inactive
-	case m.Unconfirmed() != 0 && cond == No && t <= m.doubt.fired:
+	case m.Unconfirmed() != 0 && cond == No && t <= m.doubt().fired:
 		m.state, m.clearing = Resolved, false
 		o = Refuted
 	case m.state == Firing && cond == Yes:
@@ -286,7 +300,6 @@ func (m *Machine) SetBack(t int64, w *Timing) {
 	}
 	m.last, m.at, m.excused = t, min(m.at, t), min(m.excused, t)
 	m.episode, m.cleared, m.seen = min(m.episode, t), min(m.cleared, t), min(m.seen, t)
-	m.downtime = nil
-	m.Confirm()
+	m.gaps = nil
 	m.Retime(w)
 }
