@@ -86,7 +86,8 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	}
 	if version >= 5 {
 		x.DoubtFields(f)
-		f.Pass(&x.delay.by, &x.delay.trails)
+		codec.As[int64](f, &x.delay.by)
+		f.Pass(&x.delay.trails)
 		x.message.fields(f)
 		x.recovery.laterFields(f)
 	}
