@@ -38,6 +38,7 @@ func (n *Node) sinkNotices(p *parts) (notices []string) {
 		notices = append(notices, w.Notices()...)
 	}
 	tables := p.machine.Tables()
+	notices = append(notices, selectionNotices(tables, n.opts.Sinks)...)
 	return slices.Concat(notices, retentionNotices(tables, n.opts.Sinks), compressionNotices(tables, n.database()))
 }
 

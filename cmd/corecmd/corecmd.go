@@ -36,14 +36,14 @@ import (
 
 // Config is the whole configuration of signalbox-core.
 type Config struct {
-	Core      core.Config      `yaml:",inline"`
-	SQLite    sqliteConfig     `yaml:"sqlite" help:"local copy of all results, on every node"`
-	MQTT      mqttConfig       `yaml:"mqtt" help:"alerts as MQTT messages; off without brokers"`
-	Cassandra cassandraConfig  `yaml:"cassandra" help:"results in Cassandra; off without hosts"`
-	Kafka     kafkaConfig      `yaml:"kafka" help:"results and alerts in Kafka; off without brokers"`
-	Postgres  postgres.Options `yaml:"postgres" help:"results and alerts in PostgreSQL or TimescaleDB; off without url"`
-	HBase     hbaseConfig      `yaml:"hbase" help:"results and alerts in HBase, through its REST gateway; off without url"`
-	Files     file.Options     `yaml:"files" help:"results as files; off without dir"`
+	Core      core.Config     `yaml:",inline"`
+	SQLite    sqliteConfig    `yaml:"sqlite" help:"local copy of all results, on every node"`
+	MQTT      mqttConfig      `yaml:"mqtt" help:"alerts as MQTT messages; off without brokers"`
+	Cassandra cassandraConfig `yaml:"cassandra" help:"results in Cassandra; off without hosts"`
+	Kafka     kafkaConfig     `yaml:"kafka" help:"results and alerts in Kafka; off without brokers"`
+	Postgres  postgresConfig  `yaml:"postgres" help:"results and alerts in PostgreSQL or TimescaleDB; off without url"`
+	HBase     hbaseConfig     `yaml:"hbase" help:"results and alerts in HBase, through its REST gateway; off without url"`
+	Files     file.Options    `yaml:"files" help:"results as files; off without dir"`
 }
 
 type sqliteConfig struct {
@@ -66,8 +66,14 @@ type kafkaConfig struct {
 	Files         certs.Files `yaml:"tls" help:"for brokers that require it; ca_file turns it on"`
 }
 
+type postgresConfig struct {
+	postgres.Options `yaml:",inline"`
+	Tables           []string `yaml:"tables" help:"only these tables; empty = all"`
+}
+
 type hbaseConfig struct {
 	hbase.Options `yaml:",inline"`
+	Tables        []string    `yaml:"tables" help:"only these tables; empty = all"`
 	Files         certs.Files `yaml:"tls" help:"for a gateway with a private CA"`
 }
 
@@ -191,8 +197,8 @@ func openSinks(cfg Config) (out []sinks.Sink, err error) {
 		{len(cfg.MQTT.Brokers) > 0, secured("mqtt", cfg.MQTT.Files, &cfg.MQTT.TLS, func() (sinks.Sink, error) { return openMQTT(cfg.MQTT.Options) })},
 		{len(cfg.Cassandra.Hosts) > 0, secured("cassandra", cfg.Cassandra.Files, &cfg.Cassandra.TLS, func() (sinks.Sink, error) { return cassandra.Open(cfg.Cassandra.Options) })},
 		{len(cfg.Kafka.Brokers) > 0, secured("kafka", cfg.Kafka.Files, &cfg.Kafka.TLS, func() (sinks.Sink, error) { return kafka.Open(cfg.Kafka.Options) })},
-		{cfg.Postgres.URL != "", func() (sinks.Sink, error) { return postgres.Open(cfg.Postgres) }},
-		{cfg.HBase.URL != "", secured("hbase", cfg.HBase.Files, &cfg.HBase.TLS, func() (sinks.Sink, error) { return hbase.Open(cfg.HBase.Options) })},
+		{cfg.Postgres.URL != "", func() (sinks.Sink, error) { return openPostgres(cfg.Postgres) }},
+		{cfg.HBase.URL != "", secured("hbase", cfg.HBase.Files, &cfg.HBase.TLS, func() (sinks.Sink, error) { return openHBase(cfg.HBase) })},
 	}
 	for _, o := range openers {
 		if !o.wanted {
@@ -211,6 +217,22 @@ func openSQLite(cfg Config) (sinks.Sink, error) {
 	o := cfg.SQLite.Options
 	o.Path = cmp.Or(o.Path, filepath.Join(cfg.Core.DataDir, "results.db"))
 	return sqlite.Open(o)
+}
+
+func openPostgres(cfg postgresConfig) (sinks.Sink, error) {
+	s, err := postgres.Open(cfg.Options)
+	if err == nil {
+		s.Select(cfg.Tables)
+	}
+	return s, err
+}
+
+func openHBase(cfg hbaseConfig) (sinks.Sink, error) {
+	s, err := hbase.Open(cfg.Options)
+	if err == nil {
+		s.Select(cfg.Tables)
+	}
+	return s, err
 }
 
 func openMQTT(o mqtt.Options) (sinks.Sink, error) {

@@ -74,10 +74,13 @@ func (w *worker) complete(upTo uint64, except *heldTable) uint64 {
 	return upTo
 }
 
+// skips reports a table that is left out of the common writes.
+func (w *worker) skips(table string) bool { return w.held[table] != nil || !sinks.Takes(w.sink, table) }
+
 // writeHealthy writes the batches of the tables that are not held, and holds those that fail.
 func (w *worker) writeHealthy(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
 	for {
-		batches = slices.DeleteFunc(batches, func(b sinks.Batch) bool { return w.held[b.Table.Name] != nil || w.stored(b) })
+		batches = slices.DeleteFunc(batches, func(b sinks.Batch) bool { return w.skips(b.Table.Name) || w.stored(b) })
 		err := w.write(ctx, batches, w.complete(upTo, nil))
 		table, ok := sinks.FailedTable(err)
 		if !ok || ctx.Err() != nil || w.held[table] != nil {
@@ -89,7 +92,7 @@ func (w *worker) writeHealthy(ctx context.Context, batches []sinks.Batch, upTo u
 
 // prepareHealthy is writeHealthy for definitions.
 func (w *worker) prepareHealthy(ctx context.Context, tables []sinks.Table) error {
-	tables = slices.DeleteFunc(tables, func(t sinks.Table) bool { return w.held[t.Name] != nil })
+	tables = slices.DeleteFunc(tables, func(t sinks.Table) bool { return w.skips(t.Name) })
 	for {
 		err := w.sink.Prepare(ctx, tables)
 		table, ok := sinks.FailedTable(err)

@@ -38,6 +38,7 @@ type Options struct {
 	Hosts         []string `yaml:"hosts" help:"contact points; empty = no Cassandra sink"`
 	Port          int      `yaml:"port" default:"9042" help:"CQL port"`
 	SchemaOptions `yaml:",inline"`
+	Tables        []string    `yaml:"tables" help:"only these tables; empty = all"`
 	AutoSchema    bool        `yaml:"create_schema" default:"false" help:"create the keyspace and tables automatically; otherwise use signalbox schema cassandra"`
 	Consistency   string      `yaml:"consistency" default:"LOCAL_QUORUM" help:"write consistency level; the default tolerates the loss of one replica of three"`
 	LocalDC       string      `yaml:"local_dc" help:"prefer nodes of this data centre"`
@@ -98,6 +99,9 @@ func Open(o Options) (*Sink, error) {
 
 // Name returns the name of the sink.
 func (s *Sink) Name() string { return "cassandra" }
+
+// Selection implements sinks.Selective.
+func (s *Sink) Selection() (tables []string, all bool) { return s.opt.Tables, len(s.opt.Tables) == 0 }
 
 func (s *Sink) disconnect() {
 	if s.session != nil {

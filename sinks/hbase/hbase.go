@@ -46,6 +46,8 @@ type Sink struct {
 	opt    Options
 	client *http.Client
 
+	selection []string
+
 	tables map[string]time.Duration // that exist, with their declared retention
 	least  int64                    // ms: the least time of cells that are written now, see send
 }
@@ -71,6 +73,12 @@ func Open(o Options) (*Sink, error) {
 
 // Name returns the name of the sink.
 func (s *Sink) Name() string { return "hbase" }
+
+// Selection implements sinks.Selective.
+func (s *Sink) Selection() (tables []string, all bool) { return s.selection, len(s.selection) == 0 }
+
+// Select limits the sink to some tables; none = all. Call it before the sink is used.
+func (s *Sink) Select(tables []string) { s.selection = tables }
 
 // refusal is an answer that is not the one that was hoped for.
 type refusal struct {

@@ -97,6 +97,9 @@ func (o *Options) login() (sasl.Mechanism, error) {
 // Name returns the name of the sink.
 func (s *Sink) Name() string { return "kafka" }
 
+// Selection implements sinks.Selective.
+func (s *Sink) Selection() (tables []string, all bool) { return s.opt.Tables, len(s.opt.Tables) == 0 }
+
 // SetCluster gives each cluster transactions of its own: two that write to one Kafka would end each other's.
 func (s *Sink) SetCluster(number, _ string) {
 	s.Anew(func() { s.id = "signalbox-" + number })

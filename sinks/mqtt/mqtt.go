@@ -100,6 +100,9 @@ func Open(o Options) (*Sink, error) {
 // Name returns the name of the sink.
 func (s *Sink) Name() string { return "mqtt" }
 
+// Selection implements sinks.Selective.
+func (s *Sink) Selection() (tables []string, all bool) { return s.opt.Tables, false }
+
 // SetCluster makes the client id that of the cluster, unless one is configured: two clusters on one broker with the same id
 // would disconnect each other for ever.
 func (s *Sink) SetCluster(number, _ string) {

@@ -38,8 +38,9 @@ const connectTimeout = 10 * time.Second
 // Sink writes to one database. Its methods may be called from several goroutines; writes are serial.
 type Sink struct {
 	sinks.Remote
-	config *pgx.ConnConfig
-	schema string
+	config    *pgx.ConnConfig
+	schema    string
+	selection []string
 
 	cluster string // whose log this is
 	conn    *pgx.Conn
@@ -76,6 +77,12 @@ func whyInvalid(address string, err error) string {
 
 // Name returns the name of the sink.
 func (s *Sink) Name() string { return "postgres" }
+
+// Selection implements sinks.Selective.
+func (s *Sink) Selection() (tables []string, all bool) { return s.selection, len(s.selection) == 0 }
+
+// Select limits the sink to some tables; none = all. Call it before the sink is used.
+func (s *Sink) Select(tables []string) { s.selection = tables }
 
 // SetCluster names the log whose times are compared: clusters that share a database do not hold each other back.
 func (s *Sink) SetCluster(number, _ string) {

@@ -1,0 +1,30 @@
+package core
+
+import (
+	"fmt"
+
+	"signalbox/core/internal/recompute"
+	"signalbox/engine"
+	"signalbox/sinks"
+)
+
+// selectionNotices reports the names in a sink's tables setting that match no table: a typo would lose its rows.
+func selectionNotices(tables []engine.TableInfo, all []sinks.Sink) (notices []string) {
+	if len(sinks.Tables(tables)) == 0 { // nothing is applied yet
+		return nil
+	}
+	for _, sink := range all {
+		selective, ok := sink.(sinks.Selective)
+		if !ok {
+			continue
+		}
+		names, _ := selective.Selection()
+		for _, name := range names {
+			if _, found := recompute.FindTable(tables, name); !found {
+				notices = append(notices, fmt.Sprintf("%s.tables in core.yaml lists %q, which is not a streaming "+
+					"table. Correct the name, or remove it.", sink.Name(), name))
+			}
+		}
+	}
+	return notices
+}
