@@ -83,7 +83,8 @@ type Sink struct {
 	session *gocql.Session
 	tables  map[definition]*layout // known to be there, as long as the session lives
 	alerts  []*layout              // the same: state now, history
-	notices sync.Map               // by table
+	stored  storedChanges
+	notices sync.Map // by table
 }
 
 // Open makes the sink; it does not connect.
@@ -162,7 +163,7 @@ func (s *Sink) newSession(ctx context.Context, keyspace string) (*gocql.Session,
 	c.Timeout, c.WriteTimeout, c.ConnectTimeout = s.opt.Timeout, s.opt.Timeout, s.opt.Timeout
 	c.ReconnectInterval = 5 * time.Second
 	c.ReconnectionPolicy = &gocql.ConstantReconnectionPolicy{MaxRetries: 3, Interval: time.Second}
-	c.RetryPolicy = nil // the driver's policies walk the hosts once and stop: the caller repeats the write
+	c.RetryPolicy = nil // the driver's policies walk the hosts once and stop: see send
 	c.DefaultIdempotence = true
 	c.WriteCoalesceWaitTime = 0
 	c.Logger = silent{}

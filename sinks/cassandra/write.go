@@ -1,7 +1,6 @@
 package cassandra
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/gocql/gocql"
-	"golang.org/x/sync/errgroup"
 
 	"signalbox/engine/alert"
 	"signalbox/sinks"
@@ -18,11 +16,12 @@ import (
 
 // statement is one upsert or deletion, ready to send.
 type statement struct {
-	cql   string
-	args  []any
-	what  string // for errors: table and row
-	table string // of the batch
-	to    *layout
+	cql    string
+	args   []any
+	what   string // for errors: table and row
+	table  string // of the batch
+	to     *layout
+	change change // zero unless it is about one result row
 }
 
 // Write sends the newest change of each row and waits for all acknowledgements.
@@ -41,7 +40,10 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 			p.list = nil
 			list, err := p.plan(batches)
 			if err == nil {
-				err = s.send(ctx, list)
+				err = s.send(ctx, s.stored.without(list))
+			}
+			if err == nil {
+				s.stored.clear()
 			}
 			var expiry expiryError
 			if !errors.As(err, &expiry) {
@@ -50,27 +52,6 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 			s.dropTTL(expiry.table)
 		}
 	})
-}
-
-// send keeps Concurrency statements in flight. The first failure ends the others: a cluster in trouble is not pushed.
-func (s *Sink) send(ctx context.Context, list []statement) error {
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(s.opt.Concurrency)
-	for _, st := range list {
-		if err := ctx.Err(); err != nil { // the statements so far may all succeed, but the others were not sent
-			return cmp.Or(group.Wait(), err)
-		}
-		group.Go(func() error {
-			if err := s.session.Query(st.cql, st.args...).WithContext(ctx).Exec(); err != nil {
-				if strings.Contains(err.Error(), "expiration date") && !st.to.unlimited {
-					return expiryError{err, st.to}
-				}
-				return blame(st.table, classify(fmt.Errorf("%s: %w", st.what, err)))
-			}
-			return nil
-		})
-	}
-	return group.Wait()
 }
 
 // classify marks what no repetition cures: errors about the one row. That a table or keyspace is missing
@@ -161,7 +142,8 @@ func (p *planner) rows(b *sinks.Batch) error {
 
 func (p *planner) add(b *sinks.Batch, i int, l *layout, cql string, args []any) {
 	what := fmt.Sprintf("table %s, row %x", l.name, b.IDs[i])
-	p.list = append(p.list, statement{cql: cql, args: args, what: what, table: b.Table.Name, to: l})
+	p.list = append(p.list, statement{cql: cql, args: args, what: what, table: b.Table.Name, to: l,
+		change: change{l.name, b.IDs[i], b.Time}})
 }
 
 func (p *planner) remove(b *sinks.Batch, i int, from ...*layout) {
