@@ -53,6 +53,10 @@ type Options struct {
 // ddlTimeout is for a statement that changes the schema.
 const ddlTimeout = 30 * time.Second
 
+// agreementWait is how long the driver waits for all nodes to have a schema change. A dead node never does. A statement
+// that reaches a node without the change fails, and its table is retried.
+const agreementWait = 4 * time.Second
+
 func (o Options) withDefaults() (Options, gocql.Consistency, error) {
 	o.Timeout = cmp.Or(o.Timeout, 5*time.Second)
 	level, err := gocql.ParseConsistencyWrapper(o.Consistency)
@@ -151,6 +155,10 @@ func (s *Sink) createKeyspace(ctx context.Context) error {
 		return err
 	}
 	defer admin.Close()
+	const find = "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ?"
+	if admin.Query(find, s.opt.keyspace()).WithContext(ctx).Consistency(gocql.One).Scan(new(string)) == nil {
+		return nil
+	}
 	return ddl(ctx, admin, s.opt.createKeyspace())
 }
 
@@ -161,6 +169,7 @@ func (s *Sink) newSession(ctx context.Context, keyspace string) (*gocql.Session,
 	c.Port, c.Keyspace, c.Consistency = s.opt.Port, keyspace, s.level
 	c.ProtoVersion = 4
 	c.Timeout, c.WriteTimeout, c.ConnectTimeout = s.opt.Timeout, s.opt.Timeout, s.opt.Timeout
+	c.MaxWaitSchemaAgreement = agreementWait
 	c.ReconnectInterval = 5 * time.Second
 	c.ReconnectionPolicy = &gocql.ConstantReconnectionPolicy{MaxRetries: 3, Interval: time.Second}
 	c.RetryPolicy = nil // the driver's policies walk the hosts once and stop: see send

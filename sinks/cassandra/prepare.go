@@ -230,7 +230,7 @@ func ddl(ctx context.Context, session *gocql.Session, statement string) error {
 		var exists *gocql.RequestErrAlreadyExists
 		switch {
 		case err == nil || errors.As(err, &exists):
-			return session.AwaitSchemaAgreement(ctx)
+			return nil // the driver has waited for schema agreement
 		case !timedOut(err) || ctx.Err() != nil:
 			return err
 		}
