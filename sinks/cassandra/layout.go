@@ -196,7 +196,7 @@ func (l *layout) create(o SchemaOptions) string {
 		fmt.Fprintf(&b, "CLUSTERING ORDER BY (%s)\n  AND ", strings.Join(order, ", "))
 	}
 	if l.expires && (o.TTL > 0 || l.retention > 0) {
-		size, unit := compactionWindow(cmp.Or(l.retention, o.TTL))
+		size, unit := compactionWindow(l.compactionSpan(o))
 		fmt.Fprintf(&b, "default_time_to_live = %d\n  AND compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': '%s', 'compaction_window_size': %d}\n  AND ",
 			o.defaultTTL(), unit, size)
 	}
@@ -206,6 +206,15 @@ func (l *layout) create(o SchemaOptions) string {
 	}
 	fmt.Fprintf(&b, "comment = %s", literal(comment))
 	return b.String()
+}
+
+// compactionSpan is the time to live that decides the compaction window. ScyllaDB refuses a table whose default TTL
+// spans more than 50 windows, so that TTL limits how far a short retention shrinks them.
+func (l *layout) compactionSpan(o SchemaOptions) time.Duration {
+	if l.retention == 0 {
+		return o.TTL
+	}
+	return max(l.retention, time.Duration(o.defaultTTL())*time.Second/50*30)
 }
 
 // compactionWindow cuts the time to live into at most about 30 windows: each

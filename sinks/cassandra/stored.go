@@ -67,7 +67,7 @@ func (l *layout) record(bucket time.Duration, o SchemaOptions) string {
 }
 
 // window is the compaction window that fits the retention, such as "3 DAYS"; "" = rows never expire.
-func (l *layout) window(o SchemaOptions) string { return windowText(cmp.Or(l.retention, o.TTL)) }
+func (l *layout) window(o SchemaOptions) string { return windowText(l.compactionSpan(o)) }
 
 func windowOfTTL(seconds int64) string { return windowText(time.Duration(seconds) * time.Second) }
 

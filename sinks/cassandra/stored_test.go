@@ -133,3 +133,14 @@ func TestAPurgeComparesNumericKeysByValue(t *testing.T) {
 		}
 	}
 }
+
+func TestTheDefaultTTLSpansAtMost50Windows(t *testing.T) {
+	for ttl := time.Hour; ttl < mostTTL; ttl += ttl / 7 {
+		l := layout{retention: time.Hour}
+		size, unit := compactionWindow(l.compactionSpan(SchemaOptions{TTL: ttl}))
+		window := time.Duration(size) * map[string]time.Duration{"HOURS": time.Hour, "DAYS": 24 * time.Hour}[unit]
+		if ttl/window > 50 {
+			t.Errorf("a TTL of %s has windows of %s", ttl, window)
+		}
+	}
+}
