@@ -282,6 +282,8 @@ func TestRealCassandra(t *testing.T) {
 	t.Run("OtherType", func(t *testing.T) { otherType(t, options(keyspace()), reader) })
 	t.Run("DroppedTableComesBack", func(t *testing.T) { droppedTable(t, options(keyspace()), reader) })
 	t.Run("Overloaded", func(t *testing.T) { overloaded(t, options(keyspace()), reader) })
+	t.Run("FewTombstones", func(t *testing.T) { fewTombstones(t, options(keyspace()), reader) })
+	t.Run("BulkChanges", func(t *testing.T) { bulkChanges(t, options(keyspace()), reader) })
 	t.Run("HungNode", func(t *testing.T) { hungNode(t, options(keyspace()), node) })
 	t.Run("AwayAtStart", func(t *testing.T) { awayAtStart(t, options(keyspace()), node) })
 	t.Run("KilledWhileWriting", func(t *testing.T) { killedWhileWriting(t, options(keyspace()), node) })

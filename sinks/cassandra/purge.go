@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -28,11 +29,11 @@ func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
 		return err
 	}
 	for _, v := range versions {
-		if err := own.purge(ctx, v, p); err != nil {
-			return fmt.Errorf("table %s: %w", v.name, err)
+		if failed := own.purge(ctx, v, p); failed != nil {
+			err = cmp.Or(err, fmt.Errorf("table %s: %w", v.name, failed))
 		}
 	}
-	return nil
+	return err
 }
 
 // rawCell is a value as the server sent it, so that it can be bound again unchanged.
@@ -133,11 +134,14 @@ func (s *Sink) purge(ctx context.Context, v stored, p sinks.Purge) error {
 	key := slices.Concat(partition, v.keyColumns("clustering"))
 	from := " FROM " + quote(v.name)
 	where := func(names []string) string { return " WHERE " + strings.Join(names, " = ? AND ") + " = ?" }
-	index, written := quote(row.Index), "WRITETIME("+quote(row.Index)+")"
-	remove := func(c cells) error {
+	index, written := quote(row.Index), writeTime(row.Index)
+	selected := func(c cells) bool {
 		var id [16]byte
 		copy(id[:], c[quote(row.ID)].data)
-		if !c.matches(inRow) || c.hasNullIn(p.Key) || p.Keep[id] || uint64(c[index].integer()) > p.UpTo {
+		return c.matches(inRow) && !c.hasNullIn(p.Key) && !p.Keep[id] && uint64(c[index].integer()) <= p.UpTo
+	}
+	remove := func(c cells) error {
+		if !selected(c) {
 			return nil
 		}
 		args := append([]any{c[written].integer()}, c.values(key)...) // a later write of the row wins
@@ -155,6 +159,25 @@ func (s *Sink) purge(ctx context.Context, v stored, p sinks.Purge) error {
 		if !c.matches(inPartition) {
 			return nil
 		}
-		return s.scan(ctx, "SELECT *"+from+where(partition), selectors, c.values(partition), remove)
+		rows := func(use func(cells) error) error {
+			return s.scan(ctx, "SELECT *"+from+where(partition), selectors, c.values(partition), use)
+		}
+		newestSelected, oldestSpared := int64(math.MinInt64), int64(math.MaxInt64)
+		err := rows(func(c cells) error {
+			if selected(c) {
+				newestSelected = max(newestSelected, c[written].integer())
+			} else {
+				oldestSpared = min(oldestSpared, c[written].integer())
+			}
+			return nil
+		})
+		switch {
+		case err != nil || newestSelected == math.MinInt64:
+			return err
+		case oldestSpared <= newestSelected || len(inRow) > 0:
+			return rows(remove)
+		}
+		args := append([]any{newestSelected}, c.values(partition)...) // one tombstone instead of one per row
+		return s.session.Query("DELETE"+from+" USING TIMESTAMP ?"+where(partition), args...).WithContext(ctx).Exec()
 	})
 }

@@ -22,6 +22,7 @@ type statement struct {
 	table  string // of the batch
 	to     *layout
 	change change // zero unless it is about one result row
+	place  *place // nil unless it is about a result row in a table with buckets
 }
 
 // Write sends the newest change of each row and waits for all acknowledgements.
@@ -40,7 +41,7 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 			p.list = nil
 			list, err := p.plan(batches)
 			if err == nil {
-				err = s.send(ctx, s.stored.without(list))
+				err = s.send(ctx, s.avoidTombstones(ctx, s.stored.without(list)))
 			}
 			if err == nil {
 				s.stored.clear()
@@ -131,7 +132,7 @@ func (p *planner) rows(b *sinks.Batch) error {
 		if row.Deleted(b, j) {
 			p.remove(b, j, l)
 		} else {
-			p.add(b, j, l, insert, l.insertValues(b, j, l.bucketSize(p.opt), fresh))
+			p.add(b, j, l, insert, l.insertValues(b, j, l.bucketSize(p.opt), fresh), false)
 		}
 		if row.Deleted(b, j) || l.ages && !fresh { // current values change too often to do this each time
 			p.remove(b, j, l.others...)
@@ -140,16 +141,24 @@ func (p *planner) rows(b *sinks.Batch) error {
 	return nil
 }
 
-func (p *planner) add(b *sinks.Batch, i int, l *layout, cql string, args []any) {
+func (p *planner) add(b *sinks.Batch, i int, l *layout, cql string, args []any, deletes bool) {
 	what := fmt.Sprintf("table %s, row %x", l.name, b.IDs[i])
-	p.list = append(p.list, statement{cql: cql, args: args, what: what, table: b.Table.Name, to: l,
-		change: change{l.name, b.IDs[i], b.Time}})
+	st := statement{cql: cql, args: args, what: what, table: b.Table.Name, to: l, change: change{l.name, b.IDs[i], b.Time}}
+	if l.ages {
+		key, n := args, len(l.partition)
+		if deletes {
+			key = args[1:] // after the timestamp
+		}
+		_, again := p.newest.Has(b, i)
+		st.place = &place{partition: key[:n:n], time: key[n].(int64), deletes: deletes, again: again}
+	}
+	p.list = append(p.list, st)
 }
 
 func (p *planner) remove(b *sinks.Batch, i int, from ...*layout) {
 	for _, l := range from {
 		k := l.keyOf(b, i, l.bucketSize(p.opt))
-		p.add(b, i, l, l.remove(p.opt.keyspace()), slices.Concat([]any{b.Time}, k.partition, k.clustering))
+		p.add(b, i, l, l.remove(p.opt.keyspace()), slices.Concat([]any{b.Time}, k.partition, k.clustering), true)
 	}
 }
 
