@@ -6,11 +6,13 @@
 package purge
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -49,6 +51,7 @@ type Worker struct {
 	Delivered func(index uint64) bool
 
 	done    progress
+	ahead   []uint64          // tombstones that were applied while an earlier one failed
 	version uint64            // of the declarations
 	since   uint64            // when this node first saw that version
 	began   map[string]string // of that version
@@ -124,30 +127,49 @@ func (w *Worker) reset(ctx context.Context) error {
 	return nil
 }
 
-func (w *Worker) forget(ctx context.Context) error {
+func (w *Worker) forget(ctx context.Context) (failed error) {
 	for _, t := range w.State.Tombstones() {
 		if t.Index <= w.done.Forgotten {
 			continue
 		}
 		if !w.Delivered(t.Index) {
-			return nil
+			break
 		}
-		for _, rows := range t.Tables {
-			if len(rows.Key) == 0 {
+		if !slices.Contains(w.ahead, t.Index) {
+			if err := w.forgetDevice(ctx, t); err != nil { // later devices do not wait for it
+				failed = cmp.Or(failed, err)
 				continue
 			}
-			schema := tables(w.State.Tables()).find(rows.Name).Schema
-			p := sinks.Purge{Table: rows.Name, UpTo: t.Index, Key: rows.Key, Schema: schema}
-			if err := w.Sink.Purge(ctx, p); err != nil {
-				return fmt.Errorf("forget in %s: %w", rows.Name, err)
+			if failed != nil {
+				w.ahead = append(w.ahead, t.Index)
 			}
+		}
+		if failed != nil {
+			continue
 		}
 		w.done.Forgotten = t.Index
 		if err := w.save(); err != nil {
 			return err
 		}
 	}
-	return nil
+	return failed
+}
+
+// forgetDevice goes on after a table has failed, and returns the first error.
+func (w *Worker) forgetDevice(ctx context.Context, t sinks.Tombstone) (failed error) {
+	for _, rows := range t.Tables {
+		if len(rows.Key) == 0 {
+			continue
+		}
+		table := tables(w.State.Tables()).find(rows.Name)
+		device := sinks.Purge{Table: rows.Name, UpTo: t.Index, Key: rows.Key, Schema: table.Schema}
+		for _, p := range withFormerNames(device, table) {
+			if err := w.Sink.Purge(ctx, p); err != nil {
+				failed = cmp.Or(failed, fmt.Errorf("forget in %s: %w", rows.Name, err))
+			}
+		}
+	}
+	return failed
 }
 
 func (w *Worker) save() error {
