@@ -480,6 +480,11 @@ func (n *Node) attach(p *parts, was string) {
 		p.catalog.Archive = archive.Settings(n.cfg.Archive)
 	}
 	p.purgers = n.purgers(p)
+	for _, s := range n.opts.Sinks {
+		if keeper, ok := s.(sinks.NewestKeeper); ok {
+			keeper.SetRows(p.machine.Results)
+		}
+	}
 	p.delivery = deliver.New(deliver.Options{
 		Node: n.cfg.NodeID, Sinks: n.opts.Sinks, Source: p.machine, Leadership: p.store, Submit: p.proposer,
 		Rand:      rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),

@@ -167,6 +167,18 @@ func (m *Machine) Shown(table string) (ids map[engine.RowID]bool, all bool) {
 	return m.st.engine.Shown(table)
 }
 
+// Results returns the rows that a streaming table has in memory; none if it was dropped.
+func (m *Machine) Results(table string) engine.Changes {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, t := range m.st.engine.Tables() {
+		if t.Name == table && t.Kind == ddl.KindStreaming {
+			return m.st.engine.Results(table)
+		}
+	}
+	return engine.Changes{}
+}
+
 // AgentStatus is what the core knows of an agent.
 type AgentStatus struct {
 	Agent             string

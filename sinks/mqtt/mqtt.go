@@ -33,6 +33,7 @@ import (
 
 	paho "github.com/eclipse/paho.mqtt.golang"
 
+	"signalbox/engine"
 	"signalbox/engine/lists"
 	"signalbox/sinks"
 )
@@ -77,6 +78,10 @@ type Sink struct {
 
 	missing atomic.Pointer[string] // see Missing; nil = nothing
 	losses  atomic.Uint64          // of connections
+	asking  atomic.Bool            // ask is running
+
+	rows  func(table string) engine.Changes // see SetRows; nil = not known
+	shown map[string]*shownRows             // by table
 }
 
 // maxAcked bounds the memory of what was acknowledged; when it is full it is
@@ -91,6 +96,7 @@ func Open(o Options) (*Sink, error) {
 	}
 	s := &Sink{opt: o, clientID: cmp.Or(o.ClientID, "signalbox-alerts"), tables: map[string]bool{}, acked: map[string]bool{}}
 	s.Disconnect = s.disconnect
+	s.shown = map[string]*shownRows{}
 	for _, t := range o.Tables {
 		s.tables[t] = true
 	}

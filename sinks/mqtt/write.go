@@ -73,7 +73,7 @@ func (s *Sink) Remind(ctx context.Context, states []alert.Active) error {
 	}
 	err := s.Use(ctx, func() error {
 		err := s.deliver(ctx, list)
-		if clear(s.acked); err == nil && len(list) > 0 { // what is shown now may be forgotten again
+		if clear(s.acked); err == nil && len(list) > 0 && !s.asking.Swap(true) { // it may be forgotten again
 			go s.ask(s.conn, list[0].topic) // alerts do not wait for it
 		}
 		return err
@@ -95,6 +95,7 @@ func (s *Sink) Missing() string {
 // ask has the broker show a state that it acknowledged. A broker of MQTT 3.1.1 has no way to refuse a message: some end the connection, others
 // acknowledge it and drop it.
 func (s *Sink) ask(c *connection, topic string) {
+	defer s.asking.Store(false)
 	came := make(chan struct{})
 	var once sync.Once
 	subscribed := c.client.Subscribe(topic, 1, func(paho.Client, paho.Message) { once.Do(func() { close(came) }) })
@@ -199,10 +200,8 @@ func (s *Sink) messages(batches []sinks.Batch) ([]message, error) {
 			}
 			all = append(all, s.alertMessages(&b.Alerts[j])...)
 		}
-		if b.Rows != nil && s.tables[b.Table.Name] {
-			all = s.rowMessages(all, b)
-		}
 	}
+	all = append(all, s.rowMessages(batches)...)
 	newest := make(map[string]int, len(all))
 	for i := range all {
 		if all[i].retained {
@@ -234,16 +233,4 @@ func (s *Sink) alertMessages(a *alert.Transition) []message {
 		{topic: topicOf(s.opt.Prefix, "state", a.Group, a.Rule, a.ID), payload: payload, retained: true},
 		{topic: topicOf(s.opt.Prefix, "event", a.Group, a.Rule, a.ID), payload: payload},
 	}
-}
-
-// rowMessages appends the rows of b. A deleted row clears its retained message.
-func (s *Sink) rowMessages(list []message, b *sinks.Batch) []message {
-	for i := range b.Rows.Len {
-		m := message{topic: topicOf(s.opt.Prefix, entityLevels(b, i)...), retained: true}
-		if !row.Deleted(b, i) {
-			m.payload = rowPayload(b, i)
-		}
-		list = append(list, m)
-	}
-	return list
 }

@@ -1,0 +1,136 @@
+package mqtt
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"signalbox/engine"
+	"signalbox/sinks"
+	"signalbox/sinks/row"
+)
+
+// shownRows are the newest rows of a table, by topic. They hold for one connection: after it, a write may have failed,
+// or another leader may have published.
+type shownRows struct {
+	connection uint64
+	time       string // the column that orders them
+	byTopic    map[string]shownRow
+}
+
+type shownRow struct {
+	id   [16]byte
+	time int64
+}
+
+// SetRows implements sinks.NewestKeeper.
+func (s *Sink) SetRows(rows func(table string) engine.Changes) { s.Anew(func() { s.rows = rows }) }
+
+// timeColumn names the event time of a table that has several rows per topic; "" = the last change is the newest.
+func timeColumn(t *sinks.Table) string {
+	if len(t.Key) > 0 && len(t.Key) == len(t.Entity) {
+		return ""
+	}
+	return cmp.Or(t.Time, t.EventTime.Column)
+}
+
+// eventTime returns the least time, and false, for a row without one.
+func eventTime(b *sinks.Batch, i int) (time int64, known bool) {
+	d := row.Cell(b.Rows, b.Rows.Schema.Ordinal(timeColumn(&b.Table)), i)
+	if len(d.L) > 0 { // a window
+		d = d.L[0]
+	}
+	if d.Null {
+		return math.MinInt64, false
+	}
+	return d.I, true
+}
+
+// rowMessages returns what changes the retained rows. The batches are those of one table.
+func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
+	if len(batches) == 0 || !s.tables[batches[0].Table.Name] {
+		return nil
+	}
+	vacated := map[string]bool{} // topics whose newest row is deleted
+	for i := range batches {
+		b := &batches[i]
+		shown := s.shownOf(b)
+		for j := range b.IDs {
+			topic := topicOf(s.opt.Prefix, entityLevels(b, j)...)
+			time, known := eventTime(b, j)
+			was, has := shown[topic]
+			switch deleted := row.Deleted(b, j); {
+			case has && was.id != b.IDs[j] && time < was.time && (known || !deleted): // an older row
+			case deleted:
+				vacated[topic] = true
+			default:
+				delete(vacated, topic)
+				list = append(list, message{topic: topic, payload: rowPayload(b, j), retained: true})
+				if shown != nil {
+					shown[topic] = shownRow{b.IDs[j], time}
+				}
+			}
+		}
+	}
+	return append(list, s.successors(&batches[len(batches)-1], vacated)...)
+}
+
+// successors shows the newest row that is left for each topic, or else clears it.
+func (s *Sink) successors(last *sinks.Batch, topics map[string]bool) (list []message) {
+	if len(topics) == 0 {
+		return nil
+	}
+	shown := s.shownOf(last)
+	recent, newest := s.newestRows(last)
+	for _, topic := range slices.Sorted(maps.Keys(topics)) {
+		m := message{topic: topic, retained: true}
+		delete(shown, topic)
+		if i, found := newest[topic]; found {
+			m.payload = rowPayload(recent, i)
+			time, _ := eventTime(recent, i)
+			shown[topic] = shownRow{recent.IDs[i], time}
+		}
+		list = append(list, m)
+	}
+	return list
+}
+
+// shownOf returns nil for a table without a timeColumn.
+func (s *Sink) shownOf(b *sinks.Batch) map[string]shownRow {
+	column, shown := timeColumn(&b.Table), s.shown[b.Table.Name]
+	if column == "" {
+		return nil
+	}
+	if shown == nil || shown.connection != s.Connection() || shown.time != column {
+		shown = &shownRows{s.Connection(), column, map[string]shownRow{}}
+		s.shown[b.Table.Name] = shown
+		recent, newest := s.newestRows(b)
+		for topic, i := range newest {
+			time, _ := eventTime(recent, i)
+			shown.byTopic[topic] = shownRow{recent.IDs[i], time}
+		}
+	}
+	return shown.byTopic
+}
+
+// newestRows returns the recent rows of a batch's table, and the place of the newest for each topic.
+func (s *Sink) newestRows(of *sinks.Batch) (*sinks.Batch, map[string]int) {
+	if s.rows == nil || timeColumn(&of.Table) == "" {
+		return nil, nil
+	}
+	rows := s.rows(of.Table.Name)
+	b := &sinks.Batch{Index: of.Index, Table: of.Table, Rows: rows.Rows, Revisions: rows.Revisions}
+	for _, id := range rows.IDs {
+		b.IDs = append(b.IDs, id)
+	}
+	newest, times := map[string]int{}, make([]int64, len(b.IDs))
+	for i := range b.IDs {
+		topic := topicOf(s.opt.Prefix, entityLevels(b, i)...)
+		times[i], _ = eventTime(b, i)
+		if other, has := newest[topic]; !has || times[i] >= times[other] {
+			newest[topic] = i
+		}
+	}
+	return b, newest
+}

@@ -1,0 +1,10 @@
+package sinks
+
+import "signalbox/engine"
+
+// NewestKeeper is a sink that shows only the newest row of each entity. It needs the table's other rows to tell which
+// that is after a restart, or when the newest is deleted.
+type NewestKeeper interface {
+	// SetRows is called before the first Write. rows returns the recent rows of a table, which may be ahead of Write.
+	SetRows(rows func(table string) engine.Changes)
+}
