@@ -23,9 +23,9 @@ type worker struct {
 	outbox   *outbox.Outbox
 	drained  time.Time // when the last write ended, if nothing was left to write
 	prepared int       // table definitions the sink was prepared for
-	reminded time.Time // when it was reminded in this term
-	named    bool      // the sink knows the cluster
-	declared uint64    // version of the declarations, as of the entry since
+	reminder reminder
+	named    bool   // the sink knows the cluster
+	declared uint64 // version of the declarations, as of the entry since
 	since    uint64
 	began    map[string]string // when the tables began, until the sink has heard of it
 	failing  time.Time         // since when every step has failed
@@ -99,7 +99,7 @@ func (w *worker) upTo() uint64 { return w.status.UpTo }
 
 func (w *worker) drain(ctx context.Context) {
 	failures := 0
-	w.outbox, w.reminded = nil, time.Time{}
+	w.outbox, w.reminder = nil, reminder{}
 	w.hasAll()
 	for ctx.Err() == nil {
 		err := w.step(ctx)
@@ -235,26 +235,6 @@ func (w *worker) idle(ctx context.Context, changed <-chan struct{}) {
 
 func (w *worker) hasAll() {
 	w.set(func(*Status) { w.hadAll = time.Now() })
-}
-
-// remind shows the sink the newest states when it has everything: an older state must never follow a newer one.
-func (w *worker) remind(ctx context.Context, ob *outbox.Outbox) error {
-	r, ok := w.sink.(sinks.Reminder)
-	if !ok || w.d.opts.Alerts == nil || time.Since(w.reminded) < RemindEvery {
-		return nil
-	}
-	active, over, _ := w.d.opts.Alerts(MaxResolved)
-	if ob.Stats().Newest > w.upTo() || w.held[sinks.Alerts] != nil {
-		return nil // something happened meanwhile: the next time
-	}
-	rctx, cancel := context.WithTimeout(ctx, WriteTimeout)
-	defer cancel()
-	if err := r.Remind(rctx, append(active, over...)); err != nil {
-		return err
-	}
-	w.reminded = time.Now()
-	w.lookForMissing()
-	return nil
 }
 
 // restoreCheck is how often an idle worker looks whether its outbox was replaced by a restore.

@@ -1,0 +1,69 @@
+package deliver
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"signalbox/core/outbox"
+	"signalbox/engine/alert"
+	"signalbox/sinks"
+)
+
+// States are republished a few at a time, well below the 100 messages a second that a managed broker may allow.
+const (
+	remindStates = 40
+	remindPause  = time.Second
+	remindYield  = 250 * time.Millisecond // how long a new alert waits for states that are on their way
+)
+
+// reminder is the progress of republishing alert states in this term.
+type reminder struct {
+	due   time.Time
+	shown map[string]bool // by alert, in this round
+}
+
+// remind shows the sink some of the newest states when it has everything: an older state must never follow a newer one.
+func (w *worker) remind(ctx context.Context, ob *outbox.Outbox) error {
+	r, ok := w.sink.(sinks.Reminder)
+	if !ok || w.d.opts.Alerts == nil || time.Now().Before(w.reminder.due) {
+		return nil
+	}
+	active, over, _ := w.d.opts.Alerts(MaxResolved)
+	if ob.Stats().Newest > w.upTo() || w.held[sinks.Alerts] != nil {
+		return nil // something happened meanwhile: the next time
+	}
+	left := slices.DeleteFunc(slices.Concat(active, over), func(a alert.Active) bool { return w.reminder.shown[a.ID] })
+	states := left[:min(len(left), remindStates)]
+	rctx, cancel := context.WithTimeout(ctx, WriteTimeout)
+	defer cancel()
+	go yieldToAlerts(rctx, cancel, ob, w.upTo())
+	err := r.Remind(rctx, states)
+	w.reminder.due = time.Now().Add(remindPause)
+	switch {
+	case err != nil && rctx.Err() == context.Canceled:
+		return nil
+	case err != nil:
+		return err
+	case len(states) == len(left):
+		w.reminder = reminder{due: time.Now().Add(RemindEvery)}
+	case w.reminder.shown == nil:
+		w.reminder.shown = map[string]bool{}
+		fallthrough
+	default:
+		for _, a := range states {
+			w.reminder.shown[a.ID] = true
+		}
+	}
+	w.lookForMissing()
+	return nil
+}
+
+// yieldToAlerts cancels ctx when the outbox has an alert after an entry.
+func yieldToAlerts(ctx context.Context, cancel context.CancelFunc, ob *outbox.Outbox, after uint64) {
+	for Pause(ctx, remindYield) {
+		if waiting, _, _ := ob.Alerts(after, 1); len(waiting) > 0 {
+			cancel()
+		}
+	}
+}
