@@ -107,6 +107,8 @@ const (
 	FeatureColumnEditsKeepPast Feature = 5
 	// FeatureQueryHealth adds suspended queries and the leader's load to $health.
 	FeatureQueryHealth Feature = 5
+	// FeatureTombstoneTimes records when a device was forgotten, so that sinks find its rows from before a restore.
+	FeatureTombstoneTimes Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -19,7 +19,14 @@ type Purge struct {
 	Schema *column.Schema
 	// Without a Key, a table of current values has started empty, and Keep has the IDs of all rows that it has now.
 	Keep map[engine.RowID]bool
+
+	// Before also selects rows beyond UpTo that were written before this log time (µs); 0 = none. A restore sets the
+	// log index back, but not the time.
+	Before int64
 }
+
+// Covers reports whether a row that was written at a log index and time is old enough.
+func (p *Purge) Covers(index uint64, time int64) bool { return index <= p.UpTo || time < p.Before }
 
 // Purger is a sink of the leader that can search a table for rows to delete.
 type Purger interface {

@@ -69,6 +69,9 @@ func (s *state) tombstoneFields(f *wire.Fields) {
 		for _, list := range []*[]engine.Selector{&t.Tables, &t.Rules} {
 			wire.List(f, list, math.MaxInt, "selectors", func(s *engine.Selector) { selectorFields(f, s) })
 		}
+		if engine.FeatureTombstoneTimes.At(s.level) {
+			f.Int(&t.Time)
+		}
 	})
 }
 
@@ -95,6 +98,9 @@ func (m *Machine) tombstone(d []byte) error {
 	found := s.engine.Footprint(device)
 	s.engine.Purge(device)
 	t := sinks.Tombstone{Index: s.index, Device: device, Tables: found.Tables, Rules: found.Rules}
+	if engine.FeatureTombstoneTimes.At(s.level) {
+		t.Time = s.time
+	}
 	s.tombstones = append(slices.Clip(s.tombstones), t)
 	return nil
 }

@@ -138,7 +138,8 @@ func (s *Sink) purge(ctx context.Context, v stored, p sinks.Purge) error {
 	selected := func(c cells) bool {
 		var id [16]byte
 		copy(id[:], c[quote(row.ID)].data)
-		return c.matches(inRow) && !c.hasNullIn(p.Key) && !p.Keep[id] && uint64(c[index].integer()) <= p.UpTo
+		old := p.Covers(uint64(c[index].integer()), c[written].integer())
+		return old && c.matches(inRow) && !c.hasNullIn(p.Key) && !p.Keep[id]
 	}
 	remove := func(c cells) error {
 		if !selected(c) {

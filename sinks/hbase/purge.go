@@ -67,7 +67,8 @@ func purge(l line, p sinks.Purge) bool {
 		return false
 	}
 	id, _ := hex.DecodeString(meta.ID)
-	if len(id) != 16 || meta.Deleted || meta.Index > p.UpTo || p.Keep[[16]byte(id)] {
+	written := cells["_meta"].Time*1000 + 999 // at the latest
+	if len(id) != 16 || meta.Deleted || !p.Covers(meta.Index, written) || p.Keep[[16]byte(id)] {
 		return false
 	}
 	for name, value := range p.Key {

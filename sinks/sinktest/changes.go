@@ -54,6 +54,25 @@ func forgetAfterTypeChanges(s *session) {
 	s.countIs(t, 4)
 }
 
+// forgetAfterRestore has rows from entry 50 of a log that was then set back to entry 10.
+func forgetAfterRestore(s *session) {
+	p, ok := s.Sink.(sinks.Purger)
+	if !ok {
+		return
+	}
+	t := s.load()
+	lost, other, later := change{id: 1, revision: 1}, change{id: 2, revision: 1}, change{id: 5, revision: 1}
+	s.write(50, batch(t, 50, lost, other))
+	again := batch(t, 12, later)
+	again.Time = timeOf(62)
+	s.write(12, again)
+	s.do(func() error {
+		key := map[string]string{"route": "route-1"}
+		return p.Purge(s.ctx, sinks.Purge{Table: t.Name, UpTo: 11, Before: timeOf(61), Key: key})
+	})
+	s.rowsAre(t, expectAll(other, later))
+}
+
 func reset(s *session) {
 	t := loadTable("route_now")
 	t.Key = t.Entity

@@ -162,7 +162,7 @@ func (w *Worker) forgetDevice(ctx context.Context, t sinks.Tombstone) (failed er
 			continue
 		}
 		table := tables(w.State.Tables()).find(rows.Name)
-		device := sinks.Purge{Table: rows.Name, UpTo: t.Index, Key: rows.Key, Schema: table.Schema}
+		device := sinks.Purge{Table: rows.Name, UpTo: t.Index, Before: t.Time, Key: rows.Key, Schema: table.Schema}
 		for _, p := range withFormerNames(device, table) {
 			if err := w.Sink.Purge(ctx, p); err != nil {
 				failed = cmp.Or(failed, fmt.Errorf("forget in %s: %w", rows.Name, err))
