@@ -109,6 +109,8 @@ const (
 	FeatureQueryHealth Feature = 5
 	// FeatureTombstoneTimes records when a device was forgotten, so that sinks find its rows from before a restore.
 	FeatureTombstoneTimes Feature = 5
+	// FeatureSinkGaps records the rows that a sink has missed, and how far they are resent.
+	FeatureSinkGaps Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -49,6 +49,7 @@ const (
 	ItemFacts                            // see AgentFacts
 	ItemFactsHealth                      // replaces ItemFleetHealth from engine.FeatureAgentFacts
 	ItemQueryHealth                      // replaces ItemFactsHealth from engine.FeatureQueryHealth
+	ItemGap                              // a GapStep
 )
 
 // Entry format and bounds.

@@ -479,6 +479,9 @@ func (m *Machine) raise(level int) {
 	if s.engine.Raise(level); level >= 3 {
 		s.outbox.Define(sinks.Tables(s.engine.Tables())) // with their device columns
 	}
+	if engine.FeatureSinkGaps.At(level) {
+		s.outbox.TrackGaps(s.time)
+	}
 	m.level.Store(int64(level))
 	if len(s.engine.Tables()) == 0 {
 		return // new data: no older release ran it

@@ -72,6 +72,8 @@ func (m *Machine) item(it Item, poison bool) Result {
 		if err = wire.ReadRecord(it.Data, "sink-ack item", &a); err == nil {
 			m.sinkAck(a)
 		}
+	case ItemGap:
+		err = s.gapStep(it.Data)
 	case ItemChunk:
 		err = m.chunk(it.Data)
 	case ItemForget:

@@ -3,6 +3,7 @@
 //
 // It promises the same content on every node after the same entries, a bound in
 // bytes beyond which the oldest rows leave, counted (alert transitions never do),
+// that what a sink misses that way is recorded as its Gap,
 // and that a snapshot carries everything not yet acknowledged. Its segments are
 // in memory while the sinks keep up and spill to files when they do not; after a
 // crash they come back from the snapshot and the log, so the files need no fsync
@@ -85,6 +86,14 @@ type Outbox struct {
 	spillN  uint64
 	failure error // spilling failed: memory grows instead, and the status says so
 	changed chan struct{}
+	time    int64 // of the last entry, µs; 0 after Load
+
+	// See TrackGaps.
+	tracks    bool
+	deletions log    // copies of those in rows, which outlast them
+	evicted   uint64 // the bound has pushed out the rows up to this index
+	gaps      []Gap
+	lastGap   uint64 // ID
 }
 
 // New returns an empty outbox and removes what an earlier process left in its directory.
@@ -110,6 +119,9 @@ func (o *Outbox) Define(tables []sinks.Table) {
 }
 
 func (o *Outbox) define(t sinks.Table) int {
+	if i, ok := o.current[t.Name]; ok && o.defs[i].Time != t.Time {
+		o.reorder(t.Name)
+	}
 	o.defs = append(o.defs, t)
 	o.current[t.Name] = len(o.defs) - 1
 	return len(o.defs) - 1
@@ -133,6 +145,7 @@ func (o *Outbox) Append(index uint64, time int64, changes []engine.Changes, aler
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.end, o.sum = index, 0
+	o.time = time
 	if len(o.cursors) == 0 {
 		if len(changes) > 0 || len(alerts) > 0 {
 			o.trimmed = index
@@ -148,7 +161,10 @@ func (o *Outbox) Append(index uint64, time int64, changes []engine.Changes, aler
 	for i := range changes {
 		if changes[i].Rows.Len > 0 {
 			o.scratch = o.appendChanges(o.scratch[:0], time, &changes[i])
-			o.sum = o.sum*31 + uint64(o.rows.append(index, o.scratch, o.opts.SegmentBytes))
+			o.sum = o.sum*31 + uint64(o.rows.append(index, o.scratch, o.rowSegmentBytes()))
+			if o.tracks {
+				o.track(index, time, &changes[i])
+			}
 		}
 	}
 	if len(alerts) > 0 {
@@ -166,6 +182,17 @@ func (o *Outbox) Append(index uint64, time int64, changes []engine.Changes, aler
 	}
 }
 
+// rowSegmentBytes makes a small outbox drop only a small part at a time, so that results.db has stored that part.
+func (o *Outbox) rowSegmentBytes() int {
+	if !o.tracks {
+		return o.opts.SegmentBytes
+	}
+	return int(min(int64(o.opts.SegmentBytes), o.opts.MaxBytes/16))
+}
+
+// MaxBytes is the bound.
+func (o *Outbox) MaxBytes() int64 { return o.opts.MaxBytes }
+
 // Sum is over every byte that the last Append kept: equal on replicas that emitted the same values.
 func (o *Outbox) Sum() uint64 {
 	o.mu.Lock()
@@ -179,8 +206,13 @@ func (o *Outbox) enforceBound() {
 		s := o.rows.segs[0]
 		o.dropped += uint64(s.records)
 		o.trimmed = max(o.trimmed, s.last)
+		if o.tracks {
+			o.evicted = s.last
+			o.recordLoss(s.last, s.contents)
+		}
 		o.rows.removeFirst()
 	}
+	o.boundDeletions()
 }
 
 // Changed returns a channel that is closed at the next output. Take it before reading.
@@ -229,10 +261,13 @@ func (o *Outbox) register(names []string, receivers bool) {
 			}
 		} else if receivers {
 			at = 0
+		} else if o.tracks && len(o.defs) > 0 {
+			o.open(Gap{Sink: n, Kind: NewSink, UpTo: at})
 		}
 		next = append(next, Cursor{Name: n, UpTo: at})
 	}
 	o.cursors = next
+	o.closeGaps()
 	o.trim()
 }
 
@@ -268,6 +303,30 @@ func (o *Outbox) trim() {
 			l.removeFirst()
 		}
 	}
+	for len(o.deletions.segs) > 0 && o.deletions.segs[0].last <= rows {
+		o.deletions.removeFirst()
+	}
+}
+
+// End returns the last entry, with its log time in µs; 0 = there was none since Load.
+func (o *Outbox) End() (index uint64, time int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.end, o.time
+}
+
+// Usage returns the shares of the bound that rows, and the copies of deletions, take.
+func (o *Outbox) Usage() (rows, deletions float64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return float64(o.rows.bytes) / float64(o.opts.MaxBytes), float64(o.deletions.bytes) / float64(o.opts.MaxBytes)
+}
+
+// Definition returns the table as a Span knew it.
+func (o *Outbox) Definition(s Span) sinks.Table {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.defs[s.Definition]
 }
 
 // Cursors returns the sinks and how far they have come.
@@ -326,7 +385,7 @@ var ErrGap = errors.New("outbox: rows are no longer here")
 // Read returns output with index > after, at least one entry's when there is any, and stops at about
 // maxBytes. upTo is the index that is then completely read; without more output it is the newest entry.
 // It fails with ErrGap when output after that index is gone, unless the caller accepts losses up to lost:
-// then it returns what is left, every alert transition included.
+// then it returns what is left, every alert transition included, and with TrackGaps the deletions.
 func (o *Outbox) Read(after uint64, maxBytes int, lost uint64) (out []sinks.Batch, upTo uint64, err error) {
 	o.mu.Lock()
 	if after < o.trimmed && lost < o.trimmed {
@@ -334,13 +393,17 @@ func (o *Outbox) Read(after uint64, maxBytes int, lost uint64) (out []sinks.Batc
 		o.mu.Unlock()
 		return nil, 0, fmt.Errorf("%w: cursor %d, oldest kept is after %d", ErrGap, after, t)
 	}
-	rows, rowsEnd := o.rows.collect(after, maxBytes, o.end)
+	from, end := &o.rows, o.end
+	if o.deletions.hasBetween(after, o.evicted) {
+		from, end = &o.deletions, o.evicted
+	}
+	rows, rowsEnd := from.collect(after, maxBytes, o.end)
 	alerts, alertsEnd := o.alerts.collect(after, maxBytes, o.end)
 	defs := o.defs[:len(o.defs):len(o.defs)]
 	o.mu.Unlock()
 	defer release(rows)
 	defer release(alerts)
-	upTo = min(rowsEnd, alertsEnd)
+	upTo = min(rowsEnd, alertsEnd, end)
 	for _, span := range append(rows, alerts...) {
 		if out, err = span.decode(out, after, upTo, defs); err != nil {
 			return nil, 0, err
@@ -373,7 +436,7 @@ func (o *Outbox) Alerts(after uint64, maxBytes int) (out []alert.Transition, upT
 func (o *Outbox) Close() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, l := range []*log{&o.rows, &o.alerts} {
+	for _, l := range []*log{&o.rows, &o.alerts, &o.deletions} {
 		for len(l.segs) > 0 {
 			l.removeFirst()
 		}

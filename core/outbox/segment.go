@@ -25,7 +25,8 @@ type segment struct {
 	size        int
 	buf         []byte // nil when spilled
 	file        *spilled
-	marks       []mark // byte offset after each index, so that readers stop at an entry's end
+	marks       []mark   // byte offset after each index, so that readers stop at an entry's end
+	contents    contents // of rows and deletions, once gaps are tracked
 }
 
 type mark struct {
@@ -201,14 +202,14 @@ func (o *Outbox) spill() {
 		return
 	}
 	var inMemory int64
-	for _, l := range []*log{&o.rows, &o.alerts} {
+	for _, l := range []*log{&o.rows, &o.alerts, &o.deletions} {
 		for _, s := range l.segs {
 			if s.file == nil {
 				inMemory += int64(s.size)
 			}
 		}
 	}
-	for _, l := range []*log{&o.rows, &o.alerts} {
+	for _, l := range []*log{&o.rows, &o.alerts, &o.deletions} {
 		for i := 0; i < len(l.segs)-1 && inMemory > o.opts.MemoryBytes; i++ {
 			if s := l.segs[i]; s.file == nil {
 				if o.failure = o.spillSegment(s); o.failure != nil {

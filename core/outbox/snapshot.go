@@ -35,13 +35,7 @@ func (o *Outbox) Freeze() *Frozen {
 		h = binary.AppendUvarint(codec.AppendString(h, c.Name), c.UpTo)
 	}
 	h = o.appendDefs(h)
-	for _, l := range []*log{&o.rows, &o.alerts} {
-		h = binary.AppendUvarint(h, uint64(len(l.segs)))
-		for _, s := range l.segs {
-			h = binary.AppendUvarint(h, uint64(s.size))
-			f.spans = append(f.spans, s.span(0, s.size))
-		}
-	}
+	h = f.addSegments(f.addSegments(h, &o.rows), &o.alerts)
 	for i, d := range o.defs { // only feature level 3 has any
 		if len(d.Device) > 0 || d.Retention != 0 {
 			h = appendStrings(binary.AppendUvarint(h, uint64(i)), d.Device)
@@ -53,8 +47,21 @@ func (o *Outbox) Freeze() *Frozen {
 			h = appendStorage(binary.AppendUvarint(h, uint64(len(o.defs)+i)), &d)
 		}
 	}
+	if o.tracks { // from feature level 5
+		h = f.addSegments(binary.AppendUvarint(h, uint64(2*len(o.defs))), &o.deletions)
+		h = codec.Appended(h, o.gapFields)
+	}
 	f.head = h
 	return f
+}
+
+func (f *Frozen) addSegments(head []byte, l *log) []byte {
+	head = binary.AppendUvarint(head, uint64(len(l.segs)))
+	for _, s := range l.segs {
+		head = binary.AppendUvarint(head, uint64(s.size))
+		f.spans = append(f.spans, s.span(0, s.size))
+	}
+	return head
 }
 
 func appendStorage(dst []byte, t *sinks.Table) []byte {
@@ -160,6 +167,14 @@ func (o *Outbox) Load(in io.Reader) error {
 			o.defs[i].Device, o.defs[i].Retention = readStrings(r), time.Duration(r.Varint())
 		} else if i < 2*uint64(len(o.defs)) {
 			storageFields(&codec.Fields{R: r}, &o.defs[int(i)-len(o.defs)])
+		} else if i == 2*uint64(len(o.defs)) && !o.tracks {
+			o.tracks = true
+			for range r.Count() {
+				if err := o.loadSegment(&o.deletions, in, r); err != nil {
+					return err
+				}
+			}
+			o.gapFields(&codec.Fields{R: r})
 		} else {
 			r.Fail("device columns of table %d of %d", i, len(o.defs))
 		}

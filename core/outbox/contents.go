@@ -1,0 +1,93 @@
+package outbox
+
+import (
+	"math"
+	"slices"
+
+	"signalbox/engine"
+	"signalbox/engine/codec"
+)
+
+// contents describes a segment, so that dropping it needs no decoding.
+type contents struct {
+	since, until int64 // log time, µs
+	tables       []tableRows
+	unknown      bool // it has records from before TrackGaps
+}
+
+type tableRows struct {
+	Span
+	last uint64 // the newest entry with some
+}
+
+func (c *contents) fields(f *codec.Fields) {
+	f.Pass(&c.since, &c.until, &c.unknown)
+	codec.List(f, &c.tables, func(t *tableRows) {
+		t.fields(f)
+		f.Pass(&t.last)
+	})
+}
+
+func (c *contents) add(index uint64, time int64, rows Span) {
+	if len(c.tables) == 0 {
+		c.since = time
+	}
+	c.until = time
+	i := slices.IndexFunc(c.tables, func(t tableRows) bool { return t.Table == rows.Table })
+	if i < 0 {
+		c.tables = append(c.tables, tableRows{rows, index})
+		return
+	}
+	if c.tables[i].Definition != rows.Definition { // the time column may be another one
+		rows.widen()
+	}
+	c.tables[i].include(rows)
+	c.tables[i].last = index
+}
+
+// unknownContents may be any rows of any table.
+func (o *Outbox) unknownContents(last uint64, time int64) contents {
+	c := contents{unknown: true}
+	for i, t := range o.defs {
+		if o.current[t.Name] == i {
+			c.add(last, time, Span{t.Name, i, math.MinInt64, math.MaxInt64})
+		}
+	}
+	return c
+}
+
+// track describes the record that was just appended, and copies its deletions.
+func (o *Outbox) track(index uint64, time int64, c *engine.Changes) {
+	rows := Span{Table: c.Table, Definition: o.current[c.Table]}
+	rows.widen()
+	if at := TimeOrdinal(&o.defs[rows.Definition]); at >= 0 {
+		rows.From, rows.To = math.MaxInt64, math.MinInt64
+		for i, times := 0, c.Rows.Cols[at]; i < c.Rows.Len; i++ {
+			switch {
+			case i < len(c.Deleted) && c.Deleted[i]:
+			case times == nil || times.IsNull(i):
+				rows.widen()
+			default:
+				rows.From, rows.To = min(rows.From, times.I64[i]), max(rows.To, times.I64[i])
+			}
+		}
+	}
+	o.rows.segs[len(o.rows.segs)-1].contents.add(index, time, rows)
+	if !slices.Contains(c.Deleted, true) {
+		return
+	}
+	deleted := c.Filter(func(i int) bool { return i < len(c.Deleted) && c.Deleted[i] })
+	o.scratch = o.appendChanges(o.scratch[:0], time, &deleted)
+	o.deletions.append(index, o.scratch, o.rowSegmentBytes())
+	o.deletions.segs[len(o.deletions.segs)-1].contents.add(index, time, rows)
+}
+
+// hasBetween reports whether the log has a record with after < index <= upTo.
+func (l *log) hasBetween(after, upTo uint64) bool {
+	for _, s := range l.segs {
+		if s.last > after {
+			return slices.ContainsFunc(s.marks, func(m mark) bool { return m.index > after && m.index <= upTo })
+		}
+	}
+	return false
+}

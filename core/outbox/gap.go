@@ -1,0 +1,291 @@
+package outbox
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/sinks"
+)
+
+// MaxSyncs is how many requested gaps one sink may have.
+const MaxSyncs = 64
+
+// GapKind is why a sink lacks rows. Append, never renumber.
+type GapKind uint8
+
+// The kinds of gap.
+const (
+	Overflow  GapKind = iota // the outbox dropped rows that the sink had not acknowledged
+	Requested                // an operator or a refresh asks for stored rows
+	NewSink                  // it began when there were tables already; nothing is resent unasked
+)
+
+// Gap is output that a sink lacks and the outbox does not have.
+//
+// A sink has at most one Overflow gap, which grows with each loss. Every row that the sink lacks, and that no later
+// entry has changed, has a log index in (After, UpTo] and lies in one of Spans, or its table is in Lost. Deletions are
+// not part of a gap: the outbox keeps them apart, and Read returns them. A gap ends when Spans and Lost are empty.
+type Gap struct {
+	ID           uint64
+	Version      uint64 // rises when it grows, which voids progress that is on its way
+	Sink         string // the name of its cursor
+	Kind         GapKind
+	After, UpTo  uint64
+	Since, Until int64    // log time, µs
+	Spans        []Span   // still to be resent, in this order
+	Lost         []string // tables with changes that cannot be resent
+	Resent       uint64   // rows and transitions so far
+}
+
+// Span is a range of a table's rows: by event time, or, without a TimeOrdinal, by the first 8 bytes of the row id.
+type Span struct {
+	Table      string // or sinks.Alerts
+	Definition int    // the oldest under which they were emitted
+	From, To   int64  // inclusive
+}
+
+// TimeOrdinal returns the column by which the spans of a table go, or -1.
+func TimeOrdinal(t *sinks.Table) int {
+	i := t.Schema.Ordinal(t.Time)
+	if t.Time == "" || i < 0 || t.Schema.Fields[i].Type.Kind != column.Timestamp {
+		return -1
+	}
+	return i
+}
+
+func (s *Span) widen() { s.From, s.To = math.MinInt64, math.MaxInt64 }
+
+func (s *Span) include(other Span) {
+	s.Definition = min(s.Definition, other.Definition)
+	s.From = min(s.From, other.From)
+	s.To = max(s.To, other.To)
+}
+
+func (s *Span) fields(f *codec.Fields) { f.Pass(&s.Table, &s.Definition, &s.From, &s.To) }
+
+func (g *Gap) fields(f *codec.Fields) {
+	f.Pass(&g.ID, &g.Version, &g.Sink, (*uint8)(&g.Kind), &g.After, &g.UpTo, &g.Since, &g.Until, &g.Lost, &g.Resent)
+	codec.List(f, &g.Spans, func(s *Span) { s.fields(f) })
+}
+
+func (g *Gap) span(table string) int {
+	return slices.IndexFunc(g.Spans, func(s Span) bool { return s.Table == table })
+}
+
+func (g *Gap) lose(table string) {
+	if !slices.Contains(g.Lost, table) {
+		g.Lost = append(g.Lost, table)
+	}
+}
+
+// SinkName is the name of a cursor without its node.
+func SinkName(cursor string) string {
+	name, _, _ := strings.Cut(cursor, "@")
+	return name
+}
+
+// OfLeader reports the cursor of a sink that the leader writes.
+func (c Cursor) OfLeader() bool { return !c.receiver() && !c.ofTable() && SinkName(c.Name) == c.Name }
+
+// canHaveGap is false for results.db, which gets a copy from another node instead.
+func (c Cursor) canHaveGap() bool {
+	return !c.receiver() && !c.ofTable() && SinkName(c.Name) != "sqlite"
+}
+
+// TrackGaps makes the outbox record gaps and keep deletions from the entry at this log time on.
+func (o *Outbox) TrackGaps(time int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.tracks {
+		return
+	}
+	o.tracks = true
+	if o.dropped > 0 {
+		o.recordLoss(o.trimmed, o.unknownContents(o.trimmed, time))
+	}
+	for _, s := range o.rows.segs {
+		s.contents = o.unknownContents(s.last, time)
+	}
+}
+
+// TracksGaps reports whether TrackGaps was called.
+func (o *Outbox) TracksGaps() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.tracks
+}
+
+// Gaps returns copies of the gaps, oldest first.
+func (o *Outbox) Gaps() []Gap {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	gaps := slices.Clone(o.gaps)
+	for i := range gaps {
+		gaps[i].Spans = slices.Clone(gaps[i].Spans)
+		gaps[i].Lost = slices.Clone(gaps[i].Lost)
+	}
+	return gaps
+}
+
+func (o *Outbox) open(g Gap) *Gap {
+	o.lastGap++
+	g.ID = o.lastGap
+	o.gaps = append(o.gaps, g)
+	return &o.gaps[len(o.gaps)-1]
+}
+
+// overflowOf returns the Overflow gap of a sink, extended to some output.
+func (o *Outbox) overflowOf(c Cursor, upTo uint64, lost *contents) *Gap {
+	i := slices.IndexFunc(o.gaps, func(g Gap) bool { return g.Sink == c.Name && g.Kind == Overflow })
+	if i < 0 {
+		return o.open(Gap{Sink: c.Name, After: c.UpTo, UpTo: upTo, Since: lost.since, Until: lost.until})
+	}
+	g := &o.gaps[i]
+	g.Version++
+	g.UpTo = max(g.UpTo, upTo)
+	g.Until = max(g.Until, lost.until)
+	return g
+}
+
+// lacking calls use for each sink and table that has not acknowledged some contents.
+func (o *Outbox) lacking(lost *contents, use func(Cursor, tableRows)) {
+	for _, c := range o.cursors {
+		for _, rows := range lost.tables {
+			upTo := c.UpTo
+			if i, ahead := o.find(TableCursor(c.Name, rows.Table)); ahead {
+				upTo = o.cursors[i].UpTo
+			}
+			if c.canHaveGap() && upTo < rows.last {
+				use(c, rows)
+			}
+		}
+	}
+}
+
+// recordLoss adds rows that leave the outbox to the gaps of the sinks that lack them.
+func (o *Outbox) recordLoss(upTo uint64, lost contents) {
+	o.lacking(&lost, func(c Cursor, rows tableRows) {
+		g := o.overflowOf(c, upTo, &lost)
+		if o.defs[rows.Definition].Time != o.defs[o.current[rows.Table]].Time {
+			rows.widen()
+		}
+		if i := g.span(rows.Table); i >= 0 {
+			g.Spans[i].include(rows.Span)
+		} else {
+			g.Spans = append(g.Spans, rows.Span)
+		}
+		if lost.unknown { // its deletions were not kept
+			g.lose(rows.Table)
+		}
+	})
+}
+
+// boundDeletions drops the oldest deletions whose rows have left the outbox, when there are too many.
+func (o *Outbox) boundDeletions() {
+	for l := &o.deletions; l.bytes > o.opts.MaxBytes && len(l.segs) > 1 && l.segs[0].last <= o.evicted; l.removeFirst() {
+		s := l.segs[0]
+		o.lacking(&s.contents, func(c Cursor, rows tableRows) { o.overflowOf(c, s.last, &s.contents).lose(rows.Table) })
+	}
+}
+
+// reorder restarts the spans of a table whose rows go by another column from now on.
+func (o *Outbox) reorder(table string) {
+	for i := range o.gaps {
+		if g := &o.gaps[i]; g.span(table) >= 0 {
+			g.Spans[g.span(table)].widen()
+			g.Version++
+		}
+	}
+}
+
+// Sync opens a gap with everything that some spans have so far. It reports false if the sink is not registered, or has
+// MaxSyncs already.
+func (o *Outbox) Sync(sink string, spans []Span, time int64) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	requested := 0
+	for _, g := range o.gaps {
+		if g.Sink == sink && g.Kind == Requested {
+			requested++
+		}
+	}
+	if _, registered := o.find(sink); !registered || !o.tracks || requested >= MaxSyncs {
+		return false
+	}
+	o.open(Gap{Sink: sink, Kind: Requested, UpTo: o.end, Until: time, Spans: spans})
+	o.closeGaps()
+	return true
+}
+
+// Progress says that a span is resent up to some place.
+type Progress struct {
+	Gap, Version uint64
+	Table        string
+	Next         int64 // its new From
+	Done         bool
+	Lost         bool // some of its rows cannot be resent
+	Rows         uint64
+}
+
+// Advance records progress, unless the gap has changed meanwhile.
+func (o *Outbox) Advance(p Progress) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	at := slices.IndexFunc(o.gaps, func(g Gap) bool { return g.ID == p.Gap && g.Version == p.Version })
+	if at < 0 {
+		return
+	}
+	g := &o.gaps[at]
+	g.Resent += p.Rows
+	if p.Lost {
+		g.lose(p.Table)
+	}
+	switch i := g.span(p.Table); {
+	case i < 0:
+	case p.Done:
+		g.Spans = slices.Delete(g.Spans, i, i+1)
+	default:
+		g.Spans[i].From = max(g.Spans[i].From, p.Next)
+	}
+	o.closeGaps()
+}
+
+// Dismiss ends some kinds of gaps of a sink, on all nodes.
+func (o *Outbox) Dismiss(sink string, kinds []GapKind) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.gaps = slices.DeleteFunc(o.gaps, func(g Gap) bool { return SinkName(g.Sink) == sink && slices.Contains(kinds, g.Kind) })
+	o.closeGaps()
+}
+
+// DismissLost forgets which tables of a sink have changes that cannot be resent.
+func (o *Outbox) DismissLost(sink string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for i := range o.gaps {
+		if SinkName(o.gaps[i].Sink) == sink {
+			o.gaps[i].Lost = nil
+		}
+	}
+	o.closeGaps()
+}
+
+// closeGaps removes the gaps that are filled, and those of sinks that are gone.
+func (o *Outbox) closeGaps() {
+	o.gaps = slices.DeleteFunc(o.gaps, func(g Gap) bool {
+		_, registered := o.find(g.Sink)
+		return !registered || g.Kind != NewSink && len(g.Spans)+len(g.Lost) == 0
+	})
+}
+
+// gapFields are what TrackGaps adds to a snapshot, but for the segments of deletions.
+func (o *Outbox) gapFields(f *codec.Fields) {
+	f.Pass(&o.evicted, &o.lastGap)
+	codec.List(f, &o.gaps, func(g *Gap) { g.fields(f) })
+	for _, s := range slices.Concat(o.rows.segs, o.deletions.segs) {
+		s.contents.fields(f)
+	}
+}
