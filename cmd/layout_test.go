@@ -73,7 +73,10 @@ func init() {
 }
 
 // testsOf lists further imports for the tests of one package. discover's run its output as a core would.
-var testsOf = map[string][]string{"edge/discover": {"core", "core/catalog"}}
+var testsOf = map[string][]string{
+	"core/deliver":  {"sinks/sqlite"}, // resending reads a real results.db
+	"core":          {"sinks/sqlite"}, // resending reads a real results.db
+	"edge/discover": {"core", "core/catalog"}}
 
 // testsAlso may be imported by tests of any package besides its own rule: test helpers, and the defaults of a
 // configuration.

@@ -61,9 +61,10 @@ func (n *Node) archiveStatus(p *parts) *api.ArchiveStatus {
 
 // sinkHealth counts the archive as a sink, so that the built-in alert about sinks covers it.
 func (n *Node) sinkHealth(p *parts) []deliver.Status {
+	all := append(p.delivery.Status(), n.unwrittenSinks(p)...)
 	if n.cfg.Archive.To == "" {
-		return p.delivery.Status()
+		return all
 	}
 	behind, _ := archive.Status(p.machine)
-	return append(p.delivery.Status(), deliver.Status{Name: "archive", Behind: behind})
+	return append(all, deliver.Status{Name: "archive", Behind: behind})
 }

@@ -56,6 +56,7 @@ func (n *Node) heal(ctx context.Context, p *parts) {
 func (n *Node) describe(p *parts, i *members.Info) {
 	i.Agents, i.Disk = n.agentPort(), n.diskStatus()
 	i.Data = n.nodeData(p)
+	i.Sinks = n.leaderSinks()
 	if c := n.cert.Current(); c != nil {
 		i.Ends = c.NotAfter.UnixMicro()
 	}
@@ -131,10 +132,9 @@ func (n *Node) register(ctx context.Context, p *parts, term uint64) error {
 
 // cursorNames are the positions the cluster keeps: a leader sink's, and one per node for the others.
 func (n *Node) cursorNames(p *parts) []string {
-	var out []string
+	out := append(n.leaderSinks(), peerSinks(p)...)
 	for _, s := range n.opts.Sinks {
 		if s.Scope() == sinks.Leader {
-			out = append(out, deliver.CursorName(s, ""))
 			continue
 		}
 		for _, m := range p.store.Members() {

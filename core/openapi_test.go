@@ -136,6 +136,7 @@ func (d *described) event(events *bufio.Scanner, kind, schema string) {
 func TestResponsesMatchOpenAPI(t *testing.T) {
 	d := &described{t: t, web: &http.Client{Timeout: patience}, succeeded: map[string]bool{}}
 	d.dataRoutes()
+	d.sinkRoutes()
 	d.accessRoutes()
 	for path, item := range d.doc.Paths.Map() {
 		for method, op := range item.Operations() {
@@ -197,6 +198,17 @@ func (d *described) dataRoutes() {
 	d.post("/v1/import", `{"do": "plan", "stream": "bus", "from": 1}`)
 	d.post("/v1/forget", `{"stream": "bus", "key": {"bus": "bus1"}}`)
 	d.event(events, "reload", "ReloadEvent")
+}
+
+func (d *described) sinkRoutes() {
+	c := databaseCluster(d.t, 1, func(*member) bool { return true })
+	m := c.leader()
+	d.base = "http://" + m.cfg.Listen
+	c.apply(m, "p.sql", copyPipeline)
+	d.post("/v1/sinks/sync", `{"sink": "leader", "tables": ["copy", "alerts"], "from": "1 day ago"}`)
+	d.post("/v1/sinks/dismiss", `{"sink": "leader"}`)
+	d.call(http.StatusNotFound, "POST /v1/sinks/sync", "application/json", `{"sink": "leader", "tables": ["typo"]}`)
+	d.call(http.StatusBadRequest, "POST /v1/sinks/sync", "application/json", `{"sink": "sqlite"}`)
 }
 
 func (d *described) accessRoutes() {

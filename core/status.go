@@ -37,6 +37,8 @@ func (n *Node) status(p *parts) api.Status {
 	out.Notices = append(out.Notices, s.DelayNotices()...)
 	out.Notices = append(out.Notices, s.HintNotices()...)
 	out.Notices = append(out.Notices, n.sinkNotices(p)...)
+	out.SinkGaps = p.delivery.Gaps()
+	out.Notices = append(out.Notices, n.gapNotices(p, out.SinkGaps)...)
 	out.Archive = n.archiveStatus(p)
 	if what := p.members.Trouble(); what != "" {
 		out.Notices = append(out.Notices, what)
@@ -199,7 +201,8 @@ func (n *Node) metrics(p *parts) metrics.Status {
 		Archive: n.archiveStatus(p), Processing: p.processing(),
 		Panics: n.panics.Count(), PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
 		History:  p.historyCoverage(),
-		Postgres: p.postgres.Counts(), Queries: p.queries.Counts(), Sinks: p.delivery.Status(), Receivers: p.notifier.Status()}
+		Postgres: p.postgres.Counts(), Queries: p.queries.Counts(), Sinks: p.delivery.Status(), Receivers: p.notifier.Status(),
+		SinkGaps: p.delivery.Gaps(), UnwrittenSinks: n.unwrittenSinks(p)}
 }
 
 func (p *parts) processing() *api.Processing { return p.meter.Report(p.machine.Queries()) }

@@ -75,6 +75,11 @@ type Batch struct {
 	Complete  []int32 // nil = not known
 	Expected  []int32
 	Alerts    []alert.Transition // a batch is either rows or alerts
+
+	// Only a Resendable sink gets the following.
+
+	Resent      bool // stored output that is sent again, see Resendable
+	HistoryOnly bool // its Alerts are not their newest states
 }
 
 // ErrPermanent marks a batch that the sink will never take; the caller isolates the row and counts it.

@@ -51,7 +51,8 @@ func rootCommand() *cobra.Command {
 		{"Manage the pipeline:", []*cobra.Command{applyCommand(), diffCommand(), checkCommand(), testCommand(), explainCommand(),
 			importCommand(), exportCommand(), sparkCommand(), retireDeviceCommand(), refreshCommand(), forgetCommand(),
 			jobsCommand(), schemaCommand()}},
-		{"Operate:", []*cobra.Command{edgecmd.Command("agent", version, sources.All()), receiversCommand(), tokenCommand(), certCommand(), clusterCommand(), backupCommand(), restoreCommand()}},
+		{"Operate:", []*cobra.Command{edgecmd.Command("agent", version, sources.All()), sinksCommand(),
+			receiversCommand(), tokenCommand(), certCommand(), clusterCommand(), backupCommand(), restoreCommand()}},
 		{"Record and replay:", []*cobra.Command{recordCommand(), replayCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})

@@ -29,6 +29,7 @@ var bodyTypes = []any{
 	Invitation{}, ForgetRequest{}, MemberChange{}, Token{}, TokenRequest{}, Me{},
 	catalog.Answer{}, catalog.Device{}, catalog.Forgotten{}, catalog.Retired{}, catalog.Parked{},
 	catalog.RefreshRequest{}, catalog.Refreshed{}, JobsResponse{}, CancelRequest{},
+	catalog.SyncRequest{}, DismissRequest{}, GapsResponse{},
 	catalog.ImportRequest{}, catalog.ImportAnswer{},
 	notify.Status{}, wire.Enroll{}, wire.Certificate{}, alert.Transition{}, series.Chart{},
 }

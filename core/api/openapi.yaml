@@ -254,6 +254,36 @@ paths:
           description: What was recomputed, and what was skipped.
           content:
             application/json: {schema: {$ref: "#/components/schemas/CatalogRefreshed"}}
+  /v1/sinks/sync:
+    post:
+      operationId: syncSink
+      summary: Resend stored rows and past alerts to a database sink
+      description: >-
+        It answers when resending has begun. "sink_gaps" in the status shows the progress.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/CatalogSyncRequest"}}
+      responses:
+        "200":
+          description: The gaps of all sinks, oldest first.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/GapsResponse"}}
+  /v1/sinks/dismiss:
+    post:
+      operationId: dismissSink
+      summary: Dismiss the gaps of a sink that cannot be resent, and cancel its syncs
+      description: >-
+        An automatic repair goes on.
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/DismissRequest"}}
+      responses:
+        "200":
+          description: The gaps of all sinks, oldest first.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/GapsResponse"}}
   /v1/import:
     post:
       operationId: importStep

@@ -50,6 +50,8 @@ func (s *Server) routes() []route {
 		{pattern: "GET /v1/jobs", role: auth.Read, what: "list recompute jobs", serve: now(s.jobs)},
 		{pattern: "POST /v1/jobs/cancel", role: auth.Admin, what: "cancel a recompute job", serve: now(s.cancelJob)},
 		{pattern: "POST /v1/refresh", role: auth.Admin, what: "recompute a table from history", serve: now(s.refresh)},
+		{pattern: "POST /v1/sinks/sync", role: auth.Admin, what: "resend stored rows to a sink", serve: now(s.syncSink)},
+		{pattern: "POST /v1/sinks/dismiss", role: auth.Admin, what: "dismiss the gaps of a sink", serve: now(s.dismissSink)},
 		{pattern: "POST " + ImportPath, role: auth.Admin, what: "import past readings", serve: now(s.importStep)},
 		{pattern: "POST /v1/forget", role: auth.Admin, what: "remove the data of a device or a person", serve: now(s.forget)},
 		{pattern: "POST " + MembersPath, role: auth.Admin, what: "change the cluster's members", serve: s.atLeader(s.members)},

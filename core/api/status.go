@@ -54,6 +54,8 @@ type Status struct {
 	Suspended []Suspended `json:"suspended,omitempty"`
 	// Processing is nil in the answer of 0.4.0 and earlier.
 	Processing *Processing `json:"processing,omitempty"`
+	// SinkGaps are the same on every node.
+	SinkGaps []deliver.Gap `json:"sink_gaps,omitempty"`
 }
 
 // HistoryStatus says how far back the readings of a stream go, and what they take.

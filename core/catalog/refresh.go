@@ -38,6 +38,8 @@ type RefreshedTable struct {
 	Table      string `json:"table"`
 	Recomputed bool   `json:"recomputed"`
 	Skipped    string `json:"skipped,omitempty"` // which rows stay as they were, and why
+	// Resent says that databases get its stored rows, because it was not recomputed.
+	Resent bool `json:"resent,omitempty"`
 }
 
 // Refresh recomputes a time range of a table and of its readers from history, in event-time order, so that readings
@@ -78,7 +80,11 @@ func (c *Catalog) Refresh(ctx context.Context, r RefreshRequest) (out Refreshed,
 		command.Audit = audit(ctx, "refresh", command.Tables[0], "from "+clock(command.Range.From))
 		report, err = c.recompute(ctx, command, r.tables)
 	}
-	return Refreshed{report.Index, refreshedTables(&report, job.Refresh), estimateOf(planned)}, err
+	out = Refreshed{report.Index, refreshedTables(&report, job.Refresh), estimateOf(planned)}
+	if err == nil && !r.DryRun {
+		err = c.resendSkipped(ctx, out.Tables, command.Range)
+	}
+	return out, err
 }
 
 func (r RefreshRequest) tables(p *engine.Plan) ([]string, error) {
@@ -118,7 +124,8 @@ func refreshedTables(report *recompute.Report, cause job.Cause) (out []Refreshed
 		if x := report.Of(a.Name()).Rejected; x.Readings > 0 {
 			skipped = append(skipped, fmt.Sprintf("%d readings that the table rejects, such as: %s", x.Readings, x.Example))
 		}
-		out = append(out, RefreshedTable{a.Name(), a.Kind != recompute.Skip, strings.Join(skipped, "; ")})
+		out = append(out, RefreshedTable{Table: a.Name(), Recomputed: a.Kind != recompute.Skip,
+			Skipped: strings.Join(skipped, "; ")})
 	}
 	return out
 }

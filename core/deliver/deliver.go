@@ -212,18 +212,21 @@ func Pause(ctx context.Context, d time.Duration) bool {
 
 // Status is what an operator asks for.
 type Status struct {
-	Name      string `json:"name"`
-	Scope     string `json:"scope"`
-	Active    bool   `json:"active"`  // this node writes it
-	UpTo      uint64 `json:"up_to"`   // log index stored
-	Lag       uint64 `json:"lag"`     // entries behind the newest output
-	Rows      uint64 `json:"rows"`    // rows and transitions written by this node
-	Refused   uint64 `json:"refused"` // rows it refused for good
-	Retries   uint64 `json:"retries"`
-	Skipped   uint64 `json:"skipped"` // times that output was gone before the sink had it
-	LastError string `json:"error,omitempty"`
-	Missing   string `json:"missing,omitempty"` // results that it lacks, why, and where they are
-	gap       string // the last that the outbox did not have
+	Name        string `json:"name"`
+	Scope       string `json:"scope"`
+	Active      bool   `json:"active"`  // this node writes it
+	UpTo        uint64 `json:"up_to"`   // log index stored
+	Lag         uint64 `json:"lag"`     // entries behind the newest output
+	Rows        uint64 `json:"rows"`    // rows and transitions written by this node
+	Refused     uint64 `json:"refused"` // rows it refused for good
+	Retries     uint64 `json:"retries"`
+	Skipped     uint64 `json:"skipped"` // times that output was gone before the sink had it
+	LastError   string `json:"error,omitempty"`
+	Missing     string `json:"missing,omitempty"` // results that it lacks, why, and where they are
+	gap         string // the last that the outbox did not have, unless it is replicated
+	resendError string
+	// Gap describes the replicated gaps that an overflow has left. Missing includes it.
+	Gap string `json:"-"`
 	// HeldTables is how many tables fail or are catching up while the others are written. LastError names them.
 	HeldTables int `json:"held_tables,omitempty"`
 	// Behind is for how long something has been left to write, on the node that writes.
@@ -233,6 +236,7 @@ type Status struct {
 // Status describes the sinks.
 func (d *Delivery) Status() []Status {
 	newest := d.opts.Source.Outbox().Stats().Newest
+	gaps := d.Gaps()
 	var out []Status
 	for _, w := range d.workers {
 		w.set(func(s *Status) {
@@ -243,6 +247,7 @@ func (d *Delivery) Status() []Status {
 			}
 			k.Lag = newest - min(newest, k.UpTo)
 			k.Missing = strings.Trim(k.Missing+"; "+k.gap, "; ")
+			reportGaps(&k, gaps)
 			out = append(out, k)
 		})
 	}

@@ -65,7 +65,8 @@ func (w *worker) gather(ctx context.Context, ob *outbox.Outbox) bool {
 	for least := ob.Stats().Bytes; !w.isAwaited(); {
 		wait, size := gatherFor-time.Since(w.drained), ob.Stats().Bytes
 		least = min(least, size)
-		if defs, _ := ob.Tables(); defs == w.prepared && size-least < commitBytes/2 {
+		roomy := ob.MaxBytes() >= 16*commitBytes // else waiting rows could be dropped
+		if defs, _ := ob.Tables(); roomy && defs == w.prepared && size-least < commitBytes/2 {
 			wait = max(wait, max(0, time.Until(w.repaid))-(commitBurst-1)*commitEvery)
 		}
 		if wait <= 0 {

@@ -35,7 +35,7 @@ type heldTable struct {
 	err      error // of the last attempt; nil while it catches up
 	failures int
 	due      time.Time
-	lost     bool // the outbox has dropped some of its rows, and that was reported
+	lost     uint64 // the outbox has dropped its rows up to here, and that was reported
 }
 
 func describeTable(name string) string {
@@ -51,6 +51,7 @@ func (w *worker) notice(format string, args ...any) {
 
 // hold takes a table out of the common writes.
 func (w *worker) hold(table string, err error) {
+	w.stopResending() // catching up is not observed
 	h := &heldTable{upTo: w.upTo(), since: time.Now()}
 	w.postpone(h, err, 0)
 	w.set(func(*Status) { w.held[table] = h })
@@ -170,9 +171,18 @@ func (w *worker) readHeld(ob *outbox.Outbox, table string, h *heldTable) ([]sink
 		trimmed := ob.Stats().Trimmed
 		if gone := min(trimmed, w.upTo()); gone > h.upTo && table != sinks.Alerts { // alerts are never dropped
 			gap := fmt.Sprintf("table %s lacks results up to log entry %d: the outbox was full", table, gone)
-			w.set(func(s *Status) { h.upTo, s.gap = gone, gap; s.Skipped++ })
-			if !h.lost {
-				h.lost = true
+			replicated := w.hasReplicatedGaps(ob) // then its deletions are still there
+			w.set(func(s *Status) {
+				if !replicated {
+					h.upTo, s.gap = gone, gap
+				}
+				if gone > h.lost {
+					s.Skipped++
+				}
+			})
+			first := h.lost == 0
+			h.lost = gone
+			if first {
 				w.notice("%s", gap)
 			}
 		}

@@ -36,6 +36,13 @@ type worker struct {
 	held  map[string]*heldTable // changed under mu
 	ahead map[string]uint64     // tables that were beyond the cursor at the start of this term
 
+	logTime        int64 // up to which all tables that are not held are written, µs; 0 = not known
+	resending      *resending
+	slice          int       // rows of the next resent write
+	resendAt       time.Time // not before then
+	resendFailures int
+	failedSpans    []string // by table
+
 	repaid  time.Time     // when the whole burst of commits is available again
 	awaited uint64        // see Flush; guarded by mu
 	flush   chan struct{} // awaited has changed
@@ -101,6 +108,7 @@ func (w *worker) drain(ctx context.Context) {
 	failures := 0
 	w.outbox, w.reminder = nil, reminder{}
 	w.hasAll()
+	defer w.stopResending()
 	for ctx.Err() == nil {
 		err := w.step(ctx)
 		w.watch(ctx, err)
@@ -164,6 +172,7 @@ func (w *worker) step(ctx context.Context) error {
 	// While the log is replayed, or after a copy from another node, the sink is ahead of this node's state.
 	// Mirroring or preparing that older state would delete newer rows.
 	if changed := ob.Changed(); w.isAhead(ob.Stats().End) {
+		w.stopResending()
 		w.idle(ctx, changed)
 		return nil
 	}
@@ -182,13 +191,17 @@ func (w *worker) step(ctx context.Context) error {
 	}
 	changed := ob.Changed()
 	defs, tables := ob.Tables()
-	end := ob.Stats().End // all rows of older definitions are before it
+	end, endTime := ob.End() // all rows of older definitions are before it
 	batches, upTo, err := ob.Read(w.upTo(), w.readBytes(), w.lost)
 	if errors.Is(err, outbox.ErrGap) {
 		return w.refill(ctx, ob)
 	}
 	if err != nil {
 		return err
+	}
+	w.observe(batches)
+	if upTo >= end {
+		w.logTime = max(w.logTime, endTime)
 	}
 	if len(batches) == 0 {
 		if err := w.prepare(ctx, defs, tables); err != nil {
@@ -198,7 +211,7 @@ func (w *worker) step(ctx context.Context) error {
 		if err := w.remind(ctx, ob); err != nil {
 			return err
 		}
-		if more := w.maintain(ctx); !more && !catchingUp {
+		if resends, more := w.resend(ctx, ob), w.maintain(ctx); !resends && !more && !catchingUp {
 			w.idle(ctx, changed)
 		}
 		return nil
@@ -214,7 +227,11 @@ func (w *worker) step(ctx context.Context) error {
 	}
 	w.caughtUp()
 	w.hasAll()
-	return w.prepare(ctx, defs, tables)
+	if err := w.prepare(ctx, defs, tables); err != nil {
+		return err
+	}
+	w.resend(ctx, ob)
+	return nil
 }
 
 // maintain lets the sink do some of its background work, and reports whether more is due.
@@ -228,6 +245,7 @@ func (w *worker) idle(ctx context.Context, changed <-chan struct{}) {
 	w.hasAll()
 	select {
 	case <-changed:
+	case <-w.pageRead():
 	case <-time.After(restoreCheck):
 	case <-ctx.Done():
 	}
@@ -242,6 +260,8 @@ const restoreCheck = time.Second
 
 func (w *worker) start(ctx context.Context, ob *outbox.Outbox) error {
 	w.prepared, w.declared = -1, 0
+	w.logTime = 0
+	w.stopResending()
 	upTo, own, err := w.sink.Cursor(ctx)
 	if err != nil {
 		return fmt.Errorf("cursor: %w", err)
@@ -363,7 +383,14 @@ func (w *worker) refill(ctx context.Context, ob *outbox.Outbox) error {
 	}
 	w.lost = ob.Stats().Trimmed
 	gap := fmt.Sprintf("it has no results of the log entries %d to %d: the outbox was full, or did not have them any more", w.upTo()+1, w.lost)
-	w.set(func(s *Status) { s.Skipped++; s.gap = gap })
+	w.stopResending() // the changes that it has missed are not observed
+	replicated := w.hasReplicatedGaps(ob)
+	w.set(func(s *Status) {
+		s.Skipped++
+		if !replicated {
+			s.gap = gap
+		}
+	})
 	w.d.opts.Notice(fmt.Sprintf("results (%s): %s", w.sink.Name(), gap))
 	return nil
 }

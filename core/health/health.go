@@ -42,6 +42,8 @@ var (
 	healthWatermarks string
 	//go:embed healthqueries.yaml
 	healthQueries string
+	//go:embed healthgaps.yaml
+	healthGaps string
 )
 
 // builtIn are declared once each, in this order. What is new in a release gets a name of its own, so that clusters which
@@ -64,6 +66,7 @@ var builtIn = []struct {
 	{"queries", int(engine.FeatureQueryHealth), []catalog.File{
 		catalog.Text("health.sql", catalog.HealthSQLAt(int(engine.FeatureQueryHealth))),
 		catalog.Text("healthqueries.yaml", healthQueries)}},
+	{"gaps", int(engine.FeatureSinkGaps), []catalog.File{catalog.Text("healthgaps.yaml", healthGaps)}},
 }
 
 const (
@@ -251,7 +254,10 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 		h := unknown
 		if h.receiver, h.state = "sink "+k.Name, "ok"; k.Behind >= sinkBehind {
 			h.state = "behind"
+		} else if k.Gap != "" {
+			h.state = "gap"
 		}
+		h.diagnosis.Reason = k.Gap
 		say(h)
 	}
 	if rows.Len == 0 {

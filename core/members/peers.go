@@ -57,6 +57,7 @@ type Info struct {
 	Restored string            // the backup that waits here to become a cluster
 	Backup   *api.BackupStatus // of the node that leads
 	Agents   string            // where agents reach it
+	Sinks    []string          // those that it writes when it leads; nil = of 0.4.0 or earlier
 	Ends     int64             // µs, of its certificate; 0 = it has none
 
 	at time.Time // when it was asked

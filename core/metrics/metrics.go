@@ -18,26 +18,28 @@ import (
 
 // Status is what a node knows at one moment.
 type Status struct {
-	State       fsm.Status
-	Log         raftstore.Status
-	WriteTime   time.Duration        // of a write to the log
-	ClockAhead  time.Duration        // of the median of the nodes
-	History     *api.HistoryCoverage // nil = none is kept
-	Memory      *api.MemoryStatus
-	Processing  *api.Processing
-	Disk        *api.DiskStatus    // nil = the system does not say
-	Backup      *api.BackupStatus  // nil = no leader is known
-	Archive     *api.ArchiveStatus // nil = none
-	Certificate *x509.Certificate  // nil = none
-	PortRefused uint64
-	Panics      uint64
-	Access      api.AccessCounts
-	Agents      ingest.AgentStats
-	Proposer    ingest.ProposerStats
-	Postgres    pgwire.Counts
-	Queries     api.QueryCounts
-	Sinks       []deliver.Status
-	Receivers   []notify.Status
+	State          fsm.Status
+	Log            raftstore.Status
+	WriteTime      time.Duration        // of a write to the log
+	ClockAhead     time.Duration        // of the median of the nodes
+	History        *api.HistoryCoverage // nil = none is kept
+	Memory         *api.MemoryStatus
+	Processing     *api.Processing
+	Disk           *api.DiskStatus    // nil = the system does not say
+	Backup         *api.BackupStatus  // nil = no leader is known
+	Archive        *api.ArchiveStatus // nil = none
+	Certificate    *x509.Certificate  // nil = none
+	PortRefused    uint64
+	Panics         uint64
+	Access         api.AccessCounts
+	Agents         ingest.AgentStats
+	Proposer       ingest.ProposerStats
+	Postgres       pgwire.Counts
+	Queries        api.QueryCounts
+	Sinks          []deliver.Status
+	SinkGaps       []deliver.Gap
+	UnwrittenSinks []deliver.Status // that the leader lacks
+	Receivers      []notify.Status
 }
 
 // Collector gets the status when metrics are asked for.
@@ -126,6 +128,9 @@ func (c Collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	m.ingest(n.Agents, n.Proposer)
 	m.queries(n.Postgres, n.Queries)
+	for sink, gaps := range n.gapsBySink() {
+		m.gauge("sink_gaps", "Open gaps: missed results, or a leader that lacks the sink.", gaps, "sink", sink)
+	}
 	for _, k := range n.Sinks {
 		m.counter("sink_rows_total", "Rows and transitions written by this node.", k.Rows, "sink", k.Name)
 		m.counter("sink_refused_rows_total", "Rows a sink refused for good.", k.Refused, "sink", k.Name)

@@ -105,6 +105,9 @@ func Open(o Options) (*Sink, error) {
 // Name returns the name of the sink.
 func (s *Sink) Name() string { return "cassandra" }
 
+// TakesResent implements sinks.Resendable.
+func (s *Sink) TakesResent() bool { return true }
+
 // Selection implements sinks.Selective.
 func (s *Sink) Selection() (tables []string, all bool) { return s.opt.Tables, len(s.opt.Tables) == 0 }
 

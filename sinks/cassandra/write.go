@@ -175,7 +175,7 @@ func (p *planner) transitions(batches []sinks.Batch) {
 		for j := range b.Alerts {
 			a := &b.Alerts[j]
 			p.list = append(p.list, p.historyStatement(b, a))
-			if a.Historical {
+			if a.Historical || b.HistoryOnly {
 				continue
 			}
 			was, ok := newest[a.ID]

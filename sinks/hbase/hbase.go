@@ -74,6 +74,9 @@ func Open(o Options) (*Sink, error) {
 // Name returns the name of the sink.
 func (s *Sink) Name() string { return "hbase" }
 
+// TakesResent implements sinks.Resendable.
+func (s *Sink) TakesResent() bool { return true }
+
 // Selection implements sinks.Selective.
 func (s *Sink) Selection() (tables []string, all bool) { return s.selection, len(s.selection) == 0 }
 

@@ -127,7 +127,7 @@ func (s *Sink) plan(batches []sinks.Batch) (out []*change, err error) {
 		for j := range b.Alerts {
 			a := &b.Alerts[j]
 			put(historyTable, true, alertLine(historyKey(a), ms, a))
-			if !a.Historical {
+			if !a.Historical && !b.HistoryOnly {
 				put(alertsTable, false, alertLine(a.ID, ms, a))
 			}
 		}

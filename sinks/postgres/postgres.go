@@ -78,6 +78,9 @@ func whyInvalid(address string, err error) string {
 // Name returns the name of the sink.
 func (s *Sink) Name() string { return "postgres" }
 
+// TakesResent implements sinks.Resendable.
+func (s *Sink) TakesResent() bool { return true }
+
 // Selection implements sinks.Selective.
 func (s *Sink) Selection() (tables []string, all bool) { return s.selection, len(s.selection) == 0 }
 

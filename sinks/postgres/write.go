@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,7 +37,11 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 		for _, group := range sinks.ByTable(batches) {
 			table := group[0].Table.Name
 			newest := max(stored[s.cluster], stored[s.tableKey(table)])
-			fresh := slices.DeleteFunc(group, func(b sinks.Batch) bool { return b.Time <= newest })
+			outdated := func(b sinks.Batch) bool { return b.Resent && !b.HistoryOnly && b.Time < newest }
+			if slices.ContainsFunc(group, outdated) { // a row may have been deleted since
+				return errors.New("another leader has written since these rows were read")
+			}
+			fresh := slices.DeleteFunc(group, func(b sinks.Batch) bool { return !b.Resent && b.Time <= newest })
 			if err := s.writeTable(ctx, tx, fresh); err != nil {
 				return s.blame(table, err)
 			}
@@ -84,6 +89,9 @@ func (s *Sink) storedTimes(ctx context.Context, tx pgx.Tx) (map[string]int64, er
 func (s *Sink) storeTimes(ctx context.Context, tx pgx.Tx, batches []sinks.Batch, upTo uint64) error {
 	times := map[string]int64{}
 	for _, b := range batches {
+		if b.Resent {
+			continue
+		}
 		if b.Index <= upTo {
 			times[s.cluster] = max(times[s.cluster], b.Time)
 		} else {
@@ -302,7 +310,7 @@ func (w *writer) alert(b *sinks.Batch, a *alert.Transition) {
 	group, rule, value, reason := clean(a.Group), clean(a.Rule), clean(a.Value), clean(a.Reason)
 	w.queue(what, `INSERT INTO `+w.sink.qualified("alerts_history")+` VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) ON CONFLICT DO NOTHING`,
 		at(a.At), a.ID, at(a.Episode), int64(a.Seq), a.Historical, group, rule, string(a.From), string(a.To), value, reason, labels(a.Labels), labels(a.Annotations), at(b.Time))
-	if a.Historical {
+	if a.Historical || b.HistoryOnly {
 		return
 	}
 	w.queue(what, `INSERT INTO `+w.sink.qualified("alerts")+` AS t VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) ON CONFLICT (id) DO UPDATE SET

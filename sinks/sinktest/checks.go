@@ -28,6 +28,8 @@ func Checks() []Check {
 		{Name: "a changed retention blocks no row", Rows: true, steps: changedRetention, needs: isDatabase},
 		{Name: "forget after a type change and its undo", Rows: true, steps: forgetAfterTypeChanges, needs: isDatabase},
 		{Name: "forget after a restore", Rows: true, steps: forgetAfterRestore, needs: isDatabase},
+		{Name: "resent rows fill a gap and yield to later changes", Rows: true, steps: resentRows, needs: isDatabase},
+		{Name: "resent alerts keep the newest state", Alerts: true, steps: resentAlerts, needs: isDatabase},
 		{Name: "a reset removes the old rows", Rows: true, steps: reset, needs: isDatabase},
 		{Name: "a batch that cannot be taken is refused for good", Rows: true, steps: refusal},
 		{Name: "a cancelled write can be repeated", Rows: true, steps: cancelled},

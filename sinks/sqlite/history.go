@@ -6,17 +6,36 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"signalbox/engine"
+	"signalbox/engine/column"
 	"signalbox/engine/errcode"
+	"signalbox/sinks"
+	"signalbox/sinks/row"
 )
 
 // History reads the rows of a table that are in the database, beside whoever writes. Values that SQLite has as text
 // stay text, unless p is Lean.
-func (s *Sink) History(p engine.Past) error {
+func (s *Sink) History(p engine.Past) error { return s.read(p, func(*scan) {}) }
+
+// StoredRows implements sinks.RowStore.
+func (s *Sink) StoredRows(p engine.Past, after uint64) error {
+	return s.read(p, func(scan *scan) {
+		for _, name := range [sinks.StoredColumns]string{row.Revision, row.Complete, row.Expected, row.Index} {
+			at := scan.edited.position(name)
+			scan.wanted[at] = true
+			scan.extra = append(scan.extra, at)
+		}
+		later := between(scan.edited.position(row.Index), column.BigInt, int64(after)+1, math.MaxInt64)
+		scan.filters = append(scan.filters, later)
+	})
+}
+
+func (s *Sink) read(p engine.Past, adjust func(*scan)) error {
 	db := connect(s.opt.Path, s.opt.BusyTimeout)
 	defer db.Close()
 	tx, t, err := s.beginRead(db, p.Table)
@@ -31,6 +50,7 @@ func (s *Sink) History(p engine.Past) error {
 	if !ok {
 		return nil
 	}
+	adjust(scan)
 	ctx, stop := interruptible(p.Interrupt)
 	defer stop(nil)
 	if err := scan.run(ctx); err != nil && !errors.Is(err, errEnough) {

@@ -31,6 +31,7 @@ type scan struct {
 
 	edited   *table        // with the edits that the reader knows and the database has not had yet
 	sources  []int         // position of each column of the answer; -1 = it is NULL or not needed
+	extra    []int         // positions of BIGINT columns that follow those of the answer
 	wanted   []bool        // by position: what the answer is made of
 	filters  []batch.Range // by position
 	from, to int64         // of the table's time column
@@ -279,6 +280,10 @@ func (s *scan) emit(stored *column.Batch) error {
 		}
 		out.Schema.Fields = append(out.Schema.Fields, f)
 		out.Cols = append(out.Cols, values)
+	}
+	for _, at := range s.extra {
+		out.Schema.Fields = append(out.Schema.Fields, s.schema.Fields[at])
+		out.Cols = append(out.Cols, rows.Cols[at])
 	}
 	var ids []engine.RowID
 	for i := 0; i < rows.Len && !s.ask.Lean; i++ {

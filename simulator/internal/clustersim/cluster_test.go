@@ -109,12 +109,13 @@ func (s *sim) startNodes(nodes ...*node) {
 		}
 		cfg.Heartbeat, cfg.TickEvery = 250*time.Millisecond, 100*time.Millisecond
 		cfg.SnapshotEvery, cfg.SnapshotEntries, cfg.TrailingEntries = 200*time.Millisecond, snapshotEntries, trailingEntries
+		cfg.OutboxBytes = outboxBytes
 		cfg.History.Keep = s.model.keep
 		s.must(os.MkdirAll(n.dir, 0o700))
 		results, err := sqlite.Open(sqlite.Options{Path: n.resultsPath(), Retention: -1, Now: s.clock.now})
 		s.must(err)
 		running, err := core.New(cfg, core.Options{
-			Sinks: []sinks.Sink{results}, Clock: s.clock.now, LogOutput: n.log, LogSegmentBytes: 4 << 10,
+			Sinks: []sinks.Sink{results, &s.external}, Clock: s.clock.now, LogOutput: n.log, LogSegmentBytes: 4 << 10,
 			ResultRows: s.resultRows, LargeFleet: s.largeFleet,
 		})
 		s.must(err)

@@ -49,6 +49,7 @@ var operations = []operation{
 	{"damage log", 1, func(s *sim) { s.outage(s.damageLog) }},
 	{"damage results", 1, func(s *sim) { s.outage(s.damageResults) }},
 	{"backup and restore", 1, func(s *sim) { s.restoreAfter(func() { s.readings(); s.awaitDelivered() }) }},
+	{"sink outage", 3, (*sim).sinkOutage},
 	{"tunnel", 1, trip((*sim).tunnel)},
 	{"slow link", 1, trip((*sim).slowLink)},
 	{"second tunnel", 1, trip((*sim).secondTunnel)},

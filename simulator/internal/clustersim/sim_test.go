@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"signalbox/engine"
 )
 
 var (
@@ -68,6 +70,8 @@ type sim struct {
 	trace  []string
 	chains map[logPosition]string // output hashes that nodes have reported
 
+	external external
+
 	resultRows, largeFleet int // small, so that a few devices exceed them; 0 = the default
 }
 
@@ -77,6 +81,7 @@ func simulate(t *testing.T, seed uint64) {
 		t.Fatal(err)
 	}
 	s := &sim{t: t, rand: rand.New(rand.NewPCG(seed, 0)), dir: dir, model: newModel(), chains: map[logPosition]string{}}
+	s.external.tables = map[string]map[engine.RowID]externalRow{}
 	s.model.keep = []time.Duration{retention, 10 * retention}[seed%2]
 	t.Cleanup(func() {
 		if !t.Failed() {

@@ -28,6 +28,7 @@ func (s *sim) verify() {
 	for _, n := range s.nodes {
 		s.verifyStored(n)
 	}
+	s.verifyExternal()
 }
 
 type logPosition struct {

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"signalbox/core/api"
+	"signalbox/core/catalog"
+	"signalbox/core/client"
+	"signalbox/core/deliver"
+	"signalbox/engine/text"
+)
+
+const syncHelp = `Resend stored rows and past alerts from results.db to Cassandra, PostgreSQL or HBase.
+
+  signalbox sinks sync cassandra
+  signalbox sinks sync postgres --table trip_load --table alerts --from '3 days ago'
+
+Use it to fill a new or emptied database; gaps after an outage are closed without it. It recomputes and deletes nothing,
+and live rows go first. The cluster continues if you interrupt the command; signalbox sinks dismiss cancels it.`
+
+const syncPoll = time.Second
+
+func sinksCommand() *cobra.Command {
+	c := &cobra.Command{Use: "sinks", Short: "Show, fill or dismiss the gaps of sinks"}
+	c.AddCommand(syncCommand(), askingForEach(&cobra.Command{Use: "dismiss NAME …",
+		Short: "Accept what cannot be resent to a sink, and cancel its syncs"}, dismissSink))
+	return view(c, (*client.Client).Status, func(s *api.Status) any { return append([]deliver.Gap{}, s.SinkGaps...) },
+		printGaps)
+}
+
+func printGaps(w io.Writer, s *api.Status) error {
+	if len(s.SinkGaps) == 0 {
+		fmt.Fprintln(w, "no sink has a gap")
+	}
+	for _, g := range s.SinkGaps {
+		text.Fprintf(w, "%s: %s\n", g.Sink, g.String())
+	}
+	return nil
+}
+
+func dismissSink(ctx context.Context, core *client.Client, name string) (string, error) {
+	left, err := core.DismissSink(ctx, name)
+	if slices.ContainsFunc(left.Gaps, func(g deliver.Gap) bool { return g.Sink == name }) {
+		return name + ": dismissed; the automatic repair goes on", err
+	}
+	return name + ": dismissed", err
+}
+
+func syncCommand() *cobra.Command {
+	c := &cobra.Command{Use: "sync NAME", Short: "Resend stored rows to a database", Long: syncHelp,
+		Args: cobra.ExactArgs(1)}
+	var r catalog.SyncRequest
+	c.Flags().StringArrayVar(&r.Tables, "table", nil,
+		"a table, or 'alerts' for past alerts; may be repeated (default all)")
+	c.Flags().StringVar(&r.From, "from", "", "start of the event times: '3 days ago', a date or a time (default all)")
+	c.Flags().StringVar(&r.To, "to", "", "end of the event times, exclusive")
+	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
+		r.Sink = args[0]
+		begun, err := core.SyncSink(c.Context(), r)
+		if err != nil {
+			return err
+		}
+		return followSync(c.Context(), c.OutOrStdout(), core, r.Sink, begun.Gaps)
+	})
+}
+
+// followSync prints the progress until the sink has no sync left.
+func followSync(ctx context.Context, w io.Writer, core *client.Client, sink string, gaps []deliver.Gap) error {
+	for shown := ""; ; {
+		i := slices.IndexFunc(gaps, func(g deliver.Gap) bool { return g.Sink == sink && g.Cause == deliver.CauseSync })
+		if i < 0 {
+			text.Fprintf(w, "%s: the sync has ended\n", sink)
+			return nil
+		}
+		if progress := gaps[i].String(); progress != shown {
+			shown = progress
+			text.Fprintf(w, "%s: %s\n", sink, progress)
+		}
+		if !deliver.Pause(ctx, syncPoll) {
+			return fmt.Errorf("%w; the cluster continues, see signalbox sinks", ctx.Err())
+		}
+		status, err := core.Status(ctx)
+		if err != nil {
+			return fmt.Errorf("%w; the cluster continues, see signalbox sinks", err)
+		}
+		gaps = status.SinkGaps
+		for _, s := range status.Sinks {
+			for i := range gaps {
+				if gaps[i].Sink == s.Name {
+					gaps[i].Error = cmp.Or(gaps[i].Error, s.LastError)
+				}
+			}
+		}
+	}
+}

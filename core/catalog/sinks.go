@@ -1,0 +1,146 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/core/fsm"
+	"signalbox/core/internal/recompute"
+	"signalbox/core/outbox"
+	"signalbox/engine"
+	"signalbox/engine/errcode"
+	"signalbox/engine/lists"
+	"signalbox/sinks"
+)
+
+// pastAlerts stands for alert transitions in SyncRequest.Tables.
+const pastAlerts = "alerts"
+
+// SyncRequest asks to resend stored rows to a sink. From and To are event times, in the forms that When reads.
+type SyncRequest struct {
+	Sink   string   `json:"sink"`
+	Tables []string `json:"tables,omitempty"` // none = all that the sink takes, and "alerts"
+	From   string   `json:"from,omitempty"`
+	To     string   `json:"to,omitempty"` // exclusive
+}
+
+func (c *Catalog) sink(command, name string) (sinks.Sink, error) {
+	if err := c.needs(command, engine.FeatureSinkGaps); err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(c.Sinks, func(s sinks.Sink) bool { return s.Name() == name }); i >= 0 {
+		return c.Sinks[i], nil
+	}
+	return nil, errcode.Errorf(errcode.NotFound, "this node has no sink %q; it has: %s", name,
+		strings.Join(lists.Map(c.Sinks, sinks.Sink.Name), ", "))
+}
+
+// SyncSink has the leader resend rows from results.db. It returns when that has begun.
+func (c *Catalog) SyncSink(ctx context.Context, r SyncRequest) error {
+	sink, err := c.sink("sinks sync", r.Sink)
+	switch {
+	case err != nil:
+		return err
+	case !sinks.CanResend(sink):
+		return errcode.Errorf(errcode.Invalid, "rows can be resent to cassandra, postgres and hbase, but not to %s: "+
+			"use signalbox export", r.Sink)
+	case !deliver.Resends(sink, c.Sinks):
+		return errcode.Errorf(errcode.Invalid, "sinks sync needs results.db: enable the sqlite sink")
+	}
+	period, err := periodOf(r.From, r.To, time.Now())
+	if err != nil {
+		return err
+	}
+	step, names, tables := fsm.GapStep{Sink: r.Sink}, r.Tables, c.State.Tables()
+	if len(names) == 0 {
+		for _, t := range sinks.Tables(tables) {
+			if sinks.Takes(sink, t.Name) {
+				step.Sync = append(step.Sync, spanOf(t, period))
+			}
+		}
+		step.Sync = append(step.Sync, alertSpan(period))
+		if period == (engine.Period{}) {
+			step.Dismiss = []outbox.GapKind{outbox.NewSink}
+		}
+	}
+	for _, name := range names {
+		span := alertSpan(period)
+		switch t, found := recompute.FindTable(tables, name); {
+		case found && !sinks.Takes(sink, t.Name):
+			return errcode.Errorf(errcode.Invalid,
+				"%s does not take %s: add it to %[1]s.tables in core.yaml", r.Sink, t.Name)
+		case found:
+			span = spanOf(t, period)
+		case name != pastAlerts:
+			return errcode.Errorf(errcode.NotFound,
+				"there is no streaming table %q; signalbox query 'SHOW TABLES' lists them", name)
+		}
+		if !slices.Contains(step.Sync, span) {
+			step.Sync = append(step.Sync, span)
+		}
+	}
+	_, err = c.Do(ctx, "sinks sync", r.Sink, cmp.Or(strings.Join(names, ", "), "all tables"), fsm.GapItem(step))
+	return err
+}
+
+func alertSpan(p engine.Period) outbox.Span {
+	span := outbox.Span{Table: sinks.Alerts, From: p.Start(), To: math.MaxInt64}
+	if p.To != 0 {
+		span.To = p.To - 1
+	}
+	return span
+}
+
+// spanOf covers all rows of a table that has no time column.
+func spanOf(t sinks.Table, p engine.Period) outbox.Span {
+	if outbox.TimeOrdinal(&t) < 0 {
+		p = engine.Period{}
+	}
+	span := alertSpan(p)
+	span.Table = t.Name
+	return span
+}
+
+// DismissSink ends the notices of a sink's gaps, and cancels its syncs. What is being repaired automatically goes on.
+func (c *Catalog) DismissSink(ctx context.Context, name string) error {
+	sink, err := c.sink("sinks dismiss", name)
+	if err != nil {
+		return err
+	}
+	step := fsm.GapStep{Sink: name, Dismiss: []outbox.GapKind{outbox.NewSink, outbox.Requested}, DismissLost: true}
+	if !deliver.Resends(sink, c.Sinks) {
+		step.Dismiss = append(step.Dismiss, outbox.Overflow)
+	}
+	_, err = c.Do(ctx, "sinks dismiss", name, "", fsm.GapItem(step))
+	return err
+}
+
+// resendSkipped has the stored rows of the tables that a refresh could not recompute sent to the databases.
+func (c *Catalog) resendSkipped(ctx context.Context, refreshed []RefreshedTable, period engine.Period) error {
+	if !engine.FeatureSinkGaps.At(c.Level()) {
+		return nil
+	}
+	tables := c.State.Tables()
+	for _, sink := range c.Sinks {
+		step := fsm.GapStep{Sink: sink.Name()}
+		for i, r := range refreshed {
+			t, found := recompute.FindTable(tables, r.Table)
+			if found && !r.Recomputed && deliver.Resends(sink, c.Sinks) && sinks.Takes(sink, t.Name) {
+				step.Sync = append(step.Sync, spanOf(t, period))
+				refreshed[i].Resent = true
+			}
+		}
+		if len(step.Sync) == 0 {
+			continue
+		}
+		if _, err := c.submit(ctx, fsm.GapItem(step)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+package deliver
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/core/outbox"
+	"signalbox/engine/ddl"
+	"signalbox/sinks"
+)
+
+// The causes of a Gap.
+const (
+	CauseOverflow = "overflow"
+	CauseSync     = "sync"
+	CauseNewSink  = "new sink"
+)
+
+var causes = [...]string{outbox.Overflow: CauseOverflow, outbox.Requested: CauseSync, outbox.NewSink: CauseNewSink}
+
+// Gap is output that a sink lacks, for operators.
+type Gap struct {
+	ID    uint64 `json:"id"`
+	Sink  string `json:"sink"` // NAME@NODE for one that every node writes
+	Cause string `json:"cause"`
+	From  string `json:"from,omitempty"` // when the rows were emitted
+	To    string `json:"to,omitempty"`
+	// Resending are the tables that are still to be resent, with "alerts" for past alerts. The first has come to At.
+	Resending []string `json:"resending,omitempty"`
+	At        string   `json:"at,omitempty"`
+	Resent    uint64   `json:"resent_rows"`
+	Lost      []string `json:"lost,omitempty"`  // tables with changes that cannot be resent
+	Error     string   `json:"error,omitempty"` // of the last attempt, on the leader
+}
+
+func timeText(us int64) string { return time.UnixMicro(us).UTC().Format(time.RFC3339) }
+
+// Gaps lists the gaps of all sinks, also of those that this node does not have.
+func (d *Delivery) Gaps() (out []Gap) {
+	ob := d.opts.Source.Outbox()
+	_, tables := ob.Tables()
+	for _, g := range ob.Gaps() {
+		x := Gap{ID: g.ID, Sink: g.Sink, Cause: causes[g.Kind], Resent: g.Resent}
+		if g.Kind == outbox.Overflow {
+			x.From, x.To = timeText(g.Since), timeText(g.Until)
+		}
+		sink, known := d.Sink(outbox.SinkName(g.Sink))
+		resends := !known && g.Sink == outbox.SinkName(g.Sink) || known && Resends(sink, d.opts.Sinks)
+		skipped := func(table string) bool { return known && !sinks.Takes(sink, table) }
+		x.Lost = slices.DeleteFunc(g.Lost, skipped)
+		for _, s := range g.Spans {
+			switch {
+			case skipped(s.Table), !resends && slices.Contains(x.Lost, s.Table):
+			case !resends:
+				x.Lost = append(x.Lost, s.Table)
+			case s.Table == sinks.Alerts:
+				x.Resending = append(x.Resending, "alerts")
+			default:
+				timed := func(t sinks.Table) bool { return t.Name == s.Table && outbox.TimeOrdinal(&t) >= 0 }
+				bounded := s.From != math.MinInt64 && s.From <= s.To
+				if x.Resending == nil && bounded && slices.ContainsFunc(tables, timed) {
+					x.At = timeText(s.From)
+				}
+				x.Resending = append(x.Resending, s.Table)
+			}
+		}
+		for _, w := range d.workers {
+			w.set(func(s *Status) {
+				if w.cursor == g.Sink && s.Active {
+					x.Error = s.resendError
+				}
+			})
+		}
+		if len(x.Resending)+len(x.Lost) > 0 || g.Kind == outbox.NewSink && known && resends {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// String describes the gap, without its sink.
+func (g Gap) String() string {
+	var parts []string
+	switch g.Cause {
+	case CauseNewSink:
+		return "it has only the results since it was added"
+	case CauseOverflow:
+		parts = append(parts, fmt.Sprintf("the outbox dropped its results of %s to %s", g.From, g.To))
+	}
+	if len(g.Resending) > 0 {
+		text := fmt.Sprintf("resending %s: %d rows so far", ddl.Few(g.Resending, 10), g.Resent)
+		if g.At != "" {
+			text += ", at " + g.At
+		}
+		parts = append(parts, text)
+	}
+	if len(g.Lost) > 0 {
+		parts = append(parts, "changes of "+ddl.Few(g.Lost, 10)+" cannot be resent")
+	}
+	if g.Error != "" {
+		parts = append(parts, "retrying after: "+g.Error)
+	}
+	return strings.Join(parts, "; ")
+}
+
+// reportGaps adds a sink's gaps to its status.
+func reportGaps(s *Status, gaps []Gap) {
+	for _, g := range gaps {
+		if outbox.SinkName(g.Sink) != s.Name || g.Cause == CauseNewSink {
+			continue
+		}
+		where := ""
+		if _, node, ok := strings.Cut(g.Sink, "@"); ok {
+			where = "on " + node + ", "
+		}
+		s.Missing = strings.Trim(s.Missing+"; "+where+g.String(), "; ")
+		if g.Cause == CauseOverflow {
+			tables := slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.Resending, g.Lost))))
+			text := fmt.Sprintf("%s%s of %s to %s", where, ddl.Few(tables, 10), g.From, g.To)
+			s.Gap = strings.Trim(s.Gap+"; "+text, "; ")
+		}
+	}
+}
+
+// hasReplicatedGaps reports whether the replicated state shows what the sink has missed.
+func (w *worker) hasReplicatedGaps(ob *outbox.Outbox) bool {
+	if w.sink.Scope() == sinks.Leader {
+		return ob.TracksGaps()
+	}
+	return slices.ContainsFunc(ob.Gaps(), func(g outbox.Gap) bool { return g.Sink == w.cursor })
+}

@@ -1,0 +1,158 @@
+package deliver
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"signalbox/core/outbox"
+	"signalbox/engine"
+	"signalbox/engine/alert"
+	"signalbox/engine/batch"
+	"signalbox/engine/column"
+	"signalbox/sinks"
+)
+
+// pageRows is how many stored rows are read at a time. Rows of one event time stay together, so a page may have more.
+const pageRows = 8192
+
+// page is the beginning of a span, as results.db has it.
+type page struct {
+	gap     outbox.Gap
+	span    outbox.Span // its To is lowered to the end of the page
+	table   sinks.Table
+	expired int64 // the sink no longer has the rows that were written before this log time
+
+	rows   engine.Changes // with sinks.StoredColumns more columns
+	alerts []alert.Transition
+}
+
+func (p *page) len() int { return len(p.rows.IDs) + len(p.alerts) }
+
+// hasExpired estimates when a row was first written: at its event time, but within the gap.
+func (p *page) hasExpired(eventTime int64) bool {
+	return min(max(eventTime, p.gap.Since), p.gap.Until) < p.expired
+}
+
+// place is the position of a row in its span.
+func (p *page) place(rows engine.Changes, time, i int) int64 {
+	switch {
+	case time < 0:
+		return int64(binary.BigEndian.Uint64(rows.IDs[i][:]))
+	case rows.Rows.Cols[time].IsNull(i):
+		return math.MinInt64
+	}
+	return rows.Rows.Cols[time].I64[i]
+}
+
+// readRows fills the page. A table without a time is scanned whole, and the page keeps the least ids.
+func (p *page) readRows(ctx context.Context, db sinks.RowStore) error {
+	time := outbox.TimeOrdinal(&p.table)
+	schema := &column.Schema{Name: p.table.Name, Time: -1, Fields: slices.Concat(p.table.Schema.Fields,
+		slices.Repeat([]column.Field{{Type: column.Of(column.BigInt)}}, sinks.StoredColumns))}
+	ask := engine.Past{Table: p.table.Name, Schema: p.table.Schema, Edits: p.table.Edits, Before: p.gap.UpTo + 1,
+		From: math.MinInt64, To: math.MaxInt64, Interrupt: ctx.Err}
+	if time >= 0 {
+		ask.Time, ask.From, ask.To = p.table.Time, p.span.From, p.span.To
+	}
+	inPage := func(rows engine.Changes) engine.Changes {
+		return rows.Filter(func(i int) bool {
+			at := p.place(rows, time, i)
+			return at >= p.span.From && at <= p.span.To
+		})
+	}
+	ask.Use = func(part *column.Batch, ids []engine.RowID) bool {
+		rows := engine.Changes{Rows: &column.Batch{Schema: schema, Cols: part.Cols, Len: part.Len}, IDs: ids,
+			Revisions: make([]uint32, part.Len), Deleted: make([]bool, part.Len)}
+		p.rows.Append(inPage(rows))
+		if len(p.rows.IDs) > pageRows {
+			places := make([]int64, len(p.rows.IDs))
+			for i := range places {
+				places[i] = p.place(p.rows, time, i)
+			}
+			slices.Sort(places)
+			p.span.To = places[pageRows-1]
+			kept := inPage(p.rows)
+			p.rows = engine.Changes{}
+			p.rows.Append(kept)
+		}
+		return time < 0 || part.Len == 0 || !isPast(p.place(rows, time, part.Len-1), p.span.To)
+	}
+	return ask.Read(func(ask engine.Past) error { return db.StoredRows(ask, p.gap.After) })
+}
+
+// isPast reports that no row with a time up to end can follow one with this time. SQLite orders times as text, so
+// those after the year 9999 come first.
+func isPast(time, end int64) bool {
+	const year10000 = 253_402_300_800_000_000
+	return time > end && time < year10000
+}
+
+func (p *page) readAlerts(ctx context.Context, db sinks.AlertHistorian) error {
+	return db.AlertHistory(alert.HistoryQuery{AsOf: p.gap.UpTo, From: p.span.From, To: p.span.To, Interrupt: ctx.Err,
+		Use: func(t *alert.Transition) bool {
+			if n := len(p.alerts); n >= pageRows && t.At > p.alerts[n-1].At {
+				p.span.To = p.alerts[n-1].At
+				return false
+			}
+			p.alerts = append(p.alerts, *t)
+			return true
+		}})
+}
+
+// rowBatches returns some rows of the page that have not changed, with one batch for each log index.
+func (p *page) rowBatches(from, to int, changed map[engine.RowID]bool, now int64) (out []sinks.Batch) {
+	width, time := len(p.table.Schema.Fields), outbox.TimeOrdinal(&p.table)
+	picked := slices.DeleteFunc(batch.AppendOrdinals(nil, to)[from:], func(i int32) bool {
+		written := int64(math.MaxInt64)
+		if time >= 0 && !p.rows.Rows.Cols[time].IsNull(int(i)) {
+			written = p.rows.Rows.Cols[time].I64[i]
+		}
+		return changed[p.rows.IDs[i]] || p.hasExpired(written)
+	})
+	meta := p.rows.Rows.Cols[width:]
+	index, complete := meta[sinks.StoredIndex].I64, meta[sinks.StoredComplete]
+	slices.SortStableFunc(picked, func(i, j int32) int { return cmp.Compare(index[i], index[j]) })
+	values := &column.Batch{Schema: p.table.Schema, Cols: p.rows.Rows.Cols[:width], Len: p.rows.Rows.Len}
+	for len(picked) > 0 {
+		first, n := picked[0], 1
+		known := !complete.IsNull(int(first))
+		for n < len(picked) && index[picked[n]] == index[first] && complete.IsNull(int(picked[n])) != known {
+			n++
+		}
+		b := sinks.Batch{Index: uint64(index[first]), Time: now, Table: p.table, Rows: values.Pick(picked[:n]),
+			Deleted: make([]bool, n), Resent: true}
+		for _, i := range picked[:n] {
+			b.IDs = append(b.IDs, p.rows.IDs[i])
+			b.Revisions = append(b.Revisions, uint32(meta[sinks.StoredRevision].I64[i]))
+			if known {
+				b.Complete = append(b.Complete, int32(complete.I64[i]))
+				b.Expected = append(b.Expected, int32(meta[sinks.StoredExpected].I64[i]))
+			}
+		}
+		out = append(out, b)
+		picked = picked[n:]
+	}
+	return out
+}
+
+// alertBatches returns some transitions of the page. One becomes its alert's state only if the core shows it.
+func (p *page) alertBatches(from, to int, states []alert.Active, now int64) (out []sinks.Batch) {
+	newest := map[string]*alert.Active{}
+	for i := range states {
+		newest[states[i].ID] = &states[i]
+	}
+	for i, t := range p.alerts[from:to] {
+		b := sinks.Batch{Index: p.gap.UpTo, Time: now, Alerts: p.alerts[from+i:][:1], Resent: true}
+		if a := newest[t.ID]; a == nil || a.Seq != t.Seq || a.Episode != t.Episode || t.Historical {
+			b.HistoryOnly = true
+			b.Time = min(now, t.At) // so that the original wins where the sink has it
+		}
+		if !b.HistoryOnly || !p.hasExpired(t.At) {
+			out = append(out, b)
+		}
+	}
+	return out
+}

@@ -1,0 +1,234 @@
+package deliver_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/core/fsm"
+	"signalbox/core/outbox"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/sinks"
+	"signalbox/sinks/sqlite"
+)
+
+// lastWins is a database that takes whatever comes last, and keeps no trace of a deleted row. So it shows
+// any outdated row that is resent.
+type lastWins struct {
+	*sink
+	stored   map[string]string
+	keeps    time.Duration
+	onResent func()
+}
+
+func (*lastWins) TakesResent() bool                     { return true }
+func (d *lastWins) Retention(sinks.Table) time.Duration { return d.keeps }
+
+func (d *lastWins) Write(_ context.Context, batches []sinks.Batch, _ uint64) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.down {
+		return errors.New("not there")
+	}
+	for _, b := range batches {
+		store(d.stored, b)
+	}
+	if len(batches) > 0 && batches[0].Resent && d.onResent != nil {
+		d.onResent()
+	}
+	return nil
+}
+
+func store(rows map[string]string, b sinks.Batch) {
+	for i, id := range b.IDs {
+		key := fmt.Sprintf("%s %x", b.Table.Name, id)
+		rows[key] = fmt.Sprint(b.Index, b.Revisions[i], b.Rows.Cols[0].I64[i], b.Rows.Cols[1].I64[i])
+		if b.Deleted[i] {
+			delete(rows, key)
+		}
+	}
+}
+
+// site is a leader with results.db, a database, and a model of what that should have.
+type site struct {
+	*world
+	t        *testing.T
+	delivery *deliver.Delivery
+	database *lastWins
+	path     string
+	tables   []sinks.Table
+	oldest   int64 // event time
+	model    map[string]string
+}
+
+func (s *site) Submit(_ context.Context, it fsm.Item) (fsm.Result, error) {
+	if it.Kind == fsm.ItemGap {
+		var step fsm.GapStep
+		return fsm.Result{}, errors.Join(wire.ReadRecord(it.Data, "gap", &step), step.Apply(s.ob, 0))
+	}
+	var ack fsm.SinkAck
+	err := wire.ReadRecord(it.Data, "ack", &ack)
+	for _, c := range ack.Cursors {
+		s.ob.Ack(c.Name, c.UpTo)
+	}
+	return fsm.Result{}, err
+}
+
+func newSite(t *testing.T, age, retention time.Duration) *site {
+	ob, err := outbox.New(outbox.Options{MaxBytes: 256 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &site{world: &world{ob: ob, changed: make(chan struct{}), ready: true}, t: t, model: map[string]string{},
+		path: filepath.Join(t.TempDir(), "results.db"), oldest: time.Now().Add(-age).UnixMicro(),
+		database: &lastWins{sink: newSink("db", sinks.Leader), stored: map[string]string{}}}
+	fields := []column.Field{{Name: "time", Type: column.Of(column.Timestamp)}, schema.Fields[0]}
+	s.tables = []sinks.Table{
+		{Name: "windows", Schema: &column.Schema{Fields: fields}, Key: []string{"time"}, Time: "time",
+			EventTime: ddl.EventTime{Column: "time"}, Compressible: true, CompressAfter: time.Hour},
+		{Name: "untimed", Schema: &column.Schema{Fields: fields, Time: -1}},
+	}
+	results, err := sqlite.Open(sqlite.Options{Path: s.path, Retention: retention})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ob.TrackGaps(1)
+	ob.Register([]string{"db", "sqlite@n0"})
+	ob.Define(s.tables)
+	s.delivery = deliver.New(deliver.Options{Node: "n0", Sinks: []sinks.Sink{results, s.database}, Source: s,
+		Leadership: s, Submit: s, Rand: rand.New(rand.NewPCG(1, 2))})
+	done := make(chan struct{})
+	go func() { defer close(done); s.delivery.Run(t.Context()) }()
+	t.Cleanup(func() { <-done; results.Close() })
+	return s
+}
+
+// emit changes some rows of both tables in one entry. Three rows share each event time.
+func (s *site) emit(from, n int, deleted bool) {
+	s.index++
+	var changes []engine.Changes
+	for _, table := range s.tables {
+		c := engine.Changes{Table: table.Name, Rows: column.NewBatch(table.Schema, n)}
+		b := sinks.Batch{Index: s.index, Table: table, Rows: c.Rows}
+		for k := from; k < from+n; k++ {
+			id := engine.RowID{byte(k), byte(k >> 8)}
+			c.Rows.AppendRow(column.I64(s.oldest+int64(k/3)*10_000_000), column.I64(int64(s.index)*7))
+			c.IDs = append(c.IDs, id)
+			c.Revisions = append(c.Revisions, uint32(s.index))
+			c.Deleted = append(c.Deleted, deleted)
+			b.IDs = append(b.IDs, id)
+		}
+		b.Revisions, b.Deleted = c.Revisions, c.Deleted
+		store(s.model, b)
+		changes = append(changes, c)
+	}
+	s.ob.Append(s.index, time.Now().UnixMicro(), changes, nil)
+}
+
+func (s *site) await(what string, done func() bool) {
+	s.t.Helper()
+	for began := time.Now(); !done(); time.Sleep(5 * time.Millisecond) {
+		if time.Since(began) > 2*time.Minute {
+			s.t.Fatalf("waited in vain for %s: %+v", what, s.delivery.Status())
+		}
+	}
+}
+
+// outage emits rows while the database is down, no faster than results.db takes them.
+func (s *site) outage(rows int) {
+	s.database.set(func() { s.database.down = true })
+	for from := 0; from < rows; from += 1000 {
+		s.emit(from, 1000, false)
+		s.delivery.Flush("sqlite", s.index)
+		s.await("results.db", func() bool { return s.delivery.Status()[0].UpTo >= s.index })
+	}
+}
+
+func (s *site) recover() {
+	s.database.set(func() { s.database.down = false })
+	s.await("resending", func() bool {
+		gaps := s.delivery.Gaps()
+		return s.delivery.Status()[1].Lag == 0 && (len(gaps) == 0 || len(gaps[0].Resending) == 0)
+	})
+}
+
+func TestAGapIsFilledWhileRowsChangeAndLeadersFail(t *testing.T) {
+	const rows = 24_000 // several pages
+	s := newSite(t, 5*24*time.Hour, -1)
+	s.emit(rows, 100, false)
+	s.await("the first rows", func() bool { return s.delivery.Status()[1].Rows == 200 })
+	const older = "windows that only the database still has"
+	s.model[older] = ""
+	s.database.set(func() { s.database.stored[older] = "" })
+	s.outage(0)
+	s.emit(rows, 10, true)
+	s.emit(rows+10, 10, false)
+	s.outage(rows)
+	file, err := sql.Open("sqlite", "file:"+s.path+"?mode=ro&_pragma=busy_timeout(5000)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	s.await("compression", func() bool {
+		var plain int
+		return file.QueryRow("SELECT count(*) FROM windows").Scan(&plain) == nil && plain < rows-10_000
+	})
+	if gaps := s.delivery.Gaps(); len(gaps) != 1 || len(gaps[0].Resending) != 2 || s.delivery.Status()[1].Gap == "" {
+		t.Fatalf("the gaps are %+v", gaps)
+	}
+	random, writes := rand.New(rand.NewPCG(3, 4)), 0
+	s.database.set(func() {
+		s.database.onResent = func() {
+			for range 5 {
+				s.emit(random.IntN(rows), 20, random.IntN(2) == 0)
+			}
+			if writes++; writes == 8 {
+				s.lead(false)
+				time.AfterFunc(100*time.Millisecond, func() { s.lead(true) })
+			}
+		}
+	})
+	s.recover()
+	s.database.set(func() {
+		if !maps.Equal(s.database.stored, s.model) || writes < 8 {
+			t.Errorf("after %d writes, its %d rows differ from the model's %d", writes, len(s.database.stored), len(s.model))
+		}
+	})
+	if status := s.delivery.Status()[1]; status.Missing != "" {
+		t.Errorf("it still says: %s", status.Missing)
+	}
+}
+
+func TestRowsBeyondTheRetentionOfResultsAreReported(t *testing.T) {
+	s := newSite(t, 5*24*time.Hour, 24*time.Hour)
+	s.outage(12_000)
+	s.recover()
+	if gaps := s.delivery.Gaps(); len(gaps) != 1 || fmt.Sprint(gaps[0].Lost) != "[windows]" {
+		t.Errorf("the gaps are %+v", gaps)
+	}
+}
+
+func TestASyncBringsBackNoExpiredRow(t *testing.T) {
+	s := newSite(t, 1000*time.Second+24*time.Hour, -1)
+	s.database.keeps = 24 * time.Hour
+	s.outage(1000) // 3 rows every 10 seconds, so 300 have expired
+	s.recover()
+	s.database.set(func() { clear(s.database.stored) })
+	s.ob.Sync("db", []outbox.Span{{Table: "windows", From: s.oldest, To: s.oldest + 2000_000_000 - 1}}, time.Now().UnixMicro())
+	s.recover()
+	s.database.set(func() {
+		if n := len(s.database.stored); n == 0 || n > 300 {
+			t.Errorf("%d of the first 600 rows were resent, want at most the 300 that have not expired", n)
+		}
+	})
+}

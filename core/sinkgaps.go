@@ -1,0 +1,91 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+
+	"signalbox/core/deliver"
+	"signalbox/core/members"
+	"signalbox/core/outbox"
+	"signalbox/engine"
+	"signalbox/sinks"
+)
+
+// leaderSinks names the sinks that this node writes when it leads. It is never nil.
+func (n *Node) leaderSinks() []string {
+	names := []string{}
+	for _, s := range n.opts.Sinks {
+		if s.Scope() == sinks.Leader {
+			names = append(names, s.Name())
+		}
+	}
+	return names
+}
+
+// registeredSinks names the leader's sinks for which the cluster keeps results.
+func registeredSinks(p *parts) (names []string) {
+	for _, c := range p.machine.Outbox().Cursors() {
+		if c.OfLeader() {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// peerSinks names the sinks that other members write when they lead. One that does not answer may have any.
+func peerSinks(p *parts) (names []string) {
+	if !engine.FeatureSinkGaps.At(p.machine.Level()) {
+		return nil
+	}
+	for _, m := range p.store.Members() {
+		switch info, up := p.peers.Find(m.ID); {
+		case m.ID == p.mux.Self().ID:
+		case up && info.Sinks != nil:
+			names = append(names, info.Sinks...)
+		default:
+			names = append(names, registeredSinks(p)...)
+		}
+	}
+	return names
+}
+
+// unwrittenSinks describes the sinks that other nodes have, and the leader lacks.
+func (n *Node) unwrittenSinks(p *parts) (out []deliver.Status) {
+	leader, _ := p.store.Leader()
+	info, known := p.peers.Find(leader)
+	if leader == p.mux.Self().ID {
+		info.Sinks, known = n.leaderSinks(), true
+	}
+	if !known || info.Sinks == nil || !engine.FeatureSinkGaps.At(p.machine.Level()) {
+		return nil
+	}
+	for _, name := range registeredSinks(p) {
+		if !slices.Contains(info.Sinks, name) {
+			why := "core.yaml of the leader, " + members.Name(leader) + ", lacks it"
+			out = append(out, deliver.Status{Name: name, Gap: why})
+		}
+	}
+	return out
+}
+
+// gapNotices covers the gaps that need an operator, or that the status of this node's sinks does not show.
+func (n *Node) gapNotices(p *parts, gaps []deliver.Gap) (notices []string) {
+	for _, s := range n.unwrittenSinks(p) {
+		notices = append(notices, fmt.Sprintf("The %s sink gets no results: %s. They wait until a node with the sink "+
+			"leads. Configure it on every node, or remove it from all.", s.Name, s.Gap))
+	}
+	for _, g := range gaps {
+		name := outbox.SinkName(g.Sink)
+		text := fmt.Sprintf("The %s sink has a gap: %s.", g.Sink, g)
+		switch _, here := p.delivery.Sink(name); {
+		case g.Cause == deliver.CauseNewSink:
+			notices = append(notices, fmt.Sprintf("The %s sink has only the results since it was added. To send it the "+
+				"stored ones, run: signalbox sinks sync %[1]s. To do without: signalbox sinks dismiss %[1]s", name))
+		case len(g.Lost) > 0:
+			notices = append(notices, text+" To accept that, run: signalbox sinks dismiss "+name)
+		case !here:
+			notices = append(notices, text)
+		}
+	}
+	return notices
+}

@@ -1,0 +1,91 @@
+package core_test
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"signalbox/core/catalog"
+	"signalbox/core/client"
+	"signalbox/sinks"
+	"signalbox/sinks/sqlite"
+)
+
+const copyPipeline = pipeline + "CREATE STREAMING TABLE copy AS SELECT time, bus, passengers FROM STREAM bus"
+
+type resendableSink struct{ leaderSink }
+
+func (*resendableSink) TakesResent() bool { return true }
+
+// databaseCluster has results.db, and on some nodes a database that the leader writes.
+func databaseCluster(t *testing.T, n int, hasDatabase func(*member) bool) *cluster {
+	c := &cluster{t: t, shared: newPlace()}
+	c.withSinks = func(m *member) []sinks.Sink {
+		results, err := sqlite.Open(sqlite.Options{Path: filepath.Join(m.cfg.DataDir, "results.db"), Retention: -1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !hasDatabase(m) {
+			return []sinks.Sink{results}
+		}
+		return []sinks.Sink{results, &resendableSink{leaderSink{memorySink{scope: sinks.Leader, place: c.shared}}}}
+	}
+	c.begin(n)
+	return c
+}
+
+func (c *cluster) awaitNotice(m *member, text string, shown bool) {
+	c.t.Helper()
+	c.poll("the notice "+text, func() bool {
+		s, err := client.New(m.cfg.Listen).Status(c.t.Context())
+		return err == nil && slices.ContainsFunc(s.Notices, func(n string) bool { return strings.Contains(n, text) }) == shown
+	})
+}
+
+func TestSyncFillsANewSink(t *testing.T) {
+	configured := false
+	c := databaseCluster(t, 1, func(*member) bool { return configured })
+	m := c.leader()
+	c.apply(m, "p.sql", copyPipeline)
+	c.apply(m, "r.yaml", "groups: [{name: g, rules: [{alert: Any, from: bus, by: [bus], expr: passengers >= 0}]}]")
+	a := &agent{t: t, name: "bus1", install: [16]byte{1}, addrs: c.addrs()}
+	a.seal("bus", 10, time.Now().UnixMilli()-10)
+	if err := a.run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	c.stop(m)
+	configured = true
+	c.start(m)
+	c.awaitNotice(m, "signalbox sinks sync leader", true)
+	if n := c.shared.count("copy"); n != 0 {
+		t.Fatalf("the new sink has %d old rows", n)
+	}
+	if _, err := client.New(m.cfg.Listen).SyncSink(t.Context(), catalog.SyncRequest{Sink: "leader"}); err != nil {
+		t.Fatal(err)
+	}
+	c.shared.until(t, "rows and past alerts", func() bool {
+		rows := c.shared.count("copy")
+		c.shared.mu.Lock()
+		defer c.shared.mu.Unlock()
+		return rows == 10 && len(c.shared.alerts) > 0
+	})
+	c.awaitNotice(m, "signalbox sinks sync leader", false)
+}
+
+func TestEveryNodeReportsASinkThatTheLeaderLacks(t *testing.T) {
+	var only *member
+	c := databaseCluster(t, 3, func(m *member) bool { return m == only })
+	leader := c.leader()
+	c.apply(leader, "p.sql", copyPipeline)
+	only = c.members[(slices.Index(c.members, leader)+1)%3]
+	other, restarted := c.members[(slices.Index(c.members, leader)+2)%3], only
+	c.stop(restarted)
+	c.start(restarted)
+	c.awaitNotice(other, "The leader sink gets no results", true)
+	only = nil
+	c.stop(restarted)
+	c.start(restarted)
+	c.awaitNotice(other, "leader sink", false)
+}
