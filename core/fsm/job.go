@@ -3,7 +3,6 @@ package fsm
 import (
 	"math"
 	"slices"
-	"strings"
 
 	"signalbox/core/history"
 	"signalbox/core/internal/job"
@@ -31,8 +30,7 @@ func (m *Machine) Delivered(index uint64) bool {
 	ob := m.Outbox()
 	index = min(index, ob.Stats().Newest)
 	return !slices.ContainsFunc(ob.Cursors(), func(c outbox.Cursor) bool {
-		external := !strings.Contains(c.Name, "@") && !strings.HasPrefix(c.Name, outbox.ReceiverCursor(""))
-		return external && c.UpTo < index
+		return c.OfLeader() && c.UpTo < index
 	})
 }
 

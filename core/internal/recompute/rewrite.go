@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
@@ -12,6 +13,7 @@ import (
 	"signalbox/core/internal/job"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
 )
 
 // Backpressure of a job, in log entries of at most fsm.MaxChunkBytes. Without it a large backfill would push live
@@ -23,6 +25,7 @@ const (
 
 // send passes rows through the log to the sinks.
 func (t *task) send(ctx context.Context, rows engine.Changes) error {
+	t.pacer.unstored = t.pacer.unstored || t.beyondRetention(rows)
 	for _, piece := range job.Split(rows, fsm.MaxChunkBytes) {
 		step := t.step(job.OpRows)
 		step.Piece = piece
@@ -31,6 +34,24 @@ func (t *task) send(ctx context.Context, rows engine.Changes) error {
 		}
 	}
 	return nil
+}
+
+// beyondRetention reports whether results.db may drop some of the rows at once, so that they could not be resent.
+func (t *task) beyondRetention(rows engine.Changes) bool {
+	if !slices.Contains(rows.Deleted, false) && rows.Deleted != nil || len(rows.IDs) == 0 {
+		return false
+	}
+	table, _ := FindTable(t.State.Tables(), rows.Table)
+	oldest, at := t.Oldest(rows.Table), rows.Rows.Schema.Ordinal(table.Time)
+	if oldest == 0 || table.Time == "" || at < 0 {
+		return oldest != 0
+	}
+	for i := range rows.IDs {
+		if !rows.IsDeleted(i) && timeOf(rows.Rows, table.Time, i) < oldest {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *task) pace(ctx context.Context, step *job.Step) error {
@@ -45,7 +66,12 @@ func (t *task) pace(ctx context.Context, step *job.Step) error {
 		}
 	}
 	for len(t.sent) > aheadOfSinks && t.writing() {
-		if t.State.Delivered(t.sent[0]) {
+		j, _ := t.job()
+		t.pacer.sinks, t.pacer.tables = t.Sinks, append(j.Names(), j.Writes...)
+		if j.Legacy() { // it does not say what it writes
+			t.pacer.tables = lists.Map(t.State.Tables(), func(x engine.TableInfo) string { return x.Name })
+		}
+		if !t.pacer.waits(t.State.Outbox(), t.sent[0], time.Now()) {
 			t.sent = t.sent[1:]
 		} else if !deliver.Pause(ctx, pollJob) {
 			return context.Cause(ctx)

@@ -85,6 +85,7 @@ type task struct {
 	id     uint64 // of the job; below FeatureRecomputeJobs, of the current pass
 	report Report
 	sent   []uint64 // the log indexes of the last rows
+	pacer  pacer
 }
 
 // newTask fixes the feature level: a job is finished at the one at which it began.

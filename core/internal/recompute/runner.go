@@ -14,6 +14,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/history"
 	"signalbox/core/internal/job"
+	"signalbox/core/outbox"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/sinks"
@@ -36,7 +37,7 @@ type State interface {
 	Clock() int64
 	Jobs() []job.Job
 	Canceled(job uint64) bool
-	Delivered(index uint64) bool
+	Outbox() *outbox.Outbox
 	Footprint(engine.Selector) engine.Footprint
 	Tombstones() []sinks.Tombstone
 	Imports() []fsm.Imports
