@@ -76,6 +76,10 @@ type Batch struct {
 	Expected  []int32
 	Alerts    []alert.Transition // a batch is either rows or alerts
 
+	// Replaces is set when an import or a refresh writes a table that HasReadings. A database should delete the rows
+	// that these restores have lost, if a row of the batch has their device and time under another id.
+	Replaces []Restore
+
 	// Only a Resendable sink gets the following.
 
 	Resent      bool // stored output that is sent again, see Resendable

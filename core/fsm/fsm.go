@@ -79,6 +79,8 @@ type Machine struct {
 	out      engine.Output // of an entry that needs no engine
 	touched  []*agent
 	hashBuf  []byte
+
+	replacing bool // this entry is a step of an import or a refresh
 }
 
 // state is everything that is replicated.
@@ -222,6 +224,7 @@ func (m *Machine) apply(e raftstore.Entry, poison bool) any {
 	s.index, s.term = e.Index, e.Term
 	s.counts.Entries++
 	m.results = m.results[:0]
+	m.replacing = false
 	m.touched, s.frontiers = m.touched[:0], s.frontiers[:0]
 	m.input, m.frames = engine.Input{Index: e.Index, Batches: m.input.Batches[:0]}, m.frames[:0]
 	if err != nil || h.Group != s.group {
@@ -365,6 +368,9 @@ func (m *Machine) finish(run bool) any {
 	s.noteParking(out.Parking)
 	changes := s.withBackfill(out.Changes)
 	if rewritten := s.jobs.Output(out.Changes); rewritten != nil {
+		if m.replacing {
+			s.outbox.MarkRewritten(len(rewritten))
+		}
 		changes = append(rewritten, changes...)
 	}
 	s.outbox.Append(s.index, s.time, changes, out.Alerts)

@@ -44,6 +44,9 @@ func (m *Machine) jobStep(d []byte) error {
 	if err := wire.ReadRecord(d, "job item", &step); err != nil {
 		return err
 	}
+	m.replacing = slices.ContainsFunc(m.st.jobs.List(), func(j job.Job) bool {
+		return j.ID == step.ID && (j.Request.Cause == job.Import || j.Request.Cause == job.Refresh)
+	})
 	return m.st.jobs.Apply(m.st.entry(), &step)
 }
 

@@ -284,6 +284,7 @@ func (o *Outbox) closeGaps() {
 // gapFields are what TrackGaps adds to a snapshot, but for the segments of deletions.
 func (o *Outbox) gapFields(f *codec.Fields) {
 	f.Pass(&o.evicted, &o.lastGap)
+	restoreFields(f, &o.restores)
 	codec.List(f, &o.gaps, func(g *Gap) { g.fields(f) })
 	for _, s := range slices.Concat(o.rows.segs, o.deletions.segs) {
 		s.contents.fields(f)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"signalbox/core/outbox"
+	"signalbox/sinks"
 )
 
 // overflowed has dropped most of 300 entries for the sink "dead". Some entries delete their first row.
@@ -86,5 +87,26 @@ func TestAGapWithoutItsDeletionsStaysUntilItIsDismissed(t *testing.T) {
 		if ob.DismissLost("dead"); len(ob.Gaps()) > 0 {
 			t.Errorf("%s: after dismissing: %+v", name, ob.Gaps())
 		}
+	}
+}
+
+func TestOnlyRewrittenReadingsReplaceThoseOfALostLog(t *testing.T) {
+	ob := open(t, outbox.Options{})
+	ob.TrackGaps(1)
+	ob.Register([]string{"db"})
+	ob.Define([]sinks.Table{{Name: "t", Schema: &schema, AppendOnly: true, Device: []string{"k"}, Time: "n"}})
+	ob.MarkRewritten(1)
+	ob.Append(1, 1, changes(1, 1), nil)
+	ob.NoteRestore(50)
+	ob.MarkRewritten(1)
+	ob.Append(2, 50, append(changes(2, 1), changes(2, 1)...), nil)
+	ob.Append(3, 51, changes(3, 1), nil)
+	batches, _, err := ob.Read(0, 1<<20, 0)
+	var got [][]sinks.Restore
+	for _, b := range batches {
+		got = append(got, b.Replaces)
+	}
+	if want := [][]sinks.Restore{nil, {{Index: 1, Time: 50}}, nil, nil}; err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("the batches replace %v, want %v: %v", got, want, err)
 	}
 }

@@ -94,6 +94,8 @@ type Outbox struct {
 	evicted   uint64 // the bound has pushed out the rows up to this index
 	gaps      []Gap
 	lastGap   uint64 // ID
+	restores  []sinks.Restore
+	rewritten int // see MarkRewritten
 }
 
 // New returns an empty outbox and removes what an earlier process left in its directory.
@@ -146,6 +148,8 @@ func (o *Outbox) Append(index uint64, time int64, changes []engine.Changes, aler
 	defer o.mu.Unlock()
 	o.end, o.sum = index, 0
 	o.time = time
+	rewritten := o.rewritten
+	o.rewritten = 0
 	if len(o.cursors) == 0 {
 		if len(changes) > 0 || len(alerts) > 0 {
 			o.trimmed = index
@@ -161,6 +165,9 @@ func (o *Outbox) Append(index uint64, time int64, changes []engine.Changes, aler
 	for i := range changes {
 		if changes[i].Rows.Len > 0 {
 			o.scratch = o.appendChanges(o.scratch[:0], time, &changes[i])
+			if i < rewritten {
+				o.scratch = o.appendRestores(o.scratch, changes[i].Table)
+			}
 			o.sum = o.sum*31 + uint64(o.rows.append(index, o.scratch, o.rowSegmentBytes()))
 			if o.tracks {
 				o.track(index, time, &changes[i])

@@ -74,6 +74,9 @@ func decodeRecord(payload []byte, defs []sinks.Table) (sinks.Batch, error) {
 		}
 		b.Table = defs[def]
 		decodeRows(r, &b)
+		if r.Err() == nil && r.Left() > 0 {
+			restoreFields(&codec.Fields{R: r}, &b.Replaces)
+		}
 	case recordAlerts:
 		b.Alerts = alert.ReadTransitions(r)
 	default:

@@ -259,12 +259,13 @@ func TestRealCassandra(t *testing.T) {
 		sinktest.Run(t, func(t *testing.T) sinktest.Target {
 			ks := keyspace()
 			return sinktest.Target{
-				Open:    func() (sinks.Sink, error) { return Open(config.Fill(options(ks))) },
-				Rows:    func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return readRows(reader, ks, table) },
-				Alerts:  func() (map[string]sinktest.Alert, error) { return readAlerts(reader, ks) },
-				Break:   func(table sinks.Table) (func() error, error) { return blockColumn(reader, options(ks), table) },
-				Foreign: func(table sinks.Table) (func() error, error) { return foreignTable(reader, ks, table) },
-				Count:   func(table sinks.Table) (int, error) { return countRows(t, reader, options(ks), table) },
+				Open:         func() (sinks.Sink, error) { return Open(config.Fill(options(ks))) },
+				Rows:         func(table sinks.Table) (map[[16]byte]sinktest.Row, error) { return readRows(reader, ks, table) },
+				Alerts:       func() (map[string]sinktest.Alert, error) { return readAlerts(reader, ks) },
+				Break:        func(table sinks.Table) (func() error, error) { return blockColumn(reader, options(ks), table) },
+				Foreign:      func(table sinks.Table) (func() error, error) { return foreignTable(reader, ks, table) },
+				Count:        func(table sinks.Table) (int, error) { return countRows(t, reader, options(ks), table) },
+				ReplacesLost: true,
 				Unreachable: func() (sinks.Sink, error) {
 					return Open(config.Fill(Options{Hosts: []string{devservices.FreeAddress(t)}, Username: "u", Password: sinktest.Secret}))
 				},

@@ -41,6 +41,11 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 			p.list = nil
 			list, err := p.plan(batches)
 			if err == nil {
+				var lost []statement
+				lost, err = s.replaceLost(ctx, batches)
+				list = append(list, lost...)
+			}
+			if err == nil {
 				err = s.send(ctx, s.avoidTombstones(ctx, s.stored.without(list)))
 			}
 			if err == nil {

@@ -167,11 +167,17 @@ func TestPostgres(t *testing.T) {
 					}, nil
 				},
 				Count: func(table sinks.Table) (n int, err error) {
-					query := fmt.Sprintf("SELECT (SELECT count(*) FROM %s) + (SELECT count(*) FROM %s) + count(*) FROM %s",
-						names.qualified(table.Name), names.qualified(table.Name+"$old1"), names.qualified(table.Name+"$old2"))
-					err = reader.QueryRow(t.Context(), query).Scan(&n)
-					return n, err
+					for _, version := range []string{"", "$old1", "$old2"} {
+						var rows int
+						query := "SELECT count(*) FROM " + names.qualified(table.Name+version)
+						if err := reader.QueryRow(t.Context(), query).Scan(&rows); err != nil && !hasState(err, "42P01") {
+							return 0, err // not just a table that does not exist
+						}
+						n += rows
+					}
+					return n, nil
 				},
+				ReplacesLost: true,
 				Unreachable: func() (sinks.Sink, error) {
 					return Open(config.Fill(Options{URL: "postgres://u:" + sinktest.Secret + "@" + devservices.FreeAddress(t) + "/db"}))
 				},

@@ -208,6 +208,7 @@ func (w *writer) add(ctx context.Context, b *sinks.Batch) error {
 	for i := range b.IDs {
 		if last, _ := w.changes.Has(b, i); last {
 			w.row(st, b, i)
+			w.replaceLost(st, b, i)
 		}
 	}
 	return nil

@@ -50,6 +50,8 @@ type Target struct {
 
 	// Count counts the rows of a table together with those of its earlier versions. nil = the sink is no database.
 	Count func(t sinks.Table) (int, error)
+	// ReplacesLost says that the sink follows Batch.Replaces. It needs Count.
+	ReplacesLost bool
 	// Break makes the place refuse a table that does not exist yet, until repair is called.
 	Break func(t sinks.Table) (repair func() error, err error)
 	// Foreign gives another application a table of that name; intact reports any change to it. nil = the sink never

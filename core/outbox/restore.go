@@ -1,0 +1,40 @@
+package outbox
+
+import (
+	"slices"
+
+	"signalbox/engine/codec"
+	"signalbox/sinks"
+)
+
+// maxRestores is how many restores are remembered, the latest.
+const maxRestores = 8
+
+// NoteRestore records that the cluster goes on from a backup, with the entry at this log time. It needs TrackGaps.
+func (o *Outbox) NoteRestore(time int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.tracks {
+		kept := o.restores[max(0, len(o.restores)+1-maxRestores):]
+		o.restores = append(slices.Clip(kept), sinks.Restore{Index: o.end, Time: time})
+	}
+}
+
+// MarkRewritten says that the first n changes of the next Append are those of an import or a refresh.
+func (o *Outbox) MarkRewritten(n int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.rewritten = n
+}
+
+// appendRestores ends a record of rewritten readings with the restores whose rows it replaces.
+func (o *Outbox) appendRestores(record []byte, table string) []byte {
+	if len(o.restores) == 0 || !o.defs[o.current[table]].HasReadings() {
+		return record
+	}
+	return codec.Appended(record, func(f *codec.Fields) { restoreFields(f, &o.restores) })
+}
+
+func restoreFields(f *codec.Fields, restores *[]sinks.Restore) {
+	codec.List(f, restores, func(r *sinks.Restore) { f.Pass(&r.Index, &r.Time) })
+}

@@ -1,0 +1,16 @@
+package sinks
+
+// Restore is a restore of the cluster from a backup. A database may have rows from the log that was lost with it.
+type Restore struct {
+	Index uint64 // the last log entry of the backup
+	Time  int64  // log time at which the cluster went on, µs
+}
+
+// Lost reports whether a row that was written at a log index and time stems from the lost log.
+func (r Restore) Lost(index uint64, time int64) bool { return index > r.Index && time < r.Time }
+
+// HasReadings reports a table with rows per reading that names their device and time. The ids of such rows depend on
+// how the readings arrived.
+func (t *Table) HasReadings() bool {
+	return t.AppendOnly && len(t.Key) == 0 && len(t.Device) > 0 && t.Time != ""
+}
