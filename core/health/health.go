@@ -250,16 +250,7 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 		}
 		say(h)
 	}
-	for _, k := range s.Sinks {
-		h := unknown
-		if h.receiver, h.state = "sink "+k.Name, "ok"; k.Behind >= sinkBehind {
-			h.state = "behind"
-		} else if k.Gap != "" {
-			h.state = "gap"
-		}
-		h.diagnosis.Reason = k.Gap
-		say(h)
-	}
+	r.sinks(s.Sinks, say)
 	if rows.Len == 0 {
 		return nil
 	}
