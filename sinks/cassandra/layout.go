@@ -202,7 +202,7 @@ func (l *layout) create(o SchemaOptions) string {
 	}
 	comment := "signalbox: " + l.comment
 	if l.expires {
-		comment += l.record(o.Bucket, o)
+		comment += record(o.Bucket, l.window(o), o)
 	}
 	fmt.Fprintf(&b, "comment = %s", literal(comment))
 	return b.String()

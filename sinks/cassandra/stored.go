@@ -58,9 +58,9 @@ func (v stored) keyColumns(kind string) (names []string) {
 // the TTL. It comes first, so that 0.4.0 still finds the rest.
 var recordSyntax = regexp.MustCompile(`(?:; window=(\d+ \w+))?; bucket=(\S+) ttl=(\d+)$`)
 
-func (l *layout) record(bucket time.Duration, o SchemaOptions) string {
+func record(bucket time.Duration, window string, o SchemaOptions) string {
 	text := fmt.Sprintf("; bucket=%s ttl=%d", bucket, o.defaultTTL())
-	if window := l.window(o); window != "" && window != windowOfTTL(o.defaultTTL()) {
+	if window != "" && window != windowOfTTL(o.defaultTTL()) {
 		return "; window=" + window + text
 	}
 	return text
@@ -124,6 +124,9 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 		unapplied = append(unapplied, setTTL)
 	}
 	window, want := v.window(), l.window(s.opt.SchemaOptions)
+	if window != "" && window == windowText(l.retention) { // 0.4.0 set it, and this server accepts it
+		want = window
+	}
 	followsKeptTTL := kept != nil && l.retention == 0
 	switch {
 	case want == "" || window == want:
@@ -140,7 +143,7 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 		notices = append(notices, kept...)
 		notices = append(notices, "To follow the settings instead, run: "+alter+strings.Join(unapplied, " AND ")+";")
 	}
-	comment := recordSyntax.ReplaceAllString(v.comment, "") + l.record(bucket, s.opt.SchemaOptions)
+	comment := recordSyntax.ReplaceAllString(v.comment, "") + record(bucket, want, s.opt.SchemaOptions)
 	if comment != v.comment {
 		options = append(options, "comment = "+literal(comment))
 	}

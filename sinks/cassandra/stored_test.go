@@ -144,3 +144,29 @@ func TestTheDefaultTTLSpansAtMost50Windows(t *testing.T) {
 		}
 	}
 }
+
+// 0.4.0 fitted the window to the retention alone, and did not record it.
+func TestAWindowThatFitsTheRetentionStaysWithoutANotice(t *testing.T) {
+	const day = 24 * time.Hour
+	table := busTable("route_load")
+	table.Retention = 30 * day
+	s := &Sink{opt: Options{SchemaOptions: SchemaOptions{Keyspace: "k", Bucket: day, TTL: 90 * day}}}
+	v := stored{name: table.Name, ttl: 7776000, comment: "signalbox: route_load; bucket=24h0m0s ttl=7776000",
+		compaction: map[string]string{"class": "TimeWindowCompactionStrategy", "compaction_window_size": "1"}}
+	notices := func() string { // without create_schema, they have what the sink would alter
+		s.reconcile(t.Context(), layoutOf(&table), v)
+		return strings.Join(s.Notices(), " ")
+	}
+	const recorded = "signalbox: route_load; window=1 DAYS; bucket=24h0m0s ttl=7776000"
+	if got := notices(); strings.Contains(got, "compaction") || !strings.Contains(got, recorded) {
+		t.Errorf("at the upgrade: %s", got)
+	}
+	v.comment = recorded
+	if got := notices(); got != "" {
+		t.Errorf("once it is recorded: %s", got)
+	}
+	table.Retention = 120 * day
+	if got := notices(); strings.Contains(got, "keeps") || !strings.Contains(got, "'compaction_window_size': '4'") {
+		t.Errorf("with a longer retention: %s", got)
+	}
+}
