@@ -79,8 +79,9 @@ func (n *Node) gapNotices(p *parts, gaps []deliver.Gap) (notices []string) {
 		text := fmt.Sprintf("The %s sink has a gap: %s.", g.Sink, g)
 		switch _, here := p.delivery.Sink(name); {
 		case g.Cause == deliver.CauseNewSink:
-			notices = append(notices, fmt.Sprintf("The %s sink has only the results since it was added. To send it the "+
-				"stored ones, run: signalbox sinks sync %[1]s. To do without: signalbox sinks dismiss %[1]s", name))
+			notices = append(notices, fmt.Sprintf("The %s sink has only the results since it was added. "+
+				"To send it the stored ones, run: signalbox sinks sync %[1]s. "+
+				"To do without: signalbox sinks dismiss %[1]s", name))
 		case len(g.Lost) > 0:
 			notices = append(notices, text+" To accept that, run: signalbox sinks dismiss "+name)
 		case !here:

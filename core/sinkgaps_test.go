@@ -40,7 +40,8 @@ func (c *cluster) awaitNotice(m *member, text string, shown bool) {
 	c.t.Helper()
 	c.poll("the notice "+text, func() bool {
 		s, err := client.New(m.cfg.Listen).Status(c.t.Context())
-		return err == nil && slices.ContainsFunc(s.Notices, func(n string) bool { return strings.Contains(n, text) }) == shown
+		hasText := func(n string) bool { return strings.Contains(n, text) }
+		return err == nil && slices.ContainsFunc(s.Notices, hasText) == shown
 	})
 }
 

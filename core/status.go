@@ -201,8 +201,8 @@ func (n *Node) metrics(p *parts) metrics.Status {
 		Archive: n.archiveStatus(p), Processing: p.processing(),
 		Panics: n.panics.Count(), PortRefused: p.mux.Refused(), Access: p.access.Counts(), Agents: p.agents.Stats(), Proposer: p.proposer.Stats(),
 		History:  p.historyCoverage(),
-		Postgres: p.postgres.Counts(), Queries: p.queries.Counts(), Sinks: p.delivery.Status(), Receivers: p.notifier.Status(),
-		SinkGaps: p.delivery.Gaps(), UnwrittenSinks: n.unwrittenSinks(p)}
+		Postgres: p.postgres.Counts(), Queries: p.queries.Counts(), Sinks: p.delivery.Status(),
+		Receivers: p.notifier.Status(), SinkGaps: p.delivery.Gaps(), UnwrittenSinks: n.unwrittenSinks(p)}
 }
 
 func (p *parts) processing() *api.Processing { return p.meter.Report(p.machine.Queries()) }

@@ -198,7 +198,8 @@ func openSinks(cfg Config) (out []sinks.Sink, err error) {
 		{len(cfg.Cassandra.Hosts) > 0, secured("cassandra", cfg.Cassandra.Files, &cfg.Cassandra.TLS, func() (sinks.Sink, error) { return cassandra.Open(cfg.Cassandra.Options) })},
 		{len(cfg.Kafka.Brokers) > 0, secured("kafka", cfg.Kafka.Files, &cfg.Kafka.TLS, func() (sinks.Sink, error) { return kafka.Open(cfg.Kafka.Options) })},
 		{cfg.Postgres.URL != "", func() (sinks.Sink, error) { return openPostgres(cfg.Postgres) }},
-		{cfg.HBase.URL != "", secured("hbase", cfg.HBase.Files, &cfg.HBase.TLS, func() (sinks.Sink, error) { return openHBase(cfg.HBase) })},
+		{cfg.HBase.URL != "", secured("hbase", cfg.HBase.Files, &cfg.HBase.TLS,
+			func() (sinks.Sink, error) { return openHBase(cfg.HBase) })},
 	}
 	for _, o := range openers {
 		if !o.wanted {

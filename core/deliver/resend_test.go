@@ -201,7 +201,8 @@ func TestAGapIsFilledWhileRowsChangeAndLeadersFail(t *testing.T) {
 	s.recover()
 	s.database.set(func() {
 		if !maps.Equal(s.database.stored, s.model) || writes < 8 {
-			t.Errorf("after %d writes, its %d rows differ from the model's %d", writes, len(s.database.stored), len(s.model))
+			t.Errorf("after %d writes, its %d rows differ from the model's %d",
+				writes, len(s.database.stored), len(s.model))
 		}
 	})
 	if status := s.delivery.Status()[1]; status.Missing != "" {
@@ -224,7 +225,8 @@ func TestASyncBringsBackNoExpiredRow(t *testing.T) {
 	s.outage(1000) // 3 rows every 10 seconds, so 300 have expired
 	s.recover()
 	s.database.set(func() { clear(s.database.stored) })
-	s.ob.Sync("db", []outbox.Span{{Table: "windows", From: s.oldest, To: s.oldest + 2000_000_000 - 1}}, time.Now().UnixMicro())
+	span := outbox.Span{Table: "windows", From: s.oldest, To: s.oldest + 2000_000_000 - 1}
+	s.ob.Sync("db", []outbox.Span{span}, time.Now().UnixMicro())
 	s.recover()
 	s.database.set(func() {
 		if n := len(s.database.stored); n == 0 || n > 300 {

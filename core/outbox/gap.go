@@ -185,9 +185,11 @@ func (o *Outbox) recordLoss(upTo uint64, lost contents) {
 
 // boundDeletions drops the oldest deletions whose rows have left the outbox, when there are too many.
 func (o *Outbox) boundDeletions() {
-	for l := &o.deletions; l.bytes > o.opts.MaxBytes && len(l.segs) > 1 && l.segs[0].last <= o.evicted; l.removeFirst() {
+	l := &o.deletions
+	for l.bytes > o.opts.MaxBytes && len(l.segs) > 1 && l.segs[0].last <= o.evicted {
 		s := l.segs[0]
 		o.lacking(&s.contents, func(c Cursor, rows tableRows) { o.overflowOf(c, s.last, &s.contents).lose(rows.Table) })
+		l.removeFirst()
 	}
 }
 
@@ -257,7 +259,9 @@ func (o *Outbox) Advance(p Progress) {
 func (o *Outbox) Dismiss(sink string, kinds []GapKind) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.gaps = slices.DeleteFunc(o.gaps, func(g Gap) bool { return SinkName(g.Sink) == sink && slices.Contains(kinds, g.Kind) })
+	o.gaps = slices.DeleteFunc(o.gaps, func(g Gap) bool {
+		return SinkName(g.Sink) == sink && slices.Contains(kinds, g.Kind)
+	})
 	o.closeGaps()
 }
 

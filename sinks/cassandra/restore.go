@@ -70,8 +70,8 @@ func (s *Sink) replaceLost(ctx context.Context, batches []sinks.Batch) (list []s
 	}
 	err = reads.Wait()
 	var request gocql.RequestError
-	if errors.As(err, &request) && request.Code() == gocql.ErrCodeUnauthorized { // a sink that may not read still writes
-		return list, nil
+	if errors.As(err, &request) && request.Code() == gocql.ErrCodeUnauthorized {
+		return list, nil // a sink that may not read still writes
 	}
 	return list, err
 }
@@ -86,7 +86,9 @@ func (s *Sink) findLost(ctx context.Context, p *rewritten) (list []statement, er
 	var ms, us, index, written int64
 	var altered string
 	for rows.Scan(&id, &ms, &us, &altered, &index, &written) {
-		lost := slices.ContainsFunc(p.batch.Replaces, func(r sinks.Restore) bool { return r.Lost(uint64(index), written) })
+		lost := slices.ContainsFunc(p.batch.Replaces, func(r sinks.Restore) bool {
+			return r.Lost(uint64(index), written)
+		})
 		if !lost || altered != "" || len(id) != 16 || !p.times[ms*1000+us] || p.ids[[16]byte(id)] {
 			continue
 		}

@@ -35,7 +35,8 @@ func overloadingProxy(t *testing.T, host string, refuse func() bool) (port int) 
 				return
 			}
 			if frame[4] == execute && refuse() {
-				from.Write(append([]byte{0x84, 0, frame[2], frame[3], 0, 0, 0, 0, byte(len(overloaded))}, overloaded...))
+				from.Write(append([]byte{0x84, 0, frame[2], frame[3], 0, 0, 0, 0, byte(len(overloaded))},
+					overloaded...))
 			} else {
 				to.Write(frame)
 			}
@@ -43,7 +44,8 @@ func overloadingProxy(t *testing.T, host string, refuse func() bool) (port int) 
 	}
 	go func() {
 		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
-			if server, err := net.Dial("tcp", net.JoinHostPort(host, strconv.Itoa(devservices.CassandraPort))); err == nil {
+			target := net.JoinHostPort(host, strconv.Itoa(devservices.CassandraPort))
+			if server, err := net.Dial("tcp", target); err == nil {
 				go relay(client, server)
 				go relay(server, client)
 			}

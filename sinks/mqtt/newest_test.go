@@ -42,7 +42,8 @@ func TestTheRetainedRowIsTheNewestByEventTime(t *testing.T) {
 		{"all are deleted", false, []int64{-5, -3}, nil, cleared},
 	} {
 		if step.restart {
-			s = openTest(t, Options{Brokers: []string{"tcp://127.0.0.1:1"}, Tables: []string{"days"}}) // it never connects
+			// It never connects.
+			s = openTest(t, Options{Brokers: []string{"tcp://127.0.0.1:1"}, Tables: []string{"days"}})
 			s.SetRows(func(string) engine.Changes { return memory })
 		}
 		memory = days(step.memory...)

@@ -30,6 +30,7 @@ func (w *writer) replaceLost(st *statements, b *sinks.Batch, i int) {
 		statement += fmt.Sprintf(" AND %s = $%d::%s", quote(names[c]), len(args)+2, typeOf(t))
 	}
 	for _, r := range b.Replaces {
-		w.queue("table "+st.table+", rows from before a restore", statement, slices.Concat([]any{int64(r.Index), at(r.Time)}, args)...)
+		w.queue("table "+st.table+", rows from before a restore", statement,
+			slices.Concat([]any{int64(r.Index), at(r.Time)}, args)...)
 	}
 }

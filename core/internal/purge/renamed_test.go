@@ -32,7 +32,8 @@ func TestForgetFollowsRenamedColumns(t *testing.T) {
 			var edit ddl.Edit
 			for pair := range strings.FieldsSeq(text) {
 				from, to, _ := strings.Cut(pair, ">")
-				edit.Columns = append(edit.Columns, ddl.ColumnEdit{From: column.Field{Name: from}, To: column.Field{Name: to}})
+				edit.Columns = append(edit.Columns,
+					ddl.ColumnEdit{From: column.Field{Name: from}, To: column.Field{Name: to}})
 			}
 			table.Edits = append(table.Edits, edit)
 		}

@@ -28,13 +28,14 @@ func TestAJobSkipsOnlyTheDeadSinksThatItCanDoWithout(t *testing.T) {
 		moves, full, unstored  bool
 		waitsFirst, waitsLater bool
 	}{
-		"a slow database":                      {sink: database, moves: true, waitsFirst: true, waitsLater: true},
-		"a dead database":                      {sink: database, full: true, waitsFirst: true},
-		"rows that results.db does not keep":   {sink: database, unstored: true, waitsFirst: true, waitsLater: true},
-		"a dead Kafka":                         {sink: kafka, waitsFirst: true, waitsLater: true},
-		"a broker for alerts only":             {sink: pacedSink{tables: []string{}}, full: true},
-		"a broker for another table":           {sink: pacedSink{tables: []string{"other"}}, waitsFirst: true},
-		"its live rows would leave the outbox": {sink: pacedSink{tables: []string{"other"}}, full: true, waitsFirst: true, waitsLater: true},
+		"a slow database":                    {sink: database, moves: true, waitsFirst: true, waitsLater: true},
+		"a dead database":                    {sink: database, full: true, waitsFirst: true},
+		"rows that results.db does not keep": {sink: database, unstored: true, waitsFirst: true, waitsLater: true},
+		"a dead Kafka":                       {sink: kafka, waitsFirst: true, waitsLater: true},
+		"a broker for alerts only":           {sink: pacedSink{tables: []string{}}, full: true},
+		"a broker for another table":         {sink: pacedSink{tables: []string{"other"}}, waitsFirst: true},
+		"its live rows would leave the outbox": {sink: pacedSink{tables: []string{"other"}}, full: true,
+			waitsFirst: true, waitsLater: true},
 	} {
 		opts := outbox.Options{}
 		if c.full {
@@ -49,7 +50,8 @@ func TestAJobSkipsOnlyTheDeadSinksThatItCanDoWithout(t *testing.T) {
 		rows := column.NewBatch(&column.Schema{Fields: []column.Field{{Name: "n", Type: column.Of(column.BigInt)}}}, 1)
 		rows.AppendRow(column.I64(1))
 		for index := range uint64(9) {
-			ob.Append(index+1, 1, []engine.Changes{{Table: "t", Rows: rows, IDs: []engine.RowID{{}}, Revisions: []uint32{1}}}, nil)
+			ob.Append(index+1, 1, []engine.Changes{{Table: "t", Rows: rows,
+				IDs: []engine.RowID{{}}, Revisions: []uint32{1}}}, nil)
 		}
 		p, now := pacer{sinks: []sinks.Sink{c.sink}, tables: []string{"t"}, unstored: c.unstored}, time.Now()
 		first := p.waits(ob, 9, now)
