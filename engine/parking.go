@@ -69,8 +69,8 @@ func (e *Engine) AgentRestarted(agent string, from, to int64) {
 	e.alerts.Set().Restarted(agent, from, to)
 }
 
-// AgentRelaunched says that an agent was last seen at from, and that a new process of it runs since to (µs). For alerts
-// that wait for an offline agent, it is AgentRestarted.
+// AgentRelaunched says that an agent was last seen at from, and that a new process of it runs since to (µs). For
+// alerts that wait for an offline agent, it is AgentRestarted.
 func (e *Engine) AgentRelaunched(agent string, from, to int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

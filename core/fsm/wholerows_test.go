@@ -86,8 +86,9 @@ func TestRuleOnLatestValuesSeesWholeMessages(t *testing.T) {
 		rows []int64 // of two buses in turn, under one timestamp
 		want []string
 	}{
-		"one message":                    {[]int64{1500, 1500, 2490, 2490}, nil},
-		"two messages of a frozen clock": {[]int64{1500, 1100, 2400, 2090, 1100, 1100, 2090, 2090}, []string{"Leak firing", "Leak resolved"}},
+		"one message": {[]int64{1500, 1500, 2490, 2490}, nil},
+		"two messages of a frozen clock": {[]int64{1500, 1100, 2400, 2090, 1100, 1100, 2090, 2090},
+			[]string{"Leak firing", "Leak resolved"}},
 	} {
 		w := newNetwork(t, engine.Level, 1, channelTable)
 		w.entry(rulesItem("groups: [{name: g, rules: [{alert: Leak, from: flows, by: [bus], expr: inflow - outflow > 60}]}]"))
@@ -114,7 +115,8 @@ SELECT sum(n) AS n FROM (SELECT bus, max_by(n, time) AS n FROM STREAM door GROUP
 
 // A bus has a frozen GPS, and a value that only the annotation reads keeps changing.
 func TestOnlyValuesOfTheConditionMakeARepeatNews(t *testing.T) {
-	w := newNetwork(t, engine.Level, 1, "CREATE STREAMING TABLE split AS SELECT time, bus, n % 100 AS load, n DIV 100 AS rssi FROM STREAM door;")
+	w := newNetwork(t, engine.Level, 1,
+		"CREATE STREAMING TABLE split AS SELECT time, bus, n % 100 AS load, n DIV 100 AS rssi FROM STREAM door;")
 	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Full, from: split, by: [bus], expr: load >= 60, " +
 		"annotations: {summary: '{{ $labels.rssi }}'}}]}]"))
 	repeat := func(loads ...int64) {

@@ -32,10 +32,10 @@ func (a instance) sentBy(agent int32) {
 // end when their device sends and the table had no row for it for the time leftOut; 0 = it leaves none out.
 func (s *Set) Sight(rule int, readings *column.Batch, agent func(i int) string, leftOut int64) []Transition {
 	r := s.rules[rule]
-	everyKey := r.w.Absent > 0 && r.features().Frontiers                  // Park has to find them, even before their first row
-	if r.w.Hold > 0 && r.features().Unconfirmed && s.env.Windowed(rule) { // a pending alert has to know its agent
-		everyKey = true
-	}
+	// Park has to find a key even before its first row, and a pending alert has to know its agent.
+	features := r.features()
+	everyKey := r.w.Absent > 0 && features.Frontiers
+	everyKey = everyKey || r.w.Hold > 0 && features.Unconfirmed && s.env.Windowed(rule)
 	if r.active == 0 && !everyKey || readings.Len == 0 {
 		return nil
 	}

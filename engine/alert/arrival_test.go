@@ -37,7 +37,8 @@ func TestClassify(t *testing.T) {
 		{"after the last that decided", newest, Observation{}, 985, yes, classLive, 990},
 		{"an unchanged repeat", newest, Observation{Fingerprint: same}, 980, yes, classRepeated, 1000},
 		{"a changed repeat", newest, Observation{Fingerprint: other}, 980, yes, classLive, 1000},
-		{"a changed repeat in a backlog", newest, Observation{Fingerprint: other, Replayed: true}, 980, yes, classBacklog, 980},
+		{"a changed repeat in a backlog", newest, Observation{Fingerprint: other, Replayed: true},
+			980, yes, classBacklog, 980},
 	} {
 		k := key{machine: alertstate.NewAfter(last), decided: 980 * second}
 		k.message.note(980*second, 981*second, same(0), true)

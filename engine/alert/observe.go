@@ -10,7 +10,7 @@ type Observation struct {
 	Replayed    bool  // backlog: all of them are history
 	NoDataAfter int64 // an alert ends that long after the last reading of its key; 0 = never
 	Windows     bool  // the rows are of windows: they are always old, and revisions repeat their times
-	Held        bool  // of Windows: they have waited for an agent, while the clock of the rule went on
+	Held        bool  // of Windows: they have waited for an agent
 	StuckClocks bool  // without Features.DeviceTime: live rows that keep repeating an old time count as of Tick
 
 	// Fingerprint hashes the values of row i that the conditions read; nil = repeated timestamps are not looked for.

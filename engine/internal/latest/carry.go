@@ -119,7 +119,9 @@ func (r *Recorder) carry(in *stream.Tapped, rows, before []int32, v *Versions) {
 }
 
 // findLane returns the key of a row in Lanes and its values there, or nothing if it takes those of the table.
-func (r *Recorder) findLane(in *stream.Tapped, row int32, v *Versions, agent string, behind bool) (string, []column.Datum) {
+func (r *Recorder) findLane(
+	in *stream.Tapped, row int32, v *Versions, agent string, behind bool,
+) (string, []column.Datum) {
 	if !behind && len(r.Lanes.byKey) == 0 {
 		return "", nil
 	}
