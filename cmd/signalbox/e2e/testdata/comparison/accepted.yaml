@@ -56,6 +56,9 @@ differences:
   feed/rule on windows:
     wrong: The rule fires on half-filled windows.
     now: []
+  plant/retained row after an import:
+    wrong: An imported older row replaces the newest one as the retained message.
+    now: {signalbox/table/batches/oven: {kg: 7}}
   plant/state that never existed:
     wrong: A rule sees half of a message, and fires.
     now: []
