@@ -20,14 +20,14 @@ func resentRows(s *session) {
 	t := s.load()
 	untouched, live := change{id: 1, revision: 1, n: 1}, change{id: 2, revision: 1, n: 2}
 	revised, missed := change{id: 3, revision: 2, n: 4}, change{id: 4, revision: 1, n: 5}
-	anew := change{id: 5, revision: 1, n: 6}
+	added := change{id: 5, revision: 1, n: 6}
 	s.write(1, batch(t, 1, untouched, change{id: 3, revision: 1, note: "old"}, change{id: 5, revision: 1, note: "old"}))
 	s.write(4, batch(t, 4, change{id: 5, revision: 2, deleted: true}))
 	s.write(10, batch(t, 10, live))
-	gap := []sinks.Batch{resent(batch(t, 3, revised, missed), 10), resent(batch(t, 5, anew), 10)}
+	gap := []sinks.Batch{resent(batch(t, 3, revised, missed), 10), resent(batch(t, 5, added), 10)}
 	for range 2 {
 		s.write(10, gap...)
-		s.rowsAre(t, expectAll(untouched, live, revised, missed, anew))
+		s.rowsAre(t, expectAll(untouched, live, revised, missed, added))
 		s.reopen()
 	}
 	revised = change{id: 3, revision: 3, n: 7, note: "new"}
@@ -36,7 +36,7 @@ func resentRows(s *session) {
 		_ = s.Write(s.ctx, gap, 10) // of a former leader: the sink may refuse it
 		return nil
 	})
-	s.rowsAre(t, expectAll(untouched, live, revised, anew))
+	s.rowsAre(t, expectAll(untouched, live, revised, added))
 }
 
 func resentAlerts(s *session) {
