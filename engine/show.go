@@ -30,7 +30,8 @@ func (e *Engine) declarations() *column.Batch {
 	}
 	for i := range e.alerts.Rules() {
 		r := &e.alerts.Rules()[i]
-		b.AppendRow(column.Str(string(ddl.KindAlert)), column.Str(r.ID()), column.Str(r.Set), column.Str(string(alert.Format([]alert.Rule{r.Rule.Rule}))), r.Quota.Reason())
+		file := column.Str(string(alert.Format([]alert.Rule{r.Rule.Rule})))
+		b.AppendRow(column.Str(string(ddl.KindAlert)), column.Str(r.ID()), column.Str(r.Set), file, r.Quota.Reason())
 	}
 	for _, d := range e.cat.Documents {
 		b.AppendRow(column.Str(string(d.Kind)), column.Str(d.Name), column.Str(d.Set), column.Str(d.Text), column.NullDatum)

@@ -146,7 +146,9 @@ func Read(files []File) (c ddl.Change, rows []Rows, err error) {
 			}
 			rows, c.Tables = append(rows, r), append(c.Tables, r.Table)
 		default:
-			err = errcode.Errorf(errcode.Invalid, "%s: the ending %q does not say what it is: .sql, .yaml for alert rules, receivers and the page, .csv, .xlsx, .jsonl or .geojson for the rows of a static table", f.Name, ext)
+			err = errcode.Errorf(errcode.Invalid, "%s: the ending %q does not say what it is: .sql, "+
+				".yaml for alert rules, receivers and the page, .csv, .xlsx, .jsonl or .geojson for the rows of a "+
+				"static table", f.Name, ext)
 		}
 		if err != nil {
 			return c, nil, &fileError{f.Path, err}

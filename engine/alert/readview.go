@@ -55,7 +55,8 @@ type keyState struct {
 func (s *Set) ReadView(lock sync.Locker) *ReadView {
 	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence, version: s.env.Features().version()}
 	for _, r := range s.rules {
-		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.Since, progress: r.progress, agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, lasts: r.lasts,
+		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.Since, progress: r.progress,
+			agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, lasts: r.lasts,
 			rows: cow.New(len(r.keys), blockKeys, func() []keyState { return make([]keyState, cow.ChunkRows) })}
 		r.views = append(r.views, x)
 		c.rules = append(c.rules, x)

@@ -23,7 +23,8 @@ func (a *analyzer) recursive(c cte, t *sql.Table) *rel {
 		var r *rel
 		err := try(func() { r = a.nested.query(c.query, inside) })
 		if self.used > 0 {
-			panic(fail(c.query.Pos, "INVALID_RECURSIVE_CTE", "42836", "a recursive query must be SELECT … UNION [ALL] SELECT …, where the second SELECT reads `%s`", c.name))
+			panic(fail(c.query.Pos, "INVALID_RECURSIVE_CTE", "42836",
+				"a recursive query must be SELECT … UNION [ALL] SELECT …, where the second SELECT reads `%s`", c.name))
 		}
 		check(c.query.Pos, err)
 		return r

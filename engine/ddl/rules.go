@@ -139,7 +139,8 @@ func (s *State) planRule(r *Rule, as alert.Rule, known *recorder) error {
 		return unplaced(err)
 	}
 	q, err := analyze.Query(st, s.withOptionalColumns(known), analyze.Options{Streaming: true, Mode: plan.Append, Live: true, Level: s.Level, Text: text})
-	if time := s.timeOf(known, as.From); err != nil && as.Time == "" && time != "" && *s.Level > 1 { // else a table that it joins has the column time
+	mayLackTime := err != nil && as.Time == "" && *s.Level > 1 // else a table that it joins has the column time
+	if time := s.timeOf(known, as.From); mayLackTime && time != "" {
 		as.Time = time
 		return s.planRule(r, as, known)
 	}

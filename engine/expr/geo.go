@@ -122,7 +122,8 @@ func (g geoRings) contains(p geoPoint) bool {
 }
 
 func errWKT(s string) *Error {
-	return runtimeErr("INVALID_PARAMETER_VALUE.WKT", "22023", "geo_within: %q is no polygon of at most %d points; write 'POLYGON((lon lat, lon lat, …))' with the first point again at the end", clip(s), MaxVertices)
+	return runtimeErr("INVALID_PARAMETER_VALUE.WKT", "22023", "geo_within: %q is no polygon of at most %d points; "+
+		"write 'POLYGON((lon lat, lon lat, …))' with the first point again at the end", clip(s), MaxVertices)
 }
 
 func bindGeoWithin(name string, b []Expr) (Expr, error) {
