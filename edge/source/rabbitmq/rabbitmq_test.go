@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -164,6 +165,7 @@ func TestRealRabbitMQ(t *testing.T) {
 		}
 	}
 	t.Run("a stop loses no acknowledgement", func(t *testing.T) { stops(t, r, ch) })
+	t.Run("the first message of a stream", func(t *testing.T) { firstMessage(t, r) })
 	t.Run("retention", func(t *testing.T) { retention(t, r, ch) })
 	t.Run("record and a classic queue", func(t *testing.T) {
 		hold(t, target(r, declare(t, ch, "classic", "classic"), "classic"), "record takes")
@@ -177,6 +179,32 @@ func TestRealRabbitMQ(t *testing.T) {
 				return managed(t, r, name, kind)
 			})
 		})
+	}
+}
+
+// firstMessage publishes to empty streams at the moment when their end is looked for.
+func firstMessage(t *testing.T, r *devservices.RabbitServer) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	conn, err := amqp.Dial(r.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	publisher := manage(t, r.URL)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for i := range 30 {
+		c := &consumer{conn: conn, name: declare(t, publisher, fmt.Sprint("first.", i), "stream")}
+		wg.Go(func() {
+			if end, err := c.findEnd(ctx, func() error { return nil }); err != nil || end.next != 1 {
+				t.Errorf("%s ends at %v: %v", c.name, end, err)
+			}
+		})
+		time.Sleep(time.Duration(i) * 100 * time.Microsecond) // moves the message across the subscription
+		if err := publisher.Publish("", c.name, true, false, amqp.Publishing{Body: []byte("x")}); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

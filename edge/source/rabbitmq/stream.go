@@ -21,7 +21,10 @@ const offsetHeader = "x-stream-offset"
 // emptyAfter is how long a stream has to stay silent to count as empty. AMQP has no request for its length.
 const emptyAfter = time.Second
 
-var errQueue = errors.New("this is a queue, not a stream")
+var (
+	errQueue  = errors.New("this is a queue, not a stream")
+	errSilent = errors.New("the stream delivered nothing")
+)
 
 // position is a place in a stream. AMQP tells no identity of a stream, so the last message stands in for it: on each
 // connection that message is read again and compared.
@@ -48,8 +51,26 @@ func after(d *amqp.Delivery) (position, bool) {
 
 // findEnd returns the position after the newest message, by reading the stream's last chunk. While there is none it
 // calls empty once a second.
-func (c *consumer) findEnd(ctx context.Context, empty func() error) (end position, err error) {
-	ch, in, err := c.subscribe(math.MaxUint16, amqp.Table{offsetHeader: "last"})
+func (c *consumer) findEnd(ctx context.Context, empty func() error) (position, error) {
+	end, err := c.peek(ctx, "last", math.MaxUint16, func() error { return errSilent })
+	if !errors.Is(err, errSilent) {
+		return end, err
+	}
+	// On an empty stream the server turns "last" into "next", and skips a chunk that is written between the two.
+	// "first" skips nothing, so that is where to wait.
+	if err = empty(); err != nil {
+		return end, err
+	}
+	if _, err = c.peek(ctx, "first", 1, empty); err != nil {
+		return end, err
+	}
+	return c.peek(ctx, "last", math.MaxUint16, empty)
+}
+
+// peek reads up to limit messages of the chunk at an offset, and returns the position after them. It calls silent once
+// a second until the first one comes.
+func (c *consumer) peek(ctx context.Context, offset string, limit int, silent func() error) (end position, err error) {
+	ch, in, err := c.subscribe(limit, amqp.Table{offsetHeader: offset})
 	if hasCode(err, amqp.PreconditionFailed) { // only a stream takes an offset
 		return end, errQueue
 	}
@@ -72,7 +93,7 @@ func (c *consumer) findEnd(ctx context.Context, empty func() error) (end positio
 			}
 			return end, err
 		case <-time.After(emptyAfter):
-			err = empty()
+			err = silent()
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
