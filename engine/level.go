@@ -111,6 +111,8 @@ const (
 	FeatureTombstoneTimes Feature = 5
 	// FeatureSinkGaps records the rows that a sink has missed, and how far they are resent.
 	FeatureSinkGaps Feature = 5
+	// FeatureArchiveCluster makes the names of archive files differ between clusters.
+	FeatureArchiveCluster Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -29,6 +29,8 @@ type ArchiveCursor struct {
 	WrittenAt     int64
 	RestoredAt    int64  // when a new generation began to archive
 	RestoredAfter uint64 // Done at that time
+
+	Cluster string // that announced the range; the state machine sets it from FeatureArchiveCluster on
 }
 
 func (c *ArchiveCursor) snapshotFields(f *wire.Fields, level int) {
@@ -37,6 +39,9 @@ func (c *ArchiveCursor) snapshotFields(f *wire.Fields, level int) {
 		f.String(&c.WrittenTo)
 		f.Int(&c.WrittenAt, &c.RestoredAt)
 		wire.Uint(f, &c.RestoredAfter)
+	}
+	if engine.FeatureArchiveCluster.At(level) {
+		f.String(&c.Cluster)
 	}
 }
 
@@ -89,6 +94,10 @@ func (s *state) moveArchive(d []byte) error {
 		c.Generation = s.generation
 	}
 	was := all[i]
+	c.Cluster = was.Cluster
+	if engine.FeatureArchiveCluster.At(s.level) && c.Next != was.Next {
+		c.Cluster = s.cluster
+	}
 	if c.WrittenTo == "" {
 		c.WrittenTo, c.WrittenAt = was.WrittenTo, was.WrittenAt
 	}

@@ -175,3 +175,16 @@ func TestAnOutageAndItsGapAreReported(t *testing.T) {
 		t.Errorf("after the outage: %q", notices)
 	}
 }
+
+func TestClustersWithEqualLogsShareAFolder(t *testing.T) {
+	to := t.TempDir()
+	for _, cluster := range []string{"north", "south"} {
+		n := newNode(t, to, 0)
+		n.must(n.submit(t.Context(), fsm.LeaderReadyItem(fsm.LeaderReady{Cluster: cluster})))
+		n.readings()
+		n.must(n.Step(t.Context()))
+	}
+	if files, _ := filepath.Glob(to + "/meter/*/*.parquet"); len(files) != 6 {
+		t.Errorf("want three dates of each cluster: %q", files)
+	}
+}

@@ -79,15 +79,17 @@ func (a *Archiver) write(ctx context.Context, view *history.View, c fsm.ArchiveC
 	return len(p.days), nil
 }
 
-// fileName sorts in order of arrival. It ends with a checksum of the columns, so that readers can tell versions apart.
+// fileName sorts in order of arrival. It ends with a checksum of the columns and the cluster, so that readers can tell
+// versions apart, and clusters can share a folder.
 func fileName(c fsm.ArchiveCursor, s *column.Schema, day int64) string {
 	key := "date"
 	for ddl.Ordinal(s, key) >= 0 { // readers would hide the column
 		key += "_"
 	}
-	date, columns := time.UnixMicro(day).UTC().Format(time.DateOnly), crc32.ChecksumIEEE(codec.AppendSchema(nil, s))
+	date := time.UnixMicro(day).UTC().Format(time.DateOnly)
+	checksum := crc32.ChecksumIEEE(append(codec.AppendSchema(nil, s), c.Cluster...))
 	return fmt.Sprintf("%s/%s=%s/%010d-%012d-%012d-%08x.parquet",
-		row.ArchiveFolder(c.Stream), key, date, c.Generation, c.Done+1, c.Next, columns)
+		row.ArchiveFolder(c.Stream), key, date, c.Generation, c.Done+1, c.Next, checksum)
 }
 
 // partitions groups readings by date in a temporary file: after an import, one range has hundreds of dates.
