@@ -49,9 +49,10 @@ type Sink struct {
 	opt   Options
 	login sasl.Mechanism // nil = none
 
-	id     string // of transactions: one per cluster of ours
-	client *kgo.Client
-	topics map[string]bool // known to be there, as long as the client lives
+	id      string // of transactions: one per cluster of ours
+	cluster string // its ID
+	client  *kgo.Client
+	topics  map[string]bool // known to be there, as long as the client lives
 }
 
 var prefixes = regexp.MustCompile(`^[A-Za-z0-9._-]{1,100}$`)
@@ -102,7 +103,10 @@ func (s *Sink) Selection() (tables []string, all bool) { return s.opt.Tables, le
 
 // SetCluster gives each cluster transactions of its own: two that write to one Kafka would end each other's.
 func (s *Sink) SetCluster(number, _ string) {
-	s.Anew(func() { s.id = "signalbox-" + number })
+	s.Anew(func() {
+		s.id = "signalbox-" + number
+		s.cluster = number
+	})
 }
 
 func (s *Sink) disconnect() {

@@ -168,6 +168,7 @@ func TestKafka(t *testing.T) {
 	t.Run("login", func(t *testing.T) { login(t, broker, fresh()) })
 	t.Run("a row that is too large", func(t *testing.T) { tooLarge(t, broker, fresh()) })
 	t.Run("chosen tables", func(t *testing.T) { chosenTables(t, broker, fresh()) })
+	t.Run("records name their cluster", func(t *testing.T) { clusterHeader(t, broker, fresh()) })
 	t.Run("an old leader", func(t *testing.T) { oldLeader(t, broker, fresh()) })
 	t.Run("hung", func(t *testing.T) { hung(t, broker, fresh()) })
 	t.Run("killed while writing", func(t *testing.T) { killed(t, broker, fresh()) })
@@ -322,6 +323,21 @@ func killed(t *testing.T, broker *devservices.KafkaBroker, o Options) {
 		if v != fmt.Sprint(writes) {
 			t.Errorf("the last record of row %s has %s", id, v)
 		}
+	}
+}
+
+func clusterHeader(t *testing.T, broker *devservices.KafkaBroker, o Options) {
+	s, b := openTest(t, o), busBatch(1, 1, column.I64(1))
+	s.SetCluster("north", "")
+	if err := firstWrite(t, s, 1, b); err != nil {
+		t.Fatal(err)
+	}
+	records, err := broker.Read(t.Context(), s.tableTopic(b.Table.Name))
+	if err != nil || len(records) == 0 {
+		t.Fatalf("%d records, %v", len(records), err)
+	}
+	if h := records[0].Headers[1]; h.Key != ClusterHeader || string(h.Value) != "north" {
+		t.Errorf("the header is %s=%s", h.Key, h.Value)
 	}
 }
 

@@ -20,6 +20,9 @@ import (
 // key the one with the higher time is newer, and with equal times the later one.
 const TimeHeader = "time"
 
+// ClusterHeader names the header with the ID of the cluster that wrote the record, as its status shows it.
+const ClusterHeader = "cluster"
+
 // maxTopic is what Kafka allows for the name of a topic in bytes.
 const maxTopic = 249
 
@@ -150,7 +153,8 @@ func (s *Sink) records(batches []sinks.Batch) ([]*kgo.Record, error) {
 		if err := row.Check(b); err != nil {
 			return nil, err
 		}
-		header := []kgo.RecordHeader{{Key: TimeHeader, Value: strconv.AppendInt(nil, b.Time, 10)}}
+		header := []kgo.RecordHeader{{Key: TimeHeader, Value: strconv.AppendInt(nil, b.Time, 10)},
+			{Key: ClusterHeader, Value: []byte(s.cluster)}}
 		for j := range b.Alerts {
 			a := &b.Alerts[j]
 			out = append(out, &kgo.Record{Topic: s.alertTopic(a.Historical), Key: []byte(a.ID), Value: row.Alert(a), Headers: header})
