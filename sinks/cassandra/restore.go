@@ -1,27 +1,66 @@
 package cassandra
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/gocql/gocql"
 	"golang.org/x/sync/errgroup"
 
+	"signalbox/engine/lists"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )
+
+// maxTimes is how many times one query asks for.
+const maxTimes = 256
 
 // rewritten are the rows that an import or a refresh writes to one partition.
 type rewritten struct {
 	batch     *sinks.Batch // one of theirs
 	to        *layout
 	partition []any
-	times     map[int64]bool // µs
+	others    []int             // ordinals of the device's columns that are no part of the partition key
+	devices   map[int64][][]any // the values of those columns, by time in µs
 	ids       map[[16]byte]bool
+}
+
+func newRewritten(b *sinks.Batch, to *layout, partition []any) *rewritten {
+	p := &rewritten{batch: b, to: to, partition: partition, devices: map[int64][][]any{}, ids: map[[16]byte]bool{}}
+	for _, name := range b.Table.Device {
+		if c := b.Rows.Schema.Ordinal(name); !slices.Contains(to.entity, c) {
+			p.others = append(p.others, c)
+		}
+	}
+	return p
+}
+
+func (p *rewritten) add(b *sinks.Batch, i int) {
+	var device []any
+	for _, c := range p.others {
+		device = append(device, bind(b.Rows.Schema.Fields[c].Type, row.Cell(b.Rows, c, i)))
+	}
+	time := row.Cell(b.Rows, p.to.time, i).I
+	p.devices[time] = append(p.devices[time], device)
+	p.ids[b.IDs[i]] = true
+}
+
+// has reports whether a row has this time, and these values in the columns others.
+func (p *rewritten) has(time int64, stored []any) bool {
+	equal := func(value, cell any) bool {
+		c := cell.(*rawCell)
+		data, err := gocql.Marshal(c.info, value)
+		return err == nil && c.data != nil && bytes.Equal(data, c.data)
+	}
+	return slices.ContainsFunc(p.devices[time], func(device []any) bool {
+		return slices.EqualFunc(device, stored, equal)
+	})
 }
 
 // replaceLost returns the deletions of what the batches replace; see sinks.Batch.Replaces.
@@ -36,21 +75,16 @@ func (s *Sink) replaceLost(ctx context.Context, batches []sinks.Batch) (list []s
 		if err != nil {
 			return nil, err
 		}
-		inPartition := func(name string) bool { return slices.Contains(l.entity, b.Rows.Schema.Ordinal(name)) }
-		if !l.ages || slices.ContainsFunc(b.Table.Device, func(name string) bool { return !inPartition(name) }) {
-			continue
-		}
-		for j, id := range b.IDs {
-			k := l.keyOf(b, j, l.bucketSize(s.opt.SchemaOptions))
-			if row.Deleted(b, j) || k.altered != nil {
+		for j := range b.IDs {
+			if !l.ages || !row.NamesReading(b, j) {
 				continue
 			}
-			name := fmt.Sprintf("%s %v %#v", l.name, b.Replaces, k.partition)
+			k := l.keyOf(b, j, l.bucketSize(s.opt.SchemaOptions))
+			name := fmt.Sprintf("%p %v %#v", l, b.Replaces, k.partition)
 			if partitions[name] == nil {
-				partitions[name] = &rewritten{b, l, k.partition, map[int64]bool{}, map[[16]byte]bool{}}
+				partitions[name] = newRewritten(b, l, k.partition)
 			}
-			partitions[name].times[row.Cell(b.Rows, l.time, j).I] = true
-			partitions[name].ids[id] = true
+			partitions[name].add(b, j)
 		}
 	}
 	var mu sync.Mutex
@@ -76,25 +110,34 @@ func (s *Sink) replaceLost(ctx context.Context, batches []sinks.Batch) (list []s
 	return list, err
 }
 
+// findLost reads only the rewritten times: a partition may have the rows of all devices.
 func (s *Sink) findLost(ctx context.Context, p *rewritten) (list []statement, err error) {
-	l, times := p.to, slices.Collect(maps.Keys(p.times))
-	cql := "SELECT " + quoteAll([]string{row.ID, l.descending, microPrefix + l.descending, keysColumn, row.Index}) +
-		", " + writeTime(row.Index) + " FROM " + quote(l.name) + l.inRange()
-	args := slices.Concat(p.partition, []any{millis(slices.Min(times)), millis(slices.Max(times))})
-	rows := s.session.Query(cql, args...).WithContext(ctx).Consistency(gocql.LocalOne).Iter()
-	var id []byte
-	var ms, us, index, written int64
-	var altered string
-	for rows.Scan(&id, &ms, &us, &altered, &index, &written) {
-		lost := slices.ContainsFunc(p.batch.Replaces, func(r sinks.Restore) bool {
-			return r.Lost(uint64(index), written)
-		})
-		if !lost || altered != "" || len(id) != 16 || !p.times[ms*1000+us] || p.ids[[16]byte(id)] {
-			continue
+	l := p.to
+	key := []string{quote(row.ID), quote(l.descending), quote(microPrefix + l.descending), quote(keysColumn)}
+	index, written := quote(row.Index), writeTime(row.Index)
+	var device []string
+	for _, c := range p.others {
+		device = append(device, quote(l.names[c]))
+	}
+	remove := func(c cells) error {
+		id, ms, us, altered := c[key[0]].data, c[key[1]].integer(), c[key[2]].integer(), c[key[3]].data
+		lost := p.batch.Lost(uint64(c[index].integer()), c[written].integer())
+		if !lost || len(altered) > 0 || len(id) != 16 || p.ids[[16]byte(id)] || !p.has(ms*1000+us, c.values(device)) {
+			return nil
 		}
 		list = append(list, statement{cql: l.remove(s.opt.keyspace()), table: p.batch.Table.Name, to: l,
 			what: fmt.Sprintf("table %s, row %x from before a restore", l.name, id),
-			args: slices.Concat([]any{written}, p.partition, []any{ms, slices.Clone(id)})}) // a later write of it wins
+			args: slices.Concat([]any{c[written].integer()}, p.partition, []any{ms, id})}) // a later write of it wins
+		return nil
 	}
-	return list, rows.Close()
+	query := fmt.Sprintf("SELECT * FROM %s WHERE %s = ? AND %s IN ?",
+		quote(l.name), strings.Join(quotes(l.partition), " = ? AND "), quote(l.descending))
+	selectors := slices.Concat(key, []string{index, written}, device)
+	all := slices.Compact(lists.Map(slices.Sorted(maps.Keys(p.devices)), millis))
+	for times := range slices.Chunk(all, maxTimes) {
+		if err := s.scan(ctx, query, selectors, slices.Concat(p.partition, []any{times}), remove); err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
 }

@@ -126,7 +126,7 @@ func TestHBase(t *testing.T) {
 			reader := openTest(t, o)
 			take := func(table sinks.Table) (func() error, error) { return takeName(t.Context(), reader, table.Name) }
 			return sinktest.Target{
-				Break: take, Foreign: take,
+				Break: take, Foreign: take, ReplacesLost: true,
 				Count: func(table sinks.Table) (int, error) {
 					all, err := rows(t.Context(), reader, table)
 					return len(all), err

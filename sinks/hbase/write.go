@@ -73,7 +73,7 @@ func (s *Sink) writeTable(ctx context.Context, batches []sinks.Batch) error {
 			return err
 		}
 	}
-	return nil
+	return s.replaceLost(ctx, batches)
 }
 
 // send stores one table's lines. A request that was given up may still arrive, after newer ones: what follows in the same
@@ -84,7 +84,7 @@ func (s *Sink) send(ctx context.Context, c *change) error {
 		for _, l := range part {
 			newest = max(newest, l.Cells[0].Time)
 		}
-		err := s.ask(ctx, http.MethodPut, s.path(c.table)+"/rows", map[string]any{"Row": part}, nil) // the row in the address is not used
+		err := s.put(ctx, c.table, part)
 		if err == nil {
 			continue
 		}

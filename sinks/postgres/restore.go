@@ -12,7 +12,7 @@ import (
 
 // replaceLost deletes what row i of a batch replaces; see sinks.Batch.Replaces.
 func (w *writer) replaceLost(st *statements, b *sinks.Batch, i int) {
-	if len(b.Replaces) == 0 || st.time < 0 || row.Deleted(b, i) {
+	if len(b.Replaces) == 0 || st.time < 0 || !row.NamesReading(b, i) {
 		return
 	}
 	schema := b.Rows.Schema
@@ -21,12 +21,8 @@ func (w *writer) replaceLost(st *statements, b *sinks.Batch, i int) {
 	names := columnNames(schema)
 	for _, name := range append([]string{b.Table.Time}, b.Table.Device...) {
 		c := schema.Ordinal(name)
-		d := row.Cell(b.Rows, c, i)
-		if d.Null {
-			return
-		}
 		t := schema.Fields[c].Type
-		args = append(args, value(t, d))
+		args = append(args, value(t, row.Cell(b.Rows, c, i)))
 		statement += fmt.Sprintf(" AND %s = $%d::%s", quote(names[c]), len(args)+2, typeOf(t))
 	}
 	for _, r := range b.Replaces {

@@ -97,6 +97,12 @@ func Agents(counts []int32, i int, unknown any) any {
 // Deleted reports whether row i of b takes the row away.
 func Deleted(b *sinks.Batch, i int) bool { return b.Deleted != nil && b.Deleted[i] }
 
+// NamesReading reports whether row i of b is no deletion, and has its whole device and its time.
+func NamesReading(b *sinks.Batch, i int) bool {
+	isNull := func(name string) bool { return Cell(b.Rows, b.Rows.Schema.Ordinal(name), i).Null }
+	return !Deleted(b, i) && !isNull(b.Table.Time) && !slices.ContainsFunc(b.Table.Device, isNull)
+}
+
 // Cell boxes the value of column c (an ordinal) in row i; a column that is not there is NULL.
 func Cell(b *column.Batch, c, i int) column.Datum {
 	if c < 0 || b.Cols[c] == nil {
