@@ -37,6 +37,7 @@ import (
 	"signalbox/core/internal/load"
 	"signalbox/core/internal/panics"
 	"signalbox/core/internal/purge"
+	"signalbox/core/internal/sharing"
 	"signalbox/core/members"
 	"signalbox/core/memory"
 	"signalbox/core/nodecert"
@@ -231,9 +232,10 @@ type parts struct {
 	queries      *api.Queries
 	postgres     *pgwire.Server
 	clocks       *members.Clocks
-	differs      uint64          // the entry at which this node noticed that its state is not the leader's; 0 = it is
-	was          string          // the cluster that this one continues, from a backup; "" = none
-	restored     *rescue.Waiting // nil = none
+	differs      uint64                      // the entry at which this node noticed that its state is not the leader's; 0 = it is
+	watchers     map[string]*sharing.Watcher // by sink
+	was          string                      // the cluster that this one continues, from a backup; "" = none
+	restored     *rescue.Waiting             // nil = none
 	backups      *backup.Schedule
 	backingUp    sync.Mutex                      // one at a time: each needs room on the disk
 	registered   atomic.Pointer[fsm.LeaderReady] // what the state machine was told in this term
@@ -257,6 +259,9 @@ func (n *Node) run(ctx context.Context) error {
 	spawn := func(f func(context.Context)) { wg.Go(func() { f(runCtx) }) }
 	spawn(p.delivery.Run)
 	spawn(p.notifier.Run)
+	for _, w := range p.watchers {
+		spawn(func(ctx context.Context) { deliver.WhileLeading(ctx, p.store, w.Run) })
+	}
 	for _, w := range p.purgers {
 		spawn(w.Run)
 	}
@@ -479,6 +484,7 @@ func (n *Node) attach(p *parts, was string) {
 	if n.cfg.Archive.To != "" {
 		p.catalog.Archive = archive.Settings(n.cfg.Archive)
 	}
+	p.watchers = n.watchers(p)
 	p.purgers = n.purgers(p)
 	for _, s := range n.opts.Sinks {
 		if keeper, ok := s.(sinks.NewestKeeper); ok {
@@ -492,10 +498,12 @@ func (n *Node) attach(p *parts, was string) {
 		Lives:     p.currentValueTables,
 		Shown:     p.machine.Shown,
 		FetchCopy: func(ctx context.Context, sink string) (string, error) { return n.fetchCopy(ctx, p, sink) },
-		Cluster:   func() (string, string) { return p.mux.Self().Cluster, was },
+		Cluster:   p.lineage,
 		Applied:   func() uint64 { at, _ := p.machine.Chain(); return at },
 		Current:   func() bool { return p.members.Current() == nil },
 		Notice:    n.say,
+
+		MayReplace: p.mayReplace,
 	})
 	p.notifier = notify.New(notify.Options{State: p.machine, Leadership: p.store, Secrets: filepath.Join(n.cfg.DataDir, secretsDir), ExternalURL: n.cfg.externalURL(),
 		Ack: func(ctx context.Context, cursor string, upTo uint64) error {

@@ -65,6 +65,7 @@ func (n *Node) describe(p *parts, i *members.Info) {
 	}
 	if i.Leads {
 		i.Backup = p.backups.Status()
+		i.SinkNotices = p.leaderNotices()
 	}
 }
 

@@ -16,14 +16,18 @@ func (n *Node) purgers(p *parts) (workers []*purge.Worker) {
 		if !ok {
 			continue
 		}
-		workers = append(workers, &purge.Worker{Name: sink.Name(), Sink: purger, State: p.machine,
+		w := &purge.Worker{Name: sink.Name(), Sink: purger, State: p.machine,
 			Path:    filepath.Join(n.cfg.DataDir, "purged-"+sink.Name()+".json"),
 			Current: func() bool { return p.members.Current() == nil },
 			Delivered: func(index uint64) bool {
 				return slices.ContainsFunc(p.delivery.Status(), func(s deliver.Status) bool {
 					return s.Name == sink.Name() && s.Active && (s.UpTo >= index || s.Lag == 0)
 				})
-			}})
+			}}
+		if watcher := p.watchers[sink.Name()]; watcher != nil {
+			w.Exclusive = watcher.Exclusive
+		}
+		workers = append(workers, w)
 	}
 	return workers
 }
@@ -34,8 +38,11 @@ func (n *Node) sinkNotices(p *parts) (notices []string) {
 			notices = append(notices, noticer.Notices()...)
 		}
 	}
-	for _, w := range p.purgers {
-		notices = append(notices, w.Notices()...)
+	notices = append(notices, p.leaderNotices()...)
+	for _, peer := range p.peers.All() {
+		if self := p.mux.Self(); peer.Cluster == self.Cluster && peer.ID != self.ID {
+			notices = append(notices, peer.SinkNotices...)
+		}
 	}
 	tables := p.machine.Tables()
 	notices = append(notices, selectionNotices(tables, n.opts.Sinks)...)

@@ -77,7 +77,8 @@ type Batch struct {
 	Alerts    []alert.Transition // a batch is either rows or alerts
 
 	// Replaces is set when an import or a refresh writes a table that HasReadings. A database should delete the rows
-	// that these restores have lost, if a row of the batch has their device and time under another id.
+	// that these restores have lost, if a row of the batch has their device and time under another id. The caller
+	// leaves it out where another cluster writes too.
 	Replaces []Restore
 
 	// Only a Resendable sink gets the following.

@@ -57,7 +57,8 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 // remainsIn says what a sink other than results.db may retain.
 func remainsIn(s sinks.Sink, ranged bool) string {
 	if _, purges := s.(sinks.Purger); purges && !ranged {
-		return "alerts and dropped tables; older rows until a background scan ends, whose errors status shows"
+		return "alerts and dropped tables; older rows until a background scan ends, whose errors status shows; " +
+			"the scan is skipped while another cluster writes there"
 	}
 	return "alerts, dropped tables, and rows that results.db no longer has; " +
 		"a file or topic keeps every row, followed by its deletion"

@@ -81,7 +81,9 @@ type Options struct {
 	Applied func() uint64
 	Current func() bool
 	Cluster func() (number, was string) // of the cluster, and of the one with whose data it began here; nil = none
-	Notice  func(text string)           // what an operator should find in the log; nil = nobody reads it
+	// MayReplace reports whether a sink may follow sinks.Batch.Replaces; nil = always.
+	MayReplace func(context.Context, sinks.Sink) bool
+	Notice     func(text string) // what an operator should find in the log; nil = nobody reads it
 }
 
 // CursorName is the name under which a sink's position is replicated.

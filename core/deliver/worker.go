@@ -441,6 +441,7 @@ func countRows(batches []sinks.Batch) (n uint64) {
 }
 
 func (w *worker) store(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
+	batches = w.spareOtherClusters(ctx, batches)
 	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
 	defer cancel()
 	err := w.sink.Write(ctx, batches, upTo)

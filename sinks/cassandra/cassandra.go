@@ -89,6 +89,7 @@ type Sink struct {
 	alerts  []*layout              // the same: state now, history
 	stored  storedChanges
 	notices sync.Map // by table
+	side    *Sink    // has the session for markers
 }
 
 // Open makes the sink; it does not connect.
@@ -99,6 +100,8 @@ func Open(o Options) (*Sink, error) {
 	}
 	s := &Sink{opt: o, level: level, tables: map[definition]*layout{}}
 	s.Connect, s.Disconnect = s.connect, s.disconnect
+	s.side = &Sink{opt: o, level: level}
+	s.side.Connect, s.side.Disconnect = s.side.connectSide, s.side.disconnect
 	return s, nil
 }
 

@@ -43,7 +43,7 @@ func (o SchemaOptions) Check() error {
 }
 
 // Schema returns the CQL statements that create the keyspace and the tables for
-// these result tables and for alerts, in the order in which to run them. They
+// these result tables, alerts and markers, in the order in which to run them. They
 // may be run again.
 func Schema(tables []sinks.Table, o SchemaOptions) []string {
 	out := []string{o.createKeyspace()}
@@ -52,7 +52,7 @@ func Schema(tables []sinks.Table, o SchemaOptions) []string {
 			out = append(out, layoutOf(&tables[i]).create(o))
 		}
 	}
-	for _, l := range alertLayouts() {
+	for _, l := range append(alertLayouts(), markerLayout()) {
 		out = append(out, l.create(o))
 	}
 	return out

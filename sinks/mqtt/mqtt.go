@@ -16,10 +16,11 @@
 //	PREFIX/event/GROUP/RULE/ID    not retained: each transition
 //	PREFIX/history/GROUP/RULE/ID  not retained: what would have fired, found in a backlog
 //	PREFIX/table/TABLE/KEY…       retained: the newest row of each entity of a table named in Options.Tables
+//	PREFIX/cluster/ID             retained: the marker of a cluster that publishes here
 //
 // One client id per cluster and sink: a new leader that connects makes the
 // broker disconnect a stale one, which does not connect again, because connecting
-// happens only inside Write.
+// happens only in calls that a leader makes.
 package mqtt
 
 import (
@@ -28,6 +29,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -79,6 +81,7 @@ type Sink struct {
 	missing atomic.Pointer[string] // see Missing; nil = nothing
 	losses  atomic.Uint64          // of connections
 	asking  atomic.Bool            // ask is running
+	markers sync.Map               // of sinks.Marker, by topic
 
 	rows  func(table string) engine.Changes // see SetRows; nil = not known
 	shown map[string]*shownRows             // by table
@@ -128,6 +131,8 @@ type connection struct {
 	client paho.Client
 	lost   chan struct{} // closed when the connection is gone
 	why    error         // set before lost is closed
+
+	subscribed atomic.Bool // to markers
 }
 
 func (s *Sink) connect(ctx context.Context) (*connection, error) {

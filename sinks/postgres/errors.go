@@ -17,15 +17,17 @@ const isolateTables = "SET LOCAL lock_timeout = '2s'; SET CONSTRAINTS ALL IMMEDI
 
 // SQLSTATE codes and classes.
 const (
-	connectionException = "08"
-	dataException       = "22"
-	integrityViolation  = "23"
-	foreignKeyViolation = "23503"
-	checkViolation      = "23514"
-	outOfResources      = "53"
-	limitExceeded       = "54"
-	serverShutdown      = "57P"
-	raisedByTrigger     = "P0"
+	connectionException   = "08"
+	dataException         = "22"
+	integrityViolation    = "23"
+	foreignKeyViolation   = "23503"
+	checkViolation        = "23514"
+	insufficientPrivilege = "42501"
+	lockNotAvailable      = "55P03"
+	outOfResources        = "53"
+	limitExceeded         = "54"
+	serverShutdown        = "57P"
+	raisedByTrigger       = "P0"
 )
 
 func hasState(err error, prefixes ...string) bool {

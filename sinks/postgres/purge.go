@@ -67,7 +67,6 @@ func (s *Sink) forget(ctx context.Context, tx pgx.Tx, name string, p sinks.Purge
 	return err
 }
 
-// reset spares the rows that another cluster may have written to the same table.
 func (s *Sink) reset(ctx context.Context, tx pgx.Tx, p sinks.Purge) error {
 	t, err := s.ownTable(ctx, tx, tableName(p.Table))
 	if t == nil || len(t.key) != 1 {
@@ -77,13 +76,7 @@ func (s *Sink) reset(ctx context.Context, tx pgx.Tx, p sinks.Purge) error {
 	for id := range p.Keep {
 		keep = append(keep, id)
 	}
-	var cluster string
-	if err := s.Use(ctx, func() error { cluster = s.cluster; return nil }); err != nil {
-		return err
-	}
 	_, err = tx.Exec(ctx, `DELETE FROM `+s.qualified(t.name)+` WHERE _index <= $1
-AND NOT EXISTS (SELECT FROM unnest($2::uuid[]) AS kept(id) WHERE kept.id = _id)
-AND _time > ALL (SELECT newest FROM `+s.qualified("_signalbox")+` WHERE split_part(cluster, '/', 1) <> $3)`,
-		int64(p.UpTo), keep, cluster)
+AND NOT EXISTS (SELECT FROM unnest($2::uuid[]) AS kept(id) WHERE kept.id = _id)`, int64(p.UpTo), keep)
 	return err
 }

@@ -32,6 +32,7 @@ func Checks() []Check {
 		{Name: "resent alerts keep the newest state", Alerts: true, steps: resentAlerts, needs: isDatabase},
 		{Name: "an import after a restore replaces only its own readings", steps: importAfterRestore,
 			needs: func(t Target) bool { return t.ReplacesLost }},
+		{Name: "each cluster has one marker", steps: markers, needs: isDatabase},
 		{Name: "a reset removes the old rows", Rows: true, steps: reset, needs: isDatabase},
 		{Name: "a batch that cannot be taken is refused for good", Rows: true, steps: refusal},
 		{Name: "a cancelled write can be repeated", Rows: true, steps: cancelled},

@@ -13,11 +13,13 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"signalbox/core/deliver"
 	"signalbox/core/internal/panics"
+	"signalbox/core/internal/sharing"
 	"signalbox/engine"
 	"signalbox/raftstore/atomicfile"
 	"signalbox/sinks"
@@ -26,6 +28,8 @@ import (
 const (
 	checkEvery = time.Second
 	retryEvery = 30 * time.Second
+
+	undecidedEvery = 3 * time.Second
 )
 
 // spared stands for the beginning of a table with rows of the past. They also stay when it changes to current values.
@@ -49,6 +53,8 @@ type Worker struct {
 	Current func() bool
 	// Delivered reports whether this node writes to the sink, and has written all output up to a log entry.
 	Delivered func(index uint64) bool
+	// Exclusive is sharing.Watcher.Exclusive; nil = the sink leaves no markers.
+	Exclusive func(context.Context) error
 
 	done    progress
 	ahead   []uint64          // tombstones that were applied while an earlier one failed
@@ -56,6 +62,9 @@ type Worker struct {
 	since   uint64            // when this node first saw that version
 	began   map[string]string // of that version
 	notice  atomic.Pointer[string]
+
+	held      error    // why this step scans nothing
+	remaining []string // what it leaves for that reason
 }
 
 type progress struct {
@@ -68,12 +77,42 @@ func (w *Worker) Run(ctx context.Context) {
 	for wait := checkEvery; deliver.Pause(ctx, wait); {
 		wait = checkEvery
 		var notice *string
-		if err := w.step(ctx); err != nil {
+		if err := w.step(ctx); isUndecided(err) {
+			wait = undecidedEvery
+		} else if err != nil {
 			wait = retryEvery
-			notice = new(fmt.Sprintf("The %s sink still has rows that should be deleted; retrying: %v", w.Name, err))
+			notice = new(w.describe(err))
 		}
 		w.notice.Store(notice)
 	}
+}
+
+func isUndecided(err error) bool { return errors.Is(err, sharing.ErrUndecided) }
+
+func (w *Worker) describe(err error) string {
+	shared, ok := errors.AsType[*sharing.SharedError](err)
+	if !ok {
+		return fmt.Sprintf("The %s sink still has rows that should be deleted; retrying: %v", w.Name, err)
+	}
+	slices.Sort(w.remaining)
+	return fmt.Sprintf("Old rows remain in %s: %s. They were not deleted because %v, and its rows look the same. "+
+		"Give each cluster its own %s, then see docs/sinks.md#shared-destinations.",
+		shared.Destination, strings.Join(w.remaining, "; "), shared, shared.Setting)
+}
+
+// mayScan returns nil unless a scan could delete another cluster's rows. Then it notes what remains, and the scan
+// stays due.
+func (w *Worker) mayScan(ctx context.Context, what string) error {
+	if w.Exclusive == nil {
+		return nil
+	}
+	if w.held == nil {
+		w.held = w.Exclusive(ctx)
+	}
+	if w.held != nil && !slices.Contains(w.remaining, what) {
+		w.remaining = append(w.remaining, what)
+	}
+	return w.held
 }
 
 // Notices reports a purge that keeps failing.
@@ -94,6 +133,8 @@ func (w *Worker) step(ctx context.Context) (err error) {
 		text, _ := os.ReadFile(w.Path) // without it, all tombstones are applied again
 		_ = json.Unmarshal(text, &w.done)
 	}
+	w.held = nil
+	w.remaining = nil
 	return errors.Join(w.reset(ctx), w.forget(ctx))
 }
 
@@ -115,6 +156,9 @@ func (w *Worker) reset(ctx context.Context) error {
 			continue
 		}
 		if ids, all := w.State.Shown(table); known && all && before != spared && began != spared {
+			if w.mayScan(ctx, "those of "+table+" from before it started empty") != nil {
+				continue
+			}
 			if err := w.Sink.Purge(ctx, sinks.Purge{Table: table, UpTo: w.since, Keep: ids}); err != nil {
 				return fmt.Errorf("%s started empty: %w", table, err)
 			}
@@ -124,7 +168,7 @@ func (w *Worker) reset(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return w.held
 }
 
 func (w *Worker) forget(ctx context.Context) (failed error) {
@@ -159,6 +203,10 @@ func (w *Worker) forget(ctx context.Context) (failed error) {
 func (w *Worker) forgetDevice(ctx context.Context, t sinks.Tombstone) (failed error) {
 	for _, rows := range t.Tables {
 		if len(rows.Key) == 0 {
+			continue
+		}
+		if err := w.mayScan(ctx, "those of forgotten devices in "+rows.Name+" that the core no longer had"); err != nil {
+			failed = cmp.Or(failed, err)
 			continue
 		}
 		table := tables(w.State.Tables()).find(rows.Name)

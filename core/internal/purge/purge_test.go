@@ -5,8 +5,10 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
+	"signalbox/core/internal/sharing"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/sinks"
@@ -106,5 +108,29 @@ CREATE STREAMING TABLE now AS SELECT `
 		if got := len(began) > 0; got != want {
 			t.Errorf("%s: reset in results.db = %v", query, got)
 		}
+	}
+}
+
+func TestScansWaitWhileAnotherClusterSharesTheSink(t *testing.T) {
+	c := &cluster{began: "first"}
+	var shared error = &sharing.SharedError{Setting: "cassandra.keyspace", Clusters: []string{"south"}}
+	w := &Worker{Sink: c, State: c, Path: filepath.Join(t.TempDir(), "progress"), Current: func() bool { return true },
+		Delivered: func(uint64) bool { return true }, Exclusive: func(context.Context) error { return shared }}
+	if err := w.step(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	w.version = 0
+	c.began = "second"
+	device := engine.Selector{Name: "trips", Key: map[string]string{"bus": "7"}}
+	c.tombstones = []sinks.Tombstone{{Index: 20, Tables: []engine.Selector{device}}}
+	notice := w.describe(w.step(t.Context()))
+	for _, want := range []string{"of now from before", "devices in trips", "south", "cassandra.keyspace"} {
+		if !strings.Contains(notice, want) || c.purged != nil {
+			t.Errorf("purged %q, and the notice lacks %q: %s", c.purged, want, notice)
+		}
+	}
+	shared = nil
+	if err := w.step(t.Context()); err != nil || !slices.Equal(c.purged, []string{"now", "trips"}) {
+		t.Errorf("purged %q: %v", c.purged, err)
 	}
 }

@@ -85,3 +85,11 @@ CREATE TABLE IF NOT EXISTS "signalbox"."alerts_history" (
   AND default_time_to_live = 7776000
   AND compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': 'DAYS', 'compaction_window_size': 3}
   AND comment = 'signalbox: transitions of alerts; bucket=24h0m0s ttl=7776000';
+
+CREATE TABLE IF NOT EXISTS "signalbox"."signalbox__clusters" (
+  "cluster" text,
+  "was" text,
+  "first" timestamp,
+  "last" timestamp,
+  PRIMARY KEY (("cluster"))
+) WITH comment = 'signalbox: clusters that write here';

@@ -1,0 +1,31 @@
+package deliver
+
+import (
+	"context"
+	"testing"
+
+	"signalbox/sinks"
+)
+
+// recordingSink keeps the last write.
+type recordingSink struct {
+	sinks.Sink
+	written []sinks.Batch
+}
+
+func (s *recordingSink) Write(_ context.Context, batches []sinks.Batch, _ uint64) error {
+	s.written = batches
+	return nil
+}
+
+func TestAnImportReplacesNoRowsInASharedDestination(t *testing.T) {
+	batches := []sinks.Batch{{Replaces: []sinks.Restore{{Index: 10}}}}
+	for _, may := range []bool{false, true} {
+		sink := &recordingSink{}
+		mayReplace := func(context.Context, sinks.Sink) bool { return may }
+		w := &worker{d: &Delivery{opts: Options{MayReplace: mayReplace}}, sink: sink}
+		if err := w.store(t.Context(), batches, 1); err != nil || (sink.written[0].Replaces != nil) != may {
+			t.Errorf("may replace: %v; wrote %+v, %v", may, sink.written, err)
+		}
+	}
+}

@@ -1,0 +1,239 @@
+// Package sharing notices other clusters that write to the destination of a sink.
+//
+// The leader of each cluster renews a marker there, and reads those of the others. Another cluster counts if it has
+// written at the same time as this one, or as one that this one was restored from. So neither a reinstallation nor an
+// earlier restore counts, and a cluster that is down for a while still does.
+package sharing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/sinks"
+)
+
+const (
+	readEvery    = 3 * time.Second
+	renewEvery   = 8 * time.Second
+	renewedAfter = 25 * time.Second // by then, a running cluster has renewed its marker
+	runningFor   = time.Minute      // after its last marker, a cluster is reported as running
+	protectedFor = 7 * 24 * time.Hour
+	timeout      = 30 * time.Second
+
+	// A refusal may cost an MQTT connection, so the pause after it doubles from refusedFirst to refusedMax.
+	refusedFirst = 30 * time.Second
+	refusedMax   = time.Hour
+)
+
+// Watcher watches the destination of one sink. Times are µs.
+type Watcher struct {
+	Sink    sinks.Shareable
+	Cluster func() (number, was string)
+	Log     func(string)
+
+	mu            sync.Mutex
+	own           sinks.Marker
+	known         map[string]sighting // by cluster
+	readAt        int64
+	reads, writes refusals
+
+	running atomic.Pointer[[]string]
+	doubled atomic.Bool // see MayReplace
+}
+
+// sighting is a marker, and when it was renewed by our clock, as far as that is known.
+type sighting struct {
+	sinks.Marker
+	renewed int64
+}
+
+// refusals spaces out the attempts at something that the server refuses.
+type refusals struct {
+	pause time.Duration
+	until time.Time
+}
+
+// try calls f unless it was refused recently, and reports the first of a series of refusals.
+func (r *refusals) try(f func() error, report func(error)) error {
+	if time.Now().Before(r.until) {
+		return nil
+	}
+	err := f()
+	if err == nil {
+		r.pause = 0
+	}
+	if !errors.Is(err, sinks.ErrPermanent) {
+		return err
+	}
+	if r.pause == 0 {
+		report(err)
+	}
+	r.pause = min(max(2*r.pause, refusedFirst), refusedMax)
+	r.until = time.Now().Add(r.pause)
+	return nil
+}
+
+// Run works until ctx ends. Call it only while this node leads.
+func (w *Watcher) Run(ctx context.Context) {
+	defer w.running.Store(nil)
+	for wait := time.Duration(0); deliver.Pause(ctx, wait); wait = readEvery {
+		_, _ = w.look(ctx) // delivery reports an unreachable server
+	}
+}
+
+// others are the clusters that share the destination.
+type others struct {
+	known     bool     // the markers were read at some time
+	protected []string // their rows must not be deleted
+	undecided bool     // one more was there just before this one began, and may be its predecessor
+}
+
+// look reads the markers and renews our own.
+func (w *Watcher) look(ctx context.Context) (others, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	number, was := w.Cluster()
+	if number == "" {
+		return others{}, errors.New("this node is in no cluster yet")
+	}
+	what, _ := w.Sink.Destination()
+	err := w.reads.try(func() error { return w.read(ctx) }, func(err error) {
+		w.Log(fmt.Sprintf("cannot look for markers in %s, so sharing it goes unnoticed: %v", what, err))
+	})
+	now := time.Now().UnixMicro()
+	stored := w.known[number]
+	w.own.Cluster = number
+	w.own.Was = cmp.Or(was, w.own.Was, stored.Was) // only the node that was restored knows it
+	w.own.First = min(cmp.Or(w.own.First, now), cmp.Or(stored.First, now))
+	if err == nil {
+		_ = w.writes.try(func() error { return w.renew(ctx, now) }, func(err error) { // retried at the next look
+			w.Log(fmt.Sprintf("cannot leave a marker in %s, so sharing it goes unnoticed: %v", what, err))
+		})
+	}
+	return w.classify(now), err
+}
+
+func (w *Watcher) read(ctx context.Context) error {
+	markers, err := w.Sink.Markers(ctx)
+	if err != nil {
+		return err
+	}
+	now, known := time.Now().UnixMicro(), map[string]sighting{}
+	for _, m := range markers {
+		s := sighting{m, min(m.Last, now)}
+		switch before, seen := w.known[m.Cluster]; {
+		case seen && m.Last == before.Last:
+			s.renewed = before.renewed
+		case seen && now-w.readAt < runningFor.Microseconds(): // we have been watching, so its clock does not matter
+			s.renewed = now
+		}
+		known[m.Cluster] = s
+	}
+	w.known = known
+	w.readAt = now
+	return nil
+}
+
+func (w *Watcher) renew(ctx context.Context, now int64) error {
+	if age := now - w.own.Last; age >= 0 && age < renewEvery.Microseconds() {
+		return nil
+	}
+	next := w.own
+	next.Last = now
+	err := w.Sink.Mark(ctx, next)
+	if err == nil {
+		w.own = next
+	}
+	return err
+}
+
+func (w *Watcher) classify(now int64) (o others) {
+	lineage := map[string]bool{w.own.Cluster: true}
+	var ancestors []sighting
+	for was := w.own.Was; was != "" && !lineage[was]; was = w.known[was].Was {
+		lineage[was] = true
+		ancestors = append(ancestors, w.known[was])
+	}
+	o.known = w.known != nil
+	var running []string
+	for _, name := range slices.Sorted(maps.Keys(w.known)) {
+		s := w.known[name]
+		age := time.Duration(now-s.renewed) * time.Microsecond
+		overlaps := func(a sighting) bool { return s.First < a.Last && a.First < s.Last }
+		switch concurrent := s.renewed > w.own.First || slices.ContainsFunc(ancestors, overlaps); {
+		case lineage[name] || age > protectedFor:
+		case concurrent:
+			o.protected = append(o.protected, name)
+			if age < runningFor {
+				running = append(running, name)
+			}
+		case age < renewedAfter:
+			o.undecided = true
+		}
+	}
+	w.running.Store(&running)
+	return o
+}
+
+// ErrUndecided says that it takes some more seconds to tell whether a cluster is still running.
+var ErrUndecided = errors.New("waiting for the marker of another cluster")
+
+// SharedError says that deleting rows could hit those of other clusters.
+type SharedError struct {
+	Destination, Setting string
+	Clusters             []string
+}
+
+func (e *SharedError) Error() string {
+	return fmt.Sprintf("another cluster (%s) uses %s too", strings.Join(e.Clusters, ", "), e.Destination)
+}
+
+// Exclusive returns nil if the rows of the destination can be taken for this cluster's own.
+func (w *Watcher) Exclusive(ctx context.Context) error {
+	o, err := w.look(ctx)
+	switch {
+	case len(o.protected) > 0:
+		what, setting := w.Sink.Destination()
+		return &SharedError{what, setting, o.protected}
+	case err == nil && o.undecided:
+		return ErrUndecided
+	}
+	return err
+}
+
+// MayReplace reports whether the sink may follow sinks.Batch.Replaces. Output does not wait for an undecided marker,
+// and goes by the last markers if they cannot be read now.
+func (w *Watcher) MayReplace(ctx context.Context) bool {
+	o, err := w.look(ctx)
+	if len(o.protected) > 0 {
+		w.doubled.Store(true)
+		return false
+	}
+	return err == nil || o.known
+}
+
+// Notices reports running clusters that share the destination.
+func (w *Watcher) Notices() []string {
+	running := w.running.Load()
+	if running == nil || len(*running) == 0 {
+		return nil
+	}
+	what, setting := w.Sink.Destination()
+	text := fmt.Sprintf("Another cluster (%s) writes to %s too, so rows and alerts with the same key replace each "+
+		"other. Give each cluster its own %s.", strings.Join(*running, ", "), what, setting)
+	if w.doubled.Load() {
+		text += " An import or refresh has kept the rows from before a restore there, so some may be doubled."
+	}
+	return []string{text}
+}

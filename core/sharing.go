@@ -1,0 +1,42 @@
+package core
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"signalbox/core/internal/sharing"
+	"signalbox/sinks"
+)
+
+// watchers returns one for each sink that other clusters may share, by name.
+func (n *Node) watchers(p *parts) map[string]*sharing.Watcher {
+	all := map[string]*sharing.Watcher{}
+	for _, sink := range n.opts.Sinks {
+		if shareable, ok := sink.(sinks.Shareable); ok {
+			all[sink.Name()] = &sharing.Watcher{Sink: shareable, Cluster: p.lineage, Log: n.say}
+		}
+	}
+	return all
+}
+
+// lineage returns the ID of the cluster, and that of the cluster with whose data it began on this node.
+func (p *parts) lineage() (number, was string) { return p.mux.Self().Cluster, p.was }
+
+// mayReplace is deliver.Options.MayReplace.
+func (p *parts) mayReplace(ctx context.Context, sink sinks.Sink) bool {
+	_, isDatabase := sink.(sinks.Purger)
+	w := p.watchers[sink.Name()]
+	return w == nil || !isDatabase || w.MayReplace(ctx)
+}
+
+// leaderNotices are those about sinks that only a leader has. The other nodes show them too.
+func (p *parts) leaderNotices() (notices []string) {
+	for _, name := range slices.Sorted(maps.Keys(p.watchers)) {
+		notices = append(notices, p.watchers[name].Notices()...)
+	}
+	for _, w := range p.purgers {
+		notices = append(notices, w.Notices()...)
+	}
+	return notices
+}

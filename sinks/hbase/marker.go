@@ -1,0 +1,56 @@
+package hbase
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"time"
+
+	"signalbox/sinks"
+)
+
+// markerTable has a name that tableName gives to no result table.
+const markerTable = "_clusters"
+
+// Destination implements sinks.Shareable.
+func (s *Sink) Destination() (what, setting string) {
+	return "the HBase namespace " + s.opt.Namespace, "hbase.namespace"
+}
+
+// Mark implements sinks.Shareable.
+func (s *Sink) Mark(ctx context.Context, m sinks.Marker) error {
+	value, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	// The state of s belongs to Write.
+	side := &Sink{opt: s.opt, client: s.client, tables: map[string]time.Duration{}}
+	if err := side.ensure(ctx, markerTable, false, 0); err != nil {
+		return forbidden(err)
+	}
+	marker := line{Key: []byte(m.Cluster), Cells: []cell{{[]byte(family + ":marker"), m.Last / 1000, value}}}
+	return forbidden(s.put(ctx, markerTable, []line{marker}))
+}
+
+// Markers implements sinks.Shareable.
+func (s *Sink) Markers(ctx context.Context) (all []sinks.Marker, err error) {
+	err = s.scan(ctx, markerTable, "", func(page []line) (string, error) {
+		for _, l := range page {
+			var m sinks.Marker
+			if c := l.cell("marker"); c != nil && json.Unmarshal(c.Value, &m) == nil {
+				all = append(all, m)
+			}
+		}
+		return "", nil
+	})
+	return all, forbidden(err)
+}
+
+// forbidden wraps ErrPermanent around a missing privilege.
+func forbidden(err error) error {
+	if r := refused(err); r.is(http.StatusForbidden) || r.is(http.StatusUnauthorized) {
+		return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
+	}
+	return err
+}
