@@ -141,3 +141,31 @@ func (l locator) whereOf(s *Select) (start, end int) {
 	l.expr()
 	return start, l.toks[l.i-1].end
 }
+
+// QueryText is a query that is one SELECT, and where it is in the text.
+type QueryText struct {
+	Start, End int // byte offsets, without parentheses
+	ItemsEnd   int // of the end of its select list
+}
+
+// Selects finds the queries in a text that are one SELECT, outer ones first. The text must not have pipe syntax.
+func Selects(text string) ([]QueryText, error) {
+	return locateAll(text, func(l locator, n Node) []QueryText {
+		q, isQuery := n.(*Query)
+		if !isQuery {
+			return nil
+		}
+		s, isSelect := q.Body.(*Select)
+		if !isSelect || len(s.Items) == 0 || !l.toks[l.tokenAt[s.Pos]].is("SELECT") {
+			return nil
+		}
+		found := QueryText{Start: l.toks[l.tokenAt[q.Pos]].off}
+		l.i = l.tokenAt[q.Pos]
+		l.query()
+		found.End = l.toks[l.i-1].end
+		l.i = l.tokenAt[s.Items[len(s.Items)-1].Pos]
+		l.selectItem()
+		found.ItemsEnd = l.toks[l.i-1].end
+		return []QueryText{found}
+	})
+}
