@@ -268,6 +268,9 @@ func (n *Node) run(ctx context.Context) error {
 	spawn(func(ctx context.Context) {
 		p.catalog.Run(ctx, func() bool { return p.members.Current() == nil }, n.say)
 	})
+	spawn(func(ctx context.Context) {
+		deliver.WhileLeading(ctx, p.store, func(ctx context.Context) { p.catalog.RunRepairs(ctx, n.say) })
+	})
 	spawn(func(ctx context.Context) { n.reportHealth(ctx, p) })
 	spawn(func(ctx context.Context) { n.keepCertificates(ctx, p) })
 	spawn(func(ctx context.Context) { p.proposer.Tick(ctx, n.cfg.TickEvery) })

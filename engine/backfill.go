@@ -64,7 +64,7 @@ func (p *Plan) BackfillOver(table string, together []string, horizon Horizon, st
 	p.e.mu.Lock()
 	defer p.e.mu.Unlock()
 	is, was, now := p.next.find(table), p.was.find(table), p.e.now()
-	analysis := coverageAnalysis{recomputed: together, horizon: horizon, now: now, floor: coverage.Complete}
+	analysis := p.analysis(together, horizon, coverage.Complete)
 	analysis.stored = stored
 	b := Backfill{Table: is.Name}
 	rows := analysis.of(p.next, is)
@@ -104,6 +104,12 @@ type coverageAnalysis struct {
 	now        int64
 	floor      int64 // no stream counts as covered before it
 	stored     map[string]int64
+	expiring   bool // see Plan.WithinPartitions
+}
+
+func (p *Plan) analysis(recomputed []string, horizon Horizon, floor int64) *coverageAnalysis {
+	return &coverageAnalysis{recomputed: recomputed, horizon: horizon, now: p.e.now(), floor: floor,
+		expiring: p.withinPartitions}
 }
 
 func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
@@ -115,10 +121,12 @@ func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
 		if r.Schema.Time >= 0 {
 			timeColumn = r.Schema.Fields[r.Schema.Time].Name
 		}
+		rows := coverage.Source(r.Schema, a.floor)
 		if newest, truncated := a.horizon(r.Name, timeColumn); truncated {
-			return coverage.Source(r.Schema, max(newest+1, a.floor))
+			rows.Start = max(newest+1, a.floor)
 		}
-		return coverage.Source(r.Schema, a.floor)
+		rows.WholePartitions = a.expiring
+		return rows
 	}
 	if from, ok := a.stored[r.Name]; ok {
 		whole := *a

@@ -123,6 +123,7 @@ func (p *Plan) Learn(from *Engine, names []string) error {
 		p.moves = slices.DeleteFunc(p.moves, func(m move) bool { return m.to == to })
 		p.moves = append(p.moves, move{from: was, to: to, learnt: true})
 		to.Since, to.loaded, to.left, to.lateRows = was.Since, was.loaded, was.left, was.lateRows
+		to.backlogs = was.backlogs
 		var err error
 		if to.pipe, err = p.e.compile(to, nil); err != nil { // since is a part of it
 			return fmt.Errorf("engine: %s: %w", name, err)

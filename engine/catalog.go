@@ -29,6 +29,8 @@ type relation struct {
 	merged    merged
 	usage     usage.Stream // of a stream, since this process started or was restored
 	late      *ring        // also of a streaming table that reads another one
+	repaired  Missed       // the late readings that repairs have dealt with, or will
+	retired   []retirement // never changed in place
 
 	loaded uint64 // how often the rows of a table changed
 
@@ -36,7 +38,8 @@ type relation struct {
 	left      uint64 // results that made room for newer ones
 	pipe      *stream.Pipeline
 	results   *results.Store
-	lateRows  Missed
+	lateRows  Missed // no repair will come for these
+	backlogs  []Backlog
 	refreshed bool     // see Plan.Refreshed
 	bound     *catalog // see Engine.bind
 	quota     budget.Quota
@@ -117,7 +120,7 @@ func (e *Engine) Tables() []TableInfo {
 				t.Notes = append(slices.Clip(t.Notes), r.Outage)
 			}
 			t.Rows, t.Counters = r.results.Len(), r.pipe.Counters()
-			t.Missed = r.lateRows
+			t.Missed = r.missed()
 			if outdated := FeaturePeriodKeys.At(e.level) && !FeaturePeriodKeys.At(r.Planned); outdated {
 				t.ClosesEarly = r.Query.Mode != plan.Complete && plan.SkipsCalendarField(r.Query.Root)
 			}

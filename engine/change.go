@@ -25,7 +25,8 @@ type Plan struct {
 	rows  []tableRows
 	moves []move
 
-	resumed bool // see Resume
+	resumed          bool // see Resume
+	withinPartitions bool // see WithinPartitions
 }
 
 // tableRows are the new rows of a static table.
@@ -54,6 +55,7 @@ func (e *Engine) declared() *ddl.State {
 	s := &ddl.State{Catalog: e.cat.Catalog, Version: e.version, Parking: FeatureParking.At(e.level),
 		Level: &e.level, Now: e.tick, StoredResults: FeatureStoredResults.At(e.level),
 		UntimedRules: FeatureUntimedRules.At(e.level), NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
+	s.Repairs = FeatureRepairs.At(e.level)
 	if FeatureOptionalHealthColumns.At(e.level) {
 		s.HealthColumns = len(HealthSchema.Fields)
 	}
@@ -75,6 +77,7 @@ func (e *Engine) Plan(c ddl.Change) (*Plan, error) {
 			return nil, err
 		}
 	}
+	p.inheritLateReadings()
 	for _, m := range d.Continues {
 		p.moves = append(p.moves, move{p.was.find(m.Was.Name), p.next.find(m.Is.Name), m, false})
 	}
@@ -173,6 +176,7 @@ func (p *Plan) Commit() error {
 		}
 	}
 	p.noteEdits()
+	p.followLateData()
 	for _, t := range p.rows {
 		t.table.Rows, t.table.Version = t.rows, t.version
 		t.table.loaded++

@@ -26,6 +26,7 @@ func (e *Engine) begin(c *catalog, d, replaces *ddl.Relation) (err error) {
 		}
 		if old != nil {
 			r.lateRows, r.refreshed = old.lateRows, old.refreshed
+			r.backlogs = cloneBacklogs(old.backlogs)
 			r.provenance = old.provenance
 		}
 		err = e.start(c, r, old)
@@ -33,6 +34,7 @@ func (e *Engine) begin(c *catalog, d, replaces *ddl.Relation) (err error) {
 		r.loaded = old.loaded + 1
 	case r.Kind == ddl.KindStream && old != nil:
 		r.late, r.rejected = old.late, old.rejected
+		r.repaired, r.retired = old.repaired, old.retired
 		r.certified, r.low, r.agents = old.certified, old.low, old.agents
 	case r.Kind == ddl.KindStream:
 		r.late, r.rejected = newRing(rejectedSchema, e.opt.RingRows), newRing(rejectedSchema, e.opt.RingRows)

@@ -113,6 +113,9 @@ const (
 	FeatureSinkGaps Feature = 5
 	// FeatureArchiveCluster makes the names of archive files differ between clusters.
 	FeatureArchiveCluster Feature = 5
+	// FeatureRepairs adds the late_data option with its jobs, recomputes the partitions of OVER that history covers, and
+	// remembers retired devices.
+	FeatureRepairs Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

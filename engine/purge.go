@@ -151,6 +151,7 @@ func (e *Engine) Purge(device Selector) {
 		return
 	}
 	e.purging = p
+	e.cat.find(device.Name).forgetRetired(device.Key)
 	e.version++
 	for _, name := range e.cat.Readers(device.Name) {
 		if r := e.cat.find(name); !r.quota.Suspended {

@@ -29,7 +29,7 @@ func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, t
 	defer p.e.mu.Unlock()
 	r := p.next.find(table)
 	beginningAt := func(t int64) coverage.Rows {
-		analysis := coverageAnalysis{recomputed: together, horizon: horizon, now: p.e.now(), floor: t}
+		analysis := p.analysis(together, horizon, t)
 		return analysis.of(p.next, r)
 	}
 	all, part := beginningAt(coverage.Complete), beginningAt(from)
@@ -134,14 +134,39 @@ func (e *Engine) noteMissed(r *relation, late []stream.Refused) {
 	if len(late) == 0 || e.level < 3 || r.Changelog == plan.Upsert && !r.pipe.Windowed() {
 		return // a row that is late for a table of current values would have expired anyway
 	}
+	var source *lateSource
 	for i := range late {
-		if m, t := &r.lateRows, late[i].Time; t > r.Since {
-			if m.Rows++; m.Rows == 1 {
-				m.From, m.To = t, t
-			}
-			m.From, m.To = min(m.From, t), max(m.To, t)
+		x := &late[i]
+		if x.Time <= r.Since {
+			continue
+		}
+		if source == nil || source.schema != x.Schema {
+			source = e.cat.lateSource(r, x.Schema)
+		}
+		if source.streams == nil {
+			r.lateRows.add(Missed{1, x.Time, x.Time})
+		} else {
+			r.addToBacklog(source, x, e.now())
 		}
 	}
+}
+
+func (m *Missed) add(more Missed) {
+	switch {
+	case more.Rows == 0:
+	case m.Rows == 0:
+		*m = more
+	default:
+		*m = Missed{m.Rows + more.Rows, min(m.From, more.From), max(m.To, more.To)}
+	}
+}
+
+// Times returns the period of the rows.
+func (m Missed) Times() Period {
+	if m.Rows == 0 {
+		return Never()
+	}
+	return Period{m.From, m.To + 1}
 }
 
 // Refreshed takes a range (as in Plan.Refresh) out of what a table has missed. It serves log entries of feature

@@ -2,8 +2,11 @@ package engine
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
+	"signalbox/engine/codec"
 	"signalbox/engine/errcode"
 )
 
@@ -23,6 +26,9 @@ func (e *Engine) Retire(stream string, key map[string]string, why string) (strin
 			stays = append(stays, r.Name)
 		}
 	}
+	if len(left) > 0 && FeatureRepairs.At(e.level) {
+		e.cat.find(stream).rememberRetired(key)
+	}
 	if rules := e.alerts.Retire(stream, key, why, false); len(rules) > 0 {
 		done = append(done, "these rules no longer watch it: "+strings.Join(rules, ", "))
 	}
@@ -36,4 +42,55 @@ func (e *Engine) Retire(stream string, key map[string]string, why string) (strin
 		return "", errcode.Errorf(errcode.NotFound, "no table and no rule of %s has this device now. Write its name as the tables show it", stream)
 	}
 	return strings.Join(done, "; "), nil
+}
+
+// maxRetirements is how many retired devices a stream remembers.
+const maxRetirements = 1024
+
+// retirement keeps a device out of the tables whose state is recomputed, until it sends again.
+type retirement struct {
+	columns, values []string
+	newest          int64 // event time of the stream when it was retired
+}
+
+func (x *retirement) fields(f *codec.Fields) { f.Pass(&x.columns, &x.values, &x.newest) }
+
+func (x *retirement) key() map[string]string {
+	key := map[string]string{}
+	for i, name := range x.columns {
+		key[name] = x.values[i]
+	}
+	return key
+}
+
+func (r *relation) rememberRetired(key map[string]string) {
+	x := retirement{columns: slices.Sorted(maps.Keys(key)), newest: r.Newest}
+	for _, name := range x.columns {
+		x.values = append(x.values, key[name])
+	}
+	r.forgetRetired(key)
+	r.retired = append(r.retired[max(0, len(r.retired)+1-maxRetirements):], x)
+}
+
+// forgetRetired removes the retirements that have all values of a key.
+func (r *relation) forgetRetired(key map[string]string) {
+	r.retired = slices.DeleteFunc(slices.Clone(r.retired), func(x retirement) bool {
+		both := x.key()
+		maps.Copy(both, key)
+		return maps.Equal(both, x.key())
+	})
+}
+
+// KeepRetired retires devices again in tables that have just got recomputed state. The next Apply removes their rows.
+func (e *Engine) KeepRetired(tables []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, name := range tables {
+		r := e.cat.find(name)
+		for _, s := range e.cat.streams(r.Reads, nil) {
+			for _, x := range s.retired {
+				r.pipe.ExpireUpTo(x.key(), x.newest)
+			}
+		}
+	}
 }

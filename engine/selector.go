@@ -74,7 +74,10 @@ func (g Groups) Selects(b *column.Batch) func(row int) bool {
 	if g.Column == "" {
 		return func(int) bool { return true }
 	}
-	c := b.Cols[ddl.Ordinal(b.Schema, g.Column)]
+	return g.selects(b.Cols[ddl.Ordinal(b.Schema, g.Column)])
+}
+
+func (g Groups) selects(c *column.Column) func(row int) bool {
 	return func(row int) bool {
 		if c.IsNull(row) {
 			return false

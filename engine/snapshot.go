@@ -346,6 +346,10 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		if FeatureAlertEpisodes.At(level) {
 			r.agents.LateFields(f)
 		}
+		if FeatureRepairs.At(level) {
+			r.repaired.fields(f)
+			codec.List(f, &r.retired, func(x *retirement) { x.fields(f) })
+		}
 	case ddl.KindStatic:
 		f.Pass(&r.loaded)
 	case ddl.KindStreaming:
@@ -366,6 +370,9 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		if FeatureStoredResults.At(level) {
 			f.Pass(&r.Expires)
 			r.Edits.Fields(f)
+		}
+		if FeatureRepairs.At(level) {
+			codec.List(f, &r.backlogs, func(b *Backlog) { b.fields(f) })
 		}
 		r.quota.Fields(f)
 	}
@@ -421,12 +428,14 @@ func (e *Engine) decodeRelation(d *codec.Reader) error {
 	switch r.Kind {
 	case ddl.KindStream:
 		r.certified, r.low, r.agents, r.Newest = x.certified, x.low, x.agents, x.Newest
+		r.repaired, r.retired = x.repaired, x.retired
 		r.late.fields(f)
 		r.rejected.fields(f)
 	case ddl.KindStatic:
 		r.Rows = d.Rows(r.Schema)
 	case ddl.KindStreaming:
 		r.lateRows, r.refreshed = x.lateRows, x.refreshed
+		r.backlogs = x.backlogs
 		r.provenance = x.provenance
 		r.pipe.Load(d)
 		r.results.EvictedUpTo = x.results.EvictedUpTo

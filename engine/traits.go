@@ -83,6 +83,7 @@ func (p *Plan) Resume() {
 		if was := p.was.find(m.to.Name); m.learnt && was != nil {
 			m.to.Since = was.Since
 			m.to.lateRows = was.lateRows
+			m.to.backlogs = cloneBacklogs(was.backlogs)
 		}
 	}
 }
@@ -99,13 +100,14 @@ func (e *Engine) NoteImport(stream string, newest int64) {
 // Repair says that the rows of a table were recomputed in event-time order.
 type Repair struct {
 	Table  string
-	Range  Period // as the user gave it
+	Range  Period // the readings that count now
 	Sorted Period // the readings that later jobs have to sort too
 	Missed uint64 // Missed.Rows before the replay
 	Edits  bool   // rows of earlier queries were replaced too
 }
 
-// Repaired takes the range out of what the table has missed, unless more rows came too late meanwhile.
+// Repaired takes the range out of what the table has missed, unless more rows came too late meanwhile. It also settles
+// the claimed backlogs, so the readers of a table must come before it.
 func (e *Engine) Repaired(x Repair) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -116,12 +118,17 @@ func (e *Engine) Repaired(x Repair) {
 	if r.lateRows.Rows <= x.Missed {
 		r.lateRows.remove(x.Range)
 	}
-	if !x.Sorted.Empty() {
-		r.provenance.sorted = r.sorted().Hull(x.Sorted)
-		r.refreshed = true
-	}
+	e.cat.settle(r, x.Range)
+	r.sortAlso(x.Sorted)
 	if x.Edits && x.Range.Holds(r.provenance.editedAt) {
 		r.provenance.editedAt = max(0, x.Range.From-1)
+	}
+}
+
+func (r *relation) sortAlso(period Period) {
+	if !period.Empty() {
+		r.provenance.sorted = r.sorted().Hull(period)
+		r.refreshed = true
 	}
 }
 
@@ -147,7 +154,9 @@ type Traits struct {
 	EditIndex uint64 // the log entry from which the current queries run
 	Sorted    Period // the readings that a refresh has counted in event-time order
 	Missed    Missed
-	Keys      []GroupKey // of a columnar table
+	Keys      []GroupKey // below FeatureRepairs, only of a columnar table
+	Claimed   Backlog    // the claimed backlogs of the table and of those that it reads, as one
+	Windowed  bool
 }
 
 // GroupKey is a STRING column of a stream by which the rows of a table are independent of each other.
@@ -160,7 +169,7 @@ func (p *Plan) Traits(table string) Traits {
 	r := p.next.find(table)
 	rows := p.rowsFrom(r, max(1, p.e.now()))
 	ordinal, _, _ := rows.Boundary()
-	t := Traits{Suspended: r.quota.Suspended, Missed: r.lateRows, Sorted: Never(), StateFrom: math.MaxInt64}
+	t := Traits{Suspended: r.quota.Suspended, Missed: r.missed(), Sorted: Never(), StateFrom: math.MaxInt64}
 	t.Bounded = ordinal >= 0 && !rows.Partial && !rows.Assumed
 	below, lateness := p.next.below([]string{table}, nil), int64(0)
 	for _, x := range p.next.list {
@@ -180,11 +189,16 @@ func (p *Plan) Traits(table string) Traits {
 		watermark, _ := r.pipe.Watermark()
 		t.StateFrom = max(0, min(watermark, p.next.certified(r))) - lateness
 	}
-	if s := p.next.columnarSource(r); s != nil {
+	t.Claimed = p.next.claimed(r)
+	t.Windowed = r.pipe.Windowed()
+	t.Graftable = p.withinPartitions && r.pipe.GraftsPartitions()
+	if p.next.columnarSource(r) != nil {
 		t.Columnar = true
 		t.Graftable = r.pipe.Graftable()
 		t.Unordered = commutes(r) && !plan.Has[*plan.Join](r.Query.Root) // a static table has versions
-		t.Keys = groupKeys(r, s)
+	}
+	if t.Columnar || FeatureRepairs.At(p.e.level) {
+		t.Keys = p.next.groupKeys(r)
 	}
 	return t
 }
@@ -197,8 +211,7 @@ func isSession(n plan.Node) bool {
 // rowsFrom describes the rows of a table if its readings began at an event time.
 func (p *Plan) rowsFrom(r *relation, t int64) coverage.Rows {
 	whole := func(string, string) (int64, bool) { return 0, false }
-	analysis := coverageAnalysis{recomputed: p.next.Names(), horizon: whole, now: p.e.now(), floor: t}
-	return analysis.of(p.next, r)
+	return p.analysis(p.next.Names(), whole, t).of(p.next, r)
 }
 
 // Settled returns the first event time from which the rows of a bounded table need no reading before t.
@@ -276,24 +289,64 @@ func commutes(r *relation) bool {
 	return true
 }
 
-func groupKeys(r, s *relation) (keys []GroupKey) {
-	for i, f := range s.Schema.Fields {
-		rows := lineage.Of(r.Query.Root, columnOf(s, i))
-		if f.Type.Kind == column.String && !rows.Mixed && rows.Key() != nil {
-			keys = append(keys, GroupKey{f.Name, r.Schema.Fields[rows.Key()[0]].Name})
+func (c *catalog) groupKeys(r *relation) (keys []GroupKey) {
+	streams := c.streams(r.Reads, nil)
+	if len(streams) == 0 || c.columnarSource(r) == nil && c.dependsOnArrival(r) {
+		return nil
+	}
+	for _, f := range streams[0].Schema.Fields {
+		lacks := func(s *relation) bool {
+			i := ddl.Ordinal(s.Schema, f.Name)
+			return i < 0 || s.Schema.Fields[i].Type.Kind != column.String
+		}
+		if slices.ContainsFunc(streams, lacks) {
+			continue
+		}
+		if name := c.separableBy(r, f.Name); name != "" {
+			keys = append(keys, GroupKey{f.Name, name})
 		}
 	}
 	return keys
 }
 
-// columnOf starts the lineage of one column of a stream.
-func columnOf(s *relation, ordinal int) func(*plan.Scan) lineage.Rows {
-	return func(scan *plan.Scan) lineage.Rows {
-		if !strings.EqualFold(scan.Table, s.Name) {
-			return lineage.Rows{}
-		}
-		return lineage.Rows{Copies: [][]int{{ordinal}}}
+// dependsOnArrival reports whether the rows of one device may depend on when those of the others arrive.
+func (c *catalog) dependsOnArrival(r *relation) bool {
+	return slices.ContainsFunc(c.tablesBelow(r), func(x *relation) bool { return x.Outage != "" })
+}
+
+// tablesBelow lists a streaming table after those that it reads.
+func (c *catalog) tablesBelow(r *relation) []*relation {
+	below := c.below([]string{r.Name}, nil)
+	return slices.DeleteFunc(slices.Clone(c.list), func(x *relation) bool {
+		return x.Kind != ddl.KindStreaming || !below[strings.ToLower(x.Name)]
+	})
+}
+
+// separableBy returns a table's copy of a column of its streams, if no row combines different values of it; else "".
+func (c *catalog) separableBy(r *relation, name string) string {
+	rows := c.columnIn(r, name)
+	if rows.Mixed || rows.Key() == nil {
+		return ""
 	}
+	return r.Schema.Fields[rows.Key()[0]].Name
+}
+
+// columnIn follows the column of that name from the streams to a relation.
+func (c *catalog) columnIn(r *relation, name string) lineage.Rows {
+	switch {
+	case r.Kind == ddl.KindStreaming:
+		rows := lineage.Of(r.Query.Root, c.columnInScans(name))
+		rows.Mixed = rows.Mixed || lineage.AcrossDevices(r.Query.Root, c.columnInScans(name)) != ""
+		rows.Retracts = false
+		return rows
+	case r.Kind == ddl.KindStream:
+		return lineage.Rows{Copies: [][]int{{ddl.Ordinal(r.Schema, name)}}}
+	}
+	return lineage.Rows{}
+}
+
+func (c *catalog) columnInScans(name string) func(*plan.Scan) lineage.Rows {
+	return func(scan *plan.Scan) lineage.Rows { return c.columnIn(c.find(scan.Table), name) }
 }
 
 // Graft replaces a part of a table's state by that of a branch: the windows that overlap a period, and in them the
@@ -304,11 +357,11 @@ func (e *Engine) Graft(branch *Engine, table string, period Period, groups Group
 	r := e.cat.find(table)
 	var only []*lineage.Device
 	for _, value := range groups.Values {
-		s := e.cat.columnarSource(r)
-		scan := columnOf(s, ddl.Ordinal(s.Schema, groups.Column))
-		only = append(only, &lineage.Device{Values: []string{value}, Scan: scan})
+		only = append(only, &lineage.Device{Values: []string{value}, Scan: e.cat.columnInScans(groups.Column)})
 	}
-	r.pipe.Graft(branch.cat.find(table).pipe, period.Start(), period.End(), only)
+	if r.pipe.Graftable() {
+		r.pipe.Graft(branch.cat.find(table).pipe, period.Start(), period.End(), only)
+	}
 }
 
 // WholeRows widens a period to the rows that its readings count in, as a table is before the plan.

@@ -107,7 +107,11 @@ func printProcessing(w io.Writer, s *api.Status) {
 			s.Node, m.Used>>20, m.Limit>>20, m.Queries, m.Backlog, m.Live)
 	}
 	for _, m := range s.Missed {
-		text.Fprintf(w, "%s has missed %d late rows; to include them: %s\n", m.Table, m.Rows, m.Command)
+		remedy := "to include them: " + m.Command
+		if m.Repairing {
+			remedy = "a repair will include them"
+		}
+		text.Fprintf(w, "%s has missed %d late rows; %s\n", m.Table, m.Rows, remedy)
 	}
 	if l := s.Learning; l != nil {
 		text.Fprintf(w, "%s\n", progressText(l))

@@ -151,7 +151,13 @@ func (c *Catalog) backfill(ctx context.Context, b *backfill) (index uint64, err 
 				b.Catalog.Warn(ddl.KindStreaming, name, text)
 			}
 		}
-		warn(report.Of(name).Late, "arrived too late for it (signalbox refresh includes them)")
+		remedy := "signalbox refresh includes them"
+		for _, stream := range b.Catalog.Streams([]string{name}) {
+			if b.Catalog.Next.Find(stream).RepairsLateData {
+				remedy = "a repair will include them"
+			}
+		}
+		warn(report.Of(name).Late, "arrived too late for it ("+remedy+")")
 		warn(report.Of(name).Rejected, "were rejected by it")
 	}
 	return report.Index, err

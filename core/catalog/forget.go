@@ -69,7 +69,7 @@ func (c *Catalog) ForgetReadings(ctx context.Context, r ForgetRequest) (out Forg
 	command, err := c.forgetCommand(ctx, r)
 	if err == nil && !r.DryRun { // a repeated command returns when the first one is finished
 		_, err = c.runner().Await(ctx, func(j *job.Job) bool {
-			return j.Legacy() || j.Changed && slices.Contains(j.Reads, command.Stream)
+			return j.Legacy() || j.Changed && !j.Yields() && slices.Contains(j.Reads, command.Stream)
 		})
 	}
 	if err != nil {
@@ -200,7 +200,7 @@ func (f *Forgotten) note(actions []recompute.Action) {
 			f.Recomputed = append(f.Recomputed, a.Name())
 		}
 		switch {
-		case a.Refused():
+		case a.Refused(), a.Unfinished:
 			f.Kept = append(f.Kept, Kept{Table: a.Name()})
 		case a.Uncovered != 0:
 			f.Kept = append(f.Kept, Kept{Table: a.Name(), Before: clock(a.Uncovered)})

@@ -46,6 +46,23 @@ func (c *Catalog) Run(ctx context.Context, current func() bool, notice func(stri
 	<-ctx.Done()
 }
 
+// RunRepairs recomputes the rows that have missed readings of streams with late_data 'repair', until ctx ends. One node
+// of a cluster should run it.
+func (c *Catalog) RunRepairs(ctx context.Context, notice func(string)) {
+	if r := c.runner(); r.State != nil {
+		r.RunRepairs(ctx, notice)
+	}
+	<-ctx.Done()
+}
+
+// Repair is one step of RunRepairs. It returns the tables of the job that it ran; nil = none was due.
+func (c *Catalog) Repair(ctx context.Context) (tables []string, err error) {
+	if err := c.needs("a repair", engine.FeatureRepairs); err != nil {
+		return nil, err
+	}
+	return c.runner().Repair(ctx)
+}
+
 // recompute runs a job on the current declarations, after the jobs that are in its way.
 func (c *Catalog) recompute(ctx context.Context, command recompute.Command,
 	tables func(*engine.Plan) ([]string, error)) (report recompute.Report, err error) {
@@ -88,7 +105,7 @@ func estimateOf(p *recompute.Planned) *Estimate {
 	return e
 }
 
-// Job is a backfill, refresh, forget or import in progress.
+// Job is a backfill, refresh, forget, import or repair in progress.
 type Job struct {
 	ID         uint64   `json:"id"`
 	Cause      string   `json:"cause"`

@@ -118,6 +118,10 @@ func refreshedTables(report *recompute.Report, cause job.Cause) (out []Refreshed
 			}
 		case a.Refused():
 			skipped = append(skipped, a.Reason)
+		case a.Unfinished:
+			skipped = append(skipped, "rows of partitions that are older than history, and the rows that build on them")
+		case a.Uncovered != 0 && a.Spared != nil:
+			skipped = append(skipped, "some rows before "+clock(a.Uncovered)+": their partitions may be older than history")
 		case a.Uncovered != 0:
 			skipped = append(skipped, "rows before "+clock(a.Uncovered)+" are older than history")
 		}
@@ -139,12 +143,20 @@ type MissedRows struct {
 	Table   string `json:"table"`
 	Rows    uint64 `json:"rows"`
 	Command string `json:"command"`
+	// Repairing says that the core will recompute them by itself, as far as history covers them.
+	Repairing bool `json:"repairing,omitempty"`
 }
 
 // Missed lists the tables that have missed late rows since they were last refreshed.
 func (c *Catalog) Missed() (out []MissedRows) {
 	if c.History == nil || c.runner().Database() == nil {
 		return nil
+	}
+	waiting := map[string]uint64{}
+	if state := c.runner().State; state != nil {
+		for _, b := range state.Backlogs() {
+			waiting[b.Table] += b.Rows
+		}
 	}
 	for _, t := range c.State.Tables() {
 		if t.Missed.Rows == 0 {
@@ -157,7 +169,8 @@ func (c *Catalog) Missed() (out []MissedRows) {
 		if !plainName.MatchString(name) {
 			name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 		}
-		out = append(out, MissedRows{t.Name, t.Missed.Rows, "signalbox refresh " + name + " --from " + clock(t.Missed.From) + " --to " + to})
+		command := "signalbox refresh " + name + " --from " + clock(t.Missed.From) + " --to " + to
+		out = append(out, MissedRows{t.Name, t.Missed.Rows, command, waiting[t.Name] >= t.Missed.Rows})
 	}
 	return out
 }

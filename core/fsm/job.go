@@ -9,6 +9,8 @@ import (
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
+	"signalbox/engine/lists"
+	"signalbox/engine/stream"
 )
 
 // Jobs lists the backfills, refreshes, forgets and imports in progress, oldest first.
@@ -16,6 +18,25 @@ func (m *Machine) Jobs() []job.Job {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.st.jobs.List()
+}
+
+// Backlog is late rows that wait for a repair.
+type Backlog struct {
+	engine.Backlog
+	Delivering bool // one of its agents is still sending old readings
+}
+
+// Backlogs lists those of all tables.
+func (m *Machine) Backlogs() []Backlog {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delivers := func(name string) bool {
+		a := m.st.agents[name]
+		return a != nil && m.st.stateOf(a) == stream.ReasonBacklog
+	}
+	return lists.Map(m.st.engine.Backlogs(), func(b engine.Backlog) Backlog {
+		return Backlog{b, slices.ContainsFunc(b.Agents, delivers)}
+	})
 }
 
 // Canceled reports whether a user has recently canceled a job.

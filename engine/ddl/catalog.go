@@ -40,6 +40,8 @@ type Relation struct {
 	Senders    *Senders  // of a stream, nil = all agents
 	ParkedWhen Condition // of a stream
 	Newest     int64     // of a stream: the latest event time accepted, 0 = none
+	// RepairsLateData: the tables below this stream are recomputed when its readings come too late for them.
+	RepairsLateData bool
 
 	Rows    *column.Batch // of a static table
 	Version uint64        // of a static table's rows, as the caller counts; of a streaming table's query

@@ -110,8 +110,12 @@ func (s *State) stream(st *sql.CreateStream) (*Relation, error) {
 			if err != nil {
 				return nil, err
 			}
+		case lateData:
+			if r.RepairsLateData, err = s.lateData(o); err != nil {
+				return nil, err
+			}
 		default:
-			return nil, unknownOption(o, "time", "agents", "key", "retention", ParkedWhen)
+			return nil, unknownOption(o, "time", "agents", "key", "retention", ParkedWhen, lateData)
 		}
 	}
 	return r, nil

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"slices"
 	"strings"
 
 	"signalbox/engine/column"
@@ -10,10 +11,13 @@ import (
 
 // OnBoardText is the declaration that agents get. It lacks the options that those of release 0.3.0 would refuse.
 func (r *Relation) OnBoardText() string {
-	if r.ParkedWhen.Expr == nil && r.Options.CompressAfter == 0 {
+	if r.Kind != KindStream && r.Options.CompressAfter == 0 {
 		return r.Text
 	}
 	st, _ := r.statement() // it was parsed when it was declared
+	if stream, ok := st.(*sql.CreateStream); ok && !slices.ContainsFunc(stream.Options, onlyForCore) {
+		return r.Text
+	}
 	if table, ok := st.(*sql.CreateStreamingTable); ok {
 		return "CREATE STREAMING TABLE " + sql.QuoteName(r.Name) + onBoardOptions(table.Options) + " AS " + table.QueryText
 	}
@@ -24,10 +28,14 @@ func (r *Relation) OnBoardText() string {
 	return "CREATE STREAM " + sql.QuoteName(r.Name) + " (" + strings.Join(columns, ", ") + ")" + options
 }
 
+func onlyForCore(o sql.Option) bool {
+	return o.Key == ParkedWhen || o.Key == compressAfter || o.Key == lateData
+}
+
 func onBoardOptions(all []sql.Option) string {
 	var options []string
 	for _, o := range all {
-		if o.Key != ParkedWhen && o.Key != compressAfter {
+		if !onlyForCore(o) {
 			options = append(options, o.Key+" "+sql.QuoteString(o.Value))
 		}
 	}

@@ -30,6 +30,8 @@ type State struct {
 	StoredResults bool
 	// UntimedRules lets a rule read a table without an event time, as if it had time: now().
 	UntimedRules bool
+	// Repairs enables the option late_data.
+	Repairs bool
 }
 
 // planner makes the next catalog out of the one that runs and a change. What a declaration reads is made before it,
@@ -301,6 +303,9 @@ func (p *planner) plain(old *Relation, st sql.Statement) (*Relation, []error) {
 	}
 	if old.Options.Retention != r.Options.Retention {
 		changed = append(changed, r.retentionChange())
+	}
+	if old.RepairsLateData != r.RepairsLateData {
+		changed = append(changed, r.lateDataChange())
 	}
 	if len(changed) == 0 {
 		p.step(old, Unchanged, "")

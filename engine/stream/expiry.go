@@ -48,14 +48,17 @@ func agesOf(keys *agg.GroupTable, ttl, newest int64) ages {
 }
 
 // Expire makes the groups with some values in their keys older than any state_ttl: the next entry removes them. It reports whether there were any.
-func (p *Pipeline) Expire(key map[string]string) (some bool) {
+func (p *Pipeline) Expire(key map[string]string) bool { return p.ExpireUpTo(key, never) }
+
+// ExpireUpTo is Expire for the groups that have no row after an event time.
+func (p *Pipeline) ExpireUpTo(key map[string]string, newest int64) (some bool) {
 	const longAgo = unseen / 2
 	for _, op := range p.ops {
 		o, ok := keyedStateOf(op)
 		if !ok || o.ttl == 0 || p.anew != nil { // which would bring them back
 			continue
 		}
-		groups := o.having(key)
+		groups := slices.DeleteFunc(o.having(key), func(g int32) bool { return o.ages.last[g] > newest })
 		if len(groups) == 0 {
 			continue
 		}

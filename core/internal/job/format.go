@@ -2,6 +2,7 @@ package job
 
 import (
 	"math"
+	"slices"
 
 	"signalbox/core/history"
 	"signalbox/edge/wire"
@@ -51,8 +52,12 @@ func (j *Job) level4Fields(f *wire.Fields) {
 	r := &j.Request
 	wire.Uint(f, &j.ID)
 	wire.Uint(f, &j.Phase)
-	wire.Uint(f, &r.Cause)
-	if j.Phase > Flushing || r.Cause > Import {
+	cause := r.Cause
+	if slices.ContainsFunc(j.Tables, Table.needsLevel5) {
+		cause |= hasLevel5Fields
+	}
+	wire.Uint(f, &cause)
+	if r.Cause = cause &^ hasLevel5Fields; j.Phase > Flushing || r.Cause > Repair {
 		f.Fail("a job with phase %d and cause %d", j.Phase, r.Cause)
 	}
 	f.String(&j.Token, &r.Stream, &j.Groups.Column)
@@ -71,6 +76,34 @@ func (j *Job) level4Fields(f *wire.Fields) {
 	wire.List(f, &j.Sources, math.MaxInt, "tables", func(s *Source) {
 		backfillFields(f, &s.Backfill)
 		f.Int(&s.Oldest)
+	})
+	for i := 0; cause&hasLevel5Fields != 0 && i < len(j.Tables); i++ {
+		j.Tables[i].level5Fields(f)
+	}
+}
+
+// hasLevel5Fields is a flag in the encoded Cause. Fields.More cannot tell, because other fields may follow a job.
+const hasLevel5Fields Cause = 1 << 6
+
+func (t Table) needsLevel5() bool { return t.Spared != nil }
+
+func (t *Table) level5Fields(f *wire.Fields) {
+	partitioned := t.Spared != nil
+	f.Bool(&partitioned)
+	if !partitioned {
+		return
+	}
+	if t.Spared == nil { // it is read
+		t.Spared = &engine.Spared{}
+	}
+	wire.List(f, &t.Spared.Keys, math.MaxInt, "columns", func(k *engine.GroupKey) { f.String(&k.InStream, &k.InTable) })
+	wire.List(f, &t.Spared.List, math.MaxInt, "partitions", func(k *engine.SparedKey) {
+		key := []byte(k.Key)
+		f.Bytes(&key)
+		if k.Key != string(key) { // it is read
+			k.Key = string(key)
+		}
+		f.Int(&k.Before)
 	})
 }
 

@@ -22,9 +22,12 @@ const (
 	Refresh
 	Forget
 	Import
+	Repair // of the backlogs in its range, from engine.FeatureRepairs on
 )
 
-func (c Cause) String() string { return [...]string{"backfill", "refresh", "forget", "import"}[c] }
+func (c Cause) String() string {
+	return [...]string{"backfill", "refresh", "forget", "import", "repair"}[c]
+}
 
 // Phase is where a job is in its current pass. Append, never renumber.
 type Phase uint8
@@ -99,6 +102,8 @@ type Table struct {
 	Existed     bool          // its rows replace others
 	GroupColumn string        // its copy of the column of Pass.Groups
 	Graft       engine.Period // of a RowsOnly pass: the windows whose state is replaced
+	// Spared is nil unless the table is recomputed by partitions. Graft then includes those of its OVER.
+	Spared *engine.Spared
 }
 
 // Source is a table whose stored rows stand in for the readings that history does not cover.
@@ -127,17 +132,23 @@ func (j *Job) Tentative() bool { return !j.Changed && j.Phase < Writing }
 // conflicts reports whether a new job cannot run beside this one.
 func (j *Job) conflicts(next *Job) bool {
 	shared := overlap(j.Writes, next.Reads) || overlap(j.Reads, next.Writes)
-	return j.Legacy() || next.Legacy() || shared || has(j.Reads, next.Request.Stream)
+	repairs := j.Request.Cause == Repair && next.Request.Cause == Repair
+	return j.Legacy() || next.Legacy() || shared || repairs || has(j.Reads, next.Request.Stream)
 }
+
+// Yields reports a repair that ends when a command needs its tables. Its backlogs stay, so the next repair sends the
+// remaining rows. Only replaced state must first reach the sinks.
+func (j *Job) Yields() bool { return j.Request.Cause == Repair && (j.Phase < Writing || j.RowsOnly) }
 
 // Delays reports whether a new job has to wait for this one. A forget displaces a tentative job instead.
 func (j *Job) Delays(next *Job) bool {
-	return j.conflicts(next) && (next.Request.Cause != Forget || !j.Tentative())
+	displaced := next.Request.Cause == Forget && j.Tentative() || next.Request.Cause != Repair && j.Yields()
+	return j.conflicts(next) && !displaced
 }
 
 // Blocks reports whether a change has to wait for the job. Dropping a table never does.
 func (j *Job) Blocks(p *ddl.Plan) bool {
-	return !j.Tentative() && slices.ContainsFunc(p.Steps, func(s ddl.Step) bool {
+	return !j.Tentative() && !j.Yields() && slices.ContainsFunc(p.Steps, func(s ddl.Step) bool {
 		switch {
 		case s.Kind != ddl.KindStreaming || s.Effect == ddl.Unchanged || s.Effect == ddl.IsDropped:
 			return false

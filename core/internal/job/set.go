@@ -71,6 +71,10 @@ func (s *Set) Begin(e Entry, j Job) error {
 		j.commit(e, Pass{Sorted: engine.Never()})
 		s.marked = nil // it has readings of the device
 	}
+	e.Engine.Claim(j.Reads, engine.Never())
+	if j.Request.Cause == Repair || j.Request.Cause == Refresh {
+		e.Engine.Claim(j.Writes, j.Request.Range)
+	}
 	s.jobs = append(s.jobs, &j)
 	return nil
 }
@@ -130,6 +134,9 @@ func (s *Set) CommitState(e Entry, c Job, p *engine.Plan, branch *engine.Engine,
 			s.out = append(s.out, deleted)
 		}
 	}
+	if j.Request.Cause != Backfill {
+		e.Engine.KeepRetired(j.Names())
+	}
 }
 
 // CommitRows begins to write a RowsOnly pass. branch has the windows to graft; nil = there are none.
@@ -144,6 +151,9 @@ func (s *Set) CommitRows(e Entry, c Job, branch *engine.Engine) {
 	for _, t := range j.Tables {
 		if branch != nil && !t.Graft.Empty() {
 			e.Engine.Graft(branch, t.Table, t.Graft, j.Groups)
+			if t.Spared != nil {
+				e.Engine.GraftPartitions(branch, t.Table, j.Groups, t.Spared)
+			}
 			j.Changed = true
 		}
 	}
@@ -156,7 +166,7 @@ func (s *Set) Declared(p *engine.Plan, own uint64) {
 	for _, j := range slices.Clone(s.jobs) {
 		switch outdated := slices.ContainsFunc(j.Reads, redeclared); {
 		case j.ID == own:
-		case j.Tentative() && outdated:
+		case (j.Tentative() || j.Yields()) && outdated:
 			s.end(j)
 		case j.Phase == CatchingUp && (outdated || slices.ContainsFunc(j.Reads, p.Brings)):
 			j.enter(Computing) // a tail has no versions of static tables

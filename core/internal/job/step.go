@@ -55,7 +55,8 @@ func (e Entry) Current(base uint64) error {
 func (s *Set) Apply(e Entry, step *Step) error {
 	j := s.find(step.ID)
 	switch {
-	case step.Op > OpCancel, step.Op > OpFlush && !engine.FeatureRecomputeJobs.At(e.Engine.Level()):
+	case step.Op > OpCancel, step.Op > OpFlush && !engine.FeatureRecomputeJobs.At(e.Engine.Level()),
+		step.Job.Request.Cause == Repair && !engine.FeatureRepairs.At(e.Engine.Level()):
 		return errcode.Errorf(errcode.Conflict, "this job operation needs a newer feature level: finish the upgrade")
 	case step.Op == OpBegin:
 		if err := e.Current(step.Base); err != nil {
@@ -63,7 +64,7 @@ func (s *Set) Apply(e Entry, step *Step) error {
 		}
 		return s.Begin(e, step.Job)
 	case step.Op == OpCancel:
-		return s.cancel(j, step.ID)
+		return s.cancel(e, j, step.ID)
 	case j == nil, step.Owner != j.Owner && step.Beat != j.Beat:
 		return ErrNotOwner
 	case !step.fits(j.Phase):
@@ -84,9 +85,10 @@ func (s *Set) Apply(e Entry, step *Step) error {
 	case OpEndPass:
 		s.endPass(j)
 	case OpFinish:
-		for _, r := range step.Repairs {
+		for _, r := range slices.Backward(step.Repairs) { // readers first
 			e.Engine.Repaired(r)
 		}
+		j.giveUp(e)
 		s.end(j)
 	case OpAbandon:
 		if j.Tentative() {
@@ -107,7 +109,7 @@ func (s *Step) fits(phase Phase) bool {
 	return true
 }
 
-func (s *Set) cancel(j *Job, id uint64) error {
+func (s *Set) cancel(e Entry, j *Job, id uint64) error {
 	switch {
 	case j == nil:
 		return errcode.Errorf(errcode.NotFound, "there is no job %d; signalbox jobs lists them", id)
@@ -115,8 +117,16 @@ func (s *Set) cancel(j *Job, id uint64) error {
 		return errcode.Errorf(errcode.Conflict, "job %d has already changed data, so it has to finish", id)
 	}
 	s.canceled = append(slices.Clone(s.canceled[max(0, len(s.canceled)+1-maxCanceled):]), id)
+	j.giveUp(e)
 	s.end(j)
 	return nil
+}
+
+// giveUp turns what a repair has not dealt with into warnings, or it would start again.
+func (j *Job) giveUp(e Entry) {
+	if j.Request.Cause == Repair {
+		e.Engine.GiveUp(j.Writes)
+	}
 }
 
 func (s *Set) flush(e Entry, j *Job) (err error) {

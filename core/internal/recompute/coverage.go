@@ -47,6 +47,11 @@ func (r *Runner) Plan(ctx context.Context, request Request, catalog *engine.Plan
 			return nil, err
 		}
 		c.Horizon = func(from int64) engine.Horizon { return horizon(p.view, from) }
+		c.Runs = func(q RunQuery) Runs {
+			runs, err := findRuns(ctx, p.view, catalog, q)
+			db.err = cmp.Or(db.err, err)
+			return runs
+		}
 		for _, x := range r.State.Imported() {
 			if p.view.Dropped(x.Stream, x.Entries, x.Arrived-1) {
 				c.Dropped = append(c.Dropped, x)

@@ -61,7 +61,7 @@ func (p *pass) fits(a *Action) bool {
 	if a.Kind == ReplaceState || !p.RowsOnly {
 		return a.Kind == ReplaceState && !p.RowsOnly
 	}
-	sameGroups := p.Groups.Column == a.Groups.Column
+	sameGroups := p.Groups.Column == a.Groups.Column && slices.Equal(p.Groups.Values, a.Groups.Values)
 	sameReplay := p.columnar == a.Columnar && p.Sorted == a.Sorted && p.grafts != a.Graft.Empty()
 	return sameGroups && sameReplay && p.Read.Overlaps(a.Read) && p.Table(a.Name()) == nil
 }
@@ -93,7 +93,7 @@ type computed struct {
 
 func (t *task) runPass(ctx context.Context, planned *Planned, p *pass) (err error) {
 	p.Ordered, _ = planned.view.End()
-	p.ChangedOnly = (t.Cause == job.Forget || t.Cause == job.Import) && t.Database() != nil
+	p.ChangedOnly = t.Cause != job.Backfill && t.Cause != job.Refresh && t.Database() != nil
 	if t.legacy() {
 		t.downgrade(&p.Pass, planned.catalog)
 	}

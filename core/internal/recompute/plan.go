@@ -1,4 +1,4 @@
-// Package recompute plans and runs backfill, refresh, forget and import. DESIGN.md describes it.
+// Package recompute plans and runs backfill, refresh, forget, import and repair. DESIGN.md describes it.
 package recompute
 
 import (
@@ -9,6 +9,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
+	"signalbox/engine/stream"
 )
 
 // Request asks to recompute tables, which are in dependency order.
@@ -26,6 +27,7 @@ type Coverage struct {
 	Now   int64 // µs
 	// Horizon describes history if only the readings from an event time on count (0 = all); nil = there is none.
 	Horizon func(from int64) engine.Horizon
+	Runs    func(RunQuery) Runs
 	Imports job.Imports // that history still has
 	Dropped job.Imports // that it has not
 	Stored  Stored      // nil = there is no results.db
@@ -62,6 +64,8 @@ type Action struct {
 	Uncovered int64  // rows before this event time stay as they are; 0 = none do
 	Edited    bool   // because they are those of an earlier query
 	Imported  bool   // it is for an imported range outside coverage
+	// Unfinished: some later rows or state stay as they are too, because of a partition that is older than history.
+	Unfinished bool
 
 	Read      engine.Period
 	GraftFrom int64 // the readings from this time on suffice for Graft
@@ -70,6 +74,8 @@ type Action struct {
 	Columnar  bool
 	Sources   []job.Source
 	Repair    *engine.Repair
+
+	partitioned bool // see byPartitions
 }
 
 // Name is that of the table.
@@ -84,18 +90,23 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 	p := &planner{Request: r, Coverage: coverage, catalog: catalog, ranged: engine.FeatureRecomputeJobs.At(coverage.Level)}
 	for _, name := range r.Tables {
 		t := table{name, catalog.Traits(name)}
+		main := len(p.actions)
 		switch {
 		case p.Horizon == nil:
 			p.skip(t, "this node has no history")
 		case r.Cause == job.Backfill:
 			p.backfill(t)
+		case p.byPartitions(t):
 		case r.Cause == job.Refresh:
 			p.refresh(t)
 		default:
 			p.correct(t)
 		}
+		if r.Cause != job.Backfill {
+			p.noteRepair(t, &p.actions[main])
+		}
 	}
-	if p.ranged && (r.Cause == job.Forget || r.Cause == job.Import) {
+	if p.ranged && r.Cause != job.Backfill && r.Cause != job.Refresh {
 		p.narrowState()
 	}
 	return p.actions
@@ -223,7 +234,7 @@ func (p *planner) feeds(r *ddl.Relation) bool {
 // sorts reports whether the job makes the late readings of its range count.
 func (p *planner) sorts(t table) bool {
 	if p.Cause != job.Import {
-		return p.Cause == job.Refresh
+		return p.Cause == job.Refresh || p.Cause == job.Repair
 	}
 	return slices.ContainsFunc(p.catalog.Inputs([]string{t.name}), func(name string) bool {
 		return p.catalog.Next.Find(name).Kind == ddl.KindStreaming && missed(p.catalog.Traits(name), p.Range)
@@ -234,12 +245,26 @@ func missed(t engine.Traits, period engine.Period) bool {
 	return t.Missed.Rows > 0 && period.Overlaps(engine.Period{From: t.Missed.From, To: t.Missed.To + 1})
 }
 
-// repair notes what later jobs have to sort, so that they do not undo this one.
-func (p *planner) repair(t table, a *Action) {
+// noteRepair says which late readings count after an action, and what later jobs have to sort so as not to undo it.
+func (p *planner) noteRepair(t table, a *Action) {
 	if !p.sorts(t) {
 		return
 	}
-	a.Repair = &engine.Repair{Table: t.name, Range: p.Range, Missed: t.Missed.Rows}
+	a.Repair = &engine.Repair{Table: t.name, Range: p.Range}
+	if p.Cause != job.Repair { // which recomputes only the groups of its backlogs
+		a.Repair.Missed = t.Missed.Rows
+	}
+	switch {
+	case a.Kind == Skip || a.Unfinished:
+		a.Repair.Range = engine.Never()
+	case a.Uncovered != 0 && t.local():
+		a.Repair.Range.From = max(p.Range.From, p.catalog.Settled(t.name, a.Uncovered))
+	case a.Uncovered != 0:
+		a.Repair.Range.From = max(p.Range.From, a.Uncovered)
+	}
+	if a.Repair.Range.Empty() {
+		a.Repair.Range = engine.Never()
+	}
 	a.Repair.Edits = p.Cause == job.Refresh && a.Kind != Skip
 	switch {
 	case a.Kind == Skip, t.Unordered && !missed(t.Traits, a.Read):
@@ -269,7 +294,6 @@ func (p *planner) refresh(t table) {
 	if !t.Bounded && a.Read.From == 0 {
 		a.Reason = cmp.Or(a.Reason, needsEverything)
 	}
-	p.repair(t, a)
 	if rows.Uncovered != 0 && t.Bounded {
 		for _, period := range p.importedIn(t, p.Range) {
 			p.uncovered(t, period, rows.From)
@@ -277,11 +301,14 @@ func (p *planner) refresh(t table) {
 	}
 }
 
-// affected is the period of the readings that a forget or an import has changed, as far as it reaches into a table.
+// affected is the period of the readings that were forgotten, imported or late, as far as it reaches into a table.
 func (p *planner) affected(t table) engine.Period {
 	period := p.Range
 	if p.Touched != nil {
 		period = period.Within(p.Touched.Times)
+	}
+	if p.Cause == job.Repair {
+		period = t.Claimed.Times()
 	}
 	if t.Bounded && !t.Columnar && !period.Empty() { // with OVER, a reading changes the other rows of its day
 		period.From = p.needs(t, period.From)
@@ -292,7 +319,7 @@ func (p *planner) affected(t table) engine.Period {
 	return period
 }
 
-// correct follows a forget or an import. It replaces no row that an earlier query has computed.
+// correct follows a forget, an import or a backlog. It replaces no row that an earlier query has computed.
 func (p *planner) correct(t table) {
 	limit, period := p.Horizon(t.Applies), p.affected(t)
 	whole := p.catalog.Backfill(t.name, p.Tables, limit)
@@ -326,6 +353,8 @@ func (p *planner) correct(t table) {
 	case hasRows && rows.Skipped == "" && p.Cause == job.Import:
 		a = p.add(t, ReplaceRows, rows.Backfill)
 		a.Read = read
+	case p.Cause == job.Repair && !t.Bounded && p.repairNeighbours(t, limit, period):
+		return
 	case t.EditedAt != 0:
 		a = p.skip(t, "its query was edited; signalbox refresh applies the current one to all readings")
 	default:
@@ -335,21 +364,37 @@ func (p *planner) correct(t table) {
 		a.Uncovered = whole.Since + 1
 	}
 	a.Edited = t.EditedAt != 0 && whole.Since > p.catalog.Backfill(t.name, p.Tables, p.Horizon(0)).Since
-	if a.Kind != Skip {
-		p.repair(t, a)
-	}
-	if hasRows && rows.Uncovered != 0 {
+	if p.Cause == job.Repair {
+		a.Uncovered = max(a.Uncovered, rows.Uncovered)
+	} else if hasRows && rows.Uncovered != 0 {
 		p.correctImported(t, period, rows.From)
 	}
+}
+
+// repairNeighbours plans a table whose rows depend on the readings before and after them, as with lag or integral. It
+// takes neighbours to be at most a day apart, and reports whether history covers them.
+func (p *planner) repairNeighbours(t table, limit engine.Horizon, late engine.Period) bool {
+	const day = stream.DefaultHorizon
+	rows, _ := p.rows(t, limit, engine.Period{From: late.From - day})
+	earlier, _ := p.rows(t, limit, engine.Period{From: late.From - 2*day})
+	if rows.Column == "" || rows.State || rows.Skipped != "" || earlier.Uncovered != 0 {
+		return false
+	}
+	a := p.add(t, ReplaceRows, rows.Backfill)
+	a.Groups, a.GroupColumn = p.groups(t)
+	return true
 }
 
 // Refused reports a table that the job affects and cannot recompute.
 func (a *Action) Refused() bool { return a.Kind == Skip && a.Reason != "" }
 
-// groups limits a table to the groups that the deleted readings were in.
+// groups limits a table to the groups that the deleted or late readings were in.
 func (p *planner) groups(t table) (inStream engine.Groups, inTable string) {
 	for _, key := range t.Keys {
 		values := p.Touched.Values(key.InStream)
+		if p.Cause == job.Repair {
+			values = t.Claimed.Values(key.InStream)
+		}
 		if len(values) > 0 && (inTable == "" || len(values) < len(inStream.Values)) {
 			inStream, inTable = engine.Groups{Column: key.InStream, Values: values}, key.InTable
 		}
@@ -357,18 +402,22 @@ func (p *planner) groups(t table) (inStream engine.Groups, inTable string) {
 	return inStream, inTable
 }
 
+// narrows reports whether recent readings suffice for the state of a table. Like a refresh, a repair takes sessions to
+// last at most a day.
+func (p *planner) narrows(t table) bool { return t.local() || t.Bounded && p.Cause == job.Repair }
+
 // narrowState starts the tables whose state is replaced as late as all of them allow. They share one replay.
 func (p *planner) narrowState() {
 	start, narrowed := p.Now, slices.Clone(p.actions)
 	for _, a := range narrowed {
-		if t := (table{a.Name(), p.catalog.Traits(a.Name())}); a.Kind == ReplaceState && t.local() {
+		if t := (table{a.Name(), p.catalog.Traits(a.Name())}); a.Kind == ReplaceState && p.narrows(t) {
 			start = min(start, p.needs(t, min(t.StateFrom, p.affected(t).From)))
-		} else if a.Kind == ReplaceState {
+		} else if a.Kind == ReplaceState && !a.partitioned {
 			return
 		}
 	}
 	for i := range narrowed {
-		if a := &narrowed[i]; a.Kind == ReplaceState {
+		if a := &narrowed[i]; a.Kind == ReplaceState && !a.partitioned {
 			a.Backfill = p.catalog.Backfill(a.Name(), p.Tables, p.Horizon(max(start, p.catalog.Traits(a.Name()).Applies)))
 			a.Read.From = start
 			if a.Loss != "" || a.Overlay {

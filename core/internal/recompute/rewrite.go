@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -155,6 +156,10 @@ func narrow(p *job.Pass, catalog *engine.Plan, view *history.View) {
 	}
 	for i := range p.Tables {
 		t := &p.Tables[i]
+		if t.Spared != nil && !hasAll(view, catalog, t.Table, p.Read.From) { // the job plans it again afterwards
+			t.From = math.MaxInt64
+			continue
+		}
 		switch now := catalog.BackfillOver(t.Table, p.Names(), horizon(view, p.Read.From), stored); {
 		case now.Since <= t.Since || !t.Evicted:
 		case now.Column == t.Column && t.AddBefore != 0:
@@ -165,6 +170,14 @@ func narrow(p *job.Pass, catalog *engine.Plan, view *history.View) {
 			t.Backfill = now
 		}
 	}
+}
+
+// hasAll reports whether history has every reading for a table from an event time on.
+func hasAll(view *history.View, catalog *engine.Plan, table string, from int64) bool {
+	return !slices.ContainsFunc(catalog.Streams([]string{table}), func(stream string) bool {
+		newest, truncated := view.Horizon(stream, timeColumn(catalog.Next.Find(stream).Schema))
+		return truncated && newest >= from
+	})
 }
 
 // replayRows replays history, and gives the rows to their writers as they leave memory.

@@ -36,6 +36,7 @@ type State interface {
 	Tables() []engine.TableInfo
 	Clock() int64
 	Jobs() []job.Job
+	Backlogs() []fsm.Backlog
 	Canceled(job uint64) bool
 	Outbox() *outbox.Outbox
 	Footprint(engine.Selector) engine.Footprint

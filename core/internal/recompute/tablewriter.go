@@ -72,8 +72,8 @@ func idSet(ids []engine.RowID) map[engine.RowID]bool {
 
 // add takes rows of the replay. The held ones are newer.
 func (w *tableWriter) add(rows engine.Changes) {
-	covered := w.Covers(rows.Rows)
-	w.pending.Append(rows.Filter(func(i int) bool { return covered(i) && !w.stale.Except[rows.IDs[i]] }))
+	covered, spared := w.Covers(rows.Rows), w.Spared.Selects(rows.Rows, w.Column)
+	w.pending.Append(rows.Filter(func(i int) bool { return covered(i) && !spared(i) && !w.stale.Except[rows.IDs[i]] }))
 }
 
 // drain writes some rows if many are waiting.
@@ -157,7 +157,8 @@ func (w *tableWriter) sweep(ctx context.Context, upTo int64, replaced map[engine
 
 func (w *tableWriter) delete(ctx context.Context, old engine.Changes, except map[engine.RowID]bool) error {
 	covered, protected, selected := w.Covers(old.Rows), w.Protects(old.Rows), w.groups.Selects(old.Rows)
-	replaced := func(i int) bool { return covered(i) && selected(i) && !protected(i) }
+	spared := w.Spared.Selects(old.Rows, w.Column)
+	replaced := func(i int) bool { return covered(i) && selected(i) && !protected(i) && !spared(i) }
 	return w.task.send(ctx, old.Filter(func(i int) bool { return replaced(i) && !except[old.IDs[i]] }))
 }
 

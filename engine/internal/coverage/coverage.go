@@ -35,6 +35,8 @@ type Rows struct {
 	// Approximate is set on the sources to find out only how old rows are. A column such as max(time) then stands for
 	// its window, and rankings keep the time of their partition. Such values cannot separate covered rows from others.
 	Approximate bool
+	// WholePartitions is set on the sources if each partition of an OVER has all its input, also from before Start.
+	WholePartitions bool
 
 	clocks []clock // by column
 }
@@ -66,6 +68,7 @@ func Of(n plan.Node, now int64, scan func(*plan.Scan) Rows) Rows {
 		r.Partial, r.Current = r.Partial || in.Partial, r.Current || in.Current
 		r.Assumed = r.Assumed || in.Assumed
 		r.Approximate = r.Approximate || in.Approximate
+		r.WholePartitions = r.WholePartitions || in.WholePartitions
 		switch _, union := n.(*plan.Union); {
 		case union && i > 0:
 			r.intersect(in.clocks)
@@ -151,7 +154,7 @@ func (r *Rows) over(n *plan.Analytic) {
 	case r.Approximate && r.group(r.clocksOf(n.Partition)):
 	case plan.LiveRows(n):
 		r.Replace()
-	case r.group(r.clocksOf(n.Partition)):
+	case r.group(r.clocksOf(n.Partition)), r.WholePartitions:
 	case slices.ContainsFunc(n.Calls, cumulative):
 		r.lackState()
 	case r.Start != Complete:

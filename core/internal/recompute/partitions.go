@@ -1,0 +1,250 @@
+package recompute
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+
+	"signalbox/core/history"
+	"signalbox/core/internal/job"
+	"signalbox/core/internal/replay"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
+)
+
+// This file plans the tables that have engine.Partitions. A run is the readings of one partition between two pauses of
+// state_ttl. Its rows depend on nothing before it, so they can be recomputed if history has its beginning.
+
+// RunQuery asks for the runs that a replay needs.
+type RunQuery struct {
+	*engine.Partitions
+	Groups engine.Groups
+	Needed engine.Period // the runs whose state is alive in this period
+	Start  int64         // of coverage; 0 = history is complete
+}
+
+// Runs answers a RunQuery.
+type Runs struct {
+	From int64 // the first reading of those that are covered; math.MaxInt64 = there is none
+	// Uncovered has the last reading of the others, by the engine.PartitionKey of Partitions.Keys.
+	Uncovered map[string]int64
+}
+
+// byPartitions plans a table whose rows build on earlier readings only within runs. It reports false for other tables,
+// and where a command can replay everything.
+func (p *planner) byPartitions(t table) bool {
+	applies := t.Applies
+	if p.Cause == job.Refresh {
+		applies = 0
+	}
+	partitions := p.catalog.Partitions(t.name)
+	if partitions == nil || p.Runs == nil || p.Stored == nil {
+		return false
+	}
+	if t.Bounded || t.Suspended || p.reads(t, Skip) {
+		return false
+	}
+	q := RunQuery{Partitions: partitions}
+	if newest, truncated := p.Horizon(applies)(q.Stream, timeColumn(p.catalog.Next.Find(q.Stream).Schema)); truncated {
+		q.Start = newest + 1
+	} else if p.Cause != job.Repair {
+		return false
+	}
+	within := *p
+	within.catalog = p.catalog.WithinPartitions()
+	if t.Traits = within.catalog.Traits(t.name); !t.Bounded {
+		return false
+	}
+	within.planRuns(t, q)
+	p.actions = within.actions
+	return true
+}
+
+const partitionsUncovered = "its rows build on readings that are older than history"
+
+func (p *planner) planRuns(t table, q RunQuery) {
+	covered, period := int64(0), p.Range
+	if q.Start != 0 {
+		covered = q.Start + q.TTL
+	}
+	if p.Cause != job.Refresh {
+		period = p.affected(t)
+	}
+	if period.Empty() {
+		p.skip(t, "")
+		return
+	}
+	tooOld := period.End() <= covered || covered > p.Now
+	if p.Cause != job.Refresh { // later rows build on these
+		period.To = 0
+	}
+	rows, read := p.rows(t, from(covered), period)
+	if tooOld || rows.Skipped != "" || rows.Column == "" {
+		p.skip(t, partitionsUncovered).Edited = t.EditedAt != 0 && p.Cause != job.Refresh
+		return
+	}
+	q.Needed = read.Within(engine.Period{From: covered})
+	inState := read.To == 0 && t.StateFrom != math.MaxInt64
+	grafts := inState && t.Graftable && !p.reads(t, ReplaceState)
+	if inState && !grafts && p.replaceStateOfRuns(t, q, covered) {
+		return
+	}
+	a := p.add(t, ReplaceRows, rows.Backfill)
+	a.Groups, a.GroupColumn = p.groups(t)
+	q.Groups = a.Groups
+	runs := p.Runs(q)
+	a.Read = engine.Period{From: min(q.Needed.From, runs.From), To: read.To}
+	a.partitioned = true
+	a.Uncovered = rows.Uncovered
+	p.spare(t, a, q, runs)
+	switch {
+	case inState && !grafts:
+		a.Unfinished = true
+	case grafts && !t.Windowed:
+		a.Graft = period
+	case grafts && !a.Unfinished:
+		a.Graft = period.Within(engine.Period{From: a.Uncovered})
+	}
+	a.GraftFrom = a.Read.From
+}
+
+// spare keeps an action off the rows that uncovered runs count in.
+func (p *planner) spare(t table, a *Action, q RunQuery, runs Runs) {
+	a.Spared = &engine.Spared{Keys: q.Keys}
+	for _, key := range slices.Sorted(maps.Keys(runs.Uncovered)) {
+		last, before := runs.Uncovered[key], int64(math.MaxInt64)
+		if goesOn := q.Needed.To == 0 && last+q.TTL > p.Now; goesOn {
+			sharesRows := len(q.Keys) < len(q.Columns)
+			a.Unfinished = a.Unfinished || sharesRows || last >= q.Needed.From
+		} else {
+			rows, _ := p.rows(t, from(0), engine.Period{From: last, To: last + 1})
+			before = rows.To
+		}
+		if before > a.From {
+			a.Spared.List = append(a.Spared.List, engine.SparedKey{Key: key, Before: before})
+		}
+		if before > a.From && last >= q.Needed.From {
+			a.Uncovered = max(a.Uncovered, p.catalog.Settled(t.name, last+1))
+		}
+	}
+}
+
+// replaceStateOfRuns plans a table whose state cannot be grafted, if all runs in it are covered.
+func (p *planner) replaceStateOfRuns(t table, q RunQuery, covered int64) bool {
+	q.Needed.From = max(covered, min(q.Needed.From, p.needs(t, t.StateFrom)))
+	whole, runs := p.catalog.Backfill(t.name, p.Tables, from(q.Needed.From)), p.Runs(q)
+	if whole.Loss != "" || whole.Overlay || len(runs.Uncovered) > 0 {
+		return false
+	}
+	a := p.add(t, ReplaceState, whole)
+	a.Read.From = min(q.Needed.From, runs.From)
+	a.partitioned = true
+	if q.Needed.From == covered && covered != 0 {
+		a.Uncovered = whole.Since + 1
+	}
+	return true
+}
+
+// runFinder collects when the partitions of a stream have readings.
+type runFinder struct {
+	RunQuery
+	fit        *engine.Engine
+	partitions map[string]*partition
+}
+
+type partition struct {
+	key   string                  // of Partitions.Keys
+	spans map[int64]engine.Period // of its readings, by their time divided by the TTL: no span has a pause
+}
+
+// findRuns scans back from the needed period, twice as far each time, until it has the beginning of every run.
+func findRuns(ctx context.Context, view *history.View, catalog *engine.Plan, q RunQuery) (runs Runs, err error) {
+	f := &runFinder{RunQuery: q, partitions: map[string]*partition{}}
+	if f.fit, err = catalog.NewBranch(engine.BranchOptions{Next: true, Names: []string{q.Stream}}); err != nil {
+		return runs, err
+	}
+	schema, blocks, oldest := f.fit.Schema(q.Stream), view.Blocks(history.Gap{UpTo: math.MaxUint64}), int64(math.MaxInt64)
+	for i := range blocks {
+		if _, times := blocks[i].Times(schema); !times.Empty() {
+			oldest = min(oldest, times.Start())
+		}
+	}
+	ask := history.Ask{Streams: []string{q.Stream}, Columns: append(slices.Clip(q.Columns), timeColumn(schema))}
+	ask.Also = f.fit.Needs().Also
+	period := engine.Period{To: q.Needed.To}
+	for back := 2 * q.TTL; ; back *= 2 {
+		period.From = max(q.Needed.From-back, q.Start)
+		last := period.From <= max(q.Start, oldest)
+		if last {
+			period.From = q.Start
+		}
+		overlapping := slices.DeleteFunc(slices.Clone(blocks), func(b history.Block) bool {
+			_, times := b.Times(schema)
+			return !times.Overlaps(period)
+		})
+		err = replay.Scan(ctx, view, overlapping, ask, func(b *engine.StreamBatch) { f.add(b, period) })
+		if runs = f.runs(period.From); err != nil || last || len(runs.Uncovered) == 0 {
+			return runs, err
+		}
+		period.To = period.From
+	}
+}
+
+func (f *runFinder) add(b *engine.StreamBatch, period engine.Period) {
+	rows, accepted := f.fit.Accept(b)
+	if len(accepted) == 0 {
+		return
+	}
+	named := func(name string) *column.Column { return rows.Cols[ddl.Ordinal(rows.Schema, name)] }
+	columns, inGroups := lists.Map(f.Columns, named), f.Groups.Selects(rows)
+	keys := lists.Map(f.Keys, func(key engine.GroupKey) *column.Column { return named(key.InStream) })
+	var id []byte
+	for _, row := range accepted {
+		t := rows.Cols[rows.Schema.Time].I64[row]
+		if t <= 0 || !period.Holds(t) || !inGroups(int(row)) {
+			continue
+		}
+		id = engine.PartitionKey(id[:0], columns, int(row))
+		p := f.partitions[string(id)]
+		if p == nil {
+			p = &partition{key: string(engine.PartitionKey(nil, keys, int(row))), spans: map[int64]engine.Period{}}
+			f.partitions[string(id)] = p
+		}
+		span := engine.Period{From: t, To: t + 1}
+		if before, known := p.spans[t/f.TTL]; known {
+			span = span.Hull(before)
+		}
+		p.spans[t/f.TTL] = span
+	}
+}
+
+// runs describes the needed runs, given the readings from an event time on; 0 = all.
+func (f *runFinder) runs(since int64) Runs {
+	out := Runs{From: math.MaxInt64, Uncovered: map[string]int64{}}
+	for _, p := range f.partitions { // unordered: only the least and the greatest time count
+		for _, run := range p.runs(f.TTL) {
+			switch last := run.To - 1; {
+			case last+f.TTL <= f.Needed.From:
+			case since == 0 || run.From >= since+f.TTL:
+				out.From = min(out.From, run.From)
+			default:
+				out.Uncovered[p.key] = max(out.Uncovered[p.key], last)
+			}
+		}
+	}
+	return out
+}
+
+func (p *partition) runs(ttl int64) (runs []engine.Period) {
+	for _, i := range slices.Sorted(maps.Keys(p.spans)) {
+		if last := len(runs) - 1; last >= 0 && p.spans[i].From < runs[last].To+ttl {
+			runs[last].To = p.spans[i].To
+		} else {
+			runs = append(runs, p.spans[i])
+		}
+	}
+	return runs
+}

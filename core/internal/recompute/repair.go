@@ -1,0 +1,105 @@
+package recompute
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/core/fsm"
+	"signalbox/core/internal/job"
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+)
+
+// A backlog is repaired when it has stopped growing. One that never does is repaired in parts.
+const (
+	backlogQuiet      = 5 * time.Second
+	backlogWait       = 30 * time.Second
+	backlogWaitsAgent = 15 * time.Minute // while one of its agents is still delivering
+)
+
+// After a repair the next one waits repairPause times as long as it took, within these bounds.
+const (
+	repairPause    = 9
+	minRepairPause = 15 * time.Second
+	maxRepairPause = time.Hour
+	lookForBacklog = time.Second
+)
+
+// RunRepairs repairs backlogs one after another until ctx ends. One node of a cluster should run it.
+func (r *Runner) RunRepairs(ctx context.Context, notice func(string)) {
+	for wait := lookForBacklog; deliver.Pause(ctx, wait); {
+		began := time.Now()
+		tables, err := r.Repair(ctx)
+		wait = lookForBacklog
+		if tables != nil {
+			wait = min(max(repairPause*time.Since(began), minRepairPause), maxRepairPause)
+		}
+		if errors.Is(err, ddl.ErrOutdated) { // it has given way, and has not had its turn
+			wait = min(wait, minRepairPause)
+		} else if err != nil && ctx.Err() == nil && !errors.Is(err, errCanceled) {
+			notice(fmt.Sprintf("the repair of %s has failed: %v", strings.Join(tables, ", "), err))
+		}
+	}
+}
+
+// Repair runs one job if a backlog is due and no other job is in the way. It returns the tables of that job.
+func (r *Runner) Repair(ctx context.Context) (tables []string, err error) {
+	period, missed := nextRepair(r.State.Backlogs(), r.State.Clock())
+	if missed == nil || r.History == nil || r.Database() == nil {
+		return nil, nil
+	}
+	c := Command{Request: Request{Request: job.Request{Cause: job.Repair, Range: period}}}
+	if c.Catalog, err = r.State.Plan(ddl.Change{}); err != nil {
+		return missed, err
+	}
+	affected := append(c.Catalog.Readers(missed), missed...)
+	c.Tables = slices.DeleteFunc(c.Catalog.Next.Names(), func(name string) bool { return !slices.Contains(affected, name) })
+	if slices.ContainsFunc(r.State.Jobs(), func(j job.Job) bool { return r.Delaying(c.Request.Request, c.Catalog)(&j) }) {
+		return nil, nil
+	}
+	_, err = r.Do(ctx, c)
+	return c.Tables, err
+}
+
+// nextRepair picks the due backlog that has waited longest. Others that are near it in event time share its job.
+func nextRepair(all []fsm.Backlog, now int64) (period engine.Period, tables []string) {
+	var first *fsm.Backlog
+	for i := range all {
+		if b := &all[i]; isDue(b, now) && (first == nil || b.Arrived < first.Arrived) {
+			first = b
+		}
+	}
+	if first == nil {
+		return engine.Never(), nil
+	}
+	period = first.Times()
+	for range all { // each round may reach another one
+		near := engine.Period{From: period.From - engine.BacklogGap, To: period.To + engine.BacklogGap}
+		for i := range all {
+			if times := all[i].Times(); times.Overlaps(near) {
+				period = period.Hull(times)
+			}
+		}
+	}
+	for i := range all {
+		if all[i].Times().Overlaps(period) {
+			tables = append(tables, all[i].Table)
+		}
+	}
+	return period, tables
+}
+
+func isDue(b *fsm.Backlog, now int64) bool {
+	since := func(t int64) time.Duration { // the clock may have been set back
+		return time.Duration(max(now-t, t-now)) * time.Microsecond
+	}
+	if b.Delivering {
+		return since(b.Arrived) >= backlogWaitsAgent
+	}
+	return since(b.Updated) >= backlogQuiet || since(b.Arrived) >= backlogWait
+}

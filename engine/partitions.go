@@ -1,0 +1,149 @@
+package engine
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/expr"
+	"signalbox/engine/internal/lineage"
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+)
+
+// Partitions says that the rows of a table build on earlier readings only within the partitions of an OVER, and that a
+// partition starts again after a pause.
+type Partitions struct {
+	Stream  string
+	Columns []string // of the stream: each OVER is partitioned by these, and perhaps by more
+	TTL     int64    // the length of that pause, µs
+	// Keys are the Columns of which no row of the table combines different values.
+	Keys []GroupKey
+}
+
+// Partitions describes a table that has an OVER with state_ttl, or reads one. It returns nil for other tables, and if
+// some OVER cannot be followed back to the readings of a single stream.
+func (p *Plan) Partitions(table string) *Partitions {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+	c, r := p.next, p.next.find(table)
+	streams := c.streams(r.Reads, nil)
+	if len(streams) != 1 || streams[0].Schema.Time < 0 || !FeatureRepairs.At(p.e.level) {
+		return nil
+	}
+	out := &Partitions{Stream: streams[0].Name}
+	out.Columns = lists.Map(streams[0].Schema.Fields, func(f column.Field) string { return f.Name })
+	time := out.Columns[streams[0].Schema.Time]
+	for _, x := range c.tablesBelow(r) {
+		for n := range plan.All(x.Query.Root) {
+			over, ok := n.(*plan.Analytic)
+			if !ok || !plan.IsStreaming(over) || endsWithTime(over) {
+				continue
+			}
+			ordered := len(over.Order) > 0 && c.copyIn(over.Input, []expr.Expr{over.Order[0].Expr}, time) >= 0
+			if !ordered || x.Options.StateTTL == 0 || over.Top > 0 || over.LooksAhead() {
+				return nil
+			}
+			out.TTL = max(out.TTL, x.Options.StateTTL)
+			out.Columns = slices.DeleteFunc(out.Columns, func(name string) bool {
+				return c.copyIn(over.Input, over.Partition, name) < 0
+			})
+		}
+	}
+	if out.TTL == 0 {
+		return nil
+	}
+	for _, name := range out.Columns {
+		if inTable := c.separableBy(r, name); inTable != "" {
+			out.Keys = append(out.Keys, GroupKey{name, inTable})
+		}
+	}
+	return out
+}
+
+func endsWithTime(over *plan.Analytic) bool {
+	period, _ := over.Period()
+	return period != nil || over.When() == plan.OverWindow
+}
+
+// copyIn returns which of some expressions over the rows of an operator is a column of the stream, or -1.
+func (c *catalog) copyIn(input plan.Node, list []expr.Expr, name string) int {
+	if key := lineage.Of(input, c.columnInScans(name)).Select(list).Key(); key != nil {
+		return key[0]
+	}
+	return -1
+}
+
+// WithinPartitions returns a plan that describes tables as if each partition of an OVER had all its readings. It is
+// only for tables that have Partitions, and cannot be committed.
+func (p *Plan) WithinPartitions() *Plan {
+	return &Plan{Plan: p.Plan, e: p.e, was: p.was, next: p.next, withinPartitions: true}
+}
+
+// Spared are the rows and the state that a job leaves alone, because history lacks the beginning of their partition.
+type Spared struct {
+	Keys []GroupKey  // see Partitions.Keys
+	List []SparedKey // sorted by Key
+}
+
+// SparedKey selects the rows with some values.
+type SparedKey struct {
+	Key string // see PartitionKey
+	// Before is a value of the job's time column. With math.MaxInt64 the partition goes on, and its state is spared too.
+	Before int64
+}
+
+// PartitionKey appends the values that a row has in some columns.
+func PartitionKey(dst []byte, columns []*column.Column, row int) []byte {
+	for _, c := range columns {
+		dst = codec.AppendCell(dst, c, row)
+	}
+	return dst
+}
+
+func (s *Spared) before(columns []*column.Column, row int) int64 {
+	key := string(PartitionKey(nil, columns, row))
+	i, found := slices.BinarySearchFunc(s.List, key, func(x SparedKey, key string) int { return cmp.Compare(x.Key, key) })
+	if !found {
+		return math.MinInt64
+	}
+	return s.List[i].Before
+}
+
+// Selects returns a test for the rows of a table with a time column. s may be nil.
+func (s *Spared) Selects(rows *column.Batch, time string) func(row int) bool {
+	if s == nil || len(s.List) == 0 {
+		return func(int) bool { return false }
+	}
+	named := func(name string) *column.Column { return rows.Cols[ddl.Ordinal(rows.Schema, name)] }
+	keys, times := lists.Map(s.Keys, func(key GroupKey) *column.Column { return named(key.InTable) }), named(time)
+	return func(row int) bool {
+		d := times.Datum(row)
+		if len(d.L) > 0 { // a window
+			d = d.L[0]
+		}
+		return d.I < s.before(keys, row)
+	}
+}
+
+// GraftPartitions replaces the state of a table's OVER by that of a branch, in some groups of the stream and except for
+// the spared partitions. It emits nothing.
+func (e *Engine) GraftPartitions(branch *Engine, table string, groups Groups, spared *Spared) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	replaced := func(over *plan.Analytic, partitions *column.Batch) func(row int) bool {
+		named := func(name string) *column.Column {
+			return partitions.Cols[e.cat.copyIn(over.Input, over.Partition, name)]
+		}
+		keys := lists.Map(spared.Keys, func(key GroupKey) *column.Column { return named(key.InStream) })
+		inGroups := func(int) bool { return true }
+		if groups.Column != "" {
+			inGroups = groups.selects(named(groups.Column))
+		}
+		return func(row int) bool { return inGroups(row) && spared.before(keys, row) != math.MaxInt64 }
+	}
+	e.cat.find(table).pipe.GraftPartitions(branch.cat.find(table).pipe, replaced)
+}
