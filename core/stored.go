@@ -56,9 +56,13 @@ func (n *Node) flushStored(p *parts, table string) {
 	_ = n.awaitTable(p, table, index, ctx.Err) // status reports such a database
 }
 
-// awaitBackfill waits while a backfill rewrites rows that a query reads.
+// awaitBackfill waits while a backfill rewrites rows that a query reads: those of two queries may not fit together.
+// Other jobs replace each row by its new revision, so only an export waits for them.
 func awaitBackfill(p *parts, ask engine.Past) error {
 	rewrites := func(j job.Job) bool {
+		if j.Request.Cause != job.Backfill && !ask.Settled {
+			return false
+		}
 		t := j.Table(ask.Table)
 		if t == nil || ask.Time == "" || t.Column != ask.Time {
 			return t != nil

@@ -44,6 +44,9 @@ func (v *View) explainAnalyze(source batch.Source, opt batch.Options) (*column.B
 
 // report tells where history begins, if the query reached further back.
 func (v *View) report(notice func(string)) {
+	for i := 0; notice != nil && i < len(v.notices); i++ {
+		notice(v.notices[i])
+	}
 	for _, s := range v.scans {
 		if s.Truncated && notice != nil {
 			notice(fmt.Sprintf("the history of %s is complete only after %s; earlier readings may be missing from this result",

@@ -35,6 +35,8 @@ type QueryLimits struct {
 	Notice func(text string)
 	// Began gets the log index that the result reflects, before the first row. May be nil.
 	Began func(index uint64)
+	// Settled waits for the jobs that rewrite stored rows, instead of reading some in their old revision.
+	Settled bool
 }
 
 func (l QueryLimits) options() batch.Options {
@@ -166,7 +168,18 @@ type View struct {
 	scans   []*ScanStats
 	analyze bool
 
+	notices []string
+
 	interrupt func() error // once it runs
+	settled   bool         // likewise
+}
+
+// Note gives the reader of the result a notice if the query reads a table.
+func (v *View) Note(table, notice string) {
+	reads := func(name string) bool { return strings.EqualFold(strings.TrimSuffix(name, "$"+historySuffix), table) }
+	if slices.ContainsFunc(v.names, reads) {
+		v.notices = append(v.notices, notice)
+	}
 }
 
 // View captures what a query reads as it is now, which costs next to nothing. Whoever owns the engine calls
@@ -250,6 +263,7 @@ func (v *View) Each(l QueryLimits, use func(*column.Batch) error) error {
 func (v *View) prepare(l QueryLimits) (batch.Source, batch.Options, error) {
 	opt := l.options()
 	v.interrupt = opt.Interrupt
+	v.settled = l.Settled
 	if l.Began != nil {
 		l.Began(v.index)
 	}

@@ -130,7 +130,8 @@ func (q *Queries) each(ctx context.Context, text string, use func(*column.Batch)
 	defer p.leave()
 	share := q.limits.Pool.Share()
 	defer share.Release()
-	err = q.state.Each(ctx, text, engine.QueryLimits{MaxRows: q.limits.Rows, MaxBytes: q.limits.Bytes, Held: share.Hold}, use)
+	limits := engine.QueryLimits{MaxRows: q.limits.Rows, MaxBytes: q.limits.Bytes, Held: share.Hold, Settled: true}
+	err = q.state.Each(ctx, text, limits, use)
 	if err != nil && !errors.Is(err, context.Canceled) {
 		q.outcomes[outcomeOf(ctx, err)].Add(1)
 	} else if err == nil {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
@@ -53,6 +54,19 @@ func (m *Machine) Delivered(index uint64) bool {
 	return !slices.ContainsFunc(ob.Cursors(), func(c outbox.Cursor) bool {
 		return c.OfLeader() && c.UpTo < index
 	})
+}
+
+// noteJobs tells a query which of its tables are being recomputed.
+func (s *state) noteJobs(v *engine.View) {
+	for _, j := range s.jobs.List() {
+		if j.Request.Cause == job.Backfill || j.Tentative() {
+			continue
+		}
+		for _, table := range j.Request.Tables {
+			v.Note(table, fmt.Sprintf("%s is being recomputed (%s, job %d); some rows may still have their old values",
+				table, j.Request.Cause, j.ID))
+		}
+	}
 }
 
 // StepItem encodes a step of a job.

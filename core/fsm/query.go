@@ -94,6 +94,9 @@ func (m *Machine) view(p *engine.Prepared) (*engine.View, uint64, error) {
 	if err == nil && m.opts.Now != nil {
 		v.SetNow(m.opts.Now(m.st.tick))
 	}
+	if err == nil {
+		m.st.noteJobs(v)
+	}
 	return v, m.st.index, err
 }
 

@@ -2,12 +2,14 @@ package recompute
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"math"
 	"slices"
 
 	"signalbox/core/internal/job"
 	"signalbox/engine"
+	"signalbox/engine/batch"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
@@ -17,7 +19,9 @@ import (
 // How many rows of a table wait before some are written.
 const (
 	rewriteRows = 4096
-	compareRows = 1 << 18 // if only changed ones are: a backlog may still revise them
+	// settleRows applies while queries read the table, or only changed rows are written. Rows do not leave the replay
+	// in time order, and one that comes after its time was swept would be deleted and written again.
+	settleRows = 1 << 18
 )
 
 // tableWriter replaces the stored rows of one table, oldest first. Stale rows are deleted just before the new rows of
@@ -30,10 +34,13 @@ type tableWriter struct {
 	compares bool        // rows that results.db has already are left out
 	stale    engine.Past // the old rows that have not been looked at
 	swept    bool        // there are no more
-	time     int         // ordinal of the column that orders stored rows, or -1
-	oldest   int64       // see Stored.Oldest
+	// sweepsLast: there is no time to sweep by, so the stale rows are those that are left when all new ones are stored.
+	sweepsLast bool
+	time       int   // ordinal of the column that orders stored rows, or -1
+	oldest     int64 // see Stored.Oldest
 
 	pending engine.Changes
+	gone    engine.Changes // stale rows, which go out with the new rows of their time
 	held    engine.Changes // of a ChangedOnly pass; otherwise the state machine emits them
 	// expired are the rows in memory that results.db no longer has, and that the replay has not produced yet.
 	expired engine.Changes
@@ -79,14 +86,18 @@ func (w *tableWriter) add(rows engine.Changes) {
 // drain writes some rows if many are waiting.
 func (w *tableWriter) drain(ctx context.Context) error {
 	switch n := len(w.pending.IDs); {
-	case n < rewriteRows, w.compares && n < compareRows:
+	case n < rewriteRows, w.readable() && n < settleRows:
 		return nil
-	case w.compares && w.time >= 0:
+	case w.readable() && w.time >= 0:
 		return w.write(ctx, slices.Sorted(slices.Values(w.pending.Rows.Cols[w.time].I64[:n]))[n/2])
 	}
 	w.compares = false // without a time, each comparison would read the whole table
+	w.sweepsLast = w.readable()
 	return w.write(ctx, math.MaxInt64)
 }
+
+// readable reports whether queries read the table meanwhile.
+func (w *tableWriter) readable() bool { return w.task.Cause != job.Backfill }
 
 func (w *tableWriter) close(ctx context.Context) error {
 	if len(w.held.IDs) > 0 {
@@ -95,10 +106,20 @@ func (w *tableWriter) close(ctx context.Context) error {
 	if err := w.write(ctx, math.MaxInt64); err != nil {
 		return err
 	}
-	if err := w.sweep(ctx, math.MaxInt64, nil); err != nil || len(w.expired.IDs) == 0 {
+	if w.sweepsLast {
+		w.sweepsLast = false
+		if err := w.task.AllStored(ctx); err != nil {
+			return err
+		}
+	}
+	err := w.sweep(ctx, math.MaxInt64, nil)
+	if err == nil && len(w.expired.IDs) > 0 {
+		err = w.delete(ctx, asDeletions(w.expired), nil)
+	}
+	if err != nil {
 		return err
 	}
-	return w.delete(ctx, asDeletions(w.expired), nil)
+	return w.sendGone(ctx)
 }
 
 // write sends the last version of each waiting row up to a time.
@@ -130,7 +151,41 @@ func (w *tableWriter) write(ctx context.Context, upTo int64) (err error) {
 	if err != nil {
 		return err
 	}
-	return w.task.send(ctx, rows)
+	return w.sendWithGone(ctx, rows)
+}
+
+// sendWithGone sends new rows in the same log entries as the stale rows of their time, so that a query sees either, as
+// when sessions merge. Stale rows that share a key with a new one go before.
+func (w *tableWriter) sendWithGone(ctx context.Context, rows engine.Changes) error {
+	if len(w.gone.IDs) == 0 {
+		return w.task.send(ctx, rows)
+	}
+	keys, gone := map[string]bool{}, w.gone
+	for i := range rows.IDs {
+		keys[w.identity(rows.Rows, i)] = true
+	}
+	clashes := func(i int) bool { return keys[w.identity(gone.Rows, i)] }
+	w.gone = gone.Filter(clashes)
+	if err := w.sendGone(ctx); err != nil {
+		return err
+	}
+	both := gone.Filter(func(i int) bool { return !clashes(i) })
+	both.Append(rows)
+	order := batch.AppendOrdinals(nil, both.Rows.Len)
+	if w.time >= 0 {
+		times := both.Rows.Cols[w.time].I64
+		slices.SortStableFunc(order, func(a, b int32) int { return cmp.Compare(times[a], times[b]) })
+	}
+	return w.task.send(ctx, both.Pick(order))
+}
+
+func (w *tableWriter) sendGone(ctx context.Context) error {
+	gone := w.gone
+	w.gone = engine.Changes{}
+	if len(gone.IDs) == 0 {
+		return nil
+	}
+	return w.task.send(ctx, gone)
 }
 
 // around asks for the stored rows in the time range of some new ones.
@@ -146,7 +201,7 @@ func (w *tableWriter) around(rows engine.Changes) engine.Past {
 
 // sweep deletes the old rows up to a time, except those that are about to be replaced.
 func (w *tableWriter) sweep(ctx context.Context, upTo int64, replaced map[engine.RowID]bool) error {
-	if w.swept || upTo < w.stale.From {
+	if w.swept || w.sweepsLast || upTo < w.stale.From {
 		return nil
 	}
 	ask := w.stale
@@ -159,7 +214,11 @@ func (w *tableWriter) delete(ctx context.Context, old engine.Changes, except map
 	covered, protected, selected := w.Covers(old.Rows), w.Protects(old.Rows), w.groups.Selects(old.Rows)
 	spared := w.Spared.Selects(old.Rows, w.Column)
 	replaced := func(i int) bool { return covered(i) && selected(i) && !protected(i) && !spared(i) }
-	return w.task.send(ctx, old.Filter(func(i int) bool { return replaced(i) && !except[old.IDs[i]] }))
+	w.gone.Append(old.Filter(func(i int) bool { return replaced(i) && !except[old.IDs[i]] }))
+	if w.readable() && len(w.gone.IDs) < settleRows {
+		return nil
+	}
+	return w.sendGone(ctx)
 }
 
 // onlyChanged removes the rows that results.db has with the same values, and deletions of rows that it has not.
