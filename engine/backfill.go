@@ -24,6 +24,18 @@ type Backfill struct {
 	Overlay bool
 	// Loss says what the table has now and cannot get back from history; "" = nothing.
 	Loss string
+	// Shift is how much later the replaced rows have their Column than the new ones, after an edit of its expression.
+	Shift int64
+}
+
+// Stale returns the range of the replaced rows.
+func (b Backfill) Stale() *Backfill {
+	b.From += b.Shift
+	if b.To != 0 {
+		b.To += b.Shift
+	}
+	b.Shift = 0
+	return &b
 }
 
 // Covers returns a test for the rows of a batch that lie in the replaced range.
@@ -89,6 +101,12 @@ func (p *Plan) BackfillOver(table string, together []string, horizon Horizon, st
 	b.Since = rows.Start - 1
 	if i, from, start := rows.Boundary(); i >= 0 && start <= max(rows.Start, now) {
 		b.Column, b.From, b.Since = is.Schema.Fields[i].Name, from, start-1
+		if was != nil && was.Kind == ddl.KindStreaming && was.IDSalt != is.IDSalt {
+			old := analysis.of(p.was, was)
+			if j, oldFrom, oldStart := old.Boundary(); j >= 0 && oldStart == start && is.follows(was, j, b.Column) {
+				b.Shift = oldFrom - from
+			}
+		}
 	} else {
 		b.Overlay = !rows.Current
 	}
@@ -221,7 +239,7 @@ func (r *relation) keepOlder(was *relation, recomputed Changes, b *Backfill) (de
 	if b.Column != "" || b.Overlay {
 		r.left, r.results.EvictedUpTo = r.left+was.left, max(r.results.EvictedUpTo, was.results.EvictedUpTo)
 	}
-	covered, timed := b.Covers(old.Rows), r.inherits(was, b.Column)
+	covered, timed := b.Stale().Covers(old.Rows), r.inherits(was, b.Column)
 	stays := func(row int) bool { return b.Overlay || timed && !covered(row) }
 	r.store(old.Filter(stays))
 	return old.Filter(func(row int) bool { return !b.Overlay && covered(row) }).asDeletions()

@@ -56,6 +56,7 @@ func (e *Engine) declared() *ddl.State {
 		Level: &e.level, Now: e.tick, StoredResults: FeatureStoredResults.At(e.level),
 		UntimedRules: FeatureUntimedRules.At(e.level), NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
 	s.Repairs = FeatureRepairs.At(e.level)
+	s.MovedRows = FeatureMovedRows.At(e.level)
 	if FeatureOptionalHealthColumns.At(e.level) {
 		s.HealthColumns = len(HealthSchema.Fields)
 	}

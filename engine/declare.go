@@ -108,6 +108,7 @@ func (e *Engine) streamOptions(r *relation) stream.Options {
 			JoinIndexes:        func() bool { return FeatureJoinIndexes.At(e.level) },
 			DelayedAgents:      func() bool { return FeatureDelayedAgents.At(e.level) },
 		},
+		Salt:           r.IDSalt,
 		RevisedReaders: func() bool { return FeatureRevisedReaders.At(e.level) },
 	}
 }

@@ -167,6 +167,9 @@ func (r *relation) timeIsEventTime() bool {
 	return t >= 0 && r.Schema.Fields[t].Name == r.Time && r.Schema.Fields[t].Type.Kind == column.Timestamp
 }
 
+// olderRowsAhead (µs) is how far the time of a row, such as the end of a window, is taken to lie after its readings.
+const olderRowsAhead = 24 * 3600 * 1_000_000
+
 // storedUntil returns the newest time that a row can have which is only in the database. beyond is false if queries
 // read the table from memory alone.
 func (e *Engine) storedUntil(r *relation) (until int64, beyond bool) {
@@ -178,10 +181,10 @@ func (e *Engine) storedUntil(r *relation) (until int64, beyond bool) {
 	if e.opt.Past == nil {
 		return until, evicted && e.opt.WholeTables
 	}
-	// An edit that had no history for the rows before Since left them in the database.
-	edited := r.Version > 1 && r.Since != 0
+	// The database may have rows from before Since: those of an earlier query, or of a dropped table of this name.
+	edited := r.Since != 0
 	if fixed := r.Changelog == plan.AppendOnly || slices.Contains(r.Key, r.Time); edited && fixed && r.Time != "" {
-		return max(until, r.Since), true
+		return max(until, r.Since+olderRowsAhead), true
 	}
 	if edited && e.cat.times[r].Column != "" {
 		return math.MaxInt64, true

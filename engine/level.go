@@ -116,6 +116,10 @@ const (
 	// FeatureRepairs adds the late_data option with its jobs, recomputes the partitions of OVER that history covers, and
 	// remembers retired devices.
 	FeatureRepairs Feature = 5
+	// FeatureMovedRows gives rows new ids when an edit changes their time expression.
+	FeatureMovedRows Feature = 5
+	// FeatureDroppedTables has results.db decompress the rows of a dropped table.
+	FeatureDroppedTables Feature = 5
 )
 
 // At reports whether the feature is enabled at a feature level.

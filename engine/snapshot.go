@@ -374,6 +374,9 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		if FeatureRepairs.At(level) {
 			codec.List(f, &r.backlogs, func(b *Backlog) { b.fields(f) })
 		}
+		if FeatureMovedRows.At(level) {
+			f.Pass(&r.IDSalt)
+		}
 		r.quota.Fields(f)
 	}
 }

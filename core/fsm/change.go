@@ -145,8 +145,23 @@ func (m *Machine) activate(c *Change) error {
 	s.confirm(&c.Change)
 	m.captureDesired()
 	s.outbox.Define(sinks.Tables(s.engine.Tables()))
+	s.decompressDropped()
 	s.outbox.RegisterReceivers(lists.Map(s.engine.Documents(ddl.KindReceiver), func(d ddl.Document) string { return d.Name }))
 	return nil
+}
+
+// decompressDropped ends the compression of dropped tables, whose rows only other programs can read from now on.
+func (s *state) decompressDropped() {
+	if !engine.FeatureDroppedTables.At(s.level) {
+		return
+	}
+	_, tables := s.outbox.Tables()
+	for _, t := range tables {
+		if t.CompressAfter > 0 && s.engine.Schema(t.Name) == nil {
+			t.CompressAfter = 0
+			s.outbox.Define([]sinks.Table{t})
+		}
+	}
 }
 
 // refuse is the result of an item that changed nothing.

@@ -488,6 +488,7 @@ func (m *Machine) raise(level int) {
 	if engine.FeatureSinkGaps.At(level) {
 		s.outbox.TrackGaps(s.time)
 	}
+	s.decompressDropped()
 	m.level.Store(int64(level))
 	if len(s.engine.Tables()) == 0 {
 		return // new data: no older release ran it

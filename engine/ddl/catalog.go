@@ -64,6 +64,8 @@ type Relation struct {
 	// Expires says that the default retention applies to its EventTime. Tables of earlier releases have to opt in.
 	Expires bool
 	Edits   Edits
+	// IDSalt goes into the ids of its rows, see saltIDs; "" = nothing does.
+	IDSalt string
 }
 
 // Document is a declaration that the engine keeps and does not read: a receiver of alerts, the page. It is known by its

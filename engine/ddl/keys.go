@@ -170,4 +170,5 @@ func (r *Relation) continues(was *Relation) {
 	r.Since, r.Level, r.Keys = was.Since, was.Level, keysOf(r.Query.Root, was.Level)
 	r.Expires = was.Expires
 	r.Edits = was.Edits
+	r.IDSalt = was.IDSalt
 }

@@ -32,6 +32,8 @@ type State struct {
 	UntimedRules bool
 	// Repairs enables the option late_data.
 	Repairs bool
+	// MovedRows enables Relation.IDSalt.
+	MovedRows bool
 }
 
 // planner makes the next catalog out of the one that runs and a change. What a declaration reads is made before it,
@@ -441,6 +443,7 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 	if err := p.planStorage(old, r, st, &s); err != nil {
 		return nil, []error{err}
 	}
+	p.saltIDs(old, r, s.Effect)
 	if s.Effect == IsNew || s.Effect == StartsEmpty {
 		r.Since = p.next.Newest(r.Reads)
 		s.changed, s.Reason = s.Reason, strings.TrimPrefix(s.Reason+r.begins(), "; ")

@@ -260,3 +260,17 @@ func at(sel []int32, i int) int32 {
 	}
 	return int32(i)
 }
+
+// idsOf returns the ids of a batch of another table, with Options.Salt.
+func (o *scanOp) idsOf(b *Batch) []RowID {
+	if o.p.opt.Salt == "" || b.IDs == nil || o.p.anew != nil { // which finds its input by the original ids
+		return b.IDs
+	}
+	o.salted = append(o.salted[:0], b.IDs...)
+	for i := range o.salted {
+		for k := range 8 { // the other half keeps the ids of one agent in order
+			o.salted[i][k] ^= o.p.seed[k]
+		}
+	}
+	return o.salted
+}

@@ -138,7 +138,7 @@ func (m *mark) own(t int64) int64 {
 // Compile builds the pipeline of a streaming query.
 func Compile(q *plan.Query, opt Options) (*Pipeline, error) {
 	p := &Pipeline{opt: opt, root: q.Root, mode: cmp.Or(q.Mode, opt.Table.Mode, plan.Append), weight: weightOf(q.Root), clock: q.Clock}
-	p.seed = hashID([]byte(opt.ID))
+	p.seed = hashID([]byte(opt.ID + opt.Salt))
 	p.aggregates = len(plan.Aggregates(q.Root)) > 0
 	p.awaitsReadings = p.aggregates && plan.WaitsForLater(q.Root)
 	if err := p.checkLateness(); err != nil {

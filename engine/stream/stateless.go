@@ -37,6 +37,8 @@ type scanOp struct {
 	windowed  bool                        // it reads a table of time windows, whose revisions are paced already
 	firsts    []int32
 	c         chunk
+
+	salted []RowID
 }
 
 func (o *scanOp) push(c *chunk) { o.next.push(c) }
@@ -60,7 +62,7 @@ func (o *scanOp) pushBatch(b *Batch) {
 }
 
 func (o *scanOp) pushRows(b *Batch, sel []int32, full Completeness) {
-	o.c = chunk{b: b.Rows, sel: sel, src: b, scan: o.no, ids: b.IDs, revs: b.Revisions, del: b.Deleted, left: b.LeftOut, completeness: full}
+	o.c = chunk{b: b.Rows, sel: sel, src: b, scan: o.no, ids: o.idsOf(b), revs: b.Revisions, del: b.Deleted, left: b.LeftOut, completeness: full}
 	if t := o.node.Out.Time; t >= 0 && t < len(b.Rows.Cols) {
 		o.c.time = b.Rows.Cols[t]
 		o.c.origTime = o.c.time

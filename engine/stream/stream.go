@@ -186,6 +186,7 @@ type Options struct {
 	RevisedReaders func() bool
 
 	ID             string // of the query, part of row ids
+	Salt           string // changes all row ids, also those that are passed on from another table
 	Level          int    // the feature level at which the query was declared
 	Current        *int   // that at which the engine works; nil = the newest
 	Table          plan.Options

@@ -218,6 +218,10 @@ func (t *table) compare(want *table) (missing []row.Column, why string) {
 // the new columns. Where SQLite cannot alter it, it is renamed to NAME$old1, NAME$old2 and so on, and a new one begins.
 // Rows expire as before.
 func (s *Sink) Change(from, to sinks.Table) (what string, together bool) {
+	if to.Schema == nil && from.CompressAfter > 0 {
+		return fmt.Sprintf("SQLite keeps table %s with its rows, and decompresses them to several times their size",
+			outside(from.Name)), true
+	}
 	if to.Schema == nil {
 		return fmt.Sprintf("SQLite keeps table %s with its rows", outside(from.Name)), true
 	}

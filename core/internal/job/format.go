@@ -85,9 +85,10 @@ func (j *Job) level4Fields(f *wire.Fields) {
 // hasLevel5Fields is a flag in the encoded Cause. Fields.More cannot tell, because other fields may follow a job.
 const hasLevel5Fields Cause = 1 << 6
 
-func (t Table) needsLevel5() bool { return t.Spared != nil }
+func (t Table) needsLevel5() bool { return t.Spared != nil || t.Shift != 0 }
 
 func (t *Table) level5Fields(f *wire.Fields) {
+	f.Int(&t.Shift)
 	partitioned := t.Spared != nil
 	f.Bool(&partitioned)
 	if !partitioned {

@@ -124,14 +124,16 @@ func (s *Set) emit(e Entry, j *Job, piece []byte) error {
 		return ddl.ErrOutdated
 	}
 	covered, protected, newer := table.Covers(c.Rows), table.Protects(c.Rows), j.newer()
+	stale := table.Stale().Covers(c.Rows)
 	c = c.Filter(func(i int) bool {
+		inRange := covered(i) || c.Deleted[i] && stale(i)
 		if protected(i) && e.Engine.InMemory(c.Table, c.IDs[i]) {
 			return false
 		}
 		if c.Deleted[i] && !j.RowsOnly {
-			return covered(i) && !e.Engine.InMemory(c.Table, c.IDs[i])
+			return inRange && !e.Engine.InMemory(c.Table, c.IDs[i])
 		}
-		return covered(i) && !newer[c.IDs[i]]
+		return inRange && !newer[c.IDs[i]]
 	})
 	for i := 0; table.Existed && i < len(c.Revisions); i++ {
 		c.Revisions[i] = max(c.Revisions[i], 2) // sinks may skip the NULLs of a first revision

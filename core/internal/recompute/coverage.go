@@ -115,14 +115,14 @@ func (s *storedRows) First(rows engine.Backfill, groups engine.Groups, before ui
 	if !ok || ddl.Ordinal(table.Schema, rows.Column) < 0 {
 		return rows.From, ok
 	}
-	ask := askFor(table, &rows, groups)
+	ask := askFor(table, rows.Stale(), groups)
 	ask.Before = before
 	least = math.MaxInt64
 	err := cmp.Or(s.AllStored(s.ctx), s.scanStored(s.ctx, ask, func(old engine.Changes) error {
-		covered, selected := rows.Covers(old.Rows), groups.Selects(old.Rows)
+		covered, selected := rows.Stale().Covers(old.Rows), groups.Selects(old.Rows)
 		for i := range old.IDs {
 			if covered(i) && selected(i) {
-				least = min(least, timeOf(old.Rows, rows.Column, i))
+				least = min(least, timeOf(old.Rows, rows.Column, i)-rows.Shift)
 				found = true
 			}
 		}

@@ -154,6 +154,7 @@ func (p *planner) inputsImported(t table, read engine.Period, since uint64) (per
 func (p *planner) backfillImported(t table, covered engine.Backfill) {
 	for _, period := range p.importedIn(t, p.Range.Within(engine.Period{To: covered.Since + 1})) {
 		rows, read := p.before(t, p.catalog.WholeRows(t.name, period), covered.From)
+		rows.Shift = covered.Shift
 		if _, found := p.Stored.First(rows, engine.Groups{}, 0); !found || p.catalog.Next.Find(t.name).Version <= 1 {
 			p.addImported(t, AddRows, rows, read)
 		} else if p.trusted(t, rows, read) == rows {

@@ -54,7 +54,7 @@ func (t *task) newTableWriter(j *job.Job, x job.Table, catalog *engine.Plan) (*t
 	w := &tableWriter{Table: x, task: t, stored: table, compares: j.ChangedOnly, oldest: t.Oldest(x.Table),
 		groups: engine.Groups{Column: x.GroupColumn, Values: j.Groups.Values}}
 	w.swept = x.Overlay || x.AddBefore != 0 && x.AddBefore == x.To
-	w.stale = askFor(table, &x.Backfill, w.groups)
+	w.stale = askFor(table, x.Stale(), w.groups)
 	w.stale.Before = j.Index
 	w.time = table.Schema.Ordinal(w.stale.Time)
 	held, err := j.Held(x.Table)
@@ -211,7 +211,7 @@ func (w *tableWriter) sweep(ctx context.Context, upTo int64, replaced map[engine
 }
 
 func (w *tableWriter) delete(ctx context.Context, old engine.Changes, except map[engine.RowID]bool) error {
-	covered, protected, selected := w.Covers(old.Rows), w.Protects(old.Rows), w.groups.Selects(old.Rows)
+	covered, protected, selected := w.Stale().Covers(old.Rows), w.Protects(old.Rows), w.groups.Selects(old.Rows)
 	spared := w.Spared.Selects(old.Rows, w.Column)
 	replaced := func(i int) bool { return covered(i) && selected(i) && !protected(i) && !spared(i) }
 	w.gone.Append(old.Filter(func(i int) bool { return replaced(i) && !except[old.IDs[i]] }))

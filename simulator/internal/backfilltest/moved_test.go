@@ -1,0 +1,58 @@
+package backfilltest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// After the time of a table is shifted, each reading has one row: in queries, in results.db, and in a sink that goes by
+// row ids.
+func TestAChangedTimeNeitherDoublesNorHidesRows(t *testing.T) {
+	const copied = "CREATE STREAMING TABLE copied AS SELECT * FROM STREAM bus;"
+	for _, query := range []string{"SELECT time %s AS t, bus, passengers AS p FROM STREAM bus",
+		"SELECT time %s AS t, bus, passengers AS p FROM STREAM copied", strings.Replace(
+			strings.Replace(perBus, "%s", "", 1), "window.start", "window.start %s", 1)} {
+		for i, shift := range []string{"- INTERVAL 20 SECONDS", "+ INTERVAL 20 SECONDS", "- INTERVAL 20 SECONDS"} {
+			for _, expires := range []bool{false, true} {
+				s := newSite(t, 1, copied+tableOf(query, "")).run(60)
+				redeclares := i == 2
+				if expires && redeclares {
+					continue // nobody knows the time expression of a dropped table
+				} else if expires {
+					s.expireHistory()
+					s.run(330)
+				}
+				want := s.run(60).rows("(SELECT bus, p FROM x)")
+				if redeclares {
+					s.edit("DROP STREAMING TABLE x", "")
+				}
+				s.edit(tableOf(query, shift), "")
+				what := fmt.Sprint(query, shift, expires, redeclares)
+				sameRows(t, what, s.rows("(SELECT bus, p FROM x)"), want)
+				sameRows(t, what, s.rows("(SELECT bus, p FROM `x$history`)"), want)
+				if got := len(stored(t, s.nodes[0])) - len(s.rows("copied")); got != len(want) {
+					t.Errorf("%s: the sinks have %d rows, want %d", what, got, len(want))
+				}
+			}
+		}
+	}
+}
+
+func TestARedeclaredTableShowsItsOlderRows(t *testing.T) {
+	for _, from := range []string{"", "now"} {
+		s := aged(t, tableOf(perBus, ""))
+		want := s.rows("x")
+		s.edit("DROP STREAMING TABLE x", "")
+		s.edit(tableOf(perBus, ""), from)
+		sameRows(t, "x", s.rows("x"), want)
+	}
+}
+
+func TestADroppedTableIsDecompressed(t *testing.T) {
+	s := newSite(t, 1, strings.Replace(tableOf(perBus, ""), " AS", " OPTIONS (compress_after '1 hour') AS", 1))
+	s.edit("DROP STREAMING TABLE x", "")
+	if _, tables := s.nodes[0].Outbox().Tables(); len(tables) != 1 || tables[0].CompressAfter != 0 {
+		t.Errorf("%+v", tables)
+	}
+}
