@@ -490,6 +490,9 @@ func (n *Node) attach(p *parts, was string) {
 	p.watchers = n.watchers(p)
 	p.purgers = n.purgers(p)
 	for _, s := range n.opts.Sinks {
+		if replica, ok := s.(sinks.Replica); ok {
+			replica.SetReplicated(func() bool { return len(p.store.Members()) > 1 })
+		}
 		if keeper, ok := s.(sinks.NewestKeeper); ok {
 			keeper.SetRows(p.machine.Results)
 		}

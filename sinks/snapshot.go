@@ -13,6 +13,12 @@ type Snapshotter interface {
 	Snapshot(ctx context.Context, at func() error) (Snapshot, error)
 }
 
+// Replica is a sink on every node that treats damage differently when another node has a copy.
+type Replica interface {
+	// SetReplicated gives it a function that reports whether there are other nodes.
+	SetReplicated(func() bool)
+}
+
 // Snapshot reads a sink's file as it was at one moment. Later writes take extra disk space until it is closed.
 type Snapshot interface {
 	io.ReadCloser

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"encoding/binary"
-	"fmt"
 	"hash/crc32"
 
 	"signalbox/engine/codec"
@@ -23,7 +22,7 @@ func withChecksum(data []byte) []byte {
 func verified(blob []byte) ([]byte, error) {
 	n := len(blob) - crc32.Size
 	if n < 0 || crc32.Checksum(blob[:n], castagnoli) != binary.LittleEndian.Uint32(blob[n:]) {
-		return nil, fmt.Errorf("%w: compressed rows have a wrong checksum", errDamaged)
+		return nil, errChecksum
 	}
 	return blob[:n], nil
 }

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -383,15 +384,38 @@ func TestWorkOnOneDeviceDoesNotGrowWithTheFleet(t *testing.T) {
 	}
 }
 
-func TestADamagedChunkIsAnError(t *testing.T) {
-	s, def := compressedFleet(t, 5)
-	s.exec("UPDATE _signalbox_chunks SET data = x'0102030405' WHERE id = (SELECT max(id) FROM _signalbox_chunks)")
-	p := askAll(def)
-	p.Use = func(*column.Batch, []engine.RowID) bool { return true }
-	if err := s.History(p); !isDamage(err) {
-		t.Errorf("query: %v", err)
+const damageLastBlob = "UPDATE _signalbox_chunks SET data = x'0102030405' " +
+	"WHERE id = (SELECT max(id) FROM _signalbox_chunks)"
+
+func TestADamagedChunkCostsOnlyItsRows(t *testing.T) {
+	for _, finder := range []string{"query", "copy"} {
+		s, def := compressedFleet(t, 50)
+		all := s.read(askAll(def))
+		s.exec(damageLastBlob)
+		p := askAll(def)
+		p.Use = func(*column.Batch, []engine.RowID) bool { return true }
+		if finder == "copy" {
+			_, err := s.CopyTo(t.Context(), filepath.Join(t.TempDir(), "copy"), nil)
+			s.must(err)
+		} else if err := s.History(p); !isDamage(err) {
+			t.Errorf("query: %v", err)
+		}
+		s.state = nil // as after a restart
+		lost := len(all) - len(s.read(askAll(def)))
+		if lost == 0 || lost >= 2*s.sizes.chunk {
+			t.Errorf("%s: %d of %d rows are lost", finder, lost, len(all))
+		}
+		if notices := s.Notices(); len(notices) != 1 || !strings.Contains(notices[0], fmt.Sprint(lost, " rows of t from")) {
+			t.Errorf("%s: %q", finder, notices)
+		}
 	}
-	if _, err := s.CopyTo(t.Context(), filepath.Join(t.TempDir(), "copy"), nil); !isDamage(err) {
+}
+
+func TestAReplicaWithADamagedChunkBeginsAnew(t *testing.T) {
+	s, _ := compressedFleet(t, 5)
+	s.SetReplicated(func() bool { return true })
+	s.exec(damageLastBlob)
+	if _, err := s.CopyTo(t.Context(), filepath.Join(t.TempDir(), "copy"), nil); !errors.Is(err, sinks.ErrRenewed) {
 		t.Errorf("copy: %v", err)
 	}
 }

@@ -106,8 +106,12 @@ func hasCode(err error, codes ...int) bool {
 	return errors.As(err, &e) && slices.Contains(codes, e.Code()&0xff)
 }
 
-// mend begins a new database when err says that this one is damaged.
+// mend begins a new database when err says that this one is damaged. If only some chunks are, it may drop those, and
+// the caller can try again.
 func (s *Sink) mend(err error) error {
+	if ids, drops := s.dropsChunks(err); drops {
+		return errors.Join(err, s.dropChunks(ids))
+	}
 	if !isDamage(err) {
 		return err
 	}
@@ -117,15 +121,30 @@ func (s *Sink) mend(err error) error {
 	return fmt.Errorf("%w: %w", sinks.ErrRenewed, err)
 }
 
+// mendAfterRead is mend for a reader that began while the sink had a handle, which changes with the file.
+func (s *Sink) mendAfterRead(writer *sql.DB, err error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed || s.db != writer {
+		return err
+	}
+	return s.mend(err)
+}
+
 // load reads the state of the database, and writes into a new one what it lacks.
 func (s *Sink) load() error {
 	var st *state
 	var err error
 	if s.cut {
-		err = checkWhole(context.Background(), s.db)
+		if err = checkWhole(context.Background(), s.db); errors.Is(err, errChecksum) {
+			err = nil // whoever reads those chunks deals with them
+		}
 	}
 	if err == nil {
 		st, err = load(s.db)
+	}
+	if err == nil {
+		err = s.loadLosses()
 	}
 	if err == nil && s.missing != "" {
 		st.missing = s.missing

@@ -36,6 +36,9 @@ func (s *Sink) StoredRows(p engine.Past, after uint64) error {
 }
 
 func (s *Sink) read(p engine.Past, adjust func(*scan)) error {
+	s.mu.Lock()
+	writer := s.db
+	s.mu.Unlock()
 	db := connect(s.opt.Path, s.opt.BusyTimeout)
 	defer db.Close()
 	tx, t, err := s.beginRead(db, p.Table)
@@ -53,7 +56,11 @@ func (s *Sink) read(p engine.Past, adjust func(*scan)) error {
 	adjust(scan)
 	ctx, stop := interruptible(p.Interrupt)
 	defer stop(nil)
-	if err := scan.run(ctx); err != nil && !errors.Is(err, errEnough) {
+	if err := scan.run(ctx); errors.Is(err, errChecksum) {
+		_ = tx.Rollback()
+		return errcode.Errorf(errcode.Unavailable, "sqlite: %s: %w; see signalbox status, and try again",
+			p.Table, s.mendAfterRead(writer, err))
+	} else if err != nil && !errors.Is(err, errEnough) {
 		return cmp.Or(scan.interrupted, context.Cause(ctx), fmt.Errorf("sqlite: history of %s: %w", p.Table, err))
 	}
 	return nil

@@ -42,6 +42,7 @@ func (s *Sink) Notices() (notices []string) {
 	for _, text := range s.notices.Range {
 		notices = append(notices, text.(string))
 	}
+	notices = append(notices, s.lossNotices()...)
 	slices.Sort(notices)
 	return notices
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"slices"
 	"sort"
 	"strings"
@@ -175,7 +174,10 @@ func (c *chunkStore) withBlob(id int64, use func([]byte) error) (err error) {
 	if err := errors.Join(err, rows.Err()); err != nil {
 		return err
 	}
-	return use(blob)
+	if err = use(blob); errors.Is(err, errChecksum) {
+		return badBlobs{id}
+	}
+	return err
 }
 
 func (c *chunkStore) directory(p partition) (*directory, error) {
@@ -271,10 +273,15 @@ func checkChunks(ctx context.Context, db rowQuerier) error {
 	}
 	var id int64
 	var blob sql.RawBytes
-	return eachRow(db, `SELECT id, data FROM _signalbox_chunks`, []any{&id, &blob}, func() error {
+	var bad badBlobs
+	err = eachRow(db, `SELECT id, data FROM _signalbox_chunks`, []any{&id, &blob}, func() error {
 		if _, err := verified(blob); err != nil {
-			return fmt.Errorf("%w (blob %d)", err, id)
+			bad = append(bad, id)
 		}
 		return ctx.Err()
 	})
+	if err == nil && bad != nil {
+		return bad
+	}
+	return err
 }

@@ -58,20 +58,19 @@ func (v *snapshot) begin() (err error) {
 func (v *snapshot) Size() int64    { return v.size }
 func (v *snapshot) Cursor() uint64 { return v.cursor }
 
-// Check sets a damaged database aside, as a failed write does.
+// Check deals with damage as a failed write does. A snapshot whose bad chunks are dropped from the database is still
+// good for all other rows.
 func (v *snapshot) Check() error {
 	err := checkWhole(v.ctx, v.tx)
 	if err == nil {
 		return nil
 	}
 	s := v.sink
-	err = fmt.Errorf("sqlite: check %s: %w", s.opt.Path, errors.Join(err, v.Close()))
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed || s.db != v.writer {
-		return err
+	if _, drops := s.dropsChunks(err); drops {
+		_ = s.mendAfterRead(v.writer, err) // if it fails, the next reader of those chunks tries again
+		return nil
 	}
-	return s.mend(err)
+	return s.mendAfterRead(v.writer, fmt.Errorf("sqlite: check %s: %w", s.opt.Path, errors.Join(err, v.Close())))
 }
 
 func (v *snapshot) Read(p []byte) (n int, err error) {

@@ -35,6 +35,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"modernc.org/sqlite"
@@ -74,6 +75,9 @@ type Sink struct {
 	opt   Options
 	sizes chunkSizes
 	work  chunkWork
+
+	losses     atomic.Pointer[[]loss]
+	replicated atomic.Pointer[func() bool]
 
 	mu      sync.Mutex // guards all below and serialises writers
 	db      *sql.DB    // one connection

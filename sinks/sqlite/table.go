@@ -69,7 +69,7 @@ func load(db *sql.DB) (*state, error) {
 	if err := enableShrinking(db); err != nil {
 		return nil, err
 	}
-	if _, err := db.Exec(layoutTable + partitionTables + metaTables); err != nil {
+	if _, err := db.Exec(layoutTable + partitionTables + lossTable + metaTables); err != nil {
 		return nil, err
 	}
 	if err := addEpisodes(db); err != nil {

@@ -1,0 +1,142 @@
+package sqlite
+
+import (
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"signalbox/engine/text"
+)
+
+// lossNoticeFor is how long status reports rows that were lost with a chunk.
+const lossNoticeFor = 7 * 24 * time.Hour
+
+const lossTable = `
+CREATE TABLE IF NOT EXISTS _signalbox_losses (
+  name TEXT NOT NULL, oldest INTEGER NOT NULL, newest INTEGER NOT NULL,
+  rows INTEGER NOT NULL, found INTEGER NOT NULL);`
+
+var errChecksum = fmt.Errorf("%w: compressed rows have a wrong checksum", errDamaged)
+
+// badBlobs is damage that is limited to some blobs of compressed rows.
+type badBlobs []int64
+
+func (ids badBlobs) Error() string { return fmt.Sprintf("%v (blob %d)", errChecksum, ids[0]) }
+func (ids badBlobs) Unwrap() error { return errChecksum }
+
+// loss is rows of a table that were deleted because their chunk was damaged.
+type loss struct {
+	table          string
+	oldest, newest int64 // µs, inclusive
+	rows           int
+	found          int64 // µs
+}
+
+func (l loss) notice() string {
+	return fmt.Sprintf("results.db has lost %d rows of %s from %s to %s, because their compressed data was damaged. "+
+		"Check the disk. If history still covers them, run: signalbox refresh %[2]s --from %[3]s --to %[5]s",
+		l.rows, l.table, text.Timestamp(l.oldest), text.Timestamp(l.newest), text.Timestamp(l.newest+1))
+}
+
+func (s *Sink) lossNotices() (notices []string) {
+	if losses := s.losses.Load(); losses != nil {
+		for _, l := range *losses {
+			if s.opt.Now().Sub(time.UnixMicro(l.found)) < lossNoticeFor {
+				notices = append(notices, l.notice())
+			}
+		}
+	}
+	return notices
+}
+
+func (s *Sink) loadLosses() error {
+	var losses []loss
+	var l loss
+	const all = `SELECT name, oldest, newest, rows, found FROM _signalbox_losses`
+	err := eachRow(s.db, all, []any{&l.table, &l.oldest, &l.newest, &l.rows, &l.found}, func() error {
+		losses = append(losses, l)
+		return nil
+	})
+	s.losses.Store(&losses)
+	return err
+}
+
+// SetReplicated implements sinks.Replica.
+func (s *Sink) SetReplicated(replicated func() bool) { s.replicated.Store(&replicated) }
+
+// dropsChunks returns the blobs that err blames, if it is better to lose their rows than to begin a new database. Where
+// another node has a copy, a new database loses nothing.
+func (s *Sink) dropsChunks(err error) (ids badBlobs, drops bool) {
+	replicated := s.replicated.Load()
+	drops = errors.As(err, &ids) && (replicated == nil || !(*replicated)())
+	return ids, drops
+}
+
+// dropChunks deletes the chunks with damaged blobs, and records their rows as lost.
+func (s *Sink) dropChunks(ids badBlobs) error {
+	if err := s.ready(); err != nil {
+		return err
+	}
+	err := s.inTransaction(func(tx *sql.Tx) error {
+		for _, id := range slices.Sorted(slices.Values(ids)) { // a directory comes before its chunks
+			if err := s.dropChunk(tx, id); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.loadLosses()
+}
+
+func (s *Sink) dropChunk(tx *sql.Tx, blob int64) error {
+	for _, t := range s.state.tables {
+		i := slices.IndexFunc(t.partitions, func(p partition) bool { return p.id == blob>>(chunkBits+positionBits) })
+		if i < 0 {
+			continue
+		}
+		lost, err := s.chunksOf(tx, t).dropDamaged(t.partitions[i], blob)
+		if err == nil && lost.rows > 0 {
+			_, err = tx.Exec(`INSERT INTO _signalbox_losses VALUES (?, ?, ?, ?, ?)`,
+				t.name, lost.oldest, lost.newest, lost.rows, s.opt.Now().UnixMicro())
+		}
+		return err
+	}
+	return nil
+}
+
+// dropDamaged deletes the chunk that a blob belongs to, or the partition if its directory is damaged.
+func (c *chunkStore) dropDamaged(p partition, blob int64) (loss, error) {
+	d, err := c.directory(p)
+	if errors.Is(err, errChecksum) {
+		return loss{oldest: p.oldest, newest: p.newest, rows: p.rows}, c.table.dropPartition(c.tx, p)
+	} else if err != nil {
+		return loss{}, err
+	}
+	err = c.withBlob(blob, func(data []byte) error {
+		_, err := verified(data)
+		return err
+	})
+	if !errors.Is(err, errChecksum) { // it was replaced since it was read
+		return loss{}, err
+	}
+	stats, err := c.statistics(d, nil)
+	if err != nil {
+		return loss{}, err
+	}
+	var lost loss
+	w, times := c.newPartitionWriter(d), stats.Cols[c.schema.Time].I64
+	for k, x := range d.chunks {
+		if int64(x.number) != blob&(1<<chunkBits-1) {
+			w.keep(x, stats.Slice(statRows*k, statRows*(k+1)))
+			continue
+		}
+		w.remove(x)
+		lost = loss{oldest: max(p.oldest, times[statRows*k+statMin]), newest: times[statRows*k+statMax], rows: x.rows}
+	}
+	return lost, w.commit()
+}
