@@ -11,7 +11,7 @@ import (
 	"signalbox/sinks"
 )
 
-// snapshot streams the pages of the database from one read transaction.
+// snapshot streams the pages of the database from one read transaction. Free pages are blank.
 type snapshot struct {
 	ctx    context.Context
 	sink   *Sink
@@ -21,6 +21,7 @@ type snapshot struct {
 	size   int64
 	cursor uint64
 	pages  *sql.Rows
+	free   freePages
 	unread []byte // of the current page
 }
 
@@ -75,7 +76,10 @@ func (v *snapshot) Check() error {
 
 func (v *snapshot) Read(p []byte) (n int, err error) {
 	if v.pages == nil {
-		v.pages, err = v.tx.QueryContext(v.ctx, "SELECT data FROM sqlite_dbpage ORDER BY pgno")
+		if v.free, err = readFreePages(v.ctx, v.tx); err != nil {
+			return 0, err
+		}
+		v.pages, err = v.tx.QueryContext(v.ctx, "SELECT pgno, data FROM sqlite_dbpage ORDER BY pgno")
 	}
 	for err == nil && n < len(p) {
 		if len(v.unread) == 0 {
@@ -92,7 +96,12 @@ func (v *snapshot) nextPage() error {
 	if !v.pages.Next() {
 		return cmp.Or(v.pages.Err(), io.EOF)
 	}
-	return v.pages.Scan(&v.unread)
+	var number uint32
+	if err := v.pages.Scan(&number, &v.unread); err != nil {
+		return err
+	}
+	v.free.blank(number, v.unread)
+	return nil
 }
 
 func (v *snapshot) Close() error {
