@@ -28,6 +28,19 @@ func openSnapshots(dir string, logger hclog.Logger) (snapshots, error) {
 	return snapshots{s, filepath.Join(dir, "snapshots")}, err
 }
 
+// removePartial deletes the snapshots that a process was writing when it ended. hashicorp/raft only ignores them.
+func (s snapshots) removePartial(logger hclog.Logger) {
+	entries, err := os.ReadDir(s.dir)
+	for _, e := range entries {
+		if filepath.Ext(e.Name()) == ".tmp" {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(s.dir, e.Name())))
+		}
+	}
+	if err != nil {
+		logger.Warn("cannot remove partial snapshots", "error", err)
+	}
+}
+
 const sumFile = "meta.sum"
 
 func (s snapshots) sum(id string) (string, error) {

@@ -78,6 +78,7 @@ func Open(dir string, opts Options) (_ raftstore.Stores, err error) {
 		return raftstore.Stores{}, err
 	}
 	opened = append(opened, closer{log})
+	snaps.removePartial(logger) // the log is locked, so nobody else writes one
 	if err := verify(log, promised.Last, snaps); err != nil {
 		return raftstore.Stores{}, fmt.Errorf("%w: the log in %s: %w", raftstore.ErrDamaged, dir, err)
 	}

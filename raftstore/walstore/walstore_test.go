@@ -2,6 +2,8 @@ package walstore_test
 
 import (
 	"bytes"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -26,6 +28,22 @@ func TestStoreOpensAgainInTheSameProcess(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+func TestOpenRemovesPartialSnapshots(t *testing.T) {
+	dir := t.TempDir()
+	partial := filepath.Join(dir, "snapshots", "2-17-1700000000000.tmp")
+	if err := os.MkdirAll(partial, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	s, err := walstore.Open(dir, walstore.Options{SegmentBytes: 64 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if _, err := os.Stat(partial); !os.IsNotExist(err) {
+		t.Errorf("the partial snapshot is still there: %v", err)
 	}
 }
 
