@@ -371,6 +371,9 @@ func (m *Machine) finish(run bool) any {
 		if m.replacing {
 			s.outbox.MarkRewritten(len(rewritten))
 		}
+		if len(changes) == 0 {
+			s.outbox.MarkJobRows()
+		}
 		changes = append(rewritten, changes...)
 	}
 	s.outbox.Append(s.index, s.time, changes, out.Alerts)

@@ -13,6 +13,7 @@ type contents struct {
 	since, until int64 // log time, µs
 	tables       []tableRows
 	unknown      bool // it has records from before TrackGaps
+	ofJobs       bool // it has only rows that jobs have recomputed, and no deletions
 }
 
 type tableRows struct {
@@ -21,7 +22,7 @@ type tableRows struct {
 }
 
 func (c *contents) fields(f *codec.Fields) {
-	f.Pass(&c.since, &c.until, &c.unknown)
+	f.Pass(&c.since, &c.until, &c.unknown, &c.ofJobs)
 	codec.List(f, &c.tables, func(t *tableRows) {
 		t.fields(f)
 		f.Pass(&t.last)

@@ -95,7 +95,8 @@ type Outbox struct {
 	gaps      []Gap
 	lastGap   uint64 // ID
 	restores  []sinks.Restore
-	rewritten int // see MarkRewritten
+	rewritten int  // see MarkRewritten
+	jobRows   bool // see MarkJobRows
 }
 
 // New returns an empty outbox and removes what an earlier process left in its directory.
@@ -150,6 +151,7 @@ func (o *Outbox) Append(index uint64, time int64, changes []engine.Changes, aler
 	o.time = time
 	rewritten := o.rewritten
 	o.rewritten = 0
+	ofJob := o.takeJobMark(changes)
 	if len(o.cursors) == 0 {
 		if len(changes) > 0 || len(alerts) > 0 {
 			o.trimmed = index
@@ -168,7 +170,7 @@ func (o *Outbox) Append(index uint64, time int64, changes []engine.Changes, aler
 			if i < rewritten {
 				o.scratch = o.appendRestores(o.scratch, changes[i].Table)
 			}
-			o.sum = o.sum*31 + uint64(o.rows.append(index, o.scratch, o.rowSegmentBytes()))
+			o.sum = o.sum*31 + uint64(o.appendRows(index, ofJob))
 			if o.tracks {
 				o.track(index, time, &changes[i])
 			}
@@ -207,9 +209,12 @@ func (o *Outbox) Sum() uint64 {
 	return o.sum
 }
 
-// enforceBound drops the oldest rows, a segment at a time; alert transitions are never dropped.
+// enforceBound drops the oldest rows, those of jobs first, a segment at a time; alert transitions are never dropped.
 func (o *Outbox) enforceBound() {
 	for o.rows.bytes > o.opts.MaxBytes && len(o.rows.segs) > 1 {
+		if o.dropJobRows() {
+			continue
+		}
 		s := o.rows.segs[0]
 		o.dropped += uint64(s.records)
 		o.trimmed = max(o.trimmed, s.last)

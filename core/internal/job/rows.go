@@ -105,6 +105,14 @@ func (j *Job) Held(table string) (rows engine.Changes, err error) {
 	return rows, nil
 }
 
+// NextHeldBytes is the size of what the next OpFlush emits.
+func (j *Job) NextHeldBytes() int {
+	if len(j.held) == 0 {
+		return 0
+	}
+	return len(j.held[0])
+}
+
 // emit passes rows of a job on to the sinks, except those that live readings have superseded.
 func (s *Set) emit(e Entry, j *Job, piece []byte) error {
 	if len(piece) == 0 {

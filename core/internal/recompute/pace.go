@@ -16,7 +16,7 @@ const (
 	jobShare = 0.5
 )
 
-// pacer decides which of the leader's sinks a job waits for.
+// pacer decides which sinks a job waits for.
 type pacer struct {
 	sinks    []sinks.Sink
 	tables   []string // that the job writes
@@ -37,14 +37,19 @@ func (p *pacer) waits(ob *outbox.Outbox, index uint64, now time.Time) (waits boo
 	}
 	index = min(index, ob.Stats().Newest)
 	for _, c := range ob.Cursors() {
-		if !c.OfLeader() || c.UpTo >= index {
+		ofNode := outbox.SinkName(c.Name) != c.Name
+		if !c.OfLeader() && !ofNode || c.UpTo >= index {
 			continue
 		}
 		if w, known := p.waiting[c.Name]; !known || w.upTo != c.UpTo {
 			p.waiting[c.Name] = wait{c.UpTo, now}
 		}
 		dead := now.Sub(p.waiting[c.Name].since) >= stalledAfter
-		waits = waits || !p.canSkip(ob, c.Name, dead)
+		if ofNode { // a node that is down gets a copy of results.db
+			waits = waits || !dead
+		} else {
+			waits = waits || !p.canSkip(ob, c.Name, dead)
+		}
 	}
 	return waits
 }

@@ -21,8 +21,25 @@ import (
 // results out of the outbox.
 const (
 	aheadOfDatabase = 16  // this node's results.db
-	aheadOfSinks    = 256 // the sinks that the leader writes
+	aheadOfSinks    = 256 // the other sinks
+	// aheadShare of the outbox limits the latter too, so that it drops the rows of a job only for dead sinks.
+	aheadShare = 0.25
 )
+
+// sentRows is a log entry with rows of a job.
+type sentRows struct {
+	index uint64
+	bytes int
+}
+
+// isTooFarAhead reports whether the job has to wait for the sinks to store the first of the sent rows.
+func (t *task) isTooFarAhead() bool {
+	bytes := 0
+	for _, x := range t.sent {
+		bytes += x.bytes
+	}
+	return len(t.sent) > aheadOfSinks || float64(bytes) > aheadShare*float64(t.State.Outbox().MaxBytes())
+}
 
 // send passes rows through the log to the sinks.
 func (t *task) send(ctx context.Context, rows engine.Changes) error {
@@ -56,23 +73,27 @@ func (t *task) beyondRetention(rows engine.Changes) bool {
 }
 
 func (t *task) pace(ctx context.Context, step *job.Step) error {
+	bytes := len(step.Piece)
+	if j, _ := t.job(); step.Op == job.OpFlush {
+		bytes = j.NextHeldBytes()
+	}
 	r, err := t.Submit(ctx, fsm.StepItem(step))
 	if err != nil {
 		return err
 	}
-	t.sent = append(t.sent, r.Index)
+	t.sent = append(t.sent, sentRows{r.Index, bytes})
 	if len(t.sent) > aheadOfDatabase {
-		if err := t.stored(ctx, t.sent[len(t.sent)-aheadOfDatabase]); err != nil {
+		if err := t.stored(ctx, t.sent[len(t.sent)-aheadOfDatabase].index); err != nil {
 			return err
 		}
 	}
-	for len(t.sent) > aheadOfSinks && t.writing() {
+	for t.isTooFarAhead() && t.writing() {
 		j, _ := t.job()
 		t.pacer.sinks, t.pacer.tables = t.Sinks, append(j.Names(), j.Writes...)
 		if j.Legacy() { // it does not say what it writes
 			t.pacer.tables = lists.Map(t.State.Tables(), func(x engine.TableInfo) string { return x.Name })
 		}
-		if !t.pacer.waits(t.State.Outbox(), t.sent[0], time.Now()) {
+		if !t.pacer.waits(t.State.Outbox(), t.sent[0].index, time.Now()) {
 			t.sent = t.sent[1:]
 		} else if !deliver.Pause(ctx, pollJob) {
 			return context.Cause(ctx)

@@ -84,7 +84,7 @@ type task struct {
 
 	id     uint64 // of the job; below FeatureRecomputeJobs, of the current pass
 	report Report
-	sent   []uint64 // the log indexes of the last rows
+	sent   []sentRows // the last ones
 	pacer  pacer
 }
 

@@ -1,0 +1,56 @@
+package outbox
+
+import (
+	"slices"
+
+	"signalbox/engine"
+)
+
+// A job goes on without a dead database, so its rows may fill the outbox. They are kept in segments of their own, which
+// leave before any live rows do.
+
+// MarkJobRows says that all changes of the next Append are those of a job.
+func (o *Outbox) MarkJobRows() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.jobRows = o.tracks
+}
+
+// takeJobMark reports whether the changes of an entry belong in a segment of job rows.
+func (o *Outbox) takeJobMark(changes []engine.Changes) bool {
+	marked := o.jobRows
+	o.jobRows = false
+	return marked && !slices.ContainsFunc(changes, func(c engine.Changes) bool { return slices.Contains(c.Deleted, true) })
+}
+
+// appendRows adds the record in scratch, in a new segment if the last one is of the other kind.
+func (o *Outbox) appendRows(index uint64, ofJob bool) (sum uint32) {
+	limit := o.rowSegmentBytes()
+	if n := len(o.rows.segs); n > 0 && o.rows.segs[n-1].contents.ofJobs != ofJob {
+		limit = 0
+	}
+	sum = o.rows.append(index, o.scratch, limit)
+	o.rows.segs[len(o.rows.segs)-1].contents.ofJobs = ofJob
+	return sum
+}
+
+// dropJobRows drops the oldest segment of job rows in place of the first one, unless more sinks would lack it.
+func (o *Outbox) dropJobRows() bool {
+	segs := o.rows.segs
+	i := slices.IndexFunc(segs, func(s *segment) bool { return s.contents.ofJobs })
+	if i <= 0 {
+		return false
+	}
+	s := segs[i]
+	needsOnlyThis := func(c Cursor) bool { return !c.receiver() && segs[0].last <= c.UpTo && c.UpTo < s.last }
+	if slices.ContainsFunc(o.cursors, needsOnlyThis) {
+		return false
+	}
+	o.dropped += uint64(s.records)
+	o.trimmed = max(o.trimmed, s.last)
+	o.recordLoss(s.last, s.contents)
+	copy(segs[1:], segs[:i])
+	segs[0] = s
+	o.rows.removeFirst()
+	return true
+}
