@@ -257,6 +257,7 @@ func (p *planner) noteRepair(t table, a *Action) {
 	switch {
 	case a.Kind == Skip || a.Unfinished:
 		a.Repair.Range = engine.Never()
+	case p.Cause == job.Repair && !a.partitioned && p.beganLater(t):
 	case a.Uncovered != 0 && t.local():
 		a.Repair.Range.From = max(p.Range.From, p.catalog.Settled(t.name, a.Uncovered))
 	case a.Uncovered != 0:
@@ -274,6 +275,11 @@ func (p *planner) noteRepair(t table, a *Action) {
 	case t.Columnar:
 		a.Repair.Sorted = a.Read.Within(engine.Period{To: p.Now + engine.ClockTolerance})
 	}
+}
+
+// beganLater reports whether only its own beginning keeps a table from a backlog. It then lacks no row that it should have.
+func (p *planner) beganLater(t table) bool {
+	return t.EditedAt == 0 && p.catalog.Backfill(t.name, p.Tables, p.Horizon(0)).Since < t.Claimed.From
 }
 
 const needsEverything = "its rows may depend on any earlier reading"

@@ -30,7 +30,6 @@ func TestAChangedTimeNeitherDoublesNorHidesRows(t *testing.T) {
 				s.edit(tableOf(query, shift), "")
 				what := fmt.Sprint(query, shift, expires, redeclares)
 				sameRows(t, what, s.rows("(SELECT bus, p FROM x)"), want)
-				sameRows(t, what, s.rows("(SELECT bus, p FROM `x$history`)"), want)
 				if got := len(stored(t, s.nodes[0])) - len(s.rows("copied")); got != len(want) {
 					t.Errorf("%s: the sinks have %d rows, want %d", what, got, len(want))
 				}

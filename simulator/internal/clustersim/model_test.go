@@ -75,12 +75,14 @@ type model struct {
 	latest   map[string]reading // by device, without retired ones
 	known    map[string]bool    // devices that have sent since they were last forgotten
 
-	journeys []*journey
+	journeys  []*journey
+	boardings boardings
 }
 
 func newModel() *model {
 	start := time.Now().UTC().Truncate(24 * time.Hour).Add(24 * time.Hour)
 	m := &model{hour: start, since: start, latest: map[string]reading{}, known: map[string]bool{}}
+	m.boardings = boardings{}
 	m.declare(&table{name: "totals", window: allTime, perDevice: true})
 	m.declare(&table{name: "site_total", window: allTime})
 	m.declare(&table{name: "hourly", window: time.Hour, perDevice: true})
@@ -190,7 +192,7 @@ func (m *model) expectTable(t *table) expectation {
 }
 
 func (m *model) expectTables() []expectation {
-	all := m.expectFleet()
+	all := append(m.expectFleet(), m.boardings.expect()...)
 	for _, t := range m.tables {
 		all = append(all, m.expectTable(t))
 	}

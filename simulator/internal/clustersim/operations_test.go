@@ -54,6 +54,7 @@ var operations = []operation{
 	{"slow link", 1, trip((*sim).slowLink)},
 	{"second tunnel", 1, trip((*sim).secondTunnel)},
 	{"failover in a tunnel", 1, trip((*sim).failoverInTunnel)},
+	{"long absence", 1, trip((*sim).longAbsence)},
 	{"night", 1, trip((*sim).night)},
 	{"restore in a tunnel", 1, trip((*sim).restoreInTunnel)},
 	{"frozen clock", 2, trip((*sim).frozenClock)},

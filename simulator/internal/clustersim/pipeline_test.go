@@ -20,7 +20,7 @@ func (m *model) pipeline() string {
 		}
 		sql += fmt.Sprintf("CREATE STREAMING TABLE %s AS %s;\n", head, t.query())
 	}
-	return sql + fleetPipeline + ballastPipeline + `
+	return sql + fleetPipeline + repairPipeline + ballastPipeline + `
 CREATE STREAMING TABLE top3 AS SELECT device, kwh FROM STREAM totals ORDER BY kwh DESC, device LIMIT 3;
 CREATE STREAMING TABLE latest OPTIONS (state_ttl '1000 days') AS
 SELECT device, max(time) AS time, max_by(kwh, time) AS kwh FROM STREAM meter GROUP BY device;`
