@@ -11,7 +11,7 @@ import (
 	"signalbox/sinks"
 )
 
-// snapshot streams the pages of the database from one read transaction. Free pages are blank.
+// snapshot streams the pages of the database from one read transaction. Their unused space is blank.
 type snapshot struct {
 	ctx    context.Context
 	sink   *Sink
@@ -21,7 +21,7 @@ type snapshot struct {
 	size   int64
 	cursor uint64
 	pages  *sql.Rows
-	free   freePages
+	unused *unusedSpace
 	unread []byte // of the current page
 }
 
@@ -64,19 +64,26 @@ func (v *snapshot) Cursor() uint64 { return v.cursor }
 func (v *snapshot) Check() error {
 	err := checkWhole(v.ctx, v.tx)
 	if err == nil {
-		return nil
+		return v.findUnused() // so that Read begins at once
 	}
 	s := v.sink
 	if _, drops := s.dropsChunks(err); drops {
 		_ = s.mendAfterRead(v.writer, err) // if it fails, the next reader of those chunks tries again
-		return nil
+		return v.findUnused()
 	}
 	return s.mendAfterRead(v.writer, fmt.Errorf("sqlite: check %s: %w", s.opt.Path, errors.Join(err, v.Close())))
 }
 
+func (v *snapshot) findUnused() (err error) {
+	if v.unused == nil {
+		v.unused, err = findUnusedSpace(v.ctx, v.tx, v.size)
+	}
+	return err
+}
+
 func (v *snapshot) Read(p []byte) (n int, err error) {
 	if v.pages == nil {
-		if v.free, err = readFreePages(v.ctx, v.tx); err != nil {
+		if err := v.findUnused(); err != nil {
 			return 0, err
 		}
 		v.pages, err = v.tx.QueryContext(v.ctx, "SELECT pgno, data FROM sqlite_dbpage ORDER BY pgno")
@@ -100,7 +107,7 @@ func (v *snapshot) nextPage() error {
 	if err := v.pages.Scan(&number, &v.unread); err != nil {
 		return err
 	}
-	v.free.blank(number, v.unread)
+	v.unused.blank(number, v.unread)
 	return nil
 }
 
