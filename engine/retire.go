@@ -64,7 +64,7 @@ func (x *retirement) key() map[string]string {
 }
 
 func (r *relation) rememberRetired(key map[string]string) {
-	x := retirement{columns: slices.Sorted(maps.Keys(key)), newest: r.Newest}
+	x := retirement{columns: Selector{Key: key}.names(), newest: r.Newest}
 	for _, name := range x.columns {
 		x.values = append(x.values, key[name])
 	}
