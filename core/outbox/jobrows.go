@@ -34,7 +34,8 @@ func (o *Outbox) appendRows(index uint64, ofJob bool) (sum uint32) {
 	return sum
 }
 
-// dropJobRows drops the oldest segment of job rows in place of the first one, unless more sinks would lack it.
+// dropJobRows drops the oldest segment of job rows in place of the first one, if some sink has it, and if those that
+// lack it lack the first one too.
 func (o *Outbox) dropJobRows() bool {
 	segs := o.rows.segs
 	i := slices.IndexFunc(segs, func(s *segment) bool { return s.contents.ofJobs })
@@ -43,7 +44,8 @@ func (o *Outbox) dropJobRows() bool {
 	}
 	s := segs[i]
 	needsOnlyThis := func(c Cursor) bool { return !c.receiver() && segs[0].last <= c.UpTo && c.UpTo < s.last }
-	if slices.ContainsFunc(o.cursors, needsOnlyThis) {
+	has := func(c Cursor) bool { return !c.receiver() && c.UpTo >= s.last }
+	if slices.ContainsFunc(o.cursors, needsOnlyThis) || !slices.ContainsFunc(o.cursors, has) {
 		return false
 	}
 	o.dropped += uint64(s.records)

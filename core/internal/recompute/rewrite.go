@@ -44,7 +44,8 @@ func (t *task) isTooFarAhead() bool {
 // send passes rows through the log to the sinks.
 func (t *task) send(ctx context.Context, rows engine.Changes) error {
 	t.pacer.unstored = t.pacer.unstored || t.beyondRetention(rows)
-	for _, piece := range job.Split(rows, fsm.MaxChunkBytes) {
+	limit := min(fsm.MaxChunkBytes, int(aheadShare*float64(t.State.Outbox().MaxBytes())/2))
+	for _, piece := range job.Split(rows, limit) {
 		step := t.step(job.OpRows)
 		step.Piece = piece
 		if err := t.pace(ctx, step); err != nil {
