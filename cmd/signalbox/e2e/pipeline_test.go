@@ -121,7 +121,8 @@ func (p *pipeline) startOn(t *testing.T, settings ...string) {
 		broker = "tcp://" + p.lan.relay(strings.TrimPrefix(broker, "tcp://"))
 	}
 	p.startCores(sinkConfig(broker, p.cassandra) + strings.Join(settings, ""))
-	example := cmp.Or(p.example, &busExample{pipeline: bus.Pipeline, vehicleTypes: bus.VehicleTypes})
+	unrepaired := strings.Replace(bus.Pipeline, ", late_data 'repair'", "", 1) // the oracle leaves out the late rows
+	example := cmp.Or(p.example, &busExample{pipeline: unrepaired, vehicleTypes: bus.VehicleTypes})
 	p.apply(p.write("pipeline.sql", example.pipeline), p.write("revised.sql", revised),
 		"vehicle_types="+p.write("vehicle_types.csv", example.vehicleTypes))
 	p.apply(p.write("rules.yaml", rules)) // after the table that a rule joins has its rows
