@@ -255,7 +255,7 @@ func (p *Plan) inheritLateReadings() {
 	}
 }
 
-// followLateData turns warnings into backlogs when a table's streams begin to repair late data, and back when they stop.
+// followLateData turns warnings into backlogs when a stream begins to repair late data, and back when it stops.
 func (p *Plan) followLateData() {
 	for _, r := range p.next.list {
 		if r.Kind != ddl.KindStreaming {

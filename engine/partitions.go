@@ -106,7 +106,8 @@ func PartitionKey(dst []byte, columns []*column.Column, row int) []byte {
 
 func (s *Spared) before(columns []*column.Column, row int) int64 {
 	key := string(PartitionKey(nil, columns, row))
-	i, found := slices.BinarySearchFunc(s.List, key, func(x SparedKey, key string) int { return cmp.Compare(x.Key, key) })
+	byKey := func(x SparedKey, key string) int { return cmp.Compare(x.Key, key) }
+	i, found := slices.BinarySearchFunc(s.List, key, byKey)
 	if !found {
 		return math.MinInt64
 	}

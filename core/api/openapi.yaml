@@ -220,7 +220,7 @@ paths:
   /v1/jobs:
     get:
       operationId: listJobs
-      summary: List the backfills, refreshes, forgets and imports in progress
+      summary: List the backfills, refreshes, forgets, imports and repairs in progress
       responses:
         "200":
           description: The jobs, oldest first.

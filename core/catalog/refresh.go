@@ -121,7 +121,7 @@ func refreshedTables(report *recompute.Report, cause job.Cause) (out []Refreshed
 		case a.Unfinished:
 			skipped = append(skipped, "rows of partitions that are older than history, and the rows that build on them")
 		case a.Uncovered != 0 && a.Spared != nil:
-			skipped = append(skipped, "some rows before "+clock(a.Uncovered)+": their partitions may be older than history")
+			skipped = append(skipped, "some rows before "+clock(a.Uncovered)+", whose partitions are not covered")
 		case a.Uncovered != 0:
 			skipped = append(skipped, "rows before "+clock(a.Uncovered)+" are older than history")
 		}

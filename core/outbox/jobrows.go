@@ -20,7 +20,8 @@ func (o *Outbox) MarkJobRows() {
 func (o *Outbox) takeJobMark(changes []engine.Changes) bool {
 	marked := o.jobRows
 	o.jobRows = false
-	return marked && !slices.ContainsFunc(changes, func(c engine.Changes) bool { return slices.Contains(c.Deleted, true) })
+	deletes := func(c engine.Changes) bool { return slices.Contains(c.Deleted, true) }
+	return marked && !slices.ContainsFunc(changes, deletes)
 }
 
 // appendRows adds the record in scratch, in a new segment if the last one is of the other kind.

@@ -62,7 +62,8 @@ func (o *scanOp) pushBatch(b *Batch) {
 }
 
 func (o *scanOp) pushRows(b *Batch, sel []int32, full Completeness) {
-	o.c = chunk{b: b.Rows, sel: sel, src: b, scan: o.no, ids: o.idsOf(b), revs: b.Revisions, del: b.Deleted, left: b.LeftOut, completeness: full}
+	o.c = chunk{b: b.Rows, sel: sel, src: b, scan: o.no, ids: o.idsOf(b), revs: b.Revisions,
+		del: b.Deleted, left: b.LeftOut, completeness: full}
 	if t := o.node.Out.Time; t >= 0 && t < len(b.Rows.Cols) {
 		o.c.time = b.Rows.Cols[t]
 		o.c.origTime = o.c.time

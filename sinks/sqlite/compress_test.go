@@ -405,7 +405,8 @@ func TestADamagedChunkCostsOnlyItsRows(t *testing.T) {
 		if lost == 0 || lost >= 2*s.sizes.chunk {
 			t.Errorf("%s: %d of %d rows are lost", finder, lost, len(all))
 		}
-		if notices := s.Notices(); len(notices) != 1 || !strings.Contains(notices[0], fmt.Sprint(lost, " rows of t from")) {
+		notices := s.Notices()
+		if len(notices) != 1 || !strings.Contains(notices[0], fmt.Sprint(lost, " rows of t from")) {
 			t.Errorf("%s: %q", finder, notices)
 		}
 	}

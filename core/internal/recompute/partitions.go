@@ -166,7 +166,8 @@ func findRuns(ctx context.Context, view *history.View, catalog *engine.Plan, q R
 	if f.fit, err = catalog.NewBranch(engine.BranchOptions{Next: true, Names: []string{q.Stream}}); err != nil {
 		return runs, err
 	}
-	schema, blocks, oldest := f.fit.Schema(q.Stream), view.Blocks(history.Gap{UpTo: math.MaxUint64}), int64(math.MaxInt64)
+	schema, blocks := f.fit.Schema(q.Stream), view.Blocks(history.Gap{UpTo: math.MaxUint64})
+	oldest := int64(math.MaxInt64)
 	for i := range blocks {
 		if _, times := blocks[i].Times(schema); !times.Empty() {
 			oldest = min(oldest, times.Start())

@@ -277,7 +277,7 @@ func (p *planner) noteRepair(t table, a *Action) {
 	}
 }
 
-// beganLater reports whether only its own beginning keeps a table from a backlog. It then lacks no row that it should have.
+// beganLater reports whether only its own beginning keeps a table from a backlog, so that it lacks no row.
 func (p *planner) beganLater(t table) bool {
 	return t.EditedAt == 0 && p.catalog.Backfill(t.name, p.Tables, p.Horizon(0)).Since < t.Claimed.From
 }

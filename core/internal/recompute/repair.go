@@ -58,8 +58,10 @@ func (r *Runner) Repair(ctx context.Context) (tables []string, err error) {
 		return missed, err
 	}
 	affected := append(c.Catalog.Readers(missed), missed...)
-	c.Tables = slices.DeleteFunc(c.Catalog.Next.Names(), func(name string) bool { return !slices.Contains(affected, name) })
-	if slices.ContainsFunc(r.State.Jobs(), func(j job.Job) bool { return r.Delaying(c.Request.Request, c.Catalog)(&j) }) {
+	unaffected := func(name string) bool { return !slices.Contains(affected, name) }
+	c.Tables = slices.DeleteFunc(c.Catalog.Next.Names(), unaffected)
+	delays := r.Delaying(c.Request.Request, c.Catalog)
+	if slices.ContainsFunc(r.State.Jobs(), func(j job.Job) bool { return delays(&j) }) {
 		return nil, nil
 	}
 	_, err = r.Do(ctx, c)

@@ -221,7 +221,8 @@ func TestARepairKeepsEditsRetirementsAndAlerts(t *testing.T) {
 		return revisable("x", "10 seconds", strings.Replace(perBus, " AS p", price+" AS p", 1))
 	}
 	s, ref := newFleet(t, bill("* 30")+revisable("y", "10 seconds", perBus)+`
-CREATE STREAMING TABLE latest OPTIONS (state_ttl '1 day') AS SELECT bus, max(t) AS t, sum(p) AS p FROM STREAM y GROUP BY bus`),
+CREATE STREAMING TABLE latest OPTIONS (state_ttl '1 day') AS
+  SELECT bus, max(t) AS t, sum(p) AS p FROM STREAM y GROUP BY bus`),
 		newFleet(t, "")
 	s.add(fsm.ChangeItem(fsm.Change{Change: ddl.Change{Rules: []ddl.File{{Name: "r.yaml",
 		Text: `groups: [{name: g, rules: [{alert: A, from: y, expr: "p = 5000", by: [bus]}]}]`}}}}))
@@ -230,7 +231,8 @@ CREATE STREAMING TABLE latest OPTIONS (state_ttl '1 day') AS SELECT bus, max(t) 
 	s.drive(40).edit(bill("* 40"), "now")
 	s.edit(revisable("fresh", "10 seconds", perBus), "now")
 	s.add(fsm.RetireDeviceItem("bus", map[string]string{"bus": "gone"}, "sold"))
-	s.drive(10).waiting.AppendRow(column.I64((siteStart+10e6)*1000), column.Str("high"), column.Str("r"), column.I64(5000))
+	early := column.I64((siteStart + 10e6) * 1000)
+	s.drive(10).waiting.AppendRow(early, column.Str("high"), column.Str("r"), column.I64(5000))
 	outage(s, ref, 80)
 	old := fmt.Sprintf(" WHERE t < TIMESTAMP '%s'", siteTime(70))
 	bills := s.rows("x" + old)
@@ -283,7 +285,8 @@ func TestADeviceThatIsAlwaysLateIsRepairedInParts(t *testing.T) {
 
 func TestATableStaysReadableDuringAJob(t *testing.T) {
 	sql := revisable("x", "10 seconds", perBus) + revisable("busy", "10 seconds",
-		"SELECT session_window.start AS t, route, count(*) AS n"+watermarked+"GROUP BY session_window(time, '2 seconds'), route")
+		"SELECT session_window.start AS t, route, count(*) AS n"+watermarked+
+			"GROUP BY session_window(time, '2 seconds'), route")
 	s := newFleet(t, sql).drive(60)
 	outage(s, newFleet(t, ""), 100)
 	others, noticed := s.rows("x WHERE bus != 'b1'"), false

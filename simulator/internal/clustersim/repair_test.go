@@ -72,8 +72,9 @@ func (s *sim) longAbsence(b bus) {
 	b.link.Cut()
 	s.board(trip)
 	s.goOffline(b)
-	s.awaitAnswer(s.nodes[0], expectation{fmt.Sprintf("SELECT DISTINCT 1 FROM trip_sums WHERE time >= timestamp_seconds(%d)",
-		s.model.hour.Add(-time.Hour).Unix()), []string{"1"}})
+	closed := fmt.Sprintf("SELECT DISTINCT 1 FROM trip_sums WHERE time >= timestamp_seconds(%d)",
+		s.model.hour.Add(-time.Hour).Unix())
+	s.awaitAnswer(s.nodes[0], expectation{closed, []string{"1"}})
 	b.link.Restore(0)
 	s.awaitDelivered()
 	s.clock.offset.Add(int64(10 * time.Second)) // the repair is due
