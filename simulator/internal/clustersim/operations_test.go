@@ -54,7 +54,7 @@ var operations = []operation{
 	{"slow link", 1, trip((*sim).slowLink)},
 	{"second tunnel", 1, trip((*sim).secondTunnel)},
 	{"failover in a tunnel", 1, trip((*sim).failoverInTunnel)},
-	{"long absence", 1, trip((*sim).longAbsence)},
+	{"long absence", 0, trip((*sim).longAbsence)}, // see simulate
 	{"night", 1, trip((*sim).night)},
 	{"restore in a tunnel", 1, trip((*sim).restoreInTunnel)},
 	{"frozen clock", 2, trip((*sim).frozenClock)},
@@ -69,6 +69,9 @@ func (s *sim) nextOperation() operation {
 	for _, op := range operations {
 		wanted, err := regexp.MatchString(*only, op.name)
 		s.must(err)
+		if *only != "" {
+			op.weight = max(op.weight, 1)
+		}
 		if wanted {
 			weighted = append(weighted, slices.Repeat([]operation{op}, op.weight)...)
 		}

@@ -104,6 +104,11 @@ func simulate(t *testing.T, seed uint64) {
 		op.run(s)
 		s.verify()
 	}
+	if seed%4 == 0 && *only == "" { // it is slow, so it comes once in every fourth seed
+		s.begin(*steps+1, "long absence")
+		trip((*sim).longAbsence)(s)
+		s.verify()
+	}
 	s.verifyLogs()
 }
 
