@@ -12,7 +12,8 @@ import (
 func TestMarkers(t *testing.T) {
 	broker := devservices.Mosquitto(t)
 	open := func(cluster, prefix string) (*Sink, sinks.Marker) {
-		s, m := openTest(t, Options{Brokers: []string{broker.URL}, Prefix: prefix}), sinks.Marker{Cluster: cluster, Last: 1}
+		s := openTest(t, Options{Brokers: []string{broker.URL}, Prefix: prefix})
+		m := sinks.Marker{Cluster: cluster, Last: 1}
 		s.SetCluster(cluster, "")
 		if err := s.Mark(t.Context(), m); err != nil {
 			t.Fatal(err)
