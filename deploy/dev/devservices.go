@@ -90,6 +90,7 @@ type Server struct {
 	t     testing.TB
 	args  []string     // the program first
 	ready func() error // says more than that Addr accepts connections; nil = that is enough
+	group bool         // its child processes end with it
 
 	mu    sync.Mutex
 	cmd   *exec.Cmd
@@ -124,6 +125,14 @@ func (s *Server) Start() {
 		err = s.Wait()
 	}
 	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// Launch starts the server without waiting for it.
+func (s *Server) Launch() {
+	s.t.Helper()
+	if err := s.start(); err != nil {
 		s.t.Fatal(err)
 	}
 }
@@ -235,6 +244,9 @@ func (s *Server) signal(sig syscall.Signal) {
 	defer s.mu.Unlock()
 	if s.cmd == nil {
 		return
+	}
+	if s.group {
+		syscall.Kill(-s.cmd.Process.Pid, sig)
 	}
 	s.cmd.Process.Signal(sig)
 	select {

@@ -24,7 +24,12 @@ require() {
       data) require mqtt ;;
       flume | hbase | kafka) jars jars.sh "$part" ;;
       kinesis) npm_packages kinesis/server.sh fetch ;;
-      lint) want shellcheck shellcheck; npm_packages web/lint.sh ;;
+      lint)
+        want shellcheck shellcheck
+        npm_packages web/lint.sh
+        python_packages spark/python.sh
+        python_packages spark/lint.sh
+        ;;
       mqtt) want mosquitto mosquitto; want mosquitto_pub mosquitto-clients ;;
       nginx) want nginx nginx ;;
       notify) want prometheus-alertmanager prometheus-alertmanager; python_packages people/servers.sh ;;
@@ -45,8 +50,9 @@ require() {
       rabbitmq) ls /usr/lib/rabbitmq/lib/*/sbin/rabbitmq-server >/dev/null 2>&1 || need+=(rabbitmq-server) ;;
       race) want gcc build-essential ;;
       spark)
-        require mqtt
-        want javac default-jdk-headless
+        require mqtt kafka
+        jars jars.sh cassandra
+        jars jars.sh spark-connectors
         python_packages spark/python.sh
         python_packages spark/lint.sh
         ;;

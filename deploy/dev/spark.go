@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -41,26 +42,47 @@ func runPython(t testing.TB, input []byte, args ...string) string {
 	return string(text)
 }
 
-// SparkSubmit runs a job with spark-submit, on one local core.
-func SparkSubmit(t testing.TB, job ...string) {
+// quickJVM suits processes that end before the best compiler pays.
+const quickJVM = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
+
+// sparkCommand is the command line of one of Spark's programs.
+func sparkCommand(t testing.TB, program string, args ...string) []string {
 	t.Helper()
 	python := fetch(t, "Python with Apache Spark", "spark/python.sh")
-	args := []string{"--master", "local[1]", "--driver-java-options", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}
-	for _, setting := range []string{"ui.enabled=false", "driver.host=127.0.0.1", "sql.shuffle.partitions=1", "log.level=ERROR"} {
-		args = append(args, "--conf", "spark."+setting)
+	homes, _ := filepath.Glob(filepath.Join(filepath.Dir(python), "../lib/python*/site-packages/pyspark"))
+	if len(homes) != 1 {
+		t.Fatalf("Spark is in %q", homes)
 	}
-	run := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(python), "spark-submit"), append(args, job...)...)
-	run.Dir, run.Env = t.TempDir(), append(run.Environ(), "PYSPARK_PYTHON="+python, "SPARK_LOCAL_IP=127.0.0.1")
-	if out, err := run.CombinedOutput(); err != nil {
-		t.Fatalf("spark-submit: %v\n%s", err, out)
-	}
+	return append([]string{"env", "SPARK_HOME=" + homes[0], "PYSPARK_PYTHON=" + python, "SPARK_LOCAL_IP=127.0.0.1",
+		filepath.Join(homes[0], "bin", program)}, args...)
 }
 
-// LintSparkJob checks a generated job with ruff and mypy.
-func LintSparkJob(t testing.TB, job string) {
+func sparkSettings(settings ...string) (args []string) {
+	for _, setting := range append(settings, "ui.enabled=false", "driver.host=127.0.0.1", "log.level=ERROR") {
+		args = append(args, "--conf", "spark."+setting)
+	}
+	return args
+}
+
+// SparkSubmit runs a job with spark-submit, on one local core, and returns what it prints.
+func SparkSubmit(t testing.TB, job ...string) string {
 	t.Helper()
-	lint := exec.CommandContext(t.Context(), filepath.Join(scripts(t), "spark", "lint.sh"), job)
+	args := slices.Concat(sparkCommand(t, "spark-submit", "--master", "local[1]", "--driver-java-options", quickJVM),
+		sparkSettings("sql.shuffle.partitions=1"), job)
+	run := exec.CommandContext(t.Context(), args[0], args[1:]...)
+	run.Dir = t.TempDir()
+	out, err := run.CombinedOutput()
+	if err != nil {
+		t.Fatalf("spark-submit: %v\n%s", err, out)
+	}
+	return string(out)
+}
+
+// LintSparkJob checks a generated job, and programs that import it, with ruff and mypy.
+func LintSparkJob(t testing.TB, files ...string) {
+	t.Helper()
+	lint := exec.CommandContext(t.Context(), filepath.Join(scripts(t), "spark", "lint.sh"), files...)
 	if out, err := lint.CombinedOutput(); err != nil {
-		t.Errorf("%s: %v\n%s", job, err, out)
+		t.Errorf("%s: %v\n%s", files, err, out)
 	}
 }
