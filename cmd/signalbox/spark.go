@@ -22,10 +22,16 @@ const sparkHelp = `Write a job for spark-submit that computes the running pipeli
   signalbox spark job.py
   spark-submit job.py s3a://BUCKET/archive s3a://BUCKET/tables
 
+With --stream, the job follows the archives of one or more regions, and writes to Cassandra or Kafka:
+
+  signalbox spark --stream job.py
+  spark-submit job.py /mnt/north /mnt/south --checkpoint /mnt/checkpoint --cassandra cass1 --keyspace fleet
+
 The file includes the rows of the static tables. Tables that Spark cannot compute are listed with the reason.`
 
 func sparkCommand() *cobra.Command {
 	c := &cobra.Command{Use: "spark FILE.py", Short: "Write the pipeline as a Spark job", Long: sparkHelp, Args: cobra.ExactArgs(1)}
+	stream := c.Flags().Bool("stream", false, "write a Structured Streaming job instead of a batch job")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		if filepath.Ext(args[0]) != ".py" {
 			return errcode.Errorf(errcode.Invalid, "%s: spark-submit needs a file name that ends in .py", args[0])
@@ -34,21 +40,29 @@ func sparkCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		write, usage := job.Write, "ARCHIVE OUTPUT"
+		if *stream {
+			write, usage = job.WriteStream, "ARCHIVE... --checkpoint FOLDER --cassandra HOST --keyspace NAME"
+		}
 		var program bytes.Buffer
-		if err := job.Write(&program); err != nil {
+		if err := write(&program); err != nil {
 			return err
 		}
 		if err := atomicfile.Write(args[0], program.Bytes(), 0o644); err != nil {
 			return err
 		}
 		for _, t := range job.Tables {
-			if t.Skipped != "" {
-				text.Fprintf(c.OutOrStdout(), "! %s  skipped: %s\n", t.Name, t.Skipped)
+			skipped, notes := t.Skipped, t.Notes
+			if *stream {
+				skipped, notes = t.Live.Skipped, t.Live.Notes
+			}
+			if skipped != "" {
+				text.Fprintf(c.OutOrStdout(), "! %s  skipped: %s\n", t.Name, skipped)
 			} else {
-				text.Fprintf(c.OutOrStdout(), "+ %s\n", strings.TrimSpace(t.Name+"  "+strings.Join(t.Notes, "; ")))
+				text.Fprintf(c.OutOrStdout(), "+ %s\n", strings.TrimSpace(t.Name+"  "+strings.Join(notes, "; ")))
 			}
 		}
-		text.Fprintf(c.OutOrStdout(), "run it with: spark-submit %s ARCHIVE OUTPUT\n", args[0])
+		text.Fprintf(c.OutOrStdout(), "run it with: spark-submit %s %s\n", args[0], usage)
 		return nil
 	})
 }

@@ -1,9 +1,10 @@
-// Package sparkjob writes a self-contained PySpark program that computes the tables of a pipeline over the archive.
+// Package sparkjob writes a self-contained PySpark program that computes the tables of a pipeline over the archive,
+// once or continuously.
 package sparkjob
 
 import (
 	"cmp"
-	_ "embed"
+	"embed"
 	"errors"
 	"io"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/agg"
 	"signalbox/engine/expr"
+	"signalbox/engine/lists"
 	"signalbox/engine/sql"
 	"signalbox/sinks/row"
 )
@@ -42,6 +44,10 @@ type Table struct {
 	Time       string // the column that a date range selects by
 	MarginDays int64  // how far outside a range its readings may lie
 	Unbounded  string // why it needs the whole archive; "" = it does not
+
+	Live Live // as a stream
+
+	usesNow bool
 }
 
 func (t *Table) note(text string) {
@@ -70,6 +76,7 @@ func (j *Job) Add(script string) error {
 				errs = append(errs, j.orderByEventTime(&t))
 				j.skipRejected(&t)
 			}
+			t.Live = j.live(t)
 			errs = append(errs, j.translate(&t))
 			j.Tables = append(j.Tables, t)
 		}
@@ -96,6 +103,7 @@ func (j *Job) inspect(t *Table, st *sql.CreateStreamingTable) {
 				t.Skipped = "Spark has no function " + n.Name
 			} else if slices.Contains([]string{"now", "current_timestamp", "current_date"}, n.Name) {
 				t.note(n.Name + "() is the time at which the job runs")
+				t.usesNow = true
 			}
 		case *sql.Table:
 			skipped := func(x Table) bool { return x.Skipped != "" && strings.EqualFold(x.Name, n.Name) }
@@ -116,17 +124,26 @@ func beyondSpark(function string) bool {
 	return slices.ContainsFunc(expr.Functions(), func(f expr.FuncInfo) bool { return f.Name == function && f.BeyondSpark })
 }
 
-//go:embed job.py.tmpl
-var program string
+//go:embed *.py.tmpl
+var programs embed.FS
 
-// Write writes the program. Users' text appears only in string literals, which Go and Python quote alike.
-func (j *Job) Write(w io.Writer) error {
+// Write writes the batch job.
+func (j *Job) Write(w io.Writer) error { return j.write(w, "batch.py.tmpl") }
+
+// WriteStream writes the streaming job.
+func (j *Job) WriteStream(w io.Writer) error { return j.write(w, "stream.py.tmpl") }
+
+// write puts users' text only in string literals, which Go and Python quote alike.
+func (j *Job) write(w io.Writer, program string) error {
 	t, err := template.New("job").Funcs(template.FuncMap{
 		"str": strconv.Quote, "lines": strings.Lines, "folder": row.ArchiveFolder,
+		"strs":    func(list []string) string { return "[" + strings.Join(lists.Map(list, strconv.Quote), ", ") + "]" },
 		"arrival": func() string { return arrivalSuffix },
-	}).Parse(program)
+		"latest":  func() string { return latestView },
+		"seen":    func() string { return seenColumn },
+	}).ParseFS(programs, "*.py.tmpl")
 	if err != nil {
 		return err
 	}
-	return t.Execute(w, j)
+	return t.ExecuteTemplate(w, program, j)
 }

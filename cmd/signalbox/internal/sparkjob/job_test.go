@@ -18,14 +18,15 @@ CREATE STREAMING TABLE parsed AS SELECT count(to_date(code)) AS n FROM STREAM m;
 CREATE STREAMING TABLE daily AS SELECT window.start AS start, count(*) AS n, sum(4 / n) / count(*) AS mean
 FROM STREAM m WATERMARK time DELAY OF INTERVAL 1 MINUTE GROUP BY window(time, '2 days', '1 day')`
 
-// prepare writes an archive that is not in order of time, and the output of an earlier run.
+// prepare writes two archives that are not in order of time, and the output of an earlier run.
 const prepare = `import duckdb, os, sys
 os.chdir(sys.argv[1])
 def write(folder, query):
     os.makedirs(folder)
     duckdb.sql(f"COPY ({query}) TO '{folder}/1-1-1-0.parquet'")
-for day, rows in (10, "(2, '8'), (0, '1'), (1, 'x')"), (11, "(5, NULL), (4, '2')"):
-    write(f"the archive/m/date=2026-03-{day}",
+for archive, day, rows in (("the archive", 10, "(2, '8'), (0, '1')"), ("south", 10, "(1, 'x')"),
+                           ("the archive", 11, "(5, NULL), (4, '2')")):
+    write(f"{archive}/m/date=2026-03-{day}",
           f"SELECT TIMESTAMPTZ '2026-03-{day} 00:00:00Z' + to_hours(n) AS time, * FROM (VALUES {rows}) t(n, code)")
 write("out/daily", "SELECT TIMESTAMPTZ '2026-03-09 00:00:00Z' + to_hours(24 * i) AS start, 99 AS n, 0e0 AS mean FROM range(3) t(i)")`
 
@@ -42,7 +43,8 @@ func TestADateRangeOnSpark(t *testing.T) {
 	if err := errors.Join(job.Add(pipeline), job.Write(&program), os.WriteFile(path, program.Bytes(), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	devservices.SparkSubmit(t, path, dir+"/the archive", dir+"/out", "--from", "2026-03-10", "--to", "2026-03-10")
+	devservices.SparkSubmit(t, path, dir+"/the archive", dir+"/out", "--archive", dir+"/south",
+		"--from", "2026-03-10", "--to", "2026-03-10")
 	const want = "[(5, '2')]\n[(4.0,)]\n[(0,)]\n[([99, 4, 99],)]"
 	if got := strings.TrimSpace(devservices.Python(t, results, dir)); got != want {
 		t.Errorf("got\n%s\nwant\n%s\n%+v", got, want, job.Tables)

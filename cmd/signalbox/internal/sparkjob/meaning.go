@@ -41,12 +41,19 @@ func (j *Job) declare(st sql.Statement) error {
 }
 
 func (j *Job) analyze(t *Table, text string, ordered func(analyze.Ordered)) error {
-	q, err := sql.ParseSelect(text)
-	if err == nil {
-		mode := j.catalog[strings.ToLower(t.Name)].Options.Mode
-		_, err = analyze.Query(q, j.catalog, analyze.Options{Mode: mode, Live: true, Text: text, Ordered: ordered})
-	}
+	mode := j.catalog[strings.ToLower(t.Name)].Options.Mode
+	_, err := j.plan(text, analyze.Options{Mode: mode, Ordered: ordered})
 	return err
+}
+
+func (j *Job) plan(text string, opt analyze.Options) (*plan.Query, error) {
+	q, err := sql.ParseSelect(text)
+	if err != nil {
+		return nil, err
+	}
+	opt.Live = true
+	opt.Text = text
+	return analyze.Query(q, j.catalog, opt)
 }
 
 // orderByEventTime rewrites first and last, for which Spark promises no order.

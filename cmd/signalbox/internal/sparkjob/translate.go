@@ -28,25 +28,46 @@ func (j *Job) translate(t *Table) error {
 }
 
 func (j *Job) batchRelation(t *Table, in sql.StreamInput) string {
-	from, arrival := t.SQL[in.Start:in.Clauses], false
+	from, arrival := plainRelation(t.SQL, in), false
 	if in.Table != nil {
-		from = quote(in.Table.Name)
 		isStream := slices.ContainsFunc(j.Streams, func(s Source) bool { return strings.EqualFold(s.Name, in.Table.Name) })
 		if arrival = in.Table.Stream && isStream && in.Dedup != nil && len(in.Dedup.Keys) > 0; arrival {
 			from = quote(in.Table.Name + arrivalSuffix)
 		}
 	}
 	plain := from
-	if in.Watermark != nil && in.Watermark.Alias != "" {
-		from = fmt.Sprintf("(SELECT *, %s AS %s FROM %s)", in.Time, quote(in.Watermark.Alias), from)
-	}
+	from = withTimeColumn(from, in)
 	if in.Dedup != nil {
 		from = t.dedup(from, in, arrival)
 	}
-	if from != plain && in.Table != nil && !in.Aliased {
-		from += " AS " + quote(in.Table.Name)
+	if from != plain {
+		from += aliasOf(in)
 	}
 	return from
+}
+
+// plainRelation is an input without STREAM and its clauses.
+func plainRelation(text string, in sql.StreamInput) string {
+	if in.Table != nil {
+		return quote(in.Table.Name)
+	}
+	return text[in.Start:in.Clauses]
+}
+
+// withTimeColumn adds the column that a WATERMARK clause computes, if it does.
+func withTimeColumn(from string, in sql.StreamInput) string {
+	if in.Watermark == nil || in.Watermark.Alias == "" {
+		return from
+	}
+	return fmt.Sprintf("(SELECT *, %s AS %s FROM %s)", in.Time, quote(in.Watermark.Alias), from)
+}
+
+// aliasOf keeps the name of a table that has become a subquery.
+func aliasOf(in sql.StreamInput) string {
+	if in.Table == nil || in.Aliased {
+		return ""
+	}
+	return " AS " + quote(in.Table.Name)
 }
 
 // dedup keeps the first row of each key: by arrival if that is known, otherwise by event time.
