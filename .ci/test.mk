@@ -94,9 +94,10 @@ lint: ## formatting, vet and staticcheck
 	$(IDLE) $(GO) vet ./...
 	$(IDLE) $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
 
-scripts: ## lint the shell scripts and the web UI's JavaScript
+scripts: ## lint the shell scripts, the web UI's JavaScript and the Python examples
 	nice -n 19 shellcheck --severity warning .ci/run $$(find deploy -name '*.sh')
 	nice -n 19 deploy/dev/web/lint.sh core/page/static/*.js deploy/dev/oidc/*.mjs
+	nice -n 19 deploy/dev/spark/lint.sh deploy/regions/*.py
 
 sim: ## cluster simulation: SEED=7 or SEED=1-100, JOBS at a time; without SEED, as many as fit in two minutes
 	@cd $(SIM) && $(ALIKE) $(GO) test -vet=off -timeout 0 -v -run TestSimulation -jobs $(JOBS) \
