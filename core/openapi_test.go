@@ -229,6 +229,7 @@ func (d *described) accessRoutes() {
 	d.web.Jar, err = cookiejar.New(nil)
 	d.must(err)
 	d.post("/v1/login/oidc/finish", "%s", provider.Authorize(fmt.Sprint(d.post("/v1/login/oidc/start", "")["url"]), nil))
+	d.post("/v1/login/renew", "")
 	d.post("/v1/logout", "")
 	d.post("/v1/tokens/revoke", `{"name": "app"}`)
 	d.post("/v1/agents/revoke", `{"agent": "bus2"}`)

@@ -50,6 +50,7 @@ func (n *Node) serve(p *parts) []*http.Server {
 		Metrics:   promhttp.HandlerFor(reg, promhttp.HandlerOpts{}),
 		Status:    func() api.Status { return n.status(p) },
 		Tables:    p.machine.Tables,
+		Log:       n.opts.LogOutput,
 		SSO:       sso.New(n.cfg.OIDC),
 		Documents: p.machine.Documents,
 		Ready:     func() error { return p.members.Ready() },

@@ -473,6 +473,15 @@ paths:
           description: The caller.
           content:
             application/json: {schema: {$ref: "#/components/schemas/Me"}}
+  /v1/login/renew:
+    post:
+      operationId: renewLogin
+      summary: Extend a browser session while its token is valid
+      responses:
+        "200":
+          description: The caller.
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Me"}}
   /v1/logout:
     post:
       operationId: logOut

@@ -63,6 +63,7 @@ func (s *Server) routes() []route {
 		{pattern: "GET /v1/tokens", role: auth.Admin, what: "list tokens", serve: now(s.listTokens)},
 		{pattern: "POST /v1/tokens", role: auth.Admin, what: "make a token", serve: now(s.createToken)},
 		{pattern: "POST /v1/tokens/revoke", role: auth.Admin, what: "revoke a token", serve: now(s.revokeToken)},
+		{pattern: "POST /v1/login/renew", role: auth.Read, what: "extend a session", serve: now(s.renewLogin)},
 		{pattern: "GET /v1/login", what: "ask who one is", serve: handler(s.me)},
 		{pattern: "POST /v1/login", what: "log in with a token", serve: now(s.login)},
 		{pattern: "POST /v1/login/oidc/start", what: "start single sign-on", serve: handler(s.startSSO)},

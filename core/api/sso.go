@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -13,8 +14,9 @@ import (
 )
 
 const (
-	ssoAttemptFor = 10 * time.Minute // to log in at the provider
-	maxSSOName    = 300              // bytes
+	ssoAttemptFor = 10 * time.Minute     // to log in at the provider
+	maxSSOName    = 300                  // bytes
+	loggedOutFor  = 400 * 24 * time.Hour // the longest that browsers keep a cookie
 )
 
 // ssoAttempt checks a step of single sign-on. The provider returns to the login page of the host that was asked, and
@@ -30,10 +32,14 @@ func (s *Server) ssoAttempt(r *http.Request) (sso.Attempt, error) {
 	if s.Access.browserUsesTLS(r) {
 		scheme = "https"
 	}
-	return sso.Attempt{RedirectURL: scheme + "://" + r.Host + "/login.html"}, nil
+	afterLogout := len(r.CookiesNamed(s.Access.loggedOutCookie(r))) > 0
+	return sso.Attempt{RedirectURL: scheme + "://" + r.Host + "/login.html", AfterLogout: afterLogout}, nil
 }
 
 func (a *Access) attemptCookie(r *http.Request) string { return a.cookie(r) + "-oidc" }
+
+// loggedOutCookie marks a browser from a logout until the next single sign-on.
+func (a *Access) loggedOutCookie(r *http.Request) string { return a.cookie(r) + "-out" }
 
 func (s *Server) startSSO(w http.ResponseWriter, r *http.Request) (any, error) {
 	attempt, err := s.ssoAttempt(r)
@@ -71,6 +77,9 @@ func (s *Server) finishSSO(w http.ResponseWriter, r *http.Request) (any, error) 
 	}
 	if err != nil {
 		s.Access.count(&s.Access.counts.WrongToken)
+		if s.Log != nil && errors.Is(err, sso.ErrNoRole) { // the other errors can be caused without an account
+			fmt.Fprintf(s.Log, "core: single sign-on failed: %.1000q\n", err.Error())
+		}
 		return nil, &refused{http.StatusForbidden, fmt.Sprintf("single sign-on failed: %.1000v", err)}
 	}
 	secret, hash := newSecret()
@@ -79,6 +88,7 @@ func (s *Server) finishSSO(w http.ResponseWriter, r *http.Request) (any, error) 
 	if err := s.doPass(r.WithContext(auth.With(r.Context(), user)), "login", user.Name, s.SSO.Issuer, pass); err != nil {
 		return nil, err
 	}
+	s.Access.setCookie(w, r, s.Access.loggedOutCookie(r), "", -1)
 	s.Access.setCookie(w, r, s.Access.cookie(r), secret, int(s.SSO.Session.Seconds()))
 	return Me{Name: user.Name, Role: user.Role, SSO: true}, nil
 }
@@ -98,4 +108,17 @@ func (a *Access) ssoUsers() (users []Token) {
 		*u = Token{Name: p.Name, Role: p.Role, Since: Timestamp(p.Since), Ends: Timestamp(p.Ends), Logins: u.Logins + 1}
 	}
 	return users
+}
+
+// namesToRevoke returns the users of single sign-on that a name means, or else the name itself.
+func (a *Access) namesToRevoke(given string) (names []string) {
+	for _, u := range a.ssoUsers() {
+		if sso.Matches(u.Name, given) {
+			names = append(names, u.Name)
+		}
+	}
+	if len(names) == 0 {
+		return []string{given}
+	}
+	return names
 }

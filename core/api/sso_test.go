@@ -2,8 +2,10 @@ package api
 
 import (
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -89,6 +91,9 @@ func TestSSOClaims(t *testing.T) {
 	s.want(s.logIn(map[string]any{"groups": "staff", "email_verified": false}), http.StatusOK, `"oidc:17","role":"read"`)
 	s.SSO.RoleClaim = "realm.roles"
 	s.want(s.logIn(map[string]any{"realm": map[string]any{"roles": []string{"staff"}}}), http.StatusOK, `"read"`)
+	s.SSO.RoleClaim, s.SSO.Admin = "email", []string{"desk@example.org"}
+	s.want(s.logIn(nil), http.StatusOK, `"admin"`)
+	s.want(s.logIn(map[string]any{"email_verified": false}), http.StatusForbidden, "has no role")
 }
 
 func TestSSOLoginEndsAndTokensOutliveTheProvider(t *testing.T) {
@@ -140,5 +145,99 @@ func TestSSONeedsSecureEndpoints(t *testing.T) {
 		s.SSO = sso.New(sso.Config{Issuer: provider.URL})
 		s.want(send(s.h, "POST /v1/login/oidc/start", ""), http.StatusServiceUnavailable, "not https")
 		provider.Close()
+	}
+}
+
+func TestSSOFindsRolesWhereProvidersPutThem(t *testing.T) {
+	s := newSSOSite(t)
+	var log strings.Builder
+	s.Log = &log
+	type object = map[string]any
+	s.SSO.RoleClaim = "resource_access.signal.box.roles"
+	roles := func(value any) object { return object{"signal.box": object{"roles": value}} }
+	s.want(s.logIn(object{"resource_access": roles([]string{"staff"})}), http.StatusOK, `"read"`)
+	s.want(s.logIn(object{"resource_access": roles(object{"staff": object{}, "dispatch": false})}), http.StatusOK, `"read"`)
+
+	access := object{"iss": s.provider.URL, "sub": "17", "aud": "account", "azp": "signalbox",
+		"exp": time.Now().Add(time.Hour).Unix(), "resource_access": roles([]string{"dispatch"})}
+	s.provider.Access = access
+	s.want(s.logIn(nil), http.StatusOK, `"operate"`)
+	s.want(s.logIn(object{"resource_access": roles([]string{})}), http.StatusForbidden, "map one of")
+	for _, claim := range []string{"iss", "sub", "azp"} {
+		s.provider.Access = maps.Clone(access)
+		s.provider.Access[claim] = "other"
+		s.want(s.logIn(nil), http.StatusForbidden, "is missing from the ID token")
+	}
+	if !strings.Contains(log.String(), "The provider sent aud, email, exp, groups, iss, nonce, sub") {
+		t.Errorf("logged: %s", &log)
+	}
+}
+
+func TestSSONamesAreReadableAndRevocable(t *testing.T) {
+	s := newSSOSite(t)
+	admin := "Bearer " + token(t, s.Server, s.h, "ops", auth.Admin, 0)
+	revoke := func(name string) {
+		t.Helper()
+		w := send(s.h, "POST /v1/tokens/revoke", `{"name": "`+name+`"}`, "Authorization", admin)
+		s.want(w, http.StatusOK, "")
+	}
+	verified := lastCookie(s.logIn(nil))
+	for _, c := range []struct{ username, want, revoke string }{
+		{"ann", "oidc:17 (ann)", "oidc:17"},
+		{"Åsa Berg", "oidc:17 (Åsa Berg)", "oidc:åsa berg"},
+		{"desk@example.org", "oidc:17 (desk)", "oidc:17 (desk)"},
+		{"x) oidc:18\u202e\n(", "oidc:17 (x oidc18)", "oidc:17"},
+	} {
+		w := s.logIn(map[string]any{"email_verified": false, "preferred_username": c.username})
+		s.want(w, http.StatusOK, `"name":"`+c.want+`"`)
+		revoke(c.revoke)
+		s.want(send(s.h, "GET /v1/status", "", "Cookie", lastCookie(w)), http.StatusUnauthorized, "")
+	}
+	s.want(send(s.h, "GET /v1/status", "", "Cookie", verified), http.StatusOK, "")
+	revoke("oidc:Desk@Example.org")
+	s.want(send(s.h, "GET /v1/status", "", "Cookie", verified), http.StatusUnauthorized, "")
+}
+
+func TestSSOPromptsAfterLogout(t *testing.T) {
+	s := newSSOSite(t)
+	if url, _ := s.start(); strings.Contains(url, "prompt") {
+		t.Errorf("the first login prompts: %s", url)
+	}
+	marker := lastCookie(send(s.h, "POST /v1/logout", "", "Cookie", lastCookie(s.logIn(nil))))
+	s.want(send(s.h, "POST /v1/login/oidc/start", "", "Cookie", marker), http.StatusOK, "prompt=login")
+	cleared := func(c *http.Cookie) bool { return strings.HasPrefix(marker, c.Name+"=") && c.MaxAge < 0 }
+	if !slices.ContainsFunc(s.logIn(nil).Result().Cookies(), cleared) {
+		t.Error("every later login would prompt")
+	}
+}
+
+func TestSSOBlamesAWrongIssuer(t *testing.T) {
+	s := newSSOSite(t)
+	s.SSO.Issuer += "/"
+	s.want(send(s.h, "POST /v1/login/oidc/start", ""), http.StatusServiceUnavailable, "correct oidc.issuer")
+}
+
+func TestWallDisplayStaysLoggedInUntilItsTokenEnds(t *testing.T) {
+	s := newSSOSite(t)
+	logIn := func(name string, days int) string {
+		secret := token(t, s.Server, s.h, name, auth.Read, days)
+		return lastCookie(send(s.h, "POST /v1/login", `{"token": "`+secret+`"}`))
+	}
+	wall, leaves, idle, person := logIn("wall", 365), logIn("leaves", 0), logIn("idle", 0), lastCookie(s.logIn(nil))
+	renew := func(cookie string) int { return send(s.h, "POST /v1/login/renew", "", "Cookie", cookie).Code }
+	renew(person)
+	for day := 1; day < 370; day++ {
+		s.Access.Clock = func() time.Time { return time.Now().AddDate(0, 0, day) }
+		if day == 50 {
+			send(s.h, "POST /v1/logout", "", "Cookie", leaves)
+		}
+		for cookie, last := range map[string]int{wall: 364, leaves: 49, person: 0} {
+			if code := renew(cookie); (code == http.StatusOK) != (day <= last) {
+				t.Fatalf("day %d: status %d for the session that should last %d days", day, code, last)
+			}
+		}
+	}
+	if renew(idle) != http.StatusUnauthorized || len(s.Access.Passes()) > 40 {
+		t.Errorf("an unused session is still valid, or too many were written: %d", len(s.Access.Passes()))
 	}
 }

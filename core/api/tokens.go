@@ -1,7 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -46,8 +49,11 @@ func (s *Server) listTokens(http.ResponseWriter, *http.Request) (any, error) {
 			out = append(out, Token{Name: p.Name, Role: p.Role, Since: Timestamp(p.Since), Ends: Timestamp(p.Ends)})
 		}
 	}
+	counted := map[[32]byte]bool{} // a renewed session has two passes
 	for _, p := range s.Access.Passes() {
-		if i := slices.IndexFunc(out, func(t Token) bool { return p.Kind == fsm.PassLogin && t.Name == p.Name }); i >= 0 {
+		i := slices.IndexFunc(out, func(t Token) bool { return p.Kind == fsm.PassLogin && t.Name == p.Name })
+		if i >= 0 && !counted[p.Hash] {
+			counted[p.Hash] = true
 			out[i].Logins++
 		}
 	}
@@ -110,7 +116,13 @@ func (s *Server) revokeToken(w http.ResponseWriter, r *http.Request) (any, error
 	if req.Name == "" {
 		return nil, errcode.Errorf(errcode.Invalid, must+": no token is named")
 	}
-	return Token{Name: req.Name}, s.doPass(r, "token revoke", req.Name, "", fsm.RevokeItem(fsm.Pass{Kind: fsm.PassToken, Name: req.Name}))
+	for _, name := range s.Access.namesToRevoke(req.Name) {
+		revoke := fsm.RevokeItem(fsm.Pass{Kind: fsm.PassToken, Name: name})
+		if err := s.doPass(r, "token revoke", name, "", revoke); err != nil {
+			return nil, err
+		}
+	}
+	return Token{Name: req.Name}, nil
 }
 
 // Me is what GET /v1/login answers: who asks, nobody when the name is empty.
@@ -164,17 +176,46 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) (any, error) {
 	if p.Kind != fsm.PassToken {
 		return nil, &refused{http.StatusForbidden, "admin.key cannot log in to the web UI: create a token with `signalbox token create NAME --data-dir DATA_DIR`"}
 	}
-	now := s.Access.Clock()
-	ends := now.Add(loginFor).UnixMicro()
-	if p.Ends != 0 {
-		ends = min(ends, p.Ends)
+	secret, _ := newSecret()
+	return Me{Name: p.Name, Role: p.Role}, s.startSession(w, r, p, secret)
+}
+
+func (a *Access) sessionEnd(token *fsm.Pass) int64 {
+	return min(a.Clock().Add(loginFor).UnixMicro(), cmp.Or(token.Ends, math.MaxInt64))
+}
+
+// startSession admits a browser with the rights of a token.
+func (s *Server) startSession(w http.ResponseWriter, r *http.Request, token *fsm.Pass, secret string) error {
+	login := fsm.Pass{Kind: fsm.PassLogin, Name: token.Name, Role: token.Role, Hash: sha256.Sum256([]byte(secret)),
+		Ends: s.Access.sessionEnd(token)}
+	if err := s.doPass(r, "", "", "", fsm.PassItem(login)); err != nil {
+		return err
 	}
-	secret, hash := newSecret()
-	if err := s.doPass(r, "", "", "", fsm.PassItem(fsm.Pass{Kind: fsm.PassLogin, Name: p.Name, Role: p.Role, Hash: hash, Ends: ends})); err != nil {
-		return nil, err
+	if !slices.Contains(s.Access.Passes(), *token) { // it was revoked meanwhile, without this login
+		return cmp.Or(s.doPass(r, "", "", "", fsm.RevokeItem(login)), s.Access.refuseToken(r))
 	}
-	s.Access.setCookie(w, r, s.Access.cookie(r), secret, int((ends-now.UnixMicro())/1_000_000))
-	return Me{Name: p.Name, Role: p.Role}, nil
+	s.Access.setCookie(w, r, s.Access.cookie(r), secret, int((login.Ends-s.Access.Clock().UnixMicro())/1_000_000))
+	return nil
+}
+
+// renewLogin extends a token's session once half of it is over. The secret stays, so that requests under way and other
+// tabs are not affected, and a logout ends the old and the new pass. Single sign-on has no token, and is not extended.
+func (s *Server) renewLogin(w http.ResponseWriter, r *http.Request) (any, error) {
+	c, err := r.Cookie(s.Access.cookie(r))
+	if err != nil {
+		return s.me(w, r)
+	}
+	login := s.Access.find(c.Value, fsm.PassLogin)
+	if login == nil || login.Ends > s.Access.Clock().Add(loginFor/2).UnixMicro() {
+		return s.me(w, r)
+	}
+	for _, p := range s.Access.Passes() {
+		isItsToken := p.Kind == fsm.PassToken && p.Name == login.Name && p.Since <= login.Since
+		if isItsToken && s.Access.sessionEnd(&p) > login.Ends {
+			return Me{Name: p.Name, Role: p.Role, SSO: s.SSO != nil}, s.startSession(w, r, &p, c.Value)
+		}
+	}
+	return s.me(w, r)
 }
 
 // logout makes the browser's cookie void, also for who has a copy of it.
@@ -190,5 +231,8 @@ func (s *Server) logout(w http.ResponseWriter, r *http.Request) (any, error) {
 		}
 	}
 	s.Access.setCookie(w, r, s.Access.cookie(r), "", -1)
+	if s.SSO != nil {
+		s.Access.setCookie(w, r, s.Access.loggedOutCookie(r), "1", int(loggedOutFor.Seconds()))
+	}
 	return Me{}, nil
 }

@@ -3,7 +3,12 @@ package sso
 import (
 	"encoding/json"
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"testing"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
 )
 
 func TestUserInfoOnlyAddsClaims(t *testing.T) {
@@ -23,5 +28,18 @@ func TestUserInfoOnlyAddsClaims(t *testing.T) {
 		if got, _ := json.Marshal(user); string(got) != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
+	}
+}
+
+func TestOnlyARefusalOfUserInfoIsIgnored(t *testing.T) {
+	for status, ignored := range map[int]bool{http.StatusUnauthorized: true, http.StatusBadGateway: false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+		provider := (&oidc.ProviderConfig{UserInfoURL: server.URL}).NewProvider(t.Context())
+		c := New(Config{Issuer: server.URL, RoleClaim: "groups", NameClaim: "email"})
+		err := c.addUserInfo(t.Context(), provider, &oauth2.Token{AccessToken: "a"}, claims{"groups": "staff"})
+		if (err == nil) != ignored {
+			t.Errorf("status %d: %v", status, err)
+		}
+		server.Close()
 	}
 }

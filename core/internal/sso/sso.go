@@ -7,9 +7,11 @@ package sso
 import (
 	"context"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -27,6 +29,11 @@ import (
 const NamePrefix = "oidc:"
 
 const providerTimeout = 10 * time.Second
+
+// ErrNoRole means that the provider has authenticated a user, who gets no access.
+var ErrNoRole = errors.New("has no role")
+
+var errInsecure = errors.New("its endpoints are not https URLs")
 
 var httpClient = &http.Client{
 	Timeout:       providerTimeout,
@@ -51,6 +58,7 @@ func New(c Config) *Client {
 type Attempt struct {
 	Secret      string // random
 	RedirectURL string
+	AfterLogout bool // the provider must not reuse its session: somebody else may be at the browser
 }
 
 func (a Attempt) derive(purpose string) string {
@@ -59,8 +67,17 @@ func (a Attempt) derive(purpose string) string {
 }
 
 func (c *Client) unavailable(err error) error {
+	var mismatch *oidc.IssuerMismatchError
+	var certificate *tls.CertificateVerificationError
+	remedy := "Try again later"
+	switch {
+	case errors.As(err, &mismatch) || errors.Is(err, errInsecure) || strings.HasPrefix(err.Error(), "404 "):
+		remedy = "Ask an administrator to correct oidc.issuer"
+	case errors.As(err, &certificate):
+		remedy = "Ask an administrator to check its certificate, and that the node trusts its CA"
+	}
 	return errcode.Errorf(errcode.Unavailable, "the identity provider %s cannot be used: %.300v. "+
-		"Try again later, or log in with a token", c.Issuer, err)
+		"%s, or log in with a token", c.Issuer, err, remedy)
 }
 
 func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
@@ -72,7 +89,7 @@ func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
 		return nil, c.unavailable(err)
 	}
 	if !hasSecureEndpoints(p) {
-		return nil, c.unavailable(errors.New("its endpoints are not https URLs"))
+		return nil, c.unavailable(errInsecure)
 	}
 	c.provider.Store(p)
 	return p, nil
@@ -100,8 +117,11 @@ func (c *Client) Start(ctx context.Context, a Attempt) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	challenge := oauth2.S256ChallengeOption(a.derive("verifier"))
-	return c.oauth(p, a).AuthCodeURL(a.derive("state"), oidc.Nonce(a.derive("nonce")), challenge), nil
+	options := []oauth2.AuthCodeOption{oidc.Nonce(a.derive("nonce")), oauth2.S256ChallengeOption(a.derive("verifier"))}
+	if a.AfterLogout {
+		options = append(options, oauth2.SetAuthURLParam("prompt", "login"))
+	}
+	return c.oauth(p, a).AuthCodeURL(a.derive("state"), options...), nil
 }
 
 // Finish verifies what the provider has sent the browser back with.
@@ -129,7 +149,8 @@ func (c *Client) Finish(ctx context.Context, a Attempt, state, code string) (aut
 	return c.caller(user)
 }
 
-// verify returns the claims of the ID token. Some providers have groups and names only at their UserInfo endpoint.
+// verify returns the claims of the ID token. Some providers have groups and names only at their UserInfo endpoint, and
+// Keycloak has roles only in the access token.
 func (c *Client) verify(ctx context.Context, p *oidc.Provider, token *oauth2.Token, nonce string) (claims, error) {
 	raw, _ := token.Extra("id_token").(string)
 	id, err := p.Verifier(&oidc.Config{ClientID: c.ClientID}).Verify(ctx, raw)
@@ -146,79 +167,75 @@ func (c *Client) verify(ctx context.Context, p *oidc.Provider, token *oauth2.Tok
 	if party := user.strings("azp"); party != nil && party[0] != c.ClientID {
 		return nil, fmt.Errorf("the ID token was issued to another client, %s", party[0])
 	}
-	complete := user.strings(c.RoleClaim) != nil && user.strings(c.NameClaim) != nil
+	if err := c.addUserInfo(ctx, p, token, user); err != nil {
+		return nil, err
+	}
+	if user.find(c.RoleClaim) == nil {
+		user[c.RoleClaim] = c.accessClaims(ctx, p, token, id.Subject).find(c.RoleClaim)
+	}
+	return user, nil
+}
+
+func (c *Client) addUserInfo(ctx context.Context, p *oidc.Provider, token *oauth2.Token, user claims) error {
+	complete := user.roles(c.RoleClaim) != nil && user.strings(c.NameClaim) != nil
 	if complete || p.UserInfoEndpoint() == "" {
-		return user, nil
+		return nil
 	}
 	info, err := p.UserInfo(ctx, oauth2.StaticTokenSource(token))
 	if err != nil {
-		return nil, c.unavailable(err)
+		// AD FS refuses its own tokens. An outage still fails the login, or the user's name would change with it.
+		if strings.HasPrefix(err.Error(), "401 ") || strings.HasPrefix(err.Error(), "403 ") {
+			return nil
+		}
+		return c.unavailable(err)
 	}
-	if info.Subject != id.Subject {
-		return nil, errors.New("the UserInfo response is for another subject than the ID token")
+	if info.Subject != user["sub"] {
+		return errors.New("the UserInfo response is for another subject than the ID token")
 	}
 	var more claims
 	if err := info.Claims(&more); err != nil {
-		return nil, err
+		return err
 	}
 	user.supplement(more)
-	return user, nil
+	return nil
+}
+
+// accessClaims returns nil unless the provider has signed the access token for this client and this subject.
+func (c *Client) accessClaims(ctx context.Context, p *oidc.Provider, token *oauth2.Token, subject string) claims {
+	access, err := p.Verifier(&oidc.Config{SkipClientIDCheck: true}).Verify(ctx, token.AccessToken)
+	var all claims
+	if err != nil || access.Subject != subject || access.Claims(&all) != nil {
+		return nil
+	}
+	clients := slices.Concat(all.strings("azp"), all.strings("client_id"), access.Audience)
+	if len(clients) == 0 || clients[0] != c.ClientID {
+		return nil
+	}
+	all.dropUnverifiedEmail()
+	return all
 }
 
 // caller gives a user the highest role that is mapped.
 func (c *Client) caller(user claims) (auth.Caller, error) {
-	if fmt.Sprint(user["email_verified"]) == "false" { // anybody could have entered that address
-		delete(user, "email")
-	}
-	names := append(user.strings(c.NameClaim), user.strings("sub")...)
-	if len(names) == 0 {
+	user.dropUnverifiedEmail()
+	name := c.name(user)
+	if name == "" {
 		return auth.Caller{}, errors.New("the ID token names no subject")
 	}
-	groups := user.strings(c.RoleClaim)
+	if user.find(c.RoleClaim) == nil {
+		delete(user, c.RoleClaim)
+		return auth.Caller{}, fmt.Errorf("%s %w: the claim %s is missing from the ID token, UserInfo and the "+
+			"access token. Ask an administrator to add a mapper or scope for it at the provider, or to correct "+
+			"oidc.role_claim. The provider sent %s",
+			name, ErrNoRole, c.RoleClaim, strings.Join(slices.Sorted(maps.Keys(user)), ", "))
+	}
+	groups := user.roles(c.RoleClaim)
 	mapped := map[auth.Role][]string{auth.Read: c.Read, auth.Operate: c.Operate, auth.Admin: c.Admin}
 	for _, role := range slices.Backward(auth.People) {
 		if slices.ContainsFunc(groups, func(g string) bool { return slices.Contains(mapped[role], g) }) {
-			return auth.Caller{Name: NamePrefix + names[0], Role: role}, nil
+			return auth.Caller{Name: NamePrefix + name, Role: role}, nil
 		}
 	}
-	return auth.Caller{}, fmt.Errorf("%s has no role: the claim %s is %q. Ask an administrator to map one of "+
-		"your groups in oidc.read, oidc.operate or oidc.admin", names[0], c.RoleClaim, groups)
-}
-
-type claims map[string]any
-
-// supplement adds the claims that c lacks, also inside objects. email_verified stays with the address that it is about.
-func (c claims) supplement(more claims) {
-	if c["email"] != nil && !slices.Equal(c.strings("email"), more.strings("email")) {
-		delete(more, "email_verified")
-	} else if c["email"] == nil && more["email_verified"] != nil {
-		delete(c, "email_verified")
-	}
-	for name, value := range more {
-		if own, isObject := c[name].(map[string]any); isObject {
-			inner, _ := value.(map[string]any)
-			claims(own).supplement(inner)
-		} else if c[name] == nil {
-			c[name] = value
-		}
-	}
-}
-
-// strings returns the values of a claim. A name that is no claim itself may be a path with dots.
-func (c claims) strings(name string) (values []string) {
-	value, found := c[name]
-	if outer, inner, nested := strings.Cut(name, "."); !found && nested {
-		object, _ := c[outer].(map[string]any)
-		return claims(object).strings(inner)
-	}
-	list, isList := value.([]any)
-	if !isList {
-		list = []any{value}
-	}
-	for _, v := range list {
-		if s, _ := v.(string); s != "" {
-			values = append(values, s)
-		}
-	}
-	return values
+	return auth.Caller{}, fmt.Errorf("%s %w: the claim %s is %q. Ask an administrator to map one of "+
+		"your groups in oidc.read, oidc.operate or oidc.admin", name, ErrNoRole, c.RoleClaim, groups)
 }

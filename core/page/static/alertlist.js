@@ -18,9 +18,12 @@ export function deviceLinks(a, bounds, except) {
   }));
 }
 
+/** @param {string} name A provider's subject can have 64 characters, which would hide the username after it. */
+const shortName = (name) => name.replace(/^(oidc:\w{8})[\w-]{8,}( \(.*\))$/, '$1…$2');
+
 /** @type {(by: ?string, comment: ?string) => string} */
 export const acknowledgement = (by, comment) =>
-  (by ? by + ' acknowledged' : 'Acknowledged') + (comment ? ': ' + comment : '');
+  (by ? shortName(by) + ' acknowledged' : 'Acknowledged') + (comment ? ': ' + comment : '');
 
 /** @param {Alert} a */
 export const handling = (a) => [a.acknowledged && acknowledgement(a.acknowledged.by, a.acknowledged.why),

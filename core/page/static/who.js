@@ -2,6 +2,8 @@
 
 import { get } from './api.js';
 
+const RENEW_EVERY = 3600000; // ms
+
 const me = await get('/v1/login').catch(() => ({})); // the page itself says that the node is away
 if (me.name && !me.open) {
   const out = document.createElement('button');
@@ -13,4 +15,7 @@ if (me.name && !me.open) {
     location.replace('/login.html');
   };
   document.querySelector('.switches').append(out);
+  const renew = () => get('/v1/login/renew', { method: 'POST' }).catch(() => {}); // there are two weeks to try again
+  renew();
+  setInterval(renew, RENEW_EVERY);
 }

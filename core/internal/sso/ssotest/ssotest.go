@@ -21,7 +21,9 @@ import (
 type Provider struct {
 	*httptest.Server
 	Key ed25519.PrivateKey
-	t   testing.TB
+	// Access are the claims of the access token; nil = it is opaque.
+	Access map[string]any
+	t      testing.TB
 }
 
 // Start starts a provider on loopback. Its authorization codes are the ID tokens themselves.
@@ -29,13 +31,18 @@ func Start(t testing.TB) *Provider {
 	public, private, _ := ed25519.GenerateKey(nil) // crypto/rand never fails
 	discovery := &oidctest.Server{Algorithms: []string{oidc.EdDSA},
 		PublicKeys: []oidctest.PublicKey{{PublicKey: public, KeyID: "key", Algorithm: oidc.EdDSA}}}
+	p := &Provider{Key: private, t: t}
 	mux := http.NewServeMux()
 	mux.Handle("/", discovery)
 	mux.HandleFunc("/token", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(map[string]string{"access_token": "unused", "id_token": r.FormValue("code")})
+		access := "opaque"
+		if p.Access != nil {
+			access = oidctest.SignIDToken(p.Key, "key", oidc.EdDSA, p.json(p.Access))
+		}
+		_ = json.NewEncoder(w).Encode(map[string]string{"access_token": access, "id_token": r.FormValue("code")})
 	})
-	p := &Provider{Server: httptest.NewServer(mux), Key: private, t: t}
+	p.Server = httptest.NewServer(mux)
 	discovery.SetIssuer(p.URL)
 	t.Cleanup(p.Close)
 	return p
