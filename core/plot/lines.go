@@ -47,10 +47,14 @@ func drawLines(p *charts.Painter, c *series.Chart, top int, o Options) {
 	}
 	for i, s := range c.Series {
 		color := theme.GetSeriesColor(i)
-		for _, segment := range s.Segments {
+		for n, segment := range s.Segments {
 			var points []charts.Point
-			for _, xy := range segment {
-				points = append(points, f.point(xy[0], xy[1]))
+			if s.Bands != nil {
+				points = drawBand(p, f, s.Bands[n], color)
+			} else {
+				for _, xy := range segment {
+					points = append(points, f.point(xy[0], xy[1]))
+				}
 			}
 			points = slices.Compact(points)
 			if len(points) == 1 {
@@ -60,6 +64,21 @@ func drawLines(p *charts.Painter, c *series.Chart, top int, o Options) {
 			}
 		}
 	}
+}
+
+// drawBand shades the area between minimum and maximum, and returns the line of the means.
+func drawBand(p *charts.Painter, f frame, bands []series.Band, color charts.Color) (means []charts.Point) {
+	var highs, lows []charts.Point
+	for _, b := range bands {
+		means = append(means, f.point(b[0], b[1]))
+		lows = append(lows, f.point(b[0], b[2]))
+		highs = append(highs, f.point(b[0], b[3]))
+	}
+	slices.Reverse(lows)
+	outline := slices.Concat(highs, lows, highs[:1])
+	p.FillArea(outline, color.WithAlpha(40))
+	p.LineStroke(outline, color.WithAlpha(110), 1)
+	return means
 }
 
 func drawAxes(p *charts.Painter, c *series.Chart, top int, o Options) frame {

@@ -77,6 +77,7 @@ func (b *browser) findThaw(t *testing.T, width int64) {
 	b.settle(t)
 	b.contains(t, ".notes", "8 of 40 series")
 	b.contains(t, ".threshold.bad", "-15")
+	b.until(t, `[...document.querySelectorAll('.peaks')].filter((p) => p.getBBox().height > 100).length === 1`)
 	b.do(t, chromedp.Focus(".plot"), chromedp.KeyEvent(kb.ArrowUp))
 	b.contains(t, ".tooltip", "F07 -2.5 °C")
 	peak := evaluate[struct{ X, Y float64 }](t, b,

@@ -23,6 +23,7 @@ type sample struct {
 type interval struct {
 	first, last, low, high sample
 	count                  int
+	mean                   float64
 }
 
 // extreme is the value furthest from zero.
@@ -33,17 +34,42 @@ func (v *interval) extreme() float64 {
 	return v.high.value
 }
 
-// intervals are keyed by position >> shift.
+// intervals are keyed by slot.
 type intervals map[int64]*interval
 
-func (m intervals) merge(v *interval, shift int) {
-	into := m[v.first.at>>shift]
+// slot numbers the intervals of a length. It rounds down, also before 1970.
+func slot(at, step int64) int64 {
+	if at < 0 {
+		return (at+1)/step - 1
+	}
+	return at / step
+}
+
+// roundSteps are the lengths of intervals in µs. Each divides the next, so that intervals merge exactly, and twice
+// each is round too.
+var roundSteps = []int64{1, 5, 10, 50, 100, 500, 1e3, 5e3, 10e3, 50e3, 100e3, 500e3, 1e6, 5e6, 15e6, 30e6,
+	minute, 5 * minute, 15 * minute, 30 * minute, hour, 3 * hour, 6 * hour, 12 * hour}
+
+const minute, hour = 60e6, 3600e6
+
+func nextStep(step int64) int64 {
+	if i := slices.Index(roundSteps, step); i >= 0 && i+1 < len(roundSteps) {
+		return roundSteps[i+1]
+	}
+	return 2 * step
+}
+
+func (m intervals) merge(v *interval, step int64) {
+	key := slot(v.first.at, step)
+	into := m[key]
 	if into == nil {
 		copied := *v
-		m[v.first.at>>shift] = &copied
+		m[key] = &copied
 		return
 	}
 	into.count += v.count
+	weight := float64(v.count) / float64(into.count) // a sum could overflow
+	into.mean = into.mean*(1-weight) + v.mean*weight
 	if v.first.at < into.first.at {
 		into.first = v.first
 	}
@@ -59,13 +85,13 @@ func (m intervals) merge(v *interval, shift int) {
 }
 
 // coarsened reuses the intervals of m, which must not be used afterwards.
-func (m intervals) coarsened(shift int) intervals {
+func (m intervals) coarsened(step int64) intervals {
 	out := make(intervals, len(m))
 	for _, v := range m {
-		if key := v.first.at >> shift; out[key] == nil {
+		if key := slot(v.first.at, step); out[key] == nil {
 			out[key] = v
 		} else {
-			out.merge(v, shift)
+			out.merge(v, step)
 		}
 	}
 	return out
@@ -124,6 +150,18 @@ func (m intervals) line(step int64) (out [][][2]float64, reduced bool) {
 		reduced = reduced || len(points) < count
 	}
 	return out, reduced
+}
+
+func (m intervals) bands(step int64) (out [][]Band) {
+	for _, segment := range m.segments(step) {
+		var bands []Band
+		for _, v := range segment {
+			mean := min(max(v.mean, v.low.value), v.high.value) // despite rounding errors
+			bands = append(bands, Band{millis(v.first.at + (v.last.at-v.first.at)/2), mean, v.low.value, v.high.value})
+		}
+		out = append(out, bands)
+	}
+	return out
 }
 
 func (m intervals) envelope(step int64) (out [][]Extent) {

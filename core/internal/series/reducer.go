@@ -18,7 +18,7 @@ var errTooLarge = errcode.Errorf(errcode.Invalid,
 	"the chart's series and categories need more than %d MiB: filter the rows, or select fewer string columns",
 	MaxBytes>>20)
 
-// reducer accumulates one scan. Its intervals are 2^shift µs long, and double whenever the times no longer fit.
+// reducer accumulates one scan. Its intervals grow to the next round length whenever there are more than pixels.
 type reducer struct {
 	Options
 	detailed []string // the series that get intervals; none = the first maxDetailed
@@ -26,7 +26,7 @@ type reducer struct {
 	traces   map[string]*trace
 	all      intervals
 
-	shift       int
+	step        int64 // µs; 1 for categories
 	first, last int64
 
 	categories []string
@@ -43,11 +43,9 @@ type trace struct {
 }
 
 func newReducer(o Options, detailed []string) *reducer {
-	return &reducer{Options: o, detailed: detailed, traces: map[string]*trace{}, all: intervals{},
+	return &reducer{Options: o, detailed: detailed, traces: map[string]*trace{}, all: intervals{}, step: 1,
 		first: math.MaxInt64, last: math.MinInt64, ordinals: map[string]int64{}}
 }
-
-func (r *reducer) step() int64 { return 1 << r.shift }
 
 func (r *reducer) add(b *column.Batch) (err error) {
 	r.layout, err = layoutOf(b.Schema)
@@ -116,17 +114,22 @@ func (r *reducer) position(b *column.Batch, x column.Datum) int64 {
 func (r *reducer) cover(at int64) {
 	r.first = min(r.first, at)
 	r.last = max(r.last, at)
-	before := r.shift
-	for uint64(r.last>>r.shift-r.first>>r.shift) >= uint64(max(4, r.Width/pixelsPerInterval)) {
-		r.shift++
+	for r.exceeds(r.Width) {
+		r.coarsen(nextStep(r.step))
 	}
-	if r.shift == before {
-		return
-	}
-	r.all = r.all.coarsened(r.shift)
+}
+
+// exceeds reports whether the times span more than so many intervals.
+func (r *reducer) exceeds(most int) bool {
+	return r.first < r.last && uint64(slot(r.last, r.step)-slot(r.first, r.step)) >= uint64(max(minIntervals, most))
+}
+
+func (r *reducer) coarsen(step int64) {
+	r.step = step
+	r.all = r.all.coarsened(step)
 	for _, t := range r.traces {
 		if t.intervals != nil {
-			t.intervals = t.intervals.coarsened(r.shift)
+			t.intervals = t.intervals.coarsened(step)
 		}
 	}
 }
@@ -148,13 +151,13 @@ func (r *reducer) trace(name []byte, column string) *trace {
 func (r *reducer) record(s sample) {
 	t := s.of
 	t.highest = max(t.highest, s.value)
-	one := interval{first: s, last: s, low: s, high: s, count: 1}
-	r.all.merge(&one, r.shift)
+	one := interval{first: s, last: s, low: s, high: s, count: 1, mean: s.value}
+	r.all.merge(&one, r.step)
 	if t.intervals == nil {
 		return
 	}
 	if r.layout.bars && t.intervals[s.at] == nil {
 		r.bytes += entryBytes
 	}
-	t.intervals.merge(&one, r.shift)
+	t.intervals.merge(&one, r.step)
 }

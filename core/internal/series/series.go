@@ -1,7 +1,7 @@
 // Package series reduces the rows of a query to what a chart can show.
 //
-// Rows may come in any order and number. Each interval of the x axis keeps its minimum and maximum, so no peak is
-// lost, and memory depends on the chart's width and the number of series, not on the number of rows.
+// Rows may come in any order and number. Each interval of the x axis keeps its minimum, maximum and mean, so no
+// peak is lost, and memory depends on the chart's width and the number of series, not on the number of rows.
 package series
 
 import (
@@ -19,7 +19,8 @@ const (
 	MaxOthers = 200 // omitted series that are listed by name
 	MaxBytes  = 64 << 20
 
-	pixelsPerInterval = 2
+	pixelsPerInterval = 2 // at least
+	minIntervals      = 16
 	pixelsPerCategory = 8
 	maxDetailed       = 128 // series whose intervals the first scan keeps
 )
@@ -54,7 +55,12 @@ type Series struct {
 	Column string `json:"column"`
 	// Segments have a gap between them. A point is a time, or an index of Chart.Categories, and a value.
 	Segments [][][2]float64 `json:"segments"`
+	// Bands has the intervals of each segment, if Segments leaves out any value.
+	Bands [][]Band `json:"bands,omitempty"`
 }
+
+// Band summarizes an interval: the middle of its times, and the mean, minimum and maximum of its values.
+type Band = [4]float64
 
 // Extent is the lowest and the highest value of an interval, and the series that have them.
 type Extent struct {
@@ -96,6 +102,9 @@ func (r *reducer) ranked() []*trace {
 }
 
 func (r *reducer) chart(chosen []string) *Chart {
+	if r.exceeds(r.Width / pixelsPerInterval) {
+		r.coarsen(2 * r.step)
+	}
 	c := &Chart{Bars: r.layout.bars, X: r.layout.xName, Rows: r.rows, Series: []Series{}}
 	kept := r.largestCategories()
 	for _, i := range kept {
@@ -110,19 +119,21 @@ func (r *reducer) chart(chosen []string) *Chart {
 				c.Others = append(c.Others, t.name)
 			}
 		case c.Bars:
-			c.Series = append(c.Series, Series{t.name, t.column, t.intervals.bars(kept)})
+			c.Series = append(c.Series, Series{Name: t.name, Column: t.column, Segments: t.intervals.bars(kept)})
 		default:
-			line, reduced := t.intervals.line(r.step())
-			c.Series = append(c.Series, Series{t.name, t.column, line})
+			line, reduced := t.intervals.line(r.step)
+			s := Series{Name: t.name, Column: t.column, Segments: line}
 			if reduced {
-				c.Interval = millis(r.step())
+				c.Interval = millis(r.step)
+				s.Bands = t.intervals.bands(r.step)
 			}
+			c.Series = append(c.Series, s)
 		}
 	}
 	slices.SortFunc(c.Series, func(a, b Series) int { return cmp.Compare(a.Name, b.Name) })
 	slices.Sort(c.Others)
 	if c.OmittedSeries > 0 && !c.Bars && len(r.Only) == 0 {
-		c.Envelope = r.all.envelope(r.step())
+		c.Envelope = r.all.envelope(r.step)
 	}
 	return c
 }

@@ -67,6 +67,52 @@ func TestKeepsExtremes(t *testing.T) {
 	}
 }
 
+// Intervals are round, and their bands equal those computed from all samples.
+func TestBands(t *testing.T) {
+	round := []float64{10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, 86400, 172800}
+	for seed := range uint64(30) {
+		rng := rand.New(rand.NewPCG(seed, 2))
+		every, width := int64(math.Pow(1.3, float64(seed)))*second, 200+rng.IntN(200)
+		b := table(column.Timestamp, column.Double)
+		samples := map[float64]float64{}
+		for _, i := range rng.Perm(3000) {
+			at, v := int64(i-500)*every, rng.NormFloat64()
+			b.AppendRow(column.I64(at), column.F64(v))
+			samples[millis(at)] = v
+		}
+		c := reduce(t, b, Options{Width: width})
+		values := map[float64][]float64{}
+		for at, v := range samples {
+			values[math.Floor(at/c.Interval)] = append(values[math.Floor(at/c.Interval)], v)
+		}
+		bands := c.Series[0].Bands[0]
+		if !slices.Contains(round, c.Interval/1000) || len(bands) != len(values) || len(bands) < width/6 {
+			t.Fatalf("seed %d: %d bands of %v ms at width %d, want %d", seed, len(bands), c.Interval, width, len(values))
+		}
+		for _, band := range bands {
+			all, mean := values[math.Floor(band[0]/c.Interval)], 0.0
+			for _, v := range all {
+				mean += v / float64(len(all))
+			}
+			if math.Abs(band[1]-mean) > 1e-9 || band[2] != slices.Min(all) || band[3] != slices.Max(all) {
+				t.Fatalf("seed %d: %v summarizes %v", seed, band, all)
+			}
+		}
+	}
+}
+
+func TestBandsOfExtremeValuesAndTimes(t *testing.T) {
+	b := table(column.Timestamp, column.Double)
+	for i := range int64(10) {
+		b.AppendRow(column.I64(math.MinInt64+i), column.F64(math.MaxFloat64))
+		b.AppendRow(column.I64(math.MaxInt64-i), column.F64(-math.MaxFloat64))
+	}
+	bands := slices.Concat(reduce(t, b, Options{}).Series[0].Bands...)
+	if len(bands) != 2 || bands[0][1] != math.MaxFloat64 || bands[1][1] != -math.MaxFloat64 {
+		t.Error(bands)
+	}
+}
+
 func TestGaps(t *testing.T) {
 	type run struct{ from, to, every int64 }
 	for _, c := range []struct {
@@ -127,7 +173,7 @@ func TestBars(t *testing.T) {
 	}
 	c := reduce(t, b, Options{Width: 3 * pixelsPerCategory})
 	got := fmt.Sprint(c.Bars, c.Categories, c.OmittedCategories, c.Series)
-	if got != "true [10 8 6] 2 [{R1 c2 [[[0 5] [1 -9] [2 7]]]}]" {
+	if got != "true [10 8 6] 2 [{R1 c2 [[[0 5] [1 -9] [2 7]]] []}]" {
 		t.Error(got)
 	}
 }

@@ -152,7 +152,8 @@ function notes(data, total) {
     data.bars && 'X axis: ' + label(data.x),
     data.series.length < total && (data.envelope ? 'Highest ' + count + '; the grey band spans all' : count),
     data.omitted_categories > 0 && number(data.omitted_categories) + ' smaller categories omitted',
-    data.interval_ms >= 1000 && 'Min and max per ' + duration(data.interval_ms / 1000),
+    data.interval_ms >= 1000 && data.series.some((s) => s.bands)
+      && 'Line: mean per ' + duration(data.interval_ms / 1000) + '; band: min to max',
     data.ownPeriod && 'The query sets the period',
     data.notice,
   ].filter((note) => note).join(' · ');

@@ -4,7 +4,7 @@ import { h, morph } from './dom.js';
 import { dateAndTime, label, number } from './format.js';
 import { between, setRange } from './range.js';
 /** @import { Plot } from './chartplot.js' */
-/** @import { Point } from './types.js' */
+/** @import { Point, Series } from './types.js' */
 
 const SNAP = 3; // pixels within which the cursor prefers a peak, which may be too narrow to hit
 const MIN_DRAG = 10; // pixels
@@ -117,14 +117,24 @@ export class Cursor {
       ?? best(spanning, (p) => Math.abs(offset(p)));
   }
 
+  /** @type {(s: Series, at: number) => number | undefined} Of the interval, if its values differ. */
+  #meanAt(s, at) {
+    const step = this.#plot.data.interval_ms;
+    const [, mean, min, max] = s.bands?.flat().find((b) => Math.floor(b[0] / step) === Math.floor(at / step)) ?? [];
+    return min < max ? mean : undefined;
+  }
+
   /** The values at the cursor, highest first. They include an omitted series if it is the lowest or highest there. */
   #readings() {
     const { series, envelope = [] } = this.#plot.data;
-    const found = series.map((s) => ({ name: s.name, color: 'color' + s.color, point: this.#pointOf(s.segments) }));
+    const found = series.map((s) => {
+      const point = this.#pointOf(s.segments);
+      return { name: s.name, color: 'color' + s.color, point, mean: point && this.#meanAt(s, point[0]) };
+    });
     for (const side of ['min', 'max']) {
       const point = this.#pointOf(envelope.map((segment) => segment.map((e) => [e.at, e[side]])));
       const name = envelope.flat().find((e) => e.at === point?.[0])?.[side + '_of'];
-      if (!found.some((r) => r.name === name)) found.push({ name, color: 'soft', point });
+      if (!found.some((r) => r.name === name)) found.push({ name, color: 'soft', point, mean: undefined });
     }
     return found.filter((r) => r.point).sort((a, b) => b.point[1] - a.point[1]);
   }
@@ -146,7 +156,8 @@ export class Cursor {
     return layer(plot.svg(marks), h('div', { class: 'tooltip', style },
       h('strong', null, bars ? label(x) + ' ' + (categories[Math.round(at)] ?? '') : dateAndTime(at)),
       readings.map((r) => h('p', null, h('i', { class: r.color }), h('span', null, r.name), ' ',
-        h('b', null, number(r.point[1]) + this.#unit))),
+        h('b', null, number(r.point[1]) + this.#unit),
+        r.mean !== undefined && h('small', null, ' mean ' + number(r.mean)))),
       readings.length === 0 && h('p', null, 'No data')));
   }
 }

@@ -16,6 +16,7 @@ import { timeTicks, valueTicks } from './ticks.js';
 
 const LETTER = 7; // approximate width in pixels
 const TOP = 10;
+const MIN_PEAK = 12; // pixels
 const FEW_POINTS = 40; // up to which each has a dot
 
 /** @param {number} v */
@@ -23,6 +24,21 @@ function tickText(v) {
   const size = Math.abs(v);
   const extreme = size >= 1e12 || (size > 0 && size < 1e-5);
   return extreme ? v.toExponential(2) : (v + 0).toLocaleString('en', { maximumSignificantDigits: 14 });
+}
+
+/** @type {(values: number[], share: number) => number} */
+const quantile = (values, share) => values.sort((a, b) => a - b)[Math.round(share * (values.length - 1))];
+
+/**
+ * The intervals that are far taller than most, or reach beyond nearly all others, as a thaw does among defrost cycles.
+ * @param {{x: number, top: number, bottom: number}[]} all In pixels.
+ */
+function peaksOf(all) {
+  const tall = 2 * quantile(all.map((b) => b.bottom - b.top), 0.9);
+  const high = quantile(all.map((b) => b.top), 0.02) - MIN_PEAK / 2;
+  const low = quantile(all.map((b) => b.bottom), 0.98) + MIN_PEAK / 2;
+  return all.filter((b) => b.bottom - b.top > MIN_PEAK)
+    .filter((b) => b.bottom - b.top > tall || b.top < high || b.bottom > low);
 }
 
 export class Plot {
@@ -84,7 +100,7 @@ export class Plot {
       h('path', { class: 'gridline', d: this.ticks.map(across).join('') }),
       this.ticks.map((v) => h('text', { x: this.left - 8, y: this.y(v) + 4, 'text-anchor': 'end' }, tickText(v))),
       fitting.map((t) => h('text', { x: this.x(t.at), y: this.bottom + 18, 'text-anchor': 'middle' }, t.text)),
-      this.data.bars ? this.#bars() : [this.#envelope(), this.#lines()],
+      this.data.bars ? this.#bars() : [this.#envelope(), this.#bands(), this.#lines()],
       this.options.thresholds.map((t) => h('g', { class: 'threshold ' + t.tone }, h('path', { d: across(t.at) }),
         h('text', { x: this.left + (t.tone === 'bad' ? 4 : 10 * LETTER), y: this.y(t.at) - 4 }, t.text))));
   }
@@ -111,13 +127,28 @@ export class Plot {
     return h('path', { class: 'envelope', d: outlines.join('') });
   }
 
+  /** The range of each interval. A peak is too narrow for a light band, so it also gets a stroke. */
+  #bands() {
+    const dense = this.options.scatter ? [] : this.data.series.filter((s) => s.bands);
+    return dense.map((s) => {
+      const outlines = s.bands.map((bands) => this.path([...bands.map(([at, , , max]) => [at, max]),
+        ...bands.toReversed().map(([at, , min]) => [at, min])]) + 'z');
+      const peaks = peaksOf(s.bands.flat().map(([at, , min, max]) =>
+        ({ x: this.x(at), top: this.y(max), bottom: this.y(min) })));
+      return h('g', { class: 'color' + s.color, style: `--bands: ${dense.length}` },
+        h('path', { class: 'band', d: outlines.join('') }),
+        h('path', { class: 'peaks', d: peaks.map((b) => `M${b.x} ${b.top}V${b.bottom}`).join('') }));
+    });
+  }
+
   #lines() {
     return this.data.series.map((s) => {
-      const allDots = this.options.scatter || s.segments.flat().length <= FEW_POINTS;
-      const dots = s.segments.filter((points) => allDots || this.x(points.at(-1)[0]) - this.x(points[0][0]) < 1).flat();
+      const segments = (!this.options.scatter && s.bands) || s.segments; // a band starts with its time and mean
+      const allDots = this.options.scatter || segments.flat().length <= FEW_POINTS;
+      const dots = segments.filter((points) => allDots || this.x(points.at(-1)[0]) - this.x(points[0][0]) < 1).flat();
       return h('g', { class: 'color' + s.color },
         h('path',
-          { class: 'line', d: this.options.scatter ? '' : s.segments.map((points) => this.path(points)).join('') }),
+          { class: 'line', d: this.options.scatter ? '' : segments.map((points) => this.path(points)).join('') }),
         h('path', { class: 'dots', d: dots.map((p) => this.path([p]) + 'h0').join('') }));
     });
   }

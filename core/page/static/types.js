@@ -10,6 +10,7 @@
  * @property {string} kind
  * @property {Column[]} columns
  * @property {string[]} entity
+ * @property {number} rows
  * @property {string} [time]
  * @property {boolean} [time_series]
  * @property {boolean} [windowed]
@@ -52,7 +53,8 @@
  */
 
 /** @typedef {[x: number, value: number]} Point */
-/** @typedef {{name: string, column: string, segments: Point[][], color?: number}} Series */
+/** @typedef {[at: number, mean: number, min: number, max: number]} Band */
+/** @typedef {{name: string, column: string, segments: Point[][], bands?: Band[][], color?: number}} Series */
 /** @typedef {{at: number, min: number, max: number, min_of: string, max_of: string}} Extent */
 
 /**
@@ -69,6 +71,70 @@
  * @property {Extent[][]} [envelope]
  * @property {string} [notice]
  * @property {boolean} [ownPeriod] The default time range gave way to the condition of the query.
+ */
+
+/**
+ * @typedef {object} QueryStatus The work of a streaming table or a rule.
+ * @property {'streaming' | 'alert'} kind
+ * @property {string} name
+ * @property {?string[]} reads
+ * @property {number} rows_in
+ * @property {number} rows_out
+ * @property {number} rows_in_per_second
+ * @property {number} rows_out_per_second
+ * @property {number} state_keys
+ * @property {number} state_bytes
+ * @property {number} share
+ */
+
+/**
+ * @typedef {object} Sink
+ * @property {string} name
+ * @property {boolean} active This node writes it.
+ * @property {boolean} all_tables
+ * @property {string[]} [tables]
+ * @property {number} rows
+ * @property {number} lag
+ * @property {number} refused
+ * @property {number} retries
+ * @property {string} [error]
+ * @property {string} [missing]
+ */
+
+/**
+ * @typedef {object} Gap Rows that a sink has missed.
+ * @property {string} sink
+ * @property {string} cause
+ * @property {string} [from]
+ * @property {string} [to]
+ * @property {string[]} [resending]
+ * @property {number} resent_rows
+ * @property {string[]} [lost]
+ * @property {string} [error]
+ */
+
+/**
+ * @typedef {object} Status The parts of /v1/status that typed files use.
+ * @property {string} node
+ * @property {string} time
+ * @property {{name: string, readings?: number, ignored?: {column: string}[]}[]} tables
+ * @property {{stream: string, missing?: string}[]} streams
+ * @property {Sink[]} sinks
+ * @property {{busy: number, queries: QueryStatus[]}} [processing]
+ * @property {{kind: string, name: string, why: string}[]} [suspended]
+ * @property {{table: string, rows: number, command: string}[]} [missed]
+ */
+
+/**
+ * @typedef {object} Job An entry of /v1/jobs.
+ * @property {number} id
+ * @property {string} cause
+ * @property {string[]} tables
+ * @property {string} phase
+ * @property {string} node
+ * @property {string} [began]
+ * @property {number} total
+ * @property {number} percent
  */
 
 /** @typedef {{name: string, id: string}} Device A key column and its value. */
