@@ -92,6 +92,9 @@ func (n *Node) status(p *parts) api.Status {
 
 func historyStatus(x history.Span) api.HistoryStatus {
 	h := api.HistoryStatus{Stream: x.Stream, Since: api.Timestamp(x.Oldest), Readings: x.Readings, Bytes: x.Bytes}
+	if x.Time != "" && x.Min <= x.Max {
+		h.Oldest = api.Timestamp(x.Min)
+	}
 	const day = 24 * 3600 * 1_000_000
 	if kept := x.Newest - x.Oldest; kept > day/24 { // less says nothing of a day
 		h.Daily = int(float64(x.Bytes) * day / float64(kept))

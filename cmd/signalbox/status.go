@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -137,7 +138,7 @@ func printAgentStates(w io.Writer, s *api.Status) {
 }
 
 func printSinks(w io.Writer, s *api.Status) {
-	fmt.Fprintln(w, "\nSINK\tSCOPE\tENTRIES BEHIND\tROWS WRITTEN HERE\tREFUSED\tRETRIES\tERROR")
+	fmt.Fprintln(w, "\nSINK\tSCOPE\tENTRIES BEHIND\tROWS AND ALERTS WRITTEN HERE\tREFUSED\tRETRIES\tERROR")
 	for _, k := range s.Sinks {
 		text.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\t%s\n",
 			k.Name, k.Scope, k.Lag, k.Rows, k.Refused, k.Retries, strings.Trim(k.LastError+"; "+k.Missing, "; "))
@@ -145,9 +146,13 @@ func printSinks(w io.Writer, s *api.Status) {
 }
 
 func printTables(w io.Writer, s *api.Status) {
-	fmt.Fprintln(w, "\nTABLE\tKIND\tROWS\tWATERMARK")
+	fmt.Fprintln(w, "\nTABLE\tKIND\tROWS IN MEMORY\tWATERMARK")
 	for _, x := range s.Tables {
-		text.Fprintf(w, "%s\t%s\t%d\t%s\n", x.Name, x.Kind, x.Rows, x.Watermark)
+		rows := fmt.Sprint(x.Rows)
+		if x.Kind == string(ddl.KindStream) { // its readings are in history
+			rows = "–"
+		}
+		text.Fprintf(w, "%s\t%s\t%s\t%s\n", x.Name, x.Kind, rows, x.Watermark)
 	}
 }
 
@@ -168,7 +173,7 @@ func printQueries(w io.Writer, p *api.Processing) {
 }
 
 func printHistoryUse(w io.Writer, s *api.Status) {
-	fmt.Fprintln(w, "\nSTREAM\tREADINGS KEPT HERE\tSINCE\tTAKE\tA DAY")
+	fmt.Fprintln(w, "\nSTREAM\tREADINGS KEPT HERE\tOLDEST READING\tRECEIVED SINCE\tSIZE\tRECEIVED A DAY")
 	for _, x := range s.History {
 		daily, take := "–", "in memory"
 		if x.Bytes > 0 {
@@ -177,7 +182,7 @@ func printHistoryUse(w io.Writer, s *api.Status) {
 		if x.Daily > 0 {
 			daily = size(int64(x.Daily))
 		}
-		text.Fprintf(w, "%s\t%d\t%s\t%s\t%s\n", x.Stream, x.Readings, x.Since, take, daily)
+		text.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\n", x.Stream, x.Readings, cmp.Or(x.Oldest, "–"), x.Since, take, daily)
 	}
 	if s.Coverage == nil || s.Coverage.Forecast == nil {
 		return

@@ -20,3 +20,17 @@ func TestStatusPrintsTheForecast(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusSaysWhatItCounts(t *testing.T) {
+	var out strings.Builder
+	err := printStatus(&out, &api.Status{
+		Tables:  []api.TableStatus{{Name: "bus", Kind: "stream"}, {Name: "load", Kind: "streaming", Rows: 100000}},
+		History: []api.HistoryStatus{{Stream: "bus", Readings: 7, Oldest: "last-week", Since: "today"}}})
+	words := strings.Join(strings.Fields(out.String()), " ")
+	for _, want := range []string{"ROWS IN MEMORY WATERMARK bus stream – load streaming 100000",
+		"OLDEST READING RECEIVED SINCE", "bus 7 last-week today"} {
+		if err != nil || !strings.Contains(words, want) {
+			t.Errorf("want %q: %v\n%s", want, err, &out)
+		}
+	}
+}

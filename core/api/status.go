@@ -61,10 +61,12 @@ type Status struct {
 // HistoryStatus says how far back the readings of a stream go, and what they take.
 type HistoryStatus struct {
 	Stream   string `json:"stream"`
-	Since    string `json:"since"`
+	Since    string `json:"since"` // when the first of them was received or imported
 	Readings int    `json:"readings"`
 	Bytes    int    `json:"bytes"`
 	Daily    int    `json:"bytes_a_day"`
+	// Oldest is the earliest event time; "" = the stream has none.
+	Oldest string `json:"oldest_reading,omitempty"`
 }
 
 // MemoryStatus is what a node uses of the memory it may use, in bytes. Near the limit queries wait first, then backlogs, and
