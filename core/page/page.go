@@ -50,7 +50,7 @@ func tileHost(d ddl.Document) string {
 		return ""
 	}
 	u, err := url.Parse(t.Map.Tiles)
-	if err != nil {
+	if err != nil || u.Host == "" {
 		return ""
 	}
 	return " " + u.Scheme + "://" + u.Host

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"signalbox/core/document"
+	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 )
 
@@ -41,6 +42,7 @@ func TestTemplate(t *testing.T) {
 		"tables: [{title: T}]":            "each needs the name of a table",
 		"columns: {a: {bad: over 5}}":     `columns: a: "over 5" is no limit`,
 		"columns: {a: {warn: '> 5; x'}}":  "is no limit",
+		"map: {layers: [{title: T}]}":     "each layer needs a title and a query",
 		"map: {tiles: 'javascript:a{z}'}": "tiles is an address",
 		"map: {tiles: 'https://a;script-src *;/{z}/{x}/{y}.png'}":              "tiles is an address",
 		"map: {tiles: 'https://tiles.example/static.png'}":                     "tiles is an address",
@@ -67,5 +69,23 @@ func TestPolicy(t *testing.T) {
 		if !strings.Contains(w.Body.String(), "<title>Signalbox</title>") {
 			t.Errorf("no page: %s", w.Body)
 		}
+	}
+}
+
+func TestLayersNeedNoTilesButAPosition(t *testing.T) {
+	const text = "title: T\nmap: {layers: [{title: Stops, query: stop_lat stop_lon}, {title: Names, query: name lat}]}"
+	var page Template
+	if err := errors.Join(check(text), document.Decode(ddl.Document{Text: text}, &page)); err != nil {
+		t.Fatal(err)
+	}
+	problems := page.BrokenPanels(func(query string) (*column.Schema, error) {
+		first, second, _ := strings.Cut(query, " ")
+		return &column.Schema{Fields: []column.Field{{Name: first}, {Name: second}}}, nil
+	})
+	if len(problems) != 1 || !strings.HasPrefix(problems[0], `map layer "Names" cannot be shown: it needs`) {
+		t.Error(problems)
+	}
+	if host := tileHost(ddl.Document{Text: text}); host != "" {
+		t.Errorf("the policy allows %q", host)
 	}
 }

@@ -1,7 +1,10 @@
 package page
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"signalbox/core/internal/series"
@@ -16,6 +19,9 @@ func (t *Template) BrokenPanels(compile func(query string) (*column.Schema, erro
 		if err == nil && kind == "chart" {
 			err = series.Check(columns)
 		}
+		if err == nil && kind == "map layer" {
+			err = checkLayer(columns)
+		}
 		if err != nil {
 			reason, _, _ := strings.Cut(err.Error(), "\n")
 			problems = append(problems, fmt.Sprintf("%s %q cannot be shown: %s", kind, title, reason))
@@ -26,6 +32,11 @@ func (t *Template) BrokenPanels(compile func(query string) (*column.Schema, erro
 	}
 	for _, c := range t.Charts {
 		check("chart", c.Title, c.Query)
+	}
+	if t.Map != nil {
+		for _, l := range t.Map.Layers {
+			check("map layer", l.Title, l.Query)
+		}
 	}
 	for _, c := range t.Tables {
 		if c.Query != "" {
@@ -39,4 +50,21 @@ func (t *Template) BrokenPanels(compile func(query string) (*column.Schema, erro
 		check("table", c.Table, query+" FROM "+sql.QuoteName(c.Table))
 	}
 	return problems
+}
+
+// The columns that place the rows of a layer. static/maplayers.js has the same patterns.
+var (
+	latitudeName  = regexp.MustCompile(`(?i)(^|_)lat(itude)?$`)
+	longitudeName = regexp.MustCompile(`(?i)(^|_)(lon|lng|long|longitude)$`)
+	geometryName  = regexp.MustCompile(`(?i)^(geometry|geom|the_geom|wkt|shape|polygon)$`)
+)
+
+func checkLayer(s *column.Schema) error {
+	has := func(name *regexp.Regexp) bool {
+		return slices.ContainsFunc(s.Fields, func(f column.Field) bool { return name.MatchString(f.Name) })
+	}
+	if has(geometryName) || has(latitudeName) && has(longitudeName) {
+		return nil
+	}
+	return errors.New("it needs the columns lat and lon, or WKT in a column named geometry")
 }

@@ -58,10 +58,18 @@ type Look struct {
 	Bad   string `yaml:"bad"`
 }
 
-// Map names a server that has pictures of the ground. Without one the ground is plain.
+// Map is the background of the map: tiles from a server, and layers from queries. Both are optional.
 type Map struct {
-	Tiles  string `yaml:"tiles"` // https://HOST/{z}/{x}/{y}.png
-	Credit string `yaml:"credit"`
+	Tiles  string  `yaml:"tiles"` // https://HOST/{z}/{x}/{y}.png
+	Credit string  `yaml:"credit"`
+	Layers []Layer `yaml:"layers"`
+}
+
+// Layer draws the rows of a query, which have a WKT geometry or a latitude and a longitude.
+type Layer struct {
+	Title   string `yaml:"title"`
+	Query   string `yaml:"query"`
+	Connect bool   `yaml:"connect"` // points with the same name form a line, in the order of the rows
 }
 
 // Check says what is wrong with a template.
@@ -118,9 +126,24 @@ func (t *Template) check() error {
 		}
 	}
 	if t.Map != nil {
-		if u, err := url.Parse(t.Map.Tiles); err != nil || u.Scheme != "https" && u.Scheme != "http" || !hostName.MatchString(u.Host) || !strings.Contains(t.Map.Tiles, "{z}") {
-			return document.At("map", "tiles is an address such as https://HOST/{z}/{x}/{y}.png, not %q", t.Map.Tiles)
+		return t.Map.check()
+	}
+	return nil
+}
+
+func (m *Map) check() error {
+	for _, l := range m.Layers {
+		if l.Title == "" || l.Query == "" {
+			return document.At("map", "each layer needs a title and a query, such as SELECT name, lat, lon FROM stops")
 		}
+	}
+	if m.Tiles == "" && len(m.Layers) > 0 {
+		return nil
+	}
+	u, err := url.Parse(m.Tiles)
+	isWeb := err == nil && (u.Scheme == "https" || u.Scheme == "http") && hostName.MatchString(u.Host)
+	if !isWeb || !strings.Contains(m.Tiles, "{z}") {
+		return document.At("map", "tiles is an address such as https://HOST/{z}/{x}/{y}.png, not %q", m.Tiles)
 	}
 	return nil
 }

@@ -90,10 +90,14 @@ const valueIn = ({ t, rows }, column) => rows[0][t.columns.findIndex((c) => c.na
 /** @type {(t: Table, c: Column) => ?Element} */
 const unitOf = (t, c) => (lookOf(c.name, t.name).unit ? h('small', null, ' ' + lookOf(c.name, t.name).unit) : null);
 
+/** @param {any} v */
+const isGeometry = (v) => /^(MULTI)?(LINESTRING|POLYGON) ?\(/.test(v);
+
 /** @type {(source: Source, key: string) => Element} */
 function latestCard(source, key) {
   const { t, rows: [row] } = source;
-  const shown = t.columns.filter((c) => c.name !== key && !isPlace(c.name) && !isOwnTime(t.columns, c));
+  const shown = t.columns.filter((c) => c.name !== key && !isPlace(c.name) && !isOwnTime(t.columns, c)
+    && !isGeometry(valueIn(source, c.name)));
   const title = h('a', { href: tableLink(t.name) }, label(t.name));
   return card(title, 'latest values', h('dl', { id: 'values:' + t.name }, shown.map((c) => {
     const v = valueIn(source, c.name);

@@ -1,9 +1,10 @@
 // A map of whatever has coordinates: where things are, and the way they came. It needs no other host: the ground is plain,
-// unless a template names a server with tiles.
+// unless a template has layers or names a server with tiles.
 import { equals, query, quoteName } from './api.js';
 import { h, morph } from './dom.js';
 import { allTemplates, lookOf, readBy, titleOf, tone } from './look.js';
 import { isNumber, label, number, plural, time as timeText } from './format.js';
+import { drawLayers, layerLegend, loadLayers, pointsOf, positionsOf, project } from './maplayers.js';
 import { download, queryRange, rangeCSV } from './panel.js';
 import { card, inAlarm, keyLink, labelColumns } from './parts.js';
 import { currentRange, keepRange } from './range.js';
@@ -22,31 +23,32 @@ const longitude = (t) => t.columns.find((c) => isNumber(c.type) && /^(lon|lng|lo
 
 const views = new Map(); // by title: {origin, x, y, width, chosen}
 
-// project is Web Mercator (EPSG:3857), which tiles are made in, with the earth from 0 to 1.
-function project(lat, lon) {
-  const s = Math.sin((Math.max(-85, Math.min(85, lat)) * Math.PI) / 180);
-  return [lon / 360 + 0.5, 0.5 - Math.log((1 + s) / (1 - s)) / (4 * Math.PI)];
-}
-
 const isLocated = (t) => latitude(t) && longitude(t);
 
-function mapOf(name, places, lines) {
-  if (!views.has(name)) views.set(name, { origin: places[0]?.at ?? lines[0][0], chosen: false });
-  return picture(viewOf(views.get(name), places, lines), places, lines);
+function mapOf(name, places, lines, layers) {
+  if (!views.has(name)) views.set(name, { origin: places[0]?.at ?? lines[0]?.[0] ?? positionsOf(layers)[0] });
+  return [picture(viewOf(views.get(name), places, lines, layers), places, lines, layers), layerLegend(layers)];
 }
 
 // mapCard shows the current positions of all devices, and their newest tracks in the time range. It is null without any.
-export async function mapCard(tables, alerts) {
+export async function mapCard(tables, alerts, template) {
+  const loading = loadLayers(template);
   const located = tables.filter((t) => t.kind !== 'stream' && isLocated(t) && t.entity.length > 0);
   const { past } = currentRange();
   const lines = (await Promise.all(located.filter((t) => t.time_series).map(linesOf))).flat();
   const showsPast = past && lines.length > 0;
   const places = showsPast ? lines.map((line) => line.end)
     : (await Promise.all(located.filter((t) => !t.time_series).map((t) => placesOf(t, alerts)))).flat();
-  if (places.length === 0 && lines.length === 0) return null;
+  const layers = await loading;
+  const hint = h('p', { class: 'soft', id: 'place' }, 'Select a marker for details.');
+  if (places.length === 0 && lines.length === 0) {
+    const drawn = layers.filter((l) => l.shapes.length > 0).map((l) => l.title);
+    if (drawn.length > 0) return card('Map', drawn.join(', '), mapOf('layers:' + template.title, [], [], layers), hint);
+    return layers.some((l) => l.note) ? card('Map', '', layerLegend(layers)) : null;
+  }
   const count = (places.length === MAX_PLACES ? 'first ' : '') + plural(places.length, showsPast ? 'position' : 'current position');
-  return card('Map', count + (showsPast ? ' at the end of the range' : ''), mapOf('', places, lines.map((line) => line.points)),
-    h('p', { class: 'soft', id: 'place' }, 'Select a marker for details.'));
+  return card('Map', count + (showsPast ? ' at the end of the range' : ''),
+    mapOf('', places, lines.map((line) => line.points), layers), hint);
 }
 
 /**
@@ -55,6 +57,7 @@ export async function mapCard(tables, alerts) {
  */
 export async function trackCard(tables, alerts, device) {
   const located = tables.filter((t) => isLocated(t) && t.entity[0] === device.name);
+  const layers = located.length > 0 ? await loadLayers(allTemplates()[0]) : [];
   const { start, end } = currentRange();
   const seconds = Math.ceil((end - start) / 1000 / MAX_PASSED);
   for (const t of located.filter((x) => x.time_series)) { // streams precede their tables
@@ -67,10 +70,11 @@ export async function trackCard(tables, alerts, device) {
     const lines = [...Map.groupBy(rows, (r) => r.slice(3).join()).values()].map((some) => some.map((r) => project(r[1], r[2])));
     return card('Track', 'until ' + timeText(rows.at(-1)[0]),
       download(rangeCSV(`SELECT ${time}, ${parts}, ${lat}, ${lon}${source} ORDER BY 1`), device.id + '-track'),
-      h('div', { class: 'track' }, mapOf(device.id, lines.map((line) => lastSeen(device.name, device.id, line.at(-1))), lines)));
+      h('div', { class: 'track' },
+        mapOf(device.id, lines.map((line) => lastSeen(device.name, device.id, line.at(-1))), lines, layers)));
   }
   const places = (await Promise.all(located.filter((t) => !t.time_series).map((t) => placesOf(t, alerts, device)))).flat();
-  return places.length > 0 ? card('Current position', '', mapOf(device.id, places, [])) : null;
+  return places.length > 0 ? card('Current position', '', mapOf(device.id, places, [], layers)) : null;
 }
 
 const lastSeen = (key, id, at) => ({ key, id, at, tone: '', about: 'last position in the time range' });
@@ -107,22 +111,27 @@ async function linesOf(t) {
 }
 
 // viewOf is the part of the earth that is shown: what somebody chose, or nearly all places. Some wrong ones do not count.
-function viewOf(view, places, lines) {
+function viewOf(view, places, lines, layers) {
   if (view.chosen) return view;
   const all = [...places.map((p) => p.at), ...(places.length > 1 ? [] : lines.flat())];
-  const [left, right] = spread(all.map((p) => (p[0] - view.origin[0]) * UNITS));
-  const [top, bottom] = spread(all.map((p) => (p[1] - view.origin[1]) * UNITS));
-  const wanted = 1.15 * Math.max(right - left, (bottom - top) * 2, UNITS / 40000);
-  view.width = 1.3 ** Math.ceil(Math.log(wanted) / Math.log(1.3)); // in steps, so that the picture does not tremble
-  const grid = view.width / 16;
+  const network = places.length === 1 ? [] : positionsOf(layers); // it keeps the view still, also at night
+  const [[left, right], [top, bottom]] = [0, 1].map((axis) => {
+    const along = (list) => list.map((p) => (p[axis] - view.origin[axis]) * UNITS);
+    const ends = [...spread(along(all), 50), ...spread(along(network), 1000)].filter((v) => v !== undefined);
+    return [Math.min(...ends), Math.max(...ends)];
+  });
+  const wanted = 1.1 * Math.max(right - left, (bottom - top) * 2, UNITS / 40000);
+  view.width = 1.1 ** Math.ceil(Math.log(wanted) / Math.log(1.1)); // in steps, so that the picture does not tremble
+  const grid = view.width / 32;
   view.x = Math.round((left + right) / 2 / grid) * grid;
   view.y = Math.round((top + bottom) / 2 / grid) * grid;
   return view;
 }
 
-function spread(values) {
+// spread is the lowest and the highest value, but for one in so many at each end.
+function spread(values, oneIn) {
   const sorted = values.toSorted((a, b) => a - b);
-  const cut = Math.floor(sorted.length / 50);
+  const cut = Math.floor(sorted.length / oneIn);
   return [sorted[cut], sorted[sorted.length - 1 - cut]];
 }
 
@@ -130,35 +139,65 @@ const boxOf = (view) => [view.x - view.width / 2, view.y - view.width / 4, view.
 
 const lettersOf = (view) => (12 * view.width) / Math.min(620, innerWidth - 50); // about 12 pixels in units of the map
 
-function picture(view, places, lines) {
+// write draws labels, but none that would cover an earlier one.
+function write(view, labels) {
+  const size = lettersOf(view);
+  const taken = [];
+  return labels.filter((l) => l.text).map(({ at, text, kind }) => {
+    const [x, y] = [0, 1].map((axis) => (at[axis] - view.origin[axis]) * UNITS);
+    const width = 0.6 * size * text.length;
+    const fitsRight = x + size + width < view.x + view.width / 2;
+    const side = kind === 'area' ? 'middle' : fitsRight ? 'start' : 'end';
+    const left = { middle: x - width / 2, start: x + size, end: x - size - width }[side];
+    const base = kind === 'area' ? y - 0.4 * size : y + 0.35 * size;
+    const covers = (t) => Math.abs(t.base - base) < size && t.left < left + width && left < t.left + t.width;
+    if (taken.some(covers)) return null;
+    taken.push({ left, width, base });
+    const dx = { middle: 0, start: '.8em', end: '-.8em' }[side];
+    return h('text', { class: kind, x: x.toFixed(1), y: base.toFixed(1), dx, 'text-anchor': side, 'font-size': size,
+      'stroke-width': size / 4 }, text);
+  });
+}
+
+function picture(view, places, lines, layers) {
   const put = ([x, y]) => ((x - view.origin[0]) * UNITS).toFixed(1) + ' ' + ((y - view.origin[1]) * UNITS).toFixed(1);
   const dots = (kind, list) => (list.length > 0 ? h('path', { class: 'place ' + kind, d: list.map((p) => 'M' + put(p.at) + 'h0').join('') }) : null);
-  const shown = places.filter((p) => Math.abs((p.at[0] - view.origin[0]) * UNITS - view.x) < view.width / 2 && Math.abs((p.at[1] - view.origin[1]) * UNITS - view.y) < view.width / 4);
-  const again = () => morph(document.querySelector('.ground'), picture(view, places, lines)); // without asking the node
+  const shows = ([x, y]) => Math.abs((x - view.origin[0]) * UNITS - view.x) < view.width / 2
+    && Math.abs((y - view.origin[1]) * UNITS - view.y) < view.width / 4;
+  const shown = places.filter((p) => shows(p.at));
+  const names = shown.length <= MAX_NAMED ? shown.map((p) => ({ at: p.at, text: String(p.id), kind: 'device' })) : [];
+  const { shapes, labels } = drawLayers(layers, { put, shows });
+  const again = () => morph(document.querySelector('.ground'), picture(view, places, lines, layers)); // without asking the node
   const change = (factor) => {
     Object.assign(view, { chosen: true, width: Math.min(UNITS, Math.max(50, view.width * factor)) });
     again();
   };
   const button = (text, title, onclick) => h('button', { type: 'button', title, 'aria-label': title, onclick }, text);
-  const art = h('svg', { class: 'map' + (view.chosen ? ' chosen' : ''), style: '--dot: ' + (places.length > 1000 ? 4 : places.length > 100 ? 7 : 10) + 'px', viewBox: boxOf(view), role: 'img', 'aria-label': 'Map of ' + plural(places.length, 'position') + '. The tables list the same positions.', ...moves(view, places, change) },
-    tiles(view), lines.length > 0 ? h('path', { class: 'way', d: lines.map((l) => 'M' + l.map(put).join('L')).join('') }) : null,
+  const texts = Object.groupBy(write(view, [...names, ...labels]).filter((el) => el),
+    (el) => (el.matches('.area') ? 'below' : 'above')); // the name of a zone must not hide a marker
+  const summary = 'Map of ' + (places.length === 0 ? layers.map((l) => l.title).join(', ')
+    : plural(places.length, 'position') + '. The tables list the same positions.');
+  const art = h('svg', { class: 'map' + (view.chosen ? ' chosen' : ''), style: '--dot: ' + (places.length > 1000 ? 4 : places.length > 100 ? 7 : 10) + 'px', viewBox: boxOf(view), role: 'img', 'aria-label': summary, ...moves(view, places, pointsOf(layers), change) },
+    tiles(view), shapes, texts.below, lines.length > 0 ? h('path', { class: 'way', d: lines.map((l) => 'M' + l.map(put).join('L')).join('') }) : null,
+    layers.length > 0 && dots('halo', places),
     dots('fixed', places.filter((p) => p.fixed)), ...['', 'warn', 'bad'].map((k) => dots(k, places.filter((p) => !p.fixed && p.tone === k))),
-    shown.length <= MAX_NAMED ? shown.map((p) => h('text', { x: put(p.at).split(' ')[0], y: put(p.at).split(' ')[1], dx: '.7em', dy: '.35em', 'font-size': lettersOf(view) }, p.id)) : null);
+    texts.above);
   return h('div', { class: 'ground' }, art, scale(view), h('div', { class: 'zoom' }, button('+', 'Zoom in', () => change(1 / 1.6)), button('−', 'Zoom out', () => change(1.6)),
-    button('⤢', 'Fit all', () => { view.chosen = false; viewOf(view, places, lines); again(); })));
+    button('⤢', 'Fit all', () => { view.chosen = false; viewOf(view, places, lines, layers); again(); })));
 }
 
 // moves lets a mouse drag the map, and a finger once somebody has gone nearer; it names the place below a mouse.
-function moves(view, places, change) {
+function moves(view, places, stops, change) {
   const unitsOf = (event) => view.width / event.currentTarget.clientWidth;
-  const nearest = (event) => {
+  const nearest = (event, list) => {
     const frame = event.currentTarget.getBoundingClientRect();
     const x = view.x + (event.clientX - frame.left - frame.width / 2) * unitsOf(event);
     const y = view.y + (event.clientY - frame.top - frame.height / 2) * unitsOf(event);
     const far = (p) => Math.hypot((p.at[0] - view.origin[0]) * UNITS - x, (p.at[1] - view.origin[1]) * UNITS - y);
-    const best = places.reduce((a, b) => (a && far(a) <= far(b) ? a : b), undefined);
+    const best = list.reduce((a, b) => (a && far(a) <= far(b) ? a : b), undefined);
     return best && far(best) < NEAR * unitsOf(event) ? best : undefined;
   };
+  const describe = (p) => p && document.getElementById('place')?.replaceChildren(p.id + ': ' + p.about);
   return {
     onpointerdown: (event) => {
       if (event.pointerType !== 'mouse' && !view.chosen) return;
@@ -172,16 +211,17 @@ function moves(view, places, change) {
         event.currentTarget.setAttribute('viewBox', boxOf(view));
         return;
       }
-      const p = nearest(event);
+      const p = nearest(event, places);
       event.currentTarget.classList.toggle('over', p !== undefined);
-      if (p) document.getElementById('place')?.replaceChildren(p.id + ': ' + p.about);
+      describe(p ?? nearest(event, stops));
     },
     onpointerup: (event) => {
       const moved = view.drag ? Math.hypot(view.drag.at[0] - event.clientX, view.drag.at[1] - event.clientY) : 0;
       view.drag = undefined;
-      const p = nearest(event);
+      const p = nearest(event, places);
       if (moved > 4) change(1);
       else if (p) location.hash = keepRange(keyLink(p.key, p.id));
+      else describe(nearest(event, stops));
     },
     onwheel: (event) => {
       if (!event.ctrlKey && !event.metaKey) return; // the page scrolls; two fingers on a touchpad arrive with ctrl

@@ -37,7 +37,7 @@ export async function overview(title) {
   const [totals, alertCard, map, cards] = await Promise.all([
     Promise.all(template.figures?.map(asked) ?? own.filter((t) => t.single).map((t) => panel(label(t.name), totalsOf(t)))),
     past ? panel('Alert episodes', episodesCard()) : activeCard(active, alerts.alerts.length - active.length),
-    panel('Map', mapCard(isMain ? tables : inScope(template, tables), alerts.alerts)),
+    panel('Map', mapCard(isMain ? tables : inScope(template, tables), alerts.alerts, template)),
     Promise.all(chosen.map((c) =>
       panel(c.title ?? c.table, c.query ? queryCard(c, tables) : tableCard(c, alerts.alerts, tables, status))))]);
   const charts = template.charts?.map((c) => card(c.title, c.unit, chart(c.query, c.title, { look: c })))
@@ -47,7 +47,7 @@ export async function overview(title) {
     h('section', { class: 'figures' + (past ? ' now' : ''), 'aria-label': 'Key figures' },
       totals.flat().length > 0 ? totals : counts(own),
       figure('alerts.firing', active.length, 'Active alerts', '#/alerts', active.length > 0 ? 'bad' : ''),
-      figure('readings', status.readings.applied, 'Readings received', '#/pipeline')),
+      figure('readings', status.readings.applied, 'Live readings', '#/pipeline')),
     h('div', { class: 'panels' }, isMain && alertCard, map, charts),
     h('div', { class: 'panels' }, unknownNames(template, tables), cards),
     !isMain && alertCard,
@@ -85,7 +85,7 @@ async function queryCard({ title, query: sql }, tables) {
   if (rows.length === 0) return card(title, '', h('p', { class: 'empty' }, empty));
   const shown = columns.map((c) => ({ ...c, from: tablesIn(sql), key: keyNames(tables).has(c.name) }));
   return card(title, rows.length > MAX_QUERY_ROWS ? 'first ' + MAX_QUERY_ROWS : '', download(rangeCSV(sql), title),
-    grid('rows:' + title, title, shown, rows.slice(0, MAX_QUERY_ROWS)), notice && h('p', { class: 'soft' }, notice));
+    grid('rows:' + title, title, shown, rows.slice(0, MAX_QUERY_ROWS)), notice && h('p', { class: 'notes' }, notice));
 }
 
 const same = (a, b) => a.toLowerCase() === b?.toLowerCase();
@@ -128,7 +128,7 @@ function firstChart(results, tables) {
 }
 
 function figure(id, n, caption, link, state = '', about = '', unit = '', type = 'bigint') {
-  return h('a', { class: 'figure ' + state, href: link }, h('span', { class: 'number' }, h('span', { id: 'figure:' + id }, value(n, type)), unit ? h('small', null, ' ' + unit) : null),
+  return h('a', { class: 'figure ' + state + (type === 'string' ? ' text' : ''), href: link }, h('span', { class: 'number' }, h('span', { id: 'figure:' + id }, value(n, type)), unit ? h('small', null, ' ' + unit) : null),
     h('span', { class: 'caption' }, caption), about ? h('small', null, about) : null);
 }
 
@@ -171,7 +171,7 @@ async function tableCard({ table, title, columns: named }, alerts, tables, statu
   const shown = columns.map((c, i) => ({ ...c, key: keys.has(c.name), most: c === measure ? highest(rows.map((r) => r[i])) : 0 }));
   const start = columns.findIndex((c) => c.name === t.time);
   const whole = !rows.some((r) => lacking.has(r[start]));
-  return card(link, t.time_series ? 'newest rows in the time range' : (t.rows > rows.length ? rows.length + ' of ' : '') + plural(t.rows, 'row'),
+  return card(link, followsRange(t) ? 'newest rows in the time range' : (t.rows > rows.length ? rows.length + ' of ' : '') + plural(t.rows, 'row'),
     tableGrid(t, whole ? shown : [...shown, { name: 'agents' }], whole ? rows : rows.map((r) => [...r, agents(lacking.get(r[start]))]),
       inAlarm(t, alerts, columns.map((c) => c.name))));
 }
