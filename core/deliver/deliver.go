@@ -231,6 +231,9 @@ type Status struct {
 	Gap string `json:"-"`
 	// HeldTables is how many tables fail or are catching up while the others are written. LastError names them.
 	HeldTables int `json:"held_tables,omitempty"`
+	// AllTables reports that it takes every streaming table, and not only Tables. It always takes alerts.
+	AllTables bool     `json:"all_tables"`
+	Tables    []string `json:"tables,omitempty"`
 	// Behind is for how long something has been left to write, on the node that writes.
 	Behind time.Duration `json:"-"`
 }
@@ -243,6 +246,10 @@ func (d *Delivery) Status() []Status {
 	for _, w := range d.workers {
 		w.set(func(s *Status) {
 			k := *s
+			k.AllTables = true
+			if selective, ok := w.sink.(sinks.Selective); ok {
+				k.Tables, k.AllTables = selective.Selection()
+			}
 			if k.Active {
 				k.Behind = time.Since(w.hadAll)
 				w.reportHeld(&k)

@@ -3,7 +3,7 @@ import { h } from './dom.js';
 import { bytes, number, plural, time } from './format.js';
 
 // BEHIND is how many log entries a sink may lack before the page says so: less is what is on its way.
-const BEHIND = 1000;
+export const BEHIND = 1000;
 
 // LOW is the share of the disk that should be free.
 const LOW = 0.1;
