@@ -20,6 +20,7 @@ func demoCommand() *cobra.Command {
 			catalog.Text("history.sql", bus.History), catalog.Text("page.yaml", bus.Page),
 			catalog.Text("vehicle_types.csv", bus.VehicleTypes), catalog.Text("fleet.yaml", bus.Fleet),
 			catalog.Text("planning.sql", bus.Planning), catalog.Text("planning.yaml", bus.PlanningPage),
+			catalog.Text("network.sql", bus.Network),
 		},
 		Version: version,
 	}
@@ -39,7 +40,7 @@ func demoCommand() *cobra.Command {
 	f.IntVar(&opt.Agents, "agents", 3, "number of depot agents; one more rides on the bus that drives through tunnels")
 	f.IntVar(&opt.Buses, "buses", 60, "number of buses")
 	f.IntVar(&opt.Days, "days", 0, "start with this many days of simulated history, at one reading a minute")
-	f.Uint64Var(&opt.Seed, "seed", uint64(time.Now().Unix()), "seed of the simulated buses")
+	f.Uint64Var(&opt.Seed, "seed", uint64(time.Now().Unix()), "seed of the simulated city")
 	f.StringVar(&opt.Dir, "data", "", "folder for data and logs; empty = a temporary one that is removed")
 	f.BoolVar(&opt.Kill, "kill", false, "kill the leader after half of --duration")
 	return c

@@ -53,3 +53,8 @@ var Planning string
 //
 //go:embed planning.yaml
 var PlanningPage string
+
+// Network declares the static tables of routes, stops and zones.
+//
+//go:embed network.sql
+var Network string

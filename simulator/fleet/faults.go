@@ -32,7 +32,8 @@ type Delivery struct {
 
 // Sender puts the readings of a fleet in the order in which they are sent.
 type Sender struct {
-	fleet   *Fleet
+	next    func() Reading
+	every   time.Duration // a bus reports
 	faults  Faults
 	rng     *rand.Rand
 	skewed  []bool
@@ -43,8 +44,13 @@ type Sender struct {
 
 // NewSender joins a fleet with its faults.
 func NewSender(f *Fleet, faults Faults) *Sender {
-	s := &Sender{fleet: f, faults: faults, rng: rand.New(rand.NewPCG(faults.Seed, 0xfa017)),
-		skewed: make([]bool, f.cfg.Buses), silent: make([]int64, f.cfg.Buses)}
+	return NewSenderOf(f.Next, f.cfg.Buses, f.cfg.Interval, faults)
+}
+
+// NewSenderOf adds faults to the readings of another simulation, which next returns in the order of their time.
+func NewSenderOf(next func() Reading, buses int, interval time.Duration, faults Faults) *Sender {
+	s := &Sender{next: next, every: interval, faults: faults, rng: rand.New(rand.NewPCG(faults.Seed, 0xfa017)),
+		skewed: make([]bool, buses), silent: make([]int64, buses)}
 	for i := range s.skewed {
 		s.skewed[i] = s.rng.Float64() < faults.Skewed
 	}
@@ -54,7 +60,7 @@ func NewSender(f *Fleet, faults Faults) *Sender {
 // Next returns the next message to send. The sequence never ends.
 func (s *Sender) Next() Delivery {
 	for len(s.pending) == 0 || s.pending[0].At > s.horizon {
-		s.add(s.fleet.Next())
+		s.add(s.next())
 	}
 	next := s.pending[0]
 	s.pending = s.pending[1:]
@@ -65,7 +71,7 @@ func (s *Sender) add(r Reading) {
 	s.horizon = r.Time
 	at := r.Time
 	if s.faults.Outages > 0 && at >= s.silent[r.Bus] &&
-		s.rng.Float64() < s.faults.Outages*s.fleet.cfg.Interval.Hours() {
+		s.rng.Float64() < s.faults.Outages*s.every.Hours() {
 		s.silent[r.Bus] = at + int64(s.faults.OutageFor)
 	}
 	at = max(at, s.silent[r.Bus])

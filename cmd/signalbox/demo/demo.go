@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -22,6 +23,7 @@ import (
 	"time"
 
 	"signalbox/cmd/config"
+	"signalbox/cmd/signalbox/internal/city"
 	"signalbox/core/api"
 	"signalbox/core/catalog"
 	"signalbox/core/client"
@@ -54,9 +56,15 @@ type Options struct {
 // coreNodes is how many core processes run: the smallest number that survives a loss.
 const coreNodes = 3
 
+const (
+	reportEvery = 500 * time.Millisecond // of a live bus
+	crowdsFor   = 15 * time.Minute       // so that there are alerts to see at any time of day
+)
+
 // world is everything that the demo started.
 type world struct {
 	opt    Options
+	city   *city.City
 	dir    string
 	broker string
 	cores  []*child
@@ -86,9 +94,13 @@ func Run(ctx context.Context, opt Options) (err error) {
 	if opt.Days < 0 || opt.Days > MaxDays {
 		return fmt.Errorf("--days must be between 0 and %d, not %d", MaxDays, opt.Days)
 	}
+	if opt.Buses < 1 || opt.Agents < 1 {
+		return fmt.Errorf("--buses and --agents must be at least 1, not %d and %d", opt.Buses, opt.Agents)
+	}
 	again := make(chan os.Signal, 1)
 	signal.Notify(again, os.Interrupt) // a second ctrl-C during the start must not leave the folder behind
 	w := &world{opt: opt, dir: opt.Dir, begun: time.Now(), sent: tally{perBus: map[string]int64{}}}
+	w.city = city.New(opt.Seed, w.begun)
 	if w.dir == "" {
 		if w.dir, err = os.MkdirTemp("", "signalbox-demo-"); err != nil {
 			return fmt.Errorf("no temporary folder: %w; choose a folder with --data", err)
@@ -178,10 +190,14 @@ func (w *world) startCores(ctx context.Context, wg *sync.WaitGroup) error {
 	return nil
 }
 
-// load waits for a leader and gives the cluster its pipeline, rules and static table.
+// load waits for a leader and gives the cluster its pipeline, rules and static tables.
 func (w *world) load(ctx context.Context) error {
+	files, tables := slices.Clone(w.opt.Pipeline), w.city.Tables()
+	for _, name := range slices.Sorted(maps.Keys(tables)) {
+		files = append(files, catalog.Text(name+".csv", tables[name]))
+	}
 	return load.Eventually(ctx, 45*time.Second, "the cluster to elect a leader and take the pipeline", func(ctx context.Context) error {
-		_, err := w.core.Apply(ctx, catalog.Request{Files: w.opt.Pipeline})
+		_, err := w.core.Apply(ctx, catalog.Request{Files: files})
 		return err
 	})
 }
@@ -298,12 +314,14 @@ func (w *world) drive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f := fleet.New(w.opt.fleetConfig(time.Now()))
+	buses := w.city.Buses(city.Config{Buses: w.opt.Buses, Start: time.Now(), Interval: reportEvery, Stagger: true,
+		NoFix: 0.05, CrowdsFor: crowdsFor})
 	tunnels.Go(func() { w.driveThroughTunnels(ctx, run) })
 	if w.opt.Kill {
 		go w.killLeader(run)
 	}
-	s := fleet.NewSender(f, fleet.Faults{Seed: w.opt.Seed, Disorder: 0.01, MaxDelay: 1500 * time.Millisecond})
+	s := fleet.NewSenderOf(buses.Next, w.opt.Buses, reportEvery,
+		fleet.Faults{Seed: w.opt.Seed, Disorder: 0.01, MaxDelay: 1500 * time.Millisecond})
 	err = errors.Join(w.publish(run, p, s), p.Close(context.WithoutCancel(ctx)))
 	if _, failed := p.Counts(); failed > 0 {
 		w.say("  the buses lost their connection to the broker: %d messages may not have reached it", failed)

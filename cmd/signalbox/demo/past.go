@@ -6,23 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"path/filepath"
 	"time"
 
+	"signalbox/cmd/signalbox/internal/city"
 	"signalbox/cmd/signalbox/internal/importer"
 	"signalbox/simulator/fleet"
 )
 
 // MaxDays of simulated history stay within the default retention.
 const MaxDays = 28
-
-// fleetConfig describes the live buses.
-func (o Options) fleetConfig(start time.Time) fleet.Config {
-	return fleet.Config{Seed: o.Seed, Buses: o.Buses, Routes: 6, Start: start, Interval: 500 * time.Millisecond,
-		Pace: 8, Crowding: 0.06, NoFix: 0.25, Doors: true}
-}
 
 // importPast loads Options.Days of history, as signalbox import would.
 func (w *world) importPast(ctx context.Context) error {
@@ -46,43 +40,19 @@ func (w *world) importPast(ctx context.Context) error {
 	return nil
 }
 
-// writePast writes line protocol up to a time. Each track is shifted so that it ends where the live bus starts.
+// writePast writes line protocol up to a time. All buses report at once, so a route's 10-second window has them all.
 func (w *world) writePast(ctx context.Context, to io.Writer, end time.Time) error {
-	end = end.Truncate(time.Minute)
-	past := w.opt.fleetConfig(end.Add(-time.Duration(w.opt.Days) * 24 * time.Hour))
-	past.Interval = time.Minute
-	past.Pace = 1
-	past.Crowding = 0.01
-	readings := w.opt.Days * 24 * 60 * w.opt.Buses
-	ends, starts := latest(past, readings), latest(w.opt.fleetConfig(end), w.opt.Buses)
-	out, buses := bufio.NewWriter(to), fleet.New(past)
-	for i := 0; i < readings && ctx.Err() == nil; i++ {
+	start := end.Truncate(time.Minute).Add(-time.Duration(w.opt.Days) * 24 * time.Hour)
+	buses := w.city.Buses(city.Config{Buses: w.opt.Buses, Start: start, Interval: time.Minute})
+	out := bufio.NewWriter(to)
+	for i := 0; i < w.opt.Days*24*60*w.opt.Buses && ctx.Err() == nil; i++ {
 		r := buses.Next()
-		r.Time -= r.Time % int64(time.Minute) // so that a route's 10-second window has all its buses
-		r.Lat = near(starts[r.Bus].Lat, r.Lat-ends[r.Bus].Lat)
-		r.Lon = near(starts[r.Bus].Lon, r.Lon-ends[r.Bus].Lon)
 		if _, err := out.Write(fleet.AppendLine(out.AvailableBuffer(), r)); err != nil {
 			return err
 		}
 		w.sent.perBus[r.BusID]++
 	}
 	return errors.Join(ctx.Err(), out.Flush())
-}
-
-// latest returns each bus's last reading among the first n of a fleet.
-func latest(cfg fleet.Config, n int) []fleet.Reading {
-	out, buses := make([]fleet.Reading, cfg.Buses), fleet.New(cfg)
-	for range n {
-		r := buses.Next()
-		out[r.Bus] = r
-	}
-	return out
-}
-
-// near adds an offset to a coordinate, but turns around before a bus would leave the city.
-func near(home, offset float64) float64 {
-	const radius = 0.06 // degrees
-	return math.Round((home+radius*math.Sin(offset/radius))*1e5) / 1e5
 }
 
 func (w *world) importStream(ctx context.Context, stream, path string) error {

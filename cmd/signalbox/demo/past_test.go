@@ -5,11 +5,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"signalbox/cmd/signalbox/internal/city"
 )
 
 func TestPastHasOneReadingAMinute(t *testing.T) {
 	w := &world{opt: Options{Days: 2, Buses: 3, Seed: 1}, sent: tally{perBus: map[string]int64{}}}
 	end := time.Date(2026, 3, 3, 12, 0, 0, 0, time.UTC)
+	w.city = city.New(1, end)
 	var out strings.Builder
 	if err := w.writePast(t.Context(), &out, end.Add(20*time.Second)); err != nil {
 		t.Fatal(err)
@@ -27,7 +30,7 @@ func TestPastHasOneReadingAMinute(t *testing.T) {
 	if !next.Equal(end) || w.sent.perBus["b0003"] != 2*24*60 {
 		t.Errorf("the past ends at %s, and the reconciliation expects %v", next, w.sent.perBus)
 	}
-	if !strings.Contains(out.String(), ",stop=12i ") {
+	if !strings.Contains(out.String(), ",stop=16i ") {
 		t.Error("no bus reaches the terminus")
 	}
 }

@@ -112,6 +112,8 @@ func TestPage(t *testing.T) {
 	b.checkNodes(t, core)
 	b.checkTry(t)
 	b.checkPictures(t)
+	b.checkViews(t, 1400, "/page/Planning", "/")
+	b.shows(t, "/", ".layers > *", "R01 R02 R03 R04 R05 R06")
 	b.checkFits(t, "/", "/tables", "/alerts", "/pipeline", "/table/bus", "/table/bus_now?by=passengers&desc=1")
 	b.checkAccess(t, "/", "/tables", "/alerts", "/pipeline", "/sql", "/table/bus_now", "/key/bus_id/b0001")
 	if p := b.complaints(); len(p) > 0 {
@@ -144,12 +146,13 @@ func (b *browser) checkFleet(t *testing.T, core *client.Client, buses int) {
 			return err
 		}
 		total = strings.ReplaceAll(total, ",", "")
-		n, err := b.text("figure:Buses on the road")
+		text, err := b.text("figure:Buses on the road")
 		if err != nil {
 			return err
 		}
-		if n != strconv.Itoa(buses) {
-			return fmt.Errorf("the page shows %s buses, want %d", n, buses)
+		const nightBuses = 6 // the others may be in the depot
+		if n, _ := strconv.Atoi(text); n < nightBuses || n > buses || string(rows.Rows[0][1]) != strconv.Itoa(buses) {
+			return fmt.Errorf("the page shows %s of %s buses on the road, want %d buses", text, rows.Rows[0][1], buses)
 		}
 		agrees := slices.ContainsFunc(recent, func(s seen) bool { return s.total == total && time.Since(s.at) < 10*time.Second })
 		if agrees && !shown[total] {
@@ -266,7 +269,8 @@ func (b *browser) checkAccess(t *testing.T, paths ...string) {
 			}
 		}
 	}
-	_, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool]("document.querySelector('header').append(document.createElement('img')), true"))
+	_, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](
+		"(document.querySelector('dialog') ?? document.querySelector('header')).append(document.createElement('img')), true"))
 	if found := violations("dark"); err != nil || !strings.Contains(found, "image-alt") {
 		t.Errorf("a picture without a text is not noticed: %q (%v)", found, err)
 	}

@@ -38,7 +38,8 @@ func rushHour(now time.Time) string {
 
 func TestPageOfLargeFleet(t *testing.T) {
 	b := pageOf(t,
-		map[string]string{"pipeline.sql": bus.Pipeline + bus.History, "rules.yaml": bus.Rules, "page.yaml": bus.Page},
+		map[string]string{"pipeline.sql": bus.Pipeline + bus.History + bus.Network, "rules.yaml": bus.Rules,
+			"page.yaml": bus.Page},
 		rushHour(time.Now()))
 	b.shows(t, "/", "[id='figure:alerts.firing'], .urgent h2 small", "373 373 active")
 	b.shows(t, "/alerts", "h2", "Active100 of 373")
