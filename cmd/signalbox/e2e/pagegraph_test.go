@@ -70,7 +70,7 @@ func TestPageShowsTheGraph(t *testing.T) {
 	b.contains(t, ".part[data-tone=bad]", "Suspended: "+markupName)
 	b.contains(t, ".shortcuts", "Need attention (2)t03t47")
 	b.contains(t, "#gaps", "t011,234")
-	b.checkAccess(t, "/pipeline")
+	b.checkAccess(t, "/pipeline?q=t4")
 	if p := b.complaints(); len(p) > 0 {
 		t.Errorf("the browser complains: %s", strings.Join(p, "; "))
 	}

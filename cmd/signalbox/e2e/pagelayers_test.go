@@ -40,7 +40,8 @@ func TestPageDrawsLayersAndBands(t *testing.T) {
 		if i == 3001 {
 			v = 50
 		}
-		fmt.Fprintf(&lines, "probe,id=%s v=%d %d\n", markupName, v, start.Add(time.Duration(i)*250*time.Millisecond).UnixNano())
+		at := start.Add(time.Duration(i) * 250 * time.Millisecond)
+		fmt.Fprintf(&lines, "probe,id=%s v=%d %d\n", markupName, v, at.UnixNano())
 	}
 	b := pageOf(t, layeredPage, lines.String())
 	for _, width := range []int64{desktop, phone} {

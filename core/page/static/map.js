@@ -167,7 +167,7 @@ function picture(view, places, lines, layers) {
   const shown = places.filter((p) => shows(p.at));
   const names = shown.length <= MAX_NAMED ? shown.map((p) => ({ at: p.at, text: String(p.id), kind: 'device' })) : [];
   const { shapes, labels } = drawLayers(layers, { put, shows });
-  const again = () => morph(document.querySelector('.ground'), picture(view, places, lines, layers)); // without asking the node
+  const again = () => morph(document.querySelector('.ground'), picture(view, places, lines, layers)); // no request
   const change = (factor) => {
     Object.assign(view, { chosen: true, width: Math.min(UNITS, Math.max(50, view.width * factor)) });
     again();
@@ -177,8 +177,11 @@ function picture(view, places, lines, layers) {
     (el) => (el.matches('.area') ? 'below' : 'above')); // the name of a zone must not hide a marker
   const summary = 'Map of ' + (places.length === 0 ? layers.map((l) => l.title).join(', ')
     : plural(places.length, 'position') + '. The tables list the same positions.');
-  const art = h('svg', { class: 'map' + (view.chosen ? ' chosen' : ''), style: '--dot: ' + (places.length > 1000 ? 4 : places.length > 100 ? 7 : 10) + 'px', viewBox: boxOf(view), role: 'img', 'aria-label': summary, ...moves(view, places, pointsOf(layers), change) },
-    tiles(view), shapes, texts.below, lines.length > 0 ? h('path', { class: 'way', d: lines.map((l) => 'M' + l.map(put).join('L')).join('') }) : null,
+  const dot = places.length > 1000 ? 4 : places.length > 100 ? 7 : 10;
+  const art = h('svg', { class: 'map' + (view.chosen ? ' chosen' : ''), style: `--dot: ${dot}px`,
+    viewBox: boxOf(view), role: 'img', 'aria-label': summary, ...moves(view, places, pointsOf(layers), change) },
+    tiles(view), shapes, texts.below,
+    lines.length > 0 ? h('path', { class: 'way', d: lines.map((l) => 'M' + l.map(put).join('L')).join('') }) : null,
     layers.length > 0 && dots('halo', places),
     dots('fixed', places.filter((p) => p.fixed)), ...['', 'warn', 'bad'].map((k) => dots(k, places.filter((p) => !p.fixed && p.tone === k))),
     texts.above);

@@ -128,7 +128,9 @@ function firstChart(results, tables) {
 }
 
 function figure(id, n, caption, link, state = '', about = '', unit = '', type = 'bigint') {
-  return h('a', { class: 'figure ' + state + (type === 'string' ? ' text' : ''), href: link }, h('span', { class: 'number' }, h('span', { id: 'figure:' + id }, value(n, type)), unit ? h('small', null, ' ' + unit) : null),
+  return h('a', { class: 'figure ' + state + (type === 'string' ? ' text' : ''), href: link },
+    h('span', { class: 'number' },
+      h('span', { id: 'figure:' + id }, value(n, type)), unit ? h('small', null, ' ' + unit) : null),
     h('span', { class: 'caption' }, caption), about ? h('small', null, about) : null);
 }
 
@@ -171,7 +173,8 @@ async function tableCard({ table, title, columns: named }, alerts, tables, statu
   const shown = columns.map((c, i) => ({ ...c, key: keys.has(c.name), most: c === measure ? highest(rows.map((r) => r[i])) : 0 }));
   const start = columns.findIndex((c) => c.name === t.time);
   const whole = !rows.some((r) => lacking.has(r[start]));
-  return card(link, followsRange(t) ? 'newest rows in the time range' : (t.rows > rows.length ? rows.length + ' of ' : '') + plural(t.rows, 'row'),
+  return card(link, followsRange(t) ? 'newest rows in the time range'
+    : (t.rows > rows.length ? rows.length + ' of ' : '') + plural(t.rows, 'row'),
     tableGrid(t, whole ? shown : [...shown, { name: 'agents' }], whole ? rows : rows.map((r) => [...r, agents(lacking.get(r[start]))]),
       inAlarm(t, alerts, columns.map((c) => c.name))));
 }

@@ -37,7 +37,8 @@ export async function pipelinePage(_, options) {
       s.backup?.to ? h('p', { class: s.backup.error ? 'warn' : 'empty', id: 'backup' }, s.backup.error ? 'The backup to ' + s.backup.to + ' failed: ' + s.backup.error
         : s.backup.last ? 'Last backup: ' + time(s.backup.last) + ', ' + bytes(s.backup.bytes) + ', in ' + s.backup.to + '.' : 'The first backup to ' + s.backup.to + ' is pending.')
         : h('p', { class: 'empty' }, 'Backups are disabled: set backup.to in core.yaml.')),
-    card('Sinks', '', grid('sinks', 'Sinks', [...names('sink', 'written by'), count('rows and alerts written by this node'), count('lag in log entries'), ...names('error')],
+    card('Sinks', '', grid('sinks', 'Sinks', [...names('sink', 'written by'),
+      count('rows and alerts written by this node'), count('lag in log entries'), ...names('error')],
       s.sinks.map((k) => [k.name, k.scope, k.rows, k.lag, k.error || '–'])),
       h('p', { class: 'empty' }, 'Outbox size: ' + bytes(s.outbox.bytes) + '.')),
     exampleCard('rejected', 'Rejected readings', rejected, 'No rejected readings.'),

@@ -14,7 +14,8 @@ const operators = { eq: ['=', '='], ne: ['≠', '<>'], gt: ['>', '>'], ge: ['≥
 
 export async function tableList() {
   const tables = await get('/v1/tables?age=1');
-  const columns = [{ name: 'name' }, { name: 'kind' }, { name: 'rows in memory', type: 'bigint' }, { name: 'live readings since restart', type: 'bigint' }, { name: 'watermark' }, { name: 'columns' }];
+  const columns = [{ name: 'name' }, { name: 'kind' }, { name: 'rows in memory', type: 'bigint' },
+    { name: 'live readings since restart', type: 'bigint' }, { name: 'watermark' }, { name: 'columns' }];
   const kinds = { stream: 'stream', static: 'static table', streaming: 'streaming table' };
   return h('div', { class: 'page wide' }, h('h1', null, 'Tables'), card('Catalog', 'streams, static tables and streaming tables', grid('tables', 'Tables', columns, tables.map((t) =>
     [h('a', { href: tableLink(t.name) }, t.name), kinds[t.kind] + (t.suspended ? ', suspended' : ''), ...(t.kind === 'stream' ? [null, t.readings] : [t.rows, null]),
