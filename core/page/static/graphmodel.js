@@ -64,8 +64,9 @@ function queryPart(q, status, jobs) {
   for (const x of status.suspended ?? []) {
     if (x.kind === q.kind && x.name === q.name) p.problems.push(['bad', 'Suspended: ' + x.why]);
   }
-  for (const x of status.missed ?? []) {
-    if (x.table === q.name) p.problems.push(['warn', `Missed ${plural(x.rows, 'late row')}. Run: ${x.command}`]);
+  for (const x of (status.missed ?? []).filter((m) => m.table === q.name)) {
+    const rows = plural(x.rows, 'late row');
+    p.problems.push(x.repairing ? ['calm', 'Repair pending: ' + rows] : ['warn', `Missed ${rows}. Run: ${x.command}`]);
   }
   for (const job of jobs.filter((j) => j.tables.includes(q.name))) {
     p.problems.push(['calm', `Job ${job.id}: ${job.cause}, ${job.phase}`]);

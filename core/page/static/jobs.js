@@ -17,7 +17,7 @@ const none = (title, text) =>
 
 /** @param {Job[]} jobs */
 export function jobsCard(jobs) {
-  if (jobs.length === 0) return none('Jobs', 'No backfill, import or refresh is running.');
+  if (jobs.length === 0) return none('Jobs', 'No backfill, import, refresh or repair is running.');
   return card('Jobs', '', grid('jobs', 'Jobs', names('job', 'cause', 'tables', 'phase', 'progress', 'node', 'began'),
     jobs.map((j) => [j.id, j.cause, words(j.tables), j.phase,
       j.total > 0 ? h('span', { class: 'bar', style: `--share: ${j.percent}%` },

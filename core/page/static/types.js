@@ -122,7 +122,7 @@
  * @property {Sink[]} sinks
  * @property {{busy: number, queries: QueryStatus[]}} [processing]
  * @property {{kind: string, name: string, why: string}[]} [suspended]
- * @property {{table: string, rows: number, command: string}[]} [missed]
+ * @property {{table: string, rows: number, command: string, repairing?: boolean}[]} [missed]
  */
 
 /**
