@@ -129,8 +129,8 @@ func (e *Engine) layout(r *relation, in *StreamBatch) (*column.Batch, []bool) {
 	}
 	out := &column.Batch{Schema: r.Schema, Cols: make([]*column.Column, len(r.Schema.Fields)), Len: in.Rows.Len}
 	var bad []bool
-	for i, f := range r.Schema.Fields {
-		j := a.src[i]
+	for i := range r.Schema.Fields {
+		f, j := &r.Schema.Fields[i], a.src[i]
 		if j >= 0 && in.Rows.Cols[j] == nil && e.past { // no query of the branch reads it
 			continue
 		}
@@ -143,7 +143,7 @@ func (e *Engine) layout(r *relation, in *StreamBatch) (*column.Batch, []bool) {
 			out.Cols[i] = src
 			continue
 		}
-		out.Cols[i], bad = e.convertColumn(r, in, src, f, bad)
+		out.Cols[i], bad = e.convertColumn(r, in, src, *f, bad)
 	}
 	return out, bad
 }
@@ -180,12 +180,7 @@ func (a *adapter) null(i int, t column.Type, n int) *column.Column {
 
 func nullColumn(t column.Type, n int) *column.Column {
 	c := column.New(t, n)
-	c.Resize(n)
-	for i := range n {
-		if c.SetNull(i); i == 0 || c.Any != nil { // other values are zero already
-			c.Set(i, column.NullDatum)
-		}
-	}
+	c.AppendNulls(n)
 	return c
 }
 

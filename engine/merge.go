@@ -3,7 +3,6 @@ package engine
 import (
 	"slices"
 
-	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/stream"
 )
@@ -70,16 +69,9 @@ func (m *merged) rows(s *column.Schema) *column.Batch {
 }
 
 func (m *merged) copy(to, b *stream.Batch) {
-	all := batch.Ordinals(b.Rows.Len)
 	for i, c := range to.Rows.Cols {
-		if c.Dict == nil {
-			c.Take(b.Rows.Cols[i], all)
-			continue
-		}
-		for r := range all { // Take might go on with the dictionary of the agent
-			c.Append(b.Rows.Cols[i].Datum(r))
-		}
+		c.Extend(b.Rows.Cols[i])
 	}
-	to.Rows.Len += len(all)
+	to.Rows.Len += b.Rows.Len
 	to.Parts = append(to.Parts, stream.Part{To: to.Rows.Len, Origin: b.Origin, First: b.First})
 }

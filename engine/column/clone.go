@@ -46,9 +46,7 @@ func (b *Batch) Extend(more *Batch) {
 // Extend appends all values of a column of the same type, or of one that has only NULLs.
 func (c *Column) Extend(src *Column) {
 	if src.Type.Kind == Void || src.Dict != nil && src.Dict.Len() == 0 {
-		for range src.n {
-			c.AppendNull()
-		}
+		c.AppendNulls(src.n)
 		return
 	}
 	before := c.n
@@ -65,13 +63,13 @@ func (c *Column) Extend(src *Column) {
 		}
 		if src.Dict.Len() > src.n { // few rows beside a dictionary that has seen many
 			for _, code := range src.Codes[:src.n] {
-				c.Codes = append(c.Codes, c.Dict.Code(src.Dict.Values[code]))
+				c.Codes = append(c.Codes, c.Dict.CodeOf(src.Dict, code))
 			}
 			break
 		}
 		codes := make([]uint32, src.Dict.Len())
-		for i, v := range src.Dict.Values {
-			codes[i] = c.Dict.Code(v)
+		for i := range codes {
+			codes[i] = c.Dict.CodeOf(src.Dict, uint32(i))
 		}
 		for _, code := range src.Codes[:src.n] {
 			c.Codes = append(c.Codes, codes[code])
@@ -81,7 +79,7 @@ func (c *Column) Extend(src *Column) {
 	case StoreAny:
 		c.Any = append(c.Any, src.Any[:src.n]...)
 	}
-	for i := range src.n {
+	for i := range min(src.n, 64*len(src.Nulls)) {
 		if src.IsNull(i) {
 			c.SetNull(before + i)
 		}

@@ -2,10 +2,7 @@ package column
 
 import (
 	"fmt"
-	"strings"
-	"unsafe"
-
-	"github.com/zeebo/xxh3"
+	"slices"
 )
 
 // Decimal128 is an unscaled two's-complement 128-bit integer; the scale is in the Type.
@@ -27,103 +24,6 @@ type Datum struct {
 
 // NullDatum is the NULL of every type.
 var NullDatum = Datum{Null: true}
-
-// Dict maps small codes to strings. Codes are assigned in order of first use
-// and never change, so a Dict may grow while columns refer to it. Two columns
-// that share a *Dict can be compared and grouped by code: values are unique.
-type Dict struct {
-	Values []string
-	slots  []uint32 // 1 + code, at the hash of the value or behind it: a tenth of what a map takes; nil = nobody has asked yet
-	bytes  int      // of the values that were added
-}
-
-// NewDict returns an empty dictionary.
-func NewDict() *Dict { return &Dict{} }
-
-// DictOf wraps values that the caller knows to be unique, without an index; Code builds it when first needed.
-func DictOf(values []string) *Dict { return &Dict{Values: values} }
-
-// Len returns the number of distinct values.
-func (d *Dict) Len() int { return len(d.Values) }
-
-// Code returns the code of s, adding it when it is new.
-func (d *Dict) Code(s string) uint32 {
-	if c, ok := d.Find(s); ok {
-		return c
-	}
-	return d.add(strings.Clone(s))
-}
-
-// CodeBytes is Code for bytes; it copies them only when the value is new.
-func (d *Dict) CodeBytes(b []byte) uint32 {
-	if c, ok := d.FindBytes(b); ok {
-		return c
-	}
-	return d.add(string(b))
-}
-
-// Find returns the code of s if it is in the dictionary.
-func (d *Dict) Find(s string) (uint32, bool) {
-	if d.slots == nil {
-		d.build(len(d.Values))
-	}
-	if slot := d.slots[d.at(s)]; slot != 0 {
-		return slot - 1, true
-	}
-	return 0, false
-}
-
-// FindBytes is Find for bytes.
-func (d *Dict) FindBytes(b []byte) (uint32, bool) {
-	return d.Find(unsafe.String(unsafe.SliceData(b), len(b))) // it is not kept
-}
-
-// at is the slot of a value, or the free one where it belongs.
-func (d *Dict) at(s string) int {
-	mask := len(d.slots) - 1
-	at := int(xxh3.HashString(s)) & mask
-	for d.slots[at] != 0 && d.Values[d.slots[at]-1] != s {
-		at = (at + 1) & mask
-	}
-	return at
-}
-
-// build makes slots for at least n values; a quarter stays free.
-func (d *Dict) build(n int) {
-	size := 16
-	for size*3 < (n+1)*4 {
-		size *= 2
-	}
-	d.slots = make([]uint32, size)
-	for i, v := range d.Values {
-		if at := d.at(v); d.slots[at] == 0 {
-			d.slots[at] = uint32(i) + 1
-		}
-	}
-}
-
-// Bytes is the length of all values that were added.
-func (d *Dict) Bytes() int { return d.bytes }
-
-// The size at which a dictionary that is used again and again is started anew, so that it does not grow with a stream.
-const (
-	fullValues = 4096
-	fullBytes  = 4 << 20
-)
-
-// Full reports whether a dictionary that is used again and again should be started anew.
-func (d *Dict) Full() bool { return len(d.Values) > fullValues || d.bytes > fullBytes }
-
-// add takes a value that is not there yet.
-func (d *Dict) add(s string) uint32 {
-	if len(d.slots)*3 < (len(d.Values)+1)*4 {
-		d.build(2 * len(d.Values))
-	}
-	d.bytes += len(s)
-	d.Values = append(d.Values, s)
-	d.slots[d.at(s)] = uint32(len(d.Values))
-	return uint32(len(d.Values)) - 1
-}
 
 // Column is a vector of values of one type. Exactly the slice named by
 // Type.Kind.Storage() is used and has Len() elements; at NULL rows it holds an
@@ -257,6 +157,37 @@ func (c *Column) AppendNull() {
 	c.SetNull(i)
 }
 
+// AppendNulls appends n NULL rows.
+func (c *Column) AppendNulls(n int) {
+	if n == 0 {
+		return
+	}
+	from, nulls := c.n, c.Nulls
+	c.Resize(from + n)
+	c.Nulls = nulls
+	switch c.Type.Kind.Storage() {
+	case StoreI64:
+		clear(c.I64[from:])
+	case StoreF64:
+		clear(c.F64[from:])
+	case StoreDict:
+		if c.Dict.Len() == 0 {
+			c.Dict.Code("")
+		}
+		clear(c.Codes[from:])
+	case StoreDec:
+		clear(c.Dec[from:])
+	case StoreAny:
+		for i := from; i < c.n; i++ {
+			c.Any[i] = NullDatum
+		}
+	}
+	c.SetNull(c.n - 1)
+	for i := from; i < c.n; i++ {
+		c.Nulls[i>>6] |= 1 << (i & 63)
+	}
+}
+
 // AppendI64 appends a value to a column stored in I64.
 func (c *Column) AppendI64(v int64) { c.I64 = append(c.I64, v); c.n++ }
 
@@ -330,11 +261,33 @@ func (c *Column) Set(i int, d Datum) {
 	case StoreF64:
 		c.F64[i] = d.F
 	case StoreDict:
-		c.Codes[i] = c.Dict.Code(d.S)
+		c.setString(i, d.S, false)
 	case StoreDec:
 		c.Dec[i] = d.Dec
 	case StoreAny:
 		c.Any[i] = d
+	}
+}
+
+// SetFrom is Set with row r of src, without boxing it. A nil src is NULL.
+func (c *Column) SetFrom(i int, src *Column, r int) {
+	if src == nil || src.IsNull(r) {
+		c.zero(i)
+		c.SetNull(i)
+		return
+	}
+	c.ClearNull(i)
+	switch c.Type.Kind.Storage() {
+	case StoreI64:
+		c.I64[i] = src.I64[r]
+	case StoreF64:
+		c.F64[i] = src.F64[r]
+	case StoreDict:
+		c.setString(i, src.Str(r), src.Dict.owns)
+	case StoreDec:
+		c.Dec[i] = src.Dec[r]
+	case StoreAny:
+		c.Any[i] = src.Any[r]
 	}
 }
 
@@ -345,6 +298,10 @@ func (c *Column) zero(i int) {
 	case StoreF64:
 		c.F64[i] = 0
 	case StoreDict:
+		if c.Dict.perRow {
+			c.setString(i, "", true)
+			break
+		}
 		if c.Dict.Len() == 0 {
 			c.Dict.Code("")
 		}
@@ -360,9 +317,11 @@ func (c *Column) zero(i int) {
 func (c *Column) Take(src *Column, rows []int32) {
 	store := c.Type.Kind.Storage()
 	if store == StoreDict && c.n == 0 && src.Dict != nil {
-		c.Dict = src.Dict // share: codes stay comparable and nothing is hashed
+		c.Dict = src.Dict.shared(len(rows))
 	}
 	switch sameDict := c.Dict == src.Dict; {
+	case src.HasNulls() && !slices.ContainsFunc(rows, func(r int32) bool { return !src.IsNull(int(r)) }):
+		c.AppendNulls(len(rows))
 	case src.HasNulls() || store == StoreNone:
 		for _, r := range rows {
 			c.takeOne(src, int(r), store == StoreDict && sameDict)
@@ -375,6 +334,11 @@ func (c *Column) Take(src *Column, rows []int32) {
 		c.n += len(rows)
 	case store == StoreDict && sameDict:
 		c.Codes = takeRows(c.Codes, src.Codes, rows)
+		c.n += len(rows)
+	case store == StoreDict:
+		for _, r := range rows {
+			c.Codes = append(c.Codes, c.Dict.CodeOf(src.Dict, src.Codes[r]))
+		}
 		c.n += len(rows)
 	default:
 		for _, r := range rows {

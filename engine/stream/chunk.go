@@ -156,9 +156,7 @@ func take(dst, src *column.Column, sel []int32, n int) {
 		sel = identity(n)
 	}
 	if src == nil {
-		for range sel {
-			dst.AppendNull()
-		}
+		dst.AppendNulls(len(sel))
 		return
 	}
 	dst.Take(src, sel)

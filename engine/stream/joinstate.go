@@ -13,7 +13,7 @@ import (
 
 // rowStore holds the rows of one side of a join of two streams.
 type rowStore struct {
-	rows    *column.Batch // by slot
+	rows    *column.Batch // by slot; see Column.LimitDict for how it may be read
 	kept    []int         // columns of rows that are read, by name; the others are NULL
 	ids     []RowID
 	gids    []int32 // key of the row, -1 = a NULL that matches nothing
@@ -51,12 +51,10 @@ func (s *rowStore) add(b *column.Batch, r int, id RowID, gid int32, matched bool
 	slot := s.slot()
 	s.views.before(slot)
 	for _, i := range s.kept {
-		d := column.NullDatum
-		if b.Cols[i] != nil {
-			d = b.Cols[i].Datum(r)
-		}
-		s.rows.Cols[i].Set(int(slot), d)
-		s.text += datumBytes(d)
+		c := s.rows.Cols[i]
+		c.SetFrom(int(slot), b.Cols[i], r)
+		c.LimitDict()
+		s.text += cellBytes(c, int(slot))
 	}
 	s.count++
 	s.ids[slot], s.gids[slot], s.seq[slot], s.matched[slot], s.alive[slot] = id, gid, s.count, matched, true
@@ -70,6 +68,14 @@ func (s *rowStore) add(b *column.Batch, r int, id RowID, gid int32, matched bool
 		s.wait.Push(at, slot)
 	}
 	return slot
+}
+
+// skip leaves the state that add and remove of a row would, without copying it.
+func (s *rowStore) skip() {
+	if len(s.free) == 0 {
+		s.free = append(s.free, s.slot())
+	}
+	s.count++
 }
 
 // inOrder sorts rows by time, then as arrival says.
@@ -153,28 +159,9 @@ func (s *rowStore) remove(slot int32) {
 	s.alive[slot] = false
 	s.live--
 	for _, c := range s.rows.Cols {
-		s.text -= datumBytes(c.Datum(int(slot)))
+		s.text -= cellBytes(c, int(slot))
 	}
 	s.free = append(s.free, slot)
-	s.shrink()
-}
-
-// shrink rebuilds dictionaries that hold mostly strings of forgotten rows.
-func (s *rowStore) shrink() {
-	for i, c := range s.rows.Cols {
-		if c.Dict == nil || c.Dict.Len() <= 2*s.rows.Len+4096 {
-			continue
-		}
-		fresh := column.New(c.Type, s.rows.Len)
-		for r := range s.rows.Len {
-			if s.alive[r] {
-				fresh.Append(c.Datum(r))
-			} else {
-				fresh.AppendNull()
-			}
-		}
-		s.rows.Cols[i] = fresh
-	}
 }
 
 func (s *rowStore) bytes() int64 {
@@ -210,7 +197,7 @@ func (s *rowStore) fields(f *fields, keys int, expire func(r int) int64) {
 	for _, r := range order {
 		s.live++
 		for _, i := range s.kept {
-			s.text += datumBytes(s.rows.Cols[i].Datum(int(r)))
+			s.text += cellBytes(s.rows.Cols[i], int(r))
 		}
 		s.link(r, s.gids[r])
 		if s.byID != nil {

@@ -76,10 +76,10 @@ func (c *overCall) lag(h *past, when int64, rows []int32) {
 		at := len(h.times) - int(c.back)
 		switch {
 		case c.back == 0:
-			c.out.Set(int(r), c.args[0].Datum(int(r)))
+			c.out.SetFrom(int(r), c.args[0], int(r))
 			continue
 		case at >= h.from:
-			c.out.Set(int(r), h.args[0].Datum(at))
+			c.out.SetFrom(int(r), h.args[0], at)
 		case len(c.args) > 2:
 			c.out.Set(int(r), c.args[2].Datum(int(r)))
 		default:
@@ -213,7 +213,7 @@ func (c *overCall) result(ctx *expr.Context, acc agg.Accumulator, g int32, rows 
 			ctx.Fail(r, asError(err))
 			continue
 		}
-		c.out.Set(int(r), c.value.Datum(0))
+		c.out.SetFrom(int(r), c.value, 0)
 	}
 }
 
@@ -248,7 +248,7 @@ func (c *overCall) forget(h *past, from int) {
 	for from = min(from, len(h.times)); h.from < from; h.from++ {
 		c.held -= 16
 		for _, a := range h.args {
-			c.held -= 8 + datumBytes(a.Datum(h.from))
+			c.held -= 8 + cellBytes(a, h.from)
 		}
 	}
 	if h.from < 32 || 2*h.from < len(h.times) {
@@ -286,4 +286,15 @@ func datumBytes(d column.Datum) int64 {
 		n += 88 + datumBytes(x)
 	}
 	return n
+}
+
+// cellBytes is datumBytes of a row of a column.
+func cellBytes(c *column.Column, r int) int64 {
+	switch {
+	case c.Codes == nil && c.Any == nil, c.IsNull(r):
+		return 0
+	case c.Codes != nil:
+		return int64(len(c.Str(r)))
+	}
+	return datumBytes(c.Any[r])
 }

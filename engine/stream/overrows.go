@@ -94,7 +94,7 @@ func timeOf(t *column.Column, r int) int64 {
 	return t.I64[r]
 }
 
-// at is the time of a row that waits.
+// at is the time of a row that waits. It is only for a store that was just loaded, whose strings are all interned.
 func (o *overRows) at(slot int) int64 {
 	o.ctx.Reset()
 	return timeOf(o.time.Eval(&o.ctx, o.wait.rows, []int32{int32(slot)}), slot)

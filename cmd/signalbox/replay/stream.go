@@ -143,21 +143,33 @@ func (s *sink) write(c *engine.Changes) error {
 	for i := range c.Rows.Len {
 		deleted := c.Deleted != nil && c.Deleted[i]
 		at, known := s.rows[c.IDs[i]]
-		switch {
-		case known:
-			s.gone[at] = deleted
-			if !deleted {
-				for j, col := range s.latest.Cols {
-					col.Set(at, c.Rows.Cols[j].Datum(i))
-				}
-			}
-		case !deleted:
-			s.rows[c.IDs[i]] = s.latest.Len
-			s.latest.AppendRow(c.Rows.Row(i)...)
-			s.gone = append(s.gone, false)
+		if !known && deleted {
+			continue
+		}
+		if !known {
+			at = s.add(c.IDs[i])
+		}
+		s.gone[at] = deleted
+		for j, col := range s.latest.Cols {
+			col.SetFrom(at, c.Rows.Cols[j], i)
 		}
 	}
+	for _, col := range s.latest.Cols {
+		col.LimitDict()
+	}
 	return nil
+}
+
+// add appends an empty row.
+func (s *sink) add(id engine.RowID) (at int) {
+	at = s.latest.Len
+	for _, col := range s.latest.Cols {
+		col.AppendNull()
+	}
+	s.latest.Len++
+	s.rows[id] = at
+	s.gone = append(s.gone, false)
+	return at
 }
 
 // alive lists the rows that are not deletions, nil when all are.
@@ -181,7 +193,7 @@ func (s *sink) close() error {
 			rows = append(rows, int32(i))
 		}
 	}
-	if err := s.w.Write(s.latest, rows); err != nil {
+	if err := s.w.Write(s.latest, rows); err != nil { // writers read by row, as LimitDict requires
 		return err
 	}
 	return s.w.Close()

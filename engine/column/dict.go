@@ -1,0 +1,163 @@
+package column
+
+import (
+	"strings"
+	"unsafe"
+
+	"github.com/zeebo/xxh3"
+)
+
+// Dict maps small codes to strings. Codes are assigned in order of first use
+// and never change, so a Dict may grow while columns refer to it. Two columns
+// that share a *Dict can be compared and grouped by code: values are unique.
+//
+// The exception is the private dictionary of a column after Column.LimitDict.
+type Dict struct {
+	Values []string
+	// slots is a hash table with linear probing, a tenth of the size of a map; nil = nobody has asked yet. The bits of
+	// a slot below len(slots) are 1 + a code, and the others are bits of the value's hash, which spare a look at it.
+	slots  []uint32
+	bytes  int  // of the values that were added
+	owns   bool // no value is part of a larger allocation, so others may keep one without copying it
+	perRow bool // see Column.LimitDict
+}
+
+// NewDict returns an empty dictionary.
+func NewDict() *Dict { return &Dict{owns: true} }
+
+// DictOf wraps values that the caller knows to be unique, without an index; Code builds it when first needed.
+func DictOf(values []string) *Dict { return &Dict{Values: values} }
+
+// Len returns the number of distinct values.
+func (d *Dict) Len() int { return len(d.Values) }
+
+// Code returns the code of s, adding it when it is new.
+func (d *Dict) Code(s string) uint32 { return d.code(s, false) }
+
+// CodeBytes is Code for bytes; it copies them only when the value is new.
+func (d *Dict) CodeBytes(b []byte) uint32 { return d.code(borrowed(b), false) }
+
+// CodeOf is Code for a value of another dictionary. It copies the value only if it must.
+func (d *Dict) CodeOf(src *Dict, code uint32) uint32 { return d.code(src.Values[code], src.owns) }
+
+// Find returns the code of s if it is in the dictionary.
+func (d *Dict) Find(s string) (uint32, bool) {
+	if d.slots == nil {
+		d.build(len(d.Values))
+	}
+	at, tag := d.probe(s)
+	if d.slots[at] == 0 {
+		return 0, false
+	}
+	return d.slots[at] - tag - 1, true
+}
+
+// FindBytes is Find for bytes.
+func (d *Dict) FindBytes(b []byte) (uint32, bool) { return d.Find(borrowed(b)) }
+
+// borrowed is a string that is valid until b changes.
+func borrowed(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// code is Code. With owned, s is kept as it is instead of a copy.
+func (d *Dict) code(s string, owned bool) uint32 {
+	if d.perRow {
+		return d.add(s, owned)
+	}
+	if len(d.slots)*3 < (len(d.Values)+1)*4 {
+		d.build(2 * len(d.Values))
+	}
+	at, tag := d.probe(s)
+	if d.slots[at] == 0 {
+		d.slots[at] = tag + d.add(s, owned) + 1
+	}
+	return d.slots[at] - tag - 1
+}
+
+func (d *Dict) add(s string, owned bool) uint32 {
+	if !owned {
+		s = strings.Clone(s)
+	}
+	d.bytes += len(s)
+	d.Values = append(d.Values, s)
+	return uint32(len(d.Values)) - 1
+}
+
+// probe returns the slot of a value, or the free one where it belongs, and the bits of its hash that the slot holds.
+func (d *Dict) probe(s string) (at, tag uint32) {
+	hash, mask := xxh3.HashString(s), uint32(len(d.slots)-1)
+	tag = uint32(hash>>32) &^ mask
+	for at = uint32(hash) & mask; ; at = (at + 1) & mask {
+		if slot := d.slots[at]; slot == 0 || slot&^mask == tag && d.Values[slot&mask-1] == s {
+			return at, tag
+		}
+	}
+}
+
+// build makes slots for at least n values; a quarter stays free.
+func (d *Dict) build(n int) {
+	size := 16
+	for size*3 < (n+1)*4 {
+		size *= 2
+	}
+	d.slots = make([]uint32, size)
+	for i, v := range d.Values {
+		if at, tag := d.probe(v); d.slots[at] == 0 {
+			d.slots[at] = tag + uint32(i) + 1
+		}
+	}
+}
+
+// Bytes is the length of all values that were added.
+func (d *Dict) Bytes() int { return d.bytes }
+
+// The size at which a dictionary that is used again and again is started anew, so that it does not grow with a stream.
+const (
+	fullValues = 4096
+	fullBytes  = 4 << 20
+)
+
+// Full reports whether a dictionary that is used again and again should be started anew.
+func (d *Dict) Full() bool { return len(d.Values) > fullValues || d.bytes > fullBytes }
+
+// shared returns the dictionary for a column that takes n rows from one that has d. That is d itself if it can be
+// shared: then codes stay comparable and nothing is hashed.
+func (d *Dict) shared(n int) *Dict {
+	if !d.perRow {
+		return d
+	}
+	fresh := &Dict{Values: make([]string, 0, n), owns: true}
+	fresh.build(n)
+	return fresh
+}
+
+// LimitDict is for a column that stores rows for long and overwrites them. Once its strings turn out to repeat
+// little, it stops interning them: each row then has an entry of its own in Dict, which is replaced with the row.
+// That saves the hashing, and frees the strings of overwritten rows.
+//
+// From then on codes say nothing about equality, and Dict must not be shared. Such a column may be read by row, and
+// as the source of Take, Pick and SetFrom, which intern what they copy. Expressions must not be evaluated over it.
+func (c *Column) LimitDict() {
+	if c.Dict != nil && c.Dict.Len() > fullValues+c.n/2 && !c.Dict.perRow {
+		c.stopInterning()
+	}
+}
+
+func (c *Column) stopInterning() {
+	own := &Dict{Values: make([]string, 1, c.n+1), owns: true, perRow: true} // code 0 = the row has no entry yet
+	for i, code := range c.Codes {
+		c.Codes[i] = own.CodeOf(c.Dict, code)
+	}
+	c.Dict = own
+}
+
+// setString writes the string of row i. With owned, s is kept as it is instead of a copy.
+func (c *Column) setString(i int, s string, owned bool) {
+	if !c.Dict.perRow || c.Codes[i] == 0 {
+		c.Codes[i] = c.Dict.code(s, owned)
+		return
+	}
+	if !owned {
+		s = strings.Clone(s)
+	}
+	c.Dict.Values[c.Codes[i]] = s
+}
