@@ -173,8 +173,14 @@ func (x *run) sortRows(rows []int32, keys []plan.SortKey, cols []*column.Column)
 
 // Compare orders two rows by the values of their keys.
 func Compare(keys []plan.SortKey, cols []*column.Column, a, b int) int {
-	for i, k := range keys {
-		an, bn := cols[i].IsNull(a), cols[i].IsNull(b)
+	return CompareTo(keys, cols, a, cols, b)
+}
+
+// CompareTo is Compare for row a of cols and row b of others.
+func CompareTo(keys []plan.SortKey, cols []*column.Column, a int, others []*column.Column, b int) int {
+	for i := range keys {
+		k := &keys[i]
+		an, bn := cols[i].IsNull(a), others[i].IsNull(b)
 		switch {
 		case an && bn:
 			continue
@@ -184,7 +190,7 @@ func Compare(keys []plan.SortKey, cols []*column.Column, a, b int) int {
 			}
 			return 1
 		}
-		c := cols[i].Compare(a, cols[i], b)
+		c := cols[i].Compare(a, others[i], b)
 		if c == 0 {
 			continue
 		}

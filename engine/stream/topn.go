@@ -1,8 +1,8 @@
 package stream
 
 import (
-	"cmp"
 	"slices"
+	"sort"
 	"strconv"
 
 	"signalbox/engine/batch"
@@ -103,24 +103,24 @@ func (o *topOp) reserve() {
 // insert ranks row r of the input, and drops whichever row is then beyond the limit.
 func (o *topOp) insert(g int32, r int) {
 	part, top := &o.parts[g], o.node.Top
+	stored, fresh := o.store.rows.Cols[o.width:], o.in.Cols[o.width:]
+	beats := func(i int) bool { return batch.CompareTo(o.node.Order, fresh, r, stored, int(part.slots[i])) < 0 }
+	if len(part.slots) == top && !beats(top-1) {
+		o.store.skip()
+		return
+	}
+	i := sort.Search(len(part.slots), beats)
 	slot := o.store.add(&o.in, r, RowID{}, -1, false, never)
-	i, _ := slices.BinarySearchFunc(part.slots, slot, o.compare)
 	if part.slots = slices.Insert(part.slots, i, slot); len(part.slots) > top {
 		o.store.remove(part.slots[top])
 		part.slots = part.slots[:top]
 	}
-	switch {
-	case i == top:
-	case part.changed == 0:
-		part.changed, o.changed = i+1, append(o.changed, g)
-	default:
-		part.changed = min(part.changed, i+1)
+	if part.changed == 0 {
+		o.changed = append(o.changed, g)
 	}
-}
-
-func (o *topOp) compare(a, b int32) int {
-	order := batch.Compare(o.node.Order, o.store.rows.Cols[o.width:], int(a), int(b))
-	return cmp.Or(order, cmp.Compare(o.store.seq[a], o.store.seq[b]))
+	if part.changed == 0 || i+1 < part.changed {
+		part.changed = i + 1
+	}
 }
 
 func (o *topOp) wants() bool { return o.ttl > 0 && o.store.live > 0 }
