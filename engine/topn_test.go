@@ -84,6 +84,8 @@ func TestTopNDistinctAndEMAEqualTheBatchAnswer(t *testing.T) {
 		"recent":     "SELECT bus, time FROM (" + newestRow + ") WHERE time > now() - INTERVAL 1 SECOND",
 		"join": "SELECT a.time, b.speed FROM STREAM bus a, STREAM bus b WHERE a.bus = b.bus AND b.time BETWEEN a.time AND " +
 			"a.time + INTERVAL 9 SECONDS QUALIFY row_number() OVER (PARTITION BY a.time ORDER BY b.speed DESC, b.time) <= 1",
+		"first ranks of a window": "SELECT time, bus, rank() OVER w AS r, row_number() OVER w > 0 AS n FROM " + patientBus +
+			" WINDOW w AS (PARTITION BY window(time, '30 seconds') ORDER BY passengers % 9 DESC) QUALIFY r <= 6",
 		"tumbling":       distinctBuses,
 		"sliding":        "SELECT window.start AS s, " + distinct + " FROM " + patientBus + " GROUP BY window(time, '9 seconds', '3 seconds')",
 		"session":        "SELECT route, " + distinct + " FROM " + patientBus + " GROUP BY session_window(time, '2 seconds'), route",

@@ -22,8 +22,25 @@ func markTopN(n plan.Node) (found bool) {
 			over.Top, found = int(max(limit, 1)), true
 		}
 	}
+	markMaxRank(f)
 	f.Fades = f.Fades && !found // the view above the top-N evaluates now() itself
 	return found
+}
+
+// markMaxRank tells the ranking below a filter how many ranks the filter passes.
+func markMaxRank(f *plan.Filter) {
+	over, ok := f.Input.(*plan.Analytic)
+	other := func(c plan.AnalyticCall) bool { return c.Name != "row_number" && c.Name != "rank" }
+	if !ok || slices.ContainsFunc(over.Calls, other) {
+		return
+	}
+	// The rank of a row that is left out must stay unseen: by another term, and in the retraction of a revised row.
+	if len(plan.SplitAnd(f.Cond)) > 1 || over.When() != plan.OverPeriod {
+		return
+	}
+	if limit := rowNumberLimit(f.Cond, len(over.Input.Schema().Fields)); limit <= plan.MaxTopRows {
+		over.MaxRank = int(max(limit, 1))
+	}
 }
 
 // numbersStream reports whether n only numbers rows that arrive once, in an order other than event time.

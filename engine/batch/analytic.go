@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"slices"
 	"sort"
 
 	"signalbox/engine/agg"
@@ -51,7 +52,7 @@ func (x *run) split(n *plan.Analytic, by, keys []*column.Column, rows int) []*pa
 	for _, rows := range x.partitions(by, rows) {
 		p := &partition{n: n, rows: rows, keys: keys, guard: x.guard}
 		parts = append(parts, p)
-		x.sortRows(p.rows, n.Order, keys)
+		x.sortRows(p.ranked(), n.Order, keys)
 		p.peer, p.end = make([]int, len(p.rows)), make([]int, len(p.rows))
 		for i := range p.rows {
 			if i > 0 && Compare(n.Order, keys, int(p.rows[i-1]), int(p.rows[i])) == 0 {
@@ -68,6 +69,31 @@ func (x *run) split(n *plan.Analytic, by, keys []*column.Column, rows int) []*pa
 		}
 	}
 	return parts
+}
+
+// ranked moves the rows that have one of the first MaxRank ranks to the front, in their order, and returns them.
+func (p *partition) ranked() []int32 {
+	limit := p.n.MaxRank
+	if limit == 0 || len(p.rows) <= 2*limit {
+		return p.rows
+	}
+	compare := func(a, b int32) int { return Compare(p.n.Order, p.keys, int(a), int(b)) }
+	best := make([]int32, 0, limit+1)
+	for _, r := range p.rows {
+		p.guard.poll()
+		if len(best) < limit || compare(r, best[limit-1]) < 0 {
+			i, _ := slices.BinarySearchFunc(best, r, compare)
+			best = slices.Insert(best, i, r)[:min(len(best)+1, limit)]
+		}
+	}
+	n := 0
+	for i, r := range p.rows {
+		if compare(r, best[limit-1]) <= 0 {
+			p.rows[i], p.rows[n] = p.rows[n], r
+			n++
+		}
+	}
+	return p.rows[:n]
 }
 
 // over computes one function over one partition.

@@ -271,6 +271,9 @@ type Analytic struct {
 	// Top > 0 makes it a top-N over a stream: every call is row_number, the filter above passes no number beyond Top,
 	// and emitted rows are replaced when better ones arrive.
 	Top int
+	// MaxRank > 0 says that every call is rank or row_number, and that the filter above passes no number beyond it.
+	// Rows that rank lower need not be sorted, and may get any larger number.
+	MaxRank int
 	// ByPeriodKeys lets only the PeriodKeys of Partition end a partition.
 	ByPeriodKeys bool
 }
