@@ -203,6 +203,8 @@ func (t *GroupTable) singleAny(keys []*column.Column, sel []int32, out []int32, 
 			out[i] = t.nullGroup()
 		case null:
 			out[i] = t.nullID
+		case i > 0 && len(keys) == 1 && sameMembers(keys[0], rowAt(sel, i-1), row):
+			out[i] = out[i-1]
 		default:
 			out[i] = t.intern(0, keys, row, add)
 			if add {
@@ -210,6 +212,15 @@ func (t *GroupTable) singleAny(keys []*column.Column, sel []int32, out []int32, 
 			}
 		}
 	}
+}
+
+// sameMembers reports whether two nested values share their memory, as the windows of consecutive rows do.
+func sameMembers(c *column.Column, a, b int) bool {
+	if c.Any == nil || c.IsNull(a) || c.IsNull(b) {
+		return false
+	}
+	x, y := c.Any[a].L, c.Any[b].L
+	return len(x) > 0 && len(x) == len(y) && &x[0] == &y[0]
 }
 
 // intern returns the id of the values of a row, -1 when it is unknown and add is false.

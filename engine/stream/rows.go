@@ -196,6 +196,7 @@ type assignOp struct {
 	m    multi
 	bad  []int32
 	buf  []window.Span
+	last [][]column.Datum // the windows of the previous row
 }
 
 func newAssignOp(p *Pipeline, n *plan.TimeAssign, next operator) *assignOp {
@@ -226,11 +227,20 @@ func (o *assignOp) push(c *chunk) {
 		o.buf = o.windows(o.buf[:0], t.I64[r], gap, int(r))
 		for k, w := range o.buf {
 			o.m.row(r, k)
-			win.Append(column.Datum{L: []column.Datum{column.I64(w.Start), column.I64(w.End)}})
+			win.Append(column.Datum{L: o.boxed(k, w)})
 		}
 	}
 	o.m.left(c.b)
 	o.m.send(c, nil)
+}
+
+// boxed returns the fields of a row's k-th window. Consecutive rows mostly share them.
+func (o *assignOp) boxed(k int, w window.Span) []column.Datum {
+	o.last = grown(o.last, k+1)
+	if l := o.last[k]; l == nil || l[0].I != w.Start || l[1].I != w.End {
+		o.last[k] = []column.Datum{column.I64(w.Start), column.I64(w.End)}
+	}
+	return o.last[k]
 }
 
 func (o *assignOp) windows(buf []window.Span, t int64, gap *column.Column, r int) []window.Span {
