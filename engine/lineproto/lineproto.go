@@ -30,6 +30,8 @@ const (
 	MaxText = 1 << 10
 	// MaxDict is the number of values after which a column's dictionary is started anew, between batches.
 	MaxDict = 1 << 20
+	// maxFieldDict is the same for a column that only fields fill. Their strings may never repeat.
+	maxFieldDict = 1 << 15
 )
 
 // Reason says why a line was refused, in one word for counters and $rejected.

@@ -338,15 +338,19 @@ func (f *shapeField) string(buf []byte, p, row int) int {
 		return -1
 	}
 	p++
-	start, ascii := p, byte(0)
-	for ; p < len(buf)-slack/2 && buf[p] != '"'; p++ {
-		c := buf[p]
-		if c == '\\' || c == '\n' || p-start > math.MaxInt16 {
-			return -1
+	start, end := p, min(len(buf)-slack/2, p+math.MaxInt16)
+	var seen uint64 // all bytes of the string, or-ed
+	for ; p < end; p += 8 {
+		w := binary.LittleEndian.Uint64(buf[p:])
+		if stop := zeroBytes(w^lows*'"') | zeroBytes(w^lows*'\\') | zeroBytes(w^lows*'\n'); stop != 0 {
+			n := bits.TrailingZeros64(stop) &^ 7
+			seen |= w & (1<<n - 1)
+			p += n >> 3
+			break
 		}
-		ascii |= c
+		seen |= w
 	}
-	if buf[p] != '"' || ascii >= utf8.RuneSelf && !utf8.Valid(buf[start:p]) {
+	if p >= end || buf[p] != '"' || seen&highs != 0 && !utf8.Valid(buf[start:p]) {
 		return -1
 	}
 	if f.codes != nil {
@@ -354,3 +358,6 @@ func (f *shapeField) string(buf []byte, p, row int) int {
 	}
 	return p + 1
 }
+
+// zeroBytes has the high bit set in the first byte of w that is zero, and in no earlier one.
+func zeroBytes(w uint64) uint64 { return (w - lows) &^ w & highs }

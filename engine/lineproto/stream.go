@@ -22,6 +22,7 @@ type stream struct {
 	unit    int64 // ns
 	shapes  []*shape
 	set     []bool
+	tagged  []bool // per column: a tag has filled it, so series may hold its codes
 }
 
 func newStream(s Stream) (*stream, error) {
@@ -35,6 +36,7 @@ func newStream(s Stream) (*stream, error) {
 	}
 	st := &stream{schema: sc, byName: map[string]int{}, micros: k == column.Timestamp,
 		wanted: make([]bool, len(sc.Fields)), set: make([]bool, len(sc.Fields))}
+	st.tagged = make([]bool, len(sc.Fields))
 	for i := range sc.Fields {
 		st.wanted[i] = s.Columns == nil
 		if i != sc.Time {
@@ -68,6 +70,8 @@ func (st *stream) start(rows int) (newDicts bool) {
 		c := st.batch.Cols[i]
 		if c.Dict != nil && c.Dict.Len() > MaxDict {
 			c.Dict, newDicts = column.NewDict(), true
+		} else if c.Dict != nil && c.Dict.Len() > maxFieldDict && !st.tagged[i] {
+			c.Dict = column.NewDict()
 		}
 		c.Resize(rows)
 	}
@@ -120,6 +124,7 @@ func (st *stream) put(e *entry) (Reason, string) {
 			if st.set[col] = true; st.wanted[col] {
 				c := st.batch.Cols[col]
 				c.Codes[st.n] = c.Dict.CodeBytes(t.value)
+				st.tagged[col] = true
 			}
 		}
 	}
