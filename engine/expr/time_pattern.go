@@ -1,8 +1,9 @@
 package expr
 
 import (
-	"fmt"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -125,23 +126,34 @@ func yearDay(days int64) int {
 // format renders a timestamp (UTC).
 func (p datePattern) format(us int64) (string, *Error) {
 	days, rest := civil.FloorDivMod(us, civil.Day)
+	y, m, d := civil.Date(days)
 	var b strings.Builder
+	b.Grow(32)
 	for _, part := range p {
 		if part.letter == 0 {
 			b.WriteString(part.text)
 			continue
 		}
-		if err := part.format(&b, days, rest); err != nil {
+		if err := part.format(&b, y, m, d, days, rest); err != nil {
 			return "", err
 		}
 	}
 	return b.String(), nil
 }
 
-func (p patternPart) format(b *strings.Builder, days, rest int64) *Error {
-	y, m, d := civil.Date(days)
+// writePadded writes a number that is not negative with at least width digits.
+func writePadded(b *strings.Builder, v int64, width int) {
+	var buf [20]byte
+	digits := strconv.AppendInt(buf[:0], v, 10)
+	for range width - len(digits) {
+		b.WriteByte('0')
+	}
+	b.Write(digits)
+}
+
+func (p patternPart) format(b *strings.Builder, y int64, m, d int, days, rest int64) *Error {
 	hour := int(rest / civil.Hour)
-	num := func(v int) { fmt.Fprintf(b, "%0*d", p.n, v) }
+	num := func(v int) { writePadded(b, int64(v), p.n) }
 	switch p.letter {
 	case '[', ']':
 	case 'G':
@@ -176,7 +188,8 @@ func (p patternPart) format(b *strings.Builder, days, rest int64) *Error {
 		case 1, 2:
 			num(q)
 		case 3:
-			fmt.Fprintf(b, "Q%d", q)
+			b.WriteByte('Q')
+			writePadded(b, int64(q), 1)
 		default:
 			b.WriteString([4]string{"1st", "2nd", "3rd", "4th"}[q-1] + " quarter")
 		}
@@ -201,7 +214,7 @@ func (p patternPart) format(b *strings.Builder, days, rest int64) *Error {
 	case 's':
 		num(int(rest / civil.Second % 60))
 	case 'S':
-		b.WriteString(fmt.Sprintf("%06d000", rest%civil.Second)[:p.n])
+		writePadded(b, rest%civil.Second*1000/int64(math.Pow10(9-p.n)), p.n)
 	default:
 		p.formatZone(b)
 	}
@@ -212,15 +225,15 @@ func (p patternPart) formatYear(b *strings.Builder, y int64) {
 	switch {
 	case p.n == 2:
 		_, r := civil.FloorDivMod(y, 100)
-		fmt.Fprintf(b, "%02d", r)
+		writePadded(b, r, 2)
 	case y < 0:
-		fmt.Fprintf(b, "-%0*d", p.n, -y)
+		b.WriteByte('-')
+		writePadded(b, -y, p.n)
 	default:
-		s := fmt.Sprintf("%0*d", p.n, y)
-		if len(s) > p.n && p.n >= 4 {
-			s = "+" + s
+		if p.n >= 4 && float64(y) >= math.Pow10(p.n) {
+			b.WriteByte('+')
 		}
-		b.WriteString(s)
+		writePadded(b, y, p.n)
 	}
 }
 
