@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -142,24 +143,42 @@ func (c *csvWriter) Write(b *column.Batch, rows []int32) error {
 			if j > 0 {
 				c.buf = append(c.buf, ',')
 			}
-			t, d := b.Schema.Fields[j].Type, row.Cell(b, j, i)
-			if (c.sheet || t.Kind == column.String) && !d.Null && !t.Kind.IsNumeric() {
-				switch s := text.Of(t, d); {
-				case !text.IsFormula(strings.TrimPrefix(s, "'")):
-				case c.sheet:
-					c.buf = text.AppendField(c.buf, "'"+s)
-					continue
-				case s[0] == '\'': // who reads it must not take the apostrophe for that of a spreadsheet
-					c.buf = text.AppendQuoted(c.buf, s)
-					continue
-				}
+			if col := b.Cols[j]; col != nil && !col.IsNull(i) {
+				c.buf = c.appendCell(c.buf, &b.Schema.Fields[j].Type, col, i)
 			}
-			c.buf = text.AppendCSV(c.buf, t, d)
 		}
 		c.buf = append(c.buf, '\n')
 		_, err := c.w.Write(c.buf)
 		return err
 	})
+}
+
+// appendCell writes a value that is not NULL. The commonest types are not boxed.
+func (c *csvWriter) appendCell(dst []byte, t *column.Type, col *column.Column, i int) []byte {
+	switch {
+	case t.Kind == column.String:
+		return c.appendString(dst, col.Str(i))
+	case t.Kind.IsIntegral():
+		return strconv.AppendInt(dst, col.I64[i], 10)
+	case t.Kind == column.Timestamp && !c.sheet:
+		return text.AppendTimestamp(dst, col.I64[i])
+	case c.sheet && !t.Kind.IsNumeric():
+		if s := text.Of(*t, col.Datum(i)); text.IsFormula(strings.TrimPrefix(s, "'")) {
+			return c.appendString(dst, s)
+		}
+	}
+	return text.AppendCSV(dst, *t, col.Datum(i))
+}
+
+func (c *csvWriter) appendString(dst []byte, s string) []byte {
+	switch {
+	case !text.IsFormula(strings.TrimPrefix(s, "'")):
+	case c.sheet:
+		return text.AppendField(dst, "'"+s)
+	case s[0] == '\'': // who reads it must not take the apostrophe for that of a spreadsheet
+		return text.AppendQuoted(dst, s)
+	}
+	return text.AppendField(dst, s)
 }
 
 type jsonWriter struct {

@@ -1,6 +1,7 @@
 package text
 
 import (
+	"encoding/binary"
 	"math"
 	"strings"
 	"unicode/utf8"
@@ -112,10 +113,26 @@ func IsFormula(s string) bool {
 // AppendField quotes a text as RFC 4180 does where it must. Quoted are also the empty string, which is not NULL, and blanks at the ends, which a
 // reader may trim.
 func AppendField(dst []byte, s string) []byte {
-	if s != "" && !strings.ContainsAny(s, ",\"\r\n") && s == strings.TrimSpace(s) {
+	if s != "" && !hasCSVSyntax(s) && s == strings.TrimSpace(s) {
 		return append(dst, s...)
 	}
 	return AppendQuoted(dst, s)
+}
+
+// hasCSVSyntax reports a comma, a quote or a line break. All are at most ',', which is tested for 8 bytes at a time.
+func hasCSVSyntax(s string) bool {
+	const lows, highs = 0x0101010101010101, 0x8080808080808080
+	for ; len(s) >= 8; s = s[8:] {
+		if w := binary.LittleEndian.Uint64([]byte(s[:8])); (w-lows*(','+1))&^w&highs != 0 {
+			break
+		}
+	}
+	for i := range len(s) {
+		if c := s[i]; c == ',' || c == '"' || c == '\r' || c == '\n' {
+			return true
+		}
+	}
+	return false
 }
 
 // AppendQuoted writes a text in quotes.

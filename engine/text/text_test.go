@@ -116,3 +116,15 @@ func TestFloatsReadBackAndLookLikeFloats(t *testing.T) {
 		}
 	}
 }
+
+func TestCSVSyntaxIsFoundAtEveryPlace(t *testing.T) {
+	for at := range 30 {
+		for c := range 256 {
+			s := []byte(strings.Repeat("a", 30))
+			s[at] = byte(c)
+			if got, want := hasCSVSyntax(string(s)), strings.IndexByte(",\"\r\n", byte(c)) >= 0; got != want {
+				t.Fatalf("%q: %t, want %t", s, got, want)
+			}
+		}
+	}
+}
