@@ -41,6 +41,13 @@ type Store struct {
 	texts  []int        // columns whose values have no fixed length
 	long   int64        // bytes of the long rows
 	taken  []int32      // slot of each row of a batch, or -1
+
+	unreported []evictedRow // evicted, and not yet passed to Evicted
+}
+
+type evictedRow struct {
+	slot int32
+	resultRow
 }
 
 // written says when a row was written last, as of then.
@@ -151,6 +158,7 @@ func (r *Store) Apply(b *column.Batch, ids []RowID, revs []uint32, del, same []b
 		r.taken = append(r.taken, slot)
 		evicted += pushed
 	}
+	r.reportEvicted()
 	for j, c := range b.Cols {
 		r.set(j, c)
 	}
@@ -159,6 +167,7 @@ func (r *Store) Apply(b *column.Batch, ids []RowID, revs []uint32, del, same []b
 		r.evict()
 		evicted++
 	}
+	r.reportEvicted()
 	r.compact()
 	return evicted
 }
@@ -243,7 +252,7 @@ func (r *Store) set(j int, src *column.Column) {
 		}
 		c, k := r.pages[slot>>pageBits].cols[j], int(slot%pageRows)
 		if !plain {
-			c.Set(k, src.Datum(i))
+			c.SetFrom(k, src, i)
 			continue
 		}
 		c.ClearNull(k)
@@ -267,7 +276,7 @@ func (m *knownCodes) code(from, to *column.Dict, code uint32) uint32 {
 		m.codes = append(m.codes, make([]uint32, from.Len()-len(m.codes))...)
 	}
 	if m.codes[code] == 0 {
-		m.codes[code] = to.Code(from.Values[code]) + 1
+		m.codes[code] = to.CodeOf(from, code) + 1
 	}
 	return m.codes[code] - 1
 }
@@ -354,9 +363,8 @@ func (r *Store) evict() {
 		slot, at := r.order[0].slot, r.order[0].at
 		r.order = r.order[1:]
 		if p := r.pages[slot>>pageBits]; p.rows[slot%pageRows].seq == at {
-			if k := slot % pageRows; r.Evicted != nil {
-				row := &column.Batch{Schema: r.schema, Cols: p.cols, Len: len(p.rows)}
-				r.Evicted(row.Pick([]int32{k}), []RowID{p.rows[k].id}, []uint32{p.rows[k].rev})
+			if r.Evicted != nil {
+				r.unreported = append(r.unreported, evictedRow{slot, p.rows[slot%pageRows]})
 			}
 			if t := r.schema.Time; t >= 0 && !p.cols[t].IsNull(int(slot%pageRows)) {
 				r.EvictedUpTo = max(r.EvictedUpTo, p.cols[t].I64[slot%pageRows])
@@ -365,6 +373,29 @@ func (r *Store) evict() {
 			return
 		}
 	}
+}
+
+// reportEvicted passes the evicted rows to Evicted, all at once. Their slots must not have been written since.
+func (r *Store) reportEvicted() {
+	n := len(r.unreported)
+	if n == 0 {
+		return
+	}
+	rows, ids, revisions := column.NewBatch(r.schema, n), make([]RowID, n), make([]uint32, n)
+	var inPage []int32
+	for i, x := range r.unreported {
+		ids[i], revisions[i] = x.id, x.rev
+		inPage = append(inPage, x.slot%pageRows)
+		if page := x.slot >> pageBits; i+1 == n || r.unreported[i+1].slot>>pageBits != page {
+			for j, c := range rows.Cols {
+				c.Take(r.pages[page].cols[j], inPage)
+			}
+			inPage = inPage[:0]
+		}
+	}
+	rows.Len = n
+	r.unreported = r.unreported[:0]
+	r.Evicted(rows, ids, revisions)
 }
 
 // compact rebuilds the order and the dictionaries when they are mostly stale. A View keeps the old ones.
@@ -397,7 +428,7 @@ func (r *Store) rebuild(col int) {
 				c.Codes[k] = 0
 				continue
 			}
-			c.Codes[k] = d.Code(c.Dict.Values[c.Codes[k]])
+			c.Codes[k] = d.CodeOf(c.Dict, c.Codes[k])
 		}
 		c.Dict = d
 	}
