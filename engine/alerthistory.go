@@ -44,7 +44,7 @@ func (e *Engine) readPastAlerts(v *View, name string, s *column.Schema) (viewTab
 	if s != alertEpisodeSchema {
 		return rowsOf(nil), nil
 	}
-	alerts, pending := e.alerts.Set().ReadView(v.held.lock), slices.Clone(e.alerts.Queued())
+	alerts, pending := e.alerts.Set().ListView(v.held.lock), slices.Clone(e.alerts.Queued())
 	v.held.give = append(v.held.give, alerts.Release)
 	return later(func() *column.Batch {
 		scan.open = alerts.OpenEpisodes(v.now)

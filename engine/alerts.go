@@ -25,7 +25,7 @@ func (e *Engine) Alerts() *AlertView {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	v := &AlertView{held: &heldState{lock: &e.mu}}
-	v.ReadView = e.alerts.Set().ReadView(&e.mu)
+	v.ReadView = e.alerts.Set().ListView(&e.mu)
 	v.held.give = append(v.held.give, v.ReadView.Release)
 	hold(e, v, v.held)
 	return v

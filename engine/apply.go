@@ -97,6 +97,7 @@ func (e *Engine) run(r *relation, in *Input) error {
 	}
 	e.collect(r, res)
 	r.quota.Charge(e.tick, res)
+	clear(res.Failed) // the pipeline reuses the list, which would keep the boxed rows of its largest entry
 	return nil
 }
 

@@ -100,7 +100,7 @@ func (c readable) others() (list []table) {
 	}
 	return append(list, table{RejectedStream, rejectedSchema, nil, ringTable(c.e.rejected)},
 		table{"alerts", alertsSchema, nil, func(v *View) (viewTable, error) {
-			a := c.e.alerts.Set().ReadView(v.held.lock)
+			a := c.e.alerts.Set().ListView(v.held.lock)
 			v.held.give = append(v.held.give, a.Release)
 			return later(a.Table), nil
 		}},

@@ -40,7 +40,8 @@ type ruleView struct {
 	keys     []key
 	texts    []texts
 	lasts    lasts
-	rows     cow.Rows[[]keyState]
+	rows     cow.Rows[[]*keyState] // nil = the view omits the key
+	listing  bool                  // see Set.ListView
 }
 
 // keyState is all that is known of a key.
@@ -52,12 +53,18 @@ type keyState struct {
 }
 
 // ReadView remembers the set as it is now until Release; the caller holds the lock.
-func (s *Set) ReadView(lock sync.Locker) *ReadView {
+func (s *Set) ReadView(lock sync.Locker) *ReadView { return s.view(lock, false) }
+
+// ListView is ReadView for listing alerts and episodes; it cannot be encoded. It omits the keys that have never
+// alerted, which are nearly all, so that a slow reader does not end up with a copy of each.
+func (s *Set) ListView(lock sync.Locker) *ReadView { return s.view(lock, true) }
+
+func (s *Set) view(lock sync.Locker, listing bool) *ReadView {
 	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence, version: s.env.Features().version()}
 	for _, r := range s.rules {
 		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.Since, progress: r.progress,
-			agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, lasts: r.lasts,
-			rows: cow.New(len(r.keys), blockKeys, func() []keyState { return make([]keyState, cow.ChunkRows) })}
+			agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, lasts: r.lasts, listing: listing,
+			rows: cow.New(len(r.keys), blockKeys, func() []*keyState { return make([]*keyState, cow.ChunkRows) })}
 		r.views = append(r.views, x)
 		c.rules = append(c.rules, x)
 	}
@@ -82,9 +89,12 @@ func (c *ruleView) save(k int32) {
 	}
 }
 
-// live copies what the arrays say of a key.
-func (c *ruleView) live(k int) keyState {
-	out := keyState{key: c.keys[k].clone(), reading: slices.Clone(c.lasts.of(int32(k)))}
+// live copies what the arrays say of a key, or returns nil if the view omits it.
+func (c *ruleView) live(k int) *keyState {
+	if c.listing && c.keys[k].neverAlerted() {
+		return nil
+	}
+	out := &keyState{key: c.keys[k].clone(), reading: slices.Clone(c.lasts.of(int32(k)))}
 	if out.outage != nil {
 		out.recovery = *out.outage
 	}
@@ -92,6 +102,10 @@ func (c *ruleView) live(k int) keyState {
 		out.text = c.texts[out.key.text].clone()
 	}
 	return out
+}
+
+func (k *key) neverAlerted() bool {
+	return k.seq == 0 && k.Emitted() == inactive && (k.outage == nil || k.outage.publishedPast() == nil)
 }
 
 // disown leaves the arrays to the read views that read them and continues with copies: what follows renumbers keys.
@@ -112,16 +126,18 @@ func (r *ruleState) disown() {
 
 // each calls f for the keys in order; f may not keep x.
 func (c *ruleView) each(lock sync.Locker, f func(packed string, x *keyState)) {
-	slice := make([]keyState, 0, min(sliceKeys, len(c.keys)))
+	slice := make([]*keyState, 0, min(sliceKeys, len(c.keys)))
 	for from := 0; from < len(c.keys); from += sliceKeys {
 		slice = c.slice(lock, slice[:0], from)
-		for i := range slice {
-			f(c.packed[from+i], &slice[i])
+		for i, x := range slice {
+			if x != nil {
+				f(c.packed[from+i], x)
+			}
 		}
 	}
 }
 
-func (c *ruleView) slice(lock sync.Locker, out []keyState, from int) []keyState {
+func (c *ruleView) slice(lock sync.Locker, out []*keyState, from int) []*keyState {
 	lock.Lock()
 	defer lock.Unlock()
 	for k := from; k < min(len(c.keys), from+sliceKeys); k++ {

@@ -98,7 +98,7 @@ func TestCaptureIsOfItsMoment(t *testing.T) {
 			}
 			want, active, over := control.s.Encode(nil), control.s.Active(), control.s.Resolved(20)
 			first := x.s.ReadView(&between{every: 1 + round%3, step: goOn})
-			second := x.s.ReadView(&between{every: 2, step: goOn})
+			second := x.s.ListView(&between{every: 2, step: goOn})
 			if got := first.Encode(nil); !bytes.Equal(got, want) {
 				t.Fatalf("seed %d, round %d: the read view is not of its moment", seed, round)
 			}
@@ -125,6 +125,21 @@ func TestCaptureIsOfItsMoment(t *testing.T) {
 		if st := x.s.Stats(); st.Evicted == 0 || st.Historical == 0 || st.NoRoom == 0 {
 			t.Fatalf("seed %d: the test no longer forgets keys or looks at history: %+v", seed, st)
 		}
+	}
+}
+
+func TestAListViewCopiesNoKeyThatNeverAlerted(t *testing.T) {
+	s, err := NewSet([]Rule{testRule()}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const keys, firing = 1000, 10
+	s.Observe(0, benchRows(keys, keys, firing), Observation{})
+	view, copied := s.ListView(noLock{}), 0
+	defer view.Release()
+	view.rules[0].each(noLock{}, func(string, *keyState) { copied++ })
+	if active := len(s.Active()); copied != active || active == 0 || active == keys {
+		t.Errorf("%d of %d keys were copied for %d alerts", copied, keys, active)
 	}
 }
 
