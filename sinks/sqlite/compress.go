@@ -42,13 +42,18 @@ func (s *Sink) longestPartition(t *table) int64 {
 	return lastTime - firstTime
 }
 
+// partitionEnd returns the latest time that a new partition may hold if it begins at from.
+func (s *Sink) partitionEnd(t *table, from int64) int64 {
+	end := from + s.longestPartition(t)
+	if next, _ := t.partitionAt(from); next < len(t.partitions) {
+		end = min(end, t.partitions[next].oldest-1)
+	}
+	return end
+}
+
 // compress moves the first plain rows of a time range into a partition, and returns how many it moved.
 func (s *Sink) compress(ctx context.Context, tx *sql.Tx, t *table, from, to int64) (int, error) {
-	next, _ := t.partitionAt(from)
-	to = min(to, from+s.longestPartition(t))
-	if next < len(t.partitions) {
-		to = min(to, t.partitions[next].oldest-1)
-	}
+	to = min(to, s.partitionEnd(t, from))
 	between := quote(t.time) + " BETWEEN ? AND ?"
 	q := plainQuery{where: between, args: []any{text.Timestamp(from), text.Timestamp(to)}}
 	q.order = quote(t.time)
@@ -66,18 +71,24 @@ func (s *Sink) compress(ctx context.Context, tx *sql.Tx, t *table, from, to int6
 	if _, err := tx.Exec(remove, text.Timestamp(from), text.Timestamp(newest)); err != nil {
 		return 0, err
 	}
-	chunks := s.chunksOf(tx, t)
-	if next > 0 {
+	return moved, s.compressRows(s.chunksOf(tx, t), rows)
+}
+
+// compressRows stores rows, which are in order of time, as a partition. It includes the previous one if that is small.
+func (s *Sink) compressRows(chunks *chunkStore, rows *column.Batch) error {
+	t, times := chunks.table, rows.Cols[rows.Schema.Time].I64
+	newest := times[rows.Len-1]
+	if next, _ := t.partitionAt(times[0]); next > 0 {
 		previous := t.partitions[next-1]
 		if previous.rows < s.sizes.minPartition && newest-previous.oldest <= s.longestPartition(t) {
 			older, err := chunks.take(previous)
 			if err != nil {
-				return 0, err
+				return err
 			}
 			rows.Extend(older)
 		}
 	}
-	return moved, chunks.create(rows)
+	return chunks.create(rows)
 }
 
 // fillsPartition returns a test for a growing batch of rows.

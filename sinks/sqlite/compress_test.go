@@ -358,6 +358,31 @@ func compressedFleet(t *testing.T, devices int) (*store, sinks.Table) {
 	return s, def
 }
 
+func TestABackfillIsCompressedWithoutPlainRows(t *testing.T) {
+	s := newStore(t, smallSizes)
+	def := readings(field("a", column.BigInt), field("b", column.BigInt))
+	def.CompressAfter = time.Hour
+	write := func(from, to, value int64) {
+		b := sinks.Batch{Table: def}
+		for i := from; i < to; i++ {
+			addRow(&b, uint64(i), false, column.I64(epoch+i*second), column.Str("d"), column.I64(i), column.I64(value))
+		}
+		s.write(b)
+	}
+	write(70, 71, 0) // while it is recent
+	s.now += 2 * time.Hour.Microseconds()
+	write(0, 50, 1)
+	plain := "SELECT count(*) FROM " + quote(def.Name)
+	if n := s.one(plain); n != "1" {
+		t.Errorf("%s plain rows, want only the one that was recent", n)
+	}
+	write(50, 100, 1) // includes a new version of the plain row
+	s.settle()
+	if n, rows := s.one(plain), len(s.read(askAll(def))); n != "0" || rows != 100 {
+		t.Errorf("%d rows, of which %s are plain; want 100, all compressed", rows, n)
+	}
+}
+
 func TestWorkOnOneDeviceDoesNotGrowWithTheFleet(t *testing.T) {
 	for _, devices := range []int{20, 200} {
 		s, def := compressedFleet(t, devices)

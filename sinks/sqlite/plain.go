@@ -127,16 +127,6 @@ func (t *table) plainValue(rows *column.Batch, position, i int) any {
 	return sqlValue(c.Type, c.Datum(i))
 }
 
-// prepareInsert prepares the statement that writes a row with some columns. The others become NULL.
-func (t *table) prepareInsert(tx *sql.Tx, names []string) (*sql.Stmt, error) {
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = quote(name)
-	}
-	const insert = "INSERT OR REPLACE INTO %s (%s) VALUES (%s)"
-	return tx.Prepare(fmt.Sprintf(insert, quote(t.name), strings.Join(quoted, ", "), marks(len(names))))
-}
-
 func marks(n int) string { return strings.TrimPrefix(strings.Repeat(", ?", n), ", ") }
 
 // insertPlain writes stored rows that have all columns.
@@ -145,7 +135,7 @@ func (t *table) insertPlain(tx *sql.Tx, rows *column.Batch) error {
 	for _, c := range t.columns {
 		names = append(names, c.Name)
 	}
-	insert, err := t.prepareInsert(tx, names)
+	insert, err := t.prepareInsert(tx, names, 1)
 	if err != nil {
 		return err
 	}

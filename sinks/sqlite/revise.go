@@ -20,12 +20,11 @@ func newRevisions(c *chunkStore) *revisions {
 	return &revisions{chunkStore: c, rows: newRows(c.schema, nil, 0), byPart: map[int][]int{}}
 }
 
-// add takes a change, as SQLite values by position, for the partitions first to last.
-func (r *revisions) add(cells []any, deleted bool, first, last int) {
+// addLast assigns the change that was just appended to rows to the partitions first to last.
+func (r *revisions) addLast(deleted bool, first, last int) {
 	for i := first; i <= last; i++ {
-		r.byPart[i] = append(r.byPart[i], r.rows.Len)
+		r.byPart[i] = append(r.byPart[i], r.rows.Len-1)
 	}
-	appendCells(r.rows, cells)
 	r.deleted = append(r.deleted, deleted)
 }
 

@@ -126,6 +126,14 @@ func sqlValue(t column.Type, d column.Datum) any {
 	return text.Of(t, d)
 }
 
+// storedDatum is datum of sqlValue, without the detour for values that it would not change.
+func storedDatum(d column.Datum, from, to column.Type) column.Datum {
+	if from.Kind == to.Kind && (from.Kind == column.Timestamp || from.Kind == column.String || from.Kind == column.BigInt) {
+		return d
+	}
+	return datum(sqlValue(from, d), to)
+}
+
 // datum is the inverse of sqlValue, for a type that storedType returns.
 func datum(v any, t column.Type) column.Datum {
 	storage := t.Kind.Storage()

@@ -1,0 +1,344 @@
+package sqlite
+
+import (
+	"bytes"
+	"cmp"
+	"database/sql"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"strings"
+
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/lists"
+	"signalbox/engine/text"
+	"signalbox/sinks"
+	"signalbox/sinks/row"
+)
+
+const (
+	// groupRows are inserted by one statement, which saves a third of the time.
+	groupRows = 32
+	// maxGroupArgs is well below SQLite's limit on the parameters of a statement.
+	maxGroupArgs = 4096
+)
+
+// writer collects the changes of one transaction to one definition of a table, and applies them in the order of the
+// primary key. So SQLite visits each page once, however large the table is.
+type writer struct {
+	sink   *Sink
+	tx     *sql.Tx
+	table  *table
+	schema *column.Schema
+	names  []string // of the values of a row
+	time   int      // ordinal of the time column if it decides where a row is stored, else -1
+
+	changes []change // in the order of the log, until flush sorts them
+
+	insert, insertGroup, remove *sql.Stmt
+	inserts                     []change // waiting for a full group
+	args                        []any
+
+	compressed *revisions
+	positions  []int // of the values of a row in stored rows
+}
+
+// change is a row of a batch.
+type change struct {
+	time  int64 // the first part of the primary key; noTime if that is only the id, or the time is NULL
+	id    engine.RowID
+	batch *sinks.Batch
+	row   int32
+	order int32 // in the log
+}
+
+const noTime = math.MinInt64
+
+func (c change) compareKey(o change) int {
+	if c.time != o.time {
+		return cmp.Compare(c.time, o.time)
+	}
+	return bytes.Compare(c.id[:], o.id[:])
+}
+
+func (c change) deleted() bool { return row.Deleted(c.batch, int(c.row)) }
+
+func (c change) cell(ordinal int) column.Datum { return row.Cell(c.batch.Rows, ordinal, int(c.row)) }
+
+func (c change) failed(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("at index %d, row %d (%x): %w", c.batch.Index, c.row, c.id, err)
+}
+
+func (s *Sink) newWriter(tx *sql.Tx, b *sinks.Batch) (*writer, error) {
+	target := b.Table
+	target.Schema = b.Rows.Schema
+	t, err := s.follow(tx, &target)
+	if err != nil {
+		return nil, err
+	}
+	w := &writer{sink: s, tx: tx, table: t, schema: target.Schema, time: -1}
+	w.compressed = newRevisions(s.chunksOf(tx, t))
+	names := row.Names(target.Schema)
+	if t.byTime || len(t.partitions) > 0 {
+		w.time = slices.IndexFunc(names, func(name string) bool { return sameName(name, t.time) })
+	}
+	w.names = append([]string{row.ID, row.Revision, row.Complete, row.Expected, row.Index}, names...)
+	w.positions = lists.Map(w.names, t.position)
+	where := row.ID + " = ?"
+	if t.byTime {
+		where += " AND " + quote(t.time) + " = ?"
+	}
+	w.insert, err = t.prepareInsert(tx, w.names, 1)
+	if err == nil {
+		w.remove, err = tx.Prepare(fmt.Sprintf("DELETE FROM %s WHERE %s", quote(t.name), where))
+	}
+	return w, err
+}
+
+// add takes the rows of a batch, which must stay unchanged until flush.
+func (w *writer) add(b *sinks.Batch) {
+	w.changes = slices.Grow(w.changes, b.Rows.Len)
+	for i := range b.Rows.Len {
+		c := change{time: noTime, id: b.IDs[i], batch: b, row: int32(i), order: int32(len(w.changes))}
+		if w.table.byTime {
+			if at := c.cell(w.time); !at.Null {
+				c.time = at.I
+			}
+		}
+		w.changes = append(w.changes, c)
+	}
+}
+
+// flush applies the changes, once.
+func (w *writer) flush() error {
+	w.keepNewest()
+	old := w.takeOld()
+	for _, c := range w.changes {
+		if err := w.write(c); err != nil {
+			return err
+		}
+	}
+	if err := w.insertWaiting(); err != nil {
+		return err
+	}
+	if err := w.compressed.flush(); err != nil {
+		return err
+	}
+	return w.writeOld(old)
+}
+
+// keepNewest sorts the changes, and drops those that a later one replaces: in one transaction nobody would see them.
+func (w *writer) keepNewest() {
+	slices.SortFunc(w.changes, func(a, b change) int { return cmp.Or(a.compareKey(b), int(a.order-b.order)) })
+	if w.time >= 0 && !w.table.byTime { // with another time, the later row is stored in another place
+		return
+	}
+	kept := w.changes[:0]
+	for i, c := range w.changes {
+		if i+1 == len(w.changes) || c.compareKey(w.changes[i+1]) != 0 {
+			kept = append(kept, c)
+		}
+	}
+	w.changes = kept
+}
+
+// takeOld removes and returns the new rows that are already due for compression, as in a backfill.
+func (w *writer) takeOld() (old []change) {
+	t := w.table
+	if !t.byTime || !t.compresses() {
+		return nil
+	}
+	before := w.sink.opt.Now().Add(-t.compressAfter - min(t.compressAfter, maxGather)).UnixMicro()
+	w.changes = slices.DeleteFunc(w.changes, func(c change) bool {
+		if c.time < firstTime || c.time > before || c.deleted() {
+			return false
+		}
+		_, holds := t.partitionAt(c.time)
+		if !holds {
+			old = append(old, c)
+		}
+		return !holds
+	})
+	return old
+}
+
+// writeOld stores rows that no partition holds. Long runs become partitions at once, instead of being inserted, read
+// and deleted again.
+func (w *writer) writeOld(old []change) error {
+	for len(old) > 0 {
+		end := w.sink.partitionEnd(w.table, old[0].time)
+		run := old[:sort.Search(len(old), func(i int) bool { return old[i].time > end })]
+		direct, err := w.mayCompress(run)
+		if err != nil {
+			return err
+		}
+		done := len(run)
+		if direct {
+			done, err = w.compress(run)
+		} else {
+			err = w.insertAll(run)
+		}
+		if err != nil {
+			return err
+		}
+		old = old[done:]
+	}
+	return nil
+}
+
+// mayCompress reports whether a run is worth a partition, and no plain row is in its way.
+func (w *writer) mayCompress(run []change) (bool, error) {
+	if len(run) < w.sink.sizes.chunk/8 {
+		return false, nil
+	}
+	// From the end of the previous partition, because compressRows may extend that one.
+	from := run[0].time
+	if next, _ := w.table.partitionAt(run[0].time); next > 0 {
+		from = w.table.partitions[next-1].newest
+	}
+	const none = "SELECT NOT EXISTS (SELECT 1 FROM %s WHERE %s BETWEEN ? AND ?)"
+	query, free := fmt.Sprintf(none, quote(w.table.name), quote(w.table.time)), false
+	err := w.tx.QueryRow(query, text.Timestamp(from), text.Timestamp(run[len(run)-1].time)).Scan(&free)
+	return free, err
+}
+
+// compress stores the first rows of a run as a partition, and returns their number.
+func (w *writer) compress(run []change) (int, error) {
+	chunks := w.sink.chunksOf(w.tx, w.table)
+	rows, full := newRows(chunks.schema, nil, len(run)), w.sink.sizes.fillsPartition(w.table.devicePositions())
+	for i, c := range run {
+		if i > 0 && c.time != run[i-1].time && full(rows) {
+			break
+		}
+		w.appendStored(rows, c)
+	}
+	taken := rows.Len
+	return taken, w.sink.compressRows(chunks, rows)
+}
+
+func (w *writer) insertAll(run []change) error {
+	for _, c := range run {
+		if err := w.insertLater(c); err != nil {
+			return err
+		}
+	}
+	return w.insertWaiting()
+}
+
+func (w *writer) write(c change) error {
+	at := c.cell(w.time)
+	if p, holds := w.table.partitionAt(at.I); holds && !at.Null {
+		w.revise(c, p, p)
+		return nil
+	}
+	if !c.deleted() {
+		return w.insertLater(c)
+	}
+	if err := w.insertWaiting(); err != nil {
+		return err
+	}
+	w.args = append(w.args[:0], c.id[:])
+	if w.table.byTime {
+		w.args = append(w.args, w.value(c, w.time))
+	}
+	result, err := w.remove.Exec(w.args...)
+	if err != nil || w.table.byTime || !at.Null || len(w.table.partitions) == 0 {
+		return c.failed(err)
+	}
+	removed, err := result.RowsAffected()
+	if removed == 0 { // without its time, the row may be in any partition
+		w.revise(c, 0, len(w.table.partitions)-1)
+	}
+	return c.failed(err)
+}
+
+// insertLater inserts a row once there is a group of them.
+func (w *writer) insertLater(c change) (err error) {
+	w.inserts = append(w.inserts, c)
+	group := max(1, min(groupRows, maxGroupArgs/len(w.names)))
+	if len(w.inserts) < group {
+		return nil
+	}
+	if w.insertGroup == nil {
+		if w.insertGroup, err = w.table.prepareInsert(w.tx, w.names, group); err != nil {
+			return err
+		}
+	}
+	w.args = w.args[:0]
+	for _, c := range w.inserts {
+		w.args = w.appendValues(w.args, c)
+	}
+	if _, err := w.insertGroup.Exec(w.args...); err != nil {
+		return fmt.Errorf("one of %d rows, beginning with that %w", group, w.inserts[0].failed(err))
+	}
+	w.inserts = w.inserts[:0]
+	return nil
+}
+
+// insertWaiting inserts the rows of a group that is not full.
+func (w *writer) insertWaiting() error {
+	for _, c := range w.inserts {
+		w.args = w.appendValues(w.args[:0], c)
+		if _, err := w.insert.Exec(w.args...); err != nil {
+			return c.failed(err)
+		}
+	}
+	w.inserts = w.inserts[:0]
+	return nil
+}
+
+// revise hands a change to the partitions first to last.
+func (w *writer) revise(c change, first, last int) {
+	w.appendStored(w.compressed.rows, c)
+	w.compressed.addLast(c.deleted(), first, last)
+}
+
+// appendStored appends a change to stored rows, as it would be read from a plain row.
+func (w *writer) appendStored(rows *column.Batch, c change) {
+	b, i := c.batch, int(c.row)
+	appendID(rows, c.id[:])
+	own := [...]any{int64(b.Revisions[i]), row.Agents(b.Complete, i, nil), row.Agents(b.Expected, i, nil), int64(b.Index)}
+	for k, v := range own {
+		to := rows.Cols[w.positions[1+k]]
+		to.Append(datum(v, to.Type))
+	}
+	for ordinal, at := range w.positions[1+len(own):] {
+		rows.Cols[at].Append(storedDatum(c.cell(ordinal), w.schema.Fields[ordinal].Type, rows.Cols[at].Type))
+	}
+	rows.Len++
+	for _, to := range rows.Cols { // of earlier definitions
+		to.AppendNulls(rows.Len - to.Len())
+	}
+}
+
+// appendValues appends the arguments of the insert statement for a row.
+func (w *writer) appendValues(args []any, c change) []any {
+	b, i := c.batch, int(c.row)
+	args = append(args, b.IDs[i][:], int64(b.Revisions[i]))
+	args = append(args, row.Agents(b.Complete, i, nil), row.Agents(b.Expected, i, nil), int64(b.Index))
+	for ordinal := range b.Rows.Cols {
+		args = append(args, w.value(c, ordinal))
+	}
+	return args
+}
+
+// value is what SQLite gets of a column.
+func (w *writer) value(c change, ordinal int) any {
+	d := c.cell(ordinal)
+	if d.Null && ordinal == w.time && w.table.byTime {
+		return "" // a primary key is never NULL
+	}
+	return sqlValue(w.schema.Fields[ordinal].Type, d)
+}
+
+// prepareInsert prepares the statement that writes some rows with some columns. The others become NULL.
+func (t *table) prepareInsert(tx *sql.Tx, names []string, rows int) (*sql.Stmt, error) {
+	values := strings.Join(slices.Repeat([]string{"(" + marks(len(names)) + ")"}, rows), ", ")
+	const insert = "INSERT OR REPLACE INTO %s (%s) VALUES %s"
+	return tx.Prepare(fmt.Sprintf(insert, quote(t.name), strings.Join(lists.Map(names, quote), ", "), values))
+}
