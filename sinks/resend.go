@@ -1,6 +1,10 @@
 package sinks
 
-import "signalbox/engine"
+import (
+	"cmp"
+
+	"signalbox/engine"
+)
 
 // Resendable is a sink of the leader whose rows end as their newest revision in whatever order they come. The caller
 // fills its gaps with stored rows.
@@ -12,6 +16,10 @@ type Resendable interface {
 	// TakesResent reports whether the sink follows this contract.
 	TakesResent() bool
 }
+
+// WriteTime is the log time by which the rows of a batch compete with other versions of them. Rows from a backup yield
+// to what the lost log has written since.
+func (b *Batch) WriteTime() int64 { return cmp.Or(b.BackupTime, b.Time) }
 
 // CanResend reports whether a sink takes Resent batches.
 func CanResend(s Sink) bool {

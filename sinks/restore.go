@@ -6,6 +6,8 @@ import "slices"
 type Restore struct {
 	Index uint64 // the last log entry of the backup
 	Time  int64  // log time at which the cluster went on, µs
+	// BackupTime is the log time of the entry at Index, µs.
+	BackupTime int64
 }
 
 // Lost reports whether a row that was written at a log index and time stems from the lost log.

@@ -85,6 +85,8 @@ type Batch struct {
 
 	Resent      bool // stored output that is sent again, see Resendable
 	HistoryOnly bool // its Alerts are not their newest states
+	// BackupTime is set if resent rows come from a restored backup. It is the log time of that backup.
+	BackupTime int64
 }
 
 // ErrPermanent marks a batch that the sink will never take; the caller isolates the row and counts it.

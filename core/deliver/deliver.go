@@ -227,6 +227,7 @@ type Status struct {
 	Missing     string `json:"missing,omitempty"` // results that it lacks, why, and where they are
 	gap         string // the last that the outbox did not have, unless it is replicated
 	resendError string
+	mirrored    uint64 // see worker.hasMirrored
 	// Gap describes the replicated gaps that an overflow has left. Missing includes it.
 	Gap string `json:"-"`
 	// HeldTables is how many tables fail or are catching up while the others are written. LastError names them.

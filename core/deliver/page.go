@@ -25,6 +25,9 @@ type page struct {
 	table   sinks.Table
 	expired int64 // the sink no longer has the rows that were written before this log time
 
+	restores []sinks.Restore
+	lives    uint64 // version of the declarations, whose resets results.db must have followed
+
 	rows   engine.Changes // with sinks.StoredColumns more columns
 	alerts []alert.Transition
 }
@@ -124,6 +127,9 @@ func (p *page) rowBatches(from, to int, changed map[engine.RowID]bool, now int64
 		}
 		b := sinks.Batch{Index: uint64(index[first]), Time: now, Table: p.table, Rows: values.Pick(picked[:n]),
 			Deleted: make([]bool, n), Resent: true}
+		if i := slices.IndexFunc(p.restores, func(r sinks.Restore) bool { return b.Index <= r.Index }); i >= 0 {
+			b.BackupTime = p.restores[i].BackupTime
+		}
 		for _, i := range picked[:n] {
 			b.IDs = append(b.IDs, p.rows.IDs[i])
 			b.Revisions = append(b.Revisions, uint32(meta[sinks.StoredRevision].I64[i]))

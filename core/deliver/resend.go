@@ -180,6 +180,10 @@ func (w *worker) beginPage(ctx context.Context, ob *outbox.Outbox, r *resending)
 	if keeps := retention(w.sink, r.table); keeps > 0 {
 		r.expired = w.logTime - keeps
 	}
+	if w.d.opts.Lives != nil {
+		r.lives, _, _ = w.d.opts.Lives(0)
+	}
+	r.restores = ob.Restores()
 	r.changed = map[engine.RowID]bool{}
 	r.read = make(chan struct{})
 	ctx, r.cancel = context.WithCancel(ctx)
@@ -204,7 +208,7 @@ func retention(s sinks.Sink, t sinks.Table) int64 {
 // readPage waits until the database has the output up to an entry, and reads a page. Any goroutine may call it.
 func (w *worker) readPage(ctx context.Context, p *page, upTo uint64) error {
 	w.d.Flush(w.sink.Name(), upTo)
-	for began := time.Now(); w.d.TableUpTo(w.sink.Name(), p.span.Table) < upTo; {
+	for began := time.Now(); w.d.TableUpTo(w.sink.Name(), p.span.Table) < upTo || !w.hasMirrored(p.lives); {
 		if !Pause(ctx, storedPoll) || time.Since(began) > WriteTimeout {
 			return fmt.Errorf("results.db has not reached log index %d", upTo)
 		}
@@ -216,6 +220,13 @@ func (w *worker) readPage(ctx context.Context, p *page, upTo uint64) error {
 		return p.readAlerts(ctx, db)
 	}
 	return nil
+}
+
+// hasMirrored reports whether the database has emptied the tables that were reset, up to a version of the declarations.
+func (w *worker) hasMirrored(version uint64) (done bool) {
+	_, mirrors := w.sink.(sinks.Mirror)
+	w.set(func(s *Status) { done = s.mirrored >= version })
+	return done || !mirrors
 }
 
 // writePage writes the next slice of the page, and replicates the progress after the last.

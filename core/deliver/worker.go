@@ -360,6 +360,7 @@ func (w *worker) mirror() error {
 		return fmt.Errorf("tables that began anew: %w", err)
 	}
 	w.began = nil
+	w.set(func(s *Status) { s.mirrored = w.declared })
 	return nil
 }
 

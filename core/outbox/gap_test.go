@@ -106,7 +106,7 @@ func TestOnlyRewrittenReadingsReplaceThoseOfALostLog(t *testing.T) {
 	for _, b := range batches {
 		got = append(got, b.Replaces)
 	}
-	if want := [][]sinks.Restore{nil, {{Index: 1, Time: 50}}, nil, nil}; err != nil || !reflect.DeepEqual(got, want) {
+	if want := [][]sinks.Restore{nil, {{Index: 1, Time: 50, BackupTime: 1}}, nil, nil}; err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("the batches replace %v, want %v: %v", got, want, err)
 	}
 }

@@ -16,8 +16,15 @@ func (o *Outbox) NoteRestore(time int64) {
 	defer o.mu.Unlock()
 	if o.tracks {
 		kept := o.restores[max(0, len(o.restores)+1-maxRestores):]
-		o.restores = append(slices.Clip(kept), sinks.Restore{Index: o.end, Time: time})
+		o.restores = append(slices.Clip(kept), sinks.Restore{Index: o.end, Time: time, BackupTime: o.time})
 	}
+}
+
+// Restores returns the restores that the cluster has been through, oldest first.
+func (o *Outbox) Restores() []sinks.Restore {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.restores // it is never changed in place
 }
 
 // MarkRewritten says that the first n changes of the next Append are those of an import or a refresh.
@@ -36,5 +43,5 @@ func (o *Outbox) appendRestores(record []byte, table string) []byte {
 }
 
 func restoreFields(f *codec.Fields, restores *[]sinks.Restore) {
-	codec.List(f, restores, func(r *sinks.Restore) { f.Pass(&r.Index, &r.Time) })
+	codec.List(f, restores, func(r *sinks.Restore) { f.Pass(&r.Index, &r.Time, &r.BackupTime) })
 }

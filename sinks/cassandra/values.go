@@ -159,7 +159,7 @@ func (l *layout) insertValues(b *sinks.Batch, i int, bucket time.Duration, fresh
 		}
 	}
 	out = append(out, int64(b.Revisions[i]), row.Agents(b.Complete, i, gocql.UnsetValue), row.Agents(b.Expected, i, gocql.UnsetValue), int64(b.Index), k.alteredText())
-	return append(out, b.Time)
+	return append(out, b.WriteTime())
 }
 
 // micros binds the rest of a timestamp. It is never NULL, which would be a

@@ -149,7 +149,7 @@ func (p *planner) rows(b *sinks.Batch) error {
 func (p *planner) add(b *sinks.Batch, i int, l *layout, cql string, args []any, deletes bool) {
 	what := fmt.Sprintf("table %s, row %x", l.name, b.IDs[i])
 	st := statement{cql: cql, args: args, what: what, table: b.Table.Name, to: l,
-		change: change{l.name, b.IDs[i], b.Time}}
+		change: change{l.name, b.IDs[i], b.WriteTime()}}
 	if l.ages {
 		key, n := args, len(l.partition)
 		if deletes {

@@ -124,6 +124,9 @@ func (s *Sink) plan(batches []sinks.Batch) (out []*change, err error) {
 			return nil, err
 		}
 		ms := max(b.Time/1000, s.least)
+		if b.BackupTime != 0 {
+			ms = b.BackupTime / 1000
+		}
 		for j := range b.Alerts {
 			a := &b.Alerts[j]
 			put(historyTable, true, alertLine(historyKey(a), ms, a))

@@ -29,6 +29,7 @@ func Checks() []Check {
 		{Name: "forget after a type change and its undo", Rows: true, steps: forgetAfterTypeChanges, needs: isDatabase},
 		{Name: "forget after a restore", Rows: true, steps: forgetAfterRestore, needs: isDatabase},
 		{Name: "resent rows fill a gap and yield to later changes", Rows: true, steps: resentRows, needs: isDatabase},
+		{Name: "rows of a backup yield to the lost log", Rows: true, steps: resentAfterRestore, needs: isDatabase},
 		{Name: "resent alerts keep the newest state", Alerts: true, steps: resentAlerts, needs: isDatabase},
 		{Name: "an import after a restore replaces only its own readings", steps: importAfterRestore,
 			needs: func(t Target) bool { return t.ReplacesLost }},

@@ -50,3 +50,20 @@ func resentAlerts(s *session) {
 	s.write(6, past, resent(alertBatch(2, transition("b2", 1, alert.Inactive, alert.Firing)), 6))
 	s.alertsAre(map[string]Alert{"a1": stored("a1", 2, alert.Resolved), "b2": stored("b2", 1, alert.Firing)})
 }
+
+// resentAfterRestore has a backup at entry 10, a lost entry 50, and a log that goes on at 11.
+func resentAfterRestore(s *session) {
+	if !sinks.CanResend(s.Sink) {
+		return
+	}
+	t := s.load()
+	old, missing := change{id: 1, revision: 1, n: 1}, change{id: 2, revision: 1, n: 2}
+	revised := change{id: 1, revision: 2, n: 3}
+	s.write(5, batch(t, 5, old))
+	s.write(50, batch(t, 50, revised))
+	s.reopen()
+	backup := resent(batch(t, 5, old, missing), 61)
+	backup.BackupTime = timeOf(10)
+	s.write(11, backup)
+	s.rowsAre(t, expectAll(revised, missing))
+}
