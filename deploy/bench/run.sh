@@ -2,16 +2,16 @@
 # The figures of docs/performance.md, as tables: absolute values and ratios.
 # Nothing here passes or fails by time: a slow machine gives slow figures.
 #
-#   deploy/bench/run.sh            everything, about 15 minutes on 2 cores
-#   deploy/bench/run.sh quick      the same with small inputs and single runs, about 3 minutes
-#   deploy/bench/run.sh engine | frames | replay | history | results | cluster | load | edge     one part
+#   deploy/bench/run.sh            everything, about 25 minutes on 2 cores
+#   deploy/bench/run.sh quick      the same with small inputs and single runs, about 7 minutes
+#   deploy/bench/run.sh engine | frames | replay | nexmark | history | results | cluster | load | edge     one part
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 GO=${GO:-go}
 what=${1:-all}
-runs=5 seconds=2500 duration=30s benchtime=1s
+runs=5 seconds=2500 duration=30s benchtime=1s events=1000000
 if [ "$what" = quick ]; then
-  what=all runs=1 seconds=300 duration=10s benchtime=200ms
+  what=all runs=1 seconds=300 duration=10s benchtime=200ms events=100000
 fi
 [ -x bin/signalbox-sim ] || { echo "run.sh: build first: make build" >&2; exit 1; }
 
@@ -25,7 +25,7 @@ per_reading() {
     if ($0 !~ /ns\/reading/) printf "%-28s %10.1f ns/op\n", name, op }'
 }
 
-case $what in all|engine|frames|replay|history|results|cluster|load|edge) ;; *) sed -n '2,7p' "$0" >&2; exit 2;; esac
+case $what in all|engine|frames|replay|nexmark|history|results|cluster|load|edge) ;; *) sed -n '2,7p' "$0" >&2; exit 2;; esac
 
 printf 'cores %s, load before %s, %s\n' "$(nproc)" "$(cut -d' ' -f1-3 /proc/loadavg)" "$($GO version | cut -d' ' -f3-)"
 
@@ -50,6 +50,12 @@ fi
 if wanted replay; then
   title "Replay: text to results, beside a loop over the line-protocol library"
   bin/signalbox-sim bench replay --runs "$runs" --w1-seconds "$seconds"
+fi
+if wanted nexmark; then
+  title "Nexmark in replay, checked against DuckDB"
+  deploy/bench/nexmark/run.sh --events "$events"
+  title "Nexmark in a node, with its log, history and results.db"
+  deploy/bench/nexmark/run.sh --node --events 100000
 fi
 for store in history results; do
   wanted $store || continue
