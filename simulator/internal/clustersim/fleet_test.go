@@ -18,8 +18,15 @@ type bus struct {
 // trip wraps a network fault: it hits one bus and takes up to two hours; another hour closes everything.
 func trip(fault func(*sim, bus)) func(*sim) {
 	return func(s *sim) {
-		if s.model.hour.Sub(s.model.since) >= retention-4*time.Hour {
+		// Readings are stamped with the start of the hour. Those over a minute old would no longer move a live alert.
+		var renew time.Duration
+		if s.clock.now().Sub(s.model.hour) > 35*time.Second {
+			renew = time.Hour
+		}
+		if s.model.hour.Sub(s.model.since)+renew >= retention-4*time.Hour {
 			s.passRetention()
+		} else if renew > 0 {
+			s.stepClock(renew)
 		}
 		if len(s.buses) == 0 {
 			s.declareAlerts()
@@ -74,6 +81,11 @@ func (s *sim) goOffline(buses ...bus) {
 		b.link.Cut()
 	}
 	s.drive(4+s.rand.IntN(4), s.buses...)
+	for _, other := range s.buses {
+		if !slices.Contains(buses, other) { // its readings must arrive before the clock makes them old
+			s.awaitAgent(other.agent)
+		}
+	}
 	s.passHourWithout(buses...)
 }
 
