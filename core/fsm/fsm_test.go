@@ -53,9 +53,10 @@ func (l *log) add(items ...fsm.Item) []byte {
 
 func apply(t testing.TB, m *fsm.Machine, index uint64, data []byte) []fsm.Result {
 	t.Helper()
-	res, ok := m.Apply(raftstore.Entry{Index: index, Term: 1, Data: data}).([]fsm.Result)
+	answer := m.Apply(raftstore.Entry{Index: index, Term: 1, Data: data})
+	res, ok := answer.([]fsm.Result)
 	if !ok {
-		t.Fatalf("entry %d gave no results", index)
+		t.Fatalf("entry %d gave no results: %v", index, answer)
 	}
 	return res
 }
