@@ -3,7 +3,7 @@
 LISTED_PARTS := $(sort $(shell awk '/^[a-z]/ {print $$1}' .ci/parts.txt))
 # These need no server, only time. make test runs a tenth of the seeds and examples of "sampled", and none of "slow".
 LONG_PARTS   := sampled slow
-PART ?= $(LISTED_PARTS) race lint sim cross
+PART ?= $(LISTED_PARTS) race lint sim cross nexmark
 # Stages that run at one time: most tests wait for a server or a timeout. JOBS=1 is for less than 8 GB of memory.
 JOBS ?= 3
 
@@ -43,14 +43,14 @@ e2e = $(ALIKE) $(call tests,$(1),$(filter %/e2e,$(call packages,$(1))),-parallel
 stages = rm -f $(SKIPPED); $(MAKE) --no-print-directory -k -j$(JOBS) -o build $(1); status=$$?; $(REPORT); exit $$status
 
 .PHONY: test integration deps unit unit-waiting unit-computing unit-sim servers race e2e lint scripts sim cross chaos
-.PHONY: long-waiting long-computing
+.PHONY: long-waiting long-computing nexmark
 
 test: build ## unit tests, a short simulation and MQTT to an alert; needs only Go
 	@$(call stages,unit)
 
 integration: deps build ## everything else, installing what it needs; one part: PART=cassandra
 	@$(call stages,e2e $(filter race,$(PART)) $(if $(filter lint,$(PART)),lint scripts) servers \
-		$(if $(LONG),long-computing long-waiting) $(filter cross sim,$(PART)))
+		$(if $(LONG),long-computing long-waiting) $(filter cross nexmark sim,$(PART)))
 
 deps: ## install what make integration needs
 	@bash deploy/dev/install.sh $(PART)
@@ -94,10 +94,14 @@ lint: ## formatting, vet and staticcheck
 	$(IDLE) $(GO) vet ./...
 	$(IDLE) $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
 
-scripts: ## lint the shell scripts, the web UI's JavaScript and the Python examples
+scripts: ## lint the shell scripts, the web UI's JavaScript and the Python
 	nice -n 19 shellcheck --severity warning .ci/run $$(find deploy -name '*.sh')
 	nice -n 19 deploy/dev/web/lint.sh core/page/static/*.js deploy/dev/oidc/*.mjs
 	nice -n 19 deploy/dev/spark/lint.sh deploy/regions/*.py
+	nice -n 19 deploy/dev/spark/lint.sh deploy/bench/nexmark/*.py
+
+nexmark: build ## the Nexmark queries on a small input, against DuckDB
+	nice -n 19 deploy/bench/nexmark/run.sh --events 30000
 
 sim: ## cluster simulation: SEED=7 or SEED=1-100, JOBS at a time; without SEED, as many as fit in two minutes
 	@cd $(SIM) && $(ALIKE) $(GO) test -vet=off -timeout 0 -v -run TestSimulation -jobs $(JOBS) \

@@ -31,6 +31,7 @@ require() {
         python_packages spark/lint.sh
         ;;
       mqtt) want mosquitto mosquitto; want mosquitto_pub mosquitto-clients ;;
+      nexmark) [ -x /usr/bin/time ] || need+=(time); python_packages spark/python.sh ;;
       nginx) want nginx nginx ;;
       notify) want prometheus-alertmanager prometheus-alertmanager; python_packages people/servers.sh ;;
       package)
