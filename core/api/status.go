@@ -54,6 +54,8 @@ type Status struct {
 	Suspended []Suspended `json:"suspended,omitempty"`
 	// Processing is nil in the answer of 0.4.0 and earlier.
 	Processing *Processing `json:"processing,omitempty"`
+	// SinkTables has the streaming tables of each sink that does not take all of them.
+	SinkTables map[string][]string `json:"sink_tables,omitempty"`
 	// SinkGaps are the same on every node.
 	SinkGaps []deliver.Gap `json:"sink_gaps,omitempty"`
 }

@@ -232,11 +232,21 @@ type Status struct {
 	Gap string `json:"-"`
 	// HeldTables is how many tables fail or are catching up while the others are written. LastError names them.
 	HeldTables int `json:"held_tables,omitempty"`
-	// AllTables reports that it takes every streaming table, and not only Tables. It always takes alerts.
-	AllTables bool     `json:"all_tables"`
-	Tables    []string `json:"tables,omitempty"`
 	// Behind is for how long something has been left to write, on the node that writes.
 	Behind time.Duration `json:"-"`
+}
+
+// Selections returns, by sink, the streaming tables of the sinks that do not take all. Every sink takes alerts.
+func (d *Delivery) Selections() map[string][]string {
+	out := map[string][]string{}
+	for _, w := range d.workers {
+		if selective, ok := w.sink.(sinks.Selective); ok {
+			if tables, all := selective.Selection(); !all {
+				out[w.sink.Name()] = append([]string{}, tables...)
+			}
+		}
+	}
+	return out
 }
 
 // Status describes the sinks.
@@ -247,10 +257,6 @@ func (d *Delivery) Status() []Status {
 	for _, w := range d.workers {
 		w.set(func(s *Status) {
 			k := *s
-			k.AllTables = true
-			if selective, ok := w.sink.(sinks.Selective); ok {
-				k.Tables, k.AllTables = selective.Selection()
-			}
 			if k.Active {
 				k.Behind = time.Since(w.hadAll)
 				w.reportHeld(&k)

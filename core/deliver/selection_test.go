@@ -1,12 +1,16 @@
 package deliver_test
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"signalbox/core/deliver"
 	"signalbox/sinks"
 )
+
+var _ = deliver.Status{} == deliver.Status{} // programs written for 0.4.0 may compare it
 
 type selective struct {
 	*sink
@@ -20,6 +24,9 @@ func TestASinkGetsOnlyItsTables(t *testing.T) {
 		takes := selective{newSink("takes", sinks.Leader), []string{"T"}}
 		other := selective{newSink("other", sinks.Leader), []string{"u"}}
 		w, d := start(t, takes, other)
+		if got := fmt.Sprint(d.Selections()); got != "map[other:[u] takes:[T]]" {
+			t.Errorf("selections: %s", got)
+		}
 		w.lead(true)
 		w.append(3)
 		time.Sleep(time.Minute) // virtual

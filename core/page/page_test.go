@@ -72,6 +72,8 @@ func TestPolicy(t *testing.T) {
 	}
 }
 
+var _ = Map{} == Map{} // programs written for 0.4.0 may compare it
+
 func TestLayersNeedNoTilesButAPosition(t *testing.T) {
 	const text = "title: T\nmap: {layers: [{title: Stops, query: stop_lat stop_lon}, {title: Names, query: name lat}]}"
 	var page Template
@@ -87,5 +89,8 @@ func TestLayersNeedNoTilesButAPosition(t *testing.T) {
 	}
 	if host := tileHost(ddl.Document{Text: text}); host != "" {
 		t.Errorf("the policy allows %q", host)
+	}
+	if err := check(strings.Replace(text, "query", "qeury", 1)); err == nil || !strings.Contains(err.Error(), "qeury") {
+		t.Errorf("a mistyped key: %v", err)
 	}
 }

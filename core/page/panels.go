@@ -33,10 +33,8 @@ func (t *Template) BrokenPanels(compile func(query string) (*column.Schema, erro
 	for _, c := range t.Charts {
 		check("chart", c.Title, c.Query)
 	}
-	if t.Map != nil {
-		for _, l := range t.Map.Layers {
-			check("map layer", l.Title, l.Query)
-		}
+	for _, l := range t.Map.layers() {
+		check("map layer", l.Title, l.Query)
 	}
 	for _, c := range t.Tables {
 		if c.Query != "" {

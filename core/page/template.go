@@ -60,9 +60,16 @@ type Look struct {
 
 // Map is the background of the map: tiles from a server, and layers from queries. Both are optional.
 type Map struct {
-	Tiles  string  `yaml:"tiles"` // https://HOST/{z}/{x}/{y}.png
-	Credit string  `yaml:"credit"`
-	Layers []Layer `yaml:"layers"`
+	Tiles  string   `yaml:"tiles"` // https://HOST/{z}/{x}/{y}.png
+	Credit string   `yaml:"credit"`
+	Layers *[]Layer `yaml:"layers"` // a pointer keeps Map comparable, as it was released
+}
+
+func (m *Map) layers() []Layer {
+	if m == nil || m.Layers == nil {
+		return nil
+	}
+	return *m.Layers
 }
 
 // Layer draws the rows of a query, which have a WKT geometry or a latitude and a longitude.
@@ -132,12 +139,12 @@ func (t *Template) check() error {
 }
 
 func (m *Map) check() error {
-	for _, l := range m.Layers {
+	for _, l := range m.layers() {
 		if l.Title == "" || l.Query == "" {
 			return document.At("map", "each layer needs a title and a query, such as SELECT name, lat, lon FROM stops")
 		}
 	}
-	if m.Tiles == "" && len(m.Layers) > 0 {
+	if m.Tiles == "" && len(m.layers()) > 0 {
 		return nil
 	}
 	u, err := url.Parse(m.Tiles)

@@ -77,13 +77,13 @@ function queryPart(q, status, jobs) {
 /** @type {(k: import('./types.js').Sink, status: Status, queries: Part[]) => Part} */
 function sinkPart(k, status, queries) {
   const perSecond = rateOf('sink ' + k.name, k.rows, status, SINK_BURST);
-  const unit = k.all_tables || k.tables ? 'rows' : 'alerts';
+  const listed = status.sink_tables?.[k.name]?.map((name) => name.toLowerCase()); // undefined = all
+  const unit = listed?.length === 0 ? 'alerts' : 'rows';
   const written = perSecond === null ? `${number(k.rows)} ${unit} written` : `${rate(perSecond)} ${unit}/s`;
   const p = part('sink', k.name, k.active ? written : 'written by the leader', [
     ['Written by this node', number(k.rows)], ['Lag in log entries', number(k.lag)],
     ['Refused rows', number(k.refused)], ['Retries', number(k.retries)]]);
-  const listed = (k.tables ?? []).map((name) => name.toLowerCase());
-  p.inputs = queries.filter((q) => q.kind === 'alert' || k.all_tables || listed.includes(q.name.toLowerCase()));
+  p.inputs = queries.filter((q) => q.kind === 'alert' || !listed || listed.includes(q.name.toLowerCase()));
   if (k.error) p.problems.push(['bad', 'Failing: ' + k.error]);
   else if (k.lag > BEHIND) p.problems.push(['warn', number(k.lag) + ' log entries behind']);
   if (k.missing) p.problems.push(['warn', 'Gap: ' + k.missing]);

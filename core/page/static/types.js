@@ -91,8 +91,6 @@
  * @typedef {object} Sink
  * @property {string} name
  * @property {boolean} active This node writes it.
- * @property {boolean} all_tables
- * @property {string[]} [tables]
  * @property {number} rows
  * @property {number} lag
  * @property {number} refused
@@ -120,6 +118,7 @@
  * @property {{name: string, readings?: number, ignored?: {column: string}[]}[]} tables
  * @property {{stream: string, missing?: string}[]} streams
  * @property {Sink[]} sinks
+ * @property {Record<string, string[]>} [sink_tables] Of the sinks that do not take all.
  * @property {{busy: number, queries: QueryStatus[]}} [processing]
  * @property {{kind: string, name: string, why: string}[]} [suspended]
  * @property {{table: string, rows: number, command: string, repairing?: boolean}[]} [missed]
