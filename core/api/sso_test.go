@@ -168,6 +168,9 @@ func TestSSOFindsRolesWhereProvidersPutThem(t *testing.T) {
 		s.provider.Access[claim] = "other"
 		s.want(s.logIn(nil), http.StatusForbidden, "is missing from the ID token")
 	}
+	s.provider.Access = maps.Clone(access)
+	s.provider.Access["exp"] = time.Now().Add(-time.Hour).Unix()
+	s.want(s.logIn(nil), http.StatusForbidden, "is missing from the ID token")
 	if !strings.Contains(log.String(), "The provider sent aud, email, exp, groups, iss, nonce, sub") {
 		t.Errorf("logged: %s", &log)
 	}
@@ -192,6 +195,14 @@ func TestSSONamesAreReadableAndRevocable(t *testing.T) {
 		s.want(w, http.StatusOK, `"name":"`+c.want+`"`)
 		revoke(c.revoke)
 		s.want(send(s.h, "GET /v1/status", "", "Cookie", lastCookie(w)), http.StatusUnauthorized, "")
+	}
+	var sessions []string // without a label, as from 0.4.0, and before and after the user has edited it
+	for _, username := range []string{"", "ann", "anna"} {
+		sessions = append(sessions, lastCookie(s.logIn(map[string]any{"email": "", "preferred_username": username})))
+	}
+	revoke("oidc:17 (ann)")
+	for _, cookie := range sessions {
+		s.want(send(s.h, "GET /v1/status", "", "Cookie", cookie), http.StatusUnauthorized, "")
 	}
 	s.want(send(s.h, "GET /v1/status", "", "Cookie", verified), http.StatusOK, "")
 	revoke("oidc:Desk@Example.org")
@@ -240,4 +251,20 @@ func TestWallDisplayStaysLoggedInUntilItsTokenEnds(t *testing.T) {
 	if renew(idle) != http.StatusUnauthorized || len(s.Access.Passes()) > 40 {
 		t.Errorf("an unused session is still valid, or too many were written: %d", len(s.Access.Passes()))
 	}
+}
+
+func TestRenewalSurvivesALostResponseButNotRevocation(t *testing.T) {
+	s := newSSOSite(t)
+	admin := "Bearer " + token(t, s.Server, s.h, "ops", auth.Admin, 0)
+	secret := token(t, s.Server, s.h, "wall", auth.Read, 0)
+	cookie := lastCookie(send(s.h, "POST /v1/login", `{"token": "`+secret+`"}`))
+	s.Access.Clock = func() time.Time { return time.Now().AddDate(0, 0, 20) }
+	send(s.h, "POST /v1/login/renew", "", "Cookie", cookie)
+	set := send(s.h, "POST /v1/login/renew", "", "Cookie", cookie).Result().Cookies()
+	if len(set) != 1 || set[0].MaxAge < 29*24*3600 {
+		t.Errorf("the browser would drop the cookie of a renewed session: %v", set)
+	}
+	s.want(send(s.h, "POST /v1/tokens/revoke", `{"name": "wall"}`, "Authorization", admin), http.StatusOK, "")
+	token(t, s.Server, s.h, "wall", auth.Admin, 0)
+	s.want(send(s.h, "POST /v1/login/renew", "", "Cookie", cookie), http.StatusUnauthorized, "")
 }

@@ -194,8 +194,12 @@ func (s *Server) startSession(w http.ResponseWriter, r *http.Request, token *fsm
 	if !slices.Contains(s.Access.Passes(), *token) { // it was revoked meanwhile, without this login
 		return cmp.Or(s.doPass(r, "", "", "", fsm.RevokeItem(login)), s.Access.refuseToken(r))
 	}
-	s.Access.setCookie(w, r, s.Access.cookie(r), secret, int((login.Ends-s.Access.Clock().UnixMicro())/1_000_000))
+	s.Access.setSessionCookie(w, r, secret, login.Ends)
 	return nil
+}
+
+func (a *Access) setSessionCookie(w http.ResponseWriter, r *http.Request, secret string, ends int64) {
+	a.setCookie(w, r, a.cookie(r), secret, int((ends-a.Clock().UnixMicro())/1_000_000))
 }
 
 // renewLogin extends a token's session once half of it is over. The secret stays, so that requests under way and other
@@ -206,15 +210,17 @@ func (s *Server) renewLogin(w http.ResponseWriter, r *http.Request) (any, error)
 		return s.me(w, r)
 	}
 	login := s.Access.find(c.Value, fsm.PassLogin)
-	if login == nil || login.Ends > s.Access.Clock().Add(loginFor/2).UnixMicro() {
+	if login == nil {
 		return s.me(w, r)
 	}
+	isHalfOver := login.Ends <= s.Access.Clock().Add(loginFor/2).UnixMicro()
 	for _, p := range s.Access.Passes() {
 		isItsToken := p.Kind == fsm.PassToken && p.Name == login.Name && p.Since <= login.Since
-		if isItsToken && s.Access.sessionEnd(&p) > login.Ends {
+		if isHalfOver && isItsToken && s.Access.sessionEnd(&p) > login.Ends {
 			return Me{Name: p.Name, Role: p.Role, SSO: s.SSO != nil}, s.startSession(w, r, &p, c.Value)
 		}
 	}
+	s.Access.setSessionCookie(w, r, c.Value, login.Ends) // the response to the renewal may have been lost
 	return s.me(w, r)
 }
 

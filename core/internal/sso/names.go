@@ -34,15 +34,21 @@ func plainLabel(text string) (label string) {
 	return strings.TrimSpace(label)
 }
 
-// Matches reports whether an administrator who writes given means the user of a login: its whole name, its subject or
-// its label, in any case.
+// Matches reports whether an administrator who writes given means the user of a login: by its subject, with any label
+// or none, or by its label alone. Case does not matter.
 func Matches(name, given string) bool {
 	if !strings.HasPrefix(name, NamePrefix) {
 		return false
 	}
-	spellings := []string{name}
-	if i := strings.LastIndex(name, " ("); i >= 0 && strings.HasSuffix(name, ")") {
-		spellings = append(spellings, name[:i], NamePrefix+name[i+2:len(name)-1])
+	identity, label := splitName(name)
+	givenIdentity, _ := splitName(given)
+	return strings.EqualFold(identity, givenIdentity) || label != "" && strings.EqualFold(NamePrefix+label, given)
+}
+
+func splitName(name string) (identity, label string) {
+	i := strings.LastIndex(name, " (")
+	if i < 0 || !strings.HasSuffix(name, ")") {
+		return name, ""
 	}
-	return slices.ContainsFunc(spellings, func(s string) bool { return strings.EqualFold(s, given) })
+	return name[:i], name[i+2 : len(name)-1]
 }
