@@ -103,7 +103,8 @@ func (n *Node) addForecast(p *parts, s *api.Status) {
 		limit = "the disk leaves it %s once the results have grown by about " + output.Bytes(growth) + ". Enlarge the disk"
 	}
 	s.Notices = append(s.Notices, fmt.Sprintf("History on this node will keep about %s instead of %s: at %s a day it "+
-		"needs %s, and "+limit+", or shorten the retention", output.Days(s.Coverage.Forecast.FitDays),
+		"needs %s, and "+limit+", or shorten the retention. After a large import, this rate is too high",
+		output.Days(s.Coverage.Forecast.FitDays),
 		output.Days(s.Coverage.Forecast.RetentionDays), output.Bytes(f.Daily), output.Bytes(f.Needed), output.Bytes(f.Quota)))
 }
 

@@ -189,7 +189,7 @@ func printHistoryUse(w io.Writer, s *api.Status) {
 	}
 	f, outlook := s.Coverage.Forecast, "a forecast needs an hour of stored readings"
 	if f.Daily > 0 {
-		outlook = fmt.Sprintf("at %s a day, about %s will fit (retention: %s)",
+		outlook = fmt.Sprintf("at %s a day, about %s will fit (retention: %s); the rate includes imports",
 			size(f.Daily), output.Days(f.FitDays), output.Days(f.RetentionDays))
 	}
 	fmt.Fprintf(w, "history: %s of a quota of %s; %s\n", size(s.Coverage.Bytes), size(f.Quota), outlook)

@@ -10,7 +10,7 @@ import (
 func TestStatusPrintsTheForecast(t *testing.T) {
 	for want, forecast := range map[string]api.HistoryForecast{
 		"a forecast needs an hour of stored readings": {Quota: 600e6},
-		"at 50 MB a day, about 12 days will fit (retention: 30 days)": {
+		"at 50 MB a day, about 12 days will fit (retention: 30 days); the rate includes imports": {
 			Quota: 600e6, Daily: 50e6, FitDays: 12, RetentionDays: 30},
 	} {
 		var out strings.Builder
