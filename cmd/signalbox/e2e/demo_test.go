@@ -18,14 +18,18 @@ import (
 // TestDemoHeadless runs the demo as a script does, with its leader killed half-way.
 func TestDemoHeadless(t *testing.T) {
 	t.Parallel()
-	before, err := filepath.Glob(filepath.Join(os.TempDir(), "signalbox-demo-*"))
+	bin, tmp := program(t, "signalbox"), t.TempDir() // other tests' demos use the shared folder
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	var errs bytes.Buffer
+	cmd := exec.CommandContext(ctx, bin, "demo", "--headless", "--duration", "20s", "--kill")
+	cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
+	cmd.Stderr = &errs
+	printed, err := cmd.Output()
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("exit status: %v\n%s%s", err, printed, &errs)
 	}
-	out, errs, err := run(t, "signalbox", "demo", "--headless", "--duration", "20s", "--kill")
-	if err != nil {
-		t.Fatalf("exit status: %v\n%s%s", err, out, errs)
-	}
+	out := string(printed)
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	last := lines[len(lines)-1]
 	m := regexp.MustCompile(`^published (\d+) readings: applied (\d+), rejected 0, .*lost 0, counted twice 0; buses that differ 0; alerts (\d+); core restarts (\d+)$`).FindStringSubmatch(last)
@@ -50,11 +54,11 @@ func TestDemoHeadless(t *testing.T) {
 			t.Errorf("it does not say %q:\n%s", shown, out)
 		}
 	}
-	after, err := filepath.Glob(filepath.Join(os.TempDir(), "signalbox-demo-*"))
+	after, err := filepath.Glob(filepath.Join(tmp, "signalbox-demo-*"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(after) > len(before) {
+	if len(after) > 0 {
 		t.Errorf("the demo left its folder behind: %v", after)
 	}
 	t.Log(last)
