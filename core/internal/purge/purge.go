@@ -64,7 +64,8 @@ type Worker struct {
 	notice  atomic.Pointer[string]
 
 	held      error    // why this step scans nothing
-	remaining []string // what it leaves for that reason
+	emptied   []string // the tables whose reset it skips for that reason
+	forgotten []string // those in which it leaves forgotten devices
 }
 
 type progress struct {
@@ -94,23 +95,29 @@ func (w *Worker) describe(err error) string {
 	if !ok {
 		return fmt.Sprintf("The %s sink still has rows that should be deleted; retrying: %v", w.Name, err)
 	}
-	slices.Sort(w.remaining)
+	var remaining []string
+	if len(w.emptied) > 0 {
+		remaining = append(remaining, "those of "+strings.Join(w.emptied, ", ")+" from before a reset")
+	}
+	if len(w.forgotten) > 0 {
+		remaining = append(remaining, "older ones of forgotten devices in "+strings.Join(w.forgotten, ", "))
+	}
 	return fmt.Sprintf("Old rows remain in %s: %s. They were not deleted because %v, and its rows look the same. "+
 		"Give each cluster its own %s, then see docs/sinks.md#shared-destinations.",
-		shared.Destination, strings.Join(w.remaining, "; "), shared, shared.Setting)
+		shared.Destination, strings.Join(remaining, "; "), shared, shared.Setting)
 }
 
-// mayScan returns nil unless a scan could delete another cluster's rows. Then it notes what remains, and the scan
-// stays due.
-func (w *Worker) mayScan(ctx context.Context, what string) error {
+// mayScan returns nil unless a scan could delete another cluster's rows. Then it adds the table to the sorted list
+// skipped, and the scan stays due.
+func (w *Worker) mayScan(ctx context.Context, table string, skipped *[]string) error {
 	if w.Exclusive == nil {
 		return nil
 	}
 	if w.held == nil {
 		w.held = w.Exclusive(ctx)
 	}
-	if w.held != nil && !slices.Contains(w.remaining, what) {
-		w.remaining = append(w.remaining, what)
+	if i, listed := slices.BinarySearch(*skipped, table); w.held != nil && !listed {
+		*skipped = slices.Insert(*skipped, i, table)
 	}
 	return w.held
 }
@@ -134,7 +141,8 @@ func (w *Worker) step(ctx context.Context) (err error) {
 		_ = json.Unmarshal(text, &w.done)
 	}
 	w.held = nil
-	w.remaining = nil
+	w.emptied = nil
+	w.forgotten = nil
 	return errors.Join(w.reset(ctx), w.forget(ctx))
 }
 
@@ -156,7 +164,7 @@ func (w *Worker) reset(ctx context.Context) error {
 			continue
 		}
 		if ids, all := w.State.Shown(table); known && all && before != spared && began != spared {
-			if w.mayScan(ctx, "those of "+table+" from before it started empty") != nil {
+			if w.mayScan(ctx, table, &w.emptied) != nil {
 				continue
 			}
 			if err := w.Sink.Purge(ctx, sinks.Purge{Table: table, UpTo: w.since, Keep: ids}); err != nil {
@@ -205,7 +213,7 @@ func (w *Worker) forgetDevice(ctx context.Context, t sinks.Tombstone) (failed er
 		if len(rows.Key) == 0 {
 			continue
 		}
-		if err := w.mayScan(ctx, "those of forgotten devices in "+rows.Name+" that the core no longer had"); err != nil {
+		if err := w.mayScan(ctx, rows.Name, &w.forgotten); err != nil {
 			failed = cmp.Or(failed, err)
 			continue
 		}

@@ -122,15 +122,16 @@ func TestScansWaitWhileAnotherClusterSharesTheSink(t *testing.T) {
 	w.version = 0
 	c.began = "second"
 	device := engine.Selector{Name: "trips", Key: map[string]string{"bus": "7"}}
-	c.tombstones = []sinks.Tombstone{{Index: 20, Tables: []engine.Selector{device}}}
+	stops := engine.Selector{Name: "stops", Key: device.Key}
+	c.tombstones = []sinks.Tombstone{{Index: 20, Tables: []engine.Selector{device, stops}}}
 	notice := w.describe(w.step(t.Context()))
-	for _, want := range []string{"of now from before", "devices in trips", "south", "cassandra.keyspace"} {
+	for _, want := range []string{"of now from before", "devices in stops, trips.", "south", "cassandra.keyspace"} {
 		if !strings.Contains(notice, want) || c.purged != nil {
 			t.Errorf("purged %q, and the notice lacks %q: %s", c.purged, want, notice)
 		}
 	}
 	shared = nil
-	if err := w.step(t.Context()); err != nil || !slices.Equal(c.purged, []string{"now", "trips"}) {
+	if err := w.step(t.Context()); err != nil || !slices.Equal(c.purged, []string{"now", "trips", "stops"}) {
 		t.Errorf("purged %q: %v", c.purged, err)
 	}
 }
