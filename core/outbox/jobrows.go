@@ -24,11 +24,20 @@ func (o *Outbox) takeJobMark(changes []engine.Changes) bool {
 	return marked && !slices.ContainsFunc(changes, deletes)
 }
 
+// minJobRecord is the share of a segment that a record must fill to begin a segment of job rows. Smaller ones, as of
+// most repairs, go with the live rows. Otherwise each would cost two files while a sink is down.
+const minJobRecord = 1.0 / 32
+
 // appendRows adds the record in scratch, in a new segment if the last one is of the other kind.
 func (o *Outbox) appendRows(index uint64, ofJob bool) (sum uint32) {
 	limit := o.rowSegmentBytes()
-	if n := len(o.rows.segs); n > 0 && o.rows.segs[n-1].contents.ofJobs != ofJob {
-		limit = 0
+	if n := len(o.rows.segs); n > 0 {
+		last := o.rows.segs[n-1]
+		begins := last.last != index && float64(len(o.scratch)) >= minJobRecord*float64(limit)
+		ofJob = ofJob && (last.contents.ofJobs || begins)
+		if last.contents.ofJobs != ofJob {
+			limit = 0
+		}
 	}
 	sum = o.rows.append(index, o.scratch, limit)
 	o.rows.segs[len(o.rows.segs)-1].contents.ofJobs = ofJob

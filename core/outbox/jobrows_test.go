@@ -42,3 +42,24 @@ func TestJobRowsLeaveBeforeLiveRows(t *testing.T) {
 		t.Errorf("%+v", gaps)
 	}
 }
+
+func TestSmallJobsDoNotMultiplySegments(t *testing.T) {
+	o, err := New(Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.TrackGaps(1)
+	o.Register([]string{"dead"})
+	schema := &column.Schema{Time: -1, Fields: []column.Field{{Name: "text", Type: column.Of(column.String)}}}
+	rows := column.NewBatch(schema, 1)
+	rows.AppendRow(column.Str("x"))
+	for index := uint64(1); index <= 1000; index++ {
+		if index%2 == 0 {
+			o.MarkJobRows()
+		}
+		o.Append(index, 1, []engine.Changes{{Table: "t", Rows: rows, IDs: []engine.RowID{{}}, Revisions: []uint32{1}}}, nil)
+	}
+	if n := len(o.rows.segs); n != 1 {
+		t.Errorf("%d segments for %d bytes", n, o.rows.bytes)
+	}
+}
