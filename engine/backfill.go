@@ -26,6 +26,8 @@ type Backfill struct {
 	Loss string
 	// Shift is how much later the replaced rows have their Column than the new ones, after an edit of its expression.
 	Shift int64
+	// Inseparable: the time of the rows changes, and nothing tells which of the stored ones history covers.
+	Inseparable bool
 }
 
 // Stale returns the range of the replaced rows.
@@ -99,16 +101,11 @@ func (p *Plan) BackfillOver(table string, together []string, horizon Horizon, st
 		return b
 	}
 	b.Since = rows.Start - 1
-	if i, from, start := rows.Boundary(); i >= 0 && start <= max(rows.Start, now) {
-		b.Column, b.From, b.Since = is.Schema.Fields[i].Name, from, start-1
-		if was != nil && was.Kind == ddl.KindStreaming && was.IDSalt != is.IDSalt {
-			old := analysis.of(p.was, was)
-			if j, oldFrom, oldStart := old.Boundary(); j >= 0 && oldStart == start && is.follows(was, j, b.Column) {
-				b.Shift = oldFrom - from
-			}
-		}
-	} else {
+	if !b.beginAt(&rows, is, now) {
 		b.Overlay = !rows.Current
+	}
+	if p.movesRows(is) {
+		p.separateMoved(&b, is, *analysis)
 	}
 	if was != nil && b.Loss == "" && b.Column != "" && !is.inherits(was, b.Column) {
 		b.Loss = "its older rows, which lack the column " + b.Column

@@ -25,6 +25,8 @@ type Plan struct {
 	rows  []tableRows
 	moves []move
 
+	former *catalog // see formerCatalog
+
 	resumed          bool // see Resume
 	withinPartitions bool // see WithinPartitions
 }
@@ -57,6 +59,7 @@ func (e *Engine) declared() *ddl.State {
 		UntimedRules: FeatureUntimedRules.At(e.level), NullTimes: e.opt.NullTimes, Lateness: e.opt.DefaultLateness}
 	s.Repairs = FeatureRepairs.At(e.level)
 	s.MovedRows = FeatureMovedRows.At(e.level)
+	s.Dropped = e.dropped
 	if FeatureOptionalHealthColumns.At(e.level) {
 		s.HealthColumns = len(HealthSchema.Fields)
 	}
@@ -78,6 +81,7 @@ func (e *Engine) Plan(c ddl.Change) (*Plan, error) {
 			return nil, err
 		}
 	}
+	p.former = p.formerCatalog()
 	p.inheritLateReadings()
 	for _, m := range d.Continues {
 		p.moves = append(p.moves, move{p.was.find(m.Was.Name), p.next.find(m.Is.Name), m, false})
@@ -177,6 +181,7 @@ func (p *Plan) Commit() error {
 		}
 	}
 	p.noteEdits()
+	p.noteDropped()
 	p.followLateData()
 	for _, t := range p.rows {
 		t.table.Rows, t.table.Version = t.rows, t.version

@@ -98,11 +98,6 @@ func (r *relation) adoptRows(was *relation, edits ddl.Edits) {
 // editsSince returns the column edits between an earlier definition of the table and this one.
 func (r *relation) editsSince(was *relation) ddl.Edits { return r.Edits.After(was.Edits.Version()) }
 
-// follows reports whether a column continues one of an earlier definition.
-func (r *relation) follows(was *relation, ordinal int, name string) bool {
-	return strings.EqualFold(r.editsSince(was).Successor(was.Schema.Fields[ordinal].Name), name)
-}
-
 // inherits reports whether a column has values in the rows of an earlier definition.
 func (r *relation) inherits(was *relation, name string) bool {
 	return slices.ContainsFunc(was.Schema.Fields, func(f column.Field) bool {

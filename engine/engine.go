@@ -132,7 +132,8 @@ type Engine struct {
 	opt      Options
 	level    int
 	cat      *catalog
-	version  uint64 // of the declarations, from 1: rises with every change
+	dropped  []ddl.Dropped // never changed in place
+	version  uint64        // of the declarations, from 1: rises with every change
 	counters Counters
 	rejected *ring // rows of no declared stream
 	last     uint64

@@ -80,7 +80,7 @@ func (c *catalog) copyIn(input plan.Node, list []expr.Expr, name string) int {
 // WithinPartitions returns a plan that describes tables as if each partition of an OVER had all its readings. It is
 // only for tables that have Partitions, and cannot be committed.
 func (p *Plan) WithinPartitions() *Plan {
-	return &Plan{Plan: p.Plan, e: p.e, was: p.was, next: p.next, withinPartitions: true}
+	return &Plan{Plan: p.Plan, e: p.e, was: p.was, next: p.next, former: p.former, withinPartitions: true}
 }
 
 // Spared are the rows and the state that a job leaves alone, because history lacks the beginning of their partition.

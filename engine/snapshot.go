@@ -326,6 +326,9 @@ func (e *Engine) fields(f *codec.Fields) {
 		}
 	})
 	e.alerts.TableFields(f)
+	if FeatureMovedRows.At(e.level) {
+		droppedFields(f, &e.dropped)
+	}
 }
 
 // fields are what is small of a relation.

@@ -366,7 +366,7 @@ func (e *Engine) Graft(branch *Engine, table string, period Period, groups Group
 
 // WholeRows widens a period to the rows that its readings count in, as a table is before the plan.
 func (p *Plan) WholeRows(table string, period Period) Period {
-	before := &Plan{e: p.e, was: p.was, next: p.was}
+	before := &Plan{e: p.e, was: p.was, next: p.was, former: p.was}
 	if !p.was.isKind(table, ddl.KindStreaming) || !before.Traits(table).Bounded {
 		return period
 	}

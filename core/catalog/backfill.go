@@ -52,14 +52,25 @@ func (c *Catalog) planChange(ctx context.Context, change ddl.Change, fromText st
 		return p, nil, err
 	}
 	p = b.Catalog
-	return p, b, b.possibleAt(level)
+	return p, b, cmp.Or(b.possibleAt(level), b.separable())
 }
 
 // harms reports whether one of the tables would lose state or keep stale rows.
 func (b *backfill) harms(names []string) bool {
 	return slices.ContainsFunc(b.Actions, func(a recompute.Action) bool {
-		return slices.Contains(names, a.Name()) && (a.Loss != "" || a.Overlay)
+		return slices.Contains(names, a.Name()) && (a.Loss != "" || a.Overlay || a.Inseparable)
 	})
+}
+
+// separable refuses a backfill that would double or lose rows.
+func (b *backfill) separable() error {
+	i := slices.IndexFunc(b.Actions, func(a recompute.Action) bool { return a.Inseparable })
+	if i < 0 {
+		return nil
+	}
+	return errcode.Errorf(errcode.Invalid, "the time of the rows of %s changes, and nothing tells which of its stored "+
+		"rows history covers, so a backfill could double them: apply with --from now, or give the table another name",
+		b.Actions[i].Name())
 }
 
 // possibleAt refuses a backfill that would destroy older results: feature level 2 replaces a table as a whole.

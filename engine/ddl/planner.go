@@ -34,6 +34,8 @@ type State struct {
 	Repairs bool
 	// MovedRows enables Relation.IDSalt.
 	MovedRows bool
+	// Dropped are the tables whose rows a new table of the same name would find in databases.
+	Dropped []Dropped
 }
 
 // planner makes the next catalog out of the one that runs and a change. What a declaration reads is made before it,

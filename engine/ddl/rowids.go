@@ -2,41 +2,80 @@ package ddl
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 )
 
+// Dropped describes the rows that a dropped table has left in databases.
+type Dropped struct {
+	Name, Text   string
+	Time, IDSalt string // see timeExpression and Relation.IDSalt
+}
+
+// AsDropped describes a streaming table of the catalog.
+func (c *Catalog) AsDropped(r *Relation) Dropped {
+	time, _ := c.timeExpression(r)
+	return Dropped{Name: r.Name, Text: r.Text, Time: time, IDSalt: r.IDSalt}
+}
+
+func (s *State) findDropped(name string) (d Dropped, found bool) {
+	if i := slices.IndexFunc(s.Dropped, func(d Dropped) bool { return strings.EqualFold(d.Name, name) }); i >= 0 {
+		return s.Dropped[i], true
+	}
+	return d, false
+}
+
+// RestoreDropped returns the definition of a dropped table; nil = it is unknown, or no longer valid.
+func (s *State) RestoreDropped(name string) *Relation {
+	d, found := s.findDropped(name)
+	if !found {
+		return nil
+	}
+	r, err := s.Restore(&Relation{Name: d.Name, Kind: KindStreaming, Text: d.Text, IDSalt: d.IDSalt,
+		Now: s.Now, Level: *s.Level, Planned: *s.Level})
+	if err != nil {
+		return nil
+	}
+	return r
+}
+
 // saltIDs gives the rows of a table other ids when their time changes. Databases store a row under its time and id, and
 // logs under its id alone. Only a row with a new id lets a job delete the old one in both.
 //
-// A new table may take the place of a dropped one, so it gets a salt if its time is computed.
+// A new table may take the place of a dropped one that is not remembered, so it gets a salt if its time is computed.
 func (p *planner) saltIDs(old, r *Relation, effect Effect) {
 	if !p.MovedRows {
 		return
 	}
 	time, computed := p.next.timeExpression(r)
-	if old == nil {
+	former, known := p.findDropped(r.Name)
+	if old != nil {
+		former = p.AsDropped(old)
+	} else if !known {
 		if computed {
 			r.IDSalt = time
 		}
 		return
 	}
-	revisesOldRows := effect != StartsEmpty && r.Changelog != plan.AppendOnly
-	if was, _ := p.timeExpression(old); was == time || was == "" || time == "" || revisesOldRows {
+	r.IDSalt = former.IDSalt
+	revisesOldRows := old != nil && effect != StartsEmpty && r.Changelog != plan.AppendOnly
+	if former.Time == time || former.Time == "" || time == "" || revisesOldRows {
 		return
 	}
 	r.IDSalt = time
-	if r.IDSalt == old.IDSalt {
+	if r.IDSalt == former.IDSalt {
 		r.IDSalt += "'"
 	}
 }
 
 // timeExpression returns what gives the rows of a table their time, and whether that is more than a column or an edge
-// of a window.
+// of a window. A time that changes with the revisions of a row does not count: no database stores a row under it.
 func (c *Catalog) timeExpression(r *Relation) (text string, computed bool) {
 	i := r.Schema.Ordinal(cmp.Or(r.Time, c.eventTime(r, false).Column))
-	if i < 0 {
+	if i < 0 || len(r.Key) > 0 && !slices.Contains(r.Key, r.Schema.Fields[i].Name) {
 		return "", false
 	}
 	f := r.Schema.Fields[i]

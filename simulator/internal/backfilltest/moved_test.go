@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"signalbox/core/catalog"
 )
 
 // After the time of a table is shifted, each reading has one row: in queries, in results.db, and in a sink that goes by
@@ -17,15 +19,15 @@ func TestAChangedTimeNeitherDoublesNorHidesRows(t *testing.T) {
 			for _, expires := range []bool{false, true} {
 				s := newSite(t, 1, copied+tableOf(query, "")).run(60)
 				redeclares := i == 2
-				if expires && redeclares {
-					continue // nobody knows the time expression of a dropped table
-				} else if expires {
+				if expires {
 					s.expireHistory()
 					s.run(330)
 				}
 				want := s.run(60).rows("(SELECT bus, p FROM x)")
 				if redeclares {
 					s.edit("DROP STREAMING TABLE x", "")
+					s.restart(s.nodes[0])
+					s.Catalog = s.newCatalog("n0", s.submitter(-1))
 				}
 				s.edit(tableOf(query, shift), "")
 				what := fmt.Sprint(query, shift, expires, redeclares)
@@ -36,6 +38,41 @@ func TestAChangedTimeNeitherDoublesNorHidesRows(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestMovedRowsBeginWithTheSameReading(t *testing.T) {
+	const reader = "CREATE STREAMING TABLE y AS SELECT t, bus, p FROM STREAM x;"
+	tables := func(time string) string {
+		return tableOf("SELECT %s AS t, bus, passengers AS p FROM STREAM bus", time) + reader
+	}
+	for _, c := range [][2]string{{"date_trunc('minute', time)", "time"}, {"time + INTERVAL 20 SECONDS", "time"},
+		{"time", "time - INTERVAL 20 SECONDS"}} {
+		for _, redeclares := range []bool{false, true} {
+			s := aged(t, tables(c[0]))
+			want := s.rows("(SELECT bus, p FROM x)")
+			if redeclares {
+				s.edit("DROP STREAMING TABLE y; DROP STREAMING TABLE x", "")
+			}
+			s.edit(tables(c[1]), "")
+			for _, name := range []string{"x", "y"} {
+				sameRows(t, fmt.Sprint(c, redeclares, name), s.rows("(SELECT bus, p FROM "+name+")"), want)
+			}
+		}
+	}
+}
+
+// The rows of a reader without a time would all come again, with new ids.
+func TestABackfillThatWouldDoubleRowsIsRefused(t *testing.T) {
+	const query = "SELECT time %s AS t, bus, passengers AS p FROM STREAM bus"
+	s := aged(t, tableOf(query, "")+"CREATE STREAMING TABLE y AS SELECT bus, p FROM STREAM x;")
+	want, edited := s.rows("y"), tableOf(query, "- INTERVAL 20 SECONDS")
+	files := []catalog.File{catalog.Text("q.sql", edited)}
+	_, err := s.Apply(t.Context(), catalog.Request{Files: files, From: siteTime(0)})
+	if err == nil || !strings.Contains(err.Error(), "--from now") {
+		t.Errorf("%v", err)
+	}
+	s.edit(edited, "now")
+	sameRows(t, "y", s.rows("y"), want)
 }
 
 func TestARedeclaredTableShowsItsOlderRows(t *testing.T) {

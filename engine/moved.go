@@ -1,0 +1,117 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/internal/coverage"
+)
+
+// This file finds the stored rows that a backfill replaces when the time expression of their table has changed, by an
+// edit or by dropping the table and declaring it again.
+
+// maxDropped is how many dropped tables the engine remembers.
+const maxDropped = 256
+
+func droppedFields(f *codec.Fields, list *[]ddl.Dropped) {
+	codec.List(f, list, func(d *ddl.Dropped) { f.Pass(&d.Name, &d.Text, &d.Time, &d.IDSalt) })
+}
+
+// noteDropped remembers the tables that a plan drops, until they are declared again.
+func (p *Plan) noteDropped() {
+	if !FeatureMovedRows.At(p.e.level) {
+		return
+	}
+	declared := func(name string) bool { return p.next.isKind(name, ddl.KindStreaming) }
+	list := slices.DeleteFunc(slices.Clone(p.e.dropped), func(d ddl.Dropped) bool { return declared(d.Name) })
+	for _, r := range p.was.list {
+		if r.Kind == ddl.KindStreaming && !declared(r.Name) {
+			list = append(list, p.was.AsDropped(r.Relation))
+		}
+	}
+	p.e.dropped = list[max(0, len(list)-maxDropped):]
+}
+
+// formerCatalog has the definitions that wrote the stored rows: those before the plan, and the dropped ones of the
+// tables that it declares again. The latter serve only for analysis, and are left out if they are no longer valid.
+func (p *Plan) formerCatalog() *catalog {
+	if !slices.ContainsFunc(p.e.dropped, func(d ddl.Dropped) bool { return p.next.find(d.Name) != nil }) {
+		return p.was
+	}
+	c, state := newCatalog(&ddl.Catalog{}), p.e.declared()
+	state.Catalog = c.Catalog
+	add := func(r *relation) {
+		c.Add(r.Relation)
+		c.add(r)
+	}
+	for _, r := range p.was.list {
+		add(r)
+	}
+	for _, r := range p.next.list {
+		switch {
+		case c.find(r.Name) != nil:
+		case r.Kind != ddl.KindStreaming:
+			add(r)
+		default:
+			if former := state.RestoreDropped(r.Name); former != nil {
+				add(&relation{Relation: former})
+			}
+		}
+	}
+	return c
+}
+
+// movesRows reports whether the plan changes the time expression of a table, or of one that it reads.
+func (p *Plan) movesRows(r *relation) bool {
+	moves := func(x *relation) bool {
+		former := p.former.find(x.Name)
+		return former != nil && former.IDSalt != x.IDSalt
+	}
+	return p.former.isKind(r.Name, ddl.KindStreaming) && slices.ContainsFunc(p.next.tablesBelow(r), moves)
+}
+
+// separateMoved makes the recomputed rows of a table begin with the same reading as the stale ones.
+func (p *Plan) separateMoved(b *Backfill, is *relation, analysis coverageAnalysis) {
+	if b.Column == "" {
+		b.Inseparable = b.Overlay
+		return
+	}
+	former := p.former.find(is.Name)
+	j := slices.IndexFunc(former.Schema.Fields, func(f column.Field) bool {
+		if p.was.find(is.Name) == nil {
+			return strings.EqualFold(f.Name, b.Column)
+		}
+		return strings.EqualFold(is.editsSince(former).Successor(f.Name), b.Column)
+	})
+	if j < 0 { // the older rows are set aside, see Loss
+		return
+	}
+	old := analysis.of(p.former, former)
+	_, oldStart, rises := old.Step(j)
+	if !rises {
+		b.Inseparable = true
+		return
+	}
+	if oldStart > b.Since+1 {
+		analysis.floor = oldStart
+		rows := analysis.of(p.next, is)
+		if !b.beginAt(&rows, is, analysis.now) {
+			b.Inseparable = true
+			return
+		}
+	}
+	b.Shift = max(old.Value(j, b.Since+1), old.Value(j, b.Since)+1) - b.From
+}
+
+// beginAt limits a backfill to the covered rows, and reports whether a column separates them from the others.
+func (b *Backfill) beginAt(rows *coverage.Rows, r *relation, now int64) bool {
+	i, from, start := rows.Boundary()
+	if i < 0 || start > max(rows.Start, now) {
+		return false
+	}
+	b.Column, b.From, b.Since = r.Schema.Fields[i].Name, from, start-1
+	return true
+}
