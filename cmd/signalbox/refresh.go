@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +17,8 @@ const refreshHelp = `Recompute a time range of a streaming table from history, i
   signalbox refresh route_load --from 2026-12-24 --to 2026-12-27
 
 Readings that arrived too late count afterwards. Tables that read the table are refreshed with it. Rows that history
-does not cover stay as they are. signalbox status prints this command for each table that has missed late rows.`
+does not cover stay as they are. signalbox status prints this command for each table that has missed late rows.
+It keeps doing so for the rows that a refresh skips, unless you add --dismiss.`
 
 func refreshCommand() *cobra.Command {
 	c := &cobra.Command{Use: "refresh TABLE", Short: "Recompute a table so that late readings count", Long: refreshHelp, Args: cobra.ExactArgs(1)}
@@ -24,6 +26,7 @@ func refreshCommand() *cobra.Command {
 	c.Flags().StringVar(&r.From, "from", "", "start of the range: '3 days ago', a date or a time (default all of history)")
 	c.Flags().StringVar(&r.To, "to", "", "end of the range, exclusive (default now)")
 	c.Flags().BoolVar(&r.DryRun, "dry-run", false, "show the plan and an estimate, and change nothing")
+	c.Flags().BoolVar(&r.Dismiss, "dismiss", false, "stop reporting the late rows that cannot be included")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		r.Table = args[0]
 		a := applying{out: c.OutOrStdout(), core: core, asks: isTerminal(c.InOrStdin())}
@@ -39,6 +42,10 @@ func refreshCommand() *cobra.Command {
 			return nil
 		}
 		printRefreshed(a.out, done.Tables)
+		skipped := func(t catalog.RefreshedTable) bool { return t.Skipped != "" }
+		if !r.Dismiss && slices.ContainsFunc(done.Tables, skipped) {
+			text.Fprintf(a.out, "if status still reports late rows for what was skipped, repeat with --dismiss\n")
+		}
 		return nil
 	})
 }

@@ -245,6 +245,7 @@ paths:
       summary: Recompute a time range of a table from history
       description: >-
         "from" and "to" are times, dates or durations such as "3 days ago". It answers when the rows are queryable.
+        With "dismiss", the status stops reporting the late rows of the range that cannot be included.
       requestBody:
         required: true
         content:

@@ -24,6 +24,8 @@ type RefreshRequest struct {
 	To    string `json:"to,omitempty"`   // exclusive; "" or "now" = no end
 
 	DryRun bool `json:"dry_run,omitempty"` // only plan
+	// Dismiss also ends the warnings about the late rows of the range that cannot be included.
+	Dismiss bool `json:"dismiss,omitempty"`
 }
 
 // Refreshed says what Refresh did to a table and to those that read it.
@@ -50,6 +52,7 @@ func (c *Catalog) Refresh(ctx context.Context, r RefreshRequest) (out Refreshed,
 	}
 	command, now := recompute.Command{}, time.Now()
 	command.Cause = job.Refresh
+	command.Dismiss = r.Dismiss
 	if command.Range, err = periodOf(r.From, r.To, now); err != nil {
 		return out, err
 	}

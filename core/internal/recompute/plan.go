@@ -19,6 +19,8 @@ type Request struct {
 	Adds    uint64 // readings that an import has yet to store, for the estimate
 	// Committed: the tables of a backfill are in force, and only imported ranges may be missing.
 	Committed bool
+	// Dismiss: a refresh also ends the warnings about the late rows that it skips.
+	Dismiss bool
 }
 
 // Coverage is what a node has stored.
@@ -255,9 +257,10 @@ func (p *planner) noteRepair(t table, a *Action) {
 		a.Repair.Missed = t.Missed.Rows
 	}
 	switch {
+	case p.Dismiss:
+	case p.Cause == job.Repair && !a.Refused() && !a.partitioned && p.beganLater(t):
 	case a.Kind == Skip || a.Unfinished:
 		a.Repair.Range = engine.Never()
-	case p.Cause == job.Repair && !a.partitioned && p.beganLater(t):
 	case a.Uncovered != 0 && t.local():
 		a.Repair.Range.From = max(p.Range.From, p.catalog.Settled(t.name, a.Uncovered))
 	case a.Uncovered != 0:

@@ -214,6 +214,18 @@ func TestWhatHistoryCannotRepairKeepsItsWarning(t *testing.T) {
 	_, err := s.Refresh(t.Context(), catalog.RefreshRequest{Table: "load"})
 	s.must(err)
 	s.isSettled("load", "total")
+	_, err = s.Refresh(t.Context(), catalog.RefreshRequest{Table: "total", Dismiss: true})
+	s.must(err)
+	s.isSettled("load")
+}
+
+func TestAReaderThatBeganAfterABacklogHasNoWarning(t *testing.T) {
+	s := newFleet(t, revisable("x", "10 seconds", perBus)).drive(100)
+	s.edit("CREATE STREAMING TABLE fresh AS SELECT t, bus, p FROM STREAM x", "now")
+	s.drive(5).send("depot0", trip("slow", "r", 10, 20))
+	s.drive(6).repair()
+	s.holds("(SELECT sum(p) FROM x WHERE bus = 'slow') = 10")
+	s.isSettled()
 }
 
 func TestARepairKeepsEditsRetirementsAndAlerts(t *testing.T) {
