@@ -187,6 +187,7 @@ func TestPostgres(t *testing.T) {
 	t.Run("partitions", func(t *testing.T) { partitions(t, server.URL, fresh()) })
 	t.Run("half an entry", func(t *testing.T) { halfAnEntry(t, server.URL, fresh()) })
 	t.Run("two clusters", func(t *testing.T) { twoClusters(t, server.URL, fresh()) })
+	t.Run("a cluster without a marker", func(t *testing.T) { resetBesideUnmarked(t, server.URL, fresh()) })
 	t.Run("no right to create", func(t *testing.T) { noRight(t, server.URL, fresh()) })
 	t.Run("kinds of error", func(t *testing.T) { kindsOfError(t, server.URL, fresh) })
 	t.Run("LATIN1 behind a pooler", func(t *testing.T) { latin1Pooled(t, server.URL, fresh()) })
@@ -258,6 +259,35 @@ func twoClusters(t *testing.T, url string, o Options) {
 	if err != nil || len(rows) != 2 || rows[[16]byte{1}].Values["passengers"] != "9" {
 		t.Errorf("%v, %v", rows, err)
 	}
+}
+
+func resetBesideUnmarked(t *testing.T, url string, o Options) {
+	other, own, c := openTest(t, o), openTest(t, o), connect(t, url)
+	other.SetCluster("aaa", "")
+	own.SetCluster("bbb", "")
+	current := windows
+	current.Key, current.Time = current.Entity, ""
+	for i, s := range []*Sink{other, own} {
+		b := window(uint64(1+i), byte(1+i), fmt.Sprint(i), 1)
+		b.Table = current
+		if err := s.Write(t.Context(), []sinks.Batch{b}, b.Index); err != nil {
+			t.Fatal(err)
+		}
+	}
+	resetLeaves := func(want int) {
+		t.Helper()
+		if err := own.Purge(t.Context(), sinks.Purge{Table: current.Name, UpTo: 5}); err != nil {
+			t.Fatal(err)
+		}
+		if rows, err := readRows(t, c, own, current); err != nil || len(rows) != want {
+			t.Fatalf("%d rows remain, want %d: %v", len(rows), want, err)
+		}
+	}
+	resetLeaves(1)
+	if err := other.Mark(t.Context(), sinks.Marker{Cluster: "aaa", First: epoch, Last: epoch}); err != nil {
+		t.Fatal(err)
+	}
+	resetLeaves(0)
 }
 
 // noRight: somebody else creates what the program may not create, and the error says what.

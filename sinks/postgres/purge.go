@@ -67,6 +67,7 @@ func (s *Sink) forget(ctx context.Context, tx pgx.Tx, name string, p sinks.Purge
 	return err
 }
 
+// reset spares the rows that a cluster without a marker, as of 0.4.0, may have written. The caller knows about the others.
 func (s *Sink) reset(ctx context.Context, tx pgx.Tx, p sinks.Purge) error {
 	t, err := s.ownTable(ctx, tx, tableName(p.Table))
 	if t == nil || len(t.key) != 1 {
@@ -76,7 +77,13 @@ func (s *Sink) reset(ctx context.Context, tx pgx.Tx, p sinks.Purge) error {
 	for id := range p.Keep {
 		keep = append(keep, id)
 	}
+	var cluster string
+	if err := s.Use(ctx, func() error { cluster = s.cluster; return nil }); err != nil {
+		return err
+	}
 	_, err = tx.Exec(ctx, `DELETE FROM `+s.qualified(t.name)+` WHERE _index <= $1
-AND NOT EXISTS (SELECT FROM unnest($2::uuid[]) AS kept(id) WHERE kept.id = _id)`, int64(p.UpTo), keep)
+AND NOT EXISTS (SELECT FROM unnest($2::uuid[]) AS kept(id) WHERE kept.id = _id)
+AND _time > ALL (SELECT max(newest) FROM `+s.qualified("_signalbox")+` WHERE split_part(cluster, '/', 1) <> $3
+  GROUP BY split_part(cluster, '/', 1) HAVING bool_and(cluster NOT LIKE '%:%'))`, int64(p.UpTo), keep, cluster)
 	return err
 }
