@@ -33,7 +33,7 @@ type topicTables map[string]string
 func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 	topics := topicTables{s.alertTopic(false): sinks.Alerts}
 	for _, t := range tables {
-		if s.wants(t.Name) {
+		if sinks.Takes(s, t.Name) {
 			topics[s.tableTopic(t.Name)] = t.Name
 		}
 	}
@@ -141,10 +141,6 @@ func (s *Sink) createTopic(ctx context.Context, topic string) (refusal, err erro
 	return nil, err
 }
 
-func (s *Sink) wants(table string) bool {
-	return len(s.opt.Tables) == 0 || slices.Contains(s.opt.Tables, table)
-}
-
 // records turns batches into records, in order.
 func (s *Sink) records(batches []sinks.Batch) ([]*kgo.Record, error) {
 	var out []*kgo.Record
@@ -159,7 +155,7 @@ func (s *Sink) records(batches []sinks.Batch) ([]*kgo.Record, error) {
 			a := &b.Alerts[j]
 			out = append(out, &kgo.Record{Topic: s.alertTopic(a.Historical), Key: []byte(a.ID), Value: row.Alert(a), Headers: header})
 		}
-		if b.Rows == nil || !s.wants(b.Table.Name) {
+		if b.Rows == nil || !sinks.Takes(s, b.Table.Name) {
 			continue
 		}
 		topic, names := s.tableTopic(b.Table.Name), row.Names(b.Rows.Schema)

@@ -71,8 +71,7 @@ func (o Options) withDefaults() (Options, error) {
 // Sink publishes to one broker. Its methods may be called from several goroutines; writes are serial.
 type Sink struct {
 	sinks.Remote
-	opt    Options
-	tables map[string]bool
+	opt Options
 
 	clientID string
 	conn     *connection
@@ -97,12 +96,9 @@ func Open(o Options) (*Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Sink{opt: o, clientID: cmp.Or(o.ClientID, "signalbox-alerts"), tables: map[string]bool{}, acked: map[string]bool{}}
+	s := &Sink{opt: o, clientID: cmp.Or(o.ClientID, "signalbox-alerts"), acked: map[string]bool{}}
 	s.Disconnect = s.disconnect
 	s.shown = map[string]*shownRows{}
-	for _, t := range o.Tables {
-		s.tables[t] = true
-	}
 	return s, nil
 }
 

@@ -49,7 +49,7 @@ func eventTime(b *sinks.Batch, i int) (time int64, known bool) {
 
 // rowMessages returns what changes the retained rows. The batches are those of one table.
 func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
-	if len(batches) == 0 || !s.tables[batches[0].Table.Name] {
+	if len(batches) == 0 || !sinks.Takes(s, batches[0].Table.Name) {
 		return nil
 	}
 	vacated := map[string]bool{} // topics whose newest row is deleted

@@ -43,7 +43,7 @@ func TestTheRetainedRowIsTheNewestByEventTime(t *testing.T) {
 	} {
 		if step.restart {
 			// It never connects.
-			s = openTest(t, Options{Brokers: []string{"tcp://127.0.0.1:1"}, Tables: []string{"days"}})
+			s = openTest(t, Options{Brokers: []string{"tcp://127.0.0.1:1"}, Tables: []string{"Days"}})
 			s.SetRows(func(string) engine.Changes { return memory })
 		}
 		memory = days(step.memory...)
