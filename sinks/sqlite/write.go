@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"slices"
+	"strings"
 
 	"signalbox/sinks"
 	"signalbox/sinks/row"
@@ -35,7 +36,7 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 
 func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, batches []sinks.Batch, upTo uint64) error {
 	var now int64
-	writers := map[string]*writer{} // by table; their statements end with the transaction
+	writers := map[string]*writer{} // by table, in lower case; their statements end with the transaction
 	for i := range batches {
 		b := &batches[i]
 		if err := ctx.Err(); err != nil {
@@ -59,9 +60,9 @@ func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, batches []sinks.Batch, 
 			return blame(b.Table.Name, fmt.Errorf("table %s at index %d: %w", b.Table.Name, b.Index, err))
 		}
 	}
-	for name, w := range writers {
+	for _, w := range writers {
 		if err := w.flush(); err != nil {
-			return blame(name, fmt.Errorf("table %s: %w", name, err))
+			return blame(w.result, fmt.Errorf("table %s: %w", w.result, err))
 		}
 	}
 	if err := s.prune(tx, now); err != nil {
@@ -75,7 +76,8 @@ func (s *Sink) writeRows(tx *sql.Tx, writers map[string]*writer, b *sinks.Batch)
 	if err := row.Check(b); err != nil {
 		return err
 	}
-	w := writers[b.Table.Name]
+	key := strings.ToLower(b.Table.Name)
+	w := writers[key]
 	if w != nil && w.schema != b.Rows.Schema {
 		if err := w.flush(); err != nil {
 			return err
@@ -87,7 +89,7 @@ func (s *Sink) writeRows(tx *sql.Tx, writers map[string]*writer, b *sinks.Batch)
 		if err != nil {
 			return err
 		}
-		writers[b.Table.Name] = w
+		writers[key] = w
 	}
 	w.add(b)
 	return nil

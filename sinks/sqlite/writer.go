@@ -31,6 +31,7 @@ type writer struct {
 	sink   *Sink
 	tx     *sql.Tx
 	table  *table
+	result string // the name of the table in its batches
 	schema *column.Schema
 	names  []string // of the values of a row
 	time   int      // ordinal of the time column if it decides where a row is stored, else -1
@@ -81,7 +82,7 @@ func (s *Sink) newWriter(tx *sql.Tx, b *sinks.Batch) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &writer{sink: s, tx: tx, table: t, schema: target.Schema, time: -1}
+	w := &writer{sink: s, tx: tx, table: t, result: b.Table.Name, schema: target.Schema, time: -1}
 	w.compressed = newRevisions(s.chunksOf(tx, t))
 	names := row.Names(target.Schema)
 	if t.byTime || len(t.partitions) > 0 {
