@@ -126,6 +126,7 @@ type state struct {
 	arena       []engine.Behind     // memory of the last certificates
 	frontiers   []engine.Frontier   // that this entry has changed
 	resumed     bool                // this entry is the first of a leader
+	timeBefore  int64               // the time of the entry before this one
 }
 
 // AgentGap is what an agent dropped by declared policy.
@@ -257,6 +258,7 @@ const WasDown = 30 * 1_000_000
 func (s *state) advance(h Header, jump bool) {
 	passed := int64(0)
 	s.resumed = jump
+	s.timeBefore = s.time
 	switch step := h.Clock - s.tick; {
 	case step < -maxClockSkew && h.Clock*1000 >= clockUnset, step > maxClockSkew && h.Clock <= s.time:
 		s.setClock(h.Clock)

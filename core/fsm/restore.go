@@ -38,7 +38,7 @@ func (s *state) noteRestore() {
 	if !engine.FeatureRestoreAsOutage.At(s.level) {
 		return
 	}
-	s.outbox.NoteRestore(s.time)
+	s.outbox.NoteRestore(s.timeBefore, s.time)
 	var running []fleet.Running
 	for _, a := range s.order {
 		if a.report == nil || !a.report.Managed {

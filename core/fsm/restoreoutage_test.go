@@ -65,6 +65,23 @@ func TestResentBatchesGiveTheRowsOfAnUndisturbedRun(t *testing.T) {
 	}
 }
 
+func TestARestoreRecordsTheTimeOfItsBackup(t *testing.T) {
+	w := newNetwork(t, engine.Level, 1, "")
+	w.entry(fsm.LeaderReadyItem(fsm.LeaderReady{Cluster: "first"}))
+	index, backupTime := w.m.Outbox().End()
+	backup := snapshot(t, w.m)
+	w.m = machine(t)
+	if err := w.m.Restore(bytes.NewReader(backup)); err != nil {
+		t.Fatal(err)
+	}
+	w.clock += 100 * second
+	w.entry(fsm.LeaderReadyItem(fsm.LeaderReady{Cluster: "second"}))
+	restores := w.m.Outbox().Restores()
+	if n := len(restores); n == 0 || restores[n-1].Index != index || restores[n-1].BackupTime != backupTime {
+		t.Errorf("got %+v, want a backup of entry %d at %d", restores, index, backupTime)
+	}
+}
+
 func TestAgentsKeepVersionsThatABackupLacks(t *testing.T) {
 	w := newNetwork(t, engine.Level, 1, "")
 	config := func(name, match string) ddl.Change {

@@ -97,7 +97,7 @@ func TestOnlyRewrittenReadingsReplaceThoseOfALostLog(t *testing.T) {
 	ob.Define([]sinks.Table{{Name: "t", Schema: &schema, AppendOnly: true, Device: []string{"k"}, Time: "n"}})
 	ob.MarkRewritten(1)
 	ob.Append(1, 1, changes(1, 1), nil)
-	ob.NoteRestore(50)
+	ob.NoteRestore(1, 50)
 	ob.MarkRewritten(1)
 	ob.Append(2, 50, append(changes(2, 1), changes(2, 1)...), nil)
 	ob.Append(3, 51, changes(3, 1), nil)

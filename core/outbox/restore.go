@@ -10,13 +10,14 @@ import (
 // maxRestores is how many restores are remembered, the latest.
 const maxRestores = 8
 
-// NoteRestore records that the cluster goes on from a backup, with the entry at this log time. It needs TrackGaps.
-func (o *Outbox) NoteRestore(time int64) {
+// NoteRestore records that the cluster goes on from a backup of one log time, with an entry at another. It needs
+// TrackGaps.
+func (o *Outbox) NoteRestore(backupTime, time int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.tracks {
 		kept := o.restores[max(0, len(o.restores)+1-maxRestores):]
-		o.restores = append(slices.Clip(kept), sinks.Restore{Index: o.end, Time: time, BackupTime: o.time})
+		o.restores = append(slices.Clip(kept), sinks.Restore{Index: o.end, Time: time, BackupTime: backupTime})
 	}
 }
 
