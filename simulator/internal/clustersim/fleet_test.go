@@ -95,17 +95,38 @@ func (s *sim) passHourWithout(buses ...bus) {
 		query := "SELECT state FROM `agents$status` WHERE agent = '" + b.name + "'"
 		s.awaitAnswer(s.nodes[0], expectation{query, []string{"offline"}})
 	}
+	term := s.term()
 	s.model.hour = s.model.hour.Add(time.Hour)
 	s.clock.set(s.model.hour)
-	s.awaitIncomplete()
+	// An election at this moment makes the hour downtime, which closes no window while no bus reports.
+	s.awaitIncompleteUnless(func() bool { return len(buses) == len(s.buses) && s.term() != term })
+}
+
+func (s *sim) term() (term uint64) {
+	s.await("the term", func() error {
+		st, err := s.status(s.nodes[0])
+		if err == nil {
+			term = st.Term
+		}
+		return err
+	})
+	return term
 }
 
 // awaitIncomplete waits until the last hour has its windows and sessions, although a bus is missing.
-func (s *sim) awaitIncomplete() {
+func (s *sim) awaitIncomplete() { s.awaitIncompleteUnless(func() bool { return false }) }
+
+func (s *sim) awaitIncompleteUnless(excused func() bool) {
 	for _, table := range []string{"fleet_windows", "fleet_sessions"} {
 		query := fmt.Sprintf("SELECT DISTINCT 1 FROM %s WHERE time >= timestamp_seconds(%d)",
 			table, s.model.hour.Add(-time.Hour).Unix())
-		s.awaitAnswer(s.nodes[0], expectation{query, []string{"1"}})
+		s.await("the last hour of "+table, func() error {
+			rows, _, err := s.query(s.nodes[0], query)
+			if err != nil || excused() {
+				return err
+			}
+			return expectation{query, []string{"1"}}.compare(rows)
+		})
 	}
 }
 
