@@ -93,7 +93,7 @@ func (c *classifier) repetition(key *key, x *reading) repetition {
 
 // place classifies a row by its own time.
 func (c *classifier) place(key *key, l *lag, x *reading, in *arrival) {
-	t := x.at + c.clockError(l, x.at)
+	t := x.at + c.clockError(l, x.at, in.sender)
 	in.at, in.measured, in.corrected = t, t, t > x.at
 	overtaken := t < key.Last() && key.Last() <= c.newest
 	switch {
@@ -126,13 +126,14 @@ func (c *classifier) late(class class, x *reading, in *arrival) {
 }
 
 // clockError notes the time of a row, and returns by how much the clock of its device is proven to be behind.
-func (c *classifier) clockError(l *lag, stamp int64) int64 {
+func (c *classifier) clockError(l *lag, stamp int64, sender string) int64 {
 	switch {
 	case c.Replayed:
 	case stamp >= c.oldest:
 		*l = lag{} // it was late for once
 	case c.StuckClocks && !c.features.DeviceTime:
 		return l.seeStuck(c.Tick-stamp, c.Tick)
+	case c.features.DeviceTime && c.overtakes(sender) && !l.fits(c.Tick-stamp): // an outage explains its age
 	default:
 		return l.see(c.Tick-stamp, c.Tick)
 	}

@@ -50,3 +50,25 @@ func TestClassify(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoEqualOutagesProveNoSlowClock(t *testing.T) {
+	const age = 300 * second
+	k, l := key{machine: alertstate.New()}, lag{}
+	classify := func(now int64, backlog bool) class {
+		obs := Observation{Tick: now, MaxAge: 60 * second, Overtakes: func(string) bool { return backlog }}
+		c := newClassifier(&obs, Features{NoData: true, Frontiers: true, Episodes: true, DeviceTime: true})
+		return c.classify(&k, &l, &reading{at: now - age, cond: yes}, "bus").class
+	}
+	for _, now := range []int64{1000 * second, 1310 * second} {
+		if got := classify(now, true); got != classResent {
+			t.Errorf("the reading that was in flight has class %d at %d", got, now/second)
+		}
+	}
+	classify(2000*second, false)
+	if got := classify(2100*second, false); got != classLive {
+		t.Errorf("a steadily slow clock gives class %d", got)
+	}
+	if got := classify(2500*second, true); got != classOvertaking {
+		t.Errorf("after an outage, a clock that is known to be slow gives class %d", got)
+	}
+}

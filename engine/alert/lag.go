@@ -19,7 +19,7 @@ func (l *lag) see(age, now int64) int64 {
 	if age > maxLag {
 		return 0
 	}
-	if l.since == 0 || age > l.by+lagChange || age < l.by-lagChange {
+	if !l.fits(age) {
 		l.by, l.since = age, now
 	}
 	l.by = min(l.by, age) // nothing is measured after it was received
@@ -27,4 +27,9 @@ func (l *lag) see(age, now int64) int64 {
 		return 0
 	}
 	return l.by
+}
+
+// fits reports whether a reading is about as old as the ones before it.
+func (l *lag) fits(age int64) bool {
+	return l.since != 0 && age <= l.by+lagChange && age >= l.by-lagChange
 }
