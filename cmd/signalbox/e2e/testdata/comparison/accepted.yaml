@@ -56,6 +56,9 @@ differences:
   feed/rule on windows:
     wrong: The rule fires on half-filled windows.
     now: []
+  metering/corrected time column in SQLite:
+    wrong: Each reading is stored twice, under its old and its new time.
+    now: [[48]]
   plant/retained row after an import:
     wrong: An imported older row replaces the newest one as the retained message.
     now: {signalbox/table/batches/oven: {kg: 7}}
