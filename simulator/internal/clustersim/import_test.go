@@ -55,7 +55,7 @@ func (s *sim) importReadings() {
 }
 
 // addImported takes readings that are covered by history, or whose rows are new. Totals count them only while history
-// is complete, and retired devices then return.
+// is complete. A retired device returns only with a reading that is newer than all before its retirement.
 func (m *model) addImported(readings []reading) {
 	for _, r := range readings {
 		m.history, m.known[r.device] = append(m.history, r), true
@@ -66,7 +66,7 @@ func (m *model) addImported(readings []reading) {
 		}
 	}
 	for _, r := range m.history {
-		if m.horizon.IsZero() && r.at.After(m.latest[r.device].at) {
+		if m.horizon.IsZero() && r.at.After(m.latest[r.device].at) && r.at.After(m.retired[r.device]) {
 			m.latest[r.device] = r
 		}
 	}

@@ -72,8 +72,9 @@ type model struct {
 	keep     time.Duration // history.keep; if it is not retention, the stream declares that
 	history  []reading
 	tables   []*table
-	latest   map[string]reading // by device, without retired ones
-	known    map[string]bool    // devices that have sent since they were last forgotten
+	latest   map[string]reading   // by device, without retired ones
+	retired  map[string]time.Time // by device: the newest reading of the stream when it was retired
+	known    map[string]bool      // devices that have sent since they were last forgotten
 
 	journeys  []*journey
 	boardings boardings
@@ -82,6 +83,7 @@ type model struct {
 func newModel() *model {
 	start := time.Now().UTC().Truncate(24 * time.Hour).Add(24 * time.Hour)
 	m := &model{hour: start, since: start, latest: map[string]reading{}, known: map[string]bool{}}
+	m.retired = map[string]time.Time{}
 	m.boardings = boardings{}
 	m.declare(&table{name: "totals", window: allTime, perDevice: true})
 	m.declare(&table{name: "site_total", window: allTime})

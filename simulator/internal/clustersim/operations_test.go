@@ -216,6 +216,11 @@ func (s *sim) retire() {
 	via := pick(s, s.nodes)
 	s.note("retire %s via %s", device, via.name)
 	delete(s.model.latest, device)
+	for _, r := range s.model.history {
+		if r.at.After(s.model.retired[device]) {
+			s.model.retired[device] = r.at
+		}
+	}
 	s.command("retire", func(ctx context.Context) error {
 		_, err := via.client.RetireDevice(ctx, catalog.Device{Stream: "meter", Key: map[string]string{"device": device}})
 		return err
