@@ -17,7 +17,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -38,11 +37,11 @@ import (
 	"signalbox/core/internal/panics"
 	"signalbox/core/internal/purge"
 	"signalbox/core/internal/sharing"
+	"signalbox/core/internal/sso"
 	"signalbox/core/members"
 	"signalbox/core/memory"
 	"signalbox/core/nodecert"
 	"signalbox/core/notify"
-	"signalbox/core/outbox"
 	"signalbox/core/pgwire"
 	"signalbox/core/rescue"
 	"signalbox/core/space"
@@ -231,6 +230,7 @@ type parts struct {
 	authority    *api.Authority // nil = no certificates
 	queries      *api.Queries
 	postgres     *pgwire.Server
+	sso          *sso.Client // nil = none
 	clocks       *members.Clocks
 	differs      uint64                      // the entry at which this node noticed that its state is not the leader's; 0 = it is
 	watchers     map[string]*sharing.Watcher // by sink
@@ -480,6 +480,8 @@ func (n *Node) attach(p *parts, was string) {
 	p.catalog = &catalog.Catalog{State: p.machine, Submit: p.proposer, Sinks: n.opts.Sinks, Level: p.machine.Level, Node: n.cfg.NodeID}
 	p.catalog.DeclareBuiltIn = func(ctx context.Context) error { return health.Declare(ctx, p.machine, p.catalog) }
 	p.catalog.Agents = p.machine.AgentNames
+	p.sso = sso.New(n.cfg.OIDC)
+	p.catalog.Identify = p.sso.Split
 	p.catalog.Stored = func(ctx context.Context, index uint64) error { return n.awaitStored(p, index, ctx.Err) }
 	if p.history != nil {
 		p.catalog.History = p.history.View
@@ -553,58 +555,4 @@ func (n *Node) listen(p *parts, id members.Identity) error {
 		Locate:    func(id string) string { a, _ := p.peers.Find(id); return a.Addr }})
 	p.peers.Connect(p.mux)
 	return nil
-}
-
-func (n *Node) machine(p *parts) (*fsm.Machine, error) {
-	crashed, err := crashes.Open(n.logDir())
-	if err != nil {
-		return nil, err
-	}
-	p.crashes = crashed
-	go crashed.Watch(n.memory.Use, func(why string) {
-		n.say(why)
-		os.Exit(1)
-	})
-	opt := n.cfg.engineOptions()
-	opt.ResultRows = cmp.Or(n.opts.ResultRows, opt.ResultRows)
-	if opt.WholeTables = true; n.database() != nil {
-		opt.Past = func(ask engine.Past) error { return n.readStored(p, ask) }
-	}
-	opt.PastAlerts = n.pastAlerts(p)
-	if p.history != nil {
-		opt.Readings = func() engine.Readings { return p.history.View().Readings }
-	}
-	p.meter = load.NewMeter()
-	run := n.execute
-	if run == nil {
-		run = func(e *engine.Engine, in *engine.Input) (*engine.Output, error) {
-			e.SetMeter(p.meter) // a restore replaces the engine
-			return e.Apply(in)
-		}
-	}
-	return fsm.New(fsm.Options{
-		Engine:      opt,
-		Outbox:      outbox.Options{Dir: filepath.Join(n.cfg.DataDir, rescue.OutboxDir), MaxBytes: n.cfg.OutboxBytes},
-		IdleTimeout: n.cfg.IdleTimeout.Microseconds(), MaxAgents: n.cfg.MaxAgents, LargeFleet: n.opts.LargeFleet,
-		Crashes: crashed, History: p.history,
-		Run: run,
-		Observe: func(index uint64, time int64, out *engine.Output) {
-			p.events.Observe(index, time, out)
-			p.late.observe(time, out.Alerts)
-			p.pauses.observe(time, out.Alerts)
-		},
-		Notice:   n.say,
-		Diverged: n.say,
-		Now:      p.now,
-	})
-}
-
-// bareMachine is the state machine with its outbox, and nothing around it.
-func (n *Node) bareMachine() (raftstore.StateMachine, func() error, error) {
-	p := &parts{events: &api.Events{}}
-	m, err := n.machine(p)
-	if err != nil {
-		return nil, nil, err
-	}
-	return m, func() error { return errors.Join(m.Outbox().Close(), p.crashes.Close()) }, nil
 }

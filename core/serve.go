@@ -17,7 +17,6 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/auth"
 	"signalbox/core/ingest"
-	"signalbox/core/internal/sso"
 	"signalbox/core/members"
 	"signalbox/core/metrics"
 	"signalbox/core/pgwire"
@@ -51,7 +50,7 @@ func (n *Node) serve(p *parts) []*http.Server {
 		Status:    func() api.Status { return n.status(p) },
 		Tables:    p.machine.Tables,
 		Log:       n.opts.LogOutput,
-		SSO:       sso.New(n.cfg.OIDC),
+		SSO:       p.sso,
 		Documents: p.machine.Documents,
 		Ready:     func() error { return p.members.Ready() },
 		Current:   func() error { return p.members.Current() },

@@ -85,7 +85,12 @@ func (s *Server) finishSSO(w http.ResponseWriter, r *http.Request) (any, error) 
 	secret, hash := newSecret()
 	ends := s.Access.Clock().Add(s.SSO.Session).UnixMicro()
 	pass := fsm.PassItem(fsm.Pass{Kind: fsm.PassLogin, Name: user.Name, Role: user.Role, Hash: hash, Ends: ends})
-	if err := s.doPass(r.WithContext(auth.With(r.Context(), user)), "login", user.Name, s.SSO.Issuer, pass); err != nil {
+	identity, label := s.SSO.Split(user.Name)
+	detail := s.SSO.Issuer
+	if label != "" {
+		detail += " as " + label
+	}
+	if err := s.doPass(r.WithContext(auth.With(r.Context(), user)), "login", identity, detail, pass); err != nil {
 		return nil, err
 	}
 	s.Access.setCookie(w, r, s.Access.loggedOutCookie(r), "", -1)

@@ -26,6 +26,7 @@ func newSSOSite(t *testing.T) *ssoSite {
 	s, h := gated(t)
 	provider := ssotest.Start(t)
 	s.SSO = sso.New(provider.Config())
+	s.Catalog.Identify = s.SSO.Split
 	return &ssoSite{s, t, h, provider}
 }
 
@@ -207,6 +208,16 @@ func TestSSONamesAreReadableAndRevocable(t *testing.T) {
 	s.want(send(s.h, "GET /v1/status", "", "Cookie", verified), http.StatusOK, "")
 	revoke("oidc:Desk@Example.org")
 	s.want(send(s.h, "GET /v1/status", "", "Cookie", verified), http.StatusUnauthorized, "")
+}
+
+func TestAuditNamesAnSSOUserBySubjectAlone(t *testing.T) {
+	s := newSSOSite(t)
+	cookie := lastCookie(s.logIn(map[string]any{"email_verified": false, "preferred_username": "ann"}))
+	w := send(s.h, "POST /v1/query", "SELECT * FROM `$audit`", "Cookie", cookie)
+	s.want(w, http.StatusOK, s.SSO.Issuer+" as ann")
+	if body := w.Body.String(); strings.Count(body, `"oidc:17"`) != 2 || strings.Contains(body, "(ann)") {
+		t.Errorf("the login is not by and of oidc:17: %s", body)
+	}
 }
 
 func TestSSOPromptsAfterLogout(t *testing.T) {

@@ -118,7 +118,8 @@ func (s *Server) revokeToken(w http.ResponseWriter, r *http.Request) (any, error
 	}
 	for _, name := range s.Access.namesToRevoke(req.Name) {
 		revoke := fsm.RevokeItem(fsm.Pass{Kind: fsm.PassToken, Name: name})
-		if err := s.doPass(r, "token revoke", name, "", revoke); err != nil {
+		identity, _ := s.SSO.Split(name)
+		if err := s.doPass(r, "token revoke", identity, "", revoke); err != nil {
 			return nil, err
 		}
 	}

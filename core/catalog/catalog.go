@@ -59,6 +59,8 @@ type Catalog struct {
 	Level func() int
 	// Node names this node as the owner of a backfill or forget.
 	Node string
+	// Identify splits the name of a caller into what $audit records and a label for display; nil = names have none.
+	Identify func(name string) (identity, label string)
 	// TempDir is not used any more: a replay sorts in memory.
 	TempDir string
 	// Stored waits until this node's database has the output up to a log entry; nil = there is nothing to wait for.
@@ -193,7 +195,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	}
 	entry := fsm.Change{Change: change, Uploads: uploads}
 	if past != nil {
-		past.Change, past.Audit = entry, audit(ctx, "apply", change.Set, summary(p.Steps))
+		past.Change, past.Audit = entry, c.audit(ctx, "apply", change.Set, summary(p.Steps))
 		a.Index, err = c.backfill(ctx, past)
 		return a, err
 	}
@@ -291,12 +293,15 @@ func (c *Catalog) Do(ctx context.Context, action, what, detail string, it fsm.It
 	if action == "" {
 		return c.submit(ctx, it)
 	}
-	it.Action = audit(ctx, action, what, detail)
+	it.Action = c.audit(ctx, action, what, detail)
 	return c.submit(ctx, it)
 }
 
-func audit(ctx context.Context, action, what, detail string) *fsm.Action {
+func (c *Catalog) audit(ctx context.Context, action, what, detail string) *fsm.Action {
 	by := auth.Of(ctx)
+	if c.Identify != nil {
+		by.Name, _ = c.Identify(by.Name)
+	}
 	return &fsm.Action{By: by.Name, Role: string(by.Role), Do: action, What: what, Detail: detail}
 }
 

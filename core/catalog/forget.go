@@ -96,7 +96,7 @@ func (c *Catalog) forgetCommand(ctx context.Context, r ForgetRequest) (out recom
 	}
 	out.Cause, out.Stream = job.Forget, device.Name
 	out.Readings = history.Forgotten{Stream: device.Name, Key: device.Key}
-	out.Audit = audit(ctx, "forget", device.Name, strings.Join(slices.Sorted(maps.Keys(r.Key)), ", "))
+	out.Audit = c.audit(ctx, "forget", device.Name, strings.Join(slices.Sorted(maps.Keys(r.Key)), ", "))
 	if r.From == "" && r.To == "" {
 		return out, cmp.Or(needsKey("forget", r.Key), c.needs("forget", engine.FeatureBackfill))
 	}

@@ -80,7 +80,7 @@ func (c *Catalog) Refresh(ctx context.Context, r RefreshRequest) (out Refreshed,
 	}
 	report := recompute.Report{Actions: planned.Actions}
 	if !r.DryRun {
-		command.Audit = audit(ctx, "refresh", command.Tables[0], "from "+clock(command.Range.From))
+		command.Audit = c.audit(ctx, "refresh", command.Tables[0], "from "+clock(command.Range.From))
 		report, err = c.recompute(ctx, command, r.tables)
 	}
 	out = Refreshed{report.Index, refreshedTables(&report, job.Refresh), estimateOf(planned)}

@@ -8,19 +8,30 @@ import (
 
 const maxLabelBytes = 40
 
-// name is the claim that the administrator has chosen, or else "SUBJECT (LABEL)". Users can often edit their label, so
-// it never stands alone or first, and cannot look like an address.
+// name is the claim that the administrator has chosen, or else the subject. In place of an address it is
+// "SUBJECT (LABEL)". Users can often edit their label, so it never stands alone or first, and cannot look like an address.
 func (c *Client) name(user claims) string {
 	if names := user.strings(c.NameClaim); names != nil {
 		return names[0]
 	}
 	subject, _ := user["sub"].(string)
 	for _, text := range slices.Concat(user.strings("preferred_username"), user.strings("upn"), user.strings("name")) {
-		if label := plainLabel(text); label != "" && subject != "" {
+		if label := plainLabel(text); label != "" && subject != "" && c.usesLabels() {
 			return subject + " (" + label + ")"
 		}
 	}
 	return subject
+}
+
+// usesLabels is false for other claims than the address, whose values could end in parentheses themselves.
+func (c *Client) usesLabels() bool { return c.NameClaim == "email" }
+
+// Split returns the stable identity in the name of a caller, and its label if it has one. c may be nil.
+func (c *Client) Split(name string) (identity, label string) {
+	if c == nil || !c.usesLabels() || !strings.HasPrefix(name, NamePrefix) {
+		return name, ""
+	}
+	return splitName(name)
 }
 
 func plainLabel(text string) (label string) {

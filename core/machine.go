@@ -1,0 +1,71 @@
+package core
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"signalbox/core/api"
+	"signalbox/core/crashes"
+	"signalbox/core/fsm"
+	"signalbox/core/internal/load"
+	"signalbox/core/outbox"
+	"signalbox/core/rescue"
+	"signalbox/engine"
+	"signalbox/raftstore"
+)
+
+func (n *Node) machine(p *parts) (*fsm.Machine, error) {
+	crashed, err := crashes.Open(n.logDir())
+	if err != nil {
+		return nil, err
+	}
+	p.crashes = crashed
+	go crashed.Watch(n.memory.Use, func(why string) {
+		n.say(why)
+		os.Exit(1)
+	})
+	opt := n.cfg.engineOptions()
+	opt.ResultRows = cmp.Or(n.opts.ResultRows, opt.ResultRows)
+	if opt.WholeTables = true; n.database() != nil {
+		opt.Past = func(ask engine.Past) error { return n.readStored(p, ask) }
+	}
+	opt.PastAlerts = n.pastAlerts(p)
+	if p.history != nil {
+		opt.Readings = func() engine.Readings { return p.history.View().Readings }
+	}
+	p.meter = load.NewMeter()
+	run := n.execute
+	if run == nil {
+		run = func(e *engine.Engine, in *engine.Input) (*engine.Output, error) {
+			e.SetMeter(p.meter) // a restore replaces the engine
+			return e.Apply(in)
+		}
+	}
+	return fsm.New(fsm.Options{
+		Engine:      opt,
+		Outbox:      outbox.Options{Dir: filepath.Join(n.cfg.DataDir, rescue.OutboxDir), MaxBytes: n.cfg.OutboxBytes},
+		IdleTimeout: n.cfg.IdleTimeout.Microseconds(), MaxAgents: n.cfg.MaxAgents, LargeFleet: n.opts.LargeFleet,
+		Crashes: crashed, History: p.history,
+		Run: run,
+		Observe: func(index uint64, time int64, out *engine.Output) {
+			p.events.Observe(index, time, out)
+			p.late.observe(time, out.Alerts)
+			p.pauses.observe(time, out.Alerts)
+		},
+		Notice:   n.say,
+		Diverged: n.say,
+		Now:      p.now,
+	})
+}
+
+// bareMachine is the state machine with its outbox, and nothing around it.
+func (n *Node) bareMachine() (raftstore.StateMachine, func() error, error) {
+	p := &parts{events: &api.Events{}}
+	m, err := n.machine(p)
+	if err != nil {
+		return nil, nil, err
+	}
+	return m, func() error { return errors.Join(m.Outbox().Close(), p.crashes.Close()) }, nil
+}
