@@ -41,6 +41,7 @@ func (s *Sink) Markers(ctx context.Context) (all []sinks.Marker, err error) {
 	if !c.subscribed.Swap(true) {
 		token := c.client.Subscribe(topicOf(s.opt.Prefix, "cluster")+"/+", 0, s.receiveMarker)
 		err = s.awaitMarker(ctx, c, token)
+		c.subscribed.Store(err == nil) // else the next call tries again
 	}
 	for _, m := range s.markers.Range {
 		all = append(all, m.(sinks.Marker))
