@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -69,6 +70,7 @@ type site struct {
 	tables   []sinks.Table
 	oldest   int64 // event time
 	model    map[string]string
+	reset    atomic.Uint64 // the entry at which the table untimed is reset; 0 = never
 }
 
 func (s *site) Submit(_ context.Context, it fsm.Item) (fsm.Result, error) {
@@ -82,6 +84,14 @@ func (s *site) Submit(_ context.Context, it fsm.Item) (fsm.Result, error) {
 		s.ob.Ack(c.Name, c.UpTo)
 	}
 	return fsm.Result{}, err
+}
+
+func (s *site) lives(known uint64) (version, index uint64, began map[string]string) {
+	index = s.reset.Load()
+	if version = 1 + index; version != known {
+		began = map[string]string{"untimed": fmt.Sprint(index)}
+	}
+	return version, index, began
 }
 
 func newSite(t *testing.T, age, retention time.Duration) *site {
@@ -106,7 +116,8 @@ func newSite(t *testing.T, age, retention time.Duration) *site {
 	ob.Register([]string{"db", "sqlite@n0"})
 	ob.Define(s.tables)
 	s.delivery = deliver.New(deliver.Options{Node: "n0", Sinks: []sinks.Sink{results, s.database}, Source: s,
-		Leadership: s, Submit: s, Rand: rand.New(rand.NewPCG(1, 2))})
+		Leadership: s, Submit: s, Rand: rand.New(rand.NewPCG(1, 2)), Lives: s.lives,
+		Shown: func(string) (map[engine.RowID]bool, bool) { return nil, true }})
 	done := make(chan struct{})
 	go func() { defer close(done); s.delivery.Run(t.Context()) }()
 	t.Cleanup(func() { <-done; results.Close() })
@@ -231,6 +242,28 @@ func TestASyncBringsBackNoExpiredRow(t *testing.T) {
 	s.database.set(func() {
 		if n := len(s.database.stored); n == 0 || n > 300 {
 			t.Errorf("%d of the first 600 rows were resent, want at most the 300 that have not expired", n)
+		}
+	})
+}
+
+func TestRowsFromBeforeAResetAreNotResent(t *testing.T) {
+	s := newSite(t, time.Hour, -1)
+	s.outage(12_000)
+	if len(s.delivery.Gaps()) == 0 {
+		t.Fatal("the outbox has not overflowed")
+	}
+	s.reset.Store(s.index + 1) // results.db follows it only at that entry
+	s.database.set(func() { s.database.down = false })
+	s.await("the live rows", func() bool { return s.delivery.Status()[1].Lag == 0 })
+	time.Sleep(time.Second) // a page that is read too early would be written by now
+	s.index++
+	s.ob.Append(s.index, time.Now().UnixMicro(), nil, nil)
+	s.recover()
+	s.database.set(func() {
+		first := fmt.Sprintf(" %x", engine.RowID{})
+		if s.database.stored["windows"+first] == "" || s.database.stored["untimed"+first] != "" {
+			t.Errorf("the first rows are %q and %q: only that of windows should be resent",
+				s.database.stored["windows"+first], s.database.stored["untimed"+first])
 		}
 	})
 }
