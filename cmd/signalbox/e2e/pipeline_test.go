@@ -335,7 +335,7 @@ func (p *pipeline) compare(t *testing.T) (late int) {
 				return err
 			}
 			if d := difference(got, want[r.name]); d != "" {
-				return fmt.Errorf("%s: %s", r.name, d)
+				return fmt.Errorf("%s: %s; %s", r.name, d, p.describeCounts(ctx))
 			}
 		}
 		return nil
@@ -364,6 +364,16 @@ func (p *pipeline) compare(t *testing.T) (late int) {
 		t.Logf("%s: %d rows equal the oracle in the API and SQLite of %d nodes%s", r.name, len(want[r.name]), len(p.one), and)
 	}
 	return late
+}
+
+// describeCounts tells a reading that was delivered twice after reconcile from a wrong result.
+func (p *pipeline) describeCounts(ctx context.Context) string {
+	s, err := p.all.Status(ctx)
+	if err != nil {
+		return err.Error()
+	}
+	published, _ := p.counts()
+	return fmt.Sprintf("%d readings were published, and the core counts %+v", published, s.Readings)
 }
 
 // comparable leaves out the windows that may refuse late rows when more rows were late than a node remembers: then nobody can say which.
