@@ -110,13 +110,13 @@ func (d *Dict) build(n int) {
 // Bytes is the length of all values that were added.
 func (d *Dict) Bytes() int { return d.bytes }
 
-// The size at which a dictionary that is used again and again is started anew, so that it does not grow with a stream.
+// The size at which a reused dictionary is replaced, so that it does not grow with a stream.
 const (
 	fullValues = 4096
 	fullBytes  = 4 << 20
 )
 
-// Full reports whether a dictionary that is used again and again should be started anew.
+// Full reports whether a reused dictionary should be replaced.
 func (d *Dict) Full() bool { return len(d.Values) > fullValues || d.bytes > fullBytes }
 
 // shared returns the dictionary for a column that takes n rows from one that has d. That is d itself if it can be

@@ -260,7 +260,8 @@ func (w *writer) row(st *statements, b *sinks.Batch, i int) {
 	for c := range b.Rows.Schema.Fields {
 		args = append(args, cell(c))
 	}
-	w.queue(what, st.insert, append(args, id, int64(b.Revisions[i]), row.Agents(b.Complete, i, nil), row.Agents(b.Expected, i, nil), int64(b.Index), at(b.WriteTime()))...)
+	args = append(args, id, int64(b.Revisions[i]), row.Agents(b.Complete, i, nil), row.Agents(b.Expected, i, nil))
+	w.queue(what, st.insert, append(args, int64(b.Index), at(b.WriteTime()))...)
 }
 
 func at(us int64) time.Time { return time.UnixMicro(us).UTC() }

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// groupRows are inserted by one statement, which saves a third of the time.
+	// groupRows are inserted by one statement, so that they share its fixed cost.
 	groupRows = 32
 	// maxGroupArgs is well below SQLite's limit on the parameters of a statement.
 	maxGroupArgs = 4096

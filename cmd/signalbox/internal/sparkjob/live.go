@@ -163,7 +163,7 @@ func union[T comparable](list []T, more ...T) []T {
 	return list
 }
 
-// follow computes a query over a table of current values anew in each micro-batch.
+// follow recomputes a query over a table of current values in each micro-batch.
 func (l *Live) follow(current *Table, text string) error {
 	from := current.Live
 	l.Mode = plan.Complete
