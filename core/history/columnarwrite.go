@@ -209,18 +209,7 @@ func withSortedDict(c *column.Column) *column.Column {
 
 // extremes returns which of the rows in a page have its minimum and its maximum.
 func extremes(page *column.Column, rows []int32) (least, most int32) {
-	lo, hi := -1, -1
-	for i := range rows {
-		switch {
-		case page.IsNull(i):
-		case lo < 0:
-			lo, hi = i, i
-		case page.Compare(i, page, hi) > 0:
-			hi = i
-		case page.Compare(i, page, lo) < 0:
-			lo = i
-		}
-	}
+	lo, hi := page.Extremes()
 	if lo < 0 {
 		return -1, -1
 	}

@@ -62,7 +62,7 @@ func New(t Type, n int) *Column {
 // until written by index. It keeps the capacity, so a reused column does not allocate.
 func (c *Column) Resize(n int) {
 	c.n, c.Nulls = n, c.Nulls[:0]
-	if len(c.Nulls) == 0 && cap(c.Nulls) == 0 {
+	if c.Nulls != nil && cap(c.Nulls) == 0 {
 		c.Nulls = nil
 	}
 	switch c.Type.Kind.Storage() {
@@ -283,12 +283,56 @@ func (c *Column) SetFrom(i int, src *Column, r int) {
 	case StoreF64:
 		c.F64[i] = src.F64[r]
 	case StoreDict:
-		c.setString(i, src.Str(r), src.Dict.owns)
+		c.copyString(i, src, r)
 	case StoreDec:
 		c.Dec[i] = src.Dec[r]
 	case StoreAny:
 		c.Any[i] = src.Any[r]
 	}
+}
+
+// SetRows is SetFrom for many rows: row at[i] becomes row rows[i] of src.
+func (c *Column) SetRows(at []int32, src *Column, rows []int32) {
+	store := c.Type.Kind.Storage()
+	if src == nil || store != StoreI64 && store != StoreF64 || src.HasNulls() {
+		for i, r := range rows {
+			c.SetFrom(int(at[i]), src, int(r))
+		}
+		return
+	}
+	for i, r := range rows {
+		c.ClearNull(int(at[i]))
+		if store == StoreI64 {
+			c.I64[at[i]] = src.I64[r]
+		} else {
+			c.F64[at[i]] = src.F64[r]
+		}
+	}
+}
+
+// AppendFrom is Append with row r of src, without boxing it. A nil src is NULL.
+func (c *Column) AppendFrom(src *Column, r int) {
+	if src == nil || src.IsNull(r) {
+		c.AppendNull()
+		return
+	}
+	switch c.Type.Kind.Storage() {
+	case StoreI64:
+		c.I64 = append(c.I64, src.I64[r])
+	case StoreF64:
+		c.F64 = append(c.F64, src.F64[r])
+	case StoreDict:
+		code := src.Codes[r]
+		if c.Dict != src.Dict {
+			code = c.Dict.CodeOf(src.Dict, code)
+		}
+		c.Codes = append(c.Codes, code)
+	case StoreDec:
+		c.Dec = append(c.Dec, src.Dec[r])
+	case StoreAny:
+		c.Any = append(c.Any, src.Any[r])
+	}
+	c.n++
 }
 
 func (c *Column) zero(i int) {
@@ -319,51 +363,51 @@ func (c *Column) Take(src *Column, rows []int32) {
 	if store == StoreDict && c.n == 0 && src.Dict != nil {
 		c.Dict = src.Dict.shared(len(rows))
 	}
-	switch sameDict := c.Dict == src.Dict; {
-	case src.HasNulls() && !slices.ContainsFunc(rows, func(r int32) bool { return !src.IsNull(int(r)) }):
+	switch nulls := src.nullsAmong(rows); {
+	case nulls == len(rows):
 		c.AppendNulls(len(rows))
-	case src.HasNulls() || store == StoreNone:
+		return
+	case nulls > 0, store == StoreDict && c.Dict != src.Dict:
 		for _, r := range rows {
-			c.takeOne(src, int(r), store == StoreDict && sameDict)
+			c.AppendFrom(src, int(r))
 		}
-	case store == StoreI64:
+		return
+	}
+	switch store {
+	case StoreI64:
 		c.I64 = takeRows(c.I64, src.I64, rows)
-		c.n += len(rows)
-	case store == StoreF64:
+	case StoreF64:
 		c.F64 = takeRows(c.F64, src.F64, rows)
-		c.n += len(rows)
-	case store == StoreDict && sameDict:
+	case StoreDict:
 		c.Codes = takeRows(c.Codes, src.Codes, rows)
-		c.n += len(rows)
-	case store == StoreDict:
-		for _, r := range rows {
-			c.Codes = append(c.Codes, c.Dict.CodeOf(src.Dict, src.Codes[r]))
-		}
-		c.n += len(rows)
-	default:
-		for _, r := range rows {
-			c.Append(src.Datum(int(r)))
+	case StoreDec:
+		c.Dec = takeRows(c.Dec, src.Dec, rows)
+	case StoreAny:
+		c.Any = takeRows(c.Any, src.Any, rows)
+	}
+	c.n += len(rows)
+}
+
+// nullsAmong counts the listed rows that are NULL.
+func (c *Column) nullsAmong(rows []int32) (n int) {
+	if len(c.Nulls) <= len(rows) && !c.HasNulls() {
+		return 0
+	}
+	for _, r := range rows {
+		if c.IsNull(int(r)) {
+			n++
 		}
 	}
+	return n
 }
 
 func takeRows[T any](dst, src []T, rows []int32) []T {
-	for _, r := range rows {
-		dst = append(dst, src[r])
+	dst = slices.Grow(dst, len(rows))
+	added := dst[len(dst):][:len(rows)]
+	for i, r := range rows {
+		added[i] = src[r]
 	}
-	return dst
-}
-
-func (c *Column) takeOne(src *Column, i int, sameDict bool) {
-	switch {
-	case src.IsNull(i):
-		c.AppendNull()
-	case sameDict:
-		c.Codes = append(c.Codes, src.Codes[i])
-		c.n++
-	default:
-		c.Append(src.Datum(i))
-	}
+	return dst[:len(dst)+len(rows)]
 }
 
 // Schema names the columns of a batch.

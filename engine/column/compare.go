@@ -77,3 +77,24 @@ func (c *Column) Compare(i int, o *Column, j int) int {
 	}
 	return 0
 }
+
+// Extremes returns the first rows with the least and the greatest value, or -1 if all are NULL.
+func (c *Column) Extremes() (least, most int) {
+	least, most = -1, -1
+	store := c.Type.Kind.Storage()
+	for i := range c.n {
+		switch {
+		case c.IsNull(i):
+		case least < 0:
+			least, most = i, i
+		case store == StoreI64 && c.I64[least] <= c.I64[i] && c.I64[i] <= c.I64[most]:
+		case store == StoreF64 && c.F64[least] <= c.F64[i] && c.F64[i] <= c.F64[most]:
+		case store == StoreDict && c.Codes[i] == c.Codes[i-1] && !c.IsNull(i-1):
+		case c.Compare(i, c, most) > 0:
+			most = i
+		case c.Compare(i, c, least) < 0:
+			least = i
+		}
+	}
+	return least, most
+}

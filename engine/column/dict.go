@@ -16,7 +16,9 @@ type Dict struct {
 	Values []string
 	// slots is a hash table with linear probing, a tenth of the size of a map; nil = nobody has asked yet. The bits of
 	// a slot below len(slots) are 1 + a code, and the others are bits of the value's hash, which spare a look at it.
-	slots  []uint32
+	slots []uint32
+	// hints has 1 + the last result of CodeOf, by the low bits of its argument. A hint is checked before it is used.
+	hints  []uint32
 	bytes  int  // of the values that were added
 	owns   bool // no value is part of a larger allocation, so others may keep one without copying it
 	perRow bool // see Column.LimitDict
@@ -24,6 +26,13 @@ type Dict struct {
 
 // NewDict returns an empty dictionary.
 func NewDict() *Dict { return &Dict{owns: true} }
+
+// NewDictSize returns an empty dictionary with room for n values.
+func NewDictSize(n int) *Dict {
+	d := &Dict{Values: make([]string, 0, n), owns: true}
+	d.build(n)
+	return d
+}
 
 // DictOf wraps values that the caller knows to be unique, without an index; Code builds it when first needed.
 func DictOf(values []string) *Dict { return &Dict{Values: values} }
@@ -38,7 +47,22 @@ func (d *Dict) Code(s string) uint32 { return d.code(s, false) }
 func (d *Dict) CodeBytes(b []byte) uint32 { return d.code(borrowed(b), false) }
 
 // CodeOf is Code for a value of another dictionary. It copies the value only if it must.
-func (d *Dict) CodeOf(src *Dict, code uint32) uint32 { return d.code(src.Values[code], src.owns) }
+func (d *Dict) CodeOf(src *Dict, code uint32) uint32 {
+	s := src.Values[code]
+	if d.perRow || src.perRow || len(d.slots) == 0 {
+		return d.code(s, src.owns)
+	}
+	if n := min(len(d.slots), maxHints); len(d.hints) < n {
+		d.hints = make([]uint32, n)
+	}
+	hint := &d.hints[code&uint32(len(d.hints)-1)]
+	if *hint == 0 || d.Values[*hint-1] != s {
+		*hint = d.code(s, src.owns) + 1
+	}
+	return *hint - 1
+}
+
+const maxHints = 1 << 14
 
 // Find returns the code of s if it is in the dictionary.
 func (d *Dict) Find(s string) (uint32, bool) {
@@ -125,9 +149,7 @@ func (d *Dict) shared(n int) *Dict {
 	if !d.perRow {
 		return d
 	}
-	fresh := &Dict{Values: make([]string, 0, n), owns: true}
-	fresh.build(n)
-	return fresh
+	return NewDictSize(n)
 }
 
 // LimitDict is for a column that stores rows for long and overwrites them. Once its strings turn out to repeat
@@ -160,4 +182,13 @@ func (c *Column) setString(i int, s string, owned bool) {
 		s = strings.Clone(s)
 	}
 	c.Dict.Values[c.Codes[i]] = s
+}
+
+// copyString is setString for a row of another column.
+func (c *Column) copyString(i int, src *Column, r int) {
+	if c.Dict.perRow {
+		c.setString(i, src.Str(r), src.Dict.owns)
+		return
+	}
+	c.Codes[i] = c.Dict.CodeOf(src.Dict, src.Codes[r])
 }

@@ -171,21 +171,28 @@ const (
 )
 
 // Storage returns where a column of this kind keeps its values.
-func (k Kind) Storage() Storage {
-	switch k {
-	case Void:
-		return StoreNone
-	case Float, Double:
-		return StoreF64
-	case String, Binary:
-		return StoreDict
-	case Decimal:
-		return StoreDec
-	case Array, Struct, Map:
-		return StoreAny
+func (k Kind) Storage() Storage { return storages[k] }
+
+// storages is a table because Storage is called for every value.
+var storages = func() (all [256]Storage) {
+	for k := range all {
+		switch Kind(k) {
+		case Void:
+			all[k] = StoreNone
+		case Float, Double:
+			all[k] = StoreF64
+		case String, Binary:
+			all[k] = StoreDict
+		case Decimal:
+			all[k] = StoreDec
+		case Array, Struct, Map:
+			all[k] = StoreAny
+		default:
+			all[k] = StoreI64
+		}
 	}
-	return StoreI64
-}
+	return all
+}()
 
 // IsIntegral reports whether the kind is one of the four integer kinds.
 func (k Kind) IsIntegral() bool { return k >= TinyInt && k <= BigInt }

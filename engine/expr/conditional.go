@@ -261,16 +261,10 @@ func copyStrings(out, src *column.Column, rows []int32) {
 		}
 		return
 	}
-	last, code, have := uint32(0), uint32(0), false
 	for _, r := range rows {
-		if src.IsNull(int(r)) {
-			continue
+		if !src.IsNull(int(r)) {
+			out.Codes[r] = out.Dict.CodeOf(src.Dict, src.Codes[r])
 		}
-		if c := src.Codes[r]; !have || c != last {
-			last, have = c, true
-			code = out.Dict.Code(src.Dict.Values[c])
-		}
-		out.Codes[r] = code
 	}
 }
 

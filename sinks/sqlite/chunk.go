@@ -32,7 +32,7 @@ func (x *columnCodec) encode(c *column.Column) []byte {
 	if c.Type.Kind.Storage() == column.StoreDict {
 		own := column.New(c.Type, c.Len()) // without the strings of other rows, which may be deleted
 		for i := range c.Len() {
-			own.Append(c.Datum(i))
+			own.AppendFrom(c, i)
 		}
 		c = own
 		data = codec.Appended(data, func(f *codec.Fields) { f.Pass(&own.Dict.Values) })
@@ -72,19 +72,8 @@ const (
 
 // appendStatistics adds those of a chunk's values.
 func appendStatistics(stats, c *column.Column) {
-	least, most := 0, 0
-	for i := range c.Len() {
-		if c.IsNull(i) {
-			continue
-		}
-		if c.IsNull(least) || c.Compare(i, c, least) < 0 {
-			least = i
-		}
-		if c.IsNull(most) || c.Compare(i, c, most) > 0 {
-			most = i
-		}
-	}
+	least, most := c.Extremes()
 	for _, i := range [statRows]int{statMin: least, statMax: most, statFirst: 0} {
-		stats.Append(c.Datum(i))
+		stats.Append(c.Datum(max(0, i)))
 	}
 }
