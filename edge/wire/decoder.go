@@ -39,6 +39,7 @@ type Decoder struct {
 type knownSchema struct {
 	raw    []byte // as in the frame
 	schema *column.Schema
+	weight int         // see cellWeight
 	dicts  []knownDict // by column
 }
 
@@ -74,7 +75,7 @@ func (d *Decoder) Decode(src []byte, opt DecodeOptions) (*column.Batch, error) {
 	rows := r.frameStart()
 	known := d.schema(&r)
 	if r.err == nil {
-		r.checkCells(rows, known.schema)
+		r.checkCells(rows, known.schema, known.weight)
 	}
 	if r.err != nil {
 		return nil, r.err
@@ -130,7 +131,7 @@ func (d *Decoder) schema(r *reader) *knownSchema {
 	if r.err != nil {
 		return nil
 	}
-	k := &knownSchema{schema: s, dicts: make([]knownDict, len(s.Fields))}
+	k := &knownSchema{schema: s, weight: cellWeight(s), dicts: make([]knownDict, len(s.Fields))}
 	if r.off-start > maxSchemaBytes {
 		return k
 	}
@@ -169,9 +170,8 @@ func (d *Decoder) body(r *reader, k *knownSchema, b *column.Batch, i int, want b
 			return
 		}
 	}
-	t := k.schema.Fields[i].Type
-	if c := b.Cols[i]; c == nil || !sameType(c.Type, t) {
-		b.Cols[i] = &column.Column{Type: t}
+	if c, t := b.Cols[i], &k.schema.Fields[i].Type; c == nil || !sameType(&c.Type, t) {
+		b.Cols[i] = &column.Column{Type: *t}
 	}
 	d.values(r, k, i, b.Cols[i], b.Len)
 	if end >= 0 && r.off != end {
@@ -183,8 +183,8 @@ func (d *Decoder) body(r *reader, k *knownSchema, b *column.Batch, i int, want b
 }
 
 // sameType is Type.Equal with a short way for the types without members.
-func sameType(a, b column.Type) bool {
-	return a.Kind == b.Kind && (a.Kind.Storage() != column.StoreAny && a.Precision == b.Precision && a.Scale == b.Scale || a.Equal(b))
+func sameType(a, b *column.Type) bool {
+	return a.Kind == b.Kind && (a.Kind.Storage() != column.StoreAny && a.Precision == b.Precision && a.Scale == b.Scale || a.Equal(*b))
 }
 
 func (d *Decoder) values(r *reader, k *knownSchema, i int, c *column.Column, rows int) {

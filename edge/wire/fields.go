@@ -200,8 +200,10 @@ func List[T any](f *Fields, list *[]T, limit int, what string, each func(*T)) {
 		*list = make([]T, 0, min(n, 1024)) // a short text does not get much memory by naming a large number
 	}
 	for i := 0; i < n && f.in.err == nil; i++ {
-		var x T
-		each(&x)
-		*list = append(*list, x)
+		// The element is read in place, which saves an allocation. It joins the list only afterwards.
+		var zero T
+		longer := append(*list, zero)
+		each(&longer[i])
+		*list = longer
 	}
 }

@@ -55,18 +55,18 @@ func frameInfo(src []byte, known []*knownSchema) (FrameInfo, error) {
 	rows := r.frameStart()
 	matches := func(k *knownSchema) bool { return r.err == nil && bytes.HasPrefix(r.b[r.off:], k.raw) }
 	var s *column.Schema
+	var weight int
 	if i := slices.IndexFunc(known, matches); i >= 0 {
-		s = known[i].schema
+		s, weight = known[i].schema, known[i].weight
 	} else {
 		s = r.schema()
+		weight = cellWeight(s)
 	}
-	if r.err == nil {
-		r.checkCells(rows, s)
-	}
+	r.checkCells(rows, s, weight)
 	if r.err != nil {
 		return FrameInfo{}, r.err
 	}
-	return FrameInfo{Stream: s.Name, Rows: rows, Cols: len(s.Fields), Cells: rows * cellWeight(s)}, nil
+	return FrameInfo{Stream: s.Name, Rows: rows, Cols: len(s.Fields), Cells: rows * weight}, nil
 }
 
 // cellWeight is how many eight-byte words a decoded row takes, about.
@@ -97,8 +97,8 @@ func (r *reader) frameStart() (rows int) {
 	return int(n)
 }
 
-func (r *reader) checkCells(rows int, s *column.Schema) {
-	if rows*cellWeight(s) > MaxFrameCells {
+func (r *reader) checkCells(rows int, s *column.Schema, weight int) {
+	if rows*weight > MaxFrameCells {
 		r.fail("%d rows of %d columns, at most %d values are allowed", rows, len(s.Fields), MaxFrameCells)
 	}
 }

@@ -65,10 +65,13 @@ func (r *reader) varint() int64 {
 
 // count reads a number of elements, each at least one byte long, bounded
 // before anything is allocated for them.
-func (r *reader) count(limit int, what string) int {
+func (r *reader) count(limit int, what string) int { return r.countOf(limit, what, "") }
+
+// countOf takes the name of the elements in two parts, which only an error joins.
+func (r *reader) countOf(limit int, what, suffix string) int {
 	v := r.uvarint()
 	if r.err == nil && (v > uint64(limit) || v > uint64(r.left())) {
-		r.fail("%d %s, at most %d are allowed and %d bytes follow", v, what, limit, r.left())
+		r.fail("%d %s%s, at most %d are allowed and %d bytes follow", v, what, suffix, limit, r.left())
 	}
 	if r.err != nil {
 		return 0
@@ -78,7 +81,7 @@ func (r *reader) count(limit int, what string) int {
 
 // bytes reads a length and that many bytes, which alias the input.
 func (r *reader) bytes(limit int, what string) []byte {
-	n := r.count(limit, what+" bytes")
+	n := r.countOf(limit, what, " bytes")
 	return r.take(n)
 }
 
