@@ -264,8 +264,7 @@ func (a *agent) knownBefore(b *batchItem) bool {
 func (a *agent) advance(seq uint64, h wire.Hash) {
 	a.applied = seq
 	if len(a.hashes) == wire.MaxHashes {
-		copy(a.hashes, a.hashes[1:])
-		a.hashes = a.hashes[:wire.MaxHashes-1]
+		a.hashes = a.hashes[1:]
 	}
 	a.hashes = append(a.hashes, wire.SeqHash{Seq: seq, Hash: h})
 }
