@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/zeebo/xxh3"
 
@@ -206,7 +207,10 @@ func (s *state) behind(ordinal int, low int64) []engine.Behind {
 	}
 	out := s.arena[from:len(s.arena):len(s.arena)]
 	slices.SortFunc(out, func(a, b engine.Behind) int {
-		return cmp.Or(cmp.Compare(a.Low, b.Low), cmp.Compare(a.Agent, b.Agent))
+		if a.Low != b.Low {
+			return cmp.Compare(a.Low, b.Low)
+		}
+		return strings.Compare(a.Agent, b.Agent)
 	})
 	return out
 }
