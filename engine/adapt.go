@@ -19,13 +19,20 @@ const RejectedStream = "$rejected"
 
 // adapter brings batches of any layout to the declared schema of a stream.
 type adapter struct {
-	from    *column.Schema // layout of the last batch, and where its columns go
-	src     []int          // per declared column: ordinal in from, -1 = missing
-	extra   []string       // columns of from that are not declared
-	nulls   []*column.Column
-	ignored []Ignored
-	quiet   bool // rejected rows are not reported: a query reads them again
+	mappings []*mapping // of the last layouts: readings with optional fields alternate between several
+	ignored  []Ignored
+	quiet    bool // rejected rows are not reported: a query reads them again
 }
+
+// mapping says where the columns of one layout go.
+type mapping struct {
+	from  *column.Schema
+	src   []int    // per declared column: ordinal in from, -1 = missing
+	extra []string // columns of from that are not declared
+	nulls []*column.Column
+}
+
+const maxMappings = 8
 
 // Ignored is a column that readings of a stream have, but the stream does not: perhaps it was renamed at the device.
 type Ignored struct {
@@ -36,8 +43,8 @@ type Ignored struct {
 // maxIgnored bounds how many ignored columns of a stream are named.
 const maxIgnored = 64
 
-func (a *adapter) ignore(rows int) {
-	for _, name := range a.extra {
+func (a *adapter) ignore(columns []string, rows int) {
+	for _, name := range columns {
 		i := slices.IndexFunc(a.ignored, func(x Ignored) bool { return x.Column == name })
 		if i < 0 && len(a.ignored) < maxIgnored {
 			i = len(a.ignored)
@@ -119,13 +126,10 @@ func (e *Engine) layout(r *relation, in *StreamBatch) (*column.Batch, []bool) {
 	if in.Rows.Schema == r.Schema {
 		return in.Rows, nil
 	}
-	a := &r.adapt
-	if a.from != in.Rows.Schema {
-		a.match(r.Schema, in.Rows.Schema)
-	}
+	a := r.adapt.mapping(r.Schema, in.Rows.Schema)
 	if len(a.extra) > 0 {
 		e.counters.ExtraColumns += uint64(len(a.extra))
-		a.ignore(in.Rows.Len)
+		r.adapt.ignore(a.extra, in.Rows.Len)
 	}
 	out := &column.Batch{Schema: r.Schema, Cols: make([]*column.Column, len(r.Schema.Fields)), Len: in.Rows.Len}
 	var bad []bool
@@ -148,9 +152,24 @@ func (e *Engine) layout(r *relation, in *StreamBatch) (*column.Batch, []bool) {
 	return out, bad
 }
 
-// match finds the declared columns by name. The event time needs none: a reading has one, whatever it is called at either end.
-func (a *adapter) match(s, from *column.Schema) {
-	a.from, a.src, a.extra, a.nulls = from, a.src[:0], nil, make([]*column.Column, len(s.Fields))
+func (a *adapter) mapping(s, from *column.Schema) *mapping {
+	for _, m := range a.mappings {
+		if m.from == from {
+			return m
+		}
+	}
+	if len(a.mappings) == maxMappings {
+		a.mappings = slices.Delete(a.mappings, 0, 1)
+	}
+	m := newMapping(s, from)
+	a.mappings = append(a.mappings, m)
+	return m
+}
+
+// newMapping finds the declared columns by name. The event time needs none: a reading has one, whatever it is called
+// at either end.
+func newMapping(s, from *column.Schema) *mapping {
+	a := &mapping{from: from, src: make([]int, 0, len(s.Fields)), nulls: make([]*column.Column, len(s.Fields))}
 	used := make([]bool, len(from.Fields))
 	for _, f := range s.Fields {
 		j := ddl.Ordinal(from, f.Name)
@@ -167,10 +186,11 @@ func (a *adapter) match(s, from *column.Schema) {
 			a.extra = append(a.extra, f.Name)
 		}
 	}
+	return a
 }
 
 // null returns a column of n NULLs; it is shared and must not be written.
-func (a *adapter) null(i int, t column.Type, n int) *column.Column {
+func (a *mapping) null(i int, t column.Type, n int) *column.Column {
 	if c := a.nulls[i]; c != nil && c.Len() == n {
 		return c
 	}
