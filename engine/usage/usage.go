@@ -39,8 +39,8 @@ type Column struct {
 // Add counts the rows of a batch; columns that nobody decoded are left out.
 func (s *Stream) Add(b *column.Batch) {
 	s.Readings += uint64(b.Len)
-	for i, f := range b.Schema.Fields {
-		if c := s.column(f.Name, i); c != nil && b.Cols[i] != nil && b.Len > 0 {
+	for i := range b.Schema.Fields {
+		if c := s.column(b.Schema.Fields[i].Name, i); c != nil && b.Cols[i] != nil && b.Len > 0 {
 			c.add(b.Cols[i], b.Len)
 		}
 	}
@@ -85,7 +85,23 @@ func (c *Column) add(values *column.Column, rows int) {
 		newest--
 	}
 	if c.Values += uint64(rows - nulls); newest >= 0 && values.Type.Kind.Storage() != column.StoreAny {
-		c.last, c.typ = values.Datum(newest), values.Type
+		c.keep(values, newest)
+	}
+}
+
+// keep notes the newest value. Most batches have one row, so the common types are not boxed.
+func (c *Column) keep(values *column.Column, row int) {
+	kind := values.Type.Kind
+	switch same := kind == c.typ.Kind; {
+	case same && (kind == column.BigInt || kind == column.Timestamp):
+		c.last.I = values.I64[row]
+	case same && kind == column.Double:
+		c.last.F = values.F64[row]
+	case same && kind == column.String:
+		c.last.S = values.Str(row)
+	default:
+		c.last = values.Datum(row)
+		c.typ = values.Type
 	}
 }
 
