@@ -140,14 +140,21 @@ func (b *block) batch(x *engine.StreamBatch, frame []byte) {
 		b.bytes += len(frame)
 	} else {
 		m.group, m.size = b.group(x.Rows.Schema), int32(x.Rows.Len)
-		b.groups[m.group].rows.Extend(x.Rows)
-		b.bytes += x.Rows.Len * len(x.Rows.Cols) // about what is left of it on the disk
+		b.extend(m.group, x.Rows)
 	}
 	b.batches = append(b.batches, m)
-	b.span(x, lo, hi)
+	b.addSpan(Span{Stream: x.Stream, Time: timeName(x.Rows.Schema), Readings: x.Rows.Len, Min: lo, Max: hi})
+}
+
+func (b *block) extend(group int32, rows *column.Batch) {
+	b.groups[group].rows.Extend(rows)
+	b.bytes += rows.Len * len(rows.Cols) // about what is left of it on the disk
 }
 
 func (b *block) origin(o engine.Origin) int32 {
+	if i, known := b.agentOf[o.Agent]; known && b.origins[i].Epoch == o.Epoch { // the cheaper lookup
+		return i
+	}
 	i, known := b.originOf[o]
 	if !known {
 		i = int32(len(b.origins))
@@ -165,18 +172,17 @@ func (b *block) group(s *column.Schema) int32 {
 	return i
 }
 
-func (b *block) span(x *engine.StreamBatch, lo, hi int64) {
+// addSpan counts more readings of a stream.
+func (b *block) addSpan(x Span) {
 	i := slices.IndexFunc(b.streams, func(s Span) bool { return s.Stream == x.Stream })
 	if i < 0 {
 		i = len(b.streams)
-		b.streams = append(b.streams, Span{Stream: x.Stream, Min: math.MaxInt64, Max: math.MinInt64})
-		if t := x.Rows.Schema.Time; t >= 0 {
-			b.streams[i].Time = x.Rows.Schema.Fields[t].Name
-		}
+		b.streams = append(b.streams, Span{Stream: x.Stream, Time: x.Time, Min: math.MaxInt64, Max: math.MinInt64})
 	}
 	s := &b.streams[i]
-	s.Readings, s.Min, s.Max = s.Readings+x.Rows.Len, min(s.Min, lo), max(s.Max, hi)
-	if t := x.Rows.Schema.Time; t < 0 || x.Rows.Schema.Fields[t].Name != s.Time {
+	s.Readings += x.Readings
+	s.Min, s.Max = min(s.Min, x.Min), max(s.Max, x.Max)
+	if x.Time == "" || x.Time != s.Time {
 		s.Time, s.Min, s.Max = "", math.MinInt64, math.MaxInt64 // nothing can be left out by time
 	}
 }

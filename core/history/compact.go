@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-
-	"signalbox/engine"
-	"signalbox/engine/codec"
 )
 
 // Compaction says how row blocks become columnar ones.
@@ -152,58 +149,4 @@ func (v *View) compactFirst(blocks []*blockRef, c Compaction) (e encoded, n int,
 	}
 	e, err = b.columnar(c.Keys)
 	return e, n, err
-}
-
-// builder makes a block of the entries of others, with one group for each schema.
-type builder struct {
-	*block
-	bySchema map[string]int32
-	omit     []string // streams
-}
-
-func newBuilder(after uint64) *builder {
-	b := &builder{block: newBlock(), bySchema: map[string]int32{}}
-	b.after, b.complete = after, after == 0
-	return b
-}
-
-// take adds the entries of a gap, without forgotten readings. If the gap ends with entries of Raft's own, the entry
-// behind them is added too: it proves that they have no readings.
-func (b *builder) take(e encoded, g Gap, forgotten []Forgotten) error {
-	v, err := e.view(&Ask{}, forgotten)
-	if err != nil {
-		return err
-	}
-	b.expired = append(b.expired, e.head.expired...)
-	b.deltas = b.deltas || v.at(0).memory.deltas
-	clear(b.groupOf) // the schemas of the previous block
-	err = v.Entries(Ask{After: g.After}, func(in *engine.Input) error {
-		b.omitFrom(in)
-		for i := range in.Batches {
-			b.register(&in.Batches[i])
-		}
-		if b.add(in, make([][]byte, len(in.Batches))); in.Index >= g.UpTo {
-			return errEnough
-		}
-		return nil
-	})
-	for _, t := range v.at(0).memory.tables {
-		if err == nil && t.index > g.After && t.index <= b.last() {
-			b.tables = append(b.tables, t)
-		}
-	}
-	return err
-}
-
-func (b *builder) register(x *engine.StreamBatch) {
-	s := x.Rows.Schema
-	if _, known := b.groupOf[s]; known {
-		return
-	}
-	text := string(codec.AppendSchema(nil, s))
-	if i, known := b.bySchema[text]; known {
-		b.groupOf[s] = i
-	} else {
-		b.bySchema[text] = b.group(s)
-	}
 }

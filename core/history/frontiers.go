@@ -22,18 +22,32 @@ type frontierMark struct {
 
 func (b *block) addFrontiers(in *engine.Input) {
 	for _, f := range in.Frontiers {
-		stream, known := b.streamOf[f.Stream]
-		if !known {
-			stream = int32(len(b.frontiers.streams))
-			b.frontiers.streams, b.streamOf[f.Stream] = append(b.frontiers.streams, f.Stream), stream
-		}
-		origin, known := b.agentOf[f.Agent]
-		if !known {
-			origin = b.origin(engine.Origin{Agent: f.Agent})
-		}
-		b.frontiers.marks = append(b.frontiers.marks, frontierMark{origin, stream, in.Time/1000 - f.Low/1000, f.Pending})
+		age := in.Time/1000 - f.Low/1000
+		b.addFrontier(frontierMark{b.agentOrigin(f.Agent), b.frontierStream(f.Stream), age, f.Pending})
 	}
-	b.bytes += 2 * len(in.Frontiers)
+}
+
+func (b *block) addFrontier(m frontierMark) {
+	b.frontiers.marks = append(b.frontiers.marks, m)
+	b.bytes += 2
+}
+
+func (b *block) frontierStream(name string) int32 {
+	i, known := b.streamOf[name]
+	if !known {
+		i = int32(len(b.frontiers.streams))
+		b.frontiers.streams = append(b.frontiers.streams, name)
+		b.streamOf[name] = i
+	}
+	return i
+}
+
+// agentOrigin returns the newest origin of an agent.
+func (b *block) agentOrigin(agent string) int32 {
+	if i, known := b.agentOf[agent]; known {
+		return i
+	}
+	return b.origin(engine.Origin{Agent: agent})
 }
 
 // appendFrontiers appends those of an entry, which begin at a mark.

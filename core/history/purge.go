@@ -63,7 +63,8 @@ func (b *block) retainRows(kept [][]int32) bool {
 				lo = min(lo, column.FloorMicros(m.received))
 			}
 		}
-		b.span(&engine.StreamBatch{Stream: g.rows.Schema.Name, Rows: g.rows}, lo, hi)
+		s := g.rows.Schema
+		b.addSpan(Span{Stream: s.Name, Time: timeName(s), Readings: g.rows.Len, Min: lo, Max: hi})
 	}
 	return true
 }
