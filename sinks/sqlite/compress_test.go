@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"signalbox/engine"
+	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/text"
@@ -497,6 +498,22 @@ func TestTimeSorterIsAStableSort(t *testing.T) {
 		rows := &column.Batch{Cols: []*column.Column{{Type: column.Of(column.BigInt), I64: times}}, Len: len(times)}
 		if !slices.Equal(sorter.sort(times), sortedBy(rows, []int{0})) {
 			t.Fatalf("wrong order of %v", times)
+		}
+	}
+}
+
+func TestSortingByDeviceEqualsAPlainSort(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	schema := &column.Schema{Fields: []column.Field{{Type: column.Of(column.String)}, {Type: column.Of(column.BigInt)}}}
+	for round := range 200 {
+		rows := column.NewBatch(schema, 0)
+		for range rng.IntN(60) {
+			device := column.Datum{S: strings.Repeat("a", rng.IntN(5)), Null: rng.IntN(5) == 0}
+			rows.AppendRow(device, column.I64(rng.Int64N(9)))
+		}
+		got, want := sortedBy(rows, []int{0, 1}), sortRows(batch.Ordinals(rows.Len), rows, []int{0, 1})
+		if !slices.Equal(got, want) {
+			t.Fatalf("round %d: got %v, want %v", round, got, want)
 		}
 	}
 }

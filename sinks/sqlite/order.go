@@ -43,11 +43,38 @@ func compareRows(a *column.Batch, i int, b *column.Batch, j int, positions []int
 
 // sortedBy returns the ordinals of rows in the order of some columns. Ties keep their order.
 func sortedBy(rows *column.Batch, positions []int) []int32 {
-	order := batch.AppendOrdinals(nil, rows.Len)
+	if len(positions) == 0 || rows.Cols[positions[0]].Type.Kind != column.String {
+		return sortRows(batch.AppendOrdinals(nil, rows.Len), rows, positions)
+	}
+	// Rows mostly come in order of time. Those of one device are then sorted already.
+	order := make([]int32, 0, rows.Len)
+	groups := groupByString(rows.Cols[positions[0]])
+	slices.SortFunc(groups, func(a, b []int32) int {
+		return compareRows(rows, int(a[0]), rows, int(b[0]), positions[:1])
+	})
+	for _, group := range groups {
+		order = append(order, sortRows(group, rows, positions[1:])...)
+	}
+	return order
+}
+
+func sortRows(order []int32, rows *column.Batch, positions []int) []int32 {
 	slices.SortFunc(order, func(i, j int32) int {
 		return cmp.Or(compareRows(rows, int(i), rows, int(j), positions), int(i-j))
 	})
 	return order
+}
+
+// groupByString lists the rows of each value that occurs, NULL included.
+func groupByString(c *column.Column) [][]int32 {
+	groups := make([][]int32, c.Dict.Len()+1)
+	for i, code := range c.Codes {
+		if c.IsNull(i) {
+			code = uint32(c.Dict.Len())
+		}
+		groups[code] = append(groups[code], int32(i))
+	}
+	return slices.DeleteFunc(groups, func(rows []int32) bool { return rows == nil })
 }
 
 // timeSorter is a radix sort that keeps its memory. The zero value is ready.

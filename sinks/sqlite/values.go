@@ -126,12 +126,17 @@ func sqlValue(t column.Type, d column.Datum) any {
 	return text.Of(t, d)
 }
 
-// storedDatum is datum of sqlValue, without the detour for values that it would not change.
-func storedDatum(d column.Datum, from, to column.Type) column.Datum {
-	if from.Kind == to.Kind && (from.Kind == column.Timestamp || from.Kind == column.String || from.Kind == column.BigInt) {
-		return d
+// appendStoredValue appends datum of sqlValue, without the detour for values that it would not change.
+func appendStoredValue(to *column.Column, t *column.Type, src *column.Column, i int) {
+	ordinary := func(f float64) bool { return f != 0 && !math.IsNaN(f) }
+	switch {
+	case src == nil || src.IsNull(i):
+		to.AppendNull()
+	case t.Kind == to.Type.Kind && (t.Kind != column.Double || ordinary(src.F64[i])):
+		to.AppendFrom(src, i)
+	default:
+		to.Append(datum(sqlValue(*t, src.Datum(i)), to.Type))
 	}
-	return datum(sqlValue(from, d), to)
 }
 
 // datum is the inverse of sqlValue, for a type that storedType returns.

@@ -37,6 +37,8 @@ type writer struct {
 	time   int      // ordinal of the time column if it decides where a row is stored, else -1
 
 	changes []change // in the order of the log, until flush sorts them
+	// byID has the index in changes of each row, if the id alone says where it is stored. Otherwise it is nil.
+	byID map[engine.RowID]int
 
 	insert, insertGroup, remove *sql.Stmt
 	inserts                     []change // waiting for a full group
@@ -88,6 +90,9 @@ func (s *Sink) newWriter(tx *sql.Tx, b *sinks.Batch) (*writer, error) {
 	if t.byTime || len(t.partitions) > 0 {
 		w.time = slices.IndexFunc(names, func(name string) bool { return sameName(name, t.time) })
 	}
+	if w.time < 0 {
+		w.byID = map[engine.RowID]int{}
+	}
 	w.names = append([]string{row.ID, row.Revision, row.Complete, row.Expected, row.Index}, names...)
 	w.positions = lists.Map(w.names, t.position)
 	where := row.ID + " = ?"
@@ -110,6 +115,13 @@ func (w *writer) add(b *sinks.Batch) {
 			if at := c.cell(w.time); !at.Null {
 				c.time = at.I
 			}
+		}
+		if w.byID != nil { // a table of latest values has many revisions of few rows, which need not be sorted
+			if earlier, known := w.byID[c.id]; known {
+				w.changes[earlier] = c
+				continue
+			}
+			w.byID[c.id] = len(w.changes)
 		}
 		w.changes = append(w.changes, c)
 	}
@@ -303,17 +315,28 @@ func (w *writer) revise(c change, first, last int) {
 func (w *writer) appendStored(rows *column.Batch, c change) {
 	b, i := c.batch, int(c.row)
 	appendID(rows, c.id[:])
-	own := [...]any{int64(b.Revisions[i]), row.Agents(b.Complete, i, nil), row.Agents(b.Expected, i, nil), int64(b.Index)}
-	for k, v := range own {
-		to := rows.Cols[w.positions[1+k]]
-		to.Append(datum(v, to.Type))
-	}
-	for ordinal, at := range w.positions[1+len(own):] {
-		rows.Cols[at].Append(storedDatum(c.cell(ordinal), w.schema.Fields[ordinal].Type, rows.Cols[at].Type))
+	own, values := w.positions[1:5], w.positions[5:]
+	rows.Cols[own[0]].AppendI64(int64(b.Revisions[i]))
+	appendAgents(rows.Cols[own[1]], b.Complete, i)
+	appendAgents(rows.Cols[own[2]], b.Expected, i)
+	rows.Cols[own[3]].AppendI64(int64(b.Index))
+	for ordinal, at := range values {
+		appendStoredValue(rows.Cols[at], &w.schema.Fields[ordinal].Type, b.Rows.Cols[ordinal], i)
 	}
 	rows.Len++
 	for _, to := range rows.Cols { // of earlier definitions
-		to.AppendNulls(rows.Len - to.Len())
+		if to.Len() < rows.Len {
+			to.AppendNull()
+		}
+	}
+}
+
+// appendAgents appends the count of row i, or NULL if there are no counts.
+func appendAgents(to *column.Column, counts []int32, i int) {
+	if counts == nil {
+		to.AppendNull()
+	} else {
+		to.AppendI64(int64(counts[i]))
 	}
 }
 
