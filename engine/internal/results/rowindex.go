@@ -5,28 +5,37 @@ import (
 	"math/bits"
 )
 
-// rowIndex finds the slot of a row by its id. It holds slots only and compares with the ids in the pages: a quarter of the
-// memory of a map, and half its time.
+// rowIndex finds the slot of a row by its id. It holds slots and hashes, and compares with an id in the pages only if
+// its hash matches. That takes half the memory of a map.
 type rowIndex struct {
-	table []int32 // slot + 1, 0 = empty; the length is a power of two, at most half of it is used
+	table []indexEntry // with linear probing; the length is a power of two, at most half of it is used
 	n     int
+}
+
+type indexEntry struct {
+	slot int32 // + 1; 0 = empty
+	hash uint32
 }
 
 // idOf returns the id of a slot that is in the index.
 type idOf func(slot int32) *RowID
 
-func (x *rowIndex) home(id *RowID) int {
-	hi, lo := bits.Mul64(binary.LittleEndian.Uint64(id[:])^0x9e3779b97f4a7c15, binary.LittleEndian.Uint64(id[8:])^0xc2b2ae3d27d4eb4f)
-	return int(hi^lo) & (len(x.table) - 1)
+func hashOf(id *RowID) uint32 {
+	first, second := binary.LittleEndian.Uint64(id[:]), binary.LittleEndian.Uint64(id[8:])
+	hi, lo := bits.Mul64(first^0x9e3779b97f4a7c15, second^0xc2b2ae3d27d4eb4f)
+	return uint32(hi ^ lo)
 }
+
+func (x *rowIndex) mask() uint32 { return uint32(len(x.table) - 1) }
 
 func (x *rowIndex) find(id *RowID, ids idOf) (slot int32, ok bool) {
 	if x.n == 0 {
 		return 0, false
 	}
-	for i := x.home(id); x.table[i] != 0; i = (i + 1) & (len(x.table) - 1) {
-		if s := x.table[i] - 1; *ids(s) == *id {
-			return s, true
+	hash, mask := hashOf(id), x.mask()
+	for i := hash & mask; x.table[i].slot != 0; i = (i + 1) & mask {
+		if e := x.table[i]; e.hash == hash && *ids(e.slot - 1) == *id {
+			return e.slot - 1, true
 		}
 	}
 	return 0, false
@@ -36,37 +45,37 @@ func (x *rowIndex) find(id *RowID, ids idOf) (slot int32, ok bool) {
 func (x *rowIndex) add(slot int32, ids idOf) {
 	if 2*(x.n+1) > len(x.table) {
 		old := x.table
-		x.table = make([]int32, max(64, 2*len(old)))
-		for _, s := range old {
-			if s != 0 {
-				x.place(s, ids)
+		x.table = make([]indexEntry, max(64, 2*len(old)))
+		for _, e := range old {
+			if e.slot != 0 {
+				x.place(e)
 			}
 		}
 	}
-	x.place(slot+1, ids)
+	x.place(indexEntry{slot + 1, hashOf(ids(slot))})
 	x.n++
 }
 
-func (x *rowIndex) place(s int32, ids idOf) {
-	i := x.home(ids(s - 1))
-	for x.table[i] != 0 {
-		i = (i + 1) & (len(x.table) - 1)
+func (x *rowIndex) place(e indexEntry) {
+	i := e.hash & x.mask()
+	for x.table[i].slot != 0 {
+		i = (i + 1) & x.mask()
 	}
-	x.table[i] = s
+	x.table[i] = e
 }
 
 // remove forgets a slot and closes the gap, so that no row is behind an empty place.
 func (x *rowIndex) remove(slot int32, ids idOf) {
-	mask := len(x.table) - 1
-	i := x.home(ids(slot))
-	for x.table[i] != slot+1 {
+	mask := x.mask()
+	i := hashOf(ids(slot)) & mask
+	for x.table[i].slot != slot+1 {
 		i = (i + 1) & mask
 	}
 	x.n--
-	for j := (i + 1) & mask; x.table[j] != 0; j = (j + 1) & mask {
-		if home := x.home(ids(x.table[j] - 1)); (j-home)&mask >= (j-i)&mask { // it may stand at i
+	for j := (i + 1) & mask; x.table[j].slot != 0; j = (j + 1) & mask {
+		if (j-x.table[j].hash)&mask >= (j-i)&mask { // it may stand at i
 			x.table[i], i = x.table[j], j
 		}
 	}
-	x.table[i] = 0
+	x.table[i] = indexEntry{}
 }
