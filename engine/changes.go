@@ -11,7 +11,7 @@ import (
 
 // Filter returns a copy of the rows that keep accepts, without their completeness.
 func (c Changes) Filter(keep func(row int) bool) Changes {
-	rows := []int32{}
+	rows := make([]int32, 0, c.Rows.Len)
 	for i := range c.Rows.Len {
 		if keep(i) {
 			rows = append(rows, int32(i))

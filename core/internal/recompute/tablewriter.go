@@ -77,6 +77,39 @@ func idSet(ids []engine.RowID) map[engine.RowID]bool {
 	return set
 }
 
+// replacedLater says of each id whether it comes again.
+func replacedLater(ids []engine.RowID) []bool {
+	replaced, seen := make([]bool, len(ids)), make(map[engine.RowID]struct{}, len(ids))
+	for i, id := range slices.Backward(ids) {
+		before := len(seen)
+		seen[id] = struct{}{}
+		replaced[i] = len(seen) == before
+	}
+	return replaced
+}
+
+// rowFinder finds rows by id. It builds its index at the first lookup, which a range without stored rows never makes.
+type rowFinder struct {
+	ids   []engine.RowID
+	index map[engine.RowID]int
+}
+
+func (f *rowFinder) find(id engine.RowID) (row int, found bool) {
+	if f.index == nil {
+		f.index = make(map[engine.RowID]int, len(f.ids))
+		for i, x := range f.ids {
+			f.index[x] = i
+		}
+	}
+	row, found = f.index[id]
+	return row, found
+}
+
+func (f *rowFinder) has(id engine.RowID) bool {
+	_, found := f.find(id)
+	return found
+}
+
 // add takes rows of the replay. The held ones are newer.
 func (w *tableWriter) add(rows engine.Changes) {
 	covered, spared := w.Covers(rows.Rows), w.Spared.Selects(rows.Rows, w.Column)
@@ -112,9 +145,9 @@ func (w *tableWriter) close(ctx context.Context) error {
 			return err
 		}
 	}
-	err := w.sweep(ctx, math.MaxInt64, nil)
+	err := w.sweep(ctx, math.MaxInt64, &rowFinder{})
 	if err == nil && len(w.expired.IDs) > 0 {
-		err = w.delete(ctx, asDeletions(w.expired), nil)
+		err = w.delete(ctx, asDeletions(w.expired), &rowFinder{})
 	}
 	if err != nil {
 		return err
@@ -124,20 +157,18 @@ func (w *tableWriter) close(ctx context.Context) error {
 
 // write sends the last version of each waiting row up to a time.
 func (w *tableWriter) write(ctx context.Context, upTo int64) (err error) {
-	all, last := w.pending, map[engine.RowID]int{}
+	all := w.pending
 	if len(all.IDs) == 0 {
 		return nil
 	}
-	for i, id := range all.IDs {
-		last[id] = i
-	}
+	replaced := replacedLater(all.IDs)
 	due := func(i int) bool { return w.time < 0 || all.Rows.Cols[w.time].I64[i] <= upTo }
-	rows := all.Filter(func(i int) bool { return last[all.IDs[i]] == i && due(i) })
+	rows := all.Filter(func(i int) bool { return !replaced[i] && due(i) })
 	w.pending = engine.Changes{}
 	w.pending.Append(all.Filter(func(i int) bool { return !due(i) }))
-	produced := idSet(rows.IDs)
+	produced := &rowFinder{ids: rows.IDs}
 	if len(w.expired.IDs) > 0 {
-		w.expired = w.expired.Filter(func(i int) bool { return !produced[w.expired.IDs[i]] })
+		w.expired = w.expired.Filter(func(i int) bool { return !produced.has(w.expired.IDs[i]) })
 	}
 	if err := w.sweep(ctx, w.around(rows).To, produced); err != nil {
 		return err
@@ -146,7 +177,7 @@ func (w *tableWriter) write(ctx context.Context, upTo int64) (err error) {
 	case w.AddBefore != 0:
 		rows, err = w.onlyNew(ctx, rows)
 	case w.compares:
-		rows, err = w.onlyChanged(ctx, rows)
+		rows, err = w.onlyChanged(ctx, rows, produced)
 	}
 	if err != nil {
 		return err
@@ -200,7 +231,7 @@ func (w *tableWriter) around(rows engine.Changes) engine.Past {
 }
 
 // sweep deletes the old rows up to a time, except those that are about to be replaced.
-func (w *tableWriter) sweep(ctx context.Context, upTo int64, replaced map[engine.RowID]bool) error {
+func (w *tableWriter) sweep(ctx context.Context, upTo int64, replaced *rowFinder) error {
 	if w.swept || w.sweepsLast || upTo < w.stale.From {
 		return nil
 	}
@@ -210,11 +241,11 @@ func (w *tableWriter) sweep(ctx context.Context, upTo int64, replaced map[engine
 	return w.task.scanStored(ctx, ask, func(old engine.Changes) error { return w.delete(ctx, old, replaced) })
 }
 
-func (w *tableWriter) delete(ctx context.Context, old engine.Changes, except map[engine.RowID]bool) error {
+func (w *tableWriter) delete(ctx context.Context, old engine.Changes, except *rowFinder) error {
 	covered, protected, selected := w.Stale().Covers(old.Rows), w.Protects(old.Rows), w.groups.Selects(old.Rows)
 	spared := w.Spared.Selects(old.Rows, w.Column)
 	replaced := func(i int) bool { return covered(i) && selected(i) && !protected(i) && !spared(i) }
-	w.gone.Append(old.Filter(func(i int) bool { return replaced(i) && !except[old.IDs[i]] }))
+	w.gone.Append(old.Filter(func(i int) bool { return replaced(i) && !except.has(old.IDs[i]) }))
 	if w.readable() && len(w.gone.IDs) < settleRows {
 		return nil
 	}
@@ -222,21 +253,18 @@ func (w *tableWriter) delete(ctx context.Context, old engine.Changes, except map
 }
 
 // onlyChanged removes the rows that results.db has with the same values, and deletions of rows that it has not.
-func (w *tableWriter) onlyChanged(ctx context.Context, rows engine.Changes) (engine.Changes, error) {
+func (w *tableWriter) onlyChanged(ctx context.Context, rows engine.Changes, byID *rowFinder) (engine.Changes, error) {
 	if err := w.task.AllStored(ctx); err != nil { // an earlier version may be on its way
 		return rows, err
 	}
-	place, same := map[engine.RowID]int{}, make([]bool, len(rows.IDs))
-	for i, id := range rows.IDs {
-		place[id] = i
-		same[i] = rows.IsDeleted(i)
-	}
+	same := make([]bool, len(rows.IDs))
+	copy(same, rows.Deleted)
 	ask := w.around(rows)
 	ask.Before = 0
 	var was, is []byte
 	err := w.task.scanStored(ctx, ask, func(old engine.Changes) error {
 		for k, id := range old.IDs {
-			if i, found := place[id]; found {
+			if i, found := byID.find(id); found {
 				was, is = appendRow(was[:0], old.Rows, k), appendRow(is[:0], rows.Rows, i)
 				same[i] = !rows.IsDeleted(i) && bytes.Equal(was, is)
 			}
