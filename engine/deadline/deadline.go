@@ -1,7 +1,11 @@
 // Package deadline is a heap of what ends at a time. It promises the same order on every node, and refuses to know what it is that ends.
 package deadline
 
-import "iter"
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
 
 // Deadline is when something ends; N says what, and breaks ties.
 type Deadline struct {
@@ -63,4 +67,42 @@ func (h *Heap) Until(mark int64) iter.Seq[Deadline] {
 		for x, ok := h.Due(mark); ok && yield(x); x, ok = h.Due(mark) {
 		}
 	}
+}
+
+// AppendUntil appends what Until yields. If that is much of the heap, it sorts instead, which takes linear time for
+// deadlines that were pushed in order.
+func (h *Heap) AppendUntil(dst []Deadline, mark int64) []Deadline {
+	const sortedShare = 16
+	all, from := *h, len(dst)
+	if all.countDue(0, mark)*sortedShare <= len(all) {
+		return slices.AppendSeq(dst, h.Until(mark))
+	}
+	*h = all[:0]
+	for _, x := range all {
+		if x.At <= mark {
+			dst = append(dst, x)
+		} else {
+			h.Push(x.At, x.N)
+		}
+	}
+	Sort(dst[from:])
+	return dst
+}
+
+// countDue counts the deadlines at or before mark in the subtree of element i.
+func (h Heap) countDue(i int, mark int64) int {
+	if i >= len(h) || h[i].At > mark {
+		return 0
+	}
+	return 1 + h.countDue(2*i+1, mark) + h.countDue(2*i+2, mark)
+}
+
+// Sort puts the earliest deadline first.
+func Sort(list []Deadline) {
+	slices.SortFunc(list, func(a, b Deadline) int {
+		if a.At != b.At {
+			return cmp.Compare(a.At, b.At)
+		}
+		return cmp.Compare(a.N, b.N)
+	})
 }

@@ -36,3 +36,20 @@ func TestDeadlinesComeInOrder(t *testing.T) {
 		}
 	}
 }
+
+func TestAppendUntilIsUntil(t *testing.T) {
+	r := rand.New(rand.NewSource(2))
+	var fast, slow Heap
+	for mark := int64(0); mark < 20_000; mark += r.Int63n(1 << r.Intn(9)) {
+		for range r.Intn(200) {
+			at, n := mark-5+r.Int63n(400), r.Int31n(50)
+			fast.Push(at, n)
+			slow.Push(at, n)
+		}
+		before := []Deadline{{At: mark + 1}}
+		got, want := fast.AppendUntil(before, mark), slices.AppendSeq(before, slow.Until(mark))
+		if !slices.Equal(got, want) {
+			t.Fatalf("at %d: got %v, want %v", mark, got, want)
+		}
+	}
+}

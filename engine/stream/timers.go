@@ -1,7 +1,6 @@
 package stream
 
 import (
-	"cmp"
 	"slices"
 
 	"signalbox/engine/deadline"
@@ -50,7 +49,7 @@ func (t *timers) due(fleet int64) []deadline.Deadline {
 	t.list = t.list[:0]
 	if !t.of.active() {
 		t.reset()
-		t.list = slices.AppendSeq(t.list, t.inbox.Until(t.upTo(fleet)))
+		t.list = t.inbox.AppendUntil(t.list, t.upTo(fleet))
 		return t.list
 	}
 	t.list, *t.inbox = append(t.list, *t.inbox...), (*t.inbox)[:0]
@@ -64,7 +63,7 @@ func (t *timers) due(fleet int64) []deadline.Deadline {
 }
 
 func sortedOnce(list []deadline.Deadline) []deadline.Deadline {
-	slices.SortFunc(list, func(a, b deadline.Deadline) int { return cmp.Or(cmp.Compare(a.At, b.At), int(a.N-b.N)) })
+	deadline.Sort(list)
 	return slices.Compact(list)
 }
 
