@@ -31,6 +31,9 @@ type rowStore struct {
 	wait    deadline.Heap
 	views   rowViews
 	byID    map[RowID]int32 // slots; nil = nobody asks for a row by its id
+	long    []int           // of kept, the strings and nested values
+
+	reserved, sources []int32 // slots that wait for fill, and the row that each gets
 }
 
 // newRowStore makes a store of rows of which some columns are read. A state holds these in the order of their names, so
@@ -43,19 +46,53 @@ func newRowStore(s *column.Schema, read func(column int) bool) *rowStore {
 		}
 	}
 	slices.SortStableFunc(r.kept, func(a, b int) int { return strings.Compare(s.Fields[a].Name, s.Fields[b].Name) })
+	r.long = slices.DeleteFunc(longColumns(s), func(i int) bool { return !read(i) })
 	return r
 }
 
 // add stores row r of b; at is when it can be forgotten (never = not).
 func (s *rowStore) add(b *column.Batch, r int, id RowID, gid int32, matched bool, at int64) int32 {
+	slot := s.place(id, gid, matched, at)
+	for _, i := range s.kept {
+		s.rows.Cols[i].SetFrom(int(slot), b.Cols[i], r)
+	}
+	s.countText(slot)
+	return slot
+}
+
+// reserve is add without the values. Until fill has copied them, nothing else may read or change the rows.
+func (s *rowStore) reserve(r int, id RowID, gid int32, matched bool, at int64) int32 {
+	slot := s.place(id, gid, matched, at)
+	s.reserved = append(s.reserved, slot)
+	s.sources = append(s.sources, int32(r))
+	return slot
+}
+
+// fill copies the reserved rows of b, column by column.
+func (s *rowStore) fill(b *column.Batch) {
+	for _, i := range s.kept {
+		s.rows.Cols[i].SetRows(s.reserved, b.Cols[i], s.sources)
+	}
+	s.countText(s.reserved...)
+	s.reserved = s.reserved[:0]
+	s.sources = s.sources[:0]
+}
+
+// countText accounts for the strings and nested values of new rows.
+func (s *rowStore) countText(slots ...int32) {
+	for _, i := range s.long {
+		c := s.rows.Cols[i]
+		for _, slot := range slots {
+			s.text += cellBytes(c, int(slot))
+		}
+		c.LimitDict()
+	}
+}
+
+// place gives a new row its slot.
+func (s *rowStore) place(id RowID, gid int32, matched bool, at int64) int32 {
 	slot := s.slot()
 	s.views.before(slot)
-	for _, i := range s.kept {
-		c := s.rows.Cols[i]
-		c.SetFrom(int(slot), b.Cols[i], r)
-		c.LimitDict()
-		s.text += cellBytes(c, int(slot))
-	}
 	s.count++
 	s.ids[slot], s.gids[slot], s.seq[slot], s.matched[slot], s.alive[slot] = id, gid, s.count, matched, true
 	s.timely[slot] = false
@@ -155,11 +192,13 @@ func (s *rowStore) remove(slot int32) {
 		}
 	}
 	s.views.before(slot)
-	delete(s.byID, s.ids[slot])
+	if s.byID != nil {
+		delete(s.byID, s.ids[slot])
+	}
 	s.alive[slot] = false
 	s.live--
-	for _, c := range s.rows.Cols {
-		s.text -= cellBytes(c, int(slot))
+	for _, i := range s.long {
+		s.text -= cellBytes(s.rows.Cols[i], int(slot))
 	}
 	s.free = append(s.free, slot)
 }

@@ -425,11 +425,12 @@ func (s *joinSide) remember(c *chunk, gids, sel []int32) {
 		if s.age >= 0 {
 			t = c.b.Cols[s.age]
 		}
-		slot := s.store.add(c.b, int(r), c.id(s.o.p, int(r)), gids[i], s.hit[r], s.expiry(t, int(r)))
+		slot := s.store.reserve(int(r), c.id(s.o.p, int(r)), gids[i], s.hit[r], s.expiry(t, int(r)))
 		if t != nil && t.I64 != nil {
 			s.o.p.arrived(s.store, slot, t.I64[r])
 		}
 	}
+	s.store.fill(c.b)
 }
 
 // forget drops a stored row, and its key when no side needs it.

@@ -25,6 +25,8 @@ type overOp struct {
 	agents   lagging
 	accViews groupViews // of accs
 	order    []int32    // rows that are due, by partition
+	present  []int32    // their partitions
+	places   []int32    // by partition; all 0 outside groupByPartition
 }
 
 // overPart is what every function knows of a partition.
@@ -169,23 +171,16 @@ func (o *overOp) compute() {
 	o.c = chunk{b: o.rows, ids: o.ids}
 	sel := o.p.dropFailed(&o.ctx, &o.c, nil, &o.bad)
 	o.ctx.Errors = o.ctx.Errors[:0]
-	o.order = append(o.order[:0], sel...)
-	if sel == nil {
-		o.order = append(o.order, identity(o.rows.Len)...)
-	}
 	gid := func(r int32) int32 { return o.wait.gids[o.slots[r]] }
-	slices.SortFunc(o.order, func(a, b int32) int {
-		switch {
-		case gid(a) != gid(b):
-			return int(gid(a) - gid(b))
-		case o.due[a].At != o.due[b].At:
-			return cmp.Compare(o.due[a].At, o.due[b].At)
-		}
-		if v := peers(a, b); v != 0 {
-			return v
-		}
-		return int(a - b)
-	})
+	o.groupByPartition(sel)
+	if len(o.node.Order) > 1 {
+		slices.SortFunc(o.order, func(a, b int32) int {
+			if c := cmp.Or(int(gid(a)-gid(b)), cmp.Compare(o.due[a].At, o.due[b].At)); c != 0 {
+				return c
+			}
+			return cmp.Or(peers(a, b), int(a-b))
+		})
+	}
 	for from, to := 0, 0; from < len(o.order) && !o.p.over(); from = to {
 		first := o.order[from]
 		for to = from + 1; to < len(o.order) && gid(o.order[to]) == gid(first) && o.due[o.order[to]].At == o.due[first].At && peers(first, o.order[to]) == 0; {
@@ -199,6 +194,36 @@ func (o *overOp) compute() {
 		}
 	}
 	o.send(o.results(), o.rows, sel)
+}
+
+// groupByPartition sets order to the selected rows by partition. It is a counting sort, so they stay in order of time.
+func (o *overOp) groupByPartition(sel []int32) {
+	n := lenOf(sel, o.rows.Len)
+	o.places = grown(o.places, len(o.parts))
+	o.present = o.present[:0]
+	for i := range n {
+		g := o.wait.gids[o.slots[at(sel, i)]]
+		if o.places[g] == 0 {
+			o.present = append(o.present, g)
+		}
+		o.places[g]++
+	}
+	slices.Sort(o.present)
+	start := int32(0)
+	for _, g := range o.present {
+		rows := o.places[g]
+		o.places[g] = start
+		start += rows
+	}
+	o.order = grown(o.order[:0], n)
+	for i := range n {
+		g := o.wait.gids[o.slots[at(sel, i)]]
+		o.order[o.places[g]] = at(sel, i)
+		o.places[g]++
+	}
+	for _, g := range o.present {
+		o.places[g] = 0
+	}
 }
 
 // peers computes the rows of a partition that are equal in ORDER BY.

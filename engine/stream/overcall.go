@@ -219,19 +219,18 @@ func (c *overCall) result(ctx *expr.Context, acc agg.Accumulator, g int32, rows 
 
 // remember adds a row to the past. Of lag only the value counts.
 func (c *overCall) remember(h *past, when int64, r int) {
-	c.add(h, when, func(i int, _ column.Type) column.Datum { return c.args[i].Datum(r) })
+	c.add(h, when, func(i int, to *column.Column) { to.AppendFrom(c.args[i], r) })
 }
 
-func (c *overCall) add(h *past, when int64, value func(i int, t column.Type) column.Datum) {
+func (c *overCall) add(h *past, when int64, appendArg func(i int, to *column.Column)) {
 	h.times = append(h.times, when)
 	c.held += 16
 	for i, a := range c.kept() {
 		if len(h.args) == i {
 			h.args = append(h.args, column.New(a.Type(), 0))
 		}
-		d := value(i, a.Type())
-		h.args[i].Append(d)
-		c.held += 8 + datumBytes(d)
+		appendArg(i, h.args[i])
+		c.held += 8 + cellBytes(h.args[i], len(h.times)-1)
 	}
 }
 
@@ -256,9 +255,9 @@ func (c *overCall) forget(h *past, from int) {
 	}
 	h.times = append(h.times[:0], h.times[h.from:]...)
 	for i, a := range h.args {
-		h.args[i] = column.New(a.Type, 0)
+		h.args[i] = column.New(a.Type, min(a.Len(), 2*len(h.times)+32))
 		for r := h.from; r < a.Len(); r++ {
-			h.args[i].Append(a.Datum(r))
+			h.args[i].AppendFrom(a, r)
 		}
 	}
 	h.from = 0
@@ -269,7 +268,7 @@ func (c *overCall) fields(f *fields, h *past) {
 	f.Pass(&n)
 	for r := h.from; r < h.from+n && (f.R == nil || f.R.Err() == nil); r++ {
 		if f.R != nil {
-			c.add(h, f.R.Varint(), func(_ int, t column.Type) column.Datum { return f.R.Value(t) })
+			c.add(h, f.R.Varint(), func(_ int, to *column.Column) { to.Append(f.R.Value(to.Type)) })
 			continue
 		}
 		f.Pass(&h.times[r])

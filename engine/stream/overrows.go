@@ -80,10 +80,11 @@ func (o *overRows) take(c *chunk, push func(*chunk), full string, begin func(sel
 			o.p.late(c, r, "OVER has emitted a later row of its partition")
 			continue
 		}
-		slot := o.wait.add(c.b, r, c.id(o.p, r), g, agent, when)
+		slot := o.wait.reserve(r, c.id(o.p, r), g, agent, when)
 		o.p.arrived(o.wait, slot, c.eventTime(r))
 		added(r, slot, agent)
 	}
+	o.wait.fill(c.b)
 }
 
 // timeOf is the time of a row. NULL comes first.
