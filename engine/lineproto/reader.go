@@ -25,18 +25,19 @@ type ReaderOptions struct {
 
 // Reader reads line protocol into the columns of declared streams.
 type Reader struct {
-	opt     ReaderOptions
-	win     *window
-	lib     library
-	streams map[string]*stream
-	order   []*stream // with rows, in the order of their first row
-	out     []*column.Batch
-	total   int
-	memo    memo
-	plain   []byte
-	entry   entry
-	refused int64
-	slow    int64
+	opt        ReaderOptions
+	win        *window
+	lib        library
+	streams    map[string]*stream
+	undeclared map[string]*stream // without columns, so that the scanner can check and refuse their lines
+	order      []*stream          // with rows, in the order of their first row
+	out        []*column.Batch
+	total      int
+	memo       memo
+	plain      []byte
+	entry      entry
+	refused    int64
+	slow       int64
 }
 
 // NewReader returns a Reader of rd.
@@ -44,7 +45,7 @@ func NewReader(rd io.Reader, opt ReaderOptions) (*Reader, error) {
 	if opt.Rows <= 0 {
 		opt.Rows = DefaultRows
 	}
-	r := &Reader{opt: opt, win: newWindow(rd), streams: map[string]*stream{}}
+	r := &Reader{opt: opt, win: newWindow(rd), streams: map[string]*stream{}, undeclared: map[string]*stream{}}
 	r.lib.win = r.win
 	for _, s := range opt.Streams {
 		st, err := newStream(s)
@@ -130,6 +131,7 @@ func (r *Reader) take(err error) {
 	case why != "":
 	case st == nil:
 		why, detail = UnknownStream, fmt.Sprintf("stream %q is not declared", e.name)
+		r.learnUndeclared(e, detail)
 	case !e.hasTime:
 		why, detail = NoTime, "the line has no timestamp"
 	default:
@@ -142,6 +144,30 @@ func (r *Reader) take(err error) {
 		r.abandon(st)
 	}
 	r.refuse(why, detail)
+}
+
+// maxUndeclared bounds the undeclared streams that the scanner learns. The library reads the others.
+const maxUndeclared = 256
+
+func (r *Reader) learnUndeclared(e *entry, refusal string) {
+	st := r.undeclared[string(e.name)]
+	if st == nil {
+		if len(r.undeclared) == maxUndeclared {
+			return
+		}
+		st = &stream{schema: &column.Schema{Name: string(e.name)}, refusal: refusal}
+		r.undeclared[st.schema.Name] = st
+	}
+	r.learn(st, e, r.win.buf[r.win.pos:r.win.end])
+}
+
+// refuseUndeclared reports the well-formed line at the window's position.
+func (r *Reader) refuseUndeclared(st *stream, line []byte) {
+	r.refused++
+	if r.opt.OnError != nil {
+		r.opt.OnError(&LineError{Line: r.win.line + 1, Offset: r.Offset(), Stream: st.schema.Name,
+			Reason: UnknownStream, Detail: st.refusal, Text: line[:min(len(line), MaxText)]})
+	}
 }
 
 func (r *Reader) refuse(why Reason, detail string) {

@@ -32,7 +32,7 @@ func transcript(t testing.TB, rd io.Reader, opt ReaderOptions) string {
 	var out strings.Builder
 	var errs strings.Builder
 	opt.OnError = func(e *LineError) {
-		fmt.Fprintf(&errs, "%d %d %q %s %q\n", e.Line, e.Offset, e.Stream, e.Reason, e.Text)
+		fmt.Fprintf(&errs, "%d %d %q %s %q %q\n", e.Line, e.Offset, e.Stream, e.Reason, e.Detail, e.Text)
 	}
 	r, err := NewReader(rd, opt)
 	if err != nil {
@@ -199,6 +199,22 @@ func TestScannerTakesOrdinaryLines(t *testing.T) {
 	}
 	if r.Lines() != 2000 || r.Slow() > 60 {
 		t.Errorf("%d of %d lines went through the library", r.Slow(), r.Lines())
+	}
+}
+
+func TestScannerTakesOptionalFieldsAndUndeclaredStreams(t *testing.T) {
+	text := bytes.Repeat([]byte(`bus,bus=B1 speed=1.5,lat=60.1,note="ß" 1
+ferry,pier=2 load=3i,name="a b" 2
+bus,bus=B1 speed=2.5 3
+bus,bus=B1 speed=3.5,bus="B2" 4
+`), 50)
+	sameAsLibrary(t, text)
+	r, err := NewReader(bytes.NewReader(text), ReaderOptions{Streams: testStreams(nil)})
+	for err == nil {
+		_, err = r.Next()
+	}
+	if err != io.EOF || r.Slow() != 4 || r.Refused() != 50 {
+		t.Errorf("%v: the library has read %d lines, want 4; %d were refused, want 50", err, r.Slow(), r.Refused())
 	}
 }
 

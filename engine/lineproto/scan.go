@@ -1,6 +1,7 @@
 package lineproto
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -55,7 +56,7 @@ func (r *Reader) scan() {
 			return
 		}
 		st := s.stream
-		if !st.started {
+		if !st.started && st.refusal == "" {
 			r.begin(st)
 			if len(r.memo.all) == 0 {
 				break // a dictionary was started anew: s is gone
@@ -63,14 +64,20 @@ func (r *Reader) scan() {
 		}
 		p := s.shape.scan(buf, q+1, st.n)
 		if p < 0 {
-			break
+			if p = s.scanOtherShapes(buf, q+1); p < 0 {
+				break
+			}
 		}
 		p, time := scanTime(buf, p)
 		if p < 0 || p > w.end || p-w.pos > MaxLine {
 			break
 		}
-		st.commit(s, r.memo.codes, time)
-		r.total++
+		if st.refusal == "" {
+			st.commit(s, r.memo.codes, time)
+			r.total++
+		} else {
+			r.refuseUndeclared(st, buf[w.pos:p])
+		}
 		w.pos = p
 		w.line++
 	}
@@ -78,6 +85,24 @@ func (r *Reader) scan() {
 		r.abandon(r.order[n-1])
 	}
 }
+
+// scanOtherShapes is for a series with optional fields: it takes the first shape of the stream that fits the line.
+func (s *series) scanOtherShapes(buf []byte, fields int) int {
+	st := s.stream
+	for _, other := range st.shapes[:min(len(st.shapes), maxTriedShapes)] {
+		if other == s.shape {
+			continue
+		}
+		if p := other.scan(buf, fields, st.n); p >= 0 {
+			s.shape = other
+			return p
+		}
+	}
+	return -1
+}
+
+// maxTriedShapes cost about as much as the library.
+const maxTriedShapes = 8
 
 // scanTime reads a timestamp of up to 18 digits, or 19 that fit, and the end of the line.
 func scanTime(buf []byte, p int) (int, int64) {
@@ -134,6 +159,7 @@ func (st *stream) commit(s *series, codes []uint32, time int64) {
 // but this shape in its plainest form.
 func (s *shape) scan(buf []byte, p, row int) int {
 	last := len(s.fields) - 1
+	var line []byte // from the first string on
 	for i := range s.fields {
 		f := &s.fields[i]
 		if p+f.klen+40 > len(buf) {
@@ -154,7 +180,10 @@ func (s *shape) scan(buf []byte, p, row int) int {
 		case opBool:
 			p = f.bool(buf, p, row)
 		default:
-			p = f.string(buf, p, row)
+			if line == nil {
+				line = plainLine(buf, p)
+			}
+			p = f.string(line, p, row)
 		}
 		if p < 0 {
 			return -1
@@ -332,32 +361,28 @@ func (f *shapeField) bool(buf []byte, p, row int) int {
 	return p
 }
 
-// string reads a quoted string without escapes and newlines.
-func (f *shapeField) string(buf []byte, p, row int) int {
-	if buf[p] != '"' {
+// string reads a quoted string from the text that plainLine has returned.
+func (f *shapeField) string(line []byte, p, row int) int {
+	if p >= len(line) || line[p] != '"' {
 		return -1
 	}
 	p++
-	start, end := p, min(len(buf)-slack/2, p+math.MaxInt16)
-	var seen uint64 // all bytes of the string, or-ed
-	for ; p < end; p += 8 {
-		w := binary.LittleEndian.Uint64(buf[p:])
-		if stop := zeroBytes(w^lows*'"') | zeroBytes(w^lows*'\\') | zeroBytes(w^lows*'\n'); stop != 0 {
-			n := bits.TrailingZeros64(stop) &^ 7
-			seen |= w & (1<<n - 1)
-			p += n >> 3
-			break
-		}
-		seen |= w
-	}
-	if p >= end || buf[p] != '"' || seen&highs != 0 && !utf8.Valid(buf[start:p]) {
+	n := bytes.IndexByte(line[p:], '"')
+	if n < 0 {
 		return -1
 	}
 	if f.codes != nil {
-		f.codes[row] = f.dict.CodeBytes(buf[start:p])
+		f.codes[row] = f.dict.CodeBytes(line[p : p+n])
 	}
-	return p + 1
+	return p + n + 1
 }
 
-// zeroBytes has the high bit set in the first byte of w that is zero, and in no earlier one.
-func zeroBytes(w uint64) uint64 { return (w - lows) &^ w & highs }
+// plainLine cuts buf at the end of the line at p. It returns nil if the rest of the line is very long, has an escape
+// or is not UTF-8.
+func plainLine(buf []byte, p int) []byte {
+	n := bytes.IndexByte(buf[p:min(len(buf), p+math.MaxInt16)], '\n')
+	if n < 0 || bytes.IndexByte(buf[p:p+n], '\\') >= 0 || !utf8.Valid(buf[p:p+n]) {
+		return nil
+	}
+	return buf[:p+n]
+}

@@ -23,6 +23,7 @@ type stream struct {
 	shapes  []*shape
 	set     []bool
 	tagged  []bool // per column: a tag has filled it, so series may hold its codes
+	refusal string // of every line, if the stream is not declared
 }
 
 func newStream(s Stream) (*stream, error) {
@@ -71,7 +72,7 @@ func (st *stream) start(rows int) (newDicts bool) {
 		if c.Dict != nil && c.Dict.Len() > MaxDict {
 			c.Dict, newDicts = column.NewDict(), true
 		} else if c.Dict != nil && c.Dict.Len() > maxFieldDict && !st.tagged[i] {
-			c.Dict = column.NewDict()
+			c.Dict = column.NewDictSize(maxFieldDict + rows)
 		}
 		c.Resize(rows)
 	}
