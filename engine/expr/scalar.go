@@ -3,6 +3,7 @@ package expr
 import (
 	"strings"
 
+	"signalbox/engine/civil"
 	"signalbox/engine/column"
 )
 
@@ -35,6 +36,8 @@ type scalar struct {
 	nulls bool       // eval wants to see NULL arguments; otherwise NULL in, NULL out
 	safe  bool       // eval never fails
 	infix bool       // printed as (a op b)
+	// period is set if the result depends only on the period of this length, µs, that the first argument is in.
+	period int64
 }
 
 func (e *scalar) Type() column.Type { return e.t }
@@ -106,9 +109,35 @@ func (e *scalar) Eval(ctx *Context, b *column.Batch, sel []int32) *column.Column
 			row[i] = d
 		}
 	}
-	every(b.Len, sel, func(i int) { e.one(ctx, out, cols, row, i) })
+	if e.period > 0 && cols[0] != nil {
+		e.perPeriod(ctx, out, cols, row, sel)
+	} else {
+		every(b.Len, sel, func(i int) { e.one(ctx, out, cols, row, i) })
+	}
 	ctx.args = ctx.args[:base]
 	return out
+}
+
+// perPeriod computes a string once for consecutive rows of one period. A result that has failed or was charged to its
+// row is not reused, so errors and costs stay the same.
+func (e *scalar) perPeriod(ctx *Context, out *column.Column, cols []*column.Column, row []column.Datum, sel []int32) {
+	times := cols[0]
+	var from, to int64 // the period of code; empty if there is none
+	var code uint32
+	every(out.Len(), sel, func(i int) {
+		if !times.IsNull(i) && from <= times.I64[i] && times.I64[i] < to {
+			out.Codes[i] = code
+			return
+		}
+		cost := ctx.top().acc.total
+		e.one(ctx, out, cols, row, i)
+		to = from
+		if !out.IsNull(i) && len(ctx.failed) == 0 && ctx.top().acc.total == cost {
+			code = out.Codes[i]
+			from = civil.FloorDiv(times.I64[i], e.period) * e.period
+			to = from + e.period
+		}
+	})
 }
 
 func (e *scalar) one(ctx *Context, out *column.Column, cols []*column.Column, row []column.Datum, i int) {

@@ -99,7 +99,11 @@ func errCannotParse(name, text, pattern string) *Error {
 }
 
 func bindDateFormat(name string, b []Expr) (Expr, error) {
-	return written(name, b, func(us int64) int64 { return us }), nil
+	e := written(name, b, func(us int64) int64 { return us })
+	if p := prepare(b[1], compileDatePattern); p.known {
+		e.period = p.fixed.period()
+	}
+	return e, nil
 }
 
 func bindFromUnixtime(name string, b []Expr) (Expr, error) {
@@ -110,7 +114,7 @@ func bindFromUnixtime(name string, b []Expr) (Expr, error) {
 }
 
 // written is the text of a time by a pattern; micros makes the time of the first argument.
-func written(name string, b []Expr, micros func(int64) int64) Expr {
+func written(name string, b []Expr, micros func(int64) int64) *scalar {
 	p := prepare(b[1], compileDatePattern)
 	return &scalar{name: name, args: b, t: column.Of(column.String), eval: func(a []column.Datum) (column.Datum, *Error) {
 		pat, err := p.of(a[1].S)

@@ -123,6 +123,24 @@ func yearDay(days int64) int {
 	return int(days-civil.Days(y, 1, 1)) + 1
 }
 
+// period is how long the text of a timestamp stays the same, in µs; 0 = less than a second.
+func (p datePattern) period() int64 {
+	period := int64(civil.Day)
+	for _, part := range p {
+		switch part.letter {
+		case 'a', 'h', 'K', 'k', 'H':
+			period = min(period, civil.Hour)
+		case 'm':
+			period = min(period, civil.Minute)
+		case 's':
+			period = min(period, civil.Second)
+		case 'S':
+			return 0
+		}
+	}
+	return period
+}
+
 // format renders a timestamp (UTC).
 func (p datePattern) format(us int64) (string, *Error) {
 	days, rest := civil.FloorDivMod(us, civil.Day)
