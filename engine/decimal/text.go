@@ -25,7 +25,7 @@ func Append(dst []byte, d column.Decimal128, scale int) []byte {
 	high, low := bits.Div64(hi, lo, 1e19)
 	var digits [maxDigits]byte
 	first := maxDigits - 1 - scale
-	for i := maxDigits - 1; i >= 0; i-- {
+	for i := maxDigits - 1; i >= 0 && (i >= first || low|high != 0); i-- {
 		if i == maxDigits-lowDigits-1 {
 			low = high
 		}
