@@ -27,11 +27,31 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, upTo uint64) er
 	if len(fresh) == 0 && upTo <= s.state.upTo {
 		return nil
 	}
-	if err := s.inTransaction(func(tx *sql.Tx) error { return s.writeAll(ctx, tx, fresh, upTo) }); err != nil {
+	if err := s.inWriteTransaction(func(tx *sql.Tx) error { return s.writeAll(ctx, tx, fresh, upTo) }); err != nil {
 		return err
 	}
 	s.state.upTo = max(s.state.upTo, upTo)
 	return nil
+}
+
+// inWriteTransaction is inTransaction with statement journals in memory. An INSERT of several rows saves each page
+// that it changes, which would otherwise go to a temporary file. SQLite decides that at BEGIN, so the setting is reset
+// at once: a large sort, as for a new index, must still use the disk.
+func (s *Sink) inWriteTransaction(f func(*sql.Tx) error) error {
+	const reset = "PRAGMA temp_store = DEFAULT"
+	if _, err := s.db.Exec("PRAGMA temp_store = MEMORY"); err != nil {
+		return s.mend(err)
+	}
+	err := s.inTransaction(func(tx *sql.Tx) error {
+		if _, err := tx.Exec(reset); err != nil {
+			return err
+		}
+		return f(tx)
+	})
+	if err != nil {
+		_, _ = s.db.Exec(reset) // BEGIN may have failed
+	}
+	return err
 }
 
 func (s *Sink) writeAll(ctx context.Context, tx *sql.Tx, batches []sinks.Batch, upTo uint64) error {
