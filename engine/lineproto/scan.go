@@ -3,10 +3,8 @@ package lineproto
 import (
 	"bytes"
 	"encoding/binary"
-	"math"
 	"math/bits"
 	"strconv"
-	"unicode/utf8"
 	"unsafe"
 )
 
@@ -62,9 +60,9 @@ func (r *Reader) scan() {
 				break // a dictionary was started anew: s is gone
 			}
 		}
-		p := s.shape.scan(buf, q+1, st.n)
+		p := s.shape.scan(w, q+1, st.n)
 		if p < 0 {
-			if p = s.scanOtherShapes(buf, q+1); p < 0 {
+			if p = s.scanOtherShapes(w, q+1); p < 0 {
 				break
 			}
 		}
@@ -87,13 +85,13 @@ func (r *Reader) scan() {
 }
 
 // scanOtherShapes is for a series with optional fields: it takes the first shape of the stream that fits the line.
-func (s *series) scanOtherShapes(buf []byte, fields int) int {
+func (s *series) scanOtherShapes(w *window, fields int) int {
 	st := s.stream
 	for _, other := range st.shapes[:min(len(st.shapes), maxTriedShapes)] {
 		if other == s.shape {
 			continue
 		}
-		if p := other.scan(buf, fields, st.n); p >= 0 {
+		if p := other.scan(w, fields, st.n); p >= 0 {
 			s.shape = other
 			return p
 		}
@@ -157,7 +155,8 @@ func (st *stream) commit(s *series, codes []uint32, time int64) {
 // scan reads the fields of a line from p on and writes the wanted ones at a
 // row. It returns where the timestamp starts, or -1 when the line is anything
 // but this shape in its plainest form.
-func (s *shape) scan(buf []byte, p, row int) int {
+func (s *shape) scan(w *window, p, row int) int {
+	buf := w.buf[:w.end+slack]
 	last := len(s.fields) - 1
 	var line []byte // from the first string on
 	for i := range s.fields {
@@ -181,7 +180,7 @@ func (s *shape) scan(buf []byte, p, row int) int {
 			p = f.bool(buf, p, row)
 		default:
 			if line == nil {
-				line = plainLine(buf, p)
+				line = w.plainLine(p)
 			}
 			p = f.string(line, p, row)
 		}
@@ -375,14 +374,4 @@ func (f *shapeField) string(line []byte, p, row int) int {
 		f.codes[row] = f.dict.CodeBytes(line[p : p+n])
 	}
 	return p + n + 1
-}
-
-// plainLine cuts buf at the end of the line at p. It returns nil if the rest of the line is very long, has an escape
-// or is not UTF-8.
-func plainLine(buf []byte, p int) []byte {
-	n := bytes.IndexByte(buf[p:min(len(buf), p+math.MaxInt16)], '\n')
-	if n < 0 || bytes.IndexByte(buf[p:p+n], '\\') >= 0 || !utf8.Valid(buf[p:p+n]) {
-		return nil
-	}
-	return buf[:p+n]
 }

@@ -3,11 +3,13 @@ package lineproto
 import (
 	"bytes"
 	"io"
+	"unicode/utf8"
 )
 
 const (
-	windowSize = 256 << 10 // bytes read ahead; several lines of MaxLine fit
-	slack      = 64        // zero bytes behind the data, so that words can be loaded near its end
+	// windowSize bytes are read ahead. Several lines of MaxLine fit, and reads bypass a bufio.Reader of 256 KiB.
+	windowSize = 256<<10 + lowWater
+	slack      = 64 // zero bytes behind the data, so that words can be loaded near its end
 )
 
 // window is the part of the input that is in memory: buf[pos:end].
@@ -20,6 +22,9 @@ type window struct {
 	err  error // not io.EOF
 	base int64 // offset in the input of buf[0]
 	line int64 // newlines before pos
+
+	checked int64 // offset in the input, at the end of a line
+	plain   bool  // isPlain holds from pos up to checked
 }
 
 func newWindow(rd io.Reader) *window {
@@ -100,3 +105,23 @@ func (w *window) skipLine() {
 		}
 	}
 }
+
+// plainLine cuts buf at the end of the line that contains p. It returns nil if the line is incomplete, has an escape
+// or is not UTF-8.
+func (w *window) plainLine(p int) []byte {
+	n := bytes.IndexByte(w.buf[min(p, w.end):w.end], '\n')
+	if n < 0 {
+		return nil
+	}
+	if w.base+int64(p) >= w.checked { // one check of all lines is much faster than one of each
+		end := bytes.LastIndexByte(w.buf[:w.end], '\n')
+		w.checked = w.base + int64(end)
+		w.plain = isPlain(w.buf[w.pos:end])
+	}
+	if !w.plain && !isPlain(w.buf[p:p+n]) {
+		return nil
+	}
+	return w.buf[:p+n]
+}
+
+func isPlain(text []byte) bool { return bytes.IndexByte(text, '\\') < 0 && utf8.Valid(text) }
