@@ -73,6 +73,7 @@ type paneStore struct {
 	panes       []*pane // ascending by span, each span once
 	active      []*pane // of these, those that are not packed or have changes: an entry looks at no others
 	current     *pane   // found last: nil, or one of panes
+	currentAt   int     // its index when it was found
 	refs        []uint32
 	held        int64 // sum of refs, which is the number of panes that hold a group
 	closedBytes int64 // of the packed panes
@@ -87,8 +88,21 @@ type paneStore struct {
 	tmp        []agg.Accumulator
 }
 
-// maxFreePanes bounds the empty panes that keep their memory for a later window.
-const maxFreePanes = 4
+// Empty panes keep their memory for later windows: minFreePanes of any size, and more within the other two bounds,
+// because one entry of a backlog or a replay opens and closes many.
+const (
+	minFreePanes = 4
+	maxFreePanes = 128
+	maxFreeBytes = 4 << 20
+)
+
+func (s *paneStore) hasRoomToReuse(pn *pane) bool {
+	n := len(s.free)
+	if n < minFreePanes {
+		return true
+	}
+	return n < maxFreePanes && !s.keys.collects && n*(bytesOf(pn.accs)+4*pn.size) <= maxFreeBytes
+}
 
 func compareSpan(a *pane, s window.Span) int {
 	if c := cmp.Compare(a.span.Start, s.Start); c != 0 {
@@ -109,7 +123,10 @@ func (s *paneStore) find(x window.Span) *pane {
 	if s.current != nil && s.current.span == x {
 		return s.current
 	}
-	i, found := slices.BinarySearchFunc(s.panes, x, compareSpan)
+	i, found := s.currentAt+1, true // the sliding windows of a row follow each other
+	if i >= len(s.panes) || s.panes[i].span != x {
+		i, found = slices.BinarySearchFunc(s.panes, x, compareSpan)
+	}
 	if !found {
 		pn := &pane{}
 		if n := len(s.free); n > 0 {
@@ -122,6 +139,7 @@ func (s *paneStore) find(x window.Span) *pane {
 		s.activate(pn)
 	}
 	s.current = s.panes[i]
+	s.currentAt = i
 	return s.current
 }
 
@@ -217,7 +235,7 @@ func (s *paneStore) remove(i, j int) {
 
 // reuse empties a pane and keeps its memory for a later window, unless a read view reads it.
 func (s *paneStore) reuse(pn *pane) {
-	if pn.views != nil || len(s.free) >= maxFreePanes {
+	if pn.views != nil || !s.hasRoomToReuse(pn) {
 		return
 	}
 	eachBit(pn.has, func(g int32) { clearAccs(pn.accs, g) })
