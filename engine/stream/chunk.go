@@ -102,6 +102,35 @@ func (c *chunk) id(p *Pipeline, row int) RowID {
 	return hashID(buf)
 }
 
+// appendIDs appends the identities of some rows; nil = all.
+func (c *chunk) appendIDs(dst []RowID, p *Pipeline, rows []int32) []RowID {
+	n := lenOf(rows, c.b.Len)
+	if n == 0 || !c.hasSerialIDs() {
+		for i := range n {
+			dst = append(dst, c.id(p, int(at(rows, i))))
+		}
+		return dst
+	}
+	first := int(at(rows, 0))
+	id := c.id(p, first)
+	origin, base := binary.BigEndian.Uint64(id[:]), binary.BigEndian.Uint64(id[8:])-uint64(c.ordinal(first))
+	dst = grown(dst, len(dst)+n)
+	for i, added := 0, dst[len(dst)-n:]; i < n; i++ {
+		binary.BigEndian.PutUint64(added[i][:], origin)
+		binary.BigEndian.PutUint64(added[i][8:], base+uint64(c.ordinal(int(at(rows, i)))))
+	}
+	return dst
+}
+
+// hasSerialIDs reports whether the ids of all rows differ only by their ordinals.
+func (c *chunk) hasSerialIDs() bool {
+	b := c.src
+	if c.ids != nil || b == nil || b.Parts != nil {
+		return false
+	}
+	return b.Origin.Seq < 1<<(64-ordinalBits) && b.First >= 0 && b.First <= 1<<ordinalBits-b.Rows.Len
+}
+
 // ordinalBits of a row id hold the row's position in its batch: 256 frames of 65,536 rows.
 const ordinalBits = 24
 

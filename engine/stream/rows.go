@@ -94,13 +94,11 @@ func (m *multi) send(c *chunk, sel []int32) {
 		m.c.time = m.time
 	}
 	if m.dup || c.ids != nil {
-		m.ids = m.ids[:0]
-		for i, r := range m.from {
-			id := c.id(m.p, int(r))
-			if m.kth[i] > 0 {
-				id = childID(id, int(m.kth[i]))
+		m.ids = c.appendIDs(m.ids[:0], m.p, m.from)
+		for i, k := range m.kth {
+			if k > 0 {
+				m.ids[i] = childID(m.ids[i], int(k))
 			}
-			m.ids = append(m.ids, id)
 		}
 		m.c.ids = m.ids
 	}

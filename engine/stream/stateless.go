@@ -389,9 +389,9 @@ func (l *rowList) chunk() chunk {
 
 func (l *rowList) add(p *Pipeline, c *chunk) {
 	l.addValues(c)
+	l.ids = c.appendIDs(l.ids, p, c.sel)
 	for i, n := 0, c.rows(); i < n; i++ {
 		r := c.row(i)
-		l.ids = append(l.ids, c.id(p, r))
 		rev := uint32(1)
 		if c.revs != nil {
 			rev = c.revs[r]
