@@ -21,6 +21,9 @@ func Of(t column.Type, d column.Datum) string {
 	if t.Kind == column.String && !d.Null {
 		return d.S
 	}
+	if t.Kind == column.Timestamp && !d.Null {
+		return Timestamp(d.I)
+	}
 	return string(Append(nil, t, d))
 }
 
