@@ -124,13 +124,15 @@ func (d *Decoder) Batch(body []byte) (b *Batch, rows int, err error) {
 		return nil, 0, fmt.Errorf("%w: batch of %d bytes, at most %d are allowed",
 			ErrCorrupt, len(body), MaxBatchBytes)
 	}
+	defer d.release()
 	b = &Batch{}
-	if err := ReadRecord(body, "batch", b); err != nil {
+	b.Fields(&Fields{in: d.read(body, "batch")})
+	if err := d.in.end(); err != nil {
 		return nil, 0, err
 	}
 	cells := 0
 	for _, f := range b.Frames {
-		info, err := frameInfo(f, d.schemas)
+		info, err := frameInfo(d.read(f, "frame"), d.schemas)
 		if err != nil {
 			return nil, 0, err
 		}

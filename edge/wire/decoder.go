@@ -28,6 +28,7 @@ type Decoder struct {
 	// Also selects columns to decode beside those that are asked for by name; may be nil.
 	Also func(column.Field) bool
 
+	in      reader // of the current call; a local one would be allocated
 	crc     *crc32.Table
 	schemas []*knownSchema
 	turn    uint64 // the dictionary being read, to find values that come twice
@@ -61,7 +62,8 @@ func (d *Decoder) Decode(src []byte, opt DecodeOptions) (*column.Batch, error) {
 	if d.crc == nil {
 		d.crc = crcTable()
 	}
-	r := reader{b: src, what: "frame"}
+	r := d.read(src, "frame")
+	defer d.release()
 	switch n := len(src) - 4; {
 	case len(src) > MaxBatchBytes:
 		r.fail("%d bytes, at most %d are allowed", len(src), MaxBatchBytes)
@@ -73,7 +75,7 @@ func (d *Decoder) Decode(src []byte, opt DecodeOptions) (*column.Batch, error) {
 		r.b = src[:n]
 	}
 	rows := r.frameStart()
-	known := d.schema(&r)
+	known := d.schema(r)
 	if r.err == nil {
 		r.checkCells(rows, known.schema, known.weight)
 	}
@@ -85,13 +87,21 @@ func (d *Decoder) Decode(src []byte, opt DecodeOptions) (*column.Batch, error) {
 	for i := range b.Cols {
 		f := &known.schema.Fields[i]
 		asked := opt.Time && i == known.schema.Time || wanted(opt.Columns, f.Name)
-		d.body(&r, known, b, i, asked || d.Also != nil && d.Also(*f))
+		d.body(r, known, b, i, asked || d.Also != nil && d.Also(*f))
 		if r.err != nil {
 			return nil, r.err
 		}
 	}
 	return b, r.end()
 }
+
+func (d *Decoder) read(src []byte, what string) *reader {
+	d.in = reader{b: src, what: what}
+	return &d.in
+}
+
+// release lets go of the input, which may be part of a large allocation.
+func (d *Decoder) release() { d.in.b = nil }
 
 func wanted(names []string, name string) bool {
 	return names == nil || slices.ContainsFunc(names, func(x string) bool { return strings.EqualFold(x, name) })

@@ -47,11 +47,10 @@ type FrameInfo struct {
 }
 
 // Info reads the head of a frame. It decodes no values and does not check the CRC.
-func Info(src []byte) (FrameInfo, error) { return frameInfo(src, nil) }
+func Info(src []byte) (FrameInfo, error) { return frameInfo(&reader{b: src, what: "frame"}, nil) }
 
 // frameInfo is Info, which does not parse a known schema again.
-func frameInfo(src []byte, known []*knownSchema) (FrameInfo, error) {
-	r := reader{b: src, what: "frame"}
+func frameInfo(r *reader, known []*knownSchema) (FrameInfo, error) {
 	rows := r.frameStart()
 	matches := func(k *knownSchema) bool { return r.err == nil && bytes.HasPrefix(r.b[r.off:], k.raw) }
 	var s *column.Schema
