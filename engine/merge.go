@@ -21,6 +21,9 @@ func (e *Engine) merge() {
 	}
 	all := e.batches
 	e.batches = e.batches[:0]
+	for _, r := range e.cat.list {
+		r.merged.used = 0
+	}
 	for _, x := range all {
 		m := &x.rel.merged
 		if m.at < len(e.batches) && e.batches[m.at].rel == x.rel && e.batches[m.at].replayed == x.replayed && isSmall(&x.b) && isSmall(&e.batches[m.at].b) {
@@ -40,6 +43,32 @@ func isSmall(b *stream.Batch) bool {
 type merged struct {
 	at    int            // in Engine.batches: the newest batch of the stream
 	dicts []*column.Dict // by column: each agent has its own, and operators know their keys by the codes of one
+
+	buffers []*column.Batch // of earlier entries
+	used    int             // of buffers, by this entry
+}
+
+// The buffers that a stream keeps between entries. Live and backlog batches are not merged, so an entry needs several.
+const (
+	maxMergeBuffers    = 8
+	maxMergeBufferRows = 2048
+)
+
+// buffer returns an empty batch, which is valid until the next entry.
+func (m *merged) buffer(s *column.Schema) *column.Batch {
+	if m.used == maxMergeBuffers {
+		return column.NewBatch(s, 0)
+	}
+	if m.used == len(m.buffers) {
+		m.buffers = append(m.buffers, nil)
+	}
+	if b := m.buffers[m.used]; b == nil || b.Schema != s || b.Len > maxMergeBufferRows {
+		m.buffers[m.used] = column.NewBatch(s, 0)
+	}
+	b := m.buffers[m.used]
+	m.used++
+	b.Reset()
+	return b
 }
 
 // add appends the rows of a batch to another.
@@ -55,15 +84,18 @@ func (m *merged) add(to, b *stream.Batch) {
 }
 
 func (m *merged) rows(s *column.Schema) *column.Batch {
-	b := column.NewBatch(s, smallBatch)
+	b := m.buffer(s)
 	if len(m.dicts) != len(b.Cols) {
 		m.dicts = make([]*column.Dict, len(b.Cols))
 	}
 	for i, c := range b.Cols {
-		if c.Dict != nil && m.dicts[i] != nil && !m.dicts[i].Full() {
-			c.Dict = m.dicts[i]
+		if c.Dict == nil {
+			continue
 		}
-		m.dicts[i] = c.Dict
+		if m.dicts[i] == nil || m.dicts[i].Full() {
+			m.dicts[i] = column.NewDict()
+		}
+		c.Dict = m.dicts[i]
 	}
 	return b
 }
