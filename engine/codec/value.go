@@ -76,6 +76,22 @@ func KeyBits(f float64) uint64 {
 // Value reads what AppendValue or AppendKey wrote.
 func (r *Reader) Value(t column.Type) column.Datum { return r.value(t, 0) }
 
+// AppendTo appends what Value would return to a column, without boxing it.
+func (r *Reader) AppendTo(c *column.Column) {
+	switch store := c.Type.Kind.Storage(); {
+	case !r.Bool():
+		c.AppendNull()
+	case store == column.StoreI64:
+		c.AppendI64(r.Varint())
+	case store == column.StoreF64:
+		c.AppendF64(r.Float())
+	case store == column.StoreDict:
+		c.AppendBytes(r.Bytes())
+	default:
+		c.Append(r.present(c.Type, 0))
+	}
+}
+
 func (r *Reader) value(t column.Type, depth int) column.Datum {
 	if !r.Bool() {
 		return column.NullDatum

@@ -268,7 +268,7 @@ func (c *overCall) fields(f *fields, h *past) {
 	f.Pass(&n)
 	for r := h.from; r < h.from+n && (f.R == nil || f.R.Err() == nil); r++ {
 		if f.R != nil {
-			c.add(h, f.R.Varint(), func(_ int, to *column.Column) { to.Append(f.R.Value(to.Type)) })
+			c.add(h, f.R.Varint(), func(_ int, to *column.Column) { f.R.AppendTo(to) })
 			continue
 		}
 		f.Pass(&h.times[r])

@@ -222,7 +222,7 @@ func (m *Import) sendAll(ctx context.Context, archived bool) error {
 			}
 			r := codec.NewReader(x.cells, "reading")
 			for _, c := range rows.Cols {
-				c.Append(r.Value(c.Type))
+				r.AppendTo(c)
 			}
 			rows.Len, bytes = rows.Len+1, bytes+len(x.cells)
 		}
