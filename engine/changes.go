@@ -28,8 +28,10 @@ func (c *Changes) Append(more Changes) {
 	if c.Rows == nil {
 		c.Table, c.Rows = more.Table, column.NewBatch(more.Rows.Schema, 0)
 	}
+	c.Rows.Reserve(more.Rows.Len)
 	c.Rows.Extend(more.Rows)
-	c.IDs, c.Revisions = append(c.IDs, more.IDs...), append(c.Revisions, more.Revisions...)
+	c.IDs = append(lists.Reserve(c.IDs, len(more.IDs)), more.IDs...)
+	c.Revisions = append(c.Revisions, more.Revisions...)
 	for i := range more.IDs {
 		c.Deleted = append(c.Deleted, more.IsDeleted(i))
 	}

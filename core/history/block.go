@@ -6,6 +6,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/engine/lists"
 )
 
 // A frame of fewer rows is packed together with others of its stream: alone, names and texts would take more than its readings.
@@ -142,11 +143,12 @@ func (b *block) batch(x *engine.StreamBatch, frame []byte) {
 		m.group, m.size = b.group(x.Rows.Schema), int32(x.Rows.Len)
 		b.extend(m.group, x.Rows)
 	}
-	b.batches = append(b.batches, m)
+	b.batches = append(lists.Reserve(b.batches, 1), m)
 	b.addSpan(Span{Stream: x.Stream, Time: timeName(x.Rows.Schema), Readings: x.Rows.Len, Min: lo, Max: hi})
 }
 
 func (b *block) extend(group int32, rows *column.Batch) {
+	b.groups[group].rows.Reserve(rows.Len)
 	b.groups[group].rows.Extend(rows)
 	b.bytes += rows.Len * len(rows.Cols) // about what is left of it on the disk
 }

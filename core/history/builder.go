@@ -69,6 +69,7 @@ func (b *builder) appendBlock(src *block, spans []Span) error {
 		return err
 	}
 	origins := slices.Repeat([]int32{-1}, len(src.origins))
+	b.batches = lists.Reserve(b.batches, len(src.batches))
 	for _, m := range src.batches {
 		m.group = groups[m.group]
 		if m.origin >= 0 {

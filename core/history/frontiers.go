@@ -5,6 +5,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/codec"
+	"signalbox/engine/lists"
 	"signalbox/engine/pack"
 )
 
@@ -28,7 +29,7 @@ func (b *block) addFrontiers(in *engine.Input) {
 }
 
 func (b *block) addFrontier(m frontierMark) {
-	b.frontiers.marks = append(b.frontiers.marks, m)
+	b.frontiers.marks = append(lists.Reserve(b.frontiers.marks, 1), m)
 	b.bytes += 2
 }
 

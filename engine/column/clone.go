@@ -1,6 +1,10 @@
 package column
 
-import "slices"
+import (
+	"slices"
+
+	"signalbox/engine/lists"
+)
 
 // Clone copies the values; the dictionary is shared.
 func (c *Column) Clone() *Column {
@@ -49,6 +53,10 @@ func (c *Column) Extend(src *Column) {
 		c.AppendNulls(src.n)
 		return
 	}
+	if src.n == 1 && !src.IsNull(0) { // what a fleet mostly sends
+		c.AppendFrom(src, 0)
+		return
+	}
 	before := c.n
 	c.n += src.n
 	switch c.Type.Kind.Storage() {
@@ -82,6 +90,27 @@ func (c *Column) Extend(src *Column) {
 	for i := range min(src.n, 64*len(src.Nulls)) {
 		if src.IsNull(i) {
 			c.SetNull(before + i)
+		}
+	}
+}
+
+// Reserve makes room for n more rows. Unlike append it doubles the capacity, so a long batch is copied less often.
+func (b *Batch) Reserve(n int) {
+	for _, c := range b.Cols {
+		if c == nil {
+			continue
+		}
+		switch c.Type.Kind.Storage() {
+		case StoreI64:
+			c.I64 = lists.Reserve(c.I64, n)
+		case StoreF64:
+			c.F64 = lists.Reserve(c.F64, n)
+		case StoreDict:
+			c.Codes = lists.Reserve(c.Codes, n)
+		case StoreDec:
+			c.Dec = lists.Reserve(c.Dec, n)
+		case StoreAny:
+			c.Any = lists.Reserve(c.Any, n)
 		}
 	}
 }

@@ -9,3 +9,12 @@ func Map[S, T any](list []S, f func(S) T) []T {
 	}
 	return out
 }
+
+// Reserve is slices.Grow, but doubles the capacity. Append adds only a quarter to a long list, and so allocates five
+// times its final size.
+func Reserve[T any](list []T, n int) []T {
+	if len(list)+n <= cap(list) {
+		return list
+	}
+	return append(make([]T, 0, len(list)+max(n, len(list))), list...)
+}

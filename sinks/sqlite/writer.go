@@ -108,7 +108,7 @@ func (s *Sink) newWriter(tx *sql.Tx, b *sinks.Batch) (*writer, error) {
 
 // add takes the rows of a batch, which must stay unchanged until flush.
 func (w *writer) add(b *sinks.Batch) {
-	w.changes = slices.Grow(w.changes, b.Rows.Len)
+	w.changes = lists.Reserve(w.changes, b.Rows.Len)
 	for i := range b.Rows.Len {
 		c := change{time: noTime, id: b.IDs[i], batch: b, row: int32(i), order: int32(len(w.changes))}
 		if w.table.byTime {
@@ -173,7 +173,7 @@ func (w *writer) takeOld() (old []change) {
 		}
 		_, holds := t.partitionAt(c.time)
 		if !holds {
-			old = append(old, c)
+			old = append(lists.Reserve(old, 1), c)
 		}
 		return !holds
 	})
@@ -223,7 +223,8 @@ func (w *writer) mayCompress(run []change) (bool, error) {
 // compress stores the first rows of a run as a partition, and returns their number.
 func (w *writer) compress(run []change) (int, error) {
 	chunks := w.sink.chunksOf(w.tx, w.table)
-	rows, full := newRows(chunks.schema, nil, len(run)), w.sink.sizes.fillsPartition(w.table.devicePositions())
+	rows := newRows(chunks.schema, nil, min(len(run), w.sink.sizes.maxPartition))
+	full := w.sink.sizes.fillsPartition(w.table.devicePositions())
 	for i, c := range run {
 		if i > 0 && c.time != run[i-1].time && full(rows) {
 			break

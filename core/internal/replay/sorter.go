@@ -31,6 +31,7 @@ type sorter struct {
 	runs    runHeap
 	waiting int // readings in memory
 	budget  int
+	taken   []reading // scratch
 }
 
 // run is the readings of a block that are still to come.
@@ -83,7 +84,7 @@ func (s *sorter) dueBy(t int64) bool { return !s.done() && s.runs[0].due() <= t 
 // take removes the next readings up to a time, which are at most span apart. Readings of one time stay together, or
 // the later ones would be late.
 func (s *sorter) take(upTo, span int64) (batches []engine.StreamBatch, newest int64, err error) {
-	var taken []reading
+	taken := s.taken[:0]
 	for s.dueBy(upTo) {
 		r := s.runs[0]
 		if len(taken) > 0 && r.due() > newest && (len(taken) >= inputRows || r.due()-taken[0].time > span) {
@@ -98,7 +99,10 @@ func (s *sorter) take(upTo, span int64) (batches []engine.StreamBatch, newest in
 		}
 		heap.Fix(&s.runs, 0)
 	}
-	return batchesOf(taken), newest, nil
+	batches = batchesOf(taken)
+	clear(taken)
+	s.taken = taken
+	return batches, newest, nil
 }
 
 func (r *run) pop() reading {
@@ -143,7 +147,7 @@ func (s *sorter) read(r *run, limit int64) error {
 			case t >= limit:
 				r.next = min(r.next, t)
 			default:
-				r.readings = append(r.readings, reading{time: t, of: p, row: int32(len(picked))})
+				r.readings = append(lists.Reserve(r.readings, 1), reading{time: t, of: p, row: int32(len(picked))})
 				picked = append(picked, row)
 			}
 		}

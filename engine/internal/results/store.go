@@ -10,6 +10,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
+	"signalbox/engine/lists"
 	"signalbox/engine/stream"
 )
 
@@ -153,6 +154,7 @@ func (r *Store) Apply(b *column.Batch, ids []RowID, revs []uint32, del, same []b
 		r.reindex()
 	}
 	r.taken = r.taken[:0]
+	r.order = lists.Reserve(r.order, b.Len)
 	for i := range b.Len {
 		slot, pushed := r.take(ids[i], revs[i], del != nil && del[i], same != nil && same[i])
 		r.taken = append(r.taken, slot)
