@@ -180,8 +180,10 @@ func (d *Decoder) body(r *reader, k *knownSchema, b *column.Batch, i int, want b
 			return
 		}
 	}
-	if c, t := b.Cols[i], &k.schema.Fields[i].Type; c == nil || !sameType(&c.Type, t) {
+	if c, t := b.Cols[i], &k.schema.Fields[i].Type; c == nil {
 		b.Cols[i] = &column.Column{Type: *t}
+	} else if !sameType(&c.Type, t) { // in place, so that the columns of a batch stay adjacent in memory
+		*c = column.Column{Type: *t}
 	}
 	d.values(r, k, i, b.Cols[i], b.Len)
 	if end >= 0 && r.off != end {
