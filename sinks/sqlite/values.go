@@ -112,15 +112,15 @@ func sqlValue(t column.Type, d column.Datum) any {
 	if d.Null {
 		return nil
 	}
-	switch types[t.Kind] {
-	case "INTEGER":
+	switch t.Kind {
+	case column.Boolean, column.TinyInt, column.SmallInt, column.Int, column.BigInt:
 		return d.I
-	case "REAL":
+	case column.Float, column.Double:
 		if math.IsNaN(d.F) {
 			return "NaN" // SQLite would make it NULL
 		}
 		return d.F
-	case "BLOB":
+	case column.Binary:
 		return []byte(d.S)
 	}
 	return text.Of(t, d)

@@ -1,9 +1,9 @@
 package sqlite
 
 import (
-	"bytes"
 	"cmp"
 	"database/sql"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
@@ -63,7 +63,10 @@ func (c change) compareKey(o change) int {
 	if c.time != o.time {
 		return cmp.Compare(c.time, o.time)
 	}
-	return bytes.Compare(c.id[:], o.id[:])
+	if a, b := binary.BigEndian.Uint64(c.id[:]), binary.BigEndian.Uint64(o.id[:]); a != b {
+		return cmp.Compare(a, b)
+	}
+	return cmp.Compare(binary.BigEndian.Uint64(c.id[8:]), binary.BigEndian.Uint64(o.id[8:]))
 }
 
 func (c change) deleted() bool { return row.Deleted(c.batch, int(c.row)) }
