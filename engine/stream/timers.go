@@ -98,9 +98,9 @@ func (t *timers) visit(l *lane, fleet int64) {
 		return
 	}
 	own, n := t.upTo(t.of.ofAgent(l.agent, fleet, afterEntry)), len(t.list)
-	t.list = slices.AppendSeq(t.list, l.held.Until(own))
+	t.list = l.held.AppendUntil(t.list, own)
 	t.held -= len(t.list) - n
-	t.list = slices.AppendSeq(t.list, l.ahead.Until(max(own, t.upTo(fleet))))
+	t.list = l.ahead.AppendUntil(t.list, max(own, t.upTo(fleet)))
 	t.filed -= len(t.list) - n
 	t.schedule(l)
 }
