@@ -97,7 +97,7 @@ func (e *Engine) Rewrite(c Changes) {
 	r := e.cat.find(c.Table)
 	room := r.results.Cap() - r.results.Len()
 	r.store(c.Filter(func(i int) bool {
-		if e.InMemory(c.Table, c.IDs[i]) {
+		if r.results.Has(c.IDs[i]) {
 			c.Revisions[i] = max(c.Revisions[i], r.results.Revision(c.IDs[i])+1)
 			return true
 		}

@@ -225,9 +225,10 @@ func (o *assignOp) push(c *chunk) {
 		o.buf = o.windows(o.buf[:0], t.I64[r], gap, int(r))
 		for k, w := range o.buf {
 			o.m.row(r, k)
-			win.Append(column.Datum{L: o.boxed(k, w)})
+			win.Any = append(win.Any, column.Datum{L: o.boxed(k, w)})
 		}
 	}
+	win.SetLen(len(win.Any))
 	o.m.left(c.b)
 	o.m.send(c, nil)
 }
