@@ -75,7 +75,7 @@ func (m *Machine) catchUp(l *Learn, j *job.Job) (*caughtUp, error) {
 	opt.System = nil
 	opt.Past, opt.Readings = nil, nil
 	opt.Evicted = func(table string, rows *column.Batch, ids []engine.RowID, revisions []uint32) {
-		b.older.Add(engine.Changes{Table: table, Rows: rows, IDs: ids, Revisions: revisions})
+		b.older.AddEvicted(engine.Changes{Table: table, Rows: rows, IDs: ids, Revisions: revisions})
 	}
 	if b.Engine, err = engine.Restore(bytes.NewReader(bytes.Join(parts, nil)), opt); err != nil {
 		return nil, err

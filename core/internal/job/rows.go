@@ -76,6 +76,14 @@ func (p *Pieces) Add(rows engine.Changes) {
 	}
 }
 
+// AddEvicted is Add for one row at a time. Pieces are replicated state, so they must not depend on how many evicted
+// rows an engine reports at once.
+func (p *Pieces) AddEvicted(rows engine.Changes) {
+	for i := range int32(rows.Rows.Len) {
+		p.Add(rows.Pick([]int32{i}))
+	}
+}
+
 // All are the pieces, the oldest rows first.
 func (p *Pieces) All() [][]byte {
 	for i := range p.open {

@@ -184,7 +184,7 @@ func (t *task) compute(ctx context.Context, catalog *engine.Plan, p *pass, c *co
 		p.Table(rows.Table).Evicted = true
 		c.whole = false
 		if !engine.FeatureJobs.At(t.Level()) {
-			c.rows.Add(rows)
+			c.rows.AddEvicted(rows)
 		}
 	}
 	if c.run, err = t.newReplay(catalog, &state, func(rows engine.Changes) { c.evicted(rows) }); err != nil {
