@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"sync"
+
 	"signalbox/engine/alert"
 	"signalbox/engine/internal/rules"
 )
@@ -21,11 +23,16 @@ type AlertView struct {
 }
 
 // Alerts captures the alerts in little time, however many they are.
-func (e *Engine) Alerts() *AlertView {
+func (e *Engine) Alerts() *AlertView { return e.alertView((*alert.Set).ReadView) }
+
+// ListAlerts is Alerts with much less memory, for a view that is not encoded. See alert.Set.ListView.
+func (e *Engine) ListAlerts() *AlertView { return e.alertView((*alert.Set).ListView) }
+
+func (e *Engine) alertView(capture func(*alert.Set, sync.Locker) *alert.ReadView) *AlertView {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	v := &AlertView{held: &heldState{lock: &e.mu}}
-	v.ReadView = e.alerts.Set().ListView(&e.mu)
+	v.ReadView = capture(e.alerts.Set(), &e.mu)
 	v.held.give = append(v.held.give, v.ReadView.Release)
 	hold(e, v, v.held)
 	return v

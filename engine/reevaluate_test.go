@@ -313,3 +313,18 @@ GROUP BY window(time, '1 hour'), bus HAVING max(passengers) > 50`)
 		t.Errorf("%q", got)
 	}
 }
+
+func TestAViewOfTheAlertsEncodesKeysThatNeverAlerted(t *testing.T) {
+	e := newEngine(t, engine.DefaultOptions())
+	rule := alert.Rule{Group: "g", Name: "Full", From: "bus", Expr: "passengers > 40", By: []string{"bus"}}
+	if err := e.SetRules([]alert.Rule{rule}); err != nil {
+		t.Fatal(err)
+	}
+	base := 1_700_000_000 * second
+	apply(t, e, busInput(1, base, busRow{t: base, bus: "nearly-empty", passengers: i64(3)}))
+	view := e.Alerts()
+	defer view.Release()
+	if !bytes.Contains(view.Encode(nil), []byte("nearly-empty")) {
+		t.Error("the key is missing")
+	}
+}

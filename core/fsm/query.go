@@ -116,7 +116,7 @@ func ask[T any](m *Machine, question func(*engine.Engine) T) T {
 func (m *Machine) Alerts(resolved int) (active, over []alert.Active, index uint64) {
 	v := ask(m, func(e *engine.Engine) *engine.AlertView {
 		index = m.st.index
-		return e.Alerts()
+		return e.ListAlerts()
 	})
 	defer v.Release()
 	return v.Active(), v.Resolved(resolved), index

@@ -27,7 +27,7 @@ func (s *state) noteEnded(list []alert.Transition) {
 
 // endedStates lists the alerts that the broker must show as resolved.
 func (s *state) endedStates() (list []alert.Active) {
-	view := s.engine.Alerts()
+	view := s.engine.ListAlerts()
 	defer view.Release()
 	list = view.Resolved(maxEnded) // a checkpoint of format 1 has no others
 	for _, t := range s.ended {
