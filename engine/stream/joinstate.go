@@ -31,7 +31,7 @@ type rowStore struct {
 	wait    deadline.Heap
 	views   rowViews
 	byID    map[RowID]int32 // slots; nil = nobody asks for a row by its id
-	long    []int           // of kept, the strings and nested values
+	long    []int           // columns of strings and nested values
 
 	reserved, sources []int32 // slots that wait for fill, and the row that each gets
 }
@@ -39,14 +39,13 @@ type rowStore struct {
 // newRowStore makes a store of rows of which some columns are read. A state holds these in the order of their names, so
 // that other columns may come and go.
 func newRowStore(s *column.Schema, read func(column int) bool) *rowStore {
-	r := &rowStore{rows: column.NewBatch(s, 0)}
+	r := &rowStore{rows: column.NewBatch(s, 0), long: longColumns(s)}
 	for i := range s.Fields {
 		if read(i) {
 			r.kept = append(r.kept, i)
 		}
 	}
 	slices.SortStableFunc(r.kept, func(a, b int) int { return strings.Compare(s.Fields[a].Name, s.Fields[b].Name) })
-	r.long = slices.DeleteFunc(longColumns(s), func(i int) bool { return !read(i) })
 	return r
 }
 
@@ -85,7 +84,7 @@ func (s *rowStore) countText(slots ...int32) {
 		for _, slot := range slots {
 			s.text += cellBytes(c, int(slot))
 		}
-		c.LimitDict()
+		c.LimitDict() // also if it is not kept: an operator that borrows its dictionary may add to it
 	}
 }
 
