@@ -98,7 +98,8 @@ func (o *overOp) copyPartition(g int32, src *overOp, from int32) {
 	}
 	for next := src.wait.first(from); next > 0; next = src.wait.next[next-1] {
 		row := int(next - 1)
-		slot := o.wait.add(src.wait.rows, row, src.wait.ids[row], g, src.wait.matched[row], src.at(row))
+		values := src.wait.rows.Slice(row, row+1) // with interned strings, as expressions need them
+		slot := o.wait.add(values, 0, src.wait.ids[row], g, src.wait.matched[row], src.timeIn(values, 0))
 		o.wait.timely[slot] = src.wait.timely[row]
 		o.agents.sent(slot, 0)
 	}

@@ -96,9 +96,11 @@ func timeOf(t *column.Column, r int) int64 {
 }
 
 // at is the time of a row that waits. It is only for a store that was just loaded, whose strings are all interned.
-func (o *overRows) at(slot int) int64 {
+func (o *overRows) at(slot int) int64 { return o.timeIn(o.wait.rows, slot) }
+
+func (o *overRows) timeIn(b *column.Batch, row int) int64 {
 	o.ctx.Reset()
-	return timeOf(o.time.Eval(&o.ctx, o.wait.rows, []int32{int32(slot)}), slot)
+	return timeOf(o.time.Eval(&o.ctx, b, []int32{int32(row)}), row)
 }
 
 // gather copies stored rows.
