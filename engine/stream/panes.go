@@ -57,8 +57,9 @@ type pane struct {
 	patchBounds []float64
 	only        []uint64 // of an excerpt: the groups in accs and revs
 
-	listed    bool // is in paneOp.lists
-	sel, gids []int32
+	listed     bool // is in paneOp.lists
+	sel, gids  []int32
+	spareBytes int // its memory while it waits to be reused
 }
 
 // paneStore keeps the panes of an aggregate. One key table is shared by all of
@@ -101,7 +102,14 @@ func (s *paneStore) hasRoomToReuse(pn *pane) bool {
 	if n < minFreePanes {
 		return true
 	}
-	return n < maxFreePanes && !s.keys.collects && n*(bytesOf(pn.accs)+4*pn.size) <= maxFreeBytes
+	if n >= maxFreePanes || s.keys.collects {
+		return false
+	}
+	bytes := pn.spareBytes
+	for _, other := range s.free {
+		bytes += other.spareBytes
+	}
+	return bytes <= maxFreeBytes
 }
 
 func compareSpan(a *pane, s window.Span) int {
@@ -235,6 +243,7 @@ func (s *paneStore) remove(i, j int) {
 
 // reuse empties a pane and keeps its memory for a later window, unless a read view reads it.
 func (s *paneStore) reuse(pn *pane) {
+	pn.spareBytes = bytesOf(pn.accs) + 4*(pn.size+cap(pn.sel)+cap(pn.gids))
 	if pn.views != nil || !s.hasRoomToReuse(pn) {
 		return
 	}
@@ -284,7 +293,7 @@ func (s *paneStore) sweepKeys() {
 
 func (s *paneStore) size() (keys, bytes int64) {
 	b := int64(s.keys.table.Bytes()) + int64(4*s.keys.table.Len()) + s.closedBytes
-	for _, pn := range s.active { // those that wait to be used again are few, and no state
+	for _, pn := range s.active { // those that wait to be used again are bounded, and no state
 		s.keys.p.work.PanesVisited++
 		b += int64(bytesOf(pn.accs) + 8*len(pn.has) + 8*len(pn.touched) + 8*len(pn.fresh) + 4*len(pn.revs))
 	}
