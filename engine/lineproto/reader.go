@@ -150,6 +150,9 @@ func (r *Reader) take(err error) {
 const maxUndeclared = 256
 
 func (r *Reader) learnUndeclared(e *entry, refusal string) {
+	if len(r.memo.all) >= maxSeries/2 { // the rest is for declared streams
+		return
+	}
 	st := r.undeclared[string(e.name)]
 	if st == nil {
 		if len(r.undeclared) == maxUndeclared {
