@@ -48,7 +48,7 @@ type merged struct {
 	used    int             // of buffers, by this entry
 }
 
-// The buffers that a stream keeps between entries. Live and backlog batches are not merged, so an entry needs several.
+// Bounds of the buffers that a stream keeps. An entry needs several where live and backlog batches alternate.
 const (
 	maxMergeBuffers    = 8
 	maxMergeBufferRows = 2048

@@ -37,7 +37,7 @@ func NewDictSize(n int) *Dict {
 // DictOf wraps values that the caller knows to be unique, without an index; Code builds it when first needed.
 func DictOf(values []string) *Dict { return &Dict{Values: values} }
 
-// Len returns the number of distinct values.
+// Len returns the number of codes.
 func (d *Dict) Len() int { return len(d.Values) }
 
 // Code returns the code of s, adding it when it is new.
