@@ -155,6 +155,9 @@ func (c *ReadView) Encode(dst []byte) []byte {
 	return codec.Appended(append(dst, c.version), func(f *codec.Fields) {
 		codec.List(f, &c.rules, func(x **ruleView) {
 			r := *x
+			if r.listing {
+				panic("alert: a ListView omits keys and cannot be encoded; use ReadView")
+			}
 			r.c.Rule.fields(f, c.version)
 			f.Pass(&r.clock, &r.since)
 			r.progress.fields(f)
