@@ -377,7 +377,7 @@ func (r *Store) evict() {
 	}
 }
 
-// reportEvicted passes the evicted rows to Evicted, all at once. Their slots must not have been written since.
+// reportEvicted passes the evicted rows to Evicted, all at once. Their values must still be in their slots.
 func (r *Store) reportEvicted() {
 	n := len(r.unreported)
 	if n == 0 {
