@@ -7,10 +7,10 @@ import "fmt"
 // programs know, and rises at one entry of the log. What an entry gave at its level it gives for ever.
 //
 // To correct what is emitted, or to store something in another way: keep the old way below the new level, and read both.
-// Levels 1 to 4 are released and fixed. Level 5 is unreleased and may still change.
+// Levels 1 to 5 are released and fixed. Level 6 is unreleased and may still change.
 const (
 	FirstLevel = 1 // of the first release
-	Level      = 5 // the newest that this program knows
+	Level      = 6 // the newest that this program knows
 )
 
 // Feature names a change to replicated formats or output. Its value is the level that introduces it.
@@ -83,7 +83,7 @@ const (
 	// FeaturePeriodKeys closes the groups of new tables only by calendar fields that follow no missing one.
 	FeaturePeriodKeys Feature = 4
 
-	// Level 5, unreleased.
+	// Level 5, release 0.5.0.
 
 	// FeatureUnconfirmedAlerts lets silence neither stop nor end the for of an alert, adds the rule key offline, and
 	// records which agents park when they stop.
@@ -120,6 +120,8 @@ const (
 	FeatureMovedRows Feature = 5
 	// FeatureDroppedTables has results.db decompress the rows of a dropped table.
 	FeatureDroppedTables Feature = 5
+
+	// Level 6, unreleased.
 )
 
 // At reports whether the feature is enabled at a feature level.
