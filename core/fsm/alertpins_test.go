@@ -7,23 +7,23 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/zeebo/xxh3"
 
 	"signalbox/core/fsm"
 	"signalbox/edge/wire"
-	"signalbox/engine"
 	"signalbox/engine/alert"
 )
 
 var (
-	pinAlerts = flag.Bool("pin-alerts", false, "write testdata/alert*; only with the alert engine of release 0.4.0")
+	pinAlerts = flag.Bool("pin-alerts", false, "write "+alertPinFile+"; only with the code of the last release")
 	pinSeeds  = flag.Uint64("pin-seeds", 2, "seeds per feature level of TestReleasedLevelsKeepTheirAlerts, up to 50")
 )
 
 const (
+	lastPinnedLevel = 5
+
 	alertPinFile  = "testdata/alert-hashes.txt"
 	mergeSnapshot = "testdata/alert-merge.snapshot"
 )
@@ -128,24 +128,9 @@ func (f *pinnedFleet) finish(from int) string {
 
 // Logs of a released level must replay to the same alerts and the same snapshots for ever.
 func TestReleasedLevelsKeepTheirAlerts(t *testing.T) {
-	pinned, err := os.ReadFile(alertPinFile)
-	if err != nil && !*pinAlerts {
-		t.Fatal(err)
-	}
-	var lines strings.Builder
-	for level := engine.FirstLevel; level <= 4; level++ {
-		for seed := range *pinSeeds {
-			line := fmt.Sprintf("level %d seed %d: %s\n", level, seed, newPinnedFleet(t, level, seed).finish(0))
-			if lines.WriteString(line); !*pinAlerts && !bytes.Contains(pinned, []byte(line)) {
-				t.Errorf("%s lacks %s", alertPinFile, line)
-			}
-		}
-	}
-	if *pinAlerts {
-		if err := os.WriteFile(alertPinFile, []byte(lines.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+	checkPins(t, alertPinFile, *pinAlerts, *pinSeeds, func(t *testing.T, level int, seed uint64) string {
+		return newPinnedFleet(t, level, seed).finish(0)
+	})
 }
 
 func TestSnapshotOfRelease040InTheMiddleOfAMerge(t *testing.T) {
@@ -160,9 +145,6 @@ func TestSnapshotOfRelease040InTheMiddleOfAMerge(t *testing.T) {
 		return f, at
 	}
 	undisturbed, at := stopInBacklog()
-	if *pinAlerts {
-		undisturbed.must(os.WriteFile(mergeSnapshot, snapshot(t, undisturbed.m), 0o644))
-	}
 	stored, err := os.ReadFile(mergeSnapshot)
 	undisturbed.must(err)
 	restored, _ := stopInBacklog()
