@@ -39,14 +39,19 @@ type StreamBatch struct {
 	Parts []Part // of a batch that history has merged for a branch; Origin is then that of the first
 }
 
-// imported reports a batch that signalbox import brought.
-func (b *StreamBatch) imported() bool { return b.Origin.Agent == "" && b.Origin.Epoch&ImportEpoch != 0 }
+// imported reports a batch that signalbox import brought or completed.
+func (b *StreamBatch) imported() bool {
+	return b.Origin.Agent == "" && b.Origin.Epoch&ImportEpoch != 0 || b.Origin.Epoch&CompletedEpoch != 0
+}
 
 // ImportEpoch is set in the epoch of an imported batch.
 const ImportEpoch = 1 << 62
 
 // ArchivedEpoch is set beside ImportEpoch if the readings come from the archive of this cluster.
 const ArchivedEpoch = 1 << 61
+
+// CompletedEpoch is set in the epoch of readings to which an import has added values.
+const CompletedEpoch = stream.CompletedEpoch
 
 // Certified is a certified watermark of a stream: no more on-time row with a time below LowWater will come.
 // The engine subtracts each query's DELAY.

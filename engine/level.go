@@ -122,6 +122,9 @@ const (
 	FeatureDroppedTables Feature = 5
 
 	// Level 6, unreleased.
+
+	// FeatureCompletedReadings lets an import add values to stored readings.
+	FeatureCompletedReadings Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -48,7 +48,7 @@ func importCommand() *cobra.Command {
 	f.StringVar(&o.Unit, "unit", "", "line protocol timestamp precision: s, ms, us or ns; inferred by default")
 	f.StringToStringVar(&o.Columns, "column", nil, "map a stream column to a name in the files, for example celsius=temp (repeatable)")
 	f.StringSliceVar(&o.Labels, "label", nil,
-		"a numeric column that describes readings, and stays with values that are added to stored ones (repeatable)")
+		"a numeric column that describes readings, and is archived with values that complete them (repeatable)")
 	f.StringVar(&o.TempDir, "temp-dir", ".", "folder for sorting; needs about the uncompressed size of the files")
 	f.IntVar(&o.listed, "list-bad", 100, "how many bad rows to list; all are counted")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
@@ -119,6 +119,9 @@ func (o *importing) run(ctx context.Context, a *applying, m *importer.Import) er
 	if err := m.Compare(ctx); err != nil {
 		return err
 	}
+	if note := m.Completions(); note != "" {
+		text.Fprintf(a.out, "note: %s\n", note)
+	}
 	conflicts := m.Conflicts()
 	for _, warning := range conflicts {
 		text.Fprintf(a.out, "warning: %s\n", warning)
@@ -136,7 +139,11 @@ func (o *importing) run(ctx context.Context, a *applying, m *importer.Import) er
 	if err := m.Send(ctx); err != nil {
 		return fmt.Errorf("the import is not finished; repeat the command to resume it: %w", err)
 	}
-	text.Fprintf(a.out, "+ %s  %s added, %d already there\n", o.Stream, output.Count(int(m.Added), "reading"), m.Known)
+	text.Fprintf(a.out, "+ %s  %s added, %d already there", o.Stream, output.Count(int(m.Added), "reading"), m.Known)
+	if m.Completed() > 0 {
+		fmt.Fprintf(a.out, ", %d completed", m.Completed())
+	}
+	fmt.Fprintln(a.out)
 	stop := a.follow(ctx)
 	tables, err := m.Finish(ctx)
 	if stop(); err != nil {

@@ -23,13 +23,16 @@ import (
 var yearDevices = flag.Int("year-devices", 2, "devices in the import of a year; a shop has 40")
 
 // newNodeUser starts a real node with history and results.db, and applies a pipeline.
-func newNodeUser(t *testing.T, sql string) *user {
+func newNodeUser(t *testing.T, sql string, edits ...func(*core.Config)) *user {
 	addrs, err := freeport.Addresses(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	u, cfg := &user{t: t, dir: t.TempDir(), url: addrs[0]}, config.Defaults[core.Config]()
 	cfg.Listen, cfg.DataDir = u.url, t.TempDir()
+	for _, edit := range edits {
+		edit(&cfg)
+	}
 	db, err := sqlite.Open(config.Fill(sqlite.Options{Path: filepath.Join(cfg.DataDir, "results.db")}))
 	if err != nil {
 		t.Fatal(err)

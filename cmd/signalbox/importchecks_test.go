@@ -20,7 +20,7 @@ func TestImportReportsWhatItWouldGetWrong(t *testing.T) {
 	u.runs("import meter a.csv", "column time, without a zone, read as UTC", "devices: 3 (a, b", "columns: time, device, kwh",
 		`"device":"a"`, "3 readings added")
 	u.write("wider.csv", "time,device,kwh,note\n2024-05-01,a,1,x\n2024-05-01,c,1,x\n2024-05-01,b,,part\n")
-	u.runs("import meter wider.csv", "warning: history has 1 reading with only some values", "3 readings added")
+	u.runs("import meter wider.csv", "note: the files complete 1 stored reading", "2 readings added")
 	u.write("other.csv", "time,device,kwh\n2024-05-01,a,5\n")
 	u.runs("import meter other.csv --dry-run", "warning: history has other values")
 	u.fails("import meter other.csv --refuse-conflicts", "nothing was changed")
@@ -40,9 +40,9 @@ func TestImportAddsMissingValuesOnce(t *testing.T) {
 	}
 	const totals = "SELECT site, sum(kwh), sum(volts), sum(amps) FROM m WHERE site IS NOT NULL GROUP BY site"
 	load("", ",site,floor,kwh", ",north,2,1")
-	load(" --refuse-conflicts", ",site,volts", ",north,230", "1 reading added")
+	load(" --refuse-conflicts", ",site,volts", ",north,230", "1 completed")
 	u.csv(totals, "north,1,230,")
-	for _, want := range []string{"without kwh, volts", "0 readings added"} {
+	for _, want := range []string{"1 completed", "0 readings added, 1 already there"} {
 		load(" --label floor", ",site,floor,kwh,volts,amps", ",north,2,1,230,5", want)
 		u.csv(totals, "north,1,230,5")
 	}

@@ -290,7 +290,8 @@ paths:
       operationId: importStep
       summary: Do one step of signalbox import
       description: >-
-        "do" is "plan" (warnings), "stored" (the readings that history has in the range), "add" (store one frame) or
+        "do" is "plan" (warnings), "stored" (the readings that history has in the range),
+        "complete" (add values to stored readings), "add" (store one frame) or
         "finish" (update the tables). "after" is "frames" of the previous answer. Times are microseconds since 1970.
       requestBody:
         required: true

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"signalbox/core/fsm"
+	"signalbox/core/internal/completion"
 	"signalbox/core/internal/job"
 	"signalbox/core/internal/recompute"
 	"signalbox/engine"
@@ -21,8 +23,11 @@ import (
 const (
 	ImportPlan   = "plan"   // changes nothing
 	ImportStored = "stored" // the API returns the readings that history has in the range
-	ImportAdd    = "add"    // stores one frame in history
-	ImportFinish = "finish" // updates the tables
+	// ImportComplete adds values to stored readings. Its frame has two rows for each: the reading as it is stored, and
+	// the values with its time, key and labels.
+	ImportComplete = "complete"
+	ImportAdd      = "add"    // stores one frame in history
+	ImportFinish   = "finish" // updates the tables
 )
 
 const (
@@ -56,9 +61,12 @@ type ImportAnswer struct {
 	Warnings    []string  `json:"warnings,omitempty"`
 	Estimate    *Estimate `json:"estimate,omitempty"`
 
+	Completes  bool                `json:"completes,omitempty"` // the cluster can do ImportComplete
 	Forgotten  []map[string]string `json:"forgotten,omitempty"` // the keys of forgotten devices
 	HasArchive bool                `json:"has_archive,omitempty"`
 	Archived   bool                `json:"archived,omitempty"` // the archive has ArchiveFile
+
+	TooLarge bool `json:"too_large,omitempty"` // of complete: nothing was changed; send fewer readings
 
 	Tables []RefreshedTable `json:"tables,omitempty"` // of finish
 }
@@ -75,24 +83,32 @@ func (c *Catalog) Import(ctx context.Context, r ImportRequest) (out ImportAnswer
 		out = c.planImport(stream, r)
 		out.Estimate = c.estimateImport(ctx, stream.Name, r)
 		out.Forgotten = c.forgottenKeys(stream.Name)
+		out.Completes = engine.FeatureCompletedReadings.At(c.Level())
 		out.HasArchive = c.Archive != nil
 		if out.HasArchive && r.ArchiveFile != "" {
 			out.Archived, err = c.Archive.Has(ctx, stream.Name, r.ArchiveFile)
 		}
 		return out, err
-	case ImportAdd:
+	case ImportAdd, ImportComplete:
 		if r.Archived {
 			step.Digest = fsm.FromArchive
 		}
 		if step.Frame, err = base64.StdEncoding.DecodeString(r.Frame); err != nil || len(step.Frame) == 0 {
 			return out, errcode.Errorf(errcode.Invalid, "import: frame must be base64 and not empty")
 		}
-		_, err = c.submit(ctx, fsm.ImportItem(step))
+		if r.Do == ImportComplete {
+			err = c.completeReadings(ctx, stream, step)
+		} else {
+			_, err = c.submit(ctx, fsm.ImportItem(step))
+		}
+		if errors.Is(err, completion.ErrTooLarge) {
+			return ImportAnswer{Frames: r.After, TooLarge: true}, nil
+		}
 		return ImportAnswer{Frames: r.After + 1}, err
 	case ImportFinish:
 		return c.finishImport(ctx, r, step)
 	}
-	return out, errcode.Errorf(errcode.Invalid, "import: do is plan, stored, add or finish, not %q", r.Do)
+	return out, errcode.Errorf(errcode.Invalid, "import: do is plan, stored, complete, add or finish, not %q", r.Do)
 }
 
 func (c *Catalog) forgottenKeys(stream string) (keys []map[string]string) {

@@ -11,7 +11,8 @@ import (
 // Import does one step of an import.
 func (c *Client) Import(ctx context.Context, r catalog.ImportRequest) (*catalog.ImportAnswer, error) {
 	var answer catalog.ImportAnswer
-	return &answer, c.ask(ctx, request{path: api.ImportPath, endless: r.Do == catalog.ImportFinish, again: true}, r, &answer)
+	endless := r.Do == catalog.ImportFinish || r.Do == catalog.ImportComplete
+	return &answer, c.ask(ctx, request{path: api.ImportPath, endless: endless, again: true}, r, &answer)
 }
 
 // ImportStored returns the readings that the cluster has in the range of an import, as Parquet. Unlike Export it never

@@ -123,12 +123,20 @@ func (m *Machine) importStep(d []byte) error {
 		}
 		step.Frame = nil
 	}
+	completion, err := completionIn(&step, m.st.level)
+	if err != nil {
+		return err
+	}
+	hash := xxh3.Hash(step.Frame)
+	if completion != nil {
+		hash = completion.Request
+	}
 	all := slices.Clone(m.st.imports)
 	i := slices.IndexFunc(all, func(x Imports) bool { return strings.EqualFold(x.Stream, step.Stream) })
 	if i < 0 {
 		i, all = len(all), append(all, Imports{Stream: step.Stream})
 	}
-	switch x, hash := &all[i], xxh3.Hash(step.Frame); {
+	switch x := &all[i]; {
 	case step.After+1 == x.Frames && hash == x.last:
 	case step.After != x.Frames:
 		return errcode.Errorf(errcode.Conflict, "another import into %s is running: repeat this one afterwards", x.Stream)
@@ -138,6 +146,12 @@ func (m *Machine) importStep(d []byte) error {
 		}
 		others := slices.DeleteFunc(slices.Clone(x.Finished), func(digest string) bool { return digest == step.Digest })
 		x.From, x.To, x.Finished = 0, 0, append(others[max(0, len(others)+1-maxImports):], step.Digest)
+	case completion != nil:
+		if err := m.complete(x, completion); err != nil {
+			return err
+		}
+		x.Frames++
+		x.last = hash
 	default:
 		if err := m.importFrame(x, step.Frame, step.Digest == FromArchive); err != nil {
 			m.frames = m.frames[:len(m.input.Batches)]

@@ -114,6 +114,9 @@ func (s *state) jobFields(f *wire.Fields) {
 			deviceFields(f, x)
 			rangeFields(f, x)
 			wire.Uint(f, &x.UpTo)
+			if engine.FeatureCompletedReadings.At(s.level) {
+				replacedFields(f, x)
+			}
 		})
 	}
 }

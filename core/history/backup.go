@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"signalbox/edge/wire"
+	"signalbox/engine/errcode"
 	"signalbox/engine/text"
 )
 
@@ -18,6 +19,9 @@ const SavedAs = "0-saved" + suffix
 // Save writes a file with the newest readings up to an entry, of about so many bytes, and the horizon of those that it
 // leaves out. Holes stay holes. Under the name SavedAs the file is the history of a new node.
 func (v *View) Save(w io.Writer, upTo uint64, most int64) error {
+	if slices.ContainsFunc(v.forgotten, func(f Forgotten) bool { return f.replacesAfter(upTo) }) {
+		return errcode.Errorf(errcode.Conflict, "an import has completed readings during the backup: repeat it afterwards")
+	}
 	all, trimmed := Gap{0, upTo}, upTo
 	list := v.newest(all, most)
 	if n := len(list); n > 0 && list[n-1].head.first > upTo {

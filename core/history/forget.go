@@ -26,6 +26,10 @@ type Forgotten struct {
 	Time string `json:"time,omitempty"`
 	From int64  `json:"from,omitempty"`
 	To   int64  `json:"to,omitempty"`
+
+	// Replaced, from EncodeRuns, limits a tombstone with a range to the readings that the next entry has copies of.
+	Replaced []byte `json:"replaced,omitempty"`
+	runs     runSet // decoded, in the results of concerning
 }
 
 func (f Forgotten) ranged() bool { return f.From != 0 || f.To != 0 }
@@ -73,6 +77,11 @@ func (s *Store) readForgotten() {
 	if err == nil {
 		err = json.Unmarshal(b, &s.forgotten)
 	}
+	for _, f := range s.forgotten {
+		if f.replaces() && err == nil {
+			_, err = decodeRuns(f.Replaced)
+		}
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.forgotten = nil
 		s.notice("%s is damaged and will be rebuilt from the replicated state: %v", s.path(forgottenFile), err)
@@ -94,23 +103,34 @@ func (s *Store) Forget(f Forgotten) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	same := func(o Forgotten) bool {
+		if o.replaces() || f.replaces() {
+			return o.replaces() == f.replaces() && o.Stream == f.Stream && o.UpTo == f.UpTo
+		}
 		return o.Stream == f.Stream && maps.Equal(o.Key, f.Key) && o.period() == f.period()
 	}
 	if slices.ContainsFunc(s.forgotten, func(o Forgotten) bool { return same(o) && o.UpTo >= f.UpTo }) {
 		return nil // the log is applied again
 	}
-	s.forgotten = append(slices.Clip(s.forgotten), f)
+	s.forgotten = append(slices.Clip(s.forgotten), f) // a new list: views keep theirs
+	s.emptyExpired(s.forgotten)
 	s.cut()
 	return s.writeForgotten()
 }
 
-// matches marks the rows of an entry's batch that are forgotten; nil = none are.
+// matches marks the rows of an entry's batch that are forgotten; nil = none are. With index 0, b is a group of
+// batches, and it marks the rows that may be.
 func matches(list []Forgotten, index uint64, b *engine.StreamBatch) (gone []bool) {
 	for _, f := range list {
 		if index > f.UpTo || !strings.EqualFold(f.Stream, b.Rows.Schema.Name) {
 			continue
 		}
-		for _, row := range f.Matching(b) {
+		var rows []int32
+		if f.replaces() {
+			rows = f.runs.matching(b, index != 0)
+		} else {
+			rows = f.Matching(b)
+		}
+		for _, row := range rows {
 			if gone == nil {
 				gone = make([]bool, b.Rows.Len)
 			}
@@ -139,9 +159,13 @@ func keep(list []Forgotten, index uint64, b *engine.StreamBatch) (rows []int32) 
 func concerning(list []Forgotten, h *head) (out []Forgotten) {
 	for _, f := range list {
 		ask := Ask{Streams: []string{f.Stream}, Time: f.Time, From: f.period().Start(), To: f.period().End() - 1}
-		if h.first <= f.UpTo && ask.wants(h) {
-			out = append(out, f)
+		if h.first > f.UpTo || !ask.wants(h) {
+			continue
 		}
+		if f.replaces() && f.runs == nil {
+			f.runs, _ = decodeRuns(f.Replaced) // from the log, or checked by readForgotten
+		}
+		out = append(out, f)
 	}
 	return out
 }

@@ -262,7 +262,7 @@ func (m *merger) skips(b *batchMark) bool {
 	return m.stride.SkipImported && b.origin >= 0 && imported(&m.block.origins[b.origin])
 }
 
-func imported(o *engine.Origin) bool { return o.Agent == "" && o.Epoch&engine.ImportEpoch != 0 }
+func imported(o *engine.Origin) bool { return (&engine.StreamBatch{Origin: *o}).Imported() }
 
 func (r *reader) skip(b *batchMark) {
 	if b.group < 0 {
@@ -308,7 +308,8 @@ func (m *merger) merge(b *batchMark) {
 	at, origin := int(g.at[m.places[b.group]]), m.block.origins[b.origin]
 	origin.Seq = b.seq
 	r := g.stream.open
-	if r == nil || r.united != g.united || r.to != at || m.in.Batches[r.batch].Replayed != b.replayed {
+	alike := func(x *engine.StreamBatch) bool { return x.Replayed == b.replayed && x.Imported() == imported(&origin) }
+	if adjacent := r != nil && r.united == g.united && r.to == at; !adjacent || !alike(&m.in.Batches[r.batch]) {
 		m.runs = slices.Grow(m.runs, 1)[:len(m.runs)+1]
 		if m.runs[len(m.runs)-1] == nil {
 			m.runs[len(m.runs)-1] = &mergedRun{}

@@ -109,8 +109,8 @@ func (s *scan) block(x *blockRef, after uint64) error {
 // merged returns the readings of a block as one batch, with their agents as an additional last column.
 func (s *scan) merged(x *blockRef, after uint64) (*column.Batch, error) {
 	s.forgotten = s.view.tombstones(x)
-	endsInside := slices.ContainsFunc(s.forgotten, func(f Forgotten) bool { return f.UpTo < x.head.last })
-	if s.Merged == nil || after >= x.head.first || endsInside {
+	byBatch := slices.ContainsFunc(s.forgotten, func(f Forgotten) bool { return f.UpTo < x.head.last || f.replaces() })
+	if s.Merged == nil || after >= x.head.first || byBatch {
 		return nil, errUnmerged
 	}
 	s.ask = *s.ask.withKeys(s.forgotten)

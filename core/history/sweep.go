@@ -196,7 +196,7 @@ func (e encoded) filter(g Gap, forgotten []Forgotten) (encoded, error) {
 		}
 	}
 	if g.contains(e.head.covers()) && e.head.contents > 0 {
-		if b, err := e.decode(&Ask{}); err == nil && b.purge(forgotten) {
+		if b, err := e.decode(&Ask{}); err == nil && b.purge(concerning(forgotten, &e.head)) {
 			b.after, b.complete = e.head.after, e.head.complete
 			b.expired = e.head.expired
 			return (&builder{block: b}).encodeLike(e)

@@ -27,7 +27,7 @@ func (s *Store) View() *View {
 func inMemory(b *block) *blockRef { return &blockRef{head: b.head(), memory: b} }
 
 func (s *Store) view() *View {
-	v := &View{store: s, stored: s.stored, absent: s.manifest.absent, forgotten: s.forgotten}
+	v := &View{store: s, stored: s.stored, absent: s.manifest.absent, forgotten: s.activeTombstones()}
 	for _, b := range s.pending {
 		v.recent = append(v.recent, inMemory(b))
 	}

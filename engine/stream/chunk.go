@@ -134,12 +134,15 @@ func (c *chunk) hasSerialIDs() bool {
 // ordinalBits of a row id hold the row's position in its batch: 256 frames of 65,536 rows.
 const ordinalBits = 24
 
+// CompletedEpoch is a flag in the epoch of an Origin that row ids ignore.
+const CompletedEpoch = 1 << 60
+
 func (p *Pipeline) originBytes(scan int32, o Origin) []byte {
 	buf := append(p.idbuf[:0], p.seed[:]...)
 	buf = binary.LittleEndian.AppendUint32(buf, uint32(scan))
 	buf = append(buf, o.Agent...)
 	buf = append(buf, 0)
-	return binary.LittleEndian.AppendUint64(buf, o.Epoch)
+	return binary.LittleEndian.AppendUint64(buf, o.Epoch&^CompletedEpoch)
 }
 
 // idOrigin remembers the hash of the origin that the last row came from.

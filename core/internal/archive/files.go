@@ -10,11 +10,13 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"signalbox/core/backup"
 	"signalbox/core/fsm"
 	"signalbox/core/history"
+	"signalbox/core/internal/completion"
 	"signalbox/engine"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
@@ -52,10 +54,12 @@ func (a *Archiver) write(ctx context.Context, view *history.View, c fsm.ArchiveC
 	p := &partitions{schema: stream.Schema(c.Stream), file: file, days: map[int64]*partition{}}
 	err = view.Entries(history.Ask{Streams: []string{c.Stream}, After: c.Done, UpTo: c.Next}, func(in *engine.Input) error {
 		for i := range in.Batches {
-			if o := in.Batches[i].Origin; o.Agent == "" && o.Epoch&engine.ArchivedEpoch != 0 {
-				continue
+			rows, accepted := stream.Accept(&in.Batches[i])
+			for _, row := range accepted {
+				if columns, whole := completion.Unarchived(&in.Batches[i], int(row)); whole || len(columns) > 0 {
+					p.add(rows, int(row), in.Time, columns)
+				}
 			}
-			stream.Accepted(&in.Batches[i], func(rows *column.Batch, row int) { p.add(rows, row, in.Time) })
 		}
 		return cmp.Or(ctx.Err(), p.spill(bufferBytes))
 	})
@@ -106,8 +110,9 @@ type partition struct {
 	pieces []*io.SectionReader
 }
 
-// add goes by event time, or by the time of arrival if the stream has none.
-func (p *partitions) add(rows *column.Batch, row int, at int64) {
+// add goes by event time, or by the time of arrival if the stream has none. Unless only is nil, the other columns
+// become NULL.
+func (p *partitions) add(rows *column.Batch, row int, at int64, only []string) {
 	if t := p.schema.Time; t >= 0 {
 		at = rows.Cols[t].I64[row]
 	}
@@ -118,8 +123,13 @@ func (p *partitions) add(rows *column.Batch, row int, at int64) {
 		p.days[day] = to
 	}
 	before := len(to.buffer)
-	for _, c := range rows.Cols {
-		to.buffer = codec.AppendValue(to.buffer, c.Type, c.Datum(row))
+	for i, c := range rows.Cols {
+		value := c.Datum(row)
+		named := func(name string) bool { return strings.EqualFold(name, p.schema.Fields[i].Name) }
+		if only != nil && i != p.schema.Time && !slices.ContainsFunc(only, named) {
+			value = column.NullDatum
+		}
+		to.buffer = codec.AppendValue(to.buffer, c.Type, value)
 	}
 	p.buffered += len(to.buffer) - before
 }

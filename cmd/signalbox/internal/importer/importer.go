@@ -7,32 +7,21 @@ package importer
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 
 	"github.com/zeebo/xxh3"
 
 	"signalbox/core/catalog"
 	"signalbox/core/client"
-	"signalbox/core/fsm"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
 	"signalbox/engine/text"
-)
-
-// A frame is sent when it has so many rows, or so many bytes before compression.
-const (
-	frameRows  = 16 << 10
-	frameBytes = 2 << 20
 )
 
 // Options of an import.
@@ -77,6 +66,7 @@ type Import struct {
 	stored   int64           // readings that history has in the range
 	overlap  overlap
 
+	completes  bool // the cluster can add values to stored readings
 	forgotten  *forgotten
 	undeclared bool // the current file may have values that the stream has no column for
 }
@@ -104,6 +94,7 @@ func Begin(ctx context.Context, core *client.Client, o Options) (*Import, error)
 	m.present = make([]bool, len(m.schema.Fields))
 	m.local = localTimes{marked: make([]bool, len(m.schema.Fields)), previous: map[string]position{}}
 	m.policies = map[string]bool{}
+	m.completes = plan.Completes
 	m.archives = plan.HasArchive
 	m.archived = map[uint64]bool{}
 	if err := m.checkOptions(); err != nil {
@@ -189,55 +180,13 @@ func (m *Import) Compare(ctx context.Context) (err error) {
 	if m.stored == 0 {
 		return nil
 	}
-	same := newInstant(m.schema, &m.found)
+	same := m.newInstant()
 	err = m.sorted.each(func(records [][]byte) error {
 		same.missing(records)
 		return ctx.Err()
 	})
 	m.overlap = same.overlap
 	return err
-}
-
-// Send stores the readings that the cluster lacks in its history.
-func (m *Import) Send(ctx context.Context) error {
-	if slices.Contains(slices.Collect(maps.Values(m.archived)), true) {
-		if err := m.sendAll(ctx, true); err != nil {
-			return err
-		}
-	}
-	return m.sendAll(ctx, false)
-}
-
-// sendAll sends either the readings that come from the archive, or the others.
-func (m *Import) sendAll(ctx context.Context, archived bool) error {
-	rows, bytes, done := column.NewBatch(m.schema, 0), 0, int64(0)
-	same := newInstant(m.schema, &m.found)
-	m.Known = 0
-	err := m.sorted.each(func(records [][]byte) error {
-		fresh, known := same.missing(records)
-		m.Known, done = m.Known+int64(known), done+int64(len(records))
-		for _, x := range fresh {
-			if m.archived[x.source] != archived {
-				continue
-			}
-			r := codec.NewReader(x.cells, "reading")
-			for _, c := range rows.Cols {
-				r.AppendTo(c)
-			}
-			rows.Len, bytes = rows.Len+1, bytes+len(x.cells)
-		}
-		if rows.Len < frameRows && bytes < frameBytes {
-			return ctx.Err()
-		}
-		err := m.send(ctx, archived, rows)
-		rows, bytes = column.NewBatch(m.schema, rows.Len), 0
-		m.opt.Progress("sending", done, m.Rows+m.stored)
-		return err
-	})
-	if err != nil || rows.Len == 0 {
-		return err
-	}
-	return m.send(ctx, archived, rows)
 }
 
 // readStored adds the readings that the cluster has in the range to those that are sorted.
@@ -265,26 +214,6 @@ func (m *Import) readStored(ctx context.Context) (n int64, err error) {
 		return cmp.Or(bad, ctx.Err(), m.sorted.add(row[m.schema.Time].I, m.record))
 	})
 	return n, err
-}
-
-func (m *Import) send(ctx context.Context, archived bool, rows *column.Batch) error {
-	frame, err := m.enc.Encode(nil, rows)
-	if tooLarge := err != nil || len(frame) > fsm.MaxChunkBytes; tooLarge && rows.Len > 1 {
-		if err := m.send(ctx, archived, rows.Slice(0, rows.Len/2)); err != nil {
-			return err
-		}
-		return m.send(ctx, archived, rows.Slice(rows.Len/2, rows.Len))
-	} else if err != nil {
-		return err
-	}
-	r := m.request(catalog.ImportAdd)
-	r.Archived = archived
-	r.Frame = base64.StdEncoding.EncodeToString(frame)
-	answer, err := m.core.Import(ctx, r)
-	if err == nil {
-		m.frames, m.Added = answer.Frames, m.Added+int64(rows.Len)
-	}
-	return err
 }
 
 // Finish updates the tables that read the stream.

@@ -48,10 +48,11 @@ type readingInSource struct {
 	source  uint64
 }
 
-func newInstant(s *column.Schema, c *contents) *instant {
+func (m *Import) newInstant() *instant {
+	s, c := m.schema, &m.found
 	have, seen := map[xxh3.Uint128]int{}, map[readingInSource]int{}
 	o := overlap{schema: s, key: c.key, keyed: c.keyed, labels: c.labels, have: have, seen: seen,
-		omitted: map[int]bool{}}
+		completes: m.completes, archived: m.archived, omitted: map[int]bool{}}
 	return &instant{schema: s, points: map[uint64]int{}, have: have, seen: seen, overlap: o}
 }
 

@@ -17,9 +17,14 @@ type overlap struct {
 	keyed  bool
 	labels []int // columns that describe a reading rather than measure something
 
+	completes bool            // see Import
+	archived  map[uint64]bool // likewise
+
 	have map[xxh3.Uint128]int    // see instant
 	seen map[readingInSource]int // likewise
 
+	pairs     []reading    // the completions of the current timestamp
+	completed int          // stored readings that get more values
 	conflicts int          // readings with other values than a stored one of the same device
 	example   string       // the first of them
 	trimmed   int          // readings that are added without some values, because those are stored
@@ -32,7 +37,10 @@ type decoded struct {
 	row      []column.Datum
 	has      string
 	stored   []bool     // of a new reading, by column: an equal stored reading has it; nil = none is equal
-	partners []*decoded // of a stored one
+	partners []*decoded // the equal readings of the other side
+
+	added   []column.Datum // of a stored one, see complete; nil = nothing
+	addedBy uint64         // their source
 }
 
 // decode groups readings by the columns that they have. There are few such groups.
@@ -64,14 +72,17 @@ func addToGroup(groups [][]*decoded, d *decoded) [][]*decoded {
 }
 
 // withoutDuplicates removes what history has of each reading. A stored reading stands for a new one if they are equal
-// in every column that both have. Whatever values no such reading has become a reading of their own.
+// in every column that both have. The values that no such reading has complete one of them. Where that is not possible,
+// they become a reading of their own.
 func (o *overlap) withoutDuplicates(fresh, stored []reading) (rest []reading) {
+	o.pairs = nil
 	if len(fresh) == 0 || len(stored) == 0 {
 		return fresh
 	}
 	all, ours := o.decode(fresh)
-	_, theirs := o.decode(stored)
+	allStored, theirs := o.decode(stored)
 	o.match(ours, theirs, true, func(a, b *decoded) {
+		a.partners = append(a.partners, b)
 		if a.stored == nil {
 			a.stored = make([]bool, len(a.has))
 		}
@@ -83,16 +94,20 @@ func (o *overlap) withoutDuplicates(fresh, stored []reading) (rest []reading) {
 	for i, d := range all {
 		if d.stored == nil {
 			rest, added = append(rest, fresh[i]), append(added, d)
-		} else if cells, part := o.remainder(d); cells != nil {
-			rest, added = append(rest, reading{d.source, cells}), append(added, part)
+		} else if cells, part := o.remainder(d); part != nil {
+			added = append(added, part)
+			if cells != nil {
+				rest = append(rest, reading{d.source, cells})
+			}
 		}
 	}
+	o.pairs = o.completions(allStored)
 	o.noteConflicts(added, theirs)
 	return rest
 }
 
 // remainder encodes a reading without its stored values, but with its time, key and labels. It returns nil if nothing
-// is new. part has only the key and the new values.
+// is new. part has only the key and the new values. If they complete a stored reading, only cells is nil.
 func (o *overlap) remainder(d *decoded) (cells []byte, part *decoded) {
 	has, row := []byte(d.has), slices.Clone(d.row)
 	var omitted []int
@@ -112,13 +127,26 @@ func (o *overlap) remainder(d *decoded) (cells []byte, part *decoded) {
 	if inAnotherFile := omitted != nil && o.have[xxh3.Hash128(cells)] > 0; !isNew || inAnotherFile {
 		return nil, nil
 	}
-	if omitted != nil {
-		o.trimmed++
-	}
 	for _, i := range omitted {
 		o.omitted[i] = true
 	}
-	return cells, &decoded{readingInSource: d.readingInSource, row: d.row, has: string(has)}
+	part = &decoded{readingInSource: d.readingInSource, row: d.row, has: string(has)}
+	switch {
+	case o.completes && o.complete(d, row):
+		return nil, part
+	case o.completes:
+		o.noteConflict(d)
+	case omitted != nil:
+		o.trimmed++
+	}
+	return cells, part
+}
+
+func (o *overlap) noteConflict(d *decoded) {
+	o.conflicts++
+	if o.example == "" {
+		o.example = text.RowJSON(o.schema, d.row)
+	}
 }
 
 // noteConflicts counts the added readings that have a column of a stored one of their device.
@@ -131,10 +159,7 @@ func (o *overlap) noteConflicts(added []*decoded, theirs [][]*decoded) {
 	o.match(ours, theirs, false, func(a, _ *decoded) {
 		if !counted[a] {
 			counted[a] = true
-			o.conflicts++
-		}
-		if o.example == "" {
-			o.example = text.RowJSON(o.schema, a.row)
+			o.noteConflict(a)
 		}
 	})
 }
@@ -162,17 +187,19 @@ func (o *overlap) columns(a, b string, equal bool) (columns []int, comparable bo
 	return columns, comparable
 }
 
-func (o *overlap) join(ours, theirs []*decoded, columns []int, paired func(a, b *decoded)) {
-	values := func(d *decoded) string {
-		var out []byte
-		for _, i := range columns {
-			out = codec.AppendValue(out, o.schema.Fields[i].Type, d.row[i])
-		}
-		return string(out)
+// values encodes some columns of a reading.
+func (o *overlap) values(d *decoded, columns []int) string {
+	var out []byte
+	for _, i := range columns {
+		out = codec.AppendValue(out, o.schema.Fields[i].Type, d.row[i])
 	}
+	return string(out)
+}
+
+func (o *overlap) join(ours, theirs []*decoded, columns []int, paired func(a, b *decoded)) {
 	index := map[string][]*decoded{}
 	for _, b := range theirs {
-		key := values(b)
+		key := o.values(b, columns)
 		index[key] = append(index[key], b)
 	}
 	type search struct {
@@ -181,7 +208,7 @@ func (o *overlap) join(ours, theirs []*decoded, columns []int, paired func(a, b 
 	}
 	next := map[search]int{} // position in index
 	for _, a := range ours {
-		for s := (search{values(a), a.source}); next[s] < len(index[s.key]); {
+		for s := (search{o.values(a, columns), a.source}); next[s] < len(index[s.key]); {
 			b := index[s.key][next[s]]
 			next[s]++
 			if !o.taken(b, a) {

@@ -117,6 +117,29 @@ func (m *Import) Summary() []string {
 	return append(lines, "columns:   "+strings.Join(filled, ", "), fmt.Sprintf("first row: %.400s", c.first))
 }
 
+// Completions describes what happens to stored readings; "" = nothing. It needs Compare.
+func (m *Import) Completions() string {
+	if m.Completed() == 0 {
+		return ""
+	}
+	note := fmt.Sprintf("the files complete %s with more values.", output.Count(m.Completed(), "stored reading"))
+	if m.archives {
+		note += " Archived files do not change: for an archived reading, the archive gets only the added values, " +
+			"as readings of their own." + m.omittedColumns()
+	}
+	return note
+}
+
+// omittedColumns explains what a reading of added values lacks.
+func (m *Import) omittedColumns() string {
+	names := lists.Map(slices.Sorted(maps.Keys(m.overlap.omitted)), func(i int) string { return m.schema.Fields[i].Name })
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" These come without %s, so that no value counts twice. If such a column only describes a "+
+		"reading, as a site number does, keep it with --label %s", strings.Join(names, ", "), names[0])
+}
+
 // Conflicts lists what the user probably does not want to import. It needs Compare.
 func (m *Import) Conflicts() (warnings []string) {
 	replace := fmt.Sprintf("To replace stored readings, first run signalbox forget %s with --from and --to", m.schema.Name)
@@ -125,11 +148,9 @@ func (m *Import) Conflicts() (warnings []string) {
 			"such as %.400s. Both versions would count. %s", output.Count(x.conflicts, "reading"), x.example, replace))
 	}
 	if x := m.overlap; x.trimmed > 0 {
-		names := lists.Map(slices.Sorted(maps.Keys(x.omitted)), func(i int) string { return m.schema.Fields[i].Name })
-		warnings = append(warnings, fmt.Sprintf("history has %s with only some values of the files. The missing "+
-			"values are added as readings of their own without %s, so that no value counts twice. "+
-			"If such a column only describes a reading, as a site number does, keep it with --label %s. %s",
-			output.Count(x.trimmed, "reading"), strings.Join(names, ", "), names[0], replace))
+		warnings = append(warnings, fmt.Sprintf("history has %s with only some values of the files, and cannot "+
+			"complete readings until all nodes are upgraded. The missing values are added as readings of their own, "+
+			"which can turn the results of lag and max_by NULL.%s", output.Count(x.trimmed, "reading"), m.omittedColumns()))
 	}
 	if names := m.forgotten.found(); names != nil {
 		warnings = append(warnings, "the files would bring back forgotten devices: "+ddl.Few(names, 5))

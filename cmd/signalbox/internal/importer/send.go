@@ -1,0 +1,133 @@
+package importer
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"maps"
+	"slices"
+
+	"signalbox/core/catalog"
+	"signalbox/core/fsm"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/errcode"
+)
+
+// A frame is sent when it has so many rows, or so many bytes before compression.
+const (
+	frameRows  = 16 << 10
+	frameBytes = 2 << 20
+)
+
+var errTooLarge = errcode.Errorf(errcode.Invalid, "a completed reading exceeds %d bytes (MaxChunkBytes)", fsm.MaxChunkBytes)
+
+// pass is one kind of frame.
+type pass struct {
+	do       string // catalog.ImportComplete or catalog.ImportAdd
+	archived bool   // its values come from the archive
+}
+
+func (p pass) rowsPerReading() int {
+	if p.do == catalog.ImportComplete {
+		return 2
+	}
+	return 1
+}
+
+// Send stores the readings and values that the cluster lacks in its history. It needs Compare.
+func (m *Import) Send(ctx context.Context) error {
+	fromArchive := slices.Contains(slices.Collect(maps.Values(m.archived)), true)
+	// Completing moves a reading to the end of the log, and added ones of the same time have to follow it.
+	for _, do := range []string{catalog.ImportComplete, catalog.ImportAdd} {
+		if do == catalog.ImportComplete && m.Completed() == 0 {
+			continue
+		}
+		if fromArchive {
+			if err := m.sendAll(ctx, pass{do, true}); err != nil {
+				return err
+			}
+		}
+		if err := m.sendAll(ctx, pass{do, false}); err != nil {
+			return err
+		}
+	}
+	m.Known -= int64(m.Completed())
+	return nil
+}
+
+// Completed counts the stored readings that get more values. It needs Compare.
+func (m *Import) Completed() int { return m.overlap.completed }
+
+func (m *Import) sendAll(ctx context.Context, p pass) error {
+	rows, bytes, done := column.NewBatch(m.schema, 0), 0, int64(0)
+	same := m.newInstant()
+	m.Known = 0
+	err := m.sorted.each(func(records [][]byte) error {
+		list, known := same.missing(records)
+		if p.do == catalog.ImportComplete {
+			list = same.overlap.pairs
+		}
+		m.Known += int64(known)
+		done += int64(len(records))
+		for _, x := range list {
+			if m.archived[x.source] != p.archived {
+				continue
+			}
+			r := codec.NewReader(x.cells, "reading")
+			for _, c := range rows.Cols {
+				r.AppendTo(c)
+			}
+			rows.Len++
+			bytes += len(x.cells)
+		}
+		if rows.Len < frameRows && bytes < frameBytes {
+			return ctx.Err()
+		}
+		err := m.send(ctx, p, rows)
+		rows = column.NewBatch(m.schema, rows.Len)
+		bytes = 0
+		m.opt.Progress("sending", done, m.Rows+m.stored)
+		return err
+	})
+	if err != nil || rows.Len == 0 {
+		return err
+	}
+	return m.send(ctx, p, rows)
+}
+
+// send halves a frame until it fits in a log entry.
+func (m *Import) send(ctx context.Context, p pass, rows *column.Batch) error {
+	half := rows.Len / p.rowsPerReading() / 2 * p.rowsPerReading()
+	frame, err := m.enc.Encode(nil, rows)
+	if err == nil && (len(frame) <= fsm.MaxChunkBytes || half == 0) {
+		if err = m.sendFrame(ctx, p, frame, rows.Len); !errors.Is(err, errTooLarge) {
+			return err
+		}
+	}
+	if half == 0 {
+		return err
+	}
+	if err := m.send(ctx, p, rows.Slice(0, half)); err != nil {
+		return err
+	}
+	return m.send(ctx, p, rows.Slice(half, rows.Len))
+}
+
+func (m *Import) sendFrame(ctx context.Context, p pass, frame []byte, rows int) error {
+	r := m.request(p.do)
+	r.Archived = p.archived
+	r.Frame = base64.StdEncoding.EncodeToString(frame)
+	answer, err := m.core.Import(ctx, r)
+	if err != nil {
+		return err
+	}
+	if answer.TooLarge {
+		return errTooLarge
+	}
+	m.frames = answer.Frames
+	if p.do == catalog.ImportAdd {
+		m.Added += int64(rows)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"signalbox/core/deliver"
+	"signalbox/core/fsm"
+	"signalbox/core/internal/completion"
+	"signalbox/engine"
+	"signalbox/engine/errcode"
+)
+
+const pollArchive = 100 * time.Millisecond
+
+// completeReadings adds values to stored readings. It waits while the archive writes any of them.
+func (c *Catalog) completeReadings(ctx context.Context, stream engine.TableInfo, x fsm.ImportStep) error {
+	if err := c.needs("completing stored readings", engine.FeatureCompletedReadings); err != nil {
+		return err
+	}
+	for {
+		cursor := c.archiveCursor(stream.Name)
+		moved := func() bool { return c.archiveCursor(stream.Name).Version != cursor.Version }
+		err := c.tryCompletion(ctx, stream, x, cursor)
+		overtaken := errcode.Of(err) == errcode.Conflict && c.archiveCursor(stream.Name).Next != cursor.Next
+		if !overtaken && !errors.Is(err, completion.ErrArchiving) {
+			return err
+		}
+		if cursor.Error != "" {
+			return errcode.Errorf(errcode.Conflict, "%w, and has to finish first, but fails: %s", err, cursor.Error)
+		}
+		for !moved() {
+			if !deliver.Pause(ctx, pollArchive) {
+				return ctx.Err()
+			}
+		}
+	}
+}
+
+func (c *Catalog) tryCompletion(ctx context.Context, stream engine.TableInfo, x fsm.ImportStep,
+	cursor fsm.ArchiveCursor) (err error) {
+	step := &completion.Step{}
+	if c.imports(stream.Name).Frames == x.After { // otherwise the state machine tells a retry from another import
+		step, err = completion.Build(ctx, c.History(), completion.Request{Stream: stream, Frame: x.Frame,
+			FromArchive: x.Digest == fsm.FromArchive, Archiving: c.Archive != nil,
+			Archived: cursor.Done, Announced: cursor.Next})
+		if err != nil {
+			return err
+		}
+	}
+	step.Request = xxh3.Hash(x.Frame)
+	item := fsm.CompleteItem(x, step)
+	if len(item.Data) > fsm.MaxChunkBytes {
+		return completion.ErrTooLarge
+	}
+	_, err = c.submit(ctx, item)
+	return err
+}
+
+func (c *Catalog) archiveCursor(stream string) fsm.ArchiveCursor {
+	if s, ok := c.State.(interface{ Archived() []fsm.ArchiveCursor }); ok {
+		for _, cursor := range s.Archived() {
+			if strings.EqualFold(cursor.Stream, stream) {
+				return cursor
+			}
+		}
+	}
+	return fsm.ArchiveCursor{}
+}

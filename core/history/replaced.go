@@ -1,0 +1,122 @@
+package history
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"signalbox/core/packed"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/batch"
+)
+
+// History never edits a reading. To complete one, a log entry stores a copy with more values and a tombstone for the
+// original. That tombstone names readings by origin and position, and its UpTo is the entry before the copies.
+
+// Run identifies consecutive readings of one batch.
+type Run struct {
+	Origin      engine.Origin
+	First, Rows int
+}
+
+// Fields implements wire.Record.
+func (r *Run) Fields(f *wire.Fields) {
+	f.String(&r.Origin.Agent)
+	wire.Uint(f, &r.Origin.Epoch, &r.Origin.Seq)
+	wire.Uint(f, &r.First, &r.Rows)
+}
+
+func runFields(list *[]Run) wire.RecordFunc {
+	return func(f *wire.Fields) { wire.List(f, list, math.MaxInt, "runs", func(r *Run) { r.Fields(f) }) }
+}
+
+// EncodeRuns returns a value for Forgotten.Replaced. It sorts the runs and stores their differences, so that regular
+// readings compress to almost nothing.
+func EncodeRuns(runs []Run) []byte {
+	runs = slices.SortedFunc(slices.Values(runs), func(a, b Run) int {
+		return cmp.Or(cmp.Compare(a.Origin.Agent, b.Origin.Agent), cmp.Compare(a.Origin.Epoch, b.Origin.Epoch),
+			cmp.Compare(a.Origin.Seq, b.Origin.Seq), cmp.Compare(a.First, b.First))
+	})
+	for i := len(runs) - 1; i > 0; i-- {
+		if runs[i].Origin == runs[i-1].Origin {
+			runs[i].First -= runs[i-1].First
+		}
+		runs[i].Origin.Seq -= runs[i-1].Origin.Seq
+	}
+	return packed.Pack(wire.AppendRecord(nil, runFields(&runs)))
+}
+
+// runSet has the runs of each batch, in order of position.
+type runSet map[engine.Origin][]Run
+
+func decodeRuns(data []byte) (runSet, error) {
+	var runs []Run
+	record, err := packed.Text(data)
+	if err == nil {
+		err = wire.ReadRecord(record, "replaced readings", runFields(&runs))
+	}
+	if err != nil {
+		return nil, err
+	}
+	set := make(runSet, len(runs))
+	var previous Run
+	for _, r := range runs {
+		r.Origin.Seq += previous.Origin.Seq
+		if r.Origin == previous.Origin {
+			r.First += previous.First
+		}
+		set[r.Origin] = append(set[r.Origin], r)
+		previous = r
+	}
+	return set, nil
+}
+
+// matching returns the rows of a batch that are in the set. Without an origin, any row may be.
+func (set runSet) matching(b *engine.StreamBatch, hasOrigin bool) (rows []int32) {
+	if !hasOrigin {
+		return batch.Ordinals(b.Rows.Len)
+	}
+	runs, end := set[b.Origin], b.First+b.Rows.Len
+	i, _ := slices.BinarySearchFunc(runs, b.First, func(r Run, at int) int { return cmp.Compare(r.First+r.Rows, at) })
+	for ; i < len(runs) && runs[i].First < end; i++ {
+		for at := max(runs[i].First, b.First); at < min(runs[i].First+runs[i].Rows, end); at++ {
+			rows = append(rows, int32(at-b.First))
+		}
+	}
+	return rows
+}
+
+func (f Forgotten) replaces() bool { return len(f.Replaced) > 0 }
+
+// replacesAfter reports whether the copies are in a later entry.
+func (f Forgotten) replacesAfter(index uint64) bool { return f.replaces() && f.UpTo >= index }
+
+// activeTombstones leaves out those whose copies are not stored yet, so that no view lacks both versions.
+func (s *Store) activeTombstones() []Forgotten {
+	n := len(s.forgotten)
+	for n > 0 && s.forgotten[n-1].replacesAfter(s.last) {
+		n--
+	}
+	return s.forgotten[:n]
+}
+
+// emptyExpired frees the runs of tombstones whose entries retention has dropped. The tombstones keep their places,
+// because files count how many they have applied.
+func (s *Store) emptyExpired(list []Forgotten) {
+	none := EncodeRuns(nil)
+	for i, f := range list {
+		beforeOldest := len(s.stored) > 0 && f.UpTo <= s.stored[0].head.after
+		if f.replaces() && beforeOldest && s.manifest.absent.holds(f.UpTo) {
+			list[i].Replaced = none
+		}
+	}
+}
+
+// FirstIndex is that of the oldest entry; 0 = there is none.
+func (v *View) FirstIndex() uint64 {
+	if v.len() == 0 {
+		return 0
+	}
+	return v.at(0).head.first
+}

@@ -1,0 +1,228 @@
+package completion
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"signalbox/core/history"
+	"signalbox/core/internal/job"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+	"signalbox/engine/lists"
+)
+
+// ErrTooLarge asks for a request with fewer readings.
+var ErrTooLarge = errors.New("the completed readings do not fit in a log entry")
+
+// Request says which readings get which values.
+type Request struct {
+	Stream engine.TableInfo
+	// Frame has two rows in the declared columns for each reading: as it is stored, and as the archive gets the added
+	// values. The second row fills the NULLs of the first.
+	Frame       []byte
+	FromArchive bool // the archive has the added values already
+
+	Archived, Announced uint64 // the last entry that the archive has written, and the last that it has begun
+	Archiving           bool   // an archive is configured
+}
+
+type builder struct {
+	Request
+	fit     *engine.Engine // has the stream declared and runs nothing
+	pairs   *column.Batch
+	wanted  map[string][]int // by the cells of a stored reading: rows of pairs with values to add
+	step    Step
+	copies  []*column.Batch
+	schemas map[string]int // position in copies
+}
+
+// Build finds the readings in history and returns the step that replaces them.
+func Build(ctx context.Context, view *history.View, r Request) (*Step, error) {
+	b, err := newBuilder(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := b.scan(ctx, view); err != nil {
+		return nil, err
+	}
+	if len(b.wanted) > 0 {
+		return nil, errcode.Errorf(errcode.Conflict, "readings of %s expired or were forgotten during the import",
+			r.Stream.Name)
+	}
+	for _, rows := range b.copies {
+		frame, err := wire.EncodeFrame(nil, rows)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrTooLarge, err)
+		}
+		b.step.frames = append(b.step.frames, frame)
+	}
+	b.step.Replaced = history.EncodeRuns(lists.Map(b.step.runs, func(r run) history.Run { return r.Run }))
+	b.step.Oldest = view.FirstIndex()
+	return &b.step, nil
+}
+
+func newBuilder(r Request) (b *builder, err error) {
+	b = &builder{Request: r, fit: engine.New(engine.Options{}), wanted: map[string][]int{}, schemas: map[string]int{}}
+	if b.pairs, err = new(wire.Readings).Frame(r.Frame, &wire.FrameBuffer{}, nil); err != nil {
+		return nil, errcode.Errorf(errcode.Invalid, "import: frame: %w", err)
+	}
+	if !job.SameFields(r.Stream.Schema, b.pairs.Schema) {
+		return nil, errcode.Errorf(errcode.Conflict, "the readings do not have the columns of %s: repeat the import",
+			r.Stream.Name)
+	}
+	if b.pairs.Len == 0 || b.pairs.Len%2 != 0 {
+		return nil, errcode.Errorf(errcode.Invalid, "import: complete needs two rows for each reading")
+	}
+	for row := 0; row < b.pairs.Len; row += 2 {
+		key := cells(b.pairs, row)
+		b.wanted[key] = append(b.wanted[key], row+1)
+	}
+	times := b.pairs.Cols[r.Stream.Schema.Time].I64[:b.pairs.Len]
+	b.step.Times = engine.Period{From: slices.Min(times), To: slices.Max(times) + 1}
+	return b, b.fit.Execute(r.Stream.SQL)
+}
+
+func cells(rows *column.Batch, row int) string {
+	var out []byte
+	for _, c := range rows.Cols {
+		d := c.Datum(row)
+		if math.IsNaN(d.F) {
+			d.F = math.NaN() // they differ in their bits
+		}
+		out = codec.AppendValue(out, c.Type, d)
+	}
+	return string(out)
+}
+
+func (b *builder) scan(ctx context.Context, view *history.View) error {
+	if err := view.Whole(); err != nil {
+		return err
+	}
+	for _, block := range view.Blocks(history.Gap{UpTo: math.MaxUint64}) {
+		if _, times := block.Times(b.Stream.Schema); !times.Overlaps(StoredTimes(b.step.Times)) {
+			continue
+		}
+		ask := history.Ask{Streams: []string{b.Stream.Name}, After: block.After, UpTo: block.UpTo}
+		err := view.Entries(ask, func(in *engine.Input) error {
+			for i := range in.Batches {
+				if err := b.batch(in.Index, &in.Batches[i]); err != nil {
+					return err
+				}
+			}
+			return ctx.Err()
+		})
+		if err != nil || len(b.wanted) == 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+// batch copies the wanted readings of a stored batch.
+func (b *builder) batch(index uint64, stored *engine.StreamBatch) error {
+	declared, accepted := b.fit.Accept(stored)
+	for _, at := range accepted {
+		row := int(at)
+		if !b.step.Times.Holds(declared.Cols[declared.Schema.Time].I64[row]) {
+			continue
+		}
+		values, found := b.take(cells(declared, row))
+		if !found {
+			continue
+		}
+		x := copyOf(stored.Rows, declared, row)
+		if err := b.markUnarchived(x, index, stored, row, b.fill(x, values)); err != nil {
+			return err
+		}
+		b.add(x, history.Run{Origin: stored.Origin, First: stored.First + row, Rows: 1})
+	}
+	return nil
+}
+
+// take returns the row of pairs with the values for a stored reading.
+func (b *builder) take(key string) (values int, found bool) {
+	rows, found := b.wanted[key]
+	if !found {
+		return 0, false
+	}
+	b.wanted[key] = rows[1:]
+	if len(rows) == 1 {
+		delete(b.wanted, key)
+	}
+	return rows[0], true
+}
+
+// fill adds a row of pairs to a copy. It returns the columns of that row, or nil if none of them was missing.
+func (b *builder) fill(x *reading, values int) (columns []string) {
+	changed := false
+	for i, c := range b.pairs.Cols {
+		if c.IsNull(values) {
+			continue
+		}
+		f := b.pairs.Schema.Fields[i]
+		columns = append(columns, f.Name)
+		if c.IsNull(values - 1) {
+			x.set(f, c.Datum(values))
+			changed = true
+		}
+	}
+	if !changed {
+		return nil
+	}
+	return columns
+}
+
+func (b *builder) add(x *reading, position history.Run) {
+	schema := string(codec.AppendSchema(nil, &x.schema))
+	frame, known := b.schemas[schema]
+	if !known {
+		frame = len(b.copies)
+		b.schemas[schema] = frame
+		b.copies = append(b.copies, column.NewBatch(&x.schema, 0))
+	}
+	b.copies[frame].AppendRow(x.values...)
+	if n := len(b.step.runs); n > 0 {
+		last := &b.step.runs[n-1]
+		if last.frame == frame && last.Origin == position.Origin && last.First+last.Rows == position.First {
+			last.Rows++
+			return
+		}
+	}
+	b.step.runs = append(b.step.runs, run{position, frame})
+}
+
+// reading is a copy under construction, in its stored fields.
+type reading struct {
+	schema column.Schema
+	values []column.Datum
+}
+
+// copyOf gives the copy the time at which the original counts, which the engine may have corrected.
+func copyOf(stored, declared *column.Batch, row int) *reading {
+	s := stored.Schema
+	x := &reading{schema: column.Schema{Name: s.Name, Time: s.Time, Fields: slices.Clone(s.Fields)}}
+	x.values = lists.Map(stored.Cols, func(c *column.Column) column.Datum { return c.Datum(row) })
+	eventTime := declared.Schema.Fields[declared.Schema.Time]
+	if ddl.Ordinal(s, eventTime.Name) < 0 {
+		eventTime.Name = s.Fields[s.Time].Name
+	}
+	x.set(eventTime, declared.Cols[declared.Schema.Time].Datum(row))
+	return x
+}
+
+func (x *reading) set(f column.Field, value column.Datum) {
+	if i := ddl.Ordinal(&x.schema, f.Name); i >= 0 {
+		x.schema.Fields[i].Type = f.Type
+		x.values[i] = value
+		return
+	}
+	x.schema.Fields = append(x.schema.Fields, f)
+	x.values = append(x.values, value)
+}
