@@ -21,15 +21,17 @@ type feature struct {
 	Geometry   *geometry
 	CRS        json.RawMessage
 
-	line int
-	wkt  string // "" = it has no geometry
+	line  int
+	wkt   string   // "" = it has no geometry
+	point []string // its longitude and latitude, if it is a Point
 }
 
 // geoFile is a GeoJSON file, read as a whole.
 type geoFile struct {
 	features []feature
-	ordinal  int  // of the column that gets the geometry; -1 = none
-	guessed  bool // that column has none of geometryNames
+	ordinal  int   // of the column that gets the geometry; -1 = none
+	guessed  bool  // that column has none of geometryNames
+	position []int // the columns for the longitude and latitude of a point; nil = none
 }
 
 // geometryNames are what the column for the geometry is usually called, in order of preference.
@@ -77,6 +79,7 @@ func (t *reader) readGeoJSON() error {
 		}
 	}
 	t.geo = &geoFile{features: features}
+	t.choosePositionColumns()
 	t.chooseGeometryColumn()
 	return nil
 }
@@ -123,7 +126,36 @@ func (f *feature) convert() (err error) {
 	}
 	f.wkt, err = f.Geometry.wkt()
 	f.Geometry = nil
+	if position, isPoint := strings.CutPrefix(f.wkt, "POINT("); isPoint {
+		f.point = strings.Fields(strings.TrimSuffix(position, ")"))
+	}
 	return err
+}
+
+// positionNames match the columns of a longitude and a latitude: by their plain names, or else as in stop_lon.
+var positionNames = [][2]*regexp.Regexp{
+	{regexp.MustCompile(`(?i)^(lon|lng|long|longitude)$`), regexp.MustCompile(`(?i)^(lat|latitude)$`)},
+	{regexp.MustCompile(`(?i)_(lon|lng|long|longitude)$`), regexp.MustCompile(`(?i)_(lat|latitude)$`)},
+}
+
+// choosePositionColumns takes the only pair of such columns that can hold degrees.
+func (t *reader) choosePositionColumns() {
+	for _, names := range positionNames {
+		var found [2][]int
+		for i, f := range t.schema.Fields {
+			kind := f.Type.Kind
+			fractional := kind.Storage() == column.StoreF64 || kind == column.Decimal
+			for axis, name := range names {
+				if fractional && name.MatchString(f.Name) {
+					found[axis] = append(found[axis], i)
+				}
+			}
+		}
+		if len(found[0]) == 1 && len(found[1]) == 1 {
+			t.geo.position = slices.Concat(found[0], found[1])
+			return
+		}
+	}
 }
 
 // chooseGeometryColumn takes a STRING column that no property fills: one of geometryNames, or else the only one.
@@ -170,6 +202,12 @@ func (t *reader) eachFeature(_ io.Reader, row func(line int) error) error {
 			t.named[o] = true
 			t.cells[o] = cell{f.wkt, f.wkt != ""}
 		}
+		for axis, o := range t.geo.position {
+			if f.point != nil && t.cells[o].text == "" {
+				t.named[o] = true
+				t.cells[o] = cell{f.point[axis], true}
+			}
+		}
 		if err := row(f.line); err != nil {
 			return err
 		}
@@ -188,8 +226,10 @@ func (t *reader) fills(properties map[string]json.RawMessage, ordinal int) bool 
 
 // notes say where the geometry went, unless that is obvious.
 func (g *geoFile) notes(schema *column.Schema) []string {
+	isShape := func(f feature) bool { return f.wkt != "" && f.point == nil }
 	switch {
 	case g == nil:
+	case g.ordinal < 0 && g.position != nil && !slices.ContainsFunc(g.features, isShape):
 	case g.ordinal < 0:
 		return []string{"the geometry is left out: declare a column geometry STRING for it"}
 	case g.guessed:

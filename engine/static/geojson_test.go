@@ -81,3 +81,26 @@ func TestGeoJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestAPointFillsLatitudeAndLongitude(t *testing.T) {
+	for _, c := range []struct{ columns, properties, want string }{
+		{"lat lon", "", `{"lat":60.125,"lon":-24.875} []`},
+		{"stop_lng stop_lat", `"stop_lat": null`, `{"stop_lng":-24.875,"stop_lat":60.125} []`},
+		{"Latitude Longitude", `"latitude": 1.5, "longitude": 2.5`, `{"Latitude":1.5,"Longitude":2.5} []`},
+		{"a_lat a_lon b_lat b_lon", `"a_lat": 1.5`, `{"a_lat":1.5} [not in the file`},
+	} {
+		schema := &column.Schema{Name: "stops", Time: -1}
+		for name := range strings.FieldsSeq(c.columns) {
+			schema.Fields = append(schema.Fields, column.Field{Name: name, Type: column.Of(column.Double)})
+		}
+		file := `{"type": "Feature", "geometry": {"type": "Point", "coordinates": [-24.875, 60.125, 9]}, ` +
+			`"properties": {` + c.properties + `}}`
+		rows, err := Read(Text(file), schema, Options{GeoJSON: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(text.RowJSON(schema, rows.Row(0)), " ", rows.Notes); !strings.HasPrefix(got, c.want) {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+	}
+}
