@@ -125,6 +125,8 @@ const (
 
 	// FeatureCompletedReadings lets an import add values to stored readings.
 	FeatureCompletedReadings Feature = 6
+	// FeaturePlainChannels lets another value under one timestamp begin a message, also in a column without a FILTER.
+	FeaturePlainChannels Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

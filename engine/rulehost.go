@@ -32,9 +32,10 @@ func (h ruleHost) Features() rules.Features {
 			DeviceTime:  FeatureAlertDeviceTime.At(level),
 			Unconfirmed: FeatureUnconfirmedAlerts.At(level),
 		},
-		StuckClocks: FeatureStuckClocks.At(level),
-		WholeRows:   FeatureWholeRows.At(level),
-		OnlyJoined:  FeatureIncrementalUpdates.At(level),
+		StuckClocks:   FeatureStuckClocks.At(level),
+		WholeRows:     FeatureWholeRows.At(level),
+		PlainChannels: FeaturePlainChannels.At(level),
+		OnlyJoined:    FeatureIncrementalUpdates.At(level),
 	}
 }
 

@@ -102,6 +102,24 @@ func TestRuleOnLatestValuesSeesWholeMessages(t *testing.T) {
 	}
 }
 
+func TestAnotherValueBeginsAMessage(t *testing.T) {
+	const latest = "SELECT bus, max(time) AS time, max_by(n, time) AS n%s FROM STREAM door GROUP BY bus"
+	const newest = "SELECT time, bus, n FROM (SELECT *, row_number() OVER (PARTITION BY bus ORDER BY time DESC) AS r " +
+		"FROM STREAM door) WHERE r = 1"
+	const channels = ", max_by(n, time) FILTER (WHERE n > 50) AS a, max_by(n, time) FILTER (WHERE n < 50) AS b"
+	for _, query := range []string{fmt.Sprintf(latest, ""), newest, fmt.Sprintf(latest, channels)} {
+		rules := "{alert: Fault, from: t, by: [bus], expr: n > 50}"
+		if strings.Contains(query, "FILTER") { // for this rule the rows stay one message
+			rules += ", {alert: Half, from: t, by: [bus], expr: a > 0 AND b IS NULL, value: n}"
+		}
+		w := newNetwork(t, engine.Level, 1, "CREATE STREAMING TABLE t AS "+query+";")
+		w.entry(rulesItem("groups: [{name: g, rules: [" + rules + "]}]"))
+		w.links[0].live = []sample{{"door", "b0", w.clock, 70}, {"door", "b0", w.clock, 10}}
+		w.pass(1)
+		w.expectAlerts(query, "Fault firing", "Fault resolved")
+	}
+}
+
 func TestRuleOnATableWithoutATime(t *testing.T) {
 	w := newNetwork(t, engine.Level, 2, `CREATE STREAMING TABLE total OPTIONS (mode 'update') AS
 SELECT sum(n) AS n FROM (SELECT bus, max_by(n, time) AS n FROM STREAM door GROUP BY bus);`)

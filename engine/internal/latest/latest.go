@@ -18,6 +18,7 @@ type View struct {
 	Table   string    // that has the aggregate
 	Node    plan.Node // an Aggregate, or an Analytic that keeps the newest row
 	Columns []int     // of Node's output
+	Judged  []int     // those of them on which the conditions of the rule depend
 	Filters bool      // it can leave rows out
 
 	schema *column.Schema
@@ -32,8 +33,9 @@ type stage struct {
 }
 
 // Find returns the view behind a scan, or nil if it reads anything but keys, latest values and their time.
-func Find(cat *ddl.Catalog, scan *plan.Scan) *View {
-	v := &View{Columns: scan.Columns, schema: cat.Find(scan.Table).Schema}
+// judged are the columns of the scan that the conditions read.
+func Find(cat *ddl.Catalog, scan *plan.Scan, judged []int) *View {
+	v := &View{Columns: scan.Columns, Judged: judged, schema: cat.Find(scan.Table).Schema}
 	for n := plan.Node(scan); ; {
 		switch x := n.(type) {
 		case *plan.Scan:
@@ -49,14 +51,12 @@ func Find(cat *ddl.Catalog, scan *plan.Scan) *View {
 			}
 			v.stages = append(v.stages, stage{node: x})
 			v.Filters = true
+			v.Judged = expr.Columns(slices.Clone(v.Judged), x.Cond)
 			v.Columns, n = expr.Columns(slices.Clone(v.Columns), x.Cond), x.Input
 		case *plan.Project:
 			v.stages = append(v.stages, stage{x, v.Columns})
-			var below []int
-			for _, c := range v.Columns {
-				below = expr.Columns(below, x.Exprs[c])
-			}
-			v.Columns, n = below, x.Input
+			v.Judged = inputsOf(x, v.Judged)
+			v.Columns, n = inputsOf(x, v.Columns), x.Input
 		case *plan.Aggregate:
 			if !onlyLatest(x, v.Columns) {
 				return nil
@@ -73,6 +73,13 @@ func Find(cat *ddl.Catalog, scan *plan.Scan) *View {
 			return nil
 		}
 	}
+}
+
+func inputsOf(p *plan.Project, columns []int) (below []int) {
+	for _, c := range columns {
+		below = expr.Columns(below, p.Exprs[c])
+	}
+	return below
 }
 
 // newestRow reports row_number() OVER (PARTITION BY … ORDER BY time DESC) with a limit of one row.

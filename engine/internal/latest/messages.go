@@ -44,30 +44,69 @@ func (l *linker) link(keys []*column.Column, rows []int32) []int32 {
 	return l.before
 }
 
-// keepWholeMessages drops the versions that show a part of a message.
-//
-// The rows of one key and timestamp in a batch are one message, and only the version after the last of them has ever
-// existed. But a message sets a column with a FILTER once: another value for it begins the next message, as when a
-// clock is frozen.
-func (r *Recorder) keepWholeMessages(in *stream.Tapped, rows, before []int32, v *Versions) {
+// linkMessages notes which rows of a batch share their key and timestamp. before is the result of linker.link.
+func (r *Recorder) linkMessages(in *stream.Tapped, rows, before []int32, v *Versions) {
 	times := r.times(in)
-	var partial []bool
-	var set []uint64 // by row: the columns with a FILTER that its message has set so far
 	for i, j := range before {
 		if j < 0 || times.I64[rows[i]] != times.I64[rows[j]] {
 			continue
 		}
-		if partial == nil {
-			partial, set = make([]bool, len(rows)), make([]uint64, len(rows))
+		if v.previous == nil {
+			v.previous = slices.Repeat([]int32{-1}, len(rows))
+			v.sets = lists.Map(rows, func(row int32) uint64 { return r.sets(in, row) })
 		}
-		earlier := set[j] | r.sets(in, rows[j])
-		if !r.differs(in, v, earlier&r.sets(in, rows[i]), int(j), i) {
-			partial[j], set[i] = true, earlier
+		v.previous[i] = j
+	}
+}
+
+// Messages leaves out the versions that show a part of a message.
+//
+// The rows of one key and timestamp in a batch are one message, and only the version after the last of them has ever
+// existed. But a message sets each channel once: another value for it begins the next message, as when a fault comes
+// and goes within a second. The channels are the columns with a FILTER, and those that the caller names.
+func (r *Recorder) Messages(v Versions, channels []int) *Versions {
+	if v.previous == nil {
+		return &v
+	}
+	channels = slices.DeleteFunc(slices.Clone(channels), func(c int) bool {
+		return r.aggregate != nil && slices.Contains(r.filtered, c-len(r.aggregate.Keys))
+	})
+	partial := make([]bool, v.Rows.Len)
+	set := make([]uint64, v.Rows.Len) // by row: the columns with a FILTER that its message has set so far
+	for i, j := range v.previous {
+		if j < 0 {
+			continue
+		}
+		earlier := set[j] | v.sets[j]
+		overwrites := func(c int) bool { return v.overwrites(v.Rows.Cols[c], i, partial) }
+		if !r.differs(&v, earlier&v.sets[i], int(j), i) && !slices.ContainsFunc(channels, overwrites) {
+			partial[j] = true
+			set[i] = earlier
 		}
 	}
 	if slices.Contains(partial, true) {
 		v.drop(partial)
 	}
+	return &v
+}
+
+// overwrites reports whether row i changes a value that the message before it has set. NULL sets nothing.
+func (v *Versions) overwrites(c *column.Column, i int, partial []bool) bool {
+	if c.IsNull(i) {
+		return false
+	}
+	j := v.previous[i]
+	for c.IsNull(int(j)) {
+		if j = v.previous[j]; j < 0 || !partial[j] {
+			return false
+		}
+	}
+	return !sameCell(c, i, int(j))
+}
+
+func sameCell(c *column.Column, i, j int) bool {
+	var a, b [32]byte
+	return bytes.Equal(codec.AppendCell(a[:0], c, i), codec.AppendCell(b[:0], c, j))
 }
 
 // times returns the event times of the rows.
@@ -90,11 +129,10 @@ func (r *Recorder) sets(in *stream.Tapped, row int32) (bits uint64) {
 }
 
 // differs reports whether two versions differ in one of some columns with a FILTER.
-func (r *Recorder) differs(in *stream.Tapped, v *Versions, bits uint64, i, j int) bool {
-	var a, b [32]byte
+func (r *Recorder) differs(v *Versions, bits uint64, i, j int) bool {
 	for n, call := range r.filtered {
-		c := v.Rows.Cols[len(in.Keys)+call]
-		if bits>>(n%64)&1 != 0 && !bytes.Equal(codec.AppendCell(a[:0], c, i), codec.AppendCell(b[:0], c, j)) {
+		c := v.Rows.Cols[len(r.aggregate.Keys)+call]
+		if bits>>(n%64)&1 != 0 && !sameCell(c, i, j) {
 			return true
 		}
 	}

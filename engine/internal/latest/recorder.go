@@ -17,6 +17,9 @@ type Versions struct {
 
 	source stream.Batch
 	from   []int32 // row of source; nil = the same
+
+	previous []int32  // by row: the one before it with its key and timestamp, or -1; nil = no row has one
+	sets     []uint64 // by row, with previous: see Recorder.sets
 }
 
 // Agent returns who sent the reading behind a row; "" = not known.
@@ -112,7 +115,7 @@ func (r *Recorder) Record(in stream.Tapped) {
 		}
 	}
 	if r.WholeMessages {
-		r.keepWholeMessages(&in, rows, before, &v)
+		r.linkMessages(&in, rows, before, &v)
 	}
 	r.versions = append(r.versions, v)
 }

@@ -24,9 +24,10 @@ type Host interface {
 // Features says which behaviour the feature level has enabled.
 type Features struct {
 	alert.Features
-	StuckClocks bool // see alert.Observation
-	WholeRows   bool // rules see no part of a message, and wait for the rest of a window
-	OnlyJoined  bool // only a change of a joined table makes a rule evaluate its last readings again
+	StuckClocks   bool // see alert.Observation
+	WholeRows     bool // rules see no part of a message, and wait for the rest of a window
+	PlainChannels bool // a column without a FILTER can begin a message too
+	OnlyJoined    bool // only a change of a joined table makes a rule evaluate its last readings again
 }
 
 // Clock is the time of the current or last entry, in µs.

@@ -63,7 +63,7 @@ func (r *Runner) latestView(rule int) *latest.View {
 	if len(p.reeval.scans) != 1 || p.reeval.clocked { // now() would misjudge an old version
 		return nil
 	}
-	v := latest.Find(declared, p.reeval.scans[0])
+	v := latest.Find(declared, p.reeval.scans[0], p.reeval.read[0])
 	if v == nil || !v.Filters {
 		return v
 	}
@@ -92,10 +92,15 @@ func (r *Runner) feedVersions(rule int, table Relation) (complete bool, err erro
 		return false, nil
 	}
 	view := r.latest.views[rule]
-	versions := r.latest.recorders[view.Table].Versions()
+	recorder := r.latest.recorders[view.Table]
+	var channels []int
+	if r.host.Features().PlainChannels {
+		channels = view.Judged
+	}
+	versions := recorder.Versions()
 	disordered := r.set.Disordered()
 	for i := range versions {
-		v := &versions[i]
+		v := recorder.Messages(versions[i], channels)
 		in := input{backlog: v.Backlog}
 		in.Rows, in.hidden = view.Rows(v)
 		if v.Agent(0) != "" {
