@@ -127,6 +127,8 @@ const (
 	FeatureCompletedReadings Feature = 6
 	// FeaturePlainChannels lets another value under one timestamp begin a message, also in a column without a FILTER.
 	FeaturePlainChannels Feature = 6
+	// FeatureRepeatTexts lets a repeated timestamp update the value, labels and annotations of an active alert.
+	FeatureRepeatTexts Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

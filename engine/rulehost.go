@@ -30,6 +30,7 @@ func (h ruleHost) Features() rules.Features {
 			Frontiers:   FeatureDeviceWatermarks.At(level),
 			Episodes:    FeatureAlertEpisodes.At(level),
 			DeviceTime:  FeatureAlertDeviceTime.At(level),
+			RepeatTexts: FeatureRepeatTexts.At(level),
 			Unconfirmed: FeatureUnconfirmedAlerts.At(level),
 		},
 		StuckClocks:   FeatureStuckClocks.At(level),

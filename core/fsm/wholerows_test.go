@@ -149,6 +149,21 @@ func TestOnlyValuesOfTheConditionMakeARepeatNews(t *testing.T) {
 	w.expectAlerts("after a change", "Full firing")
 }
 
+func TestARepeatEscalatesAnActiveAlert(t *testing.T) {
+	w := newNetwork(t, engine.Level, 1,
+		"CREATE STREAMING TABLE ups AS SELECT time, bus, n < 100 AS outage, n AS charge FROM STREAM door;")
+	w.entry(rulesItem("groups: [{name: g, rules: [{alert: Outage, from: ups, by: [bus], expr: outage, value: charge, " +
+		"labels: {severity: '{{ if lt $value 10.0 }}page{{ else }}warning{{ end }}'}}]}]"))
+	began := w.clock
+	for _, charge := range []int64{50, 30, 5, 4} {
+		w.links[0].live = append(w.links[0].live, sample{"door", "b0", began, charge})
+		w.pass(40)
+	}
+	if got := w.transitions; len(got) != 2 || got[1].Value != "5" || !strings.Contains(fmt.Sprint(got[1].Labels), "page") {
+		t.Errorf("%+v", got)
+	}
+}
+
 // frozenDoor sends a reading with an unchanging time every 5 s.
 func (w *network) frozenDoor(seconds int, n int64, beside ...*link) {
 	for s := range seconds {

@@ -13,6 +13,8 @@ type Features struct {
 	Unconfirmed bool
 	// DeviceTime runs timers by the clock of each device, and classifies overtaken and repeated timestamps.
 	DeviceTime bool
+	// RepeatTexts lets an unchanged repeat update the value, labels and annotations of an active alert.
+	RepeatTexts bool
 }
 
 // Environment is what a Set needs to know about the sources of its rules. Times are µs of event time.

@@ -92,6 +92,9 @@ func (o *observer) observe(a instance, i int) {
 		r.set.stats.Disordered++
 	case classRepeated:
 		r.set.stats.Repeated++
+		if in.current && a.Active() && o.features.RepeatTexts {
+			o.keepReading(a, i)
+		}
 		if in.current {
 			a.repeat(&x, stamp, o.NoDataAfter)
 		}

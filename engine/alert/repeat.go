@@ -132,6 +132,10 @@ func (m *lastMessage) fields(f *codec.Fields) {
 // repeat handles an unchanged repeat. It is no reading, but it shows that the state still holds at x.at.
 func (a instance) repeat(x *reading, stamp, noDataAfter int64) {
 	w := &a.rule.w
+	describes := a.Active() && a.rule.features().RepeatTexts && a.rule.tells(x.cond, &a.machine)
+	if describes {
+		a.describe(x)
+	}
 	switch {
 	case !a.Active():
 	case x.cond == yes:
@@ -150,5 +154,8 @@ func (a instance) repeat(x *reading, stamp, noDataAfter int64) {
 	a.Defer(0, w)
 	for a.Due() < x.at {
 		a.elapse()
+	}
+	if describes && a.rule.c.severity >= 0 {
+		a.reportSeverity(x.at)
 	}
 }
