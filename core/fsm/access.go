@@ -74,7 +74,7 @@ func (m *Machine) pass(d []byte, kind ItemKind) error {
 	}
 	if err == nil {
 		if kind == ItemPass && p.Kind == PassRevoked {
-			s.noteRevoked(p.Name)
+			s.tracker.Revoke(s.now(), p.Name)
 		}
 		s.passes = all
 		m.passes.Store(&all)

@@ -48,8 +48,8 @@ func (a *audited) Fields(f *wire.Fields) {
 	a.Action.Fields(f)
 }
 
-func (s *state) auditRows(b *column.Batch) {
-	for _, a := range s.audited {
+func (v *statusView) auditRows(b *column.Batch) {
+	for _, a := range v.audited {
 		b.AppendRow(column.I64(a.at), column.Str(a.By), column.Str(a.Role), column.Str(a.Do), column.Str(a.What), column.Str(a.Detail))
 	}
 }

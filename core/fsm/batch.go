@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"signalbox/core/internal/agents"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
@@ -16,97 +17,73 @@ func (m *Machine) batch(data []byte, poison bool) Result {
 		return Result{Verdict: Refused, Reason: err.Error()}
 	}
 	s.counts.Batches++
-	a := s.agentNamed(name)
-	if a == nil {
-		s.counts.Fenced++
-		return Result{Verdict: Fenced, Reason: "unknown agent: say Hello first"}
-	}
-	b.id.Agent = a.name
-	r := a.judge(&b)
-	switch r.Verdict {
-	case Gap:
+	receipt := s.tracker.Batch(name, b.id, b.hash)
+	r := Result{Epoch: receipt.Epoch, Seq: receipt.Seq, Reason: receipt.Reason}
+	switch receipt.Verdict {
+	case agents.Gap:
+		r.Verdict = Gap
 		s.counts.Gaps++
-		return r
-	case Conflict:
+	case agents.Conflict:
+		r.Verdict = Conflict
 		s.counts.Conflicts++
-		a.counts.Conflicts++
-		return r
-	case Fenced:
+	case agents.Fenced:
+		r.Verdict = Fenced
 		s.counts.Fenced++
-		return r
-	}
-	body, rows, err := m.readings.Decoder.Batch(b.body) // rows includes those that the agent itself rejected
-	if r.Verdict == Duplicate || a.knownBefore(&b) {
-		s.counts.Received += uint64(rows)
-		s.counts.Duplicate += uint64(rows)
-		a.counts.Received += uint64(rows)
-		a.counts.Duplicate += uint64(rows)
-		if r.Verdict == Applied {
-			a.advance(b.id.Seq, b.hash)
-			r.Verdict, r.Seq = Duplicate, a.applied
-		}
-		m.touched = append(m.touched, a)
-		return r
-	}
-	a.advance(b.id.Seq, b.hash)
-	if first := b.id.First; first.Epoch != 0 {
-		a.had.Add(wire.Span{Epoch: first.Epoch, From: first.Seq, To: first.Seq})
-		b.id.Epoch, b.id.Seq = first.Epoch, first.Seq // its rows get the ids that sinks may know from before the restore
-	}
-	r.Seq = a.applied
-	a.counts.Batches++
-	m.touched = append(m.touched, a)
-	before := len(m.input.Batches)
-	if err == nil && !poison {
-		s.resent(a, b.id.First, body)
-		err = m.take(a, b.id, body)
-	}
-	if err != nil || poison {
-		r.Verdict, r.Reason = Rejected, m.setAside(a, &b, rows, poison, err)
-		return r
-	}
-	a.lane = body.Lane
-	s.noteMessage(a, body.Received)
-	s.certify(a, body.Frontiers, m.input.Batches[before:])
-	for _, g := range body.Gaps {
-		s.addGap(a, g)
-		if g.Reason == wire.GapRestored {
-			a.missing += g.Readings
-			s.notify("agent %s had sent %d readings that are not in the data of this cluster, and does not have them any more (log index %d): see `agents$gaps`", a.name, g.Readings, s.index)
-		}
-	}
-	for _, c := range []*uint64{&s.counts.Received, &s.counts.Applied, &a.counts.Received, &a.counts.Applied} {
-		*c += uint64(rows)
+	default:
+		r.Verdict, r.Reason = m.content(&receipt, b.body, poison)
 	}
 	return r
 }
 
-func (s *state) addGap(a *agent, g wire.Gap) {
+// content decodes and counts a batch that will be acknowledged.
+func (m *Machine) content(receipt *agents.Receipt, data []byte, poison bool) (_ Verdict, reason string) {
+	s, before := m.st, len(m.input.Batches)
+	body, rows, err := m.readings.Decoder.Batch(data)
+	n := uint64(rows) // including those that the agent itself has rejected
+	s.counts.Received += n
+	if receipt.Verdict == agents.Duplicate {
+		s.counts.Duplicate += n
+		s.tracker.Content(s.now(), receipt, agents.Content{Readings: n})
+		return Duplicate, ""
+	}
+	if err == nil && !poison {
+		err = m.take(receipt, body)
+	}
+	if err != nil || poison {
+		rj := m.setAside(receipt, poison, err)
+		s.counts.Rejected += n
+		s.tracker.Content(s.now(), receipt, agents.Content{Readings: n, Rejection: rj.detail})
+		return Rejected, rj.reason + ": " + rj.detail
+	}
+	s.counts.Applied += n
+	s.tracker.Content(s.now(), receipt, agents.Content{Readings: n, Body: body, Rows: m.input.Batches[before:]})
+	for _, g := range body.Gaps {
+		s.addGap(receipt.Agent, g)
+	}
+	return Applied, ""
+}
+
+func (s *state) addGap(agent string, g wire.Gap) {
 	if len(s.gaps) == maxGaps {
 		s.gaps = s.gaps[1:] // not moved: a capture may read them
 	}
-	s.gaps = append(s.gaps, AgentGap{Agent: a.name, At: s.time, Gap: g})
+	s.gaps = append(s.gaps, AgentGap{Agent: agent, At: s.time, Gap: g})
 }
 
-// setAside counts and keeps a trace of a batch that is not applied.
-func (m *Machine) setAside(a *agent, b *batchItem, rows int, poison bool, err error) string {
-	rj := rejection{time: m.st.time, topic: a.name, reason: "frame", detail: fmt.Sprintf("batch %d of epoch %d: %v", b.id.Seq, b.id.Epoch, err)}
-	if poison {
+// setAside keeps a trace of a batch that is not applied.
+func (m *Machine) setAside(r *agents.Receipt, poison bool, err error) rejection {
+	batch := fmt.Sprintf("batch %d of epoch %d: ", r.Origin.Seq, r.Origin.Epoch)
+	if poison { // its entry must not reach the engine at all
 		m.st.counts.Panic++
-		rj.reason, rj.detail = "poison", fmt.Sprintf("batch %d of epoch %d: Apply panicked on its entry twice", b.id.Seq, b.id.Epoch)
+		return rejection{reason: "poison", detail: batch + "Apply panicked on its entry twice"}
 	}
-	m.st.noteRejection(a, rj.detail)
-	n := uint64(rows)
-	m.st.counts.Received, m.st.counts.Rejected = m.st.counts.Received+n, m.st.counts.Rejected+n
-	a.counts.Received, a.counts.Rejected = a.counts.Received+n, a.counts.Rejected+n
-	if !poison { // a poisonous entry must not reach the engine at all
-		m.reject([]rejection{rj})
-	}
-	return rj.reason + ": " + rj.detail
+	rj := rejection{time: m.st.time, topic: r.Agent, reason: "frame", detail: batch + err.Error()}
+	m.reject([]rejection{rj})
+	return rj
 }
 
 // take decodes the frames into the engine's input. On error the input is as before.
-func (m *Machine) take(a *agent, id wire.BatchID, body *wire.Batch) error {
+func (m *Machine) take(r *agents.Receipt, body *wire.Batch) error {
 	s, before, first := m.st, len(m.input.Batches), 0
 	for i, f := range body.Frames {
 		rows, err := m.frame(f)
@@ -116,9 +93,9 @@ func (m *Machine) take(a *agent, id wire.BatchID, body *wire.Batch) error {
 		}
 		m.input.Batches = append(m.input.Batches, engine.StreamBatch{
 			Stream: rows.Schema.Name, Rows: rows,
-			Origin:   engine.Origin{Agent: a.name, Epoch: id.Epoch, Seq: id.Seq},
+			Origin:   engine.Origin{Agent: r.Agent, Epoch: r.Origin.Epoch, Seq: r.Origin.Seq},
 			First:    first,
-			Received: s.received(body.Received), Replayed: body.Lane == wire.Backlog,
+			Received: s.received(body.Received), Replayed: body.Lane == wire.Backlog || r.Resent,
 		})
 		first += rows.Len
 	}

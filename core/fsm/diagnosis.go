@@ -7,11 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/internal/agents"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/stream"
 )
 
 // Diagnosis is how an agent is doing, from its last report and from what the core has seen.
@@ -66,34 +68,34 @@ func (d *Diagnosis) Row() []column.Datum {
 		column.I64(int64(d.BytesSent)), column.I64(int64(d.BytesReceived))}
 }
 
-func (s *state) diagnose(a *agent) (d Diagnosis) {
-	r := cmp.Or(a.report, &wire.Report{})
-	if d.Reported = a.report != nil; d.Reported {
-		d.SilentMinutes = max(0, a.seen-max(a.lastMessage, r.Started/1000)) / time.Minute.Microseconds()
-		d.Config, d.Rules = s.rollout(a, wire.PartConfig, "local"), s.rollout(a, wire.PartRules, "none")
+func (v *statusView) diagnose(a *agents.Agent) (d Diagnosis) {
+	r := cmp.Or(a.Report, &wire.Report{})
+	if d.Reported = a.Report != nil; d.Reported {
+		d.SilentMinutes = max(0, a.Seen-max(a.LastMessage, r.Started/1000)) / time.Minute.Microseconds()
+		d.Config, d.Rules = v.rollout(a, wire.PartConfig, "local"), v.rollout(a, wire.PartRules, "none")
 	}
 	d.BrokerError, d.DecodeErrors, d.DecodeError = r.SourceError, r.DecodeErrors, r.DecodeError
 	d.ClockOffset = r.ClockOffset / int64(time.Second)
-	if s.tick < time.Unix(0, r.Month).UTC().AddDate(0, 1, 0).UnixMicro() {
+	if v.tick < time.Unix(0, r.Month).UTC().AddDate(0, 1, 0).UnixMicro() {
 		d.BytesSent, d.BytesReceived = r.BytesSent, r.BytesReceived
 	}
-	d.Delay = s.delayText(a)
-	if a.retired == 0 && a.revoked == 0 {
+	d.Delay = delayText(a.Lag)
+	if a.State != agents.Retired && a.State != agents.Revoked {
 		_, d.Hint = r.SplitProblem()
 	}
-	reasons := []string{d.Delay, s.reason(a, r, &d), s.rejectionText(a)}
+	reasons := []string{d.Delay, v.reason(a, r, &d), rejectionText(a)}
 	d.Reason = strings.Join(slices.DeleteFunc(reasons, func(text string) bool { return text == "" }), "; ")
 	return d
 }
 
 // rollout takes the desired version from the declarations, because an agent that is offline has not heard of it.
-func (s *state) rollout(a *agent, part wire.Part, unset string) wire.Rollout {
-	reported, desired := a.report.Rollouts[part], s.desired.For(a.name)[part]
+func (v *statusView) rollout(a *agents.Agent, part wire.Part, unset string) wire.Rollout {
+	reported, desired := a.Report.Rollouts[part], v.desired.For(a.Name)[part]
 	out := wire.Rollout{Effective: cmp.Or(reported.Effective, unset), Desired: cmp.Or(desired.Version, unset)}
 	switch {
-	case !a.report.Managed && (part == wire.PartRules || desired.Version == ""):
+	case !a.Report.Managed && (part == wire.PartRules || desired.Version == ""):
 		out.Desired = ""
-	case s.desired.Keeps(a.name, part, reported.Effective):
+	case v.desired.Keeps(a.Name, part, reported.Effective):
 		out.Error = keptAfterRestore
 	case desired.Err != nil:
 		out.Error = desired.Err.Error()
@@ -106,9 +108,9 @@ func (s *state) rollout(a *agent, part wire.Part, unset string) wire.Rollout {
 // silentAfterMinutes is how long a live agent may have no message before that is given as a reason.
 const silentAfterMinutes = 10
 
-func (s *state) reason(a *agent, r *wire.Report, d *Diagnosis) string {
+func (v *statusView) reason(a *agents.Agent, r *wire.Report, d *Diagnosis) string {
 	reported, _ := r.SplitProblem()
-	state, problem := s.stateOf(a), cmp.Or(r.SourceError, reported)
+	problem := cmp.Or(r.SourceError, reported)
 	withProblem := func(text string) string {
 		if problem != "" {
 			text += "; last problem: " + problem
@@ -116,21 +118,21 @@ func (s *state) reason(a *agent, r *wire.Report, d *Diagnosis) string {
 		return text
 	}
 	switch {
-	case state == "retired":
+	case a.State == agents.Retired:
 		return "retired by an operator"
-	case state == "revoked":
+	case a.State == agents.Revoked:
 		return "its certificates are revoked: invite it again, or retire it"
-	case a.facts.CertificateExpires != 0 && a.facts.CertificateExpires < s.tick:
-		return ExpiredCertificate(a.name, time.UnixMicro(a.facts.CertificateExpires))
-	case a.parkedBy != notParked:
-		return a.parkingReason()
-	case a.excused():
+	case a.Facts.CertificateExpires != 0 && a.Facts.CertificateExpires < v.tick:
+		return ExpiredCertificate(a.Name, time.UnixMicro(a.Facts.CertificateExpires))
+	case a.ParkedBy != agents.NotParked:
+		return parkingText(a)
+	case a.Excused:
 		return "signed off with everything delivered"
-	case a.stop == wire.Parked:
-		return fmt.Sprintf("signed off with %d readings still in its spool", a.back.Readings)
-	case a.stop != wire.Running:
+	case a.Stop == wire.Parked:
+		return fmt.Sprintf("signed off with %d readings still in its spool", a.UnsentBacklog)
+	case a.Stop != wire.Running:
 		return withProblem("stopped without parking, so its sources may be queueing")
-	case state == "offline":
+	case a.State == agents.Offline:
 		return withProblem("did not sign off: no network, no power or a crash")
 	case problem != "":
 		return problem
@@ -138,7 +140,7 @@ func (s *state) reason(a *agent, r *wire.Report, d *Diagnosis) string {
 		return "configuration: " + d.Config.Error
 	case d.Rules.Error != "":
 		return "on-board rules: " + d.Rules.Error
-	case state == "backlog":
+	case a.State == agents.Backlog:
 		return "delivering readings from its spool"
 	case r.SilentTopics != "":
 		return "no message yet on " + r.SilentTopics
@@ -148,6 +150,73 @@ func (s *state) reason(a *agent, r *wire.Report, d *Diagnosis) string {
 		return "an agent config matches it, but its file does not say managed: true"
 	}
 	return ""
+}
+
+func parkingText(a *agents.Agent) string {
+	if a.ParkedBy == agents.ParkedByOperator {
+		return "parked by an operator"
+	}
+	reason := "silent after a reading that met parked_when of stream " + a.ParkingStream
+	if !a.Excused {
+		reason += fmt.Sprintf(", with %d readings still in its spool", a.UnsentBacklog)
+	}
+	return reason
+}
+
+// rejectionShownFor is how long (µs) an agent must send without a rejection until the last one leaves its reason.
+const rejectionShownFor = 60 * 1_000_000
+
+func rejectionText(a *agents.Agent) string {
+	connected := a.State == agents.Live || a.State == agents.Backlog
+	if a.Rejection == "" || !connected || a.LastMessage > a.RejectedAt+rejectionShownFor {
+		return ""
+	}
+	return "the core rejects readings (see $rejected): " + a.Rejection
+}
+
+// delayText describes the lag of a live agent, or is "". The built-in alert StreamHeldBack matches the first words.
+func delayText(lag agents.Lag) string {
+	text := func(verb, detail string) string {
+		since := time.UnixMicro(lag.Since).UTC().Format(time.RFC3339)
+		return fmt.Sprintf("%s stream %s since %s: %s", verb, lag.Stream, since, detail)
+	}
+	switch lag.Reason {
+	case stream.ReasonBehind:
+		return text("holds back", holdingText(lag))
+	case stream.ReasonDelayed:
+		return text("lags on", "tables that cannot take late readings wait for it, and the others are revised")
+	case stream.ReasonLagging:
+		return text("lags on", "windows no longer wait for it, and alerts on tables may miss it; "+checkClocks)
+	}
+	return ""
+}
+
+const checkClocks = "check the clocks of its devices"
+
+func holdingText(lag agents.Lag) string {
+	switch {
+	case lag.SourceBehind:
+		return "its source has unread messages"
+	case !lag.Overdue:
+		return fmt.Sprintf("its linger is %v", time.Duration(lag.Linger)*time.Microsecond)
+	}
+	return "its readings have old timestamps; " + checkClocks
+}
+
+// maxDelayNotices bounds the agents that DelayNotices names.
+const maxDelayNotices = 5
+
+// DelayNotices names the agents that hold a stream back or lag behind it.
+func (s *Status) DelayNotices() (notices []string) {
+	for i := range s.Agents {
+		if a := &s.Agents[i]; a.Diagnosis.Delay != "" {
+			notices = append(notices, "agent "+a.Agent+" "+a.Diagnosis.Delay)
+		}
+	}
+	if more := len(notices) - maxDelayNotices; more > 0 {
+		return append(notices[:maxDelayNotices], fmt.Sprintf("%d more agents are behind: see signalbox agents", more))
+	}
+	return notices
 }
 
 // maxHintNotices bounds the agents that HintNotices names.

@@ -73,25 +73,12 @@ func FactsItem(agent string, facts AgentFacts) Item {
 	return record(ItemFacts, &factsItem{agent, facts})
 }
 
-func (s *state) agentFacts(d []byte) Result {
-	var x factsItem
-	if err := wire.ReadRecord(d, "facts item", &x); err != nil {
-		return refuse(err)
-	}
-	a := s.writable(s.agents[x.agent])
-	if a == nil || !engine.FeatureAgentFacts.At(s.level) {
-		return Result{Verdict: Fenced}
-	}
-	a.facts = x.facts
-	return Result{Verdict: Applied}
-}
-
 // Facts returns those about an agent, and false if the agent is unknown or the feature level is too low.
 func (m *Machine) Facts(agent string) (AgentFacts, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if a := m.st.agents[agent]; a != nil && engine.FeatureAgentFacts.At(m.st.level) {
-		return a.facts, true
+	if a, known := m.st.tracker.Agent(m.st.now(), agent); known && engine.FeatureAgentFacts.At(m.st.level) {
+		return AgentFacts(a.Facts), true
 	}
 	return AgentFacts{}, false
 }

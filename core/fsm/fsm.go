@@ -20,6 +20,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"signalbox/core/history"
+	"signalbox/core/internal/agents"
 	"signalbox/core/internal/fleet"
 	"signalbox/core/internal/job"
 	"signalbox/core/outbox"
@@ -36,7 +37,7 @@ type Options struct {
 	Outbox      outbox.Options
 	IdleTimeout int64 // µs of tick time
 	MaxAgents   int
-	LargeFleet  int // in place of largeFleet, unless it is 0; equal on all nodes
+	LargeFleet  int // see agents.Limits; 0 = 64; equal on all nodes
 	Crashes     Crashes
 	// Run executes an entry on the engine; nil = as it is. It is the one place where tests plant bugs.
 	Run func(*engine.Engine, *engine.Input) (*engine.Output, error)
@@ -77,7 +78,6 @@ type Machine struct {
 	frames   [][]byte // of the batches in input, as they came; nil = there is none
 	input    engine.Input
 	out      engine.Output // of an entry that needs no engine
-	touched  []*agent
 	hashBuf  []byte
 
 	replacing bool // this entry is a step of an import or a refresh
@@ -85,12 +85,22 @@ type Machine struct {
 
 // state is everything that is replicated.
 type state struct {
-	group       uint32
-	cluster     string // whose leader spoke last
-	generation  uint64 // when that cluster began or was restored, s
-	idleTimeout int64
-	maxAgents   int
-	largeFleet  int
+	meta
+	tracker *agents.Tracker
+	engine  *engine.Engine
+	outbox  *outbox.Outbox
+
+	host       agentHost
+	desired    *fleet.Desired // derived from the engine and restore
+	resumed    bool           // this entry is the first of a leader
+	timeBefore int64          // the time of the entry before this one
+}
+
+// meta is the part of the state that this package encodes itself.
+type meta struct {
+	group      uint32
+	cluster    string // whose leader spoke last
+	generation uint64 // when that cluster began or was restored, s
 
 	index, term uint64
 	level       int   // the feature level, see engine.Level
@@ -98,23 +108,13 @@ type state struct {
 	doubt       int64 // µs of tick time: until then a jump forward may be a wrong date, and ends no windows
 	leader      string
 	page        string // see LeaderReady
-	agents      map[string]*agent
-	order       []*agent // by ord
-	round       uint64   // rises with every capture, see agent.round
-	streams     []certified
-	certSlot    int64
-	minima      []minimum
 	uploads     []upload
 	gaps        []AgentGap
 	audited     []audited
 	passes      []Pass // never changed in place
 	counts      Counters
 	chain       uint64 // hash over all verdicts and outputs: equal on replicas
-	engine      *engine.Engine
-	desired     *fleet.Desired // derived from the engine and restore
 	restore     fleet.Restore
-	outbox      *outbox.Outbox
-	notice      func(text string)
 	backfill    [][]byte // see legacy.go
 	jobs        job.Set
 	imported    job.Imports         // never changed in place
@@ -122,11 +122,6 @@ type state struct {
 	tombstones  []sinks.Tombstone   // never changed in place
 	imports     []Imports           // never changed in place
 	archived    []ArchiveCursor     // never changed in place
-	beyond      bool                // it was said that there are more than maxStreams; of this process
-	arena       []engine.Behind     // memory of the last certificates
-	frontiers   []engine.Frontier   // that this entry has changed
-	resumed     bool                // this entry is the first of a leader
-	timeBefore  int64               // the time of the entry before this one
 }
 
 // AgentGap is what an agent dropped by declared policy.
@@ -149,7 +144,6 @@ type Counters struct {
 
 // New returns a machine with empty state.
 func New(opts Options) (*Machine, error) {
-	opts.IdleTimeout, opts.MaxAgents = cmp.Or(opts.IdleTimeout, DefaultIdleTimeout), cmp.Or(opts.MaxAgents, DefaultMaxAgents)
 	if opts.Run == nil {
 		opts.Run = (*engine.Engine).Apply
 	}
@@ -161,8 +155,7 @@ func New(opts Options) (*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	st.engine = engine.New(m.opts.Engine)
-	st.engine.SetVehicles(st.isVehicle)
+	st.attach(engine.New(m.opts.Engine))
 	m.st = st
 	m.captureDesired()
 	m.level.Store(int64(st.level))
@@ -177,10 +170,22 @@ func (m *Machine) newState() (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &state{group: m.opts.Group, level: m.opts.Engine.Level, idleTimeout: m.opts.IdleTimeout,
-		maxAgents: m.opts.MaxAgents, largeFleet: cmp.Or(m.opts.LargeFleet, largeFleet),
-		agents: map[string]*agent{}, outbox: ob, notice: m.opts.Notice}, nil
+	s := &state{meta: meta{group: m.opts.Group, level: m.opts.Engine.Level}, outbox: ob}
+	s.host.notice = m.opts.Notice
+	s.tracker = agents.New(&s.host, m.opts.agentLimits(), agents.FeaturesAt(s.level))
+	return s, nil
 }
+
+func (o *Options) agentLimits() agents.Limits {
+	return agents.Limits{
+		IdleTimeout: cmp.Or(o.IdleTimeout, DefaultIdleTimeout),
+		MaxAgents:   cmp.Or(o.MaxAgents, DefaultMaxAgents),
+		LargeFleet:  cmp.Or(o.LargeFleet, defaultLargeFleet),
+	}
+}
+
+// notify writes a line for the operator of this node.
+func (s *state) notify(format string, args ...any) { s.host.Notice(fmt.Sprintf(format, args...)) }
 
 // Outbox returns the outbox; after a Restore it is another one.
 func (m *Machine) Outbox() *outbox.Outbox {
@@ -226,7 +231,7 @@ func (m *Machine) apply(e raftstore.Entry, poison bool) any {
 	s.counts.Entries++
 	m.results = m.results[:0]
 	m.replacing = false
-	m.touched, s.frontiers = m.touched[:0], s.frontiers[:0]
+	s.tracker.BeginEntry()
 	m.input, m.frames = engine.Input{Index: e.Index, Batches: m.input.Batches[:0]}, m.frames[:0]
 	if err != nil || h.Group != s.group {
 		s.counts.BadEntries++
@@ -293,33 +298,11 @@ func (s *state) leap(step int64) {
 	}
 }
 
-// setClock follows a clock that was set. How long agents have been silent stays as it is, and nobody has certified what is
-// the future now.
+// setClock follows a clock that was set.
 func (s *state) setClock(to int64) {
 	step := to - s.tick
 	s.tick = to
-	for _, a := range s.order {
-		a = s.writable(a)
-		a.seen += step
-		if s.boundsWaiting() {
-			a.connected += step
-			a.rejectedAt += step
-			a.lastReading.time = min(a.lastReading.time, to)
-		}
-		for i := range a.fronts {
-			f := &a.fronts[i]
-			f.shift(step)
-			if f.max = min(f.max, to*1000); f.low > to*1000 {
-				f.low = to * 1000
-				s.report(a, *f, false)
-			}
-		}
-	}
-	for i := range s.streams {
-		c := &s.streams[i]
-		c.low, c.dirty = min(c.low, to), true
-		c.behind = ^c.behind // the engine has to hear of it
-	}
+	s.tracker.ClockSet(s.now(), step)
 	way, d := "forward", time.Duration(step)*time.Microsecond
 	if step < 0 {
 		s.doubt = 0
@@ -344,13 +327,10 @@ func (m *Machine) Clock() int64 { return m.clock.Load() }
 // finish runs the engine over what was accepted and fills the outbox.
 func (m *Machine) finish(run bool) any {
 	s := m.st
-	for _, a := range m.touched {
-		s.noteNews(a)
-	}
+	s.tracker.EndEntry(s.now())
 	out := &m.out
 	if run { // otherwise what is certified waits for the next entry: the engine must get it
-		m.input.Certified = s.watermarks(m.input.Certified[:0])
-		m.input.Frontiers = s.frontiers
+		m.input.Certified, m.input.Frontiers = s.tracker.Certify(s.now())
 		var err error
 		if out, err = m.opts.Run(s.engine, &m.input); err != nil {
 			panic(fmt.Sprintf("engine: %v", err))
@@ -367,7 +347,7 @@ func (m *Machine) finish(run bool) any {
 		m.keepForJobs()
 	}
 	m.account(out)
-	s.noteParking(out.Parking)
+	s.tracker.ParkingVerdicts(out.Parking)
 	changes := s.withBackfill(out.Changes)
 	if rewritten := s.jobs.Output(out.Changes); rewritten != nil {
 		if m.replacing {
@@ -399,15 +379,11 @@ func (m *Machine) account(out *engine.Output) {
 		if r := &out.Rejected[i]; r.Query == "" && r.Origin.Agent != "" {
 			s.counts.Applied--
 			s.counts.Rejected++
-			if a := s.writable(s.agents[r.Origin.Agent]); a != nil {
-				a.counts.Applied--
-				a.counts.Rejected++
-				if r.Reason == reasonCleared {
-					m.cleared[a.name]++
-				} else if r.Topic == "" { // with a topic, the agent has rejected it and reports that itself
-					s.noteRejection(a, r.Detail)
-				}
+			if r.Reason == reasonCleared {
+				m.cleared[r.Origin.Agent]++
 			}
+			byCore := r.Reason != reasonCleared && r.Topic == ""
+			s.tracker.Rejected(s.now(), agents.Rejection{Agent: r.Origin.Agent, Detail: r.Detail, ByCore: byCore})
 		}
 	}
 }
@@ -486,6 +462,7 @@ func (m *Machine) raise(level int) {
 	}
 	s.raiseJobs(level)
 	s.level, s.chain = level, 0
+	s.tracker.Raise(agents.FeaturesAt(level))
 	clear(m.recent[:])
 	if s.engine.Raise(level); level >= 3 {
 		s.outbox.Define(sinks.Tables(s.engine.Tables())) // with their device columns

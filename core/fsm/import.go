@@ -3,7 +3,6 @@ package fsm
 import (
 	"bytes"
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 
@@ -187,23 +186,6 @@ func (m *Machine) importFrame(x *Imports, frame []byte, archived bool) error {
 		origin.Epoch |= engine.ArchivedEpoch
 	}
 	m.input.Batches = append(m.input.Batches, engine.StreamBatch{Stream: declared.Name, Rows: rows, Origin: origin})
-	s.startWatermark(declared.Name)
+	s.tracker.Import(s.now(), declared.Name)
 	return nil
-}
-
-// startWatermark lets a stream that no agent has sent follow the clock, or its last imported windows would stay open.
-func (s *state) startWatermark(stream string) {
-	begun := func(c certified) bool { return strings.EqualFold(c.name, stream) && c.low != math.MinInt64 }
-	if !slices.ContainsFunc(s.streams, begun) {
-		i := s.streamNamed(stream)
-		c := &s.streams[i]
-		c.low, c.dirty, c.behind = s.tick-s.idleTimeout, true, ^c.behind // the engine has to hear of it
-	}
-}
-
-// hasLaterSpelling reports whether agents have certified a stream in another case after an import started its watermark.
-// Theirs is then the only one.
-func (s *state) hasLaterSpelling(stream int) bool {
-	same := func(c certified) bool { return strings.EqualFold(c.name, s.streams[stream].name) }
-	return engine.FeatureRecomputeJobs.At(s.level) && slices.ContainsFunc(s.streams[stream+1:], same)
 }

@@ -6,7 +6,6 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
 	"signalbox/engine/lists"
 )
 
@@ -21,21 +20,9 @@ func (m *Machine) item(it Item, poison bool) Result {
 	case ItemBatch:
 		return m.batch(it.Data, poison)
 	case ItemHeartbeat:
-		name, hb, err := decodeHeartbeatItem(it.Data)
-		if err != nil {
-			return refuse(err)
-		}
-		if a := s.writable(s.agents[name]); a != nil {
-			return s.heartbeat(a, hb)
-		}
-		return Result{Verdict: Fenced}
+		return s.heartbeat(it.Data)
 	case ItemGrant:
-		msg, err := wire.DecodeMessage(it.Data)
-		hello, ok := msg.(*wire.Hello)
-		if err != nil || !ok {
-			return refuse(fmt.Errorf("%w: not a hello", codec.ErrCorrupt))
-		}
-		return s.grant(hello)
+		return s.hello(it.Data)
 	case ItemLeaderReady:
 		err = s.lead(it.Data)
 		m.captureDesired()
@@ -44,13 +31,9 @@ func (m *Machine) item(it Item, poison bool) Result {
 	case ItemRaise:
 		err = m.raiseItem(it.Data)
 	case ItemRetire:
-		name := ""
-		if err := wire.ReadRecord(it.Data, "retire item", wire.RecordFunc(func(f *wire.Fields) { f.String(&name) })); err != nil {
-			return refuse(err)
-		}
-		return s.retire(name)
+		return s.retireAgent(it.Data)
 	case ItemPark:
-		return s.parkByOperator(string(it.Data))
+		return s.parkAgent(string(it.Data))
 	case ItemPass, ItemRevoke:
 		err = m.pass(it.Data, it.Kind)
 	case ItemAlertAction:

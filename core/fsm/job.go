@@ -6,12 +6,12 @@ import (
 	"slices"
 
 	"signalbox/core/history"
+	"signalbox/core/internal/agents"
 	"signalbox/core/internal/job"
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/lists"
-	"signalbox/engine/stream"
 )
 
 // Jobs lists the backfills, refreshes, forgets and imports in progress, oldest first.
@@ -32,8 +32,8 @@ func (m *Machine) Backlogs() []Backlog {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delivers := func(name string) bool {
-		a := m.st.agents[name]
-		return a != nil && m.st.stateOf(a) == stream.ReasonBacklog
+		a, known := m.st.tracker.Agent(m.st.now(), name)
+		return known && a.State == agents.Backlog
 	}
 	return lists.Map(m.st.engine.Backlogs(), func(b engine.Backlog) Backlog {
 		return Backlog{b, slices.ContainsFunc(b.Agents, delivers)}
@@ -106,7 +106,7 @@ func (s *state) raiseJobs(level int) {
 }
 
 // jobFields are those of jobs in a snapshot, from FeatureJobs on.
-func (s *state) jobFields(f *wire.Fields) {
+func (s *meta) jobFields(f *wire.Fields) {
 	s.jobs.Fields(f, s.level)
 	if engine.FeatureRecomputeJobs.At(s.level) {
 		wire.List(f, (*[]job.Imported)(&s.imported), math.MaxInt, "imports", func(x *job.Imported) { x.Fields(f) })

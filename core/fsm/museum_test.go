@@ -126,9 +126,7 @@ func TestBugMuseum(t *testing.T) {
 		{"", onRestore(func(*fsm.Machine) {})},
 		{"", inApply(func(*engine.Input) {})},
 		{"", always(func(*fsm.Machine) {})},
-		{"snapshot without the agents' cursors", onRestore(fsm.PlantCursorsForgotten)},
-		{"snapshot without the hashes of the last batches", onRestore(fsm.PlantHashesForgotten)},
-		{"snapshot without what agents certified", onRestore(fsm.PlantCertificatesForgotten)},
+		{"snapshot without the agents", onRestore(fsm.PlantAgentsForgotten)},
 		{"snapshot without half an upload", onRestore(fsm.PlantUploadsForgotten)},
 		{"map order in Apply", inApply(func(in *engine.Input) {
 			rng.Shuffle(len(in.Batches), func(i, j int) { in.Batches[i], in.Batches[j] = in.Batches[j], in.Batches[i] })
@@ -139,8 +137,7 @@ func TestBugMuseum(t *testing.T) {
 				in.Batches = nil
 			}
 		})},
-		{"a cursor that stays one behind", always(fsm.PlantOffByOne)},
-		{"hashes that are not kept", always(fsm.PlantHashesForgotten)},
+		{"cursors that are not kept", always(fsm.PlantAgentsForgotten)},
 		{"a watermark that is the maximum", always(fsm.PlantMaximum)},
 	} {
 		err := c.check()

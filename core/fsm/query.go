@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
+	"signalbox/core/internal/agents"
+	"signalbox/core/internal/fleet"
 	"signalbox/core/internal/panics"
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
@@ -182,6 +183,13 @@ func (m *Machine) Results(table string) engine.Changes {
 	return engine.Changes{}
 }
 
+// AgentCounts is what the core did with an agent's readings:
+// Received = Applied + Duplicate + Rejected, in readings.
+type AgentCounts struct {
+	Received, Applied, Duplicate, Rejected uint64
+	Batches, Conflicts                     uint64
+}
+
 // AgentStatus is what the core knows of an agent.
 type AgentStatus struct {
 	Agent             string
@@ -203,7 +211,7 @@ type AgentStatus struct {
 }
 
 // StateName is live, backlog, offline, parked, revoked or retired.
-func (a *AgentStatus) StateName() string { return cmp.Or(a.State, "live") }
+func (a *AgentStatus) StateName() string { return cmp.Or(a.State, agents.Live.String()) }
 
 // Lag is how far its low water is behind the tick time; false = it has none.
 func (a *AgentStatus) Lag(tick int64) (time.Duration, bool) {
@@ -240,53 +248,54 @@ type StreamStatus struct {
 	Missing            string // agents that have not certified up to LowWater, with reasons
 }
 
+// statusView is what Status and the system tables read while Apply continues.
+type statusView struct {
+	tick    int64
+	agents  *agents.View
+	desired *fleet.Desired
+	gaps    []AgentGap
+	audited []audited
+}
+
+func (s *state) statusView() *statusView {
+	return &statusView{s.tick, s.tracker.View(s.now()), s.desired, s.gaps, s.audited}
+}
+
 // captureStatus returns the part of the status that needs the lock, and a view for the rest.
-func (m *Machine) captureStatus() (Status, *state) {
+func (m *Machine) captureStatus() (Status, *statusView) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s := m.st.readView()
+	s := m.st
 	out := Status{Index: s.index, Term: s.term, Time: s.time, Tick: s.tick, Group: s.group, Leader: s.leader,
 		Chain: s.chain, Diverged: m.diverged, Counters: s.counts, Engine: m.st.engine.Counters(), Alerts: m.st.engine.AlertStats(), Suspended: m.st.engine.Suspended(), Outbox: m.st.outbox.Stats(), Cursors: m.st.outbox.Cursors()}
 	out.Cleared = maps.Clone(m.cleared)
-	return out, s
+	return out, s.statusView()
 }
 
 // Status describes the state.
 func (m *Machine) Status() Status {
-	out, s := m.captureStatus()
-	for _, a := range s.order {
-		out.Agents = append(out.Agents, s.agentStatus(a))
+	out, v := m.captureStatus()
+	for a := range v.agents.Agents() {
+		out.Agents = append(out.Agents, v.agentStatus(&a))
 	}
-	for i := range s.streams {
-		c := &s.streams[i]
-		st := StreamStatus{Stream: c.name, LowWater: c.low, Complete: c.complete, Expected: c.expected}
-		if c.low != math.MinInt64 {
-			s.arena = s.arena[:0]
-			behind := s.behind(i, c.low)
-			st.Complete, st.Missing = max(0, c.expected-len(behind)), stream.MissingText(behind)
-		}
-		if c.holder >= 0 {
-			st.Holder = s.order[c.holder].name
-		}
-		out.Streams = append(out.Streams, st)
+	for _, s := range v.agents.Streams() {
+		out.Streams = append(out.Streams, StreamStatus{Stream: s.Name, LowWater: s.Low, Complete: s.Complete,
+			Expected: s.Expected, Holder: s.Holder, Missing: stream.MissingText(s.Missing)})
 	}
 	return out
 }
 
-func (s *state) agentStatus(a *agent) AgentStatus {
-	st := AgentStatus{Agent: a.name, Version: a.version, Epoch: a.epoch, AppliedSeq: a.applied, State: s.stateOf(a), Seen: a.seen,
-		Waiting: a.live.Readings + a.back.Readings, AgentCounts: a.counts,
-		EdgeReceived: a.edge.received, EdgeRejected: a.edge.rejected, EdgeDropped: a.edge.dropped, Spool: a.edge.spool, Clocks: a.clocks, Missing: a.missing}
-	st.Diagnosis, st.Facts = s.diagnose(a), a.facts
-	if st.State == "" {
-		st.NoSource = column.FloorMicros(a.back.NoSourceSince())
+func (v *statusView) agentStatus(a *agents.Agent) AgentStatus {
+	st := AgentStatus{
+		Agent: a.Name, Version: a.Version, Epoch: a.Cursor.Epoch, AppliedSeq: a.Cursor.Seq, Seen: a.Seen,
+		Frontier: a.Newest, LowWater: a.Low, Waiting: a.UnsentLive + a.UnsentBacklog, Spool: a.Edge.SpoolPercent,
+		EdgeReceived: a.Edge.Received, EdgeRejected: a.Edge.Rejected, EdgeDropped: a.Edge.Dropped, Missing: a.Lost,
+		AgentCounts: AgentCounts(a.Counts), Clocks: a.Clocks, Diagnosis: v.diagnose(a), Facts: AgentFacts(a.Facts),
 	}
-	for i, f := range a.fronts {
-		lo, hi := column.FloorMicros(f.low), column.FloorMicros(f.max)
-		if i == 0 || lo < st.LowWater {
-			st.LowWater = lo
-		}
-		st.Frontier = max(st.Frontier, hi)
+	if a.State == agents.Live {
+		st.NoSource = a.NoSourceSince
+	} else {
+		st.State = a.State.String()
 	}
 	return st
 }
@@ -310,10 +319,10 @@ func (m *Machine) Diverged() string {
 
 // systemTables are the tables that only the core knows. They are captured under mu.
 func (m *Machine) systemTables() []engine.SystemTable {
-	table := func(rows func(s *state, b *column.Batch), name string, fields ...any) engine.SystemTable {
+	table := func(rows func(v *statusView, b *column.Batch), name string, fields ...any) engine.SystemTable {
 		schema := &column.Schema{Name: name, Time: -1, Fields: fieldsOf(fields...)}
 		return engine.SystemTable{Schema: schema, Capture: func() func() *column.Batch {
-			p := m.st.readView()
+			p := m.st.statusView()
 			return func() *column.Batch {
 				b := column.NewBatch(schema, 0)
 				rows(p, b)
@@ -321,7 +330,7 @@ func (m *Machine) systemTables() []engine.SystemTable {
 			}
 		}}
 	}
-	agents := table((*state).agentRows, "agents$status", "agent", column.String, "version", column.String, "epoch", column.BigInt,
+	agents := table((*statusView).agentRows, "agents$status", "agent", column.String, "version", column.String, "epoch", column.BigInt,
 		"applied_seq", column.BigInt, "state", column.String, "seen", column.Timestamp, "frontier", column.Timestamp,
 		"low_water", column.Timestamp, "waiting", column.BigInt, "received", column.BigInt, "applied", column.BigInt,
 		"duplicate", column.BigInt, "rejected", column.BigInt, "edge_received", column.BigInt, "edge_rejected", column.BigInt,
@@ -329,36 +338,36 @@ func (m *Machine) systemTables() []engine.SystemTable {
 	agents.Schema.Fields = slices.Concat(agents.Schema.Fields, diagnosisFields, factFields)
 	return []engine.SystemTable{
 		agents,
-		table((*state).gapRows, "agents$gaps", "agent", column.String, "stream", column.String, "from", column.Timestamp,
+		table((*statusView).gapRows, "agents$gaps", "agent", column.String, "stream", column.String, "from", column.Timestamp,
 			"to", column.Timestamp, "readings", column.BigInt, "reason", column.String, "reported", column.Timestamp),
-		table((*state).clockRows, "agents$clocks", "agent", column.String, "device", column.String, "seconds_ahead", column.BigInt), // of devices whose clocks are wrong
-		table((*state).auditRows, "$audit", "time", column.Timestamp, "who", column.String, "role", column.String, "action", column.String,
+		table((*statusView).clockRows, "agents$clocks", "agent", column.String, "device", column.String, "seconds_ahead", column.BigInt), // of devices whose clocks are wrong
+		table((*statusView).auditRows, "$audit", "time", column.Timestamp, "who", column.String, "role", column.String, "action", column.String,
 			"what", column.String, "detail", column.String),
 	}
 }
 
-func (s *state) agentRows(b *column.Batch) {
-	count := func(v uint64) column.Datum { return column.I64(int64(v)) }
-	for _, a := range s.order {
-		st := s.agentStatus(a)
+func (v *statusView) agentRows(b *column.Batch) {
+	count := func(n uint64) column.Datum { return column.I64(int64(n)) }
+	for a := range v.agents.Agents() {
+		st := v.agentStatus(&a)
 		row := []column.Datum{column.Str(st.Agent), column.Str(st.Version), count(st.Epoch), count(st.AppliedSeq), column.Str(st.StateName()),
 			column.I64(st.Seen), column.I64(st.Frontier), column.I64(st.LowWater), count(st.Waiting), count(st.Received), count(st.Applied),
 			count(st.Duplicate), count(st.Rejected), count(st.EdgeReceived), count(st.EdgeRejected), count(st.EdgeDropped), count(st.Spool),
-			{I: a.lastMessage, Null: a.lastMessage == 0}}
-		b.AppendRow(slices.Concat(row, st.Diagnosis.Row(), a.facts.row())...)
+			{I: a.LastMessage, Null: a.LastMessage == 0}}
+		b.AppendRow(slices.Concat(row, st.Diagnosis.Row(), st.Facts.row())...)
 	}
 }
 
-func (s *state) clockRows(b *column.Batch) {
-	for _, a := range s.order {
-		for _, c := range a.clocks {
-			b.AppendRow(column.Str(a.name), column.Str(c.Device), column.I64(c.Ahead/1e9))
+func (v *statusView) clockRows(b *column.Batch) {
+	for a := range v.agents.Agents() {
+		for _, c := range a.Clocks {
+			b.AppendRow(column.Str(a.Name), column.Str(c.Device), column.I64(c.Ahead/1e9))
 		}
 	}
 }
 
-func (s *state) gapRows(b *column.Batch) {
-	for _, g := range s.gaps {
+func (v *statusView) gapRows(b *column.Batch) {
+	for _, g := range v.gaps {
 		b.AppendRow(column.Str(g.Agent), column.Str(g.Stream), column.I64(column.FloorMicros(g.From)), column.I64(column.FloorMicros(g.To)),
 			column.I64(int64(g.Readings)), column.Str(g.Reason), column.I64(g.At))
 	}

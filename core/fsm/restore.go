@@ -1,37 +1,10 @@
 package fsm
 
 import (
-	"slices"
-
 	"signalbox/core/internal/fleet"
-	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 )
-
-// resent adapts a batch that an agent first sent in an earlier epoch, as it does after a restore. The body is
-// immutable, so its lane and frontiers describe the moment when it was sealed. Now it is backlog, newer readings may
-// have overtaken it, and it certifies nothing while older batches are missing.
-func (s *state) resent(a *agent, first wire.Name, body *wire.Batch) {
-	if first.Epoch == 0 || !engine.FeatureRestoreAsOutage.At(s.level) {
-		return
-	}
-	body.Lane = wire.Backlog
-	inOrder := slices.ContainsFunc(a.had.Spans, func(x wire.Span) bool {
-		return x.Epoch == first.Epoch && x.From == 1 && x.To >= first.Seq
-	})
-	for i := range body.Frontiers {
-		f := &body.Frontiers[i]
-		if !inOrder {
-			f.LowWater = 1
-		}
-		for _, known := range a.fronts {
-			if s.streams[known.stream].name == f.Stream {
-				f.MaxTime = max(f.MaxTime, known.max)
-			}
-		}
-	}
-}
 
 // noteRestore records what agents ran according to the data from which this cluster has just been made.
 func (s *state) noteRestore() {
@@ -40,12 +13,12 @@ func (s *state) noteRestore() {
 	}
 	s.outbox.NoteRestore(s.timeBefore, s.time)
 	var running []fleet.Running
-	for _, a := range s.order {
-		if a.report == nil || !a.report.Managed {
+	for a := range s.tracker.View(s.now()).Agents() {
+		if a.Report == nil || !a.Report.Managed {
 			continue
 		}
-		r := fleet.Running{Agent: a.name}
-		for part, rollout := range a.report.Rollouts {
+		r := fleet.Running{Agent: a.Name}
+		for part, rollout := range a.Report.Rollouts {
 			r.Versions[part] = rollout.Effective
 		}
 		running = append(running, r)

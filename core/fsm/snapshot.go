@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 
+	"signalbox/core/internal/agents"
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
@@ -23,7 +24,8 @@ const (
 )
 
 type snapshotView struct {
-	state  *state
+	meta   *meta
+	agents *agents.View
 	outbox *outbox.Frozen
 	engine *engine.Snapshot
 	kept   func() // waits until history has the entries before it: the log forgets them
@@ -46,26 +48,23 @@ func (m *Machine) SnapshotAt() (raftstore.Snapshot, uint64, error) {
 	if err != nil {
 		return nil, 0, fmt.Errorf("fsm: snapshot of the engine: %w", err)
 	}
-	v := &snapshotView{state: m.st.readView(), outbox: m.st.outbox.Freeze(), engine: e, kept: func() {}}
+	v := &snapshotView{meta: m.st.meta.clone(), agents: m.st.tracker.View(m.st.now()),
+		outbox: m.st.outbox.Freeze(), engine: e, kept: func() {}}
 	if m.opts.History != nil {
 		v.kept = m.opts.History.Sync()
 	}
 	return v, m.st.index, nil
 }
 
-// readView is the state beside engine and outbox as it is now. It costs a list of the agents and may be read while
-// Apply continues: an agent is copied before it is changed, everything else in it is copied here or only replaced.
-func (s *state) readView() *state {
+// clone may be read while Apply continues: what it does not copy is only ever replaced.
+func (s *meta) clone() *meta {
 	p := *s
-	s.round++
-	p.order, p.streams = slices.Clone(s.order), slices.Clone(s.streams)
 	p.uploads = slices.Clone(s.uploads)
 	for i := range p.uploads {
 		p.uploads[i].parts = slices.Clone(p.uploads[i].parts)
 	}
 	p.backfill = slices.Clip(s.backfill)
 	p.jobs = s.jobs.Capture()
-	p.agents, p.minima, p.arena, p.engine, p.outbox, p.notice = nil, nil, nil, nil, nil, nil
 	return &p
 }
 
@@ -73,7 +72,7 @@ func (s *state) readView() *state {
 func (f *snapshotView) Write(w io.Writer) error {
 	f.kept()
 	bw := bufio.NewWriterSize(w, snapshotChunk)
-	n, meta := 0, f.state.encode()
+	n, meta := 0, f.meta.encode(f.agents)
 	for _, p := range meta {
 		n += len(p)
 	}
@@ -161,48 +160,45 @@ func (m *Machine) readState(r io.Reader) (*state, error) {
 	if err := st.outbox.Load(r); err != nil {
 		return nil, err
 	}
-	if st.engine, err = engine.Restore(r, m.opts.Engine); err != nil {
+	e, err := engine.Restore(r, m.opts.Engine)
+	if err != nil {
 		return nil, err
 	}
-	st.engine.SetExternalURL(st.page)
-	st.engine.SetVehicles(st.isVehicle)
+	e.SetExternalURL(st.page)
+	st.attach(e)
 	return st, nil
 }
 
 // encode returns the state beside engine and outbox, in pieces. What is large
 // and never changed, the parts of uploads, is not copied.
-func (s *state) encode() [][]byte {
-	b := append(make([]byte, 0, s.estimate()), byte(s.level)) // the version of the format
-	pieces := uploadPieces(wire.AppendRecord(b, wire.RecordFunc(s.front)), s.uploads)
-	return append(pieces, wire.AppendRecord(nil, wire.RecordFunc(s.back)))
+func (s *meta) encode(view *agents.View) [][]byte {
+	front, back := s.records(view.Encode)
+	b := append(make([]byte, 0, 4096+view.EncodedSize()), byte(s.level)) // the version of the format
+	pieces := uploadPieces(wire.AppendRecord(b, front), s.uploads)
+	return append(pieces, wire.AppendRecord(nil, back))
+}
+
+// agentCodec encodes or decodes a section of the agents' state.
+type agentCodec func(*wire.Fields, agents.Section)
+
+func (s *meta) records(agentFields agentCodec) (front, back wire.RecordFunc) {
+	return func(f *wire.Fields) { s.front(f, agentFields) }, func(f *wire.Fields) { s.back(f, agentFields) }
 }
 
 // front are the fields before the uploads.
-func (s *state) front(f *wire.Fields) {
+func (s *meta) front(f *wire.Fields, agentFields agentCodec) {
 	wire.Uint(f, &s.group)
 	wire.Uint(f, &s.generation, &s.index, &s.term, &s.chain)
-	f.Int(&s.time, &s.tick, &s.certSlot)
+	f.Int(&s.time, &s.tick)
+	agentFields(f, agents.SectionReview)
 	f.String(&s.leader, &s.cluster)
 	c := &s.counts
 	wire.Uint(f, &c.Entries, &c.Batches, &c.Received, &c.Applied, &c.Duplicate, &c.Rejected, &c.BadEntries, &c.Gaps, &c.Conflicts, &c.Fenced, &c.Panic, &c.SinkRefused)
-	wire.List(f, &s.streams, math.MaxInt, "streams", func(c *certified) {
-		f.String(&c.name)
-		f.Bool(&c.dirty)
-		f.Int(&c.low)
-		f.Signed(&c.complete, &c.expected, &c.holder)
-		f.Int(&c.holderLow)
-		wire.Uint(f, &c.behind)
-	})
-	wire.List(f, &s.order, math.MaxInt, "agents", func(a **agent) {
-		if *a == nil { // it is read
-			*a = &agent{ord: len(s.order), round: s.round}
-		}
-		(*a).fields(f, len(s.streams))
-	})
+	agentFields(f, agents.SectionAgents)
 }
 
 // back are those behind them.
-func (s *state) back(f *wire.Fields) {
+func (s *meta) back(f *wire.Fields, agentFields agentCodec) {
 	wire.List(f, &s.gaps, math.MaxInt, "gaps", func(g *AgentGap) {
 		f.String(&g.Agent, &g.Stream, &g.Reason)
 		f.Int(&g.At, &g.From, &g.To)
@@ -227,41 +223,11 @@ func (s *state) back(f *wire.Fields) {
 		wire.List(f, &s.imports, math.MaxInt, "imports", func(x *Imports) { x.Fields(f) })
 		wire.List(f, &s.archived, math.MaxInt, "cursors", func(c *ArchiveCursor) { c.snapshotFields(f, s.level) })
 	}
-	if s.level >= FleetLevel && f.More(true) {
-		for _, a := range s.order {
-			a.standing.fields(f)
-		}
-	}
-	if s.boundsWaiting() {
-		for _, a := range s.order {
-			a.presenceFields(f)
-		}
-	}
-	if s.awaitsDelayed() {
-		for _, a := range s.order {
-			a.delayFields(f)
-		}
-	}
+	agentFields(f, agents.SectionPresence)
 	if engine.FeatureRestoreAsOutage.At(s.level) {
 		s.restore.Fields(f)
 	}
-	if engine.FeatureAgentFacts.At(s.level) {
-		for _, a := range s.order {
-			a.facts.Fields(f)
-			if engine.FeatureUnconfirmedAlerts.At(s.level) {
-				f.Bool(&a.facts.ParksOnStop)
-			}
-		}
-	}
-}
-
-// estimate is about the size of encode's first piece, so that it need not grow.
-func (s *state) estimate() int {
-	n := 4096
-	for _, a := range s.order {
-		n += 256 + (len(a.hashes)+len(a.prevHashes))*(binary.MaxVarintLen32+len(wire.SeqHash{}.Hash)) + 12*len(a.fronts)
-	}
-	return n
+	agentFields(f, agents.SectionFacts)
 }
 
 func (s *state) decode(b []byte) error {
@@ -272,58 +238,18 @@ func (s *state) decode(b []byte) error {
 	if err := engine.Known(s.level); err != nil {
 		return err
 	}
+	s.tracker.Raise(agents.FeaturesAt(s.level))
+	front, back := s.records(s.tracker.Decode)
 	group := s.group
-	rest, err := wire.ReadPart(b[1:], "snapshot", wire.RecordFunc(s.front))
+	rest, err := wire.ReadPart(b[1:], "snapshot", front)
 	if err != nil {
 		return err
 	}
 	if s.group != group {
 		return fmt.Errorf("snapshot of group %d, this is group %d", s.group, group)
 	}
-	for _, a := range s.order {
-		s.agents[a.name] = a
-	}
 	r := codec.NewReader(rest, "snapshot")
 	s.uploads = readUploads(r)
 	rest = r.Take(r.Left())
-	return errors.Join(r.End(), wire.ReadRecord(rest, "snapshot", wire.RecordFunc(s.back)))
-}
-
-// fields of an agent in a state with so many streams.
-func (a *agent) fields(f *wire.Fields, streams int) {
-	f.String(&a.name, &a.version)
-	f.Fixed(a.install[:])
-	f.Fixed(a.session[:])
-	wire.Uint(f, &a.lane)
-	wire.Uint(f, &a.epoch, &a.applied, &a.prevEpoch, &a.prevApplied, &a.live.Readings, &a.live.Bytes, &a.back.Readings, &a.back.Bytes,
-		&a.counts.Received, &a.counts.Applied, &a.counts.Duplicate, &a.counts.Rejected, &a.counts.Batches, &a.counts.Conflicts,
-		&a.edge.received, &a.edge.rejected, &a.edge.dropped, &a.edge.spool, &a.missing)
-	f.Int(&a.seen, &a.live.Oldest, &a.back.Oldest, &a.retired)
-	for _, hashes := range []*[]wire.SeqHash{&a.hashes, &a.prevHashes} {
-		wire.List(f, hashes, math.MaxInt, "hashes", func(h *wire.SeqHash) {
-			wire.Uint(f, &h.Seq)
-			f.Fixed(h.Hash[:])
-		})
-	}
-	f.Nested("batches", &a.had)
-	f.Nested("clocks", &a.clocks)
-	wire.List(f, &a.fronts, math.MaxInt, "frontiers", func(x *front) {
-		if wire.Uint(f, &x.stream); x.stream >= streams {
-			f.Fail("stream %d of %d", x.stream, streams)
-		}
-		f.Int(&x.max, &x.low)
-	})
-	var pending []byte
-	if a.pending != nil {
-		pending = wire.AppendMessage(nil, a.pending)
-	}
-	if f.Bytes(&pending); a.pending != nil || len(pending) == 0 {
-		return
-	}
-	m, err := wire.DecodeMessage(pending)
-	hb, ok := m.(*wire.Heartbeat)
-	if err != nil || !ok {
-		f.Fail("pending heartbeat of %s: %v", a.name, err)
-	}
-	a.pending = hb
+	return errors.Join(r.End(), wire.ReadRecord(rest, "snapshot", back))
 }

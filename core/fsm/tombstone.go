@@ -62,7 +62,7 @@ func selectorFields(f *wire.Fields, s *engine.Selector) {
 	}
 }
 
-func (s *state) tombstoneFields(f *wire.Fields) {
+func (s *meta) tombstoneFields(f *wire.Fields) {
 	wire.List(f, &s.tombstones, math.MaxInt, "tombstones", func(t *sinks.Tombstone) {
 		wire.Uint(f, &t.Index)
 		selectorFields(f, &t.Device)

@@ -22,6 +22,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/stream"
 )
 
 // The stream of a cluster's own health, and the rules over it.
@@ -79,7 +80,7 @@ const (
 const rowsPerItem = 200
 
 // noSource is the state of a live agent that cannot reach its broker.
-const noSource = "no source"
+const noSource = stream.ReasonNoSource
 
 // health is what the leader knows of one agent, device, node or receiver of alerts. What changes all the time is rounded, so that it is seldom reported.
 type health struct {
@@ -268,7 +269,7 @@ func (r *reporter) agent(a *fsm.AgentStatus, tick int64, cleared uint64) health 
 	h := unknown
 	h.agent, h.state, h.behind, h.rejected, h.spool = a.Agent, a.StateName(), 0, 0, int64(a.Spool/10*10)
 	h.version, h.waiting, h.diagnosis = a.Version, a.Waiting, a.Diagnosis
-	if expires := a.Facts.CertificateExpires; expires != 0 && h.state != "retired" && h.state != "revoked" {
+	if expires := a.Facts.CertificateExpires; expires != 0 && h.state != stream.ReasonRetired && h.state != stream.ReasonRevoked {
 		h.agentCertificate = max(0, expires-tick) / (24 * time.Hour).Microseconds()
 	}
 	if a.NoSource != 0 {

@@ -14,7 +14,7 @@ import (
 // of its stream: what it still has to send may change windows that were emitted.
 type Behind struct {
 	Agent  string
-	Reason string // such as backlog, offline, lagging, ReasonBehind or ReasonDelayed
+	Reason string // one of the constants below
 	Low    int64  // µs: it has sent everything up to here
 }
 
@@ -26,8 +26,16 @@ const (
 	ReasonDelayed = "delayed"
 )
 
-// ReasonBacklog is the reason of an agent that delivers what an outage has delayed. Nothing waits for it by itself.
-const ReasonBacklog = "backlog"
+// The reasons of agents that no watermark waits for. History stores them too.
+const (
+	ReasonBacklog  = "backlog"   // it delivers what an outage has delayed
+	ReasonLagging  = "lagging"   // it is connected, but its frontier is stuck or its clock is wrong
+	ReasonNoSource = "no source" // it is connected, but cannot reach its broker or another source
+	ReasonOffline  = "offline"
+	ReasonParked   = "parked"
+	ReasonRevoked  = "revoked"
+	ReasonRetired  = "retired"
+)
 
 // MaxMissing bounds the names that a text about missing agents spells out.
 const MaxMissing = 20

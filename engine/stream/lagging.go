@@ -55,7 +55,7 @@ func (l *lagging) caughtUp(p *Pipeline, due []deadline.Deadline) []deadline.Dead
 			continue
 		}
 		for _, b := range s.agents.Behind {
-			if n := l.numbers[sender{b.Agent, s.no}]; n > 0 && b.Reason != "offline" {
+			if n := l.numbers[sender{b.Agent, s.no}]; n > 0 && b.Reason != ReasonOffline {
 				l.low[n-1] = b.Low
 			}
 		}

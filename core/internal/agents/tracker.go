@@ -1,0 +1,222 @@
+// Package agents tracks the agents of a cluster, and decides whom results wait for.
+//
+// It accepts each batch once, follows every agent's state and frontiers, and derives one watermark per stream. The same
+// events give the same state on every node. It knows no log entries, tables or clocks: time is an argument.
+// DESIGN.md has the terms, and testdata has a scenario for each rule.
+package agents
+
+import (
+	"fmt"
+	"slices"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/errcode"
+)
+
+// Host is what a Tracker needs of the engine, whose methods have the same names. A call takes effect at once, between
+// the items of an entry, and may call Tracker.IsVehicle. Times are µs.
+type Host interface {
+	Admits(stream, agent string, readings []engine.StreamBatch) bool
+	// Senders returns a test for the agents that may write a stream; nil = all may.
+	Senders(stream string) func(agent string) bool
+	ParksBy(stream string, condition uint64) bool
+	ParkAgent(agent string)
+	UnparkAgent(agent string, lastSeen, now int64)
+	AgentRelaunched(agent string, lastSeen, now int64)
+	RetireAgent(agent string, now int64)
+	// Notice logs a line for the operator.
+	Notice(text string)
+}
+
+// Clock says when an event happens.
+type Clock struct {
+	Now      int64  // µs, the cluster's clock
+	Index    uint64 // of the log entry
+	Resumed  bool   // the entry is the first of a leader, so the time before it may be downtime
+	Doubtful bool   // the clock has leapt, and the date may be wrong
+}
+
+// Features are the rules that depend on the cluster's feature level.
+type Features struct {
+	Frontiers       bool // the engine gets each agent's frontier, and watermarks advance while all agents are silent
+	Fleet           bool // reports, sign-offs, revocation, lost sources and renamed gateways
+	BoundedWaiting  bool // agents that lag, or may not write a stream, leave its watermark
+	Parking         bool // by an operator
+	ResentIsBacklog bool
+	Facts           bool
+	LateFrom        bool // frontiers distinguish sent readings from idle time
+	OneSpelling     bool // the agents' spelling of a stream replaces that of an import
+	ParksOnStop     bool // is one of the Facts
+	Delayed         bool // an agent that lags but advances is told from one that is stuck
+}
+
+// FeaturesAt returns those of a feature level.
+func FeaturesAt(level int) Features {
+	return Features{
+		Frontiers:       engine.FeatureDeviceWatermarks.At(level),
+		Fleet:           engine.FeatureFleet.At(level),
+		BoundedWaiting:  engine.FeatureBoundedWaiting.At(level),
+		Parking:         engine.FeatureParking.At(level),
+		ResentIsBacklog: engine.FeatureRestoreAsOutage.At(level),
+		Facts:           engine.FeatureAgentFacts.At(level),
+		LateFrom:        engine.FeatureAlertEpisodes.At(level),
+		OneSpelling:     engine.FeatureRecomputeJobs.At(level),
+		ParksOnStop:     engine.FeatureUnconfirmedAlerts.At(level),
+		Delayed:         engine.FeatureDelayedAgents.At(level),
+	}
+}
+
+// Limits decide results, so they must be equal on all nodes.
+type Limits struct {
+	IdleTimeout int64 // µs of silence after which an agent is offline
+	MaxAgents   int
+	LargeFleet  int // with more agents, progress moves watermarks once per reviewInterval instead of in every entry
+}
+
+// registry is the replicated state, which a Tracker changes and a View reads. Agents and streams are never removed, so
+// their positions identify them.
+type registry struct {
+	limits   Limits
+	features Features
+	agents   []*agent // in order of first contact
+	streams  []watermark
+	reviewed int64 // the time of the last review, in units of reviewInterval
+}
+
+// agent is all that is known about one agent. Its hashes and frontiers are written in place. Every other slice or
+// pointer is only ever replaced, so copies may share it.
+type agent struct {
+	name    string
+	ordinal int    // in registry.agents
+	round   uint64 // see Tracker
+
+	sequence
+	presence
+	uplink
+	diagnostics
+	frontiers []frontier
+}
+
+// Tracker changes agents and watermarks, and only through its events. For each log entry, call BeginEntry, the events
+// of its items, EndEntry and Certify, and then Rejected and ParkingVerdicts with the engine's output. It is not safe
+// for concurrent use.
+//
+// Agents are copied on write. Each View ends a round, and an agent of an earlier round is never changed: events get
+// theirs from edit.
+type Tracker struct {
+	registry
+	host   Host
+	byName map[string]*agent
+	round  uint64
+
+	// Of the current entry:
+	senders []int             // ordinals of the agents that have sent a batch
+	changed []engine.Frontier // for the engine
+	minima  []minimum         // by stream
+	missing []engine.Behind   // backs the lists in its certificates
+
+	warnedOfStreams bool // by this process
+}
+
+// New returns a Tracker without agents.
+func New(host Host, limits Limits, features Features) *Tracker {
+	return &Tracker{registry: registry{limits: limits, features: features}, host: host, byName: map[string]*agent{}}
+}
+
+// Raise begins a feature level.
+func (t *Tracker) Raise(features Features) { t.features = features }
+
+// BeginEntry invalidates what Certify has returned.
+func (t *Tracker) BeginEntry() {
+	t.senders = t.senders[:0]
+	t.changed = t.changed[:0]
+}
+
+// EndEntry counts the batches of the entry as contact.
+func (t *Tracker) EndEntry(c Clock) {
+	for _, ordinal := range t.senders {
+		t.progressed(c, t.edit(t.agents[ordinal]))
+	}
+}
+
+// Heartbeat takes an agent's queues, and its frontiers as soon as the batches that they speak about are applied. It
+// returns false for an unknown agent or epoch. The Tracker keeps hb.
+func (t *Tracker) Heartbeat(c Clock, name string, hb *wire.Heartbeat) (Cursor, bool) {
+	a := t.edit(t.byName[name])
+	switch {
+	case a == nil:
+		return Cursor{}, false
+	case hb.Epoch != a.epoch:
+		return a.cursor(), false
+	case a.stop == wire.Parked: // its sign-off has overtaken the heartbeat
+		return a.cursor(), true
+	}
+	a.live = hb.Live
+	a.backlog = hb.Backlog
+	if hb.Backlog.Readings == 0 {
+		a.lane = wire.Live
+	}
+	a.edge = EdgeCounts{hb.Received, hb.Rejected, hb.Dropped, uint64(hb.Spool)}
+	a.clocks = hb.Clocks
+	a.pending = hb
+	if t.features.BoundedWaiting {
+		a.linger = hb.Linger / 1000
+		a.sourceBehind = hb.SourceBehind()
+		a.keepsClocks = hb.KeepsClocks
+	}
+	t.progressed(c, a)
+	return a.cursor(), true
+}
+
+// progressed follows every batch and heartbeat.
+func (t *Tracker) progressed(c Clock, a *agent) {
+	t.heardFrom(c, a)
+	t.revive(c, a)
+	if hb := a.pending; hb != nil && hb.Epoch == a.epoch && hb.Sent <= a.applied {
+		t.takeFrontiers(c, a, hb.Frontiers, nil)
+		t.advanceUnnamed(c, a, hb)
+		a.pending = nil
+	}
+	t.markHeldBy(a)
+}
+
+// ClockSet follows a clock that was set by step (µs). How long agents have been silent or behind stays as it is, and
+// nobody has certified what is now the future.
+func (t *Tracker) ClockSet(c Clock, step int64) {
+	for _, a := range t.agents {
+		a = t.edit(a)
+		a.seen += step
+		if t.features.BoundedWaiting {
+			a.connected += step
+			a.rejectedAt += step
+			a.lastReading.time = min(a.lastReading.time, c.Now)
+		}
+		t.shiftFrontiers(c, a, step)
+	}
+	for i := range t.streams {
+		t.streams[i].reset(min(t.streams[i].low, c.Now))
+	}
+}
+
+// edit returns the version of an agent that may be changed. Nil stays nil.
+func (t *Tracker) edit(a *agent) *agent {
+	if a == nil || a.round == t.round {
+		return a
+	}
+	clone := *a
+	clone.round = t.round
+	clone.hashes = slices.Clone(a.hashes)
+	clone.frontiers = slices.Clone(a.frontiers)
+	t.byName[a.name] = &clone
+	t.agents[a.ordinal] = &clone
+	return &clone
+}
+
+func (t *Tracker) notify(format string, args ...any) { t.host.Notice(fmt.Sprintf(format, args...)) }
+
+func unknownAgent(name string) error {
+	return errcode.Errorf(errcode.NotFound, "there is no agent %q: signalbox agents lists them", name)
+}
+
+const second = 1_000_000 // µs

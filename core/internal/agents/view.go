@@ -1,0 +1,137 @@
+package agents
+
+import (
+	"iter"
+	"slices"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+)
+
+// View is the state of a Tracker at one moment. Any goroutine may read it while the Tracker goes on.
+type View struct {
+	registry
+	clock Clock
+}
+
+// View costs a pointer per agent now, and a copy of each agent when it next changes.
+func (t *Tracker) View(c Clock) *View {
+	t.round++
+	v := &View{t.registry, c}
+	v.agents = slices.Clone(t.agents)
+	v.streams = slices.Clone(t.streams)
+	return v
+}
+
+// Agent describes an agent. Times are µs, and 0 if there is none. Report and Clocks must not be modified.
+type Agent struct {
+	Name, Version string
+	Cursor        Cursor
+	Facts         Facts
+	Report        *wire.Report // nil = its program sends none
+
+	State         State
+	Seen          int64
+	Stop          wire.Stop
+	ParkedBy      ParkingCause
+	ParkingStream string // whose parked_when has judged its newest reading
+	Excused       bool   // windows become final without it
+
+	Low, Newest               int64 // its lowest frontier and its newest reading, over all streams
+	UnsentLive, UnsentBacklog uint64
+	NoSourceSince             int64
+	Lag                       Lag
+
+	Counts      Counts
+	Edge        EdgeCounts
+	Clocks      wire.Clocks
+	Lost        uint64 // acknowledged readings that neither the restored cluster nor the agent has
+	LastMessage int64  // from its sources
+	Rejection   string // why the core last rejected one of its readings
+	RejectedAt  int64
+}
+
+// Lag describes the stream on which an agent has trailed the others longest. It is zero if there is none, and while an
+// agent that has just connected gets the idle timeout to catch up.
+type Lag struct {
+	Stream       string
+	Since        int64  // µs
+	Reason       string // a Reason of package stream; with ReasonBehind, the watermark waits
+	SourceBehind bool   // a source has unread messages
+	Overdue      bool   // it trails by more than Linger explains
+	Linger       int64  // µs
+}
+
+// Agents yields the agents in order of first contact.
+func (v *View) Agents() iter.Seq[Agent] {
+	return func(yield func(Agent) bool) {
+		for _, a := range v.agents {
+			if !yield(v.describe(v.clock, a)) {
+				return
+			}
+		}
+	}
+}
+
+// Agent describes one agent, without the cost of a View.
+func (t *Tracker) Agent(c Clock, name string) (_ Agent, known bool) {
+	if a := t.byName[name]; a != nil {
+		return t.describe(c, a), true
+	}
+	return Agent{}, false
+}
+
+func (r *registry) describe(c Clock, a *agent) Agent {
+	x := Agent{
+		Name: a.name, Version: a.version, Cursor: a.cursor(), Facts: a.facts, Report: a.report,
+		State: r.state(c, a), Seen: a.seen, Stop: a.stop, ParkedBy: a.parkedBy, ParkingStream: a.lastReading.stream,
+		Excused: r.classify(c, a, &frontier{}).wait == excused, Lag: r.longestLag(c, a),
+		UnsentLive: a.live.Readings, UnsentBacklog: a.backlog.Readings, NoSourceSince: a.noSourceSince(),
+		Counts: a.counts, Edge: a.edge, Clocks: a.clocks, Lost: a.lost,
+		LastMessage: a.lastMessage, Rejection: a.rejection, RejectedAt: a.rejectedAt,
+	}
+	for i, f := range a.frontiers {
+		if i == 0 || f.low.micros() < x.Low {
+			x.Low = f.low.micros()
+		}
+		x.Newest = max(x.Newest, f.newest.micros())
+	}
+	return x
+}
+
+func (r *registry) longestLag(c Clock, a *agent) Lag {
+	var worst *frontier
+	for i, f := range a.frontiers {
+		if f.slowSince != 0 && (worst == nil || f.slowSince < worst.slowSince) {
+			worst = &a.frontiers[i]
+		}
+	}
+	if worst == nil || a.seen <= max(worst.slowSince, a.connected+r.limits.IdleTimeout) {
+		return Lag{}
+	}
+	return Lag{Stream: r.streams[worst.stream].name, Since: worst.slowSince, Reason: r.classify(c, a, worst).reason,
+		SourceBehind: a.sourceBehind, Overdue: worst.overdueSince != 0, Linger: a.linger}
+}
+
+// Stream describes the watermark of a stream.
+type Stream struct {
+	Name               string
+	Low                int64 // µs; math.MinInt64 = nothing is certified
+	Complete, Expected int   // agents that have certified up to Low, and all that are expected
+	Holder             string
+	Missing            []engine.Behind
+}
+
+// Streams lists the streams in the order in which they were first named.
+func (v *View) Streams() []Stream {
+	list := make([]Stream, len(v.streams))
+	for i, w := range v.streams {
+		missing := v.appendMissing(nil, v.clock, i, w.low)
+		list[i] = Stream{Name: w.name, Low: w.low, Complete: max(0, w.expected-len(missing)), Expected: w.expected,
+			Missing: missing}
+		if w.holder != nobody {
+			list[i].Holder = v.agents[w.holder].name
+		}
+	}
+	return list
+}

@@ -1,0 +1,46 @@
+package agents
+
+import "signalbox/engine/stream"
+
+// wait says how far the results of a stream depend on an agent.
+type wait uint8
+
+const (
+	excused  wait = iota // windows close and become final without it
+	expected             // the watermark passes it, but windows are not final until it has passed them too
+	awaited              // it is expected, and the watermark does not pass it
+)
+
+// class is the result of classify.
+type class struct {
+	wait   wait
+	reason string // a Reason of package stream, given while the frontier is behind the watermark
+}
+
+// stallTimeouts is for how many idle timeouts, plus the agent's linger, a delayed frontier may stand still. With the
+// default, that is long enough for timestamps in whole minutes.
+const stallTimeouts = 3
+
+// classify decides whether the results of a stream wait for an agent. Nothing else does.
+func (r *registry) classify(c Clock, a *agent, f *frontier) class {
+	if a.parkedBy == ParkedByOperator || a.parked() && a.backlog.Readings == 0 {
+		return class{excused, stream.ReasonParked}
+	}
+	if state := r.state(c, a); state != Live {
+		return class{expected, state.String()}
+	}
+	timedOut := func(since int64) bool { return since != 0 && c.Now-since >= r.limits.IdleTimeout }
+	advances := f.advancedAt != 0 && c.Now-f.advancedAt < stallTimeouts*r.limits.IdleTimeout+a.linger
+	switch {
+	case r.features.Fleet && timedOut(a.noSourceSince()): // it certifies nothing, like an agent that is offline
+		return class{expected, stream.ReasonNoSource}
+	case !timedOut(f.overdueSince), a.sourceBehind:
+		return class{awaited, stream.ReasonBehind}
+	case advances && (a.keepsClocks || !f.skewed):
+		return class{expected, stream.ReasonDelayed}
+	}
+	return class{expected, stream.ReasonLagging}
+}
+
+// noSourceSince is since when the agent cannot reach one of its sources; 0 = it can.
+func (u *uplink) noSourceSince() int64 { return nanos(u.backlog.NoSourceSince()).micros() }
