@@ -6,6 +6,10 @@ LONG_PARTS   := sampled slow
 PART ?= $(LISTED_PARTS) race lint sim cross nexmark
 # Stages that run at one time: most tests wait for a server or a timeout. JOBS=1 is for less than 8 GB of memory.
 JOBS ?= 3
+# With both goals, integration runs the stages of test among its own, except for the tests that it would repeat.
+BOTH := $(and $(filter test,$(MAKECMDGOALS)),$(filter integration,$(MAKECMDGOALS)))
+# Each version of the files gets other simulation seeds.
+FIRST_SEED = $(shell echo $$((0x0$$(git rev-parse 'HEAD^{tree}' 2>/dev/null | cut -c1-5) + 1)))
 
 E2E := ./cmd/signalbox/e2e
 SIM := ./simulator/internal/clustersim
@@ -24,6 +28,8 @@ but      = $(filter-out $(call list,$(2)),$(call list,$(1)))
 packages = $(sort $(shell awk 'index(" $(1) ", " " $$1 " ") && NF {print "signalbox/" $$2}' .ci/parts.txt))
 RACED    = $(call but,$(SHARED),$(STEPS) $(SINGLE))
 LONG     = $(filter $(LONG_PARTS),$(PART))
+# The packages that run under the race detector instead of without it.
+ONLY_RACED = $(if $(filter race,$(PART)),$(RACED))
 SERVED   = $(filter-out $(LONG_PARTS),$(PART))
 
 # testreport collects the skipped tests of all stages for one summary. Vet is part of lint.
@@ -31,38 +37,49 @@ SKIPPED := $(BIN)/skipped-tests.txt
 REPORT  := $(BIN)/testreport $(SKIPPED)
 IDLE    := GOGC=300 $(ALIKE) nice -n 19
 DETECT  := GOGC=300 CGO_ENABLED=1 GOFLAGS=-trimpath GORACE='atexit_sleep_ms=100 suppressions="$(CURDIR)/.ci/races.txt"'
-RACE    := -race -short $(ALONE:%=-gcflags=%/...=-race=false)
+RACE    := -race $(ALONE:%=-gcflags=%/...=-race=false)
 
 # $(call tests,PARTS,PACKAGES,FLAGS) runs the tests that belong to the parts.
 tests = $(if $(strip $(2)),env SIGNALBOX_PARTS='$(strip $(1))' SIGNALBOX_BIN='$(abspath $(BIN))' \
-	$(REPORT) $(GO) test -json -vet=off -timeout 40m -toolexec 'env GOGC=400 nice -n 19' \
+	$(REPORT) $(GO) test -json -vet=off -timeout 60m -toolexec 'env GOGC=400 nice -n 19' \
 	-exec '"$(abspath $(BIN))/testpart" "$(CURDIR)"' $(2) $(3),true)
 # $(call e2e,PARTS) runs their end-to-end tests.
 e2e = $(ALIKE) $(call tests,$(1),$(filter %/e2e,$(call packages,$(1))),-parallel 2 -v)
-# $(call stages,TARGETS) runs all of them, even if one fails.
-stages = rm -f $(SKIPPED); $(MAKE) --no-print-directory -k -j$(JOBS) -o build $(1); status=$$?; $(REPORT); exit $$status
+# $(call stages,TARGETS,COMPUTING TARGETS) runs all of them, even if one fails. The latter share one extra job: they run
+# at low priority, on the CPU time that the former leave while they wait.
+stage  = $(MAKE) --no-print-directory -k -o build BOTH=$(BOTH)
+stages = rm -f $(SKIPPED); $(stage) -j$$(($(JOBS) > 1 ? $(JOBS) + 1 : 1)) in-turn IN_TURN='$(strip $(2))' $(1:%=timed-%); \
+	status=$$?; $(REPORT); exit $$status
+
+in-turn:
+	+@status=0; for name in $(IN_TURN); do $(stage) timed-$$name || status=1; done; exit $$status
+
+timed-%:
+	+@began=$$(date +%s); $(stage) $*; status=$$?; echo "stage $*: $$(($$(date +%s) - began)) s"; exit $$status
 
 .PHONY: test integration deps unit unit-waiting unit-computing unit-sim servers race e2e lint scripts sim cross chaos
-.PHONY: long-waiting long-computing nexmark
+.PHONY: long-waiting long-computing nexmark e2e-faults e2e-upgrade in-turn
 
 test: build ## unit tests, a short simulation and MQTT to an alert; needs only Go
-	@$(call stages,unit)
+	@$(if $(BOTH),,$(call stages,unit-waiting unit-sim,unit-computing))
 
 integration: deps build ## everything else, installing what it needs; one part: PART=cassandra
-	@$(call stages,e2e $(filter race,$(PART)) $(if $(filter lint,$(PART)),lint scripts) servers \
-		$(if $(LONG),long-computing long-waiting) $(filter cross nexmark sim,$(PART)))
+	@$(call stages,e2e $(filter race,$(PART)) e2e-upgrade $(if $(BOTH),unit-waiting unit-sim) e2e-faults servers \
+		$(if $(LONG),long-waiting) $(filter sim,$(PART)), \
+		$(if $(BOTH)$(LONG),long-computing) $(if $(filter lint,$(PART)),lint scripts) $(filter cross nexmark,$(PART)))
 
 deps: ## install what make integration needs
 	@bash deploy/dev/install.sh $(PART)
 
-test integration unit-waiting unit-computing unit-sim long-waiting long-computing servers race e2e: $(BIN)/testreport $(BIN)/testpart
+test integration unit-waiting unit-computing unit-sim long-waiting long-computing servers race e2e e2e-faults \
+	e2e-upgrade: $(BIN)/testreport $(BIN)/testpart
 $(BIN)/test%: deploy/dev/internal/test%/main.go
 	@$(ALIKE) $(GO) build -o $@ ./$(<D)
 
 unit: unit-waiting unit-computing unit-sim
 
 unit-waiting: build
-	@$(ALIKE) $(call tests,unit,$(call but,./...,$(COMPUTING) $(SIM)),-p $(JOBS))
+	@$(ALIKE) $(call tests,unit,$(call but,./...,$(COMPUTING) $(SIM) $(if $(BOTH),$(ONLY_RACED))),-p $(JOBS))
 
 unit-computing:
 	@$(IDLE) $(call tests,unit,$(COMPUTING))
@@ -72,22 +89,27 @@ unit-sim:
 
 # Together with the part race, the tests of the concurrent packages run there instead.
 servers:
-	@$(ALIKE) $(call tests,$(SERVED),$(filter-out %/e2e $(if $(filter race,$(PART)),$(RACED)),$(call packages,$(SERVED))))
+	@$(ALIKE) $(call tests,$(SERVED),$(filter-out %/e2e $(ONLY_RACED),$(call packages,$(SERVED))))
 
 long-waiting:
-	@$(ALIKE) $(call tests,$(LONG),$(filter-out $(call list,$(COMPUTING)),$(call packages,$(LONG))))
+	@$(ALIKE) $(call tests,$(LONG),$(filter-out $(call list,$(COMPUTING)) $(ONLY_RACED),$(call packages,$(LONG))))
 
 long-computing:
-	@$(IDLE) $(call tests,$(LONG),$(filter $(call list,$(COMPUTING)),$(call packages,$(LONG))))
+	@$(IDLE) $(if $(BOTH),$(call tests,unit $(LONG),$(COMPUTING)), \
+		$(call tests,$(LONG),$(filter $(call list,$(COMPUTING)),$(call packages,$(LONG)))))
 
 race:
 	@$(DETECT) $(call tests,unit $(PART),$(RACED),$(RACE))
-	@$(DETECT) $(call tests,unit $(PART),$(STEPS),$(RACE) -run Beside)
+	@$(DETECT) $(call tests,unit $(PART),$(STEPS),$(RACE) -short -run Beside)
 
-# Two runs, so that neither comes near the timeout.
 e2e: build
-	@$(call e2e,$(filter-out chaos upgrade,$(PART))); status=$$?; \
-		$(call e2e,$(filter chaos upgrade,$(PART))) && exit $$status
+	@$(call e2e,$(filter-out chaos upgrade,$(PART)))
+
+e2e-faults: build
+	@$(call e2e,$(filter chaos,$(PART)))
+
+e2e-upgrade: build
+	@$(call e2e,$(filter upgrade,$(PART)))
 
 lint: ## formatting, vet and staticcheck
 	@! gofmt -l cmd core deploy edge engine raftstore simulator sinks | sed 's/^/not formatted: /' | grep .
@@ -105,7 +127,7 @@ nexmark: build ## the Nexmark queries on a small input, against DuckDB
 
 sim: ## cluster simulation: SEED=7 or SEED=1-100, JOBS at a time; without SEED, as many as fit in two minutes
 	@cd $(SIM) && $(ALIKE) $(GO) test -vet=off -timeout 0 -v -run TestSimulation -jobs $(JOBS) \
-		$(if $(SEED),-seeds $(SEED),-seeds 1-100 -budget 2m) $(ARGS)
+		$(if $(SEED),-seeds $(SEED),-seeds $(FIRST_SEED)-9999999 -budget 2m) $(ARGS)
 
 cross: ## cross-compile the agent for ARM
 	GOOS=linux GOARCH=arm64 $(IDLE) $(GO) build -ldflags '$(LDFLAGS)' -o $(BIN)/arm64/signalbox-edge ./cmd/signalbox-edge

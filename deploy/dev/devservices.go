@@ -28,7 +28,8 @@ import (
 // Require skips or fails the test because something it needs is not there.
 func Require(t testing.TB, what string, err error) {
 	t.Helper()
-	if os.Getenv("SIGNALBOX_PARTS") == "unit" { // also where it happens to be installed
+	test, _, _ := strings.Cut(t.Name(), "/")
+	if slices.Contains(strings.Fields(os.Getenv("SIGNALBOX_UNIT_TESTS")), test) { // also where it happens to be installed
 		t.Fatalf("make test must run without %s: assign this test to a part in .ci/parts.txt", what)
 	}
 	if err == nil {

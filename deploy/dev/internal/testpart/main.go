@@ -45,7 +45,11 @@ func run(root string, command []string) error {
 		return fmt.Errorf("list the tests of %s: %w", dir, err)
 	}
 	parts := strings.Fields(os.Getenv("SIGNALBOX_PARTS"))
-	skip, reduce, err := choose(string(list), strings.TrimPrefix(dir, root+"/"), strings.Fields(string(tests)), parts)
+	pkg, names := strings.TrimPrefix(dir, root+"/"), strings.Fields(string(tests))
+	if err := markUnitTests(string(list), pkg, names); err != nil {
+		return err
+	}
+	skip, reduce, err := choose(string(list), pkg, names, parts)
 	if err != nil {
 		return err
 	}
@@ -56,6 +60,16 @@ func run(root string, command []string) error {
 		return err
 	}
 	return syscall.Exec(command[0], command, os.Environ())
+}
+
+// markUnitTests names the tests of make test, which dev.Require refuses a server even when they run beside others.
+func markUnitTests(list, pkg string, tests []string) error {
+	others, _, err := choose(list, pkg, tests, []string{"unit"})
+	if err != nil {
+		return err
+	}
+	unit := slices.DeleteFunc(slices.Clone(tests), func(test string) bool { return slices.Contains(others, test) })
+	return os.Setenv("SIGNALBOX_UNIT_TESTS", strings.Join(unit, " "))
 }
 
 // choose returns the tests of a package to skip, and those to run with a sample of their seeds.
