@@ -80,6 +80,13 @@ func (e *Engine) Listen(now int64) {
 	e.alerts.Set().Listen(now)
 }
 
+// WatchAgent says that an agent is connected. A state that it reports from before the first such call starts no alert.
+func (e *Engine) WatchAgent(agent string, now int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.alerts.Set().Watch(agent, now)
+}
+
 // RetireAgent ends the alerts of the devices behind an agent that will not come back, with the next entry.
 func (e *Engine) RetireAgent(agent string, now int64) {
 	e.mu.Lock()

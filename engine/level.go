@@ -129,6 +129,9 @@ const (
 	FeaturePlainChannels Feature = 6
 	// FeatureRepeatTexts lets a repeated timestamp update the value, labels and annotations of an active alert.
 	FeatureRepeatTexts Feature = 6
+	// FeatureNewestRow lets the newest row of a key decide its alert however late it comes, dates a row of an open
+	// period by its reading, and adds the rule key max_age.
+	FeatureNewestRow Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -31,6 +31,7 @@ func (h ruleHost) Features() rules.Features {
 			Episodes:    FeatureAlertEpisodes.At(level),
 			DeviceTime:  FeatureAlertDeviceTime.At(level),
 			RepeatTexts: FeatureRepeatTexts.At(level),
+			NewestRow:   FeatureNewestRow.At(level),
 			Unconfirmed: FeatureUnconfirmedAlerts.At(level),
 		},
 		StuckClocks:   FeatureStuckClocks.At(level),

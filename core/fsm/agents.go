@@ -32,6 +32,7 @@ func (s *state) hello(d []byte) Result {
 	if err != nil {
 		return Result{Verdict: Refused, Reason: err.Error()}
 	}
+	s.engine.WatchAgent(hello.Agent, s.tick)
 	return Result{Verdict: Applied, Epoch: w.Epoch, Seq: w.Applied, Welcome: w}
 }
 

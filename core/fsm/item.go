@@ -93,6 +93,9 @@ func (m *Machine) raiseItem(data []byte) error {
 		return err
 	}
 	m.raise(level)
+	for a := range m.st.tracker.View(m.st.now()).Agents() { // they need not say hello again
+		m.st.engine.WatchAgent(a.Name, m.st.tick)
+	}
 	m.captureDesired()
 	return nil
 }

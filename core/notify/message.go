@@ -415,6 +415,9 @@ func (w *writer) line(n *change, alone bool) string {
 	if since := n.unconfirmedSince(); since != 0 {
 		facts = append(facts, "unconfirmed: no data since "+w.clock(since))
 	}
+	if age := annotation(n, alert.AgeAnnotation); age != "" {
+		facts = append(facts, "its reading was "+age+" old")
+	}
 	repeatsThat := strings.HasPrefix(n.Reason, alert.UnconfirmedReason)
 	if n.Reason != "" && !repeatsThat && (alone || n.what() != isNoData) { // else the heading says it
 		facts = append(facts, n.Reason)

@@ -39,13 +39,9 @@ func (s *Set) Sight(rule int, readings *column.Batch, agent func(i int) string, 
 	if r.active == 0 && !everyKey || readings.Len == 0 {
 		return nil
 	}
-	v := view{time: readings.Cols[readings.Schema.Time]}
-	for _, name := range r.c.by {
-		i := slices.IndexFunc(readings.Schema.Fields, func(f column.Field) bool { return strings.EqualFold(f.Name, name) })
-		if i < 0 || readings.Cols[i] == nil {
-			return nil
-		}
-		v.by = append(v.by, readings.Cols[i])
+	v, named := r.devices(readings)
+	if !named {
+		return nil
 	}
 	for i := range readings.Len {
 		k := r.known(v.by, i)
@@ -66,6 +62,41 @@ func (s *Set) Sight(rule int, readings *column.Batch, agent func(i int) string, 
 		})
 	}
 	return s.take()
+}
+
+// devices returns the time and the by columns of readings, if they have them.
+func (r *ruleState) devices(readings *column.Batch) (v view, named bool) {
+	v.time = readings.Cols[readings.Schema.Time]
+	for _, name := range r.c.by {
+		i := slices.IndexFunc(readings.Schema.Fields, func(f column.Field) bool { return strings.EqualFold(f.Name, name) })
+		if i < 0 || readings.Cols[i] == nil {
+			return v, false
+		}
+		v.by = append(v.by, readings.Cols[i])
+	}
+	return v, true
+}
+
+// Supersede is Sight for verdicts. The last row that a filter has let through is not the newest of its key if the
+// device has readings from leftOut later. The end of a backlog still counts for the time recent.
+func (s *Set) Supersede(rule int, readings *column.Batch, leftOut, recent int64) {
+	r := s.rules[rule]
+	filtered := leftOut > 0 && !r.w.IsEvent() && readings.Schema.Time >= 0
+	if !filtered || len(r.awaiting) == 0 || !r.features().NewestRow {
+		return
+	}
+	v, named := r.devices(readings)
+	for i := 0; named && i < readings.Len; i++ {
+		k := r.lookup(&v, i)
+		if k < 0 || r.keys[k].outage == nil || r.keys[k].outage.verdict == nil || v.time.IsNull(i) {
+			continue
+		}
+		x := r.keys[k].outage.verdict
+		exempt := x.cond != yes || !x.upload && later(x.at, recent) >= s.Oldest
+		if t := v.time.I64[i]; !exempt && t >= later(x.at, leftOut) {
+			r.update(k, func(a instance) { a.recovery.dropVerdict() })
+		}
+	}
 }
 
 // agentNumber is the position of an agent in the list of a rule.
@@ -99,6 +130,7 @@ func (s *Set) Listen(now int64) {
 
 // Retire ends the alerts of devices whose agent will not come back.
 func (s *Set) Retire(agent string, at int64) []Transition {
+	delete(s.watched, agent)
 	s.updateKeysOf(agent, func(a instance) {
 		a.end(at, "the agent "+agent+" was retired")
 		a.recovery.finishDormant(a)

@@ -25,6 +25,8 @@ type arrival struct {
 	corrected bool   // the clock of its device is proven to be behind
 	setsBack  bool   // the clock was set back since the last reading of its key
 	stray     bool   // of a late row: it is a reading, and no outage explains it
+	upload    bool   // of a late row: it is the newest of its key, and no outage explains it
+	open      bool   // it is of an open period, and counts as of the reading that changed it
 	current   bool   // of classRepeated: no older reading can follow it
 }
 
@@ -34,10 +36,11 @@ type classifier struct {
 	features       Features
 	delayed        bool  // the rows are of the backlog lane, or of a table in an entry that brings a backlog
 	oldest, newest int64 // of what is current, and of what was read before the clock was set back
+	floor          int64 // older readings start no alert, see Rule.MaxAge
 }
 
 func newClassifier(obs *Observation, features Features) classifier {
-	c := classifier{Observation: obs, features: features, oldest: unset, newest: never}
+	c := classifier{Observation: obs, features: features, oldest: unset, newest: never, floor: unset}
 	c.delayed = obs.Replayed || obs.Agent == nil && obs.Delayed != nil
 	if obs.Tick > 0 && obs.MaxAge > 0 {
 		c.oldest = obs.Tick - obs.MaxAge
@@ -46,6 +49,14 @@ func newClassifier(obs *Observation, features Features) classifier {
 		c.newest = obs.Tick + obs.Future
 	}
 	return c
+}
+
+// limitAge applies the max_age of a rule.
+func (c *classifier) limitAge(maxAge int64) {
+	if maxAge > 0 && c.Tick > 0 {
+		c.floor = c.Tick - maxAge
+		c.oldest = max(c.oldest, c.floor)
+	}
 }
 
 // classify classifies a row, whose x.at is its own time. It updates what the key knows about its device's clock.
@@ -61,6 +72,7 @@ func (c *classifier) classify(key *key, l *lag, x *reading, sender string) arriv
 		in.at, in.measured = max(c.Tick, key.Last()), c.Tick
 		in.decides = max(x.at+1, key.decided) // a backlog with this timestamp is older
 	default:
+		in.open = c.redateOpen(key, x)
 		c.place(key, l, x, &in)
 	}
 	if in.class <= classWaited && c.overtakes(sender) {
@@ -89,6 +101,18 @@ func (c *classifier) repetition(key *key, x *reading) repetition {
 		return firstOfStamp
 	}
 	return r
+}
+
+// redateOpen gives a row of the key's newest period, if that is still open, the time of the reading that changed it.
+func (c *classifier) redateOpen(key *key, x *reading) bool {
+	if c.Open == nil || x.at >= c.oldest || x.at < key.decided {
+		return false
+	}
+	at, open := c.Open(x.row, x.at)
+	if open {
+		x.at = max(at, min(key.Last(), c.newest))
+	}
+	return open
 }
 
 // place classifies a row by its own time.
@@ -128,7 +152,7 @@ func (c *classifier) late(class class, x *reading, in *arrival) {
 // clockError notes the time of a row, and returns by how much the clock of its device is proven to be behind.
 func (c *classifier) clockError(l *lag, stamp int64, sender string) int64 {
 	switch {
-	case c.Replayed:
+	case c.Replayed, stamp < c.floor:
 	case stamp >= c.oldest:
 		*l = lag{} // it was late for once
 	case c.StuckClocks && !c.features.DeviceTime:

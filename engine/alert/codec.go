@@ -8,13 +8,15 @@ import (
 )
 
 // snapshotVersion is the newest first byte of an encoded Set.
-const snapshotVersion = 5
+const snapshotVersion = 6
 
 // version is that of the snapshots that every node with these features can read.
 func (f Features) version() byte {
 	switch {
-	case f.Unconfirmed:
+	case f.NewestRow:
 		return snapshotVersion
+	case f.Unconfirmed:
+		return 5
 	case f.Episodes:
 		return 4
 	case f.Frontiers:
@@ -48,6 +50,9 @@ func (r *Rule) fields(f *codec.Fields, version byte) {
 	if version >= 5 {
 		f.Pass(&r.Offline)
 	}
+	if version >= 6 {
+		f.Pass(&r.MaxAge)
+	}
 }
 
 // fields passes texts, and with them what recovery has noted about their episode.
@@ -56,6 +61,9 @@ func (t *texts) fields(f *codec.Fields, m *marks, version byte) {
 	ackFields(f, &t.ack)
 	if version >= 4 {
 		t.course.fields(f, m)
+	}
+	if version >= 6 {
+		f.Pass(&t.age)
 	}
 }
 
@@ -164,6 +172,10 @@ func DecodeSet(b []byte, opt Options) (*Set, error) {
 	var last uint64
 	var silences Silences
 	silences.fields(f, &last)
+	watched := map[string]int64{}
+	if v >= 6 {
+		watchedFields(f, watched)
+	}
 	if err := d.End(); err != nil {
 		return nil, fmt.Errorf("alert: snapshot: %w", err)
 	}
@@ -172,6 +184,7 @@ func DecodeSet(b []byte, opt Options) (*Set, error) {
 		return nil, fmt.Errorf("alert: snapshot: %w", err)
 	}
 	s.rules, s.lastSilence, s.silences = states, last, silences
+	s.watched = watched
 	s.regroup()
 	s.weigh()
 	return s, nil
@@ -181,6 +194,9 @@ func DecodeSet(b []byte, opt Options) (*Set, error) {
 func (r *ruleState) decode(f *codec.Fields, version byte) {
 	d := f.R
 	f.Pass(&r.clock, &r.w.Since)
+	if version >= 6 {
+		f.Pass(&r.declared)
+	}
 	r.progress.fields(f)
 	if f.Pass(&r.agents); len(r.agents) == 0 || r.agents[0] != "" {
 		d.Fail("no list of agents")

@@ -57,7 +57,7 @@ func (a instance) label(tr *Transition, m *machine, tx *texts) {
 		tx.ack = nil
 	}
 	tr.Labels, tr.Annotations = r.c.expand(r.packed[a.k], tx, r.features().NoData)
-	tr.Annotations = withDoubt(tr.Annotations, m)
+	tr.Annotations = withAge(withDoubt(tr.Annotations, m), m, tx)
 	tx.final = nil
 	if tr.From == Firing && tr.To == Resolved && r.remembers() && r.features().Episodes {
 		tx.final = tr.Annotations

@@ -15,6 +15,8 @@ type Features struct {
 	DeviceTime bool
 	// RepeatTexts lets an unchanged repeat update the value, labels and annotations of an active alert.
 	RepeatTexts bool
+	// NewestRow lets the newest row of a key decide its live state, however late it comes.
+	NewestRow bool
 }
 
 // Environment is what a Set needs to know about the sources of its rules. Times are µs of event time.

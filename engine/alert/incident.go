@@ -74,6 +74,7 @@ type course struct {
 	start    int64 // 0 = that of the machine
 	fired    int64
 	silent   int64 // start of a silence that interrupts no firing alert; 0 = none
+	age      int64 // of its last reading, if that was a verdict and over a minute old
 	extremes Extremes
 	latest   string  // value of a later reading that did not meet the condition
 	final    []Label // annotations at resolution, if further readings replace the columns that they show
@@ -81,7 +82,7 @@ type course struct {
 
 func (c *course) empty() bool {
 	noValues := !c.extremes.Known && c.latest == "" && c.final == nil
-	return noValues && c.start|c.fired|c.silent == 0
+	return noValues && c.start|c.fired|c.silent|c.age == 0
 }
 
 func (c *course) setBack(t int64) {
@@ -115,6 +116,7 @@ func (t *texts) describe(x *reading, m *machine, episodes bool) (begins bool) {
 // matched prepares for a reading that meets the condition, and reports whether it begins another episode.
 func (t *texts) matched(m *machine) (begins bool) {
 	t.latest = ""
+	t.age = 0
 	if !m.Active() {
 		t.course = course{silent: t.silent, fired: t.fired}
 	}

@@ -128,6 +128,7 @@ type ruleState struct {
 	timers   deadline.Heap // of keys
 	awaiting []int32       // keys that may wait for an agent to catch up, ascending
 	clock    int64
+	declared int64 // since when it watches; 0 = since before Features.NewestRow
 	progress Progress
 	agents   []string         // the first is "", nobody; never changed in place
 	numbers  map[string]int32 // of agents, nil = not made yet
@@ -194,6 +195,7 @@ func (r *ruleState) adopt(old *ruleState) {
 	r.clock, r.progress, r.agents = old.clock, old.progress, old.agents
 	r.active, r.merges = old.active, old.merges
 	r.w.Since = old.w.Since
+	r.declared = old.declared
 	sameColumns := slices.Equal(r.c.extra, old.c.extra)
 	if !sameColumns {
 		r.adoptColumns(old)
@@ -206,7 +208,7 @@ func (r *ruleState) adopt(old *ruleState) {
 		a.queued = never
 		a.recovery.adopt(a, sameColumns && sameConditions, keepsColumns)
 		if !sameFingerprints {
-			a.message = lastMessage{}
+			a.forgetMessage(old.features())
 		}
 	})
 }

@@ -60,7 +60,7 @@ func (c *ReadView) list(wanted func(emitted alertstate.State) bool) []Active {
 			if x.text.final != nil {
 				a.Annotations = x.text.final
 			}
-			a.Annotations = withDoubt(a.Annotations, &x.machine)
+			a.Annotations = withAge(withDoubt(a.Annotations, &x.machine), &x.machine, &x.text)
 			a.Acked, a.Silenced = x.text.ack, c.silences.Of(a.ID, a.Group, a.Rule, a.Labels)
 			out = append(out, a)
 		})

@@ -17,6 +17,10 @@ type Observation struct {
 	Fingerprint func(i int) uint32
 	// Agent says who sent row i; nil = nobody knows, as of the rows of a table.
 	Agent func(i int) string
+	// Senders calls f for the agents that the rows may stem from, if Agent is nil; may be nil.
+	Senders func(f func(agent string))
+	// Open returns the time of the reading that has changed row i, if that is of a period that is still open; may be nil.
+	Open func(i int, stamp int64) (at int64, open bool)
 	// Certified says up to when an agent had sent everything before these rows; nil = nobody knows.
 	Certified func(agent string) int64
 	// Timely reports that rows of an event time arrived in time and have only waited in a table; nil = none did.
@@ -45,6 +49,7 @@ func (s *Set) Observe(rule int, rows *column.Batch, obs Observation) []Transitio
 	}
 	r := s.rules[rule]
 	o := observer{classifier: newClassifier(&obs, r.features()), rows: r.view(rows), remembers: r.remembers()}
+	o.limitAge(r.c.MaxAge)
 	o.rows.hide(rows.Len, obs.Hidden)
 	s.stats.Rows += uint64(rows.Len)
 	hasNullTimes, skipsRuns := o.rows.time.HasNulls(), o.skipsRuns()
@@ -114,14 +119,6 @@ func (o *observer) observe(a instance, i int) {
 			a.recovery.overtake(a, &x, o.due())
 		}
 		o.live(a, &x, in.decides)
-	}
-}
-
-// late evaluates a reading that cannot change what is now, unless its agent has nothing newer.
-func (o *observer) late(a instance, x *reading, in arrival) {
-	a.recovery.take(a, x, in, o.due())
-	if a.recovery.postpone(a, x, in.delayedBy, o.due()) {
-		o.keepReading(a, x.row)
 	}
 }
 

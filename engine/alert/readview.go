@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -20,6 +21,7 @@ type ReadView struct {
 
 	silences    Silences
 	lastSilence uint64
+	watched     map[string]int64
 	version     byte
 }
 
@@ -34,6 +36,7 @@ type ruleView struct {
 	c        *compiled
 	clock    int64
 	since    int64
+	declared int64
 	progress Progress
 	agents   []string
 	packed   []string
@@ -61,8 +64,11 @@ func (s *Set) ListView(lock sync.Locker) *ReadView { return s.view(lock, true) }
 
 func (s *Set) view(lock sync.Locker, listing bool) *ReadView {
 	c := &ReadView{lock: lock, silences: s.silences, lastSilence: s.lastSilence, version: s.env.Features().version()}
+	if !listing {
+		c.watched = maps.Clone(s.watched)
+	}
 	for _, r := range s.rules {
-		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.Since, progress: r.progress,
+		x := &ruleView{state: r, c: r.c, clock: r.clock, since: r.w.Since, declared: r.declared, progress: r.progress,
 			agents: r.agents, packed: r.packed, keys: r.keys, texts: r.texts, lasts: r.lasts, listing: listing,
 			rows: cow.New(len(r.keys), blockKeys, func() []*keyState { return make([]*keyState, cow.ChunkRows) })}
 		r.views = append(r.views, x)
@@ -160,6 +166,9 @@ func (c *ReadView) Encode(dst []byte) []byte {
 			}
 			r.c.Rule.fields(f, c.version)
 			f.Pass(&r.clock, &r.since)
+			if c.version >= 6 {
+				f.Pass(&r.declared)
+			}
 			r.progress.fields(f)
 			f.Pass(&r.agents)
 			f.W.Int(len(r.keys))
@@ -169,6 +178,9 @@ func (c *ReadView) Encode(dst []byte) []byte {
 			})
 		})
 		c.silences.fields(f, &c.lastSilence)
+		if c.version >= 6 {
+			watchedFields(f, c.watched)
+		}
 	})
 }
 

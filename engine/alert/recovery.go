@@ -51,7 +51,7 @@ type past struct {
 	marks
 
 	phase recoveryPhase // never phaseDormant, which recovery.phase derives
-	agent string        // whose backlog it waits for
+	agent string        // whose backlog it waits for; "" = it waits for the end of an upload
 	due   int64         // by the clock: until then a table may still hold newer rows
 	held  []Transition  // they get their Seq when they are published; never changed in place
 
@@ -76,6 +76,8 @@ func (x *recovery) phase() recoveryPhase {
 
 // merges reports phaseMerging or phaseDormant.
 func (x *recovery) merges() bool { return x != nil && x.past != nil && x.past.phase == phaseMerging }
+
+func (x *recovery) holdsUpload() bool { return x.phase() == phaseAlone && x.past.agent == "" }
 
 // awaitsAgent reports whether catchUp has something to do.
 func (x *recovery) awaitsAgent() bool {
@@ -148,14 +150,13 @@ func (x *recovery) catchUp(a instance, now, noDataAfter int64, caughtUp func(age
 			return
 		}
 	}
-	if v := x.verdict; v != nil && v.due <= now && caughtUp(r.agents[v.agent]) {
-		x.conclude(a, now, noDataAfter)
-	}
+	x.settleVerdict(a, now, noDataAfter, caughtUp)
 	if a.Unconfirmed() != 0 && x.verdict == nil && caughtUp(a.agentName()) && a.frontier() > a.Presumed() {
 		x.settleDoubt(a)
 	}
 	switch {
-	case x.phase() == phaseIdle || p.due > now || !caughtUp(p.agent):
+	case x.phase() == phaseIdle || p.due > now:
+	case x.holdsUpload() && x.verdict != nil, !x.holdsUpload() && !caughtUp(p.agent):
 	case x.merges():
 		x.settleMerge(a, min(r.clock, r.heard(p.agent)))
 	default:
@@ -193,7 +194,9 @@ func (x *recovery) setBack(a instance, t int64) {
 
 // forget expects no more readings of the device.
 func (x *recovery) forget(a instance) {
-	a.decided = 0
+	if !a.rule.features().NewestRow {
+		a.decided = 0
+	}
 	x.dropVerdict()
 	x.finishDormant(a)
 }
@@ -276,7 +279,7 @@ func (x *recovery) join(a instance) {
 	switch exact := a.rule.features().Unconfirmed && tx.silent == 0; {
 	case x.live.superseded, exact && p.State() == firing:
 		tx.fired = p.texts.fired
-	case exact:
+	case exact && !x.holdsUpload():
 		tx.fired = min(tx.fired, p.FiresAt(&a.rule.pastW))
 	}
 	x.live.superseded = false

@@ -9,10 +9,16 @@ import "slices"
 // takeAlone evaluates a historical reading, which the outage of an agent may have delayed.
 func (x *recovery) takeAlone(a instance, r *reading, in arrival, due int64) {
 	s, agent, episodes := a.rule.set, in.delayedBy, a.rule.features().Episodes
-	if in.stray && x.phase() == phaseIdle {
+	switch stray := in.stray && x.phase() == phaseIdle; {
+	case stray && !in.upload:
 		x.takeStray(a, r, in.class == classOvertaken)
 		return
+	case stray && x.past != nil:
+		x.noteFalse(a)
+		x.endStray(a, r)
+		x.past.until = 0
 	}
+	upload := in.upload || x.holdsUpload()
 	recorded := a.State() == resolved && a.covers(r.at)
 	if agent != "" && recorded && r.cond == yes {
 		return
@@ -28,7 +34,7 @@ func (x *recovery) takeAlone(a instance, r *reading, in arrival, due int64) {
 		open--
 	}
 	unfinished := x.past != nil && x.past.Active() && episodes
-	if held := s.out[open:]; agent != "" && (len(held) > 0 || unfinished) {
+	if held := s.out[open:]; (agent != "" || upload) && (len(held) > 0 || unfinished) {
 		x.holdAlone(slices.Clone(held), agent, due)
 		s.out = s.out[:open]
 		a.seq -= uint64(len(held))
@@ -42,15 +48,29 @@ func (x *recovery) takeStray(a instance, r *reading, recent bool) {
 		r.measure(&a.texts().extremes)
 		return
 	}
-	if p := x.past; p != nil && p.until != 0 && r.at > p.until && !a.rule.w.IsEvent() {
-		x.endPast(a, p.Last(), "a later reading did not meet the condition")
-	}
+	x.endStray(a, r)
 	x.evaluateAlone(a, r)
 	if p := x.past; p != nil && p.Last() == r.at {
-		p.until = 0
-		if p.Active() && !a.Active() && a.decided > r.at {
-			p.until = a.decided
-		}
+		x.noteFalse(a)
+	}
+}
+
+// noteFalse sets until, if a reading after the last one of the past has left the live alert inactive.
+func (x *recovery) noteFalse(a instance) {
+	p := x.past
+	p.until = 0
+	oldState := a.rule.features().NewestRow && a.decided == p.Last()+1 // see observer.admit
+	if p.Active() && !a.Active() && a.decided > p.Last() && !oldState {
+		p.until = a.decided
+	}
+}
+
+const laterReading = "a later reading did not meet the condition"
+
+// endStray ends the episode of earlier stray readings, if a current one between them and this one was false.
+func (x *recovery) endStray(a instance, r *reading) {
+	if p := x.past; p != nil && p.until != 0 && r.at > p.until && !a.rule.w.IsEvent() {
+		x.endPast(a, p.Last(), laterReading)
 	}
 }
 
@@ -93,18 +113,26 @@ func (x *recovery) settleAlone(a instance, now int64) {
 	continued := lasted && a.Episode() >= p.Episode() && a.preceded <= p.Last()
 	switch {
 	case continued && a.State() == pending && !episodes: // it may end without firing
+	case continued && a.Phase() == pending && x.holdsUpload(): // and joining would count its lateness towards for
 	case continued && (a.Active() || a.State() == resolved):
 		if episodes {
 			x.extendLive(a)
 		}
 		p.reset(unset)
 	default:
+		why, newest := "it was over when the agent returned", a.decided
+		if x.holdsUpload() {
+			why = laterReading
+		}
+		if r := a.rule; r.features().NewestRow && r.set.env.Windowed(r.place) { // decided is the start of a period
+			newest = max(newest, a.Last())
+		}
 		x.release(a)
 		if episodes && p.State() == firing && p.Due() < now && !a.covers(p.Due()) {
 			x.elapsePast(a)
 		}
-		if a.decided > p.Last() { // without an end it would swallow the episode of the next outage
-			x.endPast(a, p.Last(), "it was over when the agent returned")
+		if newest > p.Last() { // without an end it would swallow the episode of the next outage
+			x.endPast(a, p.Last(), why)
 		}
 	}
 }

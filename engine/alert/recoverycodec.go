@@ -66,6 +66,9 @@ func (s *standing) fieldsWith(f *codec.Fields, tx *texts, version byte) {
 func (v *verdict) fields(f *codec.Fields, version byte) {
 	f.Pass(&v.at, &v.since, &v.due, (*uint8)(&v.cond), (*uint8)(&v.resolve), &v.agent)
 	v.texts.fields(f, &marks{}, version)
+	if version >= 6 {
+		f.Pass(&v.upload, &v.age)
+	}
 }
 
 func (e *waiting) fields(f *codec.Fields) {

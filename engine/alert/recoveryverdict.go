@@ -1,6 +1,9 @@
 package alert
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A backlog is history and notifies nobody, but its last reading that starts or ends an alert may be the newest that
 // there is. That reading is evaluated as a live one when its agent has caught up.
@@ -8,10 +11,17 @@ import "slices"
 // verdict is such a reading. It is never changed in place.
 type verdict struct {
 	at, since     int64 // its event time, and since when expr has been true
-	due           int64 // by the clock: until then its table may still hold newer rows
 	cond, resolve tri
 	agent         int32
 	texts         texts
+	patience
+}
+
+// patience is what a verdict waits for.
+type patience struct {
+	due    int64 // by the clock: until then newer rows may follow, from its table or its upload
+	upload bool  // no outage explains its age, see newest.go
+	age    int64 // of an upload: that of the row that set due
 }
 
 // decides reports whether a reading settles the state of an alert, whatever came before it.
@@ -35,19 +45,19 @@ func (x *recovery) noteLive(a instance, r *reading, stamp int64) {
 
 func (x *recovery) dropVerdict() { x.verdict = nil }
 
-// postpone keeps a historical reading that the outage of an agent has delayed. It reports whether that is the newest
-// one that decides.
-func (x *recovery) postpone(a instance, r *reading, agent string, due int64) bool {
-	if agent == "" || r.at < a.decided || !a.decides(r) {
+// postpone keeps a historical reading as the verdict. It reports whether that is the newest one that decides.
+func (x *recovery) postpone(a instance, r *reading, in arrival, wait patience) bool {
+	if in.decides < a.decided || !a.decides(r) {
 		return false
 	}
 	before := x.verdict
-	a.decided = r.at
+	a.decided = in.decides
 	x.dropVerdict()
 	if r.cond != yes && !a.Active() {
 		return true
 	}
-	v := &verdict{at: r.at, since: r.at, due: due, cond: r.cond, resolve: r.resolve, agent: a.rule.agentNumber(agent)}
+	v := &verdict{at: r.at, since: r.at, patience: wait, cond: r.cond, resolve: r.resolve}
+	v.agent = a.rule.agentNumber(cmp.Or(in.delayedBy, in.sender))
 	r.keepTexts(&v.texts)
 	if before != nil && before.cond == yes {
 		v.since, v.texts.extremes = before.since, before.texts.extremes
@@ -59,23 +69,53 @@ func (x *recovery) postpone(a instance, r *reading, agent string, due int64) boo
 	return true
 }
 
-// conclude lets the live alert evaluate the verdict.
-func (x *recovery) conclude(a instance, now, noDataAfter int64) {
-	v, w := x.verdict, &a.rule.w
-	x.dropVerdict()
-	r := reading{at: max(v.at, a.Last()), cond: v.cond, resolve: v.resolve, stored: &v.texts}
-	over := later(r.at, noDataAfter) < now || w.IsEvent() && later(v.at, w.Keep) < now
-	if v.cond == yes && over {
+// settleVerdict concludes if nothing newer is on its way.
+func (x *recovery) settleVerdict(a instance, now, noDataAfter int64, caughtUp func(agent string) bool) {
+	v, r := x.verdict, a.rule
+	if v == nil || v.due > now {
 		return
 	}
+	agent := r.agents[v.agent]
+	// A steadily late feed never catches up.
+	trails := r.features().NewestRow && v.due <= r.set.Oldest && !r.waitsFor(agent)
+	switch {
+	case !v.upload && caughtUp(agent):
+		x.conclude(a, now, noDataAfter, true)
+	case (v.upload || trails) && (agent == "" || !r.owes(agent, now)):
+		x.conclude(a, now, noDataAfter, false)
+	}
+}
+
+// conclude lets the live alert evaluate the verdict. certified says that its agent has sent everything since, so that
+// the condition has lasted until now.
+func (x *recovery) conclude(a instance, now, noDataAfter int64, certified bool) {
+	v, rule := x.verdict, a.rule
+	x.dropVerdict()
+	r := reading{at: max(v.at, a.Last()), cond: v.cond, resolve: v.resolve, stored: &v.texts}
+	age, newestRow := max(0, now-r.at), rule.features().NewestRow
+	silent := later(r.at, noDataAfter) < now
+	passed := rule.w.IsEvent() && later(v.at, rule.w.Keep) < now
+	if v.cond == yes && (passed || silent && (!newestRow || rule.waitsFor(rule.agents[v.agent]))) {
+		return
+	}
+	if newestRow && noDataAfter > 0 && (silent || !certified) {
+		noDataAfter += age
+	}
 	a.hear(r.at, noDataAfter)
-	if a.rule.tells(v.cond, &a.machine) {
+	if rule.tells(v.cond, &a.machine) {
 		x.describeVerdict(a, v)
+	}
+	if newestRow && v.cond == yes && r.at < rule.set.Oldest && !rule.set.env.Windowed(rule.place) {
+		a.texts().age = age
 	}
 	since := v.since
 	if p := x.past; x.merges() && p.Active() && v.cond == yes {
 		since = max(since, p.Episode())
 		p.lastLive = v.at
+	}
+	if starts := v.cond == yes && !a.Active(); starts && !certified && r.at-since < rule.w.Hold {
+		a.texts().start = since
+		since += age // lateness does not count towards for
 	}
 	a.apply(&r, since, "")
 }

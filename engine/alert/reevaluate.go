@@ -186,7 +186,7 @@ func (s *Set) Forget(rule int, by map[string]string, at int64, why string) (ende
 			a.end(at, why)
 			a.keep(nil, true)
 			a.Forget(&r.w)
-			a.message = lastMessage{}
+			a.forgetMessage(r.features())
 			a.recovery.forget(a)
 		})
 	}

@@ -129,6 +129,14 @@ func (m *lastMessage) fields(f *codec.Fields) {
 	})
 }
 
+// forgetMessage drops what detects a repeat. One of the last timestamp is still no news.
+func (a instance) forgetMessage(features Features) {
+	if features.NewestRow && a.decided != 0 && a.decided == a.message.stamp {
+		a.decided++
+	}
+	a.message = lastMessage{}
+}
+
 // repeat handles an unchanged repeat. It is no reading, but it shows that the state still holds at x.at.
 func (a instance) repeat(x *reading, stamp, noDataAfter int64) {
 	w := &a.rule.w

@@ -24,6 +24,7 @@ type Rule struct {
 	For           int64 // the condition must hold that long before the alert fires
 	KeepFiringFor int64 // a cleared alert keeps firing that long
 	AbsentFor     int64 // a key without a reading for that long has no data; 0 = never
+	MaxAge        int64 // an older reading starts no alert; 0 = no bound
 	Limit         int   // most alerts pending or firing at once; 0 = no limit. What is beyond is counted and starts when there is room
 
 	Labels, Annotations []Label // values are templates; sorted by name
@@ -47,6 +48,9 @@ const (
 
 // Level is the feature level from which on every node can read the rule.
 func (r *Rule) Level() int {
+	if r.MaxAge != 0 {
+		return 6
+	}
 	if r.Offline != "" {
 		return 5
 	}
@@ -177,7 +181,7 @@ func (r Rule) Validate() error {
 		return fmt.Errorf("%s: from is missing: the stream or streaming table that is watched", name)
 	case r.Expr == "" && r.AbsentFor == 0:
 		return fmt.Errorf("%s: expr is missing", name)
-	case r.For < 0 || r.KeepFiringFor < 0 || r.AbsentFor < 0 || r.Limit < 0:
+	case min(r.For, r.KeepFiringFor, r.AbsentFor, r.MaxAge) < 0 || r.Limit < 0:
 		return fmt.Errorf("%s: durations and limit must not be negative", name)
 	case r.Offline != "" && r.Offline != OfflineFire && r.Offline != OfflineWait:
 		return r.wrong("offline", fmt.Errorf("%q is not a value: write %s or %s", r.Offline, OfflineFire, OfflineWait))

@@ -57,6 +57,7 @@ type rule struct {
 	Labels        map[string]string `yaml:"labels"`
 	Annotations   map[string]string `yaml:"annotations"`
 	OnBoard       bool              `yaml:"on_board"`
+	MaxAge        duration          `yaml:"max_age"`
 	NotifyLate    bool              `yaml:"notify_late"`
 	Offline       string            `yaml:"offline"`
 	Record        *yamlfile.Node    `yaml:"record" refuse:"a recording rule is a CREATE STREAMING TABLE"`
@@ -147,6 +148,7 @@ func (f *ruleFile) rule(n *yamlfile.Node, g *group) {
 		return
 	}
 	r.Line, r.OnBoard = n.Get("alert").Value.Line, y.OnBoard
+	r.MaxAge = int64(y.MaxAge)
 	r.NotifyLate, r.Offline = y.NotifyLate, strings.TrimSpace(y.Offline)
 	if err := r.Validate(); err != nil {
 		at := n.Position

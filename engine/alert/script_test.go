@@ -35,7 +35,8 @@ type scene struct {
 }
 
 func (s *scene) Features() Features {
-	return Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true, DeviceTime: true}
+	return Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true, DeviceTime: true,
+		RepeatTexts: true, NewestRow: true}
 }
 
 func (s *scene) Heard(int, string) int64 { return s.frontier }
@@ -219,6 +220,11 @@ func describeTransition(t *Transition) string {
 		}
 		text += "]"
 	}
+	for _, l := range t.Annotations {
+		if l.Name == AgeAnnotation {
+			text += " aged " + l.Value
+		}
+	}
 	if t.Reason != "" {
 		text += " (" + strings.Replace(t.Reason, scriptDay, "", 1) + ")"
 	}
@@ -247,6 +253,7 @@ func (s *scene) run(line string) string {
 	case words[0] == "rule" || words[0] == "table":
 		*s = scene{t: s.t, set: newSet(s.t), now: scriptStart, frontier: scriptStart, table: words[0] == "table"}
 		s.set.Attach(s)
+		s.set.Watch("bus", s.now)
 		s.declare(strings.Join(words[1:], " "))
 		return line
 	case words[0] == "episodes":

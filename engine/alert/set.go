@@ -71,6 +71,8 @@ type Set struct {
 	kept   int    // bytes of the lasts of all rules
 	buf    []byte // of a reading
 
+	watched map[string]int64 // by agent: since when it is known, see Watch
+
 	silences    Silences // never changed in place
 	lastSilence uint64   // ID
 }
@@ -83,7 +85,7 @@ func NewSet(rules []Rule, opt Options) (*Set, error) {
 	if opt.MaxKeptBytes <= 0 {
 		opt.MaxKeptBytes = DefaultMaxKeptBytes
 	}
-	s := &Set{opt: opt}
+	s := &Set{opt: opt, watched: map[string]int64{}}
 	s.env = fieldEnvironment{s}
 	seen := map[[2]string]bool{}
 	for _, r := range rules {
@@ -129,6 +131,11 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 	next, err := NewSet(rules, s.opt)
 	if err != nil {
 		return nil, err
+	}
+	if s.env.Features().NewestRow {
+		for _, r := range next.rules {
+			r.declared = at
+		}
 	}
 	s.out = nil
 	for _, old := range s.rules {

@@ -61,15 +61,16 @@ func (a instance) dependsOnAgent() bool {
 }
 
 // waitsForAgent reports that the device may have lost power with its agent, so that silence proves nothing.
-func (a instance) waitsForAgent() bool {
-	r := a.rule
+func (a instance) waitsForAgent() bool { return a.rule.waitsFor(a.agentName()) }
+
+func (r *ruleState) waitsFor(agent string) bool {
 	switch {
 	case !r.features().Unconfirmed:
 		return true
 	case r.c.Offline != "":
 		return r.c.Offline == OfflineWait
 	}
-	return r.set.env.Vehicle(r.place, a.agentName())
+	return r.set.env.Vehicle(r.place, agent)
 }
 
 func whyUnconfirmed(m *machine) string {

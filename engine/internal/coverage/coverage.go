@@ -295,6 +295,9 @@ func (r *Rows) Boundary() (ordinal int, from, start int64) {
 // Value returns the value that the column of Boundary has for an event time.
 func (r *Rows) Value(ordinal int, t int64) int64 { return r.clocks[ordinal].value(t) }
 
+// Clock is Value for one column, or nil if that does not follow event time.
+func (r *Rows) Clock(ordinal int) func(t int64) int64 { return r.clocks[ordinal].value }
+
 // Step returns the value that a column has just before Start, and the event time at which it next rises.
 func (r *Rows) Step(ordinal int) (value, until int64, rises bool) {
 	found, until := r.finest(r.clocks[ordinal : ordinal+1])

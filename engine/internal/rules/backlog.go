@@ -35,6 +35,15 @@ func (b *Batch) eachSender(f func(agent string)) {
 	}
 }
 
+// eachSender calls f for the agents that have sent to some sources in this entry.
+func (r *Runner) eachSender(s *sources, f func(agent string)) {
+	for _, b := range r.entry.Batches {
+		if slices.Contains(s.streams, b.Stream) {
+			b.eachSender(f)
+		}
+	}
+}
+
 // findOvertaking lists the senders of this entry that deliver a backlog, in it or in a later one.
 func (r *Runner) findOvertaking() {
 	r.overtaking = r.overtaking[:0]

@@ -102,7 +102,11 @@ func (r *Runner) feedTable(rule int, table Relation) error {
 	}
 	s := r.sources(rule)
 	for _, b := range r.entry.Batches {
-		if !b.Backlog && slices.Contains(s.streams, b.Stream) {
+		if !slices.Contains(s.streams, b.Stream) {
+			continue
+		}
+		r.set.Supersede(rule, b.Rows, s.leftOut, s.noDataAfter)
+		if !b.Backlog {
 			r.emit(r.set.Sight(rule, b.Rows, b.Agent, s.leftOut))
 		}
 	}
@@ -159,7 +163,11 @@ func (r *Runner) observe(rule int, from Relation, in *input) error {
 	if res.Deleted != nil {
 		rows, origins = r.takeDeleted(rule, from.Declared(), res)
 	}
-	r.emit(r.set.Observe(rule, rows, r.observation(rule, from, in, origins)))
+	how := r.observation(rule, from, in, origins)
+	if r.host.Features().NewestRow {
+		how.Open = r.openPeriods(rule, rows)
+	}
+	r.emit(r.set.Observe(rule, rows, how))
 	return nil
 }
 
@@ -181,6 +189,9 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 		if len(r.overtaking) > 0 && !s.fades {
 			how.Overtakes = r.overtakes
 		}
+	}
+	if in.agent == nil {
+		how.Senders = func(f func(agent string)) { r.eachSender(s, f) }
 	}
 	r.explainDelay(rule, from, &how)
 	if how.Held = in.waited; in.waited {

@@ -27,7 +27,8 @@ type sources struct {
 	vehicles    bool       // a stream has parked_when
 	windowed    bool       // it reads windows, whose revisions repeat an old time
 
-	appendedWindows []string // the tables that it reads directly, see appendsWindows
+	appendedWindows []string            // the tables that it reads directly, see appendsWindows
+	period          func(t int64) int64 // see periodOf; nil = its rows come when their period is over
 
 	// fades says that an alert is over when nothing more is heard of it: each alert is about a time that has passed, or
 	// the table leaves out the rows that would end it, and nobody can tell them from a lack of data.
@@ -51,6 +52,9 @@ func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
 		if table := catalog.Declared().Find(name); table != nil && appendsWindows(catalog.Declared(), name) {
 			s.appendedWindows = append(s.appendedWindows, table.Name)
 		}
+	}
+	if s.windowed && s.appendedWindows == nil {
+		s.period = periodOf(catalog.Declared(), rule)
 	}
 	for _, r := range catalog.Declared().Dependencies(rule.Sources) {
 		if ttl := r.Options.StateTTL; ttl > 0 && (s.ttl == 0 || ttl < s.ttl) {
