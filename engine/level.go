@@ -132,6 +132,8 @@ const (
 	// FeatureNewestRow lets the newest row of a key decide its alert however late it comes, dates a row of an open
 	// period by its reading, and adds the rule key max_age.
 	FeatureNewestRow Feature = 6
+	// FeatureNewSeverities lets a flapping alert report a severity that it has not reported yet.
+	FeatureNewSeverities Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -26,13 +26,14 @@ func (h ruleHost) Features() rules.Features {
 	level := h.e.level
 	return rules.Features{
 		Features: alert.Features{
-			NoData:      FeatureNoData.At(level),
-			Frontiers:   FeatureDeviceWatermarks.At(level),
-			Episodes:    FeatureAlertEpisodes.At(level),
-			DeviceTime:  FeatureAlertDeviceTime.At(level),
-			RepeatTexts: FeatureRepeatTexts.At(level),
-			NewestRow:   FeatureNewestRow.At(level),
-			Unconfirmed: FeatureUnconfirmedAlerts.At(level),
+			NoData:        FeatureNoData.At(level),
+			Frontiers:     FeatureDeviceWatermarks.At(level),
+			Episodes:      FeatureAlertEpisodes.At(level),
+			DeviceTime:    FeatureAlertDeviceTime.At(level),
+			RepeatTexts:   FeatureRepeatTexts.At(level),
+			NewestRow:     FeatureNewestRow.At(level),
+			NewSeverities: FeatureNewSeverities.At(level),
+			Unconfirmed:   FeatureUnconfirmedAlerts.At(level),
 		},
 		StuckClocks:   FeatureStuckClocks.At(level),
 		WholeRows:     FeatureWholeRows.At(level),

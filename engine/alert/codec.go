@@ -63,7 +63,7 @@ func (t *texts) fields(f *codec.Fields, m *marks, version byte) {
 		t.course.fields(f, m)
 	}
 	if version >= 6 {
-		f.Pass(&t.age)
+		f.Pass(&t.age, &t.current, &t.reported)
 	}
 }
 

@@ -2,7 +2,6 @@ package alert
 
 import (
 	"fmt"
-	"slices"
 
 	"signalbox/engine/internal/alertstate"
 )
@@ -31,6 +30,9 @@ func (a instance) report(at int64, why string) {
 	a.label(&tr, &a.machine, tx)
 	if r.c.severity >= 0 {
 		tx.keepSeverity(tr.Labels, a.State() == firing || a.State() == noData && !a.Active() && r.remembers())
+	}
+	if r.c.severity >= 0 && r.features().NewSeverities {
+		tx.noteReported(&tr)
 	}
 	a.publish(tr)
 }
@@ -70,34 +72,5 @@ func (a instance) publish(list ...Transition) {
 		a.seq++
 		t.Seq = a.seq
 		a.rule.set.out = append(a.rule.set.out, t)
-	}
-}
-
-// keepSeverity lets an alert end with the severity that people know.
-func (t *texts) keepSeverity(labels []Label, fires bool) {
-	i := slices.IndexFunc(labels, func(l Label) bool { return l.Name == SeverityLabel })
-	if fires || t.severity == "" {
-		t.severity = labels[i].Value
-	}
-	labels[i].Value = t.severity
-}
-
-// reportSeverity reports a firing alert again whose severity has changed. Whoever took care of it did so for another.
-func (a instance) reportSeverity(t int64) {
-	if a.State() != firing || a.Emitted() != firing {
-		return
-	}
-	r, tx := a.rule, a.texts()
-	labels, _ := r.c.expand(r.packed[a.k], tx, false)
-	for _, l := range labels {
-		switch {
-		case l.Name != SeverityLabel || l.Value == tx.severity:
-		case a.Flapping(): // people hear how it is when it is calm
-			a.Disturb(t, &r.w)
-		default:
-			a.Flap(t, &r.w)
-			tx.ack = nil
-			a.report(t, "severity was "+tx.severity+" before")
-		}
 	}
 }

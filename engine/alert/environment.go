@@ -17,6 +17,8 @@ type Features struct {
 	RepeatTexts bool
 	// NewestRow lets the newest row of a key decide its live state, however late it comes.
 	NewestRow bool
+	// NewSeverities lets a flapping alert report a severity that it has not reported yet.
+	NewSeverities bool
 }
 
 // Environment is what a Set needs to know about the sources of its rules. Times are µs of event time.

@@ -92,7 +92,9 @@ func (k *key) awaitsAgent() bool {
 type texts struct {
 	value    string
 	limit    string
-	severity string // with which people were notified last; "" = it never changes
+	severity string   // with which people were notified last; "" = it never changes
+	current  string   // the severity of the last reading while it fired
+	reported []string // the severities that people know of this episode; never changed in place
 	extra    []string
 	why      string // Transition.Reason of the last transition
 	ack      *Ack   // who takes care of the alert; never changed in place
@@ -101,7 +103,8 @@ type texts struct {
 
 func (t *texts) empty() bool {
 	noReading := t.value == "" && t.limit == "" && len(t.extra) == 0
-	return noReading && t.severity == "" && t.why == "" && t.ack == nil && t.course.empty()
+	noSeverity := t.severity == "" && t.current == "" && len(t.reported) == 0
+	return noReading && noSeverity && t.why == "" && t.ack == nil && t.course.empty()
 }
 
 func (t *texts) clone() texts {

@@ -36,7 +36,7 @@ type scene struct {
 
 func (s *scene) Features() Features {
 	return Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true, DeviceTime: true,
-		RepeatTexts: true, NewestRow: true}
+		RepeatTexts: true, NewestRow: true, NewSeverities: true}
 }
 
 func (s *scene) Heard(int, string) int64 { return s.frontier }
