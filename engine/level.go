@@ -134,6 +134,8 @@ const (
 	FeatureNewestRow Feature = 6
 	// FeatureNewSeverities lets a flapping alert report a severity that it has not reported yet.
 	FeatureNewSeverities Feature = 6
+	// FeatureRenamedRules keeps the alerts of a rule that is only renamed.
+	FeatureRenamedRules Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

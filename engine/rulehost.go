@@ -33,6 +33,7 @@ func (h ruleHost) Features() rules.Features {
 			RepeatTexts:   FeatureRepeatTexts.At(level),
 			NewestRow:     FeatureNewestRow.At(level),
 			NewSeverities: FeatureNewSeverities.At(level),
+			RenamedRules:  FeatureRenamedRules.At(level),
 			Unconfirmed:   FeatureUnconfirmedAlerts.At(level),
 		},
 		StuckClocks:   FeatureStuckClocks.At(level),

@@ -19,6 +19,8 @@ type Features struct {
 	NewestRow bool
 	// NewSeverities lets a flapping alert report a severity that it has not reported yet.
 	NewSeverities bool
+	// RenamedRules keeps the alerts of a rule that is only renamed.
+	RenamedRules bool
 }
 
 // Environment is what a Set needs to know about the sources of its rules. Times are µs of event time.

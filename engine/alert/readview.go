@@ -120,6 +120,10 @@ func (r *ruleState) disown() {
 		return
 	}
 	r.views = nil
+	r.copyKeys()
+}
+
+func (r *ruleState) copyKeys() {
 	r.keys, r.packed = slices.Clone(r.keys), slices.Clone(r.packed)
 	r.texts, r.lasts = slices.Clone(r.texts), r.lasts.clone()
 	for i := range r.texts {

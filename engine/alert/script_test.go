@@ -32,11 +32,12 @@ type scene struct {
 	owing    bool  // it is connected, and has a backlog
 	frontier int64 // up to which it has sent everything
 	parkedAt int64
+	suffix   string // of the name of the rule
 }
 
 func (s *scene) Features() Features {
 	return Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true, DeviceTime: true,
-		RepeatTexts: true, NewestRow: true, NewSeverities: true}
+		RepeatTexts: true, NewestRow: true, RenamedRules: true, NewSeverities: true}
 }
 
 func (s *scene) Heard(int, string) int64 { return s.frontier }
@@ -70,8 +71,8 @@ func (s *scene) time(word string) int64 {
 
 // declare replaces the rule. Whatever its text says, expr is n >= 60 and resolve is n < 50.
 func (s *scene) declare(keys string) {
-	rules, errs := ParseRules([]byte("groups: [{name: g, rules: [{alert: A, from: m, by: [k], value: n, "+
-		"expr: n >= 60, "+keys+"}]}]"), "script")
+	rules, errs := ParseRules([]byte("groups: [{name: g, rules: [{alert: A"+s.suffix+", from: m, by: [k], "+
+		"value: n, expr: n >= 60, "+keys+"}]}]"), "script")
 	for _, err := range errs {
 		s.must(err)
 	}
@@ -138,6 +139,9 @@ func (s *scene) do(verb string, args []string) {
 	case "restart":
 		s.offline = false
 		s.set.Relaunched("bus", s.frontier, s.now)
+	case "rename":
+		s.suffix += "2"
+		fallthrough
 	case "edit":
 		s.declare(strings.Join(args, " "))
 	case "close":

@@ -125,8 +125,8 @@ func (s *Set) Stats() Stats {
 	return st
 }
 
-// Replace changes the rules. A rule with the same group, name and by keeps its
-// alerts; the firing alerts of rules that are gone are resolved at the given event time.
+// Replace changes the rules. A rule with the same group, name and by keeps its alerts, and so does one that is only
+// renamed. The firing alerts of rules that are gone are resolved at the given event time.
 func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 	next, err := NewSet(rules, s.opt)
 	if err != nil {
@@ -140,7 +140,7 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 	s.out = nil
 	for _, old := range s.rules {
 		old.disown()
-		i := slices.IndexFunc(next.rules, func(r *ruleState) bool { return r.c.Group == old.c.Group && r.c.Name == old.c.Name })
+		i := slices.IndexFunc(next.rules, old.sameName)
 		if i >= 0 && slices.Equal(next.rules[i].c.by, old.c.by) {
 			next.rules[i].adopt(old)
 			continue
@@ -148,6 +148,9 @@ func (s *Set) Replace(rules []Rule, at int64) ([]Transition, error) {
 		why := "the rule was removed"
 		if i >= 0 {
 			why = "the rule names its alerts by other columns now"
+		} else if r := s.renamedTo(old, next.rules); r != nil {
+			r.inherit(old, at)
+			why = "the rule was renamed to " + r.c.Name
 		}
 		old.updateAll(func(*key) bool { return true }, func(a instance) {
 			a.end(at, why)

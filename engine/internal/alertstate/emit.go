@@ -41,6 +41,11 @@ func (m *Machine) Record(at int64, w *Timing) Change {
 	return c
 }
 
+// Announce reports the current state to consumers that have never heard of the alert.
+func (m *Machine) Announce(at int64, w *Timing) Change {
+	return Change{From: Inactive, To: m.state, At: m.Record(at, w).At}
+}
+
 // Flapping reports whether the alert has fired FlapLimit times, and has not been calm since.
 func (m *Machine) Flapping() bool { return m.flaps >= FlapLimit }
 
