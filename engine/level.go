@@ -136,6 +136,8 @@ const (
 	FeatureNewSeverities Feature = 6
 	// FeatureRenamedRules keeps the alerts of a rule that is only renamed.
 	FeatureRenamedRules Feature = 6
+	// FeatureLaterSilences lets a silence start in the future.
+	FeatureLaterSilences Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -34,6 +34,7 @@ func (h ruleHost) Features() rules.Features {
 			NewestRow:     FeatureNewestRow.At(level),
 			NewSeverities: FeatureNewSeverities.At(level),
 			RenamedRules:  FeatureRenamedRules.At(level),
+			LaterSilences: FeatureLaterSilences.At(level),
 			Unconfirmed:   FeatureUnconfirmedAlerts.At(level),
 		},
 		StuckClocks:   FeatureStuckClocks.At(level),

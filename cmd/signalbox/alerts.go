@@ -27,6 +27,7 @@ func alertsCommand() *cobra.Command {
 			"  signalbox alerts silence BusFull 'bus_id=~b1.*' --for 2h --why \"football match\""}
 	silence := actionCommand(alert.DoSilence, "silence RULE|LABEL=VALUE …", "Mute notifications for matching alerts for a period")
 	silence.Flags().String("for", "", "duration, such as 30m, 2h or 3d (default 1h)")
+	silence.Flags().String("from", "", "start time, such as 2026-12-24T16:00:00Z (default now)")
 	silence.Flags().String("until", "", "end time instead of --for, such as 2026-12-24T18:00:00Z")
 	c.AddCommand(silence,
 		actionCommand(alert.DoUnsilence, "unsilence NUMBER", "End a silence"),
@@ -62,6 +63,7 @@ func actionCommand(do, use, short string) *cobra.Command {
 			}
 		case alert.DoSilence:
 			req.For, _ = c.Flags().GetString("for") // it is declared above
+			req.From, _ = c.Flags().GetString("from")
 			if req.Until, _ = c.Flags().GetString("until"); req.Until == "" && req.For == "" {
 				req.For = "1h"
 			}
@@ -119,6 +121,9 @@ func printAlerts(w io.Writer, list *api.AlertsResponse) error {
 		fmt.Fprintln(t, "\nSILENCE\tOF\tUNTIL\tBY\tWHY")
 	}
 	for _, s := range list.Silences {
+		if s.Scheduled {
+			s.Until += " (starts " + s.Since + ")"
+		}
 		text.Fprintf(t, "%d\t%s\t%s\t%s\t%s\n", s.ID, s.Match, s.Until, s.By, s.Why)
 	}
 	return t.Flush()

@@ -19,6 +19,7 @@ import (
 type Action struct {
 	Do      string   `json:"do"`                // silence, unsilence, ack, unack or close
 	Match   []string `json:"match,omitempty"`   // which alerts: alertname=BusFull, bus_id=~"b1.*", id=…; all conditions hold
+	From    string   `json:"from,omitempty"`    // when a silence starts: RFC 3339; "" = now
 	For     string   `json:"for,omitempty"`     // how long a silence lasts: 30m, 2h, 3d
 	Until   string   `json:"until,omitempty"`   // or when it ends: RFC 3339
 	Silence uint64   `json:"silence,omitempty"` // which silence ends
@@ -51,6 +52,8 @@ type Silence struct {
 	Until string `json:"until"`
 	By    string `json:"by"`
 	Why   string `json:"why,omitempty"`
+
+	Scheduled bool `json:"scheduled,omitempty"` // it has not started yet
 }
 
 // Ack says who takes care of an alert.
@@ -72,6 +75,11 @@ func (s *Server) act(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	if err == nil && req.For != "" {
 		c.For, err = quantity.Micros(req.For)
+	}
+	if err == nil && req.From != "" {
+		var t time.Time
+		t, err = time.Parse(time.RFC3339, req.From)
+		c.From = t.UnixMicro()
 	}
 	if err == nil && req.Until != "" {
 		var t time.Time
@@ -121,7 +129,8 @@ func silence(s *alert.Silence) *Silence {
 	if s == nil {
 		return nil
 	}
-	return &Silence{ID: s.ID, Match: s.Match.String(), Since: Timestamp(s.Since), Until: Timestamp(s.Until), By: s.By, Why: s.Why}
+	return &Silence{ID: s.ID, Match: s.Match.String(), Since: Timestamp(s.Since), Until: Timestamp(s.Until), By: s.By, Why: s.Why,
+		Scheduled: s.Scheduled}
 }
 
 func ack(a *alert.Ack) *Ack {

@@ -1,6 +1,8 @@
 package alert
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -26,7 +28,8 @@ type Action struct {
 	Do      string
 	Match   []string // see ParseMatchers; the label id names a single alert
 	Silence uint64   // the one to end
-	Until   int64    // of a silence, µs; 0 = For from now on
+	From    int64    // of a silence, µs; 0 = now
+	Until   int64    // of a silence, µs; 0 = For after its start
 	For     int64    // µs
 	By, Why string
 }
@@ -44,6 +47,9 @@ const (
 
 // Check says what is wrong, as far as that can be known without the alerts.
 func (c *Action) Check() (Matchers, error) {
+	if c.From != 0 && c.Do != DoSilence {
+		return nil, errors.New("only a silence can have a start")
+	}
 	if c.Do == DoUnsilence {
 		return nil, nil
 	}
@@ -70,9 +76,10 @@ type Silence struct {
 	Match        Matchers
 	Since, Until int64 // µs, by the cluster's clock
 	By, Why      string
+	Scheduled    bool // it has not started yet
 }
 
-// Silences are those in force.
+// Silences are those in force or scheduled.
 type Silences []Silence
 
 // Of returns the silence that covers an alert and ends last, or nil.
@@ -82,7 +89,7 @@ func (l Silences) Of(id, group, rule string, labels []Label) (found *Silence) {
 	}
 	labels = append(slices.Clip(labels), Label{alertIDMatcher, id})
 	for i := range l {
-		if (found == nil || l[i].Until > found.Until) && l[i].Match.Match(group, rule, labels) {
+		if longer := found == nil || l[i].Until > found.Until; longer && !l[i].Scheduled && l[i].Match.Match(group, rule, labels) {
 			found = &l[i]
 		}
 	}
@@ -95,11 +102,17 @@ type Ack struct {
 	At      int64 // µs
 }
 
-// Silences returns the silences in force; the list never changes.
+// Silences returns the silences in force or scheduled; the list never changes.
 func (s *Set) Silences() Silences { return s.silences }
 
-// Expire ends the silences whose time is over.
+// Expire starts the silences whose time has come, and ends those whose time is over.
 func (s *Set) Expire(now int64) {
+	for i, x := range s.silences {
+		if x.Scheduled && x.Since <= now {
+			s.silences = slices.Clone(s.silences)
+			s.silences[i].Scheduled = false
+		}
+	}
 	s.unsilence(func(x Silence) bool { return x.Until <= now }, now)
 }
 
@@ -115,6 +128,9 @@ func (s *Set) unsilence(ends func(Silence) bool, now int64) (n int) {
 			continue
 		}
 		n++
+		if x.Scheduled {
+			continue
+		}
 		s.each(x.Match, func(r *ruleState, k int32) {
 			key := &r.keys[k]
 			labels, _ := r.c.expand(r.packed[k], r.said(k), false)
@@ -129,6 +145,9 @@ func (s *Set) unsilence(ends func(Silence) bool, now int64) (n int) {
 
 // Act does what somebody wants, and says what it did.
 func (s *Set) Act(c Action, now int64) (done string, changed []Transition, err error) {
+	if c.From != 0 && !s.env.Features().LaterSilences {
+		return "", nil, errors.New("a silence with a start needs feature level 6: finish the upgrade of all nodes")
+	}
 	match, err := c.Check()
 	if err == nil {
 		err = s.known(match)
@@ -191,20 +210,28 @@ func alerts(n int) string {
 }
 
 func (s *Set) silence(c Action, match Matchers, now int64) (string, error) {
-	x := Silence{ID: s.lastSilence + 1, Match: match, Since: now, Until: c.Until, By: c.By, Why: c.Why}
+	x := Silence{ID: s.lastSilence + 1, Match: match, Since: max(now, c.From), Until: c.Until, By: c.By, Why: c.Why}
+	x.Scheduled = x.Since > now
 	if x.Until == 0 {
-		x.Until = later(now, c.For)
+		x.Until = later(cmp.Or(c.From, now), c.For)
 	}
 	switch {
 	case x.Until <= now:
 		return "", fmt.Errorf("the silence would be over already: it is %s", text.Timestamp(now))
-	case x.Until-now > MaxSilence:
+	case x.Until <= x.Since:
+		return "", fmt.Errorf("the silence would end before it starts, at %s", text.Timestamp(x.Since))
+	case x.Since-now > MaxSilence:
+		return "", fmt.Errorf("a silence starts within %s", formatDuration(MaxSilence))
+	case x.Until-x.Since > MaxSilence:
 		return "", fmt.Errorf("a silence lasts at most %s", formatDuration(MaxSilence))
 	case len(s.silences) >= MaxSilences:
 		return "", fmt.Errorf("there are %d silences already (MaxSilences); end some", len(s.silences))
 	}
 	s.lastSilence = x.ID
 	s.silences = append(slices.Clone(s.silences), x)
+	if x.Scheduled {
+		return fmt.Sprintf("silence %d from %s until %s", x.ID, text.Timestamp(x.Since), text.Timestamp(x.Until)), nil
+	}
 	n := s.each(match, func(*ruleState, int32) {})
 	return fmt.Sprintf("silence %d until %s, of %s now", x.ID, text.Timestamp(x.Until), alerts(n)), nil
 }
@@ -228,6 +255,9 @@ func (s *Set) each(match Matchers, f func(r *ruleState, k int32)) (n int) {
 
 func (c *Action) fields(f *codec.Fields) {
 	f.Pass(&c.Do, &c.By, &c.Why, &c.Match, &c.Silence, &c.Until, &c.For)
+	if c.From != 0 || f.R != nil && f.R.Left() > 0 {
+		f.Pass(&c.From)
+	}
 }
 
 // Append writes a Action for ReadAction.
@@ -240,10 +270,13 @@ func ReadAction(r *codec.Reader) (c Action) {
 }
 
 // fields passes silences, and the number of the last one that there was.
-func (l *Silences) fields(f *codec.Fields, last *uint64) {
+func (l *Silences) fields(f *codec.Fields, last *uint64, version byte) {
 	f.Pass(last)
 	codec.List(f, (*[]Silence)(l), func(x *Silence) {
 		match := lists.Map(x.Match, func(m Matcher) string { return Matchers{m}.String() })
+		if version >= 6 {
+			f.Pass(&x.Scheduled)
+		}
 		if f.Pass(&x.ID, &x.By, &x.Why, &x.Since, &x.Until, &match); f.R == nil {
 			return
 		}

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"signalbox/engine/codec"
 )
 
 func act(t *testing.T, s *Set, c Action, now int64) (string, []Transition) {
@@ -125,4 +127,20 @@ func TestSilencesBesideAReader(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 	v.Release()
+}
+
+func TestASilenceStartsLater(t *testing.T) {
+	s := &scene{t: t}
+	s.run("rule")
+	s.run("0 read 70")
+	sent := Action{Do: DoSilence, Match: []string{"k=d"}, From: s.time("100"), For: 50 * second}
+	_, _, err := s.set.Act(ReadAction(codec.NewReader(sent.Append(nil), "action")), s.now)
+	s.must(err)
+	for i, at := range []string{"99", "100", "149", "150"} {
+		s.run(at + " tick")
+		s.set.Expire(s.now)
+		if silenced := s.set.Active()[0].Silenced != nil; silenced != (i == 1 || i == 2) {
+			t.Errorf("second %s: silenced is %v", at, silenced)
+		}
+	}
 }

@@ -171,7 +171,7 @@ func DecodeSet(b []byte, opt Options) (*Set, error) {
 	}
 	var last uint64
 	var silences Silences
-	silences.fields(f, &last)
+	silences.fields(f, &last, v)
 	watched := map[string]int64{}
 	if v >= 6 {
 		watchedFields(f, watched)

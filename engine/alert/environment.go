@@ -21,6 +21,8 @@ type Features struct {
 	NewSeverities bool
 	// RenamedRules keeps the alerts of a rule that is only renamed.
 	RenamedRules bool
+	// LaterSilences lets a silence start in the future.
+	LaterSilences bool
 }
 
 // Environment is what a Set needs to know about the sources of its rules. Times are µs of event time.

@@ -181,7 +181,7 @@ func (c *ReadView) Encode(dst []byte) []byte {
 				x.fields(f, c.version)
 			})
 		})
-		c.silences.fields(f, &c.lastSilence)
+		c.silences.fields(f, &c.lastSilence, c.version)
 		if c.version >= 6 {
 			watchedFields(f, c.watched)
 		}

@@ -37,7 +37,7 @@ type scene struct {
 
 func (s *scene) Features() Features {
 	return Features{NoData: true, Frontiers: true, Episodes: true, Unconfirmed: true, DeviceTime: true,
-		RepeatTexts: true, NewestRow: true, RenamedRules: true, NewSeverities: true}
+		RepeatTexts: true, NewestRow: true, LaterSilences: true, RenamedRules: true, NewSeverities: true}
 }
 
 func (s *scene) Heard(int, string) int64 { return s.frontier }

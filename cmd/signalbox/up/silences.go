@@ -23,9 +23,17 @@ func (w *watcher) followSilences(ctx context.Context, x rename) error {
 		}
 		match := slices.Clone(s.Match)
 		match[at].Value = x.To
-		if !slices.ContainsFunc(all, func(o alert.Silence) bool { return o.Until >= s.Until && o.Match.String() == match.String() }) {
+		covers := func(o alert.Silence) bool {
+			startsInTime := !o.Scheduled || o.Since <= s.Since
+			return startsInTime && o.Until >= s.Until && o.Match.String() == match.String()
+		}
+		if !slices.ContainsFunc(all, covers) {
 			conditions := lists.Map(match, func(m alert.Matcher) string { return alert.Matchers{m}.String() })
-			if err := w.node.Act(ctx, alert.Action{Do: alert.DoSilence, Match: conditions, Until: s.Until, By: s.By, Why: s.Why}); err != nil {
+			action := alert.Action{Do: alert.DoSilence, Match: conditions, Until: s.Until, By: s.By, Why: s.Why}
+			if s.Scheduled {
+				action.From = s.Since
+			}
+			if err := w.node.Act(ctx, action); err != nil {
 				return fmt.Errorf("silence %d does not apply to the new name %s: %w. To make one: %s alerts silence", s.ID, x.To, err, w.Program)
 			}
 		}

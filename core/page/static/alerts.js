@@ -108,7 +108,8 @@ function acknowledgeSelection() {
     h('form', { method: 'dialog', class: 'tools' }, confirm, h('button', null, 'Cancel')));
 }
 
-/** @param {{id: number, match: string, until: string, by: string, why?: string}[]} list */
+/** @param {{id: number, match: string, since: string, until: string, scheduled?: boolean,
+ *   by: string, why?: string}[]} list */
 function silences(list) {
   const columns = ['matchers', 'until', 'created by', 'comment', ''].map((name) => ({ name }));
   /** @type {(result: {done: string}, ok: boolean) => unknown} */
@@ -116,6 +117,7 @@ function silences(list) {
     h('form', { method: 'dialog' }, h('button', null, 'Close')));
   return h('details', { class: 'card' }, h('summary', null, plural(list.length, 'silence')),
     grid('silences', 'Silences', columns,
-      list.map((s) => [s.match, h('span', { title: bothTimes(s.until) }, time(s.until)),
+      list.map((s) => [s.match, h('span', { title: bothTimes(s.until) },
+        time(s.until), s.scheduled ? ` (starts ${time(s.since)})` : ''),
       s.by, s.why ?? '', press('Expire', '/v1/alerts', { do: 'unsilence', silence: s.id }, report)])));
 }
