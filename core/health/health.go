@@ -180,7 +180,7 @@ type reporter struct {
 	seen map[string][2]uint64 // by agent: readings that were received and rejected
 	off  map[health]bool      // devices whose clocks were wrong, without by how much
 
-	suspended map[string]bool // queries that were reported so; nil until the first report
+	suspended map[string]bool // queries that were reported so
 }
 
 // Report declares the built-in alerts once, and then reports on agents and nodes until ctx ends. It is for the node that leads.
@@ -217,8 +217,10 @@ func Declare(ctx context.Context, m *fsm.Machine, c *catalog.Catalog) error {
 
 func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 	rows := column.NewBatch(fsm.HealthSchemaAt(s.Level), 0)
+	all := subjects{}
 	say := func(h health) {
 		key := h.key()
+		all[key] = h
 		// Without new rows, rules wait a minute longer.
 		pending := h.state == noSource || h.diagnosis.Delay != "" || h.busy >= overloaded
 		if h.coarse() == r.said[key] && now.Sub(r.at[key]) < reportAgain && !pending {
@@ -252,9 +254,6 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 		say(h)
 	}
 	r.sinks(s.Sinks, say)
-	if rows.Len == 0 {
-		return nil
-	}
 	for from := 0; from < rows.Len; from += rowsPerItem {
 		if _, err := r.Submit.Submit(ctx, fsm.HealthItem(rows.Slice(from, min(from+rowsPerItem, rows.Len)))); err != nil {
 			clear(r.said) // all of it again
@@ -262,7 +261,7 @@ func (r *reporter) report(ctx context.Context, s Status, now time.Time) error {
 		}
 	}
 	r.off, r.suspended = off, suspended
-	return nil
+	return r.closeGone(ctx, all)
 }
 
 func (r *reporter) agent(a *fsm.AgentStatus, tick int64, cleared uint64) health {
@@ -277,6 +276,9 @@ func (r *reporter) agent(a *fsm.AgentStatus, tick int64, cleared uint64) health 
 	}
 	if lag, known := a.Lag(tick); known && a.Waiting > 0 {
 		h.behind = int64(lag / time.Minute)
+	}
+	if h.state == "retired" { // its last figures would reopen the alerts that are closed
+		h.behind, h.spool = 0, 0
 	}
 	// What the agent itself rejects is sent too, so the core's counts have all of it. An empty message is neither a reading nor a fault.
 	cleared = min(cleared, a.Rejected) // a restored backup has fewer
@@ -304,8 +306,6 @@ func (r *reporter) devices(agents []fsm.AgentStatus, say func(health)) map[healt
 	for h := range r.off {
 		if !off[h] {
 			say(h)
-			delete(r.said, h.key()) // devices come and go
-			delete(r.at, h.key())
 		}
 	}
 	return off

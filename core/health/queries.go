@@ -30,9 +30,6 @@ func (r *reporter) queries(s Status, say func(health)) map[string]bool {
 	if !engine.FeatureQueryHealth.At(s.Level) || s.Processing == nil {
 		return nil
 	}
-	if r.suspended == nil {
-		r.suspended = r.alertedQueries()
-	}
 	now, h := map[string]bool{}, unknown
 	for _, q := range s.Processing.Queries {
 		if q.Suspended {
@@ -45,23 +42,7 @@ func (r *reporter) queries(s Status, say func(health)) map[string]bool {
 		if !now[name] {
 			h.query, h.suspended = name, false
 			say(h)
-			delete(r.said, h.key()) // queries come and go
-			delete(r.at, h.key())
 		}
 	}
 	return now
-}
-
-// alertedQueries are those that an earlier leader reported as suspended.
-func (r *reporter) alertedQueries() map[string]bool {
-	names := map[string]bool{}
-	active, _, _ := r.Machine.Alerts(0)
-	for _, a := range active {
-		for _, l := range a.Labels {
-			if l.Name == "query_name" {
-				names[l.Value] = true
-			}
-		}
-	}
-	return names
 }

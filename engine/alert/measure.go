@@ -94,6 +94,18 @@ func (r *Rule) Tables() (names []string) {
 	return names
 }
 
+// Reads reports whether from names a stream or table.
+func (r *Rule) Reads(name string) (found bool) {
+	if relation, err := sql.ParseRelation(r.From); err == nil {
+		sql.Walk(relation, func(n sql.Node) bool {
+			t, isTable := n.(*sql.Table)
+			found = found || isTable && strings.EqualFold(t.Name, name)
+			return true
+		})
+	}
+	return found
+}
+
 // NamesRead lists the identifiers that the conditions of a rule depend on, sorted and in lower case. Those of from
 // count too: they find the row of a joined table, or give a column another name.
 func (r *Rule) NamesRead() (names []string) {
