@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"signalbox/engine/alert"
+	"signalbox/engine/ddl"
 	"signalbox/engine/internal/rules"
 )
 
@@ -78,7 +79,13 @@ func (e *Engine) Listen(now int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.alerts.Set().Listen(now)
+	if FeatureHealthDowntime.At(e.level) {
+		e.alerts.Set().Pause(ddl.HealthStream, e.now(), now+firstHealthReports)
+	}
 }
+
+// firstHealthReports (µs) is how long a restarted core needs to hear from its agents and report on them.
+const firstHealthReports = 30 * 1_000_000
 
 // WatchAgent says that an agent is connected. A state that it reports from before the first such call starts no alert.
 func (e *Engine) WatchAgent(agent string, now int64) {

@@ -138,6 +138,8 @@ const (
 	FeatureRenamedRules Feature = 6
 	// FeatureLaterSilences lets a silence start in the future.
 	FeatureLaterSilences Feature = 6
+	// FeatureHealthDowntime leaves the core's downtime out of the for of rules on $health.
+	FeatureHealthDowntime Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -53,3 +53,18 @@ func TestAlertsEndWhenTheirSubjectIsGone(t *testing.T) {
 		}
 	}
 }
+
+func TestDowntimeDoesNotCountTowardsFor(t *testing.T) {
+	s := newestSite(t)
+	failing := Status{Receivers: []notify.Status{{Name: "boss", Error: "no answer"}}}
+	s.reportFor(3*time.Minute, failing)
+	s.clock += (2 * time.Hour).Microseconds()
+	s.submit(fsm.LeaderReadyItem(fsm.LeaderReady{}))
+	s.lead()
+	if got := s.reportFor(time.Minute, failing); got != "" {
+		t.Errorf("after four of five minutes: %s", got)
+	}
+	if got := s.reportFor(3*time.Minute, failing); got != "ReceiverFails" {
+		t.Errorf("after seven minutes: %q", got)
+	}
+}

@@ -128,6 +128,15 @@ func (s *Set) Listen(now int64) {
 	}
 }
 
+// Pause leaves a time in which a stream could get no rows out of the for of its pending alerts.
+func (s *Set) Pause(stream string, from, to int64) {
+	for _, r := range s.rules {
+		if r.c.Reads(stream) {
+			r.updateAll(func(k *key) bool { return k.State() == pending }, func(a instance) { a.Restart(from, to, &r.w) })
+		}
+	}
+}
+
 // Retire ends the alerts of devices whose agent will not come back.
 func (s *Set) Retire(agent string, at int64) []Transition {
 	delete(s.watched, agent)
