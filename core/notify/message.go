@@ -31,6 +31,11 @@ type change struct {
 	doubt            bool              // a message about it got no good answer and may have arrived: how it is now is told in any case
 	again            time.Time         // nothing happened: somebody is reminded then
 	last             int64             // when something was heard of the device last, µs; 0 = not known
+
+	queued, updated time.Time         // when the first and the last transition were found
+	opened          *alert.Transition // the last one with which it fired for this receiver
+	opens           *change           // it stands in for this one in a message, see worker.mustOpen
+	plain           bool              // a message of it alone is too large with a picture
 }
 
 func (n *change) reminds() bool { return !n.again.IsZero() }
@@ -67,6 +72,7 @@ func (n *change) add(t alert.Transition) {
 		return // it is over already: that it may begin anew is no change
 	}
 	n.Transition, n.again = t, time.Time{}
+	n.updated = time.Time{}
 	if n.fired = n.fired || t.To.On(); !t.To.On() {
 		n.over = &t
 	}
@@ -137,6 +143,9 @@ const (
 
 func (w *writer) message(list []*change, late bool) message {
 	slices.SortFunc(list, func(a, b *change) int {
+		if a.urgent() == b.urgent() && a.priority() != b.priority() && !w.r.hearsAll() {
+			return cmp.Compare(a.priority(), b.priority())
+		}
 		return cmp.Or(cmp.Compare(rank(a.what()), rank(b.what())), strings.Compare(a.Group+"\x00"+a.Rule, b.Group+"\x00"+b.Rule), strings.Compare(cause(a), cause(b)), strings.Compare(w.subject(a), w.subject(b)), strings.Compare(a.ID, b.ID))
 	})
 	h := sha256.New()
@@ -152,7 +161,7 @@ func (w *writer) message(list []*change, late bool) message {
 	if w.link != "" {
 		m.Link = w.address(list)
 	}
-	if w.r.people() || w.r.webhook() {
+	if w.r.people() || w.r.webhook() && !list[0].plain {
 		m.Picture = w.picture(list)
 	}
 	if late {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,7 @@ const (
 	mostWait     = 6                // times wait: changes that never stop are sent after that
 	retryMost    = 5 * time.Minute  // between two attempts
 	retryAt      = 2 * time.Second  // first pause
+	limitedMost  = 10 * time.Second // between two attempts at a rate limit that names no time
 	refusedPause = time.Hour        // after a refusal, when nothing new happens
 	burst        = 10               // messages to people at once; after that one a minute, with all that happened meanwhile
 	refill       = time.Minute      // for one more message
@@ -63,7 +65,8 @@ type worker struct {
 	found       int                // how many changes there were
 	inherits    time.Time          // the changes are those that another leader had, which may have told what happened before; zero = they are new
 	told        map[string]bool    // the alerts of which the receiver may know that they fire
-	first, last time.Time          // when the first and the last of the changes were found
+	partSize    int                // the most alerts in a message, after one was too large; 0 = as usual
+	paged       bool               // the last message had a critical alert
 	failing     time.Time          // since when no message arrives; zero = it works
 	retry       time.Time          // not before
 	pause       time.Duration
@@ -162,39 +165,55 @@ func (w *worker) gather(now time.Time) error {
 			return nil
 		}
 		w.heard = upTo
-		w.take(list)
-		w.saw(now)
+		w.take(list, now)
 	}
 	return nil
 }
 
 // take adds what happened to the changes, and drops what this receiver does not want.
-func (w *worker) take(list []alert.Transition) {
+func (w *worker) take(list []alert.Transition, now time.Time) {
 	for _, t := range list {
-		if t.Historical {
+		switch {
+		case t.Historical:
 			w.takeLate(t)
-			continue
+		case t.Notifies() || w.r.hearsAll(): // otherwise it comes and goes all the time
+			w.takeLive(t)
 		}
-		if !t.Notifies() && !w.r.hearsAll() { // it comes and goes all the time
-			continue
-		}
-		key := t.ID
-		if w.r.hearsAll() {
-			key = fmt.Sprint(t.ID, " ", t.Seq)
-		}
-		if w.changes[key] == nil {
-			w.found++
-			w.changes[key] = &change{key: key, order: w.found, was: t.From, since: t.At, doubt: !w.inherits.IsZero()}
-		}
-		w.suppose(t.From, t.ID, t.Group, t.Rule, t.Labels, t.Episode)
-		w.suppose(t.To, t.ID, t.Group, t.Rule, t.Labels, t.Episode)
-		w.changes[key].add(t)
 	}
-	maps.DeleteFunc(w.changes, func(_ string, n *change) bool {
-		what := n.what()
-		known := w.told[n.ID] && !n.To.On() // it may match no more, because a label of it has changed
-		return what == "" || !known && !w.r.match.Match(n.Group, n.Rule, n.Labels) || what == isOver && !w.r.sendsResolved()
-	})
+	for key, n := range w.changes { // unordered: each by itself
+		if !w.wants(n) {
+			delete(w.changes, key)
+		} else if n.updated.IsZero() {
+			w.saw(n, now)
+		}
+	}
+}
+
+func (w *worker) takeLive(t alert.Transition) {
+	key := t.ID
+	if w.r.hearsAll() {
+		key = fmt.Sprint(t.ID, " ", t.Seq)
+	}
+	if w.changes[key] == nil {
+		w.found++
+		w.changes[key] = &change{key: key, order: w.found, was: t.From, since: t.At, doubt: !w.inherits.IsZero()}
+	}
+	w.suppose(t.From, t.ID, t.Group, t.Rule, t.Labels, t.Episode)
+	w.suppose(t.To, t.ID, t.Group, t.Rule, t.Labels, t.Episode)
+	w.changes[key].add(t)
+	if t.To.On() && w.r.match.Match(t.Group, t.Rule, t.Labels) {
+		w.changes[key].opened = &t
+	}
+}
+
+func (w *worker) wants(n *change) bool {
+	if w.mustOpen(n) {
+		return true
+	}
+	what := n.what()
+	known := w.told[n.ID] && !n.To.On() // it may match no more, because a label of it has changed
+	unwanted := what == "" || what == isOver && !w.r.sendsResolved()
+	return !unwanted && (known || w.r.match.Match(n.Group, n.Rule, n.Labels))
 }
 
 // begin tells a new receiver what fires already.
@@ -232,17 +251,18 @@ func (w *worker) again(a alert.Active, now time.Time) {
 	w.found++
 	w.changes[a.ID] = &change{key: a.ID, order: w.found, again: now, was: a.State, since: a.Since, last: a.Last, Transition: alert.Transition{ID: a.ID, Group: a.Group, Rule: a.Rule, From: a.State, To: a.State,
 		Episode: a.Episode, At: a.Since, Seq: a.Seq, Value: a.Value, Limit: a.Limit, Labels: a.Labels, Annotations: a.Annotations, Reason: a.Reason}}
-	w.saw(now)
+	n := w.changes[a.ID]
+	if a.State.On() {
+		n.opened = new(n.Transition)
+	}
+	w.saw(n, now)
 }
 
-// saw notes that there are changes. Whoever refused the last message may take this one.
-func (w *worker) saw(now time.Time) {
-	if len(w.changes) == 0 {
-		w.first = time.Time{}
-		return
-	}
-	if w.last = now; w.first.IsZero() {
-		w.first = now
+// saw notes news for the receiver. Whoever refused the last message may take this one.
+func (w *worker) saw(n *change, now time.Time) {
+	n.updated = now
+	if n.queued.IsZero() {
+		n.queued = now
 	}
 	if w.isStuck() {
 		w.retry = time.Time{}
@@ -258,10 +278,11 @@ func (w *worker) filterSilenced(quiet bool) {
 		return
 	}
 	maps.DeleteFunc(w.changes, func(_ string, n *change) bool {
-		if w.told[n.ID] && (!n.To.On() || w.r.alertmanager()) {
+		if !quiet && silences.Of(n.ID, n.Group, n.Rule, n.Labels) == nil {
 			return false
 		}
-		if !quiet && silences.Of(n.ID, n.Group, n.Rule, n.Labels) == nil {
+		n.opened = nil
+		if w.told[n.ID] && (!n.To.On() || w.r.alertmanager()) {
 			return false
 		}
 		if w.told[n.ID] && n.over != nil { // it began anew: of its end before people hear
@@ -299,31 +320,6 @@ func (w *worker) remind(now time.Time) {
 	}
 }
 
-// due reports whether nothing more is likely to happen together with what is known, and whether there may be a message.
-func (w *worker) due(now time.Time) bool {
-	if w.spent.Sub(now) > (burst-1)*refill {
-		return false
-	}
-	return w.r.alertmanager() || now.Sub(w.last) >= w.r.wait || now.Sub(w.first) >= mostWait*w.r.wait
-}
-
-// part is what the next message has: everything for people; for programs a number of alerts, and each alert once.
-func (w *worker) part() []*change {
-	list := slices.SortedFunc(maps.Values(w.changes), func(a, b *change) int { return cmp.Compare(a.order, b.order) })
-	most := w.r.mostAlerts()
-	if most == 0 {
-		return list
-	}
-	seen := map[string]bool{}
-	for i, n := range list {
-		if i == most || seen[n.ID] {
-			return list[:i]
-		}
-		seen[n.ID] = true
-	}
-	return list
-}
-
 // date finds out since when there are no data.
 func (w *worker) date(list []*change) {
 	if !slices.ContainsFunc(list, func(n *change) bool { return n.To == alert.NoData }) {
@@ -351,9 +347,13 @@ func (w *worker) send(ctx context.Context, now time.Time) (more bool, err error)
 	if ctx.Err() != nil {
 		return false, err
 	}
+	if w.shrink(part, err) {
+		return true, nil
+	}
 	if w.sent(time.Now(), err); err != nil {
 		for _, n := range part { // it may have arrived
-			n.doubt, w.told[n.ID] = true, w.told[n.ID] || n.To.On()
+			cmp.Or(n.opens, n).doubt = true
+			w.told[n.ID] = w.told[n.ID] || n.To.On()
 		}
 		return false, err
 	}
@@ -363,16 +363,15 @@ func (w *worker) send(ctx context.Context, now time.Time) (more bool, err error)
 	if w.r.people() {
 		w.spent = w.spent.Add(refill)
 	}
+	w.paged = slices.ContainsFunc(part, (*change).pages)
 	for _, n := range part {
-		delete(w.changes, n.key)
-		if delete(w.told, n.ID); n.To.On() && !n.Historical {
-			w.told[n.ID] = true
-		}
+		w.delivered(n)
 	}
 	if len(w.changes) > 0 {
 		return true, nil
 	}
-	w.first, w.ackedAt = time.Time{}, time.Time{}
+	w.partSize = 0
+	w.ackedAt = time.Time{}
 	return false, w.ack(ctx, now)
 }
 
@@ -403,6 +402,9 @@ func (w *worker) sent(now time.Time, err error) {
 	switch {
 	case f != nil && f.After > 0:
 		w.retry = now.Add(f.After)
+	case f != nil && f.Status == http.StatusTooManyRequests && !w.r.people():
+		w.retry = now.Add(min(w.pause, limitedMost))
+		w.pause = min(2*w.pause, limitedMost)
 	case f != nil && f.Final && w.r.people():
 		w.retry = now.Add(refusedPause)
 	default:

@@ -130,6 +130,7 @@ func (c *Client) do(req *http.Request, insecure bool) (status string, answer []b
 		return res.Status, answer, nil
 	}
 	f := &Failure{Why: "it answered " + shown(res.Status, answer), Final: refuses(res.StatusCode), After: after(res.Header, answer)}
+	f.Status = res.StatusCode
 	if to := res.Header.Get("Location"); to != "" && res.StatusCode/100 == 3 {
 		f.Why = fmt.Sprintf("it answered %s: it is at %.200s now: write that address", res.Status, to)
 	}

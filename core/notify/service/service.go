@@ -40,6 +40,8 @@ type Failure struct {
 	Why   string
 	Final bool          // the service refuses it, and will refuse it again
 	After time.Duration // how long the service wants to be left alone; 0 = it does not say
+
+	Status int // of HTTP; 0 = none
 }
 
 func (f *Failure) Error() string { return f.Why }

@@ -1,0 +1,154 @@
+package notify
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/core/notify/service"
+	"signalbox/engine/alert"
+)
+
+// This file decides when a worker sends, and which of its changes. An alert has one change, so reordering them keeps
+// its transitions in order. Only a receiver that hears all has several, and keeps the order of the log.
+
+// priority ranks severities, the most severe first.
+type priority int
+
+const (
+	priorityCritical priority = iota
+	priorityError             // also an unknown severity, or none
+	priorityWarning
+	priorityInfo
+)
+
+func (n *change) priority() priority {
+	for _, l := range n.Labels {
+		if l.Name != alert.SeverityLabel {
+			continue
+		}
+		switch strings.ToLower(strings.TrimSpace(l.Value)) {
+		case "critical", "page":
+			return priorityCritical
+		case "warning":
+			return priorityWarning
+		case "info":
+			return priorityInfo
+		}
+	}
+	return priorityError
+}
+
+func (n *change) pages() bool { return n.urgent() && n.priority() == priorityCritical }
+
+// trueFirst compares two conditions for sorting.
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+// due reports whether the grouping window is over, and whether there may be a message. Only the most severe changes
+// extend the window.
+func (w *worker) due(now time.Time) bool {
+	top, first, last, pages := priorityInfo, now, time.Time{}, false
+	for _, n := range w.changes { // unordered: minima and maxima
+		if p := n.priority(); p < top || p == top && n.updated.After(last) {
+			top, last = p, n.updated
+		}
+		if n.queued.Before(first) {
+			first = n.queued
+		}
+		pages = pages || n.pages()
+	}
+	if limited := w.spent.Sub(now) > (burst-1)*refill; limited && (!pages || w.paged) {
+		return false
+	}
+	return w.r.alertmanager() || now.Sub(last) >= w.r.wait || now.Sub(first) >= mostWait*w.r.wait
+}
+
+// part is what the next message has: everything for people; for programs a number of alerts, and each alert once.
+func (w *worker) part() []*change {
+	list := slices.Collect(maps.Values(w.changes))
+	for i, n := range list {
+		if w.mustOpen(n) {
+			list[i] = &change{Transition: *n.opened, order: n.order, since: n.since, opens: n}
+		}
+	}
+	slices.SortFunc(list, func(a, b *change) int {
+		if w.r.hearsAll() {
+			return cmp.Compare(a.order, b.order)
+		}
+		return cmp.Or(cmp.Compare(a.priority(), b.priority()), trueFirst(a.urgent(), b.urgent()), a.order-b.order)
+	})
+	most := cmp.Or(w.partSize, w.r.mostAlerts())
+	if most == 0 {
+		return list
+	}
+	seen := map[string]bool{}
+	for i, n := range list {
+		if i == most || seen[n.ID] {
+			return list[:i]
+		}
+		seen[n.ID] = true
+	}
+	return list
+}
+
+// mustOpen reports an alert that has ended before an incident was certainly opened for it. One that ends in quiet hours
+// pages nobody afterwards.
+func (w *worker) mustOpen(n *change) bool {
+	if !service.Incidents(w.r.kind) || n.urgent() || n.opened == nil {
+		return false
+	}
+	isOpen := w.told[n.ID] && n.was.On() && !n.doubt
+	return !isOpen && !w.r.isQuiet(time.UnixMicro(n.At))
+}
+
+// delivered takes a change of a message that has arrived out of the queue.
+func (w *worker) delivered(n *change) {
+	if ended := n.opens; ended != nil {
+		ended.opened = nil
+		ended.was = n.To
+		if !w.r.sendsResolved() {
+			delete(w.changes, ended.key)
+		}
+	}
+	delete(w.changes, n.key)
+	delete(w.told, n.ID)
+	if n.To.On() && !n.Historical {
+		w.told[n.ID] = true
+	}
+}
+
+// shrink makes the next message smaller, if the receiver has refused this one for its size. It reports whether it did.
+func (w *worker) shrink(part []*change, err error) bool {
+	f, refused := errors.AsType[*service.Failure](err)
+	if !refused || f.Status != http.StatusRequestEntityTooLarge || !w.r.webhook() && !w.r.alertmanager() {
+		return false
+	}
+	n := part[0]
+	long := func(l alert.Label) bool { return len(l.Value) > maxTitle }
+	switch {
+	case len(part) > 1:
+		w.partSize = len(part) / 2
+	case !n.plain:
+		n.plain = true
+	case slices.ContainsFunc(n.Annotations, long):
+		n.Annotations = slices.Clone(n.Annotations)
+		for i, l := range n.Annotations {
+			n.Annotations[i].Value = clip(l.Value, maxTitle)
+		}
+	default:
+		return false
+	}
+	return true
+}
