@@ -140,6 +140,8 @@ const (
 	FeatureLaterSilences Feature = 6
 	// FeatureHealthDowntime leaves the core's downtime out of the for of rules on $health.
 	FeatureHealthDowntime Feature = 6
+	// FeatureEscalation adds the key after to receivers.
+	FeatureEscalation Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

@@ -31,6 +31,9 @@ func (c *Catalog) planChange(ctx context.Context, change ddl.Change, fromText st
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := c.checkReceivers(change.Documents); err != nil {
+		return nil, nil, err
+	}
 	p, err := c.State.Plan(change)
 	if err != nil || c.History == nil || strings.EqualFold(fromText, "now") {
 		return p, nil, err

@@ -52,6 +52,17 @@ func DocumentFiles(docs []ddl.Document) (files []ddl.File) {
 	return files
 }
 
+// checkReceivers refuses a receiver that an older node would ignore when it leads.
+func (c *Catalog) checkReceivers(docs []ddl.Document) error {
+	for _, d := range docs {
+		if d.Kind == ddl.KindReceiver && c.Level != nil && !engine.FeatureEscalation.At(c.Level()) && notify.Escalates(d) {
+			return errcode.Errorf(errcode.Conflict, "the receiver %s has after, which needs feature level %d: "+
+				"finish the upgrade of all nodes", d.Name, engine.FeatureEscalation)
+		}
+	}
+	return nil
+}
+
 // checkFleet validates what agents get after a change. The plan must have its rows.
 func checkFleet(p *engine.Plan) error {
 	_, err := p.OnBoard().Encode()

@@ -28,6 +28,7 @@ type Receiver struct {
 	Match     []string `yaml:"match"`     // conditions on labels; none = every alert
 	Wait      string   `yaml:"wait"`      // what happens within it shares a message
 	Repeat    string   `yaml:"repeat"`    // say again what nobody has acknowledged; "" = never
+	After     string   `yaml:"after"`     // only alerts that have fired this long without an acknowledgement
 	Resolved  *bool    `yaml:"resolved"`  // also say that an alert is over; nil = yes
 	Quiet     []string `yaml:"quiet"`     // hours in which messages wait, such as 22:00-06:00 or sat,sun
 	TimeZone  string   `yaml:"time_zone"` // of quiet and of times in messages; "" = that of the node
@@ -54,6 +55,7 @@ type receiver struct {
 	kind                    string // scheme of the address
 	match                   alert.Matchers
 	wait, repeat, heartbeat time.Duration
+	after                   time.Duration
 	quiet                   []hours
 	zone                    *time.Location
 	title, text             *template.Template // nil = the usual text
@@ -103,7 +105,8 @@ func (r Receiver) compile() (*receiver, error) {
 		to        *time.Duration
 		usual     time.Duration
 		least     time.Duration
-	}{{"wait", r.Wait, &c.wait, DefaultWait, 0}, {"repeat", r.Repeat, &c.repeat, 0, leastRepeat}, {"heartbeat", r.Heartbeat, &c.heartbeat, 0, leastHeartbeat}} {
+	}{{"wait", r.Wait, &c.wait, DefaultWait, 0}, {"repeat", r.Repeat, &c.repeat, 0, leastRepeat}, {"heartbeat", r.Heartbeat, &c.heartbeat, 0, leastHeartbeat},
+		{"after", r.After, &c.after, 0, 0}} {
 		if *d.to = d.usual; d.text == "" {
 			continue
 		}

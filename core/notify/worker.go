@@ -58,17 +58,18 @@ type worker struct {
 	done   chan struct{}
 	wake   atomic.Bool // a test message arrived: it works again
 
-	read, acked uint64             // positions in the log: what is known here, what the cluster knows was sent
-	heard       uint64             // where the last change of an alert was
-	ackedAt     time.Time          // when the latter moved
-	changes     map[string]*change // by alert: what the receiver has not heard yet
-	found       int                // how many changes there were
-	inherits    time.Time          // the changes are those that another leader had, which may have told what happened before; zero = they are new
-	told        map[string]bool    // the alerts of which the receiver may know that they fire
-	partSize    int                // the most alerts in a message, after one was too large; 0 = as usual
-	paged       bool               // the last message had a critical alert
-	failing     time.Time          // since when no message arrives; zero = it works
-	retry       time.Time          // not before
+	read, acked uint64               // positions in the log: what is known here, what the cluster knows was sent
+	heard       uint64               // where the last change of an alert was
+	ackedAt     time.Time            // when the latter moved
+	changes     map[string]*change   // by alert: what the receiver has not heard yet
+	found       int                  // how many changes there were
+	inherits    time.Time            // the changes are those that another leader had, which may have told what happened before; zero = they are new
+	told        map[string]bool      // the alerts of which the receiver may know that they fire
+	held        map[string]heldAlert // see escalate.go
+	partSize    int                  // the most alerts in a message, after one was too large; 0 = as usual
+	paged       bool                 // the last message had a critical alert
+	failing     time.Time            // since when no message arrives; zero = it works
+	retry       time.Time            // not before
 	pause       time.Duration
 	patience    time.Duration
 	spent       time.Time // the bucket of messages is full again then
@@ -83,6 +84,7 @@ type worker struct {
 func (n *Notifier) start(ctx context.Context, t target, r *receiver) *worker {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &worker{n: n, target: t, r: r, cancel: cancel, done: make(chan struct{}), changes: map[string]*change{}, told: map[string]bool{}, patience: leastPatience, reminded: time.Now()}
+	w.held = map[string]heldAlert{}
 	w.status, w.hidden = r.status(t.doc.Name), secrets{dir: n.opts.Secrets}
 	_, _ = w.hidden.resolve(r.URL) // t.why has the error
 	for _, c := range n.opts.State.Outbox().Cursors() {
@@ -118,6 +120,7 @@ func (w *worker) look(ctx context.Context, now time.Time) (more bool) {
 		err = w.ack(ctx, now)
 	case now.Before(w.retry) || quiet && !w.r.alertmanager():
 	default:
+		w.release(now)
 		w.remind(now)
 		w.filterSilenced(quiet)
 		if len(w.changes) == 0 {
@@ -155,17 +158,21 @@ func (w *worker) gather(now time.Time) error {
 		w.recall()
 		defer func() { w.inherits = time.Time{} }()
 	}
+	readBytes := deliver.ReadBytes
+	if w.r.after > 0 {
+		readBytes = 1 // entry by entry, for the positions of held alerts
+	}
 	for len(w.changes) < maxChanges {
-		list, upTo, err := w.n.opts.State.Outbox().Alerts(w.read, deliver.ReadBytes)
+		list, upTo, err := w.n.opts.State.Outbox().Alerts(w.read, readBytes)
 		if err != nil || upTo <= w.read {
 			return err
 		}
-		w.read = upTo
 		if len(list) == 0 {
+			w.read = upTo
 			return nil
 		}
-		w.heard = upTo
 		w.take(list, now)
+		w.read, w.heard = upTo, upTo
 	}
 	return nil
 }
@@ -174,6 +181,10 @@ func (w *worker) gather(now time.Time) error {
 func (w *worker) take(list []alert.Transition, now time.Time) {
 	for _, t := range list {
 		switch {
+		case w.r.after > 0:
+			if w.escalates(&t, now) {
+				w.takeLive(t)
+			}
 		case t.Historical:
 			w.takeLate(t)
 		case t.Notifies() || w.r.hearsAll(): // otherwise it comes and goes all the time
@@ -221,7 +232,11 @@ func (w *worker) begin(now time.Time) {
 	active, _, index := w.n.opts.State.Alerts(0)
 	w.read, w.heard = index, index
 	for _, a := range active {
-		if a.State.On() && w.r.match.Match(a.Group, a.Rule, a.Labels) {
+		switch {
+		case !a.State.On():
+		case w.r.after > 0:
+			w.holdActive(&a, heldAlert{})
+		case w.r.match.Match(a.Group, a.Rule, a.Labels):
 			w.again(a, now)
 		}
 	}
@@ -232,6 +247,10 @@ func (w *worker) recall() {
 	w.found = 1
 	active, _, _ := w.n.opts.State.Alerts(0)
 	for _, a := range active {
+		if w.r.after > 0 && a.State.On() && a.Acked != nil && a.Acked.At-a.Since < w.r.after.Microseconds() {
+			w.holdActive(&a, heldAlert{acked: true, unsure: true})
+			continue
+		}
 		w.suppose(a.State, a.ID, a.Group, a.Rule, a.Labels, a.Episode)
 	}
 }
@@ -307,6 +326,9 @@ func (w *worker) remind(now time.Time) {
 	w.reminded = now
 	active, over, _ := w.n.opts.State.Alerts(ended)
 	for _, a := range active {
+		if _, isHeld := w.held[a.ID]; isHeld || w.r.after > 0 && !w.told[a.ID] {
+			continue
+		}
 		us := every.Microseconds()
 		if taken := a.Acked != nil && !w.r.alertmanager(); taken || !a.State.On() || w.changes[a.ID] != nil || (to-a.Since)/us <= (from-a.Since)/us || !w.r.match.Match(a.Group, a.Rule, a.Labels) {
 			continue
@@ -420,13 +442,13 @@ func (w *worker) isStuck() bool {
 
 // ack tells the cluster what this receiver has, so that another leader continues from there: up to where the slowest of its addresses is.
 func (w *worker) ack(ctx context.Context, now time.Time) error {
+	upTo := w.settled()
 	w.mu.Lock()
-	w.passed = w.read
+	w.passed = upTo
 	w.mu.Unlock()
 	if w.heard <= w.acked || now.Sub(w.ackedAt) < idleAck {
 		return nil
 	}
-	upTo := w.read
 	for _, other := range w.n.list() {
 		if other.doc.Name == w.doc.Name {
 			other.mu.Lock()
