@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/client"
+	"signalbox/core/notify"
 	"signalbox/engine/text"
 )
 
@@ -20,6 +22,10 @@ func receiversCommand() *cobra.Command {
 		asking(&cobra.Command{Use: "test NAME", Short: "Send a test notification and print the response", Args: cobra.ExactArgs(1)}, testReceiver))
 	return c
 }
+
+const noHeartbeat = `
+If Signalbox itself loses power or its connection, nobody is told. Add a receiver with heartbeat: 1m and the URL of a
+service that alerts when the calls stop, such as healthchecks.io.`
 
 func listReceivers(c *cobra.Command, core *client.Client, _ []string) error {
 	all, err := core.Receivers(c.Context())
@@ -42,7 +48,11 @@ func listReceivers(c *cobra.Command, core *client.Client, _ []string) error {
 		}
 		text.Fprintf(t, "%s\t%s\t%s\t%d\t%s\t%d\t%s\n", r.Name, r.To, cmp.Or(r.Match, "all"), r.Sent, last, r.Waiting, problem)
 	}
-	return t.Flush()
+	err = t.Flush()
+	if !slices.ContainsFunc(all, func(r notify.Status) bool { return r.Heartbeat != "" }) {
+		fmt.Fprintln(c.ErrOrStderr(), noHeartbeat)
+	}
+	return err
 }
 
 func testReceiver(c *cobra.Command, core *client.Client, args []string) error {

@@ -161,6 +161,8 @@ type Status struct {
 	Quiet    bool       `json:"quiet"`
 	Retries  uint64     `json:"retries"`
 	Error    string     `json:"error,omitempty"` // why the last message did not arrive
+
+	Heartbeat string `json:"heartbeat,omitempty"` // its interval, if it gets heartbeats instead of alerts
 }
 
 // Status describes the receivers; a node that does not lead knows none.
@@ -205,7 +207,7 @@ func (n *Notifier) Receivers() []Status {
 }
 
 func (r *receiver) status(name string) Status {
-	return Status{Name: name, To: cmp.Or(r.kind, "a secret address"), Match: r.match.String()}
+	return Status{Name: name, To: cmp.Or(r.kind, "a secret address"), Match: r.match.String(), Heartbeat: r.Heartbeat}
 }
 
 // Test sends a message that looks like an alert, and returns what the other side answered.
