@@ -183,7 +183,7 @@ func (p *Plan) Traits(table string) Traits {
 		t.EditIndex = max(t.EditIndex, x.provenance.editIndex)
 		t.Sorted = t.Sorted.Hull(x.sorted())
 		t.Sessions = t.Sessions || plan.Any(x.Query.Root, isSession)
-		lateness += x.Options.AllowedLateness
+		lateness += x.Options.AllowedLateness + x.pipe.ExtendedLateness()
 	}
 	if r.pipe.Stateful() {
 		watermark, _ := r.pipe.Watermark()

@@ -185,6 +185,9 @@ func delayText(lag agents.Lag) string {
 		return text("holds back", holdingText(lag))
 	case stream.ReasonDelayed:
 		return text("lags on", "tables that cannot take late readings wait for it, and the others are revised")
+	case stream.ReasonFarBehind:
+		return text("lags on", "tables that cannot take late readings wait for it, and the others are revised "+
+			"for up to a day; it trails by over two minutes, so "+checkClocks)
 	case stream.ReasonLagging:
 		return text("lags on", "windows no longer wait for it, and alerts on tables may miss it; "+checkClocks)
 	}

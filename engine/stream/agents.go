@@ -16,6 +16,7 @@ type Agents struct {
 	certified        bool
 	low              int64 // of the fleet, µs
 	delay            int64 // µs by which the slowest agent whose readings are on their way trails low
+	nearDelay        int64 // likewise, without those that are far behind
 	byName           map[string]*agentProgress
 	moved            []*agentProgress // in this entry
 	wasSlowest       position
@@ -82,11 +83,18 @@ func (a *Agents) Certify(low int64, behind []Behind) {
 		at.behind, at.low = true, b.Low
 	}
 	a.certified, a.low, a.Behind = true, low, append(a.Behind[:0], behind...)
-	a.delay = 0
-	onItsWay := func(b Behind) bool { return b.Reason == ReasonBehind || b.Reason == ReasonDelayed }
-	if i := slices.IndexFunc(behind, onItsWay); i >= 0 {
-		a.delay = low - behind[i].Low
+	a.nearDelay = a.delayOf(ReasonBehind, ReasonDelayed)
+	a.delay = max(a.nearDelay, a.delayOf(ReasonFarBehind))
+}
+
+// delayOf is how far (µs) the slowest agent with one of some reasons trails the watermark.
+func (a *Agents) delayOf(reasons ...string) int64 {
+	for i := range a.Behind {
+		if slices.Contains(reasons, a.Behind[i].Reason) {
+			return a.low - a.Behind[i].Low
+		}
 	}
+	return 0
 }
 
 // Report takes the frontier of one agent (µs); 0 withdraws it.

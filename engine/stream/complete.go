@@ -24,6 +24,8 @@ const (
 	ReasonBehind = "behind"
 	// ReasonDelayed: the watermark of the fleet goes on, but the agent is connected and its frontier advances.
 	ReasonDelayed = "delayed"
+	// ReasonFarBehind: the agent is delayed by so much that only tables which take no late readings wait for it.
+	ReasonFarBehind = "far behind"
 )
 
 // The reasons of agents that no watermark waits for. History stores them too.

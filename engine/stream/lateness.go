@@ -28,7 +28,7 @@ func (l *lateRows) closedEnd(lost int64) int64 {
 	case l.mark.late == math.MaxInt64:
 		return l.mark.late
 	}
-	return max(l.mark.before(l.mark.late, lateOf, l.allowed), lost)
+	return max(l.mark.before(l.mark.late, lateOf, l.allowed+l.p.extension.late), lost)
 }
 
 // forgottenEnd is the end of the last window that can be forgotten after this pass.
@@ -36,7 +36,7 @@ func (l *lateRows) forgottenEnd() int64 {
 	if l.mark.evict == math.MaxInt64 {
 		return l.mark.evict
 	}
-	return l.mark.before(l.mark.evict, evictOf, l.allowed)
+	return l.mark.before(l.mark.evict, evictOf, l.allowed+l.p.extension.evict)
 }
 
 // drop leaves out rows without time and rows whose every window ends at or before closed.

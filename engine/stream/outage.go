@@ -101,16 +101,23 @@ func readsWindows(s *plan.Scan, find func(string) Upstream) bool {
 
 // certify advances a source. While every agent is offline the clock drives the watermark, and a query follows it only
 // as far as it can take the backlog afterwards. Likewise it passes a delayed agent only as far as it can take that
-// agent's readings.
+// agent's readings, unless it can extend its lateness for one that is far behind.
 func (o *scanOp) certify(low int64) {
-	excess := int64(0)
+	var excess, farExcess int64
 	for _, a := range o.streams {
 		excess = max(excess, a.Unconfirmed()-o.p.overrun)
 		if o.p.opt.DelayedAgents.on() {
-			excess = max(excess, a.delay-o.p.tolerance)
+			excess = max(excess, a.nearDelay-o.p.tolerance)
+			farExcess = max(farExcess, a.delay-o.p.tolerance)
 		}
 	}
-	o.certified, o.low = true, max(o.low, low-excess)
+	if o.p.tolerance == 0 {
+		excess = max(excess, farExcess)
+	}
+	ifWaiting := max(o.low-o.lead, low-max(excess, farExcess))
+	o.certified = true
+	o.low = max(o.low, low-excess)
+	o.lead = o.low - ifWaiting
 }
 
 func (p *Pipeline) closesWindows() bool {

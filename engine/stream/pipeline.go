@@ -67,6 +67,7 @@ type Pipeline struct {
 	progress       []*progress // of the operators that have per-device watermarks
 	overrun        int64       // µs by which the watermark may pass every agent, see scanOp.certify
 	tolerance      int64       // µs by which it may pass a delayed agent, likewise
+	extension      extension
 	aggregates     bool
 	awaitsReadings bool  // see plan.WaitsForLater
 	now, maxAge    int64 // of the entry
@@ -157,6 +158,7 @@ func (p *Pipeline) build() error {
 	p.ttl, p.windows, p.whole, p.lows, p.progress = nil, nil, nil, nil, nil
 	p.finals = nil
 	p.wm, p.age = noMark, noMark
+	p.extension = extension{}
 	p.sink = newSink(p, p.root.Schema())
 	b := &builder{p: p}
 	if _, err := b.build(p.root, p.sink); err != nil {
@@ -212,6 +214,7 @@ func (p *Pipeline) Stateful() bool {
 func (p *Pipeline) Watermark() (int64, bool) { return p.wm, p.wm != noMark }
 
 func (p *Pipeline) advanceMarks() {
+	p.extension.advance()
 	for _, m := range p.marks {
 		m.advance(p.wm)
 	}
@@ -258,9 +261,10 @@ func (p *Pipeline) apply(en *Entry) (*Result, error) {
 	}
 	p.closeAll()
 	p.data = false
-	next, age := p.nextWatermark(), int64(noMark)
+	next, age := p.nextWatermark(0), int64(noMark)
+	p.extend(max(next, p.wm))
 	if p.ttl != nil && (p.ttl.seen || p.ttl.scan.certified) {
-		age = p.ttl.value()
+		age = p.ttl.value(0)
 	}
 	if next > p.wm || age > p.age {
 		p.wm, p.age = max(next, p.wm), max(age, p.age)
@@ -367,14 +371,14 @@ func (p *Pipeline) pushSource(s *Source) {
 }
 
 // nextWatermark applies the policy over all WATERMARK clauses. A source that
-// has seen nothing holds the minimum at 0.
-func (p *Pipeline) nextWatermark() int64 {
+// has seen nothing holds the minimum at 0. For earlier, see watermarkOp.value.
+func (p *Pipeline) nextWatermark(earlier int64) int64 {
 	if len(p.wms) == 0 {
 		return noMark
 	}
-	next := p.wms[0].value()
+	next := p.wms[0].value(earlier)
 	for _, w := range p.wms[1:] {
-		if v := w.value(); p.opt.Table.WatermarkMax == (v > next) {
+		if v := w.value(earlier); p.opt.Table.WatermarkMax == (v > next) {
 			next = v
 		}
 	}

@@ -187,6 +187,7 @@ func (g *progress) sweep(now int64) {
 		return
 	}
 	g.senders.swept = round
+	horizon += g.p.extension.late
 	gone := func(x sighting) bool {
 		mayStillSend := func(f feed) bool {
 			heard := f.Agents.Heard(x.agent)
@@ -200,11 +201,12 @@ func (g *progress) sweep(now int64) {
 }
 
 // floor is the watermark that every partition has reached, however long its agents stay away.
-func (g *progress) floor(fleet int64) int64 {
+func (g *progress) floor(fleet int64, when phase) int64 {
+	horizon := g.p.holdLimit() + g.p.extension.at(when)
 	if g.m == nil {
-		return min(fleet, max(g.fleetLow(), math.MinInt64/2)-g.p.holdLimit())
+		return min(fleet, max(g.fleetLow(), math.MinInt64/2)-horizon)
 	}
-	return max(fleet, math.MinInt64/2) - g.p.holdLimit()
+	return max(fleet, math.MinInt64/2) - horizon
 }
 
 // ofAgent is the watermark of the operator for what one agent sends, given that of the fleet.
@@ -217,7 +219,7 @@ func (g *progress) ofAgent(agent string, fleet int64, when phase) int64 {
 	if g.scope != perDevice || g.m == nil || g.paced && g.p.opt.ChainedWatermarks.on() {
 		least = min(least, fleet)
 	}
-	return max(least, g.floor(fleet))
+	return max(least, g.floor(fleet, when))
 }
 
 func (g *progress) ofPosition(f *feed, at position, fleet int64) int64 {

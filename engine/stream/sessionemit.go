@@ -115,7 +115,7 @@ func (o *sessionOp) passed() (out []ended) {
 func (o *sessionOp) finish(list []ended) {
 	for _, x := range list {
 		c := o.p.completeness(o.m, x.End)
-		if o.progress.active() && x.End > o.progress.floor(o.m.evict) {
+		if o.progress.active() && x.End > o.progress.floor(o.m.evict, afterEntry) {
 			c.Complete = c.Expected // agents that do not send the device do not matter
 		}
 		if c.Unchanged = x.current; !x.current || c.final() {

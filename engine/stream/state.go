@@ -27,7 +27,14 @@ func (p *Pipeline) fields(f *fields) {
 	if p.opt.extendState() {
 		kinds += extendedSuffix
 	}
+	if p.hasExtension() {
+		kinds += extensionSuffix
+	}
 	f.Pass(&kinds)
+	kinds, hasExtension := strings.CutSuffix(kinds, extensionSuffix)
+	if hasExtension {
+		p.extensionFields(f)
+	}
 	kinds, f.extended = strings.CutSuffix(kinds, extendedSuffix)
 	if kinds, f.level3 = strings.CutSuffix(kinds, level3Suffix); f.R != nil && kinds != p.kinds() {
 		f.R.Fail("the state is of the operators %s, the query has %s", kinds, p.kinds())

@@ -24,6 +24,7 @@ type scanOp struct {
 	next      operator
 	certified bool
 	low       int64                       // certified low-water mark
+	lead      int64                       // µs that low has gained by not waiting for agents that are far behind
 	agents    *Agents                     // behind it; the owner of the pipeline hands them in with every entry
 	slack     int64                       // see slackOf
 	table     func(col int) (int64, bool) // Low of the table that is read, nil for a stream
@@ -121,16 +122,17 @@ type watermarkOp struct {
 }
 
 // value is the watermark this clause alone would give, µs.
-func (o *watermarkOp) value() int64 {
+// With earlier (µs), it is what it would be if that much less were certified.
+func (o *watermarkOp) value(earlier int64) int64 {
 	if o.below != nil {
-		if t, ok := o.below(o.delay); ok {
+		if t, ok := o.below(o.delay + earlier); ok {
 			return civil.FloorDiv(t, 1000) * 1000
 		}
 	}
 	t := o.max*1000 - o.delay
 	switch {
 	case o.scan != nil && o.scan.certified:
-		t = civil.FloorDiv(o.scan.low, 1000)*1000 - o.delay
+		t = civil.FloorDiv(o.scan.low-earlier, 1000)*1000 - o.delay
 	case !o.seen:
 		return 0
 	}

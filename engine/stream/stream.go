@@ -130,7 +130,7 @@ type Horizon struct{ Low, High, Lateness int64 }
 // Horizon is that of the results.
 func (p *Pipeline) Horizon() Horizon {
 	if l := p.opt.Table.AllowedLateness; l > 0 && p.aggregates {
-		return Horizon{p.wm, p.wm, l}
+		return Horizon{p.wm - p.ExtendedLateness(), p.wm, l}
 	}
 	return p.horizon()
 }

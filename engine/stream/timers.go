@@ -81,7 +81,7 @@ func (t *timers) wake(fleet int64) {
 			t.visit(l, fleet)
 		}
 	}
-	if t.held == 0 || t.oldest > t.upTo(t.of.floor(fleet)) {
+	if t.held == 0 || t.oldest > t.upTo(t.of.floor(fleet, afterEntry)) {
 		return
 	}
 	t.oldest = never

@@ -49,6 +49,7 @@ type Features struct {
 	OneSpelling     bool // the agents' spelling of a stream replaces that of an import
 	ParksOnStop     bool // is one of the Facts
 	Delayed         bool // an agent that lags but advances is told from one that is stuck
+	FarBehind       bool // with clock: keep, a delay is normal below maxSkew, and far behind beyond it
 }
 
 // FeaturesAt returns those of a feature level.
@@ -64,6 +65,7 @@ func FeaturesAt(level int) Features {
 		OneSpelling:     engine.FeatureRecomputeJobs.At(level),
 		ParksOnStop:     engine.FeatureUnconfirmedAlerts.At(level),
 		Delayed:         engine.FeatureDelayedAgents.At(level),
+		FarBehind:       engine.FeatureFarBehindAgents.At(level),
 	}
 }
 

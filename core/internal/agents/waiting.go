@@ -30,16 +30,21 @@ func (r *registry) classify(c Clock, a *agent, f *frontier) class {
 		return class{expected, state.String()}
 	}
 	timedOut := func(since int64) bool { return since != 0 && c.Now-since >= r.limits.IdleTimeout }
-	advances := f.advancedAt != 0 && c.Now-f.advancedAt < stallTimeouts*r.limits.IdleTimeout+a.linger
 	switch {
 	case r.features.Fleet && timedOut(a.noSourceSince()): // it certifies nothing, like an agent that is offline
 		return class{expected, stream.ReasonNoSource}
 	case !timedOut(f.overdueSince), a.sourceBehind:
 		return class{awaited, stream.ReasonBehind}
-	case advances && (a.keepsClocks || !f.skewed):
-		return class{expected, stream.ReasonDelayed}
+	case !r.advances(c, a, f), f.skewed && !a.keepsClocks:
+		return class{expected, stream.ReasonLagging}
+	case f.skewed && r.features.FarBehind:
+		return class{expected, stream.ReasonFarBehind}
 	}
-	return class{expected, stream.ReasonLagging}
+	return class{expected, stream.ReasonDelayed}
+}
+
+func (r *registry) advances(c Clock, a *agent, f *frontier) bool {
+	return f.advancedAt != 0 && c.Now-f.advancedAt < stallTimeouts*r.limits.IdleTimeout+a.linger
 }
 
 // noSourceSince is since when the agent cannot reach one of its sources; 0 = it can.

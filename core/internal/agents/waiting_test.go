@@ -38,7 +38,7 @@ func TestClassify(t *testing.T) {
 		"unread messages":        {here, uplink{sourceBehind: true}, skewed, class{awaited, "behind"}},
 		"advancing":              {here, uplink{}, advancing, class{expected, "delayed"}},
 		"skewed":                 {here, uplink{}, skewed, class{expected, "lagging"}},
-		"skewed, clock: keep":    {here, uplink{keepsClocks: true}, skewed, class{expected, "delayed"}},
+		"skewed, clock: keep":    {here, uplink{keepsClocks: true}, skewed, class{expected, "far behind"}},
 	} {
 		r := registry{limits: Limits{IdleTimeout: 30 * second}, features: FeaturesAt(engine.Level)}
 		got := r.classify(Clock{Now: now}, &agent{presence: c.presence, uplink: c.uplink}, &frontier{lag: c.lag})

@@ -148,7 +148,7 @@ func (g *gate) findAwaited() {
 			switch b.Reason {
 			case stream.ReasonBehind, stream.ReasonDelayed:
 				g.awaited, g.awaitedByOwn = min(g.awaited, b.Low), min(g.awaitedByOwn, b.Low)
-			case stream.ReasonBacklog:
+			case stream.ReasonBacklog, stream.ReasonFarBehind:
 				g.awaitedByOwn = min(g.awaitedByOwn, b.Low)
 			}
 		}
