@@ -124,3 +124,32 @@ func TestDefaultLatenessDoesNotWaitForAClockThatIsDaysBehind(t *testing.T) {
 		t.Errorf("a table that can be revised trails by %d s", got)
 	}
 }
+
+// StreamHeldBack fires on the reason.
+func TestAHealthyDeclaredFeedIsNoProblem(t *testing.T) {
+	for name, trouble := range map[string]func(*network, *link){
+		"it stands still":     func(w *network, l *link) { w.readFrozen(l, 1, 95) },
+		"it loses clock keep": func(_ *network, l *link) { l.keepsClocks = false },
+		"it falls far behind": func(w *network, l *link) {
+			for range 100 {
+				w.readFrozen(l, 1, 1)
+				w.pass(1)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newNetwork(t, engine.Level, 2, "")
+			feed := w.links[0]
+			feed.keepsClocks = true
+			w.pass(40)
+			w.readFrozen(feed, 1, 40)
+			for range 60 {
+				w.pass(1)
+				w.expectAgent("live: .")
+			}
+			trouble(w, feed)
+			w.pass(1)
+			w.expectAgent("live: lags on stream door")
+		})
+	}
+}

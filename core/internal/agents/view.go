@@ -51,8 +51,8 @@ type Agent struct {
 	RejectedAt  int64
 }
 
-// Lag describes the stream on which an agent has trailed the others longest. It is zero if there is none, and while an
-// agent that has just connected gets the idle timeout to catch up.
+// Lag describes the stream on which an agent has trailed the others longest. It is zero if there is none, for a feed
+// that is late by design, and while an agent that has just connected gets the idle timeout to catch up.
 type Lag struct {
 	Stream       string
 	Since        int64  // µs
@@ -102,7 +102,10 @@ func (r *registry) describe(c Clock, a *agent) Agent {
 func (r *registry) longestLag(c Clock, a *agent) Lag {
 	var worst *frontier
 	for i, f := range a.frontiers {
-		if f.slowSince != 0 && (worst == nil || f.slowSince < worst.slowSince) {
+		if f.slowSince == 0 || r.lateByDesign(c, a, &f) {
+			continue
+		}
+		if worst == nil || f.slowSince < worst.slowSince {
 			worst = &a.frontiers[i]
 		}
 	}
@@ -111,6 +114,12 @@ func (r *registry) longestLag(c Clock, a *agent) Lag {
 	}
 	return Lag{Stream: r.streams[worst.stream].name, Since: worst.slowSince, Reason: r.classify(c, a, worst).reason,
 		SourceBehind: a.sourceBehind, Overdue: worst.overdueSince != 0, Linger: a.linger}
+}
+
+// lateByDesign reports a feed whose delay is declared by clock: keep, and no cause for concern.
+func (r *registry) lateByDesign(c Clock, a *agent, f *frontier) bool {
+	healthy := !f.skewed && r.advances(c, a, f)
+	return r.features.FarBehind && a.keepsClocks && healthy
 }
 
 // Stream describes the watermark of a stream.
