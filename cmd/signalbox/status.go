@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -42,7 +43,7 @@ func printStatus(w io.Writer, s *api.Status) error {
 	fmt.Fprintln(t)
 	printNodes(t, s)
 	printDisks(t, s)
-	printAgentStates(t, s)
+	printAgentStates(t, s.Agents, isTerminal(os.Stdout))
 	printSinks(t, s)
 	printTables(t, s)
 	printQueries(t, s.Processing)
@@ -116,24 +117,6 @@ func printProcessing(w io.Writer, s *api.Status) {
 	}
 	if l := s.Learning; l != nil {
 		text.Fprintf(w, "%s\n", progressText(l))
-	}
-}
-
-func printAgentStates(w io.Writer, s *api.Status) {
-	fmt.Fprintln(w, "\nAGENT\tSTATE\tBATCHES\tLAG\tWAITING\tREADINGS\tDUPLICATE\tREJECTED\tLAST SEEN")
-	for _, a := range s.Agents {
-		text.Fprintf(w, "%s\t%s\t%d\t%s\t%d\t%d\t%d\t%d\t%s\n",
-			a.ID, a.State, a.AppliedSeq, a.Lag, a.Waiting, a.Applied, a.Duplicate, a.Rejected, a.LastSeen)
-	}
-	for _, a := range s.Agents {
-		if a.NoSource != "" {
-			text.Fprintf(w, "agent %s cannot reach its broker or another source since %s: its log says why\n",
-				a.ID, a.NoSource)
-		}
-		if a.Missing > 0 {
-			text.Fprintf(w, "agent %s had sent %d readings that the restored backup lacks: see `agents$gaps`\n",
-				a.ID, a.Missing)
-		}
 	}
 }
 
