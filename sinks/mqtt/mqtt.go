@@ -1,4 +1,4 @@
-// Package mqtt publishes alerts, and on request the newest rows of tables, to
+// Package mqtt publishes alerts, and on request the rows of tables, to
 // an MQTT broker.
 //
 // It promises at least once, in order per alert: Write returns nil only after
@@ -15,7 +15,7 @@
 //	                              Shown again from time to time, with "from" as "state": a broker may have forgotten it.
 //	PREFIX/event/GROUP/RULE/ID    not retained: each transition
 //	PREFIX/history/GROUP/RULE/ID  not retained: what would have fired, found in a backlog
-//	PREFIX/table/TABLE/KEY…       retained: the newest row of each entity of a table named in Options.Tables
+//	PREFIX/table/TABLE/KEY…       the rows of a table named in Options.Tables; the newest of each entity is retained
 //	PREFIX/cluster/ID             retained: the marker of a cluster that publishes here
 //
 // One client id per cluster and sink: a new leader that connects makes the
@@ -47,7 +47,7 @@ type Options struct {
 	ClientID string      `yaml:"client_id" help:"shared by all nodes, so that a new leader disconnects a stale one; empty = signalbox-CLUSTER_ID"`
 	Username string      `yaml:"username" help:"empty = no authentication"`
 	Password string      `yaml:"password" secret:"true" help:"file:PATH or env:NAME"`
-	Tables   []string    `yaml:"tables" help:"tables whose newest rows are published too"`
+	Tables   []string    `yaml:"tables" help:"tables whose rows are published too"`
 	TLS      *tls.Config // nil = plain
 
 	ConnectTimeout time.Duration // default 5 s
@@ -76,6 +76,7 @@ type Sink struct {
 	clientID string
 	conn     *connection
 	acked    map[string]bool // messages acknowledged since the last Write that succeeded; bounded by maxAcked
+	overload overload
 
 	missing atomic.Pointer[string] // see Missing; nil = nothing
 	losses  atomic.Uint64          // of connections

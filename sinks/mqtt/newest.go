@@ -27,9 +27,12 @@ type shownRow struct {
 // SetRows implements sinks.NewestKeeper.
 func (s *Sink) SetRows(rows func(table string) engine.Changes) { s.Anew(func() { s.rows = rows }) }
 
+// hasRowPerTopic reports a table of current values.
+func hasRowPerTopic(t *sinks.Table) bool { return len(t.Key) > 0 && len(t.Key) == len(t.Entity) }
+
 // timeColumn names the event time of a table that has several rows per topic; "" = the last change is the newest.
 func timeColumn(t *sinks.Table) string {
-	if len(t.Key) > 0 && len(t.Key) == len(t.Entity) {
+	if hasRowPerTopic(t) {
 		return ""
 	}
 	return cmp.Or(t.Time, t.EventTime.Column)
@@ -47,7 +50,8 @@ func eventTime(b *sinks.Batch, i int) (time int64, known bool) {
 	return d.I, true
 }
 
-// rowMessages returns what changes the retained rows. The batches are those of one table.
+// rowMessages returns the rows of one table in order, and then what replaces deleted ones. A row is retained unless its
+// topic has a newer one.
 func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
 	if len(batches) == 0 || !sinks.Takes(s, batches[0].Table.Name) {
 		return nil
@@ -60,13 +64,17 @@ func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
 			topic := topicOf(s.opt.Prefix, entityLevels(b, j)...)
 			time, known := eventTime(b, j)
 			was, has := shown[topic]
-			switch deleted := row.Deleted(b, j); {
-			case has && was.id != b.IDs[j] && time < was.time && (known || !deleted): // an older row
-			case deleted:
-				vacated[topic] = true
+			older := has && was.id != b.IDs[j] && time < was.time
+			switch {
+			case row.Deleted(b, j):
+				if !older || !known {
+					vacated[topic] = true
+				}
+			case older:
+				list = append(list, rowMessage(topic, b, j, false))
 			default:
 				delete(vacated, topic)
-				list = append(list, message{topic: topic, payload: rowPayload(b, j), retained: true})
+				list = append(list, rowMessage(topic, b, j, true))
 				if shown != nil {
 					shown[topic] = shownRow{b.IDs[j], time}
 				}
@@ -74,6 +82,10 @@ func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
 		}
 	}
 	return append(list, s.successors(&batches[len(batches)-1], vacated)...)
+}
+
+func rowMessage(topic string, b *sinks.Batch, i int, retained bool) message {
+	return message{topic: topic, payload: rowPayload(b, i), retained: retained, inSeries: !hasRowPerTopic(&b.Table)}
 }
 
 // successors shows the newest row that is left for each topic, or else clears it.

@@ -1,9 +1,14 @@
 package mqtt
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
+	paho "github.com/eclipse/paho.mqtt.golang"
+
+	devservices "signalbox/deploy/dev"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/sinks"
@@ -53,12 +58,60 @@ func TestTheRetainedRowIsTheNewestByEventTime(t *testing.T) {
 			b.IDs = append(b.IDs, id)
 		}
 		for _, m := range s.rowMessages([]sinks.Batch{b}) {
+			if !m.retained {
+				continue
+			}
 			if got = string(m.payload); got == "" {
 				got = cleared
 			}
 		}
 		if !strings.Contains(got, step.want) {
-			t.Errorf("%s: published %s, want %s", step.what, got, step.want)
+			t.Errorf("%s: retained %s, want %s", step.what, got, step.want)
+		}
+	}
+}
+
+func TestASubscriberGetsEveryRow(t *testing.T) {
+	broker := devservices.Mosquitto(t)
+	schema := &column.Schema{Fields: []column.Field{{Name: "time", Type: column.Of(column.Timestamp)}}}
+	indexOf := func(payload []byte) uint64 {
+		var m struct{ Index uint64 }
+		if err := json.Unmarshal(payload, &m); err != nil {
+			t.Fatalf("%q: %v", payload, err)
+		}
+		return m.Index
+	}
+	for _, c := range []struct {
+		table  sinks.Table
+		newest uint64
+	}{
+		{sinks.Table{Name: "windows", Schema: schema, Key: []string{"time"}, Time: "time"}, 4},
+		{sinks.Table{Name: "readings", Schema: schema, AppendOnly: true, Time: "time"}, 4},
+		{sinks.Table{Name: "untimed", Schema: schema, AppendOnly: true}, 6},
+	} {
+		topic := "signalbox/table/" + c.table.Name
+		s := openTest(t, Options{Brokers: []string{broker.URL}, Tables: []string{c.table.Name}})
+		subscriber := listen(t, broker.URL, c.table.Name, topic)
+		var want, got []uint64
+		for _, times := range [][]int64{{5}, {3}, {6, 8, 7}, {5}} {
+			var batches []sinks.Batch
+			for _, time := range times {
+				b := sinks.Batch{Index: uint64(len(want) + 1), Table: c.table, Rows: column.NewBatch(schema, 1),
+					IDs: [][16]byte{{byte(time)}}, Revisions: []uint32{1}}
+				b.Rows.AppendRow(column.I64(time))
+				batches = append(batches, b)
+				want = append(want, b.Index)
+			}
+			if err := s.Write(t.Context(), batches, uint64(len(want))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, m := range subscriber.until(t, topic, func(ms []paho.Message) bool { return len(ms) >= len(want) }) {
+			got = append(got, indexOf(m.Payload()))
+		}
+		newest := indexOf(retained(t, broker.URL, "signalbox/table")[topic])
+		if !slices.Equal(got, want) || newest != c.newest {
+			t.Errorf("%s: got %v with %d retained, want %v with %d", topic, got, newest, want, c.newest)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package mqtt
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"sync"
 	"time"
 
@@ -18,16 +19,23 @@ type message struct {
 	topic    string
 	payload  []byte
 	retained bool
+	inSeries bool // a row that the next one on its topic does not replace, such as a reading or a window
 	done     bool // acknowledged in an attempt before
 }
 
 // key recognises a message that is published again.
-func (m *message) key() string { return m.topic + "\x00" + string(m.payload) }
+func (m *message) key() string {
+	return m.topic + "\x00" + strconv.FormatBool(m.retained) + string(m.payload)
+}
+
+// isOptional reports a row that changes no retained message.
+func (m *message) isOptional() bool { return m.inSeries && !m.retained }
 
 // Write publishes and waits for every acknowledgement. When it is repeated after an error, it publishes what was not yet
 // acknowledged, in the same order.
 func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error {
 	return s.Use(ctx, func() error {
+		s.overload.begin()
 		for _, group := range sinks.ByTable(batches) {
 			list, err := s.messages(group)
 			if err == nil {
@@ -37,6 +45,7 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 				return s.blame(ctx, group[0].Table.Name, err)
 			}
 		}
+		s.overload.end()
 		clear(s.acked)
 		return nil
 	})
@@ -137,7 +146,7 @@ func (s *Sink) publish(ctx context.Context, list []message) error {
 	}
 	var inFlight []flight
 	for n := range list {
-		if list[n].done {
+		if list[n].done || list[n].isOptional() && !s.overload.admit() {
 			continue
 		}
 		if len(inFlight) >= s.opt.InFlight {
@@ -185,7 +194,7 @@ func (s *Sink) await(ctx context.Context, list []message, f flight) error {
 }
 
 // messages turns batches into publications, in order. Of several retained
-// messages for one topic only the newest is published, at its own place:
+// messages for one topic only the newest is retained, and the others are left out unless they are in a series:
 // a repetition of old transitions never shows an old state as the newest.
 func (s *Sink) messages(batches []sinks.Batch) ([]message, error) {
 	var all []message
@@ -210,7 +219,8 @@ func (s *Sink) messages(batches []sinks.Batch) ([]message, error) {
 	}
 	list := all[:0]
 	for i, m := range all {
-		if !m.retained || newest[m.topic] == i {
+		if replaced := m.retained && newest[m.topic] != i; !replaced || m.inSeries {
+			m.retained = m.retained && !replaced
 			m.done = s.acked[m.key()]
 			list = append(list, m)
 		}
