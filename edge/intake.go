@@ -10,6 +10,7 @@ import (
 
 	"signalbox/edge/decode"
 	"signalbox/edge/internal/central"
+	"signalbox/edge/internal/marker"
 	"signalbox/edge/internal/timeline"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/session"
@@ -192,7 +193,7 @@ func (in *intake) decode(msgs []source.Message) *group {
 
 func (in *intake) decodeOne(m *source.Message) (readings, rejected int) {
 	msg := in.message(m)
-	if in.samples != nil {
+	if in.samples != nil && !marker.Is(m.Topic, m.Payload) {
 		in.samples.Add(in.decoder, msg)
 	}
 	readings, rejected = in.decoder.Decode(msg)

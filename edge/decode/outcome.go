@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"signalbox/edge/decode/sparkplug"
+	"signalbox/edge/internal/marker"
 	"signalbox/edge/internal/panics"
 )
 
@@ -29,6 +30,7 @@ func (d *Decoder) dispatch(m Message) (err error) {
 	switch {
 	case m.Invalid != nil:
 		return m.Invalid
+	case marker.Is(m.Topic, m.Payload):
 	case d.host != nil && sparkplug.Speaks(m.Topic, m.Payload):
 		d.sparkplug(m)
 	default:

@@ -10,6 +10,7 @@ import (
 	paho "github.com/eclipse/paho.mqtt.golang"
 	"github.com/eclipse/paho.mqtt.golang/packets"
 
+	"signalbox/edge/internal/marker"
 	"signalbox/edge/source"
 )
 
@@ -33,7 +34,8 @@ type Listening struct {
 	Begun   func()                                     // the broker has taken the first subscription; nil = nobody asks
 }
 
-// Listen hands over what a broker delivers, to look at it. It leaves nothing behind at the broker. Only a first connection that fails is an error.
+// Listen hands over what a broker delivers, except cluster markers. It leaves nothing behind at the broker.
+// Only a first connection that fails is an error.
 func Listen(ctx context.Context, cfg Config, l Listening) error {
 	s, err := New(cfg, unshared(l.Filters), time.Now, nil)
 	if err != nil {
@@ -47,6 +49,9 @@ func Listen(ctx context.Context, cfg Config, l Listening) error {
 	first := make(chan error, 1)
 	o.SetCleanSession(!l.Keep).SetAutoAckDisabled(false).SetAutoReconnect(true).SetMaxReconnectInterval(cfg.MaxBackoff)
 	o.SetDefaultPublishHandler(func(c paho.Client, m paho.Message) {
+		if marker.Is(m.Topic(), m.Payload()) {
+			return
+		}
 		heard := Heard{source.Message{Topic: m.Topic(), Payload: m.Payload(), At: time.Now(), Retained: m.Retained()}, m.Qos()}
 		if l.Hear(heard); l.Answer != nil {
 			if topic, payload := l.Answer(heard); topic != "" {

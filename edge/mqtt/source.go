@@ -20,6 +20,7 @@ import (
 	paho "github.com/eclipse/paho.mqtt.golang"
 	"github.com/zeebo/xxh3"
 
+	"signalbox/edge/internal/marker"
 	"signalbox/edge/source"
 )
 
@@ -183,7 +184,7 @@ func (s *Source) receive(conn uint64, m paho.Message) bool {
 	hash := xxh3.Hash(m.Payload()) ^ topic
 	if m.Retained() && s.topics[topic] == hash { // the answer to a subscription: what was here already is no second reading
 		s.stats.Retained++
-		if s.Known != nil {
+		if s.Known != nil && !marker.Is(m.Topic(), m.Payload()) {
 			s.Known(m.Topic())
 		}
 		s.acknowledge(m.Ack)

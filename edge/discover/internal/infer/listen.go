@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"signalbox/edge/discover/internal/catalog"
+	"signalbox/edge/internal/marker"
 	"signalbox/edge/recording"
 )
 
@@ -28,6 +29,9 @@ type Listener struct {
 
 // Add records a message. On a busy broker, only the first ones of each topic and record key are kept.
 func (l *Listener) Add(m recording.Message) {
+	if marker.Is(m.Topic, m.Payload) {
+		return
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.topics == nil {
