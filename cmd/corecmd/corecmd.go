@@ -53,6 +53,7 @@ type sqliteConfig struct {
 
 type mqttConfig struct {
 	mqtt.Options `yaml:",inline"`
+	Markers      bool        `yaml:"markers" default:"true" help:"publish PREFIX/cluster/ID, to detect a shared prefix"`
 	Files        certs.Files `yaml:"tls" help:"for ssl:// brokers; ca_file turns it on"`
 }
 
@@ -194,7 +195,7 @@ func openSinks(cfg Config) (out []sinks.Sink, err error) {
 	}{
 		{cfg.SQLite.Enabled, func() (sinks.Sink, error) { return openSQLite(cfg) }},
 		{cfg.Files.Dir != "", func() (sinks.Sink, error) { return file.Open(cfg.Files) }},
-		{len(cfg.MQTT.Brokers) > 0, secured("mqtt", cfg.MQTT.Files, &cfg.MQTT.TLS, func() (sinks.Sink, error) { return openMQTT(cfg.MQTT.Options) })},
+		{len(cfg.MQTT.Brokers) > 0, secured("mqtt", cfg.MQTT.Files, &cfg.MQTT.TLS, func() (sinks.Sink, error) { return openMQTT(cfg.MQTT) })},
 		{len(cfg.Cassandra.Hosts) > 0, secured("cassandra", cfg.Cassandra.Files, &cfg.Cassandra.TLS, func() (sinks.Sink, error) { return cassandra.Open(cfg.Cassandra.Options) })},
 		{len(cfg.Kafka.Brokers) > 0, secured("kafka", cfg.Kafka.Files, &cfg.Kafka.TLS, func() (sinks.Sink, error) { return kafka.Open(cfg.Kafka.Options) })},
 		{cfg.Postgres.URL != "", func() (sinks.Sink, error) { return openPostgres(cfg.Postgres) }},
@@ -236,13 +237,17 @@ func openHBase(cfg hbaseConfig) (sinks.Sink, error) {
 	return s, err
 }
 
-func openMQTT(o mqtt.Options) (sinks.Sink, error) {
-	for _, b := range o.Brokers {
+func openMQTT(cfg mqttConfig) (sinks.Sink, error) {
+	for _, b := range cfg.Brokers {
 		if u, err := url.Parse(b); err != nil || u.Host == "" {
 			return nil, errcode.Errorf(errcode.Invalid, "mqtt.brokers: %q is not an address: write for example tcp://127.0.0.1:1883 or ssl://broker:8883", b)
 		}
 	}
-	return mqtt.Open(o)
+	s, err := mqtt.Open(cfg.Options)
+	if err == nil && !cfg.Markers {
+		s.DisableMarkers()
+	}
+	return s, err
 }
 
 // secured reads the files of a sink's connection, and opens the sink then.

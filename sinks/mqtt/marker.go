@@ -3,6 +3,7 @@ package mqtt
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -19,17 +20,35 @@ func (s *Sink) Destination() (what, setting string) {
 	return "the MQTT prefix " + s.opt.Prefix, "mqtt.prefix"
 }
 
+// DisableMarkers makes Mark remove the cluster's marker instead of renewing it. Call it before the sink is used.
+func (s *Sink) DisableMarkers() { s.unmarked = true }
+
 // Mark implements sinks.Shareable.
 func (s *Sink) Mark(ctx context.Context, m sinks.Marker) error {
+	if s.unmarked {
+		return errors.Join(s.removeMarker(ctx, m.Cluster), s.removeMarker(ctx, m.Was))
+	}
 	payload, err := json.Marshal(m)
 	if err != nil {
 		return err
 	}
+	return s.publishMarker(ctx, m.Cluster, payload)
+}
+
+// removeMarker publishes only if the broker has shown the marker, because the topic may be forbidden.
+func (s *Sink) removeMarker(ctx context.Context, cluster string) error {
+	if _, shown := s.markers.LoadAndDelete(topicOf(s.opt.Prefix, "cluster", cluster)); !shown {
+		return nil
+	}
+	return s.publishMarker(ctx, cluster, nil)
+}
+
+func (s *Sink) publishMarker(ctx context.Context, cluster string, payload []byte) error {
 	c, err := s.connected(ctx)
 	if err != nil {
 		return err
 	}
-	return s.awaitMarker(ctx, c, c.client.Publish(topicOf(s.opt.Prefix, "cluster", m.Cluster), 1, true, payload))
+	return s.awaitMarker(ctx, c, c.client.Publish(topicOf(s.opt.Prefix, "cluster", cluster), 1, true, payload))
 }
 
 // Markers implements sinks.Shareable. It returns those that have arrived so far.
@@ -38,7 +57,8 @@ func (s *Sink) Markers(ctx context.Context) (all []sinks.Marker, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if !c.subscribed.Swap(true) {
+	hasLooked := s.unmarked && s.looked.Swap(true) // once is enough to find a marker to remove
+	if !hasLooked && !c.subscribed.Swap(true) {
 		token := c.client.Subscribe(topicOf(s.opt.Prefix, "cluster")+"/+", 0, s.receiveMarker)
 		err = s.awaitMarker(ctx, c, token)
 		c.subscribed.Store(err == nil) // else the next call tries again

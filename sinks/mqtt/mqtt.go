@@ -83,6 +83,9 @@ type Sink struct {
 	asking  atomic.Bool            // ask is running
 	markers sync.Map               // of sinks.Marker, by topic
 
+	unmarked bool        // see DisableMarkers
+	looked   atomic.Bool // an unmarked sink has tried to subscribe to markers
+
 	rows  func(table string) engine.Changes // see SetRows; nil = not known
 	shown map[string]*shownRows             // by table
 }
