@@ -18,11 +18,13 @@ const isolateTables = "SET LOCAL lock_timeout = '2s'; SET CONSTRAINTS ALL IMMEDI
 // SQLSTATE codes and classes.
 const (
 	connectionException   = "08"
+	notSupported          = "0A"
 	dataException         = "22"
 	integrityViolation    = "23"
 	foreignKeyViolation   = "23503"
 	checkViolation        = "23514"
 	insufficientPrivilege = "42501"
+	wrongObjectState      = "55000"
 	lockNotAvailable      = "55P03"
 	outOfResources        = "53"
 	limitExceeded         = "54"
@@ -33,6 +35,15 @@ const (
 func hasState(err error, prefixes ...string) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(e.Code, p) })
+}
+
+// serverMessage returns the server's own words in an error, if it has any.
+func serverMessage(err error) string {
+	var e *pgconn.PgError
+	if errors.As(err, &e) {
+		return e.Message
+	}
+	return err.Error()
 }
 
 // classify marks errors that the row's own values cause, such as a date before 4713 BC. A missing partition or

@@ -19,6 +19,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -44,6 +45,7 @@ type Sink struct {
 
 	cluster string // whose log this is
 	conn    *pgx.Conn
+	notices sync.Map // of string, by table
 }
 
 // Open makes the sink; it does not connect.

@@ -189,6 +189,7 @@ func TestPostgres(t *testing.T) {
 	t.Run("two clusters", func(t *testing.T) { twoClusters(t, server.URL, fresh()) })
 	t.Run("a cluster without a marker", func(t *testing.T) { resetBesideUnmarked(t, server.URL, fresh()) })
 	t.Run("no right to create", func(t *testing.T) { noRight(t, server.URL, fresh()) })
+	t.Run("no right to delete", func(t *testing.T) { noRightToDelete(t, fresh) })
 	t.Run("kinds of error", func(t *testing.T) { kindsOfError(t, server.URL, fresh) })
 	t.Run("LATIN1 behind a pooler", func(t *testing.T) { latin1Pooled(t, server.URL, fresh()) })
 	t.Run("odd values", func(t *testing.T) { oddValues(t, server.URL, fresh()) })

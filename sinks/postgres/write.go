@@ -65,7 +65,7 @@ func (s *Sink) writeTable(ctx context.Context, tx pgx.Tx, batches []sinks.Batch)
 			return err
 		}
 	}
-	return w.send(ctx)
+	return w.flush(ctx)
 }
 
 // tableKey names the row of _signalbox for a table that was written beyond the cluster's own row.
@@ -120,6 +120,7 @@ type writer struct {
 	changes row.Newest
 	batch   pgx.Batch
 	what    []string // of each statement, for errors
+	lost    []lostRows
 }
 
 // statements for the rows of one definition of a table.
@@ -157,9 +158,20 @@ func (w *writer) prepare(ctx context.Context) (map[string]string, error) {
 	return names, nil
 }
 
-func (w *writer) send(ctx context.Context) error {
+// flush stores the queued rows, and deletes those that they replace.
+func (w *writer) flush(ctx context.Context) error {
+	if _, err := w.send(ctx); err != nil {
+		return err
+	}
+	w.batch = pgx.Batch{}
+	w.what = nil
+	return w.deleteLost(ctx)
+}
+
+// send runs the queued statements, and counts the rows that they select or change.
+func (w *writer) send(ctx context.Context) (rows int64, err error) {
 	if len(w.what) == 0 {
-		return nil
+		return 0, nil
 	}
 	prepared, err := w.prepare(ctx)
 	defer func() {
@@ -168,16 +180,18 @@ func (w *writer) send(ctx context.Context) error {
 		}
 	}()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	results := w.tx.SendBatch(ctx, &w.batch)
 	for _, what := range w.what {
-		if _, err := results.Exec(); err != nil {
+		tag, err := results.Exec()
+		if err != nil {
 			_ = results.Close() // it repeats the error
-			return classify(fmt.Errorf("%s: %w", what, err))
+			return 0, classify(fmt.Errorf("%s: %w", what, err))
 		}
+		rows += tag.RowsAffected()
 	}
-	return results.Close()
+	return rows, results.Close()
 }
 
 func (w *writer) add(ctx context.Context, b *sinks.Batch) error {
@@ -192,10 +206,9 @@ func (w *writer) add(ctx context.Context, b *sinks.Batch) error {
 		t := b.Table
 		t.Schema = b.Rows.Schema
 		want := tableOf(&t)
-		if err := w.send(ctx); err != nil { // the rows before belong to the definition before
+		if err := w.flush(ctx); err != nil { // the rows before belong to the definition before
 			return err
 		}
-		w.batch, w.what = pgx.Batch{}, nil
 		if err := w.sink.follow(ctx, w.tx, want); err != nil {
 			return err
 		}
@@ -208,7 +221,7 @@ func (w *writer) add(ctx context.Context, b *sinks.Batch) error {
 	for i := range b.IDs {
 		if last, _ := w.changes.Has(b, i); last {
 			w.row(st, b, i)
-			w.replaceLost(st, b, i)
+			w.noteLost(st, b, i)
 		}
 	}
 	return nil
