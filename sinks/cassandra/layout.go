@@ -87,6 +87,7 @@ type layout struct {
 	bucket    time.Duration // as recorded; 0 = that of the settings
 	others    []*layout     // its other versions with the same primary key
 	unlimited bool          // the server has refused its TTL, or its default TTL is that of an earlier query
+	rowTTL    int64         // seconds; stands in for a default TTL that the sink could not put back
 }
 
 // layoutOf maps a result table. Rows that are ordered in time are partitioned
@@ -198,23 +199,33 @@ func (l *layout) create(o SchemaOptions) string {
 	if l.expires && (o.TTL > 0 || l.retention > 0) {
 		size, unit := compactionWindow(l.compactionSpan(o))
 		fmt.Fprintf(&b, "default_time_to_live = %d\n  AND compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': '%s', 'compaction_window_size': %d}\n  AND ",
-			o.defaultTTL(), unit, size)
+			l.tableTTL(o), unit, size)
 	}
 	comment := "signalbox: " + l.comment
 	if l.expires {
-		comment += record(o.Bucket, l.window(o), o)
+		comment += record(o.Bucket, l.window(o), l.tableTTL(o), o)
 	}
 	fmt.Fprintf(&b, "comment = %s", literal(comment))
 	return b.String()
 }
 
-// compactionSpan is the time to live that decides the compaction window. ScyllaDB refuses a table whose default TTL
-// spans more than 50 windows, so that TTL limits how far a short retention shrinks them.
-func (l *layout) compactionSpan(o SchemaOptions) time.Duration {
-	if l.retention == 0 {
-		return o.TTL
+// compactionSpan is the time to live that decides the compaction window.
+func (l *layout) compactionSpan(o SchemaOptions) time.Duration { return cmp.Or(l.retention, o.TTL) }
+
+// maxWindows is how many compaction windows ScyllaDB lets a table's default TTL span.
+const maxWindows = 50
+
+// tableTTL is the table's default_time_to_live. Where a short retention makes the windows too small for cassandra.ttl,
+// the table has none: its rows carry their own, and a shorter default would lose rows once the retention is removed.
+func (l *layout) tableTTL(o SchemaOptions) int64 {
+	hours, unit := compactionWindow(l.compactionSpan(o))
+	if unit == "DAYS" {
+		hours *= 24
 	}
-	return max(l.retention, time.Duration(o.defaultTTL())*time.Second/50*30)
+	if l.retention > 0 && o.defaultTTL() > maxWindows*hours*3600 {
+		return 0
+	}
+	return o.defaultTTL()
 }
 
 // compactionWindow cuts the time to live into at most about 30 windows: each

@@ -25,10 +25,7 @@ func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 		if _, later := sinks.FailedTable(err); err != nil && !later { // the first alert reports it
 			return err
 		}
-		for i, t := range tables {
-			maps.DeleteFunc(s.tables, func(d definition, _ *layout) bool { // so that an undo is reconciled too
-				return d.table == t.Name && d.retention != t.Retention
-			})
+		for i := range tables {
 			if _, err := s.follow(ctx, &tables[i]); err != nil {
 				return err
 			}
@@ -57,6 +54,9 @@ func (s *Sink) follow(ctx context.Context, t *sinks.Table) (*layout, error) {
 	if t.Schema == nil {
 		return nil, fmt.Errorf("%w: table %s has no schema", sinks.ErrPermanent, t.Name)
 	}
+	maps.DeleteFunc(s.tables, func(d definition, _ *layout) bool { // so that an undo is reconciled too
+		return d.table == t.Name && d.retention != t.Retention
+	})
 	l, err := s.place(ctx, layoutOf(t))
 	if err == nil {
 		s.tables[key] = l

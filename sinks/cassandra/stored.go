@@ -55,15 +55,29 @@ func (v stored) keyColumns(kind string) (names []string) {
 
 // The comment of a table with buckets ends in a record of their size, and of the TTL and compaction window that
 // Signalbox last asked for. A table that has others was changed by its owner. The window is left out if it is that of
-// the TTL. It comes first, so that 0.4.0 still finds the rest.
-var recordSyntax = regexp.MustCompile(`(?:; window=(\d+ \w+))?; bucket=(\S+) ttl=(\d+)$`)
+// the TTL. omitted_ttl is the default TTL that the table would have without its retention, see tableTTL. Newer parts
+// come first, so that earlier releases still find the rest.
+var (
+	recordSyntax  = regexp.MustCompile(`(?:; omitted_ttl=\d+)?(?:; window=(\d+ \w+))?; bucket=(\S+) ttl=(\d+)$`)
+	omittedSyntax = regexp.MustCompile(`; omitted_ttl=(\d+);.* ttl=0$`)
+)
 
-func record(bucket time.Duration, window string, o SchemaOptions) string {
-	text := fmt.Sprintf("; bucket=%s ttl=%d", bucket, o.defaultTTL())
-	if window != "" && window != windowOfTTL(o.defaultTTL()) {
-		return "; window=" + window + text
+func record(bucket time.Duration, window string, ttl int64, o SchemaOptions) (text string) {
+	if ttl != o.defaultTTL() {
+		text = fmt.Sprint("; omitted_ttl=", o.defaultTTL())
 	}
-	return text
+	if window != "" && window != windowOfTTL(ttl) {
+		text += "; window=" + window
+	}
+	return text + fmt.Sprintf("; bucket=%s ttl=%d", bucket, ttl)
+}
+
+// omittedTTL returns 0 unless the table has no default TTL because of a short retention.
+func (v stored) omittedTTL() (seconds int64) {
+	if m := omittedSyntax.FindStringSubmatch(v.comment); m != nil && v.ttl == 0 {
+		seconds, _ = strconv.ParseInt(m[1], 10, 64)
+	}
+	return seconds
 }
 
 // window is the compaction window that fits the retention, such as "3 DAYS"; "" = rows never expire.
@@ -104,7 +118,10 @@ func (v stored) recordedWindow() string {
 func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 	_, ownTTL := v.recorded()
 	l.unlimited = !l.expires && v.ttl == ownTTL
-	if !l.expires || !l.ages && l.retention != 0 { // the latter may be an older table that has only row TTLs
+	window, want := v.window(), l.window(s.opt.SchemaOptions)
+	ownsWindow := window != "" && window == v.recordedWindow()
+	onlyRowTTLs := !l.ages && l.retention != 0 && !ownsWindow // it may be older than its retention
+	if !l.expires || onlyRowTTLs {
 		return
 	}
 	bucket, ttl := l.bucketSize(s.opt.SchemaOptions), s.opt.defaultTTL()
@@ -114,7 +131,11 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 		notices = append(notices, fmt.Sprintf("It keeps its bucket of %s; cassandra.bucket applies to new tables.", bucket))
 	}
 	var kept, unapplied []string
-	setTTL, ownsTTL := fmt.Sprint("default_time_to_live = ", ttl), v.ttl == ownTTL
+	ownsTTL, resizes := v.ttl == ownTTL, ownsWindow && window != want
+	if ownsTTL && (resizes || v.ttl != ttl) { // otherwise the server has accepted what it has
+		ttl = l.tableTTL(s.opt.SchemaOptions)
+	}
+	setTTL := fmt.Sprint("default_time_to_live = ", ttl)
 	switch {
 	case v.ttl == ttl:
 	case ownsTTL:
@@ -123,17 +144,13 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 		kept = append(kept, describeTTL(v.ttl, ttl))
 		unapplied = append(unapplied, setTTL)
 	}
-	window, want := v.window(), l.window(s.opt.SchemaOptions)
-	if window != "" && window == windowText(l.retention) { // 0.4.0 set it, and this server accepts it
-		want = window
-	}
 	followsKeptTTL := kept != nil && l.retention == 0
 	switch {
 	case want == "" || window == want:
 	case window == "":
 		notices = append(notices, "It keeps its compaction strategy, "+v.compaction["class"]+
 			", instead of TimeWindowCompactionStrategy.")
-	case window == v.recordedWindow() && !followsKeptTTL:
+	case ownsWindow && !followsKeptTTL:
 		options = append(options, v.compactionWith(want))
 	default:
 		kept = append(kept, fmt.Sprintf("It keeps its compaction window of %s instead of %s.", window, want))
@@ -143,12 +160,15 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 		notices = append(notices, kept...)
 		notices = append(notices, "To follow the settings instead, run: "+alter+strings.Join(unapplied, " AND ")+";")
 	}
-	comment := recordSyntax.ReplaceAllString(v.comment, "") + record(bucket, want, s.opt.SchemaOptions)
+	comment := recordSyntax.ReplaceAllString(v.comment, "") + record(bucket, want, ttl, s.opt.SchemaOptions)
 	if comment != v.comment {
 		options = append(options, "comment = "+literal(comment))
 	}
 	if statement := alter + strings.Join(options, " AND "); len(options) > 0 && s.alter(ctx, statement) != nil {
 		notices = append(notices, "To apply and record its ttl and bucket settings, run: "+statement+";")
+		if l.retention == 0 && ttl != 0 {
+			l.rowTTL = v.omittedTTL()
+		}
 	}
 	s.notices.Delete(v.name)
 	if len(notices) > 0 {

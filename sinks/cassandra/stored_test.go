@@ -79,6 +79,18 @@ func changedSettings(t *testing.T, o Options, reader *gocql.Session) {
 	write(150*day, "5", "")
 	retention = 120 * day
 	write(120*day, "4", "")
+	// 0.5.0 fitted the window of a short retention to the default TTL.
+	run(alter + "comment = 'signalbox: route_load; window=37 DAYS; bucket=24h0m0s ttl=157680000' AND " +
+		"default_time_to_live = 157680000 AND " + strings.NewReplacer("HOURS", "DAYS", "6", "37").Replace(tuned))
+	retention, o.TTL = 2*day, 1825*day
+	write(2*day, "2", "")
+	o.AutoSchema = false
+	write(2*day, "2", "")
+	retention = 0
+	write(1825*day, "2", "default_time_to_live = 157680000")
+	o.AutoSchema = true
+	write(1825*day, "61", "")
+
 	retention, o.TTL = 0, 6900*day
 	write(0, "230", "without a TTL")
 }
@@ -134,12 +146,12 @@ func TestAPurgeComparesNumericKeysByValue(t *testing.T) {
 	}
 }
 
-func TestTheDefaultTTLSpansAtMost50Windows(t *testing.T) {
+func TestWindowsFitTheRetentionAndTheDefaultTTLSpansAtMost50(t *testing.T) {
 	for ttl := time.Hour; ttl < mostTTL; ttl += ttl / 7 {
 		l := layout{retention: time.Hour}
 		size, unit := compactionWindow(l.compactionSpan(SchemaOptions{TTL: ttl}))
 		window := time.Duration(size) * map[string]time.Duration{"HOURS": time.Hour, "DAYS": 24 * time.Hour}[unit]
-		if ttl/window > 50 {
+		if window > l.retention || time.Duration(l.tableTTL(SchemaOptions{TTL: ttl}))*time.Second > 50*window {
 			t.Errorf("a TTL of %s has windows of %s", ttl, window)
 		}
 	}
