@@ -498,6 +498,9 @@ func (n *Node) attach(p *parts, was string) {
 		if keeper, ok := s.(sinks.NewestKeeper); ok {
 			keeper.SetRows(p.machine.Results)
 		}
+		if rekeyer, ok := s.(sinks.Rekeyer); ok {
+			rekeyer.SetDefinitions(func(table string) []sinks.Table { return p.machine.Outbox().Definitions(table) })
+		}
 	}
 	p.delivery = deliver.New(deliver.Options{
 		Node: n.cfg.NodeID, Sinks: n.opts.Sinks, Source: p.machine, Leadership: p.store, Submit: p.proposer,

@@ -391,6 +391,18 @@ func (o *Outbox) Tables() (definitions int, tables []sinks.Table) {
 	return len(o.defs), tables
 }
 
+// Definitions returns every definition that a table has had, oldest first.
+func (o *Outbox) Definitions(table string) (all []sinks.Table) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, t := range o.defs {
+		if t.Name == table {
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
 // ErrGap means that rows after the asked index are gone: the sink has to be refilled another way.
 var ErrGap = errors.New("outbox: rows are no longer here")
 

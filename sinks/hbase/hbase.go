@@ -46,7 +46,8 @@ type Sink struct {
 	opt    Options
 	client *http.Client
 
-	selection []string
+	selection   []string
+	definitions func(table string) []sinks.Table // see SetDefinitions; nil = not known
 
 	tables map[string]time.Duration // that exist, with their declared retention
 	least  int64                    // ms: the least time of cells that are written now, see send

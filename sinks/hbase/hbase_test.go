@@ -142,6 +142,7 @@ func TestHBase(t *testing.T) {
 	})
 	t.Run("retention", func(t *testing.T) { retention(t, fresh()) })
 	t.Run("expiry", func(t *testing.T) { expiry(t, fresh()) })
+	t.Run("edited keys", func(t *testing.T) { editedKeys(t, fresh()) })
 	t.Run("keys", func(t *testing.T) { keys(t, fresh()) })
 	t.Run("a write that was given up arrives late", func(t *testing.T) { lateWrite(t, fresh()) })
 	t.Run("killed while writing", func(t *testing.T) { killed(t, node, fresh()) })

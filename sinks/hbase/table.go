@@ -124,7 +124,7 @@ func layoutOf(t *sinks.Table) *layout {
 
 var slash = strings.NewReplacer("%", "%25", "/", "%2F")
 
-// key is the place of a row. It never changes while the row lives.
+// key is the place of a row. Only an edit of the table changes it, see formerLayouts.
 func (l *layout) key(b *sinks.Batch, i int) []byte {
 	var out []byte
 	part := func(c int) {

@@ -140,8 +140,15 @@ func (s *Sink) plan(batches []sinks.Batch) (out []*change, err error) {
 		t := b.Table
 		t.Schema = b.Rows.Schema
 		l := layoutOf(&t)
+		former := s.formerLayouts(&t, l)
 		for j := range b.Rows.Len {
-			put(l.table, l.expires, l.line(b, j, ms))
+			deleted := row.Deleted(b, j)
+			if mayBeStored := deleted || b.Revisions[j] > 1 || b.Resent; mayBeStored {
+				for _, was := range former {
+					put(l.table, l.expires, was.line(b, j, ms, true))
+				}
+			}
+			put(l.table, l.expires, l.line(b, j, ms, deleted))
 		}
 	}
 	return out, nil
@@ -155,8 +162,8 @@ func alertLine(key string, ms int64, a *alert.Transition) line {
 	return line{Key: []byte(key), Cells: []cell{{[]byte(family + ":alert"), ms, row.Alert(a)}}}
 }
 
-func (l *layout) line(b *sinks.Batch, i int, ms int64) line {
-	meta := Meta{ID: fmt.Sprintf("%x", b.IDs[i]), Revision: b.Revisions[i], Index: b.Index, Deleted: row.Deleted(b, i)}
+func (l *layout) line(b *sinks.Batch, i int, ms int64, deleted bool) line {
+	meta := Meta{ID: fmt.Sprintf("%x", b.IDs[i]), Revision: b.Revisions[i], Index: b.Index, Deleted: deleted}
 	if b.Complete != nil {
 		meta.Complete = &b.Complete[i]
 	}
@@ -166,8 +173,8 @@ func (l *layout) line(b *sinks.Batch, i int, ms int64) line {
 	out := line{Key: l.key(b, i), Cells: make([]cell, 1, 1+len(l.names))}
 	for c, name := range l.names {
 		value := []byte{}
-		if d := row.Cell(b.Rows, c, i); !d.Null && !meta.Deleted {
-			if value = text.Append(value, b.Rows.Schema.Fields[c].Type, d); len(value) == 0 {
+		if !deleted && !row.Cell(b.Rows, c, i).Null {
+			if value = text.Append(value, b.Rows.Schema.Fields[c].Type, row.Cell(b.Rows, c, i)); len(value) == 0 {
 				meta.Empty = append(meta.Empty, name)
 			}
 		}
