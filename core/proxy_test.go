@@ -17,16 +17,16 @@ import (
 	devservices "signalbox/deploy/dev"
 )
 
-// nginxLines are those of docs/operations.md, for this node.
-func nginxLines(t *testing.T, node string) string {
+// nginxLines are those of a page of the manual, for this node.
+func nginxLines(t *testing.T, page, node string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "docs", "operations.md"))
+	text, err := os.ReadFile(filepath.Join("..", "docs", page))
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := regexp.MustCompile("(?s)```nginx\n(.*?)```").FindSubmatch(text)
 	if found == nil {
-		t.Fatal("operations.md has no lines for nginx")
+		t.Fatal(page, "has no lines for nginx")
 	}
 	return strings.ReplaceAll(string(found[1]), "127.0.0.1:7400", node)
 }
@@ -43,7 +43,7 @@ func TestBehindNginx(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	proxy := devservices.Nginx(t, nginxLines(t, m.cfg.Listen))
+	proxy := devservices.Nginx(t, nginxLines(t, "operations.md", m.cfg.Listen))
 	ask := func(method, path, body string, header ...string) *http.Response {
 		t.Helper()
 		r, err := http.NewRequestWithContext(t.Context(), method, "http://"+proxy+path, strings.NewReader(body))
@@ -82,5 +82,46 @@ func TestBehindNginx(t *testing.T) {
 	usual := devservices.Nginx(t, "location / { proxy_pass http://"+m.cfg.Listen+"; }")
 	if _, err := client.New(usual).Apply(t.Context(), large); err == nil || !strings.Contains(err.Error(), "client_max_body_size") {
 		t.Errorf("with the usual limit of nginx: %v", err)
+	}
+}
+
+// The manual's recipe for a public feed serves that feed, and nothing else.
+func TestPublicFeedBehindNginx(t *testing.T) {
+	c := newCluster(t, 0, nil)
+	m := c.member("n0")
+	c.start(m)
+	c.leader()
+	admin := client.New(m.cfg.Listen)
+	var tables catalog.Request
+	for table, vehicle := range map[string]string{"vehicle_positions": "public", "staff_cars": "private"} {
+		tables.Files = append(tables.Files,
+			catalog.Text(table+".sql", "CREATE TABLE "+table+" (vehicle_id STRING, latitude DOUBLE, longitude DOUBLE);"),
+			catalog.Text(table+".csv", "vehicle_id,latitude,longitude\n"+vehicle+",60.1,24.9\n"))
+	}
+	if _, err := admin.Apply(t.Context(), tables); err != nil {
+		t.Fatal(err)
+	}
+	token, err := admin.CreateToken(t.Context(), api.TokenRequest{Name: "feed", Role: auth.Read})
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := devservices.Nginx(t, strings.Replace(nginxLines(t, "sinks.md", m.cfg.Listen), "TOKEN", token.Secret, 1))
+	const feed = "/gtfs-rt/vehicle-positions.pb"
+	for url, want := range map[string]string{
+		m.cfg.Listen + feed + "?table=staff_cars": "private",
+		proxy + feed:                               "public",
+		proxy + feed + "?table=staff_cars":         "public",
+		proxy + feed + "?age=1&%74able=staff_cars": "public",
+		proxy + "/v1/status":                       "404 Not Found",
+	} {
+		res, err := http.Get("http://" + url)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(res.Body)
+		res.Body.Close()
+		if err != nil || !strings.Contains(string(body), want) {
+			t.Errorf("%s: %q, want %q: %v", url, body, want, err)
+		}
 	}
 }
