@@ -36,7 +36,7 @@ type Config struct {
 	MaxAgents       int           `yaml:"max_agents" default:"100000" help:"maximum number of agents, about 2 KB each; must match on all nodes"`
 	MaxKeys         int           `yaml:"max_keys" default:"1048576" help:"maximum keys per query, about 300 bytes each (twice that before garbage collection); further keys are rejected as state_limit; must match on all nodes"`
 	OutboxBytes     int64         `yaml:"outbox_bytes" default:"1073741824" help:"buffer for results while a sink is unreachable; on overflow the oldest are dropped and counted; must match on all nodes"`
-	SnapshotEntries uint64        `yaml:"snapshot_entries" default:"8192" help:"log entries between snapshots; higher values lengthen crash recovery"`
+	SnapshotEntries uint64        `yaml:"snapshot_entries" default:"8192" help:"log entries between snapshots; a busy node takes them sooner, unless this is above 8192; higher values lengthen crash recovery"`
 	SnapshotEvery   time.Duration `yaml:"snapshot_every" default:"30s" help:"how often the node checks whether a snapshot is due"`
 	TrailingEntries uint64        `yaml:"trailing_entries" default:"4096" help:"log entries retained after a snapshot for lagging followers; below 1000, a partitioned leader may be unable to rejoin"`
 	QueryConcurrent int           `yaml:"query_concurrent" default:"4" help:"concurrent long queries per node, plus as many short ones; 64 more can queue; each may use query_bytes"`
@@ -232,3 +232,18 @@ func (c *Config) transport() (raftstore.TLS, error) {
 
 // newestLevel is the feature level up to which this node works: what its program knows, or less if the operator wants that.
 func (c *Config) newestLevel() int { return cmp.Or(c.FeatureLevel, engine.Level) }
+
+const (
+	// replayTarget is how long the replay after a crash should take.
+	replayTarget = 5 * time.Second
+	// defaultSnapshotEntries is the default of snapshot_entries. A higher value asks for fewer writes instead.
+	defaultSnapshotEntries = 8192
+)
+
+func (c *Config) snapshots() raftstore.Snapshots {
+	s := raftstore.Snapshots{Interval: c.SnapshotEvery, Entries: c.SnapshotEntries, Trailing: c.TrailingEntries}
+	if c.SnapshotEntries <= defaultSnapshotEntries {
+		s.Replay = replayTarget
+	}
+	return s
+}

@@ -437,8 +437,9 @@ func (n *Node) open() (_ *parts, err error) {
 	wired := make(chan struct{}) // leadership may come before the proposer is there
 	p.store, err = raftstore.Open(raftstore.Options{
 		NodeID: id.ID, Stores: stores, Stream: p.mux.Raft(), LogOutput: n.opts.LogOutput,
-		Heartbeat: n.cfg.Heartbeat,
-		Snapshots: raftstore.Snapshots{Interval: n.cfg.SnapshotEvery, Entries: n.cfg.SnapshotEntries, Trailing: n.cfg.TrailingEntries},
+		Heartbeat:  n.cfg.Heartbeat,
+		Snapshots:  n.cfg.snapshots(),
+		OnProgress: n.say,
 		OnLeader: func(ctx context.Context, term uint64) error {
 			select {
 			case <-wired:

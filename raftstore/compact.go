@@ -1,6 +1,9 @@
 package raftstore
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // DefaultLogBytes bounds the log: the library counts entries only, and one may have MaxEntryBytes.
 const DefaultLogBytes = 1 << 30
@@ -12,11 +15,14 @@ const fewestTrailing = 64
 type growth struct {
 	limit          uint64 // bytes
 	bytes, entries atomic.Uint64
+	applying       atomic.Int64  // ns that the entries took
+	snapshotBytes  atomic.Uint64 // of the last snapshot
 	full           chan struct{} // a snapshot is due
 }
 
 // add takes an entry. At half of the limit a snapshot is due; the other half is for what trails it.
-func (g *growth) add(size int) {
+func (g *growth) add(size int, took time.Duration) {
+	g.applying.Add(int64(took))
 	g.entries.Add(1)
 	if g.bytes.Add(uint64(size)) < g.limit/2 {
 		return
@@ -30,6 +36,7 @@ func (g *growth) add(size int) {
 // reset begins anew with a snapshot, and returns how many entries may trail it.
 func (g *growth) reset() (trailing uint64) {
 	bytes, entries := g.bytes.Swap(0), g.entries.Swap(0)
+	g.applying.Store(0)
 	select {
 	case <-g.full:
 	default:

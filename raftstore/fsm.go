@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -19,6 +20,7 @@ type machine struct {
 	onFault func(error)
 	waiters notifier
 	growth  growth
+	replay  replay
 	trail   func(entries uint64)
 	foreign error // of the last Restore: the checksum was right, and the state machine can't use it
 }
@@ -34,6 +36,7 @@ func (m *machine) Apply(l *raft.Log) any {
 		m.fail(fmt.Errorf("log entry %d (term %d): %w", l.Index, l.Term, err))
 		return errFaulted
 	}
+	began := time.Now()
 	res := m.sm.Apply(Entry{Index: l.Index, Term: l.Term, Data: data})
 	if err, bad := res.(error); bad && (errors.Is(err, ErrStopped) || errors.Is(err, ErrForeign)) {
 		m.fail(fmt.Errorf("log entry %d (term %d): %w", l.Index, l.Term, err))
@@ -41,7 +44,9 @@ func (m *machine) Apply(l *raft.Log) any {
 	}
 	m.entries.Add(1)
 	m.bytes.Add(uint64(len(l.Data)))
-	m.growth.add(len(l.Data))
+	now := time.Now()
+	m.growth.add(len(l.Data), now.Sub(began))
+	m.replay.applied(l.Index, now)
 	m.waiters.notify()
 	return res
 }
@@ -60,21 +65,31 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 		m.trail(m.growth.reset())
 	}
 	s, err := m.sm.Snapshot()
-	return snapshot{s}, err
+	return snapshot{s, &m.growth}, err
 }
 
 func (m *machine) Restore(rc io.ReadCloser) error {
 	defer rc.Close()
 	defer m.waiters.notify()
-	m.foreign = m.sm.Restore(rc)
+	var size byteCounter
+	m.foreign = m.sm.Restore(io.TeeReader(rc, &size))
+	if m.foreign == nil {
+		m.growth.reset()
+		m.growth.snapshotBytes.Store(uint64(size))
+	}
 	return m.foreign
 }
 
-type snapshot struct{ Snapshot }
+type snapshot struct {
+	Snapshot
+	growth *growth
+}
 
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
-	if err := s.Write(sink); err != nil {
+	var size byteCounter
+	if err := s.Write(io.MultiWriter(sink, &size)); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
+	s.growth.snapshotBytes.Store(uint64(size))
 	return sink.Close()
 }

@@ -27,6 +27,9 @@ type Snapshots struct {
 	Entries  uint64        // at least this many entries since the last one
 	Trailing uint64        // entries kept for followers that are a little behind
 	Bytes    uint64        // of the log at most, about: then there is a snapshot sooner, and fewer entries stay; 0 = DefaultLogBytes
+	// Replay allows a snapshot before Entries, once the entries since the last one have taken this long to apply and
+	// it adds little to the disk writes; 0 = never.
+	Replay time.Duration
 }
 
 // Options configures a node of a group.
@@ -43,6 +46,8 @@ type Options struct {
 	OnLeader func(ctx context.Context, term uint64) error
 	// OnFault is called once when this node must stop (a corrupt entry, a log that cannot be written).
 	OnFault func(error)
+	// OnProgress gets a line for the operator every few seconds of a long replay at the start; may be nil.
+	OnProgress func(string)
 }
 
 // The other waits of a group.
@@ -87,6 +92,10 @@ func Open(opts Options, sm StateMachine) (*Store, error) {
 	logger := hclog.New(&hclog.LoggerOptions{Name: "raft", Level: hclog.Warn, Output: opts.LogOutput})
 	conf := s.config(logger)
 	s.trailing = conf.TrailingLogs
+	s.opts.Snapshots.Interval = conf.SnapshotInterval
+	s.opts.Snapshots.Entries = conf.SnapshotThreshold
+	s.fsm.replay.notice = opts.OnProgress
+	s.fsm.replay.last, _ = opts.Stores.Log.LastIndex() // start reports an unreadable log
 	s.trans = opts.Transport
 	if s.trans == nil {
 		s.trans = newTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -112,6 +121,7 @@ func Open(opts Options, sm StateMachine) (*Store, error) {
 	})
 	r.RegisterObserver(s.observer)
 	s.wg.Go(s.watch)
+	s.wg.Go(s.snapshotEarly)
 	return s, nil
 }
 

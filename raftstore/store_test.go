@@ -380,6 +380,20 @@ func TestTheLogIsBoundedInBytes(t *testing.T) {
 	}
 }
 
+func TestWorkBringsASnapshotForward(t *testing.T) {
+	c := newCluster(t, 1, raftstore.Snapshots{Interval: 10 * time.Millisecond, Replay: time.Nanosecond})
+	lead := c.leader()
+	for range 16 {
+		c.propose(strings.Repeat("x", 1<<20))
+	}
+	for ctx := deadline(t); ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+		if complete, _ := filepath.Glob(filepath.Join(lead.dir, "snapshots", "*", "meta.sum")); len(complete) > 0 {
+			return
+		}
+	}
+	t.Error("no snapshot")
+}
+
 func logBytes(t *testing.T, dir string) (n int64) {
 	t.Helper()
 	all, err := os.ReadDir(filepath.Join(dir, "log"))

@@ -24,6 +24,7 @@ type options struct {
 	group, keep      time.Duration
 	pipeline, only   string
 	growthOnly       bool
+	recovers         bool
 	cli, examples    string
 	dataDir, profile string
 }
@@ -45,6 +46,7 @@ func parseOptions(args []string) (*options, error) {
 	f.DurationVar(&o.keep, "keep", 30*24*time.Hour, "retention of history and results")
 	f.StringVar(&o.pipeline, "pipeline", "advised", "base, shipped or advised")
 	f.BoolVar(&o.growthOnly, "growth-only", false, "skip queries and operations")
+	f.BoolVar(&o.recovers, "recovery", false, "measure crash recovery also with --growth-only, --only or --outage")
 	f.StringVar(&o.only, "only", "", "run only queries and operations whose title has one of these comma-separated words")
 	f.StringVar(&o.cli, "cli", "bin/signalbox", "the signalbox program")
 	f.StringVar(&o.examples, "examples", "deploy/bus", "folder of the bus example")
@@ -119,6 +121,9 @@ func run(o *options, out io.Writer) (err error) {
 		stages = append(stages, b.growth, b.tables)
 	default:
 		stages = append(stages, b.growth, b.tables, b.queries, b.operations, b.restart)
+	}
+	if whole := o.outage == 0 && !o.growthOnly && o.only == ""; whole || o.recovers {
+		stages = append(stages, b.recovery)
 	}
 	for _, stage := range stages {
 		if err := stage(); err != nil {

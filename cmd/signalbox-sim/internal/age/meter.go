@@ -25,9 +25,11 @@ func cpuSeconds(clock int32) float64 {
 	return float64(spec.Nano()) / 1e9
 }
 
+func processCPU() float64 { return cpuSeconds(unix.CLOCK_PROCESS_CPUTIME_ID) }
+
 // nodeCPU is the CPU time of the process without that of the calling thread, which simulates the fleet.
 func nodeCPU() float64 {
-	return cpuSeconds(unix.CLOCK_PROCESS_CPUTIME_ID) - cpuSeconds(unix.CLOCK_THREAD_CPUTIME_ID)
+	return processCPU() - cpuSeconds(unix.CLOCK_THREAD_CPUTIME_ID)
 }
 
 // procValue reads a field of a file in /proc/self; 0 = the kernel does not provide it.

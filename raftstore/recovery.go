@@ -1,0 +1,84 @@
+package raftstore
+
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	// minEarlyBytes of log come before an early snapshot, so that a small site takes none, even on a slow machine.
+	minEarlyBytes = 16 << 20
+	// earlyShare is what early snapshots may add to disk writes, as a share of the log.
+	earlyShare = 0.25
+	// progressEvery is the interval between reports of a replay. A shorter replay is not reported.
+	progressEvery = 3 * time.Second
+)
+
+// due reports whether it is time for a snapshot. An early one needs a log that is slow to replay, and that pays for
+// the part of the snapshot which the count of entries does not.
+func (g *growth) due(policy Snapshots) bool {
+	entries, bytes := g.entries.Load(), g.bytes.Load()
+	if entries >= policy.Entries || bytes >= g.limit/2 {
+		return true
+	}
+	slow := policy.Replay > 0 && time.Duration(g.applying.Load()) >= policy.Replay
+	extra := float64(g.snapshotBytes.Load()) * (1 - float64(entries)/float64(policy.Entries))
+	return slow && bytes >= minEarlyBytes && extra <= earlyShare*float64(bytes)
+}
+
+// SnapshotDue reports whether the next check would take a snapshot.
+func (s *Store) SnapshotDue() bool { return s.fsm.growth.due(s.opts.Snapshots) }
+
+// snapshotEarly takes the snapshots that are due before the library's count of entries is reached.
+func (s *Store) snapshotEarly() {
+	check := time.NewTicker(s.opts.Snapshots.Interval)
+	defer check.Stop()
+	for {
+		select {
+		case <-s.stop:
+			return
+		case <-check.C:
+			if s.fsm.growth.entries.Load() < s.opts.Snapshots.Entries && s.SnapshotDue() {
+				_ = s.Snapshot() // the library logs a failure
+			}
+		}
+	}
+}
+
+// replay reports the progress through the entries that were on disk at the start. The zero value reports nothing.
+type replay struct {
+	notice          func(string)
+	first, last     uint64 // indexes; last is 0 once it is reached
+	began, reported time.Time
+}
+
+func (r *replay) applied(index uint64, now time.Time) {
+	if r.last == 0 || r.notice == nil {
+		return
+	}
+	if r.first == 0 {
+		r.first = index
+		r.began = now
+		r.reported = now
+	}
+	done, total, took := index-r.first+1, r.last-r.first+1, now.Sub(r.began)
+	switch {
+	case index >= r.last:
+		r.last = 0
+		if r.reported.After(r.began) {
+			r.notice(fmt.Sprintf("replayed %d log entries in %s", total, took.Round(time.Second)))
+		}
+	case now.Sub(r.reported) >= progressEvery:
+		r.reported = now
+		left := took / time.Duration(done) * time.Duration(total-done)
+		r.notice(fmt.Sprintf("replaying the log: %d of %d entries, about %s left", done, total, left.Round(time.Second)))
+	}
+}
+
+// byteCounter measures a snapshot as it is written or read.
+type byteCounter uint64
+
+func (c *byteCounter) Write(p []byte) (int, error) {
+	*c += byteCounter(len(p))
+	return len(p), nil
+}
