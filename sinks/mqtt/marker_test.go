@@ -20,6 +20,9 @@ func TestMarkers(t *testing.T) {
 		if err := s.Mark(t.Context(), m); err != nil {
 			t.Fatal(err)
 		}
+		if s.SetCluster(cluster, ""); s.Connection() != 0 {
+			t.Error("naming the cluster again has ended the connection")
+		}
 		return s, m
 	}
 	open("elsewhere", "fleet/east")

@@ -115,9 +115,13 @@ func (s *Sink) Selection() (tables []string, all bool) { return s.opt.Tables, fa
 // SetCluster makes the client id that of the cluster, unless one is configured: two clusters on one broker with the same id
 // would disconnect each other for ever.
 func (s *Sink) SetCluster(number, _ string) {
-	if s.opt.ClientID == "" {
-		s.Anew(func() { s.clientID = "signalbox-" + number })
-	}
+	_ = s.Use(context.Background(), func() error { // it fails only once the sink is closed
+		if id := cmp.Or(s.opt.ClientID, "signalbox-"+number); id != s.clientID {
+			s.disconnect()
+			s.clientID = id
+		}
+		return nil
+	})
 }
 
 // Connection returns a number that changes when a connection ends: the broker may have lost retained messages.

@@ -107,6 +107,9 @@ func (w *Watcher) look(ctx context.Context) (others, error) {
 	if number == "" {
 		return others{}, errors.New("this node is in no cluster yet")
 	}
+	if namer, ok := w.Sink.(sinks.ClusterNamer); ok && w.own.Cluster == "" {
+		namer.SetCluster(number, was) // before the first connection, which delivery's call would otherwise end
+	}
 	what, _ := w.Sink.Destination()
 	err := w.reads.try(func() error { return w.read(ctx) }, func(err error) {
 		w.Log(fmt.Sprintf("cannot look for markers in %s, so sharing it goes unnoticed: %v", what, err))
