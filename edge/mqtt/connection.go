@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	paho "github.com/eclipse/paho.mqtt.golang"
@@ -119,10 +120,9 @@ func (s *Source) connection(ctx context.Context, o paho.ClientOptions) error {
 	s.mu.Lock()
 	s.conn++
 	conn := s.conn
-	for id, e := range s.entries { // acknowledgements of long ago have arrived: their ids may carry other messages by now
-		if !e.done.IsZero() && s.now().Sub(e.done) > 2*s.cfg.KeepAlive && s.stats.Connects > 0 {
-			delete(s.entries, id)
-		}
+	if s.sawReuse { // a message that was queued during the outage may have the id and payload of an earlier one
+		before := s.now().Add(-2 * s.cfg.KeepAlive)
+		maps.DeleteFunc(s.entries, func(_ uint16, e *entry) bool { return e.ackSent && e.doneBefore(before) })
 	}
 	s.owed = map[uint64][]*entry{}
 	for _, e := range s.entries {
@@ -169,6 +169,7 @@ func (s *Source) connection(ctx context.Context, o paho.ClientOptions) error {
 	s.stats.Connects++
 	s.mu.Unlock()
 	s.report(nil)
+	defer s.forgetArrived()
 	select {
 	case err := <-lost:
 		return fmt.Errorf("mqtt: connection lost: %w", err)
@@ -176,6 +177,23 @@ func (s *Source) connection(ctx context.Context, o paho.ClientOptions) error {
 		return ctx.Err()
 	}
 }
+
+// arrivedAfter is the number of keep-alive intervals that a connection cannot survive without delivering a packet: the
+// broker gives up after one and a half, and the client notices that after as many again.
+const arrivedAfter = 4
+
+// forgetArrived runs when a connection ends. Only time on a standing connection proves that an acknowledgement has
+// arrived; an outage of any length proves nothing.
+func (s *Source) forgetArrived() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.now().Add(-arrivedAfter * s.cfg.KeepAlive)
+	if s.connected.Before(before) { // so the broker has also resent all that it will
+		maps.DeleteFunc(s.entries, func(_ uint16, e *entry) bool { return e.doneBefore(before) })
+	}
+}
+
+func (e *entry) doneBefore(t time.Time) bool { return !e.done.IsZero() && e.done.Before(t) }
 
 // disconnect ends a connection. A source that is stopping first delivers its acknowledgements, even if it has not
 // subscribed yet: the broker sends its backlog ahead of the SUBACK.

@@ -23,6 +23,7 @@ const (
 	receiptBytes  = 40   // number, hash, place, packet id, kind, check
 	receiptGiven  = 1    // the message of this packet id is at this place
 	receiptVoid   = 2    // the packet id carries another message now
+	neverStored   = 1    // the hash of a void receipt whose message did not reach the disk
 	leastInOrder  = 0.9  // of the packet ids of receipts have to rise: those of a broker that uses the lowest free id do not
 	mostPacketIDs = 1<<16 - 1
 )
@@ -65,9 +66,12 @@ func openReceipts(path string, durable func(source.Place) bool) (*receipts, map[
 	var last uint16
 	given, inOrder := 0, 0
 	gone := map[uint16]bool{} // packet ids whose message did not come to the disk
+	owed := map[uint16]bool{} // those of earlier processes: even a broker that counts up repeats them
 	for _, x := range all {
 		r.next = x.number + 1
 		delete(gone, x.id)
+		repeated := owed[x.id]
+		owed[x.id] = x.kind == receiptVoid && x.hash == neverStored
 		if x.kind != receiptGiven {
 			delete(known, x.id)
 			continue
@@ -78,13 +82,14 @@ func openReceipts(path string, durable func(source.Place) bool) (*receipts, map[
 			gone[x.id] = true
 		}
 		// Ids between them were of messages without a receipt: retained ones that were known, for example.
-		if step := (int(x.id) - int(last) + mostPacketIDs) % mostPacketIDs; given > 0 && step > 0 && step < mostPacketIDs/2 {
+		step := (int(x.id) - int(last) + mostPacketIDs) % mostPacketIDs
+		if rises := step > 0 && step < mostPacketIDs/2; given > 0 && (rises || repeated) {
 			inOrder++
 		}
 		given++
 		last = x.id
 	}
-	if float64(inOrder) < leastInOrder*float64(given-1) || given < 2 {
+	if float64(inOrder) < leastInOrder*float64(given-1) {
 		known = nil
 	}
 	return r, known, r.void(gone)
@@ -98,7 +103,7 @@ func (r *receipts) void(ids map[uint16]bool) error {
 	}
 	var b []byte
 	for _, id := range slices.Sorted(maps.Keys(ids)) {
-		b, _ = r.add(b, id, receiptVoid, 0, source.Place{})
+		b, _ = r.add(b, id, receiptVoid, neverStored, source.Place{})
 	}
 	return errors.Join(r.write(b), r.file.Sync())
 }
@@ -218,6 +223,14 @@ func (s *Source) Receipt(msgs []source.Message, at source.Place) {
 		}
 	}
 	s.writeReceipts(s.scratch)
+}
+
+// voidReceipt notes that the packet id of a message is free. mu is held.
+func (s *Source) voidReceipt(e *entry) {
+	if s.receipts != nil && s.receipts.current(e.receipt) {
+		b, _ := s.receipts.add(nil, e.id, receiptVoid, 0, source.Place{})
+		s.writeReceipts(b)
+	}
 }
 
 // writeReceipts continues without them when they cannot be written: then a message may count again after a crash.

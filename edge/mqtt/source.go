@@ -105,6 +105,7 @@ type Source struct {
 	ackedAt    int
 	receipts   *receipts   // nil = none
 	reuses     atomic.Bool // the broker may give a packet id again as soon as it is free: it is not known to count up
+	sawReuse   bool        // it has done so, and has not counted up since
 	free       uint16      // a packet id that is free for sure, 0 = none
 	upward     int         // messages in a row that got a higher one
 	copies     copies
@@ -214,9 +215,8 @@ func (s *Source) receive(conn uint64, m paho.Message) bool {
 		s.countsUp(m.MessageID())
 		e := &entry{id: m.MessageID(), hash: hash, conn: conn, ack: m.Ack}
 		msg.Mark = e
-		if old := s.entries[m.MessageID()]; old != nil && s.receipts != nil && s.receipts.current(old.receipt) {
-			b, _ := s.receipts.add(nil, old.id, receiptVoid, 0, source.Place{})
-			s.writeReceipts(b)
+		if old := s.entries[m.MessageID()]; old != nil {
+			s.voidReceipt(old)
 		}
 		s.entries[m.MessageID()] = e
 		if s.copies.possible {
@@ -257,6 +257,9 @@ func (s *Source) settled(ids []uint16) {
 		if e := s.entries[id]; e != nil && e.ackSent && !e.done.IsZero() {
 			delete(s.entries, id)
 			s.free = id
+			if e.receipt == 1 { // a single receipt does not show the next process whether the broker counts up
+				s.voidReceipt(e)
+			}
 		}
 	}
 }
@@ -269,6 +272,7 @@ func (s *Source) countsUp(id uint16) {
 	if s.upward++; id <= s.free {
 		s.upward = 0
 	}
+	s.sawReuse = s.upward == 0 || s.sawReuse && s.upward < manyUpward
 	s.free = 0
 	s.reuses.Store(s.upward < manyUpward)
 }
@@ -330,6 +334,7 @@ func (s *Source) forgetBefore(conn uint64) {
 		}
 	}
 	s.owed = nil
+	s.free = 0
 }
 
 // waitDrained waits until the queue is half empty, if it was full.

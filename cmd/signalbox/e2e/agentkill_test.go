@@ -24,5 +24,7 @@ func TestChaosAgentsKilled(t *testing.T) {
 	}
 	end()
 	p.reconcile(t)
+	p.drain(t)
+	p.reconcile(t) // a duplicate may have stood in for a reading that was on its way
 	p.compare(t)
 }

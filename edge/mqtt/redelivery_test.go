@@ -1,0 +1,83 @@
+package mqtt
+
+import (
+	"math/rand/v2"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"signalbox/cmd/config"
+	"signalbox/edge/source"
+)
+
+func TestTheFirstMessageCountsOnceAfterKills(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "receipts")
+	for step, c := range []struct{ stored, isNew bool }{
+		{isNew: true},
+		{isNew: true}, // it had not reached the disk
+		{stored: true},
+		{stored: true},
+	} {
+		s, err := newSource(config.Fill(Config{ClientID: "agent"}), "#")
+		if err == nil {
+			err = s.Remember(path, func(source.Place) bool { return c.stored })
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.receive(0, message{id: 1, dup: step > 0})
+		got := s.Take(nil, 1, 100)
+		if (len(got) == 1) != c.isNew {
+			t.Errorf("process %d took %d messages", step, len(got))
+		}
+		s.Receipt(got, source.Place{Number: 1})
+	}
+}
+
+func TestASingleReceiptHoldsUntilTheBrokerHasItsAcknowledgement(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "receipts")
+	for step, want := range []int{1, 0, 1} {
+		s, err := newSource(config.Fill(Config{ClientID: "agent"}), "#")
+		if err == nil {
+			err = s.Remember(path, func(source.Place) bool { return true })
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.receive(0, message{id: 1, dup: step > 0})
+		got := s.Take(nil, 1, 100)
+		if len(got) != want {
+			t.Errorf("process %d took %d messages, want %d", step, len(got), want)
+		}
+		s.Receipt(got, source.Place{Number: 1})
+		s.settled([]uint16{1}) // only the second process has acknowledged it
+	}
+}
+
+func TestARedeliveryAfterALongOutageCountsOnce(t *testing.T) {
+	b := newScript(t)
+	b.have = true
+	var outages atomic.Int64
+	now := func() time.Time { return time.Now().Add(time.Duration(outages.Load()) * 24 * time.Hour) }
+	cfg := config.Fill(Config{Brokers: []string{"tcp://" + b.ln.Addr().String()}, ClientID: "agent"})
+	s, err := New(cfg, []string{"a"}, now, rand.New(rand.NewPCG(1, 2)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Watch = func(lost error) {
+		if lost != nil {
+			outages.Add(1)
+		}
+	}
+	run(t, s)
+	b.send(7, "x", flags{qos: 1})
+	s.Ack(take(t, s, 1))
+	b.again(s)
+	b.again(s) // the link came back too briefly for the redelivery
+	b.send(7, "x", flags{qos: 1, dup: true})
+	b.send(8, "y", flags{qos: 1})
+	if got := texts(take(t, s, 1)); got != "a=y" {
+		t.Errorf("took %s", got)
+	}
+}
