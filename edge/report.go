@@ -63,8 +63,23 @@ func (a *Agent) diagnosis(src source.Status) (r wire.Report) {
 	r.ClockOffset = int64(time.Duration(a.clock.wall().UnixNano() - a.clock.stamp(now)).Round(time.Second))
 	use := a.up.traffic.in(time.Unix(0, a.clock.stamp(now)))
 	r.Month, r.BytesSent, r.BytesReceived = use.Month, use.Sent, use.Received
+	a.describeLostSession(&r)
 	describeFaults(&r, slices.Concat(a.intake.decoder.Refusals(), a.intake.decoder.Standing()))
 	return r
+}
+
+// reportLostSessionFor is how long the diagnosis names a lost session.
+const reportLostSessionFor = 24 * time.Hour
+
+// describeLostSession ignores the broker of signalbox up, which starts empty and acknowledges only what the agent has.
+func (a *Agent) describeLostSession(r *wire.Report) {
+	if a.intake.broker == nil || a.publishersWait {
+		return
+	}
+	if at := a.intake.broker.Stats().SessionLostAt; time.Since(at) < reportLostSessionFor {
+		r.AddHint(fmt.Sprintf("%s at %s UTC, so messages sent while it was disconnected are missing: check the broker's "+
+			"persistence and session expiry", wire.LostSession, time.Unix(0, a.clock.stamp(at)).UTC().Format("Jan 2 15:04")))
+	}
 }
 
 // describeFaults counts the decode errors, and shows the newest example of the most frequent kind.

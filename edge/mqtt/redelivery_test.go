@@ -81,3 +81,17 @@ func TestARedeliveryAfterALongOutageCountsOnce(t *testing.T) {
 		t.Errorf("took %s", got)
 	}
 }
+
+func TestALostSessionIsNoticed(t *testing.T) {
+	b := newScript(t)
+	s, _ := remembering(t, "tcp://"+b.ln.Addr().String(), t.TempDir(), "agent", "a")
+	for _, kept := range []bool{true, false} {
+		b.mu.Lock()
+		b.have = kept
+		b.mu.Unlock()
+		b.again(s)
+		if at := s.Stats().SessionLostAt; at.IsZero() != kept {
+			t.Errorf("the broker kept it: %v; lost at %v", kept, at)
+		}
+	}
+}

@@ -65,6 +65,11 @@ func (s *Source) attach(ctx context.Context, c paho.Client, present bool) error 
 	s.subscribing.Lock()
 	defer s.subscribing.Unlock()
 	s.subscribed = c
+	if !present && s.kept.client == s.cfg.ClientID {
+		s.mu.Lock()
+		s.stats.SessionLostAt = s.now()
+		s.mu.Unlock()
+	}
 	return s.resubscribe(ctx, c, present, nil)
 }
 

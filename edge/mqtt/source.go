@@ -68,6 +68,8 @@ type Stats struct {
 	Refused     []string // topics that the broker does not let the agent read
 	LastError   string
 	Cause       Cause // of the last connection that failed or was lost; zero while one stands
+
+	SessionLostAt time.Time // the last connection at which the broker no longer had the session; zero = none
 }
 
 // Cause is why there is no connection.

@@ -63,6 +63,9 @@ type Condition struct {
 // hintPrefix begins the part of Condition.Problem that is only a suggestion. Cores before 0.5.0 show it as it is.
 const hintPrefix = "hint: "
 
+// LostSession begins the hint that the broker has lost the agent's session.
+const LostSession = "the MQTT broker had lost the agent's session"
+
 // AddHint appends a suggestion to Problem.
 func (c *Condition) AddHint(hint string) {
 	if c.Problem != "" {
