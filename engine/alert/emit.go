@@ -35,6 +35,22 @@ func (a instance) report(at int64, why string) {
 		tx.noteReported(&tr)
 	}
 	a.publish(tr)
+	if r.features().NewestRow && tr.To == Resolved && why == "" && at < tr.At {
+		a.correctEnd(tr, at)
+	}
+}
+
+// correctEnd records that a reading has ended an episode earlier than its last transition says. Live transitions never
+// go back in time, so a late all-clear gets the time of a no-data before it. A merge makes its own corrections.
+func (a instance) correctEnd(tr Transition, at int64) {
+	if !tr.Incident.Over || at < tr.Incident.Fired || a.recovery.phase() != phaseIdle {
+		return
+	}
+	tr.From, tr.At = Firing, at
+	tr.Historical = true
+	tr.Incident = new(*tr.Incident)
+	tr.Incident.Replaces = tr.Incident.Start
+	a.publish(tr)
 }
 
 // transition begins the transition of the live alert or its past, and keeps its reason.
