@@ -70,9 +70,9 @@ func TestAlertFiresResolvesAndSurvivesRestore(t *testing.T) {
 	if got := transitions(apply(t, e, busInput(4, base+3*second, row(3, 10)))); !strings.Contains(got, "->resolved") {
 		t.Fatalf("10 of 50: %q", got)
 	}
-	old := busInput(5, base+600*second, row(4, 60))
+	old := busInput(5, base+600*second, row(4, 60), row(5, 10))
 	if got := transitions(apply(t, e, old)); !strings.Contains(got, "historical") {
-		t.Fatalf("a reading of ten minutes ago: %q", got)
+		t.Fatalf("an episode of ten minutes ago: %q", got)
 	}
 }
 
