@@ -48,7 +48,7 @@ func (n *Node) machine(p *parts) (*fsm.Machine, error) {
 		Outbox:      outbox.Options{Dir: filepath.Join(n.cfg.DataDir, rescue.OutboxDir), MaxBytes: n.cfg.OutboxBytes},
 		IdleTimeout: n.cfg.IdleTimeout.Microseconds(), MaxAgents: n.cfg.MaxAgents, LargeFleet: n.opts.LargeFleet,
 		Crashes: crashed, History: p.history,
-		Run: run,
+		Run: run, RunsPooled: n.execute == nil || n.simulation != nil && n.simulation.Pooled,
 		Observe: func(index uint64, time int64, out *engine.Output) {
 			p.events.Observe(index, time, out)
 			p.late.observe(time, out.Alerts)

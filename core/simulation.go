@@ -11,6 +11,9 @@ import (
 
 // Simulation lets a benchmark write the log of a single node on simulated time.
 type Simulation struct {
+	// Pooled lets apply get pooled batches, as the engine of a real node does. Set it before Run.
+	Pooled bool
+
 	node     *Node
 	attached atomic.Bool
 }

@@ -131,6 +131,11 @@ func (e *Engine) layout(r *relation, in *StreamBatch) (*column.Batch, []bool) {
 		e.counters.ExtraColumns += uint64(len(a.extra))
 		r.adapt.ignore(a.extra, in.Rows.Len)
 	}
+	return e.arrange(r, a, in)
+}
+
+// arrange is layout without counting the undeclared columns.
+func (e *Engine) arrange(r *relation, a *mapping, in *StreamBatch) (*column.Batch, []bool) {
 	out := &column.Batch{Schema: r.Schema, Cols: make([]*column.Column, len(r.Schema.Fields)), Len: in.Rows.Len}
 	var bad []bool
 	for i := range r.Schema.Fields {

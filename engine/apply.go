@@ -35,17 +35,7 @@ func (e *Engine) Apply(in *Input) (*Output, error) {
 		Revised: e.out.Revised[:0], Rejected: e.out.Rejected[:0], Parking: e.out.Parking[:0]}
 	e.working.Store(nil)
 	e.advance(in)
-	e.batches = e.batches[:0]
-	for i := range in.Batches {
-		if in.Batches[i].imported() && !in.Reordered {
-			continue
-		}
-		if a, ok := e.adaptBatch(&in.Batches[i]); ok {
-			e.narrow(&a.b, in.Reordered)
-			e.batches = append(e.batches, a)
-		}
-	}
-	e.merge()
+	e.adaptAll(in)
 	e.judgeParking()
 	e.prepareRules()
 	meter := cmp.Or[Meter](e.meter, noMeter{})

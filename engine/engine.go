@@ -31,6 +31,7 @@ type Origin = stream.Origin
 type StreamBatch struct {
 	Stream   string
 	Rows     *column.Batch // Schema is the declared one, or a projection with nil Cols
+	Pooled   column.Range  // in place of Rows, for Apply and Admits: rows of a batch that others of the stream share
 	Origin   Origin
 	First    int   // position of the first row in its BatchID: two frames of one stream in a batch must not share row ids
 	Received int64 // ns since the epoch when the first durable hop received it; 0 = unknown: no time is later than that

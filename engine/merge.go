@@ -21,9 +21,6 @@ func (e *Engine) merge() {
 	}
 	all := e.batches
 	e.batches = e.batches[:0]
-	for _, r := range e.cat.list {
-		r.merged.used = 0
-	}
 	for _, x := range all {
 		m := &x.rel.merged
 		if m.at < len(e.batches) && e.batches[m.at].rel == x.rel && e.batches[m.at].replayed == x.replayed && isSmall(&x.b) && isSmall(&e.batches[m.at].b) {
@@ -46,6 +43,7 @@ type merged struct {
 
 	buffers []*column.Batch // of earlier entries
 	used    int             // of buffers, by this entry
+	run     pooledRun
 }
 
 // Bounds of the buffers that a stream keeps. An entry needs several where live and backlog batches alternate.
@@ -104,6 +102,12 @@ func (m *merged) copy(to, b *stream.Batch) {
 	for i, c := range to.Rows.Cols {
 		c.Extend(b.Rows.Cols[i])
 	}
+	for _, part := range b.Parts {
+		part.To += to.Rows.Len
+		to.Parts = append(to.Parts, part)
+	}
 	to.Rows.Len += b.Rows.Len
-	to.Parts = append(to.Parts, stream.Part{To: to.Rows.Len, Origin: b.Origin, First: b.First})
+	if b.Parts == nil {
+		to.Parts = append(to.Parts, stream.Part{To: to.Rows.Len, Origin: b.Origin, First: b.First})
+	}
 }

@@ -23,7 +23,7 @@ func (e *Engine) Admits(stream, agent string, readings []StreamBatch) bool {
 		return !strings.EqualFold(stream, ddl.HealthStream)
 	}
 	return r.Senders.Always(agent) || slices.ContainsFunc(readings, func(b StreamBatch) bool {
-		return strings.EqualFold(b.Stream, stream) && r.admitsAny(agent, b.Rows)
+		return strings.EqualFold(b.Stream, stream) && r.admitsAny(agent, b.separate().Rows)
 	})
 }
 

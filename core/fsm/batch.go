@@ -38,7 +38,8 @@ func (m *Machine) batch(data []byte, poison bool) Result {
 // content decodes and counts a batch that will be acknowledged.
 func (m *Machine) content(receipt *agents.Receipt, data []byte, poison bool) (_ Verdict, reason string) {
 	s, before := m.st, len(m.input.Batches)
-	body, rows, err := m.readings.Decoder.Batch(data)
+	body := &m.body
+	rows, err := m.readings.Decoder.BatchInto(data, body)
 	n := uint64(rows) // including those that the agent itself has rejected
 	s.counts.Received += n
 	if receipt.Verdict == agents.Duplicate {
@@ -86,20 +87,29 @@ func (m *Machine) setAside(r *agents.Receipt, poison bool, err error) rejection 
 func (m *Machine) take(r *agents.Receipt, body *wire.Batch) error {
 	s, before, first := m.st, len(m.input.Batches), 0
 	for i, f := range body.Frames {
-		rows, err := m.frame(f)
-		if err != nil {
+		b := engine.StreamBatch{Origin: engine.Origin{Agent: r.Agent, Epoch: r.Origin.Epoch, Seq: r.Origin.Seq},
+			First: first, Received: s.received(body.Received), Replayed: body.Lane == wire.Backlog || r.Resent}
+		if err := m.decode(f, &b); err != nil {
 			m.input.Batches, m.frames = m.input.Batches[:before], m.frames[:min(before, len(m.frames))]
 			return fmt.Errorf("frame %d: %w", i, err)
 		}
-		m.input.Batches = append(m.input.Batches, engine.StreamBatch{
-			Stream: rows.Schema.Name, Rows: rows,
-			Origin:   engine.Origin{Agent: r.Agent, Epoch: r.Origin.Epoch, Seq: r.Origin.Seq},
-			First:    first,
-			Received: s.received(body.Received), Replayed: body.Lane == wire.Backlog || r.Resent,
-		})
-		first += rows.Len
+		b.Stream = b.Range().Batch.Schema.Name
+		m.input.Batches = append(m.input.Batches, b)
+		first += b.Range().Len()
 	}
 	return nil
+}
+
+// decode gives a batch the rows of a frame.
+func (m *Machine) decode(frame []byte, b *engine.StreamBatch) (err error) {
+	pooled := false
+	if m.opts.RunsPooled {
+		b.Pooled, pooled = m.readings.Pooled(frame)
+	}
+	if !pooled {
+		b.Rows, err = m.frame(frame)
+	}
+	return err
 }
 
 // clockUnset: a device that says it is earlier has no battery behind its clock, and has not got the time yet.

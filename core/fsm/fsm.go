@@ -41,6 +41,8 @@ type Options struct {
 	Crashes     Crashes
 	// Run executes an entry on the engine; nil = as it is. It is the one place where tests plant bugs.
 	Run func(*engine.Engine, *engine.Input) (*engine.Output, error)
+	// RunsPooled says that Run accepts batches without Rows, see engine.StreamBatch.Pooled. A nil Run does.
+	RunsPooled bool
 	// Observe sees every entry's output, valid only during the call; it must be quick.
 	Observe func(index uint64, time int64, out *engine.Output)
 	// Notice gets what an operator should find in the log of every node; it must be quick.
@@ -74,6 +76,7 @@ type Machine struct {
 	items    []Item
 	results  []Result
 	readings wire.Readings
+	body     wire.Batch // of the current item
 	pool     []*wire.FrameBuffer
 	frames   [][]byte // of the batches in input, as they came; nil = there is none
 	input    engine.Input
@@ -146,6 +149,7 @@ type Counters struct {
 func New(opts Options) (*Machine, error) {
 	if opts.Run == nil {
 		opts.Run = (*engine.Engine).Apply
+		opts.RunsPooled = true
 	}
 	m := &Machine{cleared: map[string]uint64{}, opts: opts}
 	m.readings.Decoder.DictValues = dictValues
@@ -231,6 +235,7 @@ func (m *Machine) apply(e raftstore.Entry, poison bool) any {
 	s.counts.Entries++
 	m.results = m.results[:0]
 	m.replacing = false
+	m.readings.NextRound()
 	s.tracker.BeginEntry()
 	m.input, m.frames = engine.Input{Index: e.Index, Batches: m.input.Batches[:0]}, m.frames[:0]
 	if err != nil || h.Group != s.group {

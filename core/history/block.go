@@ -41,6 +41,7 @@ type block struct {
 	agentOf  map[string]int32        // the newest origin of each agent
 	streamOf map[string]int32        // in frontiers
 	groupOf  map[*column.Schema]int32
+	waiting  []*group // with pooled rows; empty outside add
 }
 
 // entryMark is an entry. What belongs to it stands behind what belongs to the one before.
@@ -67,6 +68,8 @@ type group struct {
 	rows  *column.Batch
 	name  string // the stream, once somebody asked for it while rows is nil
 	frame []byte // encoded, when it comes from the disk: then rows is nil until somebody needs them
+
+	pooled []column.Range // still to be appended to rows
 }
 
 // Span says what a block has of a stream.
@@ -100,11 +103,12 @@ func (b *block) add(in *engine.Input, frames [][]byte) {
 		b.certify(&in.Certified[i])
 	}
 	for i := range in.Batches {
-		if x := &in.Batches[i]; x.Rows.Len > 0 && x.Stream != engine.RejectedStream {
+		if x := &in.Batches[i]; x.Range().Len() > 0 && x.Stream != engine.RejectedStream {
 			b.batch(x, frames[i])
 			e.batches++
 		}
 	}
+	b.copyPooled()
 	b.addFrontiers(in)
 	b.entries = append(b.entries, e)
 }
@@ -128,11 +132,13 @@ func (b *block) batch(x *engine.StreamBatch, frame []byte) {
 	if x.Origin != (engine.Origin{}) {
 		m.origin = b.origin(engine.Origin{Agent: x.Origin.Agent, Epoch: x.Origin.Epoch})
 	}
-	lo, hi := timesOf(x.Rows)
+	rows := x.Range()
+	schema := rows.Batch.Schema
+	lo, hi := timesIn(rows)
 	if received := column.FloorMicros(x.Received); x.Received != 0 && hi > received {
 		m.received, lo = x.Received, min(lo, received) // the engine may count it as of then
 	}
-	if frame != nil && x.Rows.Len >= packRows {
+	if frame != nil && rows.Len() >= packRows {
 		m.size = int32(len(frame))
 		if len(b.frames) > blockBytes/16 && cap(b.frames) < blockBytes { // it fills quickly: no more copies
 			b.frames = slices.Grow(b.frames, blockBytes+len(frame)-len(b.frames))
@@ -140,17 +146,40 @@ func (b *block) batch(x *engine.StreamBatch, frame []byte) {
 		b.frames = append(b.frames, frame...)
 		b.bytes += len(frame)
 	} else {
-		m.group, m.size = b.group(x.Rows.Schema), int32(x.Rows.Len)
-		b.extend(m.group, x.Rows)
+		m.group, m.size = b.group(schema), int32(rows.Len())
+		if x.Rows == nil {
+			b.notePooled(b.groups[m.group], rows)
+		} else {
+			b.copyPooled()
+			b.extend(m.group, x.Rows)
+		}
 	}
 	b.batches = append(lists.Reserve(b.batches, 1), m)
-	b.addSpan(Span{Stream: x.Stream, Time: timeName(x.Rows.Schema), Readings: x.Rows.Len, Min: lo, Max: hi})
+	b.addSpan(Span{Stream: x.Stream, Time: timeName(schema), Readings: rows.Len(), Min: lo, Max: hi})
 }
 
 func (b *block) extend(group int32, rows *column.Batch) {
 	b.groups[group].rows.Reserve(rows.Len)
 	b.groups[group].rows.Extend(rows)
 	b.bytes += rows.Len * len(rows.Cols) // about what is left of it on the disk
+}
+
+// notePooled defers the copying of rows, so that those of a whole entry are copied at once.
+func (b *block) notePooled(g *group, rows column.Range) {
+	if len(g.pooled) == 0 {
+		b.waiting = append(b.waiting, g)
+	}
+	g.pooled = column.AppendRange(g.pooled, rows)
+	b.bytes += rows.Len() * len(rows.Batch.Cols)
+}
+
+func (b *block) copyPooled() {
+	for _, g := range b.waiting {
+		g.rows.Reserve(g.pooled[0].Len())
+		g.rows.ExtendRanges(g.pooled)
+		g.pooled = nil
+	}
+	b.waiting = b.waiting[:0]
 }
 
 func (b *block) origin(o engine.Origin) int32 {
@@ -190,15 +219,18 @@ func (b *block) addSpan(x Span) {
 }
 
 // timesOf is from when to when rows are.
-func timesOf(b *column.Batch) (lo, hi int64) {
+func timesOf(b *column.Batch) (lo, hi int64) { return timesIn(column.Range{Batch: b, To: b.Len}) }
+
+func timesIn(r column.Range) (lo, hi int64) {
+	b := r.Batch
 	lo, hi = math.MaxInt64, math.MinInt64
 	t := b.Schema.Time
 	if t < 0 {
 		return lo, hi
 	}
 	c := b.Cols[t]
-	for i, v := range c.I64[:b.Len] {
-		if !c.IsNull(i) {
+	for i, v := range c.I64[r.From:r.To] {
+		if !c.IsNull(r.From + i) {
 			lo, hi = min(lo, v), max(hi, v)
 		}
 	}

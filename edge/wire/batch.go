@@ -120,26 +120,35 @@ func DecodeBatch(body []byte) (*Batch, error) {
 
 // Batch is DecodeBatch, and also counts the rows of all frames. It is faster for schemas that d has decoded before.
 func (d *Decoder) Batch(body []byte) (b *Batch, rows int, err error) {
+	b = &Batch{}
+	if rows, err = d.BatchInto(body, b); err != nil {
+		return nil, 0, err
+	}
+	return b, rows, nil
+}
+
+// BatchInto is Batch in the memory of an earlier one. After an error b is garbage.
+func (d *Decoder) BatchInto(body []byte, b *Batch) (rows int, err error) {
 	if len(body) > MaxBatchBytes {
-		return nil, 0, fmt.Errorf("%w: batch of %d bytes, at most %d are allowed",
+		return 0, fmt.Errorf("%w: batch of %d bytes, at most %d are allowed",
 			ErrCorrupt, len(body), MaxBatchBytes)
 	}
 	defer d.release()
-	b = &Batch{}
-	b.Fields(&Fields{in: d.read(body, "batch")})
+	d.fields = Fields{in: d.read(body, "batch"), reuse: true}
+	b.Fields(&d.fields)
 	if err := d.in.end(); err != nil {
-		return nil, 0, err
+		return 0, err
 	}
 	cells := 0
 	for _, f := range b.Frames {
 		info, err := frameInfo(d.read(f, "frame"), d.schemas)
 		if err != nil {
-			return nil, 0, err
+			return 0, err
 		}
 		rows += info.Rows
 		if cells += info.Cells; cells > MaxBatchCells {
-			return nil, 0, fmt.Errorf("%w: batch with more than %d values in its frames", ErrCorrupt, MaxBatchCells)
+			return 0, fmt.Errorf("%w: batch with more than %d values in its frames", ErrCorrupt, MaxBatchCells)
 		}
 	}
-	return b, rows, nil
+	return rows, nil
 }

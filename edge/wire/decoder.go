@@ -29,6 +29,7 @@ type Decoder struct {
 	Also func(column.Field) bool
 
 	in      reader // of the current call; a local one would be allocated
+	fields  Fields // the same
 	crc     *crc32.Table
 	schemas []*knownSchema
 	turn    uint64 // the dictionary being read, to find values that come twice
@@ -42,6 +43,7 @@ type knownSchema struct {
 	schema *column.Schema
 	weight int         // see cellWeight
 	dicts  []knownDict // by column
+	pool   pool        // see Readings.Pooled
 }
 
 // DecodeOptions say what to read of a frame, and into what.

@@ -12,6 +12,7 @@ type Fields struct {
 	in    *reader         // nil = writing
 	err   error           // of what cannot be written
 	codes map[string]byte // of names, for writing
+	reuse bool            // reading keeps the memory of lists; their elements must set all fields
 }
 
 // Record is a value that lists its fields.
@@ -113,7 +114,9 @@ func (f *Fields) Text(v *string, limit int, what string) {
 		f.out = appendString(f.out, (*v)[:min(len(*v), limit)])
 		return
 	}
-	*v = f.in.string(limit, what)
+	if text := f.in.bytes(limit, what); string(text) != *v {
+		*v = string(text)
+	}
 }
 
 // String passes strings of any length.
@@ -196,6 +199,13 @@ func List[T any](f *Fields, list *[]T, limit int, what string, each func(*T)) {
 		return
 	}
 	n := f.in.count(limit, what)
+	if f.reuse && n <= cap(*list) {
+		*list = (*list)[:n]
+		for i := range *list {
+			each(&(*list)[i])
+		}
+		return
+	}
 	if n > 0 {
 		*list = make([]T, 0, min(n, 1024)) // a short text does not get much memory by naming a large number
 	}

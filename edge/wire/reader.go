@@ -97,8 +97,6 @@ func (r *reader) take(n int) []byte {
 	return r.b[r.off-n : r.off : r.off]
 }
 
-func (r *reader) string(limit int, what string) string { return string(r.bytes(limit, what)) }
-
 // end returns the first failure, or complains about bytes that nobody reads.
 func (r *reader) end() error {
 	if r.err == nil && r.left() > 0 {

@@ -6,6 +6,11 @@ import "signalbox/engine/column"
 type Readings struct {
 	Decoder Decoder
 	schemas map[*column.Schema]*column.Schema
+
+	// Of Pooled.
+	round uint64
+	cells []cell
+	mask  column.Column
 }
 
 // FrameBuffer is memory for one frame: what the decoder fills, and the same columns as the engine wants them.

@@ -87,6 +87,7 @@ func (n *node) start() error {
 		return errors.Join(err, results.Close())
 	}
 	simulation := running.Simulate(n.meter.apply)
+	simulation.Pooled = true
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go memory.Pace(ctx)

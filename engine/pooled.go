@@ -1,0 +1,164 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/stream"
+)
+
+// Range returns where the rows of the batch are.
+func (b *StreamBatch) Range() column.Range {
+	if b.Rows == nil {
+		return b.Pooled
+	}
+	return column.Range{Batch: b.Rows, To: b.Rows.Len}
+}
+
+// separate returns the batch with Rows of its own.
+func (b *StreamBatch) separate() *StreamBatch {
+	if b.Rows != nil {
+		return b
+	}
+	own := *b
+	own.Rows = b.Pooled.Batch.Slice(b.Pooled.From, b.Pooled.To)
+	return &own
+}
+
+// pool is a batch that several StreamBatch.Pooled of an entry refer to. It is brought to the declared columns once.
+type pool struct {
+	sent  *column.Batch
+	rel   *relation
+	rows  *column.Batch // in the declared columns; nil = something needs a closer look, so each batch goes alone
+	extra []string      // columns that are not declared
+}
+
+// pooledRun is consecutive pooled batches of a stream, all live or all backlog, that need no correction. While it has
+// parts, Engine.batches[at] stands for them and lacks its rows. It must be closed before anything else of the stream is
+// adapted.
+type pooledRun struct {
+	at     int
+	ranges []column.Range
+	parts  []stream.Part
+}
+
+// maxPools bounds the pools of an entry that are looked at. The batches of further ones go alone.
+const maxPools = 32
+
+// adaptAll fills e.batches. For pooled batches it gives what adaptBatch and merge would, without their cost per batch.
+func (e *Engine) adaptAll(in *Input) {
+	e.batches = e.batches[:0]
+	for _, r := range e.cat.list {
+		r.merged.used = 0
+	}
+	pools := make([]pool, 0, maxPools)
+	for i := range in.Batches {
+		b := &in.Batches[i]
+		if b.imported() && !in.Reordered {
+			continue
+		}
+		if b.Rows == nil {
+			at := slices.IndexFunc(pools, func(p pool) bool { return p.sent == b.Pooled.Batch })
+			if at < 0 && len(pools) < maxPools {
+				at = len(pools)
+				pools = append(pools, e.newPool(b))
+			}
+			if at >= 0 && e.joinRun(&pools[at], b) {
+				continue
+			}
+		}
+		if len(pools) > 0 {
+			e.closeRun(e.cat.find(b.Stream))
+		}
+		if a, ok := e.adaptBatch(b.separate()); ok {
+			e.narrow(&a.b, in.Reordered)
+			e.batches = append(e.batches, a)
+		}
+	}
+	for _, p := range pools {
+		e.closeRun(p.rel)
+	}
+	e.merge()
+}
+
+func (e *Engine) newPool(b *StreamBatch) pool {
+	r := e.cat.find(b.Stream)
+	p := pool{sent: b.Pooled.Batch, rel: r}
+	merges := e.level > FirstLevel && !e.past
+	timed := r != nil && r.Kind == ddl.KindStream && r.Schema.Time >= 0
+	if !merges || !timed || strings.HasPrefix(r.Name, "$") {
+		return p
+	}
+	layout, quiet := r.adapt.mapping(r.Schema, p.sent.Schema), r.adapt.quiet
+	r.adapt.quiet = true
+	rows, bad := e.arrange(r, layout, &StreamBatch{Rows: p.sent})
+	r.adapt.quiet = quiet
+	if bad == nil && !rows.Cols[r.Schema.Time].HasNulls() {
+		p.rows = rows
+		p.extra = layout.extra
+	}
+	return p
+}
+
+// mayBeSent reports whether the agent of a batch may send all of its rows.
+func (p *pool) mayBeSent(b *StreamBatch) bool {
+	for row := b.Pooled.From; p.rel.Senders != nil && row < b.Pooled.To; row++ {
+		if !p.rel.Senders.May(b.Origin.Agent, p.rows, row) {
+			return false
+		}
+	}
+	return b.Origin.Agent != ""
+}
+
+// joinRun accepts a batch, unless one of its rows may be refused or corrected.
+func (e *Engine) joinRun(p *pool, b *StreamBatch) bool {
+	r, n := p.rel, b.Pooled.Len()
+	if small := n > 0 && n <= smallBatch; !small || p.rows == nil || !p.mayBeSent(b) {
+		return false
+	}
+	lo, hi := timeRange(p.rows.Cols[r.Schema.Time].I64[b.Pooled.From:b.Pooled.To])
+	if b.Received != 0 && hi > column.FloorMicros(b.Received)+ClockTolerance {
+		return false
+	}
+	run, end := &r.merged.run, n
+	if len(run.parts) > 0 && e.batches[run.at].replayed == b.Replayed {
+		end += run.parts[len(run.parts)-1].To
+	} else {
+		e.closeRun(r)
+		run.at = len(e.batches)
+		e.batches = append(e.batches, accepted{rel: r, replayed: b.Replayed,
+			b: stream.Batch{Origin: b.Origin, First: b.First, Ranged: true, MinTime: lo, MaxTime: hi}})
+	}
+	all := &e.batches[run.at].b
+	all.MinTime = min(all.MinTime, lo)
+	all.MaxTime = max(all.MaxTime, hi)
+	run.parts = append(run.parts, stream.Part{To: end, Origin: b.Origin, First: b.First})
+	run.ranges = column.AppendRange(run.ranges, column.Range{Batch: p.rows, From: b.Pooled.From, To: b.Pooled.To})
+	e.counters.ExtraColumns += uint64(len(p.extra))
+	r.adapt.ignore(p.extra, n)
+	return true
+}
+
+// closeRun copies and counts the rows of a stream's run, if there is such a stream and it has one.
+func (e *Engine) closeRun(r *relation) {
+	if r == nil || len(r.merged.run.parts) == 0 {
+		return
+	}
+	run := &r.merged.run
+	b := &e.batches[run.at].b
+	b.Rows = r.merged.rows(r.Schema)
+	b.Rows.ExtendRanges(run.ranges)
+	if len(run.parts) > 1 {
+		b.Parts = slices.Clone(run.parts)
+	}
+	clear(run.ranges)
+	run.ranges = run.ranges[:0]
+	run.parts = run.parts[:0]
+	r.usage.Add(b.Rows)
+	r.Newest = max(r.Newest, b.MaxTime)
+	e.counters.Received += uint64(b.Rows.Len)
+	e.counters.Applied += uint64(b.Rows.Len)
+	e.out.Applied += b.Rows.Len
+}
