@@ -19,6 +19,11 @@ const (
 	commitBurst = 20
 
 	commitBytes = 4 << 20 // of output; so much is worth a commit at any time
+	// revisionBytes replaces commitBytes while most output revises rows. A commit writes only the last revision of
+	// each, so a larger one saves most of the work.
+	revisionBytes = 16 << 20
+	// An outbox must hold commitShare commits, or else waiting rows could be dropped.
+	commitShare = 16
 )
 
 // Flush makes a sink write the output up to a log entry now, for somebody who waits for it.
@@ -42,10 +47,27 @@ func (w *worker) isDatabase() bool {
 
 // readBytes is how much output one write takes.
 func (w *worker) readBytes() int {
-	if w.isDatabase() {
-		return commitBytes
+	switch {
+	case !w.isDatabase():
+		return ReadBytes
+	case w.revising && w.outbox.MaxBytes() >= commitShare*revisionBytes:
+		return revisionBytes
 	}
-	return ReadBytes
+	return commitBytes
+}
+
+// mostlyRevisions reports whether three in four rows replace an earlier revision.
+func mostlyRevisions(batches []sinks.Batch) bool {
+	rows, revised := 0, 0
+	for i := range batches {
+		rows += len(batches[i].Revisions)
+		for _, revision := range batches[i].Revisions {
+			if revision > 1 {
+				revised++
+			}
+		}
+	}
+	return 4*revised > 3*rows
 }
 
 // caughtUp notes a write after which nothing was left, and charges it to the budget of commits.
@@ -65,8 +87,8 @@ func (w *worker) gather(ctx context.Context, ob *outbox.Outbox) bool {
 	for least := ob.Stats().Bytes; !w.isAwaited(); {
 		wait, size := gatherFor-time.Since(w.drained), ob.Stats().Bytes
 		least = min(least, size)
-		roomy := ob.MaxBytes() >= 16*commitBytes // else waiting rows could be dropped
-		if defs, _ := ob.Tables(); roomy && defs == w.prepared && size-least < commitBytes/2 {
+		roomy := ob.MaxBytes() >= commitShare*commitBytes
+		if defs, _ := ob.Tables(); roomy && defs == w.prepared && size-least < int64(w.readBytes()/2) {
 			wait = max(wait, max(0, time.Until(w.repaid))-(commitBurst-1)*commitEvery)
 		}
 		if wait <= 0 {

@@ -43,9 +43,10 @@ type worker struct {
 	resendFailures int
 	failedSpans    []string // by table
 
-	repaid  time.Time     // when the whole burst of commits is available again
-	awaited uint64        // see Flush; guarded by mu
-	flush   chan struct{} // awaited has changed
+	revising bool          // the last write had mostlyRevisions
+	repaid   time.Time     // when the whole burst of commits is available again
+	awaited  uint64        // see Flush; guarded by mu
+	flush    chan struct{} // awaited has changed
 
 	mu     sync.Mutex
 	status Status // but for Lag and the held tables
@@ -216,6 +217,7 @@ func (w *worker) step(ctx context.Context) error {
 		}
 		return nil
 	}
+	w.revising = w.isDatabase() && mostlyRevisions(batches)
 	if err := w.writeHealthy(ctx, batches, upTo); err != nil {
 		return err
 	}
