@@ -80,6 +80,8 @@ type Batch struct {
 	// that these restores have lost, if a row of the batch has their device and time under another id. The caller
 	// leaves it out where another cluster writes too.
 	Replaces []Restore
+	// Backfill is set if the rows are known to come from an import or a backfill.
+	Backfill bool
 
 	// Only a Resendable sink gets the following.
 

@@ -83,7 +83,8 @@ type Machine struct {
 	out      engine.Output // of an entry that needs no engine
 	hashBuf  []byte
 
-	replacing bool // this entry is a step of an import or a refresh
+	replacing   bool // this entry is a step of an import or a refresh
+	backfilling bool // or of an import or a backfill
 }
 
 // state is everything that is replicated.
@@ -235,6 +236,7 @@ func (m *Machine) apply(e raftstore.Entry, poison bool) any {
 	s.counts.Entries++
 	m.results = m.results[:0]
 	m.replacing = false
+	m.backfilling = false
 	m.readings.NextRound()
 	s.tracker.BeginEntry()
 	m.input, m.frames = engine.Input{Index: e.Index, Batches: m.input.Batches[:0]}, m.frames[:0]
@@ -355,6 +357,9 @@ func (m *Machine) finish(run bool) any {
 	s.tracker.ParkingVerdicts(out.Parking)
 	changes := s.withBackfill(out.Changes)
 	if rewritten := s.jobs.Output(out.Changes); rewritten != nil {
+		if m.backfilling {
+			s.outbox.MarkBackfill(s.index, rewritten)
+		}
 		if m.replacing {
 			s.outbox.MarkRewritten(len(rewritten))
 		}

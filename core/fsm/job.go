@@ -79,9 +79,13 @@ func (m *Machine) jobStep(d []byte) error {
 	if err := wire.ReadRecord(d, "job item", &step); err != nil {
 		return err
 	}
-	m.replacing = slices.ContainsFunc(m.st.jobs.List(), func(j job.Job) bool {
-		return j.ID == step.ID && (j.Request.Cause == job.Import || j.Request.Cause == job.Refresh)
-	})
+	causedBy := func(causes ...job.Cause) bool {
+		return slices.ContainsFunc(m.st.jobs.List(), func(j job.Job) bool {
+			return j.ID == step.ID && slices.Contains(causes, j.Request.Cause)
+		})
+	}
+	m.replacing = causedBy(job.Import, job.Refresh)
+	m.backfilling = causedBy(job.Import, job.Backfill)
 	return m.st.jobs.Apply(m.st.entry(), &step)
 }
 

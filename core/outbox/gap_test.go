@@ -110,3 +110,21 @@ func TestOnlyRewrittenReadingsReplaceThoseOfALostLog(t *testing.T) {
 		t.Errorf("the batches replace %v, want %v: %v", got, want, err)
 	}
 }
+
+func TestOnlyTheRowsOfABackfillAreFlagged(t *testing.T) {
+	ob := open(t, outbox.Options{})
+	ob.Register([]string{"mqtt"})
+	ob.Append(1, 1, changes(1, 1), nil)
+	imported := append(changes(2, 0), changes(2, 1)...)
+	ob.MarkBackfill(2, imported)
+	ob.Append(2, 2, append(imported, changes(2, 1)...), nil)
+	ob.Append(3, 3, changes(3, 1), nil)
+	batches, _, err := ob.Read(0, 1<<20, 0)
+	var got []bool
+	for _, b := range batches {
+		got = append(got, b.Backfill)
+	}
+	if want := []bool{false, true, false, false}; err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("flagged %v, want %v: %v", got, want, err)
+	}
+}

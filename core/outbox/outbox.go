@@ -97,6 +97,7 @@ type Outbox struct {
 	restores  []sinks.Restore
 	rewritten int  // see MarkRewritten
 	jobRows   bool // see MarkJobRows
+	backfills []backfillMark
 }
 
 // New returns an empty outbox and removes what an earlier process left in its directory.
@@ -424,6 +425,7 @@ func (o *Outbox) Read(after uint64, maxBytes int, lost uint64) (out []sinks.Batc
 	rows, rowsEnd := from.collect(after, maxBytes, o.end)
 	alerts, alertsEnd := o.alerts.collect(after, maxBytes, o.end)
 	defs := o.defs[:len(o.defs):len(o.defs)]
+	backfills := o.backfills
 	o.mu.Unlock()
 	defer release(rows)
 	defer release(alerts)
@@ -434,6 +436,7 @@ func (o *Outbox) Read(after uint64, maxBytes int, lost uint64) (out []sinks.Batc
 		}
 	}
 	slices.SortStableFunc(out, func(a, b sinks.Batch) int { return cmp.Compare(a.Index, b.Index) })
+	flagBackfills(out, backfills)
 	return out, upTo, nil
 }
 

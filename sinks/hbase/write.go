@@ -143,7 +143,7 @@ func (s *Sink) plan(batches []sinks.Batch) (out []*change, err error) {
 		former := s.formerLayouts(&t, l)
 		for j := range b.Rows.Len {
 			deleted := row.Deleted(b, j)
-			if mayBeStored := deleted || b.Revisions[j] > 1 || b.Resent; mayBeStored {
+			if repeated := b.Revisions[j] > 1 || b.Resent || b.Backfill; repeated || deleted {
 				for _, was := range former {
 					put(l.table, l.expires, was.line(b, j, ms, true))
 				}

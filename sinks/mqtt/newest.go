@@ -70,6 +70,7 @@ func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
 				if !older || !known {
 					vacated[topic] = true
 				}
+			case older && b.Backfill && b.Revisions[j] <= 1: // it is no news, and there may be millions
 			case older:
 				list = append(list, rowMessage(topic, b, j, false))
 			default:

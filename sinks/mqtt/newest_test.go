@@ -54,11 +54,12 @@ func TestTheRetainedRowIsTheNewestByEventTime(t *testing.T) {
 		memory = days(step.memory...)
 		c, got := days(step.changes...), nothing
 		b := sinks.Batch{Table: table, Rows: c.Rows, Revisions: c.Revisions, Deleted: c.Deleted}
+		b.Backfill = strings.HasPrefix(step.what, "an import")
 		for _, id := range c.IDs {
 			b.IDs = append(b.IDs, id)
 		}
 		for _, m := range s.rowMessages([]sinks.Batch{b}) {
-			if !m.retained {
+			if !m.retained && !b.Backfill {
 				continue
 			}
 			if got = string(m.payload); got == "" {
@@ -66,7 +67,7 @@ func TestTheRetainedRowIsTheNewestByEventTime(t *testing.T) {
 			}
 		}
 		if !strings.Contains(got, step.want) {
-			t.Errorf("%s: retained %s, want %s", step.what, got, step.want)
+			t.Errorf("%s: published %s, want %s", step.what, got, step.want)
 		}
 	}
 }
