@@ -277,11 +277,32 @@ func (r *Reader) fill(c *column.Column, n int, nulls []uint64) {
 	}
 }
 
+// sharedStringBytes of short strings share an allocation, which any one of them keeps alive.
+const sharedStringBytes = 512
+
+// appendStrings reads between one and n strings.
+func (r *Reader) appendStrings(values []string, n int) []string {
+	start, count := r.off, 0
+	for ; count < n && r.off-start < sharedStringBytes && r.err == nil; count++ {
+		r.Bytes()
+	}
+	if r.err != nil {
+		return values
+	}
+	text := string(r.b[start:r.off])
+	r.off = start
+	for range count {
+		size := len(r.Bytes())
+		values = append(values, text[r.off-start-size:r.off-start])
+	}
+	return values
+}
+
 func (r *Reader) fillDict(c *column.Column, n int) {
 	k := r.Count()
 	values := make([]string, 0, k)
-	for range k {
-		values = append(values, r.String())
+	for len(values) < k && r.err == nil {
+		values = r.appendStrings(values, k-len(values))
 	}
 	if len(values) == 0 {
 		values = append(values, "")
