@@ -199,8 +199,7 @@ func (o *recomputeOp) update() bool {
 
 func (o *recomputeOp) updateKeys(changed *rowList) {
 	w, seen := o.rowWise, make(map[RowID]bool, changed.rows.Len)
-	var live []int32
-	var scope []RowID
+	live, scope := make([]int32, 0, changed.rows.Len), slices.Grow([]RowID(nil), changed.rows.Len*o.base.copies)
 	for r := changed.rows.Len - 1; r >= 0; r-- { // the last change of a key counts
 		id := o.keyID(changed.rows, w.keys, r)
 		if seen[id] {

@@ -16,20 +16,27 @@ func (r *Store) Difference(b *column.Batch, res *stream.Result, level int) (
 	ids, again := res.IDs, res.Again
 	var is, was []byte
 	var rows []int32
+	col := 0 // comparing begins with the column that differed last, which is mostly the time
 	here := make(map[int32]bool, b.Len)
 	for i := range b.Len {
 		rev := uint32(1)
 		if slot, known := r.index.find(&ids[i], r.id); known {
 			here[slot] = true
 			p, k := r.pages[slot>>pageBits], int(slot%pageRows)
-			is, was = is[:0], was[:0]
-			for j, c := range b.Cols {
-				is, was = codec.AppendCell(is, c, i), codec.AppendCell(was, p.cols[j], k)
+			same := again == nil || !again[i]
+			for n := 0; same && n < len(b.Cols); n++ {
+				is, was = codec.AppendCell(is[:0], b.Cols[col], i), codec.AppendCell(was[:0], p.cols[col], k)
+				if same = bytes.Equal(is, was); same {
+					col = (col + 1) % len(b.Cols)
+				}
 			}
-			if bytes.Equal(is, was) && (again == nil || !again[i]) {
+			if same {
 				continue
 			}
 			rev = p.rows[k].rev + 1
+		}
+		if rows == nil && res.Scope != nil { // only changed keys were computed, so most rows differ
+			rows, outIDs, revs = make([]int32, 0, b.Len), make([]RowID, 0, b.Len), make([]uint32, 0, b.Len)
 		}
 		rows, outIDs, revs = append(rows, int32(i)), append(outIDs, ids[i]), append(revs, rev)
 	}
