@@ -259,7 +259,7 @@ func (w *writer) write(c change) error {
 	if err := w.insertWaiting(); err != nil {
 		return err
 	}
-	w.args = append(w.args[:0], c.id[:])
+	w.args = append(w.args[:0], c.batch.IDs[c.row][:]) // c.id would move each change to the heap
 	if w.table.byTime {
 		w.args = append(w.args, w.value(c, w.time))
 	}
@@ -357,6 +357,14 @@ func (w *writer) appendValues(args []any, c change) []any {
 
 // value is what SQLite gets of a column.
 func (w *writer) value(c change, ordinal int) any {
+	if col, i := c.batch.Rows.Cols[ordinal], int(c.row); col != nil && !col.IsNull(i) {
+		switch w.schema.Fields[ordinal].Type.Kind { // sqlValue without a Datum
+		case column.BigInt:
+			return col.I64[i]
+		case column.String:
+			return col.Str(i)
+		}
+	}
 	d := c.cell(ordinal)
 	if d.Null && ordinal == w.time && w.table.byTime {
 		return "" // a primary key is never NULL
