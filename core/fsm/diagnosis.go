@@ -84,6 +84,9 @@ func (v *statusView) diagnose(a *agents.Agent) (d Diagnosis) {
 		_, d.Hint = r.SplitProblem()
 	}
 	reasons := []string{d.Delay, v.reason(a, r, &d), rejectionText(a)}
+	if strings.HasPrefix(d.Hint, wire.LostSession) {
+		reasons = append(reasons, d.Hint)
+	}
 	d.Reason = strings.Join(slices.DeleteFunc(reasons, func(text string) bool { return text == "" }), "; ")
 	return d
 }

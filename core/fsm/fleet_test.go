@@ -152,6 +152,14 @@ func TestDiagnosisOfALiveAgent(t *testing.T) {
 	}
 }
 
+func TestALostSessionIsAReason(t *testing.T) {
+	w := newNetwork(t, 4, 1, "")
+	report := &wire.Report{Condition: wire.Condition{SilentTopics: "a"}, Started: w.clock * 1000}
+	report.AddHint(wire.LostSession)
+	w.entry(fsm.ReportItem("b0", [16]byte{}, report))
+	w.expectAgent("live: no message yet on a; " + wire.LostSession + ".")
+}
+
 func TestAHintIsANoticeAndNoProblem(t *testing.T) {
 	for _, problem := range []string{"", "the spool is full"} {
 		w := newNetwork(t, 4, 1, "")
