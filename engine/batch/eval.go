@@ -10,6 +10,14 @@ import (
 // eval computes expressions over in. The second result is in, or what is left
 // of it (with the columns cut to fit) when rows failed and the run continues.
 func (x *run) eval(in *column.Batch, es []expr.Expr) ([]*column.Column, *column.Batch) {
+	if cols := x.evalDistinct(in, es); cols != nil {
+		return cols, in
+	}
+	return x.evalEach(in, es)
+}
+
+// evalEach is eval, row by row.
+func (x *run) evalEach(in *column.Batch, es []expr.Expr) ([]*column.Column, *column.Batch) {
 	outs := make([]joined, len(es))
 	var keep []int32 // rows of the pieces so far, once one failed
 	failed := false
