@@ -245,8 +245,9 @@ func (e *Engine) static(n plan.Node) (*column.Batch, error) {
 // recomputer returns what evaluates the whole query of one table.
 func (e *Engine) recomputer() func(plan.Node, func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
 	joins := &batch.JoinCache{Version: func(n plan.Node) (uint64, bool) {
-		return e.staticVersion(n), !plan.Any(n, e.varies)
+		return e.staticVersion(n), !plan.Any(n, e.cat.varies)
 	}}
+	joins.Prepared = e.preparedSide
 	return func(n plan.Node, refused func(*column.Batch, int, *expr.Error)) (*column.Batch, error) {
 		opt := e.batchOptions()
 		opt.Refused, opt.Joins = refused, joins
@@ -255,12 +256,12 @@ func (e *Engine) recomputer() func(plan.Node, func(*column.Batch, int, *expr.Err
 }
 
 // varies reports whether an operator's own result depends on more than static tables.
-func (e *Engine) varies(n plan.Node) bool {
+func (c *catalog) varies(n plan.Node) bool {
 	switch n := n.(type) {
 	case *plan.StepRows:
 		return true
 	case *plan.Scan:
-		r := e.cat.find(n.Table)
+		r := c.find(n.Table)
 		return r == nil || r.Kind != ddl.KindStatic
 	}
 	return slices.ContainsFunc(slices.Collect(plan.Exprs(n)), expr.AsksTime)

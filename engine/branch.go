@@ -47,6 +47,7 @@ func (p *Plan) NewBranch(o BranchOptions) (*Engine, error) {
 	opt.Level, opt.System, opt.Past, opt.Readings, opt.Evicted = p.e.level, nil, nil, nil, o.Evicted
 	b := New(opt)
 	b.past, b.branch = true, o
+	b.ShareJoins(p.e)
 	rules := slices.DeleteFunc(slices.Clone(cat.Rules), func(r *ddl.Rule) bool { return !slices.Contains(names, r.ID()) })
 	wanted := cat.below(names, rules)
 	for _, r := range cat.list {

@@ -24,6 +24,7 @@ type Plan struct {
 	pipes []rules.Rule
 	rows  []tableRows
 	moves []move
+	sides largeSides // see PrepareJoins
 
 	former *catalog // see formerCatalog
 
@@ -191,6 +192,8 @@ func (p *Plan) Commit() error {
 		e.version++
 	}
 	e.cat = p.next
+	e.listSides()
+	p.sides = nil // the engine holds them now
 	for _, rule := range changed {
 		if err := e.alerts.Reconsider(rule); err != nil {
 			return err

@@ -85,6 +85,7 @@ func (e *Engine) start(c *catalog, r, old *relation) (err error) {
 func (e *Engine) compile(r *relation, write func(*codec.Writer)) (*stream.Pipeline, error) {
 	opt := e.streamOptions(r)
 	opt.Static, opt.StaticVersion, opt.Recompute, opt.Rows = e.static, e.staticVersion, e.recomputer(), e.rowsOf
+	opt.Prepared = e.preparedSide
 	return compileWith(r, opt, write)
 }
 
@@ -109,6 +110,7 @@ func (e *Engine) streamOptions(r *relation) stream.Options {
 			DelayedAgents:      func() bool { return FeatureDelayedAgents.At(e.level) },
 		},
 		Salt:           r.IDSalt,
+		CostlyJoinKeys: func() bool { return FeatureCostlyJoinKeys.At(e.level) },
 		RevisedReaders: func() bool { return FeatureRevisedReaders.At(e.level) },
 	}
 }

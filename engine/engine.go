@@ -16,6 +16,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
+	"signalbox/engine/internal/joinside"
 	"signalbox/engine/internal/results"
 	"signalbox/engine/internal/rules"
 	"signalbox/engine/plan"
@@ -154,6 +155,8 @@ type Engine struct {
 	sources  []stream.Source
 	batches  []accepted
 	parking  expr.Context
+	joins    joins
+	pool     *joinside.Pool
 	vehicle  func(agent string) bool // see SetVehicles
 
 	minTime, maxTime int64 // of the batch that was just checked, when ranged
@@ -167,6 +170,7 @@ func New(opt Options) *Engine {
 	e := &Engine{opt: opt, level: opt.Level, cat: newCatalog(&ddl.Catalog{}), version: 1, counters: Counters{Rejected: map[string]uint64{}}}
 	e.rejected = newRing(rejectedSchema, e.opt.RingRows)
 	e.alerts = e.newRules()
+	e.pool = new(joinside.Pool)
 	return e
 }
 

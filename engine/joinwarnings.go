@@ -5,12 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/agg"
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/expr"
-	"signalbox/engine/lists"
+	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
 )
 
@@ -75,24 +73,20 @@ func (p *Plan) comparisonWarning(j *plan.Join) string {
 		}
 		remedy = "it gets an index when every node runs this release"
 	}
-	side, keys := j.Right, j.RightKeys
-	if plan.IsStreaming(side) {
-		side, keys = j.Left, j.LeftKeys
-	}
 	if j.NullAware {
-		keys = keys[:len(keys)-j.InKeys]
 		remedy = "write EXISTS or NOT EXISTS with an equality instead of IN"
 	}
-	rows, err := batch.RunNode(side, p.staticRows, batch.Options{MaxRows: MaxStaticRows})
-	if err != nil {
+	spec := joinside.Of(j)
+	side := p.sideOf(spec)
+	if side.Err != nil {
 		return "" // it reads a streaming table, whose size is not known, or its rows will be rejected with the cause
 	}
-	n := rowsPerKey(rows, keys, j.NullSafe)
+	n := side.RowsPerKey()
 	if n <= manyComparisons {
 		return ""
 	}
 	var tables []string
-	for s := range plan.Scans(side) {
+	for s := range plan.Scans(spec.Node) {
 		if !slices.Contains(tables, s.Table) {
 			tables = append(tables, s.Table)
 		}
@@ -110,33 +104,20 @@ func (p *Plan) staticRows(s *plan.Scan) ([]*column.Batch, error) {
 	if r == nil || r.Kind != ddl.KindStatic {
 		return nil, fmt.Errorf("%s is not a static table", s.Table)
 	}
-	if i := slices.IndexFunc(p.rows, func(t tableRows) bool { return t.table == r }); i >= 0 {
-		return []*column.Batch{p.rows[i].rows}, nil
-	}
 	p.e.mu.Lock()
 	defer p.e.mu.Unlock()
-	return []*column.Batch{r.Rows}, nil
+	return []*column.Batch{p.rowsAfter(r).Frozen()}, nil
 }
 
-// rowsPerKey is how many rows share the key of a row, on average.
-func rowsPerKey(rows *column.Batch, keys []expr.Expr, nullSafe []bool) int {
-	if rows.Len == 0 {
-		return 0
-	}
-	var ctx expr.Context
-	cols := lists.Map(keys, func(k expr.Expr) *column.Column { return k.Eval(&ctx, rows, nil) })
-	table := agg.NewGroupTable(lists.Map(keys, expr.Expr.Type))
-	groups := table.Groups(cols, batch.Ordinals(rows.Len), nil)
-	sizes := make([]int64, table.Len())
-	for row, g := range groups {
-		if !batch.NullKey(nullSafe, cols, row) {
-			sizes[g]++
+// sideOf shares nothing that it builds. If a dry run left a side behind on one node, that node would propose the change
+// before the others have theirs.
+func (p *Plan) sideOf(spec joinside.Spec) *joinside.Side {
+	if !plan.Any(spec.Node, p.next.varies) {
+		if side := p.sides.get(spec); side != nil && side.Err == nil {
+			return side
 		}
 	}
-	var pairs, matchable int64
-	for _, size := range sizes {
-		pairs += size * size
-		matchable += size
-	}
-	return int(pairs / max(matchable, 1))
+	return joinside.Build(spec, joinside.Features{CostlyJoinKeys: true}, func(n plan.Node) (*column.Batch, error) {
+		return batch.RunNode(n, p.staticRows, batch.Options{MaxRows: MaxStaticRows})
+	})
 }

@@ -56,6 +56,7 @@ func (h ruleHost) Version(n plan.Node) uint64 { return h.e.staticVersion(n) }
 func (h ruleHost) Compile(label string, q *plan.Query) (*stream.Pipeline, error) {
 	opt := h.e.streamOptions(&relation{Relation: &ddl.Relation{Name: label}})
 	opt.Static, opt.StaticVersion, opt.ListFrom = h.e.static, h.e.staticVersion, true
+	opt.Prepared = h.e.preparedSide
 	opt.OmitIDs = true
 	return stream.Compile(q, opt)
 }

@@ -78,6 +78,22 @@ func (t *GroupTable) Find(keys []*column.Column, sel []int32, out []int32) []int
 	return t.lookup(keys, sel, out, false)
 }
 
+// Finder returns a table that shares the keys and serves only Find, beside other finders. The table must not change
+// afterwards.
+func (t *GroupTable) Finder() *GroupTable {
+	if t.old != nil { // or Find would go on with the growth
+		t.move(len(t.old), t.hashOf)
+	}
+	for _, in := range t.interns {
+		if in != nil && in.old != nil {
+			in.move(len(in.old), in.hash)
+		}
+	}
+	finder := *t
+	finder.scratch, finder.masks, finder.enc = nil, nil, nil
+	return &finder
+}
+
 // GroupRows is Groups for a table without keys, which cannot know the number of rows.
 func (t *GroupTable) GroupRows(rows int, out []int32) []int32 {
 	if rows > 0 && t.n == 0 {

@@ -6,6 +6,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/internal/joinindex"
+	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
 )
 
@@ -20,12 +21,13 @@ type joiner struct {
 	lk, rk      []*column.Column
 	keys        *grouper // of the right side
 	byKey       [][]int32
+	prepared    *joinside.Side // in place of rk, keys and byKey; nil = none
 	rightNull   bool
 	swapped     bool       // left is the right side of the plan
 	pairs       [][2]int32 // matches, in the order of the left rows
 	pending     [][2]int32 // candidates whose condition is not computed yet
 	hitLeft     []bool
-	hitRight    []bool
+	hitRight    []bool // may be nil unless unmatched rows of the right are kept
 	unknown     []bool // IN: a NULL may be equal
 
 	shapes *plan.JoinIndex // nil = no index serves the condition
@@ -45,12 +47,31 @@ func (x *run) joiner(n *plan.Join) *joiner {
 }
 
 func (x *run) join(n *plan.Join) *column.Batch {
-	left := x.node(n.Left)
 	if len(n.Params) > 0 {
-		return x.apply(n, left)
+		return x.apply(n, x.node(n.Left))
 	}
-	right := x.node(n.Right)
-	return x.joinRows(n, left, right)
+	switch side := x.opt.Joins.side(n); {
+	case side == nil:
+		return x.joinRows(n, x.node(n.Left), x.node(n.Right))
+	case plan.IsStreaming(n.Right):
+		return x.joinRows(n, side.Rows, x.node(n.Right))
+	case n.NullAware:
+		return x.joinRows(n, x.node(n.Left), side.Rows)
+	default:
+		return x.joinPrepared(n, x.node(n.Left), side)
+	}
+}
+
+func (x *run) joinPrepared(n *plan.Join, left *column.Batch, side *joinside.Side) *column.Batch {
+	j := x.joiner(n)
+	j.prepared, j.right = side, side.Rows
+	if n.Kind == plan.Right || n.Kind == plan.Full {
+		j.hitRight = make([]bool, j.right.Len)
+	}
+	if side.Index != nil {
+		j.kept = &cachedIndex{index: side.Index}
+	}
+	return j.probe(left, true)
 }
 
 // joinRows joins two inputs.
@@ -109,11 +130,12 @@ func (j *joiner) joinLeft(last bool) *column.Batch {
 // match finds the pairs of rows whose first keys are equal and whose condition holds.
 func (j *joiner) match(keys int) {
 	lk, candidates := j.lk[:keys], j.candidates()
+	find := j.finder(lk)
 	for i := range j.left.Len {
 		if NullKey(j.n.NullSafe, lk, i) {
 			continue
 		}
-		id := j.keys.find(lk, i)
+		id := find(i)
 		if id < 0 {
 			continue
 		}
@@ -129,6 +151,23 @@ func (j *joiner) match(keys int) {
 	j.flush()
 }
 
+// finder returns what gives the number of a left row's key on the right side, or -1.
+func (j *joiner) finder(keys []*column.Column) func(row int) int32 {
+	if j.prepared == nil {
+		return func(row int) int32 { return j.keys.find(keys, row) }
+	}
+	groups := j.prepared.Table.Find(keys, Ordinals(j.left.Len), nil)
+	return func(row int) int32 { return groups[row] }
+}
+
+// rowsOf returns the right rows of a key.
+func (j *joiner) rowsOf(key int32) []int32 {
+	if j.prepared != nil {
+		return j.prepared.Group(int(key))
+	}
+	return j.byKey[key]
+}
+
 // candidates returns what lists the right rows of a key that may match a left row, valid until its next call.
 func (j *joiner) candidates() func(row int, key int32) []int32 {
 	j.probes += j.left.Len
@@ -139,7 +178,7 @@ func (j *joiner) candidates() func(row int, key int32) []int32 {
 		j.kept = &cachedIndex{}
 	}
 	if j.kept == nil {
-		return func(_ int, key int32) []int32 { return j.byKey[key] }
+		return func(_ int, key int32) []int32 { return j.rowsOf(key) }
 	}
 	left, right := &j.shapes.Sides[0], &j.shapes.Sides[1]
 	if j.swapped {
@@ -160,12 +199,7 @@ func (j *joiner) candidates() func(row int, key int32) []int32 {
 
 // NullKey reports whether a key is NULL that equality never matches; safe are those that it does.
 func NullKey(safe []bool, cols []*column.Column, row int) bool {
-	for k, c := range cols {
-		if c.IsNull(row) && !(k < len(safe) && safe[k]) {
-			return true
-		}
-	}
-	return false
+	return joinside.NullKey(safe, cols, row)
 }
 
 // flush computes the condition of the pending pairs.
@@ -199,7 +233,10 @@ func (j *joiner) flush() {
 			check(&expr.Error{Phase: expr.Runtime, Condition: "SCALAR_SUBQUERY_TOO_MANY_ROWS", SQLState: "21000",
 				Message: "more than one row returned by a sub-query used as a value; aggregate it"})
 		}
-		j.hitLeft[p[0]], j.hitRight[p[1]] = true, true
+		j.hitLeft[p[0]] = true
+		if j.hitRight != nil {
+			j.hitRight[p[1]] = true
+		}
 	}
 	switch j.n.Kind {
 	case plan.Semi, plan.Anti, plan.Mark:

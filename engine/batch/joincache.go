@@ -3,6 +3,7 @@ package batch
 import (
 	"signalbox/engine/expr"
 	"signalbox/engine/internal/joinindex"
+	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
 )
 
@@ -10,6 +11,8 @@ import (
 type JoinCache struct {
 	// Version changes with the rows of a sub-plan; ok is false if they may change without it.
 	Version func(n plan.Node) (version uint64, ok bool)
+	// Prepared returns the static side of a join, or nil if the join has to compute it. May be nil.
+	Prepared func(joinside.Spec) *joinside.Side
 
 	indexes  map[indexKey]*cachedIndex
 	polygons expr.PolygonCache
@@ -43,4 +46,17 @@ func (c *JoinCache) entry(n *plan.Join, shapes *plan.JoinIndex) *cachedIndex {
 		c.indexes[key] = &cachedIndex{version: version}
 	}
 	return c.indexes[key]
+}
+
+// side returns the prepared side of a join (see joinside.Of), or nil. Each run reports the rows that fail, so it cannot
+// use a side that has some. c may be nil.
+func (c *JoinCache) side(n *plan.Join) *joinside.Side {
+	if c == nil || c.Prepared == nil {
+		return nil
+	}
+	side := c.Prepared(joinside.Of(n))
+	if side == nil || side.Err != nil || side.FailedKeys || side.Rows.Len == 0 {
+		return nil
+	}
+	return side
 }

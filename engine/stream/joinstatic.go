@@ -7,6 +7,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/internal/joinindex"
+	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
 )
 
@@ -44,10 +45,9 @@ type staticJoinOp struct {
 
 func newStaticJoin(p *Pipeline, n *plan.Join, next operator) (*staticJoinOp, error) {
 	o := &staticJoinOp{p: p, node: n, kind: n.Kind, keys: n.LeftKeys, inKey: len(n.LeftKeys)}
-	o.right = lookup{p: p, node: n.Right, keys: n.RightKeys, safe: n.NullSafe}
+	o.right = lookup{p: p, spec: joinside.Of(n)}
 	if plan.IsStreaming(n.Right) {
 		o.swapped, o.keys = true, n.RightKeys
-		o.right.node, o.right.keys = n.Left, n.LeftKeys
 		switch n.Kind {
 		case plan.Right:
 			o.kind = plan.Left
@@ -60,12 +60,11 @@ func newStaticJoin(p *Pipeline, n *plan.Join, next operator) (*staticJoinOp, err
 	}
 	if n.NullAware {
 		o.inKey -= n.InKeys
-		o.right.keys = n.RightKeys[:o.inKey]
 	}
 	if index := plan.IndexOf(n); index != nil {
-		o.shape, o.right.shape, o.forWhere = &index.Sides[0], &index.Sides[1], index.ForWhere
+		o.shape, o.forWhere = &index.Sides[0], index.ForWhere
 		if o.swapped {
-			o.shape, o.right.shape = o.right.shape, o.shape
+			o.shape = &index.Sides[1]
 		}
 	}
 	left, right := n.Left.Schema(), n.Right.Schema()
@@ -80,9 +79,9 @@ func newStaticJoin(p *Pipeline, n *plan.Join, next operator) (*staticJoinOp, err
 
 func (o *staticJoinOp) push(c *chunk) {
 	o.right.refresh()
-	if o.right.err != nil {
+	if o.right.Err != nil {
 		for i, n := 0, c.rows(); i < n; i++ {
-			o.p.refuse(c, c.row(i), "expression", o.right.err)
+			o.p.refuse(c, c.row(i), "expression", o.right.Err)
 		}
 		return
 	}
@@ -97,7 +96,7 @@ func (o *staticJoinOp) push(c *chunk) {
 	}
 	if o.chargesWholeTable() {
 		for _, r := range sel {
-			o.ctx.Spend(r, costOfPair*int64(o.right.rows.Len))
+			o.ctx.Spend(r, costOfPair*int64(o.right.Rows.Len))
 		}
 	}
 	o.candidates(c, sel)
@@ -115,28 +114,28 @@ func (o *staticJoinOp) push(c *chunk) {
 }
 
 // chargesWholeTable reports whether each row costs a comparison with all of the table, whatever its candidates.
-func (o *staticJoinOp) chargesWholeTable() bool { return o.node.NullAware && o.right.index == nil }
+func (o *staticJoinOp) chargesWholeTable() bool { return o.node.NullAware && o.right.Index == nil }
 
 // skipsRows reports whether the index leaves out rows of the join that the filter above would drop.
-func (o *staticJoinOp) skipsRows() bool { return o.forWhere && o.right.index != nil }
+func (o *staticJoinOp) skipsRows() bool { return o.forWhere && o.right.Index != nil }
 
 // candidates lists the pairs that may match in m.from and match.
 func (o *staticJoinOp) candidates(c *chunk, sel []int32) {
 	o.m.begin()
 	o.match = o.match[:0]
-	if o.right.rows.Len == 0 {
+	if o.right.Rows.Len == 0 {
 		return
 	}
-	cols := o.cols[:len(o.right.keys)]
-	o.gids = o.right.table.Find(cols, sel, o.gids)
-	if o.right.index != nil {
+	cols := o.cols[:len(o.right.spec.Keys)]
+	o.gids = o.right.Table.Find(cols, sel, o.gids)
+	if o.right.Index != nil {
 		o.boxes = joinindex.Boxes(o.boxes, &o.shapeCtx, o.shape, c.b, c.sel)
 	}
 	if o.skipsRows() {
 		o.joined = append(o.joined[:0], make([]int32, c.b.Len)...)
 	}
 	for i, r := range sel {
-		if o.gids[i] >= 0 && !batch.NullKey(o.right.safe, cols, int(r)) && !o.ctx.Failed(r) {
+		if o.gids[i] >= 0 && !batch.NullKey(o.right.spec.NullSafe, cols, int(r)) && !o.ctx.Failed(r) {
 			o.addCandidates(c, r, o.gids[i])
 		}
 	}
@@ -145,12 +144,12 @@ func (o *staticJoinOp) candidates(c *chunk, sel []int32) {
 
 // addCandidates adds the pairs of one row, unless they cost too much.
 func (o *staticJoinOp) addCandidates(c *chunk, r, g int32) {
-	group := o.right.group(int(g))
+	group := o.right.Group(int(g))
 	rows := group
 	// The filter above retracts what an earlier version of a row gave, so it has to see all pairs of a revision.
 	revises := c.deleted(int(r)) || c.revs != nil && c.revs[r] > 1
-	if o.right.index != nil && !(o.forWhere && revises) {
-		o.found = o.right.index.Search(o.found[:0], g, o.boxes[r])
+	if o.right.Index != nil && !(o.forWhere && revises) {
+		o.found = o.right.Index.Search(o.found[:0], g, o.boxes[r])
 		rows = o.found
 	}
 	rows = rows[:min(len(rows), manyPairs+1)]
@@ -187,7 +186,7 @@ func (o *staticJoinOp) testPairs(c *chunk, pairs *column.Batch, sel []int32, pas
 	if sel == nil {
 		sel = identity(pairs.Len)
 	}
-	if o.cctx.Crowded() && o.right.index != nil && len(sel) > 1 { // detailed polygons are long strings
+	if o.cctx.Crowded() && o.right.Index != nil && len(sel) > 1 { // detailed polygons are long strings
 		o.testPairs(c, pairs, sel[:len(sel)/2], passed)
 		o.testPairs(c, pairs, sel[len(sel)/2:], passed)
 		return
@@ -209,7 +208,7 @@ func (o *staticJoinOp) pairBatch(c *chunk) *column.Batch {
 
 // fillRight takes the static columns of every built row; -1 gives NULLs.
 func (o *staticJoinOp) fillRight() {
-	for i, src := range o.right.rows.Cols {
+	for i, src := range o.right.Rows.Cols {
 		col := o.m.out.Cols[o.nl+i]
 		if src == nil {
 			o.m.out.Cols[o.nl+i] = nil
@@ -284,7 +283,7 @@ func (o *staticJoinOp) exists(c *chunk, sel []int32, passed []bool) {
 	o.right.ctx.Reset()
 	rcols := make([]*column.Column, len(o.cols))
 	for i := o.inKey; i < len(rcols); i++ {
-		rcols[i] = o.node.RightKeys[i].Eval(&o.right.ctx, o.right.rows, nil)
+		rcols[i] = o.node.RightKeys[i].Eval(&o.right.ctx, o.right.Rows, nil)
 	}
 	answers := make([]uint8, c.b.Len)
 	for i, r := range o.m.from {

@@ -10,6 +10,7 @@ package stream
 import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
+	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
 )
 
@@ -206,6 +207,10 @@ type Options struct {
 	// Static evaluates a sub-plan that reads no stream; StaticVersion changes when its rows do.
 	Static        func(n plan.Node) (*column.Batch, error)
 	StaticVersion func(n plan.Node) uint64
+	// Prepared returns the static side of a join, or nil if the join has to build it. May be nil.
+	Prepared func(joinside.Spec) *joinside.Side
+	// CostlyJoinKeys reports whether that feature of the engine is enabled.
+	CostlyJoinKeys Switch
 	// Rows are those that a streaming table has now.
 	Rows func(table string) (*column.Batch, []RowID, error)
 	// Recompute evaluates a whole query over tables; it leaves out rows that fail.
