@@ -174,6 +174,12 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		}
 		uploads, change.Tables = append(uploads, u), append(change.Tables, r.Table)
 	}
+	entry := fsm.Change{Change: change, Uploads: uploads}
+	if !dry {
+		if err := c.prepareJoins(ctx, p, entry); err != nil {
+			return Answer{}, err
+		}
+	}
 	c.askSinks(p)
 	warnOfBrokenPanels(p)
 	p.WarnOfCostlyJoins()
@@ -193,7 +199,6 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	if dry || p.Empty() && !c.confirms(&change) {
 		return a, nil
 	}
-	entry := fsm.Change{Change: change, Uploads: uploads}
 	if past != nil {
 		past.Change, past.Audit = entry, c.audit(ctx, "apply", change.Set, summary(p.Steps))
 		a.Index, err = c.backfill(ctx, past)
@@ -210,6 +215,19 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	done, err := c.Do(ctx, "apply", change.Set, what, fsm.ChangeItem(entry))
 	a.Index = done.Index
 	return a, err
+}
+
+// prepareJoins has all nodes build the static sides of joins while readings go on. It waits for this node; the others
+// begin at the same time.
+func (c *Catalog) prepareJoins(ctx context.Context, p *engine.Plan, change fsm.Change) error {
+	if p.Empty() || c.Level == nil || !engine.FeaturePreparedJoins.At(c.Level()) || !p.HasLargeJoins() {
+		return nil
+	}
+	_, err := c.submit(ctx, fsm.PrepareItem(change))
+	if err == nil {
+		p.PrepareJoins()
+	}
+	return err
 }
 
 // manyRows of a change are worth a collection of garbage.

@@ -128,6 +128,8 @@ func (m *Machine) activate(c *Change) error {
 	if err := p.Commit(); err != nil {
 		return err
 	}
+	m.announced = nil
+	s.engine.PrepareJoins()
 	for _, t := range loaded {
 		if m.opts.History != nil {
 			m.opts.History.Table(s.index, t.name, t.rows)

@@ -50,6 +50,7 @@ const (
 	ItemFactsHealth                      // replaces ItemFleetHealth from engine.FeatureAgentFacts
 	ItemQueryHealth                      // replaces ItemFactsHealth from engine.FeatureQueryHealth
 	ItemGap                              // a GapStep
+	ItemPrepare                          // announces an ItemChange, from engine.FeaturePreparedJoins
 )
 
 // Entry format and bounds.
@@ -74,7 +75,7 @@ const withAction = 0x80
 // Control reports whether the item changes the catalog: it gets an entry of its own.
 func (i Item) Control() bool {
 	return i.Kind == ItemChunk || i.Kind == ItemChange || i.Kind == ItemTombstone || i.Kind == ItemJob ||
-		i.Kind == ItemRefresh
+		i.Kind == ItemRefresh || i.Kind == ItemPrepare
 }
 
 // Header is what every entry carries.

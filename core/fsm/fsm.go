@@ -85,6 +85,8 @@ type Machine struct {
 
 	replacing   bool // this entry is a step of an import or a refresh
 	backfilling bool // or of an import or a backfill
+
+	announced *engine.Plan // keeps what was prepared for the next change; see PrepareItem
 }
 
 // state is everything that is replicated.

@@ -75,6 +75,8 @@ func (m *Machine) item(it Item, poison bool) Result {
 		return s.retireDevice(it.Data)
 	case ItemMark:
 		s.jobs.Mark(it.Data)
+	case ItemPrepare:
+		err = m.announce(it.Data)
 	case ItemChange:
 		err = m.change(it.Data)
 	default:

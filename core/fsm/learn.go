@@ -80,6 +80,7 @@ func (m *Machine) catchUp(l *Learn, j *job.Job) (*caughtUp, error) {
 	if b.Engine, err = engine.Restore(bytes.NewReader(bytes.Join(parts, nil)), opt); err != nil {
 		return nil, err
 	}
+	b.ShareJoins(s.engine)
 	err = tail.Entries(history.Ask{Streams: b.Streams()}, func(in *engine.Input) error {
 		return b.holdDeletions(b.Apply(in))
 	})

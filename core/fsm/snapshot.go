@@ -115,6 +115,8 @@ func (m *Machine) Restore(r io.Reader) error {
 		m.opts.History.Restored(st.index)
 	}
 	old := m.st
+	st.engine.ShareJoins(old.engine)
+	st.engine.PrepareJoins()
 	m.st, m.dead, m.diverged = st, nil, ""
 	for _, t := range st.tombstones {
 		m.forgetReadings(t.Device, t.Index)

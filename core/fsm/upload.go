@@ -90,6 +90,18 @@ func (s *state) uploadsFull() bool {
 
 // uploaded puts the parts of an upload together. From level 2 on they are gone then, whatever becomes of the change: the rows are never there twice.
 func (s *state) uploaded(u Upload, schema *column.Schema) (*column.Batch, error) {
+	parts, err := s.partsOf(u, schema)
+	if err != nil {
+		return nil, err
+	}
+	if s.level > engine.FirstLevel {
+		s.drop(u)
+	}
+	return assemble(u, parts, schema)
+}
+
+// partsOf returns a copy of the list of an upload's parts, if all have come.
+func (s *state) partsOf(u Upload, schema *column.Schema) ([]part, error) {
 	i := s.findUpload(u)
 	switch {
 	case schema == nil:
@@ -97,16 +109,20 @@ func (s *state) uploaded(u Upload, schema *column.Schema) (*column.Batch, error)
 	case i < 0:
 		return nil, fmt.Errorf("static table %s: no such upload, start again", u.Table)
 	}
-	size, parts := 0, s.uploads[i].parts
+	parts := s.uploads[i].parts
 	for n, p := range parts {
 		if p.packed == nil {
 			return nil, fmt.Errorf("static table %s: part %d of %d is missing", u.Table, n, u.Parts)
 		}
-		size += p.rows
 	}
-	once := s.level > engine.FirstLevel
-	if once {
-		s.drop(u)
+	return slices.Clone(parts), nil
+}
+
+// assemble decodes parts, and lets go of each as it does so.
+func assemble(u Upload, parts []part, schema *column.Schema) (*column.Batch, error) {
+	size := 0
+	for _, p := range parts {
+		size += p.rows
 	}
 	all := column.NewBatch(schema, size)
 	for n := range parts {
@@ -116,9 +132,7 @@ func (s *state) uploaded(u Upload, schema *column.Schema) (*column.Batch, error)
 			return nil, err
 		}
 		all.Extend(rows)
-		if once {
-			parts[n] = part{}
-		}
+		parts[n] = part{}
 	}
 	return all, nil
 }

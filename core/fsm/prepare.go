@@ -1,0 +1,43 @@
+package fsm
+
+import "signalbox/engine"
+
+// PrepareItem announces a change whose rows are uploaded. Each node then builds the static sides of its joins beside
+// the readings, so that the change finds them ready. It changes no replicated state: a node that has missed the
+// announcement, or is not done, builds them when it applies the change.
+func PrepareItem(c Change) Item { return record(ItemPrepare, &c) }
+
+func (m *Machine) announce(d []byte) error {
+	c, err := decodeChange(d)
+	if err != nil {
+		return err
+	}
+	p, err := m.st.engine.Plan(c.Change)
+	if err != nil {
+		return err
+	}
+	parts := make([][]part, len(c.Uploads))
+	for i, u := range c.Uploads {
+		if parts[i], err = m.st.partsOf(u, p.Schema(u.Table)); err != nil {
+			return err
+		}
+	}
+	m.announced = p
+	go prepareJoins(p, c.Uploads, parts)
+	return nil
+}
+
+// prepareJoins gives up on any failure, because the change meets the same one and reports it.
+func prepareJoins(p *engine.Plan, uploads []Upload, parts [][]part) {
+	defer func() { _ = recover() }()
+	for i, u := range uploads {
+		rows, err := assemble(u, parts[i], p.Schema(u.Table))
+		if err == nil {
+			_, err = p.SetRows(u.Table, 0, rows)
+		}
+		if err != nil {
+			return
+		}
+	}
+	p.PrepareJoins()
+}
