@@ -18,6 +18,7 @@ var releases = []release{
 	{"fea80721b307e62dcb4f1b25345df4961a83ee17", 2},
 	{"43079caf7cad5337c875d2ebc6348eae382ee13d", 3},
 	{"da59140d9fa54c0629338d468a4f4b82fa70fbb8", 4},
+	{"ca784037edb918c3ccd3485bcb4960dad484344f", 5},
 }
 
 func lastRelease() release { return releases[len(releases)-1] }
