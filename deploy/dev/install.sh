@@ -7,6 +7,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 PATH=$PATH:/usr/sbin:/usr/local/sbin
 need=()
 want() { command -v "$1" >/dev/null || need+=("$2"); }
+want_postgres() { ls /usr/lib/postgresql/*/bin/postgres >/dev/null 2>&1 || need+=(postgresql); }
 fetches=()
 fetch() { want flock util-linux; fetches+=("$*"); }
 jars() { want javac default-jdk-headless; want mvn maven; fetch "$@"; }
@@ -41,7 +42,7 @@ require() {
         ;;
       pipeline) require cassandra kafka postgres spark ;;
       postgres)
-        ls /usr/lib/postgresql/*/bin/postgres >/dev/null 2>&1 || need+=(postgresql)
+        want_postgres
         want psql postgresql-client
         jars jars.sh pgjdbc
         npm_packages postgres/clients.sh
@@ -58,7 +59,7 @@ require() {
         python_packages spark/lint.sh
         ;;
       superset) want chromium chromium; python_packages superset/superset.sh ;;
-      upgrade) require mqtt; want chromium chromium; jars jars.sh cassandra ;;
+      upgrade) require mqtt; want_postgres; want chromium chromium; jars jars.sh cassandra ;;
       zeromq) /usr/bin/python3 -c 'import zmq' 2>/dev/null || need+=(python3-zmq) ;;
       *) echo "install.sh: there is no part \"$part\"; the parts are ${all[*]}" >&2; exit 2 ;;
     esac

@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -16,6 +15,8 @@ import (
 	"time"
 
 	"github.com/goccy/go-yaml"
+
+	devservices "signalbox/deploy/dev"
 )
 
 var (
@@ -25,8 +26,9 @@ var (
 
 const acceptedPath = "testdata/comparison/accepted.yaml"
 
-// TestComparison gives the same files, messages and commands to the last release and to this build, at six kinds of
-// site, and fails on every difference that acceptedPath does not list. See testdata/comparison/README.md.
+// TestComparison gives the same files, messages and commands to the last release, to this build, and to a deployment
+// that is upgraded halfway, at six kinds of site. It fails on every difference that acceptedPath does not list.
+// See testdata/comparison/README.md.
 func TestComparison(t *testing.T) {
 	t.Parallel()
 	builds := [2]string{selectBuild(t, *oldBuild), selectBuild(t, *newBuild)}
@@ -59,18 +61,26 @@ func selectBuild(t *testing.T, choice string) string {
 // compareSite reports the differences that show in two runs. The builds run in real time, so a stall of the machine
 // can hit them differently; a change of behaviour shows again.
 func compareSite(t *testing.T, name string, builds [2]string, accepted map[string]correction) {
+	var cassandra *devservices.CassandraNode // serves both runs, because it is slow to start
+	if name == "bus" {
+		cassandra = devservices.Cassandra(t)
+	}
 	play := func(run string) (differences map[string]string) {
 		t.Run(run, func(t *testing.T) {
-			s := &site{t: t, name: name, builds: builds, accepted: accepted}
+			s := &site{t: t, name: name, attempt: run, builds: builds, accepted: accepted, cassandra: cassandra}
 			s.values, s.differences = map[string]string{}, map[string]string{}
 			sites[name](s)
+			if !s.upgraded {
+				t.Error("the script has no upgrade")
+			}
+			s.compare(topics(), builtInAlerts())
 			for key := range accepted {
 				if strings.HasPrefix(key, name+"/") && s.values[key] == "" {
 					t.Errorf("%s lists %q, which is not observed", acceptedPath, key)
 				}
 			}
 			for _, key := range slices.Sorted(maps.Keys(s.values)) {
-				t.Logf("%s: %.160s", key, s.values[key])
+				t.Logf("%s: %.400s", key, s.values[key])
 			}
 			differences = s.differences
 		})
@@ -90,8 +100,9 @@ func compareSite(t *testing.T, name string, builds [2]string, accepted map[strin
 
 // correction is an accepted difference.
 type correction struct {
-	Wrong string // what the last release does
-	Now   any    // what this build must show instead
+	Wrong    string // what the last release does
+	Now      any    // what this build must show instead
+	Upgraded any    // what it must show after an upgrade, if the release has left a trace; nil = Now
 }
 
 func readAccepted(t *testing.T) map[string]correction {
@@ -129,21 +140,37 @@ func parseAccepted(text []byte, last release) (map[string]correction, error) {
 	return file.Differences, nil
 }
 
-// judge says why the values of an observation are not acceptable. A listed correction replaces the old value, so
-// that it hides no later change.
-func judge(key string, old, now any, accepted map[string]correction) error {
-	if c, listed := accepted[key]; listed {
-		if differs(c.Now, now) != nil {
-			return fmt.Errorf("the new build has %s, but %s expects %s", brief(now), acceptedPath, brief(c.Now))
+// expected returns what a side must show in place of the old value.
+func (c correction) expected(side int) any {
+	if side == upgradedSide && c.Upgraded != nil {
+		return c.Upgraded
+	}
+	return c.Now
+}
+
+// judge says why the values of an observation, by side, are not acceptable. A listed correction replaces the old
+// value, so that it hides no later change.
+func judge(key string, seen []any, accepted map[string]correction) error {
+	c, listed := accepted[key]
+	var problems []string
+	for side := newSide; side < len(seen); side++ {
+		want := seen[oldSide]
+		if listed {
+			want = c.expected(side)
 		}
+		if err := differs(want, seen[side]); err != nil {
+			problems = append(problems, fmt.Sprintf("%s build: %v\n  want: %s\n  got:  %s",
+				sideLabels[side], err, brief(want), brief(seen[side])))
+		}
+	}
+	if len(problems) == 0 {
 		return nil
 	}
-	if err := differs(old, now); err != nil {
-		entry := fmt.Sprintf("  %s:\n    wrong:\n    now: %s", key, brief(now))
-		return fmt.Errorf("%w\nold: %s\nnew: %s\nIf the old result is wrong, add to %s:\n%s",
-			err, brief(old), brief(now), acceptedPath, entry)
+	advice := "If the old result is wrong, list the new one in"
+	if listed {
+		advice = "The wanted value is from"
 	}
-	return nil
+	return fmt.Errorf("%s\n%s %s", strings.Join(problems, "\n"), advice, acceptedPath)
 }
 
 func brief(v any) string {
@@ -151,16 +178,23 @@ func brief(v any) string {
 	if err != nil {
 		return err.Error()
 	}
-	return fmt.Sprintf("%.600s", text)
+	return fmt.Sprintf("%.1000s", text)
 }
 
 const (
-	agreeFor  = 2 * time.Second  // so that a job that both builds have yet to start is not taken for agreement
-	differFor = 30 * time.Second // without any change, before a difference counts
-	pollEvery = 500 * time.Millisecond
+	agreeFor  = 2 * time.Second // so that a job that all sides have yet to start is not taken for agreement
+	pollEvery = time.Second
 )
 
-// compare waits until both builds agree on the observations, or else records their differences.
+// differFor is how long a difference must stay unchanged before it counts. With -old there are many to wait for.
+func differFor() time.Duration {
+	if *oldBuild != "" {
+		return 10 * time.Second
+	}
+	return 45 * time.Second
+}
+
+// compare waits until the sides agree on the observations, or else records their differences.
 func (s *site) compare(observations ...observation) {
 	s.t.Helper()
 	begun := time.Now()
@@ -177,7 +211,7 @@ func (s *site) compare(observations ...observation) {
 			s.t.Fatal(err)
 		case len(found) == 0 && time.Since(changed) > agreeFor:
 			return
-		case overdue || time.Since(changed) > differFor:
+		case overdue || time.Since(changed) > differFor():
 			s.record(found)
 			return
 		}
@@ -192,15 +226,18 @@ func (s *site) observe(observations []observation) (map[string]string, error) {
 	found := map[string]string{}
 	for _, o := range observations {
 		key := s.name + "/" + o.name
-		old, oldErr := o.read(ctx, s.sides[0])
-		now, newErr := o.read(ctx, s.sides[1])
-		if err := errors.Join(wrap("old build", oldErr), wrap("new build", newErr)); err != nil {
-			return nil, wrap(key, err)
+		var seen []any
+		for _, d := range s.compared() {
+			value, err := o.read(ctx, d)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %s build: %w", key, d.label, err)
+			}
+			seen = append(seen, value)
 		}
-		if err := judge(key, old, now, s.accepted); err != nil {
+		if err := judge(key, seen, s.accepted); err != nil {
 			found[key] = err.Error()
 		}
-		s.values[key] = brief(now)
+		s.values[key] = brief(seen[newSide])
 	}
 	return found, nil
 }
@@ -214,24 +251,31 @@ func (s *site) record(found map[string]string) {
 }
 
 func TestComparisonJudges(t *testing.T) {
-	accepted := map[string]correction{"shop/listed": {Wrong: "11 instead of 111", Now: []any{111}}}
+	accepted := map[string]correction{
+		"shop/listed": {Wrong: "11 instead of 111", Now: 111},
+		"shop/traced": {Wrong: "11 instead of 111", Now: 111, Upgraded: 101},
+	}
 	for _, c := range []struct {
-		key, old, now string
-		acceptable    bool
+		key, sides string
+		acceptable bool
 	}{
-		{"shop/a", `[{"kwh":1}]`, `[{"kwh":1,"added":2}]`, true},
-		{"shop/a", `{"topic":1}`, `{"topic":1,"added":2}`, true},
-		{"shop/a", `{"topic":1}`, `{}`, false},
-		{"shop/a", `[{"kwh":1}]`, `[{"kwh":2}]`, false},
-		{"shop/a", `[]`, `["F07 notified firing"]`, false},
-		{"shop/a", `["F07 notified firing"]`, `[]`, false},
-		{"shop/listed", `[11]`, `[111]`, true},
-		{"shop/listed", `[11]`, `[11]`, false},
-		{"shop/listed", `[11]`, `[112]`, false},
+		{"shop/a", `[{"kwh":1}] [{"kwh":1,"added":2}]`, true},
+		{"shop/a", `[{"kwh":1}] [{}]`, false},
+		{"shop/a", `[{"kwh":1}] [{"kwh":2}]`, false},
+		{"shop/a", `["topic"] ["topic","added"]`, false},
+		{"shop/a", `["topic"] []`, false},
+		{"shop/a", `1 1 1`, true},
+		{"shop/a", `1 1 2`, false},
+		{"shop/listed", `11 111 111`, true},
+		{"shop/listed", `11 11`, false},
+		{"shop/listed", `11 112`, false},
+		{"shop/listed", `11 111 11`, false},
+		{"shop/traced", `11 111 101`, true},
+		{"shop/traced", `11 101 101`, false},
 	} {
-		err := judge(c.key, json.RawMessage(c.old), json.RawMessage(c.now), accepted)
+		err := judge(c.key, values([]byte(strings.ReplaceAll(c.sides, " ", "\n"))), accepted)
 		if (err == nil) != c.acceptable {
-			t.Errorf("%s: %s, then %s: %v", c.key, c.old, c.now, err)
+			t.Errorf("%s: %s: %v", c.key, c.sides, err)
 		}
 	}
 }

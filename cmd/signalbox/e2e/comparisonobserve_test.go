@@ -2,18 +2,18 @@ package e2e
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/chromedp/chromedp"
-	paho "github.com/eclipse/paho.mqtt.golang"
 	"github.com/gocql/gocql"
 )
 
@@ -43,7 +43,7 @@ func inSQLite(name, query string) observation {
 	}}
 }
 
-// inCassandra observes the sorted rows of a SELECT JSON. SIDE stands for "old" or "new".
+// inCassandra observes the rows of a SELECT JSON. SIDE stands for the label of the deployment.
 func inCassandra(name string, session *gocql.Session, query string) observation {
 	return observation{name, func(ctx context.Context, d *deployment) (any, error) {
 		rows := session.Query(strings.ReplaceAll(query, "SIDE", d.label)).WithContext(ctx).Iter()
@@ -51,9 +51,38 @@ func inCassandra(name string, session *gocql.Session, query string) observation 
 		for line := ""; rows.Scan(&line); {
 			lines = append(lines, line)
 		}
-		slices.Sort(lines)
-		return append([]any{}, values([]byte(strings.Join(lines, "\n")))...), rows.Close()
+		if err := rows.Close(); err != nil {
+			return nil, err
+		}
+		return storedRows("[" + strings.Join(lines, ",") + "]")
 	}}
+}
+
+// inPostgres observes the rows of a query. SIDE stands for the label of the deployment.
+func inPostgres(name string, db *sql.DB, query string) observation {
+	return observation{name, func(ctx context.Context, d *deployment) (any, error) {
+		asJSON := "SELECT coalesce(json_agg(q), '[]') FROM (" + strings.ReplaceAll(query, "SIDE", d.label) + ") q"
+		var text string
+		if err := db.QueryRowContext(ctx, asJSON).Scan(&text); err != nil {
+			return nil, err
+		}
+		return storedRows(text)
+	}}
+}
+
+// timingColumns are the columns of sinks that depend on how readings were batched.
+var timingColumns = []string{"_id", "_index", "_revision", "_time", "_complete", "_expected", "_cluster"}
+
+// storedRows sorts a JSON array of rows, without their timingColumns.
+func storedRows(text string) (rows []map[string]any, err error) {
+	err = decodeNumbers([]byte(text), &rows)
+	for _, row := range rows {
+		maps.DeleteFunc(row, func(column string, _ any) bool {
+			return slices.Contains(timingColumns, strings.Trim(column, `"`)) // Cassandra quotes such names
+		})
+	}
+	slices.SortFunc(rows, func(a, b map[string]any) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
+	return rows, err
 }
 
 // archived observes whether the archive has files of a stream.
@@ -68,13 +97,13 @@ func (d *deployment) hasArchived(stream string) bool {
 	return len(files) > 0
 }
 
-// alertsOf observes what each device's alert has notified so far, and its retained state. It is a list, because a
-// further alert is a difference.
+// alertsOf observes what each device's alert has notified so far, and its retained state. It is a list of strings,
+// because a further alert or label is a difference.
 func alertsOf(name, rule string) observation {
 	return observation{name, func(ctx context.Context, d *deployment) (any, error) {
 		facts := []string{}
 		for _, a := range d.phone.of(rule) {
-			facts = append(facts, a.Labels["id"]+" notified "+a.Status)
+			facts = append(facts, a.String())
 		}
 		states, err := d.retained(ctx, "signalbox/state/+/"+rule+"/#")
 		for _, payload := range states {
@@ -87,63 +116,34 @@ func alertsOf(name, rule string) observation {
 	}}
 }
 
-// notificationOf observes the value, labels and annotations with which an alert was first notified.
-func notificationOf(rule, device string) observation {
-	return observation{"notification of " + rule, func(_ context.Context, d *deployment) (any, error) {
-		alert, _ := d.phone.first(rule, device, "firing")
-		return alert, nil
-	}}
-}
-
-// retainedRows observes the retained rows of a table by topic: the given columns, or else all.
-func retainedRows(name, table string, columns ...string) observation {
-	return observation{name, func(ctx context.Context, d *deployment) (any, error) {
-		messages, err := d.retained(ctx, "signalbox/table/"+table+"/#")
-		rows := map[string]any{}
-		for topic, payload := range messages {
-			var message struct{ Row map[string]any }
-			err = errors.Join(err, decodeNumbers(payload, &message))
-			for column := range message.Row {
-				if len(columns) > 0 && !slices.Contains(columns, column) {
-					delete(message.Row, column)
-				}
+func (a notified) String() string {
+	text := fmt.Sprintf("%s notified %s value=%s", a.Labels["id"], a.Status, a.Value)
+	for _, pairs := range []map[string]string{a.Labels, a.Annotations} {
+		for _, name := range slices.Sorted(maps.Keys(pairs)) {
+			if name != "id" && name != "alertname" && name != "unconfirmed_since" { // the last depends on timing
+				text += " " + name + "=" + pairs[name]
 			}
-			rows[topic] = message.Row
 		}
-		return rows, err
-	}}
+	}
+	return text
 }
 
-// retained returns what a new subscriber gets, by topic.
-func (d *deployment) retained(ctx context.Context, filter string) (map[string][]byte, error) {
-	const marker = "end-of-retained" // the broker delivers in order
-	var mu sync.Mutex
-	messages, complete := map[string][]byte{}, make(chan struct{})
-	receive := func(_ paho.Client, m paho.Message) {
-		mu.Lock()
-		defer mu.Unlock()
-		if m.Topic() == marker {
-			close(complete)
-		} else if m.Retained() {
-			messages[m.Topic()] = m.Payload()
+// timingAlerts are the built-in alerts that a slow or full machine can cause, or the moment of a health sample.
+var timingAlerts = []string{"NodeOverloaded", "StreamHeldBack", "DiskFilling", "SinkBehind", "AgentBehind",
+	"BrokerAway", "ReadingsRejected"}
+
+// builtInAlerts observes which rules have notified, besides those of the site.
+func builtInAlerts() observation {
+	return observation{"built-in alerts", func(_ context.Context, d *deployment) (any, error) {
+		rules := []string{}
+		for _, a := range d.phone.all() {
+			if rule := a.Labels["alertname"]; a.Labels["group"] != "site" && !slices.Contains(timingAlerts, rule) {
+				rules = append(rules, rule)
+			}
 		}
-	}
-	c := paho.NewClient(paho.NewClientOptions().AddBroker(d.outputs.URL).SetAutoReconnect(false))
-	defer c.Disconnect(0)
-	if token := c.Connect(); token.Wait() && token.Error() != nil {
-		return nil, token.Error()
-	}
-	filters := map[string]byte{filter: 0, marker: 0}
-	if token := c.SubscribeMultiple(filters, receive); token.Wait() && token.Error() != nil {
-		return nil, token.Error()
-	}
-	c.Publish(marker, 0, false, "")
-	select {
-	case <-complete:
-		return messages, nil
-	case <-ctx.Done():
-		return nil, fmt.Errorf("read retained messages: %w", ctx.Err())
-	}
+		slices.Sort(rules)
+		return slices.Compact(rules), nil
+	}}
 }
 
 // panels opens each dashboard in a browser. The observation is the text of a figure, and the number of rows that each

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,29 +23,45 @@ import (
 	"signalbox/simulator/load/local"
 )
 
-// site is one kind of site, deployed once with each build. Its methods do the same to both deployments, so that they
-// get identical messages, including the timestamps.
-type site struct {
-	t        *testing.T
-	name     string
-	builds   [2]string // folders of programs: old, new
-	accepted map[string]correction
+// The deployments of a site.
+const (
+	oldSide = iota
+	newSide
+	upgradedSide // runs the old build until site.install
+	sideCount
+)
 
-	sides       [2]*deployment
+var sideLabels = [sideCount]string{"old", "new", "upgraded"}
+
+// site is one kind of site, deployed once for each side. Its methods do the same to all deployments, so that they get
+// identical messages, including the timestamps.
+type site struct {
+	t         *testing.T
+	name      string
+	builds    [2]string // folders of programs: old, new
+	accepted  map[string]correction
+	attempt   string                     // "run" or "rerun"
+	cassandra *devservices.CassandraNode // only of the bus site
+
+	sharesBroker bool // devices use the broker of the MQTT sink
+
+	sides       [sideCount]*deployment
+	upgraded    bool
 	values      map[string]string // of the new build, by the key of the observation
 	differences map[string]string // by the key of the observation
 }
 
-// deployment is a site's processes of one build.
+// deployment is a site's processes of one side.
 type deployment struct {
 	t        *testing.T
-	label    string // "old" or "new"
+	label    string // see sideLabels
 	programs string
 	dir      string
 	addr     string
 	node     *process // signalbox-core, or signalbox up
 	gateways map[string]*gateway
 	outputs  *devservices.Broker // of the MQTT sink
+	consumer *subscriber         // of outputs
 	phone    *webhook
 }
 
@@ -56,8 +73,16 @@ type gateway struct {
 	devices paho.Client
 }
 
-// both runs a step on the two deployments at the same time.
-func (s *site) both(step func(*deployment)) {
+// compared leaves out the upgraded side while it still runs the old build.
+func (s *site) compared() []*deployment {
+	if s.upgraded {
+		return s.sides[:]
+	}
+	return s.sides[:upgradedSide]
+}
+
+// each runs a step on all deployments at the same time.
+func (s *site) each(step func(*deployment)) {
 	s.t.Helper()
 	var running sync.WaitGroup
 	for _, d := range s.sides {
@@ -69,14 +94,16 @@ func (s *site) both(step func(*deployment)) {
 	}
 }
 
-// prepare copies the site's files, and writes core.yaml. In settings, SIDE stands for "old" or "new", and DIR for the
-// folder of the deployment.
+// prepare copies the site's files, and writes core.yaml. In settings, SIDE stands for the label of the
+// deployment, and DIR for its folder.
 func (s *site) prepare(retainedTables, settings string) {
 	t := s.t
 	t.Helper()
-	for i, label := range []string{"old", "new"} {
-		d := &deployment{t: t, label: label, programs: s.builds[i], dir: t.TempDir(), gateways: map[string]*gateway{}}
+	programs := [sideCount]string{s.builds[oldSide], s.builds[newSide], s.builds[oldSide]}
+	for i, label := range sideLabels {
+		d := &deployment{t: t, label: label, programs: programs[i], dir: t.TempDir(), gateways: map[string]*gateway{}}
 		d.addr, d.outputs, d.phone = devservices.FreeAddress(t), devservices.Mosquitto(t), newWebhook(t)
+		d.consumer = subscribeToAll(t, d.outputs)
 		if err := os.CopyFS(d.path("site"), os.DirFS(filepath.Join("testdata/comparison", s.name))); err != nil {
 			t.Fatal(err)
 		}
@@ -91,8 +118,8 @@ func (s *site) prepare(retainedTables, settings string) {
 func (s *site) startUp(retainedTables string) {
 	s.t.Helper()
 	s.prepare(retainedTables, "")
-	s.both(func(d *deployment) {
-		d.write("site/edge.yaml", d.addGateway(s.name))
+	s.each(func(d *deployment) {
+		d.write("site/edge.yaml", s.addGateway(d, s.name, "site/edge.yaml"))
 		d.node = d.start("up", "signalbox", "up", d.path("site"))
 		d.awaitAgent(s.name)
 	})
@@ -102,30 +129,40 @@ func (s *site) startUp(retainedTables string) {
 func (s *site) startCore(retainedTables, settings string, agents ...string) {
 	s.t.Helper()
 	s.prepare(retainedTables, settings)
-	s.both(func(d *deployment) {
+	s.each(func(d *deployment) {
 		d.node = d.start("core", "signalbox-core", "--config", d.path("site/core.yaml"), "--data-dir", d.path("core"))
 		d.awaitNode()
 		if status, out := d.cli("apply", "site/pipeline.sql", "site/rules.yaml", "site/receivers.yaml"); status != 0 {
 			d.t.Fatalf("%s build: apply: %s", d.label, out)
 		}
-		for _, name := range agents {
-			config := d.write(name+".yaml", d.addGateway(name))
-			g := d.gateways[name]
-			g.link = &local.Link{Nodes: []string{d.addr}}
-			g.agent = d.start(name, "signalbox-edge",
-				"--config", config, "--core", relay(d.t, g.link), "--data-dir", d.path(name))
-			d.awaitAgent(name)
-		}
+	})
+	for _, name := range agents {
+		s.startAgent(name, "site/edge.yaml")
+	}
+}
+
+func (s *site) startAgent(name, mappings string) {
+	s.t.Helper()
+	s.each(func(d *deployment) {
+		config := d.write(name+".yaml", s.addGateway(d, name, mappings))
+		g := d.gateways[name]
+		g.link = &local.Link{Nodes: []string{d.addr}}
+		g.agent = d.start(name, "signalbox-edge",
+			"--config", config, "--core", relay(d.t, g.link), "--data-dir", d.path(name))
+		d.awaitAgent(name)
 	})
 }
 
-// addGateway starts a broker for devices, and returns the configuration of its agent.
-func (d *deployment) addGateway(name string) string {
-	g := &gateway{broker: devservices.Mosquitto(d.t)}
+// addGateway connects devices to a broker, and returns the configuration of their agent, with a file of mappings.
+func (s *site) addGateway(d *deployment, name, mappings string) string {
+	g := &gateway{broker: d.outputs}
+	if !s.sharesBroker {
+		g.broker = devservices.Mosquitto(d.t)
+	}
 	g.connect(d.t)
 	d.gateways[name] = g
 	return fmt.Sprintf("agent: %s\ncore: [%q]\nhttp: ''\nmax_backoff: 1s\nmqtt: {brokers: [%q], max_backoff: 1s}\n%s",
-		name, d.addr, g.broker.URL, d.read("site/edge.yaml"))
+		name, d.addr, g.broker.URL, d.read(mappings))
 }
 
 func (g *gateway) connect(t *testing.T) {
@@ -160,12 +197,17 @@ func (d *deployment) start(name, program string, args ...string) *process {
 	return p
 }
 
-// cli runs signalbox in the folder of the deployment.
+// cli runs a command against the node.
 func (d *deployment) cli(args ...string) (status int, output string) {
+	return d.signalbox(slices.Concat(args, []string{"--core", d.addr})...)
+}
+
+// signalbox runs that program in the folder of the deployment.
+func (d *deployment) signalbox(args ...string) (status int, output string) {
 	ctx, cancel := context.WithTimeout(d.t.Context(), patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, filepath.Join(d.programs, "signalbox"), args...)
-	cmd.Args, cmd.Dir = append(cmd.Args, "--core", d.addr), d.dir
+	cmd.Dir = d.dir
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
 		d.t.Fatal(err)
@@ -203,15 +245,15 @@ func (d *deployment) awaitTrue(query string) {
 // await waits for something that every build must reach. See awaitTrue.
 func (s *site) await(format string, args ...any) {
 	s.t.Helper()
-	s.both(func(d *deployment) { d.awaitTrue(fmt.Sprintf(format, args...)) })
+	s.each(func(d *deployment) { d.awaitTrue(fmt.Sprintf(format, args...)) })
 }
 
 // awaitNotified waits for a notification that every build must send.
 func (s *site) awaitNotified(rule, device, status string) {
 	s.t.Helper()
-	s.both(func(d *deployment) {
+	s.each(func(d *deployment) {
 		eventually(d.t, "a notification of the "+d.label+" build", func(context.Context) error {
-			if _, found := d.phone.first(rule, device, status); !found {
+			if !d.phone.got(rule, device, status) {
 				return fmt.Errorf("%s is not %s for %s", rule, status, device)
 			}
 			return nil
@@ -222,7 +264,7 @@ func (s *site) awaitNotified(rule, device, status string) {
 // awaitSinks waits until the sinks have taken everything. A sink that failed may pause before it tries again.
 func (s *site) awaitSinks() {
 	s.t.Helper()
-	s.both(func(d *deployment) {
+	s.each(func(d *deployment) {
 		eventually(d.t, "the sinks of the "+d.label+" build", func(ctx context.Context) error {
 			status, err := client.New(d.addr).Status(ctx)
 			if err != nil {
@@ -240,13 +282,13 @@ func (s *site) awaitSinks() {
 
 // write puts a file into the folder in which commands run.
 func (s *site) write(name, text string) {
-	s.both(func(d *deployment) { d.write(name, text) })
+	s.each(func(d *deployment) { d.write(name, text) })
 }
 
 // edit replaces a text in the site's pipeline.sql.
 func (s *site) edit(from, to string) {
 	s.t.Helper()
-	s.both(func(d *deployment) {
+	s.each(func(d *deployment) {
 		text := d.read("site/pipeline.sql")
 		if !strings.Contains(text, from) {
 			d.t.Fatalf("pipeline.sql lacks %q", from)
@@ -258,31 +300,92 @@ func (s *site) edit(from, to string) {
 // run runs a command, and compares its exit status.
 func (s *site) run(name string, args ...string) {
 	s.t.Helper()
-	var statuses [2]int
-	var outputs [2]string
+	var statuses [sideCount]any
+	var outputs [sideCount]string
 	var running sync.WaitGroup
 	for i, d := range s.sides {
 		running.Go(func() { statuses[i], outputs[i] = d.cli(args...) })
 	}
 	running.Wait()
 	key := s.name + "/status of " + name
-	s.values[key] = brief(statuses[1])
-	if err := judge(key, statuses[0], statuses[1], s.accepted); err != nil {
-		s.record(map[string]string{key: fmt.Sprintf("%v\nold output: %s\nnew output: %s", err, outputs[0], outputs[1])})
+	s.values[key] = brief(statuses[newSide])
+	if err := judge(key, statuses[:len(s.compared())], s.accepted); err != nil {
+		s.record(map[string]string{key: fmt.Sprintf("%v\noutput of %v: %q", err, sideLabels, outputs)})
 	}
 }
 
 // stopNode ends the node with SIGTERM or SIGKILL.
 func (s *site) stopNode(signal syscall.Signal) {
-	s.both(func(d *deployment) { d.node.signal(signal) })
+	s.each(func(d *deployment) { d.node.signal(signal) })
 }
 
 func (s *site) startNode() {
 	s.t.Helper()
-	s.both(func(d *deployment) {
+	s.each(func(d *deployment) {
 		d.node.start()
 		d.awaitNode()
 	})
+	if s.upgraded {
+		s.awaitLevel()
+	}
+}
+
+// upgrade restarts all processes. The upgraded side goes on with the new build.
+func (s *site) upgrade() {
+	s.t.Helper()
+	s.stopNode(syscall.SIGTERM)
+	s.install()
+	s.startNode()
+}
+
+// install gives the upgraded side the new build while the nodes are stopped, and restarts the agents of all sides.
+func (s *site) install() {
+	s.t.Helper()
+	s.upgraded = true
+	s.sides[upgradedSide].programs = s.builds[newSide]
+	s.each(func(d *deployment) {
+		d.node.bin = filepath.Join(d.programs, filepath.Base(d.node.bin))
+		for _, g := range d.gateways {
+			if g.agent != nil {
+				g.agent.signal(syscall.SIGTERM)
+				g.agent.bin = filepath.Join(d.programs, "signalbox-edge")
+				g.agent.start()
+			}
+		}
+	})
+}
+
+// awaitLevel waits until the upgraded side works at the feature level of the new build.
+func (s *site) awaitLevel() {
+	s.t.Helper()
+	eventually(s.t, "the new feature level", func(ctx context.Context) error {
+		want, err := client.New(s.sides[newSide].addr).Status(ctx)
+		if err != nil {
+			return err
+		}
+		got, err := client.New(s.sides[upgradedSide].addr).Status(ctx)
+		if err == nil && got.Level != want.Level {
+			return fmt.Errorf("it is %d instead of %d", got.Level, want.Level)
+		}
+		return err
+	})
+}
+
+// replaceDisk takes a backup, and restores it into an empty data directory.
+func (s *site) replaceDisk() {
+	s.t.Helper()
+	s.run("backup", "backup", "backups")
+	s.stopNode(syscall.SIGTERM)
+	s.each(func(d *deployment) {
+		backups, _ := filepath.Glob(d.path("backups/*.zst")) // the pattern is well formed
+		if err := os.RemoveAll(d.path("core")); err != nil {
+			d.t.Fatal(err)
+		}
+		if status, out := d.signalbox(append([]string{"restore", "--data-dir", "core"}, backups...)...); status != 0 {
+			d.t.Fatalf("%s build: restore: %s", d.label, out)
+		}
+	})
+	s.startNode()
 }
 
 // fields are those of a JSON message. A time is sent in Unix milliseconds.
@@ -371,10 +474,14 @@ func newWebhook(t *testing.T) *webhook {
 	return w
 }
 
-func (w *webhook) of(rule string) (alerts []notified) {
+func (w *webhook) all() []notified {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, a := range w.alerts {
+	return slices.Clone(w.alerts)
+}
+
+func (w *webhook) of(rule string) (alerts []notified) {
+	for _, a := range w.all() {
 		if a.Labels["alertname"] == rule {
 			alerts = append(alerts, a)
 		}
@@ -382,11 +489,8 @@ func (w *webhook) of(rule string) (alerts []notified) {
 	return alerts
 }
 
-func (w *webhook) first(rule, device, status string) (alert notified, found bool) {
-	for _, a := range w.of(rule) {
-		if a.Labels["id"] == device && a.Status == status {
-			return a, true
-		}
-	}
-	return notified{}, false
+func (w *webhook) got(rule, device, status string) bool {
+	return slices.ContainsFunc(w.of(rule), func(a notified) bool {
+		return a.Labels["id"] == device && a.Status == status
+	})
 }

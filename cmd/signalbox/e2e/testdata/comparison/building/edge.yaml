@@ -34,3 +34,10 @@ mappings:
     columns:
       - {name: id, from: "{id}"}
       - {name: open, from: "$.open", type: BOOLEAN}
+  - topic: "{wing}/{floor}/{id}"
+    format: json
+    stream: room
+    time: {from: $.ts}
+    columns:
+      - {name: id, from: "{id}"}
+      - {name: co2, from: "$.co2", type: BIGINT}

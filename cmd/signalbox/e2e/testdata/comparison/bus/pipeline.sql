@@ -1,7 +1,7 @@
 CREATE STREAM bus (time TIMESTAMP, id STRING, route STRING, passengers BIGINT, capacity BIGINT)
 OPTIONS (key 'id');
 
-CREATE STREAMING TABLE route_load AS
+CREATE STREAMING TABLE route_load OPTIONS (retention '3 days') AS
 SELECT window.start AS start, route, count(*) AS readings, max(passengers) AS peak
 FROM STREAM bus WATERMARK time DELAY OF INTERVAL 2 SECONDS
 GROUP BY window(time, '10 seconds'), route;

@@ -13,3 +13,10 @@ mappings:
     columns:
       - {name: id, from: "{id}"}
       - {name: kwh, from: "$.kwh", type: DOUBLE}
+  - topic: "receipt/{id}"
+    format: json
+    stream: receipt
+    time: {from: $.ts}
+    columns:
+      - {name: id, from: "{id}"}
+      - {name: wh, from: "$.wh", type: BIGINT}

@@ -1,0 +1,1 @@
+CREATE TABLE stops (name STRING, lat DOUBLE, lon DOUBLE);
