@@ -9,7 +9,7 @@ const (
 	// minEarlyBytes of log come before an early snapshot, so that a small site takes none, even on a slow machine.
 	minEarlyBytes = 16 << 20
 	// earlyShare is what early snapshots may add to disk writes, as a share of the log.
-	earlyShare = 0.2
+	earlyShare = 0.3
 	// progressEvery is the interval between reports of a replay. A shorter replay is not reported.
 	progressEvery = 3 * time.Second
 )

@@ -15,7 +15,7 @@ func TestWhenASnapshotIsDue(t *testing.T) {
 		entries         uint64
 	}{
 		{"a fleet", 5 * time.Second, 5 * ms, 40 * kB, 5 * mB, 1000},
-		{"a fleet with much state", 5 * time.Second, 5 * ms, 40 * kB, 64 * mB, 4000},
+		{"a fleet with much state", 5 * time.Second, 5 * ms, 40 * kB, 96 * mB, 4000},
 		{"a fleet that wants few writes", 0, 5 * ms, 40 * kB, 5 * mB, 8000},
 		{"a quick replay", 5 * time.Second, ms / 2, 40 * kB, 5 * mB, 8000},
 		{"a shop on a slow machine", 5 * time.Second, 20 * ms, kB, 50 * kB, 8000},
