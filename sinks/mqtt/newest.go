@@ -70,7 +70,7 @@ func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
 				if !older || !known {
 					vacated[topic] = true
 				}
-			case older && b.Backfill && b.Revisions[j] <= 1: // it is no news, and there may be millions
+			case older && b.Backfill && !mayReviseTotal(b, j): // it is no news, and there may be millions
 			case older:
 				list = append(list, rowMessage(topic, b, j, false))
 			default:
@@ -84,6 +84,10 @@ func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
 	}
 	return append(list, s.successors(&batches[len(batches)-1], vacated)...)
 }
+
+// mayReviseTotal reports a row of a window or group of which subscribers may have an earlier value. The revision alone
+// does not tell: a job gives all rows of an existing table at least the second.
+func mayReviseTotal(b *sinks.Batch, i int) bool { return len(b.Table.Key) > 0 && b.Revisions[i] > 1 }
 
 func rowMessage(topic string, b *sinks.Batch, i int, retained bool) message {
 	return message{topic: topic, payload: rowPayload(b, i), retained: retained, inSeries: !hasRowPerTopic(&b.Table)}

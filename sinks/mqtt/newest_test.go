@@ -116,3 +116,17 @@ func TestASubscriberGetsEveryRow(t *testing.T) {
 		}
 	}
 }
+
+func TestAnImportPublishesOldTotalsButNoOldReadings(t *testing.T) {
+	schema := &column.Schema{Fields: []column.Field{{Name: "time", Type: column.Of(column.Timestamp)}}}
+	for want, key := range map[int][]string{1: nil, 2: {"time"}} {
+		s := openTest(t, Options{Brokers: []string{"tcp://127.0.0.1:1"}, Tables: []string{"t"}}) // it never connects
+		b := sinks.Batch{Table: sinks.Table{Name: "t", Schema: schema, Key: key, Time: "time"}, Backfill: true,
+			Rows: column.NewBatch(schema, 2), IDs: [][16]byte{{1}, {2}}, Revisions: []uint32{2, 2}}
+		b.Rows.AppendRow(column.I64(9))
+		b.Rows.AppendRow(column.I64(1))
+		if got := len(s.rowMessages([]sinks.Batch{b})); got != want {
+			t.Errorf("key %v: %d messages, want %d", key, got, want)
+		}
+	}
+}
