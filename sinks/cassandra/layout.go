@@ -2,9 +2,12 @@ package cassandra
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/gocql/gocql"
 
 	"signalbox/engine/column"
 	"signalbox/sinks"
@@ -87,7 +90,8 @@ type layout struct {
 	bucket    time.Duration // as recorded; 0 = that of the settings
 	others    []*layout     // its other versions with the same primary key
 	unlimited bool          // the server has refused its TTL, or its default TTL is that of an earlier query
-	rowTTL    int64         // seconds; stands in for a default TTL that the sink could not put back
+
+	fewWindows bool // the server has refused its options, see compactionSpan
 }
 
 // layoutOf maps a result table. Rows that are ordered in time are partitioned
@@ -199,33 +203,41 @@ func (l *layout) create(o SchemaOptions) string {
 	if l.expires && (o.TTL > 0 || l.retention > 0) {
 		size, unit := compactionWindow(l.compactionSpan(o))
 		fmt.Fprintf(&b, "default_time_to_live = %d\n  AND compaction = {'class': 'TimeWindowCompactionStrategy', 'compaction_window_unit': '%s', 'compaction_window_size': %d}\n  AND ",
-			l.tableTTL(o), unit, size)
+			o.defaultTTL(), unit, size)
 	}
 	comment := "signalbox: " + l.comment
 	if l.expires {
-		comment += record(o.Bucket, l.window(o), l.tableTTL(o), o)
+		comment += record(o.Bucket, l.window(o), o)
 	}
 	fmt.Fprintf(&b, "comment = %s", literal(comment))
 	return b.String()
 }
 
-// compactionSpan is the time to live that decides the compaction window.
-func (l *layout) compactionSpan(o SchemaOptions) time.Duration { return cmp.Or(l.retention, o.TTL) }
+// maxWidening is how much larger than the retention asks for a window may be, for the sake of a portable schema.
+const maxWidening = 3
 
-// maxWindows is how many compaction windows ScyllaDB lets a table's default TTL span.
-const maxWindows = 50
+// compactionSpan is the time to live that decides the compaction window. ScyllaDB refuses a table whose default TTL
+// spans more than 50 windows. But a window frees its disk only as a whole, so that limit yields to a much shorter
+// retention, unless the server insists.
+func (l *layout) compactionSpan(o SchemaOptions) time.Duration {
+	if l.retention == 0 {
+		return o.TTL
+	}
+	portable := max(l.retention, time.Duration(o.defaultTTL())*time.Second/50*30)
+	if l.fewWindows || portable/maxWidening <= l.retention {
+		return portable
+	}
+	return l.retention
+}
 
-// tableTTL is the table's default_time_to_live. Where a short retention makes the windows too small for cassandra.ttl,
-// the table has none: its rows carry their own, and a shorter default would lose rows once the retention is removed.
-func (l *layout) tableTTL(o SchemaOptions) int64 {
-	hours, unit := compactionWindow(l.compactionSpan(o))
-	if unit == "DAYS" {
-		hours *= 24
+// widenAfter reports whether a failed CREATE or ALTER is worth repeating, with the larger window that l now has.
+func (l *layout) widenAfter(err error) bool {
+	var request gocql.RequestError
+	if l.fewWindows || !errors.As(err, &request) || request.Code() != gocql.ErrCodeConfig {
+		return false
 	}
-	if l.retention > 0 && o.defaultTTL() > maxWindows*hours*3600 {
-		return 0
-	}
-	return o.defaultTTL()
+	l.fewWindows = true
+	return true
 }
 
 // compactionWindow cuts the time to live into at most about 30 windows: each

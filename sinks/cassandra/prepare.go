@@ -25,7 +25,10 @@ func (s *Sink) Prepare(ctx context.Context, tables []sinks.Table) error {
 		if _, later := sinks.FailedTable(err); err != nil && !later { // the first alert reports it
 			return err
 		}
-		for i := range tables {
+		for i, t := range tables {
+			maps.DeleteFunc(s.tables, func(d definition, _ *layout) bool { // so that an undo is reconciled too
+				return d.table == t.Name && d.retention != t.Retention
+			})
 			if _, err := s.follow(ctx, &tables[i]); err != nil {
 				return err
 			}
@@ -54,9 +57,6 @@ func (s *Sink) follow(ctx context.Context, t *sinks.Table) (*layout, error) {
 	if t.Schema == nil {
 		return nil, fmt.Errorf("%w: table %s has no schema", sinks.ErrPermanent, t.Name)
 	}
-	maps.DeleteFunc(s.tables, func(d definition, _ *layout) bool { // so that an undo is reconciled too
-		return d.table == t.Name && d.retention != t.Retention
-	})
 	l, err := s.place(ctx, layoutOf(t))
 	if err == nil {
 		s.tables[key] = l
@@ -101,7 +101,11 @@ func (s *Sink) place(ctx context.Context, l *layout) (*layout, error) {
 		clear(s.tables) // they do not know this version
 		found = l.version(len(versions) + 1)
 		found.others = sameKey
-		return found, s.alter(ctx, found.create(s.opt.SchemaOptions))
+		err := s.alter(ctx, found.create(s.opt.SchemaOptions))
+		if found.widenAfter(err) {
+			err = s.alter(ctx, found.create(s.opt.SchemaOptions))
+		}
+		return found, err
 	}
 	found.others = slices.DeleteFunc(sameKey, func(other *layout) bool { return other == found })
 	s.reconcile(ctx, found, current)

@@ -44,9 +44,6 @@ func (l *layout) usingTTL() string {
 	if l.unlimited {
 		return " AND TTL 0"
 	}
-	if l.rowTTL > 0 {
-		return fmt.Sprintf(" AND TTL %d", l.rowTTL)
-	}
 	if !l.expires || l.retention == 0 {
 		return ""
 	}

@@ -55,29 +55,15 @@ func (v stored) keyColumns(kind string) (names []string) {
 
 // The comment of a table with buckets ends in a record of their size, and of the TTL and compaction window that
 // Signalbox last asked for. A table that has others was changed by its owner. The window is left out if it is that of
-// the TTL. omitted_ttl is the default TTL that the table would have without its retention, see tableTTL. Newer parts
-// come first, so that earlier releases still find the rest.
-var (
-	recordSyntax  = regexp.MustCompile(`(?:; omitted_ttl=\d+)?(?:; window=(\d+ \w+))?; bucket=(\S+) ttl=(\d+)$`)
-	omittedSyntax = regexp.MustCompile(`; omitted_ttl=(\d+);.* ttl=0$`)
-)
+// the TTL. It comes first, so that 0.4.0 still finds the rest.
+var recordSyntax = regexp.MustCompile(`(?:; window=(\d+ \w+))?; bucket=(\S+) ttl=(\d+)$`)
 
-func record(bucket time.Duration, window string, ttl int64, o SchemaOptions) (text string) {
-	if ttl != o.defaultTTL() {
-		text = fmt.Sprint("; omitted_ttl=", o.defaultTTL())
+func record(bucket time.Duration, window string, o SchemaOptions) string {
+	text := fmt.Sprintf("; bucket=%s ttl=%d", bucket, o.defaultTTL())
+	if window != "" && window != windowOfTTL(o.defaultTTL()) {
+		return "; window=" + window + text
 	}
-	if window != "" && window != windowOfTTL(ttl) {
-		text += "; window=" + window
-	}
-	return text + fmt.Sprintf("; bucket=%s ttl=%d", bucket, ttl)
-}
-
-// omittedTTL returns 0 unless the table has no default TTL because of a short retention.
-func (v stored) omittedTTL() (seconds int64) {
-	if m := omittedSyntax.FindStringSubmatch(v.comment); m != nil && v.ttl == 0 {
-		seconds, _ = strconv.ParseInt(m[1], 10, 64)
-	}
-	return seconds
+	return text
 }
 
 // window is the compaction window that fits the retention, such as "3 DAYS"; "" = rows never expire.
@@ -118,8 +104,7 @@ func (v stored) recordedWindow() string {
 func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 	_, ownTTL := v.recorded()
 	l.unlimited = !l.expires && v.ttl == ownTTL
-	window, want := v.window(), l.window(s.opt.SchemaOptions)
-	ownsWindow := window != "" && window == v.recordedWindow()
+	ownsWindow := v.window() != "" && v.window() == v.recordedWindow()
 	onlyRowTTLs := !l.ages && l.retention != 0 && !ownsWindow // it may be older than its retention
 	if !l.expires || onlyRowTTLs {
 		return
@@ -131,11 +116,7 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 		notices = append(notices, fmt.Sprintf("It keeps its bucket of %s; cassandra.bucket applies to new tables.", bucket))
 	}
 	var kept, unapplied []string
-	ownsTTL, resizes := v.ttl == ownTTL, ownsWindow && window != want
-	if ownsTTL && (resizes || v.ttl != ttl) { // otherwise the server has accepted what it has
-		ttl = l.tableTTL(s.opt.SchemaOptions)
-	}
-	setTTL := fmt.Sprint("default_time_to_live = ", ttl)
+	setTTL, ownsTTL := fmt.Sprint("default_time_to_live = ", ttl), v.ttl == ownTTL
 	switch {
 	case v.ttl == ttl:
 	case ownsTTL:
@@ -143,6 +124,10 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 	default:
 		kept = append(kept, describeTTL(v.ttl, ttl))
 		unapplied = append(unapplied, setTTL)
+	}
+	window, want := v.window(), l.window(s.opt.SchemaOptions)
+	if window != "" && window == windowText(l.retention) && !l.fewWindows { // this server accepts it
+		want = window
 	}
 	followsKeptTTL := kept != nil && l.retention == 0
 	switch {
@@ -160,14 +145,17 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 		notices = append(notices, kept...)
 		notices = append(notices, "To follow the settings instead, run: "+alter+strings.Join(unapplied, " AND ")+";")
 	}
-	comment := recordSyntax.ReplaceAllString(v.comment, "") + record(bucket, want, ttl, s.opt.SchemaOptions)
+	comment := recordSyntax.ReplaceAllString(v.comment, "") + record(bucket, want, s.opt.SchemaOptions)
 	if comment != v.comment {
 		options = append(options, "comment = "+literal(comment))
 	}
-	if statement := alter + strings.Join(options, " AND "); len(options) > 0 && s.alter(ctx, statement) != nil {
-		notices = append(notices, "To apply and record its ttl and bucket settings, run: "+statement+";")
-		if l.retention == 0 && ttl != 0 {
-			l.rowTTL = v.omittedTTL()
+	if statement := alter + strings.Join(options, " AND "); len(options) > 0 {
+		switch err := s.alter(ctx, statement); {
+		case l.widenAfter(err):
+			s.reconcile(ctx, l, v)
+			return
+		case err != nil:
+			notices = append(notices, "To apply and record its ttl and bucket settings, run: "+statement+";")
 		}
 	}
 	s.notices.Delete(v.name)

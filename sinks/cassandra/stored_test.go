@@ -84,12 +84,9 @@ func changedSettings(t *testing.T, o Options, reader *gocql.Session) {
 		"default_time_to_live = 157680000 AND " + strings.NewReplacer("HOURS", "DAYS", "6", "37").Replace(tuned))
 	retention, o.TTL = 2*day, 1825*day
 	write(2*day, "2", "")
-	o.AutoSchema = false
-	write(2*day, "2", "")
-	retention = 0
-	write(1825*day, "2", "default_time_to_live = 157680000")
+	retention, o.AutoSchema = 0, false
+	write(1825*day, "2", "ALTER TABLE") // the default TTL has stayed
 	o.AutoSchema = true
-	write(1825*day, "61", "")
 
 	retention, o.TTL = 0, 6900*day
 	write(0, "230", "without a TTL")
@@ -146,12 +143,22 @@ func TestAPurgeComparesNumericKeysByValue(t *testing.T) {
 	}
 }
 
-func TestWindowsFitTheRetentionAndTheDefaultTTLSpansAtMost50(t *testing.T) {
+type refusedOptions struct{ gocql.RequestError }
+
+func (refusedOptions) Code() int { return gocql.ErrCodeConfig }
+
+func TestWindowsFitTheRetentionUnlessTheServerAllowsOnly50(t *testing.T) {
 	for ttl := time.Hour; ttl < mostTTL; ttl += ttl / 7 {
 		l := layout{retention: time.Hour}
+		if got := l.window(SchemaOptions{TTL: ttl}); got != "1 HOURS" {
+			t.Errorf("a TTL of %s has windows of %s", ttl, got)
+		}
+		if l.widenAfter(errSchema) || !l.widenAfter(refusedOptions{}) || l.widenAfter(refusedOptions{}) {
+			t.Fatal("only the first refusal is worth another attempt")
+		}
 		size, unit := compactionWindow(l.compactionSpan(SchemaOptions{TTL: ttl}))
 		window := time.Duration(size) * map[string]time.Duration{"HOURS": time.Hour, "DAYS": 24 * time.Hour}[unit]
-		if window > l.retention || time.Duration(l.tableTTL(SchemaOptions{TTL: ttl}))*time.Second > 50*window {
+		if ttl/window > 50 {
 			t.Errorf("a TTL of %s has windows of %s", ttl, window)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gocql/gocql"
 
@@ -31,30 +30,6 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 	if len(batches) == 0 {
 		return ctx.Err()
 	}
-	for len(batches) > 0 {
-		n := untilRetentionChanges(batches)
-		if err := s.write(ctx, batches[:n]); err != nil {
-			return err
-		}
-		batches = batches[n:]
-	}
-	return nil
-}
-
-// untilRetentionChanges counts the batches that must be stored before a table's default TTL may be altered.
-func untilRetentionChanges(batches []sinks.Batch) int {
-	retentions := map[string]time.Duration{}
-	for i := range batches {
-		t := &batches[i].Table
-		if was, seen := retentions[t.Name]; seen && was != t.Retention {
-			return i
-		}
-		retentions[t.Name] = t.Retention
-	}
-	return len(batches)
-}
-
-func (s *Sink) write(ctx context.Context, batches []sinks.Batch) error {
 	return s.Use(ctx, func() error {
 		if slices.ContainsFunc(batches, func(b sinks.Batch) bool { return len(b.Alerts) > 0 }) {
 			if err := s.placeAlerts(ctx); err != nil {

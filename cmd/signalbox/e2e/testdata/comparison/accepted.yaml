@@ -10,7 +10,7 @@ differences:
     wrong: Rows that expire after 3 days get a compaction window of 15 days.
     now:
       - compaction: {compaction_window_size: "3", compaction_window_unit: HOURS}
-        default_time_to_live: 0 # each row has its own
+        default_time_to_live: 63072000
         gc_grace_seconds: 864000
   bus/stops:
     wrong: A GeoJSON file of points turns their positions NULL.
