@@ -72,7 +72,7 @@ func TestALateReadingDecidesThroughTables(t *testing.T) {
 		w.pass(15)
 		w.expectAlerts("a retained message, " + query)
 		w.readLate(3000, 70)
-		w.readLate(2000, 10)
+		w.readLate(2980, 10)
 		w.pass(15)
 		w.expectAlerts("an upload that ends well, " + query)
 		w.readLate(90, 70)

@@ -78,7 +78,7 @@ func (r *ruleState) devices(readings *column.Batch) (v view, named bool) {
 }
 
 // Supersede is Sight for verdicts. The last row that a filter has let through is not the newest of its key if the
-// device has readings from leftOut later. The end of a backlog still counts for the time recent.
+// upload goes on, or the device has readings from leftOut later. The end of a backlog still counts for the time recent.
 func (s *Set) Supersede(rule int, readings *column.Batch, leftOut, recent int64) {
 	r := s.rules[rule]
 	filtered := leftOut > 0 && !r.w.IsEvent() && readings.Schema.Time >= 0
@@ -93,7 +93,9 @@ func (s *Set) Supersede(rule int, readings *column.Batch, leftOut, recent int64)
 		}
 		x := r.keys[k].outage.verdict
 		exempt := x.cond != yes || !x.upload && later(x.at, recent) >= s.Oldest
-		if t := v.time.I64[i]; !exempt && t >= later(x.at, leftOut) {
+		t := v.time.I64[i]
+		continues := x.upload && t > x.at+sameMoment && t < s.Oldest
+		if !exempt && (continues || t >= later(x.at, leftOut)) {
 			r.update(k, func(a instance) { a.recovery.dropVerdict() })
 		}
 	}

@@ -94,7 +94,7 @@ func (x *recovery) conclude(a instance, now, noDataAfter int64, certified bool) 
 	r := reading{at: max(v.at, a.Last()), cond: v.cond, resolve: v.resolve, stored: &v.texts}
 	age, newestRow := max(0, now-r.at), rule.features().NewestRow
 	silent := later(r.at, noDataAfter) < now
-	passed := rule.w.IsEvent() && later(v.at, rule.w.Keep) < now
+	passed := rule.w.IsEvent() && later(v.at, rule.w.Keep) < now && !v.upload // admit has judged an upload
 	if v.cond == yes && (passed || silent && (!newestRow || rule.waitsFor(rule.agents[v.agent]))) {
 		return
 	}
