@@ -2,6 +2,7 @@ package notify
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"signalbox/engine/alert"
@@ -48,7 +49,7 @@ func (w *worker) escalates(t *alert.Transition, now time.Time) bool {
 			delete(w.told, t.ID)
 		}
 		fired := now
-		if inherited || t.From.On() {
+		if inherited || continues(t) {
 			fired = firedAt(t, now)
 		}
 		w.held[t.ID] = heldAlert{due: fired.Add(w.r.after), position: w.read, unsure: inherited}
@@ -56,10 +57,15 @@ func (w *worker) escalates(t *alert.Transition, now time.Time) bool {
 	return false
 }
 
+// continues reports a transition of an alert that has fired before.
+func continues(t *alert.Transition) bool {
+	return t.From.On() || strings.HasPrefix(t.Reason, alert.RenamedReason)
+}
+
 // firedAt estimates by the clock when an alert fired. Its own times are event times.
 func firedAt(t *alert.Transition, now time.Time) time.Time {
 	at := t.At
-	if t.Incident != nil && t.From.On() {
+	if t.Incident != nil && continues(t) {
 		at = cmp.Or(t.Incident.Fired, at)
 	}
 	if t.From != alert.Pending {

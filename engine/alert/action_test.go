@@ -144,3 +144,19 @@ func TestASilenceStartsLater(t *testing.T) {
 		}
 	}
 }
+
+func TestASilenceFollowsARenamedRule(t *testing.T) {
+	for _, match := range []string{"alertname=A", "alertname=~A|B", "id="} {
+		s := &scene{t: t}
+		s.run("rule")
+		s.run("0 read 70")
+		if match == "id=" {
+			match += s.set.Active()[0].ID
+		}
+		act(t, s.set, Action{Do: DoSilence, Match: []string{match}, For: 50 * second}, s.now)
+		s.run("1 rename")
+		if a := s.set.Active()[0]; a.Rule != "A2" || a.Silenced == nil {
+			t.Errorf("%s: %+v", match, a)
+		}
+	}
+}

@@ -2,6 +2,9 @@ package alert
 
 import "slices"
 
+// RenamedReason begins the reason of a transition that announces an alert under the new name of its rule.
+const RenamedReason = "the rule was renamed from "
+
 // renamedTo finds the new rule that differs from a removed one only in its name or group, or returns nil.
 func (s *Set) renamedTo(old *ruleState, next []*ruleState) *ruleState {
 	if !s.env.Features().RenamedRules {
@@ -27,11 +30,39 @@ func (r *ruleState) inherit(old *ruleState, at int64) {
 	r.c.url = old.c.url
 	r.adopt(old)
 	old.copyKeys()
+	r.inheritSilences(old)
 	r.updateAll(func(k *key) bool { return !k.Over() }, func(a instance) {
 		tx := a.texts()
-		tr := a.transition(&a.machine, tx, a.Announce(at, &r.w), "the rule was renamed from "+old.c.Name)
+		tr := a.transition(&a.machine, tx, a.Announce(at, &r.w), RenamedReason+old.c.Name)
 		tr.Incident = new(tx.incident(&a.machine))
 		a.label(&tr, &a.machine, tx)
 		a.publish(tr)
 	})
+}
+
+// inheritSilences copies the silences that select alerts by the former name, group or ID.
+func (r *ruleState) inheritSilences(old *ruleState) {
+	s := r.set
+	for _, x := range s.silences {
+		match, applies := slices.Clone(x.Match), true
+		for i, m := range match {
+			selects := func(r *ruleState) bool { return Matchers{m}.Match(r.c.Group, r.c.Name, nil) }
+			name, isName := map[string]string{RuleLabel: r.c.Name, GroupLabel: r.c.Group}[m.Name]
+			switch {
+			case isName && !selects(old):
+				applies = false
+			case isName && !selects(r):
+				match[i] = Matcher{Name: m.Name, Op: "=", Value: name}
+			case m.Name == alertIDMatcher && m.Op == "=":
+				if k := slices.IndexFunc(r.packed, func(key string) bool { return old.c.id(key) == m.Value }); k >= 0 {
+					match[i].Value = r.c.id(r.packed[k])
+				}
+			}
+		}
+		if applies && !slices.Equal(match, x.Match) && len(s.silences) < MaxSilences {
+			s.lastSilence++
+			x.ID, x.Match = s.lastSilence, match
+			s.silences = append(slices.Clip(s.silences), x)
+		}
+	}
 }
