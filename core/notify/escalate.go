@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/notify/service"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
 	"signalbox/engine/quantity"
@@ -41,7 +42,10 @@ func (w *worker) escalates(t *alert.Transition, now time.Time) bool {
 		return false
 	case !t.To.On():
 		delete(w.held, t.ID)
-		return t.From.On() && (sent || (inherited || h.unsure) && w.wasDue(t))
+		// A late all-clear makes an episode look short, and closing an unknown incident does no harm.
+		mayBeOpen := inherited && !isHeld && service.Incidents(w.r.kind)
+		mayBeKnown := (inherited || h.unsure) && w.wasDue(t)
+		return t.From.On() && (sent || mayBeOpen || mayBeKnown)
 	case t.From.On() && sent:
 		return t.Notifies()
 	case !isHeld || !t.From.On():
@@ -117,6 +121,20 @@ func (w *worker) release(now time.Time) {
 				w.again(a, now)
 				w.changes[a.ID].updated = now.Add(-w.r.wait) // it has waited long enough
 			}
+		}
+	}
+}
+
+// withdrawAcked holds the alerts again that were acknowledged while their escalation could not be delivered.
+func (w *worker) withdrawAcked() {
+	if w.r.after == 0 || w.failing.IsZero() || len(w.changes) == 0 {
+		return
+	}
+	active, _, _ := w.n.opts.State.Alerts(0)
+	for _, a := range active {
+		if n := w.changes[a.ID]; n != nil && n.reminds() && a.Acked != nil && !w.r.alertmanager() {
+			delete(w.changes, a.ID)
+			w.holdActive(&a, heldAlert{acked: true, unsure: true})
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package notify_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,4 +46,17 @@ func TestEscalation(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestEscalationWhileTheReceiverFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBuilding(t, "[{name: pager, after: 1m, "+pagerURL+"}]")
+		b.accepted = slices.Repeat([]time.Time{time.Now().Add(3 * time.Minute)}, eventsPerMinute)
+		b.leads(func() {
+			b.send(map[string]int64{"acked": 2, "ended": 2}, 2*time.Minute)
+			b.act(alert.DoAck, "acked")
+			b.send(map[string]int64{"ended": 0}, 5*time.Minute)
+		})
+		b.expectPages("|open close")
+	})
 }

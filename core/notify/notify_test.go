@@ -31,6 +31,7 @@ type world struct {
 	receivers  []ddl.Document
 	pages      []ddl.Document // nil = that of a shop
 	from       string         // what the rule reads
+	rules      []alert.Rule   // nil = TooWarm
 	active     []alert.Active
 	silences   alert.Silences
 	heartbeats int
@@ -120,6 +121,9 @@ func (w *world) set(change func()) {
 func (w *world) Ready() bool              { return true }
 func (w *world) Changed() <-chan struct{} { return nil }
 func (w *world) Rules() []alert.Rule {
+	if w.rules != nil {
+		return w.rules
+	}
 	return []alert.Rule{{Group: "cold", Name: "TooWarm", From: w.from, Expr: "temperature > -15", By: []string{"freezer"}, AbsentFor: 300e6}}
 }
 

@@ -47,6 +47,8 @@ func newBuilding(t *testing.T, receivers string) *building {
 		Rules: []ddl.File{{Text: `groups: [{name: g, rules: [
   {alert: Battery, from: m, by: [room], expr: level = 1, labels: {severity: warning}},
   {alert: Smoke, from: m, by: [room], expr: level = 2, labels: {severity: critical}},
+  {alert: Hot, from: m, by: [room], expr: level >= 70,
+    labels: {severity: '{{ if gt $value 90.0 }}critical{{ else }}warning{{ end }}'}},
   {alert: Door, from: m, by: [room], expr: level = 3, for: 1h, labels: {severity: critical}}]}]`}}})
 	if err == nil {
 		err = p.Commit()
@@ -54,6 +56,7 @@ func newBuilding(t *testing.T, receivers string) *building {
 	if err != nil {
 		t.Fatal(err)
 	}
+	b.rules = b.e.Rules()
 	b.network = phone(func(r *http.Request, body string) (int, string) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -117,7 +120,7 @@ func (b *building) send(levels map[string]int64, then time.Duration) {
 			b.t.Fatal(err)
 		}
 		for _, t := range out.Alerts {
-			if t.To == alert.Firing {
+			if t.To == alert.Firing && t.From != t.To {
 				b.fired = append(b.fired, t)
 			}
 		}
@@ -140,7 +143,11 @@ func (b *building) expectPages(want string) {
 	var got []string
 	b.set(func() {
 		for _, t := range b.fired {
-			got = append(got, strings.Join(b.events["pager "+t.ID], " "))
+			events := b.events["pager "+t.ID]
+			if !slices.Contains(events, "open") { // PagerDuty ignores the others
+				events = nil
+			}
+			got = append(got, strings.Join(events, " "))
 		}
 	})
 	if got := strings.Join(got, "|"); got != want {
@@ -219,6 +226,16 @@ func TestAnIncidentWithinQuietHoursPagesNobody(t *testing.T) {
 			b.send(map[string]int64{"a": 2, "b": 2}, time.Minute)
 			b.send(map[string]int64{"a": 0}, 5*time.Minute)
 		})
-		b.expectPages("close|open")
+		b.expectPages("|open")
+	})
+}
+
+func TestAnIncidentClosesAfterALowerSeverityAndAFailover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBuilding(t, "[{name: pager, match: [severity=critical], "+pagerURL+"}]")
+		for _, level := range []int64{95, 75, 0} {
+			b.leads(func() { b.send(map[string]int64{"a": level}, time.Minute) })
+		}
+		b.expectPages("open close")
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -66,6 +67,7 @@ type worker struct {
 	inherits    time.Time            // the changes are those that another leader had, which may have told what happened before; zero = they are new
 	told        map[string]bool      // the alerts of which the receiver may know that they fire
 	held        map[string]heldAlert // see escalate.go
+	varying     map[[2]string]bool   // by group and name: rules whose incidents can change their severity
 	partSize    int                  // the most alerts in a message, after one was too large; 0 = as usual
 	paged       bool                 // the last message had a critical alert
 	failing     time.Time            // since when no message arrives; zero = it works
@@ -108,6 +110,9 @@ func (w *worker) look(ctx context.Context, now time.Time) (more bool) {
 	if w.wake.Swap(false) {
 		w.retry = time.Time{}
 	}
+	if !quiet {
+		w.release(now)
+	}
 	switch {
 	case err != nil:
 	case w.r.heartbeat > 0:
@@ -120,7 +125,7 @@ func (w *worker) look(ctx context.Context, now time.Time) (more bool) {
 		err = w.ack(ctx, now)
 	case now.Before(w.retry) || quiet && !w.r.alertmanager():
 	default:
-		w.release(now)
+		w.withdrawAcked()
 		w.remind(now)
 		w.filterSilenced(quiet)
 		if len(w.changes) == 0 {
@@ -245,6 +250,11 @@ func (w *worker) begin(now time.Time) {
 // recall finds out what another leader has told: all that fires and was no secret when it began.
 func (w *worker) recall() {
 	w.found = 1
+	w.varying = map[[2]string]bool{}
+	templated := func(l alert.Label) bool { return l.Name == alert.SeverityLabel && strings.Contains(l.Value, "{{") }
+	for _, r := range w.n.opts.State.Rules() {
+		w.varying[[2]string{r.Group, r.Name}] = service.Incidents(w.r.kind) && slices.ContainsFunc(r.Labels, templated)
+	}
 	active, _, _ := w.n.opts.State.Alerts(0)
 	for _, a := range active {
 		if w.r.after > 0 && a.State.On() && a.Acked != nil && a.Acked.At-a.Since < w.r.after.Microseconds() {
@@ -257,12 +267,21 @@ func (w *worker) recall() {
 
 // suppose notes that another leader may have told of an alert: it fired then, and was no secret when it began.
 func (w *worker) suppose(s alert.State, id, group, rule string, labels []alert.Label, since int64) {
-	if !s.On() || since >= w.inherits.UnixMicro() || !w.r.match.Match(group, rule, labels) {
+	if !s.On() || since >= w.inherits.UnixMicro() || !w.mayHaveMatched(group, rule, labels) {
 		return
 	}
 	if x := w.n.opts.State.Silences().Of(id, group, rule, labels); x == nil || since < x.Since {
 		w.told[id] = true
 	}
+}
+
+// mayHaveMatched also reports an alert that may have opened an incident with an earlier severity.
+func (w *worker) mayHaveMatched(group, rule string, labels []alert.Label) bool {
+	match := w.r.match
+	if w.varying[[2]string{group, rule}] {
+		match = slices.DeleteFunc(slices.Clone(match), func(m alert.Matcher) bool { return m.Name == alert.SeverityLabel })
+	}
+	return match.Match(group, rule, labels)
 }
 
 // again adds an alert to which nothing happened.
