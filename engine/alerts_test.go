@@ -9,6 +9,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
+	"signalbox/engine/ddl"
 )
 
 var fullRule = alert.Rule{Group: "capacity", Name: "BusFull", From: "bus", Expr: "passengers >= capacity", Value: "passengers", By: []string{"bus"}}
@@ -73,6 +74,21 @@ func TestAlertFiresResolvesAndSurvivesRestore(t *testing.T) {
 	old := busInput(5, base+600*second, row(4, 60), row(5, 10))
 	if got := transitions(apply(t, e, old)); !strings.Contains(got, "historical") {
 		t.Fatalf("an episode of ten minutes ago: %q", got)
+	}
+}
+
+func TestARuleOnOpenSlidingWindowsGetsAWarning(t *testing.T) {
+	for mode, want := range map[string]bool{"update": true, "append": false} {
+		e := newEngine(t, engine.DefaultOptions(), "CREATE STREAMING TABLE w OPTIONS (mode '"+mode+"') AS "+
+			"SELECT window.start AS time, count(*) AS n FROM STREAM bus WATERMARK time DELAY OF INTERVAL 1 SECOND "+
+			"GROUP BY window(time, '7 days', '1 day')")
+		p, err := e.Plan(ddl.Change{Rules: []ddl.File{{Text: "groups: [{name: g, rules: [{alert: A, from: w, expr: n > 9}]}]"}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(p.Steps[0].Warning, "sliding") != want {
+			t.Errorf("%s: %+v", mode, p.Steps)
+		}
 	}
 }
 

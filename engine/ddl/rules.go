@@ -88,7 +88,7 @@ func (p *planner) rule(r, old *Rule) *Rule {
 	}
 	switch {
 	case err == nil:
-		if s.Warning = cmp.Or(s.Warning, p.stale(&next), p.mixed(&next), next.Hidden()); same {
+		if s.Warning = cmp.Or(s.Warning, p.stale(&next), p.mixed(&next), next.Hidden(), p.sliding(&next)); same {
 			next.Suspended = old.Suspended
 		}
 		return &next
@@ -221,6 +221,27 @@ func (p *planner) stale(rule *Rule) string {
 	for _, name := range rule.Sources {
 		if r := p.next.Find(name); r != nil && r.Kind == KindStreaming && r.Query.Clock != nil && rule.Query.Clock == nil {
 			return "the table " + r.Name + " evaluates now() only when a row changes, so that this alert does not see time pass; use now() in expr, for example now() - time > INTERVAL 5 MINUTES"
+		}
+	}
+	return ""
+}
+
+// sliding warns about a rule whose keys have several open windows at a time.
+func (p *planner) sliding(rule *Rule) string {
+	isTime := func(f column.Field) bool { return f.Type.Kind == column.Timestamp }
+	if slices.ContainsFunc(rule.Query.Root.Schema().Fields[:len(rule.By)], isTime) {
+		return ""
+	}
+	for _, name := range rule.Sources {
+		r := p.next.Find(name)
+		if r == nil || r.Kind != KindStreaming || r.Query.Mode == plan.Append {
+			continue
+		}
+		for n := range plan.All(r.Query.Root) {
+			if w, ok := n.(*plan.TimeAssign); ok && w.Kind == plan.TimeWindow && w.Slide < w.Size {
+				return "the table " + r.Name + " has several open sliding windows, and only the newest, which has the " +
+					"fewest readings, decides this alert; use mode 'append' to judge whole windows"
+			}
 		}
 	}
 	return ""
