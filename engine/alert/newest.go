@@ -2,7 +2,6 @@ package alert
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"signalbox/engine/codec"
@@ -97,7 +96,11 @@ func (s *Set) Watch(agent string, now int64) {
 }
 
 func watchedFields(f *codec.Fields, watched map[string]int64) {
-	agents := slices.Sorted(maps.Keys(watched))
+	var agents []string
+	for agent := range watched { // unordered: sorted below
+		agents = append(agents, agent)
+	}
+	slices.Sort(agents)
 	codec.List(f, &agents, func(agent *string) {
 		since := watched[*agent]
 		if f.Pass(agent, &since); f.R != nil {
