@@ -142,6 +142,13 @@ const (
 	FeatureHealthDowntime Feature = 6
 	// FeatureEscalation adds the key after to receivers.
 	FeatureEscalation Feature = 6
+	// FeatureFarBehindAgents lets tables with allowed_lateness pass a clock: keep agent that trails by two minutes or
+	// more, and stay revisable for it. One that trails by less is no longer reported.
+	FeatureFarBehindAgents Feature = 6
+	// FeaturePreparedJoins announces a change, so that every node prepares the static sides of its joins beforehand.
+	FeaturePreparedJoins Feature = 6
+	// FeatureCostlyJoinKeys matches all rows of a static table whose join keys are too costly to compute at once.
+	FeatureCostlyJoinKeys Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.
