@@ -77,6 +77,18 @@ func (m *Machine) complete(x *Imports, step *completion.Step) error {
 	x.From = min(cmp.Or(x.From, step.Times.From), step.Times.From)
 	x.To = max(x.To, step.Times.To-1)
 	m.input.Batches = append(m.input.Batches, copies...)
-	m.deleteReadings(originals)
 	return nil
+}
+
+// deleteOriginals runs just before history gets the copies of an entry. If it ran with the item, an entry that is set
+// aside after a panic would lose the readings.
+func (m *Machine) deleteOriginals() {
+	for _, f := range slices.Backward(m.st.deleted) {
+		if f.UpTo+1 < m.st.index {
+			return
+		}
+		if len(f.Replaced) > 0 {
+			m.deleteReadings(f)
+		}
+	}
 }

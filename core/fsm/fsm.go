@@ -351,6 +351,7 @@ func (m *Machine) finish(run bool) any {
 			if engine.FeatureLaggingDeltas.At(s.level) {
 				m.opts.History.UseDeltas()
 			}
+			m.deleteOriginals()
 			m.opts.History.Add(&m.input, m.framesTo(len(m.input.Batches)))
 		}
 		m.keepForJobs()
