@@ -44,6 +44,9 @@ func (p *Plan) warnOfJoins(kind ddl.Kind, name string, root plan.Node) {
 	visit = func(n plan.Node) {
 		warning := ""
 		switch j, ok := n.(*plan.Join); {
+		case ok && len(j.Params) > 0: // its right side cannot be computed without a row of the left
+			visit(j.Left)
+			return
 		case !ok || !plan.IsStreaming(j):
 		case !plan.IsStreaming(j.Left) || !plan.IsStreaming(j.Right):
 			warning = p.comparisonWarning(j)

@@ -197,6 +197,15 @@ func TestCostlyKeysMatchToTheLastRow(t *testing.T) {
 	n.expect("t49", "s39", 39)
 }
 
+func TestACorrelatedSubqueryIsNotBuiltForAWarning(t *testing.T) {
+	n := newNode(t)
+	p := n.plan(`SELECT trip, count(*) AS seen FROM STREAM arrival GROUP BY trip;
+		CREATE STREAMING TABLE passed AS
+		SELECT trip, (SELECT max(at) FROM stop_times WHERE n < seen) AS x FROM STREAM result`, timetable(5, 0))
+	p.WarnOfCostlyJoins() // it must not panic
+	n.check(p.Commit())
+}
+
 // BenchmarkTimetable loads a million stop times, and joins the first arrival with them.
 func BenchmarkTimetable(b *testing.B) {
 	csv := timetable(25_000, 0)
