@@ -86,7 +86,9 @@ func (m *Machine) change(d []byte) error {
 		return err
 	}
 	s := m.st
-	if err = m.activate(&c); err == nil || s.level > engine.FirstLevel {
+	err = m.activate(&c)
+	m.announced = nil
+	if err == nil || s.level > engine.FirstLevel {
 		s.drop(c.Learn.State)
 		s.drop(c.Learn.Rows)
 	}
@@ -128,7 +130,6 @@ func (m *Machine) activate(c *Change) error {
 	if err := p.Commit(); err != nil {
 		return err
 	}
-	m.announced = nil
 	s.engine.PrepareJoins()
 	for _, t := range loaded {
 		if m.opts.History != nil {

@@ -25,3 +25,6 @@ func PlantMaximum(m *Machine) {
 		}
 	}
 }
+
+// HasAnnounced reports whether the machine keeps a prepared change.
+func HasAnnounced(m *Machine) bool { return m.announced != nil }

@@ -86,7 +86,8 @@ type Machine struct {
 	replacing   bool // this entry is a step of an import or a refresh
 	backfilling bool // or of an import or a backfill
 
-	announced *engine.Plan // keeps what was prepared for the next change; see PrepareItem
+	announced   *engine.Plan // keeps what was prepared for the next change; see PrepareItem
+	announcedAt int64        // log time
 }
 
 // state is everything that is replicated.
@@ -356,6 +357,7 @@ func (m *Machine) finish(run bool) any {
 		}
 		m.keepForJobs()
 	}
+	m.expireAnnounced()
 	m.account(out)
 	s.tracker.ParkingVerdicts(out.Parking)
 	changes := s.withBackfill(out.Changes)

@@ -1,6 +1,13 @@
 package fsm
 
-import "signalbox/engine"
+import (
+	"time"
+
+	"signalbox/engine"
+)
+
+// keepAnnounced is how long an announcement waits for its change while no job runs.
+const keepAnnounced = 10 * time.Minute
 
 // PrepareItem announces a change whose rows are uploaded. Each node then builds the static sides of its joins beside
 // the readings, so that the change finds them ready. It changes no replicated state: a node that has missed the
@@ -23,8 +30,17 @@ func (m *Machine) announce(d []byte) error {
 		}
 	}
 	m.announced = p
+	m.announcedAt = m.st.tick
 	go prepareJoins(p, c.Uploads, parts)
 	return nil
+}
+
+// expireAnnounced frees the rows of an apply that failed before it proposed its change.
+func (m *Machine) expireAnnounced() {
+	old := m.st.tick-m.announcedAt > keepAnnounced.Microseconds()
+	if m.announced != nil && old && len(m.st.jobs.List()) == 0 {
+		m.announced = nil
+	}
 }
 
 // prepareJoins gives up on any failure, because the change meets the same one and reports it.
