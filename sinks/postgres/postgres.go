@@ -46,6 +46,7 @@ type Sink struct {
 	cluster string // whose log this is
 	conn    *pgx.Conn
 	notices sync.Map // of string, by table
+	doubled sync.Map // of *doubledRows, by table
 }
 
 // Open makes the sink; it does not connect.

@@ -44,35 +44,77 @@ func (w *writer) noteLost(st *statements, b *sinks.Batch, i int) {
 func (w *writer) deleteLost(ctx context.Context) error {
 	lost := w.lost
 	w.lost = nil
-	run := func(tx pgx.Tx, verb string) (rows int64, err error) {
-		each := writer{sink: w.sink, tx: tx}
-		for _, l := range lost {
-			each.queue("rows from before a restore", verb+" "+l.from, l.args...)
-		}
-		return each.send(ctx)
-	}
-	if found, err := run(w.tx, "SELECT"); err != nil || found == 0 {
+	if found, err := w.onLost(ctx, w.tx, "SELECT", lost); err != nil || found == 0 {
 		return err
 	}
-	var deleted int64
+	var left int64
 	err := pgx.BeginFunc(ctx, w.tx, func(savepoint pgx.Tx) (err error) {
-		deleted, err = run(savepoint, "DELETE")
+		if _, err = w.onLost(ctx, savepoint, "DELETE", lost); err == nil {
+			left, err = w.onLost(ctx, savepoint, "SELECT", lost)
+		}
 		return err
 	})
 	table, why := lost[0].table, "a policy, rule or trigger keeps them"
+	known, _ := w.sink.doubled.LoadOrStore(table, &doubledRows{})
+	doubled := known.(*doubledRows)
 	switch {
 	case hasState(err, insufficientPrivilege, integrityViolation, raisedByTrigger, notSupported, wrongObjectState):
 		why = serverMessage(err)
 	case err != nil:
 		return err
-	case deleted > 0:
-		w.sink.notices.Delete(table)
+	case left == 0:
+		if w.areGone(ctx, doubled) {
+			w.sink.notices.Delete(table)
+		}
 		return nil
 	}
-	w.sink.notices.Store(table, fmt.Sprintf("PostgreSQL table %s has some readings twice, because their rows from "+
+	notice := fmt.Sprintf("PostgreSQL table %s has some readings twice, because their rows from "+
 		"before a restore cannot be deleted (%s). Allow DELETE on %s, then run signalbox refresh for those times.",
-		table, why, w.sink.qualified(table)))
+		table, why, w.sink.qualified(table))
+	doubled.rows = append(doubled.rows, lost...)
+	if doubled.tooMany || len(doubled.rows) > maxDoubled {
+		*doubled = doubledRows{tooMany: true}
+		notice += " They are too many to track, so this notice stays until the node restarts."
+	}
+	w.sink.notices.Store(table, notice)
 	return nil
+}
+
+// onLost selects or deletes rows, and returns their number.
+func (w *writer) onLost(ctx context.Context, tx pgx.Tx, verb string, lost []lostRows) (int64, error) {
+	each := writer{sink: w.sink, tx: tx}
+	for _, l := range lost {
+		each.queue("rows from before a restore", verb+" "+l.from, l.args...)
+	}
+	return each.send(ctx)
+}
+
+const (
+	maxDoubled      = 50_000 // rows that are tracked for one table
+	doubledPerCheck = 500
+)
+
+// doubledRows are the rows of a table that could not be deleted.
+type doubledRows struct {
+	rows    []lostRows
+	tooMany bool
+}
+
+// areGone reports whether all doubled rows have been deleted since. A failed check does not fail the write.
+func (w *writer) areGone(ctx context.Context, d *doubledRows) bool {
+	for some := range slices.Chunk(d.rows, doubledPerCheck) {
+		var left int64
+		err := pgx.BeginFunc(ctx, w.tx, func(savepoint pgx.Tx) (err error) {
+			left, err = w.onLost(ctx, savepoint, "SELECT", some)
+			return err
+		})
+		if err != nil || left > 0 {
+			return false
+		}
+		d.rows = d.rows[len(some):]
+	}
+	d.rows = nil
+	return !d.tooMany
 }
 
 // Notices implements sinks.Noticer.

@@ -44,10 +44,12 @@ func noRightToDelete(t *testing.T, fresh func() Options) {
 			}
 		}
 		write(5, "lost", 1, readings, "")
+		write(6, "other", 4, 2*readings, "")
 		run(t, owner, c.forbid)
-		write(11, "new", 2, 2*readings, "")
-		write(12, "lost", 3, 3*readings, c.notice)
+		write(11, "new", 2, 3*readings, "")
+		write(12, "lost", 3, 4*readings, c.notice)
 		run(t, owner, c.allow)
-		write(13, "lost", 3, 2*readings, "")
+		write(13, "other", 5, 4*readings, c.notice)
+		write(14, "lost", 3, 3*readings, "")
 	}
 }
