@@ -79,6 +79,7 @@ const maxInferBytes = 256 << 20
 
 func cassandraCommand() *cobra.Command {
 	o := config.Defaults[cassandra.SchemaOptions]()
+	var scylla bool
 	c := &cobra.Command{
 		Use:   "cassandra PIPELINE.sql …",
 		Short: "Write the CQL that creates keyspace and tables for a pipeline's results",
@@ -91,7 +92,11 @@ func cassandraCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for _, statement := range cassandra.Schema(tables, o) {
+			schema := cassandra.Schema
+			if scylla {
+				schema = cassandra.ScyllaSchema
+			}
+			for _, statement := range schema(tables, o) {
 				fmt.Fprintln(c.OutOrStdout(), statement+";")
 			}
 			return nil
@@ -102,6 +107,7 @@ func cassandraCommand() *cobra.Command {
 	f.StringVar(&o.Replication, "replication", o.Replication, "replication of the keyspace, as a CQL map")
 	config.DurationVar(f, &o.Bucket, "bucket", o.Bucket, "time span of one partition")
 	config.DurationVar(f, &o.TTL, "ttl", o.TTL, "retention of rows; negative = unlimited")
+	f.BoolVar(&scylla, "scylladb", false, "use at most 50 compaction windows per --ttl, as ScyllaDB requires")
 	return c
 }
 

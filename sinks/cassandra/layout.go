@@ -48,11 +48,18 @@ func (o SchemaOptions) Check() error {
 // Schema returns the CQL statements that create the keyspace and the tables for
 // these result tables, alerts and markers, in the order in which to run them. They
 // may be run again.
-func Schema(tables []sinks.Table, o SchemaOptions) []string {
+func Schema(tables []sinks.Table, o SchemaOptions) []string { return schemaFor(tables, o, false) }
+
+// ScyllaSchema is Schema with compaction windows that are large enough for ScyllaDB.
+func ScyllaSchema(tables []sinks.Table, o SchemaOptions) []string { return schemaFor(tables, o, true) }
+
+func schemaFor(tables []sinks.Table, o SchemaOptions, scylla bool) []string {
 	out := []string{o.createKeyspace()}
 	for i := range tables {
 		if tables[i].Schema != nil {
-			out = append(out, layoutOf(&tables[i]).create(o))
+			l := layoutOf(&tables[i])
+			l.scylla = scylla
+			out = append(out, l.create(o))
 		}
 	}
 	for _, l := range append(alertLayouts(), markerLayout()) {
@@ -92,6 +99,7 @@ type layout struct {
 	unlimited bool          // the server has refused its TTL, or its default TTL is that of an earlier query
 
 	fewWindows bool // the server has refused its options, see compactionSpan
+	scylla     bool // the server is expected to refuse many windows
 }
 
 // layoutOf maps a result table. Rows that are ordered in time are partitioned
@@ -224,7 +232,7 @@ func (l *layout) compactionSpan(o SchemaOptions) time.Duration {
 		return o.TTL
 	}
 	portable := max(l.retention, time.Duration(o.defaultTTL())*time.Second/50*30)
-	if l.fewWindows || portable/maxWidening <= l.retention {
+	if l.fewWindows || l.scylla || portable/maxWidening <= l.retention {
 		return portable
 	}
 	return l.retention

@@ -77,6 +77,7 @@ func (s *Sink) place(ctx context.Context, l *layout) (*layout, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.scylla = l.retention > 0 && s.isScylla(ctx)
 	var found *layout
 	var current stored
 	var missing []row.Column
@@ -89,6 +90,7 @@ func (s *Sink) place(ctx context.Context, l *layout) (*layout, error) {
 		if !isOurs(v.columns) || !next.hasKeyOf(v) {
 			continue
 		}
+		next.scylla = l.scylla
 		next.bucket, _ = v.recorded()
 		sameKey = append(sameKey, next)
 		if lacks, why := next.compare(v.columns); why == "" && (len(lacks) == 0 || i == len(versions)-1) {
@@ -110,6 +112,13 @@ func (s *Sink) place(ctx context.Context, l *layout) (*layout, error) {
 	found.others = slices.DeleteFunc(sameKey, func(other *layout) bool { return other == found })
 	s.reconcile(ctx, found, current)
 	return found, s.addColumns(ctx, found, missing)
+}
+
+// isScylla looks for a system table that only ScyllaDB has. A server that does not tell counts as Cassandra.
+func (s *Sink) isScylla(ctx context.Context) bool {
+	const find = `SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = ?`
+	var name string
+	return s.session.Query(find, "system", "scylla_local").WithContext(ctx).Consistency(gocql.One).Scan(&name) == nil
 }
 
 func (l *layout) hasKeyOf(v stored) bool {

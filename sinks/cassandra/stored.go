@@ -126,7 +126,8 @@ func (s *Sink) reconcile(ctx context.Context, l *layout, v stored) {
 		unapplied = append(unapplied, setTTL)
 	}
 	window, want := v.window(), l.window(s.opt.SchemaOptions)
-	if window != "" && window == windowText(l.retention) && !l.fewWindows { // this server accepts it
+	mayRefuse := l.fewWindows || l.scylla && v.ttl != ttl
+	if window != "" && window == windowText(l.retention) && !mayRefuse { // this server accepts it
 		want = window
 	}
 	followsKeptTTL := kept != nil && l.retention == 0
