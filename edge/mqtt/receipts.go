@@ -23,6 +23,7 @@ const (
 	receiptBytes  = 40   // number, hash, place, packet id, kind, check
 	receiptGiven  = 1    // the message of this packet id is at this place
 	receiptVoid   = 2    // the packet id carries another message now
+	receiptReset  = 3    // the broker has begun a new session; the packet id is 0, which no message has
 	neverStored   = 1    // the hash of a void receipt whose message did not reach the disk
 	leastInOrder  = 0.9  // of the packet ids of receipts have to rise: those of a broker that uses the lowest free id do not
 	mostPacketIDs = 1<<16 - 1
@@ -32,6 +33,8 @@ const (
 type receipts struct {
 	file *os.File
 	next uint64 // number of the next one, from 1
+
+	firstConn uint64 // the connection that began the session; 0 = an earlier process did
 }
 
 // openReceipts returns the file and what it says, by packet id. Without a word on which all depends it says nothing: brokers
@@ -63,12 +66,18 @@ func openReceipts(path string, durable func(source.Place) bool) (*receipts, map[
 	slices.SortFunc(all, func(a, b one) int { return cmp.Compare(a.number, b.number) })
 	r := &receipts{file: f, next: 1}
 	known := map[uint16]*entry{}
-	var last uint16
-	given, inOrder := 0, 0
+	var last uint16 // 0 = none in this session
+	steps, inOrder := 0, 0
 	gone := map[uint16]bool{} // packet ids whose message did not come to the disk
 	owed := map[uint16]bool{} // those of earlier processes: even a broker that counts up repeats them
 	for _, x := range all {
 		r.next = x.number + 1
+		if x.kind == receiptReset { // how the broker numbers its packets stays known
+			clear(known)
+			clear(owed)
+			last = 0
+			continue
+		}
 		delete(gone, x.id)
 		repeated := owed[x.id]
 		owed[x.id] = x.kind == receiptVoid && x.hash == neverStored
@@ -83,13 +92,15 @@ func openReceipts(path string, durable func(source.Place) bool) (*receipts, map[
 		}
 		// Ids between them were of messages without a receipt: retained ones that were known, for example.
 		step := (int(x.id) - int(last) + mostPacketIDs) % mostPacketIDs
-		if rises := step > 0 && step < mostPacketIDs/2; given > 0 && (rises || repeated) {
+		if rises := step > 0 && step < mostPacketIDs/2; last != 0 && (rises || repeated) {
 			inOrder++
 		}
-		given++
+		if last != 0 {
+			steps++
+		}
 		last = x.id
 	}
-	if float64(inOrder) < leastInOrder*float64(given-1) {
+	if float64(inOrder) < leastInOrder*float64(steps) {
 		known = nil
 	}
 	return r, known, r.void(gone)
@@ -158,6 +169,7 @@ func (s *Source) Remember(path string, durable func(source.Place) bool) error {
 		return fmt.Errorf("mqtt: session: %w", err)
 	}
 	s.keepID()
+	s.stats.SessionLostAt = s.kept.lostAt()
 	if s.topicsFile, err = os.OpenFile(path+".topics", os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600); err != nil {
 		return fmt.Errorf("mqtt: topics: %w", err)
 	}
@@ -214,11 +226,16 @@ func (s *Source) Receipt(msgs []source.Message, at source.Place) {
 		return
 	}
 	s.scratch = s.scratch[:0]
+	give := func(e *entry) {
+		if e.conn >= s.receipts.firstConn { // a lost session redelivers nothing
+			s.scratch, e.receipt = s.receipts.add(s.scratch, e.id, receiptGiven, e.hash, at)
+		}
+	}
 	for i := range msgs {
 		if e, _ := msgs[i].Mark.(*entry); e != nil {
-			s.scratch, e.receipt = s.receipts.add(s.scratch, e.id, receiptGiven, e.hash, at)
+			give(e)
 			for _, c := range e.copies {
-				s.scratch, c.receipt = s.receipts.add(s.scratch, c.id, receiptGiven, c.hash, at)
+				give(c)
 			}
 		}
 	}
@@ -229,6 +246,15 @@ func (s *Source) Receipt(msgs []source.Message, at source.Place) {
 func (s *Source) voidReceipt(e *entry) {
 	if s.receipts != nil && s.receipts.current(e.receipt) {
 		b, _ := s.receipts.add(nil, e.id, receiptVoid, 0, source.Place{})
+		s.writeReceipts(b)
+	}
+}
+
+// resetReceipts notes that a connection has begun a new session. mu is held.
+func (s *Source) resetReceipts(conn uint64) {
+	if s.receipts != nil {
+		s.receipts.firstConn = conn
+		b, _ := s.receipts.add(nil, 0, receiptReset, 0, source.Place{})
 		s.writeReceipts(b)
 	}
 }

@@ -133,3 +133,29 @@ func TestReceipts(t *testing.T) {
 		t.Errorf("a broker that gives the lowest free id: %d receipts are believed", len(known))
 	}
 }
+
+func TestReceiptsOfANewSessionAreBelieved(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "receipts")
+	open := func() (*receipts, map[uint16]*entry) {
+		r, known, err := openReceipts(path, func(source.Place) bool { return true })
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { r.file.Close() })
+		return r, known
+	}
+	var s Source
+	s.receipts, _ = open()
+	give := func(conn uint64, ids ...uint16) {
+		for _, id := range ids {
+			s.Receipt([]source.Message{{Mark: &entry{id: id, conn: conn}}}, source.Place{Number: 1})
+		}
+	}
+	give(1, 1, 2, 3)
+	s.forgetBefore(2)
+	give(1, 4) // it was still queued
+	give(2, 1, 2)
+	if _, known := open(); len(known) != 2 || known[1] == nil || known[2] == nil {
+		t.Errorf("known: %v", known)
+	}
+}

@@ -84,7 +84,8 @@ func TestARedeliveryAfterALongOutageCountsOnce(t *testing.T) {
 
 func TestALostSessionIsNoticed(t *testing.T) {
 	b := newScript(t)
-	s, _ := remembering(t, "tcp://"+b.ln.Addr().String(), t.TempDir(), "agent", "a")
+	folder := t.TempDir()
+	s, stop := remembering(t, "tcp://"+b.ln.Addr().String(), folder, "agent", "a")
 	for _, kept := range []bool{true, false} {
 		b.mu.Lock()
 		b.have = kept
@@ -93,5 +94,13 @@ func TestALostSessionIsNoticed(t *testing.T) {
 		if at := s.Stats().SessionLostAt; at.IsZero() != kept {
 			t.Errorf("the broker kept it: %v; lost at %v", kept, at)
 		}
+	}
+	stop()
+	b.mu.Lock()
+	b.have = true
+	b.mu.Unlock()
+	next, _ := remembering(t, "tcp://"+b.ln.Addr().String(), folder, "agent", "a")
+	if at := next.Stats().SessionLostAt; !at.Equal(s.Stats().SessionLostAt) {
+		t.Errorf("after a restart: lost at %v", at)
 	}
 }

@@ -52,6 +52,23 @@ func (k *kept) note(client string, filters []string) error {
 	return err
 }
 
+// lostSuffix names the file with the time at which the broker last lost the session.
+const lostSuffix = ".lost"
+
+// noteLost ignores a failure, which only ends the notice with this process.
+func (k *kept) noteLost(at time.Time) {
+	if k.path != "" {
+		_ = atomicfile.Write(k.path+lostSuffix, []byte(at.UTC().Format(time.RFC3339Nano)), 0o600)
+	}
+}
+
+// lostAt returns the zero time if none is noted.
+func (k *kept) lostAt() time.Time {
+	text, _ := os.ReadFile(k.path + lostSuffix)
+	at, _ := time.Parse(time.RFC3339Nano, string(text))
+	return at
+}
+
 // keepID continues the session that the broker has for this folder when only the agent's name, and so its client id, changed: it may hold
 // messages. A copy of the folder takes an id of its own when the original takes the session back, see Run.
 func (s *Source) keepID() {
@@ -66,8 +83,10 @@ func (s *Source) attach(ctx context.Context, c paho.Client, present bool) error 
 	defer s.subscribing.Unlock()
 	s.subscribed = c
 	if !present && s.kept.client == s.cfg.ClientID {
+		now := s.now()
+		s.kept.noteLost(now)
 		s.mu.Lock()
-		s.stats.SessionLostAt = s.now()
+		s.stats.SessionLostAt = now
 		s.mu.Unlock()
 	}
 	return s.resubscribe(ctx, c, present, nil)

@@ -337,6 +337,7 @@ func (s *Source) forgetBefore(conn uint64) {
 	}
 	s.owed = nil
 	s.free = 0
+	s.resetReceipts(conn)
 }
 
 // waitDrained waits until the queue is half empty, if it was full.
