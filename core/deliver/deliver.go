@@ -158,6 +158,14 @@ func (d *Delivery) ack(name string, upTo uint64, refused []fsm.SinkRefusal) {
 	}
 }
 
+// hurryAcks has the cursors replicated within AckAlerts.
+func (d *Delivery) hurryAcks() {
+	select {
+	case d.alerted <- struct{}{}:
+	default:
+	}
+}
+
 // replicate proposes the newest cursors together, at most every AckEvery, or AckAlerts when somebody was alerted.
 func (d *Delivery) replicate(ctx context.Context) {
 	for {

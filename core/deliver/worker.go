@@ -54,6 +54,9 @@ type worker struct {
 
 // run delivers whenever this node may; every term starts at the cursor that the state, or the sink itself, holds.
 func (w *worker) run(ctx context.Context) {
+	if y, ok := w.sink.(sinks.Yielder); ok {
+		y.SetOvertake(w.overtake)
+	}
 	deliver := func(ctx context.Context) {
 		w.set(func(s *Status) { s.Active = true })
 		w.drain(ctx)
@@ -426,10 +429,7 @@ func (w *worker) write(ctx context.Context, batches []sinks.Batch, upTo uint64) 
 	w.ackAhead(batches, upTo)
 	w.d.ack(w.cursor, upTo, refused)
 	if w.sink.Scope() == sinks.Leader && slices.ContainsFunc(batches, func(b sinks.Batch) bool { return len(b.Alerts) > 0 }) {
-		select {
-		case w.d.alerted <- struct{}{}:
-		default:
-		}
+		w.d.hurryAcks()
 	}
 	return nil
 }
@@ -444,7 +444,7 @@ func countRows(batches []sinks.Batch) (n uint64) {
 }
 
 func (w *worker) store(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
-	batches = w.spareOtherClusters(ctx, batches)
+	batches = w.spareOtherClusters(ctx, w.withoutOvertaken(batches))
 	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
 	defer cancel()
 	err := w.sink.Write(ctx, batches, upTo)
