@@ -50,9 +50,11 @@ type Options struct {
 	Tables   []string    `yaml:"tables" help:"tables whose rows are published too"`
 	TLS      *tls.Config // nil = plain
 
+	NewestOnly bool `yaml:"newest_only" help:"publish only the newest row of each topic, for metered brokers"`
+
 	ConnectTimeout time.Duration // default 5 s
 	AckTimeout     time.Duration // how long to wait for a PUBACK before the connection is given up; default 10 s
-	InFlight       int           // messages published and not yet acknowledged; default 20, the window of a default mosquitto
+	InFlight       int           // messages published and not yet acknowledged; default 20, and for rows adaptive
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -77,6 +79,11 @@ type Sink struct {
 	conn     *connection
 	acked    map[string]bool // messages acknowledged since the last Write that succeeded; bounded by maxAcked
 	overload overload
+	window   window
+
+	overtake   sinks.Overtake // nil = alerts wait for their turn
+	yielded    time.Time
+	alertIndex uint64 // of the last alert in the current Write
 
 	missing atomic.Pointer[string] // see Missing; nil = nothing
 	losses  atomic.Uint64          // of connections
@@ -96,11 +103,13 @@ const maxAcked = 100_000
 
 // Open makes the sink; it does not connect.
 func Open(o Options) (*Sink, error) {
+	most := cmp.Or(o.InFlight, maxRowsInFlight)
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	s := &Sink{opt: o, clientID: cmp.Or(o.ClientID, "signalbox-alerts"), acked: map[string]bool{}}
+	s.window = window{size: o.InFlight, least: o.InFlight, most: most}
 	s.Disconnect = s.disconnect
 	s.shown = map[string]*shownRows{}
 	return s, nil
@@ -176,6 +185,7 @@ func (s *Sink) disconnect() {
 	if s.conn != nil {
 		s.conn.client.Disconnect(50) // ms that a last packet may take
 		s.conn = nil
+		s.window.size = s.window.least
 		s.losses.Add(1)
 	}
 }

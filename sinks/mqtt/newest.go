@@ -70,7 +70,7 @@ func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
 				if !older || !known {
 					vacated[topic] = true
 				}
-			case older && b.Backfill && !mayReviseTotal(b, j): // it is no news, and there may be millions
+			case older && b.Backfill && b.Revisions[j] <= 1: // the past of a new table, which no subscriber has
 			case older:
 				list = append(list, rowMessage(topic, b, j, false))
 			default:
@@ -85,12 +85,9 @@ func (s *Sink) rowMessages(batches []sinks.Batch) (list []message) {
 	return append(list, s.successors(&batches[len(batches)-1], vacated)...)
 }
 
-// mayReviseTotal reports a row of a window or group of which subscribers may have an earlier value. The revision alone
-// does not tell: a job gives all rows of an existing table at least the second.
-func mayReviseTotal(b *sinks.Batch, i int) bool { return len(b.Table.Key) > 0 && b.Revisions[i] > 1 }
-
 func rowMessage(topic string, b *sinks.Batch, i int, retained bool) message {
-	return message{topic: topic, payload: rowPayload(b, i), retained: retained, inSeries: !hasRowPerTopic(&b.Table)}
+	return message{topic: topic, payload: rowPayload(b, i), retained: retained, rowOf: b,
+		inSeries: !hasRowPerTopic(&b.Table)}
 }
 
 // successors shows the newest row that is left for each topic, or else clears it.
@@ -101,7 +98,7 @@ func (s *Sink) successors(last *sinks.Batch, topics map[string]bool) (list []mes
 	shown := s.shownOf(last)
 	recent, newest := s.newestRows(last)
 	for _, topic := range slices.Sorted(maps.Keys(topics)) {
-		m := message{topic: topic, retained: true}
+		m := message{topic: topic, retained: true, rowOf: last}
 		delete(shown, topic)
 		if i, found := newest[topic]; found {
 			m.payload = rowPayload(recent, i)

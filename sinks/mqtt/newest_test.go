@@ -117,16 +117,23 @@ func TestASubscriberGetsEveryRow(t *testing.T) {
 	}
 }
 
-func TestAnImportPublishesOldTotalsButNoOldReadings(t *testing.T) {
+func TestWhichOlderRowsArePublished(t *testing.T) {
 	schema := &column.Schema{Fields: []column.Field{{Name: "time", Type: column.Of(column.Timestamp)}}}
-	for want, key := range map[int][]string{1: nil, 2: {"time"}} {
-		s := openTest(t, Options{Brokers: []string{"tcp://127.0.0.1:1"}, Tables: []string{"t"}}) // it never connects
-		b := sinks.Batch{Table: sinks.Table{Name: "t", Schema: schema, Key: key, Time: "time"}, Backfill: true,
-			Rows: column.NewBatch(schema, 2), IDs: [][16]byte{{1}, {2}}, Revisions: []uint32{2, 2}}
-		b.Rows.AppendRow(column.I64(9))
-		b.Rows.AppendRow(column.I64(1))
-		if got := len(s.rowMessages([]sinks.Batch{b})); got != want {
-			t.Errorf("key %v: %d messages, want %d", key, got, want)
+	for _, c := range []struct {
+		backfill, newestOnly bool
+		revision             uint32
+		want                 int
+	}{{false, false, 1, 3}, {true, false, 1, 2}, {true, false, 2, 3}, {false, true, 2, 1}} {
+		// It never connects.
+		s := openTest(t, Options{Brokers: []string{"tcp://127.0.0.1:1"}, Tables: []string{"t"},
+			NewestOnly: c.newestOnly})
+		b := sinks.Batch{Table: sinks.Table{Name: "t", Schema: schema, Time: "time"}, Backfill: c.backfill,
+			Rows: column.NewBatch(schema, 3), IDs: [][16]byte{{1}, {2}, {3}}, Revisions: []uint32{1, 1, c.revision}}
+		for _, time := range []int64{8, 9, 1} {
+			b.Rows.AppendRow(column.I64(time))
+		}
+		if got, err := s.messages([]sinks.Batch{b}); err != nil || len(got) != c.want {
+			t.Errorf("%+v: %d messages: %v", c, len(got), err)
 		}
 	}
 }

@@ -4,37 +4,48 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"signalbox/sinks"
 )
 
 const (
-	// maxBusy is how long a backlog of rows may hold up alerts and retained rows, which share one queue with it.
-	maxBusy = 20 * time.Second
-	// backlogRows is how many optional rows make a write part of a backlog.
-	backlogRows = 500
+	// maxFallBehind is how much delay optional rows may add to retained rows, which share one queue with them.
+	maxFallBehind = time.Minute
+	// maxBackfillBehind is lower, so that an import does not crowd out live rows.
+	maxBackfillBehind = maxFallBehind / 2
+	// idleAfter is a pause between writes that is longer than any before a retry.
+	idleAfter = 15 * time.Second
 	// reportSkippedFor is how long status shows that rows were skipped.
 	reportSkippedFor = 24 * time.Hour
 )
 
-// overload skips optional rows while the broker does not keep up. Only the atomic fields are used outside Write.
+// overload skips optional rows while their delay grows too much. A backlog that shrinks is published whole, however
+// old it is. Only the atomic fields are used outside Write.
 type overload struct {
-	busy         time.Duration // spent in successful writes of the backlog, less the pauses between them
-	began, ended time.Time     // of the current write, and of the last successful one
-	rows         int           // optional rows of the current write
+	leastDelay map[string]time.Duration // by table, since its last outage
+	ended      time.Time                // of the last write
 
 	skipped   atomic.Uint64
 	skippedAt atomic.Int64 // Unix seconds
 }
 
 func (o *overload) begin() {
-	o.began = time.Now()
-	o.busy = max(0, o.busy-o.began.Sub(o.ended))
-	o.rows = 0
+	if time.Since(o.ended) > idleAfter { // another leader may have left a backlog
+		o.leastDelay = map[string]time.Duration{}
+	}
 }
 
-// admit reports whether the next optional row is published.
-func (o *overload) admit() bool {
-	o.rows++
-	if o.busy+time.Since(o.began) < maxBusy {
+// admit reports whether an optional row of a batch is published.
+func (o *overload) admit(b *sinks.Batch) bool {
+	delay := max(0, time.Since(time.UnixMicro(b.Time)))
+	if least, ok := o.leastDelay[b.Table.Name]; !ok || delay < least {
+		o.leastDelay[b.Table.Name] = delay
+	}
+	limit := maxFallBehind
+	if b.Backfill {
+		limit = maxBackfillBehind
+	}
+	if delay-o.leastDelay[b.Table.Name] < limit {
 		return true
 	}
 	o.skipped.Add(1)
@@ -42,11 +53,13 @@ func (o *overload) admit() bool {
 	return false
 }
 
-func (o *overload) end() {
+// end takes the result of a write. One that ran out of time was slow, which is no outage.
+func (o *overload) end(err error, outOfTime bool) {
 	o.ended = time.Now()
-	o.busy += o.ended.Sub(o.began)
-	if o.rows < backlogRows {
-		o.busy = 0
+	if table, ok := sinks.FailedTable(err); ok {
+		delete(o.leastDelay, table)
+	} else if err != nil && !outOfTime {
+		clear(o.leastDelay)
 	}
 }
 
@@ -56,7 +69,8 @@ func (s *Sink) Notices() []string {
 	if time.Since(last) > reportSkippedFor {
 		return nil
 	}
-	return []string{fmt.Sprintf("The MQTT broker did not keep up, so %d rows were skipped, the last at %s. Alerts and "+
-		"the newest row of each topic were published. List fewer mqtt.tables, or use a database or Kafka for every row.",
+	return []string{fmt.Sprintf("Rows came faster than the MQTT connection carried them, so %d rows were skipped, "+
+		"the last at %s. Alerts and the newest row of each topic were published. List fewer mqtt.tables, "+
+		"set mqtt.newest_only, or use a database or Kafka for every row.",
 		s.overload.skipped.Load(), last.UTC().Format(time.RFC3339))}
 }

@@ -1,37 +1,73 @@
 package mqtt
 
 import (
-	"strings"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"signalbox/sinks"
 )
 
-func TestOnlyALongBacklogSkipsRows(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var s Sink
-		write := func(times, rows int, pause time.Duration) (published int) { // the broker takes 100 rows a second
-			for range times {
-				time.Sleep(pause)
-				s.overload.begin()
-				for range rows {
-					if s.overload.admit() {
-						published++
-						time.Sleep(10 * time.Millisecond)
-					}
-				}
-				s.overload.end()
+func TestOnlyAGrowingBacklogSkipsRows(t *testing.T) {
+	for _, c := range []struct {
+		what          string
+		rows          int
+		every, outage time.Duration
+		backfill      bool
+		skipped       uint64
+	}{
+		{"a burst", 5000, 0, 0, false, 0},
+		{"an outage", 50_000, 11 * time.Millisecond, time.Hour, false, 0},
+		{"too many", 7000, 0, 0, false, 1000},
+		{"an import", 7000, 0, 0, true, 4000},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var s Sink
+			o := &s.overload
+			b := sinks.Batch{Time: time.Now().UnixMicro(), Backfill: c.backfill}
+			for range c.outage / time.Second {
+				o.begin()
+				o.admit(&b)
+				o.end(io.EOF, false)
+				time.Sleep(time.Second)
 			}
-			return published
+			for range c.rows {
+				o.begin()
+				if o.admit(&b) {
+					time.Sleep(10 * time.Millisecond) // the link carries 100 rows a second
+				}
+				o.end(nil, false)
+				b.Time += c.every.Microseconds()
+			}
+			if got := o.skipped.Load(); got != c.skipped || (s.Notices() != nil) != (got > 0) {
+				t.Errorf("%s: %d skipped, want %d: %q", c.what, got, c.skipped, s.Notices())
+			}
+			time.Sleep(2 * reportSkippedFor)
+			if s.Notices() != nil {
+				t.Errorf("%s: the notice stays", c.what)
+			}
+		})
+	}
+}
+
+func TestTheWindowFollowsTheLinkAndTheBroker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := window{size: 20, least: 20, most: 1000, used: 160}
+		settles := func(delay time.Duration, full bool, want int) {
+			t.Helper()
+			for range 2000 {
+				w.acknowledged(delay, full)
+			}
+			if w.size != want {
+				t.Errorf("size %d, want %d", w.size, want)
+			}
 		}
-		if n := write(5, 1000, time.Minute) + write(50, 100, 0); n != 10_000 || s.Notices() != nil {
-			t.Errorf("bursts and a steady load: %d rows, %q", n, s.Notices())
-		}
-		if n := write(5, 1000, 0); n != 2000 || !strings.Contains(strings.Join(s.Notices(), ""), " 3000 rows") {
-			t.Errorf("a backlog: %d rows, %q", n, s.Notices())
-		}
-		if n := write(1, 1000, 2*reportSkippedFor); n != 1000 || s.Notices() != nil {
-			t.Errorf("afterwards: %d rows, %q", n, s.Notices())
-		}
+		settles(0, false, 20)
+		w.refused()
+		settles(0, true, 80)
+		time.Sleep(cappedFor)
+		settles(0, true, 1000)
+		settles(time.Second, true, 20)
 	})
 }

@@ -21,6 +21,8 @@ type message struct {
 	retained bool
 	inSeries bool // a row that the next one on its topic does not replace, such as a reading or a window
 	done     bool // acknowledged in an attempt before
+
+	rowOf *sinks.Batch // nil = it is not of a table
 }
 
 // key recognises a message that is published again.
@@ -34,9 +36,15 @@ func (m *message) isOptional() bool { return m.inSeries && !m.retained }
 // Write publishes and waits for every acknowledgement. When it is repeated after an error, it publishes what was not yet
 // acknowledged, in the same order.
 func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error {
-	return s.Use(ctx, func() error {
+	return s.Use(ctx, func() (err error) {
 		s.overload.begin()
-		for _, group := range sinks.ByTable(batches) {
+		defer func() { s.overload.end(err, ctx.Err() != nil) }()
+		s.alertIndex = 0
+		for _, group := range sinks.ByTable(batches) { // alerts come first
+			if last := &group[len(group)-1]; len(last.Alerts) > 0 && !last.Resent {
+				s.alertIndex = last.Index
+			}
+			s.window.used = 0
 			list, err := s.messages(group)
 			if err == nil {
 				err = s.deliver(ctx, list)
@@ -45,7 +53,6 @@ func (s *Sink) Write(ctx context.Context, batches []sinks.Batch, _ uint64) error
 				return s.blame(ctx, group[0].Table.Name, err)
 			}
 		}
-		s.overload.end()
 		clear(s.acked)
 		return nil
 	})
@@ -57,6 +64,7 @@ func (s *Sink) blame(ctx context.Context, table string, err error) error {
 	if table == sinks.Alerts || ctx.Err() != nil || s.ensureConnected(ctx) != nil {
 		return err
 	}
+	s.window.refused()
 	return sinks.InTable(table, err)
 }
 
@@ -126,7 +134,10 @@ func (s *Sink) deliver(ctx context.Context, list []message) error {
 	if len(list) == 0 {
 		return nil
 	}
-	err := s.publish(ctx, list)
+	err := s.ensureConnected(ctx)
+	if err == nil {
+		err = s.publish(ctx, list)
+	}
 	if err != nil {
 		s.disconnect()
 	}
@@ -137,31 +148,36 @@ func (s *Sink) deliver(ctx context.Context, list []message) error {
 type flight struct {
 	token paho.Token
 	n     int
+	sent  time.Time
 }
 
-// publish sends what is not yet acknowledged. At most InFlight messages are on their way; acknowledgements are awaited in order.
+// publish sends what is not yet acknowledged, and awaits the acknowledgements in order. Rows yield to alerts.
 func (s *Sink) publish(ctx context.Context, list []message) error {
-	if err := s.ensureConnected(ctx); err != nil {
-		return err
+	rows := len(list) > 0 && list[0].rowOf != nil
+	w := &s.window
+	if !rows {
+		w = &window{size: w.least, least: w.least, most: w.least}
 	}
 	var inFlight []flight
-	for n := range list {
-		if list[n].done || list[n].isOptional() && !s.overload.admit() {
-			continue
+	for n := 0; n < len(list) || len(inFlight) > 0; {
+		if rows {
+			if err := s.yield(ctx); err != nil {
+				return err
+			}
 		}
-		if len(inFlight) >= s.opt.InFlight {
+		if full := len(inFlight) >= w.size; full || n == len(list) {
 			if err := s.await(ctx, list, inFlight[0]); err != nil {
 				return err
 			}
+			w.acknowledged(time.Since(inFlight[0].sent), full)
 			inFlight = inFlight[1:]
+			continue
 		}
-		m := &list[n]
-		inFlight = append(inFlight, flight{s.conn.client.Publish(m.topic, 1, m.retained, m.payload), n})
-	}
-	for _, f := range inFlight {
-		if err := s.await(ctx, list, f); err != nil {
-			return err
+		if m := &list[n]; !m.done && (!m.isOptional() || s.overload.admit(m.rowOf)) {
+			inFlight = append(inFlight, flight{s.conn.client.Publish(m.topic, 1, m.retained, m.payload), n, time.Now()})
+			w.used = len(inFlight)
 		}
+		n++
 	}
 	return nil
 }
@@ -221,6 +237,9 @@ func (s *Sink) messages(batches []sinks.Batch) ([]message, error) {
 	for i, m := range all {
 		if replaced := m.retained && newest[m.topic] != i; !replaced || m.inSeries {
 			m.retained = m.retained && !replaced
+			if m.isOptional() && s.opt.NewestOnly {
+				continue
+			}
 			m.done = s.acked[m.key()]
 			list = append(list, m)
 		}

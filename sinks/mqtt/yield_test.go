@@ -1,0 +1,44 @@
+package mqtt
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	paho "github.com/eclipse/paho.mqtt.golang"
+
+	devservices "signalbox/deploy/dev"
+	"signalbox/engine/alert"
+	"signalbox/engine/column"
+	"signalbox/sinks"
+)
+
+func TestRowsYieldToAlerts(t *testing.T) {
+	broker := devservices.Mosquitto(t)
+	subscriber := listen(t, broker.URL, "subscriber", "signalbox/#")
+	s := openTest(t, Options{Brokers: []string{broker.URL}, Tables: []string{"t"}})
+	waiting := []alert.Transition{firing("a", 2)}
+	s.SetOvertake(func(after uint64, write func([]alert.Transition) error) error {
+		if after != 7 {
+			t.Errorf("asked for the alerts after %d", after)
+		}
+		defer func() { waiting = nil }()
+		return write(waiting)
+	})
+	schema := &column.Schema{Fields: []column.Field{{Name: "n", Type: column.Of(column.BigInt)}}}
+	rows := sinks.Batch{Index: 6, Table: sinks.Table{Name: "t", Schema: schema}, Rows: column.NewBatch(schema, 1),
+		IDs: [][16]byte{{1}}, Revisions: []uint32{1}}
+	rows.Rows.AppendRow(column.I64(1))
+	batches := []sinks.Batch{rows, {Index: 7, Alerts: []alert.Transition{firing("a", 1)}}}
+	if err := s.Write(t.Context(), batches, 7); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	want := []string{"state", "event", "state", "event", "table"}
+	for _, m := range subscriber.until(t, "all", func(ms []paho.Message) bool { return len(ms) >= len(want) }) {
+		got = append(got, strings.Split(m.Topic(), "/")[1])
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
