@@ -178,7 +178,8 @@ func TestASlowCoreStillAlerts(t *testing.T) {
 		s.perBatch.Store(int64(0))
 		s.settle()
 		stop()
-		if st.Demoted == 0 || fresh < 1000 || s.core.worst > time.Minute {
+		// Batches in flight age a few seconds beyond a minute, and still decide as the newest of their keys.
+		if st.Demoted == 0 || fresh < 1000 || s.core.worst > 70*time.Second {
 			t.Errorf("%d readings demoted, %d transitions of the last three minutes came as now, the oldest after %v", st.Demoted, fresh, s.core.worst)
 		}
 	})
