@@ -25,7 +25,8 @@ const (
 	// copyPath, followed by the name of a sink, is on the peer channel. POST is an exchange of package blockcopy.
 	// GET, which 0.3.0 and earlier use, returns the plain file.
 	copyPath       = "/sink/"
-	snapshotHeader = "Signalbox-Snapshot" // its size and its cursor
+	snapshotHeader = "Signalbox-Snapshot"          // its size and its cursor
+	emptyDatabase  = "its database is still empty" // peers of all releases answer with these words
 
 	defaultCopyStall = time.Minute
 )
@@ -68,7 +69,7 @@ func (n *Node) serveCopy(p *parts, w http.ResponseWriter, r *http.Request) {
 	}
 	defer from.Close()
 	if from.Cursor() == 0 {
-		http.Error(w, "its database is still empty", http.StatusInternalServerError)
+		http.Error(w, emptyDatabase, http.StatusInternalServerError)
 		return
 	}
 	out := peerWriter{w, n.copyStall()}

@@ -37,13 +37,15 @@ const (
 )
 
 var (
-	errNoCopy = errors.New("it has no copy to give")
-	errNoRoom = errors.New("not enough disk space")
+	errNoCopy     = errors.New("it has no copy to give")
+	errCopyFailed = errors.New("it cannot give a copy now")
+	errNoRoom     = errors.New("not enough disk space")
 )
 
 // copyState is what a node remembers of fetching a sink's database.
 type copyState struct {
-	progress atomic.Pointer[api.CopyProgress] // nil = no copy is under way
+	progress     atomic.Pointer[api.CopyProgress] // nil = no copy is under way
+	nobodyHasOne atomic.Bool                      // at the last attempt, every member answered that it has no database
 
 	mu       sync.Mutex // held during a fetch
 	lastFrom string     // the member that gave the last complete copy,
@@ -78,10 +80,13 @@ func (n *Node) fetchCopy(ctx context.Context, p *parts, name string) (string, er
 	sink, _ := p.delivery.Sink(name)
 	path := n.partialPath(sink)
 	var failures []string
-	retry := false
+	retry, mayExist := false, false
+	knowsMembers := p.members.Ready() == nil
+	defer func() { p.copying.nobodyHasOne.Store(knowsMembers && !mayExist) }()
 	for _, peer := range p.copySources(name) {
 		d := download{parts: p, peer: peer, sink: name, path: path, stall: n.copyStall()}
 		err := d.run(ctx)
+		mayExist = mayExist || !errors.Is(err, errNoCopy)
 		if err == nil && retry && d.outdated() { // the peer that failed may have a better one
 			err = errors.New("its results are outdated")
 		}
@@ -96,7 +101,8 @@ func (n *Node) fetchCopy(ctx context.Context, p *parts, name string) (string, er
 		if errors.Is(err, errNoRoom) {
 			return "", fmt.Errorf("%w; %w", err, deliver.ErrCopyPending)
 		}
-		retry = retry || fileSize(path) > 0 && !errors.Is(err, errNoCopy)
+		interrupted := fileSize(path) > 0 && !errors.Is(err, errNoCopy) && !errors.Is(err, errCopyFailed)
+		retry = retry || interrupted || mayExist && p.incomplete.Load()
 		failures = append(failures, fmt.Sprintf("%s: %v", members.Name(peer.ID), err))
 	}
 	if retry {
@@ -105,12 +111,15 @@ func (n *Node) fetchCopy(ctx context.Context, p *parts, name string) (string, er
 	return "", errors.New(cmp.Or(strings.Join(failures, "; "), "no other node is known"))
 }
 
-// copySources puts the leader first, and last a node whose copy could not be installed: its file may be damaged.
+// copySources puts the leader first, and last a node that needs a copy itself, or whose copy could not be
+// installed: its file may be damaged.
 func (p *parts) copySources(sink string) []raftstore.Member {
 	leader, _ := p.store.Leader()
 	rejected := p.delivery.TableUpTo(sink, "") < p.copying.lastUpTo
 	rank := func(m raftstore.Member) int {
-		switch {
+		switch a, _ := p.peers.Find(m.ID); {
+		case a.Data != nil && a.Data.NeedsResults:
+			return 2
 		case rejected && m.ID == p.copying.lastFrom:
 			return 1
 		case m.ID == leader:
@@ -213,8 +222,12 @@ func (d *download) requestWhole(ctx context.Context, stalled *time.Timer) (*http
 
 func (d *download) receive(res *http.Response, body io.Reader, abort func(error)) (err error) {
 	if res.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(io.LimitReader(body, maxRefusalBytes)) // it only explains
-		return fmt.Errorf("%w: %s", errNoCopy, bytes.TrimSpace(text))
+		text, _ := io.ReadAll(io.LimitReader(body, maxRefusalBytes)) // a part will do
+		kind := errCopyFailed
+		if res.StatusCode == http.StatusNotFound || bytes.Contains(text, []byte(emptyDatabase)) {
+			kind = errNoCopy
+		}
+		return fmt.Errorf("%w: %s", kind, bytes.TrimSpace(text))
 	}
 	whole := res.Request.Method == http.MethodGet
 	if whole {
@@ -226,6 +239,7 @@ func (d *download) receive(res *http.Response, body io.Reader, abort func(error)
 	if err := checkRoom(d.path, d.size); err != nil {
 		return err
 	}
+	d.copying.nobodyHasOne.Store(false)
 	target := blockcopy.Target{Path: d.path, Size: d.size, Progress: func(done int64) {
 		d.copying.progress.Store(&api.CopyProgress{From: members.Name(d.peer.ID), Pass: d.pass, Done: done, Total: d.size})
 		if err := checkRoom(d.path, d.size); err != nil { // history arrives at the same time

@@ -241,6 +241,7 @@ type parts struct {
 	registered   atomic.Pointer[fsm.LeaderReady] // what the state machine was told in this term
 	fault        chan error
 
+	incomplete       atomic.Bool // see incompleteFile
 	copying          copyState
 	unreachableHoles atomic.Pointer[[]history.Gap] // see historyRepair
 }
@@ -395,6 +396,9 @@ func (n *Node) open() (_ *parts, err error) {
 		return nil, err
 	}
 	p := &parts{restored: restored, fault: make(chan error, 1), events: &api.Events{}, inside: newInside()}
+	if err := n.markIncomplete(p, id); err != nil {
+		return nil, err
+	}
 	if p.history, err = n.history(); err != nil {
 		return nil, err
 	}

@@ -145,6 +145,9 @@ func (r *historyRepair) get(ctx context.Context, url string, read func(io.Reader
 	return fmt.Errorf("it answers %s", res.Status)
 }
 
+// watchedReadBytes keeps a slow link from looking silent: a read of a chunked HTTP body waits until its buffer is full.
+const watchedReadBytes = 16 << 10
+
 // watchedReader runs a timer while it waits for data.
 type watchedReader struct {
 	io.Reader
@@ -155,5 +158,5 @@ type watchedReader struct {
 func (r watchedReader) Read(p []byte) (int, error) {
 	r.silence.Reset(r.limit)
 	defer r.silence.Stop()
-	return r.Reader.Read(p)
+	return r.Reader.Read(p[:min(len(p), watchedReadBytes)])
 }

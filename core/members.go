@@ -55,7 +55,7 @@ func (n *Node) heal(ctx context.Context, p *parts) {
 // describe adds what membership does not know of this node.
 func (n *Node) describe(p *parts, i *members.Info) {
 	i.Agents, i.Disk = n.agentPort(), n.diskStatus()
-	i.Data = n.nodeData(p)
+	i.Data = n.checkComplete(p)
 	i.Sinks = n.leaderSinks()
 	if c := n.cert.Current(); c != nil {
 		i.Ends = c.NotAfter.UnixMicro()

@@ -52,7 +52,7 @@ func (n *Node) serve(p *parts) []*http.Server {
 		Log:       n.opts.LogOutput,
 		SSO:       p.sso,
 		Documents: p.machine.Documents,
-		Ready:     func() error { return p.members.Ready() },
+		Ready:     func() error { return n.ready(p) },
 		Current:   func() error { return p.members.Current() },
 		Members:   func(ctx context.Context, c api.MemberChange) error { return n.changeMembers(ctx, p, c) },
 		Backup:    func(ctx context.Context, begin func(string) io.Writer) error { return n.writeBackup(ctx, p, begin) },

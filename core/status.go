@@ -22,7 +22,7 @@ import (
 func (n *Node) status(p *parts) api.Status {
 	r, s := p.store.Status(), p.machine.Status()
 	leader, _ := p.store.Leader()
-	out := api.Status{Node: n.cfg.NodeID, Version: n.opts.Version, Role: r.Role, Ready: p.members.Ready() == nil, Term: r.Term,
+	out := api.Status{Node: n.cfg.NodeID, Version: n.opts.Version, Role: r.Role, Ready: n.ready(p) == nil, Term: r.Term,
 		Index: s.Index, Commit: r.CommitIndex, Time: api.Timestamp(p.now(s.Tick)), Clock: setBack(s.Time - s.Tick), Chain: fmt.Sprintf("%016x", s.Chain), Fault: cmp.Or(r.Fault, s.Diverged),
 		Readings: api.Readings{Received: s.Counters.Received, Applied: s.Counters.Applied, Duplicate: s.Counters.Duplicate,
 			Rejected: s.Counters.Rejected, Late: s.Engine.Late, ClockAhead: s.Engine.ClockAhead, ClockBehind: s.Alerts.Behind},
@@ -122,7 +122,11 @@ func (n *Node) nodes(p *parts, leader string) []api.NodeStatus {
 		if up {
 			s.Disk, s.Version = info.Disk, info.Version
 			s.Data = info.Data
-			s.Index, s.Problem, s.Ready = info.Index, info.Problem, info.Problem == ""
+			s.Index, s.Problem = info.Index, info.Problem
+			if s.Problem == "" && s.Data != nil {
+				s.Problem = s.Data.Incomplete
+			}
+			s.Ready = s.Problem == ""
 			s.CertificateEnds = api.Timestamp(info.Ends)
 			s.Behind = max(lead.Index, info.Index) - info.Index
 		} else {

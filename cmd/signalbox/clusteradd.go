@@ -113,7 +113,8 @@ func memberProgress(ctx context.Context, core *client.Client, name string) (data
 		return nil, "not reachable from " + s.Node
 	}
 	n := s.Nodes[i]
-	if !n.Ready || n.Role == "learner" {
+	onlyLacksData := n.Data != nil && n.Data.Incomplete == n.Problem
+	if !n.Ready && !onlyLacksData || n.Role == "learner" {
 		return nil, fmt.Sprintf("receiving the log, at entry %d", n.Index)
 	}
 	if n.Data == nil {

@@ -1,7 +1,10 @@
 package api
 
-// NodeData says which results and history a node still has to get from its peers. It votes and is ready before that.
+// NodeData says which results and history a node still has to get from its peers. It votes before that.
 type NodeData struct {
+	// Incomplete says what a new or emptied node waits for before it is ready.
+	Incomplete string `json:"incomplete,omitempty"`
+
 	NeedsResults bool          `json:"needs_results"`          // it has yet to install a copy of results.db
 	Copy         *CopyProgress `json:"copy,omitempty"`         // while that is under way
 	ResultsLag   uint64        `json:"results_lag,omitempty"`  // log entries left to write, if it is far behind

@@ -1,0 +1,91 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"signalbox/core/api"
+	"signalbox/core/members"
+	"signalbox/core/rescue"
+	"signalbox/raftstore/atomicfile"
+)
+
+// incompleteFile, in the folder of the log, exists from a node's empty start until it first has all data of its peers.
+// So a restart in the middle of the copy does not make the node ready, and a later repair does not make it unready.
+const incompleteFile = "incomplete"
+
+// markIncomplete must run before the node joins a cluster or creates its history folder.
+func (n *Node) markIncomplete(p *parts, id members.Identity) error {
+	path := filepath.Join(n.logDir(), incompleteFile)
+	lostHistory := n.cfg.History.Keep > 0 && isMissing(filepath.Join(n.cfg.DataDir, rescue.HistoryDir))
+	if id.Cluster == "" || lostHistory {
+		if err := atomicfile.Write(path, nil, 0o600); err != nil {
+			return fmt.Errorf("core: data_dir: %w", err)
+		}
+	}
+	p.incomplete.Store(!isMissing(path))
+	return nil
+}
+
+func isMissing(path string) bool {
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// ready returns nil if the cluster may lose another node's disk as far as this node is concerned.
+func (n *Node) ready(p *parts) error {
+	if err := p.members.Ready(); err != nil || !p.incomplete.Load() {
+		return err
+	}
+	if why := n.checkComplete(p).Incomplete; why != "" {
+		return errors.New(why)
+	}
+	return nil
+}
+
+// checkComplete returns what the node lacks, and ends its incomplete state when that is nothing.
+func (n *Node) checkComplete(p *parts) *api.NodeData {
+	hasLog := p.members.Ready() == nil // first: only the whole log shows what is missing
+	d := n.nodeData(p)
+	if !p.incomplete.Load() {
+		return d
+	}
+	d.Incomplete = "it is receiving the log"
+	if hasLog {
+		d.Incomplete = p.awaited(d)
+	}
+	if d.Incomplete == "" && p.incomplete.Swap(false) {
+		_ = os.Remove(filepath.Join(n.logDir(), incompleteFile)) // else the next start checks again
+	}
+	return d
+}
+
+// awaited describes the data that another member has or may have, and this node lacks; "" = none.
+func (p *parts) awaited(d *api.NodeData) string {
+	var lacks, down []string
+	if entries := d.HistoryPending + d.HistoryUnreachable; entries > 0 {
+		lacks = append(lacks, fmt.Sprintf("the history of %d log entries", entries))
+	}
+	if d.ResultsLag > 0 || d.NeedsResults && !p.copying.nobodyHasOne.Load() {
+		lacks = append(lacks, "the results")
+	}
+	others := p.others()
+	if len(lacks) == 0 || len(others) == 0 {
+		return ""
+	}
+	for _, m := range others {
+		if a, up := p.peers.Find(m.ID); !up || a.Repairs {
+			down = append(down, members.Name(m.ID))
+		}
+	}
+	why := "it votes, but waits for a copy of " + strings.Join(lacks, " and ")
+	if len(down) > 0 {
+		why += "; the rest may be on an unreachable member (" + strings.Join(down, ", ") +
+			"): start it, or give up its data with signalbox cluster remove"
+	}
+	return why
+}
