@@ -21,7 +21,7 @@ import (
 
 // access says who may come in at the port. Only who listens on loopback, without TLS, lets everybody do everything.
 func (n *Node) access(p *parts) (*api.Access, error) {
-	a := &api.Access{Open: n.IsOpen(), Passes: p.machine.Passes, Clock: p.clocks.Now, Agent: agentOf, Secure: isSecure, Plain: n.tls.Server == nil}
+	a := &api.Access{Open: n.IsOpen(), Clock: p.clocks.Now, Agent: agentOf, Secure: isSecure, Plain: n.tls.Server == nil}
 	var token string
 	token, a.Key = api.NewKey()
 	p.keyFile = api.KeyFile{Token: token}

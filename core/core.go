@@ -206,6 +206,9 @@ type parts struct {
 	mux          *raftstore.Mux
 	agentMux     *raftstore.Mux // of agent_listen; nil = agents use the other port
 	postgresPort net.Listener   // of postgres_listen; nil = there is none
+	servers      []*http.Server // the first is the public one
+	publicGate   *startupGate
+	agentGate    *startupGate
 	machine      *fsm.Machine
 	history      *history.Store // nil = nothing is kept
 	crashes      *crashes.Notes
@@ -283,7 +286,7 @@ func (n *Node) run(ctx context.Context) error {
 	if n.cfg.Backup.To != "" {
 		spawn(p.backups.Run)
 	}
-	servers := n.serve(p)
+	n.serve(p)
 	own := insideServer(n.panics.Handler(p.agents))
 	go func() { _ = own.Serve(p.inside) }()
 	defer own.Close()
@@ -293,7 +296,7 @@ func (n *Node) run(ctx context.Context) error {
 		err = nil
 	case err = <-p.fault:
 	}
-	n.stop(p, cancel, &wg, servers)
+	n.stop(p, cancel, &wg)
 	if err != nil && errors.Is(err, raftstore.ErrStopped) {
 		return fmt.Errorf("%w from its snapshot, because the state is undefined: %w", errAgain, err)
 	}
@@ -303,7 +306,7 @@ func (n *Node) run(ctx context.Context) error {
 const stopTimeout = 5 * time.Second
 
 // stop goes outside in: agents get a goodbye, leadership is handed over while the port still works, then everything closes.
-func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup, servers []*http.Server) {
+func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup) {
 	p.agents.Close()
 	p.events.Close()
 	p.postgres.Close()
@@ -318,10 +321,7 @@ func (n *Node) stop(p *parts, cancel context.CancelFunc, wg *sync.WaitGroup, ser
 	p.peers.Client.CloseIdleConnections()
 	ctx, done := context.WithTimeout(context.Background(), stopTimeout)
 	defer done()
-	_ = servers[0].Shutdown(ctx)
-	for _, s := range servers {
-		_ = s.Close()
-	}
+	_ = p.servers[0].Shutdown(ctx)
 	_ = p.closePorts()
 	_ = p.machine.Outbox().Close()
 	if p.history != nil {
@@ -356,6 +356,9 @@ func (n *Node) say(line string) {
 }
 
 func (p *parts) closePorts() (err error) {
+	for _, s := range p.servers {
+		_ = s.Close()
+	}
 	if p.mux != nil {
 		err = p.mux.Close()
 	}
@@ -399,18 +402,7 @@ func (n *Node) open() (_ *parts, err error) {
 	if err := n.markIncomplete(p, id); err != nil {
 		return nil, err
 	}
-	if p.history, err = n.history(); err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil && p.history != nil {
-			_ = p.history.Close()
-		}
-	}()
-	if p.machine, err = n.machine(p); err != nil {
-		return nil, err
-	}
-	p.clocks = members.NewClocks(n.opts.Clock, p.machine.Clock)
+	p.clocks = members.NewClocks(n.opts.Clock, func() int64 { return p.machine.Clock() })
 	p.peers = members.NewPeers(n.advertised(), n.peers, p.clocks)
 	if p.access, err = n.access(p); err == nil {
 		p.authority, err = n.authority(p)
@@ -418,6 +410,25 @@ func (n *Node) open() (_ *parts, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("core: %w", err)
 	}
+	if err := n.listen(p, id); err != nil { // before the data is loaded, which can take minutes
+		return nil, err
+	}
+	defer func() {
+		if err == nil {
+			return
+		}
+		_ = p.closePorts()
+		if p.history != nil {
+			_ = p.history.Close()
+		}
+	}()
+	if p.history, err = n.history(); err != nil {
+		return nil, err
+	}
+	if p.machine, err = n.machine(p); err != nil {
+		return nil, err
+	}
+	p.access.Passes = p.machine.Passes
 	p.queries = api.NewQueries(p.machine, api.QueryLimits{Concurrent: n.cfg.QueryConcurrent, Waiting: queriesWaiting, Timeout: n.cfg.QueryTimeout, Rows: n.cfg.QueryRows, Bytes: n.cfg.QueryBytes,
 		Pool:  &memory.Pool{Max: 2 * n.cfg.QueryBytes, Watch: &n.memory},
 		Admit: func() error { return n.memory.Admit(memory.Query) }})
@@ -434,9 +445,6 @@ func (n *Node) open() (_ *parts, err error) {
 			return nil, errors.Join(err, stores.Close())
 		}
 		p.restored = nil
-	}
-	if err := n.listen(p, id); err != nil {
-		return nil, errors.Join(err, stores.Close())
 	}
 	wired := make(chan struct{}) // leadership may come before the proposer is there
 	p.store, err = raftstore.Open(raftstore.Options{
@@ -459,7 +467,7 @@ func (n *Node) open() (_ *parts, err error) {
 		OnFault: p.end,
 	}, p.meter.Timed(p.machine))
 	if err != nil {
-		return nil, errors.Join(err, p.closePorts(), stores.Close())
+		return nil, errors.Join(err, stores.Close())
 	}
 	p.forward = ingest.NewForwarder(p.peers.Client)
 	p.proposer = ingest.NewProposer(ingest.Options{Log: p.store, Remote: p.forward,
@@ -530,7 +538,7 @@ func (n *Node) attach(p *parts, was string) {
 	p.attached.Store(p.agents)
 }
 
-// listen opens the ports. Nothing is served there yet.
+// listen opens the ports. Only probes are answered there until serve is called.
 func (n *Node) listen(p *parts, id members.Identity) error {
 	l, err := net.Listen("tcp", n.cfg.Listen)
 	if err != nil {
@@ -562,5 +570,11 @@ func (n *Node) listen(p *parts, id members.Identity) error {
 		TLSFailed: failed,
 		Locate:    func(id string) string { a, _ := p.peers.Find(id); return a.Addr }})
 	p.peers.Connect(p.mux)
+	p.publicGate = newStartupGate()
+	p.agentGate = newStartupGate()
+	n.startServer(p, p.publicGate, p.mux.HTTP())
+	if p.agentMux != nil {
+		n.startServer(p, p.agentGate, p.agentMux.HTTP())
+	}
 	return nil
 }

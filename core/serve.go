@@ -31,8 +31,8 @@ const (
 	maxHeader     = 64 << 10
 )
 
-// serve answers the public API, what only other nodes reach and, on a port of their own, agents. The first server is the public one.
-func (n *Node) serve(p *parts) []*http.Server {
+// serve answers the public API, what only other nodes reach and, on a port of their own, agents.
+func (n *Node) serve(p *parts) {
 	status := func() metrics.Status {
 		defer func() { // the registry calls this in its own goroutine, and fails the scrape on a panic
 			if v := recover(); v != nil {
@@ -71,16 +71,6 @@ func (n *Node) serve(p *parts) []*http.Server {
 	inner.Handle("/v1/", onBehalf(s.LeaderHandler())) // from a node that does not lead
 	inner.HandleFunc("GET "+historyPath, func(w http.ResponseWriter, r *http.Request) { serveHistory(p, w, r) })
 	inner.HandleFunc(copyPath+"{name}", func(w http.ResponseWriter, r *http.Request) { n.serveCopy(p, w, r) })
-	withTLS := func(ctx context.Context, c net.Conn) context.Context {
-		if s, ok := c.(interface {
-			ConnectionState() (tls.ConnectionState, bool)
-		}); ok {
-			if st, ok := s.ConnectionState(); ok {
-				return context.WithValue(ctx, tlsState{}, st)
-			}
-		}
-		return ctx
-	}
 	p.postgres = pgwire.New(pgwire.Options{Ask: p.queries.Ask, Describe: p.machine.Describe, Tables: p.machine.Tables, Enter: p.access.Enter, Current: func() error { return p.members.Current() },
 		TLS: n.tls.Server, Plain: n.cfg.HTTP == plainHTTP, Version: n.opts.Version,
 		Timeout: n.cfg.QueryTimeout, Panics: &n.panics})
@@ -88,18 +78,27 @@ func (n *Node) serve(p *parts) []*http.Server {
 	if p.postgresPort != nil {
 		go p.postgres.Serve(p.postgresPort)
 	}
-	var out []*http.Server
-	begin := func(h http.Handler, on net.Listener) {
-		server := &http.Server{Handler: n.panics.Handler(h), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader, ConnContext: withTLS}
-		out = append(out, server)
-		go func() { _ = server.Serve(on) }()
+	p.publicGate.open(s.Handler())
+	p.agentGate.open(s.AgentHandler())
+	n.startServer(p, inner, p.mux.Peer())
+}
+
+func (n *Node) startServer(p *parts, h http.Handler, on net.Listener) {
+	server := &http.Server{Handler: n.panics.Handler(h), ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout,
+		MaxHeaderBytes: maxHeader, ConnContext: withTLS}
+	p.servers = append(p.servers, server)
+	go func() { _ = server.Serve(on) }()
+}
+
+func withTLS(ctx context.Context, c net.Conn) context.Context {
+	if s, ok := c.(interface {
+		ConnectionState() (tls.ConnectionState, bool)
+	}); ok {
+		if st, ok := s.ConnectionState(); ok {
+			return context.WithValue(ctx, tlsState{}, st)
+		}
 	}
-	begin(s.Handler(), p.mux.HTTP())
-	begin(inner, p.mux.Peer())
-	if p.agentMux != nil {
-		begin(s.AgentHandler(), p.agentMux.HTTP())
-	}
-	return out
+	return ctx
 }
 
 func (n *Node) handshakePanicked(v any) { _ = n.panics.Record("a handshake", v) }

@@ -102,15 +102,19 @@ func (n *Node) Repair(ctx context.Context, cause error) error {
 	}
 	r := &repair{Node: n, cause: cause, begun: time.Now(), state: State{NodeID: n.ID, DataDir: n.DataDir, Generation: n.Generation, ID: id, Diverged: errors.Is(cause, ErrDiverged)}}
 	r.state.Alone = len(r.others()) == 0
-	if r.whole, err = walstore.Examine(n.logDir()); err != nil {
-		return errors.Join(cause, err)
-	}
-	defer r.whole.Close()
-	leave, err := r.open()
+	leave, err := r.open() // first: probes must pass while a long log is examined
 	if err != nil {
 		return errors.Join(cause, err)
 	}
 	defer leave()
+	if r.whole, err = walstore.Examine(n.logDir()); err != nil {
+		return errors.Join(cause, err)
+	}
+	defer r.whole.Close()
+	inner := http.NewServeMux()
+	Serve(inner, r.whole)
+	r.peers.Handle(inner, r.info)
+	defer r.serve(inner, r.mux.Peer()).Close()
 	for more := ctx.Err() == nil; more; more = deliver.Pause(ctx, repairEvery) {
 		r.peers.AskAll(ctx, id.Members)
 		again, waits := r.step(ctx)
@@ -325,35 +329,43 @@ func (r *repair) open() (leave func(), err error) {
 	}
 	r.mux = raftstore.NewMux(l, opts)
 	r.peers.Connect(r.mux)
-	inner := http.NewServeMux()
-	Serve(inner, r.whole)
-	r.peers.Handle(inner, r.info)
-	outer := http.HandlerFunc(func(out http.ResponseWriter, _ *http.Request) {
-		out.Header().Set("Retry-After", "5")
-		http.Error(out, r.info().Problem, http.StatusServiceUnavailable)
-	})
-	servers := []*http.Server{{Handler: outer, ReadHeaderTimeout: headerTimeout}, {Handler: inner, ReadHeaderTimeout: headerTimeout}}
-	if r.Guard != nil {
-		servers[0].Handler, servers[1].Handler = r.Guard(outer), r.Guard(inner)
-	}
-	go func() { _ = servers[0].Serve(r.mux.HTTP()) }()
-	go func() { _ = servers[1].Serve(r.mux.Peer()) }()
+	outer := r.serve(http.HandlerFunc(r.answerClient), r.mux.HTTP())
 	return func() {
 		r.peers.Client.CloseIdleConnections()
-		for _, s := range servers {
-			_ = s.Close()
-		}
+		_ = outer.Close()
 		_ = r.mux.Close()
 	}, nil
 }
 
-// info is what this node answers the others meanwhile.
-func (r *repair) info() members.Info {
+func (r *repair) serve(h http.Handler, on net.Listener) *http.Server {
+	if r.Guard != nil {
+		h = r.Guard(h)
+	}
+	s := &http.Server{Handler: h, ReadHeaderTimeout: headerTimeout}
+	go func() { _ = s.Serve(on) }()
+	return s
+}
+
+func (r *repair) answerClient(w http.ResponseWriter, req *http.Request) {
+	if req.URL.Path == "/healthz" { // a restart would not help
+		_, _ = io.WriteString(w, "ok\n")
+		return
+	}
+	w.Header().Set("Retry-After", "5")
+	http.Error(w, r.problem(), http.StatusServiceUnavailable)
+}
+
+func (r *repair) problem() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return "its data can't be used as it is: " + cmp.Or(r.waits, "it looks for what is whole")
+}
+
+// info is what this node answers the others meanwhile.
+func (r *repair) info() members.Info {
 	id := r.state.ID
 	i := members.Info{Hello: r.mux.Self(), Peers: r.peers.Founders(), Index: r.whole.Usable(), Clock: r.Clock().UnixMicro(), Repairs: true,
-		Problem: "its data can't be used as it is: " + cmp.Or(r.waits, "it looks for what is whole"), Forces: id.Raised(r.Generation), Generation: id.Generation}
+		Problem: r.problem(), Forces: id.Raised(r.Generation), Generation: id.Generation}
 	for _, m := range id.Members {
 		i.Members = append(i.Members, m.ID)
 	}
