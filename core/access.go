@@ -13,6 +13,7 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/deliver"
+	"signalbox/core/fsm"
 	"signalbox/core/members"
 	"signalbox/core/nodecert"
 	"signalbox/edge/certs"
@@ -22,6 +23,10 @@ import (
 // access says who may come in at the port. Only who listens on loopback, without TLS, lets everybody do everything.
 func (n *Node) access(p *parts) (*api.Access, error) {
 	a := &api.Access{Open: n.IsOpen(), Clock: p.clocks.Now, Agent: agentOf, Secure: isSecure, Plain: n.tls.Server == nil}
+	a.Declared = func() []fsm.Pass {
+		usable, _ := n.cfg.declaredTokens() // status reports the others
+		return usable
+	}
 	var token string
 	token, a.Key = api.NewKey()
 	p.keyFile = api.KeyFile{Token: token}

@@ -30,27 +30,28 @@ type Config struct {
 	TLSKey  string `yaml:"tls_key" help:"private key for tls_cert (PEM)"`
 	TLSCA   string `yaml:"tls_ca" help:"CA certificate for nodes and agents (PEM)"`
 
-	Heartbeat       time.Duration `yaml:"heartbeat" default:"500ms" help:"Raft heartbeat timeout; followers start an election after one to two times this, so failover takes about a second"`
-	TickEvery       time.Duration `yaml:"tick_every" default:"500ms" help:"interval at which cluster time advances without readings, and so the precision of timeouts; an idle cluster stretches it up to 8s, unless it is below 500ms"`
-	IdleTimeout     time.Duration `yaml:"idle_timeout" default:"30s" help:"watermarks stop waiting for an agent that is silent this long; must match on all nodes"`
-	MaxAgents       int           `yaml:"max_agents" default:"100000" help:"maximum number of agents, about 2 KB each; must match on all nodes"`
-	MaxKeys         int           `yaml:"max_keys" default:"1048576" help:"maximum keys per query, about 300 bytes each (twice that before garbage collection); further keys are rejected as state_limit; must match on all nodes"`
-	OutboxBytes     int64         `yaml:"outbox_bytes" default:"1073741824" help:"buffer for results while a sink is unreachable; on overflow the oldest are dropped and counted; must match on all nodes"`
-	SnapshotEntries uint64        `yaml:"snapshot_entries" default:"8192" help:"log entries between snapshots; a busy node takes them sooner, unless this is above 8192; higher values lengthen crash recovery"`
-	SnapshotEvery   time.Duration `yaml:"snapshot_every" default:"30s" help:"how often the node checks whether a snapshot is due"`
-	TrailingEntries uint64        `yaml:"trailing_entries" default:"4096" help:"log entries retained after a snapshot for lagging followers; below 1000, a partitioned leader may be unable to rejoin"`
-	QueryConcurrent int           `yaml:"query_concurrent" default:"4" help:"concurrent long queries per node, plus as many short ones; 64 more can queue; each may use query_bytes"`
-	QueryTimeout    time.Duration `yaml:"query_timeout" default:"30s" help:"time limit per query; queries never block ingestion or alerts"`
-	QueryRows       int           `yaml:"query_rows" default:"5000000" help:"maximum rows that one query operator holds in memory"`
-	QueryBytes      int64         `yaml:"query_bytes" default:"536870912" help:"memory limit per query; all queries together may use twice this"`
-	AllowedHosts    []string      `yaml:"allowed_hosts" help:"additional Host names accepted without TLS, such as a proxy's; IP addresses, localhost and the names in listen and peers are always accepted"`
-	Backup          Backups       `yaml:"backup" help:"scheduled cluster backups, taken by the leader"`
-	History         History       `yaml:"history" help:"raw readings stored on every node, for queries and backfill"`
-	Archive         Archive       `yaml:"archive" help:"continuous Parquet archive of raw readings, written by the leader"`
-	OIDC            sso.Config    `yaml:"oidc" help:"single sign-on for the web UI"`
-	ExternalURL     string        `yaml:"external_url" help:"public URL of the web UI, for links in notifications; empty = listen, unless that is loopback"`
-	FeatureLevel    int           `yaml:"feature_level" default:"0" help:"pins the feature level during an upgrade, so that nodes can be rolled back; 0 = raise it once all nodes are upgraded"`
-	Generation      uint32        `yaml:"generation" default:"0" help:"increase on all nodes after a permanent loss of quorum: one node with data starts a new cluster, and empty nodes join it"`
+	Heartbeat       time.Duration   `yaml:"heartbeat" default:"500ms" help:"Raft heartbeat timeout; followers start an election after one to two times this, so failover takes about a second"`
+	TickEvery       time.Duration   `yaml:"tick_every" default:"500ms" help:"interval at which cluster time advances without readings, and so the precision of timeouts; an idle cluster stretches it up to 8s, unless it is below 500ms"`
+	IdleTimeout     time.Duration   `yaml:"idle_timeout" default:"30s" help:"watermarks stop waiting for an agent that is silent this long; must match on all nodes"`
+	MaxAgents       int             `yaml:"max_agents" default:"100000" help:"maximum number of agents, about 2 KB each; must match on all nodes"`
+	MaxKeys         int             `yaml:"max_keys" default:"1048576" help:"maximum keys per query, about 300 bytes each (twice that before garbage collection); further keys are rejected as state_limit; must match on all nodes"`
+	OutboxBytes     int64           `yaml:"outbox_bytes" default:"1073741824" help:"buffer for results while a sink is unreachable; on overflow the oldest are dropped and counted; must match on all nodes"`
+	SnapshotEntries uint64          `yaml:"snapshot_entries" default:"8192" help:"log entries between snapshots; a busy node takes them sooner, unless this is above 8192; higher values lengthen crash recovery"`
+	SnapshotEvery   time.Duration   `yaml:"snapshot_every" default:"30s" help:"how often the node checks whether a snapshot is due"`
+	TrailingEntries uint64          `yaml:"trailing_entries" default:"4096" help:"log entries retained after a snapshot for lagging followers; below 1000, a partitioned leader may be unable to rejoin"`
+	QueryConcurrent int             `yaml:"query_concurrent" default:"4" help:"concurrent long queries per node, plus as many short ones; 64 more can queue; each may use query_bytes"`
+	QueryTimeout    time.Duration   `yaml:"query_timeout" default:"30s" help:"time limit per query; queries never block ingestion or alerts"`
+	QueryRows       int             `yaml:"query_rows" default:"5000000" help:"maximum rows that one query operator holds in memory"`
+	QueryBytes      int64           `yaml:"query_bytes" default:"536870912" help:"memory limit per query; all queries together may use twice this"`
+	Tokens          []DeclaredToken `yaml:"tokens" help:"declared access tokens, each with name, role and secret (file:PATH is reread on change); set the same on all nodes"`
+	AllowedHosts    []string        `yaml:"allowed_hosts" help:"additional Host names accepted without TLS, such as a proxy's; IP addresses, localhost and the names in listen and peers are always accepted"`
+	Backup          Backups         `yaml:"backup" help:"scheduled cluster backups, taken by the leader"`
+	History         History         `yaml:"history" help:"raw readings stored on every node, for queries and backfill"`
+	Archive         Archive         `yaml:"archive" help:"continuous Parquet archive of raw readings, written by the leader"`
+	OIDC            sso.Config      `yaml:"oidc" help:"single sign-on for the web UI"`
+	ExternalURL     string          `yaml:"external_url" help:"public URL of the web UI, for links in notifications; empty = listen, unless that is loopback"`
+	FeatureLevel    int             `yaml:"feature_level" default:"0" help:"pins the feature level during an upgrade, so that nodes can be rolled back; 0 = raise it once all nodes are upgraded"`
+	Generation      uint32          `yaml:"generation" default:"0" help:"increase on all nodes after a permanent loss of quorum: one node with data starts a new cluster, and empty nodes join it"`
 }
 
 // Backups says where backups go. Keys for S3 come from its usual environment variables, or the file that they name.
@@ -140,6 +141,8 @@ func (c *Config) Validate() error {
 		bad("backup.every must be at least 1m, backup.keep at least 1")
 	}
 	errs = append(errs, c.Archive.validate(c.History), c.OIDC.Validate())
+	_, tokenErrs := c.declaredTokens()
+	errs = append(errs, tokenErrs...)
 	if c.QueryConcurrent < 1 || c.QueryRows < 1 || c.QueryBytes < 1<<20 || c.QueryTimeout < time.Second {
 		bad("query_concurrent and query_rows must be at least 1, query_bytes at least 1048576, query_timeout at least 1s")
 	}

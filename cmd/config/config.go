@@ -7,7 +7,8 @@
 //
 // Tags: yaml:"key" names a key, yaml:",inline" takes over the keys of a struct, default:"v" its default, help:"…" the reason
 // for the default, secret:"true" a value that may be given as file:PATH or
-// env:NAME and is never shown, file:"true" the name of a file.
+// env:NAME and is never shown, file:"true" the name of a file. A secret with
+// reload:"true" keeps the form file:PATH, so that its user can read it again.
 package config
 
 import (
@@ -178,6 +179,9 @@ func resolveFiles(v reflect.Value, folder string) error {
 		text, err := secret(k.value.String(), folder)
 		if err != nil {
 			return errcode.Errorf(errcode.Invalid, "config key %s: %w", k.path, err)
+		}
+		if path, ok := strings.CutPrefix(k.value.String(), "file:"); ok && k.field.Tag.Get("reload") == "true" {
+			text = "file:" + beside(folder, path)
 		}
 		k.value.SetString(text)
 		return nil

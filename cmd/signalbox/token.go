@@ -46,6 +46,9 @@ func listTokensCommand() *cobra.Command {
 		t := tabwriter.NewWriter(c.OutOrStdout(), 0, 0, 2, ' ', 0)
 		fmt.Fprintln(t, "NAME\tROLE\tMADE\tENDS\tLOGINS")
 		for _, k := range list {
+			if k.Declared {
+				k.Since = "declared"
+			}
 			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\n", k.Name, k.Role, k.Since, k.Ends, k.Logins)
 		}
 		return t.Flush()

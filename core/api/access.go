@@ -39,6 +39,8 @@ type Access struct {
 	Key    [32]byte // hash of the admin.key of this node; zero = none
 	Passes func() []fsm.Pass
 	Clock  func() time.Time
+	// Declared returns the tokens of the configuration; nil = there are none.
+	Declared func() []fsm.Pass
 	// Agent returns the agent whose certificate the client has shown, and since when that is valid; "" = none.
 	Agent func(*http.Request) (name string, since time.Time)
 	// Plain: this node has no certificates, so agents of this machine need none.
@@ -127,21 +129,27 @@ func bearer(r *http.Request) (string, bool) {
 }
 
 // find compares a secret with all that are in force, each in the same time whether it fits or not.
-func (a *Access) find(secret string, kind fsm.PassKind) (found *fsm.Pass) {
+func (a *Access) find(secret string, kind fsm.PassKind) *fsm.Pass {
 	if len(secret) > maxTokenBytes {
 		return nil
 	}
 	hash := sha256.Sum256([]byte(secret))
+	if kind == fsm.PassToken && a.Key != [32]byte{} && subtle.ConstantTimeCompare(hash[:], a.Key[:]) == 1 {
+		return &fsm.Pass{Name: keyFile, Role: auth.Admin}
+	}
+	if found := a.match(a.Passes(), hash, kind); found != nil {
+		return found
+	}
+	return a.findDeclared(secret, kind)
+}
+
+func (a *Access) match(all []fsm.Pass, hash [32]byte, kind fsm.PassKind) (found *fsm.Pass) {
 	now := a.Clock().UnixMicro()
-	all := a.Passes()
 	for i := range all {
 		p := &all[i]
 		if subtle.ConstantTimeCompare(hash[:], p.Hash[:]) == 1 && p.Kind == kind && (p.Ends == 0 || now < p.Ends) {
 			found = p
 		}
-	}
-	if kind == fsm.PassToken && a.Key != [32]byte{} && subtle.ConstantTimeCompare(hash[:], a.Key[:]) == 1 {
-		return &fsm.Pass{Name: "admin.key", Role: auth.Admin}
 	}
 	return found
 }

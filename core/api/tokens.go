@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"math"
 	"net/http"
 	"slices"
@@ -33,6 +32,8 @@ type Token struct {
 	Logins int       `json:"logins,omitempty"`
 	Secret string    `json:"token,omitempty"`
 	Link   string    `json:"link,omitempty"` // to the page, with the secret where no server sees it
+
+	Declared bool `json:"declared,omitempty"` // in the configuration of the node that answers
 }
 
 // TokenRequest is the body of POST /v1/tokens, and of POST /v1/tokens/revoke with the name alone.
@@ -48,6 +49,9 @@ func (s *Server) listTokens(http.ResponseWriter, *http.Request) (any, error) {
 		if p.Kind == fsm.PassToken && (p.Ends == 0 || p.Ends > s.Access.Clock().UnixMicro()) {
 			out = append(out, Token{Name: p.Name, Role: p.Role, Since: Timestamp(p.Since), Ends: Timestamp(p.Ends)})
 		}
+	}
+	for _, p := range s.Access.declared() {
+		out = append(out, Token{Name: p.Name, Role: p.Role, Declared: true})
 	}
 	counted := map[[32]byte]bool{} // a renewed session has two passes
 	for _, p := range s.Access.Passes() {
@@ -86,6 +90,9 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error
 	if s.SSO != nil && strings.HasPrefix(req.Name, sso.NamePrefix) {
 		return nil, errcode.Errorf(errcode.Invalid, "the prefix %q is reserved for single sign-on", sso.NamePrefix)
 	}
+	if err := s.Access.refuseDeclared(req.Name); err != nil {
+		return nil, err
+	}
 	p := fsm.Pass{Kind: fsm.PassToken, Name: req.Name, Role: req.Role}
 	if req.Days > 0 {
 		p.Ends = s.Access.Clock().AddDate(0, 0, req.Days).UnixMicro()
@@ -115,6 +122,9 @@ func (s *Server) revokeToken(w http.ResponseWriter, r *http.Request) (any, error
 	}
 	if req.Name == "" {
 		return nil, errcode.Errorf(errcode.Invalid, must+": no token is named")
+	}
+	if err := s.Access.refuseDeclared(req.Name); err != nil {
+		return nil, err
 	}
 	for _, name := range s.Access.namesToRevoke(req.Name) {
 		revoke := fsm.RevokeItem(fsm.Pass{Kind: fsm.PassToken, Name: name})
@@ -187,12 +197,12 @@ func (a *Access) sessionEnd(token *fsm.Pass) int64 {
 
 // startSession admits a browser with the rights of a token.
 func (s *Server) startSession(w http.ResponseWriter, r *http.Request, token *fsm.Pass, secret string) error {
-	login := fsm.Pass{Kind: fsm.PassLogin, Name: token.Name, Role: token.Role, Hash: sha256.Sum256([]byte(secret)),
+	login := fsm.Pass{Kind: fsm.PassLogin, Name: token.Name, Role: token.Role, Hash: sessionHash(token, secret),
 		Ends: s.Access.sessionEnd(token)}
 	if err := s.doPass(r, "", "", "", fsm.PassItem(login)); err != nil {
 		return err
 	}
-	if !slices.Contains(s.Access.Passes(), *token) { // it was revoked meanwhile, without this login
+	if !slices.Contains(s.Access.allPasses(), *token) { // it was revoked meanwhile, without this login
 		return cmp.Or(s.doPass(r, "", "", "", fsm.RevokeItem(login)), s.Access.refuseToken(r))
 	}
 	s.Access.setSessionCookie(w, r, secret, login.Ends)
@@ -215,8 +225,9 @@ func (s *Server) renewLogin(w http.ResponseWriter, r *http.Request) (any, error)
 		return s.me(w, r)
 	}
 	isHalfOver := login.Ends <= s.Access.Clock().Add(loginFor/2).UnixMicro()
-	for _, p := range s.Access.Passes() {
+	for _, p := range s.Access.allPasses() {
 		isItsToken := p.Kind == fsm.PassToken && p.Name == login.Name && p.Since <= login.Since
+		isItsToken = isItsToken && sessionHash(&p, c.Value) == login.Hash
 		if isHalfOver && isItsToken && s.Access.sessionEnd(&p) > login.Ends {
 			return Me{Name: p.Name, Role: p.Role, SSO: s.SSO != nil}, s.startSession(w, r, &p, c.Value)
 		}

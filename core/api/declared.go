@@ -1,0 +1,82 @@
+package api
+
+import (
+	"crypto/sha256"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"signalbox/core/auth"
+	"signalbox/core/fsm"
+	"signalbox/core/internal/sso"
+	"signalbox/engine/errcode"
+)
+
+const minDeclaredChars = 32
+
+// CheckDeclared validates a token of the configuration. Its error never contains the secret.
+func CheckDeclared(p fsm.Pass, secret string) error {
+	switch {
+	case p.Name == auth.Local.Name, p.Name == keyFile, strings.HasPrefix(p.Name, sso.NamePrefix):
+		return errors.New("this name is reserved: choose another")
+	case !slices.Contains(auth.People, p.Role):
+		return fmt.Errorf("role is %q: set it to read, operate or admin", p.Role)
+	case utf8.RuneCountInString(secret) < minDeclaredChars, len(secret) > maxTokenBytes,
+		strings.ContainsFunc(secret, unicode.IsControl):
+		return fmt.Errorf("the secret must be one line of at least %d characters and at most %d bytes: "+
+			"openssl rand -hex 32 makes one", minDeclaredChars, maxTokenBytes)
+	}
+	return checkName(p.Name, MaxTokenName)
+}
+
+func (a *Access) declared() []fsm.Pass {
+	if a.Declared == nil {
+		return nil
+	}
+	return a.Declared()
+}
+
+// allPasses are the replicated passes and the declared tokens.
+func (a *Access) allPasses() []fsm.Pass { return slices.Concat(a.Passes(), a.declared()) }
+
+// isDeclared tells the kinds of token apart: the state machine dates those that it stores.
+func isDeclared(token *fsm.Pass) bool { return token.Since == 0 }
+
+// sessionHash is what is stored of a session's cookie. Nothing revokes the sessions of a declared token, so their hash
+// depends on its secret, name and role, and stops matching when one of these changes.
+func sessionHash(token *fsm.Pass, cookie string) [32]byte {
+	hash := sha256.Sum256([]byte(cookie))
+	if isDeclared(token) {
+		mask := sha256.Sum256(fmt.Appendf(nil, "%x %s %s", token.Hash, token.Role, token.Name))
+		subtle.XORBytes(hash[:], hash[:], mask[:])
+	}
+	return hash
+}
+
+// findDeclared is find for the declared tokens and their sessions.
+func (a *Access) findDeclared(secret string, kind fsm.PassKind) *fsm.Pass {
+	tokens := a.declared()
+	if kind != fsm.PassLogin {
+		return a.match(tokens, sha256.Sum256([]byte(secret)), kind)
+	}
+	for _, token := range tokens {
+		if login := a.match(a.Passes(), sessionHash(&token, secret), kind); login != nil {
+			return login
+		}
+	}
+	return nil
+}
+
+// refuseDeclared fails for a name that only the configuration can change.
+func (a *Access) refuseDeclared(name string) error {
+	named := func(p fsm.Pass) bool { return p.Kind == fsm.PassToken && p.Name == name }
+	if slices.ContainsFunc(a.declared(), named) && !slices.ContainsFunc(a.Passes(), named) {
+		return errcode.Errorf(errcode.Conflict,
+			"the token %q is declared in core.yaml: change its secret, or remove it from `tokens` on every node", name)
+	}
+	return nil
+}
