@@ -75,6 +75,10 @@ func (n *Node) authority(p *parts) (*api.Authority, error) {
 		return nil, nil
 	}
 	out := &api.Authority{CA: func() ([]byte, error) { return certs.Read(n.cfg.TLSCA) }, Nodes: func() []string { return n.agentPorts(p) }}
+	if len(n.cfg.AgentAddresses) > 0 {
+		out.Nodes = func() []string { return n.cfg.AgentAddresses }
+		out.Names = func() []string { return n.certificateNames(p) }
+	}
 	signer, err := n.cert.Signer()
 	if err != nil || signer == nil {
 		return out, err
@@ -112,8 +116,19 @@ func (n *Node) agentPorts(p *parts) []string {
 	return out
 }
 
-// leaderForAgents is where agents reach the leader; "" = it is not known.
+// certificateNames are the hosts that the nodes' certificates are known to have. One that they share also covers the
+// nodes that are added later.
+func (n *Node) certificateNames(p *parts) []string {
+	names := slices.DeleteFunc(append(p.peers.Hosts(), certs.Hosts(n.cert.Current())...), isAnywhere)
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// leaderForAgents is where agents reach the leader; "" = it is not known, or they cannot choose a node.
 func (n *Node) leaderForAgents(p *parts) string {
+	if len(n.cfg.AgentAddresses) > 0 {
+		return ""
+	}
 	id, addr := p.store.Leader()
 	if a, ok := p.peers.Find(id); ok && a.Agents != "" {
 		return a.Agents

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,6 +26,8 @@ type Config struct {
 	HTTP        string   `yaml:"http" help:"plain = also serve the web UI and API without TLS, for private networks; tokens are still required, and agents and nodes still use TLS"`
 	Peers       []string `yaml:"peers" help:"initial members (usually one or three) as id=host:port, identical on all nodes; empty = single node. Change membership later with signalbox cluster"`
 	DataDir     string   `yaml:"data_dir" default:"./data/core" help:"persistent directory for the Raft log, snapshots, history and outbox"`
+
+	AgentAddresses []string `yaml:"agent_addresses" help:"public HOST:PORT addresses of a load balancer or NAT in front of the nodes; invitations name them, and agents get no leader hints"`
 
 	TLSCert string `yaml:"tls_cert" help:"server and client certificate of this node (PEM), reloaded on change; empty = DATA_DIR/tls/node.pem if it exists"`
 	TLSKey  string `yaml:"tls_key" help:"private key for tls_cert (PEM)"`
@@ -117,6 +120,11 @@ func (c *Config) Validate() error {
 			bad("%s %s: %s of other machines need TLS: `signalbox cert node` makes the certificates", x.key, x.addr, x.who)
 		}
 	}
+	for _, addr := range c.AgentAddresses {
+		if !isDialable(addr) {
+			bad("agent_addresses: %q: want the HOST:PORT that agents connect to, such as iot.example.org:7401", addr)
+		}
+	}
 	if peers, err := c.peers(); err != nil {
 		errs = append(errs, err)
 	} else {
@@ -179,6 +187,13 @@ func (c *Config) externalURL() string {
 const plainHTTP = "plain"
 
 func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
+
+func isDialable(addr string) bool {
+	host, port, _ := net.SplitHostPort(addr) // after an error both are empty
+	number, err := strconv.ParseUint(port, 10, 16)
+	validHost := !isAnywhere(host) && !strings.ContainsAny(host, "/ ")
+	return validHost && err == nil && number > 0
+}
 
 // isAnywhere reports that a port is that of all addresses of this machine.
 func isAnywhere(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }

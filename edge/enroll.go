@@ -120,10 +120,12 @@ func (e Enrollment) Run(ctx context.Context, code string) (agent string, err err
 			continue
 		}
 		t := trust{own: parseCertificates(ca), bound: time.Now()} // there is no other time to go by yet
-		core, nodes := inv.Core, ""
+		core, nodes := inv.Core, inv.Names
 		if !slices.Contains(inv.Core, node) {
-			t.aliases = addresses
-			core, nodes = e.Core, strings.Join(inv.Core, "\n")
+			core, nodes = e.Core, slices.Concat(inv.Core, inv.Names)
+		}
+		if len(nodes) > 0 {
+			t.aliases = slices.Concat(addresses, nodes)
 		}
 		client := enrollClient(t.apply(&tls.Config{MinVersion: tls.VersionTLS13, RootCAs: poolOf(t.own...)}, node))
 		made, err := ask(ctx, client, node, wire.EnrollPath, wire.Enroll{Token: inv.Token, Request: string(request)})
@@ -131,7 +133,8 @@ func (e Enrollment) Run(ctx context.Context, code string) (agent string, err err
 			errs = append(errs, err)
 			continue
 		}
-		if err := room.Write(ca, []byte(strings.Join(core, "\n")+"\n"), []byte(nodes), slices.Concat([]byte(made.Certificate), key)); err != nil {
+		own := slices.Concat([]byte(made.Certificate), key)
+		if err := room.Write(ca, []byte(strings.Join(core, "\n")+"\n"), []byte(strings.Join(nodes, "\n")), own); err != nil {
 			return "", fmt.Errorf("the certificate of %s can't be written, and the code is used up: make another one with signalbox agents invite: %w", made.Agent, err)
 		}
 		return made.Agent, nil

@@ -17,7 +17,7 @@ const nodesFile = "nodes"
 // trust verifies a core node without relying on the gateway's clock, which may say 1970.
 type trust struct {
 	own     []*x509.Certificate // the cluster's CAs
-	aliases []string            // host:port; a certificate for one of these hosts is good for any address
+	aliases []string            // host or host:port; a certificate for one of these hosts is good for any address
 	bound   time.Time           // it is at least this late
 	gateway time.Time           // counts only for other CAs
 }
@@ -65,7 +65,7 @@ func (t trust) verifyName(leaf *x509.Certificate, host string) error {
 
 func hostOf(address string) string {
 	host, _, _ := net.SplitHostPort(address)
-	return host
+	return cmp.Or(host, address)
 }
 
 func later(a, b time.Time) time.Time {

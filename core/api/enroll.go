@@ -23,6 +23,8 @@ type Authority struct {
 	CA    func() ([]byte, error)                                              // PEM, of who signs the certificates of this cluster
 	Nodes func() []string                                                     // where agents reach the cluster, host:port
 	Sign  func(agent string, request []byte, since time.Time) ([]byte, error) // nil = this node can't
+
+	Names func() []string // see wire.Invitation; nil = none
 }
 
 func (a *Authority) can() error {
@@ -46,7 +48,11 @@ func (a *Authority) code(agent, secret string) (string, error) {
 	for _, p := range certs.Fingerprints(ca) {
 		prints = append(prints, hex.EncodeToString(p[:16]))
 	}
-	text, _ := json.Marshal(wire.Invitation{Core: a.Nodes(), CA: prints, Token: secret, Agent: agent}) // strings only
+	inv := wire.Invitation{Core: a.Nodes(), CA: prints, Token: secret, Agent: agent}
+	if a.Names != nil {
+		inv.Names = a.Names()
+	}
+	text, _ := json.Marshal(inv) // strings only
 	return base64.RawURLEncoding.EncodeToString(text), err
 }
 

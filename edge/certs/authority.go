@@ -148,11 +148,16 @@ func (a *Authority) ForNode(name string, hosts []string) ([]byte, error) {
 
 // NodeAgain makes the next certificate of a node, for the same hosts.
 func (a *Authority) NodeAgain(last *x509.Certificate, now time.Time) ([]byte, error) {
-	hosts := slices.Clone(last.DNSNames)
-	for _, ip := range last.IPAddresses {
+	return a.Node(last.Subject.CommonName, Hosts(last), now)
+}
+
+// Hosts lists the names and addresses that a certificate is for.
+func Hosts(c *x509.Certificate) []string {
+	hosts := slices.Clone(c.DNSNames)
+	for _, ip := range c.IPAddresses {
 		hosts = append(hosts, ip.String())
 	}
-	return a.Node(last.Subject.CommonName, hosts, now)
+	return hosts
 }
 
 // Due reports whether half of the time of a certificate is over: then its owner gets the next one.

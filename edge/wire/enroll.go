@@ -20,6 +20,8 @@ type Invitation struct {
 	CA    []string `json:"ca"`   // beginnings of the SHA-256 of the authority's certificates, hexadecimal
 	Token string   `json:"token"`
 	Agent string   `json:"agent,omitempty"` // empty in codes of older cores
+	// Names are hosts in the nodes' certificates, if Core is a load balancer. They are verified, and never dialled.
+	Names []string `json:"names,omitempty"`
 }
 
 // ReadInvitation reads a code.
