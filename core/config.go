@@ -52,7 +52,7 @@ type Config struct {
 	History         History         `yaml:"history" help:"raw readings stored on every node, for queries and backfill"`
 	Archive         Archive         `yaml:"archive" help:"continuous Parquet archive of raw readings, written by the leader"`
 	OIDC            sso.Config      `yaml:"oidc" help:"single sign-on for the web UI"`
-	ExternalURL     string          `yaml:"external_url" help:"public URL of the web UI, for links in notifications; empty = listen, unless that is loopback"`
+	ExternalURL     string          `yaml:"external_url" help:"public URL of the web UI, with any path prefix, for links in notifications and single sign-on; empty = listen, unless that is loopback"`
 	FeatureLevel    int             `yaml:"feature_level" default:"0" help:"pins the feature level during an upgrade, so that nodes can be rolled back; 0 = raise it once all nodes are upgraded"`
 	Generation      uint32          `yaml:"generation" default:"0" help:"increase on all nodes after a permanent loss of quorum: one node with data starts a new cluster, and empty nodes join it"`
 }

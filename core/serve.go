@@ -57,6 +57,9 @@ func (n *Node) serve(p *parts) {
 		Members:   func(ctx context.Context, c api.MemberChange) error { return n.changeMembers(ctx, p, c) },
 		Backup:    func(ctx context.Context, begin func(string) io.Writer) error { return n.writeBackup(ctx, p, begin) },
 	}
+	if n.cfg.ExternalURL != "" {
+		s.ExternalURL = n.cfg.externalURL()
+	}
 	s.Generation = func() any {
 		declarations, _, _ := p.machine.Lives(0)
 		return [2]any{declarations, p.machine.Outbox()} // installing a snapshot replaces the outbox

@@ -67,6 +67,8 @@ type Server struct {
 	PageURL   string       // where people open it; "" = nowhere
 	SSO       *sso.Client  // nil = no single sign-on
 
+	ExternalURL string // the setting, without a final slash; "" = none
+
 	Log io.Writer // nil = none
 
 	// Generation returns a comparable value that changes when tables may have changed without events. May be nil.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -28,12 +29,35 @@ func (s *Server) ssoAttempt(r *http.Request) (sso.Attempt, error) {
 	if fromOtherSite(r) {
 		return sso.Attempt{}, &refused{http.StatusForbidden, "cross-site login refused: open this node's login page"}
 	}
-	scheme := "http"
-	if s.Access.browserUsesTLS(r) {
-		scheme = "https"
-	}
 	afterLogout := len(r.CookiesNamed(s.Access.loggedOutCookie(r))) > 0
-	return sso.Attempt{RedirectURL: scheme + "://" + r.Host + "/login.html", AfterLogout: afterLogout}, nil
+	return sso.Attempt{RedirectURL: s.browserBase(r) + "/login.html", AfterLogout: afterLogout}, nil
+}
+
+// browserBase is the address under which a browser has opened the web UI. Only external_url knows a path prefix. A
+// browser that came by another address must return there, because its cookies belong to that host.
+func (s *Server) browserBase(r *http.Request) string {
+	asked := "http://" + r.Host
+	if s.Access.browserUsesTLS(r) {
+		asked = "https://" + r.Host
+	}
+	origin := r.Header.Get("Origin")
+	if scheme, _, _ := strings.Cut(s.ExternalURL, "://"); !strings.Contains(origin, "://") {
+		origin = scheme + "://" + r.Host
+	}
+	if originOf(origin) == originOf(s.ExternalURL) {
+		return s.ExternalURL
+	}
+	return asked
+}
+
+// originOf returns the scheme, host and port of a URL in a comparable form.
+func originOf(address string) string {
+	u, err := url.Parse(strings.ToLower(address))
+	if err != nil {
+		return address
+	}
+	defaultPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
+	return u.Scheme + "://" + strings.TrimSuffix(u.Host, defaultPort)
 }
 
 func (a *Access) attemptCookie(r *http.Request) string { return a.cookie(r) + "-oidc" }
@@ -47,12 +71,12 @@ func (s *Server) startSSO(w http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, err
 	}
 	attempt.Secret, _ = newSecret()
-	url, err := s.SSO.Start(r.Context(), attempt)
+	target, err := s.SSO.Start(r.Context(), attempt)
 	if err != nil {
 		return nil, err
 	}
 	s.Access.setCookie(w, r, s.Access.attemptCookie(r), attempt.Secret, int(ssoAttemptFor.Seconds()))
-	return map[string]string{"url": url}, nil
+	return map[string]string{"url": target}, nil
 }
 
 // finishSSO creates a replicated login, like that of a token.

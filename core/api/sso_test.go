@@ -279,3 +279,15 @@ func TestRenewalSurvivesALostResponseButNotRevocation(t *testing.T) {
 	token(t, s.Server, s.h, "wall", auth.Admin, 0)
 	s.want(send(s.h, "POST /v1/login/renew", "", "Cookie", cookie), http.StatusUnauthorized, "")
 }
+
+func TestSSOReturnsToThePathPrefix(t *testing.T) {
+	s := newSSOSite(t)
+	s.ExternalURL = "https://iot.example:443/sb"
+	for origin, want := range map[string]string{
+		"https://iot.example":   "iot.example%3A443%2Fsb%2Flogin.html",
+		"http://127.0.0.1:7400": "127.0.0.1%3A7400%2Flogin.html",
+	} {
+		w := send(s.h, "POST /v1/login/oidc/start", "", "Origin", origin, "Sec-Fetch-Site", "same-origin")
+		s.want(w, http.StatusOK, want)
+	}
+}

@@ -32,7 +32,7 @@ export function actionsFor(a, about, handling) {
     if (ok && !warning) dialog.close();
     else note.replaceChildren(h('span', { class: ok ? 'warn' : 'bad' }, done, warning ? '. Warning: ' + warning : ''));
   };
-  const act = (text, body) => press(text, '/v1/alerts', () => ({ why: why.value, match: one, ...body() }), say);
+  const act = (text, body) => press(text, 'v1/alerts', () => ({ why: why.value, match: one, ...body() }), say);
   const dialog = showDialog({ 'aria-labelledby': 'care' }, h('h2', { id: 'care' }, a.rule, h('small', null, about)), a.annotations?.summary ? h('p', null, a.annotations.summary) : null,
     handling ? h('p', { class: 'soft' }, handling) : null, why,
     h('div', { class: 'tools' }, a.acknowledged ? act('Unacknowledge', () => ({ do: 'unack' })) : Object.assign(act('Acknowledge', () => ({ do: 'ack' })), { className: 'main' }), act('Close alert', () => ({ do: 'close' }))),

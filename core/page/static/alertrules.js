@@ -19,7 +19,7 @@ export async function alertRulesPage() {
 
 async function receiversCard() {
   /** @type {Record<string, any>[]} */
-  const receivers = await get('/v1/receivers');
+  const receivers = await get('v1/receivers');
   if (receivers.length === 0) {
     return card('Receivers', '',
       h('p', { class: 'empty' }, 'No receivers. To send notifications, see docs/alerts.md.'));
@@ -29,7 +29,7 @@ async function receiversCard() {
   return card('Receivers', '', grid('receivers', 'Receivers', columns, receivers.map((r) => {
     const queue = r.waiting ? r.waiting + ' queued' : 'up to date';
     const state = testResults.get(r.name) ?? (r.error || (r.quiet ? 'quiet hours' : queue));
-    const test = press('Test', '/v1/receivers/test', { name: r.name }, (result) => {
+    const test = press('Test', 'v1/receivers/test', { name: r.name }, (result) => {
       testResults.set(r.name, result.answer ?? result.done);
       dispatchEvent(new Event('redraw'));
     });

@@ -34,7 +34,7 @@ let selection = new Set();
 
 /** @type {(rest: string, options: URLSearchParams) => Promise<Element>} */
 export async function alertsPage(_, options) {
-  const answer = await get('/v1/alerts?age=1');
+  const answer = await get('v1/alerts?age=1');
   /** @type {Alert[]} */
   const all = bySeverity(answer);
   const state = states.has(options.get('state')) ? options.get('state') : '';
@@ -92,7 +92,7 @@ function acknowledgeSelection() {
       while (selection.size > 0 && dialog.open) {
         status.textContent = number(selection.size) + ' remaining…';
         const ids = [...selection].slice(0, IDS_PER_REQUEST);
-        await post('/v1/alerts', { do: 'ack', why: comment.value, match: ['id=~' + ids.join('|')] });
+        await post('v1/alerts', { do: 'ack', why: comment.value, match: ['id=~' + ids.join('|')] });
         for (const id of ids) selection.delete(id);
       }
       dialog.close();
@@ -119,5 +119,5 @@ function silences(list) {
     grid('silences', 'Silences', columns,
       list.map((s) => [s.match, h('span', { title: bothTimes(s.until) },
         time(s.until), s.scheduled ? ` (starts ${time(s.since)})` : ''),
-      s.by, s.why ?? '', press('Expire', '/v1/alerts', { do: 'unsilence', silence: s.id }, report)])));
+      s.by, s.why ?? '', press('Expire', 'v1/alerts', { do: 'unsilence', silence: s.id }, report)])));
 }

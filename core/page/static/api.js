@@ -9,7 +9,7 @@ export async function get(path, options) {
     const notice = answer.headers.get('Signalbox-Notice');
     return notice ? { ...body, notice } : body;
   }
-  if (answer.status === 401) location.replace('/login.html' + location.hash);
+  if (answer.status === 401) location.replace('login.html' + location.hash);
   let reason = text.slice(0, 300);
   try { reason = JSON.parse(text).error; } catch { /* a proxy does not answer in JSON */ }
   throw Object.assign(new Error(reason || 'HTTP status ' + answer.status), { refused: answer.status < 500 }); // the node works, and says no
@@ -21,12 +21,12 @@ function exact(_, value, context) {
 }
 
 // query answers {index, columns: [{name, type}], rows: [[…]]}. The answer may be a second old: all viewers share it.
-export const query = (sql) => get('/v1/query?age=1&q=' + encodeURIComponent(sql));
+export const query = (sql) => get('v1/query?age=1&q=' + encodeURIComponent(sql));
 
 // queryNow asks for an answer of its own.
-export const queryNow = (sql) => get('/v1/query', { method: 'POST', body: sql });
+export const queryNow = (sql) => get('v1/query', { method: 'POST', body: sql });
 
-export const csvLink = (sql) => '/v1/query?format=sheet&q=' + encodeURIComponent(sql);
+export const csvLink = (sql) => 'v1/query?format=sheet&q=' + encodeURIComponent(sql);
 
 // quoteName and quoteText write names and values into SQL: they are data, whatever they contain.
 export const quoteName = (name) => '`' + name.replaceAll('`', '``') + '`';

@@ -53,7 +53,7 @@ async function draw(address) {
   const ended = currentRange().past;
   let next;
   try {
-    const [tables] = await Promise.all([get('/v1/tables?age=10'), readTemplates()]);
+    const [tables] = await Promise.all([get('v1/tables?age=10'), readTemplates()]);
     chooseDefaultRange(allTemplates().find((t) => page === 'page' && t.title === rest) ?? allTemplates()[0], tables);
     next = await (pages[page + '/' + rest] ?? pages[page] ?? notFound)(rest, options);
     for (const a of next.querySelectorAll('a[href^="#/"]')) a.setAttribute('href', keepRange(a.getAttribute('href')));
@@ -128,7 +128,7 @@ let events = null;
 function listen() {
   events?.close();
   if (document.hidden) return;
-  events = new EventSource('/v1/events');
+  events = new EventSource('v1/events');
   events.addEventListener('change', () => soon(Math.max(0, last + PACE - Date.now())));
   events.addEventListener('alert', () => soon(ALERT));
   soon(0);

@@ -13,7 +13,7 @@ const link = (sql) => '#/sql?' + new URLSearchParams({ q: sql });
 
 export async function consolePage(_, options) {
   const sql = options.get('q') ?? '';
-  const tables = await get('/v1/tables?age=10');
+  const tables = await get('v1/tables?age=10');
   const answer = sql ? await rowsOf(sql, tables) : null;
   return h('div', { class: 'page wide' }, h('h1', null, 'SQL'), h('section', { class: 'card' }, editor(sql, tables), names(tables)), answer, history(sql));
 }

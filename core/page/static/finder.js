@@ -27,7 +27,7 @@ async function namesIn(table, column, text) {
 /** @param {string} text Tables of latest values are small, so they are searched first. */
 async function find(text) {
   /** @type {Table[]} */
-  const tables = await get('/v1/tables?age=10');
+  const tables = await get('v1/tables?age=10');
   const tiers = Object.groupBy(tables, (t) => (t.time_series ? t.kind : 'latest'));
   let matches = [];
   for (const tier of [tiers.latest, tiers.stream, tiers.streaming]) {

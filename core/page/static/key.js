@@ -28,7 +28,7 @@ export async function keyPage(rest, options) {
   const cut = rest.indexOf('/');
   const device = { name: rest.slice(0, cut), id: rest.slice(cut + 1) };
   const { name, id } = device;
-  const [tables, alerts] = await Promise.all([get('/v1/tables?age=1'), get('/v1/alerts?age=1')]);
+  const [tables, alerts] = await Promise.all([get('v1/tables?age=1'), get('v1/alerts?age=1')]);
   const listed = rowLimit(options, MAX_ROWS);
   const [sources, episodes] = await Promise.all([loadSources(tables, device),
     loadEpisodes([`labels[${quoteText(name)}] = ${quoteText(id)}`], Math.max(listed, MAX_SHADED))

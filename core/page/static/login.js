@@ -13,9 +13,9 @@ if (location.hash.startsWith('#sbx_')) {
 }
 
 async function logIn() {
-  const answer = await fetch('/v1/login', { method: 'POST', body: JSON.stringify({ token: token.value.trim() }) });
+  const answer = await fetch('v1/login', { method: 'POST', body: JSON.stringify({ token: token.value.trim() }) });
   if (answer.ok) {
-    location.replace('/' + location.hash); // to what was asked for
+    location.replace('./' + location.hash); // to what was asked for
     return '';
   }
   return (await answer.json()).error;

@@ -9,7 +9,7 @@ let asked = -FRESH;
 
 export async function readTemplates() {
   if (performance.now() - asked >= FRESH) {
-    templates = (await get('/v1/documents?kind=page')).map((d) => d.value);
+    templates = (await get('v1/documents?kind=page')).map((d) => d.value);
     asked = performance.now();
   }
 }

@@ -25,7 +25,7 @@ const MAX_QUERY_ROWS = 15;
 // overview is made from the catalog, and from the template of that title when there is one.
 export async function overview(title) {
   const template = allTemplates().find((t) => t.title === title || title === '') ?? {};
-  const [tables, alerts, status] = await Promise.all([get('/v1/tables?age=1'), get('/v1/alerts?age=1'), get('/v1/status?age=1')]);
+  const [tables, alerts, status] = await Promise.all([get('v1/tables?age=1'), get('v1/alerts?age=1'), get('v1/status?age=1')]);
   const results = tables.filter((t) => t.kind === 'streaming');
   const own = inScope(template, results);
   const isMain = allTemplates().indexOf(template) <= 0;

@@ -27,7 +27,7 @@ addEventListener('hashchange', () => {
  * @param {(response: any) => number} [lifetime] How long a response is reused at least, in ms.
  */
 export function throttled(params, lifetime = () => 0) {
-  const url = '/v1/query?' + new URLSearchParams(params);
+  const url = 'v1/query?' + new URLSearchParams(params);
   const begun = performance.now();
   for (const [key, entry] of cache) if (entry.expires <= begun) cache.delete(key);
   if (!cache.has(url)) {

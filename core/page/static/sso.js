@@ -10,7 +10,7 @@ const message = /** @type {HTMLElement} */ (document.getElementById('sso-error')
  * @returns {Promise<{url?: string}>}
  */
 async function post(step, body) {
-  const response = await fetch('/v1/login/oidc/' + step, { method: 'POST', body: JSON.stringify(body) });
+  const response = await fetch('v1/login/oidc/' + step, { method: 'POST', body: JSON.stringify(body) });
   const answer = await response.json();
   if (!response.ok) throw new Error(answer.error);
   return answer;
@@ -35,12 +35,12 @@ async function finish(query) {
     throw new Error('The identity provider refused the login: ' + query.get('error').replace(/\W.*/s, ''));
   }
   await post('finish', { state: query.get('state'), code: query.get('code') });
-  location.replace('/' + view);
+  location.replace('./' + view);
 }
 
 const query = new URLSearchParams(location.search);
 if (query.has('state')) finish(query).catch(show);
 button.onclick = () => start().catch(show);
-fetch('/v1/login').then((response) => response.json()).then((me) => { button.hidden = !me.sso; }, show);
+fetch('v1/login').then((response) => response.json()).then((me) => { button.hidden = !me.sso; }, show);
 
 export {};

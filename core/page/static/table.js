@@ -13,7 +13,7 @@ import { rangeHeading } from './rangepicker.js';
 const operators = { eq: ['=', '='], ne: ['≠', '<>'], gt: ['>', '>'], ge: ['≥', '>='], lt: ['<', '<'], le: ['≤', '<='] };
 
 export async function tableList() {
-  const tables = await get('/v1/tables?age=1');
+  const tables = await get('v1/tables?age=1');
   const columns = [{ name: 'name' }, { name: 'kind' }, { name: 'rows in memory', type: 'bigint' },
     { name: 'live readings since restart', type: 'bigint' }, { name: 'watermark' }, { name: 'columns' }];
   const kinds = { stream: 'stream', static: 'static table', streaming: 'streaming table' };
@@ -29,7 +29,7 @@ export async function tableList() {
 
 // tablePage shows rows of a table; options are those of the address: q, by, desc, column, op, value, rows.
 export async function tablePage(name, options) {
-  const [tables, status, { alerts }] = await Promise.all([get('/v1/tables?age=1'), get('/v1/status?age=1'), get('/v1/alerts?age=1')]);
+  const [tables, status, { alerts }] = await Promise.all([get('v1/tables?age=1'), get('v1/status?age=1'), get('v1/alerts?age=1')]);
   const t = tables.find((x) => x.name === name) ?? await systemTable(name, tables);
   const title = h('h1', null, label(t.name));
   const suspended = t.suspended ? h('p', { class: 'bad' }, 'This table is suspended: ', t.suspended, '.') : null;
@@ -42,7 +42,7 @@ export async function tablePage(name, options) {
   });
   // An export is streamed, so it has no size limit.
   const csv = t.kind === 'stream' && t.time_series && !where && !options.has('by')
-    ? '/v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...currentRange().bounds })
+    ? 'v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...currentRange().bounds })
     : (followsRange(t) ? rangeCSV : csvLink)(sql);
   return h('div', { class: 'page wide' }, followsRange(t) ? rangeHeading(title) : title, suspended,
     kept && [plotCard(t, options, where, keyNames(tables)), h('section', { class: 'card' }, tools(t, options, csv), rows)],

@@ -40,7 +40,7 @@ async function preview(text, span) {
   const form = new FormData();
   form.append('rules.yaml', new Blob([text]), 'rules.yaml');
   form.append('preview', span);
-  return (await get('/v1/apply', { method: 'POST', body: form })).preview;
+  return (await get('v1/apply', { method: 'POST', body: form })).preview;
 }
 
 // said are the sentences of an answer.

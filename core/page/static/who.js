@@ -4,18 +4,18 @@ import { get } from './api.js';
 
 const RENEW_EVERY = 3600000; // ms
 
-const me = await get('/v1/login').catch(() => ({})); // the page itself says that the node is away
+const me = await get('v1/login').catch(() => ({})); // the page itself says that the node is away
 if (me.name && !me.open) {
   const out = document.createElement('button');
   out.type = 'button';
   out.textContent = 'Log out';
   out.title = me.name + ' has the role ' + me.role;
   out.onclick = async () => {
-    await get('/v1/logout', { method: 'POST' });
-    location.replace('/login.html');
+    await get('v1/logout', { method: 'POST' });
+    location.replace('login.html');
   };
   document.querySelector('.switches').append(out);
-  const renew = () => get('/v1/login/renew', { method: 'POST' }).catch(() => {}); // there are two weeks to try again
+  const renew = () => get('v1/login/renew', { method: 'POST' }).catch(() => {}); // there are two weeks to try again
   renew();
   setInterval(renew, RENEW_EVERY);
 }
