@@ -80,7 +80,7 @@ func (c *credentials) tls(address string) *tls.Config {
 // clusterCAs are those that enrollment has written, or else those of ca_file that issued the agent's certificate.
 func (c *credentials) clusterCAs(own *tls.Certificate) []*x509.Certificate {
 	text, _ := certs.Read(c.cfg.TLS.CA) // without them, verification is only stricter
-	all := parseCertificates(text)
+	all := certs.Parse(text)
 	if c.enrolled(c.cfg.TLS.CA) {
 		return all
 	}

@@ -119,7 +119,7 @@ func (e Enrollment) Run(ctx context.Context, code string) (agent string, err err
 			errs = append(errs, err)
 			continue
 		}
-		t := trust{own: parseCertificates(ca), bound: time.Now()} // there is no other time to go by yet
+		t := trust{own: certs.Parse(ca), bound: time.Now()} // there is no other time to go by yet
 		core, nodes := inv.Core, inv.Names
 		if !slices.Contains(inv.Core, node) {
 			core, nodes = e.Core, slices.Concat(inv.Core, inv.Names)

@@ -1,10 +1,12 @@
 package certs
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -44,7 +46,7 @@ const (
 // Authority signs certificates.
 type Authority struct {
 	cert  *x509.Certificate
-	key   *ecdsa.PrivateKey
+	key   crypto.PrivateKey
 	chain []byte // PEM that goes with what it signs, when it is not known everywhere itself
 }
 
@@ -67,23 +69,36 @@ func (a *Authority) signed(c *x509.Certificate, k *ecdsa.PrivateKey) (cert, key 
 	return cert, key, err
 }
 
-// ReadAuthority reads an authority from PEM files; both may be in one.
+// ReadAuthority reads a CA from PEM files; both may be in one. Of several certificates it takes the one for the key
+// that expires last.
 func ReadAuthority(certFile, keyFile string) (*Authority, error) {
-	id, err := Files{Cert: certFile, Key: keyFile}.identity()
+	text, err := Read(certFile)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("certificate %s: %w", certFile, err)
 	}
-	cert := id.Current()
-	key, ok := cert.PrivateKey.(*ecdsa.PrivateKey)
-	if !ok || !cert.Leaf.IsCA {
-		return nil, fmt.Errorf("%s is no authority with an EC key", certFile)
+	key, err := Read(keyFile)
+	if err != nil {
+		return nil, fmt.Errorf("certificate %s: %w", certFile, err)
 	}
-	a := &Authority{cert: cert.Leaf, key: key}
-	if cert.Leaf.CheckSignatureFrom(cert.Leaf) != nil { // others know only who has signed it
-		a.chain = certPEM(cert.Leaf.Raw)
+	all := Parse(text)
+	slices.SortStableFunc(all, func(a, b *x509.Certificate) int { return b.NotAfter.Compare(a.NotAfter) })
+	err = errors.New("it has no CA certificate")
+	for _, cert := range slices.DeleteFunc(all, func(c *x509.Certificate) bool { return !c.IsCA }) {
+		var pair tls.Certificate
+		if pair, err = tls.X509KeyPair(certPEM(cert.Raw), key); err != nil {
+			continue
+		}
+		a := &Authority{cert: cert, key: pair.PrivateKey}
+		if cert.CheckSignatureFrom(cert) != nil { // others know only who has signed it
+			a.chain = certPEM(cert.Raw)
+		}
+		return a, nil
 	}
-	return a, nil
+	return nil, fmt.Errorf("%s is no authority with the key in %s: %w", certFile, keyFile, err)
 }
+
+// Certificate is the CA's own.
+func (a *Authority) Certificate() *x509.Certificate { return a.cert }
 
 func (a *Authority) sign(c *x509.Certificate, public any) ([]byte, error) {
 	var err error
