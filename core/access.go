@@ -56,18 +56,30 @@ func (n *Node) writeKey(p *parts) error {
 // keepCertificates renews the certificate of this node, and keeps admin.key up to date.
 func (n *Node) keepCertificates(ctx context.Context, p *parts) {
 	for more := true; more; more = deliver.Pause(ctx, certificatesEvery) {
-		err := n.writeKey(p)
-		if err == nil {
-			err = n.cert.Renew(p.clocks.Now())
+		problem := ""
+		if err := cmp.Or(n.cert.Renew(p.clocks.Now()), n.writeKey(p)); err != nil {
+			problem = err.Error()
 		}
-		if err != nil {
-			fmt.Fprintf(n.opts.LogOutput, "core: certificate: %v\n", err)
+		if before := p.certificateProblem.Swap(problem); problem != "" && before != problem {
+			fmt.Fprintf(n.opts.LogOutput, "core: certificate: %s\n", problem)
 		}
 	}
 }
 
 // certificatesEvery is how often a node looks at its certificates.
-const certificatesEvery = 10 * time.Minute
+const certificatesEvery = 15 * time.Second
+
+// certificateNotices reports the nodes that cannot renew their certificate.
+func (p *parts) certificateNotices() (out []string) {
+	self := members.Info{Hello: p.mux.Self()}
+	self.CertificateProblem, _ = p.certificateProblem.Load().(string)
+	for _, a := range append(p.peers.All(), self) {
+		if a.CertificateProblem != "" {
+			out = append(out, "The certificate of "+a.Name+": "+a.CertificateProblem)
+		}
+	}
+	return out
+}
 
 // authority lets agents fetch certificates, when sign.pem is beside the node's own.
 func (n *Node) authority(p *parts) (*api.Authority, error) {

@@ -244,6 +244,8 @@ type parts struct {
 	registered   atomic.Pointer[fsm.LeaderReady] // what the state machine was told in this term
 	fault        chan error
 
+	certificateProblem atomic.Value // a string: why the last renewal failed
+
 	incomplete       atomic.Bool // see incompleteFile
 	copying          copyState
 	unreachableHoles atomic.Pointer[[]history.Gap] // see historyRepair

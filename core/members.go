@@ -56,6 +56,7 @@ func (n *Node) heal(ctx context.Context, p *parts) {
 func (n *Node) describe(p *parts, i *members.Info) {
 	i.Agents, i.Disk = n.agentPort(), n.diskStatus()
 	i.Data = n.checkComplete(p)
+	i.CertificateProblem, _ = p.certificateProblem.Load().(string)
 	i.Sinks = n.leaderSinks()
 	if c := n.cert.Current(); c != nil {
 		i.Ends = c.NotAfter.UnixMicro()

@@ -38,6 +38,7 @@ func (n *Node) status(p *parts) api.Status {
 	out.Notices = append(out.Notices, s.HintNotices()...)
 	out.Notices = append(out.Notices, n.sinkNotices(p)...)
 	out.Notices = append(out.Notices, n.tokenNotices()...)
+	out.Notices = append(out.Notices, p.certificateNotices()...)
 	out.SinkTables = p.delivery.Selections()
 	out.SinkGaps = p.delivery.Gaps()
 	out.Notices = append(out.Notices, n.gapNotices(p, out.SinkGaps)...)

@@ -60,7 +60,8 @@ type Info struct {
 	Sinks    []string          // those that it writes when it leads; nil = of 0.4.0 or earlier
 	Ends     int64             // µs, of its certificate; 0 = it has none
 
-	SinkNotices []string `json:",omitempty"` // of the leader
+	SinkNotices        []string `json:",omitempty"` // of the leader
+	CertificateProblem string   `json:",omitempty"`
 
 	at time.Time // when it was asked
 }

@@ -22,11 +22,13 @@ type Cert struct {
 }
 
 // Renew makes the next certificate when half of the time of this one is over, if an authority for that lies beside it.
-// A certificate that has ended all the same is an error.
+// It fails if the certificate has expired, or is due and cannot be extended.
 func (c Cert) Renew(now time.Time) error {
 	err := c.renew(now)
-	if own := c.Current(); err == nil && own != nil && own.NotAfter.Before(now) {
+	if own := c.Current(); own != nil && own.NotAfter.Before(now) {
 		err = fmt.Errorf("%s ended at %s, so nobody connects to this node. Make it again with `signalbox cert node`, and copy it: nothing has to be restarted", c.File, own.NotAfter.UTC().Format(time.RFC3339))
+	} else if err != nil {
+		err = fmt.Errorf("%s expires at %s and cannot be renewed: %w", c.File, own.NotAfter.UTC().Format(time.RFC3339), err)
 	}
 	return err
 }
@@ -38,15 +40,29 @@ func (c Cert) renew(now time.Time) error {
 		return nil
 	}
 	signer, err := c.Signer()
-	if err != nil || signer == nil {
+	if err != nil {
 		return err
+	}
+	if signer == nil {
+		return fmt.Errorf("there is no %s beside it. %s", certs.SignFile, reissue)
+	}
+	if !signer.Certificate().NotAfter.After(own.NotAfter) {
+		return errors.New("its CA expires then too, as do the agents' certificates. Renew the CA. " + reissue)
 	}
 	next, err := signer.NodeAgain(own, now)
 	if err != nil {
 		return err
 	}
-	return certs.Write(filepath.Clean(dir), name, next)
+	if err := certs.Write(filepath.Clean(dir), name, next); err != nil {
+		if failed, ok := errors.AsType[*fs.PathError](err); ok {
+			err = failed.Err // without the name of the temporary file, which differs each time
+		}
+		return fmt.Errorf("%w. Make %s writable", err, dir)
+	}
+	return nil
 }
+
+const reissue = "Issue the certificate again with `signalbox cert node`, or restart the pod"
 
 // Signer reads the authority that lies beside a node's certificate; nil = there is none.
 func (c Cert) Signer() (*certs.Authority, error) {

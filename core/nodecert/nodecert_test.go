@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,6 +50,13 @@ func TestANodeRenewsItsCertificate(t *testing.T) {
 		if renewed := c.Current().NotAfter.After(first); renewed != at.After(half) {
 			t.Errorf("after %v: renewed %v", at.Sub(now), renewed)
 		}
+	}
+	late := root.Certificate().NotAfter.Add(-time.Hour)
+	if err := errors.Join(os.Chtimes(c.File, old, old), c.Renew(late)); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Renew(late); err == nil || !strings.Contains(err.Error(), "cannot be renewed: its CA expires") {
+		t.Errorf("at the end of the CA: %v", err)
 	}
 	if err := c.Current().VerifyHostname("127.0.0.1"); err != nil {
 		t.Error(err)
