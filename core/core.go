@@ -485,7 +485,7 @@ func (n *Node) open() (_ *parts, err error) {
 func (n *Node) attach(p *parts, was string) {
 	p.was = was
 	p.agents = &ingest.AgentServer{Proposer: p.proposer, Log: p.store, Clock: p.clocks.Now, Leader: func() string { return n.leaderForAgents(p) },
-		Machine: p.machine, Expiry: expiryOf,
+		Machine: p.machine, Expiry: expiryOf, CAs: n.cert.Bundle(n.cfg.TLSCA),
 		Admit: func(l wire.Lane) error {
 			if l == wire.Backlog {
 				return n.memory.Admit(memory.Backlog)

@@ -40,6 +40,8 @@ type Config struct {
 	Ignore        []string         `yaml:"ignore" help:"topics that are never reported as unmapped"`
 	LeftOut       []string         `yaml:"left_out" help:"message fields that are unmapped on purpose; if this key is set, signalbox up reports any others"`
 	Mappings      []decode.Mapping `yaml:"mappings" help:"topics and how to decode them; none = line protocol on fleet/+/telemetry, where signalbox-sim run publishes"`
+
+	foundTLS bool // TLS names the files in data_dir because the operator has named none
 }
 
 // Validate returns everything that is wrong with the configuration.

@@ -34,6 +34,8 @@ type credentials struct {
 	aliases  []string           // see nodesFile
 	told     atomic.Int64       // see clockState.Told
 	contacts chan contact       // 1 deep, for renew
+
+	issuer atomic.Pointer[x509.Certificate] // see wire.CABundle; nil = unknown
 }
 
 // contact says that a node is reachable, and what time it has.
@@ -79,8 +81,7 @@ func (c *credentials) tls(address string) *tls.Config {
 
 // clusterCAs are those that enrollment has written, or else those of ca_file that issued the agent's certificate.
 func (c *credentials) clusterCAs(own *tls.Certificate) []*x509.Certificate {
-	text, _ := certs.Read(c.cfg.TLS.CA) // without them, verification is only stricter
-	all := certs.Parse(text)
+	all := c.readCAs()
 	if c.enrolled(c.cfg.TLS.CA) {
 		return all
 	}
@@ -98,9 +99,11 @@ func (c *credentials) reached(at contact) {
 	}
 }
 
-// renew replaces a certificate that Enroll has written, when half of its validity is over by the core's clock.
+// renew replaces a certificate that Enroll has written, when half of its validity is over by the core's clock, or
+// when the core has another CA.
 func (c *credentials) renew(ctx context.Context, log *slog.Logger) {
 	var next time.Time
+	var issuer *x509.Certificate // as of the last attempt
 	for retry := firstRenewRetry; ; {
 		var at contact
 		select {
@@ -108,9 +111,10 @@ func (c *credentials) renew(ctx context.Context, log *slog.Logger) {
 			return
 		case at = <-c.contacts:
 		}
-		if !at.first && time.Now().Before(next) {
+		if !at.first && time.Now().Before(next) && issuer.Equal(c.issuer.Load()) {
 			continue
 		}
+		issuer = c.issuer.Load()
 		next = time.Now().Add(renewEvery)
 		if err := c.renewDue(ctx, at); err != nil && ctx.Err() == nil {
 			log.Warn("the certificate could not be renewed", "expires", c.expiry(), "retry_in", retry, "error", err)
@@ -120,8 +124,11 @@ func (c *credentials) renew(ctx context.Context, log *slog.Logger) {
 }
 
 func (c *credentials) renewDue(ctx context.Context, at contact) error {
-	renewable := c.identity != nil && c.enrolled(c.cfg.TLS.Cert)
-	if !renewable || !certs.Due(c.identity.Current().Leaf, certs.AgentFor, at.now) {
+	if c.identity == nil || !c.enrolled(c.cfg.TLS.Cert) {
+		return nil
+	}
+	due := certs.Due(c.identity.Current().Leaf, certs.AgentFor, at.now)
+	if !due && !c.needsIssuer() {
 		return nil
 	}
 	key, request, err := certs.NewRequest()
@@ -131,6 +138,9 @@ func (c *credentials) renewDue(ctx context.Context, at contact) error {
 	var errs []error
 	for _, node := range slices.Compact(append([]string{at.node}, c.cfg.Core...)) {
 		made, err := ask(ctx, enrollClient(c.tls(node)), node, wire.RenewPath, wire.Enroll{Request: string(request)})
+		if err == nil && !due && !c.isOfIssuer(certs.Parse([]byte(made.Certificate))) {
+			err = errors.New(node + " answered from a node that has another CA") // behind a load balancer
+		}
 		if err == nil {
 			return certs.Write(c.cfg.certificates(), certs.AgentFile, slices.Concat([]byte(made.Certificate), key))
 		}

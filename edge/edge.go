@@ -238,7 +238,13 @@ func (a *Agent) connect(ctx context.Context) {
 		}
 	}
 	a.up.up = func(l *link) { a.post(func() { a.linkUp(l) }) }
-	a.up.message = func(l *link, m wire.Message) { a.post(func() { a.sender.linkMessage(l, m) }) }
+	a.up.message = func(l *link, m wire.Message) {
+		if offer, ok := m.(*wire.CABundle); ok {
+			a.followCAs(l, offer)
+			return
+		}
+		a.post(func() { a.sender.linkMessage(l, m) })
+	}
 	a.up.down = func(l *link, err error) { a.post(func() { a.sender.linkDown(l, err) }) }
 	a.up.run(ctx)
 }
@@ -256,6 +262,7 @@ func (a *Agent) learnTime(w *wire.Welcome) {
 		a.credentials.told.Store(a.clock.told)
 	}
 	a.clock.learn(w.Clock)
+	a.reportTrust()
 	a.credentials.reached(contact{a.sender.link.addr, a.clock.now(), true})
 	if first {
 		a.batcher.learnt(a.intake.learnt(w.Clocks))

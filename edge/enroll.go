@@ -36,6 +36,7 @@ func (c *Config) certificates() string { return filepath.Join(c.DataDir, certs.F
 func (c *Config) findCertificates() {
 	if c.TLS == (certs.Files{}) {
 		c.TLS = certs.In(c.certificates(), certs.AgentFile)
+		c.foundTLS = c.TLS.CA != ""
 	}
 	if c.TLS.Cert == "" || filepath.Dir(c.TLS.Cert) != c.certificates() {
 		return

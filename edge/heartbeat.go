@@ -39,6 +39,7 @@ func (a *Agent) tendCertificate() {
 		a.sender.reconnect(errRenewed)
 		return
 	}
+	a.reportTrust()
 	a.credentials.reached(contact{node: a.sender.link.addr, now: a.clock.now()})
 }
 

@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -69,6 +70,9 @@ type link struct {
 	estimates bool      // see wire.AcceptsEstimates
 	expiry    time.Time // of the certificate that it was opened with
 
+	nodeChain []*x509.Certificate // verified; nil without TLS or wire.AcceptsTrusted
+	hadBundle bool                // belongs to the uplink's goroutine
+
 	// These belong to the agent's loop.
 	compactor *wire.Compactor
 	pacer     session.Pacer
@@ -77,6 +81,8 @@ type link struct {
 	report    wire.Report   // the last one sent,
 	reported  time.Time     // and when
 	estimated uint64        // the last wire.Estimates
+
+	trustReported bool
 }
 
 var errRedirect = errors.New("redirected")
@@ -191,6 +197,7 @@ type reached struct {
 	conn      *websocket.Conn
 	accepted  wire.Features
 	estimates bool // see wire.AcceptsEstimates
+	nodeChain []*x509.Certificate
 	err       error
 }
 
@@ -255,6 +262,7 @@ func (u *uplink) connection(ctx context.Context) error {
 	l := &link{addr: addr, out: make(chan []byte, sendQueue), cancel: cancel, redirect: make(chan string, 1)}
 	l.compactor, l.accepted = r.accepted.Compactor(), r.accepted
 	l.expiry, l.estimates = expiry, r.estimates
+	l.nodeChain = r.nodeChain
 	defer cancel(nil)
 	writer := make(chan struct{})
 	go func() {
@@ -302,8 +310,12 @@ func (u *uplink) dial(ctx context.Context, addr string) reached {
 	if err != nil {
 		return reached{err: fmt.Errorf("edge: connect to %s: %w", addr, err)}
 	}
-	return reached{addr: addr, conn: conn, accepted: wire.FeaturesOf(resp.Header),
+	r := reached{addr: addr, conn: conn, accepted: wire.FeaturesOf(resp.Header),
 		estimates: wire.AcceptsEstimates(resp.Header)}
+	if u.tls != nil && resp.TLS != nil && wire.AcceptsTrusted(resp.Header) {
+		r.nodeChain = resp.TLS.PeerCertificates
+	}
+	return r
 }
 
 // answer is what came instead of a link: from the core, or from a proxy in front of it.

@@ -295,7 +295,8 @@ func agentHashes(t *testing.T, level int, seed uint64) string {
 			f.trouble(f.agents[1+f.IntN(5)])
 		}
 		status := f.m.Status()
-		fmt.Fprintln(&f.statuses, status.Agents, status.Streams, status.Counters, f.m.AgentNames())
+		fmt.Fprintln(&f.statuses, withoutTrustedCAs.Replace(fmt.Sprint(status.Agents)),
+			status.Streams, status.Counters, f.m.AgentNames())
 		if at%20 == 19 {
 			state := snapshot(t, f.m)
 			_, _ = f.snapshots.Write(state) // it never fails
@@ -308,6 +309,9 @@ func agentHashes(t *testing.T, level int, seed uint64) string {
 	return fmt.Sprintf("results %016x certificates %016x status %016x snapshots %016x",
 		f.results.Sum64(), f.certificates.Sum64(), f.statuses.Sum64(), f.snapshots.Sum64())
 }
+
+// withoutTrustedCAs removes the last field of printed AgentFacts if it is empty, as it must be at these levels.
+var withoutTrustedCAs = strings.NewReplacer("false }", "false}", "true }", "true}")
 
 // Logs of a released level must replay to the same answers, watermarks and snapshots for ever.
 func TestReleasedLevelsKeepTheirWatermarks(t *testing.T) {

@@ -16,20 +16,22 @@ type AgentFacts struct {
 	CertificateExpires int64  // µs, of the one that it last connected with; 0 = none or unknown
 	EstimatedTimes     uint64 // see wire.Estimates
 	ParksOnStop        bool   // its own park_on_stop, from engine.FeatureUnconfirmedAlerts on
+	TrustedCAs         string // see wire.Trusted, from engine.FeatureTrustedCAs on
 }
 
-// Fields implements wire.Record. It leaves out ParksOnStop, which earlier levels do not have.
+// Fields implements wire.Record. It leaves out ParksOnStop and TrustedCAs, which earlier levels do not have.
 func (x *AgentFacts) Fields(f *wire.Fields) {
 	f.Int(&x.CertificateExpires)
 	wire.Uint(f, &x.EstimatedTimes)
 }
 
 // factFields are the columns of AgentFacts.row in agents$status.
-var factFields = fieldsOf("certificate_expires", column.Timestamp, "estimated_times", column.BigInt)
+var factFields = fieldsOf("certificate_expires", column.Timestamp, "estimated_times", column.BigInt,
+	"trusted_cas", column.String)
 
 func (x *AgentFacts) row() []column.Datum {
 	return []column.Datum{{I: x.CertificateExpires, Null: x.CertificateExpires == 0},
-		column.I64(int64(x.EstimatedTimes))}
+		column.I64(int64(x.EstimatedTimes)), {S: x.TrustedCAs, Null: x.TrustedCAs == ""}}
 }
 
 // FactsHealthSchema is that of $health from engine.FeatureAgentFacts on.
@@ -63,8 +65,11 @@ type factsItem struct {
 func (x *factsItem) Fields(f *wire.Fields) {
 	f.String(&x.agent)
 	x.facts.Fields(f)
-	if f.More(x.facts.ParksOnStop) {
+	if f.More(x.facts.ParksOnStop || x.facts.TrustedCAs != "") {
 		f.Bool(&x.facts.ParksOnStop)
+	}
+	if f.More(x.facts.TrustedCAs != "") {
+		f.String(&x.facts.TrustedCAs)
 	}
 }
 

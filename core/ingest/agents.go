@@ -45,6 +45,7 @@ type AgentServer struct {
 	Machine  *fsm.Machine          // for reports and central configuration; nil = neither
 	// Expiry returns that of the certificate of a request, or zero; nil = there are no certificates.
 	Expiry func(*http.Request) time.Time
+	CAs    func() wire.CABundle // those that this node trusts; nil = none
 
 	mu       sync.Mutex
 	sessions map[string]*session
@@ -99,10 +100,7 @@ func (s *AgentServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	by := auth.Of(r.Context())
 	features := wire.FeaturesOf(r.Header)
 	features.Fleet = features.Fleet && s.Machine != nil
-	wire.Features{Compact: features.Compact, Fleet: features.Fleet}.AddTo(w.Header())
-	if features.Fleet {
-		wire.AcceptEstimates(w.Header())
-	}
+	acceptFeatures(w.Header(), features)
 	conn, err := websocket.Accept(w, r, nil)
 	if err != nil {
 		return

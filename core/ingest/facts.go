@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -21,9 +22,12 @@ const (
 type factsState struct {
 	expiry     time.Time // of the agent's certificate; zero = it has none
 	estimates  *wire.Estimates
-	parks      *bool       // see wire.ParksOnStop
-	factsLevel int         // at which they were last compared
-	factsKnown atomic.Bool // the log has them, or they are on their way
+	trusted    *wire.Trusted
+	offeredCAs wire.CABundle
+	proposed   *fsm.AgentFacts // the last ones, which the log may not have yet
+	parks      *bool           // see wire.ParksOnStop
+	factsLevel int             // at which they were last compared
+	factsKnown atomic.Bool     // the log has them, or they are on their way
 }
 
 // replicateFacts proposes what this connection has shown, if the cluster knows something else.
@@ -48,9 +52,13 @@ func (x *session) replicateFacts() {
 	if x.estimates != nil {
 		facts.EstimatedTimes = x.estimates.Readings
 	}
-	if facts == stored {
+	if x.trusted != nil && engine.FeatureTrustedCAs.At(level) {
+		facts.TrustedCAs = strings.ToValidUTF8(x.trusted.Text, "")
+	}
+	if facts == stored && (x.proposed == nil || *x.proposed == facts) {
 		return
 	}
+	x.proposed = &facts
 	done := func(_ fsm.Result, err error) {
 		if err != nil {
 			x.factsKnown.Store(false)

@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"context"
+	"net/http"
 	"sync/atomic"
 
 	"signalbox/core/fsm"
@@ -20,6 +21,15 @@ type fleetState struct {
 	level       int         // as the agent was last told
 }
 
+// acceptFeatures answers an agent's handshake.
+func acceptFeatures(h http.Header, offered wire.Features) {
+	wire.Features{Compact: offered.Compact, Fleet: offered.Fleet}.AddTo(h)
+	if offered.Fleet {
+		wire.AcceptEstimates(h)
+		wire.AcceptTrusted(h)
+	}
+}
+
 // fleetMessage handles a message, or returns false if it is of another kind.
 func (x *session) fleetMessage(m wire.Message) bool {
 	switch m := m.(type) {
@@ -29,6 +39,10 @@ func (x *session) fleetMessage(m wire.Message) bool {
 		x.estimates = m
 		x.factsKnown.Store(false)
 		x.replicateFacts()
+	case *wire.Trusted:
+		x.trusted = m
+		x.factsKnown.Store(false)
+		x.manage()
 	case *wire.Fetch:
 		x.fetch(m)
 	default:
@@ -51,6 +65,7 @@ func (x *session) reported(m *wire.Report) {
 
 // manage proposes the last report unless the log has it, and offers versions that the agent has not been offered.
 func (x *session) manage() {
+	x.offerCAs()
 	x.replicateFacts()
 	report := x.report
 	if report == nil || x.server.Machine.Level() < fsm.FleetLevel {

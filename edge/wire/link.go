@@ -43,8 +43,8 @@ const (
 const MaxResentInFlight = MaxHashes
 
 // Message is one message of the agent link: *Hello, *Welcome, *BatchMessage,
-// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch, *Chunk, *Estimates
-// or *Level.
+// *Ack, *Expect, *Conflict, *Heartbeat, *SlowDown, *Redirect, *Goodbye, *Idle, *Report, *Fetch, *Chunk, *Estimates,
+// *Level, *Trusted or *CABundle.
 type Message interface {
 	Record
 	kind() byte
@@ -70,6 +70,8 @@ const (
 	kindChunk
 	kindEstimates // only after AcceptEstimates
 	kindLevel     // only after AskLevel
+	kindTrusted   // only after AcceptTrusted
+	kindCABundle  // only after Trusted
 )
 
 // SeqHash names a batch by sequence and content.
@@ -220,7 +222,7 @@ var messages = map[byte]func() Message{
 	kindHello: empty[Hello], kindWelcome: empty[Welcome], kindBatch: empty[BatchMessage], kindAck: empty[Ack], kindExpect: empty[Expect],
 	kindConflict: empty[Conflict], kindHeartbeat: empty[Heartbeat], kindSlowDown: empty[SlowDown], kindRedirect: empty[Redirect], kindGoodbye: empty[Goodbye],
 	kindIdle: empty[Idle], kindReport: empty[Report], kindFetch: empty[Fetch], kindChunk: empty[Chunk],
-	kindEstimates: empty[Estimates], kindLevel: empty[Level],
+	kindEstimates: empty[Estimates], kindLevel: empty[Level], kindTrusted: empty[Trusted], kindCABundle: empty[CABundle],
 }
 
 func empty[T any, P interface {

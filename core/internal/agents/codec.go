@@ -163,4 +163,7 @@ func (r *registry) factFields(a *agent, f *wire.Fields) {
 	if r.features.ParksOnStop {
 		f.Bool(&a.facts.ParksOnStop)
 	}
+	if r.features.TrustedCAs {
+		f.String(&a.facts.TrustedCAs)
+	}
 }

@@ -59,6 +59,7 @@ type Facts struct {
 	CertificateExpires int64  // µs; 0 = none or unknown
 	EstimatedTimes     uint64 // see wire.Estimates
 	ParksOnStop        bool
+	TrustedCAs         string
 }
 
 // parkingVerdict is what parked_when says about an agent's newest reading.

@@ -48,6 +48,7 @@ type Features struct {
 	LateFrom        bool // frontiers distinguish sent readings from idle time
 	OneSpelling     bool // the agents' spelling of a stream replaces that of an import
 	ParksOnStop     bool // is one of the Facts
+	TrustedCAs      bool // is another
 	Delayed         bool // an agent that lags but advances is told from one that is stuck
 	FarBehind       bool // with clock: keep, a delay is normal below maxSkew, and far behind beyond it
 }
@@ -64,6 +65,7 @@ func FeaturesAt(level int) Features {
 		LateFrom:        engine.FeatureAlertEpisodes.At(level),
 		OneSpelling:     engine.FeatureRecomputeJobs.At(level),
 		ParksOnStop:     engine.FeatureUnconfirmedAlerts.At(level),
+		TrustedCAs:      engine.FeatureTrustedCAs.At(level),
 		Delayed:         engine.FeatureDelayedAgents.At(level),
 		FarBehind:       engine.FeatureFarBehindAgents.At(level),
 	}

@@ -1,0 +1,107 @@
+package edge
+
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/edge/certs"
+	"signalbox/edge/wire"
+)
+
+// reportTrust tells the core which CAs the agent trusts. The core answers with its own.
+func (a *Agent) reportTrust() {
+	l := a.sender.link
+	if l.nodeChain != nil && !l.trustReported {
+		l.trustReported = true
+		l.send(a.credentials.trusted())
+	}
+}
+
+// followCAs runs on the uplink's goroutine, so that the agent's loop does not wait for the disk.
+func (a *Agent) followCAs(l *link, offer *wire.CABundle) {
+	changed, kept, err := a.credentials.follow(offer, l.nodeChain)
+	if err != nil {
+		a.log.Warn("the core's CAs are not stored; the agent is locked out once its own expire", "error", err)
+	} else if changed {
+		a.log.Info("the trusted CAs have changed", "cas", a.credentials.trusted().Text)
+	}
+	// The node may have another certificate than at the handshake. Only a new one shows that a CA can go.
+	recheck := kept && l.hadBundle && !a.credentials.needsIssuer()
+	l.hadBundle = true
+	a.post(func() {
+		l.trustReported = !changed
+		if recheck {
+			l.close(errRelink)
+		} else if l == a.sender.link {
+			a.tendCertificate()
+		}
+	})
+}
+
+func (c *credentials) readCAs() []*x509.Certificate {
+	text, _ := certs.Read(c.cfg.TLS.CA) // without them, verification is only stricter
+	return certs.Parse(text)
+}
+
+// ownsCAFile is false for a file that an operator has named or linked.
+func (c *credentials) ownsCAFile() bool {
+	info, err := os.Lstat(c.cfg.TLS.CA)
+	return c.cfg.foundTLS && err == nil && info.Mode().IsRegular()
+}
+
+func (c *credentials) trusted() *wire.Trusted {
+	cas := c.readCAs()
+	var names []string
+	for _, ca := range cas {
+		names = append(names, fmt.Sprintf("%s (SHA-256 %.8x, until %s)",
+			ca.Subject.CommonName, sha256.Sum256(ca.Raw), ca.NotAfter.UTC().Format(time.DateOnly)))
+	}
+	m := &wire.Trusted{Text: strings.Join(names, "; ")}
+	if c.ownsCAFile() {
+		m.Digest = sha256.Sum256(certs.Encode(cas))
+	}
+	return m
+}
+
+// follow stores the CAs that a node offers. chain is what the node has shown in a verified handshake. The CAs that it
+// omits are dropped if the offered ones verify that chain, and else kept, so that no offer locks the agent out.
+func (c *credentials) follow(offer *wire.CABundle, chain []*x509.Certificate) (changed, kept bool, err error) {
+	if len(chain) == 0 || !c.ownsCAFile() {
+		return false, false, nil
+	}
+	before, next := c.readCAs(), certs.Parse([]byte(offer.PEM))
+	t := trust{bound: time.Unix(0, c.told.Load()), own: next}
+	if t.verifyChain(chain, poolOf()) != nil {
+		next = certs.Parse(certs.Encode(slices.Concat(before, next)))
+		kept = offer.PEM != ""
+	}
+	if changed = !slices.EqualFunc(before, next, (*x509.Certificate).Equal); changed {
+		if err := certs.Write(c.cfg.certificates(), certs.CAFile, certs.Encode(next)); err != nil {
+			return false, false, err
+		}
+	}
+	var issuer *x509.Certificate
+	for _, ca := range next {
+		if sha256.Sum256(ca.Raw) == offer.Issuer {
+			issuer = ca
+		}
+	}
+	c.issuer.Store(issuer)
+	return changed, kept, nil
+}
+
+// needsIssuer reports whether the core now issues certificates under another CA than that of the agent's.
+func (c *credentials) needsIssuer() bool {
+	chain, _ := x509.ParseCertificates(slices.Concat(c.identity.Current().Certificate...)) // TLS has used them
+	return !c.isOfIssuer(chain)
+}
+
+func (c *credentials) isOfIssuer(chain []*x509.Certificate) bool {
+	issuer := c.issuer.Load()
+	return issuer == nil || certs.Issued(issuer, chain...)
+}

@@ -1,0 +1,53 @@
+package edge
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"crypto/x509"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"signalbox/edge/certs"
+	"signalbox/edge/wire"
+)
+
+func TestTheAgentFollowsTheCA(t *testing.T) {
+	old, next := newIssuing(t), newIssuing(t)
+	oldNode, nextNode := []*x509.Certificate{old.Certificate()}, []*x509.Certificate{next.Certificate()}
+	both := slices.Concat(old.ca, next.ca)
+	for _, operators := range []bool{false, true} {
+		cfg := Config{DataDir: t.TempDir()}
+		must(Enroll(t.Context(), cfg.DataDir, old.code(old.ca, "right")))
+		if operators {
+			cfg.TLS = certs.In(cfg.certificates(), certs.AgentFile)
+		}
+		cfg.findCertificates()
+		var c credentials
+		must(0, c.open(cfg, time.Now))
+		for _, step := range []struct {
+			name        string
+			node        []*x509.Certificate
+			offer, want []byte
+		}{
+			{"an unverified link", nil, both, old.ca},
+			{"no certificate", oldNode, []byte("junk"), old.ca},
+			{"a CA is added", oldNode, both, both},
+			{"a node omits its own CA", oldNode, next.ca, both},
+			{"a CA is dropped", nextNode, next.ca, next.ca},
+		} {
+			offer := &wire.CABundle{PEM: string(step.offer), Issuer: sha256.Sum256(next.signer.Certificate().Raw)}
+			_, _, err := c.follow(offer, step.node)
+			if operators {
+				step.want = old.ca
+			}
+			if err != nil || !bytes.Equal(must(os.ReadFile(cfg.TLS.CA)), step.want) {
+				t.Errorf("%s, operator's file %t: trusts %s, %v", step.name, operators, c.trusted().Text, err)
+			}
+		}
+		if c.needsIssuer() == operators {
+			t.Errorf("operator's file %t: renewal is wrongly %[1]t", operators)
+		}
+	}
+}
