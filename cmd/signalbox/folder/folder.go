@@ -10,21 +10,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	"signalbox/cmd/datadir"
 	"signalbox/core/catalog"
 	"signalbox/engine"
 	"signalbox/engine/errcode"
 	"signalbox/engine/spelling"
 	"signalbox/engine/sql"
 	"signalbox/engine/yamlfile"
-	"signalbox/sinks/file"
 )
 
 // Found is what there is.
@@ -43,19 +40,8 @@ const ExportMark = "signalbox-export.txt"
 // Look finds what is in a folder and below it.
 func Look(dir string) (f Found, err error) {
 	var tables []string // files that may have the rows of one
-	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		hidden := strings.HasPrefix(entry.Name(), ".") && path != dir
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && (hidden || entry.Name() == "lost+found" || datadir.Is(path) || file.Is(path)):
-			return filepath.SkipDir
-		case entry.IsDir() && path != dir && exists(filepath.Join(path, ExportMark)):
-			f.leave(path, "signalbox export has written it, and it would declare everything twice")
-			return filepath.SkipDir
-		case entry.IsDir() || hidden || entry.Name() == ExportMark:
-			return nil
-		}
+	paths, err := f.walk(dir)
+	for _, path := range paths {
 		switch ext := strings.ToLower(filepath.Ext(path)); {
 		case ext == ".jsonl" && isRecording(path):
 			f.leave(path, "it is a message recording, not table data")
@@ -68,8 +54,7 @@ func Look(dir string) (f Found, err error) {
 		case catalog.IsRows(path):
 			tables = append(tables, path)
 		}
-		return nil
-	})
+	}
 	f.tables(tables)
 	return f, err
 }

@@ -1,0 +1,121 @@
+package folder
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"signalbox/cmd/datadir"
+	"signalbox/core/catalog"
+	"signalbox/sinks/file"
+)
+
+// walker lists the files of a project. The project may be a link, as with git-sync, and so may its folders, as in a
+// ConfigMap volume. Links are followed last, so a file that has several paths keeps the one without a link.
+type walker struct {
+	found *Found
+	root  string // absolute, without links
+	seen  map[visit]bool
+	links []string // yet to follow
+	files []string
+}
+
+// visit is a real file or folder, and what it is read as: one file may have the rows of two tables.
+type visit struct{ real, as string }
+
+// walk returns the files in and below dir in lexical order. After an error it returns those found so far.
+func (f *Found) walk(dir string) ([]string, error) {
+	root, err := realPath(dir)
+	if err != nil {
+		return nil, err
+	}
+	w := walker{found: f, root: root, seen: map[visit]bool{}, links: []string{dir}}
+	for i := 0; i < len(w.links) && err == nil; i++ {
+		err = w.follow(w.links[i])
+	}
+	const separator = string(filepath.Separator)
+	slices.SortFunc(w.files, func(a, b string) int {
+		return slices.Compare(strings.Split(a, separator), strings.Split(b, separator))
+	})
+	return w.files, err
+}
+
+func realPath(path string) (string, error) {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil || filepath.IsAbs(path) {
+		return path, err
+	}
+	here, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
+	if real, err := filepath.EvalSymlinks(here); err == nil { // a parent may be closed to this user
+		here = real
+	}
+	return filepath.Join(here, path), nil
+}
+
+func (w *walker) follow(link string) error {
+	real, err := realPath(link)
+	if err != nil {
+		w.addFile(link, link) // its reader reports the error
+		return nil
+	}
+	if info, err := os.Stat(link); err != nil || !info.IsDir() {
+		w.addFile(link, real)
+		return nil
+	}
+	if below, err := filepath.Rel(w.root, real); err != nil || !filepath.IsLocal(below) {
+		w.found.leave(link, "it is a link to a folder outside the project")
+		return nil
+	}
+	return w.addFolder(link, real)
+}
+
+func (w *walker) firstVisit(v visit) bool {
+	seen := w.seen[v]
+	w.seen[v] = true
+	return !seen
+}
+
+func (w *walker) addFile(path, real string) {
+	as := strings.Replace(strings.ToLower(filepath.Ext(path)), ".yml", ".yaml", 1)
+	if catalog.IsRows(path) {
+		as = filepath.Base(path)
+	}
+	if w.firstVisit(visit{real, as}) {
+		w.files = append(w.files, path)
+	}
+}
+
+// hasOnlyData reports a folder that Signalbox or the file system writes.
+func hasOnlyData(dir string) bool {
+	return filepath.Base(dir) == "lost+found" || datadir.Is(dir) || file.Is(dir)
+}
+
+func (w *walker) addFolder(dir, real string) error {
+	if !w.firstVisit(visit{real: real}) || hasOnlyData(dir) {
+		return nil
+	}
+	if real != w.root && exists(filepath.Join(dir, ExportMark)) {
+		w.found.leave(dir, "signalbox export has written it, and it would declare everything twice")
+		return nil
+	}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		switch path := filepath.Join(dir, e.Name()); {
+		case err != nil:
+			return err
+		case strings.HasPrefix(e.Name(), "."), e.Name() == ExportMark:
+		case e.Type()&fs.ModeSymlink != 0:
+			w.links = append(w.links, path)
+		case e.IsDir():
+			err = w.addFolder(path, filepath.Join(real, e.Name()))
+		default:
+			w.addFile(path, filepath.Join(real, e.Name()))
+		}
+	}
+	return err
+}
