@@ -28,7 +28,9 @@ const places = "a folder or s3://BUCKET/PREFIX"
 func backupCommand() *cobra.Command {
 	c := &cobra.Command{Use: "backup TO", Short: "Save state, results and configuration of the running cluster", Args: cobra.ExactArgs(1),
 		Long: "Save state, results and configuration of the running cluster as one file, and check it. TO is " + places +
-			".\nS3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE.\nSet AWS_ENDPOINT_URL for other S3-compatible storage."}
+			".\nS3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE." +
+			"\nWithout keys, AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE select a web identity." +
+			"\nSet AWS_ENDPOINT_URL for other S3-compatible storage."}
 	asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
 		to, name, err := backup.At(args[0]) // before the cluster does any work
 		if err != nil {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"signalbox/engine/errcode"
 )
@@ -38,11 +37,12 @@ func openBucket(where string) (Place, error) {
 	if strings.Trim(at.Path, "/") != "" {
 		return nil, errcode.Errorf(errcode.Invalid, "AWS_ENDPOINT_URL has the path %s, which S3 has no place for: write only https://%s", at.Path, at.Host)
 	}
-	keys := credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}})
-	if v, err := keys.GetWithContext(nil); err != nil || v.AccessKeyID == "" {
-		return nil, errcode.Errorf(errcode.Invalid, "there are no keys for s3://%s: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE to a file that has them", name)
+	region := cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
+	keys, err := findKeys(name, region)
+	if err != nil {
+		return nil, err
 	}
-	c, err := minio.New(at.Host, &minio.Options{Creds: keys, Secure: at.Scheme == "https", Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))})
+	c, err := minio.New(at.Host, &minio.Options{Creds: keys, Secure: at.Scheme == "https", Region: region})
 	if err != nil {
 		return nil, err
 	}

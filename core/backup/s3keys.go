@@ -1,0 +1,62 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"signalbox/engine/errcode"
+)
+
+const stsTimeout = 30 * time.Second
+
+// findKeys takes static keys, or else a web identity if the environment has one. It never asks an instance metadata
+// service, which would lend a pod the rights of its host.
+func findKeys(bucket, region string) (*credentials.Credentials, error) {
+	keys := credentials.NewChainCredentials(
+		[]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}})
+	if v, err := keys.GetWithContext(nil); err == nil && v.AccessKeyID != "" {
+		return keys, nil
+	}
+	role, tokenFile := os.Getenv("AWS_ROLE_ARN"), os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE")
+	if role == "" || tokenFile == "" {
+		return nil, errcode.Errorf(errcode.Invalid, "there are no keys for s3://%s: set AWS_ACCESS_KEY_ID and "+
+			"AWS_SECRET_ACCESS_KEY, or AWS_SHARED_CREDENTIALS_FILE to a file that has them, "+
+			"or AWS_ROLE_ARN and AWS_WEB_IDENTITY_TOKEN_FILE", bucket)
+	}
+	return credentials.New(webIdentity{&credentials.STSWebIdentity{
+		Client: &http.Client{Timeout: stsTimeout}, STSEndpoint: stsEndpoint(region), RoleARN: role,
+		GetWebIDTokenExpiry: func() (*credentials.WebIdentityToken, error) { // the kubelet rotates the file
+			token, err := os.ReadFile(tokenFile)
+			return &credentials.WebIdentityToken{Token: strings.TrimSpace(string(token))}, err
+		},
+	}}), nil
+}
+
+func stsEndpoint(region string) string {
+	host := "sts.amazonaws.com"
+	if region != "" {
+		host = "sts." + region + ".amazonaws.com"
+	}
+	if strings.HasPrefix(region, "cn-") {
+		host += ".cn"
+	}
+	return cmp.Or(os.Getenv("AWS_ENDPOINT_URL_STS"), os.Getenv("AWS_ENDPOINT_URL"), "https://"+host)
+}
+
+// webIdentity names the role in errors, which would otherwise look like those of the bucket.
+type webIdentity struct{ *credentials.STSWebIdentity }
+
+func (w webIdentity) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
+	v, err := w.STSWebIdentity.RetrieveWithCredContext(cc)
+	if err != nil {
+		err = fmt.Errorf("cannot assume the role %s at %s with AWS_WEB_IDENTITY_TOKEN_FILE: %w",
+			w.RoleARN, w.STSEndpoint, err)
+	}
+	return v, err
+}
