@@ -401,6 +401,9 @@ func (n *Node) open() (_ *parts, err error) {
 		return nil, err
 	}
 	p := &parts{restored: restored, fault: make(chan error, 1), events: &api.Events{}, inside: newInside()}
+	if err := restored.DropUnusedHistory(id); err != nil {
+		return nil, err
+	}
 	if err := n.markIncomplete(p, id); err != nil {
 		return nil, err
 	}

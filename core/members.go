@@ -93,10 +93,11 @@ func (n *Node) join(p *parts, e members.Entry) error {
 		if err := id.Save(n.logDir()); err != nil {
 			return err
 		}
-		p.mux.SetCluster(id.Cluster) // from now on Raft is heard
-		if err := n.useRestored(p, id, raftstore.Stores{}); err != nil {
-			return err
+		if p.restored != nil { // its history is open, so the next start drops it
+			p.end(fmt.Errorf("%w: this node joins cluster %s", errAgain, id.Cluster))
+			return nil
 		}
+		p.mux.SetCluster(id.Cluster) // from now on Raft is heard
 	}
 	if bootstraps {
 		return p.store.Found(e.Founders)
@@ -106,9 +107,6 @@ func (n *Node) join(p *parts, e members.Entry) error {
 
 // useRestored fills the log from the backup that waits here, or drops it because the cluster of this node lives.
 func (n *Node) useRestored(p *parts, id members.Identity, stores raftstore.Stores) error {
-	if p.restored == nil {
-		return nil
-	}
 	dropped, err := p.restored.Import(id, stores)
 	if dropped != "" {
 		fmt.Fprintf(n.opts.LogOutput, "core: %s\n", dropped)

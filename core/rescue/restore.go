@@ -154,3 +154,12 @@ func (w *Waiting) Import(id members.Identity, stores raftstore.Stores) (dropped 
 	}
 	return "", os.RemoveAll(w.dir)
 }
+
+// DropUnusedHistory removes the backup's readings from a node that has joined a living cluster. That cluster may have
+// other readings under the same log indexes. w may be nil.
+func (w *Waiting) DropUnusedHistory(id members.Identity) error {
+	if w == nil || id.Cluster == "" || id.Was == w.Cluster {
+		return nil
+	}
+	return os.RemoveAll(filepath.Join(filepath.Dir(w.dir), HistoryDir))
+}
