@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -106,17 +107,9 @@ func restoreCommand() *cobra.Command {
 			return err
 		}
 		defer release()
-		r, err := from.Open(c.Context(), name)
+		about, err := restoreInto(c.Context(), *dir, from, name)
 		if err != nil {
-			return fmt.Errorf("%s in %s: %w", name, from, err)
-		}
-		defer r.Close()
-		about, err := core.Restore(r, *dir)
-		if err == nil {
-			err = giveToOwner(*dir)
-		}
-		if err != nil {
-			return fmt.Errorf("restore %s: %w", name, err)
+			return err
 		}
 		fmt.Fprintf(c.OutOrStdout(), "%s\nis in %s. Now start the node there. It begins a new cluster with the nodes of its `peers`, when all of them answer; the others start with empty folders.\n"+
 			"If this is the only machine now, name only it in `peers`, and add others later with signalbox cluster add.\n"+
@@ -125,6 +118,23 @@ func restoreCommand() *cobra.Command {
 		return nil
 	}
 	return c
+}
+
+// restoreInto writes a backup to a locked data directory.
+func restoreInto(ctx context.Context, dir string, from backup.Place, name string) (backup.About, error) {
+	r, err := from.Open(ctx, name)
+	if err != nil {
+		return backup.About{}, fmt.Errorf("%s in %s: %w", name, from, err)
+	}
+	defer r.Close()
+	about, err := core.Restore(r, dir)
+	if err == nil {
+		err = giveToOwner(dir)
+	}
+	if err != nil {
+		return about, fmt.Errorf("restore %s: %w", name, err)
+	}
+	return about, nil
 }
 
 // giveToOwner gives what root restored to the user whose folder it is.

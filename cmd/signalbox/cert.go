@@ -80,26 +80,41 @@ func makeNodes(dir string, args []string) (string, error) {
 			return said.String(), errcode.Errorf(errcode.Invalid, "%q: write NAME=HOST, for example core1=10.0.0.1: the name and the address that `peers` gives for the node", arg)
 		}
 		names := strings.Split(hosts, ",")
-		for _, h := range names {
-			if h == "" || strings.ContainsAny(h, ":/ ") && strings.Count(h, ":") < 2 {
-				return said.String(), errcode.Errorf(errcode.Invalid, "%q is no host: an address or a name, without a port", h)
-			}
-		}
-		own, err := a.Node(name, names, time.Now())
-		if err != nil {
-			return said.String(), err
-		}
-		signs, err := a.ForNode(name, names)
-		if err != nil {
+		if err := checkHosts(names); err != nil {
 			return said.String(), err
 		}
 		to := filepath.Join(dir, name, certs.Folder)
-		if err := errors.Join(certs.Write(to, certs.CAFile, ca), certs.Write(to, certs.SignFile, signs), certs.Write(to, certs.NodeFile, own)); err != nil {
+		if err := errors.Join(certs.Write(to, certs.CAFile, ca), writeNode(to, a, name, names)); err != nil {
 			return said.String(), err
 		}
 		fmt.Fprintf(&said, "%s  for %s: copy what is in it into the data folder of this node\n", filepath.Dir(to), hosts)
 	}
 	return said.String(), nil
+}
+
+func checkHosts(hosts []string) error {
+	for _, h := range hosts {
+		if h == "" || strings.ContainsAny(h, ":/ ") && strings.Count(h, ":") < 2 {
+			return errcode.Errorf(errcode.Invalid, "%q is no host: an address or a name, without a port", h)
+		}
+	}
+	return nil
+}
+
+// writeNode issues sign.pem and node.pem.
+func writeNode(dir string, a *certs.Authority, name string, hosts []string) error {
+	own, err := a.Node(name, hosts, time.Now())
+	if err != nil {
+		return err
+	}
+	signs, err := a.ForNode(name, hosts)
+	if err != nil {
+		return err
+	}
+	if err := certs.Write(dir, certs.SignFile, signs); err != nil {
+		return err
+	}
+	return certs.Write(dir, certs.NodeFile, own)
 }
 
 // isFolderName refuses names that would lead to another folder.

@@ -52,7 +52,8 @@ func rootCommand() *cobra.Command {
 			importCommand(), exportCommand(), sparkCommand(), retireDeviceCommand(), refreshCommand(), forgetCommand(),
 			jobsCommand(), schemaCommand()}},
 		{"Operate:", []*cobra.Command{edgecmd.Command("agent", version, sources.All()), sinksCommand(),
-			receiversCommand(), tokenCommand(), certCommand(), clusterCommand(), backupCommand(), restoreCommand()}},
+			receiversCommand(), tokenCommand(), certCommand(), clusterCommand(), backupCommand(), restoreCommand(),
+			prepareCommand()}},
 		{"Record and replay:", []*cobra.Command{recordCommand(), replayCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})

@@ -163,3 +163,18 @@ func (w *Waiting) DropUnusedHistory(id members.Identity) error {
 	}
 	return os.RemoveAll(filepath.Join(filepath.Dir(w.dir), HistoryDir))
 }
+
+// HasData reports whether a node has run in a folder, or a restore has finished there.
+func HasData(dir string) bool {
+	has := func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	if has(restoreDir) || has(LogDir) || has(OutboxDir) {
+		return true
+	}
+	return !has(partialDir) && (has(backup.ResultsFile) || has(HistoryDir))
+}
+
+// DropInterrupted removes what an interrupted restore has left in a folder without data.
+func DropInterrupted(dir string) error { return vacate(dir, filepath.Join(dir, partialDir)) }

@@ -1,0 +1,66 @@
+package core
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"signalbox/core/deliver"
+	"signalbox/core/members"
+	"signalbox/raftstore"
+)
+
+// A node that does not run asks its peers so often, with a pause between.
+const (
+	peerSearchRounds = 5
+	peerSearchPause  = 500 * time.Millisecond
+)
+
+// CertificateHosts are the hosts under which peers and agents reach this node, its own first.
+func (c *Config) CertificateHosts() ([]string, error) {
+	peers, err := c.peers()
+	if err != nil {
+		return nil, err
+	}
+	own := peers[slices.IndexFunc(peers, func(p members.Peer) bool { return p.Name == c.NodeID })]
+	var hosts []string
+	for _, addr := range append([]string{own.Addr, c.Listen, c.AgentListen}, c.AgentAddresses...) {
+		if host := members.Host(addr); !isAnywhere(host) && !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts, nil
+}
+
+// LivingPeer names one of the peers that has the data of a cluster; "" = none of those that answer. The configuration
+// must be validated.
+func (c *Config) LivingPeer(ctx context.Context) (string, error) {
+	peers, err := c.peers()
+	if err != nil || len(peers) == 1 {
+		return "", err
+	}
+	sec, err := c.transport()
+	if err != nil {
+		return "", err
+	}
+	unused, err := net.Listen("tcp", "127.0.0.1:0") // a Mux that only dials still needs one
+	if err != nil {
+		return "", err
+	}
+	mux := raftstore.NewMux(unused, raftstore.MuxOptions{Self: raftstore.Hello{Name: c.NodeID}, TLS: sec, OnlyHTTP: true})
+	defer mux.Close()
+	asker := members.NewPeers("", peers, nil)
+	asker.Connect(mux)
+	defer asker.Client.CloseIdleConnections()
+	peers = slices.DeleteFunc(slices.Clone(peers), func(p members.Peer) bool { return p.Name == c.NodeID })
+	for range peerSearchRounds {
+		for _, p := range peers {
+			if a, err := asker.Ask(ctx, p.Addr); err == nil && (a.Cluster != "" || a.Repairs) {
+				return p.Name, nil
+			}
+		}
+		deliver.Pause(ctx, peerSearchPause)
+	}
+	return "", ctx.Err()
+}
