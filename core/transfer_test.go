@@ -3,6 +3,7 @@ package core_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -70,6 +71,17 @@ func TestHistoryThatOnlyADeadNodeHasIsNotAwaited(t *testing.T) {
 		d := c.node(c.members[0], "n1").Data
 		return d != nil && d.HistoryUnreachable > 0 && !d.Copying()
 	})
+	emptied := c.members[1]
+	for range 2 { // it is not ready without that history, also after a restart
+		c.probe(emptied, "/readyz", http.StatusServiceUnavailable, "unreachable member (n2)")
+		c.stop(emptied)
+		c.start(emptied)
+	}
+	c.start(c.members[2])
+	c.probe(emptied, "/readyz", http.StatusOK, "ready")
+	if a, err := c.query(emptied, "SELECT count(*) FROM bus"); err != nil || fmt.Sprint(a.Rows) != "[[1000]]" {
+		t.Errorf("ready with %v, %v", a.Rows, err)
+	}
 }
 
 func TestStatusWarnsOfAQuotaThatCutsRetentionShort(t *testing.T) {
