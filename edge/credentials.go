@@ -138,8 +138,8 @@ func (c *credentials) renewDue(ctx context.Context, at contact) error {
 	var errs []error
 	for _, node := range slices.Compact(append([]string{at.node}, c.cfg.Core...)) {
 		made, err := ask(ctx, enrollClient(c.tls(node)), node, wire.RenewPath, wire.Enroll{Request: string(request)})
-		if err == nil && !due && !c.isOfIssuer(certs.Parse([]byte(made.Certificate))) {
-			err = errors.New(node + " answered from a node that has another CA") // behind a load balancer
+		if err == nil {
+			err = c.checkRenewal(certs.Parse([]byte(made.Certificate)), due)
 		}
 		if err == nil {
 			return certs.Write(c.cfg.certificates(), certs.AgentFile, slices.Concat([]byte(made.Certificate), key))

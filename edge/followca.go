@@ -3,6 +3,7 @@ package edge
 import (
 	"crypto/sha256"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -104,4 +105,20 @@ func (c *credentials) needsIssuer() bool {
 func (c *credentials) isOfIssuer(chain []*x509.Certificate) bool {
 	issuer := c.issuer.Load()
 	return issuer == nil || certs.Issued(issuer, chain...)
+}
+
+// checkRenewal refuses a certificate that gains nothing, so that the agent soon asks again. Behind a load balancer, it
+// may come from a node that does not have the renewed or replaced CA yet.
+func (c *credentials) checkRenewal(chain []*x509.Certificate, due bool) error {
+	if len(chain) == 0 {
+		return errors.New("the answer has no certificate")
+	}
+	issuer, expiry := c.issuer.Load(), chain[0].NotAfter
+	extends := due && expiry.After(c.expiry())
+	moves := c.needsIssuer() && c.isOfIssuer(chain)
+	longestPossible := issuer == nil || due && !issuer.NotAfter.After(expiry)
+	if extends || moves || longestPossible {
+		return nil
+	}
+	return errors.New("the node that answered has another CA than the one that the agent is connected to")
 }

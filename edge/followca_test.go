@@ -51,3 +51,18 @@ func TestTheAgentFollowsTheCA(t *testing.T) {
 		}
 	}
 }
+
+func TestARenewalThatGainsNothingIsRepeated(t *testing.T) {
+	core, cfg := newIssuing(t), Config{DataDir: t.TempDir()}
+	must(Enroll(t.Context(), cfg.DataDir, core.code(core.ca, "right")))
+	cfg.findCertificates()
+	var c credentials
+	must(0, c.open(cfg, time.Now))
+	c.issuer.Store(core.signer.Certificate())
+	at := contact{node: core.Listener.Addr().String(), now: c.expiry()}
+	if c.renewDue(t.Context(), at) == nil {
+		t.Error("took a certificate with the same expiry, although the CA lasts longer")
+	}
+	core.begins = core.begins.Add(time.Hour)
+	must(0, c.renewDue(t.Context(), at))
+}
