@@ -3,6 +3,10 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,11 +16,15 @@ import (
 	devservices "signalbox/deploy/dev"
 )
 
-// TestPageSingleSignOn logs in through a real provider at one node, uses another, and is revoked at the third.
+// TestPageSingleSignOn logs in through a real provider at one node, behind a proxy with a path prefix. It then uses
+// another node, and is revoked at the third.
 func TestPageSingleSignOn(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, coreNodes)
-	loginPage := "http://" + c.addrs[0] + "/login.html"
+	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: c.addrs[0]})
+	proxy := httptest.NewServer(http.StripPrefix("/sb", node))
+	t.Cleanup(proxy.Close)
+	loginPage := proxy.URL + "/sb/login.html"
 	issuer := devservices.OIDC(t, loginPage)
 	mustRun(t, "signalbox", "cert", "ca", "--dir", c.dir)
 	mustRun(t, "signalbox", "cert", "node", "--dir", c.dir, "n0=127.0.0.1", "n1=127.0.0.1", "n2=127.0.0.1")
@@ -25,7 +33,7 @@ func TestPageSingleSignOn(t *testing.T) {
 		newProcess(t, name, "signalbox-core", c.dir, "--node-id", name, "--listen", addr, "--http", "plain",
 			"--peers", fmt.Sprintf("n0=%s,n1=%s,n2=%s", c.addrs[0], c.addrs[1], c.addrs[2]),
 			"--data-dir", filepath.Join(c.dir, name), "--oidc-issuer", issuer, "--oidc-client-id", "signalbox",
-			"--oidc-client-secret", "secret", "--oidc-operate", "dispatch").start()
+			"--oidc-client-secret", "secret", "--oidc-operate", "dispatch", "--external-url", proxy.URL+"/sb/").start()
 	}
 	prints := func(node, want string, args ...string) {
 		t.Helper()
@@ -59,7 +67,7 @@ func TestPageSingleSignOn(t *testing.T) {
 	loggedInAt := func(addr string) string {
 		return fmt.Sprintf(`location.host === %q && document.querySelector('[title="%s has the role operate"]')`, addr, user)
 	}
-	when(loggedInAt(c.addrs[0]), "")
+	when(loggedInAt(proxy.Listener.Addr().String()), "")
 	prints("n1", user, "query", "SELECT * FROM `$audit`")
 	when("true", fmt.Sprintf("location.assign('http://%s/')", c.addrs[1]))
 	when(loggedInAt(c.addrs[1]), "")
