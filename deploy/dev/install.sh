@@ -1,6 +1,6 @@
 #!/bin/bash
 # install.sh [-q] [PART...]: installs what these parts of make integration need on a bare Debian; without any, all.
-# Programs come from apt. Jars, and packages for Python and Node.js, go to ~/.cache/signalbox (SIGNALBOX_DEV_CACHE).
+# Programs come from apt. Jars, and conda, Python and Node.js packages go to ~/.cache/signalbox (SIGNALBOX_DEV_CACHE).
 # It takes no time when everything is there.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -23,6 +23,7 @@ require() {
       chaos) require cassandra; want ip iproute2; want nft nftables ;;
       cross | root | sampled | sim | slow) ;;
       data) require mqtt ;;
+      deploy) require cassandra; want ip iproute2; python_packages kubernetes.sh ;;
       flume | hbase | kafka) jars jars.sh "$part" ;;
       kinesis) npm_packages kinesis/server.sh fetch ;;
       lint)

@@ -1,0 +1,168 @@
+package deploytest
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/gocql/gocql"
+
+	devservices "signalbox/deploy/dev"
+)
+
+type composeService struct {
+	Image               string
+	Build               struct{ Context, Dockerfile string }
+	Entrypoint, Command []string
+	Environment         map[string]string
+	Tmpfs               []string
+	DependsOn           map[string]struct {
+		Condition string
+		Required  ignored
+	} `json:"depends_on"`
+	Volumes []struct {
+		Type, Source, Target string
+		ReadOnly             bool `json:"read_only"`
+		Bind, Volume         ignored
+	}
+	Ports []struct {
+		HostIP                            string `json:"host_ip"`
+		Mode, Target, Published, Protocol ignored
+	}
+	Healthcheck struct {
+		Test              []string
+		Interval, Timeout ignored
+		StartPeriod       ignored `json:"start_period"`
+	}
+	Restart string
+
+	Networks, Profiles ignored
+	ReadOnly           ignored `json:"read_only"` // a container here always is
+	CapDrop            ignored `json:"cap_drop"`
+	SecurityOpt        ignored `json:"security_opt"`
+	StopGracePeriod    ignored `json:"stop_grace_period"`
+}
+
+// compose runs the services that are built from the Dockerfile.
+type compose struct {
+	*sandbox
+	services map[string]composeService
+	running  map[string]*exec.Cmd
+}
+
+// up is docker compose up: it runs the jobs again, and leaves the running services alone.
+func (c *compose) up(env ...string) {
+	config := exec.Command("docker-compose", "--profile=buses", "config", "--format=json")
+	config.Dir = repository + "/deploy/compose"
+	config.Env = append(os.Environ(), env...)
+	var file struct{ Services json.RawMessage }
+	check(json.Unmarshal([]byte(must(output(config))), &file))
+	c.services = strictly[map[string]composeService](file.Services)
+	done := map[string]bool{}
+	for name := range c.services {
+		c.upService(name, done)
+	}
+}
+
+func (c *compose) upService(name string, done map[string]bool) {
+	service := c.services[name]
+	for _, p := range service.Ports {
+		expect(c.t, p.HostIP, "127.0.0.1")
+	}
+	if done[name] || service.Image != "" {
+		return
+	}
+	done[name] = true
+	must(os.Stat(service.Build.Context + "/" + service.Build.Dockerfile))
+	for other, needs := range service.DependsOn {
+		c.upService(other, done)
+		if needs.Condition == "service_healthy" {
+			await(c.t, "", c.exec(other, c.services[other].Healthcheck.Test[1:]...))
+		}
+	}
+	cmd := c.command(c.container(name), append(service.Entrypoint, service.Command...)...)
+	if service.Restart == "" {
+		if err := c.start(name, cmd).Wait(); err != nil {
+			c.t.Fatalf("%s: %v", name, err)
+		}
+	} else if c.running[name] == nil {
+		c.running[name] = c.start(name, cmd)
+	}
+}
+
+func (c *compose) container(name string) container {
+	service, out := c.services[name], container{Mounts: map[string]mount{}}
+	for key, value := range service.Environment {
+		out.Env = append(out.Env, key+"="+value)
+	}
+	for _, target := range service.Tmpfs {
+		out.Mounts[target] = mount{Source: c.scratch()}
+	}
+	for _, v := range service.Volumes {
+		if v.Type == "volume" {
+			v.Source = c.dir + "/volume-" + v.Source
+			if _, err := os.Stat(v.Source); err != nil { // a new volume is a copy of the image's directory
+				run(c.t, "cp", "-a", c.image+v.Target, v.Source)
+			}
+		}
+		out.Mounts[v.Target] = mount{v.Source, v.ReadOnly}
+	}
+	return out
+}
+
+func (c *compose) exec(name string, command ...string) func() (string, error) {
+	return func() (string, error) { return output(c.command(c.container(name), command...)) }
+}
+
+func (c *compose) signalbox(args ...string) func() (string, error) {
+	return c.exec("core", append(append([]string{"signalbox"}, args...), "--data-dir=.")...)
+}
+
+func testCompose(s *sandbox) {
+	t, c := s.t, &compose{sandbox: s, running: map[string]*exec.Cmd{}}
+	cassandra := devservices.CassandraAway(t)
+	conf := string(must(os.ReadFile(repository + "/deploy/compose/mosquitto.conf")))
+	conf = "user root\n" + strings.ReplaceAll(conf, "/mosquitto/data", s.scratch())
+	s.start("broker", exec.Command("mosquitto", "-c", s.write("mosquitto.conf", conf)))
+	await(t, "", func() (string, error) { return try("mosquitto_pub", "-h", "127.0.0.1", "-t", "up", "-n") })
+	s.resolve("broker", "127.0.0.1")
+	s.resolve("core", "127.0.0.1")
+	s.resolve("cassandra", cassandra.Host)
+
+	s.step("up; Cassandra is the last to answer")
+	c.up()
+	cassandra.Start()
+	await(t, "BusFull", func() (string, error) {
+		out, _ := try("mosquitto_sub", "-h", "127.0.0.1", "-v", "-t", "signalbox/state/#", "-W", "2") // always times out
+		return out, nil
+	})
+	await(t, "b0", func() (bus string, err error) {
+		cluster := gocql.NewCluster(cassandra.Host)
+		cluster.Timeout = time.Minute
+		session, err := cluster.CreateSession()
+		if err != nil {
+			return "", err
+		}
+		defer session.Close()
+		err = session.Query("SELECT bus_id FROM signalbox.bus_now LIMIT 1").Scan(&bus)
+		return bus, err
+	})
+
+	s.step("up again")
+	c.up()
+	await(t, "sbx_", c.signalbox("token", "create", "ann", "--role=admin"))
+
+	s.step("restore")
+	await(t, "checked", c.signalbox("backup", "/var/lib/signalbox-backups"))
+	check(c.running["core"].Process.Signal(syscall.SIGTERM))
+	check(c.running["core"].Wait())
+	delete(c.running, "core")
+	check(os.RemoveAll(s.dir + "/volume-core"))
+	lost := time.Now().UTC().Add(time.Second).Format(time.DateTime)
+	c.up("SIGNALBOX_RESTORE=/var/lib/signalbox-backups")
+	await(t, "ann", c.signalbox("token", "list"))
+	await(t, "true", c.signalbox("query", "SELECT max(time) > TIMESTAMP '"+lost+"' FROM bus_now"))
+}
