@@ -106,7 +106,7 @@ func (p *preparation) openCA() (*certs.Authority, []*x509.Certificate, error) {
 
 func (p *preparation) newCA() error {
 	if !p.createCA {
-		return errcode.Errorf(errcode.NotFound, "%s has neither ca.pem nor tls.crt: mount the CA, or add --create-ca", p.caDir)
+		return errcode.Errorf(errcode.NotFound, "%s has no ca.pem or tls.crt: mount the CA, or add --create-ca", p.caDir)
 	}
 	if !isAbsent(filepath.Join(p.tlsDir(), certs.NodeFile)) {
 		return errcode.Errorf(errcode.Conflict, "%s has no CA, but this node has a certificate, and a new CA would lock "+
