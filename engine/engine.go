@@ -159,6 +159,8 @@ type Engine struct {
 	pool     *joinside.Pool
 	vehicle  func(agent string) bool // see SetVehicles
 
+	hold func(stream, agent string) int64 // see SetHolds
+
 	minTime, maxTime int64 // of the batch that was just checked, when ranged
 	ranged           bool
 	newSecond        bool // of tick time begins with this entry

@@ -84,6 +84,9 @@ func (o *sessionOp) lowOfCall(e expr.Expr, i int) lower {
 // never pauses must not hold back the others. Its session revises a window when it ends.
 func (o *sessionOp) earliestStart(watermark int64) int64 {
 	low, floor := watermark, min(watermark, o.newestStart)
+	if o.p.awaitsOpenRows {
+		floor = math.MinInt64
+	}
 	for g := 0; g < len(o.lists) && low > floor; g++ {
 		for _, s := range slices.Backward(o.lists[g]) {
 			if s.End <= watermark {

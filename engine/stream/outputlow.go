@@ -33,6 +33,10 @@ func (p *Pipeline) Low(col int) (low int64, ok bool) {
 	if low, ok = f(0); low < math.MinInt64/2 || low == math.MaxInt64 {
 		return 0, false
 	}
+	if ok && p.awaitsOpenRows {
+		waiting, _ := p.OldestOpen()
+		low = min(low, waiting)
+	}
 	return low, ok
 }
 

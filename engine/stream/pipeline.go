@@ -64,6 +64,8 @@ type Pipeline struct {
 	lagging bool          // see lags
 	lows    map[int]lower // see Low
 
+	awaitsOpenRows bool // see AwaitOpenRows
+
 	progress       []*progress // of the operators that have per-device watermarks
 	overrun        int64       // µs by which the watermark may pass every agent, see scanOp.certify
 	tolerance      int64       // µs by which it may pass a delayed agent, likewise

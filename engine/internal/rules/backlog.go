@@ -44,6 +44,34 @@ func (r *Runner) eachSender(s *sources, f func(agent string)) {
 	}
 }
 
+// longestHold is the longest Host.Hold among the agents that have sent to some sources in this entry.
+func (r *Runner) longestHold(s *sources) (longest int64) {
+	for i := range r.entry.Batches {
+		if b := &r.entry.Batches[i]; b.hold > longest && slices.Contains(s.streams, b.Stream) {
+			longest = b.hold
+		}
+	}
+	return longest
+}
+
+// findHolds sets Batch.hold, once for all rules.
+func (r *Runner) findHolds() {
+	if len(r.rules) == 0 {
+		return
+	}
+	for i := range r.entry.Batches {
+		b := &r.entry.Batches[i]
+		name := b.Stream.Declared().Name
+		b.eachSender(func(agent string) { b.hold = max(b.hold, r.host.Hold(name, agent)) })
+	}
+}
+
+// sampled is the frontier of an agent, plus the time by which its SQL makes that trail.
+func (r *Runner) sampled(s Relation, agent string) (low int64, pending bool) {
+	low, pending = s.Frontiers().Frontier(agent)
+	return low + r.host.Hold(s.Declared().Name, agent), pending
+}
+
 // findOvertaking lists the senders of this entry that deliver a backlog, in it or in a later one.
 func (r *Runner) findOvertaking() {
 	r.overtaking = r.overtaking[:0]
@@ -52,9 +80,8 @@ func (r *Runner) findOvertaking() {
 	}
 	recent := r.host.Clock().Now - awayDelay
 	for _, b := range r.entry.Batches {
-		agents := b.Stream.Frontiers()
 		b.eachSender(func(agent string) {
-			if low, pending := agents.Frontier(agent); b.Backlog || pending && low < recent {
+			if low, pending := r.sampled(b.Stream, agent); b.Backlog || pending && low < recent {
 				r.overtaking = append(r.overtaking, agent)
 			}
 		})
@@ -111,7 +138,7 @@ func (r *Runner) holds(into Relation) (longest int64) {
 func (r *Runner) caughtUp(rule int, agent string) bool {
 	recent := r.host.Clock().Now - awayDelay
 	return !slices.ContainsFunc(r.sources(rule).streams, func(s Relation) bool {
-		low, pending := s.Frontiers().Frontier(agent)
+		low, pending := r.sampled(s, agent)
 		_, certified := s.Certified()
 		return certified && (low < r.set.Oldest || pending && low < recent)
 	})

@@ -21,6 +21,7 @@ func (r *Runner) Run(ran func(kind ddl.Kind, id string, rows, transitions int)) 
 	clock := r.host.Clock()
 	r.set.Expire(clock.Now)
 	r.set.Oldest = clock.Now - clock.MaxAge
+	r.findHolds()
 	r.findOvertaking()
 	r.holdWindows()
 	for i := range r.rules {
@@ -35,11 +36,13 @@ func (r *Runner) Run(ran func(kind ddl.Kind, id string, rows, transitions int)) 
 		}
 		ran(ddl.KindAlert, strings.TrimPrefix(*r.rules[i].label, "alert "), r.observed, len(r.out)-emitted)
 	}
+	r.entry.hold = 0
 	return r.out, nil
 }
 
 func (r *Runner) run(rule int) error {
 	r.findReturning(rule)
+	r.entry.hold = r.longestHold(r.sources(rule))
 	for _, name := range r.rules[rule].Sources {
 		if err := r.feed(rule, name); err != nil {
 			return err
@@ -176,6 +179,8 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 	p, s, clock, features := &r.rules[rule], r.sources(rule), r.host.Clock(), r.host.Features()
 	how := alert.Observation{Tick: clock.Now, MaxAge: clock.MaxAge, Replayed: in.backlog, NoDataAfter: s.noDataAfter}
 	how.Windows = s.windowed
+	how.MaxAge += r.entry.hold
+	how.NoDataAfter += 2 * r.entry.hold
 	if clock.Wall {
 		how.Future = clockSet
 	}

@@ -16,6 +16,8 @@ type Host interface {
 	Clock() Clock
 	// Vehicle reports an agent that is declared to power down with its devices.
 	Vehicle(agent string) bool
+	// Hold is for how long (µs) the SQL on an agent holds the rows of a stream back.
+	Hold(stream, agent string) int64
 	// Version changes with the rows of every table that a plan reads.
 	Version(n plan.Node) uint64
 	Compile(label string, q *plan.Query) (*stream.Pipeline, error)
@@ -76,6 +78,8 @@ type Entry struct {
 
 	Working func(label *string)                                    // is told which rule runs next
 	Reject  func(from Relation, label string, row *stream.Refused) // gets the rows on which a rule fails
+
+	hold int64 // the longest of the batches that the running rule reads
 }
 
 // Batch is readings of a stream.
@@ -83,6 +87,8 @@ type Batch struct {
 	*stream.Batch
 	Stream  Relation
 	Backlog bool
+
+	hold int64 // the longest Host.Hold of its senders
 }
 
 // Changes are the new rows of a streaming table.
