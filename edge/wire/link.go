@@ -72,6 +72,7 @@ const (
 	kindLevel     // only after AskLevel
 	kindTrusted   // only after AcceptTrusted
 	kindCABundle  // only after Trusted
+	kindReduction // only after AcceptReduction
 )
 
 // SeqHash names a batch by sequence and content.
@@ -180,6 +181,8 @@ type Heartbeat struct {
 	Linger int64
 	// KeepsClocks is likewise only in the log, from feature level 5. See SayKeepsClocks.
 	KeepsClocks bool
+	// Reduction is likewise only in the log, from feature level 6: the last one of the connection, or nil.
+	Reduction *Reduction
 }
 
 // MarkSourceBehind notes that a Kafka, Kinesis or RabbitMQ source has unread messages. It uses Live.Bytes, which no
@@ -223,6 +226,7 @@ var messages = map[byte]func() Message{
 	kindConflict: empty[Conflict], kindHeartbeat: empty[Heartbeat], kindSlowDown: empty[SlowDown], kindRedirect: empty[Redirect], kindGoodbye: empty[Goodbye],
 	kindIdle: empty[Idle], kindReport: empty[Report], kindFetch: empty[Fetch], kindChunk: empty[Chunk],
 	kindEstimates: empty[Estimates], kindLevel: empty[Level], kindTrusted: empty[Trusted], kindCABundle: empty[CABundle],
+	kindReduction: empty[Reduction],
 }
 
 func empty[T any, P interface {
@@ -343,11 +347,17 @@ func (m *Heartbeat) Fields(f *Fields) {
 	Uint(f, &m.Received, &m.Rejected, &m.Dropped)
 	Uint(f, &m.Spool)
 	m.Clocks.Fields(f)
-	if f.More(m.Linger != 0 || m.KeepsClocks) {
+	if f.More(m.Linger != 0 || m.KeepsClocks || m.Reduction != nil) {
 		f.Int(&m.Linger)
 	}
-	if f.More(m.KeepsClocks) {
+	if f.More(m.KeepsClocks || m.Reduction != nil) {
 		f.Bool(&m.KeepsClocks)
+	}
+	if f.More(m.Reduction != nil) {
+		if m.Reduction == nil {
+			m.Reduction = &Reduction{}
+		}
+		m.Reduction.Fields(f)
 	}
 }
 

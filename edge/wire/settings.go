@@ -16,6 +16,7 @@ type Settings struct {
 	LiveWindow    *time.Duration `yaml:"live_window"`
 	ParkOnStop    *bool          `yaml:"park_on_stop"`
 	SkipTrial     []string       `yaml:"skip_trial"` // topics that the mappings may decode less of than before
+	Reduce        *Reduce        `yaml:"reduce"`
 }
 
 // Validate returns every value that is out of range.

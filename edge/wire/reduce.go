@@ -1,0 +1,67 @@
+package wire
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+)
+
+// Reduce is the setting with which an agent sends the results of SQL instead of its samples.
+type Reduce struct {
+	SQL         string   `yaml:"sql" help:"streams that stay on the agent, and streaming tables that it sends instead"`
+	Send        []string `yaml:"send" help:"the tables and raw streams to send; empty = all tables"`
+	MemoryBytes int64    `yaml:"memory_bytes" help:"state per sent table, beyond which the SQL is suspended; 0 = 8 MiB"`
+}
+
+// Reduction is how the SQL on an agent is doing. It is sent with a new connection and when it changes, and the core
+// replicates it with the next heartbeat.
+type Reduction struct {
+	Late, Failed, Dropped uint64 // samples, since the data directory was created
+	Waiting               uint64 // samples, while the SQL cannot run
+	Holds                 []Hold
+}
+
+// Hold is how far the rows and the frontier of a stream trail the agent's samples by design, as a window does.
+type Hold struct {
+	Stream string
+	Micros int64
+}
+
+func (*Reduction) kind() byte { return kindReduction }
+
+// Fields implements Record.
+func (m *Reduction) Fields(f *Fields) {
+	Uint(f, &m.Late, &m.Failed, &m.Dropped, &m.Waiting)
+	List(f, &m.Holds, MaxFrontiers, "holds", func(h *Hold) {
+		f.Text(&h.Stream, MaxNameBytes, "stream")
+		f.Int(&h.Micros)
+	})
+}
+
+// maxHold bounds a Hold, in µs.
+const maxHold = 366 * 86400 * 1_000_000
+
+// HoldOf returns the Hold of a stream in µs, or 0. m may be nil.
+func (m *Reduction) HoldOf(stream string) int64 {
+	if m == nil {
+		return 0
+	}
+	for _, h := range m.Holds {
+		if strings.EqualFold(h.Stream, stream) {
+			return max(0, min(h.Micros, maxHold))
+		}
+	}
+	return 0
+}
+
+// AcceptReduction adds to the core's answer, after Features.AddTo, that it takes the message Reduction.
+func AcceptReduction(h http.Header) { h.Set(featuresHeader, h.Get(featuresHeader)+"&reduction=1") }
+
+// AcceptsReduction reports whether the core has called AcceptReduction.
+func AcceptsReduction(h http.Header) bool {
+	v, _ := url.ParseQuery(h.Get(featuresHeader))
+	return v.Get("reduction") == "1"
+}
+
+// OpenWindows is the hint of an agent that signs off while its SQL holds samples.
+const OpenWindows = "open windows of reduce follow after its next start"
