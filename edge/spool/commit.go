@@ -215,6 +215,7 @@ func (s *Spool) checkpoint(k kind, done func(error)) {
 	if s.positions != nil {
 		all := s.positions
 		r.positions = &all
+		s.noted = nil
 	}
 	s.enqueue(r, nil, done)
 }

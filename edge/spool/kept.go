@@ -48,6 +48,7 @@ func (s *Spool) findKept(names []string) error {
 
 // shed removes the oldest kept segments until more bytes have room. mu is held.
 func (s *Spool) shed(more int64) {
+	more += s.shared
 	for len(s.kept) > 0 && (s.keptBytes() > s.cfg.QuotaBytes/keptQuarter || s.bytes()+s.keptBytes()+s.reserveBytes()+more > s.cfg.QuotaBytes) {
 		_ = s.fs.Remove(s.kept[0].name + keptSuffix) // one that stays is found again by the next Open
 		s.kept = s.kept[1:]

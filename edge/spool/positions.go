@@ -79,6 +79,8 @@ func (ps Positions) With(newer Positions) Positions {
 // placed gives a record its positions. mu is held.
 func (s *Spool) placed(r record, ps Positions) record {
 	if len(ps) > 0 {
+		ps = append(s.noted.without(ps), ps...)
+		s.noted = nil
 		r.positions, s.positions = &ps, s.positions.With(ps)
 	}
 	return r

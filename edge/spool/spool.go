@@ -122,6 +122,8 @@ type Spool struct {
 	consumed  Ranges     // data and gap records that are in a sealed batch or dropped
 	waiting   []*Sealed  // not acknowledged, in order of sequence
 	positions Positions  // of sources; nil = none has ever had one. It is replaced, not changed
+	noted     Positions  // those of them that no record has, see NotePositions
+	shared    int64      // see Share
 	queue     []*op
 	queued    int64 // bytes in queue
 	space     chan struct{}
@@ -163,6 +165,7 @@ func (s *Spool) Append(d Data, done func(number uint64, err error)) error {
 	if err := s.makeRoom(int64(len(content))+64, &d); err != nil {
 		if errors.Is(err, ErrDropped) {
 			s.positions = s.positions.With(d.Positions)
+			s.noted = s.noted.without(d.Positions)
 		}
 		return err
 	}

@@ -1,0 +1,30 @@
+package spool
+
+import "slices"
+
+// This file serves a store beside the spool, which holds samples that are not sent.
+
+// Share notes how much of the quota that store uses, and returns how much it may: a quarter, as far as readings leave
+// it free. Kept segments make room for it, and readings never do.
+func (s *Spool) Share(used int64) (limit int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.shared = used
+	s.shed(0)
+	return min(s.cfg.QuotaBytes/4, s.cfg.QuotaBytes-s.reserveBytes()-s.bytes())
+}
+
+// NotePositions takes positions that are durable in that store. They are written with the next ones.
+func (s *Spool) NotePositions(ps Positions) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.positions = s.positions.With(ps)
+	s.noted = append(s.noted.without(ps), ps...)
+}
+
+// without removes, in place, the positions that newer ones replace.
+func (ps Positions) without(newer Positions) Positions {
+	return slices.DeleteFunc(ps, func(p Position) bool {
+		return slices.ContainsFunc(newer, func(x Position) bool { return x.Source == p.Source && x.Part == p.Part })
+	})
+}
