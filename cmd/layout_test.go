@@ -31,7 +31,7 @@ var allowed = map[string][]string{
 	"sinks/...":          {"raftstore/atomicfile", "sinks", "sinks/row", "sinks/parquet", "engine/..."}, // what sinks share; never another sink
 	"edge/wire":          {"engine/..."},
 	"edge/certs":         {"raftstore/disk", "raftstore/atomicfile", "engine/textfile"},
-	"edge/...":           {"raftstore/disk", "raftstore/atomicfile", "edge/...", "engine/...", "sinks"},
+	"edge/...":           {"raftstore/disk", "raftstore/atomicfile", "edge/...", "engine/...", "sinks", "internal/..."},
 	"raftstore/...":      {"raftstore/..."},
 	"core/...":           {"core/...", "raftstore/...", "engine/...", "sinks", "sinks/row", "sinks/parquet", "edge/wire", "edge/certs"},
 	"simulator/...":      {"deploy/dev/freeport", "simulator/...", "core/...", "edge/...", "raftstore/...", "engine/...", "sinks/..."},
@@ -49,7 +49,8 @@ var allowed = map[string][]string{
 	"cmd/...":            {"cmd/config"},
 
 	// The core validates central mappings with the agent's decoder, and agents publish alerts with the core's sink.
-	"core/internal/fleet":   {"core/document", "edge/decode", "edge/wire", "engine/..."},
+	"core/internal/fleet":   {"core/document", "edge/decode", "edge/wire", "engine/...", "internal/reducesql"},
+	"internal/reducesql":    {"edge/decode", "edge/wire", "engine/..."},
 	"edge/internal/onboard": {"raftstore/atomicfile", "edge/...", "engine/...", "sinks", "sinks/mqtt"},
 
 	"cmd/signalbox-sim/internal/age": {"..."}, // a program of its own, with a whole node

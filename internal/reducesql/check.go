@@ -1,0 +1,196 @@
+package reducesql
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/edge/decode"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/plan"
+)
+
+// FitsMappings returns an error if the SQL would get no samples from an agent's mappings, or would refuse them.
+func (p *Program) FitsMappings(mappings []decode.Mapping) error {
+	var mapped []string
+	for _, m := range mappings {
+		mapped = append(mapped, m.Stream)
+		if p.Table(m.Stream) != nil {
+			return fmt.Errorf("reduce: the table %s has the name of the stream of %s; rename one", m.Stream, m.Topic)
+		}
+		if !p.Declares(m.Stream) {
+			continue
+		}
+		if other := m.Misfits(p.catalog.Find(m.Stream).Schema); other != nil {
+			return fmt.Errorf("reduce: the stream %s would refuse the samples of %s: %s; write the same type in both",
+				m.Stream, m.Topic, strings.Join(other, "; "))
+		}
+	}
+	if namedByMessages := len(mapped) == 0 || slices.Contains(mapped, ""); namedByMessages {
+		return nil
+	}
+	for _, r := range p.catalog.Relations {
+		if r.Kind == ddl.KindStream && !Contains(mapped, r.Name) {
+			return fmt.Errorf("reduce: no mapping writes the stream %s; they write %s", r.Name, ddl.Few(mapped, maxNamed))
+		}
+	}
+	return nil
+}
+
+// maxNamed bounds the names in a message.
+const maxNamed = 8
+
+// FitsCore returns what a cluster with some declarations would reject or ignore of an agent with these mappings.
+func (p *Program) FitsCore(core *ddl.Catalog, mappings []decode.Mapping) (errs []error) {
+	for _, m := range mappings {
+		if !p.Withholds(m.Stream) {
+			errs = append(errs, m.Fits(core))
+		}
+	}
+	for _, r := range p.catalog.Relations {
+		if t := p.Table(r.Name); t != nil {
+			errs = append(errs, fitsStream(core, r.Name, t.Schema))
+		} else if Contains(p.Setting.Send, r.Name) {
+			errs = append(errs, fitsStream(core, r.Name, r.Schema))
+		}
+	}
+	return slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+}
+
+func fitsStream(core *ddl.Catalog, name string, sent *column.Schema) error {
+	declared := func(f column.Field) string { return f.Name + " " + strings.ToUpper(f.Type.String()) }
+	stream, time := core.Find(name), sent.Fields[sent.Time]
+	if stream == nil || stream.Kind != ddl.KindStream {
+		columns := []string{declared(time)}
+		for _, f := range slices.Delete(slices.Clone(sent.Fields), sent.Time, sent.Time+1) {
+			columns = append(columns, declared(f))
+		}
+		return fmt.Errorf("reduce sends %s, which is not declared as a stream; write CREATE STREAM %s (%s) in a .sql file",
+			name, name, strings.Join(columns, ", "))
+	}
+	var wrong []string
+	for i, f := range sent.Fields {
+		at := ddl.Ordinal(stream.Schema, f.Name)
+		if at < 0 && i == sent.Time { // the event time needs no name
+			at = stream.Schema.Time
+		}
+		if at < 0 {
+			wrong = append(wrong, "has no column "+declared(f))
+		} else if _, fits := ddl.Widen(f.Type, stream.Schema.Fields[at].Type, column.Datum{}); !fits {
+			wrong = append(wrong, "has "+declared(stream.Schema.Fields[at])+" instead of "+declared(f))
+		} else if (i == sent.Time) != (at == stream.Schema.Time) {
+			wrong = append(wrong, "has another event time than "+time.Name)
+		}
+	}
+	if wrong != nil {
+		return fmt.Errorf("reduce sends %s, but the core's stream %s; change its CREATE STREAM or the table",
+			name, strings.Join(slices.Compact(wrong), ", and "))
+	}
+	return nil
+}
+
+// Starved warns about what would get no input in the core, because a stream stays on the agent, or because a table of
+// the earlier program is no longer sent. earlier may be nil.
+func (p *Program) Starved(core *ddl.Catalog, earlier *Program) (warnings []string) {
+	for _, r := range core.Relations {
+		removed := earlier != nil && earlier.Table(r.Name) != nil
+		unsent := p.Table(r.Name) == nil && !Contains(p.Setting.Send, r.Name)
+		if stops := unsent && (removed || p.catalog.Find(r.Name) != nil); !stops || r.Kind != ddl.KindStream {
+			continue
+		}
+		if readers := readersOf(core, r); readers != nil {
+			warnings = append(warnings, fmt.Sprintf("the agent will not send %s, so in the core the input of %s stops; "+
+				"send it with reduce, or read a stream that is sent", r.Name, ddl.Few(readers, maxNamed)))
+		}
+	}
+	return warnings
+}
+
+func readersOf(core *ddl.Catalog, stream *ddl.Relation) (readers []string) {
+	for _, rule := range core.Rules {
+		switch {
+		case !slices.Contains(core.Dependencies(rule.Reads), stream):
+		case rule.OnBoard:
+			readers = append(readers, "the rule "+rule.ID()+" (it still runs on board)")
+		default:
+			readers = append(readers, "the rule "+rule.ID())
+		}
+	}
+	for _, table := range core.Readers(stream.Name) {
+		readers = append(readers, "the table "+table)
+	}
+	if stream.ParkedWhen.Expr != nil {
+		readers = append(readers, "parked_when")
+	}
+	return readers
+}
+
+// Trial runs the SQL over recent readings, whose times it changes. It returns an error if the SQL reads a column that
+// they lack, or fails on all samples of a stream.
+func (p *Program) Trial(readings []*column.Batch, mappings []decode.Mapping) error {
+	e := engine.New(EngineOptions())
+	if err := e.Execute(p.Setting.SQL); err != nil {
+		return err
+	}
+	in, samples := engine.Input{Index: 1, Time: 1, End: true}, map[string]int{}
+	for _, b := range readings {
+		if p.Declares(b.Schema.Name) {
+			name := p.catalog.Find(b.Schema.Name).Name
+			in.Batches = append(in.Batches, engine.StreamBatch{Stream: name, Rows: wire.Micros(b)})
+			samples[name] += b.Len
+		}
+	}
+	if missing := p.missingColumn(in.Batches, mappings); missing != "" {
+		return errors.New("recent messages have no " + missing)
+	}
+	out, err := e.Apply(&in)
+	if err != nil {
+		return err
+	}
+	failed := map[[2]string]int{}
+	for _, x := range out.Rejected {
+		key := [2]string{x.Stream, x.Query}
+		failed[key]++
+		if failed[key] == samples[x.Stream] {
+			return fmt.Errorf("it fails on all recent samples of %s: %s", x.Stream, x.Detail)
+		}
+	}
+	if list := e.Suspended(); list != nil {
+		return fmt.Errorf("recent samples would suspend %s: it costs too much", list[0].Name)
+	}
+	return nil
+}
+
+// missingColumn names one that a table reads, and that neither the samples of its stream nor a mapping has.
+func (p *Program) missingColumn(samples []engine.StreamBatch, mappings []decode.Mapping) string {
+	var sampled, known []string
+	for _, b := range samples {
+		sampled = append(sampled, b.Stream)
+		for _, f := range b.Rows.Schema.Fields {
+			known = append(known, b.Stream+"."+f.Name)
+		}
+	}
+	for _, m := range mappings {
+		for _, c := range m.Columns {
+			known = append(known, m.Stream+"."+c.Name)
+		}
+	}
+	for _, r := range p.catalog.Relations {
+		if r.Kind != ddl.KindStreaming {
+			continue
+		}
+		for scan := range plan.Scans(r.Query.Root) {
+			for _, c := range scan.Columns {
+				name := scan.Table + "." + scan.Out.Fields[c].Name
+				if c != scan.Out.Time && Contains(sampled, scan.Table) && !Contains(known, name) {
+					return name
+				}
+			}
+		}
+	}
+	return ""
+}
