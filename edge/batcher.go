@@ -3,7 +3,6 @@ package edge
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -34,7 +33,7 @@ type batcher struct {
 // open puts the newest records back into the live lane, so that a restart during a stall makes no backlog of them.
 func (q *batcher) open() error {
 	q.linger = stoppedTimer()
-	q.backlog = q.spool.Stats().UnsealedReadings > 0
+	q.backlog = q.spool.Stats().UnsealedReadings > 0 || q.reducer != nil // its gaps have no readings
 	q.corrections.pending = true
 	now := time.Now()
 	stamp := q.clock.stamp(now)
@@ -137,6 +136,17 @@ func (q *batcher) sealTail() {
 		t.drop(n)
 		q.due = true // those that are left have waited as long
 		q.tailChanged()
+		q.findGaps()
+	}
+}
+
+// findGaps makes a backlog of the gap records that lay between live ones, as when the policy has dropped rows.
+func (q *batcher) findGaps() {
+	if _, writing := q.inHand(); q.reducer == nil || q.reducer.writing > 0 || writing || !q.tail.empty() {
+		return
+	}
+	if _, some := q.spool.OldestUnsealed(); some {
+		q.backlog = true
 	}
 }
 
@@ -148,9 +158,9 @@ func (q *batcher) sealBacklog() {
 	}
 	if len(q.held) == 0 {
 		g, writing := q.inHand()
-		before, live := uint64(math.MaxUint64), !q.tail.empty() || writing
+		before, live := q.reducer.firstUnlisted(), !q.tail.empty() || writing
 		if writing {
-			before = g.part.number
+			before = min(before, g.part.number)
 		}
 		if !q.tail.empty() {
 			before = min(before, q.tail.parts[0].number)
@@ -229,6 +239,7 @@ func (q *batcher) gather(b *wire.Batch, parts []part) (list []*column.Batch, n i
 		for _, rows := range p.readings {
 			m.add(rows)
 		}
+		b.Gaps = append(b.Gaps, p.gaps...)
 		size += len(p.payload)
 	}
 	return m.list, n, nil
@@ -240,7 +251,8 @@ func (q *batcher) certify(sealing *group, more bool, s session.Silence) (list []
 	if oldest, some := q.unsent(sealing, more); some {
 		limit = min(limit, oldest)
 	}
-	return q.progress.fronts.Certify(limit, true, s)
+	list, others = q.progress.fronts.Certify(limit, true, s)
+	return q.reducer.forCore(list, limit), others
 }
 
 // queues describes what has not been sent.

@@ -53,7 +53,7 @@ func (c *clock) start(earlier []timeline.Boot) {
 }
 
 // open begins a boot after those that a data directory knows. The clock works even after an error.
-func (c *clock) open(dir string, sp *spool.Spool) error {
+func (c *clock) open(dir string, sp *spool.Spool, r *reducer) error {
 	path := filepath.Join(dir, clockFile)
 	saved, readErr := statefile.Read[clockState](path)
 	last, spoolErr := sp.Newest()
@@ -63,7 +63,7 @@ func (c *clock) open(dir string, sp *spool.Spool) error {
 		}
 	}
 	c.told, c.estimated = saved.Told, saved.Estimated
-	c.start(saved.Boots)
+	c.start(r.extendBoots(saved.Boots))
 	return errors.Join(readErr, spoolErr, statefile.Write(path, c.state()))
 }
 

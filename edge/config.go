@@ -40,6 +40,7 @@ type Config struct {
 	Ignore        []string         `yaml:"ignore" help:"topics that are never reported as unmapped"`
 	LeftOut       []string         `yaml:"left_out" help:"message fields that are unmapped on purpose; if this key is set, signalbox up reports any others"`
 	Mappings      []decode.Mapping `yaml:"mappings" help:"topics and how to decode them; none = line protocol on fleet/+/telemetry, where signalbox-sim run publishes"`
+	Reduce        wire.Reduce      `yaml:"reduce" json:",omitzero" help:"SQL that runs on the agent, see docs/reduce.md"`
 
 	foundTLS bool // TLS names the files in data_dir because the operator has named none
 }
@@ -80,6 +81,9 @@ func (c *Config) Validate() error {
 	}
 	if _, err := decode.ParseTopics(append(c.Ignore[:len(c.Ignore):len(c.Ignore)], c.Watch...)); err != nil {
 		errs = append(errs, fmt.Errorf("watch and ignore: %w", err))
+	}
+	if p, err := c.reduceProgram(); p == nil || !c.Managed { // a managed agent may get other mappings
+		errs = append(errs, err)
 	}
 	_, err := decode.New(c.mappings())
 	return errors.Join(append(errs, c.validateSources(), c.Spool.Validate(), err)...)

@@ -18,5 +18,7 @@ func (in *intake) takeEarlier() {
 	}
 	first := in.earlier[:1:1]
 	in.earlier = in.earlier[1:]
-	in.persist(in.holding(&group{part: part{rows: rowsOf(first), at: time.Now()}}, first))
+	if g := in.holding(&group{part: part{rows: rowsOf(first), at: time.Now()}}, first); !in.persistSamples(g) {
+		in.persist(g)
+	}
 }

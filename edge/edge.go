@@ -26,6 +26,7 @@ import (
 	"signalbox/edge/source"
 	"signalbox/edge/spool"
 	"signalbox/edge/wire"
+	"signalbox/internal/reducesql"
 )
 
 // eventQueue is how many events may wait for the loop; who posts more waits.
@@ -64,6 +65,7 @@ type Agent struct {
 	publishersWait bool            // likewise
 	heartbeats     *time.Ticker
 	ruleTick       <-chan time.Time // nil = the agent is not managed
+	reduceTick     <-chan time.Time // nil = it has no reducer
 	health         health
 	recovered      uint64 // readings that the spool held at the start
 }
@@ -93,7 +95,7 @@ func newAgent(cfg Config, opt Options) *Agent {
 		sources: func() []source.Progress { return source.ProgressOf(a.intake.source) }}
 	a.intake = intake{env: &a.env, batcher: &a.batcher, progress: &a.progress,
 		paused:  func() bool { return a.managed.switching() || a.timeIsComing() },
-		durable: a.evaluate, subscribed: a.report}
+		durable: a.evaluate, sampled: a.evaluateSamples, subscribed: a.report}
 	a.batcher = batcher{env: &a.env, sender: &a.sender, progress: &a.progress, inHand: a.intake.inHand}
 	a.sender = sender{env: &a.env, on: senderEvents{
 		time:  a.learnTime,
@@ -135,6 +137,13 @@ func (a *Agent) open(opt Options) error {
 			return err
 		}
 	}
+	program, err := reducesql.Compile(a.cfg.Reduce)
+	if err == nil {
+		err = a.useProgram(program) // before the sources, whose positions it may have
+	}
+	if err != nil {
+		return err
+	}
 	if err := a.intake.open(opt.Sources); err != nil {
 		return err
 	}
@@ -164,6 +173,9 @@ func (a *Agent) tune() {
 	a.heartbeats.Reset(min(a.cfg.Heartbeat, mostHeartbeat))
 	a.up.linger.Store(int64(a.cfg.Linger))
 	a.up.keepsClocks.Store(a.cfg.keepsClocks())
+	if a.reducer != nil {
+		a.reducer.pace.Store(int64(min(a.cfg.Linger/2, maxReducePace)))
+	}
 	if !a.publishersWait {
 		a.intake.gatherer.period = min(a.cfg.Linger/2, maxGather)
 	}
@@ -176,6 +188,8 @@ func (a *Agent) closeAll() {
 	if a.spool != nil {
 		a.spool.Close()
 	}
+	close(a.stopped)
+	a.reducer.close()
 }
 
 func random() (id [16]byte) {
@@ -226,6 +240,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	close(a.intake.heard)
 	stopManaged()
 	wg.Wait()
+	defer a.reducer.close()
 	return errors.Join(a.failed, sourceErr, a.spool.Close())
 }
 
@@ -265,7 +280,9 @@ func (a *Agent) learnTime(w *wire.Welcome) {
 	a.reportTrust()
 	a.credentials.reached(contact{a.sender.link.addr, a.clock.now(), true})
 	if first {
-		a.batcher.learnt(a.intake.learnt(w.Clocks))
+		devices := a.intake.learnt(w.Clocks)
+		a.batcher.learnt(devices)
+		a.reducer.learnt(devices)
 		a.progress.learnt()
 	}
 }
@@ -280,7 +297,7 @@ func (a *Agent) initLoop(opt Options) error {
 		a.managed.broker = a.intake.broker
 		a.ruleTick = time.Tick(ruleTick)
 	}
-	if err := a.clock.open(a.cfg.DataDir, a.spool); err != nil {
+	if err := a.clock.open(a.cfg.DataDir, a.spool, a.reducer); err != nil {
 		a.log.Warn("readings of starts without a network may keep the times of the gateway's clock", "error", err)
 	}
 	a.credentials.told.Store(a.clock.told)

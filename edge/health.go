@@ -86,6 +86,9 @@ func (a *Agent) localProblems() (out []string) {
 	case !h.dropped.IsZero() && time.Since(h.dropped) < lossShown:
 		bad("spool full: readings are dropped, policy %s: %d so far, reported as gaps", a.cfg.Spool.Policy, h.drops)
 	}
+	if problem := a.reducer.status().Problem; problem != "" {
+		bad("%s", problem)
+	}
 	if end := a.credentials.expiry(); !end.IsZero() && a.clock.now().After(end) {
 		bad("the certificate %s expired at %s: run signalbox agents invite and signalbox-edge enroll, or replace it",
 			a.cfg.TLS.Cert, end.UTC().Format(time.RFC3339))

@@ -58,7 +58,9 @@ func (a *Agent) heartbeat() {
 		return
 	}
 	st := a.spool.Stats()
-	dropped := uint64(0)
+	reduced := a.reducer.status()
+	st.Bytes += reduced.DiskBytes
+	dropped := reduced.Dropped
 	for _, n := range st.Dropped {
 		dropped += n
 	}
@@ -73,5 +75,6 @@ func (a *Agent) heartbeat() {
 	if a.progress.behind() {
 		hb.MarkSourceBehind()
 	}
+	a.reportReduction()
 	a.sender.link.send(hb)
 }

@@ -11,6 +11,7 @@ import (
 	"signalbox/edge/decode"
 	"signalbox/edge/internal/central"
 	"signalbox/edge/internal/marker"
+	"signalbox/edge/internal/reduce"
 	"signalbox/edge/internal/timeline"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/session"
@@ -37,6 +38,7 @@ type intake struct {
 
 	paused     func() bool                      // messages have to wait in their source
 	durable    func(batch []byte, readings int) // gets the readings of the current group once they are on disk
+	sampled    func(b *wire.Batch, samples int) // likewise those that stay on the agent
 	subscribed func()
 
 	source        source.Source   // all sources
@@ -56,6 +58,7 @@ type intake struct {
 	earlier  []*column.Batch  // of AddEarlier
 	taken    time.Time        // when the newest message that was taken arrived
 	gatherer gatherer
+	contact  brokerContact // kept only for the reducer
 
 	// Until the time is learnt:
 	trace  timeline.Trace
@@ -87,6 +90,9 @@ type group struct {
 	batches []*column.Batch // of the record that is next
 	rest    []*column.Batch // what needs further records
 	note    timeline.Note   // of batches and rest, if the part is provisional
+
+	tentative *reduce.Entry // its samples, which its last record confirms; nil = none
+	dropped   bool          // the policy of the spool has dropped a record of it
 }
 
 // open prepares the decoder and the sources.
@@ -143,6 +149,9 @@ func (in *intake) takeMessages() {
 		in.source.Ack(g.msgs)
 		return
 	}
+	if in.persistSamples(g) {
+		return
+	}
 	if direct && in.batcher.takesLive(g.part.at) && in.sealGroup(g) {
 		return
 	}
@@ -168,7 +177,9 @@ func (in *intake) takeOverdue() {
 		return
 	}
 	in.rejected += uint64(bad)
-	in.persist(in.decoded(&group{part: part{rows: ok + bad, at: now.At}}))
+	if g := in.decoded(&group{part: part{rows: ok + bad, at: now.At}}); !in.persistSamples(g) {
+		in.persist(g)
+	}
 }
 
 // decode makes a group of messages.

@@ -18,10 +18,12 @@ import (
 //
 // Each part owns its state and calls only the parts after it; Agent wires the callbacks that lead back. There is one
 // shortcut: with linger 0, credit and an empty tail, intake.sealGroup makes readings and batch durable in one fsync.
+// Samples for the setting reduce take a detour between intake and batcher, see reducer.
 type env struct {
 	cfg     Config
 	log     *slog.Logger
 	spool   *spool.Spool
+	reducer *reducer // nil = the agent has never had SQL
 	clock   clock
 	encoder wire.Encoder
 	events  chan func()
@@ -60,6 +62,8 @@ func (a *Agent) work(ctx context.Context, done func() bool) error {
 			if !a.timeIsComing() {
 				a.evaluate(nil, 0)
 			}
+		case <-a.reduceTick:
+			a.reducer.tickDue = true
 		case <-a.heartbeats.C:
 			a.beat()
 			a.intake.takeOverdue()
@@ -77,6 +81,7 @@ func (a *Agent) advance() {
 	if a.clock.wasSet() {
 		a.sender.reconnect(errClock)
 	}
+	a.reducer.advance()
 	a.intake.takeMessages()
 	a.intake.takeEarlier()
 }

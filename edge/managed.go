@@ -13,6 +13,7 @@ import (
 	"signalbox/edge/internal/panics"
 	"signalbox/edge/mqtt"
 	"signalbox/edge/wire"
+	"signalbox/internal/reducesql"
 )
 
 const (
@@ -26,7 +27,7 @@ var errRelink = errors.New("edge: reconnecting to tell the core the new settings
 type managed struct {
 	*env
 	sender   *sender
-	activate func(central.Config, *decode.Decoder)
+	activate func(central.Config, *decode.Decoder, *reducesql.Program)
 	changed  func()       // the status of a rollout
 	broker   *mqtt.Source // nil = none
 
@@ -92,6 +93,7 @@ func (c *Config) overlay(local *Config, with central.Config) {
 	c.IdleAfter = *cmp.Or(with.IdleAfter, &local.IdleAfter)
 	c.LiveWindow = *cmp.Or(with.LiveWindow, &local.LiveWindow)
 	c.ParkOnStop = *cmp.Or(with.ParkOnStop, &local.ParkOnStop)
+	c.Reduce = *cmp.Or(with.Reduce, &local.Reduce)
 	if c.Mappings = local.Mappings; with.Mappings != nil {
 		c.Mappings = with.Mappings
 	}
@@ -215,8 +217,24 @@ func (m *managed) prepareConfig(version, text string, running []decode.Mapping) 
 	next := m.local
 	next.overlay(&m.local, c)
 	decoder, err := decode.New(next.mappings())
-	if ownMappings := c.Mappings == nil && len(m.local.Mappings) > 0; err == nil && !ownMappings {
-		err = m.store.Admit(version, func() error { return m.samples.Trial(running, next.mappings(), c.SkipTrial) })
+	if err != nil {
+		return nil, err
+	}
+	program, err := next.reduceProgram()
+	if err != nil {
+		return nil, err
+	}
+	ownMappings := c.Mappings == nil && len(m.local.Mappings) > 0
+	trial := func() error {
+		if !ownMappings {
+			if err := m.samples.Trial(running, next.mappings(), c.SkipTrial); err != nil {
+				return err
+			}
+		}
+		return m.samples.TrialSQL(program, next.mappings(), c.SkipTrial)
+	}
+	if !ownMappings || c.Reduce != nil {
+		err = m.store.Admit(version, trial)
 	}
 	if err != nil {
 		return nil, err
@@ -232,16 +250,19 @@ func (m *managed) prepareConfig(version, text string, running []decode.Mapping) 
 	}
 	return func() {
 		m.version = version
-		m.activate(c, decoder)
+		m.activate(c, decoder, program)
 	}, nil
 }
 
 // activate switches between two groups of messages, so each message is decoded once, by one version.
-func (a *Agent) activate(c central.Config, decoder *decode.Decoder) {
+func (a *Agent) activate(c central.Config, decoder *decode.Decoder, program *reducesql.Program) {
 	linger, keepsClocks := a.cfg.Linger, a.cfg.keepsClocks()
 	a.cfg.overlay(&a.managed.local, c)
 	decoder.Continue(a.intake.decoder)
 	a.intake.useDecoder(decoder)
+	if err := a.useProgram(program); err != nil {
+		a.failed = err
+	}
 	a.batcher.due = !a.batcher.tail.empty()
 	a.tune()
 	if a.cfg.Linger != linger || a.cfg.keepsClocks() != keepsClocks {
@@ -251,15 +272,34 @@ func (a *Agent) activate(c central.Config, decoder *decode.Decoder) {
 
 // evaluate gives the on-board rules a durable batch of the current group, or only the time.
 func (a *Agent) evaluate(batch []byte, readings int) {
-	if a.managed == nil || a.managed.rules.Status().Version == "" {
+	g := a.intake.group
+	a.feedRules(batch, readings, batch != nil && g != nil && len(g.rest) == 0)
+}
+
+// evaluateSamples gives them the part of the current group that stays on the agent.
+func (a *Agent) evaluateSamples(b *wire.Batch, samples int) {
+	if a.hasRules() && len(b.Frames) > 0 {
+		a.feedRules(wire.AppendRecord(nil, b), samples, a.intake.group.part.rows == 0)
+	}
+}
+
+// evaluateRows gives them rows of the SQL, which the core knows as readings.
+func (a *Agent) evaluateRows(batch []byte, rows int) { a.feedRules(batch, rows, false) }
+
+func (a *Agent) hasRules() bool { return a.managed != nil && a.managed.rules.Status().Version != "" }
+
+// feedRules lets the frontiers pass the current group only with the batch that ends it.
+func (a *Agent) feedRules(batch []byte, readings int, endsGroup bool) {
+	if !a.hasRules() {
 		return
 	}
 	now := time.Now()
 	in := onboard.Input{Clock: a.clock.stamp(now), Batch: batch, Readings: readings}
 	limit, _ := a.progress.sourceLimit()
-	if g := a.intake.group; g != nil && (batch == nil || len(g.rest) > 0) {
+	if g := a.intake.group; g != nil && !endsGroup {
 		limit = min(limit, g.part.oldest)
 	}
 	in.Frontiers, in.Others = a.progress.fronts.Certify(limit, true, a.intake.silence(now))
+	in.Frontiers = a.reducer.withTables(in.Frontiers, limit)
 	a.managed.rules.Feed(in)
 }

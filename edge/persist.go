@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"signalbox/edge/internal/reduce"
 	"signalbox/edge/session"
 	"signalbox/edge/source"
 	"signalbox/edge/spool"
@@ -25,11 +26,15 @@ func (in *intake) persist(g *group) {
 		data.Positions = in.positions(g.msgs)
 		data.Before = func(number uint64) { in.source.Receipt(g.msgs, source.Place{Number: number}) }
 	}
+	if len(g.rest) == 0 && g.tentative != nil {
+		data.Positions = append(data.Positions, reduce.Confirmation(g.tentative.Number))
+	}
 	err := in.spool.Append(data,
 		func(number uint64, err error) { in.post(func() { in.persisted(g, number, err) }) })
 	switch {
 	case err == nil:
 	case errors.Is(err, spool.ErrDropped): // the declared policy: counted, reported as a gap, acknowledged
+		g.dropped = true
 		in.finishRecord(g)
 	case errors.Is(err, spool.ErrFull): // not acknowledged: the broker keeps what follows
 		in.state, in.space = intakeBlocked, space
@@ -70,6 +75,10 @@ func (in *intake) finishRecord(g *group) {
 		g.part.rows, g.part.payload = rowsOf(g.rest), nil
 		g.batches, g.rest = g.rest, nil
 		in.persist(g)
+		return
+	}
+	if g.tentative != nil {
+		in.confirmSamples(g)
 		return
 	}
 	in.finishGroup(g)

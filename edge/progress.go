@@ -73,24 +73,32 @@ func (p *progress) noteMessage(m *source.Message, received, newest int64) {
 
 // sourceLimit returns the event time up to which all parts have been read, and whether all are connected.
 func (p *progress) sourceLimit() (limit int64, connected bool) {
+	limit = math.MaxInt64
+	connected = p.eachLimit(func(_ int, part int64) { limit = min(limit, part) })
+	return limit, connected
+}
+
+// eachLimit passes the event time up to which a part has been read, for each that may have more.
+func (p *progress) eachLimit(limit func(origin int, at int64)) (connected bool) {
 	now := time.Now()
-	limit, connected = math.MaxInt64, true
+	connected = true
 	p.round++
 	for _, part := range p.sources() {
 		f := p.partFront(partID{part.Origin, part.Part})
 		f.round = p.round
 		switch {
 		case part.State == source.Disconnected:
-			limit, connected = min(limit, f.newest), false
+			limit(part.Origin, f.newest)
+			connected = false
 			f.replay = &replay{quiet: cmp.Or(f.replay, &replay{}).quiet} // a flapping connection must get through it too
 		case part.State == source.CaughtUp && !part.Time.IsZero():
-			limit = min(limit, max(f.newest, p.clock.stamp(part.Time)))
+			limit(part.Origin, max(f.newest, p.clock.stamp(part.Time)))
 		case part.State == source.Behind || p.replaying(f, now):
-			limit = min(limit, f.newest)
+			limit(part.Origin, f.newest)
 		}
 	}
 	maps.DeleteFunc(p.parts, func(_ partID, f *partFront) bool { return f.round != p.round })
-	return limit, connected
+	return connected
 }
 
 // replaying advances the replay of a connected part and reports whether it goes on.

@@ -62,6 +62,7 @@ func (q *batcher) load(p *part, lane wire.Lane) error {
 		}
 	}
 	p.readings = readings
+	p.gaps = b.Gaps
 	note, err := timeline.NoteOf(b)
 	if err != nil {
 		q.log.Error("readings keep the times of the gateway's clock", "record", p.number, "error", err)
@@ -106,7 +107,8 @@ func (q *batcher) settle() {
 		return
 	}
 	q.corrections.pending = false
-	if q.sender.sealing == 0 && q.clock.model.Forget() {
+	samplesSettled := q.reducer == nil || q.reducer.store.Settled()
+	if q.sender.sealing == 0 && samplesSettled && q.clock.model.Forget() {
 		q.clock.save()
 	}
 }

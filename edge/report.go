@@ -36,6 +36,8 @@ func (a *Agent) report() {
 	switch {
 	case now.Condition != last.Condition, (now.DecodeErrors == 0) != (last.DecodeErrors == 0):
 		wait = 0
+	case now.DecodeError != "" && last.DecodeError == "": // of the SQL
+		wait = 0
 	case now.DecodeErrors != last.DecodeErrors, now.BytesSent > 2*last.BytesSent:
 		wait = reportGrowthEvery
 	}
@@ -65,6 +67,7 @@ func (a *Agent) diagnosis(src source.Status) (r wire.Report) {
 	r.Month, r.BytesSent, r.BytesReceived = use.Month, use.Sent, use.Received
 	a.describeLostSession(&r)
 	describeFaults(&r, slices.Concat(a.intake.decoder.Refusals(), a.intake.decoder.Standing()))
+	a.reducer.describe(&r)
 	return r
 }
 

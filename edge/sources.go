@@ -95,6 +95,9 @@ func (in *intake) openBroker() (source.Source, error) {
 	}
 	st, number := in.spool.State(), in.spool.NextNumber()
 	err = src.Remember(filepath.Join(in.cfg.DataDir, "receipts"), func(p source.Place) bool {
+		if p.Epoch == journalEpoch {
+			return in.reducer != nil && p.Seq <= in.reducer.last
+		}
 		if p.Seq == 0 {
 			return p.Number < number
 		}

@@ -66,6 +66,7 @@ type Status struct {
 
 	Config  wire.Rollout   `json:",omitzero"` // of a managed agent
 	OnBoard onboard.Status `json:",omitzero"`
+	Reduce  ReduceStatus   `json:",omitzero"`
 
 	Sources  []source.Status  // each place that messages come from
 	Streams  []decode.Stream  // what was decoded: how often each column had a value, and the newest one
@@ -137,6 +138,8 @@ func (a *Agent) status() Status {
 	if a.managed != nil {
 		s.Config, s.OnBoard = a.managed.status(wire.PartConfig), a.managed.rules.Status()
 	}
+	s.Reduce = a.reducer.status()
+	s.SpoolBytes += s.Reduce.DiskBytes
 	s.NewNames = a.intake.decoder.NewNames()
 	s.Streams, s.Faults, s.Clocks = a.intake.decoder.Streams(), a.intake.decoder.Standing(), a.intake.decoder.Clocks()
 	s.Refused, s.Heard = a.intake.decoder.Refusals(), a.intake.decoder.Heard()
@@ -259,7 +262,7 @@ func (a *Agent) metrics(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	s, out := a.Status(), bufio.NewWriter(w)
 	defer out.Flush()
-	for _, m := range a.series() {
+	for _, m := range append(a.series(), reduceSeries(&s.Reduce)...) {
 		kind, name, begun := "gauge", "signalbox_edge_"+m.name, false
 		if strings.HasSuffix(name, "_total") {
 			kind = "counter"

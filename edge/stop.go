@@ -20,9 +20,31 @@ func (a *Agent) drain(timeout time.Duration) {
 	if a.cfg.ParkOnStop { // its broker may not keep them overnight
 		a.intake.gatherer = gatherer{}
 		a.runUntil(func() bool { return a.intake.group == nil && a.intake.source.Status().Waiting == 0 }, time.Second)
+		a.awaitWindows()
 	}
 	a.closing = true
 	a.runUntil(func() bool { return a.intake.state != intakeWriting && a.sender.sealing == 0 }, timeout)
+	if !a.reducer.idle() {
+		a.runUntil(a.reducer.idle, flushTimeout)
+	}
+}
+
+// windowTimeout is how long an agent that parks waits for the windows of its SQL: enough for those of ten seconds.
+const windowTimeout = 13 * time.Second
+
+// awaitWindows lets the SQL close its last windows, if the sensors are silent and that happens soon. Closing one early
+// would split it when the agent is only restarted.
+func (a *Agent) awaitWindows() {
+	r := a.reducer
+	if r == nil || !a.sender.session.Up() {
+		return
+	}
+	r.parking = true
+	samples, deadline := r.samples, a.clock.stamp(time.Now().Add(windowTimeout))
+	a.runUntil(func() bool {
+		inVain := r.samples != samples || r.view.Stalled || r.view.OpenUntil > deadline
+		return inVain || r.idle() && r.view.OpenUntil == 0
+	}, windowTimeout)
 }
 
 // flush sends what lingers and as much of a backlog as time allows. An agent that parks also tries to reconnect.
@@ -37,7 +59,7 @@ func (a *Agent) flush() {
 		if a.sender.link == nil {
 			return !a.cfg.ParkOnStop || a.sender.refusal != ""
 		}
-		return a.sender.session.Up() && a.sender.undelivered() == 0
+		return a.sender.session.Up() && a.sender.undelivered() == 0 && a.reducer.idle()
 	}, timeout)
 }
 
@@ -55,6 +77,10 @@ func (a *Agent) signOff(sources source.Status, failure error) {
 		}
 		if a.intake.state == intakeBlocked {
 			last.Unsent += uint64(a.intake.group.part.rows)
+		}
+		last.Unsent += a.reducer.status().Waiting
+		if a.reducer != nil && a.reducer.view.OpenUntil != 0 {
+			last.AddHint(wire.OpenWindows)
 		}
 		a.sender.link.send(&last)
 	}

@@ -28,6 +28,7 @@ type part struct {
 
 	provisional bool            // its times may need correction
 	readings    []*column.Batch // decoded and corrected; nil until batcher.load
+	gaps        []wire.Gap      // at most one, of the reducer; likewise
 	estimated   int             // how many of them have an estimated time
 }
 

@@ -83,6 +83,8 @@ type link struct {
 	estimated uint64        // the last wire.Estimates
 
 	trustReported bool
+	reductions    bool            // see wire.AcceptsReduction
+	reduction     *wire.Reduction // the last one sent
 }
 
 var errRedirect = errors.New("redirected")
@@ -199,6 +201,8 @@ type reached struct {
 	estimates bool // see wire.AcceptsEstimates
 	nodeChain []*x509.Certificate
 	err       error
+
+	reductions bool // see wire.AcceptsReduction
 }
 
 // reach connects to the first node that answers. Each has a head start, half as long as the one before, so that neither a slow network
@@ -263,6 +267,7 @@ func (u *uplink) connection(ctx context.Context) error {
 	l.compactor, l.accepted = r.accepted.Compactor(), r.accepted
 	l.expiry, l.estimates = expiry, r.estimates
 	l.nodeChain = r.nodeChain
+	l.reductions = r.reductions
 	defer cancel(nil)
 	writer := make(chan struct{})
 	go func() {
@@ -311,7 +316,7 @@ func (u *uplink) dial(ctx context.Context, addr string) reached {
 		return reached{err: fmt.Errorf("edge: connect to %s: %w", addr, err)}
 	}
 	r := reached{addr: addr, conn: conn, accepted: wire.FeaturesOf(resp.Header),
-		estimates: wire.AcceptsEstimates(resp.Header)}
+		estimates: wire.AcceptsEstimates(resp.Header), reductions: wire.AcceptsReduction(resp.Header)}
 	if u.tls != nil && resp.TLS != nil && wire.AcceptsTrusted(resp.Header) {
 		r.nodeChain = resp.TLS.PeerCertificates
 	}

@@ -16,3 +16,15 @@ func (s *Source) Publish(topic string, payload []byte) {
 		s.acknowledge(func() { c.Publish(topic, 0, false, payload) })
 	}
 }
+
+// Answers makes a round trip that changes nothing, and reports whether the broker has answered.
+func (s *Source) Answers() bool {
+	s.mu.Lock()
+	c := s.client
+	s.mu.Unlock()
+	if c == nil {
+		return false
+	}
+	token := c.Unsubscribe("signalbox/none")
+	return token.WaitTimeout(s.cfg.KeepAlive) && token.Error() == nil
+}

@@ -13,6 +13,7 @@ import (
 	"signalbox/edge/internal/statefile"
 	"signalbox/edge/wire"
 	"signalbox/engine/yamlfile"
+	"signalbox/internal/reducesql"
 )
 
 // Config is one version. The zero value changes nothing in the local configuration.
@@ -32,6 +33,9 @@ func Parse(version, text string) (c Config, err error) {
 	}
 	if err == nil && c.Mappings != nil {
 		err = decode.CheckCentral(c.Mappings)
+	}
+	if err == nil && c.Reduce != nil {
+		_, err = reducesql.Compile(*c.Reduce)
 	}
 	return c, errors.Join(err, c.Validate())
 }

@@ -12,6 +12,7 @@ import (
 	"signalbox/edge/internal/statefile"
 	"signalbox/edge/internal/timeline"
 	"signalbox/engine/usage"
+	"signalbox/internal/reducesql"
 )
 
 // Bounds of Samples.
@@ -106,6 +107,33 @@ func (s *Samples) Trial(running, next []decode.Mapping, skip []string) error {
 				"time; fix time in the mapping, or set time: {from: received} if that is intended",
 				list[0].Topic, stream)
 		}
+	}
+	return nil
+}
+
+// TrialSQL returns an error if a program cannot use what some mappings make of the messages.
+func (s *Samples) TrialSQL(p *reducesql.Program, mappings []decode.Mapping, skip []string) error {
+	if !p.Active() {
+		return nil
+	}
+	s.mu.Lock()
+	all := slices.Concat(slices.Collect(maps.Values(s.byPattern))...)
+	s.mu.Unlock()
+	skipped, err := decode.ParseTopics(skip)
+	if err != nil {
+		return fmt.Errorf("skip_trial: %w", err)
+	}
+	d, err := decode.New(keepingRepeats(mappings))
+	if err != nil {
+		return err
+	}
+	for _, m := range all {
+		if !skipped.Has(m.Topic) {
+			d.Decode(m)
+		}
+	}
+	if err := p.Trial(d.Take(), mappings); err != nil {
+		return fmt.Errorf("reduce: %w; fix the SQL, or list the topic in skip_trial", err)
 	}
 	return nil
 }

@@ -125,6 +125,13 @@ func (p *packedNote) Fields(f *wire.Fields) {
 // Attach stores the note in the batch of a spool record. It uses the names of the frontiers, which such a batch does
 // not otherwise have and older releases ignore, so that a downgraded agent still delivers the record.
 func (n *Note) Attach(b *wire.Batch) {
+	for piece := range slices.Chunk(n.Encode(), wire.MaxNameBytes) {
+		b.Frontiers = append(b.Frontiers, wire.Frontier{Stream: string(piece)})
+	}
+}
+
+// Encode returns what DecodeNote reads.
+func (n *Note) Encode() []byte {
 	p, codes := packedNote{Basis: n.Basis}, map[string]int{}
 	for i, o := range n.Origins {
 		if _, known := codes[o.Device]; !known {
@@ -136,9 +143,7 @@ func (n *Note) Attach(b *wire.Batch) {
 		}
 		p.runs[len(p.runs)-1].rows++
 	}
-	for piece := range slices.Chunk(wire.AppendRecord(nil, &p), wire.MaxNameBytes) {
-		b.Frontiers = append(b.Frontiers, wire.Frontier{Stream: string(piece)})
-	}
+	return wire.AppendRecord(nil, &p)
 }
 
 // NoteOf returns what Attach has stored, or nil if the times of the record are final.
@@ -150,6 +155,11 @@ func NoteOf(b *wire.Batch) (*Note, error) {
 	for _, f := range b.Frontiers {
 		data = append(data, f.Stream...)
 	}
+	return DecodeNote(data)
+}
+
+// DecodeNote reads what Encode has returned.
+func DecodeNote(data []byte) (*Note, error) {
 	var p packedNote
 	if err := wire.ReadRecord(data, "time note", &p); err != nil {
 		return nil, err

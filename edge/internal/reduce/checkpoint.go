@@ -1,0 +1,113 @@
+package reduce
+
+import (
+	"bytes"
+	"errors"
+	"math"
+
+	"signalbox/edge/spool"
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/internal/reducesql"
+)
+
+const checkpointFile = "checkpoint"
+
+// checkpoint is a machine with its program and engines as text and bytes.
+type checkpoint struct {
+	*machine
+	setting wire.Reduce
+	saved   []savedVersion
+}
+
+type savedVersion struct {
+	version
+	name, script string
+	snapshot     []byte
+}
+
+// Fields implements wire.Record.
+func (c *checkpoint) Fields(f *wire.Fields) {
+	settingFields(f, &c.setting)
+	wire.Uint(f, &c.setAt, &c.at.Entry, &c.at.Piece, &c.samples)
+	wire.Uint(f, &c.counts.Late, &c.counts.Failed, &c.counts.Dropped, &c.counts.Estimated)
+	f.String(&c.counts.Failure, &c.suspended)
+	f.Strings(&c.sent)
+	f.Int(&c.clock)
+	c.lost.Fields(f)
+	wire.List(f, &c.inputs, math.MaxInt, "streams", func(in **input) {
+		if *in == nil {
+			*in = &input{}
+		}
+		(*in).fields(f)
+	})
+	wire.List(f, &c.outbox, math.MaxInt, "outputs", func(o *Output) {
+		wire.Uint(f, &o.ID.Entry, &o.ID.Piece)
+		f.Nested("output", &o.data)
+	})
+	wire.List(f, &c.saved, math.MaxInt, "tables", func(v *savedVersion) {
+		f.String(&v.name, &v.script)
+		f.Bool(&v.started)
+		wire.Uint(f, &v.index)
+		f.Int(&v.from, &v.until, &v.clock, &v.tick, &v.sampled, &v.low, &v.hold, &v.bytes)
+		v.strides.fields(f)
+		f.Bytes(&v.snapshot)
+	})
+}
+
+func (m *machine) encode() ([]byte, error) {
+	c := checkpoint{machine: m, setting: m.program.Setting}
+	for _, v := range m.versions {
+		snapshot, err := v.engine.Snapshot()
+		if err != nil {
+			return nil, err
+		}
+		var b bytes.Buffer
+		err = snapshot.Write(&b)
+		snapshot.Release()
+		if err != nil {
+			return nil, err
+		}
+		c.saved = append(c.saved, savedVersion{*v, v.Name, v.Script, b.Bytes()})
+	}
+	return frame(&c), nil
+}
+
+func decodeMachine(b []byte) (*machine, error) {
+	c := checkpoint{machine: &machine{}}
+	err := wire.ReadRecord(unframe(b), "checkpoint", &c)
+	if err != nil {
+		return nil, err
+	}
+	for _, saved := range c.saved {
+		p, err := reducesql.Compile(wire.Reduce{SQL: saved.script, Send: []string{saved.name}})
+		if err != nil {
+			return nil, err
+		}
+		v := saved.version
+		v.Table = p.Table(saved.name)
+		v.Script = saved.script
+		if v.engine, err = engine.Restore(bytes.NewReader(saved.snapshot), reducesql.EngineOptions()); err != nil {
+			return nil, err
+		}
+		c.versions = append(c.versions, &v)
+	}
+	c.program, err = reducesql.Compile(c.setting)
+	return c.machine, err
+}
+
+func writeCheckpoint(fs spool.FS, b []byte) error {
+	const temporary = checkpointFile + ".new"
+	f, err := fs.Create(temporary)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(b, 0)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, fs.Remove(temporary))
+	}
+	if err := fs.Rename(temporary, checkpointFile); err != nil {
+		return err
+	}
+	return fs.SyncDir()
+}

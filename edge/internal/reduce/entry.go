@@ -1,0 +1,97 @@
+package reduce
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+
+	"signalbox/edge/spool"
+	"signalbox/edge/wire"
+)
+
+// Entry is one record of the journal: a group of samples, a new setting, or only the time. Times are ns.
+type Entry struct {
+	Number  uint64       // one more than that of the entry before
+	Setting *wire.Reduce // nil = it stays
+
+	Clock  int64   // when the samples were received; 0 = no time passes
+	Quiet  int64   // a stream without a sample since then is complete up to then; 0 = unknown
+	Limits []int64 // by source, the event time up to which it has been read; 0 = it has caught up
+
+	Source    int // of the samples
+	Samples   int
+	Frames    [][]byte
+	Note      []byte          // an encoded timeline.Note, if the times are provisional
+	Positions spool.Positions // of the source, after these samples
+	// Tentative says that the same messages also gave readings for the spool. The entry counts once these are durable.
+	Tentative bool
+
+	before uint64 // samples in all earlier entries, so that missing ones can be counted
+}
+
+// Fields implements wire.Record.
+func (e *Entry) Fields(f *wire.Fields) {
+	wire.Uint(f, &e.Number, &e.before)
+	wire.Uint(f, &e.Source, &e.Samples)
+	f.Int(&e.Clock)
+	f.Delta(&e.Quiet, e.Clock)
+	wire.List(f, &e.Limits, math.MaxInt, "limits", func(limit *int64) { f.Int(limit) })
+	wire.List(f, &e.Frames, math.MaxInt, "frames", f.Bytes)
+	f.Bytes(&e.Note)
+	e.Positions.Fields(f)
+	f.Bool(&e.Tentative)
+	if f.More(e.Setting != nil) {
+		if e.Setting == nil {
+			e.Setting = &wire.Reduce{}
+		}
+		settingFields(f, e.Setting)
+	}
+}
+
+func settingFields(f *wire.Fields, s *wire.Reduce) {
+	f.String(&s.SQL)
+	f.Strings(&s.Send)
+	f.Int(&s.MemoryBytes)
+}
+
+func (e *Entry) provisional() bool { return len(e.Note) > 0 }
+
+// Entries and the checkpoint are framed by magic, which ends with the format version, a length and a CRC.
+const (
+	magic       = "SR\x01"
+	headerBytes = len(magic) + 8
+)
+
+func frame(x wire.Record) []byte {
+	b := wire.AppendRecord(make([]byte, headerBytes, 1024), x)
+	copy(b, magic)
+	binary.LittleEndian.PutUint32(b[len(magic):], uint32(len(b)-headerBytes))
+	binary.LittleEndian.PutUint32(b[len(magic)+4:], crc32.ChecksumIEEE(b[headerBytes:]))
+	return b
+}
+
+// unframe returns the content of the record at the start of b, or nil if it is not intact.
+func unframe(b []byte) []byte {
+	if len(b) < headerBytes || string(b[:len(magic)]) != magic {
+		return nil
+	}
+	size, crc := binary.LittleEndian.Uint32(b[len(magic):]), binary.LittleEndian.Uint32(b[len(magic)+4:])
+	b = b[headerBytes:]
+	if uint64(size) > uint64(len(b)) || crc32.ChecksumIEEE(b[:size]) != crc {
+		return nil
+	}
+	return b[:size]
+}
+
+// nextEntry returns the first intact entry of b and where it ends, or nil and the length of b.
+func nextEntry(b []byte) (e *Entry, end int) {
+	for at := range b {
+		if content := unframe(b[at:]); content != nil {
+			e = &Entry{}
+			if wire.ReadRecord(content, "journal entry", e) == nil {
+				return e, at + headerBytes + len(content)
+			}
+		}
+	}
+	return nil, len(b)
+}

@@ -1,0 +1,308 @@
+package reduce
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"sync"
+
+	"signalbox/edge/spool"
+)
+
+const segmentFormat = "%016x.samples"
+
+type segment struct {
+	first uint64 // the number of its first entry
+	size  int64
+}
+
+func (s segment) name() string { return fmt.Sprintf(segmentFormat, s.first) }
+
+// journal is the entries on disk. One goroutine appends, and another one reads and trims.
+//
+// Only the last segment can have unsynced or unconfirmed entries, and only the last entry can be unconfirmed. The
+// newest confirmed entry is never trimmed, so numbers and counts continue after a restart.
+type journal struct {
+	fs           spool.FS
+	segmentBytes int64
+	beforeRotate func() error
+
+	writing sync.Mutex // held during I/O on file
+	file    spool.File // of the last segment; nil = there is none
+
+	mu       sync.Mutex
+	segments []segment
+	end      journalEnd
+}
+
+// journalEnd has the numbers of the last entries in each state.
+type journalEnd struct {
+	written, synced, confirmed uint64
+	provisional                uint64 // no later one has provisional times
+	samples                    uint64 // in all entries ever
+}
+
+// open cuts off a torn write, and a last entry that is tentative and after confirmed. It returns the entries of the
+// last segment.
+func (j *journal) open(confirmed uint64) (recent []*Entry, err error) {
+	names, err := j.fs.List()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		var s segment
+		if _, err := fmt.Sscanf(name, segmentFormat, &s.first); err != nil {
+			continue
+		}
+		err := withFile(j.fs, name, func(f spool.File) (err error) {
+			s.size, err = f.Size()
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		j.segments = append(j.segments, s)
+	}
+	for len(recent) == 0 && len(j.segments) > 0 && err == nil {
+		recent, err = j.repairLast(confirmed)
+	}
+	if n := len(recent); n > 0 {
+		j.resume(recent[n-1].Number, recent[n-1].before+uint64(recent[n-1].Samples))
+	}
+	return recent, err
+}
+
+// repairLast opens the last segment for writing, or removes it if no entry is left.
+func (j *journal) repairLast(confirmed uint64) (entries []*Entry, err error) {
+	last := &j.segments[len(j.segments)-1]
+	b, err := readFile(j.fs, last.name())
+	if err != nil {
+		return nil, err
+	}
+	size, withoutLast := 0, 0
+	for e, n := nextEntry(b); e != nil; e, n = nextEntry(b[size:]) {
+		entries = append(entries, e)
+		withoutLast = size
+		size += n
+	}
+	if n := len(entries) - 1; n >= 0 && entries[n].Tentative && entries[n].Number > confirmed {
+		entries = entries[:n]
+		size = withoutLast
+	}
+	if len(entries) == 0 {
+		j.segments = j.segments[:len(j.segments)-1]
+		return nil, errors.Join(j.fs.Remove(last.name()), j.fs.SyncDir())
+	}
+	last.size = int64(size)
+	if j.file, err = j.fs.Open(last.name()); err != nil {
+		return nil, err
+	}
+	return entries, errors.Join(j.file.Truncate(last.size), j.file.Sync())
+}
+
+// resume makes a journal that was just opened continue after an entry, even if that is lost.
+func (j *journal) resume(number, samples uint64) {
+	n := max(j.end.written, number)
+	j.end = journalEnd{written: n, synced: n, confirmed: n, provisional: n, samples: max(j.end.samples, samples)}
+}
+
+// append writes an entry, without a sync. After an error it may be called again.
+func (j *journal) append(e *Entry) error {
+	last, end := j.tail()
+	if j.file == nil || last.size >= j.segmentBytes {
+		last = segment{first: e.Number}
+		if err := j.rotate(last); err != nil {
+			return err
+		}
+	}
+	e.before = end.samples
+	b := frame(e)
+	if _, err := j.file.WriteAt(b, last.size); err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.segments[len(j.segments)-1].size += int64(len(b))
+	j.end.written = e.Number
+	j.end.samples += uint64(e.Samples)
+	if e.provisional() {
+		j.end.provisional = e.Number
+	}
+	return nil
+}
+
+func (j *journal) rotate(next segment) error {
+	if err := errors.Join(j.sync(next.first-1), j.beforeRotate()); err != nil {
+		return err
+	}
+	f, err := j.fs.Create(next.name())
+	if err != nil {
+		return err
+	}
+	if err := j.fs.SyncDir(); err != nil {
+		return errors.Join(err, f.Close())
+	}
+	j.replaceFile(f)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.segments = append(j.segments, next)
+	return nil
+}
+
+func (j *journal) replaceFile(f spool.File) {
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	if j.file != nil {
+		j.file.Close() // whatever was promised is synced
+	}
+	j.file = f
+}
+
+// sync makes the entries up to a number durable. Its error is final: a second fsync would hide the loss.
+func (j *journal) sync(number uint64) error {
+	if _, end := j.tail(); number <= end.synced {
+		return nil
+	}
+	j.writing.Lock()
+	defer j.writing.Unlock()
+	_, end := j.tail()
+	if err := j.file.Sync(); err != nil {
+		return fmt.Errorf("%w: samples: %v: stop, check the disk, start again", spool.ErrFailed, err)
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.end.synced = end.written
+	return nil
+}
+
+func (j *journal) confirm(number uint64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.end.confirmed = max(j.end.confirmed, number)
+}
+
+func (j *journal) tail() (last segment, end journalEnd) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if n := len(j.segments); n > 0 {
+		last = j.segments[n-1]
+	}
+	return last, j.end
+}
+
+// bytes returns the size of the journal, and of the segments that hold no entry after a number.
+func (j *journal) bytes(number uint64) (all, done int64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for i, s := range j.segments {
+		all += s.size
+		if j.ended(i, number) {
+			done += s.size
+		}
+	}
+	return all, done
+}
+
+// ended reports whether a segment may be removed once the entries up to a number are not needed. mu is held.
+func (j *journal) ended(i int, number uint64) bool {
+	return i+1 < len(j.segments) && j.segments[i+1].first <= min(number+1, j.end.confirmed)
+}
+
+// excess returns the last entry that has to go for the journal to fit into some bytes, or 0.
+func (j *journal) excess(limit int64) (last uint64) {
+	size, _ := j.bytes(0)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for i := 0; size > limit && j.ended(i, j.end.confirmed); i++ {
+		size -= j.segments[i].size
+		last = j.segments[i+1].first - 1
+	}
+	return last
+}
+
+// trim removes the segments that hold no entry after a number.
+func (j *journal) trim(number uint64) error {
+	j.mu.Lock()
+	n := 0
+	for j.ended(n, number) {
+		n++
+	}
+	old, confirmed := slices.Clone(j.segments[:n]), j.end.confirmed
+	j.segments = j.segments[n:]
+	j.mu.Unlock()
+	err := j.sync(confirmed)
+	for i := 0; i < n && err == nil; i++ {
+		err = j.fs.Remove(old[i].name())
+	}
+	return err
+}
+
+// cursor reads a journal in order. The zero value begins anywhere.
+type cursor struct {
+	read   segment // the current one, and how much of it
+	unread []byte
+	entry  *Entry // the last one parsed
+}
+
+// after returns the first confirmed entry after a number, or nil. The number must not go back.
+func (c *cursor) after(j *journal, number uint64) (*Entry, error) {
+	for c.entry == nil || c.entry.Number <= number {
+		if len(c.unread) == 0 {
+			if more, err := c.fill(j, number); !more || err != nil {
+				return nil, err
+			}
+		}
+		var size int
+		c.entry, size = nextEntry(c.unread)
+		c.unread = c.unread[size:]
+	}
+	if _, end := j.tail(); c.entry.Number > end.confirmed {
+		return nil, nil
+	}
+	return c.entry, nil
+}
+
+func (c *cursor) fill(j *journal, number uint64) (more bool, err error) {
+	j.mu.Lock()
+	i := sort.Search(len(j.segments), func(i int) bool {
+		s := j.segments[i]
+		return s.first >= c.read.first && s != c.read && !j.ended(i, number)
+	})
+	if i == len(j.segments) {
+		j.mu.Unlock()
+		return false, nil
+	}
+	s, from := j.segments[i], int64(0)
+	j.mu.Unlock()
+	if s.first == c.read.first {
+		from = c.read.size
+	}
+	c.read = s
+	c.unread = make([]byte, s.size-from)
+	return true, withFile(j.fs, s.name(), func(f spool.File) error { return readAt(f, c.unread, from) })
+}
+
+func withFile(fs spool.FS, name string, use func(spool.File) error) error {
+	f, err := fs.Open(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(use(f), f.Close())
+}
+
+func readAt(f spool.File, b []byte, offset int64) (err error) {
+	if len(b) > 0 {
+		_, err = f.ReadAt(b, offset)
+	}
+	return err
+}
+
+func readFile(fs spool.FS, name string) (b []byte, err error) {
+	err = withFile(fs, name, func(f spool.File) error {
+		size, err := f.Size()
+		b = make([]byte, size)
+		return errors.Join(err, readAt(f, b, 0))
+	})
+	return b, err
+}

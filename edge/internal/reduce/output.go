@@ -1,0 +1,112 @@
+package reduce
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"signalbox/edge/spool"
+	"signalbox/edge/wire"
+	"signalbox/engine/column"
+)
+
+// Bounds of an Output, which the smallest spool can store and seal.
+const (
+	maxOutputRows  = 1000
+	maxOutputBytes = 64 << 10
+)
+
+// ID orders the outputs.
+type ID struct{ Entry, Piece uint64 }
+
+// After reports whether id is the later one.
+func (id ID) After(other ID) bool {
+	return cmp.Or(cmp.Compare(id.Entry, other.Entry), cmp.Compare(id.Piece, other.Piece)) > 0
+}
+
+// Output is a record for the spool, with rows of one table or with a gap.
+type Output struct {
+	ID   ID
+	data spool.Data
+}
+
+// The spool stores two positions of the reducer, as if it were a source.
+const (
+	positionSource = "$reduce"
+	partOutput     = "output" // the last ID in the spool
+	partJournal    = "journal"
+)
+
+// Data returns the record. It carries the ID as a position, so both are durable or neither is.
+func (o *Output) Data() spool.Data {
+	d := o.data
+	d.Positions = spool.Positions{{Source: positionSource, Part: partOutput, At: fmt.Sprint(o.ID.Entry, o.ID.Piece)}}
+	return d
+}
+
+// Confirmation is the position that the readings beside a tentative entry have to take into the spool.
+func Confirmation(entry uint64) spool.Position {
+	return spool.Position{Source: positionSource, Part: partJournal, At: strconv.FormatUint(entry, 10)}
+}
+
+// storedPositions returns zero for one that is missing.
+func storedPositions(s *spool.Spool) (delivered ID, confirmed uint64) {
+	stored := s.Positions().Of(positionSource)
+	_, _ = fmt.Sscan(stored[partOutput], &delivered.Entry, &delivered.Piece)
+	confirmed, _ = strconv.ParseUint(stored[partJournal], 10, 64)
+	return delivered, confirmed
+}
+
+func (m *machine) emit(list ...*column.Batch) {
+	for _, b := range list {
+		if b.Len == 0 || b.Len <= maxOutputRows && m.emitWhole(b) {
+			continue
+		}
+		if b.Len > 1 {
+			m.emit(b.Slice(0, b.Len/2), b.Slice(b.Len/2, b.Len))
+			continue
+		}
+		m.counts.Failed++
+		m.counts.Failure = fmt.Sprintf("%s: a row has no time, or more than %d bytes", b.Schema.Name, maxOutputBytes)
+	}
+}
+
+func (m *machine) emitWhole(b *column.Batch) bool {
+	if b.Cols[b.Schema.Time].HasNulls() {
+		return false
+	}
+	b = withNanos(b)
+	encoded, err := m.encoder.Encode(nil, b)
+	if err != nil || len(encoded) > maxOutputBytes {
+		return false
+	}
+	m.enqueue(wire.Batch{Frames: [][]byte{encoded}}, b.Len, slices.Min(timesOf(b)))
+	return true
+}
+
+func (m *machine) emitGap() {
+	m.enqueue(wire.Batch{Gaps: []wire.Gap{m.lost}}, 0, m.lost.To)
+	m.lost = wire.Gap{}
+}
+
+func (m *machine) enqueue(b wire.Batch, rows int, oldest int64) {
+	b.Received = m.clock * 1000
+	m.at.Piece++
+	data := spool.Data{Readings: rows, Received: b.Received, MinTime: oldest, Payload: wire.AppendRecord(nil, &b)}
+	m.outbox = append(m.outbox, Output{m.at, data})
+}
+
+// withNanos gives rows an event time in ns, like every other reading in the spool.
+func withNanos(b *column.Batch) *column.Batch {
+	schema := *b.Schema
+	schema.Fields = slices.Clone(schema.Fields)
+	schema.Fields[schema.Time].Type = column.Of(column.TimestampNS)
+	times := column.New(column.Of(column.TimestampNS), b.Len)
+	for _, t := range timesOf(b) {
+		times.AppendI64(t * 1000)
+	}
+	out := &column.Batch{Schema: &schema, Cols: slices.Clone(b.Cols), Len: b.Len}
+	out.Cols[schema.Time] = times
+	return out
+}

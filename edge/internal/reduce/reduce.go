@@ -1,0 +1,185 @@
+// Package reduce runs SQL over an agent's samples, and hands the rows to its spool.
+//
+// It promises that each row reaches the spool once, through kills and power cuts, that samples are freed once their
+// effect is durable, and that a sample which has no effect is counted. It starts no goroutine, and knows neither
+// sources nor the uplink. DESIGN.md has the invariants.
+package reduce
+
+import (
+	"log/slog"
+	"slices"
+	"sync"
+
+	"signalbox/edge/internal/timeline"
+	"signalbox/edge/spool"
+	"signalbox/edge/wire"
+)
+
+const (
+	maxSegmentBytes  = 1 << 20
+	segmentsPerQuota = 64
+)
+
+// Options of a Reducer.
+type Options struct {
+	FS         spool.FS     // a directory of its own
+	Spool      *spool.Spool // stores its positions and shares its quota
+	QuotaBytes int64        // of the spool
+	Log        *slog.Logger
+}
+
+// Reducer is the journal and the SQL that reads it. One goroutine may call Append, and another one Work. The other
+// methods wait for neither.
+type Reducer struct {
+	opt     Options
+	journal journal
+	worker  worker
+
+	mu     sync.Mutex
+	orders orders
+	view   View
+}
+
+// orders is what the worker has been told.
+type orders struct {
+	delivered ID
+	setting   *Entry              // the last one appended by this process; nil = none yet
+	corrector *timeline.Corrector // nil = the time is unknown
+	learnt    int64               // when it became known, ns
+}
+
+// View is the result of the work so far. It is immutable.
+type View struct {
+	Outputs []Output // to append to the spool, in order; the first ones may be there already
+	// Frontiers of the tables hold once all Outputs are in the spool.
+	Frontiers []wire.Frontier
+	Holds     []wire.Hold
+	Counts
+	Suspended  string // why no sample is processed until the setting changes; "" = they are
+	Entry      uint64 // the last one processed
+	Running    bool   // some table needs to be told the time
+	Stalled    bool   // entries wait for the time, an edit or room in the spool
+	StateBytes int64
+	OpenUntil  int64 // when (ns) the last open window closes if no sample comes; 0 = none is open
+
+	samples uint64 // up to Entry
+	saved   uint64 // the entry of the checkpoint
+}
+
+// Open recovers the journal and the checkpoint, and tells the spool the positions of sources that only the journal
+// has. newest is the last entry with a time, if it is recent.
+func Open(opt Options) (r *Reducer, newest *Entry, err error) {
+	r = &Reducer{opt: opt}
+	r.journal.fs = opt.FS
+	r.journal.segmentBytes = min(maxSegmentBytes, opt.QuotaBytes/segmentsPerQuota)
+	r.journal.beforeRotate = func() error { return opt.Spool.SetPositions(nil) } // so Open reads only one segment
+	delivered, confirmed := storedPositions(opt.Spool)
+	recent, err := r.journal.open(confirmed)
+	if err == nil {
+		r.orders.delivered = delivered
+		r.worker = worker{Options: opt, journal: &r.journal, orders: r.orders, released: delivered}
+		err = r.worker.restore()
+	}
+	if err != nil {
+		r.Close()
+		return nil, nil, err
+	}
+	for _, e := range recent {
+		if e.Number > confirmed {
+			r.Confirm(e)
+		}
+		if e.Clock != 0 {
+			newest = e
+		}
+	}
+	m := r.worker.machine
+	r.journal.resume(max(confirmed, delivered.Entry, m.at.Entry), m.samples)
+	r.view = r.worker.release()
+	return r, newest, nil
+}
+
+// Close needs no checkpoint: a stop is like a kill.
+func (r *Reducer) Close() { r.journal.replaceFile(nil) }
+
+// Last is the number of the last entry.
+func (r *Reducer) Last() uint64 {
+	_, end := r.journal.tail()
+	return end.written
+}
+
+// Append adds the next entry, and returns after the fsync unless it has only the time. After a full disk it may be
+// called again. A tentative entry must be confirmed before the next one.
+func (r *Reducer) Append(e *Entry) error {
+	if err := r.journal.append(e); err != nil {
+		return err
+	}
+	if e.Samples > 0 || e.Clock == 0 {
+		if err := r.journal.sync(e.Number); err != nil {
+			return err
+		}
+	}
+	if !e.Tentative {
+		r.Confirm(e)
+	}
+	if e.Setting != nil {
+		r.order(func(o *orders) { o.setting = e })
+	}
+	return nil
+}
+
+// Confirm lets an entry count.
+func (r *Reducer) Confirm(e *Entry) {
+	if e.Samples > 0 {
+		r.opt.Spool.NotePositions(append(slices.Clip(e.Positions), Confirmation(e.Number)))
+	}
+	r.journal.confirm(e.Number)
+}
+
+// Learn ends the wait for the time, which is now (ns). The corrector belongs to the Reducer from here on.
+func (r *Reducer) Learn(c *timeline.Corrector, now int64) {
+	r.order(func(o *orders) { o.corrector, o.learnt = c, now })
+}
+
+// Delivered says that the outputs up to one are durable in the spool, or were dropped by its policy.
+func (r *Reducer) Delivered(id ID) { r.order(func(o *orders) { o.delivered = id }) }
+
+func (r *Reducer) order(change func(*orders)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change(&r.orders)
+}
+
+// Work processes some entries and updates the View. more says that it should be called again at once. After a full
+// disk it may be called again; any other error is final.
+func (r *Reducer) Work() (more bool, err error) {
+	r.order(func(o *orders) { r.worker.orders = *o })
+	if more, err = r.worker.work(); err != nil {
+		return false, err
+	}
+	view := r.worker.release()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.view = view
+	return more, nil
+}
+
+// View returns the result of the last Work.
+func (r *Reducer) View() View {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.view
+}
+
+// Backlog returns the samples that the SQL has not seen, and the size of the journal.
+func (r *Reducer) Backlog() (samples uint64, bytes int64) {
+	seen := r.View().samples
+	_, end := r.journal.tail()
+	bytes, _ = r.journal.bytes(0)
+	return end.samples - seen, bytes
+}
+
+// Settled reports that no provisional time will have to be corrected again.
+func (r *Reducer) Settled() bool {
+	_, end := r.journal.tail()
+	return r.View().saved >= end.provisional
+}

@@ -1,0 +1,91 @@
+package reduce
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/column"
+)
+
+const (
+	second = 1_000_000 // µs, like every time of the machine
+	never  = math.MaxInt64
+	always = math.MinInt64
+
+	// maxLag bounds by how much the watermark of a silent stream stays behind because its samples used to come late.
+	maxLag = 60 * second
+)
+
+// step is an entry whose samples are decoded and have their final times.
+type step struct {
+	number       uint64
+	clock, quiet int64
+	limits       []int64
+	source       int
+	corrected    bool // clock may be an estimate
+	samples      []*column.Batch
+}
+
+func (s *step) limit(source int) int64 {
+	if source >= len(s.limits) || s.limits[source] == 0 {
+		return never
+	}
+	return s.limits[source]
+}
+
+func timesOf(b *column.Batch) []int64 { return b.Cols[b.Schema.Time].I64[:b.Len] }
+
+// input is the progress of one stream. Its watermark is the newest sample, or follows the clock while the stream is
+// silent. It does not pass a source of the stream that is disconnected or has a backlog.
+type input struct {
+	name    string
+	low     int64 // the watermark
+	newest  int64 // sample; it may lead the clock by engine.ClockTolerance
+	heard   int64 // when the last one arrived
+	lag     int64 // how old that was, unless it came with a backlog
+	sources []int // that have brought some
+}
+
+func (in *input) fields(f *wire.Fields) {
+	f.String(&in.name)
+	f.Int(&in.low, &in.newest, &in.heard, &in.lag)
+	wire.List(f, &in.sources, math.MaxInt, "sources", func(source *int) { wire.Uint(f, source) })
+}
+
+func (in *input) advance(s *step) {
+	for _, b := range s.samples {
+		if strings.EqualFold(b.Schema.Name, in.name) {
+			in.note(s, slices.Max(timesOf(b)))
+		}
+	}
+	low := min(in.newest, s.clock)
+	if in.heard <= s.quiet {
+		low = max(low, s.quiet-in.lag)
+	}
+	for source := range s.limits {
+		if len(in.sources) == 0 || slices.Contains(in.sources, source) {
+			low = min(low, s.limit(source))
+		}
+	}
+	in.low = max(in.low, low)
+}
+
+func (in *input) note(s *step, newest int64) {
+	if newest > s.clock+engine.ClockTolerance { // as the engine corrects it
+		newest = s.clock
+	}
+	if in.heard == 0 { // the first sample may be of any age
+		in.low = 0
+	}
+	in.newest = max(in.newest, newest)
+	in.heard = s.clock
+	if backlog := s.limit(s.source) <= min(in.newest, s.clock-second); !backlog && !s.corrected {
+		in.lag = max(0, min(s.clock-in.newest, maxLag))
+	}
+	if !slices.Contains(in.sources, s.source) {
+		in.sources = append(in.sources, s.source)
+	}
+}

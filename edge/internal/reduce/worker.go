@@ -1,0 +1,332 @@
+package reduce
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"signalbox/edge/internal/panics"
+	"signalbox/edge/wire"
+	"signalbox/internal/reducesql"
+)
+
+const (
+	maxRoundEntries = 4096      // of one call of Work
+	maxOutboxBytes  = 256 << 10 // beyond it, entries wait for the spool
+	// checkpointRatio is how many bytes of the journal a checkpoint must free for each of its own.
+	checkpointRatio = 4
+)
+
+// The reasons of gaps.
+const (
+	gapOverflow = "reduce_overflow" // samples waited beyond their share of the spool
+	gapDamage   = "reduce_damage"   // the journal or the checkpoint could not be read
+)
+
+// worker feeds the journal to the machine. An output is released only if a restart would give it again, under the same
+// ID: it is in the checkpoint, or follows from that by synced entries alone.
+type worker struct {
+	Options
+	orders
+	journal *journal
+	machine *machine
+	cursor  cursor
+	samples sampleDecoder
+
+	released   ID
+	saved      uint64 // the entry of the checkpoint
+	savedBytes int64
+	diverged   bool     // the machine has changed in a way that a replay would not repeat
+	stateless  bool     // the checkpoint is lost, and no entry has been read since
+	stalled    bool     // see View
+	failure    *failure // nil = no entry is known to fail
+}
+
+// failure is an entry that the machine cannot apply.
+type failure struct {
+	entry   uint64
+	version int // that is at fault, if it is in range
+	cause   error
+}
+
+// restore goes back to the checkpoint. Without one it starts with the oldest entry, and reports a gap if that is not
+// the first.
+func (w *worker) restore() error {
+	b, err := readFile(w.FS, checkpointFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	w.cursor = cursor{}
+	w.diverged = false
+	w.machine, err = decodeMachine(b)
+	w.stateless = err != nil
+	if err != nil && b != nil {
+		w.Log.Error("reduce: the checkpoint cannot be read; open windows may lack samples", "error", err)
+	}
+	if err != nil {
+		w.machine = &machine{}
+		w.machine.program, err = reducesql.Compile(wire.Reduce{})
+	}
+	w.saved, w.savedBytes = w.machine.at.Entry, int64(len(b))
+	return err
+}
+
+func (w *worker) work() (more bool, err error) {
+	if w.setting == nil {
+		return false, nil
+	}
+	if more, err = w.process(); err != nil {
+		return false, err
+	}
+	m := w.machine
+	used, _ := w.journal.bytes(0)
+	excess := w.journal.excess(w.Spool.Share(used+w.savedBytes) - w.savedBytes)
+	if err := w.skipTo(excess); err != nil {
+		return false, err
+	}
+	if m.lost.Reason != "" && len(m.outbox) == 0 && w.corrector != nil && !w.released.After(m.at) {
+		m.emitGap()
+		w.diverged = true
+	}
+	if w.diverged || excess > 0 || w.checkpointDue() {
+		return more, w.checkpoint()
+	}
+	if len(m.outbox) > 0 {
+		return more, w.journal.sync(m.at.Entry)
+	}
+	return more, nil
+}
+
+// process applies entries until none is left, they have to wait, or the round is over. It does not pause before it
+// has repeated what was released.
+func (w *worker) process() (more bool, err error) {
+	for n := 0; err == nil; n++ {
+		m := w.machine
+		for len(m.outbox) > 0 && !m.outbox[0].ID.After(w.delivered) {
+			m.outbox = m.outbox[1:]
+		}
+		var e *Entry
+		w.stalled = false
+		if e, err = w.cursor.after(w.journal, m.at.Entry); e == nil {
+			break
+		}
+		repeating := e.Number <= w.released.Entry
+		switch {
+		case w.failure != nil && w.failure.entry <= e.Number:
+			w.stalled = !w.resolve()
+			if !w.stalled { // or the next failure would undo it
+				err = w.checkpoint()
+			}
+		case e.provisional() && w.corrector == nil, !repeating && w.outboxFull():
+			w.stalled = true
+		case !repeating && n >= maxRoundEntries:
+			return true, nil
+		default:
+			err = w.try(e)
+		}
+		if w.stalled {
+			break
+		}
+	}
+	return false, err
+}
+
+func (w *worker) outboxFull() bool {
+	size := 0
+	for i := range w.machine.outbox {
+		size += len(w.machine.outbox[i].data.Payload)
+	}
+	return size >= maxOutboxBytes
+}
+
+// try applies an entry. If that fails, it goes back to the checkpoint, from where process comes up to the entry again.
+func (w *worker) try(e *Entry) error {
+	m := w.machine
+	m.working = -1
+	cause := w.guard(func() error { return w.apply(e) })
+	if cause == nil {
+		m.suspended = ""
+		return nil
+	}
+	w.failure = &failure{e.Number, m.working, cause}
+	return w.restore()
+}
+
+func (w *worker) guard(do func() error) (err error) {
+	defer panics.Recover(w.Log, "reduce", &err)
+	return do()
+}
+
+func (w *worker) apply(e *Entry) error {
+	if err := w.enter(e); err != nil || e.Clock == 0 {
+		return err
+	}
+	m := w.machine
+	s, estimated, err := w.samples.decode(e, &w.orders)
+	if err != nil {
+		w.Log.Error("reduce: samples cannot be read; they are reported as a gap", "entry", e.Number, "error", err)
+		m.lose(gapDamage, "", uint64(e.Samples), e.Clock, e.Clock)
+		return nil
+	}
+	w.diverged = w.diverged || e.provisional() // a later start may estimate other times
+	m.counts.Estimated += uint64(estimated)
+	m.forwardUndeclared(s)
+	return m.apply(s)
+}
+
+// enter moves the machine to an entry, counts the samples that are missing before it, and installs its setting.
+func (w *worker) enter(e *Entry) error {
+	m, stateless := w.machine, w.stateless
+	missing := e.before - min(e.before, m.samples)
+	m.at = ID{Entry: e.Number}
+	m.samples = e.before + uint64(e.Samples)
+	w.stateless = false
+	if e.Setting != nil {
+		m.sent = e.Setting.Send
+	}
+	switch {
+	case missing > 0 && stateless: // most of them have had their effect
+		m.lose(gapDamage, "", 0, e.Clock, e.Clock)
+		w.diverged = true
+		return w.install(w.setting)
+	case missing > 0:
+		m.lose(gapDamage, "", missing, m.clock*1000, max(m.clock*1000, e.Clock))
+	}
+	return w.install(e)
+}
+
+// install takes the setting of an entry, unless a later one is in effect.
+func (w *worker) install(e *Entry) error {
+	if e.Setting == nil || e.Number <= w.machine.setAt {
+		return nil
+	}
+	w.machine.setAt = e.Number
+	p, err := reducesql.Compile(*e.Setting)
+	if err != nil {
+		return err
+	}
+	return w.machine.install(p)
+}
+
+// resolve is called right before an entry that fails, and reports whether it has changed something that may help: it
+// installs the newest setting ahead of its turn, or ends a failing version that has been replaced.
+func (w *worker) resolve() (retry bool) {
+	m, f := w.machine, w.failure
+	culprit := &version{Table: &reducesql.Table{Name: "the SQL"}, until: never}
+	if f.version >= 0 && f.version < len(m.versions) {
+		culprit = m.versions[f.version]
+	}
+	var err error
+	switch {
+	case w.setting.Number > max(m.setAt, f.entry):
+		err = w.guard(func() error { return w.install(w.setting) })
+	case culprit.until != never:
+		err = w.guard(func() error { return m.abandon(culprit) })
+	default:
+		if why := fmt.Sprintf("%s is suspended, and samples wait: %v", culprit.Name, f.cause); why != m.suspended {
+			w.Log.Error("reduce: " + why)
+			m.suspended = why
+			w.diverged = true
+		}
+		return false
+	}
+	if err != nil {
+		w.Log.Error("reduce: open windows are lost", "table", culprit.Name, "error", err)
+		m.lose(gapDamage, culprit.Name, 0, culprit.low*1000, m.clock*1000)
+	}
+	w.failure = nil
+	w.diverged = true
+	return true
+}
+
+// skipTo gives up the samples up to an entry. A suspension moves on to the entry after it.
+func (w *worker) skipTo(last uint64) error {
+	for m := w.machine; m.at.Entry < last; {
+		e, err := w.cursor.after(w.journal, m.at.Entry)
+		if e == nil {
+			return err
+		}
+		w.diverged = true
+		if err := w.guard(func() error { return w.enter(e) }); err != nil {
+			w.Log.Error("reduce: an earlier setting is skipped", "error", err)
+		}
+		s, _, err := w.samples.decode(e, &w.orders)
+		if err != nil {
+			m.lose(gapDamage, "", uint64(e.Samples), e.Clock, e.Clock)
+			continue
+		}
+		for _, b := range s.samples {
+			m.lose(gapOverflow, b.Schema.Name, uint64(b.Len), slices.Min(timesOf(b))*1000, slices.Max(timesOf(b))*1000)
+		}
+	}
+	return nil
+}
+
+// checkpointDue also lets the agent forget earlier starts, and frees the samples of SQL that was removed.
+func (w *worker) checkpointDue() bool {
+	m := w.machine
+	_, end := w.journal.tail()
+	_, freed := w.journal.bytes(m.at.Entry)
+	settles := w.saved < end.provisional && end.provisional <= m.at.Entry
+	ended := len(m.versions) == 0 && !m.program.Active() && w.saved < m.at.Entry
+	return settles || ended || freed > checkpointRatio*w.savedBytes
+}
+
+func (w *worker) checkpoint() error {
+	at := w.machine.at.Entry
+	b, err := w.machine.encode()
+	if err == nil {
+		err = w.journal.sync(at)
+	}
+	if err == nil {
+		err = writeCheckpoint(w.FS, b)
+	}
+	if err != nil {
+		return err
+	}
+	w.saved, w.savedBytes = at, int64(len(b))
+	w.diverged = false
+	return w.journal.trim(at)
+}
+
+// release describes a machine that has not diverged.
+func (w *worker) release() View {
+	m := w.machine
+	view := View{Counts: m.counts, Suspended: m.suspended, Entry: m.at.Entry, Stalled: w.stalled,
+		samples: m.samples, saved: w.saved}
+	for _, o := range m.outbox {
+		if o.ID.After(w.delivered) {
+			view.Outputs = append(view.Outputs, o)
+		}
+		if o.ID.After(w.released) {
+			w.released = o.ID
+		}
+	}
+	for _, v := range m.versions {
+		if v.started {
+			view.add(v)
+			view.OpenUntil = max(view.OpenUntil, m.openUntil(v)*1000)
+		}
+	}
+	if m.suspended != "" { // the core should not wait for it longer than for any agent that is stuck
+		view.Holds = nil
+	}
+	return view
+}
+
+func (view *View) add(v *version) {
+	view.Running = true
+	view.StateBytes += v.bytes
+	i := slices.IndexFunc(view.Holds, func(h wire.Hold) bool { return strings.EqualFold(h.Stream, v.Name) })
+	if i < 0 {
+		i = len(view.Holds)
+		view.Holds = append(view.Holds, wire.Hold{Stream: v.Name})
+		view.Frontiers = append(view.Frontiers, wire.Frontier{Stream: v.Name, LowWater: never})
+	}
+	view.Holds[i].Micros = max(view.Holds[i].Micros, v.hold)
+	f := &view.Frontiers[i]
+	f.LowWater = min(f.LowWater, max(1, v.low*1000))
+	f.MaxTime = f.LowWater
+}

@@ -1,0 +1,363 @@
+package edge
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"signalbox/edge/internal/reduce"
+	"signalbox/edge/internal/timeline"
+	"signalbox/edge/spool"
+	"signalbox/edge/wire"
+	"signalbox/internal/reducesql"
+)
+
+const (
+	reduceTick    = time.Second            // how often the SQL is told the time while no sample comes
+	maxReducePace = 500 * time.Millisecond // for how long samples gather, so that their rows share an fsync
+	diskRetry     = time.Second
+)
+
+// reducer connects package reduce to the loop. An agent has one from the first time that it has SQL. Samples come from
+// the intake (samples.go), and rows go to the batcher like any other record. Two goroutines append and run the SQL;
+// every field that is not marked belongs to the loop.
+type reducer struct {
+	*env
+	store   *reduce.Reducer // safe for concurrent use
+	intake  *intake
+	batcher *batcher
+	durable func(batch []byte, rows int) // gets the rows once they are in the spool
+	changed func()                       // the holds, or a suspension
+
+	program *reducesql.Program // by which the intake divides readings
+	next    *reducesql.Program // replaces it between two groups; nil = none
+	last    uint64             // the number of the last entry
+	lastAt  time.Time
+	tickDue bool
+	parking bool          // the devices are switched off, so their silence counts at once
+	newest  *reduce.Entry // with a time, as of the start
+
+	appends  chan func()   // for the goroutine that appends
+	wake     chan struct{} // for the one that runs the SQL
+	pace     atomic.Int64  // between two of its rounds
+	diskFull atomic.Bool
+	running  sync.WaitGroup
+
+	view      reduce.View     // whose outputs are being delivered
+	appended  reduce.ID       // the last output that the spool has taken
+	delivered reduce.ID       // the last one that is durable there
+	writing   int             // outputs on their way to the disk,
+	writingAt uint64          // and no record of them has a lower number
+	frontiers []wire.Frontier // that hold for what is in the spool
+
+	samples   uint64    // since the process started
+	estimated uint64    // of view, that the clock has counted
+	droppedAt time.Time // when samples were last dropped
+}
+
+func reduceDir(dataDir string) string { return filepath.Join(dataDir, "spool", "reduce") }
+
+// reduceProgram compiles the setting reduce, and checks it against the mappings.
+func (c *Config) reduceProgram() (*reducesql.Program, error) {
+	p, err := reducesql.Compile(c.Reduce)
+	if err != nil {
+		return nil, err
+	}
+	return p, p.FitsMappings(c.mappings())
+}
+
+// useProgram makes a program the next one. It opens the reducer if there is SQL, or has been.
+func (a *Agent) useProgram(p *reducesql.Program) error {
+	if a.reducer == nil {
+		if _, err := os.Stat(reduceDir(a.cfg.DataDir)); err != nil && !p.Active() {
+			return nil
+		}
+		if err := a.openReducer(p); err != nil {
+			return fmt.Errorf("reduce: %w", err)
+		}
+	}
+	a.reducer.next = p
+	return nil
+}
+
+func (a *Agent) openReducer(p *reducesql.Program) error {
+	fs, err := spool.Dir(reduceDir(a.cfg.DataDir))
+	if err != nil {
+		return err
+	}
+	parent, err := spool.Dir(filepath.Dir(reduceDir(a.cfg.DataDir)))
+	if err == nil {
+		err = parent.SyncDir()
+	}
+	if err != nil {
+		return err
+	}
+	r := &reducer{env: &a.env, intake: &a.intake, batcher: &a.batcher, durable: a.evaluateRows, program: p,
+		appends: make(chan func(), eventQueue), wake: make(chan struct{}, 1)}
+	r.changed = a.reduceChanged
+	opt := reduce.Options{FS: fs, Spool: a.spool, QuotaBytes: a.cfg.Spool.QuotaBytes, Log: a.log}
+	if r.store, r.newest, err = reduce.Open(opt); err != nil {
+		return err
+	}
+	r.last = r.store.Last()
+	r.view = r.store.View()
+	r.estimated = r.view.Estimated
+	for _, f := range r.view.Frontiers {
+		r.frontiers = append(r.frontiers, wire.Frontier{Stream: f.Stream, MaxTime: nothing, LowWater: nothing})
+	}
+	if a.clock.model.Learnt() {
+		r.learnt(a.intake.decoder.Devices())
+	}
+	r.running.Go(r.runAppends)
+	r.running.Go(r.runSQL)
+	a.reducer = r
+	a.reduceTick = time.Tick(reduceTick)
+	return nil
+}
+
+// close waits for the goroutines, once the loop has stopped and the spool is closed.
+func (r *reducer) close() {
+	if r != nil {
+		close(r.appends)
+		r.running.Wait()
+		r.store.Close()
+	}
+}
+
+func (r *reducer) learnt(devices *timeline.Devices) {
+	if r != nil {
+		frozen := *r.clock.model
+		r.store.Learn(frozen.Corrector(devices), r.clock.stamp(time.Now()))
+		r.wakeSQL()
+	}
+}
+
+func (r *reducer) wakeSQL() {
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (r *reducer) runAppends() {
+	for write := range r.appends {
+		write()
+	}
+}
+
+func (r *reducer) runSQL() {
+	for {
+		select {
+		case <-r.wake:
+		case <-r.stopped:
+			return
+		}
+		var more bool
+		if !r.onDisk(func() (err error) { more, err = r.store.Work(); return err }) {
+			return
+		}
+		r.post(func() {}) // advance takes the view
+		if more {
+			r.wakeSQL()
+		} else if !r.store.View().Stalled {
+			r.sleep(time.Duration(r.pace.Load()))
+		}
+	}
+}
+
+// sleep returns false if the agent has stopped.
+func (r *reducer) sleep(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-r.stopped:
+		return false
+	}
+}
+
+// onDisk waits while the disk is full. Any other error stops the agent, as one of the spool does.
+func (r *reducer) onDisk(do func() error) bool {
+	err := do()
+	for errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		r.diskFull.Store(true)
+		if !r.sleep(diskRetry) {
+			return false
+		}
+		err = do()
+		r.diskFull.Store(false)
+	}
+	if err != nil {
+		r.post(func() { r.failed = fmt.Errorf("edge: reduce: %w", err) })
+	}
+	return err == nil
+}
+
+// append numbers an entry and writes it. done, unless it is nil, is then called on the loop.
+func (r *reducer) append(e *reduce.Entry, done func()) {
+	r.last++
+	r.lastAt = time.Now()
+	e.Number = r.last
+	r.appends <- func() {
+		if r.onDisk(func() error { return r.store.Append(e) }) && done != nil {
+			r.post(done)
+		}
+		r.wakeSQL()
+	}
+}
+
+// tick lets windows close while no sample comes.
+func (r *reducer) tick() {
+	r.tickDue = false
+	if !r.view.Running || r.view.Stalled || !r.clock.model.Learnt() {
+		return
+	}
+	r.intake.askBroker()
+	if r.view.Entry == r.last && time.Since(r.lastAt) >= reduceTick/2 {
+		r.append(r.intake.entryAt(time.Now()), nil)
+	}
+}
+
+// advance switches the program between two groups, and takes new outputs to the spool.
+func (r *reducer) advance() {
+	if r == nil {
+		return
+	}
+	if r.next != nil && r.intake.group == nil {
+		r.program, r.next = r.next, nil
+		r.append(&reduce.Entry{Setting: &r.program.Setting}, nil)
+	}
+	if r.tickDue && r.intake.canTake() {
+		r.tick()
+	}
+	if r.writing > 0 || r.failed != nil {
+		return
+	}
+	before := r.view
+	r.view = r.store.View()
+	if r.view.Estimated > r.estimated {
+		r.clock.estimated += r.view.Estimated - r.estimated
+		r.estimated = r.view.Estimated
+		r.clock.save()
+	}
+	if r.view.Dropped > before.Dropped {
+		r.droppedAt = time.Now()
+	}
+	if r.view.Suspended != before.Suspended || !slices.Equal(r.view.Holds, before.Holds) {
+		r.changed()
+	}
+	r.writingAt = r.spool.NextNumber()
+	for i := range r.view.Outputs {
+		if o := &r.view.Outputs[i]; o.ID.After(r.appended) && !r.deliver(o) {
+			break
+		}
+	}
+	r.settle()
+}
+
+// deliver returns false if the spool has no room.
+func (r *reducer) deliver(o *reduce.Output) bool {
+	data, space := o.Data(), r.spool.Space()
+	err := r.spool.Append(data, func(number uint64, err error) {
+		r.post(func() { r.persisted(data, number, err) })
+	})
+	switch {
+	case err == nil:
+		r.writing++
+	case errors.Is(err, spool.ErrDropped): // by its policy, which reports a gap
+	case errors.Is(err, spool.ErrFull):
+		if r.space == nil {
+			r.space = space
+		}
+		return false
+	default:
+		r.failed = err
+		return false
+	}
+	r.appended = o.ID
+	r.intake.received += uint64(data.Readings)
+	return true
+}
+
+// persisted adds rows to the tail. They are as old as the sample that completed them.
+func (r *reducer) persisted(data spool.Data, number uint64, err error) {
+	if err != nil {
+		r.failed = err
+		return
+	}
+	r.writing--
+	now := time.Now()
+	age := min(time.Duration(r.clock.stamp(now)-data.Received), 2*(r.cfg.LiveWindow+r.cfg.Linger))
+	if age < 0 || !r.clock.model.Learnt() {
+		age = 0
+	}
+	r.batcher.add(part{number: number, at: now.Add(-age), received: data.Received, oldest: data.MinTime,
+		rows: data.Readings, payload: data.Payload}, min(age, r.cfg.Linger))
+	r.settle()
+	r.durable(data.Payload, data.Readings)
+}
+
+// settle tells the SQL what is durable, and takes the frontiers of the view once all of its outputs are.
+func (r *reducer) settle() {
+	if r.writing > 0 {
+		return
+	}
+	if r.appended != r.delivered {
+		r.delivered = r.appended
+		r.store.Delivered(r.delivered)
+		r.wakeSQL()
+	}
+	if !r.hasOutputs() {
+		r.frontiers = r.view.Frontiers
+	}
+}
+
+// hasOutputs reports that some of the view are not durable in the spool.
+func (r *reducer) hasOutputs() bool {
+	n := len(r.view.Outputs)
+	return n > 0 && r.view.Outputs[n-1].ID.After(r.delivered)
+}
+
+// idle reports that all rows which can be computed now are in the spool, or have no room there.
+func (r *reducer) idle() bool {
+	return r == nil || r.writing == 0 && (r.view.Entry == r.last || r.view.Stalled)
+}
+
+// firstUnlisted is a lower bound of the records that may be durable without being in the tail yet.
+func (r *reducer) firstUnlisted() uint64 {
+	if r == nil || r.writing == 0 {
+		return math.MaxUint64
+	}
+	return r.writingAt
+}
+
+// withTables adds the frontiers of the tables, held back to a limit.
+func (r *reducer) withTables(list []wire.Frontier, limit int64) []wire.Frontier {
+	if r == nil {
+		return list
+	}
+	for _, f := range r.frontiers {
+		f.LowWater = min(f.LowWater, limit)
+		if i := slices.IndexFunc(list, func(x wire.Frontier) bool { return x.Stream == f.Stream }); i >= 0 {
+			list[i].LowWater = min(list[i].LowWater, f.LowWater)
+		} else if len(list) < wire.MaxFrontiers {
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+// forCore replaces the frontiers of the streams that stay on the agent by those of the tables.
+func (r *reducer) forCore(list []wire.Frontier, limit int64) []wire.Frontier {
+	if r == nil {
+		return list
+	}
+	withheld := func(f wire.Frontier) bool { return r.program.Withholds(f.Stream) }
+	return r.withTables(slices.DeleteFunc(list, withheld), limit)
+}

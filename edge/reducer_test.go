@@ -1,0 +1,74 @@
+package edge
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"signalbox/edge/wire"
+)
+
+func TestReduceThroughRestartsAndRemoval(t *testing.T) {
+	t.Parallel()
+	addr, _ := broker(t)
+	core, publish := newFakeCore(t), publisher(t, addr)
+	cfg := testConfig(t, addr, "127.0.0.1:1") // nobody tells the time
+	cfg.IdleAfter, cfg.Mappings[0].Time.Clock = time.Hour, "keep"
+	_, stop := start(t, cfg)
+	stop()
+	if _, err := os.Stat(reduceDir(cfg.DataDir)); err == nil {
+		t.Error("an agent without reduce has a journal")
+	}
+	cfg.Reduce.SQL = `CREATE STREAM can (time TIMESTAMP, v BIGINT);
+		CREATE STREAMING TABLE total AS SELECT window.start AS time, sum(v) AS v
+		FROM STREAM can WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '1 minute')`
+	at := time.Now().Add(-time.Hour).UnixNano()
+	for range 2 {
+		a, stop := start(t, cfg)
+		publish("lp/a", fmt.Sprintf("can v=1i %d", at))
+		publish("lp/a", fmt.Sprintf("can v=10i %d\ndoor v=1i %[1]d", at))
+		until(t, "two samples", func() bool { return a.Status().Reduce.Samples == 2 })
+		stop()
+		cfg.Core = []string{core.addr()}
+		at++
+	}
+	core.set(func() {
+		for _, hb := range core.beats {
+			if slices.ContainsFunc(hb.Frontiers, func(f wire.Frontier) bool { return f.Stream == "can" }) {
+				t.Fatalf("the core is told of a stream that it does not get: %v", hb.Frontiers)
+			}
+		}
+	})
+	cfg.Reduce, cfg.IdleAfter = wire.Reduce{}, time.Millisecond
+	start(t, cfg)
+	publish("lp/a", "can v=100i")
+	var got []string
+	core.wait("the open window", func() bool {
+		got = nil
+		for _, row := range core.rows {
+			fields := strings.Fields(row)
+			got = append(got, fields[0]+" "+fields[2])
+		}
+		return len(got) >= 4
+	})
+	if slices.Sort(got); fmt.Sprint(got) != "[can v=100 door v=1 door v=1 total v=22]" {
+		t.Error(got)
+	}
+}
+
+func TestWatermarksStandStillAfterAPauseOfTheBroker(t *testing.T) {
+	clock, contact := newClock(nil), brokerContact{}
+	var held []time.Duration
+	for _, second := range []time.Duration{0, 1, 2, 3, 20, 21, 22} {
+		contact.heard(clock.began.Add(second * time.Second))
+		if contact.limit(&clock) == nothing {
+			held = append(held, second)
+		}
+	}
+	if !slices.Equal(held, []time.Duration{0, 1, 20, 21}) {
+		t.Errorf("held at %d", held)
+	}
+}

@@ -1,0 +1,91 @@
+package edge
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+
+	"signalbox/edge/wire"
+)
+
+// ReduceStatus is how the SQL of the setting reduce is doing. Status counts its rows as readings, and not its samples.
+type ReduceStatus struct {
+	Samples               uint64 // since the process started
+	Waiting               uint64 // samples that the SQL has not seen
+	Late, Failed, Dropped uint64 // samples, since the data directory was created
+	Failure               string `json:",omitempty"` // why the last one failed
+	Problem               string `json:",omitempty"`
+	StateBytes, DiskBytes int64
+}
+
+func (r *reducer) status() ReduceStatus {
+	if r == nil {
+		return ReduceStatus{}
+	}
+	v := &r.view
+	s := ReduceStatus{Samples: r.samples, Late: v.Late, Failed: v.Failed, Dropped: v.Dropped, Failure: v.Failure,
+		StateBytes: v.StateBytes}
+	s.Waiting, s.DiskBytes = r.store.Backlog()
+	switch {
+	case r.diskFull.Load():
+		s.Problem = fmt.Sprintf("reduce: the disk of %s is full: free some", r.cfg.DataDir)
+	case v.Suspended != "":
+		s.Problem = "reduce: " + v.Suspended
+	case time.Since(r.droppedAt) < lossShown:
+		s.Problem = "reduce: waiting samples exceed their share of the spool, and the oldest are dropped: see agents$gaps"
+	}
+	return s
+}
+
+// describe adds the reducer's problem to a report, where it raises the alert AgentConfigFails.
+func (r *reducer) describe(report *wire.Report) {
+	if r == nil {
+		return
+	}
+	if config := &report.Rollouts[wire.PartConfig]; config.Error == "" {
+		config.Error = r.status().Problem
+	}
+	if r.view.Failed > 0 && report.DecodeError == "" {
+		report.DecodeError = "reduce: " + r.view.Failure
+	}
+}
+
+// reportReduction precedes a heartbeat, with which the core replicates it.
+func (a *Agent) reportReduction() {
+	r, link := a.reducer, a.sender.link
+	if r == nil || !link.reductions {
+		return
+	}
+	now := &wire.Reduction{Late: r.view.Late, Failed: r.view.Failed, Dropped: r.view.Dropped, Holds: r.view.Holds}
+	if r.view.Stalled {
+		now.Waiting, _ = r.store.Backlog()
+	}
+	if !reflect.DeepEqual(now, link.reduction) {
+		link.reduction = now
+		link.send(now)
+	}
+}
+
+// reduceChanged tells the core at once: it needs the holds before the rows.
+func (a *Agent) reduceChanged() {
+	a.heartbeat()
+	a.report()
+}
+
+// reduceSeries are the metrics of an agent that has SQL.
+func reduceSeries(s *ReduceStatus) []series {
+	if *s == (ReduceStatus{}) {
+		return nil
+	}
+	one := func(name, help string, value uint64) series {
+		return series{name: "reduce_" + name, help: help, value: func(*Status) float64 { return float64(value) }}
+	}
+	return []series{
+		one("samples_total", "samples stored for the SQL", s.Samples),
+		one("samples_waiting", "samples that the SQL has not seen", s.Waiting),
+		one("samples_late_total", "samples that came too late for a table", s.Late),
+		one("samples_failed_total", "samples that did not fit their stream, or made an expression fail", s.Failed),
+		one("samples_dropped_total", "samples that are reported as gaps", s.Dropped),
+		one("state_bytes", "memory held by the tables", uint64(s.StateBytes)),
+	}
+}

@@ -1,0 +1,129 @@
+package edge
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"signalbox/edge/internal/reduce"
+	"signalbox/edge/internal/timeline"
+	"signalbox/edge/source"
+	"signalbox/edge/wire"
+	"signalbox/engine/column"
+)
+
+// journalEpoch marks a source.Place whose Seq is an entry of the reducer's journal.
+const journalEpoch = math.MaxUint64
+
+// entryAt returns an entry that says how far the sources have been read.
+func (in *intake) entryAt(at time.Time) *reduce.Entry {
+	e := &reduce.Entry{Clock: in.clock.stamp(at), Quiet: in.silence(at).Clock, Limits: make([]int64, len(in.sources))}
+	if in.reducer.parking && e.Quiet != 0 {
+		e.Quiet += int64(in.cfg.IdleAfter)
+	}
+	if in.broker != nil { // it is the first source
+		e.Limits[0] = in.contact.limit(&in.clock)
+	}
+	in.progress.eachLimit(func(origin int, limit int64) {
+		if e.Limits[origin] == 0 || limit < e.Limits[origin] {
+			e.Limits[origin] = limit
+		}
+	})
+	return e
+}
+
+// persistSamples makes a group durable if it has samples for the SQL, and reports whether it has. They go to the
+// reducer's journal first. Any other readings follow into the spool, and their record confirms the entry.
+func (in *intake) persistSamples(g *group) bool {
+	r := in.reducer
+	if r == nil || !slices.ContainsFunc(g.batches, r.takes) {
+		return false
+	}
+	if len(g.msgs) > 0 && in.configOf(&g.msgs[0]) == nil {
+		in.contact.heard(g.part.at)
+	}
+	e := in.entryAt(g.part.at)
+	withheld := in.divide(g, e)
+	e.Tentative = g.part.rows > 0
+	if len(g.msgs) > 0 {
+		e.Source = g.msgs[0].Origin
+	}
+	if len(g.msgs) > 0 && !e.Tentative {
+		e.Positions = in.positions(g.msgs)
+		in.source.Receipt(g.msgs, source.Place{Epoch: journalEpoch, Seq: r.last + 1})
+	}
+	r.samples += uint64(e.Samples)
+	in.writing(g)
+	r.append(e, func() {
+		in.sampled(withheld, e.Samples)
+		if e.Tentative {
+			g.tentative = e
+			in.persist(g)
+		} else {
+			in.finishGroup(g)
+		}
+	})
+	return true
+}
+
+func (r *reducer) takes(b *column.Batch) bool {
+	return b.Len > 0 && b.Schema.Time >= 0 && r.program.Declares(b.Schema.Name)
+}
+
+// divide copies the samples of a group to an entry, and leaves in the group what the core gets. It returns the rest.
+func (in *intake) divide(g *group, e *reduce.Entry) (withheld *wire.Batch) {
+	all, origins := g.batches, g.note.Origins
+	g.batches, g.note.Origins = nil, nil
+	note, withheld := timeline.Note{Basis: g.note.Basis}, &wire.Batch{Received: g.part.received}
+	for i, b := range all {
+		own := origins[:min(b.Len, len(origins))]
+		origins = origins[len(own):]
+		var encoded [][]byte
+		if in.reducer.takes(b) {
+			encoded, _ = frames(&in.encoder, all[i:i+1]) // persist rejects a row that is too large
+		}
+		if encoded != nil {
+			e.Frames = append(e.Frames, encoded...)
+			e.Samples += b.Len
+			note.Origins = append(note.Origins, own...)
+		}
+		if encoded != nil && in.reducer.program.Withholds(b.Schema.Name) {
+			withheld.Frames = append(withheld.Frames, encoded...)
+			in.received -= uint64(b.Len)
+		} else {
+			g.batches = append(g.batches, b)
+			g.note.Origins = append(g.note.Origins, own...)
+		}
+	}
+	g.part.rows = rowsOf(g.batches)
+	if g.part.provisional {
+		e.Note = note.Encode()
+	}
+	return withheld
+}
+
+// confirmSamples finishes a group whose other readings the spool has taken. If its policy has dropped them, no record
+// confirms the entry, and a further entry does.
+func (in *intake) confirmSamples(g *group) {
+	in.reducer.store.Confirm(g.tentative)
+	in.reducer.wakeSQL()
+	if g.dropped {
+		in.reducer.append(&reduce.Entry{}, func() { in.finishGroup(g) })
+	} else {
+		in.finishGroup(g)
+	}
+}
+
+// extendBoots notes for how long the last start ran, so that no estimate places later samples before its own.
+func (r *reducer) extendBoots(boots []timeline.Boot) []timeline.Boot {
+	if r == nil || r.newest == nil {
+		return boots
+	}
+	if note, err := timeline.DecodeNote(r.newest.Note); err == nil {
+		boots = timeline.Extend(boots, note.Basis, r.newest.Clock)
+	} else if last := len(boots) - 1; last >= 0 && boots[last].Core != 0 {
+		boots[last].Length = max(boots[last].Length, r.newest.Clock-boots[last].Core)
+	}
+	r.newest = nil
+	return boots
+}
