@@ -31,7 +31,7 @@ func (c *Catalog) planChange(ctx context.Context, change ddl.Change, fromText st
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := c.checkReceivers(change.Documents); err != nil {
+	if err := c.checkDocumentLevel(change.Documents); err != nil {
 		return nil, nil, err
 	}
 	p, err := c.State.Plan(change)

@@ -52,12 +52,16 @@ func DocumentFiles(docs []ddl.Document) (files []ddl.File) {
 	return files
 }
 
-// checkReceivers refuses a receiver that an older node would ignore when it leads.
-func (c *Catalog) checkReceivers(docs []ddl.Document) error {
+// checkDocumentLevel refuses a receiver or agent config that an older node would misread when it leads.
+func (c *Catalog) checkDocumentLevel(docs []ddl.Document) error {
 	for _, d := range docs {
 		if d.Kind == ddl.KindReceiver && c.Level != nil && !engine.FeatureEscalation.At(c.Level()) && notify.Escalates(d) {
 			return errcode.Errorf(errcode.Conflict, "the receiver %s has after, which needs feature level %d: "+
 				"finish the upgrade of all nodes", d.Name, engine.FeatureEscalation)
+		}
+		if c.Level != nil && !engine.FeatureReduce.At(c.Level()) && fleet.Reduces(d) {
+			return errcode.Errorf(errcode.Conflict, "the agent config %s has reduce, which needs feature level %d: "+
+				"finish the upgrade of all nodes", d.Name, engine.FeatureReduce)
 		}
 	}
 	return nil

@@ -44,6 +44,18 @@ var diagnosisFields = fieldsOf("reason", column.String, "silent_minutes", column
 var FleetHealthSchema = &column.Schema{Name: ddl.HealthStream, Fields: slices.Concat(
 	engine.HealthSchema.Fields, fieldsOf("version", column.String, "waiting", column.BigInt), diagnosisFields)}
 
+// reductionFields are the columns of reductionRow in agents$status.
+var reductionFields = fieldsOf("reduce_late", column.BigInt, "reduce_failed", column.BigInt,
+	"reduce_dropped", column.BigInt, "reduce_waiting", column.BigInt)
+
+func reductionRow(r *wire.Reduction) []column.Datum {
+	if r == nil {
+		return slices.Repeat([]column.Datum{column.NullDatum}, len(reductionFields))
+	}
+	return []column.Datum{column.I64(int64(r.Late)), column.I64(int64(r.Failed)),
+		column.I64(int64(r.Dropped)), column.I64(int64(r.Waiting))}
+}
+
 // fieldsOf takes names and kinds by turns.
 func fieldsOf(list ...any) (fields []column.Field) {
 	for pair := range slices.Chunk(list, 2) {
@@ -82,6 +94,9 @@ func (v *statusView) diagnose(a *agents.Agent) (d Diagnosis) {
 	d.Delay = delayText(a.Lag)
 	if a.State != agents.Retired && a.State != agents.Revoked {
 		_, d.Hint = r.SplitProblem()
+		if d.Hint == wire.OpenWindows { // it suggests nothing
+			d.Hint = ""
+		}
 	}
 	reasons := []string{d.Delay, v.reason(a, r, &d), rejectionText(a)}
 	if strings.HasPrefix(d.Hint, wire.LostSession) {
@@ -104,6 +119,9 @@ func (v *statusView) rollout(a *agents.Agent, part wire.Part, unset string) wire
 		out.Error = desired.Err.Error()
 	case reported.Desired == desired.Version:
 		out.Error = reported.Error
+	}
+	if !a.Report.Managed && part == wire.PartConfig { // the SQL in its own file can fail
+		out.Error = cmp.Or(reported.Error, out.Error)
 	}
 	return out
 }
@@ -129,6 +147,8 @@ func (v *statusView) reason(a *agents.Agent, r *wire.Report, d *Diagnosis) strin
 		return ExpiredCertificate(a.Name, time.UnixMicro(a.Facts.CertificateExpires))
 	case a.ParkedBy != agents.NotParked:
 		return parkingText(a)
+	case a.Excused && strings.HasSuffix(r.Problem, wire.OpenWindows):
+		return "signed off; " + wire.OpenWindows
 	case a.Excused:
 		return "signed off with everything delivered"
 	case a.Stop == wire.Parked:

@@ -55,6 +55,7 @@ type link struct {
 	slow         int64 // µs by which the clock of its devices is behind
 	newest       int64 // µs, of the last reading, if the agent has been idle since and certifies by its clock
 	linger       int64 // µs
+	sqlHold      int64 // µs, of every stream
 	sourceBehind bool
 	keepsClocks  bool
 }
@@ -192,6 +193,12 @@ func (w *network) transmit(l *link) (items []fsm.Item) {
 	beat := &wire.Heartbeat{Epoch: 1, Sent: l.seq, Frontiers: w.frontiers(l), Backlog: wire.Queue{Readings: uint64(len(l.backlog))}}
 	beat.Linger = l.linger * 1000
 	beat.KeepsClocks = l.keepsClocks
+	if l.sqlHold > 0 {
+		beat.Reduction = &wire.Reduction{}
+		for _, f := range beat.Frontiers {
+			beat.Reduction.Holds = append(beat.Reduction.Holds, wire.Hold{Stream: f.Stream, Micros: l.sqlHold})
+		}
+	}
 	if l.sourceBehind {
 		beat.MarkSourceBehind()
 	}

@@ -335,7 +335,7 @@ func (m *Machine) systemTables() []engine.SystemTable {
 		"low_water", column.Timestamp, "waiting", column.BigInt, "received", column.BigInt, "applied", column.BigInt,
 		"duplicate", column.BigInt, "rejected", column.BigInt, "edge_received", column.BigInt, "edge_rejected", column.BigInt,
 		"edge_dropped", column.BigInt, "spool_percent", column.BigInt, "last_message", column.Timestamp)
-	agents.Schema.Fields = slices.Concat(agents.Schema.Fields, diagnosisFields, factFields)
+	agents.Schema.Fields = slices.Concat(agents.Schema.Fields, diagnosisFields, factFields, reductionFields)
 	return []engine.SystemTable{
 		agents,
 		table((*statusView).gapRows, "agents$gaps", "agent", column.String, "stream", column.String, "from", column.Timestamp,
@@ -354,7 +354,7 @@ func (v *statusView) agentRows(b *column.Batch) {
 			column.I64(st.Seen), column.I64(st.Frontier), column.I64(st.LowWater), count(st.Waiting), count(st.Received), count(st.Applied),
 			count(st.Duplicate), count(st.Rejected), count(st.EdgeReceived), count(st.EdgeRejected), count(st.EdgeDropped), count(st.Spool),
 			{I: a.LastMessage, Null: a.LastMessage == 0}}
-		b.AppendRow(slices.Concat(row, st.Diagnosis.Row(), st.Facts.row())...)
+		b.AppendRow(slices.Concat(row, st.Diagnosis.Row(), st.Facts.row(), reductionRow(a.Reduction))...)
 	}
 }
 

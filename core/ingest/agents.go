@@ -18,7 +18,6 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/internal/panics"
 	"signalbox/edge/wire"
-	"signalbox/engine"
 )
 
 // Bounds of the agent link.
@@ -457,11 +456,7 @@ func (x *session) heartbeat(m *wire.Heartbeat) {
 	if x.beats.Load() >= maxHeartbeats {
 		return
 	}
-	m.Linger, m.KeepsClocks = 0, false // nodes of older releases cannot read them
-	if machine := x.server.Machine; machine != nil && engine.FeatureBoundedWaiting.At(machine.Level()) {
-		m.Linger = int64(min(x.features.Linger, maxLinger))
-		m.KeepsClocks = x.keepsClocks && engine.FeatureDelayedAgents.At(machine.Level())
-	}
+	x.completeHeartbeat(m)
 	interval := x.paceHeartbeat()
 	if x.beats.Add(1) > 1 {
 		interval = 0

@@ -7,6 +7,7 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/edge/wire"
+	"signalbox/engine"
 )
 
 // fleetState is a session's side of wire.Features.Fleet. It belongs to the goroutine that reads the connection.
@@ -19,6 +20,8 @@ type fleetState struct {
 	asksLevel   bool        // see wire.AskLevel
 	keepsClocks bool        // see wire.SayKeepsClocks
 	level       int         // as the agent was last told
+
+	reduction *wire.Reduction // the last one
 }
 
 // acceptFeatures answers an agent's handshake.
@@ -27,6 +30,7 @@ func acceptFeatures(h http.Header, offered wire.Features) {
 	if offered.Fleet {
 		wire.AcceptEstimates(h)
 		wire.AcceptTrusted(h)
+		wire.AcceptReduction(h)
 	}
 }
 
@@ -43,6 +47,8 @@ func (x *session) fleetMessage(m wire.Message) bool {
 		x.trusted = m
 		x.factsKnown.Store(false)
 		x.manage()
+	case *wire.Reduction:
+		x.reduction = m
 	case *wire.Fetch:
 		x.fetch(m)
 	default:
@@ -120,4 +126,20 @@ func (x *session) fetch(m *wire.Fetch) {
 		return
 	}
 	x.push(&wire.Chunk{Fetch: *m, Size: len(b.Body), Data: b.Body[m.Offset:min(len(b.Body), m.Offset+wire.ChunkBytes)]})
+}
+
+// completeHeartbeat adds what the connection has shown, as far as all nodes can read it.
+func (x *session) completeHeartbeat(m *wire.Heartbeat) {
+	m.Linger, m.KeepsClocks, m.Reduction = 0, false, nil
+	if x.server.Machine == nil {
+		return
+	}
+	level := x.server.Machine.Level()
+	if engine.FeatureBoundedWaiting.At(level) {
+		m.Linger = int64(min(x.features.Linger, maxLinger))
+		m.KeepsClocks = x.keepsClocks && engine.FeatureDelayedAgents.At(level)
+	}
+	if engine.FeatureReduce.At(level) {
+		m.Reduction = x.reduction
+	}
 }

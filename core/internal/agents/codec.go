@@ -63,6 +63,7 @@ func (r *registry) fields(f *wire.Fields, s Section) {
 		allAgents(r.features.Fleet && f.More(true), (*agent).fleetFields)
 		allAgents(r.features.BoundedWaiting, (*agent).boundedWaitingFields)
 		allAgents(r.features.Delayed, (*agent).delayedFields)
+		allAgents(r.features.Reduce, (*agent).reductionFields)
 	case SectionFacts:
 		allAgents(r.features.Facts, r.factFields)
 	}
@@ -155,6 +156,17 @@ func (a *agent) delayedFields(f *wire.Fields) {
 		f.Bool(&a.frontiers[i].skewed)
 		f.Int(&a.frontiers[i].advancedAt)
 	}
+}
+
+func (a *agent) reductionFields(f *wire.Fields) {
+	reduces := a.reduction != nil
+	if f.Bool(&reduces); !reduces {
+		return
+	}
+	if a.reduction == nil {
+		a.reduction = &wire.Reduction{}
+	}
+	a.reduction.Fields(f)
 }
 
 func (r *registry) factFields(a *agent, f *wire.Fields) {

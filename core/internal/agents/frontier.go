@@ -36,6 +36,7 @@ type uplink struct {
 	linger        int64           // for how long it collects readings before it sends them
 	sourceBehind  bool            // a source has unread messages
 	keepsClocks   bool            // it has clock: keep
+	reduction     *wire.Reduction // nil = it runs no SQL
 }
 
 // frontier is how far one agent has sent one stream. low and newest go back only when the cluster's clock is set
@@ -55,6 +56,22 @@ type lag struct {
 	overdueSince int64 // by more than that plus the agent's linger
 	skewed       bool  // by maxSkew or more
 	advancedAt   int64 // when low last rose; 0 = not known
+}
+
+// hold is by how much the SQL on an agent makes a frontier trail. That is no lag.
+func (r *registry) hold(a *agent, f *frontier) int64 {
+	if a.reduction == nil {
+		return 0
+	}
+	return a.reduction.HoldOf(r.streams[f.stream].name)
+}
+
+// Hold is for how long (µs) the SQL on an agent holds the rows of a stream back.
+func (t *Tracker) Hold(stream, agent string) int64 {
+	if a := t.byName[agent]; a != nil {
+		return a.reduction.HoldOf(stream)
+	}
+	return 0
 }
 
 // findFrontier returns the position of a stream in an agent's frontiers, or -1.
@@ -187,7 +204,7 @@ func (t *Tracker) measureLags(c Clock) {
 	}
 	for _, a := range t.agents {
 		for i, f := range a.frontiers {
-			gap := foremost[f.stream].micros() - f.low.micros()
+			gap := foremost[f.stream].micros() - f.low.micros() - t.hold(a, &f)
 			measured := lag{
 				slowSince:    c.since(f.slowSince, gap > t.limits.IdleTimeout),
 				overdueSince: c.since(f.overdueSince, gap > t.limits.IdleTimeout+a.linger),

@@ -51,6 +51,7 @@ type Features struct {
 	TrustedCAs      bool // is another
 	Delayed         bool // an agent that lags but advances is told from one that is stuck
 	FarBehind       bool // with clock: keep, a delay is normal below maxSkew, and far behind beyond it
+	Reduce          bool // the SQL on an agent may hold its frontiers back
 }
 
 // FeaturesAt returns those of a feature level.
@@ -68,6 +69,7 @@ func FeaturesAt(level int) Features {
 		TrustedCAs:      engine.FeatureTrustedCAs.At(level),
 		Delayed:         engine.FeatureDelayedAgents.At(level),
 		FarBehind:       engine.FeatureFarBehindAgents.At(level),
+		Reduce:          engine.FeatureReduce.At(level),
 	}
 }
 
@@ -168,6 +170,9 @@ func (t *Tracker) Heartbeat(c Clock, name string, hb *wire.Heartbeat) (Cursor, b
 		a.linger = hb.Linger / 1000
 		a.sourceBehind = hb.SourceBehind()
 		a.keepsClocks = hb.KeepsClocks
+	}
+	if t.features.Reduce {
+		a.reduction = hb.Reduction
 	}
 	t.progressed(c, a)
 	return a.cursor(), true

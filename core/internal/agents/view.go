@@ -28,7 +28,8 @@ type Agent struct {
 	Name, Version string
 	Cursor        Cursor
 	Facts         Facts
-	Report        *wire.Report // nil = its program sends none
+	Report        *wire.Report    // nil = its program sends none
+	Reduction     *wire.Reduction // nil = it runs no SQL
 
 	State         State
 	Seen          int64
@@ -83,7 +84,7 @@ func (t *Tracker) Agent(c Clock, name string) (_ Agent, known bool) {
 
 func (r *registry) describe(c Clock, a *agent) Agent {
 	x := Agent{
-		Name: a.name, Version: a.version, Cursor: a.cursor(), Facts: a.facts, Report: a.report,
+		Name: a.name, Version: a.version, Cursor: a.cursor(), Facts: a.facts, Report: a.report, Reduction: a.reduction,
 		State: r.state(c, a), Seen: a.seen, Stop: a.stop, ParkedBy: a.parkedBy, ParkingStream: a.lastReading.stream,
 		Excused: r.classify(c, a, &frontier{}).wait == excused, Lag: r.longestLag(c, a),
 		UnsentLive: a.live.Readings, UnsentBacklog: a.backlog.Readings, NoSourceSince: a.noSourceSince(),

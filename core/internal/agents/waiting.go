@@ -44,7 +44,7 @@ func (r *registry) classify(c Clock, a *agent, f *frontier) class {
 }
 
 func (r *registry) advances(c Clock, a *agent, f *frontier) bool {
-	return f.advancedAt != 0 && c.Now-f.advancedAt < stallTimeouts*r.limits.IdleTimeout+a.linger
+	return f.advancedAt != 0 && c.Now-f.advancedAt < stallTimeouts*r.limits.IdleTimeout+a.linger+r.hold(a, f)
 }
 
 // noSourceSince is since when the agent cannot reach one of its sources; 0 = it can.

@@ -67,6 +67,9 @@ func Check(read func(into any) error) error {
 			return document.At("mappings", "%v", err)
 		}
 	}
+	if _, err := c.program(); err != nil {
+		return document.At("reduce", "%v", err)
+	}
 	return c.Settings.Validate()
 }
 
@@ -82,9 +85,6 @@ func CheckPlan(p *ddl.Plan) error {
 		if err == nil {
 			err = c.conflict(before)
 		}
-		if err == nil && !slices.Contains(p.Was.Documents, d) {
-			err = c.fits(p.Next)
-		}
 		if len(d.Text) > maxConfigBytes {
 			err = fmt.Errorf("it has %d bytes, and at most %d are allowed", len(d.Text), maxConfigBytes)
 		}
@@ -93,7 +93,7 @@ func CheckPlan(p *ddl.Plan) error {
 		}
 		before = append(before, c)
 	}
-	return nil
+	return checkStreams(p)
 }
 
 func (c *config) conflict(others []config) error {
@@ -102,15 +102,6 @@ func (c *config) conflict(others []config) error {
 			if slices.Contains(other.Match, pattern) {
 				return fmt.Errorf("%s matches %q too; merge the two, narrow one pattern, or drop one", other.Name, pattern)
 			}
-		}
-	}
-	return nil
-}
-
-func (c *config) fits(catalog *ddl.Catalog) error {
-	for _, m := range c.Mappings {
-		if err := m.Fits(catalog); err != nil {
-			return err
 		}
 	}
 	return nil
