@@ -58,3 +58,13 @@ var PlanningPage string
 //
 //go:embed network.sql
 var Network string
+
+// Braking declares the stream of the samples around hard braking.
+//
+//go:embed braking.sql
+var Braking string
+
+// BrakingConfig is the SQL with which an agent picks them.
+//
+//go:embed braking.yaml
+var BrakingConfig string

@@ -294,6 +294,7 @@ func (w *world) announce() {
   %[4]s query  --core %[1]s "SELECT bus_id, passengers, capacity FROM bus_now ORDER BY passengers / nullif(capacity, 0) DESC LIMIT 5"
   %[4]s query  --core %[1]s "SELECT * FROM alerts"
   %[4]s query  --core %[1]s "SELECT time, trip, on_board FROM trip_load WHERE bus_id = 'b0001' AND door = '1'"
+  %[4]s query  --core %[1]s "SELECT * FROM braking WHERE accel < -4"
   kill -9 %[2]d        # a core node: the page stays up, the node restarts after %[3]s, nothing is lost
 ctrl-C stops everything and says whether each reading was counted exactly once.
 `, w.page, pid, restartAfter, w.opt.Program)

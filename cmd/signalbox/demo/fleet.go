@@ -18,14 +18,15 @@ import (
 	"signalbox/sinks/row"
 )
 
+func wait(t paho.Token) error {
+	if !t.WaitTimeout(settleWithin) {
+		return errors.New("the broker does not answer")
+	}
+	return t.Error()
+}
+
 // fillBus lets a crowd board tunnelBus, and waits for the alert as a driver's display would.
 func (w *world) fillBus(ctx context.Context) error {
-	wait := func(t paho.Token) error {
-		if !t.WaitTimeout(settleWithin) {
-			return errors.New("the broker does not answer")
-		}
-		return t.Error()
-	}
 	display := paho.NewClient(paho.NewClientOptions().AddBroker(w.broker).SetClientID("demo-display"))
 	if err := wait(display.Connect()); err != nil {
 		return err

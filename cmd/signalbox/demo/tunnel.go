@@ -26,6 +26,7 @@ func (w *world) driveThroughTunnels(ctx, driving context.Context) {
 	}
 	if deliver.Pause(ctx, road/3) {
 		report(w.rollOut(ctx, agent))
+		report(w.brake(ctx, agent))
 	}
 	for more := deliver.Pause(ctx, road*2/3); more; more = deliver.Pause(driving, 3*time.Minute) {
 		w.say("  bus %s enters a tunnel for %s; its agent spools the readings", tunnelBus, tunnel)

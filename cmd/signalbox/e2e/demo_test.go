@@ -46,6 +46,9 @@ func TestDemoHeadless(t *testing.T) {
 	if published, applied := number(1), number(2); published < 1000 || published != applied {
 		t.Errorf("published %d, applied %d", published, applied)
 	}
+	if !strings.Contains(out, "reports hard braking") {
+		t.Errorf("no bus has reported hard braking:\n%s", out)
+	}
 	if !strings.Contains(out, "kill -9 the leader") || number(4) != 1 {
 		t.Errorf("the leader was not killed and started again once:\n%s", out)
 	}
