@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -71,6 +72,9 @@ func printAgent(w io.Writer, r agentRow) error {
 	if expires := r.text("certificate_expires"); expires != "" {
 		line("certificate", "valid until "+expires)
 	}
+	for ca := range strings.SplitSeq(r.text("trusted_cas"), "; ") {
+		line("trusted CA", ca)
+	}
 	if r.text("config") == "" {
 		line("diagnosis", "not reported: upgrade the agent and all core nodes")
 		return t.Flush()
@@ -83,6 +87,10 @@ func printAgent(w io.Writer, r agentRow) error {
 	line("clock offset", r.text("clock_offset_seconds")+" s")
 	if n := r.text("estimated_times"); n != "" && n != "0" {
 		line("  estimated", n+" readings, from starts that never reached the core")
+	}
+	if late := r.text("reduce_late"); late != "" {
+		line("reduce", late+" samples late, "+r.text("reduce_failed")+" failed, "+r.text("reduce_dropped")+" dropped, "+
+			r.text("reduce_waiting")+" waiting")
 	}
 	line("this month", r.text("month_bytes_sent")+" bytes sent, "+r.text("month_bytes_received")+" received")
 	return t.Flush()

@@ -60,7 +60,7 @@ func checkCommand() *cobra.Command {
 			}
 			warnOfEarlyEnds(c.OutOrStdout(), eng)
 			warnOfReceivers(c.OutOrStdout(), eng)
-			agents, mistakes := checkAgents(p.Next, args)
+			agents, mistakes := checkAgents(c.OutOrStdout(), p.Next, args)
 			if len(mistakes) > 0 {
 				return printMistakes(c.ErrOrStderr(), errors.Join(mistakes...))
 			}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -9,10 +10,11 @@ import (
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/edge"
 	"signalbox/engine/ddl"
+	"signalbox/internal/reducesql"
 )
 
 // checkAgents reads the edge.yaml of each folder among paths, and looks whether there is a place for what its mappings read.
-func checkAgents(declared *ddl.Catalog, paths []string) (files int, mistakes []error) {
+func checkAgents(warnings io.Writer, declared *ddl.Catalog, paths []string) (files int, mistakes []error) {
 	for _, dir := range paths {
 		file := folder.Settings(filepath.Join(dir, "edge.yaml"))
 		if _, err := os.Stat(file); err != nil { // also of what is no folder
@@ -30,10 +32,15 @@ func checkAgents(declared *ddl.Catalog, paths []string) (files int, mistakes []e
 		if err := cfg.Validate(); err != nil {
 			mistakes = append(mistakes, fmt.Errorf("%s: %w", file, err))
 		}
-		for i := range cfg.Mappings {
-			if err := cfg.Mappings[i].Fits(declared); err != nil {
-				mistakes = append(mistakes, fmt.Errorf("%s: %w", file, err))
-			}
+		program, err := reducesql.Compile(cfg.Reduce)
+		if err != nil {
+			continue // Validate has reported it
+		}
+		for _, err := range program.FitsCore(declared, cfg.Mappings) {
+			mistakes = append(mistakes, fmt.Errorf("%s: %w", file, err))
+		}
+		for _, warning := range program.Starved(declared, nil) {
+			fmt.Fprintf(warnings, "warning: %s: %s\n", file, warning)
 		}
 	}
 	return files, mistakes

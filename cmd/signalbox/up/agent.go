@@ -236,7 +236,7 @@ func (w *watcher) broker(s *edge.Status) string {
 		return "" // there are other sources
 	case !s.Broker && s.Cause.Said != "":
 		return fmt.Sprintf("No connection to the broker %s: %s. %s. The agent keeps retrying", brokers, text.Visible(s.Cause.Said), w.advice(s.Cause))
-	case s.Broker && s.Received == 0 && s.Queue.Retained == 0 && time.Since(w.begun) > quietAfter && !w.mayPause(w.cfg.Mappings...):
+	case s.Broker && s.Received+s.Reduce.Samples == 0 && s.Queue.Retained == 0 && time.Since(w.begun) > quietAfter && !w.mayPause(w.cfg.Mappings...):
 		var topics []string
 		for _, m := range w.cfg.Mappings {
 			topics = append(topics, m.Topic)
@@ -289,7 +289,7 @@ func (w *watcher) refused(s *edge.Status) string {
 	for _, x := range s.Streams {
 		names = append(names, x.Name)
 	}
-	missing := w.undeclared(names)
+	missing := w.undeclared(sentStreams(w.cfg, names))
 	if len(missing) == 0 {
 		return ""
 	}

@@ -33,7 +33,7 @@ func (r *run) lastConfig(ctx context.Context, now *edge.Config, wrong error) (ed
 	if err != nil || !exists(edgeFile) {
 		return last, false
 	}
-	if wrong != nil || reflect.DeepEqual(now.Mappings, last.Mappings) {
+	if wrong != nil || reflect.DeepEqual(now.Mappings, last.Mappings) && reflect.DeepEqual(now.Reduce, last.Reduce) {
 		return last, wrong != nil
 	}
 	select {
@@ -48,7 +48,8 @@ func (r *run) lastConfig(ctx context.Context, now *edge.Config, wrong error) (ed
 func (r *run) fits(next, now *edge.Config) error {
 	tables := r.node.Tables()
 	var why []string
-	if missing := notIn(r.undeclared(streams(next.Mappings)), streams(now.Mappings)); len(missing) > 0 {
+	sent := func(cfg *edge.Config) []string { return sentStreams(cfg, streams(cfg.Mappings)) }
+	if missing := notIn(r.undeclared(sent(next)), sent(now)); len(missing) > 0 {
 		why = append(why, "It has a stream that is not declared. "+toDeclare(tables, missing, next.Mappings))
 	}
 	misfits := (*decode.Mapping).Misfits
