@@ -52,7 +52,7 @@ func TestDemoHeadless(t *testing.T) {
 	if !strings.Contains(out, "kill -9 the leader") || number(4) != 1 {
 		t.Errorf("the leader was not killed and started again once:\n%s", out)
 	}
-	for _, shown := range []string{"it stays on buses@", "switches to canary@", "alerts its driver"} {
+	for _, shown := range []string{"it stays on braking@", "switches to canary@", "alerts its driver"} {
 		if !strings.Contains(out, shown) {
 			t.Errorf("it does not say %q:\n%s", shown, out)
 		}
