@@ -28,7 +28,7 @@ const module = "signalbox/"
 var allowed = map[string][]string{
 	"engine/...":         {"engine/..."},
 	"sinks":              {"engine/..."},
-	"sinks/...":          {"raftstore/atomicfile", "sinks", "sinks/row", "sinks/parquet", "engine/..."}, // what sinks share; never another sink
+	"sinks/...":          {"raftstore/atomicfile", "sinks", "sinks/row", "sinks/parquet", "sinks/internal/...", "engine/..."}, // what sinks share; never another sink
 	"edge/wire":          {"engine/..."},
 	"edge/certs":         {"raftstore/disk", "raftstore/atomicfile", "engine/textfile"},
 	"edge/...":           {"raftstore/disk", "raftstore/atomicfile", "edge/...", "engine/...", "sinks", "internal/..."},

@@ -23,6 +23,8 @@ type Purge struct {
 	// Before also selects rows beyond UpTo that were written before this log time (µs); 0 = none. A restore sets the
 	// log index back, but not the time.
 	Before int64
+	// Round changes when the database has gone back in time. Until then, a purge that has failed may be resumed.
+	Round uint64
 }
 
 // Covers reports whether a row that was written at a log index and time is old enough.

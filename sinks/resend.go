@@ -41,3 +41,31 @@ type RowStore interface {
 	// StoredRows is History for the rows that a log entry after an index has written, with StoredColumns more columns.
 	StoredRows(p engine.Past, after uint64) error
 }
+
+// RowPager is a RowStore that reads a table in pages, at a cost that does not depend on the rows before a page.
+type RowPager interface {
+	// StoredPage is StoredRows for about so many rows behind a position; "" = the beginning. It may return rows outside
+	// p.From and p.To. A position may come from another node's store: one that does not fit counts as the beginning.
+	StoredPage(p engine.Past, after uint64, position string, rows int) (PageEnd, error)
+}
+
+// PageEnd is where the next page begins.
+type PageEnd struct {
+	Position string // "" = this was the last page
+	Time     int64  // no later page has a row before it in the column Past.Time, µs
+}
+
+// Reorderable is a Resendable sink whose live output may overtake its backlog.
+//
+// An Early batch has no deletions, and is written before older changes of its table. Those must then neither replace
+// nor delete its rows or alert states. Early batches come in writes of their own, and say nothing about the cursor.
+type Reorderable interface {
+	// TakesEarly reports whether the sink follows this contract.
+	TakesEarly() bool
+}
+
+// CanReorder reports whether a sink takes Early batches.
+func CanReorder(s Sink) bool {
+	r, ok := s.(Reorderable)
+	return ok && r.TakesEarly() && CanResend(s)
+}

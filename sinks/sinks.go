@@ -89,6 +89,8 @@ type Batch struct {
 	HistoryOnly bool // its Alerts are not their newest states
 	// BackupTime is set if resent rows come from a restored backup. It is the log time of that backup.
 	BackupTime int64
+	// Early is set if it overtakes older output; see Reorderable.
+	Early bool
 }
 
 // ErrPermanent marks a batch that the sink will never take; the caller isolates the row and counts it.

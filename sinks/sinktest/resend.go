@@ -1,6 +1,8 @@
 package sinktest
 
 import (
+	"fmt"
+
 	"signalbox/engine/alert"
 	"signalbox/sinks"
 )
@@ -66,4 +68,57 @@ func resentAfterRestore(s *session) {
 	backup.BackupTime = timeOf(10)
 	s.write(11, backup)
 	s.rowsAre(t, expectAll(revised, missing))
+}
+
+func early(b sinks.Batch) sinks.Batch {
+	b.Early = true
+	return b
+}
+
+// earlyRows has entry 9 overtake the entries 2 and 3.
+func earlyRows(s *session) {
+	if !sinks.CanReorder(s.Sink) {
+		return
+	}
+	t := s.load()
+	revised, back := change{id: 1, revision: 3, n: 9}, change{id: 2, revision: 3, n: 8}
+	waiting := change{id: 4, revision: 1, n: 4}
+	s.write(1, batch(t, 1, change{id: 2, revision: 1, n: 1}, change{id: 3, revision: 1, n: 1}))
+	s.write(1, early(batch(t, 9, revised, back)))
+	s.write(2, batch(t, 2, change{id: 1, revision: 2, note: "old"}, waiting))
+	s.write(3, batch(t, 3, change{id: 2, revision: 2, deleted: true}, change{id: 3, revision: 2, deleted: true}))
+	s.rowsAre(t, expectAll(revised, back, waiting))
+}
+
+func earlyAlerts(s *session) {
+	if !sinks.CanReorder(s.Sink) {
+		return
+	}
+	s.prepare()
+	s.write(0, early(alertBatch(5, transition("a1", 2, alert.Firing, alert.Resolved))))
+	s.write(2, alertBatch(1, transition("a1", 1, alert.Inactive, alert.Firing)),
+		alertBatch(2, transition("b2", 1, alert.Inactive, alert.Firing)))
+	s.alertsAre(map[string]Alert{"a1": stored("a1", 2, alert.Resolved), "b2": stored("b2", 1, alert.Firing)})
+}
+
+func stamps(s *session) {
+	db, ok := s.Sink.(sinks.Stamper)
+	if !ok {
+		return
+	}
+	has := func(want sinks.Stamp) {
+		s.do(func() error {
+			got, err := db.Stamp(s.ctx, want.Cluster, want.Time+1)
+			if err == nil && (got.Time != want.Time || got.UpTo != want.UpTo) {
+				err = fmt.Errorf("the stamp is %+v, want %+v", got, want)
+			}
+			return err
+		})
+	}
+	has(sinks.Stamp{Cluster: "b"})
+	newest := sinks.Stamp{Cluster: "b", Time: timeOf(9) / 1000 * 1000, UpTo: 9}
+	s.do(func() error { return db.SetStamp(s.ctx, newest) })
+	s.do(func() error { return db.SetStamp(s.ctx, sinks.Stamp{Cluster: "b", Time: newest.Time - 1000, UpTo: 8}) })
+	has(newest)
+	has(sinks.Stamp{Cluster: "a"})
 }
