@@ -20,22 +20,27 @@ import (
 
 // History reads the rows of a table that are in the database, beside whoever writes. Values that SQLite has as text
 // stay text, unless p is Lean.
-func (s *Sink) History(p engine.Past) error { return s.read(p, func(*scan) {}) }
+func (s *Sink) History(p engine.Past) error { return s.read(p, (*scan).run) }
 
 // StoredRows implements sinks.RowStore.
 func (s *Sink) StoredRows(p engine.Past, after uint64) error {
-	return s.read(p, func(scan *scan) {
-		for _, name := range [sinks.StoredColumns]string{row.Revision, row.Complete, row.Expected, row.Index} {
-			at := scan.edited.position(name)
-			scan.wanted[at] = true
-			scan.extra = append(scan.extra, at)
-		}
-		later := between(scan.edited.position(row.Index), column.BigInt, int64(after)+1, math.MaxInt64)
-		scan.filters = append(scan.filters, later)
+	return s.read(p, func(scan *scan, ctx context.Context) error {
+		scan.addStoredColumns(after)
+		return scan.run(ctx)
 	})
 }
 
-func (s *Sink) read(p engine.Past, adjust func(*scan)) error {
+// addStoredColumns makes the scan one of sinks.RowStore.
+func (s *scan) addStoredColumns(after uint64) {
+	for _, name := range [sinks.StoredColumns]string{row.Revision, row.Complete, row.Expected, row.Index} {
+		at := s.edited.position(name)
+		s.wanted[at] = true
+		s.extra = append(s.extra, at)
+	}
+	s.filters = append(s.filters, between(s.edited.position(row.Index), column.BigInt, int64(after)+1, math.MaxInt64))
+}
+
+func (s *Sink) read(p engine.Past, run func(*scan, context.Context) error) error {
 	s.mu.Lock()
 	writer := s.db
 	s.mu.Unlock()
@@ -53,10 +58,9 @@ func (s *Sink) read(p engine.Past, adjust func(*scan)) error {
 	if !ok {
 		return nil
 	}
-	adjust(scan)
 	ctx, stop := interruptible(p.Interrupt)
 	defer stop(nil)
-	if err := scan.run(ctx); errors.Is(err, errChecksum) {
+	if err := run(scan, ctx); errors.Is(err, errChecksum) {
 		_ = tx.Rollback()
 		return errcode.Errorf(errcode.Unavailable, "sqlite: %s: %w; see signalbox status, and try again",
 			p.Table, s.mendAfterRead(writer, err))

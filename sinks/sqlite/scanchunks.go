@@ -19,6 +19,17 @@ type chunkBuffers struct {
 
 // nextPartition passes on the selected rows of the first pending partition.
 func (s *scan) nextPartition() error {
+	if err := s.collectPartition(); err != nil {
+		return err
+	}
+	if err := s.emitCollected(); err != nil {
+		return err
+	}
+	return s.checkInterrupt()
+}
+
+// collectPartition reads them into the buffers.
+func (s *scan) collectPartition() error {
 	d, err := s.directory(s.pending[0])
 	if err != nil {
 		return err
@@ -41,10 +52,7 @@ func (s *scan) nextPartition() error {
 			}
 		}
 	}
-	if err := s.emitCollected(); err != nil {
-		return err
-	}
-	return s.checkInterrupt()
+	return nil
 }
 
 func (s *scan) resetBuffers() {
