@@ -62,9 +62,6 @@ func (s *Sink) withMarkers(ctx context.Context, f func(pgx.Tx) error) error {
 		if err == nil {
 			err = f(tx)
 		}
-		if hasState(err, insufficientPrivilege, integrityViolation, raisedByTrigger, lockNotAvailable) {
-			return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
-		}
-		return err
+		return refusal(err)
 	})
 }

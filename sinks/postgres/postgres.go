@@ -84,6 +84,9 @@ func (s *Sink) Name() string { return "postgres" }
 // TakesResent implements sinks.Resendable.
 func (s *Sink) TakesResent() bool { return true }
 
+// TakesEarly implements sinks.Reorderable.
+func (s *Sink) TakesEarly() bool { return true }
+
 // Selection implements sinks.Selective.
 func (s *Sink) Selection() (tables []string, all bool) { return s.selection, len(s.selection) == 0 }
 

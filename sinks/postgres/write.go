@@ -89,7 +89,7 @@ func (s *Sink) storedTimes(ctx context.Context, tx pgx.Tx) (map[string]int64, er
 func (s *Sink) storeTimes(ctx context.Context, tx pgx.Tx, batches []sinks.Batch, upTo uint64) error {
 	times := map[string]int64{}
 	for _, b := range batches {
-		if b.Resent {
+		if b.Resent || b.Early {
 			continue
 		}
 		if b.Index <= upTo {

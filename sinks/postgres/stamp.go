@@ -1,0 +1,52 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"signalbox/sinks"
+)
+
+// A stamp is two rows of _signalbox, so it needs no further table or privilege. Its cursor is stored as so many
+// microseconds after 1970. No tableKey has a second slash.
+const (
+	stampTime   = "/stamp/time"
+	stampCursor = "/stamp/cursor"
+)
+
+// Stamp implements sinks.Stamper.
+func (s *Sink) Stamp(ctx context.Context, cluster string, _ int64) (stamp sinks.Stamp, err error) {
+	value := "coalesce((SELECT newest FROM " + s.qualified("_signalbox") + " WHERE cluster = "
+	query := "SELECT pg_is_in_recovery(), " + value + "$1), 'epoch'), " + value + "$2), 'epoch')"
+	err = s.Use(ctx, func() error {
+		var standby bool
+		var written, cursor time.Time
+		err := s.conn.QueryRow(ctx, query, cluster+stampTime, cluster+stampCursor).Scan(&standby, &written, &cursor)
+		if standby {
+			return errors.New("the server is a standby, which may lag")
+		}
+		stamp = sinks.Stamp{Cluster: cluster, Time: written.UnixMicro(), UpTo: uint64(cursor.UnixMicro())}
+		return refusal(err)
+	})
+	return stamp, err
+}
+
+// SetStamp implements sinks.Stamper.
+func (s *Sink) SetStamp(ctx context.Context, stamp sinks.Stamp) error {
+	return s.Use(ctx, func() error {
+		_, err := s.conn.Exec(ctx, `INSERT INTO `+s.qualified("_signalbox")+` AS t VALUES ($1, $2), ($3, $4)
+ON CONFLICT (cluster) DO UPDATE SET newest = greatest(t.newest, excluded.newest)`,
+			stamp.Cluster+stampTime, at(stamp.Time), stamp.Cluster+stampCursor, at(int64(stamp.UpTo)))
+		return refusal(err)
+	})
+}
+
+// refusal wraps ErrPermanent around the server's refusal of a marker or a stamp.
+func refusal(err error) error {
+	if hasState(err, insufficientPrivilege, integrityViolation, raisedByTrigger, lockNotAvailable) {
+		return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
+	}
+	return err
+}
