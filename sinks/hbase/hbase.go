@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"signalbox/sinks"
+	"signalbox/sinks/internal/bookmark"
 )
 
 // Options of the sink. The zero value of each field takes its default.
@@ -50,7 +51,8 @@ type Sink struct {
 	definitions func(table string) []sinks.Table // see SetDefinitions; nil = not known
 
 	tables map[string]time.Duration // that exist, with their declared retention
-	least  int64                    // ms: the least time of cells that are written now, see send
+	least  map[string]int64         // by table, ms: the least time of cells that are written now, see send
+	scans  bookmark.Set[string]
 }
 
 var namespaces = regexp.MustCompile(`^[A-Za-z0-9_]{1,100}$`)
@@ -69,7 +71,8 @@ func Open(o Options) (*Sink, error) {
 	}
 	o.URL = strings.TrimRight(o.URL, "/")
 	client := &http.Client{Timeout: cmp.Or(o.Timeout, 10*time.Second), Transport: &http.Transport{TLSClientConfig: o.TLS, Proxy: http.ProxyFromEnvironment}}
-	return &Sink{Remote: sinks.Remote{Disconnect: client.CloseIdleConnections}, opt: o, tables: map[string]time.Duration{}, client: client}, nil
+	return &Sink{Remote: sinks.Remote{Disconnect: client.CloseIdleConnections}, opt: o,
+		tables: map[string]time.Duration{}, client: client, least: map[string]int64{}}, nil
 }
 
 // Name returns the name of the sink.
@@ -77,6 +80,9 @@ func (s *Sink) Name() string { return "hbase" }
 
 // TakesResent implements sinks.Resendable.
 func (s *Sink) TakesResent() bool { return true }
+
+// TakesEarly implements sinks.Reorderable.
+func (s *Sink) TakesEarly() bool { return true }
 
 // Selection implements sinks.Selective.
 func (s *Sink) Selection() (tables []string, all bool) { return s.selection, len(s.selection) == 0 }

@@ -16,14 +16,19 @@ var timedKey = regexp.MustCompile(`\dT\d\d:\d\d:[\d.]+Z/[0-9a-f]{32}$`)
 // Purge implements sinks.Purger. It scans the whole table, and marks rows as deleted in the way that Write does.
 func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
 	table := tableName(p.Table)
-	return s.scan(ctx, table, "", func(page []line) (string, error) {
-		var deleted []line
-		for _, l := range page {
-			if purge(l, p) {
-				deleted = append(deleted, l)
+	return s.scans.Resume(table, p, func(at *string) error {
+		return s.scan(ctx, table, *at, func(page []line) (string, error) {
+			if len(page) > 0 {
+				*at = string(page[0].Key)
 			}
-		}
-		return "", s.put(ctx, table, deleted)
+			var deleted []line
+			for _, l := range page {
+				if purge(l, p) {
+					deleted = append(deleted, l)
+				}
+			}
+			return "", s.put(ctx, table, deleted)
+		})
 	})
 }
 

@@ -69,7 +69,7 @@ func (s *Sink) writeTable(ctx context.Context, batches []sinks.Batch) error {
 		if err := s.ensure(ctx, c.table, c.ages, batches[len(batches)-1].Table.Retention); err != nil {
 			return err
 		}
-		if err := s.send(ctx, c); err != nil {
+		if err := s.send(ctx, c, &batches[0]); err != nil {
 			return err
 		}
 	}
@@ -78,7 +78,7 @@ func (s *Sink) writeTable(ctx context.Context, batches []sinks.Batch) error {
 
 // send stores one table's lines. A request that was given up may still arrive, after newer ones: what follows in the same
 // millisecond gets a later time.
-func (s *Sink) send(ctx context.Context, c *change) error {
+func (s *Sink) send(ctx context.Context, c *change, first *sinks.Batch) error {
 	newest := int64(0)
 	for part := range slices.Chunk(c.lines, batchLines) {
 		for _, l := range part {
@@ -90,7 +90,9 @@ func (s *Sink) send(ctx context.Context, c *change) error {
 		}
 		switch r := refused(err); {
 		case r == nil || r.status >= 500:
-			s.least = max(s.least, newest+1)
+			if !first.Early { // or the older rows that follow would get a later time than these
+				s.least[first.Table.Name] = max(s.least[first.Table.Name], newest+1)
+			}
 		case r.status == http.StatusNotFound, strings.Contains(r.text, "NoSuchColumnFamily"): // somebody dropped it
 			delete(s.tables, c.table)
 		case r.status == http.StatusBadRequest, r.status == http.StatusRequestEntityTooLarge:
@@ -123,7 +125,7 @@ func (s *Sink) plan(batches []sinks.Batch) (out []*change, err error) {
 		if err := row.Check(b); err != nil {
 			return nil, err
 		}
-		ms := max(b.Time/1000, s.least)
+		ms := max(b.Time/1000, s.least[b.Table.Name])
 		if b.BackupTime != 0 {
 			ms = b.BackupTime / 1000
 		}

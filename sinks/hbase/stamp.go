@@ -1,0 +1,44 @@
+package hbase
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+
+	"signalbox/sinks"
+)
+
+// Stamp implements sinks.Stamper. A stamp is a cell beside the cluster's marker, and only one server has that row.
+func (s *Sink) Stamp(ctx context.Context, cluster string, _ int64) (stamp sinks.Stamp, err error) {
+	var found struct{ Row []line }
+	err = s.ask(ctx, http.MethodGet, s.path(markerTable)+"/*?limit=1&startrow="+url.QueryEscape(cluster), nil, &found)
+	if refused(err) != nil && s.isMissing(ctx, markerTable) {
+		return stamp, nil
+	}
+	for _, l := range found.Row {
+		if c := l.cell("stamp"); c != nil && string(l.Key) == cluster {
+			err = json.Unmarshal(c.Value, &stamp)
+		}
+	}
+	return stamp, forbidden(err)
+}
+
+// SetStamp implements sinks.Stamper.
+func (s *Sink) SetStamp(ctx context.Context, stamp sinks.Stamp) error {
+	value, err := json.Marshal(stamp)
+	if err != nil {
+		return err
+	}
+	lines := []line{{Key: []byte(stamp.Cluster), Cells: []cell{{[]byte(family + ":stamp"), stamp.Time / 1000, value}}}}
+	return s.Use(ctx, func() error {
+		err := s.ensure(ctx, markerTable, false, 0)
+		if err == nil {
+			err = s.put(ctx, markerTable, lines)
+		}
+		if err != nil {
+			delete(s.tables, markerTable) // it may have been dropped
+		}
+		return forbidden(err)
+	})
+}
