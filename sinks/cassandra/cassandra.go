@@ -31,6 +31,7 @@ import (
 	"github.com/gocql/gocql"
 
 	"signalbox/sinks"
+	"signalbox/sinks/internal/bookmark"
 )
 
 // Options of the sink. The zero value of each field takes its default.
@@ -47,7 +48,7 @@ type Options struct {
 	Concurrency   int         `yaml:"concurrency" default:"64" help:"statements in flight"`
 	TLS           *tls.Config // nil = plain
 
-	Timeout time.Duration // of connecting and of one statement; default 5 s
+	Timeout time.Duration `yaml:"timeout" default:"5s" help:"of connecting and of one statement; scans wait three times as long, and at least 30s"`
 }
 
 // ddlTimeout is for a statement that changes the schema.
@@ -65,6 +66,8 @@ func (o Options) withDefaults() (Options, gocql.Consistency, error) {
 		return o, level, errors.New("cassandra: no hosts: name at least one node")
 	case err != nil:
 		return o, level, fmt.Errorf("cassandra: consistency %q: use ONE, QUORUM, LOCAL_QUORUM or another level of Cassandra", o.Consistency)
+	case o.Timeout < 0:
+		return o, level, fmt.Errorf("cassandra.timeout is %s: use a positive duration, such as 5s", o.Timeout)
 	case o.Concurrency < 1, o.Bucket < time.Second, o.Keyspace == "":
 		return o, level, errors.New("cassandra: concurrency must be at least 1, bucket at least 1s, and keyspace not empty")
 	}
@@ -84,12 +87,14 @@ type Sink struct {
 	opt   Options
 	level gocql.Consistency
 
-	session *gocql.Session
-	tables  map[definition]*layout // known to be there, as long as the session lives
-	alerts  []*layout              // the same: state now, history
-	stored  storedChanges
-	notices sync.Map // by table
-	side    *Sink    // has the session for markers
+	session  *gocql.Session
+	tables   map[definition]*layout // known to be there, as long as the session lives
+	alerts   []*layout              // the same: state now, history
+	stored   storedChanges
+	notices  sync.Map // by table
+	side     *Sink    // has the session for markers
+	scans    bookmark.Set[purgeProgress]
+	patience time.Duration // for an answer, if that is more than Options.Timeout
 }
 
 // Open makes the sink; it does not connect.
@@ -100,7 +105,7 @@ func Open(o Options) (*Sink, error) {
 	}
 	s := &Sink{opt: o, level: level, tables: map[definition]*layout{}}
 	s.Connect, s.Disconnect = s.connect, s.disconnect
-	s.side = &Sink{opt: o, level: level}
+	s.side = s.forScans()
 	s.side.Connect, s.side.Disconnect = s.side.connectSide, s.side.disconnect
 	return s, nil
 }
@@ -110,6 +115,9 @@ func (s *Sink) Name() string { return "cassandra" }
 
 // TakesResent implements sinks.Resendable.
 func (s *Sink) TakesResent() bool { return true }
+
+// TakesEarly implements sinks.Reorderable.
+func (s *Sink) TakesEarly() bool { return true }
 
 // Selection implements sinks.Selective.
 func (s *Sink) Selection() (tables []string, all bool) { return s.opt.Tables, len(s.opt.Tables) == 0 }
@@ -174,7 +182,7 @@ func (s *Sink) newSession(ctx context.Context, keyspace string) (*gocql.Session,
 	c := gocql.NewCluster(s.opt.Hosts...)
 	c.Port, c.Keyspace, c.Consistency = s.opt.Port, keyspace, s.level
 	c.ProtoVersion = 4
-	c.Timeout, c.WriteTimeout, c.ConnectTimeout = s.opt.Timeout, s.opt.Timeout, s.opt.Timeout
+	c.Timeout, c.WriteTimeout, c.ConnectTimeout = max(s.patience, s.opt.Timeout), s.opt.Timeout, s.opt.Timeout
 	c.MaxWaitSchemaAgreement = agreementWait
 	c.ReconnectInterval = 5 * time.Second
 	c.ReconnectionPolicy = &gocql.ConstantReconnectionPolicy{MaxRetries: 3, Interval: time.Second}

@@ -284,6 +284,7 @@ func TestRealCassandra(t *testing.T) {
 	t.Run("DroppedTableComesBack", func(t *testing.T) { droppedTable(t, options(keyspace()), reader) })
 	t.Run("Overloaded", func(t *testing.T) { overloaded(t, options(keyspace()), reader) })
 	t.Run("FewTombstones", func(t *testing.T) { fewTombstones(t, options(keyspace()), reader) })
+	t.Run("PurgeAmongTombstones", func(t *testing.T) { purgeAmongTombstones(t, options(keyspace()), reader) })
 	t.Run("BulkChanges", func(t *testing.T) { bulkChanges(t, options(keyspace()), reader) })
 	t.Run("HungNode", func(t *testing.T) { hungNode(t, options(keyspace()), node) })
 	t.Run("AwayAtStart", func(t *testing.T) { awayAtStart(t, options(keyspace()), node) })

@@ -97,6 +97,7 @@ type layout struct {
 	bucket    time.Duration // as recorded; 0 = that of the settings
 	others    []*layout     // its other versions with the same primary key
 	unlimited bool          // the server has refused its TTL, or its default TTL is that of an earlier query
+	insertCQL string        // caches insert
 
 	fewWindows bool // the server has refused its options, see compactionSpan
 	scylla     bool // the server is expected to refuse many windows

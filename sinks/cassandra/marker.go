@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"signalbox/sinks"
 	"signalbox/sinks/row"
@@ -24,10 +25,8 @@ func (s *Sink) Destination() (what, setting string) {
 func (s *Sink) Mark(ctx context.Context, m sinks.Marker) error {
 	return s.withMarkers(ctx, func(side *Sink, exists bool) error {
 		l := markerLayout()
-		if !exists {
-			if err := side.alter(ctx, l.create(s.opt.SchemaOptions)); err != nil {
-				return err
-			}
+		if err := side.createMarkers(ctx, exists); err != nil {
+			return err
 		}
 		insert := "INSERT INTO " + quote(l.name) + " (cluster, was, first, last) VALUES (?, ?, ?, ?)"
 		return side.session.Query(insert, m.Cluster, m.Was, millis(m.First), millis(m.Last)).WithContext(ctx).Exec()
@@ -46,7 +45,9 @@ func (s *Sink) Markers(ctx context.Context) (all []sinks.Marker, err error) {
 		for rows.Scan(&m.Cluster, &m.Was, &m.First, &m.Last) {
 			m.First *= 1000
 			m.Last *= 1000
-			all = append(all, m)
+			if !strings.HasSuffix(m.Cluster, stampSuffix) {
+				all = append(all, m)
+			}
 		}
 		return rows.Close()
 	})
@@ -60,11 +61,23 @@ func (s *Sink) withMarkers(ctx context.Context, f func(side *Sink, exists bool) 
 		if err == nil {
 			err = f(s.side, len(columns) > 0)
 		}
-		if _, refused := sinks.FailedTable(blame("", err)); refused {
-			return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
-		}
-		return err
+		return refusal(err)
 	})
+}
+
+func (s *Sink) createMarkers(ctx context.Context, exists bool) error {
+	if exists {
+		return nil
+	}
+	return s.alter(ctx, markerLayout().create(s.opt.SchemaOptions))
+}
+
+// refusal wraps ErrPermanent around the server's refusal of a marker or a stamp.
+func refusal(err error) error {
+	if _, refused := sinks.FailedTable(blame("", err)); refused {
+		return fmt.Errorf("%w: %w", sinks.ErrPermanent, err)
+	}
+	return err
 }
 
 // connectSide leaves the creation of the keyspace to Write.

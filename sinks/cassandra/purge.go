@@ -1,8 +1,10 @@
 package cassandra
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -18,18 +20,23 @@ import (
 
 // Purge implements sinks.Purger for every version of a table. It has its own session, so writes do not wait for it.
 func (s *Sink) Purge(ctx context.Context, p sinks.Purge) error {
-	session, err := s.newSession(ctx, s.opt.keyspace())
+	own := s.forScans()
+	session, err := own.newSession(ctx, s.opt.keyspace())
 	if err != nil {
 		return err
 	}
 	defer session.Close()
-	own := &Sink{opt: s.opt, session: session}
+	own.session = session
 	versions, err := own.versions(ctx, &layout{name: tableName(p.Table)})
 	if err != nil {
 		return err
 	}
 	for _, v := range versions {
-		if failed := own.purge(ctx, v, p); failed != nil {
+		t, affected := newTablePurge(own, v, p)
+		if !affected {
+			continue
+		}
+		if failed := s.scans.Resume(v.name, p, func(at *purgeProgress) error { return t.run(ctx, at) }); failed != nil {
 			err = cmp.Or(err, fmt.Errorf("table %s: %w", v.name, failed))
 		}
 	}
@@ -96,89 +103,139 @@ func (c cells) hasNullIn(key map[string]string) bool {
 	return false
 }
 
-// scan pages through a query, in which * stands for the selectors.
-func (s *Sink) scan(ctx context.Context, query string, selectors []string, args []any, use func(cells) error) error {
-	found := cells{}
-	for _, name := range selectors {
-		found[name] = new(rawCell)
-	}
-	query = strings.Replace(query, "*", strings.Join(selectors, ", "), 1)
-	rows := s.session.Query(query, args...).WithContext(ctx).Iter()
-	var err error
-	for err == nil && rows.Scan(found.values(selectors)...) {
-		err = use(found)
-	}
-	return cmp.Or(err, rows.Close())
+// tablePurge is a purge of one version of a table. Names are quoted.
+type tablePurge struct {
+	sinks.Purge
+	stored
+	sink *Sink
+
+	inPartition, inRow map[string]keyValue // the device, by selector
+	partition, key     []string
+	selectors          []string // of a row
+	from, token        string
+	ownsPartitions     bool // all rows of a matching partition are the device's
 }
 
-// purge lists the partitions, and reads only those that may have selected rows.
-func (s *Sink) purge(ctx context.Context, v stored, p sinks.Purge) error {
+func asText(quoted string) string { return "CAST(" + quoted + " AS text)" }
+
+func whereEqual(names []string) string { return " WHERE " + strings.Join(names, " = ? AND ") + " = ?" }
+
+func sortedKeys(m map[string]keyValue) []string { return slices.Sorted(maps.Keys(m)) }
+
+// newTablePurge reports false if the table cannot have selected rows.
+func newTablePurge(s *Sink, v stored, p sinks.Purge) (*tablePurge, bool) {
 	_, byTime := v.columns[bucketColumn]
 	if !isOurs(v.columns) || p.Key == nil && byTime {
-		return nil
+		return nil, false
 	}
-	inPartition, inRow := map[string]keyValue{}, map[string]keyValue{}
+	t := &tablePurge{Purge: p, stored: v, sink: s, inPartition: map[string]keyValue{}, inRow: map[string]keyValue{},
+		partition: v.keyColumns("partition_key"), from: " FROM " + quote(v.name), ownsPartitions: len(p.Key) > 0}
 	for name, text := range p.Key {
 		name = row.Escape(name)
 		value := keyValue{text, v.columns[name].typ}
-		switch selector := "CAST(" + quote(name) + " AS text)"; v.columns[name].kind {
+		switch v.columns[name].kind {
 		case "":
-			return nil
+			return nil, false
 		case "partition_key":
-			inPartition[selector] = value
+			t.inPartition[asText(quote(name))] = value
+			t.ownsPartitions = t.ownsPartitions && !value.standsForNull()
 		default:
-			inRow[selector] = value
+			t.inRow[asText(quote(name))] = value
+			t.ownsPartitions = false
 		}
 	}
-	partition := v.keyColumns("partition_key")
-	key := slices.Concat(partition, v.keyColumns("clustering"))
-	from := " FROM " + quote(v.name)
-	where := func(names []string) string { return " WHERE " + strings.Join(names, " = ? AND ") + " = ?" }
-	index, written := quote(row.Index), writeTime(row.Index)
-	selected := func(c cells) bool {
-		var id [16]byte
-		copy(id[:], c[quote(row.ID)].data)
-		old := p.Covers(uint64(c[index].integer()), c[written].integer())
-		return old && c.matches(inRow) && !c.hasNullIn(p.Key) && !p.Keep[id]
-	}
-	remove := func(c cells) error {
-		if !selected(c) {
-			return nil
-		}
-		args := append([]any{c[written].integer()}, c.values(key)...) // a later write of the row wins
-		return s.session.Query("DELETE"+from+" USING TIMESTAMP ?"+where(key), args...).WithContext(ctx).Exec()
-	}
-	selectors := slices.AppendSeq(slices.Concat(key, []string{index, written, quote(row.ID)}), maps.Keys(inRow))
+	t.token = "token(" + strings.Join(t.partition, ", ") + ")"
+	t.key = slices.Concat(t.partition, v.keyColumns("clustering"))
+	t.selectors = slices.Concat(t.key, []string{quote(row.Index), writeTime(row.Index), quote(row.ID)},
+		sortedKeys(t.inRow), sortedKeys(t.inPartition))
 	if _, has := v.columns[keysColumn]; has {
-		selectors = append(selectors, quote(keysColumn))
+		t.selectors = append(t.selectors, quote(keysColumn))
 	}
-	if len(inPartition) == 0 {
-		return s.scan(ctx, "SELECT *"+from, selectors, nil, remove)
+	return t, true
+}
+
+func (c cells) written() int64 { return c[writeTime(row.Index)].integer() }
+
+func (t *tablePurge) selects(c cells) bool {
+	var id [16]byte
+	copy(id[:], c[quote(row.ID)].data)
+	old := t.Covers(uint64(c[quote(row.Index)].integer()), c.written())
+	ofDevice := c.matches(t.inPartition) && c.matches(t.inRow) && !c.hasNullIn(t.Key)
+	return old && ofDevice && !t.Keep[id]
+}
+
+// deleteUpTo deletes what was written up to a time, so a later write wins.
+func (t *tablePurge) deleteUpTo(ctx context.Context, written int64, columns []string, values []any) error {
+	cql, args := "DELETE"+t.from+" USING TIMESTAMP ?"+whereEqual(columns), append([]any{written}, values...)
+	return retry(ctx, func() error { return t.sink.session.Query(cql, args...).WithContext(ctx).Exec() })
+}
+
+// remove deletes a row if it is selected.
+func (t *tablePurge) remove(ctx context.Context, c cells) error {
+	if !t.selects(c) {
+		return nil
 	}
-	distinct := slices.AppendSeq(slices.Clone(partition), maps.Keys(inPartition))
-	return s.scan(ctx, "SELECT DISTINCT *"+from, distinct, nil, func(c cells) error {
-		if !c.matches(inPartition) {
-			return nil
-		}
-		rows := func(use func(cells) error) error {
-			return s.scan(ctx, "SELECT *"+from+where(partition), selectors, c.values(partition), use)
-		}
-		newestSelected, oldestSpared := int64(math.MinInt64), int64(math.MaxInt64)
-		err := rows(func(c cells) error {
-			if selected(c) {
-				newestSelected = max(newestSelected, c[written].integer())
-			} else {
-				oldestSpared = min(oldestSpared, c[written].integer())
-			}
-			return nil
-		})
-		switch {
-		case err != nil || newestSelected == math.MinInt64:
+	return t.deleteUpTo(ctx, c.written(), t.key, c.values(t.key))
+}
+
+// purgePartition leaves one tombstone where it can, instead of one per row.
+func (t *tablePurge) purgePartition(ctx context.Context, key []any) error {
+	if t.ownsPartitions && t.Before != 0 { // it also hides the expired rows from the read below
+		if err := t.deleteUpTo(ctx, t.Before-1, t.partition, key); err != nil {
 			return err
-		case oldestSpared <= newestSelected || len(inRow) > 0:
-			return rows(remove)
 		}
-		args := append([]any{newestSelected}, c.values(partition)...) // one tombstone instead of one per row
-		return s.session.Query("DELETE"+from+" USING TIMESTAMP ?"+where(partition), args...).WithContext(ctx).Exec()
+	}
+	where := whereEqual(t.partition)
+	if len(t.inRow) > 0 {
+		return t.sweepRows(ctx, where, key, "")
+	}
+	newestSelected, oldestSpared := int64(math.MinInt64), int64(math.MaxInt64)
+	err := t.sink.scan(ctx, "SELECT *"+t.from+where, t.selectors, key, func(c cells) error {
+		if t.selects(c) {
+			newestSelected = max(newestSelected, c.written())
+		} else {
+			oldestSpared = min(oldestSpared, c.written())
+		}
+		return nil
 	})
+	switch {
+	case isTooMuch(err), err == nil && oldestSpared <= newestSelected:
+		return t.sweepRows(ctx, where, key, "")
+	case err != nil || newestSelected == math.MinInt64:
+		return err
+	}
+	return t.deleteUpTo(ctx, newestSelected, t.partition, key)
+}
+
+// sweepRows removes the selected rows of one partition, in ranges of its time, or of the id where rows share that.
+func (t *tablePurge) sweepRows(ctx context.Context, where string, args []any, suffix string) error {
+	// within reads a range of a clustering column, after the conditions so far.
+	within := func(where, name string, bounds ...any) error {
+		query := fmt.Sprintf("SELECT *%s%s AND %s >= ? AND %[3]s <= ?%s", t.from, where, name, suffix)
+		return t.sink.scan(ctx, query, t.selectors, slices.Concat(args, bounds), func(c cells) error {
+			return t.remove(ctx, c)
+		})
+	}
+	byID := func(where string, time ...any) error {
+		return sweep(new(int64(math.MinInt64)), math.MaxInt64, func(from, to int64) error {
+			return within(where, quote(row.ID), append(slices.Clip(time), idBound(from, 0), idBound(to, 0xff))...)
+		}, nil)
+	}
+	switch clustering := t.key[len(t.partition):]; len(clustering) {
+	case 0:
+		return t.sink.scan(ctx, "SELECT *"+t.from+where, t.selectors, args, func(c cells) error {
+			return t.remove(ctx, c)
+		})
+	case 1:
+		return byID(where)
+	default:
+		return sweep(new(int64(math.MinInt64)), math.MaxInt64,
+			func(from, to int64) error { return within(where, clustering[0], from, to) },
+			func(time int64) error { return byID(where+" AND "+clustering[0]+" = ?", time) })
+	}
+}
+
+// idBound maps the integers, in their order, to the first half of a row id.
+func idBound(n int64, fill byte) []byte {
+	return append(binary.BigEndian.AppendUint64(nil, uint64(n)+1<<63), bytes.Repeat([]byte{fill}, 8)...)
 }

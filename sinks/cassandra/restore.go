@@ -93,9 +93,6 @@ func (s *Sink) replaceLost(ctx context.Context, batches []sinks.Batch) (list []s
 	for _, p := range partitions {
 		reads.Go(func() error {
 			found, err := s.findLost(ctx, p)
-			for attempt := 1; attempt < idleRounds && isTransient(err); attempt++ {
-				found, err = s.findLost(ctx, p)
-			}
 			mu.Lock()
 			defer mu.Unlock()
 			list = append(list, found...)

@@ -34,6 +34,7 @@ type expiryError struct {
 // dropTTL keeps the rows of a table without a limit, rather than holding them back or letting them expire early.
 func (s *Sink) dropTTL(l *layout) {
 	l.unlimited = true
+	l.insertCQL = ""
 	s.notices.Store(l.name, fmt.Sprintf("Cassandra table %s: new rows are stored without a TTL, because the server "+
 		"refuses an expiry after 2038-01-19. Declare a shorter retention or cassandra.ttl, or set "+
 		"storage_compatibility_mode to NONE in Cassandra 5.", l.name))

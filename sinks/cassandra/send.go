@@ -76,7 +76,7 @@ func (s *Sink) send(ctx context.Context, list []statement) error {
 	}
 }
 
-// round keeps Concurrency statements in flight, and returns those that are not stored. It ends when as many have failed
+// round keeps Concurrency requests in flight, and returns those that are not stored. It ends when as many have failed
 // in a row, so a cluster in trouble is not pushed.
 func (s *Sink) round(ctx context.Context, list []statement) (left []statement, err error) {
 	group, running := errgroup.WithContext(ctx)
@@ -84,14 +84,19 @@ func (s *Sink) round(ctx context.Context, list []statement) (left []statement, e
 	var failures atomic.Int64
 	var transient atomic.Pointer[error]
 	done := make([]bool, len(list))
-	for i := 0; i < len(list) && running.Err() == nil && failures.Load() < int64(s.opt.Concurrency); i++ {
+	for _, request := range requests(list) {
+		if running.Err() != nil || failures.Load() >= int64(s.opt.Concurrency) {
+			break
+		}
 		group.Go(func() error {
-			err := s.execute(running, &list[i])
+			err := s.executeAll(running, list, request)
 			switch {
 			case err == nil:
-				done[i] = true
 				failures.Store(0)
-				s.stored.add(list[i].change)
+				for _, i := range request {
+					done[i] = true
+					s.stored.add(list[i].change)
+				}
 			case isTransient(err):
 				failures.Add(1)
 				transient.Store(&err)

@@ -45,7 +45,8 @@ func (s *Sink) versions(ctx context.Context, l *layout) (all []stored, err error
 
 // keyColumns returns the quoted names of the partition key, or of the clustering columns.
 func (v stored) keyColumns(kind string) (names []string) {
-	for _, name := range slices.Sorted(maps.Keys(v.columns)) {
+	byPosition := func(a, b string) int { return v.columns[a].position - v.columns[b].position }
+	for _, name := range slices.SortedFunc(maps.Keys(v.columns), byPosition) {
 		if v.columns[name].kind == kind {
 			names = append(names, quote(name))
 		}

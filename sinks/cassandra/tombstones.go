@@ -32,7 +32,7 @@ type place struct {
 	partition []any
 	time      int64 // clustering column, ms
 	deletes   bool
-	again     bool // it stands for earlier changes too, which an attempt that timed out may yet store
+	again     bool // earlier changes may yet be stored: by an attempt that timed out, or from a backlog
 }
 
 func (st *statement) leavesTombstones() bool {
@@ -66,7 +66,7 @@ func (s *Sink) avoidTombstones(ctx context.Context, list []statement) []statemen
 	for _, st := range list {
 		key := ""
 		if st.place != nil {
-			key = fmt.Sprintf("%s %#v", st.to.name, st.place.partition)
+			key = string(appendPartition(nil, st.to, st.place.partition))
 		}
 		if _, known := at[key]; !known {
 			at[key] = len(groups)

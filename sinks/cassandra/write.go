@@ -2,6 +2,7 @@ package cassandra
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,6 +24,7 @@ type statement struct {
 	to     *layout
 	change change // zero unless it is about one result row
 	place  *place // nil unless it is about a result row in a table with buckets
+	resent bool   // it inserts a resent row
 }
 
 // Write sends the newest change of each row and waits for all acknowledgements.
@@ -127,7 +129,9 @@ func (p *planner) rows(b *sinks.Batch) error {
 	if err != nil {
 		return err
 	}
-	insert := l.insert(p.opt.keyspace())
+	if l.insertCQL == "" {
+		l.insertCQL = l.insert(p.opt.keyspace())
+	}
 	for j := range b.Rows.Len {
 		last, again := p.newest.Has(b, j)
 		if !last {
@@ -137,7 +141,7 @@ func (p *planner) rows(b *sinks.Batch) error {
 		if row.Deleted(b, j) {
 			p.remove(b, j, l)
 		} else {
-			p.add(b, j, l, insert, l.insertValues(b, j, l.bucketSize(p.opt), fresh), false)
+			p.add(b, j, l, l.insertCQL, l.insertValues(b, j, l.bucketSize(p.opt), fresh), false)
 		}
 		if row.Deleted(b, j) || l.ages && !fresh { // current values change too often to do this each time
 			p.remove(b, j, l.others...)
@@ -147,16 +151,16 @@ func (p *planner) rows(b *sinks.Batch) error {
 }
 
 func (p *planner) add(b *sinks.Batch, i int, l *layout, cql string, args []any, deletes bool) {
-	what := fmt.Sprintf("table %s, row %x", l.name, b.IDs[i])
+	what := "table " + l.name + ", row " + hex.EncodeToString(b.IDs[i][:])
 	st := statement{cql: cql, args: args, what: what, table: b.Table.Name, to: l,
-		change: change{l.name, b.IDs[i], b.WriteTime()}}
+		change: change{l.name, b.IDs[i], b.WriteTime()}, resent: b.Resent && !deletes}
 	if l.ages {
 		key, n := args, len(l.partition)
 		if deletes {
 			key = args[1:] // after the timestamp
 		}
 		_, again := p.newest.Has(b, i)
-		st.place = &place{partition: key[:n:n], time: key[n].(int64), deletes: deletes, again: again}
+		st.place = &place{partition: key[:n:n], time: key[n].(int64), deletes: deletes, again: again || b.Early}
 	}
 	p.list = append(p.list, st)
 }

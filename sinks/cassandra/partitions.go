@@ -1,0 +1,168 @@
+package cassandra
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gocql/gocql"
+	"golang.org/x/sync/errgroup"
+
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/sinks/row"
+)
+
+// Listing the partitions of a table reads the expired rows of all devices. So a purge addresses those of its device
+// directly where it can. Nothing records which buckets exist, since a row may have any event time.
+
+const (
+	recentBuckets = 400 // before the command; they are addressed first
+	// If the others cannot be listed, all from 1970 to lastEventTime are addressed, provided that they are at most
+	// maxBuckets. That covers whatever a clock of 32 bits shows.
+	lastEventTime = int64(1<<32) * 1_000_000
+	maxBuckets    = 1 << 21
+
+	bucketsPerQuery = 20 // guardrails commonly allow that many partitions in one query
+	bucketQueries   = 8  // at a time
+)
+
+// bindKey returns the value that a key column of a CQL type has for a device, or nil if that is not certain.
+func bindKey(k keyValue) any {
+	number, err := strconv.ParseFloat(k.text, 64)
+	switch {
+	case k.typ == "text" && k.text != "":
+		return k.text
+	case k.typ == "boolean" && (k.text == "true" || k.text == "false"):
+		return k.text == "true"
+	case k.typ == "bigint":
+		text := engine.Selector{Key: map[string]string{"": k.text}}.TextAs("", column.BigInt)
+		if n, err := strconv.ParseInt(text, 10, 64); err == nil && k.equals(strconv.FormatInt(n, 10)) {
+			return n
+		}
+	case k.typ == "double" && err == nil && k.equals(strconv.FormatFloat(number, 'g', -1, 64)):
+		return number
+	}
+	return nil
+}
+
+// standsForNull reports a value that a primary key may have in place of NULL.
+func (k keyValue) standsForNull() bool {
+	if k.typ == "text" {
+		return k.text == "" || k.text == "\x00"
+	}
+	return k.text == "false" || row.SameNumber(k.text, "0") || bindKey(k) == nil
+}
+
+// address returns the partition key of the device, with the place of the bucket or -1. It reports false unless the
+// device and a bucket name a partition.
+func (t *tablePurge) address() (key []any, bucket int, ok bool) {
+	bucket = slices.Index(t.partition, quote(bucketColumn))
+	for i, name := range t.partition {
+		key = append(key, bindKey(t.inPartition[asText(name)]))
+		if key[i] == nil && i != bucket {
+			return nil, -1, false
+		}
+	}
+	return key, bucket, true
+}
+
+// purgeProgress is how far a purge of one table has come.
+type purgeProgress struct {
+	begun    bool  // the recent buckets are done
+	unlisted bool  // listing has met too many tombstones
+	token    int64 // the partitions before it are done
+	bucket   int64 // so are the buckets from 1970 to this one, by their number
+}
+
+func (t *tablePurge) run(ctx context.Context, at *purgeProgress) error {
+	key, bucket, direct := t.address()
+	if direct && bucket < 0 {
+		return t.purgePartition(ctx, key)
+	}
+	recorded, _ := t.recorded()
+	size := cmp.Or(recorded, t.sink.opt.Bucket).Microseconds()
+	if !at.begun {
+		newest := cmp.Or(t.Before, time.Now().UnixMicro())/size + 1
+		if direct {
+			if err := t.purgeBuckets(ctx, key, bucket, size, newest-recentBuckets, newest); err != nil {
+				return err
+			}
+		}
+		*at = purgeProgress{begun: true, token: math.MinInt64}
+	}
+	read := func(from, to int64) error { return t.purgeTokens(ctx, from, to, &at.token) }
+	if !direct || lastEventTime/size > maxBuckets {
+		return sweep(&at.token, math.MaxInt64, read, func(token int64) error {
+			return t.sweepRows(ctx, " WHERE "+t.token+" = ?", []any{token}, " ALLOW FILTERING")
+		})
+	}
+	if !at.unlisted {
+		if err := read(at.token, math.MaxInt64); !isTooMuch(err) {
+			return err
+		}
+		at.unlisted = true
+		at.bucket = -1 // midnight of 1970 in an eastern zone
+	}
+	const step = 4 * bucketQueries * bucketsPerQuery
+	for ; at.bucket <= lastEventTime/size; at.bucket += step {
+		if err := t.purgeBuckets(ctx, key, bucket, size, at.bucket, at.bucket+step-1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// purgeBuckets purges the device's partitions in an inclusive range of bucket numbers. It looks first, so that it
+// leaves no tombstones in empty ones.
+func (t *tablePurge) purgeBuckets(ctx context.Context, key []any, bucket int, size, first, last int64) error {
+	with := func(value any) []any { return slices.Replace(slices.Clone(key), bucket, bucket+1, value) }
+	where := strings.Replace(whereEqual(t.partition), quote(bucketColumn)+" = ?", quote(bucketColumn)+" IN ?", 1)
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(bucketQueries)
+	read := func(from, to int64) error {
+		var starts []int64
+		for n := from; n <= to; n++ {
+			starts = append(starts, millis(n*size))
+		}
+		return t.sink.scan(ctx, "SELECT DISTINCT *"+t.from+where, t.partition, with(starts), func(c cells) error {
+			return t.purgePartition(ctx, c.values(t.partition))
+		})
+	}
+	expired := func(n int64) error { return t.purgePartition(ctx, with(millis(n*size))) }
+	for n := first; n <= last; n += bucketsPerQuery {
+		group.Go(func() error { return sweep(new(n), min(n+bucketsPerQuery-1, last), read, expired) })
+	}
+	return group.Wait()
+}
+
+// purgeTokens purges the partitions in an inclusive range of tokens, and notes which it has reached. Ranges need the
+// default partitioner; with another one, a scan that fails starts over.
+func (t *tablePurge) purgeTokens(ctx context.Context, from, to int64, reached *int64) error {
+	where, args := "", []any(nil)
+	if from != math.MinInt64 || to != math.MaxInt64 {
+		where = " WHERE " + t.token + " >= ? AND " + t.token + " <= ?"
+		args = []any{from, to}
+	}
+	query, selectors := "SELECT *", t.selectors
+	if len(t.inPartition) > 0 {
+		query = "SELECT DISTINCT *"
+		selectors = slices.Concat(t.partition, sortedKeys(t.inPartition))
+	}
+	return t.sink.scan(ctx, query+t.from+where, append(slices.Clip(selectors), t.token), args, func(c cells) error {
+		if token := c[t.token]; token.info.Type() == gocql.TypeBigInt {
+			*reached = token.integer()
+		}
+		switch {
+		case len(t.inPartition) == 0:
+			return t.remove(ctx, c)
+		case c.matches(t.inPartition):
+			return t.purgePartition(ctx, c.values(t.partition))
+		}
+		return nil
+	})
+}
