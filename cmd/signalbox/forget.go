@@ -73,9 +73,12 @@ func forgetCommand() *cobra.Command {
 		printForgotten(a.out, done, r)
 		printRemains(a.out, done.Remains)
 		switch {
+		case done.Index != 0 && !done.Found && len(done.Databases) > 0:
+			text.Fprintf(a.out, "forgotten at log index %d: nothing matches %s in the core, but any rows that only %s "+
+				"still has are being deleted\n", done.Index, who, strings.Join(done.Databases, " or "))
 		case done.Index != 0:
 			fmt.Fprintf(a.out, "forgotten at log index %d\n", done.Index)
-		case done.Found:
+		case done.Found, len(done.Databases) > 0:
 			fmt.Fprintln(a.out, "nothing was changed (dry run)")
 		default:
 			text.Fprintf(a.out, "nothing matches %s: nothing was changed\n", who)
@@ -101,6 +104,9 @@ func (a *applying) confirmForget(ctx context.Context, r api.ForgetRequest, who s
 		what = output.Count(plan.Readings, "reading")
 	}
 	text.Fprintf(a.out, "%s will be deleted, and that can't be undone.\n", what)
+	if r.From+r.To == "" {
+		fmt.Fprintln(a.out, "That includes rows that only a database (Cassandra, PostgreSQL or HBase) still has.")
+	}
 	if !a.agreed() {
 		return errcode.Errorf(errcode.Invalid, "nothing was changed")
 	}
@@ -120,6 +126,9 @@ func printForgotten(w io.Writer, f *catalog.Forgotten, r api.ForgetRequest) {
 	}
 	for _, table := range slices.Sorted(maps.Keys(f.Rows)) {
 		text.Fprintf(t, "- %s\t%s\n", table, output.Count(f.Rows[table], "row"))
+	}
+	for _, sink := range f.Databases {
+		text.Fprintf(t, "- sink %s\talso the rows that only this database still has\n", sink)
 	}
 	for _, table := range f.Recomputed {
 		text.Fprintf(t, "~ %s\trecomputed without %s\n", table, what)

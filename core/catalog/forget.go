@@ -15,6 +15,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
+	"signalbox/sinks"
 )
 
 // ForgetRequest selects readings of a stream: by the values of columns, by a range of event time, or by both.
@@ -30,7 +31,7 @@ type Forgotten struct {
 	Stream   string            `json:"stream"`
 	Key      map[string]string `json:"key"`
 	Index    uint64            `json:"index"`  // of the tombstone; 0 if nothing was changed
-	Found    bool              `json:"found"`  // false: nothing matches the key
+	Found    bool              `json:"found"`  // false: nothing in the core matches the key
 	Tables   []string          `json:"tables"` // that read the stream
 	Readings int               `json:"readings"`
 	Rows     map[string]int    `json:"rows"` // deleted by key, for each table that has any
@@ -44,6 +45,8 @@ type Forgotten struct {
 	Edited   []string  `json:"edited,omitempty"`
 	Remains  []Place   `json:"remains"`
 	Estimate *Estimate `json:"estimate,omitempty"`
+	// Databases are the sinks that are searched for older rows of the device, even if the core has none.
+	Databases []string `json:"databases,omitempty"`
 }
 
 // Kept is a table whose rows still include a forgotten device, because history cannot recompute them.
@@ -75,15 +78,23 @@ func (c *Catalog) ForgetReadings(ctx context.Context, r ForgetRequest) (out Forg
 	if err != nil {
 		return out, err
 	}
-	if out, err = c.planForget(ctx, &command); err != nil || !out.Found || r.DryRun {
+	if out, err = c.planForget(ctx, &command); err != nil || r.DryRun {
 		return out, err
+	}
+	if !out.Found && len(out.Databases) == 0 {
+		return out, nil
 	}
 	if !engine.FeatureJobs.At(c.Level()) && len(out.Kept) > 0 {
 		return out, c.needs(out.Kept[0].Table+" is older than history, so forget", engine.FeatureJobs)
 	}
-	report, err := c.recompute(ctx, command, func(*engine.Plan) ([]string, error) { return c.toRecompute(&command), nil })
+	report, err := c.recompute(ctx, command, func(*engine.Plan) ([]string, error) {
+		if !out.Found {
+			return nil, nil
+		}
+		return c.toRecompute(&command), nil
+	})
 	out.Index = report.Index
-	if report.Actions != nil {
+	if report.Actions != nil && out.Found {
 		out.note(report.Actions)
 	}
 	return out, err
@@ -184,6 +195,11 @@ func (c *Catalog) countByKey(ctx context.Context, out *Forgotten) error {
 		})
 		if n := max(stored, found.Rows[i]); n > 0 {
 			out.Rows[found.Tables[i].Name] = n
+		}
+	}
+	for _, s := range c.Sinks { // also one that no longer takes these tables
+		if _, purges := s.(sinks.Purger); purges && len(found.Tables) > 0 && engine.FeatureJobs.At(c.Level()) {
+			out.Databases = append(out.Databases, s.Name())
 		}
 	}
 	out.Alerts = found.Alerts
