@@ -19,6 +19,10 @@ func (n *Node) purgers(p *parts) (workers []*purge.Worker) {
 		w := &purge.Worker{Name: sink.Name(), Sink: purger, State: p.machine,
 			Path:    filepath.Join(n.cfg.DataDir, "purged-"+sink.Name()+".json"),
 			Current: func() bool { return p.members.Current() == nil },
+			Rewound: func() uint64 {
+				_, at := p.machine.Outbox().Stamp(sink.Name())
+				return at
+			},
 			Delivered: func(index uint64) bool {
 				return slices.ContainsFunc(p.delivery.Status(), func(s deliver.Status) bool {
 					return s.Name == sink.Name() && s.Active && (s.UpTo >= index || s.Lag == 0)

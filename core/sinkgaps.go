@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"signalbox/core/deliver"
 	"signalbox/core/members"
@@ -78,6 +79,15 @@ func (n *Node) gapNotices(p *parts, gaps []deliver.Gap) (notices []string) {
 		name := outbox.SinkName(g.Sink)
 		text := fmt.Sprintf("The %s sink has a gap: %s.", g.Sink, g)
 		switch _, here := p.delivery.Sink(name); {
+		case g.Cause == deliver.CauseEmptied:
+			notices = append(notices, fmt.Sprintf("The database of the %s sink was emptied or replaced, and has only "+
+				"the results since. To send it the stored ones, run: signalbox sinks sync %[1]s. "+
+				"To do without: signalbox sinks dismiss %[1]s", name))
+		case len(g.Tables) > 0:
+			notices = append(notices, fmt.Sprintf("The %s sink has only the results since it was added for %s. "+
+				"To send it the stored ones, run: signalbox sinks sync %[1]s --table %[3]s. "+
+				"To do without: signalbox sinks dismiss %[1]s",
+				name, strings.Join(g.Tables, ", "), strings.Join(g.Tables, " --table ")))
 		case g.Cause == deliver.CauseNewSink:
 			notices = append(notices, fmt.Sprintf("The %s sink has only the results since it was added. "+
 				"To send it the stored ones, run: signalbox sinks sync %[1]s. "+

@@ -65,7 +65,7 @@ func (c *Catalog) SyncSink(ctx context.Context, r SyncRequest) error {
 		}
 		step.Sync = append(step.Sync, alertSpan(period))
 		if period == (engine.Period{}) {
-			step.Dismiss = []outbox.GapKind{outbox.NewSink}
+			step.Dismiss = []outbox.GapKind{outbox.NewSink, outbox.Emptied, outbox.NewTables}
 		}
 	}
 	for _, name := range names {
@@ -112,9 +112,10 @@ func (c *Catalog) DismissSink(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	step := fsm.GapStep{Sink: name, Dismiss: []outbox.GapKind{outbox.NewSink, outbox.Requested}, DismissLost: true}
+	step := fsm.GapStep{Sink: name, DismissLost: true,
+		Dismiss: []outbox.GapKind{outbox.NewSink, outbox.Emptied, outbox.Requested}}
 	if !deliver.Resends(sink, c.Sinks) {
-		step.Dismiss = append(step.Dismiss, outbox.Overflow)
+		step.Dismiss = append(step.Dismiss, outbox.Overflow, outbox.Deferred, outbox.Rewound)
 	}
 	_, err = c.Do(ctx, "sinks dismiss", name, "", fsm.GapItem(step))
 	return err

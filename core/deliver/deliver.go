@@ -11,6 +11,7 @@ package deliver
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -101,6 +102,7 @@ type Delivery struct {
 	mu      sync.Mutex
 	acks    map[string]uint64
 	refused []fsm.SinkRefusal
+	reports map[string]outbox.Report // by sink
 	dirty   chan struct{}
 	alerted chan struct{} // alerts were delivered by a leader-scope sink
 }
@@ -111,6 +113,7 @@ func New(opts Options) *Delivery {
 		opts.Notice = func(string) {}
 	}
 	d := &Delivery{opts: opts, acks: map[string]uint64{}, dirty: make(chan struct{}, 1), alerted: make(chan struct{}, 1)}
+	d.reports = map[string]outbox.Report{}
 	for _, s := range opts.Sinks {
 		scope := "leader"
 		if s.Scope() == sinks.EveryNode {
@@ -129,6 +132,9 @@ func (d *Delivery) Run(ctx context.Context) {
 		wg.Go(func() { w.run(ctx) })
 	}
 	wg.Go(func() { d.replicate(ctx) })
+	if _, ok := d.opts.Source.(Catalog); ok {
+		wg.Go(func() { WhileLeading(ctx, d.opts.Leadership, d.announcePolicy) })
+	}
 	wg.Wait()
 	// The last cursors are replicated now, or the next leader would deliver the same again.
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), AckEvery)
@@ -196,6 +202,10 @@ func (d *Delivery) flush(ctx context.Context) {
 	}
 	d.refused = nil
 	clear(d.acks)
+	for _, sink := range slices.Sorted(maps.Keys(d.reports)) {
+		a.Reports = append(a.Reports, d.reports[sink])
+	}
+	clear(d.reports)
 	d.mu.Unlock()
 	if len(a.Cursors) == 0 && len(a.Refused) == 0 {
 		return
@@ -204,6 +214,9 @@ func (d *Delivery) flush(ctx context.Context) {
 	if _, err := d.opts.Submit.Submit(ctx, fsm.SinkAckItem(a)); err != nil && ctx.Err() == nil {
 		for _, c := range a.Cursors { // acknowledged twice is better than never
 			d.ack(c.Name, c.UpTo, nil)
+		}
+		for _, r := range a.Reports {
+			d.report(r)
 		}
 		d.mu.Lock()
 		d.refused = append(a.Refused, d.refused...)

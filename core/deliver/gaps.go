@@ -17,9 +17,14 @@ const (
 	CauseOverflow = "overflow"
 	CauseSync     = "sync"
 	CauseNewSink  = "new sink"
+	CauseJob      = "job"
+	CauseRestored = "restored"
+	CauseEmptied  = "emptied"
 )
 
-var causes = [...]string{outbox.Overflow: CauseOverflow, outbox.Requested: CauseSync, outbox.NewSink: CauseNewSink}
+var causes = [...]string{outbox.Overflow: CauseOverflow, outbox.Requested: CauseSync, outbox.NewSink: CauseNewSink,
+	outbox.Deferred: CauseJob, outbox.Rewound: CauseRestored, outbox.Emptied: CauseEmptied,
+	outbox.NewTables: CauseNewSink}
 
 // Gap is output that a sink lacks, for operators.
 type Gap struct {
@@ -34,7 +39,17 @@ type Gap struct {
 	Resent    uint64   `json:"resent_rows"`
 	Lost      []string `json:"lost,omitempty"`  // tables with changes that cannot be resent
 	Error     string   `json:"error,omitempty"` // of the last attempt, on the leader
+	// Tables limits CauseNewSink to the tables that were added to the sink.
+	Tables []string `json:"tables,omitempty"`
 }
+
+// IsFault reports a gap that raises the alert SinkGap.
+func (g Gap) IsFault() bool {
+	return g.Cause == CauseOverflow || g.Cause == CauseRestored || g.Cause == CauseJob && len(g.Lost) > 0
+}
+
+// awaitsSync reports a gap that is filled only on request.
+func (g Gap) awaitsSync() bool { return g.Cause == CauseNewSink || g.Cause == CauseEmptied }
 
 func timeText(us int64) string { return time.UnixMicro(us).UTC().Format(time.RFC3339) }
 
@@ -44,16 +59,22 @@ func (d *Delivery) Gaps() (out []Gap) {
 	_, tables := ob.Tables()
 	for _, g := range ob.Gaps() {
 		x := Gap{ID: g.ID, Sink: g.Sink, Cause: causes[g.Kind], Resent: g.Resent}
-		if g.Kind == outbox.Overflow {
+		if g.Kind != outbox.Requested && !x.awaitsSync() {
 			x.From, x.To = timeText(g.Since), timeText(g.Until)
 		}
 		sink, known := d.Sink(outbox.SinkName(g.Sink))
 		resends := !known && g.Sink == outbox.SinkName(g.Sink) || known && Resends(sink, d.opts.Sinks)
 		skipped := func(table string) bool { return known && !sinks.Takes(sink, table) }
 		x.Lost = slices.DeleteFunc(g.Lost, skipped)
+		if g.Kind == outbox.NewTables {
+			x.Tables, x.Lost = x.Lost, nil
+			resends = resends && len(x.Tables) > 0
+		}
 		for _, s := range g.Spans {
 			switch {
 			case skipped(s.Table), !resends && slices.Contains(x.Lost, s.Table):
+			case !resends && s.Table == sinks.Alerts:
+				x.Lost = append(x.Lost, "alerts")
 			case !resends:
 				x.Lost = append(x.Lost, s.Table)
 			case s.Table == sinks.Alerts:
@@ -74,7 +95,7 @@ func (d *Delivery) Gaps() (out []Gap) {
 				}
 			})
 		}
-		if len(x.Resending)+len(x.Lost) > 0 || g.Kind == outbox.NewSink && known && resends {
+		if len(x.Resending)+len(x.Lost) > 0 || x.awaitsSync() && known && resends {
 			out = append(out, x)
 		}
 	}
@@ -86,7 +107,16 @@ func (g Gap) String() string {
 	var parts []string
 	switch g.Cause {
 	case CauseNewSink:
+		if len(g.Tables) > 0 {
+			return "it has only the results since it was added for " + ddl.Few(g.Tables, 10)
+		}
 		return "it has only the results since it was added"
+	case CauseEmptied:
+		return "its database was emptied or replaced; signalbox sinks sync fills it"
+	case CauseJob:
+		parts = append(parts, "a job has gone on without it")
+	case CauseRestored:
+		parts = append(parts, fmt.Sprintf("the database has lost its writes of %s to %s", g.From, g.To))
 	case CauseOverflow:
 		parts = append(parts, fmt.Sprintf("the outbox dropped its results of %s to %s", g.From, g.To))
 	}
@@ -100,6 +130,9 @@ func (g Gap) String() string {
 	if len(g.Lost) > 0 {
 		parts = append(parts, "changes of "+ddl.Few(g.Lost, 10)+" cannot be resent")
 	}
+	if len(g.Lost) > 0 && g.Cause == CauseRestored {
+		parts = append(parts, "rows that were deleted there may be back")
+	}
 	if g.Error != "" {
 		parts = append(parts, "retrying after: "+g.Error)
 	}
@@ -109,7 +142,7 @@ func (g Gap) String() string {
 // reportGaps adds a sink's gaps to its status.
 func reportGaps(s *Status, gaps []Gap) {
 	for _, g := range gaps {
-		if outbox.SinkName(g.Sink) != s.Name || g.Cause == CauseNewSink {
+		if outbox.SinkName(g.Sink) != s.Name || g.awaitsSync() {
 			continue
 		}
 		where := ""
@@ -117,7 +150,7 @@ func reportGaps(s *Status, gaps []Gap) {
 			where = "on " + node + ", "
 		}
 		s.Missing = strings.Trim(s.Missing+"; "+where+g.String(), "; ")
-		if g.Cause == CauseOverflow {
+		if g.IsFault() {
 			tables := slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.Resending, g.Lost))))
 			text := fmt.Sprintf("%s%s of %s to %s", where, ddl.Few(tables, 10), g.From, g.To)
 			s.Gap = strings.Trim(s.Gap+"; "+text, "; ")
@@ -131,4 +164,9 @@ func (w *worker) hasReplicatedGaps(ob *outbox.Outbox) bool {
 		return ob.TracksGaps()
 	}
 	return slices.ContainsFunc(ob.Gaps(), func(g outbox.Gap) bool { return g.Sink == w.cursor })
+}
+
+// onlyDeferred reports that the rows after an entry have left the outbox because a job went on, not by an overflow.
+func (w *worker) onlyDeferred(after uint64) bool {
+	return sinks.CanReorder(w.sink) && w.outbox.HasPolicy() && !w.hasOverflow(after)
 }

@@ -49,11 +49,24 @@ func (w *worker) isDatabase() bool {
 func (w *worker) readBytes() int {
 	switch {
 	case !w.isDatabase():
-		return ReadBytes
+		return ReadBytes >> w.halvings
 	case w.revising && w.outbox.MaxBytes() >= commitShare*revisionBytes:
 		return revisionBytes
 	}
 	return commitBytes
+}
+
+// maxHalvings of ReadBytes, for a slow link.
+const maxHalvings = 5
+
+// fitTimeout keeps the writes to a remote database well within WriteTimeout, or a slow link would never finish one.
+func (w *worker) fitTimeout(took time.Duration, err error) {
+	switch {
+	case took > WriteTimeout/2 && sinks.CanReorder(w.sink):
+		w.halvings = min(w.halvings+2, maxHalvings)
+	case took < WriteTimeout/8 && err == nil:
+		w.halvings = max(w.halvings-1, 0)
+	}
 }
 
 // mostlyRevisions reports whether three in four rows replace an earlier revision.

@@ -147,6 +147,7 @@ func (w *worker) catchUp(ctx context.Context, ob *outbox.Outbox, table string, h
 		}
 	})
 	if upTo < w.upTo() {
+		w.rejoin(ob, table, h)
 		return nil
 	}
 	outcome := "dropped while it failed; its waiting rows were discarded and counted as refused"
@@ -169,7 +170,8 @@ func (w *worker) catchUp(ctx context.Context, ob *outbox.Outbox, table string, h
 func (w *worker) readHeld(ob *outbox.Outbox, table string, h *heldTable) ([]sinks.Batch, uint64, error) {
 	for {
 		trimmed := ob.Stats().Trimmed
-		if gone := min(trimmed, w.upTo()); gone > h.upTo && table != sinks.Alerts { // alerts are never dropped
+		gone := min(trimmed, w.upTo())
+		if gone > h.upTo && table != sinks.Alerts && !w.onlyDeferred(h.upTo) { // alerts are never dropped
 			gap := fmt.Sprintf("table %s lacks results up to log entry %d: the outbox was full", table, gone)
 			replicated := w.hasReplicatedGaps(ob) // then its deletions are still there
 			w.set(func(s *Status) {

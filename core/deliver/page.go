@@ -10,18 +10,21 @@ import (
 	"signalbox/core/outbox"
 	"signalbox/engine"
 	"signalbox/engine/alert"
-	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/sinks"
 )
 
-// pageRows is how many stored rows are read at a time. Rows of one event time stay together, so a page may have more.
-const pageRows = 8192
+// How many stored rows are read at a time. A compressed partition is read whole.
+const (
+	pageRows    = 8192
+	maxPageRows = 1 << 16
+	pageWrites  = 8 // between those bounds, a page fills so many writes
+)
 
 // page is the beginning of a span, as results.db has it.
 type page struct {
 	gap     outbox.Gap
-	span    outbox.Span // its To is lowered to the end of the page
+	span    outbox.Span
 	table   sinks.Table
 	expired int64 // the sink no longer has the rows that were written before this log time
 
@@ -30,6 +33,31 @@ type page struct {
 
 	rows   engine.Changes // with sinks.StoredColumns more columns
 	alerts []alert.Transition
+
+	limit int  // rows to ask a sinks.RowPager for; 0 = the cluster cannot record its positions yet
+	more  bool // the span goes on at next
+	next  sinks.PageEnd
+}
+
+// endAt ends the page at a place in its span.
+func (p *page) endAt(place int64) {
+	if place < p.span.To {
+		p.span.To = place
+		p.more = true
+		p.next.Time = place + 1
+	}
+}
+
+// slice returns the end and the size of the rows from an ordinal on that fill a write.
+func (p *page) slice(from, limit int) (to, bytes int) {
+	for to = from; to < p.len() && bytes < limit; to++ {
+		if p.alerts != nil {
+			bytes += alertBytes
+		} else {
+			bytes += rowBytes(p.rows.Rows.Cols[:len(p.table.Schema.Fields)], to)
+		}
+	}
+	return to, bytes
 }
 
 func (p *page) len() int { return len(p.rows.IDs) + len(p.alerts) }
@@ -50,8 +78,11 @@ func (p *page) place(rows engine.Changes, time, i int) int64 {
 	return rows.Rows.Cols[time].I64[i]
 }
 
-// readRows fills the page. A table without a time is scanned whole, and the page keeps the least ids.
+// readRows fills the page. Without a pager it keeps the rows with the least places, for which a table without a time
+// is scanned whole.
 func (p *page) readRows(ctx context.Context, db sinks.RowStore) error {
+	pager, pages := db.(sinks.RowPager)
+	pages = pages && p.limit > 0
 	time := outbox.TimeOrdinal(&p.table)
 	schema := &column.Schema{Name: p.table.Name, Time: -1, Fields: slices.Concat(p.table.Schema.Fields,
 		slices.Repeat([]column.Field{{Type: column.Of(column.BigInt)}}, sinks.StoredColumns))}
@@ -70,26 +101,37 @@ func (p *page) readRows(ctx context.Context, db sinks.RowStore) error {
 		rows := engine.Changes{Rows: &column.Batch{Schema: schema, Cols: part.Cols, Len: part.Len}, IDs: ids,
 			Revisions: make([]uint32, part.Len), Deleted: make([]bool, part.Len)}
 		p.rows.Append(inPage(rows))
+		if pages {
+			return true
+		}
 		if len(p.rows.IDs) > pageRows {
 			places := make([]int64, len(p.rows.IDs))
 			for i := range places {
 				places[i] = p.place(p.rows, time, i)
 			}
 			slices.Sort(places)
-			p.span.To = places[pageRows-1]
+			p.endAt(places[pageRows-1])
 			kept := inPage(p.rows)
 			p.rows = engine.Changes{}
 			p.rows.Append(kept)
 		}
 		return time < 0 || part.Len == 0 || !isPast(p.place(rows, time, part.Len-1), p.span.To)
 	}
-	return ask.Read(func(ask engine.Past) error { return db.StoredRows(ask, p.gap.After) })
+	return ask.Read(func(ask engine.Past) (err error) {
+		if !pages {
+			return db.StoredRows(ask, p.gap.After)
+		}
+		p.next, err = pager.StoredPage(ask, p.gap.After, p.span.Position, p.limit)
+		p.more = p.next.Position != ""
+		return err
+	})
 }
+
+const year10000 = 253_402_300_800_000_000 // µs
 
 // isPast reports that no row with a time up to end can follow one with this time. SQLite orders times as text, so
 // those after the year 9999 come first.
 func isPast(time, end int64) bool {
-	const year10000 = 253_402_300_800_000_000
 	return time > end && time < year10000
 }
 
@@ -97,7 +139,7 @@ func (p *page) readAlerts(ctx context.Context, db sinks.AlertHistorian) error {
 	return db.AlertHistory(alert.HistoryQuery{AsOf: p.gap.UpTo, From: p.span.From, To: p.span.To, Interrupt: ctx.Err,
 		Use: func(t *alert.Transition) bool {
 			if n := len(p.alerts); n >= pageRows && t.At > p.alerts[n-1].At {
-				p.span.To = p.alerts[n-1].At
+				p.endAt(p.alerts[n-1].At)
 				return false
 			}
 			p.alerts = append(p.alerts, *t)
@@ -108,7 +150,11 @@ func (p *page) readAlerts(ctx context.Context, db sinks.AlertHistorian) error {
 // rowBatches returns some rows of the page that have not changed, with one batch for each log index.
 func (p *page) rowBatches(from, to int, changed map[engine.RowID]bool, now int64) (out []sinks.Batch) {
 	width, time := len(p.table.Schema.Fields), outbox.TimeOrdinal(&p.table)
-	picked := slices.DeleteFunc(batch.AppendOrdinals(nil, to)[from:], func(i int32) bool {
+	picked := make([]int32, to-from)
+	for i := range picked {
+		picked[i] = int32(from + i)
+	}
+	picked = slices.DeleteFunc(picked, func(i int32) bool {
 		written := int64(math.MaxInt64)
 		if time >= 0 && !p.rows.Rows.Cols[time].IsNull(int(i)) {
 			written = p.rows.Rows.Cols[time].I64[i]
@@ -144,7 +190,8 @@ func (p *page) rowBatches(from, to int, changed map[engine.RowID]bool, now int64
 	return out
 }
 
-// alertBatches returns some transitions of the page. One becomes its alert's state only if the core shows it.
+// alertBatches returns some transitions of the page. One becomes its alert's state only if the core shows it, or if
+// it ended an alert that a restored database may still show as active.
 func (p *page) alertBatches(from, to int, states []alert.Active, now int64) (out []sinks.Batch) {
 	newest := map[string]*alert.Active{}
 	for i := range states {
@@ -152,7 +199,11 @@ func (p *page) alertBatches(from, to int, states []alert.Active, now int64) (out
 	}
 	for i, t := range p.alerts[from:to] {
 		b := sinks.Batch{Index: p.gap.UpTo, Time: now, Alerts: p.alerts[from+i:][:1], Resent: true}
-		if a := newest[t.ID]; a == nil || a.Seq != t.Seq || a.Episode != t.Episode || t.Historical {
+		a := newest[t.ID]
+		shown := a != nil && a.Seq == t.Seq && a.Episode == t.Episode
+		ends := t.To == alert.Resolved || t.To == alert.Inactive
+		lostEnd := a == nil && ends && p.gap.Kind == outbox.Rewound && t.At >= p.gap.Since
+		if !shown && !lostEnd || t.Historical {
 			b.HistoryOnly = true
 			b.Time = min(now, t.At) // so that the original wins where the sink has it
 		}

@@ -22,12 +22,7 @@ import (
 // then on are taken out of it. So each row that is written is the newest as of the sink's position, and it gets the log
 // time of that position: it replaces what is older, and yields to all that follows. Nothing here deletes.
 
-const (
-	resendFor  = 500 * time.Millisecond // one write should take about this long, since live rows wait for it
-	firstSlice = 256                    // rows of the first write
-	leastSlice = 16
-	storedPoll = 5 * time.Millisecond
-)
+const storedPoll = 5 * time.Millisecond
 
 // resending is a page on its way. It is void when the gap, the definitions or the outbox change, or its table is held.
 type resending struct {
@@ -55,10 +50,17 @@ func (d *Delivery) database() *worker {
 
 // Resends reports whether this node can fill the gaps of a sink.
 func Resends(sink sinks.Sink, all []sinks.Sink) bool {
-	return sinks.CanResend(sink) && slices.ContainsFunc(all, func(s sinks.Sink) bool {
-		_, ok := s.(sinks.RowStore)
-		return ok
-	})
+	return sinks.CanResend(sink) && rowStore(all) != nil
+}
+
+// rowStore returns results.db, or nil.
+func rowStore(all []sinks.Sink) sinks.Sink {
+	for _, s := range all {
+		if _, ok := s.(sinks.RowStore); ok {
+			return s
+		}
+	}
+	return nil
 }
 
 // observe notes live output before it is written.
@@ -105,7 +107,8 @@ func (w *worker) resend(ctx context.Context, ob *outbox.Outbox) (more bool) {
 	}
 	gap, span, found := w.nextSpan(ob)
 	definitions, _ := ob.Tables()
-	progress := outbox.Progress{Gap: gap.ID, Version: gap.Version, Table: span.Table, Next: span.From, Done: true}
+	progress := outbox.Progress{Gap: gap.ID, Version: gap.Version, Table: span.Table, Next: span.From,
+		Position: span.Position, Done: true}
 	if r := w.resending; r != nil && (!found || r.progress != progress || r.definitions != definitions) {
 		w.stopResending()
 	}
@@ -121,15 +124,25 @@ func (w *worker) resend(ctx context.Context, ob *outbox.Outbox) (more bool) {
 	default:
 		select {
 		case <-w.resending.read:
-			err = w.writePage(ctx, ob, span)
+			err = w.writePage(ctx, ob)
 		default:
 			return false
 		}
 	}
-	if err != nil {
+	if err != nil && !w.keepsPage(err) {
+		w.stopResending()
 		w.failedSpans = append(w.failedSpans, span.Table)
 	}
 	return w.noteResend(err)
+}
+
+// pageAttempts is how many writes of a page may fail in a row before other tables get their turn.
+const pageAttempts = 3
+
+// keepsPage reports whether a page goes on after an error. Over a flaky link, a large one might otherwise never end.
+func (w *worker) keepsPage(err error) bool {
+	_, ofTable := sinks.FailedTable(err)
+	return w.resending != nil && w.resending.err == nil && !ofTable && w.resendFailures < pageAttempts
 }
 
 // noteResend postpones resending after an error, and reports whether it goes on. Live output does not wait for that.
@@ -138,7 +151,6 @@ func (w *worker) noteResend(err error) bool {
 	if err == nil {
 		w.resendFailures = 0
 	} else {
-		w.stopResending()
 		w.resendFailures++
 		w.resendAt = time.Now().Add(w.backoff(w.resendFailures))
 		text = err.Error()
@@ -182,6 +194,9 @@ func (w *worker) beginPage(ctx context.Context, ob *outbox.Outbox, r *resending)
 	}
 	if w.d.opts.Lives != nil {
 		r.lives, _, _ = w.d.opts.Lives(0)
+	}
+	if ob.HasPolicy() {
+		r.limit = max(w.pageRows, pageRows)
 	}
 	r.restores = ob.Restores()
 	r.changed = map[engine.RowID]bool{}
@@ -230,50 +245,56 @@ func (w *worker) hasMirrored(version uint64) (done bool) {
 }
 
 // writePage writes the next slice of the page, and replicates the progress after the last.
-func (w *worker) writePage(ctx context.Context, ob *outbox.Outbox, span outbox.Span) error {
+func (w *worker) writePage(ctx context.Context, ob *outbox.Outbox) error {
 	r := w.resending
 	if r.err != nil {
 		return r.err
 	}
 	if r.written < r.len() {
-		return w.writeSlice(ctx, r)
+		if err := w.writeSlice(ctx, r); err != nil || r.written < r.len() || w.resending != r {
+			return err
+		}
 	}
 	progress := r.progress
 	progress.Rows = r.rowsSent
-	progress.Lost = r.gap.Kind == outbox.Overflow && w.isIncomplete(ob, &r.page)
-	if r.span.To < span.To {
-		progress.Done = false
-		progress.Next = r.span.To + 1
-	}
+	progress.Stamp = w.stamps.expected.Time
+	progress.Lost = r.gap.Kind != outbox.Requested && r.span.Table != sinks.Alerts && w.isIncomplete(ob, &r.page)
+	progress.Done = !r.more
+	progress.Next = r.next.Time
+	progress.Position = r.next.Position
 	w.stopResending()
 	return w.advance(ctx, progress)
 }
 
 func (w *worker) writeSlice(ctx context.Context, r *resending) error {
-	if w.slice == 0 {
-		w.slice = firstSlice
-	}
 	var batches []sinks.Batch
-	to := min(r.written+w.slice, r.len())
+	to, bytes := r.slice(r.written, w.size.limit())
 	if r.span.Table != sinks.Alerts {
 		batches = r.rowBatches(r.written, to, r.changed, w.logTime)
 	} else {
 		batches = r.alertBatches(r.written, to, w.alertStates(), w.logTime)
 	}
-	began, cursor := time.Now(), w.complete(w.upTo(), nil)
-	refused, err := w.try(ctx, batches, cursor)
-	switch took := time.Since(began); {
-	case took > 2*resendFor:
-		w.slice = max(w.slice/2, leastSlice)
-	case took < resendFor/2 && to-r.written == w.slice && err == nil:
-		w.slice = min(2*w.slice, pageRows)
-	}
+	perRow := bytes / (to - r.written)
+	began := time.Now()
+	sent, err := w.writeAside(ctx, batches)
+	w.size.adjust(int(sent)*perRow, time.Since(began), err)
 	if err != nil {
 		return err
 	}
-	sent := countRows(batches) - uint64(len(refused))
+	w.pageRows = min(pageWrites*w.size.bytes/perRow, maxPageRows)
 	r.written = to
 	r.rowsSent += sent
+	return nil
+}
+
+// writeAside writes resent or early batches, which leave the cursor where it is.
+func (w *worker) writeAside(ctx context.Context, batches []sinks.Batch) (sent uint64, err error) {
+	cursor := w.complete(w.upTo(), nil)
+	refused, err := w.try(ctx, batches, cursor)
+	if err != nil {
+		return 0, err
+	}
+	sent = countRows(batches) - uint64(len(refused))
 	w.set(func(s *Status) {
 		s.Rows += sent
 		s.Refused += uint64(len(refused))
@@ -281,7 +302,7 @@ func (w *worker) writeSlice(ctx context.Context, r *resending) error {
 	if len(refused) > 0 {
 		w.d.ack(w.cursor, cursor, refused)
 	}
-	return nil
+	return sent, nil
 }
 
 func (w *worker) alertStates() []alert.Active {
@@ -296,10 +317,7 @@ func (w *worker) alertStates() []alert.Active {
 func (w *worker) isIncomplete(ob *outbox.Outbox, p *page) (lacks bool) {
 	db := w.d.database()
 	db.set(func(s *Status) { lacks = s.Missing != "" || s.gap != "" })
-	if follower, ok := db.sink.(sinks.Follower); ok {
-		_, together := follower.Change(ob.Definition(p.span), p.table)
-		lacks = lacks || !together
-	}
+	lacks = lacks || !staysTogether(db.sink, ob.Definition(p.span), p.table)
 	oldest := p.span.From
 	if outbox.TimeOrdinal(&p.table) < 0 || oldest == math.MinInt64 {
 		oldest = p.gap.Since
@@ -309,8 +327,14 @@ func (w *worker) isIncomplete(ob *outbox.Outbox, p *page) (lacks bool) {
 }
 
 func (w *worker) advance(ctx context.Context, p outbox.Progress) error {
+	w.stamps.owed = true // the next report may say that the gap is closed
+	return w.submit(ctx, fsm.GapStep{Progress: p})
+}
+
+func (w *worker) submit(ctx context.Context, step fsm.GapStep) error {
+	step.Sink = w.cursor
 	ctx, cancel := context.WithTimeout(ctx, AckEvery*5)
 	defer cancel()
-	_, err := w.d.opts.Submit.Submit(ctx, fsm.GapItem(fsm.GapStep{Sink: w.cursor, Progress: p}))
+	_, err := w.d.opts.Submit.Submit(ctx, fsm.GapItem(step))
 	return err
 }

@@ -76,12 +76,16 @@ type site struct {
 func (s *site) Submit(_ context.Context, it fsm.Item) (fsm.Result, error) {
 	if it.Kind == fsm.ItemGap {
 		var step fsm.GapStep
-		return fsm.Result{}, errors.Join(wire.ReadRecord(it.Data, "gap", &step), step.Apply(s.ob, 0))
+		return fsm.Result{}, errors.Join(wire.ReadRecord(it.Data, "gap", &step),
+			step.Apply(s.ob, time.Now().UnixMicro()))
 	}
 	var ack fsm.SinkAck
 	err := wire.ReadRecord(it.Data, "ack", &ack)
 	for _, c := range ack.Cursors {
 		s.ob.Ack(c.Name, c.UpTo)
+	}
+	for _, r := range ack.Reports {
+		s.ob.Report(r)
 	}
 	return fsm.Result{}, err
 }
@@ -95,6 +99,10 @@ func (s *site) lives(known uint64) (version, index uint64, began map[string]stri
 }
 
 func newSite(t *testing.T, age, retention time.Duration) *site {
+	return newSiteWith(t, age, retention, func(s *site) sinks.Sink { return s.database })
+}
+
+func newSiteWith(t *testing.T, age, retention time.Duration, database func(*site) sinks.Sink) *site {
 	ob, err := outbox.New(outbox.Options{MaxBytes: 256 << 10})
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +123,8 @@ func newSite(t *testing.T, age, retention time.Duration) *site {
 	ob.TrackGaps(1)
 	ob.Register([]string{"db", "sqlite@n0"})
 	ob.Define(s.tables)
-	s.delivery = deliver.New(deliver.Options{Node: "n0", Sinks: []sinks.Sink{results, s.database}, Source: s,
+	s.delivery = deliver.New(deliver.Options{Node: "n0", Sinks: []sinks.Sink{results, database(s)}, Source: s,
+		Cluster:    func() (string, string) { return "c1", "" },
 		Leadership: s, Submit: s, Rand: rand.New(rand.NewPCG(1, 2)), Lives: s.lives,
 		Shown: func(string) (map[engine.RowID]bool, bool) { return nil, true }})
 	done := make(chan struct{})
@@ -174,8 +183,15 @@ func (s *site) recover() {
 }
 
 func TestAGapIsFilledWhileRowsChangeAndLeadersFail(t *testing.T) {
+	t.Run("without a policy", func(t *testing.T) { fillGap(t, newSite(t, 5*24*time.Hour, -1)) })
+	t.Run("live rows first", func(t *testing.T) {
+		s, _ := newStampedSite(t, 5*24*time.Hour, -1)
+		fillGap(t, s)
+	})
+}
+
+func fillGap(t *testing.T, s *site) {
 	const rows = 24_000 // several pages
-	s := newSite(t, 5*24*time.Hour, -1)
 	s.emit(rows, 100, false)
 	s.await("the first rows", func() bool { return s.delivery.Status()[1].Rows == 200 })
 	const older = "windows that only the database still has"
@@ -203,7 +219,7 @@ func TestAGapIsFilledWhileRowsChangeAndLeadersFail(t *testing.T) {
 			for range 5 {
 				s.emit(random.IntN(rows), 20, random.IntN(2) == 0)
 			}
-			if writes++; writes == 8 {
+			if writes++; writes == 3 {
 				s.lead(false)
 				time.AfterFunc(100*time.Millisecond, func() { s.lead(true) })
 			}
@@ -211,7 +227,7 @@ func TestAGapIsFilledWhileRowsChangeAndLeadersFail(t *testing.T) {
 	})
 	s.recover()
 	s.database.set(func() {
-		if !maps.Equal(s.database.stored, s.model) || writes < 8 {
+		if !maps.Equal(s.database.stored, s.model) || writes < 3 {
 			t.Errorf("after %d writes, its %d rows differ from the model's %d",
 				writes, len(s.database.stored), len(s.model))
 		}

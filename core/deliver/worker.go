@@ -38,10 +38,19 @@ type worker struct {
 
 	logTime        int64 // up to which all tables that are not held are written, µs; 0 = not known
 	resending      *resending
-	slice          int       // rows of the next resent write
+	size           writeSize
+	pageRows       int       // of the next page, if that is more than the constant
 	resendAt       time.Time // not before then
 	resendFailures int
 	failedSpans    []string // by table
+
+	live        *liveFirst // nil = all output goes in order
+	stamps      stamping
+	reachable   bool   // the sink has answered since the last failure
+	interrupted bool   // it has failed since deferBacklog last looked
+	wrote       bool   // this step has stored something
+	halvings    int    // see fitTimeout
+	hurried     uint64 // the cursor when hurryShare last applied
 
 	revising bool          // the last write had mostlyRevisions
 	repaid   time.Time     // when the whole burst of commits is available again
@@ -114,6 +123,7 @@ func (w *worker) drain(ctx context.Context) {
 	w.hasAll()
 	defer w.stopResending()
 	for ctx.Err() == nil {
+		w.wrote = false
 		err := w.step(ctx)
 		w.watch(ctx, err)
 		if err == nil {
@@ -127,6 +137,8 @@ func (w *worker) drain(ctx context.Context) {
 			w.outbox = nil
 		}
 		failures++
+		w.reachable = false
+		w.interrupted = true
 		w.set(func(s *Status) { s.Retries++; s.LastError = err.Error() })
 		if !Pause(ctx, w.backoff(failures)) {
 			return
@@ -138,6 +150,10 @@ func (w *worker) drain(ctx context.Context) {
 func (w *worker) watch(ctx context.Context, err error) {
 	switch {
 	case ctx.Err() != nil:
+	case err == nil && !w.wrote: // skipping rows, or having none, says nothing about the sink
+		if !w.said && w.hadAll.After(w.failing) {
+			w.failing = time.Time{}
+		}
 	case err == nil:
 		if w.said {
 			w.d.opts.Notice(fmt.Sprintf("results (%s): the sink has recovered and is catching up", w.sink.Name()))
@@ -192,6 +208,18 @@ func (w *worker) step(ctx context.Context) error {
 	}
 	if !w.gather(ctx, ob) {
 		return nil
+	}
+	w.probe(ctx)
+	if err := w.deferBacklog(ctx, ob); err != nil {
+		return err
+	}
+	if w.live != nil {
+		if trimmed := ob.Stats().Trimmed; max(w.upTo(), w.lost) < trimmed {
+			if err := w.refill(ctx, ob); err != nil {
+				return err
+			}
+		}
+		return w.stepLiveFirst(ctx, ob)
 	}
 	changed := ob.Changed()
 	defs, tables := ob.Tables()
@@ -266,6 +294,11 @@ const restoreCheck = time.Second
 func (w *worker) start(ctx context.Context, ob *outbox.Outbox) error {
 	w.prepared, w.declared = -1, 0
 	w.logTime = 0
+	w.live = nil
+	w.reachable = false
+	w.interrupted = true
+	w.stamps = stamping{owed: true}
+	w.stamps.expected, _ = ob.Stamp(w.cursor)
 	w.stopResending()
 	upTo, own, err := w.sink.Cursor(ctx)
 	if err != nil {
@@ -390,6 +423,9 @@ func (w *worker) refill(ctx context.Context, ob *outbox.Outbox) error {
 	w.lost = ob.Stats().Trimmed
 	gap := fmt.Sprintf("it has no results of the log entries %d to %d: the outbox was full, or did not have them any more", w.upTo()+1, w.lost)
 	w.stopResending() // the changes that it has missed are not observed
+	if w.onlyDeferred(w.upTo()) {
+		return nil
+	}
 	replicated := w.hasReplicatedGaps(ob)
 	w.set(func(s *Status) {
 		s.Skipped++
@@ -415,6 +451,9 @@ func (w *worker) install(ctx context.Context, c Copier) (upTo uint64, err error)
 	return upTo, nil
 }
 
+// hurryShare is the part of the outbox after which a cursor is replicated at once, because a job may wait for it.
+const hurryShare = 8
+
 // write stores batches; a batch refused for good is halved until the row is alone.
 func (w *worker) write(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
 	refused, err := w.try(ctx, batches, upTo)
@@ -431,6 +470,10 @@ func (w *worker) write(ctx context.Context, batches []sinks.Batch, upTo uint64) 
 	if w.sink.Scope() == sinks.Leader && slices.ContainsFunc(batches, func(b sinks.Batch) bool { return len(b.Alerts) > 0 }) {
 		w.d.hurryAcks()
 	}
+	if w.outbox.Tail(w.outbox.MaxBytes()/hurryShare) > w.hurried && n > 0 {
+		w.hurried = upTo
+		w.d.hurryAcks()
+	}
 	return nil
 }
 
@@ -445,9 +488,18 @@ func countRows(batches []sinks.Batch) (n uint64) {
 
 func (w *worker) store(ctx context.Context, batches []sinks.Batch, upTo uint64) error {
 	batches = w.spareOtherClusters(ctx, w.withoutOvertaken(batches))
-	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
+	limited, cancel := context.WithTimeout(ctx, WriteTimeout)
 	defer cancel()
-	err := w.sink.Write(ctx, batches, upTo)
+	began := time.Now()
+	err := w.sink.Write(limited, batches, upTo)
+	if len(batches) > 0 {
+		w.fitTimeout(time.Since(began), err)
+	}
+	if len(batches) > 0 && err == nil {
+		w.wrote = true
+		w.reachable = true
+		err = w.stampWrite(ctx, upTo)
+	}
 	if _, ofTable := sinks.FailedTable(err); err == nil || ofTable {
 		return err
 	}

@@ -375,6 +375,7 @@ func (c *chunk) Fields(f *wire.Fields) {
 type SinkAck struct {
 	Cursors []SinkCursor
 	Refused []SinkRefusal
+	Reports []outbox.Report // since engine.FeatureSinkPolicy
 }
 
 // SinkCursor is a cursor's new position.
@@ -393,6 +394,9 @@ func (a *SinkAck) Fields(f *wire.Fields) {
 		f.String(&r.Sink, &r.Table, &r.Detail, &r.Row)
 		f.Int(&r.Time)
 	})
+	if f.More(len(a.Reports) > 0) {
+		wire.List(f, &a.Reports, math.MaxInt, "reports", func(r *outbox.Report) { r.Fields(f) })
+	}
 }
 
 // SinkAckItem encodes a.

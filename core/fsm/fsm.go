@@ -374,6 +374,7 @@ func (m *Machine) finish(run bool) any {
 		changes = append(rewritten, changes...)
 	}
 	s.outbox.Append(s.index, s.time, changes, out.Alerts)
+	s.noteDeletions(changes)
 	m.extendChain(out)
 	m.recent[s.index%recentEntries] = checkpoint{s.index, s.chain}
 	if m.opts.Observe != nil {

@@ -2,10 +2,13 @@ package fsm
 
 import (
 	"math"
+	"slices"
 
 	"signalbox/core/outbox"
 	"signalbox/edge/wire"
+	"signalbox/engine"
 	"signalbox/engine/errcode"
+	"signalbox/sinks"
 )
 
 // GapStep changes the gaps of a sink, from engine.FeatureSinkGaps on. Its parts take effect in this order.
@@ -15,6 +18,12 @@ type GapStep struct {
 	Dismiss     []outbox.GapKind
 	DismissLost bool
 	Progress    outbox.Progress
+
+	// From engine.FeatureSinkPolicy on.
+
+	Policy outbox.Policy // of all sinks
+	Defer  outbox.Backlog
+	Found  sinks.Stamp // with a Cluster: the database has gone back to it
 }
 
 // Fields implements wire.Record.
@@ -32,6 +41,15 @@ func (g *GapStep) Fields(f *wire.Fields) {
 	f.Int(&p.Next)
 	f.Bool(&p.Done)
 	f.Bool(&p.Lost)
+	paged := p.Position != "" || p.Stamp != 0
+	opens := g.Defer.UpTo != 0 || g.Found.Cluster != ""
+	if f.More(paged || opens || g.Policy.MaxBytes != 0) {
+		g.Policy.Fields(f)
+		f.String(&p.Position, &g.Found.Cluster)
+		f.Int(&p.Stamp, &g.Found.Time)
+		wire.Uint(f, &g.Found.UpTo)
+		g.Defer.Fields(f)
+	}
 }
 
 // GapItem encodes g.
@@ -48,6 +66,10 @@ func (g *GapStep) Apply(ob *outbox.Outbox, time int64) error {
 		ob.DismissLost(g.Sink)
 	}
 	ob.Advance(g.Progress)
+	ob.Defer(g.Sink, g.Defer)
+	if g.Found.Cluster != "" {
+		ob.Rewind(g.Sink, g.Found, time)
+	}
 	return nil
 }
 
@@ -56,5 +78,34 @@ func (s *state) gapStep(data []byte) error {
 	if err := wire.ReadRecord(data, "gap item", &g); err != nil {
 		return err
 	}
+	if g.Policy.MaxBytes > 0 && engine.FeatureSinkPolicy.At(s.level) {
+		s.outbox.SetPolicy(g.Policy, sinks.Tables(s.engine.Tables()))
+	}
 	return g.Apply(s.outbox, s.time)
+}
+
+// noteDeletions tells the outbox which deletions of an entry could not be repeated in a restored database.
+func (s *state) noteDeletions(changes []engine.Changes) {
+	for i := range changes {
+		if c := &changes[i]; slices.Contains(c.Deleted, true) && !s.deletesForgotten(c) {
+			s.outbox.NoteDeletions(c.Table)
+		}
+	}
+}
+
+// deletesForgotten reports whether all deleted rows are those of a device that is being forgotten.
+func (s *state) deletesForgotten(c *engine.Changes) bool {
+	for _, j := range s.jobs.List() {
+		at := slices.IndexFunc(s.tombstones, func(t sinks.Tombstone) bool { return t.Index == j.ID })
+		if at < 0 {
+			continue
+		}
+		for _, device := range s.tombstones[at].Tables {
+			if device.Name == c.Table {
+				deleted := c.Filter(c.IsDeleted).Rows
+				return len(device.Matching(deleted)) == deleted.Len
+			}
+		}
+	}
+	return false
 }

@@ -120,6 +120,9 @@ func (m *Machine) sinkAck(a SinkAck) {
 	for _, c := range a.Cursors {
 		m.st.outbox.Ack(c.Name, c.UpTo)
 	}
+	for _, r := range a.Reports {
+		m.st.outbox.Report(r)
+	}
 	if len(a.Refused) == 0 {
 		return
 	}

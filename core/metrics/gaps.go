@@ -1,11 +1,10 @@
 package metrics
 
 import (
-	"signalbox/core/deliver"
 	"signalbox/core/outbox"
 )
 
-// gapsBySink leaves out the gaps that an operator has asked to fill, and those of new sinks.
+// gapsBySink counts the gaps that raise SinkGap.
 func (n *Status) gapsBySink() map[string]float64 {
 	gaps := map[string]float64{}
 	for _, k := range n.Sinks {
@@ -15,7 +14,7 @@ func (n *Status) gapsBySink() map[string]float64 {
 		gaps[k.Name]++
 	}
 	for _, g := range n.SinkGaps {
-		if g.Cause == deliver.CauseOverflow {
+		if g.IsFault() {
 			gaps[outbox.SinkName(g.Sink)]++
 		}
 	}

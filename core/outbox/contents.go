@@ -12,8 +12,9 @@ import (
 type contents struct {
 	since, until int64 // log time, µs
 	tables       []tableRows
-	unknown      bool // it has records from before TrackGaps
-	ofJobs       bool // it has only rows that jobs have recomputed, and no deletions
+	unknown      bool     // it has records from before TrackGaps
+	ofJobs       bool     // it has only rows that jobs have recomputed, and no deletions
+	deferredBy   []string // the sinks that get all of them by resending
 }
 
 type tableRows struct {
@@ -51,7 +52,7 @@ func (o *Outbox) unknownContents(last uint64, time int64) contents {
 	c := contents{unknown: true}
 	for i, t := range o.defs {
 		if o.current[t.Name] == i {
-			c.add(last, time, Span{t.Name, i, math.MinInt64, math.MaxInt64})
+			c.add(last, time, Span{Table: t.Name, Definition: i, From: math.MinInt64, To: math.MaxInt64})
 		}
 	}
 	return c
@@ -74,6 +75,9 @@ func (o *Outbox) track(index uint64, time int64, c *engine.Changes) {
 		}
 	}
 	o.rows.segs[len(o.rows.segs)-1].contents.add(index, time, rows)
+	if o.bound != 0 {
+		o.journalOf(c.Table).add(tableRows{rows, index})
+	}
 	if !slices.Contains(c.Deleted, true) {
 		return
 	}

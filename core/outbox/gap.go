@@ -21,11 +21,18 @@ const (
 	Overflow  GapKind = iota // the outbox dropped rows that the sink had not acknowledged
 	Requested                // an operator or a refresh asks for stored rows
 	NewSink                  // it began when there were tables already; nothing is resent unasked
+
+	// These need a Policy.
+
+	Deferred  // a job has gone on without the sink
+	Rewound   // the database has lost writes that it had acknowledged
+	Emptied   // it has lost its stamp too; nothing is resent unasked
+	NewTables // it takes the tables in Lost only since UpTo; nothing is resent unasked
 )
 
 // Gap is output that a sink lacks and the outbox does not have.
 //
-// A sink has at most one Overflow gap, which grows with each loss. Every row that the sink lacks, and that no later
+// A sink has at most one gap of each kind but Requested. Every row that the sink lacks, and that no later
 // entry has changed, has a log index in (After, UpTo] and lies in one of Spans, or its table is in Lost. Deletions are
 // not part of a gap: the outbox keeps them apart, and Read returns them. A gap ends when Spans and Lost are empty.
 type Gap struct {
@@ -45,23 +52,39 @@ type Span struct {
 	Table      string // or sinks.Alerts
 	Definition int    // the oldest under which they were emitted
 	From, To   int64  // inclusive
+	Position   string // up to which it is resent; see sinks.RowPager
+}
+
+// TimeColumns is all that resending knows about the kind of a table: the ordinals of the column by which its spans go,
+// and of the one by which results.db expires its rows; -1 = none.
+func TimeColumns(t *sinks.Table) (spans, ages int) {
+	if i := t.Schema.Ordinal(t.Time); t.Time != "" && i >= 0 && t.Schema.Fields[i].Type.Kind == column.Timestamp {
+		return i, i
+	}
+	if t.Expires() {
+		return -1, t.Schema.Ordinal(t.EventTime.Column)
+	}
+	return -1, -1
 }
 
 // TimeOrdinal returns the column by which the spans of a table go, or -1.
 func TimeOrdinal(t *sinks.Table) int {
-	i := t.Schema.Ordinal(t.Time)
-	if t.Time == "" || i < 0 || t.Schema.Fields[i].Type.Kind != column.Timestamp {
-		return -1
-	}
-	return i
+	spans, _ := TimeColumns(t)
+	return spans
 }
 
-func (s *Span) widen() { s.From, s.To = math.MinInt64, math.MaxInt64 }
+func (s *Span) widen() {
+	s.From, s.To = math.MinInt64, math.MaxInt64
+	s.Position = ""
+}
+
+func (s *Span) isWhole() bool { return s.From == math.MinInt64 && s.To == math.MaxInt64 }
 
 func (s *Span) include(other Span) {
 	s.Definition = min(s.Definition, other.Definition)
 	s.From = min(s.From, other.From)
 	s.To = max(s.To, other.To)
+	s.Position = ""
 }
 
 func (s *Span) fields(f *codec.Fields) { f.Pass(&s.Table, &s.Definition, &s.From, &s.To) }
@@ -131,6 +154,9 @@ func (o *Outbox) Gaps() []Gap {
 }
 
 func (o *Outbox) open(g Gap) *Gap {
+	if o.bound != 0 { // without a Policy, nodes may have counted differently
+		o.lastGap = max(o.lastGap, o.end)
+	}
 	o.lastGap++
 	g.ID = o.lastGap
 	o.gaps = append(o.gaps, g)
@@ -139,15 +165,48 @@ func (o *Outbox) open(g Gap) *Gap {
 
 // overflowOf returns the Overflow gap of a sink, extended to some output.
 func (o *Outbox) overflowOf(c Cursor, upTo uint64, lost *contents) *Gap {
-	i := slices.IndexFunc(o.gaps, func(g Gap) bool { return g.Sink == c.Name && g.Kind == Overflow })
-	if i < 0 {
-		return o.open(Gap{Sink: c.Name, After: c.UpTo, UpTo: upTo, Since: lost.since, Until: lost.until})
+	return o.extend(Gap{Sink: c.Name, After: c.UpTo, UpTo: upTo, Since: lost.since, Until: lost.until})
+}
+
+func (o *Outbox) gapOf(sink string, kind GapKind) *Gap {
+	if i := slices.IndexFunc(o.gaps, func(g Gap) bool { return g.Sink == sink && g.Kind == kind }); i >= 0 {
+		return &o.gaps[i]
 	}
-	g := &o.gaps[i]
+	return nil
+}
+
+// extend opens a gap, or adds its entries to the sink's gap of that kind. An Overflow gap includes what is
+// Deferred, so that no row is resent for both.
+func (o *Outbox) extend(more Gap) *Gap {
+	if deferred := o.gapOf(more.Sink, Deferred); deferred != nil && more.Kind == Overflow {
+		deferred.Kind = Overflow
+	}
+	if more.Kind == Deferred && o.gapOf(more.Sink, Overflow) != nil {
+		more.Kind = Overflow
+	}
+	g := o.gapOf(more.Sink, more.Kind)
+	if g == nil {
+		return o.open(more)
+	}
 	g.Version++
-	g.UpTo = max(g.UpTo, upTo)
-	g.Until = max(g.Until, lost.until)
+	g.UpTo = max(g.UpTo, more.UpTo)
+	g.Until = max(g.Until, more.Until)
+	if o.bound != 0 {
+		g.After = min(g.After, more.After)
+		g.Since = min(g.Since, more.Since)
+	}
 	return g
+}
+
+func (o *Outbox) addSpan(g *Gap, rows Span) {
+	if rows.Table != sinks.Alerts && o.defs[rows.Definition].Time != o.defs[o.current[rows.Table]].Time {
+		rows.widen()
+	}
+	if i := g.span(rows.Table); i >= 0 {
+		g.Spans[i].include(rows)
+	} else {
+		g.Spans = append(g.Spans, rows)
+	}
 }
 
 // lacking calls use for each sink and table that has not acknowledged some contents.
@@ -158,7 +217,7 @@ func (o *Outbox) lacking(lost *contents, use func(Cursor, tableRows)) {
 			if i, ahead := o.find(TableCursor(c.Name, rows.Table)); ahead {
 				upTo = o.cursors[i].UpTo
 			}
-			if c.canHaveGap() && upTo < rows.last {
+			if c.canHaveGap() && upTo < rows.last && !lost.isDeferredBy(c.Name) {
 				use(c, rows)
 			}
 		}
@@ -169,14 +228,7 @@ func (o *Outbox) lacking(lost *contents, use func(Cursor, tableRows)) {
 func (o *Outbox) recordLoss(upTo uint64, lost contents) {
 	o.lacking(&lost, func(c Cursor, rows tableRows) {
 		g := o.overflowOf(c, upTo, &lost)
-		if o.defs[rows.Definition].Time != o.defs[o.current[rows.Table]].Time {
-			rows.widen()
-		}
-		if i := g.span(rows.Table); i >= 0 {
-			g.Spans[i].include(rows.Span)
-		} else {
-			g.Spans = append(g.Spans, rows.Span)
-		}
+		o.addSpan(g, rows.Span)
 		if lost.unknown { // its deletions were not kept
 			g.lose(rows.Table)
 		}
@@ -186,7 +238,7 @@ func (o *Outbox) recordLoss(upTo uint64, lost contents) {
 // boundDeletions drops the oldest deletions whose rows have left the outbox, when there are too many.
 func (o *Outbox) boundDeletions() {
 	l := &o.deletions
-	for l.bytes > o.opts.MaxBytes && len(l.segs) > 1 && l.segs[0].last <= o.evicted {
+	for l.bytes > o.maxBytes() && len(l.segs) > 1 && l.segs[0].last <= o.evicted {
 		s := l.segs[0]
 		o.lacking(&s.contents, func(c Cursor, rows tableRows) { o.overflowOf(c, s.last, &s.contents).lose(rows.Table) })
 		l.removeFirst()
@@ -217,6 +269,12 @@ func (o *Outbox) Sync(sink string, spans []Span, time int64) bool {
 	if _, registered := o.find(sink); !registered || !o.tracks || requested >= MaxSyncs {
 		return false
 	}
+	for i := 0; o.bound != 0 && i < len(spans); i++ {
+		spans[i].Definition = o.current[spans[i].Table]
+		if g := o.gapOf(sink, NewTables); g != nil && spans[i].isWhole() {
+			g.Lost = slices.DeleteFunc(g.Lost, func(table string) bool { return table == spans[i].Table })
+		}
+	}
 	o.open(Gap{Sink: sink, Kind: Requested, UpTo: o.end, Until: time, Spans: spans})
 	o.closeGaps()
 	return true
@@ -230,6 +288,11 @@ type Progress struct {
 	Done         bool
 	Lost         bool // some of its rows cannot be resent
 	Rows         uint64
+
+	// These need a Policy.
+
+	Position string // its new one
+	Stamp    int64  // time of the stamp that followed the rows
 }
 
 // Advance records progress, unless the gap has changed meanwhile.
@@ -242,6 +305,7 @@ func (o *Outbox) Advance(p Progress) {
 	}
 	g := &o.gaps[at]
 	g.Resent += p.Rows
+	o.noteResent(g, p)
 	if p.Lost {
 		g.lose(p.Table)
 	}
@@ -251,6 +315,7 @@ func (o *Outbox) Advance(p Progress) {
 		g.Spans = slices.Delete(g.Spans, i, i+1)
 	default:
 		g.Spans[i].From = max(g.Spans[i].From, p.Next)
+		g.Spans[i].Position = p.Position
 	}
 	o.closeGaps()
 }
@@ -281,7 +346,8 @@ func (o *Outbox) DismissLost(sink string) {
 func (o *Outbox) closeGaps() {
 	o.gaps = slices.DeleteFunc(o.gaps, func(g Gap) bool {
 		_, registered := o.find(g.Sink)
-		return !registered || g.Kind != NewSink && len(g.Spans)+len(g.Lost) == 0
+		waits := g.Kind == NewSink || g.Kind == Emptied
+		return !registered || !waits && len(g.Spans)+len(g.Lost) == 0
 	})
 }
 

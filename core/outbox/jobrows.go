@@ -35,7 +35,7 @@ func (o *Outbox) appendRows(index uint64, ofJob bool) (sum uint32) {
 		last := o.rows.segs[n-1]
 		begins := last.last != index && float64(len(o.scratch)) >= minJobRecord*float64(limit)
 		ofJob = ofJob && (last.contents.ofJobs || begins)
-		if last.contents.ofJobs != ofJob {
+		if last.contents.ofJobs != ofJob || len(last.contents.deferredBy) > 0 {
 			limit = 0
 		}
 	}
@@ -53,7 +53,10 @@ func (o *Outbox) dropJobRows() bool {
 		return false
 	}
 	s := segs[i]
-	needsOnlyThis := func(c Cursor) bool { return !c.receiver() && segs[0].last <= c.UpTo && c.UpTo < s.last }
+	needsOnlyThis := func(c Cursor) bool {
+		lacks := !c.receiver() && c.UpTo < s.last && !s.contents.isDeferredBy(c.Name)
+		return lacks && segs[0].last <= c.UpTo
+	}
 	has := func(c Cursor) bool { return !c.receiver() && c.UpTo >= s.last }
 	if slices.ContainsFunc(o.cursors, needsOnlyThis) || !slices.ContainsFunc(o.cursors, has) {
 		return false
@@ -61,8 +64,6 @@ func (o *Outbox) dropJobRows() bool {
 	o.dropped += uint64(s.records)
 	o.trimmed = max(o.trimmed, s.last)
 	o.recordLoss(s.last, s.contents)
-	copy(segs[1:], segs[:i])
-	segs[0] = s
-	o.rows.removeFirst()
+	o.rows.remove(i)
 	return true
 }

@@ -35,7 +35,7 @@ const (
 )
 
 // Options bounds an Outbox. Zero values take the defaults. MaxBytes and SegmentBytes decide what is
-// dropped and trimmed: they must be the same on every node.
+// dropped and trimmed: they must be the same on every node, but a Policy replaces MaxBytes.
 type Options struct {
 	Dir          string // where segments spill; "" = never spill (tests, simulation)
 	MaxBytes     int64
@@ -98,6 +98,11 @@ type Outbox struct {
 	rewritten int  // see MarkRewritten
 	jobRows   bool // see MarkJobRows
 	backfills []backfillMark
+
+	// See SetPolicy.
+	bound        int64
+	destinations []destination
+	journal      []tableJournal
 }
 
 // New returns an empty outbox and removes what an earlier process left in its directory.
@@ -197,11 +202,8 @@ func (o *Outbox) rowSegmentBytes() int {
 	if !o.tracks {
 		return o.opts.SegmentBytes
 	}
-	return int(min(int64(o.opts.SegmentBytes), o.opts.MaxBytes/16))
+	return int(min(int64(o.opts.SegmentBytes), o.maxBytes()/16))
 }
-
-// MaxBytes is the bound.
-func (o *Outbox) MaxBytes() int64 { return o.opts.MaxBytes }
 
 // Sum is over every byte that the last Append kept: equal on replicas that emitted the same values.
 func (o *Outbox) Sum() uint64 {
@@ -212,7 +214,10 @@ func (o *Outbox) Sum() uint64 {
 
 // enforceBound drops the oldest rows, those of jobs first, a segment at a time; alert transitions are never dropped.
 func (o *Outbox) enforceBound() {
-	for o.rows.bytes > o.opts.MaxBytes && len(o.rows.segs) > 1 {
+	if o.rows.bytes > o.maxBytes() {
+		o.trimDeferred()
+	}
+	for o.rows.bytes > o.maxBytes() && len(o.rows.segs) > 1 {
 		if o.dropJobRows() {
 			continue
 		}
@@ -280,6 +285,10 @@ func (o *Outbox) register(names []string, receivers bool) {
 		next = append(next, Cursor{Name: n, UpTo: at})
 	}
 	o.cursors = next
+	o.destinations = slices.DeleteFunc(o.destinations, func(d destination) bool {
+		_, registered := o.find(d.Sink)
+		return !registered
+	})
 	o.closeGaps()
 	o.trim()
 }
@@ -319,6 +328,7 @@ func (o *Outbox) trim() {
 	for len(o.deletions.segs) > 0 && o.deletions.segs[0].last <= rows {
 		o.deletions.removeFirst()
 	}
+	o.trimDeferred()
 }
 
 // End returns the last entry, with its log time in µs; 0 = there was none since Load.
@@ -332,7 +342,7 @@ func (o *Outbox) End() (index uint64, time int64) {
 func (o *Outbox) Usage() (rows, deletions float64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return float64(o.rows.bytes) / float64(o.opts.MaxBytes), float64(o.deletions.bytes) / float64(o.opts.MaxBytes)
+	return float64(o.rows.bytes) / float64(o.maxBytes()), float64(o.deletions.bytes) / float64(o.maxBytes())
 }
 
 // Definition returns the table as a Span knew it.

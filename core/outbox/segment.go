@@ -103,6 +103,13 @@ func (l *log) removeFirst() {
 	l.segs = l.segs[1:]
 }
 
+func (l *log) remove(i int) {
+	s := l.segs[i]
+	copy(l.segs[1:], l.segs[:i])
+	l.segs[0] = s
+	l.removeFirst()
+}
+
 // span is a piece of a segment taken for reading outside the lock.
 type span struct {
 	buf      []byte

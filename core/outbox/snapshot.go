@@ -51,6 +51,9 @@ func (o *Outbox) Freeze() *Frozen {
 		h = f.addSegments(binary.AppendUvarint(h, uint64(2*len(o.defs))), &o.deletions)
 		h = codec.Appended(h, o.gapFields)
 	}
+	if o.bound != 0 { // from feature level 6
+		h = codec.Appended(binary.AppendUvarint(h, uint64(2*len(o.defs)+1)), o.policyFields)
+	}
 	f.head = h
 	return f
 }
@@ -175,6 +178,8 @@ func (o *Outbox) Load(in io.Reader) error {
 				}
 			}
 			o.gapFields(&codec.Fields{R: r})
+		} else if i == 2*uint64(len(o.defs))+1 && o.bound == 0 {
+			o.policyFields(&codec.Fields{R: r})
 		} else {
 			r.Fail("device columns of table %d of %d", i, len(o.defs))
 		}

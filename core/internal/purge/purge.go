@@ -55,6 +55,8 @@ type Worker struct {
 	Delivered func(index uint64) bool
 	// Exclusive is sharing.Watcher.Exclusive; nil = the sink leaves no markers.
 	Exclusive func(context.Context) error
+	// Rewound returns the entry that last found the database to have lost writes; nil = none does.
+	Rewound func() uint64
 
 	done    progress
 	ahead   []uint64          // tombstones that were applied while an earlier one failed
@@ -71,6 +73,14 @@ type Worker struct {
 type progress struct {
 	Forgotten uint64            `json:"forgotten"` // index of the last tombstone
 	Began     map[string]string `json:"began"`     // see sinks.Mirror
+	Rewound   uint64            `json:"rewound,omitempty"`
+	Resets    map[string]reset  `json:"resets,omitempty"` // the last of each table
+}
+
+// reset is a purge of a table that has started empty.
+type reset struct {
+	UpTo  uint64 `json:"up_to"`
+	Round uint64 `json:"round"` // progress.Rewound at the time
 }
 
 // Run works until ctx ends.
@@ -137,8 +147,14 @@ func (w *Worker) step(ctx context.Context) (err error) {
 	}
 	if w.done.Began == nil {
 		w.done.Began = map[string]string{}
+		w.done.Resets = map[string]reset{}
 		text, _ := os.ReadFile(w.Path) // without it, all tombstones are applied again
 		_ = json.Unmarshal(text, &w.done)
+	}
+	if w.Rewound != nil && w.Rewound() != w.done.Rewound { // its copy may be from before any purge
+		w.done.Rewound = w.Rewound()
+		w.done.Forgotten = 0
+		w.ahead = nil
 	}
 	w.held = nil
 	w.emptied = nil
@@ -160,16 +176,26 @@ func (w *Worker) reset(ctx context.Context) error {
 	}
 	for table, began := range w.began {
 		before, known := w.done.Began[table]
-		if before == began || known && !w.Delivered(w.since) {
+		last, wasReset := w.done.Resets[table]
+		undone := wasReset && last.Round != w.done.Rewound
+		if before == began && !undone || known && !w.Delivered(w.since) {
 			continue
 		}
+		if before != began {
+			last.UpTo = w.since
+		}
+		last.Round = w.done.Rewound
 		if ids, all := w.State.Shown(table); known && all && before != spared && began != spared {
 			if w.mayScan(ctx, table, &w.emptied) != nil {
 				continue
 			}
-			if err := w.Sink.Purge(ctx, sinks.Purge{Table: table, UpTo: w.since, Keep: ids}); err != nil {
+			former := sinks.Purge{Table: table, UpTo: last.UpTo, Keep: ids, Round: last.Round}
+			if err := w.Sink.Purge(ctx, former); err != nil {
 				return fmt.Errorf("%s started empty: %w", table, err)
 			}
+			w.done.Resets[table] = last
+		} else {
+			delete(w.done.Resets, table)
 		}
 		w.done.Began[table] = began
 		if err := w.save(); err != nil {
@@ -218,7 +244,8 @@ func (w *Worker) forgetDevice(ctx context.Context, t sinks.Tombstone) (failed er
 			continue
 		}
 		table := tables(w.State.Tables()).find(rows.Name)
-		device := sinks.Purge{Table: rows.Name, UpTo: t.Index, Before: t.Time, Key: rows.Key, Schema: table.Schema}
+		device := sinks.Purge{Table: rows.Name, UpTo: t.Index, Before: t.Time, Key: rows.Key, Schema: table.Schema,
+			Round: w.done.Rewound}
 		for _, p := range withFormerNames(device, table) {
 			if err := w.Sink.Purge(ctx, p); err != nil {
 				failed = cmp.Or(failed, fmt.Errorf("forget in %s: %w", rows.Name, err))

@@ -135,3 +135,24 @@ func TestScansWaitWhileAnotherClusterSharesTheSink(t *testing.T) {
 		t.Errorf("purged %q: %v", c.purged, err)
 	}
 }
+
+func TestPurgesAreRepeatedInARestoredDatabase(t *testing.T) {
+	c, path := &cluster{began: "first"}, filepath.Join(t.TempDir(), "progress")
+	step := func(rewound uint64, want ...string) {
+		t.Helper()
+		c.purged = nil
+		w := &Worker{Sink: c, State: c, Path: path, Current: func() bool { return true },
+			Delivered: func(uint64) bool { return true }, Rewound: func() uint64 { return rewound }}
+		if err := w.step(t.Context()); err != nil || !slices.Equal(c.purged, want) {
+			t.Errorf("purged %q, want %q: %v", c.purged, want, err)
+		}
+	}
+	step(0)
+	step(5) // a table that was never reset keeps its rows
+	c.began = "second"
+	trips := engine.Selector{Name: "trips", Key: map[string]string{"bus": "7"}}
+	c.tombstones = []sinks.Tombstone{{Index: 20, Tables: []engine.Selector{trips}}}
+	step(5, "now", "trips")
+	step(30, "now", "trips")
+	step(30)
+}

@@ -1,0 +1,252 @@
+package deliver
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"signalbox/core/fsm"
+	"signalbox/core/outbox"
+	"signalbox/engine/column"
+	"signalbox/sinks"
+	"signalbox/sinks/row"
+)
+
+const (
+	liveBytes = 256 << 10 // the newest rows, which still count as live when a database returns
+	liveShare = 16        // and at most one part in so many of the outbox
+)
+
+// liveFirst lets the output after split overtake the backlog of a database, once the outbox has overflowed.
+//
+// The worker's position still passes every entry in order, so a new leader needs none of this state. On its way it
+// leaves out only the rows up to split that a replicated gap covers, and the later ones that were written early.
+// Deletions are never early: PostgreSQL keeps no trace of them, so an older row could come back.
+type liveFirst struct {
+	split    uint64
+	deferred resendable
+	upTo     uint64 // of the early writes
+	// early has the definitions whose rows may go early. Those of another could make the sink replace its table while
+	// older rows still wait.
+	early map[string]*column.Schema
+}
+
+// deferBacklog begins liveFirst if the sink is behind rows that the outbox has dropped, or has fallen behind again by
+// failing while those are resent.
+func (w *worker) deferBacklog(ctx context.Context, ob *outbox.Outbox) error {
+	if !w.reachable || !sinks.CanReorder(w.sink) || !ob.HasPolicy() {
+		return nil
+	}
+	live, reached := min(liveBytes, ob.MaxBytes()/liveShare), w.upTo()
+	if w.live != nil {
+		reached = w.live.upTo
+	}
+	relapsed := w.interrupted && ob.Tail(4*live) > reached && slices.ContainsFunc(ob.Gaps(), func(g outbox.Gap) bool {
+		return g.Sink == w.cursor && g.Kind == outbox.Overflow && len(g.Spans) > 0
+	})
+	w.interrupted = false
+	if !relapsed && !w.hasOverflow(reached) {
+		return nil
+	}
+	split := ob.Tail(live)
+	if split <= reached {
+		return nil
+	}
+	l := &liveFirst{split: split, upTo: split, early: map[string]*column.Schema{sinks.Alerts: nil}}
+	_, tables := ob.Tables()
+	for _, t := range tables {
+		l.early[t.Name] = t.Schema
+	}
+	backlog := ob.Backlog(w.upTo())
+	for _, s := range backlog.Spans {
+		if versions, _ := ob.Versions(s); !w.shareTable(versions) {
+			delete(l.early, s.Table)
+		}
+	}
+	backlog.UpTo = split
+	backlog.Spans = slices.DeleteFunc(backlog.Spans, func(s outbox.Span) bool {
+		return w.skips(s.Table) || w.ahead[s.Table] >= split || !w.d.stores(s.Table)
+	})
+	backlog, l.deferred = splitBacklog(ob, backlog, w.sink, w.d.opts.Sinks)
+	if len(backlog.Spans) > 0 {
+		if err := w.submit(ctx, fsm.GapStep{Defer: backlog}); err != nil {
+			return err
+		}
+	}
+	w.stopResending()
+	w.live = l
+	return nil
+}
+
+// stores reports whether results.db is taking the rows of a table.
+func (d *Delivery) stores(table string) (ok bool) {
+	if db := d.database(); db != nil {
+		db.set(func(s *Status) { ok = s.LastError == "" && s.gap == "" && db.held[table] == nil })
+	}
+	return ok
+}
+
+// shareTable reports whether the sink can take the rows of some definitions in any order.
+func (w *worker) shareTable(versions []sinks.Table) bool {
+	current := versions[len(versions)-1]
+	return !slices.ContainsFunc(versions, func(t sinks.Table) bool {
+		return !staysTogether(w.sink, t, current) || !staysTogether(w.sink, current, t)
+	})
+}
+
+func (l *liveFirst) goesEarly(b *sinks.Batch) bool {
+	schema, ok := l.early[b.Table.Name]
+	return ok && schema == b.Table.Schema && b.Index > l.split && len(b.Replaces) == 0
+}
+
+// stepLiveFirst writes the live output, and then some of the backlog.
+func (w *worker) stepLiveFirst(ctx context.Context, ob *outbox.Outbox) error {
+	if err := w.writeEarly(ctx, ob); err != nil {
+		return err
+	}
+	batches, upTo, bytes, err := w.readRest(ob)
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	err = w.writeHealthy(ctx, batches, upTo)
+	w.size.adjust(bytes, time.Since(began), err)
+	if err != nil {
+		return err
+	}
+	w.set(func(s *Status) { s.UpTo, s.LastError = upTo, "" })
+	if upTo >= w.live.upTo {
+		w.live = nil
+	}
+	return nil
+}
+
+func (w *worker) writeEarly(ctx context.Context, ob *outbox.Outbox) error {
+	l := w.live
+	batches, upTo, err := ob.Read(l.upTo, w.readBytes(), math.MaxUint64) // what was dropped is in the gap
+	if err != nil {
+		return err
+	}
+	for table := range w.held {
+		delete(l.early, table)
+	}
+	var early []sinks.Batch
+	for _, b := range batches {
+		if l.goesEarly(&b) && !w.skips(b.Table.Name) && !w.stored(b) {
+			b.Early = true
+			early = appendRows(early, b, func(i int) bool { return !row.Deleted(&b, i) })
+		}
+	}
+	_, err = w.writeAside(ctx, early)
+	if table, ok := sinks.FailedTable(err); ok {
+		delete(l.early, table) // all its rows now come in order, where it is held if it still fails
+		return nil
+	}
+	if err == nil {
+		l.upTo = upTo
+	}
+	return err
+}
+
+// readRest collects about one write of the output that is neither deferred nor written early.
+func (w *worker) readRest(ob *outbox.Outbox) (rest []sinks.Batch, upTo uint64, bytes int, err error) {
+	upTo = w.upTo()
+	for began := time.Now(); upTo < w.live.upTo && bytes < w.size.limit() && time.Since(began) < w.size.skipFor(); {
+		var batches []sinks.Batch
+		if batches, upTo, err = ob.Read(upTo, w.size.limit(), math.MaxUint64); err != nil {
+			return nil, 0, 0, err
+		}
+		upTo = min(upTo, w.live.upTo)
+		batches = slices.DeleteFunc(batches, func(b sinks.Batch) bool {
+			return b.Index > upTo || w.skips(b.Table.Name) || w.stored(b)
+		})
+		w.observe(batches)
+		for _, b := range w.live.rest(batches) {
+			rest = append(rest, b)
+			bytes += batchBytes(&b)
+		}
+	}
+	return rest, upTo, bytes, nil
+}
+
+// rest leaves out of some whole entries what is deferred or was written early.
+func (l *liveFirst) rest(batches []sinks.Batch) (out []sinks.Batch) {
+	// A row that one entry deletes and writes again stays with its deletion, which has the same time and would win.
+	type change struct {
+		index uint64
+		id    [16]byte
+	}
+	deleted := map[change]bool{}
+	for _, b := range batches {
+		for i, id := range b.IDs {
+			if row.Deleted(&b, i) {
+				deleted[change{b.Index, id}] = true
+			}
+		}
+	}
+	for _, b := range batches {
+		early, canResend := l.goesEarly(&b), l.deferred.test(&b)
+		if early && b.Rows == nil {
+			continue
+		}
+		out = appendRows(out, b, func(i int) bool {
+			covered := early || b.Index <= l.split && canResend(i)
+			return !covered || deleted[change{b.Index, b.IDs[i]}]
+		})
+	}
+	return out
+}
+
+// appendRows appends some rows of a batch, or all its alerts.
+func appendRows(out []sinks.Batch, b sinks.Batch, keep func(i int) bool) []sinks.Batch {
+	var kept []int32
+	for i := range b.IDs {
+		if keep(i) {
+			kept = append(kept, int32(i))
+		}
+	}
+	switch len(kept) {
+	case len(b.IDs):
+		return append(out, b)
+	case 0:
+		return out
+	}
+	b.Rows = b.Rows.Pick(kept)
+	b.IDs = pick(b.IDs, kept)
+	b.Revisions = pick(b.Revisions, kept)
+	b.Deleted = pick(b.Deleted, kept)
+	b.Complete = pick(b.Complete, kept)
+	b.Expected = pick(b.Expected, kept)
+	return append(out, b)
+}
+
+func pick[T any](values []T, ordinals []int32) (out []T) {
+	for i := 0; values != nil && i < len(ordinals); i++ {
+		out = append(out, values[ordinals[i]])
+	}
+	return out
+}
+
+// rejoin ends the hold of a table that works again after the outbox has overflowed, so that its live rows go first too.
+// The worker goes back to its position, and the other tables are ahead.
+func (w *worker) rejoin(ob *outbox.Outbox, table string, h *heldTable) {
+	recovered := h.err == nil && h.lost != 0 && len(w.held) == 1
+	if !recovered || !sinks.CanReorder(w.sink) || !ob.HasPolicy() || !w.hasOverflow(0) {
+		return
+	}
+	_, tables := ob.Tables()
+	for _, t := range append(tables, sinks.Table{Name: sinks.Alerts}) {
+		if t.Name != table {
+			w.ahead[t.Name] = max(w.ahead[t.Name], w.upTo())
+		}
+	}
+	w.set(func(s *Status) {
+		s.UpTo = h.upTo
+		delete(w.held, table)
+	})
+	w.live = nil
+	w.interrupted = true
+	w.prepared = -1
+	w.notice("%s: written again, live rows first", describeTable(table))
+}

@@ -1,0 +1,40 @@
+package deliver
+
+import (
+	"context"
+
+	"signalbox/core/fsm"
+	"signalbox/core/outbox"
+	"signalbox/engine"
+	"signalbox/sinks"
+)
+
+// announcePolicy has all nodes follow the settings of this one for a term, as soon as the feature level allows.
+func (d *Delivery) announcePolicy(ctx context.Context) {
+	catalog := d.opts.Source.(Catalog)
+	for wait := RetryFirst; ; wait = min(2*wait, AckEvery) {
+		if engine.FeatureSinkPolicy.At(catalog.Level()) {
+			if _, err := d.opts.Submit.Submit(ctx, fsm.GapItem(fsm.GapStep{Policy: d.policy()})); err == nil {
+				break
+			}
+		}
+		if !Pause(ctx, wait) {
+			return
+		}
+	}
+	<-ctx.Done()
+}
+
+func (d *Delivery) policy() outbox.Policy {
+	policy := outbox.Policy{MaxBytes: d.opts.Source.Outbox().OwnMaxBytes()}
+	for _, s := range d.opts.Sinks {
+		selection := outbox.Selection{Sink: s.Name(), All: true}
+		if selective, ok := s.(sinks.Selective); ok {
+			selection.Tables, selection.All = selective.Selection()
+		}
+		if s.Scope() == sinks.Leader {
+			policy.Sinks = append(policy.Sinks, selection)
+		}
+	}
+	return policy
+}

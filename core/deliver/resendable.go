@@ -1,0 +1,125 @@
+package deliver
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"signalbox/core/outbox"
+	"signalbox/engine/column"
+	"signalbox/sinks"
+	"signalbox/sinks/row"
+)
+
+// A row counts as resendable only if results.db keeps it for a tenth of its retention more, or for maxResendMargin.
+const maxResendMargin = int64(24 * time.Hour / time.Microsecond)
+
+// resendable tells, by table, which rows of a backlog results.db can supply later.
+type resendable map[string]storedRows
+
+type storedRows struct {
+	schemas []*column.Schema // of the definitions whose rows are stored with the current ones
+	oldest  int64            // event time, µs
+}
+
+// splitBacklog returns the part of a backlog that can be resent to a sink, and the test for its rows.
+func splitBacklog(ob *outbox.Outbox, b outbox.Backlog, sink sinks.Sink, all []sinks.Sink) (outbox.Backlog, resendable) {
+	spans := b.Spans
+	b.Spans = nil
+	db := rowStore(all)
+	if lacking, ok := db.(sinks.Lacking); db == nil || ok && lacking.Missing() != "" {
+		return b, nil
+	}
+	_, now := ob.End()
+	rule := resendable{}
+	for _, s := range spans {
+		versions, definition := ob.Versions(s)
+		current := versions[len(versions)-1]
+		rows := storedRows{oldest: math.MinInt64}
+		for _, t := range slices.Backward(versions) {
+			sameTime := t.Time == current.Time && t.EventTime == current.EventTime
+			if !sameTime || !staysTogether(db, t, current) || !staysTogether(sink, t, current) {
+				rows.schemas = slices.DeleteFunc(rows.schemas, func(x *column.Schema) bool { return x == t.Schema })
+				break
+			}
+			rows.schemas = append(rows.schemas, t.Schema)
+			if keeps := retention(db, t); keeps > 0 {
+				rows.oldest = max(rows.oldest, max(now, b.Until)-keeps+min(keeps/10, maxResendMargin))
+			}
+		}
+		if outbox.TimeOrdinal(&current) >= 0 {
+			s.From = max(s.From, rows.oldest)
+		}
+		s.Definition = definition
+		if s.From <= s.To {
+			rule[s.Table] = rows
+			b.Spans = append(b.Spans, s)
+		}
+	}
+	return b, rule
+}
+
+// staysTogether reports whether a sink keeps the rows of two definitions in one table.
+func staysTogether(sink sinks.Sink, from, to sinks.Table) bool {
+	follower, ok := sink.(sinks.Follower)
+	if !ok {
+		return true
+	}
+	_, together := follower.Change(from, to)
+	return together
+}
+
+// test returns whether a row of a batch can be resent. A deletion cannot, nor a row that replaces others.
+func (r resendable) test(b *sinks.Batch) func(i int) bool {
+	rows := r[b.Table.Name]
+	if !slices.Contains(rows.schemas, b.Table.Schema) || len(b.Replaces) > 0 {
+		return func(int) bool { return false }
+	}
+	_, ages := outbox.TimeColumns(&b.Table)
+	return func(i int) bool {
+		at := eventTime(b.Rows, ages, i)
+		return !row.Deleted(b, i) && at >= rows.oldest && at < year10000
+	}
+}
+
+// eventTime reads a timestamp, a date or the start of a window, in µs. Without one it returns the least time.
+func eventTime(rows *column.Batch, ordinal, i int) int64 {
+	switch d := row.Cell(rows, ordinal, i); {
+	case d.Null:
+		return math.MinInt64
+	case len(d.L) > 0:
+		return d.L[0].I
+	case rows.Schema.Fields[ordinal].Type.Kind == column.Date:
+		return d.I * (24 * time.Hour).Microseconds()
+	default:
+		return d.I
+	}
+}
+
+// Deferrable returns the segment of job rows that has an entry, if the sink can get all that it takes of them later.
+func Deferrable(ob *outbox.Outbox, index uint64, sink sinks.Sink, all []sinks.Sink) (_ outbox.Backlog, ok bool) {
+	whole, found := ob.JobBacklog(index)
+	if !found {
+		return whole, false
+	}
+	backlog, rule := splitBacklog(ob, whole, sink, all)
+	for after := whole.After; after < whole.UpTo; {
+		batches, upTo, err := ob.Read(after, 1, math.MaxUint64)
+		if err != nil {
+			return whole, false
+		}
+		for _, b := range batches {
+			if b.Index > whole.UpTo || !sinks.Takes(sink, b.Table.Name) {
+				continue
+			}
+			canResend := rule.test(&b)
+			for i := range b.IDs {
+				if !canResend(i) {
+					return whole, false
+				}
+			}
+		}
+		after = upTo
+	}
+	return backlog, true
+}

@@ -1,0 +1,87 @@
+package deliver
+
+import (
+	"time"
+
+	"signalbox/engine/column"
+	"signalbox/sinks"
+)
+
+const (
+	leastWrite = 32 << 10 // bytes
+	mostWrite  = 4 * ReadBytes
+	mostGrowth = 8 // from one write to the next
+
+	// A write should take writeFor, since live rows wait for it, or else overheads times as long as the smallest.
+	writeFor  = 500 * time.Millisecond
+	overheads = 6
+	// Every so many writes, a smallest one shows whether the latency has changed.
+	probeEvery = 16
+
+	rowOverhead = 24 // bytes of the id and the revision
+	alertBytes  = 256
+)
+
+// writeSize sizes the writes of old rows. Round trips cost the same at any size, so a distant database gets large
+// writes, and only one that is slow per row gets small ones. The zero value is ready.
+type writeSize struct {
+	bytes    int
+	overhead time.Duration // the shortest write since the last one of leastWrite
+	writes   int
+}
+
+func (s *writeSize) limit() int {
+	if s.writes%probeEvery == 0 {
+		return leastWrite
+	}
+	return max(s.bytes, leastWrite)
+}
+
+// skipFor is how long the worker may read past deferred rows between two writes.
+func (s *writeSize) skipFor() time.Duration { return max(writeFor/2, min(s.overhead, 4*writeFor)) }
+
+// adjust follows a write of so many bytes.
+func (s *writeSize) adjust(bytes int, took time.Duration, err error) {
+	if err != nil {
+		s.bytes /= 2
+	}
+	if err != nil || bytes == 0 {
+		return
+	}
+	if s.limit() == leastWrite || took < s.overhead {
+		s.overhead = took
+	}
+	s.writes++
+	target := min(max(writeFor, overheads*s.overhead), WriteTimeout/3)
+	fitting := int(float64(bytes) * min(mostGrowth, float64(target)/float64(max(took, 1))))
+	if took > target || fitting > s.bytes {
+		s.bytes = min(fitting, mostWrite)
+	}
+}
+
+// rowBytes estimates the size of a row.
+func rowBytes(cols []*column.Column, i int) int {
+	bytes := rowOverhead
+	for _, c := range cols {
+		if c != nil {
+			bytes += datumBytes(c.Datum(i))
+		}
+	}
+	return bytes
+}
+
+func datumBytes(d column.Datum) int {
+	bytes := 8 + len(d.S)
+	for _, element := range d.L {
+		bytes += datumBytes(element)
+	}
+	return bytes
+}
+
+func batchBytes(b *sinks.Batch) int {
+	bytes := alertBytes * len(b.Alerts)
+	for i := range b.IDs {
+		bytes += rowBytes(b.Rows.Cols, i)
+	}
+	return bytes
+}

@@ -1,0 +1,136 @@
+package outbox
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"signalbox/edge/wire"
+	"signalbox/sinks"
+)
+
+// Backlog is rows of the entries in (After, UpTo].
+type Backlog struct {
+	After, UpTo  uint64
+	Since, Until int64 // log time, µs
+	Spans        []Span
+	OfJob        bool // it is one whole segment of job rows
+}
+
+// Fields implements wire.Record.
+func (b *Backlog) Fields(f *wire.Fields) {
+	wire.Uint(f, &b.After, &b.UpTo)
+	f.Int(&b.Since, &b.Until)
+	f.Bool(&b.OfJob)
+	wire.List(f, &b.Spans, math.MaxInt, "tables", func(s *Span) {
+		f.String(&s.Table)
+		wire.Uint(f, &s.Definition)
+		f.Int(&s.From, &s.To)
+	})
+}
+
+// Backlog describes the rows and deletions after an entry. Its spans may be wider than those.
+func (o *Outbox) Backlog(after uint64) Backlog {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.backlog(after, o.end, slices.Concat(o.rows.segs, o.deletions.segs))
+}
+
+func (o *Outbox) backlog(after, upTo uint64, segs []*segment) Backlog {
+	var g Gap
+	for _, s := range segs {
+		for _, rows := range s.contents.tables {
+			if rows.last <= after {
+				continue
+			}
+			if s.contents.unknown {
+				rows.Definition = slices.IndexFunc(o.defs, func(t sinks.Table) bool { return t.Name == rows.Table })
+			}
+			o.addSpan(&g, rows.Span)
+			g.Since = cmp.Or(g.Since, s.contents.since)
+			g.Until = max(g.Until, s.contents.until)
+		}
+	}
+	return Backlog{After: after, UpTo: upTo, Since: g.Since, Until: g.Until, Spans: g.Spans}
+}
+
+// JobBacklog describes the segment of job rows that has an entry. It reports false if there is none.
+func (o *Outbox) JobBacklog(index uint64) (b Backlog, found bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, s := range o.rows.segs {
+		if s.contents.ofJobs && s.first <= index && index <= s.last {
+			b = o.backlog(s.first-1, s.last, []*segment{s})
+			b.OfJob = true
+			return b, true
+		}
+	}
+	return b, false
+}
+
+// Versions returns the definitions that a table has had since that of a span, and the number of the last.
+func (o *Outbox) Versions(s Span) (all []sinks.Table, current int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, t := range o.defs[s.Definition:] {
+		if t.Name == s.Table {
+			all = append(all, t)
+		}
+	}
+	return all, o.current[s.Table]
+}
+
+// Tail returns the entry after which the outbox has at most so many bytes of rows.
+func (o *Outbox) Tail(bytes int64) uint64 {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, s := range slices.Backward(o.rows.segs) {
+		if bytes -= int64(s.size); bytes < 0 {
+			return s.marks[slices.IndexFunc(s.marks, func(m mark) bool { return int64(m.end) >= -bytes })].index
+		}
+	}
+	return o.evicted
+}
+
+// Defer adds a backlog to a gap of a sink, so that the sink may skip those rows. The rows of a job open a Deferred gap,
+// and leave the outbox once no other sink needs them.
+func (o *Outbox) Defer(sink string, b Backlog) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if b.UpTo == 0 || slices.ContainsFunc(b.Spans, func(s Span) bool { return s.Definition >= len(o.defs) }) {
+		return
+	}
+	kind := Overflow
+	if b.OfJob {
+		kind = Deferred
+	}
+	g := o.extend(Gap{Sink: sink, Kind: kind, After: b.After, UpTo: b.UpTo, Since: b.Since, Until: b.Until})
+	for _, s := range b.Spans {
+		o.addSpan(g, s)
+	}
+	for _, s := range o.rows.segs {
+		if b.OfJob && s.first > b.After && s.last <= b.UpTo && !s.contents.isDeferredBy(sink) {
+			s.contents.deferredBy = append(s.contents.deferredBy, sink)
+		}
+	}
+	o.closeGaps()
+	o.trimDeferred()
+}
+
+func (c *contents) isDeferredBy(sink string) bool { return slices.Contains(c.deferredBy, sink) }
+
+// isNeededBy reports whether a sink has yet to read the segment.
+func (s *segment) isNeededBy(c Cursor) bool {
+	return !c.receiver() && !c.ofTable() && c.UpTo < s.last && !s.contents.isDeferredBy(c.Name)
+}
+
+// trimDeferred removes the segments that every sink either has or has deferred. The last one stays: whether the one
+// before it can take more records depends on this node's files.
+func (o *Outbox) trimDeferred() {
+	for i := len(o.rows.segs) - 2; i >= 0; i-- {
+		if s := o.rows.segs[i]; len(s.contents.deferredBy) > 0 && !slices.ContainsFunc(o.cursors, s.isNeededBy) {
+			o.trimmed = max(o.trimmed, s.last)
+			o.rows.remove(i)
+		}
+	}
+}
