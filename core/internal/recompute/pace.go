@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"signalbox/core/deliver"
+	"signalbox/core/fsm"
 	"signalbox/core/outbox"
 	"signalbox/sinks"
 )
@@ -14,6 +15,10 @@ const (
 	stalledAfter = 15 * time.Second
 	// jobShare of the outbox may fill up for a dead sink. The rest is for live rows.
 	jobShare = 0.5
+	// slowAfter is how long a database may keep a job waiting in all, before its rows are left to resending.
+	slowAfter = 2 * time.Second
+	// keptShare of the outbox may then fill up with the job's entries that cannot be deferred.
+	keptShare = 1.0 / 16
 )
 
 // pacer decides which sinks a job waits for.
@@ -22,6 +27,56 @@ type pacer struct {
 	tables   []string // that the job writes
 	unstored bool     // it has sent rows beyond the retention of results.db
 	waiting  map[string]wait
+	slow     map[string]*slowSink
+}
+
+// slowSink is a database that the job has waited for.
+type slowSink struct {
+	waited   time.Duration
+	passed   uint64     // the job need not wait for it up to this entry
+	examined uint64     // the last entry that could not be deferred
+	kept     []sentRows // such entries that it has passed
+}
+
+// outrun lets the job pass the slow databases that lack an entry, after it has waited for some more time.
+func (p *pacer) outrun(ob *outbox.Outbox, rows sentRows, waited time.Duration, submit func(fsm.GapStep) error) error {
+	for _, c := range ob.Cursors() {
+		i := slices.IndexFunc(p.sinks, func(s sinks.Sink) bool { return s.Name() == c.Name && sinks.CanReorder(s) })
+		if i < 0 || c.UpTo >= rows.index || !ob.HasPolicy() || !deliver.Resends(p.sinks[i], p.sinks) {
+			continue
+		}
+		s := p.slowSink(c.Name)
+		s.waited += waited
+		if s.waited < slowAfter || s.passed >= rows.index {
+			continue
+		}
+		if s.examined != rows.index {
+			if backlog, ok := deliver.Deferrable(ob, rows.index, p.sinks[i], p.sinks); ok {
+				if err := submit(fsm.GapStep{Sink: c.Name, Defer: backlog}); err != nil {
+					return err
+				}
+				s.passed = backlog.UpTo
+				continue
+			}
+			s.examined = rows.index
+		}
+		s.kept = slices.DeleteFunc(s.kept, func(x sentRows) bool { return x.index <= c.UpTo })
+		if float64(totalBytes(s.kept)+rows.bytes) <= keptShare*float64(ob.MaxBytes()) {
+			s.kept = append(s.kept, rows)
+			s.passed = rows.index
+		}
+	}
+	return nil
+}
+
+func (p *pacer) slowSink(name string) *slowSink {
+	if p.slow == nil {
+		p.slow = map[string]*slowSink{}
+	}
+	if p.slow[name] == nil {
+		p.slow[name] = &slowSink{}
+	}
+	return p.slow[name]
 }
 
 // wait is a cursor's position, and since when the job has seen it there.
@@ -38,7 +93,7 @@ func (p *pacer) waits(ob *outbox.Outbox, index uint64, now time.Time) (waits boo
 	index = min(index, ob.Stats().Newest)
 	for _, c := range ob.Cursors() {
 		ofNode := outbox.SinkName(c.Name) != c.Name
-		if !c.OfLeader() && !ofNode || c.UpTo >= index {
+		if !c.OfLeader() && !ofNode || max(c.UpTo, p.slowSink(c.Name).passed) >= index {
 			continue
 		}
 		if w, known := p.waiting[c.Name]; !known || w.upTo != c.UpTo {

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/core/fsm"
 	"signalbox/core/outbox"
 	"signalbox/engine"
 	"signalbox/engine/column"
@@ -60,6 +61,55 @@ func TestAJobSkipsOnlyTheDeadSinksThatItCanDoWithout(t *testing.T) {
 		}
 		if later := p.waits(ob, 9, now.Add(stalledAfter)); first != c.waitsFirst || later != c.waitsLater {
 			t.Errorf("%s: the job waits at first: %v, and later: %v", name, first, later)
+		}
+	}
+}
+
+type reorderableSink struct {
+	pacedSink
+	keeps time.Duration
+}
+
+func (reorderableSink) TakesEarly() bool                      { return true }
+func (s reorderableSink) Retention(sinks.Table) time.Duration { return s.keeps }
+
+func TestAJobOutrunsASlowDatabaseOnlyWithRowsThatCanBeResent(t *testing.T) {
+	database := pacedSink{resendable: true}
+	for name, c := range map[string]struct {
+		sink             sinks.Sink
+		deleted, outruns bool
+	}{
+		"stored rows":             {sink: reorderableSink{database, 0}, outruns: true},
+		"deletions":               {sink: reorderableSink{database, 0}, deleted: true},
+		"rows beyond retention":   {sink: reorderableSink{database, time.Hour}},
+		"a sink that keeps order": {sink: database},
+	} {
+		ob, err := outbox.New(outbox.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		schema := &column.Schema{Fields: []column.Field{{Name: "time", Type: column.Of(column.Timestamp)}}}
+		ob.TrackGaps(1)
+		ob.Register([]string{"sink"})
+		ob.SetPolicy(outbox.Policy{MaxBytes: 400}, nil)
+		ob.Define([]sinks.Table{{Name: "t", Schema: schema, Time: "time"}})
+		rows := column.NewBatch(schema, 1)
+		rows.AppendRow(column.I64(1))
+		p, index := pacer{sinks: []sinks.Sink{c.sink}, tables: []string{"t"}}, uint64(0)
+		for index < 50 && !p.waits(ob, index, time.Now()) {
+			index++
+			ob.MarkJobRows()
+			ob.Append(index, time.Now().UnixMicro(), []engine.Changes{{Table: "t", Rows: rows,
+				IDs: []engine.RowID{{}}, Revisions: []uint32{1}, Deleted: []bool{c.deleted}}}, nil)
+			apply := func(step fsm.GapStep) error { return step.Apply(ob, 0) }
+			if err := p.outrun(ob, sentRows{index, 50}, slowAfter, apply); err != nil {
+				t.Fatal(err)
+			}
+		}
+		gaps := ob.Gaps()
+		deferred := len(gaps) == 1 && gaps[0].Kind == outbox.Deferred && gaps[0].UpTo == 50
+		if deferred != c.outruns || !c.outruns && index != 1 || ob.Stats().Dropped > 0 {
+			t.Errorf("%s: the job came to entry %d, with the gaps %+v", name, index, gaps)
 		}
 	}
 }

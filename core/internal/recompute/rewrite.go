@@ -32,13 +32,16 @@ type sentRows struct {
 	bytes int
 }
 
-// isTooFarAhead reports whether the job has to wait for the sinks to store the first of the sent rows.
-func (t *task) isTooFarAhead() bool {
-	bytes := 0
-	for _, x := range t.sent {
+func totalBytes(sent []sentRows) (bytes int) {
+	for _, x := range sent {
 		bytes += x.bytes
 	}
-	return len(t.sent) > aheadOfSinks || float64(bytes) > aheadShare*float64(t.State.Outbox().MaxBytes())
+	return bytes
+}
+
+// isTooFarAhead reports whether the job has to wait for the sinks to store the first of the sent rows.
+func (t *task) isTooFarAhead() bool {
+	return len(t.sent) > aheadOfSinks || float64(totalBytes(t.sent)) > aheadShare*float64(t.State.Outbox().MaxBytes())
 }
 
 // send passes rows through the log to the sinks.
@@ -88,17 +91,26 @@ func (t *task) pace(ctx context.Context, step *job.Step) error {
 			return err
 		}
 	}
-	for t.isTooFarAhead() && t.writing() {
+	submit := func(step fsm.GapStep) error {
+		_, err := t.Submit(ctx, fsm.GapItem(step))
+		return err
+	}
+	for waited := time.Duration(0); t.isTooFarAhead() && t.writing(); {
 		j, _ := t.job()
 		t.pacer.sinks, t.pacer.tables = t.Sinks, append(j.Names(), j.Writes...)
 		if j.Legacy() { // it does not say what it writes
 			t.pacer.tables = lists.Map(t.State.Tables(), func(x engine.TableInfo) string { return x.Name })
 		}
-		if !t.pacer.waits(t.State.Outbox(), t.sent[0].index, time.Now()) {
+		if err := t.pacer.outrun(t.State.Outbox(), t.sent[0], waited, submit); err != nil {
+			return err
+		}
+		began := time.Now()
+		if !t.pacer.waits(t.State.Outbox(), t.sent[0].index, began) {
 			t.sent = t.sent[1:]
 		} else if !deliver.Pause(ctx, pollJob) {
 			return context.Cause(ctx)
 		}
+		waited = time.Since(began)
 	}
 	return nil
 }
