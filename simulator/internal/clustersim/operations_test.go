@@ -50,6 +50,7 @@ var operations = []operation{
 	{"damage results", 1, func(s *sim) { s.outage(s.damageResults) }},
 	{"backup and restore", 1, func(s *sim) { s.restoreAfter(func() { s.readings(); s.awaitDelivered() }) }},
 	{"sink outage", 3, (*sim).sinkOutage},
+	{"sink restore", 2, (*sim).sinkRestore},
 	{"tunnel", 1, trip((*sim).tunnel)},
 	{"slow link", 1, trip((*sim).slowLink)},
 	{"second tunnel", 1, trip((*sim).secondTunnel)},

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"signalbox/engine"
+	"signalbox/sinks"
 )
 
 var (
@@ -82,6 +83,8 @@ func simulate(t *testing.T, seed uint64) {
 	}
 	s := &sim{t: t, rand: rand.New(rand.NewPCG(seed, 0)), dir: dir, model: newModel(), chains: map[logPosition]string{}}
 	s.external.tables = map[string]map[engine.RowID]externalRow{}
+	s.external.stamps = map[string]sinks.Stamp{}
+	s.external.latency = []time.Duration{2, 10, 40}[seed%3] * time.Millisecond
 	s.model.keep = []time.Duration{retention, 10 * retention}[seed%2]
 	t.Cleanup(func() {
 		if !t.Failed() {
