@@ -38,7 +38,7 @@ type Config struct {
 	IdleTimeout     time.Duration   `yaml:"idle_timeout" default:"30s" help:"watermarks stop waiting for an agent that is silent this long; must match on all nodes"`
 	MaxAgents       int             `yaml:"max_agents" default:"100000" help:"maximum number of agents, about 2 KB each; must match on all nodes"`
 	MaxKeys         int             `yaml:"max_keys" default:"1048576" help:"maximum keys per query, about 300 bytes each (twice that before garbage collection); further keys are rejected as state_limit; must match on all nodes"`
-	OutboxBytes     int64           `yaml:"outbox_bytes" default:"1073741824" help:"buffer for results while a sink is unreachable; on overflow the oldest are dropped and counted; must match on all nodes"`
+	OutboxBytes     int64           `yaml:"outbox_bytes" default:"1073741824" help:"buffer for results while a sink is unreachable; on overflow the oldest are dropped and counted; all nodes follow the leader's value"`
 	SnapshotEntries uint64          `yaml:"snapshot_entries" default:"8192" help:"log entries between snapshots; a busy node takes them sooner, unless this is above 8192; higher values lengthen crash recovery"`
 	SnapshotEvery   time.Duration   `yaml:"snapshot_every" default:"30s" help:"how often the node checks whether a snapshot is due"`
 	TrailingEntries uint64          `yaml:"trailing_entries" default:"4096" help:"log entries retained after a snapshot for lagging followers; below 1000, a partitioned leader may be unable to rejoin"`
