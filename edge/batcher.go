@@ -26,6 +26,7 @@ type batcher struct {
 	held    []part // older ones, read back from the spool and not sealed yet
 	readers wire.Decoder
 	demoted uint64
+	lastGap uint64 // the newest gap record that findGaps has seen
 
 	corrections corrections
 }
@@ -33,7 +34,7 @@ type batcher struct {
 // open puts the newest records back into the live lane, so that a restart during a stall makes no backlog of them.
 func (q *batcher) open() error {
 	q.linger = stoppedTimer()
-	q.backlog = q.spool.Stats().UnsealedReadings > 0 || q.reducer != nil // its gaps have no readings
+	_, q.backlog = q.spool.OldestUnsealed() // readings or gaps
 	q.corrections.pending = true
 	now := time.Now()
 	stamp := q.clock.stamp(now)
@@ -116,6 +117,7 @@ func (q *batcher) unsent(sealing *group, more bool) (oldest int64, some bool) {
 // sealBatches makes batches of what is durable, as long as there is credit for them.
 func (q *batcher) sealBatches() {
 	q.demote()
+	q.findGaps()
 	for q.failed == nil && !q.sender.full && q.sender.canSeal() {
 		lane, some := q.sender.session.Lane((q.due || q.closing) && !q.tail.empty(), q.backlogMayGo())
 		if !some {
@@ -136,17 +138,34 @@ func (q *batcher) sealTail() {
 		t.drop(n)
 		q.due = true // those that are left have waited as long
 		q.tailChanged()
-		q.findGaps()
 	}
 }
 
-// findGaps makes a backlog of the gap records that lay between live ones, as when the policy has dropped rows.
+// findGaps makes a backlog of new gap records, which never join the tail, once sealBacklog would reach them.
 func (q *batcher) findGaps() {
-	if _, writing := q.inHand(); q.reducer == nil || q.reducer.writing > 0 || writing || !q.tail.empty() {
-		return
-	}
-	if _, some := q.spool.OldestUnsealed(); some {
+	if gap := q.spool.LastGap(); gap > q.lastGap && gap < q.firstLive() {
+		q.lastGap = gap
 		q.backlog = true
+	}
+}
+
+// firstLive is a lower bound of the records that are in the tail or on their way there.
+func (q *batcher) firstLive() uint64 {
+	first := q.reducer.firstUnlisted()
+	if g, writing := q.inHand(); writing {
+		first = min(first, g.part.number)
+	}
+	if !q.tail.empty() {
+		first = min(first, q.tail.parts[0].number)
+	}
+	return first
+}
+
+// recordDrops turns what the policy has dropped into a gap record: at once if that can be sent, and otherwise rarely.
+func (q *batcher) recordDrops() {
+	canSend := q.sender.canSeal() && !q.hasBacklog() && !q.spool.Stats().DiskTight
+	if canSend || q.spool.DropsHaveDoubled() {
+		q.spool.RecordDrops()
 	}
 }
 
@@ -157,14 +176,8 @@ func (q *batcher) sealBacklog() {
 		return
 	}
 	if len(q.held) == 0 {
-		g, writing := q.inHand()
-		before, live := q.reducer.firstUnlisted(), !q.tail.empty() || writing
-		if writing {
-			before = min(before, g.part.number)
-		}
-		if !q.tail.empty() {
-			before = min(before, q.tail.parts[0].number)
-		}
+		_, writing := q.inHand()
+		before, live := q.firstLive(), !q.tail.empty() || writing
 		_, size := q.sender.link.pacer.Limit()
 		data, err := q.spool.ReadBacklog(before, q.cfg.BatchReadings, min(size, session.BacklogBytes(live)))
 		if err != nil {

@@ -16,6 +16,7 @@ const maxSkippedBeats = 2
 // beat sends a heartbeat, gives up a link that is silent, and moves on what became old.
 func (a *Agent) beat() {
 	a.batcher.demote()
+	a.batcher.recordDrops()
 	a.look()
 	if a.sender.link != nil && a.sender.session.Stalled(a.clock.since()) {
 		a.sender.link.close(errSilent)

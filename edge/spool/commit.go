@@ -282,30 +282,6 @@ func (s *Spool) dropSegment(seg *segment, last uint64) {
 	s.trim()
 }
 
-// drop counts readings that are given up and remembers them for a gap.
-func (s *Spool) drop(reason string, readings uint64, from, to int64) {
-	s.stats.Dropped[reason] += readings
-	if s.lost.Reason != "" && s.lost.Reason != reason {
-		s.flushLost()
-	}
-	if s.lost.Reason == "" {
-		s.lost = wire.Gap{Reason: reason, From: from, To: to}
-	}
-	s.lost.Readings += readings
-	s.lost.From, s.lost.To = min(s.lost.From, from), max(s.lost.To, to)
-}
-
-// flushLost writes what was dropped as a gap record, so that the report survives a restart.
-func (s *Spool) flushLost() {
-	if s.lost.Reason == "" {
-		return
-	}
-	g := s.lost
-	s.lost = wire.Gap{}
-	content := wire.AppendRecord(nil, &g)
-	s.enqueue(record{kind: kindGap, content: content}, func(seg *segment, _ int64) { seg.addData(g.From, len(content)) }, nil)
-}
-
 // bytes is what is on disk or on the way there, without what is being given up.
 func (s *Spool) bytes() int64 {
 	n := s.queued

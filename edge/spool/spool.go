@@ -124,6 +124,8 @@ type Spool struct {
 	positions Positions  // of sources; nil = none has ever had one. It is replaced, not changed
 	noted     Positions  // those of them that no record has, see NotePositions
 	shared    int64      // see Share
+	recorded  uint64     // readings in the gaps of RecordDrops since an Append last succeeded
+	lastGap   uint64     // see LastGap
 	queue     []*op
 	queued    int64 // bytes in queue
 	space     chan struct{}
@@ -170,6 +172,7 @@ func (s *Spool) Append(d Data, done func(number uint64, err error)) error {
 		return err
 	}
 	s.flushLost()
+	s.recorded = 0
 	n := s.number
 	s.stats.UnsealedReadings += uint64(d.Readings)
 	s.stats.UnsealedBytes += uint64(len(content))

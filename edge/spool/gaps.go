@@ -1,0 +1,60 @@
+package spool
+
+import "signalbox/edge/wire"
+
+// drop counts readings that are given up and remembers them for a gap.
+func (s *Spool) drop(reason string, readings uint64, from, to int64) {
+	s.stats.Dropped[reason] += readings
+	if s.lost.Reason != "" && s.lost.Reason != reason {
+		s.flushLost()
+	}
+	if s.lost.Reason == "" {
+		s.lost = wire.Gap{Reason: reason, From: from, To: to}
+	}
+	s.lost.Readings += readings
+	s.lost.From, s.lost.To = min(s.lost.From, from), max(s.lost.To, to)
+}
+
+// flushLost writes what was dropped as a gap record, so that the report survives a restart.
+func (s *Spool) flushLost() {
+	if s.lost.Reason == "" {
+		return
+	}
+	g := s.lost
+	s.lost = wire.Gap{}
+	content := wire.AppendRecord(nil, &g)
+	number := s.number
+	s.enqueue(record{kind: kindGap, content: content}, func(seg *segment, _ int64) {
+		seg.addData(g.From, len(content))
+		s.lastGap = number
+	}, nil)
+}
+
+// RecordDrops writes the gap record of dropped readings, which otherwise waits for the next Append that succeeds.
+func (s *Spool) RecordDrops() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.lost.Reason == "" || s.usable() != nil {
+		return
+	}
+	s.recorded += s.lost.Readings
+	s.flushLost()
+	if s.positions != nil { // or a restart would read again what the gap counts
+		s.checkpoint(kindCheckpoint, nil)
+	}
+}
+
+// DropsHaveDoubled reports that a power cut would hide most of what was dropped since the spool last took readings.
+// Recording drops only then takes a few records of a full spool, however long the outage lasts.
+func (s *Spool) DropsHaveDoubled() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lost.Readings > s.recorded
+}
+
+// LastGap returns the number of the newest gap record that has become durable since Open, or 0.
+func (s *Spool) LastGap() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastGap
+}
