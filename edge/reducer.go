@@ -44,11 +44,11 @@ type reducer struct {
 	parking bool          // the devices are switched off, so their silence counts at once
 	newest  *reduce.Entry // with a time, as of the start
 
-	appends  chan func()   // for the goroutine that appends
-	wake     chan struct{} // for the one that runs the SQL
-	pace     atomic.Int64  // between two of its rounds
-	diskFull atomic.Bool
-	running  sync.WaitGroup
+	appends   chan func()   // for the goroutine that appends
+	wake      chan struct{} // for the one that runs the SQL
+	pace      atomic.Int64  // between two of its rounds
+	diskWaits atomic.Int32  // how many of the two wait for a full disk
+	running   sync.WaitGroup
 
 	view      reduce.View     // whose outputs are being delivered
 	appended  reduce.ID       // the last output that the spool has taken
@@ -185,19 +185,23 @@ func (r *reducer) sleep(d time.Duration) bool {
 // onDisk waits while the disk is full. Any other error stops the agent, as one of the spool does.
 func (r *reducer) onDisk(do func() error) bool {
 	err := do()
-	for errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		r.diskFull.Store(true)
-		if !r.sleep(diskRetry) {
+	if noRoom(err) {
+		r.diskWaits.Add(1)
+		defer r.diskWaits.Add(-1)
+	}
+	for noRoom(err) {
+		if !r.spool.YieldDisk() && !r.sleep(diskRetry) {
 			return false
 		}
 		err = do()
-		r.diskFull.Store(false)
 	}
 	if err != nil {
 		r.post(func() { r.failed = fmt.Errorf("edge: reduce: %w", err) })
 	}
 	return err == nil
 }
+
+func noRoom(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // append numbers an entry and writes it. done, unless it is nil, is then called on the loop.
 func (r *reducer) append(e *reduce.Entry, done func()) {

@@ -3,8 +3,10 @@ package edge
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -70,5 +72,33 @@ func TestWatermarksStandStillAfterAPauseOfTheBroker(t *testing.T) {
 	}
 	if !slices.Equal(held, []time.Duration{0, 1, 20, 21}) {
 		t.Errorf("held at %d", held)
+	}
+}
+
+func TestDeliveredReadingsMakeRoomForSamplesOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	addr, _ := broker(t)
+	core, publish := newFakeCore(t), publisher(t, addr)
+	cfg := testConfig(t, addr, core.addr())
+	cfg.Spool.SegmentBytes = 4096
+	cfg.Reduce.SQL = "CREATE STREAM can (time TIMESTAMP); CREATE STREAMING TABLE t AS SELECT * FROM STREAM can"
+	a, _ := start(t, cfg)
+	kept := func() []string {
+		names, _ := filepath.Glob(filepath.Join(cfg.DataDir, "spool", "*.kept"))
+		return names
+	}
+	until(t, "two kept segments", func() bool {
+		publish("lp/a", fmt.Sprintf(`door text="%s"`, strings.Repeat("x", 3000)))
+		return len(kept()) > 1
+	})
+	oldest, tries := kept()[0], 0
+	a.reducer.onDisk(func() error {
+		if tries++; slices.Contains(kept(), oldest) && tries < 10 {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	if slices.Contains(kept(), oldest) {
+		t.Error("samples wait for the room of delivered readings")
 	}
 }

@@ -27,7 +27,7 @@ func (r *reducer) status() ReduceStatus {
 		StateBytes: v.StateBytes}
 	s.Waiting, s.DiskBytes = r.store.Backlog()
 	switch {
-	case r.diskFull.Load():
+	case r.diskWaits.Load() > 0:
 		s.Problem = fmt.Sprintf("reduce: the disk of %s is full: free some", r.cfg.DataDir)
 	case v.Suspended != "":
 		s.Problem = "reduce: " + v.Suspended

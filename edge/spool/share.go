@@ -28,3 +28,12 @@ func (ps Positions) without(newer Positions) Positions {
 		return slices.ContainsFunc(newer, func(x Position) bool { return x.Source == p.Source && x.Part == p.Part })
 	})
 }
+
+// YieldDisk removes the kept segments because that store has found the disk full, and reports whether there were any.
+func (s *Spool) YieldDisk() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	some := len(s.kept) > 0
+	s.shed(s.cfg.QuotaBytes)
+	return some
+}
