@@ -3,6 +3,7 @@ package reducesql
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -14,7 +15,8 @@ import (
 	"signalbox/engine/plan"
 )
 
-// FitsMappings returns an error if the SQL would get no samples from an agent's mappings, or would refuse them.
+// FitsMappings returns an error if the SQL would get no samples from an agent's mappings, would refuse them, or reads
+// a column that they lack.
 func (p *Program) FitsMappings(mappings []decode.Mapping) error {
 	var mapped []string
 	for _, m := range mappings {
@@ -37,6 +39,10 @@ func (p *Program) FitsMappings(mappings []decode.Mapping) error {
 		if r.Kind == ddl.KindStream && !Contains(mapped, r.Name) {
 			return fmt.Errorf("reduce: no mapping writes the stream %s; they write %s", r.Name, ddl.Few(mapped, maxNamed))
 		}
+	}
+	if missing := p.missingColumn(mapped, mappedColumns(mappings)); missing != "" {
+		return fmt.Errorf("reduce: no mapping writes the column %s, so the SQL would read only NULL; "+
+			"write the same name in both", missing)
 	}
 	return nil
 }
@@ -144,7 +150,13 @@ func (p *Program) Trial(readings []*column.Batch, mappings []decode.Mapping) err
 			samples[name] += b.Len
 		}
 	}
-	if missing := p.missingColumn(in.Batches, mappings); missing != "" {
+	known := mappedColumns(mappings)
+	for _, b := range in.Batches {
+		for _, f := range b.Rows.Schema.Fields {
+			known = append(known, b.Stream+"."+f.Name)
+		}
+	}
+	if missing := p.missingColumn(slices.Collect(maps.Keys(samples)), known); missing != "" {
 		return errors.New("recent messages have no " + missing)
 	}
 	out, err := e.Apply(&in)
@@ -165,20 +177,18 @@ func (p *Program) Trial(readings []*column.Batch, mappings []decode.Mapping) err
 	return nil
 }
 
-// missingColumn names one that a table reads, and that neither the samples of its stream nor a mapping has.
-func (p *Program) missingColumn(samples []engine.StreamBatch, mappings []decode.Mapping) string {
-	var sampled, known []string
-	for _, b := range samples {
-		sampled = append(sampled, b.Stream)
-		for _, f := range b.Rows.Schema.Fields {
-			known = append(known, b.Stream+"."+f.Name)
-		}
-	}
+// mappedColumns returns names as STREAM.COLUMN.
+func mappedColumns(mappings []decode.Mapping) (names []string) {
 	for _, m := range mappings {
 		for _, c := range m.Columns {
-			known = append(known, m.Stream+"."+c.Name)
+			names = append(names, m.Stream+"."+c.Name)
 		}
 	}
+	return names
+}
+
+// missingColumn names one that a table reads from one of some streams, and that is not known.
+func (p *Program) missingColumn(streams, known []string) string {
 	for _, r := range p.catalog.Relations {
 		if r.Kind != ddl.KindStreaming {
 			continue
@@ -186,7 +196,7 @@ func (p *Program) missingColumn(samples []engine.StreamBatch, mappings []decode.
 		for scan := range plan.Scans(r.Query.Root) {
 			for _, c := range scan.Columns {
 				name := scan.Table + "." + scan.Out.Fields[c].Name
-				if c != scan.Out.Time && Contains(sampled, scan.Table) && !Contains(known, name) {
+				if c != scan.Out.Time && Contains(streams, scan.Table) && !Contains(known, name) {
 					return name
 				}
 			}

@@ -109,3 +109,24 @@ func TestRecipesOfTheManual(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAColumnThatNoMappingWritesIsRefused(t *testing.T) {
+	mappings := []decode.Mapping{
+		{Stream: "can", Columns: []decode.Column{{Name: "id"}, {Name: "Speed", Type: "DOUBLE"}}},
+		{Stream: "can", Columns: []decode.Column{{Name: "id"}, {Name: "gear", Type: "BIGINT"}}},
+	}
+	for query, want := range map[string]string{
+		"time, speed / gear AS v" + from:                                                "<nil>",
+		"time" + from + "DEDUP BY (id, time)":                                           "<nil>",
+		"time" + from + "QUALIFY gear > lag(gear) OVER (PARTITION BY id ORDER BY time)": "<nil>",
+		"time" + from + "WHERE rpm > 9":                                                 "the column can.rpm",
+	} {
+		p, err := Compile(wire.Reduce{SQL: can + "CREATE STREAMING TABLE t AS SELECT " + query})
+		if err == nil {
+			err = p.FitsMappings(mappings)
+		}
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %s", query, err, want)
+		}
+	}
+}
