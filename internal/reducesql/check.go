@@ -116,6 +116,36 @@ func (p *Program) Starved(core *ddl.Catalog, earlier *Program) (warnings []strin
 	return warnings
 }
 
+// Splits warns about the tables whose open windows or sessions an edit may cut in two. earlier may be nil.
+func (p *Program) Splits(earlier *Program) (warnings []string) {
+	if earlier == nil {
+		return nil
+	}
+	for _, old := range earlier.Tables {
+		if why := p.whySplit(old); why != "" {
+			warnings = append(warnings, fmt.Sprintf("%s, so what is open in %s during this edit may be sent as two "+
+				"partial rows; add them up in the core, or give the new table another name", why, old.Name))
+		}
+	}
+	return warnings
+}
+
+func (p *Program) whySplit(old *Table) string {
+	t := p.Table(old.Name)
+	switch {
+	case t == nil, t.Script == old.Script, len(old.periods) == 0 && !old.Sessions:
+		return ""
+	case slices.ContainsFunc(old.Streams, func(name string) bool { return !p.Declares(name) }):
+		return "a stream is removed or renamed"
+	case old.Sessions:
+		return "sessions end unless their table keeps its state"
+	}
+	if at := Boundary(0, old, t); t.roundUp(at) != at {
+		return "old and new windows share no boundary"
+	}
+	return ""
+}
+
 func readersOf(core *ddl.Catalog, stream *ddl.Relation) (readers []string) {
 	for _, rule := range core.Rules {
 		switch {

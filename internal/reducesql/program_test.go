@@ -130,3 +130,28 @@ func TestAColumnThatNoMappingWritesIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestEditsThatSplitAWindowAreWarnedOf(t *testing.T) {
+	const windows = can + "CREATE STREAMING TABLE t AS SELECT window.start AS time, id" + from +
+		"GROUP BY window(time, '1 minute'), id"
+	sessions := strings.ReplaceAll(windows, "window", "session_window")
+	for _, c := range []struct{ sql, old, new, want string }{
+		{windows, "1 minute", "7 seconds", "[]"},
+		{windows, "'1 minute'", "'1 minute', '1 minute', '5 seconds'", "share no boundary"},
+		{windows, "can", "bus", "renamed"},
+		{sessions, "1 minute", "1 minute", "[]"},
+		{sessions, "1 minute", "2 minutes", "sessions end"},
+	} {
+		earlier, err := Compile(wire.Reduce{SQL: c.sql})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p, err := Compile(wire.Reduce{SQL: strings.ReplaceAll(c.sql, c.old, c.new)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(p.Splits(earlier)); !strings.Contains(got, c.want) {
+			t.Errorf("%s to %s: %s, want %s", c.old, c.new, got, c.want)
+		}
+	}
+}

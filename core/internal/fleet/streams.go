@@ -96,14 +96,14 @@ func warnOfDropped(p *ddl.Plan, before, after []config) {
 	}
 }
 
-// compare returns what would lose its input after an earlier config, and the first mismatch, which is among them too.
+// compare returns the warnings about a change from an earlier config, and the first mismatch, which is among them too.
 func (c *config) compare(core *ddl.Catalog, earlier *config) (warnings []string, err error) {
 	program, err := c.program()
 	if err != nil {
 		return nil, err
 	}
 	former, _ := earlier.program() // nil if it is invalid
-	warnings = program.Starved(core, former)
+	warnings = append(program.Starved(core, former), program.Splits(former)...)
 	if err = cmp.Or(program.FitsMappings(c.Mappings), cmp.Or(program.FitsCore(core, c.Mappings)...)); err != nil {
 		warnings = append(warnings, err.Error())
 	}

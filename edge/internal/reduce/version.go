@@ -108,8 +108,8 @@ func (v *version) checkLimits(memoryBytes int64) error {
 	case v.engine.Suspended() != nil:
 		return errors.New("it takes more CPU time or memory per sample than a query may: simplify it")
 	case v.bytes > memoryBytes, counters.StateLimited > 0:
-		return fmt.Errorf("its state exceeds the memory limit of %d bytes: shorten its windows, use fewer keys, "+
-			"or raise reduce.memory_bytes", memoryBytes)
+		return fmt.Errorf("its state exceeds the memory limit of %d bytes: raise reduce.memory_bytes, "+
+			"or use shorter windows or fewer keys, which sends each open window as two partial rows", memoryBytes)
 	}
 	return nil
 }

@@ -207,6 +207,9 @@ func (w *worker) install(e *Entry) error {
 	if err != nil {
 		return err
 	}
+	for _, warning := range p.Splits(w.machine.program) {
+		w.Log.Warn("reduce: " + warning)
+	}
 	return w.machine.install(p)
 }
 
@@ -223,6 +226,8 @@ func (w *worker) resolve() (retry bool) {
 	case w.setting.Number > max(m.setAt, f.entry):
 		err = w.guard(func() error { return w.install(w.setting) })
 	case culprit.until != never:
+		w.Log.Warn("reduce: a suspended table is replaced; its open windows are sent as partial rows",
+			"table", culprit.Name)
 		err = w.guard(func() error { return m.abandon(culprit) })
 	default:
 		if why := fmt.Sprintf("%s is suspended, and samples wait: %v", culprit.Name, f.cause); why != m.suspended {
