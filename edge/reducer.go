@@ -60,6 +60,7 @@ type reducer struct {
 	samples   uint64    // since the process started
 	estimated uint64    // of view, that the clock has counted
 	droppedAt time.Time // when samples were last dropped
+	misses    missRun
 }
 
 func reduceDir(dataDir string) string { return filepath.Join(dataDir, "spool", "reduce") }
@@ -252,6 +253,9 @@ func (r *reducer) advance() {
 	}
 	if r.view.Dropped > before.Dropped {
 		r.droppedAt = time.Now()
+	}
+	if r.view.Late+r.view.Failed > before.Late+before.Failed {
+		r.misses.note(time.Now())
 	}
 	if r.view.Suspended != before.Suspended || !slices.Equal(r.view.Holds, before.Holds) {
 		r.changed()

@@ -102,3 +102,20 @@ func TestDeliveredReadingsMakeRoomForSamplesOnAFullDisk(t *testing.T) {
 		t.Error("samples wait for the room of delivered readings")
 	}
 }
+
+func TestOnlyLastingMissesAreAProblem(t *testing.T) {
+	var run missRun
+	var shown []int
+	for minute := range 20 {
+		now := time.Unix(int64(minute)*60, 0)
+		if minute == 0 || 5 <= minute && minute <= 9 {
+			run.note(now)
+		}
+		if run.problem(now) != "" {
+			shown = append(shown, minute)
+		}
+	}
+	if !slices.Equal(shown, []int{8, 9, 10, 11}) {
+		t.Errorf("shown in the minutes %d", shown)
+	}
+}

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"time"
@@ -37,13 +38,36 @@ func (r *reducer) status() ReduceStatus {
 	return s
 }
 
+const (
+	maxMissPause  = 2 * time.Minute // a longer time without a late or failed sample ends a missRun
+	missAlertTime = 3 * time.Minute // a run that lasts so long raises an alert
+)
+
+// missRun is a time in which samples keep being late or failing. Unlike the core, the agent cannot repair that later.
+type missRun struct{ since, last time.Time }
+
+func (m *missRun) note(now time.Time) {
+	if now.Sub(m.last) > maxMissPause {
+		m.since = now
+	}
+	m.last = now
+}
+
+func (m *missRun) problem(now time.Time) string {
+	if m.last.Sub(m.since) < missAlertTime || now.Sub(m.last) > maxMissPause {
+		return ""
+	}
+	return "reduce: samples keep being lost: for reduce_late, raise the DELAY or idle_after; " +
+		"for reduce_failed, see decode_error"
+}
+
 // describe adds the reducer's problem to a report, where it raises the alert AgentConfigFails.
 func (r *reducer) describe(report *wire.Report) {
 	if r == nil {
 		return
 	}
 	if config := &report.Rollouts[wire.PartConfig]; config.Error == "" {
-		config.Error = r.status().Problem
+		config.Error = cmp.Or(r.status().Problem, r.misses.problem(time.Now()))
 	}
 	if r.view.Failed > 0 && report.DecodeError == "" {
 		report.DecodeError = "reduce: " + r.view.Failure
