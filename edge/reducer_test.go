@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"signalbox/edge/internal/reduce"
 	"signalbox/edge/wire"
 )
 
@@ -117,5 +118,14 @@ func TestOnlyLastingMissesAreAProblem(t *testing.T) {
 	}
 	if !slices.Equal(shown, []int{8, 9, 10, 11}) {
 		t.Errorf("shown in the minutes %d", shown)
+	}
+}
+
+func TestLongWindowsNeedACoreThatKnowsHolds(t *testing.T) {
+	holds := []wire.Hold{{Stream: "short", Micros: 12e6}, {Stream: "long", Micros: 62e6}}
+	r := reducer{view: reduce.View{Holds: holds}}
+	older, current := r.coreProblem(&link{}), r.coreProblem(&link{reductions: true})
+	if !strings.Contains(older, "windows of long") || current != "" {
+		t.Errorf("%q and %q", older, current)
 	}
 }

@@ -62,16 +62,34 @@ func (m *missRun) problem(now time.Time) string {
 }
 
 // describe adds the reducer's problem to a report, where it raises the alert AgentConfigFails.
-func (r *reducer) describe(report *wire.Report) {
+func (r *reducer) describe(report *wire.Report, l *link) {
 	if r == nil {
 		return
 	}
 	if config := &report.Rollouts[wire.PartConfig]; config.Error == "" {
 		config.Error = cmp.Or(r.status().Problem, r.misses.problem(time.Now()))
 	}
+	report.Problem = cmp.Or(report.Problem, r.coreProblem(l))
 	if r.view.Failed > 0 && report.DecodeError == "" {
 		report.DecodeError = "reduce: " + r.view.Failure
 	}
+}
+
+// maxUntoldHold is the longest hold that is accepted without a warning if the core cannot be told of it.
+const maxUntoldHold = 30 * time.Second
+
+// coreProblem reports a core that takes the windows of a table for lag.
+func (r *reducer) coreProblem(l *link) string {
+	if l == nil || l.reductions {
+		return ""
+	}
+	for _, h := range r.view.Holds {
+		if h.Micros > maxUntoldHold.Microseconds() {
+			return fmt.Sprintf("reduce: this core takes the windows of %s for lag, so rules with absent_for may not "+
+				"fire, and those with for fire early: upgrade it", h.Stream)
+		}
+	}
+	return ""
 }
 
 // reportReduction precedes a heartbeat, with which the core replicates it.

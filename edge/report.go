@@ -67,7 +67,7 @@ func (a *Agent) diagnosis(src source.Status) (r wire.Report) {
 	r.Month, r.BytesSent, r.BytesReceived = use.Month, use.Sent, use.Received
 	a.describeLostSession(&r)
 	describeFaults(&r, slices.Concat(a.intake.decoder.Refusals(), a.intake.decoder.Standing()))
-	a.reducer.describe(&r)
+	a.reducer.describe(&r, a.sender.link)
 	return r
 }
 
