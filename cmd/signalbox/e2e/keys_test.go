@@ -75,9 +75,14 @@ func TestChaosManyKeys(t *testing.T) {
 		if got := p.number(t, i, "SELECT count(*) FROM bus_count WHERE readings = 2"); got != lines {
 			t.Errorf("core%d: %d of %d old keys went on", i+1, got, lines)
 		}
-		if got := p.cores[i].rss(); got > most {
-			t.Errorf("core%d uses %d MiB", i+1, got>>20)
-		}
+		// The live heap, because the resident size also depends on when garbage is collected. A snapshot raises it briefly.
+		eventually(t, "memory within the bound", func(ctx context.Context) error {
+			if s, err = p.one[i].Status(ctx); err == nil && s.Memory.Used > most {
+				err = fmt.Errorf("core%d uses %d MiB", i+1, s.Memory.Used>>20)
+			}
+			return err
+		})
+		t.Logf("core%d uses %d MiB", i+1, s.Memory.Used>>20)
 	}
 }
 
@@ -91,17 +96,17 @@ func strangers(first, n int) []byte {
 	return []byte(b.String())
 }
 
-// number asks a node for one number.
+// number asks a node for one number. A node that has fallen behind refuses for a while.
 func (p *pipeline) number(t *testing.T, node int, query string) int {
 	t.Helper()
-	rows, err := p.one[node].Query(t.Context(), query)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n, err := strconv.Atoi(string(rows.Rows[0][0]))
-	if err != nil {
-		t.Fatal(err)
-	}
+	n := 0
+	eventually(t, query, func(ctx context.Context) error {
+		rows, err := p.one[node].Query(ctx, query)
+		if err == nil {
+			n, err = strconv.Atoi(string(rows.Rows[0][0]))
+		}
+		return err
+	})
 	return n
 }
 
