@@ -37,6 +37,10 @@ type Rows struct {
 	Approximate bool
 	// WholePartitions is set on the sources if each partition of an OVER has all its input, also from before Start.
 	WholePartitions bool
+	// Shifts is set on the sources to account for joins of one period with another. Retention has always ignored them.
+	Shifts bool
+	// Spans is set on the sources to give the spans of a time-weighted aggregate the time of the reading that ends them.
+	Spans bool
 
 	clocks []clock // by column
 }
@@ -69,6 +73,8 @@ func Of(n plan.Node, now int64, scan func(*plan.Scan) Rows) Rows {
 		r.Assumed = r.Assumed || in.Assumed
 		r.Approximate = r.Approximate || in.Approximate
 		r.WholePartitions = r.WholePartitions || in.WholePartitions
+		r.Shifts = r.Shifts || in.Shifts
+		r.Spans = r.Spans || in.Spans
 		switch _, union := n.(*plan.Union); {
 		case union && i > 0:
 			r.intersect(in.clocks)
@@ -96,7 +102,11 @@ func (r *Rows) intersect(other []clock) {
 // through turns the description of an operator's input into that of its output.
 func (r *Rows) through(n plan.Node, now int64) {
 	switch n := n.(type) {
-	case *plan.Union, *plan.Sort, *plan.Explode:
+	case *plan.Union, *plan.Sort:
+	case *plan.Explode:
+		if n.Late && r.Spans {
+			r.clocks = append(r.clocks, clock{value: func(t int64) int64 { return t }})
+		}
 	case *plan.Project:
 		r.clocks = r.clocksOf(n.Exprs)
 	case *plan.Watermark:
@@ -225,11 +235,12 @@ func (r *Rows) pickedTimes(calls []plan.AggCall, keys []clock) []clock {
 }
 
 // beginning is the first event time at which a clock has the value that it has at t.
-func beginning(c clock, t int64) int64 {
-	value := c.value(t)
-	lo, hi := max(0, t-longestPeriod), t
-	for lo < hi {
-		if mid := lo + (hi-lo)/2; c.value(mid) < value {
+func beginning(c clock, t int64) int64 { return reaches(c.value, c.value(t), t) }
+
+// reaches is the first event time up to hi at which a clock has at least a value.
+func reaches(clock func(int64) int64, value, hi int64) int64 {
+	for lo := int64(0); lo < hi; {
+		if mid := lo + (hi-lo)/2; clock(mid) < value {
 			lo = mid + 1
 		} else {
 			hi = mid
@@ -242,11 +253,38 @@ func (r *Rows) join(n *plan.Join) {
 	if !plan.IsStreaming(n.Left) || !plan.IsStreaming(n.Right) {
 		return
 	}
+	shift := r.keyShift(n)
 	if b := n.Bound; b != nil && b.HasLo && b.HasHi {
 		r.delay(max(b.Hi, -b.Lo))
 	} else if !r.group(r.clocksOf(n.LeftKeys)) {
 		r.lackState()
+	} else if r.Shifts {
+		r.delay(shift)
 	}
+}
+
+// keyShift is how far apart the readings are whose periods a join matches, as a day for "the same hour yesterday".
+func (r *Rows) keyShift(n *plan.Join) (shift int64) {
+	other := Rows{clocks: r.clocks[len(n.Left.Schema().Fields):]}
+	right := other.clocksOf(n.RightKeys)
+	for i, left := range r.clocksOf(n.LeftKeys) {
+		if left.value != nil && right[i].value != nil {
+			shift = max(shift, Distance(left.value, right[i].value, max(r.Start, someTime)))
+		}
+	}
+	return shift
+}
+
+// someTime stands in for a Start that is too early to look back from, µs.
+const someTime = 1_000_000_000 * 1_000_000
+
+// Distance returns how much earlier or later (µs) one clock reaches the values that another has around a time.
+func Distance(a, b func(int64) int64, t int64) (distance int64) {
+	for _, value := range []int64{a(t), b(t)} {
+		d := reaches(a, value, t+longestPeriod) - reaches(b, value, t+longestPeriod)
+		distance = max(distance, d, -d)
+	}
+	return distance
 }
 
 // group moves Start to the first whole group of rows with equal keys. It reports whether the keys end with time.

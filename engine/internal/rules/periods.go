@@ -23,6 +23,7 @@ func periodOf(catalog *ddl.Catalog, rule *ddl.Rule) func(t int64) int64 {
 		}
 		rows := coverage.Source(s.Out, coverage.Complete)
 		rows.Approximate = true
+		rows.Spans = true
 		return rows
 	}
 	rows := coverage.Of(rule.Query.Root, 0, scan)
