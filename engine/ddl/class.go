@@ -1,0 +1,116 @@
+package ddl
+
+import (
+	"cmp"
+	"slices"
+
+	"signalbox/engine/civil"
+	"signalbox/engine/plan"
+	"signalbox/engine/stream"
+)
+
+// RowKind is what the rows of a streaming table belong to.
+type RowKind uint8
+
+// The kinds of row.
+const (
+	OfReading RowKind = iota // one reading, or a match of a join
+	OfPeriod                 // a window, day, month or session, which stays a record of that time
+	OfPresent                // a key, whose row is replaced as readings come; also all rows of complete mode
+)
+
+func (k RowKind) String() string { return [...]string{"reading", "period", "present"}[k] }
+
+// Dependence is which readings a row is computed from.
+type Dependence uint8
+
+// The dependences.
+const (
+	OnOwnTime    Dependence = iota // those of a bounded range of event time
+	OnNeighbours                   // also some before or after it, however far away, as with lag
+	OnAllEarlier                   // any earlier one, as with a running sum or an all-time total
+)
+
+// Class is the one classification of a streaming table. Repair, refresh, resending and rules decide by it.
+//
+// It follows from the plans of the table and of those that it reads, never from rows or state, so all nodes agree.
+// docs/history.md says what it means for each operation.
+type Class struct {
+	Rows    RowKind
+	Depends Dependence
+	Time    EventTime
+
+	// Spacing is how far apart (µs) the windows or calendar periods of its own query end; 0 = a watermark closes none.
+	Spacing int64
+	// Windowed says that the table or one below it has a Spacing.
+	Windowed bool
+	// ShowsOpen says that one of those emits rows before their period is over.
+	ShowsOpen bool
+	// Ahead is how long (µs) a row may wait for later readings, as with lead.
+	Ahead int64
+}
+
+// Classify describes a relation whose inputs are in the catalog. A stream or static table has the zero Class.
+func (c *Catalog) Classify(r *Relation) (class Class) {
+	if r == nil || r.Kind != KindStreaming {
+		return class
+	}
+	class.Time = c.EventTime(r)
+	class.Spacing = spacing(r.Query.Root)
+	for _, x := range append(c.Dependencies(r.Reads), r) {
+		if x.Kind != KindStreaming {
+			continue
+		}
+		if spacing(x.Query.Root) > 0 {
+			class.Windowed = true
+			class.ShowsOpen = class.ShowsOpen || x.Query.Mode != plan.Append
+		}
+		if len(plan.Aggregates(x.Query.Root)) > 0 {
+			class.Rows = OfPeriod
+		}
+		class.Ahead += ahead(x)
+	}
+	rows := c.timeCoverage(r, false)
+	if rows.Current && r.Changelog == plan.Upsert && !closesAllGroups(r.Query) {
+		class.Rows = OfPresent
+	}
+	if rows.Cumulative {
+		class.Depends = OnAllEarlier
+	} else if rows.Partial {
+		class.Depends = OnNeighbours
+	}
+	return class
+}
+
+func ahead(r *Relation) (wait int64) {
+	for n := range plan.All(r.Query.Root) {
+		over, ok := n.(*plan.Analytic)
+		if ok && plan.IsStreaming(over) && over.LooksAhead() && over.When() != plan.OverWindow {
+			wait += cmp.Or(r.Options.StateTTL, stream.DefaultHorizon)
+		}
+	}
+	return wait
+}
+
+func closesAllGroups(q *plan.Query) bool {
+	all := plan.Aggregates(q.Root)
+	endless := func(a *plan.Aggregate) bool { return a.EventKey < 0 }
+	return q.Mode != plan.Complete && len(all) > 0 && !slices.ContainsFunc(all, endless)
+}
+
+// spacing takes calendar periods and sessions to be a day apart.
+func spacing(root plan.Node) (apart int64) {
+	closes := false
+	for n := range plan.All(root) {
+		switch n := n.(type) {
+		case *plan.TimeAssign:
+			apart = max(apart, n.Slide)
+		case *plan.Aggregate:
+			closes = closes || n.EventKey >= 0
+		}
+	}
+	if apart == 0 && closes {
+		return civil.Day
+	}
+	return apart
+}
