@@ -25,6 +25,7 @@ type anew struct {
 	seen    []certified  // oldest first
 	changed bool
 	late    []Refused // rows that were settled and came too late
+	groups  rowList   // between run and revertGroups, see settledGroups
 }
 
 // remembered are rows that are found by their id.
@@ -132,12 +133,17 @@ func (o *anew) apply(en *Entry) (*Result, error) {
 	res, err := p.apply(en)
 	o.changed = o.changed || len(res.Late) > 0 // in order of time they may not be late
 	res.Late, p.count.Late, o.late = append(res.Late[:0], o.late...), late+uint64(len(o.late)), nil
+	var reverted []RowID
 	if o.changed && (o.allows(p) || o.crowded()) {
 		o.changed = false
 		o.run(nil, certified{wm: p.wm, age: p.age})
+		reverted = o.revertGroups()
 		o.difference()
 	}
 	o.note()
+	for _, id := range reverted {
+		o.out.forget(id)
+	}
 	p.sink.finish(res)
 	p.count.RowsOut = out + uint64(len(p.sink.ids))
 	o.see()
@@ -149,6 +155,9 @@ func (o *anew) apply(en *Entry) (*Result, error) {
 func (o *anew) run(ages []int64, to certified) (late []Refused) {
 	p := o.p
 	was := *p
+	if ages == nil && o.updatesGroups() {
+		o.groups = o.settledGroups()
+	}
 	o.restore(o.settled)
 	p.index, p.tick, p.cost, p.data = was.index, was.tick, math.MinInt64/2, true // what it costs is rationed
 	for i, sc := range p.scans {
@@ -180,6 +189,41 @@ func (o *anew) run(ages []int64, to certified) (late []Refused) {
 	return late
 }
 
+func (o *anew) updatesGroups() bool { return o.p.mode == plan.Update && o.p.opt.SettledUpdates.on() }
+
+// settledGroups returns the results that the settled rows alone give the outermost aggregate. It uses up the operators.
+func (o *anew) settledGroups() rowList {
+	for i, op := range slices.Backward(o.p.ops) {
+		switch op.(type) {
+		case *totalOp:
+			return rowList{}
+		case *paneOp, *keyedOp:
+			o.restore(o.settled)
+			o.p.ops[i].(opener).peek()
+			return o.p.sink.rowList
+		}
+	}
+	return rowList{}
+}
+
+// revertGroups adds to a run the groups that have lost all their rows but settled ones, and so were not emitted.
+func (o *anew) revertGroups() (reverted []RowID) {
+	s, all, emitted := o.p.sink, o.groups, map[RowID]bool{}
+	if o.groups = (rowList{}); len(all.ids) == 0 {
+		return nil
+	}
+	for _, id := range s.ids {
+		emitted[id] = true
+	}
+	for i, id := range all.ids {
+		if _, known := o.out.byID[id]; known && !emitted[id] && !all.del[i] {
+			s.push(&chunk{b: all.rows, sel: []int32{int32(i)}, ids: all.ids})
+			reverted = append(reverted, id)
+		}
+	}
+	return reverted
+}
+
 const (
 	rowsAtOnce = 8192 // that run together
 	costOfAnew = 4    // µs
@@ -205,6 +249,9 @@ func (o *anew) difference() {
 		}
 	}
 	fresh := chunk{b: s.rows.Pick(news), ids: pick(new([]RowID), s.ids, news)}
+	if o.updatesGroups() {
+		fresh.revs = pick(new([]uint32), s.revs, news)
+	}
 	taken := chunk{b: o.out.rows.Pick(gone), ids: pick(new([]RowID), o.out.ids, gone), del: slices.Repeat([]bool{true}, len(gone))}
 	taken.left = taken.del
 	s.reset()
@@ -309,8 +356,8 @@ func (o *anew) settle() {
 	o.seen = o.seen[n:]
 	now := o.state()
 	o.late = slices.Clone(o.run(x.ages, x))
-	if o.p.mode != plan.Update { // else they change with later rows
-		for _, id := range o.p.sink.ids {
+	for i, id := range o.p.sink.ids { // a group of update mode may have later rows too
+		if o.p.mode != plan.Update || o.updatesGroups() && o.out.has(id, o.p.sink.rows, i) {
 			o.out.forget(id)
 		}
 	}

@@ -7,14 +7,22 @@ import (
 	"signalbox/engine/expr"
 	"signalbox/engine/internal/lineage"
 	"signalbox/engine/lists"
+	"signalbox/engine/plan"
 	"signalbox/engine/window"
 )
 
 // Graftable reports whether the query has a time window whose panes hold readings by their event time.
-func (p *Pipeline) Graftable() bool { return p.graftable() != nil }
+func (p *Pipeline) Graftable() bool {
+	o := p.graftable()
+	return o != nil && o.panes.assigned
+}
 
+// graftable also finds calendar periods.
 func (p *Pipeline) graftable() *paneOp {
 	for _, op := range p.ops {
+		if o, ok := op.(*paneOp); ok && o.node.Computed && o.newest == nil && o.late.mark != nil && p.marksEventTime() {
+			return o
+		}
 		if o, ok := op.(*paneOp); ok && o.panes.assigned && o.late.mark != nil && o.late.mark.passed == nil {
 			if _, plain := expr.ColumnOrdinal(o.timeX); plain && o.newest == nil && o.panes.onePane() {
 				return o
@@ -24,10 +32,26 @@ func (p *Pipeline) graftable() *paneOp {
 	return nil
 }
 
+// marksEventTime reports whether the query has one aggregate, and no WATERMARK on a computed time.
+func (p *Pipeline) marksEventTime() bool {
+	return len(plan.Aggregates(p.root)) == 1 && !plan.Any(p.root, func(n plan.Node) bool {
+		w, ok := n.(*plan.Watermark)
+		return ok && w.Expr != nil
+	})
+}
+
 // Graft replaces the panes that overlap the event times [from, to) by those of another pipeline of the same query.
 // Unless only is nil, it replaces just these groups. It emits nothing: the caller corrects the rows that are out.
 func (p *Pipeline) Graft(source *Pipeline, from, to int64, only []*lineage.Device) {
 	dst, src := p.graftable(), source.graftable()
+	if dst == nil {
+		return
+	}
+	if dst.node.Computed { // the span of a pane is its key
+		const farFuture = 1 << 57
+		keyAt := dst.node.Ends()
+		from, to = keyAt(max(from, 0))-1, keyAt(min(to-1, farFuture))+1
+	}
 	closed := max(dst.late.closedEnd(dst.log.lost), dst.log.lost)
 	var spans []window.Span
 	for _, pn := range slices.Concat(dst.panes.panes, src.panes.panes) {

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"math"
 	"slices"
 
 	"signalbox/engine/codec"
@@ -17,7 +18,7 @@ func (p *Pipeline) GraftsPartitions() bool {
 		case *overOp:
 			return o.end != nil
 		case *paneOp:
-			return o != p.graftable()
+			return o != p.graftable() || !o.panes.assigned && !p.opt.Lookbacks.on()
 		case *keyedOp, *topOp, *sessionOp, *aheadOp, *fadeOp, *streamJoinOp, *limitOp:
 			return true
 		}
@@ -28,12 +29,20 @@ func (p *Pipeline) GraftsPartitions() bool {
 // PartitionTest returns a test for the partitions of an OVER, given their keys.
 type PartitionTest func(over *plan.Analytic, keys *column.Batch) func(row int) bool
 
-// GraftPartitions replaces some partitions of each OVER, with their waiting rows, by those of another pipeline of the
-// same query. It emits nothing: the caller corrects the rows that are out.
+// GraftPartitions is GraftPartitionsFrom for a source that has seen all readings.
+//
+// Deprecated: use GraftPartitionsFrom.
 func (p *Pipeline) GraftPartitions(source *Pipeline, replaced PartitionTest) {
+	p.GraftPartitionsFrom(source, math.MinInt64, replaced)
+}
+
+// GraftPartitionsFrom replaces some partitions of each OVER, with their waiting rows, by those of another pipeline of
+// the same query that has seen the readings from an event time on. Partitions that have been silent since stay.
+// It emits nothing: the caller corrects the rows that are out.
+func (p *Pipeline) GraftPartitionsFrom(source *Pipeline, from int64, replaced PartitionTest) {
 	theirs := source.overOps()
 	for i, o := range p.overOps() {
-		o.graft(theirs[i], replaced)
+		o.graft(theirs[i], from, replaced)
 		p.weigh(o)
 	}
 }
@@ -51,25 +60,49 @@ func (p *Pipeline) overOps() (list []*overOp) {
 func (o *overOp) partitions(test PartitionTest) (groups []int32, keys *column.Batch) {
 	live := slices.DeleteFunc(slices.Clone(identity(o.keys.table.Len())),
 		func(g int32) bool { return !o.keys.table.Alive(g) })
-	keysOf := func(groups []int32) *column.Batch {
-		cols := lists.Map(o.keys.exprs, func(e expr.Expr) *column.Column { return column.New(e.Type(), len(groups)) })
-		o.keys.table.AppendKeys(groups, cols)
-		return &column.Batch{Cols: cols, Len: len(groups)}
-	}
-	passes := test(o.node, keysOf(live))
+	passes := test(o.node, o.keysOf(live))
 	for row, g := range live {
 		if passes(row) {
 			groups = append(groups, g)
 		}
 	}
-	return groups, keysOf(groups)
+	return groups, o.keysOf(groups)
 }
 
-func (o *overOp) graft(src *overOp, replaced PartitionTest) {
+func (o *overOp) keysOf(groups []int32) *column.Batch {
+	cols := lists.Map(o.keys.exprs, func(e expr.Expr) *column.Column { return column.New(e.Type(), len(groups)) })
+	o.keys.table.AppendKeys(groups, cols)
+	return &column.Batch{Cols: cols, Len: len(groups)}
+}
+
+// partsOf returns what is known of the partitions with some keys.
+func (o *overOp) partsOf(keys *column.Batch) []overPart {
+	parts := make([]overPart, keys.Len)
+	if len(keys.Cols) == 0 || keys.Len == 0 {
+		copy(parts, o.parts)
+		return parts
+	}
+	for row, g := range o.keys.table.Find(keys.Cols, identity(keys.Len), nil) {
+		if g >= 0 {
+			parts[row] = o.parts[g]
+		}
+	}
+	return parts
+}
+
+func (o *overOp) graft(src *overOp, from int64, selected PartitionTest) {
+	replaced := func(over *plan.Analytic, keys *column.Batch) func(int) bool {
+		isSelected, ours, theirs := selected(over, keys), o.partsOf(keys), src.partsOf(keys)
+		return func(row int) bool {
+			silent := ours[row].rows > 0 && ours[row].last < from && theirs[row].rows == 0
+			return isSelected(row) && (o.ttl > 0 || !silent)
+		}
+	}
 	o.progress.resetTimers()
 	old, _ := o.partitions(replaced)
-	o.purge(old)
 	theirs, keys := src.partitions(replaced)
+	before := o.partsOf(keys)
+	o.purge(old)
 	if len(theirs) == 0 {
 		return
 	}
@@ -82,6 +115,9 @@ func (o *overOp) graft(src *overOp, replaced PartitionTest) {
 	o.reserve()
 	for i, g := range ours {
 		o.copyPartition(g, src, theirs[i])
+		if part := &o.parts[g]; before[i].rows > 0 && part.rows > 0 {
+			part.first = min(part.first, before[i].first)
+		}
 	}
 	o.ages.remove(nil) // files the new ages
 }

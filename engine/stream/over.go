@@ -34,6 +34,21 @@ type overPart struct {
 	last  int64 // time of its newest row
 	rows  int64 // rows so far, 0 = none
 	dense int64 // different values of ORDER BY so far
+	first int64 // time of its first row; 0 = that came before Options.Lookbacks
+}
+
+// fields negates rows if first follows, so that the state of any feature level reads alike.
+func (x *overPart) fields(f *fields) {
+	rows := x.rows
+	if x.first != 0 {
+		rows = -rows
+	}
+	if f.Pass(&x.last, &rows, &x.dense); rows < 0 {
+		f.Pass(&x.first)
+	}
+	if f.R != nil {
+		x.rows = max(rows, -rows)
+	}
 }
 
 func (b *builder) over(n *plan.Analytic, next operator) (flow, error) {
@@ -186,7 +201,7 @@ func (o *overOp) compute() {
 		for to = from + 1; to < len(o.order) && gid(o.order[to]) == gid(first) && o.due[o.order[to]].At == o.due[first].At && peers(first, o.order[to]) == 0; {
 			to++
 		}
-		o.peers(gid(first), o.due[first].At, o.order[from:to])
+		o.watchPeers(gid(first), o.due[first].At, o.order[from:to])
 		if ends != nil && !ends.IsNull(int(first)) {
 			o.ages.saw(gid(first), ends.I64[first])
 		} else if o.ttl > 0 {
@@ -231,6 +246,9 @@ func (o *overOp) peers(g int32, when int64, rows []int32) {
 	o.views.before(g)
 	o.accViews.beforeOne(g)
 	part := &o.parts[g]
+	if part.rows == 0 && o.p.opt.Lookbacks.on() {
+		part.first = when
+	}
 	for i := range o.calls {
 		c := &o.calls[i]
 		switch {
@@ -296,8 +314,7 @@ func (o *overOp) part(f *fields, g int) {
 	if f.R != nil && !f.fits(g < len(o.parts)) {
 		return
 	}
-	x := &o.parts[g]
-	if f.Pass(&x.last, &x.rows, &x.dense); o.ttl > 0 {
+	if o.parts[g].fields(f); o.ttl > 0 {
 		f.Pass(&o.ages.last[g])
 	}
 	for i := range o.calls {

@@ -185,6 +185,10 @@ type Options struct {
 	Switches
 	// RevisedReaders reports whether that feature of the engine is enabled; nil = it is not.
 	RevisedReaders func() bool
+	// Lookbacks and SettledUpdates are the features of package engine with these names.
+	Lookbacks, SettledUpdates Switch
+
+	watchLookbacks func(Lookback)
 
 	ID             string // of the query, part of row ids
 	Salt           string // changes all row ids, also those that are passed on from another table

@@ -1,0 +1,88 @@
+package stream
+
+import (
+	"math"
+
+	"signalbox/engine/column"
+	"signalbox/engine/plan"
+)
+
+// Beginning is the Lookback of a row that depends on where its partition begins.
+const Beginning = math.MinInt64
+
+// Lookback says how far back an OVER has looked for a row. Its times are values of the ORDER BY.
+type Lookback struct {
+	Over      *plan.Analytic
+	Partition *column.Batch // one row of keys
+	Time      int64
+	// Oldest is the earliest time that the row depends on, and Next the same for the partition's next row.
+	Oldest, Next int64
+}
+
+// WatchLookbacks reports the rows of each OVER whose partitions do not end with time. It is no part of the state.
+func (p *Pipeline) WatchLookbacks(watch func(Lookback)) { p.opt.watchLookbacks = watch }
+
+// PartitionStarts returns some partitions of an OVER, and the time of the first row of each; 0 = it is not known.
+func (p *Pipeline) PartitionStarts(over *plan.Analytic, test PartitionTest) (keys *column.Batch, starts []int64) {
+	for _, o := range p.overOps() {
+		if o.node != over {
+			continue
+		}
+		var groups []int32
+		groups, keys = o.partitions(test)
+		for _, g := range groups {
+			start := o.parts[g].first
+			if o.parts[g].rows == 0 { // its first row is still waiting
+				start = math.MaxInt64
+			}
+			starts = append(starts, start)
+		}
+	}
+	return keys, starts
+}
+
+// watchPeers is peers with a Lookback.
+func (o *overOp) watchPeers(g int32, when int64, rows []int32) {
+	if o.p.opt.watchLookbacks == nil || o.end != nil {
+		o.peers(g, when, rows)
+		return
+	}
+	l := Lookback{Over: o.node, Partition: o.keysOf([]int32{g}), Time: when, Oldest: o.oldestInput(g, when)}
+	o.peers(g, when, rows)
+	l.Next = o.oldestInput(g, when)
+	o.p.opt.watchLookbacks(l)
+}
+
+// oldestInput is Lookback.Oldest for the next row of a partition.
+func (o *overOp) oldestInput(g int32, when int64) int64 {
+	oldest := when
+	for i := range o.calls {
+		oldest = min(oldest, o.calls[i].oldestInput(g, when))
+	}
+	switch {
+	case oldest != Beginning || o.ttl == 0:
+		return oldest
+	case o.parts[g].rows == 0: // a pause of state_ttl begins a partition
+		return when - o.ttl
+	}
+	return o.parts[g].first - o.ttl
+}
+
+func (c *overCall) oldestInput(g int32, when int64) int64 {
+	back, frame := c.back, &c.call.Frame
+	switch {
+	case c.acc != nil && !frame.Rows:
+		return when + frame.Start.I
+	case c.acc != nil:
+		back = -frame.Start.I
+	case c.call.Name != "lag":
+		return Beginning
+	}
+	h := &c.past[g]
+	if back <= 0 {
+		return when
+	} else if at := len(h.times) - int(back); at >= h.from {
+		return h.times[at]
+	}
+	return Beginning
+}
