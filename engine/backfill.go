@@ -141,6 +141,7 @@ func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
 			rows.Start = max(newest+1, a.floor)
 		}
 		rows.WholePartitions = a.expiring
+		rows.Shifts = true
 		return rows
 	}
 	if from, ok := a.stored[r.Name]; ok {

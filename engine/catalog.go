@@ -50,15 +50,15 @@ type relation struct {
 // catalog is what is declared, and what runs of it in the same order. It never changes: a change of the declarations makes a new one.
 type catalog struct {
 	*ddl.Catalog
-	list   []*relation
-	byName map[string]*relation
-	times  map[*relation]ddl.EventTime // depends on the tables that a relation reads
+	list    []*relation
+	byName  map[string]*relation
+	classes map[*relation]ddl.Class // depends on the tables that a relation reads
 
 	compressible map[*relation]bool // the same
 }
 
 func newCatalog(d *ddl.Catalog) *catalog {
-	return &catalog{Catalog: d, byName: map[string]*relation{}, times: map[*relation]ddl.EventTime{},
+	return &catalog{Catalog: d, byName: map[string]*relation{}, classes: map[*relation]ddl.Class{},
 		compressible: map[*relation]bool{}}
 }
 
@@ -67,7 +67,7 @@ func (c *catalog) find(name string) *relation { return c.byName[strings.ToLower(
 func (c *catalog) add(r *relation) {
 	c.list = append(c.list, r)
 	c.byName[strings.ToLower(r.Name)] = r
-	c.times[r] = c.EventTime(r.Relation)
+	c.classes[r] = c.Classify(r.Relation)
 	c.compressible[r] = c.Compressible(r.Relation)
 }
 
@@ -143,8 +143,8 @@ func (e *Engine) Schema(name string) *column.Schema {
 // describe says what never changes about a relation.
 func (c *catalog) describe(r *relation, level int) TableInfo {
 	t := TableInfo{Name: r.Name, Kind: r.Kind, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Time: r.Time,
-		Changelog: r.Changelog, WasAppendOnly: r.WasAppendOnly, Options: r.Options, Edits: r.Edits}
-	if at := c.times[r]; at.Column != "" && FeatureStoredResults.At(level) {
+		Changelog: r.Changelog, WasAppendOnly: r.WasAppendOnly, Options: r.Options, Edits: r.Edits, Class: c.classes[r]}
+	if at := t.Class.Time; at.Column != "" && FeatureStoredResults.At(level) {
 		t.EventTime = at
 		t.AwaitsRetention = !r.Expires && r.Options.Retention == 0
 		t.Compressible = c.compressible[r]

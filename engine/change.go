@@ -182,6 +182,7 @@ func (p *Plan) Commit() error {
 		}
 	}
 	p.noteEdits()
+	p.noteTimeEdits()
 	p.noteDropped()
 	p.followLateData()
 	for _, t := range p.rows {

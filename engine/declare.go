@@ -110,6 +110,8 @@ func (e *Engine) streamOptions(r *relation) stream.Options {
 			DelayedAgents:      func() bool { return FeatureDelayedAgents.At(e.level) },
 		},
 		Salt:           r.IDSalt,
+		Lookbacks:      func() bool { return FeatureLookbacks.At(e.level) },
+		SettledUpdates: func() bool { return FeatureSettledUpdates.At(e.level) },
 		CostlyJoinKeys: func() bool { return FeatureCostlyJoinKeys.At(e.level) },
 		RevisedReaders: func() bool { return FeatureRevisedReaders.At(e.level) },
 	}

@@ -254,7 +254,8 @@ type TableInfo struct {
 	Entity    []string // Key without the window columns; of a stream the columns that tell one device from another
 	Device    []string // of a streaming table, from feature level 3: columns that copy the key of a stream
 	Time      string   // column that orders rows in time, or ""
-	Windowed  bool     // <table>$windows is there
+	Class     ddl.Class
+	Windowed  bool // <table>$windows is there
 	Mode      plan.Mode
 	SQL       string             // the SELECT of a streaming table
 	Options   plan.Options       // of a streaming table

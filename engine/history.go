@@ -186,7 +186,7 @@ func (e *Engine) storedUntil(r *relation) (until int64, beyond bool) {
 	if fixed := r.Changelog == plan.AppendOnly || slices.Contains(r.Key, r.Time); edited && fixed && r.Time != "" {
 		return max(until, r.Since+olderRowsAhead), true
 	}
-	if edited && e.cat.times[r].Column != "" {
+	if edited && e.cat.classes[r].Time.Column != "" {
 		return math.MaxInt64, true
 	}
 	return until, evicted

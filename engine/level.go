@@ -149,6 +149,16 @@ const (
 	FeaturePreparedJoins Feature = 6
 	// FeatureCostlyJoinKeys matches all rows of a static table whose join keys are too costly to compute at once.
 	FeatureCostlyJoinKeys Feature = 6
+	// FeatureMissedUpdates reports and repairs the late rows of all updating tables, unless they would have expired.
+	FeatureMissedUpdates Feature = 6
+	// FeatureLookbacks records where each partition of an OVER begins, and recomputes those without state_ttl.
+	FeatureLookbacks Feature = 6
+	// FeatureStoredInputs lets a job correct a table from the stored rows of the table that it reads.
+	FeatureStoredInputs Feature = 6
+	// FeatureTimeEdits records which stored rows have their time by an earlier expression.
+	FeatureTimeEdits Feature = 6
+	// FeatureSettledUpdates keeps the older rows of a table in update mode when it runs again over a revised input.
+	FeatureSettledUpdates Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

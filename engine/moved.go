@@ -80,12 +80,7 @@ func (p *Plan) separateMoved(b *Backfill, is *relation, analysis coverageAnalysi
 		return
 	}
 	former := p.former.find(is.Name)
-	j := slices.IndexFunc(former.Schema.Fields, func(f column.Field) bool {
-		if p.was.find(is.Name) == nil {
-			return strings.EqualFold(f.Name, b.Column)
-		}
-		return strings.EqualFold(is.editsSince(former).Successor(f.Name), b.Column)
-	})
+	j := p.formerColumn(is, b.Column)
 	if j < 0 { // the older rows are set aside, see Loss
 		return
 	}
@@ -104,6 +99,17 @@ func (p *Plan) separateMoved(b *Backfill, is *relation, analysis coverageAnalysi
 		}
 	}
 	b.Shift = max(old.Value(j, b.Since+1), old.Value(j, b.Since)+1) - b.From
+}
+
+// formerColumn returns the ordinal that a column had in the former definition of its table, or -1.
+func (p *Plan) formerColumn(is *relation, name string) int {
+	former := p.former.find(is.Name)
+	return slices.IndexFunc(former.Schema.Fields, func(f column.Field) bool {
+		if p.was.find(is.Name) == nil {
+			return strings.EqualFold(f.Name, name)
+		}
+		return strings.EqualFold(is.editsSince(former).Successor(f.Name), name)
+	})
 }
 
 // beginAt limits a backfill to the covered rows, and reports whether a column separates them from the others.

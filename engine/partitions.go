@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"slices"
 
@@ -12,49 +13,59 @@ import (
 	"signalbox/engine/internal/lineage"
 	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/stream"
 )
 
-// Partitions says that the rows of a table build on earlier readings only within the partitions of an OVER, and that a
-// partition starts again after a pause.
+// Partitions says that the rows of a table build on other readings only within the partitions of an OVER.
 type Partitions struct {
 	Stream  string
 	Columns []string // of the stream: each OVER is partitioned by these, and perhaps by more
-	TTL     int64    // the length of that pause, µs
+	// TTL is the pause (µs) in the readings of Stream after which every partition starts again. If it is 0, only a Probe
+	// tells how far back rows look.
+	TTL int64
 	// Keys are the Columns of which no row of the table combines different values.
 	Keys []GroupKey
+
+	Ahead     int64 // of the ddl.Class
+	Expire    bool  // some OVER has a state_ttl
+	Remembers bool  // the table's own state keeps partitions for longer than a replay has to look back
 }
 
-// Partitions describes a table that has an OVER with state_ttl, or reads one. It returns nil for other tables, and if
-// some OVER cannot be followed back to the readings of a single stream.
+// Partitions describes a table that has an OVER, or reads one. It returns nil for other tables, and if some OVER cannot
+// be recomputed by partitions.
 func (p *Plan) Partitions(table string) *Partitions {
 	p.e.mu.Lock()
 	defer p.e.mu.Unlock()
 	c, r := p.next, p.next.find(table)
 	streams := c.streams(r.Reads, nil)
-	if len(streams) != 1 || streams[0].Schema.Time < 0 || !FeatureRepairs.At(p.e.level) {
+	if len(streams) == 0 || streams[0].Schema.Time < 0 || !FeatureRepairs.At(p.e.level) {
 		return nil
 	}
-	out := &Partitions{Stream: streams[0].Name}
+	out := &Partitions{Stream: streams[0].Name, Ahead: c.classes[r].Ahead}
 	out.Columns = lists.Map(streams[0].Schema.Fields, func(f column.Field) string { return f.Name })
-	time := out.Columns[streams[0].Schema.Time]
-	for _, x := range c.tablesBelow(r) {
-		for n := range plan.All(x.Query.Root) {
-			over, ok := n.(*plan.Analytic)
-			if !ok || !plan.IsStreaming(over) || endsWithTime(over) {
-				continue
-			}
-			ordered := len(over.Order) > 0 && c.copyIn(over.Input, []expr.Expr{over.Order[0].Expr}, time) >= 0
-			if !ordered || x.Options.StateTTL == 0 || over.Top > 0 || over.LooksAhead() {
-				return nil
-			}
-			out.TTL = max(out.TTL, x.Options.StateTTL)
-			out.Columns = slices.DeleteFunc(out.Columns, func(name string) bool {
-				return c.copyIn(over.Input, over.Partition, name) < 0
-			})
+	found, byPauses := false, len(streams) == 1
+	for x, over := range c.endlessOvers(r) {
+		ttl, byTime := x.Options.StateTTL, c.ordersByTime(over, out.Stream)
+		if over.Top > 0 || looksBothWays(over) || !byTime && !c.classes[x].Windowed {
+			return nil
 		}
+		if x == r && !over.LooksAhead() {
+			out.Remembers = true
+		}
+		found = true
+		byPauses = byPauses && byTime && ttl > 0 && !over.LooksAhead()
+		out.TTL = max(out.TTL, ttl)
+		out.Columns = slices.DeleteFunc(out.Columns, func(name string) bool {
+			return c.copyIn(over.Input, over.Partition, name) < 0
+		})
 	}
-	if out.TTL == 0 {
+	switch out.Expire = out.TTL > 0; {
+	case !found, !byPauses && !FeatureLookbacks.At(p.e.level):
 		return nil
+	case byPauses:
+		out.Remembers = false
+	default:
+		out.TTL = 0
 	}
 	for _, name := range out.Columns {
 		if inTable := c.separableBy(r, name); inTable != "" {
@@ -62,6 +73,34 @@ func (p *Plan) Partitions(table string) *Partitions {
 		}
 	}
 	return out
+}
+
+// endlessOvers yields each OVER in and below a table whose partitions do not end with time, after those that it reads.
+func (c *catalog) endlessOvers(r *relation) iter.Seq2[*relation, *plan.Analytic] {
+	return func(yield func(*relation, *plan.Analytic) bool) {
+		for _, x := range c.tablesBelow(r) {
+			for _, n := range slices.Backward(slices.Collect(plan.All(x.Query.Root))) {
+				if isEndlessOver(n) && !yield(x, n.(*plan.Analytic)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func isEndlessOver(n plan.Node) bool {
+	over, ok := n.(*plan.Analytic)
+	return ok && plan.IsStreaming(over) && !endsWithTime(over)
+}
+
+func (c *catalog) ordersByTime(over *plan.Analytic, stream string) bool {
+	s := c.find(stream).Schema
+	return len(over.Order) > 0 && c.copyIn(over.Input, []expr.Expr{over.Order[0].Expr}, s.Fields[s.Time].Name) >= 0
+}
+
+func looksBothWays(over *plan.Analytic) bool {
+	looksBack := func(c plan.AnalyticCall) bool { return c.Func != nil && c.Frame.Start.I < 0 }
+	return over.LooksAhead() && slices.ContainsFunc(over.Calls, looksBack)
 }
 
 func endsWithTime(over *plan.Analytic) bool {
@@ -130,21 +169,33 @@ func (s *Spared) Selects(rows *column.Batch, time string) func(row int) bool {
 	}
 }
 
-// GraftPartitions replaces the state of a table's OVER by that of a branch, in some groups of the stream and except for
-// the spared partitions. It emits nothing.
+// GraftPartitions is GraftPartitionsFrom for a branch that has seen all readings.
+//
+// Deprecated: use GraftPartitionsFrom.
 func (e *Engine) GraftPartitions(branch *Engine, table string, groups Groups, spared *Spared) {
+	e.GraftPartitionsFrom(branch, math.MinInt64, table, groups, spared)
+}
+
+// GraftPartitionsFrom replaces the state of a table's OVER by that of a branch which has seen the readings from an
+// event time on, in some groups of the stream and except for the spared partitions. It emits nothing.
+func (e *Engine) GraftPartitionsFrom(branch *Engine, from int64, table string, groups Groups, spared *Spared) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	replaced := func(over *plan.Analytic, partitions *column.Batch) func(row int) bool {
-		named := func(name string) *column.Column {
-			return partitions.Cols[e.cat.copyIn(over.Input, over.Partition, name)]
-		}
-		keys := lists.Map(spared.Keys, func(key GroupKey) *column.Column { return named(key.InStream) })
-		inGroups := func(int) bool { return true }
-		if groups.Column != "" {
-			inGroups = groups.selects(named(groups.Column))
-		}
+		keys := lists.Map(spared.Keys, func(key GroupKey) *column.Column {
+			return partitions.Cols[e.cat.copyIn(over.Input, over.Partition, key.InStream)]
+		})
+		inGroups := e.cat.inGroups(groups)(over, partitions)
 		return func(row int) bool { return inGroups(row) && spared.before(keys, row) != math.MaxInt64 }
 	}
-	e.cat.find(table).pipe.GraftPartitions(branch.cat.find(table).pipe, replaced)
+	e.cat.find(table).pipe.GraftPartitionsFrom(branch.cat.find(table).pipe, from, replaced)
+}
+
+func (c *catalog) inGroups(groups Groups) stream.PartitionTest {
+	return func(over *plan.Analytic, partitions *column.Batch) func(row int) bool {
+		if groups.Column == "" {
+			return func(int) bool { return true }
+		}
+		return groups.selects(partitions.Cols[c.copyIn(over.Input, over.Partition, groups.Column)])
+	}
 }

@@ -45,7 +45,8 @@ func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, t
 	case r.Since != 0 && (ordinal < 0 || part.Cumulative):
 		out.Skipped = "it began with a part of the readings; edit it with apply --from instead"
 	}
-	if out.State = ordinal < 0 || part.Cumulative && to == 0; ordinal < 0 || out.Skipped != "" {
+	buildsOn := part.Cumulative || part.Partial && complete
+	if out.State = ordinal < 0 || buildsOn && to == 0; ordinal < 0 || out.Skipped != "" {
 		return out
 	}
 	out.Column, out.From = r.Schema.Fields[ordinal].Name, part.Value(ordinal, from-part.Reach)
@@ -131,13 +132,13 @@ type Missed struct {
 func (m *Missed) fields(f *codec.Fields) { f.Pass(&m.Rows, &m.From, &m.To) }
 
 func (e *Engine) noteMissed(r *relation, late []stream.Refused) {
-	if len(late) == 0 || e.level < 3 || r.Changelog == plan.Upsert && !r.pipe.Windowed() {
-		return // a row that is late for a table of current values would have expired anyway
+	if len(late) == 0 || e.level < 3 {
+		return
 	}
 	var source *lateSource
 	for i := range late {
 		x := &late[i]
-		if x.Time <= r.Since {
+		if x.Time <= r.Since || !e.isMissed(r, x) {
 			continue
 		}
 		if source == nil || source.schema != x.Schema {
@@ -149,6 +150,20 @@ func (e *Engine) noteMissed(r *relation, late []stream.Refused) {
 			r.addToBacklog(source, x, e.now())
 		}
 	}
+}
+
+// isMissed reports whether a late row leaves a table wrong.
+func (e *Engine) isMissed(r *relation, x *stream.Refused) bool {
+	switch {
+	case r.Changelog != plan.Upsert || r.pipe.Windowed():
+		return true
+	case !FeatureMissedUpdates.At(e.level):
+		return false
+	case e.cat.classes[r].Rows != ddl.OfPresent && r.Options.StateTTL == 0, e.cat.classes[r].Spacing > 0:
+		return true
+	}
+	expired := r.Options.StateTTL > 0 && x.Time <= e.now()-r.Options.StateTTL
+	return !expired && x.Reason != "revised" // see TableInfo.IgnoredRevisions
 }
 
 func (m *Missed) add(more Missed) {

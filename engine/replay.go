@@ -134,10 +134,7 @@ func (e *Engine) narrow(b *stream.Batch, reordered bool) {
 // useStored gives the readers of a table in BranchOptions.Stored its stored rows in place of incomplete ones.
 func (e *Engine) useStored(r *relation, in *Input) {
 	i := slices.IndexFunc(e.branch.Stored, func(b Backfill) bool { return b.Table == r.Name })
-	if i < 0 {
-		return
-	}
-	if n := len(e.out.Changes); n > 0 && e.out.Changes[n-1].Table == r.Name {
+	if n := len(e.out.Changes); i >= 0 && n > 0 && e.out.Changes[n-1].Table == r.Name {
 		c := &e.out.Changes[n-1]
 		covered := e.branch.Stored[i].Covers(c.Rows)
 		if slices.ContainsFunc(batch.Ordinals(c.Rows.Len), func(row int32) bool { return !covered(int(row)) }) {

@@ -380,6 +380,9 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		if FeatureMovedRows.At(level) {
 			f.Pass(&r.IDSalt)
 		}
+		if FeatureTimeEdits.At(level) {
+			r.provenance.moved.fields(f)
+		}
 		r.quota.Fields(f)
 	}
 }

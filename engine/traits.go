@@ -19,6 +19,7 @@ type provenance struct {
 	editedAt  int64  // readings up to this event time counted under an earlier query; 0 = none did
 	editIndex uint64 // the log entry from which the current query runs
 	sorted    Period // if the table was refreshed: the readings that count in event-time order
+	moved     Moved  // from FeatureTimeEdits on
 }
 
 func (p *provenance) fields(f *codec.Fields) {
@@ -125,6 +126,13 @@ func (e *Engine) Repaired(x Repair) {
 	}
 }
 
+// Retimed says that a job replaces the Moved rows of a table, for the readings from an event time on; 0 = for all.
+func (e *Engine) Retimed(table string, from int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.cat.find(table).provenance.moved.replacedFrom(from)
+}
+
 func (r *relation) sortAlso(period Period) {
 	if !period.Empty() {
 		r.provenance.sorted = r.sorted().Hull(period)
@@ -157,6 +165,13 @@ type Traits struct {
 	Keys      []GroupKey // below FeatureRepairs, only of a columnar table
 	Claimed   Backlog    // the claimed backlogs of the table and of those that it reads, as one
 	Windowed  bool
+
+	Class ddl.Class
+	Moved Moved
+	// Input is the only relation that it reads, if that is a table whose stored rows suffice to recompute it.
+	Input string
+	// OnlyGrows: further readings add or change its rows, and never remove one.
+	OnlyGrows bool
 }
 
 // GroupKey is a STRING column of a stream by which the rows of a table are independent of each other.
@@ -189,6 +204,15 @@ func (p *Plan) Traits(table string) Traits {
 		watermark, _ := r.pipe.Watermark()
 		t.StateFrom = max(0, min(watermark, p.next.certified(r))) - lateness
 	}
+	t.Class = p.next.classes[r]
+	t.Moved = r.provenance.moved
+	t.Applies = max(t.Applies, t.Moved.Past())
+	t.OnlyGrows = len(p.next.tablesBelow(r)) == 1 && onlyGrows(r.Query.Root)
+	if len(r.Reads) == 1 && FeatureStoredInputs.At(p.e.level) && !plan.Any(r.Query.Root, isEndlessOver) {
+		if input := p.next.find(r.Reads[0]); p.next.classes[input].Time.Column != "" {
+			t.Input = input.Name
+		}
+	}
 	t.Claimed = p.next.claimed(r)
 	t.Windowed = r.pipe.Windowed()
 	t.Graftable = p.withinPartitions && r.pipe.GraftsPartitions()
@@ -201,6 +225,22 @@ func (p *Plan) Traits(table string) Traits {
 		t.Keys = p.next.groupKeys(r)
 	}
 	return t
+}
+
+func onlyGrows(root plan.Node) bool {
+	return !plan.Any(root, func(n plan.Node) bool {
+		switch n := n.(type) {
+		case *plan.Scan, *plan.Project, *plan.Watermark, *plan.Union:
+			return false
+		case *plan.Filter, *plan.Aggregate, *plan.Dedup:
+			return len(plan.Aggregates(plan.Inputs(n)[0])) > 0
+		case *plan.Join:
+			return plan.IsStreaming(n.Right) || len(plan.Aggregates(n)) > 0
+		case *plan.TimeAssign:
+			return isSession(n)
+		}
+		return plan.IsStreaming(n)
+	})
 }
 
 func isSession(n plan.Node) bool {
@@ -359,9 +399,7 @@ func (e *Engine) Graft(branch *Engine, table string, period Period, groups Group
 	for _, value := range groups.Values {
 		only = append(only, &lineage.Device{Values: []string{value}, Scan: e.cat.columnInScans(groups.Column)})
 	}
-	if r.pipe.Graftable() {
-		r.pipe.Graft(branch.cat.find(table).pipe, period.Start(), period.End(), only)
-	}
+	r.pipe.Graft(branch.cat.find(table).pipe, period.Start(), period.End(), only)
 }
 
 // WholeRows widens a period to the rows that its readings count in, as a table is before the plan.

@@ -62,6 +62,9 @@ func printRecomputed(w io.Writer, tables []catalog.RefreshedTable, verb string) 
 		if t.Skipped != "" {
 			text.Fprintf(w, "! %s  skipped: %s\n", t.Table, t.Skipped)
 		}
+		if t.Warning != "" {
+			text.Fprintf(w, "? %s  %s\n", t.Table, t.Warning)
+		}
 		if t.Resent {
 			text.Fprintf(w, "~ %s  its stored rows are being resent to the databases; see signalbox sinks\n", t.Table)
 		}

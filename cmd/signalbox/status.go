@@ -114,6 +114,9 @@ func printProcessing(w io.Writer, s *api.Status) {
 			remedy = "a repair will include them"
 		}
 		text.Fprintf(w, "%s has missed %d late rows; %s\n", m.Table, m.Rows, remedy)
+		if m.Readers != "" {
+			text.Fprintf(w, "  the tables that read it lack them too: %s\n", m.Readers)
+		}
 	}
 	if l := s.Learning; l != nil {
 		text.Fprintf(w, "%s\n", progressText(l))

@@ -26,7 +26,19 @@ type backfill struct {
 }
 
 // planChange plans a change together with its backfill, which is nil if there is none.
-func (c *Catalog) planChange(ctx context.Context, change ddl.Change, fromText string) (*engine.Plan, *backfill, error) {
+func (c *Catalog) planChange(ctx context.Context, change ddl.Change, from string) (*engine.Plan, *backfill, error) {
+	p, b, err := c.planBackfill(ctx, change, from)
+	for i := 0; err == nil && i < len(p.Continues); i++ {
+		if name := p.Continues[i].Is.Name; p.RevisesMovedRows(name) {
+			p.Warn(ddl.KindStreaming, name, "stored rows keep their former time, and a revision of one adds a second row: "+
+				"run signalbox refresh "+name+" afterwards")
+		}
+	}
+	return p, b, err
+}
+
+func (c *Catalog) planBackfill(ctx context.Context, change ddl.Change,
+	fromText string) (*engine.Plan, *backfill, error) {
 	from, err := When(fromText, time.Now())
 	if err != nil {
 		return nil, nil, err

@@ -240,6 +240,7 @@ func (c *Catalog) estimateImport(ctx context.Context, stream string, r ImportReq
 	}
 	request := importRequest(stream, r.From, r.To)
 	request.Tables, request.Adds = p.Next.Readers(stream), uint64(max(0, r.Readings))
+	request.Rough = true
 	planned, err := c.runner().Plan(ctx, request, p)
 	if err != nil {
 		return nil

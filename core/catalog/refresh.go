@@ -15,6 +15,7 @@ import (
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
 	"signalbox/engine/plan"
+	"signalbox/sinks"
 )
 
 // RefreshRequest names a streaming table and a range of event time, in the forms that When reads.
@@ -42,6 +43,8 @@ type RefreshedTable struct {
 	Skipped    string `json:"skipped,omitempty"` // which rows stay as they were, and why
 	// Resent says that databases get its stored rows, because it was not recomputed.
 	Resent bool `json:"resent,omitempty"`
+	// Warning says which other rows databases may still have.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Refresh recomputes a time range of a table and of its readers from history, in event-time order, so that readings
@@ -69,7 +72,9 @@ func (c *Catalog) Refresh(ctx context.Context, r RefreshRequest) (out Refreshed,
 	if command.Tables, err = r.tables(p); err != nil {
 		return out, err
 	}
-	planned, err := c.runner().Plan(ctx, command.Request, p)
+	preview := command.Request
+	preview.Rough = !r.DryRun
+	planned, err := c.runner().Plan(ctx, preview, p)
 	if err != nil {
 		return out, err
 	}
@@ -84,10 +89,37 @@ func (c *Catalog) Refresh(ctx context.Context, r RefreshRequest) (out Refreshed,
 		report, err = c.recompute(ctx, command, r.tables)
 	}
 	out = Refreshed{report.Index, refreshedTables(&report, job.Refresh), estimateOf(planned)}
+	c.warnOfRestore(out.Tables, command.Range)
 	if err == nil && !r.DryRun {
 		err = c.resendSkipped(ctx, out.Tables, command.Range)
 	}
 	return out, err
+}
+
+// warnOfRestore names the tables of which a database may have rows that this cluster does not know of.
+func (c *Catalog) warnOfRestore(tables []RefreshedTable, period engine.Period) {
+	state := c.runner().State
+	restores := state.Outbox().Restores()
+	if len(restores) == 0 {
+		return
+	}
+	last := restores[len(restores)-1]
+	if max(period.From, state.Clock()-c.History().DefaultRetention().Microseconds()) >= last.Time {
+		return
+	}
+	for i, t := range tables {
+		var names []string
+		for _, sink := range c.Sinks {
+			if sinks.CanResend(sink) && sinks.Takes(sink, t.Table) {
+				names = append(names, sink.Name())
+			}
+		}
+		if names != nil {
+			tables[i].Warning = fmt.Sprintf("if it was edited between the backup of %s and the restore, rows of that "+
+				"edit may remain in %s: delete the range there, and run signalbox sinks sync",
+				clock(last.BackupTime), strings.Join(names, " and "))
+		}
+	}
 }
 
 func (r RefreshRequest) tables(p *engine.Plan) ([]string, error) {
@@ -99,6 +131,9 @@ func (r RefreshRequest) tables(p *engine.Plan) ([]string, error) {
 	return append([]string{first.Name}, p.Next.Readers(r.Table)...), nil
 }
 
+const movedRows = "rows from before the edit of its time column, because this range cannot be told apart among them; " +
+	"refresh without --from and --to, or else give the table another name"
+
 // refreshedTables reports one table for all its actions.
 func refreshedTables(report *recompute.Report, cause job.Cause) (out []RefreshedTable) {
 	for _, a := range report.Actions {
@@ -108,6 +143,8 @@ func refreshedTables(report *recompute.Report, cause job.Cause) (out []Refreshed
 		}
 		var skipped []string
 		switch x := report.Of(a.Name()); {
+		case a.Moved:
+			skipped = append(skipped, movedRows)
 		case x.Existing+x.Expired > 0:
 			where := "outside history's coverage"
 			if a.Edited {
@@ -148,6 +185,8 @@ type MissedRows struct {
 	Command string `json:"command"`
 	// Repairing says that the core will recompute them by itself, as far as history covers them.
 	Repairing bool `json:"repairing,omitempty"`
+	// Readers lists the tables that lack them too, because they read this one.
+	Readers string `json:"readers,omitempty"`
 }
 
 // Missed lists the tables that have missed late rows since they were last refreshed.
@@ -161,19 +200,25 @@ func (c *Catalog) Missed() (out []MissedRows) {
 			waiting[b.Table] += b.Rows
 		}
 	}
-	for _, t := range c.State.Tables() {
+	tables := c.State.Tables()
+	for _, t := range tables {
 		if t.Missed.Rows == 0 {
 			continue
 		}
-		name, to := t.Name, clock(t.Missed.To+time.Second.Microseconds())
-		if plan.Has[*plan.Analytic](t.Plan) { // later rows build on the missed ones
-			to = "now"
+		name, from, to := t.Name, t.Missed.From, clock(t.Missed.To+time.Second.Microseconds())
+		readers := c.State.Readers(t.Name)
+		for _, x := range tables {
+			hasOver := x.Plan != nil && plan.Has[*plan.Analytic](x.Plan)
+			if hasOver && (x.Name == t.Name || slices.Contains(readers, x.Name)) { // other rows build on the missed ones
+				from = min(from, t.Missed.From-x.Class.Ahead)
+				to = "now"
+			}
 		}
 		if !plainName.MatchString(name) {
 			name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 		}
-		command := "signalbox refresh " + name + " --from " + clock(t.Missed.From) + " --to " + to
-		out = append(out, MissedRows{t.Name, t.Missed.Rows, command, waiting[t.Name] >= t.Missed.Rows})
+		command := "signalbox refresh " + name + " --from " + clock(from) + " --to " + to
+		out = append(out, MissedRows{t.Name, t.Missed.Rows, command, waiting[t.Name] >= t.Missed.Rows, strings.Join(readers, ", ")})
 	}
 	return out
 }

@@ -60,6 +60,10 @@ func (b *caughtUp) holdDeletions(out *engine.Output, err error) error {
 
 func (m *Machine) catchUp(l *Learn, j *job.Job) (*caughtUp, error) {
 	s, b := m.st, &caughtUp{pass: &j.Pass}
+	stored, err := s.jobs.InputTail(j)
+	if err != nil {
+		return nil, err
+	}
 	tail, err := s.jobs.TakeTail(j, l.Mark)
 	if err != nil {
 		return nil, err
@@ -81,6 +85,12 @@ func (m *Machine) catchUp(l *Learn, j *job.Job) (*caughtUp, error) {
 		return nil, err
 	}
 	b.ShareJoins(s.engine)
+	if j.FromStored {
+		if stored.Rows != nil {
+			_, err = b.Apply(&engine.Input{Index: s.index, Time: s.time, Clock: s.tick, Stored: &stored})
+		}
+		return b, onNewestReadings(err)
+	}
 	err = tail.Entries(history.Ask{Streams: b.Streams()}, func(in *engine.Input) error {
 		return b.holdDeletions(b.Apply(in))
 	})

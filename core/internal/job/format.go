@@ -56,8 +56,11 @@ func (j *Job) level4Fields(f *wire.Fields) {
 	if slices.ContainsFunc(j.Tables, Table.needsLevel5) {
 		cause |= hasLevel5Fields
 	}
+	if j.FromStored || slices.ContainsFunc(j.Tables, func(t Table) bool { return t.Retimed != nil }) {
+		cause |= hasLevel6Fields
+	}
 	wire.Uint(f, &cause)
-	if r.Cause = cause &^ hasLevel5Fields; j.Phase > Flushing || r.Cause > Repair {
+	if r.Cause = cause &^ (hasLevel5Fields | hasLevel6Fields); j.Phase > Flushing || r.Cause > Repair {
 		f.Fail("a job with phase %d and cause %d", j.Phase, r.Cause)
 	}
 	f.String(&j.Token, &r.Stream, &j.Groups.Column)
@@ -80,10 +83,31 @@ func (j *Job) level4Fields(f *wire.Fields) {
 	for i := 0; cause&hasLevel5Fields != 0 && i < len(j.Tables); i++ {
 		j.Tables[i].level5Fields(f)
 	}
+	if cause&hasLevel6Fields != 0 {
+		j.level6Fields(f)
+	}
 }
 
-// hasLevel5Fields is a flag in the encoded Cause. Fields.More cannot tell, because other fields may follow a job.
-const hasLevel5Fields Cause = 1 << 6
+func (p *Pass) level6Fields(f *wire.Fields) {
+	f.Bool(&p.FromStored)
+	for i := range p.Tables {
+		t := &p.Tables[i]
+		retimed := t.Retimed != nil
+		if f.Bool(&retimed); !retimed {
+			continue
+		}
+		if t.Retimed == nil { // it is read
+			t.Retimed = &engine.Period{}
+		}
+		f.Int(&t.Retimed.From)
+	}
+}
+
+// Flags in the encoded Cause. Fields.More cannot tell, because other fields may follow a job.
+const (
+	hasLevel5Fields Cause = 1 << 6
+	hasLevel6Fields Cause = 1 << 5
+)
 
 func (t Table) needsLevel5() bool { return t.Spared != nil || t.Shift != 0 }
 

@@ -93,6 +93,8 @@ type Pass struct {
 	ChangedOnly bool
 	Groups      engine.Groups // of the stream
 	Sources     []Source
+	// FromStored: no reading is replayed. The input is the stored rows in the range of the only Source.
+	FromStored bool
 }
 
 // Table is a table of a pass.
@@ -104,6 +106,9 @@ type Table struct {
 	Graft       engine.Period // of a RowsOnly pass: the windows whose state is replaced
 	// Spared is nil unless the table is recomputed by partitions. Graft then includes those of its OVER.
 	Spared *engine.Spared
+	// Retimed is the readings whose engine.Moved rows it replaces; nil = none. A new row may then have the id of a stale
+	// one with another time, so all stale rows are deleted first.
+	Retimed *engine.Period
 }
 
 // Source is a table whose stored rows stand in for the readings that history does not cover.

@@ -146,7 +146,7 @@ func (s *Set) emit(e Entry, j *Job, piece []byte) error {
 		if protected(i) && e.Engine.InMemory(c.Table, c.IDs[i]) {
 			return false
 		}
-		if c.Deleted[i] && !j.RowsOnly {
+		if c.Deleted[i] && !j.RowsOnly && table.Retimed == nil {
 			return inRange && !e.Engine.InMemory(c.Table, c.IDs[i])
 		}
 		return inRange && !newer[c.IDs[i]]

@@ -97,6 +97,12 @@ func (j *Job) commit(e Entry, p Pass) {
 	j.enter(Writing)
 	j.Pass = p
 	j.Index, j.Beat = e.Index, e.Index
+	for _, t := range p.Tables {
+		if t.Retimed != nil {
+			e.Engine.Retimed(t.Table, t.Retimed.From)
+			j.Changed = true
+		}
+	}
 }
 
 // Admit checks a change against the jobs. c is the pass that comes with it, if any.
@@ -152,11 +158,24 @@ func (s *Set) CommitRows(e Entry, c Job, branch *engine.Engine) {
 		if branch != nil && !t.Graft.Empty() {
 			e.Engine.Graft(branch, t.Table, t.Graft, j.Groups)
 			if t.Spared != nil {
-				e.Engine.GraftPartitions(branch, t.Table, j.Groups, t.Spared)
+				e.Engine.GraftPartitionsFrom(branch, j.Read.Start(), t.Table, j.Groups, t.Spared)
 			}
 			j.Changed = true
 		}
+		if t.Retimed != nil {
+			s.deleteFromMemory(e, &t)
+		}
 	}
+}
+
+// deleteFromMemory deletes the stale rows in memory. results.db may have set them aside with its former time column.
+func (s *Set) deleteFromMemory(e Entry, t *Table) {
+	rows := e.Engine.Results(t.Table)
+	stale, spared := t.Stale().Covers(rows.Rows), t.Spared.Selects(rows.Rows, t.Column)
+	rows = rows.Filter(func(i int) bool { return stale(i) && !spared(i) })
+	rows.Deleted = slices.Repeat([]bool{true}, rows.Rows.Len)
+	e.Engine.Rewrite(rows)
+	s.out = append(s.out, rows)
 }
 
 // Declared tells the jobs about a committed change. own is the job that made it, or 0.
@@ -191,6 +210,7 @@ func (s *Set) endPass(j *Job) {
 func (s *Set) Output(live []engine.Changes) []engine.Changes {
 	for _, j := range s.jobs {
 		j.observe(live)
+		j.recordInput(live)
 	}
 	out := s.out
 	s.out = nil

@@ -30,7 +30,7 @@ type Step struct {
 	Owner    string
 	Op       Op
 
-	Piece    []byte          // OpRows
+	Piece    []byte          // OpRows; OpMark: the name of the Source of a pass that is FromStored
 	Job      Job             // OpBegin
 	Base     uint64          // OpBegin: the version of the declarations that it was planned on
 	Progress Progress        // OpBeat
@@ -82,6 +82,9 @@ func (s *Set) Apply(e Entry, step *Step) error {
 		j.enter(CatchingUp)
 		j.Mark = e.Index
 		j.tail = &Tail{}
+		if j.FromStored = len(step.Piece) > 0; j.FromStored {
+			j.Sources = []Source{{Backfill: engine.Backfill{Table: string(step.Piece)}}}
+		}
 	case OpEndPass:
 		s.endPass(j)
 	case OpFinish:
@@ -101,10 +104,10 @@ func (s *Set) Apply(e Entry, step *Step) error {
 // fits reports whether the step is possible in a phase.
 func (s *Step) fits(phase Phase) bool {
 	switch {
-	case s.Op == OpFlush, s.Op == OpEndPass, len(s.Piece) > 0:
-		return phase >= Writing
 	case s.Op == OpMark, s.Op == OpFinish:
 		return phase < Writing
+	case s.Op == OpFlush, s.Op == OpEndPass, len(s.Piece) > 0:
+		return phase >= Writing
 	}
 	return true
 }

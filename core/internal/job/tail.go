@@ -46,6 +46,26 @@ func (s *Set) Record(in *engine.Input, frames [][]byte, logged int) {
 	}
 }
 
+// recordInput holds what the Source of a FromStored pass emits from the entry of its mark on.
+func (j *Job) recordInput(changes []engine.Changes) {
+	if j.Phase != CatchingUp || !j.FromStored {
+		return
+	}
+	for i := range changes {
+		if changes[i].Table == j.Sources[0].Table {
+			j.held = AppendPieces(j.held, &changes[i])
+		}
+	}
+}
+
+// InputTail returns the rows of recordInput for an admitted pass. TakeTail releases them.
+func (s *Set) InputTail(c *Job) (rows engine.Changes, err error) {
+	if j := s.find(c.ID); j != nil && c.FromStored {
+		return j.Held(c.Sources[0].Table)
+	}
+	return rows, nil
+}
+
 // TakeTail returns the entries since the mark of an admitted pass, and releases them.
 func (s *Set) TakeTail(c *Job, mark []byte) (*history.View, error) {
 	var t *Tail

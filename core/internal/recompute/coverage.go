@@ -47,8 +47,16 @@ func (r *Runner) Plan(ctx context.Context, request Request, catalog *engine.Plan
 			return nil, err
 		}
 		c.Horizon = func(from int64) engine.Horizon { return horizon(p.view, from) }
-		c.Runs = func(q RunQuery) Runs {
-			runs, err := findRuns(ctx, p.view, catalog, q)
+		c.Runs = func(q RunQuery) (runs Runs) {
+			var err error
+			switch {
+			case q.TTL > 0:
+				runs, err = findRuns(ctx, p.view, catalog, q)
+			case request.Rough:
+				runs.From = q.Start
+			default:
+				runs, err = probeRuns(ctx, p.view, catalog, r.State.Imported(), q)
+			}
 			db.err = cmp.Or(db.err, err)
 			return runs
 		}
@@ -105,6 +113,12 @@ func (r *Runner) Oldest(name string) int64 {
 		return max(0, r.State.Clock()-db.Retention(table).Microseconds())
 	}
 	return 0
+}
+
+// Complete implements Stored.
+func (s *storedRows) Complete() bool {
+	db, knows := s.Database().(sinks.Lacking)
+	return !knows || db.Missing() == ""
 }
 
 var errEnough = errors.New("enough rows")
@@ -216,16 +230,23 @@ func (r *Runner) ScanDevice(ctx context.Context, rows engine.Selector, before ui
 	return r.scanStored(ctx, p, func(part engine.Changes) error { return use(part.Pick(rows.Matching(part.Rows))) })
 }
 
-// feedSource gives a branch the stored rows of a table that history does not cover, oldest first.
-func (r *Runner) feedSource(ctx context.Context, run *replay.Replay, s job.Source) error {
+// feedSource gives a branch the stored rows that a pass takes from a table, oldest first.
+func (r *Runner) feedSource(ctx context.Context, run *replay.Replay, p *job.Pass, s job.Source) error {
 	table, ok := FindTable(run.Engine.Tables(), s.Table) // the same change may rename its columns
 	if !ok {
 		return ddl.ErrOutdated
 	}
-	older := engine.Backfill{Column: s.Column, From: math.MinInt64, To: s.From}
-	ask := askFor(table, &older, engine.Groups{})
+	wanted := engine.Backfill{Column: s.Column, From: math.MinInt64, To: s.From}
+	if p.FromStored {
+		wanted = s.Backfill
+	}
+	ask := askFor(table, &wanted, engine.Groups{})
 	ask.Time = s.Column
-	ask.From = engine.Period{From: s.Oldest}.Start()
+	if !p.FromStored {
+		ask.From = engine.Period{From: s.Oldest}.Start()
+	} else if p.Index == 0 { // the later ones are in the job's tail
+		ask.Before = p.Mark
+	}
 	var pending engine.Changes
 	give := func(before int64) error { // rows of one time stay together, or the later ones would be late
 		due := func(row int) bool { return timeOf(pending.Rows, s.Column, row) < before }
@@ -239,7 +260,7 @@ func (r *Runner) feedSource(ctx context.Context, run *replay.Replay, s job.Sourc
 		return run.Apply(ctx, &engine.Input{Time: timeOf(rows.Rows, s.Column, 0), Stored: &rows})
 	}
 	err := cmp.Or(r.AllStored(ctx), r.scanStored(ctx, ask, func(part engine.Changes) error {
-		pending.Append(part.Filter(older.Covers(part.Rows)))
+		pending.Append(part.Filter(wanted.Covers(part.Rows)))
 		if pending.Rows.Len == 0 || table.Schema.Fields[table.Schema.Ordinal(s.Column)].Type.Kind != column.Timestamp {
 			return nil // the database orders by nothing else
 		}

@@ -17,10 +17,12 @@ import (
 
 // This file plans the tables that have engine.Partitions. A run is the readings of one partition between two pauses of
 // state_ttl. Its rows depend on nothing before it, so they can be recomputed if history has its beginning.
+// Without state_ttl a run is as far as the rows look back, see probe.go.
 
 // RunQuery asks for the runs that a replay needs.
 type RunQuery struct {
 	*engine.Partitions
+	Table  string
 	Groups engine.Groups
 	Needed engine.Period // the runs whose state is alive in this period
 	Start  int64         // of coverage; 0 = history is complete
@@ -31,15 +33,12 @@ type Runs struct {
 	From int64 // the first reading of those that are covered; math.MaxInt64 = there is none
 	// Uncovered has the last reading of the others, by the engine.PartitionKey of Partitions.Keys.
 	Uncovered map[string]int64
+	Ongoing   map[string]bool // those of them whose state is wrong at the end, unless Partitions.TTL tells
 }
 
 // byPartitions plans a table whose rows build on earlier readings only within runs. It reports false for other tables,
 // and where a command can replay everything.
 func (p *planner) byPartitions(t table) bool {
-	applies := t.Applies
-	if p.Cause == job.Refresh {
-		applies = 0
-	}
 	partitions := p.catalog.Partitions(t.name)
 	if partitions == nil || p.Runs == nil || p.Stored == nil {
 		return false
@@ -47,20 +46,48 @@ func (p *planner) byPartitions(t table) bool {
 	if t.Bounded || t.Suspended || p.reads(t, Skip) {
 		return false
 	}
-	q := RunQuery{Partitions: partitions}
-	if newest, truncated := p.Horizon(applies)(q.Stream, timeColumn(p.catalog.Next.Find(q.Stream).Schema)); truncated {
-		q.Start = newest + 1
-	} else if p.Cause != job.Repair {
-		return false
-	}
+	q := RunQuery{Partitions: partitions, Table: t.name, Start: p.coverageStart(t, p.applies(t))}
 	within := *p
 	within.catalog = p.catalog.WithinPartitions()
-	if t.Traits = within.catalog.Traits(t.name); !t.Bounded {
+	bounded := table{t.name, within.catalog.Traits(t.name)}
+	if !bounded.Bounded || !p.needsRuns(bounded, q) {
 		return false
 	}
-	within.planRuns(t, q)
+	within.planRuns(bounded, q)
 	p.actions = within.actions
+	p.noteForgottenBefore(t, &p.actions[len(p.actions)-1])
+	if rows, _ := p.rows(t, p.Horizon(t.Applies), p.Range); p.Cause == job.Import && rows.Uncovered != 0 {
+		p.uncovered(t, p.Range, rows.From)
+	}
 	return true
+}
+
+// needsRuns reports whether planning by runs is better than replaying everything, or than skipping the table.
+func (p *planner) needsRuns(t table, q RunQuery) bool {
+	switch {
+	case q.TTL > 0:
+		return q.Start != 0 || p.Cause == job.Repair
+	case q.Start == 0:
+		grafts := t.StateFrom == math.MaxInt64 || t.Graftable && !p.reads(t, ReplaceState)
+		return grafts && (p.Cause == job.Repair || p.Cause == job.Import)
+	case t.Class.Depends == ddl.OnAllEarlier && !q.Expire:
+		groups, _ := p.groups(t)
+		return !p.catalog.NewProbe(t.name, q.Partitions, groups).AllOlder(q.Start)
+	}
+	return true
+}
+
+// withLaterRows extends the period of changed readings to the rows that look back or ahead at them.
+func (p *planner) withLaterRows(period engine.Period, partitions *engine.Partitions) engine.Period {
+	if partitions == nil {
+		period.From = 0
+	} else if p.Cause != job.Refresh {
+		period.From = max(0, period.From-partitions.Ahead)
+	}
+	if p.Cause != job.Refresh {
+		period.To = 0
+	}
+	return period
 }
 
 const partitionsUncovered = "its rows build on readings that are older than history"
@@ -78,10 +105,11 @@ func (p *planner) planRuns(t table, q RunQuery) {
 		return
 	}
 	tooOld := period.End() <= covered || covered > p.Now
-	if p.Cause != job.Refresh { // later rows build on these
-		period.To = 0
-	}
+	period = p.withLaterRows(period, q.Partitions)
 	rows, read := p.rows(t, from(covered), period)
+	if read.To != 0 {
+		read.To += q.Ahead
+	}
 	if tooOld || rows.Skipped != "" || rows.Column == "" {
 		p.skip(t, partitionsUncovered).Edited = t.EditedAt != 0 && p.Cause != job.Refresh
 		return
@@ -89,7 +117,7 @@ func (p *planner) planRuns(t table, q RunQuery) {
 	q.Needed = read.Within(engine.Period{From: covered})
 	inState := read.To == 0 && t.StateFrom != math.MaxInt64
 	grafts := inState && t.Graftable && !p.reads(t, ReplaceState)
-	if inState && !grafts && p.replaceStateOfRuns(t, q, covered) {
+	if inState && !grafts && !q.Remembers && p.replaceStateOfRuns(t, q, covered) {
 		return
 	}
 	a := p.add(t, ReplaceRows, rows.Backfill)
@@ -103,7 +131,7 @@ func (p *planner) planRuns(t table, q RunQuery) {
 	switch {
 	case inState && !grafts:
 		a.Unfinished = true
-	case grafts && !t.Windowed:
+	case grafts && t.Class.Spacing == 0:
 		a.Graft = period
 	case grafts && !a.Unfinished:
 		a.Graft = period.Within(engine.Period{From: a.Uncovered})
@@ -116,7 +144,7 @@ func (p *planner) spare(t table, a *Action, q RunQuery, runs Runs) {
 	a.Spared = &engine.Spared{Keys: q.Keys}
 	for _, key := range slices.Sorted(maps.Keys(runs.Uncovered)) {
 		last, before := runs.Uncovered[key], int64(math.MaxInt64)
-		if goesOn := q.Needed.To == 0 && last+q.TTL > p.Now; goesOn {
+		if goesOn := runs.Ongoing[key] || last+q.TTL > p.Now; goesOn && q.Needed.To == 0 {
 			sharesRows := len(q.Keys) < len(q.Columns)
 			a.Unfinished = a.Unfinished || sharesRows || last >= q.Needed.From
 		} else {
@@ -134,8 +162,17 @@ func (p *planner) spare(t table, a *Action, q RunQuery, runs Runs) {
 
 // replaceStateOfRuns plans a table whose state cannot be grafted, if all runs in it are covered.
 func (p *planner) replaceStateOfRuns(t table, q RunQuery, covered int64) bool {
-	q.Needed.From = max(covered, min(q.Needed.From, p.needs(t, t.StateFrom)))
+	waitingSince := p.needs(t, t.StateFrom) - q.Ahead
+	if q.Ahead > 0 && covered != 0 && waitingSince < covered {
+		return false
+	}
+	q.Needed.From = max(covered, min(q.Needed.From, waitingSince))
 	whole, runs := p.catalog.Backfill(t.name, p.Tables, from(q.Needed.From)), p.Runs(q)
+	if q.TTL == 0 { // wrong rows before the needed ones leave no trace
+		maps.DeleteFunc(runs.Uncovered, func(key string, last int64) bool {
+			return last < q.Needed.From && !runs.Ongoing[key]
+		})
+	}
 	if whole.Loss != "" || whole.Overlay || len(runs.Uncovered) > 0 {
 		return false
 	}

@@ -36,30 +36,36 @@ func passes(actions []Action, cause job.Cause) (list []*pass) {
 		if a.Kind == Skip {
 			continue
 		}
-		i := slices.IndexFunc(list, func(p *pass) bool { return p.fits(&a) })
+		i := slices.IndexFunc(list, func(p *pass) bool { return p.fits(&a, cause) })
 		if i < 0 {
 			i = len(list)
 			list = append(list, &pass{columnar: a.Columnar, grafts: !a.Graft.Empty(), graftFrom: a.GraftFrom,
 				Pass: job.Pass{RowsOnly: a.Kind != ReplaceState, Read: a.Read, Sorted: a.Sorted, Groups: a.Groups}})
 		}
+		list[i].FromStored = a.FromStored
 		list[i].add(&a)
 	}
 	rank := func(p *pass) int {
 		switch {
+		case p.FromStored:
+			return 4
 		case p.grafts, !p.RowsOnly && cause == job.Backfill:
 			return 0
 		case p.RowsOnly:
 			return 1
+		case p.Sorted.Empty():
+			return 2
 		}
-		return 2
+		return 3
 	}
 	slices.SortStableFunc(list, func(a, b *pass) int { return rank(a) - rank(b) })
 	return list
 }
 
-func (p *pass) fits(a *Action) bool {
-	if a.Kind == ReplaceState || !p.RowsOnly {
-		return a.Kind == ReplaceState && !p.RowsOnly
+func (p *pass) fits(a *Action, cause job.Cause) bool {
+	if a.Kind == ReplaceState || !p.RowsOnly { // sorting for one table must not give another its late readings
+		sortsAlike := cause == job.Backfill || p.Sorted.Empty() == a.Sorted.Empty()
+		return a.Kind == ReplaceState && !p.RowsOnly && sortsAlike
 	}
 	sameGroups := p.Groups.Column == a.Groups.Column && slices.Equal(p.Groups.Values, a.Groups.Values)
 	sameReplay := p.columnar == a.Columnar && p.Sorted == a.Sorted && p.grafts != a.Graft.Empty()
@@ -98,7 +104,7 @@ func (t *task) runPass(ctx context.Context, planned *Planned, p *pass) (err erro
 		t.downgrade(&p.Pass, planned.catalog)
 	}
 	c := &computed{views: []*history.View{planned.view}}
-	if p.grafts || !p.RowsOnly {
+	if p.grafts && !p.FromStored || !p.RowsOnly {
 		if err := t.compute(ctx, planned.catalog, p, c); err != nil {
 			return err
 		}
@@ -192,7 +198,7 @@ func (t *task) compute(ctx context.Context, catalog *engine.Plan, p *pass, c *co
 	}
 	c.run.See = func(_ *engine.Input, out *engine.Output) error { return t.check(c.run, &p.Pass, out, true) }
 	for _, s := range p.Sources {
-		if err := t.feedSource(ctx, c.run, s); err != nil {
+		if err := t.feedSource(ctx, c.run, &p.Pass, s); err != nil {
 			return err
 		}
 	}
@@ -209,15 +215,29 @@ func (t *task) compute(ctx context.Context, catalog *engine.Plan, p *pass, c *co
 	}
 }
 
+// replayStored computes the state of a FromStored pass up to its mark.
+func (t *task) replayStored(ctx context.Context, catalog *engine.Plan, p *job.Pass) (*replay.Replay, error) {
+	run, err := t.newReplay(catalog, p, func(engine.Changes) {})
+	if err != nil {
+		return nil, err
+	}
+	run.See = func(_ *engine.Input, out *engine.Output) error { return t.check(run, p, out, false) }
+	return run, t.feedSource(ctx, run, p, p.Sources[0])
+}
+
 // FixedTables lists the static tables that get new rows with a plan.
 func FixedTables(p *engine.Plan) []string {
 	return slices.DeleteFunc(p.Next.Names(), func(name string) bool { return !p.Brings(name) })
 }
 
 // catchUp sets a mark in the log, replays up to it, and uploads the state.
-func (t *task) catchUp(ctx context.Context, p *pass, c *computed) (l fsm.Learn, err error) {
+func (t *task) catchUp(ctx context.Context, catalog *engine.Plan, p *pass, c *computed) (l fsm.Learn, err error) {
 	l = fsm.Learn{Tables: p.Names(), Anew: true}
-	item := fsm.StepItem(t.step(job.OpMark))
+	mark := t.step(job.OpMark)
+	if p.FromStored {
+		mark.Piece = []byte(p.Sources[0].Table)
+	}
+	item := fsm.StepItem(mark)
 	if t.legacy() {
 		l.Mark = []byte(rand.Text())
 		item = fsm.MarkItem(l.Mark)
@@ -228,7 +248,12 @@ func (t *task) catchUp(ctx context.Context, p *pass, c *computed) (l fsm.Learn, 
 	}
 	p.Mark = marked.Index
 	c.views = append(c.views, t.History())
-	if err := c.run.Feed(ctx, c.views[len(c.views)-1], p.Mark); err != nil {
+	if p.FromStored {
+		c.run, err = t.replayStored(ctx, catalog, &p.Pass)
+	} else {
+		err = c.run.Feed(ctx, c.views[len(c.views)-1], p.Mark)
+	}
+	if err != nil {
 		return l, err
 	}
 	state, err := c.run.Engine.Snapshot()
@@ -257,8 +282,8 @@ func (t *task) commit(ctx context.Context, planned *engine.Plan, p *pass, c *com
 		change = t.Change
 		change.Anew = p.Names()
 	}
-	if c.run != nil {
-		if change.Learn, err = t.catchUp(ctx, p, c); err != nil {
+	if c.run != nil || p.grafts {
+		if change.Learn, err = t.catchUp(ctx, planned, p, c); err != nil {
 			return transient(err), err
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
-	"signalbox/engine/stream"
 )
 
 // Request asks to recompute tables, which are in dependency order.
@@ -21,6 +20,8 @@ type Request struct {
 	Committed bool
 	// Dismiss: a refresh also ends the warnings about the late rows that it skips.
 	Dismiss bool
+	// Rough: the plan is only for an estimate, and not worth a trial replay.
+	Rough bool
 }
 
 // Coverage is what a node has stored.
@@ -39,6 +40,8 @@ type Coverage struct {
 type Stored interface {
 	// Oldest is the time from which retention keeps the rows of a table; 0 = it keeps all.
 	Oldest(table string) int64
+	// Complete reports that no rows are known to be missing.
+	Complete() bool
 	// First returns the least value of Column in the stored rows that were written before a log entry (0 = any).
 	First(rows engine.Backfill, groups engine.Groups, before uint64) (value int64, found bool)
 }
@@ -65,17 +68,19 @@ type Action struct {
 	Reason    string // why it is skipped, or needs all of history
 	Uncovered int64  // rows before this event time stay as they are; 0 = none do
 	Edited    bool   // because they are those of an earlier query
+	Moved     bool   // because they have their time by an earlier expression
 	Imported  bool   // it is for an imported range outside coverage
 	// Unfinished: some later rows or state stay as they are too, because of a partition that is older than history.
 	Unfinished bool
 
-	Read      engine.Period
-	GraftFrom int64 // the readings from this time on suffice for Graft
-	Sorted    engine.Period
-	Groups    engine.Groups // of the stream
-	Columnar  bool
-	Sources   []job.Source
-	Repair    *engine.Repair
+	Read       engine.Period
+	GraftFrom  int64 // the readings from this time on suffice for Graft
+	Sorted     engine.Period
+	Groups     engine.Groups // of the stream
+	Columnar   bool
+	Sources    []job.Source
+	FromStored bool // see job.Pass
+	Repair     *engine.Repair
 
 	partitioned bool // see byPartitions
 }
@@ -98,11 +103,11 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 			p.skip(t, "this node has no history")
 		case r.Cause == job.Backfill:
 			p.backfill(t)
-		case p.byPartitions(t):
-		case r.Cause == job.Refresh:
-			p.refresh(t)
 		default:
-			p.correct(t)
+			p.preferStored(t, p.fromHistory)
+		}
+		if r.Cause == job.Refresh && t.Moved.Until != 0 && p.Horizon != nil {
+			p.retime(t, main)
 		}
 		if r.Cause != job.Backfill {
 			p.noteRepair(t, &p.actions[main])
@@ -125,6 +130,45 @@ type planner struct {
 type table struct {
 	name string
 	engine.Traits
+}
+
+func (p *planner) fromHistory(t table) {
+	switch {
+	case p.byPartitions(t), p.overlay(t):
+	case p.Cause == job.Refresh:
+		p.refresh(t)
+	default:
+		p.correct(t)
+	}
+}
+
+// applies returns the event time from which the job may replace the rows of a table; 0 = all.
+func (p *planner) applies(t table) int64 {
+	switch {
+	case p.Cause != job.Refresh:
+		return t.Applies
+	case p.retimes(t):
+		return 0
+	}
+	return t.Moved.Past()
+}
+
+// coverageStart returns the event time from which history has all readings for a table, if only those from another
+// one on count; 0 = none is missing.
+func (p *planner) coverageStart(t table, from int64) (start int64) {
+	for _, name := range p.catalog.Streams([]string{t.name}) {
+		if newest, truncated := p.Horizon(from)(name, timeColumn(p.catalog.Next.Find(name).Schema)); truncated {
+			start = max(start, newest+1)
+		}
+	}
+	return start
+}
+
+// noteForgottenBefore reports that a forget leaves the rows before coverage, in which the device may count too.
+func (p *planner) noteForgottenBefore(t table, a *Action) {
+	if start := p.coverageStart(t, t.Applies); p.Cause == job.Forget && p.Range.Start() < start && !a.Refused() {
+		a.Uncovered = max(a.Uncovered, start)
+	}
 }
 
 // local reports whether readings affect only rows near their own time.
@@ -238,8 +282,23 @@ func (p *planner) sorts(t table) bool {
 	if p.Cause != job.Import {
 		return p.Cause == job.Refresh || p.Cause == job.Repair
 	}
+	return p.hasMissed(t) || p.anyBelow(t, func(r *ddl.Relation) bool { // else imported readings overtake a backlog
+		return plan.Any(r.Query.Root, func(n plan.Node) bool {
+			over, ok := n.(*plan.Analytic)
+			return ok && over.Top == 0 && over.When() != plan.OverWindow
+		})
+	})
+}
+
+// hasMissed reports whether a table or one below it has missed readings of the job's range.
+func (p *planner) hasMissed(t table) bool {
+	return p.anyBelow(t, func(r *ddl.Relation) bool { return missed(p.catalog.Traits(r.Name), p.Range) })
+}
+
+func (p *planner) anyBelow(t table, test func(*ddl.Relation) bool) bool {
 	return slices.ContainsFunc(p.catalog.Inputs([]string{t.name}), func(name string) bool {
-		return p.catalog.Next.Find(name).Kind == ddl.KindStreaming && missed(p.catalog.Traits(name), p.Range)
+		r := p.catalog.Next.Find(name)
+		return r.Kind == ddl.KindStreaming && test(r)
 	})
 }
 
@@ -258,7 +317,7 @@ func (p *planner) noteRepair(t table, a *Action) {
 	}
 	switch {
 	case p.Dismiss:
-	case p.Cause == job.Repair && !a.Refused() && !a.partitioned && p.beganLater(t):
+	case p.Cause == job.Repair && !a.Refused() && !a.partitioned && !a.FromStored && p.beganLater(t):
 	case a.Kind == Skip || a.Unfinished:
 		a.Repair.Range = engine.Never()
 	case a.Uncovered != 0 && t.local():
@@ -287,29 +346,6 @@ func (p *planner) beganLater(t table) bool {
 
 const needsEverything = "its rows may depend on any earlier reading"
 
-func (p *planner) refresh(t table) {
-	rows, read := p.rows(t, p.Horizon(0), p.Range)
-	var a *Action
-	switch {
-	case rows.Skipped != "":
-		a = p.skip(t, rows.Skipped)
-	case rows.State:
-		a = p.add(t, ReplaceState, rows.Backfill)
-	default:
-		a = p.add(t, ReplaceRows, rows.Backfill)
-		a.Read = read
-	}
-	a.Uncovered = rows.Uncovered
-	if !t.Bounded && a.Read.From == 0 {
-		a.Reason = cmp.Or(a.Reason, needsEverything)
-	}
-	if rows.Uncovered != 0 && t.Bounded {
-		for _, period := range p.importedIn(t, p.Range) {
-			p.uncovered(t, period, rows.From)
-		}
-	}
-}
-
 // affected is the period of the readings that were forgotten, imported or late, as far as it reaches into a table.
 func (p *planner) affected(t table) engine.Period {
 	period := p.Range
@@ -335,7 +371,7 @@ func (p *planner) correct(t table) {
 	rows, read := p.rows(t, limit, period)
 	inState := read.End() > t.StateFrom
 	grafts := inState && t.Graftable && p.ranged
-	hasRows := rows.Column != "" && p.Stored != nil && (p.ranged || p.Cause == job.Import)
+	hasRows := rows.Column != "" && !whole.Overlay && p.Stored != nil && (p.ranged || p.Cause == job.Import)
 	var a *Action
 	switch {
 	case t.Suspended:
@@ -344,7 +380,7 @@ func (p *planner) correct(t table) {
 	case p.reads(t, Skip):
 		p.skip(t, "it reads a table that history cannot recompute")
 		return
-	case t.Bounded && (period.Empty() || rows.Skipped != ""):
+	case t.Bounded && (period.Empty() || !whole.Overlay && rows.Skipped != ""):
 		a = p.skip(t, "")
 	case t.local() && hasRows && (!inState || grafts) && !p.reads(t, ReplaceState):
 		a = p.add(t, ReplaceRows, rows.Backfill)
@@ -362,8 +398,7 @@ func (p *planner) correct(t table) {
 	case hasRows && rows.Skipped == "" && p.Cause == job.Import:
 		a = p.add(t, ReplaceRows, rows.Backfill)
 		a.Read = read
-	case p.Cause == job.Repair && !t.Bounded && p.repairNeighbours(t, limit, period):
-		return
+		a.Unfinished = !t.Bounded || inState
 	case t.EditedAt != 0:
 		a = p.skip(t, "its query was edited; signalbox refresh applies the current one to all readings")
 	default:
@@ -380,17 +415,32 @@ func (p *planner) correct(t table) {
 	}
 }
 
-// repairNeighbours plans a table whose rows depend on the readings before and after them, as with lag or integral. It
-// takes neighbours to be at most a day apart, and reports whether history covers them.
-func (p *planner) repairNeighbours(t table, limit engine.Horizon, late engine.Period) bool {
-	const day = stream.DefaultHorizon
-	rows, _ := p.rows(t, limit, engine.Period{From: late.From - day})
-	earlier, _ := p.rows(t, limit, engine.Period{From: late.From - 2*day})
-	if rows.Column == "" || rows.State || rows.Skipped != "" || earlier.Uncovered != 0 {
+// overlay plans a table of which no column separates the covered rows, such as totals by the name of a month. Its
+// rows are replaced by id, which is exact as long as none has to go.
+func (p *planner) overlay(t table) bool {
+	if !t.OnlyGrows || t.Class.Spacing == 0 || t.Suspended || p.Cause == job.Forget || !p.ranged {
 		return false
 	}
-	a := p.add(t, ReplaceRows, rows.Backfill)
-	a.Groups, a.GroupColumn = p.groups(t)
+	covered := p.catalog.Backfill(t.name, p.Tables, p.Horizon(p.applies(t)))
+	period := p.Range
+	if p.Cause == job.Repair {
+		period = t.Claimed.Times()
+	}
+	if !covered.Overlay || covered.Loss != "" || period.End() <= covered.Since {
+		return false
+	}
+	a := p.add(t, ReplaceState, covered)
+	a.Read.From = covered.Since + 1
+	if period.From <= covered.Since {
+		a.Uncovered = covered.Since + 1
+	}
+	needed := min(period.From, t.StateFrom)
+	for back := t.Class.Spacing; needed-back > covered.Since; back *= 2 {
+		if fewer := p.catalog.Backfill(t.name, p.Tables, from(needed-back)); fewer.Since < needed && fewer.Loss == "" {
+			a.Since, a.Read.From = fewer.Since, needed-back
+			break
+		}
+	}
 	return true
 }
 
@@ -419,14 +469,14 @@ func (p *planner) narrows(t table) bool { return t.local() || t.Bounded && p.Cau
 func (p *planner) narrowState() {
 	start, narrowed := p.Now, slices.Clone(p.actions)
 	for _, a := range narrowed {
-		if t := (table{a.Name(), p.catalog.Traits(a.Name())}); a.Kind == ReplaceState && p.narrows(t) {
+		if t := (table{a.Name(), p.catalog.Traits(a.Name())}); a.Kind == ReplaceState && p.narrows(t) && !a.Overlay {
 			start = min(start, p.needs(t, min(t.StateFrom, p.affected(t).From)))
-		} else if a.Kind == ReplaceState && !a.partitioned {
+		} else if a.Kind == ReplaceState && !a.partitioned && !a.Overlay {
 			return
 		}
 	}
 	for i := range narrowed {
-		if a := &narrowed[i]; a.Kind == ReplaceState && !a.partitioned {
+		if a := &narrowed[i]; a.Kind == ReplaceState && !a.partitioned && !a.Overlay {
 			a.Backfill = p.catalog.Backfill(a.Name(), p.Tables, p.Horizon(max(start, p.catalog.Traits(a.Name()).Applies)))
 			a.Read.From = start
 			if a.Loss != "" || a.Overlay {

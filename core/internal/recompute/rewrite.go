@@ -183,15 +183,19 @@ func narrow(p *job.Pass, catalog *engine.Plan, view *history.View) {
 	for i := range p.Sources {
 		stored[p.Sources[i].Table] = p.Sources[i].Oldest
 		now := catalog.Backfill(p.Sources[i].Table, catalog.Next.Names(), horizon(view, 0))
-		if now.Since > p.Sources[i].Since {
+		if now.Since > p.Sources[i].Since && !p.FromStored {
 			p.Sources = slices.Clone(p.Sources)
 			p.Sources[i].Backfill = now
 		}
 	}
 	for i := range p.Tables {
 		t := &p.Tables[i]
-		if t.Spared != nil && !hasAll(view, catalog, t.Table, p.Read.From) { // the job plans it again afterwards
+		lacksRuns := t.Spared != nil && !hasAll(view, catalog, t.Table, p.Read.From)
+		if lacksRuns || p.FromStored { // the job plans it again afterwards
 			t.From = math.MaxInt64
+			continue
+		}
+		if t.Spared != nil {
 			continue
 		}
 		switch now := catalog.BackfillOver(t.Table, p.Names(), horizon(view, p.Read.From), stored); {
@@ -241,7 +245,7 @@ func (t *task) replayRows(ctx context.Context, p *job.Pass, catalog *engine.Plan
 		return err
 	}
 	for _, s := range p.Sources {
-		if err := t.feedSource(ctx, run, s); err != nil {
+		if err := t.feedSource(ctx, run, p, s); err != nil {
 			return err
 		}
 	}

@@ -42,6 +42,7 @@ type tableWriter struct {
 	pending engine.Changes
 	gone    engine.Changes // stale rows, which go out with the new rows of their time
 	held    engine.Changes // of a ChangedOnly pass; otherwise the state machine emits them
+	heldIDs map[engine.RowID]bool
 	// expired are the rows in memory that results.db no longer has, and that the replay has not produced yet.
 	expired engine.Changes
 }
@@ -58,7 +59,10 @@ func (t *task) newTableWriter(j *job.Job, x job.Table, catalog *engine.Plan) (*t
 	w.stale.Before = j.Index
 	w.time = table.Schema.Ordinal(w.stale.Time)
 	held, err := j.Held(x.Table)
-	w.stale.Except = idSet(held.IDs)
+	w.heldIDs = idSet(held.IDs)
+	if x.Retimed == nil {
+		w.stale.Except = w.heldIDs
+	}
 	if j.ChangedOnly {
 		w.held = held
 	}
@@ -113,7 +117,7 @@ func (f *rowFinder) has(id engine.RowID) bool {
 // add takes rows of the replay. The held ones are newer.
 func (w *tableWriter) add(rows engine.Changes) {
 	covered, spared := w.Covers(rows.Rows), w.Spared.Selects(rows.Rows, w.Column)
-	w.pending.Append(rows.Filter(func(i int) bool { return covered(i) && !spared(i) && !w.stale.Except[rows.IDs[i]] }))
+	w.pending.Append(rows.Filter(func(i int) bool { return covered(i) && !spared(i) && !w.heldIDs[rows.IDs[i]] }))
 }
 
 // drain writes some rows if many are waiting.
@@ -125,7 +129,7 @@ func (w *tableWriter) drain(ctx context.Context) error {
 		return w.write(ctx, slices.Sorted(slices.Values(w.pending.Rows.Cols[w.time].I64[:n]))[n/2])
 	}
 	w.compares = false // without a time, each comparison would read the whole table
-	w.sweepsLast = w.readable()
+	w.sweepsLast = w.readable() && w.Retimed == nil
 	return w.write(ctx, math.MaxInt64)
 }
 
@@ -160,6 +164,11 @@ func (w *tableWriter) write(ctx context.Context, upTo int64) (err error) {
 	all := w.pending
 	if len(all.IDs) == 0 {
 		return nil
+	}
+	if w.Retimed != nil {
+		if err := cmp.Or(w.sweep(ctx, math.MaxInt64, &rowFinder{}), w.sendGone(ctx)); err != nil {
+			return err
+		}
 	}
 	replaced := replacedLater(all.IDs)
 	due := func(i int) bool { return w.time < 0 || all.Rows.Cols[w.time].I64[i] <= upTo }

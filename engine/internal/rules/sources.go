@@ -27,7 +27,7 @@ type sources struct {
 	vehicles    bool       // a stream has parked_when
 	windowed    bool       // it reads windows, whose revisions repeat an old time
 
-	appendedWindows []string            // the tables that it reads directly, see appendsWindows
+	appendedWindows []string            // the tables of append-mode windows that it reads directly
 	period          func(t int64) int64 // see periodOf; nil = its rows come when their period is over
 
 	// fades says that an alert is over when nothing more is heard of it: each alert is about a time that has passed, or
@@ -45,12 +45,11 @@ func (r *Runner) sources(rule int) *sources {
 
 func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
 	s := sources{catalog: catalog, streams: catalog.Streams(rule.Sources), noDataAfter: defaultNoDataAfter}
-	s.windowed = slices.ContainsFunc(catalog.Declared().Dependencies(rule.Reads), func(r *ddl.Relation) bool {
-		return r.Kind == ddl.KindStreaming && rowsApart(r.Query.Root) > 0
-	})
+	classOf := func(name string) ddl.Class { return catalog.Declared().Classify(catalog.Declared().Find(name)) }
+	s.windowed = slices.ContainsFunc(rule.Reads, func(name string) bool { return classOf(name).Windowed })
 	for _, name := range rule.Sources {
-		if table := catalog.Declared().Find(name); table != nil && appendsWindows(catalog.Declared(), name) {
-			s.appendedWindows = append(s.appendedWindows, table.Name)
+		if class := classOf(name); class.Windowed && !class.ShowsOpen {
+			s.appendedWindows = append(s.appendedWindows, catalog.Declared().Find(name).Name)
 		}
 	}
 	if s.windowed && s.appendedWindows == nil {
@@ -67,15 +66,15 @@ func findSources(catalog Catalog, rule *ddl.Rule, by []string) sources {
 	})
 	for _, name := range rule.Sources {
 		if table := catalog.Declared().Find(name); table != nil && table.Kind == ddl.KindStreaming {
-			s.readsTable(table.Query.Root, by)
+			s.readsTable(table.Query.Root, classOf(name), by)
 			break
 		}
 	}
 	return s
 }
 
-func (s *sources) readsTable(root plan.Node, by []string) {
-	apart := 2 * rowsApart(root)
+func (s *sources) readsTable(root plan.Node, class ddl.Class, by []string) {
+	apart := 2 * class.Spacing
 	s.noDataAfter += apart
 	if !plan.Has[*plan.Filter](root) {
 		return
@@ -109,20 +108,4 @@ func (s *sources) nameDevices(by []string) bool {
 	return !slices.ContainsFunc(s.streams, func(r Relation) bool {
 		return slices.ContainsFunc(by, func(name string) bool { return ddl.Ordinal(r.Declared().Schema, name) < 0 })
 	})
-}
-
-// rowsApart is how long after a row the next one of the same key comes at the earliest: a window gives one when it is
-// over.
-func rowsApart(root plan.Node) (apart int64) {
-	for n := range plan.All(root) {
-		if w, ok := n.(*plan.TimeAssign); ok {
-			apart = max(apart, w.Slide)
-		}
-	}
-	for n := range plan.All(root) {
-		if g, ok := n.(*plan.Aggregate); ok && g.EventKey >= 0 && apart == 0 {
-			return 86400 * 1_000_000 // GROUP BY date_trunc('DAY', …): a day, as far as anybody knows
-		}
-	}
-	return apart
 }

@@ -10,7 +10,6 @@ import (
 	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 )
 
@@ -83,19 +82,6 @@ func (r *Runner) heldSince(table string) int64 {
 		}
 	}
 	return held.oldest
-}
-
-// appendsWindows reports a table whose rows all stem from append-mode windows.
-func appendsWindows(catalog *ddl.Catalog, table string) (found bool) {
-	for _, r := range catalog.Dependencies([]string{table}) {
-		if r.Kind != ddl.KindStreaming || rowsApart(r.Query.Root) == 0 {
-			continue
-		}
-		if found = r.Query.Mode == plan.Append; !found {
-			break
-		}
-	}
-	return found
 }
 
 // gate holds and releases the rows of one table in one entry.

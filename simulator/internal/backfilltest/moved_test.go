@@ -92,3 +92,31 @@ func TestADroppedTableIsDecompressed(t *testing.T) {
 		t.Errorf("%+v", tables)
 	}
 }
+
+func TestARefreshAfterATimeEditKeepsOneRowForEach(t *testing.T) {
+	const copied = "SELECT time %s AS t, bus, passengers AS p FROM STREAM bus"
+	windows := revisable("x", "30 seconds", perBus)
+	for _, edit := range [][2]string{
+		{tableOf(copied, ""), tableOf(copied, "- INTERVAL 20 SECONDS")},
+		{tableOf(copied, ""), tableOf(copied, "+ INTERVAL 20 SECONDS")},
+		{windows, strings.Replace(windows, "window.start", "window.end", 1)},
+	} {
+		for _, expires := range []bool{false, true} {
+			s, ref := newFleet(t, edit[0]).drive(60), newFleet(t, edit[1]).drive(660)
+			if expires {
+				s.expireHistory()
+			}
+			s.drive(540).edit(edit[1], "now")
+			s.drive(60)
+			for _, r := range []catalog.RefreshRequest{{From: siteTime(420), To: siteTime(500)}, {From: siteTime(500)},
+				{From: siteTime(490)}, {}, {}, {From: siteTime(420), To: siteTime(500)}} {
+				r.Table = "x"
+				_, err := s.Refresh(t.Context(), r)
+				s.must(err)
+				sameRows(t, fmt.Sprint(edit[1], expires, r), s.rows("(SELECT bus, p FROM x)"), ref.rows("(SELECT bus, p FROM x)"))
+			}
+			covered := "x WHERE t > TIMESTAMP '" + siteTime(420) + "'"
+			sameRows(t, edit[1], s.rows(covered), ref.rows(covered))
+		}
+	}
+}

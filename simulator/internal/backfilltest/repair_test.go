@@ -189,18 +189,12 @@ func TestTheSecondMonthIsLikeTheFirst(t *testing.T) {
 func TestAPartitionOlderThanHistoryIsSpared(t *testing.T) {
 	s, ref := agedFleets(t, tripLoad, true, 600)
 	outage(s, ref, 100)
-	past := fmt.Sprintf("fleet_load WHERE time < TIMESTAMP '%s'", siteTime(s.second()-40))
-	before := s.rows(past)
 	s.repair()
-	s.isSettled("fleet_load", "minute_load")
+	s.isSettled()
 	_, err := s.Refresh(t.Context(), catalog.RefreshRequest{Table: "load"})
 	s.must(err)
-	s.isSettled("fleet_load", "minute_load")
-	s.drive(90)
-	ref.drive(90)
-	sameRows(t, "load", s.rows("load"), ref.rows("load"))
-	sameRows(t, "crowded", s.rows("crowded"), ref.rows("crowded"))
-	sameRows(t, "rows with an uncovered input", s.rows(past), before)
+	s.isSettled()
+	s.drive(90).equals(ref.drive(90).site)
 }
 
 func TestWhatHistoryCannotRepairKeepsItsWarning(t *testing.T) {

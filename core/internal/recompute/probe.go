@@ -1,0 +1,44 @@
+package recompute
+
+import (
+	"context"
+	"time"
+
+	"signalbox/core/history"
+	"signalbox/core/internal/job"
+	"signalbox/core/internal/replay"
+	"signalbox/engine"
+)
+
+// shortLookbacks are tried for single devices before all of history.
+var shortLookbacks = []time.Duration{2 * time.Hour, 4 * 24 * time.Hour}
+
+// probeRuns answers a RunQuery for partitions that pauses do not end, with a trial replay.
+func probeRuns(ctx context.Context, view *history.View, catalog *engine.Plan, imports job.Imports,
+	q RunQuery) (runs Runs, err error) {
+	probe := catalog.NewProbe(q.Table, q.Partitions, q.Groups)
+	try := func(from int64) error {
+		run, err := replay.New(catalog, replay.Options{Imports: imports,
+			Branch: engine.BranchOptions{Next: true, Names: []string{q.Table}, From: from, To: q.Needed.To, Groups: q.Groups},
+			See:    func(*engine.Input, *engine.Output) error { return nil }})
+		if err != nil {
+			return err
+		}
+		probe.Watch(run.Engine, from)
+		return run.Feed(ctx, view, 0)
+	}
+	for _, back := range shortLookbacks {
+		from := q.Needed.From - back.Microseconds()
+		if from <= q.Start || q.Groups.Column == "" {
+			break
+		}
+		if err := try(from); err != nil || probe.Suffices(q.Needed.From) {
+			return Runs{From: from}, err
+		}
+	}
+	if runs.From = q.Start; q.Start != 0 {
+		err = try(q.Start)
+		runs.Uncovered, runs.Ongoing = probe.Uncovered()
+	}
+	return runs, err
+}

@@ -1,0 +1,67 @@
+package recompute
+
+import (
+	"cmp"
+	"math"
+
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+)
+
+func (p *planner) refresh(t table) {
+	limit := p.Horizon(p.applies(t))
+	rows, read := p.rows(t, limit, p.Range)
+	whole := p.catalog.Backfill(t.name, p.Tables, limit)
+	// Behind DEDUP BY, an OVER or another table, a reading can be late for a window that is still open.
+	lacksInState := t.Bounded && !t.Columnar && read.End() > t.StateFrom && p.hasMissed(t)
+	var a *Action
+	switch {
+	case rows.Skipped != "":
+		a = p.skip(t, rows.Skipped)
+	case rows.State:
+		a = p.add(t, ReplaceState, rows.Backfill)
+	case lacksInState && whole.Loss == "":
+		a = p.add(t, ReplaceState, rows.Backfill)
+		if t.local() {
+			a.Read.From = min(read.From, p.needs(t, t.StateFrom))
+		}
+	default:
+		a = p.add(t, ReplaceRows, rows.Backfill)
+		a.Read = read
+		a.Unfinished = lacksInState || !t.Bounded && whole.Since != 0 && t.Class.Depends != ddl.OnOwnTime
+	}
+	a.Uncovered = rows.Uncovered
+	if !t.Bounded && a.Read.From == 0 {
+		a.Reason = cmp.Or(a.Reason, needsEverything)
+	}
+	if rows.Uncovered != 0 && t.Bounded && t.Moved.Until == 0 {
+		for _, period := range p.importedIn(t, p.Range) {
+			p.uncovered(t, period, rows.From)
+		}
+	}
+}
+
+// retimes reports whether a refresh can tell which of a table's engine.Moved rows it replaces. The range must end after
+// all of them. It must begin before all of them too, unless their time differs by a constant.
+func (p *planner) retimes(t table) bool {
+	start := p.coverageStart(t, max(0, p.Range.From))
+	shifted := t.Moved.Shift != 0 && p.Range.To == 0 && start+2*t.Moved.Margin <= t.Moved.Until
+	return p.Range.End() >= t.Moved.Past() && (start == 0 || shifted)
+}
+
+// retime adapts the refresh of a table that has engine.Moved rows.
+func (p *planner) retime(t table, main int) {
+	a := &p.actions[main]
+	switch start := p.coverageStart(t, max(0, p.Range.From)); {
+	case start >= t.Moved.Past():
+	case !p.retimes(t) || a.Overlay:
+		a.Moved = true
+	case a.Kind == Skip:
+	case start == 0:
+		a.Retimed = &engine.Period{}
+		a.From = math.MinInt64
+	default:
+		a.Retimed = &engine.Period{From: start}
+		a.Shift = t.Moved.Shift
+	}
+}

@@ -1,0 +1,91 @@
+package recompute
+
+import (
+	"slices"
+
+	"signalbox/core/internal/job"
+	"signalbox/engine"
+)
+
+// This file plans a table from the stored rows of the one table that it reads, after the job has corrected those.
+// Replaying that input for the whole fleet could need far more readings, or some that history no longer has.
+
+// preferStored plans a table with another planner, or from stored rows where that is cheaper or gets further.
+func (p *planner) preferStored(t table, fromHistory func(table)) {
+	main := len(p.actions)
+	stored, possible := p.fromStored(t)
+	if _, column := p.groups(t); !possible || column != "" || p.Cause == job.Refresh {
+		fromHistory(t)
+		a := &p.actions[main]
+		incomplete := a.Refused() || a.Unfinished || a.Spared != nil && a.Uncovered > stored.Uncovered
+		if !possible || !incomplete {
+			return
+		}
+	}
+	p.actions = append(p.actions[:main], stored)
+}
+
+func (p *planner) fromStored(t table) (a Action, possible bool) {
+	if t.Input == "" || t.Suspended || t.Moved.Until != 0 || p.Stored == nil || p.reads(t, Skip) {
+		return a, false
+	}
+	within := *p
+	within.actions = nil
+	within.catalog = p.catalog.WithinPartitions()
+	t.Traits = within.catalog.Traits(t.name)
+	input := table{t.Input, within.catalog.Traits(t.Input)}
+	if !t.local() || !input.local() || !p.Stored.Complete() {
+		return a, false
+	}
+	period := p.Range
+	if p.Cause != job.Refresh {
+		period = within.affected(t)
+	}
+	if period.Empty() {
+		return a, false
+	}
+	if !p.catalog.Traits(t.Input).Bounded {
+		period = p.withLaterRows(period, p.catalog.Partitions(t.Input))
+	}
+	rows, read := within.rows(t, p.storedHorizon(t, input), period)
+	source, _ := within.rows(input, from(0), read)
+	inState := read.End() > t.StateFrom
+	needsHistory := rows.Uncovered != 0 && (p.Cause == job.Forget || p.Cause == job.Import)
+	if rows.Skipped != "" || source.Skipped != "" || needsHistory || inState && !t.Graftable {
+		return a, false
+	}
+	a = *within.add(t, ReplaceRows, rows.Backfill)
+	a.Read = engine.Never()
+	a.Sources = []job.Source{{Backfill: source.Backfill}}
+	a.FromStored = true
+	a.Uncovered = rows.Uncovered
+	if inState {
+		a.Graft = period.Within(engine.Period{From: rows.Uncovered})
+	}
+	within.inheritGaps(t, &a, p.actions)
+	return a, true
+}
+
+// storedHorizon says from when on the stored rows of the input may replace those of a table.
+func (p *planner) storedHorizon(t, input table) engine.Horizon {
+	start := max(p.Stored.Oldest(input.name), input.Applies)
+	if p.Cause != job.Refresh {
+		start = max(start, t.Applies)
+	}
+	return func(stream, timeColumn string) (int64, bool) {
+		newest, truncated := p.Horizon(0)(stream, timeColumn)
+		if truncated && newest >= start {
+			return newest, true
+		}
+		return from(start)(stream, timeColumn)
+	}
+}
+
+// inheritGaps reports for a table the rows that stay wrong in its input.
+func (p *planner) inheritGaps(t table, a *Action, planned []Action) {
+	if i := slices.IndexFunc(planned, func(x Action) bool { return x.Name() == t.Input }); i >= 0 {
+		a.Unfinished = planned[i].Unfinished
+		a.Uncovered = max(a.Uncovered, planned[i].Uncovered)
+	}
+	p.noteForgottenBefore(t, a)
+}

@@ -1,0 +1,149 @@
+package engine
+
+import (
+	"math"
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/plan"
+	"signalbox/engine/stream"
+)
+
+// Probe watches a replay that begins at some event time, and finds the rows of a table for which an OVER looks further
+// back. Such a row is wrong in that replay, unless the live state shows that its partition has no earlier reading.
+//
+// A wrong row also spoils what the OVERs above compute from it. Times are only compared within one value of
+// Partitions.Keys.
+type Probe struct {
+	plan       *Plan // within partitions
+	table      string
+	partitions *Partitions
+	overs      []*probedOver // each after those below it
+}
+
+type probedOver struct {
+	keys    []int             // positions of Partitions.Keys in its PARTITION BY
+	byTime  bool              // it is ordered by the event time itself, and not by a window or a computed time
+	missing int64             // rows up to this time may be missing from the replay
+	starts  map[string]int64  // of the live partitions, see stream.Pipeline.PartitionStarts
+	ends    map[string]ending // of the partitions in the replay
+	spoiled map[string]int64  // the time of the last wrong row, by key
+}
+
+type ending struct {
+	key   string
+	wrong bool // the next row would be
+}
+
+// NewProbe notes the live partitions of a table in some groups. The table must have Partitions.
+func (p *Plan) NewProbe(table string, partitions *Partitions, groups Groups) *Probe {
+	p.e.mu.Lock()
+	defer p.e.mu.Unlock()
+	c, probe := p.next, &Probe{plan: p.WithinPartitions(), table: table, partitions: partitions}
+	for r, over := range c.endlessOvers(c.find(table)) {
+		o := &probedOver{byTime: c.ordersByTime(over, partitions.Stream), starts: map[string]int64{}}
+		for _, key := range partitions.Keys {
+			o.keys = append(o.keys, c.copyIn(over.Input, over.Partition, key.InStream))
+		}
+		keys, starts := r.pipe.PartitionStarts(over, c.inGroups(groups))
+		for row, start := range starts {
+			o.starts[string(PartitionKey(nil, keys.Cols, row))] = start
+		}
+		probe.overs = append(probe.overs, o)
+	}
+	return probe
+}
+
+// AllOlder reports that there are live partitions, and that none is known to begin at or after an event time.
+func (p *Probe) AllOlder(t int64) (older bool) {
+	for _, o := range p.overs {
+		for _, start := range o.starts { // unordered: any one decides
+			if older = start < t; !older {
+				return false
+			}
+		}
+	}
+	return older
+}
+
+// Watch follows a new branch that gets the readings from an event time on.
+func (p *Probe) Watch(branch *Engine, from int64) {
+	var nodes []*plan.Analytic
+	for r, over := range branch.cat.endlessOvers(branch.cat.find(p.table)) {
+		nodes = append(nodes, over)
+		r.pipe.WatchLookbacks(func(l stream.Lookback) { p.see(slices.Index(nodes, l.Over), l) })
+	}
+	for _, o := range p.overs {
+		o.missing = p.widen(o, from-1)
+		o.ends = map[string]ending{}
+		o.spoiled = map[string]int64{}
+	}
+}
+
+// widen moves a time to the end of its window, for an OVER that is ordered by windows.
+func (p *Probe) widen(o *probedOver, t int64) int64 {
+	if o.byTime {
+		return t
+	}
+	return p.plan.Settled(p.table, t+1)
+}
+
+func (p *Probe) see(level int, l stream.Lookback) {
+	o := p.overs[level]
+	var columns []*column.Column
+	for _, i := range o.keys {
+		columns = append(columns, l.Partition.Cols[i])
+	}
+	key, partition := string(PartitionKey(nil, columns, 0)), string(PartitionKey(nil, l.Partition.Cols, 0))
+	unreliable := o.missing
+	for _, below := range p.overs[:level] {
+		if last, spoiled := below.spoiled[key]; spoiled {
+			unreliable = max(unreliable, p.widen(o, last))
+		}
+	}
+	start, live := o.starts[partition]
+	whole := unreliable == o.missing && (!live || start > o.missing)
+	isWrong := func(oldest int64) bool { return oldest <= unreliable && !whole }
+	if p.partitions.Expire { // the live state may be that of a later run
+		whole = false
+	}
+	if isWrong(l.Oldest) {
+		o.spoiled[key] = max(o.spoiled[key], p.widen(o, l.Time))
+	}
+	o.ends[partition] = ending{key, isWrong(l.Next)}
+}
+
+// Uncovered returns the time of the last wrong row for each PartitionKey of Partitions.Keys that has one, and the keys
+// whose state is wrong at the end.
+func (p *Probe) Uncovered() (last map[string]int64, ongoing map[string]bool) {
+	last, ongoing = map[string]int64{}, map[string]bool{}
+	for _, o := range p.overs {
+		for key, t := range o.spoiled { // unordered: into a map
+			last[key] = max(last[key], t)
+		}
+		for _, end := range o.ends { // unordered: into a map
+			if end.wrong {
+				ongoing[end.key] = true
+			}
+		}
+	}
+	return last, ongoing
+}
+
+// Suffices reports that the rows from an event time on are right, and so is the next row of every live partition.
+func (p *Probe) Suffices(from int64) bool {
+	last, ongoing := p.Uncovered()
+	for _, t := range last { // unordered: any one decides
+		if t >= from {
+			return false
+		}
+	}
+	for _, o := range p.overs {
+		for partition, start := range o.starts { // unordered: any one decides
+			if _, seen := o.ends[partition]; !seen && start != math.MaxInt64 {
+				return false
+			}
+		}
+	}
+	return len(ongoing) == 0
+}
