@@ -16,7 +16,7 @@ SIM := ./simulator/internal/clustersim
 # The race detector runs on SHARED. In STEPS only the tests with Beside in their names are concurrent, in SINGLE none.
 SHARED := ./raftstore/... ./core/... ./edge/... ./sinks/...
 STEPS  := ./core/fsm ./core/catalog ./simulator/internal/backfilltest
-SINGLE := ./edge/decode/... ./edge/discover/... ./edge/session ./edge/wire ./edge/recording
+SINGLE := ./edge/decode/... ./edge/discover/... ./edge/session ./edge/wire ./edge/recording ./core/internal/matrix
 # The detector does not instrument these: they share nothing, and take up to five times as long under it.
 ALONE := modernc.org compress image regexp
 # These only compute, so they run at low priority beside the tests that have timeouts.
@@ -112,7 +112,7 @@ e2e-upgrade: build
 	@$(call e2e,$(filter upgrade,$(PART)))
 
 lint: ## formatting, vet and staticcheck
-	@! gofmt -l cmd core deploy edge engine raftstore simulator sinks | sed 's/^/not formatted: /' | grep .
+	@! gofmt -l cmd core deploy edge engine internal raftstore simulator sinks | sed 's/^/not formatted: /' | grep .
 	$(IDLE) $(GO) vet ./...
 	$(IDLE) $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
 

@@ -75,7 +75,10 @@ func init() {
 
 // testsOf lists further imports for the tests of one package. discover's run its output as a core would.
 var testsOf = map[string][]string{
-	"core/deliver":  {"sinks/sqlite"}, // resending reads a real results.db
+	"core/deliver": {"sinks/sqlite"}, // resending reads a real results.db
+
+	"core/internal/matrix": {"sinks/sqlite"},
+
 	"core":          {"sinks/sqlite"}, // resending reads a real results.db
 	"edge/discover": {"core", "core/catalog"}}
 

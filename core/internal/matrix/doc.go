@@ -1,0 +1,7 @@
+// Package matrix tests every table of the cookbook and the examples against every operation that changes the past.
+//
+// A cell passes if the table ends with the rows of an undisturbed run, in the core and in a database, or if the product
+// warns about that table and testdata/exceptions.yaml expects it. To run a part:
+//
+//	go test ./core/internal/matrix -run Matrix/windows/import -tables totals
+package matrix
