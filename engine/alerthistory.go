@@ -25,7 +25,7 @@ func (c readable) pastAlertTables() (list []table) {
 	for _, s := range []*column.Schema{alertHistorySchema, alertEpisodeSchema} {
 		for _, name := range []string{s.Name, strings.Replace(s.Name, "_", "$", 1)} {
 			if c.cat.find(name) == nil {
-				list = append(list, table{name: name, schema: s, view: func(v *View) (viewTable, error) {
+				list = append(list, table{name: name, schema: s, sharing: byAlerts, view: func(v *View) (viewTable, error) {
 					return c.e.readPastAlerts(v, name, s)
 				}})
 			}

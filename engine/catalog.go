@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
@@ -55,11 +56,12 @@ type catalog struct {
 	classes map[*relation]ddl.Class // depends on the tables that a relation reads
 
 	compressible map[*relation]bool // the same
+	scopes       func() []*ddl.Scope
 }
 
 func newCatalog(d *ddl.Catalog) *catalog {
 	return &catalog{Catalog: d, byName: map[string]*relation{}, classes: map[*relation]ddl.Class{},
-		compressible: map[*relation]bool{}}
+		compressible: map[*relation]bool{}, scopes: sync.OnceValue(d.Scopes)}
 }
 
 func (c *catalog) find(name string) *relation { return c.byName[strings.ToLower(name)] }

@@ -159,6 +159,8 @@ const (
 	FeatureTimeEdits Feature = 6
 	// FeatureSettledUpdates keeps the older rows of a table in update mode when it runs again over a revised input.
 	FeatureSettledUpdates Feature = 6
+	// FeatureScopes adds scopes, and the filters of dashboards.
+	FeatureScopes Feature = 6
 )
 
 // At reports whether the feature is enabled at a feature level.

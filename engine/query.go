@@ -10,6 +10,7 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/engine/internal/scope"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 	"signalbox/engine/stream"
@@ -53,6 +54,8 @@ type Dialect struct {
 	Interrupt func() error
 	// Rewrite is given a query and its plan, and returns the query to run instead. May be nil.
 	Rewrite func(q *sql.Query, root plan.Node) (*sql.Query, error)
+	// Restriction limits the tables and rows that exist for the query. It does not apply to Tables.
+	Restriction Restriction
 }
 
 // SystemTable is a table that the engine's owner knows beside the catalog (agents$…).
@@ -103,12 +106,16 @@ func (e *Engine) Prepare(text string) (*Prepared, error) { return e.PrepareIn(Di
 // PrepareIn is Prepare for a text in a dialect.
 func (e *Engine) PrepareIn(d Dialect, text string) (*Prepared, error) {
 	e.mu.Lock()
-	c := e.readable(d)
+	c, err := e.readable(d)
 	e.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
 	analyze := false
 	if d.Parse == nil {
-		text, analyze = cutExplainAnalyze(text)
-		var err error
+		if text, analyze = cutExplainAnalyze(text); analyze && c.access.Granted() {
+			return nil, errScoped
+		}
 		if text, err = asSelect(text, c); err != nil {
 			return nil, err
 		}
@@ -122,11 +129,15 @@ func (e *Engine) PrepareIn(d Dialect, text string) (*Prepared, error) {
 }
 
 // readable is the catalog as it is now; the caller holds mu.
-func (e *Engine) readable(d Dialect) readable {
+func (e *Engine) readable(d Dialect) (c readable, err error) {
 	if d.Parse == nil {
 		d.Parse = sql.ParseSelect
 	}
-	return readable{e: e, cat: e.cat, parse: d.Parse, system: slices.Concat(e.opt.System, d.Tables), asked: new([]string)}
+	c = readable{e: e, cat: e.cat, parse: d.Parse, own: d.Tables, asked: new([]string)}
+	if !d.Restriction.IsZero() {
+		c.access, err = scope.Resolve(d.Restriction, e.cat.Catalog, e.cat.scopes())
+	}
+	return c, err
 }
 
 func planText(text string, d Dialect, c readable, now int64) (*plan.Query, error) {
@@ -163,7 +174,8 @@ type View struct {
 	names   []string
 	tables  []viewTable            // of names
 	parts   map[string]batch.Parts // of streams
-	query   *plan.Query            // once it runs
+	filters map[string]*scope.Filter
+	query   *plan.Query // once it runs
 	held    *heldState
 	scans   []*ScanStats
 	analyze bool
@@ -199,9 +211,13 @@ func (e *Engine) View(p *Prepared) (*View, error) {
 	if err := e.room(); err != nil {
 		return nil, err
 	}
+	cat, err := e.readable(p.dialect)
+	if err != nil {
+		return nil, err
+	}
 	v := &View{text: p.text, dialect: p.dialect, now: e.now(), index: e.last, names: p.names, analyze: analyze,
-		parts: map[string]batch.Parts{}, held: &heldState{lock: &e.mu}, cat: e.readable(p.dialect),
-		version: e.version}
+		parts: map[string]batch.Parts{}, held: &heldState{lock: &e.mu}, cat: cat,
+		version: e.version, filters: map[string]*scope.Filter{}}
 	for _, name := range p.names {
 		t := v.cat.find(name)
 		if t == nil {
@@ -214,6 +230,7 @@ func (e *Engine) View(p *Prepared) (*View, error) {
 			return nil, err
 		}
 		v.tables = append(v.tables, rows)
+		v.filters[name] = v.filterOf(t)
 	}
 	hold(e, v, v.held)
 	return v, nil
@@ -281,6 +298,9 @@ func (v *View) prepare(l QueryLimits) (batch.Source, batch.Options, error) {
 		if rows[i], err = t(opt); err != nil {
 			return nil, opt, err
 		}
+		name := v.names[i]
+		rows[i] = v.filters[name].Rows(rows[i])
+		v.parts[name] = v.filteredParts(name)
 	}
 	v.Release()
 	opt.Parts = func(s *plan.Scan) batch.Parts { return v.parts[strings.ToLower(s.Table)] }

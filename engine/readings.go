@@ -155,6 +155,11 @@ func (v *View) used(table string, s *column.Schema) []bool {
 			}
 		}
 	}
+	if f := v.filters[table]; f != nil {
+		for _, c := range f.Columns {
+			used[c] = true
+		}
+	}
 	return used
 }
 

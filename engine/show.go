@@ -53,6 +53,11 @@ func asSelect(text string, c readable) (string, error) {
 		}
 		return strings.Join(words[n:], " "), true
 	}
+	for _, start := range []string{"SHOW CREATE", "EXPLAIN"} {
+		if _, ok := is(start); ok && c.access.Granted() {
+			return "", errScoped
+		}
+	}
 	if rest, ok := is("SHOW CREATE TABLE"); ok {
 		t, err := c.described(rest)
 		if err != nil {
@@ -61,6 +66,9 @@ func asSelect(text string, c readable) (string, error) {
 		return "SELECT text AS createtab_stmt FROM `$declarations` WHERE " + tableKinds + " AND lower(name) = " + quoted(strings.ToLower(t.name)), nil
 	}
 	if rest, ok := is("SHOW TABLES"); ok && rest == "" {
+		if c.access.Granted() {
+			return c.visibleTables(), nil
+		}
 		return "SELECT name, kind FROM `$declarations` WHERE " + tableKinds + " ORDER BY name", nil
 	}
 	if _, ok := is("EXPLAIN"); ok {

@@ -20,8 +20,9 @@ type readable struct {
 	e      *Engine
 	cat    *catalog
 	parse  func(text string) (*sql.Query, error)
-	system []SystemTable
-	asked  *[]string // what was looked up and found, in lower case
+	own    []SystemTable // of the dialect
+	access *Access       // nil = nothing is restricted
+	asked  *[]string     // what was looked up and found, in lower case
 }
 
 // table is what a query may read by a name.
@@ -31,6 +32,9 @@ type table struct {
 	refuse error // why it cannot be read
 	// view takes the rows as they are now; the caller holds the lock.
 	view func(v *View) (viewTable, error)
+
+	sharing sharing
+	of      *relation
 }
 
 // viewTable makes the rows of a captured table.
@@ -53,16 +57,16 @@ var alertsSchema = alert.Schema()
 // tablesOf lists what there is of a relation: its rows first.
 func (c readable) tablesOf(r *relation) []table {
 	e := c.e
-	list := []table{{r.Name, r.Schema, nil, func(v *View) (viewTable, error) { return e.readRelation(v, r) }}}
-	add := func(what string, s *column.Schema, view func(v *View) (viewTable, error)) {
-		list = append(list, table{r.Name + "$" + what, s, nil, view})
+	list := []table{{r.Name, r.Schema, nil, func(v *View) (viewTable, error) { return e.readRelation(v, r) }, byRows, r}}
+	add := func(what string, shared sharing, s *column.Schema, view func(v *View) (viewTable, error)) {
+		list = append(list, table{r.Name + "$" + what, s, nil, view, shared, r})
 	}
 	switch {
 	case r.Kind == ddl.KindStream && e.opt.Readings == nil:
 		list[0].refuse = &expr.Error{Phase: expr.Analysis, Condition: "STREAM_NOT_KEPT", SQLState: "0A000",
 			Message: fmt.Sprintf("the readings of stream %s are not kept; query a streaming table, %s$late or %s$rejected", r.Name, r.Name, r.Name)}
 	case r.Kind == ddl.KindStreaming:
-		add("open", r.Schema, func(v *View) (viewTable, error) {
+		add("open", byRows, r.Schema, func(v *View) (viewTable, error) {
 			return e.withCopy(v, r, func(copied *stream.Pipeline) *column.Batch {
 				b, _, _ := copied.Open()
 				return &column.Batch{Schema: r.Schema, Cols: b.Cols, Len: b.Len}
@@ -73,10 +77,10 @@ func (c readable) tablesOf(r *relation) []table {
 				Message: fmt.Sprintf("%s$open is not there for the query of %s (mode %s, sessions, LIMIT, DEDUP, joined streams, aggregates over aggregates and functions with state after an aggregate have none); query %s, its newest results", r.Name, r.Name, r.Query.Mode, r.Name)}
 		}
 		if r.pipe.Windowed() {
-			add("windows", windowsSchema, func(v *View) (viewTable, error) { return e.readWindows(v, r), nil })
+			add("windows", private, windowsSchema, func(v *View) (viewTable, error) { return e.readWindows(v, r), nil })
 		}
 		if e.opt.Past != nil && r.Time != "" {
-			add(historySuffix, r.historySchema(), func(v *View) (viewTable, error) {
+			add(historySuffix, byRows, r.historySchema(), func(v *View) (viewTable, error) {
 				name := strings.ToLower(r.Name) + "$" + historySuffix
 				v.parts[name] = e.readHistory(v, name, r)
 				return rowsOf(nil), nil
@@ -84,10 +88,10 @@ func (c readable) tablesOf(r *relation) []table {
 		}
 	}
 	if r.late != nil {
-		add("late", rejectedSchema, ringTable(r.late))
+		add("late", private, rejectedSchema, ringTable(r.late))
 	}
 	if r.Kind == ddl.KindStream {
-		add("rejected", rejectedSchema, ringTable(r.rejected))
+		add("rejected", private, rejectedSchema, ringTable(r.rejected))
 	}
 	return list
 }
@@ -95,20 +99,36 @@ func (c readable) tablesOf(r *relation) []table {
 // others lists the tables that belong to no relation.
 func (c readable) others() (list []table) {
 	list = c.pastAlertTables()
-	for _, t := range c.system {
-		list = append(list, table{t.Schema.Name, t.Schema, nil, func(*View) (viewTable, error) { return later(t.Capture()), nil }})
+	add := func(name string, shared sharing, s *column.Schema, view func(v *View) (viewTable, error)) {
+		list = append(list, table{name: name, schema: s, view: view, sharing: shared})
 	}
-	return append(list, table{RejectedStream, rejectedSchema, nil, ringTable(c.e.rejected)},
-		table{"alerts", alertsSchema, nil, func(v *View) (viewTable, error) {
-			a := c.e.alerts.Set().ListView(v.held.lock)
-			v.held.give = append(v.held.give, a.Release)
-			return later(a.Table), nil
-		}},
-		table{DeclarationsTable, declarationsSchema, nil, func(*View) (viewTable, error) { return rowsOf(c.e.declarations()), nil }})
+	addSystem := func(tables []SystemTable, shared sharing) {
+		for _, t := range tables {
+			add(t.Schema.Name, shared, t.Schema, func(*View) (viewTable, error) { return later(t.Capture()), nil })
+		}
+	}
+	addSystem(c.e.opt.System, private)
+	addSystem(c.own, ofDialect)
+	add(RejectedStream, private, rejectedSchema, ringTable(c.e.rejected))
+	add("alerts", byAlerts, alertsSchema, func(v *View) (viewTable, error) {
+		a := c.e.alerts.Set().ListView(v.held.lock)
+		v.held.give = append(v.held.give, a.Release)
+		return later(a.Table), nil
+	})
+	add(DeclarationsTable, private, declarationsSchema,
+		func(*View) (viewTable, error) { return rowsOf(c.e.declarations()), nil })
+	return list
 }
 
-// find returns a table by its name in any case, nil when there is none.
+// find returns a table by its name in any case, nil when there is none for the caller.
 func (c readable) find(name string) *table {
+	if t := c.lookUp(name); t != nil && !c.hides(*t) {
+		return t
+	}
+	return nil
+}
+
+func (c readable) lookUp(name string) *table {
 	if r := c.cat.find(name); r != nil {
 		return &c.tablesOf(r)[0]
 	}
@@ -146,7 +166,7 @@ func (c readable) Relation(name string) (analyze.Relation, bool) {
 func (c readable) Names() (out []string) {
 	add := func(list []table) {
 		for _, t := range list {
-			if t.refuse == nil {
+			if t.refuse == nil && !c.hides(t) {
 				out = append(out, t.name)
 			}
 		}

@@ -477,7 +477,8 @@ func TestQueryErrorsSayWhereAndWhat(t *testing.T) {
 			}
 		}
 	}
-	if names := e.readable(Dialect{}).Names(); slices.Contains(names, "bus") || !slices.Contains(names, "o$open") {
+	readable, _ := e.readable(Dialect{})
+	if names := readable.Names(); slices.Contains(names, "bus") || !slices.Contains(names, "o$open") {
 		t.Errorf("names to guess from: %q", names)
 	}
 }

@@ -22,6 +22,7 @@ type document struct {
 	Receivers *yamlfile.Node   `yaml:"receivers"`
 	Page      *yamlfile.Node   `yaml:"page"`
 	Agents    *yamlfile.Node   `yaml:"agent_configs"`
+	Scopes    *yamlfile.Node   `yaml:"scopes"`
 
 	Route     *yamlfile.Node `yaml:"route" refuse:"there is no route: each receiver says which alerts it gets, for example match: [severity=critical]"`
 	Inhibit   *yamlfile.Node `yaml:"inhibit_rules" refuse:"no alert hides another one: say in expr of the one that should stay silent when it does not matter"`

@@ -25,6 +25,7 @@ const (
 	KindReceiver    Kind = "receiver"
 	KindPage        Kind = "page"
 	KindAgentConfig Kind = "agent config" // from feature level 3
+	KindScope       Kind = "scope"        // from feature level 6
 	KindBuiltIn     Kind = "built-in"     // which of a program's own declarations were made; not for people
 )
 

@@ -11,7 +11,8 @@ import (
 
 // dropKinds are what DROP can name.
 var dropKinds = map[sql.DropKind]Kind{sql.DropStream: KindStream, sql.DropTable: KindStatic, sql.DropStreamingTable: KindStreaming,
-	sql.DropAlert: KindAlert, sql.DropReceiver: KindReceiver, sql.DropPage: KindPage, sql.DropAgentConfig: KindAgentConfig}
+	sql.DropAlert: KindAlert, sql.DropReceiver: KindReceiver, sql.DropPage: KindPage, sql.DropAgentConfig: KindAgentConfig,
+	sql.DropScope: KindScope}
 
 // id is the item.id of what a statement drops.
 func (d *drop) id() string {

@@ -466,6 +466,9 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 
 // checkLevel refuses a kind of declaration that some node may not know.
 func (p *planner) checkLevel(kind Kind) {
+	if kind == KindScope && *p.Level < 6 {
+		p.mistake(File{}, errors.New("scopes need feature level 6: upgrade all core nodes first"))
+	}
 	if kind == KindAgentConfig && *p.Level < 3 {
 		p.mistake(File{}, errors.New("agent configs need feature level 3: upgrade all core nodes first"))
 	}

@@ -68,9 +68,10 @@ const (
 	DropReceiver       DropKind = "RECEIVER"
 	DropPage           DropKind = "PAGE"
 	DropAgentConfig    DropKind = "AGENT CONFIG"
+	DropScope          DropKind = "SCOPE"
 )
 
-// Drop is DROP STREAM | TABLE | STREAMING TABLE | ALERT | RECEIVER | PAGE | AGENT CONFIG [IF EXISTS] name [CASCADE].
+// Drop is DROP kind [IF EXISTS] name [CASCADE].
 type Drop struct {
 	Pos
 	Source

@@ -94,10 +94,12 @@ func (p *parser) drop(start int, pos Pos) Statement {
 		d.Kind = DropReceiver
 	case p.accept("PAGE"):
 		d.Kind = DropPage
+	case p.accept("SCOPE"):
+		d.Kind = DropScope
 	case p.acceptAll("AGENT", "CONFIG"):
 		d.Kind = DropAgentConfig
 	default:
-		p.unexpected("STREAM, TABLE, STREAMING TABLE, ALERT, RECEIVER, PAGE or AGENT CONFIG")
+		p.unexpected("STREAM, TABLE, STREAMING TABLE, ALERT, RECEIVER, SCOPE, PAGE or AGENT CONFIG")
 	}
 	p.acceptAll("IF", "EXISTS") // what is not there is no error
 	d.Name = p.dotted("a name")

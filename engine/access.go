@@ -1,0 +1,109 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/engine/batch"
+	"signalbox/engine/column"
+	"signalbox/engine/errcode"
+	"signalbox/engine/expr"
+	"signalbox/engine/internal/scope"
+)
+
+// This file is where scopes and dashboard filters are enforced: readable hides names, and View filters rows.
+
+type (
+	// Choice is one value of a scope.
+	Choice = scope.Choice
+	// Restriction is a caller's scope and filters.
+	Restriction = scope.Restriction
+	// Access says what a Restriction leaves. A nil Access leaves everything.
+	Access = scope.Access
+)
+
+// Access resolves a restriction for lists that are no query. It may run beside Apply.
+func (e *Engine) Access(r Restriction) (*Access, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return scope.Resolve(r, e.cat.Catalog, e.cat.scopes())
+}
+
+// Version changes with the declarations, and with the rows of static tables.
+func (e *Engine) Version() uint64 { return e.version }
+
+// sharing says how a scope treats a table. A new kind of table is private until somebody decides otherwise.
+type sharing uint8
+
+const (
+	private   sharing = iota
+	byRows            // it has rows of table.of
+	byAlerts          // it has the columns rule_group, rule and labels
+	ofDialect         // it comes with the query, whose caller has restricted it
+)
+
+func (c readable) hides(t table) bool {
+	return c.access.Granted() && (t.sharing == private || t.sharing == byRows && !c.access.Sees(t.of.Relation))
+}
+
+var errScoped = errcode.Errorf(errcode.Invalid,
+	"a token with a scope cannot see definitions or plans: use SELECT, SHOW TABLES or DESCRIBE")
+
+// visibleTables is the query for SHOW TABLES under a scope.
+func (c readable) visibleTables() string {
+	rows := []string{"('', '')"}
+	for _, r := range c.cat.list {
+		if c.access.Sees(r.Relation) {
+			rows = append(rows, "("+quoted(r.Name)+", "+quoted(string(r.Kind))+")")
+		}
+	}
+	return "SELECT * FROM VALUES " + strings.Join(rows, ", ") + " AS t(name, kind) WHERE kind <> '' ORDER BY name"
+}
+
+// filterOf returns the filter of a table, and gives the query a notice where a dashboard filter does not apply.
+func (v *View) filterOf(t *table) *scope.Filter {
+	access := v.cat.access
+	switch {
+	case access == nil, t.sharing == ofDialect:
+		return nil
+	case t.sharing == byAlerts:
+		return access.AlertsOf(t.schema, func(group, rule string) {
+			v.noteUnfiltered(access.UnfilteredRule(group, rule), "alerts of "+group)
+		})
+	case t.sharing == byRows:
+		v.noteUnfiltered(access.Unfiltered(t.of.Name), t.of.Name)
+		return access.RowsOf(t.of.Relation)
+	}
+	v.noteUnfiltered(access.Unfiltered(""), t.name)
+	return nil
+}
+
+func (v *View) noteUnfiltered(filters, what string) {
+	if filters == "" {
+		return
+	}
+	if notice := fmt.Sprintf("Not filtered by %s: %s", filters, what); !slices.Contains(v.notices, notice) {
+		v.notices = append(v.notices, notice)
+	}
+}
+
+// filteredParts returns the parts of a table; nil = it does not come in parts.
+func (v *View) filteredParts(name string) batch.Parts {
+	parts := v.filters[name].Parts(v.parts[name])
+	if parts == nil || !v.cat.access.Granted() {
+		return parts
+	}
+	return func(o batch.Order, use func(*column.Batch) bool) error { return v.withoutValues(name, parts(o, use)) }
+}
+
+// withoutValues replaces an error of storage, which comes before the filter and may quote any row.
+func (v *View) withoutValues(table string, err error) error {
+	_, ofValue := errors.AsType[*expr.Error](err)
+	interrupted := err != nil && v.interrupt != nil && v.interrupt() != nil
+	if err == nil || interrupted || !ofValue && errcode.Of(err) != errcode.Internal {
+		return err
+	}
+	return errcode.Errorf(errcode.Internal, "%s cannot be read: ask an administrator to run this query", table)
+}

@@ -1,0 +1,107 @@
+package ddl
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"signalbox/engine/column"
+	"signalbox/engine/yamlfile"
+)
+
+// Scope divides devices among the values of a column, such as depots, and lists what may be read of them. It is the
+// content of a Document of KindScope. Its names are resolved for each query, and one that is missing gives nothing.
+type Scope struct {
+	Name    string            `yaml:"name"`
+	Members Members           `yaml:"members"`
+	Rows    map[string]string `yaml:"rows"`   // the column with the key, by stream or table
+	Whole   []string          `yaml:"whole"`  // tables that are not filtered
+	Alerts  map[string]string `yaml:"alerts"` // the by column with the key, by rule group
+	Pages   []string          `yaml:"pages"`
+}
+
+// Members is the static table that says which keys belong to each value of a scope.
+type Members struct {
+	Table string `yaml:"table"`
+	By    string `yaml:"by"`
+	Key   string `yaml:"key"`
+}
+
+var scopeName = regexp.MustCompile(`^[\pL\d_-]{1,64}$`)
+
+// Check finds the mistakes that do not depend on other declarations.
+func (s *Scope) Check() error {
+	if !scopeName.MatchString(s.Name) {
+		return errors.New("the name of a scope has up to 64 letters, digits, _ and -")
+	}
+	if m := s.Members; m.Table == "" || m.By == "" || m.Key == "" {
+		return errors.New("a scope needs its members, as in members: {table: vehicles, by: depot, key: bus_id}")
+	}
+	listed := s.Tables()
+	for i, name := range listed {
+		if strings.Contains(name, "$") {
+			return fmt.Errorf("%s cannot be in a scope: list declared tables, which include their $open and $history", name)
+		}
+		if named(listed[:i], name) {
+			return fmt.Errorf("%s is listed twice: keep it either in rows or in whole", name)
+		}
+	}
+	return nil
+}
+
+// Tables lists those in Rows and Whole.
+func (s *Scope) Tables() []string {
+	return append(slices.Sorted(maps.Keys(s.Rows)), s.Whole...) // unordered: sorted
+}
+
+// KeyOf returns the ordinal of a relation's key column; -1 = it is not in Rows, or has no such column.
+func (s *Scope) KeyOf(r *Relation) int {
+	for table, key := range s.Rows { // unordered: only one matches
+		if strings.EqualFold(table, r.Name) {
+			return keyOrdinal(r.Schema, key)
+		}
+	}
+	return -1
+}
+
+// HasWhole reports whether a relation is in Whole.
+func (s *Scope) HasWhole(r *Relation) bool { return named(s.Whole, r.Name) }
+
+func keyOrdinal(s *column.Schema, name string) int {
+	i := Ordinal(s, name)
+	if i < 0 || s.Fields[i].Type.Kind != column.String && !s.Fields[i].Type.Kind.IsIntegral() {
+		return -1
+	}
+	return i
+}
+
+// MembersIn finds the table of the members, and the ordinals of its two columns; nil = one of them is missing.
+func (s *Scope) MembersIn(c *Catalog) (table *Relation, by, key int) {
+	table = c.Find(s.Members.Table)
+	if table == nil || table.Kind != KindStatic {
+		return nil, 0, 0
+	}
+	by, key = keyOrdinal(table.Schema, s.Members.By), keyOrdinal(table.Schema, s.Members.Key)
+	if by < 0 || key < 0 {
+		return nil, 0, 0
+	}
+	return table, by, key
+}
+
+// Scopes reads the declared scopes. It leaves out one that it cannot read.
+func (c *Catalog) Scopes() (all []*Scope) {
+	for _, d := range c.Documents {
+		if d.Kind != KindScope {
+			continue
+		}
+		s := &Scope{}
+		parts, err := yamlfile.Parse(d.Name, []byte(d.Text))
+		if err == nil && len(parts) > 0 && len(parts[0].Decode(s)) == 0 && s.Check() == nil {
+			all = append(all, s)
+		}
+	}
+	return all
+}
