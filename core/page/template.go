@@ -21,7 +21,8 @@ type Template struct {
 	Columns   map[string]Look `yaml:"columns"`    // by name, in every table that no page has in ColumnsOf
 	ColumnsOf []string        `yaml:"columns_of"` // if any: Columns count for these streams and tables only
 	Map       *Map            `yaml:"map"`
-	Range     string          `yaml:"range"` // the default time range, such as 24h
+	Range     string          `yaml:"range"`   // the default time range, such as 24h
+	Filters   []string        `yaml:"filters"` // scopes, each of which gets a selector
 }
 
 // Figure is the first value of a query.

@@ -2,13 +2,14 @@
 // The tabs, search and filters of the alert views. Their state is in the URL.
 import { h } from './dom.js';
 import { choices, withOption } from './parts.js';
+import { grant } from './session.js';
 
 export const PAGE_ROWS = 100;
 
 /** @param {string} address */
 export const alertTabs = (address) => [h('h1', null, 'Alerts'), choices('Alert views',
   [['Current', '#/alerts'], ['History', '#/alerts/history'], ['Rules and receivers', '#/alerts/rules']]
-    .map(([text, href]) => [text, href, href === address]))];
+    .slice(0, grant() ? 2 : 3).map(([text, href]) => [text, href, href === address]))];
 
 /** @typedef {{name: string, title: string, values: string[][]}} Filter Each value comes with its text. */
 

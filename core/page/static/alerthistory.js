@@ -6,7 +6,7 @@ import { h } from './dom.js';
 import { episodeGrid, loadEpisodes } from './episodes.js';
 import { shownOf } from './format.js';
 import { download, panel } from './panel.js';
-import { card, rowLimit, showMore } from './parts.js';
+import { card, remark, rowLimit, showMore } from './parts.js';
 import { rangeHeading } from './rangepicker.js';
 
 const ADDRESS = '#/alerts/history';
@@ -26,10 +26,11 @@ async function episodesCard(options) {
   const conditions = searchWords(options).map((word) => `contains(${SEARCHED}, ${quoteText(word)})`);
   if (options.get('state')) conditions.push('state = ' + quoteText(options.get('state')));
   if (options.get('ack')) conditions.push('acknowledged_at IS ' + (options.get('ack') === 'yes' ? 'NOT NULL' : 'NULL'));
-  const { list, total, csv } = await loadEpisodes(conditions, rowLimit(options, PAGE_ROWS));
+  const { list, total, csv, unfiltered } = await loadEpisodes(conditions, rowLimit(options, PAGE_ROWS));
   return card('Episodes', shownOf(list.length, total),
     filterForm(ADDRESS, options, [stateFilter, ackFilter], download(csv, 'alert-episodes')),
     total === 0 && conditions.length > 0 ? h('p', { class: 'empty' }, 'No episodes in this time range match.')
       : episodeGrid(list),
+    remark(unfiltered),
     total > list.length && showMore(ADDRESS, options, list.length + PAGE_ROWS));
 }

@@ -5,6 +5,8 @@ import { h } from './dom.js';
 import { ago, bothTimes, time } from './format.js';
 import { agentLink, fires, grid, isBuiltIn, keyLink, keysOf, rank } from './parts.js';
 import { around, withRange } from './range.js';
+import { notFiltered } from './filter.js';
+import { grant } from './session.js';
 /** @import { Bounds } from './range.js' */
 /** @import { Alert } from './types.js' */
 
@@ -67,7 +69,7 @@ export function alertGrid(list, { own, checkbox } = {}) {
     const ended = a.state === 'resolved' ? a.since : null;
     const begun = a.episode || a.since;
     const since = ended ?? begun;
-    const summary = [handling(a), a.annotations?.summary].filter((text) => text).join(' · ');
+    const summary = [notFiltered(a), handling(a), a.annotations?.summary].filter((text) => text).join(' · ');
     return {
       state: [checkbox?.(a), badge(a)],
       alert: [a.rule, !full && summary ? h('small', { class: 'summary', title: summary }, summary) : null],
@@ -81,8 +83,8 @@ export function alertGrid(list, { own, checkbox } = {}) {
   };
   const hasDevices = !own || list.some((a) => keysOf(a).length > 1);
   const parts =
-    ['state', 'alert', hasDevices && 'about', 'value', 'since', full && 'severity', full && 'message', 'care']
-    .filter((part) => part);
+    ['state', 'alert', hasDevices && 'about', 'value', 'since', full && 'severity', full && 'message',
+      !grant() && 'care'].filter((part) => part);
   const heads = { about: 'Device', care: h('span', { class: 'unseen' }, 'Actions') };
   const columns =
     parts.map((part) => ({ name: part, part, head: heads[part], type: part === 'value' ? 'double' : undefined }));

@@ -7,6 +7,7 @@ import { get } from './api.js';
 import { h, showDialog } from './dom.js';
 import { bothTimes, number, plural, shownOf, time } from './format.js';
 import { bySeverity, card, fires, grid, rowLimit, showMore } from './parts.js';
+import { grant } from './session.js';
 /** @import { Alert } from './types.js' */
 
 const ADDRESS = '#/alerts';
@@ -41,7 +42,8 @@ export async function alertsPage(_, options) {
   const inState = all.filter((a) => hasState(a, state));
   const list = inState.filter((a) => matches(a, options));
   const shown = list.slice(0, rowLimit(options, PAGE_ROWS));
-  const selectable = list.filter((a) => hasState(a, '')).map((a) => a.id);
+  const isSelectable = (/** @type {Alert} */ a) => hasState(a, '') && !grant();
+  const selectable = list.filter(isSelectable).map((a) => a.id);
   selection = new Set(selectable.filter((id) => selection.has(id)));
 
   /** @type {(text: string, some: Alert[]) => string} */
@@ -50,10 +52,11 @@ export async function alertsPage(_, options) {
     .map((rule) => [rule, counted(rule, inState.filter((a) => a.rule === rule))]);
   const filters = [
     { name: 'state', title: 'State',
-      values: [...states].map(([s, text]) => [s, counted(text, all.filter((a) => hasState(a, s)))]) },
+      values: [...states].filter(([s]) => s !== 'silenced' || !grant())
+        .map(([s, text]) => [s, counted(text, all.filter((a) => hasState(a, s)))]) },
     { name: 'rule', title: 'Rule', values: [['', 'All rules'], ...rules] }, ackFilter];
   /** @param {Alert} a */
-  const select = (a) => (hasState(a, '') ? checkbox([a.id], 'Select ' + a.rule + ' ' + subject(a)) : null);
+  const select = (a) => (isSelectable(a) ? checkbox([a.id], 'Select ' + a.rule + ' ' + subject(a)) : null);
   const empty = inState.length > 0 ? 'No alerts match.' : 'No alerts in this state.';
   return h('div', { class: 'page wide' }, h('div', { class: 'heading' }, alertTabs(ADDRESS)),
     h('div', null, answer.silences.length > 0 && silences(answer.silences)),

@@ -1,7 +1,8 @@
 // The public HTTP API, used as any other client would use it.
+import { filtered } from './filter.js';
 
 export async function get(path, options) {
-  const answer = await fetch(path, options);
+  const answer = await fetch(filtered(path), options);
   const text = await answer.text();
   if (answer.ok) {
     const body = /\d{16}/.test(text) ? JSON.parse(text, exact) : JSON.parse(text); // exact looks at every value
@@ -26,7 +27,7 @@ export const query = (sql) => get('v1/query?age=1&q=' + encodeURIComponent(sql))
 // queryNow asks for an answer of its own.
 export const queryNow = (sql) => get('v1/query', { method: 'POST', body: sql });
 
-export const csvLink = (sql) => 'v1/query?format=sheet&q=' + encodeURIComponent(sql);
+export const csvLink = (sql) => filtered('v1/query?format=sheet&q=' + encodeURIComponent(sql));
 
 // quoteName and quoteText write names and values into SQL: they are data, whatever they contain.
 export const quoteName = (name) => '`' + name.replaceAll('`', '``') + '`';

@@ -14,6 +14,8 @@ import { isDark, systemIsDark } from './parts.js';
 import { pipelinePage } from './pipeline.js';
 import { currentRange, keepRange, setDefaultRange } from './range.js';
 import { tableList, tablePage } from './table.js';
+import { showFilters } from './filterbar.js';
+import { grant, loadRole } from './session.js';
 
 const main = document.getElementById('main');
 const connection = document.getElementById('connection');
@@ -47,14 +49,27 @@ function chooseDefaultRange(dashboard, tables) {
 
 const showsPast = (view) => currentRange().past && view.querySelector('.range') !== null;
 
+// followRole takes from a user with a scope the views of the whole cluster, and polls instead of listening.
+function followRole() {
+  if (!grant()) return listen();
+  for (const name of ['fleet', 'pipeline', 'alerts/rules']) {
+    delete pages[name];
+    document.querySelector(`header nav a[href^="#/${name}"]`)?.remove();
+  }
+  return undefined;
+}
+
 async function draw(address) {
   const { page, rest, options } = route();
   const same = drawn === page + '/' + rest;
   const ended = currentRange().past;
   let next;
   try {
-    const [tables] = await Promise.all([get('v1/tables?age=10'), readTemplates()]);
-    chooseDefaultRange(allTemplates().find((t) => page === 'page' && t.title === rest) ?? allTemplates()[0], tables);
+    await Promise.all([loadRole(), readTemplates()]);
+    followRole();
+    const dashboard = allTemplates().find((t) => page === 'page' && t.title === rest) ?? allTemplates()[0];
+    const [tables] = await Promise.all([get('v1/tables?age=10'), showFilters(dashboard)]);
+    chooseDefaultRange(dashboard, tables);
     next = await (pages[page + '/' + rest] ?? pages[page] ?? notFound)(rest, options);
     for (const a of next.querySelectorAll('a[href^="#/"]')) a.setAttribute('href', keepRange(a.getAttribute('href')));
     answered = new Date();
@@ -119,21 +134,23 @@ async function refresh() {
   busy = address;
   await draw(address);
   if (busy === address) busy = null;
-  return soon(IDLE);
+  return soon(grant() ? PACE : IDLE);
 }
 
 let events = null;
 
 // listen follows the node while somebody looks. A browser has six connections to a node without TLS, for all its tabs together.
 function listen() {
-  events?.close();
-  if (document.hidden) return;
+  if (events || document.hidden) return;
   events = new EventSource('v1/events');
   events.addEventListener('change', () => soon(Math.max(0, last + PACE - Date.now())));
   events.addEventListener('alert', () => soon(ALERT));
-  soon(0);
 }
-document.addEventListener('visibilitychange', listen);
+document.addEventListener('visibilitychange', () => {
+  events?.close();
+  events = null;
+  soon(0);
+});
 addEventListener('redraw', drawAgain); // somebody did something
 
 // A press is answered at once, before the node has, by a line below the header. The way back leads to where one was.
@@ -177,4 +194,4 @@ theme.onclick = () => {
 
 showSwitches();
 showWhere();
-listen();
+soon(0);

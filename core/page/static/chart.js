@@ -8,6 +8,7 @@ import { duration, label, number } from './format.js';
 import { lookOf, thresholdsOf, titleOf } from './look.js';
 import { failure, throttled } from './panel.js';
 import { currentRange, rangeParams } from './range.js';
+import { chosenFilters } from './filter.js';
 /** @import { ChartData, Series, Table } from './types.js' */
 
 const MAX_SERIES = 8; // as on the node
@@ -70,7 +71,7 @@ class Chart extends HTMLElement {
 
   async #load() {
     const load = ++this.#loads;
-    const request = JSON.stringify([this.spec.sql, rangeParams(), this.#selected]);
+    const request = JSON.stringify([this.spec.sql, rangeParams(), chosenFilters(), this.#selected]);
     this.#width = this.clientWidth;
     this.ariaBusy = String(request !== this.#shown);
     const content = await this.#content().catch((error) => (error.name === 'AbortError' ? null : failure(error)));

@@ -2,6 +2,7 @@
 import { time } from './format.js';
 
 export function whyEmpty(t, tables, status) {
+  if (t.restricted) return t.time_series ? 'No rows in this time range.' : 'No rows.';
   if (t.kind === 'static') return 'No rows yet: load them with signalbox apply ' + t.name + '.csv';
   if (t.kind === 'system') return 'No rows: no events recorded.';
   const hasOlder = t.rows > 0 || status.history?.some((x) => x.stream === t.name && x.readings > 0);

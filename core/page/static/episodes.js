@@ -6,16 +6,19 @@ import { bothTimes, duration, time } from './format.js';
 import { queryRange, rangeCSV } from './panel.js';
 import { grid, keyLink } from './parts.js';
 import { around, withRange } from './range.js';
+import { unfilteredIn } from './filter.js';
 /** @import { Device, Episode } from './types.js' */
 
-/** @type {(conditions: string[], limit: number) => Promise<{list: Episode[], total: number, csv: string}>} */
+/** @typedef {{list: Episode[], total: number, csv: string, unfiltered: string}} Episodes */
+
+/** @type {(conditions: string[], limit: number) => Promise<Episodes>} */
 export async function loadEpisodes(conditions, limit) {
   const source = ' FROM `alerts$episodes`' + (conditions.length > 0 ? ' WHERE ' + conditions.join(' AND ') : '');
   const sql = 'SELECT *' + source + ' ORDER BY started DESC, id';
-  const { columns, rows } = await queryRange(sql + ' LIMIT ' + limit);
+  const { columns, rows, notice } = await queryRange(sql + ' LIMIT ' + limit);
   const total = rows.length < limit ? rows.length : (await queryRange('SELECT count(*)' + source)).rows[0][0];
   const list = rows.map((row) => /** @type {Episode} */ (Object.fromEntries(columns.map((c, i) => [c.name, row[i]]))));
-  return { list, total, csv: rangeCSV(sql) };
+  return { list, total, csv: rangeCSV(sql), unfiltered: unfilteredIn({ notice }).replace('Not', 'Some are not') };
 }
 
 /** @type {(list: Episode[], options?: {device?: Device, compact?: boolean}) => Element} */

@@ -6,6 +6,7 @@ import { titleOf } from './look.js';
 import { failure, queryRange } from './panel.js';
 import { agentLink, keyLink } from './parts.js';
 import { keepRange } from './range.js';
+import { grant } from './session.js';
 /** @import { Table } from './types.js' */
 
 const MAX_MATCHES = 8;
@@ -36,7 +37,7 @@ async function find(text) {
     matches = (await Promise.allSettled(searches)).flatMap((s) => (s.status === 'fulfilled' ? s.value : []));
     if (matches.length > 0) break;
   }
-  for (const name of await namesIn('agents$status', 'agent', text)) {
+  for (const name of grant() ? [] : await namesIn('agents$status', 'agent', text)) {
     matches.push({ name, kind: 'Agent', href: agentLink(name) });
   }
   return [...new Map(matches.map((m) => [m.href, m])).values()].sort((a, b) => a.name.length - b.name.length)

@@ -11,10 +11,11 @@ import { trackCard } from './map.js';
 import { download, failure, panel, queryRange, rangeCSV } from './panel.js';
 import {
   bySeverity, card, choices, isGone, isOld, isOwnTime, keyLink, keyNames, measuresOf, rowLimit, showMore, tableGrid,
-  tableLink, withOption,
+  remark, tableLink, withOption,
 } from './parts.js';
 import { followsRange } from './range.js';
 import { rangeHeading } from './rangepicker.js';
+import { notFiltered } from './filter.js';
 /** @import { Column, Device, Episode, Table } from './types.js' */
 
 const MAX_ROWS = 10; // newest rows of each table
@@ -81,7 +82,7 @@ function rowsCard({ t, where, rows, error }, { name, id }, keys) {
   }));
   const all = 'SELECT * FROM ' + quoteName(t.name) + where + (t.time ? ' ORDER BY ' + quoteName(t.time) : '');
   return card(title, rows.length === MAX_ROWS ? (t.time ? 'newest ' : 'first ') + MAX_ROWS : '',
-    download(rangeCSV(all), id + '-' + t.name), tableGrid(t, columns, rows));
+    download(rangeCSV(all), id + '-' + t.name), tableGrid(t, columns, rows), remark(notFiltered(t)));
 }
 
 /** @type {(source: Source, column: string) => any} */
@@ -99,7 +100,8 @@ function latestCard(source, key) {
   const shown = t.columns.filter((c) => c.name !== key && !isPlace(c.name) && !isOwnTime(t.columns, c)
     && !isGeometry(valueIn(source, c.name)));
   const title = h('a', { href: tableLink(t.name) }, label(t.name));
-  return card(title, 'latest values', h('dl', { id: 'values:' + t.name }, shown.map((c) => {
+  return card(title, 'latest values', remark(notFiltered(t)),
+    h('dl', { id: 'values:' + t.name }, shown.map((c) => {
     const v = valueIn(source, c.name);
     const state = isOld(t.columns, c, row) ? 'old' : tone(lookOf(c.name, t.name), v, (other) => valueIn(source, other));
     return h('div', null, h('dt', null, titleOf(c.name, t.name)),

@@ -6,8 +6,9 @@ import { allTemplates, lookOf, readBy, titleOf, tone } from './look.js';
 import { isNumber, label, number, plural, time as timeText } from './format.js';
 import { drawLayers, layerLegend, loadLayers, pointsOf, positionsOf, project } from './maplayers.js';
 import { download, queryRange, rangeCSV } from './panel.js';
-import { card, inAlarm, keyLink, labelColumns } from './parts.js';
+import { card, inAlarm, keyLink, labelColumns, remark } from './parts.js';
 import { currentRange, keepRange } from './range.js';
+import { chosenFilters, notFiltered } from './filter.js';
 
 const MAX_PLACES = 5000;
 const MAX_PASSED = 5000; // newest rows of the past that become lines
@@ -48,7 +49,8 @@ export async function mapCard(tables, alerts, template) {
   }
   const count = (places.length === MAX_PLACES ? 'first ' : '') + plural(places.length, showsPast ? 'position' : 'current position');
   return card('Map', count + (showsPast ? ' at the end of the range' : ''),
-    mapOf('', places, lines.map((line) => line.points), layers), hint);
+    mapOf(chosenFilters().join(), places, lines.map((line) => line.points), layers), hint,
+    located.filter((t) => t.unfiltered).map((t) => remark(notFiltered(t) + ': ' + t.name)));
 }
 
 /**

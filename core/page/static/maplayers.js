@@ -3,6 +3,7 @@
 import { h } from './dom.js';
 import { number } from './format.js';
 import { queryRange } from './panel.js';
+import { unfilteredIn } from './filter.js';
 /** @import { Rows } from './types.js' */
 
 const MAX_ROWS = 20000; // of a layer
@@ -44,7 +45,7 @@ function parseWKT(name, text) {
 }
 
 /** @type {(spec: LayerSpec, answer: Rows) => Layer} */
-function readLayer({ title, connect }, { columns, rows }) {
+function readLayer({ title, connect }, { columns, rows, notice }) {
   const [lat, lon, geometry] =
     [latitudeName, longitudeName, geometryName].map((pattern) => columns.findIndex((c) => pattern.test(c.name)));
   if (geometry < 0 && (lat < 0 || lon < 0)) throw new Error('it needs the columns lat and lon, or geometry');
@@ -62,7 +63,7 @@ function readLayer({ title, connect }, { columns, rows }) {
       .map(([name, some]) => ({ kind: 'linestring', name, paths: [some.flatMap((s) => s.paths.flat())] }));
   }
   const notes = [rows.length > MAX_ROWS && 'only the first ' + number(MAX_ROWS) + ' rows',
-    invalid > 0 && number(invalid) + ' without a valid position'];
+    invalid > 0 && number(invalid) + ' without a valid position', unfilteredIn({ notice })];
   return { title, shapes, note: notes.filter((note) => note).join(', ') };
 }
 

@@ -12,10 +12,12 @@ import { mapCard } from './map.js';
 import { download, panel, queryRange, rangeCSV, throttled } from './panel.js';
 import {
   BETWEEN, bySeverity, card, choices, concerns, fires, grid, inAlarm, isGone, isOld, isOwnTime, keyNames, labelColumns,
-  measuresOf, rank, rowsNamed, tableGrid, tableLink,
+  measuresOf, rank, remark, rowsNamed, tableGrid, tableLink,
 } from './parts.js';
 import { currentRange, followsRange } from './range.js';
 import { rangeHeading } from './rangepicker.js';
+import { chosenFilters, notFiltered, unfilteredIn } from './filter.js';
+import { grant, loadStatus } from './session.js';
 
 const MAX_CARDS = 12; // tables with a card of their own
 const MAX_COLUMNS = 7;
@@ -25,7 +27,7 @@ const MAX_QUERY_ROWS = 15;
 // overview is made from the catalog, and from the template of that title when there is one.
 export async function overview(title) {
   const template = allTemplates().find((t) => t.title === title || title === '') ?? {};
-  const [tables, alerts, status] = await Promise.all([get('v1/tables?age=1'), get('v1/alerts?age=1'), get('v1/status?age=1')]);
+  const [tables, alerts, status] = await Promise.all([get('v1/tables?age=1'), get('v1/alerts?age=1'), loadStatus()]);
   const results = tables.filter((t) => t.kind === 'streaming');
   const own = inScope(template, results);
   const isMain = allTemplates().indexOf(template) <= 0;
@@ -43,22 +45,25 @@ export async function overview(title) {
   const charts = template.charts?.map((c) => card(c.title, c.unit, chart(c.query, c.title, { look: c })))
     ?? firstChart(results, tables);
   alertCard.classList.add('compact', alertCard.querySelector('table') ? 'urgent' : 'strip');
-  return h('div', { class: 'page dashboard' }, heading(template, status), h('div', null, notices(status)),
+  return h('div', { class: 'page dashboard' }, heading(template, status), h('div', null, status && notices(status)),
     h('section', { class: 'figures' + (past ? ' now' : ''), 'aria-label': 'Key figures' },
-      totals.flat().length > 0 ? totals : counts(own),
-      figure('alerts.firing', active.length, 'Active alerts', '#/alerts', active.length > 0 ? 'bad' : ''),
-      figure('readings', status.readings.applied, 'Live readings', '#/pipeline')),
+      totals.flat().length > 0 ? totals : await counts(own),
+      figure('alerts.firing', active.length, 'Active alerts', '#/alerts', active.length > 0 ? 'bad' : '',
+        notFiltered(...active).replace('Not', 'Some not')),
+      status && figure('readings', status.readings.applied, 'Live readings', '#/pipeline', '',
+        chosenFilters().length > 0 ? 'Not filtered' : '')),
     h('div', { class: 'panels' }, isMain && alertCard, map, charts),
-    h('div', { class: 'panels' }, unknownNames(template, tables), cards),
+    h('div', { class: 'panels' }, !grant() && unknownNames(template, tables), cards),
     !isMain && alertCard,
     results.length === 0 && card('No tables yet', '',
-      h('p', { class: 'empty' }, 'Declare streams and tables in SQL files, then run: signalbox apply FOLDER')),
-    h('section', { class: 'card strip' }, h('h2', null, 'Pipeline problems'), problemList(status)));
+      h('p', { class: 'empty' }, grant() ? 'Your scope lists no streaming table.'
+        : 'Declare streams and tables in SQL files, then run: signalbox apply FOLDER')),
+    status && h('section', { class: 'card strip' }, h('h2', null, 'Pipeline problems'), problemList(status)));
 }
 
 function heading(template, status) {
   const others = allTemplates().filter((t) => t !== template).map((t) => [t.title, '#/page/' + encodeURIComponent(t.title)]);
-  const tones = problems(status).map(([kind]) => kind).filter((kind) => kind !== 'calm');
+  const tones = (status ? problems(status) : []).map(([kind]) => kind).filter((kind) => kind !== 'calm');
   return rangeHeading(h('h1', null, template.title ?? 'Overview'), others.length > 0 && choices('Other dashboards', others),
     h('span', null, tones.length > 0 && h('a', { class: 'badge ' + (tones.includes('bad') ? 'bad' : 'warn'), href: '#/pipeline' },
       plural(tones.length, 'pipeline problem'))));
@@ -72,9 +77,9 @@ function activeCard(active, pending) {
 }
 
 async function episodesCard() {
-  const { list, total } = await loadEpisodes([], MAX_ROWS);
+  const { list, total, unfiltered } = await loadEpisodes([], MAX_ROWS);
   return card(h('a', { href: '#/alerts/history' }, 'Alert episodes'), total > 0 && number(total) + ' in this time range',
-    episodeGrid(list, { compact: true }));
+    episodeGrid(list, { compact: true }), remark(unfiltered));
 }
 
 // queryCard shows the first rows of a dashboard's own query.
@@ -110,8 +115,9 @@ function unknownNames(template, tables) {
 async function asked(f) {
   const link = '#/sql?' + new URLSearchParams({ q: f.query });
   try {
-    const { columns: [column], rows: [row] } = await throttled({ age: '1', q: f.query });
-    return figure(f.title, row?.[0] ?? null, f.title, link, tone(f, row?.[0]), '', f.unit, column.type);
+    const { columns: [column], rows: [row], notice } = await throttled({ age: '1', q: f.query });
+    return figure(f.title, row?.[0] ?? null, f.title, link, tone(f, row?.[0]), unfilteredIn({ notice }), f.unit,
+      column.type);
   } catch (error) {
     return h('a', { class: 'figure', href: link }, h('span', { class: 'caption' }, f.title), h('small', { class: 'bad' }, 'Query failed: ' + error.message));
   }
@@ -120,7 +126,8 @@ async function asked(f) {
 // firstChart draws the first number of the first table with windows, so that there is a curve before anybody has written a template.
 function firstChart(results, tables) {
   const keys = keyNames(tables);
-  const drawable = results.filter((x) => x.windowed && x.time_series && x.rows > 1 && measuresOf(x, keys).length > 0);
+  const drawable = results.filter((x) => x.windowed && x.time_series && (x.rows > 1 || x.restricted)
+    && measuresOf(x, keys).length > 0);
   const t = drawable.find((x) => x.entity.length <= 1) ?? drawable[0];
   if (!t) return null;
   const [measure] = measuresOf(t, keys);
@@ -140,16 +147,20 @@ async function totalsOf(t) {
   return t.columns.flatMap((c, i) => {
     if (!isNumber(c.type)) return [];
     const [n, old] = row ? [isGone(t.columns, c, row) ? null : row[i], isOld(t.columns, c, row)] : [];
-    return [figure(t.name + '.' + c.name, n, titleOf(c.name, t.name), tableLink(t.name), old ? 'old' : tone(lookOf(c.name, t.name), n), label(t.name), lookOf(c.name, t.name).unit, c.type)];
+    return [figure(t.name + '.' + c.name, n, titleOf(c.name, t.name), tableLink(t.name), old ? 'old' : tone(lookOf(c.name, t.name), n),
+      sourceOf(t), lookOf(c.name, t.name).unit, c.type)];
   });
 }
 
 // counts stands in for totals where no table has them: how many of each thing there are.
 function counts(tables) {
   const seen = new Set();
-  return tables.filter((t) => t.entity.length === 1 && !t.windowed && !seen.has(t.entity[0]) && seen.add(t.entity[0])).slice(0, 4)
-    .map((t) => figure(t.name, t.rows, things(t.entity[0]), tableLink(t.name), '', label(t.name)));
+  const count = async (t) => (t.restricted ? (await query('SELECT count(*) FROM ' + quoteName(t.name))).rows[0][0] : t.rows);
+  return Promise.all(tables.filter((t) => t.entity.length === 1 && !t.windowed && !seen.has(t.entity[0]) && seen.add(t.entity[0])).slice(0, 4)
+    .map(async (t) => figure(t.name, await count(t), things(t.entity[0]), tableLink(t.name), '', sourceOf(t))));
 }
+
+const sourceOf = (t) => [label(t.name), notFiltered(t)].filter((text) => text).join(' · ');
 
 // things names what a key identifies: bus_id is "Buses".
 function things(name) {
@@ -166,17 +177,18 @@ async function tableCard({ table, title, columns: named }, alerts, tables, statu
   const troubled = troubledRows(t, alerts);
   const [{ rows }, lacking] = await Promise.all([
     (followsRange(t) ? queryRange : query)('SELECT ' + columns.map((c) => quoteName(c.name)).join(', ') + ' FROM ' + quoteName(t.name) + order(t, troubled) + ' LIMIT ' + MAX_ROWS),
-    t.windowed ? incomplete(t) : new Map()]);
+    t.windowed && !grant() ? incomplete(t) : new Map()]);
   const link = h('a', { href: tableLink(t.name) }, title ?? label(t.name));
   if (rows.length === 0) return card(link, '', h('p', { class: 'empty' }, whyEmpty(t, tables, status)));
   const measure = measuresOf({ columns: chosen }, keys)[0];
   const shown = columns.map((c, i) => ({ ...c, key: keys.has(c.name), most: c === measure ? highest(rows.map((r) => r[i])) : 0 }));
   const start = columns.findIndex((c) => c.name === t.time);
   const whole = !rows.some((r) => lacking.has(r[start]));
-  return card(link, followsRange(t) ? 'newest rows in the time range'
-    : (t.rows > rows.length ? rows.length + ' of ' : '') + plural(t.rows, 'row'),
+  const amount = t.restricted ? (rows.length === MAX_ROWS ? 'first ' : '') + plural(rows.length, 'row')
+    : (t.rows > rows.length ? rows.length + ' of ' : '') + plural(t.rows, 'row');
+  return card(link, followsRange(t) ? 'newest rows in the time range' : amount,
     tableGrid(t, whole ? shown : [...shown, { name: 'agents' }], whole ? rows : rows.map((r) => [...r, agents(lacking.get(r[start]))]),
-      inAlarm(t, alerts, columns.map((c) => c.name))));
+      inAlarm(t, alerts, columns.map((c) => c.name))), remark(notFiltered(t)));
 }
 
 // importantColumns are what a row is about and its first two numbers, then the others: a phone shows three or four.

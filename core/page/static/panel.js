@@ -4,6 +4,7 @@ import { csvLink, get } from './api.js';
 import { h } from './dom.js';
 import { card } from './parts.js';
 import { rangeParams } from './range.js';
+import { filtered } from './filter.js';
 /** @import { Rows } from './types.js' */
 
 const REST = 10; // a request is not repeated for this many times its duration
@@ -27,7 +28,7 @@ addEventListener('hashchange', () => {
  * @param {(response: any) => number} [lifetime] How long a response is reused at least, in ms.
  */
 export function throttled(params, lifetime = () => 0) {
-  const url = 'v1/query?' + new URLSearchParams(params);
+  const url = filtered('v1/query?' + new URLSearchParams(params));
   const begun = performance.now();
   for (const [key, entry] of cache) if (entry.expires <= begun) cache.delete(key);
   if (!cache.has(url)) {

@@ -45,6 +45,9 @@ export const rowLimit = (options, otherwise) => Math.max(0, parseInt(options.get
 export const showMore = (address, options, rows) =>
   h('a', { class: 'button more', href: withOption(address, options, 'rows', rows) }, 'Show more');
 
+/** @type {(text?: string) => ?Element} A note below a panel. */
+export const remark = (text) => (text ? h('p', { class: 'notes' }, text) : null);
+
 export function card(title, note, ...content) {
   return h('section', { class: 'card' }, h('h2', null, title, note ? h('small', null, note) : null), content);
 }

@@ -1,5 +1,6 @@
 // @ts-check
 // The time range that all views share. It is in the URL: from=24h, or from=TIME&to=TIME.
+import { keepFilters } from './filter.js';
 /** @import { Table } from './types.js' */
 
 const MINUTE = 60000;
@@ -81,10 +82,10 @@ export function setRange(bounds) {
   location.hash = withRange(location.hash, bounds);
 }
 
-/** @type {(address: string) => string} Adds the selected range to an address that has none. */
+/** @type {(address: string) => string} Adds the filters to an address, and the selected range if it has none. */
 export function keepRange(address) {
   const range = currentRange();
-  return range.explicit && !optionsOf(address).has('from') ? withRange(address, range.bounds) : address;
+  return keepFilters(range.explicit && !optionsOf(address).has('from') ? withRange(address, range.bounds) : address);
 }
 
 /** @type {(started: string, ended?: ?string) => Bounds} A range that shows an episode and what led to it. */

@@ -4,23 +4,27 @@ import { overTime } from './chart.js';
 import { h } from './dom.js';
 import { instant, isNumber, isTime, label, number, plural, time } from './format.js';
 import { titleOf } from './look.js';
-import { card, choices, grid, inAlarm, keyNames, measuresOf, rowLimit, rowsThatFit, showMore, tableGrid, tableLink, withOption } from './parts.js';
+import { card, choices, grid, inAlarm, keyNames, measuresOf, remark, rowLimit, rowsThatFit, showMore, tableGrid, tableLink,
+  withOption } from './parts.js';
 import { whyEmpty } from './empty.js';
 import { download, failure, queryRange, rangeCSV } from './panel.js';
 import { currentRange, followsRange } from './range.js';
 import { rangeHeading } from './rangepicker.js';
+import { filtered, unfilteredIn } from './filter.js';
+import { grant, loadStatus } from './session.js';
 
 const operators = { eq: ['=', '='], ne: ['≠', '<>'], gt: ['>', '>'], ge: ['≥', '>='], lt: ['<', '<'], le: ['≤', '<='] };
 
 export async function tableList() {
   const tables = await get('v1/tables?age=1');
-  const columns = [{ name: 'name' }, { name: 'kind' }, { name: 'rows in memory', type: 'bigint' },
-    { name: 'live readings since restart', type: 'bigint' }, { name: 'watermark' }, { name: 'columns' }];
+  const hidden = tables.some((t) => t.restricted);
+  const columns = [{ name: 'name' }, { name: 'kind' }, { name: 'rows in memory', type: 'bigint', hidden },
+    { name: 'live readings since restart', type: 'bigint', hidden }, { name: 'watermark', hidden }, { name: 'columns' }];
   const kinds = { stream: 'stream', static: 'static table', streaming: 'streaming table' };
   return h('div', { class: 'page wide' }, h('h1', null, 'Tables'), card('Catalog', 'streams, static tables and streaming tables', grid('tables', 'Tables', columns, tables.map((t) =>
     [h('a', { href: tableLink(t.name) }, t.name), kinds[t.kind] + (t.suspended ? ', suspended' : ''), ...(t.kind === 'stream' ? [null, t.readings] : [t.rows, null]),
       time(t.watermark), h('span', { class: 'words' }, t.columns.map((c) => c.name).join(', '))]))),
-  card('System tables', '', grid('system', 'System tables', [{ name: 'name' }, { name: 'description' }], [
+  !grant() && card('System tables', '', grid('system', 'System tables', [{ name: 'name' }, { name: 'description' }], [
     ['$rejected', 'all rejected readings, with reasons'], ...tables.filter((t) => t.kind === 'stream').flatMap((t) =>
       [[t.name + '$rejected', 'rejected readings of one stream'], [t.name + '$late', 'readings that arrived after their window closed']]),
     ['$audit', 'audit log'], ['agents$status', 'agent status and counters'], ['agents$gaps', 'readings that an agent could not deliver']]
@@ -29,7 +33,7 @@ export async function tableList() {
 
 // tablePage shows rows of a table; options are those of the address: q, by, desc, column, op, value, rows.
 export async function tablePage(name, options) {
-  const [tables, status, { alerts }] = await Promise.all([get('v1/tables?age=1'), get('v1/status?age=1'), get('v1/alerts?age=1')]);
+  const [tables, status, { alerts }] = await Promise.all([get('v1/tables?age=1'), loadStatus(), get('v1/alerts?age=1')]);
   const t = tables.find((x) => x.name === name) ?? await systemTable(name, tables);
   const title = h('h1', null, label(t.name));
   const suspended = t.suspended ? h('p', { class: 'bad' }, 'This table is suspended: ', t.suspended, '.') : null;
@@ -42,25 +46,25 @@ export async function tablePage(name, options) {
   });
   // An export is streamed, so it has no size limit.
   const csv = t.kind === 'stream' && t.time_series && !where && !options.has('by')
-    ? 'v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...currentRange().bounds })
+    ? filtered('v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...currentRange().bounds }))
     : (followsRange(t) ? rangeCSV : csvLink)(sql);
   return h('div', { class: 'page wide' }, followsRange(t) ? rangeHeading(title) : title, suspended,
     kept && [plotCard(t, options, where, keyNames(tables)), h('section', { class: 'card' }, tools(t, options, csv), rows)],
-    t.kind === 'stream' && streamCard(t, status), definition(t));
+    t.kind === 'stream' && !t.restricted && streamCard(t, status), definition(t));
 }
 
 async function rowsOf(t, { sql, where, options }, { tables, status, alerts }) {
   const step = rowsThatFit(t.columns);
   const limit = rowLimit(options, step);
   const run = followsRange(t) ? queryRange : query;
-  const { rows } = await run(sql + ' LIMIT ' + limit);
+  const { rows, notice } = await run(sql + ' LIMIT ' + limit);
   const count = rows.length < limit ? rows.length
     : (await run('SELECT count(*) FROM (SELECT 1 FROM ' + quoteName(t.name) + where + ' LIMIT ' + MOST_COUNTED + ')')).rows[0][0];
   const part = count > rows.length ? number(rows.length) + ' of ' + (count === MOST_COUNTED ? 'at least ' : '') : '';
   const keys = keyNames(tables);
   const columns = t.columns.map((c) => ({ ...sortable(t, c, options), key: keys.has(c.name) }));
   const empty = () => (where ? ['No rows match. ', h('a', { href: tableLink(t.name) }, 'Clear the filters')] : whyEmpty(t, tables, status));
-  return [h('p', { class: 'soft', id: 'count' }, part + plural(count, 'row')),
+  return [h('p', { class: 'soft', id: 'count' }, part + plural(count, 'row')), remark(unfilteredIn({ notice })),
     rows.length > 0 ? tableGrid(t, columns, rows, inAlarm(t, alerts, t.columns.map((c) => c.name))) : h('p', { class: 'empty' }, empty()),
     count > rows.length && showMore(tableLink(t.name), options, limit + step)];
 }

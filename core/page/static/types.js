@@ -6,6 +6,8 @@
 
 /**
  * @typedef {object} Table An entry of /v1/tables.
+ * @property {boolean} [restricted] By a scope or a filter, so it has no counts.
+ * @property {string} [unfiltered] The filters that do not apply to it.
  * @property {string} name
  * @property {string} kind
  * @property {Column[]} columns
@@ -19,6 +21,7 @@
 
 /**
  * @typedef {object} Alert An entry of /v1/alerts.
+ * @property {string} [unfiltered] The filters that do not apply to its rule.
  * @property {string} id
  * @property {string} state
  * @property {string} group

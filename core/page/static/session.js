@@ -1,0 +1,19 @@
+// @ts-check
+// Whether the user has a scope. The node enforces it; the UI only leaves out what it would refuse.
+import { get } from './api.js';
+
+/** @type {string | undefined} */
+let role;
+
+export async function loadRole() {
+  role ??= (await get('v1/login')).role;
+}
+
+/** @returns {?{scope: string, value: string}} */
+export function grant() {
+  const match = role?.match(/^scope:([^=]+)=(.+)$/);
+  return match ? { scope: match[1], value: match[2] } : null;
+}
+
+/** @returns {Promise<any>} The cluster's status, or null under a scope. */
+export const loadStatus = async () => (grant() ? null : get('v1/status?age=1'));
