@@ -132,6 +132,8 @@ type member struct {
 }
 
 type cluster struct {
+	resultRows int // 0 = the default
+
 	t       testing.TB
 	members []*member
 	shared  *place // written by whoever leads
@@ -194,7 +196,8 @@ func (c *cluster) launch(m *member) {
 	if c.withSinks != nil {
 		all = c.withSinks(m)
 	}
-	n, err := core.New(m.cfg, core.Options{LogOutput: testLog{c.t}, Sinks: all, Clock: m.clock, LogSegmentBytes: 64 << 10})
+	n, err := core.New(m.cfg, core.Options{LogOutput: testLog{c.t}, Sinks: all, Clock: m.clock, LogSegmentBytes: 64 << 10,
+		ResultRows: c.resultRows})
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -181,7 +181,7 @@ func (d *described) dataRoutes() {
 	const query = "/v1/query?q=SELECT+*+FROM+bus"
 	d.get(query+"&age=1", query+"&format=csv", query+"&format=svg&width=400&theme=dark", "/v1/status", "/v1/tables",
 		"/v1/export?table=bus&from=1h&format=parquet", "/v1/documents?kind=receiver", "/v1/alerts", "/v1/receivers",
-		"/gtfs-rt/vehicle-positions.pb", api.OpenAPIPath, "/metrics", "/healthz", "/readyz")
+		"/v1/filters", "/gtfs-rt/vehicle-positions.pb", api.OpenAPIPath, "/metrics", "/healthz", "/readyz")
 	d.call(http.StatusBadRequest, "GET /v1/query?q=SELEC", "", "")
 	d.call(http.StatusNotFound, "GET /v1/events?table=laod", "", "")
 	d.post("/v1/backup", "")

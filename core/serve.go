@@ -76,7 +76,7 @@ func (n *Node) serve(p *parts) {
 	inner.HandleFunc(copyPath+"{name}", func(w http.ResponseWriter, r *http.Request) { n.serveCopy(p, w, r) })
 	p.postgres = pgwire.New(pgwire.Options{Ask: p.queries.Ask, Describe: p.machine.Describe, Tables: p.machine.Tables, Enter: p.access.Enter, Current: func() error { return p.members.Current() },
 		TLS: n.tls.Server, Plain: n.cfg.HTTP == plainHTTP, Version: n.opts.Version,
-		Timeout: n.cfg.QueryTimeout, Panics: &n.panics})
+		Timeout: n.cfg.QueryTimeout, Panics: &n.panics, Access: p.machine.Access})
 	go p.postgres.Serve(p.mux.Postgres())
 	if p.postgresPort != nil {
 		go p.postgres.Serve(p.postgresPort)

@@ -209,7 +209,7 @@ func (s *Server) guard(rt *route, next http.Handler) http.Handler {
 			reply(w, http.StatusForbidden, Failure{"requests from another site are refused: open the page of this node itself. A reverse proxy must forward the Host header", errcode.Invalid})
 			return
 		}
-		by, err := s.Access.permitted(r, rt.role)
+		by, err := s.Access.permitted(r, rt.needs())
 		if err != nil {
 			fail(w, err)
 			return
@@ -217,11 +217,11 @@ func (s *Server) guard(rt *route, next http.Handler) http.Handler {
 		ctx, done := context.WithCancel(auth.With(r.Context(), by))
 		defer done()
 		if rt.long {
-			go s.Access.watch(ctx, done, r, rt.role)
+			go s.Access.watch(ctx, done, r, rt.needs())
 		}
 		in := r.WithContext(ctx)
 		if r.Body != nil {
-			in.Body = &checkedBody{ReadCloser: r.Body, at: time.Now(), check: func() error { _, err := s.Access.permitted(r, rt.role); return err }}
+			in.Body = &checkedBody{ReadCloser: r.Body, at: time.Now(), check: func() error { _, err := s.Access.permitted(r, rt.needs()); return err }}
 		}
 		next.ServeHTTP(w, in)
 	})
@@ -260,12 +260,13 @@ func (a *Access) permitted(r *http.Request, needed auth.Role) (auth.Caller, erro
 }
 
 // Enter finds out who asks without HTTP, and whether he may ask. An empty token is none.
+// The caller must apply RestrictionOf the role.
 func (a *Access) Enter(from net.Addr, token string) (auth.Caller, error) {
 	r := &http.Request{RemoteAddr: from.String(), Header: http.Header{}}
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
-	return a.permitted(r, auth.Read)
+	return a.permitted(r, auth.Scoped)
 }
 
 func (a *Access) permit(by auth.Caller, needed auth.Role) error {
@@ -280,6 +281,9 @@ func (a *Access) permit(by auth.Caller, needed auth.Role) error {
 		return &refused{http.StatusUnauthorized, "a token is needed: log in on the page, or set SIGNALBOX_TOKEN. Create one on a core node with `signalbox token create NAME --data-dir DATA_DIR`"}
 	}
 	a.count(&a.counts.Role)
+	if needed == auth.Scoped {
+		needed = auth.Read
+	}
 	return &refused{http.StatusForbidden, fmt.Sprintf("%s has the role %s, and this needs %s", by.Name, by.Role, needed)}
 }
 

@@ -103,6 +103,13 @@ func TestRights(t *testing.T) {
 		name   string
 		header []string
 	}{"agent", []string{"Certificate", "bus1"}})
+	scoped := callers[0]
+	secret, hash := newSecret()
+	scoped.header = []string{"Authorization", "Bearer " + secret}
+	s.Access.Declared = func() []fsm.Pass {
+		return []fsm.Pass{{Kind: fsm.PassToken, Name: "depot", Role: auth.ScopeRole("depot=north"), Hash: hash}}
+	}
+	callers = append(callers, scoped)
 	doc, err := os.ReadFile("../../docs/security.md")
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +123,7 @@ func TestRights(t *testing.T) {
 		}
 		table.WriteByte('\n')
 	}
-	if !strings.Contains(string(doc), "| request | what for | nobody | read | operate | admin | agent |\n| --- | --- | --- | --- | --- | --- | --- |\n"+table.String()+"\n") {
+	if !strings.Contains(string(doc), "| request | what for | nobody | read | operate | admin | agent | scope |\n| --- | --- | --- | --- | --- | --- | --- | --- |\n"+table.String()+"\n") {
 		t.Errorf("docs/security.md does not show what each role may do:\n%s", table.String())
 	}
 	for _, what := range []string{"POST /v1/nothing", "POST /v1/status", "DELETE /v1/tokens", "POST /", "POST /v1/agent"} {

@@ -226,4 +226,7 @@ func changeAgent[T any](w http.ResponseWriter, r *http.Request, verb string,
 	return change(ctx, req.Agent)
 }
 
-var _ State = (*fsm.Machine)(nil)
+var (
+	_ State  = (*fsm.Machine)(nil)
+	_ Scopes = (*fsm.Machine)(nil)
+)

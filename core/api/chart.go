@@ -16,7 +16,7 @@ import (
 )
 
 // serveChart answers format=svg and format=chart. Rows are reduced as the query produces them.
-func (q *Queries) serveChart(w http.ResponseWriter, r *http.Request, d engine.Dialect, text string,
+func (q restrictedQueries) serveChart(w http.ResponseWriter, r *http.Request, d engine.Dialect, text string,
 	within *timeRange) error {
 	params := r.URL.Query()
 	picture, err := pictureOptions(params)
@@ -32,11 +32,12 @@ func (q *Queries) serveChart(w http.ResponseWriter, r *http.Request, d engine.Di
 		o.Within = within.charts
 	}
 	var chart *series.Chart
-	a, err := q.execute(r.Context(), d, func(ctx context.Context, l engine.QueryLimits, a *Answer) (err error) {
+	d = q.restrict(d)
+	a, err := q.all.execute(r.Context(), d, func(ctx context.Context, l engine.QueryLimits, a *Answer) (err error) {
 		l.Began = func(index uint64) { a.Index = index }
 		chart, err = series.Reduce(o, func(use func(*column.Batch) error) error {
 			a.Notices = nil // a second scan repeats them
-			return q.state.Each(ctx, text, l, use)
+			return q.all.state.Each(ctx, text, l, use)
 		})
 		return err
 	})

@@ -23,8 +23,8 @@ func CheckDeclared(p fsm.Pass, secret string) error {
 	switch {
 	case p.Name == auth.Local.Name, p.Name == keyFile, strings.HasPrefix(p.Name, sso.NamePrefix):
 		return errors.New("this name is reserved: choose another")
-	case !slices.Contains(auth.People, p.Role):
-		return fmt.Errorf("role is %q: set it to read, operate or admin", p.Role)
+	case !p.Role.May(auth.Scoped):
+		return fmt.Errorf("role is %q: set it to read, operate or admin, or to a scope such as scope:depot=north", p.Role)
 	case utf8.RuneCountInString(secret) < minDeclaredChars, len(secret) > maxTokenBytes,
 		strings.ContainsFunc(secret, unicode.IsControl):
 		return fmt.Errorf("the secret must be one line of at least %d characters and at most %d bytes: "+

@@ -46,24 +46,24 @@ func (s *Server) forget(w http.ResponseWriter, r *http.Request) (any, error) {
 	return s.Catalog.ForgetReadings(r.Context(), catalog.ForgetRequest(req))
 }
 
-func (s *Server) export(w http.ResponseWriter, r *http.Request) (any, error) {
+func (x *reader) export(w http.ResponseWriter, r *http.Request) (any, error) {
 	q := r.URL.Query()
-	return s.exportRange(w, r, q.Get("table"), q.Get("from"), q.Get("to"), cmp.Or(q.Get("format"), "csv"))
+	return x.exportRange(w, r, q.Get("table"), q.Get("from"), q.Get("to"), cmp.Or(q.Get("format"), "csv"))
 }
 
-func (s *Server) exportRange(w http.ResponseWriter, r *http.Request, table, from, to, format string) (any, error) {
-	text, err := s.exportQuery(table, from, to)
+func (x *reader) exportRange(w http.ResponseWriter, r *http.Request, table, from, to, format string) (any, error) {
+	text, err := x.exportQuery(table, from, to)
 	if err == nil {
 		err = output.Check(format)
 	}
 	if err != nil {
 		return nil, err
 	}
-	isStream := slices.ContainsFunc(s.Tables(), func(t engine.TableInfo) bool {
+	isStream := slices.ContainsFunc(x.listTables(), func(t engine.TableInfo) bool {
 		return t.Kind == ddl.KindStream && strings.EqualFold(t.Name, table)
 	})
 	var out output.Writer
-	err = s.Queries.each(r.Context(), text, func(rows *column.Batch) (err error) {
+	err = x.queries.each(r.Context(), text, func(rows *column.Batch) (err error) {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(exportTimeout)) // a writer of a test may have none
 		if isStream && rows.Len == 0 {
 			return nil
@@ -93,9 +93,9 @@ var pastAlerts = []engine.TableInfo{
 }
 
 // exportQuery is the SELECT that gives a table.
-func (s *Server) exportQuery(table, from, to string) (string, error) {
+func (x *reader) exportQuery(table, from, to string) (string, error) {
 	name, _, _ := strings.Cut(table, "$")
-	for _, t := range slices.Concat(s.Tables(), pastAlerts) {
+	for _, t := range slices.Concat(x.listTables(), pastAlerts) {
 		if !strings.EqualFold(t.Name, name) && !strings.EqualFold(t.Name, table) {
 			continue
 		}
@@ -122,7 +122,8 @@ func (s *Server) exportQuery(table, from, to string) (string, error) {
 }
 
 // each answers a query of any length, as one of the long ones.
-func (q *Queries) each(ctx context.Context, text string, use func(*column.Batch) error) error {
+func (r restrictedQueries) each(ctx context.Context, text string, use func(*column.Batch) error) error {
+	q := r.all
 	p, err := q.enter(ctx, q.long)
 	if err != nil {
 		return err
@@ -131,6 +132,7 @@ func (q *Queries) each(ctx context.Context, text string, use func(*column.Batch)
 	share := q.limits.Pool.Share()
 	defer share.Release()
 	limits := engine.QueryLimits{MaxRows: q.limits.Rows, MaxBytes: q.limits.Bytes, Held: share.Hold, Settled: true}
+	limits.Dialect = r.restrict(engine.Dialect{})
 	err = q.state.Each(ctx, text, limits, use)
 	if err != nil && !errors.Is(err, context.Canceled) {
 		q.outcomes[outcomeOf(ctx, err)].Add(1)

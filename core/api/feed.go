@@ -18,12 +18,12 @@ import (
 const positionsTable = "vehicle_positions"
 
 // positions answers with a table as GTFS-Realtime.
-func (s *Server) positions(w http.ResponseWriter, r *http.Request) (any, error) {
+func (x *reader) positions(w http.ResponseWriter, r *http.Request) (any, error) {
 	table := cmp.Or(r.URL.Query().Get("table"), positionsTable)
-	if !slices.ContainsFunc(s.Tables(), func(t engine.TableInfo) bool { return strings.EqualFold(t.Name, table) }) {
+	if !slices.ContainsFunc(x.listTables(), func(t engine.TableInfo) bool { return strings.EqualFold(t.Name, table) }) {
 		return nil, errcode.Errorf(errcode.NotFound, "gtfs-rt: there is no table %s: declare one with the columns vehicle_id, latitude, longitude, time, or say ?table=", table)
 	}
-	a, err := s.Queries.Ask(r.Context(), engine.Dialect{}, "SELECT * FROM `"+strings.ReplaceAll(table, "`", "``")+"`")
+	a, err := x.queries.ask(r.Context(), engine.Dialect{}, "SELECT * FROM `"+strings.ReplaceAll(table, "`", "``")+"`")
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"signalbox/core/catalog"
 	"signalbox/edge/wire"
+	"signalbox/engine"
 	"signalbox/engine/errcode"
 	"signalbox/engine/text"
 )
@@ -31,7 +32,8 @@ func (s *Server) importStep(w http.ResponseWriter, r *http.Request) (any, error)
 		}
 	}
 	if req.Do == catalog.ImportStored {
-		return s.exportRange(w, r, req.Stream, text.Timestamp(req.From), text.Timestamp(req.To+1), "parquet")
+		all := s.newReader(engine.Restriction{}, nil)
+		return all.exportRange(w, r, req.Stream, text.Timestamp(req.From), text.Timestamp(req.To+1), "parquet")
 	}
 	return s.Catalog.Import(r.Context(), req)
 }

@@ -26,7 +26,7 @@ var openAPISource []byte
 // new field needs no edit there.
 var bodyTypes = []any{
 	Failure{}, Status{}, Table{}, Document{}, AlertsResponse{}, Action{}, ActionDone{}, ReceiverTest{}, AgentRequest{},
-	Invitation{}, ForgetRequest{}, MemberChange{}, Token{}, TokenRequest{}, Me{},
+	Invitation{}, ForgetRequest{}, MemberChange{}, Token{}, TokenRequest{}, Me{}, Filter{},
 	catalog.Answer{}, catalog.Device{}, catalog.Forgotten{}, catalog.Retired{}, catalog.Parked{},
 	catalog.RefreshRequest{}, catalog.Refreshed{}, JobsResponse{}, CancelRequest{},
 	catalog.SyncRequest{}, DismissRequest{}, GapsResponse{},
@@ -55,6 +55,13 @@ func (s *Server) openAPI() (object, error) {
 		}
 		if rt.role == "" || rt.role == auth.Agent { // agents show a client certificate instead of a token
 			op["security"] = []any{}
+		}
+		if rt.needs() == auth.Scoped {
+			op["x-scoped"] = true
+		}
+		if rt.read != nil {
+			parameters, _ := op["parameters"].([]any)
+			op["parameters"] = append(parameters, object{"$ref": "#/components/parameters/filter"})
 		}
 		if rt.shared {
 			parameters, _ := op["parameters"].([]any)

@@ -137,12 +137,21 @@ paths:
           in: query
           required: true
           description: Which declarations to list.
-          schema: {type: string, enum: [page, receiver, agent config]}
+          schema: {type: string, enum: [page, receiver, agent config, scope]}
       responses:
         "200":
           description: The declarations, as text and parsed.
           content:
             application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Document"}}}
+  /v1/filters:
+    get:
+      operationId: listFilters
+      summary: List the filters of the dashboards
+      responses:
+        "200":
+          description: Each scope that a dashboard filters by, with the values that the caller can choose.
+          content:
+            application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Filter"}}}
   /v1/alerts:
     get:
       operationId: listAlerts
@@ -608,6 +617,11 @@ components:
   securitySchemes:
     token: {type: http, scheme: bearer}
   parameters:
+    filter:
+      name: filter
+      in: query
+      description: Narrow rows and alerts to one value of a scope, such as depot:north. Several filters all apply.
+      schema: {type: array, maxItems: 8, items: {type: string}}
     age:
       name: age
       in: query

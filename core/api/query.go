@@ -188,12 +188,12 @@ func (q *Queries) answer(ctx context.Context, d engine.Dialect, run execution, l
 	return a, nil
 }
 
-func (s *Server) query(w http.ResponseWriter, r *http.Request) (any, error) {
+func (x *reader) query(w http.ResponseWriter, r *http.Request) (any, error) {
 	text, dialect, err := readQuery(w, r)
 	if err != nil {
 		return nil, err
 	}
-	within, err := s.readRange(r.URL.Query(), time.Now())
+	within, err := readRange(x.listTables, r.URL.Query(), time.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -202,14 +202,14 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	format := r.URL.Query().Get("format")
 	if format == "svg" || format == "chart" {
-		return nil, s.Queries.serveChart(w, r, dialect, text, within)
+		return nil, x.queries.serveChart(w, r, dialect, text, within)
 	}
 	if format != "" {
 		if err := output.Check(format); err != nil {
 			return nil, err
 		}
 	}
-	a, err := s.Queries.Ask(r.Context(), dialect, text)
+	a, err := x.queries.ask(r.Context(), dialect, text)
 	if err != nil {
 		return nil, err
 	}
@@ -267,6 +267,10 @@ func (q *Queries) Ask(ctx context.Context, d engine.Dialect, text string) (*Answ
 		a.Rows, a.Index, err = q.state.Query(ctx, text, l)
 		return err
 	})
+}
+
+func (q restrictedQueries) ask(ctx context.Context, d engine.Dialect, text string) (*Answer, error) {
+	return q.all.Ask(ctx, q.restrict(d), text)
 }
 
 func (q *Queries) execute(ctx context.Context, d engine.Dialect, run execution) (*Answer, error) {

@@ -19,6 +19,18 @@ type route struct {
 	long    bool // answers without end: it is ended when its caller's token is
 	agents  bool // also on the port that is for agents only
 	shared  bool // an answer may be for all who ask the same within ?age= seconds
+
+	// Callers with a scope are refused, unless one of these is set.
+	read   readFunc // in place of serve
+	noData bool     // it shows nothing of the cluster's data
+}
+
+// needs is the least role that may make the request.
+func (rt *route) needs() auth.Role {
+	if rt.read != nil || rt.noData {
+		return auth.Scoped
+	}
+	return rt.role
 }
 
 // routes is everything that this port answers. What has no line here is not there.
@@ -29,18 +41,21 @@ func (s *Server) routes() []route {
 		{pattern: "POST " + wire.RenewPath, role: auth.Agent, what: "renew the agent's certificate", serve: now(s.renew), agents: true},
 		{pattern: "POST " + wire.EnrollPath, what: "get a certificate for an invitation", serve: now(s.enroll), agents: true},
 		{pattern: "GET " + wire.CAPath, what: "get the certificate of the authority", serve: handler(s.ca), agents: true},
-		{pattern: "GET /v1/query", role: auth.Read, what: "ask with SQL", serve: now(s.query), shared: true},
-		{pattern: "POST /v1/query", role: auth.Read, what: "ask with SQL", serve: now(s.query)},
-		{pattern: "GET " + ExportPath, role: auth.Read, what: "get the rows of a stream or a table as a file", serve: now(s.export), long: true},
+		{pattern: "GET /v1/query", role: auth.Read, what: "ask with SQL", read: (*reader).query, shared: true},
+		{pattern: "POST /v1/query", role: auth.Read, what: "ask with SQL", read: (*reader).query},
+		{pattern: "GET " + ExportPath, role: auth.Read, what: "get the rows of a stream or a table as a file", read: (*reader).export, long: true},
 		{pattern: "GET /v1/status", role: auth.Read, what: "get the cluster status", serve: handler(func(http.ResponseWriter, *http.Request) (any, error) { return s.Status(), nil }), shared: true},
-		{pattern: "GET /v1/tables", role: auth.Read, what: "see what is declared", serve: now(s.tables), shared: true},
-		{pattern: "GET /v1/documents", role: auth.Read, what: "see pages and receivers", serve: now(s.documents), shared: true},
-		{pattern: "GET /v1/alerts", role: auth.Read, what: "see alerts", serve: now(s.alerts), shared: true},
+		{pattern: "GET /v1/tables", role: auth.Read, what: "see what is declared", read: (*reader).tables, shared: true},
+		{pattern: "GET /v1/documents", role: auth.Read, what: "see pages and receivers", read: (*reader).documents, shared: true},
+		{pattern: "GET /v1/filters", role: auth.Read, what: "list the values of dashboard filters",
+			read: (*reader).filters, shared: true},
+		{pattern: "GET /v1/alerts", role: auth.Read, what: "see alerts", read: (*reader).alerts, shared: true},
 		{pattern: "GET " + ReceiversPath, role: auth.Read, what: "see who gets alerts, and whether messages arrive", serve: s.atLeader(s.receivers)},
 		{pattern: "POST " + TestPath, role: auth.Operate, what: "send a test to a receiver", serve: s.atLeader(s.testReceiver)},
 		{pattern: "GET /v1/events", role: auth.Read, what: "follow changes", serve: handler(s.events), long: true},
-		{pattern: "GET /gtfs-rt/vehicle-positions.pb", role: auth.Read, what: "where vehicles are and how full, for apps of passengers", serve: now(s.positions), shared: true},
-		{pattern: "GET " + OpenAPIPath, role: auth.Read, what: "get the OpenAPI description", serve: handler(s.serveOpenAPI)},
+		{pattern: "GET /gtfs-rt/vehicle-positions.pb", role: auth.Read, what: "where vehicles are and how full, for apps of passengers", read: (*reader).positions, shared: true},
+		{pattern: "GET " + OpenAPIPath, role: auth.Read, what: "get the OpenAPI description", serve: handler(s.serveOpenAPI),
+			noData: true},
 		{pattern: "GET /metrics", role: auth.Read, what: "metrics for Prometheus", serve: s.Metrics},
 		{pattern: "POST /v1/alerts", role: auth.Operate, what: "silence, acknowledge and close alerts", serve: now(s.act)},
 		{pattern: "POST /v1/agents/park", role: auth.Operate, what: "park an agent", serve: now(s.park)},
@@ -63,7 +78,7 @@ func (s *Server) routes() []route {
 		{pattern: "GET /v1/tokens", role: auth.Admin, what: "list tokens", serve: now(s.listTokens)},
 		{pattern: "POST /v1/tokens", role: auth.Admin, what: "make a token", serve: now(s.createToken)},
 		{pattern: "POST /v1/tokens/revoke", role: auth.Admin, what: "revoke a token", serve: now(s.revokeToken)},
-		{pattern: "POST /v1/login/renew", role: auth.Read, what: "extend a session", serve: now(s.renewLogin)},
+		{pattern: "POST /v1/login/renew", role: auth.Read, what: "extend a session", serve: now(s.renewLogin), noData: true},
 		{pattern: "GET /v1/login", what: "get the current user", serve: handler(s.me)},
 		{pattern: "POST /v1/login", what: "log in with a token", serve: now(s.login)},
 		{pattern: "POST /v1/login/oidc/start", what: "start single sign-on", serve: handler(s.startSSO)},
@@ -89,6 +104,9 @@ func (s *Server) Handler() http.Handler {
 func (s *Server) handler(has func(*route) bool) http.Handler {
 	mux := http.NewServeMux()
 	for _, rt := range s.routes() {
+		if rt.read != nil {
+			rt.serve = s.reading(rt.read)
+		}
 		if rt.serve == nil || !has(&rt) {
 			continue
 		}
@@ -96,7 +114,7 @@ func (s *Server) handler(has func(*route) bool) http.Handler {
 			rt.serve = gzhttp.GzipHandler(rt.serve)
 		}
 		if rt.shared {
-			rt.serve = new(shared).handler(rt.serve) // compressed once
+			rt.serve = (&shared{audience: s.audience}).handler(rt.serve) // compressed once
 		}
 		mux.Handle(rt.pattern, s.guard(&rt, rt.serve))
 	}

@@ -20,6 +20,8 @@ const (
 // shared lets those who ask the same share the answer. A page asks every two seconds for the newest rows of each table, and
 // so do all its viewers: with ?age=1 the node works on each question once a second, however many watch.
 type shared struct {
+	audience func(*http.Request) string // only callers with the same one share answers; nil = all do
+
 	mu      sync.Mutex
 	answers map[string]*sharedAnswer
 }
@@ -45,7 +47,11 @@ func (s *shared) handler(next http.Handler) http.Handler {
 			fail(w, errcode.Errorf(errcode.Invalid, "age is how many seconds old an answer may be, 1 to %d, not %q", maxSharedAge, text))
 			return
 		}
-		a, first := s.find(r.Header.Get("Accept-Encoding")+" "+r.URL.RawQuery, time.Duration(age)*time.Second)
+		question := r.Header.Get("Accept-Encoding") + " " + r.URL.RawQuery
+		if s.audience != nil {
+			question = s.audience(r) + "\n" + question
+		}
+		a, first := s.find(question, time.Duration(age)*time.Second)
 		if first {
 			recorded(a, w, r, next)
 			return

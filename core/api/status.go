@@ -1,10 +1,6 @@
 package api
 
 import (
-	"cmp"
-	"net/http"
-	"slices"
-
 	"signalbox/core/catalog"
 	"signalbox/core/deliver"
 	"signalbox/engine"
@@ -223,6 +219,7 @@ type Alert struct {
 	Silenced    *Silence          `json:"silenced,omitempty"`
 	MinValue    *float64          `json:"min_value,omitempty"` // of the readings that met the condition
 	MaxValue    *float64          `json:"max_value,omitempty"`
+	Unfiltered  string            `json:"unfiltered,omitempty"` // the filters that do not apply to its rule
 }
 
 // AlertsResponse is what GET /v1/alerts answers.
@@ -237,23 +234,17 @@ type AlertsResponse struct {
 // MaxResolved is how many alerts that are over are shown.
 const MaxResolved = 20
 
-// alerts lists what is pending, firing or without data, firing ones first, the newest first.
-func (s *Server) alerts(http.ResponseWriter, *http.Request) (any, error) {
-	active, over, index := s.State.Alerts(MaxResolved)
-	rank := map[alert.State]int{alert.Firing: -1}
-	slices.SortStableFunc(active, func(a, b alert.Active) int {
-		return cmp.Or(cmp.Compare(rank[a.State], rank[b.State]), cmp.Compare(b.Since, a.Since))
-	})
-	return AlertsResponse{Index: index, Alerts: shown(active), Resolved: shown(over), Silences: silences(s.State.Silences())}, nil
-}
-
-func shown(list []alert.Active) []Alert {
+func shown(list []alert.Active, access *engine.Access) []Alert {
 	out := []Alert{}
 	for _, a := range list {
+		if access.Granted() { // its matchers may name other devices
+			a.Silenced = nil
+		}
 		lowest, highest := a.Extremes.Bounds()
 		out = append(out, Alert{ID: a.ID, State: string(a.State), Group: a.Group, Rule: a.Rule, By: row.LabelMap(a.Labels),
 			Annotations: row.LabelMap(a.Annotations), Since: Timestamp(a.Since), Episode: Timestamp(a.Episode), Seq: a.Seq, Value: a.Value, Reason: a.Reason,
-			Acked: ack(a.Acked), Silenced: silence(a.Silenced), MinValue: lowest, MaxValue: highest})
+			Acked: ack(a.Acked), Silenced: silence(a.Silenced), MinValue: lowest, MaxValue: highest,
+			Unfiltered: access.UnfilteredRule(a.Group, a.Rule)})
 	}
 	return out
 }

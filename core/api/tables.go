@@ -32,6 +32,9 @@ type Table struct {
 
 	TimeSeries    bool    `json:"time_series,omitempty"` // from and to of a query restrict it
 	WindowSeconds float64 `json:"window_seconds,omitempty"`
+
+	Restricted bool   `json:"restricted,omitempty"` // by a scope or a filter, so Rows and Readings are left out
+	Unfiltered string `json:"unfiltered,omitempty"` // the filters that do not apply to it
 }
 
 // TableColumn is a column of a Table.
@@ -40,12 +43,27 @@ type TableColumn struct {
 	Type string `json:"type"`
 }
 
-func (s *Server) tables(http.ResponseWriter, *http.Request) (any, error) {
+func (x *reader) tables(http.ResponseWriter, *http.Request) (any, error) {
 	out := []Table{}
-	for _, t := range s.Tables() {
-		out = append(out, describe(&t))
+	for _, t := range x.listTables() {
+		out = append(out, x.restrictTable(describe(&t)))
 	}
 	return out, nil
+}
+
+// restrictTable gives a caller with a scope only the fields that are named here.
+func (x *reader) restrictTable(t Table) Table {
+	if x.access == nil {
+		return t
+	}
+	if x.access.Granted() {
+		t = Table{Name: t.Name, Kind: t.Kind, Mode: t.Mode, Columns: t.Columns, Key: t.Key, Entity: t.Entity, Time: t.Time,
+			Single: t.Single, Windowed: t.Windowed, Reads: []string{}, TimeSeries: t.TimeSeries, WindowSeconds: t.WindowSeconds}
+	}
+	t.Rows, t.Readings = 0, 0
+	t.Restricted = true
+	t.Unfiltered = x.access.Unfiltered(t.Name)
+	return t
 }
 
 // Document is a declaration that others than the engine read, with what its text says.
@@ -55,14 +73,19 @@ type Document struct {
 }
 
 // documents lists the documents of one kind: GET /v1/documents?kind=page.
-func (s *Server) documents(_ http.ResponseWriter, r *http.Request) (any, error) {
+func (x *reader) documents(_ http.ResponseWriter, r *http.Request) (any, error) {
 	out := []Document{}
-	for _, d := range s.Documents(ddl.Kind(r.FormValue("kind"))) {
+	for _, d := range x.listDocuments(ddl.Kind(r.FormValue("kind"))) {
 		parts, err := yamlfile.Parse(d.Name, []byte(d.Text))
 		if err != nil || len(parts) == 0 { // it was checked when it was applied
 			return nil, errcode.Errorf(errcode.Internal, "%s %s can't be read: %v", d.Kind, d.Name, err)
 		}
-		out = append(out, Document{Document: d, Value: parts[0].Plain()})
+		value := parts[0].Plain()
+		if dashboard, _ := value.(object); x.access.Granted() {
+			d = ddl.Document{Kind: d.Kind, Name: d.Name}
+			x.dropHiddenPanels(dashboard)
+		}
+		out = append(out, Document{Document: d, Value: value})
 	}
 	return out, nil
 }

@@ -29,12 +29,12 @@ type timeRange struct {
 }
 
 // readRange returns nil if the request has no range.
-func (s *Server) readRange(q url.Values, now time.Time) (r *timeRange, err error) {
+func readRange(tables func() []engine.TableInfo, q url.Values, now time.Time) (r *timeRange, err error) {
 	from, to := q.Get("from"), q.Get("to")
 	if from == "" && to == "" {
 		return nil, nil
 	}
-	r = &timeRange{tables: s.Tables(), fallback: q.Get("range") == "default"}
+	r = &timeRange{tables: tables(), fallback: q.Get("range") == "default"}
 	if q.Has("range") && !r.fallback {
 		return nil, errcode.Errorf(errcode.Invalid, "range is %q: write range=default, or leave it out", q.Get("range"))
 	}

@@ -103,7 +103,7 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 		{"SELECT count(*) FROM s JOIN hours USING (time)", "s", "-5h0m0s -3h0m0s"},
 		{"SELECT time, sum(v) OVER (ORDER BY time) FROM s", "s", "-5h0m0s -3h0m0s, notice"},
 	} {
-		r, err := s.readRange(url.Values{"from": {"5h"}, "to": {"2026-03-03T09:00:00Z"}}, noon)
+		r, err := readRange(s.Tables, url.Values{"from": {"5h"}, "to": {"2026-03-03T09:00:00Z"}}, noon)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -128,7 +128,7 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 		}
 	}
 	for _, bad := range []url.Values{{"from": {"tuesday"}}, {"from": {"1h"}, "to": {"2h"}}} {
-		if _, err := s.readRange(bad, noon); err == nil {
+		if _, err := readRange(s.Tables, bad, noon); err == nil {
 			t.Errorf("%v is accepted", bad)
 		}
 	}
@@ -162,7 +162,7 @@ func TestADefaultRangeGivesWayToATimeCondition(t *testing.T) {
 		"SELECT s.time, v FROM latest JOIN s USING (id)":                         false,
 	} {
 		for _, params := range []url.Values{{"from": {"6h"}}, {"from": {"6h"}, "range": {"default"}}} {
-			r, err := s.readRange(params, now)
+			r, err := readRange(s.Tables, params, now)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -181,7 +181,7 @@ func TestADefaultRangeGivesWayToATimeCondition(t *testing.T) {
 			}
 		}
 	}
-	if _, err := s.readRange(url.Values{"from": {"6h"}, "range": {"7d"}}, now); err == nil {
+	if _, err := readRange(s.Tables, url.Values{"from": {"6h"}, "range": {"7d"}}, now); err == nil {
 		t.Error("range=7d is accepted")
 	}
 }

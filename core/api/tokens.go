@@ -33,7 +33,8 @@ type Token struct {
 	Secret string    `json:"token,omitempty"`
 	Link   string    `json:"link,omitempty"` // to the page, with the secret where no server sees it
 
-	Declared bool `json:"declared,omitempty"` // in the configuration of the node that answers
+	Declared bool   `json:"declared,omitempty"` // in the configuration of the node that answers
+	Warning  string `json:"warning,omitempty"`
 }
 
 // TokenRequest is the body of POST /v1/tokens, and of POST /v1/tokens/revoke with the name alone.
@@ -78,8 +79,9 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error
 	if err := decode(w, r, &req, `the body must be {"name": "ann", "role": "read", "days": 90}`); err != nil {
 		return nil, err
 	}
-	if !slices.Contains(auth.People, req.Role) {
-		return nil, errcode.Errorf(errcode.Invalid, "the role %q is not known: there are read, operate and admin", req.Role)
+	warning, err := s.checkRole(req.Role)
+	if err != nil {
+		return nil, err
 	}
 	if req.Days < 0 || req.Days > 36500 {
 		return nil, errcode.Errorf(errcode.Invalid, "a token expires after 1 to 36500 days, or never (0)")
@@ -99,7 +101,7 @@ func (s *Server) createToken(w http.ResponseWriter, r *http.Request) (any, error
 	}
 	var secret string
 	secret, p.Hash = newSecret()
-	made := Token{Name: p.Name, Role: p.Role, Ends: Timestamp(p.Ends), Secret: secret}
+	made := Token{Name: p.Name, Role: p.Role, Ends: Timestamp(p.Ends), Secret: secret, Warning: warning}
 	if s.PageURL != "" {
 		made.Link = s.PageURL + "/login.html#" + secret
 	}

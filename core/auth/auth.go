@@ -27,6 +27,10 @@ var People = []Role{Read, Operate, Admin}
 
 // May reports whether a role is enough for what needs another one.
 func (r Role) May(needed Role) bool {
+	if needed == Scoped {
+		_, _, hasScope := r.Scope()
+		return hasScope || r.May(Read)
+	}
 	has, needs := slices.Index(People, r), slices.Index(People, needed)
 	return needed == Anybody || r == needed || needs >= 0 && has >= needs
 }

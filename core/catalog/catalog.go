@@ -182,6 +182,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	}
 	c.askSinks(p)
 	warnOfBrokenPanels(p)
+	warnOfScopes(p)
 	p.WarnOfCostlyJoins()
 	c.planRetention(p)
 	c.planColumns(ctx, p, past)

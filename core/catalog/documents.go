@@ -18,6 +18,7 @@ var DocumentKinds = []document.Kind{
 	{Key: "receivers", Kind: ddl.KindReceiver, List: true, Check: notify.Check},
 	{Key: "page", Kind: ddl.KindPage, Check: page.Check},
 	{Key: "agent_configs", Kind: ddl.KindAgentConfig, List: true, Check: fleet.Check},
+	{Key: "scopes", Kind: ddl.KindScope, List: true, Check: checkScope},
 }
 
 // readYAML sorts what a YAML file has into the alert rules and the documents of a change.
@@ -52,9 +53,13 @@ func DocumentFiles(docs []ddl.Document) (files []ddl.File) {
 	return files
 }
 
-// checkDocumentLevel refuses a receiver or agent config that an older node would misread when it leads.
+// checkDocumentLevel refuses a document that an older node would misread when it leads.
 func (c *Catalog) checkDocumentLevel(docs []ddl.Document) error {
 	for _, d := range docs {
+		if c.Level != nil && !engine.FeatureScopes.At(c.Level()) && filtersOf(d) != nil {
+			return errcode.Errorf(errcode.Conflict, "the page %s has filters, which need feature level %d: "+
+				"finish the upgrade of all nodes", d.Name, engine.FeatureScopes)
+		}
 		if d.Kind == ddl.KindReceiver && c.Level != nil && !engine.FeatureEscalation.At(c.Level()) && notify.Escalates(d) {
 			return errcode.Errorf(errcode.Conflict, "the receiver %s has after, which needs feature level %d: "+
 				"finish the upgrade of all nodes", d.Name, engine.FeatureEscalation)

@@ -202,6 +202,7 @@ func Plan(eng *engine.Engine, files []File) (*engine.Plan, error) {
 	if err == nil {
 		new(Catalog).planColumns(context.Background(), p, nil) // without a cluster, every column may have values
 		warnOfBrokenPanels(p)
+		warnOfScopes(p)
 		p.WarnOfCostlyJoins()
 		err = checkFleet(p)
 	}

@@ -85,6 +85,12 @@ func (m *Machine) Describe(d engine.Dialect, sql string) (*column.Schema, error)
 	return p.Schema(), nil
 }
 
+// Access resolves a caller's scope and filters.
+func (m *Machine) Access(r engine.Restriction) (*engine.Access, error) { return m.engine().Access(r) }
+
+// Version is that of the declarations and static rows.
+func (m *Machine) Version() uint64 { return ask(m, (*engine.Engine).Version) }
+
 func (m *Machine) view(p *engine.Prepared) (*engine.View, uint64, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

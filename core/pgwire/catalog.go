@@ -163,12 +163,12 @@ const view ddl.Kind = "VIEW"
 
 // relations are all that a client may ask for, by name.
 func (x *session) relations() []engine.TableInfo {
-	list := x.server.opts.Tables()
+	list := x.visibleTables()
 	for _, name := range views {
 		if slices.ContainsFunc(list, func(t engine.TableInfo) bool { return strings.EqualFold(t.Name, name) }) {
 			continue
 		}
-		if s, err := x.server.opts.Describe(engine.Dialect{}, "SELECT * FROM `"+name+"`"); err == nil {
+		if s, err := x.server.opts.Describe(x.restrict(engine.Dialect{}), "SELECT * FROM `"+name+"`"); err == nil {
 			list = append(list, engine.TableInfo{Name: name, Kind: view, Schema: s})
 		}
 	}

@@ -55,6 +55,8 @@ type Options struct {
 	Version string
 	Timeout time.Duration    // for Describe, as Ask has its own; 0 = none
 	Panics  *panics.Recorder // may be nil
+	// Access resolves a scope; nil = a client with one sees no table in the catalog.
+	Access func(engine.Restriction) (*engine.Access, error)
 }
 
 // Counts is what became of clients.

@@ -119,7 +119,7 @@ func (x *session) warn(warnings []string) {
 func (x *session) ask(tag string, d engine.Dialect, text string) (*portal, error) {
 	ctx, done := x.begins()
 	defer done()
-	a, err := x.server.opts.Ask(ctx, d, text)
+	a, err := x.server.opts.Ask(ctx, x.restrict(d), text)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +144,7 @@ func (x *session) plan(d *dialect.Statement, text string) (*column.Schema, error
 	}
 	e := x.forEngine(d)
 	e.Interrupt = func() error { return context.Cause(ctx) }
-	return x.server.opts.Describe(e, text)
+	return x.server.opts.Describe(x.restrict(e), text)
 }
 
 // columns says what a statement will answer; nil = no rows.
@@ -173,7 +173,7 @@ func (x *session) columns(s *statement) (*column.Schema, error) {
 
 func (x *session) dialect(params []uint32, values []*string) *dialect.Statement {
 	// Asked once: after a catalog change a query is planned again under the lock that Tables takes.
-	tables := sync.OnceValue(x.server.opts.Tables)
+	tables := sync.OnceValue(x.visibleTables)
 	return &dialect.Statement{
 		Zone: x.settings.zone, User: x.settings.user, Database: x.settings.database, Settings: x.settings.values,
 		Version:   "PostgreSQL " + serverVersion + " (Signalbox " + x.server.opts.Version + ")",

@@ -129,7 +129,7 @@ func readExample(t *testing.T, dir string) *project {
 	for _, path := range must(filepath.Glob(dir + "/*.csv")) {
 		p.rows[filepath.Base(path)] = read(path)
 	}
-	if strings.Contains(p.schema, "TABLE vehicles ") {
+	if strings.Contains(p.schema, "TABLE vehicles (vehicle ") {
 		p.rows["vehicles.csv"] = "vehicle,type,capacity\nb1,A1,56\n"
 	}
 	return p

@@ -236,6 +236,9 @@ func (c *Client) caller(user claims) (auth.Caller, error) {
 			return auth.Caller{Name: NamePrefix + name, Role: role}, nil
 		}
 	}
+	if role := c.scopeOf(groups); role != "" {
+		return auth.Caller{Name: NamePrefix + name, Role: role}, nil
+	}
 	return auth.Caller{}, fmt.Errorf("%s %w: the claim %s is %q. Ask an administrator to map one of "+
 		"your groups in oidc.read, oidc.operate or oidc.admin", name, ErrNoRole, c.RoleClaim, groups)
 }

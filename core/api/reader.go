@@ -1,0 +1,236 @@
+package api
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+
+	"signalbox/core/auth"
+	"signalbox/core/document"
+	"signalbox/core/page"
+	"signalbox/engine"
+	"signalbox/engine/alert"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/errcode"
+	"signalbox/engine/expr"
+	"signalbox/engine/sql"
+)
+
+// MaxFilters bounds the filter parameters of a request.
+const MaxFilters = 8
+
+// Scopes is a State that can restrict callers. Without it, scopes and filters are refused.
+type Scopes interface {
+	Access(engine.Restriction) (*engine.Access, error)
+	Describe(d engine.Dialect, sql string) (*column.Schema, error)
+	// Version changes with the declarations, and with the rows of static tables.
+	Version() uint64
+}
+
+// RestrictionOf returns what limits a role. One that is neither a scope nor at least Read gets nothing.
+func RestrictionOf(role auth.Role) engine.Restriction {
+	if role.May(auth.Read) {
+		return engine.Restriction{}
+	}
+	if scope, value, ok := role.Scope(); ok {
+		return engine.Restriction{Grant: &engine.Choice{Scope: scope, Value: value}}
+	}
+	return engine.Restriction{Grant: &engine.Choice{}}
+}
+
+// reader is all that a route which admits scoped callers gets of the node. Each field is already restricted.
+type reader struct {
+	queries restrictedQueries
+	access  *engine.Access // nil = nothing is restricted
+
+	listTables    func() []engine.TableInfo
+	listDocuments func(ddl.Kind) []ddl.Document
+	listAlerts    func() AlertsResponse
+	listValues    func(scope string) ([]string, bool)
+	readsHidden   func(query string) bool
+}
+
+// restrictedQueries runs every query under one restriction.
+type restrictedQueries struct {
+	all         *Queries
+	restriction engine.Restriction
+}
+
+func (q restrictedQueries) restrict(d engine.Dialect) engine.Dialect {
+	d.Restriction = q.restriction
+	return d
+}
+
+type readFunc func(*reader, http.ResponseWriter, *http.Request) (any, error)
+
+// reading serves a route with the reader of its caller. It asks who that is itself: auth.Of defaults to an admin.
+func (s *Server) reading(read readFunc) http.Handler {
+	return s.current(func(w http.ResponseWriter, r *http.Request) (any, error) {
+		by, err := s.Access.permitted(r, auth.Scoped)
+		if err != nil {
+			return nil, err
+		}
+		restriction := RestrictionOf(by.Role)
+		if restriction.Filters, err = readFilters(r.URL.Query()["filter"]); err != nil {
+			return nil, err
+		}
+		var access *engine.Access
+		if !restriction.IsZero() {
+			if access, err = s.resolve(restriction); err != nil {
+				return nil, err
+			}
+		}
+		return read(s.newReader(restriction, access), w, r)
+	})
+}
+
+func readFilters(texts []string) (filters []engine.Choice, err error) {
+	if len(texts) > MaxFilters {
+		return nil, errcode.Errorf(errcode.Invalid, "a request has at most %d filters (MaxFilters)", MaxFilters)
+	}
+	for _, text := range texts {
+		scope, value, _ := strings.Cut(text, ":")
+		if scope == "" || value == "" {
+			return nil, errcode.Errorf(errcode.Invalid, "filter is SCOPE:VALUE, such as depot:north, not %q", text)
+		}
+		filters = append(filters, engine.Choice{Scope: scope, Value: value})
+	}
+	return filters, nil
+}
+
+func (s *Server) resolve(r engine.Restriction) (*engine.Access, error) {
+	scopes, ok := s.State.(Scopes)
+	if !ok {
+		return nil, &refused{http.StatusForbidden, "this server has no scopes"}
+	}
+	return scopes.Access(r)
+}
+
+// audience tells apart the callers who must not share a cached answer.
+func (s *Server) audience(r *http.Request) string {
+	role := Caller(r).Role
+	if role.May(auth.Read) {
+		return ""
+	}
+	version := uint64(0)
+	if scopes, ok := s.State.(Scopes); ok {
+		version = scopes.Version()
+	}
+	return fmt.Sprintf("%q %d", role, version)
+}
+
+func (s *Server) newReader(restriction engine.Restriction, access *engine.Access) *reader {
+	return &reader{queries: restrictedQueries{s.Queries, restriction}, access: access,
+		listTables: func() []engine.TableInfo {
+			return slices.DeleteFunc(slices.Clone(s.Tables()), func(t engine.TableInfo) bool { return !access.SeesTable(t.Name) })
+		},
+		listDocuments: func(kind ddl.Kind) []ddl.Document {
+			return slices.DeleteFunc(slices.Clone(s.Documents(kind)), func(d ddl.Document) bool {
+				return access.Granted() && (d.Kind != ddl.KindPage || !access.SeesPage(d.Name))
+			})
+		},
+		listAlerts: func() AlertsResponse { return visibleAlerts(s.State, access) },
+		listValues: func(scope string) ([]string, bool) {
+			all, err := s.resolve(engine.Restriction{Grant: restriction.Grant})
+			if err != nil {
+				return nil, false
+			}
+			return all.Values(scope)
+		},
+		readsHidden: func(query string) bool {
+			_, err := s.State.(Scopes).Describe(engine.Dialect{Restriction: restriction}, query)
+			failure, ok := errors.AsType[*expr.Error](err)
+			return ok && failure.Condition == "TABLE_OR_VIEW_NOT_FOUND"
+		}}
+}
+
+// visibleAlerts lists what is pending, firing or without data, firing ones first, the newest first.
+func visibleAlerts(state State, access *engine.Access) AlertsResponse {
+	hidden := func(a alert.Active) bool {
+		return !access.SeesAlert(a.Group, a.Rule, func(name string) string {
+			if i := slices.IndexFunc(a.Labels, func(l alert.Label) bool { return l.Name == name }); i >= 0 {
+				return a.Labels[i].Value
+			}
+			return ""
+		})
+	}
+	active, over, index := state.Alerts(math.MaxInt)
+	active, over = slices.DeleteFunc(active, hidden), slices.DeleteFunc(over, hidden)
+	rank := map[alert.State]int{alert.Firing: -1}
+	slices.SortStableFunc(active, func(a, b alert.Active) int {
+		return cmp.Or(cmp.Compare(rank[a.State], rank[b.State]), cmp.Compare(b.Since, a.Since))
+	})
+	out := AlertsResponse{Index: index, Alerts: shown(active, access), Silences: []Silence{},
+		Resolved: shown(over[:min(MaxResolved, len(over))], access)}
+	if !access.Granted() {
+		out.Silences = silences(state.Silences())
+	}
+	return out
+}
+
+func (x *reader) alerts(http.ResponseWriter, *http.Request) (any, error) { return x.listAlerts(), nil }
+
+// Filter is a scope by which a dashboard can be filtered: GET /v1/filters.
+type Filter struct {
+	Scope  string   `json:"scope"`
+	Values []string `json:"values"`
+}
+
+func (x *reader) filters(http.ResponseWriter, *http.Request) (any, error) {
+	var names []string
+	for _, d := range x.listDocuments(ddl.KindPage) {
+		var t page.Template
+		if document.Decode(d, &t) == nil {
+			names = append(names, t.Filters...)
+		}
+	}
+	slices.Sort(names)
+	out := []Filter{}
+	for _, name := range slices.Compact(names) {
+		if values, exists := x.listValues(name); exists {
+			out = append(out, Filter{name, append([]string{}, values...)})
+		}
+	}
+	return out, nil
+}
+
+// dropHiddenPanels removes from a dashboard the panels whose tables do not exist for the caller.
+func (x *reader) dropHiddenPanels(dashboard object) {
+	hidden := func(panel any) bool {
+		fields, _ := panel.(object)
+		if query, ok := fields["query"].(string); ok {
+			return x.readsHidden(query)
+		}
+		return x.readsHidden("SELECT * FROM " + sql.QuoteName(fmt.Sprint(fields["table"])))
+	}
+	for key, parent := range map[string]object{"figures": dashboard, "charts": dashboard, "tables": dashboard,
+		"layers": child(dashboard, "map")} {
+		if panels, ok := parent[key].([]any); ok {
+			parent[key] = slices.DeleteFunc(panels, hidden)
+		}
+	}
+}
+
+// checkRole refuses a role that a token cannot have, and warns of a scope's value that no member has.
+func (s *Server) checkRole(role auth.Role) (warning string, err error) {
+	scope, value, scoped := role.Scope()
+	if slices.Contains(auth.People, role) {
+		return "", nil
+	} else if !scoped {
+		return "", errcode.Errorf(errcode.Invalid,
+			"the role %q is not known: there are read, operate and admin, and scopes such as scope:depot=north", role)
+	}
+	values, exists := s.newReader(engine.Restriction{}, nil).listValues(scope)
+	if !exists {
+		return "", errcode.Errorf(errcode.Invalid, "there is no scope %q: declare it first, see docs/security.md", scope)
+	}
+	if !slices.Contains(values, value) {
+		warning = fmt.Sprintf("no member of %s has the value %q yet, so this token sees no device", scope, value)
+	}
+	return warning, nil
+}

@@ -1,0 +1,102 @@
+package catalog
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"signalbox/core/document"
+	"signalbox/core/page"
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+)
+
+func checkScope(read func(into any) error) error {
+	var s ddl.Scope
+	if err := read(&s); err != nil {
+		return err
+	}
+	return s.Check()
+}
+
+// filtersOf returns the scopes by which a dashboard can be filtered.
+func filtersOf(d ddl.Document) []string {
+	var t page.Template
+	if d.Kind != ddl.KindPage || document.Decode(d, &t) != nil {
+		return nil
+	}
+	return t.Filters
+}
+
+// warnOfScopes checks all scopes, because editing a table changes what their users see. It only warns: what is missing
+// gives them nothing.
+func warnOfScopes(p *engine.Plan) {
+	scopes := p.Next.Scopes()
+	for _, s := range scopes {
+		if problems := append(missingIn(p.Next, s), newlyVisible(p.Plan, s)...); len(problems) > 0 {
+			p.Step(ddl.KindScope, s.Name).Warning = strings.Join(problems, "; ")
+		}
+	}
+	for _, d := range p.Next.Documents {
+		for _, name := range filtersOf(d) {
+			if !slices.ContainsFunc(scopes, func(s *ddl.Scope) bool { return s.Name == name }) {
+				p.Warn(d.Kind, p.Step(d.Kind, d.Name).Name, "there is no scope "+name+", so that filter is not shown")
+			}
+		}
+	}
+}
+
+func missingIn(c *ddl.Catalog, s *ddl.Scope) (problems []string) {
+	say := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
+	if members, _, _ := s.MembersIn(c); members == nil {
+		say("it has no members: there is no static table %s with the string or integer columns %s and %s",
+			s.Members.Table, s.Members.By, s.Members.Key)
+	}
+	for _, name := range s.Tables() {
+		if r := c.Find(name); r == nil {
+			say("there is no stream or table %s", name)
+		} else if s.KeyOf(r) < 0 && !s.HasWhole(r) {
+			say("%s is hidden, because it has no string or integer column %q", name, s.Rows[name])
+		}
+	}
+	for _, group := range slices.Sorted(maps.Keys(s.Alerts)) {
+		rules := slices.DeleteFunc(slices.Clone(c.Rules), func(r *ddl.Rule) bool { return r.Group != group })
+		if len(rules) == 0 {
+			say("there is no rule group %s", group)
+		}
+		for _, r := range rules {
+			if !slices.Contains(r.By, s.Alerts[group]) {
+				say("the alerts of %s are hidden, because its by lacks %s", r.ID(), s.Alerts[group])
+			}
+		}
+	}
+	for _, name := range s.Pages {
+		if !slices.ContainsFunc(c.Documents, func(d ddl.Document) bool { return d.Kind == ddl.KindPage && d.Name == name }) {
+			say("there is no page %s (one without a name is called %s)", name, document.DefaultName)
+		}
+	}
+	return problems
+}
+
+// newlyVisible names what a change adds to the tables that a scope has listed before.
+func newlyVisible(p *ddl.Plan, s *ddl.Scope) (problems []string) {
+	before := p.Was.Scopes()
+	i := slices.IndexFunc(before, func(x *ddl.Scope) bool { return x.Name == s.Name })
+	for _, name := range s.Tables() {
+		was, is := p.Was.Find(name), p.Next.Find(name)
+		if i < 0 || !containsName(before[i].Tables(), name) || is == nil || s.KeyOf(is) < 0 && !s.HasWhole(is) {
+			continue
+		}
+		var added []string
+		for _, f := range is.Schema.Fields {
+			if was == nil || ddl.Ordinal(was.Schema, f.Name) < 0 {
+				added = append(added, f.Name)
+			}
+		}
+		if added != nil {
+			problems = append(problems, fmt.Sprintf("its users will also see %s of %s", ddl.Few(added, 8), name))
+		}
+	}
+	return problems
+}
