@@ -135,7 +135,7 @@ func exported(ctx context.Context, core *client.Client) (files []ddl.File, err e
 			}
 			rules = append(rules, more...)
 			continue
-		case ddl.KindReceiver, ddl.KindPage, ddl.KindAgentConfig:
+		case ddl.KindReceiver, ddl.KindPage, ddl.KindAgentConfig, ddl.KindScope:
 			documents = append(documents, ddl.Document{Kind: ddl.Kind(kind), Name: name, Text: text})
 			continue
 		case ddl.KindStatic:

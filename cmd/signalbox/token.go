@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"text/tabwriter"
 
@@ -22,13 +23,23 @@ func createTokenCommand() *cobra.Command {
 	c := &cobra.Command{Use: "create NAME", Short: "Create a token; it is shown only once", Args: cobra.ExactArgs(1)}
 	role := c.Flags().String("role", string(auth.Read), "read (queries, web UI), operate (also acknowledge, silence, retire) or admin (everything)")
 	days := c.Flags().Int("days", 0, "days until the token expires; 0 = never")
+	scope := c.Flags().String("scope", "", "read only what a scope grants, such as depot=north")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) error {
+		if c.Flags().Changed("scope") {
+			if *role != string(auth.Read) {
+				return errors.New("a token with --scope can only read: leave out --role")
+			}
+			*role = string(auth.ScopeRole(*scope))
+		}
 		made, err := core.CreateToken(c.Context(), api.TokenRequest{Name: args[0], Role: auth.Role(*role), Days: *days})
 		if err != nil {
 			return err
 		}
 		fmt.Fprintf(c.ErrOrStderr(), "%s has the role %s. This is the token; it is not shown again:\n", made.Name, made.Role)
 		fmt.Fprintln(c.OutOrStdout(), made.Secret)
+		if made.Warning != "" {
+			fmt.Fprintln(c.ErrOrStderr(), "Warning:", made.Warning)
+		}
 		if made.Link != "" {
 			fmt.Fprintf(c.ErrOrStderr(), "To log in on the page, for example on a phone, type it there, or open this link:\n%s\n", made.Link)
 		}

@@ -95,7 +95,9 @@ var (
 // looksLike finds keys in a file that is no YAML, or in which alone the first one is misspelt.
 var (
 	looksApplied = regexp.MustCompile(`(?m)^(groups|receivers|page|agent_configs|[ \t]*-[ \t{]*alert)[ \t]*:`)
-	looksTested  = regexp.MustCompile(`(?m)^tests[ \t]*:`)
+	// Files of other programs have scopes too, but not with members.
+	looksScoped = regexp.MustCompile(`(?ms)^scopes?[ \t]*:.*\b(members|whole)[ \t]*:`)
+	looksTested = regexp.MustCompile(`(?m)^tests[ \t]*:`)
 )
 
 // yaml sorts a YAML file by its keys, also when one is misspelt.
@@ -106,11 +108,11 @@ func (f *Found) yaml(path string) {
 	switch {
 	case err == nil && !has(docs, applied, 0) && (has(docs, tested, 0) || len(docs) == 0 && looksTested.MatchString(text)):
 		f.Tests = append(f.Tests, path)
-	case err != nil, has(docs, applied, 1), looksApplied.MatchString(text):
+	case err != nil, has(docs, applied, 1), looksApplied.MatchString(text), looksScoped.MatchString(text):
 		f.Files = append(f.Files, found)
 	case filepath.Base(path) == "core.yaml": // perhaps with one setting alone
 	case !has(docs, settings, 0) && len(docs) > 0:
-		f.leave(path, "it has none of the keys groups, receivers, page, agent_configs and tests")
+		f.leave(path, "it has none of the keys groups, receivers, page, agent_configs, scopes and tests")
 	}
 }
 
