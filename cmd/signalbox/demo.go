@@ -15,6 +15,7 @@ import (
 func demoCommand() *cobra.Command {
 	opt := demo.Options{
 		Pipeline: []catalog.File{
+			catalog.Text("depots.sql", bus.Depots), catalog.Text("depots.yaml", bus.DepotScope),
 			catalog.Text("pipeline.sql", bus.Pipeline), catalog.Text("rules.yaml", bus.Rules),
 			catalog.Text("doors.sql", bus.Doors), catalog.Text("doors.yaml", bus.DoorRules),
 			catalog.Text("history.sql", bus.History), catalog.Text("page.yaml", bus.Page),

@@ -68,3 +68,13 @@ var Braking string
 //
 //go:embed braking.yaml
 var BrakingConfig string
+
+// Depots declares the static table that assigns buses to depots.
+//
+//go:embed depots.sql
+var Depots string
+
+// DepotScope is the scope over that table.
+//
+//go:embed depots.yaml
+var DepotScope string

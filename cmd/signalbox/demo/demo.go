@@ -193,6 +193,7 @@ func (w *world) startCores(ctx context.Context, wg *sync.WaitGroup) error {
 // load waits for a leader and gives the cluster its pipeline, rules and static tables.
 func (w *world) load(ctx context.Context) error {
 	files, tables := slices.Clone(w.opt.Pipeline), w.city.Tables()
+	tables["vehicles"] = city.Vehicles(w.opt.Buses)
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		files = append(files, catalog.Text(name+".csv", tables[name]))
 	}

@@ -1,7 +1,6 @@
 package city
 
 import (
-	"fmt"
 	"math"
 	"math/rand/v2"
 	"time"
@@ -63,7 +62,7 @@ func (c *City) Buses(cfg Config) *Buses {
 		route, nth := i%routeCount, i/routeCount
 		// Steps of the golden ratio keep the headways about even, however many buses are in service.
 		_, phase := math.Modf(float64(nth)*math.Phi + float64(route)*0.172)
-		b := bus{index: i, route: route, id: fmt.Sprintf("b%04d", i+1), kind: kinds[(route+nth)%4], slot: -1}
+		b := bus{index: i, route: route, id: busID(i), kind: kinds[(route+nth)%4], slot: -1}
 		b.epoch = time.Unix(int64(phase*cycleLength.Seconds()), 0)
 		if nth > 0 {
 			b.threshold = 0.12 + 0.68*float64(i)/float64(cfg.Buses)
