@@ -159,6 +159,14 @@ const (
 	FeatureTimeEdits Feature = 6
 	// FeatureSettledUpdates keeps the older rows of a table in update mode when it runs again over a revised input.
 	FeatureSettledUpdates Feature = 6
+	// FeatureSinkPolicy replicates the leader's outbox bound and the tables of its sinks, lets a database's backlog join
+	// its gap, and records the stamps by which a database that has gone back in time is noticed.
+	FeatureSinkPolicy Feature = 6
+	// FeatureTrustedCAs replicates which CAs each agent trusts.
+	FeatureTrustedCAs Feature = 6
+	// FeatureReduce adds the key reduce to agent configs, and lets watermarks and rules allow for the time that an agent's
+	// SQL holds rows back.
+	FeatureReduce Feature = 6
 	// FeatureScopes adds scopes, and the filters of dashboards.
 	FeatureScopes Feature = 6
 )

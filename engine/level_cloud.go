@@ -1,4 +1,0 @@
-package engine
-
-// FeatureTrustedCAs replicates which CAs each agent trusts.
-const FeatureTrustedCAs Feature = 6
