@@ -89,3 +89,9 @@ func (p *parts) awaited(d *api.NodeData) string {
 	}
 	return why
 }
+
+// hasAllReachable reports a node that lacks only history which an unreachable member may have. The list of nodes calls
+// it ready, beside its problem: `cluster replace` up to 0.5.0 waits for that before it removes the dead member.
+func hasAllReachable(d *api.NodeData) bool {
+	return d.HistoryUnreachable > 0 && !d.Copying() && d.ResultsLag == 0
+}

@@ -125,10 +125,11 @@ func (n *Node) nodes(p *parts, leader string) []api.NodeStatus {
 			s.Disk, s.Version = info.Disk, info.Version
 			s.Data = info.Data
 			s.Index, s.Problem = info.Index, info.Problem
-			if s.Problem == "" && s.Data != nil {
-				s.Problem = s.Data.Incomplete
-			}
 			s.Ready = s.Problem == ""
+			if s.Ready && s.Data != nil && s.Data.Incomplete != "" {
+				s.Problem = s.Data.Incomplete
+				s.Ready = hasAllReachable(s.Data)
+			}
 			s.CertificateEnds = api.Timestamp(info.Ends)
 			s.Behind = max(lead.Index, info.Index) - info.Index
 		} else {

@@ -68,8 +68,8 @@ func TestHistoryThatOnlyADeadNodeHasIsNotAwaited(t *testing.T) {
 		c.start(m)
 	}
 	c.poll("the hole to be reported", func() bool {
-		d := c.node(c.members[0], "n1").Data
-		return d != nil && d.HistoryUnreachable > 0 && !d.Copying()
+		n := c.node(c.members[0], "n1") // released CLIs wait for Ready
+		return n.Ready && n.Data.HistoryUnreachable > 0 && strings.Contains(n.Problem, "unreachable member (n2)")
 	})
 	emptied := c.members[1]
 	for range 2 { // it is not ready without that history, also after a restart

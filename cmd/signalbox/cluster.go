@@ -72,7 +72,7 @@ func printNodes(w io.Writer, s *api.Status) {
 		case n.Reachable != nil && !*n.Reachable:
 			text.Fprintf(w, "%s\t%s\t%s\t\t\tnot reachable from %s: %s\n", n.ID, n.Address, n.Role, s.Node, n.Problem)
 			continue
-		case !n.Ready:
+		case !n.Ready || n.Problem != "":
 			state = n.Problem
 		case n.Role == "no member":
 			state = "signalbox cluster add " + n.ID
