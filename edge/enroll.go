@@ -107,7 +107,8 @@ func (e Enrollment) Run(ctx context.Context, code string) (agent string, err err
 		return "", err
 	}
 	// The code works once, so it is used when nothing is left that can fail here.
-	room, err := certs.Reserve(filepath.Join(e.DataDir, certs.Folder), certs.CAFile, coreFile, nodesFile, certs.AgentFile)
+	room, err := certs.Reserve(filepath.Join(e.DataDir, certs.Folder),
+		learnedFile, certs.CAFile, coreFile, nodesFile, certs.AgentFile)
 	if err != nil {
 		return "", fmt.Errorf("the certificate can't be written; the code is still good: %w", err)
 	}
@@ -135,7 +136,8 @@ func (e Enrollment) Run(ctx context.Context, code string) (agent string, err err
 			continue
 		}
 		own := slices.Concat([]byte(made.Certificate), key)
-		if err := room.Write(ca, []byte(strings.Join(core, "\n")+"\n"), []byte(strings.Join(nodes, "\n")), own); err != nil {
+		err = room.Write(ca, ca, []byte(strings.Join(core, "\n")+"\n"), []byte(strings.Join(nodes, "\n")), own)
+		if err != nil {
 			return "", fmt.Errorf("the certificate of %s can't be written, and the code is used up: make another one with signalbox agents invite: %w", made.Agent, err)
 		}
 		return made.Agent, nil

@@ -1,11 +1,13 @@
 package edge
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +15,10 @@ import (
 	"signalbox/edge/certs"
 	"signalbox/edge/wire"
 )
+
+// learnedFile, in the folder of the certificates, has the CAs that ever came from the core. It confers no trust. Any
+// other CA in ca.pem was added by hand, ahead of a rotation or for a broker, and is never dropped.
+const learnedFile = "learned-cas"
 
 // reportTrust tells the core which CAs the agent trusts. The core answers with its own.
 func (a *Agent) reportTrust() {
@@ -69,16 +75,22 @@ func (c *credentials) trusted() *wire.Trusted {
 	return m
 }
 
-// follow stores the CAs that a node offers. chain is what the node has shown in a verified handshake. The CAs that it
-// omits are dropped if the offered ones verify that chain, and else kept, so that no offer locks the agent out.
+// follow stores the CAs that a node offers. chain is what the node has shown in a verified handshake. Learned CAs that
+// it omits are dropped if the offered ones verify that chain, and else kept, so that no offer locks the agent out.
 func (c *credentials) follow(offer *wire.CABundle, chain []*x509.Certificate) (changed, kept bool, err error) {
 	if len(chain) == 0 || !c.ownsCAFile() {
 		return false, false, nil
 	}
 	before, next := c.readCAs(), certs.Parse([]byte(offer.PEM))
+	if offer.PEM == "" {
+		next = before
+	}
+	manual := c.learn(next, before)
 	t := trust{bound: time.Unix(0, c.told.Load()), own: next}
-	if t.verifyChain(chain, poolOf()) != nil {
-		next = certs.Parse(certs.Encode(slices.Concat(before, next)))
+	if t.verifyChain(chain, poolOf()) == nil {
+		next = union(next, manual)
+	} else {
+		next = union(before, next)
 		kept = offer.PEM != ""
 	}
 	if changed = !slices.EqualFunc(before, next, (*x509.Certificate).Equal); changed {
@@ -96,11 +108,41 @@ func (c *credentials) follow(offer *wire.CABundle, chain []*x509.Certificate) (c
 	return changed, kept, nil
 }
 
-// needsIssuer reports whether the core now issues certificates under another CA than that of the agent's.
-func (c *credentials) needsIssuer() bool {
-	chain, _ := x509.ParseCertificates(slices.Concat(c.identity.Current().Certificate...)) // TLS has used them
-	return !c.isOfIssuer(chain)
+func union(lists ...[]*x509.Certificate) []*x509.Certificate {
+	return certs.Parse(certs.Encode(slices.Concat(lists...)))
 }
+
+// learn records the offered CAs and the agent's issuer in learnedFile. It returns the trusted CAs that are not in it.
+func (c *credentials) learn(offered, trusted []*x509.Certificate) (manual []*x509.Certificate) {
+	text, _ := certs.Read(filepath.Join(c.cfg.certificates(), learnedFile)) // not every enrollment writes it
+	recorded, own := certs.Parse(text), c.ownChain()
+	learned := union(recorded, offered)
+	for _, ca := range trusted {
+		sameKey := func(x *x509.Certificate) bool {
+			return bytes.Equal(x.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo)
+		}
+		switch {
+		case slices.ContainsFunc(learned, sameKey):
+		case certs.Issued(ca, own...):
+			learned = append(learned, ca)
+		default:
+			manual = append(manual, ca)
+		}
+	}
+	if len(learned) > len(recorded) {
+		// The next offer tries again. A read-only folder is reported once ca.pem has to change.
+		_ = certs.Write(c.cfg.certificates(), learnedFile, certs.Encode(learned))
+	}
+	return manual
+}
+
+func (c *credentials) ownChain() []*x509.Certificate {
+	chain, _ := x509.ParseCertificates(slices.Concat(c.identity.Current().Certificate...)) // TLS has used them
+	return chain
+}
+
+// needsIssuer reports whether the core now issues certificates under another CA than that of the agent's.
+func (c *credentials) needsIssuer() bool { return !c.isOfIssuer(c.ownChain()) }
 
 func (c *credentials) isOfIssuer(chain []*x509.Certificate) bool {
 	issuer := c.issuer.Load()

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -48,6 +49,30 @@ func TestTheAgentFollowsTheCA(t *testing.T) {
 		}
 		if c.needsIssuer() == operators {
 			t.Errorf("operator's file %t: renewal is wrongly %[1]t", operators)
+		}
+	}
+}
+
+func TestACAAddedByHandStays(t *testing.T) {
+	old, next := newIssuing(t), newIssuing(t)
+	cfg, both := Config{DataDir: t.TempDir()}, slices.Concat(old.ca, next.ca)
+	must(Enroll(t.Context(), cfg.DataDir, old.code(old.ca, "right")))
+	cfg.findCertificates()
+	must(0, os.Remove(filepath.Join(cfg.certificates(), learnedFile))) // as after signalbox cert agent
+	must(0, os.WriteFile(cfg.TLS.CA, both, 0o600))
+	for _, step := range []struct {
+		name        string
+		offer, want []byte
+	}{
+		{"the node does not have it yet", old.ca, both},
+		{"the node has the same CAs", nil, both},
+		{"the node withdraws it", old.ca, old.ca},
+	} {
+		var restarted credentials
+		must(0, restarted.open(cfg, time.Now))
+		_, _, err := restarted.follow(&wire.CABundle{PEM: string(step.offer)}, []*x509.Certificate{old.Certificate()})
+		if err != nil || !bytes.Equal(must(os.ReadFile(cfg.TLS.CA)), step.want) {
+			t.Errorf("%s: trusts %s, %v", step.name, restarted.trusted().Text, err)
 		}
 	}
 }
