@@ -22,7 +22,7 @@ type Cert struct {
 }
 
 // Renew makes the next certificate when half of the time of this one is over, if an authority for that lies beside it.
-// It fails if the certificate has expired, or is due and cannot be extended.
+// It fails if the certificate has expired, if renewal fails, or if nothing can extend it within reissueNotice.
 func (c Cert) Renew(now time.Time) error {
 	err := c.renew(now)
 	if own := c.Current(); own != nil && own.NotAfter.Before(now) {
@@ -43,10 +43,14 @@ func (c Cert) renew(now time.Time) error {
 	if err != nil {
 		return err
 	}
+	extends := signer != nil && signer.Certificate().NotAfter.After(own.NotAfter)
+	if !extends && own.NotAfter.Sub(now) > reissueNotice {
+		return nil
+	}
 	if signer == nil {
 		return fmt.Errorf("there is no %s beside it. %s", certs.SignFile, reissue)
 	}
-	if !signer.Certificate().NotAfter.After(own.NotAfter) {
+	if !extends {
 		return errors.New("its CA expires then too, as do the agents' certificates. Renew the CA. " + reissue)
 	}
 	next, err := signer.NodeAgain(own, now)
@@ -61,6 +65,10 @@ func (c Cert) renew(now time.Time) error {
 	}
 	return nil
 }
+
+// reissueNotice is how early an operator is asked for a new certificate or CA. An agent may be offline this long, and
+// must learn the new CA before the old one expires.
+const reissueNotice = certs.AgentFor / 2
 
 const reissue = "Issue the certificate again with `signalbox cert node`, or restart the pod"
 

@@ -55,6 +55,9 @@ func TestANodeRenewsItsCertificate(t *testing.T) {
 	if err := errors.Join(os.Chtimes(c.File, old, old), c.Renew(late)); err != nil {
 		t.Fatal(err)
 	}
+	if err := c.Renew(late.AddDate(-1, 0, 0)); err != nil {
+		t.Errorf("a year before the end of the CA: %v", err)
+	}
 	if err := c.Renew(late); err == nil || !strings.Contains(err.Error(), "cannot be renewed: its CA expires") {
 		t.Errorf("at the end of the CA: %v", err)
 	}
