@@ -422,11 +422,16 @@ func (n *Node) open() (_ *parts, err error) {
 		if err == nil {
 			return
 		}
+		close(p.publicGate.failed)
+		close(p.agentGate.failed)
 		_ = p.closePorts()
 		if p.history != nil {
 			_ = p.history.Close()
 		}
 	}()
+	if err := n.loadSinks(); err != nil {
+		return nil, err
+	}
 	if p.history, err = n.history(); err != nil {
 		return nil, err
 	}

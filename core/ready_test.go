@@ -7,6 +7,7 @@ import (
 
 	"signalbox/core"
 	"signalbox/raftstore"
+	"signalbox/sinks"
 )
 
 func (c *cluster) probe(m *member, path string, status int, text string) {
@@ -16,6 +17,17 @@ func (c *cluster) probe(m *member, path string, status int, text string) {
 		code, body := answerOf(c.t, client, "http://"+m.cfg.Listen+path)
 		return code == status && strings.Contains(body, text)
 	})
+}
+
+type slowToLoad struct {
+	sinks.Sink
+	loading chan struct{}
+}
+
+func (s slowToLoad) Load() error {
+	s.loading <- struct{}{}
+	<-s.loading
+	return nil
 }
 
 func TestProbesAreAnsweredWhileDataLoads(t *testing.T) {
@@ -29,7 +41,13 @@ func TestProbesAreAnsweredWhileDataLoads(t *testing.T) {
 			return s
 		})
 	}
+	c.withSinks = func(m *member) []sinks.Sink {
+		return []sinks.Sink{slowToLoad{&memorySink{scope: sinks.EveryNode, own: true, place: m.place}, loading}}
+	}
 	c.launch(m)
+	<-loading
+	c.probe(m, "/healthz", http.StatusOK, "ok")
+	loading <- struct{}{}
 	<-loading
 	defer close(loading)
 	c.probe(m, "/healthz", http.StatusOK, "ok")

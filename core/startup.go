@@ -1,27 +1,23 @@
 package core
 
 import (
-	"encoding/json"
 	"io"
 	"net/http"
-	"time"
-
-	"signalbox/core/api"
-	"signalbox/engine/errcode"
 )
 
-const (
-	startupWait = 5 * time.Second // a request waits this long for a node that loads its data
-	loadingData = "this node is loading its data: try again in a moment, or ask another node"
-)
+const loadingData = "this node is loading its data: try again in a moment, or ask another node"
 
-// startupGate answers probes while a node loads its data, and passes every request on once it is open.
+// startupGate answers probes while a node loads its data. Other requests wait until it opens, so a script may call the
+// API as soon as /healthz answers.
 type startupGate struct {
 	opened chan struct{}
-	next   http.Handler // set before opened is closed
+	failed chan struct{} // closed instead if the node does not start
+	next   http.Handler  // set before opened is closed
 }
 
-func newStartupGate() *startupGate { return &startupGate{opened: make(chan struct{})} }
+func newStartupGate() *startupGate {
+	return &startupGate{opened: make(chan struct{}), failed: make(chan struct{})}
+}
 
 func (g *startupGate) open(next http.Handler) {
 	g.next = next
@@ -50,10 +46,26 @@ func (g *startupGate) await(w http.ResponseWriter, r *http.Request) {
 	select {
 	case <-g.opened:
 		g.next.ServeHTTP(w, r)
-	case <-time.After(startupWait):
-		w.Header().Set("Retry-After", "1")
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(http.StatusServiceUnavailable)
-		_ = json.NewEncoder(w).Encode(api.Failure{Error: loadingData, Code: errcode.Unavailable})
+		return
+	case <-g.failed:
+	case <-r.Context().Done():
 	}
+	panic(http.ErrAbortHandler)
+}
+
+// loadSinks finishes opening the sinks that have left slow work until probes are answered.
+func (n *Node) loadSinks() error {
+	select {
+	case <-n.started: // after a restart in place, delivery retries what fails
+		return nil
+	default:
+	}
+	for _, s := range n.opts.Sinks {
+		if l, ok := s.(interface{ Load() error }); ok {
+			if err := l.Load(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

@@ -218,7 +218,7 @@ func openSinks(cfg Config) (out []sinks.Sink, err error) {
 func openSQLite(cfg Config) (sinks.Sink, error) {
 	o := cfg.SQLite.Options
 	o.Path = cmp.Or(o.Path, filepath.Join(cfg.Core.DataDir, "results.db"))
-	return sqlite.Open(o)
+	return sqlite.OpenUnloaded(o)
 }
 
 func openPostgres(cfg postgresConfig) (sinks.Sink, error) {

@@ -96,6 +96,18 @@ type Sink struct {
 
 // Open opens or creates the database.
 func Open(o Options) (*Sink, error) {
+	s, err := OpenUnloaded(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Load(); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// OpenUnloaded is Open without Load, which a node calls once it answers probes.
+func OpenUnloaded(o Options) (*Sink, error) {
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
@@ -110,10 +122,17 @@ func Open(o Options) (*Sink, error) {
 	if err := s.open(); err != nil {
 		return nil, errors.Join(err, s.db.Close())
 	}
-	if err := s.ready(); err != nil && !errors.Is(err, sinks.ErrRenewed) {
-		return nil, errors.Join(err, s.db.Close())
-	}
 	return s, nil
+}
+
+// Load reads the state of the database. After a crash it may check the whole file, which can take many minutes.
+func (s *Sink) Load() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.ready(); !errors.Is(err, sinks.ErrRenewed) {
+		return err
+	}
+	return nil
 }
 
 // connect returns a handle with everything that durability needs: write-ahead log, and a sync at each commit. The file is
