@@ -12,23 +12,32 @@ import (
 	"signalbox/core/members"
 	"signalbox/core/rescue"
 	"signalbox/raftstore/atomicfile"
+	"signalbox/sinks"
 )
 
 // incompleteFile, in the folder of the log, exists from a node's empty start until it first has all data of its peers.
 // So a restart in the middle of the copy does not make the node ready, and a later repair does not make it unready.
 const incompleteFile = "incomplete"
 
-// markIncomplete must run before the node joins a cluster or creates its history folder.
+// markIncomplete must run before the node joins a cluster, or loads its history and results. These two may be on
+// volumes of their own.
 func (n *Node) markIncomplete(p *parts, id members.Identity) error {
 	path := filepath.Join(n.logDir(), incompleteFile)
-	lostHistory := n.cfg.History.Keep > 0 && isMissing(filepath.Join(n.cfg.DataDir, rescue.HistoryDir))
-	if id.Cluster == "" || lostHistory {
+	lostHistory := n.cfg.History.Keep > 0 && isEmptyVolume(filepath.Join(n.cfg.DataDir, rescue.HistoryDir))
+	results, hasFile := n.copiedSink().(sinks.Snapshotter)
+	lostResults := hasFile && fileSize(results.Path()) == 0
+	if id.Cluster == "" || lostHistory || lostResults {
 		if err := atomicfile.Write(path, nil, 0o600); err != nil {
 			return fmt.Errorf("core: data_dir: %w", err)
 		}
 	}
 	p.incomplete.Store(!isMissing(path))
 	return nil
+}
+
+func isEmptyVolume(dir string) bool {
+	entries, _ := os.ReadDir(dir) // it may be missing; opening the history reports other errors
+	return len(entries) == 0 || len(entries) == 1 && entries[0].Name() == "lost+found"
 }
 
 func isMissing(path string) bool {

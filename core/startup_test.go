@@ -1,11 +1,18 @@
 package core
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"signalbox/core/members"
+	"signalbox/sinks"
+	"signalbox/sinks/sqlite"
 )
 
 func TestRequestsWaitForANodeThatLoads(t *testing.T) {
@@ -17,4 +24,24 @@ func TestRequestsWaitForANodeThatLoads(t *testing.T) {
 			t.Errorf("the request did not reach the API: %d %s", answer.Code, answer.Body)
 		}
 	})
+}
+
+func TestOneEmptiedVolumeMakesANodeIncomplete(t *testing.T) {
+	for _, lost := range []string{"nothing", "history/manifest", "results.db"} {
+		dir := t.TempDir()
+		in := func(name string) string { return filepath.Join(dir, name) }
+		err := errors.Join(os.Mkdir(in("raft"), 0o700), os.MkdirAll(in("history/lost+found"), 0o700),
+			os.WriteFile(in("history/manifest"), []byte("x"), 0o600), os.WriteFile(in("results.db"), []byte("x"), 0o600),
+			os.RemoveAll(in(lost)))
+		results, openErr := sqlite.OpenUnloaded(sqlite.Options{Path: in("results.db")})
+		if err := errors.Join(err, openErr); err != nil {
+			t.Fatal(err)
+		}
+		n := Node{cfg: Config{DataDir: dir, History: History{Keep: time.Hour}}, opts: Options{Sinks: []sinks.Sink{results}}}
+		var p parts
+		err = errors.Join(n.markIncomplete(&p, members.Identity{Cluster: "c"}), results.Close())
+		if err != nil || p.incomplete.Load() != (lost != "nothing") {
+			t.Errorf("lost %s: incomplete is %t, %v", lost, p.incomplete.Load(), err)
+		}
+	}
 }
