@@ -128,4 +128,7 @@ func TestLongWindowsNeedACoreThatKnowsHolds(t *testing.T) {
 	if !strings.Contains(older, "windows of long") || current != "" {
 		t.Errorf("%q and %q", older, current)
 	}
+	if held := r.coreProblem(&link{reductions: true, level: 5}); held != older {
+		t.Errorf("during an upgrade: %q", held)
+	}
 }

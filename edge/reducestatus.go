@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"signalbox/edge/wire"
+	"signalbox/engine"
 )
 
 // ReduceStatus is how the SQL of the setting reduce is doing. Status counts its rows as readings, and not its samples.
@@ -80,13 +81,13 @@ const maxUntoldHold = 30 * time.Second
 
 // coreProblem reports a core that takes the windows of a table for lag.
 func (r *reducer) coreProblem(l *link) string {
-	if l == nil || l.reductions {
+	if l == nil || l.reductions && (l.level == 0 || engine.FeatureReduce.At(l.level)) {
 		return ""
 	}
 	for _, h := range r.view.Holds {
 		if h.Micros > maxUntoldHold.Microseconds() {
 			return fmt.Sprintf("reduce: this core takes the windows of %s for lag, so rules with absent_for may not "+
-				"fire, and those with for fire early: upgrade it", h.Stream)
+				"fire, and those with for fire early: finish its upgrade", h.Stream)
 		}
 	}
 	return ""

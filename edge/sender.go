@@ -98,6 +98,7 @@ func (s *sender) linkMessage(from *link, m wire.Message) {
 		s.on.chunk(m)
 		return
 	case *wire.Level:
+		from.level = m.Level
 		s.on.level(m.Level)
 		return
 	case *wire.SlowDown:

@@ -85,6 +85,7 @@ type link struct {
 	trustReported bool
 	reductions    bool            // see wire.AcceptsReduction
 	reduction     *wire.Reduction // the last one sent
+	level         int             // the cluster's feature level; 0 = not told
 }
 
 var errRedirect = errors.New("redirected")

@@ -89,13 +89,16 @@ func (x *session) manage() {
 			done(fsm.Result{}, err)
 		}
 	}
-	if !report.Managed || !x.caughtUp() {
+	if !report.Managed && x.reduction == nil || !x.caughtUp() {
 		return
 	}
 	level := x.server.Machine.Level()
 	if x.asksLevel && level != x.level {
 		x.level = level
 		x.push(&wire.Level{Level: level})
+	}
+	if !report.Managed {
+		return
 	}
 	desired := x.server.Machine.Desired()
 	for part, b := range desired.For(x.agent) {
