@@ -61,6 +61,7 @@ type reducer struct {
 	estimated uint64    // of view, that the clock has counted
 	droppedAt time.Time // when samples were last dropped
 	misses    missRun
+	unseen    reducesql.Unseen // of program
 }
 
 func reduceDir(dataDir string) string { return filepath.Join(dataDir, "spool", "reduce") }
@@ -236,6 +237,7 @@ func (r *reducer) advance() {
 	}
 	if r.next != nil && r.intake.group == nil {
 		r.program, r.next = r.next, nil
+		r.unseen = r.program.ColumnsRead()
 		r.append(&reduce.Entry{Setting: &r.program.Setting}, nil)
 	}
 	if r.tickDue && r.intake.canTake() {

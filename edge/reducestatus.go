@@ -70,7 +70,7 @@ func (r *reducer) describe(report *wire.Report, l *link) {
 	if config := &report.Rollouts[wire.PartConfig]; config.Error == "" {
 		config.Error = cmp.Or(r.status().Problem, r.misses.problem(time.Now()))
 	}
-	report.Problem = cmp.Or(report.Problem, r.coreProblem(l))
+	report.Problem = cmp.Or(report.Problem, r.coreProblem(l), r.unseen.Problem())
 	if r.view.Failed > 0 && report.DecodeError == "" {
 		report.DecodeError = "reduce: " + r.view.Failure
 	}

@@ -85,6 +85,7 @@ func (in *intake) divide(g *group, e *reduce.Entry) (withheld *wire.Batch) {
 		if encoded != nil {
 			e.Frames = append(e.Frames, encoded...)
 			e.Samples += b.Len
+			in.reducer.unseen.Note(b)
 			note.Origins = append(note.Origins, own...)
 		}
 		if encoded != nil && in.reducer.program.Withholds(b.Schema.Name) {

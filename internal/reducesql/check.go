@@ -12,7 +12,6 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/plan"
 )
 
 // FitsMappings returns an error if the SQL would get no samples from an agent's mappings, would refuse them, or reads
@@ -219,17 +218,9 @@ func mappedColumns(mappings []decode.Mapping) (names []string) {
 
 // missingColumn names one that a table reads from one of some streams, and that is not known.
 func (p *Program) missingColumn(streams, known []string) string {
-	for _, r := range p.catalog.Relations {
-		if r.Kind != ddl.KindStreaming {
-			continue
-		}
-		for scan := range plan.Scans(r.Query.Root) {
-			for _, c := range scan.Columns {
-				name := scan.Table + "." + scan.Out.Fields[c].Name
-				if c != scan.Out.Time && Contains(streams, scan.Table) && !Contains(known, name) {
-					return name
-				}
-			}
+	for _, c := range p.ColumnsRead() {
+		if name := c.stream + "." + c.name; Contains(streams, c.stream) && !Contains(known, name) {
+			return name
 		}
 	}
 	return ""
