@@ -33,7 +33,8 @@ const depotDocuments = `
 groups:
   - name: capacity
     rules:
-      - {alert: Full, from: bus, by: [bus], expr: passengers >= 1}
+      - {alert: Full, from: bus b, by: [b.bus], expr: passengers >= 1}
+      - {alert: Relabeled_zzsecret, from: bus, by: [bus], expr: passengers >= 1, labels: {bus: n1}}
       - {alert: Any_zzsecret, from: bus, expr: passengers >= 1, labels: {bus: n1}}
   - {name: zzsecret, rules: [{alert: Full, from: bus, by: [bus], expr: passengers >= 1}]}
 scopes:

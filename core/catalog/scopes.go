@@ -66,8 +66,8 @@ func missingIn(c *ddl.Catalog, s *ddl.Scope) (problems []string) {
 			say("there is no rule group %s", group)
 		}
 		for _, r := range rules {
-			if !slices.Contains(r.By, s.Alerts[group]) {
-				say("the alerts of %s are hidden, because its by lacks %s", r.ID(), s.Alerts[group])
+			if err := s.CheckRule(r); err != nil {
+				say("the alerts of %s are hidden, because %v", r.ID(), err)
 			}
 		}
 	}

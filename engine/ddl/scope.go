@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/yamlfile"
 )
@@ -69,6 +70,18 @@ func (s *Scope) KeyOf(r *Relation) int {
 
 // HasWhole reports whether a relation is in Whole.
 func (s *Scope) HasWhole(r *Relation) bool { return named(s.Whole, r.Name) }
+
+// CheckRule says why the alerts of a rule in a listed group do not show their key; nil = they do.
+func (s *Scope) CheckRule(r *Rule) error {
+	label := s.Alerts[r.Group]
+	if !slices.ContainsFunc(r.By, func(by string) bool { return alert.LabelName(by) == label }) {
+		return fmt.Errorf("its by lacks %s", label)
+	}
+	if slices.ContainsFunc(r.Labels, func(l alert.Label) bool { return l.Name == label }) {
+		return fmt.Errorf("its labels overwrite %s (rename or remove that label)", label)
+	}
+	return nil
+}
 
 func keyOrdinal(s *column.Schema, name string) int {
 	i := Ordinal(s, name)

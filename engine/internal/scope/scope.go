@@ -41,6 +41,19 @@ type declared struct {
 	table   *ddl.Relation // of the members; nil = it or one of its columns is missing
 	members *column.Batch
 	by, key int
+	unkeyed func() map[ruleName]bool // rules of listed groups whose alerts do not show their key
+}
+
+type ruleName struct{ group, rule string }
+
+func unkeyedRules(s *ddl.Scope, rules []*ddl.Rule) map[ruleName]bool {
+	unkeyed := map[ruleName]bool{}
+	for _, r := range rules {
+		if s.Alerts[r.Group] != "" && s.CheckRule(r) != nil {
+			unkeyed[ruleName{r.Group, r.Name}] = true
+		}
+	}
+	return unkeyed
 }
 
 type choice struct {
@@ -54,6 +67,7 @@ func Resolve(r Restriction, catalog *ddl.Catalog, scopes []*ddl.Scope) (*Access,
 	a := &Access{catalog: catalog}
 	for _, s := range scopes {
 		d := &declared{Scope: s}
+		d.unkeyed = sync.OnceValue(func() map[ruleName]bool { return unkeyedRules(s, catalog.Rules) })
 		if d.table, d.by, d.key = s.MembersIn(catalog); d.table != nil {
 			d.members = d.table.Rows.Frozen()
 		}
@@ -151,7 +165,7 @@ func (a *Access) Unfiltered(table string) string {
 
 // UnfilteredRule names the filters that do not narrow the alerts of a rule. a may be nil.
 func (a *Access) UnfilteredRule(group, rule string) string {
-	return a.filtersWithout(func(c *choice) bool { return a.labelOf(c, group, rule) != "" })
+	return a.filtersWithout(func(c *choice) bool { return c.labelOf(group, rule) != "" })
 }
 
 func (a *Access) filtersWithout(covers func(*choice) bool) string {
@@ -165,12 +179,10 @@ func (a *Access) filtersWithout(covers func(*choice) bool) string {
 }
 
 // labelOf returns the label with the key; "" = the rule has no alert per key. A dropped rule is judged by its labels.
-func (a *Access) labelOf(c *choice, group, rule string) string {
-	label := c.Alerts[group]
-	for _, r := range a.catalog.Rules {
-		if label != "" && r.Group == group && r.Name == rule && !slices.Contains(r.By, label) {
-			return ""
-		}
+func (d *declared) labelOf(group, rule string) string {
+	label := d.Alerts[group]
+	if label == "" || d.unkeyed()[ruleName{group, rule}] {
+		return ""
 	}
 	return label
 }
@@ -178,7 +190,7 @@ func (a *Access) labelOf(c *choice, group, rule string) string {
 // SeesAlert reports whether an alert passes. label returns "" for a label that it lacks. a may be nil.
 func (a *Access) SeesAlert(group, rule string, label func(name string) string) bool {
 	return a == nil || !slices.ContainsFunc(a.choices, func(c *choice) bool {
-		if name := a.labelOf(c, group, rule); name != "" {
+		if name := c.labelOf(group, rule); name != "" {
 			return !c.keys().strings[label(name)]
 		}
 		return c == a.grant
