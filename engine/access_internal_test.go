@@ -85,6 +85,13 @@ func TestErrorsOfStorageQuoteNothingToAScope(t *testing.T) {
 	}
 }
 
+func TestANameThatOnlyFoldsToATableIsNotFound(t *testing.T) {
+	_, err := queryIn(withDepots(t, 10, 1), north, "SELECT * FROM `w$hiſtory`")
+	if err == nil || !strings.Contains(err.Error(), "TABLE_OR_VIEW_NOT_FOUND") {
+		t.Error(err)
+	}
+}
+
 // BenchmarkScope pairs a scoped query with the same one over a list of the depot's 200 buses.
 func BenchmarkScope(b *testing.B) {
 	var keys []string

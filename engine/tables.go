@@ -137,12 +137,13 @@ func (c readable) lookUp(name string) *table {
 	if base, _, beside := strings.Cut(name, "$"); beside && c.cat.find(base) != nil {
 		list = append(c.tablesOf(c.cat.find(base)), list...)
 	}
-	i := slices.IndexFunc(list, func(t table) bool { return strings.EqualFold(t.name, name) })
+	lower := strings.ToLower(name) // a View finds rows and filters by it; EqualFold would accept more spellings
+	i := slices.IndexFunc(list, func(t table) bool { return strings.ToLower(t.name) == lower })
 	if i < 0 {
 		return nil
 	}
 	s := *list[i].schema
-	s.Name, list[i].schema = strings.ToLower(name), &s
+	s.Name, list[i].schema = lower, &s
 	return &list[i]
 }
 
