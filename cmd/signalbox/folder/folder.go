@@ -92,11 +92,14 @@ var (
 	settings = []string{"mappings", "mqtt", "core", "data_dir", "listen", "node_id", "peers", "linger", "managed", "payload"} // of signalbox-edge, signalbox-core and signalbox-sim
 )
 
+// inBlock matches YAML up to the next top-level key.
+const inBlock = `(?:.*\n+[ \t\r#-])*.*`
+
 // looksLike finds keys in a file that is no YAML, or in which alone the first one is misspelt.
 var (
 	looksApplied = regexp.MustCompile(`(?m)^(groups|receivers|page|agent_configs|[ \t]*-[ \t{]*alert)[ \t]*:`)
-	// Files of other programs have scopes too, but not with members.
-	looksScoped = regexp.MustCompile(`(?ms)^scopes?[ \t]*:.*\b(members|whole)[ \t]*:`)
+	// Files of other programs have scopes too, and even members, but no table of them.
+	looksScoped = regexp.MustCompile(`(?m)^scopes?[ \t]*:` + inBlock + `\bmembers?[ \t]*:` + inBlock + `\btable[ \t]*:`)
 	looksTested = regexp.MustCompile(`(?m)^tests[ \t]*:`)
 )
 
@@ -111,6 +114,8 @@ func (f *Found) yaml(path string) {
 	case err != nil, has(docs, applied, 1), looksApplied.MatchString(text), looksScoped.MatchString(text):
 		f.Files = append(f.Files, found)
 	case filepath.Base(path) == "core.yaml": // perhaps with one setting alone
+	case has(docs, []string{"scopes"}, 0):
+		f.leave(path, "none of its scopes has members, as in members: {table: vehicles, by: depot, key: bus_id}")
 	case !has(docs, settings, 0) && len(docs) > 0:
 		f.leave(path, "it has none of the keys groups, receivers, page, agent_configs, scopes and tests")
 	}
