@@ -22,6 +22,7 @@ export function problems(s) {
   for (const n of s.nodes) {
     if (n.reachable === false) say('bad', 'Node ', n.id, ' is unreachable from ', s.node, '.');
     else if (!n.ready) say('warn', 'Node ', n.id, ' is not ready: ', n.problem);
+    else if (n.problem) say('warn', 'Node ', n.id, ' lacks data: ', n.problem);
     if (n.disk && n.disk.free < LOW * n.disk.size) say('warn', 'The disk of node ', n.id, ' has only ', bytes(n.disk.free), ' left.');
     if (n.disk?.full && new Date(n.disk.full) - Date.now() < SOON) say('warn', 'The disk of node ', n.id, ' will be full at ', time(n.disk.full), '.');
     if (n.certificate_ends && new Date(n.certificate_ends) - Date.now() < SOON) say('warn', 'The certificate of node ', n.id, ' expires at ', time(n.certificate_ends), '.');
