@@ -68,6 +68,9 @@ func (w *worker) deferBacklog(ctx context.Context, ob *outbox.Outbox) error {
 	backlog.Spans = slices.DeleteFunc(backlog.Spans, func(s outbox.Span) bool {
 		return w.skips(s.Table) || w.ahead[s.Table] >= split || !w.d.stores(s.Table)
 	})
+	if w.wouldRestartResending(ob) {
+		backlog.Spans = nil
+	}
 	backlog, l.deferred = splitBacklog(ob, backlog, w.sink, w.d.opts.Sinks)
 	if len(backlog.Spans) > 0 {
 		if err := w.submit(ctx, fsm.GapStep{Defer: backlog}); err != nil {
@@ -77,6 +80,14 @@ func (w *worker) deferBacklog(ctx context.Context, ob *outbox.Outbox) error {
 	w.stopResending()
 	w.live = l
 	return nil
+}
+
+// wouldRestartResending reports that the outbox has the whole backlog, and that an older gap is partly filled. A span
+// that grows may have to start over, so on a flaky link that gap would never close if each backlog joined it.
+func (w *worker) wouldRestartResending(ob *outbox.Outbox) bool {
+	return slices.ContainsFunc(ob.Gaps(), func(g outbox.Gap) bool {
+		return g.Sink == w.cursor && g.Kind == outbox.Overflow && g.Resent > 0 && g.UpTo <= w.upTo()
+	})
 }
 
 // stores reports whether results.db is taking the rows of a table.
