@@ -257,7 +257,7 @@ func (w *worker) writePage(ctx context.Context, ob *outbox.Outbox) error {
 	}
 	progress := r.progress
 	progress.Rows = r.rowsSent
-	progress.Stamp = w.stamps.expected.Time
+	progress.Stamp = w.stamps.covering()
 	progress.Lost = r.gap.Kind != outbox.Requested && r.span.Table != sinks.Alerts && w.isIncomplete(ob, &r.page)
 	progress.Done = !r.more
 	progress.Next = r.next.Time

@@ -32,6 +32,14 @@ type stamping struct {
 	reported bool      // the log has the reason for the pause
 }
 
+// covering returns the least time of a stamp that proves all writes so far, or 0 if the database has never had one.
+func (s *stamping) covering() int64 {
+	if s.owed && s.expected.Time != 0 {
+		return s.expected.Time + 1
+	}
+	return s.expected.Time
+}
+
 // stampWrite follows a successful write. Its first failure has the write repeated, since the server may have lost it.
 func (w *worker) stampWrite(ctx context.Context, upTo uint64) error {
 	s := &w.stamps
