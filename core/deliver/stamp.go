@@ -135,7 +135,8 @@ func (w *worker) rewind(ctx context.Context, found sinks.Stamp) error {
 	if found.Time == 0 {
 		w.notice("the database was emptied or replaced; to fill it, run: signalbox sinks sync %s", w.sink.Name())
 	} else {
-		w.notice("the database has lost the writes since %s; see signalbox sinks", timeText(found.Time))
+		w.notice("the database has lost the writes since %s; see signalbox sinks. If some of its tables or nodes "+
+			"were copied earlier, also run: signalbox sinks sync %s", timeText(found.Time), w.sink.Name())
 	}
 	return nil
 }
