@@ -72,19 +72,24 @@ func forgetCommand() *cobra.Command {
 		}
 		printForgotten(a.out, done, r)
 		printRemains(a.out, done.Remains)
-		switch {
-		case done.Index != 0 && !done.Found && len(done.Databases) > 0:
-			text.Fprintf(a.out, "forgotten at log index %d: nothing matches %s in the core, but any rows that only %s "+
-				"still has are being deleted\n", done.Index, who, strings.Join(done.Databases, " or "))
-		case done.Index != 0:
-			fmt.Fprintf(a.out, "forgotten at log index %d\n", done.Index)
-		case done.Found, len(done.Databases) > 0:
-			fmt.Fprintln(a.out, "nothing was changed (dry run)")
-		default:
-			text.Fprintf(a.out, "nothing matches %s: nothing was changed\n", who)
-		}
+		printForgetOutcome(a.out, done, who)
 		return nil
 	})
+}
+
+// printForgetOutcome begins with "nothing matches" whenever the core lacks the key, which may be a typo.
+func printForgetOutcome(w io.Writer, f *catalog.Forgotten, who string) {
+	switch {
+	case f.Index != 0 && (f.Found || len(f.Databases) == 0):
+		fmt.Fprintf(w, "forgotten at log index %d\n", f.Index)
+	case f.Found:
+		fmt.Fprintln(w, "nothing was changed (dry run)")
+	case f.Index != 0:
+		text.Fprintf(w, "nothing matches %s: check the spelling. Any rows that only %s still has are being deleted "+
+			"(log index %d)\n", who, strings.Join(f.Databases, " or "), f.Index)
+	default:
+		text.Fprintf(w, "nothing matches %s: nothing was changed\n", who)
+	}
 }
 
 // confirmForget shows the plan of a range first, because that may include live readings.
@@ -128,7 +133,7 @@ func printForgotten(w io.Writer, f *catalog.Forgotten, r api.ForgetRequest) {
 		text.Fprintf(t, "- %s\t%s\n", table, output.Count(f.Rows[table], "row"))
 	}
 	for _, sink := range f.Databases {
-		text.Fprintf(t, "- sink %s\talso the rows that only this database still has\n", sink)
+		text.Fprintf(t, "- sink %s\tany rows that only this database still has (not counted)\n", sink)
 	}
 	for _, table := range f.Recomputed {
 		text.Fprintf(t, "~ %s\trecomputed without %s\n", table, what)
