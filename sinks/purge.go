@@ -35,3 +35,9 @@ type Purger interface {
 	// Purge runs beside Write, once the sink has all output up to UpTo. It may be repeated.
 	Purge(context.Context, Purge) error
 }
+
+// LimitedPurger is a Purger that cannot always find every row of a device.
+type LimitedPurger interface {
+	// PurgeMayMiss describes those rows, for the list of places where forgotten data may stay.
+	PurgeMayMiss() string
+}

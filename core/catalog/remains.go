@@ -25,6 +25,9 @@ func (c *Catalog) remains(device engine.Selector, ranged bool) (out []Place, err
 		db, ok := s.(sinks.LeftoverLister)
 		if !ok {
 			out = append(out, Place{"sink " + s.Name(), remainsIn(s, ranged)})
+			if limited, ok := s.(sinks.LimitedPurger); ok && !ranged {
+				out[len(out)-1].What += "; " + limited.PurgeMayMiss()
+			}
 			continue
 		}
 		tables, err := db.Leftovers(sinks.Tables(relations), erased)

@@ -22,14 +22,20 @@ import (
 
 const (
 	recentBuckets = 400 // before the command; they are addressed first
-	// If the others cannot be listed, all from 1970 to lastEventTime are addressed, provided that they are at most
-	// maxBuckets. That covers whatever a clock of 32 bits shows.
-	lastEventTime = int64(1<<32) * 1_000_000
-	maxBuckets    = 1 << 21
+	// If the others cannot be listed, all between these times are addressed, provided that those since 1970 are at most
+	// maxBuckets. That covers whatever a clock of 32 bits shows, signed or not, and the zero of NTP and of spreadsheets.
+	firstEventTime = int64(-2_209_248_000) * 1_000_000 // 1899-12-29
+	lastEventTime  = int64(1<<32) * 1_000_000
+	maxBuckets     = 1 << 21
 
 	bucketsPerQuery = 20 // guardrails commonly allow that many partitions in one query
 	bucketQueries   = 8  // at a time
 )
+
+// PurgeMayMiss implements sinks.LimitedPurger.
+func (s *Sink) PurgeMayMiss() string {
+	return "older rows dated before 1900 or after 2105, if their table has many expired rows"
+}
 
 // bindKey returns the value that a key column of a CQL type has for a device, or nil if that is not certain.
 func bindKey(k keyValue) any {
@@ -76,7 +82,7 @@ type purgeProgress struct {
 	begun    bool  // the recent buckets are done
 	unlisted bool  // listing has met too many tombstones
 	token    int64 // the partitions before it are done
-	bucket   int64 // so are the buckets from 1970 to this one, by their number
+	bucket   int64 // so are the buckets before this one, by their number
 }
 
 func (t *tablePurge) run(ctx context.Context, at *purgeProgress) error {
@@ -106,7 +112,7 @@ func (t *tablePurge) run(ctx context.Context, at *purgeProgress) error {
 			return err
 		}
 		at.unlisted = true
-		at.bucket = -1 // midnight of 1970 in an eastern zone
+		at.bucket = firstEventTime/size - 1
 	}
 	const step = 4 * bucketQueries * bucketsPerQuery
 	for ; at.bucket <= lastEventTime/size; at.bucket += step {
