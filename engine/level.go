@@ -189,6 +189,9 @@ func (e *Engine) Raise(level int) {
 			panic(fmt.Sprintf("engine: feature level 3: %v", err))
 		}
 	}
+	if begins(FeatureDeviceWatermarks) && begins(FeatureNewestRow) {
+		e.alerts.Set().AdoptLastReadings()
+	}
 	if begins(FeatureRevisedReaders) {
 		e.adoptRevisedReaders(FeatureDeviceWatermarks.At(was))
 	}

@@ -88,6 +88,14 @@ func (o *observer) awaitUpload(before *verdict, x *reading) patience {
 	return patience{due: o.due() + uploadPause, upload: true, age: age}
 }
 
+// AdoptLastReadings lets the last reading of each key count as the one that decided. State from before
+// Features.Frontiers does not say which did, so any older reading would.
+func (s *Set) AdoptLastReadings() {
+	for _, r := range s.rules {
+		r.updateAll(func(k *key) bool { return k.Last() > 0 }, func(a instance) { a.decided = a.Last() })
+	}
+}
+
 // Watch says that an agent is connected. The first time counts.
 func (s *Set) Watch(agent string, now int64) {
 	if _, known := s.watched[agent]; !known && s.env.Features().NewestRow {
