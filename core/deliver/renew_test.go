@@ -19,6 +19,14 @@ type renewable struct {
 	ownPlace
 	damaged bool
 	missing string
+	hasGap  bool
+}
+
+func (s *renewable) CompleteFrom(sinks.Table) (int64, error) { return 0, nil }
+
+func (s *renewable) NoteGap() error {
+	s.hasGap = true
+	return nil
 }
 
 func (s *renewable) Renew(why string) error {
@@ -86,6 +94,9 @@ func TestADatabaseThatBeganAnewIsFilled(t *testing.T) {
 				st := d.Status()[0]
 				if s.upTo != 10 || !strings.Contains(st.Missing, c.missing) || (st.Missing == "") != (c.missing == "") {
 					t.Errorf("it is at %d and lacks %q, want 10 and %q", s.upTo, st.Missing, c.missing)
+				}
+				if s.hasGap != c.alone {
+					t.Errorf("it was told of a gap: %v", s.hasGap)
 				}
 				if said := log.String(); !strings.Contains(said, "another log") && !strings.Contains(said, "damaged") || !c.alone && !strings.Contains(said, "nothing is missing") {
 					t.Errorf("the log says %q", said)

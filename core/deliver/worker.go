@@ -420,6 +420,11 @@ func (w *worker) refill(ctx context.Context, ob *outbox.Outbox) error {
 			}
 		}
 	}
+	if db, ok := w.sink.(sinks.Auditor); ok {
+		if err := db.NoteGap(); err != nil {
+			return err
+		}
+	}
 	w.lost = ob.Stats().Trimmed
 	gap := fmt.Sprintf("it has no results of the log entries %d to %d: the outbox was full, or did not have them any more", w.upTo()+1, w.lost)
 	w.stopResending() // the changes that it has missed are not observed

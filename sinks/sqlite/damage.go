@@ -150,6 +150,9 @@ func (s *Sink) load() error {
 		st.missing = s.missing
 		_, err = s.db.Exec(`INSERT INTO _signalbox_missing (what) VALUES (?)`, s.missing)
 	}
+	if err == nil {
+		err = s.beginCompleteness(st)
+	}
 	if err != nil {
 		return fmt.Errorf("sqlite: read %s: %w", s.opt.Path, err)
 	}

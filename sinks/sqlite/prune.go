@@ -119,6 +119,9 @@ func (a *aging) expire(tx *sql.Tx, before int64, room int) (more bool, err error
 	prefix := ""
 	if t := a.results; t != nil {
 		before -= t.period.Microseconds()
+		if err := noteIncomplete(tx, t.name, before); err != nil {
+			return false, err
+		}
 		if t.typeOf(t.time) == types[column.Struct] { // a window
 			prefix = `{"start":"`
 		}

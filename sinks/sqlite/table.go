@@ -69,7 +69,7 @@ func load(db *sql.DB) (*state, error) {
 	if err := enableShrinking(db); err != nil {
 		return nil, err
 	}
-	if _, err := db.Exec(layoutTable + partitionTables + lossTable + metaTables); err != nil {
+	if _, err := db.Exec(layoutTable + partitionTables + lossTable + completeTable + metaTables); err != nil {
 		return nil, err
 	}
 	if err := addEpisodes(db); err != nil {
@@ -265,6 +265,11 @@ func (s *Sink) follow(tx *sql.Tx, t *sinks.Table) (*table, error) {
 	}
 	next := have.edited(t.Edits)
 	missing, why := next.compare(want)
+	if why != "" || len(missing) > 0 || have.edit < want.edit {
+		if err := noteIncomplete(tx, want.name, s.afterAllReadings()); err != nil {
+			return nil, err
+		}
+	}
 	if why != "" {
 		if err := s.setAside(tx, have); err != nil {
 			return nil, err
