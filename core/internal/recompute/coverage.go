@@ -115,10 +115,15 @@ func (r *Runner) Oldest(name string) int64 {
 	return 0
 }
 
-// Complete implements Stored.
-func (s *storedRows) Complete() bool {
-	db, knows := s.Database().(sinks.Lacking)
-	return !knows || db.Missing() == ""
+// CompleteFrom implements Stored.
+func (r *Runner) CompleteFrom(name string) int64 {
+	table, ok := FindTable(r.State.Tables(), name)
+	if db, knows := r.Database().(sinks.Auditor); ok && knows {
+		if since, err := db.CompleteFrom(table); err == nil {
+			return since
+		}
+	}
+	return math.MaxInt64
 }
 
 var errEnough = errors.New("enough rows")
@@ -259,13 +264,19 @@ func (r *Runner) feedSource(ctx context.Context, run *replay.Replay, p *job.Pass
 		}
 		return run.Apply(ctx, &engine.Input{Time: timeOf(rows.Rows, s.Column, 0), Stored: &rows})
 	}
-	err := cmp.Or(r.AllStored(ctx), r.scanStored(ctx, ask, func(part engine.Changes) error {
+	if err := r.AllStored(ctx); err != nil {
+		return err
+	}
+	if p.FromStored && beginsBefore(wanted, table.Schema, r.CompleteFrom(s.Table)) { // since it was planned
+		return ddl.ErrOutdated
+	}
+	err := r.scanStored(ctx, ask, func(part engine.Changes) error {
 		pending.Append(part.Filter(wanted.Covers(part.Rows)))
 		if pending.Rows.Len == 0 || table.Schema.Fields[table.Schema.Ordinal(s.Column)].Type.Kind != column.Timestamp {
 			return nil // the database orders by nothing else
 		}
 		return give(timeOf(pending.Rows, s.Column, pending.Rows.Len-1))
-	}))
+	})
 	if err != nil || pending.Rows == nil {
 		return err
 	}

@@ -40,8 +40,8 @@ type Coverage struct {
 type Stored interface {
 	// Oldest is the time from which retention keeps the rows of a table; 0 = it keeps all.
 	Oldest(table string) int64
-	// Complete reports that no rows are known to be missing.
-	Complete() bool
+	// CompleteFrom is the time from which no row of a table is missing or lacks a column; 0 = none does.
+	CompleteFrom(table string) int64
 	// First returns the least value of Column in the stored rows that were written before a log entry (0 = any).
 	First(rows engine.Backfill, groups engine.Groups, before uint64) (value int64, found bool)
 }

@@ -20,7 +20,7 @@ const (
 type noRows struct{}
 
 func (noRows) Oldest(string) int64                                        { return 0 }
-func (noRows) Complete() bool                                             { return true }
+func (noRows) CompleteFrom(string) int64                                  { return 0 }
 func (noRows) First(engine.Backfill, engine.Groups, uint64) (int64, bool) { return 0, false }
 
 // atHour1000 returns tables whose windows can be revised for a day.

@@ -157,6 +157,9 @@ func (t *task) rewrite(ctx context.Context, j *job.Job, c *computed) error {
 	if replays && t.History == nil {
 		return errors.New("this node has no history (history.keep)")
 	}
+	if j.FromStored && c == nil { // this node may have other rows; the job plans the table again afterwards
+		return nil
+	}
 	if replays && c == nil {
 		c = &computed{views: []*history.View{t.History()}}
 		narrow(&j.Pass, catalog, c.views[0])
@@ -183,7 +186,7 @@ func narrow(p *job.Pass, catalog *engine.Plan, view *history.View) {
 	for i := range p.Sources {
 		stored[p.Sources[i].Table] = p.Sources[i].Oldest
 		now := catalog.Backfill(p.Sources[i].Table, catalog.Next.Names(), horizon(view, 0))
-		if now.Since > p.Sources[i].Since && !p.FromStored {
+		if now.Since > p.Sources[i].Since {
 			p.Sources = slices.Clone(p.Sources)
 			p.Sources[i].Backfill = now
 		}
@@ -191,7 +194,7 @@ func narrow(p *job.Pass, catalog *engine.Plan, view *history.View) {
 	for i := range p.Tables {
 		t := &p.Tables[i]
 		lacksRuns := t.Spared != nil && !hasAll(view, catalog, t.Table, p.Read.From)
-		if lacksRuns || p.FromStored { // the job plans it again afterwards
+		if lacksRuns { // the job plans it again afterwards
 			t.From = math.MaxInt64
 			continue
 		}

@@ -5,20 +5,30 @@ import (
 
 	"signalbox/core/internal/job"
 	"signalbox/engine"
+	"signalbox/engine/civil"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
 )
 
 // This file plans a table from the stored rows of the one table that it reads, after the job has corrected those.
 // Replaying that input for the whole fleet could need far more readings, or some that history no longer has.
 
+// expiryMargin (µs) keeps a job from relying on rows that retention deletes while it runs.
+const expiryMargin = civil.Hour
+
 // preferStored plans a table with another planner, or from stored rows where that is cheaper or gets further.
 func (p *planner) preferStored(t table, fromHistory func(table)) {
 	main := len(p.actions)
 	stored, possible := p.fromStored(t)
-	if _, column := p.groups(t); !possible || column != "" || p.Cause == job.Refresh {
+	_, group := p.groups(t)
+	// Stored rows do not tell which of them were late for the table, and a forget must not make those count.
+	cheaper := group == "" && (p.Cause == job.Repair || p.Cause == job.Import)
+	if !possible || !cheaper || stored.Uncovered != 0 {
 		fromHistory(t)
 		a := &p.actions[main]
 		incomplete := a.Refused() || a.Unfinished || a.Spared != nil && a.Uncovered > stored.Uncovered
-		if !possible || !incomplete {
+		asFar := cheaper && stored.Uncovered <= a.Uncovered
+		if !possible || !incomplete && !asFar {
 			return
 		}
 	}
@@ -34,7 +44,11 @@ func (p *planner) fromStored(t table) (a Action, possible bool) {
 	within.catalog = p.catalog.WithinPartitions()
 	t.Traits = within.catalog.Traits(t.name)
 	input := table{t.Input, within.catalog.Traits(t.Input)}
-	if !t.local() || !input.local() || !p.Stored.Complete() {
+	complete := p.Stored.CompleteFrom(t.Input)
+	if oldest := p.Stored.Oldest(t.Input); oldest != 0 {
+		complete = max(complete, oldest+expiryMargin)
+	}
+	if !t.local() || !input.local() || complete > p.Now {
 		return a, false
 	}
 	period := p.Range
@@ -47,12 +61,15 @@ func (p *planner) fromStored(t table) (a Action, possible bool) {
 	if !p.catalog.Traits(t.Input).Bounded {
 		period = p.withLaterRows(period, p.catalog.Partitions(t.Input))
 	}
-	rows, read := within.rows(t, p.storedHorizon(t, input), period)
-	source, _ := within.rows(input, from(0), read)
+	rows, read := within.rows(t, p.storedHorizon(t, max(complete, input.Applies)), period)
+	source, _ := within.rows(input, from(complete), read)
 	inState := read.End() > t.StateFrom
 	needsHistory := rows.Uncovered != 0 && (p.Cause == job.Forget || p.Cause == job.Import)
 	if rows.Skipped != "" || source.Skipped != "" || needsHistory || inState && !t.Graftable {
 		return a, false
+	}
+	if beginsBefore(source.Backfill, p.catalog.Next.Find(t.Input).Schema, p.Stored.CompleteFrom(t.Input)) {
+		return a, false // the time of the rows is earlier than that of their readings
 	}
 	a = *within.add(t, ReplaceRows, rows.Backfill)
 	a.Read = engine.Never()
@@ -66,9 +83,16 @@ func (p *planner) fromStored(t table) (a Action, possible bool) {
 	return a, true
 }
 
+// beginsBefore reports whether some rows of a table may have an earlier time than t; 0 = none can.
+func beginsBefore(rows engine.Backfill, schema *column.Schema, t int64) bool {
+	if schema.Fields[ddl.Ordinal(schema, rows.Column)].Type.Kind == column.Date {
+		t = (t + civil.Day - 1) / civil.Day
+	}
+	return t != 0 && rows.From < t
+}
+
 // storedHorizon says from when on the stored rows of the input may replace those of a table.
-func (p *planner) storedHorizon(t, input table) engine.Horizon {
-	start := max(p.Stored.Oldest(input.name), input.Applies)
+func (p *planner) storedHorizon(t table, start int64) engine.Horizon {
 	if p.Cause != job.Refresh {
 		start = max(start, t.Applies)
 	}

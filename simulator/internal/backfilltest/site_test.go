@@ -37,15 +37,15 @@ func newSiteAt(t *testing.T, level int, seed uint64, sql string) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { db.Close() })
 	first := newReplica(t, true)
 	s := &site{db: db, path: path, timeline: &timeline{t: t, rng: rand.New(rand.NewPCG(seed, 8)), clock: siteStart, level: level,
 		nodes: []*replica{first, newReplica(t, false)}, seqs: map[string]uint64{}}}
+	t.Cleanup(func() { s.db.Close() })
 	first.past = func(p engine.Past) error {
 		if err := s.deliver(t.Context(), 0); err != nil {
 			return err
 		}
-		return db.History(p)
+		return s.db.History(p)
 	}
 	first.machine(t)
 	s.Catalog = s.newCatalog("n0", s.submitter(-1))

@@ -1,0 +1,113 @@
+package backfilltest
+
+import (
+	"database/sql"
+	"fmt"
+	"testing"
+
+	"signalbox/core/fsm"
+	"signalbox/sinks/sqlite"
+)
+
+func copied(retention, columns string) string {
+	const table = "CREATE STREAMING TABLE x OPTIONS (retention '%s') AS SELECT time, bus%s FROM STREAM bus;"
+	return fmt.Sprintf(table, retention, columns)
+}
+
+var (
+	wholeCopy = copied("1 year", ", passengers")
+	overCopy  = revisable("y", "10 seconds", `SELECT window.start AS t, sum(passengers) AS p
+FROM STREAM x WATERMARK time DELAY OF INTERVAL 5 SECONDS GROUP BY window(time, '10 seconds')`)
+)
+
+func (s *site) execute(statements string) {
+	file, err := sql.Open("sqlite", s.path)
+	s.must(err)
+	_, err = file.Exec(statements)
+	s.must(err)
+	s.must(file.Close())
+}
+
+// tamper changes results.db while it is closed.
+func (s *site) tamper(statements string) {
+	s.must(s.deliver(s.t.Context(), 0))
+	s.must(s.db.Close())
+	s.execute(statements)
+	var err error
+	s.db, err = sqlite.Open(sqlite.Options{Path: s.path})
+	s.must(err)
+	s.Catalog = s.newCatalog("n0", s.submitter(-1))
+}
+
+func TestIncompleteStoredRowsRepairNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		sql  string
+		then func(s *fleet)
+	}{
+		"short retention":  {copied("1 minute", ", passengers") + overCopy, func(*fleet) {}},
+		"raised retention": {copied("1 minute", ", passengers") + overCopy, func(s *fleet) { s.edit(wholeCopy, "") }},
+		"added column": {copied("1 year", ""), func(s *fleet) {
+			s.edit(wholeCopy, "now")
+			s.edit(overCopy, "")
+		}},
+		"a file without a record": {wholeCopy + overCopy, func(s *fleet) {
+			s.tamper("DELETE FROM x; DROP TABLE _signalbox_complete")
+		}},
+		"a damaged chunk": {wholeCopy + overCopy, func(s *fleet) {
+			s.tamper(fmt.Sprintf(`DELETE FROM x WHERE time < '%s';
+INSERT INTO _signalbox_losses VALUES ('x', 0, %d, 1, 0)`, siteTime(44), siteStart+44_000_000))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, ref := newFleet(t, c.sql).drive(120), newFleet(t, wholeCopy+overCopy).drive(120)
+			s.must(s.deliver(t.Context(), 0))
+			c.then(s)
+			for _, x := range []*fleet{s, ref} {
+				x.send("depot0", trip("slow", "r", 10, 90))
+				x.drive(6).repair()
+				x.isSettled()
+			}
+			sameRows(t, "y", s.rows("y"), ref.rows("y"))
+		})
+	}
+}
+
+func TestStoredRowsThatGoMissingDuringARepair(t *testing.T) {
+	s, ref := newFleet(t, wholeCopy+overCopy), newFleet(t, wholeCopy+overCopy)
+	outage(s, ref, 80)
+	s.must(s.deliver(t.Context(), 0))
+	s.Catalog = s.newCatalog("n0", submitFunc(func(it fsm.Item) (fsm.Result, error) {
+		if planned := len(s.nodes[0].Jobs()) > 0; planned {
+			s.execute("DELETE FROM x")
+			s.must(s.db.NoteGap())
+		}
+		return s.add(it)[0], nil
+	}))
+	s.repair()
+	sameRows(t, "y", s.rows("y"), ref.rows("y"))
+}
+
+func TestARepairFromStoredRowsIsFinishedByAnotherNode(t *testing.T) {
+	for items, finished := 1, false; !finished; items++ {
+		s, ref := newFleet(t, wholeCopy+overCopy), newFleet(t, wholeCopy+overCopy)
+		outage(s, ref, 60)
+		_, err := s.newCatalog("n0", s.submitter(items)).Repair(t.Context())
+		finished = err == nil
+		s.takeOver()
+		_, err = s.Repair(t.Context()) // a job that had changed nothing has ended
+		s.must(err)
+		s.isSettled()
+		s.drive(20).equals(ref.drive(20).site)
+	}
+}
+
+func TestForgetLeavesLateRowsOutOfAReader(t *testing.T) {
+	s, ref := newFleet(t, wholeCopy+overCopy), newFleet(t, wholeCopy+overCopy)
+	s.edit(base, "")
+	s.drive(80).send("depot0", trip("slow", "r", 10, 30))
+	for _, x := range []*fleet{s, ref.drive(80)} {
+		_, err := x.Forget(t.Context(), "bus", map[string]string{"bus": "b0"})
+		x.must(err)
+	}
+	sameRows(t, "y", s.rows("y"), ref.rows("y"))
+}
