@@ -25,9 +25,10 @@ type probedOver struct {
 	keys    []int             // positions of Partitions.Keys in its PARTITION BY
 	byTime  bool              // it is ordered by the event time itself, and not by a window or a computed time
 	missing int64             // rows up to this time may be missing from the replay
-	starts  map[string]int64  // of the live partitions, see stream.Pipeline.PartitionStarts
 	ends    map[string]ending // of the partitions in the replay
 	spoiled map[string]int64  // the time of the last wrong row, by key
+
+	live map[string]stream.Extent // the partitions of the running table
 }
 
 type ending struct {
@@ -41,13 +42,13 @@ func (p *Plan) NewProbe(table string, partitions *Partitions, groups Groups) *Pr
 	defer p.e.mu.Unlock()
 	c, probe := p.next, &Probe{plan: p.WithinPartitions(), table: table, partitions: partitions}
 	for r, over := range c.endlessOvers(c.find(table)) {
-		o := &probedOver{byTime: c.ordersByTime(over, partitions.Stream), starts: map[string]int64{}}
+		o := &probedOver{byTime: c.ordersByTime(over, partitions.Stream), live: map[string]stream.Extent{}}
 		for _, key := range partitions.Keys {
 			o.keys = append(o.keys, c.copyIn(over.Input, over.Partition, key.InStream))
 		}
-		keys, starts := r.pipe.PartitionStarts(over, c.inGroups(groups))
-		for row, start := range starts {
-			o.starts[string(PartitionKey(nil, keys.Cols, row))] = start
+		keys, extents := r.pipe.PartitionExtents(over, c.inGroups(groups))
+		for row, extent := range extents {
+			o.live[string(PartitionKey(nil, keys.Cols, row))] = extent
 		}
 		probe.overs = append(probe.overs, o)
 	}
@@ -57,8 +58,8 @@ func (p *Plan) NewProbe(table string, partitions *Partitions, groups Groups) *Pr
 // AllOlder reports that there are live partitions, and that none is known to begin at or after an event time.
 func (p *Probe) AllOlder(t int64) (older bool) {
 	for _, o := range p.overs {
-		for _, start := range o.starts { // unordered: any one decides
-			if older = start < t; !older {
+		for _, extent := range o.live { // unordered: any one decides
+			if older = extent.First < t; !older {
 				return false
 			}
 		}
@@ -101,8 +102,8 @@ func (p *Probe) see(level int, l stream.Lookback) {
 			unreliable = max(unreliable, p.widen(o, last))
 		}
 	}
-	start, live := o.starts[partition]
-	whole := unreliable == o.missing && (!live || start > o.missing)
+	extent, live := o.live[partition]
+	whole := unreliable == o.missing && (!live || extent.First > o.missing)
 	isWrong := func(oldest int64) bool { return oldest <= unreliable && !whole }
 	if p.partitions.Expire { // the live state may be that of a later run
 		whole = false
@@ -130,6 +131,19 @@ func (p *Probe) Uncovered() (last map[string]int64, ongoing map[string]bool) {
 	return last, ongoing
 }
 
+// Vanished reports a live partition that began before the replay, and whose later readings are all gone. A graft starts
+// it again without the earlier ones.
+func (p *Probe) Vanished() bool {
+	for _, o := range p.overs {
+		for partition, extent := range o.live { // unordered: any one decides
+			if _, seen := o.ends[partition]; !seen && extent.First <= o.missing && extent.Last > o.missing {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Suffices reports that the rows from an event time on are right, and so is the next row of every live partition.
 func (p *Probe) Suffices(from int64) bool {
 	last, ongoing := p.Uncovered()
@@ -139,8 +153,8 @@ func (p *Probe) Suffices(from int64) bool {
 		}
 	}
 	for _, o := range p.overs {
-		for partition, start := range o.starts { // unordered: any one decides
-			if _, seen := o.ends[partition]; !seen && start != math.MaxInt64 {
+		for partition, extent := range o.live { // unordered: any one decides
+			if _, seen := o.ends[partition]; !seen && extent.First != math.MaxInt64 {
 				return false
 			}
 		}

@@ -138,6 +138,9 @@ func printForgotten(w io.Writer, f *catalog.Forgotten, r api.ForgetRequest) {
 	for _, table := range f.Recomputed {
 		text.Fprintf(t, "~ %s\trecomputed without %s\n", table, what)
 	}
+	for _, table := range f.Restarted {
+		text.Fprintf(t, "! %s\tits OVER starts again at the next reading: the earlier ones are older than history\n", table)
+	}
 	for _, kept := range f.Kept {
 		why := "history cannot recompute it"
 		if slices.Contains(f.Edited, kept.Table) {

@@ -47,6 +47,8 @@ type Forgotten struct {
 	Estimate *Estimate `json:"estimate,omitempty"`
 	// Databases are the sinks that are searched for older rows of the device, even if the core has none.
 	Databases []string `json:"databases,omitempty"`
+	// Restarted are the tables whose OVER takes the device's next reading for its first, since history has no earlier one.
+	Restarted []string `json:"restarted,omitempty"`
 }
 
 // Kept is a table whose rows still include a forgotten device, because history cannot recompute them.
@@ -211,9 +213,13 @@ func (c *Catalog) countByKey(ctx context.Context, out *Forgotten) error {
 func (f *Forgotten) note(actions []recompute.Action) {
 	f.Recomputed, f.Kept = []string{}, []Kept{}
 	f.Edited = nil
+	f.Restarted = nil
 	for _, a := range actions {
 		if a.Kind != recompute.Skip && !slices.Contains(f.Recomputed, a.Name()) {
 			f.Recomputed = append(f.Recomputed, a.Name())
+		}
+		if a.Restarts {
+			f.Restarted = append(f.Restarted, a.Name())
 		}
 		switch {
 		case a.Refused(), a.Unfinished:

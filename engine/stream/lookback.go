@@ -22,8 +22,11 @@ type Lookback struct {
 // WatchLookbacks reports the rows of each OVER whose partitions do not end with time. It is no part of the state.
 func (p *Pipeline) WatchLookbacks(watch func(Lookback)) { p.opt.watchLookbacks = watch }
 
-// PartitionStarts returns some partitions of an OVER, and the time of the first row of each; 0 = it is not known.
-func (p *Pipeline) PartitionStarts(over *plan.Analytic, test PartitionTest) (keys *column.Batch, starts []int64) {
+// Extent is the times of the first and the last row of a partition. First is 0 if it is not known.
+type Extent struct{ First, Last int64 }
+
+// PartitionExtents returns some partitions of an OVER, and the extent of each.
+func (p *Pipeline) PartitionExtents(over *plan.Analytic, test PartitionTest) (keys *column.Batch, extents []Extent) {
 	for _, o := range p.overOps() {
 		if o.node != over {
 			continue
@@ -35,10 +38,10 @@ func (p *Pipeline) PartitionStarts(over *plan.Analytic, test PartitionTest) (key
 			if o.parts[g].rows == 0 { // its first row is still waiting
 				start = math.MaxInt64
 			}
-			starts = append(starts, start)
+			extents = append(extents, Extent{start, o.parts[g].last})
 		}
 	}
-	return keys, starts
+	return keys, extents
 }
 
 // watchPeers is peers with a Lookback.

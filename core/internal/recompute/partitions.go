@@ -34,6 +34,7 @@ type Runs struct {
 	// Uncovered has the last reading of the others, by the engine.PartitionKey of Partitions.Keys.
 	Uncovered map[string]int64
 	Ongoing   map[string]bool // those of them whose state is wrong at the end, unless Partitions.TTL tells
+	Vanished  bool            // see engine.Probe.Vanished
 }
 
 // byPartitions plans a table whose rows build on earlier readings only within runs. It reports false for other tables,
@@ -137,6 +138,7 @@ func (p *planner) planRuns(t table, q RunQuery) {
 		a.Graft = period.Within(engine.Period{From: a.Uncovered})
 	}
 	a.GraftFrom = a.Read.From
+	a.Restarts = runs.Vanished && q.Remembers
 }
 
 // spare keeps an action off the rows that uncovered runs count in.

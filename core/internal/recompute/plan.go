@@ -72,6 +72,8 @@ type Action struct {
 	Imported  bool   // it is for an imported range outside coverage
 	// Unfinished: some later rows or state stay as they are too, because of a partition that is older than history.
 	Unfinished bool
+	// Restarts: a forget leaves such a partition without readings in history, so its next row is computed as its first.
+	Restarts bool
 
 	Read       engine.Period
 	GraftFrom  int64 // the readings from this time on suffice for Graft

@@ -39,6 +39,7 @@ func probeRuns(ctx context.Context, view *history.View, catalog *engine.Plan, im
 	if runs.From = q.Start; q.Start != 0 {
 		err = try(q.Start)
 		runs.Uncovered, runs.Ongoing = probe.Uncovered()
+		runs.Vanished = probe.Vanished()
 	}
 	return runs, err
 }

@@ -37,6 +37,21 @@ func TestAPredecessorOlderThanHistoryStillCounts(t *testing.T) {
 	s.isSettled("gaps")
 }
 
+func TestForgetNamesATableWhosePartitionStartsAgain(t *testing.T) {
+	s := newFleet(t, gaps+watermarked).drive(10)
+	s.sendAt("rare", 10)
+	s.expireHistory()
+	s.drive(60).sendAt("rare", 100)
+	s.sendAt("new", 130)
+	for bus, want := range map[string]string{"rare": "gaps", "new": ""} {
+		done := s.forgetRange(map[string]string{"bus": bus}, 95, 135)
+		if strings.Join(done.Restarted, ",") != want {
+			t.Errorf("%s: %v start again", bus, done.Restarted)
+		}
+	}
+	s.holds("(SELECT count(*) FROM gaps WHERE bus IN ('rare', 'new')) = 1")
+}
+
 func TestAnImportDoesNotOvertakeABacklog(t *testing.T) {
 	s := newFleet(t, gaps+" FROM STREAM bus").drive(100)
 	s.send("depot0", trip("meter", "r", 10, 20))
