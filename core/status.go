@@ -67,6 +67,7 @@ func (n *Node) status(p *parts) api.Status {
 	}
 	out.Learning, out.Missed = p.catalog.Learning(), p.catalog.Missed()
 	out.Notices = append(out.Notices, p.catalog.ImportNotices()...)
+	out.Notices = append(out.Notices, p.catalog.RepairNotices()...)
 	if p.history != nil {
 		spans, _ := p.history.Kept()
 		for _, x := range spans {

@@ -189,6 +189,23 @@ type MissedRows struct {
 	Readers string `json:"readers,omitempty"`
 }
 
+// RepairNotices names the tables that wait for a repair which this node cannot run.
+func (c *Catalog) RepairNotices() []string {
+	state := c.runner().State
+	if state == nil || c.History != nil && c.runner().Database() != nil {
+		return nil
+	}
+	var tables []string
+	for _, b := range state.Backlogs() {
+		tables = append(tables, b.Table)
+	}
+	if tables == nil {
+		return nil
+	}
+	return []string{"late rows are missing from " + strings.Join(slices.Compact(tables), ", ") +
+		", and this node cannot repair them: late_data 'repair' needs history.keep and sqlite.enabled"}
+}
+
 // Missed lists the tables that have missed late rows since they were last refreshed.
 func (c *Catalog) Missed() (out []MissedRows) {
 	if c.History == nil || c.runner().Database() == nil {
@@ -218,7 +235,8 @@ func (c *Catalog) Missed() (out []MissedRows) {
 			name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 		}
 		command := "signalbox refresh " + name + " --from " + clock(from) + " --to " + to
-		out = append(out, MissedRows{t.Name, t.Missed.Rows, command, waiting[t.Name] >= t.Missed.Rows, strings.Join(readers, ", ")})
+		repairing := waiting[t.Name] >= t.Missed.Rows
+		out = append(out, MissedRows{t.Name, t.Missed.Rows, command, repairing, strings.Join(readers, ", ")})
 	}
 	return out
 }

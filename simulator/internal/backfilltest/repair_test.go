@@ -138,6 +138,16 @@ func TestWithoutTheOptionNothingIsRepaired(t *testing.T) {
 	s.equals(ref.site)
 }
 
+func TestANodeThatCannotRepairSaysSo(t *testing.T) {
+	s := newFleet(t, revisable("x", "10 seconds", perBus)).drive(60)
+	s.send("depot0", trip("slow", "r", 10, 20))
+	without := s.newCatalog("n0", s.submitter(-1))
+	without.Sinks = nil
+	if got := fmt.Sprint(without.RepairNotices()); !strings.Contains(got, "from x,") || s.RepairNotices() != nil {
+		t.Errorf("without results.db: %s; with it: %v", got, s.RepairNotices())
+	}
+}
+
 func TestARepairReadsAndSendsOnlyWhatItAffects(t *testing.T) {
 	var read []uint64
 	for _, before := range []int{280, 2800} {
