@@ -253,6 +253,9 @@ func (p *planner) sources(t table) (list []job.Source, oldest map[string]int64) 
 		}
 		limit := p.Horizon(max(p.Range.From, p.catalog.Traits(name).Applies))
 		s := job.Source{Backfill: p.catalog.Backfill(name, inputs, limit), Oldest: max(p.Stored.Oldest(name), p.Range.From)}
+		if s.Column != "" {
+			s.Oldest = max(s.Oldest, p.outlivedUntil(name))
+		}
 		if s.Column != "" && s.Oldest <= s.Since {
 			list = append(list, s)
 			oldest[name] = s.Oldest

@@ -1,6 +1,7 @@
 package recompute
 
 import (
+	"math"
 	"slices"
 
 	"signalbox/core/internal/job"
@@ -85,10 +86,57 @@ func (p *planner) fromStored(t table) (a Action, possible bool) {
 
 // beginsBefore reports whether some rows of a table may have an earlier time than t; 0 = none can.
 func beginsBefore(rows engine.Backfill, schema *column.Schema, t int64) bool {
-	if schema.Fields[ddl.Ordinal(schema, rows.Column)].Type.Kind == column.Date {
-		t = (t + civil.Day - 1) / civil.Day
+	return t != 0 && rows.From <= (t-1)/timeUnit(schema, rows.Column)
+}
+
+// outlivedUntil returns where the stored rows of an input begin, if one of the job's tables has older rows from it, as
+// after its retention was raised; else 0. A backfill would replace those with nothing.
+func (p *planner) outlivedUntil(input string) int64 {
+	complete := p.Stored.CompleteFrom(input)
+	if complete <= p.Stored.Oldest(input) || p.catalog.Was.EventTime(p.catalog.Was.Find(input)).Column == "" {
+		return 0
 	}
-	return t != 0 && rows.From < t
+	begins := min(p.firstStored(input), complete, p.Now)
+	for _, name := range p.catalog.Was.Readers(input) {
+		bounded := p.catalog.Was.Classify(p.catalog.Was.Find(name)).Depends == ddl.OnOwnTime
+		if !slices.Contains(p.Tables, name) || !bounded || !p.readsOnly(name, input) {
+			continue
+		}
+		if p.firstStored(name) < p.catalog.WholeRows(name, engine.Period{From: begins, To: begins + 1}).From {
+			return begins
+		}
+	}
+	return 0
+}
+
+// readsOnly reports whether all rows of a table stem from one input, before the plan.
+func (p *planner) readsOnly(table, input string) bool {
+	return !slices.ContainsFunc(p.catalog.Was.Find(table).Reads, func(name string) bool {
+		r := p.catalog.Was.Find(name)
+		return r.Name != input && r.Kind != ddl.KindStatic
+	})
+}
+
+// firstStored returns the time (µs) of the oldest stored row of a table, or math.MaxInt64.
+func (p *planner) firstStored(table string) int64 {
+	r := p.catalog.Was.Find(table)
+	rows := engine.Backfill{Table: table, Column: p.catalog.Was.Classify(r).Time.Column}
+	if rows.Column == "" {
+		return math.MaxInt64
+	}
+	first, found := p.Stored.First(rows, engine.Groups{}, 0)
+	if !found {
+		return math.MaxInt64
+	}
+	return first * timeUnit(r.Schema, rows.Column)
+}
+
+// timeUnit is that of a time column, in µs.
+func timeUnit(schema *column.Schema, name string) int64 {
+	if schema.Fields[ddl.Ordinal(schema, name)].Type.Kind == column.Date {
+		return civil.Day
+	}
+	return 1
 }
 
 // storedHorizon says from when on the stored rows of the input may replace those of a table.

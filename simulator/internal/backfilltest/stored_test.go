@@ -3,6 +3,7 @@ package backfilltest
 import (
 	"database/sql"
 	"fmt"
+	"strings"
 	"testing"
 
 	"signalbox/core/fsm"
@@ -110,4 +111,17 @@ func TestForgetLeavesLateRowsOutOfAReader(t *testing.T) {
 		x.must(err)
 	}
 	sameRows(t, "y", s.rows("y"), ref.rows("y"))
+}
+
+func TestAnEditKeepsTheRowsWhoseInputHasExpired(t *testing.T) {
+	s := newFleet(t, copied("1 minute", ", passengers")+overCopy).drive(125)
+	s.must(s.deliver(t.Context(), 0))
+	s.expireHistory()
+	s.edit(wholeCopy, "")
+	s.drive(40)
+	const totals = "(SELECT t, abs(p) FROM y)"
+	want := s.rows(totals)
+	s.edit(strings.Replace(overCopy, "sum(passengers)", "sum(-passengers)", 1), "")
+	sameRows(t, "y", s.rows(totals), want)
+	s.holds("(SELECT min(t) FROM y WHERE p < 0) = TIMESTAMP '" + siteTime(70) + "'")
 }
