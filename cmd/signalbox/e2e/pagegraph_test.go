@@ -57,8 +57,8 @@ func TestPageShowsTheGraph(t *testing.T) {
 	evaluate[bool](t, b, fmt.Sprintf(`const original = fetch, name = %q;
 		window.fetch = async (url, options) => {
 			const more = {
-				'/v1/jobs': { jobs: [{ id: 7, cause: name, tables: ['t47'], phase: 'computing', total: 200, percent: 40 }] },
-				'/v1/status': { suspended: [{ kind: 'streaming', name: 't03', why: name }],
+				'v1/jobs': { jobs: [{ id: 7, cause: name, tables: ['t47'], phase: 'computing', total: 200, percent: 40 }] },
+				'v1/status': { suspended: [{ kind: 'streaming', name: 't03', why: name }],
 					sink_gaps: [{ sink: 'cassandra', cause: name, resending: ['t01'], resent_rows: 1234 }] },
 			}[url.split('?')[0]];
 			const response = await original(url, options);
