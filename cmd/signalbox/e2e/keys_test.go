@@ -39,7 +39,8 @@ func TestChaosManyKeys(t *testing.T) {
 	t.Parallel()
 	chaosOnly(t)
 	const messages, lines, bound = 400, 500, 50_000
-	const most = 1100 << 20 // bytes of a core process: six queries of 50,000 keys, the last readings of 200,000 buses for two alert rules, log, caches, SQLite; without a bound it is above
+	// The live heap of a node is about 450 MiB: six queries of 50,000 keys, and two rules on 200,000 buses.
+	const most = 700 << 20
 	p := startPipeline(t, coreNodes, devservices.Mosquitto(t), nil, fmt.Sprintf("max_keys: %d\n", bound))
 	begun := time.Now()
 	for m := range messages {
