@@ -91,7 +91,7 @@ func installFromClone(t *testing.T, clone, prefix string) {
 			tried++
 		}
 	}
-	if err := demo.Process.Signal(os.Interrupt); err != nil || tried != 5 {
+	if err := demo.Process.Signal(os.Interrupt); err != nil || tried != 6 {
 		t.Errorf("%d commands tried, %v", tried, err)
 	}
 	for said.Scan() { // until it has said how it ended
