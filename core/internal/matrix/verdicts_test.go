@@ -133,15 +133,14 @@ func TestManualAgreesWithExceptions(t *testing.T) {
 			t.Fatalf("row %d is about%s", i+1, row[0])
 		}
 		for k := 2; k < len(header)-1; k++ {
-			job, says := strings.ToLower(strings.Trim(header[k], " `")), row[k]
-			if says == " as repair " {
-				says = row[slices.Index(header, " Repair ")]
-			}
-			if (findException(exceptions, job+"-aged", kind, "") != nil) != strings.Contains(says, "warning") {
-				t.Errorf("%s, %s: the manual says%s", kind, job, says)
-			}
-			if findException(exceptions, job, kind, "") != nil {
-				t.Errorf("%s, %s: the manual promises equal rows while history is complete", kind, job)
+			for _, name := range strings.Split(header[k], ",") {
+				job, says := strings.ToLower(strings.Trim(name, " `")), row[k]
+				if (findException(exceptions, job+"-aged", kind, "") != nil) != strings.Contains(says, "warning") {
+					t.Errorf("%s, %s: the manual says%s", kind, job, says)
+				}
+				if findException(exceptions, job, kind, "") != nil {
+					t.Errorf("%s, %s: the manual promises equal rows while history is complete", kind, job)
+				}
 			}
 		}
 	}
