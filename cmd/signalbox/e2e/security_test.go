@@ -19,17 +19,23 @@ import (
 // scp copies between the folders that stand for machines.
 const scp = "#!/bin/sh\n# scp -r FROM HOST:TO\nto=\"$MACHINES/${3%%:*}/${3#*:}\"\nmkdir -p \"$(dirname \"$to\")\" && cp -r \"$2\" \"$to\"\n"
 
-// TestTenCommands runs the commands that docs/security.md gives for three bare servers and an agent: with a folder of its own for each machine, and on
-// 127.0.0.x instead of 10.0.0.x.
-func TestTenCommands(t *testing.T) {
-	doc, err := os.ReadFile("../../../docs/security.md")
+// threeServerCommands returns the first commands under the heading "Three servers" of a page.
+func threeServerCommands(t *testing.T, page string) string {
+	doc, err := os.ReadFile("../../../" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
 	block := regexp.MustCompile("(?s)## Three servers.*?```sh\n(.*?)```").FindSubmatch(doc)
 	if block == nil {
-		t.Fatal("docs/security.md has no commands for three servers")
+		t.Fatalf("%s has no commands for three servers", page)
 	}
+	return string(block[1])
+}
+
+// TestTenCommands runs the manual's commands for three bare servers and an agent, with a folder for each machine, and
+// on 127.0.0.x instead of 10.0.0.x.
+func TestTenCommands(t *testing.T) {
+	script := "# on core1\n" + threeServerCommands(t, "docs/install.md") + threeServerCommands(t, "docs/security.md")
 	bin, err := programs()
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +50,7 @@ func TestTenCommands(t *testing.T) {
 	}
 	var wait []string // of what runs in the foreground
 	machine, code, count := "", "", 0
-	for line := range strings.Lines(string(block[1])) {
+	for line := range strings.Lines(script) {
 		line = strings.TrimSpace(line)
 		if where, ok := strings.CutPrefix(line, "# on "); ok {
 			machine = map[string]string{"core1": "127.0.0.1", "core2": "127.0.0.2", "core3": "127.0.0.3", "the bus": "bus"}[strings.Split(where, ",")[0]]
