@@ -1,6 +1,7 @@
 package cmd_test
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -12,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"signalbox/cmd/config"
 )
 
 // declarations are all functions of the tree: "engine/stream.Pipeline.Apply", and tests also by their name alone.
@@ -276,5 +279,99 @@ func TestPagesThatProgramsMentionExist(t *testing.T) {
 	})
 	if err != nil || checked < 20 {
 		t.Errorf("%d mentions, %v", checked, err)
+	}
+}
+
+var (
+	releaseRow = regexp.MustCompile(`(?m)^\| (\d+\.\d+\.\d+) \| \d+ \| ([0-9a-f]{7})[0-9a-f]* \|$`)
+	// dottedNumber takes in all of an IP address, and the word before the number.
+	dottedNumber = regexp.MustCompile(`(?:([A-Za-z][\w-]*?)\x60?(?:\s+|[:_@/-]|==))?v?(\d+(?:\.\d+){2,})`)
+	// beforeOurVersion has the words that are no name of another product.
+	beforeOurVersion = regexp.MustCompile(`(?i)^(|signalbox.*|.*(release|version|node|agent|cluster|core)s?|tag|.*ed|` +
+		`a|after|against|and|as|at|before|below|between|but|by|for|from|if|in|is|like|needs|of|on|only|or|runs?|` +
+		`since|than|that|the|to|under|unlike|until|was|when|where|which|while|with)$`)
+	pastPhrase = regexp.MustCompile(strings.ReplaceAll(`(?i)\b(`+
+		`(earlier|older|previous|prior|former|past|old) releases?|`+
+		`(earlier|older|previous|prior) versions? of Signalbox|older (agents|nodes|cores)|`+
+		`feature levels? \d+|(before|below|from|since|until) level \d+)\b`, " ", `\s+`))
+)
+
+// earlierReleases maps the versions before this one to their commits.
+func earlierReleases(t *testing.T) map[string]string {
+	text, err := os.ReadFile(filepath.Join(root(t), "docs", "formats.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	releases := map[string]string{}
+	for _, m := range releaseRow.FindAllStringSubmatch(string(text), -1) {
+		releases[m[1]] = m[2]
+	}
+	delete(releases, strings.TrimSuffix(config.Version, "-dev"))
+	return releases
+}
+
+// pastMentions lists where a text speaks of earlier releases, as "LINE: QUOTATION".
+func pastMentions(text string, releases map[string]string) (found []string) {
+	spans := pastPhrase.FindAllStringIndex(text, -1)
+	for _, commit := range releases {
+		spans = append(spans, regexp.MustCompile(commit).FindAllStringIndex(text, -1)...)
+	}
+	for _, m := range dottedNumber.FindAllStringSubmatchIndex(text, -1) {
+		word, number := text[max(m[2], 0):max(m[3], 0)], text[m[4]:m[5]]
+		if releases[number] != "" && beforeOurVersion.MatchString(word) {
+			spans = append(spans, m[4:6])
+		}
+	}
+	slices.SortFunc(spans, slices.Compare)
+	for _, s := range spans {
+		found = append(found, fmt.Sprintf("%d: %q", 1+strings.Count(text[:s[0]], "\n"), text[s[0]:s[1]]))
+	}
+	return found
+}
+
+func TestMentionsOfEarlierReleasesAreRecognized(t *testing.T) {
+	releases := earlierReleases(t)
+	for _, text := range []string{
+		"Nodes of 0.3.0 cannot resume", "as in v0.2.0.", "| ÷ 0.4.0 |", "0.1.0 wrote", "signalbox:0.5.0",
+		"signalbox-edge_0.5.0_arm64.deb", "VERSION=0.5.0", "at ca784037", "Earlier releases", "needs feature\nlevel 4",
+		"below level 6",
+	} {
+		if found := pastMentions(text, releases); len(found) != 1 {
+			t.Errorf("%q: found %q, want one mention", text, found)
+		}
+	}
+	for _, text := range []string{
+		"Signalbox " + config.Version, "at 10.0.3.0/24", "from 0.4.0.1", "0.0.0.0:7400", "since 10.5.0", "AMQP 0.9.1",
+		"Arroyo 0.5.0", "`pgvector` v0.5.0", "tool==0.4.0", "0.5 s", "the backup's feature level", "battery level 4",
+	} {
+		if found := pastMentions(text, releases); found != nil {
+			t.Errorf("%q: false alarm %q", text, found)
+		}
+	}
+}
+
+// Design notes and test data are for contributors, who maintain the code for earlier releases.
+func TestTheManualDescribesOnlyThisRelease(t *testing.T) {
+	tree, releases, checked := os.DirFS(root(t)), earlierReleases(t), 0
+	allowed := []string{"CHANGELOG.md", "docs/upgrading.md", "docs/formats.md"}
+	err := fs.WalkDir(tree, ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || path == "." {
+			return err
+		}
+		if d.IsDir() && (d.Name() == "testdata" || path == "dist" || d.Name()[0] == '.') {
+			return fs.SkipDir
+		}
+		if filepath.Ext(path) != ".md" || d.Name() == "DESIGN.md" || slices.Contains(allowed, path) {
+			return nil
+		}
+		checked++
+		text, err := fs.ReadFile(tree, path)
+		for _, mention := range pastMentions(string(text), releases) {
+			t.Errorf("%s:%s refers to an earlier release; update it, or move it to docs/upgrading.md", path, mention)
+		}
+		return err
+	})
+	if err != nil || checked < 20 {
+		t.Errorf("%d pages, %v", checked, err)
 	}
 }
