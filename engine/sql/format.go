@@ -8,9 +8,8 @@ import (
 	"signalbox/engine/column"
 )
 
-// Format is the inverse of the parser, which the tests hold it to. It writes a statement, query, relation or expression canonically: on one
-// line, keywords in capitals, names quoted where they must be. Parsing it again
-// gives the same tree.
+// Format writes a statement, query, relation or expression canonically: on one line, with keywords in capitals and names
+// quoted where they must be. Parsing it again gives the same tree.
 func Format(n Node) string {
 	var w writer
 	switch n := n.(type) {
@@ -83,7 +82,7 @@ func (w *writer) statement(st Statement) {
 
 func (w *writer) columns(cols []ColumnDef) {
 	w.put(" (")
-	w.list(len(cols), func(i int) { w.put(QuoteName(cols[i].Name), " ", FormatType(cols[i].Type)) })
+	w.list(len(cols), func(i int) { w.put(QuoteName(cols[i].Name), " ", formatTypeName(cols[i].Type)) })
 	w.put(")")
 }
 
@@ -96,8 +95,8 @@ func (w *writer) options(opts []Option) {
 	w.put(")")
 }
 
-// FormatType writes a data type as CREATE STREAM and CAST take it.
-func FormatType(t TypeName) string {
+// formatTypeName writes a data type as CREATE STREAM and CAST take it.
+func formatTypeName(t TypeName) string {
 	if t.From != "" {
 		if t.From == t.To {
 			return "INTERVAL " + t.From

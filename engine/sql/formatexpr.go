@@ -71,7 +71,7 @@ func (w *writer) open(e Expr) {
 	case *Cast:
 		w.put(map[bool]string{false: "CAST(", true: "TRY_CAST("}[e.Try])
 		w.expr(e.X, 0)
-		w.put(" AS ", FormatType(e.Type), ")")
+		w.put(" AS ", formatTypeName(e.Type), ")")
 	case *Call:
 		w.call(e)
 	default:
