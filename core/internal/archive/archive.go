@@ -91,7 +91,9 @@ func (a *Archiver) cursor(stream string) fsm.ArchiveCursor {
 
 func (a *Archiver) announce(ctx context.Context, c fsm.ArchiveCursor, declaration string) error {
 	view := a.History()
-	if _, now := view.End(); c.Next > c.Done || now-c.DoneAt < a.Every.Microseconds() {
+	// Ranges end at multiples of Every, so that a reader of several regions gets their files together.
+	every := max(a.Every.Microseconds(), 1)
+	if _, now := view.End(); c.Next > c.Done || now/every <= c.DoneAt/every {
 		return nil
 	}
 	c.Next, c.NextAt = view.Reach(c.Stream, c.Done, rangeReadings)

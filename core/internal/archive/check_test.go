@@ -120,3 +120,15 @@ func TestARestoreIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestRangesEndAtMultiplesOfEvery(t *testing.T) {
+	n := newNode(t, t.TempDir(), 24*time.Hour)
+	n.Every = time.Hour
+	for n.index < 130 { // an entry takes a minute
+		n.readings()
+		n.must(n.Step(t.Context()))
+	}
+	if got, want := time.UnixMicro(n.cursor("meter").DoneAt), start.Add(2*time.Hour); !got.Equal(want) {
+		t.Errorf("the last range ends at %s, want %s", got, want)
+	}
+}
