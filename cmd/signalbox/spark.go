@@ -27,7 +27,8 @@ With --stream, the job follows the archives of one or more regions, and writes t
   signalbox spark --stream job.py
   spark-submit job.py /mnt/north /mnt/south --checkpoint /mnt/checkpoint --cassandra cass1 --keyspace fleet
 
-The file includes the rows of the static tables. Tables that Spark cannot compute are listed with the reason.`
+The file includes the rows of the static tables that it reads. Tables that Spark cannot compute are listed with the
+reason.`
 
 func sparkCommand() *cobra.Command {
 	c := &cobra.Command{Use: "spark FILE.py", Short: "Write the pipeline as a Spark job", Long: sparkHelp, Args: cobra.ExactArgs(1)}
@@ -36,7 +37,7 @@ func sparkCommand() *cobra.Command {
 		if filepath.Ext(args[0]) != ".py" {
 			return errcode.Errorf(errcode.Invalid, "%s: spark-submit needs a file name that ends in .py", args[0])
 		}
-		job, err := sparkJob(c.Context(), core)
+		job, err := sparkJob(c.Context(), core, *stream)
 		if err != nil {
 			return err
 		}
@@ -67,7 +68,7 @@ func sparkCommand() *cobra.Command {
 	})
 }
 
-func sparkJob(ctx context.Context, core *client.Client) (*sparkjob.Job, error) {
+func sparkJob(ctx context.Context, core *client.Client, stream bool) (*sparkjob.Job, error) {
 	declared, err := core.Query(ctx, "SELECT text FROM `"+engine.DeclarationsTable+"` "+
 		"WHERE kind IN ('stream', 'static', 'streaming') AND instr(name, '$') = 0")
 	if err != nil {
@@ -86,6 +87,7 @@ func sparkJob(ctx context.Context, core *client.Client) (*sparkjob.Job, error) {
 	if len(job.Tables) == 0 {
 		return nil, errcode.Errorf(errcode.NotFound, "there is no streaming table: apply a pipeline first")
 	}
+	job.Trim(stream)
 	for i := 0; err == nil && i < len(job.Static); i++ {
 		job.Static[i].Rows, err = staticRows(ctx, core, job.Static[i].Name)
 	}

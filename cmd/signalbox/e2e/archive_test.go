@@ -23,8 +23,9 @@ CREATE STREAMING TABLE first_seen AS SELECT b.route, b.bus_id, b.seq FROM STREAM
 CREATE STREAMING TABLE routes AS SELECT * FROM (SELECT route FROM STREAM once) DEDUP;
 CREATE STREAMING TABLE recently AS SELECT bus_id, sent
 FROM STREAM bus WATERMARK time - INTERVAL 1 SECOND AS sent DELAY OF INTERVAL 1 MINUTE DEDUP BY (bus_id, seq) WITHIN WATERMARK;
-CREATE STREAMING TABLE far AS SELECT time, geo_distance(lat, lon, 0, 0) AS metres FROM STREAM bus;
-CREATE STREAMING TABLE farthest AS SELECT max(metres) AS metres FROM STREAM far;
+CREATE STREAMING TABLE far AS SELECT time, round(geo_distance(lat, lon, 0, 0)) AS metres FROM STREAM bus;
+CREATE STREAMING TABLE zoned AS SELECT time, geo_within(lat, lon, 'POLYGON((0 0, 1 0, 1 1, 0 0))') inside FROM STREAM bus;
+CREATE STREAMING TABLE ever AS SELECT max(inside) AS inside FROM STREAM zoned;
 CREATE STREAM unused (time TIMESTAMP, n BIGINT);`
 
 // duckRows prints the rows of each pattern of Parquet files as one line of sorted text.
@@ -63,10 +64,10 @@ func TestArchiveOnSparkAndImport(t *testing.T) {
 
 	job, output := filepath.Join(p.dir, "job.py"), t.TempDir()
 	listed := mustRun(t, "signalbox", "spark", job, "--core", p.urls())
-	if !strings.Contains(listed, "far  skipped: Spark has no function geo_distance") || !strings.Contains(listed, "it reads far") {
+	if !strings.Contains(listed, "zoned  skipped: Spark has no function geo_within") || !strings.Contains(listed, "it reads zoned") {
 		t.Errorf("the tables that Spark cannot compute are not listed:\n%s", listed)
 	}
-	tables := strings.Fields("route_load bus_now fleet_now full_bus bus_count once first_seen routes recently")
+	tables := strings.Fields("route_load bus_now fleet_now full_bus bus_count once first_seen routes recently far")
 	var pairs []string
 	for _, table := range tables {
 		pairs = append(pairs, filepath.Join(output, table, "*.parquet"), p.exportParquet(t, table))

@@ -41,13 +41,18 @@ type Table struct {
 	Skipped   string   // why Spark cannot compute it
 	Notes     []string // how its rows may differ from the cluster's
 
+	WithArrival string // SQL with the column _arrival; "" = its rows have none
+
 	Time       string // the column that a date range selects by
 	MarginDays int64  // how far outside a range its readings may lie
 	Unbounded  string // why it needs the whole archive; "" = it does not
 
-	Live Live // as a stream
+	Live  Live // as a stream
+	Plain Live // Live without the order of arrival, for checkpoints whose state lacks it
 
-	usesNow bool
+	usesNow      bool
+	usesDistance bool     // also through a table that it reads
+	reads        []string // names in FROM, in lower case
 }
 
 func (t *Table) note(text string) {
@@ -64,6 +69,7 @@ func (j *Job) Add(script string) error {
 		switch st := st.(type) {
 		case *sql.CreateStream:
 			j.Streams = append(j.Streams, source(st.Name, st.Columns))
+			j.declareArrival(st.Name)
 		case *sql.CreateTable:
 			j.Static = append(j.Static, source(st.Name, st.Columns))
 		case *sql.CreateStreamingTable:
@@ -75,13 +81,41 @@ func (j *Job) Add(script string) error {
 				j.bound(&t)
 				errs = append(errs, j.orderByEventTime(&t))
 				j.skipRejected(&t)
+				j.inlineDistances(&t)
 			}
-			t.Live = j.live(t)
-			errs = append(errs, j.translate(&t))
+			t.Plain = j.live(t, func(t *Table) Live { return t.Plain })
+			if t.Skipped == "" {
+				j.orderByArrival(&t)
+			}
+			t.Live = j.liveByArrival(t)
+			errs = append(errs, j.translate(&t, &t.SQL), j.translate(&t, &t.WithArrival))
 			j.Tables = append(j.Tables, t)
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func (j *Job) table(name string) *Table {
+	if i := slices.IndexFunc(j.Tables, func(t Table) bool { return strings.EqualFold(t.Name, name) }); i >= 0 {
+		return &j.Tables[i]
+	}
+	return nil
+}
+
+// Trim drops the static tables that the job does not read. The streaming job also offers batch tables to programs that
+// import it. It leaves out those with geo_distance unless it runs them, because they tend to read whole timetables.
+func (j *Job) Trim(stream bool) {
+	var read []string
+	for i := range j.Tables {
+		t := &j.Tables[i]
+		if stream && t.usesDistance && t.Live.Skipped != "" {
+			t.Skipped = cmp.Or(t.Skipped, "only the batch job has it")
+		}
+		if t.Skipped == "" {
+			read = append(read, t.reads...)
+		}
+	}
+	j.Static = slices.DeleteFunc(j.Static, func(s Source) bool { return !slices.Contains(read, strings.ToLower(s.Name)) })
 }
 
 func source(name string, columns []sql.ColumnDef) Source {
@@ -99,13 +133,21 @@ func (j *Job) inspect(t *Table, st *sql.CreateStreamingTable) {
 	sql.Walk(st.Query, func(n sql.Node) bool {
 		switch n := n.(type) {
 		case *sql.Call:
-			if beyondSpark(n.Name) {
+			if n.Name == distanceFunction {
+				t.usesDistance = true
+			} else if beyondSpark(n.Name) {
 				t.Skipped = "Spark has no function " + n.Name
 			} else if slices.Contains([]string{"now", "current_timestamp", "current_date"}, n.Name) {
 				t.note(n.Name + "() is the time at which the job runs")
 				t.usesNow = true
 			}
+		case *sql.TableBody:
+			t.reads = append(t.reads, strings.ToLower(n.Name))
 		case *sql.Table:
+			t.reads = append(t.reads, strings.ToLower(n.Name))
+			if input := j.table(n.Name); input != nil && input.usesDistance {
+				t.usesDistance = true
+			}
 			skipped := func(x Table) bool { return x.Skipped != "" && strings.EqualFold(x.Name, n.Name) }
 			if strings.Contains(n.Name, "$") || slices.ContainsFunc(j.Tables, skipped) {
 				t.Skipped = "it reads " + n.Name + ", which the job does not have"
@@ -137,10 +179,12 @@ func (j *Job) WriteStream(w io.Writer) error { return j.write(w, "stream.py.tmpl
 func (j *Job) write(w io.Writer, program string) error {
 	t, err := template.New("job").Funcs(template.FuncMap{
 		"str": strconv.Quote, "lines": strings.Lines, "folder": row.ArchiveFolder,
-		"strs":    func(list []string) string { return "[" + strings.Join(lists.Map(list, strconv.Quote), ", ") + "]" },
-		"arrival": func() string { return arrivalSuffix },
-		"latest":  func() string { return latestView },
-		"seen":    func() string { return seenColumn },
+		"strs":        func(list []string) string { return "[" + strings.Join(lists.Map(list, strconv.Quote), ", ") + "]" },
+		"arrival":     func() string { return arrivalSuffix },
+		"arrivalType": func() string { return arrivalType },
+		"bool":        func(b bool) string { return map[bool]string{true: "True", false: "False"}[b] },
+		"latest":      func() string { return latestView },
+		"seen":        func() string { return seenColumn },
 	}).ParseFS(programs, "*.py.tmpl")
 	if err != nil {
 		return err

@@ -37,6 +37,7 @@ type Live struct {
 
 	Mode       plan.Mode
 	Streams    []string // that it reads
+	Columns    []string // of those streams, that it reads, in lower case
 	Views      []View   // append-only tables that SQL reads, each after those that it reads
 	SQL, Outer string
 	TTL        int64 // µs; 0 = keys never expire
@@ -45,44 +46,66 @@ type Live struct {
 	Partition []string // what Cassandra partitions by, together with the date of Time
 	Time      string   // a TIMESTAMP column that never changes in a row, or ""
 	Retention int64    // seconds; 0 = not declared
+	Period    *Period  // nil = its rows never close
 
-	windowed bool // Spark forgets its old groups
+	windowed    bool   // Spark forgets its old groups
+	withArrival string // in append mode: SQL with the column _arrival, or ""
 }
 
 // View is a named query.
 type View struct{ Name, SQL string }
 
+// variant chooses between Live and Plain for the tables that a query reads.
+type variant func(*Table) Live
+
+// liveByArrival is live for a table whose ties are broken.
+func (j *Job) liveByArrival(t Table) Live {
+	l := j.live(t, func(t *Table) Live { return t.Live })
+	failed := l.Skipped != "" || t.Plain.Skipped != ""
+	if failed {
+		l = t.Plain
+	}
+	if failed || slices.Contains(t.Notes, tiesNote) {
+		l.Notes = append(l.Notes, tiesNote)
+	}
+	return l
+}
+
 // live translates a table whose SQL still has its streaming clauses.
-func (j *Job) live(t Table) Live {
+func (j *Job) live(t Table, inputs variant) Live {
 	if t.Skipped != "" {
 		return Live{Skipped: t.Skipped}
 	}
 	info := j.catalog[strings.ToLower(t.Name)]
 	l := Live{Key: info.Key, Retention: int64(info.Options.Retention.Seconds())}
-	if err := j.translateLive(&l, t.SQL, info); err != nil {
+	if err := j.translateLive(&l, t.SQL, info, inputs); err != nil {
 		return Live{Skipped: err.Error()}
 	}
 	l.place(info)
+	if l.Mode == plan.Append {
+		l.Period = rowPeriod(t, l.Time)
+		l.withArrival, _ = streamingSQL(t.WithArrival, nil)
+	}
 	if t.usesNow {
 		l.Notes = append(l.Notes, "now() is the time of the last micro-batch with readings")
 	}
 	return l
 }
 
-func (j *Job) translateLive(l *Live, text string, info engine.TableInfo) (err error) {
+func (j *Job) translateLive(l *Live, text string, info engine.TableInfo, inputs variant) (err error) {
 	for _, name := range []string{"_key", "_bucket", seenColumn} {
 		if ddl.Ordinal(info.Schema, name) >= 0 {
 			return errors.New("the job needs the column name " + name + " for itself")
 		}
 	}
-	current, err := j.readInputs(l, info.Plan)
+	current, err := j.readInputs(l, info.Plan, inputs)
 	switch {
 	case err != nil:
 		return err
 	case current != nil && info.Options.StateTTL > 0:
 		return errors.New("it has a state_ttl of its own over the updating table " + current.Name)
 	case current != nil:
-		return l.follow(current, text)
+		return l.follow(current.Name, inputs(current), text)
 	}
 	aggregates := plan.Aggregates(info.Plan)
 	if len(aggregates) == 0 {
@@ -108,6 +131,7 @@ func (j *Job) translateLive(l *Live, text string, info engine.TableInfo) (err er
 	}
 	l.Mode = plan.Update
 	l.windowed = inner.EventKey >= 0
+	l.Period = j.groupPeriod(info, inner)
 	var lateness *time.Duration
 	if inner.Computed {
 		l.Notes = append(l.Notes, "Spark keeps the state of every period")
@@ -120,7 +144,7 @@ func (j *Job) translateLive(l *Live, text string, info engine.TableInfo) (err er
 
 // readInputs notes the streams and append-only tables of a plan, or returns the table of current values that is its
 // only changing input.
-func (j *Job) readInputs(l *Live, root plan.Node) (current *Table, err error) {
+func (j *Job) readInputs(l *Live, root plan.Node, inputs variant) (current *Table, err error) {
 	for n := range plan.All(root) {
 		s, isScan := n.(*plan.Scan)
 		if !isScan || j.catalog[strings.ToLower(s.Table)].Kind == ddl.KindStatic {
@@ -129,6 +153,9 @@ func (j *Job) readInputs(l *Live, root plan.Node) (current *Table, err error) {
 		i := slices.IndexFunc(j.Tables, func(t Table) bool { return strings.EqualFold(t.Name, s.Table) })
 		if i < 0 && s.Stream {
 			l.Streams = union(l.Streams, j.catalog[strings.ToLower(s.Table)].Name)
+			for _, c := range s.Columns {
+				l.Columns = union(l.Columns, strings.ToLower(s.Out.Fields[c].Name))
+			}
 			continue
 		}
 		if i < 0 {
@@ -139,7 +166,12 @@ func (j *Job) readInputs(l *Live, root plan.Node) (current *Table, err error) {
 			return nil, errors.New("it reads " + t.Name + ", which the job does not have")
 		case t.Live.Mode == plan.Append && s.Stream:
 			l.Streams = union(l.Streams, t.Live.Streams...)
-			l.Views = union(union(l.Views, t.Live.Views...), View{t.Name, t.Live.SQL})
+			l.Columns = union(l.Columns, t.Live.Columns...)
+			from := inputs(t)
+			l.Views = union(union(l.Views, from.Views...), View{t.Name, from.SQL})
+			if from.withArrival != "" {
+				l.Views = union(l.Views, View{t.Name + arrivalSuffix, from.withArrival})
+			}
 		case t.Live.Mode == plan.Append || t.Live.windowed:
 			return nil, errors.New("it needs the earlier rows of " + t.Name + ", which the job does not keep")
 		case current != nil && current != t:
@@ -164,16 +196,16 @@ func union[T comparable](list []T, more ...T) []T {
 }
 
 // follow recomputes a query over a table of current values in each micro-batch.
-func (l *Live) follow(current *Table, text string) error {
-	from := current.Live
+func (l *Live) follow(name string, from Live, text string) error {
 	l.Mode = plan.Complete
 	l.Streams = from.Streams
+	l.Columns = from.Columns
 	l.Views = from.Views
 	l.SQL = from.SQL
 	l.TTL = from.TTL
 	outer, err := streamingSQL(text, nil)
 	rows := cmp.Or(from.Outer, "SELECT * FROM "+latestView)
-	l.Outer = fmt.Sprintf("WITH %s AS (%s\n)\nSELECT * FROM (%s\n)", quote(current.Name), rows, outer)
+	l.Outer = fmt.Sprintf("WITH %s AS (%s\n)\nSELECT * FROM (%s\n)", quote(name), rows, outer)
 	return err
 }
 

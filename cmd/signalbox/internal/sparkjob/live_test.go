@@ -32,7 +32,7 @@ FROM STREAM bus WATERMARK time DELAY OF INTERVAL 2 SECONDS;`
 		"strict":      `^update \[start\] \[\] start 0 .*INTERVAL 5402 SECONDS`,
 		"bus_count":   `^update \[bus_id\] \[bus_id\]  0 .* FROM .bus. GROUP BY bus_id \| $`,
 		"full_bus":    `^append \[\] \[bus_id\] time 0 `,
-		"bus_now":     `^complete \[bus_id\] \[bus_id\]  902000000 .*max\(.time.\) AS _seen FROM .bus. GROUP`,
+		"bus_now":     `^complete \[bus_id\] \[bus_id\]  902000000 .*max\(.time.\) AS _seen FROM .bus__arrival.`,
 		"fleet_now":   `^complete \[\] \[\]  902000000 SELECT bus_id.* \| SELECT sum.* \(SELECT \* FROM _latest\)$`,
 		"often":       `^complete \[route\] .*FROM .full_bus. GROUP BY 1 HAVING n > 5 \| `,
 		"most":        `^complete .* \| WITH .bus_count. AS \(SELECT \* FROM _latest \) SELECT .* LIMIT 3 \)$`,

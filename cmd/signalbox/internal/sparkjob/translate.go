@@ -10,25 +10,23 @@ import (
 	"signalbox/engine/sql"
 )
 
-// arrivalSuffix names the view of a stream that also has the column _arrival.
-const arrivalSuffix = "__arrival"
-
 func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
 // translate rewrites the streaming clauses of a query as batch SQL, one at a time. All other text stays as it is.
-func (j *Job) translate(t *Table) error {
-	for {
-		inputs, err := sql.StreamInputs(t.SQL)
+func (j *Job) translate(t *Table, query *string) error {
+	for text := *query; text != ""; text = *query {
+		inputs, err := sql.StreamInputs(text)
 		if err != nil || len(inputs) == 0 {
 			return err
 		}
 		in := inputs[0]
-		t.SQL = t.SQL[:in.Start] + j.batchRelation(t, in) + t.SQL[in.End:]
+		*query = text[:in.Start] + j.batchRelation(t, text, in) + text[in.End:]
 	}
+	return nil
 }
 
-func (j *Job) batchRelation(t *Table, in sql.StreamInput) string {
-	from, arrival := plainRelation(t.SQL, in), false
+func (j *Job) batchRelation(t *Table, text string, in sql.StreamInput) string {
+	from, arrival := plainRelation(text, in), false
 	if in.Table != nil {
 		isStream := slices.ContainsFunc(j.Streams, func(s Source) bool { return strings.EqualFold(s.Name, in.Table.Name) })
 		if arrival = in.Table.Stream && isStream && in.Dedup != nil && len(in.Dedup.Keys) > 0; arrival {
@@ -79,6 +77,8 @@ func (t *Table) dedup(from string, in sql.StreamInput, arrival bool) string {
 	order, helpers := cmp.Or(in.Time, keys), "_first"
 	if arrival {
 		order, helpers = "_arrival", "_first, _arrival"
+	} else if in.Table != nil && strings.HasSuffix(in.Table.Name, arrivalSuffix) {
+		order = arrivalColumn
 	} else {
 		t.note("of duplicates that differ outside the keys of DEDUP BY, Spark may keep another one")
 	}
