@@ -67,7 +67,20 @@ func sparkSettings(settings ...string) (args []string) {
 // SparkSubmit runs a job with spark-submit, on one local core, and returns what it prints.
 func SparkSubmit(t testing.TB, job ...string) string {
 	t.Helper()
-	args := slices.Concat(sparkCommand(t, "spark-submit", "--master", "local[1]", "--driver-java-options", quickJVM),
+	return sparkSubmit(t, nil, job)
+}
+
+// SparkSubmitWithConnectors is SparkSubmit for a job that uses Cassandra or Kafka.
+func SparkSubmitWithConnectors(t testing.TB, job ...string) string {
+	t.Helper()
+	connectors := "SPARK_DIST_CLASSPATH=" + filepath.Join(jars(t, "spark-connectors"), "*")
+	patient := []string{"--conf", "spark.cassandra.connection.timeoutMS=120000"}
+	return sparkSubmit(t, []string{"env", connectors}, append(patient, job...))
+}
+
+func sparkSubmit(t testing.TB, env, job []string) string {
+	t.Helper()
+	args := slices.Concat(env, sparkCommand(t, "spark-submit", "--master", "local[1]", "--driver-java-options", quickJVM),
 		sparkSettings("sql.shuffle.partitions=1"), job)
 	run := exec.CommandContext(t.Context(), args[0], args[1:]...)
 	run.Dir = t.TempDir()

@@ -17,6 +17,7 @@ import (
 
 	"github.com/gocql/gocql"
 
+	"signalbox/deploy/bus"
 	devservices "signalbox/deploy/dev"
 )
 
@@ -29,6 +30,12 @@ var fleetColumns = map[string]string{
 	"full_bus":    "toUnixTimestamp(time), bus_id, passengers, description",
 	"fleet_now":   "passengers, buses, full_buses",
 }
+
+// addedColumns edits a table of each output mode.
+var addedColumns = strings.NewReplacer(
+	"v.description", "v.description, b.speed AS added",
+	"AS passengers_max,", "AS passengers_max, min(passengers) AS added,",
+	"max(time) AS time,", "max(time) AS time, max(speed) AS added,")
 
 // retypedFile is an archive file from before speed became a DOUBLE and seq was added. Its checksum has the
 // usual eight digits, so that no other name ends with it.
@@ -135,6 +142,22 @@ func TestRegionsOnSpark(t *testing.T) {
 	eventually(t, "a warning", func(context.Context) error {
 		return lacks(driver.Output(), "route_load continues from", "route_load: Spark dropped 1 late rows")
 	})
+
+	driver.Kill()
+	north.apply(north.write("pipeline.sql", addedColumns.Replace(bus.Pipeline)))
+	mustRun(t, "signalbox", "spark", "--stream", job, "--core", north.urls())
+	send(north, busReading{now(), "n1", "R2", busCapacity}, busReading{first.Add(-23 * time.Hour), "n2", "R2", 9})
+	driver.Launch()
+	expect("an edit, and a backlog for a window from before it")
+	for table, want := range map[string]int{"full_bus": 1, "route_load": 2, "bus_now": 5} {
+		var got int
+		if err := session.Query("SELECT count(added) FROM fleet." + table).Scan(&got); err != nil || got != want {
+			t.Errorf("%d rows of %s have the added column, want %d: %v", got, table, want, err)
+		}
+	}
+	if strings.Contains(driver.Output(), "cannot be read") {
+		t.Error("the job could not look for outdated rows")
+	}
 }
 
 func lacks(text string, parts ...string) (err error) {
