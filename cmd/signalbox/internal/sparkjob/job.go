@@ -42,6 +42,7 @@ type Table struct {
 	Notes     []string // how its rows may differ from the cluster's
 
 	WithArrival string // SQL with the column _arrival; "" = its rows have none
+	PlainSQL    string // SQL without the order of arrival, which names the columns
 
 	Time       string // the column that a date range selects by
 	MarginDays int64  // how far outside a range its readings may lie
@@ -83,12 +84,14 @@ func (j *Job) Add(script string) error {
 				j.skipRejected(&t)
 				j.inlineDistances(&t)
 			}
+			t.PlainSQL = t.SQL
 			t.Plain = j.live(t, func(t *Table) Live { return t.Plain })
 			if t.Skipped == "" {
 				j.orderByArrival(&t)
 			}
 			t.Live = j.liveByArrival(t)
 			errs = append(errs, j.translate(&t, &t.SQL), j.translate(&t, &t.WithArrival))
+			errs = append(errs, j.translate(&Table{}, &t.PlainSQL)) // its notes do not apply
 			j.Tables = append(j.Tables, t)
 		}
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 const pipeline = `CREATE STREAM m (time TIMESTAMP, n BIGINT, code STRING);
-CREATE STREAMING TABLE used AS SELECT last(n) - first(n) AS n, last(code) IGNORE NULLS AS code FROM STREAM m AS x;
+CREATE STREAMING TABLE used AS SELECT last(n) - first(n) AS rise, last(code) IGNORE NULLS AS code,
+max_by(struct(n), time).n FROM STREAM m AS x;
 CREATE STREAMING TABLE shares AS SELECT time, CAST(code AS INT) / n AS share FROM STREAM m WHERE n < 3 OR n > 3;
 CREATE STREAMING TABLE parsed AS SELECT count(to_date(code)) AS n FROM STREAM m;
 CREATE STREAMING TABLE daily AS SELECT window.start AS start, count(*) AS n, sum(4 / n) / count(*) AS mean
@@ -28,10 +29,12 @@ for archive, day, rows in (("the archive", 10, "(2, '8'), (0, '1')"), ("south", 
                            ("the archive", 11, "(5, NULL), (4, '2')")):
     write(f"{archive}/m/date=2026-03-{day}",
           f"SELECT TIMESTAMPTZ '2026-03-{day} 00:00:00Z' + to_hours(n) AS time, * FROM (VALUES {rows}) t(n, code)")
-write("out/daily", "SELECT TIMESTAMPTZ '2026-03-09 00:00:00Z' + to_hours(24 * i) AS start, 99 AS n, 0e0 AS mean FROM range(3) t(i)")`
+write("out/daily", "SELECT TIMESTAMPTZ '2026-03-09 00:00:00Z' + to_hours(24 * i) AS start, "
+                   "99 AS n, 0e0 AS mean FROM range(3) t(i)")`
 
 const results = `import duckdb, sys
-for table, columns in ("used", "*"), ("shares", "share"), ("parsed", "n"), ("daily", "list(n ORDER BY start)"):
+for table, columns in (("used", 'rise, code, "max_by(struct(n), time).n"'), ("shares", "share"), ("parsed", "n"),
+                       ("daily", "list(n ORDER BY start)")):
     print(duckdb.sql(f"SELECT {columns} FROM '{sys.argv[1]}/out/{table}/*.parquet'").fetchall())`
 
 func TestADateRangeOnSpark(t *testing.T) {
@@ -45,7 +48,7 @@ func TestADateRangeOnSpark(t *testing.T) {
 	}
 	devservices.SparkSubmit(t, path, dir+"/the archive", dir+"/out", "--archive", dir+"/south",
 		"--from", "2026-03-10", "--to", "2026-03-10")
-	const want = "[(5, '2')]\n[(4.0,)]\n[(0,)]\n[([99, 4, 99],)]"
+	const want = "[(5, '2', 5)]\n[(4.0,)]\n[(0,)]\n[([99, 4, 99],)]"
 	if got := strings.TrimSpace(devservices.Python(t, results, dir)); got != want {
 		t.Errorf("got\n%s\nwant\n%s\n%+v", got, want, job.Tables)
 	}
