@@ -160,7 +160,8 @@ for day in range(100):
 listing = job.Listing(pipeline.storage, f"file:{folder}/aged", "meter")
 for looks, local in (1, pipeline.storage.local), (100, lambda url: None):
     listing.look(0)
-    with patch.object(pipeline.storage, "local", local), patch.object(listing, "update", wraps=listing.update) as update:
+    with (patch.object(pipeline.storage, "local", local),
+          patch.object(listing, "update", wraps=listing.update) as update):
         listing.look(0)
         expect(update.call_count, listing.LAST_CHANGED + 1)
         added = archive("aged", OLDER - timedelta(days=30 + looks // 2), "mill", 1)
