@@ -18,6 +18,7 @@ CREATE STREAMING TABLE bills AS SELECT date_trunc('MONTH', time) AS month, site,
 FROM STREAM meter WATERMARK time DELAY OF INTERVAL 2 SECONDS JOIN prices USING (site) /* bills */ GROUP BY 1, 2;
 CREATE STREAMING TABLE hours AS SELECT window.start AS start, sum(wh) AS wh
 FROM STREAM meter WATERMARK time DELAY OF INTERVAL 2 SECONDS GROUP BY window(time, '1 hour');
+CREATE STREAMING TABLE frugal AS SELECT site, sum(wh) AS total FROM STREAM meter GROUP BY site HAVING total < 6;
 CREATE STREAMING TABLE latest OPTIONS (mode 'update') AS
 SELECT meter, max_by(wh, time) AS wh, sum(wh) AS total /* latest */ FROM STREAM meter GROUP BY meter;`
 

@@ -89,7 +89,7 @@ archive("the west", OPEN, "lab", 5)
 for hour in 3, 4:
     archive("north", OPEN - timedelta(hours=hour), "unpriced", 10)
 regions = ["north", "the west"]
-run("released", "", *regions)
+run("released", "peaks bills hours latest", *regions)
 expired.parent.rename("cold")
 archive("the west", OPEN, "mill", 2)
 run("upgraded", "", *regions, says="latest keeps a state that lacks the order of arrival")
@@ -153,6 +153,22 @@ for total in range(1306, 1311):
 query.stop()
 logged = job.Checkpoint.load(pipeline.storage, f"file:{folder}/check point/latest/state").run.entries()
 assert 0 < len(logged) <= 4, logged
+
+# A table whose last row has left it keeps its state.
+archive("north", OPEN, "lab", 1)
+run("edited", "frugal", *regions)
+expect(cassandra.select("* FROM fleet.frugal"), [])
+run("edited", "frugal", *regions, says="frugal continues")
+
+# Windows of 3 and 4 hours meet at noon, and a date means the same day in distant time zones.
+coverage = job.Follower(pipeline, job.find(job.LIVE_TABLES, "hours"), [cassandra], "check point").coverage()
+period, one_hour, start = coverage.table.period, job.DAY // 24, job.midnight(OLDER.date())
+shorter = period._replace(last=period.last.replace(str(4 * one_hour), str(3 * one_hour)))
+expect(coverage.common_start(shorter, start + 20 * one_hour), start + 12 * one_hour)
+for zone in "+13:00", "-10:00":
+    local_day = f"unix_micros(date_trunc('DAY', from_utc_timestamp(_time, '{zone}')))"
+    coverage.table = coverage.table._replace(period=period._replace(last=local_day, whole_days=True))
+    expect(coverage.of_dates(OLDER.date(), OLDER.date()), (start, start))
 
 # A look lists a few dates of many. Without the modification times of folders, as on S3, it gets to each in turn.
 for day in range(100):
