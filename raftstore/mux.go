@@ -277,7 +277,8 @@ func (m *Mux) route(c net.Conn, known func()) {
 		peerAllowed = m.isNode(t.ConnectionState())
 		c = t
 	} else if m.server != nil && (!m.opts.PlainHTTP || first[0] == handshakeMagic[0]) {
-		_, _ = io.WriteString(c, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nThis port speaks TLS: write https:// before the address.\n")
+		_, _ = io.WriteString(c, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n"+
+			"This port speaks TLS: write https:// before the address. An agent needs signalbox-edge enroll instead.\n")
 		m.drop(c)
 		return
 	}
