@@ -23,7 +23,7 @@ type Config struct {
 	Listen      string   `yaml:"listen" default:"127.0.0.1:7400" help:"address for agents, API, web UI and Raft; a non-loopback address requires certificates"`
 	AgentListen string   `yaml:"agent_listen" help:"additional address that serves agents only, for exposure to a mobile network"`
 	Postgres    string   `yaml:"postgres_listen" help:"additional address for PostgreSQL clients, such as 0.0.0.0:5432; listen accepts them too"`
-	HTTP        string   `yaml:"http" help:"plain = also serve the web UI and API without TLS, for private networks; tokens are still required, and agents and nodes still use TLS"`
+	HTTP        string   `yaml:"http" help:"plain = a node with a certificate also serves the web UI and API without TLS, for private networks; tokens are still required, and agents and nodes still use TLS"`
 	Peers       []string `yaml:"peers" help:"initial members (usually one or three) as id=host:port, identical on all nodes; empty = single node. Change membership later with signalbox cluster"`
 	DataDir     string   `yaml:"data_dir" default:"./data/core" help:"persistent directory for the Raft log, snapshots, history and outbox"`
 
