@@ -41,8 +41,8 @@ def archive(region: str, at: datetime, site: str, wh: int, others: int = 0) -> P
 
 
 def run(name: str, tables: str, *args: str, says: str = "", fails: bool = False) -> None:
-    sys.argv = [name, *args, *(f"--table={table}" for table in tables.split()), "--once", "--checkpoint", "check point",
-                "--cassandra", host, "--keyspace", "fleet"]
+    sys.argv = [name, *(f"--table={table}" for table in tables.split()), "--once", "--checkpoint", "check point",
+                "--cassandra", host, "--keyspace", "fleet", *args]
     printed, problem = io.StringIO(), None
     try:
         with redirect_stdout(printed), redirect_stderr(printed):
@@ -169,6 +169,13 @@ for zone in "+13:00", "-10:00":
     local_day = f"unix_micros(date_trunc('DAY', from_utc_timestamp(_time, '{zone}')))"
     coverage.table = coverage.table._replace(period=period._replace(last=local_day, whole_days=True))
     expect(coverage.of_dates(OLDER.date(), OLDER.date()), (start, start))
+
+# Rows that have expired do not come back. The name of a checkpoint is no pattern.
+archive("quiet", OPEN - timedelta(days=100), "mill", 500)
+for rows in ["500 mill"], []:
+    cassandra.session.execute("TRUNCATE fleet.peaks")
+    run("edited", "peaks", "quiet", "--checkpoint", "check[2]")
+    expect(peaks(), rows)
 
 # A look lists a few dates of many. Without the modification times of folders, as on S3, it gets to each in turn.
 for day in range(100):
