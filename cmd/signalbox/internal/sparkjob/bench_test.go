@@ -31,8 +31,8 @@ for region in 0, 1:
 for region in 0, 1:
     os.rename(f"{folder}/{region}.tmp", f"{folder}/{region}/bus/date=2026-03-02/1-{first}-1-0.parquet")`
 
-// BenchmarkStream runs the six tables of the bus example into Cassandra. It measures a backlog of ten minutes, and
-// then micro-batches of one minute. Run it with -benchtime 1x.
+// BenchmarkStream runs the six tables of the bus example into Cassandra. In a warm JVM, it measures rounds of one
+// minute, a backlog of ten, and rounds beside a month of old files. Run it with -benchtime 1x.
 func BenchmarkStream(b *testing.B) {
 	dir, cassandra := b.TempDir(), devservices.Cassandra(b)
 	cluster := gocql.NewCluster(cassandra.Host)
@@ -65,19 +65,38 @@ func BenchmarkStream(b *testing.B) {
 	}
 	add(10)
 	driver.Start()
-	measure(50) // to warm up
-	const backlog, rounds = 600, 2
-	cpu, _ := measure(backlog)
-	b.ReportMetric(backlog*benchBuses/cpu, "backlog-readings/cpu-s")
-	var totalCPU, totalDelay float64
-	for range rounds {
-		cpu, delay := measure(60)
-		totalCPU += cpu
-		totalDelay += delay
+	rounds := func(n int) (cpu, delay float64) {
+		for range n {
+			c, d := measure(60)
+			cpu += c / float64(n)
+			delay += d / float64(n)
+		}
+		return cpu, delay
 	}
-	b.ReportMetric(rounds*60*benchBuses/totalCPU, "live-readings/cpu-s")
-	b.ReportMetric(totalCPU/rounds, "cpu-s/batch")
-	b.ReportMetric(totalDelay/rounds, "s-delay")
+	const warmUp, measured, backlog = 20, 10, 600 // ten rounds include one compaction of Spark's logs
+	rounds(warmUp)
+	cpu, delay := rounds(measured)
+	b.ReportMetric(cpu, "cpu-s/round")
+	b.ReportMetric(delay, "s-delay")
+	cpu, _ = measure(backlog)
+	b.ReportMetric(cpu, "cpu-s/backlog")
+
+	addOldFiles(b, dir)
+	rounds(3) // which read them
+	cpu, _ = rounds(measured)
+	b.ReportMetric(cpu, "cpu-s/aged-round")
+}
+
+// addOldFiles adds an empty file for each minute of 30 days to both archives.
+func addOldFiles(b *testing.B, dir string) {
+	const perDay = 24 * 60
+	for i := range 2 * 30 * perDay {
+		folder := fmt.Sprintf("%s/%d/bus/date=2026-01-%02d", dir, i%2, i/2/perDay+1)
+		file := fmt.Sprintf("%s/0-%d-%[2]d-0.parquet", folder, i)
+		if err := errors.Join(os.MkdirAll(folder, 0o700), os.WriteFile(file, nil, 0o600)); err != nil {
+			b.Fatal(err)
+		}
+	}
 }
 
 var batchLine = regexp.MustCompile(`(\w+): batch \d+ read (\d+) rows`)
