@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"signalbox/engine/alert"
+	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
 	"signalbox/engine/lists"
@@ -70,7 +71,8 @@ func lateReadingWarning(r *ddl.Rule, c *ddl.Catalog) string {
 	misjudged := func(name string) bool {
 		source := c.Find(name)
 		// A table of latest values that stays old throughout for is how a rule detects silence, late readings included.
-		watchesSilence := source != nil && source.Kind == ddl.KindStreaming && len(source.Key) > 0 && r.For > 0
+		latestValues := source != nil && source.Kind == ddl.KindStreaming && len(source.Key) > 0
+		watchesSilence := latestValues && r.For > 0 && !testsValues(condition, stateColumns(r, source))
 		return !ddl.IsSystemStream(name) && !watchesSilence
 	}
 	if !slices.ContainsFunc(r.Sources, misjudged) {
@@ -78,6 +80,34 @@ func lateReadingWarning(r *ddl.Rule, c *ddl.Catalog) string {
 	}
 	return "late readings are compared with now() when they arrive, so a backlog can record false late episodes; " +
 		"use for to measure how long a state lasts, absent_for for silence, and max_age to ignore old readings"
+}
+
+// stateColumns are the value columns of a rule's source, except for timestamps.
+func stateColumns(r *ddl.Rule, source *ddl.Relation) []string {
+	return slices.DeleteFunc(valueColumns(r, source), func(name string) bool {
+		return source.Schema.Fields[ddl.Ordinal(source.Schema, name)].Type.Kind == column.Timestamp
+	})
+}
+
+// testsValues reports whether a condition needs one of some columns, and so measures how long a state lasts. A test
+// inside coalesce(…, true) does not count: it only exempts devices, such as parked vehicles, from a silence alert.
+func testsValues(condition sql.Expr, columns []string) (found bool) {
+	sql.Walk(condition, func(n sql.Node) bool {
+		if id, ok := n.(*sql.Ident); ok {
+			found = found || slices.ContainsFunc(columns, func(name string) bool { return mentions(id, name) })
+		}
+		return !isTrueByDefault(n)
+	})
+	return found
+}
+
+func isTrueByDefault(n sql.Node) bool {
+	call, ok := n.(*sql.Call)
+	if !ok || call.Name != "coalesce" || len(call.Args) == 0 {
+		return false
+	}
+	last, ok := call.Args[len(call.Args)-1].(*sql.Literal)
+	return ok && last.Kind == sql.LitBool && last.Text == "true"
 }
 
 // passesAllReadings reports whether a plan gives a row for each reading of a user's stream, also through tables.

@@ -80,10 +80,11 @@ func TestARuleWithNowFiresOrGetsAWarning(t *testing.T) {
 func TestLateEpisodesAreRightOrGetAWarning(t *testing.T) {
 	const start = 1_700_000_000_000_000
 	for keys, trap := range map[string]bool{
-		`from: doors, expr: "open AND now() - time > INTERVAL 30 SECONDS"`:  true,
-		`from: latest, expr: "open AND now() - time > INTERVAL 30 SECONDS"`: true,
-		`from: doors, expr: open, for: 30s`:                                 false,
-		`from: latest, expr: open, for: 30s`:                                false,
+		`from: doors, expr: "open AND now() - time > INTERVAL 30 SECONDS"`:            true,
+		`from: latest, expr: "open AND now() - time > INTERVAL 30 SECONDS"`:           true,
+		`from: latest, expr: "open AND now() - time > INTERVAL 20 SECONDS", for: 10s`: true,
+		`from: doors, expr: open, for: 30s`:                                           false,
+		`from: latest, expr: open, for: 30s`:                                          false,
 	} {
 		e := scripted(t, engine.DefaultOptions(), `CREATE STREAM doors (time TIMESTAMP, id STRING, open BOOLEAN);
 			CREATE STREAMING TABLE latest AS
@@ -115,6 +116,29 @@ func TestLateEpisodesAreRightOrGetAWarning(t *testing.T) {
 		warning := p.Step(ddl.KindAlert, "g/A").Warning
 		if (episodes != 1) != trap || strings.Contains(warning, lateWarning) != trap {
 			t.Errorf("%s: %d episodes, warning %q", keys, episodes, warning)
+		}
+	}
+}
+
+func TestASilenceRuleGetsNoWarningAboutLateReadings(t *testing.T) {
+	for condition, warned := range map[string]bool{
+		"now() - time > INTERVAL 5 MINUTES":                                false,
+		"coalesce(speed > 2, true) AND now() - time > INTERVAL 5 MINUTES":  false,
+		"coalesce(speed > 2, false) AND now() - time > INTERVAL 5 MINUTES": true,
+		"CASE WHEN speed > 2 THEN now() - time > INTERVAL 5 MINUTES END":   true,
+	} {
+		e := scripted(t, engine.DefaultOptions(), `CREATE STREAM bus (time TIMESTAMP, id STRING, speed DOUBLE);
+			CREATE STREAMING TABLE latest AS
+			SELECT id, max(time) AS time, max_by(speed, time) AS speed FROM STREAM bus GROUP BY id`)
+		rule := fmt.Sprintf("groups: [{name: g, rules: [{alert: A, by: [id], from: latest, for: 2m, expr: %q}]}]",
+			condition)
+		p, err := e.Plan(ddl.Change{Rules: []ddl.File{{Text: rule}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.WarnOfClockTraps()
+		if warning := p.Step(ddl.KindAlert, "g/A").Warning; strings.Contains(warning, lateWarning) != warned {
+			t.Errorf("%s: warning %q", condition, warning)
 		}
 	}
 }
