@@ -135,7 +135,8 @@ func columnsByStream(flag string, values []string, example string) (map[string][
 	for _, value := range values {
 		stream, columns, ok := strings.Cut(value, "=")
 		if !ok {
-			return nil, errcode.Errorf(errcode.Invalid, "%s %s: write the stream and its columns, such as %[1]s %[3]s", flag, value, example)
+			return nil, errcode.Errorf(errcode.Invalid, "%s %s: expected STREAM=COLUMN,COLUMN, such as %[1]s %[3]s",
+				flag, value, example)
 		}
 		if flag != "--pivot" { // of which several guesses may each offer a column
 			out[stream] = nil
@@ -184,7 +185,8 @@ func (b *discoverFlags) discover(c *cobra.Command, args []string, listen time.Du
 	if err := b.write(talk, found, folder); err != nil {
 		return err
 	}
-	fmt.Fprintf(talk.out, "\nWrote %s with edge.yaml, pipeline.sql, rules.yaml and page.yaml. Now type:\n\n  %s up %s\n", folder, program(c), discover.ShellWord(folder))
+	fmt.Fprintf(talk.out, "\nWrote the folder %s with edge.yaml, pipeline.sql, rules.yaml and page.yaml. "+
+		"Now type:\n\n  %s up %s\n", folder, program(c), discover.ShellWord(folder))
 	return nil
 }
 
@@ -249,8 +251,8 @@ func (b *discoverFlags) hear(ctx context.Context, talk *dialog, from string, lis
 	if info, err := os.Stat(from); err == nil && !info.IsDir() {
 		if b.broker.URL == "" {
 			b.broker.URL = "tcp://127.0.0.1:1883"
-			fmt.Fprintf(talk.err, "A recording has no broker address, so edge.yaml uses %s. Change mqtt.brokers "+
-				"there if needed\n", b.broker.URL)
+			fmt.Fprintf(talk.err, "The input is a file, so your broker's address is unknown. The generated edge.yaml "+
+				"connects to %s; change mqtt.brokers there if needed\n", b.broker.URL)
 		}
 		return heard, readFile(from, heard, talk.err)
 	}

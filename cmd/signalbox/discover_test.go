@@ -130,7 +130,7 @@ func TestDiscoverWithAKey(t *testing.T) {
 		t.Error("the folder was written")
 	}
 	if out, failure := command(t, "discover", heard, folder, "--key",
-		"shop_up=shelf"); failure != "" || !strings.Contains(out, "column `shelf` (") {
+		"shop_up=shelf"); failure != "" || !strings.Contains(out, "identified by column `shelf`, e.g.") {
 		t.Errorf("%q\n%s", failure, out)
 	}
 }

@@ -91,9 +91,9 @@ func (b *discoverFlags) reads(c *cobra.Command, folder string, cfg *edge.Config)
 			return []string{s.URL}, nil
 		}
 	}
-	return nil, errcode.Errorf(errcode.Invalid, "%s only has listening sources, which --add cannot share. "+
-		"Stop signalbox up, record some messages, and add the file: %s record --listen ADDRESS FILE, then %[2]s "+
-		"discover --add %[1]s FILE", folder, program(c))
+	return nil, errcode.Errorf(errcode.Invalid, "--add cannot listen for the messages of %s, because its devices "+
+		"send directly to a port that signalbox up uses. Stop signalbox up, and record some messages on that address "+
+		"with: %s record --listen ADDRESS FILE. Then run: %[2]s discover --add %[1]s FILE", folder, program(c))
 }
 
 // findNew finds and shows what a folder does not read: devices that have moved or write another format, members that no column reads, and new topics.
@@ -157,8 +157,8 @@ func (b *discoverFlags) findNew(talk *dialog, have discover.Folder, fresh, heard
 	}
 	if len(fresh) == 0 && len(b.devices) > 0 && !moves.Some() {
 		return moves, nil, errcode.Errorf(errcode.Invalid, "--devices applies only to new topics, and there are "+
-			"none. Nothing was changed. To redo a topic, first delete its mapping in edge.yaml, and the files that "+
-			"--add wrote for that topic")
+			"none. Nothing was changed. To discover a topic again, first delete its mapping in edge.yaml, and its "+
+			"stream, rules and page in the other files")
 	}
 	if len(fresh) == 0 && len(b.set) > 0 {
 		return moves, nil, errcode.Errorf(errcode.Invalid, "%s cannot be applied, because --add does not create the "+
@@ -197,8 +197,8 @@ func (b *discoverFlags) addMessages(c *cobra.Command, talk *dialog, folder strin
 	}
 	fresh := slices.DeleteFunc(slices.Clone(heard), func(m recording.Message) bool { return !isFresh(m) })
 	if raw, err := decode.ParseTopics(b.bytes); err == nil && len(raw) > 0 && !slices.ContainsFunc(fresh, func(m recording.Message) bool { return raw.Has(m.Topic) }) {
-		return errcode.Errorf(errcode.Invalid, "--bytes: no new topic matches. If the topic is in ignore or in a "+
-			"mapping of edge.yaml, remove it there first")
+		return errcode.Errorf(errcode.Invalid, "--bytes applies only to new topics, and none matches this filter. "+
+			"If edge.yaml has a mapping for the topic, or lists it under `ignore`, delete that entry first")
 	}
 	old := slices.DeleteFunc(slices.Clone(heard), isFresh)
 	moves, found, err := b.findNew(talk, have, fresh, old)

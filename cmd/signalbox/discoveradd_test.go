@@ -107,7 +107,8 @@ func added(t *testing.T, folder string, messages ...string) (shown string, rows 
 func TestAddNamesRenamedMembers(t *testing.T) {
 	for payload, named := range map[string]bool{`{"temp":-31}`: true, `{"kalt":-31}`: true, `{"in":{"temperature":-31},"out":{"temperature":80}}`: false} {
 		shown, _ := added(t, edited(t), "store/freezer/F01 "+payload, `store/freezer/F02 {"temperature":-190}`)
-		if strings.Contains(shown, `divided by 10, set from: "first($.temperature, $.`) != named {
+		if strings.Contains(shown, "divided by 10, let column `celsius` in edge.yaml read both, "+
+			`with from: "first($.temperature, $.`) != named {
 			t.Errorf("%s:\n%s", payload, shown)
 		}
 	}
@@ -188,11 +189,12 @@ func TestAddADeviceThatHasMoved(t *testing.T) {
 	folder := edited(t)
 	shown, rows := added(t, folder, `store/freezer/F02 {"temperature":-190}`, `store/v2/freezer/F01 {"temperature":-185,"uptime":77}`)
 	wantRows(t, rows, map[string]string{"SELECT DISTINCT freezer, celsius FROM freezer ORDER BY 1": "F02,-19.0\nice cream,-18.5\n"})
-	if files, _ := os.ReadDir(folder); len(files) != 2 || !strings.Contains(shown, "now fills the stream `freezer`") {
+	if files, _ := os.ReadDir(folder); len(files) != 2 ||
+		!strings.Contains(shown, "go into the existing stream `freezer`") {
 		t.Errorf("%v\n%s", files, shown)
 	}
 	if shown, _ := added(t, edited(t), `store/freezer/v2/back {"temperature":-185}`); !strings.Contains(shown,
-		`"store/freezer/v2/{freezer}"`) || !strings.Contains(shown, "The new topic now fills") {
+		`"store/freezer/v2/{freezer}"`) || !strings.Contains(shown, "Its readings go into the existing stream") {
 		t.Errorf("a name that does not look like one:\n%s", shown)
 	}
 	if shown, _ := added(t, edited(t), `store/freezer/back/state {"temperature":-185}`); !strings.Contains(shown,
@@ -209,10 +211,11 @@ func TestAddADeviceThatHasMoved(t *testing.T) {
 		"and all have moved": {`store/v2/freezer/F01 {"temperature":-1850}`},
 	} {
 		shown, _ := added(t, edited(t), messages...)
-		if strings.Contains(shown, "The new topic now fills") || !strings.Contains(shown,
+		if strings.Contains(shown, "Its readings go into the existing stream") || !strings.Contains(shown,
 			"New files") || strings.Contains(shown,
 			"has the same fields as") == (why == "both are active") ||
-			strings.Contains(shown, "suggests another unit") != (why != "another word" && why != "both are active") {
+			strings.Contains(shown, "seem to have another unit") != (why != "another word" &&
+				why != "both are active") {
 			t.Errorf("%s:\n%s", why, shown)
 		}
 	}
@@ -336,7 +339,8 @@ func TestAddTakesTheKeyOfNewMembers(t *testing.T) {
 		t.Errorf("the key of an old stream: %q", failure)
 	}
 	if shown, failure := command(t, "discover", "--add", folder, heard, "--key",
-		"freezer_more=freezer,shelf"); failure != "" || !strings.Contains(shown, "column `freezer` + `shelf` (") {
+		"freezer_more=freezer,shelf"); failure != "" ||
+		!strings.Contains(shown, "columns `freezer` and `shelf`, e.g.") {
 		t.Errorf("%q\n%s", failure, shown)
 	}
 }

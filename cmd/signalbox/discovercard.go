@@ -37,7 +37,7 @@ func (d *dialog) confirmPlan(plan *discover.Plan, explain bool, save func(*disco
 	c := confirmation{talk: d, plans: []*discover.Plan{plan}, accepted: map[string]string{}, asking: d.in != nil,
 		explain: explain}
 	if names := plan.Products(); names != nil {
-		fmt.Fprintf(d.out, "Recognised products: %s. Their built-in profiles are used to read the messages.\n",
+		fmt.Fprintf(d.out, "Recognized products: %s. Built-in profiles supply their device IDs, units and scales.\n",
 			strings.Join(names, ", "))
 	}
 	fmt.Fprint(d.out, plan.Remainder())
@@ -51,6 +51,9 @@ func (d *dialog) confirmPlan(plan *discover.Plan, explain bool, save func(*disco
 		if done, err = c.showCards(); err != nil {
 			return nil, err
 		}
+	}
+	if d.in == nil {
+		fmt.Fprintln(d.out, "\nThe numbered options are not applied. To use one, run discover again with its flags.")
 	}
 	if c.current() != plan {
 		fmt.Fprintf(d.out, "\nTo repeat these corrections in a later run, pass: %s\n", strings.Join(c.current().Flags(),
@@ -136,7 +139,7 @@ func typedOverrides(card discover.Card, line string) []discover.Override {
 }
 
 func printCard(w io.Writer, card discover.Card, explain bool) error {
-	fmt.Fprintf(w, "\n%s", text.Visible(card.Stream))
+	fmt.Fprintf(w, "\nLatest values of stream %s", text.Visible(card.Stream))
 	if card.HiddenColumns > 0 {
 		fmt.Fprintf(w, ", %s not shown", output.Count(card.HiddenColumns, "column"))
 	}
@@ -161,7 +164,8 @@ func printCard(w io.Writer, card discover.Card, explain bool) error {
 		}
 		for _, a := range d.Alternatives {
 			number++
-			fmt.Fprintf(w, row, "", fmt.Sprintf("%d) %s  (%s)", number, a, a.When))
+			fmt.Fprintf(w, row, "", fmt.Sprintf("%d) %s", number, a))
+			fmt.Fprintf(w, row, "", "   "+a.When)
 		}
 	}
 	shown := card.Findings

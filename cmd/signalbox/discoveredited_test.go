@@ -167,7 +167,7 @@ func TestAddNamesAColumnThatOnlyAnotherTopicHas(t *testing.T) {
 	edit(t, folder, "edge.yaml", `{name: celsius, from: "$.t",`, `{name: amps, from: "$.amps", type: DOUBLE}, {name: celsius, from: "$.t",`)
 	edit(t, folder, "pipeline.sql", "celsius DOUBLE", "celsius DOUBLE, amps DOUBLE")
 	if shown, _ := added(t, folder, `store/freezer/F02 {"temperature":-190,"amps":2.5}`); !strings.Contains(shown,
-		"the stream `freezer` fills the column `amps`") {
+		"stream `freezer`: the field `$.amps` is stored in column `amps` for topic") {
 		t.Error(shown)
 	}
 }
@@ -186,7 +186,7 @@ func TestAddAMemberToTheKindThatHasIt(t *testing.T) {
 func TestAddAMemberWithTheValueOfAnother(t *testing.T) {
 	shown, rows := added(t, edited(t), `scales {"ts":"NOW","id":"s1","weight":[4.5],"tare":4.5}`)
 	wantRows(t, rows, map[string]string{"SELECT DISTINCT scale, tare FROM scale_more": "s1,4.5\n"})
-	if !strings.Contains(shown, "each new field (`tare`)") {
+	if !strings.Contains(shown, "new fields will be stored: `tare`.") {
 		t.Error(shown)
 	}
 }
@@ -207,7 +207,7 @@ func TestAnOldColumnReadsWhatAnUpdateHasMadeOfItsMember(t *testing.T) {
 
 func TestAddNamesTheOldStreamOfADeviceThatHasMovedWithoutAMember(t *testing.T) {
 	if shown, _ := added(t, edited(t), `store/v2/freezer/F01 {"temp":-3.5}`); !strings.Contains(shown,
-		"but no value for column `celsius`). The new topic gets a stream of its own") {
+		"has no value for column `celsius`. It gets a new stream") {
 		t.Error(shown)
 	}
 }
@@ -220,7 +220,7 @@ func TestAddLinesOfLineProtocol(t *testing.T) {
 	}
 	shown, rows := added(t, folder, "hall/lines air,room=a celsius=20.5,lux=3.5\npower,meter=m watts=7.5", "depot air,room=b celsius=9.5\npower,meter=n watts=8.5")
 	wantRows(t, rows, map[string]string{"SELECT DISTINCT room FROM air ORDER BY 1": "a\nb\n", "SELECT DISTINCT meter, watts FROM power ORDER BY 1": "m,7.5\nn,8.5\n"})
-	if !strings.Contains(shown, "air: lux DOUBLE") {
+	if !strings.Contains(shown, "stream `air` lacks the column lux DOUBLE") {
 		t.Error(shown)
 	}
 	_, rows = added(t, folder, "hall/lines water,tap=t litres=1.5")
@@ -232,7 +232,7 @@ func TestAddSaysWhatItCannotMend(t *testing.T) {
 		`scales {"ts":"NOW","id":"s1","weight":["4.5 kg"]}`: "`scale`, topic `scales` (decoder detail: column kg: " +
 			"\"4.5 kg\" is not a double",
 		`scales {"timestamp":"NOW","id":"s1","weight":[4.5]}`: "$.ts is not there",
-		`store/freezer/F09 no probe`: "`store/freezer/F09`, the payload does not have " +
+		`store/freezer/F09 no probe`: "`store/freezer/F09`: the payload does not have " +
 			"the format",
 		`scales {"ts":"NOW","id":"s1","weight":["n/a"]}`: "already maps every topic",
 	} {

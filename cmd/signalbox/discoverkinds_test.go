@@ -26,7 +26,8 @@ func TestANewTopicOfADeviceHasItsName(t *testing.T) {
 		t.Fatal(err, shown)
 	}
 	cfg.Mappings[0].Columns[0].Names["F02"] = "fish"
-	if got := discover.TwoNames(cfg.Mappings); !slices.Equal(got, []string{"fish in freezer is F02 in store_freezer"}) {
+	want := []string{"`fish` in stream `freezer`, but `F02` in stream `store_freezer`"}
+	if got := discover.TwoNames(cfg.Mappings); !slices.Equal(got, want) {
 		t.Errorf("one list was changed: %q", got)
 	}
 }

@@ -21,16 +21,17 @@ func TestAddAsksAboutAGatewayWithANumber(t *testing.T) {
 		}
 	}
 	shown, err := answered(t, edited(t), strings.NewReader(strings.Repeat("no\n", 9)), "store/gw2/freezer/F01"+frozen, "store/gw3/freezer/F02"+frozen)
-	if err != nil || strings.Count(shown, "Add these devices") != 2 {
+	if err != nil || strings.Count(shown, "Add it to the stream") != 2 {
 		t.Errorf("one question for each gateway: %v\n%s", err, shown)
 	}
-	if shown, _ := added(t, edited(t), "store/freezer/F01"+frozen, "store/freezer/F01/probe1"+frozen); strings.Contains(shown, "of its own") {
+	shown, _ = added(t, edited(t), "store/freezer/F01"+frozen, "store/freezer/F01/probe1"+frozen)
+	if strings.Contains(shown, "gets a new stream") {
 		t.Errorf("a freezer is no gateway:\n%s", shown)
 	}
 }
 
 func TestAddNamesADeviceThatSendsOnTwoTopics(t *testing.T) {
-	const both = "Topics `store/freezer/F02` and `store/annex/freezer/F02` are both active"
+	const both = "`store/freezer/F02` and `store/annex/freezer/F02` both have messages"
 	heard := []string{"store/freezer/F02" + frozen, "store/annex/freezer/F02" + frozen, "store/annex/freezer/F07" + frozen}
 	if shown, _ := added(t, edited(t), heard...); !strings.Contains(shown, both) || !strings.Contains(shown, "New files") {
 		t.Error(shown)
@@ -44,19 +45,19 @@ func TestAddNamesADeviceThatSendsOnTwoTopics(t *testing.T) {
 	}
 	folder := edited(t)
 	if shown := yes(folder, heard...); !strings.Contains(shown, both) || !strings.Contains(shown,
-		"Add these devices") || strings.Contains(shown, "New files") {
+		"Add it to the stream") || strings.Contains(shown, "New files") {
 		t.Error(shown)
 	}
 	if shown := yes(folder, "store/annex/freezer/F07"+frozen, "store/v2/freezer/F07"+frozen); !strings.Contains(shown,
-		"Topics `store/annex/freezer/F07` and") {
+		"However, `store/annex/freezer/F07` and") {
 		t.Errorf("beside a copy of the mapping:\n%s", shown)
 	}
 	if shown := yes(edited(t), "store/gw2/freezer/F01"+frozen, "store/gw3/freezer/F01"+frozen); !strings.Contains(shown,
-		"Topics `store/gw2/freezer/F01` and `store/gw3/freezer/F01`") {
+		"However, `store/gw2/freezer/F01` and `store/gw3/freezer/F01`") {
 		t.Errorf("behind two new gateways:\n%s", shown)
 	}
 	if shown := yes(edited(t), "store/freezer/F01"+frozen, "store/oven/F01"+frozen); strings.Contains(shown,
-		"Add these devices") {
+		"Add it to the stream") {
 		t.Errorf("another kind:\n%s", shown)
 	}
 }
@@ -70,9 +71,10 @@ func TestAddAsksAboutAPlainValueWithANewName(t *testing.T) {
 			t.Errorf("%s:\n%s", now, text)
 		}
 	}
-	if shown, _ := added(t, rooms(), "cold/r2/temp 5.5"); !strings.Contains(shown, "the column `temperature`. "+
-		"To do that, replace the new mapping in edge.yaml with a copy of the old one, and set topic: "+
-		"\"cold/{device}/temp\"") {
+	shown, _ := added(t, rooms(), "cold/r2/temp 5.5")
+	if !strings.Contains(shown, "The new topic `cold/{device}/temp`") ||
+		!strings.Contains(shown, "should fill the existing column `temperature` instead. That needs your "+
+			"confirmation: delete the new mapping from edge.yaml") {
 		t.Error(shown)
 	}
 	for why, now := range map[string][]string{
@@ -82,7 +84,7 @@ func TestAddAsksAboutAPlainValueWithANewName(t *testing.T) {
 		"two new ones":            {"cold/r2/kalt 5.5", "cold/r2/warm 7.5"},
 	} {
 		if shown, _ := added(t, rooms(), append(now, "cold/r1/temperature 4.5")...); strings.Contains(shown,
-			"may have replaced") {
+			"may be a new name for") {
 			t.Errorf("%s:\n%s", why, shown)
 		}
 	}

@@ -107,7 +107,8 @@ func TestAlarmsOfDevices(t *testing.T) {
 
 func TestRulesThatWaitForAPerson(t *testing.T) {
 	f := found(t, rounds(`shop/f1/data {"temp":4.#,"alarm":true}`, "shop/f1/status Offline"), Options{})
-	if activeRules(f) != "" || !strings.Contains(fmt.Sprint(notes(f)), "`alarm` was already active") {
+	if activeRules(f) != "" ||
+		!strings.Contains(fmt.Sprint(notes(f)), "already active during discovery, in column `alarm`") {
 		t.Error(activeRules(f), notes(f))
 	}
 	tried, err := f.Settle(&infer.Pass{}, f.Heard, start)

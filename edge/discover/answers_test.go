@@ -77,7 +77,7 @@ func TestWhatStandsAroundPartsStaysOneColumn(t *testing.T) {
 func TestWhatIsKnownOfAProbeCountsForEach(t *testing.T) {
 	f := found(t, rounds(`grill/g1 {"probes":[{"name":"pit","temp":11#.5},{"name":"ribs","temp":68.5},{"name":"spare","temp":999}]}`), Options{Pivots: map[string][]string{"grill": {"name"}}})
 	if rows := fmt.Sprint(newest(t, f)); strings.Contains(rows, "999") || strings.Contains(f.Explain(),
-		"may be scaled by 10, 100 or 1000") {
+		"are outside the usual range") {
 		t.Error(rows, f.Explain())
 	}
 	f, err := corrected(f, "grill.temp.plus=0.25")
@@ -90,7 +90,7 @@ func TestWhatIsKnownOfAProbeCountsForEach(t *testing.T) {
 func TestAKeyThatSomeReadingsLack(t *testing.T) {
 	if f := found(t, rounds(`up {"board":"B1","kmh":4#.5}`, `up {"rtu":"R2","kmh":4#.5}`),
 		Options{Keys: map[string][]string{"up": {"board"}}}); !strings.Contains(f.Explain(),
-		"6 of 12 readings lack the key field `board`") {
+		"identified by `board`, but 6 of 12 readings lack that field") {
 		t.Error(f.Explain())
 	}
 	meters := rounds(`up {"point":[{"id":0,"val":"M14"},{"id":1,"val":230.25}]}`, `up {"point":[{"id":0,"val":"M27"},{"id":1,"val":231.75}]}`)
@@ -192,14 +192,14 @@ func TestHoursAndMinutesAreNoReadings(t *testing.T) {
 
 func TestWhatPartsLeaveInTheStreamIsNamed(t *testing.T) {
 	f := found(t, rounds(`rig/front {"kg":4#.5,"firmware":"1.2a"}`, `rig/rear {"kg":9#.5,"firmware":"1.3a"}`), Options{Pivots: map[string][]string{"rig": {"device"}}})
-	if !strings.Contains(f.Explain(), "the generated tables omit these columns of the stream: `firmware`.") {
+	if !strings.Contains(f.Explain(), "column `firmware` are stored in the stream, but left out of its tables") {
 		t.Error(f.EdgeYAML())
 	}
 }
 
 func TestATotalThatStaysZeroIsListed(t *testing.T) {
 	if f := found(t, rounds(`roof/i1 {"power":81#.5,"energy_2_total":0}`),
-		Options{}); !strings.Contains(fmt.Sprint(observations(f.Constants)), "`energy_2_total` (0)") {
+		Options{}); !strings.Contains(fmt.Sprint(observations(f.Constants)), "0 in `energy_2_total`") {
 		t.Error(f.Explain())
 	}
 }

@@ -26,10 +26,11 @@ func TestWhatSeemsSteadyIsNotPassedOver(t *testing.T) {
 	const phases = `{"ph-a":{"p":30#.5,"v":23#.5,"i":1.#,"f":50.0},"ph-b":{"p":0.0,"v":0.0,"i":0.0,"f":0.0},"ph-c":{"p":0.0,"v":0.0,"i":0.0,"f":0.0}}`
 	for lines, want := range map[string]string{
 		`grid {"production":` + phases + `,"net-consumption":` + phases + `,"total-consumption":` + phases + `}`: "AS ph_a_f",
-		"heat/s1 409.50\nheat/s2 409.50\nheat/s3 0.00\nheat/s4 33.#":                                             "(0, 409.5)",
-		`gas {"days":[{"period":"15/03/2026","m3":1.#},{"period":"14/03/2026","m3":4.#}],"timestamp":NOW}`:       "is a date",
+		"heat/s1 409.50\nheat/s2 409.50\n" +
+			"heat/s3 0.00\nheat/s4 33.#": "0 and 409.5 in `value`",
+		`gas {"days":[{"period":"15/03/2026","m3":1.#},{"period":"14/03/2026","m3":4.#}],"timestamp":NOW}`: "is a date",
 		`reefer {"truck":"TK1","trailer":"TR1","temp":-15.#}` + "\n" +
-			`reefer {"truck":"TK2","trailer":"TR2","temp":-5.#}`: "the real device ID is `trailer`",
+			`reefer {"truck":"TK2","trailer":"TR2","temp":-5.#}`: "`trailer` (e.g. `TR1`, `TR2`) is the real device ID",
 	} {
 		f := found(t, rounds(strings.Split(lines, "\n")...), Options{})
 		if got := fmt.Sprint(f.Explain(), f.PipelineSQL()); !strings.Contains(got, want) {

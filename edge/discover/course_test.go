@@ -26,7 +26,7 @@ func halls(member, values string) (out []recording.Message) {
 // A number that depends on a member does not make that a key: it depends on the states of a device, too.
 func TestWhatOnlyAManualExplainsIsNamed(t *testing.T) {
 	for line, want := range map[string]string{
-		`cam/a {"speed":9.#,"altitudeValue":800001.0}`: "`altitude_value` (800001)",
+		`cam/a {"speed":9.#,"altitudeValue":800001.0}`: "800001 in `altitude_value`",
 	} {
 		if got := found(t, rounds(line), Options{}).EdgeYAML(); !strings.Contains(got, want) {
 			t.Errorf("%q is not in:\n%s", want, got)
@@ -66,19 +66,21 @@ func TestDoubtsAreNamed(t *testing.T) {
 	for _, c := range []struct{ want, first, second string }{
 		{"no fields in common", `stove/s1/FANS {"cmd":"FANS","rpm":%d,"ok":true}`, `stove/s1/HEAT {"cmd":"HEAT","flue":"%d","ok":true}`},
 		{"", `stove/s1/left {"rpm":%d,"flue":90}`, `stove/s1/right {"rpm":%d,"flue":70}`},
-		{"`humidity` (-100, other readings near 40)", `air/a1 {"humidity":-100,"co2":%d}`,
+		{"-100 in `humidity` (other readings are near 40)", `air/a1 {"humidity":-100,"co2":%d}`,
 			`air/a2 {"humidity":40,"co2":%d}`},
-		{"exclude likely sentinel values", `air/a1 {"temp":-127,"co2":%d}`, `air/a2 {"temp":-127,"co2":%d}`},
+		{"error codes, so the tables and alerts ignore them", `air/a1 {"temp":-127,"co2":%d}`,
+			`air/a2 {"temp":-127,"co2":%d}`},
 		{"`rssi` = -810 is stored as -81", `air/a1 {"rssi":-740,"co2":%d}`, `air/a2 {"rssi":-810,"co2":%d}`},
-		{"`voltage` (e.g. 2310) may be scaled", `hut/a1 {"voltage":2305,"gas_m3":4218%d}`,
+		{"`voltage` (e.g. 2310) are outside the usual range", `hut/a1 {"voltage":2305,"gas_m3":4218%d}`,
 			`hut/a2 {"voltage":2310,"gas_m3":3111%d}`},
-		{"not applied", `heat/h1 {"unit":"0.01 °C","value":%d}`, `heat/h2 {"unit":"0.01 °C","value":%d}`},
+		{"stored as sent, without that factor", `heat/h1 {"unit":"0.01 °C","value":%d}`,
+			`heat/h2 {"unit":"0.01 °C","value":%d}`},
 		{"`supply_x10` = 21 is stored as 2.1", `vent/a1 {"supply_x10":17,"co2":%d}`,
 			`vent/a2 {"supply_x10":21,"co2":%d}`},
 		{"`lat` = 53620706 is stored as 53.620706", `van/a1 {"lat":53620%d,"sat":9}`, `van/a2 {"lat":53551%d,"sat":8}`},
-		{"a device's current location, so", `rtls/hall/tag/t1 {"zone":"hall","x":%d}`,
+		{"may be their current location", `rtls/hall/tag/t1 {"zone":"hall","x":%d}`,
 			`rtls/dock/tag/t2 {"zone":"dock","x":%d}`},
-		{"were split by a guessed pattern", `water/w1 {"reply":"V;RB00%d;IB6157;A1000"}`,
+		{"extracted from strings by a guessed pattern", `water/w1 {"reply":"V;RB00%d;IB6157;A1000"}`,
 			`water/w2 {"reply":"V;RB10%d;IB6158;A1000"}`},
 	} {
 		var messages []recording.Message
@@ -97,8 +99,8 @@ func TestDoubtsAreNamed(t *testing.T) {
 func TestGuessesAreShown(t *testing.T) {
 	for payload, want := range map[string]string{
 		`{"kw":5,"ts":1767247204}`: "Time: taken from message field `$.ts` [the field is read as seconds since 1970]",
-		`{"kw":5,"hz":50}`: "Device: identified by column `hall` (e.g. `hall1`, `hall2`) [column `hall` is " +
-			"part of the topic `works/{hall}`]",
+		`{"kw":5,"hz":50}`: "Device: identified by column `hall`, e.g. `hall1`, `hall2` [`hall`: read from the " +
+			"topic `works/{hall}`]",
 	} {
 		at := time.Unix(1767247205, 0)
 		f, err := Find([]recording.Message{{Topic: "works/hall1", Payload: []byte(payload), At: at}, {Topic: "works/hall2", Payload: []byte(payload), At: at}}, Options{})
@@ -121,12 +123,13 @@ func TestTwoTimesAreNamed(t *testing.T) {
 			messages = append(messages, recording.Message{Topic: "wells/w1", Payload: fmt.Appendf(nil, `{"modem":{"ts":%d},"pump":{"ts":%d,"bar":2.5}}`, at, at-apart), At: time.Unix(at, 0)})
 		}
 		f, err := Find(messages, Options{})
-		if err != nil || strings.Contains(strings.Join(notes(f), " "), "apart") != want {
+		if err != nil || strings.Contains(strings.Join(notes(f), " "), "differs from it by") != want {
 			t.Errorf("%d s apart: %v, named is %q", apart, err, notes(f))
 		}
 		var shown strings.Builder
 		if err := show(f, &shown); err != nil || strings.Contains(shown.String(),
-			"other candidates") != want || strings.Contains(f.EdgeYAML(), "(30s apart)") != want {
+			"The messages also have") != want ||
+			strings.Contains(f.EdgeYAML(), "differs from it by 30 seconds") != want {
 			t.Errorf("%d s apart: %v, shown is\n%s", apart, err, &shown)
 		}
 	}

@@ -23,8 +23,10 @@ func TestWhatIsWrittenForAFarm(t *testing.T) {
 		"two kinds with one measurement":  {rounds(`farm/fridge/K1 {"temp":4.#}`, `farm/fridge/K2 {"temp":3.#}`, `farm/oven/O1 {"temp":220.#}`, `farm/oven/O2 {"temp":210.#}`), "stream: oven", "{site}"},
 		"one counts tenths": {rounds(`farm/cold/M1 {"temp":-18#}`, `farm/cold/M2 {"temp":-18.#}`),
 			"-180 on device `M1`, but -18 on device `M2`", "divide: 10}"},
-		"a short line":         {once("farm/soil/P1", "35.1;3.2;7.5", "farm/soil/P1 11.#;35.1;3.2;7.5", "farm/soil/P2 12.#;36.1;3.1;7.5"), "\n    values: 4", "shift into the wrong"},
-		"a point of thousands": {rounds(`farm/silo/S1 {"weight":"12.63# kg","lid":"shut"}`), "point was read as a decimal", "as a thousands"},
+		"a short line": {once("farm/soil/P1", "35.1;3.2;7.5", "farm/soil/P1 11.#;35.1;3.2;7.5",
+			"farm/soil/P2 12.#;36.1;3.1;7.5"), "\n    values: 4", "CSV lines have different numbers of values"},
+		"a point of thousands": {rounds(`farm/silo/S1 {"weight":"12.63# kg","lid":"shut"}`),
+			"point could separate decimals or thousands. It is read as a decimal", "as a thousands"},
 		"hundreds beside it":   {rounds(`farm/silo/S1 {"weight":"1,00#"}`, `farm/silo/S2 {"weight":"99#"}`), "as a thousands", "as a decimal"},
 		"recorded before sent": {rounds(`farm/van/V1 {"speed":3#.5,"recorded":OLD,"timestamp":NOW}`), `time: {from: "$.recorded"`, "name: recorded"},
 	} {

@@ -88,7 +88,7 @@ func TestAnAlarmTopicMayBeQuiet(t *testing.T) {
 // The time of a position may not be that of the values beside it.
 func TestTheTimeBesideThatOfAFixIsNamed(t *testing.T) {
 	f, err := Find(rounds(`van/a17 {"sentOn":NOW,"gps":{"lat":52.1#,"lon":13.4,"timestamp":OLD},"temp":4.#}`), Options{Now: start})
-	if err != nil || !strings.Contains(fmt.Sprint(notes(f)), "other candidates: `$.sentOn`") {
+	if err != nil || !strings.Contains(fmt.Sprint(notes(f)), "The messages also have `$.sentOn`") {
 		t.Errorf("%v %q", err, notes(f))
 	}
 }
@@ -190,7 +190,7 @@ func TestQualityThatIsMeasured(t *testing.T) {
 func TestALooseProbeIsNoDevice(t *testing.T) {
 	f, err := Find(rounds(`cold/f1 {"temp":-20.#}`, `cold/f1 {"temp":-127}`), Options{Now: start})
 	if said := strings.Join(notes(f), "\n"); err != nil || strings.Contains(said,
-		"alternates") || !strings.Contains(said, "sentinel") {
+		"alternates") || !strings.Contains(said, "look like error codes") {
 		t.Errorf("%v, named is %s", err, said)
 	}
 }
@@ -217,8 +217,9 @@ func TestADeviceThatOnlyTheBrokerKnows(t *testing.T) {
 	}
 	for live, named := range map[int]bool{0: false, 2: false, 12: true} {
 		f, err := Find(append(kept[:3:3], rounds(`cold/f1 {"temp":-18.#}`, `cold/f2 {"temp":-19.#}`)[:live]...), Options{Now: start})
-		if said := strings.Join(notes(f), "\n"); err != nil || strings.Contains(said, "only a retained message was "+
-			"received from device `f3`.") != named || strings.Contains(said, "-t cold/f3") != named {
+		if said := strings.Join(notes(f), "\n"); err != nil || strings.Contains(said,
+			": device `f3` sent nothing during discovery, but the broker has a retained") != named ||
+			strings.Contains(said, "-t cold/f3") != named {
 			t.Errorf("%d messages: %v, named is %s", live, err, said)
 		}
 	}
@@ -309,7 +310,7 @@ func TestAListOfFaultsMayBeEmpty(t *testing.T) {
 func TestAProbeThatSaidZeroOnceIsListed(t *testing.T) {
 	heard := append(rounds("pump/p1/return_temperature 0.000")[:1], rounds("pump/p1/flow_temperature 35.#")...)
 	if list := observations(found(t, heard, Options{}).Constants); len(list) != 1 || !strings.Contains(list[0],
-		"`return_temperature` (0)") {
+		"0 in `return_temperature`") {
 		t.Error(list)
 	}
 }

@@ -40,6 +40,7 @@ func summary(f *Plan) string {
 func TestGeneratedFilesAreStable(t *testing.T) {
 	files, _ := filepath.Glob("testdata/sites/*.txt")
 	var b strings.Builder
+	plans := map[string]*Plan{}
 	for _, file := range files {
 		heard := readSite(t, fileText(t, file)).heard()
 		fmt.Fprintln(&b, filepath.Base(file))
@@ -47,9 +48,46 @@ func TestGeneratedFilesAreStable(t *testing.T) {
 			fmt.Fprintln(&b, " ", err)
 		} else {
 			b.WriteString(summary(f))
+			plans[file] = f
 		}
 	}
 	compareGolden(t, "testdata/sites.golden", b.String())
+
+	t.Run("placeholders are filled", func(t *testing.T) { // here, because inferring all sites again is slow
+		for file, f := range plans {
+			checkPlaceholders(t, file, f)
+		}
+	})
+}
+
+// checkPlaceholders reports formatting errors and unfilled placeholders in the options, reasons and findings of a plan.
+// Only options must not contain COLUMN: a finding may ask the user to fill it in.
+func checkPlaceholders(t *testing.T, file string, f *Plan) {
+	t.Helper()
+	reject := func(text string, markers ...string) {
+		for _, marker := range markers {
+			if strings.Contains(text, marker) {
+				t.Errorf("%s: %s in %q", file, marker, text)
+			}
+		}
+	}
+	cards, err := f.Cards()
+	if err != nil {
+		t.Errorf("%s: %v", file, err)
+	}
+	for _, c := range cards {
+		for _, d := range c.Decisions {
+			for _, reason := range d.Reasons {
+				reject(reason, "%!", "VALUE")
+			}
+			for _, a := range d.Alternatives {
+				reject(a.When, "%!", "VALUE", "COLUMN")
+			}
+		}
+	}
+	for _, message := range notes(f) {
+		reject(message, "%!", "VALUE")
+	}
 }
 
 func fileText(t *testing.T, path string) string {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"signalbox/edge/discover/internal/model"
+	"signalbox/edge/discover/internal/prose"
 	"signalbox/edge/recording"
 )
 
@@ -34,8 +35,13 @@ func TestGuessesCanBeTurned(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			shown := prose.FirstNames(strings.Split(c.names, ", "), 3)
+			if name == "pairs" {
+				shown = "`bus_id` (e.g. `B7`, `B9`) is the real device ID, rather than `charger_id` (e.g. `C1`, `C2`)"
+			}
 			at := slices.IndexFunc(f.Guesses, func(g model.Guess) bool {
-				return strings.Contains(g.String(), c.names+". If") && strings.Contains(g.String(), c.flag)
+				return strings.Join(g.Names, ", ") == c.names && strings.Contains(g.String(), shown) &&
+					strings.Contains(g.String(), c.flag)
 			})
 			if at < 0 || len(newest(t, f)) != c.rows || !strings.Contains(f.EdgeYAML(), c.flag) {
 				t.Fatalf("%d rows, want %s with %s in\n%s", len(newest(t, f)), c.names, c.flag, f.EdgeYAML())
@@ -56,7 +62,7 @@ func TestGuessesCanBeTurned(t *testing.T) {
 					t.Fatal(err)
 				}
 				if len(newest(t, f)) != c.then || len(f.Losses) > 0 || strings.Contains(f.EdgeYAML(),
-					"If they are separate devices") || strings.Contains(f.EdgeYAML(), g.Text()) {
+					"are separate devices") || strings.Contains(f.EdgeYAML(), g.Unless) {
 					t.Errorf("want %d rows, have %q, lost %v\n%s", c.then, newest(t, f), f.Losses, f.EdgeYAML())
 				}
 			}
@@ -124,7 +130,9 @@ func TestGuessesAreQuoted(t *testing.T) {
 }
 
 func TestNumberedTopicsWithOtherValuesAreAGuess(t *testing.T) {
-	if why := found(t, rounds(`Home/Pool/Meas1 {"Tmp":27.#,"pH":7.#}`, `Home/Pool/Meas2 {"AcidF":7#,"ChlF":6#}`), Options{}).Explain(); !strings.Contains(why, "separate device: Meas1, Meas2") {
+	if why := found(t, rounds(`Home/Pool/Meas1 {"Tmp":27.#,"pH":7.#}`, `Home/Pool/Meas2 {"AcidF":7#,"ChlF":6#}`),
+		Options{}).Explain(); !strings.Contains(why,
+		"if `Meas1` and `Meas2` in the topics are measurements") {
 		t.Error(why)
 	}
 }

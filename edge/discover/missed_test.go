@@ -190,7 +190,8 @@ func TestALastSeenOfAnotherZoneIsNotCalledTheSame(t *testing.T) {
 	for i, m := range heard {
 		heard[i].Payload = fmt.Appendf(m.Payload, `,"last_seen":%q}`, m.At.Add(-5*time.Hour).Format(time.DateTime))
 	}
-	if said := fmt.Sprint(notes(found(t, heard, Options{}))); !strings.Contains(said, "last_seen") || strings.Contains(said, "equal so far") {
+	if said := fmt.Sprint(notes(found(t, heard, Options{}))); !strings.Contains(said, "last_seen") ||
+		strings.Contains(said, "had the same value") {
 		t.Error(said)
 	}
 }

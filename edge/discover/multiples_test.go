@@ -25,7 +25,7 @@ func TestAUnitBesideItsNumberIsConverted(t *testing.T) {
 
 func TestUnitsWithoutAFactorAreNamed(t *testing.T) {
 	checkSite(t, siteOf(`* cold/f1 {"temp":4.5,"unit":"C"}`, `* cold/f2 {"temp":41.9,"unit":"F"}`,
-		`want {"of":["f2"],"values":[5.5]}`, "named `cold.unit` shows mixed units (e.g. `C`, `F`)"))
+		`want {"of":["f2"],"values":[5.5]}`, "named `cold`: devices report different units in field `unit` (`C`, `F`)"))
 }
 
 func TestNumbersInTextsKeepTheirSize(t *testing.T) {

@@ -50,7 +50,8 @@ func TestTimesThatReadingsDoNotGet(t *testing.T) {
 		"`cas` (": rounds(`lox/a {"cas":542959205,"kw":1.5}`, `lox/b {"cas":542959208,"kw":2.5}`,
 			`lox/c {"cas":542959211,"kw":3.5}`)[:3],
 		"`day_stamp` (e.g. 20260317)": rounds(`pv/p1 {"day_stamp":20260317,"kw":1.#}`),
-		"= `2026-03-17T06:00:04Z`":    rounds(`depot/d1 [1,"2026-03-17T06:0#:04Z",{"points":[{"id":"a","kw":7.#},{"id":"b","kw":3.#}]}]`),
+		"(e.g. `2026-03-17T06:00:04Z`, seen": rounds(`depot/d1 [1,"2026-03-17T06:0#:04Z",{"points":[{"id":"a",` +
+			`"kw":7.#},{"id":"b","kw":3.#}]}]`),
 	} {
 		f, err := Find(messages, Options{Now: start})
 		if err != nil {

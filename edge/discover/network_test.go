@@ -132,7 +132,7 @@ func eachNetwork(t *testing.T, least, most float64, senders func(world) []func()
 }
 
 func saysSeveral(f *Plan) bool {
-	return strings.Contains(f.Explain(), "so several devices may be mixed up as one")
+	return strings.Contains(f.Explain(), "devices took turns") || strings.Contains(f.Explain(), "arrive in bursts of")
 }
 
 func TestDevicesWithoutNamesAreNoticed(t *testing.T) {

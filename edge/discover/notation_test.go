@@ -30,7 +30,7 @@ func TestEachNotationInEachPlace(t *testing.T) {
 					t.Fatal(err)
 				}
 				got, reported := numbers(tried),
-					len(tried.Losses)+len(tried.Faults) > 0 || strings.Contains(f.Explain(), "inside the strings of")
+					len(tried.Losses)+len(tried.Faults) > 0 || strings.Contains(f.Explain(), "inside the text of")
 				if right := len(got) == 1 && math.Abs(got[0]/want-1) < 0.02; !right && (got != nil || !reported) {
 					t.Errorf("%s after %s: %v", heard[0].Payload, f.Heard[0].Payload, got)
 				}

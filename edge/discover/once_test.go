@@ -75,12 +75,12 @@ func TestDoubtsOfOneMinute(t *testing.T) {
 		"when `教室` = `体育館`": {`school/env {"教室":"1年B組","温度":15.7}`,
 			`school/env {"教室":"体育館","温度":17.1}`, `school/env {"教室":"1年A組","温度":15.5}`},
 		"`timepoint` (e.g. 46098.2501)": {`vat/v1 {"timepoint":46098.2501,"sg":1.04}`},
-		"`secs_since_report` (e.g. 14) looks like " +
-			"the age of": {`stop/all {"time":NOW,"vehicle":[{"id":"B17","secsSinceReport":14,"kmh":31.5},{"id":"B22","secsSinceReport":2,"kmh":12.5}]}`},
+		"`secs_since_report` (e.g. 14) seems to say how old": {`stop/all {"time":NOW,"vehicle":[{"id":"B17",` +
+			`"secsSinceReport":14,"kmh":31.5},{"id":"B22","secsSinceReport":2,"kmh":12.5}]}`},
 		"each value of column `plate`": {`gate/read {"plate":"WX32HLB","sure":0.92}`,
 			`gate/read {"plate":"WV58DHF","sure":0.81}`},
-		"contains only a timestamp":   {`gen/g1 {"all":[{"engine":[{"rpm":7.5}]},{"clock":[{"time":NOW}]}]}`},
-		"(e.g. 17.3.2026) looks like": {`sauna/s1 {"pvm":"17.3.2026","lampotila":48.4}`},
+		"has a timestamp (field `@.time`), but no values":     {`gen/g1 {"all":[{"engine":[{"rpm":7.5}]},{"clock":[{"time":NOW}]}]}`},
+		"measurement may be in column `pvm` (e.g. 17.3.2026)": {`sauna/s1 {"pvm":"17.3.2026","lampotila":48.4}`},
 	} {
 		f, err := Find(rounds(lines...)[:len(lines)], Options{})
 		if err != nil || !strings.Contains(strings.Join(notes(f), "\n"), want) {

@@ -33,7 +33,8 @@ func TestWhatDiscoverWritesForShapesThatLookLikeDevices(t *testing.T) {
 
 func TestANumberThatMayBeNoReadingIsNamed(t *testing.T) {
 	for want, c := range map[string][3]string{
-		"`floor` (-1, other readings near 0)": {`house/lift1 {"floor":#}`, `house/lift2 {"floor":#}`, `{"floor":-1}`},
+		"-1 in `floor` (other readings are near 0)": {`house/lift1 {"floor":#}`, `house/lift2 {"floor":#}`,
+			`{"floor":-1}`},
 	} {
 		list := rounds(c[0], c[1])
 		list[4].Payload = []byte(c[2])
@@ -41,8 +42,7 @@ func TestANumberThatMayBeNoReadingIsNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if said := strings.Join(notes(f), "\n"); !strings.Contains(said, "an outlier is stored as a real reading in "+
-			"column "+want) {
+		if said := strings.Join(notes(f), "\n"); !strings.Contains(said, "treated as real readings: "+want) {
 			t.Errorf("want %q in: %s", want, said)
 		}
 	}

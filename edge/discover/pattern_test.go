@@ -47,7 +47,8 @@ func TestTimesShowTheirPattern(t *testing.T) {
 // On the fifth of May nothing says which number is the day.
 func TestDayAndMonthAreReported(t *testing.T) {
 	messages := clocked("01/02/2006 15:04:05", time.Date(2026, 5, 5, 14, 20, 0, 0, time.UTC))
-	if f, err := Find(messages, Options{}); err != nil || !strings.Contains(strings.Join(notes(f), " "), "are ambiguous") {
+	if f, err := Find(messages, Options{}); err != nil ||
+		!strings.Contains(strings.Join(notes(f), " "), "could have the day or the month first") {
 		t.Errorf("%v %q", err, notes(f))
 	}
 	const format = "M/d/yyyy HH:mm:ss"

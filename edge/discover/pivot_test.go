@@ -200,7 +200,7 @@ func TestWrongPivots(t *testing.T) {
 		"--pivot: there is no stream `could`":                  {Pivots: said{"could": {"tag"}}},
 		"--pivot: stream `cold` has no column `tga`":           {Pivots: said{"cold": {"tga"}}},
 		"`value` holds measured values, not measurement names": {Pivots: said{"cold": {"value"}}},
-		"this would create no columns":                         {Pivots: said{"cold": {"note"}}},
+		"this column cannot become columns":                    {Pivots: said{"cold": {"note"}}},
 		"`tag` is in both --key and --pivot": {Pivots: said{"cold": {"tag"}},
 			Keys: said{"cold": {"tag"}}},
 	} {
@@ -219,9 +219,9 @@ func TestNoMemberOfAListIsDroppedInSilence(t *testing.T) {
 	}
 	checkSite(t, one(`,"rms":1.5,"peak":2.25`, `,"rms":0.7,"peak":0.95`, `want {"of":["g1"],"values":[20.4,3.5,1.5,2.25,0.7,0.95]}`))
 	checkSite(t, one(`,"wear":17`, `,"wear":28`, `want {"of":["g1"],"values":[20.4,17]}`,
-		"named columns of the stream: `wear`"))
+		"named column `wear` are stored in the stream, but left out of its tables"))
 	checkSite(t, one(`,"trend":"rising"`, `,"trend":"level"`, `want {"of":["g1"],"values":[20.4,"rising"]}`,
-		"named columns of the stream: `trend`"))
+		"named column `trend` are stored in the stream, but left out of its tables"))
 }
 
 func TestAValueWithoutANameIsNotLost(t *testing.T) {
@@ -235,7 +235,7 @@ func TestAValueWithoutANameIsNotLost(t *testing.T) {
 	name := found(t, rounds(lines...), Options{}).Streams[0].Name
 	if notes := notes(found(t, rounds(lines...),
 		Options{Pivots: map[string][]string{name: {"module_no"}}})); !strings.Contains(strings.Join(notes, ""),
-		"sometimes arrives without `module_no`") {
+		"arrive without a measurement name (field `module_no`)") {
 		t.Error(notes)
 	}
 }

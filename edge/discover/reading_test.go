@@ -98,10 +98,10 @@ func TestValuesThatAreNone(t *testing.T) {
 		where, said string
 	}{
 		"null after a number": {eachOf(`cold/f1 {"temp":4.#,"watts":WORD}`, "103.5 104.1 null null"),
-			"watts = 104.1 AND watts_time < time", "`watts` is null in some messages. The latest-values"},
+			"watts = 104.1 AND watts_time < time", "null for column `watts`. The dashboard then keeps"},
 		"called as a time": {eachOf(`car/c1 {"soc":4#,"timeToFinish":"WORD"}`, "15 8 null"),
-			"time_to_finish = 8 AND time_to_finish_time < time", "`time_to_finish` is null"},
-		"a radio at 0": {rounds(`boat/b1 {"speed":2.#,"rssi":0}`), "true", "`rssi` (0)"},
+			"time_to_finish = 8 AND time_to_finish_time < time", "null for column `time_to_finish`"},
+		"a radio at 0": {rounds(`boat/b1 {"speed":2.#,"rssi":0}`), "true", "0 in `rssi`"},
 		"a status of 32 bits": {rounds(`mow/m1 {"amps":2.#,"charger_status":285212929}`), "true",
 			"`charger_status` (e.g. 285212929)"},
 		"False, and no mode":   {rounds(`panel/p1 {"volts":13.#,"alarms_in_memory":"False"}`), "NOT alarms_in_memory", ""},
@@ -131,7 +131,7 @@ func TestAPanelThatIsConnectedHasNoAlarm(t *testing.T) {
 func TestALegendIsNamed(t *testing.T) {
 	for lines, named := range map[string]bool{"L;LEV;Level;m;WT;Water;C\nD;1;LEV;1.2#;WT;5.#;0": true, "kind;level;water\nriver;1.2#;5.#": false} {
 		if f := found(t, rounds("well/w1 "+lines), Options{}); strings.Contains(f.Explain(),
-			"also appears as a value, so columns") != named {
+			"also appears as a value in another line, so that line may not be a header") != named {
 			t.Errorf("%q:\n%s", lines, f.Explain())
 		}
 	}

@@ -8,20 +8,22 @@ import (
 func TestWhatNoMessageDecidesIsNamed(t *testing.T) {
 	const v = "«21.1¦21.3¦21.2¦21.5¦21.4»"
 	for remark, lines := range map[string][]string{
-		"lon` is a southern or western": {`* m/p1 {"lat":` + v + `,"ns":"S","lon":70.65,"ew":"W"}`,
+		"lon` as south or west": {`* m/p1 {"lat":` + v + `,"ns":"S","lon":70.65,"ew":"W"}`,
 			`want {"values":[-21.4]}`},
-		"`sign` (e.g. `-`) may be the sign": {`* m/p1 {"temp":` + v + `,"sign":"-"}`, `want {"values":[-21.4]}`},
-		"3.61 while that field is V": {`* m/p1 {"value":` + v + `,"unit":"C"}`,
+		"`sign` (e.g. `-`) may say whether `temp` is negative": {`* m/p1 {"temp":` + v + `,"sign":"-"}`,
+			`want {"values":[-21.4]}`},
+		"3.61 with `value_unit` = `V`": {`* m/p1 {"value":` + v + `,"unit":"C"}`,
 			`15+30 m/p1 {"value":3.61,"unit":"V"}`, `want {"values":[21.4]}`},
-		"480.5 while that field is day": {`* m/p1 {"kwh":` + v + `,"period":"minute"}`,
+		"480.5 with `period` = `day`": {`* m/p1 {"kwh":` + v + `,"period":"minute"}`,
 			`15 m/p1 {"kwh":480.5,"period":"day"}`, `want {"values":[21.4]}`},
-		"`current_value` (654.12)": {`* m/p1 {"current":«1.42¦0.51¦654.12¦653.91¦653.36»}`,
+		"654.12 in `current_value`": {`* m/p1 {"current":«1.42¦0.51¦654.12¦653.91¦653.36»}`,
 			`want {"values":[-2]}`},
-		"`rtd` (-242.02)": {`* m/p1 {"rtd":«81.2¦81.4¦81.3¦-242.02¦-242.02»,"volts":3.1}`,
+		"-242.02 in `rtd`": {`* m/p1 {"rtd":«81.2¦81.4¦81.3¦-242.02¦-242.02»,"volts":3.1}`,
 			`want {"values":[3.1],"never":[-242.02]}`},
-		"timestamps: `last_reading` (e.g. 10:55 AM)": {`* m/p1 {"temp":` + v + `,"LastReading":"‹local:3:04 PM@-300›"}`,
+		"timestamp seems to be in column `last_reading` (e.g. 10:55 AM)": {`* m/p1 {"temp":` + v + `,` +
+			`"LastReading":"‹local:3:04 PM@-300›"}`,
 			`want {"values":[21.4],"age":300}`},
-		"`ago` (e.g. 240) looks like the age of": {`* m/p1 {"co2":612,"ago":240}`,
+		"`ago` (e.g. 240) seems to say how old": {`* m/p1 {"co2":612,"ago":240}`,
 			`want {"values":[612],"age":240}`},
 	} {
 		t.Run(remark, func(t *testing.T) { checkSite(t, siteOf(append(lines, "named "+remark)...)) })
@@ -30,7 +32,7 @@ func TestWhatNoMessageDecidesIsNamed(t *testing.T) {
 
 func TestALetterOfOneDeviceDoesNotTurnAnother(t *testing.T) {
 	said := checkSite(t, siteOf(`* m/p1 {"lat":"33.8612S","lon":"70.6512W"}`, `* m/p2 {"lat":"-33.8745","lon":"-70.6645"}`, `want {"of":["p2"],"values":[-33.8745,-70.6645]}`))
-	if !strings.Contains(said, "lat` is a southern or western") {
+	if !strings.Contains(said, "lat` as south or west") {
 		t.Error(said)
 	}
 }
@@ -43,7 +45,7 @@ func TestAnAnswerTurnsOneCoordinateAndEndsOnlyItsRemark(t *testing.T) {
 	for _, message := range []string{`{"lat":"33.861#S","lon":"70.651#W"}`, `{"lat":33.861#,"ns":"S","lon":70.651#,"ew":"W"}`} {
 		f := found(t, rounds("ship/p1 "+message), Options{Settings: []Setting{turn}})
 		if notes, row := strings.Join(notes(f), " "), newest(t, f)[0]; !strings.Contains(row,
-			"-33.8615") || strings.Contains(notes, "lat` is a southern") || !strings.Contains(notes,
+			"-33.8615") || strings.Contains(notes, "lat` as south or west") || !strings.Contains(notes,
 			"--set ship.lon.divide=-1") {
 			t.Errorf("%s: %s\n%s", message, row, notes)
 		}
@@ -58,18 +60,19 @@ func TestATelegramWithoutAHeading(t *testing.T) {
 func TestARowThatMayBeWrongIsNamed(t *testing.T) {
 	const moves = "«20.9¦21.1¦21.0¦21.3¦21.4»"
 	for remark, lines := range map[string][]string{
-		"exclude the latest `weight` of 1 device": {`* scale/s1 {"weight":` + moves +
+		"1 device is marked as invalid, so the tables and alerts ignore its values in column `weight`": {`* ` +
+			`scale/s1 {"weight":` + moves +
 			`,"valid":«true¦true¦true¦false¦false»}`},
 		"no value for measurement `r1/co2`": {`* air/r1 {"type":"temperature","value":` + moves + `}`,
 			`* air/r1 {"type":"co2"«,"value":800¦,"value":810¦¦¦»}`},
-		"the generated tables omit these columns of the stream: " +
-			"`status`": {`* hub/object/acousticActivityLevel {"Present_Value":` + moves +
+		"column `status` are stored in the stream, but left out of its tables": {`* ` +
+			`hub/object/acousticActivityLevel {"Present_Value":` + moves +
 			`,"status":0}`, `* hub/object/combinedOccupancy {"Present_Value":1,"status":0}`},
-		"readings treated as one device have different values of `status`": {`* park/p1 {"status":"free","count":9}`,
+		"within one device, the values of column `status`": {`* park/p1 {"status":"free","count":9}`,
 			`* park/p1 {"status":"occupied","count":31}`},
-		"while field `buffered` is false": {`* log/l7 {"temp":` + moves + `,"buffered":false}`,
+		"with `buffered` = `false`": {`* log/l7 {"temp":` + moves + `,"buffered":false}`,
 			`3+30 log/l7 {"temp":20.5,"buffered":true}`},
-		"`minutes_ago` (e.g. 4) looks like the age of": {`* cgm/c1 {"glucose":` + moves + `,"minutes_ago":4}`},
+		"`minutes_ago` (e.g. 4) seems to say how old": {`* cgm/c1 {"glucose":` + moves + `,"minutes_ago":4}`},
 		"consecutive readings, the newest last": {`* meter/m1 {"ts":‹s›,"interval":60,"voltage":[230.1,231.0,` +
 			moves + `]}`},
 	} {

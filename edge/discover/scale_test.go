@@ -30,46 +30,46 @@ func TestScaleIsReported(t *testing.T) {
 func TestWholeNumbers(t *testing.T) {
 	for _, c := range []struct{ payload, has, note, asSent string }{
 		{`{"temp":214#}`, " 21.45 ", "`temp` = 2145 is stored as 21.45", ""},
-		{`{"temp":21#,"humidity":4#}`, " 21.5 ", "a scale was guessed from", ""},
+		{`{"temp":21#,"humidity":4#}`, " 21.5 ", "divided by a guessed factor", ""},
 		{`{"t":21#,"h":54#}`, " 21.5 ", "`h` = 545 is stored as 54.5", ""},
 		{`{"temp":-18#,"rh":55#}`, " -18.5 ", "`rh` = 555 is stored as 55.5", ""},
-		{`{"temp":85#,"t_ext_temp":214#}`, " 8.55 ", "a scale was guessed from", ""},
+		{`{"temp":85#,"t_ext_temp":214#}`, " 8.55 ", "divided by a guessed factor", ""},
 		{`{"room_temp":20#,"flow_temp":44#,"tank_temp":53#,"return_temp":39#,"flame_temp":583#}`, " 44.5 ",
 			"`flame_temp` = 5835 is stored as 583.5", ""},
-		{`{"voltage":230#,"frequency":4998,"current":4#}`, " 230.5 ", "a scale was guessed from",
+		{`{"voltage":230#,"frequency":4998,"current":4#}`, " 230.5 ", "divided by a guessed factor",
 			"`current_value` (e.g. 45)"},
 		{`{"temp_inside":20#,"temp_outside":30,"setpoint":220}`, " 22.0 ", "`temp_outside` = 30 is stored as 3", ""},
-		{`{"pv_w":684#,"pv_v":285#}`, " 6845.0 ", "`pv_v` (e.g. 2855) may be scaled", "`pv_w` (e.g. 6845)"},
-		{`{"frequency":52#,"temp":57.8}`, " 525.0 ", "(e.g. 525) may be scaled", ""}, // not that of the mains
-		{`{"humidity":606#,"temp_f":748#}`, " 7485.0 ", "a scale was guessed from", "`temp_f` (e.g. 7485)"},
-		{`{"lat":51478543#,"alt":86#}`, " 51.4785435 ", "a scale was guessed from", "`alt` (e.g. 865)"},
-		{`{"lat":6017012#}`, " 60.170125", "a scale was guessed from", ""},
-		{`{"lat":60170123#,"lon":4940000#}`, " 4.9400005", "a scale was guessed from", ""},
+		{`{"pv_w":684#,"pv_v":285#}`, " 6845.0 ", "`pv_v` (e.g. 2855) are outside the usual range", "`pv_w` (e.g. 6845)"},
+		{`{"frequency":52#,"temp":57.8}`, " 525.0 ", "(e.g. 525) are outside the usual range", ""}, // not that of the mains
+		{`{"humidity":606#,"temp_f":748#}`, " 7485.0 ", "divided by a guessed factor", "`temp_f` (e.g. 7485)"},
+		{`{"lat":51478543#,"alt":86#}`, " 51.4785435 ", "divided by a guessed factor", "`alt` (e.g. 865)"},
+		{`{"lat":6017012#}`, " 60.170125", "divided by a guessed factor", ""},
+		{`{"lat":60170123#,"lon":4940000#}`, " 4.9400005", "divided by a guessed factor", ""},
 		{`{"tmp":-17#,"ambient_tmp":20#,"tmp_lset":-18}`, " -18.0 ", "`tmp` = -175 is stored as -17.5",
 			"`tmp_lset` (e.g. -18)"},
-		{`{"cpu_percent":25#}`, " 255.0 ", "(e.g. 255) may be scaled", ""}, // of several cores
-		{`{"ph":7#}`, " 7.5 ", "a scale was guessed from", ""},
-		{`{"temp":84#,"ph":73#}`, " 845.0 ", "`temp` (e.g. 845) may be scaled", ""}, // tenths or hundredths
-		{`{"oil_temp":77.#,"errors":{"oil_temp":2014}}`, " 2014.0 ", "(e.g. 2014) may be scaled", ""},
-		{`{"speed":4.#,"heading":511}`, " 4.5 ", "missing reading) in column `heading` (511)", ""},
-		{`{"temp":21#}`, " 215.0 ", "`temp` (e.g. 215) may be scaled by 10, 100 or 1000", ""},
+		{`{"cpu_percent":25#}`, " 255.0 ", "(e.g. 255) are outside the usual range", ""}, // of several cores
+		{`{"ph":7#}`, " 7.5 ", "divided by a guessed factor", ""},
+		{`{"temp":84#,"ph":73#}`, " 845.0 ", "`temp` (e.g. 845) are outside the usual range", ""}, // tenths or hundredths
+		{`{"oil_temp":77.#,"errors":{"oil_temp":2014}}`, " 2014.0 ", "(e.g. 2014) are outside the usual range", ""},
+		{`{"speed":4.#,"heading":511}`, " 4.5 ", "ignore them: 511 in `heading`", ""},
+		{`{"temp":21#}`, " 215.0 ", "`temp` (e.g. 215) are outside the usual range, and are stored as sent", ""},
 		// of an oven
-		{`{"temp":-19#,"battery":80}`, " -195.0 ", "`temp` (e.g. -195) may be scaled", "`battery` (e.g. 80)"},
+		{`{"temp":-19#,"battery":80}`, " -195.0 ", "`temp` (e.g. -195) are outside the usual range", "`battery` (e.g. 80)"},
 		// of liquid nitrogen
-		{`{"temp":21#,"humidity":4.5}`, " 215.0 ", "`temp` (e.g. 215) may be scaled", ""},
+		{`{"temp":21#,"humidity":4.5}`, " 215.0 ", "`temp` (e.g. 215) are outside the usual range", ""},
 		// the device can write fractions
-		{`{"temp":293#}`, " 2935.0 ", "`temp` (e.g. 2935) may be scaled", ""},
+		{`{"temp":293#}`, " 2935.0 ", "`temp` (e.g. 2935) are outside the usual range", ""},
 		// tenths of a kelvin
-		{`{"temp":-127,"humidity":55.#}`, "Z | 55.5 ", "missing reading) in column `temp` (-127)", ""},
+		{`{"temp":-127,"humidity":55.#}`, "Z | 55.5 ", "ignore them: -127 in `temp`", ""},
 		// no probe
-		{`{"voltage":230#}`, " 2305.0 ", "`voltage` (e.g. 2305) may be scaled", ""},
+		{`{"voltage":230#}`, " 2305.0 ", "`voltage` (e.g. 2305) are outside the usual range", ""},
 		{`{"l1_volts":230#,"volts_sf":-1,"dc_volts":41#,"dc_volts_sf":0}`, " 230.5 | 2026-03-17T06:05:05.000000Z | -1.0 | 2026-03-17T06:05:05.000000Z | 415.0", "", ""},
 		{`{"w":412#,"w_scale":10}`, " 4125.0 ", "look like scale factors", ""},
 		{`{"t":21#,"r7":4#}`, " 215.0 ", "", "`t` (e.g. 215), `r7` (e.g. 45)"},
 		{`{"wind_speed":3#,"energy_today":14#,"r7":4.#}`, " 35.0 ", "", "`wind_speed` (e.g. 35), `energy_today` " +
 			"(e.g. 145)"}, // beside a fraction, too
-		{`{"points":[{"id":"n1","value":35#},{"id":"n2","value":2.#}]}`, " 355.0", "all values are stored in one " +
-			"column, `value`", "the row `n1` (e.g. 355)"},
+		{`{"points":[{"id":"n1","value":35#},{"id":"n2","value":2.#}]}`, " 355.0",
+			"all values share the column `value`", "measurement `n1` (e.g. 355)"},
 		{`{"s":21#,"pause_s":4#}`, " 215.0 ", "", "`s` (e.g. 215)"},
 		{`{"value":21#,"unit":"kPa"}`, " 215.0 ", "", ""},
 		{`{"co2":61#,"humidity":4#,"uptime":90#,"rssi":-7#,"passengers":3#}`, " 615.0 ", "", ""},
@@ -78,15 +78,15 @@ func TestWholeNumbers(t *testing.T) {
 		{`{"temp":"61# °F"}`, " 615.0 ", "", ""},
 		{`{"temp":21#.0,"humidity":55#.0}`, " 21.5 ", "`humidity` = 555 is stored as 55.5", ""},
 		// registers that a gateway writes as floats
-		{`{"temp":-185#.0}`, " -18.55 ", "a scale was guessed from", ""},
+		{`{"temp":-185#.0}`, " -18.55 ", "divided by a guessed factor", ""},
 		{`{"pressure":23#.0}`, " 235.0 ", "", "`pressure` (e.g. 235)"},
 		{`{"pressure":23#.0,"flow":1.#5}`, " 235.0 ", "", ""},
-		{`{"temp":153#.0,"weight":12.#5}`, " 1535.0 ", "`temp` (e.g. 1535) may be scaled", ""}, // of a foundry
-		{`{"temp":160#.0}`, " 1605.0 ", "`temp` (e.g. 1605) may be scaled", ""},
+		{`{"temp":153#.0,"weight":12.#5}`, " 1535.0 ", "`temp` (e.g. 1535) are outside the usual range", ""}, // of a foundry
+		{`{"temp":160#.0}`, " 1605.0 ", "`temp` (e.g. 1605) are outside the usual range", ""},
 		{`{"power":6530#.5}`, " 65305.5 ", "", ""}, // no register has a fraction
 		{`{"weight":21.#5,"decimals":1}`, " 21.55 ", "", ""},
 		{`{"temp":21#.5}`, " 215.5 ", "", ""},
-		{`{"ph":72#.18}`, " 725.18 ", "`ph` (e.g. 725.18) may be scaled", ""}, // or be a phase
+		{`{"ph":72#.18}`, " 725.18 ", "`ph` (e.g. 725.18) are outside the usual range", ""}, // or be a phase
 		{`{"frequency":868}`, " 868.0 ", "", "`frequency` (e.g. 868)"},
 	} {
 		f, err := Find(rounds("hall/probe1 "+c.payload, "hall/probe2 "+c.payload), Options{Now: start})
@@ -169,7 +169,7 @@ func TestAFactorInTheUnit(t *testing.T) {
 		list := `{"DataRecord":[` + fmt.Sprintf(record, 0, "Power (W)", "12#") + "," + fmt.Sprintf(record, 1, unit, "636#") + "]}"
 		f := found(t, rounds("mbus/12995211 "+list, "mbus/12995212 "+list), Options{Now: start})
 		if row := newest(t, f)[0]; !strings.Contains(row, want) || strings.Contains(f.Explain(),
-			"is not applied") != (unit == "Wind (10 min)") {
+			"which may include a factor") != (unit == "Wind (10 min)") {
 			t.Errorf("%s: %s%s", unit, row, f.Explain())
 		}
 	}
@@ -181,7 +181,8 @@ func TestNoDoubtIsCutOff(t *testing.T) {
 		members = append(members, fmt.Sprintf(`"circuit_%c%c_temp":-78`, 'a'+n/26, 'a'+n%26))
 	}
 	f := found(t, rounds(`heat/h1 {"flow":1.#,` + strings.Join(members, ",") + "}")[:2], Options{})
-	if why := f.Explain(); strings.Count(why, "`circuit_dl_temp` (") != 2 {
+	if why := f.Explain(); strings.Count(why, "`circuit_dl_temp` (e.g. -78)") != 1 ||
+		strings.Count(why, "-78 in `circuit_dl_temp`") != 1 {
 		t.Error(why)
 	}
 }

@@ -24,13 +24,14 @@ func rowsWhere(t *testing.T, f *Plan, table string) int {
 func TestSettings(t *testing.T) {
 	for _, c := range []struct{ lines, set, row, remark string }{
 		{`p/p1 {"bar":23#}`, "p.bar.divide=100", "bar = 2.35", ""},
-		{`p/p1 {"temp":21#,"humidity":4#}`, "p.temp.divide=1", "temp = 215", "a scale was guessed from"},
+		{`p/p1 {"temp":21#,"humidity":4#}`, "p.temp.divide=1", "temp = 215", "divided by a guessed factor"},
 		{`p/p1 {"temp":21#,"humidity":4#}`, "p.temp.name=probe --set p.temp.unit=°C", "probe = 21.5", ""},
 		{`p/p1 {"k":294#}`, "p.k.plus=-273.15 --set p.k.divide=10", "k = 21.35", "`k` (e.g. 2945)"},
 		{`p/p1 {"flow":6530#}`, "p.flow.signed=16", "flow = -231", ""},
 		{`p/p1 {"temp":4.#,"t2":-400}`, "p.t2.divide=10 --set p.t2.no_value=-400", "t2 IS NULL AND temp = 4.5",
 			"`t2` (e.g. -400)"},
-		{`p/p1 {"temp":-127.0}` + "\n" + `p/p2 {"temp":4.#}`, "p.temp.no_value=-", "temp = -127", "tables exclude"},
+		{`p/p1 {"temp":-127.0}` + "\n" + `p/p2 {"temp":4.#}`, "p.temp.no_value=-", "temp = -127",
+			"tables and alerts ignore"},
 		{`p/p1 {"data":"0a00d#"}`, "p.celsius.from=hex(value, 1, int16) --set p.celsius.divide=10", "celsius = 21.3",
 			"binary data"},
 		{`p/p1 {"data":"ffe#"}`, "p.x.from=hex(value, 0, uint16) p.x.divide=10 p.x.from=hex(value, 0, int16)", "x = -2.7", ""},
@@ -38,21 +39,23 @@ func TestSettings(t *testing.T) {
 		{`p/p1 {"w":"150# W"}`, `p.w.divide=1000 p.w.unit="kW"`, "w = 1.505", ""},
 		{`p/p1 {"t":-40,"u":1.#}`, "p.t.no_value=-40 p.t.no_value=99 p.t.type=BIGINT", "t IS NULL", ""},
 		{"p/p1/limits 10,3#\np/p1/temp 21.#", "p.limits.decimal=,", "limits = 10.35", "one number or two"},
-		{"p/p1 21.#;4#;7", "p.value_1.name=celsius --set p.value_3.from=-", "celsius = 21.5", "have no names"},
+		{"p/p1 21.#;4#;7", "p.value_1.name=celsius --set p.value_3.from=-", "celsius = 21.5",
+			"lists of unnamed values"},
 		{`p/p1 {"tag":"OilTemp","value":61.#}` + "\n" + `p/p1 {"tag":"Pressure","value":23#}`, "p.pressure.divide=100",
 			"pressure = 2.35 AND oil_temp = 61.5", "`pressure` (e.g. 235)"},
-		{`p/p1 {"ts":NOW,"gas":{"m3":7.#,"at":OLD}}`, "p.time.from=$.gas.at", "second(time) = 25", "other candidates"},
+		{`p/p1 {"ts":NOW,"gas":{"m3":7.#,"at":OLD}}`, "p.time.from=$.gas.at", "second(time) = 25",
+			"The messages also have"},
 		{`p/p1 {"ts":NOW,"gas":{"m3":7.#,"at":OLD}}`, "p.time.from=gas_at", "second(time) = 25", ""},
 		{`p/p1 {"level":"0a1#","n":1.#}`, "p.level.name=frame p.level.from=hex(frame, 0, uint8)", "level = 10 AND frame = '0a15'", ""},
 		{`p/p1 {"r":[17254,#2768]}`, "p.volts.from=registers(r_1, r_2, float32)", "round(volts, 1) = 230.8",
-			"`r_1` with `r_2` (about 230)"},
+			"`r_1` and `r_2` would give about 230"},
 		{`p/p1 {"band":"a","state":"ONLINE"}` + "\n" + `p/p1 {"band":"a"}`, "p.state.else=OFFLINE", "state = 'OFFLINE'", ""},
-		{`p/p1 {"soc":0.7#}`, "p.soc.divide=0.01", "soc = 75", "To store it as 75 %"},
+		{`p/p1 {"soc":0.7#}`, "p.soc.divide=0.01", "soc = 75", "If that means 75 %"},
 		{`p/p1 {"w":150#}`, "p.w.divide=-10", "w = -150.5", ""},
 		{`p/p1 {"mode":"GONE","w":1.#}` + "\n" + `p/p2 {"mode":"auto","w":1.#}`, "p.mode.no_value=GONE", "mode IS NULL", ""},
 		{`p/pump1 {"rate":"No Link","t":1.#}` + "\n" + `p/pump2 {"rate":"1# W","t":1.#}`, "p.rate.no_value=No Link", "typeof(rate) = 'double' AND rate = 15", ""},
 		{`p/pump1 {"time_to_go":65535,"t":1.#}` + "\n" + `p/pump2 {"time_to_go":22#,"t":1.#}`,
-			"p.time_to_go.no_value=65535", "time_to_go IS NULL", "`time_to_go` (65535)"},
+			"p.time_to_go.no_value=65535", "time_to_go IS NULL", "65535 in `time_to_go`"},
 		{`p/pump1 {"lid":"unknown","t":1.#}` + "\n" + `p/pump2 {"lid":"on","t":1.#}`, "p.lid.no_value=unknown", "lid", ""},
 		{`p/p1 {"w":150#,"q":-2}`, "p.w.exponent=$.q", "w = 15.05", ""},
 		{`p/p1 {"ts":NOW,"lag":3,"m3":7.#}`, "p.time.plus=-lag", "second(time) = 2", ""},
@@ -211,7 +214,8 @@ func TestAPivotKeepsCounts(t *testing.T) {
 }
 
 func TestAKeyThatMixesReadingsIsNamed(t *testing.T) {
-	for other, want := range map[string]string{"45.#": "`dust` alternates", "#.25": "`dust` arrives 2 times"} {
+	for other, want := range map[string]string{"45.#": "`dust` alternates",
+		"#.25": "bursts of 2 with different values of `dust`"} {
 		f := found(t, rounds(`air/a1 {"dust":5.#,"n":1}`, `air/a2 {"dust":`+other+`,"n":1}`), Options{Keys: map[string][]string{"air": nil}})
 		if !strings.Contains(f.Explain(), want) {
 			t.Error(other, f.Explain())

@@ -212,8 +212,8 @@ func TestAPersonSaysHowLongSilenceMayLast(t *testing.T) {
 
 func TestAProbeThatNeverWorkedIsNamed(t *testing.T) {
 	f, got := lived(t, "", always(`cold/f1 {"temp":4.#,"evaporator_temp":-5.#}`, 1), always(`cold/f2 {"temp":-127,"evaporator_temp":-5.#}`, 1))
-	if got != "ColdTempGone f2" || !strings.Contains(f.Explain(), "column `temp` was received from device `f2`, so "+
-		"the alert `ColdTempGone` will fire") {
+	if got != "ColdTempGone f2" || !strings.Contains(f.Explain(),
+		"device `f2` sent no value for `temp`, so the missing-value alert `ColdTempGone` will fire") {
 		t.Error(got, f.Explain())
 	}
 }

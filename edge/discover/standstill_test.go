@@ -18,7 +18,7 @@ func TestAnyNumberForNoValueIsLeftOutOrNamed(t *testing.T) {
 				s := readSite(t, siteOf(fmt.Sprintf(line, "u1", "«44.1¦44.3¦44.2¦44.6¦44.4»"), fmt.Sprintf(line, "u2", strings.ReplaceAll(values, "N", prose.Number(none))), `want {"values":[44.4]}`))
 				said, rows := s.play(t)
 				if len(rowsWith(rows, none, newestRow.is)) > 0 && !strings.Contains(said,
-					prose.Name(name)+" ("+prose.Number(none)) || s.faults(rows) != nil {
+					" "+prose.Number(none)+" in "+prose.Name(name)) || s.faults(rows) != nil {
 					t.Errorf("%s is %v in %s:\n%s", name, none, values, said)
 				}
 			}
@@ -36,12 +36,12 @@ func TestStatesAndSteadyReadingsAreNotListed(t *testing.T) {
 
 func TestOneCutProbeDoesNotHideAnother(t *testing.T) {
 	checkSite(t, siteOf(`* hall/u1 {"temp":«20.1¦20.3¦-127¦-127¦-127»,"volts":3.2}`, `* hall/u2 {"temp":«21.1¦21.3¦21.2¦988.79¦988.79»,"volts":3.1}`,
-		`want {"of":["u2"],"values":[3.1],"never":[988.79]}`, "named `temp` (988.79)"))
+		`want {"of":["u2"],"values":[3.1],"never":[988.79]}`, "named 988.79 in `temp`"))
 }
 
 func TestAWholeNumberAfterFractionsIsListed(t *testing.T) {
 	checkSite(t, siteOf(`* van/v1 {"bat":«3.76¦3.76¦5¦5¦5»,"speed":«1.5¦2.5¦3.5¦4.5¦5.5»}`,
-		`want {"values":[5.5],"never":[5]}`, "named `bat` (5)"))
+		`want {"values":[5.5],"never":[5]}`, "named 5 in `bat`"))
 }
 
 func TestARegisterWithAllBitsSetHasNoValue(t *testing.T) {

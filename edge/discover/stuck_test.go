@@ -93,7 +93,8 @@ func TestAProbeThatFallsToNothingIsNamed(t *testing.T) {
 			x, _ := decode.Number(text)
 			w.Number("site", words[0], "a", x)
 		}
-		if got := strings.Join(w.Changes(), "; "); strings.Contains(got, "stays at "+words[6]+" after "+words[3]) != want || !want && got != "" {
+		got := strings.Join(w.Changes(), "; ")
+		if strings.Contains(got, "from "+words[3]+" to "+words[6]+", and stays there") != want || !want && got != "" {
 			t.Errorf("%s: %q", readings, got)
 		}
 	}
@@ -102,7 +103,8 @@ func TestAProbeThatFallsToNothingIsNamed(t *testing.T) {
 func TestANumberForNoValueIsNamedAfterOneReading(t *testing.T) {
 	w := NewWatch(nil, nil)
 	w.Number("grill", "temp", "g1", 64.3)
-	if w.Number("grill", "temp", "g1", 999); !strings.Contains(strings.Join(w.Changes(), ""), "reported 999 after 64.3") {
+	w.Number("grill", "temp", "g1", 999)
+	if !strings.Contains(strings.Join(w.Changes(), ""), "jumped from 64.3 to 999. If 999 is an error code") {
 		t.Error(w.Changes())
 	}
 }

@@ -43,8 +43,8 @@ func TestATemplateThatNoMappingCanFollowIsNamed(t *testing.T) {
 		"{% if value_json.raw > 500 %}{{ value_json.raw / 10 }}{% else %}{{ value_json.raw }}{% endif %}",
 	} {
 		t.Run(template, func(t *testing.T) {
-			checkSite(t, describedBy(template, `want {"values":[2],"never":[615]}`, "named Home Assistant converts "+
-				"field `$.raw` with the template `"+template+"`"))
+			checkSite(t, describedBy(template, `want {"values":[2],"never":[615]}`,
+				"named Home Assistant to convert field `$.raw` with the template `"+template+"`"))
 		})
 	}
 }

@@ -12,10 +12,9 @@ import (
 // Each word is a message with these members, or an edit. Signalbox starts again before each.
 func TestANewNameThatFillsAnotherStream(t *testing.T) {
 	const moved = "temperature temp temp temp "
-	const said = "device `shop/F03` no longer sends `temperature`, but sends field `$.temp`, which goes into stream " +
-		"`freezer_more`. The old column keeps its last value, and the alerts of stream `freezer` do not see the new " +
-		"field. If the field was only renamed, set from: \"first($.temperature, $.temp)\" on the column " +
-		"`temperature` in edge.yaml"
+	const said = "device `shop/F03` has stopped sending `temperature`, and now sends `$.temp`, which is stored in " +
+		"another stream, `freezer_more`. The alerts of stream `freezer` do not see it. If the field was only " +
+		"renamed, let the column `temperature` in edge.yaml read both, with from: \"first($.temperature, $.temp)\""
 	number := func(name string) decode.Column { return decode.Column{Name: name, From: "$." + name, Type: "DOUBLE"} }
 	for words, want := range map[string]string{
 		moved:                                 said,

@@ -34,7 +34,7 @@ func meterWatch(t *testing.T) (s *Watch, send func(topic, payload string)) {
 func TestARenamedMetricNeedsItsEmptied(t *testing.T) {
 	var moves Moves
 	moves.Ask(&decode.Mapping{Format: "sparkplug", Stream: "pump"}, decode.Column{Name: "t", From: "@['Motor/Temperature']"}, &traits.NewField{Candidate: model.Candidate{From: "@['Motor/Temp']", Stats: &payload.Stats{}}}, false, AddOptions{})
-	if got := strings.Join(moves.Notes, "\n"); !strings.HasSuffix(got, "add OR contains(emptied, '|Motor/Temp|')") {
+	if got := strings.Join(moves.Notes, "\n"); !strings.HasSuffix(got, "append: OR contains(emptied, '|Motor/Temp|')") {
 		t.Error(got)
 	}
 }
@@ -55,7 +55,7 @@ func TestAPointOfThousandsIsNoScale(t *testing.T) {
 	for _, text := range []string{"985 kg", "986 kg", "987 kg", "1.020 kg", "1.021 kg", "1.022 kg"} {
 		w.See([]recording.Message{{Topic: "silo", Payload: []byte(text), At: start}})
 	}
-	if got := strings.Join(w.Scales(), "; "); !strings.Contains(got, `write decimal: ","`) {
+	if got := strings.Join(w.Scales(), "; "); !strings.Contains(got, `set decimal: ","`) {
 		t.Error(got)
 	}
 }
@@ -184,7 +184,7 @@ func TestValuesBeyondTheLimitAreCounted(t *testing.T) {
 		}
 		w.Number("cold", "temp", fmt.Sprint(i), 1)
 	}
-	if said := w.Beyond(); !strings.HasSuffix(said, ": 2") {
+	if said := w.Beyond(); !strings.HasSuffix(said, ". 2 readings were not checked") {
 		t.Error(said)
 	}
 }
@@ -194,14 +194,13 @@ func TestMessagesThatMeanSomethingElse(t *testing.T) {
 	const was = `{"id":"a","ts":NOW,"temps":[4.#,-18,60]}`
 	for later, want := range map[string]string{
 		was: "",
-		`{"ID":"a","ts":NOW,"temps":[4.#,-18,60]}`: "readings of stream `vat` arrive without the key column " +
-			"`id`, for example on topic `vats`",
-		`{"id":"a","ts":NOW,"temps":[6551#,-18,60]}`: "column `vat.temps_0` of device `vats a` reported 65510 " +
-			"after 4.3. If that is a negative 16-bit value, set",
-		`{"id":"a","ts":NOW,"temps":[85.0,-18,60]}`: "column `vat.temps_0` of device `vats a` reported 85 " +
-			"after 4.3",
-		`{"id":"a","ts":NOW,"temps":[-9999,-18,60]}`: "column `vat.temps_0` of device `vats a` reported -9999 " +
-			"after 4.3",
+		`{"ID":"a","ts":NOW,"temps":[4.#,-18,60]}`: "readings of stream `vat` arrive without their device ID " +
+			"(column `id`), for example on topic `vats`",
+		`{"id":"a","ts":NOW,"temps":[6551#,-18,60]}`: "column `vat.temps_0` of device `vats a` jumped from 4.3 to " +
+			"65510, which looks like a negative 16-bit number read as unsigned. If so, set",
+		`{"id":"a","ts":NOW,"temps":[85.0,-18,60]}`: "column `vat.temps_0` of device `vats a` jumped from 4.3 to 85",
+		`{"id":"a","ts":NOW,"temps":[-9999,-18,60]}`: "column `vat.temps_0` of device `vats a` jumped from 4.3 to " +
+			"-9999",
 		`{"id":"a","ts":NOW,"temps":[4.#,-127,60]}`:       "", // the tables leave it out
 		`{"id":"a","ts":NOW,"temps":[null,-18,6#]}`:       "",
 		`{"id":"a","ts":1773727200,"temps":[4.#,-18,60]}`: "the clock of device `vats a` is stuck",
@@ -231,8 +230,7 @@ func TestTemperaturesInTenths(t *testing.T) {
 		"215 214 215 | 17.2 17.1 17.2":           "`a` jumped from 215 to 17.2",
 		"b:0.1 b:0.9 21.5 21.4 21.5 215 214 215": "`a` jumped from 21.5 to 215",
 		// a fridge near 0 jumps by itself
-		"21.5 21.4 21.5 | b:198 b:197 b:198": "`b` is a new series and reports 198, while " +
-			"other devices report 21.5",
+		"21.5 21.4 21.5 | b:198 b:197 b:198":                       "`b` is 198, but about 21.5 on other devices",
 		"21.5 21.4 21.5 b:198 b:197 b:198 | b:198 b:197 b:198":     "", // the owner says that it is right
 		"21.5 21.4 21.5 215 214 215 | 21.5 21.4 21.5":              "", // set right
 		"21.5 21.4 21.5 | 180.5 181 180.2":                         "", // an oven is on
@@ -310,9 +308,9 @@ func TestRemovedDevicesAreForgotten(t *testing.T) {
 
 func TestAStepBetweenCelsiusAndFahrenheit(t *testing.T) {
 	for readings, want := range map[string]string{
-		"4.1 4.2 39.6 39.4 39.7 45":         "went from 4.2 to 39.6",
-		"70.2 70.3 21.3 21.2 21.4":          "went from 70.3 to 21.3",
-		"-18.2 -18.1 -0.5 -0.4 -0.7":        "went from -18.1 to -0.5",
+		"4.1 4.2 39.6 39.4 39.7 45":         "from 4.2 to 39.6, which looks like a switch between °C and °F",
+		"70.2 70.3 21.3 21.2 21.4":          "from 70.3 to 21.3, which looks like a switch between °C and °F",
+		"-18.2 -18.1 -0.5 -0.4 -0.7":        "from -18.1 to -0.5, which looks like a switch between °C and °F",
 		"-18.2 -18.1 -0.5 -0.4 -0.7 -9 -18": "", // it was defrosted
 		"4.1 4.2 39.6 55 70 71 71":          "", // it is heated
 		"4.1 4.2 25 25 25":                  "",
@@ -354,7 +352,9 @@ func TestUnitsOnTopicsOfTheirOwn(t *testing.T) {
 
 func TestAStateInOtherWords(t *testing.T) {
 	for texts, want := range map[string]string{
-		`closed open true`:        `names: {"true": "open"}`,
+		`closed open true`: "such as `open`, so rules that expect the old spelling no longer match. " +
+			"Translate each new state to its old spelling, on that column in edge.yaml. For example, if `true` means " +
+			"`open`, add names: {\"true\": \"open\"}",
 		`closed OPEN`:             "now sends `OPEN` instead of states such as `closed`",
 		`Closed 1`:                "now sends `1`",
 		`closed {"state":"open"}`: "add a JSON mapping",
@@ -390,7 +390,8 @@ func TestOneNameTwiceInAList(t *testing.T) {
 	for _, second := range []string{"T1", "T2"} {
 		w := NewWatch(filesIn(t, folder), []decode.Mapping{{Topic: "gw", Format: "json", Stream: "tank", Rows: "$.tanks", Columns: []decode.Column{{Name: "id", From: "@.id"}, {Name: "temp", From: "@.t", Type: "DOUBLE"}}}})
 		w.See(rounds(`gw {"tanks":[{"id":"T1","t":12.#},{"id":"` + second + `","t":3.#}]}`))
-		if got := fmt.Sprint(w.Changes()); strings.Contains(got, "as if two devices") != (second == "T1") {
+		got := fmt.Sprint(w.Changes())
+		if strings.Contains(got, "two devices may be sending under one name") != (second == "T1") {
 			t.Error(second, got)
 		}
 	}

@@ -43,7 +43,7 @@ func TestMeasurementsBehindManyNumbers(t *testing.T) {
 		if rowsWhere(t, f, "mill_now WHERE grit_time < time") != 1 || rowsWhere(t, f, "mill_minutes WHERE grit = 4.1") != 1 || !slices.Contains(infer.CardColumns(f.Streams[0]), "grit") {
 			t.Errorf("%d: shown are %v\n%s", n, infer.CardColumns(f.Streams[0]), f.PipelineSQL())
 		}
-		if strings.Contains(fmt.Sprint(notes(f)), "do not (limit_") != (n > traits.MaxMeans) {
+		if strings.Contains(fmt.Sprint(notes(f)), "stored without them (limit_") != (n > traits.MaxMeans) {
 			t.Errorf("%d: %q", n, notes(f))
 		}
 	}
@@ -105,8 +105,8 @@ func TestEachBranchHasItsOwnTime(t *testing.T) {
 
 func TestNumbersThatStayAreNamed(t *testing.T) {
 	for line, want := range map[string]string{
-		`log/l1 {"channels":[0.000,5.#,-20.#]}`: "`channels_1` (0)",
-		`ac/a1 {"temp":21.#,"dead_band":255}`:   "`dead_band` (255)",
+		`log/l1 {"channels":[0.000,5.#,-20.#]}`: "0 in `channels_1`",
+		`ac/a1 {"temp":21.#,"dead_band":255}`:   "255 in `dead_band`",
 	} {
 		if why := found(t, rounds(line), Options{}).Explain(); !strings.Contains(why, want) {
 			t.Errorf("%s: %s", line, why)

@@ -119,8 +119,8 @@ func writeAlarmRules(s *model.Stream, b *strings.Builder, taken map[string]int) 
 	}
 	sure, raised := traits.Alarms(s)
 	write(sure, false, "Fires when the device itself reports an alarm.")
-	write(raised, true, "The field below was already active during discovery. If it is a real alarm, uncomment "+
-		"this rule:")
+	write(raised, true, "Disabled, because this alarm was already active during discovery, and would fire at once. "+
+		"If it is a real alarm, uncomment the rule.")
 }
 
 // isWill reports whether c is the boolean online topic of an MQTT last will.
@@ -142,8 +142,8 @@ func writeLastWillRule(s *model.Stream, b *strings.Builder, taken map[string]int
 		} else if c.When != nil { // of one part
 			alert, who = traits.AlertName(s, c, "Offline", taken), who+": "+vocab.Snake(c.Name)
 		}
-		b.WriteString("\n      # Fires when a device has reported itself offline for five minutes. If your devices " +
-			"do not sleep, uncomment this rule:\n")
+		b.WriteString("\n      # Disabled, because devices that sleep go offline too. Uncomment this rule to alert " +
+			"when a device reports itself offline for five minutes.\n")
 		writeRule(s, b, true, "alert: "+alert, "from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
 			"expr: "+prose.Quote(away), byClause(s), "for: 5m",
 			"annotations: {summary: "+prose.Quote(who+" is offline")+"}")

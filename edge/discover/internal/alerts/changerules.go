@@ -43,14 +43,16 @@ func writeChangeRules(s *model.Stream, b *strings.Builder) {
 			names = append(names, c)
 		}
 	}
-	writeChangeRule(s, b, units, "Unit", "Fires when a value has changed its unit, so thresholds no longer fit. "+
-		"In that case, restore the device's setting, or convert the value in pipeline.sql and update this rule.",
-		"a value comes in another unit")
-	writeChangeRule(s, b, names, "Shared", "Fires when a column in expr changes, which suggests that two devices "+
-		"share one key. In that case, add the column to `by` in these rules, and to the key, SELECT and GROUP BY in "+
-		"pipeline.sql.", "two devices may share one row")
+	writeChangeRule(s, b, units, "Unit", "Fires when a device reports another unit than during discovery, because "+
+		"thresholds then no longer fit. Restore the unit on the device, or convert the values in pipeline.sql and "+
+		"put the new unit in expr.",
+		"reports another unit")
+	writeChangeRule(s, b, names, "Shared", "Fires when a field that was constant during discovery changes. "+
+		"It may be the ID of a second device, whose readings are now mixed with those of the first. If so, add the "+
+		"field to `by` in each rule of this stream and, in pipeline.sql, to the stream's `key` option and the SELECT "+
+		"and GROUP BY lists of its tables.", "readings of two devices may be mixed")
 	writeChangeRule(s, b, states, "Status",
-		"Fires when a device no longer reports a healthy status. Its values may be stale or wrong.",
+		"Fires when a device no longer reports a healthy status. The device's readings may then be stale or wrong.",
 		"its status has changed")
 	writeUnreachableRule(s, b)
 	writeValueStatusRule(s, b)
@@ -101,7 +103,7 @@ func writeValueStatusRule(s *model.Stream, b *strings.Builder) {
 		}
 	}
 	writeChangeRule(&each, b, states, "ValueStatus", "Fires when a measurement no longer reports a healthy status. "+
-		"Its value may be stale or wrong.", "its status has changed")
+		"The measured value may then be stale or wrong.", "its status has changed")
 }
 
 // idleStatesSQL matches the states of a healthy, idle machine.
@@ -188,6 +190,6 @@ func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, 
 	writeRule(s, b, false, "alert: "+prose.Camel(vocab.Snake(s.Name))+alert, "from: "+prose.QuoteIf(sql.QuoteName(from)),
 		"expr: "+prose.Quote(expr), byClause(s), keep,
 		"annotations: {summary: "+
-			prose.Quote(fmt.Sprintf("%s: %s. So far it was %s. See rules.yaml",
+			prose.Quote(fmt.Sprintf("%s: %s. During discovery it was %s. See rules.yaml",
 				label(s), summary, prose.Clean(strings.Join(were, ", "), 200)))+"}")
 }

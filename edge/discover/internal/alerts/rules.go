@@ -22,8 +22,9 @@ const minBatteryPercent, maxBatteryPercent = 30, 100
 // RulesYAML writes the alert rules.
 func RulesYAML(group string, streams []*model.Stream) string {
 	var b strings.Builder
-	b.WriteString("# Alert rules. Each is evaluated per device (by) on a stream or table (from). Reference: " +
-		"docs/alerts.md, \"Rules\"\ngroups:\n  - name: " + prose.QuoteIf(group) + "\n    rules:\n")
+	b.WriteString("# Alert rules. `from` names the stream or table that a rule reads, and `by` the columns that " +
+		"identify a device. Reference: docs/alerts.md, \"Rules\"\ngroups:\n  - name: " + prose.QuoteIf(group) +
+		"\n    rules:\n")
 	taken := map[string]int{} // names of alerts
 	for _, s := range streams {
 		if s.UserSilence > 0 || !s.HasBirths() && !s.Extends() {
@@ -236,7 +237,7 @@ func writeLimitRule(s *model.Stream, b *strings.Builder, c *model.Column, taken 
 		from, value = readingsWith(s, c), sql.QuoteName(c.Name)
 	}
 	if vocab.BatteryCharge.MatchString(c.Name) && c.Stats.Max <= maxBatteryPercent && c.Stats.Max > minBatteryPercent {
-		fmt.Fprintf(b, "\n      # Example rule that fires when column `%s` is below 20. Uncomment to enable:\n",
+		fmt.Fprintf(b, "\n      # Disabled example. Uncomment it to alert when `%s` is below 20 for ten minutes.\n",
 			vocab.Snake(c.Name))
 		writeRule(s, b, true, "alert: "+traits.AlertName(s, c, "Low", taken), "from: "+prose.QuoteIf(from),
 			"expr: "+prose.Quote(value+" < 20"), byClause(s), "for: 10m",
@@ -247,8 +248,8 @@ func writeLimitRule(s *model.Stream, b *strings.Builder, c *model.Column, taken 
 	if math.IsInf(high, 0) || math.IsNaN(high) {
 		return
 	}
-	fmt.Fprintf(b, "\n      # Example rule that fires when column `%s` is too high for ten minutes. "+
-		"The highest value seen was %s. Set your threshold and uncomment the rule:\n", vocab.Snake(c.Name),
+	fmt.Fprintf(b, "\n      # Disabled example. To alert when `%s` is too high for ten minutes, set your threshold "+
+		"in expr and uncomment the rule. The highest value seen was %s.\n", vocab.Snake(c.Name),
 		prose.Number(c.Stats.Max))
 	writeRule(s, b, true, "alert: "+traits.AlertName(s, c, "High", taken), "from: "+prose.QuoteIf(from),
 		"expr: "+prose.Quote(value+" > "+prose.Number(high)), "value: "+prose.QuoteIf(value), byClause(s), "for: 10m",

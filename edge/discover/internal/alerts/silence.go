@@ -40,7 +40,7 @@ func SilenceAndWhy(s *model.Stream) (time.Duration, string) {
 	case hasInterval(s) && s.Irregular:
 		return max(after, min(timeoutFor(4*s.LongestGap), OverAnHour)), UnknownInterval
 	case hasInterval(s):
-		return after, fmt.Sprintf("The longest gap between readings was %s.", s.LongestGap.Round(time.Second))
+		return after, fmt.Sprintf("The longest gap between readings was %s.", prose.Gap(s.LongestGap))
 	case hasMixedDevices(s), traits.IsLoRa(s): // which send once an hour, or lose one of three
 		return max(after, 2*time.Hour), UnknownInterval
 	default:
@@ -51,8 +51,8 @@ func SilenceAndWhy(s *model.Stream) (time.Duration, string) {
 // OverAnHour leaves time for a device that sends once an hour.
 const OverAnHour = 70 * time.Minute
 
-const UnknownInterval = "The reporting interval is not known yet, so this timeout is a default. It should be a few " +
-	"times that interval."
+const UnknownInterval = "This is a default, because no regular reporting interval was seen. Set it to a few times " +
+	"the real interval."
 
 // SilenceExcuse returns why a stream's silence alert is disabled, or "" if it is enabled.
 func SilenceExcuse(s *model.Stream) string {
@@ -65,7 +65,7 @@ func SilenceExcuse(s *model.Stream) string {
 	case maySendOnlyChanges(s, measures):
 		return "These devices may send only on change, so long gaps are normal"
 	case isStartupStream(s):
-		return "A gateway may send this only at startup, so long gaps are normal"
+		return "These messages seem to be sent only at startup, so long gaps are normal"
 	case traits.IsCommand(s):
 		return "These messages look like commands, so long gaps are normal"
 	case areSettings(s):
@@ -73,11 +73,12 @@ func SilenceExcuse(s *model.Stream) string {
 	case isOnlineStatus(s, measures):
 		return "A device may announce its online status only once, so long gaps are normal"
 	case listed && vocab.FaultsTerm.MatchString(t.Rows):
-		return "A healthy device has an empty fault list, so long gaps are normal"
+		return "This stream has one reading per active fault, so a healthy device adds none"
 	case listed && vocab.ReceiversTerm.MatchString(t.Rows) && hasOnlyRadioData(s):
-		return "A distant gateway receives a device only occasionally, so long gaps are normal"
+		return "This stream has the signal quality at each gateway. A distant gateway rarely hears a device, so long " +
+			"gaps are normal"
 	case listed && pendingListPath.MatchString(t.Rows):
-		return "Finished items leave this list, so long gaps are normal"
+		return "This stream lists pending items, such as jobs or stops, so it is normal for them to disappear"
 	case s.Occasional:
 		return "These messages seem to be occasional events, so long gaps are normal"
 	}
@@ -239,12 +240,15 @@ func isCoveredBy(s *model.Stream, o *model.Stream) bool {
 func writeSilenceRules(s *model.Stream, b *strings.Builder) {
 	after, why := SilenceAndWhy(s)
 	excuse := SilenceExcuse(s)
-	if excuse != "" {
-		why = excuse + ". To alert anyway, uncomment this rule:"
-	}
-	who := "Fires when no reading arrives in stream " + prose.Name(vocab.Snake(s.Name))
+	who := "no reading arrives in stream " + prose.Name(vocab.Snake(s.Name))
 	if len(s.Keys()) > 0 {
-		who = "Fires when a device of stream " + prose.Name(vocab.Snake(s.Name)) + " sends nothing"
+		who = "a device of stream " + prose.Name(vocab.Snake(s.Name)) + " sends nothing"
+	}
+	if excuse == "" {
+		who = "Fires when " + who
+	} else {
+		who, why = "Disabled. Uncomment this rule to alert when "+who, "Reason for disabling "+
+			"it: "+strings.ToLower(excuse[:1])+excuse[1:]+"."
 	}
 	write := func(alert, where, why string, after time.Duration) {
 		from := sql.QuoteName(s.Name)
@@ -265,8 +269,8 @@ func writeSilenceRules(s *model.Stream, b *strings.Builder) {
 		write("Silent", deviceFilter(s), why, after)
 	default:
 		write("Silent", s.MeasuringSQL, why, after)
-		write("LongSilent", deviceFilter(s), "This longer timeout covers devices without measurements, which may "+
-			"send only on change.", LongSilence)
+		write("LongSilent", deviceFilter(s), "This longer timeout is for devices that send only states, such as "+
+			"switches.", LongSilence)
 	}
 }
 

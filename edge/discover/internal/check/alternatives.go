@@ -49,11 +49,9 @@ func GuessedKeys(s *model.Stream, e *model.Readings) (out []model.Guess) {
 		undecided := !c.Key && !c.KeyGuessed && !c.KeyRejected
 		if undecided && !traits.IsStop(s, c) && isKeyCandidate(s, e, keys, i) {
 			out = append(out,
-				model.Guess{Stream: s.Name, Made: fmt.Sprintf("column `%s` is not in the device key, but has "+
-					"several values",
-					c.Name),
-					Names: c.Stats.Distinct, Unless: "these are separate devices or parts", Key: append(s.Keys(),
-						c.Name)})
+				model.Guess{Stream: s.Name, Names: c.Stats.Distinct, Key: append(s.Keys(), c.Name),
+					Made:   fmt.Sprintf("column `%s` is not used to identify devices", c.Name),
+					Unless: valuesOf(c.Name, c.Stats.Distinct) + " are separate devices or sensors"})
 		}
 	}
 	return slices.Concat(out, pairedEntityGuess(s, e), constantColumnGuesses(s))
@@ -100,7 +98,8 @@ func pairedEntityGuess(s *model.Stream, e *model.Readings) []model.Guess {
 				return []model.Guess{{Stream: s.Name,
 					Made:   fmt.Sprintf("devices are identified by column `%s` rather than `%s`", c.Name, o.Name),
 					Names:  c.Stats.Distinct,
-					Unless: "the real device ID is " + prose.Name(o.Name), Key: append(key, o.Name)}}
+					Unless: fmt.Sprintf("%s is the real device ID, rather than %s", withExamples(o), withExamples(c)),
+					Key:    append(key, o.Name)}}
 			}
 		}
 	}
@@ -256,7 +255,7 @@ func rowPerNameGuess(s *model.Stream, c *model.Column, names []string, sideBySid
 	g := model.Guess{Stream: s.Name, Made: fmt.Sprintf("each value of column `%s` is treated as a separate device",
 		c.Name),
 		Names:  names,
-		Unless: "these are states, values or message types of one device"}
+		Unless: valuesOf(c.Name, names) + " are states or message types of one device"}
 	g.Key = slices.DeleteFunc(s.Keys(), func(name string) bool { return name == c.Name })
 	t, at := s.Drafts[0], s.LevelOf(c)
 	topicLevel := false
@@ -275,12 +274,27 @@ func rowPerNameGuess(s *model.Stream, c *model.Column, names []string, sideBySid
 	case topicLevel && preferPattern:
 		levels := slices.Clone(t.Levels[:at+1])
 		levels[at].Name = model.AnyLevel
-		g.Devices, g.Unless = model.Devices(model.TopicPattern(levels)),
-			"these are measurements, parts or message types of one device"
+		g.Devices = model.Devices(model.TopicPattern(levels))
+		g.Unless = inTopic(names, "a measurement or message type", "measurements or message types")
 	case pivot != nil && (topicLevel || suitsPivot):
-		g.Pivot, g.Unless = pivot, "these are measurements or parts of one device"
+		g.Pivot, g.Unless = pivot, valuesOf(c.Name, names)+" are measurements or parts of one device"
 	}
 	return g
+}
+
+// maxGuessNames is how many names the condition of a guess shows.
+const maxGuessNames = 3
+
+// inTopic says that the names at a topic level are one thing, or several things.
+func inTopic(names []string, one, several string) string {
+	if len(names) == 1 {
+		return prose.Name(names[0]) + " in the topic is " + one
+	}
+	return prose.FirstNames(names, maxGuessNames) + " in the topics are " + several
+}
+
+func valuesOf(column string, names []string) string {
+	return fmt.Sprintf("the values of `%s` (%s)", column, prose.FirstNames(names, maxGuessNames))
 }
 
 // pivotColumns returns the --pivot argument that also pivots c, or nil if that is impossible.
@@ -383,10 +397,11 @@ func siblingLevelGuess(list []topicBranch) (g model.Guess, ok bool) {
 	}); n++ {
 		levels[first.at].Name = fmt.Sprint("device", n)
 	}
-	g = model.Guess{Stream: first.Stream, Made: "these topic levels became columns of one device", Names: names,
-		Unless: "these are separate devices", Devices: model.Devices(model.TopicPattern(levels))}
+	g = model.Guess{Stream: first.Stream, Made: "a topic level is read as a column name", Names: names,
+		Unless:  inTopic(names, "a device", "devices"),
+		Devices: model.Devices(model.TopicPattern(levels))}
 	if len(found) == 1 || found[1].Stream != first.Stream {
-		g.Made = "these topic levels became separate streams"
+		g.Made = "each value of a topic level gets its own stream"
 	}
 	return g, true
 }
@@ -425,9 +440,10 @@ func constantColumnGuesses(s *model.Stream) (out []model.Guess) {
 	for _, c := range s.Columns {
 		if c.MaybeKey && !c.Key {
 			out = append(out,
-				model.Guess{Stream: s.Name, Made: "column " + prose.Name(c.Name) + " is not in the device key, " +
-					"because only one value was seen",
-					Names: c.Stats.Distinct, Unless: "future devices will send other values",
+				model.Guess{Stream: s.Name, Made: "column " + prose.Name(c.Name) + " is not used to identify devices",
+					Names: c.Stats.Distinct,
+					Unless: fmt.Sprintf("`%s` is a device ID, although only %s was seen", c.Name,
+						prose.Names(c.Stats.Distinct)),
 					Key: append(s.Keys(), c.Name)})
 		}
 	}

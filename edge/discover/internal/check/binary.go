@@ -56,9 +56,9 @@ func hexStrings(s *model.Stream, e *model.Readings) []model.Finding {
 	if len(list) == 0 || hasDecodedValues(s) {
 		return nil
 	}
-	return oneFinding("stream `%s`: the values of %s look like hexadecimal numbers, but are stored as strings. "+
-		"To decode one into a new column NAME, use %s", s.Name, prose.Clean(strings.Join(list, ", "),
-		prose.MaxListLength),
+	return oneFinding("stream `%s`: the values of %s look like hexadecimal, and are stored as strings. If they are "+
+		"IDs, no action is needed. To read the first two bytes as a number, use %s, replacing NAME with a name for "+
+		"the new column", s.Name, prose.Labelled("column", list),
 		s.FixFor("NAME", "from", "hex("+firstListed(list)+", 0, uint16)"))
 }
 
@@ -82,11 +82,10 @@ func undecodedBytes(s *model.Stream, _ *model.Readings) []model.Finding {
 	if len(list) == 0 {
 		return nil
 	}
-	return oneFinding("stream `%s`: column %s seems to hold binary data, which is not decoded, so any measurement, "+
-		"timestamp or device ID in it is unused. To decode a value into a new column NAME, look up its byte offset "+
-		"and type in the device's manual, and use a flag such as %s", s.Name, prose.Clean(strings.Join(list, ", "),
-		prose.MaxListLength),
-		s.FixFor("NAME", "from", from))
+	return oneFinding("stream `%s`: the binary data in %s is not decoded, so charts and alerts cannot use the values "+
+		"in it. Look up their layout in the device's manual, then add a column for each. For example, %s reads a "+
+		"16-bit integer at byte 0 into a new column; replace NAME with its name", s.Name,
+		prose.Labelled("column", list), s.FixFor("NAME", "from", from))
 }
 
 // firstListed returns the column name of the first "name (example)" entry.
@@ -129,14 +128,15 @@ func splitFloats(s *model.Stream, _ *model.Readings) []model.Finding {
 		if answer == nil {
 			answer = s.FixFor("NAME", "from", fmt.Sprintf("registers(%s, %s, float32)", high.Name, low.Name))
 		}
-		list = append(list, fmt.Sprintf("`%s` with `%s` (about %.3g)", high.Name, low.Name, value(high.Stats.Max)))
+		list = append(list, fmt.Sprintf("`%s` and `%s` would give about %.3g", high.Name, low.Name,
+			value(high.Stats.Max)))
 	}
 	if len(list) == 0 {
 		return nil
 	}
-	return oneFinding("stream `%s`: two 16-bit registers may form one 32-bit float, namely %s. They are stored as "+
-		"separate numbers. To combine each pair into a new column NAME, use %s",
-		s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), answer)
+	return oneFinding("stream `%s`: two 16-bit registers that are stored separately may be the halves of a 32-bit "+
+		"float: %s. If that is plausible, combine them with %s, replacing NAME with a name for the new column",
+		s.Name, prose.Clean(strings.Join(list, "; "), prose.MaxListLength), answer)
 }
 
 // registerStem strips the number or the high/low suffix from a register name.

@@ -16,6 +16,7 @@ import (
 	"signalbox/edge/discover/internal/traits"
 	"signalbox/edge/discover/internal/vocab"
 	"signalbox/engine"
+	"signalbox/engine/lists"
 	"signalbox/engine/sql"
 )
 
@@ -134,16 +135,16 @@ func sharedRow(in *Input) ([]model.Finding, error) {
 	s, e := in.Stream, in.Readings
 	key := s.KeyIndexes()
 	by := e.GroupBy(key)
-	remedy := ". " + addKeyAdvice(s)
+
 	if in.UserKey {
 		if lacking := incompleteUserKey(s, e); lacking != "" {
-			return keyFinding(s, ". If they come from several devices, choose a column that every reading has, "+
-				"with --key "+s.Name+"=COLUMN", lacking), nil
+			return keyFinding(s, lacking+". If they come from several devices, identify devices by a column that "+
+				"every reading has: --key "+s.Name+"=COLUMN"), nil
 		}
-		return keyFinding(s, remedy, overwrittenReadings(s, e, key), alternatingValues(s, e, by),
+		return keyFinding(s, overwrittenReadings(s, e, key), alternatingValues(s, e, by),
 			burstValues(s, e, by, true), cyclingValues(s, e)), nil
 	}
-	return keyFinding(s, remedy, overwrittenReadings(s, e, key), missingKeyColumns(s, e, key),
+	return keyFinding(s, overwrittenReadings(s, e, key), missingKeyColumns(s, e, key),
 		alternatingValues(s, e, by), burstValues(s, e, by, false), cyclingValues(s, e)), nil
 }
 
@@ -152,17 +153,16 @@ func unprovenKey(in *Input) ([]model.Finding, error) {
 		return nil, nil
 	}
 	s, e, key := in.Stream, in.Readings, in.Stream.KeyIndexes()
-	return keyFinding(s, "", // each objection has its own remedy
-		unprovenColumns(s, e, key), disjointFields(s, e, key), transientElements(s, e, key)), nil
+	return keyFinding(s, unprovenColumns(s, e, key), disjointFields(s, e, key), transientElements(s, e, key)), nil
 }
 
 // keyFinding reports the first of some objections to the key that is not empty.
-func keyFinding(s *model.Stream, remedy string, objections ...string) []model.Finding {
+func keyFinding(s *model.Stream, objections ...string) []model.Finding {
 	first := cmp.Or(objections...)
 	if first == "" {
 		return nil
 	}
-	return oneFinding("stream `%s`: %s%s", s.Name, first, remedy)
+	return oneFinding("stream `%s`: %s", s.Name, first)
 }
 
 func unusedTime(in *Input) ([]model.Finding, error) {
@@ -185,10 +185,9 @@ func raisedAlarms(s *model.Stream, _ *model.Readings) []model.Finding {
 	if raised == nil {
 		return nil
 	}
-	return oneFinding("stream `%s`: the alarm field %s was already active during discovery, so its alert rule is "+
-		"commented out. If it is a real alarm, uncomment the rule in rules.yaml",
-		s.Name, prose.Clean(prose.Join(raised, func(c *model.Column) string { return prose.Name(c.Name) }),
-			prose.MaxListLength))
+	return oneFinding("stream `%s`: an alarm was already active during discovery, in %s. Its alert would fire at "+
+		"once, so the rule is commented out. If it is a real alarm, uncomment the rule in rules.yaml", s.Name,
+		prose.Labelled("column", lists.Map(raised, func(c *model.Column) string { return prose.Name(c.Name) })))
 }
 
 // emptyColumns reports columns that stay empty although the messages have values for them. Comparing values cannot
@@ -207,9 +206,9 @@ func emptyColumns(s *model.Stream, e *model.Readings) []model.Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	return oneFinding("stream `%s`: nothing is stored in the columns %s, although the messages have values for them. "+
-		"In edge.yaml, correct the path that each column reads (`from`), or the path of the list that the mapping "+
-		"reads (`rows`)", s.Name, prose.Names(names))
+	return oneFinding("stream `%s`: nothing is stored in %s, although the messages have such values. In edge.yaml, "+
+		"correct the column's path (`from`), or the path of the list that the mapping reads (`rows`)", s.Name,
+		prose.Columns(names))
 }
 
 // staleAfterNull reports numbers that became null. Their last value would otherwise look current.
@@ -224,9 +223,8 @@ func staleAfterNull(s *model.Stream, _ *model.Readings) []model.Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	return oneFinding("stream `%s`: field %s is null in some messages. The latest-values table then keeps the "+
-		"previous value, with its timestamp in column `%s`, and the dashboard shows it in grey. No action is needed",
-		s.Name, prose.Names(names), names[0]+traits.OwnTime)
+	return oneFinding("stream `%s`: some messages have null for %s. The dashboard then keeps showing the last value, "+
+		"in grey. No action is needed", s.Name, prose.Columns(names))
 }
 
 // invalidatedValues reports values that a quality field currently excludes, since that field may mean something else.
@@ -246,10 +244,10 @@ func invalidatedValues(in *Input) (out []model.Finding, err error) {
 		}
 		if rows.Len > 0 {
 			out = append(out,
-				model.Findingf("stream `%s`: the tables exclude the latest %s of %s, because the message marks that "+
-					"value as invalid. To include such values, remove this condition from pipeline.sql and "+
-					"rules.yaml: %s",
-					s.Name, traits.ColumnList(under[condition]), prose.Count(rows.Len, "device"), condition))
+				model.Findingf("stream `%s`: the latest message of %s is marked as invalid, so the tables and alerts "+
+					"ignore its values in %s. If these values are usable, delete this condition from pipeline.sql "+
+					"and rules.yaml: %s", s.Name, prose.Count(rows.Len, "device"), traits.ColumnList(under[condition]),
+					condition))
 		}
 	}
 	return out, nil
@@ -268,9 +266,9 @@ func GuessedOnly(streams []*model.Stream) (out []model.Guess) {
 			if isName := vocab.IsID(l.Text) || l.IsGivenName(); isName && !l.UserSet && eligible {
 				said := append(slices.Clone(levels[:i]), model.Level{Variable: true, Name: "device"})
 				out = append(out,
-					model.Guess{Stream: s.Name, Made: "the mapping matches only this fixed topic level",
+					model.Guess{Stream: s.Name, Made: "the mapping reads the topics of one device only",
 						Names:   []string{l.Text},
-						Unless:  "it is a device name and more devices will follow",
+						Unless:  prose.Name(l.Text) + " in the topic is a device name and more devices will follow",
 						Devices: model.Devices(model.TopicPattern(said))})
 				break
 			}
@@ -299,9 +297,9 @@ func lateReadings(s *model.Stream, _ *model.Readings) []model.Finding {
 	if s.Late == 0 {
 		return nil
 	}
-	return oneFinding("stream `%s`: readings arrived up to %s late, so the alert rules accept readings up to %s old. "+
-		"Older ones trigger no live alert. To change that limit, edit the interval in the `time` line of each rule "+
-		"in rules.yaml", s.Name,
+	return oneFinding("stream `%s`: readings arrived up to %s late. So that they still trigger alerts, the generated "+
+		"rules accept readings up to %s old. No action is needed unless yours can be later: then raise the INTERVAL "+
+		"in the `time` line of each rule in rules.yaml", s.Name,
 		prose.Duration(s.Late.Round(time.Minute)),
 		prose.Duration(s.CountsFor()))
 }
@@ -327,9 +325,9 @@ func neverMeasured(in *Input) (out []model.Finding, err error) {
 		names = append(names, rows.Cols[0].Datum(row).S)
 	}
 	out = append(out,
-		model.Findingf("stream `%s`: no value for column `%s` was received from device %s, so the alert `%s` will "+
-			"fire. If no such sensor is fitted, append \"AND %s IS NOT NULL\" to that alert's `expr` in rules.yaml",
-			s.Name, main.Name, prose.Names(names),
+		model.Findingf("stream `%s`: %s sent no value for `%s`, so the missing-value alert `%s` will fire. "+
+			"If that is because no such sensor is fitted, append \"AND %s IS NOT NULL\" to that alert's `expr` in "+
+			"rules.yaml", s.Name, prose.Labelled("device", prose.EachName(names)), main.Name,
 			traits.AlertName(s, main, "Gone", map[string]int{}), sql.QuoteName(main.Name)))
 	return out, nil
 }
@@ -344,8 +342,9 @@ func unconvertedUnits(s *model.Stream, _ *model.Readings) (out []model.Finding) 
 		if c.IsUnitColumn() && slices.ContainsFunc(c.Stats.Distinct, differs) &&
 			!slices.ContainsFunc(c.Stats.Distinct, other) {
 			out = append(out,
-				model.Findingf("column `%s.%s` shows mixed units (e.g. %s). The values are not converted, so one "+
-					"threshold cannot fit them all. Set the devices to one unit, or convert the values in pipeline.sql",
+				model.Findingf("stream `%s`: devices report different units in field `%s` (%s). The measurements are "+
+					"not converted, so one threshold cannot fit them all. Set the devices to one unit, or convert "+
+					"the values in pipeline.sql",
 					s.Name,
 					c.Name,
 					c.Stats.Examples()))
@@ -359,36 +358,15 @@ func sameQuantity(unit, other string) bool {
 		vocab.DegreesTerm.MatchString(unit) && vocab.DegreesTerm.MatchString(other)
 }
 
-// splitStrings reports strings that were split into columns.
-func splitStrings(s *model.Stream, _ *model.Readings) []model.Finding {
-	var list []string
-	for _, c := range s.Columns {
-		if c.Split && !c.Explained && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
-			return strings.HasPrefix(o.From, "part("+c.From+",")
-		}) {
-			list = append(list, "'"+prose.Clean(c.Stats.Richest(), 40)+"'")
-		}
-	}
-	if len(list) == 0 {
-		return nil
-	}
-	made := slices.DeleteFunc(slices.Clone(s.Columns), func(c model.Column) bool { return !c.IsPiece() })
-	return oneFinding("stream `%s`: strings such as %s were split by a guessed pattern into the columns %s. "+
-		"Compare their values with the device's display. To rename a column, use --set %[1]s.COLUMN.name=NAME", s.Name,
-		prose.Clean(strings.Join(list, " and "),
-			200),
-		traits.ColumnList(made))
-}
-
 // GuessedPivot returns the guess that the pivoted names are not devices.
 func GuessedPivot(s *model.Stream) []model.Guess {
 	p := s.Pivoted()
 	if p == nil || p.Said {
 		return nil
 	}
-	return []model.Guess{{Stream: s.Name, Made: fmt.Sprintf("each value of column %s became a column",
-		prose.Names(p.By)),
-		Names: p.Names, Unless: "these are separate devices", Key: p.Key}}
+	return []model.Guess{{Stream: s.Name, Names: p.Names, Key: p.Key, Unpivots: true,
+		Made:   fmt.Sprintf("each value of %s gets its own column", prose.Names(p.By)),
+		Unless: valuesOf(strings.Join(p.By, ", "), p.Names) + " are separate devices, not measurements"}}
 }
 
 // reportSentinels reports the sentinel values that are excluded, and the suspected ones that are kept.
@@ -402,17 +380,18 @@ func reportSentinels(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 		unwrapped := c.Stats.Max < minWrappedNegative || c.Stats.Max > math.MaxUint16
 		rawNumber := isNumericValue(c) && !c.Scaled && c.ValidWhen == ""
 		if counted && unwrapped && slices.Contains(measures, c) {
-			lists[true] = append(lists[true], fmt.Sprintf("`%s` (%s)", c.Name, prose.Number(c.Stats.Sentinel)))
+			lists[true] = append(lists[true], valueIn(c, c.Stats.Sentinel))
 			fixes[true] = cmp.Or(fixes[true], s.FixFor(c.Name, "no_value", model.NoColumns))
 		} else if hasSentinel && rawNumber && !slices.Contains(measures, c) { // such as time_to_go
-			lists[false] = append(lists[false], fmt.Sprintf("`%s` (%s)", c.Name, prose.Number(c.Stats.Sentinel)))
+			lists[false] = append(lists[false], valueIn(c, c.Stats.Sentinel))
 			fixes[false] = cmp.Or(fixes[false], s.FixFor(c.Name, "no_value", c.AsNoValue(c.Stats.Sentinel)))
 		}
 		for _, odd := range c.Sentinels {
-			lists[odd.Sure] = append(lists[odd.Sure],
-				fmt.Sprintf("`%s` (%s)", c.Name,
-					strings.TrimSuffix(fmt.Sprintf("%.10g, other readings near %s", odd.Number, odd.Beside),
-						", other readings near ")))
+			text := valueIn(c, odd.Number)
+			if odd.Beside != "" {
+				text += " (other readings are near " + odd.Beside + ")"
+			}
+			lists[odd.Sure] = append(lists[odd.Sure], text)
 			fixes[odd.Sure] = cmp.Or(fixes[odd.Sure],
 				s.FixFor(c.Name, "no_value",
 					map[bool]string{true: model.NoColumns, false: c.AsNoValue(odd.Number)}[odd.Sure]))
@@ -420,17 +399,28 @@ func reportSentinels(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	}
 	if list := lists[true]; len(list) > 0 {
 		out = append(out,
-			model.Findingf("stream `%s`: the tables exclude likely sentinel values (codes for a missing reading) in "+
-				"column %s. To keep them as real measurements, use %s",
-				s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), fixes[true]))
+			model.Findingf("stream `%s`: some values look like error codes, so the tables and alerts ignore them: "+
+				"%s. If they are real measurements, declare that the column has no error codes: use %s%s", s.Name,
+				prose.And(list), fixes[true], likewise(list)))
 	}
 	if list := lists[false]; len(list) > 0 {
 		out = append(out,
-			model.Findingf("stream `%s`: an outlier is stored as a real reading in column %s. If it is a sentinel "+
-				"value (a code for a missing reading), exclude it with %s",
-				s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), fixes[false]))
+			model.Findingf("stream `%s`: some values may be error codes, but are treated as real readings: %s. "+
+				"To ignore such a value, use %s%s", s.Name, prose.And(list), fixes[false], likewise(list)))
 	}
 	return out
+}
+
+// likewise ends a remedy that is shown only for the first of several items.
+func likewise(items []string) string {
+	if len(items) > 1 {
+		return ", and likewise for the rest"
+	}
+	return ""
+}
+
+func valueIn(c *model.Column, number float64) string {
+	return fmt.Sprintf("%.10g in `%s`", number, c.Name)
 }
 
 // unaveragedColumns reports numbers that did not fit into the table of means.
@@ -439,8 +429,9 @@ func unaveragedColumns(s *model.Stream, _ *model.Readings) []model.Finding {
 	if others == nil {
 		return nil
 	}
-	return oneFinding("stream `%s`: only %d numeric columns get a one-minute average and a last-updated time. "+
-		"The other %d do not (%s). Add those that you need to the tables in pipeline.sql",
+	return oneFinding("stream `%s`: to limit the size of pipeline.sql, only %d numeric columns get a one-minute "+
+		"average and a last-updated time. The other %d are stored without them (%s). If you need one, add it to the "+
+		"tables in pipeline.sql",
 		s.Name, len(list), len(others),
 		prose.Clean(prose.Join(others, func(c *model.Column) string { return c.Name }), prose.MaxListLength))
 }

@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -69,10 +70,11 @@ func deviceLikeColumns(s *model.Stream, e *model.Readings) []model.Finding {
 	if tooFew(n) || len(same) < 2 || slices.ContainsFunc(same, vocab.FlowTerm.MatchString) {
 		return nil
 	}
-	return oneFinding("stream `%s`: the columns named after %s seem to measure the same quantity, but are stored as "+
-		"values of one device. No action is needed if that is right. If each is a separate device, copy the mapping "+
-		"in edge.yaml once per device. In each copy, keep one of these columns under a common name, and name the "+
-		"device with a constant key column, e.g. {name: sensor, value: left}", s.Name, prose.FirstNames(same, 3))
+	return oneFinding("stream `%s`: %s have similar names or values, so they may be separate devices. "+
+		"They are stored as measurements of one device. If that is right, no action is needed. If each is a separate "+
+		"device, copy the stream's mapping in edge.yaml for each, keep only that device's value, and add its name as "+
+		"a constant column, e.g. {name: sensor, value: %s}", s.Name,
+		prose.FirstNames(same, 3), prose.QuoteIf(prose.Clean(same[0], 40)))
 }
 
 // similarColumns finds columns with similar values whose names are not measurements, such as kitchen and cellar.
@@ -114,14 +116,24 @@ var randomName = vocab.Compile(`^[A-Za-z]*\d[A-Za-z]+\d[A-Za-z\d]*$`)
 // onlyNumbered matches names such as reg001.
 var onlyNumbered = vocab.Compile(`^\pL{1,3}[\d_]+$`)
 
+// withExamples names a column and some of its values. A list position has none.
+func withExamples(c *model.Column) string {
+	if len(c.Stats.Distinct) == 0 {
+		return prose.Name(c.Name)
+	}
+	return fmt.Sprintf("`%s` (e.g. %s)", c.Name, c.Stats.Examples())
+}
+
+func isPivoted(c model.Column) bool { return c.When != nil }
+
 // unnamedValues reports a generic value column that several rows of a device use, when nothing says what they measure.
 func unnamedValues(s *model.Stream, e *model.Readings) []model.Finding {
 	if p := s.Pivoted(); p != nil && !slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 		return c.When != nil && (c.DisplayUnit != "" || !onlyNumbered.MatchString(c.Name))
 	}) {
-		return oneFinding("stream `%s`: the messages do not name their measurements, so the columns are named after "+
-			"the values of field %s. For a readable dashboard, give the columns titles and units in page.yaml", s.Name,
-			prose.Names(p.By))
+		return oneFinding("stream `%s`: the messages identify their measurements only by number (field %s), so the "+
+			"columns have names such as `%s`. To rename one, use --set %[1]s.%[3]s.name=NEW", s.Name, prose.Names(p.By),
+			s.Columns[max(0, slices.IndexFunc(s.Columns, isPivoted))].Name)
 	}
 	bare := func(c model.Column) bool {
 		generic := strings.HasPrefix(c.Name, "val") && vocab.GenericValue.MatchString(c.Name)
@@ -145,11 +157,13 @@ func unnamedValues(s *model.Stream, e *model.Readings) []model.Finding {
 			return nil
 		}
 	}
-	return oneFinding("stream `%s`: all values are stored in one column, `%s`, with a row for each value of column "+
-		"%s. The messages do not say what is measured. If the rows are different quantities, write one mapping for "+
-		"each in edge.yaml, with a descriptive column name",
-		s.Name,
-		s.Columns[at].Name, prose.Names(s.Keys()[1:]))
+	last, remedy := &s.Columns[keys[len(keys)-1]], "a table in pipeline.sql"
+	if traits.MayPivot(s) {
+		remedy = model.ColumnsOverride("--pivot", s.Name, []string{last.Name}).String()
+	}
+	return oneFinding("stream `%s`: the messages do not say what they measure, so all values share the column `%s`, "+
+		"with one row for each value of %s. If these are different quantities, such as a temperature and a pressure, "+
+		"give each its own column with %s", s.Name, s.Columns[at].Name, withExamples(last), remedy)
 }
 
 // addressedColumns reports columns that differ only in an address or long number. These devices should have rows.
@@ -163,8 +177,9 @@ func addressedColumns(s *model.Stream, _ *model.Readings) []model.Finding {
 			path := strings.Replace(c.From, key, "", 1)
 			if have := same[path]; have != "" && have != key {
 				return oneFinding("stream `%s`: the field names `%s` and `%s` look like device IDs, but became "+
-					"columns. To get a row per device, add `rows` to the mapping in edge.yaml, with a path that "+
-					"selects each device's object, such as \"$.*\"", s.Name,
+					"columns. A new device would therefore not be stored. To get a row per device, edit the mapping "+
+					"in edge.yaml: set `rows` to the path of the device objects, such as \"$.*\", and read the ID "+
+					"with from: \"key(@)\" (see docs/mapping.md)", s.Name,
 					prose.Clean(have, 40),
 					prose.Clean(key, 40))
 			}
@@ -191,9 +206,9 @@ func splitMeasurement(s *model.Stream, e *model.Readings) []model.Finding {
 		if !ok {
 			first[name] = i
 		} else if _, common := vocab.Similarity(e.Having(other, by), e.Having(i, by)); common == 0 {
-			return oneFinding("stream `%s`: some devices send field `%s` and others `%s`. They became two columns, "+
-				"but an alert checks only one column. If both are the same measurement, make one column in edge.yaml "+
-				"read both, with from: \"first(%s, %s)\"",
+			return oneFinding("stream `%s`: some devices send field `%s` and others `%s`. They are stored in "+
+				"separate columns, so an alert on one misses the other devices. If both are the same measurement, "+
+				"let one column in edge.yaml read both, with from: \"first(%s, %s)\"",
 				s.Name, s.Columns[other].Name, c.Name,
 				s.Columns[other].From, c.From)
 		}
@@ -238,9 +253,10 @@ func falseHeader(s *model.Stream, _ *model.Readings) []model.Finding {
 			if !c.Key && c.From != o.From && slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
 				return o.From == "$"+payload.PathStep(v)
 			}) {
-				return oneFinding("stream `%s`: the first line was read as a CSV header, but `%s` also appears as a "+
-					"value, so columns may be mislabelled. If so, select values by position in edge.yaml, such as "+
-					"from: \"$[3]\"", s.Name,
+				return oneFinding("stream `%s`: the first line of each message is used as a CSV header. "+
+					"But one of its names (read as `%s`) also appears as a value in another line, so that line may "+
+					"not be a header, and the column names may be wrong. If so, select the values by position in "+
+					"edge.yaml, such as from: \"$[3]\"", s.Name,
 					prose.Clean(o.From, 60))
 			}
 		}

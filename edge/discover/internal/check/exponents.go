@@ -34,8 +34,8 @@ func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 		decimals := vocab.DecimalsName.MatchString(c.Name) && c.Type == "DOUBLE" && c.Stats.Max > 0
 		if decimals && isRawInteger(s.MainValue()) {
 			out = append(out,
-				model.Findingf("column `%s.%s` is %s, which may be a count of decimal places, but column `%s` is "+
-					"stored unscaled. To scale that column, add a divisor to it in edge.yaml, such as divide: "+
+				model.Findingf("stream `%s`: field `%s` (e.g. %s) may give the number of decimal places of `%s`, "+
+					"which is stored as sent. If so, add a divisor to that column in edge.yaml, such as divide: "+
 					"10 for one decimal place", s.Name, c.Name,
 					c.Stats.Examples(),
 					s.MainValue().Name))
@@ -43,37 +43,38 @@ func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 		fraction := !c.Stats.AreIntegral() && c.Stats.Min >= 0 && c.Stats.Max <= 1
 		if traits.Unscaled(c) && fraction && vocab.InPercent.MatchString(c.Name) {
 			out = append(out,
-				model.Findingf("column `%s.%s` is at most %s, so it may be a fraction rather than a percentage. "+
-					"To store it as %.0f %%, use %s",
+				model.Findingf("stream `%s`: column `%s` is named like a percentage, but its largest value was %s. "+
+					"If that means %.0f %%, multiply it by 100 with %s",
 					s.Name, c.Name, strconv.FormatFloat(c.Stats.Max, 'g', 3, 64), 100*c.Stats.Max,
 					s.FixFor(c.Name, "divide", "0.01")))
 		}
 		if isFactor(s, c) {
 			out = append(out,
-				model.Findingf("column `%s.%s` is %s, which looks like a scale factor and is not applied. "+
-					"Unless the device already applies it, multiply the measurements by it in pipeline.sql", s.Name,
+				model.Findingf("stream `%s`: field `%s` (e.g. %s) may be a factor by which the other values must be "+
+					"multiplied. They are stored as sent. If they differ from the device's display by that factor, "+
+					"multiply them by `%[2]s` in the tables of pipeline.sql", s.Name,
 					c.Name,
 					c.Stats.Examples()))
 		}
 		if at := slices.IndexFunc(c.Stats.Distinct, scaledUnit.MatchString); at >= 0 && vocab.UnitName.MatchString(c.Name) {
 			out = append(out,
-				model.Findingf("column `%s.%s` is `%s`, a unit with a scale factor that is not applied. "+
-					"The measurements are stored as sent. To get real units, multiply them by that factor in "+
-					"pipeline.sql",
+				model.Findingf("stream `%s`: the unit in field `%s` is `%s`, which includes a factor. "+
+					"The measurements are stored as sent, without that factor. To get whole units, multiply them by "+
+					"it in the tables of pipeline.sql",
 					s.Name, c.Name, prose.Clean(c.Stats.Distinct[at], 50)))
 		}
 		if c.Type == "DOUBLE" && !c.Scaled && scaledUnit.MatchString(c.DisplayUnit) {
 			out = append(out,
-				model.Findingf("column `%s.%s` has the unit `%s`, whose scale factor is not applied. For example, to "+
-					"divide by 100, use %s",
+				model.Findingf("stream `%s`: the unit of column `%s` is `%s`, which may include a factor, as in "+
+					"\"0.01 kWh\". The values are stored as sent. If they need scaling, set a divisor, for example %s",
 					s.Name, c.Name, prose.Clean(c.DisplayUnit, 50), s.FixFor(c.Name, "divide", "100")))
 		}
 		coordinate := c.Type == "DOUBLE" && vocab.Position.MatchString(c.Name) && !c.Stats.Integers
 		if size := c.Stats.Magnitude(); coordinate && size > maxDegrees && size < maxDegreesMinutes {
 			out = append(out,
-				model.Findingf("column `%s.%s` is %s, which looks like degrees and minutes (DDMM.mm). "+
-					"It is stored as sent. For decimal degrees, use this in pipeline.sql: floor(%[2]s / 100) + %[2]s "+
-					"%% 100 / 60",
+				model.Findingf("stream `%s`: column `%s` (e.g. %s) looks like degrees and minutes (DDMM.mm), and is "+
+					"stored as sent. For decimal degrees, replace it in the tables of pipeline.sql with floor(%[2]s "+
+					"/ 100) + %[2]s %% 100 / 60",
 					s.Name, c.Name,
 					prose.Number(c.Stats.Max)))
 		}
@@ -81,8 +82,8 @@ func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	if len(scales) > 0 {
 		out = append(out,
 			model.Findingf("stream `%s`: some fields look like scale factors (%s), but the measurements are stored "+
-				"unscaled. If such a field is a power-of-ten exponent, add exponent: \"$.FIELD\" to the "+
-				"measurement's column in edge.yaml",
+				"as sent. To multiply a measurement by 10 to the power of such a field, add exponent: \"$.FIELD\" to "+
+				"its column in edge.yaml",
 				s.Name, strings.Join(scales, ", ")))
 	}
 	return out

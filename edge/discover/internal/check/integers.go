@@ -43,16 +43,16 @@ func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 	}
 	if len(taken) > 0 {
 		out = append(out,
-			model.Findingf("stream `%s`: a scale was guessed from the size of the values, so %s. Compare with the "+
-				"device's display. To keep the raw values, use %s",
+			model.Findingf("stream `%s`: some values are implausibly large, so they are divided by a guessed factor: "+
+				"%s. Compare with the device's display. If the values were right as sent, use %s",
 				s.Name, prose.Clean(strings.Join(taken, ", "), prose.MaxListLength),
 				s.FixFor(firstListed(taken), "divide", "1")))
 	}
 	if len(large) > 0 {
 		out = append(out,
-			model.Findingf("stream `%s`: column %s may be scaled by 10, 100 or 1000, but is stored as sent. "+
-				"Compare with the device's display. To divide by 10, use %s", s.Name,
-				prose.Clean(strings.Join(large, ", "), prose.MaxListLength),
+			model.Findingf("stream `%s`: the values of %s are outside the usual range, and are stored as sent. "+
+				"The device may send tenths or hundredths: compare with its display. To divide by 10, use %s", s.Name,
+				prose.And(large),
 				cmp.Or[fmt.Stringer](fix, model.Advice("an expression in pipeline.sql"))))
 	}
 	return out
@@ -60,7 +60,7 @@ func guessedScales(s *model.Stream, e *model.Readings) (out []model.Finding) {
 
 func nameWithExample(c *model.Column) string {
 	if c.Value != "" { // of rowsAsColumns
-		return fmt.Sprintf("the row `%s` (e.g. %s)", prose.Clean(c.Value, 60), prose.Number(c.Stats.Farthest()))
+		return fmt.Sprintf("measurement `%s` (e.g. %s)", prose.Clean(c.Value, 60), prose.Number(c.Stats.Farthest()))
 	}
 	return fmt.Sprintf("`%s` (e.g. %s)", c.Name, prose.Number(c.Stats.Farthest()))
 }

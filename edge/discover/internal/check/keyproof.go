@@ -30,51 +30,48 @@ func unprovenColumns(s *model.Stream, e *model.Readings, keys []int) string {
 		switch {
 		case col.KeyFixed, isCounterKey(s, col):
 		case !col.InTopic && (traits.Splits(s, e, rest, c) || isSometimesMissing(e, c, rest)):
-			return fmt.Sprintf("some readings have no field `%s`, which is part of the device key, so they appear as "+
-				"an extra device", col.Name) + dropKeyAdvice(s, col)
+			return fmt.Sprintf("devices are identified by `%s`, but some readings lack that field, and show up as an "+
+				"extra device without a name", col.Name) + dropKeyAdvice(s, col)
 		case e.IsPosition[c] && k.Changes > 0 && !traits.IsBareList(s):
-			return "the elements of " + describeList(s) + " have no ID, so each position (column " +
-				prose.Name(col.Name) +
-				") is treated as a device, which fails if their " +
-				"order changes. If the elements are consecutive samples, set time.every (the sample interval) in " +
-				"edge.yaml. If they are parts of one device, give each a column with " +
-				model.Guess{Stream: s.Name, Pivot: []string{col.Name}}.Flag().String()
+			return fmt.Sprintf("the elements of %s have no ID, so each is treated as a separate device, numbered by "+
+				"its position (column `%s`). If the order changes, their values get mixed up. If they are parts of "+
+				"one device, give each its own column with %s. %s", describeList(s), col.Name,
+				model.ColumnsOverride("--pivot", s.Name, []string{col.Name}), samplesAdvice)
 		case e.IsPosition[c] && slices.ContainsFunc(s.Columns, hasMixedElements):
-			return "each position in " + describeList(s) + " is treated as a device, and numbered in column " +
-				prose.Name(col.Name) + ". But the list mixes numbers and strings, so it may be a single value with " +
-				"its unit or timestamp. In that case, give each position a column with " +
-				model.ColumnsOverride("--pivot", s.Name, []string{col.Name}).String()
+			return fmt.Sprintf("each element of %s is treated as a separate device. But the list mixes numbers and "+
+				"strings, so it may be one reading, such as a value and its unit. If so, give each element its own "+
+				"column with %s", describeList(s), model.ColumnsOverride("--pivot", s.Name, []string{col.Name}))
 		case col.KeyGuessed || e.IsPosition[c]:
 		case !col.InTopic && embeddedTimestamp.MatchString(col.Stats.First()):
-			return fmt.Sprintf("the key column `%s` (e.g. %s) contains a timestamp, so every message appears as a "+
-				"new device",
+			return fmt.Sprintf("devices are identified by `%s` (e.g. %s), which contains a timestamp, so every "+
+				"message appears as a new device",
 				col.Name, prose.Clean(col.Stats.First(), 60)) + dropKeyAdvice(s, col)
 		case !col.InTopic && vocab.DateOnly.MatchString(col.Stats.First()) && payload.NotNumber(col.Stats.First()):
-			return fmt.Sprintf("the key column `%s` (e.g. %s) is a date, so every day appears as a new device. "+
-				"To make that date the timestamp, use %s",
+			return fmt.Sprintf("devices are identified by `%s` (e.g. %s), which is a date, so every day appears as a "+
+				"new device. To make that date the timestamp, use %s",
 				col.Name, prose.Clean(col.Stats.First(), 60), s.FixFor(model.TimeColumn, "from", col.Name)) +
 				dropKeyAdvice(s, col)
 		case !col.InTopic && mayBeSwitchState(col):
-			return fmt.Sprintf("the key column `%s` is always %s. It is treated as a device number, but may be an "+
-				"on/off state",
+			return fmt.Sprintf("devices are identified by `%s`, which was always %s. If it is really an on/off "+
+				"state, a device will appear twice when it switches",
 				col.Name, col.Stats.First()) + dropKeyAdvice(s, col)
 		case !col.InTopic && singleReading && traits.MayBeMessageID(col):
-			return fmt.Sprintf("the key column `%s` (e.g. %s) was seen only once. It is used to identify the device, "+
-				"but may be a message ID rather than a device ID",
+			return fmt.Sprintf("devices are identified by `%s` (e.g. %s), but only one reading was seen. "+
+				"If that is really a message ID, every message will appear as a new device",
 				col.Name, col.Stats.Examples()) + dropKeyAdvice(s, col)
 		case col.InTopic && mayBeEventCode(col):
 			return fmt.Sprintf("each value of column `%s` (e.g. %s) is treated as a separate device, but these may "+
 				"be event codes of one device",
 				col.Name, col.Stats.Examples()) + dropKeyAdvice(s, col)
 		case changesPerMessage(s, e, keys, c):
-			return fmt.Sprintf("the key column `%s` differs in almost every message, so each message appears as a "+
-				"new device. That is right only if each device has sent once", col.Name) + dropKeyAdvice(s, col)
+			return fmt.Sprintf("devices are identified by `%s`, but it has a new value in almost every message, so "+
+				"nearly every message appears as a new device", col.Name) + dropKeyAdvice(s, col)
 		case isCurrentLocation(s, e, keys, c):
-			return fmt.Sprintf("the key column `%s` (e.g. %s) may be a device's current location, so a device that "+
-				"moves would appear twice", col.Name, col.Stats.Examples()) + dropKeyAdvice(s, col)
+			return fmt.Sprintf("devices are identified by `%s` (e.g. %s), which may be their current location. "+
+				"A device that moves would then appear twice", col.Name, col.Stats.Examples()) + dropKeyAdvice(s, col)
 		case traits.Relays(s, e, rest, c), carriesDuplicates(s, e, rest, c):
-			return fmt.Sprintf("the same device seems to appear under several values of column `%s` (e.g. "+
-				"%s), which may be gateways or repeaters. It is counted once for each", col.Name,
+			return fmt.Sprintf("one device seems to be listed several times, once for each value of `%s` (e.g. %s). "+
+				"These may be the gateways that forward its messages", col.Name,
 				col.Stats.Examples()) + dropKeyAdvice(s, col)
 		case lacksEvidence(s, e, k, keys, c):
 			doubtful = cmp.Or(doubtful, col)
@@ -82,50 +79,61 @@ func unprovenColumns(s *model.Stream, e *model.Readings, keys []int) string {
 		}
 	}
 	if len(list) > 0 {
-		return "each value of column " + prose.Clean(strings.Join(list, " and of "), 160) +
-			" is treated as a separate device, but this is a guess. The values may be states or message types of " +
-			"one device" + dropKeyAdvice(s, doubtful)
+		return "each value of " + prose.Labelled("column", list) + " is treated as a separate device. " +
+			"This is a guess: the values could also be states or message types" + dropKeyAdvice(s, doubtful)
 	}
 	if slices.ContainsFunc(keys, func(c int) bool { return e.IsPosition[c] && len(e.Texts[c]) > 2 }) &&
 		traits.IsBareList(s) && !vocab.NamesQuantity(s.Name) {
-		return "each position in " + describeList(s) + " is treated as a device. If the list holds consecutive " +
-			"samples, set time.every " +
-			"(the sample interval) in edge.yaml to give each its own timestamp"
+		return "each element of " + describeList(s) + " is treated as a separate device. " + samplesAdvice
 	}
 	for _, c := range s.Columns {
 		if c.KeyRejected {
-			return fmt.Sprintf("column `%s` (e.g. %s) is treated as an ordinary value, but may be a device ID. "+
-				"If it is one, add it to the device key with %s",
+			return fmt.Sprintf("column `%s` (e.g. %s) may be a device ID, but is not used to identify devices. "+
+				"If each value should get its own row and alerts, use %s",
 				c.Name, c.Stats.Examples(), model.ColumnsOverride("--key", s.Name, append(s.Keys(), c.Name)))
 		}
 	}
 	return ""
 }
 
+const samplesAdvice = "If they are successive samples of one sensor, give each its own timestamp with time.every in " +
+	"edge.yaml (see \"The event time\" in docs/mapping.md)"
+
 // dropKeyAdvice is the end of a finding that doubts key column c.
 func dropKeyAdvice(s *model.Stream, c *model.Column) string {
 	rest := slices.DeleteFunc(s.Keys(), func(name string) bool { return name == c.Name })
 	flag := model.ColumnsOverride("--key", s.Name, rest)
 	if len(rest) > 0 {
-		return fmt.Sprintf(". If `%s` does not tell devices apart, remove it from the device key with %s", c.Name, flag)
+		return fmt.Sprintf(". If `%s` is not part of a device's identity, identify devices by %s alone: %s", c.Name,
+			prose.And(prose.EachName(rest)), flag)
 	}
-	advice := fmt.Sprintf(". If all readings come from one device, use %s (the - means no device key)", flag)
+	advice := fmt.Sprintf(". If all readings come from one device, use %s", flag)
 	if others := keyChoices(s); others != "" {
-		advice += fmt.Sprintf(". If another column (e.g. %s) identifies the device, use --key %s=COLUMN", others,
+		advice += fmt.Sprintf(". If another column identifies the device, use --key %[2]s=COLUMN. Candidates: %[1]s",
+			others,
 			s.Name)
 	}
 	return advice
 }
 
-// addKeyAdvice says how to separate devices that share a row.
-func addKeyAdvice(s *model.Stream) string {
-	others := keyChoices(s)
-	if others == "" {
-		return "If these are several devices, make each send an ID in its topic or payload, and run discover again"
+// mixedDevices words the evidence that several devices share a row, with the present key and the remedy. id is the
+// column that may tell them apart, or "".
+func mixedDevices(s *model.Stream, evidence, id string) string {
+	text := "all messages are treated as one device, but " + evidence
+	if keys := s.Keys(); len(keys) > 0 {
+		text = fmt.Sprintf("devices are identified by %s, but within one device, %s", prose.And(prose.EachName(keys)),
+			evidence)
 	}
-	return fmt.Sprintf("If these are several devices, use %s, where COLUMN is a column that tells them apart (e.g. "+
-		"%s). If none does, make each device send an ID",
-		model.ColumnsOverride("--key", s.Name, append(s.Keys(), "COLUMN")), others)
+	text += ". If it really is one device, no action is needed. Otherwise "
+	flag := model.ColumnsOverride("--key", s.Name, append(s.Keys(), cmp.Or(id, "COLUMN")))
+	switch others := keyChoices(s); {
+	case id != "":
+		return text + "separate the devices with " + flag.String()
+	case others != "":
+		return text + fmt.Sprintf("separate the devices with %s, where COLUMN has their ID (candidates: %s), or make "+
+			"them send an ID", flag, others)
+	}
+	return text + "make each device send an ID in its topic or payload, and run discover again"
 }
 
 // keyChoices lists some columns that could be added to the key. It is empty if there are none.
@@ -308,8 +316,9 @@ func disjointFields(s *model.Stream, e *model.Readings, keys []int) string {
 		flat := !s.HasValue() && s.Drafts[0].Rows == ""
 		mostlyDisjoint := each && own > shared && flat
 		if names > 1 && (shared == 0 || mostlyDisjoint) {
-			return fmt.Sprintf("the key values %s are treated as separate devices, but have %s in common. "+
-				"They may be parts or message types of one device", prose.Names(c.Stats.Distinct[:2]),
+			return fmt.Sprintf("%s, the values of column `%s`, are treated as separate devices. But their messages "+
+				"have %s in common, so they may be message types of one device",
+				prose.And(prose.EachName(c.Stats.Distinct[:2])), c.Name,
 				map[bool]string{true: "no fields", false: "few fields"}[shared == 0]) + dropKeyAdvice(s, c)
 		}
 	}
@@ -323,9 +332,9 @@ func transientElements(s *model.Stream, e *model.Readings, keys []int) string {
 		if strings.Contains(c.From, "@") && !c.KeyGuessed && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 			return vocab.DetectionTerm.MatchString(o.Name)
 		}) {
-			return fmt.Sprintf("each value of column `%s`, which comes from a list in the message, is treated as a "+
-				"device, but these look like objects passing a camera. Each object leaves a stale row in the "+
-				"latest-values table", c.Name) + dropKeyAdvice(s, c)
+			return fmt.Sprintf("each value of `%s` (e.g. %s) is treated as a device, but these look like objects "+
+				"that a camera has detected. Each would stay listed as a device after it has gone", c.Name,
+				c.Stats.Examples()) + dropKeyAdvice(s, c)
 		}
 		if !s.Drafts[0].Passes || !strings.Contains(c.From, "@") || c.KeyGuessed {
 			continue
@@ -344,9 +353,9 @@ func transientElements(s *model.Stream, e *model.Readings, keys []int) string {
 		}
 		for who, n := range had {
 			if all := len(messages[who[0]]); all > 1 && n*3 <= all*2 {
-				return fmt.Sprintf("each value of column `%s`, which comes from a list in the message, is treated as "+
-					"a device, but many messages lack some of these devices. A device that disappears leaves a stale "+
-					"row in the latest-values table", c.Name) + dropKeyAdvice(s, c)
+				return fmt.Sprintf("each value of `%s` (e.g. %s) is treated as a device, but they come and go from "+
+					"one message to the next. Each stays listed with its last values after it has gone", c.Name,
+					c.Stats.Examples()) + dropKeyAdvice(s, c)
 			}
 		}
 	}
@@ -360,7 +369,8 @@ func hasMixedElements(c model.Column) bool { return c.From == "@" && c.Stats.Mix
 func incompleteUserKey(s *model.Stream, e *model.Readings) string {
 	for _, k := range s.KeyIndexes() {
 		if n := len(e.Instants) - e.Filled(k); n > 0 && !s.Columns[k].InTopic {
-			return fmt.Sprintf("%d of %d readings lack the key field `%s`, so they are all treated as one device", n,
+			return fmt.Sprintf("devices are identified by `%[3]s`, but %[1]d of %[2]d readings lack that field, so "+
+				"these are all treated as one device", n,
 				len(e.Instants), s.Columns[k].Name)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"signalbox/edge/discover/internal/model"
 	"signalbox/edge/discover/internal/payload"
@@ -38,10 +37,8 @@ func paddedDecimals(s *model.Stream, _ *model.Readings) []model.Finding {
 		return nil
 	}
 	return oneFinding("stream `%s`: the values of %s have leading zeros, and are read as decimal numbers. "+
-		"If they are codes, bit masks or hexadecimal, keep them as strings with %s", s.Name,
-		prose.Clean(strings.Join(list, ", "),
-			prose.MaxListLength),
-		s.FixFor(firstListed(list), "type", "STRING"))
+		"If they are codes, bit masks or hexadecimal, keep them as strings with %s%s", s.Name,
+		prose.Labelled("column", list), s.FixFor(firstListed(list), "type", "STRING"), likewise(list))
 }
 
 // magnitudeJumps reports jumps by a factor of 10, 100 or 1000, which suggest another unit or a lost decimal mark.
@@ -63,7 +60,7 @@ func magnitudeJumps(s *model.Stream, e *model.Readings) (out []model.Finding) {
 						n++
 					}
 					n, message = n+1,
-						fmt.Sprintf("column `%s.%s` jumps from %s to %s. Both values are stored as sent. "+
+						fmt.Sprintf("stream `%s`: column `%s` jumps from %s to %s. Both values are stored as sent. "+
 							"Check whether the device changed its unit or dropped a decimal separator",
 							s.Name, c.Name, prose.Number(x), prose.Number(y))
 				} else if x*y < 0 || x*y != 0 && math.Abs(math.Log10(y/x)) > largeJumpLog10 {
@@ -120,8 +117,9 @@ func deviceScaleMismatch(s *model.Stream, e *model.Readings) (out []model.Findin
 					prose.Name(prose.Join(keys, func(k int) string { return e.Text(k, row) }))
 			}
 			out = append(out,
-				model.Findingf("column `%s.%s` is %s, but %s. Both are stored as sent. If one device uses another "+
-					"unit or scale, reconfigure it, or give it its own mapping with a divisor (`divide`) in %s", s.Name,
+				model.Findingf("stream `%s`: column `%s` is %s, but %s. The devices may use different units, and "+
+					"both values are stored as sent. If so, set the same unit on both, or give one its own mapping "+
+					"in %s, with a divisor (`divide`) on the column", s.Name,
 					c.Name, of(large), of(small),
 					model.EdgeFile))
 		}
@@ -140,9 +138,9 @@ func omittedZeros(s *model.Stream, _ *model.Readings) []model.Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	return oneFinding("stream `%s`: the counts %s seem to be omitted when zero, so a missing field is stored as 0. "+
-		"If a missing field means unchanged, remove the default value (`else`) from these columns in edge.yaml", s.Name,
-		prose.Names(names))
+	return oneFinding("stream `%s`: devices seem to omit a count when it is zero, so 0 is stored whenever a message "+
+		"has no value for %s. If an omitted count means unchanged instead, delete `else: 0` there in edge.yaml", s.Name,
+		prose.Columns(names))
 }
 
 // rareMessageType reports a main value that changes together with another column, within a burst or with a new unit. A
@@ -171,9 +169,9 @@ func rareMessageType(s *model.Stream, e *model.Readings) []model.Finding {
 				notCurrent := x != y && marksNotCurrent(c, other)
 				otherQuantity := c.IsUnitColumn() && !sameQuantity(one, other)
 				if jumpsAtOnce || notCurrent || otherQuantity {
-					return oneFinding("column `%s.%s` is %s while field `%s` is %s, and %s while that field is %s. "+
-						"These readings overwrite each other as the latest value. If they are different message "+
-						"types, give each type its own row with %s",
+					return oneFinding("stream `%s`: one device sent `%s` = %s with `%s` = `%s`, then `%[2]s` = %[6]s "+
+						"with `%[4]s` = `%[7]s`. The second replaces the first as the latest value. "+
+						"If `%[4]s` distinguishes sensors or message types, keep them apart with %[8]s",
 						s.Name, s.Columns[main].Name, prose.Number(x), c.Name, prose.Clean(model.PlainValue(one), 30),
 						prose.Number(y), prose.Clean(model.PlainValue(other), 30),
 						model.Guess{Stream: s.Name, Key: append(s.Keys(), c.Name)}.Flag())

@@ -32,10 +32,10 @@ func retainedOnly(s *model.Stream, _ *model.Readings) []model.Finding {
 	if len(kept) == 0 || len(busy) < len(kept) {
 		return nil
 	}
-	return oneFinding("stream `%s`: only a retained message was received from device %s. Its age is unknown, so it "+
-		"gets the time of the agent's first start. If the device is gone, delete its message: mosquitto_pub -r "+
-		"-n -t %s",
-		s.Name, prose.Names(kept),
+	return oneFinding("stream `%s`: %s sent nothing during discovery, but the broker has a retained message of "+
+		"unknown age. That message will be stored as a current reading when Signalbox first starts. If the device no "+
+		"longer exists, clear it with: mosquitto_pub -r -n -t %s",
+		s.Name, prose.Labelled("device", prose.EachName(kept)),
 		prose.ShellWord(prose.Clean(topics[kept[0]], 200)))
 }
 

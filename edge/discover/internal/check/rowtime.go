@@ -40,10 +40,10 @@ func stalledTime(s *model.Stream, e *model.Readings) []model.Finding {
 			last[device] = row
 		}
 		if still > 1 && still*4 >= pairs {
-			return oneFinding("stream `%s`: column `%s` changes while its timestamp (field `%s`) does not advance, "+
-				"so the latest value is ambiguous. If several devices or measurements are mixed here, name the "+
-				"columns that tell them apart with --key %[1]s=COLUMN,COLUMN. If the timestamp is not the "+
-				"measurement time, set time: {from: received} in edge.yaml", s.Name, c.Name,
+			return oneFinding("stream `%s`: different values of `%s` arrive with the same or an earlier timestamp "+
+				"(field `%s`), so Signalbox cannot tell which is the latest. If they come from several devices, name "+
+				"the columns that identify those with --key %[1]s=COLUMN,COLUMN. If that field is not the time of "+
+				"the measurement, set time: {from: received} on the mapping in edge.yaml", s.Name, c.Name,
 				prose.Clean(s.Drafts[0].Time.From, 60))
 		}
 	}
@@ -57,10 +57,11 @@ func devicesWithoutRows(in *Input) (out []model.Finding, err error) {
 	n, err := RowCount(in.Engine, s)
 	if all := e.GroupCount(s.KeyIndexes()); err == nil && len(e.Instants) > 0 && n < all {
 		out = append(out,
-			model.Findingf("stream `%s`: the latest-values table has only %d of %s. The missing devices send "+
-				"timestamps that are too old, such as %s. Set the clocks of these devices, or use the time of "+
-				"receipt with time: {from: received} in edge.yaml",
-				s.Name, n, prose.Count(all, "row"), slices.MinFunc(e.Times, time.Time.Compare).UTC().Format(time.DateOnly)))
+			model.Findingf("stream `%s`: only %d of %s appear on the dashboard. The others are treated as expired, "+
+				"because their timestamps are too old (e.g. %s). Set their clocks, or use the time of receipt: "+
+				"set time: {from: received} on the mapping in edge.yaml",
+				s.Name, n, prose.Count(all, "device"),
+				slices.MinFunc(e.Times, time.Time.Compare).UTC().Format(time.DateOnly)))
 	}
 	return out, err
 }

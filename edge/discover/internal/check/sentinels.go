@@ -1,7 +1,6 @@
 package check
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"signalbox/edge/discover/internal/prose"
 	"signalbox/edge/discover/internal/traits"
 	"signalbox/edge/discover/internal/vocab"
+	"signalbox/engine/lists"
 )
 
 // No list covers every vendor's sentinel values, but a sentinel is constant and far from the real readings. It may
@@ -53,7 +53,8 @@ func Constants(s *model.Stream, e *model.Readings) (list []Observation) {
 		}
 		if numbers = slices.DeleteFunc(numbers, func(f float64) bool { return alreadyHandled(c, f) }); len(numbers) > 0 {
 			slices.Sort(numbers)
-			text := fmt.Sprintf("`%s` (%s)", c.Name, prose.Clean(prose.Join(slices.Compact(numbers), prose.Number), 60))
+			text := prose.Clean(prose.And(lists.Map(slices.Compact(numbers), prose.Number)), 60) + " in " +
+				prose.Name(c.Name)
 			list = append(list, Observation{text, s.FixFor(c.Name, "no_value", c.AsNoValue(numbers[0]))})
 		}
 	}

@@ -23,15 +23,15 @@ const minRounds = 3
 // overwrittenReadings finds readings of which only one would be kept.
 func overwrittenReadings(s *model.Stream, e *model.Readings, keys []int) string {
 	if n := e.Collisions(keys); n > 0 {
-		return prose.Count(n, "reading") + " with the same key and timestamp had conflicting values within one " +
-			"message. The latest-values table shows only the last"
+		return mixedDevices(s, "one message had different values for the same timestamp ("+prose.Count(n,
+			"reading")+"), of which only the last is shown", "")
 	}
 	return ""
 }
 
 // missingKeyColumns finds columns that may belong to the key.
 func missingKeyColumns(s *model.Stream, e *model.Readings, keys []int) string {
-	var list []string
+	var list, names []string
 	unsettled := traits.Unsettled(s, e, keys, func(i int) model.Rank { return traits.RankBeside(s, i) })
 	actsAsKey := func(i int) bool {
 		return rotatesInRow(s, e, keys, i) || rotatesInBursts(s, e, keys, i) || mayProveKeyLater(s, e, keys, i)
@@ -43,16 +43,15 @@ func missingKeyColumns(s *model.Stream, e *model.Readings, keys []int) string {
 		}
 		if slices.Contains(unsettled, i) || !c.Key && actsAsKey(i) {
 			list = append(list, fmt.Sprintf("`%s` (e.g. %s)", c.Name, c.Stats.Examples()))
+			names = append(names, c.Name)
 		}
 	}
 	if len(list) > 0 {
-		return "readings treated as one device have different values of " + prose.Clean(strings.Join(list, ", and of "),
-			160) +
-			". The readings may come from separate devices or measurements, which would overwrite each other"
+		return mixedDevices(s, "the values of "+prose.Labelled("column", list)+" behave like the IDs of several "+
+			"devices", names[0])
 	}
 	if c := traits.ExplainingColumn(s, e, keys, nil, false); c >= 0 {
-		return traits.DescribeConflict(s, e, c, keys) + ". These readings are treated as one device, but may come " +
-			"from several"
+		return mixedDevices(s, traits.DescribeConflict(s, e, c, keys)+", as if there were several", s.Columns[c].Name)
 	}
 	return ""
 }
@@ -103,9 +102,8 @@ func alternatingValues(s *model.Stream, e *model.Readings, by []int) string {
 
 			// Integers that differ by 1 are a switch, or noise in the last digit.
 			if traits.GoesRound(list) && (!c.Stats.Integers || slices.Max(list)-slices.Min(list) > 1) {
-				return fmt.Sprintf("column `%s` alternates between %s and %s, so several devices may be mixed "+
-					"up as one",
-					c.Name, prose.Number(list[0]), prose.Number(list[1]))
+				return mixedDevices(s, fmt.Sprintf("column `%s` alternates between %s and %s, as if two devices took "+
+					"turns", c.Name, prose.Number(list[0]), prose.Number(list[1])), "")
 			}
 		}
 	}
@@ -125,9 +123,8 @@ func cyclingValues(s *model.Stream, e *model.Readings) string {
 		})
 		if wait := cycleTime(e, rows, at); wait > 0 {
 			first := prose.Join(rows[:3], func(row int) string { return prose.Number(e.Numbers[at][row]) })
-			return fmt.Sprintf("column `%s` cycles through values (e.g. %s) that repeat every %s, so several devices "+
-				"may be mixed up as one",
-				s.Columns[at].Name, first, wait.Round(model.MinInterval))
+			return mixedDevices(s, fmt.Sprintf("column `%s` cycles through values (e.g. %s) that repeat every %s, as "+
+				"if several devices took turns", s.Columns[at].Name, first, wait.Round(model.MinInterval)), "")
 		}
 	}
 	return ""
@@ -164,10 +161,16 @@ func burstValues(s *model.Stream, e *model.Readings, by []int, numbers bool) str
 				}
 			}
 			if n > 1 {
-				return fmt.Sprintf("column `%s` arrives %d times per reporting interval, with different values (%s, "+
-					"%s), so several devices may be mixed up as one", c.Name, n,
-					prose.Clean(model.PlainValue(e.Texts[i][e.Codes[i][rows[0]]]), 30),
-					prose.Clean(model.PlainValue(e.Texts[i][e.Codes[i][rows[1]]]), 30))
+				sample := func(n int) string {
+					return prose.Clean(model.PlainValue(e.Texts[i][e.Codes[i][rows[n]]]),
+						30)
+				}
+				evidence := fmt.Sprintf("messages arrive in bursts of %d with different values of `%s` (`%s`, `%s`), "+
+					"as if they came from several devices", n, c.Name, sample(0), sample(1))
+				if c.Type == "STRING" && c.When == nil {
+					return mixedDevices(s, evidence, c.Name)
+				}
+				return mixedDevices(s, evidence, "")
 			}
 		}
 	}

@@ -19,8 +19,9 @@ func guessedSigns(s *model.Stream, _ *model.Readings) []model.Finding {
 	if len(list) == 0 {
 		return nil
 	}
-	return oneFinding("stream `%s`: values just below 65536 are read as negative (signed 16-bit) in column %s. "+
-		"If they are unsigned, use %s", s.Name, traits.ColumnList(list), s.FixFor(list[0].Name, "signed", "0"))
+	return oneFinding("stream `%s`: there are values just below 65536 in %s. They are read as negative 16-bit "+
+		"numbers, so 65535 becomes -1. If the values cannot be negative, use %s", s.Name, traits.ColumnList(list),
+		s.FixFor(list[0].Name, "signed", "0"))
 }
 
 var south, west = vocab.Compile(`(?i)^s(outh)?$`), vocab.Compile(`(?i)^w(est)?$`)
@@ -35,14 +36,15 @@ func unappliedSigns(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 		switch {
 		case isSouthOrWest(s, &c):
 			out = append(out,
-				model.Findingf("column `%s.%s` is a southern or western coordinate, but is sent as a positive "+
-					"number. To negate it for all devices, use %s",
+				model.Findingf("stream `%s`: the messages mark coordinate `%s` as south or west, but it is stored as "+
+					"a positive number, so maps show the wrong place. If all devices are in that hemisphere, negate "+
+					"it with %s",
 					s.Name, c.Name, s.FixFor(c.Name, "divide", "-1")))
 		case isSign && !negated && s.MainValue() != nil:
 			out = append(out,
-				model.Findingf("stream `%s`: field `%s` (e.g. %s) may be the sign of another column, such as `%s`, "+
-					"and is not applied. If the sign varies, apply it in pipeline.sql, e.g. with if(%s, -%s, %[6]s). "+
-					"If that column is always negative, use %s",
+				model.Findingf("stream `%s`: field `%s` (e.g. %s) may say whether `%s` is negative, but that column "+
+					"is stored as sent. If so, replace it in the tables of pipeline.sql with if(%s, -%s, %[6]s). "+
+					"If it is always negative, use %s instead",
 					s.Name, c.Name, c.Stats.Examples(), s.MainValue().Name, negativeSQL(&c),
 					sql.QuoteName(s.MainValue().Name),
 					s.FixFor(s.MainValue().Name, "divide", "-1").String()))

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -54,39 +55,46 @@ func numbersInStrings(s *model.Stream, e *model.Readings) (out []model.Finding) 
 		}
 		if c.Stats.Localized > 0 && c.Stats.CommaAmbiguous && c.Stats.Words == 0 {
 			out = append(out,
-				model.Findingf("column `%s.%s` is `%s`, which may be one number or two, so it is stored as a string. "+
-					"If the comma is a decimal separator, use %s",
+				model.Findingf("stream `%s`: column `%s` has values such as `%s`, which may be one number or two, so "+
+					"it is stored as a string. If the comma is a decimal separator, use %s",
 					s.Name, c.Name, prose.Clean(c.Stats.Distinct[0], 40), s.FixFor(c.Name, "decimal", ",")))
 		} else if at := slices.IndexFunc(c.Stats.Distinct, beyondRange.MatchString); at >= 0 && c.HoldsNumbers() {
 			out = append(out,
-				model.Findingf("column `%s.%s` has strings such as `%s`, which averages and thresholds ignore. "+
-					"To alert on them, write a rule in rules.yaml with LIKE '%.1[3]s%%'", s.Name, c.Name,
+				model.Findingf("stream `%s`: besides numbers, column `%s` has out-of-range values such as `%s`. "+
+					"Averages and threshold alerts ignore these. To alert on them, add a rule to rules.yaml with "+
+					"expr: \"%[2]s LIKE '%.1[3]s%%'\"", s.Name, c.Name,
 					prose.Clean(c.Stats.Distinct[at], 40)))
 		} else if text := measurementExample(s, e, i, by); text != "" {
-			list = append(list, fmt.Sprintf("`%s` (e.g. '%s')", c.Name, prose.Clean(text, 40)))
+			list = append(list, fmt.Sprintf("`%s` (e.g. `%s`)", c.Name, prose.Clean(text, 40)))
 			samples = append(samples, text)
 		} else if at := slices.IndexFunc(c.Stats.Distinct, numberAndLetters.MatchString); at >= 0 &&
 			vocab.QuantityWord.MatchString(vocab.LastPart(c.Name)) && !c.HoldsNumbers() { // although it has not changed
-			list = append(list, fmt.Sprintf("`%s` (e.g. '%s')", c.Name, prose.Clean(c.Stats.Distinct[at], 40)))
+			list = append(list, fmt.Sprintf("`%s` (e.g. `%s`)", c.Name, prose.Clean(c.Stats.Distinct[at], 40)))
 			samples = append(samples, c.Stats.Distinct[at])
 		}
 	}
 	if len(list) == 0 {
 		return out
 	}
-	note := model.Findingf("stream `%s`: numbers inside the strings of column %s are not extracted. The strings are "+
-		"stored whole. To extract a number into a new column, use e.g. %s. Replace NAME with a name for that column. "+
-		"In the pattern, {} marks the number, and a * matches any text", s.Name,
-		prose.Clean(strings.Join(list, ", "), 240),
+	note := model.Findingf("stream `%s`: numbers inside the text of %s are not extracted, so charts and thresholds "+
+		"cannot use them. To copy the first one (here %s) into a new column, use %s, replacing NAME with a name of "+
+		"your choice. In that pattern, {} is the number and * is any text", s.Name, prose.Labelled("column", list),
+		firstNumberIn(samples[0]),
 		s.FixFor("NAME", "from", "part("+firstListed(list)+", '"+numberPattern(samples[0])+"')"))
-	if s.MainValue() == nil {
-		note.Message += ". Any timestamp or device ID in those strings is also unused"
-	}
 	return append(out, note)
 }
 
 // firstNumber captures the first number of a string, and the text around it that a pattern can hold literally.
 var firstNumber = regexp.MustCompile(`([^\d*}'\\\pC]{0,20}?)-?\d+(?:\.\d+)?([^*{'\\\pC]?)`)
+
+// firstNumberIn returns the number that numberPattern extracts.
+func firstNumberIn(sample string) string {
+	at := firstNumber.FindStringSubmatchIndex(sample)
+	if at == nil {
+		return prose.Clean(sample, 40)
+	}
+	return sample[at[3]:at[4]]
+}
 
 // numberPattern returns a pattern for part() that extracts the first number of sample.
 func numberPattern(sample string) string {
@@ -120,9 +128,9 @@ func paddedStrings(s *model.Stream, _ *model.Readings) []model.Finding {
 	if len(list) == 0 {
 		return nil
 	}
-	return oneFinding("stream `%s`: the values of %s have leading zeros, so they are stored as strings. "+
-		"If they are measurements, store them as numbers with %s",
-		s.Name, prose.Clean(strings.Join(list, ", "), prose.MaxListLength), s.FixFor(firstListed(list), "type", "DOUBLE"))
+	return oneFinding("stream `%s`: the values of %s have leading zeros, so they are stored as strings. If they are "+
+		"measurements, store them as numbers with %s%s",
+		s.Name, prose.Labelled("column", list), s.FixFor(firstListed(list), "type", "DOUBLE"), likewise(list))
 }
 
 // hasChildColumns reports JSON that is kept as text, and whose fields have columns, too.
@@ -248,11 +256,61 @@ func mixedUnitStrings(s *model.Stream, _ *model.Readings) (out []model.Finding) 
 		}
 		if other != "" && n*2 > len(c.Stats.Distinct) {
 			out = append(out,
-				model.Findingf("column `%s.%s` has different units (e.g. %s, %s), so it is stored as a string. "+
-					"To store numbers in one unit, give the column conversion factors in edge.yaml, such as {type: "+
-					"DOUBLE, unit: W, units: {kW: 1000}}",
+				model.Findingf("stream `%s`: column `%s` has values in different units (e.g. `%s` and `%s`), so it "+
+					"is stored as a string. To store it as a number, give the column a unit and conversion factors "+
+					"in edge.yaml. For example, this converts kW to W: {type: DOUBLE, unit: W, units: {kW: 1000}}",
 					s.Name, c.Name, prose.Clean(c.Stats.Distinct[0], 24), prose.Clean(other, 24)))
 		}
 	}
 	return out
+}
+
+// splitStrings reports strings that were split into columns.
+func splitStrings(s *model.Stream, e *model.Readings) []model.Finding {
+	var list []string
+	for i, c := range s.Columns {
+		if !c.Split || c.Explained {
+			continue
+		}
+		var pieces []int
+		for k, o := range s.Columns {
+			if strings.HasPrefix(o.From, "part("+c.From+",") {
+				pieces = append(pieces, k)
+			}
+		}
+		if pieces != nil {
+			list = append(list, describeSplit(s, e, i, pieces))
+		}
+	}
+	if len(list) == 0 {
+		return nil
+	}
+	return oneFinding("stream `%s`: numbers were extracted from strings by a guessed pattern. For example, %s. "+
+		"If a number is wrong, correct its column's `from` in edge.yaml. To rename a column, use --set "+
+		"%[1]s.OLD.name=NEW", s.Name, prose.Clean(strings.Join(list, "; "), prose.MaxListLength))
+}
+
+// describeSplit shows a string of column whole, and the values that the columns pieces extract from it.
+func describeSplit(s *model.Stream, e *model.Readings, whole int, pieces []int) string {
+	const maxPieces = 6
+	sample, values := s.Columns[whole].Stats.Richest(), []string(nil)
+	for row := range e.Instants {
+		var found []string
+		for _, k := range pieces {
+			if e.Codes[k][row] > 0 {
+				value := prose.Name(e.Text(k, row))
+				if s.Columns[k].Type == "DOUBLE" {
+					value = prose.Number(e.Numbers[k][row])
+				}
+				found = append(found, prose.Name(s.Columns[k].Name)+" = "+value)
+			}
+		}
+		if len(found) > len(values) && e.Codes[whole][row] > 0 {
+			sample, values = e.Text(whole, row), found
+		}
+	}
+	if more := len(values) - maxPieces; more > 0 {
+		values = append(values[:maxPieces], fmt.Sprint(more, " more"))
+	}
+	return prose.Name(sample) + " gives " + cmp.Or(prose.And(values), "no value")
 }

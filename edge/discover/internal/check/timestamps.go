@@ -32,11 +32,12 @@ func missingTimestamps(s *model.Stream, faults []decode.Fault) []model.Finding {
 	for _, f := range faults {
 		oftenMissing := f.Reason == decode.NoTime && f.Count > 2
 		if f.Stream == s.Name && oftenMissing && len(s.Measurements()) > 0 {
-			return oneFinding("stream `%s`: %s had no usable timestamp, and got the time of receipt. "+
-				"If their timestamp is in another field, give these messages their own mapping in edge.yaml, "+
-				"selected by a `where` filter. The decoder reported \"%s\"", s.Name, prose.Count(int(f.Count),
-				"reading"), prose.Clean(f.Detail,
-				160))
+			return oneFinding("stream `%s`: %s had no usable timestamp, and got the time of receipt instead. "+
+				"That is fine if they arrive promptly. If they have their timestamp in another field, give them "+
+				"their own mapping in edge.yaml, with a `where` filter. (Decoder detail: %s)", s.Name,
+				prose.Count(int(f.Count),
+					"reading"), prose.Clean(f.Detail,
+					160))
 		}
 	}
 	return nil
@@ -45,30 +46,30 @@ func missingTimestamps(s *model.Stream, faults []decode.Fault) []model.Finding {
 // unusedTimestamps reports a device timestamp that is not the event time. Unreadable ones were reported earlier.
 func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) []model.Finding {
 	if c := traits.ClockBeside(s, s.MainValue()); c != nil {
-		return oneFinding("stream `%s`: the timestamp field `%s` arrives on a separate topic. The latest-values "+
-			"table shows it in column `%s`, but averages use the time of receipt. If readings can be delayed, make "+
-			"the device send value and timestamp in one message",
-			s.Name, c.Name, s.MainValue().Name+traits.OwnTime)
+		return oneFinding("stream `%s`: the device sends its timestamp (column `%s`) in a separate message, so the "+
+			"readings get the time of receipt. Delayed readings would be averaged into the wrong minute. "+
+			"If delays occur, make the device send value and timestamp in one message", s.Name, c.Name)
 	}
 	for _, c := range s.Columns {
 		if strings.HasSuffix(c.Name, "_2") && strings.HasSuffix(c.From, "[1]") &&
 			vocab.TimeNames.MatchString(strings.TrimSuffix(c.Name, "_2")) {
-			return oneFinding("stream `%s`: field `%s` is a list of timestamps, so the other lists may be time "+
-				"series. They are stored as one reading, with a column per position. For a reading per element, edit "+
-				"the mapping in edge.yaml. Set `rows` to the list of values, and time.plus to each element's time "+
-				"offset (see docs/mapping.md)", s.Name,
+			return oneFinding("stream `%s`: field `%s` is a list of timestamps, so each message may hold a series of "+
+				"readings. It is stored as a single reading, with a column for each list element. To store the "+
+				"series, edit the mapping in edge.yaml: set `rows` to the list of values, and time.plus to each "+
+				"element's time offset (see docs/mapping.md)", s.Name,
 				prose.Clean(strings.TrimSuffix(c.From, "[1]"), 60))
 		}
 	}
 	if state := statesWithTimes(s); len(state) > 1 {
-		return oneFinding("stream `%s`: the topics ending in %s each carry a timestamp, and became separate columns. "+
-			"If they are states of one device, replace their mappings in edge.yaml with one that reads this topic "+
-			"level as {state}",
-			s.Name, prose.Names(state))
+		return oneFinding("stream `%s`: the topics ending in %s have only a timestamp as their payload, and each "+
+			"topic is stored in a separate column. If these words are states of the device, store them in one column "+
+			"instead: in edge.yaml, replace their mappings with one whose topic ends in {state}, and give it the "+
+			"column {name: state, from: \"{state}\"}", s.Name, prose.And(prose.EachName(state)))
 	}
 	if t := s.Drafts[0]; t.Parent != nil && t.Time.From != "received" && len(s.Columns) == len(s.Keys()) {
-		return oneFinding("the stream `%s` contains only a timestamp (field `%s`). Other streams do not use that "+
-			"timestamp. If it applies to their values, set it as time.from in their mappings in edge.yaml", s.Name,
+		return oneFinding("stream `%s` has a timestamp (field `%s`), but no values. If that timestamp belongs to the "+
+			"values of another stream from the same messages, set it as time.from on that stream's mapping in "+
+			"edge.yaml. Otherwise no action is needed", s.Name,
 			prose.Clean(t.Time.From, 60))
 	}
 	own := func(t *model.Draft) bool {
@@ -90,15 +91,15 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 		switch {
 		case list == nil && c.Type == "DOUBLE" && isUnusedAge(&c, timed, measured):
 			if heard, _ := traits.HeardBeside(s, s.MainValue()); heard != "" {
-				return oneFinding("stream `%s`: field `%s` (e.g. %s) looks like the age of the values. "+
-					"That age is subtracted from the last-updated time in column `%s`, but averages use the time of "+
-					"the message. If averages must be exact, make the device send a Unix timestamp", s.Name, c.Name,
+				return oneFinding("stream `%s`: field `%s` (e.g. %s) seems to say how old the values are. "+
+					"The last-updated time (column `%s`) is corrected for that, but the one-minute averages are not. "+
+					"If they must be exact, make the device send a Unix timestamp", s.Name, c.Name,
 					prose.Number(c.Stats.Max),
 					s.MainValue().Name+traits.OwnTime)
 			}
-			return oneFinding("stream `%s`: field `%s` (e.g. %s) looks like the age of the values, but their "+
-				"timestamps are not corrected for it. If that matters, make the device send a Unix timestamp in each "+
-				"message", s.Name,
+			return oneFinding("stream `%s`: field `%s` (e.g. %s) seems to say how old the values are. "+
+				"It is not subtracted from their timestamps, so old values look current. If that matters, make the "+
+				"device send a Unix timestamp in each message", s.Name,
 				c.Name,
 				prose.Number(c.Stats.Max))
 		case timed && !better, c.Split:
@@ -120,12 +121,11 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 		return nil
 	}
 	if answer == nil {
-		answer = model.Advice("its path as `time.from` of the mapping in edge.yaml")
+		answer = model.Advice("time: {from: PATH} in the stream's mapping in edge.yaml, with that column's path as " +
+			"PATH")
 	}
-	return oneFinding("stream `%s`: field %s looks like the measurement time, but discover could not confirm that, "+
-		"and does not use it. Delayed readings may therefore get the wrong time. To make the field the "+
-		"timestamp, use %s",
-		s.Name,
+	return oneFinding("stream `%s`: the time of the measurement may be in column %s, which is not used as the "+
+		"timestamp. Delayed readings may therefore get the wrong time. To make it the timestamp, use %s", s.Name,
 		prose.Clean(strings.Join(list, " or "), prose.MaxListLength), answer)
 }
 
@@ -176,9 +176,8 @@ func recentTimeFields(s *model.Stream, _ *model.Readings) []model.Finding {
 		}) {
 		return nil
 	}
-	return oneFinding("stream `%s`: readings get the time of receipt, although these fields look like timestamps: "+
-		"%s. If one of them is the time of the measurement, use %s",
-		s.Name, strings.Join(list, ", "), answer)
+	return oneFinding("stream `%s`: readings get the time of receipt, but a timestamp seems to be in %s. "+
+		"If that is the time of the measurement, use %s", s.Name, prose.Labelled("column", list), answer)
 }
 
 // showsTimeOfDay reports a changing time of day. Digits alone may be a duration, unless the name says otherwise.

@@ -209,8 +209,9 @@ func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
 		case !named:
 			continue
 		}
-		a.Note(model.TimeField, t.Stream, "topic `%s`: the timestamp may belong to the first or the last sample of "+
-			"`%s`. The %s was assumed. If that is wrong, set time.every to %q in edge.yaml",
+		a.Note(model.TimeField, t.Stream, "topic `%s`: each message has several samples in `%s`, but only one "+
+			"timestamp. It is assumed to belong to the %s sample. If it belongs to the other end of the list, set "+
+			"time.every to %q in edge.yaml",
 			prose.Clean(model.TopicPattern(t.Levels), 50),
 			prose.Clean(t.Suffix[len(t.Suffix)-1], 40), taken, other)
 	}

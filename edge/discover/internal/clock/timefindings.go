@@ -39,12 +39,15 @@ func (c *timeField) looksCurrent() bool {
 func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at int) {
 	best := stamps[at]
 	var others []string
-	var fix fmt.Stringer = model.Advice("its path as `time.from` of the mapping in edge.yaml")
+	var fix fmt.Stringer = model.Advice("time: {from: PATH} in the stream's mapping in edge.yaml, with that field as " +
+		"PATH")
 	add := func(c *timeField, said string) {
 		if others == nil && c.v.Count > c.v.Nulls && c.plus == nil {
 			fix = a.setting("from", c.path)
 		}
-		others = append(others, said)
+		if !slices.Contains(others, said) {
+			others = append(others, said)
+		}
 	}
 	for i, s := range stamps {
 		if c := &list[i]; s.score <= 0 && c.plus == nil && c.looksCurrent() {
@@ -54,7 +57,7 @@ func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at
 			continue
 		}
 		apart, earlier := (s.off - best.off).Abs(), s.off < best.off
-		said := fmt.Sprintf("`%s` (%s apart)", prose.Clean(list[i].path, 80), apart.Round(time.Second))
+		said := fmt.Sprintf("`%s`, which differs from it by %s", prose.Clean(list[i].path, 80), prose.Gap(apart))
 		if s.local != best.local { // the zone offset between them is unknown
 			apart, earlier = (apart - apart.Round(time.Hour)).Abs(), true
 			said = fmt.Sprintf("`%s` (e.g. %s)", prose.Clean(list[i].path, 80), prose.Clean(list[i].v.First(), 40))
@@ -62,7 +65,7 @@ func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at
 		key := vocab.Snake(list[i].key)
 		if apart < minTimeGap && (vocab.HeardAt.MatchString(key) || lastUpdate.MatchString(key)) {
 			if s.local == best.local {
-				said = prose.Clean(list[i].path, 80) + " (equal so far, but may differ when old values are resent)"
+				said = prose.Name(list[i].path) + ", which had the same value but may differ when old values are resent"
 			}
 			add(&list[i], said)
 		}
@@ -71,14 +74,14 @@ func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at
 		asClose := list[i].depth/outerDepth <= list[at].depth/outerDepth ||
 			!vocab.TimeNames.MatchString(vocab.Snake(list[at].key))
 		competes := apart >= minTimeGap && plausible && asClose
-		if competes && !slices.Contains(others, said) {
+		if competes {
 			add(&list[i], said)
 		}
 	}
 	if len(others) > 0 {
-		a.Note(model.TimeField, a.stream, "field `%s` is used as the timestamp, but there are other candidates: %s. "+
-			"If one of those is the time of the measurement, use %s",
-			prose.Clean(list[at].path, 80), strings.Join(others, ", "), fix)
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`. The messages also have %s. "+
+			"If that is the real time of the measurement, use %s",
+			prose.Clean(list[at].path, 80), strings.Join(others, ", and "), fix)
 	}
 }
 
@@ -92,8 +95,7 @@ func (a *Chooser) reportDoubts(list []timeField, stamps []timeEstimate, at int) 
 		outer = outer || runs && list[i].depth < list[at].depth
 		around = around || runs && list[i].depth/outerDepth > list[at].depth/outerDepth
 	}
-	const advice = "The field is still used as the timestamp of the readings. To use the time of receipt instead, " +
-		"set time: {from: received} in edge.yaml"
+	const advice = "To use the time of receipt instead, set time: {from: received} on the mapping in edge.yaml"
 	c, key := &list[at], vocab.Snake(list[at].key)
 	_, known := rankOfTime(key)
 	positional := vocab.OwnPlace.MatchString(c.path)
@@ -103,17 +105,20 @@ func (a *Chooser) reportDoubts(list []timeField, stamps []timeEstimate, at int) 
 	switch {
 	case c.path == "$": // on a topic of its own, which has another finding
 	case around && c.repeatsWhenStale():
-		a.Note(model.TimeField, a.stream, "field `%s` is the same in later messages, so it may be the time of the "+
-			"last change. A device with a steady value would then appear silent. %s", prose.Clean(c.path, 60), advice)
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`, but it stays the same from "+
+			"one message to the next. If it is the time of the last change, a device with a steady value will seem "+
+			"to have stopped sending. %s", prose.Clean(c.path, 60), advice)
 	case erratic && (outer || !vocab.TimeNames.MatchString(key)):
-		a.Note(model.TimeField, a.stream, "field `%s` lags behind the time of receipt by a varying amount. %s",
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`, but it lags behind the time "+
+			"of receipt by a varying amount, so it may be the time of some other event. %s",
 			prose.Clean(c.path, 60), advice)
 	case late && (strings.Contains(key, "last") || unusualName):
-		a.Note(model.TimeField, a.stream, "field `%s` is %s before the time of receipt. %s",
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`, but it is %s before the "+
+			"time of receipt, so it may be the time of some other event. %s",
 			prose.Clean(c.path, 60), prose.Duration(-best.ahead()), advice)
 	case withoutSeconds.MatchString(c.v.First()) && best.ahead() < -payload.OneMoment && best.ahead() > -time.Minute:
-		a.Note(model.TimeField, a.stream, "field `%s` has no seconds, so readings within one minute share a "+
-			"timestamp. %s",
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`, which has no seconds, so "+
+			"readings within one minute share a timestamp. %s",
 			prose.Clean(c.path, 60), advice)
 	}
 }

@@ -150,8 +150,10 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 	case at < 0 && ahead > 0:
 		if _, known := rankOfTime(vocab.Snake(early.key)); known && early.path != "$" {
 			a.Unreadable = append(a.Unreadable, early.path)
-			a.Note(model.TimeZone, a.stream, "field `%s` is %s in the future, so the time of receipt is used. "+
-				"If it is local time mislabelled as UTC, use %s %s %s", prose.Clean(early.path, 60),
+			a.Note(model.TimeZone, a.stream, "the timestamp in field `%s` is %s in the future, so readings get the "+
+				"time of receipt instead. If the device's clock is wrong, no action is needed. If it sends local "+
+				"time labelled as UTC, use these flags, with the device's time zone in the last: %s %s %s",
+				prose.Clean(early.path, 60),
 				prose.Duration(ahead.Round(time.Minute)), a.setting("from", early.path),
 				a.setting("format", decode.AsLocal), a.setting("zone", a.ZoneName))
 		}
@@ -163,8 +165,8 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 		return decode.Time{From: "received"}, nil, "the messages have no usable timestamp"
 	case best.off < -payload.MaxBehind && !best.local:
 		old := prose.Clean(list[at].v.Times[0].Text, 30)
-		a.Note(model.TimeStalled, a.stream, "the timestamp field `%s` is %s, far in the past, but is still used. "+
-			"If the clock of the device is wrong, switch to the time of receipt with %s",
+		a.Note(model.TimeStalled, a.stream, "readings get their timestamp from field `%s`, whose value `%s` is far "+
+			"in the past. If the device's clock is wrong, use the time of receipt instead with %s",
 			prose.Clean(list[at].path, 60), old, a.setting("from", "received"))
 	}
 	at = preferredTime(list, stamps, at)
@@ -190,7 +192,8 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 	}
 	tooOldToShowZone := best.ahead().Abs() > payload.OneMoment || best.off < -payload.MaxAhead
 	if best.local && zone != "" && tooOldToShowZone {
-		best.time.Zone, best.note = zone, "the field has no time zone, so that of the message's main timestamp is used"
+		best.time.Zone, best.note = zone, "the field states no time zone, so it is read in the same zone as the "+
+			"other timestamps of this message"
 	} else if best.local {
 		s, v := list[at].withoutZone(best)
 		best.time.Zone, best.note = a.zone(&s, v)
@@ -200,8 +203,8 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 
 // chooseDateFormat takes the most common of several date formats that fit, and reports the ambiguity.
 func (a *Chooser) chooseDateFormat(s *timeEstimate, v *payload.Stats) string {
-	a.Note(model.TimeZone, a.stream, "day and month of `%s` are ambiguous, and were read as %s. "+
-		"If that is wrong, use %s",
+	a.Note(model.TimeZone, a.stream, "the date in `%s` could have the day or the month first. It is read in the "+
+		"format `%s`. If the dates shown are wrong, swap day and month with %s",
 		prose.Clean(v.Times[0].Text, 30), s.time.Format, a.setting("format", s.rivals[0]))
 	return s.time.Format
 }
@@ -621,9 +624,9 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 		return fractionalZones[step], "the timestamps match local time in " + fractionalZones[step]
 	case near && step%time.Hour == 0:
 		hours := int(step.Hours())
-		a.Note(model.TimeZone, a.stream, "timestamps such as `%s` have no time zone. UTC%+d is assumed from the time "+
-			"of receipt. If the readings were delayed, or the device uses daylight saving time, set time.zone in "+
-			"edge.yaml", example, hours)
+		a.Note(model.TimeZone, a.stream, "timestamps such as `%s` have no time zone. They match the time of receipt "+
+			"in UTC%+d, so that fixed offset is assumed. If it is wrong, or the device uses daylight saving time, "+
+			"set time.zone in edge.yaml to a zone such as Europe/Berlin", example, hours)
 		return fmt.Sprintf("Etc/GMT%+d", -hours),
 			fmt.Sprintf("the timestamps match UTC%+d; if the device uses daylight saving time, set time.zone in "+
 				"edge.yaml to a zone such as Europe/Berlin", hours)
@@ -634,7 +637,7 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 	a.assumedZone = cmp.Or(a.assumedZone, here)
 	a.Note(model.TimeZone, a.stream, "timestamps such as `%s` have no time zone, and were read as %s. To change the "+
 		"zone, use --set %s.time.zone=ZONE, with a name such as Europe/Berlin", example, a.assumedZone, a.stream)
-	return a.assumedZone, fmt.Sprintf("the zone is a guess, because timestamps such as `%s` have none; "+
+	return a.assumedZone, fmt.Sprintf("this time zone is a guess, because timestamps such as `%s` do not state one; "+
 		"if it is wrong, set time.zone in edge.yaml", example)
 }
 

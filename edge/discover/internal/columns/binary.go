@@ -41,8 +41,8 @@ func (a *drafter) unpack(t *model.Draft) {
 				t.Stream, c.Name, format.Product, prose.Clean(c.Stats.Times[at].Text, 24))
 		} else if format.Name != "ble" { // BLE frames identify their manufacturer
 			a.Note(model.UndecodedBytes, t.Stream, "stream `%s`: the bytes of field `%s` match the format of %s, and "+
-				"are decoded into the columns %s. The match may be a coincidence. If this is another kind of device, "+
-				"remove these columns from edge.yaml", t.Stream,
+				"are decoded into %s. The match may be a coincidence. If this is another kind of device, remove "+
+				"these columns from edge.yaml", t.Stream,
 				c.Name, format.Product, traits.ColumnList(found))
 		}
 		t.Columns[i].Split, t.Product = true, format.Product
@@ -74,7 +74,7 @@ func (a *drafter) formatOf(stream string, c *model.Column, coding string) (*fram
 		name = chosen
 	} else if len(names) > 1 {
 		a.Note(model.UndecodedBytes, stream, "the bytes of field `%s` (e.g. %s) fit several formats (%s), and are "+
-			"read as the first. To choose another, use %s", c.Name, prose.Clean(c.Stats.First(), 24),
+			"decoded in the first of these. To choose another, use %s", c.Name, prose.Clean(c.Stats.First(), 24),
 			strings.Join(names, ", "),
 			model.Override{Flag: "--decode", Value: subject + "=" + names[1]})
 	}

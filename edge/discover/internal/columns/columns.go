@@ -60,9 +60,9 @@ func Draft(groups []*model.Group, in Input) Result {
 func (a *drafter) nameRemaining(t *model.Draft) {
 	positional := namePositional(t) > 1 && (t.Format.Name == "csv" || t.Rows != "")
 	if (positional || slices.ContainsFunc(t.Sources, unnamed)) && !a.Settings.Says(t.Stream, "", "name") {
-		a.Note(model.UnnamedColumns, t.Stream, "topic `%s`: the values in these lines or lists have no names, so the "+
-			"columns are numbered. Name them with --set %s.COLUMN.name=NAME. If a column identifies the device, use "+
-			"--key %[2]s=COLUMN",
+		a.Note(model.UnnamedColumns, t.Stream, "topic `%s`: the messages are lists of unnamed values, so the columns "+
+			"are numbered. To rename one, use --set %s.OLD.name=NEW. If one holds the device ID, name it with --key "+
+			"%[2]s=COLUMN",
 			prose.Clean(model.TopicPattern(t.Levels), 50), t.Stream)
 	}
 }

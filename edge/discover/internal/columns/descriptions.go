@@ -140,9 +140,9 @@ func (a *drafter) nameSources(t *model.Draft) {
 		}
 		e := a.describedAs(t, s.From)
 		if e.Formula != "" {
-			a.Note(model.ScaleUnknown, t.Stream, "topic `%s`: Home Assistant converts field `%s` with the template "+
-				"`%s`, which a mapping cannot fully reproduce. Compare the stored values with those in Home "+
-				"Assistant. If they differ, convert them in pipeline.sql",
+			a.Note(model.ScaleUnknown, t.Stream, "topic `%s`: the device asks Home Assistant to convert field `%s` "+
+				"with the template `%s`. Signalbox cannot apply all of that template, so its values may differ from "+
+				"those in Home Assistant. If they do, add the conversion to the tables in pipeline.sql",
 				prose.Clean(model.TopicPattern(t.Levels), 50),
 				prose.Clean(s.From, 60), prose.Clean(e.Formula, 160))
 		}
@@ -151,9 +151,9 @@ func (a *drafter) nameSources(t *model.Draft) {
 			e.Divide, e.Plus = 0, 0
 		}
 		if s.Unit, s.Divide, s.Plus = e.Unit, e.Divide, e.Plus; e.Unlike != "" {
-			a.Note(model.ScaleUnknown, t.Stream, "topic `%s`: the devices describe field `%s` with different units "+
-				"or scales, so their numbers cannot be compared. In edge.yaml, give devices such as `%s` their own "+
-				"mapping, with a divisor (`divide`) that converts the value", prose.Clean(model.TopicPattern(t.Levels),
+			a.Note(model.ScaleUnknown, t.Stream, "topic `%s`: devices declare different units or scales for field "+
+				"`%s`, so one column mixes them. To convert the values of topic `%s`, give it its own mapping in "+
+				"edge.yaml, with a divisor (`divide`) on that column", prose.Clean(model.TopicPattern(t.Levels),
 				50), prose.Clean(s.From, 60),
 				prose.Clean(e.Unlike, 80))
 		}

@@ -40,9 +40,9 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 	for _, g := range whole { // first, so that they get the short stream names
 		if g.Keyless != "" { // directly follows the group it was split from
 			base = a.Unique(base + "_other")
-			a.Note(model.KeyUnproven, base, "some messages on topic `%s` lack the key field `%s` and have different "+
-				"fields, so they go to a separate stream, `%s`. No action is needed if they are another type of "+
-				"message",
+			a.Note(model.KeyUnproven, base, "some messages on topic `%s` lack the device ID (field `%s`) and have "+
+				"other fields than the rest, so they are stored in a separate stream, `%s`. If they should belong to "+
+				"a device, make the sender include the ID",
 				prose.Clean(model.TopicPattern(g.Levels), 80), prose.Clean(g.Keyless, 40), base)
 		} else {
 			base = a.streamName(g.Levels, g)

@@ -93,9 +93,9 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 		}
 		mayBeTwoValues := mark == "," && c.Unit == "" && !c.Stats.CommaCertain
 		if mayBeTwoValues && slices.ContainsFunc(all, points) {
-			a.Note(model.NumberFormat, stream, "column `%s` is `%s`, and was read with a decimal comma, although the "+
-				"device's other numbers use a point. If these are two values, give each a column in edge.yaml, using "+
-				"part() as described in docs/mapping.md", c.Name,
+			a.Note(model.NumberFormat, stream, "column `%s` has values such as `%s`. The comma is read as a decimal "+
+				"separator, although the device's other numbers use a point. If these are two values, give each a "+
+				"column in edge.yaml, using part() as described in docs/mapping.md", c.Name,
 				prose.Clean(c.Stats.Distinct[at], 30))
 		}
 		return
@@ -105,8 +105,8 @@ func (a *drafter) chooseDecimalMark(stream string, c *model.Column, all []model.
 	if separatesThousands {
 		role, opposite = "thousands", mark
 	}
-	a.Note(model.NumberFormat, stream, "column `%s` is `%s`, and the %s was read as a %s separator. "+
-		"If that is wrong, use %s",
+	a.Note(model.NumberFormat, stream, "column `%s` has values such as `%s`, in which the %s could separate decimals "+
+		"or thousands. It is read as a %s separator. If that is wrong, use %s",
 		c.Name, prose.Clean(c.Stats.Distinct[at], 30), word, role,
 		model.Setting{Stream: stream, Column: c.Name, Key: "decimal", Value: opposite})
 	if separatesThousands {

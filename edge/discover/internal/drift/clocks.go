@@ -36,9 +36,9 @@ func (w *Watch) note(about, format string, args ...any) {
 
 // noteMissingKey reports a reading that has measurements but no device key.
 func (w *Watch) noteMissingKey(stream, topic string, missing []string) {
-	w.note("key of "+stream, "readings of stream `%s` arrive without the key column %s, for example on topic `%s`, "+
-		"so they count as one device. If the field was renamed, read both names in %s with from: \"first($.old, "+
-		"$.new)\"",
+	w.note("key of "+stream, "readings of stream `%s` arrive without their device ID (column %s), for example on "+
+		"topic `%s`, so they are all treated as one device. If the field was renamed, let the column in %s read the "+
+		"old and the new name, with from: \"first($.OLD, $.NEW)\"",
 		stream, prose.Names(missing), prose.Clean(topic, 80), model.EdgeFile)
 }
 
@@ -116,8 +116,9 @@ func (w *Watch) checkClockJump(stream, device string, at, received int64) {
 		f.from, f.readings = 0, 0
 		delete(w.Found.Changes, about)
 	case f.readings >= CalmReadings && received-f.since >= runsFor:
-		w.note(about, "the clock of device `%s` jumped backwards, so its latest values are not updated. "+
-			"The agent starts correcting its timestamps after five minutes. Set the device's time zone, or enable NTP",
+		w.note(about, "the clock of device `%s` jumped backwards, so the dashboard keeps showing its earlier values. "+
+			"After five minutes, Signalbox starts to correct the timestamps. To fix the cause, check the device's "+
+			"time zone and NTP settings",
 			prose.Clean(device, 100))
 	}
 }

@@ -66,7 +66,8 @@ func (w *Watch) Number(stream, col, device string, x float64) {
 	if x := unconverted(&c.mapped, x); slices.Contains(payload.KnownSentinels, x) {
 		jumped := v.Calm > 0 && math.Abs(x-v.Last) > sentinelMargin+sentinelFactor*math.Abs(v.Last)
 		if jumped && !c.Wild && !w.leavesOut(col, x) {
-			w.note("no value of "+name, "column %s reported %s after %s. If that is a code for a missing reading, %s",
+			w.note("no value of "+name, "column %s jumped from %[3]s to %[2]s. If %[2]s is an error code, it "+
+				"distorts averages and alerts. To ignore it, %[4]s",
 				describeSeries(who), prose.Number(x), prose.Number(v.Last), c.sentinelAdvice(col, x))
 			v.Calm = -v.Calm // once, until a reading comes
 		}
@@ -76,15 +77,16 @@ func (w *Watch) Number(stream, col, device string, x float64) {
 	temperature := vocab.Temperature.MatchString(col)
 	powerOn := x == traits.PowerOn && v.Calm > 0 && v.Last < traits.PowerOn/2
 	if temperature && powerOn && !w.leavesOut(col, x) {
-		w.note("no value of "+name, "column %s reported %d after %s, which is typical of a temperature probe after a "+
-			"power loss. To discard that value, %s", describeSeries(who), traits.PowerOn, prose.Number(v.Last),
+		w.note("no value of "+name, "column %s jumped from %[3]s to %[2]d, the value that many temperature probes "+
+			"report after a power loss. To ignore it, %[4]s", describeSeries(who), traits.PowerOn, prose.Number(v.Last),
 			c.sentinelAdvice(col, x))
 	}
 	by := cmp.Or(c.mapped.Divide, 1)
 	wrapped := x*by > traits.InRegister-traits.NearZero && x*by < traits.InRegister && v.Last*by < traits.NearZero
 	if temperature && wrapped {
 		w.note("sign of "+name,
-			"column %s reported %s after %s. If that is a negative 16-bit value, set signed: 16 for the column in %s",
+			"column %s jumped from %[3]s to %[2]s, which looks like a negative 16-bit number read as unsigned. "+
+				"If so, set signed: 16 on the column in %[4]s",
 			describeSeries(who), prose.Number(x), prose.Number(v.Last), model.EdgeFile)
 	}
 	if !known && math.Abs(x) > math.Abs(c.largest.Last) && c.scaledAboveOthers(col, x) {
@@ -134,13 +136,13 @@ func (w *Watch) checkScale(who, col string, c *columnState, v *series, x float64
 	switch c.see(v); {
 	case v.From == 0 || v.Calm != CalmReadings || !v.pointMoved(col):
 	case v.New:
-		w.Found.Scales[who] = fmt.Sprintf("column %s is a new series and reports %s, while other devices report %s",
+		w.Found.Scales[who] = fmt.Sprintf("column %s is %s, but about %s on other devices",
 			describeSeries(who), prose.Number(v.To), prose.Number(v.From))
 	default:
 		w.Found.Scales[who] = fmt.Sprintf("column %s jumped from %s to %s", describeSeries(who), prose.Number(v.From),
 			prose.Number(v.To))
 		if c.mapped.Unit != "" && c.mapped.Decimal == "" && v.crossedThousand() {
-			w.Found.Scales[who] += ` (if the point separates thousands, write decimal: "," for the column)`
+			w.Found.Scales[who] += ` (if the device writes one thousand as 1.000, set decimal: "," on the column)`
 		}
 	}
 }
@@ -165,8 +167,8 @@ func (w *Watch) checkDegrees(who string, v *series, x float64) {
 	case step != nil && step.stayed >= CalmReadings:
 	case step != nil && near(x, step.to):
 		if step.stayed++; step.stayed == CalmReadings {
-			w.note(about, "column %s went from %s to %s, which is the same temperature in °C and °F. If the unit has "+
-				"changed, restore the device's setting. Thresholds and averages still assume the old unit",
+			w.note(about, "column %s jumped from %s to %s, which looks like a switch between °C and °F. "+
+				"Thresholds and averages still assume the old unit. If the device's unit was changed, change it back",
 				describeSeries(who),
 				prose.Number(step.from), prose.Number(step.to))
 		}
@@ -228,10 +230,10 @@ func (v *series) inTenths(col string, x float64) bool {
 // sentinelAdvice explains how to turn x into NULL. It prefers the mapping, because tables then keep their data.
 func (c *columnState) sentinelAdvice(col string, x float64) string {
 	if !c.noValue {
-		return fmt.Sprintf("replace the column with nullif(%s, %s) in pipeline.sql and rules.yaml", col,
+		return fmt.Sprintf("replace each use of %[1]s with nullif(%[1]s, %[2]s) in pipeline.sql and rules.yaml", col,
 			prose.Number(x))
 	}
-	return fmt.Sprintf("write no_value: [%s] for the column in %s", c.mapped.AsNoValue(x), model.EdgeFile)
+	return fmt.Sprintf("set no_value: [%s] on the column in %s", c.mapped.AsNoValue(x), model.EdgeFile)
 }
 
 // leavesOut reports whether the folder's SQL already filters x out, in the form that discover generates.

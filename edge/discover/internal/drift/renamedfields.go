@@ -94,9 +94,9 @@ func (w *Watch) checkRenamedField(name, device string) {
 		} else if v.Instead[t.old]++; v.Instead[t.old] == CalmReadings && !named {
 			stream, col, _ := strings.Cut(t.old, ".")
 			other, _, _ := strings.Cut(t.fresh, ".")
-			w.note(aboutRename+t.old+of, "device `%s` no longer sends `%s`, but sends field `%s`, which goes into "+
-				"stream `%s`. The old column keeps its last value, and the alerts of stream `%s` do not see the new "+
-				"field. If the field was only renamed, set from: %[7]s on the column `%[2]s` in %[6]s",
+			w.note(aboutRename+t.old+of, "device `%s` has stopped sending `%s`, and now sends `%s`, which is stored "+
+				"in another stream, `%s`. The alerts of stream `%s` do not see it. If the field was only renamed, "+
+				"let the column `%[2]s` in %[6]s read both, with from: %[7]s",
 				prose.Clean(device, 100), col, prose.Clean(t.path, 60), other, stream, model.EdgeFile, prose.Quote(t.both))
 			named = true
 		}

@@ -181,8 +181,8 @@ func (w *Watch) Nameless(stream *column.Schema, device, texts string, when int64
 		return
 	}
 	if traits.GoesRound(t.last) && slices.Max(t.last)-slices.Min(t.last) > 1 && !slices.Contains(t.last, 0) {
-		w.note("devices of "+stream.Name, "column `%s.%s` of device `%s` alternates between %s and %s, as if two "+
-			"devices shared one key. Give each device its own topic, or an ID that is part of the stream's key",
+		w.note("devices of "+stream.Name, "column `%s.%s` of device `%s` alternates between %s and %s, so two "+
+			"devices may be sending under one name. If so, give each its own topic or device ID",
 			stream.Name, stream.Fields[at].Name, prose.Clean(device, 100), prose.Number(t.last[0]), prose.Number(t.last[1]))
 	}
 }

@@ -62,12 +62,13 @@ func (w *Watch) checkStateFormat(stream, col, device, text string) {
 	case was.Varies:
 	case form == "JSON":
 		w.note(about, "column %s now sends JSON (%s) instead of plain states such as `%s`, so rules no longer match "+
-			"it. Run signalbox discover --add to add a JSON mapping for the topic", describeSeries(who),
+			"it. To add a JSON mapping for the topic, run: signalbox discover --add FOLDER", describeSeries(who),
 			prose.Clean(text, 60), was.Word)
 	default:
-		w.note(about, "column %s now sends `%s` instead of states such as `%s`, which rules and the dashboard "+
-			"expect. Translate each new state to its old name on that column in %s. For example, if `%[2]s` means "+
-			"`%[3]s`, add names: {%[2]q: %[3]q}", describeSeries(who),
+		w.note(about, "column %s now sends `%s` instead of states such as `%s`, so rules that expect the old "+
+			"spelling no longer match. Translate each new state to its old spelling, on that column in %s. "+
+			"For example, if `%[2]s` means `%[3]s`, add names: {%[2]q: %[3]q}",
+			describeSeries(who),
 			text,
 			was.Word,
 			model.EdgeFile)

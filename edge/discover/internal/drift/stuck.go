@@ -93,8 +93,8 @@ func (w *Watch) checkSentinelStep(name, who, col string, v *series, x float64) {
 		return
 	}
 	if v.isOutOfReach(col, x) {
-		w.note("no value of "+name, "column %s stays at %s after %s. If that is a code for a missing reading, check "+
-			"the sensor, and %s", describeSeries(who), prose.Number(x), prose.Number(v.fellFrom),
+		w.note("no value of "+name, "column %s jumped from %[3]s to %[2]s, and stays there. Check the sensor. "+
+			"If %[2]s is an error code, %[4]s", describeSeries(who), prose.Number(x), prose.Number(v.fellFrom),
 			w.Column(name).sentinelAdvice(col, x))
 	}
 }

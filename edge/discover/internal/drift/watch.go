@@ -236,7 +236,8 @@ func (w *Watch) Beyond() string {
 	if w.untracked == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Only %d series are monitored for unit changes and shared keys. Readings not monitored: %d",
+	return fmt.Sprintf("signalbox up watches at most %d values (one per device and column) for unit changes and "+
+		"stuck sensors. %d readings were not checked",
 		MaxWatched, w.untracked)
 }
 

@@ -92,13 +92,15 @@ func (h Folder) Add(moves Moves, found ...*infer.Plan) (*Addition, error) {
 			slices.Insert(a.Mappings, at, t.Mapping())
 	}
 	if _, err := decode.New(a.Mappings); err != nil {
-		return nil, fmt.Errorf("%s would not work with these mappings beside yours: %w\n\n%s",
+		return nil, fmt.Errorf("%s was not changed, because the new mappings below conflict with the existing ones: "+
+			"%w\n\n%s",
 			model.EdgeFile, err, strings.Join(lines, ""))
 	}
 	for i := range lines {
 		if !edge.Insert(places[i], lines[i]) {
-			return nil, errcode.Errorf(errcode.Invalid, "%s has no `mappings` list in block style, so --add cannot "+
-				"edit it. Write it like this, and add these:\n\nmappings:\n%s", model.EdgeFile, strings.Join(lines, ""))
+			return nil, errcode.Errorf(errcode.Invalid, "--add cannot edit %s, because it has no `mappings` list "+
+				"with one \"- topic:\" entry per mapping. Add the new mappings by hand:\n\nmappings:\n%s",
+				model.EdgeFile, strings.Join(lines, ""))
 		}
 	}
 	return a, nil
@@ -238,9 +240,9 @@ func (h Folder) assignStream(a *infer.Pass, old *decode.Mapping, m *traits.NewFi
 		c := o.Columns[at]
 		c.Required, c.Type = false, cmp.Or(strings.ToUpper(c.Type), "STRING")
 		if o.Stream == old.Stream { // a second mapping would make two readings of each message
-			a.Note(model.AlertCoverage, "", "the stream `%s` fills the column `%s` from the field `%s` on topic "+
-				"`%s`. The mapping of `%s` does not read that field, so alerts miss its values there. "+
-				"If it is the same measurement, add the column to that mapping in edge.yaml",
+			a.Note(model.AlertCoverage, "", "stream `%s`: the field `%[3]s` is stored in column `%[2]s` for topic "+
+				"`%[4]s`, but not for topic `%[5]s`, which now sends it too. If it is the same measurement, copy "+
+				"that column to the mapping of `%[5]s` in edge.yaml, so that your alerts see it",
 				old.Stream, c.Name, prose.Clean(m.From, 60), prose.Clean(o.Topic, 80), prose.Clean(old.Topic, 80))
 		} else if _, fits := tryColumn(m, c, old, samples, a.Now); fits &&
 			!strings.Contains(strings.TrimPrefix(o.Stream, vocab.Snake(old.Stream)), other) &&

@@ -49,7 +49,7 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 				}
 				cause, _ := model.ExplainReason(decode.Reason(b.Cols[3].Datum(0).S))
 				topics[m.Topic] = true
-				*list = append(*list, fmt.Sprintf("on topic `%s`, %s (decoder detail: %s)",
+				*list = append(*list, fmt.Sprintf("topic `%s`: %s (decoder detail: %s)",
 					prose.Clean(m.Topic, 80), cause, prose.Clean(b.Cols[4].Datum(0).S, 200)))
 			}
 		}
@@ -77,16 +77,18 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 	}
 	return section("No column reads these fields, and --add cannot add them. If you want one, add it to its mapping "+
 		"in edge.yaml and to CREATE STREAM in your .sql file", unread) +
-		section("These values do not match their mapping, and are not stored as sent. Correct the column's type or "+
-			"path in edge.yaml, or fix the device", misfits) +
-		section("Messages on the topics below are rejected, and --add cannot read them. To store them:\n  1. "+
-			"Generate a mapping with: signalbox discover BROKER OTHER-FOLDER --topic TOPIC\n  2. Copy that mapping "+
-			"into your edge.yaml, above the mapping that matches the topic now.\n  3. In the copy, write the exact "+
-			"topic, and replace from: \"{…}\" with value: DEVICE-NAME.\n  4. Use your existing stream and column "+
-			"names, so that your tables and alerts apply.\nRejected topics", refused) +
-		section("These values are not stored, because their stream does not declare them. If you want one, add it to "+
-			"CREATE STREAM in your .sql file.\nIf a tag tells devices apart, also add it to the stream's key, to "+
-			"SELECT and GROUP BY of the tables, and to `by` in your rule file", undeclared), nil
+		section("These values are lost, because they do not match their mapping. Correct the column's type or path "+
+			"in edge.yaml, or fix the device", misfits) +
+		section("Messages on the topics below are rejected, and --add cannot add a mapping for them. "+
+			"To store them:\n  1. Generate a separate project for the topic: signalbox discover BROKER OTHER-FOLDER "+
+			"--topic TOPIC\n  2. Copy its mapping into your edge.yaml, above the mapping that matches the topic "+
+			"now.\n  3. In the copy, set `topic` to that exact topic. In the device's column, replace `from` with "+
+			"value: NAME-OF-THE-DEVICE.\n  4. Change `stream` and the column names to your existing ones, so that "+
+			"your tables and alerts apply.\nRejected topics", refused) +
+		section("The line protocol tags and fields below reach no table or alert, because their stream lacks a "+
+			"column for them. To use one, add it to CREATE STREAM in your .sql file.\nIf it identifies devices, also "+
+			"add it to the stream's `key` option, the SELECT and GROUP BY lists of its tables, and `by` in its alert "+
+			"rules", undeclared), nil
 }
 
 // isUnexpectedDocument reports JSON or XML on a topic that is mapped in another format. No column edit can fix that.
@@ -118,7 +120,7 @@ func (h Folder) undeclared(b *column.Batch, stream *sql.CreateStream, have []str
 			slices.ContainsFunc(stream.Columns, func(c sql.ColumnDef) bool { return strings.EqualFold(c.Name, f.Name) }) {
 			continue
 		}
-		if line := prose.Clean(fmt.Sprintf("%s: %s %s", stream.Name, sql.QuoteName(f.Name),
+		if line := prose.Clean(fmt.Sprintf("stream `%s` lacks the column %s %s", stream.Name, sql.QuoteName(f.Name),
 			strings.ToUpper(f.Type.String())), 200); !slices.Contains(have, line) {
 			out = append(out, line)
 		}

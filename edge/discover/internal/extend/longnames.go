@@ -32,8 +32,8 @@ func (h Folder) withLongerNames(moves *Moves, fresh, heard []recording.Message) 
 			for _, c := range copies[topic] {
 				moves.tables = append(moves.tables, c)
 				moves.Notes = append(moves.Notes,
-					fmt.Sprintf("Topic `%s` now fills the stream `%s`, so that stream's tables and alerts cover "+
-						"the topic",
+					fmt.Sprintf("Readings on topic `%s` go into the existing stream `%s`, whose tables and alerts "+
+						"cover them",
 						prose.Clean(model.TopicPattern(c.Levels), 80), c.Stream))
 			}
 		}

@@ -159,11 +159,11 @@ func (h Folder) addMoved(moves *Moves, tables []*model.Draft, rest []recording.M
 			continue
 		}
 		old, now := best.Base, prose.Clean(model.TopicPattern(best.Levels), 80)
-		same := fmt.Sprintf("Topic `%s` has the same fields as the mapped topic `%s`%s", now, old.Topic,
+		same := fmt.Sprintf("The new topic `%s` has the same fields as the mapped topic `%s`%s", now, old.Topic,
 			best.TimeReason)
 		if one, other := h.concurrentTopics(moves, best, before); one != "" {
-			same = fmt.Sprintf("Topics `%s` and `%s` are both active, so merging them would count one device twice, "+
-				"or mix up two devices. Topic `%s` resembles the mapped topic `%s`%s", prose.Clean(other, 80),
+			same = fmt.Sprintf("The new topic `%[3]s` resembles the mapped topic `%[4]s`%[5]s. However, `%[1]s` and "+
+				"`%[2]s` both have messages, so they may be different devices", prose.Clean(other, 80),
 				prose.Clean(one, 80), now, old.Topic,
 				best.TimeReason)
 		}
@@ -255,19 +255,20 @@ func (moves *Moves) confirmStream(same, stream string, sure bool, opt AddOptions
 	case sure:
 	case opt.Ask == nil: // an oven may send what a freezer sends
 		moves.Notes = append(moves.Notes,
-			fmt.Sprintf("%s. The new topic gets a stream of its own, which your existing alerts do not cover. "+
-				"If its devices belong in the stream `%s`, replace the new mapping in %s with a copy of that "+
-				"stream's mapping, changing only the topic. Then delete the new stream from the files that --add wrote",
+			fmt.Sprintf("%s. It gets a new stream, which your existing alerts do not cover. Adding it to stream `%s` "+
+				"instead needs your confirmation, and this run is not interactive. To do so, delete the new mapping "+
+				"from %s, delete the new files listed below, and repeat discover --add in an interactive shell",
 				same,
 				stream, model.EdgeFile))
 		return false
-	case !strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s. Add these devices to the stream `%s`, so that "+
-		"its alerts cover them?",
+	case !strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s.\nyes: store its readings in the existing stream "+
+		"`%s`, whose tables and alerts then cover them.\nno:  create a new stream for it.\nAdd it to the stream "+
+		"`%[2]s`?",
 		same, stream), "no")), "y"):
 		return false
 	}
 	moves.Notes = append(moves.Notes,
-		fmt.Sprintf("%s. The new topic now fills the stream `%s`, so that stream's tables and alerts cover it", same,
+		fmt.Sprintf("%s. Its readings go into the existing stream `%s`, whose tables and alerts cover them", same,
 			stream))
 	return true
 }
@@ -347,7 +348,7 @@ func (h Folder) verifiedCopy(old *decode.Mapping, t *model.Draft, opt AddOptions
 			len(samplesOf(old, pivot.Messages(t), trial.SchemaIn([]decode.Mapping{c.Mapping()}, pivot.Messages(t)))) == 0 {
 			return nil
 		}
-		c.TimeReason = fmt.Sprintf(" (but no value for column %s)", prose.Names(lacks))
+		c.TimeReason = fmt.Sprintf(", except that it has no value for %s", prose.Columns(lacks))
 	}
 	return c
 }
@@ -367,8 +368,8 @@ func scaleCaveat(t *model.Draft, like *decode.Mapping, unmoved []recording.Messa
 			sent.Stats.Add(decode.Value{Kind: decode.Word, Text: strings.TrimSuffix(text, ".0")}, opt.Now)
 		}
 		if differsInScale(size, v) || v.Count == 0 && traits.LooksScaled(s, &sent) {
-			return fmt.Sprintf(" (but the existing mapping reads %[2]s for column `%[1]s`, which suggests "+
-				"another unit)",
+			return fmt.Sprintf(", but its values for `%s` (e.g. %s) seem to have another unit or scale, which would "+
+				"not be converted",
 				c.Name, prose.Number(c.Stats.Farthest()))
 		}
 	}

@@ -98,8 +98,8 @@ func (h Folder) NewFields(messages []recording.Message, opt infer.Options) (*inf
 	f.Messages, f.Topics = len(used), len(topics)
 	err = f.Complete(a, used, opt.Now)
 	if len(unwanted) > 0 {
-		f.Findings.Note(model.UnnamedColumns, "", "each new field (%[2]s) gets a column. If you do not want to store "+
-			"a field, add its name to the left_out list in %[1]s before you run --add",
+		f.Findings.Note(model.UnnamedColumns, "", "these new fields will be stored: %[2]s. To skip such fields, list "+
+			"them under left_out in %[1]s before you run --add",
 			model.EdgeFile, prose.Names(unwanted))
 	}
 	f.Losses, f.Guesses = nil, nil // the existing mappings read the rest and define the key
@@ -230,8 +230,9 @@ func fieldDrafts(a *infer.Pass, old *decode.Mapping, keys []decode.Column, sampl
 			c := naming.NewColumn(t, m.Candidate, names[i])
 			if lack != "" {
 				c.Else, c.OnlyOn = lack, !c.AsJSON || vocab.AlarmText.MatchString(c.Name)
-				a.Note(model.StaleValue, stream, "stream `%s`: a message without field `%s` clears that alarm. "+
-					"If your devices clear it explicitly, remove the default value (`else`) from its column in %s",
+				a.Note(model.StaleValue, stream, "stream `%s`: a message without the field `%s` is taken to mean "+
+					"that this alarm has ended. If your devices report the end explicitly, and omit the field at "+
+					"other times, delete `else` from its column in %s",
 					stream, c.Name, model.EdgeFile)
 			}
 			if m.Like != nil {
@@ -314,7 +315,8 @@ func (h Folder) newFieldsAgain(messages []recording.Message, before, opt infer.O
 		stream := o.Value[:max(0, strings.IndexAny(o.Value, ".="))]
 		applies := (o.Flag == "--key" || o.Flag == "--set") && slices.Contains(f.StreamNames(), stream)
 		if !applies && !slices.Contains(before.AsFlags(), flag) {
-			return nil, errcode.Errorf(errcode.Invalid, "%s: only --key and --set for %s apply here",
+			return nil, errcode.Errorf(errcode.Invalid, "%s does not apply to new fields of an existing topic. "+
+				"Only --key and --set for stream %s do",
 				flag, strings.Join(f.StreamNames(), ", "))
 		}
 	}

@@ -56,9 +56,9 @@ func (h Folder) Reformatted(moves Moves, heard []recording.Message,
 			case t == nil || len(f.Drafts) > 1:
 				rest = append(rest, other...)
 				moves.Notes = append(moves.Notes,
-					fmt.Sprintf("Topic `%s` has another format than the existing mapping, and gets a stream of its "+
-						"own. If it is an existing device, its old stream will raise a no-data alert. "+
-						"To prevent that, remove the device from the old stream with signalbox retire",
+					fmt.Sprintf("Topic `%s` now sends a format that its mapping cannot read, so it gets a new "+
+						"stream. If the device used to send to an existing stream, that stream will report it as "+
+						"silent. To prevent that, run: signalbox retire STREAM DEVICE",
 						prose.Clean(other[0].Topic, 80)))
 			case moves.confirm(t, old, list, opt):
 				t.TimeReason, moves.tables = first.TimeReason, append(moves.tables, t)
@@ -94,7 +94,8 @@ func (h Folder) recoded(old *decode.Mapping, t *model.Draft, heard []recording.M
 }
 
 func sendsValuesOf(t *model.Draft, old *decode.Mapping) string {
-	return fmt.Sprintf("Topic `%s` sends the same measurements as stream `%s`, but in the format %s",
+	return fmt.Sprintf("Topic `%s` has a new format (%[3]s), and needs an additional mapping. It seems to have the "+
+		"measurements of stream `%[2]s`",
 		prose.Clean(t.Samples[0].Topic, 80), old.Stream,
 		t.Mapping().Format)
 }
@@ -231,15 +232,17 @@ func mapToOldStream(t *model.Draft, old *decode.Mapping, key []string) *model.Dr
 	if at := slices.IndexFunc(free, func(c model.Column) bool {
 		return vocab.UnitName.MatchString(c.Name) || c.Stats.AreUnits()
 	}); at >= 0 {
-		out.TimeReason += fmt.Sprintf(" (assuming that the unit was always %s)", prose.Clean(free[at].Stats.First(),
-			20))
+		out.TimeReason += fmt.Sprintf(", but states a unit (%s) that may differ from the stream's",
+			prose.Clean(free[at].Stats.First(),
+				20))
 	}
 	if old.Where != "" {
-		out.TimeReason += fmt.Sprintf(" (but the existing filter `%s` is not applied to it)", prose.Clean(old.Where,
-			80))
+		out.TimeReason += fmt.Sprintf(", but the mapping's filter `%s` cannot be applied to the new format",
+			prose.Clean(old.Where,
+				80))
 	}
 	if lacks != nil {
-		out.TimeReason += fmt.Sprintf(" (but no value for column %s)", prose.Names(lacks))
+		out.TimeReason += fmt.Sprintf(", except that it has no value for %s", prose.Columns(lacks))
 	}
 	return out
 }
@@ -289,7 +292,8 @@ func (moves *Moves) confirm(t *model.Draft, old *decode.Mapping, heard []recordi
 	before, _ := trial.Decode([]decode.Mapping{*old}, heard, opt.Now, func(string) bool { return false }, nil) // it is valid
 	for i, c := range t.Columns {
 		if c.ScaleGuessed || c.Type == "DOUBLE" && len(before.Batches) == 0 { // no old device shows the size of its numbers
-			t.TimeReason += fmt.Sprintf(" (assuming that field `%s` means `%s` = %s)",
+			t.TimeReason += fmt.Sprintf(", but it is uncertain whether its field `%s` (e.g. %[3]s) matches the "+
+				"column `%[2]s`",
 				prose.Clean(c.From, 60), c.Name, prose.Clean(valuesOf(tried, i+1).First(), 30))
 		}
 	}

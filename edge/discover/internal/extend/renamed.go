@@ -62,8 +62,9 @@ func (h Folder) Renamed(moves Moves, messages []recording.Message, opt AddOption
 
 func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField, key bool, opt AddOptions) {
 	r := rename{old.Topic, old.Stream, c.Name, c.From, traits.WithPath(c, m.From)}
-	said := fmt.Sprintf("Messages on topic `%s` have the new field `%s` (e.g. %s), but no `%s`", prose.Clean(old.Topic,
-		80),
+	said := fmt.Sprintf("Messages on topic `%s` have a new field `%s` (e.g. %s), and lack the mapped field `%s`",
+		prose.Clean(old.Topic,
+			80),
 		prose.Clean(m.From, 60),
 		m.Stats.Examples(), prose.Clean(traits.PathsOf(c)[0], 60))
 	names := []string{c.Name}
@@ -72,20 +73,23 @@ func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField
 			names = append(names, o.Name)
 		}
 	}
-	all := prose.Names(names)
+	all := prose.Columns(names)
 	same := sameAs(c)
 	switch {
 	case opt.Ask == nil:
-		loss := fmt.Sprintf("the alerts of stream `%s` do not cover the new field", old.Stream)
+		then := ""
+		loss := fmt.Sprintf("The alerts of stream `%s` do not cover the new field", old.Stream)
 		if key {
-			loss = "these devices have no ID and count as one (rerun --add afterwards for their other new fields)"
+			loss = "That was their device ID, so these messages are now all treated as one device"
+			then = ". Then run --add again, in case these devices have other new fields"
 		}
 		moves.Notes = append(moves.Notes,
-			fmt.Sprintf("%s, so %s. If it is %s, set from: %[6]s on the column %[4]s in %[5]s",
-				said, loss, same, all, model.EdgeFile, prose.Quote(r.now)))
+			fmt.Sprintf("%s. %s. If the new field is %s, let %s in %s read both, with from: %s%s", said, loss, same,
+				all, model.EdgeFile, prose.Quote(r.now), then))
 		moves.Notes = append(moves.Notes, emptiedAdvice(old, m)...)
-	case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s. Is it %s? If yes, your column %s will read both "+
-		"fields. If not, the alerts of stream `%s` do not cover the new values.", said, same, all, old.Stream), "no")),
+	case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s.\nyes: let %[3]s read both fields.\nno: "+
+		" treat it as another value, which the alerts of stream `%[4]s` do not cover.\nIs the new field %[2]s?", said,
+		same, all, old.Stream), "no")),
 		"y"):
 		for _, r.column = range names {
 			moves.rename(r)
@@ -97,12 +101,12 @@ func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField
 // sameAs words the condition under which a value may go into the column.
 func sameAs(c decode.Column) string {
 	if c.UnitFrom != "" {
-		return "the same field under a new name, with its unit still in " + prose.Clean(c.UnitFrom, 60)
+		return "the same value renamed, with its unit still in field " + prose.Clean(c.UnitFrom, 60)
 	}
 	if c.Divide != 0 {
-		return "the same field under a new name, and must still be divided by " + prose.Number(c.Divide)
+		return "the same value renamed, and still to be divided by " + prose.Number(c.Divide)
 	}
-	return "the same field under a new name, in the same unit"
+	return "the same value renamed, in the same unit"
 }
 
 func (moves *Moves) rename(r rename) {
@@ -243,8 +247,8 @@ func emptiedAdvice(old *decode.Mapping, m *traits.NewField) []string {
 	if old.Format != "sparkplug" || name == nil {
 		return nil
 	}
-	return []string{prose.Clean(fmt.Sprintf("A column that reads both metrics keeps its last value when the new one "+
-		"becomes null. To fix that, edit the table %[2]s%[3]s in your .sql file. After contains(%[1]s, …), add OR "+
-		"contains(%[1]s, '|%[4]s|')", model.Emptied.Name,
+	return []string{prose.Clean(fmt.Sprintf("When the renamed Sparkplug metric becomes null, the table %[2]s%[3]s "+
+		"would keep its last value. To prevent that, find the column's contains(%[1]s, …) in that table in your .sql "+
+		"file, and append: OR contains(%[1]s, '|%[4]s|')", model.Emptied.Name,
 		old.Stream, model.NowTable, name[1]+name[2]), 400)}
 }

@@ -51,22 +51,24 @@ func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []rec
 		}
 		moves.markDecided(t)
 		topic, same := prose.Clean(model.TopicPattern(t.Levels), 80), sameAs(value.Column)
-		said := fmt.Sprintf("Topic `%s` (value %s) may have replaced topic `%s`%s",
+		said := fmt.Sprintf("The new topic `%s` (e.g. %s) may be a new name for the mapped topic `%s`%s",
 			topic, prose.Clean(string(t.Samples[0].Payload), 30), c.Base.Topic, c.TimeReason)
 		switch {
 		case opt.Ask == nil:
 			moves.Notes = append(moves.Notes,
-				fmt.Sprintf("%s. The new topic gets a stream of its own, so the alerts of stream `%s` do not cover "+
-					"it. If it is %s, it should fill the column `%s`. To do that, replace the new mapping in %s with "+
-					"a copy of the old one, and set topic: %s in the copy. Then delete the new stream from the files "+
-					"that --add wrote", said, c.Stream, same, value.Name,
-					model.EdgeFile, prose.Quote(topic)))
-		case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s. Is it %s? If yes, it fills your column `%s`. "+
-			"If not, the alerts of stream `%s` do not cover the new values.", said, same, value.Name, c.Stream), "no")),
+				fmt.Sprintf("%s. It gets a new stream, which the alerts of stream `%s` do not cover. If it is %s, it "+
+					"should fill the existing column `%s` instead. That needs your confirmation: delete the new "+
+					"mapping from %s, delete the new files listed below, and repeat discover --add in an interactive "+
+					"shell", said,
+					c.Stream, same,
+					value.Name, model.EdgeFile))
+		case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s.\nyes: store its values in the existing "+
+			"column `%[3]s`.\nno:  create a new stream, which the alerts of stream `%[4]s` do not cover.\nIs it %[2]s?",
+			said, same, value.Name, c.Stream), "no")),
 			"y"):
 			moves.Notes = append(moves.Notes,
-				fmt.Sprintf("Topic `%s` now fills the column `%s` of stream `%s`, so that stream's tables and alerts "+
-					"cover the topic",
+				fmt.Sprintf("Values on topic `%s` go into the existing column `%s` of stream `%s`, whose tables and "+
+					"alerts cover them",
 					topic, value.Name, c.Stream))
 			h.copyAll(moves, c.Base, t, own, opt)
 		}

@@ -89,6 +89,7 @@ const MaxCardFindings = 3
 
 const (
 	setByUser   = "you chose this with a flag"
+	maxObserved = 6   // columns in a list of observations
 	maxExamples = 3   // devices on a card
 	maxCardText = 200 // characters of a list on a card
 )
@@ -129,13 +130,11 @@ func (f *Plan) findingsWhere(keep func(model.Finding) bool) (out []model.Finding
 }
 
 func (f *Plan) deviceDecision(s *model.Stream, c *Card) Decision {
-	d := Decision{Subject: "Device", Value: "all messages are treated as one device", Reasons: []string{"no topic " +
-		"level or field tells devices apart"}}
+	d := Decision{Subject: "Device", Value: "all messages are treated as coming from one device",
+		Reasons: []string{"no device ID was found in the topics or payloads"}}
 	if key := s.Keys(); len(key) > 0 {
-		d.Value = prose.Clean(fmt.Sprintf("identified by column %s (e.g. %s)", strings.ReplaceAll(prose.Names(key),
-			", ", " + "),
-			exampleDevices(c, len(key))), maxCardText)
-		d.Reasons = []string{prose.Join(s.KeyIndexes(), func(i int) string { return keyReason(s, &s.Columns[i]) })}
+		d.Value = fmt.Sprintf("identified by %s, e.g. %s", prose.Columns(key), exampleDevices(c, len(key)))
+		d.Reasons = keyReasons(s)
 	}
 	if _, ok := f.Options.Keys[s.Name]; ok {
 		d.Reasons = []string{setByUser}
@@ -159,7 +158,7 @@ func exampleDevices(c *Card, width int) string {
 				cells[i] = text.Of(c.Rows.Schema.Fields[i].Type, v)
 			}
 		}
-		list = append(list, prose.Name(strings.Join(cells, "/")))
+		list = append(list, prose.Name(prose.Clean(strings.Join(cells, "/"), maxNameLength)))
 	}
 	if more := c.TotalRows - len(list); more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(list, ", "), more)
@@ -167,34 +166,48 @@ func exampleDevices(c *Card, width int) string {
 	return strings.Join(list, ", ")
 }
 
-func keyReason(s *model.Stream, c *model.Column) string {
-	t, reason := s.Drafts[0], ""
-	switch {
-	case c.UserKey:
-		reason = "comes from --devices or an existing mapping"
-	case t.Profile != nil && (c.KeyFixed || check.Names(t.Profile, c.From)):
-		reason = "comes from the built-in " + t.Profile.Name + " profile"
-	case c.InTopic:
-		reason = "is part of the topic " + prose.Name(model.TopicPattern(t.Levels))
-	case c.From == "{key}":
-		reason = "is the key of the Kafka or Kinesis record"
-	case c.Tag:
-		reason = "is a line protocol tag"
-	case strings.HasPrefix(c.From, "index("):
-		reason = "is the position in a list"
-	case traits.HasDeviceName(c):
-		reason = "is named like a device ID"
-	default:
-		reason = "is used because readings would otherwise overwrite each other"
+// keyReasons says why the key columns were chosen, with one line for those that have the same reason.
+func keyReasons(s *model.Stream) (lines []string) {
+	var reasons []string
+	columns := map[string][]string{}
+	for _, i := range s.KeyIndexes() {
+		reason := keyReason(s, &s.Columns[i])
+		if columns[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		columns[reason] = append(columns[reason], s.Columns[i].Name)
 	}
-	return prose.Clean("column "+prose.Name(c.Name)+" "+reason, maxCardText)
+	for _, reason := range reasons {
+		lines = append(lines, prose.And(prose.EachName(columns[reason]))+": "+reason)
+	}
+	return lines
+}
+
+func keyReason(s *model.Stream, c *model.Column) string {
+	switch t := s.Drafts[0]; {
+	case c.UserKey:
+		return "chosen by --devices or an existing mapping"
+	case t.Profile != nil && (c.KeyFixed || check.Names(t.Profile, c.From)):
+		return "chosen by the built-in " + t.Profile.Name + " profile"
+	case c.InTopic:
+		return "read from the topic " + prose.Name(model.TopicPattern(t.Levels))
+	case c.From == "{key}":
+		return "the key of the Kafka or Kinesis record"
+	case c.Tag:
+		return "read from the line protocol tags"
+	case strings.HasPrefix(c.From, "index("):
+		return "each message has a list of values without IDs, so this column numbers them (0, 1, 2, …)"
+	case traits.HasDeviceName(c):
+		return "read from the payload, and named like a device ID"
+	}
+	return "read from the payload, and needed to tell the readings apart"
 }
 
 func timeDecision(s *model.Stream, c *Card) Decision {
 	at := slices.IndexFunc(s.Drafts, func(t *model.Draft) bool { return t.Time.From != "received" && t.Time.From != "$" })
 	t := s.Drafts[max(0, at)]
 	d, reason := Decision{Subject: "Time", Value: "taken from " + describePath(t.Time.From)},
-		cmp.Or(t.TimeReason, "the field was recognized as the time of the measurement")
+		cmp.Or(t.TimeReason, "this field looks like the time of the measurement")
 	switch {
 	case t.Stream == "":
 		d.Value, reason = "readings use the timestamp of each line protocol line", "a line without a timestamp gets "+
@@ -211,13 +224,13 @@ func timeDecision(s *model.Stream, c *Card) Decision {
 	d.Reasons = []string{prose.Clean(reason, maxCardText)}
 	if t.Time.Every != "" {
 		d.Reasons = append(d.Reasons,
-			"the numbers in the list "+prose.Name(t.Rows)+" are consecutive readings, the newest last")
+			"the numbers in the list "+prose.Name(t.Rows)+" are stored as consecutive readings, the newest last")
 	}
 	if t.Stream != "" && t.Base == nil { // otherwise the time cannot be set
 		d.offerFixes(c.Findings, model.TimeField, model.TimeZone, model.TimeStalled)
 		if at >= 0 {
-			d.offer(fixEffects["from=received"],
-				model.Setting{Stream: s.Name, Column: model.TimeColumn, Key: "from", Value: "received"}.Override())
+			received := model.Setting{Stream: s.Name, Column: model.TimeColumn, Key: "from", Value: "received"}
+			d.offer(describeOverride(received.Override()), received.Override())
 		}
 	}
 	return d
@@ -239,34 +252,41 @@ func (f *Plan) unitsDecision(s *model.Stream, c *Card) Decision {
 		}
 	}
 	for i, how := range list {
-		list[i] = "values of " + prose.FirstNames(columns[how], shownColumns) + " are " + how
+		list[i] = prose.FirstNames(columns[how], shownColumns) + ": " + how
 	}
 	if d.Value = prose.Clean(strings.Join(list, "; "), prose.MaxListLength); list == nil {
 		d.Value, d.Reasons = "values are stored as sent", []string{"no unit or scale was recognized"}
 	}
 	d.offerFixes(c.Findings, model.ScaleUnknown, model.NumberFormat, model.NoValueMarker, model.NumbersInText,
 		model.UndecodedBytes, model.StaleValue)
-	d.observe(unscaledIntegers, "divides the values by 10; choose it if the device sends tenths", f.Integers[s.Name])
-	d.observe(ConstantNumbers, fixEffects["no_value"],
-		f.Constants[s.Name])
+	d.observe(unscaledIntegers, f.Integers[s.Name])
+	d.observe(ConstantNumbers, f.Constants[s.Name])
 	return d
 }
 
 const (
-	unscaledIntegers = "these columns hold integers, which need scaling if the device's display shows decimals"
-	ConstantNumbers  = "these columns have a constant or outlying value (in parentheses), which is stored but may be " +
-		"an error code"
+	unscaledIntegers = "these columns have only integers, so check that they are not tenths (215 for 21.5)"
+	ConstantNumbers  = "these values are stored, but may be error codes, because they never change or lie far from " +
+		"the rest"
 )
 
 // observe lists numbers that were taken as sent, and offers to change the first.
-func (d *Decision) observe(label, when string, list []check.Observation) {
+func (d *Decision) observe(label string, list []check.Observation) {
 	if len(list) == 0 {
 		return
 	}
-	d.Reasons = append(d.Reasons, label+": "+prose.Clean(Observed(list), maxCardText))
+	d.Reasons = append(d.Reasons,
+		label+": "+Observed(list[:min(len(list), maxObserved)])+andMore(len(list)-maxObserved))
 	if fix, ok := list[0].Fix.(model.Setting); ok {
-		d.offer(when, fix.Override())
+		d.offer(describeOverride(fix.Override()), fix.Override())
 	}
+}
+
+func andMore(n int) string {
+	if n <= 0 {
+		return ""
+	}
+	return fmt.Sprintf(" and %d more", n)
 }
 
 func Observed(list []check.Observation) string {
@@ -290,9 +310,9 @@ func conversion(c *model.Column) string {
 	case len(c.Units) > 0:
 		steps = append(steps, "converted to "+c.DisplayUnit)
 	case steps == nil:
-		steps = append(steps, "stored unscaled, with unit "+c.DisplayUnit)
+		steps = append(steps, "stored as sent, in "+c.DisplayUnit)
 	default:
-		steps = append(steps, "stored with unit "+c.DisplayUnit)
+		steps = append(steps, "stored in "+c.DisplayUnit)
 	}
 	return strings.Join(steps, " and ")
 }
@@ -313,27 +333,27 @@ func unitReason(s *model.Stream, c *model.Column) string {
 func SilenceDecision(s *model.Stream) Decision {
 	after, reason := alerts.SilenceAndWhy(s)
 	d := Decision{Subject: "Timeout", Value: "an alert fires when a device sends nothing for " + prose.Duration(after)}
-	when, other := "if devices may be off for a weekend", alerts.ParkedFor
+	when, other := "If any device may be switched off for a weekend", alerts.ParkedFor
 	if after >= alerts.OverAnHour {
-		when, other = "if devices report every few minutes", 15*time.Minute
+		when, other = "If devices report every few minutes", 15*time.Minute
 	}
 	switch excuse := alerts.SilenceExcuse(s); {
 	case s.UserSilence <= 0 && s.HasBirths():
 		d.Value, reason = "an alert fires when a device goes offline", "Sparkplug B announces that with a death "+
 			"certificate, so no timeout is needed"
 	case s.UserSilence <= 0 && s.Extends():
-		d.Value, reason = "this stream gets no alert for devices that stop sending", "the existing stream already "+
-			"covers these devices"
+		d.Value, reason = "this stream gets no alert for devices that stop sending", "these devices also send to an "+
+			"existing stream, and its alert covers them"
 	case excuse != "":
 		d.Value, reason, when, other = "no alert fires when a device stops sending", excuse,
-			"if devices report at least hourly", alerts.OverAnHour
+			"If devices report at least hourly", alerts.OverAnHour
 	case s.DrivingSQL != "" && after < alerts.ParkedFor:
-		d.Value += ", or " + prose.Duration(alerts.ParkedFor) + " when parked"
+		d.Value += " (" + prose.Duration(alerts.ParkedFor) + " for a parked vehicle)"
 	case s.MeasuringSQL != "" && after < alerts.LongSilence:
-		d.Value += ", or " + prose.Duration(alerts.LongSilence) + " for devices without measurements"
+		d.Value += " (" + prose.Duration(alerts.LongSilence) + " for a device that sends only states, such as a switch)"
 	}
 	d.Reasons = []string{reason}
-	d.offer("alerts after "+prose.Duration(other)+" without data; choose it "+when,
+	d.offer(when+", this alerts after "+prose.Duration(other)+" without data.",
 		model.Setting{Stream: s.Name, Column: model.TimeColumn, Key: model.SilenceKey,
 			Value: prose.ShortDuration(other)}.Override())
 	return d

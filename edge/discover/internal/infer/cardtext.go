@@ -2,83 +2,88 @@ package infer
 
 import (
 	"fmt"
-	"path"
+	"regexp"
 	"strings"
 
 	"signalbox/edge/discover/internal/model"
 	"signalbox/edge/discover/internal/prose"
 )
 
-// fixEffects says what an override does and when to choose it, by KEY=VALUE or KEY of a --set, or else by flag.
-// VALUE in a text stands for the value of the override.
+// fixEffects says when to choose an override and what it does, by KEY=VALUE or KEY of a --set, or else by flag.
+// COLUMN and VALUE in a text stand for those of the override.
 var fixEffects = map[string]string{
-	"divide=1":      "stores the values unscaled; choose it if the guessed scale is wrong",
-	"divide=-1":     "negates the values; choose it if they should be negative",
-	"divide=0.01":   "multiplies the values by 100; choose it if the device sends a fraction",
-	"divide":        "divides the values by VALUE; choose it if they are too large by that factor",
-	"no_value=-":    "keeps the values that were excluded as error codes; choose it if they are real",
-	"no_value":      "treats VALUE as a missing reading; choose it if it is an error code",
-	"signed=0":      "reads the values as unsigned; choose it if they cannot be negative",
-	"type=STRING":   "stores the values as strings; choose it if they are codes",
-	"type=DOUBLE":   "stores the values as numbers; choose it if they are measurements",
-	"decimal":       "reads `VALUE` as the decimal separator; choose it if the device writes numbers that way",
-	"from=received": "uses the time of receipt instead; choose it if the device's clock is unreliable",
-	"from":          "takes the timestamp from field `VALUE`; choose it if that is the time of the measurement",
-	"format":        "swaps day and month; choose it if the dates shown are wrong",
-	"zone": "reads the timestamps as local time in zone VALUE; choose it if the device sends local time, " +
-		"and replace VALUE if it is in another zone",
-	"clock":    "corrects the timestamps; choose it if the device's clock is slow",
-	"--pivot":  "stores a row per measurement instead of a column; choose it if values are missing",
-	"--decode": "decodes the bytes in the `VALUE` format; choose it if the values shown are wrong",
+	"divide=1":    "If the guessed scale of COLUMN is wrong, this stores its values as sent.",
+	"divide=-1":   "If COLUMN should be negative, this negates it.",
+	"divide=0.01": "If COLUMN is a fraction, this multiplies it by 100 to get a percentage.",
+	"divide":      "If COLUMN is VALUE times too large, this divides it by VALUE.",
+	"no_value=-": "If the suspected error codes in COLUMN are real values, this includes them in the tables (- " +
+		"means no error codes).",
+	"no_value":    "If VALUE in COLUMN is an error code, this stores NULL instead.",
+	"signed=0":    "If COLUMN cannot be negative, this reads it as unsigned.",
+	"type=STRING": "If COLUMN holds codes, this stores them as strings.",
+	"type=DOUBLE": "If COLUMN holds measurements, this stores them as numbers.",
+	"decimal":     "If the device writes 1VALUE5 for one and a half, this reads COLUMN with that decimal separator.",
+
+	"from=received": "If that timestamp is unreliable, this uses the time of receipt instead.",
+	"from":          "If `VALUE` is the time of the measurement, this makes it the timestamp.",
+	"format":        "If the dates shown are wrong, this swaps day and month.",
+	"zone": "If the device sends local time, this converts it. Set the last flag to the device's time zone, " +
+		"if that is not VALUE.",
+	"clock": "If the device's clock is slow, this lets the agent correct its timestamps.",
+
+	"--pivot":  "If values are missing, this stores a row per measurement instead of a column.",
+	"--decode": "If the values shown are wrong, this decodes the bytes in the `VALUE` format.",
 }
 
 // describeFix explains the fix of a finding, which must have one.
 func describeFix(found model.Finding) string {
 	last := found.Fix[len(found.Fix)-1]
-	target, value, _ := strings.Cut(last.Value, "=")
 	if last.Flag == "--key" {
-		return keyEffect(value) + "; choose it if the devices listed are wrong"
+		_, columns, _ := strings.Cut(last.Value, "=")
+		return fmt.Sprintf("If the [%s] warning below applies, this %s.", found.Check, model.KeyEffect(columns))
 	}
-	key := target[strings.LastIndex(target, ".")+1:]
-	for _, name := range []string{last.Flag, key + "=" + value, key} {
+	if effect := describeOverride(last); effect != "" {
+		return effect
+	}
+	return "This applies the remedy of the [" + string(found.Check) + "] warning below."
+}
+
+// describeOverride returns the text of fixEffects for an override, or "".
+func describeOverride(o model.Override) string {
+	target, value, _ := strings.Cut(o.Value, "=")
+	parts := strings.Split(target, ".") // STREAM.COLUMN.KEY for --set
+	key, column := parts[len(parts)-1], parts[max(0, len(parts)-2)]
+	fill := strings.NewReplacer("COLUMN", prose.Name(column), "VALUE", prose.Clean(value, maxNameLength))
+	for _, name := range []string{o.Flag, key + "=" + value, key} {
 		if effect, ok := fixEffects[name]; ok {
-			return strings.ReplaceAll(effect, "VALUE", prose.Clean(value, maxNameLength))
+			return fill.Replace(effect)
 		}
 	}
-	return "applies the remedy of the [" + string(found.Check) + "] warning"
+	return ""
 }
 
-// keyEffect says what --key does with some comma-separated columns.
-func keyEffect(columns string) string {
-	if columns == "" || columns == model.NoColumns {
-		return "treats all messages as one device"
-	}
-	return "identifies devices by " + strings.ReplaceAll(prose.Name(columns), ",", "` and `")
-}
-
-// describeGuess explains the option that reverses a guess: its effect, the present state, and when to choose it.
+// describeGuess explains the option that reverses a guess: when to choose it, and what it does.
 func describeGuess(g model.Guess) string {
-	effect := keyEffect(strings.Join(g.Key, ","))
-	switch last := path.Base(string(g.Devices)); {
-	case last == "+":
-		effect = "stops treating the topic level at the last + as a device"
-	case g.Devices != "":
-		effect = "treats each name at the topic level " + prose.Name(last) + " as a separate device"
-	case len(g.Pivot) > 0:
-		effect = "makes a column for each value of " + prose.Names(g.Pivot)
-	case g.Pivot != nil:
-		effect = "stores a row per measurement instead of a column"
+	text := fmt.Sprintf("If %s, this %s.", g.Unless, g.Effect())
+	if len(g.Overrides()) > 1 {
+		text += " There is one flag for each stream with these devices."
 	}
-	return fmt.Sprintf("%s. So far, %s: %s. Choose it if %s", effect,
-		g.Made, prose.FirstNames(g.Names, maxExamples), g.Unless)
+	return text
 }
+
+// extraction matches a function that takes a value from within a field, and captures that field.
+var extraction = regexp.MustCompile(`^(?:part|hex|base64)\(([^,()]+),`)
 
 // describePath names the part of a message that a mapping path reads.
 func describePath(path string) string {
+	if m := extraction.FindStringSubmatch(path); m != nil {
+		return "a part of " + describePath(m[1])
+	}
 	path = prose.Clean(path, maxCardText)
 	switch {
 	case strings.HasPrefix(path, "@^"):
-		return "field " + prose.Name(strings.TrimLeft(path, "@^.")) + " of the object that contains the readings"
+		return "field " + prose.Name(strings.TrimLeft(path, "@^.")) + ", one level above the list of readings in the " +
+			"message"
 	case strings.HasPrefix(path, "@"):
 		return "field " + prose.Name(strings.TrimLeft(path, "@.")) + " of each record in the message"
 	case strings.HasPrefix(path, "{"):

@@ -37,13 +37,14 @@ func (f *Plan) Explain() string {
 	}
 	for _, s := range f.Streams {
 		if list := f.Integers[s.Name]; list != nil {
-			numbers = append(numbers, prose.Clean(s.Name, maxNameLength)+", "+unscaledIntegers+": "+Observed(list))
+			numbers = append(numbers, "stream "+prose.Name(s.Name)+": "+unscaledIntegers+": "+Observed(list))
 		}
 		if list := f.Constants[s.Name]; list != nil {
-			numbers = append(numbers, prose.Clean(s.Name, maxNameLength)+", "+ConstantNumbers+": "+Observed(list))
+			numbers = append(numbers, "stream "+prose.Name(s.Name)+": "+ConstantNumbers+": "+Observed(list))
 		}
 	}
-	return f.problems(func(model.Finding) bool { return true }) + section("Alternative device keys", guesses) +
+	return f.problems(func(model.Finding) bool { return true }) + section("Devices were identified by guessing. "+
+		"If a guess is wrong, run discover again with its option", guesses) +
 		section("Stored as sent", numbers)
 }
 
@@ -65,7 +66,7 @@ func (f *Plan) problems(keep func(model.Finding) bool) string {
 				prose.Clean(u.Why, prose.MaxListLength)))
 	}
 	return section("Please check", append(truncated(lost), others...)) +
-		section("Not read, so nothing from these topics is stored", truncated(skipped))
+		section("Skipped topics, of which nothing is stored", truncated(skipped))
 }
 
 func truncated(lines []string) []string {

@@ -117,9 +117,10 @@ func (f *Plan) checkFormats() error {
 			})
 		}
 		if !slices.ContainsFunc(f.Drafts, uses) {
-			return errcode.Errorf(errcode.Invalid, "%s: no such topic or column has data in that format. "+
-				"Run without this flag to see which formats fit", model.Override{Flag: "--decode", Value: subject +
-				"=" + name})
+			return errcode.Errorf(errcode.Invalid, "%s: either there is no such topic or column, or its data does "+
+				"not fit that format. Run discover without this flag: it lists the formats that fit",
+				model.Override{Flag: "--decode", Value: subject +
+					"=" + name})
 		}
 	}
 	return nil

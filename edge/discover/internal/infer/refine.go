@@ -141,8 +141,9 @@ func (f *Plan) validateColumns(flag string, keyColumns map[string][]string) erro
 func dropReserved(t *model.Trial, a *Pass) {
 	for i, b := range slices.Backward(t.Batches) {
 		if why := ddl.Reserved(strings.ToLower(b.Schema.Name)); why != "" && b.Schema.Name != decode.RejectedStream {
-			a.Note(model.ValueLost, "", "the line protocol measurement `%s` will be rejected, because its name is "+
-				"reserved (%s). Rename the measurement at the sender", prose.Clean(b.Schema.Name, maxNameLength), why)
+			a.Note(model.ValueLost, "", "the line protocol measurement `%s` will be rejected, because Signalbox "+
+				"reserves that name (%s). Rename the measurement at the sender",
+				prose.Clean(b.Schema.Name, maxNameLength), why)
 			t.Batches, t.At = slices.Delete(t.Batches, i, i+1), slices.Delete(t.At, i, i+1)
 		}
 	}

@@ -59,7 +59,8 @@ func (a *Pass) setColumn(drafts []*model.Draft, s model.Setting) error {
 		case s.Key == "from":
 			t.Columns = slices.DeleteFunc(t.Columns, func(o model.Column) bool { return o.Name == name })
 			if !slices.ContainsFunc(t.MappedColumns(), func(o model.Column) bool { return !o.InTopic && o.From != "" }) {
-				return fmt.Errorf("it is the only value of %s. To skip that topic, select the others with --topic",
+				return fmt.Errorf("this column cannot be removed, because it is the only value of %s. To skip that "+
+					"topic, select the others with --topic",
 					prose.Clean(model.TopicPattern(t.Levels), 80))
 			}
 		default:
@@ -101,8 +102,8 @@ func noColumn(drafts []*model.Draft, name string) error {
 	names := []string{model.TimeColumn}
 	for _, t := range drafts {
 		if t.Pivot != nil && slices.ContainsFunc(t.Pivot.Long, func(c model.Column) bool { return c.Name == name }) {
-			return fmt.Errorf("column `%s` holds the raw values of all measurements, and cannot be changed. "+
-				"Choose one measurement's column: %s",
+			return fmt.Errorf("`%s` is split into one column per measurement, so it takes no settings itself. "+
+				"Apply the setting to %s instead",
 				name, traits.ColumnList(slices.DeleteFunc(slices.Clone(t.Columns), func(c model.Column) bool {
 					return c.PivotOf == nil
 				})))
@@ -180,7 +181,8 @@ func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 	if len(having) > 0 {
 		if m := columnPath.FindStringSubmatch(s.Value); m != nil && columnNamed(having[0], m[2]) == nil &&
 			slices.ContainsFunc(drafts, func(t *model.Draft) bool { return columnNamed(t, m[2]) != nil }) {
-			return fmt.Errorf("column `%s` arrives on a different topic than %s. Use a new column name instead", m[2],
+			return fmt.Errorf("column `%s` is filled from another topic, so it cannot be read from %s. To store that "+
+				"value, give it a new column name", m[2],
 				s.Column)
 		}
 		old, drafts = *columnNamed(having[0], s.Column), having
@@ -192,7 +194,8 @@ func (a *Pass) setFrom(drafts, having []*model.Draft, s model.Setting) error {
 		return err
 	}
 	if len(having) == 0 && len(list) > 1 && wholeMessage.MatchString(s.Value) {
-		return errors.New("$ is ambiguous, because this stream reads several topics. Use a column name instead")
+		return errors.New("this stream reads several topics, so it is unclear which payload `$` means. In place of " +
+			"`$`, write the name of the column that holds that payload")
 	}
 	kind := "" // the same in all tables
 	for _, p := range list {
@@ -355,8 +358,9 @@ func resolveRegisters(t *model.Draft, from string) (string, error) {
 		case c == nil:
 			return "", noColumn([]*model.Draft{t}, strings.TrimSpace(name))
 		case c.When != nil:
-			return "", fmt.Errorf("column `%s` arrives as a separate reading. Use paths within the message: "+
-				"registers($.values[0], $.values[1], float32)", c.Name)
+			return "", fmt.Errorf("column `%s` is filled from a separate list element or message, so it cannot be "+
+				"combined by name. Write the paths within one message instead, such as registers($.values[0], "+
+				"$.values[1], float32)", c.Name)
 		}
 		args[i], c.Explained, c.Split = " "+c.From, true, true
 	}

@@ -183,9 +183,10 @@ func (f *Plan) noteUnseenSentinels(a *Pass, faults []decode.Fault) {
 			if c.NoValue != nil && !slices.ContainsFunc(faults, func(o decode.Fault) bool {
 				return o.Stream == s.Name && o.Column == c.Name && o.Reason == decode.NoValue
 			}) {
-				a.Note(model.NoValueMarker, s.Name, "column `%s.%s`: no message had %s so far, so your no_value "+
-					"setting has excluded nothing. Check that it lists the number as the device sends it, before any "+
-					"scaling", s.Name, c.Name,
+				a.Note(model.NoValueMarker, s.Name, "stream `%s`: your no_value setting for column `%s` has excluded "+
+					"nothing yet, because no message had the value %s. That is fine if the code is rare. "+
+					"Otherwise check that you gave the number as the device sends it, before any scaling", s.Name,
+					c.Name,
 					prose.Join(c.NoValue, render.NumberOrQuoted))
 			}
 		}

@@ -144,9 +144,9 @@ func addLineColumns(s *model.Stream, b *column.Batch, tags map[string]bool) {
 		case strings.Contains("BIGINT DOUBLE", have) && strings.Contains("BIGINT DOUBLE", c.Type): // integers and floats
 			c.Type = "DOUBLE"
 		default:
-			s.Conflict = fmt.Errorf("stream `%s`: column `%s` is %s in one reading and %s in another. Readings that "+
-				"do not fit the declaration are rejected: correct the sender, or declare the other type in "+
-				"pipeline.sql",
+			s.Conflict = fmt.Errorf("stream `%s`: column `%s` is %s in one reading and %s in another. A column has "+
+				"only one type, so readings of the other type are rejected. Make the sender use one type, and check "+
+				"that CREATE STREAM in pipeline.sql declares it",
 				s.Name,
 				f.Name, c.Type, have)
 		}

@@ -131,7 +131,7 @@ func HasColumns(s *model.Stream, names []string) error {
 				traits.Choices(s))
 		}
 		if c := &s.Columns[at]; c.When != nil {
-			return fmt.Errorf("column `%s` is missing from some readings, so it cannot be a device key. %s",
+			return fmt.Errorf("column `%s` cannot identify devices, because it is missing from some readings. %s",
 				name, listKeyHint(s, c))
 		}
 	}

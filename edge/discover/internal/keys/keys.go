@@ -39,11 +39,11 @@ func (l Guesses) Findings(s *model.Stream) (out model.Report) {
 		check, taken, other := model.DevicesShareRow, "states of one device", append(s.Keys(), g.column)
 		instead := "different devices"
 		if at := slices.Index(s.Keys(), g.column); at >= 0 {
-			instead = "one device"
+			instead = "states of one device"
 			check, taken, other = model.KeyUnproven, "different devices", slices.Delete(s.Keys(), at, at+1)
 		}
-		out.Note(check, s.Name, "stream `%s`: %s. Readings that differ in `%s` are treated as %s. To treat them as "+
-			"%s instead, use %s",
+		out.Note(check, s.Name, "stream `%s`: %s. The values of `%s` are treated as %s, which is a guess. "+
+			"To treat them as %s instead, use %s",
 			s.Name, g.reason, g.column, taken, instead, model.ColumnsOverride("--key", s.Name, other))
 	}
 	return out

@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -12,13 +13,17 @@ import (
 
 // Guess is an uncertain choice, with the alternative that reverses it.
 type Guess struct {
-	Stream, Made, Unless string
-	Names                []string // the names concerned
-	Also                 []Guess  // the same guess in other streams
+	Stream string
+	Made   string   // the choice; equal for the same guess in several streams
+	Unless string   // the condition under which it is wrong, naming the values concerned
+	Names  []string // the names concerned
+	Also   []Guess  // the same guess in other streams
 
 	Devices Devices  // the alternative as a topic pattern
 	Pivot   []string // or as pivot columns
 	Key     []string // or, if both are empty, as the stream's key
+
+	Unpivots bool // Key turns pivoted columns back into rows
 }
 
 // Devices is a --devices topic pattern. Only its {name} levels identify a device. + matches one level and # all
@@ -26,7 +31,32 @@ type Guess struct {
 type Devices string
 
 func (g Guess) String() string {
-	return fmt.Sprintf("%s. If %s: %s", g.Text(), g.Unless, FlagsOf(g.Overrides()))
+	return fmt.Sprintf("%s: if %s, this option %s: %s", g.Streams(), g.Unless, g.Effect(), FlagsOf(g.Overrides()))
+}
+
+// Effect says what the overrides of the guess do.
+func (g Guess) Effect() string {
+	switch {
+	case path.Base(string(g.Devices)) == "+":
+		return "stops treating them as devices"
+	case g.Devices != "":
+		return "treats each name at that topic level as a device"
+	case g.Unpivots:
+		return "gives each its own row instead of its own column"
+	case len(g.Pivot) > 0:
+		return "gives them separate columns instead of separate rows"
+	case g.Pivot != nil:
+		return "stores a row per measurement instead of a column"
+	}
+	return KeyEffect(strings.Join(g.Key, ","))
+}
+
+// KeyEffect says what --key does with some comma-separated columns.
+func KeyEffect(columns string) string {
+	if columns == "" || columns == NoColumns {
+		return "treats all messages as coming from one device"
+	}
+	return "identifies each device by " + prose.Columns(strings.Split(columns, ","))
 }
 
 // Overrides reverse the guess in all its streams.
@@ -69,22 +99,16 @@ func (g Guess) Flag() Override {
 	return ColumnsOverride("--key", g.Stream, g.Key)
 }
 
-// maxShown is how many names a guess shows.
-const maxShown = 12
+// Text names the streams and the choice that was made.
+func (g Guess) Text() string { return g.Streams() + ": " + g.Made }
 
-func (g Guess) Text() string {
-	var shown []string
-	for _, name := range g.Names[:min(len(g.Names), maxShown)] {
-		shown = append(shown, prose.Clean(name, 40))
-	}
-	if len(g.Names) > maxShown {
-		shown = append(shown, "…")
-	}
-	streams := g.Stream
+// Streams names the streams of the guess for a message.
+func (g Guess) Streams() string {
+	streams := []string{g.Stream}
 	for _, o := range g.Also {
-		streams += ", " + o.Stream
+		streams = append(streams, o.Stream)
 	}
-	return fmt.Sprintf("%s: %s: %s", prose.Clean(streams, 200), g.Made, strings.Join(shown, ", "))
+	return prose.Labelled("stream", prose.EachName(streams))
 }
 
 // Check validates the pattern.

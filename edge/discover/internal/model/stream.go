@@ -198,10 +198,12 @@ func (s *Stream) FixFor(column, key, value string) fmt.Stringer {
 func sqlAdvice(column, key, value string) Advice {
 	const inPlace = " in place of the column in the tables of pipeline.sql"
 	switch name := sql.QuoteName(column); {
+	case column == TimeColumn:
+		return "it as the timestamp of each message when you send it"
 	case key == "divide":
 		return Advice(name + " / " + value + inPlace)
 	case key == "no_value" && value == NoColumns:
-		return "the plain column in the tables of pipeline.sql, without the condition that excludes them"
+		return "the plain column in the tables of pipeline.sql: delete the condition there that excludes these values"
 	case key == "no_value" && !strings.Contains(value, ","):
 		return Advice("nullif(" + name + ", " + value + ")" + inPlace)
 	}

@@ -26,7 +26,7 @@ func (l Loss) String() string {
 		return fmt.Sprintf("the mapping rejects %s, for example on topic `%s`, because %s. %s. (Decoder detail: %s)",
 			prose.Count(l.Count, "message"), topic, cause, remedy, prose.Clean(l.Value, 200))
 	}
-	return fmt.Sprintf("field `%s` = `%s` on topic `%s` (seen %s)",
+	return fmt.Sprintf("field `%s` on topic `%[3]s` (e.g. `%[2]s`, seen %[4]s)",
 		prose.Clean(l.Key, 40), prose.Clean(l.Value, 40), topic, prose.Count(l.Count, "time"))
 }
 

@@ -58,7 +58,8 @@ func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 		switch {
 		case !slices.Contains(names, c.Name):
 		case !traits.MayPivot(s):
-			return refuse("line protocol and Sparkplug B name their columns themselves")
+			return refuse("--pivot does not apply to line protocol or Sparkplug B, whose messages already name each " +
+				"value")
 		case slices.Contains(key, c.Name):
 			return refuse(prose.Name(c.Name) + " is in both --key and --pivot: remove it from one")
 		case c.Type != "STRING" && !c.Stats.Integers:
@@ -83,8 +84,9 @@ func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 	case done || err != nil:
 		return done, err
 	case explicit:
-		return refuse(fmt.Sprintf("this would create no columns, or too many (at most %d, fewer if pipeline.sql is "+
-			"large). Choose another column, or fewer topics with --topic", vocab.MaxColumns))
+		return refuse(fmt.Sprintf("the values of this column cannot become columns. It must hold the measurement "+
+			"names that accompany a value, and a stream can have at most %d columns. Choose another column or, if "+
+			"there are too many names, select fewer topics with --topic", vocab.MaxColumns))
 	}
 	a.Note(model.UnnamedColumns, s.Name, "there are too many measurements for a column each, so some are stored with "+
 		"one row per measurement name. To get a column for each, run discover on fewer topics with --topic")

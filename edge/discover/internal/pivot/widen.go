@@ -222,26 +222,26 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 	}
 	a.SqlRoom -= bytes
 	if names := emptyNames(s, e, slices.Concat(devices, by), spread); names != nil {
-		a.Note(model.ValueLost, s.Name, "stream `%s`: measurement %s arrived without a value, so nothing is stored. "+
-			"If the value is elsewhere in the message, list both paths for its column in edge.yaml, such as from: "+
-			"\"first(@.a, $.b)\"",
-			s.Name, prose.Names(names))
+		a.Note(model.ValueLost, s.Name, "stream `%s`: no value was found for %s, so nothing is stored there. "+
+			"If the value is in another field than usual, let the column read both fields in edge.yaml, e.g. from: "+
+			"\"first(@.value, @.text)\"", s.Name, prose.Labelled("measurement", prose.EachName(names)))
 	}
 	if names := staleNames(s, e, slices.Concat(devices, by[:len(p.By)])); names != nil {
-		a.Note(model.StaleValue, s.Name, "stream `%s`: the last message has no value for measurement %s. "+
-			"The latest-values table keeps the previous value and its timestamp. If the value stays missing, check "+
-			"the sensor", s.Name, prose.Names(names))
+		a.Note(model.StaleValue, s.Name, "stream `%s`: the last message had no value for %s. The dashboard keeps "+
+			"showing the previous value. If the value stays missing, check the sensor", s.Name,
+			prose.Labelled("measurement", prose.EachName(names)))
 	}
 	if lost := filledWithoutName(s, e, by[:len(p.By)], spread); lost != nil {
-		a.Note(model.ValueLost, s.Name, "stream `%s`: the field %s sometimes arrives without %s, the field that "+
-			"names the measurement. Those values are stored in the stream, but not in its tables. To store a row per "+
-			"measurement name instead of a column, use %s", s.Name,
+		a.Note(model.ValueLost, s.Name, "stream `%s`: some values of %s arrive without a measurement name (field "+
+			"%s). They are stored in the stream, but appear in no table or chart, because those have one column per "+
+			"name. To get one row per name instead, use %s", s.Name,
 			traits.ColumnList(lost), prose.Names(p.By),
 			model.Guess{Stream: s.Name, Pivot: []string{model.NoColumns}}.Flag())
 	}
 	if left := omittedColumns(p, wide); len(left) > 0 {
-		a.Note(model.ValueLost, s.Name, "stream `%s`: the generated tables omit these columns of the stream: %s. "+
-			"If you need one, add it to the tables in pipeline.sql", s.Name, traits.ColumnList(left))
+		a.Note(model.ValueLost, s.Name, "stream `%s`: the values of %s are stored in the stream, but left out of its "+
+			"tables and dashboard. If you need them there, add them to the SELECT of the tables in pipeline.sql",
+			s.Name, traits.ColumnList(left))
 	}
 	for _, t := range s.Drafts {
 		Widen(t, p, wide)

@@ -13,6 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"signalbox/engine/lists"
 	"signalbox/engine/sql"
 )
 
@@ -53,10 +54,39 @@ func Names(names []string) string {
 // FirstNames lists at most n names, and counts the rest.
 func FirstNames(names []string, n int) string {
 	if len(names) <= n {
-		return Join(names, Name)
+		return And(EachName(names))
 	}
 	return fmt.Sprintf("%s and %d more", Join(names[:n], Name), len(names)-n)
 }
+
+// EachName marks each name as Name does.
+func EachName(names []string) []string { return lists.Map(names, Name) }
+
+// Labelled lists formatted items after their noun: "column a", or "columns a, b and c". Items that do not fit are
+// counted.
+func Labelled(noun string, items []string) string {
+	if len(items) != 1 {
+		noun += "s"
+	}
+	return noun + " " + And(items)
+}
+
+// And lists formatted items: "a, b and c". Items that do not fit are counted.
+func And(items []string) string {
+	length := 0
+	for i, item := range items {
+		if length += len(item) + len(", "); length > MaxListLength && i > 0 {
+			return fmt.Sprintf("%s and %d more", strings.Join(items[:i], ", "), len(items)-i)
+		}
+	}
+	if last := len(items) - 1; last > 0 {
+		return strings.Join(items[:last], ", ") + " and " + items[last]
+	}
+	return strings.Join(items, "")
+}
+
+// Columns lists column names for a message, as Labelled does.
+func Columns(names []string) string { return Labelled("column", EachName(names)) }
 
 func QuoteNames(names []string) string { return Join(names, sql.QuoteName) }
 
@@ -65,6 +95,22 @@ func Duration(d time.Duration) string {
 		return Count(int(d.Minutes()), "minute")
 	}
 	return Count(int(d.Hours()), "hour")
+}
+
+// Gap formats a measured duration to the second.
+func Gap(d time.Duration) string {
+	seconds := int(d.Round(time.Second).Seconds())
+	var parts []string
+	if hours := seconds / 3600; hours > 0 {
+		parts = append(parts, Count(hours, "hour"))
+	}
+	if minutes := seconds / 60 % 60; minutes > 0 {
+		parts = append(parts, Count(minutes, "minute"))
+	}
+	if seconds%60 > 0 || parts == nil {
+		parts = append(parts, Count(seconds%60, "second"))
+	}
+	return strings.Join(parts, " ")
 }
 
 func ShortDuration(d time.Duration) string {

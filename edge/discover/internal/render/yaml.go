@@ -92,15 +92,16 @@ func (f *Input) writeIgnored(b *strings.Builder) {
 		}
 	}
 	if _, err := decode.ParseTopics(list); err == nil && len(list) > 0 {
-		fmt.Fprintf(b, "\n# Topics that are not read on purpose. signalbox up does not warn about them\nignore: %s\n",
+		fmt.Fprintf(b, "\n# signalbox up warns about topics that no mapping reads, except for those listed "+
+			"here\nignore: %s\n",
 			prose.Quotes(list))
 	}
 	names := []string{}
 	for _, l := range f.Losses {
 		names = append(names, l.Key)
 	}
-	fmt.Fprintf(b, "\n# Fields that are not stored on purpose. signalbox up warns about any other field without a "+
-		"column\nleft_out: %s\n",
+	fmt.Fprintf(b, "\n# signalbox up warns about fields that no column stores, except for those listed "+
+		"here\nleft_out: %s\n",
 		prose.Quotes(names))
 }
 
@@ -307,7 +308,7 @@ func (f *Input) writeSeparatePage(b *strings.Builder) {
 	writeCommented(b,
 		"  columns_of: ["+prose.Join(f.Streams, func(s *model.Stream) string {
 			return prose.Join(objectNames(s), prose.QuoteIf)
-		})+"]", "#", "titles and thresholds of other pages do not apply to these tables")
+		})+"]", "#", "each page has its own titles and thresholds; set those of this page here")
 	charts := "  charts:\n"
 	for _, s := range f.Streams {
 		if c := s.MainValue(); c != nil {

@@ -63,8 +63,9 @@ func rawTopics(list []string, messages []recording.Message) (all decode.Topics, 
 			return all, errcode.Errorf(errcode.Invalid, "--bytes: %w", err)
 		}
 		if !slices.ContainsFunc(messages, func(m recording.Message) bool { return one.Has(m.Topic) }) {
-			return all, errcode.Errorf(errcode.Invalid, "--bytes %s: no message matches this topic filter. "+
-				"Write + for one level, and # for all further ones", prose.ShellWord(prose.Clean(topic, 80)))
+			return all, errcode.Errorf(errcode.Invalid, "--bytes %s: no received message matches this topic filter. "+
+				"Check its spelling; + matches one topic level, and # all remaining levels",
+				prose.ShellWord(prose.Clean(topic, 80)))
 		}
 	}
 	return decode.ParseTopics(list)

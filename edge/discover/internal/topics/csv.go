@@ -68,9 +68,10 @@ func (a *grouper) dropShortLines(g *model.Group) {
 	topic := prose.Clean(model.TopicPattern(g.Levels), 50)
 	if len(full)*3 < len(g.Samples)*2 && !haveShifted(g.Samples, most) ||
 		slices.ContainsFunc(slices.Collect(maps.Values(senders)), func(n int) bool { return n < most }) {
-		a.Note(model.ValueLost, "", "topic `%s`: the lines do not all have the same number of values. "+
-			"When one is missing in the middle, the others shift into the wrong columns. All lines are stored. "+
-			"Unless only trailing values are omitted, make the device send an empty value for each missing one", topic)
+		a.Note(model.ValueLost, "", "topic `%s`: the CSV lines have different numbers of values. All are stored, "+
+			"with the values assigned to columns from left to right. That is correct if only the last values are "+
+			"omitted. If values in the middle can be missing, make the device send an empty field for each, or the "+
+			"rest land in the wrong columns", topic)
 		return
 	}
 	g.Samples = full

@@ -48,7 +48,7 @@ var metaTopics = catalog.TopicProfile{Name: "Descriptions", Pattern: ".../meta",
 
 // errorTopics is what Wiren Board says of a value that it cannot read.
 var errorTopics = catalog.TopicProfile{Name: "Errors", Pattern: ".../meta/error",
-	Skip: "error flag for the parent topic, whose last value is kept"}
+	Skip: "these messages only flag a read error on the parent topic, whose last value stays on the dashboard"}
 
 // MatchTopic returns the levels of a topic, as far as a profile knows them, and the profile.
 func MatchTopic(topic string) ([]model.Level, *catalog.TopicProfile) {

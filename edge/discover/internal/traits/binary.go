@@ -66,7 +66,7 @@ func ColumnList(list []model.Column) string {
 	for _, c := range list {
 		names = append(names, c.Name)
 	}
-	return prose.Names(names)
+	return prose.Columns(names)
 }
 
 // LongToken is the length from which a string beside a device ID is taken for a message ID.

@@ -231,7 +231,7 @@ func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (sa
 		}
 	}
 	if said == "" {
-		said = fmt.Sprintf("the field `%s` takes the values %s", s.Columns[c].Name, s.Columns[c].Stats.Examples())
+		said = fmt.Sprintf("column `%s` has values such as %s", s.Columns[c].Name, s.Columns[c].Stats.Examples())
 	}
 	return said
 }
