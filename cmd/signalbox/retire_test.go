@@ -83,8 +83,9 @@ func TestANewNameLosesNoAlert(t *testing.T) {
 	}
 	sendUntil(`{"temperature":-18.5,"door_open":true}`, "ALERT  Ajar freezer=F1")
 	s.edit("edge.yaml", `from: "{freezer}"`, `from: "{freezer}", names: {F1: ice, F01: fish}`)
-	sendUntil(`{"temperature":-18.5}`, "`F1` in stream `freezers`, until `ice` sends door_open")
-	if s.shows("F1 ice"); !strings.Contains(s.out.String(), "no device with the ID F01") {
+	sendUntil(`{"temperature":-18.5}`,
+		"`F1` in stream `freezers` (it is removed once `ice` has sent a value for door_open)")
+	if s.shows("F1 ice"); !strings.Contains(s.out.String(), "renames F01, but no device with that ID") {
 		t.Error("the mistyped name is not said")
 	}
 	s.shows("ice", "F1")

@@ -286,7 +286,7 @@ func TestADeviceThatSendsRarelyIsAdded(t *testing.T) {
 	s.start()
 	s.says("does not read: shop/leak/cellar")
 	if out, failure := command(t, "discover", "--add", s.folder, "--for", "1s"); failure != "" || !strings.Contains(out,
-		"has saved") || !strings.Contains(out, "The reporting interval is not known") || !strings.Contains(out,
+		"has saved") || !strings.Contains(out, "no regular reporting interval was seen") || !strings.Contains(out,
 		"+   - topic: \"shop/leak/{device}\"") {
 		t.Fatal(failure, out)
 	}
@@ -305,7 +305,7 @@ func TestUpNamesNewValues(t *testing.T) {
 	s := newShop(t)
 	s.start()
 	s.until("the value to be named", func(ctx context.Context) error {
-		if strings.Contains(s.out.String(), "no column reads: `humidity` = 45 on topic `shop/freezer/F01`") {
+		if strings.Contains(s.out.String(), "no column reads them: `humidity` = 45 on topic `shop/freezer/F01`") {
 			return nil
 		}
 		return errors.Join(s.pub.Publish(ctx, 0, "shop/freezer/F01", []byte(`{"temperature": -18, "humidity": 45}`)), errors.New("not named yet"))
@@ -369,7 +369,7 @@ func TestUpNamesANewTag(t *testing.T) {
 	}
 	s.start()
 	s.until("the tag to be named", func(ctx context.Context) error {
-		if strings.Contains(s.out.String(), "their stream lacks: fridge.site. ") {
+		if strings.Contains(s.out.String(), "their stream has no column: fridge.site. ") {
 			return nil
 		}
 		return errors.Join(s.pub.Publish(ctx, 0, "lines", []byte("fridge,name=dairy,site=harbour temp=12")), errors.New("not named yet"))
@@ -407,7 +407,8 @@ func TestUpNamesNewMeasurements(t *testing.T) {
 	s.edit("edge.yaml", "- {name: celsius,", "- {name: probe, from: $.probe}\n      - {name: celsius, when: {probe: air},")
 	s.start()
 	s.until("the measurement to be named", func(ctx context.Context) error {
-		if strings.Contains(s.out.String(), "have no column: `probe` = core on topic `shop/freezer/F01`") {
+		if strings.Contains(s.out.String(),
+			"have no column: `core` (named in field `probe` on topic `shop/freezer/F01`)") {
 			return nil
 		}
 		return errors.Join(s.pub.Publish(ctx, 0, "shop/freezer/F01", []byte(`{"temperature": -18, "probe": "core"}`)), errors.New("not named yet"))
@@ -486,7 +487,7 @@ func TestUpKeepsWhatOthersApplied(t *testing.T) {
 	s.counts("celsius > -12", 1)
 	s.stop()
 	s.start()
-	s.says("it was applied from elsewhere. It keeps running")
+	s.says("than the one in this folder. Their version keeps running")
 	s.counts("celsius > -12", 1)
 	s.edit("pipeline.sql", "CREATE STREAM", "CREATE STREAM extra (time TIMESTAMP, n BIGINT);\nCREATE STREAM")
 	s.counts("CREATE STREAM extra", 1)
@@ -496,7 +497,8 @@ func TestUpKeepsWhatOthersApplied(t *testing.T) {
 	s.says("")
 	s.edit("pipeline.sql", "STREAM extra", "STREAM other")
 	s.until("a word about what is in no file any more", func(context.Context) error {
-		if out := s.out.String(); !strings.Contains(out, "extra is still running, but no longer declared") {
+		out := s.out.String()
+		if !strings.Contains(out, "Still running, although no file in the folder defines it: extra") {
 			return errors.New(out)
 		}
 		return nil
@@ -528,7 +530,8 @@ func TestUpStartsAgainWithAMistake(t *testing.T) {
 		s.shows("F0 F1 F2 F3 F4 F5"[:5+3*n], fmt.Sprint("F", n+1))
 		s.says(edit[0])
 		s.stop()
-		if out := s.out.String(); strings.Contains(out, "the earlier TO DO about "+edit[0]) {
+		solved := regexp.MustCompile(`this earlier notice no longer applies: ".*` + regexp.QuoteMeta(edit[0]))
+		if solved.MatchString(s.out.String()) {
 			t.Fatalf("a stop has solved the mistake in %s", edit[0])
 		}
 		s.edit(edit[0], edit[2], edit[1])

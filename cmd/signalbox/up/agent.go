@@ -85,7 +85,8 @@ func (r *run) agent(ctx context.Context, cfg edge.Config, file *edits) error {
 	opt.PublishersWait = r.Broker
 	a, err := edge.New(cfg, opt)
 	if errors.Is(err, syscall.EADDRINUSE) { // by an agent of another folder
-		fmt.Fprintf(r.Out, "the agent's metrics are disabled, because %s is in use; set `http` in %s to another port\n",
+		fmt.Fprintf(r.Out, "the agent's Prometheus endpoint is disabled, because the address %s is in use. "+
+			"Readings are not affected. If you need it, set `http` in %s to a free port\n",
 			cfg.HTTP, edgeFile)
 		cfg.HTTP = ""
 		a, err = edge.New(cfg, opt)
@@ -129,8 +130,8 @@ func (r *run) agent(ctx context.Context, cfg edge.Config, file *edits) error {
 		if w.look(status); status.Broker { // which may let the agent in first
 			listen()
 			if earlier := others.takeAdded(time.Now()); len(earlier) > 0 {
-				fmt.Fprintf(r.Out, "%s  the new mappings in edge.yaml also process messages that were saved while "+
-					"their topics had no mapping, so alerts about past events may fire now\n",
+				fmt.Fprintf(r.Out, "%s  processing messages that were saved before edge.yaml had a mapping for their "+
+					"topics. They keep their original times, so an alert about a past event may fire now\n",
 					time.Now().Format(time.TimeOnly))
 				a.AddEarlier(earlier)
 			}
@@ -148,11 +149,12 @@ func (r *run) agent(ctx context.Context, cfg edge.Config, file *edits) error {
 		r.notices.set(tooMany, others.unwatched())
 		if file.changed(stamp(folder.Settings(edgeFile))) || schemas.changed(schemaStamp(cfg.Mappings)) || waits > 0 || r.notices.has(edgeFile) { // a mistake must not end an agent that works
 			next, err := r.agentConfig()
-			if err == nil {
-				if err = r.fits(&next, &cfg); err != nil && waits < sqlFirst {
-					waits++
-					continue
-				}
+			if err != nil {
+				err = errors.Join(err, advice("Until "+edgeFile+" is fixed, the agent continues with its previous "+
+					"configuration"))
+			} else if err = r.fits(&next, &cfg); err != nil && waits < sqlFirst {
+				waits++
+				continue
 			}
 			waits = 0
 			if r.notices.set(edgeFile, message(err)); err == nil {
@@ -323,6 +325,6 @@ func clocks(s *edge.Status) string {
 	if len(out) == 0 {
 		return ""
 	}
-	return "The clock of " + some(out, shownTopics, ", ") + ". The agent corrects these timestamps. Set the device's " +
-		"time zone, or enable NTP"
+	return "The clock of " + some(out, shownTopics, ", ") + ". Signalbox corrects these timestamps. " +
+		"To fix the cause, check the device's time zone and NTP settings"
 }

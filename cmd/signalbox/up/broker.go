@@ -27,7 +27,8 @@ func (r *run) startBroker(cfg *mqtt.Config, agent string) error {
 	case addr == "":
 		return advice(fmt.Sprintf("--broker starts a broker for an address like tcp://127.0.0.1:1883, not for %s", cfg.Brokers[0]))
 	case !loopback && (cfg.Username == "" || cfg.Password == ""):
-		return advice(fmt.Sprintf("The broker on %s would be open to everybody on the network. Write `mqtt.username` and `mqtt.password` into %s, and give them to the devices", addr, edgeFile))
+		return advice(fmt.Sprintf("The embedded broker was not started, because anybody on the network could connect "+
+			"to %s. Write `mqtt.username` and `mqtt.password` into %s, and give them to the devices", addr, edgeFile))
 	}
 	l, err := net.Listen("tcp", addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
@@ -37,8 +38,8 @@ func (r *run) startBroker(cfg *mqtt.Config, agent string) error {
 		r.broker, err = broker.StartFor(l, cfg.Username, cfg.Password, agent)
 	}
 	if err == nil {
-		fmt.Fprintf(r.Out, "the embedded MQTT broker listens on %s. Its queues are lost on restart, but readings "+
-			"that Signalbox has stored are kept\n", addr)
+		fmt.Fprintf(r.Out, "the embedded MQTT broker listens on %s. It keeps retained and undelivered messages only "+
+			"in memory, so a restart discards them. Stored readings are not affected\n", addr)
 	}
 	if err == nil && loopback {
 		fmt.Fprintf(r.Out, "The broker accepts only local connections. To let other machines connect, put this "+

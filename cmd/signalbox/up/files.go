@@ -83,7 +83,8 @@ func (r *run) withoutFiles() error {
 	if !exists(edgeFile) {
 		return nil
 	}
-	return advice("There is no .sql file. Readings are not processed until a file declares their stream: " + r.Program + " discover writes one, and docs/cookbook.md explains more")
+	return advice("The folder has no .sql file, so readings are not processed. Add one with a CREATE STREAM " +
+		"statement (see docs/cookbook.md), or generate a project with " + r.Program + " discover")
 }
 
 // advice is an error for a person, in sentences.
@@ -146,9 +147,9 @@ func (r *run) apply(ctx context.Context, files []catalog.File) (failure error) {
 	}
 	if lost := losses(plan.Steps); lost != "" {
 		r.show(plan.Steps)
-		return errors.Join(mistake, advice(fmt.Sprintf("Applying the files would lose data or state: %s. The "+
-			"previous pipeline keeps running, and other edits are pending too. If you want the change, type: "+
-			"%s apply %s", lost, r.Program, r.Folder)))
+		return errors.Join(mistake, advice(fmt.Sprintf("Your edits are not applied, because they would lose data: "+
+			"%s. The previous version keeps running. To review the loss and apply all edits anyway, run: %s apply %s",
+			lost, r.Program, r.Folder)))
 	}
 	r.foresee(ctx, good, plan.Steps)
 	done, err := r.node.Apply(ctx, catalog.Request{Files: good, Base: plan.Version})
@@ -177,11 +178,12 @@ func (r *run) sayOthers(files []catalog.File, names []string) error {
 	before := r.others
 	r.others = ddl.Few(names, 5)
 	if deleted := r.applied.deleted(files); len(deleted) > 0 && len(names) > 0 {
-		return advice(fmt.Sprintf("%s was deleted. Still running, but no longer declared: %s.\nPut the file back, "+
-			"or drop these: %s apply --prune %s", ddl.Few(deleted, 5), r.others, r.Program, r.Folder))
+		return advice(fmt.Sprintf("%s was deleted, but the tables and rules that it defined keep running: "+
+			"%s.\nRestore the file, or remove them with: %s apply --prune %s", ddl.Few(deleted, 5), r.others, r.Program,
+			r.Folder))
 	}
 	if r.others != before && len(names) > 0 {
-		fmt.Fprintf(r.Out, "%s is still running, but no longer declared in any file. To drop it, type: "+
+		fmt.Fprintf(r.Out, "Still running, although no file in the folder defines it: %s. To remove it, type: "+
 			"%s apply --prune %s\n",
 			r.others, r.Program, r.Folder)
 	}
@@ -206,8 +208,8 @@ func (r *run) foresee(ctx context.Context, files []catalog.File, steps []ddl.Ste
 		return
 	}
 	for _, x := range a.Preview.Alerts {
-		text.Fprintf(r.Out, "alert `%s`: since %s the edited rule would have fired %d times; the previous rule fired "+
-			"%d times\n", x.Alert, a.Preview.From, x.Is, x.Was)
+		text.Fprintf(r.Out, "alert `%s`: on the readings since %s, the edited rule would have fired %d times, and "+
+			"the previous version %d times\n", x.Alert, a.Preview.From, x.Is, x.Was)
 	}
 }
 
@@ -227,8 +229,8 @@ func (r *run) onlyEdits(ctx context.Context, files []catalog.File, all catalog.A
 		}
 	}
 	if len(names) > 0 {
-		differs = advice(fmt.Sprintf("The running definition of %s differs from the files, because it was applied "+
-			"from elsewhere. It keeps running. To replace it with the version in the files, type: %s apply %s",
+		differs = advice(fmt.Sprintf("Somebody has applied another version of %s than the one in this folder. "+
+			"Their version keeps running. To replace it with the folder's version, type: %s apply %s",
 			ddl.Few(names, 5), r.Program, r.Folder))
 	}
 	return edited, plan, differs

@@ -59,8 +59,8 @@ func (r *run) fits(next, now *edge.Config) error {
 			".sql file and into %s"))
 	}
 	if names := inStreams(tables, next.Mappings, renamedSince(now.Mappings)); len(names) > 0 {
-		why = append(why, doubts(names, "Column %s in %s. Rename the column in the SQL, rule and dashboard files, "+
-			"too, or undo the rename"))
+		why = append(why, doubts(names, "Column %s in %s, but the stream still has the old name. Rename it in the "+
+			"SQL, rule and dashboard files, too, or undo the rename"))
 	}
 	if why == nil {
 		return nil

@@ -91,9 +91,14 @@ func (l *leftOut) see(seen *decode.Fault, refused bool, now time.Time) {
 // String says what is wrong, in which message, and which other topics have it.
 func (f *fault) String() string {
 	x := f.examples[0]
-	outcome, times := "has a problem", fmt.Sprint(f.times, " so far")
-	if f.refused {
+	outcome, times := "does not fully match its mapping", fmt.Sprint("occurrences: ", f.times)
+	switch {
+	case f.refused:
 		outcome = "was rejected"
+	case f.Reason == decode.WrongType:
+		outcome = "was stored without one of its values"
+	case f.Reason == decode.NoTime:
+		outcome = "was stored with the time of receipt"
 	}
 	var others []string
 	for _, o := range f.examples[1:min(len(f.examples), keptTopics)] {
@@ -164,6 +169,6 @@ func (l *leftOut) notice(s *edge.Status, program, folder string, now time.Time) 
 		lines = append(lines[:shownFaults], fmt.Sprintf("%d more", n))
 	}
 	return fmt.Sprintf("Some messages do not match their mapping in %[2]s.\n%[1]s%[3]s\nThis notice ends when you "+
-		"fix the mapping, or a day after the last occurrence. To dismiss it now, save %[2]s unchanged",
+		"fix the mapping, or a day after the last occurrence. To dismiss it now, save %[2]s again without changes",
 		strings.Join(lines, "\n"), edgeFile, add+more)
 }

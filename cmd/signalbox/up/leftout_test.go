@@ -60,22 +60,26 @@ func TestFaultsBeginAndEnd(t *testing.T) {
 	}
 	f.after(time.Second, "column t1: \"nan\" is not a double)\n1 more", "t0")
 	f.send("f2", "booting")
-	f.after(time.Hour, "edge.yaml.\nThe message `booting` on topic `cold/f2` was rejected (1 so far), because the "+
-		"payload does not have the format", "t1")
+	f.after(time.Hour,
+		"edge.yaml.\nThe message `booting` on topic `cold/f2` was rejected (occurrences: 1), because the payload "+
+			"does not have the format", "t1")
 	f.after(faultLasts, "$rejected", "f1")
 	f.after(time.Second, "", "do not match")
 	f.send("f3", `{"battery":9,"t0":"low"}`)
-	f.after(time.Second, "`{\"battery\":9,\"t0\":\"low\"}` on topic `cold/f3` has a problem (1 so far), because a "+
-		"value cannot be converted", "$rejected")
+	f.after(time.Second,
+		"`{\"battery\":9,\"t0\":\"low\"}` on topic `cold/f3` was stored without one of its values (occurrences: 1), "+
+			"because a value cannot be converted", "$rejected")
 }
 
 func TestEachDeviceWithAFaultIsNamed(t *testing.T) {
 	f := newFreezers(t)
 	f.send("f1", `{"t0":"low"}`)
 	f.send("f2", `{"t0":"err"}`)
-	f.after(time.Hour, "\"low\"}` on topic `cold/f1` has a problem (2 so far, also on cold/f2)", "was rejected")
+	f.after(time.Hour,
+		"\"low\"}` on topic `cold/f1` was stored without one of its values (occurrences: 2, also on cold/f2)",
+		"was rejected")
 	f.send("f2", `{"t0":"err"}`)
-	f.after(time.Hour, "(3 so far, also on cold/f2)", "err")
+	f.after(time.Hour, "(occurrences: 3, also on cold/f2)", "err")
 	f.after(faultLasts, "on topic `cold/f2`", "f1")
 	first := ""
 	for round := range 5 { // a fleet does not fill the terminal
@@ -117,7 +121,7 @@ func TestAFaultOutlastsAnAddition(t *testing.T) {
 	f, old := newFreezers(t), []decode.Mapping{{Topic: "cold/{device}"}}
 	f.send("f1", "booting")
 	f.send("fan", `{"rpm":900}`)
-	f.after(time.Second, "signalbox discover --add shop", "2 so far")
+	f.after(time.Second, "signalbox discover --add shop", "occurrences: 2")
 	save := func(stamp string, mappings ...decode.Mapping) {
 		before, now := editionOf("", fmt.Append(nil, old), old), editionOf(stamp, fmt.Append(nil, mappings), mappings)
 		f.leftOut, f.decoder = f.kept(before, now, mappings), newFreezers(t).decoder
@@ -125,7 +129,7 @@ func TestAFaultOutlastsAnAddition(t *testing.T) {
 	save("added", old[0], decode.Mapping{Topic: "cold/fan"})
 	f.after(time.Second, "booting", "fan")
 	f.send("f1", "booting")
-	f.after(time.Second, "(2 so far)", "--add")
+	f.after(time.Second, "(occurrences: 2)", "--add")
 	save("unchanged", old...)
 	f.after(time.Second, "", "booting")
 }
@@ -148,6 +152,6 @@ func TestALastWillIsNothingToMend(t *testing.T) {
 	f.send("f1", "offline")
 	f.after(0, "", "offline")
 	f.send("f1", "t0=4.5")
-	f.after(0, "(1 so far)", "offline")
+	f.after(0, "(occurrences: 1)", "offline")
 	f.after(0, "discover --add shop", "offline")
 }

@@ -42,8 +42,9 @@ func TestAChangeDuringAPauseIsNamed(t *testing.T) {
 		{"edited", "", "jumped from 409 to 0.42", 0}, // a start ends nothing
 		{"saved", "0.42 0.41 0.43", "", 0},
 		{"divided", "0.42 0.41 0.43", "", 0.001},
-		{"divided", "-9.999 -9.999", "reported -9999 after 430. If that is a code for a missing reading, write no_value: " +
-			"[-9.999] for the column", 0.001},
+		{"divided", "-9.999 -9.999",
+			"jumped from 430 to -9999. If -9999 is an error code, it distorts averages and alerts. To ignore it, " +
+				"set no_value: [-9.999] on the column", 0.001},
 		{"saved again", "-9.999 -9.999", "", 0.001},
 	} {
 		cfg.Mappings[0].Columns[1].Divide = step.divide
@@ -118,7 +119,7 @@ func TestNoticesOutliveAnUpgrade(t *testing.T) {
 		if edited != "" {
 			cfg.Mappings[0].Columns[1].NoValue = []string{edited}
 		}
-		if got := start(cfg, "first"+edited, ""); strings.Contains(got, "reported -9999") != stays {
+		if got := start(cfg, "first"+edited, ""); strings.Contains(got, "If -9999 is an error code") != stays {
 			t.Errorf("no_value %q: %q", edited, got)
 		}
 	}
@@ -128,7 +129,8 @@ func TestASecondPathEndsNoNoticeOfItsColumn(t *testing.T) {
 	cfg := plugs(func(c *edge.Config) { c.DataDir = t.TempDir() })
 	power := &cfg.Mappings[0].Columns[1]
 	start(cfg, "first", "410 412 -9999")
-	if power.From = "first($.power, $.w)"; !strings.Contains(start(cfg, "second path", "-9999"), "reported -9999") {
+	power.From = "first($.power, $.w)"
+	if !strings.Contains(start(cfg, "second path", "-9999"), "If -9999 is an error code") {
 		t.Error("the notice has ended")
 	}
 	if power.NoValue = []string{"-9999"}; start(cfg, "mended", "") != "" {

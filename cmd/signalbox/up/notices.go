@@ -39,8 +39,8 @@ func (n *notices) set(subject, text string) {
 		n.now = append(n.now, notice{subject, text})
 		n.print("TO DO", text)
 	case text == "":
+		n.print("solved", "this earlier notice no longer applies: \""+beginning(n.now[i].text)+"\"")
 		n.now = slices.Delete(n.now, i, i+1)
-		n.print("solved", "the earlier TO DO about "+subject+" no longer applies")
 	default:
 		if withoutNumbers(n.now[i].text) != withoutNumbers(text) {
 			n.print("TO DO", text)
@@ -57,6 +57,17 @@ func (n *notices) has(subject string) bool {
 
 func (n *notices) print(mark, text string) {
 	fmt.Fprintf(n.out, "%s  %s  %s\n", time.Now().Format(time.TimeOnly), mark, strings.ReplaceAll(text, "\n", "\n                 "))
+}
+
+// beginning returns enough of a notice to recognize it: its first sentence, up to a limit.
+func beginning(text string) string {
+	const maxCharacters = 120
+	text, _, _ = strings.Cut(text, "\n")
+	text, _, _ = strings.Cut(text, ". ")
+	if runes := []rune(text); len(runes) > maxCharacters {
+		return string(runes[:maxCharacters]) + "…"
+	}
+	return strings.TrimSuffix(text, ".")
 }
 
 // withoutNumbers makes a text the same when only a port, a count or a time differs.

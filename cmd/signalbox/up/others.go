@@ -193,8 +193,8 @@ func (o *others) notice(program, folder string) string {
 		"%s\nTo ignore them, add ignore: [TOPIC, …] to %[1]s", edgeFile, some(o.topics, shownTopics, ", "), program,
 		folder)
 	if o.kept.beyond > 0 {
-		said += fmt.Sprintf("\nThe file %s, which saves their messages for --add, is full (%d not saved). "+
-			"For devices that send rarely, let --add listen longer: --for 1h", unreadFile, o.kept.beyond)
+		said += fmt.Sprintf("\nSample messages for --add are saved in %s, which is full (messages not saved: %d). "+
+			"To catch devices that send rarely, run --add with --for 1h", unreadFile, o.kept.beyond)
 	}
 	return said
 }
@@ -225,8 +225,8 @@ func (o *others) compare(cfg *edge.Config, program, folder string) string {
 	if more := len(o.values) - len(shown); more > 0 {
 		shown, names = append(shown, fmt.Sprintf("and %d more", more)), append(names, "…")
 	}
-	return fmt.Sprintf("Devices send values that no column reads: %s. To give them columns, type: %s discover --add "+
-		"%s\nTo ignore them, add left_out: [%[5]s] to %[4]s",
+	return fmt.Sprintf("Devices send fields that are not stored, because no column reads them: %s. To give them "+
+		"columns, type: %s discover --add %s\nTo ignore them, add left_out: [%[5]s] to %[4]s",
 		text.Visible(strings.Join(shown, ", ")), program, folder, edgeFile, text.Visible(strings.Join(names, ", ")))
 }
 
@@ -235,7 +235,8 @@ func newNames(list []decode.NewName, leftOut []string, program, folder string) s
 	var shown, names []string
 	for _, n := range list {
 		if leftOut != nil && !discover.IsLeftOut(n.Name, leftOut) {
-			shown, names = append(shown, fmt.Sprintf("`%s` = %s on topic `%s`", n.Columns, n.Name, n.Topic)),
+			shown, names = append(shown, fmt.Sprintf("`%s` (named in field `%s` on topic `%s`)", n.Name, n.Columns,
+				n.Topic)),
 				append(names, strconv.Quote(n.Name))
 		}
 	}
@@ -249,22 +250,23 @@ func newNames(list []decode.NewName, leftOut []string, program, folder string) s
 
 // rescaled names values that seem to have another unit now, with what to do.
 func (o *others) rescaled() string {
-	return doubts(o.watch.Scales(), "Values may have another unit or scale now: %s. Thresholds and averages still "+
-		"assume the old unit.\nIf the unit has changed, restore the device's setting, or add a divisor (`divide`) to "+
-		"the column in %s. A divisor applies to all devices of the mapping. To convert only some, see "+
-		"\"Calculations\" in docs/mapping.md.\nTo dismiss this notice, save %[2]s unchanged")
+	return doubts(o.watch.Scales(), "A device may have changed its unit or scale: %s. Thresholds and averages still "+
+		"assume the old one.\nIf so, restore the setting on the device. If all devices have changed, you can instead "+
+		"set a divisor (`divide`) on the column in %s. To convert only some devices, see \"Calculations\" in "+
+		"docs/mapping.md.\nTo dismiss this notice, save %[2]s again without changes")
 }
 
 // shared names rows that seem to have two devices now, with what to do.
 func (o *others) shared() string {
-	return doubts(o.watch.Shared(), "Two devices may share one key, and overwrite each other's latest values.\nSeen "+
-		"in stream %s.\nIf these are two devices, add the column that tells them apart to the stream's key, SELECT "+
-		"and GROUP BY in your .sql file, and to `by` in your rule file.\nTo dismiss this notice, save %s unchanged")
+	return doubts(o.watch.Shared(), "Two devices may be treated as one, and overwrite each other's latest "+
+		"values.\nSeen in stream %s.\nIf these are two devices, add the column that tells them apart to the stream's "+
+		"`key` option, the SELECT and GROUP BY lists of its tables, and `by` in its alert rules.\nTo dismiss this "+
+		"notice, save %s again without changes")
 }
 
 // changed names other signs that messages do not mean what they did, each with what to do.
 func (o *others) changed() string {
-	return doubts(o.watch.Changes(), "Device data has changed: %s.\nTo dismiss this notice, save %s unchanged")
+	return doubts(o.watch.Changes(), "Unexpected readings: %s.\nTo dismiss this notice, save %s again without changes")
 }
 
 // doubts is a notice with a place for them and one for the file of the agent, "" = there are none.
@@ -281,7 +283,8 @@ func (o *others) unwatched() string {
 	if said == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s. Those readings are still stored. Narrow the monitored topics in %s with watch: [TOPIC, …]",
+	return fmt.Sprintf("%s. Those readings are still stored. To choose which topics are checked, list them in %s as "+
+		"watch: [TOPIC, …]",
 		said,
 		edgeFile)
 }

@@ -120,8 +120,9 @@ func TestANumberForNoValueIsNamed(t *testing.T) {
 		o.send("plug/P1", `{"power":`+power+`}`)
 	}
 	o.compare(cfg, "signalbox", "shop")
-	if got := o.changed(); !strings.Contains(got, "`plug.power` of device `plug/P1` reported -9999 "+
-		"after 41") || !strings.Contains(got, "save edge.yaml unchanged") {
+	if got := o.changed(); !strings.Contains(got,
+		"`plug.power` of device `plug/P1` jumped from 41 to -9999. If -9999 is an error code") ||
+		!strings.Contains(got, "save edge.yaml again without changes") {
 		t.Error(got)
 	}
 	if got := newOthers(cfg, o).changed(); got != "" {

@@ -198,8 +198,8 @@ func (w *watcher) followNames(ctx context.Context, ofBridges []discover.NewName)
 	}
 	w.nextNames = begun.Add(max(renameEvery, 100*time.Since(begun)))
 	if names := unheard(slices.DeleteFunc(slices.Clone(m.Renamed), func(x rename) bool { return !slices.Contains(m.Names, x) }), of); len(names) > 0 {
-		fmt.Fprintf(w.Out, "%s  no device with the ID %s has been seen yet. If that is mistyped, correct `names` "+
-			"in %s\n", begun.Format(time.TimeOnly), some(names, shownTopics, ", "), edgeFile)
+		fmt.Fprintf(w.Out, "%s  `names` in %[3]s renames %[2]s, but no device with that ID has been seen yet. "+
+			"Check the ID for typos\n", begun.Format(time.TimeOnly), some(names, shownTopics, ", "), edgeFile)
 	}
 	var done, two, held []string
 	m.Renamed = slices.DeleteFunc(m.Renamed, func(x rename) bool {
@@ -208,7 +208,8 @@ func (w *watcher) followNames(ctx context.Context, ofBridges []discover.NewName)
 		keys = slices.DeleteFunc(keys, func(key map[string]string) bool {
 			value, err := w.awaited(ctx, of[x.Stream].table, key, x)
 			if value != "" {
-				held = append(held, fmt.Sprintf("`%s` in stream `%s`, until `%s` sends %s", x.From, x.Stream, x.To,
+				held = append(held, fmt.Sprintf("`%s` in stream `%s` (it is removed once `%s` has sent a value for %s)",
+					x.From, x.Stream, x.To,
 					value))
 			}
 			rest = rest || value != "" || err != nil
@@ -229,9 +230,9 @@ func (w *watcher) followNames(ctx context.Context, ofBridges []discover.NewName)
 	}
 	said := ""
 	if held != nil {
-		said = fmt.Sprintf("A renamed device is still listed under its old name, which has an active alert: "+
-			"%s.\nThe old name may also trigger a no-data alert. To end both alerts now, run %s retire with that "+
-			"stream and the old name", some(held, shownFaults, "; "), w.Program)
+		said = fmt.Sprintf("A renamed device is also still listed under its old name, so that its active alert is "+
+			"not lost: %s.\nMeanwhile the old name may be reported as silent. To remove it and end its alerts now, "+
+			"run: %s retire STREAM OLD-NAME", some(held, shownFaults, "; "), w.Program)
 	}
 	w.notices.set("old names with an alert", said)
 	two = append(two, m.twoNames...)
@@ -240,7 +241,7 @@ func (w *watcher) followNames(ctx context.Context, ofBridges []discover.NewName)
 			two = append(two, fmt.Sprintf("`%s` and `%s` in stream `%s`", x.From, x.To, x.Stream))
 		}
 	}
-	w.notices.set("devices with two names", doubts(two, "A device may have two names: %s. Only some of its mappings "+
-		"give it the new name.\nCopy its entry under `names` to the stream's other mappings in %s. If the ID means "+
-		"another device in those mappings, give that device its own name"))
+	w.notices.set("devices with two names", doubts(two, "One device seems to appear under two names: %s. "+
+		"This happens when only some of its mappings rename it.\nCopy its entry under `names` to its other mappings "+
+		"in %s. If these are really two devices, give the other a name of its own there"))
 }

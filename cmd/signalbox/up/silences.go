@@ -34,7 +34,8 @@ func (w *watcher) followSilences(ctx context.Context, x rename) error {
 				action.From = s.Since
 			}
 			if err := w.node.Act(ctx, action); err != nil {
-				return fmt.Errorf("silence %d does not apply to the new name `%s`: %w. To make one: %s alerts silence",
+				return fmt.Errorf("alert silence %d could not be copied to the device's new name `%s` (%w), so its "+
+					"alerts will notify again. To silence them, run: %s alerts silence",
 					s.ID, x.To, err, w.Program)
 			}
 		}

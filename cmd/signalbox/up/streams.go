@@ -79,10 +79,11 @@ func newInLines(tables []engine.TableInfo, sent []decode.Stream, cfg *edge.Confi
 			}
 		}
 	}
-	return doubts(list, "Line protocol messages have tags or fields that their stream lacks: %s. These values reach "+
-		"no table or alert.\nTo use one, add it as a column to CREATE STREAM in your .sql file.\nIf a new tag tells "+
-		"devices apart, also add the tag to the key, SELECT and GROUP BY in the .sql file, and to `by` in your rule "+
-		"file.\nTo ignore a tag or field, add left_out: [NAME] to %s. To dismiss this notice, save %[2]s unchanged")
+	return doubts(list, "Line protocol messages have tags or fields for which their stream has no column: %s. "+
+		"These values reach no table or alert.\nTo use one, add it to CREATE STREAM in your .sql file. "+
+		"If it identifies devices, also add it to the stream's `key` option, the SELECT and GROUP BY lists of its "+
+		"tables, and `by` in its alert rules.\nTo ignore one, add left_out: [NAME] to %s. To dismiss this notice, "+
+		"save %[2]s again without changes")
 }
 
 func streams(mappings []decode.Mapping) (out []string) {

@@ -126,7 +126,8 @@ func TestWhatIsKeptHasBounds(t *testing.T) {
 		o.send("busy/b1", strconv.Itoa(n))
 	}
 	o.send("camera/c1", strings.Repeat("x", maxUnreadBytes))
-	if all := o.kept.all(); len(all) != sampleOfTopic || string(all[0].Payload) != "16" || !strings.Contains(o.notice("signalbox", "f"), "is full (1 not saved)") {
+	if all := o.kept.all(); len(all) != sampleOfTopic || string(all[0].Payload) != "16" ||
+		!strings.Contains(o.notice("signalbox", "f"), "is full (messages not saved: 1)") {
 		t.Error(len(all), o.notice("signalbox", "f"))
 	}
 }

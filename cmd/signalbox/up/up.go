@@ -97,10 +97,10 @@ func Run(ctx context.Context, opt Options) error {
 	if errors.Is(err, datadir.ErrInUse) {
 		page := ""
 		if opt.Listen == "" { // else that is the address of this start
-			page = " Its web UI is at " + cfg.Core.Listen + "."
+			page = " Unless it was started with --listen, its web UI is at " + cfg.Core.Listen + "."
 		}
-		return errcode.Errorf(errcode.Conflict, "the project `%s` is already running (%w).%s Edits of the files take "+
-			"effect without a restart", opt.Folder, err, page)
+		return errcode.Errorf(errcode.Conflict, "the project `%s` is already running, and applies edits of its files "+
+			"without a restart.%[3]s (Detail: %[2]w)", opt.Folder, err, page)
 	}
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%w. Signalbox stores its data in the project folder: copy %s to a writable location, or "+
