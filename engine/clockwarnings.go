@@ -72,7 +72,8 @@ func lateReadingWarning(r *ddl.Rule, c *ddl.Catalog) string {
 		source := c.Find(name)
 		// A table of latest values that stays old throughout for is how a rule detects silence, late readings included.
 		latestValues := source != nil && source.Kind == ddl.KindStreaming && len(source.Key) > 0
-		watchesSilence := latestValues && r.For > 0 && !testsValues(condition, stateColumns(r, source))
+		watchesSilence := latestValues && r.For > 0 && !plan.Any(r.Query.Root, isFilter) && !testsValues(condition,
+			stateColumns(r, source))
 		return !ddl.IsSystemStream(name) && !watchesSilence
 	}
 	if !slices.ContainsFunc(r.Sources, misjudged) {
@@ -82,6 +83,11 @@ func lateReadingWarning(r *ddl.Rule, c *ddl.Catalog) string {
 		"use for to measure how long a state lasts, absent_for for silence, and max_age to ignore old readings"
 }
 
+func isFilter(n plan.Node) bool {
+	_, ok := n.(*plan.Filter)
+	return ok
+}
+
 // stateColumns are the value columns of a rule's source, except for timestamps.
 func stateColumns(r *ddl.Rule, source *ddl.Relation) []string {
 	return slices.DeleteFunc(valueColumns(r, source), func(name string) bool {
@@ -89,20 +95,18 @@ func stateColumns(r *ddl.Rule, source *ddl.Relation) []string {
 	})
 }
 
-// testsValues reports whether a condition needs one of some columns, and so measures how long a state lasts. A test
-// inside coalesce(…, true) does not count: it only exempts devices, such as parked vehicles, from a silence alert.
-func testsValues(condition sql.Expr, columns []string) (found bool) {
-	sql.Walk(condition, func(n sql.Node) bool {
-		if id, ok := n.(*sql.Ident); ok {
-			found = found || slices.ContainsFunc(columns, func(name string) bool { return mentions(id, name) })
-		}
-		return !isTrueByDefault(n)
-	})
-	return found
+// testsValues reports whether a condition needs one of some columns, and so measures how long a state lasts. A term
+// AND coalesce(…, true) does not count: it only exempts devices, such as parked vehicles, from a silence alert.
+func testsValues(condition sql.Expr, columns []string) bool {
+	if and, ok := condition.(*sql.Binary); ok && and.Op == "and" {
+		return testsValues(and.L, columns) || testsValues(and.R, columns)
+	}
+	return !isTrueByDefault(condition) && slices.ContainsFunc(columns,
+		func(name string) bool { return mentions(condition, name) })
 }
 
-func isTrueByDefault(n sql.Node) bool {
-	call, ok := n.(*sql.Call)
+func isTrueByDefault(e sql.Expr) bool {
+	call, ok := e.(*sql.Call)
 	if !ok || call.Name != "coalesce" || len(call.Args) == 0 {
 		return false
 	}

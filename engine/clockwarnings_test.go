@@ -80,11 +80,13 @@ func TestARuleWithNowFiresOrGetsAWarning(t *testing.T) {
 func TestLateEpisodesAreRightOrGetAWarning(t *testing.T) {
 	const start = 1_700_000_000_000_000
 	for keys, trap := range map[string]bool{
-		`from: doors, expr: "open AND now() - time > INTERVAL 30 SECONDS"`:            true,
-		`from: latest, expr: "open AND now() - time > INTERVAL 30 SECONDS"`:           true,
-		`from: latest, expr: "open AND now() - time > INTERVAL 20 SECONDS", for: 10s`: true,
-		`from: doors, expr: open, for: 30s`:                                           false,
-		`from: latest, expr: open, for: 30s`:                                          false,
+		`from: doors, expr: "open AND now() - time > INTERVAL 30 SECONDS"`:                                true,
+		`from: latest, expr: "open AND now() - time > INTERVAL 30 SECONDS"`:                               true,
+		`from: latest, expr: "open AND now() - time > INTERVAL 20 SECONDS", for: 10s`:                     true,
+		`from: "(SELECT * FROM latest WHERE open)", expr: "now() - time > INTERVAL 20 SECONDS", for: 10s`: true,
+
+		`from: doors, expr: open, for: 30s`:  false,
+		`from: latest, expr: open, for: 30s`: false,
 	} {
 		e := scripted(t, engine.DefaultOptions(), `CREATE STREAM doors (time TIMESTAMP, id STRING, open BOOLEAN);
 			CREATE STREAMING TABLE latest AS
@@ -122,10 +124,11 @@ func TestLateEpisodesAreRightOrGetAWarning(t *testing.T) {
 
 func TestASilenceRuleGetsNoWarningAboutLateReadings(t *testing.T) {
 	for condition, warned := range map[string]bool{
-		"now() - time > INTERVAL 5 MINUTES":                                false,
-		"coalesce(speed > 2, true) AND now() - time > INTERVAL 5 MINUTES":  false,
-		"coalesce(speed > 2, false) AND now() - time > INTERVAL 5 MINUTES": true,
-		"CASE WHEN speed > 2 THEN now() - time > INTERVAL 5 MINUTES END":   true,
+		"now() - time > INTERVAL 5 MINUTES":                                   false,
+		"coalesce(speed > 2, true) AND now() - time > INTERVAL 5 MINUTES":     false,
+		"coalesce(speed > 2, false) AND now() - time > INTERVAL 5 MINUTES":    true,
+		"NOT coalesce(speed > 2, true) AND now() - time > INTERVAL 5 MINUTES": true,
+		"CASE WHEN speed > 2 THEN now() - time > INTERVAL 5 MINUTES END":      true,
 	} {
 		e := scripted(t, engine.DefaultOptions(), `CREATE STREAM bus (time TIMESTAMP, id STRING, speed DOUBLE);
 			CREATE STREAMING TABLE latest AS
