@@ -185,6 +185,9 @@ func (b *discoverFlags) discover(c *cobra.Command, args []string, listen time.Du
 	if err := b.write(talk, found, folder); err != nil {
 		return err
 	}
+	if talk.in == nil {
+		fmt.Fprintln(talk.out, "\nThe numbered options are not applied. To use one, run discover again with its flags.")
+	}
 	fmt.Fprintf(talk.out, "\nWrote the folder %s with edge.yaml, pipeline.sql, rules.yaml and page.yaml. "+
 		"Now type:\n\n  %s up %s\n", folder, program(c), discover.ShellWord(folder))
 	return nil

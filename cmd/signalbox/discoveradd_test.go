@@ -313,7 +313,7 @@ func TestAddAFieldOfProtobuf(t *testing.T) {
 	if out, failure := command(t, "discover", "--schema", file, recordingFile(t, []string{before}), folder); failure != "" {
 		t.Fatal(out, failure)
 	}
-	if out, _ := command(t, "discover", "--add", folder, recordingFile(t, []string{before + more})); !strings.Contains(out, "(first replace the .proto file)") || !strings.Contains(out, "Nothing was changed") {
+	if out, _ := command(t, "discover", "--add", folder, recordingFile(t, []string{before + more})); !strings.Contains(out, "your .proto file does not define") || !strings.Contains(out, "Nothing was changed") {
 		t.Error(out)
 	}
 	if err := os.WriteFile(file, fmt.Appendf(nil, schema, "float flow = 2;"), 0o600); err != nil {

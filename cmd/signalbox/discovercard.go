@@ -52,9 +52,6 @@ func (d *dialog) confirmPlan(plan *discover.Plan, explain bool, save func(*disco
 			return nil, err
 		}
 	}
-	if d.in == nil {
-		fmt.Fprintln(d.out, "\nThe numbered options are not applied. To use one, run discover again with its flags.")
-	}
 	if c.current() != plan {
 		fmt.Fprintf(d.out, "\nTo repeat these corrections in a later run, pass: %s\n", strings.Join(c.current().Flags(),
 			" "))

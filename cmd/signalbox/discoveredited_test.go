@@ -229,9 +229,9 @@ func TestAddLinesOfLineProtocol(t *testing.T) {
 
 func TestAddSaysWhatItCannotMend(t *testing.T) {
 	for message, want := range map[string]string{
-		`scales {"ts":"NOW","id":"s1","weight":["4.5 kg"]}`: "`scale`, topic `scales` (decoder detail: column kg: " +
+		`scales {"ts":"NOW","id":"s1","weight":["4.5 kg"]}`: "`scale`, topic `scales`: column kg: " +
 			"\"4.5 kg\" is not a double",
-		`scales {"timestamp":"NOW","id":"s1","weight":[4.5]}`: "$.ts is not there",
+		`scales {"timestamp":"NOW","id":"s1","weight":[4.5]}`: "$.ts is missing",
 		`store/freezer/F09 no probe`: "`store/freezer/F09`: the payload does not have " +
 			"the format",
 		`scales {"ts":"NOW","id":"s1","weight":["n/a"]}`: "already maps every topic",

@@ -74,7 +74,7 @@ func TestAddAsksAboutAPlainValueWithANewName(t *testing.T) {
 	shown, _ := added(t, rooms(), "cold/r2/temp 5.5")
 	if !strings.Contains(shown, "The new topic `cold/{device}/temp`") ||
 		!strings.Contains(shown, "should fill the existing column `temperature` instead. That needs your "+
-			"confirmation: delete the new mapping from edge.yaml") {
+			"confirmation: undo this run (delete all its new mappings from edge.yaml") {
 		t.Error(shown)
 	}
 	for why, now := range map[string][]string{

@@ -116,8 +116,10 @@ func Lost(mappings []decode.Mapping, messages []recording.Message) ([]Loss, erro
 // WholeMessage is the Key of a message that is refused.
 const WholeMessage = model.WholeMessage
 
-// ExplainReason returns the cause of a decoding fault and its remedy, for people to read.
-func ExplainReason(reason decode.Reason) (cause, remedy string) { return model.ExplainReason(reason) }
+// ExplainFault describes the cause of a decoding fault and its remedy, for people to read.
+func ExplainFault(reason decode.Reason, detail string) string {
+	return model.ExplainFault(reason, detail)
+}
 
 // Wanted reports a topic that may have readings: neither alerts of Signalbox itself, nor commands or descriptions.
 func Wanted(topic string) bool { return trial.Wanted(topic) }

@@ -62,5 +62,5 @@ func TestTwoSendersOfListsThatWereHeardOnceAreNamed(t *testing.T) {
 	list := `,"properties":[{"key":"A相电流","value":14.2,"unit":"A","timestamp":‹s@-5›},{"key":"A相电压","value":226.4,"unit":"V","timestamp":‹s@-5›}]}`
 	checkSite(t, siteOf(`45 nx/upload {"location_code":"0520070101"`+list, `45+20 nx/upload {"location_code":"0520070214"`+list,
 		`want {"of":["0520070101"],"values":[14.2]}`,
-		"named within one device, the values of column `location_code`"))
+		"named as one device, but the values of column `location_code`"))
 }

@@ -136,3 +136,18 @@ func TestNumberedTopicsWithOtherValuesAreAGuess(t *testing.T) {
 		t.Error(why)
 	}
 }
+
+// A constant ID in one stream is not the same guess as a message ID that takes its value in another.
+func TestUnrelatedGuessesKeepTheirOwnOptions(t *testing.T) {
+	site := fileText(t, "testdata/sites/envision-enos.txt") + "\n*\tplant/power\t" +
+		`{"sid":"FD5230871171","content":[{"addr":"VW10","addrv":«3¦6¦4¦5¦7».5},{"addr":"VW12","addrv":14.25}]}`
+	site = strings.ReplaceAll(site, `{"id":`, `{"sid":`)
+	f := found(t, readSite(t, site).heard(), Options{})
+	var options []string
+	for _, g := range f.Guesses {
+		options = append(options, model.FlagsOf(g.Overrides()))
+	}
+	if !slices.Contains(options, "--key power=addr,sid") {
+		t.Errorf("%q", options)
+	}
+}

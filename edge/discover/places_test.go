@@ -79,7 +79,7 @@ func TestAShortLineMovesNoColumn(t *testing.T) {
 	checkSite(t, siteOf("1234 wx/w1 "+names+"21.5,55.5,1013.5", "5 wx/w1 wind,"+names+"3.5,22.5,56.5,1013.5", `want {"values":[22.5,56.5]}`))
 	checkSite(t, siteOf("1234 wx/w1 "+names+"21.5,55.5,1013.5", "5 wx/w1 wind,"+names+"22.5,56.5,1013.5", `want {"values":[21.5,55.5],"never":[56.5]}`))
 	if said := checkSite(t, siteOf("124 wx/w1 "+names+"21.5,55.5,1013.5", "35 wx/w1 "+names+"56.5,1013.5",
-		`want {"values":[21.5,55.5],"never":[56.5]}`)); !strings.Contains(said, "the line has 2 values, and not 3") {
+		`want {"values":[21.5,55.5],"never":[56.5]}`)); !strings.Contains(said, "the line has 2 values instead of 3") {
 		t.Error(said)
 	}
 	checkSite(t, siteOf("13 wx/w1 21.5,55.5,1013.5", "245 wx/w1 56.5,1013.7", `want {"values":[21.5,55.5],"never":[56.5]}`))

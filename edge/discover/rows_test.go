@@ -394,7 +394,7 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"with samples in a list": {rounds(`adc/b1 {"wave":[` + strings.Repeat("0.#,-1.2,", 20) +
 			`0.3]}`), 41, "-1.2", "successive samples"},
 		"with its earlier readings": {rounds(`cold/c1 {"time":NOW,"hum":8#.5,"temp":3.#,"1":[3.1,80.5,OLD],"2":[3.2,` +
-			`81.5,OLD],"3":[3.3,82.5,OLD]}`), 1, "3.5", "seem to be earlier readings"},
+			`81.5,OLD],"3":[3.3,82.5,OLD]}`), 1, "3.5", "seem to hold earlier readings"},
 		"with series in a list":             {rounds(`plc/p1 {"v":[{"n":"Speed","ts":[OLD,NOW],"v":[33#.4,33#.5]},{"n":"Temp","ts":[OLD,NOW],"v":[4#.1,4#.3]}]}`), 1, "06:05:05.000000Z | 335.5", ""},
 		"with offsets in milliseconds":      {rounds(`press/p1 {"measurements":[{"ts":OLD,"series":{"$_time":[0,5000],"bar":[15#.4,15#.5]}}]}`), 1, "06:04:30.000000Z | 155.5", ""},
 		"with ticks of Windows":             {rounds(`axis/x1 {"timestamp":1341820080#0000000,"mm":3.#}`)[:2], 1, "06:00:01", ""},

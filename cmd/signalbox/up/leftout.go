@@ -96,7 +96,7 @@ func (f *fault) String() string {
 	case f.refused:
 		outcome = "was rejected"
 	case f.Reason == decode.WrongType:
-		outcome = "was stored without one of its values"
+		outcome = "has a value that was not stored"
 	case f.Reason == decode.NoTime:
 		outcome = "was stored with the time of receipt"
 	}
@@ -114,9 +114,8 @@ func (f *fault) String() string {
 	if !strings.ContainsRune(x.Message, '\uFFFD') { // neither binary nor compressed
 		message = "The message `" + strings.Join(strings.Fields(x.Message), " ") + "`"
 	}
-	cause, remedy := discover.ExplainReason(f.Reason)
-	return fmt.Sprintf("%s on topic `%s` %s (%s), because %s. %s. (Decoder detail: %s)",
-		message, x.Topic, outcome, times, cause, remedy, x.Detail)
+	return fmt.Sprintf("%s on topic `%s` %s (%s), because %s", message, x.Topic, outcome, times,
+		discover.ExplainFault(f.Reason, x.Detail))
 }
 
 // mayBeNew reports a refused message that has members, or numbers or bytes in another format.

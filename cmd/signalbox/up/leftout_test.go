@@ -67,7 +67,7 @@ func TestFaultsBeginAndEnd(t *testing.T) {
 	f.after(time.Second, "", "do not match")
 	f.send("f3", `{"battery":9,"t0":"low"}`)
 	f.after(time.Second,
-		"`{\"battery\":9,\"t0\":\"low\"}` on topic `cold/f3` was stored without one of its values (occurrences: 1), "+
+		"`{\"battery\":9,\"t0\":\"low\"}` on topic `cold/f3` has a value that was not stored (occurrences: 1), "+
 			"because a value cannot be converted", "$rejected")
 }
 
@@ -76,7 +76,7 @@ func TestEachDeviceWithAFaultIsNamed(t *testing.T) {
 	f.send("f1", `{"t0":"low"}`)
 	f.send("f2", `{"t0":"err"}`)
 	f.after(time.Hour,
-		"\"low\"}` on topic `cold/f1` was stored without one of its values (occurrences: 2, also on cold/f2)",
+		"\"low\"}` on topic `cold/f1` has a value that was not stored (occurrences: 2, also on cold/f2)",
 		"was rejected")
 	f.send("f2", `{"t0":"err"}`)
 	f.after(time.Hour, "(occurrences: 3, also on cold/f2)", "err")
@@ -106,7 +106,7 @@ func TestADeviceNeedsNoClock(t *testing.T) {
 	f.after(time.Second, "is not set: the time of receipt is used)", "f1")
 	f = newFreezers(t)
 	f.send("f2", fmt.Sprintf(`{"stamp":%d,"t0":-18}`, f.now.Unix()-20)) // after an update
-	f.after(time.Second, "$.time is not there", "f1")
+	f.after(time.Second, "$.time is missing", "f1")
 }
 
 // A clock that drifts is put right. It is a task from the same offset on as it is an alert.

@@ -24,9 +24,9 @@ func pause(spool string, mappings []decode.Mapping, now time.Time) string {
 	if last.IsZero() || now.Sub(last) < leastPause {
 		return ""
 	}
-	said := fmt.Sprintf("Signalbox last read a message at %s. Messages sent since then now arrive from the broker's "+
-		"queue, but some are lost if that queue overflowed. To enlarge it, see max_queued_messages in "+
-		"docs/install.md.\n", last.Format("2006-01-02 15:04"))
+	said := fmt.Sprintf("Signalbox last read a message at %s. Messages sent since then are lost, unless your broker "+
+		"has queued them. To enlarge its queue, see max_queued_messages in docs/install.md.\n",
+		last.Format("2006-01-02 15:04"))
 	untimed := streams(slices.DeleteFunc(slices.Clone(mappings), func(m decode.Mapping) bool { return m.Time.From != "received" }))
 	if slices.Sort(untimed); len(untimed) > 0 {
 		said += fmt.Sprintf("Messages of stream %s have no timestamp, so the queued ones get the current time.\n",

@@ -440,7 +440,8 @@ func constantColumnGuesses(s *model.Stream) (out []model.Guess) {
 	for _, c := range s.Columns {
 		if c.MaybeKey && !c.Key {
 			out = append(out,
-				model.Guess{Stream: s.Name, Made: "column " + prose.Name(c.Name) + " is not used to identify devices",
+				model.Guess{Stream: s.Name, Made: "column " + prose.Name(c.Name) + " is constant, and not used to " +
+					"identify devices",
 					Names: c.Stats.Distinct,
 					Unless: fmt.Sprintf("`%s` is a device ID, although only %s was seen", c.Name,
 						prose.Names(c.Stats.Distinct)),

@@ -82,8 +82,8 @@ func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	if len(scales) > 0 {
 		out = append(out,
 			model.Findingf("stream `%s`: some fields look like scale factors (%s), but the measurements are stored "+
-				"as sent. To multiply a measurement by 10 to the power of such a field, add exponent: \"$.FIELD\" to "+
-				"its column in edge.yaml",
+				"as sent. If such a field is a multiplier, multiply by it in the tables of pipeline.sql. If it is an "+
+				"exponent of 10, add exponent: \"$.FIELD\" to the measurement's column in edge.yaml",
 				s.Name, strings.Join(scales, ", ")))
 	}
 	return out

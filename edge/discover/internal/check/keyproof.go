@@ -117,23 +117,26 @@ func dropKeyAdvice(s *model.Stream, c *model.Column) string {
 }
 
 // mixedDevices words the evidence that several devices share a row, with the present key and the remedy. id is the
-// column that may tell them apart, or "".
-func mixedDevices(s *model.Stream, evidence, id string) string {
+// column that seems to tell them apart, or nil.
+func mixedDevices(s *model.Stream, evidence string, id *model.Column) string {
 	text := "all messages are treated as one device, but " + evidence
 	if keys := s.Keys(); len(keys) > 0 {
 		text = fmt.Sprintf("devices are identified by %s, but within one device, %s", prose.And(prose.EachName(keys)),
 			evidence)
 	}
-	text += ". If it really is one device, no action is needed. Otherwise "
-	flag := model.ColumnsOverride("--key", s.Name, append(s.Keys(), cmp.Or(id, "COLUMN")))
-	switch others := keyChoices(s); {
-	case id != "":
-		return text + "separate the devices with " + flag.String()
-	case others != "":
-		return text + fmt.Sprintf("separate the devices with %s, where COLUMN has their ID (candidates: %s), or make "+
-			"them send an ID", flag, others)
+	text += ". If there really are several devices, "
+	key := func(column string) model.Override {
+		return model.ColumnsOverride("--key", s.Name, append(s.Keys(), column))
 	}
-	return text + "make each device send an ID in its topic or payload, and run discover again"
+	leavesValues := len(s.Columns) > len(s.Keys())+1
+	switch others := keyChoices(s); {
+	case id != nil && id.Type == "STRING" && id.When == nil && leavesValues:
+		return text + "separate them with " + key(id.Name).String()
+	case others != "" && leavesValues:
+		return text + fmt.Sprintf("separate them with %s, where COLUMN has their ID (candidates: %s), or make them "+
+			"send an ID", key("COLUMN"), others)
+	}
+	return text + "make each send an ID in its topic or payload, and run discover again"
 }
 
 // keyChoices lists some columns that could be added to the key. It is empty if there are none.

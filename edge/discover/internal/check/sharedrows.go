@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -24,14 +25,15 @@ const minRounds = 3
 func overwrittenReadings(s *model.Stream, e *model.Readings, keys []int) string {
 	if n := e.Collisions(keys); n > 0 {
 		return mixedDevices(s, "one message had different values for the same timestamp ("+prose.Count(n,
-			"reading")+"), of which only the last is shown", "")
+			"reading")+"), of which only the last is shown", nil)
 	}
 	return ""
 }
 
 // missingKeyColumns finds columns that may belong to the key.
 func missingKeyColumns(s *model.Stream, e *model.Readings, keys []int) string {
-	var list, names []string
+	var list []string
+	var id *model.Column
 	unsettled := traits.Unsettled(s, e, keys, func(i int) model.Rank { return traits.RankBeside(s, i) })
 	actsAsKey := func(i int) bool {
 		return rotatesInRow(s, e, keys, i) || rotatesInBursts(s, e, keys, i) || mayProveKeyLater(s, e, keys, i)
@@ -43,15 +45,15 @@ func missingKeyColumns(s *model.Stream, e *model.Readings, keys []int) string {
 		}
 		if slices.Contains(unsettled, i) || !c.Key && actsAsKey(i) {
 			list = append(list, fmt.Sprintf("`%s` (e.g. %s)", c.Name, c.Stats.Examples()))
-			names = append(names, c.Name)
+			id = cmp.Or(id, c)
 		}
 	}
 	if len(list) > 0 {
 		return mixedDevices(s, "the values of "+prose.Labelled("column", list)+" behave like the IDs of several "+
-			"devices", names[0])
+			"devices", id)
 	}
 	if c := traits.ExplainingColumn(s, e, keys, nil, false); c >= 0 {
-		return mixedDevices(s, traits.DescribeConflict(s, e, c, keys)+", as if there were several", s.Columns[c].Name)
+		return mixedDevices(s, traits.DescribeConflict(s, e, c, keys)+", as if there were several", &s.Columns[c])
 	}
 	return ""
 }
@@ -103,7 +105,7 @@ func alternatingValues(s *model.Stream, e *model.Readings, by []int) string {
 			// Integers that differ by 1 are a switch, or noise in the last digit.
 			if traits.GoesRound(list) && (!c.Stats.Integers || slices.Max(list)-slices.Min(list) > 1) {
 				return mixedDevices(s, fmt.Sprintf("column `%s` alternates between %s and %s, as if two devices took "+
-					"turns", c.Name, prose.Number(list[0]), prose.Number(list[1])), "")
+					"turns", c.Name, prose.Number(list[0]), prose.Number(list[1])), nil)
 			}
 		}
 	}
@@ -124,7 +126,7 @@ func cyclingValues(s *model.Stream, e *model.Readings) string {
 		if wait := cycleTime(e, rows, at); wait > 0 {
 			first := prose.Join(rows[:3], func(row int) string { return prose.Number(e.Numbers[at][row]) })
 			return mixedDevices(s, fmt.Sprintf("column `%s` cycles through values (e.g. %s) that repeat every %s, as "+
-				"if several devices took turns", s.Columns[at].Name, first, wait.Round(model.MinInterval)), "")
+				"if several devices took turns", s.Columns[at].Name, first, wait.Round(model.MinInterval)), nil)
 		}
 	}
 	return ""
@@ -167,10 +169,7 @@ func burstValues(s *model.Stream, e *model.Readings, by []int, numbers bool) str
 				}
 				evidence := fmt.Sprintf("messages arrive in bursts of %d with different values of `%s` (`%s`, `%s`), "+
 					"as if they came from several devices", n, c.Name, sample(0), sample(1))
-				if c.Type == "STRING" && c.When == nil {
-					return mixedDevices(s, evidence, c.Name)
-				}
-				return mixedDevices(s, evidence, "")
+				return mixedDevices(s, evidence, &c)
 			}
 		}
 	}

@@ -34,10 +34,9 @@ func missingTimestamps(s *model.Stream, faults []decode.Fault) []model.Finding {
 		if f.Stream == s.Name && oftenMissing && len(s.Measurements()) > 0 {
 			return oneFinding("stream `%s`: %s had no usable timestamp, and got the time of receipt instead. "+
 				"That is fine if they arrive promptly. If they have their timestamp in another field, give them "+
-				"their own mapping in edge.yaml, with a `where` filter. (Decoder detail: %s)", s.Name,
+				"their own mapping in edge.yaml, with a `where` filter. (Detail: %s)", s.Name,
 				prose.Count(int(f.Count),
-					"reading"), prose.Clean(f.Detail,
-					160))
+					"reading"), prose.Clean(model.PlainDetail(f.Detail), 160))
 		}
 	}
 	return nil

@@ -49,8 +49,8 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 				}
 				cause, _ := model.ExplainReason(decode.Reason(b.Cols[3].Datum(0).S))
 				topics[m.Topic] = true
-				*list = append(*list, fmt.Sprintf("topic `%s`: %s (decoder detail: %s)",
-					prose.Clean(m.Topic, 80), cause, prose.Clean(b.Cols[4].Datum(0).S, 200)))
+				*list = append(*list, fmt.Sprintf("topic `%s`: %s (detail: %s)",
+					prose.Clean(m.Topic, 80), cause, prose.Clean(model.PlainDetail(b.Cols[4].Datum(0).S), 200)))
 			}
 		}
 	}
@@ -66,8 +66,8 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 		})
 		if !noValue && !topics[last.Topic] {
 			misfits = append(misfits,
-				fmt.Sprintf("stream `%s`, topic `%s` (decoder detail: %s)", f.Stream, prose.Clean(last.Topic, 80),
-					prose.Clean(last.Detail, 200)))
+				fmt.Sprintf("stream `%s`, topic `%s`: %s", f.Stream, prose.Clean(last.Topic, 80),
+					prose.Clean(model.PlainDetail(last.Detail), 200)))
 		}
 	}
 	for _, l := range lost {

@@ -256,8 +256,8 @@ func (moves *Moves) confirmStream(same, stream string, sure bool, opt AddOptions
 	case opt.Ask == nil: // an oven may send what a freezer sends
 		moves.Notes = append(moves.Notes,
 			fmt.Sprintf("%s. It gets a new stream, which your existing alerts do not cover. Adding it to stream `%s` "+
-				"instead needs your confirmation, and this run is not interactive. To do so, delete the new mapping "+
-				"from %s, delete the new files listed below, and repeat discover --add in an interactive shell",
+				"instead needs your confirmation, and this run is not interactive. To do so, undo this run (delete "+
+				"all its new mappings from %s, and all its new files), and repeat it in an interactive shell",
 				same,
 				stream, model.EdgeFile))
 		return false

@@ -107,7 +107,8 @@ func (h Folder) draftForNames(a *infer.Pass, old *decode.Mapping, messages []rec
 	if len(empty) > 0 {
 		a.Note(model.AlertCoverage, t.Stream, "stream `%s`: no values arrived for the columns %s. The device may "+
 			"have renamed these measurements. The new names go to stream `%s`, which your existing alerts do not "+
-			"cover. To keep using the old column, put the new name in its `when` condition in %s",
+			"cover. To keep using the old column, put the new name in its `when` condition in %s. If the unit "+
+			"changed too, convert it there with `divide` and `plus`",
 			old.Stream, prose.Names(empty), t.Stream, model.EdgeFile)
 	}
 	return t, nil

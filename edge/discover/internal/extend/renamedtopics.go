@@ -57,8 +57,8 @@ func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []rec
 		case opt.Ask == nil:
 			moves.Notes = append(moves.Notes,
 				fmt.Sprintf("%s. It gets a new stream, which the alerts of stream `%s` do not cover. If it is %s, it "+
-					"should fill the existing column `%s` instead. That needs your confirmation: delete the new "+
-					"mapping from %s, delete the new files listed below, and repeat discover --add in an interactive "+
+					"should fill the existing column `%s` instead. That needs your confirmation: undo this run "+
+					"(delete all its new mappings from %s, and all its new files), and repeat it in an interactive "+
 					"shell", said,
 					c.Stream, same,
 					value.Name, model.EdgeFile))

@@ -47,10 +47,10 @@ func (c *collector) earlierReadings(t *model.Draft, f *payload.Field, around []*
 		past.Others = append(past.Others, payload.PathStep(k.Key))
 	}
 	c.tables = append(c.tables, past)
-	c.Note(model.UnnamedColumns, "", "topic `%s`: the list elements %s to %s seem to be earlier readings, which the "+
-		"device repeats in each message. They are stored in a separate stream. They have no names, so each column is "+
-		"named after the current field with similar values. If a name is wrong, correct it in edge.yaml and "+
-		"pipeline.sql",
+	c.Note(model.UnnamedColumns, "", "topic `%s`: the fields `%s` to `%s` seem to hold earlier readings that the "+
+		"device repeats. They are stored in a separate stream, whose name ends in _earlier. Their values are "+
+		"unnamed, so its column names are guesses. Check them against its rows, and correct wrong ones in edge.yaml "+
+		"and pipeline.sql",
 		prose.Clean(model.TopicPattern(t.Levels), 50), first.Key, list[len(list)-1].Key)
 	return list
 }

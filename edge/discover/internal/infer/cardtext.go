@@ -16,8 +16,8 @@ var fixEffects = map[string]string{
 	"divide=-1":   "If COLUMN should be negative, this negates it.",
 	"divide=0.01": "If COLUMN is a fraction, this multiplies it by 100 to get a percentage.",
 	"divide":      "If COLUMN is VALUE times too large, this divides it by VALUE.",
-	"no_value=-": "If the suspected error codes in COLUMN are real values, this includes them in the tables (- " +
-		"means no error codes).",
+	"no_value=-": "Some values of COLUMN are ignored as error codes: see the [no-value-marker] warning. If they are " +
+		"real, this includes them.",
 	"no_value":    "If VALUE in COLUMN is an error code, this stores NULL instead.",
 	"signed=0":    "If COLUMN cannot be negative, this reads it as unsigned.",
 	"type=STRING": "If COLUMN holds codes, this stores them as strings.",
@@ -66,7 +66,7 @@ func describeOverride(o model.Override) string {
 func describeGuess(g model.Guess) string {
 	text := fmt.Sprintf("If %s, this %s.", g.Unless, g.Effect())
 	if len(g.Overrides()) > 1 {
-		text += " There is one flag for each stream with these devices."
+		text += " Use all the flags: there is one per stream."
 	}
 	return text
 }

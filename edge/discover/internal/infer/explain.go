@@ -44,7 +44,7 @@ func (f *Plan) Explain() string {
 		}
 	}
 	return f.problems(func(model.Finding) bool { return true }) + section("Devices were identified by guessing. "+
-		"If a guess is wrong, run discover again with its option", guesses) +
+		"If a guess is wrong, run discover again with the option shown", guesses) +
 		section("Stored as sent", numbers)
 }
 
@@ -85,7 +85,7 @@ func section(heading string, lines []string) string {
 
 // Lengths at which text is truncated in messages, in characters.
 const (
-	maxFindingLength = 900
+	maxFindingLength = 1400 // room for a list of prose.MaxListLength and the remedy
 	maxNameLength    = 60
 )
 

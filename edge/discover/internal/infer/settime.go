@@ -127,7 +127,7 @@ func (a *Pass) validateTime(t *model.Draft) error {
 		return l.Key == model.WholeMessage
 	}); len(tried.Batches) == 0 && at >= 0 {
 		return fmt.Errorf("the field cannot be read as a timestamp. Choose another field, or also set time.format or "+
-			"time.zone (decoder detail: %s)", prose.Clean(tried.Losses[at].Value,
+			"time.zone (detail: %s)", prose.Clean(tried.Losses[at].Value,
 			prose.MaxListLength))
 	}
 	if at := slices.IndexFunc(tried.Faults, func(f decode.Fault) bool { return f.Reason == decode.OtherUnit }); at >= 0 {

@@ -14,7 +14,7 @@ import (
 // Guess is an uncertain choice, with the alternative that reverses it.
 type Guess struct {
 	Stream string
-	Made   string   // the choice; equal for the same guess in several streams
+	Made   string   // the choice; guesses of several streams are merged if this and their Names agree
 	Unless string   // the condition under which it is wrong, naming the values concerned
 	Names  []string // the names concerned
 	Also   []Guess  // the same guess in other streams

@@ -1,9 +1,35 @@
 package model
 
-import "signalbox/edge/decode"
+import (
+	"fmt"
+	"strings"
 
-// ExplainReason returns the cause of a decoding fault, as a clause, and its remedy, as a sentence. The decoder's own
-// details are stored in $rejected, where queries match them, so they cannot be reworded.
+	"signalbox/edge/decode"
+)
+
+// ExplainFault returns the cause of a decoding fault, as a clause, followed by its remedy and its detail.
+func ExplainFault(reason decode.Reason, detail string) string {
+	cause, remedy := ExplainReason(reason)
+	return fmt.Sprintf("%s. %s. (Detail: %s)", cause, remedy, PlainDetail(detail))
+}
+
+// PlainDetail rewords a detail of the decoder for display. The original is stored in $rejected, where queries match it.
+func PlainDetail(detail string) string { return plainPhrases.Replace(detail) }
+
+var plainPhrases = strings.NewReplacer(
+	", and not ", " instead of ",
+	" as values says", ", which the mapping's `values` requires",
+	": nobody knows which ones", ", so it is unknown which are missing",
+	"nobody knows which are", "it is unknown which are",
+	"nobody knows how far the values are apart", "the sample interval is unknown",
+	" is not there, or null", " is missing or null",
+	", and no whole number", ", which is not an integer",
+	"this is JSON: the mapping of ", "the payload is JSON, but line protocol is expected on ",
+	" needs format: json, stream and columns", "",
+	"not JSON: plain text needs format text, csv, pairs or line_protocol", "the payload is plain text, not JSON",
+)
+
+// ExplainReason returns the cause of a decoding fault, as a clause, and its remedy, as a sentence.
 func ExplainReason(reason decode.Reason) (cause, remedy string) {
 	const fix = "Fix the device, or "
 	switch reason {

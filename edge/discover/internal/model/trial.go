@@ -19,12 +19,18 @@ type Loss struct {
 // WholeMessage is the Loss.Key of a rejected message.
 const WholeMessage = "the whole message"
 
+// NotInSchema is the Loss.Value of protobuf fields that the schema lacks.
+const NotInSchema = "(not in the .proto file)"
+
 func (l Loss) String() string {
 	topic := prose.Clean(l.Topic, 60)
 	if l.Key == WholeMessage {
-		cause, remedy := ExplainReason(l.Reason)
-		return fmt.Sprintf("the mapping rejects %s, for example on topic `%s`, because %s. %s. (Decoder detail: %s)",
-			prose.Count(l.Count, "message"), topic, cause, remedy, prose.Clean(l.Value, 200))
+		return fmt.Sprintf("the mapping rejects %s, for example on topic `%s`, because %s",
+			prose.Count(l.Count, "message"), topic, ExplainFault(l.Reason, prose.Clean(l.Value, 200)))
+	}
+	if l.Value == NotInSchema {
+		return fmt.Sprintf("a field on topic `%s` that your .proto file does not define (update that file first)",
+			topic)
 	}
 	return fmt.Sprintf("field `%s` on topic `%[3]s` (e.g. `%[2]s`, seen %[4]s)",
 		prose.Clean(l.Key, 40), prose.Clean(l.Value, 40), topic, prose.Count(l.Count, "time"))

@@ -102,7 +102,7 @@ func (s *Schema) read(m *recording.Message) *payload.Sample {
 		if v, err = kind.Decode(m.Payload, false); err != nil {
 			return nil
 		}
-		v[UnknownField] = "(first replace the .proto file)"
+		v[UnknownField] = model.NotInSchema
 	}
 	text, err := packed.JSON(v)
 	if err != nil {
