@@ -104,8 +104,8 @@ func discoverCommand() *cobra.Command {
 			}
 		}
 		if strings.HasPrefix(add, "--") {
-			return errcode.Errorf(errcode.Invalid, "the folder must directly follow --add: %s discover --add "+
-				"FOLDER %s …", program(c), add)
+			return errcode.Errorf(errcode.Invalid, "put the folder name right after --add, before other flags: "+
+				"%s discover --add FOLDER %s …", program(c), add)
 		}
 		if add != "" && len(args) < 2 {
 			broker, yes, err := begins(add)
@@ -175,7 +175,8 @@ func (b *discoverFlags) discover(c *cobra.Command, args []string, listen time.Du
 	}
 	if len(messages) == 0 {
 		return errcode.Errorf(errcode.NotFound, "no message arrived from %s in %v. Check that devices publish there, "+
-			"or listen longer: --for 10m. If this user may subscribe only to some topics, name them: --topic 'shop/#'",
+			"or listen longer: --for 10m. If your broker login is limited to certain topics, name them: "+
+			"--topic 'shop/#'",
 			args[0], listen)
 	}
 	found, err := b.find(messages, discover.Options{Topics: topics})
@@ -224,8 +225,8 @@ func (b *discoverFlags) mayForget(talk *dialog, folder string) error {
 	switch {
 	case flags == "":
 	case talk.in == nil:
-		fmt.Fprintf(talk.out, "The folder `%s` was generated with flags that this run omits. To keep them, run "+
-			"discover again with: %s\n", folder, flags)
+		fmt.Fprintf(talk.out, "This run does not apply the flags that the folder `%s` was generated with. "+
+			"To apply them, run discover again with: %s\n", folder, flags)
 	case !talk.agrees(fmt.Sprintf("The folder `%s` was generated with %s. Regenerate it without these flags?", folder,
 		flags), "no"):
 		return errcode.Errorf(errcode.Conflict, "nothing was changed. Run discover again with: %s", flags)
@@ -240,7 +241,8 @@ func mayWrite(talk *dialog, folder string) error {
 		return nil
 	}
 	names := filepath.Join(folder, strings.Join(edited, ", "))
-	if talk.in != nil && talk.agrees("You changed "+names+". discover --add would keep your edits. Overwrite them?",
+	if talk.in != nil && talk.agrees("This would overwrite your edits of "+names+". To keep them, answer no and use "+
+		"discover --add. Overwrite?",
 		"no") {
 		return nil
 	}

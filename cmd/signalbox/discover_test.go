@@ -100,7 +100,7 @@ func TestAddToFoldersWithoutBroker(t *testing.T) {
 		t.Errorf("again: %q\n%s", failure, out)
 	}
 	if _, failure := command(t, "discover", "--add", "--for", "5s", folder); !strings.Contains(failure,
-		"must directly follow --add") {
+		"right after --add") {
 		t.Errorf("an option in the place of the folder: %q", failure)
 	}
 	if _, failure := command(t, "discover", "--add", filepath.Join(folder, "shop"), heard); !strings.Contains(failure, "there is no folder") {

@@ -67,8 +67,8 @@ func edgeOf(dir string) (cfg edge.Config, err error) {
 // begins reports a folder that reads nothing yet, as signalbox up --broker makes it. It gets what discover writes.
 func begins(dir string) (broker string, yes bool, err error) {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		return "", false, errcode.Errorf(errcode.NotFound, "there is no folder `%s`. --add needs the project folder "+
-			"that signalbox up runs", dir)
+		return "", false, errcode.Errorf(errcode.NotFound, "there is no folder `%s`. --add needs an existing project "+
+			"folder", dir)
 	}
 	if _, err := os.Stat(folder.Settings(filepath.Join(dir, "edge.yaml"))); !errors.Is(err, fs.ErrNotExist) {
 		return "", false, nil // who reads it says what is wrong
@@ -91,9 +91,9 @@ func (b *discoverFlags) reads(c *cobra.Command, folder string, cfg *edge.Config)
 			return []string{s.URL}, nil
 		}
 	}
-	return nil, errcode.Errorf(errcode.Invalid, "--add cannot listen for the messages of %s, because its devices "+
-		"send directly to a port that signalbox up uses. Stop signalbox up, and record some messages on that address "+
-		"with: %s record --listen ADDRESS FILE. Then run: %[2]s discover --add %[1]s FILE", folder, program(c))
+	return nil, errcode.Errorf(errcode.Invalid, "--add cannot listen, because the devices of project `%s` send to a "+
+		"port that signalbox up uses. 1) Stop signalbox up. 2) Run: %s record --listen ADDRESS FILE, where ADDRESS "+
+		"is the `listen` address in edge.yaml. 3) Run: %[2]s discover --add %[1]s FILE", folder, program(c))
 }
 
 // findNew finds and shows what a folder does not read: devices that have moved or write another format, members that no column reads, and new topics.
@@ -145,24 +145,24 @@ func (b *discoverFlags) findNew(talk *dialog, have discover.Folder, fresh, heard
 		found, opt.Taken = append(found, lines), append(opt.Taken, lines.StreamNames()...)
 	}
 	if len(fresh) == 0 && len(b.keys) > 0 {
-		return moves, nil, errcode.Errorf(errcode.Invalid, "--key cannot be applied to stream %s, because --add does "+
-			"not create that stream%s. Nothing was changed. To change the key of an existing stream, edit its CREATE "+
-			"STREAM in your .sql file", strings.Join(slices.Sorted(maps.Keys(b.keys)),
+		return moves, nil, errcode.Errorf(errcode.Invalid, "with --add, --key applies only to new streams, and %s is "+
+			"not one%s. Nothing was changed. To change the key of an existing stream, edit its CREATE STREAM in your "+
+			".sql file", strings.Join(slices.Sorted(maps.Keys(b.keys)),
 			", "), made)
 	}
 	if len(fresh) == 0 && len(b.pivots) > 0 {
-		return moves, nil, errcode.Errorf(errcode.Invalid, "--pivot applies only to new topics, and there are none. "+
-			"Nothing was changed. To give a measurement of an existing stream its own column, add a column with a "+
-			"`when` condition to edge.yaml (see docs/mapping.md)")
+		return moves, nil, errcode.Errorf(errcode.Invalid, "--pivot applies only to topics that edge.yaml does not "+
+			"map yet, and none was seen. Nothing was changed. To give a measurement of an existing stream its own "+
+			"column, add a column with a `when` condition to edge.yaml (see docs/mapping.md)")
 	}
 	if len(fresh) == 0 && len(b.devices) > 0 && !moves.Some() {
-		return moves, nil, errcode.Errorf(errcode.Invalid, "--devices applies only to new topics, and there are "+
-			"none. Nothing was changed. To discover a topic again, first delete its mapping in edge.yaml, and its "+
-			"stream, rules and page in the other files")
+		return moves, nil, errcode.Errorf(errcode.Invalid, "--devices applies only to topics that edge.yaml does not "+
+			"map yet, and none was seen. Nothing was changed. To discover a topic again, first delete its mapping in "+
+			"edge.yaml, and its stream, rules and page in the other files")
 	}
 	if len(fresh) == 0 && len(b.set) > 0 {
-		return moves, nil, errcode.Errorf(errcode.Invalid, "%s cannot be applied, because --add does not create the "+
-			"stream `%s`%s. Nothing was changed. To change an existing stream, edit its column in edge.yaml (see "+
+		return moves, nil, errcode.Errorf(errcode.Invalid, "%s: with --add, --set applies only to new streams, and "+
+			"`%s` is not one%s. Nothing was changed. To change an existing stream, edit its column in edge.yaml (see "+
 			"docs/mapping.md)", b.set[0], b.set[0].Stream, made)
 	}
 	if len(fresh) > 0 {
@@ -197,8 +197,8 @@ func (b *discoverFlags) addMessages(c *cobra.Command, talk *dialog, folder strin
 	}
 	fresh := slices.DeleteFunc(slices.Clone(heard), func(m recording.Message) bool { return !isFresh(m) })
 	if raw, err := decode.ParseTopics(b.bytes); err == nil && len(raw) > 0 && !slices.ContainsFunc(fresh, func(m recording.Message) bool { return raw.Has(m.Topic) }) {
-		return errcode.Errorf(errcode.Invalid, "--bytes applies only to new topics, and none matches this filter. "+
-			"If edge.yaml has a mapping for the topic, or lists it under `ignore`, delete that entry first")
+		return errcode.Errorf(errcode.Invalid, "--bytes: no unmapped topic matches this filter. If edge.yaml has a "+
+			"mapping for the topic, or lists it under `ignore`, delete that entry first")
 	}
 	old := slices.DeleteFunc(slices.Clone(heard), isFresh)
 	moves, found, err := b.findNew(talk, have, fresh, old)

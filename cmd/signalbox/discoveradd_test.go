@@ -198,7 +198,7 @@ func TestAddADeviceThatHasMoved(t *testing.T) {
 		t.Errorf("a name that does not look like one:\n%s", shown)
 	}
 	if shown, _ := added(t, edited(t), `store/freezer/back/state {"temperature":-185}`); !strings.Contains(shown,
-		"`store/freezer/{freezer}/state` has the same fields as") {
+		"`store/freezer/{freezer}/state` resembles") {
 		t.Errorf("a further level at the end:\n%s", shown)
 	}
 	_, rows = added(t, edited(t), `store/freezer/F02 {"temperature":-190,"door":"open"}`, `store/v2/freezer/F03 {"temperature":-185,"door":"closed"}`)
@@ -212,8 +212,7 @@ func TestAddADeviceThatHasMoved(t *testing.T) {
 	} {
 		shown, _ := added(t, edited(t), messages...)
 		if strings.Contains(shown, "Its readings go into the existing stream") || !strings.Contains(shown,
-			"New files") || strings.Contains(shown,
-			"has the same fields as") == (why == "both are active") ||
+			"New files") || strings.Contains(shown, "active under both") != (why == "both are active") ||
 			strings.Contains(shown, "seem to have another unit") != (why != "another word" &&
 				why != "both are active") {
 			t.Errorf("%s:\n%s", why, shown)
@@ -335,7 +334,7 @@ func TestOnlyAYesWrites(t *testing.T) {
 func TestAddTakesTheKeyOfNewMembers(t *testing.T) {
 	folder, heard := edited(t), recordingFile(t, []string{`store/freezer/F01 {"temperature":-190,"shelf":"top","fill":3}`})
 	if _, failure := command(t, "discover", "--add", folder, heard, "--key",
-		"freezer=shelf"); !strings.Contains(failure, "--key cannot be applied to stream freezer,") {
+		"freezer=shelf"); !strings.Contains(failure, "--key applies only to new streams, and freezer is not one") {
 		t.Errorf("the key of an old stream: %q", failure)
 	}
 	if shown, failure := command(t, "discover", "--add", folder, heard, "--key",

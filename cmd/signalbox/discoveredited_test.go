@@ -207,7 +207,7 @@ func TestAnOldColumnReadsWhatAnUpdateHasMadeOfItsMember(t *testing.T) {
 
 func TestAddNamesTheOldStreamOfADeviceThatHasMovedWithoutAMember(t *testing.T) {
 	if shown, _ := added(t, edited(t), `store/v2/freezer/F01 {"temp":-3.5}`); !strings.Contains(shown,
-		"has no value for column `celsius`. It gets a new stream") {
+		"has no value for column `celsius`. The topic gets a new stream") {
 		t.Error(shown)
 	}
 }
@@ -295,7 +295,7 @@ func TestAPartOfARecordingAndSettingsForWhatIsAdded(t *testing.T) {
 	}
 	later := recordingFile(t, []string{`shop/f1 {"temp":4.5,"hum":40,"bar":235}`})
 	if _, failure := command(t, "discover", "--add", folder, later, "--set",
-		"shop.temp.divide=10"); !strings.Contains(failure, "does not create the stream `shop`.") {
+		"shop.temp.divide=10"); !strings.Contains(failure, "and `shop` is not one.") {
 		t.Errorf("an old column: %q", failure)
 	}
 	if out, failure := command(t, "discover", "--add", folder, later, "--set", "shop_more.bar.divide=100"); failure != "" || !strings.Contains(textOf(folder, "edge.yaml"), "divide: 100") {

@@ -55,8 +55,8 @@ func (b *brokerFlags) keptByUp(talk *dialog, folder string, cfg *edge.Config, he
 		b.earlier[m.Topic] = true
 	}
 	if len(kept) > 0 {
-		fmt.Fprintf(talk.out, "Also analyzing %s with unmapped topics or fields, which signalbox up has saved "+
-			"since %s.\n", output.Count(len(kept),
+		fmt.Fprintf(talk.out, "Also analyzing %s that signalbox up saved because a topic or field was unmapped (the "+
+			"first at %s).\n", output.Count(len(kept),
 			"message"), kept[0].At.Local().Format(time.DateTime))
 	}
 	return kept

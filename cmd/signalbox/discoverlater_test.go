@@ -23,7 +23,7 @@ func discoverTanks(t *testing.T, folder string, flags ...string) string {
 
 func TestAddKnowsOldDevicesBehindAGateway(t *testing.T) {
 	for _, c := range [][3]string{
-		{"gw-a41f", "gw-77c2", "`dairy/gw-77c2/tanks` has the same fields as the mapped topic `dairy/gw-a41f/tanks`"},
+		{"gw-a41f", "gw-77c2", "`dairy/gw-77c2/tanks` resembles the mapped topic `dairy/gw-a41f/tanks`"},
 		{`"temperature":4.5`, `"temp":4.5`, "first(@.temperature, @.temp)"},
 	} {
 		folder := filepath.Join(t.TempDir(), "dairy")

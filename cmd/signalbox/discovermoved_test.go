@@ -31,7 +31,7 @@ func TestAddAsksAboutAGatewayWithANumber(t *testing.T) {
 }
 
 func TestAddNamesADeviceThatSendsOnTwoTopics(t *testing.T) {
-	const both = "`store/freezer/F02` and `store/annex/freezer/F02` both have messages"
+	const both = "active under both (`store/freezer/F02` and `store/annex/freezer/F02`)"
 	heard := []string{"store/freezer/F02" + frozen, "store/annex/freezer/F02" + frozen, "store/annex/freezer/F07" + frozen}
 	if shown, _ := added(t, edited(t), heard...); !strings.Contains(shown, both) || !strings.Contains(shown, "New files") {
 		t.Error(shown)
@@ -49,11 +49,11 @@ func TestAddNamesADeviceThatSendsOnTwoTopics(t *testing.T) {
 		t.Error(shown)
 	}
 	if shown := yes(folder, "store/annex/freezer/F07"+frozen, "store/v2/freezer/F07"+frozen); !strings.Contains(shown,
-		"However, `store/annex/freezer/F07` and") {
+		"under both (`store/annex/freezer/F07` and") {
 		t.Errorf("beside a copy of the mapping:\n%s", shown)
 	}
 	if shown := yes(edited(t), "store/gw2/freezer/F01"+frozen, "store/gw3/freezer/F01"+frozen); !strings.Contains(shown,
-		"However, `store/gw2/freezer/F01` and `store/gw3/freezer/F01`") {
+		"under both (`store/gw2/freezer/F01` and `store/gw3/freezer/F01`") {
 		t.Errorf("behind two new gateways:\n%s", shown)
 	}
 	if shown := yes(edited(t), "store/freezer/F01"+frozen, "store/oven/F01"+frozen); strings.Contains(shown,
@@ -73,8 +73,8 @@ func TestAddAsksAboutAPlainValueWithANewName(t *testing.T) {
 	}
 	shown, _ := added(t, rooms(), "cold/r2/temp 5.5")
 	if !strings.Contains(shown, "The new topic `cold/{device}/temp`") ||
-		!strings.Contains(shown, "should fill the existing column `temperature` instead. That needs your "+
-			"confirmation: undo this run (delete all its new mappings from edge.yaml") {
+		!strings.Contains(shown, "merge it into the existing column `temperature`: 1) delete the files and the "+
+			"edge.yaml mappings") {
 		t.Error(shown)
 	}
 	for why, now := range map[string][]string{

@@ -269,7 +269,7 @@ func connectAdvice(err error, broker string, password bool) error {
 		return errcode.Errorf(errcode.Invalid, "%s has a certificate for another name (%w). Connect with a host name "+
 			"that the certificate lists", broker, name)
 	case errors.As(err, &dns):
-		return errcode.Errorf(errcode.Unavailable, "%s is neither a file nor a host name that resolves", dns.Name)
+		return errcode.Errorf(errcode.Unavailable, "cannot find a file or a host named %s", dns.Name)
 	}
 	return errcode.Errorf(errcode.Unavailable, "cannot connect to the broker (%w). Check that it is running, and "+
 		"that the port is right (usually 1883, or 8883 with mqtts://)", err)

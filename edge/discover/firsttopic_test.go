@@ -20,7 +20,7 @@ func TestTheSecondDeviceAppears(t *testing.T) {
 		{"skoda/WHO/range VALUE", "enyaq", "fabia", "--devices 'skoda/{device}'"},
 		{"WHO/power VALUE", "wallbox-6142", "wallbox-7385", "--devices '{device}'"},
 		{`works/up {"did":"WHO","content":[{"addr":"VW10","addrv":VALUE},{"addr":"VW12","addrv":14.25}]}`,
-			"FD5230871146", "FD5230871392", "If `did` is a device ID, although only"},
+			"FD5230871146", "FD5230871392", "If `did` (always"},
 	} {
 		t.Run(c.first, func(t *testing.T) {
 			of := func(who, value string) string {
@@ -62,5 +62,5 @@ func TestTwoSendersOfListsThatWereHeardOnceAreNamed(t *testing.T) {
 	list := `,"properties":[{"key":"A相电流","value":14.2,"unit":"A","timestamp":‹s@-5›},{"key":"A相电压","value":226.4,"unit":"V","timestamp":‹s@-5›}]}`
 	checkSite(t, siteOf(`45 nx/upload {"location_code":"0520070101"`+list, `45+20 nx/upload {"location_code":"0520070214"`+list,
 		`want {"of":["0520070101"],"values":[14.2]}`,
-		"named as one device, but the values of column `location_code`"))
+		"named may come from several: the values of column `location_code`"))
 }

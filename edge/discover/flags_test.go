@@ -20,7 +20,7 @@ func TestNumbersThatStandIn(t *testing.T) {
 		"frost":                {`{"temp":#}`, `{"temp":-1}`, "-1.0", ""},
 		"a heater that is off": {`{"kw":3.#,"heating":true}`, `{"kw":0,"heating":false}`, " 0.0", ""},
 		"an error": {`{"value":22.#,"err":0}`, `{"value":0,"err":3}`, "22.4",
-			"ignore its values in column `value`"},
+			"ignore column `value` there"},
 		"a pump that is off": {`{"kw":3.#,"status":"running"}`, `{"kw":0,"status":"off"}`, " 0.0", ""},
 		"all segments": {`{"temp":21.#}`, `{"temp":888.8}`, "21.4",
 			"ignore them: 888.8 in `temp` (other readings are near 21)"},

@@ -83,7 +83,7 @@ func TestSpellingsOfAMeasurement(t *testing.T) {
 		f, err := Find(rounds(`cold/box1/data {"temp":4.#,"rssi":-70,"hum":60}`, `cold/box2/data {`+second+`,"rssi":-70,"hum":60}`), Options{Now: start})
 		if err != nil || strings.Contains(comment.ReplaceAllString(f.EdgeYAML(), ""),
 			"first($.temp, ") != one || strings.Contains(strings.Join(notes(f), "\n"),
-			"are merged into one column") != one || len(f.Losses) > 0 {
+			"and share a column") != one || len(f.Losses) > 0 {
 			t.Errorf("%s: %v, lost %v\n%s", second, err, f.Losses, f.EdgeYAML())
 		}
 	}

@@ -191,7 +191,7 @@ func TestALastSeenOfAnotherZoneIsNotCalledTheSame(t *testing.T) {
 		heard[i].Payload = fmt.Appendf(m.Payload, `,"last_seen":%q}`, m.At.Add(-5*time.Hour).Format(time.DateTime))
 	}
 	if said := fmt.Sprint(notes(found(t, heard, Options{}))); !strings.Contains(said, "last_seen") ||
-		strings.Contains(said, "had the same value") {
+		strings.Contains(said, "has matched it so far") {
 		t.Error(said)
 	}
 }

@@ -79,7 +79,8 @@ func TestDoubtsOfOneMinute(t *testing.T) {
 			`"secsSinceReport":14,"kmh":31.5},{"id":"B22","secsSinceReport":2,"kmh":12.5}]}`},
 		"each value of column `plate`": {`gate/read {"plate":"WX32HLB","sure":0.92}`,
 			`gate/read {"plate":"WV58DHF","sure":0.81}`},
-		"has a timestamp (field `@.time`), but no values":     {`gen/g1 {"all":[{"engine":[{"rpm":7.5}]},{"clock":[{"time":NOW}]}]}`},
+		"holds only a timestamp (field " +
+			"`@.time`)": {`gen/g1 {"all":[{"engine":[{"rpm":7.5}]},{"clock":[{"time":NOW}]}]}`},
 		"measurement may be in column `pvm` (e.g. 17.3.2026)": {`sauna/s1 {"pvm":"17.3.2026","lampotila":48.4}`},
 	} {
 		f, err := Find(rounds(lines...)[:len(lines)], Options{})

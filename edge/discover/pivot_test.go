@@ -197,10 +197,10 @@ func TestTooManyNames(t *testing.T) {
 func TestWrongPivots(t *testing.T) {
 	type said = map[string][]string
 	for want, opt := range map[string]Options{
-		"--pivot: there is no stream `could`":                  {Pivots: said{"could": {"tag"}}},
-		"--pivot: stream `cold` has no column `tga`":           {Pivots: said{"cold": {"tga"}}},
-		"`value` holds measured values, not measurement names": {Pivots: said{"cold": {"value"}}},
-		"this column cannot become columns":                    {Pivots: said{"cold": {"note"}}},
+		"--pivot: there is no stream `could`":        {Pivots: said{"could": {"tag"}}},
+		"--pivot: stream `cold` has no column `tga`": {Pivots: said{"cold": {"tga"}}},
+		"but `value` holds the values":               {Pivots: said{"cold": {"value"}}},
+		"found no measurement names in this column":  {Pivots: said{"cold": {"note"}}},
 		"`tag` is in both --key and --pivot": {Pivots: said{"cold": {"tag"}},
 			Keys: said{"cold": {"tag"}}},
 	} {
@@ -235,7 +235,7 @@ func TestAValueWithoutANameIsNotLost(t *testing.T) {
 	name := found(t, rounds(lines...), Options{}).Streams[0].Name
 	if notes := notes(found(t, rounds(lines...),
 		Options{Pivots: map[string][]string{name: {"module_no"}}})); !strings.Contains(strings.Join(notes, ""),
-		"arrive without a measurement name (field `module_no`)") {
+		"but lack `module_no`") {
 		t.Error(notes)
 	}
 }

@@ -101,7 +101,7 @@ func TestWhatIsSaidAloud(t *testing.T) {
 	for want, lines := range map[string][]string{
 		"`port1_pdin` (e.g. 024A) and `port2_pdin`": {`io/m1 {"temperature":4#,"port1_pdin":"024A",` +
 			`"port2_pdin":"01B#"}`},
-		"no value was found for measurement `p1/temp`": {`gw/up [{"n":"p1.temp"},{"n":"p1.flow","v":16.#},` +
+		"nothing is stored for measurement `p1/temp`": {`gw/up [{"n":"p1.temp"},{"n":"p1.flow","v":16.#},` +
 			`{"n":"p2.temp","v":48.#},{"n":"p2.flow","v":19.#}]`},
 		"may be one number or two":                 {"tank/limits 10,3#", "tank/temp 21.#"},
 		"`dust`: a message repeats the field `cf`": {`dust/d1 {"cf":5,"cf":7,"pm1":5}`},
@@ -116,7 +116,7 @@ func TestWhatIsSaidAloud(t *testing.T) {
 		"`voltage_12v` in the topic is a measurement": {"car/power/voltage_12v 14.#", "car/motion/speed 9#.5"},
 		") or `last_update` (": {"vent/v1/date OLD", "vent/v1/last_update NOW", "vent/v1/temp " +
 			"21.#"},
-		"`$.last_seen`, which had the same value": {`cold/c1 {"timestamp":NOW,"last_seen":NOW,"temp":4.#}`},
+		"`$.last_seen`, which has matched it so far": {`cold/c1 {"timestamp":NOW,"last_seen":NOW,"temp":4.#}`},
 	} {
 		var out strings.Builder
 		if err := show(found(t, rounds(lines...), Options{}), &out); err != nil || !strings.Contains(out.String(), want) {

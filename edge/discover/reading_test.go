@@ -131,7 +131,7 @@ func TestAPanelThatIsConnectedHasNoAlarm(t *testing.T) {
 func TestALegendIsNamed(t *testing.T) {
 	for lines, named := range map[string]bool{"L;LEV;Level;m;WT;Water;C\nD;1;LEV;1.2#;WT;5.#;0": true, "kind;level;water\nriver;1.2#;5.#": false} {
 		if f := found(t, rounds("well/w1 "+lines), Options{}); strings.Contains(f.Explain(),
-			"also appears as a value in another line, so that line may not be a header") != named {
+			"also appears as a value in a later line") != named {
 			t.Errorf("%q:\n%s", lines, f.Explain())
 		}
 	}

@@ -12,9 +12,11 @@ func TestWhatNoMessageDecidesIsNamed(t *testing.T) {
 			`want {"values":[-21.4]}`},
 		"`sign` (e.g. `-`) may say whether `temp` is negative": {`* m/p1 {"temp":` + v + `,"sign":"-"}`,
 			`want {"values":[-21.4]}`},
-		"3.61 with `value_unit` = `V`": {`* m/p1 {"value":` + v + `,"unit":"C"}`,
+		"`value_unit` (`C` and `V`) overwrite each other's latest `value` (21.1, then 3.61)": {`* m/p1 {"value":` + v +
+			`,"unit":"C"}`,
 			`15+30 m/p1 {"value":3.61,"unit":"V"}`, `want {"values":[21.4]}`},
-		"480.5 with `period` = `day`": {`* m/p1 {"kwh":` + v + `,"period":"minute"}`,
+		"`period` (`minute` and `day`) overwrite each other's latest `kwh` (21.1, then 480.5)": {`* m/p1 {"kwh":` + v +
+			`,"period":"minute"}`,
 			`15 m/p1 {"kwh":480.5,"period":"day"}`, `want {"values":[21.4]}`},
 		"654.12 in `current_value`": {`* m/p1 {"current":«1.42¦0.51¦654.12¦653.91¦653.36»}`,
 			`want {"values":[-2]}`},
@@ -60,7 +62,8 @@ func TestATelegramWithoutAHeading(t *testing.T) {
 func TestARowThatMayBeWrongIsNamed(t *testing.T) {
 	const moves = "«20.9¦21.1¦21.0¦21.3¦21.4»"
 	for remark, lines := range map[string][]string{
-		"1 device is marked as invalid, so the tables and alerts ignore its values in column `weight`": {`* ` +
+		"for 1 device, a status field in the latest message marks the reading as invalid, so the tables and alerts " +
+			"ignore column `weight`": {`* ` +
 			`scale/s1 {"weight":` + moves +
 			`,"valid":«true¦true¦true¦false¦false»}`},
 		"no value for measurement `r1/co2`": {`* air/r1 {"type":"temperature","value":` + moves + `}`,
@@ -68,9 +71,9 @@ func TestARowThatMayBeWrongIsNamed(t *testing.T) {
 		"column `status` are stored in the stream, but left out of its tables": {`* ` +
 			`hub/object/acousticActivityLevel {"Present_Value":` + moves +
 			`,"status":0}`, `* hub/object/combinedOccupancy {"Present_Value":1,"status":0}`},
-		"within one device, the values of column `status`": {`* park/p1 {"status":"free","count":9}`,
+		"may come from several: the values of column `status`": {`* park/p1 {"status":"free","count":9}`,
 			`* park/p1 {"status":"occupied","count":31}`},
-		"with `buffered` = `false`": {`* log/l7 {"temp":` + moves + `,"buffered":false}`,
+		"different `buffered` (`false` and `true`)": {`* log/l7 {"temp":` + moves + `,"buffered":false}`,
 			`3+30 log/l7 {"temp":20.5,"buffered":true}`},
 		"`minutes_ago` (e.g. 4) seems to say how old": {`* cgm/c1 {"glucose":` + moves + `,"minutes_ago":4}`},
 		"consecutive readings, the newest last": {`* meter/m1 {"ts":‹s›,"interval":60,"voltage":[230.1,231.0,` +

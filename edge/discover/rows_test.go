@@ -386,7 +386,7 @@ func TestEachDeviceHasOneRow(t *testing.T) {
 		"below names by chance": {rounds(`u1/482911/Kq7TzP1mXa/sdata {"value":2#.5,"save":1}`,
 			`u1/482911/b9WdE4rLcN/sdata {"value":4#.5,"save":1}`, `u1/482937/Kq7TzP1mXa/sdata {"value":2#.1,"save":1}`),
 			3, "45.5", "all values share the column `value`"},
-		"in a list under a number":        {rounds(`hub/65537 {"3311":[{"5850":1,"5851":254,"9003":0}],"9001":"Counter"}`, `hub/65538 {"3311":[{"5850":0,"5851":203,"9003":0}],"9001":"Store"}`), 2, "203.0", "measurements"},
+		"in a list under a number":        {rounds(`hub/65537 {"3311":[{"5850":1,"5851":254,"9003":0}],"9001":"Counter"}`, `hub/65538 {"3311":[{"5850":0,"5851":203,"9003":0}],"9001":"Store"}`), 2, "203.0", "only numbered labels"},
 		"before a query":                  {rounds(`chiller1/up/?msgid=31# {"temp":6.#}`, `chiller2/up/?msgid=177# {"temp":7.#}`)[:4], 2, "7.1", ""},
 		"beside the codes of its buttons": {presses(), 2, "2002", "This is a guess"},
 		"beside a sum among its rooms":    {rounds("inn/power/larder 14#.5", "inn/power/snug 12#.5", "inn/power/porch 11#.5", "inn/power/total_consumption 17#.5"), 4, "snug", ""},
@@ -703,7 +703,8 @@ func TestCopiesAreNamed(t *testing.T) {
 	}
 	f, err := Find(messages, Options{})
 	if err != nil ||
-		!strings.Contains(strings.Join(notes(f), "\n"), "(e.g. `kept`, `fresh`). These may be the gateways") {
+		!strings.Contains(strings.Join(notes(f), "\n"), "(e.g. `kept`, `fresh`) are treated as separate devices, but "+
+			"their readings look alike. They may be gateways") {
 		t.Errorf("%v, named is %q", err, notes(f))
 	}
 }

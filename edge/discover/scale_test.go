@@ -169,7 +169,7 @@ func TestAFactorInTheUnit(t *testing.T) {
 		list := `{"DataRecord":[` + fmt.Sprintf(record, 0, "Power (W)", "12#") + "," + fmt.Sprintf(record, 1, unit, "636#") + "]}"
 		f := found(t, rounds("mbus/12995211 "+list, "mbus/12995212 "+list), Options{Now: start})
 		if row := newest(t, f)[0]; !strings.Contains(row, want) || strings.Contains(f.Explain(),
-			"which may include a factor") != (unit == "Wind (10 min)") {
+			"the number in it may be a scale factor") != (unit == "Wind (10 min)") {
 			t.Errorf("%s: %s%s", unit, row, f.Explain())
 		}
 	}

@@ -33,7 +33,8 @@ func TestAlertsSayWhatPeopleCallADevice(t *testing.T) {
 func TestAnAlertSaysWhichPartAndWhatItReports(t *testing.T) {
 	const doors = `bus/104 {"doors":[{"door":1,"in":%s,"out":1,"status":"ok"},{"door":2,"in":2,"out":%[1]s,"status":%q}]}`
 	list := afterwards(t, rounds(fmt.Sprintf(doors, "#", "ok")), fmt.Sprintf(doors, "3", "blocked")).Engine.ActiveAlerts()
-	if len(list) != 1 || !strings.Contains(list[0].Annotations[0].Value, "104 door 2: its status has changed: status = blocked.") {
+	if len(list) != 1 || !strings.Contains(list[0].Annotations[0].Value, "104 door 2: its status has changed: "+
+		"status = blocked (") {
 		t.Errorf("%+v", list)
 	}
 }

@@ -55,7 +55,7 @@ func TestAPointOfThousandsIsNoScale(t *testing.T) {
 	for _, text := range []string{"985 kg", "986 kg", "987 kg", "1.020 kg", "1.021 kg", "1.022 kg"} {
 		w.See([]recording.Message{{Topic: "silo", Payload: []byte(text), At: start}})
 	}
-	if got := strings.Join(w.Scales(), "; "); !strings.Contains(got, `set decimal: ","`) {
+	if got := strings.Join(w.Scales(), "; "); !strings.Contains(got, `needs decimal: ","`) {
 		t.Error(got)
 	}
 }

@@ -142,8 +142,8 @@ func writeLastWillRule(s *model.Stream, b *strings.Builder, taken map[string]int
 		} else if c.When != nil { // of one part
 			alert, who = traits.AlertName(s, c, "Offline", taken), who+": "+vocab.Snake(c.Name)
 		}
-		b.WriteString("\n      # Disabled, because devices that sleep go offline too. Uncomment this rule to alert " +
-			"when a device reports itself offline for five minutes.\n")
+		b.WriteString("\n      # Disabled, because it would also fire for sleeping devices. Uncomment this rule to " +
+			"alert when a device reports itself offline for five minutes.\n")
 		writeRule(s, b, true, "alert: "+alert, "from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
 			"expr: "+prose.Quote(away), byClause(s), "for: 5m",
 			"annotations: {summary: "+prose.Quote(who+" is offline")+"}")

@@ -47,12 +47,13 @@ func writeChangeRules(s *model.Stream, b *strings.Builder) {
 		"thresholds then no longer fit. Restore the unit on the device, or convert the values in pipeline.sql and "+
 		"put the new unit in expr.",
 		"reports another unit")
-	writeChangeRule(s, b, names, "Shared", "Fires when a field that was constant during discovery changes. "+
-		"It may be the ID of a second device, whose readings are now mixed with those of the first. If so, add the "+
-		"field to `by` in each rule of this stream and, in pipeline.sql, to the stream's `key` option and the SELECT "+
-		"and GROUP BY lists of its tables.", "readings of two devices may be mixed")
+	writeChangeRule(s, b, names, "Shared", "Fires when the field in expr, which had only one value during discovery, "+
+		"gets another. If it is a device ID, readings of two devices are being mixed. To separate them, add the "+
+		"field to: 1) `by` in this stream's rules; 2) the stream's `key` in pipeline.sql; 3) SELECT and GROUP BY of "+
+		"its tables.", "readings of two devices may be mixed")
 	writeChangeRule(s, b, states, "Status",
-		"Fires when a device no longer reports a healthy status. The device's readings may then be stale or wrong.",
+		"Fires when a status field leaves the healthy value that it had during discovery. The device's readings may "+
+			"then be stale or wrong.",
 		"its status has changed")
 	writeUnreachableRule(s, b)
 	writeValueStatusRule(s, b)
@@ -102,8 +103,9 @@ func writeValueStatusRule(s *model.Stream, b *strings.Builder) {
 			states = append(states, c)
 		}
 	}
-	writeChangeRule(&each, b, states, "ValueStatus", "Fires when a measurement no longer reports a healthy status. "+
-		"The measured value may then be stale or wrong.", "its status has changed")
+	writeChangeRule(&each, b, states, "ValueStatus", "Fires when the status field of a measurement leaves the "+
+		"healthy value that it had during discovery. The measured value may then be stale or wrong.",
+		"its status has changed")
 }
 
 // idleStatesSQL matches the states of a healthy, idle machine.
@@ -190,6 +192,6 @@ func writeChangeRule(s *model.Stream, b *strings.Builder, list []*model.Column, 
 	writeRule(s, b, false, "alert: "+prose.Camel(vocab.Snake(s.Name))+alert, "from: "+prose.QuoteIf(sql.QuoteName(from)),
 		"expr: "+prose.Quote(expr), byClause(s), keep,
 		"annotations: {summary: "+
-			prose.Quote(fmt.Sprintf("%s: %s. During discovery it was %s. See rules.yaml",
+			prose.Quote(fmt.Sprintf("%s: %s (during discovery: %s)",
 				label(s), summary, prose.Clean(strings.Join(were, ", "), 200)))+"}")
 }

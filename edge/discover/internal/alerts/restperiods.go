@@ -100,7 +100,8 @@ func findFlag(s *model.Stream, name vocab.Pattern) (i int, on string) {
 // so that the vehicle can report again after Signalbox was down.
 func writeDrivingSilenceRule(s *model.Stream, b *strings.Builder, after time.Duration) {
 	first := max(time.Minute, (after / 2).Truncate(time.Minute))
-	fmt.Fprintf(b, "\n      # Fires when a vehicle sends nothing for %s, and was not parked.\n", prose.Duration(after))
+	fmt.Fprintf(b, "\n      # Fires when a vehicle sends nothing for %s (the interval in expr plus `for`), unless "+
+		"its last reading shows it parked.\n", prose.Duration(after))
 	writeRule(s, b, false, "alert: "+prose.Camel(vocab.Snake(s.Name))+"Silent",
 		"from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
 		"expr: "+prose.Quote(fmt.Sprintf("%s AND now() - time > INTERVAL %d MINUTES",

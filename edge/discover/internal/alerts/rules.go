@@ -182,7 +182,7 @@ func writeMissingRule(s *model.Stream, b *strings.Builder, c *model.Column, aler
 	writeRule(s, b, false, "alert: "+alert, "from: "+prose.QuoteIf(sql.QuoteName(s.Name+model.NowTable)),
 		"expr: "+prose.Quote(expr), byClause(s), wait,
 		"annotations: {summary: "+
-			prose.Quote(fmt.Sprintf("%s: no %s for %s, although the device sends",
+			prose.Quote(fmt.Sprintf("%s: no value for %s in %s, although the device sends other data",
 				label(s), vocab.Snake(traits.QuantityName(s, c)), prose.Duration(after)))+"}")
 }
 

@@ -71,9 +71,9 @@ func SilenceExcuse(s *model.Stream) string {
 	case areSettings(s):
 		return "These messages look like settings that are sent on change, so long gaps are normal"
 	case isOnlineStatus(s, measures):
-		return "A device may announce its online status only once, so long gaps are normal"
+		return "These devices might send their online status just once, so long gaps are normal"
 	case listed && vocab.FaultsTerm.MatchString(t.Rows):
-		return "This stream has one reading per active fault, so a healthy device adds none"
+		return "This stream gets readings only during a fault, so silence is normal"
 	case listed && vocab.ReceiversTerm.MatchString(t.Rows) && hasOnlyRadioData(s):
 		return "This stream has the signal quality at each gateway. A distant gateway rarely hears a device, so long " +
 			"gaps are normal"

@@ -255,7 +255,7 @@ func rowPerNameGuess(s *model.Stream, c *model.Column, names []string, sideBySid
 	g := model.Guess{Stream: s.Name, Made: fmt.Sprintf("each value of column `%s` is treated as a separate device",
 		c.Name),
 		Names:  names,
-		Unless: valuesOf(c.Name, names) + " are states or message types of one device"}
+		Unless: valuesOf(c.Name, names) + " are not devices, but states or message types"}
 	g.Key = slices.DeleteFunc(s.Keys(), func(name string) bool { return name == c.Name })
 	t, at := s.Drafts[0], s.LevelOf(c)
 	topicLevel := false
@@ -443,7 +443,7 @@ func constantColumnGuesses(s *model.Stream) (out []model.Guess) {
 				model.Guess{Stream: s.Name, Made: "column " + prose.Name(c.Name) + " is constant, and not used to " +
 					"identify devices",
 					Names: c.Stats.Distinct,
-					Unless: fmt.Sprintf("`%s` is a device ID, although only %s was seen", c.Name,
+					Unless: fmt.Sprintf("`%s` (always %s so far) is a device ID", c.Name,
 						prose.Names(c.Stats.Distinct)),
 					Key: append(s.Keys(), c.Name)})
 		}

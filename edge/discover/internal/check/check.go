@@ -244,9 +244,10 @@ func invalidatedValues(in *Input) (out []model.Finding, err error) {
 		}
 		if rows.Len > 0 {
 			out = append(out,
-				model.Findingf("stream `%s`: the latest message of %s is marked as invalid, so the tables and alerts "+
-					"ignore its values in %s. If these values are usable, delete this condition from pipeline.sql "+
-					"and rules.yaml: %s", s.Name, prose.Count(rows.Len, "device"), traits.ColumnList(under[condition]),
+				model.Findingf("stream `%s`: for %s, a status field in the latest message marks the reading as "+
+					"invalid, so the tables and alerts ignore %s there. If these values are usable, delete this "+
+					"condition from pipeline.sql and rules.yaml: %s", s.Name, prose.Count(rows.Len, "device"),
+					traits.ColumnList(under[condition]),
 					condition))
 		}
 	}
@@ -268,7 +269,7 @@ func GuessedOnly(streams []*model.Stream) (out []model.Guess) {
 				out = append(out,
 					model.Guess{Stream: s.Name, Made: "the mapping reads the topics of one device only",
 						Names:   []string{l.Text},
-						Unless:  prose.Name(l.Text) + " in the topic is a device name and more devices will follow",
+						Unless:  prose.Name(l.Text) + " in the topic is a device name and you will add more devices",
 						Devices: model.Devices(model.TopicPattern(said))})
 				break
 			}
@@ -366,7 +367,7 @@ func GuessedPivot(s *model.Stream) []model.Guess {
 	}
 	return []model.Guess{{Stream: s.Name, Names: p.Names, Key: p.Key, Unpivots: true,
 		Made:   fmt.Sprintf("each value of %s gets its own column", prose.Names(p.By)),
-		Unless: valuesOf(strings.Join(p.By, ", "), p.Names) + " are separate devices, not measurements"}}
+		Unless: prose.FirstNames(p.Names, maxGuessNames) + ", which are now columns, are really devices"}}
 }
 
 // reportSentinels reports the sentinel values that are excluded, and the suspected ones that are kept.
@@ -400,7 +401,7 @@ func reportSentinels(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 	if list := lists[true]; len(list) > 0 {
 		out = append(out,
 			model.Findingf("stream `%s`: some values look like error codes, so the tables and alerts ignore them: "+
-				"%s. If they are real measurements, declare that the column has no error codes: use %s%s", s.Name,
+				"%s. If they are real measurements, use %s%s", s.Name,
 				prose.And(list), fixes[true], likewise(list)))
 	}
 	if list := lists[false]; len(list) > 0 {
@@ -430,8 +431,8 @@ func unaveragedColumns(s *model.Stream, _ *model.Readings) []model.Finding {
 		return nil
 	}
 	return oneFinding("stream `%s`: to limit the size of pipeline.sql, only %d numeric columns get a one-minute "+
-		"average and a last-updated time. The other %d are stored without them (%s). If you need one, add it to the "+
-		"tables in pipeline.sql",
+		"average and a last-updated time. The other %d are stored without them (%s). To get an average for one of "+
+		"these, add it to the tables in pipeline.sql",
 		s.Name, len(list), len(others),
 		prose.Clean(prose.Join(others, func(c *model.Column) string { return c.Name }), prose.MaxListLength))
 }

@@ -131,8 +131,8 @@ func unnamedValues(s *model.Stream, e *model.Readings) []model.Finding {
 	if p := s.Pivoted(); p != nil && !slices.ContainsFunc(s.Columns, func(c model.Column) bool {
 		return c.When != nil && (c.DisplayUnit != "" || !onlyNumbered.MatchString(c.Name))
 	}) {
-		return oneFinding("stream `%s`: the messages identify their measurements only by number (field %s), so the "+
-			"columns have names such as `%s`. To rename one, use --set %[1]s.%[3]s.name=NEW", s.Name, prose.Names(p.By),
+		return oneFinding("stream `%s`: the columns are named after the values of field %s, which are only numbered "+
+			"labels, such as `%s`. To rename one, use --set %[1]s.%[3]s.name=NEW", s.Name, prose.Names(p.By),
 			s.Columns[max(0, slices.IndexFunc(s.Columns, isPivoted))].Name)
 	}
 	bare := func(c model.Column) bool {
@@ -253,10 +253,10 @@ func falseHeader(s *model.Stream, _ *model.Readings) []model.Finding {
 			if !c.Key && c.From != o.From && slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {
 				return o.From == "$"+payload.PathStep(v)
 			}) {
-				return oneFinding("stream `%s`: the first line of each message is used as a CSV header. "+
-					"But one of its names (read as `%s`) also appears as a value in another line, so that line may "+
-					"not be a header, and the column names may be wrong. If so, select the values by position in "+
-					"edge.yaml, such as from: \"$[3]\"", s.Name,
+				return oneFinding("stream `%s`: the first line of each message is used as a CSV header, but may be "+
+					"data: the name in `%s` also appears as a value in a later line. If there is no header, the "+
+					"column names are wrong. In that case, select the values by position in edge.yaml, such as from: "+
+					"\"$[3]\"", s.Name,
 					prose.Clean(o.From, 60))
 			}
 		}

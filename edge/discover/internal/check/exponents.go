@@ -44,7 +44,7 @@ func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 		if traits.Unscaled(c) && fraction && vocab.InPercent.MatchString(c.Name) {
 			out = append(out,
 				model.Findingf("stream `%s`: column `%s` is named like a percentage, but its largest value was %s. "+
-					"If that means %.0f %%, multiply it by 100 with %s",
+					"If that means %.0f %%, use %s (dividing by 0.01 multiplies by 100)",
 					s.Name, c.Name, strconv.FormatFloat(c.Stats.Max, 'g', 3, 64), 100*c.Stats.Max,
 					s.FixFor(c.Name, "divide", "0.01")))
 		}
@@ -59,14 +59,14 @@ func unappliedScales(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 		if at := slices.IndexFunc(c.Stats.Distinct, scaledUnit.MatchString); at >= 0 && vocab.UnitName.MatchString(c.Name) {
 			out = append(out,
 				model.Findingf("stream `%s`: the unit in field `%s` is `%s`, which includes a factor. "+
-					"The measurements are stored as sent, without that factor. To get whole units, multiply them by "+
-					"it in the tables of pipeline.sql",
+					"The measurements are stored as sent, without that factor. To apply it, multiply the "+
+					"measurements by that factor in the tables of pipeline.sql",
 					s.Name, c.Name, prose.Clean(c.Stats.Distinct[at], 50)))
 		}
 		if c.Type == "DOUBLE" && !c.Scaled && scaledUnit.MatchString(c.DisplayUnit) {
 			out = append(out,
-				model.Findingf("stream `%s`: the unit of column `%s` is `%s`, which may include a factor, as in "+
-					"\"0.01 kWh\". The values are stored as sent. If they need scaling, set a divisor, for example %s",
+				model.Findingf("stream `%s`: the unit of column `%s` is `%s`, and the number in it may be a scale "+
+					"factor. The values are stored as sent. If they need scaling, set a divisor, for example %s",
 					s.Name, c.Name, prose.Clean(c.DisplayUnit, 50), s.FixFor(c.Name, "divide", "100")))
 		}
 		coordinate := c.Type == "DOUBLE" && vocab.Position.MatchString(c.Name) && !c.Stats.Integers

@@ -38,9 +38,10 @@ func unprovenColumns(s *model.Stream, e *model.Readings, keys []int) string {
 				"one device, give each its own column with %s. %s", describeList(s), col.Name,
 				model.ColumnsOverride("--pivot", s.Name, []string{col.Name}), samplesAdvice)
 		case e.IsPosition[c] && slices.ContainsFunc(s.Columns, hasMixedElements):
-			return fmt.Sprintf("each element of %s is treated as a separate device. But the list mixes numbers and "+
-				"strings, so it may be one reading, such as a value and its unit. If so, give each element its own "+
-				"column with %s", describeList(s), model.ColumnsOverride("--pivot", s.Name, []string{col.Name}))
+			return fmt.Sprintf("each element of %s is treated as a separate device. The column `%[3]s` numbers them. "+
+				"But the list mixes numbers and strings, so it may be one reading, such as a value and its unit. "+
+				"If so, give each element its own column with %[2]s", describeList(s),
+				model.ColumnsOverride("--pivot", s.Name, []string{col.Name}), col.Name)
 		case col.KeyGuessed || e.IsPosition[c]:
 		case !col.InTopic && embeddedTimestamp.MatchString(col.Stats.First()):
 			return fmt.Sprintf("devices are identified by `%s` (e.g. %s), which contains a timestamp, so every "+
@@ -70,8 +71,8 @@ func unprovenColumns(s *model.Stream, e *model.Readings, keys []int) string {
 			return fmt.Sprintf("devices are identified by `%s` (e.g. %s), which may be their current location. "+
 				"A device that moves would then appear twice", col.Name, col.Stats.Examples()) + dropKeyAdvice(s, col)
 		case traits.Relays(s, e, rest, c), carriesDuplicates(s, e, rest, c):
-			return fmt.Sprintf("one device seems to be listed several times, once for each value of `%s` (e.g. %s). "+
-				"These may be the gateways that forward its messages", col.Name,
+			return fmt.Sprintf("the values of `%s` (e.g. %s) are treated as separate devices, but their readings "+
+				"look alike. They may be gateways that forward the messages of one device", col.Name,
 				col.Stats.Examples()) + dropKeyAdvice(s, col)
 		case lacksEvidence(s, e, k, keys, c):
 			doubtful = cmp.Or(doubtful, col)
@@ -107,7 +108,7 @@ func dropKeyAdvice(s *model.Stream, c *model.Column) string {
 		return fmt.Sprintf(". If `%s` is not part of a device's identity, identify devices by %s alone: %s", c.Name,
 			prose.And(prose.EachName(rest)), flag)
 	}
-	advice := fmt.Sprintf(". If all readings come from one device, use %s", flag)
+	advice := fmt.Sprintf(". If all readings come from one device, use %s (- means no ID column)", flag)
 	if others := keyChoices(s); others != "" {
 		advice += fmt.Sprintf(". If another column identifies the device, use --key %[2]s=COLUMN. Candidates: %[1]s",
 			others,
@@ -119,12 +120,13 @@ func dropKeyAdvice(s *model.Stream, c *model.Column) string {
 // mixedDevices words the evidence that several devices share a row, with the present key and the remedy. id is the
 // column that seems to tell them apart, or nil.
 func mixedDevices(s *model.Stream, evidence string, id *model.Column) string {
-	text := "all messages are treated as one device, but " + evidence
+	text := "all messages are treated as one device, but may come from several: " + evidence
 	if keys := s.Keys(); len(keys) > 0 {
-		text = fmt.Sprintf("devices are identified by %s, but within one device, %s", prose.And(prose.EachName(keys)),
+		text = fmt.Sprintf("readings with the same %s are treated as one device, but may come from several: %s",
+			prose.And(prose.EachName(keys)),
 			evidence)
 	}
-	text += ". If there really are several devices, "
+	text += ". If so, "
 	key := func(column string) model.Override {
 		return model.ColumnsOverride("--key", s.Name, append(s.Keys(), column))
 	}
@@ -133,8 +135,8 @@ func mixedDevices(s *model.Stream, evidence string, id *model.Column) string {
 	case id != nil && id.Type == "STRING" && id.When == nil && leavesValues:
 		return text + "separate them with " + key(id.Name).String()
 	case others != "" && leavesValues:
-		return text + fmt.Sprintf("separate them with %s, where COLUMN has their ID (candidates: %s), or make them "+
-			"send an ID", key("COLUMN"), others)
+		return text + fmt.Sprintf("separate them with %s. Replace COLUMN with the column that tells them apart "+
+			"(candidates: %s). If there is none, make each device send an ID", key("COLUMN"), others)
 	}
 	return text + "make each send an ID in its topic or payload, and run discover again"
 }

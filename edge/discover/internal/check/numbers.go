@@ -118,8 +118,8 @@ func deviceScaleMismatch(s *model.Stream, e *model.Readings) (out []model.Findin
 			}
 			out = append(out,
 				model.Findingf("stream `%s`: column `%s` is %s, but %s. The devices may use different units, and "+
-					"both values are stored as sent. If so, set the same unit on both, or give one its own mapping "+
-					"in %s, with a divisor (`divide`) on the column", s.Name,
+					"both values are stored as sent. If the units differ, configure both devices to send the same "+
+					"one, or give one device its own mapping in %s, with a divisor (`divide`) on the column", s.Name,
 					c.Name, of(large), of(small),
 					model.EdgeFile))
 		}
@@ -169,9 +169,9 @@ func rareMessageType(s *model.Stream, e *model.Readings) []model.Finding {
 				notCurrent := x != y && marksNotCurrent(c, other)
 				otherQuantity := c.IsUnitColumn() && !sameQuantity(one, other)
 				if jumpsAtOnce || notCurrent || otherQuantity {
-					return oneFinding("stream `%s`: one device sent `%s` = %s with `%s` = `%s`, then `%[2]s` = %[6]s "+
-						"with `%[4]s` = `%[7]s`. The second replaces the first as the latest value. "+
-						"If `%[4]s` distinguishes sensors or message types, keep them apart with %[8]s",
+					return oneFinding("stream `%s`: readings with different `%[4]s` (`%[5]s` and `%[7]s`) overwrite "+
+						"each other's latest `%[2]s` (%[3]s, then %[6]s). If `%[4]s` distinguishes sensors or "+
+						"message types, keep a latest value for each with %[8]s",
 						s.Name, s.Columns[main].Name, prose.Number(x), c.Name, prose.Clean(model.PlainValue(one), 30),
 						prose.Number(y), prose.Clean(model.PlainValue(other), 30),
 						model.Guess{Stream: s.Name, Key: append(s.Keys(), c.Name)}.Flag())

@@ -33,8 +33,8 @@ func retainedOnly(s *model.Stream, _ *model.Readings) []model.Finding {
 		return nil
 	}
 	return oneFinding("stream `%s`: %s sent nothing during discovery, but the broker has a retained message of "+
-		"unknown age. That message will be stored as a current reading when Signalbox first starts. If the device no "+
-		"longer exists, clear it with: mosquitto_pub -r -n -t %s",
+		"unknown age. That message will be stored as a current reading when Signalbox first starts. If a device no "+
+		"longer exists, clear its retained message, for example with: mosquitto_pub -r -n -t %s",
 		s.Name, prose.Labelled("device", prose.EachName(kept)),
 		prose.ShellWord(prose.Clean(topics[kept[0]], 200)))
 }

@@ -49,11 +49,10 @@ func missingKeyColumns(s *model.Stream, e *model.Readings, keys []int) string {
 		}
 	}
 	if len(list) > 0 {
-		return mixedDevices(s, "the values of "+prose.Labelled("column", list)+" behave like the IDs of several "+
-			"devices", id)
+		return mixedDevices(s, "the values of "+prose.Labelled("column", list)+" look like device IDs", id)
 	}
 	if c := traits.ExplainingColumn(s, e, keys, nil, false); c >= 0 {
-		return mixedDevices(s, traits.DescribeConflict(s, e, c, keys)+", as if there were several", &s.Columns[c])
+		return mixedDevices(s, traits.DescribeConflict(s, e, c, keys), &s.Columns[c])
 	}
 	return ""
 }
@@ -167,8 +166,8 @@ func burstValues(s *model.Stream, e *model.Readings, by []int, numbers bool) str
 					return prose.Clean(model.PlainValue(e.Texts[i][e.Codes[i][rows[n]]]),
 						30)
 				}
-				evidence := fmt.Sprintf("messages arrive in bursts of %d with different values of `%s` (`%s`, `%s`), "+
-					"as if they came from several devices", n, c.Name, sample(0), sample(1))
+				evidence := fmt.Sprintf("messages arrive in bursts of %d with different values of `%s` (`%s`, `%s`)", n,
+					c.Name, sample(0), sample(1))
 				return mixedDevices(s, evidence, &c)
 			}
 		}

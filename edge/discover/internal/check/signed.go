@@ -43,8 +43,8 @@ func unappliedSigns(s *model.Stream, _ *model.Readings) (out []model.Finding) {
 		case isSign && !negated && s.MainValue() != nil:
 			out = append(out,
 				model.Findingf("stream `%s`: field `%s` (e.g. %s) may say whether `%s` is negative, but that column "+
-					"is stored as sent. If so, replace it in the tables of pipeline.sql with if(%s, -%s, %[6]s). "+
-					"If it is always negative, use %s instead",
+					"is stored as sent. If so, replace `%[4]s` in the tables of pipeline.sql with if(%[5]s, -%[6]s, "+
+					"%[6]s). If `%[4]s` is always negative, use %s instead",
 					s.Name, c.Name, c.Stats.Examples(), s.MainValue().Name, negativeSQL(&c),
 					sql.QuoteName(s.MainValue().Name),
 					s.FixFor(s.MainValue().Name, "divide", "-1").String()))

@@ -33,8 +33,8 @@ func missingTimestamps(s *model.Stream, faults []decode.Fault) []model.Finding {
 		oftenMissing := f.Reason == decode.NoTime && f.Count > 2
 		if f.Stream == s.Name && oftenMissing && len(s.Measurements()) > 0 {
 			return oneFinding("stream `%s`: %s had no usable timestamp, and got the time of receipt instead. "+
-				"That is fine if they arrive promptly. If they have their timestamp in another field, give them "+
-				"their own mapping in edge.yaml, with a `where` filter. (Detail: %s)", s.Name,
+				"That is fine if they arrive promptly. If their timestamp is in another field, add a second mapping "+
+				"to edge.yaml that reads it, with a `where` filter that selects those messages. (Detail: %s)", s.Name,
 				prose.Count(int(f.Count),
 					"reading"), prose.Clean(model.PlainDetail(f.Detail), 160))
 		}
@@ -53,21 +53,21 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 		if strings.HasSuffix(c.Name, "_2") && strings.HasSuffix(c.From, "[1]") &&
 			vocab.TimeNames.MatchString(strings.TrimSuffix(c.Name, "_2")) {
 			return oneFinding("stream `%s`: field `%s` is a list of timestamps, so each message may hold a series of "+
-				"readings. It is stored as a single reading, with a column for each list element. To store the "+
-				"series, edit the mapping in edge.yaml: set `rows` to the list of values, and time.plus to each "+
-				"element's time offset (see docs/mapping.md)", s.Name,
+				"readings. It is stored as a single reading, with a column for each list element. To store one "+
+				"reading per element, use `rows` and time.plus on the mapping in edge.yaml: see \"Several rows in a "+
+				"message\" in docs/mapping.md", s.Name,
 				prose.Clean(strings.TrimSuffix(c.From, "[1]"), 60))
 		}
 	}
 	if state := statesWithTimes(s); len(state) > 1 {
 		return oneFinding("stream `%s`: the topics ending in %s have only a timestamp as their payload, and each "+
-			"topic is stored in a separate column. If these words are states of the device, store them in one column "+
-			"instead: in edge.yaml, replace their mappings with one whose topic ends in {state}, and give it the "+
-			"column {name: state, from: \"{state}\"}", s.Name, prose.And(prose.EachName(state)))
+			"topic is stored in a separate column. If they name states of the device, one column is better. "+
+			"For that, replace these mappings in edge.yaml with a single mapping: end its topic in {state}, and add "+
+			"the column {name: state, from: \"{state}\"}", s.Name, prose.And(prose.EachName(state)))
 	}
 	if t := s.Drafts[0]; t.Parent != nil && t.Time.From != "received" && len(s.Columns) == len(s.Keys()) {
-		return oneFinding("stream `%s` has a timestamp (field `%s`), but no values. If that timestamp belongs to the "+
-			"values of another stream from the same messages, set it as time.from on that stream's mapping in "+
+		return oneFinding("stream `%s` holds only a timestamp (field `%s`), and no measurements. If another stream "+
+			"of the same topic should use that timestamp, set it as time.from on the other stream's mapping in "+
 			"edge.yaml. Otherwise no action is needed", s.Name,
 			prose.Clean(t.Time.From, 60))
 	}
@@ -91,8 +91,9 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 		case list == nil && c.Type == "DOUBLE" && isUnusedAge(&c, timed, measured):
 			if heard, _ := traits.HeardBeside(s, s.MainValue()); heard != "" {
 				return oneFinding("stream `%s`: field `%s` (e.g. %s) seems to say how old the values are. "+
-					"The last-updated time (column `%s`) is corrected for that, but the one-minute averages are not. "+
-					"If they must be exact, make the device send a Unix timestamp", s.Name, c.Name,
+					"That age is subtracted from the last-updated time (column `%s`). The one-minute averages ignore "+
+					"it, so a value may count towards the wrong minute. If that matters, make the device send a Unix "+
+					"timestamp", s.Name, c.Name,
 					prose.Number(c.Stats.Max),
 					s.MainValue().Name+traits.OwnTime)
 			}
@@ -120,8 +121,7 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 		return nil
 	}
 	if answer == nil {
-		answer = model.Advice("time: {from: PATH} in the stream's mapping in edge.yaml, with that column's path as " +
-			"PATH")
+		answer = model.Advice("that column's path in the mapping in edge.yaml: time: {from: PATH}")
 	}
 	return oneFinding("stream `%s`: the time of the measurement may be in column %s, which is not used as the "+
 		"timestamp. Delayed readings may therefore get the wrong time. To make it the timestamp, use %s", s.Name,

@@ -177,8 +177,8 @@ func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
 		t.Every = ""
 		return
 	}
-	t.Time.Every, t.TimeReason = "-"+t.Every, "this is the time of the last sample; earlier samples are one sample "+
-		"interval apart"
+	t.Time.Every, t.TimeReason = "-"+t.Every, "each message has a series of samples; the last gets this timestamp, "+
+		"and the others are spaced evenly before it"
 	list := t.Around[len(t.Around)-1].Index[t.Suffix[len(t.Suffix)-1]]
 	_, most := list.Lengths()
 	size := 1e9
@@ -200,8 +200,8 @@ func (a *Chooser) spaceSeries(t *model.Draft, used []string) {
 			continue
 		// nothing is measured after it was sent
 		case age > span-seriesSlackNanos && (named || age > max(span*minSpanShare, seriesSlackNanos)):
-			t.Time.Every, t.TimeReason, taken, other = t.Every, "this is the time of the first sample; later samples "+
-				"are one sample interval apart",
+			t.Time.Every, t.TimeReason, taken, other = t.Every, "each message has a series of samples; "+
+				"the first gets this timestamp, and the others are spaced evenly after it",
 				"first", "-"+t.Every
 			if named || age < span*maxSpanShare+seriesSlackNanos {
 				continue

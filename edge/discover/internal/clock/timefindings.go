@@ -39,8 +39,7 @@ func (c *timeField) looksCurrent() bool {
 func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at int) {
 	best := stamps[at]
 	var others []string
-	var fix fmt.Stringer = model.Advice("time: {from: PATH} in the stream's mapping in edge.yaml, with that field as " +
-		"PATH")
+	var fix fmt.Stringer = model.Advice("its path in the mapping in edge.yaml: time: {from: PATH}")
 	add := func(c *timeField, said string) {
 		if others == nil && c.v.Count > c.v.Nulls && c.plus == nil {
 			fix = a.setting("from", c.path)
@@ -65,7 +64,7 @@ func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at
 		key := vocab.Snake(list[i].key)
 		if apart < minTimeGap && (vocab.HeardAt.MatchString(key) || lastUpdate.MatchString(key)) {
 			if s.local == best.local {
-				said = prose.Name(list[i].path) + ", which had the same value but may differ when old values are resent"
+				said = prose.Name(list[i].path) + ", which has matched it so far but may differ for resent readings"
 			}
 			add(&list[i], said)
 		}
@@ -80,7 +79,7 @@ func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at
 	}
 	if len(others) > 0 {
 		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`. The messages also have %s. "+
-			"If that is the real time of the measurement, use %s",
+			"If the latter is the real time of the measurement, use %s",
 			prose.Clean(list[at].path, 80), strings.Join(others, ", and "), fix)
 	}
 }

@@ -152,7 +152,7 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 			a.Unreadable = append(a.Unreadable, early.path)
 			a.Note(model.TimeZone, a.stream, "the timestamp in field `%s` is %s in the future, so readings get the "+
 				"time of receipt instead. If the device's clock is wrong, no action is needed. If it sends local "+
-				"time labelled as UTC, use these flags, with the device's time zone in the last: %s %s %s",
+				"time labelled as UTC, use %s %s %s, and set that zone to the device's own",
 				prose.Clean(early.path, 60),
 				prose.Duration(ahead.Round(time.Minute)), a.setting("from", early.path),
 				a.setting("format", decode.AsLocal), a.setting("zone", a.ZoneName))
@@ -162,7 +162,7 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 				" ahead of the time of receipt, so its timestamps are not used"
 	case at < 0:
 		a.reportUnparsable(list)
-		return decode.Time{From: "received"}, nil, "the messages have no usable timestamp"
+		return decode.Time{From: "received"}, nil, "no field was recognized as the time of the measurement"
 	case best.off < -payload.MaxBehind && !best.local:
 		old := prose.Clean(list[at].v.Times[0].Text, 30)
 		a.Note(model.TimeStalled, a.stream, "readings get their timestamp from field `%s`, whose value `%s` is far "+
@@ -173,8 +173,8 @@ func (a *Chooser) eventTime(list []timeField, zone string) (t decode.Time, used 
 	best = stamps[at]
 	a.reportDoubts(list, stamps, at)
 	if sentLater(list, stamps, at) {
-		best.time.Clock, best.note = "keep", "readings arrive late, but keep their timestamps, because the device "+
-			"clock seems correct"
+		best.time.Clock, best.note = "keep", "the timestamps are old on arrival; that looks like delayed delivery, "+
+			"not a wrong clock, so they are used"
 	}
 	if len(best.rivals) > 0 { // as for 05/05
 		best.time.Format = a.chooseDateFormat(&best, list[at].v)
@@ -612,7 +612,7 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 	near := s.known && (s.off-step).Abs() < zoneTolerance && validOffset
 	switch {
 	case near && step == offset:
-		return here, "the timestamps match local time in " + here
+		return here, "read in that zone, the timestamps match the time of receipt"
 		// ends of counting periods may arrive hours later, so their offset proves nothing
 	case !slices.ContainsFunc(v.Distinct, func(text string) bool { return !onTheHour.MatchString(text) }):
 	case near && step == 0:
@@ -621,15 +621,15 @@ func (a *Chooser) zone(s *timeEstimate, v *payload.Stats) (zone, note string) {
 	case near && fractionalZones[step] != "":
 		a.Note(model.TimeZone, a.stream, "timestamps such as `%s` have no time zone. They match local time in %s, so "+
 			"that zone is assumed. If it is wrong, set time.zone in edge.yaml", example, fractionalZones[step])
-		return fractionalZones[step], "the timestamps match local time in " + fractionalZones[step]
+		return fractionalZones[step], "read in that zone, the timestamps match the time of receipt"
 	case near && step%time.Hour == 0:
 		hours := int(step.Hours())
 		a.Note(model.TimeZone, a.stream, "timestamps such as `%s` have no time zone. They match the time of receipt "+
 			"in UTC%+d, so that fixed offset is assumed. If it is wrong, or the device uses daylight saving time, "+
 			"set time.zone in edge.yaml to a zone such as Europe/Berlin", example, hours)
 		return fmt.Sprintf("Etc/GMT%+d", -hours),
-			fmt.Sprintf("the timestamps match UTC%+d; if the device uses daylight saving time, set time.zone in "+
-				"edge.yaml to a zone such as Europe/Berlin", hours)
+			fmt.Sprintf("the timestamps match UTC%+d (Etc/GMT names reverse the sign); if the device uses daylight "+
+				"saving time, set time.zone in edge.yaml to a zone such as Europe/Berlin", hours)
 	}
 	if s.known && s.off <= 0 && s.off > -offset { // the local zone would make the readings older
 		here = "UTC"

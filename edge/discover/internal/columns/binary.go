@@ -74,7 +74,7 @@ func (a *drafter) formatOf(stream string, c *model.Column, coding string) (*fram
 		name = chosen
 	} else if len(names) > 1 {
 		a.Note(model.UndecodedBytes, stream, "the bytes of field `%s` (e.g. %s) fit several formats (%s), and are "+
-			"decoded in the first of these. To choose another, use %s", c.Name, prose.Clean(c.Stats.First(), 24),
+			"decoded with the first one listed. To choose another, use %s", c.Name, prose.Clean(c.Stats.First(), 24),
 			strings.Join(names, ", "),
 			model.Override{Flag: "--decode", Value: subject + "=" + names[1]})
 	}

@@ -61,8 +61,8 @@ func (a *drafter) nameRemaining(t *model.Draft) {
 	positional := namePositional(t) > 1 && (t.Format.Name == "csv" || t.Rows != "")
 	if (positional || slices.ContainsFunc(t.Sources, unnamed)) && !a.Settings.Says(t.Stream, "", "name") {
 		a.Note(model.UnnamedColumns, t.Stream, "topic `%s`: the messages are lists of unnamed values, so the columns "+
-			"are numbered. To rename one, use --set %s.OLD.name=NEW. If one holds the device ID, name it with --key "+
-			"%[2]s=COLUMN",
+			"are numbered. To rename one, use --set %s.OLD.name=NEW. If a column holds the device ID, select it with "+
+			"--key %[2]s=COLUMN",
 			prose.Clean(model.TopicPattern(t.Levels), 50), t.Stream)
 	}
 }

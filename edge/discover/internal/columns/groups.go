@@ -41,8 +41,8 @@ func (a *drafter) drafts(all []*model.Group) []*model.Draft {
 		if g.Keyless != "" { // directly follows the group it was split from
 			base = a.Unique(base + "_other")
 			a.Note(model.KeyUnproven, base, "some messages on topic `%s` lack the device ID (field `%s`) and have "+
-				"other fields than the rest, so they are stored in a separate stream, `%s`. If they should belong to "+
-				"a device, make the sender include the ID",
+				"different fields from the other messages, so they are stored in a separate stream, `%s`. "+
+				"If they should belong to a device, make the sender include the ID",
 				prose.Clean(model.TopicPattern(g.Levels), 80), prose.Clean(g.Keyless, 40), base)
 		} else {
 			base = a.streamName(g.Levels, g)

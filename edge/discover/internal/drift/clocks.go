@@ -116,9 +116,9 @@ func (w *Watch) checkClockJump(stream, device string, at, received int64) {
 		f.from, f.readings = 0, 0
 		delete(w.Found.Changes, about)
 	case f.readings >= CalmReadings && received-f.since >= runsFor:
-		w.note(about, "the clock of device `%s` jumped backwards, so the dashboard keeps showing its earlier values. "+
-			"After five minutes, Signalbox starts to correct the timestamps. To fix the cause, check the device's "+
-			"time zone and NTP settings",
+		w.note(about, "the clock of device `%s` jumped backwards, so the dashboard still shows its values from "+
+			"before the jump. After five minutes, Signalbox starts to correct the timestamps. To fix the cause, "+
+			"check the device's time zone and NTP settings",
 			prose.Clean(device, 100))
 	}
 }

@@ -142,7 +142,7 @@ func (w *Watch) checkScale(who, col string, c *columnState, v *series, x float64
 		w.Found.Scales[who] = fmt.Sprintf("column %s jumped from %s to %s", describeSeries(who), prose.Number(v.From),
 			prose.Number(v.To))
 		if c.mapped.Unit != "" && c.mapped.Decimal == "" && v.crossedThousand() {
-			w.Found.Scales[who] += ` (if the device writes one thousand as 1.000, set decimal: "," on the column)`
+			w.Found.Scales[who] += `, or else it writes one thousand as 1.000, which needs decimal: "," on the column`
 		}
 	}
 }

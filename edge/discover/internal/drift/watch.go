@@ -260,8 +260,8 @@ func (w *Watch) checkBirthUnit(topic string, e catalog.Description) {
 		w.Units[of] = e.Unit
 	} else if first != e.Unit {
 		w.note("unit of "+e.Path+" of "+topic, "device `%s` reports field `%s` in %s, but other devices report it in "+
-			"%s. One column mixes both units. Set the same unit in the device, or give it a mapping of its own in "+
-			"edge.yaml",
+			"%s. One column mixes both units. Switch this device to the unit of the others, or give it its own "+
+			"mapping in edge.yaml to convert the values",
 			prose.Clean(topic, 120), prose.Clean(strings.TrimPrefix(e.Path, "@."), 80), prose.Clean(e.Unit, 30),
 			prose.Clean(first, 30))
 	}

@@ -75,21 +75,23 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 			unread = append(unread, l.String())
 		}
 	}
-	return section("No column reads these fields, and --add cannot add them. If you want one, add it to its mapping "+
-		"in edge.yaml and to CREATE STREAM in your .sql file", unread) +
-		section("These values are lost, because they do not match their mapping. Correct the column's type or path "+
-			"in edge.yaml, or fix the device", misfits) +
-		section("Messages on the topics below are rejected, and --add cannot add a mapping for them. "+
-			"To store them:\n  1. Generate a separate project for the topic: signalbox discover BROKER OTHER-FOLDER "+
-			"--topic TOPIC\n  2. Copy its mapping into your edge.yaml, above the mapping that matches the topic "+
-			"now.\n  3. In the copy, set `topic` to that exact topic. In the device's column, replace `from` with "+
-			"value: NAME-OF-THE-DEVICE.\n  4. Change `stream` and the column names to your existing ones, so that "+
-			"your tables and alerts apply.\nRejected topics", refused) +
-		section("The line protocol tags and fields below reach no table or alert, because their stream lacks a "+
-			"column for them. To use one, add it to CREATE STREAM in your .sql file.\nIf it identifies devices, also "+
-			"add it to the stream's `key` option, the SELECT and GROUP BY lists of its tables, and `by` in its alert "+
-			"rules", undeclared), nil
+	return section("No column reads these fields, and --add cannot add them", unread, "To store one, add it to its "+
+		"mapping in edge.yaml and to CREATE STREAM in your .sql file.") +
+		section("These values are lost, because they do not match their mapping", misfits, "Correct the column's "+
+			"type or path in edge.yaml, or fix the device.") +
+		section("Messages on these topics are rejected, and --add cannot add a mapping for them", refused,
+			rejectedAdvice) +
+		section("These line protocol tags and fields reach no table or alert", undeclared, "To use one, add it to "+
+			"CREATE STREAM in your .sql file. If it identifies devices, also add it to the stream's `key` option, "+
+			"the SELECT and GROUP BY lists of its tables, and `by` in its alert rules."), nil
 }
+
+const rejectedAdvice = "To store them:\n" +
+	"  1. Generate a separate project for the topic: signalbox discover BROKER OTHER-FOLDER --topic TOPIC\n" +
+	"  2. Copy its mapping into your edge.yaml, above the mapping that matches the topic now.\n" +
+	"  3. In the copy, set `topic` to that exact topic. In the column for the device ID, replace `from: " +
+	"…` with `value: ID`.\n" +
+	"  4. Change `stream` and the column names to your existing ones, so that your tables and alerts apply."
 
 // isUnexpectedDocument reports JSON or XML on a topic that is mapped in another format. No column edit can fix that.
 func (h Folder) isUnexpectedDocument(m *recording.Message) bool {
@@ -128,12 +130,12 @@ func (h Folder) undeclared(b *column.Batch, stream *sql.CreateStream, have []str
 	return out
 }
 
-func section(head string, lines []string) string {
+func section(head string, lines []string, advice string) string {
 	if len(lines) == 0 {
 		return ""
 	}
 	if more := len(lines) - infer.MaxListed; more > 0 {
 		lines = append(lines[:infer.MaxListed], fmt.Sprintf("and %d more", more))
 	}
-	return "\n" + head + ":\n  " + strings.Join(lines, "\n  ") + "\n"
+	return "\n" + head + ":\n  " + strings.Join(lines, "\n  ") + "\n" + advice + "\n"
 }

@@ -159,11 +159,11 @@ func (h Folder) addMoved(moves *Moves, tables []*model.Draft, rest []recording.M
 			continue
 		}
 		old, now := best.Base, prose.Clean(model.TopicPattern(best.Levels), 80)
-		same := fmt.Sprintf("The new topic `%s` has the same fields as the mapped topic `%s`%s", now, old.Topic,
+		same := fmt.Sprintf("The new topic `%s` resembles the mapped topic `%s`%s", now, old.Topic,
 			best.TimeReason)
 		if one, other := h.concurrentTopics(moves, best, before); one != "" {
-			same = fmt.Sprintf("The new topic `%[3]s` resembles the mapped topic `%[4]s`%[5]s. However, `%[1]s` and "+
-				"`%[2]s` both have messages, so they may be different devices", prose.Clean(other, 80),
+			same = fmt.Sprintf("The new topic `%[3]s` resembles the mapped topic `%[4]s`%[5]s. But one ID is active "+
+				"under both (`%[1]s` and `%[2]s`), so it may belong to two devices", prose.Clean(other, 80),
 				prose.Clean(one, 80), now, old.Topic,
 				best.TimeReason)
 		}
@@ -255,9 +255,9 @@ func (moves *Moves) confirmStream(same, stream string, sure bool, opt AddOptions
 	case sure:
 	case opt.Ask == nil: // an oven may send what a freezer sends
 		moves.Notes = append(moves.Notes,
-			fmt.Sprintf("%s. It gets a new stream, which your existing alerts do not cover. Adding it to stream `%s` "+
-				"instead needs your confirmation, and this run is not interactive. To do so, undo this run (delete "+
-				"all its new mappings from %s, and all its new files), and repeat it in an interactive shell",
+			fmt.Sprintf("%s. The topic gets a new stream, which your existing alerts do not cover. To merge it into "+
+				"stream `%s` instead: 1) delete the files and the %s mappings that this run adds; 2) run discover "+
+				"--add in an interactive shell; 3) confirm the merge when asked",
 				same,
 				stream, model.EdgeFile))
 		return false

@@ -98,8 +98,8 @@ func (h Folder) NewFields(messages []recording.Message, opt infer.Options) (*inf
 	f.Messages, f.Topics = len(used), len(topics)
 	err = f.Complete(a, used, opt.Now)
 	if len(unwanted) > 0 {
-		f.Findings.Note(model.UnnamedColumns, "", "these new fields will be stored: %[2]s. To skip such fields, list "+
-			"them under left_out in %[1]s before you run --add",
+		f.Findings.Note(model.UnnamedColumns, "", "these new fields will be stored: %[2]s. In later runs, --add "+
+			"skips any field that you list under left_out in %[1]s",
 			model.EdgeFile, prose.Names(unwanted))
 	}
 	f.Losses, f.Guesses = nil, nil // the existing mappings read the rest and define the key
@@ -230,9 +230,9 @@ func fieldDrafts(a *infer.Pass, old *decode.Mapping, keys []decode.Column, sampl
 			c := naming.NewColumn(t, m.Candidate, names[i])
 			if lack != "" {
 				c.Else, c.OnlyOn = lack, !c.AsJSON || vocab.AlarmText.MatchString(c.Name)
-				a.Note(model.StaleValue, stream, "stream `%s`: a message without the field `%s` is taken to mean "+
-					"that this alarm has ended. If your devices report the end explicitly, and omit the field at "+
-					"other times, delete `else` from its column in %s",
+				a.Note(model.StaleValue, stream, "stream `%s`: the field `%s` looks like an alarm, which is cleared "+
+					"whenever a message lacks the field. If your devices can omit it while the alarm is still "+
+					"active, delete `else` from its column in %s",
 					stream, c.Name, model.EdgeFile)
 			}
 			if m.Like != nil {

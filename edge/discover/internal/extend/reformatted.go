@@ -94,8 +94,8 @@ func (h Folder) recoded(old *decode.Mapping, t *model.Draft, heard []recording.M
 }
 
 func sendsValuesOf(t *model.Draft, old *decode.Mapping) string {
-	return fmt.Sprintf("Topic `%s` has a new format (%[3]s), and needs an additional mapping. It seems to have the "+
-		"measurements of stream `%[2]s`",
+	return fmt.Sprintf("Topic `%s` now sends another format (%[3]s), so discover adds a mapping for it. It seems to "+
+		"have the measurements of stream `%[2]s`",
 		prose.Clean(t.Samples[0].Topic, 80), old.Stream,
 		t.Mapping().Format)
 }

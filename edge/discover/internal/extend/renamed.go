@@ -80,15 +80,16 @@ func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField
 		then := ""
 		loss := fmt.Sprintf("The alerts of stream `%s` do not cover the new field", old.Stream)
 		if key {
-			loss = "That was their device ID, so these messages are now all treated as one device"
+			loss = "The missing field was the device ID, so these messages are now all treated as one device"
 			then = ". Then run --add again, in case these devices have other new fields"
 		}
 		moves.Notes = append(moves.Notes,
-			fmt.Sprintf("%s. %s. If the new field is %s, let %s in %s read both, with from: %s%s", said, loss, same,
+			fmt.Sprintf("%s. %s. If the new field has %s, let %s in %s read both, with from: %s%s", said, loss, same,
 				all, model.EdgeFile, prose.Quote(r.now), then))
 		moves.Notes = append(moves.Notes, emptiedAdvice(old, m)...)
 	case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s.\nyes: let %[3]s read both fields.\nno: "+
-		" treat it as another value, which the alerts of stream `%[4]s` do not cover.\nIs the new field %[2]s?", said,
+		" store the new field separately, where the alerts of stream `%[4]s` do not see it.\nDoes the new field have "+
+		"%[2]s?", said,
 		same, all, old.Stream), "no")),
 		"y"):
 		for _, r.column = range names {
@@ -101,12 +102,15 @@ func (moves *Moves) Ask(old *decode.Mapping, c decode.Column, m *traits.NewField
 // sameAs words the condition under which a value may go into the column.
 func sameAs(c decode.Column) string {
 	if c.UnitFrom != "" {
-		return "the same value renamed, with its unit still in field " + prose.Clean(c.UnitFrom, 60)
+		return "the same data under a new name, with its unit still in field " + prose.Clean(c.UnitFrom, 60)
 	}
 	if c.Divide != 0 {
-		return "the same value renamed, and still to be divided by " + prose.Number(c.Divide)
+		return "the same data under a new name, still to be divided by " + prose.Number(c.Divide)
 	}
-	return "the same value renamed, in the same unit"
+	if strings.EqualFold(c.Type, "DOUBLE") || strings.EqualFold(c.Type, "BIGINT") {
+		return "the same data under a new name, in the same unit"
+	}
+	return "the same data under a new name"
 }
 
 func (moves *Moves) rename(r rename) {

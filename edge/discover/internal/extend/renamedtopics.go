@@ -56,14 +56,15 @@ func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []rec
 		switch {
 		case opt.Ask == nil:
 			moves.Notes = append(moves.Notes,
-				fmt.Sprintf("%s. It gets a new stream, which the alerts of stream `%s` do not cover. If it is %s, it "+
-					"should fill the existing column `%s` instead. That needs your confirmation: undo this run "+
-					"(delete all its new mappings from %s, and all its new files), and repeat it in an interactive "+
-					"shell", said,
+				fmt.Sprintf("%s. The topic gets a new stream, which the alerts of stream `%s` do not cover. "+
+					"If it has %s, merge it into the existing column `%s`: 1) delete the files and the %s mappings "+
+					"that this run adds; 2) run discover --add in an interactive shell; 3) confirm the merge when "+
+					"asked", said,
 					c.Stream, same,
 					value.Name, model.EdgeFile))
 		case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s.\nyes: store its values in the existing "+
-			"column `%[3]s`.\nno:  create a new stream, which the alerts of stream `%[4]s` do not cover.\nIs it %[2]s?",
+			"column `%[3]s`.\nno:  create a new stream, which the alerts of stream `%[4]s` do not cover.\nDoes it "+
+			"have %[2]s?",
 			said, same, value.Name, c.Stream), "no")),
 			"y"):
 			moves.Notes = append(moves.Notes,

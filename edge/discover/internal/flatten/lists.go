@@ -48,9 +48,9 @@ func (c *collector) earlierReadings(t *model.Draft, f *payload.Field, around []*
 	}
 	c.tables = append(c.tables, past)
 	c.Note(model.UnnamedColumns, "", "topic `%s`: the fields `%s` to `%s` seem to hold earlier readings that the "+
-		"device repeats. They are stored in a separate stream, whose name ends in _earlier. Their values are "+
-		"unnamed, so its column names are guesses. Check them against its rows, and correct wrong ones in edge.yaml "+
-		"and pipeline.sql",
+		"device repeats. They go to a separate stream, ending in _earlier. The message does not label these values, "+
+		"so the column names are guesses. Check that stream's rows, and correct wrong names in edge.yaml and "+
+		"pipeline.sql",
 		prose.Clean(model.TopicPattern(t.Levels), 50), first.Key, list[len(list)-1].Key)
 	return list
 }

@@ -105,8 +105,9 @@ func (c *collector) mergeSynonyms(t *model.Draft, f, k *payload.Field, path stri
 	}
 	from := "first(" + prose.Join(keys, func(key string) string { return path + payload.PathStep(key) }) + ")"
 	Add(t, model.Candidate{From: from, Names: names, Stats: &all.Stats, Owner: f})
-	c.Note(model.UnnamedColumns, "", "topic `%s`: the fields %s never occur together, so they are merged into one "+
-		"column. If they differ in what they measure, or in its unit, give each a column in edge.yaml and pipeline.sql",
+	c.Note(model.UnnamedColumns, "", "topic `%s`: the fields %s never appear in the same message, so they are "+
+		"assumed to be one measurement, and share a column. If they differ in what they measure, or in its unit, "+
+		"give each a column in edge.yaml and pipeline.sql",
 		prose.Clean(model.TopicPattern(t.Levels), 50), prose.Names(keys))
 	return list
 }

@@ -186,7 +186,7 @@ func keyReasons(s *model.Stream) (lines []string) {
 func keyReason(s *model.Stream, c *model.Column) string {
 	switch t := s.Drafts[0]; {
 	case c.UserKey:
-		return "chosen by --devices or an existing mapping"
+		return "as you specified, with --devices or in edge.yaml"
 	case t.Profile != nil && (c.KeyFixed || check.Names(t.Profile, c.From)):
 		return "chosen by the built-in " + t.Profile.Name + " profile"
 	case c.InTopic:
@@ -239,16 +239,24 @@ func timeDecision(s *model.Stream, c *Card) Decision {
 func (f *Plan) unitsDecision(s *model.Stream, c *Card) Decision {
 	d := Decision{Subject: "Units"}
 	var list []string
-	columns := map[string][]string{} // by conversion
+	columns := map[string][]string{}   // by conversion
+	explained := map[string][]string{} // by reason
 	for i := range s.Columns {
 		if how := conversion(&s.Columns[i]); how != "" {
 			if columns[how] == nil {
 				list = append(list, how)
 			}
 			columns[how] = append(columns[how], s.Columns[i].Name)
-			if reason := unitReason(s, &s.Columns[i]); !slices.Contains(d.Reasons, reason) {
+			reason := unitReason(s, &s.Columns[i])
+			if explained[reason] == nil {
 				d.Reasons = append(d.Reasons, reason)
 			}
+			explained[reason] = append(explained[reason], s.Columns[i].Name)
+		}
+	}
+	for i, reason := range d.Reasons {
+		if len(d.Reasons) > 1 {
+			d.Reasons[i] = prose.FirstNames(explained[reason], maxExamples) + ": " + reason
 		}
 	}
 	for i, how := range list {
@@ -265,9 +273,8 @@ func (f *Plan) unitsDecision(s *model.Stream, c *Card) Decision {
 }
 
 const (
-	unscaledIntegers = "these columns have only integers, so check that they are not tenths (215 for 21.5)"
-	ConstantNumbers  = "these values are stored, but may be error codes, because they never change or lie far from " +
-		"the rest"
+	unscaledIntegers = "check whether these integers are tenths, so that 215 would mean 21.5"
+	ConstantNumbers  = "check whether these constant or outlying values are error codes"
 )
 
 // observe lists numbers that were taken as sent, and offers to change the first.
@@ -310,7 +317,7 @@ func conversion(c *model.Column) string {
 	case len(c.Units) > 0:
 		steps = append(steps, "converted to "+c.DisplayUnit)
 	case steps == nil:
-		steps = append(steps, "stored as sent, in "+c.DisplayUnit)
+		steps = append(steps, "in "+c.DisplayUnit)
 	default:
 		steps = append(steps, "stored in "+c.DisplayUnit)
 	}
@@ -333,7 +340,7 @@ func unitReason(s *model.Stream, c *model.Column) string {
 func SilenceDecision(s *model.Stream) Decision {
 	after, reason := alerts.SilenceAndWhy(s)
 	d := Decision{Subject: "Timeout", Value: "an alert fires when a device sends nothing for " + prose.Duration(after)}
-	when, other := "If any device may be switched off for a weekend", alerts.ParkedFor
+	when, other := "If devices may be switched off over a weekend", alerts.ParkedFor
 	if after >= alerts.OverAnHour {
 		when, other = "If devices report every few minutes", 15*time.Minute
 	}
@@ -353,7 +360,7 @@ func SilenceDecision(s *model.Stream) Decision {
 		d.Value += " (" + prose.Duration(alerts.LongSilence) + " for a device that sends only states, such as a switch)"
 	}
 	d.Reasons = []string{reason}
-	d.offer(when+", this alerts after "+prose.Duration(other)+" without data.",
+	d.offer(when+", this sets a no-data timeout of "+prose.Duration(other)+" for all of them.",
 		model.Setting{Stream: s.Name, Column: model.TimeColumn, Key: model.SilenceKey,
 			Value: prose.ShortDuration(other)}.Override())
 	return d

@@ -14,24 +14,25 @@ import (
 var fixEffects = map[string]string{
 	"divide=1":    "If the guessed scale of COLUMN is wrong, this stores its values as sent.",
 	"divide=-1":   "If COLUMN should be negative, this negates it.",
-	"divide=0.01": "If COLUMN is a fraction, this multiplies it by 100 to get a percentage.",
+	"divide=0.01": "If COLUMN is a fraction, this makes it a percentage: dividing by 0.01 multiplies by 100.",
 	"divide":      "If COLUMN is VALUE times too large, this divides it by VALUE.",
-	"no_value=-": "Some values of COLUMN are ignored as error codes: see the [no-value-marker] warning. If they are " +
-		"real, this includes them.",
+	"no_value=-": "Tables ignore values of COLUMN that look like error codes (see the warning below). If they are " +
+		"real, this keeps them.",
 	"no_value":    "If VALUE in COLUMN is an error code, this stores NULL instead.",
-	"signed=0":    "If COLUMN cannot be negative, this reads it as unsigned.",
-	"type=STRING": "If COLUMN holds codes, this stores them as strings.",
-	"type=DOUBLE": "If COLUMN holds measurements, this stores them as numbers.",
+	"signed=0":    "COLUMN is read as a signed 16-bit number. If it cannot be negative, this reads it as unsigned.",
+	"type=STRING": "COLUMN is stored as a number. If it is a code, this stores it as a string.",
+	"type=DOUBLE": "COLUMN is stored as a string. If it is a measurement, this stores it as a number.",
 	"decimal":     "If the device writes 1VALUE5 for one and a half, this reads COLUMN with that decimal separator.",
 
-	"from=received": "If that timestamp is unreliable, this uses the time of receipt instead.",
+	"from=received": "If the timestamps in the messages are unreliable, this uses the time of receipt instead.",
 	"from":          "If `VALUE` is the time of the measurement, this makes it the timestamp.",
 	"format":        "If the dates shown are wrong, this swaps day and month.",
-	"zone": "If the device sends local time, this converts it. Set the last flag to the device's time zone, " +
-		"if that is not VALUE.",
+	"zone": "If the device sends local time, this uses its timestamps. In the flags, time.zone must be the " +
+		"device's time zone.",
 	"clock": "If the device's clock is slow, this lets the agent correct its timestamps.",
 
-	"--pivot":  "If values are missing, this stores a row per measurement instead of a column.",
+	"--pivot": "If a measurement is missing from the table above, this stores one row per measurement instead of " +
+		"one column each.",
 	"--decode": "If the values shown are wrong, this decodes the bytes in the `VALUE` format.",
 }
 
@@ -40,7 +41,8 @@ func describeFix(found model.Finding) string {
 	last := found.Fix[len(found.Fix)-1]
 	if last.Flag == "--key" {
 		_, columns, _ := strings.Cut(last.Value, "=")
-		return fmt.Sprintf("If the [%s] warning below applies, this %s.", found.Check, model.KeyEffect(columns))
+		return fmt.Sprintf("This %s. The [%s] warning below says when to choose it.", model.KeyEffect(columns),
+			found.Check)
 	}
 	if effect := describeOverride(last); effect != "" {
 		return effect
@@ -66,7 +68,7 @@ func describeOverride(o model.Override) string {
 func describeGuess(g model.Guess) string {
 	text := fmt.Sprintf("If %s, this %s.", g.Unless, g.Effect())
 	if len(g.Overrides()) > 1 {
-		text += " Use all the flags: there is one per stream."
+		text += " These devices appear in " + g.Streams() + ", so there is a flag for each."
 	}
 	return text
 }
@@ -82,8 +84,7 @@ func describePath(path string) string {
 	path = prose.Clean(path, maxCardText)
 	switch {
 	case strings.HasPrefix(path, "@^"):
-		return "field " + prose.Name(strings.TrimLeft(path, "@^.")) + ", one level above the list of readings in the " +
-			"message"
+		return "field " + prose.Name(strings.TrimLeft(path, "@^.")) + ", next to the list of readings in the message"
 	case strings.HasPrefix(path, "@"):
 		return "field " + prose.Name(strings.TrimLeft(path, "@.")) + " of each record in the message"
 	case strings.HasPrefix(path, "{"):

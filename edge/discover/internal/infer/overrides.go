@@ -117,8 +117,8 @@ func (f *Plan) checkFormats() error {
 			})
 		}
 		if !slices.ContainsFunc(f.Drafts, uses) {
-			return errcode.Errorf(errcode.Invalid, "%s: either there is no such topic or column, or its data does "+
-				"not fit that format. Run discover without this flag: it lists the formats that fit",
+			return errcode.Errorf(errcode.Invalid, "%s: the topic or column before the = does not exist, or its data "+
+				"is not in the format after the =. Run discover without this flag to see the formats that fit",
 				model.Override{Flag: "--decode", Value: subject +
 					"=" + name})
 		}

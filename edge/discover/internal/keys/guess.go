@@ -148,7 +148,8 @@ func listKeyHint(s *model.Stream, c *model.Column) string {
 				list = "@^" + list[at:]
 			}
 			from := fmt.Sprintf("%s[?%s=='%s']%s", list, name.From, is, c.From[1:])
-			return fmt.Sprintf("Copy it into every reading as a new key column, with %s --key %s=device_id",
+			return fmt.Sprintf("To give every reading that value, read it into a new column, device_id: "+
+				"%s --key %s=device_id",
 				s.FixFor("device_id", "from", from), s.Name)
 		}
 	}

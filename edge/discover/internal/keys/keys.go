@@ -3,6 +3,7 @@ package keys
 
 import (
 	"slices"
+	"strings"
 
 	"signalbox/edge/discover/internal/model"
 	"signalbox/edge/discover/internal/traits"
@@ -42,9 +43,9 @@ func (l Guesses) Findings(s *model.Stream) (out model.Report) {
 			instead = "states of one device"
 			check, taken, other = model.KeyUnproven, "different devices", slices.Delete(s.Keys(), at, at+1)
 		}
-		out.Note(check, s.Name, "stream `%s`: %s. The values of `%s` are treated as %s, which is a guess. "+
-			"To treat them as %s instead, use %s",
-			s.Name, g.reason, g.column, taken, instead, model.ColumnsOverride("--key", s.Name, other))
+		out.Note(check, s.Name, "stream `%s`: the values of `%s` are treated as %s. That is a guess, based on this: "+
+			"%s. If they are %s, use %s, which %s", s.Name, g.column, taken, g.reason, instead,
+			model.ColumnsOverride("--key", s.Name, other), model.KeyEffect(strings.Join(other, ",")))
 	}
 	return out
 }

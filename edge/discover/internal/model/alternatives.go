@@ -38,11 +38,11 @@ func (g Guess) String() string {
 func (g Guess) Effect() string {
 	switch {
 	case path.Base(string(g.Devices)) == "+":
-		return "stops treating them as devices"
+		return "stops using that topic level to identify devices"
 	case g.Devices != "":
-		return "treats each name at that topic level as a device"
+		return "uses that topic level to identify devices"
 	case g.Unpivots:
-		return "gives each its own row instead of its own column"
+		return "gives each a row instead"
 	case len(g.Pivot) > 0:
 		return "gives them separate columns instead of separate rows"
 	case g.Pivot != nil:

@@ -18,7 +18,7 @@ func PlainDetail(detail string) string { return plainPhrases.Replace(detail) }
 
 var plainPhrases = strings.NewReplacer(
 	", and not ", " instead of ",
-	" as values says", ", which the mapping's `values` requires",
+	" as values says", " (the mapping's `values` setting)",
 	": nobody knows which ones", ", so it is unknown which are missing",
 	"nobody knows which are", "it is unknown which are",
 	"nobody knows how far the values are apart", "the sample interval is unknown",

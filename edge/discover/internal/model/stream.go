@@ -199,11 +199,11 @@ func sqlAdvice(column, key, value string) Advice {
 	const inPlace = " in place of the column in the tables of pipeline.sql"
 	switch name := sql.QuoteName(column); {
 	case column == TimeColumn:
-		return "it as the timestamp of each message when you send it"
+		return "a sender that writes this value as the message's own timestamp"
 	case key == "divide":
 		return Advice(name + " / " + value + inPlace)
 	case key == "no_value" && value == NoColumns:
-		return "the plain column in the tables of pipeline.sql: delete the condition there that excludes these values"
+		return "them in the tables by deleting the condition that excludes them from pipeline.sql"
 	case key == "no_value" && !strings.Contains(value, ","):
 		return Advice("nullif(" + name + ", " + value + ")" + inPlace)
 	}

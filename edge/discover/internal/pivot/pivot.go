@@ -63,7 +63,8 @@ func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 		case slices.Contains(key, c.Name):
 			return refuse(prose.Name(c.Name) + " is in both --key and --pivot: remove it from one")
 		case c.Type != "STRING" && !c.Stats.Integers:
-			return refuse(prose.Name(c.Name) + " holds measured values, not measurement names. Choose from: " +
+			return refuse("--pivot needs the column with the measurement names, but " + prose.Name(c.Name) +
+				" holds the values. Choose from: " +
 				traits.Choices(s))
 		default:
 			by = append(by, i)
@@ -84,9 +85,9 @@ func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 	case done || err != nil:
 		return done, err
 	case explicit:
-		return refuse(fmt.Sprintf("the values of this column cannot become columns. It must hold the measurement "+
-			"names that accompany a value, and a stream can have at most %d columns. Choose another column or, if "+
-			"there are too many names, select fewer topics with --topic", vocab.MaxColumns))
+		return refuse(fmt.Sprintf("found no measurement names in this column, or more than fit into a stream (%d "+
+			"columns). --pivot needs the column with names such as temp or humidity. If that is this one, select "+
+			"fewer topics with --topic", vocab.MaxColumns))
 	}
 	a.Note(model.UnnamedColumns, s.Name, "there are too many measurements for a column each, so some are stored with "+
 		"one row per measurement name. To get a column for each, run discover on fewer topics with --topic")

@@ -222,8 +222,8 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 	}
 	a.SqlRoom -= bytes
 	if names := emptyNames(s, e, slices.Concat(devices, by), spread); names != nil {
-		a.Note(model.ValueLost, s.Name, "stream `%s`: no value was found for %s, so nothing is stored there. "+
-			"If the value is in another field than usual, let the column read both fields in edge.yaml, e.g. from: "+
+		a.Note(model.ValueLost, s.Name, "stream `%s`: nothing is stored for %s, because the usual value field is "+
+			"empty. If the value is in another field, list both fields in the column's `from` in edge.yaml, e.g. "+
 			"\"first(@.value, @.text)\"", s.Name, prose.Labelled("measurement", prose.EachName(names)))
 	}
 	if names := staleNames(s, e, slices.Concat(devices, by[:len(p.By)])); names != nil {
@@ -232,9 +232,9 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 			prose.Labelled("measurement", prose.EachName(names)))
 	}
 	if lost := filledWithoutName(s, e, by[:len(p.By)], spread); lost != nil {
-		a.Note(model.ValueLost, s.Name, "stream `%s`: some values of %s arrive without a measurement name (field "+
-			"%s). They are stored in the stream, but appear in no table or chart, because those have one column per "+
-			"name. To get one row per name instead, use %s", s.Name,
+		a.Note(model.ValueLost, s.Name, "stream `%s`: some readings have a value in %s, but lack %s. The tables have "+
+			"one column per %[3]s, so these readings are stored but not shown. To show them, use rows instead of "+
+			"columns: %[4]s", s.Name,
 			traits.ColumnList(lost), prose.Names(p.By),
 			model.Guess{Stream: s.Name, Pivot: []string{model.NoColumns}}.Flag())
 	}
