@@ -84,7 +84,8 @@ func TestANewNameLosesNoAlert(t *testing.T) {
 	sendUntil(`{"temperature":-18.5,"door_open":true}`, "ALERT  Ajar freezer=F1")
 	s.edit("edge.yaml", `from: "{freezer}"`, `from: "{freezer}", names: {F1: ice, F01: fish}`)
 	sendUntil(`{"temperature":-18.5}`,
-		"`F1` in stream `freezers` (it is removed once `ice` has sent a value for door_open)")
+		"`F1` (stream `freezers`) was renamed to `ice`, but stays listed until the new name sends a value for "+
+			"door_open")
 	if s.shows("F1 ice"); !strings.Contains(s.out.String(), "renames F01, but no device with that ID") {
 		t.Error("the mistyped name is not said")
 	}

@@ -222,7 +222,7 @@ func TestUpWithMistakes(t *testing.T) {
 	}
 	s.stop()
 	for _, once := range []string{"new: 3 rules", "grafana.json was not read", "other.json was not read",
-		"The broker accepts only local connections"} {
+		"The embedded broker accepts only local connections"} {
 		if strings.Count(s.out.String(), once) != 1 {
 			t.Errorf("it does not say once: %s", once)
 		}
@@ -286,7 +286,8 @@ func TestADeviceThatSendsRarelyIsAdded(t *testing.T) {
 	s.start()
 	s.says("does not read: shop/leak/cellar")
 	if out, failure := command(t, "discover", "--add", s.folder, "--for", "1s"); failure != "" || !strings.Contains(out,
-		"has saved") || !strings.Contains(out, "no regular reporting interval was seen") || !strings.Contains(out,
+		"signalbox up saved") || !strings.Contains(out, "no regular reporting interval was "+
+		"seen") || !strings.Contains(out,
 		"+   - topic: \"shop/leak/{device}\"") {
 		t.Fatal(failure, out)
 	}
@@ -487,7 +488,7 @@ func TestUpKeepsWhatOthersApplied(t *testing.T) {
 	s.counts("celsius > -12", 1)
 	s.stop()
 	s.start()
-	s.says("than the one in this folder. Their version keeps running")
+	s.says("differs from this folder's, because somebody applied another one. It keeps running")
 	s.counts("celsius > -12", 1)
 	s.edit("pipeline.sql", "CREATE STREAM", "CREATE STREAM extra (time TIMESTAMP, n BIGINT);\nCREATE STREAM")
 	s.counts("CREATE STREAM extra", 1)
@@ -498,7 +499,7 @@ func TestUpKeepsWhatOthersApplied(t *testing.T) {
 	s.edit("pipeline.sql", "STREAM extra", "STREAM other")
 	s.until("a word about what is in no file any more", func(context.Context) error {
 		out := s.out.String()
-		if !strings.Contains(out, "Still running, although no file in the folder defines it: extra") {
+		if !strings.Contains(out, "`extra` is still running, but no file in the folder defines it") {
 			return errors.New(out)
 		}
 		return nil

@@ -54,7 +54,7 @@ func TestHalfAnEditWaits(t *testing.T) {
 			s.editAll(c.from, c.to, "pipeline.sql")
 			s.edit("pipeline.sql", "FROM STREAM", "FORM STREAM")
 			s.start()
-			s.says("see the other TO DO")
+			s.says("a separate TO DO")
 			s.arrives("F3", "celsius")
 			if c.column == "" {
 				return

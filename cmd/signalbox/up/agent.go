@@ -150,8 +150,7 @@ func (r *run) agent(ctx context.Context, cfg edge.Config, file *edits) error {
 		if file.changed(stamp(folder.Settings(edgeFile))) || schemas.changed(schemaStamp(cfg.Mappings)) || waits > 0 || r.notices.has(edgeFile) { // a mistake must not end an agent that works
 			next, err := r.agentConfig()
 			if err != nil {
-				err = errors.Join(err, advice("Until "+edgeFile+" is fixed, the agent continues with its previous "+
-					"configuration"))
+				err = errors.Join(err, advice("Until "+edgeFile+" is fixed, its previous version keeps running"))
 			} else if err = r.fits(&next, &cfg); err != nil && waits < sqlFirst {
 				waits++
 				continue

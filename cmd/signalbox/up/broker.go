@@ -42,8 +42,9 @@ func (r *run) startBroker(cfg *mqtt.Config, agent string) error {
 			"in memory, so a restart discards them. Stored readings are not affected\n", addr)
 	}
 	if err == nil && loopback {
-		fmt.Fprintf(r.Out, "The broker accepts only local connections. To let other machines connect, put this "+
-			"machine's network address in `mqtt.brokers` of %s, and set `mqtt.username` and `mqtt.password`\n",
+		fmt.Fprintf(r.Out, "The embedded broker accepts only local connections. It listens on the address in "+
+			"`mqtt.brokers` of %s. To let other machines connect, put this machine's network address there, and set "+
+			"`mqtt.username` and `mqtt.password`\n",
 			edgeFile)
 	}
 	return err

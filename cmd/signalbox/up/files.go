@@ -183,7 +183,7 @@ func (r *run) sayOthers(files []catalog.File, names []string) error {
 			r.Folder))
 	}
 	if r.others != before && len(names) > 0 {
-		fmt.Fprintf(r.Out, "Still running, although no file in the folder defines it: %s. To remove it, type: "+
+		fmt.Fprintf(r.Out, "`%s` is still running, but no file in the folder defines it. To remove it, type: "+
 			"%s apply --prune %s\n",
 			r.others, r.Program, r.Folder)
 	}
@@ -208,8 +208,8 @@ func (r *run) foresee(ctx context.Context, files []catalog.File, steps []ddl.Ste
 		return
 	}
 	for _, x := range a.Preview.Alerts {
-		text.Fprintf(r.Out, "alert `%s`: on the readings since %s, the edited rule would have fired %d times, and "+
-			"the previous version %d times\n", x.Alert, a.Preview.From, x.Is, x.Was)
+		text.Fprintf(r.Out, "alert `%s`: your edit was tested on the stored readings since %s. The new rule would "+
+			"have fired %d times, the old one %d times\n", x.Alert, a.Preview.From, x.Is, x.Was)
 	}
 }
 
@@ -229,8 +229,8 @@ func (r *run) onlyEdits(ctx context.Context, files []catalog.File, all catalog.A
 		}
 	}
 	if len(names) > 0 {
-		differs = advice(fmt.Sprintf("Somebody has applied another version of %s than the one in this folder. "+
-			"Their version keeps running. To replace it with the folder's version, type: %s apply %s",
+		differs = advice(fmt.Sprintf("The running version of %s differs from this folder's, because somebody applied "+
+			"another one. It keeps running. To replace it with the folder's version, type: %s apply %s",
 			ddl.Few(names, 5), r.Program, r.Folder))
 	}
 	return edited, plan, differs

@@ -59,16 +59,18 @@ func (r *run) fits(next, now *edge.Config) error {
 			".sql file and into %s"))
 	}
 	if names := inStreams(tables, next.Mappings, renamedSince(now.Mappings)); len(names) > 0 {
-		why = append(why, doubts(names, "Column %s in %s, but the stream still has the old name. Rename it in the "+
-			"SQL, rule and dashboard files, too, or undo the rename"))
+		why = append(why, doubts(names, "Column %s in %s, but CREATE STREAM still has the old column name. "+
+			"Rename the column in the SQL, rule and dashboard files, too, or undo the rename"))
 	}
 	if why == nil {
 		return nil
 	}
 	if r.notices.has(theFiles) {
-		why = append(why, "If you have already edited those files, see the other TO DO for why they are not applied")
+		why = append(why, "If you have already made that edit, it is blocked by an error, which a separate TO DO "+
+			"describes")
 	}
-	return advice(edgeFile + " is not applied yet, and the agent continues with its previous configuration.\n" +
+	return advice("Your change to " + edgeFile + " is not applied. The previous version keeps running until you fix " +
+		"this:\n" +
 		strings.Join(why, "\n"))
 }
 

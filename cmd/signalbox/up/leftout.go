@@ -168,6 +168,6 @@ func (l *leftOut) notice(s *edge.Status, program, folder string, now time.Time) 
 		lines = append(lines[:shownFaults], fmt.Sprintf("%d more", n))
 	}
 	return fmt.Sprintf("Some messages do not match their mapping in %[2]s.\n%[1]s%[3]s\nThis notice ends when you "+
-		"fix the mapping, or a day after the last occurrence. To dismiss it now, save %[2]s again without changes",
+		"fix the mapping, or a day after the last occurrence. To dismiss it now, open %[2]s and save it unchanged",
 		strings.Join(lines, "\n"), edgeFile, add+more)
 }

@@ -61,11 +61,15 @@ func (n *notices) print(mark, text string) {
 
 // beginning returns enough of a notice to recognize it: its first sentence, up to a limit.
 func beginning(text string) string {
-	const maxCharacters = 120
+	const maxCharacters = 200
 	text, _, _ = strings.Cut(text, "\n")
 	text, _, _ = strings.Cut(text, ". ")
 	if runes := []rune(text); len(runes) > maxCharacters {
-		return string(runes[:maxCharacters]) + "…"
+		text = string(runes[:maxCharacters])
+		if space := strings.LastIndexByte(text, ' '); space > 0 {
+			text = text[:space+1]
+		}
+		return text + "…"
 	}
 	return strings.TrimSuffix(text, ".")
 }

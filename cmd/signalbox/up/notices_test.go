@@ -9,7 +9,7 @@ func TestASolvedNoticeIsQuotedByItsFirstSentence(t *testing.T) {
 	for text, want := range map[string]string{
 		"No connection to 10.0.0.5. Start the broker": "No connection to 10.0.0.5",
 		"edge.yaml is not applied yet.\nRename it":    "edge.yaml is not applied yet",
-		strings.Repeat("ä", 200):                      strings.Repeat("ä", 120) + "…",
+		strings.Repeat("wärm ", 50):                   strings.Repeat("wärm ", 40) + "…",
 	} {
 		var out strings.Builder
 		n := notices{out: &out}

@@ -250,10 +250,10 @@ func newNames(list []decode.NewName, leftOut []string, program, folder string) s
 
 // rescaled names values that seem to have another unit now, with what to do.
 func (o *others) rescaled() string {
-	return doubts(o.watch.Scales(), "A device may have changed its unit or scale: %s. Thresholds and averages still "+
-		"assume the old one.\nIf so, restore the setting on the device. If all devices have changed, you can instead "+
-		"set a divisor (`divide`) on the column in %s. To convert only some devices, see \"Calculations\" in "+
-		"docs/mapping.md.\nTo dismiss this notice, save %[2]s again without changes")
+	return doubts(o.watch.Scales(), "A device may have changed its unit or scale: %s.\nAfter such a change, "+
+		"thresholds and averages no longer fit, so restore the setting on the device. If all devices have changed, "+
+		"you can instead set a divisor (`divide`) on the column in %s. To convert only some devices, see "+
+		"\"Calculations\" in docs/mapping.md.\nTo dismiss this notice, open %[2]s and save it unchanged")
 }
 
 // shared names rows that seem to have two devices now, with what to do.
@@ -261,12 +261,12 @@ func (o *others) shared() string {
 	return doubts(o.watch.Shared(), "Two devices may be treated as one, and overwrite each other's latest "+
 		"values.\nSeen in stream %s.\nIf these are two devices, add the column that tells them apart to the stream's "+
 		"`key` option, the SELECT and GROUP BY lists of its tables, and `by` in its alert rules.\nTo dismiss this "+
-		"notice, save %s again without changes")
+		"notice, open %s and save it unchanged")
 }
 
 // changed names other signs that messages do not mean what they did, each with what to do.
 func (o *others) changed() string {
-	return doubts(o.watch.Changes(), "Unexpected readings: %s.\nTo dismiss this notice, save %s again without changes")
+	return doubts(o.watch.Changes(), "Unexpected readings: %s.\nTo dismiss this notice, open %s and save it unchanged")
 }
 
 // doubts is a notice with a place for them and one for the file of the agent, "" = there are none.

@@ -122,7 +122,7 @@ func TestANumberForNoValueIsNamed(t *testing.T) {
 	o.compare(cfg, "signalbox", "shop")
 	if got := o.changed(); !strings.Contains(got,
 		"`plug.power` of device `plug/P1` jumped from 41 to -9999. If -9999 is an error code") ||
-		!strings.Contains(got, "save edge.yaml again without changes") {
+		!strings.Contains(got, "open edge.yaml and save it unchanged") {
 		t.Error(got)
 	}
 	if got := newOthers(cfg, o).changed(); got != "" {

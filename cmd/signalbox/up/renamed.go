@@ -208,7 +208,8 @@ func (w *watcher) followNames(ctx context.Context, ofBridges []discover.NewName)
 		keys = slices.DeleteFunc(keys, func(key map[string]string) bool {
 			value, err := w.awaited(ctx, of[x.Stream].table, key, x)
 			if value != "" {
-				held = append(held, fmt.Sprintf("`%s` in stream `%s` (it is removed once `%s` has sent a value for %s)",
+				held = append(held, fmt.Sprintf("`%s` (stream `%s`) was renamed to `%s`, but stays listed until the "+
+					"new name sends a value for %s",
 					x.From, x.Stream, x.To,
 					value))
 			}
@@ -230,9 +231,9 @@ func (w *watcher) followNames(ctx context.Context, ofBridges []discover.NewName)
 	}
 	said := ""
 	if held != nil {
-		said = fmt.Sprintf("A renamed device is also still listed under its old name, so that its active alert is "+
-			"not lost: %s.\nMeanwhile the old name may be reported as silent. To remove it and end its alerts now, "+
-			"run: %s retire STREAM OLD-NAME", some(held, shownFaults, "; "), w.Program)
+		said = fmt.Sprintf("Device %s. That keeps its active alert from being lost.\nMeanwhile the old name may be "+
+			"reported as silent. To remove it and end its alerts now, run: %s retire STREAM OLD-NAME",
+			some(held, shownFaults, "; "), w.Program)
 	}
 	w.notices.set("old names with an alert", said)
 	two = append(two, m.twoNames...)
@@ -242,6 +243,6 @@ func (w *watcher) followNames(ctx context.Context, ofBridges []discover.NewName)
 		}
 	}
 	w.notices.set("devices with two names", doubts(two, "One device seems to appear under two names: %s. "+
-		"This happens when only some of its mappings rename it.\nCopy its entry under `names` to its other mappings "+
-		"in %s. If these are really two devices, give the other a name of its own there"))
+		"This happens when only some of its mappings rename it.\nIn %s, copy the device's `names` entry to each of "+
+		"its mappings. If they are two devices, give each a different name under `names`"))
 }

@@ -83,7 +83,7 @@ func newInLines(tables []engine.TableInfo, sent []decode.Stream, cfg *edge.Confi
 		"These values reach no table or alert.\nTo use one, add it to CREATE STREAM in your .sql file. "+
 		"If it identifies devices, also add it to the stream's `key` option, the SELECT and GROUP BY lists of its "+
 		"tables, and `by` in its alert rules.\nTo ignore one, add left_out: [NAME] to %s. To dismiss this notice, "+
-		"save %[2]s again without changes")
+		"open %[2]s and save it unchanged")
 }
 
 func streams(mappings []decode.Mapping) (out []string) {

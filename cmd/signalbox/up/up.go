@@ -100,7 +100,7 @@ func Run(ctx context.Context, opt Options) error {
 			page = " Unless it was started with --listen, its web UI is at " + cfg.Core.Listen + "."
 		}
 		return errcode.Errorf(errcode.Conflict, "the project `%s` is already running, and applies edits of its files "+
-			"without a restart.%[3]s (Detail: %[2]w)", opt.Folder, err, page)
+			"without a restart.%[3]s Only if you want a second instance or a restart: %[2]w", opt.Folder, err, page)
 	}
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%w. Signalbox stores its data in the project folder: copy %s to a writable location, or "+
