@@ -152,13 +152,13 @@ func (b *discoverFlags) findNew(talk *dialog, have discover.Folder, fresh, heard
 	}
 	if len(fresh) == 0 && len(b.pivots) > 0 {
 		return moves, nil, errcode.Errorf(errcode.Invalid, "--pivot applies only to topics that edge.yaml does not "+
-			"map yet, and none was seen. Nothing was changed. To give a measurement of an existing stream its own "+
-			"column, add a column with a `when` condition to edge.yaml (see docs/mapping.md)")
+			"map yet, and no such topic was seen. Nothing was changed. To give a measurement of an existing stream "+
+			"its own column, add a column with a `when` condition to edge.yaml (see docs/mapping.md)")
 	}
 	if len(fresh) == 0 && len(b.devices) > 0 && !moves.Some() {
 		return moves, nil, errcode.Errorf(errcode.Invalid, "--devices applies only to topics that edge.yaml does not "+
-			"map yet, and none was seen. Nothing was changed. To discover a topic again, first delete its mapping in "+
-			"edge.yaml, and its stream, rules and page in the other files")
+			"map yet, and no such topic was seen. Nothing was changed. To discover a topic again, first delete its "+
+			"mapping in edge.yaml, and its stream, rules and page in the other files")
 	}
 	if len(fresh) == 0 && len(b.set) > 0 {
 		return moves, nil, errcode.Errorf(errcode.Invalid, "%s: with --add, --set applies only to new streams, and "+

@@ -194,7 +194,7 @@ func TestAddADeviceThatHasMoved(t *testing.T) {
 		t.Errorf("%v\n%s", files, shown)
 	}
 	if shown, _ := added(t, edited(t), `store/freezer/v2/back {"temperature":-185}`); !strings.Contains(shown,
-		`"store/freezer/v2/{freezer}"`) || !strings.Contains(shown, "Its readings go into the existing stream") {
+		`"store/freezer/v2/{freezer}"`) || !strings.Contains(shown, "The readings go into the existing stream") {
 		t.Errorf("a name that does not look like one:\n%s", shown)
 	}
 	if shown, _ := added(t, edited(t), `store/freezer/back/state {"temperature":-185}`); !strings.Contains(shown,
@@ -211,7 +211,7 @@ func TestAddADeviceThatHasMoved(t *testing.T) {
 		"and all have moved": {`store/v2/freezer/F01 {"temperature":-1850}`},
 	} {
 		shown, _ := added(t, edited(t), messages...)
-		if strings.Contains(shown, "Its readings go into the existing stream") || !strings.Contains(shown,
+		if strings.Contains(shown, "The readings go into the existing stream") || !strings.Contains(shown,
 			"New files") || strings.Contains(shown, "active under both") != (why == "both are active") ||
 			strings.Contains(shown, "seem to have another unit") != (why != "another word" &&
 				why != "both are active") {

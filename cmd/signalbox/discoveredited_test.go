@@ -207,7 +207,7 @@ func TestAnOldColumnReadsWhatAnUpdateHasMadeOfItsMember(t *testing.T) {
 
 func TestAddNamesTheOldStreamOfADeviceThatHasMovedWithoutAMember(t *testing.T) {
 	if shown, _ := added(t, edited(t), `store/v2/freezer/F01 {"temp":-3.5}`); !strings.Contains(shown,
-		"has no value for column `celsius`. The topic gets a new stream") {
+		"has no value for column `celsius`. The readings go into a new stream") {
 		t.Error(shown)
 	}
 }

@@ -92,9 +92,9 @@ func TestAddSaysWhereTheSilenceOfAnOldStreamStands(t *testing.T) {
 }
 
 func TestAddSendsAValueThatDoesNotFitToItsColumn(t *testing.T) {
-	for _, c := range [][3]string{{"/temp 4.5", "/temp -17,5", "Correct the column's type or path in edge.yaml, or " +
-		"fix the device"}, {` {"temp":4.5}`, ` {"temp":"4,5"}`, "Correct the column's type or path in edge.yaml, or " +
-		"fix the device"}, {"/temp 4.5", `/temp {"error":"timeout"}`, "Generate a separate project"}} {
+	for _, c := range [][3]string{{"/temp 4.5", "/temp -17,5", "Correct their path or type in edge.yaml, or fix the " +
+		"device"}, {` {"temp":4.5}`, ` {"temp":"4,5"}`, "Correct their path or type in edge.yaml, or fix the device"},
+		{"/temp 4.5", `/temp {"error":"timeout"}`, "Generate a separate project"}} {
 		shown, _ := command(t, "discover", "--add", coldRooms(t, c[0]), recordingFile(t, []string{"cold/r2" + c[1]}))
 		if !strings.Contains(shown, c[2]) || strings.Count(shown, "is not a double") != 1 {
 			t.Error(c, shown)

@@ -73,8 +73,7 @@ func TestAddAsksAboutAPlainValueWithANewName(t *testing.T) {
 	}
 	shown, _ := added(t, rooms(), "cold/r2/temp 5.5")
 	if !strings.Contains(shown, "The new topic `cold/{device}/temp`") ||
-		!strings.Contains(shown, "merge it into the existing column `temperature`: 1) delete the files and the "+
-			"edge.yaml mappings") {
+		!strings.Contains(shown, "merge it into the existing column `temperature`: 1) undo the changes to edge.yaml") {
 		t.Error(shown)
 	}
 	for why, now := range map[string][]string{

@@ -132,7 +132,7 @@ func TestGuessesAreQuoted(t *testing.T) {
 func TestNumberedTopicsWithOtherValuesAreAGuess(t *testing.T) {
 	if why := found(t, rounds(`Home/Pool/Meas1 {"Tmp":27.#,"pH":7.#}`, `Home/Pool/Meas2 {"AcidF":7#,"ChlF":6#}`),
 		Options{}).Explain(); !strings.Contains(why,
-		"if `Meas1` and `Meas2` in the topics are measurements") {
+		"If `Meas1` and `Meas2` in the topics are measurements") {
 		t.Error(why)
 	}
 }

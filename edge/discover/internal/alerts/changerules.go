@@ -47,10 +47,11 @@ func writeChangeRules(s *model.Stream, b *strings.Builder) {
 		"thresholds then no longer fit. Restore the unit on the device, or convert the values in pipeline.sql and "+
 		"put the new unit in expr.",
 		"reports another unit")
-	writeChangeRule(s, b, names, "Shared", "Fires when the field in expr, which had only one value during discovery, "+
-		"gets another. If it is a device ID, readings of two devices are being mixed. To separate them, add the "+
-		"field to: 1) `by` in this stream's rules; 2) the stream's `key` in pipeline.sql; 3) SELECT and GROUP BY of "+
-		"its tables.", "readings of two devices may be mixed")
+	writeChangeRule(s, b, names, "Shared", "The field in expr had only one value during discovery, and this rule "+
+		"fires when a second value appears. If the field is an ordinary reading, delete the rule. If it is a device "+
+		"ID, two devices are being treated as one. To separate them, add the field to: 1) `by` in this stream's "+
+		"rules; 2) the stream's `key` in pipeline.sql; 3) SELECT and GROUP BY of its tables.", "readings of two "+
+		"devices may be mixed")
 	writeChangeRule(s, b, states, "Status",
 		"Fires when a status field leaves the healthy value that it had during discovery. The device's readings may "+
 			"then be stale or wrong.",

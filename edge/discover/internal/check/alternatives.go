@@ -397,11 +397,12 @@ func siblingLevelGuess(list []topicBranch) (g model.Guess, ok bool) {
 	}); n++ {
 		levels[first.at].Name = fmt.Sprint("device", n)
 	}
-	g = model.Guess{Stream: first.Stream, Made: "a topic level is read as a column name", Names: names,
+	g = model.Guess{Stream: first.Stream, Made: "some names in the topics are treated as columns, not as devices",
+		Names:   names,
 		Unless:  inTopic(names, "a device", "devices"),
 		Devices: model.Devices(model.TopicPattern(levels))}
 	if len(found) == 1 || found[1].Stream != first.Stream {
-		g.Made = "each value of a topic level gets its own stream"
+		g.Made = "some names in the topics are treated as separate streams, not as devices"
 	}
 	return g, true
 }

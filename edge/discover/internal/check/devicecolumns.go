@@ -157,13 +157,14 @@ func unnamedValues(s *model.Stream, e *model.Readings) []model.Finding {
 			return nil
 		}
 	}
-	last, remedy := &s.Columns[keys[len(keys)-1]], "a table in pipeline.sql"
+	last, remedy := &s.Columns[keys[len(keys)-1]], "add a table to pipeline.sql that selects a column for each"
 	if traits.MayPivot(s) {
-		remedy = model.ColumnsOverride("--pivot", s.Name, []string{last.Name}).String()
+		remedy = "give each its own column with " +
+			model.ColumnsOverride("--pivot", s.Name, []string{last.Name}).String()
 	}
-	return oneFinding("stream `%s`: the messages do not say what they measure, so all values share the column `%s`, "+
-		"with one row for each value of %s. If these are different quantities, such as a temperature and a pressure, "+
-		"give each its own column with %s", s.Name, s.Columns[at].Name, withExamples(last), remedy)
+	return oneFinding("stream `%s`: the messages do not say what they measure, so the readings of every %[3]s are "+
+		"stored in one column, `%[2]s`. If they are different quantities, such as a temperature and a pressure, %[4]s",
+		s.Name, s.Columns[at].Name, withExamples(last), remedy)
 }
 
 // addressedColumns reports columns that differ only in an address or long number. These devices should have rows.

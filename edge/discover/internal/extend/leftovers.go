@@ -77,8 +77,8 @@ func (h Folder) Left(messages []recording.Message) (string, error) {
 	}
 	return section("No column reads these fields, and --add cannot add them", unread, "To store one, add it to its "+
 		"mapping in edge.yaml and to CREATE STREAM in your .sql file.") +
-		section("These values are lost, because they do not match their mapping", misfits, "Correct the column's "+
-			"type or path in edge.yaml, or fix the device.") +
+		section("These messages do not fully match their mapping", misfits, "The values named above are not stored. "+
+			"Correct their path or type in edge.yaml, or fix the device.") +
 		section("Messages on these topics are rejected, and --add cannot add a mapping for them", refused,
 			rejectedAdvice) +
 		section("These line protocol tags and fields reach no table or alert", undeclared, "To use one, add it to "+

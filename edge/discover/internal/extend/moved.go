@@ -255,9 +255,9 @@ func (moves *Moves) confirmStream(same, stream string, sure bool, opt AddOptions
 	case sure:
 	case opt.Ask == nil: // an oven may send what a freezer sends
 		moves.Notes = append(moves.Notes,
-			fmt.Sprintf("%s. The topic gets a new stream, which your existing alerts do not cover. To merge it into "+
-				"stream `%s` instead: 1) delete the files and the %s mappings that this run adds; 2) run discover "+
-				"--add in an interactive shell; 3) confirm the merge when asked",
+			fmt.Sprintf("%s. The readings go into a new stream, which your existing alerts do not cover. "+
+				"To merge them into stream `%s` instead: 1) undo the changes to %s and delete the new files, both "+
+				"listed below; 2) run discover --add in an interactive shell; 3) confirm the merge when asked",
 				same,
 				stream, model.EdgeFile))
 		return false
@@ -268,7 +268,7 @@ func (moves *Moves) confirmStream(same, stream string, sure bool, opt AddOptions
 		return false
 	}
 	moves.Notes = append(moves.Notes,
-		fmt.Sprintf("%s. Its readings go into the existing stream `%s`, whose tables and alerts cover them", same,
+		fmt.Sprintf("%s. The readings go into the existing stream `%s`, whose tables and alerts cover them", same,
 			stream))
 	return true
 }
@@ -368,7 +368,7 @@ func scaleCaveat(t *model.Draft, like *decode.Mapping, unmoved []recording.Messa
 			sent.Stats.Add(decode.Value{Kind: decode.Word, Text: strings.TrimSuffix(text, ".0")}, opt.Now)
 		}
 		if differsInScale(size, v) || v.Count == 0 && traits.LooksScaled(s, &sent) {
-			return fmt.Sprintf(", but its values for `%s` (e.g. %s) seem to have another unit or scale, which would "+
+			return fmt.Sprintf(", but the values for `%s` (e.g. %s) seem to have another unit or scale, which would "+
 				"not be converted",
 				c.Name, prose.Number(c.Stats.Farthest()))
 		}

@@ -94,8 +94,7 @@ func (h Folder) recoded(old *decode.Mapping, t *model.Draft, heard []recording.M
 }
 
 func sendsValuesOf(t *model.Draft, old *decode.Mapping) string {
-	return fmt.Sprintf("Topic `%s` now sends another format (%[3]s), so discover adds a mapping for it. It seems to "+
-		"have the measurements of stream `%[2]s`",
+	return fmt.Sprintf("Topic `%s` now sends another format (%[3]s). The new messages resemble those of stream `%[2]s`",
 		prose.Clean(t.Samples[0].Topic, 80), old.Stream,
 		t.Mapping().Format)
 }
@@ -232,7 +231,7 @@ func mapToOldStream(t *model.Draft, old *decode.Mapping, key []string) *model.Dr
 	if at := slices.IndexFunc(free, func(c model.Column) bool {
 		return vocab.UnitName.MatchString(c.Name) || c.Stats.AreUnits()
 	}); at >= 0 {
-		out.TimeReason += fmt.Sprintf(", but states a unit (%s) that may differ from the stream's",
+		out.TimeReason += fmt.Sprintf(", but state a unit (%s) that may differ from the stream's",
 			prose.Clean(free[at].Stats.First(),
 				20))
 	}
@@ -242,7 +241,7 @@ func mapToOldStream(t *model.Draft, old *decode.Mapping, key []string) *model.Dr
 				80))
 	}
 	if lacks != nil {
-		out.TimeReason += fmt.Sprintf(", except that it has no value for %s", prose.Columns(lacks))
+		out.TimeReason += fmt.Sprintf(", but have no value for %s", prose.Columns(lacks))
 	}
 	return out
 }
@@ -292,7 +291,7 @@ func (moves *Moves) confirm(t *model.Draft, old *decode.Mapping, heard []recordi
 	before, _ := trial.Decode([]decode.Mapping{*old}, heard, opt.Now, func(string) bool { return false }, nil) // it is valid
 	for i, c := range t.Columns {
 		if c.ScaleGuessed || c.Type == "DOUBLE" && len(before.Batches) == 0 { // no old device shows the size of its numbers
-			t.TimeReason += fmt.Sprintf(", but it is uncertain whether its field `%s` (e.g. %[3]s) matches the "+
+			t.TimeReason += fmt.Sprintf(", but their field `%s` (e.g. %[3]s) may not be the same measurement as the "+
 				"column `%[2]s`",
 				prose.Clean(c.From, 60), c.Name, prose.Clean(valuesOf(tried, i+1).First(), 30))
 		}

@@ -57,9 +57,9 @@ func (h Folder) addRenamedTopics(moves *Moves, tables []*model.Draft, rest []rec
 		case opt.Ask == nil:
 			moves.Notes = append(moves.Notes,
 				fmt.Sprintf("%s. The topic gets a new stream, which the alerts of stream `%s` do not cover. "+
-					"If it has %s, merge it into the existing column `%s`: 1) delete the files and the %s mappings "+
-					"that this run adds; 2) run discover --add in an interactive shell; 3) confirm the merge when "+
-					"asked", said,
+					"If it has %s, merge it into the existing column `%s`: 1) undo the changes to %s and delete the "+
+					"new files, both listed below; 2) run discover --add in an interactive shell; 3) confirm the "+
+					"merge when asked", said,
 					c.Stream, same,
 					value.Name, model.EdgeFile))
 		case strings.HasPrefix(strings.ToLower(opt.Ask(fmt.Sprintf("%s.\nyes: store its values in the existing "+

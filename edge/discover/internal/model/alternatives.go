@@ -31,7 +31,7 @@ type Guess struct {
 type Devices string
 
 func (g Guess) String() string {
-	return fmt.Sprintf("%s: if %s, this option %s: %s", g.Streams(), g.Unless, g.Effect(), FlagsOf(g.Overrides()))
+	return fmt.Sprintf("%s. If %s, this option %s: %s", g.Text(), g.Unless, g.Effect(), FlagsOf(g.Overrides()))
 }
 
 // Effect says what the overrides of the guess do.
