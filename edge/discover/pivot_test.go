@@ -200,7 +200,7 @@ func TestWrongPivots(t *testing.T) {
 		"--pivot: there is no stream `could`":        {Pivots: said{"could": {"tag"}}},
 		"--pivot: stream `cold` has no column `tga`": {Pivots: said{"cold": {"tga"}}},
 		"but `value` holds the values":               {Pivots: said{"cold": {"value"}}},
-		"found no measurement names in this column":  {Pivots: said{"cold": {"note"}}},
+		"this column is empty in every message":      {Pivots: said{"cold": {"note"}}},
 		"`tag` is in both --key and --pivot": {Pivots: said{"cold": {"tag"}},
 			Keys: said{"cold": {"tag"}}},
 	} {

@@ -368,8 +368,8 @@ func scaleCaveat(t *model.Draft, like *decode.Mapping, unmoved []recording.Messa
 			sent.Stats.Add(decode.Value{Kind: decode.Word, Text: strings.TrimSuffix(text, ".0")}, opt.Now)
 		}
 		if differsInScale(size, v) || v.Count == 0 && traits.LooksScaled(s, &sent) {
-			return fmt.Sprintf(", but the values for `%s` (e.g. %s) seem to have another unit or scale, which would "+
-				"not be converted",
+			return fmt.Sprintf(", but the values for `%s` (e.g. %s) seem to have another unit or scale. Merging does "+
+				"not convert values, so merge only if the scale is the same",
 				c.Name, prose.Number(c.Stats.Farthest()))
 		}
 	}

@@ -199,7 +199,7 @@ func sqlAdvice(column, key, value string) Advice {
 	const inPlace = " in place of the column in the tables of pipeline.sql"
 	switch name := sql.QuoteName(column); {
 	case column == TimeColumn:
-		return "a sender that writes this value as the message's own timestamp"
+		return "the device's settings: Signalbox always takes the time from this protocol's own timestamp"
 	case key == "divide":
 		return Advice(name + " / " + value + inPlace)
 	case key == "no_value" && value == NoColumns:

@@ -84,10 +84,13 @@ func (a *pivoter) pivotStream(s *model.Stream, t *model.Trial) (bool, error) {
 	switch {
 	case done || err != nil:
 		return done, err
+	case explicit && len(s.GroupByName(s.Readings(t.Batches), by)) == 0:
+		return refuse("this column is empty in every message. Choose the column that holds the measurement names, " +
+			"such as temp or humidity")
 	case explicit:
-		return refuse(fmt.Sprintf("found no measurement names in this column, or more than fit into a stream (%d "+
-			"columns). --pivot needs the column with names such as temp or humidity. If that is this one, select "+
-			"fewer topics with --topic", vocab.MaxColumns))
+		return refuse(fmt.Sprintf("the values of this column cannot become columns. A stream has room for at most "+
+			"%d, and each needs a measured value. Choose another column, or select fewer topics with --topic",
+			vocab.MaxColumns))
 	}
 	a.Note(model.UnnamedColumns, s.Name, "there are too many measurements for a column each, so some are stored with "+
 		"one row per measurement name. To get a column for each, run discover on fewer topics with --topic")

@@ -222,9 +222,10 @@ func (a *pivoter) pivot(s *model.Stream, by, gone []int, explicit bool) (bool, e
 	}
 	a.SqlRoom -= bytes
 	if names := emptyNames(s, e, slices.Concat(devices, by), spread); names != nil {
-		a.Note(model.ValueLost, s.Name, "stream `%s`: nothing is stored for %s, because the usual value field is "+
-			"empty. If the value is in another field, list both fields in the column's `from` in edge.yaml, e.g. "+
-			"\"first(@.value, @.text)\"", s.Name, prose.Labelled("measurement", prose.EachName(names)))
+		a.Note(model.ValueLost, s.Name, "stream `%s`: nothing is stored for %s, because the messages name it but "+
+			"have no value where the others have theirs. If its value is in another field, list both fields in its "+
+			"column's `from` in edge.yaml, e.g. \"first(@.value, @.text)\"", s.Name,
+			prose.Labelled("measurement", prose.EachName(names)))
 	}
 	if names := staleNames(s, e, slices.Concat(devices, by[:len(p.By)])); names != nil {
 		a.Note(model.StaleValue, s.Name, "stream `%s`: the last message had no value for %s. The dashboard keeps "+
