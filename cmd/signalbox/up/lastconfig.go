@@ -66,8 +66,8 @@ func (r *run) fits(next, now *edge.Config) error {
 		return nil
 	}
 	if r.notices.has(theFiles) {
-		why = append(why, "If you have already made that edit, it is blocked by an error, which a separate TO DO "+
-			"describes")
+		why = append(why, "If you have already done that, first fix the error in your project files that a separate "+
+			"TO DO reports")
 	}
 	return advice("Your change to " + edgeFile + " is not applied. The previous version keeps running until you fix " +
 		"this:\n" +
