@@ -69,7 +69,7 @@ func TestWholeNumbers(t *testing.T) {
 		{`{"wind_speed":3#,"energy_today":14#,"r7":4.#}`, " 35.0 ", "", "`wind_speed` (e.g. 35), `energy_today` " +
 			"(e.g. 145)"}, // beside a fraction, too
 		{`{"points":[{"id":"n1","value":35#},{"id":"n2","value":2.#}]}`, " 355.0",
-			"are stored in one column, `value`", "measurement `n1` (e.g. 355)"},
+			"readings go into one column, `value`", "measurement `n1` (e.g. 355)"},
 		{`{"s":21#,"pause_s":4#}`, " 215.0 ", "", "`s` (e.g. 215)"},
 		{`{"value":21#,"unit":"kPa"}`, " 215.0 ", "", ""},
 		{`{"co2":61#,"humidity":4#,"uptime":90#,"rssi":-7#,"passengers":3#}`, " 615.0 ", "", ""},

@@ -47,11 +47,11 @@ func writeChangeRules(s *model.Stream, b *strings.Builder) {
 		"thresholds then no longer fit. Restore the unit on the device, or convert the values in pipeline.sql and "+
 		"put the new unit in expr.",
 		"reports another unit")
-	writeChangeRule(s, b, names, "Shared", "The field in expr had only one value during discovery, and this rule "+
-		"fires when a second value appears. If the field is an ordinary reading, delete the rule. If it is a device "+
-		"ID, two devices are being treated as one. To separate them, add the field to: 1) `by` in this stream's "+
-		"rules; 2) the stream's `key` in pipeline.sql; 3) SELECT and GROUP BY of its tables.", "readings of two "+
-		"devices may be mixed")
+	writeChangeRule(s, b, names, "Shared", "Warns of a device ID that discover may have missed: a field that always "+
+		"had the same value now has another. The expr below names it. If it is an ordinary reading, delete this "+
+		"rule. If it is a device ID, add it to: 1) the `by` list of each rule of this stream; 2) OPTIONS (key ...) "+
+		"of the stream in pipeline.sql; 3) SELECT and GROUP BY of each table there that reads the stream.",
+		"readings of two devices may be mixed")
 	writeChangeRule(s, b, states, "Status",
 		"Fires when a status field leaves the healthy value that it had during discovery. The device's readings may "+
 			"then be stale or wrong.",

@@ -397,12 +397,12 @@ func siblingLevelGuess(list []topicBranch) (g model.Guess, ok bool) {
 	}); n++ {
 		levels[first.at].Name = fmt.Sprint("device", n)
 	}
-	g = model.Guess{Stream: first.Stream, Made: "some names in the topics are treated as columns, not as devices",
+	g = model.Guess{Stream: first.Stream, Made: "the topics are assumed to name measurements, not devices",
 		Names:   names,
 		Unless:  inTopic(names, "a device", "devices"),
 		Devices: model.Devices(model.TopicPattern(levels))}
 	if len(found) == 1 || found[1].Stream != first.Stream {
-		g.Made = "some names in the topics are treated as separate streams, not as devices"
+		g.Made = "the topic is assumed to name a kind of data, not a device"
 	}
 	return g, true
 }

@@ -162,8 +162,8 @@ func unnamedValues(s *model.Stream, e *model.Readings) []model.Finding {
 		remedy = "give each its own column with " +
 			model.ColumnsOverride("--pivot", s.Name, []string{last.Name}).String()
 	}
-	return oneFinding("stream `%s`: the messages do not say what they measure, so the readings of every %[3]s are "+
-		"stored in one column, `%[2]s`. If they are different quantities, such as a temperature and a pressure, %[4]s",
+	return oneFinding("stream `%s`: all readings go into one column, `%s`, with a row for each name in column %s. "+
+		"If those names are different quantities, such as a temperature and a pressure, %s",
 		s.Name, s.Columns[at].Name, withExamples(last), remedy)
 }
 

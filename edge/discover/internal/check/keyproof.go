@@ -97,8 +97,9 @@ func unprovenColumns(s *model.Stream, e *model.Readings, keys []int) string {
 	return ""
 }
 
-const samplesAdvice = "If they are successive samples of one sensor, give each its own timestamp with time.every in " +
-	"edge.yaml (see \"The event time\" in docs/mapping.md)"
+const samplesAdvice = "If they are successive samples of one sensor, give each its own timestamp: in the mapping in " +
+	"edge.yaml, name the fields with the start time and the interval, e.g. time: {from: $.ts, every: $.interval} " +
+	"(see \"The event time\" in docs/mapping.md)"
 
 // dropKeyAdvice is the end of a finding that doubts key column c.
 func dropKeyAdvice(s *model.Stream, c *model.Column) string {

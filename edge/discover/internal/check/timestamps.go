@@ -84,6 +84,7 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 	})
 	var list []string
 	var answer fmt.Stringer
+	source := "such a column"
 	for _, c := range s.Columns {
 		better := vocab.MeasuredTime.MatchString(c.Name) && !measured
 		otherEvent := vocab.OtherEventTime.MatchString(c.Name) && c.Name != "since"
@@ -112,8 +113,9 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 			list = append(list, fmt.Sprintf("`%s` (e.g. %s)", c.Name, prose.Clean(c.Stats.Distinct[0], 40)))
 			selectable := c.When == nil && !c.InTopic
 			usesIt := func(t *model.Draft) bool { return t.HasColumn(c.Name) && t.Time.From == c.From }
-			if selectable && (len(list) > 1 || !slices.ContainsFunc(s.Drafts, usesIt)) {
-				answer = cmp.Or(answer, timeFrom(s, &c))
+			if answer == nil && selectable && (len(list) > 1 || !slices.ContainsFunc(s.Drafts, usesIt)) {
+				answer = timeFrom(s, &c)
+				source = prose.Name(c.Name)
 			}
 		}
 	}
@@ -123,9 +125,9 @@ func unusedTimestamps(s *model.Stream, e *model.Readings, unreadable []string) [
 	if answer == nil {
 		answer = model.Advice("that column's path in the mapping in edge.yaml: time: {from: PATH}")
 	}
-	return oneFinding("stream `%s`: the time of the measurement may be in column %s, which is not used as the "+
-		"timestamp. Delayed readings may therefore get the wrong time. To make it the timestamp, use %s", s.Name,
-		prose.Clean(strings.Join(list, " or "), prose.MaxListLength), answer)
+	return oneFinding("stream `%s`: the time of the measurement may be in column %s, but the readings' timestamps do "+
+		"not come from there. Delayed readings may therefore get the wrong time. To take the timestamp from %s, use %s",
+		s.Name, prose.Clean(strings.Join(list, " or "), prose.MaxListLength), source, answer)
 }
 
 // isUnusedAge reports whether c holds an age that the event time ignores. timed means that the stream has an event

@@ -291,7 +291,7 @@ func (moves *Moves) confirm(t *model.Draft, old *decode.Mapping, heard []recordi
 	before, _ := trial.Decode([]decode.Mapping{*old}, heard, opt.Now, func(string) bool { return false }, nil) // it is valid
 	for i, c := range t.Columns {
 		if c.ScaleGuessed || c.Type == "DOUBLE" && len(before.Batches) == 0 { // no old device shows the size of its numbers
-			t.TimeReason += fmt.Sprintf(", but their field `%s` (e.g. %[3]s) may not be the same measurement as the "+
+			t.TimeReason += fmt.Sprintf(", but their field `%s` (e.g. %[3]s) may differ in meaning or unit from the "+
 				"column `%[2]s`",
 				prose.Clean(c.From, 60), c.Name, prose.Clean(valuesOf(tried, i+1).First(), 30))
 		}
