@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"signalbox/edge/source"
 )
@@ -145,19 +145,34 @@ func TestPlantedBugsAreCaught(t *testing.T) {
 		"out of order":             {shifts: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			for _, c := range Checks() {
-				target := place(b, true)
-				if c.Needs != nil && !c.Needs(&target) {
-					continue
+			synctest.Test(t, func(t *testing.T) {
+				if firstFailure(t.Context(), b) == nil {
+					t.Error("passes every check")
 				}
-				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // what is lost never comes: more time changes nothing
-				err := Hold(ctx, target, c)
-				if cancel(); err != nil {
-					return
-				}
-			}
-			t.Error("passes every check")
+			})
 		})
 	}
+	synctest.Test(t, func(t *testing.T) {
+		if err := firstFailure(t.Context(), bugs{}); err != nil {
+			t.Errorf("without a bug: %v", err)
+		}
+	})
+}
+
+// firstFailure runs the checks on the model. It needs virtual time: on a busy machine the queue may not fill before
+// the reader starts, and a timeout would count as a caught bug.
+func firstFailure(ctx context.Context, b bugs) error {
+	for _, c := range Checks() {
+		target := place(b, true)
+		if c.Needs != nil && !c.Needs(&target) {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		err := Hold(ctx, target, c)
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
