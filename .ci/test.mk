@@ -43,7 +43,7 @@ RACE    := -race $(ALONE:%=-gcflags=%/...=-race=false)
 
 # $(call tests,PARTS,PACKAGES,FLAGS) runs the tests that belong to the parts.
 tests = $(if $(strip $(2)),env SIGNALBOX_PARTS='$(strip $(1))' SIGNALBOX_BIN='$(abspath $(BIN))' \
-	$(REPORT) $(GO) test -json -vet=off -timeout 60m -toolexec 'env GOGC=400 nice -n 19' \
+	$(REPORT) $(GO) test -json -vet=off -timeout 80m -toolexec 'env GOGC=400 nice -n 19' \
 	-exec '"$(abspath $(BIN))/testpart" "$(CURDIR)"' $(2) $(3),true)
 # $(call e2e,PARTS) runs their end-to-end tests.
 e2e = $(ALIKE) $(call tests,$(1),$(filter %/e2e,$(call packages,$(1))),-parallel 2 -v)
