@@ -10,7 +10,7 @@ package feature
 // The range of feature levels. All but NewestLevel are released and fixed.
 const (
 	FirstLevel  = 1
-	NewestLevel = 8
+	NewestLevel = 9
 )
 
 // Feature is one change. Its value encodes its level and its position in the table, and is never stored.
@@ -244,7 +244,7 @@ const (
 	// BoundedHolds lets watermarks wait only for the hold that follows from the text of an agent's SQL.
 	BoundedHolds
 
-	// Level 8, unreleased.
+	// Level 8, release 0.8.0.
 
 	// PassingValues shows rules a fault in a column without a FILTER that comes and goes within one message.
 	PassingValues Feature = 8*perLevel + iota
@@ -283,4 +283,6 @@ const (
 	EvictedViews
 	// RowChanges adds the options of static tables, and changes of their rows by a source or by people.
 	RowChanges
+
+	// Level 9, unreleased.
 )
