@@ -285,4 +285,17 @@ const (
 	RowChanges
 
 	// Level 9, unreleased.
+
+	// SeparateCommandOrders orders the commands of two tables on one topic together only if they wait alike.
+	SeparateCommandOrders Feature = 9*perLevel + iota
+	// DistinctRowIDs gives different IDs to the rows of different branches of a union, and of nested expansions.
+	DistinctRowIDs
+	// ColumnBounds gives each time column of a query its own lower bound.
+	ColumnBounds
+	// NullJoinKeys lets NULL keys match nothing in a FULL JOIN of streams.
+	NullJoinKeys
+	// TotalsOfEmptyTables emits a total without GROUP BY over a table that has never had a row.
+	TotalsOfEmptyTables
+	// RecomputedAggregates recomputes the windows that have not ended when an edit replaces an aggregate.
+	RecomputedAggregates
 )
