@@ -6,6 +6,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
 )
 
 func (p *planner) refresh(t table) {
@@ -14,13 +15,15 @@ func (p *planner) refresh(t table) {
 	whole := p.catalog.Backfill(t.name, p.Tables, limit)
 	// Behind DEDUP BY, an OVER or another table, a reading can be late for a window that is still open.
 	lacksInState := t.Bounded && !t.Columnar && read.End() > t.StateFrom && p.hasMissed(t)
+	// After an edit, a new aggregate lacks earlier readings. The next revision of a row would undo the refresh.
+	editedInState := p.editedInState(t) && read.End() > t.StateFrom
 	var a *Action
 	switch {
 	case rows.Skipped != "":
 		a = p.skip(t, rows.Skipped)
 	case rows.State:
 		a = p.add(t, ReplaceState, rows.Backfill)
-	case lacksInState && whole.Loss == "":
+	case (lacksInState || editedInState) && whole.Loss == "":
 		a = p.add(t, ReplaceState, rows.Backfill)
 		if t.local() {
 			a.Read.From = min(read.From, p.needs(t, t.StateFrom))
@@ -39,6 +42,18 @@ func (p *planner) refresh(t table) {
 			p.uncovered(t, period, rows.From)
 		}
 	}
+}
+
+// editedInState reports whether the state of a table may have windows with readings from before an edit.
+func (p *planner) editedInState(t table) bool {
+	stateful := t.StateFrom != math.MaxInt64
+	if !feature.At(p.Level).Has(feature.RecomputedAggregates) || !t.Bounded || !stateful {
+		return false
+	}
+	if len(p.catalog.Next.Find(t.name).Edits) > 0 { // nothing records when a column was added
+		return true
+	}
+	return t.EditedAt != 0 && t.EditedAt >= p.needs(t, t.StateFrom)
 }
 
 // retimes reports whether a refresh can tell which of a table's engine.Moved rows it replaces. The range must end after
