@@ -140,6 +140,7 @@ func (e *Engine) collect(r *relation, res *stream.Result) {
 		}
 	}
 	rows := &column.Batch{Schema: r.Schema, Cols: res.Rows.Cols, Len: res.Rows.Len}
+	r.restoreFrozen(rows, res.IDs)
 	e.noteExpiry(r, res)
 	filtered := e.filteredRows(r, res)
 	if res.Whole {

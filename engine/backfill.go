@@ -217,6 +217,10 @@ func (p *Plan) Splice(branch *Engine, b *Backfill) (recomputed, deleted Changes)
 		deleted = is.keepOlder(was, recomputed, b)
 	}
 	is.store(recomputed)
+	if p.resumed && was != nil {
+		is.inheritFrozen(was)
+		is.releaseFrozen(func(all Changes) Changes { return all.Filter(b.Covers(all.Rows)) })
+	}
 	for _, s := range branch.cat.streams(is.Reads, nil) {
 		for _, late := range s.late.rows {
 			if was == nil && late.x.Query == is.Name && late.x.Time > b.Since {

@@ -47,6 +47,7 @@ type relation struct {
 	quota     budget.Quota
 
 	provenance provenance
+	frozen     []frozenValues // oldest edit first
 }
 
 // catalog is what is declared, and what runs of it in the same order. It never changes: a change of the declarations makes a new one.

@@ -46,7 +46,8 @@ type tableRows struct {
 type move struct {
 	from, to *relation
 	how      ddl.Continued
-	learnt   bool // see Plan.Learn
+	learnt   bool             // see Plan.Learn
+	refill   *stream.Pipeline // see Plan.Refill
 }
 
 // declared describes the engine to who plans a change.
@@ -88,7 +89,7 @@ func (e *Engine) Plan(c ddl.Change) (*Plan, error) {
 	p.former = p.formerCatalog()
 	p.inheritLateReadings()
 	for _, m := range d.Continues {
-		p.moves = append(p.moves, move{p.was.find(m.Was.Name), p.next.find(m.Is.Name), m, false})
+		p.moves = append(p.moves, move{from: p.was.find(m.Was.Name), to: p.next.find(m.Is.Name), how: m})
 	}
 	for _, r := range d.Next.Rules {
 		pipe, err := e.alerts.Next(r)
@@ -293,6 +294,11 @@ func (m *move) do(e *Engine, newest int64) (err error) {
 	m.to.adoptRows(m.from, edits)
 	if e.features().Has(feature.ViewEdits) {
 		m.to.left = m.from.left
+	}
+
+	m.to.inheritFrozen(m.from)
+	if err := m.replaceAggregates(e, newest); err != nil {
+		return errcode.Errorf(errcode.Internal, "engine: the replaced aggregates of %s: %w", m.to.Name, err)
 	}
 	return nil
 }

@@ -167,8 +167,12 @@ func (e *Engine) Purge(device Selector) {
 }
 
 func (p *purge) deletions(r *relation) Changes {
-	all := r.resultRows()
-	return all.Pick(key.Match(all.Rows, p.relations[r].Key(), p.Values)).asDeletions()
+	return p.ofDevice(r, r.resultRows()).asDeletions()
+}
+
+// ofDevice selects the device's among some rows of a table.
+func (p *purge) ofDevice(r *relation, all Changes) Changes {
+	return all.Pick(key.Match(all.Rows, p.relations[r].Key(), p.Values))
 }
 
 // purgeResults deletes the result rows of a device that the table's operators have not retracted themselves.
@@ -177,6 +181,7 @@ func (e *Engine) purgeResults(r *relation) {
 	if p == nil || p.relations[r].Key() == nil {
 		return
 	}
+	r.releaseFrozen(func(all Changes) Changes { return p.ofDevice(r, all) })
 	c := p.deletions(r)
 	if c.Rows.Len == 0 {
 		return

@@ -97,6 +97,7 @@ func (e *Engine) Rewrite(c Changes) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r := e.cat.find(c.Table)
+	r.rewriteFrozen(c)
 	room := r.results.Cap() - r.results.Len()
 	r.store(c.Filter(func(i int) bool {
 		if r.results.Has(c.IDs[i]) {

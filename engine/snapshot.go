@@ -298,6 +298,9 @@ func (e *Engine) view(s *Snapshot) error {
 			later(pipe.Write)
 			later(func(s *codec.Writer) { view.Save(s) })
 			ring(cmp.Or(r.late, newRing(rejectedSchema, 0)))
+			if e.features().Has(feature.RecomputedAggregates) {
+				later(r.captureFrozen())
+			}
 		}
 	}
 	now(func(s *codec.Writer) { documentFields(&codec.Fields{W: s}, &e.cat.Documents) })
@@ -450,6 +453,9 @@ func (e *Engine) decodeRelation(d *codec.Reader) error {
 		r.results.EvictedUpTo = x.results.EvictedUpTo
 		r.results.Load(d)
 		cmp.Or(r.late, newRing(rejectedSchema, 0)).fields(f)
+		if e.features().Has(feature.RecomputedAggregates) {
+			r.decodeFrozen(d)
+		}
 	}
 	return d.Err()
 }

@@ -28,6 +28,9 @@ type backfill struct {
 // planChange plans a change together with its backfill, which is nil if there is none.
 func (c *Catalog) planChange(ctx context.Context, change ddl.Change, from string) (*engine.Plan, *backfill, error) {
 	p, b, err := c.planBackfill(ctx, change, from)
+	if err == nil {
+		describeReplacements(p, b, strings.EqualFold(from, "now"))
+	}
 	for i := 0; err == nil && i < len(p.Continues); i++ {
 		if name := p.Continues[i].Is.Name; p.RevisesMovedRows(name) {
 			p.Warn(ddl.KindStreaming, name, "stored rows keep their former time, and a revision of one adds a second row: "+
@@ -102,7 +105,7 @@ func (b *backfill) possibleAt(level int) error {
 // nothing to compute them from.
 func (c *Catalog) withBackfill(ctx context.Context, change ddl.Change, first *engine.Plan, names []string,
 	from int64) (b *backfill, err error) {
-	if len(names) == 0 {
+	if len(names) == 0 && len(first.Replacements()) == 0 {
 		return nil, nil
 	}
 	if err := c.needs("a backfill", engine.FirstLevel); err != nil {
@@ -114,15 +117,19 @@ func (c *Catalog) withBackfill(ctx context.Context, change ddl.Change, first *en
 	if b.Catalog, err = c.State.Plan(change); err != nil {
 		return nil, err
 	}
+	b.Refills = lists.Map(b.Catalog.Replacements(), func(x engine.Replacement) string { return x.Table })
 	if b.Planned, err = c.runner().Plan(ctx, b.Request, b.Catalog); err != nil {
 		return nil, err
 	}
+	b.Refills = b.Planned.Refilled()
 	stored := slices.ContainsFunc(b.Actions, func(a recompute.Action) bool { return a.Sources != nil })
-	if !stored && readingsOf(c.History(), b.Catalog.Streams(b.Tables)) == 0 {
+	if !stored && readingsOf(c.History(), b.Catalog.Streams(b.Written())) == 0 {
 		return nil, nil
 	}
 	for i := range b.Actions {
-		c.describe(b.Catalog, &b.Actions[i])
+		if b.Actions[i].Kind != recompute.Refill { // see describeReplacements
+			c.describe(b.Catalog, &b.Actions[i])
+		}
 	}
 	return b, nil
 }
@@ -198,7 +205,9 @@ func (c *Catalog) planWhenFree(ctx context.Context, change ddl.Change, from stri
 		}
 		delays := func(*job.Job) bool { return false }
 		if b != nil {
-			delays = r.Delaying(b.Request.Request, p)
+			request := b.Request.Request
+			request.Tables = b.Written()
+			delays = r.Delaying(request, p)
 		}
 		waited, err := r.Await(ctx, func(j *job.Job) bool { return j.Blocks(p.Plan) || delays(j) })
 		if !waited {

@@ -56,7 +56,7 @@ func (c *Catalog) planColumns(ctx context.Context, p *engine.Plan, past *backfil
 // replacesAll reports whether the backfill recomputes every row of a table.
 func (b *backfill) replacesAll(table string) bool {
 	return b != nil && slices.ContainsFunc(b.Actions, func(a recompute.Action) bool {
-		return a.Name() == table && a.Since == 0 && !a.Imported
+		return a.Name() == table && a.Since == 0 && !a.Imported && a.Kind != recompute.Refill
 	})
 }
 

@@ -25,7 +25,7 @@ func unpolled(p *engine.Plan, b *backfill) (tables []*ddl.Relation) {
 	if b == nil {
 		return nil
 	}
-	for _, name := range p.Inputs(b.Tables) {
+	for _, name := range p.Inputs(b.Written()) {
 		if p.AwaitsPoll(name) {
 			tables = append(tables, p.Next.Find(name))
 		}

@@ -33,7 +33,7 @@ func (c *Change) Fields(f *wire.Fields) {
 	}
 	wire.List(f, &c.Documents, math.MaxInt, "documents", func(d *ddl.Document) { f.String((*string)(&d.Kind), &d.Name, &d.Text) })
 	wire.List(f, &c.Uploads, math.MaxInt, "uploads", func(u *Upload) { u.Fields(f) })
-	if f.More(len(c.Learn.Tables) > 0) { // the first feature level knows no such thing
+	if f.More(len(c.Learn.Tables) > 0 || len(c.Job.Tables) > 0) { // the first feature level knows no such thing
 		c.Learn.Fields(f)
 	}
 	if f.More(len(c.Job.Tables) > 0) {
@@ -124,8 +124,8 @@ func (m *Machine) activate(c *Change) error {
 		loaded = append(loaded, tableRows{u.Table, rows})
 	}
 	var branch *caughtUp
-	if len(c.Learn.Tables) > 0 {
-		if branch, err = m.learn(p, &c.Learn, j); err != nil {
+	if refilled := s.takeRefilled(j, &c.Learn); len(c.Learn.Tables) > 0 || len(refilled) > 0 {
+		if branch, err = m.learn(p, &c.Learn, j, refilled); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/internal/feature"
 )
 
 // A streaming table that is new, or that cannot continue with its state, learns its past: one node runs it over the readings that it
@@ -115,14 +116,33 @@ func onNewestReadings(err error) error {
 	return nil
 }
 
+// takeRefilled removes from a pass the tables that keep their state, and take only their new aggregates from the branch.
+// They emit their changed rows themselves, so the job has nothing to write for them.
+func (s *state) takeRefilled(j *job.Job, l *Learn) (refilled []string) {
+	if !s.features().Has(feature.RecomputedAggregates) {
+		return nil
+	}
+	j.Tables = slices.DeleteFunc(slices.Clone(j.Tables), func(t job.Table) bool {
+		keepsState := !slices.Contains(l.Tables, t.Table)
+		if keepsState {
+			refilled = append(refilled, t.Table)
+		}
+		return keepsState
+	})
+	return refilled
+}
+
 // learn gives the tables of a plan their recomputed state. An entry of feature level 2 has an empty job.
-func (m *Machine) learn(p *engine.Plan, l *Learn, j *job.Job) (*caughtUp, error) {
+func (m *Machine) learn(p *engine.Plan, l *Learn, j *job.Job, refilled []string) (*caughtUp, error) {
 	b, err := m.catchUp(l, j)
-	if err == nil && len(j.Tables) > 0 {
+	if err == nil && len(j.Tables)+len(refilled) > 0 {
 		err = onNewestReadings(cmp.Or(b.holdDeletions(p.Seed(b.Engine, l.Tables)), b.Exhausted()))
 	}
 	if err == nil {
-		err = p.Learn(b.Engine, l.Tables)
+		err = cmp.Or(p.Learn(b.Engine, l.Tables), p.Refill(b.Engine, refilled))
+	}
+	if err == nil && len(l.Tables) == 0 { // a pass without tables would take these rows for those of a forget
+		b.older = job.Pieces{}
 	}
 	if err == nil && !j.Legacy() && j.Request.Cause != job.Backfill {
 		p.Resume()

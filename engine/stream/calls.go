@@ -21,6 +21,8 @@ type grouping struct {
 	calls *calls
 	bad   []int32
 	rows  []int32
+
+	refilled bool // since the last pass, see Pipeline.Refill
 }
 
 // newGrouping is that of an aggregate, by some of its keys.

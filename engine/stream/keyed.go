@@ -128,8 +128,9 @@ func (o *keyedOp) close() {
 	}
 	o.oneGroup()
 	expired := o.expire()
+	refilled := o.takeRefilled()
 	if o.p.mode == plan.Complete && !o.inner {
-		if o.p.data || expired {
+		if o.p.data || expired || refilled {
 			o.emitAll()
 		}
 	} else if o.any {

@@ -20,10 +20,11 @@ func (o *paneOp) close() {
 	if o.newest != nil {
 		o.anew()
 	}
+	changed := o.takeRefilled() || o.p.data
 	switch {
-	case o.complete() && o.p.data:
+	case o.complete() && changed:
 		o.emitAll()
-	case o.update() && o.p.data:
+	case o.update() && changed:
 		o.emitTouched()
 	}
 	if m := o.late.mark; m != nil && m.evict != noMark && !o.complete() {

@@ -58,8 +58,9 @@ func (o *sessionOp) reopen(g int32, joined []session, span window.Span) (e emiss
 
 func (o *sessionOp) close() {
 	o.gathered.close()
+	changed := o.takeRefilled() || o.p.data
 	switch {
-	case o.p.mode == plan.Complete && o.p.data:
+	case o.p.mode == plan.Complete && changed:
 		o.emitAll()
 	case o.closes() && o.m.evict != noMark:
 		o.finish(o.passed())

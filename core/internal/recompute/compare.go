@@ -64,7 +64,7 @@ func (t *task) newComparisons(ctx context.Context, catalog *engine.Plan, p *pass
 		return all
 	}
 	before, after := catalog.Tables()
-	for _, name := range p.Names() {
+	for _, name := range p.replaced() {
 		was, _ := FindTable(before, name)
 		is, _ := FindTable(after, name)
 		if !keepsUserTable(&was, &is) || whyIncomparable(&was, &is, t.Level()) != "" || t.userSink(&is) == nil {

@@ -29,6 +29,7 @@ type pass struct {
 	columnar  bool
 	grafts    bool
 	graftFrom int64
+	refills   []string // those of Tables whose action is Refill
 }
 
 // passes groups actions. A table's state is right before its readers are recomputed.
@@ -41,7 +42,7 @@ func passes(actions []Action, cause job.Cause) (list []*pass) {
 		if i < 0 {
 			i = len(list)
 			list = append(list, &pass{columnar: a.Columnar, grafts: !a.Graft.Empty(), graftFrom: a.GraftFrom,
-				Pass: job.Pass{RowsOnly: a.Kind != ReplaceState, Read: a.Read, Sorted: a.Sorted, Groups: a.Groups}})
+				Pass: job.Pass{RowsOnly: !a.Kind.computesState(), Read: a.Read, Sorted: a.Sorted, Groups: a.Groups}})
 		}
 		list[i].FromStored = a.FromStored
 		list[i].add(&a)
@@ -64,9 +65,9 @@ func passes(actions []Action, cause job.Cause) (list []*pass) {
 }
 
 func (p *pass) fits(a *Action, cause job.Cause) bool {
-	if a.Kind == ReplaceState || !p.RowsOnly { // sorting for one table must not give another its late readings
+	if a.Kind.computesState() || !p.RowsOnly { // sorting for one table must not give another its late readings
 		sortsAlike := cause == job.Backfill || p.Sorted.Empty() == a.Sorted.Empty()
-		return a.Kind == ReplaceState && !p.RowsOnly && sortsAlike
+		return a.Kind.computesState() && !p.RowsOnly && sortsAlike
 	}
 	sameGroups := p.Groups.Column == a.Groups.Column && slices.Equal(p.Groups.Values, a.Groups.Values)
 	sameReplay := p.columnar == a.Columnar && p.Sorted == a.Sorted && p.grafts != a.Graft.Empty()
@@ -75,6 +76,9 @@ func (p *pass) fits(a *Action, cause job.Cause) bool {
 
 func (p *pass) add(a *Action) {
 	p.Tables = append(p.Tables, a.Table)
+	if a.Kind == Refill {
+		p.refills = append(p.refills, a.Name())
+	}
 	p.Read = p.Read.Hull(a.Read)
 	p.Sorted = p.Sorted.Hull(a.Sorted)
 	p.graftFrom = min(p.graftFrom, a.GraftFrom)
@@ -249,7 +253,7 @@ func FixedTables(p *engine.Plan) []string {
 
 // catchUp sets a mark in the log, replays up to it, and uploads the state.
 func (t *task) catchUp(ctx context.Context, catalog *engine.Plan, p *pass, c *computed) (l fsm.Learn, err error) {
-	l = fsm.Learn{Tables: p.Names(), Anew: true}
+	l = fsm.Learn{Tables: p.replaced(), Anew: true}
 	mark := t.step(job.OpMark)
 	if p.FromStored {
 		mark.Piece = []byte(p.Sources[0].Table)
@@ -300,7 +304,7 @@ func (t *task) commit(ctx context.Context, planned *engine.Plan, p *pass, c *com
 	declares := t.Cause == job.Backfill && !p.RowsOnly
 	if declares {
 		change = t.Change
-		change.Anew = p.Names()
+		change.Anew = p.replaced()
 	}
 	if c.run != nil || p.grafts {
 		if change.Learn, err = t.catchUp(ctx, planned, p, c); err != nil {
@@ -351,6 +355,9 @@ func sameSteps(a, b *engine.Plan) bool {
 			if s.Effect == ddl.Recomputed || s.Effect == ddl.StartsEmpty {
 				s.Effect = ddl.StartsEmpty
 				recomputed = append(recomputed, s.Name)
+			}
+			if s.Effect == ddl.AddsColumn { // the plan of a Refill calls it so
+				s.Effect = ddl.KeepsState
 			}
 			if newRows := s.Kind == ddl.KindStatic && s.Effect == ddl.Changed; s.Effect != ddl.Unchanged && !newRows {
 				out = append(out, fmt.Sprint(s.Kind, " ", s.Name, " ", s.Effect))

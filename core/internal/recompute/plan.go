@@ -23,6 +23,8 @@ type Request struct {
 	Dismiss bool
 	// Rough: the plan is only for an estimate, and not worth a trial replay.
 	Rough bool
+	// Refills are the engine.Replacements of a backfill's change. Those that history does not cover get no action.
+	Refills []string
 }
 
 // Coverage is what a node has stored.
@@ -56,11 +58,14 @@ const (
 	ReplaceRows       // of a time range, and the state of its windows if Graft is set
 	AddRows           // that do not exist yet, where history may lack readings
 	ReplaceState      // and the rows
+	Refill            // of replaced aggregates, in the groups that have not ended
 )
 
 func (k Kind) String() string {
-	return [...]string{"skip", "replace rows", "add rows", "replace state"}[k]
+	return [...]string{"skip", "replace rows", "add rows", "replace state", "refill"}[k]
 }
+
+func (k Kind) computesState() bool { return k == ReplaceState || k == Refill }
 
 // Action is one thing that happens to a table. A table has further ones for imported ranges outside coverage.
 type Action struct {
@@ -114,6 +119,11 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 		}
 		if r.Cause != job.Backfill {
 			p.noteRepair(t, &p.actions[main])
+		}
+	}
+	for _, x := range catalog.Replacements() {
+		if slices.Contains(r.Refills, x.Table) {
+			p.refill(x)
 		}
 	}
 	if p.ranged && r.Cause != job.Backfill && r.Cause != job.Refresh {
@@ -179,7 +189,7 @@ func (t table) local() bool { return t.Bounded && !t.Sessions }
 
 func (p *planner) add(t table, kind Kind, rows engine.Backfill) *Action {
 	a := Action{Kind: kind, Sorted: t.Sorted, Columnar: t.Columnar}
-	a.Table = job.Table{Backfill: rows, Evicted: kind != ReplaceState, Graft: engine.Never()}
+	a.Table = job.Table{Backfill: rows, Evicted: !kind.computesState(), Graft: engine.Never()}
 	a.Existed = p.catalog.Was.Find(t.name) != nil
 	if p.sorts(t) || p.hasLegacyImport(t) {
 		a.Sorted = engine.Period{}

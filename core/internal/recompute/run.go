@@ -187,7 +187,7 @@ func (t *task) step(op job.Op) *job.Step { return &job.Step{ID: t.id, Owner: t.N
 
 // describe returns the job that the task begins.
 func (t *task) describe(catalog *engine.Plan) job.Job {
-	j := job.Job{Token: t.token, Owner: t.Node, Request: t.Request.Request, Writes: t.Tables}
+	j := job.Job{Token: t.token, Owner: t.Node, Request: t.Request.Request, Writes: t.Written()}
 	if t.Stream != "" {
 		j.Writes = catalog.Next.Readers(t.Stream)
 	}
@@ -303,6 +303,9 @@ func (t *task) runPasses(ctx context.Context) (err error) {
 	planned, err := t.Plan(ctx, t.Request, catalog)
 	if err != nil {
 		return err
+	}
+	if !slices.Equal(planned.Refilled(), t.Refills) { // history has lost readings since the plan was made
+		return ddl.ErrOutdated
 	}
 	t.report.Actions = planned.Actions
 	for _, p := range passes(planned.Actions, t.Cause) {

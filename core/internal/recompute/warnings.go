@@ -38,7 +38,9 @@ func (r *Runner) SinkWarnings(ctx context.Context, request Request, p *Planned) 
 
 // actionsOf returns those that write a table.
 func (p *Planned) actionsOf(table string) []Action {
-	return slices.DeleteFunc(slices.Clone(p.Actions), func(a Action) bool { return a.Name() != table || a.Kind == Skip })
+	return slices.DeleteFunc(slices.Clone(p.Actions), func(a Action) bool {
+		return a.Name() != table || a.Kind == Skip || a.Kind == Refill
+	})
 }
 
 func (r *Runner) outputs(ctx context.Context, request Request, p *Planned, sink *sinkset.Sink) (all []sinks.JobOutput) {
