@@ -126,11 +126,11 @@ func (o *keyedOp) close() {
 		o.anew()
 		o.settle()
 	}
-	o.oneGroup()
+	totalIsDue := o.oneGroup()
 	expired := o.expire()
 	refilled := o.takeRefilled()
 	if o.p.mode == plan.Complete && !o.inner {
-		if o.p.data || expired || refilled {
+		if o.p.data || expired || refilled || totalIsDue {
 			o.emitAll()
 		}
 	} else if o.any {
@@ -143,14 +143,30 @@ func (o *keyedOp) close() {
 
 // oneGroup: an aggregation without keys has its one group, and says so with
 // every entry that brings rows, also when a filter drops all of them: as in Spark.
-func (o *keyedOp) oneGroup() {
-	if len(o.node.Keys) > 0 || o.inner || !o.p.data && !(o.p.empty && o.emitsEachBatch()) {
-		return
+// It reports whether that row is due.
+func (o *keyedOp) oneGroup() (due bool) {
+	if len(o.node.Keys) > 0 || o.inner {
+		return false
 	}
+
+	isBatch := o.p.data || (o.p.empty && o.emitsEachBatch())
+	isFirst := len(o.revs) == 0 && o.p.totalsEmptyTables()
+	if !isBatch && !isFirst {
+		return false
+	}
+
 	o.keys.gids = o.keys.table.GroupRows(1, o.keys.gids)
 	o.reserve()
 	o.touched[0] |= 1
 	o.any = true
+	return true
+}
+
+// totalsEmptyTables reports whether an aggregate without keys has its row before its first input. Unlike a stream,
+// a table that has no rows sends no batch, however many readings arrive.
+func (p *Pipeline) totalsEmptyTables() bool {
+	readsTable := slices.ContainsFunc(p.scans, func(s *scanOp) bool { return s.table != nil })
+	return readsTable && feature.At(p.opt.Level).Has(feature.TotalsOfEmptyTables)
 }
 
 // emitMany gives the aggregate above the rows of all touched groups.

@@ -243,9 +243,14 @@ func (o *totalOp) grow(groups int) {
 
 func (o *totalOp) wants() bool { return false }
 
+// showsEmptyTotal reports whether a total without keys is due although no row has reached it.
+func (o *totalOp) showsEmptyTotal() bool {
+	hadReadings := o.p.data && feature.At(o.p.opt.Level).Has(feature.EmptyTotals)
+	return o.live || hadReadings || o.p.totalsEmptyTables()
+}
+
 func (o *totalOp) close() {
-	due := o.live || o.p.data && feature.At(o.p.opt.Level).Has(feature.EmptyTotals)
-	if len(o.pos) == 0 && len(o.size_) == 0 && due { // nothing passes: a count says 0
+	if len(o.pos) == 0 && len(o.size_) == 0 && o.showsEmptyTotal() { // nothing passes: a count says 0
 		o.gids = o.keys.table.GroupRows(1, o.gids)
 		o.grow(1)
 		o.touch[0], o.any = 1, true
