@@ -19,6 +19,7 @@ type Table struct {
 	Streams []string       // that it reads, sorted
 	Schema  *column.Schema // of the stream that the core gets
 	Device  []string       // the DeviceColumns of its streams
+	RowKeys []RowKey       // those of them that keep its rows apart
 
 	Delay    int64 // of all its watermarks and joins
 	Reach    int64 // how far from its own time a row uses samples, apart from its own window or session
@@ -80,6 +81,7 @@ func newTable(catalog *ddl.Catalog, r *ddl.Relation) (*Table, error) {
 	t.Waits = t.Waits || t.looksAhead
 	if !branches && len(t.Streams) == 1 {
 		t.LookBack = lookBackOf(t.first.node, catalog.Find(t.Streams[0]))
+		t.RowKeys = rowKeysOf(catalog, r)
 	}
 	return t, nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"math"
+	"slices"
 
 	"signalbox/edge/spool"
 	"signalbox/edge/wire"
@@ -71,6 +72,13 @@ func (c *checkpoint) laterFields(f *wire.Fields) {
 	}
 }
 
+// deviceFields are those that release 0.8.0 does not know. They are a third frame, which it ignores.
+func (c *checkpoint) deviceFields(f *wire.Fields) {
+	for i := range c.saved {
+		c.saved[i].early.fields(f)
+	}
+}
+
 // encode returns a checkpoint. Unless it is the last one before a stop, outputs may follow that release 0.6.0 would
 // replay differently, so it holds a gap that only that release sees.
 func (m *machine) encode(last bool) ([]byte, error) {
@@ -79,20 +87,14 @@ func (m *machine) encode(last bool) ([]byte, error) {
 		c.lostOnRollback = wire.Gap{Reason: gapRollback, From: m.clock * 1000, To: m.clock * 1000}
 	}
 	for _, v := range m.versions {
-		snapshot, err := v.engine.Snapshot()
-		if err != nil {
-			return nil, err
-		}
-		var b bytes.Buffer
-		err = snapshot.Write(&b)
-		snapshot.Release()
+		snapshot, err := v.snapshot()
 		if err != nil {
 			return nil, err
 		}
 		sampling := codec.Appended(nil, v.engine.SamplingFields)
-		c.saved = append(c.saved, savedVersion{*v, v.Name, v.Script, b.Bytes(), sampling})
+		c.saved = append(c.saved, savedVersion{*v, v.Name, v.Script, snapshot, sampling})
 	}
-	return append(frame(&c), frame(wire.RecordFunc(c.laterFields))...), nil
+	return slices.Concat(frame(&c), frame(wire.RecordFunc(c.laterFields)), frame(wire.RecordFunc(c.deviceFields))), nil
 }
 
 func decodeMachine(b []byte) (*machine, error) {
@@ -104,13 +106,22 @@ func decodeMachine(b []byte) (*machine, error) {
 	}
 	for i := range c.saved {
 		c.saved[i].last = lastSamples{}
+		c.saved[i].early.devices = map[uint64]*deviceProgress{}
 	}
 	c.lost = c.lostOnRollback
-	if rest := b[headerBytes+len(first):]; len(rest) > 0 {
-		if err := wire.ReadRecord(unframe(rest), "checkpoint", wire.RecordFunc(c.laterFields)); err != nil {
+
+	rest := b[headerBytes+len(first):]
+	for _, fields := range []wire.RecordFunc{c.laterFields, c.deviceFields} {
+		if len(rest) == 0 { // an earlier release has written it
+			break
+		}
+		record := unframe(rest)
+		if err := wire.ReadRecord(record, "checkpoint", fields); err != nil {
 			return nil, err
 		}
+		rest = rest[headerBytes+len(record):]
 	}
+
 	for _, saved := range c.saved {
 		p, err := reducesql.Compile(wire.Reduce{SQL: saved.script, Send: []string{saved.name}})
 		if err != nil {

@@ -108,8 +108,20 @@ func (m *machine) noteChanges(b *column.Batch, s *step, novelty []novelty) {
 	for i, f := range b.Schema.Fields {
 		h.ignored[i] = i != b.Schema.Time && !h.isKey[i] && f.Type.Kind != column.String && !m.program.Reads(name, f.Name)
 	}
-	if slices.Min(m.changes.noteHashed(h, s.number)) <= changedValue {
-		m.inputs[at].changed = s.clock
+	relevant := m.changes.noteHashed(h, s.number)
+
+	// A change is not worth waiting for once its windows have closed.
+	for _, v := range m.versions {
+		if !v.reads(b) {
+			continue
+		}
+		open := pick(changed, func(row int, t int64) bool {
+			return relevant[row] <= changedValue && v.SettledAt(t) > v.sampled
+		})
+		if open.Len > 0 {
+			m.inputs[at].changed = s.clock
+			v.noteFrozen(open, s.clock)
+		}
 	}
 }
 
@@ -127,9 +139,18 @@ func (m *machine) take(v *version, s *step, missed *Counts) (list []engine.Strea
 		next.Stream = b.Schema.Name
 		taken := make([]bool, b.Len)
 		var repeats []int
+		var devices []*deviceProgress
+		if v.tracksDevices() && (!m.program.KeepsLate() || len(v.early.sent) > 0) {
+			devices = v.progressOf(b)
+		}
 		wanted := func(row int, t int64) bool {
 			switch n := s.novelty[i][row]; {
 			case v.DividesSamples && !v.owns(t) && (t >= v.until || v.LookBack == nil || m.legacy()):
+				return false
+			case devices != nil && v.missesEarlyRow(devices[row], t):
+				if n <= changedValue {
+					m.noteLate(v, text.RowJSON(b.Schema, b.Row(row)), missed)
+				}
 				return false
 			case n == newTime || !started || !v.LateAgain(t, watermark, n == repeatOfOlder):
 				return true
@@ -182,7 +203,17 @@ func (m *machine) run(v *version, s *step) (missed Counts, err error) {
 	}
 	v.sampled = watermark
 	v.measure()
-	return missed, v.checkLimits(m.program.MemoryBytes())
+	if err := v.checkLimits(m.program.MemoryBytes()); err != nil {
+		return missed, err
+	}
+
+	if v.sampled >= v.early.watermark {
+		v.early.sent = nil // an edit may have kept the engine from emitting some
+	}
+	if s.heardChange && v.tracksDevices() { // a checkpoint follows such a step
+		return missed, m.sendEarly(v, s)
+	}
+	return missed, nil
 }
 
 // watermark is the lowest of a version's streams. One that is short of memory stops waiting for sources.
@@ -200,10 +231,13 @@ func (m *machine) watermark(v *version) int64 {
 
 func (m *machine) certify(v *version, limit int64) (list []engine.Certified) {
 	for _, name := range v.Streams {
-		low := min(m.input(name).low, limit)
-		list = append(list, engine.Certified{Stream: name, LowWater: low, AgentsComplete: 1, AgentsExpected: 1})
+		list = append(list, certificate(name, min(m.input(name).low, limit)))
 	}
 	return list
+}
+
+func certificate(stream string, watermark int64) engine.Certified {
+	return engine.Certified{Stream: stream, LowWater: watermark, AgentsComplete: 1, AgentsExpected: 1}
 }
 
 func (m *machine) versionsOf(table string) []*version {
@@ -221,7 +255,7 @@ func (m *machine) reached(v *version) (t int64) {
 // openUntil is the watermark at which the newest sample has had its effect on a version, or 0 if it has.
 func (m *machine) openUntil(v *version) (until int64) {
 	for _, name := range v.Streams {
-		until = max(until, reducesql.Boundary(m.input(name).newest, v.Table)+v.Reach+v.Gap+v.Delay)
+		until = max(until, v.SettledAt(m.input(name).newest))
 	}
 	if v.bytes == 0 || !v.Waits || until <= v.sampled {
 		return 0

@@ -1,6 +1,7 @@
 package reduce
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -30,11 +31,13 @@ type version struct {
 	bytes   int64 // of its state
 	gathers bool  // late samples wait in its engine, whose snapshot lacks them
 	last    lastSamples
+	early   earlyRows
 }
 
 func newVersion(t *reducesql.Table) (*version, error) {
 	v := &version{Table: t, engine: engine.New(reducesql.EngineOptions()), from: always, until: never}
 	v.last = lastSamples{}
+	v.early.devices = map[uint64]*deviceProgress{}
 	return v, v.engine.Execute(t.Script)
 }
 
@@ -83,9 +86,21 @@ func (v *version) apply(in *engine.Input, how stream.Sampling) (rows []*column.B
 		if !v.DividesSamples {
 			b = pick(b, func(_ int, t int64) bool { return v.owns(t) })
 		}
-		rows = append(rows, b)
+		rows = append(rows, v.withoutEarly(b))
 	}
 	return rows, out, nil
+}
+
+func (v *version) snapshot() ([]byte, error) {
+	snapshot, err := v.engine.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	defer snapshot.Release()
+
+	var b bytes.Buffer
+	err = snapshot.Write(&b)
+	return b.Bytes(), err
 }
 
 // checkLimits returns why the version cannot go on after its last input.
@@ -131,10 +146,11 @@ func (v *version) passed(t int64) bool { return v.sampled-v.Delay-v.Gap >= t && 
 // frontier returns what the core waits for, and by how much that trails at most. It passes a row that is held for
 // longer than the text of the SQL explains, or one endless session would stop the windows of all agents.
 func (v *version) frontier() (low, bound int64) {
+	low = max(v.low, v.early.low)
 	if oldest, hold, applies := v.HoldLimit(v.sampled); applies && v.sampled > 0 {
-		return max(v.low, oldest), hold + second
+		return max(low, oldest), hold + second
 	}
-	return v.low, v.hold
+	return low, v.hold
 }
 
 // edit continues with another definition if the open windows mean the same in it.
@@ -142,6 +158,11 @@ func (v *version) edit(t *reducesql.Table) bool {
 	if t.Script == v.Script {
 		return true
 	}
+	sameDevice := func(a, b reducesql.RowKey) bool { return a.Sample.Name == b.Sample.Name }
+	if len(v.early.sent) > 0 && !slices.EqualFunc(t.RowKeys, v.RowKeys, sameDevice) {
+		return false // it would not recognize those rows
+	}
+
 	plan, err := v.engine.Plan(ddl.Change{SQL: []ddl.File{{Text: t.Script}}, Prune: true})
 	losesState := func(s ddl.Step) bool {
 		partial := s.Effect == ddl.AddsColumn && !t.Sessions // a session has no boundary to wait for

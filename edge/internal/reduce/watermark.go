@@ -1,7 +1,6 @@
 package reduce
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -56,8 +55,9 @@ type input struct {
 	sources []int // that have brought some
 
 	// These are not stored.
-	changed int64 // when another value under a known timestamp last arrived
-	frozen  int64 // heard, before the first such value made a difference; 0 = none has since
+	changed   int64 // when another value under a known timestamp last arrived
+	frozen    int64 // heard, before the first such value made a difference; 0 = none has since
+	frozenLag int64 // lag, at that time
 }
 
 func (in *input) fields(f *wire.Fields) {
@@ -81,12 +81,26 @@ func (in *input) advance(s *step) {
 	if in.heard <= s.quiet {
 		low = max(low, s.quiet-in.lag)
 	}
+	in.low = max(in.low, min(low, in.sourceLimit(s)))
+}
+
+// sourceLimit is the time up to which all sources of the stream have delivered.
+func (in *input) sourceLimit(s *step) int64 {
+	limit := int64(never)
 	for source := range s.limits {
 		if len(in.sources) == 0 || slices.Contains(in.sources, source) {
-			low = min(low, s.limit(source))
+			limit = min(limit, s.limit(source))
 		}
 	}
-	in.low = max(in.low, low)
+	return limit
+}
+
+// unheld is the watermark that the stream would have without hearChange.
+func (in *input) unheld(s *step) int64 {
+	if in.frozen == 0 {
+		return in.low
+	}
+	return min(s.quiet-in.frozenLag, in.sourceLimit(s))
 }
 
 // hearChange keeps the clock from closing windows while values change under one timestamp, as in a slow poll cycle.
@@ -96,7 +110,10 @@ func (in *input) hearChange(s *step) {
 	if !wouldBeIdle || in.changed <= max(s.quiet, in.heard+second) {
 		return
 	}
-	in.frozen = cmp.Or(in.frozen, in.heard)
+	if in.frozen == 0 {
+		in.frozen = in.heard
+		in.frozenLag = in.lag
+	}
 	if in.changed > in.frozen+maxFrozen {
 		return
 	}
