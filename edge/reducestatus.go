@@ -44,8 +44,8 @@ func (r *reducer) status() ReduceStatus {
 }
 
 const (
-	maxMissPause  = 2 * time.Minute // a longer time without a late or failed sample ends a missRun
-	missAlertTime = 3 * time.Minute // a run that lasts so long raises an alert
+	maxMissPause  = reduce.MaxBurstPause * time.Microsecond // a longer time without a late or failed sample ends a missRun
+	missAlertTime = 3 * time.Minute                         // a run that lasts so long raises an alert
 )
 
 // missRun is a time in which samples keep being late or failing. Unlike the core, the agent cannot repair that later.
@@ -66,13 +66,35 @@ func (m *missRun) problem(now time.Time) string {
 		"for reduce_failed, see decode_error"
 }
 
+// failingDevices reports those whose samples all fail, but come too rarely for a missRun.
+func failingDevices(runs []reduce.FailureRun, now time.Time) string {
+	var table string
+	var devices []string
+	for _, run := range runs {
+		if !run.Lasts(now.UnixMicro()) || (table != "" && run.Table != table) {
+			continue
+		}
+		table = run.Table
+		if run.Device != "" {
+			devices = append(devices, run.Device)
+		}
+	}
+
+	if table == "" {
+		return ""
+	}
+	return fmt.Sprintf("reduce: all samples of %s fail in table %s: see decode_error, and correct the device or the SQL",
+		cmp.Or(condition.Few(devices, len(devices)), "its stream"), table)
+}
+
 // describe adds the reducer's problem to a report, where it raises the alert AgentConfigFails.
 func (r *reducer) describe(report *wire.Report, l *link) {
 	if r == nil {
 		return
 	}
 	if config := &report.Rollouts[wire.PartConfig]; config.Error == "" {
-		config.Error = cmp.Or(r.status().Problem, r.misses.problem(time.Now()))
+		config.Error = cmp.Or(r.status().Problem, r.misses.problem(time.Now()),
+			failingDevices(r.view.Failing, r.clock.now()))
 	}
 	report.Problem = cmp.Or(report.Problem, r.coreProblem(l), r.unseen.Problem())
 	if r.view.Failed > 0 && report.DecodeError == "" {

@@ -76,6 +76,7 @@ func (c *checkpoint) laterFields(f *wire.Fields) {
 func (c *checkpoint) deviceFields(f *wire.Fields) {
 	for i := range c.saved {
 		c.saved[i].early.fields(f)
+		c.saved[i].failing.fields(f)
 	}
 }
 

@@ -92,7 +92,9 @@ func (m *machine) noteRefused(v *version, out *engine.Output, missed *Counts) {
 	}
 	for _, x := range out.Rejected {
 		missed.Failed++
-		m.losses.add(v.Name, Failed, deviceIn(x.Row, v.Device), m.clock)
+		device := deviceIn(x.Row, v.Device)
+		m.losses.add(v.Name, Failed, device, m.clock)
+		v.noteFailure(device, m.clock)
 		m.counts.Failure = v.Name + ": " + x.Detail
 	}
 }

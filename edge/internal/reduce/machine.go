@@ -178,7 +178,8 @@ func (m *machine) take(v *version, s *step, missed *Counts) (list []engine.Strea
 
 // run gives a version its samples, and advances its watermark in strides.
 func (m *machine) run(v *version, s *step) (missed Counts, err error) {
-	in := engine.Input{Clock: s.clock, Batches: m.take(v, s, &missed)}
+	taken := m.take(v, s, &missed)
+	in := engine.Input{Clock: s.clock, Batches: taken}
 	if !v.started {
 		return missed, nil
 	}
@@ -201,6 +202,7 @@ func (m *machine) run(v *version, s *step) (missed Counts, err error) {
 		m.emit(rows...)
 		m.noteRefused(v, out, &missed)
 	}
+	v.endFailureRuns(taken, s.clock)
 	v.sampled = watermark
 	v.measure()
 	if err := v.checkLimits(m.program.MemoryBytes()); err != nil {

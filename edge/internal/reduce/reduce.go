@@ -56,6 +56,7 @@ type View struct {
 	Frontiers []wire.Frontier
 	Holds     []wire.Hold
 	Losses    []Loss
+	Failing   []FailureRun
 	Counts
 	Suspended  string // why no sample is processed until the setting changes; "" = they are
 	Entry      uint64 // the last one processed

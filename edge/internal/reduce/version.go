@@ -32,6 +32,7 @@ type version struct {
 	gathers bool  // late samples wait in its engine, whose snapshot lacks them
 	last    lastSamples
 	early   earlyRows
+	failing failureRuns
 }
 
 func newVersion(t *reducesql.Table) (*version, error) {

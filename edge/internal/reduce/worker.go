@@ -342,6 +342,7 @@ func (w *worker) release() View {
 
 func (view *View) add(v *version, openUntil int64) {
 	view.Running = true
+	view.Failing = append(view.Failing, v.failing...)
 	view.StateBytes += v.bytes
 	view.OpenUntil = max(view.OpenUntil, openUntil*1000)
 	low, bound := v.frontier()

@@ -1,0 +1,125 @@
+package reduce
+
+import (
+	"slices"
+
+	"signalbox/edge/wire"
+	"signalbox/engine"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/text"
+)
+
+const (
+	// MaxBurstPause is the longest pause (µs) between late or failed samples that belong to one burst.
+	MaxBurstPause = 2 * 60 * second
+	// lastingBursts is how many bursts make a FailureRun last. Two are too few: SQL that divides by the speed fails
+	// when a bus parks, and again when it starts.
+	lastingBursts = 3
+
+	maxFailureRuns   = 64 // of a version; the failures of further devices begin none
+	forgetFailuresIn = 8 * 24 * 3600 * second
+)
+
+// FailureRun is a time in which all samples of a device fail in a table, however rarely they come.
+type FailureRun struct {
+	Table  string
+	Device string // "" = all devices
+
+	last         int64 // when the last failed sample was received, µs
+	longestPause int64 // between two failures
+	bursts       int
+	// unfailed counts the samples that no failure has followed. A table that waits may yet fail on the last one.
+	unfailed int64
+	// matched confirms Device, which is read from a failed row that the SQL may have changed.
+	matched bool
+}
+
+// Lasts reports whether the run needs a person at some time (µs). It does not once the device has missed two reports.
+func (r *FailureRun) Lasts(now int64) bool {
+	return r.matched && r.bursts >= lastingBursts && now-r.last <= 2*r.longestPause+MaxBurstPause
+}
+
+// failureRuns are those of one version.
+type failureRuns []FailureRun
+
+func (l *failureRuns) fields(f *wire.Fields) {
+	wire.List(f, (*[]FailureRun)(l), maxFailureRuns, "failing devices", func(r *FailureRun) {
+		f.String(&r.Table, &r.Device)
+		f.Int(&r.last, &r.longestPause, &r.unfailed)
+		wire.Uint(f, &r.bursts)
+		f.Bool(&r.matched)
+	})
+}
+
+func (l failureRuns) find(device string) *FailureRun {
+	if i := slices.IndexFunc(l, func(r FailureRun) bool { return r.Device == device }); i >= 0 {
+		return &l[i]
+	}
+	return nil
+}
+
+// noteFailure also extends the run of all devices. In a stream without a key, each garbled string is a device.
+func (v *version) noteFailure(device string, now int64) {
+	for _, name := range slices.Compact([]string{"", device}) {
+		if v.failing.find(name) == nil && len(v.failing) < maxFailureRuns {
+			v.failing = append(v.failing, FailureRun{Table: v.Name, Device: name, last: now, bursts: 1})
+		}
+		r := v.failing.find(name)
+		if r == nil {
+			continue
+		}
+
+		if pause := now - r.last; pause > MaxBurstPause {
+			r.bursts++
+			r.longestPause = max(r.longestPause, pause)
+		}
+		r.last = now
+		r.unfailed--
+	}
+}
+
+// endFailureRuns takes the samples of a step after its failures, and ends the runs in which one has succeeded.
+func (v *version) endFailureRuns(taken []engine.StreamBatch, now int64) {
+	if len(v.failing) == 0 {
+		return
+	}
+	for _, b := range taken {
+		for _, device := range v.deviceNames(b.Rows) {
+			for _, name := range slices.Compact([]string{"", device}) {
+				if r := v.failing.find(name); r != nil {
+					r.unfailed++
+					r.matched = true
+				}
+			}
+		}
+	}
+
+	var mayYetFail int64
+	if v.Waits {
+		mayYetFail = 1
+	}
+	v.failing = slices.DeleteFunc(v.failing, func(r FailureRun) bool {
+		return r.unfailed > mayYetFail || now-r.last > forgetFailuresIn
+	})
+	for i := range v.failing { // a failure may be that of a sample from before the run
+		v.failing[i].unfailed = max(0, v.failing[i].unfailed)
+	}
+}
+
+// deviceNames returns the device of each sample, as deviceIn would for a failed one.
+func (v *version) deviceNames(samples *column.Batch) []string {
+	keys := &column.Batch{Schema: &column.Schema{}, Len: samples.Len}
+	for _, name := range v.Device {
+		if i := ddl.Ordinal(samples.Schema, name); i >= 0 {
+			keys.Schema.Fields = append(keys.Schema.Fields, column.Field{Name: name, Type: samples.Cols[i].Type})
+			keys.Cols = append(keys.Cols, samples.Cols[i])
+		}
+	}
+
+	names := make([]string, samples.Len)
+	for row := range names {
+		names[row] = deviceIn(text.RowJSON(keys.Schema, keys.Row(row)), v.Device)
+	}
+	return names
+}
