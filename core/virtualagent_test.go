@@ -196,6 +196,22 @@ func TestRetireByNameEndsOnlyThatDevice(t *testing.T) {
 	})
 }
 
+func TestAColumnPagesForMeasurementsThatWereNeverUsable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newVirtualSite(t)
+		s.open()
+		a := s.newAgent()
+		a.start()
+		a.publishFor(4*time.Minute, "F1", `{"temp": "-3,1 C", "code": "1"}`)
+		s.fires()
+
+		a.publishFor(time.Minute, "F1", `{"temp": "-3,2 C", "code": "1"}`)
+		if alert := s.firing()[condition.RuleInputRefused]; !strings.Contains(alert, "no_value") {
+			t.Error(alert)
+		}
+	})
+}
+
 func TestAColumnPagesOnlyForDevicesThatHadValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newVirtualSite(t)

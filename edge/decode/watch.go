@@ -105,10 +105,12 @@ func (d *Decoder) watchRow(m *mapping, root, at int, rejected *refusal) {
 			device.Usable(c)
 		case rejected != nil && rejected.why == Missing && (m.joined || !cell.read || cell.refused != nil): // no value
 		case c.Streak == 0 && (!cell.read || m.joined || d.report.held != nil): // absent, or for another mapping?
-		case rejected != nil:
-			device.Refused(c, condition.ReadingsRefused, rejected.detail)
+		case rejected == nil:
+			device.RefusedText(c, condition.ValuesRefused, cell.refused.detail, d.refusedText(s, root, at))
+		case cell.refused != nil && cell.refused.why != Missing:
+			device.RefusedText(c, condition.ReadingsRefused, rejected.detail, d.refusedText(s, root, at))
 		default:
-			device.Refused(c, condition.ValuesRefused, cell.refused.detail)
+			device.Refused(c, condition.ReadingsRefused, rejected.detail)
 		}
 	}
 	if device.SampleDue() {
@@ -116,6 +118,12 @@ func (d *Decoder) watchRow(m *mapping, root, at int, rejected *refusal) {
 		device.Sample(fields)
 		d.watch.noteUnread(m, fields)
 	}
+}
+
+// refusedText looks a value up again, which is rare enough not to keep the text of every cell.
+func (d *Decoder) refusedText(s *source, root, at int) string {
+	v, _ := d.value(s.path, root, at) // with an error, it has the text that the path could not take apart
+	return v.text
 }
 
 // watchMessage notes a message that is rejected as a whole, if its topic identifies a device that had usable values.
@@ -140,9 +148,8 @@ func (d *Decoder) watchBadField(series []byte, stream, field, why string) {
 		return
 	}
 	if device := d.watch.Device(stream, string(series), d.second()); device != nil {
-		c := device.Column(strings.Clone(field), 0)
-		c.Used = true // it may have been: the good values of line protocol are not watched here
-		device.Refused(c, condition.ValuesRefused, why)
+		// The good values of line protocol are not watched here, so the field may have had some.
+		device.Refused(device.Column(strings.Clone(field), 0), condition.ValuesRefused, why)
 		d.watch.badLines = true
 	}
 }

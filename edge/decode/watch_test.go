@@ -87,6 +87,32 @@ func TestWatchNeedsLastingEvidence(t *testing.T) {
 	}
 }
 
+func TestWatchTellsMeasurementsFromTextsThatMayBeNormal(t *testing.T) {
+	for values, mayBeNormal := range map[string]bool{
+		`"nan"`:                    true,
+		`"rinse"|"spin"`:           true,
+		`"E1"|"unavailable"`:       true,
+		`"-3,1 C"`:                 true, // a stuck probe cannot be told from a sentinel
+		`"-3,1 C"|"nan"|"-3,2 C"`:  false,
+		`"program 1"|"program 2"`:  false, // nor these from measurements, until no_value lists them
+		`{"c": -3.1}|{"c": -3.25}`: false,
+	} {
+		for code, others := range map[string]string{"values_refused": `, "door": {"open": 0}`, "readings_refused": ""} {
+			s := newWatchedShop(t)
+			payloads := lists.Map(strings.Split(values, "|"), func(v string) string { return `{"temp": ` + v + others + "}" })
+			s.send(200, payloads...)
+			if got := s.send(10, payloads[0]); got != code+" celsius" { // after a restart
+				t.Fatalf("%s: found %q, want %s", values, got, code)
+			}
+
+			c := s.decoder.watch.Conditions(s.now)[0]
+			if c.Input.NeverUsable != mayBeNormal || !strings.Contains(c.Message, "no_value") {
+				t.Errorf("%s, %s: may be normal: %v; %s", values, code, c.Input.NeverUsable, c.Message)
+			}
+		}
+	}
+}
+
 func TestWatchFindsARenameAfterABootMessage(t *testing.T) {
 	for _, boot := range []string{`{"state": "up"}`, `{"firmware": "2.0"}`, `{"firmware": "2.0", "temp_c": 4}`} {
 		s := newWatchedShop(t)

@@ -188,7 +188,8 @@ var table = map[Code]Info{
 			"with its own results. `signalbox refresh TABLE` recomputes a doubtful table."},
 
 	RuleInputRefused: {Class: Blind,
-		Meaning: "Some devices used to send values for a column of a rule, and all have been refused for three minutes.",
+		Meaning: "For three minutes, all values of some devices for a column of a rule have been refused. The devices " +
+			"used to send usable values, or their refused ones have digits and change.",
 		Remedy: "Correct the devices, their mapping or the column's type. List a sentinel value under `no_value`. " +
 			"If a device is gone, run `signalbox retire`."},
 	RuleFieldVanished: {Class: Blind,

@@ -39,7 +39,7 @@ type Input struct {
 	Stream, Column string
 	Devices        []Device // some of them, the most recently affected first; Condition.Count counts all
 	Example        string
-	NeverUsable    bool `json:",omitempty"` // they have never sent a usable value for it, so this may be normal
+	NeverUsable    bool `json:",omitempty"` // they have sent neither a usable value nor changing digits: it may be normal
 }
 
 // Device is a sender of unusable input.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"signalbox/internal/condition"
 )
@@ -94,10 +95,13 @@ func Describe(c condition.Condition) string {
 		names = append(names, d.Name)
 	}
 	why := "they are refused: " + in.Example
-	if c.Code == condition.FieldVanished {
+	switch {
+	case c.Code == condition.FieldVanished:
 		why = "its field has vanished, and the unread field " + in.Example + " has appeared"
-	} else if notANumber.MatchString(in.Example) {
+	case notANumber.MatchString(in.Example):
 		why += ". If that is normal for them, add no_value: [nan] to the column of their mapping"
+	case strings.HasPrefix(in.Example, "column "): // as a mapping begins the refusal of a value
+		why += ". If such a value stands for no reading, list it under no_value in the column of their mapping"
 	}
 	return fmt.Sprintf("%s.%s gets no values from %s, because %s",
 		in.Stream, in.Column, condition.Few(names, int(c.Count)), why)

@@ -5,9 +5,12 @@
 package inputwatch
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/zeebo/xxh3"
 
 	"signalbox/internal/condition"
 )
@@ -74,6 +77,10 @@ type Evidence struct {
 	Detail      string   // why a value is refused, or the field that has appeared
 	Appeared    []string `json:",omitempty"` // the new fields; Detail is the one that was last seen
 	NeverUsable bool     `json:",omitempty"` // see condition.Input
+
+	// These are about a column that has never had a usable value.
+	Numeric uint64 `json:",omitempty"` // the hash of the first refused text that has a digit
+	Varies  bool   `json:",omitempty"` // another such text has followed, so the device measures something
 }
 
 func (e *Evidence) holds() bool {
@@ -150,7 +157,27 @@ func (d *Device) Usable(c *Column) {
 	}
 }
 
-// Refused notes a refused value. code is condition.ValuesRefused, or ReadingsRefused if the whole reading is lost.
+// RefusedText notes a value that does not fit its column. code is condition.ValuesRefused, or ReadingsRefused if the
+// whole reading is lost with it.
+//
+// If the device has never had a usable value, the text may be normal: a sentinel for a missing probe, or the state of an
+// entity that has no number. Texts that have digits and change are taken for measurements.
+func (d *Device) RefusedText(c *Column, code condition.Code, why, text string) {
+	d.Refused(c, code, why)
+	e := c.Evidence
+	if c.hadValues() || e.Varies {
+		return
+	}
+
+	if strings.ContainsAny(text, "0123456789") {
+		hash := xxh3.HashString(text)
+		e.Numeric = cmp.Or(e.Numeric, hash)
+		e.Varies = hash != e.Numeric
+	}
+	e.NeverUsable = !e.Varies
+}
+
+// Refused is RefusedText for input that cannot be normal, such as a reading without a valid time.
 func (d *Device) Refused(c *Column, code condition.Code, why string) {
 	if c.Evidence == nil {
 		c.Evidence = &Evidence{Since: d.Seen}
@@ -159,7 +186,7 @@ func (d *Device) Refused(c *Column, code condition.Code, why string) {
 		e.Code = code
 		e.Detail = strings.Clone(condition.Shorten(why, maxDetailBytes))
 	}
-	c.Evidence.NeverUsable = code == condition.ValuesRefused && !c.hadValues()
+	c.Evidence.NeverUsable = false
 	d.confirm(c.Evidence)
 }
 

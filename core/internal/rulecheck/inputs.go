@@ -151,8 +151,8 @@ func (l *layout) unread(b *column.Batch, row int, want column.Kind) (fields []in
 	return fields
 }
 
-// inputConditions adds up the evidence about each column. It is advice unless a rule needs the column, and the devices
-// have had values for it.
+// inputConditions adds up the evidence about each column. It is advice unless a rule needs the column, and the input
+// cannot be normal for the devices.
 func (n *needs) inputConditions(evidence []condition.Condition, removed condition.Removals,
 	alerted func(agent string) bool) (list []condition.Condition) {
 	for _, sum := range sumByColumn(evidence, removed) {
