@@ -3,6 +3,8 @@ package decode
 import (
 	"bytes"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"signalbox/edge/decode/sparkplug"
@@ -67,15 +69,28 @@ func isSparkplugControl(topic string) bool {
 	return isState || sparkplug.IsCommand(topic)
 }
 
+// extensionTopic has the levels of a node's or a device's topic, and a type that is named like those of the specification.
+var extensionTopic = regexp.MustCompile(`^spBv1\.0/[^/]+/(N[A-Z0-9_]+/[^/]+|D[A-Z0-9_]+/[^/]+/[^/]+)$`)
+
+// isSparkplugExtension reports a vendor's own type of message, such as NRECORD. A topic with a known type in the wrong
+// level is none, because it may have readings.
+func isSparkplugExtension(topic string) bool {
+	hasKnownType := func(t string) bool { return strings.Contains(topic, "/N"+t+"/") || strings.Contains(topic, "/D"+t+"/") }
+	return extensionTopic.MatchString(topic) && !slices.ContainsFunc([]string{"BIRTH", "DATA", "DEATH"}, hasKnownType)
+}
+
 // refuseUnresolved takes a message for a Sparkplug mapping that is neither from the host nor JSON, which some gateways
 // write. It reports whether the message is such a one.
 func (d *Decoder) refuseUnresolved(m *mapping, payload []byte) bool {
 	if text := bytes.TrimSpace(trim(payload)); len(text) == 0 || strings.IndexByte(`{["`, text[0]) >= 0 {
 		return false
 	}
-	if isSparkplugControl(d.msg.Topic) {
+	switch {
+	case isSparkplugControl(d.msg.Topic):
 		d.report.fault(m.Stream, "", Control, "the state of a Sparkplug host on "+d.msg.Topic)
-	} else {
+	case isSparkplugExtension(d.msg.Topic) && m.topic.matchesSparkplug("BIRTH", "DATA", "DEATH"):
+		d.report.fault(m.Stream, "", Control, "a type of message that Sparkplug does not define on "+d.msg.Topic)
+	default:
 		d.reject(m.Stream, WrongTopic, sparkplugTopics, payload)
 	}
 	return true
