@@ -164,7 +164,8 @@ func (a *Agent) blockage() string {
 	case stats.Connected && len(stats.Refused) > 0:
 		return mqtt.Refused(stats.Refused).Error()
 	case stats.Fought():
-		return fmt.Sprintf("the broker keeps ending its connections: does another client use the id %q?", stats.ClientID)
+		return fmt.Sprintf("the broker keeps ending its connections: does another client use the id %q? "+
+			"If a proxy ends them, set mqtt.behind_proxy", stats.ClientID)
 	}
 	return ""
 }

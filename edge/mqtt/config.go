@@ -21,6 +21,7 @@ type Config struct {
 	KeepAlive    time.Duration    `yaml:"keep_alive" default:"30s" help:"keep-alive interval; a dead connection is detected after 1.5 intervals"`
 	WriteTimeout time.Duration    `yaml:"write_timeout" default:"10s" help:"timeout of a write to the broker"`
 	MaxBackoff   time.Duration    `yaml:"max_backoff" default:"30s" help:"maximum delay between connection attempts, with jitter"`
+	BehindProxy  bool             `yaml:"behind_proxy" json:",omitempty" default:"false" help:"a proxy or load balancer ends connections to the broker: those that lasted 10s are not taken for a second client with the same ID, and are replaced at once"`
 }
 
 // Validate returns what is wrong with the configuration.

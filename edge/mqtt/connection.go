@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	paho "github.com/eclipse/paho.mqtt.golang"
@@ -52,16 +53,10 @@ func (s *Source) Run(ctx context.Context) error {
 			break
 		}
 		s.mu.Lock()
-		lasted := time.Since(started) > 2*s.cfg.MaxBackoff
-		switch {
-		case lasted:
-			s.stats.Fights = 0
-		case s.stats.Connected:
-			s.stats.Fights++
-		}
+		lasted := s.noteEnd(time.Since(started))
 		fought, hint := s.stats.Fought(), ""
 		if fought {
-			hint = fmt.Sprintf(": the broker ended %d connections soon after they were made: does another client use the id %q? Give each agent its own name, or set mqtt.client_id", s.stats.Fights, s.cfg.ClientID)
+			hint = fmt.Sprintf(": the broker ended %d connections soon after they were made: does another client use the id %q? Give each agent its own name, or set mqtt.client_id. %s", s.stats.Fights, s.cfg.ClientID, proxyHint)
 			if s.ownID != "" {
 				hint += fmt.Sprintf(". This agent had another name before, and now uses the id %q", s.ownID)
 				s.cfg.ClientID, s.ownID, s.stats.Fights = s.ownID, "", 0
@@ -84,6 +79,39 @@ func (s *Source) Run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+const (
+	minProxyTimeout   = 10 * time.Second
+	comparedLifetimes = 5
+	proxyHint         = "If a proxy ends them, set mqtt.behind_proxy"
+)
+
+// noteEnd counts a connection or an attempt that has ended, and reports whether it lasted long enough to be healthy.
+// The caller holds mu.
+func (s *Source) noteEnd(lifetime time.Duration) (lasted bool) {
+	cutByProxy := s.cfg.BehindProxy && s.stats.Connected && lifetime >= minProxyTimeout
+	if cutByProxy || lifetime > 2*s.cfg.MaxBackoff {
+		s.stats.Fights = 0
+		s.stats.Period = 0
+		return true
+	}
+	if !s.stats.Connected {
+		return false
+	}
+
+	s.stats.Fights++
+	s.lifetimes = append(s.lifetimes, lifetime)
+	s.lifetimes = s.lifetimes[len(s.lifetimes)-min(s.stats.Fights, comparedLifetimes):]
+
+	// MQTT 3.1.1 does not say why a connection ends. A second client returns after its own delay, of which this
+	// source's random backoff takes a varying part. So the backoff must keep growing, even if this looks like a proxy.
+	shortest, longest := slices.Min(s.lifetimes), slices.Max(s.lifetimes)
+	s.stats.Period = 0
+	if shortest >= minProxyTimeout && longest-shortest <= shortest/10 {
+		s.stats.Period = shortest.Round(time.Second)
+	}
+	return false
 }
 
 func (s *Source) report(err error) {

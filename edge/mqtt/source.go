@@ -65,10 +65,14 @@ type Stats struct {
 	AtMostOnce  bool   // a message that is not retained has arrived with QoS 0
 	Acked       uint64
 	Queued      int
-	Fights      int      // connections in a row that were lost soon: from manyShort on somebody else seems to take them
-	Refused     []string // topics that the broker does not let the agent read
-	LastError   string
-	Cause       Cause // of the last connection that failed or was lost; zero while one stands
+	Fights      int // connections in a row that were lost soon: from manyShort on somebody else seems to take them
+	// Period is how long each of the last of those has lasted, if all lasted about as long, as with the timeout of a
+	// proxy. Otherwise it is zero.
+	Period time.Duration
+
+	Refused   []string // topics that the broker does not let the agent read
+	LastError string
+	Cause     Cause // of the last connection that failed or was lost; zero while one stands
 
 	SessionLostAt time.Time // the last connection at which the broker no longer had the session; zero = none
 }
@@ -127,6 +131,7 @@ type Source struct {
 	stats      Stats
 
 	connected time.Time
+	lifetimes []time.Duration // of the last connections that count in Stats.Fights
 }
 
 // New returns a subscription to topic filters.
@@ -421,7 +426,7 @@ func (s *Source) done(e *entry) {
 }
 
 // Fought reports whether another client seems to take the connections.
-func (st *Stats) Fought() bool { return st.Fights >= manyShort }
+func (st *Stats) Fought() bool { return st.Fights >= manyShort && st.Period == 0 }
 
 // Stats returns counts.
 func (s *Source) Stats() Stats {
@@ -430,6 +435,7 @@ func (s *Source) Stats() Stats {
 	st := s.stats
 	if st.Connected && s.now().Sub(s.connected) > 2*s.cfg.MaxBackoff {
 		st.Fights = 0
+		st.Period = 0
 	}
 	st.Queued, st.ClientID = s.Queue.Status().Waiting, s.cfg.ClientID
 	return st

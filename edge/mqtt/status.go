@@ -20,7 +20,13 @@ func (s *Source) Status() source.Status {
 		out.NoBroker = "no broker: " + cmp.Or(st.LastError, "not connected yet")
 		bad("%s", out.NoBroker)
 	case st.Fought():
-		bad("the broker ended the last %d connections soon after they were made: does another client use the id %q?", st.Fights, st.ClientID)
+		bad("the broker ended the last %d connections soon after they were made: does another client use the id %q? %s",
+			st.Fights, st.ClientID, proxyHint)
+	}
+	if st.Fights >= manyShort && st.Period > 0 {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("each connection to the broker ends after about %s, which delays "+
+			"messages. %s, or raise its timeout. Otherwise check that no other client uses the id %q",
+			st.Period, proxyHint, st.ClientID))
 	}
 	if len(st.Refused) > 0 {
 		bad("%v", Refused(st.Refused))

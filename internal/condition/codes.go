@@ -209,7 +209,7 @@ var table = map[Code]Info{
 		Meaning: "For three minutes, an agent's disk has been full or stuck, its broker has refused a subscription, " +
 			"or another client has kept taking its MQTT client ID.",
 		Remedy: "Free or replace the disk, or let the agent's user read the topics and restart the agent, or give " +
-			"each client its own `mqtt.client_id`."},
+			"each client its own `mqtt.client_id`. If a proxy ends the connections, set `mqtt.behind_proxy`."},
 	AgentDuplicate: {Class: Blind,
 		Meaning: "Two agents have the same name, so one of them is refused.",
 		Remedy:  "Give each its own `agent` name, or stop one."},
