@@ -129,6 +129,13 @@ func (x *reader) exportQuery(table string, from, to time.Time) (string, error) {
 func (r restrictedQueries) each(ctx context.Context, text string, use func(*column.Batch) error) error {
 	q := r.all
 	p := q.newPlace(q.long, r.restriction)
+	if !p.quota.exports.tryAcquire() {
+		if err := q.await(ctx, p.quota.exports, &p.quota.queued, p.quota.exportLimit); err != nil {
+			return err
+		}
+	}
+	defer p.quota.exports.release()
+
 	err := p.enter(ctx)
 	if err != nil {
 		return err

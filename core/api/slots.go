@@ -44,6 +44,10 @@ type quota struct {
 	slots  semaphore
 	queued atomic.Int64
 	limit  string // describes it in errors
+
+	// An export lasts as long as its download, so exports get only a part of the slots. They take one of these first.
+	exports     semaphore
+	exportLimit string
 }
 
 // quotaOf returns an unlimited quota for a caller without a scope. The others are kept until the node stops: there is
@@ -54,12 +58,22 @@ func (q *Queries) quotaOf(grant *engine.Choice) *quota {
 	}
 	found, ok := q.quotas.Load(*grant)
 	if !ok {
-		n := max(1, q.limits.Concurrent-1)
-		limit := fmt.Sprintf("the scope %s=%s may use %d of the %d slots for long queries and exports "+
-			"(all but one of query_concurrent)", grant.Scope, grant.Value, n, q.limits.Concurrent)
-		found, _ = q.quotas.LoadOrStore(*grant, &quota{slots: make(semaphore, n), limit: limit})
+		found, _ = q.quotas.LoadOrStore(*grant, newQuota(grant, q.limits.Concurrent))
 	}
 	return found.(*quota)
+}
+
+func newQuota(grant *engine.Choice, concurrent int) *quota {
+	describe := func(slots int, use string) string {
+		return fmt.Sprintf("the scope %s=%s may use %d of the %d slots for %s", grant.Scope, grant.Value, slots, concurrent, use)
+	}
+	slots, exports := max(1, concurrent-1), max(1, concurrent/2)
+	return &quota{
+		slots:       make(semaphore, slots),
+		limit:       describe(slots, "long queries and exports (all but one of query_concurrent)"),
+		exports:     make(semaphore, exports),
+		exportLimit: describe(exports, "exports (half of query_concurrent)"),
+	}
 }
 
 // place is the slot of one query. A query begins in the short lane, where slots free up quickly, and moves to the long
