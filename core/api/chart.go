@@ -51,7 +51,6 @@ func (q restrictedQueries) serveChart(w http.ResponseWriter, r *http.Request, d 
 			quiet := l
 			quiet.Notice = nil // it may reach back beyond the history, which the range does not
 			within.earlier = true
-			within.readsEarlier = true
 			defer func() { within.earlier = false }()
 			return q.all.state.Each(ctx, text, quiet, use)
 		}

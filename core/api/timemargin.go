@@ -32,6 +32,9 @@ type margin struct {
 	table, column string
 	from, to      time.Time // of the range
 	after         bool      // rows after the range are needed too
+	// whole gives it the whole budget, because nothing shows whether it is too short: the rows before the range are
+	// charted, or a window function reads them.
+	whole bool
 
 	step       int   // an index of marginLengths, or their number
 	rows       int64 // in the margin
@@ -45,14 +48,16 @@ var (
 	errMarginFull = errors.New("query: the margin of the time range has too many rows")
 )
 
-func (r *timeRange) marginOf(table string, after bool) (*margin, error) {
+func (r *timeRange) marginOf(table string, after, whole bool) (*margin, error) {
 	if r.margins[table] == nil {
 		c := r.columnOf(table)
 		from := r.from.Add(-c.size) // the windows that overlap the range belong to it
 		r.margins[table] = &margin{table: table, column: c.name, from: from, to: r.end(), after: after}
 	}
-	// Nothing shows which devices are missing from the rows before a range, so those get the whole budget.
-	if m := r.margins[table]; m.budget == MaxMarginRows || m.budget > 0 && !r.earlier {
+
+	m := r.margins[table]
+	m.whole = m.whole || whole
+	if m.budget == MaxMarginRows || (m.budget > 0 && !m.whole) {
 		return m, nil
 	}
 	return nil, errUnmeasured
@@ -159,7 +164,7 @@ func (m *margin) grow(ctx context.Context, state State, l engine.QueryLimits, bu
 
 // mayLack reports whether rows beyond a margin could change the answer that has just been computed.
 func (r *timeRange) mayLack(m *margin) bool {
-	return !m.unbounded() && (*r.noPredecessor || m.laterRows || r.readsEarlier)
+	return !m.unbounded() && (*r.noPredecessor || m.laterRows || m.whole)
 }
 
 // extend grows a margin until it is worth another attempt, or has used the last budget.
@@ -167,7 +172,7 @@ func (r *timeRange) extend(ctx context.Context, state State, l engine.QueryLimit
 	tried := m.step
 	for _, budget := range marginBudgets {
 		tooShort := m.laterRows || *r.noPredecessor && m.step == tried
-		wanted := m.budget == 0 || r.readsEarlier || tooShort
+		wanted := m.budget == 0 || m.whole || tooShort
 		if budget <= m.budget || !wanted {
 			continue
 		}

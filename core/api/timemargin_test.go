@@ -106,6 +106,18 @@ func TestAMarginGrowsOnlyForADeviceThatNeedsIt(t *testing.T) {
 	}
 }
 
+func TestAWindowFunctionGetsTheWholeMargin(t *testing.T) {
+	readings := []machineReading{{0, "pump", "heat", column.F64(2)}}
+	for i := 1; i <= 30_000; i++ {
+		readings = append(readings, machineReading{float64(i) / 500, "pump", "", column.F64(2)})
+	}
+	const query = `SELECT round(integral(if(mode = 'heat', n, 0), time) / 3600) FROM (SELECT time, id, n,
+		last_value(nullif(state, '')) IGNORE NULLS OVER (PARTITION BY id ORDER BY time) AS mode FROM m)`
+	if got, _ := newPlant(t, readings).get(query, plantRange(54, 60)); got != "[12.0]" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestAnErrorOutsideTheRangeCountsAsNull(t *testing.T) {
 	var readings []machineReading
 	for hour, n := range []float64{0, 2, 0, 2, 2, 0, 2} {

@@ -39,7 +39,6 @@ type timeRange struct {
 	limited   bool               // see timeUse
 	margins   map[string]*margin // of the tables that are also read outside the range
 
-	readsEarlier  bool  // earlier has been set
 	noPredecessor *bool // see sql.TimeRange
 }
 
@@ -164,7 +163,7 @@ func (r *timeRange) rowsOf(table string, use *timeUse) (*sql.Query, error) {
 	c := r.columnOf(table)
 	weighted := slices.Contains(use.weighted, table) && c.period == nil
 	if weighted || r.earlier {
-		m, err := r.marginOf(table, weighted)
+		m, err := r.marginOf(table, weighted, r.earlier || slices.Contains(use.carried, table))
 		if err != nil {
 			return nil, err
 		}

@@ -32,6 +32,7 @@ type timeUse struct {
 	buckets    []bucket
 	partitions []bucket // of window functions; the range does not grow to them
 	weighted   []string // the tables below time-weighted aggregates
+	carried    []string // those of them below a window function, which may carry a value from any earlier row
 	sensitive  bool     // filtering the input may change values even if all buckets are whole
 	selects    bool     // the query has a condition on time
 	limited    bool     // a LIMIT chooses among the rows in the range, and would choose others outside it
@@ -110,6 +111,13 @@ func (u *timeUse) timeWeighted(cut *plan.Explode) []timeValue {
 	}
 	for s := range plan.Scans(readings) {
 		u.weighted = append(u.weighted, strings.ToLower(s.Table))
+	}
+	for n := range plan.All(readings) {
+		if _, isOver := n.(*plan.Analytic); isOver {
+			for s := range plan.Scans(n) {
+				u.carried = append(u.carried, strings.ToLower(s.Table))
+			}
+		}
 	}
 	return out
 }

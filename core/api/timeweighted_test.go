@@ -262,8 +262,8 @@ func TestABoundedMarginIsReported(t *testing.T) {
 		notice   string
 	}{4: {2, ""}, 3: {1, "over 1 day outside"}} {
 		r, _ := readRange(p.e.Tables, url.Values{"from": {plantStamp(0)}, "to": {plantStamp(24)}}, plantHour(200))
-		r.earlier, r.readsEarlier = true, true
-		_, _ = r.marginOf("m", true)
+		r.earlier = true
+		_, _ = r.marginOf("m", true, true)
 		l := engine.QueryLimits{Dialect: r.restrict(engine.Dialect{})}
 		if err := r.margins["m"].grow(t.Context(), p, l, most); err != nil {
 			t.Fatal(err)
