@@ -20,6 +20,9 @@ import (
 type Facts struct {
 	// DeviceKey is the name of the key column that this one copies.
 	DeviceKey string `json:"device_key,omitempty"`
+	// ExtraKey marks a key that a table groups by beside the key of its stream. It may name a part of a device, such as
+	// a door, or be a value, such as a setpoint.
+	ExtraKey bool `json:"-"`
 	// WallTime marks values that are what a clock or a calendar shows. They are written as if they were UTC.
 	WallTime bool `json:"wall_time,omitempty"`
 	// Zone is that of a wall time, or the one in which the periods of an instant are local.
@@ -112,7 +115,7 @@ func groupedOrCompared(n plan.Node) (list []expr.Expr) {
 }
 
 func (v value) facts() Facts {
-	f := Facts{DeviceKey: v.key}
+	f := Facts{DeviceKey: v.key, ExtraKey: v.extra}
 	kind := v.expr.Type().Kind
 	if !isTime(kind) {
 		return f

@@ -26,6 +26,7 @@ type value struct {
 	calendar string // the zone in which its periods begin; "" = unknown
 
 	key   string
+	extra bool    // see Facts.ExtraKey
 	edges []value // of a window: its start and its end
 }
 
@@ -146,10 +147,27 @@ func (t *tracer) scanned(table Table, f column.Field) value {
 		}
 	}
 	if v.source == nil && slices.Contains(table.Entity, f.Name) {
+		extra := !v.isStreamKey() && t.hasStreamKey(table)
 		v = stored(f.Type)
 		v.key = f.Name
+		v.extra = extra
 	}
 	return v
+}
+
+func (v value) isStreamKey() bool { return v.key != "" && !v.extra }
+
+// hasStreamKey reports whether the key of a streaming table includes a key column of what it reads.
+func (t *tracer) hasStreamKey(table Table) bool {
+	if table.Plan == nil {
+		return false
+	}
+	for i, f := range table.Plan.Schema().Fields {
+		if slices.Contains(table.Entity, f.Name) && t.column(table.Plan, i).isStreamKey() {
+			return true
+		}
+	}
+	return false
 }
 
 // picked describes a function of several rows, such as max(time).
@@ -257,6 +275,7 @@ func computed(x expr.Expr, values map[expr.Expr]value) value {
 		isOther := func(e expr.Expr) bool { return values[e].key == "" }
 		if !slices.ContainsFunc(passed, isOther) {
 			v.key = values[passed[0]].key
+			v.extra = values[passed[0]].extra
 		}
 	}
 	return v

@@ -17,6 +17,7 @@ type layout struct {
 	xName          string
 	xFacts         lineage.Facts
 	numbers, names []int
+	drawsKeys      bool // some of numbers could name series instead; see Options.splitByExtraKeys
 }
 
 func (o Options) layoutOf(s *column.Schema) (layout, error) {
@@ -51,7 +52,7 @@ func (o Options) layoutOf(s *column.Schema) (layout, error) {
 		}
 	}
 	if columns := o.columns(); len(columns) == len(fields) {
-		l.useFacts(columns, fields, o.Right)
+		l.useFacts(columns, fields, o)
 	}
 	if !l.suits(t) {
 		return l, errcode.Errorf(errcode.Invalid, "a %s needs %s", strings.TrimSpace(string(t)+" chart"), needs[t])
@@ -65,20 +66,26 @@ func (o Options) layoutOf(s *column.Schema) (layout, error) {
 }
 
 // useFacts lets integer keys name series, unless the chart has nothing else to draw.
-func (l *layout) useFacts(columns []lineage.Column, fields []column.Field, right []string) {
+func (l *layout) useFacts(columns []lineage.Column, fields []column.Field, o Options) {
 	if l.x >= 0 {
 		l.xFacts = columns[l.x].Facts
 	}
-	var keys, values []int
+	var keys, extraKeys, values []int
 	for _, i := range l.numbers {
-		if columns[i].DeviceKey != "" && fields[i].Type.Kind.IsIntegral() && !slices.Contains(right, fields[i].Name) {
-			keys = append(keys, i)
-		} else {
+		isKey := columns[i].DeviceKey != "" && fields[i].Type.Kind.IsIntegral()
+		switch {
+		case !isKey || slices.Contains(o.Right, fields[i].Name):
 			values = append(values, i)
+		case columns[i].ExtraKey && !o.splitByExtraKeys:
+			extraKeys = append(extraKeys, i)
+		default:
+			keys = append(keys, i)
 		}
 	}
-	if len(values) > 0 {
-		l.numbers = values
+
+	l.drawsKeys = len(extraKeys) > 0 && len(values) > 0
+	if drawn := append(values, extraKeys...); len(drawn) > 0 {
+		l.numbers = slices.Sorted(slices.Values(drawn))
 		l.names = slices.Sorted(slices.Values(append(l.names, keys...)))
 	}
 }

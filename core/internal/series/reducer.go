@@ -27,6 +27,7 @@ type reducer struct {
 	layout   layout
 	traces   map[string]*trace
 	all      intervals
+	overlaps overlaps // only while layout.drawsKeys
 
 	step        int64 // µs; 1 for categories
 	first, last int64
@@ -52,7 +53,8 @@ type trace struct {
 
 func newReducer(o Options, detailed []string) *reducer {
 	return &reducer{Options: o, detailed: detailed, traces: map[string]*trace{}, all: intervals{}, step: 1,
-		first: math.MaxInt64, last: math.MinInt64, ordinals: map[string]int64{}, states: map[float64]bool{}}
+		first: math.MaxInt64, last: math.MinInt64, ordinals: map[string]int64{}, states: map[float64]bool{},
+		overlaps: overlaps{}}
 }
 
 // scan accumulates the rows, and for steps and states also those before the range.
@@ -98,6 +100,9 @@ func (r *reducer) add(b *column.Batch, wanted func(at int64) bool) (err error) {
 		name = name[:0]
 		for _, c := range r.layout.names {
 			name = join(name, text.Of(b.Schema.Fields[c].Type, row.Cell(b, c, i)))
+		}
+		if r.layout.drawsKeys {
+			r.overlaps.add(name, x)
 		}
 		base := len(name)
 		for _, c := range r.layout.numbers {

@@ -50,6 +50,10 @@ type Options struct {
 	// that value. Both may be nil.
 	Start   func() int64
 	Earlier Scan
+
+	// splitByExtraKeys lets each integer that is a lineage.Facts.ExtraKey name series. Reduce sets it if the series would
+	// otherwise have several values at most of their positions.
+	splitByExtraKeys bool
 }
 
 // Scan passes rows to use.
@@ -109,12 +113,18 @@ type Extent struct {
 	MaxOf string  `json:"max_of"`
 }
 
-// Reduce makes a chart of the rows that scan passes to use. With very many series it scans twice.
+// Reduce makes a chart of the rows that scan passes to use. It scans again if there are very many series, or if
+// the rows show that a further column must split them.
 func Reduce(o Options, scan Scan) (*Chart, error) {
 	r := newReducer(o, o.Only)
 	if err := r.scan(scan); err != nil {
 		return nil, err
 	}
+	if r.overlaps.areUsual() {
+		o.splitByExtraKeys = true
+		return Reduce(o, scan)
+	}
+
 	chosen := o.Only
 	if len(chosen) == 0 {
 		complete := true
