@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -109,6 +110,63 @@ func TestTheMetersOfAHouseStayApart(t *testing.T) {
 		got := rows.Cols[0].Datum(0).F
 		if got != c.kwh || !strings.Contains(notices, c.notice) || (notices == "") != (c.notice == "") {
 			t.Errorf("%v: got %v, notices %q", c, got, notices)
+		}
+	}
+}
+
+func TestReadingsWithoutAMeterBelongToTheOnlyOne(t *testing.T) {
+	// Each counter rises by 1 a second. A meter of "" is NULL.
+	houses := []struct {
+		name   string
+		meters []string // of the readings, by turns
+		starts []float64
+	}{
+		{"one meter, two feeds", []string{"E1", "", ""}, []float64{100, 100, 100}},
+		{"the main meter has no name", []string{"heat", ""}, []float64{300, 50_000}},
+		{"two meters", []string{"heat", "light"}, []float64{50_000, 300}},
+		{"two meters and another", []string{"", "heat", "light"}, []float64{7, 50_000, 300}},
+	}
+	for _, seconds := range []int{6, 66_000} { // the second input is spooled
+		readings := engine.StreamBatch{Stream: "s"}
+		history := func(_ engine.Recorded, use func(*engine.StreamBatch) bool) error {
+			use(&readings)
+			return nil
+		}
+		e := engine.New(engine.Options{Readings: func() engine.Readings { return history }})
+		err := e.Execute("CREATE STREAM s (time TIMESTAMP, house STRING, meter STRING, kwh DOUBLE) OPTIONS (key 'house')")
+		if err != nil {
+			t.Fatal(err)
+		}
+		readings.Rows = column.NewBatch(e.Schema("s"), 0)
+		for i := range seconds + 1 {
+			for _, h := range houses {
+				meter := column.Datum{S: h.meters[i%len(h.meters)], Null: h.meters[i%len(h.meters)] == ""}
+				kwh := h.starts[i%len(h.starts)] + float64(i)
+				readings.Rows.AppendRow(column.I64(int64(i)*1e6), column.Str(h.name), meter, column.F64(kwh))
+			}
+		}
+
+		total := float64(seconds)
+		for rest, want := range map[string][]float64{
+			"GROUP BY house ORDER BY house":                         {total, 2*total - 2, 2*total - 2, 3*total - 6},
+			"WHERE meter = 'E1'":                                    {total},
+			"WHERE house LIKE 'one%' GROUP BY meter ORDER BY meter": {total - 2, total},
+		} {
+			query, err := e.PrepareIn(engine.Dialect{}, "SELECT counter_increase(kwh, time) FROM s "+rest)
+			if err != nil {
+				t.Fatal(err)
+			}
+			view, err := e.View(query)
+			if err != nil {
+				t.Fatal(err)
+			}
+			rows, err := view.Run(engine.QueryLimits{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := rows.Cols[0].F64[:rows.Len]; !slices.Equal(got, want) {
+				t.Errorf("%d seconds, %s: %v, want %v", seconds, rest, got, want)
+			}
 		}
 	}
 }

@@ -69,8 +69,9 @@ func (p *spanPlan) over(r *rel) *rel {
 	x := &spanned{spanPlan: p, b: b, time: time}
 	x.find()
 	onlyCounters := !slices.ContainsFunc(p.calls, func(c *sql.Call) bool { return !isCounter(c) })
-	device := p.a.device(r, time, x.grouped, onlyCounters)
+	device, instrument := p.a.device(r, time, x.grouped, onlyCounters)
 	n := &plan.Analytic{Input: b.rel.node, Partition: device, Order: []plan.SortKey{{Expr: at, NullsFirst: true}}}
+	n.OptionalLastKey = instrument >= 0 && !slices.Contains(x.carried, instrument) // or the query selects by it
 	x.carried = slices.DeleteFunc(x.carried, func(i int) bool {
 		return slices.ContainsFunc(n.Partition, func(k expr.Expr) bool { return k.String() == r.column(i).String() })
 	})
@@ -79,6 +80,9 @@ func (p *spanPlan) over(r *rel) *rel {
 	spans := make([]expr.Span, len(p.calls))
 	for i, c := range p.calls {
 		spans[i] = x.span(c, args[i])
+		if n.OptionalLastKey && isCounter(c) {
+			n.Counters = append(n.Counters, i)
+		}
 		n.Calls = append(n.Calls, plan.AnalyticCall{Name: "lag", Args: []expr.Expr{spans[i].Before}, IgnoreNulls: true, Frame: plan.Frame{StartUnbounded: true}, Type: spans[i].Before.Type()})
 		out.attrs = append(out.attrs, attr{name: "lag", typ: spans[i].Before.Type(), hidden: true})
 	}

@@ -13,7 +13,10 @@ import (
 
 // device lists the columns of a relation that tell one device from another: those that its stream was declared with, or the keys
 // of a table's rows. For a stream without a key it takes some, and says so in a note of the query, unless GROUP BY names the same.
-func (a *analyzer) device(r *rel, time int, grouped []int, onlyCounters bool) []expr.Expr {
+//
+// instrument is the column that withInstrument has appended, or -1.
+func (a *analyzer) device(r *rel, time int, grouped []int, onlyCounters bool) (key []expr.Expr, instrument int) {
+	instrument = -1
 	from, _ := sourceOf(r.node, time)
 	var by []int
 	switch from := from.(type) {
@@ -33,12 +36,16 @@ func (a *analyzer) device(r *rel, time int, grouped []int, onlyCounters bool) []
 		if len(by) == 0 || len(by) < len(known.Key) {
 			by = a.assumed(r, from, grouped)
 		} else if known.Recorded {
-			by = a.withInstrument(r, from, a.withChannels(r, by, grouped), onlyCounters)
+			declared := a.withChannels(r, by, grouped)
+			by = a.withInstrument(r, from, declared, onlyCounters)
+			if len(by) > len(declared) {
+				instrument = by[len(declared)]
+			}
 		}
 	default:
 		by = grouped
 	}
-	return lists.Map(by, r.column)
+	return lists.Map(by, r.column), instrument
 }
 
 // withChannels adds to a key the groups that may name a part of a device, such as a door with its own counter.
@@ -79,7 +86,8 @@ func (a *analyzer) withInstrument(r *rel, from *plan.Scan, key []int, onlyCounte
 		case !isName:
 		case isFirst && (subject == "meter" || subject == "sensor" && onlyCounters):
 			a.notices = append(a.notices, fmt.Sprintf("Each %[1]s counts as a series of its own, although the key of %[2]s "+
-				"lacks it. If that is right, add %[1]s to the key; otherwise read %[2]s through a subquery without %[1]s",
+				"lacks it. Where a key has only one %[1]s, readings without one count for it if they fit. To keep them all apart, add "+
+				"%[1]s to the key; to keep none apart, read %[2]s through a subquery without %[1]s",
 				at.name, from.Table))
 			return append(key, i)
 		case isFirst || isInstrument:

@@ -155,7 +155,7 @@ func (b *binder) timeAndKey() (time, key string) {
 		return time, key
 	}
 	probe := *b.a
-	if by := probe.device(rel, at, nil, false); len(by) > 0 {
+	if by, _ := probe.device(rel, at, nil, false); len(by) > 0 {
 		names := make([]string, len(by))
 		for i, c := range by {
 			o, _ := expr.ColumnOrdinal(c)

@@ -23,6 +23,11 @@ type partition struct {
 
 // analytic appends the results of functions over ordered partitions.
 func (x *run) analytic(n *plan.Analytic, in *column.Batch) *column.Batch {
+	return x.analyticPart(n, in, newOptionalKeys(n))
+}
+
+// analyticPart is analytic for some whole partitions. optional has noted the rest of the input.
+func (x *run) analyticPart(n *plan.Analytic, in *column.Batch, optional optionalKeys) *column.Batch {
 	es := append([]expr.Expr(nil), n.Partition...)
 	es = append(es, sortExprs(n.Order)...)
 	for _, c := range n.Calls {
@@ -34,8 +39,14 @@ func (x *run) analytic(n *plan.Analytic, in *column.Batch) *column.Batch {
 	}
 	cols, in := x.eval(in, es)
 	keys := cols[len(n.Partition) : len(n.Partition)+len(n.Order)]
-	parts := x.split(n, cols[:len(n.Partition)], keys, in.Len)
 	args := cols[len(n.Partition)+len(n.Order):]
+
+	by := cols[:len(n.Partition)]
+	partitions := x.partitions(by, in.Len)
+	x.guard.hold(optional.note(by, partitions))
+	join := func(a, b []int32) []int32 { return x.joinPartitions(n, a, b, keys, args) }
+	parts := x.split(n, optional.merge(by, partitions, join), keys)
+
 	allArgs := args
 	var more []*column.Column
 	for i := range n.Calls {
@@ -49,15 +60,15 @@ func (x *run) analytic(n *plan.Analytic, in *column.Batch) *column.Batch {
 		more = append(more, out)
 	}
 	if extended := x.openEnds(n, in, allArgs, more); extended != nil {
-		return x.analytic(n, extended) // in which no reading is the last before the end
+		return x.analyticPart(n, extended, optional) // in which no reading is the last before the end
 	}
 	return withColumns(n.Out, in, more...)
 }
 
 // split sorts the rows of each partition and finds the rows that tie.
-func (x *run) split(n *plan.Analytic, by, keys []*column.Column, rows int) []*partition {
+func (x *run) split(n *plan.Analytic, partitions [][]int32, keys []*column.Column) []*partition {
 	var parts []*partition
-	for _, rows := range x.partitions(by, rows) {
+	for _, rows := range partitions {
 		p := &partition{n: n, rows: rows, keys: keys, guard: x.guard}
 		parts = append(parts, p)
 		x.sortRows(p.ranked(), n.Order, keys)

@@ -22,7 +22,7 @@ func (x *run) analyticParts(n *plan.Analytic) Parts {
 	}
 	return func(_ Order, use func(*column.Batch) bool) error {
 		before := x.guard.bytes
-		s := &spool{x: x, n: n, open: &column.Batch{Schema: n.Input.Schema()}}
+		s := &spool{x: x, n: n, open: &column.Batch{Schema: n.Input.Schema()}, optional: newOptionalKeys(n)}
 		x.each(in, Order{}, func(part *column.Batch) bool {
 			if x.extend(s.open, part); int64(s.open.Len) >= x.small() {
 				s.flush()
@@ -34,10 +34,10 @@ func (x *run) analyticParts(n *plan.Analytic) Parts {
 		}
 		defer x.guard.release(x.guard.bytes - before)
 		if s.open.Len > 0 {
-			x.pass(use, func() *column.Batch { return x.analytic(n, s.open) })
+			x.pass(use, func() *column.Batch { return x.analyticPart(n, s.open, s.optional) })
 		}
 		for _, b := range s.buckets {
-			if len(b) > 0 && !x.pass(use, func() *column.Batch { return x.analytic(n, s.unpack(b)) }) {
+			if len(b) > 0 && !x.pass(use, func() *column.Batch { return x.analyticPart(n, s.unpack(b), s.optional) }) {
 				break
 			}
 		}
@@ -52,6 +52,8 @@ type spool struct {
 	open    *column.Batch // not compressed yet; its dictionaries serve all rows
 	buckets [][]spooled
 	pages   codec.Pages
+
+	optional optionalKeys
 }
 
 // spooled is a page for each column, with its length.
@@ -70,8 +72,10 @@ func (s *spool) flush() {
 	keys, in := s.x.eval(needed, s.n.Partition)
 	members := make([][]int32, spoolBuckets)
 	var text, page []byte
-	for _, rows := range s.x.partitions(keys, in.Len) {
-		text = appendKey(text[:0], keys, int(rows[0]))
+	partitions := s.x.partitions(keys, in.Len)
+	s.x.kept += s.optional.note(keys, partitions)
+	for _, rows := range partitions {
+		text = s.optional.appendSpoolKey(text[:0], keys, rows[0])
 		at := xxh3.Hash(text) % spoolBuckets
 		members[at] = append(members[at], rows...)
 	}

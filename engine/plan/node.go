@@ -278,6 +278,12 @@ type Analytic struct {
 	ByPeriodKeys bool
 	// Needed allows rows that cannot affect the query's result to be dropped; nil = all are needed.
 	Needed *Neighbours
+	// OptionalLastKey lets the rows in which the last key of Partition is NULL join those that have a value in it, if
+	// there is only one such value among the rows with the same other keys. Only queries of stored rows support it.
+	OptionalLastKey bool
+	// Counters are the ordinals of the Calls whose argument is a STRUCT<time, value, …> of a counter. OptionalLastKey
+	// joins no rows that would make one of them fall more often.
+	Counters []int
 }
 
 // Neighbours selects the rows of a partition whose only sort key, a timestamp, is in a range, and on either side
