@@ -40,9 +40,9 @@ type Config struct {
 
 	Heartbeat       time.Duration   `yaml:"heartbeat" default:"500ms" help:"Raft heartbeat timeout; followers start an election after one to two times this, so failover takes about a second"`
 	TickEvery       time.Duration   `yaml:"tick_every" default:"500ms" help:"interval at which cluster time advances without readings, and so the precision of timeouts; an idle cluster stretches it up to 8s, unless it is below 500ms"`
-	IdleTimeout     time.Duration   `yaml:"idle_timeout" default:"30s" help:"watermarks stop waiting for an agent that is silent this long; a change takes effect once all voters have it"`
-	MaxAgents       int             `yaml:"max_agents" default:"100000" help:"maximum number of agents, about 2 KB each; a change takes effect once all voters have it"`
-	MaxKeys         int             `yaml:"max_keys" default:"1048576" help:"maximum keys per query, about 300 bytes each (twice that before garbage collection); further keys are rejected as state_limit; a change takes effect once all voters have it"`
+	IdleTimeout     time.Duration   `yaml:"idle_timeout" default:"30s" help:"watermarks stop waiting for an agent that is silent this long; a change takes effect once all reachable voters have it"`
+	MaxAgents       int             `yaml:"max_agents" default:"100000" help:"maximum number of agents, about 2 KB each; a change takes effect once all reachable voters have it"`
+	MaxKeys         int             `yaml:"max_keys" default:"1048576" help:"maximum keys per query, about 300 bytes each (twice that before garbage collection); further keys are rejected as state_limit; a change takes effect once all reachable voters have it"`
 	OutboxBytes     int64           `yaml:"outbox_bytes" default:"1073741824" help:"buffer for results while a sink is unreachable; on overflow the oldest are dropped and counted; all nodes follow the leader's value"`
 	SnapshotEntries uint64          `yaml:"snapshot_entries" default:"8192" given:"SnapshotEntriesGiven" help:"log entries between snapshots; a busy node takes them sooner, unless this is above 8192; if unset, large ones may come later; higher values lengthen crash recovery"`
 	SnapshotEvery   time.Duration   `yaml:"snapshot_every" default:"30s" help:"how often the node checks whether a snapshot is due"`

@@ -257,6 +257,7 @@ type parts struct {
 	fault        chan error
 
 	snapshotWanted chan struct{} // 1 deep
+	absentVoters   absences
 
 	certificateProblem atomic.Value // a string: why the last renewal failed
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"time"
 
 	"signalbox/core/fsm"
 	"signalbox/core/internal/job"
@@ -19,6 +20,16 @@ func (n *Node) Snapshot() error {
 
 // MaxKeys returns the limit that is in force.
 func (n *Node) MaxKeys() int { return n.running().machine.Limits().MaxKeys }
+
+// AgeAbsences pretends that the voters which do not answer have been absent for longer.
+func (n *Node) AgeAbsences(by time.Duration) {
+	a := &n.running().absentVoters
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for id, since := range a.since {
+		a.since[id] = since.Add(-by)
+	}
+}
 
 // WithBug lets a node run entries in another way.
 func (n *Node) WithBug(f func(*engine.Engine, *engine.Input) (*engine.Output, error)) { n.execute = f }

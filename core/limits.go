@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"signalbox/core/fsm"
@@ -27,7 +28,7 @@ func (n *Node) raise(ctx context.Context, p *parts, level int) error {
 
 func (p *parts) logsLimits() bool { return feature.At(p.machine.Level()).Has(feature.LoggedLimits) }
 
-// logLimits makes the configured limits those of the cluster, once all voters have the same. Leader only.
+// logLimits makes the configured limits those of the cluster, once the voters have the same. Leader only.
 func (n *Node) logLimits(ctx context.Context, p *parts) error {
 	if !p.logsLimits() || p.machine.Limits() == n.cfg.limits() || len(n.votersWithOtherLimits(p)) > 0 {
 		return nil
@@ -40,16 +41,60 @@ func (n *Node) logLimits(ctx context.Context, p *parts) error {
 	return nil
 }
 
+// absentVoterWait is how long a change of the limits waits for a voter that does not answer. It outlasts a restart.
+const absentVoterWait = time.Minute
+
+// absences has the time since which each voter has not answered this node.
+type absences struct {
+	mu    sync.Mutex
+	since map[string]time.Time
+}
+
+// note returns for how long a voter has not answered.
+func (a *absences) note(id string, answers bool) time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if answers {
+		delete(a.since, id)
+		return 0
+	}
+
+	if a.since == nil {
+		a.since = map[string]time.Time{}
+	}
+	if a.since[id].IsZero() {
+		a.since[id] = time.Now()
+	}
+	return time.Since(a.since[id])
+}
+
 // votersWithOtherLimits says of each why it does not agree with this node.
+//
+// One that has been absent for long does not count if a majority agrees. Every later leader then hears from a voter
+// that has the new values, so a voter that returns with the old ones cannot bring them back.
 func (n *Node) votersWithOtherLimits(p *parts) (list []string) {
+	var absent []string
+	agreeing := 1
 	for _, m := range p.others() {
-		switch info, up := p.peers.Find(m.ID); {
-		case !m.Voter:
+		if !m.Voter {
+			continue
+		}
+		info, up := p.peers.Find(m.ID)
+		silence := p.absentVoters.note(m.ID, up)
+		switch {
+		case silence >= absentVoterWait:
+			absent = append(absent, members.Name(m.ID)+" does not answer")
 		case !up:
-			list = append(list, members.Name(m.ID)+" does not answer")
+			list = append(list, members.Name(m.ID)+" does not answer, and is waited for up to a minute")
 		case info.Limits != n.cfg.limits():
 			list = append(list, members.Name(m.ID)+" has other values")
+		default:
+			agreeing++
 		}
+	}
+
+	if agreeing <= len(absent) {
+		return append(list, absent...)
 	}
 	return list
 }
@@ -73,7 +118,8 @@ func (n *Node) limitConditions(p *parts) []condition.Condition {
 		return nil
 	}
 	return []condition.Condition{condition.New(condition.SettingPending, "",
-		"The configuration of %s would change %s. That takes effect once all voters have the same values: %s",
+		"The configuration of %s would change %s. Until the voters have the same values, all nodes use those of the "+
+			"cluster: %s",
 		n.cfg.NodeID, changes, strings.Join(others, ", "))}
 }
 

@@ -62,3 +62,35 @@ func TestLimitsChangeOnceAllVotersAgree(t *testing.T) {
 	settle()
 	keysAfter100More(150)
 }
+
+func TestLimitsChangeWithoutAVoterThatStaysAbsent(t *testing.T) {
+	c := newCluster(t, 3, func(cfg *core.Config) { cfg.MaxKeys = 50 })
+	c.apply(c.leader(), "pipeline.sql", pipeline)
+	present, absent := c.members[:2], c.members[2]
+	reports := func(text string) func() bool {
+		return func() bool {
+			s, err := c.status(c.leader())
+			return err == nil && strings.Contains(fmt.Sprint(s.Conditions), text)
+		}
+	}
+
+	c.stop(absent)
+	for _, m := range present {
+		c.stop(m)
+		m.cfg.MaxKeys = 1000
+		c.start(m)
+	}
+	c.poll("the wait for the voter", reports("n2 does not answer"))
+	if got := c.leader().node.MaxKeys(); got != 50 {
+		t.Fatalf("max_keys is %d, although the voter may only be restarting", got)
+	}
+
+	c.poll("the new limit", func() bool {
+		c.leader().node.AgeAbsences(time.Minute)
+		return c.leader().node.MaxKeys() == 1000
+	})
+
+	c.start(absent)
+	c.poll("the logged limit on the returning voter", func() bool { return absent.node.MaxKeys() == 1000 })
+	c.poll("its differing setting", reports("n2 would change max_keys from 1000 to 50"))
+}
