@@ -82,7 +82,8 @@ func warnOfSharedTopics(p *engine.Plan) {
 			if !topic.CanCoincide(a.Destinations.MQTTTopic, b.Destinations.MQTTTopic) {
 				continue
 			}
-			if dating := p.Next.Dating(a); dating.Column != "" && dating == p.Next.Dating(b) {
+			remedy := remedyForOrder(p.Next.Dating(a), p.Next.Dating(b))
+			if remedy == "" {
 				continue
 			}
 			own, other := a, b
@@ -91,9 +92,22 @@ func warnOfSharedTopics(p *engine.Plan) {
 			}
 			if isPlanned(own) {
 				p.Warn(own.Kind, own.Name, fmt.Sprintf("it can share a topic with %s, and an older payload of one can follow "+
-					"a newer one of the other: let both read the same stream and select the same time column, or use one "+
-					"table", other.Name))
+					"a newer one of the other: %s, or use one table", other.Name, remedy))
 			}
 		}
 	}
+}
+
+// remedyForOrder says how two tables can get one order for their commands; "" = they have one.
+func remedyForOrder(a, b ddl.Dating) string {
+	waitAlike := a.Wait == b.Wait
+	a.Wait = b.Wait
+	switch {
+	case a.Column == "" || a != b:
+		return "let both read the same stream and select the same time column"
+	case !waitAlike:
+		return "their rows do not wait equally long, as for a DELAY, a lead or a session. If the order matters, " +
+			"give both the same DELAY and window, let both read one table that does the waiting"
+	}
+	return ""
 }

@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,5 +31,71 @@ func TestALocalDayIsCurrentUntilItsEndInWinter(t *testing.T) {
 		if got.Dating.Period != hours*time.Hour {
 			t.Errorf("%s: a day ends %s after its date", zone, got.Dating.Period)
 		}
+	}
+}
+
+func TestTablesShareTheOrderOfATopicOnlyIfTheyWaitAlike(t *testing.T) {
+	delayed := func(delay string) string { return " FROM STREAM bus WATERMARK time DELAY OF INTERVAL " + delay + " " }
+	const (
+		each     = "SELECT time, bus, 'ON' AS command"
+		over     = " OVER (PARTITION BY bus ORDER BY time)"
+		onChange = "QUALIFY passengers <> lag(passengers)" + over
+		byMinute = "GROUP BY bus, window(time, '1 minute')"
+		byTrip   = "GROUP BY bus, session_window(time, '1 minute')"
+		prompt   = each + " FROM STREAM bus"
+	)
+	dated := func(time, groups string) string {
+		return "SELECT " + time + " AS time, bus, 'ON' AS command" + delayed("5 SECONDS") + groups
+	}
+	waiting := each + delayed("5 SECONDS") + onChange
+	lookingAhead := each + " FROM STREAM bus QUALIFY passengers <> lead(passengers)" + over
+	for _, c := range []struct {
+		name, a, b string
+		shared     bool
+	}{
+		{"filters", prompt + " WHERE passengers > 5", prompt + " WHERE passengers < 2", true},
+		{"lag without a watermark", prompt, prompt + " " + onChange, true},
+		{"a watermark that nothing waits for", prompt, each + delayed("5 SECONDS"), true},
+		{"equal delays", waiting + " AND passengers > 5", waiting + " AND passengers < 2", true},
+		{"equal windows", dated("window.end", byMinute+" HAVING count(*) > 5"), dated("window.end", byMinute), true},
+		{"ends of sessions", dated("session_window.end", byTrip), dated("session_window.end", byTrip), true},
+		{"one waiting input", each + " FROM STREAM ahead", each + " FROM STREAM ahead WHERE bus <> 'b1'", true},
+
+		{"a delay", prompt, waiting, false},
+		{"different delays", waiting, each + delayed("1 MINUTE") + onChange, false},
+		{"lead", prompt, lookingAhead, false},
+		{"two leads", lookingAhead, lookingAhead, false},
+		{"a waiting input", prompt, each + " FROM STREAM ahead", false},
+		{"a window", prompt, dated("window.end", byMinute), false},
+		{"the start of a session", prompt, dated("session_window.start", byTrip), false},
+		{"starts of sessions", dated("session_window.start", byTrip), dated("session_window.start", byTrip), false},
+		{"the first reading of a session", prompt, dated("min(time)", byTrip), false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cluster, cat := newCluster(t)
+			cat.Level = cluster.Level
+			cat.Sinks = []sinks.Sink{broker{}}
+			if _, err := cat.submit(t.Context(), fsm.RaiseItem(engine.Level)); err != nil {
+				t.Fatal(err)
+			}
+
+			const table = "CREATE STREAMING TABLE %s OPTIONS (mqtt_topic 'to/{bus}', payload 'command') AS %s;\n"
+			script := bus + "CREATE STREAMING TABLE ahead AS " + lookingAhead + ";\n" +
+				fmt.Sprintf(table, "a", c.a) + fmt.Sprintf(table, "b", c.b)
+			applied, err := cat.Apply(t.Context(), Request{Files: []File{Text("a.sql", script)}})
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			tables := cat.State.Tables()
+			a, b := tables[len(tables)-2].Dating, tables[len(tables)-1].Dating
+			if shared := a == b && a.Column != ""; shared != c.shared {
+				t.Errorf("%+v and %+v", a, b)
+			}
+			warning := fmt.Sprint(applied.Steps[len(applied.Steps)-1].Warning)
+			if strings.Contains(warning, "it can share a topic with a") == c.shared {
+				t.Errorf("warning: %q", warning)
+			}
+		})
 	}
 }

@@ -18,6 +18,10 @@ type Dating struct {
 	// Period is how long after the column's value a row's window or calendar period ends. In local time, it is
 	// that of the season in which it is longest.
 	Period time.Duration
+	// Wait identifies what its rows wait for before they are emitted, such as a watermark; "" = nothing. A row that has
+	// waited follows newer rows of a table that does not wait, and is not stale for that. Where the wait depends on
+	// the readings, as for lead, Wait names the table, so that only the tables that read it can have the same.
+	Wait string
 }
 
 // Dating describes a table with mqtt_topic, whose inputs are in the catalog.
@@ -45,6 +49,7 @@ func (c *Catalog) Dating(r *Relation) (d Dating) {
 	}
 	slices.Sort(streams)
 	d.Streams = strings.Join(streams, ", ")
+	d.Wait = c.waitOf(r, i)
 	return d
 }
 
