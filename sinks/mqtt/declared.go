@@ -35,7 +35,7 @@ type declaredTopics struct {
 	searched   map[string]int64 // by topic: the order covers this table's stored rows after this event time
 }
 
-// topicOrder has the newest row of each topic. Tables of commands whose times can be compared share one.
+// topicOrder has the newest row of each topic. Tables of commands share one if their ddl.Dating is equal.
 //
 // newest changes only once the broker has acknowledged the messages. Otherwise a repeated Write would take its own
 // earlier rows for stale ones.
@@ -63,6 +63,7 @@ func orderColumn(t *sinks.Table) string { return cmp.Or(t.Time, t.EventTime.Colu
 type topicRow struct {
 	id       [16]byte
 	time     int64
+	table    string
 	retained uint64 // hash of the payload that this connection has retained; 0 = not known
 	sent     uint64 // hash of the last payload that was published, perhaps of an older row; 0 = none is known
 }
@@ -176,7 +177,7 @@ func (d *declaredTopics) newestOf(rows engine.Changes) map[string]candidate {
 			continue
 		}
 		if payload := row.Message(b, i); payload != nil {
-			found[name] = candidate{topicRow: topicRow{id: id, time: time}, payload: payload, of: d, batch: b, row: i}
+			found[name] = candidate{topicRow: topicRow{id: id, time: time, table: d.table.Name}, payload: payload, of: d, batch: b, row: i}
 		}
 	}
 	return found

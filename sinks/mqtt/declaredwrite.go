@@ -23,15 +23,15 @@ type declaredWrite struct {
 
 	list        []message
 	refused     sinks.Refusals
-	dropped     map[string]*commands.Dropped // by table
-	corrections map[string]candidate         // by topic: what jobs and deletions have changed; they follow the live rows
-	last        map[string]candidate         // by topic: the newest payload, whether it is published or not
+	dropped     map[string]*drops    // by table
+	corrections map[string]candidate // by topic: what jobs and deletions have changed; they follow the live rows
+	last        map[string]candidate // by topic: the newest payload, whether it is published or not
 }
 
 // writeDeclared publishes one of the groups of byDestination.
 func (s *Sink) writeDeclared(ctx context.Context, batches []sinks.Batch) error {
 	w := declaredWrite{sink: s, tables: s.runningTables(), now: s.node.Now(), unsent: s.node.Unsent(),
-		dropped: map[string]*commands.Dropped{}, corrections: map[string]candidate{}, last: map[string]candidate{}}
+		dropped: map[string]*drops{}, corrections: map[string]candidate{}, last: map[string]candidate{}}
 	for i := range batches {
 		if err := row.Check(&batches[i]); err != nil {
 			return err
@@ -50,7 +50,7 @@ func (s *Sink) writeDeclared(ctx context.Context, batches []sinks.Batch) error {
 		}
 		s.history.recall(ctx, d, w.tables.siblings(d), own, batches[0].Index)
 		byTable[d.table.Name] = d
-		w.dropped[d.table.Name] = &commands.Dropped{}
+		w.dropped[d.table.Name] = &drops{}
 	}
 	for _, c := range inLogOrder(batches, byTable) {
 		w.add(c)
@@ -81,7 +81,8 @@ func inLogOrder(batches []sinks.Batch, byTable map[string]*declaredTopics) (rows
 		for i, id := range b.IDs {
 			at, _ := timeIn(b, d.time, i)
 			reached = max(reached, at)
-			rows = append(rows, candidate{topicRow: topicRow{id: id, time: at}, of: d, batch: b, row: i, reached: reached})
+			own := topicRow{id: id, time: at, table: b.Table.Name}
+			rows = append(rows, candidate{topicRow: own, of: d, batch: b, row: i, reached: reached})
 		}
 	}
 	if len(byTable) > 1 {
@@ -125,6 +126,7 @@ func (w *declaredWrite) add(c candidate) {
 	case older && b.OfJob:
 	case older && d.dropsStale():
 		w.dropped[b.Table.Name].Stale++
+		w.dropped[b.Table.Name].noteStale(staleTopic{name: name, newerTable: d.current(name).table})
 	case b.OfJob:
 		w.stage(name, c)
 		w.corrections[name] = c

@@ -1,8 +1,10 @@
 package mqtt
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -10,28 +12,62 @@ import (
 	"signalbox/internal/condition"
 )
 
-const reportTooOldFor = time.Hour
+const (
+	reportDropsFor = time.Hour
+	// maxStaleTopics is how many topics of a table are reported, and maxReportedTopicBytes how much of each.
+	maxStaleTopics        = 5
+	maxReportedTopicBytes = 200
+)
 
-// droppedRows counts by table what the sink leaves out on purpose.
-type droppedRows struct {
-	mu       sync.Mutex
-	byTable  map[string]commands.Dropped
-	tooOldAt map[string]time.Time // by table
+// drops are the rows of one table that the sink has left out on purpose.
+type drops struct {
+	commands.Dropped
+	staleTopics []staleTopic // the latest last
+
+	staleAt, tooOldAt time.Time
 }
 
-func (d *droppedRows) add(table string, more commands.Dropped) {
+// staleTopic is a topic on which a command was dropped, because it had a newer one.
+type staleTopic struct {
+	name       string
+	newerTable string // which had the newer command
+}
+
+func (d *drops) noteStale(topic staleTopic) {
+	d.staleTopics = slices.DeleteFunc(d.staleTopics, func(other staleTopic) bool { return other.name == topic.name })
+	d.staleTopics = append(d.staleTopics, topic)
+	if len(d.staleTopics) > maxStaleTopics {
+		d.staleTopics = slices.Delete(d.staleTopics, 0, 1)
+	}
+}
+
+// droppedRows sums up the drops of all writes.
+type droppedRows struct {
+	mu      sync.Mutex
+	byTable map[string]drops
+}
+
+func (d *droppedRows) add(table string, more drops) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.byTable == nil {
-		d.byTable = map[string]commands.Dropped{}
-		d.tooOldAt = map[string]time.Time{}
+		d.byTable = map[string]drops{}
 	}
-	if more.TooOld > 0 {
-		d.tooOldAt[table] = time.Now()
-	}
+
 	sum := d.byTable[table]
 	sum.Stale += more.Stale
 	sum.TooOld += more.TooOld
+	if more.TooOld > 0 {
+		sum.tooOldAt = time.Now()
+	}
+
+	if time.Since(sum.staleAt) >= reportDropsFor {
+		sum.staleTopics = nil
+	}
+	for _, topic := range more.staleTopics {
+		sum.noteStale(topic)
+		sum.staleAt = time.Now()
+	}
 	d.byTable[table] = sum
 }
 
@@ -39,19 +75,38 @@ func (d *droppedRows) add(table string, more commands.Dropped) {
 func (d *droppedRows) conditions() (list []condition.Condition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, table := range slices.Sorted(maps.Keys(d.tooOldAt)) {
-		if time.Since(d.tooOldAt[table]) < reportTooOldFor {
+	for _, table := range slices.Sorted(maps.Keys(d.byTable)) {
+		sum := d.byTable[table]
+		if time.Since(sum.tooOldAt) < reportDropsFor {
 			list = append(list, condition.New(condition.SinkAdvice, "", "mqtt_max_age has dropped %d rows of %s. "+
 				"Unless there was a backlog, check the devices' clocks, and that it is longer than the table's DELAY",
-				d.byTable[table].TooOld, table))
+				sum.TooOld, table))
+		}
+		if time.Since(sum.staleAt) < reportDropsFor {
+			list = append(list, condition.New(condition.SinkAdvice, "", "%d commands of %s were dropped as stale, "+
+				"because their topic had a newer one, most recently on %s. Unless readings were late, check the devices' "+
+				"clocks. To publish every command of the table, set mqtt_late 'true'",
+				sum.Stale, table, sum.describeStale(table)))
 		}
 	}
 	return list
+}
+
+func (d *drops) describeStale(table string) string {
+	var names []string
+	for _, topic := range slices.Backward(d.staleTopics) {
+		name := condition.Shorten(topic.name, maxReportedTopicBytes)
+		if topic.newerTable != table {
+			name += fmt.Sprintf(" (after a command of %s)", topic.newerTable)
+		}
+		names = append(names, name)
+	}
+	return strings.Join(names, ", ")
 }
 
 // Dropped implements commands.Sender.
 func (s *Sink) Dropped(table string) commands.Dropped {
 	s.dropped.mu.Lock()
 	defer s.dropped.mu.Unlock()
-	return s.dropped.byTable[table]
+	return s.dropped.byTable[table].Dropped
 }

@@ -165,7 +165,7 @@ func (s *Sink) restoreRows(ctx context.Context, tables *runningTables, hasAll fu
 	var list []message
 	for name, m := range s.lost.byTopic { // unordered: each topic by itself
 		if m.expires != 0 && s.node.Now().UnixMicro() > m.expires {
-			s.dropped.add(m.Owner, commands.Dropped{TooOld: 1})
+			s.dropped.add(m.Owner, drops{Dropped: commands.Dropped{TooOld: 1}})
 			delete(s.lost.byTopic, name)
 		} else if list = append(list, m); len(list) == restoredAtOnce {
 			break
