@@ -140,8 +140,7 @@ func (w *worker) message(topic string, payload []byte, retain bool) mqttclient.M
 	return mqttclient.Message{Topic: topic, Payload: payload, Retain: retain, Owner: "the receiver " + w.doc.Name}
 }
 
-// deliver returns once the broker has acknowledged all messages that it will take. It reports the refusals of those
-// with Confirm: the others repeat or clear a state.
+// deliver returns once the broker has acknowledged all messages that it will take.
 func (w *worker) deliver(ctx context.Context, list []mqttclient.Message) error {
 	if len(list) == 0 {
 		return nil
@@ -149,12 +148,17 @@ func (w *worker) deliver(ctx context.Context, list []mqttclient.Message) error {
 	if _, err := w.broker.Connect(ctx); err != nil {
 		return fmt.Errorf("connect: %w", err)
 	}
-	if err := w.broker.Publish(ctx, list, mqttclient.Pace{}); err != nil {
-		if _, ofMessage := errors.AsType[*mqttclient.Failure](err); ofMessage && ctx.Err() == nil {
-			return fmt.Errorf("%w; check that the user may write to the topic", err)
-		}
-		return err
+
+	err := w.broker.Publish(ctx, list, mqttclient.Pace{})
+	w.countRefusals(list)
+	if _, ofMessage := errors.AsType[*mqttclient.Failure](err); ofMessage && ctx.Err() == nil {
+		return fmt.Errorf("%w; check that the user may write to the topic", err)
 	}
+	return err
+}
+
+// countRefusals counts only the messages with Confirm: the others repeat or clear a state.
+func (w *worker) countRefusals(list []mqttclient.Message) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, m := range list {
@@ -164,7 +168,6 @@ func (w *worker) deliver(ctx context.Context, list []mqttclient.Message) error {
 			w.broker.refusedAt = time.Now()
 		}
 	}
-	return nil
 }
 
 // BrokerConditions reports what the brokers of MQTT receivers have refused or dropped.

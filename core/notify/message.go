@@ -37,6 +37,7 @@ type change struct {
 	opens           *change           // it stands in for this one in a message, see worker.mustOpen
 	plain           bool              // a message of it alone is too large with a picture
 	restates        bool              // it was published before, and the broker may have lost it
+	settled         []string          // the topics on which the broker has taken or refused it, in an attempt that failed
 }
 
 func (n *change) reminds() bool { return !n.again.IsZero() }

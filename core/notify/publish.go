@@ -2,6 +2,7 @@ package notify
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 
 const (
 	maxPublished   = 100    // alerts in one attempt
+	maxPastRefusal = 10_000 // alerts in one attempt, after the broker has disconnected on one each time
 	maxRestatedEnd = 20_000 // resolved alerts that are published again, the latest
 	publishRetry   = 10 * time.Second
 )
@@ -29,16 +31,24 @@ type retainedAlert struct {
 	order       int    // of its change
 }
 
-// publish sends one message for each change, in the order of the log.
+// publish sends one message for each change, in the order of the log. When it is repeated after an error, it leaves out
+// what the broker has already taken.
 func (w *worker) publish(ctx context.Context, changes []*change) error {
 	var list []mqttclient.Message
+	var causes []*change // of each message in list
+	add := func(c *change, m mqttclient.Message) {
+		m.Done = slices.Contains(c.settled, m.Topic)
+		list = append(list, m)
+		causes = append(causes, c)
+	}
+
 	retained := map[string]retainedAlert{}
 	covered := map[string]bool{} // the topics whose last message is not the state of a firing alert
 	for _, c := range slices.SortedFunc(slices.Values(changes), func(a, b *change) int { return a.order - b.order }) {
 		labels := labelMap(c, c.Labels)
 		m := w.message(w.r.topicOf(labels), w.n.body(w.r, c), w.r.Retain && !c.Historical)
 		m.Confirm = !c.restates
-		list = append(list, m)
+		add(c, m)
 		covered[m.Topic] = w.r.Retain && (c.Historical || !c.To.On())
 		if !m.Retain {
 			continue
@@ -48,7 +58,7 @@ func (w *worker) publish(ctx context.Context, changes []*change) error {
 			was, ok = w.retained[c.ID]
 		}
 		if ok && was.topic != m.Topic { // a label has changed
-			list = append(list, w.message(was.topic, nil, true))
+			add(c, w.message(was.topic, nil, true))
 			covered[was.topic] = true
 		}
 		a := retainedAlert{rule: c.Group + "/" + c.Rule, topic: m.Topic, labels: labels, order: c.order}
@@ -57,9 +67,20 @@ func (w *worker) publish(ctx context.Context, changes []*change) error {
 		}
 		retained[c.ID] = a
 	}
-	if err := w.deliver(ctx, append(list, w.stillFiring(covered, retained)...)); err != nil {
+
+	list = append(list, w.stillFiring(covered, retained)...)
+	if err := w.deliver(ctx, list); err != nil {
+		for i, c := range causes {
+			if m := &list[i]; (m.Done || m.Refused != nil) && !slices.Contains(c.settled, m.Topic) {
+				c.settled = append(c.settled, m.Topic)
+			}
+		}
+		if errors.Is(err, mqttclient.ErrEachTime) { // only a smaller message can show why, and it may be far behind
+			w.partSize = maxPastRefusal
+		}
 		return err
 	}
+
 	if len(w.retained) >= maxChanges {
 		maps.DeleteFunc(w.retained, func(id string, _ retainedAlert) bool { return !w.told[id] })
 	}
