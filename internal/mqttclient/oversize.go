@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// strikes is how often the broker must disconnect on a message before it is refused.
+	// strikes is how often the broker must disconnect on a message before another one is sent ahead of it.
 	strikes = 3
 	// steadyFor is how long a connection must then last, or twice as long as a strike took if that is more.
 	steadyFor = 250 * time.Millisecond
@@ -39,11 +39,15 @@ func (s size) with(other size) size {
 	return size{max(s.topic, other.topic), max(s.levels, other.levels), max(s.packet, other.packet)}
 }
 
-// oversize tells a message that is too large for the broker from an outage and from a forbidden topic, although all
-// three close the connection. Only a message that is larger than all accepted ones is suspect, and it is sent alone.
+// oversize tells a message that is too large for the broker from an outage, and from a broker that denies everything
+// for a while, although all three close the connection.
+//
+// Only a message that is larger than all accepted ones is suspect, and it is sent alone. It is too large if the broker
+// disconnects on it both before and after accepting a smaller message of the same owner, the control. Without a
+// control it fails with ErrEachTime, so that the caller repeats it together with the messages that have come since.
 type oversize struct {
 	largest size
-	served  map[string]bool    // the owners of accepted messages
+	proven  map[string]size    // by owner: the last message that a control has shown to be too large
 	refused map[uint64]refusal // by a hash of the topic, which may be long
 	conn    *Conn              // at the last refusal; a broker that has restarted since may have another limit
 	seed    maphash.Seed
@@ -55,14 +59,17 @@ type refusal struct {
 }
 
 func newOversize() oversize {
-	return oversize{largest: harmless, served: map[string]bool{}, refused: map[uint64]refusal{}, seed: maphash.MakeSeed()}
+	return oversize{largest: harmless, proven: map[string]size{}, refused: map[uint64]refusal{}, seed: maphash.MakeSeed()}
 }
 
 func (o *oversize) isSuspect(m *Message) bool { return sizeOf(m).exceeds(o.largest) }
 
-func (o *oversize) accepted(m *Message) {
-	o.largest = o.largest.with(sizeOf(m))
-	o.served[m.Owner] = true
+func (o *oversize) accepted(m *Message) { o.largest = o.largest.with(sizeOf(m)) }
+
+// isKnownTooLarge reports a message that is at least as large as a proven one, unless the limit was raised since.
+func (o *oversize) isKnownTooLarge(m *Message) bool {
+	proven := o.proven[m.Owner]
+	return proven.exceeds(o.largest) && !proven.exceeds(o.largest.with(sizeOf(m)))
 }
 
 // sendSuspect sends the first message of a list, or refuses it.
@@ -71,6 +78,7 @@ func (p *Publisher) sendSuspect(ctx context.Context, list []Message) error {
 	topic, packet := maphash.String(o.seed, m.Topic), sizeOf(m).packet
 	tooLarge := fmt.Errorf("the broker disconnects on the message to %s, which has %d bytes, %d of them in the topic: "+
 		"raise the broker's limit, or shorten the topic or the payload", shortened(m.Topic), packet, len(m.Topic))
+
 	if o.conn != p.conn {
 		clear(o.refused)
 	}
@@ -78,30 +86,11 @@ func (p *Publisher) sendSuspect(ctx context.Context, list []Message) error {
 		m.Refused = tooLarge
 		return nil
 	}
-	var err error
-	var slowest time.Duration
-	for range strikes {
-		f := p.conn.launch(m)
-		if err = p.land(ctx, f); !errors.Is(err, errLost) {
-			return err
-		}
-		slowest = max(slowest, time.Since(f.sent))
-		if !p.reconnects(ctx) {
-			return err
-		}
-	}
-	p.conn.pause(ctx, max(steadyFor, 2*slowest), nil)
-	if p.conn.roundTrip(ctx) != nil {
+
+	if err := p.sendOrProveTooLarge(ctx, list); err != nil || m.Done {
 		return err
 	}
-	if control := o.controlFor(list); control != nil {
-		if p.land(ctx, p.conn.launch(control)) != nil {
-			return fmt.Errorf("%w (%w)", err, ErrEachTime)
-		}
-	}
-	if !o.served[m.Owner] { // all its topics may be forbidden
-		return fmt.Errorf("%w (%w)", err, ErrEachTime)
-	}
+
 	if len(o.refused) >= maxRefusedTopics {
 		clear(o.refused)
 	}
@@ -111,13 +100,75 @@ func (p *Publisher) sendSuspect(ctx context.Context, list []Message) error {
 	return nil
 }
 
-func (p *Publisher) reconnects(ctx context.Context) bool {
+// sendOrProveTooLarge returns nil if the first message of a list is Done, or else if it is too large.
+func (p *Publisher) sendOrProveTooLarge(ctx context.Context, list []Message) error {
+	o, m := &p.oversize, &list[0]
+	failure := p.strike(ctx, m, strikes)
+	if !errors.Is(failure, ErrEachTime) {
+		return failure
+	}
+
+	control := o.controlFor(list)
+	if control == nil {
+		if o.isKnownTooLarge(m) {
+			return nil
+		}
+		return failure
+	}
+
+	// A control on the same topic overtakes the suspect. So make sure that a denial has not just ended.
+	overtakes := control.Topic == m.Topic
+	if overtakes {
+		if err := p.land(ctx, p.conn.launch(m)); !p.isStrike(ctx, err) {
+			return err
+		}
+	}
+	if p.land(ctx, p.conn.launch(control)) != nil {
+		return failure
+	}
+
+	// The broker takes messages now. If it has only just begun to, it takes the suspect too.
+	if err := p.strike(ctx, m, 1); !errors.Is(err, ErrEachTime) {
+		if overtakes {
+			control.Done = false // the topic must end with it
+		}
+		return err
+	}
+	o.proven[m.Owner] = sizeOf(m)
+	return nil
+}
+
+// strike sends a message up to some times. It fails with ErrEachTime if the broker disconnects on each attempt, and then
+// keeps an idle connection.
+func (p *Publisher) strike(ctx context.Context, m *Message, times int) (err error) {
+	var slowest time.Duration
+	for range times {
+		f := p.conn.launch(m)
+		err = p.land(ctx, f)
+		slowest = max(slowest, time.Since(f.sent))
+		if !p.isStrike(ctx, err) {
+			return err
+		}
+	}
+
+	p.conn.pause(ctx, max(steadyFor, 2*slowest), nil)
+	if p.conn.roundTrip(ctx) != nil {
+		return err
+	}
+	return fmt.Errorf("%w (%w)", err, ErrEachTime)
+}
+
+// isStrike reports whether the broker has disconnected on a message, and then takes a new connection.
+func (p *Publisher) isStrike(ctx context.Context, err error) bool {
+	if !errors.Is(err, errLost) {
+		return false
+	}
 	p.Close()
 	c, err := p.Connect(ctx)
 	return err == nil && c.roundTrip(ctx) == nil
 }
 
-// controlFor returns the smallest later message that can show whether the broker takes others of the suspect's owner.
+// controlFor returns a later, smaller message that can show whether the broker takes others of the suspect's owner.
 // It is the next one on its topic, so sending it early keeps the order.
 func (o *oversize) controlFor(list []Message) (control *Message) {
 	suspect, seen := &list[0], map[string]bool{}
@@ -127,10 +178,13 @@ func (o *oversize) controlFor(list []Message) (control *Message) {
 			continue
 		}
 		seen[m.Topic] = true
+
 		isSmaller := sizeOf(suspect).exceeds(o.largest.with(sizeOf(m)))
-		mayFailToo := o.served[m.Owner] && o.isSuspect(m)
-		if m.Owner != suspect.Owner || !isSmaller || mayFailToo {
+		if m.Owner != suspect.Owner || !isSmaller {
 			continue
+		}
+		if !o.isSuspect(m) && m.Topic != suspect.Topic {
+			return m
 		}
 		if control == nil || sizeOf(m).packet < sizeOf(control).packet {
 			control = m

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -72,7 +73,7 @@ func TestAnOversizedMessageBlocksNoOther(t *testing.T) {
 		{"a=1 b=2000 a=2 b=3 b=3000 c=500", "b=2000 b=3000", "a=1 a=2 b=3 c=500"},
 		{"b=2000 c=2000 d=900 a=1", "b=2000 c=2000", "a=1 d=900"}, // before the broker has accepted anything
 		{"b=2000 b=3", "b=2000", "b=3"},
-		{"a=1 b=2000", "b=2000", "a=1"},
+		{"a=1 b=2000 c=2000 d=500", "b=2000 c=2000", "a=1 d=500"}, // one control serves both
 	} {
 		p, list := publisherTo(t, broker.URL), messages(c.sent+" end=0")
 		if err := errors.Join(p.Publish(t.Context(), list[:len(list)-1], Pace{}),
@@ -139,6 +140,7 @@ func TestOtherDisconnectionsRefuseNothing(t *testing.T) {
 	}{
 		{"all topics are forbidden", "no/a=500 no/b=400 no/a=1", forbidden},
 		{"they are no longer allowed", "a=1 no/a=500 no/b=1", forbidden},
+		{"no other message is waiting", "a=1 no/a=500", forbidden},
 		{"one topic is forbidden", "a=500 no/a=400 b=1", forbidden},
 		{"a small message", "a=1 no/a=100 b=1", forbidden},
 		{"no connection lasts", "a=1 no/a=500 b=1", flapping},
@@ -148,6 +150,55 @@ func TestOtherDisconnectionsRefuseNothing(t *testing.T) {
 		if !errors.Is(err, errLost) || refusedIn(list) != "" {
 			t.Errorf("%s: refused %q, error %v", c.what, refusedIn(list), err)
 		}
+	}
+}
+
+// A broker that denies everything for a while looks like one with a size limit, wherever the denial ends.
+func TestADenialThatEndsRefusesNothing(t *testing.T) {
+	suite.Part(t, "mqtt")
+	t.Parallel()
+	broker := devservices.Mosquitto(t)
+	for _, sent := range []string{"b=500", "b=500 c=1", "b=500 b=1"} {
+		for denied := range int64(strikes + 3) {
+			var publishes, lastOnB atomic.Int64
+			p := publisherTo(t, cutting(t, broker.Addr, func(p packets.ControlPacket) bool {
+				publish, ok := p.(*packets.PublishPacket)
+				if !ok || publish.TopicName == "a" {
+					return false
+				}
+				isDenied := publishes.Add(1) <= denied
+				if !isDenied && publish.TopicName == "b" {
+					lastOnB.Store(int64(len(publish.Payload)))
+				}
+				return isDenied
+			}))
+
+			list := messages("a=1 " + sent)
+			err := p.Publish(t.Context(), list, Pace{})
+			if err != nil {
+				err = p.Publish(t.Context(), list, Pace{})
+			}
+			if err != nil || refusedIn(list) != "" {
+				t.Fatalf("%s with %d denied: refused %q, error %v", sent, denied, refusedIn(list), err)
+			}
+
+			if last := fmt.Sprint("b=", lastOnB.Load()); !strings.HasSuffix(strings.TrimSuffix(sent, " c=1"), last) {
+				t.Errorf("%s with %d denied: the topic ends with %s", sent, denied, last)
+			}
+		}
+	}
+}
+
+func TestAnOversizedMessageIsRefusedOnceAnotherIsWaiting(t *testing.T) {
+	suite.Part(t, "mqtt")
+	broker := devservices.Mosquitto(t)
+	restartWith(t, broker, "more.conf", "max_packet_size 1000\n")
+	p, list := publisherTo(t, broker.URL), messages("a=1 b=2000 c=500")
+	if err := p.Publish(t.Context(), list[:2], Pace{}); !errors.Is(err, ErrEachTime) {
+		t.Fatalf("alone: refused %q, error %v", refusedIn(list), err)
+	}
+	if err := p.Publish(t.Context(), list, Pace{}); err != nil || refusedIn(list) != "b=2000" {
+		t.Fatalf("with another: refused %q, error %v", refusedIn(list), err)
 	}
 }
 
