@@ -130,7 +130,14 @@ type broker struct {
 }
 
 func (w *worker) openBroker() {
-	options := func() (*mqttclient.Options, error) { return brokerOptions(w.address, &w.hidden) }
+	options := func() (*mqttclient.Options, error) {
+		o, err := brokerOptions(w.address, &w.hidden)
+		if err != nil {
+			return nil, err
+		}
+		o.AckTimeout = max(w.patience, leastPatience) // the keep-alive notices a dead connection
+		return o, nil
+	}
 	w.broker.Publisher = mqttclient.NewPublisher(options, brokerInFlight, brokerInFlight)
 }
 

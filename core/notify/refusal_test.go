@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/eclipse/paho.mqtt.golang/packets"
 
@@ -84,4 +85,26 @@ func TestManyOversizedAlertsBlockNoOther(t *testing.T) {
 		w.turns(alert.Firing, append(oversized, "a")...)
 		expect("a firing")
 	})
+}
+
+func TestASlowBrokerGetsEachAlertOnce(t *testing.T) {
+	suite.Part(t, "mqtt")
+	t.Parallel()
+	broker := devservices.Mosquitto(t)
+	var published atomic.Int64
+	w := newWorld(t, receiverAt(inspecting(t, broker, func(*packets.PublishPacket) bool {
+		if published.Add(1) == 1 {
+			time.Sleep(12 * time.Second) // longer than a write or a connection may take
+		}
+		return true
+	})))
+	expect := subscribe(t, broker.URL)
+	w.leads(func() {
+		w.turns(alert.Firing, "a")
+		w.turns(alert.Resolved, "a")
+		expect("a firing", "a resolved")
+	})
+	if n := published.Load(); n != 2 {
+		t.Errorf("the broker got %d messages", n)
+	}
 }

@@ -19,6 +19,7 @@ import (
 	"signalbox/core/outbox"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
+	"signalbox/internal/mqttclient"
 )
 
 // Pace of messages.
@@ -405,8 +406,12 @@ func (w *worker) send(ctx context.Context, now time.Time) (more bool, err error)
 	part := w.part()
 	w.date(part)
 	m := w.n.writer(w.r, now).message(slices.Clone(part), !w.failing.IsZero() && now.Sub(w.failing) > missedFor)
-	patient, cancel := context.WithTimeout(ctx, w.patience)
-	defer cancel()
+	patient := ctx
+	if !w.r.publishes() { // a broker gets that time for each acknowledgement; see openBroker
+		var cancel context.CancelFunc
+		patient, cancel = context.WithTimeout(ctx, w.patience)
+		defer cancel()
+	}
 	_, err = w.n.send(patient, w, m)
 	if ctx.Err() != nil {
 		return false, err
@@ -462,7 +467,7 @@ func (w *worker) sent(now time.Time, err error) {
 		w.failing, w.pause = now, retryAt
 		w.n.logReceiver(slog.LevelWarn, w.doc.Name, w.status.Error+"; it is tried again, and nothing is lost")
 	}
-	if errors.Is(err, context.DeadlineExceeded) { // it may have arrived, and the answer takes long
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, mqttclient.ErrNoAck) { // it may have arrived
 		w.patience = min(2*w.patience, mostPatience)
 	}
 	w.stuck = f != nil && f.Final && w.r.people() || now.Sub(w.failing) > holdFor

@@ -1,6 +1,7 @@
 package mqttclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,9 @@ import (
 
 // errLost is wrapped by the errors of a connection that has ended, unlike those of one that is only slow.
 var errLost = errors.New("the connection was lost")
+
+// ErrNoAck is wrapped by the error of a broker that has not answered within Options.AckTimeout.
+var ErrNoAck = errors.New("no acknowledgement")
 
 // errClosed is why a connection has ended that we have closed ourselves.
 var errClosed = errors.New("it was closed")
@@ -28,7 +32,7 @@ type Conn struct {
 
 // dial connects. ended is called once when an established connection ends.
 func dial(ctx context.Context, o *Options, ended func()) (*Conn, error) {
-	c := &Conn{timeout: o.WriteTimeout, lost: make(chan struct{})}
+	c := &Conn{timeout: cmp.Or(o.AckTimeout, o.WriteTimeout), lost: make(chan struct{})}
 	p := o.Paho()
 	p.SetDefaultPublishHandler(func(paho.Client, paho.Message) {}) // or late messages would not be acknowledged
 	p.SetConnectionLostHandler(func(_ paho.Client, err error) {
@@ -73,7 +77,7 @@ func (c *Conn) Await(ctx context.Context, token paho.Token) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(c.timeout):
-		return fmt.Errorf("no acknowledgement within %s", c.timeout)
+		return fmt.Errorf("%w within %s", ErrNoAck, c.timeout)
 	}
 	select {
 	case <-c.lost:

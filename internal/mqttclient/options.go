@@ -22,7 +22,8 @@ type Options struct {
 	ALPN               []string    // empty = none, or what AWS IoT needs on port 443
 
 	ConnectTimeout time.Duration
-	WriteTimeout   time.Duration // a Publisher also waits this long for an acknowledgement
+	WriteTimeout   time.Duration
+	AckTimeout     time.Duration // how long a Publisher waits for each answer of the broker; 0 = WriteTimeout
 	KeepAlive      time.Duration
 }
 
