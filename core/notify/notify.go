@@ -61,6 +61,8 @@ type Notifier struct {
 	opts   Options
 	client *service.Client
 
+	jsonLabels sync.Map // of []string, by group and rule; see jsonLabelsOf
+
 	mu      sync.Mutex
 	workers []*worker // of this term, sorted by name
 	parsed  map[string]parsed

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -20,7 +21,9 @@ var objectStart = regexp.MustCompile(`^[\s\[]*\{\s*"`)
 
 // Payload returns the output as the body of a message. If the template is JSON, its values are escaped, so that they
 // cannot end their string or add keys. malformed reports JSON that is invalid nevertheless.
-func (o Output) Payload() (body string, malformed bool) {
+//
+// authored are the values of the labels in which the rule's author has written JSON. They are treated like annotations.
+func (o Output) Payload(authored ...string) (body string, malformed bool) {
 	var w jsonWriter
 	at, hasString := 0, false
 	literal := func(text string) {
@@ -29,7 +32,12 @@ func (o Output) Payload() (body string, malformed bool) {
 	}
 	for _, v := range o.values {
 		literal(o.Text[at:v.from])
-		switch text := o.Text[v.from:v.to]; {
+		text := o.Text[v.from:v.to]
+		if isAuthored(text, authored, w.inString) {
+			v.origin |= fromAnnotation
+		}
+
+		switch {
 		case w.inString:
 			w.write(insideString(text, v.origin))
 		case w.inArray() && json.Valid([]byte("["+text+"]")): // elements, which cannot add a key
@@ -47,6 +55,31 @@ func (o Output) Payload() (body string, malformed bool) {
 		return body, !isJSONLines(body)
 	}
 	return o.Text, false
+}
+
+// isAuthored reports a value that is one of the labels. Inside a string, where it cannot add a key, it may also be
+// made of one with an escape, as by printf.
+func isAuthored(text string, labels []string, inString bool) bool {
+	return slices.ContainsFunc(labels, func(label string) bool {
+		hasEscape := strings.Contains(label, `\`)
+		return text == label || (inString && hasEscape && strings.Contains(text, label))
+	})
+}
+
+// action matches an action in the source of a template.
+var action = regexp.MustCompile(`(?s)\{\{.*?\}\}`)
+
+// HasJSONSyntax reports whether a text has a character that Payload may escape or quote.
+func HasJSONSyntax(text string) bool { return strings.ContainsAny(text, punctuation+`\`) }
+
+// WritesJSON reports whether the source of a label spells out JSON. A constant needs only punctuation. Beside an action,
+// which inserts data, it takes a quote or an escape: "{{ $labels.site }}: {{ $labels.id }}" is no JSON.
+func WritesJSON(source string) bool {
+	literal := action.ReplaceAllString(source, "")
+	if literal == source {
+		return HasJSONSyntax(source)
+	}
+	return strings.ContainsAny(literal, `"\`)
 }
 
 // jsonWriter knows whether its text ends inside a string or an array.
