@@ -40,7 +40,8 @@ func (c *Catalog) syncCommands(ctx context.Context, r SyncRequest) error {
 	var tables []string
 	for _, name := range r.Tables {
 		t, found := recompute.FindTable(c.State.Tables(), name)
-		if !found || !t.Destinations.IsCommand() {
+		retainsPayload := found && t.Destinations.MQTTRetain && t.Destinations.Payload != ""
+		if !found || (!t.Destinations.IsCommand() && !retainsPayload) {
 			return errcode.Errorf(errcode.Invalid, "%q is no table of commands, which has mqtt_topic and payload, and not "+
 				"mqtt_late. Other rows cannot be resent to %s: use signalbox export", name, r.Sink)
 		}

@@ -106,21 +106,46 @@ func (m *Machine) Unsent() map[string]commands.Unsent {
 }
 
 // UnsentConditions reports them by table.
-func (m *Machine) UnsentConditions() (list []condition.Condition) {
-	byTable := map[string][]string{}
-	for _, u := range sortedUnsent(m.Unsent()) {
-		byTable[u.Table] = append(byTable[u.Table], u.Topic)
+func (m *Machine) UnsentConditions() []condition.Condition {
+	unsent := m.Unsent()
+	if len(unsent) == 0 {
+		return nil
 	}
-	for _, table := range slices.Sorted(maps.Keys(byTable)) {
-		topics := byTable[table]
-		c := condition.New(condition.CommandUnsent, "table "+table,
-			"The newest payload of %s differs from the last one published on %s, because a job has computed it or it was "+
-				"too old. To send it, run: signalbox sinks sync mqtt --table %[1]s", table, condition.Few(topics, len(topics)))
+	return unsentConditions(unsent)
+}
+
+func unsentConditions(unsent map[string]commands.Unsent) (list []condition.Condition) {
+	changed, lost := map[string][]string{}, map[string][]string{} // topics by table
+	for _, u := range sortedUnsent(unsent) {
+		if u.Sent == 0 {
+			lost[u.Table] = append(lost[u.Table], u.Topic)
+		} else {
+			changed[u.Table] = append(changed[u.Table], u.Topic)
+		}
+	}
+
+	report := func(code condition.Code, table string, topics []string, format string) {
+		c := condition.New(code, "table "+table, format, table, condition.Few(topics, len(topics)))
 		c.Members = topics
 		list = append(list, c)
 	}
+	for _, table := range slices.Sorted(maps.Keys(changed)) {
+		report(condition.CommandUnsent, table, changed[table], payloadChanged)
+	}
+	for _, table := range slices.Sorted(maps.Keys(lost)) {
+		report(condition.CommandUnsent, table, lost[table], payloadLost)
+	}
 	return list
 }
+
+// These messages take a table and its topics.
+const (
+	payloadChanged = "The newest payload of %s differs from the last one published on %s, because a job has computed it " +
+		"or it was too old. To send it, run: signalbox sinks sync mqtt --table %[1]s"
+	payloadLost = "The broker has lost the retained payload of %s on %s. It was not published again, because the device " +
+		"may have executed it. To send it, run: signalbox sinks sync mqtt --table %[1]s. To have it restored in future, " +
+		"set mqtt_max_age to the time for which it may be repeated"
+)
 
 // EndsLostEpisode implements commands.Node.
 func (m *Machine) EndsLostEpisode(t *alert.Transition) bool {

@@ -9,12 +9,13 @@ import (
 	"signalbox/engine/alert"
 )
 
-// Unsent is a topic whose newest payload was never published, because a job has computed it or it was too old.
+// Unsent is a topic whose newest payload was never published, because a job has computed it or it was too old. Or the
+// broker has lost it, and it may be a command that must not be repeated.
 type Unsent struct {
 	Topic     string
 	Table     string // that has the newest payload
 	Template  string // its mqtt_topic at that time
-	Sent      uint64 // hash of the last payload that was published
+	Sent      uint64 // hash of the last payload that was published; 0 = the broker has lost it
 	Requested bool   // by sinks sync
 }
 

@@ -175,7 +175,7 @@ var table = map[Code]Info{
 		Remedy:  "Free or replace the disk before restarting the node."},
 	CommandUnsent: {Class: Wrong, After: 2 * time.Minute,
 		Meaning: "The newest payload of a table differs from the last one on its MQTT topic, because jobs send no " +
-			"commands, or because of `mqtt_max_age`.",
+			"commands, because of `mqtt_max_age`, or because the broker has lost a retained command.",
 		Remedy: "Send it with `signalbox sinks sync mqtt --table NAME`, or leave the devices as they are with " +
 			"`signalbox sinks dismiss mqtt`. The next row of a topic also ends it."},
 	SourceFailing: {Class: Wrong, After: 5 * time.Minute,

@@ -264,14 +264,15 @@ func TestABrokerThatDisconnectsOnASubscriptionGetsItsMessages(t *testing.T) {
 	}
 }
 
-func TestRestoreLeavesRetainedMessagesAlone(t *testing.T) {
+func TestSkipRetainedLeavesRetainedMessagesAlone(t *testing.T) {
 	suite.Part(t, "mqtt")
 	p := publisherTo(t, devservices.Mosquitto(t).URL)
 	retained := func(topic, payload string) Message {
 		return Message{Topic: topic, Payload: []byte(payload), Retain: true}
 	}
+	ours := []Message{retained("a", "ours"), retained("b", "ours")}
 	if err := errors.Join(p.Publish(t.Context(), []Message{retained("a", "theirs")}, Pace{}),
-		p.Restore(t.Context(), []Message{retained("a", "ours"), retained("b", "ours")})); err != nil {
+		p.SkipRetained(t.Context(), ours), p.Publish(t.Context(), ours, Pace{})); err != nil {
 		t.Fatal(err)
 	}
 	heard := make(chan string, 2)

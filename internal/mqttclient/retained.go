@@ -61,9 +61,9 @@ func (c *Conn) Retained(ctx context.Context, wait time.Duration, topics ...strin
 // retainedWait is how long a broker may take to send a retained message after it has acknowledged the subscription.
 const retainedWait = 200 * time.Millisecond
 
-// Restore publishes those of a few retained messages whose topics have none. If the login may not read the topics, it
-// publishes all.
-func (p *Publisher) Restore(ctx context.Context, list []Message) error {
+// SkipRetained marks those of a few messages as Done whose topics have a retained message. If the login may not read the
+// topics, it marks none.
+func (p *Publisher) SkipRetained(ctx context.Context, list []Message) error {
 	p.AwaitSample(ctx) // it may be subscribed to one of the topics
 	c, err := p.Connect(ctx)
 	if err != nil {
@@ -81,10 +81,7 @@ func (p *Publisher) Restore(ctx context.Context, list []Message) error {
 			list[i].Done = found[list[i].Topic]
 		}
 	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return p.Publish(ctx, list, Pace{})
+	return ctx.Err()
 }
 
 // Witness notices that a broker has lost its retained messages, by one that nobody else writes. An empty topic of any

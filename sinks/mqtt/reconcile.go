@@ -17,7 +17,20 @@ const restoredAtOnce = 40
 // lostRows are the retained rows that wait to be published again, after the broker has lost them.
 type lostRows struct {
 	tables  map[string]bool    // whose rows are yet to be listed
-	byTopic map[string]message // a live message on a topic removes it
+	byTopic map[string]lostRow // a live message on a topic removes it
+}
+
+type lostRow struct {
+	message
+	// unsent is set for a command that is reported instead of being published again. See mayRepeat.
+	unsent *commands.Unsent
+}
+
+// mayRepeat reports whether a retained row is published again after the broker has lost it. A payload may be a command
+// that its device has executed and cleared, which the broker can no longer tell. So it must be the state of its topic,
+// or the table must say for how long it is valid.
+func (d *declaredTopics) mayRepeat() bool {
+	return d.options.Payload == "" || d.hasRowPerTopic() || d.options.MQTTMaxAge != 0
 }
 
 // BeginTerm implements commands.Sender.
@@ -152,7 +165,7 @@ func (s *Sink) restoreRows(ctx context.Context, tables *runningTables, hasAll fu
 		return err
 	}
 	if s.witness.TakeLoss() {
-		s.lost = lostRows{tables: map[string]bool{}, byTopic: map[string]message{}}
+		s.lost = lostRows{tables: map[string]bool{}, byTopic: map[string]lostRow{}}
 		for i := range tables.all {
 			s.lost.tables[tables.all[i].Name] = s.retainsRows(&tables.all[i])
 		}
@@ -162,25 +175,50 @@ func (s *Sink) restoreRows(ctx context.Context, tables *runningTables, hasAll fu
 			delete(s.lost.tables, t.Name)
 		}
 	}
-	var list []message
+
+	var part []lostRow
 	for name, m := range s.lost.byTopic { // unordered: each topic by itself
 		if m.expires != 0 && s.node.Now().UnixMicro() > m.expires {
 			s.dropped.add(m.Owner, drops{Dropped: commands.Dropped{TooOld: 1}})
 			delete(s.lost.byTopic, name)
-		} else if list = append(list, m); len(list) == restoredAtOnce {
+			continue
+		}
+		part = append(part, m)
+		if len(part) == restoredAtOnce {
 			break
 		}
 	}
-	if len(list) == 0 {
+	if len(part) == 0 {
 		return nil
 	}
-	if err := s.publisher.Restore(ctx, lists.Map(list, func(m message) mqttclient.Message { return m.Message })); err != nil {
+	return s.restore(ctx, part)
+}
+
+// restore publishes or reports the lost rows whose topics are still empty.
+func (s *Sink) restore(ctx context.Context, rows []lostRow) error {
+	list := lists.Map(rows, func(r lostRow) mqttclient.Message { return r.Message })
+	if err := s.publisher.SkipRetained(ctx, list); err != nil {
 		return err
 	}
-	for _, m := range list {
-		delete(s.lost.byTopic, m.Topic)
+
+	var unsent []commands.Unsent
+	for i, r := range rows {
+		if r.unsent != nil && !list[i].Done {
+			unsent = append(unsent, *r.unsent)
+			list[i].Done = true
+		}
 	}
-	return nil
+	if err := s.node.RecordUnsent(ctx, unsent, nil); err != nil {
+		return err
+	}
+
+	err := s.publisher.Publish(ctx, list, mqttclient.Pace{})
+	for _, m := range list {
+		if m.Done || m.Refused != nil {
+			delete(s.lost.byTopic, m.Topic)
+		}
+	}
+	return err
 }
 
 // listLost reports false if it must be tried again.
@@ -191,7 +229,7 @@ func (s *Sink) listLost(ctx context.Context, tables *runningTables, t *sinks.Tab
 			return false
 		}
 		for name, i := range newest { // unordered: into a map
-			s.lost.byTopic[name] = rowMessage(name, b, i, true)
+			s.lost.byTopic[name] = lostRow{message: rowMessage(name, b, i, true)}
 		}
 		return true
 	}
@@ -200,11 +238,20 @@ func (s *Sink) listLost(ctx context.Context, tables *runningTables, t *sinks.Tab
 		return false
 	}
 	newest, ok := s.currentRows(ctx, tables, d, nil, hasAll)
+	if !ok {
+		return false
+	}
+
 	unsent := s.node.Unsent()
 	for name, c := range newest { // unordered: into a map
-		if _, isUnsent := unsent[name]; ok && c.of.options.MQTTRetain && !isUnsent {
-			s.lost.byTopic[name] = c.message(name, true)
+		if _, isUnsent := unsent[name]; isUnsent || !c.of.options.MQTTRetain {
+			continue
 		}
+		lost := lostRow{message: c.message(name, true)}
+		if !c.of.mayRepeat() {
+			lost.unsent = &commands.Unsent{Topic: name, Table: c.of.table.Name, Template: c.of.options.MQTTTopic}
+		}
+		s.lost.byTopic[name] = lost
 	}
-	return ok
+	return true
 }
