@@ -9,6 +9,8 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/engine"
+	"signalbox/internal/commands"
+	"signalbox/internal/condition"
 	"signalbox/sinks"
 )
 
@@ -97,5 +99,49 @@ func TestTablesShareTheOrderOfATopicOnlyIfTheyWaitAlike(t *testing.T) {
 				t.Errorf("warning: %q", warning)
 			}
 		})
+	}
+}
+
+func TestAnUnsentValueIsAdviceAndAnUnsentCommandNotifies(t *testing.T) {
+	const (
+		totals = "SELECT bus, sum(passengers) AS p FROM STREAM bus GROUP BY bus"
+		rows   = "SELECT time, bus, passengers AS p FROM STREAM bus"
+		latest = rows + " QUALIFY row_number() OVER (PARTITION BY bus ORDER BY time DESC) = 1"
+	)
+	for _, c := range []struct {
+		options, query string
+		sent           uint64
+		code           condition.Code
+		cause          string
+	}{
+		{"", totals, 1, condition.SinkAdvice, "a job"},
+		{"", latest, 1, condition.SinkAdvice, "a job"},
+		{"", rows, 1, condition.CommandUnsent, "a job"},
+		{", mqtt_retain 'true'", rows, 0, condition.CommandUnsent, "The broker has lost"},
+	} {
+		cluster, cat := newCluster(t)
+		cat.Level = cluster.Level
+		cat.Sinks = []sinks.Sink{broker{}}
+		if _, err := cat.submit(t.Context(), fsm.RaiseItem(engine.Level)); err != nil {
+			t.Fatal(err)
+		}
+		table := fmt.Sprintf("CREATE STREAMING TABLE t OPTIONS (mqtt_topic 'to/{bus}', payload 'p'%s) AS %s", c.options, c.query)
+		if _, err := cat.Apply(t.Context(), Request{Files: []File{Text("a.sql", bus+table)}}); err != nil {
+			t.Fatal(err)
+		}
+
+		unsent := []commands.Unsent{{Topic: "to/b1", Table: "t", Template: "to/{bus}", Sent: c.sent}}
+		if _, err := cat.submit(t.Context(), fsm.UnsentItem(fsm.UnsentChange{Added: unsent})); err != nil {
+			t.Fatal(err)
+		}
+		got := cluster.UnsentConditions()
+		if len(got) != 1 || got[0].Code != c.code {
+			t.Fatalf("%s: %v, want %s", table, got, c.code)
+		}
+		for _, want := range []string{"on to/b1", "sinks sync mqtt --table t", c.cause} {
+			if !strings.Contains(got[0].Message, want) {
+				t.Errorf("%s: %q lacks %q", table, got[0].Message, want)
+			}
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"signalbox/edge/wire"
+	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/internal/commands"
 	"signalbox/internal/condition"
@@ -111,10 +112,10 @@ func (m *Machine) UnsentConditions() []condition.Condition {
 	if len(unsent) == 0 {
 		return nil
 	}
-	return unsentConditions(unsent)
+	return unsentConditions(unsent, m.Tables())
 }
 
-func unsentConditions(unsent map[string]commands.Unsent) (list []condition.Condition) {
+func unsentConditions(unsent map[string]commands.Unsent, tables []engine.TableInfo) (list []condition.Condition) {
 	changed, lost := map[string][]string{}, map[string][]string{} // topics by table
 	for _, u := range sortedUnsent(unsent) {
 		if u.Sent == 0 {
@@ -130,7 +131,11 @@ func unsentConditions(unsent map[string]commands.Unsent) (list []condition.Condi
 		list = append(list, c)
 	}
 	for _, table := range slices.Sorted(maps.Keys(changed)) {
-		report(condition.CommandUnsent, table, changed[table], payloadChanged)
+		if slices.ContainsFunc(tables, func(t engine.TableInfo) bool { return t.Name == table && publishesValues(&t) }) {
+			report(condition.SinkAdvice, table, changed[table], valueChanged)
+		} else {
+			report(condition.CommandUnsent, table, changed[table], payloadChanged)
+		}
 	}
 	for _, table := range slices.Sorted(maps.Keys(lost)) {
 		report(condition.CommandUnsent, table, lost[table], payloadLost)
@@ -138,11 +143,19 @@ func unsentConditions(unsent map[string]commands.Unsent) (list []condition.Condi
 	return list
 }
 
+// publishesValues reports a table with the current value of each topic, such as a total, which the next readings
+// publish again.
+func publishesValues(t *engine.TableInfo) bool {
+	template, err := topic.Parse(t.Destinations.MQTTTopic)
+	return err == nil && t.RowKey.Within(template.Names)
+}
+
 // These messages take a table and its topics.
 const (
 	payloadChanged = "The newest payload of %s differs from the last one published on %s, because a job has computed it " +
 		"or it was too old. To send it, run: signalbox sinks sync mqtt --table %[1]s"
-	payloadLost = "The broker has lost the retained payload of %s on %s. It was not published again, because the device " +
+	valueChanged = payloadChanged + ". Otherwise the next update of each row sends it."
+	payloadLost  = "The broker has lost the retained payload of %s on %s. It was not published again, because the device " +
 		"may have executed it. To send it, run: signalbox sinks sync mqtt --table %[1]s. To have it restored in future, " +
 		"set mqtt_max_age to the time for which it may be repeated"
 )
