@@ -21,6 +21,7 @@ var releases = []release{
 	{"ca784037edb918c3ccd3485bcb4960dad484344f", 5},
 	{"fc0e9ad06ae56ad5a19143c14ebcc0d4fa7e3700", 6},
 	{"f62da37a0d362009f959e5b7474bf543f782762f", 7},
+	{"a91b065c9a1b6142feb2de16ec0e79708d0eaaba", 8},
 }
 
 func lastRelease() release { return releases[len(releases)-1] }
