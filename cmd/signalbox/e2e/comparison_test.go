@@ -29,7 +29,7 @@ var (
 const acceptedPath = "testdata/comparison/accepted.yaml"
 
 // TestComparison gives the same files, messages and commands to the last release, to this build, and to a deployment
-// that is upgraded halfway, at six kinds of site. It fails on every difference that acceptedPath does not list.
+// that is upgraded halfway, at seven kinds of site. It fails on every difference that acceptedPath does not list.
 // See testdata/comparison/README.md.
 func TestComparison(t *testing.T) {
 	suite.Part(t, "upgrade")

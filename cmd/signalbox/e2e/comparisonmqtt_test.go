@@ -17,9 +17,12 @@ import (
 
 // subscriber is a program that follows # from before the node starts, and stores rows by their id.
 type subscriber struct {
-	mu     sync.Mutex
-	topics map[string]bool            // see topicPattern
-	rows   map[[2]string]publishedRow // the last revision, by table and id
+	client paho.Client
+
+	mu       sync.Mutex
+	topics   map[string]bool            // see topicPattern
+	rows     map[[2]string]publishedRow // the last revision, by table and id
+	payloads map[string][]string        // in order, by topic; only those outside signalbox/ that are not empty
 }
 
 // publishedRow is the payload on a table's topic.
@@ -30,12 +33,18 @@ type publishedRow struct {
 }
 
 func subscribeToAll(t *testing.T, broker *devservices.Broker) *subscriber {
-	s := &subscriber{topics: map[string]bool{}, rows: map[[2]string]publishedRow{}}
+	s := &subscriber{topics: map[string]bool{}, rows: map[[2]string]publishedRow{}, payloads: map[string][]string{}}
+	s.follow(t, broker)
+	return s
+}
+
+// follow connects, which is necessary again after a restart of the broker.
+func (s *subscriber) follow(t *testing.T, broker *devservices.Broker) {
 	c := paho.NewClient(paho.NewClientOptions().AddBroker(broker.URL).SetAutoReconnect(false).SetKeepAlive(0))
 	await(t, c.Connect())
 	t.Cleanup(func() { c.Disconnect(0) })
 	await(t, c.Subscribe("#", 0, s.receive))
-	return s
+	s.client = c
 }
 
 func (s *subscriber) receive(_ paho.Client, m paho.Message) {
@@ -45,6 +54,10 @@ func (s *subscriber) receive(_ paho.Client, m paho.Message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.topics[topicPattern(m.Topic())] = true
+	if payload := strings.TrimSpace(string(m.Payload())); payload != "" && !strings.HasPrefix(m.Topic(), "signalbox/") {
+		s.payloads[m.Topic()] = append(s.payloads[m.Topic()], payload)
+	}
+
 	var row publishedRow
 	if decodeNumbers(m.Payload(), &row) != nil || row.Table == "" {
 		return

@@ -44,6 +44,7 @@ type site struct {
 	cassandra *devservices.CassandraNode // only of the bus site
 
 	sharesBroker bool // devices use the broker of the MQTT sink
+	gatesOutputs bool // the node reaches that broker through a brokerGate
 
 	sides       [sideCount]*deployment
 	upgraded    bool
@@ -62,6 +63,7 @@ type deployment struct {
 	gateways map[string]*gateway
 	outputs  *devservices.Broker // of the MQTT sink
 	consumer *subscriber         // of outputs
+	gate     *brokerGate         // in front of outputs; nil = none
 	phone    *webhook
 
 	depotToken string // see busDownloads
@@ -106,11 +108,16 @@ func (s *site) prepare(retainedTables, settings string) {
 		d := &deployment{t: t, label: label, programs: programs[i], dir: t.TempDir(), gateways: map[string]*gateway{}}
 		d.addr, d.outputs, d.phone = devservices.FreeAddress(t), devservices.Mosquitto(t), newWebhook(t)
 		d.consumer = subscribeToAll(t, d.outputs)
+		outputs := d.outputs.URL
+		if s.gatesOutputs {
+			d.gate = newBrokerGate(t, d.outputs)
+			outputs = "tcp://" + d.gate.addr
+		}
 		if err := os.CopyFS(d.path("site"), os.DirFS(filepath.Join("testdata/comparison", s.name))); err != nil {
 			t.Fatal(err)
 		}
 		d.write("site/core.yaml", fmt.Sprintf("listen: %s\nmqtt: {brokers: [%q], tables: [%s]}\n%s",
-			d.addr, d.outputs.URL, retainedTables, strings.NewReplacer("SIDE", label, "DIR", d.dir).Replace(settings)))
+			d.addr, outputs, retainedTables, strings.NewReplacer("SIDE", label, "DIR", d.dir).Replace(settings)))
 		d.write("site/receivers.yaml", fmt.Sprintf("receivers: [{name: phone, url: %q, wait: 0s}]\n", d.phone.url))
 		s.sides[i] = d
 	}

@@ -16,7 +16,7 @@ import (
 // sites are the scripts of TestComparison. The files of each are in testdata/comparison/NAME.
 var sites = map[string]func(*site){
 	"bus": busSite, "shop": shopSite, "building": buildingSite,
-	"metering": meteringSite, "plant": plantSite, "feed": feedSite,
+	"metering": meteringSite, "plant": plantSite, "feed": feedSite, "greenhouse": greenhouseSite,
 }
 
 const day = 24 * time.Hour

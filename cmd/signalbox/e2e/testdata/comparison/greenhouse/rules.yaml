@@ -1,0 +1,4 @@
+groups:
+  - name: site
+    rules:
+      - {alert: TooHot, from: air, expr: celsius > 35, by: [id]}
