@@ -64,6 +64,7 @@ func testChart(s *sandbox) {
 	s.step("validate")
 	r.validate()
 
+	releasedVersion, _ := lastRelease()
 	s.step("install one node of " + releasedVersion)
 	oldCA, newCA := r.newCA(), r.newCA()
 	r.useCA(oldCA)

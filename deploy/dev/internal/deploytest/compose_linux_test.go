@@ -2,6 +2,7 @@ package deploytest
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -17,6 +19,7 @@ import (
 	"github.com/gocql/gocql"
 
 	devservices "signalbox/deploy/dev"
+	"signalbox/internal/feature"
 )
 
 type composeService struct {
@@ -58,12 +61,15 @@ type compose struct {
 	services map[string]composeService
 	failed   map[string]error // the jobs of the last up
 	running  map[string]*exec.Cmd
+
+	// released is a folder with the deploy/ of the last release, whose files and programs are used; "" = this build's.
+	released string
 }
 
 // up is docker compose up: it runs the jobs again, and leaves the running services alone.
 func (c *compose) up(env ...string) {
 	config := exec.Command("docker-compose", "--profile=buses", "config", "--format=json")
-	config.Dir = repository + "/deploy/compose"
+	config.Dir = cmp.Or(c.released, repository) + "/deploy/compose"
 	config.Env = append(os.Environ(), env...)
 	var file struct{ Services json.RawMessage }
 	check(json.Unmarshal([]byte(must(output(config))), &file))
@@ -109,6 +115,9 @@ func (c *compose) container(name string) container {
 	maps.Copy(env, service.Environment)
 	for key, value := range env {
 		out.Env = append(out.Env, key+"="+value)
+	}
+	if c.released != "" && name != "buses" { // the simulator is no part of a deployment
+		out.Mounts["/usr/bin"] = mount{os.Getenv(releasedVariable), true}
 	}
 	for _, target := range service.Tmpfs {
 		out.Mounts[target] = mount{Source: c.scratch()}
@@ -183,6 +192,39 @@ func (c *compose) secondDay() {
 	}
 }
 
+// upgradeFromRelease deploys the last release on new volumes, and then this build on the same ones.
+func (c *compose) upgradeFromRelease() {
+	t := c.t
+	version, commit := lastRelease()
+	c.step("install " + version)
+	c.stop("agent", "core")
+	for _, volume := range must(filepath.Glob(c.dir + "/volume-*")) {
+		check(os.RemoveAll(volume))
+	}
+
+	c.released = c.scratch()
+	run(t, "git", "-c", "safe.directory=*", "-C", repository, "archive", "--output="+c.released+"/deploy.tar", commit, "deploy")
+	run(t, "tar", "-x", "-C", c.released, "-f", c.released+"/deploy.tar")
+	c.up()
+	check(c.failed["apply"])
+	await(t, version, c.exec("core", "signalbox-core", "--version"))
+	await(t, "true", c.signalbox("query", "SELECT count(*) > 0 FROM bus_now"))
+	await(t, "sbx_", c.signalbox("token", "create", "bea", "--role=admin"))
+
+	c.step("upgrade")
+	c.stop("agent", "core")
+	stopped := "TIMESTAMP '" + time.Now().UTC().Add(time.Second).Format(time.DateTime) + "'"
+	c.released = ""
+	c.up()
+	check(c.failed["apply"])
+	await(t, "bea", c.signalbox("token", "list"))
+	await(t, "true", c.signalbox("query", "SELECT max(time) > "+stopped+" FROM bus_now"))
+	await(t, fmt.Sprintf(`"feature_level":%d`, feature.NewestLevel), func() (string, error) {
+		status, err := c.signalbox("status", "--json")()
+		return strings.ReplaceAll(status, " ", ""), err
+	})
+}
+
 func testCompose(s *sandbox) {
 	t, c := s.t, &compose{sandbox: s, running: map[string]*exec.Cmd{}}
 	cassandra := devservices.CassandraAway(t)
@@ -226,4 +268,6 @@ func testCompose(s *sandbox) {
 	check(c.failed["apply"])
 	await(t, "ann", c.signalbox("token", "list"))
 	await(t, "true", c.signalbox("query", "SELECT max(time) > TIMESTAMP '"+lost+"' FROM bus_now"))
+
+	c.upgradeFromRelease()
 }

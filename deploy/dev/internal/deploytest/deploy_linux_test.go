@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -26,11 +27,17 @@ const (
 	imageVariable     = "DEPLOYTEST_IMAGE"
 	containerVariable = "DEPLOYTEST_CONTAINER"
 
-	// The chart is upgraded from this release. The variable has the folder of its programs.
-	releasedVersion  = "0.6.0"
-	releasedCommit   = "fc0e9ad0"
+	// releasedVariable has the folder with the programs of the last release.
 	releasedVariable = "DEPLOYTEST_RELEASED"
 )
+
+// lastRelease returns the release from which the deployments are upgraded: the last one in the manual's table.
+func lastRelease() (version, commit string) {
+	row := regexp.MustCompile(`(?m)^\| (\d+\.\d+\.\d+) \| \d+ \| ([0-9a-f]{7,40}) \|$`)
+	rows := row.FindAllStringSubmatch(string(must(os.ReadFile(repository+"/docs/formats.md"))), -1)
+	last := rows[len(rows)-1]
+	return last[1], last[2]
+}
 
 func TestMain(m *testing.M) {
 	if spec := os.Getenv(containerVariable); spec != "" {
@@ -73,11 +80,11 @@ func TestDeploy(t *testing.T) {
 
 // buildRelease returns a folder with the released programs, which any user may run.
 func buildRelease(t *testing.T) string {
-	built, err := try(repository+"/deploy/dev/release.sh", releasedCommit,
-		"signalbox-core", "signalbox-edge", "signalbox")
-	devservices.Require(t, "the programs of "+releasedVersion, err)
+	version, commit := lastRelease()
+	built, err := try(repository+"/deploy/dev/release.sh", commit, "signalbox-core", "signalbox-edge", "signalbox")
+	devservices.Require(t, "the programs of "+version, err)
 	dir := t.TempDir()
-	run(t, "install", built+"/signalbox", built+"/signalbox-core", dir)
+	run(t, "install", built+"/signalbox", built+"/signalbox-core", built+"/signalbox-edge", dir)
 	check(os.Chmod(dir, 0o755))
 	return dir
 }

@@ -196,7 +196,7 @@ func (p *pod) project(v *projection, data map[string]string) string {
 
 func (p *pod) container(spec containerSpec) container {
 	c := container{Network: p.network, Mounts: map[string]mount{}}
-	if spec.Image == "signalbox:"+releasedVersion {
+	if version, _ := lastRelease(); spec.Image == "signalbox:"+version {
 		c.Mounts["/usr/bin"] = mount{os.Getenv(releasedVariable), true}
 	}
 	for _, m := range spec.VolumeMounts {

@@ -7,8 +7,9 @@ import (
 
 func (r *release) installReleased() {
 	dir := r.scratch()
+	_, commit := lastRelease()
 	run(r.t, "git", "-c", "safe.directory=*", "-C", repository, "archive", "--prefix=signalbox/",
-		"--output="+dir+"/chart.tgz", releasedCommit+":deploy/helm/signalbox")
+		"--output="+dir+"/chart.tgz", commit+":deploy/helm/signalbox")
 	run(r.t, "helm", "install", "sb", dir+"/chart.tgz", "--values", r.write("values.yaml", values),
 		"--wait", "--timeout="+patience.String())
 }
@@ -48,6 +49,7 @@ func (r *release) refuseMistakes(ca, otherCA string) {
 // upgradeAndRollBack goes back by image tag, which runs the check with the released programs.
 func (r *release) upgradeAndRollBack() {
 	r.step("upgrade, and roll back")
+	releasedVersion, _ := lastRelease()
 	for _, tag := range []string{"", releasedVersion} {
 		r.upgrade("--set=image.tag=" + tag)
 		r.hasAll("sb-0")
