@@ -154,7 +154,9 @@ func (a *coverageAnalysis) of(c *catalog, r *relation) coverage.Rows {
 	rows := coverage.Of(r.Query.Root, a.now, func(s *plan.Scan) coverage.Rows {
 		in := c.find(s.Table)
 		if (s.Live || isView) && in.seeds(a.recomputed) {
-			return coverage.Source(in.Schema, coverage.Complete)
+			current := coverage.Source(in.Schema, coverage.Complete)
+			current.Replace() // no range of readings gives these rows: only a pass that replaces state is seeded
+			return current
 		}
 		return a.of(c, in)
 	})

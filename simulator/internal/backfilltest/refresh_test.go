@@ -75,3 +75,16 @@ func TestRefreshSkipsWhatHistoryDoesNotCover(t *testing.T) {
 	}
 	sameRows(t, "the sinks", stored(t, s.nodes[0]), want)
 }
+
+// The rows of a table over current values do not follow from the readings of any time range.
+func TestARangedRefreshKeepsTheTotalsOfCurrentRows(t *testing.T) {
+	const latest = "SELECT * FROM STREAM bus QUALIFY row_number() OVER (PARTITION BY bus ORDER BY time DESC) <= 5"
+	const perDay = "SELECT date_trunc('DAY', time) AS day, bus, count(*) AS n FROM STREAM latest GROUP BY 1, 2"
+	s := newSite(t, 1, "CREATE STREAMING TABLE latest AS "+latest+"; CREATE STREAMING TABLE per_day AS "+perDay).run(60)
+	want := s.rows("per_day")
+
+	if _, err := s.Refresh(t.Context(), catalog.RefreshRequest{Table: "per_day", From: siteTime(55)}); err != nil {
+		t.Fatal(err)
+	}
+	sameRows(t, "per_day", s.rows("per_day"), want)
+}
