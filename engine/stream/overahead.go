@@ -196,6 +196,7 @@ func (o *aheadOp) inOrder() {
 	if len(o.due) == 0 {
 		return
 	}
+	o.orderTies()
 	o.gather(o.due)
 	o.ctx.Reset()
 	for i := range o.calls {

@@ -1,12 +1,16 @@
 package stream
 
 import (
+	"cmp"
 	"slices"
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
+	"signalbox/engine/deadline"
 	"signalbox/engine/expr"
+	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/feature"
 )
 
 // sortOp orders the rows of one entry (complete mode).
@@ -47,4 +51,19 @@ func orderOf(ctx *expr.Context, keys []plan.SortKey, b *column.Batch) func(x, y 
 		cols[i] = k.Expr.Eval(ctx, b, nil)
 	}
 	return func(x, y int32) int { return batch.Compare(keys, cols, int(x), int(y)) }
+}
+
+// orderTies sorts the due rows that have the same time by the further keys of ORDER BY.
+func (o *aheadOp) orderTies() {
+	if len(o.node.Order) == 1 || !o.p.features().Has(feature.OrderedLookAhead) {
+		return
+	}
+
+	o.gather(o.due)
+	o.ctx.Reset()
+	byKeys := orderOf(&o.ctx, o.node.Order[1:], o.rows)
+
+	order := batch.AppendOrdinals(nil, len(o.due))
+	slices.SortStableFunc(order, func(a, b int32) int { return cmp.Or(cmp.Compare(o.due[a].At, o.due[b].At), byKeys(a, b)) })
+	o.due = lists.Map(order, func(i int32) deadline.Deadline { return o.due[i] })
 }

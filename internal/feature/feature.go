@@ -298,4 +298,6 @@ const (
 	TotalsOfEmptyTables
 	// RecomputedAggregates recomputes the windows that have not ended when an edit replaces an aggregate.
 	RecomputedAggregates
+	// OrderedLookAhead makes lead and FOLLOWING order rows of one time by the further keys of ORDER BY.
+	OrderedLookAhead
 )
