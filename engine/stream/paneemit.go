@@ -57,7 +57,7 @@ func (o *paneOp) pass(mark int64) {
 		return
 	}
 	o.panes.windows(o.panes.active, func(w window.Span, panes []*pane) {
-		if w.End <= from || w.End > mark || w == nullSpan {
+		if w.End <= from || w.End > mark || w == nullSpan || o.beganBeforeQuery(w) {
 			return
 		}
 		o.earn(panes)
@@ -71,6 +71,11 @@ func (o *paneOp) pass(mark int64) {
 		o.p.closed(o.late.mark, w)
 		o.logEmission(w, o.emitWindow(w, panes, nil), nil)
 	})
+}
+
+// beganBeforeQuery reports a sliding window that is left out, although it shares panes with windows that are not.
+func (o *paneOp) beganBeforeQuery(w window.Span) bool {
+	return o.panes.shared && w.End <= o.log.lost && o.p.features().Has(feature.WholeSlidingWindows)
 }
 
 // setCompleteness makes the rows of a window say how complete it is.
@@ -88,7 +93,7 @@ func (o *paneOp) setCompleteness(w window.Span) {
 // peek emits the windows that were not emitted yet, as if they closed now; in update mode all that are held.
 func (o *paneOp) peek() {
 	o.panes.windows(o.panes.active, func(w window.Span, panes []*pane) {
-		if w.End > o.log.emitted {
+		if w.End > o.log.emitted && !o.beganBeforeQuery(w) {
 			o.emitWindow(w, panes, nil)
 		}
 	})

@@ -300,4 +300,6 @@ const (
 	RecomputedAggregates
 	// OrderedLookAhead makes lead and FOLLOWING order rows of one time by the further keys of ORDER BY.
 	OrderedLookAhead
+	// WholeSlidingWindows emits no sliding window that began before its query, and so lacks readings.
+	WholeSlidingWindows
 )
