@@ -22,7 +22,7 @@ var (
 )
 
 const (
-	lastPinnedLevel = 7
+	lastPinnedLevel = 8
 
 	alertPinFile  = "testdata/alert-hashes.txt"
 	mergeSnapshot = "testdata/alert-merge.snapshot"
