@@ -74,7 +74,9 @@ func scannedDeviceColumn(catalog *ddl.Catalog, r *ddl.Relation, f column.Field) 
 }
 
 // SettledAt returns the watermark at which a sample of some time has had all its effect.
-func (t *Table) SettledAt(at int64) int64 { return Boundary(at, t) + t.Reach + t.Gap + t.Delay }
+func (t *Table) SettledAt(at int64) int64 {
+	return Boundary(at, t) + t.Reach + t.ahead + t.Gap + t.Delay
+}
 
 // MayAlter reports whether a sample of some time could belong to a row that is complete at a watermark.
 func (t *Table) MayAlter(at, watermark int64) bool {

@@ -1,10 +1,12 @@
 package reduce
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/internal/reducesql"
 )
 
@@ -62,6 +64,49 @@ func TestAFrozenDeviceDelaysNoOther(t *testing.T) {
 				t.Errorf("%s, power cut at %d: %v", name, cut, g.View().Losses)
 			}
 		}
+	}
+}
+
+func TestEarlyRowsAreSentOnceThroughEditsAndPowerCuts(t *testing.T) {
+	const top = "SELECT window.start AS time, id, count(*) AS n, max(v) AS top" + fromCAN
+	queries := []string{
+		top + "GROUP BY window(time, '10 seconds'), id",
+		top + "GROUP BY window(time, '30 seconds', '10 seconds'), id",
+		"SELECT window.start AS time, id, v % 2 AS odd, count(*) AS n" + fromCAN + "GROUP BY window(time, '10 seconds'), id, 3",
+	}
+	for seed := range sample.Count(t, 30) {
+		random := rand.New(rand.NewPCG(uint64(seed), 1))
+		sql := canSQL + table("t", queries[seed%3])
+		g := newLateRig(t, uint64(seed), reducesql.LateDrop, sql)
+		g.send(reading{midnight + 1, "door", 1}, reading{midnight + 2, "valve", 1}, reading{midnight + 3, "valve", 2})
+		g.charge(100, func(int64) {
+			switch random.IntN(15) {
+			case 0:
+				g.powerCut(0)
+				g.learn()
+			case 1:
+				g.edit(sql + table("other", "SELECT time FROM STREAM can WHERE v < 0"))
+			}
+		})
+		if !g.hasSent("door") || g.hasSent("charger") {
+			t.Errorf("seed %d: sent %v", seed, g.sentRows())
+		}
+
+		g.expect(g.finish().rows, g.replay(sql))
+	}
+}
+
+func TestAFrozenDeviceDelaysNoFrameOfAnother(t *testing.T) {
+	g := newLateRig(t, 1, reducesql.LateDrop, canSQL+table("t", "SELECT time, id"+fromCAN+
+		"QUALIFY max(v)"+byID+" RANGE BETWEEN CURRENT ROW AND INTERVAL 30 SECONDS FOLLOWING) > 900"))
+	g.send(reading{midnight - 10*second, "feeder", 999})
+	g.charge(50, func(int64) {})
+
+	if !g.hasSent("feeder") {
+		t.Error("the row waits for the charger")
+	}
+	if rows := g.finish().rows["t"]; len(rows) != 1 {
+		t.Error(rows)
 	}
 }
 

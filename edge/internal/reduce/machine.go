@@ -257,7 +257,7 @@ func (m *machine) reached(v *version) (t int64) {
 // openUntil is the watermark at which the newest sample has had its effect on a version, or 0 if it has.
 func (m *machine) openUntil(v *version) (until int64) {
 	for _, name := range v.Streams {
-		until = max(until, v.SettledAt(m.input(name).newest))
+		until = max(until, reducesql.Boundary(m.input(name).newest, v.Table)+v.Reach+v.Gap+v.Delay)
 	}
 	if v.bytes == 0 || !v.Waits || until <= v.sampled {
 		return 0
