@@ -31,7 +31,7 @@ func (p *Plan) Refresh(table string, together []string, horizon Horizon, from, t
 	r := p.next.find(table)
 	beginningAt := func(t int64) coverage.Rows {
 		analysis := p.analysis(together, horizon, t)
-		return analysis.of(p.next, r)
+		return analysis.of(p.next, r).Certain()
 	}
 	all, part := beginningAt(coverage.Complete), beginningAt(from)
 	complete, out := all.Start == coverage.Complete, Refresh{Backfill: Backfill{Table: r.Name}}

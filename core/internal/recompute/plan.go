@@ -408,6 +408,9 @@ func (p *planner) correct(t table) {
 		}
 	case whole.Loss == "" && !whole.Overlay:
 		a = p.add(t, ReplaceState, whole)
+		if !t.Bounded {
+			p.spareUncertain(t, a, limit)
+		}
 		if !t.local() {
 			a.Reason = needsEverything
 		}
@@ -421,13 +424,27 @@ func (p *planner) correct(t table) {
 		a = p.skip(t, cmp.Or(rows.Skipped, "its rows build on readings that are older than history"))
 	}
 	if whole.Since != 0 && p.Range.Start() <= whole.Since && !a.Refused() {
-		a.Uncovered = whole.Since + 1
+		a.Uncovered = max(a.Uncovered, whole.Since+1)
 	}
 	a.Edited = t.EditedAt != 0 && whole.Since > p.catalog.Backfill(t.name, p.Tables, p.Horizon(0)).Since
 	if p.Cause == job.Repair {
 		a.Uncovered = max(a.Uncovered, rows.Uncovered)
 	} else if hasRows && rows.Uncovered != 0 {
 		p.correctImported(t, period, rows.From)
+	}
+}
+
+// spareUncertain leaves the first rows of an action as they are if they may stem from readings before coverage. That
+// is so in windows over the ends of sessions.
+func (p *planner) spareUncertain(t table, a *Action, limit engine.Horizon) {
+	certain, _ := p.rows(t, limit, engine.Period{})
+	if certain.Column != a.Column || certain.Uncovered == 0 || certain.From <= a.From {
+		return
+	}
+
+	a.From = certain.From
+	if p.Range.Start() < certain.Uncovered {
+		a.Uncovered = certain.Uncovered
 	}
 }
 

@@ -32,6 +32,8 @@ type Rows struct {
 	Reach      int64 // a reading may change rows that begin this many µs before or after it
 	Current    bool  // the rows are a current state, not a record of time that has passed
 	Assumed    bool  // the query takes another column for event time than its stream does
+	// Overhang is how long (µs) after Start such a column may lie in a row that began before it, as the end of a session.
+	Overhang int64
 
 	// Approximate is set on the sources to find out only how old rows are. A column such as max(time) then stands for
 	// its window, and rankings keep the time of their partition. Such values cannot separate covered rows from others.
@@ -72,6 +74,7 @@ func Of(n plan.Node, now int64, scan func(*plan.Scan) Rows) Rows {
 		r.Start, r.Reach, r.Cumulative = max(r.Start, in.Start), max(r.Reach, in.Reach), r.Cumulative || in.Cumulative
 		r.Partial, r.Current = r.Partial || in.Partial, r.Current || in.Current
 		r.Assumed = r.Assumed || in.Assumed
+		r.Overhang = max(r.Overhang, in.Overhang)
 		r.Approximate = r.Approximate || in.Approximate
 		r.WholePartitions = r.WholePartitions || in.WholePartitions
 		r.Shifts = r.Shifts || in.Shifts
@@ -116,6 +119,7 @@ func (r *Rows) through(n plan.Node, now int64) {
 		}
 		if r.clocks[n.Time].value == nil { // the query declares this column to be event time
 			r.Assumed = true
+			r.Overhang = r.Reach
 			r.clocks[n.Time].value = func(t int64) int64 { return t }
 		}
 	case *plan.Filter:
@@ -143,6 +147,14 @@ func (r *Rows) through(n plan.Node, now int64) {
 	default:
 		r.lackState()
 	}
+}
+
+// Certain returns the description without the rows that may lack input because of Overhang.
+func (r Rows) Certain() Rows {
+	if r.Start != Complete {
+		r.Start += r.Overhang
+	}
+	return r
 }
 
 // Replace marks rows that can only be replaced as a whole.

@@ -88,3 +88,40 @@ func TestARangedRefreshKeepsTheTotalsOfCurrentRows(t *testing.T) {
 	}
 	sameRows(t, "per_day", s.rows("per_day"), want)
 }
+
+// A session that began before history may end within it. Its row is then in a window that history seems to cover.
+func TestJobsKeepTheWindowsOverSessionsThatBeganBeforeHistory(t *testing.T) {
+	const tables = `
+CREATE STREAMING TABLE trips AS SELECT session_window.end AS t, bus, count(*) AS n` + watermarked + `
+  GROUP BY session_window(time, '10 seconds'), bus;
+CREATE STREAMING TABLE ended AS SELECT window.start AS t, sum(n) AS n
+  FROM STREAM trips WATERMARK t DELAY OF INTERVAL 0 SECONDS GROUP BY window(t, '10 seconds');`
+
+	for name, job := range map[string]func(*site) error{
+		"refresh": func(s *site) error {
+			_, err := s.Refresh(t.Context(), catalog.RefreshRequest{Table: "ended"})
+			return err
+		},
+		"forget": func(s *site) error {
+			_, err := s.Forget(t.Context(), "bus", map[string]string{"bus": "b1"})
+			return err
+		},
+	} {
+		s := newSite(t, 1, tables)
+		for second := 0; second < 60; second += 5 {
+			s.advance(second)
+			s.reading("b0", second, 1)
+			if second == 15 {
+				s.expireHistory()
+			}
+		}
+		s.advance(200)
+		s.reading("b1", 200, 1)
+		s.advance(300)
+
+		if err := job(s); err != nil {
+			t.Fatal(err)
+		}
+		sameRows(t, name, s.rows("(SELECT max(n) FROM ended)"), s.rows("(SELECT 12L)"))
+	}
+}
