@@ -232,3 +232,18 @@ func zoneChanges(zone *time.Location, t int64) (out []int64) {
 		out = append(out, at.Unix()*civil.Second)
 	}
 }
+
+// Alternatives returns the expressions of which e picks one for each row, as coalesce and CASE do; nil = it is no such choice.
+func Alternatives(e Expr) []Expr {
+	switch x := e.(type) {
+	case *coalesce:
+		return x.args
+	case *branch:
+		return append(slices.Clone(x.vals), x.other)
+	case *scalar:
+		if x.name == "least" || x.name == "greatest" {
+			return x.args
+		}
+	}
+	return nil
+}

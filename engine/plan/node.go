@@ -18,10 +18,11 @@ import (
 //
 // A node shows what it holds in parts: walking, folding, pruning and rebuilding
 // are written once over that (parts.go).
-// Its one text is describe (operator.go).
+// Its one text is describe (operator.go). parts returns the node itself, so one
+// that lacks a rule for its properties (derive.go) does not compile.
 type Node interface {
 	Schema() *column.Schema // the columns it produces
-	parts(p *parts)
+	parts(p *parts) rule
 	describe(cols []string) Operator // cols: what the columns of its inputs are called
 }
 

@@ -38,54 +38,81 @@ type parts struct {
 	own    bool // the node is a fresh copy: its lists are copied before they are shown
 }
 
-func (n *Scan) parts(*parts)        {}
-func (n *StepRows) parts(*parts)    {}
-func (n *Values) parts(*parts)      {}
-func (n *Limit) parts(p *parts)     { p.node(&n.Input) }
-func (n *Single) parts(p *parts)    { p.node(&n.Input) }
-func (n *Recompute) parts(p *parts) { p.node(&n.Input) }
-func (n *SetOp) parts(p *parts)     { p.node(&n.Left, &n.Right) }
-func (n *Recursive) parts(p *parts) { p.node(&n.Anchor, &n.Step) }
+func (n *Scan) parts(*parts) rule     { return n }
+func (n *StepRows) parts(*parts) rule { return n }
+func (n *Values) parts(*parts) rule   { return n }
 
-func (n *Union) parts(p *parts) {
+func (n *Limit) parts(p *parts) rule {
+	p.node(&n.Input)
+	return n
+}
+
+func (n *Single) parts(p *parts) rule {
+	p.node(&n.Input)
+	return n
+}
+
+func (n *Recompute) parts(p *parts) rule {
+	p.node(&n.Input)
+	return n
+}
+
+func (n *SetOp) parts(p *parts) rule {
+	p.node(&n.Left, &n.Right)
+	return n
+}
+
+func (n *Recursive) parts(p *parts) rule {
+	p.node(&n.Anchor, &n.Step)
+	return n
+}
+
+func (n *Union) parts(p *parts) rule {
 	for i := range shown(p, &n.Branches) {
 		p.node(&n.Branches[i])
 	}
+	return n
 }
 
-func (n *Watermark) parts(p *parts) {
+func (n *Watermark) parts(p *parts) rule {
 	p.node(&n.Input)
 	p.exprs(&n.Expr)
 	p.columns(n.Time)
+	return n
 }
 
-func (n *Dedup) parts(p *parts) {
+func (n *Dedup) parts(p *parts) rule {
 	p.node(&n.Input)
 	p.columns(n.Keys...)
 	p.columns(n.EventKey)
+	return n
 }
 
-func (n *Filter) parts(p *parts) {
+func (n *Filter) parts(p *parts) rule {
 	p.node(&n.Input)
 	p.exprs(&n.Cond)
+	return n
 }
 
-func (n *Project) parts(p *parts) {
+func (n *Project) parts(p *parts) rule {
 	p.node(&n.Input)
 	p.list(&n.Exprs)
+	return n
 }
 
-func (n *Explode) parts(p *parts) {
+func (n *Explode) parts(p *parts) rule {
 	p.node(&n.Input)
 	p.exprs(&n.Array)
+	return n
 }
 
-func (n *TimeAssign) parts(p *parts) {
+func (n *TimeAssign) parts(p *parts) rule {
 	p.node(&n.Input)
 	p.exprs(&n.Time, &n.Gap)
+	return n
 }
 
-func (n *Aggregate) parts(p *parts) {
+func (n *Aggregate) parts(p *parts) rule {
 	p.node(&n.Input)
 	p.list(&n.Keys)
 	for i := range shown(p, &n.Calls) {
@@ -93,27 +120,31 @@ func (n *Aggregate) parts(p *parts) {
 		p.exprs(&n.Calls[i].Filter)
 		p.sort(&n.Calls[i].OrderBy)
 	}
+	return n
 }
 
-func (n *Join) parts(p *parts) {
+func (n *Join) parts(p *parts) rule {
 	p.node(&n.Left, &n.Right)
 	p.list(&n.LeftKeys)
 	p.list(&n.RightKeys)
 	p.exprs(&n.Cond)
+	return n
 }
 
-func (n *Sort) parts(p *parts) {
+func (n *Sort) parts(p *parts) rule {
 	p.node(&n.Input)
 	p.sort(&n.Keys)
+	return n
 }
 
-func (n *Analytic) parts(p *parts) {
+func (n *Analytic) parts(p *parts) rule {
 	p.node(&n.Input)
 	p.list(&n.Partition)
 	p.sort(&n.Order)
 	for i := range shown(p, &n.Calls) {
 		p.list(&n.Calls[i].Args)
 	}
+	return n
 }
 
 func (p *parts) node(ns ...*Node) {

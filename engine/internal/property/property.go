@@ -1,0 +1,96 @@
+// Package property describes what is known about the rows of a continuous query: where their IDs come from, which
+// columns identify them, and how far their times have advanced.
+//
+// plan.Derive derives these properties bottom-up, with one rule per operator. The catalog keeps those of each table, so
+// that a query over the table inherits them. DESIGN.md explains the rules.
+package property
+
+import "reflect"
+
+// Context is what the derivation knows about a query beside its plan.
+type Context struct {
+	// Table is the lower-case name of the table that the query fills.
+	Table string
+	// Level is the feature level whose rules give the rows their IDs.
+	Level int
+	// Inputs has the relations that the query reads, by lower-case name. One that is missing is taken for a stream.
+	Inputs map[string]Table
+}
+
+// Table has the properties that the readers of a relation inherit.
+type Table struct {
+	IDs     IDs
+	Key     Key
+	Columns []TableColumn // nil = nothing is known about them
+}
+
+// Equal reports whether readers would derive the same from two tables.
+func (t Table) Equal(other Table) bool { return reflect.DeepEqual(t, other) }
+
+// TableColumn summarizes a Column for the readers of its table. They ask the running table for the bound's value.
+type TableColumn struct {
+	Bounded  bool  // it has a Bound that follows the agents
+	Reached  bool  // see Bound.Reached
+	Loose    bool  // see Bound.Loose
+	Lag      int64 // see Bound.Lag
+	Optional bool  // see Column.Optional
+}
+
+// Key lists columns whose values no two rows share. It is nil if none is known, and empty if there is at most one row.
+type Key []int
+
+// Rows has the properties of the output of one operator.
+type Rows struct {
+	IDs     IDs
+	Key     Key
+	Columns []Column
+	// Watermark stands in for the bound of a time that has none. It is nil if no WATERMARK lies below.
+	Watermark *Bound
+}
+
+// Column has the properties of one column.
+type Column struct {
+	// Bound is nil for a column that is not known to follow event time. Of a window, it bounds the end.
+	Bound *Bound
+	// Start bounds the start of a window, if that is known.
+	Start *Bound
+	// Optional says that an outer join makes the column NULL in rows without a match.
+	Optional bool
+}
+
+// Plan is the result of a derivation. Its maps are keyed by plan.Identity.
+type Plan struct {
+	// Table is what the readers of the query inherit.
+	Table Table
+	// Lows has the bound that readers are told for each column, or nil.
+	Lows []*Bound
+
+	// Marks has the watermark of each operator that waits for one.
+	Marks map[any]*Bound
+	// Watermarks has the bound that each WATERMARK clause declares.
+	Watermarks map[any]*Bound
+	// Implied are further bounds that the watermark of the query has to wait for, as if they had a WATERMARK clause.
+	Implied []*Bound
+
+	// Steps has the number of each expansion, see IDs.Expansions.
+	Steps map[any]int
+	// Branches has a number for each branch of a union, which goes into the IDs of its rows; 0 = they pass unchanged.
+	Branches map[any][]int
+
+	// Flaws are the reasons why the query can lose rows or count them wrongly under the rules of its Context.Level.
+	Flaws Flaws
+	// Gaps are the operators that lack a bound.
+	Gaps []Gap
+	// Lag is the longest time (µs) for which an operator waits for joins below it, also in other tables.
+	Lag int64
+}
+
+// Gap is an operator that waits for a time without a reliable bound.
+type Gap struct {
+	Operator string // in the words of SQL
+	Column   string
+	// Table is set if the time is a column of that table, and has a WATERMARK that only new rows advance.
+	Table string
+	// Loose is set if the time has a bound, but rows may arrive behind it.
+	Loose bool
+}

@@ -1,0 +1,327 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/engine/expr"
+	"signalbox/engine/internal/property"
+	"signalbox/engine/lists"
+	"signalbox/internal/feature"
+)
+
+// rule derives the properties of an operator's rows from those of its inputs. Every node has one, see Node.
+type rule interface {
+	derive(d *derivation, in []property.Rows) property.Rows
+}
+
+// derivation is one bottom-up pass over a plan. Rules add to its result what the executor needs to know about their node.
+type derivation struct {
+	property.Context
+	result  *property.Plan
+	query   *Query
+	options Options
+
+	origins  int   // operators that have given rows new IDs
+	branches int   // branches of unions that have
+	delay    int64 // the longest DELAY of the query, µs
+	// observed has the WATERMARK clauses that only new rows advance, with the table that each is on; "" = a stream.
+	observed map[*property.Bound]string
+	// flawsBelow has the flaws in the input of each assignment of windows.
+	flawsBelow map[*TimeAssign]property.Flaws
+}
+
+// Derive works out the properties of a continuous query. It is for the engine's use.
+func Derive(q *Query, options Options, c property.Context) *property.Plan {
+	d := &derivation{Context: c, query: q, options: options}
+	d.observed = map[*property.Bound]string{}
+	d.flawsBelow = map[*TimeAssign]property.Flaws{}
+	d.result = &property.Plan{
+		Marks:      map[any]*property.Bound{},
+		Watermarks: map[any]*property.Bound{},
+		Steps:      map[any]int{},
+		Branches:   map[any][]int{},
+	}
+	for n := range All(q.Root) {
+		if w, ok := n.(*Watermark); ok {
+			d.delay = max(d.delay, w.Delay)
+		}
+	}
+
+	d.finish(d.rowsOf(q.Root))
+	return d.result
+}
+
+// Identity is the key of a node in the result of Derive. The copy of a join that FilterInput makes has the same.
+func Identity(n Node) any {
+	if j, ok := n.(*Join); ok {
+		return j.Out
+	}
+	return n
+}
+
+func (d *derivation) rowsOf(n Node) property.Rows {
+	return n.parts(&parts{}).derive(d, lists.Map(Inputs(n), d.rowsOf))
+}
+
+func (d *derivation) has(f feature.Feature) bool { return feature.At(d.Level).Has(f) }
+
+// finish summarizes the rows of the query for its readers.
+func (d *derivation) finish(rows property.Rows) {
+	flaws := rows.IDs.Flaws
+	if ChangelogOf(d.query, d.options.AllowedLateness) == AppendOnly {
+		flaws &^= property.RetractedByLookups
+	}
+	d.result.Flaws |= flaws
+
+	table := &d.result.Table
+	table.Key = rows.Key
+	table.IDs = property.IDs{Origins: rows.IDs.Origins, Expansions: rows.IDs.Expansions}
+	table.IDs.Inherited = rows.IDs.Inherited || flaws != 0
+
+	for i, c := range rows.Columns {
+		isWindow := IsWindow(d.query.Root.Schema().Fields[i].Type)
+		low := d.lowOf(c, isWindow)
+		summary := property.TableColumn{Optional: c.Optional}
+		if low != nil {
+			summary.Bounded = true
+			summary.Reached = low.Reached() && !isWindow
+			summary.Loose = low.Loose()
+			summary.Lag = low.Lag()
+		}
+		d.result.Lows = append(d.result.Lows, low)
+		table.Columns = append(table.Columns, summary)
+	}
+}
+
+// lowOf returns the bound of a column that its readers can rely on, or nil.
+func (d *derivation) lowOf(c property.Column, isWindow bool) *property.Bound {
+	low := c.Bound
+	if isWindow {
+		// Readers close the windows that end by their watermark, so they need a time before the next end.
+		low = c.Bound.Add(property.Computed, -1)
+		if c.Start != nil && !c.Start.Has(property.OpenSessions) {
+			low = c.Start
+		}
+	}
+
+	// The watermark of the query is the least of its clauses, so one that is observed affects all operators.
+	observed := low.Find((*property.Bound).Observed) != nil || (len(d.observed) > 0 && low.Has(property.Mark))
+	if !low.Usable() || observed || d.query.Mode != Append {
+		return nil
+	}
+	return low
+}
+
+// newRows describes rows that an operator makes, of which nothing else is known.
+func (d *derivation) newRows(n Node) property.Rows {
+	d.origins++
+	return property.Rows{
+		IDs:     property.NewIDs(property.Origin{Table: d.Table, Number: d.origins}),
+		Columns: make([]property.Column, len(n.Schema().Fields)),
+	}
+}
+
+// widened describes the rows of an input with the further columns of a node, which the caller may change.
+func widened(in property.Rows, n Node) property.Rows {
+	columns := make([]property.Column, len(n.Schema().Fields))
+	copy(columns, in.Columns)
+	in.Columns = columns
+	return in
+}
+
+// expand accounts for an operator that can make several rows of one.
+func (d *derivation) expand(n Node, rows *property.Rows) {
+	ids := &rows.IDs
+	switch {
+	case d.has(feature.DistinctRowIDs):
+		d.result.Steps[Identity(n)] = ids.Expansions
+	case ids.Expansions > 0:
+		ids.Flaws |= property.SharedByExpansions
+	case ids.LookedUp:
+		ids.Flaws |= property.RetractedByLookups
+	}
+
+	ids.Expansions++
+	ids.Expanded = true
+	rows.Key = nil
+}
+
+func (n *Scan) derive(d *derivation, _ []property.Rows) property.Rows {
+	rows := d.newRows(n)
+	table := d.Inputs[strings.ToLower(n.Table)]
+	rows.Key = table.Key
+	if !n.Stream {
+		return rows
+	}
+
+	if table.Columns == nil { // a stream
+		if t := n.Out.Time; t >= 0 {
+			rows.Columns[t].Bound = property.NewSource(n, t, property.TableColumn{Bounded: true})
+		}
+		return rows
+	}
+
+	rows.IDs = table.IDs
+	for i, c := range table.Columns {
+		rows.Columns[i] = property.Column{Bound: property.NewSource(n, i, c), Optional: c.Optional}
+	}
+	return rows
+}
+
+func (n *Watermark) derive(d *derivation, in []property.Rows) property.Rows {
+	rows := widened(in[0], n)
+	if n.Expr != nil {
+		rows.Columns[n.Time] = columnOf(n.Expr, in[0].Columns)
+	}
+
+	time := rows.Columns[n.Time].Bound
+	declared := time.Declare(n.Delay)
+	d.result.Watermarks[n] = declared
+	if declared.Observed() {
+		d.observed[declared] = d.firstTable(n)
+	} else {
+		rewriteBounds(rows.Columns, func(b *property.Bound) *property.Bound { return b.Replace(time, declared) })
+	}
+
+	rows.Columns[n.Time].Bound = declared
+	rows.Watermark = declared.Add(property.Mark, 0)
+	return rows
+}
+
+// firstTable names a streaming table that a plan reads as a stream; "" = it reads none.
+func (d *derivation) firstTable(n Node) string {
+	for s := range Scans(n) {
+		if s.Stream && d.Inputs[strings.ToLower(s.Table)].Columns != nil {
+			return s.Table
+		}
+	}
+	return ""
+}
+
+func (n *Project) derive(_ *derivation, in []property.Rows) property.Rows {
+	rows := in[0]
+	rows.Columns = lists.Map(n.Exprs, func(e expr.Expr) property.Column { return columnOf(e, in[0].Columns) })
+	rows.Key = keyAmong(in[0].Key, n.Exprs)
+	return rows
+}
+
+// keyAmong returns the positions of a key's columns in a list of expressions, or nil if one is missing.
+func keyAmong(key property.Key, list []expr.Expr) property.Key {
+	if key == nil {
+		return nil
+	}
+
+	positions := property.Key{}
+	for _, c := range key {
+		i := slices.IndexFunc(list, func(e expr.Expr) bool {
+			ordinal, plain := expr.ColumnOrdinal(e)
+			return plain && ordinal == c
+		})
+		if i < 0 {
+			return nil
+		}
+		positions = append(positions, i)
+	}
+	return positions
+}
+
+func (n *Explode) derive(d *derivation, in []property.Rows) property.Rows {
+	rows := widened(in[0], n)
+	d.expand(n, &rows)
+
+	// The parts between two readings have older times than the later one. Their table has the lateness to take them.
+	if t := n.Input.Schema().Time; n.Late && t >= 0 {
+		rows.Columns[len(in[0].Columns)] = in[0].Columns[t]
+	}
+	return rows
+}
+
+func (n *TimeAssign) derive(d *derivation, in []property.Rows) property.Rows {
+	rows := widened(in[0], n)
+	d.flawsBelow[n] = rows.IDs.Flaws
+	if n.Kind == TimeWindow && n.Size > n.Slide {
+		d.expand(n, &rows)
+	}
+
+	time := columnOf(n.Time, in[0].Columns).Bound
+	if !time.Usable() {
+		time = property.Unknown()
+	}
+
+	window := property.Column{Bound: time, Start: time} // the session of a single row
+	if n.Kind == TimeWindow {
+		window.Bound = time.Map(property.WindowEnd, func(t int64) int64 { return n.firstWindow(t) + n.Size })
+		window.Start = window.Bound.Add(property.Computed, -n.Size)
+	}
+	rows.Columns[len(in[0].Columns)] = window
+	return rows
+}
+
+func (n *Dedup) derive(d *derivation, in []property.Rows) property.Rows {
+	rows := in[0]
+	time := n.EventKey
+	if time < 0 && !n.TakesLate {
+		time = n.Schema().Time
+	}
+	if time >= 0 && waits(n.Input, rows) {
+		d.mark(n, rows, need{operator: "DEDUP", column: n.Schema().Fields[time].Name, time: rows.Columns[time].Bound, instants: true})
+	}
+	return rows
+}
+
+func (n *Union) derive(d *derivation, in []property.Rows) property.Rows {
+	rows := property.Rows{Columns: make([]property.Column, len(n.Out.Fields))}
+	numbers := make([]int, len(in))
+	for i, branch := range in {
+		ids := branch.IDs
+		switch {
+		case !ids.Overlaps(rows.IDs):
+		case d.has(feature.DistinctRowIDs):
+			d.branches++
+			numbers[i] = d.branches
+			ids.Origins = []property.Origin{{Table: d.Table, Number: -d.branches}}
+		default:
+			ids.Flaws |= property.SharedByBranches
+		}
+		rows.IDs = rows.IDs.Merge(ids)
+	}
+	d.result.Branches[n] = numbers
+
+	for i := range rows.Columns {
+		rows.Columns[i] = eitherOf(lists.Map(in, func(branch property.Rows) property.Column { return branch.Columns[i] }))
+	}
+	rows.Watermark = leastWatermark(in)
+	return rows
+}
+
+// leastWatermark is the watermark of an operator with several inputs, of which some may have none.
+func leastWatermark(in []property.Rows) *property.Bound {
+	marks := lists.Map(in, func(rows property.Rows) *property.Bound { return rows.Watermark })
+	return property.LeastOf(slices.DeleteFunc(marks, func(b *property.Bound) bool { return b == nil })...)
+}
+
+// These operators pass rows on at once, or leave them out.
+
+func (n *Filter) derive(_ *derivation, in []property.Rows) property.Rows { return in[0] }
+func (n *Limit) derive(_ *derivation, in []property.Rows) property.Rows  { return in[0] }
+func (n *Sort) derive(_ *derivation, in []property.Rows) property.Rows   { return in[0] }
+
+// These operators are computed as a whole, so their rows follow no time.
+
+func (n *Recompute) derive(d *derivation, in []property.Rows) property.Rows {
+	rows := d.newRows(n)
+	rows.Key = in[0].Key
+	return rows
+}
+
+func (n *Single) derive(d *derivation, _ []property.Rows) property.Rows {
+	rows := d.newRows(n)
+	rows.Key = property.Key{}
+	return rows
+}
+
+func (n *SetOp) derive(d *derivation, _ []property.Rows) property.Rows     { return d.newRows(n) }
+func (n *Recursive) derive(d *derivation, _ []property.Rows) property.Rows { return d.newRows(n) }
+func (n *StepRows) derive(d *derivation, _ []property.Rows) property.Rows  { return d.newRows(n) }
+func (n *Values) derive(d *derivation, _ []property.Rows) property.Rows    { return d.newRows(n) }
