@@ -321,14 +321,15 @@ func TestUpdatedViewsAgreeWithRecomputedOnes(t *testing.T) {
 }
 
 func TestWindowsThatCannotCloseGetAWarning(t *testing.T) {
-	for time, warned := range map[string]bool{"session_window.start": false, "min(time)": false, "max_by(time, n)": true} {
+	for time, warned := range map[string]bool{"session_window.start": false, "min(time)": false, "max_by(time, n)": false,
+		"max(time - n * INTERVAL 1 SECOND)": true} {
 		r := newAgeRig(t, Level, 1,
 			"AS SELECT id, "+time+" AS at"+ageFrom+"GROUP BY session_window(time, '5 seconds'), id",
 			"AS SELECT count(*) AS n FROM STREAM t0 WATERMARK at DELAY OF INTERVAL 1 SECOND GROUP BY window(at, '1 minute')")
 		r.drive(1)
 		r.pass(120 * ageSecond)
-		if t1 := r.e.cat.find("t1"); (t1.Outage != "") != warned || (t1.results.Len() == 0) != warned {
-			t.Errorf("%s: %d rows, warning %q", time, t1.results.Len(), t1.Outage)
+		if t1 := r.e.cat.find("t1"); t1.LacksBound != warned || (t1.results.Len() == 0) != warned {
+			t.Errorf("%s: %d rows, notes %q", time, t1.results.Len(), t1.BoundNotes())
 		}
 	}
 }

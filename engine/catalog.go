@@ -132,6 +132,10 @@ func (e *Engine) Tables() []TableInfo {
 			if r.Outage != "" {
 				t.Notes = append(slices.Clip(t.Notes), r.Outage)
 			}
+			if e.features().Has(feature.ColumnBounds) {
+				t.Notes = append(slices.Clip(t.Notes), r.BoundNotes()...)
+				t.JoinDelay, t.Advice = r.JoinDelay(), r.Advice()
+			}
 			t.Rows, t.Counters = r.results.Len(), r.pipe.Counters()
 			t.Missed = r.missed()
 			if outdated := e.features().Has(feature.PeriodKeys) && !feature.At(r.Planned).Has(feature.PeriodKeys); outdated {

@@ -14,6 +14,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/sql"
+	"signalbox/internal/feature"
 )
 
 // streamingCase is a continuous query with input in steps.
@@ -32,7 +33,12 @@ type streamingCase struct {
 	Schema      []columnDef
 	ExpectError *streamingError `json:"expect_error"`
 	Steps       []streamingStep
+
+	level int // the feature level at which it runs; 0 = the newest
 }
+
+// nullKeyCases record that Spark's streaming FULL JOIN matches NULL keys, as the tables of older levels do.
+var nullKeyCases = []string{"ssj_full", "ssj_full_null_keys", "ssj_full_one_wm", "ssj_ts_eq_full"}
 
 // streamingError is an error of a running query: the cause names the real one when the query as a whole failed.
 type streamingError struct {
@@ -53,11 +59,15 @@ type streamingStep struct {
 // resultTable is the streaming table that answers a case.
 const resultTable = "result_of_case"
 
-func runStreamingCase(data []byte) error {
+func runStreamingCase(name string, data []byte) error {
 	var c streamingCase
 	if err := json.Unmarshal(data, &c); err != nil {
 		return err
 	}
+	if slices.Contains(nullKeyCases, name) {
+		c.level = feature.NullJoinKeys.Level() - 1
+	}
+
 	err := c.run()
 	if c.ExpectError == nil {
 		return err
@@ -83,6 +93,7 @@ func (want *streamingError) check(got error) error {
 func (c *streamingCase) options() engine.Options {
 	o := engine.DefaultOptions()
 	o.Strict, o.NullTimes, o.ResultRows, o.RingRows = true, true, 0, 0
+	o.Level = c.level
 	return o
 }
 

@@ -132,7 +132,7 @@ func runCase(dir string, e indexEntry) (err error) {
 		return err
 	}
 	if e.Kind == "streaming" {
-		return runStreamingCase(data)
+		return runStreamingCase(e.Name, data)
 	}
 	return runBatchCase(dir, data)
 }

@@ -99,12 +99,12 @@ func compileWith(r *relation, opt stream.Options, write func(*codec.Writer)) (*s
 }
 
 func (e *Engine) streamOptions(r *relation) stream.Options {
-	return stream.Options{
+	return r.WithContext(stream.Options{
 		ID: strings.ToLower(r.Name), Level: r.Level, Current: &e.level, Since: r.Since, Table: r.Options, Past: e.past, Strict: e.opt.Strict,
 		MaxKeys: e.opt.MaxKeys, MaxStateBytes: e.opt.MaxStateBytes, MaxClosedBytes: e.opt.MaxClosedBytes, MaxCost: e.opt.MaxCost, ReviseEvery: e.opt.ReviseEvery,
 		FinalRows: e.opt.FinalRows, WindowRows: e.opt.WindowRows, ListPartly: e.opt.RingRows > 0,
 		Salt: r.IDSalt, CurrentMaxKeys: &e.opt.MaxKeys,
-	}.WithFeatures(feature.Live(&e.level))
+	}).WithFeatures(feature.Live(&e.level))
 }
 
 // filters reports a query that passes rows of one stream on: each is a new row of the result, and never changes.

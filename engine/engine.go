@@ -275,6 +275,10 @@ type TableInfo struct {
 	WasAppendOnly bool // see ddl.Relation
 	ClosesEarly   bool // it was planned without feature.PeriodKeys and needs it; recreating it would help
 
+	// From feature.ColumnBounds on.
+	JoinDelay int64  // see ddl.Relation.JoinDelay
+	Advice    string // see ddl.Relation.Advice
+
 	// From feature.StoredResults on.
 	Edits           ddl.Edits
 	EventTime       ddl.EventTime

@@ -35,6 +35,9 @@ func (e *Engine) Raise(level int) {
 	if begins(feature.RevisedReaders) {
 		e.adoptRevisedReaders(feature.At(was).Has(feature.DeviceWatermarks))
 	}
+	if begins(feature.ColumnBounds) {
+		e.adoptColumnBounds()
+	}
 }
 
 // SetMaxKeys changes Options.MaxKeys between two entries. A query that has more keys keeps them.

@@ -5,6 +5,7 @@ import (
 
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
+	"signalbox/engine/stream"
 )
 
 // adoptRevisedReaders begins feature.RevisedReaders. revising says that the tables have had their lateness for a while,
@@ -51,6 +52,24 @@ func (e *Engine) replan(tables []string, pending int64) (*catalog, error) {
 		next.add(r)
 	}
 	return next, nil
+}
+
+// adoptColumnBounds begins feature.ColumnBounds. Below it, an edit does not update the properties of a table's readers,
+// so all are derived again. The tables keep their state and their IDs.
+func (e *Engine) adoptColumnBounds() {
+	declared := e.declared()
+	next := newCatalog(&ddl.Catalog{Rules: e.cat.Rules, Documents: e.cat.Documents})
+	for _, r := range e.cat.list {
+		if r.Kind == ddl.KindStreaming {
+			x := *r
+			x.Relation = declared.Rederive(r.Relation, next.Catalog)
+			x.pipe.Rebuild(x.Query, x.WithContext(stream.Options{}))
+			r = &x
+		}
+		next.Add(r.Relation)
+		next.add(r)
+	}
+	e.cat = next
 }
 
 // IgnoredRevisions is how many revisions of its input a table of totals has not applied. Its values may be wrong until

@@ -17,8 +17,13 @@ import (
 // maxDropped is how many dropped tables the engine remembers.
 const maxDropped = 256
 
-func droppedFields(f *codec.Fields, list *[]ddl.Dropped) {
-	codec.List(f, list, func(d *ddl.Dropped) { f.Pass(&d.Name, &d.Text, &d.Time, &d.IDSalt) })
+func droppedFields(f *codec.Fields, list *[]ddl.Dropped, features feature.Set) {
+	codec.List(f, list, func(d *ddl.Dropped) {
+		f.Pass(&d.Name, &d.Text, &d.Time, &d.IDSalt)
+		if features.Has(feature.DistinctRowIDs) {
+			f.Pass(&d.IDLevel)
+		}
+	})
 }
 
 // noteDropped remembers the tables that a plan drops, until they are declared again.
@@ -30,7 +35,11 @@ func (p *Plan) noteDropped() {
 	list := slices.DeleteFunc(slices.Clone(p.e.dropped), func(d ddl.Dropped) bool { return declared(d.Name) })
 	for _, r := range p.was.list {
 		if r.Kind == ddl.KindStreaming && !declared(r.Name) {
-			list = append(list, p.was.AsDropped(r.Relation))
+			d := p.was.AsDropped(r.Relation)
+			if !p.e.features().Has(feature.DistinctRowIDs) { // a snapshot would not have it
+				d.IDLevel = 0
+			}
+			list = append(list, d)
 		}
 	}
 	p.e.dropped = list[max(0, len(list)-maxDropped):]

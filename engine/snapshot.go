@@ -330,7 +330,7 @@ func (e *Engine) fields(f *codec.Fields) {
 	})
 	e.alerts.TableFields(f)
 	if e.features().Has(feature.MovedRows) {
-		droppedFields(f, &e.dropped)
+		droppedFields(f, &e.dropped, e.features())
 	}
 }
 
@@ -386,6 +386,9 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		if feature.At(level).Has(feature.TimeEdits) {
 			r.provenance.moved.fields(f)
 		}
+		if feature.At(level).Has(feature.DistinctRowIDs) {
+			f.Pass(&r.IDLevel)
+		}
 		r.quota.Fields(f)
 	}
 }
@@ -427,7 +430,7 @@ func (e *Engine) decode(body []byte) error {
 
 func (e *Engine) decodeRelation(d *codec.Reader) error {
 	f := &codec.Fields{R: d}
-	x := relation{Relation: &ddl.Relation{Level: FirstLevel, Planned: FirstLevel},
+	x := relation{Relation: &ddl.Relation{Level: FirstLevel, Planned: FirstLevel, IDLevel: FirstLevel},
 		results: &results.Store{EvictedUpTo: math.MinInt64}}
 	if x.fields(f, e.level); d.Err() != nil {
 		return d.Err()

@@ -157,6 +157,8 @@ type Traits struct {
 	Columnar  bool // a filter or window over one stream, which may get many log entries at once
 	Graftable bool // its state can be replaced window by window, see Engine.Graft
 	Unordered bool // the order of the readings does not matter to it
+	// LacksBound: it or an input may take rows for late in a replay that were on time when they came.
+	LacksBound bool
 
 	StateFrom int64  // readings before this event time no longer affect its state
 	Applies   int64  // rows from this event time on are those of the current queries; 0 = all are
@@ -199,6 +201,7 @@ func (p *Plan) Traits(table string) Traits {
 		t.EditedAt = max(t.EditedAt, x.provenance.editedAt)
 		t.EditIndex = max(t.EditIndex, x.provenance.editIndex)
 		t.Sorted = t.Sorted.Hull(x.sorted())
+		t.LacksBound = t.LacksBound || x.LacksBound
 		t.Sessions = t.Sessions || plan.Any(x.Query.Root, isSession)
 		lateness += x.Options.AllowedLateness + x.pipe.ExtendedLateness()
 	}
@@ -352,7 +355,7 @@ func (c *catalog) groupKeys(r *relation) (keys []GroupKey) {
 
 // dependsOnArrival reports whether the rows of one device may depend on when those of the others arrive.
 func (c *catalog) dependsOnArrival(r *relation) bool {
-	return slices.ContainsFunc(c.tablesBelow(r), func(x *relation) bool { return x.Outage != "" })
+	return slices.ContainsFunc(c.tablesBelow(r), func(x *relation) bool { return x.Outage != "" || x.LacksBound })
 }
 
 // tablesBelow lists a streaming table after those that it reads.

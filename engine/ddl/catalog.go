@@ -7,6 +7,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/analyze"
 	"signalbox/engine/column"
+	"signalbox/engine/internal/property"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 	"signalbox/internal/keyed"
@@ -79,6 +80,14 @@ type Relation struct {
 	Edits   Edits
 	// IDSalt goes into the ids of its rows, see saltIDs; "" = nothing does.
 	IDSalt string
+	// IDLevel is the feature level whose rules give its rows their IDs, see chooseIDLevel.
+	IDLevel int
+	// LacksBound says that it may take rows for late although their readings were on time. Below feature.ColumnBounds,
+	// Outage covers that.
+	LacksBound bool
+
+	context    property.Context // see derive
+	properties *property.Plan
 
 	Destinations Destinations
 }

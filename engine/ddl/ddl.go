@@ -34,6 +34,7 @@ type Change struct {
 	Documents []Document
 	Tables    []string // static tables that get new rows with it
 	Anew      []string // streaming tables that begin without the state they have, because they learn their past
+	NewIDs    []string // those of Anew that a backfill recomputes, so that their rows may get the IDs of this feature level
 	Set       string   // who declares what is new or changes; what does not change stays with the set that it has
 	Prune     bool     // also drop what Set declared before and does not declare now
 	Base      uint64   // version of the declarations that its plan was made on; 0 = whatever runs

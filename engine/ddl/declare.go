@@ -65,15 +65,21 @@ func (s *State) Restore(was *Relation) (*Relation, error) {
 	r.Set, r.Version = was.Set, was.Version
 	if r.Kind == KindStreaming {
 		r.continues(was)
-		if pipe, err := s.compile(r); err == nil { // else the engine reports it
-			s.assessOutage(r, pipe)
-		}
+		_, _ = s.assess(s.Catalog, r) // the engine reports a query that does not compile
 	}
 	return r, nil
 }
 
-func (s *State) compile(r *Relation) (*stream.Pipeline, error) {
-	return stream.Compile(r.Query, stream.Options{Level: r.Level, Current: s.Level, Since: r.Since, Table: r.Options})
+// assess derives the properties of a streaming table over a catalog, and finds how an outage affects it. It returns the
+// latter if it deserves a warning.
+func (s *State) assess(c *Catalog, r *Relation) (risk string, err error) {
+	c.derive(r)
+	options := stream.Options{Level: r.Level, Current: s.Level, Since: r.Since, Table: r.Options}
+	pipe, err := stream.Compile(r.Query, r.WithContext(options))
+	if err != nil {
+		return "", err
+	}
+	return c.assessOutage(r, pipe, s.features()), nil
 }
 
 // stream makes a stream of its declaration. Its event time is the first TIMESTAMP, unless OPTIONS (time 'column') names another one.

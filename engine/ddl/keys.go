@@ -173,4 +173,5 @@ func (r *Relation) continues(was *Relation) {
 	r.Expires = was.Expires
 	r.Edits = was.Edits
 	r.IDSalt = was.IDSalt
+	r.IDLevel = was.IDLevel
 }

@@ -21,10 +21,17 @@ func (c *Catalog) Upstream(name string) stream.Upstream {
 }
 
 // assessOutage sets r.Outage from a pipeline of r, and returns it if it deserves a warning.
-func (c *Catalog) assessOutage(r *Relation, pipe *stream.Pipeline) (warning string) {
+func (c *Catalog) assessOutage(r *Relation, pipe *stream.Pipeline, features feature.Set) (warning string) {
 	pipe.Bind(c.Upstream)
+	r.Outage = ""
+
 	var stalledBy string
-	r.bounded, stalledBy = pipe.Bounded(c.Upstream)
+	if features.Has(feature.ColumnBounds) {
+		r.LacksBound = len(r.properties.Gaps) > 0
+	} else {
+		r.bounded, stalledBy = pipe.Bounded(c.Upstream)
+	}
+
 	if why := pipe.OutageRisk(); why != "" {
 		r.Outage = "a network outage can change its rows: " + why + "; signalbox refresh " + r.Name + " repairs them"
 		return r.Outage

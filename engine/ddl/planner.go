@@ -210,7 +210,7 @@ func (p *planner) relation(low string) *Relation {
 func (p *planner) make(old *Relation, d *declaration) *Relation {
 	set := p.c.Set
 	switch {
-	case d == nil && !p.affected(old.Reads) && !named(p.c.Anew, old.Name):
+	case d == nil && !p.affectsTable(old) && !named(p.c.Anew, old.Name):
 		return old
 	case d == nil:
 		st, err := old.statement()
@@ -424,8 +424,8 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 	}
 	s, m := Step{Kind: KindStreaming, Name: r.Name, Effect: IsNew}, Continued{}
 	if old != nil {
-		if s.Effect, s.Reason, m = compareState(old, r, *p.Level); s.Effect == Unchanged && !p.affected(old.Reads) && !named(p.c.Anew, r.Name) {
-			s.Warning = old.Suspended
+		if s.Effect, s.Reason, m = compareState(old, r, *p.Level); s.Effect == Unchanged && !p.affectsTable(old) && !named(p.c.Anew, r.Name) {
+			s.Warning = cmp.Or(old.Suspended, p.advice(old))
 			p.plan.Steps = append(p.plan.Steps, s)
 			return old, nil
 		}
@@ -438,7 +438,9 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 			}
 		}
 		if named(p.c.Anew, r.Name) && s.Effect != StartsEmpty {
-			if s.Effect == Unchanged {
+			if named(p.c.NewIDs, r.Name) {
+				s.Because("its rows get IDs that are all different")
+			} else if s.Effect == Unchanged {
 				s.Because("a table that it reads is recomputed")
 			}
 			s.Effect, s.Reason = StartsEmpty, cmp.Or(s.Reason, "its query changed")
@@ -461,18 +463,19 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 		return nil, []error{err}
 	}
 	p.saltIDs(old, r, s.Effect)
+	p.chooseIDLevel(old, r)
 	if s.Effect == IsNew || s.Effect == StartsEmpty {
 		r.Since = p.next.Newest(r.Reads)
 		s.changed, s.Reason = s.Reason, strings.TrimPrefix(s.Reason+r.begins(), "; ")
 	} else {
 		p.plan.Continues = append(p.plan.Continues, m)
 	}
-	pipe, err := p.compile(r)
+	risk, err := p.assess(p.next, r)
 	if err != nil {
 		return nil, []error{positioned(err, st.Position())}
 	}
-	risk := p.next.assessOutage(r, pipe)
 	s.Warning = cmp.Or(r.Suspended, strings.Join(r.Query.Notes, "; "), plan.KeptForEver(r.Query.Root, r.Options.StateTTL), risk)
+	p.warnOfProperties(r, &s)
 	if s.Effect != Unchanged || p.byName[strings.ToLower(r.Name)] != nil {
 		p.plan.Steps = append(p.plan.Steps, s)
 	}

@@ -14,12 +14,17 @@ import (
 type Dropped struct {
 	Name, Text   string
 	Time, IDSalt string // see timeExpression and Relation.IDSalt
+	IDLevel      int    // Relation.IDLevel if its rows could share IDs, else 0
 }
 
 // AsDropped describes a streaming table of the catalog.
 func (c *Catalog) AsDropped(r *Relation) Dropped {
 	time, _ := c.timeExpression(r)
-	return Dropped{Name: r.Name, Text: r.Text, Time: time, IDSalt: r.IDSalt}
+	d := Dropped{Name: r.Name, Text: r.Text, Time: time, IDSalt: r.IDSalt}
+	if r.HasOutdatedIDs() {
+		d.IDLevel = r.IDLevel
+	}
+	return d
 }
 
 func (s *State) findDropped(name string) (d Dropped, found bool) {
@@ -36,7 +41,7 @@ func (s *State) RestoreDropped(name string) *Relation {
 		return nil
 	}
 	r, err := s.Restore(&Relation{Name: d.Name, Kind: KindStreaming, Text: d.Text, IDSalt: d.IDSalt,
-		Now: s.Now, Level: *s.Level, Planned: *s.Level})
+		Now: s.Now, Level: *s.Level, Planned: *s.Level, IDLevel: cmp.Or(d.IDLevel, *s.Level)})
 	if err != nil {
 		return nil
 	}
@@ -70,6 +75,38 @@ func (p *planner) saltIDs(old, r *Relation, effect Effect) {
 	if r.IDSalt == former.IDSalt {
 		r.IDSalt += "'"
 	}
+}
+
+// chooseIDLevel decides whether a table gets the rules of feature.DistinctRowIDs. They give other IDs only to a query
+// that can lose rows without them. The stored rows of such a query would be doubled by a revision or a job, so it keeps
+// its rules until a backfill replaces those rows.
+func (p *planner) chooseIDLevel(old, r *Relation) {
+	former, _ := p.findDropped(r.Name)
+	switch {
+	case !p.features().Has(feature.DistinctRowIDs):
+		r.IDLevel = oldIDLevel
+	case named(p.c.NewIDs, r.Name) && named(p.c.Anew, r.Name):
+		r.IDLevel = *p.Level
+	case old == nil:
+		r.IDLevel = cmp.Or(former.IDLevel, *p.Level)
+	case !old.HasOutdatedIDs():
+		// The rules matter for the state too, so they change only if an edit needs that.
+		p.next.derive(r)
+		if r.HasOutdatedIDs() {
+			r.IDLevel = *p.Level
+		}
+	}
+}
+
+// oldIDLevel stands for all levels before feature.DistinctRowIDs, whose snapshots do not have Relation.IDLevel.
+const oldIDLevel = feature.FirstLevel
+
+// HasOutdatedIDs reports a streaming table that can lose rows until it is recomputed with new IDs.
+func (r *Relation) HasOutdatedIDs() bool { return r.properties != nil && r.properties.Flaws != 0 }
+
+// StoresOutdatedIDs reports a streaming table whose rows have outdated IDs, its own or those of an input.
+func (r *Relation) StoresOutdatedIDs() bool {
+	return r.properties != nil && r.properties.Table.IDs.Inherited
 }
 
 // timeExpression returns what gives the rows of a table their time, and whether that is more than a column or an edge

@@ -110,13 +110,8 @@ func (b *builder) watermark(n *plan.Watermark, next operator) (flow, error) {
 				f.scan.column = i
 			}
 		}
-	} else {
-		time := n.Expr
-		if time == nil {
-			time = expr.NewColumn(n.Time, n.Out.Fields[n.Time].Name, n.Out.Fields[n.Time].Type)
-		}
-		op.below = b.p.lowOf(n.Input, time, false)
 	}
+	op.below = b.p.lowBelow(n, f.scan)
 	b.add(op)
 	b.p.wms = append(b.p.wms, op)
 	m := &mark{source: true, late: noMark, evict: noMark}
@@ -157,8 +152,8 @@ func (b *builder) merge(ms ...*mark) *mark {
 
 func (b *builder) union(n *plan.Union, next operator) (flow, error) {
 	var marks []*mark
-	for _, br := range n.Branches {
-		op := &unionOp{out: n.Out, next: next}
+	for i, br := range n.Branches {
+		op := newUnionOp(b.p, n, i, next)
 		if !plan.IsStreaming(br) {
 			return flow{}, refuseNode("UNSUPPORTED_STREAMING_OPERATOR", "UNION ALL of a stream and a static table; read both as streams")
 		}
@@ -186,7 +181,7 @@ func (b *builder) aggregate(n *plan.Aggregate, next operator) (flow, error) {
 	}
 	f, err := b.build(input, op)
 	if n.EventKey >= 0 {
-		op.late.mark = b.keyMark(n, f.mark)
+		op.late.mark = b.keyMark(n, b.markOf(n, f.mark))
 	}
 	op.final.devices = progress{p: b.p, m: op.late.mark, keys: op.keys, inputs: []keyedInput{{n.Input, op.keys.exprs}},
 		sendersOnly: true}

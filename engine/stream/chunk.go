@@ -165,7 +165,7 @@ func (p *Pipeline) originHash(scan int32, o Origin) uint64 {
 }
 
 // childID identifies the k-th row made from one row.
-func childID(parent RowID, k int) RowID {
+func childID(parent RowID, k int64) RowID {
 	var b [24]byte
 	copy(b[:], parent[:])
 	binary.LittleEndian.PutUint64(b[16:], uint64(k))

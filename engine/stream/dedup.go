@@ -40,16 +40,17 @@ func (b *builder) dedup(n *plan.Dedup, next operator) (flow, error) {
 	exprs := lists.Map(n.Keys, func(k int) expr.Expr { return expr.NewColumn(k, s.Fields[k].Name, s.Fields[k].Type) })
 	op := &dedupOp{p: b.p, node: n, next: next, keys: newKeys(b.p, exprs)}
 	f, err := b.build(n.Input, op)
+	m := b.markOf(n, f.mark)
 	if n.EventKey >= 0 {
-		op.m = f.mark
+		op.m = m
 	}
-	if op.judge, op.time = f.mark, n.EventKey; op.time < 0 {
+	if op.judge, op.time = m, n.EventKey; op.time < 0 {
 		op.time = s.Time
 	}
 	if op.time >= 0 && s.Fields[op.time].Type.Kind == column.Struct { // a window is not late
 		op.time = -1
 	}
-	if op.progress = b.progress(f.mark, op.keys); f.mark != nil {
+	if op.progress = b.progress(m, op.keys); m != nil {
 		op.progress.inputs = []keyedInput{{n.Input, exprs}}
 	}
 	op.timers = op.progress.newTimers(&op.wait, b.p.maxHeldKeys, func(x deadline.Deadline) (int32, bool) {

@@ -2,8 +2,10 @@ package stream
 
 import (
 	"signalbox/engine/batch"
+	"signalbox/engine/codec"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
+	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/window"
 	"signalbox/internal/feature"
@@ -25,11 +27,22 @@ type multi struct {
 	c       chunk
 	dup     bool
 	gone    []int32 // rows made to say that an earlier version of their row gave them
+
+	step int // goes into the IDs of the rows, see property.IDs.Expansions
+	most int // rows that it has made of one that may be replaced
 }
 
-func (m *multi) init(p *Pipeline, s *column.Schema, next operator) {
+func (m *multi) init(p *Pipeline, n plan.Node, s *column.Schema, next operator) {
 	m.p, m.next, m.out = p, next, column.NewBatch(s, 0)
 	m.time = column.New(column.Of(column.Timestamp), 0)
+	m.step = p.properties.Steps[plan.Identity(n)]
+}
+
+// countOwnRows keeps an operator from retracting as many rows as another one has made.
+func (m *multi) countOwnRows() {
+	if m.p.idLevel.Has(feature.DistinctRowIDs) {
+		m.p.expansions = append(m.p.expansions, m)
+	}
 }
 
 // begin starts the rows of a chunk.
@@ -43,14 +56,49 @@ func (m *multi) replaced(c *chunk, from int32, k int) (more int) {
 	if c.revs == nil || c.completeness.Unchanged || !feature.At(m.p.opt.Level).Has(feature.Retractions) {
 		return 0
 	}
-	if m.p.most = max(m.p.most, k); c.revs[from] > 1 || c.deleted(int(from)) {
-		for ; k < m.p.most; k++ {
-			m.gone = append(m.gone, int32(len(m.from)))
-			m.row(from, k)
-			more++
-		}
+
+	m.p.most = max(m.p.most, k)
+	m.most = max(m.most, k)
+	if c.revs[from] <= 1 && !c.deleted(int(from)) {
+		return 0
+	}
+
+	most := m.p.most
+	if m.p.countsPerExpansion() {
+		most = m.most
+	}
+	for ; k < most; k++ {
+		m.gone = append(m.gone, int32(len(m.from)))
+		m.row(from, k)
+		more++
 	}
 	return more
+}
+
+// expansionsSuffix marks a state that has expansionFields.
+const expansionsSuffix = "+expansions"
+
+// countsPerExpansion reports whether multi.most applies. Otherwise Pipeline.most does.
+func (p *Pipeline) countsPerExpansion() bool { return len(p.expansions) > 1 }
+
+// expansionFields passes multi.most of each operator, if the state has that. An edit may have added or removed
+// operators, so in doubt each gets the largest count.
+func (p *Pipeline) expansionFields(f *fields, stored bool) {
+	var counts []int
+	if stored {
+		counts = lists.Map(p.expansions, func(m *multi) int { return m.most })
+		codec.List(&f.Fields, &counts, func(most *int) { f.Pass(most) })
+	}
+	if f.R == nil {
+		return
+	}
+
+	for i, m := range p.expansions {
+		m.most = p.most
+		if len(counts) == len(p.expansions) {
+			m.most = counts[i]
+		}
+	}
 }
 
 func (m *multi) row(from int32, k int) {
@@ -96,7 +144,7 @@ func (m *multi) send(c *chunk, sel []int32) {
 		m.ids = c.appendIDs(m.ids[:0], m.p, m.from)
 		for i, k := range m.kth {
 			if k > 0 {
-				m.ids[i] = childID(m.ids[i], int(k))
+				m.ids[i] = childID(m.ids[i], int64(m.step)<<32|int64(k))
 			}
 		}
 		m.c.ids = m.ids
@@ -149,7 +197,8 @@ func (*explodeOp) traits() traits { return rowByRow() }
 
 func newExplodeOp(p *Pipeline, n *plan.Explode, next operator) *explodeOp {
 	o := &explodeOp{p: p, node: n, own: len(n.Input.Schema().Fields)}
-	o.m.init(p, n.Out, next)
+	o.m.init(p, n, n.Out, next)
+	o.m.countOwnRows()
 	return o
 }
 
@@ -202,7 +251,7 @@ func (*assignOp) traits() traits { return rowByRow() }
 
 func newAssignOp(p *Pipeline, n *plan.TimeAssign, next operator) *assignOp {
 	o := &assignOp{p: p, node: n, spec: window.Spec{Size: n.Size, Slide: n.Slide, Start: n.Start}}
-	o.m.init(p, n.Out, next)
+	o.m.init(p, n, n.Out, next)
 	return o
 }
 

@@ -74,7 +74,8 @@ func newStaticJoin(p *Pipeline, n *plan.Join, next operator) (*staticJoinOp, err
 	}
 	o.nl = len(left.Fields)
 	fields := append(append([]column.Field{}, left.Fields...), right.Fields...)
-	o.m.init(p, &column.Schema{Fields: fields, Time: -1}, next)
+	o.m.init(p, n, &column.Schema{Fields: fields, Time: -1}, next)
+	o.m.countOwnRows()
 	return o, nil
 }
 

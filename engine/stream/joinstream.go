@@ -10,6 +10,7 @@ import (
 	"signalbox/engine/expr"
 	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/internal/feature"
 )
 
 // streamJoinOp joins two streams. Each side remembers its rows until the
@@ -20,6 +21,7 @@ type streamJoinOp struct {
 	node  *plan.Join
 	next  operator
 	m     *mark
+	grace int64 // a row is late if its time plus this (µs) is at or before m
 	side  [2]joinSide
 	byKey bool      // the event times are themselves equal keys
 	rest  expr.Expr // the part of the condition that reads both sides
@@ -84,14 +86,28 @@ func (b *builder) streamJoin(n *plan.Join, next operator) (flow, error) {
 		return flow{}, err
 	}
 	b.add(op)
-	op.m = b.merge(lf.mark, rf.mark)
+	out := b.merge(lf.mark, rf.mark)
+	op.m = b.markOf(n, out)
+	op.grace = op.graceAtMark()
 	op.track(b)
-	out := op.m
-	if hold := op.outputDelay(); op.m != nil && hold > 0 {
-		out = &mark{inputs: []*mark{op.m}, outputDelay: hold, late: noMark, evict: noMark}
+	if hold := op.outputDelay(); out != nil && hold > 0 {
+		out = &mark{inputs: []*mark{out}, outputDelay: hold, late: noMark, evict: noMark}
 		b.p.marks = append(b.p.marks, out)
 	}
 	return flow{mark: out}, nil
+}
+
+// graceAtMark lets a join by a range of times take the rows exactly at its mark, if such rows can be on time. It still
+// holds all rows that they match.
+func (o *streamJoinOp) graceAtMark() int64 {
+	bound := o.p.boundOf(o.node)
+	if bound == nil || o.byKey {
+		return o.node.UntilEnd
+	}
+	if distance, fixed := bound.Inputs[0].Distance(); fixed && distance > 0 {
+		return 0
+	}
+	return 1
 }
 
 // track gives the keys their watermarks.
@@ -248,7 +264,7 @@ func (s *joinSide) push(c *chunk) {
 	sel := o.p.dropFailed(&s.ctx, c, c.sel, &s.bad)
 	sel = dropDeleted(c, sel, &s.late)
 	if s.time >= 0 && o.m != nil {
-		sel = o.progress.dropLate(c, s.keys, c.b.Cols[s.time], sel, o.node.UntilEnd, &s.late)
+		sel = o.progress.dropLate(c, s.keys, c.b.Cols[s.time], sel, o.grace, &s.late)
 	}
 	if sel == nil {
 		sel = keep(nil, c.b.Len, &s.bad, func(int32) bool { return true })
@@ -307,11 +323,11 @@ func (s *joinSide) reach(c *chunk, r int) (times []int64, from, to int64) {
 	return theirs.I64, own.I64[r] - b.Hi, own.I64[r] - b.Lo
 }
 
-// nullKey reports whether a row can have no match because a key is NULL. In a
-// FULL join of two streams NULL equals NULL: Spark looks up rows by their bytes,
-// and for the other kinds of join a filter has removed NULL keys from one side.
+// nullKey reports whether a row can have no match because a key is NULL. In the FULL JOIN of an older table NULL equals
+// NULL, as in Spark's streaming join, which looks up rows by their bytes.
 func (s *joinSide) nullKey(r int) bool {
-	return s.o.node.Kind != plan.Full && batch.NullKey(s.o.node.NullSafe, s.keys.cols, r)
+	matchesNulls := s.o.node.Kind == plan.Full && !s.o.p.idLevel.Has(feature.NullJoinKeys)
+	return !matchesNulls && batch.NullKey(s.o.node.NullSafe, s.keys.cols, r)
 }
 
 // match keeps the candidates for which the whole condition holds and emits what follows from them.

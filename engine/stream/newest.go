@@ -85,7 +85,7 @@ func (n *newest) tooMany() bool {
 func (n *newest) id(c *chunk, r, k int) RowID {
 	id := c.id(n.p, r)
 	if k = k*len(n.p.scans) + int(c.scan); k > 0 {
-		id = childID(id, -k)
+		id = childID(id, int64(-k))
 	}
 	return id
 }

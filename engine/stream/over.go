@@ -92,7 +92,7 @@ func (b *builder) over(n *plan.Analytic, next operator) (flow, error) {
 	op.accs = op.sums.newAccs()
 	f, err := b.unary(n.Input, op)
 	if n.When() == plan.OverWatermark {
-		op.m = f.mark
+		op.m = b.markOf(n, f.mark)
 	}
 	op.track(b, func(mark int64) int64 { return mark - 1 })
 	return f, err

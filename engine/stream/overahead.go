@@ -58,7 +58,7 @@ func (b *builder) overAhead(n *plan.Analytic, next operator) (flow, error) {
 	}
 	f, err := b.unary(n.Input, op)
 	if plan.Has[*plan.Watermark](n.Input) {
-		op.m = f.mark
+		op.m = b.markOf(n, f.mark)
 	}
 	op.track(b, op.passed)
 	op.queues = op.progress.newTimers(&op.held, nil, func(x deadline.Deadline) (int32, bool) {

@@ -10,7 +10,9 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/internal/lineage"
+	"signalbox/engine/internal/property"
 	"signalbox/engine/plan"
+	"signalbox/internal/feature"
 )
 
 // noMark is the watermark of a plan without one: nothing is late, nothing closes.
@@ -48,7 +50,12 @@ type Pipeline struct {
 	most  int // rows that a join or explode has made of one that may be replaced
 
 	lagging bool          // see lags
-	lows    map[int]lower // see Low
+	lows    map[int]lower // see legacyLow
+
+	properties *property.Plan
+	idLevel    feature.At // whose rules give the rows their IDs
+	byColumn   bool       // the operators were built with feature.ColumnBounds
+	expansions []*multi   // those that count their own rows per input row, see multi.most
 
 	awaitsOpenRows bool // see AwaitOpenRows
 	samples        bool // SetSampling was called
@@ -88,6 +95,7 @@ type mark struct {
 	outputDelay int64               // the operator holds back output up to this much behind its own watermark
 	passed      func(t int64) int64 // turns event time into that of the operator; nil = it is the same
 	late, evict int64
+	derived     bool // it is not stored, because it follows from its input; see builder.markOf
 }
 
 func (m *mark) advance(global int64) {
@@ -131,6 +139,7 @@ func (m *mark) own(t int64) int64 {
 func Compile(q *plan.Query, opt Options) (*Pipeline, error) {
 	p := &Pipeline{opt: opt, root: q.Root, mode: cmp.Or(q.Mode, opt.Table.Mode, plan.Append), weight: weightOf(q.Root), clock: q.Clock}
 	p.seed = hashID([]byte(opt.ID + opt.Salt))
+	p.derive(q)
 	p.aggregates = len(plan.Aggregates(q.Root)) > 0
 	p.awaitsReadings = p.aggregates && plan.WaitsForLater(q.Root)
 	if err := p.checkLateness(); err != nil {
@@ -147,7 +156,8 @@ func Compile(q *plan.Query, opt Options) (*Pipeline, error) {
 func (p *Pipeline) build() error {
 	p.ops, p.scans, p.names, p.marks, p.wms = nil, nil, nil, nil, nil
 	p.ttl, p.windows, p.whole, p.lows, p.progress = nil, nil, nil, nil, nil
-	p.finals = nil
+	p.finals, p.expansions = nil, nil
+	p.byColumn = p.features().Has(feature.ColumnBounds)
 	p.wm, p.age = noMark, noMark
 	p.extension = extension{}
 	p.sink = newSink(p, p.root.Schema())
@@ -376,7 +386,7 @@ func (p *Pipeline) nextWatermark(earlier int64) int64 {
 			next = v
 		}
 	}
-	return next
+	return min(next, p.impliedWatermark(earlier))
 }
 
 // ttlMark is the event time that expires keys.

@@ -57,7 +57,7 @@ func newAnew(p *Pipeline) *anew {
 		o.in = append(o.in, newRemembered(sc.node.Out, sc.node.Columns))
 	}
 	p.anew = o
-	o.settled = o.state()
+	o.settled = o.p.operatorState()
 	return o
 }
 
@@ -160,7 +160,7 @@ func (o *anew) run(ages []int64, to certified) (late []Refused) {
 	if ages == nil && o.updatesGroups() {
 		o.groups = o.settledGroups()
 	}
-	o.restore(o.settled)
+	o.p.restoreOperators(o.settled)
 	p.index, p.tick, p.cost, p.data = was.index, was.tick, math.MinInt64/2, true // what it costs is rationed
 	for i, sc := range p.scans {
 		old := was.scans[i]
@@ -202,7 +202,7 @@ func (o *anew) settledGroups() rowList {
 			break
 		}
 		if op.traits().open.isAggregate() {
-			o.restore(o.settled)
+			o.p.restoreOperators(o.settled)
 			o.p.ops[i].(opener).peek()
 			return o.p.sink.rowList
 		}
@@ -304,7 +304,7 @@ func (o *anew) see() {
 		age := o.in[i].newest // windows come in order
 		if t := o.in[i].time; t < 0 {
 			age = int64(o.in[i].count) + 1
-		} else if low, ok := sc.lowOf(t, 0, func(t int64) int64 { return t }); ok {
+		} else if low, ok := sc.lowOf(t); ok {
 			age = low
 		}
 		x.ages = append(x.ages, age)
@@ -358,15 +358,15 @@ func (o *anew) settle() {
 	}
 	x := o.seen[n-1]
 	o.seen = o.seen[n:]
-	now := o.state()
+	now := o.p.operatorState()
 	o.late = slices.Clone(o.run(x.ages, x))
 	for i, id := range o.p.sink.ids { // a group of update mode may have later rows too
 		if o.p.mode != plan.Update || o.updatesGroups() && o.out.has(id, o.p.sink.rows, i) {
 			o.out.forget(id)
 		}
 	}
-	o.settled = o.state()
-	o.restore(now)
+	o.settled = o.p.operatorState()
+	o.p.restoreOperators(now)
 	for i := range o.in {
 		m := &o.in[i]
 		for _, slot := range m.older(x.ages[i]) {
@@ -390,29 +390,6 @@ func (p *Pipeline) Settle() {
 		for i := range o.in {
 			p.anew.in[i].since, p.anew.in[i].newest = o.in[i].newest, o.in[i].newest
 		}
-	}
-}
-
-// state is that of the operators.
-func (o *anew) state() []byte {
-	e, v := new(codec.Writer), newReadView(noLock{}, o.p.fields)
-	v.Write(e)
-	v.Release()
-	if e.Err() != nil {
-		panic(e.Err())
-	}
-	return e.Take()
-}
-
-func (o *anew) restore(state []byte) {
-	err := o.p.build()
-	if err == nil {
-		d := codec.NewReader(state, "rows that count anew")
-		o.p.fields(&fields{Fields: codec.Fields{R: d}})
-		err = d.End()
-	}
-	if err != nil { // it is from the same operators
-		panic(err)
 	}
 }
 
@@ -475,9 +452,9 @@ func (o *anew) purge(d *lineage.Device) {
 		remove(&o.in[i], scan.node)
 	}
 	remove(&o.out, o.p.root)
-	current := o.state()
-	o.restore(o.settled)
+	current := o.p.operatorState()
+	o.p.restoreOperators(o.settled)
 	o.p.purge(d)
-	o.settled = o.state()
-	o.restore(current)
+	o.settled = o.p.operatorState()
+	o.p.restoreOperators(current)
 }

@@ -78,7 +78,7 @@ func (b *builder) session(n *plan.Aggregate, next operator) (flow, error) {
 	}
 	f, err := b.build(input, op)
 	if n.EventKey >= 0 {
-		op.m = f.mark
+		op.m = b.markOf(n, f.mark)
 	}
 	if op.progress = b.progress(op.m, op.keys); op.closes() && b.p.opt.Table.AllowedLateness > 0 {
 		op.progress.inputs = []keyedInput{{n.Input, rest}}
@@ -311,4 +311,22 @@ func (o *sessionOp) oldestOpen() (row, session int64) {
 		return math.MaxInt64, math.MaxInt64
 	}
 	return math.MaxInt64, o.earliestStart(o.m.of(o.p.wm))
+}
+
+// earliestStart is the start of the oldest open session, but not before that of one that was emitted: a device that
+// never pauses must not hold back the others. Its session revises a window when it ends.
+func (o *sessionOp) earliestStart(watermark int64) int64 {
+	low, floor := watermark, min(watermark, o.newestStart)
+	if o.p.awaitsOpenRows {
+		floor = math.MinInt64
+	}
+	for g := 0; g < len(o.lists) && low > floor; g++ {
+		for _, s := range slices.Backward(o.lists[g]) {
+			if s.End <= watermark {
+				break
+			}
+			low = min(low, s.Start)
+		}
+	}
+	return max(low, floor)
 }

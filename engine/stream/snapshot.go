@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"slices"
 	"strings"
 
 	"signalbox/engine/codec"
@@ -9,17 +10,14 @@ import (
 
 // fields passes the state of all operators. Filters and projections, which have none, may differ when it is loaded.
 func (p *Pipeline) fields(f *fields) {
-	c, marks, kinds := &p.count, len(p.marks), p.kinds()
+	c, kinds := &p.count, p.kinds()
 	f.Pass(&p.wm, &p.age, &p.index, &p.tick, &p.ended)
 	f.Pass(&c.RowsIn, &c.RowsOut, &c.Late, &c.LatePartly, &c.Failed, &c.StateLimited, &c.ClosedEvict, &c.Expired, &c.Finals, &c.WindowsEvict, &c.Revised)
 	if feature.At(p.opt.Level).Has(feature.Retractions) {
 		f.Pass(&p.most)
 	}
-	if f.Pass(&marks); f.R != nil && !f.fits(marks == len(p.marks)) {
+	if !p.markFields(f) {
 		return
-	}
-	for _, m := range p.marks {
-		f.Pass(&m.late, &m.evict)
 	}
 	if p.tracksDevices() && len(p.progress) > 0 {
 		kinds += level3Suffix
@@ -30,7 +28,12 @@ func (p *Pipeline) fields(f *fields) {
 	if p.hasExtension() {
 		kinds += extensionSuffix
 	}
+	if p.countsPerExpansion() {
+		kinds += expansionsSuffix
+	}
 	f.Pass(&kinds)
+	kinds, hasExpansions := strings.CutSuffix(kinds, expansionsSuffix)
+	p.expansionFields(f, hasExpansions)
 	kinds, hasExtension := strings.CutSuffix(kinds, extensionSuffix)
 	if hasExtension {
 		p.extensionFields(f)
@@ -50,6 +53,26 @@ func (p *Pipeline) fields(f *fields) {
 	if f.level3 {
 		p.outageFields(f)
 	}
+}
+
+// markFields passes the marks, and reports whether the state has those of the query.
+func (p *Pipeline) markFields(f *fields) bool {
+	stored := slices.DeleteFunc(slices.Clone(p.marks), func(m *mark) bool { return m.derived })
+	count := len(stored)
+	f.Pass(&count)
+	if f.R != nil && !f.fits(count == len(stored)) {
+		return false
+	}
+
+	for _, m := range p.marks {
+		if !m.derived {
+			f.Pass(&m.late, &m.evict)
+		} else if f.R != nil {
+			m.late = m.own(m.inputs[0].late)
+			m.evict = m.own(m.inputs[0].evict)
+		}
+	}
+	return true
 }
 
 // level3Suffix marks the format in the state itself, because a state may be read at a higher level than it was written.
@@ -85,4 +108,28 @@ func (p *Pipeline) Load(d *codec.Reader) {
 	f := &fields{Fields: codec.Fields{R: d}}
 	p.fields(f)
 	p.anew.fields(f)
+}
+
+// operatorState is the state without the rows that a rerun keeps.
+func (p *Pipeline) operatorState() []byte {
+	e, v := new(codec.Writer), newReadView(noLock{}, p.fields)
+	v.Write(e)
+	v.Release()
+	if e.Err() != nil {
+		panic(e.Err())
+	}
+	return e.Take()
+}
+
+// restoreOperators builds the operators again, and gives them a result of operatorState.
+func (p *Pipeline) restoreOperators(state []byte) {
+	err := p.build()
+	if err == nil {
+		d := codec.NewReader(state, "rows that count anew")
+		p.fields(&fields{Fields: codec.Fields{R: d}})
+		err = d.End()
+	}
+	if err != nil { // it is from the same operators
+		panic(err)
+	}
 }

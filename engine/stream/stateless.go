@@ -320,24 +320,6 @@ func (o *projectOp) push(c *chunk) {
 	}
 }
 
-// unionOp gives the rows of a branch the schema of the union.
-type unionOp struct {
-	stateless
-	out  *column.Schema
-	next operator
-	b    column.Batch
-	c    chunk
-}
-
-func (*unionOp) traits() traits { return rowByRow() }
-
-func (o *unionOp) push(c *chunk) {
-	o.c = *c
-	o.b = column.Batch{Schema: o.out, Cols: c.b.Cols, Len: c.b.Len}
-	o.c.b = &o.b
-	o.next.push(&o.c)
-}
-
 // rowList collects rows with their identity.
 type rowList struct {
 	rows *column.Batch

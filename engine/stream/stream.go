@@ -11,6 +11,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/internal/joinside"
+	"signalbox/engine/internal/property"
 	"signalbox/engine/plan"
 	"signalbox/internal/feature"
 )
@@ -195,6 +196,7 @@ type Options struct {
 
 	features       feature.Set // see WithFeatures
 	watchLookbacks func(Lookback)
+	context        *property.Context // see WithContext
 
 	ID             string // of the query, part of row ids
 	Salt           string // changes all row ids, also those that are passed on from another table

@@ -234,7 +234,7 @@ func (o *topOp) identify(rows []topRow) []RowID {
 		for _, key := range keys {
 			buf = codec.AppendCell(buf, key, i)
 		}
-		ids[i] = childID(hashID(buf), r.at)
+		ids[i] = childID(hashID(buf), int64(r.at))
 	}
 	return ids
 }

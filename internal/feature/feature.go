@@ -289,6 +289,7 @@ const (
 	// SeparateCommandOrders orders the commands of two tables on one topic together only if they wait alike.
 	SeparateCommandOrders Feature = 9*perLevel + iota
 	// DistinctRowIDs gives different IDs to the rows of different branches of a union, and of nested expansions.
+	// Like NullJoinKeys, it follows ddl.Relation.IDLevel.
 	DistinctRowIDs
 	// ColumnBounds gives each time column of a query its own lower bound.
 	ColumnBounds

@@ -1,0 +1,219 @@
+package stream
+
+import (
+	"math"
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/plan"
+	"signalbox/internal/feature"
+)
+
+// This file finds the bounds of time columns as feature levels 1 to 8 do. It serves log entries of those levels, and the
+// SQL on agents, which stays at level 6. Their output is fixed, gaps included; bounds.go replaces it.
+
+func unknownLow(int64) (int64, bool) { return 0, false }
+
+// legacyLow is Low without feature.ColumnBounds.
+func (p *Pipeline) legacyLow(col int) (low int64, ok bool) {
+	if p.mode != plan.Append {
+		return 0, false
+	}
+	if p.lows == nil {
+		p.lows = map[int]lower{}
+	}
+	f := p.lows[col]
+	if f == nil {
+		c := p.Schema().Fields[col]
+		f = p.lowOf(p.root, expr.NewColumn(col, c.Name, c.Type), false)
+		p.lows[col] = f
+	}
+	return f(0)
+}
+
+// lowOf is Low for an expression over the rows of a part of the plan.
+func (p *Pipeline) lowOf(n plan.Node, e expr.Expr, held bool) lower {
+	below, e, waits := plan.OriginOrJoin(n, e)
+	held = held || waits
+	if below == nil {
+		return unknownLow
+	}
+	if u, ok := below.(*plan.Union); ok {
+		return p.leastOf(u, e, held)
+	}
+	cols := expr.Columns(nil, e)
+	if len(cols) != 1 {
+		return unknownLow
+	}
+	for _, sc := range p.scans {
+		if at, ok := expr.Earliest(e); ok && plan.Node(sc.node) == below {
+			return func(delay int64) (int64, bool) {
+				if held {
+					delay += sc.slack
+				}
+				low, ok := sc.lowOf(cols[0])
+				if !ok {
+					return 0, false
+				}
+				return at(low - delay), true
+			}
+		}
+	}
+	for _, op := range p.ops {
+		if o, ok := op.(*paneOp); ok && plan.Node(o.node) == below && o.late.mark != nil && cols[0] == o.node.EventKey {
+			return o.lowOf(e)
+		}
+		if o, ok := op.(*sessionOp); ok && plan.Node(o.node) == below {
+			return o.lowOf(e, cols[0])
+		}
+		if o, ok := op.(*streamJoinOp); ok && plan.Node(o.node) == below {
+			return o.lowOf(e, cols[0])
+		}
+	}
+	return unknownLow
+}
+
+// leastOf is the least value in the rows of all branches.
+func (p *Pipeline) leastOf(u *plan.Union, e expr.Expr, held bool) lower {
+	var branches []lower
+	for _, b := range u.Branches {
+		branches = append(branches, p.lowOf(b, e, held))
+	}
+	return func(delay int64) (least int64, ok bool) {
+		least = math.MaxInt64
+		for _, f := range branches {
+			low, ok := f(delay)
+			if !ok {
+				return 0, false
+			}
+			least = min(least, low)
+		}
+		return least, true
+	}
+}
+
+// lowOf is the least value of an expression over the window, or the time, that ends the groups, in groups still to come.
+func (o *paneOp) lowOf(e expr.Expr) lower {
+	end := int64(0) // what is computed from the end of the window is as much later
+	e = expr.Rewrite(e, func(x expr.Expr) expr.Expr {
+		if kids := x.Children(); len(kids) == 1 && kids[0].Type().Kind == column.Struct && o.panes.assigned {
+			if x.String() == expr.NewField(kids[0], 1).String() {
+				end = o.panes.Size
+			}
+			return expr.NewColumn(0, "time", column.Of(column.Timestamp))
+		}
+		return x
+	})
+	at, ok := expr.Earliest(e)
+	return func(delay int64) (int64, bool) {
+		t := o.late.mark.of(o.p.wm)
+		if !ok || !o.p.allCertified() || t < math.MinInt64/2 || t == math.MaxInt64 {
+			return 0, false
+		}
+		if !o.panes.assigned {
+			return at(t+1) - delay, true
+		}
+		return at(o.late.firstWindow(t)+end) - delay, true
+	}
+}
+
+// allCertified reports whether agents stand behind the time of every source of the query.
+func (p *Pipeline) allCertified() bool {
+	return !slices.ContainsFunc(p.scans, func(sc *scanOp) bool { return !sc.certified })
+}
+
+// lowAt makes a lower of a function of the watermark at a mark.
+func (p *Pipeline) lowAt(m *mark, e expr.Expr, earliest func(watermark int64) int64) lower {
+	at, ok := expr.Earliest(e)
+	if !ok || m == nil {
+		return unknownLow
+	}
+	return func(delay int64) (int64, bool) {
+		t := m.of(p.wm)
+		if !p.features().Has(feature.ChainedWatermarks) || !p.allCertified() || t <= 0 || t == math.MaxInt64 {
+			return 0, false
+		}
+		return at(earliest(t) - delay), true
+	}
+}
+
+// lowOf bounds an expression over the event time of a side whose rows expire.
+func (o *streamJoinOp) lowOf(e expr.Expr, col int) lower {
+	side, bound := &o.side[0], o.node.Bound
+	expires := bound != nil && bound.HasHi
+	if !plan.IsTimestamp(o.node.Out.Fields[col].Type) {
+		return unknownLow
+	}
+	if width := len(o.node.Left.Schema().Fields); col >= width {
+		side, expires = &o.side[1], bound != nil && bound.HasLo
+		col -= width
+	}
+	if col != side.age || !expires && !o.byKey {
+		return unknownLow
+	}
+	return o.p.lowAt(o.m, e, func(watermark int64) int64 { return watermark - o.outputDelay() - o.node.UntilEnd })
+}
+
+// lowOf bounds an expression over the start or end of sessions, or over the time of one of their readings.
+func (o *sessionOp) lowOf(e expr.Expr, col int) lower {
+	if col != o.node.Window {
+		return o.lowOfCall(e, col-len(o.node.Keys))
+	}
+	earliest := func(watermark int64) int64 { return watermark }
+	e = expr.Rewrite(e, func(x expr.Expr) expr.Expr {
+		field, ok := expr.FieldOrdinal(x)
+		if !ok {
+			return x
+		}
+		if field == 0 {
+			earliest = o.earliestStart
+		}
+		return expr.NewColumn(0, "time", column.Of(column.Timestamp))
+	})
+	return o.p.lowAt(o.m, e, earliest)
+}
+
+func (o *sessionOp) lowOfCall(e expr.Expr, i int) lower {
+	if i < 0 || o.gapX == nil {
+		return unknownLow
+	}
+	call := &o.node.Calls[i]
+	if len(call.Args) != 1 || call.Filter != nil || call.Args[0].String() != o.timeX.String() {
+		return unknownLow
+	}
+	switch gap, fixed := expr.Constant(o.gapX); {
+	case call.Func.Name() == "min":
+		return o.p.lowAt(o.m, e, o.earliestStart)
+	case call.Func.Name() == "max" && fixed:
+		return o.p.lowAt(o.m, e, func(watermark int64) int64 { return watermark - gap.I })
+	}
+	return unknownLow
+}
+
+// Bounded probes a bound pipeline that will not run. It reports for each column whether Low follows the agents, and
+// names a table that the query's windows read by a time that does not; "" = there is none. From feature level 9 on, the
+// catalog has the properties of each table instead.
+func (p *Pipeline) Bounded(find func(name string) Upstream) (columns []bool, stalledBy string) {
+	const someTime = 1_800_000_000_000_000
+	p.opt.ChainedWatermarks = func() bool { return true }
+	p.wm = someTime
+	for _, sc := range p.scans {
+		sc.certified, sc.low = true, someTime
+		up := find(sc.node.Table)
+		if up.Plan == nil {
+			continue
+		}
+		sc.table = func(col int) (int64, bool) { return someTime, col >= 0 && col < len(up.Bounded) && up.Bounded[col] }
+		_, sc.certified = sc.table(sc.column)
+		drives := slices.ContainsFunc(p.wms, func(w *watermarkOp) bool { return w.scan == sc })
+		if !sc.certified && drives && p.mode == plan.Append && p.closesWindows() {
+			stalledBy = sc.node.Table
+		}
+	}
+	for col := range p.Schema().Fields {
+		_, ok := p.Low(col)
+		columns = append(columns, ok)
+	}
+	return columns, stalledBy
+}
