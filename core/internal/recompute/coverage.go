@@ -60,6 +60,13 @@ func (r *Runner) Plan(ctx context.Context, request Request, catalog *engine.Plan
 			db.err = cmp.Or(db.err, err)
 			return runs
 		}
+		if !request.Rough {
+			c.Late = func(a *Action) uint64 {
+				late, err := probeLate(ctx, p.view, catalog, r.State.Imported(), a)
+				db.err = cmp.Or(db.err, err)
+				return late
+			}
+		}
 		for _, x := range r.State.Imported() {
 			if p.view.Dropped(x.Stream, x.Entries, x.Arrived-1) {
 				c.Dropped = append(c.Dropped, x)

@@ -34,6 +34,8 @@ type Coverage struct {
 	// Horizon describes history if only the readings from an event time on count (0 = all); nil = there is none.
 	Horizon func(from int64) engine.Horizon
 	Runs    func(RunQuery) Runs
+	// Late counts the rows that the replay of an action would drop for lack of a bound; nil = nothing is tried.
+	Late    func(*Action) uint64
 	Imports job.Imports // that history still has
 	Dropped job.Imports // that it has not
 	Stored  Stored      // nil = there is no results.db
@@ -113,6 +115,9 @@ func Plan(r Request, catalog *engine.Plan, coverage Coverage) []Action {
 			p.backfill(t)
 		default:
 			p.preferStored(t, p.fromHistory)
+		}
+		if t.LacksBound && (r.Cause == job.Refresh || r.Cause == job.Repair) {
+			p.skipIfLossy(t, main)
 		}
 		if r.Cause == job.Refresh && t.Moved.Until != 0 && p.Horizon != nil {
 			p.retime(t, main)

@@ -43,3 +43,26 @@ func probeRuns(ctx context.Context, view *history.View, catalog *engine.Plan, im
 	}
 	return runs, err
 }
+
+// probeLate counts the rows that tables without a bound drop as late, in a trial of an action's replay.
+func probeLate(ctx context.Context, view *history.View, catalog *engine.Plan, imports job.Imports,
+	a *Action) (late uint64, err error) {
+	o := replay.Options{Imports: imports, Sorted: a.Sorted}
+	o.Ordered, _ = view.End()
+	o.Branch = engine.BranchOptions{Next: true, Names: []string{a.Name()}, From: a.Read.From, To: a.Read.To, Groups: a.Groups}
+	o.See = func(_ *engine.Input, out *engine.Output) error {
+		for i := range out.Late {
+			if table := catalog.Next.Find(out.Late[i].Query); table != nil && table.LacksBound {
+				late++
+			}
+		}
+		return nil
+	}
+
+	run, err := replay.New(catalog, o)
+	if err != nil {
+		return 0, err
+	}
+	err = run.Feed(ctx, view, 0)
+	return late, err
+}

@@ -2,6 +2,7 @@ package recompute
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 
 	"signalbox/engine"
@@ -54,6 +55,19 @@ func (p *planner) editedInState(t table) bool {
 		return true
 	}
 	return t.EditedAt != 0 && t.EditedAt >= p.needs(t, t.StateFrom)
+}
+
+// skipIfLossy keeps a replay from deleting right rows. A watermark that only rows advance depends on their order, and a
+// replay in event-time order may take rows for late that were on time when they came.
+func (p *planner) skipIfLossy(t table, main int) {
+	if p.Late == nil || p.actions[main].Kind == Skip {
+		return
+	}
+	if late := p.Late(&p.actions[main]); late > 0 {
+		p.actions = p.actions[:main]
+		p.skip(t, fmt.Sprintf("a replay would lose %d rows that are behind a WATERMARK without a reliable bound; "+
+			"signalbox explain names it, and a longer DELAY there includes them", late))
+	}
 }
 
 // retimes reports whether a refresh can tell which of a table's engine.Moved rows it replaces. The range must end after

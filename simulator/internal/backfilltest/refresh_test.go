@@ -125,3 +125,17 @@ CREATE STREAMING TABLE ended AS SELECT window.start AS t, sum(n) AS n
 		sameRows(t, name, s.rows("(SELECT max(n) FROM ended)"), s.rows("(SELECT 12L)"))
 	}
 }
+
+// Which of these rows are late depends on their order, and a refresh has another one.
+func TestARefreshDeletesNoRowThatItWouldTakeForLate(t *testing.T) {
+	s := newSite(t, 1, `
+		CREATE STREAMING TABLE shifted AS SELECT time - passengers * INTERVAL 1 SECOND AS sent, bus FROM STREAM bus;
+		CREATE STREAMING TABLE x AS SELECT * FROM STREAM shifted WATERMARK sent DELAY OF INTERVAL 20 SECONDS DEDUP BY (sent, bus)`).run(100)
+	want := s.rows("x")
+
+	done, err := s.Refresh(t.Context(), catalog.RefreshRequest{Table: "x"})
+	if err != nil || done.Tables[0].Recomputed || !strings.Contains(done.Tables[0].Skipped, "would lose") {
+		t.Errorf("%+v, %v", done, err)
+	}
+	sameRows(t, "x", s.rows("x"), want)
+}
