@@ -17,6 +17,7 @@ import (
 	"signalbox/core/memory"
 	"signalbox/core/metrics"
 	"signalbox/engine/ddl"
+	"signalbox/engine/plan"
 	"signalbox/internal/condition"
 )
 
@@ -66,7 +67,12 @@ func (n *Node) status(p *parts) api.Status {
 		out.Suspended = append(out.Suspended, api.Suspended{Kind: string(x.Kind), Name: x.Name, Since: api.Timestamp(x.Since), Why: x.Why, Missed: x.Missed})
 	}
 	for _, t := range p.machine.Tables() {
-		out.Tables = append(out.Tables, api.TableStatus{Name: t.Name, Kind: string(t.Kind), Rows: t.Rows, Version: t.Version, Watermark: api.Timestamp(t.Watermark), Columns: t.Usage.Columns, Readings: t.Usage.Readings, Ignored: t.Ignored})
+		table := api.TableStatus{Name: t.Name, Kind: string(t.Kind), Rows: t.Rows, Version: t.Version,
+			Watermark: api.Timestamp(t.Watermark), Columns: t.Usage.Columns, Readings: t.Usage.Readings, Ignored: t.Ignored}
+		if t.JoinDelay > 0 {
+			table.JoinDelay = plan.DurationText(t.JoinDelay)
+		}
+		out.Tables = append(out.Tables, table)
 	}
 	return out
 }

@@ -128,7 +128,11 @@ func printTables(w io.Writer, s *api.Status) {
 		if x.Kind == string(ddl.KindStream) { // its readings are in history
 			rows = "–"
 		}
-		text.Fprintf(w, "%s\t%s\t%s\t%s\n", x.Name, x.Kind, rows, x.Watermark)
+		watermark := x.Watermark
+		if x.JoinDelay != "" {
+			watermark += " (rows wait " + x.JoinDelay + " for a join)"
+		}
+		text.Fprintf(w, "%s\t%s\t%s\t%s\n", x.Name, x.Kind, rows, watermark)
 	}
 }
 

@@ -155,9 +155,10 @@ type TableStatus struct {
 	Rows      int              `json:"rows"`
 	Version   uint64           `json:"version"`
 	Watermark string           `json:"watermark,omitempty"`
-	Columns   []usage.Column   `json:"columns,omitempty"`  // of a stream: how often each had a value since this node started, and the newest one
-	Readings  uint64           `json:"readings,omitempty"` // of a stream, since this node started
-	Ignored   []engine.Ignored `json:"ignored,omitempty"`  // columns that readings have and the stream has not
+	JoinDelay string           `json:"join_delay,omitempty"` // for how long a join of two streams holds its rows back
+	Columns   []usage.Column   `json:"columns,omitempty"`    // of a stream: how often each had a value since this node started, and the newest one
+	Readings  uint64           `json:"readings,omitempty"`   // of a stream, since this node started
+	Ignored   []engine.Ignored `json:"ignored,omitempty"`    // columns that readings have and the stream has not
 }
 
 // Readings is the accounting identity: received = applied + duplicate + rejected.
