@@ -37,14 +37,22 @@ merged. Declarations that are not in the files keep running, unless --prune is g
   signalbox apply 'DROP ALERT fleet/Crowded'                   one statement, without a file`
 
 func applyCommand() *cobra.Command {
-	c := &cobra.Command{Use: "apply PATH …", Short: "Change what the cluster runs: SQL, alert rules, static tables", Long: applyHelp, Args: cobra.MinimumNArgs(1)}
+	c := &cobra.Command{Use: "apply PATH …", Short: "Change what the cluster runs: SQL, alert rules, static tables", Long: applyHelp}
 	a := applying{}
+	c.Args = func(c *cobra.Command, args []string) error {
+		if len(a.Upgrade) > 0 && !a.Prune { // without files, --prune would drop everything
+			return nil
+		}
+		return cobra.MinimumNArgs(1)(c, args)
+	}
+
 	f := c.Flags()
 	f.BoolVar(&a.DryRun, "dry-run", false, "show what would happen, and change nothing")
 	f.BoolVar(&a.Prune, "prune", false, "also drop what was applied before and is not in the files any more")
 	f.StringVar(&a.From, "from", "", "backfill new and edited tables from this event time: '30 days ago', a date, or now for no backfill (default all of history)")
 	f.StringVar(&a.Preview, "preview", "", "show how rows and alerts would have differed over this period, such as 24h, and change nothing")
 	f.StringVar(&a.Set, "set", "", "name of this set of files: --prune drops only what was applied under the same name")
+	f.StringArrayVar(&a.Upgrade, "upgrade", nil, "recompute this table of an earlier release if it can lose rows; needs no files (repeatable)")
 	f.BoolVar(&a.yes, "yes", false, "do not ask before something is dropped or loses its state; --prune in a script needs it")
 	f.BoolVar(&a.refuseLoss, "refuse-loss", false, "change nothing and exit with status 4 if the plan loses data or state")
 	return asking(c, func(c *cobra.Command, core *client.Client, args []string) (err error) {

@@ -63,6 +63,7 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request) (any, error) {
 
 func applyRequest(r *http.Request) (catalog.Request, error) {
 	req := catalog.Request{Set: r.FormValue("set"), From: r.FormValue("from"), Preview: r.FormValue("preview")}
+	req.Upgrade = r.Form["upgrade"]
 	if req.Set == ddl.SystemSet {
 		return req, errcode.Errorf(errcode.Invalid, "apply: the set %s has what comes with the program; choose another name", req.Set)
 	}
@@ -94,6 +95,11 @@ func EncodeApply(req catalog.Request) (body []byte, contentType string, err erro
 	form := multipart.NewWriter(&b)
 	for name, value := range map[string]string{"set": req.Set, "from": req.From, "preview": req.Preview, "prune": strconv.FormatBool(req.Prune), "dry_run": strconv.FormatBool(req.DryRun), "base": strconv.FormatUint(req.Base, 10)} { // unordered: fields of a form
 		if err := form.WriteField(name, value); err != nil {
+			return nil, "", err
+		}
+	}
+	for _, table := range req.Upgrade {
+		if err := form.WriteField("upgrade", table); err != nil {
 			return nil, "", err
 		}
 	}

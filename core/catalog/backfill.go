@@ -23,6 +23,7 @@ import (
 type backfill struct {
 	recompute.Command
 	*recompute.Planned
+	newIDs []string // see ddl.Change.NewIDs
 }
 
 // planChange plans a change together with its backfill, which is nil if there is none.
@@ -112,16 +113,16 @@ func (c *Catalog) withBackfill(ctx context.Context, change ddl.Change, first *en
 		return nil, err
 	}
 	change.Base, change.Anew = first.Version, append(first.Readers(names), names...)
-	b = &backfill{}
-	b.Request.Request = job.Request{Cause: job.Backfill, Tables: change.Anew, Range: engine.Period{From: from}}
-	if b.Catalog, err = c.State.Plan(change); err != nil {
+	change.NewIDs = c.outdatedIDs(first, change.Anew)
+	b, err = c.planJob(ctx, change, from)
+	if err == nil && len(change.NewIDs) > 0 && b.doubledByNewIDs(first) != "" {
+		change.NewIDs = nil
+		b, err = c.planJob(ctx, change, from)
+	}
+	if err != nil {
 		return nil, err
 	}
-	b.Refills = lists.Map(b.Catalog.Replacements(), func(x engine.Replacement) string { return x.Table })
-	if b.Planned, err = c.runner().Plan(ctx, b.Request, b.Catalog); err != nil {
-		return nil, err
-	}
-	b.Refills = b.Planned.Refilled()
+
 	stored := slices.ContainsFunc(b.Actions, func(a recompute.Action) bool { return a.Sources != nil })
 	if !stored && readingsOf(c.History(), b.Catalog.Streams(b.Written())) == 0 {
 		return nil, nil
@@ -131,6 +132,22 @@ func (c *Catalog) withBackfill(ctx context.Context, change ddl.Change, first *en
 			c.describe(b.Catalog, &b.Actions[i])
 		}
 	}
+	return b, nil
+}
+
+// planJob plans the backfill of a change.
+func (c *Catalog) planJob(ctx context.Context, change ddl.Change, from int64) (b *backfill, err error) {
+	b = &backfill{newIDs: change.NewIDs}
+	b.Request.Request = job.Request{Cause: job.Backfill, Tables: change.Anew, Range: engine.Period{From: from}}
+	if b.Catalog, err = c.State.Plan(change); err != nil {
+		return nil, err
+	}
+
+	b.Refills = lists.Map(b.Catalog.Replacements(), func(x engine.Replacement) string { return x.Table })
+	if b.Planned, err = c.runner().Plan(ctx, b.Request, b.Catalog); err != nil {
+		return nil, err
+	}
+	b.Refills = b.Planned.Refilled()
 	return b, nil
 }
 

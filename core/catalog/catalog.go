@@ -96,6 +96,8 @@ type Request struct {
 	Documents []ddl.Document
 	// MaxPollWait is how long a backfill may wait for the first poll of a source before the request fails; 0 = no limit.
 	MaxPollWait time.Duration
+	// Upgrade names tables of an earlier release to recompute if they can lose rows, see ddl.Relation.Advice.
+	Upgrade []string
 }
 
 // Answer says what a request did, or would do.
@@ -165,7 +167,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	if dry {
 		plan = c.planChange
 	}
-	p, past, err := plan(ctx, change, r.From)
+	p, past, err := c.planUpgrades(ctx, plan, change, r)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -231,6 +233,7 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		return a, nil
 	}
 	if past != nil {
+		entry.NewIDs = past.newIDs
 		past.Change, past.Audit = entry, c.audit(ctx, "apply", change.Set, summary(p.Steps))
 		a.Index, err = c.backfill(ctx, past)
 		return a, err

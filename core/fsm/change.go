@@ -39,6 +39,9 @@ func (c *Change) Fields(f *wire.Fields) {
 	if f.More(len(c.Job.Tables) > 0) {
 		c.Job.Fields(f)
 	}
+	if f.More(len(c.NewIDs) > 0) { // from feature.DistinctRowIDs on, and only with a job
+		f.Strings(&c.NewIDs)
+	}
 }
 
 // ChangeItem makes a change, all of it or nothing. When the declarations are no longer those of c.Base, its verdict is Outdated.

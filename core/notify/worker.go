@@ -326,8 +326,7 @@ func (w *worker) saw(n *change, now time.Time) {
 	if n.queued.IsZero() {
 		n.queued = now
 	}
-	mayShowRefusal := w.r.publishes() && w.partSize == maxPastRefusal // see publish
-	if w.isStuck() || mayShowRefusal {
+	if w.isStuck() {
 		w.retry = time.Time{}
 	}
 }

@@ -18,7 +18,7 @@ import (
 
 // Tables reports the tables that are outdated, or whose options do not suit the sinks.
 func Tables(tables []engine.TableInfo, configured sinkset.Set) []condition.Condition {
-	return slices.Concat(staleTotalConditions(tables), calendarConditions(tables),
+	return slices.Concat(staleTotalConditions(tables), calendarConditions(tables), rowIDConditions(tables),
 		selectionConditions(tables, configured.All), retentionConditions(tables, configured.All),
 		compressionConditions(tables, configured.Store.Queries), unwrittenDestinations(tables, configured))
 }
@@ -68,6 +68,16 @@ func calendarConditions(tables []engine.TableInfo) (list []condition.Condition) 
 				"%s must be recreated: its calendar fields have a gap, as in year, "+
 					"month and hour, so it closes groups too early and counts later readings as late. "+
 					"Drop it, and apply its file again.", t.Name))
+		}
+	}
+	return list
+}
+
+// rowIDConditions names the tables of 0.8.0 and earlier that can lose rows until they are recomputed.
+func rowIDConditions(tables []engine.TableInfo) (list []condition.Condition) {
+	for i := range tables {
+		if t := &tables[i]; t.Advice != "" {
+			list = append(list, condition.New(condition.TableOutdated, "table "+t.Name, "%s: %s", t.Name, t.Advice))
 		}
 	}
 	return list
