@@ -286,11 +286,9 @@ const (
 
 	// Level 9, unreleased.
 
-	// SeparateCommandOrders orders the commands of two tables on one topic together only if they wait alike.
-	SeparateCommandOrders Feature = 9*perLevel + iota
 	// DistinctRowIDs gives different IDs to the rows of different branches of a union, and of nested expansions.
 	// Like NullJoinKeys, it follows ddl.Relation.IDLevel.
-	DistinctRowIDs
+	DistinctRowIDs Feature = 9*perLevel + iota
 	// ColumnBounds gives each time column of a query its own lower bound.
 	ColumnBounds
 	// NullJoinKeys lets NULL keys match nothing in a FULL JOIN of streams.
