@@ -105,6 +105,12 @@ func (m *remembered) older(than int64) []int32 {
 	return lists.Map(list, func(x deadline.Deadline) int32 { return x.N })
 }
 
+// passesIntoRerun reports that the rows of a scan are remembered even if no operator holds them, as in a branch of a
+// union. A rerun without them would take them back.
+func (o *scanOp) passesIntoRerun() bool {
+	return o.p.anew != nil && o.p.features().Has(feature.RerunUnions)
+}
+
 // take remembers a row of a table; false = it counts as it was before.
 func (o *anew) take(sc *scanOp, c *chunk, r int, first bool) bool {
 	m, id := &o.in[sc.no], c.id(o.p, r)

@@ -58,7 +58,7 @@ func (o *scanOp) pushBatch(b *Batch) {
 		for row := from; row < r.To; row++ {
 			sel = append(sel, int32(row))
 		}
-		if from = r.To; !r.Unchanged || !o.counted { // what adds up rows needs no repeated ones
+		if from = r.To; !r.Unchanged || !(o.counted || o.passesIntoRerun()) { // what adds up rows needs no repeated ones
 			o.pushRows(b, sel, r.Completeness)
 		}
 	}
@@ -72,7 +72,7 @@ func (o *scanOp) pushRows(b *Batch, sel []int32, full Completeness) {
 		o.c.origTime = o.c.time
 	}
 	o.p.count.RowsIn += uint64(o.c.rows())
-	if o.once && b.Revisions != nil && !o.firstsOnly() {
+	if (o.once || o.passesIntoRerun()) && b.Revisions != nil && !o.firstsOnly() {
 		return
 	}
 	o.next.push(&o.c)

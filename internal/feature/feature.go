@@ -301,4 +301,6 @@ const (
 	OrderedLookAhead
 	// WholeSlidingWindows emits no sliding window that began before its query, and so lacks readings.
 	WholeSlidingWindows
+	// RerunUnions keeps the rows that a branch of a union only passes on, when a revision makes the query run again.
+	RerunUnions
 )
