@@ -299,6 +299,7 @@ func (s *joinSide) push(c *chunk) {
 		}
 	}
 	s.match(c, other)
+	s.emitNullKeys(c, gids, sel)
 	s.remember(c, gids, sel)
 	for _, g := range gids { // only now: rows of one batch share keys
 		o.dropKey(g)
@@ -433,11 +434,35 @@ func (o *streamJoinOp) send() {
 	}
 }
 
+// holdsNullKeys reports whether rows with a NULL key wait for the watermark of the fleet, as in Spark. Operators above
+// may run ahead of that by the watermark of a device, and would take such rows for late.
+func (s *joinSide) holdsNullKeys() bool {
+	prompt := s.o.progress.active() && s.o.p.features().Has(feature.PromptNullKeys)
+	return s.outer && !prompt
+}
+
+// emitNullKeys emits the rows of an outer side that have a NULL key and do not wait.
+func (s *joinSide) emitNullKeys(c *chunk, gids, sel []int32) {
+	if !s.outer || s.holdsNullKeys() {
+		return
+	}
+
+	o := s.o
+	o.out.Reset()
+	o.ids = o.ids[:0]
+	for i, r := range sel {
+		if gids[i] < 0 {
+			o.single(s, c.b, int(r), c.id(o.p, int(r)))
+		}
+	}
+	o.send()
+}
+
 // remember stores the rows that may match later, or that must be emitted without a match.
 func (s *joinSide) remember(c *chunk, gids, sel []int32) {
 	semi := s.o.node.Kind == plan.Semi
 	for i, r := range sel {
-		if gids[i] < 0 && !s.outer || semi && s.no == 0 && s.hit[r] {
+		if (gids[i] < 0 && !s.holdsNullKeys()) || (semi && s.no == 0 && s.hit[r]) {
 			continue
 		}
 		var t *column.Column

@@ -303,4 +303,6 @@ const (
 	WholeSlidingWindows
 	// RerunUnions keeps the rows that a branch of a union only passes on, when a revision makes the query run again.
 	RerunUnions
+	// PromptNullKeys emits the rows with a NULL key of an outer join at once, if devices have watermarks of their own.
+	PromptNullKeys
 )
