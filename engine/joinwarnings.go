@@ -55,6 +55,12 @@ func (p *Plan) warnOfJoins(kind ddl.Kind, name string, root plan.Node) {
 			warning = "its join of two streams has no time bound, so readings stay in state until MaxStateBytes is " +
 				"reached; give both streams a WATERMARK, and add a lower and an upper bound to ON, " +
 				"such as b.time BETWEEN a.time AND a.time + INTERVAL 1 HOUR"
+			if j.Kind == plan.Left || j.Kind == plan.Right || j.Kind == plan.Full {
+				warning += "; until then, rows without a match may never be emitted"
+			}
+			if len(plan.Aggregates(j)) > 0 {
+				warning += "; to give an aggregated side a WATERMARK, declare it as a table of its own"
+			}
 		}
 		if warning != "" {
 			p.Step(kind, name) // one that only reads new rows has none yet
