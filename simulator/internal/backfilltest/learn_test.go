@@ -51,6 +51,7 @@ type replica struct {
 	*fsm.Machine
 	history *history.Store
 	past    func(engine.Past) error
+	options func(*engine.Options) // changes those of its next machine; may be nil
 }
 
 func newReplica(t *testing.T, keeps bool) *replica {
@@ -70,6 +71,9 @@ func (r *replica) machine(t *testing.T) {
 	opt := engine.DefaultOptions()
 	opt.ResultRows = 60 // so that most rows are in the sinks only
 	opt.Past = r.past
+	if r.options != nil {
+		r.options(&opt)
+	}
 	if r.history != nil {
 		opt.Readings = func() engine.Readings { return r.history.View().Readings }
 	}
@@ -162,12 +166,21 @@ func (w *timeline) readings() {
 }
 
 func (w *timeline) send(agent string, b *column.Batch) {
-	frame, err := wire.EncodeFrame(nil, b)
-	if err != nil {
-		w.t.Fatal(err)
-	}
 	front := (w.clock - 20_000_000) * 1000
-	body, err := wire.AppendBatch(nil, &wire.Batch{Received: w.clock * 1000, Frames: [][]byte{frame}, Frontiers: []wire.Frontier{{Stream: "bus", MaxTime: w.clock * 1000, LowWater: front}}})
+	w.sendFrames(agent, []wire.Frontier{{Stream: "bus", MaxTime: w.clock * 1000, LowWater: front}}, b)
+}
+
+func (w *timeline) sendFrames(agent string, frontiers []wire.Frontier, readings ...*column.Batch) {
+	batch := &wire.Batch{Received: w.clock * 1000, Frontiers: frontiers}
+	for _, rows := range readings {
+		frame, err := wire.EncodeFrame(nil, rows)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		batch.Frames = append(batch.Frames, frame)
+	}
+
+	body, err := wire.AppendBatch(nil, batch)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -177,9 +190,15 @@ func (w *timeline) send(agent string, b *column.Batch) {
 	}
 }
 
+// elect makes the first node the leader, and begins the feature level.
+func (w *timeline) elect() {
+	ready := fsm.LeaderReady{Term: 1, Node: "n0", Sinks: []string{"a"}}
+	w.add(fsm.LeaderReadyItem(ready), fsm.RaiseItem(cmp.Or(w.level, engine.Level)))
+}
+
 func (w *timeline) begin() {
 	w.withheld = column.NewBatch(busSchema, 0)
-	w.add(fsm.LeaderReadyItem(fsm.LeaderReady{Term: 1, Node: "n0", Sinks: []string{"a"}}), fsm.RaiseItem(cmp.Or(w.level, engine.Level)))
+	w.elect()
 	w.add(sqlChange(base))
 	w.add(fsm.TickItem()) // the place of what is declared later
 	for i := range 3 {

@@ -32,6 +32,17 @@ func newSite(t *testing.T, seed uint64, sql string) *site {
 }
 
 func newSiteAt(t *testing.T, level int, seed uint64, sql string) *site {
+	s := newEmptySite(t, level, seed, nil)
+	s.begin()
+	s.seats()
+	if r := s.add(sqlChange(sql))[0]; r.Verdict != fsm.Applied {
+		t.Fatal(r.Reason)
+	}
+	return s
+}
+
+// newEmptySite returns a site with an empty log. options may be nil.
+func newEmptySite(t *testing.T, level int, seed uint64, options func(*engine.Options)) *site {
 	path := filepath.Join(t.TempDir(), "results.db")
 	db, err := sqlite.Open(sqlite.Options{Path: path})
 	if err != nil {
@@ -47,13 +58,11 @@ func newSiteAt(t *testing.T, level int, seed uint64, sql string) *site {
 		}
 		return s.db.History(p)
 	}
-	first.machine(t)
-	s.Catalog = s.newCatalog("n0", s.submitter(-1))
-	s.begin()
-	s.seats()
-	if r := s.add(sqlChange(sql))[0]; r.Verdict != fsm.Applied {
-		t.Fatal(r.Reason)
+	for _, n := range s.nodes {
+		n.options = options
+		n.machine(t)
 	}
+	s.Catalog = s.newCatalog("n0", s.submitter(-1))
 	return s
 }
 
