@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"slices"
 	"strings"
 	"time"
 )
@@ -108,34 +109,69 @@ func (p *Publisher) sendOrProveTooLarge(ctx context.Context, list []Message) err
 		return failure
 	}
 
-	control := o.controlFor(list)
-	if control == nil {
-		if o.isKnownTooLarge(m) {
-			return nil
-		}
-		return failure
+	if m.control != nil && m.control.Done { // of an earlier suspect
+		o.proven[m.Owner] = sizeOf(m)
+		return nil
+	}
+	if o.controlFor(list, []*Message{m}) == nil && o.isKnownTooLarge(m) {
+		return nil
 	}
 
-	// A control on the same topic overtakes the suspect. So make sure that a denial has not just ended.
-	overtakes := control.Topic == m.Topic
-	if overtakes {
-		if err := p.land(ctx, p.conn.launch(m)); !p.isStrike(ctx, err) {
-			return err
-		}
+	accepted := p.sendControl(ctx, list)
+	if m.Done {
+		return nil
 	}
-	if p.land(ctx, p.conn.launch(control)) != nil {
+	if !accepted {
 		return failure
 	}
 
 	// The broker takes messages now. If it has only just begun to, it takes the suspect too.
 	if err := p.strike(ctx, m, 1); !errors.Is(err, ErrEachTime) {
-		if overtakes {
-			control.Done = false // the topic must end with it
-		}
 		return err
 	}
 	o.proven[m.Owner] = sizeOf(m)
 	return nil
+}
+
+// sendControl reports whether the broker accepts a control for the first message of a list. A control may be too large
+// as well, so it tries ever smaller ones. It may deliver the suspect instead.
+func (p *Publisher) sendControl(ctx context.Context, list []Message) (accepted bool) {
+	suspect := &list[0]
+	failed := []*Message{suspect}
+	for {
+		control := p.oversize.controlFor(list, failed)
+		if control == nil {
+			return false
+		}
+
+		// Before a message overtakes others on its topic, make sure that a denial has not just ended.
+		overtaken := pendingBefore(list, control)
+		if len(overtaken) > 0 && !p.isStrike(ctx, p.land(ctx, p.conn.launch(suspect))) {
+			return false
+		}
+
+		err := p.land(ctx, p.conn.launch(control))
+		if err == nil {
+			for _, m := range slices.Concat(failed, overtaken) {
+				m.control = control
+			}
+			return true
+		}
+		if !p.oversize.isSuspect(control) || !p.isStrike(ctx, err) {
+			return false
+		}
+		failed = append(failed, control)
+	}
+}
+
+// pendingBefore returns the pending messages that precede one of a list on its topic.
+func pendingBefore(list []Message, later *Message) (found []*Message) {
+	for i := 0; &list[i] != later; i++ {
+		if m := &list[i]; m.isPending() && m.Topic == later.Topic {
+			found = append(found, m)
+		}
+	}
+	return found
 }
 
 // strike sends a message up to some times. It fails with ErrEachTime if the broker disconnects on each attempt, and then
@@ -168,22 +204,27 @@ func (p *Publisher) isStrike(ctx context.Context, err error) bool {
 	return err == nil && c.roundTrip(ctx) == nil
 }
 
-// controlFor returns a later, smaller message that can show whether the broker takes others of the suspect's owner.
-// It is the next one on its topic, so sending it early keeps the order.
-func (o *oversize) controlFor(list []Message) (control *Message) {
-	suspect, seen := &list[0], map[string]bool{}
+// controlFor returns a later message that can show whether the broker takes others of the suspect's owner. It is smaller
+// than all that have failed. On its topic, it overtakes only messages that are not.
+func (o *oversize) controlFor(list []Message, failed []*Message) (control *Message) {
+	suspect := &list[0]
+	closed := map[string]bool{} // the topics with a message that must not be overtaken
+	overtakes := map[string]bool{suspect.Topic: true}
 	for i := 1; i < len(list); i++ {
 		m := &list[i]
-		if !m.isPending() || seen[m.Topic] {
+		if !m.isPending() || closed[m.Topic] {
 			continue
 		}
-		seen[m.Topic] = true
+		if m.Owner == suspect.Owner && !o.isSmaller(m, failed) {
+			overtakes[m.Topic] = true
+			continue
+		}
 
-		isSmaller := sizeOf(suspect).exceeds(o.largest.with(sizeOf(m)))
-		if m.Owner != suspect.Owner || !isSmaller {
+		closed[m.Topic] = true
+		if m.Owner != suspect.Owner {
 			continue
 		}
-		if !o.isSuspect(m) && m.Topic != suspect.Topic {
+		if !o.isSuspect(m) && !overtakes[m.Topic] {
 			return m
 		}
 		if control == nil || sizeOf(m).packet < sizeOf(control).packet {
@@ -191,4 +232,10 @@ func (o *oversize) controlFor(list []Message) (control *Message) {
 		}
 	}
 	return control
+}
+
+// isSmaller reports whether each of the others would still be suspect after the broker has accepted a message.
+func (o *oversize) isSmaller(m *Message, others []*Message) bool {
+	largest := o.largest.with(sizeOf(m))
+	return !slices.ContainsFunc(others, func(other *Message) bool { return !sizeOf(other).exceeds(largest) })
 }

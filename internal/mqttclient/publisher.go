@@ -19,6 +19,9 @@ type Message struct {
 
 	Done    bool  // acknowledged, by this call or an earlier one
 	Refused error // the broker will not take it because of its size
+
+	// control is a later, smaller message that the broker has accepted out of turn. See oversize.
+	control *Message
 }
 
 func (m *Message) isPending() bool { return !m.Done && m.Refused == nil }
@@ -136,6 +139,10 @@ func (p *Publisher) land(ctx context.Context, f flight) error {
 	}
 	f.Done = true
 	p.oversize.accepted(f.Message)
+
+	if f.control != nil && f.control.Topic == f.Topic {
+		f.control.Done = false // it has overtaken this message, and the topic must end with it
+	}
 	return nil
 }
 

@@ -74,6 +74,9 @@ func TestAnOversizedMessageBlocksNoOther(t *testing.T) {
 		{"b=2000 c=2000 d=900 a=1", "b=2000 c=2000", "a=1 d=900"}, // before the broker has accepted anything
 		{"b=2000 b=3", "b=2000", "b=3"},
 		{"a=1 b=2000 c=2000 d=500", "b=2000 c=2000", "a=1 d=500"}, // one control serves both
+		{"a=1 b=2000 b=2100 b=3", "b=2000 b=2100", "a=1 b=3"},
+		{"b=2000 b=1900 b=1800 b=300 b=200", "b=2000 b=1900 b=1800", "b=300 b=200"},
+		{"b=2000 c=1900 c=2100 c=300", "b=2000 c=1900 c=2100", "c=300"},
 	} {
 		p, list := publisherTo(t, broker.URL), messages(c.sent+" end=0")
 		if err := errors.Join(p.Publish(t.Context(), list[:len(list)-1], Pace{}),
@@ -158,8 +161,8 @@ func TestADenialThatEndsRefusesNothing(t *testing.T) {
 	suite.Part(t, "mqtt")
 	t.Parallel()
 	broker := devservices.Mosquitto(t)
-	for _, sent := range []string{"b=500", "b=500 c=1", "b=500 b=1"} {
-		for denied := range int64(strikes + 3) {
+	for _, sent := range []string{"b=500", "b=500 c=1", "b=500 b=1", "b=500 b=600 b=400 b=1"} {
+		for denied := range int64(strikes + 6) {
 			var publishes, lastOnB atomic.Int64
 			p := publisherTo(t, cutting(t, broker.Addr, func(p packets.ControlPacket) bool {
 				publish, ok := p.(*packets.PublishPacket)
@@ -175,7 +178,7 @@ func TestADenialThatEndsRefusesNothing(t *testing.T) {
 
 			list := messages("a=1 " + sent)
 			err := p.Publish(t.Context(), list, Pace{})
-			if err != nil {
+			for retries := 0; err != nil && retries < 3; retries++ {
 				err = p.Publish(t.Context(), list, Pace{})
 			}
 			if err != nil || refusedIn(list) != "" {
