@@ -170,3 +170,49 @@ func TestReadingsWithoutAMeterBelongToTheOnlyOne(t *testing.T) {
 		}
 	}
 }
+
+func TestReadingsWithoutAMeterStayApartUnlessACounterJoinsThem(t *testing.T) {
+	readings := engine.StreamBatch{Stream: "s"}
+	history := func(_ engine.Recorded, use func(*engine.StreamBatch) bool) error {
+		use(&readings)
+		return nil
+	}
+	e := engine.New(engine.Options{Readings: func() engine.Readings { return history }})
+	err := e.Execute("CREATE STREAM s (time TIMESTAMP, house STRING, meter STRING, v DOUBLE) OPTIONS (key 'house')")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	readings.Rows = column.NewBatch(e.Schema("s"), 0)
+	add := func(second int, house, meter string, v int) {
+		name := column.Datum{S: meter, Null: meter == ""}
+		readings.Rows.AppendRow(column.I64(int64(second)*1e6), column.Str(house), name, column.F64(float64(v)))
+	}
+	for i := range 11 {
+		add(2*i, "power", "", 3)
+		add(2*i+1, "power", "heat", 1)
+		add(i, "replaced", "", 100+i)
+		add(20+i, "replaced", "E2", 5000+i)
+	}
+
+	for text, want := range map[string]float64{
+		"SELECT integral(v, time) FROM s WHERE house = 'power'":            80,
+		"SELECT counter_increase(v, time) FROM s WHERE house = 'replaced'": 20,
+	} {
+		query, err := e.PrepareIn(engine.Dialect{}, text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		view, err := e.View(query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows, err := view.Run(engine.QueryLimits{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := rows.Cols[0].F64[0]; got != want {
+			t.Errorf("%s: %v, want %v", text, got, want)
+		}
+	}
+}

@@ -86,8 +86,8 @@ func (a *analyzer) withInstrument(r *rel, from *plan.Scan, key []int, onlyCounte
 		case !isName:
 		case isFirst && (subject == "meter" || subject == "sensor" && onlyCounters):
 			a.notices = append(a.notices, fmt.Sprintf("Each %[1]s counts as a series of its own, although the key of %[2]s "+
-				"lacks it. Where a key has only one %[1]s, readings without one count for it if they fit. To keep them all apart, add "+
-				"%[1]s to the key; to keep none apart, read %[2]s through a subquery without %[1]s",
+				"lacks it. Where a key has only one %[1]s, readings without one count for it if they fit its counter. "+
+				"To keep them all apart, add %[1]s to the key; to keep none apart, read %[2]s through a subquery without %[1]s",
 				at.name, from.Table))
 			return append(key, i)
 		case isFirst || isInstrument:

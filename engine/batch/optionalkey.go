@@ -84,23 +84,48 @@ func (o optionalKeys) merge(keys []*column.Column, partitions [][]int32, join fu
 	return merged
 }
 
-// joinPartitions returns the rows of both, or nil if their values show that they are of two counters.
+// joinPartitions returns the rows of both if their values show that they are of one counter, or else nil.
 // order has the sort keys, and args the arguments of all calls.
 func (x *run) joinPartitions(n *plan.Analytic, a, b []int32, order, args []*column.Column) []int32 {
 	both := slices.Concat(a, b)
 	slices.Sort(both)
-
-	falls := func(rows []int32, counter *column.Column) int {
+	inA := slices.Sorted(slices.Values(a))
+	for _, rows := range [][]int32{a, b, both} {
 		x.sortRows(rows, n.Order, order)
-		return countFalls(rows, counter)
 	}
+
+	agree := false
 	for i, c := range n.Calls {
-		if slices.Contains(n.Counters, i) && falls(both, args[0]) > falls(a, args[0])+falls(b, args[0]) {
-			return nil
+		if slices.Contains(n.Counters, i) {
+			counter := args[0]
+			if countFalls(both, counter) > countFalls(a, counter)+countFalls(b, counter) {
+				return nil
+			}
+			agree = agree || alternate(both, inA, counter)
 		}
 		args = args[len(c.Args):]
 	}
+	if !agree {
+		return nil
+	}
 	return both
+}
+
+// alternate reports whether a reading of one partition lies between two of the other. If none does, one meter may have
+// replaced another. first has the row numbers of one partition, in ascending order.
+func alternate(rows, first []int32, readings *column.Column) bool {
+	var turns []bool
+	for _, r := range rows {
+		_, inFirst := slices.BinarySearch(first, r)
+		if readings.IsNull(int(r)) || (len(turns) > 0 && turns[len(turns)-1] == inFirst) {
+			continue
+		}
+		turns = append(turns, inFirst)
+		if len(turns) > 2 {
+			return true
+		}
+	}
+	return false
 }
 
 func countFalls(rows []int32, readings *column.Column) (falls int) {
