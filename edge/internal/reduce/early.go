@@ -34,8 +34,9 @@ type deviceProgress struct {
 	closed int64 // the watermark at which its last early row was sent; 0 = none was
 
 	// These are not stored.
-	changed int64 // when another value under a known timestamp last arrived
-	frozen  int64 // that timestamp
+	changed  int64 // when another value under a known timestamp last arrived
+	frozen   int64 // that timestamp
+	previous int64 // the timestamp before newest
 }
 
 func (e *earlyRows) fields(f *wire.Fields) {
@@ -79,7 +80,10 @@ func (v *version) progressOf(samples *column.Batch) []*deviceProgress {
 			d = &deviceProgress{}
 			v.early.devices[key] = d
 		}
-		d.newest = max(d.newest, times[row])
+		if times[row] > d.newest {
+			d.previous = d.newest
+			d.newest = times[row]
+		}
 		list[row] = d
 	}
 	return list
@@ -101,13 +105,14 @@ func (v *version) missesEarlyRow(d *deviceProgress, t int64) bool {
 	return d.closed > v.sampled && v.MayAlter(t, d.closed)
 }
 
-// waitingDevices returns those whose rows wait only for other devices. One that shares a frozen timestamp is not among
-// them: it may be part of the same poll cycle, and have another turn.
+// waitingDevices returns those whose rows wait only for other devices. One that shares the current or the previous
+// timestamp of a frozen device is not among them: it may be part of the same poll cycle, and have its turn later.
 func (v *version) waitingDevices(quiet int64) map[uint64]bool {
 	frozen := map[int64]bool{}
 	for _, d := range v.early.devices {
 		if d.changed > quiet {
 			frozen[d.frozen] = true
+			frozen[d.previous] = true
 		}
 	}
 

@@ -136,6 +136,23 @@ func TestDevicesOfOnePollCycleWaitForEachOther(t *testing.T) {
 	g.expect(g.finish().rows, g.replay(sql))
 }
 
+func TestADeviceWaitsForItsTurnInTheNextPollCycle(t *testing.T) {
+	sql := canSQL + windows("t", "30 seconds", ", max(v) AS top")
+	g := newLateRig(t, 1, reducesql.LateDrop, sql)
+	g.send(reading{midnight, "a", 100}, reading{midnight, "b", 100})
+	g.wait(25)
+
+	cycle := g.now
+	for _, device := range []string{"a", "b"} {
+		for register := range int64(15) {
+			g.send(reading{cycle, device, register})
+			g.wait(2)
+		}
+	}
+
+	g.expect(g.finish().rows, g.replay(sql))
+}
+
 func TestARowOfSeveralDevicesWaitsForAFrozenOne(t *testing.T) {
 	for _, query := range []string{
 		"SELECT window.start AS time, max(id) AS id, sum(v) AS n" + fromCAN + "GROUP BY window(time, '10 seconds')",
