@@ -164,6 +164,7 @@ func (c *catalog) describe(r *relation, level int) TableInfo {
 	t.Destinations = r.Destinations
 	t.RowKey = c.RowKey(r.Relation)
 	t.Dating = c.dating[r]
+	t.ConstantPayload = r.HasConstantPayload()
 	if feature.At(level).Has(feature.OwnedRows) {
 		t.Owned = c.owned[r]
 	}

@@ -290,6 +290,8 @@ type TableInfo struct {
 	Owned        ddl.OwnedRows
 	Dating       ddl.Dating // of a table with mqtt_topic
 
+	ConstantPayload bool // see ddl.Relation.HasConstantPayload
+
 	Suspended string       // why a streaming table takes no rows any more, "" while it runs
 	Missed    Missed       // of a streaming table
 	Usage     usage.Stream // of a stream: how often each column had a value

@@ -36,6 +36,31 @@ func TestALocalDayIsCurrentUntilItsEndInWinter(t *testing.T) {
 	}
 }
 
+func TestAPayloadIsConstantOnlyIfItIsALiteral(t *testing.T) {
+	const onChange = " QUALIFY passengers <> lag(passengers) OVER (PARTITION BY bus ORDER BY time)"
+	for query, want := range map[string]bool{
+		"'ON' AS command FROM STREAM bus WHERE passengers > 5":       true,
+		"600 AS command FROM STREAM bus" + onChange:                  true,
+		"passengers AS command FROM STREAM bus":                      false,
+		"if(passengers > 5, 'ON', 'OFF') AS command FROM STREAM bus": false,
+	} {
+		cluster, cat := newCluster(t)
+		cat.Level = cluster.Level
+		cat.Sinks = []sinks.Sink{broker{}}
+		if _, err := cat.submit(t.Context(), fsm.RaiseItem(engine.Level)); err != nil {
+			t.Fatal(err)
+		}
+
+		script := bus + "CREATE STREAMING TABLE a OPTIONS (mqtt_topic 'to/{bus}', payload 'command') AS SELECT time, bus, " + query
+		if _, err := cat.Apply(t.Context(), Request{Files: []File{Text("a.sql", script)}}); err != nil {
+			t.Fatal(err)
+		}
+		if tables := cat.State.Tables(); tables[len(tables)-1].ConstantPayload != want {
+			t.Errorf("%s: want %v", query, want)
+		}
+	}
+}
+
 func TestTablesShareTheOrderOfATopicOnlyIfTheyWaitAlike(t *testing.T) {
 	delayed := func(delay string) string { return " FROM STREAM bus WATERMARK time DELAY OF INTERVAL " + delay + " " }
 	const (

@@ -25,6 +25,8 @@ type drops struct {
 	staleTopics []staleTopic // the latest last
 
 	staleAt, tooOldAt time.Time
+	// repeatedAt is when a retained payload was last restored that mqtt_max_age might have dropped.
+	repeatedAt time.Time
 }
 
 // staleTopic is a topic on which a command was dropped, because it had a newer one.
@@ -60,6 +62,9 @@ func (d *droppedRows) add(table string, more drops) {
 	if more.TooOld > 0 {
 		sum.tooOldAt = time.Now()
 	}
+	if !more.repeatedAt.IsZero() {
+		sum.repeatedAt = more.repeatedAt
+	}
 
 	if time.Since(sum.staleAt) >= reportDropsFor {
 		sum.staleTopics = nil
@@ -87,6 +92,11 @@ func (d *droppedRows) conditions() (list []condition.Condition) {
 				"because their topic had a newer one, most recently on %s. Unless readings were late, check the devices' "+
 				"clocks. To publish every command of the table, set mqtt_late 'true'",
 				sum.Stale, table, sum.describeStale(table)))
+		}
+		if time.Since(sum.repeatedAt) < reportDropsFor {
+			list = append(list, condition.New(condition.SinkAdvice, "", "The broker has lost the retained payloads of %s, "+
+				"and they were published again. If they are commands that a device executes once and then clears, set "+
+				"mqtt_max_age to the time for which one may be repeated", table))
 		}
 	}
 	return list

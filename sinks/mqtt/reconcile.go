@@ -4,10 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"signalbox/engine/lists"
 	"signalbox/internal/commands"
 	"signalbox/internal/mqttclient"
+	"signalbox/internal/topic"
 	"signalbox/sinks"
 )
 
@@ -22,15 +24,26 @@ type lostRows struct {
 
 type lostRow struct {
 	message
-	// unsent is set for a command that is reported instead of being published again. See mayRepeat.
+	// unsent is set for a command that is reported instead of being published again. See isTrigger.
 	unsent *commands.Unsent
+	// mayBeExecuted marks a payload that is published again although it may be such a command.
+	mayBeExecuted bool
 }
 
-// mayRepeat reports whether a retained row is published again after the broker has lost it. A payload may be a command
-// that its device has executed and cleared, which the broker can no longer tell. So it must be the state of its topic,
-// or the table must say for how long it is valid.
-func (d *declaredTopics) mayRepeat() bool {
+// declaresValidity reports whether a retained row is known to be valid when the broker has lost it. Otherwise it may be
+// a command that its device has executed and cleared, which the broker can no longer tell.
+func (d *declaredTopics) declaresValidity() bool {
 	return d.options.Payload == "" || d.hasRowPerTopic() || d.options.MQTTMaxAge != 0
+}
+
+// isTrigger reports a table whose topics can only ever get one payload. Such a message cannot be a state that changes:
+// it tells a device something by being there, until the device clears it.
+func (r *runningTables) isTrigger(d *declaredTopics) bool {
+	sharesTopics := func(t sinks.Table) bool {
+		other := t.Destinations.MQTTTopic
+		return t.Name != d.table.Name && other != "" && topic.CanCoincide(other, d.options.MQTTTopic)
+	}
+	return r.constantPayload[d.table.Name] && !slices.ContainsFunc(r.all, sharesTopics)
 }
 
 // BeginTerm implements commands.Sender.
@@ -203,9 +216,13 @@ func (s *Sink) restore(ctx context.Context, rows []lostRow) error {
 
 	var unsent []commands.Unsent
 	for i, r := range rows {
-		if r.unsent != nil && !list[i].Done {
+		switch {
+		case list[i].Done:
+		case r.unsent != nil:
 			unsent = append(unsent, *r.unsent)
 			list[i].Done = true
+		case r.mayBeExecuted:
+			s.dropped.add(r.Owner, drops{repeatedAt: time.Now()})
 		}
 	}
 	if err := s.node.RecordUnsent(ctx, unsent, nil); err != nil {
@@ -242,13 +259,13 @@ func (s *Sink) listLost(ctx context.Context, tables *runningTables, t *sinks.Tab
 		return false
 	}
 
-	unsent := s.node.Unsent()
+	unsent, isTrigger := s.node.Unsent(), tables.isTrigger(d)
 	for name, c := range newest { // unordered: into a map
 		if _, isUnsent := unsent[name]; isUnsent || !c.of.options.MQTTRetain {
 			continue
 		}
-		lost := lostRow{message: c.message(name, true)}
-		if !c.of.mayRepeat() {
+		lost := lostRow{message: c.message(name, true), mayBeExecuted: !c.of.declaresValidity()}
+		if lost.mayBeExecuted && isTrigger {
 			lost.unsent = &commands.Unsent{Topic: name, Table: c.of.table.Name, Template: c.of.options.MQTTTopic}
 		}
 		s.lost.byTopic[name] = lost

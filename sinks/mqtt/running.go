@@ -35,15 +35,18 @@ type runningTables struct {
 	rows    map[string]engine.Changes
 	byTopic map[*declaredTopics]map[string]candidate
 	related map[*declaredTopics][]*declaredTopics
+
+	constantPayload map[string]bool
 }
 
 func (s *Sink) runningTables() *runningTables {
 	relations := s.node.Tables()
 	r := &runningTables{sink: s, all: sinks.Tables(relations), dating: map[string]ddl.Dating{},
 		rows: map[string]engine.Changes{}, byTopic: map[*declaredTopics]map[string]candidate{},
-		related: map[*declaredTopics][]*declaredTopics{}}
+		related: map[*declaredTopics][]*declaredTopics{}, constantPayload: map[string]bool{}}
 	for i := range relations {
 		r.dating[relations[i].Name] = relations[i].Dating
+		r.constantPayload[relations[i].Name] = relations[i].ConstantPayload
 	}
 	return r
 }
