@@ -84,7 +84,7 @@ func warnOfSharedTopics(p *engine.Plan) {
 				continue
 			}
 			remedy := remedyForOrder(p.Next.Dating(a), p.Next.Dating(b))
-			if remedy == "" {
+			if remedy == "" || areAlternatives(p.Next, a, b) {
 				continue
 			}
 			own, other := a, b
@@ -97,6 +97,14 @@ func warnOfSharedTopics(p *engine.Plan) {
 			}
 		}
 	}
+}
+
+// areAlternatives reports two tables of constants, such as ON and OFF, which the sink orders however long each waits.
+func areAlternatives(c *ddl.Catalog, a, b *ddl.Relation) bool {
+	first, second := c.Dating(a), c.Dating(b)
+	waitsAreFixed := first.WaitsFixedTime() && second.WaitsFixedTime()
+	first.Wait = second.Wait
+	return waitsAreFixed && remedyForOrder(first, second) == "" && a.HasConstantPayload() && b.HasConstantPayload()
 }
 
 // remedyForOrder says how two tables can get one order for their commands; "" = they have one.

@@ -89,6 +89,7 @@ func TestTablesShareTheOrderOfATopicOnlyIfTheyWaitAlike(t *testing.T) {
 		{"one waiting input", each + " FROM STREAM ahead", each + " FROM STREAM ahead WHERE bus <> 'b1'", true},
 
 		{"a delay", prompt, waiting, false},
+		{"a delay beside a value", "SELECT time, bus, passengers AS command FROM STREAM bus", waiting, false},
 		{"different delays", waiting, each + delayed("1 MINUTE") + onChange, false},
 		{"lead", prompt, lookingAhead, false},
 		{"two leads", lookingAhead, lookingAhead, false},
@@ -120,7 +121,8 @@ func TestTablesShareTheOrderOfATopicOnlyIfTheyWaitAlike(t *testing.T) {
 				t.Errorf("%+v and %+v", a, b)
 			}
 			warning := fmt.Sprint(applied.Steps[len(applied.Steps)-1].Warning)
-			if strings.Contains(warning, "it can share a topic with a") == c.shared {
+			alternatives := slices.Contains([]string{"a delay", "different delays", "a window"}, c.name)
+			if strings.Contains(warning, "it can share a topic with a") == (c.shared || alternatives) {
 				t.Errorf("warning: %q", warning)
 			}
 		})

@@ -9,12 +9,19 @@ import (
 	"signalbox/engine/plan"
 )
 
+// WaitsFixedTime reports whether rows are emitted a fixed time after their own, if they wait at all. Otherwise a row may
+// be dated long before what has caused it, as a session by its start.
+func (d Dating) WaitsFixedTime() bool { return !strings.HasPrefix(d.Wait, waitOfTable) }
+
+// waitOfTable precedes a table's name in Dating.Wait.
+const waitOfTable = "table "
+
 // waitOf returns Dating.Wait for a table whose time is the column with that ordinal.
 func (c *Catalog) waitOf(r *Relation, timeColumn int) string {
 	var waits []string
 	for _, input := range c.Dependencies(r.Reads) {
 		if input.Kind == KindStreaming && plan.Any(input.Query.Root, canHoldBack) {
-			waits = append(waits, "table "+input.Name)
+			waits = append(waits, waitOfTable+input.Name)
 		}
 	}
 	slices.Sort(waits)
@@ -31,7 +38,7 @@ func (c *Catalog) waitOf(r *Relation, timeColumn int) string {
 
 	own, isFixed := fixedWait(r, holding[0], timeColumn)
 	if !isFixed || len(holding) > 1 {
-		own = "table " + r.Name
+		own = waitOfTable + r.Name
 	}
 	return strings.Join(append(waits, own), "; ")
 }

@@ -57,6 +57,18 @@ func orderKeyOf(t *sinks.Table, dating ddl.Dating) orderKey {
 	return orderKey{table: t.Name, template: t.Destinations.MQTTTopic, time: orderColumn(t)}
 }
 
+// rivalsOf returns the orders that a table would share if their tables waited like it.
+func (s *Sink) rivalsOf(d *declaredTopics) (orders []*topicOrder) {
+	own := orderKeyOf(&d.table, d.dating)
+	for key, order := range s.orders { // unordered: any of them can make a command stale
+		key.dating.Wait = own.dating.Wait
+		if key == own && order != d.topicOrder {
+			orders = append(orders, order)
+		}
+	}
+	return orders
+}
+
 func orderColumn(t *sinks.Table) string { return cmp.Or(t.Time, t.EventTime.Column) }
 
 // topicRow is the newest row of a topic.
@@ -66,6 +78,7 @@ type topicRow struct {
 	table    string
 	retained uint64 // hash of the payload that this connection has retained; 0 = not known
 	sent     uint64 // hash of the last payload that was published, perhaps of an older row; 0 = none is known
+	entry    uint64 // the log index of that payload, if this process has published it
 }
 
 var noRow = topicRow{time: math.MinInt64}
@@ -160,6 +173,7 @@ func (d *declaredTopics) load(connection uint64, published engine.Changes, wereS
 
 // learn makes a row the newest that this process has not published. What it has published itself, it knows better.
 func (d *declaredTopics) learn(name string, c candidate, wasSent bool) {
+	c.entry = d.current(name).entry
 	c.sent = d.current(name).sent
 	if c.sent == 0 && wasSent {
 		c.sent = hashOf(c.payload)
@@ -183,11 +197,11 @@ func (d *declaredTopics) newestOf(rows engine.Changes) map[string]candidate {
 	return found
 }
 
-func (d *declaredTopics) current(name string) topicRow {
-	if r, ok := d.staged[name]; ok {
+func (o *topicOrder) current(name string) topicRow {
+	if r, ok := o.staged[name]; ok {
 		return r
 	}
-	if r, ok := d.newest[name]; ok {
+	if r, ok := o.newest[name]; ok {
 		return r
 	}
 	return noRow

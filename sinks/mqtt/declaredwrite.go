@@ -21,6 +21,8 @@ type declaredWrite struct {
 	now    time.Time
 	unsent map[string]commands.Unsent // by topic, before this write
 
+	rivals map[*declaredTopics][]*topicOrder // see Sink.rivalsOf
+
 	list        []message
 	refused     sinks.Refusals
 	dropped     map[string]*drops    // by table
@@ -51,6 +53,11 @@ func (s *Sink) writeDeclared(ctx context.Context, batches []sinks.Batch) error {
 		s.history.recall(ctx, d, w.tables.siblings(d), own, batches[0].Index)
 		byTable[d.table.Name] = d
 		w.dropped[d.table.Name] = &drops{}
+	}
+
+	w.rivals = map[*declaredTopics][]*topicOrder{}
+	for _, d := range byTable { // unordered: into a map
+		w.rivals[d] = s.rivalsOf(d)
 	}
 	for _, c := range inLogOrder(batches, byTable) {
 		w.add(c)
@@ -119,6 +126,12 @@ func (w *declaredWrite) add(c candidate) {
 	if c.payload = row.Message(b, c.row); c.payload == nil {
 		return
 	}
+
+	newerTable := d.current(name).table
+	if !older && !b.OfJob {
+		newerTable, older = w.supersededBy(name, c)
+	}
+
 	switch {
 	case err != nil && b.OfJob && !d.options.MQTTRetain:
 	case err != nil:
@@ -126,7 +139,7 @@ func (w *declaredWrite) add(c candidate) {
 	case older && b.OfJob:
 	case older && d.dropsStale():
 		w.dropped[b.Table.Name].Stale++
-		w.dropped[b.Table.Name].noteStale(staleTopic{name: name, newerTable: d.current(name).table})
+		w.dropped[b.Table.Name].noteStale(staleTopic{name: name, newerTable: newerTable})
 	case b.OfJob:
 		w.stage(name, c)
 		w.corrections[name] = c
@@ -138,11 +151,28 @@ func (w *declaredWrite) add(c candidate) {
 	}
 }
 
+// supersededBy finds a table that waits differently, and has a newer command that makes one stale nevertheless.
+//
+// A command that has not waited is older only if its reading was late. One that has waited is older than most commands of
+// a table that sends something else, such as a temperature. So it is stale only among constants such as ON and OFF.
+func (w *declaredWrite) supersededBy(name string, c candidate) (table string, found bool) {
+	d, constant := c.of, w.tables.constantPayload
+	for _, order := range w.rivals[d] {
+		other := order.current(name)
+		alternatives := constant[d.table.Name] && constant[other.table] && d.dating.WaitsFixedTime()
+		if other.time > c.time && (d.dating.Wait == "" || alternatives) {
+			return other.table, true
+		}
+	}
+	return "", false
+}
+
 // stage makes a row the newest of its topic without publishing it.
 func (w *declaredWrite) stage(name string, c candidate) {
 	was := w.current(c.of, name)
 	c.retained = was.retained
 	c.sent = was.sent
+	c.entry = was.entry
 	c.of.staged[name] = c.topicRow
 }
 
@@ -199,6 +229,7 @@ func (w *declaredWrite) publishNewest(name string, c candidate) {
 	}
 	c.sent = hashOf(c.payload)
 	c.retained = c.sent
+	c.entry = c.batch.Index
 	d.staged[name] = c.topicRow
 }
 

@@ -1,6 +1,7 @@
 package mqtt
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -28,6 +29,14 @@ type lostRow struct {
 	unsent *commands.Unsent
 	// mayBeExecuted marks a payload that is published again although it may be such a command.
 	mayBeExecuted bool
+
+	entry uint64 // see topicRow
+	time  int64
+}
+
+// isBefore orders the rows of two tables that share a topic but no order: as they were published, or else by time.
+func (r *lostRow) isBefore(other *lostRow) bool {
+	return cmp.Or(cmp.Compare(r.entry, other.entry), cmp.Compare(r.time, other.time)) < 0
 }
 
 // declaresValidity reports whether a retained row is known to be valid when the broker has lost it. Otherwise it may be
@@ -264,7 +273,11 @@ func (s *Sink) listLost(ctx context.Context, tables *runningTables, t *sinks.Tab
 		if _, isUnsent := unsent[name]; isUnsent || !c.of.options.MQTTRetain {
 			continue
 		}
-		lost := lostRow{message: c.message(name, true), mayBeExecuted: !c.of.declaresValidity()}
+		lost := lostRow{message: c.message(name, true), mayBeExecuted: !c.of.declaresValidity(),
+			entry: d.current(name).entry, time: c.time}
+		if other, found := s.lost.byTopic[name]; found && lost.isBefore(&other) {
+			continue
+		}
 		if lost.mayBeExecuted && isTrigger {
 			lost.unsent = &commands.Unsent{Topic: name, Table: c.of.table.Name, Template: c.of.options.MQTTTopic}
 		}

@@ -53,3 +53,67 @@ func TestACommandIsStaleOnlyAfterOneOfATableThatWaitsAlike(t *testing.T) {
 		}
 	}
 }
+
+// sharing returns a sink with tables on the same topics, and a function that emits a table's name as its command.
+func sharing(t *testing.T, retain bool, tables ...engine.TableInfo) (*fans, func(table string, time byte) sinks.Batch) {
+	url := devservices.Mosquitto(t).URL
+	options := ddl.Destinations{MQTTTopic: "to/{room}", Payload: "command", MQTTRetain: retain}
+	f := &fans{T: t, url: url, options: options, heard: listen(t, url, "fan", "to/#")}
+	f.sink = openTest(t, Options{Brokers: []string{url}})
+
+	for i, info := range tables {
+		tables[i] = engine.TableInfo{Name: info.Name, Kind: ddl.KindStreaming, Schema: commandSchema, Time: "time",
+			Destinations: options, ConstantPayload: info.ConstantPayload,
+			Dating: ddl.Dating{Streams: "air", Column: "time", Wait: info.Dating.Wait}}
+	}
+	f.sink.SetNode(catalogNode{tables: tables})
+
+	memory := map[string]engine.Changes{}
+	f.sink.SetRows(func(table string) engine.Changes { return memory[table] })
+	var index uint64
+	return f, func(table string, time byte) sinks.Batch {
+		f.memory = memory[table]
+		b := f.row(time, "a", table)
+		memory[table] = f.memory
+
+		index++
+		b.Index = index
+		b.Table.Name = table
+		return b
+	}
+}
+
+func TestAnOlderCommandFollowsNoNewerAlternative(t *testing.T) {
+	suite.Part(t, "mqtt")
+	f, row := sharing(t, false,
+		engine.TableInfo{Name: "on", ConstantPayload: true},
+		engine.TableInfo{Name: "celsius"},
+		engine.TableInfo{Name: "off", ConstantPayload: true, Dating: ddl.Dating{Wait: "a watermark"}},
+		engine.TableInfo{Name: "left", ConstantPayload: true, Dating: ddl.Dating{Wait: "table left"}})
+
+	f.expect("a=on", row("on", 20))
+	f.expect("", row("off", 19))
+	f.expect("a=left", row("left", 5)) // dated by the start of its session
+
+	f.expect("a=off", row("off", 30))
+	f.expect("", row("on", 25)) // a late reading
+
+	f.expect("a=celsius", row("celsius", 40))
+	f.expect("a=off", row("off", 35))
+}
+
+func TestTheLastPublishedOfTwoTablesIsRestored(t *testing.T) {
+	suite.Part(t, "mqtt")
+	f, row := sharing(t, true,
+		engine.TableInfo{Name: "left", Dating: ddl.Dating{Wait: "table left"}}, engine.TableInfo{Name: "on"})
+	f.expect("a=on", row("on", 20))
+	f.expect("a=left", row("left", 5))
+	await(t, f.heard.client.Publish("to/a", 1, true, ""))
+	f.expect("a=")
+
+	f.sink.lost = lostRows{tables: map[string]bool{"left": true, "on": true}, byTopic: map[string]lostRow{}}
+	if err := f.sink.Reconcile(t.Context(), func(string) bool { return true }); err != nil {
+		t.Fatal(err)
+	}
+	f.expect("a=left")
+}
