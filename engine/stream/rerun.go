@@ -127,10 +127,27 @@ func (o *anew) take(sc *scanOp, c *chunk, r int, first bool) bool {
 	if !first && !known && age <= m.since {
 		return false
 	}
-	o.changed = o.changed || !first || age < m.newest
+	o.changed = o.changed || !first || age < m.newest || o.mayReopenSession(sc, c, r)
 	m.newest = max(m.newest, age)
 	m.put(c.b, r, id, seq, false)
 	return true
+}
+
+// mayReopenSession reports a row behind the watermark. Its own session may still be open, so that it is not late,
+// although it touches an earlier one that has closed.
+func (o *anew) mayReopenSession(sc *scanOp, c *chunk, r int) bool {
+	if sc.column < 0 || !o.p.features().Has(feature.RerunSessions) {
+		return false
+	}
+
+	t := c.b.Cols[sc.column]
+	if t == nil || t.IsNull(r) || eventInstant(t, r) > o.p.wm {
+		return false
+	}
+	return slices.ContainsFunc(o.p.ops, func(op operator) bool {
+		_, isSession := op.(*sessionOp)
+		return isSession
+	})
 }
 
 func (o *anew) apply(en *Entry) (*Result, error) {

@@ -305,4 +305,6 @@ const (
 	RerunUnions
 	// PromptNullKeys emits the rows with a NULL key of an outer join at once, if devices have watermarks of their own.
 	PromptNullKeys
+	// RerunSessions runs sessions over a table again when a row behind the watermark may extend one that has closed.
+	RerunSessions
 )

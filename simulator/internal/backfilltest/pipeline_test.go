@@ -313,6 +313,17 @@ func TestReducedPipelines(t *testing.T) {
 	}
 }
 
+// The backlog of this seed brings a row that is the newest of its table, and touches a session that has closed.
+func TestABacklogExtendsAClosedSessionOverATable(t *testing.T) {
+	p := pipelineOf(t, 541, engine.Level,
+		"SELECT max(time) AS time, k, sum(v) AS v FROM STREAM b"+marked+"GROUP BY session_window(time, '8 seconds'), k",
+		"SELECT session_window.start AS time, k, max(v) AS v FROM STREAM t0 WATERMARK time DELAY OF INTERVAL 0 SECONDS "+
+			"GROUP BY session_window(time, '20 seconds'), k")
+	if err := firstFault(p.run(t, (*trial).withOutage)); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestGeneratedPipelinesFailWithAPlantedIDCollision(t *testing.T) {
 	outcomes := pipelineOf(t, 1, engine.Level, windowsOfA).run(t, (*trial).live)
 	if err := firstFault(outcomes); err != nil {
