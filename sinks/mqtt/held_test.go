@@ -4,7 +4,10 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	paho "github.com/eclipse/paho.mqtt.golang"
 
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
@@ -58,4 +61,34 @@ func TestAnOversizedFirstAlertBlocksNoCommand(t *testing.T) {
 		t.Errorf("the whole sink fails: %v", err)
 	}
 	f.expect("a=ON", f.row(1, "a", "ON"))
+}
+
+func TestAReminderRepeatsNoHeldAlert(t *testing.T) {
+	suite.Part(t, "mqtt")
+	broker := devservices.Mosquitto(t)
+	broker.Stop()
+	if err := os.WriteFile(filepath.Join(broker.Dir, "more.conf"), []byte("max_packet_size 2000\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	broker.Start()
+	s, heard := openTest(t, Options{Brokers: []string{broker.URL}}), listen(t, broker.URL, "events", "signalbox/event/#")
+
+	large := firing("b", 1)
+	large.Annotations = []alert.Label{{Name: "summary", Value: strings.Repeat("x", 3000)}}
+	alerts := sinks.Batch{Index: 1, Table: sinks.Table{Name: sinks.Alerts}, Alerts: []alert.Transition{firing("a", 1), large}}
+	for range 2 {
+		if _, isHeld := sinks.FailedTable(s.Write(t.Context(), []sinks.Batch{alerts}, 1)); !isHeld {
+			t.Fatal("the alerts are not held")
+		}
+		if err := s.Remind(t.Context(), []alert.Active{{ID: "a", State: alert.Firing}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	const end = "signalbox/event/end"
+	await(t, heard.client.Publish(end, 1, false, ""))
+	got := heard.until(t, "the end", func(m []paho.Message) bool { return len(m) > 0 && m[len(m)-1].Topic() == end })
+	if events := len(got) - 1; events != 1 {
+		t.Errorf("the first alert has had %d events", events)
+	}
 }

@@ -112,7 +112,9 @@ func (s *Sink) Remind(ctx context.Context, states []alert.Active) error {
 	}
 	err := s.Use(ctx, func() error {
 		err := s.deliver(ctx, list)
-		s.forgetAcked(sinks.Alerts) // they may be forgotten again
+		for i := range list { // they may be forgotten again, unlike the transitions of a Write that is held back
+			delete(s.acked, list[i].key())
+		}
 		if errors.Is(err, mqttclient.ErrEachTime) {
 			return nil // the Write of that state has reported it, and commands must not wait for a reminder
 		}
