@@ -13,6 +13,7 @@ import (
 	"signalbox/core/outbox"
 	"signalbox/engine"
 	"signalbox/internal/feature"
+	"signalbox/internal/mqttclient"
 	"signalbox/sinks"
 )
 
@@ -38,6 +39,9 @@ type heldTable struct {
 	failures int
 	due      time.Time
 	lost     uint64 // the outbox has dropped its rows up to here, and that was reported
+
+	// emptyUpTo has, by the index after which they begin, the ends of parts of the outbox without its rows. See readOn.
+	emptyUpTo map[uint64]uint64
 }
 
 func describeTable(name string) string {
@@ -198,11 +202,54 @@ func (w *worker) readHeld(ob *outbox.Outbox, table string, h *heldTable) ([]sink
 			continue
 		}
 		upTo = min(upTo, w.upTo())
-		other := func(b sinks.Batch) bool { return b.Table.Name != table || b.Index > upTo || w.stored(b) }
-		batches = slices.DeleteFunc(batches, func(b sinks.Batch) bool { return other(b) || !w.sink.TakesTable(&b.Table) })
+		batches = w.waitingRowsOf(table, batches, upTo)
+		if err == nil && errors.Is(h.err, mqttclient.ErrEachTime) {
+			batches, upTo = w.readOn(ob, table, h, batches, upTo, trimmed)
+		}
 		batches, upTo = w.firstOutput(w.spareUserTables(batches), upTo)
 		return batches, upTo, err
 	}
+}
+
+// waitingRowsOf keeps the batches of one table that the sink has yet to get, up to an entry.
+func (w *worker) waitingRowsOf(table string, batches []sinks.Batch, upTo uint64) []sinks.Batch {
+	other := func(b sinks.Batch) bool { return b.Table.Name != table || b.Index > upTo || w.stored(b) }
+	return slices.DeleteFunc(batches, func(b sinks.Batch) bool { return other(b) || !w.sink.TakesTable(&b.Table) })
+}
+
+// maxReadsOn bounds the reads with rows of a table that readOn adds.
+const maxReadsOn = 32
+
+// readOn adds later batches of a table on whose message a broker keeps disconnecting. Only a smaller message of that
+// table can show that it is too large, and the output of other tables may fill many reads before that one.
+func (w *worker) readOn(ob *outbox.Outbox, table string, h *heldTable, batches []sinks.Batch,
+	upTo, trimmed uint64) ([]sinks.Batch, uint64) {
+	known := h.emptyUpTo
+	h.emptyUpTo = map[uint64]uint64{}
+
+	emptyAfter := upTo
+	for reads := 0; reads < maxReadsOn && upTo < w.upTo(); {
+		var more []sinks.Batch
+		next, isEmpty := known[upTo]
+		if !isEmpty {
+			read, end, err := ob.Read(upTo, ReadBytes, trimmed)
+			if err != nil || end <= upTo {
+				break // an error is reported once the table gets there
+			}
+			next = min(end, w.upTo())
+			more = w.waitingRowsOf(table, read, next)
+		}
+
+		upTo = next
+		if len(more) == 0 {
+			h.emptyUpTo[emptyAfter] = upTo
+			continue
+		}
+		batches = append(batches, more...)
+		emptyAfter = upTo
+		reads++
+	}
+	return batches, upTo
 }
 
 func (w *worker) dropped(table string) bool {

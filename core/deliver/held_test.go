@@ -18,6 +18,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
+	"signalbox/internal/mqttclient"
 	"signalbox/sinks"
 )
 
@@ -34,6 +35,7 @@ type topics struct {
 	declared []string
 	failing  map[string]bool
 	got      map[string][]uint64
+	suspect  uint64 // the entry whose row of b fails unless a later one is written with it; 0 = none
 }
 
 func newTopics(t *testing.T, level int, o outbox.Options) *topics {
@@ -105,6 +107,10 @@ func (s *topics) Write(_ context.Context, batches []sinks.Batch, _ uint64) error
 	}
 	if i := slices.IndexFunc(batches, func(b sinks.Batch) bool { return s.failing[b.Table.Name] }); i >= 0 {
 		return sinks.InTable(batches[i].Table.Name, errors.New("forbidden"))
+	}
+	ofB := slices.DeleteFunc(slices.Clone(batches), func(b sinks.Batch) bool { return b.Table.Name != "b" })
+	if len(ofB) == 1 && ofB[0].Index == s.suspect {
+		return sinks.InTable("b", mqttclient.ErrEachTime)
 	}
 	for _, b := range batches {
 		s.got[b.Table.Name] = append(s.got[b.Table.Name], b.Index)
@@ -216,5 +222,38 @@ func TestAFullOutboxCostsOnlyTheFailingTable(t *testing.T) {
 			t.Errorf("status %+v", st)
 		}
 		s.hasAllOnce("a", sinks.Alerts)
+	})
+}
+
+func TestASuspectMessageIsRetriedWithTheNextOfItsTableHoweverFarThatIs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTopics(t, 3, outbox.Options{})
+		emit := func(table string, count int) {
+			changes := engine.Changes{Table: table, Rows: column.NewBatch(&schema, count)}
+			for n := range count {
+				changes.Rows.AppendRow(column.I64(rand.Int64()))
+				changes.IDs = append(changes.IDs, engine.RowID{byte(n), byte(n >> 8)})
+				changes.Revisions = append(changes.Revisions, 1)
+			}
+			s.w.index++
+			s.w.ob.Append(s.w.index, int64(s.w.index), []engine.Changes{changes}, nil)
+			time.Sleep(deliver.RetryMax)
+			synctest.Wait()
+		}
+
+		s.set(func() { s.suspect = 1 })
+		emit("b", 1)
+		for s.w.ob.Stats().Bytes < 4*deliver.ReadBytes {
+			emit("a", 20_000)
+		}
+		if status := s.d.Status()[0]; status.HeldTables != 1 {
+			t.Fatalf("status %+v", status)
+		}
+
+		emit("b", 1)
+		s.recovered()
+		if want := []uint64{1, s.w.index}; !slices.Equal(s.got["b"], want) {
+			t.Errorf("b got the entries %v, want %v", s.got["b"], want)
+		}
 	})
 }

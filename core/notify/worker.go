@@ -326,7 +326,8 @@ func (w *worker) saw(n *change, now time.Time) {
 	if n.queued.IsZero() {
 		n.queued = now
 	}
-	if w.isStuck() {
+	mayShowRefusal := w.r.publishes() && w.partSize == maxPastRefusal // see publish
+	if w.isStuck() || mayShowRefusal {
 		w.retry = time.Time{}
 	}
 }
