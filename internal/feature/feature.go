@@ -307,4 +307,6 @@ const (
 	PromptNullKeys
 	// RerunSessions runs sessions over a table again when a row behind the watermark may extend one that has closed.
 	RerunSessions
+	// JoinedRows lets a rule judge the rows that a join makes of one reading together.
+	JoinedRows
 )

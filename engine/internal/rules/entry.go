@@ -167,6 +167,7 @@ func (r *Runner) observe(rule int, from Relation, in *input) error {
 	if res.Deleted != nil {
 		rows, origins = r.takeDeleted(rule, from.Declared(), res)
 	}
+	rows, origins = r.combine(p, rows, origins)
 	how := r.observation(rule, from, in, origins)
 	if r.host.Features().Has(feature.NewestRow) {
 		how.Open = r.openPeriods(rule, rows)
@@ -232,6 +233,13 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 // feature.NoData both end the alert.
 func (r *Runner) takeDeleted(rule int, table *ddl.Relation, res *stream.Result) (rows *column.Batch, origins []int32) {
 	noData, now := r.host.Features().Has(feature.NoData), r.host.Clock().Now
+	remains := map[int32]bool{} // by origin
+	if r.combinesRows(&r.rules[rule]) {
+		for i, origin := range res.From {
+			remains[origin] = remains[origin] || !res.Deleted[i]
+		}
+	}
+
 	var stay, left, gone []int32
 	for i := range int32(res.Rows.Len) {
 		switch {
@@ -239,6 +247,7 @@ func (r *Runner) takeDeleted(rule int, table *ddl.Relation, res *stream.Result) 
 			if stay = append(stay, i); len(res.From) > 0 {
 				origins = append(origins, res.From[i])
 			}
+		case len(remains) > 0 && remains[res.From[i]]: // its revision only joins fewer rows
 		case noData && res.LeftOut[i]:
 			left = append(left, i)
 		default:

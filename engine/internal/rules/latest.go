@@ -133,7 +133,7 @@ func (r *Runner) meetCondition(rule int, table Relation, view *latest.View, v *l
 	p.Quota.Charge(tick, res)
 	for i, origin := range res.From {
 		cond := res.Rows.Cols[res.Rows.Schema.Ordinal(alert.CondColumn)]
-		if isTrue := !cond.IsNull(i) && cond.I64[i] != 0; isTrue && (hidden == nil || !hidden[origin]) {
+		if isTrue(cond, i) && (hidden == nil || !hidden[origin]) {
 			met = append(met, origin)
 		}
 	}

@@ -28,7 +28,10 @@ type reevaluator struct {
 }
 
 // varies reports whether what a reading says can change while the rule stays as it is.
-func (x *reevaluator) varies() bool { return x.clocked || len(x.static) > 0 }
+func (x *reevaluator) varies() bool { return x.clocked || x.joins() }
+
+// joins reports whether the rule reads a static table.
+func (x *reevaluator) joins() bool { return len(x.static) > 0 }
 
 // Bounds of re-evaluation.
 const (
@@ -156,7 +159,9 @@ func (r *Runner) kept(rule int, p *Rule, catalog Catalog, use func(keys []int32,
 		if err != nil {
 			return err
 		}
-		use(mine, res)
+		combined := *res
+		combined.Rows, combined.From = r.combine(p, res.Rows, res.From)
+		use(mine, &combined)
 	}
 	return nil
 }
