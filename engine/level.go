@@ -38,6 +38,9 @@ func (e *Engine) Raise(level int) {
 	if begins(feature.ColumnBounds) {
 		e.adoptColumnBounds()
 	}
+	if begins(feature.JoinedResults) {
+		_ = e.alerts.RecordResults() // a key without a result gets one with the next change of its table
+	}
 }
 
 // SetMaxKeys changes Options.MaxKeys between two entries. A query that has more keys keeps them.

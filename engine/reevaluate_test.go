@@ -79,8 +79,8 @@ func TestAStaticTableChangesAlerts(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	load(3, rows("a", 40, "b", 10, "d", 60))
-	if got := causes(apply(t, e, busInput(3, base+100*second))); len(got) != 1 || got[0] != "d resolved: types changed" {
-		t.Errorf("a reading of 100 s ago started an alert, or d did not end: %q", got)
+	if got := causes(apply(t, e, busInput(3, base+100*second))); !slices.Equal(got, []string{"b firing: types changed", "d resolved: types changed"}) {
+		t.Errorf("a reading of 100 s ago started no alert, or d did not end: %q", got)
 	}
 }
 

@@ -1,14 +1,18 @@
 package engine_test
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
+	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
 )
 
 // limitRow is a row of the table limits. A negative top is NULL.
@@ -29,18 +33,24 @@ func newJoinRig(t *testing.T, level int, rule string, rows ...limitRow) *joinRig
 	opt := engine.DefaultOptions()
 	opt.Level = level
 	g := &joinRig{T: t, now: 1_700_000_000 * second}
-	g.e = newEngine(t, opt, `CREATE TABLE limits (bus STRING, zone STRING, top BIGINT)`)
+	g.e = newEngine(t, opt, `CREATE TABLE limits (bus STRING, zone STRING, top BIGINT);
+CREATE STREAMING TABLE totals OPTIONS (mode 'update') AS
+SELECT bus, max(time) AS time, sum(passengers) AS passengers FROM STREAM bus GROUP BY bus`)
+	g.declare(rule)
+	g.load(rows...)
+	return g
+}
 
+func (g *joinRig) declare(rule string) {
+	g.Helper()
 	text := "groups: [{name: g, rules: [{alert: A, " + rule + "}]}]"
 	p, err := g.e.Plan(ddl.Change{Rules: []ddl.File{{Name: "r.yaml", Text: text}}})
 	if err == nil {
 		err = p.Commit()
 	}
 	if err != nil {
-		t.Fatal(err)
+		g.Fatal(err)
 	}
-	g.load(rows...)
-	return g
 }
 
 // load replaces the table, and returns the transitions of the next entry.
@@ -112,5 +122,195 @@ func TestJoinedRowsOfOneReadingAreJudgedTogether(t *testing.T) {
 		g.expect(g.after(1, carries("a", 25)), "")
 		g.expect(g.after(1, carries("a", 15)), "a resolved")
 		g.expect(g.after(1, carries("a", 45), carries("a", 15)), "a pending, a inactive")
+	}
+}
+
+func (g *joinRig) closeAlert(bus string) []alert.Transition {
+	g.Helper()
+	if _, err := g.e.Act(alert.Action{Do: alert.DoClose, Match: []string{"bus=" + bus}}, g.now); err != nil {
+		g.Fatal(err)
+	}
+	return g.after(1)
+}
+
+func TestAClosedAlertStaysClosedUntilItsResultChanges(t *testing.T) {
+	for _, level := range []int{feature.JoinedResults.Level() - 1, engine.Level} {
+		g := newJoinRig(t, level, overLimit, limitRow{"a", "", 5})
+		g.expect(g.after(1, carries("a", 9)), "a firing")
+		g.expect(g.closeAlert("a"), "a resolved")
+		g.e.Raise(engine.Level)
+		g.e = restored(t, g.e)
+
+		g.expect(g.load(limitRow{"a", "", 5}, limitRow{"b", "", 5}), "")
+		g.expect(g.load(limitRow{"a", "", 6}), "")
+		g.expect(g.load(limitRow{"a", "", 10}), "")
+		g.expect(g.load(limitRow{"a", "", 5}), "a firing")
+	}
+}
+
+func TestAnEventEndsByTheTimeOfItsReading(t *testing.T) {
+	g := newJoinRig(t, engine.Level, overLimit+", keep_firing_for: 10s", limitRow{"a", "", 5}, limitRow{"b", "", 50})
+	g.expect(g.after(1, carries("a", 9), carries("b", 9)), "a firing")
+	g.after(6)
+	g.expect(g.load(limitRow{"a", "", 5}, limitRow{"b", "", 5}), "b firing")
+
+	ended := g.after(4)
+	if len(ended) != 2 || ended[0].At != g.now-second || ended[1].At != g.now-second {
+		t.Errorf("both should end 10 s after their readings: %+v", ended)
+	}
+}
+
+func TestALoweredLimitReachesBackADay(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys   string
+		age    int64
+		parked bool
+		want   string
+	}{
+		"hours":         {age: 5 * 3600, want: "a firing"},
+		"days":          {age: 25 * 3600},
+		"max_age":       {keys: ", max_age: 1h", age: 5 * 3600},
+		"a past event":  {keys: ", keep_firing_for: 1m", age: 70},
+		"parked agents": {age: 70, parked: true},
+	} {
+		for _, before := range []limitRow{{"a", "", 50}, {"a", "", -1}, {"b", "", 50}} {
+			t.Run(fmt.Sprint(name, before), func(t *testing.T) {
+				g := newJoinRig(t, engine.Level, overLimit+c.keys, before)
+				g.after(1, carries("a", 9))
+				if c.parked {
+					g.e.ParkAgent("depot")
+				}
+				g.after(c.age)
+				g.expect(g.load(limitRow{"a", "", 5}), c.want)
+				g.expect(g.after(60), "")
+			})
+		}
+	}
+}
+
+func TestAKeyWithoutARowIsNotMissed(t *testing.T) {
+	for _, rule := range []string{joinsLimits, "from: bus JOIN limits USING (bus), by: [bus, zone]", overLimit} {
+		g := newJoinRig(t, engine.Level, rule+", absent_for: 10s", limitRow{"a", "x", 5})
+		g.after(1, carries("a", 1))
+		g.expect(g.load(), "")
+		g.expect(g.after(100), "")
+
+		g.e = restored(t, g.e)
+		g.expect(g.load(limitRow{"a", "x", 5}), "")
+		g.expect(g.after(9), "")
+		g.expect(g.after(2), "a no-data")
+		g.expect(g.load(limitRow{"a", "x", 6}), "")
+		g.expect(g.load(), "a inactive")
+	}
+}
+
+func TestAnEditDoesNotMissAKeyWithoutARow(t *testing.T) {
+	g := newJoinRig(t, engine.Level, overLimit, limitRow{"a", "", 5})
+	g.after(1, carries("a", 1))
+	g.load()
+	g.declare(overLimit + ", absent_for: 10s")
+	g.expect(g.after(100), "")
+}
+
+func TestARowThatReturnsMeetsTheNewestReading(t *testing.T) {
+	for _, from := range []string{"bus", "totals"} {
+		rule := "from: " + from + " JOIN limits USING (bus), by: [bus], expr: passengers > top"
+		g := newJoinRig(t, engine.Level, rule, limitRow{"a", "x", 5}, limitRow{"a", "y", 50})
+		g.expect(g.after(1, carries("a", 9)), "a firing")
+		g.expect(g.after(1, carries("a", 9)), "")
+		g.expect(g.load(limitRow{"a", "x", 5}), "")
+		g.expect(g.after(1, carries("a", 9)), "")
+		g.expect(g.load(), "a resolved")
+
+		g.expect(g.after(1, carries("a", -27)), "")
+		g.expect(g.load(limitRow{"a", "x", 5}), "")
+	}
+}
+
+// A reading of another channel has no row either, but says nothing about the key.
+func TestAnUnmatchedChannelLeavesItsKeyAlone(t *testing.T) {
+	rule := "from: bus JOIN limits ON bus.bus = limits.bus AND route = zone, by: [bus.bus], expr: passengers > top"
+	g := newJoinRig(t, engine.Level, rule, limitRow{"a", "x", 5})
+	g.expect(g.after(1, busRow{bus: "a", route: "x", passengers: i64(9)}), "a firing")
+	g.expect(g.after(1, busRow{bus: "a", route: "y", passengers: i64(1)}), "")
+	g.expect(g.load(limitRow{"a", "x", 6}), "")
+}
+
+// referenceBus is the slow reference for one bus of a rule with overLimit.
+type referenceBus struct {
+	passengers int64
+	heard      bool
+	result     string
+	firing     bool
+}
+
+// judge evaluates the last reading. Unless that is new, only another result has an effect.
+func (b *referenceBus) judge(name string, table []limitRow, isNew bool) {
+	result := "no row"
+	for _, row := range table {
+		if row.bus == name && b.passengers > row.top {
+			result = "true"
+		} else if row.bus == name && result != "true" {
+			result = "false"
+		}
+	}
+	if b.heard && (isNew || result != b.result) {
+		b.result = result
+		b.firing = result == "true"
+	}
+}
+
+// The second engine is restarted, and its table has rows that match no bus. Both must emit the same.
+func TestJoinedRulesMatchAReference(t *testing.T) {
+	names := []string{"a", "b", "c"}
+	for seed := range sample.Count(t, 100) {
+		random := rand.New(rand.NewPCG(uint64(seed), 1))
+		plain, disturbed := newJoinRig(t, engine.Level, overLimit), newJoinRig(t, engine.Level, overLimit)
+		buses := map[string]*referenceBus{"a": {}, "b": {}, "c": {}}
+		var table []limitRow
+
+		for step := range 80 {
+			name := names[random.IntN(len(names))]
+			bus := buses[name]
+			var got, other []alert.Transition
+			switch action := random.IntN(10); {
+			case action < 3:
+				bus.passengers, bus.heard = random.Int64N(10), true
+				bus.judge(name, table, true)
+				wait := 1 + random.Int64N(40)
+				got = plain.after(wait, carries(name, bus.passengers))
+				other = disturbed.after(wait, carries(name, bus.passengers))
+			case action < 5 && bus.firing:
+				bus.firing = false
+				got, other = plain.closeAlert(name), disturbed.closeAlert(name)
+			default:
+				if action%2 == 0 && len(table) > 0 {
+					at := random.IntN(len(table))
+					table = slices.Delete(table, at, at+1)
+				} else if action < 9 {
+					table = append(table, limitRow{name, fmt.Sprint(step), random.Int64N(10)})
+				}
+				for _, name := range names {
+					buses[name].judge(name, table, false)
+				}
+				padded := append(slices.Clone(table), limitRow{"nobody", "", int64(step)})
+				slices.Reverse(padded)
+				got, other = plain.load(table...), disturbed.load(padded...)
+			}
+			if random.IntN(8) == 0 {
+				disturbed.e = restored(t, disturbed.e)
+			}
+
+			if !slices.Equal(alert.AppendTransitions(nil, got), alert.AppendTransitions(nil, other)) {
+				t.Fatalf("seed %d, step %d: %+v, but with restarts and other rows %+v", seed, step, got, other)
+			}
+			active := plain.e.ActiveAlerts()
+			for _, name := range names {
+				fires := slices.ContainsFunc(active, func(a alert.Active) bool { return a.Labels[0].Value == name })
+				if fires != buses[name].firing {
+					t.Fatalf("seed %d, step %d: %s fires: %t, want %+v with %v", seed, step, name, fires, buses[name], table)
+				}
+			}
+		}
 	}
 }

@@ -67,7 +67,9 @@ func (s *Set) Sight(rule int, readings *column.Batch, agent func(i int) string, 
 
 // devices returns the time and the by columns of readings, if they have them.
 func (r *ruleState) devices(readings *column.Batch) (v view, named bool) {
-	v.time = readings.Cols[readings.Schema.Time]
+	if readings.Schema.Time >= 0 {
+		v.time = readings.Cols[readings.Schema.Time]
+	}
 	for _, name := range r.c.by {
 		i := slices.IndexFunc(readings.Schema.Fields, func(f column.Field) bool { return strings.EqualFold(f.Name, name) })
 		if i < 0 || readings.Cols[i] == nil {
@@ -149,6 +151,9 @@ func (s *Set) Retire(agent string, at int64) []Transition {
 		a.recovery.finishDormant(a)
 		a.recovery.dropVerdict()
 		a.Forget(&a.rule.w) // it is not missed from now on
+		if s.features.Has(feature.JoinedResults) {
+			a.keep(nil, true) // nor when its row returns
+		}
 	})
 	return s.take()
 }

@@ -9,13 +9,15 @@ import (
 )
 
 // snapshotVersion is the newest first byte of an encoded Set.
-const snapshotVersion = 7
+const snapshotVersion = 8
 
 // versionWith is that of the snapshots that every node with these features can read.
 func versionWith(f feature.Set) byte {
 	switch {
-	case f.Has(feature.AlertCutoffs):
+	case f.Has(feature.JoinedResults):
 		return snapshotVersion
+	case f.Has(feature.AlertCutoffs):
+		return 7
 	case f.Has(feature.NewestRow):
 		return 6
 	case f.Has(feature.UnconfirmedAlerts):
@@ -104,6 +106,9 @@ func (x *keyState) fields(f *codec.Fields, version byte) {
 	}
 	if version >= 7 {
 		codec.Maybe(f, &x.cutoff, func(c *cutoff) { c.fields(f) })
+	}
+	if version >= 8 {
+		x.judged.fields(f)
 	}
 }
 

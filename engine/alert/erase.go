@@ -28,6 +28,7 @@ func (s *Set) Erase(rule int, by map[string]string, at int64) []Transition {
 	for _, k := range keys {
 		r.update(k, func(a instance) {
 			a.machine = alertstate.New()
+			a.judged = judgement{}
 			*a.texts() = texts{why: erased}
 			a.recovery.erase()
 		})

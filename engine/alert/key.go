@@ -49,6 +49,7 @@ type key struct {
 	preceded int64     // what decided was before the current episode
 	outage   *recovery // nil = it has nothing to remember
 	cutoff   *cutoff   // nil = none
+	judged   judgement
 }
 
 // clone returns a copy that shares nothing that changes in place.
@@ -211,6 +212,9 @@ func (r *ruleState) adopt(old *ruleState) {
 	keepsColumns := sameColumns && old.features().Has(feature.AlertEpisodes)
 	r.updateAll(func(*key) bool { return true }, func(a instance) {
 		a.Retime(&r.w)
+		if a.judged.result == resultNoRow && r.w.Absent > 0 {
+			a.Forget(&r.w)
+		}
 		a.queued = never
 		a.recovery.adopt(a, sameColumns && sameConditions, keepsColumns)
 		if !sameFingerprints {

@@ -34,6 +34,7 @@ func (o *observer) late(a instance, x *reading, in arrival) {
 	}
 	if counts && a.recovery.postpone(a, x, in, wait) {
 		o.keepReading(a, x.row)
+		o.noteResult(a, x)
 	}
 }
 

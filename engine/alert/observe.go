@@ -39,6 +39,8 @@ type Observation struct {
 	// Reading appends the reading behind row i, for Reevaluate; nil = it is not wanted again.
 	Reading func(dst []byte, i int) []byte
 	Needed  bool // the rule judges by it as time passes: MaxKeptBytes is for the others
+	// KeepsNull keeps readings whose condition is NULL too, as all are in a rule without expr.
+	KeepsNull bool
 }
 
 // Disordered counts the recent readings that came out of order: Stats().Disordered and Stats().Overtaken.
@@ -152,8 +154,9 @@ func (o *observer) live(a instance, x *reading, stamp int64) {
 	if o.features.Has(feature.DeviceWatermarks) {
 		a.recovery.noteLive(a, x, stamp)
 	}
-	if x.cond != null {
+	if x.cond != null || o.keepsNull(a) {
 		o.keepReading(a, x.row)
+		o.noteResult(a, x)
 	}
 	if o.Hidden != nil && o.Hidden(x.row) {
 		a.end(x.at, o.WhyHidden)

@@ -42,6 +42,17 @@ type Reevaluation struct {
 	NoDataAfter int64  // see Observation
 	Joined      string // the tables that changed; "" = only time has passed
 	Rule        bool   // the rule itself changed
+
+	TracksResults bool // the rule joins tables, and its keys remember their results; see joined.go
+	SeesUnmatched bool // its readings without a row come to Unmatched
+}
+
+// reasons says why an alert changes, and why one ends whose reading has no row any more.
+func (re *Reevaluation) reasons() (why, lost string) {
+	if re.Joined == "" {
+		return "", "its last reading is no row of the rule any more"
+	}
+	return re.Joined + " changed", re.Joined + " changed: there is no row any more for its last reading"
 }
 
 // Reevaluate evaluates readings that were kept once more, because something else than a reading changed what they say.
@@ -49,11 +60,13 @@ type Reevaluation struct {
 // more, or when the condition became unknown.
 func (s *Set) Reevaluate(rule int, keys []int32, rows *column.Batch, from []int32, re Reevaluation) []Transition {
 	r := s.rules[rule]
-	found := make([]bool, len(keys))
-	why, lost := "", "its last reading is no row of the rule any more"
-	if re.Joined != "" {
-		why, lost = re.Joined+" changed", re.Joined+" changed: there is no row any more for its last reading"
+	if re.TracksResults {
+		r.rejoin(keys, rows, from, &re)
+		return s.take()
 	}
+
+	found := make([]bool, len(keys))
+	why, lost := re.reasons()
 	if rows.Len > 0 {
 		v := r.view(rows)
 		for i := range rows.Len {

@@ -309,4 +309,6 @@ const (
 	RerunSessions
 	// JoinedRows lets a rule judge the rows that a join makes of one reading together.
 	JoinedRows
+	// JoinedResults lets a change of a joined table affect only the alerts whose result it changes.
+	JoinedResults
 )

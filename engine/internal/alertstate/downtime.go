@@ -69,6 +69,9 @@ func (m *Machine) Park(w *Timing) {
 	m.Retime(w)
 }
 
+// Parked reports whether that clock is stopped.
+func (m *Machine) Parked() bool { return m.parked }
+
 // Unpark restarts that clock. Silence from before still counts, so that a dead sensor is found although its vehicle
 // parks more often than absent_for.
 func (m *Machine) Unpark(parkedAt, now int64, w *Timing) {

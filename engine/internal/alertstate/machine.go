@@ -293,6 +293,13 @@ func (m *Machine) Forget(w *Timing) {
 	m.Retime(w)
 }
 
+// Expect waits for readings again, after one at last. Silence counts only from since on.
+func (m *Machine) Expect(last, since int64, w *Timing) {
+	m.last = max(m.last, last)
+	m.excused = max(m.excused, since)
+	m.Retime(w)
+}
+
 // SetBack continues at t what was evaluated by a clock that was ahead.
 func (m *Machine) SetBack(t int64, w *Timing) {
 	if m.lost != Never {

@@ -22,6 +22,7 @@ import (
 type reevaluator struct {
 	clocked bool
 	static  []string // tables
+	byKey   bool     // see joinsByKey
 	scans   []*plan.Scan
 	read    [][]int  // of each scan: the columns that the conditions read
 	marks   []uint32 // of what each scan reads: kept readings begin with it
@@ -56,6 +57,7 @@ func newReevaluator(rule *ddl.Rule) *reevaluator {
 	}
 	slices.Sort(x.static)
 	x.static = slices.Compact(x.static)
+	x.byKey = x.joins() && len(x.scans) == 1 && joinsByKey(rule, x.scans[0])
 	return x
 }
 
@@ -130,6 +132,10 @@ func (r *Runner) repeat(rule int) error {
 	if progress.Joined {
 		re.Joined = strings.Join(p.reeval.static, ", ")
 	}
+	if r.tracksResults(p) {
+		re.TracksResults, re.SeesUnmatched = true, p.reeval.byKey
+		re.Oldest = now - lastDay
+	}
 	if p.reeval.clocked {
 		re.Oldest = 0 // its age is what the rule asks for
 	}
@@ -166,7 +172,7 @@ func (r *Runner) kept(rule int, p *Rule, catalog Catalog, use func(keys []int32,
 	return nil
 }
 
-// lastDay is how old the last reading of a device may be to start an alert when a rule changes, µs.
+// lastDay is how old the last reading of a device may be to start an alert when a rule or a joined table changes, µs.
 const lastDay = 86400 * 1_000_000
 
 // Reconsider judges the last readings by a rule that is new in its place. What changes is in the output of the next
@@ -174,7 +180,7 @@ const lastDay = 86400 * 1_000_000
 func (r *Runner) Reconsider(rule int) error {
 	now := r.host.Clock().Now
 	re := alert.Reevaluation{At: now, Oldest: now - lastDay, NoDataAfter: r.sources(rule).noDataAfter,
-		Joined: "the rule", Rule: true}
+		Joined: "the rule", Rule: true, TracksResults: r.tracksResults(&r.rules[rule])}
 	return r.allKept(rule, &r.rules[rule], r.host.Catalog(), func(keys []int32, res *stream.Result) {
 		r.Queue(r.set.Reevaluate(rule, keys, res.Rows, res.From, re))
 	})

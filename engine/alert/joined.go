@@ -1,0 +1,278 @@
+package alert
+
+import (
+	"slices"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/column"
+	"signalbox/internal/feature"
+)
+
+// With feature.JoinedResults, a key remembers the result of its kept reading. A change of a joined table then affects
+// only the keys whose result it changes. For example, a key at 9 with a limit of 5 has resultTrue. A limit of 6 only
+// updates its texts, so a closed alert stays closed. A limit of 10 gives resultFalse, and 5 again starts a new alert.
+
+// result is what a rule makes of a reading. It is stored: append, never renumber.
+type result uint8
+
+const (
+	resultNone         result = iota // not recorded
+	resultNoRow                      // the join has no row for it
+	resultNull                       // expr is NULL or missing
+	resultNullResolves               // and resolve is true
+	resultFalse
+	resultFalseResolves
+	resultTrue
+)
+
+func resultOf(x *reading) result {
+	switch {
+	case x.cond == yes:
+		return resultTrue
+	case x.cond == no && x.resolve == yes:
+		return resultFalseResolves
+	case x.cond == no:
+		return resultFalse
+	case x.resolve == yes:
+		return resultNullResolves
+	}
+	return resultNull
+}
+
+// judgement describes the kept reading of a key.
+type judgement struct {
+	at     int64 // the time as of which the reading counted
+	result result
+}
+
+func (j *judgement) fields(f *codec.Fields) {
+	f.Pass(&j.at, (*uint8)(&j.result))
+	if f.R != nil && j.result > resultTrue {
+		f.R.Fail("a reading with the result %d", j.result)
+	}
+}
+
+// noteResult records the result of the reading that has just been kept.
+func (o *observer) noteResult(a instance, x *reading) {
+	if o.Reading != nil && o.features.Has(feature.JoinedResults) {
+		a.judged = judgement{at: x.at, result: resultOf(x)}
+	}
+}
+
+// keepsNull reports whether to keep a reading whose condition is NULL. It never replaces one that has a condition.
+func (o *observer) keepsNull(a instance) bool {
+	if !o.KeepsNull {
+		return false
+	}
+	if a.judged.result == resultNone {
+		return len(a.rule.lasts.of(a.k)) == 0
+	}
+	return a.judged.result < resultFalse
+}
+
+// Unmatched takes the readings for which the join of a rule has no row, so that a row which comes later is judged by
+// the newest one. Their keys alone must decide whether they have a row. Row i of obs is rows[i] of readings.
+func (s *Set) Unmatched(rule int, readings *column.Batch, rows []int32, obs Observation) []Transition {
+	r := s.rules[rule]
+	v, named := r.devices(readings)
+	if !named {
+		return nil
+	}
+
+	for i, row := range rows {
+		k := r.known(v.by, int(row))
+		if k < 0 && len(r.keys) < s.opt.MaxKeys/2 { // they must not evict the keys that have a row
+			k = r.find(&v, int(row))
+		} else if k < 0 {
+			k = r.lookup(&v, int(row))
+		}
+		if k < 0 {
+			continue
+		}
+
+		at := obs.Tick
+		if v.time != nil && !v.time.IsNull(int(row)) {
+			at = min(at, v.time.I64[row])
+		}
+		if (obs.Replayed || obs.Windows) && at < r.keys[k].judged.at {
+			continue
+		}
+
+		r.update(k, func(a instance) {
+			a.loseRow(obs.Tick, "its last reading is no row of the rule any more")
+			a.judged.at = at
+			s.buf = obs.Reading(s.buf[:0], i)
+			a.keep(s.buf, false)
+			if obs.Agent != nil && !obs.Replayed {
+				a.sentBy(r.agentNumber(obs.Agent(i)))
+			}
+		})
+	}
+	return s.take()
+}
+
+// loseRow ends the alert of a key that has no row in the joined table, and expects no more readings of it.
+func (a instance) loseRow(at int64, why string) {
+	a.setResult(resultNoRow)
+	a.end(at, why)
+	a.recovery.dropVerdict()
+	if a.rule.w.Absent > 0 {
+		a.Forget(&a.rule.w)
+	}
+}
+
+// ownRows returns, for each kept reading, its last row that has the key with which it is kept, or -1. Its other rows
+// are left out, because their keys may have newer readings.
+func (r *ruleState) ownRows(v *view, keys, from []int32) []int {
+	own := slices.Repeat([]int{-1}, len(keys))
+	for i, j := range from {
+		if r.lookup(v, i) == keys[j] {
+			own[j] = i
+		}
+	}
+	return own
+}
+
+// RecordResults notes the results of kept readings that have none, and changes no alert. It serves the rise of the
+// feature level, and its arguments are those of Reevaluate.
+func (s *Set) RecordResults(rule int, keys []int32, rows *column.Batch, from []int32) {
+	r := s.rules[rule]
+	v := r.viewOfAny(rows)
+	for j, row := range r.ownRows(&v, keys, from[:rows.Len]) {
+		if key := &r.keys[keys[j]]; row < 0 || key.judged.result != resultNone {
+			continue // the next re-evaluation finds that it has no row, and ends its wait
+		}
+		x := v.reading(row, 0)
+		r.update(keys[j], func(a instance) { a.setResult(resultOf(&x)) })
+	}
+}
+
+// viewOfAny is view for a batch that may be empty, and then lacks its columns.
+func (r *ruleState) viewOfAny(rows *column.Batch) view {
+	if rows.Len == 0 {
+		return view{}
+	}
+	return r.view(rows)
+}
+
+// rejoin is Reevaluate for a rule that joins tables.
+func (r *ruleState) rejoin(keys []int32, rows *column.Batch, from []int32, re *Reevaluation) {
+	why, lost := re.reasons()
+	v := r.viewOfAny(rows)
+	own := r.ownRows(&v, keys, from[:rows.Len])
+
+	for j, k := range keys {
+		if own[j] >= 0 {
+			x := v.reading(own[j], re.At)
+			r.rejoinKey(k, &x, why, re)
+		}
+	}
+	for j, k := range keys {
+		if own[j] < 0 && r.keys[k].judged.result != resultNoRow {
+			r.update(k, func(a instance) { a.loseRow(re.At, lost) })
+		}
+	}
+}
+
+func (r *ruleState) rejoinKey(k int32, x *reading, why string, re *Reevaluation) {
+	key := &r.keys[k]
+	was, is := key.judged.result, resultOf(x)
+	byTable := re.Joined != "" && !re.Rule
+	x.at = max(re.At-key.skew(), key.Last())
+
+	if was == is && byTable {
+		if key.Active() || r.remembers() {
+			r.update(k, func(a instance) { a.refreshTexts(x) })
+		}
+		return
+	}
+	if was != is {
+		r.update(k, func(a instance) { a.changeResult(x, byTable) })
+	}
+
+	switch {
+	case x.cond == null && re.Joined != "":
+		if key.Active() {
+			r.end(k, re.At, re.Joined+" changed: the condition is unknown now")
+		}
+	case !byTable || r.set.env.Clocked(r.place):
+		r.reevaluate(k, x, why, re)
+	default:
+		missedReadings := was == resultNone || (was == resultNoRow && !re.SeesUnmatched)
+		r.update(k, func(a instance) { a.followTable(x, why, re, missedReadings) })
+	}
+}
+
+// refreshTexts follows a change of a limit or a label that leaves the result as it is.
+func (a instance) refreshTexts(x *reading) {
+	switch {
+	case !a.Active():
+		a.remember(x)
+	case x.cond == yes:
+		x.keepTexts(a.texts())
+		if a.rule.c.severity >= 0 {
+			a.reportSeverity(x.at)
+		}
+	}
+}
+
+// changeResult records another result for the kept reading. A key whose row has returned waits from now on.
+func (a instance) changeResult(x *reading, byTable bool) {
+	if a.judged.result == resultNoRow {
+		a.Expect(a.judged.at, x.at, &a.rule.w)
+	}
+	if byTable {
+		a.recovery.dropVerdict() // it was judged with the old rows
+	}
+	if a.rule.remembers() && !a.Active() {
+		a.remember(x)
+	}
+	a.setResult(resultOf(x))
+}
+
+// setResult records the result of the kept reading, and its time if it was kept before feature.JoinedResults.
+func (a instance) setResult(is result) {
+	if a.judged.result == resultNone {
+		a.judged.at = a.Last()
+	}
+	a.judged.result = is
+}
+
+// followTable applies a result that a table has changed. missedReadings says that the device may have sent newer
+// readings while it had no row.
+func (a instance) followTable(x *reading, why string, re *Reevaluation, missedReadings bool) {
+	w := &a.rule.w
+	switch {
+	case a.State() == noData:
+		if x.cond == no && w.Absent == 0 { // with absent_for, the silence itself is the alert
+			a.end(re.At, why)
+		}
+	case !a.Active() && (x.cond != yes || !a.mayStart(re, missedReadings)):
+	case w.IsEvent() && a.State() == firing && x.cond == no: // it ends by the time of its reading
+	case w.IsEvent() && x.cond == yes:
+		seen := a.judged.at
+		if a.Active() {
+			seen = max(seen, a.Seen())
+		}
+		a.reevaluate(x, why, re.NoDataAfter)
+		a.Sustain(seen, w)
+	default:
+		a.reevaluate(x, why, re.NoDataAfter)
+	}
+}
+
+// mayStart reports whether a changed table may start an alert from the kept reading.
+func (a instance) mayStart(re *Reevaluation, missedReadings bool) bool {
+	r, at := a.rule, a.judged.at
+	oldest := re.Oldest
+	if missedReadings {
+		oldest = r.set.Oldest
+	}
+	if r.c.MaxAge > 0 {
+		oldest = max(oldest, re.At-r.c.MaxAge)
+	}
+
+	eventIsOver := r.w.IsEvent() && later(at, r.w.Keep) <= re.At
+	expected := a.Last() != unset && !a.Parked()
+	return expected && at >= oldest && !eventIsOver
+}
