@@ -314,3 +314,23 @@ func TestJoinedRulesMatchAReference(t *testing.T) {
 		}
 	}
 }
+
+func TestTheValueOfASilenceIsEvaluatedWhenItFires(t *testing.T) {
+	const silence = ", absent_for: 10s, value: unix_timestamp(now()) - unix_timestamp(time)"
+	for rule, want := range map[string]string{
+		"from: bus, by: [bus]" + silence:                           "12",
+		joinsLimits + silence:                                      "12",
+		overLimit + silence:                                        "12",
+		"from: bus, by: [bus], absent_for: 10s, value: passengers": "1",
+		"from: bus, by: [bus], absent_for: 10s":                    "",
+	} {
+		for _, sendsAgain := range [][]busRow{nil, {carries("a", 1)}} {
+			g := newJoinRig(t, engine.Level, rule, limitRow{"a", "", 5})
+			g.after(1, carries("a", 1))
+			g.e = restored(t, g.e)
+			if got := g.after(12, sendsAgain...); len(got) == 0 || got[0].To != alert.NoData || got[0].Value != want {
+				t.Errorf("%s: got %+v, want the value %q", rule, got, want)
+			}
+		}
+	}
+}

@@ -64,6 +64,7 @@ func (a instance) elapse() {
 	at, why := a.Elapse(&w)
 	if a.State() == noData {
 		why = a.whyAway(at)
+		a.updateSilentValue()
 	}
 	a.emit(at, why)
 }

@@ -154,10 +154,6 @@ func (o *observer) live(a instance, x *reading, stamp int64) {
 	if o.features.Has(feature.DeviceWatermarks) {
 		a.recovery.noteLive(a, x, stamp)
 	}
-	if x.cond != null || o.keepsNull(a) {
-		o.keepReading(a, x.row)
-		o.noteResult(a, x)
-	}
 	if o.Hidden != nil && o.Hidden(x.row) {
 		a.end(x.at, o.WhyHidden)
 	}
@@ -165,6 +161,10 @@ func (o *observer) live(a instance, x *reading, stamp int64) {
 		vouch(&a.machine, x)
 		a.hear(x.at, o.NoDataAfter)
 		a.evaluate(x, "")
+	}
+	if x.cond != null || o.keepsNull(a) { // only now: a silence that it has ended needed the one before
+		o.keepReading(a, x.row)
+		o.noteResult(a, x)
 	}
 	if a.recovery.merges() {
 		a.recovery.enqueueReading(a, x, liveReading)

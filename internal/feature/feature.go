@@ -311,4 +311,6 @@ const (
 	JoinedRows
 	// JoinedResults lets a change of a joined table affect only the alerts whose result it changes.
 	JoinedResults
+	// SilenceValues evaluates a value with now() when absent_for fires.
+	SilenceValues
 )

@@ -218,7 +218,7 @@ func (r *Runner) observation(rule int, from Relation, in *input, origins []int32
 	case p.Expr != "": // a rule that only watches for silence must go on seeing a repeat as silence
 		how.StuckClocks = features.Has(feature.StuckClocks)
 	}
-	how.KeepsNull = r.tracksResults(p)
+	how.KeepsNull = r.tracksResults(p) || (p.Expr == "" && r.valuesSilence(p))
 	if how.Needed = p.reeval.varies(); how.Needed || features.Has(feature.NoData) {
 		how.Reading = func(dst []byte, i int) []byte {
 			if scan < 0 || in.hidden != nil && in.hidden[origins[i]] {

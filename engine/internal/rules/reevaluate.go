@@ -113,7 +113,8 @@ func (r *Runner) joinedVersion(p *Rule) (version uint64) {
 // repeat evaluates readings of a rule again when it is time.
 func (r *Runner) repeat(rule int) error {
 	p := &r.rules[rule]
-	if !p.reeval.varies() {
+	onlyValueVaries := p.Expr == "" && !p.reeval.joins() && r.valuesSilence(p)
+	if !p.reeval.varies() || onlyValueVaries {
 		return nil
 	}
 	progress, clock := r.set.Progress(rule), r.host.Clock()
@@ -152,6 +153,12 @@ func (r *Runner) kept(rule int, p *Rule, catalog Catalog, use func(keys []int32,
 	r.set.Kept(rule, MaxAgain, func(key int32, reading []byte) {
 		keys, readings = append(keys, key), append(readings, reading)
 	})
+	return r.evaluate(p, catalog, keys, readings, use)
+}
+
+// evaluate runs the kept readings of some keys through the query of a rule.
+func (r *Runner) evaluate(p *Rule, catalog Catalog, keys []int32, readings [][]byte,
+	use func(keys []int32, res *stream.Result)) error {
 	for k, s := range p.reeval.scans {
 		from := catalog.Declared().Find(s.Table)
 		if from == nil {

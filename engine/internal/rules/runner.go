@@ -38,10 +38,11 @@ type Rule struct {
 	*ddl.Rule
 	Quota budget.Quota
 
-	pipe    *stream.Pipeline
-	reeval  *reevaluator
-	label   *string // "alert " and its ID
-	sources sources
+	pipe      *stream.Pipeline
+	valuePipe *stream.Pipeline // a second one if hasTimedValue, see environment.Reread
+	reeval    *reevaluator
+	label     *string // "alert " and its ID
+	sources   sources
 }
 
 // New returns a Runner without rules.
@@ -94,7 +95,11 @@ func (r *Runner) Next(d *ddl.Rule) (Rule, error) {
 func (r *Runner) compile(d *ddl.Rule) (Rule, error) {
 	label := "alert " + d.ID()
 	pipe, err := r.host.Compile(label, d.Query)
-	return Rule{Rule: d, pipe: pipe, reeval: newReevaluator(d), label: &label}, err
+	p := Rule{Rule: d, pipe: pipe, reeval: newReevaluator(d), label: &label}
+	if err == nil && hasTimedValue(d) {
+		p.valuePipe, err = r.host.Compile(label, d.Query)
+	}
+	return p, err
 }
 
 // Replace puts other rules in force, and returns those that Reconsider has to be called for. A rule with the same
