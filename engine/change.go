@@ -28,7 +28,8 @@ type Plan struct {
 	moves []move
 	sides largeSides // see PrepareJoins
 
-	former *catalog // see formerCatalog
+	former      *catalog // see formerCatalog
+	needHistory []string // see RulesNeedingHistory
 
 	resumed          bool // see Resume
 	withinPartitions bool // see WithinPartitions
@@ -103,6 +104,7 @@ func (e *Engine) Plan(c ddl.Change) (*Plan, error) {
 			p.Step(ddl.KindAlert, r.ID()).Because(e.alerts.Foresee(r, p.next))
 		}
 	}
+	p.findRulesNeedingHistory()
 	return p, nil
 }
 

@@ -67,6 +67,7 @@ func programOf(c *ddl.Catalog, loaded []tableRows, level int) (p Program) {
 			rule := r.Rule
 			rule.NotifyLate, rule.Offline = false, "" // they are for the core, and older agents would refuse them
 			rule.MaxAge = 0
+			rule.IncludeOverdue = false
 			p.rules = append(p.rules, rule)
 			reads, queries = append(reads, r.Reads...), append(queries, r.Query)
 		}

@@ -114,7 +114,7 @@ func TestAgentsDoNotGetTheKeysOfTheCore(t *testing.T) {
 		}
 		return string(encoded)
 	}
-	if got, want := program(", offline: wait, notify_late: true"), program(""); got != want {
+	if got, want := program(", absent_for: 1m, include_overdue: true, offline: wait, notify_late: true"), program(", absent_for: 1m"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

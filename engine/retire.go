@@ -27,8 +27,9 @@ func (e *Engine) Retire(stream string, key map[string]string, why string) (strin
 			stays = append(stays, r.Name)
 		}
 	}
-	if len(left) > 0 && e.features().Has(feature.Repairs) {
-		e.cat.find(stream).rememberRetired(key)
+	remembers := e.features().Has(feature.KnownKeys) || (len(left) > 0 && e.features().Has(feature.Repairs))
+	if r := e.cat.find(stream); r != nil && remembers {
+		r.rememberRetired(key)
 	}
 	if rules := e.alerts.Retire(stream, key, why, false); len(rules) > 0 {
 		done = append(done, "these rules no longer watch it: "+strings.Join(rules, ", "))
@@ -48,7 +49,7 @@ func (e *Engine) Retire(stream string, key map[string]string, why string) (strin
 // maxRetirements is how many retired devices a stream remembers.
 const maxRetirements = 1024
 
-// retirement keeps a device out of the tables whose state is recomputed, until it sends again.
+// retirement keeps a device out of recomputed tables and of the keys that a new rule expects, until it sends again.
 type retirement struct {
 	columns, values []string
 	newest          int64 // event time of the stream when it was retired

@@ -332,6 +332,9 @@ func (e *Engine) fields(f *codec.Fields) {
 	if e.features().Has(feature.MovedRows) {
 		droppedFields(f, &e.dropped, e.features())
 	}
+	if e.features().Has(feature.KnownKeys) { // rules use it between two entries
+		f.Pass(&e.clock)
+	}
 }
 
 // fields are what is small of a relation.

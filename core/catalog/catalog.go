@@ -221,6 +221,10 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	if c.Agents != nil {
 		fleet.Describe(p.Plan, c.Agents)
 	}
+	if dry {
+		c.previewKnownKeys(ctx, p)
+	}
+	needHistory := p.RulesNeedingHistory()
 	a := Answer{DryRun: dry, Version: p.Version, Steps: p.Steps, Others: p.Others}
 	if past != nil {
 		a.Estimate = estimateOf(past.Planned)
@@ -236,6 +240,9 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 		entry.NewIDs = past.newIDs
 		past.Change, past.Audit = entry, c.audit(ctx, "apply", change.Set, summary(p.Steps))
 		a.Index, err = c.backfill(ctx, past)
+		if err == nil {
+			c.addKnownKeys(ctx, needHistory, a.Steps)
+		}
 		return a, err
 	}
 	what, rows := summary(p.Steps), 0
@@ -248,6 +255,9 @@ func (c *Catalog) apply(ctx context.Context, change ddl.Change, files []Rows, r 
 	}
 	done, err := c.Do(ctx, "apply", change.Set, what, fsm.ChangeItem(entry))
 	a.Index = done.Index
+	if err == nil {
+		c.addKnownKeys(ctx, needHistory, a.Steps)
+	}
 	return a, err
 }
 

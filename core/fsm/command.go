@@ -60,6 +60,8 @@ const (
 	ItemLimits // from feature.LoggedLimits
 	ItemUnsent // from feature.UnsentCommands
 	ItemRows   // from feature.RowChanges
+
+	ItemKnownKeys // from feature.KnownKeys
 )
 
 // Entry format and bounds.

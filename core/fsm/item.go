@@ -87,6 +87,8 @@ func (m *Machine) item(it Item, poison bool) Result {
 		err = m.announce(it.Data)
 	case ItemRows:
 		err = m.changeRows(it.Data)
+	case ItemKnownKeys:
+		err = s.addKnownKeys(it.Data)
 	case ItemChange:
 		err = m.change(it.Data)
 	default:

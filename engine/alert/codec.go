@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/zeebo/xxh3"
+
 	"signalbox/engine/codec"
 	"signalbox/internal/feature"
 )
@@ -58,6 +60,17 @@ func (r *Rule) fields(f *codec.Fields, version byte) {
 	if version >= 6 {
 		f.Pass(&r.MaxAge)
 	}
+	if version >= 8 {
+		f.Pass(&r.IncludeOverdue)
+	}
+}
+
+// Fingerprint is equal for rules that make the same keys and texts of the same readings. It is part of log entries.
+func (r *Rule) Fingerprint() uint64 {
+	extra := r.extraColumns()
+	return xxh3.Hash(codec.Appended(nil, func(f *codec.Fields) {
+		f.Pass(&r.From, &r.Time, &r.Expr, &r.Resolve, &r.Value, &r.By, &extra)
+	}))
 }
 
 // fields passes texts, and with them what recovery has noted about their episode.

@@ -60,6 +60,9 @@ func (r *Rule) settings() (list []setting) {
 	put("for", formatDuration(r.For))
 	put("keep_firing_for", formatDuration(r.KeepFiringFor))
 	put("absent_for", formatDuration(r.AbsentFor))
+	if r.IncludeOverdue {
+		put("include_overdue", "true")
+	}
 	put("max_age", formatDuration(r.MaxAge))
 	if r.Limit > 0 {
 		put("limit", strconv.Itoa(r.Limit))

@@ -1,12 +1,6 @@
 package alert
 
-import (
-	"cmp"
-	"strings"
-
-	"signalbox/engine/column"
-	"signalbox/engine/text"
-)
+import "signalbox/engine/column"
 
 // Progress says how far the re-evaluation of the kept readings has come; see Reevaluate.
 type Progress struct {
@@ -110,11 +104,7 @@ func (s *Set) Foresee(rule int, next *Rule, keys []int32, rows *column.Batch, fr
 		default:
 			continue
 		}
-		var name []string
-		for _, l := range r.c.byLabels(r.packed[k]) {
-			name = append(name, l.Value)
-		}
-		*into = append(*into, cmp.Or(text.Visible(strings.Join(name, " ")), "the whole"))
+		*into = append(*into, keyName(r.c.byLabels(r.packed[k])))
 	}
 	return begin, end
 }

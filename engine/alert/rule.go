@@ -2,6 +2,7 @@ package alert
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -32,6 +33,9 @@ type Rule struct {
 
 	OnBoard    bool // managed agents evaluate it too
 	NotifyLate bool // people also hear of episodes that are found in late readings
+
+	// IncludeOverdue also alerts for the keys in history that had been silent for AbsentFor before the rule was applied.
+	IncludeOverdue bool
 
 	// Offline says what a pending alert does while its agent is offline: OfflineFire, OfflineWait, or "" to wait only
 	// for vehicles.
@@ -189,6 +193,8 @@ func (r Rule) Validate() error {
 		return fmt.Errorf("%s: expr is missing", name)
 	case min(r.For, r.KeepFiringFor, r.AbsentFor, r.MaxAge) < 0 || r.Limit < 0:
 		return fmt.Errorf("%s: durations and limit must not be negative", name)
+	case r.IncludeOverdue && r.AbsentFor == 0:
+		return r.wrong("include_overdue", errors.New("it needs absent_for: add that, or remove this key"))
 	case r.Offline != "" && r.Offline != OfflineFire && r.Offline != OfflineWait:
 		return r.wrong("offline", fmt.Errorf("%q is not a value: write %s or %s", r.Offline, OfflineFire, OfflineWait))
 	}

@@ -45,24 +45,25 @@ type group struct {
 }
 
 type rule struct {
-	Alert         string            `yaml:"alert"`
-	Expr          string            `yaml:"expr"`
-	From          string            `yaml:"from"`
-	By            []string          `yaml:"by"`
-	Time          string            `yaml:"time"`
-	Value         string            `yaml:"value"`
-	Resolve       string            `yaml:"resolve"`
-	For           duration          `yaml:"for"`
-	KeepFiringFor duration          `yaml:"keep_firing_for"`
-	AbsentFor     duration          `yaml:"absent_for"`
-	Limit         int               `yaml:"limit"`
-	Labels        map[string]string `yaml:"labels"`
-	Annotations   map[string]string `yaml:"annotations"`
-	OnBoard       bool              `yaml:"on_board"`
-	MaxAge        duration          `yaml:"max_age"`
-	NotifyLate    bool              `yaml:"notify_late"`
-	Offline       string            `yaml:"offline"`
-	Record        *yamlfile.Node    `yaml:"record" refuse:"a recording rule is a CREATE STREAMING TABLE"`
+	Alert          string            `yaml:"alert"`
+	Expr           string            `yaml:"expr"`
+	From           string            `yaml:"from"`
+	By             []string          `yaml:"by"`
+	Time           string            `yaml:"time"`
+	Value          string            `yaml:"value"`
+	Resolve        string            `yaml:"resolve"`
+	For            duration          `yaml:"for"`
+	KeepFiringFor  duration          `yaml:"keep_firing_for"`
+	AbsentFor      duration          `yaml:"absent_for"`
+	IncludeOverdue bool              `yaml:"include_overdue"`
+	Limit          int               `yaml:"limit"`
+	Labels         map[string]string `yaml:"labels"`
+	Annotations    map[string]string `yaml:"annotations"`
+	OnBoard        bool              `yaml:"on_board"`
+	MaxAge         duration          `yaml:"max_age"`
+	NotifyLate     bool              `yaml:"notify_late"`
+	Offline        string            `yaml:"offline"`
+	Record         *yamlfile.Node    `yaml:"record" refuse:"a recording rule is a CREATE STREAMING TABLE"`
 }
 
 // laterKeys lists the keys of a rule, or uses of them, that the first release lacks. Rule.Level reads it.
@@ -80,6 +81,7 @@ var laterKeys = []struct {
 	{"max_age", feature.NewestRow, func(r *Rule) bool { return r.MaxAge != 0 }},
 	{"labels", feature.BoundedTemplates, func(r *Rule) bool { return callsToJSON(r.Labels) }},
 	{"annotations", feature.BoundedTemplates, func(r *Rule) bool { return callsToJSON(r.Annotations) }},
+	{"include_overdue", feature.KnownKeys, func(r *Rule) bool { return r.IncludeOverdue }},
 }
 
 // duration is in microseconds.
@@ -168,6 +170,7 @@ func (f *ruleFile) rule(n *yamlfile.Node, g *group) {
 	}
 	r.Line, r.OnBoard = n.Get("alert").Value.Line, y.OnBoard
 	r.MaxAge = int64(y.MaxAge)
+	r.IncludeOverdue = y.IncludeOverdue
 	r.NotifyLate, r.Offline = y.NotifyLate, strings.TrimSpace(y.Offline)
 	if err := r.Validate(); err != nil {
 		at := n.Position

@@ -313,4 +313,6 @@ const (
 	JoinedResults
 	// SilenceValues evaluates a value with now() when absent_for fires.
 	SilenceValues
+	// KnownKeys lets a new rule with absent_for expect the keys in history, and adds the rule key include_overdue.
+	KnownKeys
 )

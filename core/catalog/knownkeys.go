@@ -1,0 +1,212 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"signalbox/core/fsm"
+	"signalbox/core/history"
+	"signalbox/core/internal/replay"
+	"signalbox/engine"
+	"signalbox/engine/alert"
+	"signalbox/engine/ddl"
+	"signalbox/engine/lists"
+)
+
+// A rule with absent_for that starts empty learns from history which devices to expect. That happens after the change
+// is committed, so that no reading falls between history and the running rule. A failure is only a warning.
+
+// Bounds of the search for the devices of one rule.
+const (
+	maxRecentSearch  = 10 * time.Minute // for those that were heard within absent_for, and for include_overdue
+	maxOverdueSearch = 3 * time.Second  // for older ones, if a plan only names them
+	searchGrowth     = 4                // each period that is replayed reaches so many times as far back
+	maxNamedDevices  = 10
+)
+
+// keySearch finds the keys of one rule in history.
+type keySearch struct {
+	plan *engine.Plan
+	rule *ddl.Rule
+	view *history.View
+	now  int64 // µs
+
+	found map[string]bool // by alert.KnownKey.ID
+	keys  []alert.KnownKey
+	from  int64 // event time from which on history has been read
+}
+
+// previewKnownKeys adds to a plan what its new absent_for rules would learn from history.
+func (c *Catalog) previewKnownKeys(ctx context.Context, p *engine.Plan) {
+	for _, id := range p.RulesNeedingHistory() {
+		c.findKnownKeys(ctx, p, p.Step(ddl.KindAlert, id))
+	}
+}
+
+// addKnownKeys lets rules that have just been committed expect the devices in history, and says so in their steps.
+func (c *Catalog) addKnownKeys(ctx context.Context, ids []string, steps []ddl.Step) {
+	ctx = context.WithoutCancel(ctx) // the rules run now, even if the caller leaves
+	for i := range steps {
+		step := &steps[i]
+		if step.Kind != ddl.KindAlert || !slices.Contains(ids, step.Name) {
+			continue
+		}
+		if err := c.submitKnownKeys(ctx, step); err != nil {
+			warnOfUnknownKeys(step, err)
+		}
+	}
+}
+
+func (c *Catalog) submitKnownKeys(ctx context.Context, step *ddl.Step) error {
+	p, err := c.State.Plan(ddl.Change{})
+	if err != nil {
+		return err
+	}
+	for _, item := range c.findKnownKeys(ctx, p, step) {
+		if _, err := c.submit(ctx, item); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findKnownKeys describes the devices of a rule in its step, and returns the items that make the rule expect them.
+func (c *Catalog) findKnownKeys(ctx context.Context, p *engine.Plan, step *ddl.Step) []fsm.Item {
+	at := slices.IndexFunc(p.Next.Rules, func(r *ddl.Rule) bool { return r.ID() == step.Name })
+	if at < 0 || c.History == nil {
+		return nil
+	}
+	s := keySearch{plan: p, rule: p.Next.Rules[at], view: c.History(), found: map[string]bool{}}
+	_, s.now = s.view.End()
+	streams := p.Streams(s.rule.Sources)
+	if readingsOf(s.view, streams) == 0 {
+		return nil
+	}
+
+	if err := s.run(ctx); errors.Is(err, context.DeadlineExceeded) && s.from != 0 {
+		step.Because("history was searched for its devices only back to " + clock(s.from))
+	} else if err != nil {
+		warnOfUnknownKeys(step, err)
+	}
+
+	expected, overdue := c.splitOverdue(&s)
+	if len(expected) > 0 {
+		step.Because("expects " + ddl.Few(keyNames(expected), maxNamedDevices) + ", known from history")
+	}
+	names := ddl.Few(keyNames(overdue), maxNamedDevices)
+	switch {
+	case len(overdue) == 0:
+	case s.rule.IncludeOverdue:
+		step.Because("alerts for " + names + ", already silent for longer than absent_for")
+		expected = append(expected, overdue...)
+	default:
+		warnStep(step, "already silent for longer than absent_for, and not watched until they send again: "+names+
+			"; to alert for them now, add include_overdue: true to the rule")
+	}
+	return fsm.KnownKeysItems(&s.rule.Rule, expected)
+}
+
+func keyNames(keys []alert.KnownKey) []string {
+	names := lists.Map(keys, func(key alert.KnownKey) string { return key.Name() })
+	slices.Sort(names)
+	return names
+}
+
+func warnOfUnknownKeys(step *ddl.Step, err error) {
+	warnStep(step, fmt.Sprintf("it may miss devices that are silent already, because it could not learn them from "+
+		"history (%v); it watches each device from its next reading", err))
+}
+
+func warnStep(step *ddl.Step, text string) {
+	if step.Warning != "" {
+		step.Warning += "; "
+	}
+	step.Warning += text
+}
+
+// splitOverdue leaves out the keys of retired agents. The silence of a parked agent's key counts only until it parked.
+func (c *Catalog) splitOverdue(s *keySearch) (expected, overdue []alert.KnownKey) {
+	var retired map[string]bool
+	var parked map[string]int64
+	if m, ok := c.State.(idleAgents); ok {
+		retired, parked = m.IdleAgents()
+	}
+
+	for _, key := range s.keys {
+		until, isParked := parked[key.Agent]
+		if !isParked {
+			until = s.now
+		}
+		switch {
+		case retired[key.Agent]:
+		case until-key.Last > s.rule.AbsentFor:
+			overdue = append(overdue, key)
+		default:
+			expected = append(expected, key)
+		}
+	}
+	return expected, overdue
+}
+
+// idleAgents is a State that knows its agents.
+type idleAgents interface {
+	IdleAgents() (retired map[string]bool, parked map[string]int64)
+}
+
+// run replays the last absent_for, and then ever longer periods before it, until history or the time for it ends.
+func (s *keySearch) run(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, maxRecentSearch)
+	defer cancel()
+	reach := s.rule.AbsentFor
+	if err := s.replayBackTo(ctx, s.now-reach); err != nil {
+		return err
+	}
+
+	if !s.rule.IncludeOverdue {
+		ctx, cancel = context.WithTimeout(ctx, maxOverdueSearch)
+		defer cancel()
+	}
+	for s.from > max(s.view.Oldest(), 1) {
+		reach *= searchGrowth
+		if err := s.replayBackTo(ctx, s.now-reach); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replayBackTo adds the keys that were last heard between a time and the periods that have been read. Imported
+// readings do not count, and every reading joins the current rows of static tables.
+func (s *keySearch) replayBackTo(ctx context.Context, from int64) error {
+	if from <= s.view.Oldest() {
+		from = 1 // the first entry may have older readings
+	}
+	o := replay.Options{Sorted: engine.Never()}
+	o.Branch = engine.BranchOptions{Next: true, Names: []string{s.rule.ID()}, From: from, To: s.from}
+	for _, r := range s.plan.Next.Relations {
+		if r.Kind == ddl.KindStatic {
+			o.Fixed = append(o.Fixed, r.Name)
+		}
+	}
+	o.See = func(*engine.Input, *engine.Output) error { return nil }
+
+	run, err := replay.New(s.plan, o)
+	if err != nil {
+		return err
+	}
+	if err := run.Feed(ctx, s.view, 0); err != nil {
+		return err
+	}
+
+	for _, key := range s.plan.KnownKeys(run.Engine, s.rule.ID()) {
+		if !s.found[key.ID()] {
+			s.found[key.ID()] = true
+			s.keys = append(s.keys, key)
+		}
+	}
+	s.from = from
+	return nil
+}

@@ -1,0 +1,132 @@
+package alert
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"signalbox/engine/codec"
+	"signalbox/engine/lists"
+	"signalbox/engine/text"
+)
+
+// KnownKey is a key that a rule with absent_for has heard in a replay of history. The running rule takes it over, so
+// that it misses a device that has not sent since the rule was applied.
+type KnownKey struct {
+	Agent  string  // that sent its last reading; "" = not known
+	Last   int64   // event time of that reading, µs
+	Labels []Label // the values of by; they are not stored
+
+	packed  string
+	reading []byte
+	judged  judgement
+	value   string
+	extra   []string
+}
+
+// ID is equal for the same key of one rule.
+func (x *KnownKey) ID() string { return x.packed }
+
+// Name is the key as a message shows it.
+func (x *KnownKey) Name() string { return keyName(x.Labels) }
+
+func keyName(by []Label) string {
+	values := lists.Map(by, func(l Label) string { return l.Value })
+	return cmp.Or(text.Visible(strings.Join(values, " ")), "the whole")
+}
+
+// Fields passes the key, for the log.
+func (x *KnownKey) Fields(f *codec.Fields) {
+	f.Pass(&x.packed, &x.Agent, &x.Last, &x.reading, &x.value, &x.extra)
+	x.judged.fields(f)
+}
+
+// KnownKeys lists the keys from which a rule expects readings.
+func (s *Set) KnownKeys(rule int) (list []KnownKey) {
+	r := s.rules[rule]
+	for k := range int32(len(r.keys)) {
+		key, tx := &r.keys[k], r.said(k)
+		if key.Last() == unset {
+			continue
+		}
+		x := KnownKey{Agent: r.agents[key.agent], Last: key.Last(), Labels: r.c.byLabels(r.packed[k]),
+			packed: r.packed[k], reading: slices.Clone(r.lasts.of(k)), judged: key.judged,
+			extra: slices.Clone(tx.extra)}
+		if r.c.Expr == "" { // otherwise it is of an alert that only the replay had
+			x.value = tx.value
+		}
+		list = append(list, x)
+	}
+	return list
+}
+
+// AddKnown lets a rule expect readings of some keys, unless it has heard of them itself. One that is overdue alerts at
+// once. It returns the keys that have got a kept reading, and these readings.
+func (s *Set) AddKnown(rule int, list []KnownKey, now int64, parked func(agent string) bool) ([]int32, [][]byte) {
+	r := s.rules[rule]
+	since := s.listeningSince()
+	var keys []int32
+	var readings [][]byte
+	for i := range list {
+		x := &list[i]
+		k := r.admitKnown(x.packed)
+		if k < 0 {
+			continue
+		}
+
+		r.update(k, func(a instance) { a.takeOver(x, now, since, parked(x.Agent)) })
+		if len(x.reading) > 0 {
+			keys = append(keys, k)
+			readings = append(readings, x.reading)
+		}
+	}
+	return keys, readings
+}
+
+// admitKnown finds or makes a key of which the rule knows nothing yet; -1 = it does, or there is no room.
+func (r *ruleState) admitKnown(packed string) int32 {
+	k, exists := r.index[packed]
+	if exists {
+		key := &r.keys[k]
+		heard := key.Last() != unset || key.judged.result != resultNone
+		if closed := key.seq > 0 || key.cutoff.isSet(); heard || closed {
+			return -1
+		}
+		return k
+	}
+
+	if !packedOK(packed, len(r.c.by)) || len(r.keys) >= r.set.opt.MaxKeys {
+		return -1
+	}
+	r.set.kept++ // its length in lasts
+	return r.add(r.group.intern([]byte(packed)))
+}
+
+// takeOver gives a key what a replay knows of it. Silence before since does not count.
+func (a instance) takeOver(x *KnownKey, now, since int64, parked bool) {
+	r := a.rule
+	if a.agent == 0 {
+		a.agent = r.agentNumber(x.Agent)
+	}
+	a.judged = x.judged
+	a.keep(x.reading, false)
+	if r.remembers() {
+		tx := a.texts()
+		tx.value, tx.extra = x.value, x.extra
+	}
+
+	if parked {
+		a.Park(&r.w)
+	} else {
+		since = max(since, now-r.w.Absent) // no alert dates from before its rule
+	}
+	a.Expect(min(x.Last, now), since, &r.w)
+}
+
+// listeningSince is when the cluster last came back. A new rule has not seen that, but the older ones have.
+func (s *Set) listeningSince() (since int64) {
+	for _, r := range s.rules {
+		since = max(since, r.w.Since)
+	}
+	return since
+}

@@ -1,0 +1,68 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/engine/alert"
+	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
+)
+
+// A rule with absent_for that starts empty learns from history which keys to expect. One node replays the rule in a
+// branch, and the keys that it has heard there go through the log to AddKnownKeys.
+
+// RulesNeedingHistory lists the IDs of such rules.
+func (p *Plan) RulesNeedingHistory() []string { return p.needHistory }
+
+func (p *Plan) findRulesNeedingHistory() {
+	for i := range p.pipes {
+		r := &p.pipes[i]
+		if p.e.features().Has(feature.KnownKeys) && p.e.alerts.NeedsHistory(r, p.pipes) {
+			p.needHistory = append(p.needHistory, r.ID())
+		}
+	}
+}
+
+// KnownKeys lists the keys that a rule has heard in a branch of the plan, without the devices that are retired.
+func (p *Plan) KnownKeys(branch *Engine, id string) []alert.KnownKey {
+	rule := branch.alerts.Find("alert " + id)
+	if rule < 0 {
+		return nil
+	}
+	keys := branch.alerts.Set().KnownKeys(rule)
+
+	var retired []retirement
+	p.e.mu.Lock()
+	for _, s := range p.next.streams(branch.alerts.Rules()[rule].Sources, nil) {
+		retired = append(retired, s.retired...)
+	}
+	p.e.mu.Unlock()
+
+	return slices.DeleteFunc(keys, func(key alert.KnownKey) bool {
+		return slices.ContainsFunc(retired, func(x retirement) bool { return x.covers(&key) })
+	})
+}
+
+// covers reports whether a key is of the retired device, which has not sent since.
+func (x *retirement) covers(key *alert.KnownKey) bool {
+	for i, name := range x.columns {
+		same := func(l alert.Label) bool { return l.Value == x.values[i] && strings.EqualFold(l.Name, name) }
+		if !slices.ContainsFunc(key.Labels, same) {
+			return false
+		}
+	}
+	return key.Last <= x.newest
+}
+
+// AddKnownKeys lets a rule expect readings of some keys. They are outdated unless the rule still has this definition,
+// as Rule.Fingerprint gives it. What changes is in the output of the next entry.
+func (e *Engine) AddKnownKeys(id string, fingerprint uint64, keys []alert.KnownKey, parked func(agent string) bool) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	rule := e.alerts.Find("alert " + id)
+	if rule < 0 || e.alerts.Rules()[rule].Fingerprint() != fingerprint {
+		return ddl.ErrOutdated
+	}
+	return e.alerts.AddKnown(rule, keys, parked)
+}

@@ -1,0 +1,97 @@
+package backfilltest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"signalbox/core/catalog"
+	"signalbox/core/fsm"
+	"signalbox/engine"
+	"signalbox/engine/ddl"
+	"signalbox/internal/feature"
+)
+
+const lastHeard = `CREATE STREAMING TABLE heard OPTIONS (mode 'update') AS
+  SELECT bus, max(time) AS time FROM STREAM bus GROUP BY bus;`
+
+// applySilence applies a rule that misses a bus after 100 s.
+func (f *fleet) applySilence(keys string, dryRun bool) *ddl.Step {
+	f.t.Helper()
+	text := "groups: [{name: g, rules: [{alert: Silent, absent_for: 100s, " + keys + "}]}]"
+	a, err := f.Apply(f.t.Context(), catalog.Request{Files: []catalog.File{catalog.Text("r.yaml", text)}, DryRun: dryRun})
+	f.must(err)
+	return stepOf(a, "g/Silent")
+}
+
+func (f *fleet) misses(want ...string) {
+	f.t.Helper()
+	active, _, _ := f.nodes[0].Alerts(0)
+	var got []string
+	for _, a := range active {
+		got = append(got, a.Labels[0].Value)
+	}
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
+		f.t.Fatalf("at second %d it misses %q, want %q", f.second(), got, want)
+	}
+}
+
+// sendNow sends one current reading of each bus.
+func (f *fleet) sendNow(agent string, buses ...string) {
+	for _, bus := range buses {
+		f.send(agent, trip(bus, "r", f.second(), f.second()+1))
+	}
+}
+
+func TestANewSilenceRuleExpectsTheDevicesInHistory(t *testing.T) {
+	for _, from := range []string{"bus", "heard"} {
+		t.Run(from, func(t *testing.T) {
+			f := &fleet{site: newSite(t, 1, lastHeard)}
+			f.drive(5).sendNow("depot0", "sold")
+			f.drive(450).sendNow("depot0", "dead", "retired")
+			f.sendNow("depot1", "parked")
+			f.sendNow("depot2", "gone")
+			f.drive(40)
+			f.add(fsm.RetireDeviceItem("bus", map[string]string{"bus": "retired"}, ""), fsm.RetireItem("depot2"))
+			if r := f.add(fsm.ParkItem("depot1"))[0]; r.Verdict != fsm.Applied {
+				t.Fatal(r.Reason)
+			}
+			f.addImport(trip("imported", "r", f.second()-5, f.second()-4))
+
+			rule := "by: [bus], from: " + from
+			for _, dryRun := range []bool{true, false} {
+				step := f.applySilence(rule, dryRun)
+				namesSold := strings.Contains(step.Warning, ": sold; to alert for them now, add include_overdue")
+				if !namesSold || !strings.Contains(step.Reason, "expects b0, b1, b2, dead, parked, known") {
+					t.Errorf("the plan says %q, and warns %q", step.Reason, step.Warning)
+				}
+			}
+			f.drive(55).misses()
+			f.drive(35).misses("dead")
+
+			f.applySilence(rule+", include_overdue: true", false)
+			f.drive(25).misses("dead", "sold")
+		})
+	}
+}
+
+func TestASilenceRuleThatAnEditEmptiesExpectsTheDevicesInHistory(t *testing.T) {
+	f := &fleet{site: newSite(t, 1, lastHeard)}
+	f.applySilence("from: bus, by: [route]", false)
+	f.drive(5).sendNow("depot0", "dead")
+	f.drive(30).applySilence("from: bus, by: [bus]", false)
+	f.drive(100).misses("dead")
+}
+
+func TestASilenceRuleStartsEmptyWithoutHistoryOrItsLevel(t *testing.T) {
+	for _, level := range []int{feature.KnownKeys.Level() - 1, engine.Level} {
+		f := &fleet{site: newSiteAt(t, level, 1, lastHeard)}
+		f.drive(5).sendNow("depot0", "dead")
+		if level == engine.Level {
+			f.expireHistory()
+		}
+		f.drive(5).applySilence("from: bus, by: [bus]", false)
+		f.drive(130).misses()
+	}
+}
