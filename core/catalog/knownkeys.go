@@ -87,7 +87,8 @@ func (c *Catalog) findKnownKeys(ctx context.Context, p *engine.Plan, step *ddl.S
 	}
 
 	if err := s.run(ctx); errors.Is(err, context.DeadlineExceeded) && s.from != 0 {
-		step.Because("history was searched for its devices only back to " + clock(s.from))
+		warnStep(step, "history was searched only back to "+clock(s.from)+", so devices that have been silent since "+
+			"before then are neither named nor watched")
 	} else if err != nil {
 		warnOfUnknownKeys(step, err)
 	}
@@ -100,7 +101,7 @@ func (c *Catalog) findKnownKeys(ctx context.Context, p *engine.Plan, step *ddl.S
 	switch {
 	case len(overdue) == 0:
 	case s.rule.IncludeOverdue:
-		step.Because("alerts for " + names + ", already silent for longer than absent_for")
+		warnStep(step, "already silent for longer than absent_for, and alerting now: "+names)
 		expected = append(expected, overdue...)
 	default:
 		warnStep(step, "already silent for longer than absent_for, and not watched until they send again: "+names+

@@ -70,7 +70,9 @@ func TestANewSilenceRuleExpectsTheDevicesInHistory(t *testing.T) {
 			f.drive(55).misses()
 			f.drive(35).misses("dead")
 
-			f.applySilence(rule+", include_overdue: true", false)
+			if w := f.applySilence(rule+", include_overdue: true", false).Warning; !strings.HasSuffix(w, "now: dead, sold") {
+				t.Errorf("with include_overdue it warns %q", w)
+			}
 			f.drive(25).misses("dead", "sold")
 		})
 	}
