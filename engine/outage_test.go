@@ -38,6 +38,42 @@ func TestQueriesThatAnOutageCanChangeAreReported(t *testing.T) {
 	}
 }
 
+// The reader of a join runs ahead of the fleet with each device. A row whose key is NULL must keep up with it.
+func TestUnmatchedRowsWithANullKeyFollowTheirDevice(t *testing.T) {
+	const door = "STREAM door WATERMARK time DELAY OF INTERVAL 1 SECOND"
+	e := engine.New(engine.DefaultOptions())
+	err := e.Execute(keyedDoors + `;
+		CREATE STREAMING TABLE joined AS SELECT x.time, x.bus, x.n
+		FROM ` + door + ` AS x LEFT JOIN ` + door + ` AS y ON x.bus = y.bus AND x.route = y.route AND x.time = y.time;
+		CREATE STREAMING TABLE running AS SELECT sum(n) OVER (PARTITION BY bus ORDER BY time) AS n
+		FROM STREAM joined WATERMARK time DELAY OF INTERVAL 1 SECOND`)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const base = 1_700_000_000 * second
+	var sums []int64
+	for i, route := range []column.Datum{column.Str("7"), column.NullDatum, column.Str("7"), column.Str("7")} {
+		now := base + int64(i)*10*second
+		rows := column.NewBatch(e.Schema("door"), 1)
+		rows.AppendRow(column.I64(now), column.Str("a"), route, column.I64(1))
+		origin := engine.Origin{Agent: "a", Seq: uint64(i + 1)}
+		out := apply(t, e, &engine.Input{Index: origin.Seq, Time: now,
+			Batches:   []engine.StreamBatch{{Stream: "door", Rows: rows, Origin: origin}},
+			Certified: []engine.Certified{{Stream: "door", LowWater: base, AgentsComplete: 2, AgentsExpected: 2}},
+			Frontiers: []engine.Frontier{{Stream: "door", Agent: "a", Low: now + 9*second}}})
+		for _, c := range out.Changes {
+			if c.Table == "running" {
+				sums = append(sums, c.Rows.Cols[0].I64[:c.Rows.Len]...)
+			}
+		}
+	}
+
+	if got := fmt.Sprint(sums); got != "[1 2 3 4]" {
+		t.Errorf("the running sums are %s, want [1 2 3 4]", got)
+	}
+}
+
 // BenchmarkPerDeviceWatermarks applies one reading per entry. Its cost should not depend on the number of agents.
 func BenchmarkPerDeviceWatermarks(b *testing.B) {
 	for _, agents := range []int{20, 2000} {
