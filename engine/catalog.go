@@ -161,6 +161,7 @@ func (e *Engine) Schema(name string) *column.Schema {
 func (c *catalog) describe(r *relation, level int) TableInfo {
 	t := TableInfo{Name: r.Name, Kind: r.Kind, Schema: r.Schema, Key: r.Key, Entity: r.Entity, Time: r.Time,
 		Changelog: r.Changelog, WasAppendOnly: r.WasAppendOnly, Options: r.Options, Edits: r.Edits, Class: c.classes[r]}
+	t.Shape = r.Shape()
 	t.Destinations = r.Destinations
 	t.RowKey = c.RowKey(r.Relation)
 	t.Dating = c.dating[r]

@@ -260,7 +260,8 @@ type TableInfo struct {
 	Device    []string // of a streaming table, from feature level 3: columns that copy the key of a stream
 	Time      string   // column that orders rows in time, or ""
 	Class     ddl.Class
-	Windowed  bool // <table>$windows is there
+	Shape     ddl.Shape // for ranges and pages; Key, Entity and Time are for what is stored
+	Windowed  bool      // <table>$windows is there
 	Mode      plan.Mode
 	SQL       string             // the SELECT of a streaming table
 	Options   plan.Options       // of a streaming table

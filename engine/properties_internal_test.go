@@ -239,16 +239,21 @@ func TestEachOperatorWithoutABoundGetsAWarning(t *testing.T) {
 		"WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY session_window(time, '1 minute'), id;"
 	const bySent = " FROM STREAM t WATERMARK sent DELAY OF INTERVAL 1 SECOND "
 	const readings = " JOIN STREAM s WATERMARK time DELAY OF INTERVAL 1 SECOND AS b ON a.id = b.id AND "
+	const weighted = "SELECT window.start AS start, id, state_duration(true, time) AS up " +
+		"FROM STREAM s WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '1 minute'), id"
 	for query, want := range map[string]string{
 		"SELECT count(*) AS n" + bySent + "GROUP BY window(sent, '1 minute')":  "GROUP BY waits for `sent`, and only new rows of t",
 		"SELECT id" + bySent + "DEDUP BY (id, sent)":                           "DEDUP waits for `sent`, and only new rows of t",
 		"SELECT lag(id) OVER (ORDER BY sent) AS before" + bySent:               "OVER waits for `sent`, and only new rows of t",
 		"SELECT a.id" + bySent + "AS a" + readings + "b.time = a.sent":         "the join waits for `sent`, and only new rows of t",
 		"SELECT a.id FROM STREAM s AS a" + readings + "b.time = a.sent":        "the join waits for `sent`, which follows no WATERMARK",
-		"SELECT a.id FROM STREAM trips AS a" + readings + "b.time = a.start":   "the join waits for `start`, but the row of a long session",
+		"SELECT a.id FROM STREAM trips AS a" + readings + "b.time = a.start":   "the join waits for `start`, but a row that has waited",
 		"SELECT b.time FROM STREAM s AS a LEFT" + readings + "b.time = a.time": "its time `time` is NULL in rows without a match",
 		"SELECT a.id FROM STREAM t AS a" + readings + "b.time = a.time":        "",
-		"SELECT a.time FROM STREAM s AS a LEFT" + readings + "b.time = a.time": "",
+
+		weighted: "",
+		"SELECT a.id FROM (" + weighted + ") AS a" + readings + "b.time = a.start": "needs a streaming table of its own",
+		"SELECT a.time FROM STREAM s AS a LEFT" + readings + "b.time = a.time":     "",
 	} {
 		opt := DefaultOptions()
 		opt.DefaultLateness = stream.DefaultHorizon

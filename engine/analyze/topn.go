@@ -56,31 +56,10 @@ func onlyRowNumber(n *plan.Analytic) bool {
 // rowNumberLimit is the largest row number that cond lets pass, or more than MaxTopRows if it sets no such bound.
 // The columns from first on are row numbers.
 func rowNumberLimit(cond expr.Expr, first int) int64 {
-	limit := int64(plan.MaxTopRows + 1)
-	for _, e := range plan.SplitAnd(cond) {
-		op, args := expr.OperatorOf(e)
-		if op == "" {
-			continue
-		}
-		number, bound := args[0], args[1]
-		if plan.IsConstant(number) {
-			number, bound, op = bound, number, map[string]string{"=": "=", ">": "<", ">=": "<="}[op]
-		}
-		if i, plain := expr.ColumnOrdinal(number); !plain || i < first {
-			continue
-		}
-		if !plan.IsConstant(bound) || expr.AsksTime(bound) || !bound.Type().Kind.IsIntegral() {
-			continue
-		}
-		switch d, err := expr.EvalDatum(bound); {
-		case err != nil:
-		case op == "=", op == "<=":
-			limit = min(limit, d.I)
-		case op == "<":
-			limit = min(limit, d.I-1)
-		}
+	if limit, ok := plan.RankLimit(cond, func(ordinal int) bool { return ordinal >= first }); ok {
+		return limit
 	}
-	return limit
+	return plan.MaxTopRows + 1
 }
 
 // checkTopN checks a query with a top-N that is not a view: only filters and projections may be above it.

@@ -88,6 +88,8 @@ type Relation struct {
 
 	context    property.Context // see derive
 	properties *property.Plan
+	overrides  shapeOptions
+	shape      Shape
 
 	Destinations Destinations
 }

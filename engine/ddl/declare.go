@@ -148,6 +148,9 @@ func (s *State) streaming(st *sql.CreateStreamingTable, known analyze.Catalog, w
 	if err := readDestinations(st.Options, s.features(), r); err != nil {
 		return nil, []error{err}
 	}
+	if err := readShapeOptions(st.Options, r); err != nil {
+		return nil, []error{err}
+	}
 	if err := checkAnalysedOptions(st.Options, s.features(), r); err != nil {
 		return nil, []error{err}
 	}

@@ -34,7 +34,7 @@ func compareState(old, r *Relation, level int) (e Effect, reason string, m Conti
 	m = Continued{Was: old, Is: r}
 	was, is := plan.MeaningOf(old.Query.Root), plan.MeaningOf(r.Query.Root)
 	before, after := was.States(), is.States()
-	sameOptions := old.Options == r.Options && old.Destinations == r.Destinations
+	sameOptions := old.Options == r.Options && old.Destinations == r.Destinations && old.overrides == r.overrides
 	switch {
 	case sameOptions && was.Same(is) && SameSchema(old.Schema, r.Schema):
 		return Unchanged, "", m

@@ -9,7 +9,10 @@ import (
 	"signalbox/internal/feature"
 )
 
-// Keys are the columns of a result that identify a row.
+// Keys are the columns by which sinks store and send the rows of a result.
+//
+// They are fixed for released SQL, gaps included, because they become primary keys and topic names. The same holds for
+// RowKey, ExpiringKey, EventTime and Dating. To describe a table, use Shape.
 type Keys struct {
 	Key    []string // columns that identify a row, those of its window first; empty: the row id does
 	Entity []string // Key without the window; of a stream the columns that tell one device from another

@@ -14,7 +14,7 @@ func (r *Relation) OnBoardText() string {
 	if r.Kind == KindStatic && r.hasOptions {
 		return "CREATE TABLE " + sql.QuoteName(r.Name) + " (" + r.columnsText() + ")"
 	}
-	if r.Kind != KindStream && r.Options.CompressAfter == 0 && r.Destinations == (Destinations{}) {
+	if r.Kind != KindStream && r.Options.CompressAfter == 0 && r.Destinations == (Destinations{}) && r.overrides == (shapeOptions{}) {
 		return r.Text
 	}
 	st, _ := r.statement() // it was parsed when it was declared
@@ -36,7 +36,7 @@ func (r *Relation) columnsText() string {
 }
 
 func onlyForCore(o sql.Option) bool {
-	return slices.Contains([]string{ParkedWhen, compressAfter, lateData}, o.Key) || IsDestination(o)
+	return slices.Contains([]string{ParkedWhen, compressAfter, lateData}, o.Key) || IsDestination(o) || isShapeOption(o.Key)
 }
 
 func onBoardOptions(all []sql.Option) string {

@@ -67,7 +67,10 @@ func tableOptions() []option[plan.Options] {
 			return err
 		}},
 	}
-	later := func(sql.Option, *plan.Options) error { return nil } // see readDestinations
+	later := func(sql.Option, *plan.Options) error { return nil } // see readShapeOptions and readDestinations
+	for _, key := range []string{tableKind, timeColumn} {
+		known = append(known, option[plan.Options]{key: key, since: feature.TableKinds, read: later})
+	}
 	for _, o := range destinationOptions() {
 		known = append(known, option[plan.Options]{key: o.key, since: feature.Destinations, read: later})
 	}
@@ -85,6 +88,9 @@ func readOptions[T any](known []option[T], features feature.Set, written []sql.O
 			}
 			if !features.Has(feature.LastTies) {
 				keys = slices.DeleteFunc(keys, func(key string) bool { return key == ties })
+			}
+			if !features.Has(feature.TableKinds) {
+				keys = slices.DeleteFunc(keys, isShapeOption)
 			}
 			return unknownOption(o, keys...)
 		}

@@ -451,6 +451,9 @@ func (p *planner) query(old *Relation, st sql.Statement) (*Relation, []error) {
 		if old.Destinations != r.Destinations {
 			s.Because("its output options change")
 		}
+		if old.overrides != r.overrides {
+			s.Because("its table_kind or time_column changes")
+		}
 		r.continues(old)
 		if r.Version = old.Version; s.Effect == StartsEmpty {
 			r.Version++

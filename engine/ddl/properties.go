@@ -24,18 +24,19 @@ func (c *Catalog) derive(r *Relation) {
 		r.context.Inputs[name] = c.propertiesOf(name)
 	}
 	r.properties = plan.Derive(r.Query, r.Options, r.context)
+	r.settleShape()
 }
 
 // propertiesOf returns what the readers of a relation inherit.
 func (c *Catalog) propertiesOf(name string) property.Table {
 	switch r := c.Find(name); {
 	case r == nil:
+		return property.Table{}
 	case r.Kind == KindStreaming:
 		return r.properties.Table
-	case len(r.Definition.Key) > 0:
-		return property.Table{Key: lists.Map(r.Definition.Key, func(key string) int { return Ordinal(r.Schema, key) })}
+	default:
+		return property.Table{Shape: r.declaredShape()}
 	}
-	return property.Table{}
 }
 
 // WithContext returns options for the pipeline of a table, with what it inherits. It is for the engine's use.
@@ -67,7 +68,7 @@ func (p *planner) warnOfProperties(r *Relation, s *Step) {
 	if !p.features().Has(feature.ColumnBounds) {
 		return
 	}
-	for _, text := range append(r.gapWarnings(), r.nullTimeWarning(), r.Advice()) {
+	for _, text := range append(r.gapWarnings(), r.nullTimeWarning(), r.shapeWarning(), r.Advice()) {
 		if text != "" {
 			s.warn(text)
 		}
@@ -114,8 +115,9 @@ func (r *Relation) gapWarnings() []string {
 				"during a pause, and rows that are out of order by more than the DELAY are late; %s",
 				gap.Operator, gap.Column, gap.Table, remedy)
 		case gap.Loose:
-			return fmt.Sprintf("%s waits for `%s`, but the row of a long session, or one that has waited for lead, "+
-				"can come after the watermark has passed it, and is then late; raise the DELAY to the longest such wait, or %s",
+			return fmt.Sprintf("%s waits for `%s`, but a row that has waited for the end of a session or for the next "+
+				"reading (lead, time-weighted aggregates) can come after the watermark has passed it, and is then late; "+
+				"raise the DELAY to the longest such wait, or %s; a time-weighted aggregate needs a streaming table of its own",
 				gap.Operator, gap.Column, remedy)
 		}
 		return fmt.Sprintf("%s waits for `%s`, which follows no WATERMARK, so rows that are on time can be missed; %s",

@@ -13,6 +13,7 @@ import (
 // rule derives the properties of an operator's rows from those of its inputs. Every node has one, see Node.
 type rule interface {
 	derive(d *derivation, in []property.Rows) property.Rows
+	shape(d *derivation, in []property.Shape) property.Shape
 }
 
 // derivation is one bottom-up pass over a plan. Rules add to its result what the executor needs to know about their node.
@@ -22,9 +23,10 @@ type derivation struct {
 	query   *Query
 	options Options
 
-	origins  int   // operators that have given rows new IDs
-	branches int   // branches of unions that have
-	delay    int64 // the longest DELAY of the query, µs
+	values   property.Value // the last that was given out
+	origins  int            // operators that have given rows new IDs
+	branches int            // branches of unions that have
+	delay    int64          // the longest DELAY of the query, µs
 	// observed has the WATERMARK clauses that only new rows advance, with the table that each is on; "" = a stream.
 	observed map[*property.Bound]string
 	// flawsBelow has the flaws in the input of each assignment of windows.
@@ -61,8 +63,16 @@ func Identity(n Node) any {
 }
 
 func (d *derivation) rowsOf(n Node) property.Rows {
-	return n.parts(&parts{}).derive(d, lists.Map(Inputs(n), d.rowsOf))
+	own := n.parts(&parts{})
+	in := lists.Map(Inputs(n), d.rowsOf)
+
+	rows := own.derive(d, in)
+	rows.Shape = own.shape(d, lists.Map(in, func(input property.Rows) property.Shape { return input.Shape }))
+	return rows
 }
+
+// input returns what a scan inherits.
+func (d *derivation) input(n *Scan) property.Table { return d.Inputs[strings.ToLower(n.Table)] }
 
 func (d *derivation) has(f feature.Feature) bool { return feature.At(d.Level).Has(f) }
 
@@ -75,7 +85,7 @@ func (d *derivation) finish(rows property.Rows) {
 	d.result.Flaws |= flaws
 
 	table := &d.result.Table
-	table.Key = rows.Key
+	table.Shape = rows.Shape
 	table.IDs = property.IDs{Origins: rows.IDs.Origins, Expansions: rows.IDs.Expansions}
 	table.IDs.Inherited = rows.IDs.Inherited || flaws != 0
 
@@ -144,13 +154,11 @@ func (d *derivation) expand(n Node, rows *property.Rows) {
 
 	ids.Expansions++
 	ids.Expanded = true
-	rows.Key = nil
 }
 
 func (n *Scan) derive(d *derivation, _ []property.Rows) property.Rows {
 	rows := d.newRows(n)
-	table := d.Inputs[strings.ToLower(n.Table)]
-	rows.Key = table.Key
+	table := d.input(n)
 	if !n.Stream {
 		return rows
 	}
@@ -192,7 +200,7 @@ func (n *Watermark) derive(d *derivation, in []property.Rows) property.Rows {
 // firstTable names a streaming table that a plan reads as a stream; "" = it reads none.
 func (d *derivation) firstTable(n Node) string {
 	for s := range Scans(n) {
-		if s.Stream && d.Inputs[strings.ToLower(s.Table)].Columns != nil {
+		if s.Stream && d.input(s).Columns != nil {
 			return s.Table
 		}
 	}
@@ -202,37 +210,18 @@ func (d *derivation) firstTable(n Node) string {
 func (n *Project) derive(_ *derivation, in []property.Rows) property.Rows {
 	rows := in[0]
 	rows.Columns = lists.Map(n.Exprs, func(e expr.Expr) property.Column { return columnOf(e, in[0].Columns) })
-	rows.Key = keyAmong(in[0].Key, n.Exprs)
 	return rows
-}
-
-// keyAmong returns the positions of a key's columns in a list of expressions, or nil if one is missing.
-func keyAmong(key property.Key, list []expr.Expr) property.Key {
-	if key == nil {
-		return nil
-	}
-
-	positions := property.Key{}
-	for _, c := range key {
-		i := slices.IndexFunc(list, func(e expr.Expr) bool {
-			ordinal, plain := expr.ColumnOrdinal(e)
-			return plain && ordinal == c
-		})
-		if i < 0 {
-			return nil
-		}
-		positions = append(positions, i)
-	}
-	return positions
 }
 
 func (n *Explode) derive(d *derivation, in []property.Rows) property.Rows {
 	rows := widened(in[0], n)
 	d.expand(n, &rows)
 
-	// The parts between two readings have older times than the later one. Their table has the lateness to take them.
+	// The parts between two readings come with the later one, so their table needs the lateness to take them.
 	if t := n.Input.Schema().Time; n.Late && t >= 0 {
-		rows.Columns[len(in[0].Columns)] = in[0].Columns[t]
+		part := in[0].Columns[t]
+		part.Bound = part.Bound.Loosened()
+		rows.Columns[len(in[0].Columns)] = part
 	}
 	return rows
 }
@@ -309,18 +298,8 @@ func (n *Sort) derive(_ *derivation, in []property.Rows) property.Rows   { retur
 
 // These operators are computed as a whole, so their rows follow no time.
 
-func (n *Recompute) derive(d *derivation, in []property.Rows) property.Rows {
-	rows := d.newRows(n)
-	rows.Key = in[0].Key
-	return rows
-}
-
-func (n *Single) derive(d *derivation, _ []property.Rows) property.Rows {
-	rows := d.newRows(n)
-	rows.Key = property.Key{}
-	return rows
-}
-
+func (n *Recompute) derive(d *derivation, _ []property.Rows) property.Rows { return d.newRows(n) }
+func (n *Single) derive(d *derivation, _ []property.Rows) property.Rows    { return d.newRows(n) }
 func (n *SetOp) derive(d *derivation, _ []property.Rows) property.Rows     { return d.newRows(n) }
 func (n *Recursive) derive(d *derivation, _ []property.Rows) property.Rows { return d.newRows(n) }
 func (n *StepRows) derive(d *derivation, _ []property.Rows) property.Rows  { return d.newRows(n) }

@@ -13,7 +13,7 @@ import (
 
 func (n *Aggregate) derive(d *derivation, in []property.Rows) property.Rows {
 	input := in[0]
-	rows := property.Rows{IDs: property.NewIDs(n.origin(d.Table)), Key: n.key(), Watermark: input.Watermark}
+	rows := property.Rows{IDs: property.NewIDs(n.origin(d.Table)), Watermark: input.Watermark}
 	rows.Columns = make([]property.Column, len(n.Out.Fields))
 
 	// It finds the earlier version of a revised row by the ID, and tells the branches of a union apart by itself.
@@ -56,17 +56,6 @@ func (n *Aggregate) origin(table string) property.Origin {
 		o.Span = property.AnySpan
 	}
 	return o
-}
-
-// key lists the keys of the groups, without one that the others determine.
-func (n *Aggregate) key() property.Key {
-	key := property.Key{}
-	for i := range n.Keys {
-		if !n.Added || i != n.EventKey {
-			key = append(key, i)
-		}
-	}
-	return key
 }
 
 // inputFlaws are those of the rows that the aggregate stores. It assigns its own windows without making rows.

@@ -19,10 +19,9 @@ func (n *Join) derive(d *derivation, in []property.Rows) property.Rows {
 	var rows property.Rows
 	switch {
 	case !IsStreaming(n.Right):
-		rows = n.deriveLookup(d, left, right.Key, n.RightKeys)
+		rows = n.deriveLookup(d, left, right.Shape, n.RightKeys)
 	case !IsStreaming(n.Left):
-		rows = n.deriveLookup(d, right, left.Key, n.LeftKeys)
-		rows.Key = nil // it would have other ordinals
+		rows = n.deriveLookup(d, right, left.Shape, n.LeftKeys)
 	default:
 		rows = n.deriveStreams(d, left, right)
 	}
@@ -45,20 +44,16 @@ func withOptional(columns []property.Column, optional bool) []property.Column {
 }
 
 // deriveLookup is the rule for a join of rows with a table. The join compares tableKeys of the table with the rows.
-func (n *Join) deriveLookup(d *derivation, rows property.Rows, unique property.Key, tableKeys []expr.Expr) property.Rows {
+func (n *Join) deriveLookup(d *derivation, rows property.Rows, table property.Shape, tableKeys []expr.Expr) property.Rows {
 	switch {
 	case n.Kind == Semi, n.Kind == Anti, n.Kind == Mark:
-	case n.Kind == LeftSingle, keyAmong(unique, tableKeys) != nil && len(n.Params) == 0:
+	case n.Kind == LeftSingle, table.Identifies(valuesOf(d.meaningsOf(tableKeys, table.Columns))) && len(n.Params) == 0:
 		if rows.IDs.Expanded && !d.has(feature.DistinctRowIDs) {
 			rows.IDs.Flaws |= property.RetractedByLookups
 		}
 		rows.IDs.LookedUp = true
 	default:
 		d.expand(n, &rows)
-	}
-
-	if n.Kind == Right || n.Kind == Full {
-		rows.Key = nil
 	}
 	return rows
 }

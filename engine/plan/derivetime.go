@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"iter"
 	"math"
 	"slices"
 
@@ -39,12 +40,12 @@ func columnOf(e expr.Expr, in []property.Column) property.Column {
 		return c
 	}
 
-	operands := appendOperands(nil, e)
-	if len(operands) != 1 {
+	operand := onlyOperand(e)
+	if operand == nil {
 		return property.Column{}
 	}
-	operand := columnOf(operands[0], in)
-	return property.Column{Bound: computed(e, operands[0], operand.Bound), Optional: operand.Optional}
+	c := columnOf(operand, in)
+	return property.Column{Bound: computed(e, operand, c.Bound), Optional: c.Optional}
 }
 
 // windowEdge reports whether e is the start (0) or the end (1) of a window.
@@ -58,23 +59,46 @@ func isNull(e expr.Expr) bool {
 	return constant && d.Null
 }
 
-// appendOperands lists the different columns, edges of windows and choices that an expression is a function of.
-func appendOperands(list []expr.Expr, e expr.Expr) []expr.Expr {
-	_, plain := expr.ColumnOrdinal(e)
-	_, edge := windowEdge(e)
-	choice := expr.Alternatives(e) != nil && !IsConstant(e)
-	if !plain && !edge && !choice {
-		for _, child := range e.Children() {
-			list = appendOperands(list, child)
+// operands yields the columns, edges of windows and choices that an expression is a function of.
+func operands(e expr.Expr) iter.Seq[expr.Expr] {
+	return func(yield func(expr.Expr) bool) {
+		_, plain := expr.ColumnOrdinal(e)
+		_, edge := windowEdge(e)
+		if choice := expr.Alternatives(e) != nil && !IsConstant(e); plain || edge || choice {
+			yield(e)
+			return
 		}
-		return list
-	}
 
-	text := e.String()
-	if slices.ContainsFunc(list, func(x expr.Expr) bool { return x.String() == text }) {
-		return list
+		for _, child := range e.Children() {
+			for operand := range operands(child) {
+				if !yield(operand) {
+					return
+				}
+			}
+		}
 	}
-	return append(list, e)
+}
+
+// onlyOperand returns the operand of an expression that has one, however often it occurs. Otherwise it returns nil.
+func onlyOperand(e expr.Expr) (only expr.Expr) {
+	for operand := range operands(e) {
+		if only != nil && operand.String() != only.String() {
+			return nil
+		}
+		only = operand
+	}
+	return only
+}
+
+// overOperand returns an expression with column 0 in the place of its only operand.
+func overOperand(e, operand expr.Expr) expr.Expr {
+	text := operand.String()
+	return expr.Rewrite(e, func(x expr.Expr) expr.Expr {
+		if x.Type().Equal(operand.Type()) && x.String() == text {
+			return expr.NewColumn(0, "time", x.Type())
+		}
+		return x
+	})
 }
 
 // computed returns the bound of an expression with one operand, given the bound of that.
@@ -83,14 +107,7 @@ func computed(e, operand expr.Expr, bound *property.Bound) *property.Bound {
 		return nil
 	}
 
-	text := operand.String()
-	e = expr.Rewrite(e, func(x expr.Expr) expr.Expr {
-		if x.Type().Equal(operand.Type()) && x.String() == text {
-			return expr.NewColumn(0, "time", x.Type())
-		}
-		return x
-	})
-
+	e = overOperand(e, operand)
 	if _, offset, ok := OffsetOf(e); ok && operand.Type().Kind == column.Timestamp {
 		return bound.Add(property.Computed, offset)
 	}

@@ -315,6 +315,9 @@ func IsWindow(t column.Type) bool {
 		IsTimestamp(t.Fields[0].Type) && IsTimestamp(t.Fields[1].Type)
 }
 
+// IsTime reports a timestamp or a date.
+func IsTime(t column.Type) bool { return IsTimestamp(t) || t.Kind == column.Date }
+
 func IsTimestamp(t column.Type) bool {
 	return t.Kind == column.Timestamp || t.Kind == column.TimestampNTZ
 }

@@ -315,4 +315,6 @@ const (
 	SilenceValues
 	// KnownKeys lets a new rule with absent_for expect the keys in history, and adds the rule key include_overdue.
 	KnownKeys
+	// TableKinds adds the options table_kind and time_column.
+	TableKinds
 )

@@ -1,11 +1,14 @@
-// Package property describes what is known about the rows of a continuous query: where their IDs come from, which
-// columns identify them, and how far their times have advanced.
+// Package property describes what is known about the rows of a continuous query: where their IDs come from, what
+// they are about, and how far their times have advanced.
 //
 // plan.Derive derives these properties bottom-up, with one rule per operator. The catalog keeps those of each table, so
 // that a query over the table inherits them. DESIGN.md explains the rules.
 package property
 
-import "reflect"
+import (
+	"reflect"
+	"slices"
+)
 
 // Context is what the derivation knows about a query beside its plan.
 type Context struct {
@@ -20,12 +23,14 @@ type Context struct {
 // Table has the properties that the readers of a relation inherit.
 type Table struct {
 	IDs     IDs
-	Key     Key
+	Shape   Shape
 	Columns []TableColumn // nil = nothing is known about them
 }
 
 // Equal reports whether readers would derive the same from two tables.
-func (t Table) Equal(other Table) bool { return reflect.DeepEqual(t, other) }
+func (t Table) Equal(other Table) bool {
+	return reflect.DeepEqual(t.IDs, other.IDs) && slices.Equal(t.Columns, other.Columns) && t.Shape.equal(other.Shape)
+}
 
 // TableColumn summarizes a Column for the readers of its table. They ask the running table for the bound's value.
 type TableColumn struct {
@@ -36,13 +41,10 @@ type TableColumn struct {
 	Optional bool  // see Column.Optional
 }
 
-// Key lists columns whose values no two rows share. It is nil if none is known, and empty if there is at most one row.
-type Key []int
-
 // Rows has the properties of the output of one operator.
 type Rows struct {
 	IDs     IDs
-	Key     Key
+	Shape   Shape
 	Columns []Column
 	// Watermark stands in for the bound of a time that has none. It is nil if no WATERMARK lies below.
 	Watermark *Bound

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -152,6 +151,8 @@ type outcome struct {
 	queried   []string         // the sorted answer to a query, from memory and results.db
 	reference []string
 	editedAt  uint64 // see trial
+
+	readingTimes []int64 // see pipeline.readingTimes
 }
 
 // pipelineChecks run on every table. To check another property, add a function here.
@@ -160,6 +161,8 @@ var pipelineChecks = []func(*outcome) error{
 	checkStoredRows,
 	checkQueriedRows,
 	checkNothingMissed,
+	checkKey,
+	checkTime,
 }
 
 // checkRowIDs finds an ID that stands for two rows: revision 1 announces a new row, so its ID must not be in use.
@@ -186,17 +189,12 @@ func checkRowIDs(o *outcome) error {
 
 // checkStoredRows compares the rows of a sink that keeps the newest output for each ID.
 func checkStoredRows(o *outcome) error {
-	stored := map[engine.RowID]string{}
-	for _, b := range o.output {
-		for i, id := range b.IDs {
-			if b.Deleted[i] {
-				delete(stored, id)
-			} else {
-				stored[id] = rowText(b.Rows, i)
-			}
-		}
+	var stored []string
+	for _, row := range o.liveRows() {
+		stored = append(stored, text.RowJSON(o.info.Schema, row))
 	}
-	return compareRows("a sink stores", slices.Sorted(maps.Values(stored)), o.reference)
+	slices.Sort(stored)
+	return compareRows("a sink stores", stored, o.reference)
 }
 
 func checkQueriedRows(o *outcome) error {
@@ -245,7 +243,7 @@ func (p *pipeline) run(t *testing.T, history func(*trial)) (list []*outcome) {
 			continue
 		}
 		ofOthers := func(b sinks.Batch) bool { return b.Table.Name != info.Name }
-		list = append(list, &outcome{info: info, reference: reference, editedAt: x.editedAt,
+		list = append(list, &outcome{info: info, reference: reference, editedAt: x.editedAt, readingTimes: p.readingTimes(info.Name),
 			queried: x.queryRows("SELECT * FROM " + info.Name), output: slices.DeleteFunc(slices.Clone(output), ofOthers)})
 	}
 	return list

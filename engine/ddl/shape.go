@@ -1,0 +1,262 @@
+package ddl
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/internal/property"
+	"signalbox/engine/lists"
+	"signalbox/engine/plan"
+	"signalbox/engine/sql"
+)
+
+// Shape says what the rows of a relation are about. It is for time ranges, maps and pages.
+//
+// Nothing that is stored or sent may depend on it, because it improves with releases and users can override it.
+// Sinks, retention and rules use Keys, RowKey and EventTime, which are fixed.
+type Shape struct {
+	// Kind is series, periods, episodes or latest. It is "" for a static table.
+	Kind string
+	// Key has columns that identify a row, and Entity those that say what it is about, such as a device.
+	Key, Entity []string
+	// Single says that there is never more than one row.
+	Single bool
+
+	// Time is the column by which a time range selects rows; "" = it selects all. Of a window it uses the start.
+	Time string
+	// Period is the length of a row's window or calendar period; 0 = it has none.
+	Period time.Duration
+	// Calendar says that Period is the typical length of the periods that Label names.
+	Calendar bool
+	// Label computes Time from a reading's time, which is its column 0. It is set for a calendar period or a local time.
+	Label expr.Expr
+	// Offsets has the columns that lie a fixed time after the reading or the start of the window, unless there is a Label.
+	Offsets map[string]time.Duration
+}
+
+// shapeOptions are the options that override the derived shape of a table.
+type shapeOptions struct {
+	kind property.TableKind
+	time string
+}
+
+const (
+	tableKind  = "table_kind"
+	timeColumn = "time_column"
+)
+
+func isShapeOption(key string) bool { return key == tableKind || key == timeColumn }
+
+// readShapeOptions reads the options of an analysed table.
+func readShapeOptions(written []sql.Option, r *Relation) error {
+	kinds := []property.TableKind{property.Series, property.Periods, property.Episodes, property.Latest}
+	for _, o := range written {
+		switch o.Key {
+		case tableKind:
+			r.overrides.kind = property.TableKind(strings.ToLower(o.Value))
+			if !slices.Contains(kinds, r.overrides.kind) {
+				return Errorf(o.ValuePos, "INVALID_OPTION", "table_kind is series, periods, episodes or latest, not %s", o.Value)
+			}
+		case timeColumn:
+			i := Ordinal(r.Schema, o.Value)
+			if i < 0 || !canSelectBy(r.Schema.Fields[i].Type) {
+				return Errorf(o.ValuePos, "INVALID_OPTION",
+					"time_column must name a TIMESTAMP, DATE or window column of the result, and `%s` is none", o.Value)
+			}
+			r.overrides.time = r.Schema.Fields[i].Name
+		}
+	}
+	return nil
+}
+
+func canSelectBy(t column.Type) bool { return plan.IsTime(t) || plan.IsWindow(t) }
+
+// shapeWarning is for a table_kind that has no effect.
+func (r *Relation) shapeWarning() string {
+	if kind := r.overrides.kind; kind == "" || kind == property.Latest || r.shape.Time != "" {
+		return ""
+	}
+	return fmt.Sprintf("its table_kind is %s, but no column is known to be its time, so a time range selects all rows; "+
+		"name the column with OPTIONS (time_column '…')", r.overrides.kind)
+}
+
+// Shape describes the rows of a relation.
+func (r *Relation) Shape() Shape {
+	switch r.Kind {
+	case KindStreaming:
+		return r.shape
+	case KindStream:
+		s := Shape{Kind: string(property.Series), Entity: r.Entity}
+		if r.Schema.Time >= 0 {
+			s.Time = r.Schema.Fields[r.Schema.Time].Name
+		}
+		return s
+	}
+	return Shape{}
+}
+
+// declaredShape is what the readers of a stream or static table know about it.
+func (r *Relation) declaredShape() (s property.Shape) {
+	for i, f := range r.Schema.Fields {
+		c := property.Meaning{Value: property.Value(i + 1), Subject: slices.Contains(r.Entity, f.Name)}
+		if r.Kind == KindStream && i == r.Schema.Time {
+			c.Time = property.NewTime(c.Value, f.Type)
+		}
+		s.Columns = append(s.Columns, c)
+	}
+
+	if r.Kind == KindStream {
+		s.Kind = property.Series
+	}
+	if key := r.Definition.Key; len(key) > 0 {
+		valueOf := func(name string) property.Value { return s.Columns[Ordinal(r.Schema, name)].Value }
+		s.Keys = []property.Key{lists.Map(key, valueOf)}
+	}
+	return s
+}
+
+// settleShape applies the options of a table to its derived shape, which its readers inherit, and names the columns.
+func (r *Relation) settleShape() {
+	derived := &r.properties.Table.Shape
+	derived.Columns = slices.Clone(derived.Columns)
+	derived.Kind = cmp.Or(derived.Kind, property.Series)
+	if r.overrides.time != "" && derived.Kind == property.Latest {
+		derived.Kind = property.Episodes
+	}
+	derived.Kind = cmp.Or(r.overrides.kind, derived.Kind)
+
+	r.shape = Shape{Kind: string(derived.Kind), Single: derived.Identifies(nil), Entity: r.entityColumns(*derived)}
+	r.shape.Key = r.keyColumns(*derived)
+	if derived.Kind == property.Latest {
+		return
+	}
+
+	chosen := r.chooseTime(derived.Columns)
+	if chosen < 0 {
+		return
+	}
+	r.shape.setTime(r.Schema, derived.Columns, chosen)
+	for i := range derived.Columns { // readers choose the same
+		if c := &derived.Columns[i]; r.overrides.time != "" && i != chosen {
+			c.Time.Role = max(c.Time.Role, property.Inside)
+		}
+	}
+}
+
+// keyColumns prefers the stored key, if that is one. Otherwise times come first, as windows do there.
+func (r *Relation) keyColumns(s property.Shape) []string {
+	valueOf := func(name string) property.Value { return s.Columns[Ordinal(r.Schema, name)].Value }
+	if len(r.Key) > 0 && s.Identifies(lists.Map(r.Key, valueOf)) {
+		return r.Key
+	}
+
+	var times, others []string
+	for _, i := range s.KeyColumns() {
+		if f := r.Schema.Fields[i]; canSelectBy(f.Type) {
+			times = append(times, f.Name)
+		} else {
+			others = append(others, f.Name)
+		}
+	}
+	return append(times, others...)
+}
+
+// entityColumns leaves out times and the numbers of episodes, which are no devices.
+func (r *Relation) entityColumns(s property.Shape) (names []string) {
+	var seen []property.Value
+	for i, c := range s.Columns {
+		if f := r.Schema.Fields[i]; c.Subject && !c.Run && !canSelectBy(f.Type) && !slices.Contains(seen, c.Value) {
+			names = append(names, f.Name)
+			seen = append(seen, c.Value)
+		}
+	}
+
+	// Maps take the first column for the device, so the stored order stays.
+	if slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(r.Entity))) {
+		return r.Entity
+	}
+	return names
+}
+
+// chooseTime returns the ordinal of the time column, or -1. A column that is named becomes a time if it is none.
+func (r *Relation) chooseTime(columns []property.Meaning) int {
+	named := Ordinal(r.Schema, r.overrides.time)
+	if i := Ordinal(r.Schema, r.Time); named < 0 && i >= 0 && r.Schema.Fields[i].Type.Kind == column.Timestamp {
+		if columns[i].Time.Role == property.Own {
+			named = i
+		}
+	}
+	if named >= 0 {
+		c := &columns[named]
+		if !c.Time.Rises() {
+			c.Time = ownTime(c.Value, r.Schema.Fields[named].Type)
+		}
+		c.Time.Role = property.Own
+		return named
+	}
+
+	var candidates []int
+	for i, c := range columns {
+		t := r.Schema.Fields[i].Type
+		if !canSelectBy(t) || !c.Time.Rises() {
+			continue
+		}
+		if _, _, shifted := plan.OffsetOf(c.Time.Label); !shifted || c.Time.Label.Type().Kind == column.Timestamp {
+			candidates = append(candidates, i) // a range cannot be compared with a clock whose zone is unknown
+		}
+	}
+	if len(candidates) == 0 {
+		return -1
+	}
+
+	return slices.MinFunc(candidates, func(a, b int) int {
+		return slices.Compare(timeRank(columns[a].Time, r.Schema.Fields[a].Type), timeRank(columns[b].Time, r.Schema.Fields[b].Type))
+	})
+}
+
+// ownTime describes a column that the user declares to be the time. A date stands for its day.
+func ownTime(v property.Value, t column.Type) property.Time {
+	own := property.NewTime(v, column.Of(column.Timestamp))
+	if t.Kind == column.Date {
+		own.Label, _ = expr.Cast(own.Label, t, false)
+	}
+	return own
+}
+
+// timeRank orders the candidates for the time column: by role, then the finest, then an instant, then the start.
+func timeRank(t property.Time, of column.Type) []int64 {
+	flag := func(set bool) int64 {
+		if set {
+			return 1
+		}
+		return 0
+	}
+	_, offset, shifted := plan.OffsetOf(t.Label)
+	return []int64{int64(t.Role), t.Step(), flag(!shifted), flag(plan.IsWindow(of)), flag(offset != 0)}
+}
+
+func (s *Shape) setTime(schema *column.Schema, columns []property.Meaning, chosen int) {
+	at := columns[chosen].Time
+	s.Time = schema.Fields[chosen].Name
+	s.Period = time.Duration(cmp.Or(at.Step(), at.Span)) * time.Microsecond
+	s.Calendar = at.Step() > 0
+	if _, _, shifted := plan.OffsetOf(at.Label); !shifted {
+		s.Label = at.Label
+		return
+	}
+
+	s.Offsets = map[string]time.Duration{}
+	for i, c := range columns {
+		if c.Time.Label == nil || c.Time.Base != at.Base {
+			continue
+		}
+		if _, offset, shifted := plan.OffsetOf(c.Time.Label); shifted {
+			s.Offsets[schema.Fields[i].Name] = time.Duration(offset) * time.Microsecond
+		}
+	}
+}

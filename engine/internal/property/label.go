@@ -1,0 +1,90 @@
+package property
+
+import (
+	"time"
+
+	"signalbox/engine/civil"
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+)
+
+// A label is any function of one time, so its traits are found by evaluating it.
+
+// probe is a time inside a long month of a leap year, far from changes of the clocks.
+var probe = time.Date(2024, 8, 14, 10, 17, 23, 123_456_000, time.UTC).UnixMicro()
+
+// NewTime describes a column that is a time itself.
+func NewTime(base Value, t column.Type) Time {
+	return Time{Label: expr.NewColumn(0, "time", t), Base: base}
+}
+
+// SameLabel reports whether two columns are computed alike from their times, or both follow none.
+func (t Time) SameLabel(other Time) bool {
+	if t.Label == nil || other.Label == nil {
+		return t.Label == nil && other.Label == nil
+	}
+	return t.Label.String() == other.Label.String()
+}
+
+// at evaluates the label. It is NULL if that fails.
+func (t Time) at(base int64) column.Datum {
+	value, err := expr.EvalDatum(expr.Rewrite(t.Label, func(e expr.Expr) expr.Expr {
+		if _, isBase := expr.ColumnOrdinal(e); isBase {
+			return expr.NewLiteral(e.Type(), column.I64(base))
+		}
+		return e
+	}))
+	if err != nil {
+		return column.NullDatum
+	}
+	return value
+}
+
+// Rises reports whether the column grows with time, as a date does. An hour or a weekday comes round again.
+func (t Time) Rises() bool {
+	// Each field of the calendar below the year wraps around within these steps, or does not change.
+	const steps, step = 12, 400*civil.Day + int64((7*time.Hour+13*time.Minute)/time.Microsecond)
+
+	if t.Label == nil {
+		return false
+	}
+	before := t.at(probe)
+	for i := range int64(steps) {
+		value := t.at(probe + (i+1)*step)
+		if before.Null || value.Null || (value.I <= before.I && value.S <= before.S) {
+			return false
+		}
+		before = value
+	}
+	return true
+}
+
+// Step returns how long (µs) a column that Rises keeps its value, such as a day for a date; 0 = it changes all the time.
+func (t Time) Step() int64 {
+	value := t.at(probe)
+
+	// reach is the distance to the nearest time with another value, in one direction.
+	reach := func(direction int64) int64 {
+		same := func(distance int64) bool {
+			other := t.at(probe + direction*distance)
+			return other.I == value.I && other.S == value.S
+		}
+		inside, outside := int64(0), int64(1)
+		for outside < 1000*civil.Day && same(outside) {
+			inside, outside = outside, 2*outside
+		}
+		for outside-inside > 1 {
+			if middle := (inside + outside) / 2; same(middle) {
+				inside = middle
+			} else {
+				outside = middle
+			}
+		}
+		return outside
+	}
+
+	if step := reach(-1) + reach(1) - 1; step > 1 {
+		return step
+	}
+	return 0
+}

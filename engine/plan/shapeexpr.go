@@ -1,0 +1,141 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"signalbox/engine/column"
+	"signalbox/engine/expr"
+	"signalbox/engine/internal/property"
+	"signalbox/engine/lists"
+)
+
+// This file derives the meaning of an expression from that of the columns that it reads.
+
+// maxLabelNodes limits the label of a time, which each subquery could otherwise double.
+const maxLabelNodes = 200
+
+func (d *derivation) meaningsOf(list []expr.Expr, in []property.Meaning) []property.Meaning {
+	return lists.Map(list, func(e expr.Expr) property.Meaning { return d.meaningOf(e, in) })
+}
+
+func (d *derivation) meaningOf(e expr.Expr, in []property.Meaning) property.Meaning {
+	if i, plain := expr.ColumnOrdinal(e); plain && i >= 0 {
+		return in[i]
+	}
+	if edge, ok := windowEdge(e); ok {
+		return d.edgeOf(d.meaningOf(e.Children()[0], in), edge)
+	}
+	if expr.AsksTime(e) || HoldsOuter(e) {
+		return property.Meaning{Value: d.newValue()}
+	}
+	if _, constant := expr.Constant(expr.Fold(e)); constant {
+		return property.Meaning{Value: d.newValue(), Constant: expr.Fold(e).String()}
+	}
+
+	if choices := expr.Alternatives(e); choices != nil {
+		c := d.oneOf(slices.DeleteFunc(d.meaningsOf(choices, in), isConstant))
+		c.Time.Role = max(c.Time.Role, property.Inside)
+		return c
+	}
+
+	c := property.Meaning{Value: d.newValue(), Time: d.timeOf(e, in)}
+	if passed := expr.PassedOn(e); len(passed) == 1 { // a cast
+		c.Subject = d.meaningOf(passed[0], in).Subject
+	}
+	if operand := onlyOperand(e); operand != nil && IsTimestamp(operand.Type()) {
+		if _, _, shifted := OffsetOf(overOperand(e, operand)); shifted {
+			c.Value = d.meaningOf(operand, in).Value
+		}
+	}
+	return c
+}
+
+// edgeOf describes the start (0) or the end (1) of a window.
+func (d *derivation) edgeOf(window property.Meaning, edge int) property.Meaning {
+	c := property.Meaning{Value: window.Edges[edge], Time: window.Time}
+	if c.Value == 0 {
+		c.Value = d.newValue()
+	}
+
+	switch {
+	case edge == 0 || c.Time.Label == nil:
+	case c.Time.Span == 0:
+		c.Time = d.someTimeOf(c.Time, property.Inside)
+	default:
+		c.Time.Label = expr.MustCall("+", c.Time.Label, expr.NewLiteral(column.Of(column.IntervalDT), column.I64(c.Time.Span)))
+	}
+	return c
+}
+
+// timeOf describes an expression whose operands all follow one time.
+func (d *derivation) timeOf(e expr.Expr, in []property.Meaning) property.Time {
+	var time property.Time
+	labels := map[expr.Expr]expr.Expr{}
+	for operand := range operands(e) {
+		t := d.meaningOf(operand, in).Time
+		if t.Label == nil || !t.Label.Type().Equal(operand.Type()) || (time.Label != nil && t.Base != time.Base) {
+			return property.Time{}
+		}
+		time = t
+		labels[operand] = t.Label
+	}
+	if time.Label == nil {
+		return time
+	}
+
+	time.Label = expr.Rewrite(e, func(x expr.Expr) expr.Expr { return cmp.Or(labels[x], x) })
+	if expr.Nodes(time.Label, maxLabelNodes) > maxLabelNodes {
+		return property.Time{}
+	}
+	return time
+}
+
+// someTimeOf describes a value that one of several rows has in a time column.
+func (d *derivation) someTimeOf(t property.Time, role property.TimeRole) property.Time {
+	if t.Label == nil {
+		return t
+	}
+
+	some := property.NewTime(d.newValue(), t.Label.Type())
+	some.Role = role
+	if !isShift(t) { // it stays a date or a local time
+		some.Label = t.Label
+	}
+	return some
+}
+
+// isShift reports whether a column is its time, give or take a constant.
+func isShift(t property.Time) bool {
+	if t.Label == nil {
+		return false
+	}
+	_, _, ok := OffsetOf(t.Label)
+	return ok
+}
+
+// oneOf describes a column that has the value of any one of some others.
+func (d *derivation) oneOf(choices []property.Meaning) property.Meaning {
+	c := property.Meaning{Value: d.newValue()}
+	if len(choices) == 0 {
+		return c
+	}
+
+	first := choices[0].Time
+	alike, shifts, role := true, true, property.Own
+	for _, choice := range choices {
+		c.Subject = c.Subject || choice.Subject
+		alike = alike && choice.Time.SameLabel(first) && choice.Time.Span == first.Span
+		shifts = shifts && isShift(choice.Time)
+		role = max(role, choice.Time.Role)
+	}
+
+	switch {
+	case first.Label == nil:
+	case alike:
+		c.Time = property.Time{Label: first.Label, Base: d.newValue(), Span: first.Span, Role: role}
+	case shifts:
+		c.Time = d.someTimeOf(first, max(role, property.Inside))
+	}
+	return c
+}

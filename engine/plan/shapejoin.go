@@ -1,0 +1,105 @@
+package plan
+
+import (
+	"slices"
+
+	"signalbox/engine/expr"
+	"signalbox/engine/internal/property"
+)
+
+// This file has the rule of Derive for the shape of a join.
+
+func (n *Join) shape(d *derivation, in []property.Shape) property.Shape {
+	if n.Kind == Semi || n.Kind == Anti || n.Kind == Mark {
+		return d.widen(in[0], n)
+	}
+
+	left := d.joinSide(in[0], n.LeftKeys, n.Kind == Right || n.Kind == Full)
+	right := d.joinSide(in[1], n.RightKeys, n.Kind == Left || n.Kind == Full || n.Kind == LeftSingle)
+	right.unique = right.unique || n.Kind == LeftSingle
+	if len(n.Params) > 0 { // the keys of the right side hold only among the matches of one row
+		left.unique = false
+	}
+
+	// The rows are about the first side that is read as a stream. The other side adds to them.
+	main, other, otherInput := &left, &right, n.Right
+	if !IsStreaming(n.Left) && (IsStreaming(n.Right) || left.Kind == "") {
+		main, other, otherInput = &right, &left, n.Left
+	}
+	if n.Kind == Inner {
+		other.equate(main.compared)
+	}
+	other.subordinate(main.Shape, IsStreaming(otherInput) && other.Kind != property.Latest)
+
+	s := property.Shape{Kind: main.Kind, Keys: joinKeys(left, right), Columns: slices.Concat(left.Columns, right.Columns)}
+	if main.optional && other.Kind == property.Latest {
+		s.Kind = property.Latest
+	}
+	return s
+}
+
+// joinSide is one input of a join, with columns that the rule may change.
+type joinSide struct {
+	property.Shape
+	compared []property.Value // what the join requires to be equal
+	unique   bool             // a row of the other side has at most one match in it
+	optional bool             // the join may fill it with NULLs
+}
+
+func (d *derivation) joinSide(s property.Shape, keys []expr.Expr, optional bool) joinSide {
+	side := joinSide{Shape: s, compared: valuesOf(d.meaningsOf(keys, s.Columns)), optional: optional}
+	side.unique = s.Identifies(side.compared)
+
+	side.Columns = slices.Clone(s.Columns)
+	for i := range side.Columns {
+		c := &side.Columns[i]
+		c.Rank = nil
+		if optional {
+			c.Constant = ""
+			c.Time.Role = max(c.Time.Role, property.Inside)
+		}
+	}
+	return side
+}
+
+// equate gives the compared columns the values of those of the other side.
+func (s *joinSide) equate(values []property.Value) {
+	s.Shape = s.Renamed(func(v property.Value) property.Value {
+		if i := slices.Index(s.compared, v); i >= 0 {
+			return values[i]
+		}
+		return v
+	})
+}
+
+// subordinate removes what would make the rows seem to be about this side.
+func (s *joinSide) subordinate(main property.Shape, keepsTimes bool) {
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		c.Subject = slices.ContainsFunc(main.Columns, func(x property.Meaning) bool { return x.Subject && x.Value == c.Value })
+		if !keepsTimes {
+			c.Time = property.Time{}
+		}
+	}
+}
+
+// joinKeys has the keys of a side whose rows appear once, or else pairs of the keys of both sides. A side that may be
+// NULL has no key of its own.
+func joinKeys(left, right joinSide) (keys []property.Key) {
+	if right.unique && !left.optional {
+		keys = append(keys, left.Keys...)
+	}
+	if left.unique && !right.optional {
+		keys = append(keys, right.Keys...)
+	}
+
+	// In a FULL JOIN, each side may have an unmatched row whose key is NULL.
+	if keys == nil && (!left.optional || !right.optional) {
+		for _, l := range left.Keys {
+			for _, r := range right.Keys {
+				keys = append(keys, slices.Concat(l, r))
+			}
+		}
+	}
+	return keys[:min(len(keys), property.MaxKeys)]
+}
