@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -139,7 +140,12 @@ func explainTable(w io.Writer, t *engine.TableInfo, suspended string) {
 	if t.Mode != plan.Append {
 		none = "being the only one"
 	}
-	fmt.Fprintf(w, "a row is identified by  %s\n\n", orNone(t.Key, none))
+	fmt.Fprintf(w, "a row is identified by  %s\n", orNone(t.Key, none))
+
+	shape := t.Shape
+	fmt.Fprintf(w, "table kind              %s\n", shape.Kind)
+	fmt.Fprintf(w, "unique key              %s\n", orNone(shape.Key, "none known"))
+	fmt.Fprintf(w, "time column             %s\n\n", cmp.Or(shape.Time, "none: a time range selects all rows"))
 }
 
 func orNone(names []string, none string) string {

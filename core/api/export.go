@@ -115,7 +115,7 @@ func (x *reader) exportQuery(table string, from, to time.Time) (string, error) {
 			if t.Time == "" {
 				return "", errcode.Errorf(errcode.Invalid, "export: the rows of %s have no time: leave out from and to", t.Name)
 			}
-			conds = append(conds, compareTime(t.Time, bound.op, bound.at))
+			conds = append(conds, compareTime(sql.QuoteName(t.Time), bound.op, bound.at))
 		}
 		if len(conds) > 0 {
 			text += " WHERE " + strings.Join(conds, " AND ")

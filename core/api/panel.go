@@ -30,7 +30,7 @@ type panel struct {
 
 	// Set each time the query is planned.
 	lineage.Result
-	allTime     bool // it reads a time series without any range or time condition
+	allTime     bool // it reads a time series without any range or time condition, or its range filters nothing
 	readsLatest bool // it reads a table of latest values, and none of totals by period
 
 	stopsEarly bool // set while it runs: a duration ends at a last reading
@@ -80,9 +80,12 @@ func (p *panel) describe(root plan.Node) {
 	p.stopsEarly = false
 	unbounded, readsSeries := &timeRange{tables: p.tables, now: p.now}, false
 	for s := range plan.Scans(root) {
-		isSeries := unbounded.columnOf(strings.ToLower(s.Table)).name != ""
+		isSeries := unbounded.columnOf(strings.ToLower(s.Table)).Time != ""
 		readsSeries = readsSeries || isSeries
 		p.readsLatest = p.readsLatest || !isSeries && findTable(p.tables, s.Table).Kind == ddl.KindStreaming
+	}
+	if p.within != nil && !p.within.passive && !readsSeries {
+		p.allTime = p.readsLatest
 	}
 	p.readsLatest = p.readsLatest && !p.ReadsPeriods
 	if p.within == nil && readsSeries {

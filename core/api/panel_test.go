@@ -64,13 +64,31 @@ func TestOnlyBarsOverLatestValuesIgnoreTheRange(t *testing.T) {
 	p := sawAndMill(t)
 	for query, want := range map[string]int{
 		"SELECT at, n FROM latest":                               0,
-		"SELECT at, n FROM hours":                                2,
 		"SELECT to_timestamp(at, 'yyyy-MM-dd HH'), n FROM texts": 2,
 	} {
 		body, _ := p.get(query, plantRange(1, 2)+"&format=chart&type=bars")
 		var c series.Chart
 		if err := json.Unmarshal([]byte(body), &c); err != nil || c.RowsOutside != want {
 			t.Errorf("%s: want %d rows outside the range: %s, %v", query, want, body, err)
+		}
+	}
+}
+
+func TestARangeSelectsLocalHoursAndWholeWindows(t *testing.T) {
+	p := sawAndMill(t)
+	for _, table := range []string{"hours", "windows"} {
+		if got, _ := p.get("SELECT n FROM "+table, plantRange(1.5, 2)); got != "[2]" {
+			t.Errorf("%s has %s in the range, want the two readings of one hour", table, got)
+		}
+	}
+}
+
+func TestARangeThatSelectsAllRowsIsReported(t *testing.T) {
+	p := sawAndMill(t)
+	for table, want := range map[string]bool{"latest": true, "texts": true, "hours": false} {
+		body := p.request("SELECT sum(n) FROM "+table, plantRange(1, 2)+"&describe=true").Body.String()
+		if got := strings.Contains(body, `"all_time":true`); got != want {
+			t.Errorf("%s: %s", table, body)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ type Table struct {
 	Mode      plan.Mode     `json:"mode,omitempty"`
 	Columns   []TableColumn `json:"columns"`
 	Key       []string      `json:"key"`            // columns that identify a row; none: each row is one of its own, or there is only one
-	Entity    []string      `json:"entity"`         // the key without the window: what a row is about
+	Entity    []string      `json:"entity"`         // what a row is about, such as a device
 	Time      string        `json:"time,omitempty"` // column that orders rows in time
 	Single    bool          `json:"single"`         // never more than one row: totals
 	Windowed  bool          `json:"windowed"`       // NAME$windows lists the windows
@@ -33,6 +34,7 @@ type Table struct {
 	Suspended string        `json:"suspended,omitempty"` // why its query takes no rows any more
 	SQL       string        `json:"sql"`
 
+	TableKind     string  `json:"table_kind,omitempty"`  // see ddl.Shape.Kind
 	TimeSeries    bool    `json:"time_series,omitempty"` // from and to of a query restrict it
 	WindowSeconds float64 `json:"window_seconds,omitempty"`
 
@@ -67,7 +69,8 @@ func (x *reader) restrictTable(t Table) Table {
 	}
 	if x.access.Granted() {
 		t = Table{Name: t.Name, Kind: t.Kind, Mode: t.Mode, Columns: t.Columns, Key: t.Key, Entity: t.Entity, Time: t.Time,
-			Single: t.Single, Windowed: t.Windowed, Reads: []string{}, TimeSeries: t.TimeSeries, WindowSeconds: t.WindowSeconds}
+			Single: t.Single, Windowed: t.Windowed, Reads: []string{},
+			TableKind: t.TableKind, TimeSeries: t.TimeSeries, WindowSeconds: t.WindowSeconds}
 	}
 	t.Rows, t.Readings = 0, 0
 	t.Restricted = true
@@ -129,10 +132,18 @@ func listChoices(d ddl.Document, value object) {
 }
 
 func describe(t *engine.TableInfo, tables lineage.Catalog) Table {
-	out := Table{Name: t.Name, Kind: t.Kind, Mode: t.Mode, Columns: []TableColumn{}, Key: append([]string{}, t.Key...), Entity: append([]string{}, t.Entity...),
-		Time: t.Time, Single: single(t), Windowed: t.Windowed, Reads: []string{}, Rows: t.Rows, Readings: t.Usage.Readings, Watermark: Timestamp(t.Watermark), Suspended: t.Suspended, SQL: t.SQL}
-	out.TimeSeries = isTimeSeries(t)
-	out.WindowSeconds = windowSize(t).Seconds()
+	out := Table{Name: t.Name, Kind: t.Kind, Mode: t.Mode, Columns: []TableColumn{},
+		Windowed: t.Windowed, Reads: []string{}, Rows: t.Rows, Readings: t.Usage.Readings, Watermark: Timestamp(t.Watermark), Suspended: t.Suspended, SQL: t.SQL}
+
+	shape := t.Shape
+	out.TableKind = shape.Kind
+	out.Key = append([]string{}, shape.Key...)
+	out.Entity = append([]string{}, shape.Entity...)
+	out.Single = shape.Single
+	out.Time = cmp.Or(shape.Time, t.Time)
+	out.TimeSeries = shape.Time != "" && !isWindowed(t)
+	out.WindowSeconds = shape.Period.Seconds()
+
 	for _, c := range lineage.OfTable(t.Name, t.Schema, tables) {
 		out.Columns = append(out.Columns, TableColumn(c))
 	}
@@ -144,19 +155,4 @@ func describe(t *engine.TableInfo, tables lineage.Catalog) Table {
 		}
 	}
 	return out
-}
-
-// single reports an aggregate without GROUP BY: it has one row, which is replaced.
-func single(t *engine.TableInfo) bool {
-	for n := t.Plan; n != nil; {
-		if a, ok := n.(*plan.Aggregate); ok {
-			return len(a.Keys) == 0
-		}
-		in := plan.Inputs(n)
-		if len(in) != 1 {
-			return false
-		}
-		n = in[0]
-	}
-	return false
 }

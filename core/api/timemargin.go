@@ -29,9 +29,10 @@ var marginLengths = []string{"0 seconds", "5 minutes", "1 hour", "6 hours", "1 d
 // margin is how far outside a range a table is read. Planning creates it, and withMargins measures it, because a
 // query cannot be run while another is planned.
 type margin struct {
-	table, column string
-	from, to      time.Time // of the range
-	after         bool      // rows after the range are needed too
+	table    string
+	column   string    // as it is written in SQL
+	from, to time.Time // of the range
+	after    bool      // rows after the range are needed too
 	// whole gives it the whole budget, because nothing shows whether it is too short: the rows before the range are
 	// charted, or a window function reads them.
 	whole bool
@@ -51,8 +52,8 @@ var (
 func (r *timeRange) marginOf(table string, after, whole bool) (*margin, error) {
 	if r.margins[table] == nil {
 		c := r.columnOf(table)
-		from := r.from.Add(-c.size) // the windows that overlap the range belong to it
-		r.margins[table] = &margin{table: table, column: c.name, from: from, to: r.end(), after: after}
+		from := r.from.Add(-c.Period) // the windows that overlap the range belong to it
+		r.margins[table] = &margin{table: table, column: c.text, from: from, to: r.end(), after: after}
 	}
 
 	m := r.margins[table]

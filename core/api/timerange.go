@@ -142,7 +142,7 @@ func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
 		r.limited = use.limited
 		outer := &sql.Query{Pos: q.Pos, Body: q}
 		for _, name := range tableNames(q) {
-			if r.columnOf(name).name == "" {
+			if r.columnOf(name).Time == "" {
 				continue
 			}
 			rows, err := whole.rowsOf(name, &use)
@@ -161,7 +161,7 @@ func (r *timeRange) restrict(d engine.Dialect) engine.Dialect {
 func (r *timeRange) rowsOf(table string, use *timeUse) (*sql.Query, error) {
 	source, selected := sql.QuoteName(table), *r
 	c := r.columnOf(table)
-	weighted := slices.Contains(use.weighted, table) && c.period == nil
+	weighted := slices.Contains(use.weighted, table) && c.Label == nil
 	if weighted || r.earlier {
 		m, err := r.marginOf(table, weighted, r.earlier || slices.Contains(use.carried, table))
 		if err != nil {
@@ -174,7 +174,7 @@ func (r *timeRange) rowsOf(table string, use *timeUse) (*sql.Query, error) {
 	}
 	rows, err := sql.ParseSelect("SELECT * FROM " + source + " WHERE " + selected.condition(table, use.buckets))
 	if err == nil && weighted {
-		rows.Body.(*sql.Select).Range = &sql.TimeRange{Column: c.name,
+		rows.Body.(*sql.Select).Range = &sql.TimeRange{Column: c.Time,
 			From: selected.from.UnixMicro(), To: selected.end().UnixMicro(), NoPredecessor: r.noPredecessor}
 	}
 	return rows, err
@@ -228,53 +228,37 @@ func (r *timeRange) report(h http.Header) {
 
 // rangeColumn is the column by which a range filters a table.
 type rangeColumn struct {
-	name    string            // "" = the table is not filtered
-	table   *engine.TableInfo // nil for past alerts
-	size    time.Duration     // see windowOf
-	isEnd   bool
-	period  expr.Expr // how a table of periods computes the column from rowTime, if that is known
-	episode bool      // a row lasts until its column ended
+	ddl.Shape        // its Time is "" if the table is not filtered
+	text      string // the column in SQL
+	episode   bool   // a row lasts until its column ended
 }
 
 func (r *timeRange) columnOf(table string) rangeColumn {
-	for _, t := range r.tables {
-		if !strings.EqualFold(t.Name, strings.TrimSuffix(table, "$history")) {
-			continue
+	if t := findTable(r.tables, strings.TrimSuffix(table, "$history")); t.Shape.Time != "" {
+		c := rangeColumn{Shape: t.Shape, text: sql.QuoteName(t.Shape.Time)}
+		if isWindowed(&t) {
+			c.text += ".start"
 		}
-		c := rangeColumn{name: t.Time, table: &t}
-		if hasPeriods(&t) {
-			c.name = t.EventTime.Column
-			c.period = r.periodOf(&t)
-		} else if !isTimeSeries(&t) {
-			return rangeColumn{}
-		}
-		c.size, c.isEnd = r.windowOf(&t, c.name)
 		return c
 	}
+
 	switch table {
 	case "alerts$history", "alerts_history":
-		return rangeColumn{name: "at"}
+		return rangeColumn{Shape: ddl.Shape{Time: "at"}, text: "`at`"}
 	case "alerts$episodes", "alerts_episodes":
-		return rangeColumn{name: "started", episode: true}
+		return rangeColumn{Shape: ddl.Shape{Time: "started"}, text: "started", episode: true}
 	}
 	return rangeColumn{}
 }
 
-// periodOf returns the expression that labels the periods of a table, such as local days, or nil.
-func (r *timeRange) periodOf(t *engine.TableInfo) expr.Expr {
-	if t.Plan == nil {
-		return nil
-	}
-	e := (&timeUse{within: r}).visit(t.Plan)[ddl.Ordinal(t.Schema, t.EventTime.Column)].expr
-	if e == nil || bucketLabel([]expr.Expr{e}) == nil {
-		return nil
-	}
-	return e
+// isWindowed reports whether the time column of a table is a whole window. The table must have one.
+func isWindowed(t *engine.TableInfo) bool {
+	return plan.IsWindow(t.Schema.Fields[ddl.Ordinal(t.Schema, t.Shape.Time)].Type)
 }
 
 // labelAt is the column's value in the period that has a time.
 func (c rangeColumn) labelAt(at time.Time) time.Time {
-	label, ok := constantTime(expr.Rewrite(c.period, func(e expr.Expr) expr.Expr {
+	label, ok := constantTime(expr.Rewrite(c.Label, func(e expr.Expr) expr.Expr {
 		if _, isColumn := expr.ColumnOrdinal(e); isColumn {
 			return expr.NewLiteral(e.Type(), column.I64(at.UnixMicro()))
 		}
@@ -291,54 +275,36 @@ func (r *timeRange) condition(table string, buckets []bucket) string {
 	c := r.columnOf(table)
 	combinesRows := func(b bucket) bool {
 		start, end, ok := b.bounds(r.from)
-		return ok && slices.Contains(b.tables, table) && end.Sub(start) > max(c.size, time.Microsecond)
+		return ok && slices.Contains(b.tables, table) && end.Sub(start) > max(c.Period, time.Microsecond)
 	}
 	switch {
-	case c.period != nil:
-		return compareTime(c.name, ">=", c.labelAt(r.from)) + " AND " +
-			compareTime(c.name, "<=", c.labelAt(r.end().Add(-time.Microsecond)))
-	case slices.ContainsFunc(buckets, combinesRows): // a row that only overlaps would add a partial bucket
-		return compareTime(c.name, ">=", r.from) + r.andBeforeEnd(c.name, 0)
-	case c.episode:
-		return "(ended IS NULL OR " + compareTime("ended", ">=", r.from) + ")" + r.andBeforeEnd(c.name, 0)
-	case c.isEnd:
-		return compareTime(c.name, ">", r.from) + r.andBeforeEnd(c.name, c.size)
-	}
-	return compareTime(c.name, ">", r.from.Add(-max(c.size, time.Microsecond))) + r.andBeforeEnd(c.name, 0)
-}
-
-// windowOf returns the length of the window that a time column labels, also if it was copied from another table, and
-// whether the column is the window's end.
-func (r *timeRange) windowOf(t *engine.TableInfo, name string) (size time.Duration, isEnd bool) {
-	i := ddl.Ordinal(t.Schema, name)
-	if t.Plan == nil || i < 0 {
-		return 0, false
-	}
-	origin, e, _ := plan.Origin(t.Plan, expr.NewColumn(i, name, t.Schema.Fields[i].Type))
-	switch origin := origin.(type) {
-	case *plan.Aggregate:
-		field, ok := expr.FieldOrdinal(e)
-		isEnd = ok && field == 1
-	case *plan.Scan:
-		copied, ok := expr.ColumnOrdinal(e)
-		for _, input := range r.tables {
-			if ok && strings.EqualFold(input.Name, origin.Table) {
-				return r.windowOf(&input, origin.Out.Fields[copied].Name)
-			}
+	case c.Label != nil:
+		first := r.from
+		if !c.Calendar && c.Period > 0 { // the first window that overlaps
+			first = first.Add(time.Microsecond - c.Period)
 		}
+		return compareTime(c.text, ">=", c.labelAt(first)) + " AND " +
+			compareTime(c.text, "<=", c.labelAt(r.end().Add(-time.Microsecond)))
+	case slices.ContainsFunc(buckets, combinesRows): // a row that only overlaps would add a partial bucket
+		return compareTime(c.text, ">=", r.from) + r.andBeforeEnd(c.text, 0)
+	case c.episode:
+		return "(ended IS NULL OR " + compareTime("ended", ">=", r.from) + ")" + r.andBeforeEnd(c.text, 0)
 	}
-	return windowSize(t), isEnd
+
+	offset := c.Offsets[c.Time]
+	return compareTime(c.text, ">", r.from.Add(offset-max(c.Period, time.Microsecond))) + r.andBeforeEnd(c.text, offset)
 }
 
-func (r *timeRange) andBeforeEnd(name string, margin time.Duration) string {
+func (r *timeRange) andBeforeEnd(column string, margin time.Duration) string {
 	if r.to.IsZero() {
 		return ""
 	}
-	return " AND " + compareTime(name, "<", r.to.Add(margin))
+	return " AND " + compareTime(column, "<", r.to.Add(margin))
 }
 
-func compareTime(name, op string, at time.Time) string {
-	return fmt.Sprintf("%s %s TIMESTAMP '%s'", sql.QuoteName(name), op, at.UTC().Format("2006-01-02T15:04:05.000000Z"))
+// compareTime takes a column as it is written in SQL.
+func compareTime(column, op string, at time.Time) string {
+	return fmt.Sprintf("%s %s TIMESTAMP '%s'", column, op, at.UTC().Format("2006-01-02T15:04:05.000000Z"))
 }
 
 // charts reports whether a time belongs on a chart. If no input could be restricted, the x axis is.
@@ -369,39 +335,4 @@ func tableNames(q *sql.Query) (names []string) {
 	})
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// isTimeSeries reports whether rows accumulate over time, unlike those of a table of latest values.
-func isTimeSeries(t *engine.TableInfo) bool {
-	i := ddl.Ordinal(t.Schema, t.Time)
-	if i < 0 || t.Schema.Fields[i].Type.Kind != column.Timestamp {
-		return false
-	}
-	return t.Kind == ddl.KindStream || len(t.Key) == 0 || slices.Contains(t.Key, t.Time)
-}
-
-// hasPeriods reports whether a table groups by a truncated time instead of a window, as daily totals may.
-func hasPeriods(t *engine.TableInfo) bool {
-	at := t.EventTime
-	if t.Time != "" || at.Period == 0 || !slices.Contains(t.Key, at.Column) {
-		return false
-	}
-	kind := t.Schema.Fields[ddl.Ordinal(t.Schema, at.Column)].Type.Kind
-	return kind == column.Timestamp || kind == column.Date
-}
-
-// windowSize is 0 unless a table has periods, or windows of a fixed length.
-func windowSize(t *engine.TableInfo) time.Duration {
-	if hasPeriods(t) {
-		return t.EventTime.Period
-	}
-	if t.Plan == nil || !t.Windowed {
-		return 0
-	}
-	for n := range plan.All(t.Plan) {
-		if w, ok := n.(*plan.TimeAssign); ok {
-			return time.Duration(w.Size) * time.Microsecond
-		}
-	}
-	return 0
 }

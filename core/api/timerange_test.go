@@ -37,6 +37,10 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 		CREATE STREAMING TABLE ends AS SELECT window.end AS time, max(v) AS v
 		FROM STREAM s WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '1 hour');
 		CREATE STREAMING TABLE high AS SELECT time, v FROM STREAM hours WHERE v > 1;
+		CREATE STREAMING TABLE last_seconds AS SELECT time + INTERVAL 3599 SECONDS AS time, v FROM STREAM hours;
+		CREATE STREAMING TABLE local_hours AS SELECT from_utc_timestamp(time, 'America/Lima') AS time, v FROM STREAM hours;
+		CREATE STREAMING TABLE over_latest AS SELECT id, time FROM STREAM latest;
+		CREATE STREAMING TABLE kept OPTIONS (table_kind 'latest') AS SELECT time, v FROM STREAM s;
 		CREATE STREAMING TABLE latest OPTIONS (mode 'update') AS SELECT id, max(time) AS time FROM STREAM s GROUP BY id;`)
 	if err != nil {
 		t.Fatal(err)
@@ -60,6 +64,10 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 		{"SELECT hours.v FROM latest LEFT JOIN hours USING (id)", "latest", "all"},
 		{"SELECT * FROM ends", "ends", "-5h0m0s -2h0m0s"},
 		{"SELECT * FROM high", "high", "-6h0m0s -3h0m0s"},
+		{"SELECT * FROM last_seconds", "last_seconds", "-5h0m1s -2h0m1s"},
+		{"SELECT * FROM local_hours", "local_hours", "-11h0m0s -8h0m0.000001s"},
+		{"SELECT * FROM over_latest", "over_latest", "all"},
+		{"SELECT * FROM kept", "kept", "all"},
 		{"SELECT * FROM days", "days", "-12h0m0s -12h0m0s"},
 		{"SELECT date_trunc('DAY', time), sum(v) FROM s GROUP BY 1", "s", "-12h0m0s 12h0m0s"},
 		{"SELECT date_trunc('week', time), sum(v) FROM s GROUP BY 1", "s", "-36h0m0s 132h0m0s"},

@@ -127,7 +127,7 @@ func (u *timeUse) limitsTimeSeries(n plan.Node) bool {
 		return false
 	}
 	for s := range plan.Scans(n) {
-		if u.within.columnOf(strings.ToLower(s.Table)).name != "" {
+		if u.within.columnOf(strings.ToLower(s.Table)).Time != "" {
 			return true
 		}
 	}
@@ -177,20 +177,25 @@ func (u *timeUse) scan(n *plan.Scan, out []timeValue) {
 	table := strings.ToLower(n.Table)
 	filtered := u.within.columnOf(table)
 	for i, f := range n.Out.Fields {
-		if filtered.name == "" || !isTime(f.Type) {
+		if filtered.Time == "" || !isTime(f.Type) {
 			continue
 		}
 		out[i].tables = []string{table}
-		if strings.EqualFold(f.Name, filtered.name) {
-			out[i].copied = true
-			out[i].expr = filtered.period
-			if filtered.period == nil {
-				out[i].expr, _ = expr.ImplicitCast(rowTime, f.Type)
+		out[i].copied = strings.EqualFold(f.Name, filtered.Time)
+
+		offset, shifted := filtered.Offsets[f.Name]
+		switch {
+		case plan.IsWindow(f.Type):
+			if out[i].copied && filtered.Period > 0 {
+				out[i].expr = rowTime
+				out[i].window = filtered.Period.Microseconds()
 			}
-		} else if filtered.table != nil && !filtered.isEnd {
-			if size, isEnd := u.within.windowOf(filtered.table, f.Name); isEnd && size > 0 {
-				out[i].expr = expr.MustCall("+", rowTime, interval(size.Microseconds()))
-			}
+		case out[i].copied && filtered.Label != nil:
+			out[i].expr = filtered.Label
+		case out[i].copied:
+			out[i].expr, _ = expr.ImplicitCast(rowTime, f.Type)
+		case shifted && filtered.Offsets[filtered.Time] == 0:
+			out[i].expr = expr.MustCall("+", rowTime, interval(offset.Microseconds()))
 		}
 	}
 }
@@ -298,7 +303,7 @@ func derive(e expr.Expr, in []timeValue) (v timeValue) {
 }
 
 func isTime(t column.Type) bool {
-	return plan.IsTimestamp(t) || t.Kind == column.Date || plan.IsWindow(t)
+	return plan.IsTime(t) || plan.IsWindow(t)
 }
 
 func interval(us int64) expr.Expr {

@@ -50,6 +50,7 @@ func newPlant(t *testing.T, readings []machineReading) *plant {
 		FROM STREAM s GROUP BY 1;
 		CREATE STREAMING TABLE hours AS SELECT date_trunc('hour', from_utc_timestamp(time, 'Europe/Vienna')) AS at,
 		count(*) AS n FROM STREAM s GROUP BY 1;
+		CREATE STREAMING TABLE windows AS SELECT window, count(*) AS n FROM STREAM s GROUP BY window(time, '1 hour');
 		CREATE STREAMING TABLE texts AS SELECT date_format(time, 'yyyy-MM-dd HH') AS at, count(*) AS n
 		FROM STREAM s GROUP BY 1;
 		CREATE STREAMING TABLE latest AS SELECT id, max(time) AS at, count(*) AS n FROM STREAM s GROUP BY id`)
@@ -92,7 +93,7 @@ func (p *plant) Each(ctx context.Context, text string, l engine.QueryLimits, use
 }
 
 // get returns the rows, or else the whole body, and the notice.
-func (p *plant) get(query, params string) (body, notice string) {
+func (p *plant) request(query, params string) *httptest.ResponseRecorder {
 	p.t.Helper()
 	s := server(NewQueries(p, usual))
 	s.Tables = p.e.Tables
@@ -102,6 +103,12 @@ func (p *plant) get(query, params string) (body, notice string) {
 	if w.Code != http.StatusOK {
 		p.t.Fatalf("%s%s: %s", query, params, w.Body)
 	}
+	return w
+}
+
+func (p *plant) get(query, params string) (body, notice string) {
+	p.t.Helper()
+	w := p.request(query, params)
 	body = w.Body.String()
 	if _, rows, ok := strings.Cut(body, `"rows":[`); ok {
 		body = strings.TrimSuffix(rows, "]}\n")

@@ -101,7 +101,8 @@ async function sparklines(f, names) {
 /** @type {(f: Panel, answer: Rows) => (string | false)[]} Says what a figure covers. */
 function coverage(f, answer) {
   const utcDays = utcDaysNote(answer, f.range);
-  if (takesRange(f)) return [!answer.ownPeriod && rangeName(currentRange(f.range)), utcDays, answer.notice];
+  const covered = answer.all_time ? 'All time' : !answer.ownPeriod && rangeName(currentRange(f.range));
+  if (takesRange(f)) return [covered, utcDays, answer.notice];
   const openEnd = answer.notice?.match(/Counted only up to [^.]+/)?.[0];
   return [answer.all_time && 'All time', utcDays, unfilteredIn(answer), openEnd];
 }

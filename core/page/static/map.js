@@ -50,7 +50,9 @@ export async function mapCard(tables, alerts, template) {
   const count = (places.length === MAX_PLACES ? 'first ' : '') + plural(places.length, showsPast ? 'position' : 'current position');
   return card('Map', count + (showsPast ? ' at the end of the range' : ''),
     mapOf(chosenFilters().join(), places, lines.map((line) => line.points), layers), hint,
-    located.filter((t) => t.unfiltered).map((t) => remark(notFiltered(t) + ': ' + t.name)));
+    located.filter((t) => t.unfiltered).map((t) => remark(notFiltered(t) + ': ' + t.name)),
+    tables.filter((t) => t.kind === 'streaming' && isLocated(t) && t.entity.length === 0)
+      .map((t) => remark('Not drawn, because no column names a device: ' + t.name)));
 }
 
 /**

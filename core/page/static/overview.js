@@ -198,10 +198,12 @@ async function totalsOf(t) {
 function counts(tables) {
   const seen = new Set();
   const count = async (t) => (t.restricted ? (await query('SELECT count(*) FROM ' + quoteName(t.name))).rows[0][0] : t.rows);
-  return Promise.all(tables.filter((t) => t.entity.length === 1 && !t.windowed && !seen.has(t.entity[0]) && seen.add(t.entity[0])).slice(0, 4)
+  return Promise.all(tables.filter((t) => hasRowPerThing(t) && !seen.has(t.entity[0]) && seen.add(t.entity[0])).slice(0, 4)
     .map(async (t) => figure({ id: t.name, n: await count(t), caption: things(t.entity[0]), link: tableLink(t.name),
       about: sourceOf(t) })));
 }
+
+const hasRowPerThing = (t) => t.table_kind === 'latest' && t.entity.length === 1 && t.key.length <= 1;
 
 const sourceOf = (t) => [label(t.name), notFiltered(t)].filter((text) => text).join(' · ');
 
@@ -250,9 +252,10 @@ async function tableCard(spec, alerts, tables, status) {
 
 // importantColumns are what a row is about and its first two numbers, then the others: a phone shows three or four.
 function importantColumns(t) {
-  const rest = t.columns.filter((c) => !t.key.includes(c.name) && !(t.windowed && c.name === 'end') && !isOwnTime(t.columns, c));
-  const numbers = t.key.length > 0 ? rest.filter((c) => isNumber(c.type)).slice(0, 2) : [];
-  return [...t.key.map((name) => t.columns.find((c) => c.name === name)), ...numbers, ...rest.filter((c) => !numbers.includes(c))];
+  const about = t.key.length > 0 || !t.windowed || !t.time ? t.key : [t.time, ...t.entity];
+  const rest = t.columns.filter((c) => !about.includes(c.name) && !(t.windowed && c.name === 'end') && !isOwnTime(t.columns, c));
+  const numbers = about.length > 0 ? rest.filter((c) => isNumber(c.type)).slice(0, 2) : [];
+  return [...about.map((name) => t.columns.find((c) => c.name === name)), ...numbers, ...rest.filter((c) => !numbers.includes(c))];
 }
 
 // hiddenColumns are read beside the chosen ones. They say how old a value is, whether an alert is about the row,
@@ -279,7 +282,7 @@ function troubledRows(t, alerts) {
 // order puts the newest rows first. Where a row is the present state of something, what has an alert comes first.
 function order(t, troubled) {
   const keys = t.entity.map(quoteName);
-  if (t.time) return ' ORDER BY ' + [quoteName(t.time) + ' DESC', ...keys].join(', ');
+  if (t.time && (t.table_kind !== 'latest' || keys.length === 0)) return ' ORDER BY ' + [quoteName(t.time) + ' DESC', ...keys].join(', ');
   if (keys.length === 0) return '';
   return ' ORDER BY ' + (troubled.length > 0 ? '(' + troubled.join(' OR ') + ') DESC, ' : '') + keys.join(', ');
 }

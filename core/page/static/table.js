@@ -50,9 +50,19 @@ export async function tablePage(name, options) {
   const csv = t.kind === 'stream' && t.time_series && !where && !options.has('by')
     ? filtered('v1/export?' + new URLSearchParams({ table: t.name, format: 'sheet', ...instants }))
     : (followsRange(t) ? rangeCSV : csvLink)(sql);
-  return h('div', { class: 'page wide' }, followsRange(t) ? rangeHeading(title) : title, suspended,
+  return h('div', { class: 'page wide' }, followsRange(t) ? rangeHeading(title) : title, shapeNote(t), suspended,
     kept && [plotCard(t, options, where, keyNames(tables)), h('section', { class: 'card' }, tools(t, options, csv), rows)],
     t.kind === 'stream' && !t.restricted && streamCard(t, status), definition(t));
+}
+
+const tableKinds = { series: 'Time series', periods: 'Periods', episodes: 'Episodes', latest: 'Latest values' };
+
+// shapeNote says what the rows of a streaming table stand for, and how the time range selects them.
+function shapeNote(t) {
+  if (t.kind !== 'streaming') return null;
+  const key = t.key.length > 0 ? 'key: ' + t.key.join(', ') : t.single ? 'one row' : 'no known key';
+  const range = followsRange(t) ? 'time: ' + t.time : 'all time';
+  return h('p', { class: 'soft', id: 'shape' }, [tableKinds[t.table_kind], key, range].join(' · '));
 }
 
 async function rowsOf(t, { sql, where, options }, { tables, status, alerts }) {

@@ -17,7 +17,7 @@
  * @property {any[][]} rows
  * @property {string} [notice]
  * @property {boolean} [ownPeriod]
- * @property {boolean} [all_time] The query reads a time series without any range.
+ * @property {boolean} [all_time] No range restricts the tables that the query reads.
  * @property {boolean} [utc_days]
  */
 
@@ -33,6 +33,7 @@
  * @property {string} [edit_role] Who may edit its rows.
  * @property {number} rows
  * @property {string} [time]
+ * @property {string} [table_kind] series, periods, episodes or latest.
  * @property {boolean} [time_series]
  * @property {boolean} [windowed]
  * @property {number} [window_seconds]
