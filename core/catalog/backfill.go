@@ -168,6 +168,10 @@ func (c *Catalog) describe(p *engine.Plan, a *recompute.Action) {
 	if step.Effect == ddl.Recomputed && a.Loss != "" {
 		step.Lose(a.Loss)
 	}
+	if a.UncertainUntil != 0 {
+		p.Warn(ddl.KindStreaming, a.Name(), "its rows before "+clock(a.UncertainUntil)+" may be partial, "+
+			"because a session that ends in them can have begun before the readings that history has")
+	}
 	if a.Overlay && a.Existed {
 		p.Warn(ddl.KindStreaming, a.Name(), "no column has the time of its rows, so none is deleted: "+
 			"rows that the new query does not give stay")

@@ -82,6 +82,8 @@ type Action struct {
 	Unfinished bool
 	// Restarts: a forget leaves such a partition without readings in history, so its next row is computed as its first.
 	Restarts bool
+	// UncertainUntil: the rows of a backfill before this event time may have only a part of a session; 0 = none may.
+	UncertainUntil int64
 
 	Read       engine.Period
 	GraftFrom  int64 // the readings from this time on suffice for Graft
@@ -249,6 +251,11 @@ func (p *planner) backfill(t table) {
 		a := p.add(t, ReplaceState, rows)
 		a.Read.From = start
 		a.Sources = sources
+		if sources == nil && !t.Bounded {
+			certain := *a
+			p.spareUncertain(t, &certain, p.Horizon(start))
+			a.UncertainUntil = certain.Uncovered
+		}
 		if t.Columnar && rows.Column != "" && p.ranged {
 			a.Read.From = rows.Since + 1
 		}

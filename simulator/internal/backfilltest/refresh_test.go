@@ -1,6 +1,7 @@
 package backfilltest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -123,6 +124,29 @@ CREATE STREAMING TABLE ended AS SELECT window.start AS t, sum(n) AS n
 			t.Fatal(err)
 		}
 		sameRows(t, name, s.rows("(SELECT max(n) FROM ended)"), s.rows("(SELECT 12L)"))
+	}
+}
+
+func TestABackfillWarnsOfSessionsThatBeganBeforeHistory(t *testing.T) {
+	const trips = `
+CREATE STREAMING TABLE trips AS SELECT session_window.end AS t, bus, count(*) AS n` + watermarked + `
+  GROUP BY session_window(time, '10 seconds'), bus;`
+	const ended = `
+CREATE STREAMING TABLE ended AS SELECT window.start AS t, sum(n) AS n
+  FROM STREAM trips WATERMARK t DELAY OF INTERVAL 0 SECONDS GROUP BY window(t, '10 seconds');`
+
+	for _, expired := range []bool{false, true} {
+		s := newSite(t, 1, "")
+		s.reading("b0", 0, 1)
+		if expired {
+			s.expireHistory()
+		}
+		s.reading("b0", 5, 1)
+
+		warned := fmt.Sprint(s.edit(trips+ended, "").Steps)
+		if got := strings.Count(warned, "may be partial"); (got == 1) != expired || got > 1 {
+			t.Errorf("history has expired: %v; the plan is %s", expired, warned)
+		}
 	}
 }
 
