@@ -133,6 +133,67 @@ func TestReadersFollowAnEditOfTheirInput(t *testing.T) {
 	}
 }
 
+func TestIDsOutlastAnEditOfTheKeyOfAJoinedTable(t *testing.T) {
+	const (
+		keyless  = "CREATE TABLE kinds (kind BIGINT, label BIGINT)"
+		keyed    = keyless + " OPTIONS (key 'kind')"
+		joined   = " FROM STREAM t0 JOIN kinds ON CAST(substr(id, 2) AS BIGINT) = kind"
+		exploded = "AS SELECT s, id, explode(array(n, label)) AS n"
+	)
+	oneTable := []string{ageByBus, exploded + joined}
+	twoTables := []string{ageByBus, "AS SELECT s, id, n, label" + joined, exploded + " FROM STREAM t1"}
+
+	for _, c := range []struct {
+		level         int
+		before, after string
+		tables        []string
+	}{
+		{Level, keyless, keyed, oneTable},
+		{Level, keyless, keyed, twoTables},
+		{Level, keyed, keyless, oneTable},
+		{Level, keyed, keyless, twoTables},
+		{beforeProperties, keyed, keyless, twoTables},
+	} {
+		r := newAgeRig(t, c.level, 2, c.tables[0])
+		load := func(labels int64) {
+			kinds := column.NewBatch(r.e.Schema("kinds"), 0)
+			for label := range labels {
+				kinds.AppendRow(column.I64(label%2), column.I64(label))
+			}
+			r.must(r.e.LoadTable("kinds", uint64(labels), kinds))
+		}
+
+		r.must(r.e.Execute(c.before))
+		load(2)
+		for i := 1; i < len(c.tables); i++ {
+			r.must(r.e.Execute(fmt.Sprintf("CREATE STREAMING TABLE t%d %s", i, c.tables[i])))
+		}
+		r.e.Raise(Level)
+		r.drive(3)
+		table := lastTable(c.tables)
+		want := r.stored(table)
+
+		// Revise one window in the running engine, and one in a restored engine.
+		r.must(r.e.Execute(c.after))
+		for bus := range 2 {
+			r.read(bus, ageStart, 2)
+			r.pass(60 * ageSecond)
+			r.restart()
+		}
+		if got := r.stored(table); len(want) != 12 || !slices.Equal(got, want) {
+			t.Errorf("%+v: %d rows have become %d, or have other IDs", c, len(want), len(got))
+		}
+
+		if c.after == keyless {
+			load(4)
+			r.drive(1)
+			if added := len(r.stored(table)) - len(want); added != 8 {
+				t.Errorf("%+v: %d rows for two windows with two matches each, want 8", c, added)
+			}
+		}
+	}
+}
+
 // boundCases are pipelines whose last table has some rows for each reading, as soon as the agents have passed them.
 var boundCases = map[string][]string{
 	"DISTINCT after OVER": {"AS SELECT DISTINCT time, id, n FROM (SELECT time, id, explode(array(1, 2)) AS k, n FROM (" +

@@ -391,6 +391,7 @@ func (r *relation) fields(f *codec.Fields, level int) {
 		}
 		if feature.At(level).Has(feature.DistinctRowIDs) {
 			f.Pass(&r.IDLevel)
+			codec.List(f, &r.CountedJoins, func(counted *bool) { f.Pass(counted) })
 		}
 		r.quota.Fields(f)
 	}

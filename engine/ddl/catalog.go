@@ -82,6 +82,8 @@ type Relation struct {
 	IDSalt string
 	// IDLevel is the feature level whose rules give its rows their IDs, see chooseIDLevel.
 	IDLevel int
+	// CountedJoins says which of its joins count as expansions. It keeps the IDs when a joined table gains or loses a key.
+	CountedJoins []bool
 	// LacksBound says that it may take rows for late although their readings were on time. Below feature.ColumnBounds,
 	// Outage covers that.
 	LacksBound bool

@@ -74,6 +74,10 @@ func (s *State) Restore(was *Relation) (*Relation, error) {
 // latter if it deserves a warning.
 func (s *State) assess(c *Catalog, r *Relation) (risk string, err error) {
 	c.derive(r)
+	if s.features().Has(feature.DistinctRowIDs) { // else a snapshot would not have it
+		r.CountedJoins = r.properties.CountedJoins
+	}
+
 	options := stream.Options{Level: r.Level, Current: s.Level, Since: r.Since, Table: r.Options}
 	pipe, err := stream.Compile(r.Query, r.WithContext(options))
 	if err != nil {

@@ -177,4 +177,5 @@ func (r *Relation) continues(was *Relation) {
 	r.Edits = was.Edits
 	r.IDSalt = was.IDSalt
 	r.IDLevel = was.IDLevel
+	r.CountedJoins = was.CountedJoins
 }

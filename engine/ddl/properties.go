@@ -20,6 +20,7 @@ import (
 // derive works out the properties of a streaming table from those of the relations that it reads.
 func (c *Catalog) derive(r *Relation) {
 	r.context = property.Context{Table: strings.ToLower(r.Name), Level: r.IDLevel, Inputs: map[string]property.Table{}}
+	r.context.CountedJoins = r.CountedJoins
 	for _, name := range r.Reads {
 		r.context.Inputs[name] = c.propertiesOf(name)
 	}

@@ -90,12 +90,19 @@ func (p *planner) chooseIDLevel(old, r *Relation) {
 	case old == nil:
 		r.IDLevel = cmp.Or(former.IDLevel, *p.Level)
 	case !old.HasOutdatedIDs():
-		// The rules matter for the state too, so they change only if an edit needs that.
+		// The rules matter for the state too, so they change only if an edit needs that. A join that begins to count
+		// would change the IDs of the table's readers.
 		p.next.derive(r)
-		if r.HasOutdatedIDs() {
+		if r.HasOutdatedIDs() || r.countsFurtherJoin() {
 			r.IDLevel = *p.Level
 		}
 	}
+}
+
+// countsFurtherJoin reports whether the derivation has made an expansion of a join that was none.
+func (r *Relation) countsFurtherJoin() bool {
+	derived := r.properties.CountedJoins
+	return len(derived) == len(r.CountedJoins) && !slices.Equal(derived, r.CountedJoins)
 }
 
 // oldIDLevel stands for all levels before feature.DistinctRowIDs, whose snapshots do not have Relation.IDLevel.

@@ -31,6 +31,8 @@ type derivation struct {
 	observed map[*property.Bound]string
 	// flawsBelow has the flaws in the input of each assignment of windows.
 	flawsBelow map[*TimeAssign]property.Flaws
+	// joins has the order of CountedJoins.
+	joins []*Join
 }
 
 // Derive works out the properties of a continuous query. It is for the engine's use.
@@ -50,6 +52,7 @@ func Derive(q *Query, options Options, c property.Context) *property.Plan {
 		}
 	}
 
+	d.listJoins()
 	d.finish(d.rowsOf(q.Root))
 	return d.result
 }

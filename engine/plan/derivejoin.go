@@ -48,12 +48,9 @@ func (n *Join) deriveLookup(d *derivation, rows property.Rows, table property.Sh
 	switch {
 	case n.Kind == Semi, n.Kind == Anti, n.Kind == Mark:
 	case n.Kind == LeftSingle, table.Identifies(valuesOf(d.meaningsOf(tableKeys, table.Columns))) && len(n.Params) == 0:
-		if rows.IDs.Expanded && !d.has(feature.DistinctRowIDs) {
-			rows.IDs.Flaws |= property.RetractedByLookups
-		}
-		rows.IDs.LookedUp = true
+		d.numberMatches(n, &rows, oneMatch)
 	default:
-		d.expand(n, &rows)
+		d.numberMatches(n, &rows, severalMatches)
 	}
 	return rows
 }

@@ -18,6 +18,8 @@ type Context struct {
 	Level int
 	// Inputs has the relations that the query reads, by lower-case name. One that is missing is taken for a stream.
 	Inputs map[string]Table
+	// CountedJoins is Plan.CountedJoins of the table's former derivation. It applies if the query has as many joins.
+	CountedJoins []bool
 }
 
 // Table has the properties that the readers of a relation inherit.
@@ -76,6 +78,8 @@ type Plan struct {
 
 	// Steps has the number of each expansion, see IDs.Expansions.
 	Steps map[any]int
+	// CountedJoins says for each join of the query whether it counts as an expansion.
+	CountedJoins []bool
 	// Branches has a number for each branch of a union, which goes into the IDs of its rows; 0 = they pass unchanged.
 	Branches map[any][]int
 
