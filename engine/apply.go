@@ -76,6 +76,9 @@ func (e *Engine) run(r *relation, in *Input) error {
 			e.addSource(name)
 		}
 	}
+	if in.StoredPeriod != (Period{}) {
+		e.dateStoredRows(in.StoredPeriod)
+	}
 	e.working.Store(&r.Name)
 	entry := stream.Entry{Index: in.Index, Time: e.tick, Clock: e.now(), Spent: r.quota.Refill(e.tick), Sources: e.sources, End: in.End}
 	if e.features().Has(feature.DeviceWatermarks) {

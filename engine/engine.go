@@ -80,6 +80,9 @@ type Input struct {
 	End       bool        // bounded input is over: every window closes
 	Reordered bool        // it is from a replay in event-time order; no other counts imported readings
 	Stored    *Changes    // see BranchOptions.Stored
+	// StoredPeriod is the event time that the rows of Stored are about, up to the end of their windows. It stands in for
+	// the watermark of their table, which tells readers for how long these rows can be revised. Zero = it is unknown.
+	StoredPeriod Period
 }
 
 // RowID identifies a result row for ever: equal for every node and every replay.

@@ -147,6 +147,17 @@ func (e *Engine) useStored(r *relation, in *Input) {
 	}
 }
 
+// dateStoredRows gives the sources of an entry the horizon of its stored rows. Their table has no watermark yet in the
+// branch, so a total would take them for final at its first one, and add a later revision a second time.
+func (e *Engine) dateStoredRows(period Period) {
+	for i := range e.sources {
+		if s := &e.sources[i]; s.Horizon.Lateness > 0 && len(s.Batches) > 0 {
+			s.Horizon.High = max(s.Horizon.High, period.To)
+			s.Horizon.Low = max(s.Horizon.Low, period.From)
+		}
+	}
+}
+
 // Watermarks returns the current certificate of each stream that has one.
 func (p *Plan) Watermarks() (out []Certified) {
 	p.e.mu.Lock()

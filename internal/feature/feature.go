@@ -307,6 +307,8 @@ const (
 	PromptNullKeys
 	// RerunSessions runs sessions over a table again when a row behind the watermark may extend one that has closed.
 	RerunSessions
+	// RevisableStoredRows lets a total that is backfilled from stored rows replace one of them when it is revised.
+	RevisableStoredRows
 	// JoinedRows lets a rule judge the rows that a join makes of one reading together.
 	JoinedRows
 	// JoinedResults lets a change of a joined table affect only the alerts whose result it changes.

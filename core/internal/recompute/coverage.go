@@ -15,6 +15,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/lists"
+	"signalbox/internal/feature"
 	"signalbox/sinks"
 )
 
@@ -232,8 +233,21 @@ func (r *Runner) ScanDevice(ctx context.Context, rows engine.Selector, before ui
 	return r.scanStored(ctx, p, func(part engine.Changes) error { return use(part.Pick(rows.Matching(part.Rows))) })
 }
 
+// periodOf returns the event time from the oldest of some stored rows to the end of the newest one's window.
+func periodOf(catalog *engine.Plan, rows engine.Changes, s job.Source) engine.Period {
+	unit := timeUnit(rows.Rows.Schema, s.Column)
+	oldest, newest := int64(math.MaxInt64), int64(math.MinInt64)
+	for row := range rows.Rows.Len {
+		t := timeOf(rows.Rows, s.Column, row) * unit
+		oldest = min(oldest, t)
+		newest = max(newest, t)
+	}
+	return engine.Period{From: oldest, To: max(newest, catalog.Settled(s.Table, newest+1))}
+}
+
 // feedSource gives a branch the stored rows that a pass takes from a table, oldest first.
-func (r *Runner) feedSource(ctx context.Context, run *replay.Replay, p *job.Pass, s job.Source) error {
+func (r *Runner) feedSource(ctx context.Context, catalog *engine.Plan, run *replay.Replay, p *job.Pass,
+	s job.Source) error {
 	table, ok := FindTable(run.Engine.Tables(), s.Table) // the same change may rename its columns
 	if !ok {
 		return ddl.ErrOutdated
@@ -259,7 +273,12 @@ func (r *Runner) feedSource(ctx context.Context, run *replay.Replay, p *job.Pass
 		if rows.Rows.Len == 0 {
 			return nil
 		}
-		return run.Apply(ctx, &engine.Input{Time: timeOf(rows.Rows, s.Column, 0), Stored: &rows})
+
+		in := &engine.Input{Time: timeOf(rows.Rows, s.Column, 0), Stored: &rows}
+		if !p.FromStored && feature.At(r.Level()).Has(feature.RevisableStoredRows) {
+			in.StoredPeriod = periodOf(catalog, rows, s)
+		}
+		return run.Apply(ctx, in)
 	}
 	if err := r.AllStored(ctx); err != nil {
 		return err

@@ -214,7 +214,7 @@ func (t *task) compute(ctx context.Context, catalog *engine.Plan, p *pass, c *co
 		return t.check(c.run, &p.Pass, out, true)
 	}
 	for _, s := range p.Sources {
-		if err := t.feedSource(ctx, c.run, &p.Pass, s); err != nil {
+		if err := t.feedSource(ctx, catalog, c.run, &p.Pass, s); err != nil {
 			return err
 		}
 	}
@@ -243,7 +243,7 @@ func (t *task) replayStored(ctx context.Context, catalog *engine.Plan, p *job.Pa
 		return nil, err
 	}
 	run.See = func(_ *engine.Input, out *engine.Output) error { return t.check(run, p, out, false) }
-	return run, t.feedSource(ctx, run, p, p.Sources[0])
+	return run, t.feedSource(ctx, catalog, run, p, p.Sources[0])
 }
 
 // FixedTables lists the static tables that get new rows with a plan.

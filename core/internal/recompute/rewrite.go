@@ -250,7 +250,7 @@ func (t *task) replayRows(ctx context.Context, p *job.Pass, catalog *engine.Plan
 		return err
 	}
 	for _, s := range p.Sources {
-		if err := t.feedSource(ctx, run, p, s); err != nil {
+		if err := t.feedSource(ctx, catalog, run, p, s); err != nil {
 			return err
 		}
 	}
