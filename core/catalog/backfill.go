@@ -23,7 +23,8 @@ import (
 type backfill struct {
 	recompute.Command
 	*recompute.Planned
-	newIDs []string // see ddl.Change.NewIDs
+	newIDs   []string // see ddl.Change.NewIDs
+	keepsIDs string   // why newIDs is empty although some tables need them
 }
 
 // planChange plans a change together with its backfill, which is nil if there is none.
@@ -114,13 +115,15 @@ func (c *Catalog) withBackfill(ctx context.Context, change ddl.Change, first *en
 	}
 	change.Base, change.Anew = first.Version, append(first.Readers(names), names...)
 	change.NewIDs = c.outdatedIDs(first, change.Anew)
-	b, err = c.planJob(ctx, change, from)
-	if err == nil && len(change.NewIDs) > 0 && b.doubledByNewIDs(first) != "" {
-		change.NewIDs = nil
-		b, err = c.planJob(ctx, change, from)
-	}
-	if err != nil {
+	if b, err = c.planJob(ctx, change, from); err != nil {
 		return nil, err
+	}
+	if why := b.doubledByNewIDs(first); why != "" && len(change.NewIDs) > 0 {
+		change.NewIDs = nil
+		if b, err = c.planJob(ctx, change, from); err != nil {
+			return nil, err
+		}
+		b.keepsIDs = why
 	}
 
 	stored := slices.ContainsFunc(b.Actions, func(a recompute.Action) bool { return a.Sources != nil })

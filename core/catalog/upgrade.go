@@ -7,6 +7,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/errcode"
+	"signalbox/engine/plan"
 	"signalbox/internal/feature"
 )
 
@@ -17,10 +18,10 @@ import (
 type changePlanner func(ctx context.Context, change ddl.Change, from string) (*engine.Plan, *backfill, error)
 
 // planUpgrades plans a change together with the backfill of the tables in Request.Upgrade.
-func (c *Catalog) planUpgrades(ctx context.Context, plan changePlanner, change ddl.Change,
+func (c *Catalog) planUpgrades(ctx context.Context, planner changePlanner, change ddl.Change,
 	r *Request) (*engine.Plan, *backfill, error) {
 	if len(r.Upgrade) == 0 {
-		return plan(ctx, change, r.From)
+		return planner(ctx, change, r.From)
 	}
 	if err := c.needs("--upgrade", feature.DistinctRowIDs); err != nil {
 		return nil, nil, err
@@ -38,7 +39,7 @@ func (c *Catalog) planUpgrades(ctx context.Context, plan changePlanner, change d
 	}
 
 	change.Anew = c.outdatedIDs(first, r.Upgrade)
-	p, b, err := plan(ctx, change, r.From)
+	p, b, err := planner(ctx, change, r.From)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -47,19 +48,18 @@ func (c *Catalog) planUpgrades(ctx context.Context, plan changePlanner, change d
 		if step := p.Step(t.Kind, t.Name); step.Effect == ddl.Unchanged {
 			step.Because("it needs no upgrade")
 		} else if t.HasOutdatedIDs() {
-			return nil, nil, refuseUpgrade(t.Name, first, b)
+			return nil, nil, refuseUpgrade(t.Name, b)
 		}
 	}
 	return p, b, nil
 }
 
-func refuseUpgrade(table string, first *engine.Plan, b *backfill) error {
-	why := "history has no readings in that range to recompute it from"
-	if b != nil && b.doubledByNewIDs(first) != "" {
-		why = "history does not cover all rows of " + b.doubledByNewIDs(first) +
-			", and none of its columns has the time that tells which, so new IDs would double them"
+func refuseUpgrade(table string, b *backfill) error {
+	why := "history has no readings in that range to recompute it from; declare its query under another name instead"
+	if b != nil && b.keepsIDs != "" {
+		why = b.keepsIDs
 	}
-	return errcode.Errorf(errcode.Invalid, "%s cannot be upgraded: %s; declare its query under another name instead", table, why)
+	return errcode.Errorf(errcode.Invalid, "%s cannot be upgraded: %s", table, why)
 }
 
 // outdatedIDs returns those of some tables that need new IDs after a plan, and can get them.
@@ -70,14 +70,44 @@ func (c *Catalog) outdatedIDs(p *engine.Plan, tables []string) []string {
 	return slices.DeleteFunc(slices.Clone(tables), func(name string) bool { return !p.Next.Find(name).HasOutdatedIDs() })
 }
 
-// doubledByNewIDs names a table in which the backfill replaces rows by their outdated IDs, and so would keep them
-// beside rows with new ones; "" = there is none. first is the plan without the backfill.
+// doubledByNewIDs says how stored rows with outdated IDs would stay beside their successors with new ones, and what the
+// user can do instead; "" = none would. first is the plan without the backfill.
 func (b *backfill) doubledByNewIDs(first *engine.Plan) string {
 	for _, a := range b.Actions {
 		t := first.Next.Find(a.Name())
 		hasRows := a.Existed || t.HasOutdatedIDs() // a new table inherits them only from a dropped one
-		if a.Overlay && hasRows && t.StoresOutdatedIDs() {
+		if !hasRows || !t.StoresOutdatedIDs() {
+			continue
+		}
+
+		if a.Overlay {
+			return "history does not cover all rows of " + t.Name + ", and none of its columns has the time that tells " +
+				"which, so new IDs would double them; declare its query under another name instead"
+		}
+		if input := b.revisesUncovered(t, a.Since); input != "" {
+			return "late readings can still revise rows of " + input + " from before the recomputed range, and new IDs " +
+				"would double them in " + t.Name + "; use an earlier --from, or wait until their allowed_lateness is over"
+		}
+	}
+	return ""
+}
+
+// revisesUncovered names a table that can still revise rows of t up to an event time; "" = there is none. A recomputed
+// aggregate leaves out the windows from before its range, but a table without one passes on all revisions.
+func (b *backfill) revisesUncovered(t *ddl.Relation, until int64) string {
+	if until == 0 || t.Kind != ddl.KindStreaming || t.Changelog == plan.AppendOnly {
+		return ""
+	}
+	if len(plan.Aggregates(t.Query.Root)) > 0 {
+		if !slices.Contains(b.Tables, t.Name) && b.Catalog.Traits(t.Name).StateFrom <= until {
 			return t.Name
+		}
+		return ""
+	}
+
+	for _, name := range t.Reads {
+		if input := b.revisesUncovered(b.Catalog.Next.Find(name), until); input != "" {
+			return input
 		}
 	}
 	return ""

@@ -1,9 +1,13 @@
 package backfilltest
 
 import (
+	"strings"
 	"testing"
 
+	"signalbox/core/catalog"
+	"signalbox/core/fsm"
 	"signalbox/engine"
+	"signalbox/internal/feature"
 )
 
 const revisableMinutes = "CREATE STREAMING TABLE minutes OPTIONS (allowed_lateness '1 hour') AS " +
@@ -40,5 +44,29 @@ func TestATotalFromStoredRowsCountsTheirRevisionsOnce(t *testing.T) {
 			s.advance(revisedAt + 10)
 			sameRows(t, sql, s.rows("total"), s.rows("(SELECT 7L)"))
 		}
+	}
+}
+
+func TestAnUpgradeWaitsUntilOlderRowsAreFinal(t *testing.T) {
+	const exploded = "CREATE STREAMING TABLE x AS SELECT t, bus, explode(array(p, p + 100)) AS p " +
+		"FROM (SELECT t, bus, explode(array(p, p + 1000)) AS p FROM STREAM minutes)"
+	s := twoMinutesSite(t, feature.DistinctRowIDs.Level()-1, exploded, false)
+	s.level = engine.Level
+	s.add(fsm.RaiseItem(s.level))
+
+	upgrade := catalog.Request{Upgrade: []string{"x"}, From: siteTime(200)}
+	if _, err := s.Apply(t.Context(), upgrade); err == nil || !strings.Contains(err.Error(), "still revise rows of minutes") {
+		t.Errorf("while the first minute can be revised: %v", err)
+	}
+
+	// An edit keeps the IDs instead, so the revision replaces all rows of its minute.
+	s.edit(strings.Replace(exploded, "+ 100)", "+ 200)", 1), siteTime(200))
+	s.reading("b0", 31, 4)
+	s.advance(520)
+	s.holds("(SELECT count(*) FROM x WHERE p % 100 = 1) = 0")
+
+	s.advance(3900)
+	if _, err := s.Apply(t.Context(), upgrade); err != nil || s.advice() != "" {
+		t.Errorf("after the lateness: %v, advice %q", err, s.advice())
 	}
 }
