@@ -212,6 +212,15 @@ func TestAnEditDoesNotMissAKeyWithoutARow(t *testing.T) {
 	g.expect(g.after(100), "")
 }
 
+func TestAKeyIsMissedAfterAnEditHasRemovedTheJoin(t *testing.T) {
+	g := newJoinRig(t, engine.Level, joinsLimits+", absent_for: 10s", limitRow{"b", "", 5})
+	g.after(1, carries("a", 1))
+	g.declare("from: bus, by: [bus], absent_for: 10s")
+	g.after(1, carries("a", 1))
+	g.declare("from: bus, by: [bus], absent_for: 11s")
+	g.expect(g.after(30), "a no-data")
+}
+
 func TestARowThatReturnsMeetsTheNewestReading(t *testing.T) {
 	for _, from := range []string{"bus", "totals"} {
 		rule := "from: " + from + " JOIN limits USING (bus), by: [bus], expr: passengers > top"

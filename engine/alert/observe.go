@@ -165,6 +165,9 @@ func (o *observer) live(a instance, x *reading, stamp int64) {
 	if x.cond != null || o.keepsNull(a) { // only now: a silence that it has ended needed the one before
 		o.keepReading(a, x.row)
 		o.noteResult(a, x)
+	} else if a.judged.result == resultNoRow { // an edit has removed the join
+		a.judged = judgement{}
+		a.keep(nil, true)
 	}
 	if a.recovery.merges() {
 		a.recovery.enqueueReading(a, x, liveReading)
