@@ -245,6 +245,26 @@ func TestAnUnmatchedChannelLeavesItsKeyAlone(t *testing.T) {
 	g.expect(g.load(limitRow{"a", "x", 6}), "")
 }
 
+func TestALoweredLimitIgnoresAZoneThatTheBusHasLeft(t *testing.T) {
+	const inZone = "from: bus JOIN limits ON route = zone, expr: passengers > top"
+	for _, c := range []struct{ rule, next, want string }{
+		{inZone + ", by: [bus.bus]", "x", "a firing"},
+		{inZone + ", by: [bus.bus]", "outside", ""},
+		{inZone + ", by: [bus.bus, zone]", "outside", ""},
+		{inZone + ", by: [bus.bus, zone]", "y", ""},
+		{"from: bus JOIN limits USING (bus), expr: passengers > top, by: [bus, zone]", "x", "a firing"},
+	} {
+		t.Run(c.rule+" "+c.next, func(t *testing.T) {
+			g := newJoinRig(t, engine.Level, c.rule, limitRow{"a", "x", 50}, limitRow{"a", "y", 50})
+			g.after(1, busRow{bus: "a", route: "x", passengers: i64(9)})
+			g.after(60, busRow{bus: "a", route: c.next, passengers: i64(9)})
+			g.after(3600)
+			g.e = restored(t, g.e)
+			g.expect(g.load(limitRow{"a", "x", 5}, limitRow{"a", "y", 50}), c.want)
+		})
+	}
+}
+
 // referenceBus is the slow reference for one bus of a rule with overLimit.
 type referenceBus struct {
 	passengers int64

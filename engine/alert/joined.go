@@ -39,14 +39,36 @@ func resultOf(x *reading) result {
 	return resultNull
 }
 
+// NewerReadings says what a key learns of its device's readings for which the join has no row with that key.
+type NewerReadings uint8
+
+// The values of NewerReadings.
+const (
+	// NewerUnseen is for by: [van, zone] with a join on the position. A reading from another zone has another key.
+	NewerUnseen NewerReadings = iota
+	// NewerWhileMatched is for by: [machine, order] with a join on the machine. Every reading has the key while the
+	// table has its row.
+	NewerWhileMatched
+	// NewerSeen is for a key whose columns are all in the readings. They come to Unmatched or PassOver.
+	NewerSeen
+)
+
+// missedAfter reports whether a key with some result may have missed readings.
+func (n NewerReadings) missedAfter(was result) bool {
+	return n == NewerUnseen || (n == NewerWhileMatched && was == resultNoRow)
+}
+
 // judgement describes the kept reading of a key.
 type judgement struct {
 	at     int64 // the time as of which the reading counted
 	result result
+
+	// superseded says that the key has since sent a reading without a row, which was not kept; see Set.PassOver.
+	superseded bool
 }
 
 func (j *judgement) fields(f *codec.Fields) {
-	f.Pass(&j.at, (*uint8)(&j.result))
+	f.Pass(&j.at, (*uint8)(&j.result), &j.superseded)
 	if f.R != nil && j.result > resultTrue {
 		f.R.Fail("a reading with the result %d", j.result)
 	}
@@ -90,17 +112,14 @@ func (s *Set) Unmatched(rule int, readings *column.Batch, rows []int32, obs Obse
 			continue
 		}
 
-		at := obs.Tick
-		if v.time != nil && !v.time.IsNull(int(row)) {
-			at = min(at, v.time.I64[row])
-		}
+		at := v.timeUpTo(int(row), obs.Tick)
 		if (obs.Replayed || obs.Windows) && at < r.keys[k].judged.at {
 			continue
 		}
 
 		r.update(k, func(a instance) {
 			a.loseRow(obs.Tick, "its last reading is no row of the rule any more")
-			a.judged.at = at
+			a.judged = judgement{at: at, result: resultNoRow}
 			s.buf = obs.Reading(s.buf[:0], i)
 			a.keep(s.buf, false)
 			if obs.Agent != nil && !obs.Replayed {
@@ -109,6 +128,35 @@ func (s *Set) Unmatched(rule int, readings *column.Batch, rows []int32, obs Obse
 		})
 	}
 	return s.take()
+}
+
+// PassOver is Unmatched for a join on other columns than those of the key. A reading without a row may then be from
+// outside all zones, or of another channel. It changes no alert, but the kept reading no longer counts as the newest.
+func (s *Set) PassOver(rule int, readings *column.Batch, rows []int32, now int64) {
+	r := s.rules[rule]
+	v, named := r.devices(readings)
+	if !named {
+		return
+	}
+
+	for _, row := range rows {
+		k := r.known(v.by, int(row))
+		if k < 0 {
+			k = r.lookup(&v, int(row))
+		}
+		if k < 0 || r.keys[k].judged.superseded || v.timeUpTo(int(row), now) <= r.keys[k].judged.at {
+			continue
+		}
+		r.update(k, func(a instance) { a.judged.superseded = true })
+	}
+}
+
+// timeUpTo returns the time of row i, or limit if that is earlier or the row has no time.
+func (v *view) timeUpTo(i int, limit int64) int64 {
+	if v.time == nil || v.time.IsNull(i) {
+		return limit
+	}
+	return min(limit, v.time.I64[i])
 }
 
 // loseRow ends the alert of a key that has no row in the joined table, and expects no more readings of it.
@@ -198,7 +246,7 @@ func (r *ruleState) rejoinKey(k int32, x *reading, why string, re *Reevaluation)
 	case !byTable || r.set.env.Clocked(r.place):
 		r.reevaluate(k, x, why, re)
 	default:
-		missedReadings := was == resultNone || (was == resultNoRow && !re.SeesUnmatched)
+		missedReadings := key.judged.superseded || was == resultNone || re.Newer.missedAfter(was)
 		r.update(k, func(a instance) { a.followTable(x, why, re, missedReadings) })
 	}
 }
@@ -239,7 +287,7 @@ func (a instance) setResult(is result) {
 }
 
 // followTable applies a result that a table has changed. missedReadings says that the device may have sent newer
-// readings while it had no row.
+// readings than the kept one.
 func (a instance) followTable(x *reading, why string, re *Reevaluation, missedReadings bool) {
 	w := &a.rule.w
 	switch {

@@ -38,7 +38,7 @@ type Reevaluation struct {
 	Rule        bool   // the rule itself changed
 
 	TracksResults bool // the rule joins tables, and its keys remember their results; see joined.go
-	SeesUnmatched bool // its readings without a row come to Unmatched
+	Newer         NewerReadings
 }
 
 // reasons says why an alert changes, and why one ends whose reading has no row any more.

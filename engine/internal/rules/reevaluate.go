@@ -22,7 +22,7 @@ import (
 type reevaluator struct {
 	clocked bool
 	static  []string // tables
-	byKey   bool     // see joinsByKey
+	join    joinShape
 	scans   []*plan.Scan
 	read    [][]int  // of each scan: the columns that the conditions read
 	marks   []uint32 // of what each scan reads: kept readings begin with it
@@ -57,7 +57,9 @@ func newReevaluator(rule *ddl.Rule) *reevaluator {
 	}
 	slices.Sort(x.static)
 	x.static = slices.Compact(x.static)
-	x.byKey = x.joins() && len(x.scans) == 1 && joinsByKey(rule, x.scans[0])
+	if x.joins() && len(x.scans) == 1 {
+		x.join = shapeOfJoin(rule, x.scans[0])
+	}
 	return x
 }
 
@@ -134,7 +136,8 @@ func (r *Runner) repeat(rule int) error {
 		re.Joined = strings.Join(p.reeval.static, ", ")
 	}
 	if r.tracksResults(p) {
-		re.TracksResults, re.SeesUnmatched = true, p.reeval.byKey
+		re.TracksResults = true
+		re.Newer = p.reeval.join.newerReadings()
 		re.Oldest = now - lastDay
 	}
 	if p.reeval.clocked {

@@ -17,13 +17,31 @@ func (r *Runner) tracksResults(p *Rule) bool {
 	return p.reeval.joins() && r.host.Features().Has(feature.JoinedResults)
 }
 
-// joinsByKey reports whether the key of a reading alone decides which rows it joins. A reading without a row then
-// proves that its key has none. Otherwise it may be of another channel, or from outside all zones.
-func joinsByKey(rule *ddl.Rule, scan *plan.Scan) bool {
+// joinShape says how the key of a rule relates to its join.
+type joinShape struct {
+	// keyInReadings says that all columns of by are those of the readings, so that a reading without a row has a key.
+	keyInReadings bool
+	// onKey says that the key of a reading alone decides which rows it joins. A reading without a row then proves that
+	// its key has none. Otherwise it may be of another channel, or from outside all zones.
+	onKey bool
+}
+
+func (s joinShape) newerReadings() alert.NewerReadings {
+	switch {
+	case s.keyInReadings:
+		return alert.NewerSeen
+	case s.onKey:
+		return alert.NewerWhileMatched
+	}
+	return alert.NewerUnseen
+}
+
+func shapeOfJoin(rule *ddl.Rule, scan *plan.Scan) joinShape {
 	from, err := sql.ParseRelation(rule.From)
 	if err != nil {
-		return false
+		return joinShape{}
 	}
+
 	qualifiers, plain := []string{strings.ToLower(scan.Table)}, true
 	sql.Walk(from, func(n sql.Node) bool {
 		switch n := n.(type) {
@@ -43,21 +61,21 @@ func joinsByKey(rule *ddl.Rule, scan *plan.Scan) bool {
 	for _, by := range rule.By {
 		qualifier, _, qualified := strings.Cut(strings.ToLower(by), ".")
 		c := ddl.Ordinal(scan.Out, alert.LabelName(by))
-		if c < 0 || (qualified && !slices.Contains(qualifiers, qualifier)) {
-			return false
+		if c >= 0 && (!qualified || slices.Contains(qualifiers, qualifier)) {
+			key = append(key, c)
 		}
-		key = append(key, c)
 	}
 
 	joined := columnsRead(scan, (&alert.Rule{From: rule.From}).NamesRead())
-	return plain && !slices.ContainsFunc(joined, func(c int) bool { return !slices.Contains(key, c) })
+	onOthers := slices.ContainsFunc(joined, func(c int) bool { return !slices.Contains(key, c) })
+	return joinShape{keyInReadings: len(key) == len(rule.By), onKey: plain && !onOthers}
 }
 
 // observeUnmatched gives a rule the readings for which its join had no row.
 func (r *Runner) observeUnmatched(rule int, from Relation, in *input, res *stream.Result) {
 	p := &r.rules[rule]
 	allMatched := res.Deleted == nil && len(res.From) == in.Count() && strictlyAscending(res.From)
-	if !p.reeval.byKey || !r.tracksResults(p) || allMatched {
+	if !p.reeval.join.keyInReadings || !r.tracksResults(p) || allMatched {
 		return
 	}
 	if len(res.Failed) > 0 || res.Over { // these lack their rows for another reason
@@ -76,6 +94,11 @@ func (r *Runner) observeUnmatched(rule int, from Relation, in *input, res *strea
 		if deleted := in.Deleted != nil && in.Deleted[row]; !matched[row] && !deleted {
 			unmatched = append(unmatched, row)
 		}
+	}
+
+	if !p.reeval.join.onKey {
+		r.set.PassOver(rule, in.Rows, unmatched, r.host.Clock().Now)
+		return
 	}
 	r.emit(r.set.Unmatched(rule, in.Rows, unmatched, r.observation(rule, from, in, unmatched)))
 }
