@@ -236,6 +236,25 @@ func TestARowThatReturnsMeetsTheNewestReading(t *testing.T) {
 	}
 }
 
+// A gateway may repeat an old state together with the time at which it last saw the device.
+func TestANewRowJudgesAReadingByTheRulesTime(t *testing.T) {
+	for age, want := range map[string]string{"10 SECONDS": "a firing", "7 DAYS": ""} {
+		from := "CREATE STREAMING TABLE polled AS SELECT *, time - INTERVAL " + age + " AS seen FROM STREAM bus"
+		g := newJoinRig(t, engine.Level, overLimit)
+		p, err := g.e.Plan(ddl.Change{SQL: []ddl.File{{Name: "polled.sql", Text: from}}})
+		if err == nil {
+			err = p.Commit()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		g.declare("from: polled JOIN limits USING (bus), by: [bus], time: seen, expr: passengers > top")
+		g.after(1, carries("a", 9))
+		g.expect(g.load(limitRow{"a", "", 5}), want)
+	}
+}
+
 // A reading of another channel has no row either, but says nothing about the key.
 func TestAnUnmatchedChannelLeavesItsKeyAlone(t *testing.T) {
 	rule := "from: bus JOIN limits ON bus.bus = limits.bus AND route = zone, by: [bus.bus], expr: passengers > top"

@@ -210,10 +210,14 @@ func (r *ruleState) rejoin(keys []int32, rows *column.Batch, from []int32, re *R
 	own := r.ownRows(&v, keys, from[:rows.Len])
 
 	for j, k := range keys {
-		if own[j] >= 0 {
-			x := v.reading(own[j], re.At)
-			r.rejoinKey(k, &x, why, re)
+		if own[j] < 0 {
+			continue
 		}
+		if r.keys[k].judged.result == resultNoRow { // Unmatched did not have the rule's own time column
+			r.update(k, func(a instance) { a.judged.at = v.timeUpTo(own[j], a.judged.at) })
+		}
+		x := v.reading(own[j], re.At)
+		r.rejoinKey(k, &x, why, re)
 	}
 	for j, k := range keys {
 		if own[j] < 0 && r.keys[k].judged.result != resultNoRow {
