@@ -27,6 +27,7 @@ type joinRig struct {
 	e     *engine.Engine
 	index uint64
 	now   int64
+	slow  int64 // by how much the clocks of the buses are behind, µs
 }
 
 func newJoinRig(t *testing.T, level int, rule string, rows ...limitRow) *joinRig {
@@ -79,7 +80,7 @@ func (g *joinRig) after(seconds int64, rows ...busRow) []alert.Transition {
 	in.Certified = []engine.Certified{{Stream: "bus", LowWater: g.now, AgentsExpected: 1, AgentsComplete: 1}}
 	if len(rows) > 0 {
 		for i := range rows {
-			rows[i].t = g.now
+			rows[i].t = g.now - g.slow
 		}
 		origin := engine.Origin{Agent: "depot", Epoch: 1, Seq: g.index}
 		in.Batches = []engine.StreamBatch{{Stream: "bus", Rows: busBatch(rows), Origin: origin}}
@@ -381,4 +382,29 @@ func TestTheValueOfASilenceIsEvaluatedWhenItFires(t *testing.T) {
 			}
 		}
 	}
+}
+
+// It takes a minute of readings to prove that a clock is slow. A key from a replay does not need that again.
+func TestAKnownKeyKeepsTheErrorOfItsClock(t *testing.T) {
+	const rule = "from: bus, by: [bus], expr: passengers > 100, absent_for: 20s"
+	replayed, g := newJoinRig(t, engine.Level, rule), newJoinRig(t, engine.Level, rule)
+	replayed.slow, g.slow = 3600*second, 3600*second
+	for range 20 {
+		replayed.after(5, carries("a", 1))
+		g.after(5)
+	}
+
+	p, err := g.e.Plan(ddl.Change{})
+	if err == nil {
+		keys := p.KnownKeys(replayed.e, "g/A")
+		err = g.e.AddKnownKeys("g/A", p.Next.Rules[0].Fingerprint(), keys, func(string) bool { return false })
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for range 8 {
+		g.expect(g.after(5, carries("a", 1)), "")
+	}
+	g.expect(g.after(30), "a no-data")
 }

@@ -23,6 +23,7 @@ import (
 const (
 	maxRecentSearch  = 10 * time.Minute // for those that were heard within absent_for, and for include_overdue
 	maxOverdueSearch = 3 * time.Second  // for older ones, if a plan only names them
+	lateFeedMargin   = time.Minute      // a reading that arrived within absent_for may be so much older
 	searchGrowth     = 4                // each period that is replayed reaches so many times as far back
 	maxNamedDevices  = 10
 )
@@ -143,7 +144,7 @@ func (c *Catalog) splitOverdue(s *keySearch) (expected, overdue []alert.KnownKey
 		}
 		switch {
 		case retired[key.Agent]:
-		case until-key.Last > s.rule.AbsentFor:
+		case until-key.Heard() > s.rule.AbsentFor:
 			overdue = append(overdue, key)
 		default:
 			expected = append(expected, key)
@@ -161,7 +162,7 @@ type idleAgents interface {
 func (s *keySearch) run(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, maxRecentSearch)
 	defer cancel()
-	reach := s.rule.AbsentFor
+	reach := s.rule.AbsentFor + lateFeedMargin.Microseconds()
 	if err := s.replayBackTo(ctx, s.now-reach); err != nil {
 		return err
 	}

@@ -20,12 +20,17 @@ type KnownKey struct {
 	packed  string
 	reading []byte
 	judged  judgement
+	delay   delay
+	lag     lag
 	value   string
 	extra   []string
 }
 
 // ID is equal for the same key of one rule.
 func (x *KnownKey) ID() string { return x.packed }
+
+// Heard is when its last reading arrived, µs. That is later than Last for a feed that is steadily late.
+func (x *KnownKey) Heard() int64 { return x.Last + max(0, int64(x.delay.by)) }
 
 // Name is the key as a message shows it.
 func (x *KnownKey) Name() string { return keyName(x.Labels) }
@@ -39,6 +44,8 @@ func keyName(by []Label) string {
 func (x *KnownKey) Fields(f *codec.Fields) {
 	f.Pass(&x.packed, &x.Agent, &x.Last, &x.reading, &x.value, &x.extra)
 	x.judged.fields(f)
+	codec.As[int64](f, &x.delay.by)
+	f.Pass(&x.delay.trails, &x.lag.by, &x.lag.since)
 }
 
 // KnownKeys lists the keys from which a rule expects readings.
@@ -51,7 +58,10 @@ func (s *Set) KnownKeys(rule int) (list []KnownKey) {
 		}
 		x := KnownKey{Agent: r.agents[key.agent], Last: key.Last(), Labels: r.c.byLabels(r.packed[k]),
 			packed: r.packed[k], reading: slices.Clone(r.lasts.of(k)), judged: key.judged,
-			extra: slices.Clone(tx.extra)}
+			delay: key.delay, extra: slices.Clone(tx.extra)}
+		if key.outage != nil {
+			x.lag = key.outage.lag
+		}
 		if r.c.Expr == "" { // otherwise it is of an alert that only the replay had
 			x.value = tx.value
 		}
@@ -107,6 +117,10 @@ func (a instance) takeOver(x *KnownKey, now, since int64, parked bool) {
 	r := a.rule
 	if a.agent == 0 {
 		a.agent = r.agentNumber(x.Agent)
+	}
+	a.delay = x.delay
+	if x.lag != (lag{}) {
+		a.recovery.lag = x.lag
 	}
 	a.judged = x.judged
 	a.keep(x.reading, false)

@@ -1,6 +1,7 @@
 package backfilltest
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -84,6 +85,28 @@ func TestASilenceRuleThatAnEditEmptiesExpectsTheDevicesInHistory(t *testing.T) {
 	f.drive(5).sendNow("depot0", "dead")
 	f.drive(30).applySilence("from: bus, by: [bus]", false)
 	f.drive(100).misses("dead")
+}
+
+// The device sends every 95 s, and its readings are 40 s late.
+func TestANewSilenceRuleAllowsForTheDelayOfADevice(t *testing.T) {
+	for applyAt := 580; applyAt < 665; applyAt += 20 {
+		t.Run(fmt.Sprint(applyAt), func(t *testing.T) {
+			f := &fleet{site: newSite(t, 1, lastHeard)}
+			for second := 1; second < 800; second++ {
+				f.drive(1).misses()
+				if second%95 == 0 {
+					f.send("depot0", trip("late", "r", f.second()-40, f.second()-39))
+				}
+				if second != applyAt {
+					continue
+				}
+				if step := f.applySilence("from: bus, by: [bus]", false); !strings.Contains(step.Reason, "late") {
+					t.Errorf("the plan says %q, and warns %q", step.Reason, step.Warning)
+				}
+			}
+			f.drive(150).misses("late")
+		})
+	}
 }
 
 func TestASilenceRuleStartsEmptyWithoutHistoryOrItsLevel(t *testing.T) {
