@@ -63,7 +63,7 @@ type Catalog struct {
 	Node string
 	// Identify splits the name of a caller into what $audit records and a label for display; nil = names have none.
 	Identify func(name string) (identity, label string)
-	// Log gets the failures of Run and RunRepairs; may be nil.
+	// Log gets the failures of Run and RunRepairs, and what new rules have found in history; may be nil.
 	Log *slog.Logger
 	// TempDir is not used any more: a replay sorts in memory.
 	TempDir string
@@ -78,8 +78,9 @@ type Catalog struct {
 	// CheckSource reports why this node could not poll a source with a query; nil = any is accepted.
 	CheckSource func(source, query string) error
 
-	local      recompute.Local
-	previewing atomic.Pointer[job.Job] // a preview is no job, but its progress is shown like that of one
+	keySearches background // see addKnownKeys
+	local       recompute.Local
+	previewing  atomic.Pointer[job.Job] // a preview is no job, but its progress is shown like that of one
 }
 
 // Request is a change as somebody asks for it.

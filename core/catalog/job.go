@@ -43,6 +43,7 @@ func (c *Catalog) needs(command string, f feature.Feature) error {
 // Run finishes jobs whose request or node has gone away, and applies tombstones to this node's database, until ctx
 // ends. current reports whether the node has caught up with the log. notice gets the messages if there is no Log.
 func (c *Catalog) Run(ctx context.Context, current func() bool, notice func(string)) {
+	defer c.keySearches.stop()
 	if r := c.runner(); r.State != nil {
 		r.Run(ctx, current, logging.OrNotice(c.Log, notice))
 	}

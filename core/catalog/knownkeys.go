@@ -9,6 +9,7 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/core/history"
+	"signalbox/core/internal/panics"
 	"signalbox/core/internal/replay"
 	"signalbox/engine"
 	"signalbox/engine/alert"
@@ -28,6 +29,14 @@ const (
 	maxNamedDevices  = 10
 )
 
+// How long a request waits for the searches of all its rules.
+const (
+	maxPreviewSearch = 4 * time.Second  // for a plan
+	maxSearchWait    = 10 * time.Second // after the commit
+)
+
+var errPreviewEnded = errors.New("the time for the plan is over")
+
 // keySearch finds the keys of one rule in history.
 type keySearch struct {
 	plan *engine.Plan
@@ -40,28 +49,84 @@ type keySearch struct {
 	from  int64 // event time from which on history has been read
 }
 
-// previewKnownKeys adds to a plan what its new absent_for rules would learn from history.
+// previewKnownKeys adds to a plan what its new absent_for rules would learn from history. It delays the change, so it
+// only has a short time.
 func (c *Catalog) previewKnownKeys(ctx context.Context, p *engine.Plan) {
-	for _, id := range p.RulesNeedingHistory() {
-		c.findKnownKeys(ctx, p, p.Step(ddl.KindAlert, id))
+	ids := p.RulesNeedingHistory()
+	for _, id := range ids {
+		share, cancel := context.WithTimeoutCause(ctx, maxPreviewSearch/time.Duration(len(ids)), errPreviewEnded)
+		c.findKnownKeys(share, p, p.Step(ddl.KindAlert, id))
+		cancel()
 	}
 }
 
 // addKnownKeys lets rules that have just been committed expect the devices in history, and says so in their steps.
+// The search goes on in the background if it takes long, or if the caller leaves.
 func (c *Catalog) addKnownKeys(ctx context.Context, ids []string, steps []ddl.Step) {
-	ctx = context.WithoutCancel(ctx) // the rules run now, even if the caller leaves
+	var waiting []*ddl.Step
+	var copies []ddl.Step
 	for i := range steps {
-		step := &steps[i]
-		if step.Kind != ddl.KindAlert || !slices.Contains(ids, step.Name) {
-			continue
+		if step := &steps[i]; step.Kind == ddl.KindAlert && slices.Contains(ids, step.Name) {
+			waiting = append(waiting, step)
+			copies = append(copies, ddl.Step{Kind: step.Kind, Name: step.Name})
 		}
-		if err := c.submitKnownKeys(ctx, step); err != nil {
-			warnOfUnknownKeys(step, err)
+	}
+	if len(waiting) == 0 {
+		return
+	}
+
+	results := make(chan ddl.Step, len(copies))
+	c.keySearches.start(ctx, func(ctx context.Context) {
+		for _, step := range copies {
+			if err := c.submitKnownKeys(ctx, &step); err != nil {
+				warnOfUnknownKeys(&step, err)
+			}
+			c.logKnownKeys(&step)
+			results <- step
+		}
+	})
+	awaitSearches(ctx, waiting, results)
+}
+
+// awaitSearches adds the results to the steps, which are in the same order, for as long as a request may wait.
+func awaitSearches(ctx context.Context, steps []*ddl.Step, results <-chan ddl.Step) {
+	ctx, cancel := context.WithTimeout(ctx, maxSearchWait)
+	defer cancel()
+	for i, step := range steps {
+		select {
+		case result := <-results:
+			if result.Reason != "" {
+				step.Because(result.Reason)
+			}
+			if result.Warning != "" {
+				warnStep(step, result.Warning)
+			}
+		case <-ctx.Done():
+			for _, step := range steps[i:] {
+				warnStep(step, "the rule runs, but the node is still searching history for devices that are silent "+
+					"already, and will log the result; a restart before then ends the search")
+			}
+			return
 		}
 	}
 }
 
-func (c *Catalog) submitKnownKeys(ctx context.Context, step *ddl.Step) error {
+func (c *Catalog) logKnownKeys(step *ddl.Step) {
+	const message = "the search of history for the devices of a rule has ended"
+	switch {
+	case c.Log == nil:
+	case step.Warning != "":
+		c.Log.Warn(message, "rule", step.Name, "found", step.Reason, "warning", step.Warning)
+	case step.Reason != "":
+		c.Log.Info(message, "rule", step.Name, "found", step.Reason)
+	}
+}
+
+func (c *Catalog) submitKnownKeys(ctx context.Context, step *ddl.Step) (err error) {
+	defer panics.From(ctx).Recover("a search of history", &err)
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 	p, err := c.State.Plan(ddl.Change{})
 	if err != nil {
 		return err
@@ -87,10 +152,14 @@ func (c *Catalog) findKnownKeys(ctx context.Context, p *engine.Plan, step *ddl.S
 		return nil
 	}
 
-	if err := s.run(ctx); errors.Is(err, context.DeadlineExceeded) && s.from != 0 {
+	switch err := s.run(ctx); {
+	case errors.Is(err, errPreviewEnded):
+		warnStep(step, "this plan may not name all devices that are silent already, because history is large; "+
+			"the search continues after the rule is applied")
+	case errors.Is(err, context.DeadlineExceeded) && s.from != 0:
 		warnStep(step, "history was searched only back to "+clock(s.from)+", so devices that have been silent since "+
 			"before then are neither named nor watched")
-	} else if err != nil {
+	case err != nil:
 		warnOfUnknownKeys(step, err)
 	}
 

@@ -1,13 +1,16 @@
 package backfilltest
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 
 	"signalbox/core/catalog"
 	"signalbox/core/fsm"
+	"signalbox/core/history"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/internal/feature"
@@ -107,6 +110,50 @@ func TestANewSilenceRuleAllowsForTheDelayOfADevice(t *testing.T) {
 			f.drive(150).misses("late")
 		})
 	}
+}
+
+// logLines passes on what a logger writes.
+type logLines chan string
+
+func (l logLines) Write(line []byte) (int, error) {
+	l <- string(line)
+	return len(line), nil
+}
+
+func TestTheSearchForDevicesOutlivesItsRequest(t *testing.T) {
+	f := &fleet{site: newSite(t, 1, lastHeard)}
+	f.drive(5).sendNow("depot0", "dead")
+	f.drive(5)
+	logged := make(logLines, 1)
+	f.Log = slog.New(slog.NewTextHandler(logged, nil))
+
+	// The caller leaves as soon as the search has begun, which is after the commit.
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	answered := make(chan struct{})
+	view := f.History
+	before, err := f.State.Plan(ddl.Change{})
+	f.must(err)
+	f.History = func() *history.View {
+		if p, err := f.State.Plan(ddl.Change{}); err == nil && p.Version != before.Version {
+			leave()
+			<-answered
+		}
+		return view()
+	}
+
+	text := "groups: [{name: g, rules: [{alert: Silent, absent_for: 100s, from: bus, by: [bus]}]}]"
+	a, err := f.Apply(ctx, catalog.Request{Files: []catalog.File{catalog.Text("r.yaml", text)}})
+	close(answered)
+	f.must(err)
+	if warning := stepOf(a, "g/Silent").Warning; !strings.Contains(warning, "still searching") {
+		t.Errorf("the answer warns %q", warning)
+	}
+	if line := <-logged; !strings.Contains(line, "dead") {
+		t.Errorf("the log says %q", line)
+	}
+	f.Run(ctx, func() bool { return false }, nil) // it returns once the search has ended
+	f.drive(130).misses("dead")
 }
 
 func TestASilenceRuleStartsEmptyWithoutHistoryOrItsLevel(t *testing.T) {
