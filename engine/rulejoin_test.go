@@ -364,6 +364,42 @@ func TestJoinedRulesMatchAReference(t *testing.T) {
 	}
 }
 
+// As above, for rules with timers and zones, which have no reference.
+func TestJoinedRulesIgnoreRestartsAndOtherRows(t *testing.T) {
+	const inZone = "from: bus JOIN limits ON route = zone, by: [bus.bus], expr: passengers > top"
+	rules := []string{overLimit + ", for: 20s", overLimit + ", keep_firing_for: 30s", overLimit + ", absent_for: 40s",
+		overLimit + ", resolve: passengers < top - 2", joinsLimits + ", absent_for: 40s", inZone + ", for: 20s"}
+	for seed := range sample.Count(t, 10*len(rules)) {
+		random, rule := rand.New(rand.NewPCG(uint64(seed), 2)), rules[int(seed)%len(rules)]
+		plain, disturbed := newJoinRig(t, engine.Level, rule), newJoinRig(t, engine.Level, rule)
+		var table []limitRow
+
+		for step := range 80 {
+			name, zone := fmt.Sprint("b", random.IntN(3)), fmt.Sprint("z", random.IntN(3))
+			var got, other []alert.Transition
+			switch action := random.IntN(10); {
+			case action < 4:
+				wait, reading := 1+random.Int64N(30), busRow{bus: name, route: zone, passengers: i64(random.Int64N(10))}
+				got, other = plain.after(wait, reading), disturbed.after(wait, reading)
+			case action < 6:
+				got = plain.after(1)
+				other = disturbed.load(append(slices.Clone(table), limitRow{"nobody", "nowhere", int64(step)})...)
+			default:
+				table = append(table, limitRow{name, zone, random.Int64N(10)})
+				table = table[max(0, len(table)-4):]
+				got, other = plain.load(table...), disturbed.load(table...)
+			}
+			if random.IntN(8) == 0 {
+				disturbed.e = restored(t, disturbed.e)
+			}
+
+			if !slices.Equal(alert.AppendTransitions(nil, got), alert.AppendTransitions(nil, other)) {
+				t.Fatalf("%s, seed %d, step %d: %+v, but disturbed %+v", rule, seed, step, got, other)
+			}
+		}
+	}
+}
+
 func TestTheValueOfASilenceIsEvaluatedWhenItFires(t *testing.T) {
 	const silence = ", absent_for: 10s, value: unix_timestamp(now()) - unix_timestamp(time)"
 	for rule, want := range map[string]string{
