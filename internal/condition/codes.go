@@ -308,7 +308,7 @@ var table = map[Code]Info{
 		Meaning: "No poll of a static table's source has succeeded yet.",
 		Remedy:  "Wait for the first poll. If it fails, `source_failing` has the cause."},
 	TableOutdated: {Class: Advice,
-		Meaning: "A table of an earlier release can lose rows, or closes its calendar groups too early.",
+		Meaning: "A table was created by outdated rules: it can lose rows, or closes its calendar groups too early.",
 		Remedy:  "Run the `signalbox apply --upgrade` of the message. For calendar groups, drop the table and apply its file again."},
 	TableUncompressed: {Class: Advice,
 		Meaning: "A table is large and uncompressed in `results.db`.",
