@@ -19,6 +19,7 @@ const (
 		CREATE TABLE owner (car STRING, name STRING) OPTIONS (key 'car');
 		CREATE TABLE driver (car STRING, name STRING);
 		CREATE TABLE permit (car STRING, zone STRING) OPTIONS (key 'car, zone');
+		CREATE TABLE shift (id STRING, car STRING, start TIMESTAMP) OPTIONS (key 'id');
 		CREATE TABLE archive (day TIMESTAMP, car STRING, km DOUBLE);
 		CREATE STREAMING TABLE latest AS SELECT * FROM STREAM car
 			QUALIFY row_number() OVER (PARTITION BY car ORDER BY time DESC) = 1;
@@ -114,6 +115,12 @@ var shapeCases = []struct{ query, shape, stored string }{
 		"periods key=[day] entity=[] time=day period=24h0m0s", "key=[] entity=[] time=day expires=day"},
 	{"SELECT day, km FROM STREAM daily QUALIFY rank() OVER (PARTITION BY day ORDER BY km DESC) = 1",
 		"periods key=[] entity=[] time=day period=24h0m0s", "key=[] entity=[] time=day expires=day"},
+	{"SELECT id, km FROM STREAM hourly JOIN shift USING (start, car)",
+		"periods key=[] entity=[] time= period=0s", "key=[] entity=[] time= expires="},
+	{"SELECT h.car, h.km FROM STREAM hourly h JOIN latest l ON h.car = l.car AND h.start = date_trunc('HOUR', l.time)",
+		"periods key=[] entity=[car] time= period=0s", "key=[] entity=[] time= expires="},
+	{"SELECT id, km FROM STREAM latest JOIN shift USING (car)",
+		"latest key=[id] entity=[] time= period=0s", "key=[] entity=[] time= expires="},
 	{"SELECT start, car, explode(array(km, km)) AS km FROM STREAM hourly",
 		"periods key=[] entity=[car] time=start period=1h0m0s", "key=[] entity=[] time=start expires=start"},
 }

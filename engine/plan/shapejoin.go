@@ -26,6 +26,9 @@ func (n *Join) shape(d *derivation, in []property.Shape) property.Shape {
 	if !IsStreaming(n.Left) && (IsStreaming(n.Right) || left.Kind == "") {
 		main, other, otherInput = &right, &left, n.Left
 	}
+	if IsStreaming(n) && !IsStreaming(otherInput) && !Changing(n) {
+		main.unique = false // joined rows stay when the table changes, so one of its rows can match again
+	}
 	if n.Kind == Inner {
 		other.equate(main.compared)
 	}
