@@ -121,6 +121,8 @@ var shapeCases = []struct{ query, shape, stored string }{
 		"periods key=[] entity=[car] time= period=0s", "key=[] entity=[] time= expires="},
 	{"SELECT id, km FROM STREAM latest JOIN shift USING (car)",
 		"latest key=[id] entity=[] time= period=0s", "key=[] entity=[] time= expires="},
+	{"SELECT day, car, km FROM STREAM daily ORDER BY km DESC LIMIT 5",
+		"latest key=[day car] entity=[car] time= period=0s", "key=[] entity=[] time=day expires="},
 	{"SELECT start, car, explode(array(km, km)) AS km FROM STREAM hourly",
 		"periods key=[] entity=[car] time=start period=1h0m0s", "key=[] entity=[] time=start expires=start"},
 }

@@ -166,10 +166,18 @@ func (n *Single) shape(_ *derivation, in []property.Shape) property.Shape {
 	return s
 }
 
+// A LIMIT on changing rows keeps the best of all time, as a ranking without a partition does.
+func (n *Limit) shape(_ *derivation, in []property.Shape) property.Shape {
+	s := in[0]
+	if Changing(n.Input) {
+		s.Kind = kindOfGroups(s.Kind, nil)
+	}
+	return s
+}
+
 // These operators pass some of the rows of their first input on. DEDUP adds no key, because it can forget a row.
 
 func (n *Dedup) shape(_ *derivation, in []property.Shape) property.Shape     { return in[0] }
-func (n *Limit) shape(_ *derivation, in []property.Shape) property.Shape     { return in[0] }
 func (n *Sort) shape(_ *derivation, in []property.Shape) property.Shape      { return in[0] }
 func (n *Recompute) shape(_ *derivation, in []property.Shape) property.Shape { return in[0] }
 func (n *SetOp) shape(_ *derivation, in []property.Shape) property.Shape     { return in[0] }
