@@ -123,6 +123,8 @@ var shapeCases = []struct{ query, shape, stored string }{
 		"latest key=[id] entity=[] time= period=0s", "key=[] entity=[] time= expires="},
 	{"SELECT day, car, km FROM STREAM daily ORDER BY km DESC LIMIT 5",
 		"latest key=[day car] entity=[car] time= period=0s", "key=[] entity=[] time=day expires="},
+	{"SELECT date_format(time, 'yyyy-MM') AS month, car, max(time) AS seen FROM STREAM car GROUP BY 1, 2",
+		"periods key=[month car] entity=[month car] time= period=0s", "key=[month car] entity=[month car] time= expires="},
 	{"SELECT start, car, explode(array(km, km)) AS km FROM STREAM hourly",
 		"periods key=[] entity=[car] time=start period=1h0m0s", "key=[] entity=[] time=start expires=start"},
 }

@@ -136,7 +136,7 @@ func (r *Relation) settleShape() {
 		return
 	}
 
-	chosen := r.chooseTime(derived.Columns)
+	chosen := r.chooseTime(derived.Kind, derived.Columns)
 	if chosen < 0 {
 		return
 	}
@@ -184,7 +184,7 @@ func (r *Relation) entityColumns(s property.Shape) (names []string) {
 }
 
 // chooseTime returns the ordinal of the time column, or -1. A column that is named becomes a time if it is none.
-func (r *Relation) chooseTime(columns []property.Meaning) int {
+func (r *Relation) chooseTime(kind property.TableKind, columns []property.Meaning) int {
 	named := Ordinal(r.Schema, r.overrides.time)
 	if i := Ordinal(r.Schema, r.Time); named < 0 && i >= 0 && r.Schema.Fields[i].Type.Kind == column.Timestamp {
 		if columns[i].Time.Role == property.Own {
@@ -200,10 +200,16 @@ func (r *Relation) chooseTime(columns []property.Meaning) int {
 		return named
 	}
 
+	// A period that only a string or a number names, such as '2024-08', reaches beyond a time like max(time) in it.
+	namesPeriod := func(c property.Meaning) bool {
+		return c.Subject && c.Time.Role == property.Own && c.Time.Rises() && c.Time.Step() > 0
+	}
+	hasPeriod := kind == property.Periods && slices.ContainsFunc(columns, namesPeriod)
+
 	var candidates []int
 	for i, c := range columns {
 		t := r.Schema.Fields[i].Type
-		if !canSelectBy(t) || !c.Time.Rises() {
+		if !canSelectBy(t) || !c.Time.Rises() || (hasPeriod && c.Time.Role != property.Own) {
 			continue
 		}
 		if _, _, shifted := plan.OffsetOf(c.Time.Label); !shifted || c.Time.Label.Type().Kind == column.Timestamp {
