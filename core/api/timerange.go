@@ -234,9 +234,14 @@ type rangeColumn struct {
 }
 
 func (r *timeRange) columnOf(table string) rangeColumn {
-	if t := findTable(r.tables, strings.TrimSuffix(table, "$history")); t.Shape.Time != "" {
+	name, isHistory := strings.CutSuffix(table, "$history")
+	if t := findTable(r.tables, name); t.Shape.Time != "" {
 		c := rangeColumn{Shape: t.Shape, text: sql.QuoteName(t.Shape.Time)}
-		if isWindowed(&t) {
+		switch {
+		case !isWindowed(&t):
+		case isHistory: // it has the window as a JSON string
+			return rangeColumn{}
+		default:
 			c.text += ".start"
 		}
 		return c

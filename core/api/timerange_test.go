@@ -142,6 +142,24 @@ func TestTimeRangeIsPushedDown(t *testing.T) {
 	}
 }
 
+// The history of a table has a whole window as a string, of which a condition cannot take the start.
+func TestRangeLeavesTheHistoryOfWholeWindowsUnfiltered(t *testing.T) {
+	e := engine.New(engine.Options{})
+	err := e.Execute(`CREATE STREAM s (time TIMESTAMP, v DOUBLE);
+		CREATE STREAMING TABLE hours AS SELECT window, max(v) AS v
+		FROM STREAM s WATERMARK time DELAY OF INTERVAL 1 SECOND GROUP BY window(time, '1 hour');`)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	r := &timeRange{tables: e.Tables()}
+	for table, want := range map[string]string{"hours": "window", "hours$history": ""} {
+		if got := r.columnOf(table).Time; got != want {
+			t.Errorf("%s is filtered by %q, want %q", table, got, want)
+		}
+	}
+}
+
 func TestADefaultRangeGivesWayToATimeCondition(t *testing.T) {
 	e := engine.New(engine.Options{})
 	err := e.Execute(`CREATE STREAM s (time TIMESTAMP, id STRING, v DOUBLE);
