@@ -141,6 +141,15 @@ func TestTablesKnowTheirShape(t *testing.T) {
 	}
 }
 
+// It would not end if each level described the one below it twice.
+func TestShapeOfADeeplyNestedExpression(t *testing.T) {
+	nested := "time"
+	for range 40 {
+		nested = "coalesce(" + nested + " + INTERVAL 1 SECOND, due)"
+	}
+	carEngine(t, "CREATE STREAMING TABLE q AS SELECT "+nested+" AS at FROM STREAM car")
+}
+
 func TestShapeOptionsReachReadersAndNothingThatIsStored(t *testing.T) {
 	const services = " AS SELECT car, due, max(time) AS seen FROM STREAM car GROUP BY car, due;" +
 		"CREATE STREAMING TABLE reader AS SELECT * FROM STREAM q"

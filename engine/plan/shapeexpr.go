@@ -39,16 +39,28 @@ func (d *derivation) meaningOf(e expr.Expr, in []property.Meaning) property.Mean
 		return c
 	}
 
-	c := property.Meaning{Value: d.newValue(), Time: d.timeOf(e, in)}
-	if passed := expr.PassedOn(e); len(passed) == 1 { // a cast
-		c.Subject = d.meaningOf(passed[0], in).Subject
+	// Each operand is described once, or nested expressions would take exponential time.
+	known := map[expr.Expr]property.Meaning{}
+	for operand := range operands(e) {
+		known[operand] = d.meaningOf(operand, in)
 	}
+
+	c := property.Meaning{Value: d.newValue(), Time: timeOf(e, known), Subject: isSubject(e, known)}
 	if operand := onlyOperand(e); operand != nil && IsTimestamp(operand.Type()) {
 		if _, _, shifted := OffsetOf(overOperand(e, operand)); shifted {
-			c.Value = d.meaningOf(operand, in).Value
+			c.Value = known[operand].Value
 		}
 	}
 	return c
+}
+
+// isSubject reports whether an expression is an operand that names a subject, or a cast of one.
+func isSubject(e expr.Expr, known map[expr.Expr]property.Meaning) bool {
+	if operand, ok := known[e]; ok {
+		return operand.Subject
+	}
+	passed := expr.PassedOn(e)
+	return len(passed) == 1 && isSubject(passed[0], known)
 }
 
 // edgeOf describes the start (0) or the end (1) of a window.
@@ -69,11 +81,11 @@ func (d *derivation) edgeOf(window property.Meaning, edge int) property.Meaning 
 }
 
 // timeOf describes an expression whose operands all follow one time.
-func (d *derivation) timeOf(e expr.Expr, in []property.Meaning) property.Time {
+func timeOf(e expr.Expr, known map[expr.Expr]property.Meaning) property.Time {
 	var time property.Time
 	labels := map[expr.Expr]expr.Expr{}
 	for operand := range operands(e) {
-		t := d.meaningOf(operand, in).Time
+		t := known[operand].Time
 		if t.Label == nil || !t.Label.Type().Equal(operand.Type()) || (time.Label != nil && t.Base != time.Base) {
 			return property.Time{}
 		}
