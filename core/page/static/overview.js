@@ -203,7 +203,7 @@ function counts(tables) {
       about: sourceOf(t) })));
 }
 
-const hasRowPerThing = (t) => t.table_kind === 'latest' && t.entity.length === 1 && t.key.length <= 1;
+const hasRowPerThing = (t) => t.table_kind === 'latest' && t.entity.length === 1 && t.key.join() === t.entity[0];
 
 const sourceOf = (t) => [label(t.name), notFiltered(t)].filter((text) => text).join(' · ');
 
