@@ -7,7 +7,7 @@ import { isNumber, label, number, plural, time as timeText } from './format.js';
 import { drawLayers, layerLegend, loadLayers, pointsOf, positionsOf, project } from './maplayers.js';
 import { download, queryRange, rangeCSV } from './panel.js';
 import { card, inAlarm, keyLink, labelColumns, remark } from './parts.js';
-import { currentRange, keepRange } from './range.js';
+import { currentRange, followsRange, keepRange } from './range.js';
 import { chosenFilters, notFiltered } from './filter.js';
 
 const MAX_PLACES = 25000;
@@ -26,6 +26,24 @@ const views = new Map(); // by title: {origin, x, y, width, chosen}
 
 const isLocated = (t) => latitude(t) && longitude(t);
 
+// timeOf is a table's time in SQL. Its time column is a whole window if the table is no time series.
+const timeOf = (t) => quoteName(t.time) + (t.time_series ? '' : '.start');
+
+// drawable leaves out a table that may hold only some of the positions of a device, such as a filter or trips, if a stream,
+// windows or latest values locate the device too. A line from one harsh braking to the next is no track.
+function drawable(located) {
+  const isPartial = (t) => t.kind === 'streaming' && followsRange(t) && !t.windowed;
+  const isCovered = (t) => located.some((x) => x.kind !== 'static' && !isPartial(x) && x.entity[0] === t.entity[0]);
+  return located.filter((t) => !isPartial(t) || !isCovered(t));
+}
+
+// distinct keeps one marker for a device that several tables have at the same position, and prefers the most alarming.
+function distinct(places) {
+  const severity = (p) => ['', 'warn', 'bad'].indexOf(p.tone);
+  return [...Map.groupBy(places, (p) => [p.key, p.id, p.at].join()).values()]
+    .map((same) => same.reduce((worst, p) => (severity(p) > severity(worst) ? p : worst)));
+}
+
 function mapOf(name, places, lines, layers) {
   if (!views.has(name)) views.set(name, { origin: places[0]?.at ?? lines[0]?.[0] ?? positionsOf(layers)[0] });
   return [picture(viewOf(views.get(name), places, lines, layers), places, lines, layers), layerLegend(layers)];
@@ -34,12 +52,11 @@ function mapOf(name, places, lines, layers) {
 // mapCard shows the current positions of all devices, and their newest tracks in the time range. It is null without any.
 export async function mapCard(tables, alerts, template) {
   const loading = loadLayers(template);
-  const located = tables.filter((t) => t.kind !== 'stream' && isLocated(t) && t.entity.length > 0);
+  const located = drawable(tables.filter((t) => t.kind !== 'stream' && isLocated(t) && t.entity.length > 0));
   const { past } = currentRange();
-  const lines = (await Promise.all(located.filter((t) => t.time_series).map(linesOf))).flat();
+  const lines = (await Promise.all(located.filter(followsRange).map(linesOf))).flat();
   const showsPast = past && lines.length > 0;
-  const places = showsPast ? lines.map((line) => line.end)
-    : (await Promise.all(located.filter((t) => !t.time_series).map((t) => placesOf(t, alerts)))).flat();
+  const places = showsPast ? distinct(lines.map((line) => line.end)) : await currentPlaces(located, alerts);
   const layers = await loading;
   const hint = h('p', { class: 'soft', id: 'place' }, 'Select a marker for details.');
   if (places.length === 0 && lines.length === 0) {
@@ -60,12 +77,13 @@ export async function mapCard(tables, alerts, template) {
  * @type {(tables: import('./types.js').Table[], alerts: object[], device: import('./types.js').Device) => Promise<?Element>}
  */
 export async function trackCard(tables, alerts, device) {
-  const located = tables.filter((t) => isLocated(t) && t.entity[0] === device.name);
+  const located = drawable(tables.filter((t) => isLocated(t) && t.entity[0] === device.name));
   const layers = located.length > 0 ? await loadLayers(allTemplates()[0]) : [];
   const { start, end } = currentRange();
   const seconds = Math.ceil((end - start) / 1000 / MAX_PASSED);
-  for (const t of located.filter((x) => x.time_series)) { // streams precede their tables
-    const [time, lat, lon] = [t.time, latitude(t), longitude(t)].map(quoteName);
+  for (const t of located.filter(followsRange)) { // streams precede their tables
+    const time = timeOf(t);
+    const [lat, lon] = [latitude(t), longitude(t)].map(quoteName);
     const source = ' FROM ' + quoteName(t.name) + ' WHERE ' + known(t) + only(t, device);
     const parts = t.entity.map(quoteName).join(', ');
     const { rows } = await queryRange(`SELECT max(${time}), max_by(${lat}, ${time}), max_by(${lon}, ${time}), ${parts}${source}`
@@ -77,7 +95,7 @@ export async function trackCard(tables, alerts, device) {
       h('div', { class: 'track' },
         mapOf(device.id, lines.map((line) => lastSeen(device.name, device.id, line.at(-1))), lines, layers)));
   }
-  const places = (await Promise.all(located.filter((t) => !t.time_series).map((t) => placesOf(t, alerts, device)))).flat();
+  const places = await currentPlaces(located, alerts, device);
   return places.length > 0 ? card('Current position', '', mapOf(device.id, places, [], layers)) : null;
 }
 
@@ -86,6 +104,11 @@ const lastSeen = (key, id, at) => ({ key, id, at, tone: '', about: 'last positio
 const known = (t) => quoteName(latitude(t)) + ' <> 0 AND ' + quoteName(longitude(t)) + ' IS NOT NULL'; // 0 is what a receiver without a fix says
 const rounded = (name) => 'round(' + quoteName(name) + ', 5)';
 const only = (t, device) => (device ? ' AND ' + equals(t, device) : '');
+
+async function currentPlaces(located, alerts, device) {
+  const places = await Promise.all(located.filter((t) => !followsRange(t)).map((t) => placesOf(t, alerts, device)));
+  return distinct(places.flat());
+}
 
 // placesOf are the places that a table gives now, coloured as their alerts or the limits of a template say.
 async function placesOf(t, alerts, about) {
@@ -107,7 +130,7 @@ async function placesOf(t, alerts, about) {
 // linesOf are the ways that things came, as far as a table remembers them.
 async function linesOf(t) {
   const sql = 'SELECT ' + [quoteName(t.entity[0]), rounded(latitude(t)), rounded(longitude(t))].join(', ') + ' FROM ' + quoteName(t.name)
-    + ' WHERE ' + known(t) + ' ORDER BY ' + quoteName(t.time) + ' DESC LIMIT ' + MAX_PASSED;
+    + ' WHERE ' + known(t) + ' ORDER BY ' + timeOf(t) + ' DESC LIMIT ' + MAX_PASSED;
   return [...Map.groupBy((await queryRange(sql, TRACK_SECONDS)).rows, (r) => r[0])].map(([id, rows]) => {
     const points = rows.map((r) => project(r[1], r[2]));
     return { points, end: lastSeen(t.entity[0], id, points[0]) };
