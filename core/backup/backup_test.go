@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http/httptest"
@@ -15,6 +16,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/rclone/gofakes3"
 	"github.com/rclone/gofakes3/s3mem"
+
+	"signalbox/engine"
 )
 
 var made = time.Date(2026, 12, 17, 21, 0, 0, 0, time.UTC)
@@ -182,7 +185,7 @@ func TestDamageIsFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = w.Write(bytes.Replace(plain, []byte(`"format": 1`), []byte(`"format": 9`), 1))
+	_, err = w.Write(bytes.Replace(plain, []byte(`"format": 1`), fmt.Appendf(nil, `"format":%2d`, engine.Level+1), 1))
 	if err = errors.Join(err, w.Close()); err != nil {
 		t.Fatal(err)
 	}
