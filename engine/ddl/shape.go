@@ -18,7 +18,8 @@ import (
 // Shape says what the rows of a relation are about. It is for time ranges, maps and pages.
 //
 // Nothing that is stored or sent may depend on it, because it improves with releases and users can override it.
-// Sinks, retention and rules use Keys, RowKey and EventTime, which are fixed.
+// Sinks, retention and rules use Keys, RowKey and EventTime, which are fixed. For the keys behind row IDs, see
+// engine/internal/property/DESIGN.md.
 type Shape struct {
 	// Kind is series, periods, episodes or latest. It is "" for a static table.
 	Kind string
