@@ -2,6 +2,9 @@
 # A key names an observation, `wrong` says what the release does, and `now` is what this build must show.
 release: a91b065c
 differences:
+  bus/a third export of a depot:
+    wrong: It starts at once, so one export of another depot takes the last slot, and every report times out.
+    now: [true, true, false]
   greenhouse/built-in alerts:
     wrong: It reports the alert that it has dropped as too large.
     now: []
