@@ -25,7 +25,7 @@ cassandra = job.Cassandra(spark, host, "fleet")
 entries = count(1)
 
 OPEN = datetime.now(timezone.utc) + timedelta(hours=1)  # in rows that stay open throughout
-CLOSED = (OPEN - timedelta(days=45)).replace(day=5)
+CLOSED = (OPEN - timedelta(days=45)).replace(day=5, hour=10)  # no window reaches into a date without files
 OLDER = (CLOSED - timedelta(days=10)).replace(day=5)
 MONTHS = {f"{OPEN:%Y-%m}": "open", f"{CLOSED:%Y-%m}": "closed", f"{OLDER:%Y-%m}": "older"}
 
