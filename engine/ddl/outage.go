@@ -1,6 +1,9 @@
 package ddl
 
 import (
+	"slices"
+
+	"signalbox/engine/internal/property"
 	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
@@ -27,7 +30,7 @@ func (c *Catalog) assessOutage(r *Relation, pipe *stream.Pipeline, features feat
 
 	var stalledBy string
 	if features.Has(feature.ColumnBounds) {
-		r.LacksBound = len(r.properties.Gaps) > 0
+		r.LacksBound = slices.ContainsFunc(r.properties.Gaps, r.affectsReplays)
 	} else {
 		r.bounded, stalledBy = pipe.Bounded(c.Upstream)
 	}
@@ -46,6 +49,16 @@ func (c *Catalog) assessOutage(r *Relation, pipe *stream.Pipeline, features feat
 			"to prevent that, partition by the whole of the stream's OPTIONS (key '…')"
 	}
 	return ""
+}
+
+// affectsReplays reports whether a gap makes a replay worse than the live run. The parts of a time-weighted aggregate
+// are late by the distance of two readings, in whatever order those arrive.
+func (r *Relation) affectsReplays(gap property.Gap) bool {
+	isWeighted := func(n plan.Node) bool {
+		parts, ok := n.(*plan.Explode)
+		return ok && parts.Late
+	}
+	return !gap.Loose || !plan.Any(r.Query.Root, isWeighted)
 }
 
 // RaisedLateness is the allowed_lateness of a running table when feature level 3 begins.
