@@ -54,7 +54,7 @@ pi: ## signalbox for a Raspberry Pi: bin/arm64, and bin/armv7 for a 32-bit syste
 
 age: ## age a node with a simulated fleet, then measure it (Linux); ARGS=--help lists the options
 	@CGO_ENABLED=0 $(GO) build $(COMPILE) -ldflags '$(LDFLAGS)' -o $(BIN)/ ./cmd/signalbox
-	@CGO_ENABLED=0 $(GO) run $(COMPILE) ./cmd/signalbox-sim/internal/age --cli $(BIN)/signalbox $(ARGS)
+	@CGO_ENABLED=0 $(GO) run $(COMPILE) ./cmd/signalbox-sim/age --cli $(BIN)/signalbox $(ARGS)
 
 bench: build ## the figures of docs/performance.md
 	@bash deploy/bench/run.sh $(ARGS)

@@ -11,18 +11,19 @@ PARTS  = $(if $(call goal,test),unit$(if $(call goal,integration), $(PART)),$(PA
 has    = $(filter $(1),$(PARTS))
 
 E2E := ./cmd/signalbox/e2e
-SIM := ./simulator/internal/clustersim
+SIM := ./simulator/clustersim
 # The race detector runs on SHARED. In STEPS only the tests with Beside in their names are concurrent, in SINGLE none.
-SHARED := ./raftstore/... ./core/... ./edge/... ./sinks/... ./internal/mqttclient ./deploy/dev/bubble
-STEPS  := ./core/fsm ./core/catalog ./simulator/internal/backfilltest
-SINGLE := ./core/internal/matrix ./edge/discover/... ./edge/decode/... ./edge/session ./edge/wire ./edge/recording
+SHARED := ./raftstore/... ./core/... ./edge/... ./sinks/... ./internal/mqttclient ./internal/certs ./internal/panics ./deploy/dev/bubble
+STEPS  := ./core/fsm ./core/catalog ./simulator/backfilltest
+SINGLE := ./core/recompute/matrix ./cmd/signalbox/discover/... ./edge/decode/... ./edge/session ./edge/wire ./edge/recording \
+	./edge/reduce/reducesql
 # The detector does not instrument these: they share nothing, and take up to five times as long under it.
 # None of them may use sync.Map, as modernc.org/sqlite does: the linker would keep that copy of its generic code for the
 # whole program, and the detector would report races in encoding/json. TestTheRaceDetectorSeesSyncMap checks that.
 ALONE := modernc.org/sqlite/lib modernc.org/libc modernc.org/memory modernc.org/mathutil compress image regexp
 # Only these use Go's test cache. They start no process or server: TestCachedTestsStartNothing checks that.
 CACHED = $(call but,./engine/... $(STEPS) $(SINGLE) ./simulator/oracle/... ./internal/... ./cmd/signalbox/replay,\
-	./core/internal/matrix ./internal/mqttclient ./internal/cqlclient)
+	./core/recompute/matrix ./internal/mqttclient ./internal/cqlclient ./internal/certs ./internal/panics)
 
 # $(call chosen,PATTERNS,EXCEPTIONS) lists the packages that have tests of the selected parts.
 marks   = $(PARTS:%=-e '^	suite\.Part.t, "%"') $(if $(call has,slow),-e '^	suite\.Slow') \
@@ -62,7 +63,7 @@ deps: ## install what make integration needs
 	@bash deploy/dev/install.sh $(PART)
 
 phases deterministic servers race e2e lint scripts short-sim sim cross nexmark: $(BIN)/testreport
-$(BIN)/testreport: $(wildcard deploy/dev/internal/testreport/*.go)
+$(BIN)/testreport: $(wildcard deploy/dev/testreport/*.go)
 	@$(ALIKE) $(GO) build -o $@ ./$(<D)
 
 deterministic:
@@ -85,7 +86,7 @@ lint: ## formatting, vet and staticcheck
 
 scripts: ## lint the shell scripts, the web UI's JavaScript and the Python
 	@$(REPORT) shellcheck --severity warning .ci/run $$(find deploy -name '*.sh')
-	@$(REPORT) deploy/dev/web/lint.sh core/page/static/*.js deploy/dev/oidc/*.mjs
+	@$(REPORT) deploy/dev/web/lint.sh core/web/page/static/*.js deploy/dev/oidc/*.mjs
 	@$(REPORT) deploy/dev/spark/lint.sh deploy/regions/*.py
 	@$(REPORT) deploy/dev/spark/lint.sh deploy/bench/nexmark/*.py
 

@@ -18,8 +18,8 @@ var levelName = regexp.MustCompile(`(?i)(level|\bplanned|\.declared|\.current)(\
 
 // mayCompareLevels are the files that agree on the cluster's level, and those in which a level is something else.
 var mayCompareLevels = []string{
-	featurePackage + "/...", "engine/level.go", "core/members/...",
-	"engine/sql/...", "engine/batch/recursive.go", "edge/decode/...", "edge/discover/...", "sinks/cassandra/...",
+	featurePackage + "/...", "engine/level.go", "core/cluster/members/...",
+	"engine/sql/...", "engine/batch/recursive.go", "edge/decode/...", "cmd/signalbox/discover/...", "sinks/cassandra/...",
 	"sinks/mqtt/...",
 }
 
@@ -86,8 +86,8 @@ func TestFeaturesAreAskedForByName(t *testing.T) {
 }
 
 func TestPlantedLevelComparisonsAreFound(t *testing.T) {
-	all := load(t, []string{"./engine/internal/results", "./" + featurePackage}, map[string]string{
-		"engine/internal/results/planted.go": `package results
+	all := load(t, []string{"./engine/stream/results", "./" + featurePackage}, map[string]string{
+		"engine/stream/results/planted.go": `package results
 import "signalbox/internal/feature"
 const since = 3
 func planted(level *int) bool { return *level > 1 || since <= *level || *level < feature.Jobs.Level() }`})

@@ -1,7 +1,12 @@
-// Package cmd_test holds the architecture to its rules: which package may
-// import which, what the engine may use, and what the edge binary may link.
-// Passing on clean code proves nothing, so TestPlantedViolations plants
-// violations and expects each to be found.
+// Package cmd_test holds the architecture to its rules: where a package lives, which package may import which, what the
+// engine may use, and what the edge binary may link. Passing on clean code proves nothing, so each check also gets
+// planted violations.
+//
+// The layout has three rules:
+//
+//  1. A package lives under the feature it serves. So no sibling folders import each other, directly or through others.
+//  2. The top-level internal holds shared plumbing, and imports nothing of ours outside itself.
+//  3. A nested internal exists only behind one facade: the package that it is in.
 package cmd_test
 
 import (
@@ -25,71 +30,157 @@ const module = "signalbox/"
 
 const featurePackage = "internal/feature"
 
-// templatePackage runs the templates of rules, so it is as pure as the engine.
-const templatePackage = "internal/alerttemplate"
+// graph maps each of our packages to those of ours that it imports. The paths lack the name of the module.
+type graph map[string][]string
 
-// keyedPackage holds rows of the engine, so it is as pure. Whoever may import the engine may import it.
-const keyedPackage = "internal/keyed"
+func importGraph(t *testing.T) graph {
+	t.Helper()
+	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
 
-// leaves import nothing of ours, and every package may import them.
-var leaves = []string{featurePackage, "internal/routine", "internal/condition", "internal/httpcall", "internal/logging",
-	"internal/topic", templatePackage}
-
-// allowed maps a package, or "dir/..." for a subtree, to which of our packages it may import.
-// The longest matching key wins. "x" means exactly x; "x/..." means x and below.
-var allowed = map[string][]string{
-	"engine/...":         {"engine/..."},
-	"sinks":              {"engine/..."},
-	"sinks/...":          {"raftstore/atomicfile", "sinks", "sinks/row", "sinks/parquet", "sinks/internal/...", "engine/...", "internal/commands", "internal/mqttclient", "internal/pgclient", "internal/cqlclient"}, // what sinks share; never another sink
-	"edge/wire":          {"engine/..."},
-	"edge/certs":         {"raftstore/disk", "raftstore/atomicfile", "engine/textfile"},
-	"edge/...":           {"raftstore/disk", "raftstore/atomicfile", "edge/...", "engine/...", "sinks", "internal/..."},
-	"raftstore/...":      {"raftstore/..."},
-	"core/...":           {"core/...", "raftstore/...", "engine/...", "sinks", "sinks/row", "sinks/parquet", "edge/wire", "edge/certs", "internal/commands", "internal/mqttclient"},
-	"simulator/...":      {"deploy/dev/freeport", "simulator/...", "core/...", "edge/...", "raftstore/...", "engine/...", "sinks/..."},
-	featurePackage:       {},
-	templatePackage:      {},
-	keyedPackage:         {"engine/..."},
-	"internal/condition": {},
-	"internal/httpcall":  {},
-	"internal/topic":     {},
-	"deploy/...":         {"deploy/..."},
-	"cmd":                {},
-	"cmd/config":         {"engine/spelling", "engine/errcode", "engine/quantity", "engine/text", "engine/textfile", "engine/yamlfile"},
-	"cmd/datadir":        {"raftstore/disk", "engine/errcode"},
-	"cmd/edgecmd":        {"edge/...", "engine/...", "sinks", "sinks/mqtt", "cmd/config", "cmd/datadir"},
-	"cmd/signalbox-edge": {"cmd/config", "cmd/edgecmd"},
-	"cmd/signalbox-core": {"core/...", "raftstore/...", "engine/...", "sinks/...", "cmd/config", "cmd/corecmd"},
-	"cmd/corecmd":        {"core/...", "raftstore/...", "engine/...", "sinks/...", "cmd/config", "cmd/datadir", "edge/certs"},
-	"cmd/signalbox-sim":  {"simulator/...", "engine/...", "cmd/config", "cmd/signalbox-sim/internal/..."},
-	"cmd/signalbox":      {"..."},
-	"cmd/signalbox/...":  {"..."},
-	"cmd/...":            {"cmd/config"},
-
-	// The core validates central mappings with the agent's decoder, and agents publish alerts with the core's sink.
-	"core/internal/fleet":   {"core/document", "edge/decode", "edge/wire", "engine/...", "internal/reducesql"},
-	"internal/reducesql":    {"edge/decode", "edge/wire", "engine/...", "internal/columnflow"},
-	"internal/columnflow":   {"engine/..."},
-	"internal/inputwatch":   {},
-	"internal/routine":      {},
-	"internal/logging":      {},
-	"internal/commands":     {"engine/..."},
-	"internal/mqttclient":   {},
-	"internal/pgclient":     {},
-	"internal/cqlclient":    {},
-	"edge/internal/onboard": {"raftstore/atomicfile", "edge/...", "engine/...", "sinks", "sinks/mqtt"},
-
-	"core/internal/rulecheck": {"engine/...", "internal/..."},
-	"core/internal/rowsource": {"engine/...", "edge/certs", "internal/pgclient", "internal/cqlclient"},
-
-	"cmd/signalbox-sim/internal/age": {"..."}, // a program of its own, with a whole node
-	"cmd/signalbox-sim/internal/...": {"simulator/...", "core/...", "edge/...", "engine/...", "deploy/bus"},
+	g := graph{}
+	for line := range strings.Lines(string(out)) {
+		paths := strings.Fields(line)
+		name := strings.TrimPrefix(paths[0], module)
+		g[name] = nil
+		for _, path := range paths[1:] {
+			if dep, ours := strings.CutPrefix(path, module); ours {
+				g[name] = append(g[name], dep)
+			}
+		}
+	}
+	return g
 }
 
-const discoverInternal = "edge/discover/internal/"
+// reachable returns what a node imports, directly or not.
+func (g graph) reachable(from string) map[string]bool {
+	seen := map[string]bool{}
+	for queue := slices.Clone(g[from]); len(queue) > 0; queue = queue[1:] {
+		if !seen[queue[0]] {
+			seen[queue[0]] = true
+			queue = append(queue, g[queue[0]]...)
+		}
+	}
+	return seen
+}
+
+// servesEngine reports whether a package is part of the engine, or is imported by one that is.
+func (g graph) servesEngine(name string) bool {
+	for p := range g {
+		if match(p, "engine/...") && (p == name || g.reachable(p)[name]) {
+			return true
+		}
+	}
+	return false
+}
+
+// siblings returns the two folders at which the paths of two packages part. ok is false if one contains the other.
+func siblings(a, b string) (folderA, folderB string, ok bool) {
+	partsA, partsB := strings.Split(a, "/"), strings.Split(b, "/")
+	for i := range min(len(partsA), len(partsB)) {
+		if partsA[i] != partsB[i] {
+			return strings.Join(partsA[:i+1], "/"), strings.Join(partsB[:i+1], "/"), true
+		}
+	}
+	return "", "", false
+}
+
+// layoutViolations lists the imports that break one of the three rules of the layout.
+func layoutViolations(g graph) (out []string) {
+	folders := graph{}
+	for name, deps := range g {
+		for _, dep := range deps {
+			if from, to, ok := siblings(name, dep); ok && !slices.Contains(folders[from], to) {
+				folders[from] = append(folders[from], to)
+			}
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(g)) {
+		for _, dep := range g[name] {
+			if from, to, ok := siblings(name, dep); ok && folders.reachable(to)[from] {
+				out = append(out, fmt.Sprintf("%s imports %s: the folders %s and %s import each other", name, dep, from, to))
+			}
+			if match(name, "internal/...") && !match(dep, "internal/...") {
+				out = append(out, fmt.Sprintf("%s imports %s: shared plumbing imports only shared plumbing", name, dep))
+			}
+			if facade, _, nested := strings.Cut(dep, "/internal/"); nested && name != facade && !match(name, facade+"/internal/...") {
+				out = append(out, fmt.Sprintf("%s imports %s: only the facade %s may", name, dep, facade))
+			}
+		}
+	}
+	return out
+}
+
+func TestLayout(t *testing.T) {
+	for _, v := range layoutViolations(importGraph(t)) {
+		t.Error(v)
+	}
+}
+
+func TestPlantedLayoutViolations(t *testing.T) {
+	for want, planted := range map[string]graph{
+		"core/a and core/b import each other": {"core/a/x": {"core/b"}, "core/b": {"core/c/y"}, "core/c": {"core/a"}},
+		"imports only shared plumbing":        {"internal/a": {"engine"}},
+		"only the facade sinks may":           {"sinks/a": {"sinks/internal/b"}},
+	} {
+		if found := layoutViolations(planted); !strings.Contains(strings.Join(found, "\n"), want) {
+			t.Errorf("%v: found %q, want %q", planted, found, want)
+		}
+	}
+
+	if found := layoutViolations(graph{"core": {"core/a", "core/internal/b"}, "core/a/x": {"core/a", "internal/c"}}); found != nil {
+		t.Errorf("false alarm: %q", found)
+	}
+}
+
+// allowed maps a package, or "dir/..." for a subtree, to which of our packages it may import besides the top-level
+// internal. The longest matching key wins. "x" means exactly x; "x/..." means x and below.
+var allowed = map[string][]string{
+	"internal/...":  {},
+	"engine/...":    {"engine/..."},
+	"raftstore/...": {"raftstore/..."},
+	"deploy/...":    {"deploy/..."},
+	"simulator/...": {"deploy/dev/freeport", "simulator/...", "core/...", "edge/...", "raftstore/...", "engine/...", "sinks/..."},
+
+	// A sink imports what sinks share, and never another sink.
+	"sinks":     {"engine/..."},
+	"sinks/...": {"sinks", "sinks/row", "sinks/parquet", "sinks/commands", "sinks/bookmark", "sinks/topics", "engine/..."},
+
+	// Agents publish on-board alerts with the core's sink.
+	"edge/...":     {"edge/...", "engine/...", "sinks"},
+	"edge/wire":    {"engine/..."},
+	"edge/onboard": {"edge/...", "engine/...", "sinks", "sinks/mqtt"},
+
+	// The core validates central mappings with the agent's decoder.
+	"core/...":       {"core/...", "raftstore/...", "engine/...", "sinks", "sinks/row", "sinks/parquet", "sinks/commands", "edge/wire"},
+	"core/fsm/fleet": {"core/document", "edge/decode", "edge/wire", "edge/reduce/reducesql", "engine/..."},
+
+	"cmd":                   {},
+	"cmd/config":            {"engine/column/text"},
+	"cmd/datadir":           {},
+	"cmd/edgecmd":           {"edge/...", "engine/...", "sinks", "sinks/mqtt", "cmd/config", "cmd/datadir"},
+	"cmd/corecmd":           {"core/...", "raftstore/...", "engine/...", "sinks/...", "cmd/config", "cmd/datadir"},
+	"cmd/signalbox-edge":    {"cmd/config", "cmd/edgecmd"},
+	"cmd/signalbox-core":    {"cmd/config", "cmd/corecmd"},
+	"cmd/signalbox-sim/...": {"cmd/signalbox-sim/...", "cmd/config", "simulator/...", "core/...", "edge/...", "engine/...", "deploy/bus"},
+	"cmd/signalbox-sim/age": {"..."}, // a program of its own, with a whole node
+	"cmd/signalbox/...":     {"..."},
+}
+
+// engineParts are the packages that only the engine may import.
+var engineParts = []string{
+	"engine/alert/alertstate", "engine/ddl/inline", "engine/ddl/scope", "engine/ddl/stored", "engine/plan/coverage",
+	"engine/plan/joinindex", "engine/plan/joinside", "engine/plan/key", "engine/plan/lineage", "engine/plan/property",
+	"engine/rules/...", "engine/stream/budget", "engine/stream/results",
+}
+
+const discoverInternal = "cmd/signalbox/discover/internal/"
 
 // The shared packages of discover import only those before them. Its stages import only shared packages, never each
-// other. trial, infer and extend, which run the stages, fall under the rule for edge.
+// other. trial, infer and extend, which run the stages, may import them.
 func init() {
 	may := []string{"edge/decode/...", "edge/recording", "engine/..."}
 	for _, shared := range []string{"prose", "vocab", "payload", "catalog", "model", "traits", "naming", "flatten"} {
@@ -98,7 +189,7 @@ func init() {
 	}
 	allowed[discoverInternal+"..."] = may
 	for _, runner := range []string{"trial", "infer", "extend"} {
-		allowed[discoverInternal+runner] = allowed["edge/..."]
+		allowed[discoverInternal+runner] = append(slices.Clone(allowed["edge/..."]), discoverInternal+"...")
 	}
 }
 
@@ -106,42 +197,20 @@ func init() {
 var testsOf = map[string][]string{
 	"core/deliver": {"sinks/sqlite"}, // resending reads a real results.db
 
-	"core/internal/matrix": {"sinks/sqlite", "sinks/mqtt", "sinks/endpoint"},
+	"sinks/sinktest": {"sinks/exampledb"},
 
-	"core":          {"sinks/sqlite", "sinks/endpoint", "edge", "edge/decode", "edge/source"}, // a real results.db and a real agent
-	"edge/discover": {"core", "core/catalog"}}
+	"core/recompute/matrix": {"sinks/sqlite", "sinks/mqtt", "sinks/endpoint"},
+
+	"core":                   {"sinks/sqlite", "sinks/endpoint", "edge", "edge/decode", "edge/source"}, // a real results.db and a real agent
+	"cmd/signalbox/discover": {"core", "core/catalog"},
+}
 
 // testsAlso may be imported by tests of any package besides its own rule: test helpers, and the defaults of a
 // configuration.
 var testsAlso = []string{
 	"cmd/config", "deploy/dev", "deploy/dev/bubble", "deploy/dev/sample", "deploy/dev/suite", "sinks/sinktest",
-	"edge/source/sourcetest", "edge/wire", "engine/...", keyedPackage,
+	"edge/source/sourcetest", "edge/wire", "edge/decode/lineproto", "engine/...",
 }
-
-// pure is all that engine may use from outside this module. An allow-list, since
-// a list of forbidden packages is never complete.
-var pure = []string{
-	"archive/zip", "bytes", "cmp", "container/heap", "embed", "encoding", "encoding/base32", "encoding/base64", "encoding/binary", "encoding/hex", "encoding/json", "encoding/csv",
-	"errors", "fmt", "hash", "hash/crc32", "hash/fnv", "net/url", "sync", "sync/atomic", "io", "iter", "maps", "math", "math/big", "math/bits", "reflect", "regexp",
-	"regexp/syntax", "slices", "sort", "strconv", "strings", "text/template", "text/template/parse", "time", "unicode", "unicode/utf16", "unicode/utf8", "unsafe",
-	"weak", // engine/snapshot.go: a snapshot that was dropped is forgotten; decides memory, never a result
-	"crypto/hmac", "crypto/md5", "crypto/sha1", "crypto/sha256", "crypto/sha512", "bufio",
-	"github.com/zeebo/xxh3",
-}
-
-// pureIn are libraries that one engine package alone may use.
-var pureIn = map[string][]string{
-	"engine/expr":      {"github.com/cespare/xxhash/v2"}, // XXH64, which Spark uses; XXH3 is another function
-	"engine/lineproto": {"github.com/influxdata/line-protocol/v2/lineprotocol"},
-	"engine/textfile":  {"golang.org/x/text/encoding", "golang.org/x/text/encoding/unicode", "golang.org/x/text/transform"},
-	"engine/yamlfile":  {"github.com/goccy/go-yaml", "github.com/goccy/go-yaml/ast", "github.com/goccy/go-yaml/parser"},
-}
-
-// clock is what of package time the engine may not use (LoadLocation reads the zone files of the machine), under any import name, methods included.
-var clock = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "NewTimer", "NewTicker", "Tick", "Local", "LoadLocation"}
-
-// output is what of package fmt the engine may not use.
-var output = []string{"Print", "Println", "Printf", "Scan", "Scanln", "Scanf"}
 
 func root(t *testing.T) string {
 	t.Helper()
@@ -189,35 +258,31 @@ func rule(p string) (best string) {
 	return best
 }
 
-// violations lists what is wrong with a package.
-func violations(p *packages.Package) (out []string) {
+// mayImport reports whether the code of a package may import another of ours.
+func mayImport(name, dep string) bool {
+	if anyMatch(dep, engineParts) {
+		return match(name, "engine/...")
+	}
+	return dep == name || match(dep, "internal/...") || anyMatch(dep, allowed[rule(name)])
+}
+
+// violations lists what is wrong with a package of the graph g.
+func violations(p *packages.Package, g graph) (out []string) {
 	name := strings.TrimPrefix(p.PkgPath, module)
-	r := rule(name)
-	if r == "" {
+	if rule(name) == "" {
 		return []string{name + ": no import rule; add one"}
 	}
-	imports := make([]string, 0, len(p.Imports))
-	for i := range p.Imports {
-		imports = append(imports, i)
-	}
-	slices.Sort(imports)
-	isPure := match(name, "engine/...") || name == templatePackage || name == keyedPackage
-	for _, i := range imports {
-		dep, ours := strings.CutPrefix(i, module)
-		viaEngine := dep == keyedPackage && anyMatch("engine", allowed[r])
-		if ours && dep != name && !viaEngine && !anyMatch(dep, leaves) && !anyMatch(dep, allowed[r]) {
-			out = append(out, fmt.Sprintf("%s imports %s: not allowed by %q", name, dep, r))
-		}
-		if !ours && isPure && !slices.Contains(pure, i) && !slices.Contains(pureIn[name], i) {
-			out = append(out, fmt.Sprintf("%s imports %s: the engine may import only the pure list", name, i))
+
+	for _, path := range slices.Sorted(maps.Keys(p.Imports)) {
+		if dep, ours := strings.CutPrefix(path, module); ours && !mayImport(name, dep) {
+			out = append(out, fmt.Sprintf("%s imports %s: not allowed by %q", name, dep, rule(name)))
 		}
 	}
-	if isPure {
-		for _, f := range p.Syntax {
-			out = append(out, impure(p.Fset, f, p.TypesInfo, p.Types)...)
-		}
+
+	if g.servesEngine(name) {
+		out = append(out, purityViolations(p)...)
 	}
-	if match(name, "core/...") && name != "core/internal/sinkset" {
+	if match(name, "core/...") && name != "core/deliver/sinkset" {
 		for _, f := range p.Syntax {
 			out = append(out, sinkAssertions(p.Fset, f, p.TypesInfo)...)
 		}
@@ -243,117 +308,16 @@ func sinkAssertions(fset *token.FileSet, f *ast.File, info *types.Info) (out []s
 			operands = n.List
 		}
 		if slices.ContainsFunc(operands, isSinkInterface) {
-			out = append(out, fmt.Sprintf("%s: asserts a sink: use core/internal/sinkset", fset.Position(n.Pos())))
+			out = append(out, fmt.Sprintf("%s: asserts a sink: use core/deliver/sinkset", fset.Position(n.Pos())))
 		}
 	}
 	return out
-}
-
-// impure finds clocks, output, concurrency, map order and changing globals.
-func impure(fset *token.FileSet, f *ast.File, info *types.Info, pkg *types.Package) (out []string) {
-	report := func(n ast.Node, format string, args ...any) {
-		out = append(out, fmt.Sprintf("%s: %s", fset.Position(n.Pos()), fmt.Sprintf(format, args...)))
-	}
-	excused := excusedLines(fset, f)
-	ast.Inspect(f, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.GoStmt, *ast.SelectStmt, *ast.SendStmt:
-			report(n, "no concurrency in the engine")
-		case *ast.Ident:
-			if why := forbiddenUse(info.Uses[n]); why != "" && !excused[fset.Position(n.Pos()).Line] {
-				report(n, "%s", why)
-			}
-		case *ast.RangeStmt:
-			if tv := info.Types[n.X]; tv.Type != nil && !excused[fset.Position(n.Pos()).Line] {
-				if _, isMap := tv.Type.Underlying().(*types.Map); isMap {
-					report(n, "range over a map has no order; sort the keys, or say why with // unordered:")
-				}
-			}
-		case *ast.AssignStmt:
-			for _, l := range n.Lhs {
-				if v := globalOf(l, info, pkg); v != "" && n.Tok != token.DEFINE && !excused[fset.Position(n.Pos()).Line] {
-					report(n, "package variable %s changes", v)
-				}
-			}
-		case *ast.IncDecStmt:
-			if v := globalOf(n.X, info, pkg); v != "" {
-				report(n, "package variable %s changes", v)
-			}
-		}
-		return true
-	})
-	return out
-}
-
-// excusedLines are the lines of and below a comment that says "unordered:" and
-// why, and the body of a sync.Once, marked "filled once:" and why.
-func excusedLines(fset *token.FileSet, f *ast.File) map[int]bool {
-	lines := map[int]bool{}
-	for _, g := range f.Comments {
-		if strings.Contains(g.Text(), "unordered:") {
-			lines[fset.Position(g.Pos()).Line] = true
-			lines[fset.Position(g.End()).Line+1] = true
-		}
-		if strings.Contains(g.Text(), "filled once:") {
-			for i := range onceLines {
-				lines[fset.Position(g.Pos()).Line+i] = true
-			}
-		}
-	}
-	return lines
-}
-
-// onceLines is how long the body of a sync.Once may be.
-const onceLines = 20
-
-func forbiddenUse(o types.Object) string {
-	if o == nil || o.Pkg() == nil {
-		return ""
-	}
-	_, isFunc := o.(*types.Func)
-	switch {
-	case o.Pkg().Path() == "time" && isFunc && slices.Contains(clock, o.Name()) && !comparison(o):
-		return "time." + o.Name() + " in the engine: time is an argument"
-	case o.Pkg().Path() == "fmt" && isFunc && slices.Contains(output, o.Name()):
-		return "fmt." + o.Name() + " in the engine: no output"
-	case o.Pkg().Path() == "maps" && isFunc && slices.Contains([]string{"Keys", "Values", "All"}, o.Name()):
-		return "maps." + o.Name() + " has no order"
-	}
-	return ""
-}
-
-// comparison reports Time.After, the method, which shares its name with the clock function.
-func comparison(o types.Object) bool {
-	sig, ok := o.Type().(*types.Signature)
-	return ok && sig.Recv() != nil && o.Name() == "After"
-}
-
-// globalOf returns the package variable that an assignment's target belongs to, or "".
-func globalOf(e ast.Expr, info *types.Info, pkg *types.Package) string {
-	for {
-		switch x := e.(type) {
-		case *ast.IndexExpr:
-			e = x.X
-		case *ast.SelectorExpr:
-			e = x.X
-		case *ast.StarExpr:
-			e = x.X
-		case *ast.ParenExpr:
-			e = x.X
-		case *ast.Ident:
-			if v, ok := info.Uses[x].(*types.Var); ok && pkg != nil && v.Parent() == pkg.Scope() {
-				return v.Name()
-			}
-			return ""
-		default:
-			return ""
-		}
-	}
 }
 
 func TestArchitecture(t *testing.T) {
+	g := importGraph(t)
 	for _, p := range load(t, []string{"./..."}, nil) {
-		for _, v := range violations(p) {
+		for _, v := range violations(p, g) {
 			t.Error(v)
 		}
 	}
@@ -370,7 +334,7 @@ func TestTestImports(t *testing.T) {
 		name := strings.TrimPrefix(path, module)
 		for _, d := range strings.Split(deps, ",") {
 			dep, ours := strings.CutPrefix(d, module)
-			if ours && dep != name && !anyMatch(dep, leaves) && !anyMatch(dep, allowed[rule(name)]) && !anyMatch(dep, testsAlso) && !anyMatch(dep, testsOf[name]) {
+			if ours && !mayImport(name, dep) && !anyMatch(dep, testsAlso) && !anyMatch(dep, testsOf[name]) {
 				t.Errorf("tests of %s import %s: not allowed by %q", name, dep, rule(name))
 			}
 		}
@@ -384,12 +348,9 @@ func TestEdgeBinaryLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	for dep := range strings.Lines(string(out)) {
-		if dep = strings.TrimSpace(dep); dep == "signalbox/raftstore/atomicfile" || dep == "signalbox/raftstore/disk" { // they know no Raft
-			continue
-		}
-		for _, banned := range []string{"hashicorp/raft", "gocql", "sqlite", "bbolt", "signalbox/core", "signalbox/raftstore", "signalbox/edge/discover", "franz-go", "amqp091", "aws-sdk"} {
+		for _, banned := range []string{"hashicorp/raft", "gocql", "sqlite", "bbolt", "signalbox/core", "signalbox/raftstore", "signalbox/cmd/signalbox/", "franz-go", "amqp091", "aws-sdk"} {
 			if strings.Contains(dep, banned) {
-				t.Errorf("signalbox-edge links %s", dep)
+				t.Errorf("signalbox-edge links %s", strings.TrimSpace(dep))
 			}
 		}
 	}
@@ -397,7 +358,7 @@ func TestEdgeBinaryLinks(t *testing.T) {
 
 // TestPlantedViolations plants violations and expects each to be found.
 func TestPlantedViolations(t *testing.T) {
-	const inCore, header = "core/outbox/planted.go", "package outbox\nimport \"signalbox/sinks\"\n"
+	const inCore, header = "core/fsm/outbox/planted.go", "package outbox\nimport \"signalbox/sinks\"\n"
 	plants := map[string]struct{ file, text, want string }{
 		"clock":          {"engine/column/planted.go", "package column\nimport \"time\"\nfunc planted() time.Time { return time.Now() }", "time.Now"},
 		"renamed clock":  {"engine/column/planted.go", "package column\nimport tt \"time\"\nvar planted = tt.Since", "time.Since"},
@@ -412,10 +373,11 @@ func TestPlantedViolations(t *testing.T) {
 		"channel":        {"engine/column/planted.go", "package column\nfunc planted(c chan int) { c <- 1 }", "no concurrency"},
 		"global":         {"engine/column/planted.go", "package column\nvar counter int\nfunc planted() { counter++ }", "package variable counter"},
 		"global map":     {"engine/column/planted.go", "package column\nvar cache = map[int]int{}\nfunc planted() { cache[1] = 2 }", "package variable cache"},
-		"engine to disk": {"engine/column/planted.go", "package column\nimport _ \"signalbox/raftstore/disk\"", "imports raftstore/disk"},
+		"indirect clock": {"internal/civil/planted.go", "package civil\nimport \"time\"\nvar planted = time.Now()", "time.Now"},
 		"raft to engine": {"raftstore/planted.go", "package raftstore\nimport _ \"signalbox/engine/column\"", "imports engine/column"},
 		"edge to raft":   {"edge/wire/planted.go", "package wire\nimport _ \"signalbox/raftstore\"", "imports raftstore"},
-		"stage to stage": {discoverInternal + "units/planted.go", "package units\nimport _ \"signalbox/edge/discover/internal/keys\"", "imports " + discoverInternal + "keys"},
+		"stage to stage": {discoverInternal + "units/planted.go", "package units\nimport _ \"signalbox/cmd/signalbox/discover/internal/keys\"", "imports " + discoverInternal + "keys"},
+		"engine's part":  {"edge/wire/planted.go", "package wire\nimport _ \"signalbox/engine/plan/key\"", "imports engine/plan/key"},
 		"sink to sink":   {"sinks/planted.go", "package sinks\nimport _ \"signalbox/edge/wire\"", "imports edge/wire"},
 
 		"to a sink":   {inCore, header + "func planted(s any) { _ = s.(sinks.Purger) }", "sinkset"},
@@ -431,13 +393,14 @@ func TestPlantedViolations(t *testing.T) {
 		files[name] = strings.TrimSuffix(pl.file, ".go") + strconv.Itoa(i) + ".go"
 		overlays[dir][files[name]] = regexp.MustCompile(`\b(planted|counter|cache)\b`).ReplaceAllString(pl.text, "${1}"+strconv.Itoa(i))
 	}
+	current := importGraph(t)
 	var found []string
 	for dir, overlay := range overlays {
 		for _, p := range load(t, []string{"./" + dir}, overlay) {
 			for _, e := range p.Errors {
 				t.Error(e)
 			}
-			found = append(found, violations(p)...)
+			found = append(found, violations(p, current)...)
 		}
 	}
 	for name, pl := range plants {

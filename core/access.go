@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"signalbox/core/api"
+	"signalbox/core/cluster/members"
+	"signalbox/core/cluster/nodecert"
 	"signalbox/core/fsm"
-	"signalbox/core/members"
-	"signalbox/core/nodecert"
-	"signalbox/edge/certs"
+	"signalbox/internal/certs"
 	"signalbox/internal/routine"
 	"signalbox/raftstore"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"signalbox/core/api"
+	"signalbox/core/backup/archive"
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/archive"
 	"signalbox/internal/condition"
 	"signalbox/internal/routine"
 )

@@ -12,13 +12,13 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/backup"
+	"signalbox/core/cluster/members"
+	"signalbox/core/cluster/peercopy"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/peercopy"
-	"signalbox/core/members"
-	"signalbox/engine/errcode"
+	"signalbox/internal/disk"
+	"signalbox/internal/errcode"
 	"signalbox/internal/routine"
 	"signalbox/raftstore"
-	"signalbox/raftstore/disk"
 	"signalbox/sinks"
 )
 

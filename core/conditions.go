@@ -6,8 +6,8 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/conditions"
-	"signalbox/core/internal/poll"
+	"signalbox/core/monitor/conditions"
+	"signalbox/core/reference/poll"
 	"signalbox/engine"
 	"signalbox/internal/condition"
 )

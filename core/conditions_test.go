@@ -13,8 +13,8 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/edge/wire"
-	"signalbox/engine/lists"
 	"signalbox/internal/condition"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 )
 

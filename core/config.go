@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/internal/rowsource"
-	"signalbox/core/internal/sso"
-	"signalbox/core/members"
-	"signalbox/edge/certs"
+	"signalbox/core/auth/sso"
+	"signalbox/core/cluster/members"
+	"signalbox/core/reference/rowsource"
 	"signalbox/engine"
+	"signalbox/internal/certs"
 	"signalbox/internal/logging"
 	"signalbox/raftstore"
 )

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"signalbox/core/api"
+	"signalbox/core/cluster/members"
+	"signalbox/core/cluster/peercopy"
 	"signalbox/core/deliver"
-	"signalbox/core/internal/peercopy"
-	"signalbox/core/members"
 	"signalbox/raftstore"
 )
 

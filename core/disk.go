@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"signalbox/core/api"
-	"signalbox/core/internal/diskroom"
+	"signalbox/core/cluster/diskroom"
 	"signalbox/core/output"
-	"signalbox/engine/errcode"
+	"signalbox/internal/disk"
+	"signalbox/internal/errcode"
 	"signalbox/internal/routine"
-	"signalbox/raftstore/disk"
 )
 
 // diskPollInterval is how often borrowDisk checks the free space.

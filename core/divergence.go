@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"signalbox/core/cluster/members"
+	"signalbox/core/cluster/rescue"
 	"signalbox/core/fsm"
-	"signalbox/core/members"
-	"signalbox/core/rescue"
 	"signalbox/raftstore"
 )
 

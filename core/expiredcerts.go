@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"signalbox/edge/certs"
+	"signalbox/internal/certs"
 	"signalbox/raftstore"
 )
 

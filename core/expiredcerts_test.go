@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"signalbox/core/client"
-	"signalbox/edge/certs"
+	"signalbox/internal/certs"
 )
 
 func TestAnExpiredCertificateIsRefusedAndNamed(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"signalbox/core/fsm"
-	"signalbox/core/internal/job"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/job"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine"
 	"signalbox/raftstore"
 )

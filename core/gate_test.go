@@ -15,7 +15,7 @@ import (
 	"signalbox/core/auth"
 	"signalbox/core/client"
 	devservices "signalbox/deploy/dev"
-	"signalbox/edge/certs"
+	"signalbox/internal/certs"
 )
 
 // authority makes the files of a data folder as signalbox cert does.

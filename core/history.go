@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"signalbox/core/api"
+	"signalbox/core/cluster/rescue"
 	"signalbox/core/history"
-	"signalbox/core/internal/panics"
-	"signalbox/core/rescue"
 	"signalbox/engine/ddl"
 	"signalbox/internal/condition"
+	"signalbox/internal/disk"
 	"signalbox/internal/feature"
+	"signalbox/internal/panics"
 	"signalbox/internal/routine"
-	"signalbox/raftstore/disk"
 )
 
 // history opens this node's store of raw readings. It returns nil if history is disabled.

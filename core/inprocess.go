@@ -14,8 +14,8 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
 	"signalbox/internal/condition"
+	"signalbox/internal/errcode"
 )
 
 // pipeListener is an in-memory net.Listener for an agent that runs in the same process. Such an agent needs neither the

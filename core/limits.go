@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"signalbox/core/cluster/members"
 	"signalbox/core/fsm"
-	"signalbox/core/members"
 	"signalbox/internal/condition"
 	"signalbox/internal/feature"
 )

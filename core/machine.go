@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 
 	"signalbox/core/api"
-	"signalbox/core/crashes"
+	"signalbox/core/cluster/crashes"
+	"signalbox/core/cluster/rescue"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/conditions"
-	"signalbox/core/internal/load"
-	"signalbox/core/outbox"
-	"signalbox/core/rescue"
+	"signalbox/core/fsm/outbox"
+	"signalbox/core/monitor/conditions"
+	"signalbox/core/monitor/load"
 	"signalbox/engine"
 	"signalbox/raftstore"
 )

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"signalbox/core/api"
+	"signalbox/core/cluster/members"
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
-	"signalbox/core/members"
-	"signalbox/engine/errcode"
 	"signalbox/internal/condition"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 	"signalbox/internal/routine"
 	"signalbox/raftstore"

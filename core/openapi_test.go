@@ -19,11 +19,11 @@ import (
 
 	"signalbox/core"
 	"signalbox/core/api"
+	"signalbox/core/auth/sso/ssotest"
 	"signalbox/core/catalog"
 	"signalbox/core/client"
-	"signalbox/core/internal/sso/ssotest"
-	"signalbox/edge/certs"
 	"signalbox/edge/wire"
+	"signalbox/internal/certs"
 )
 
 // described calls a node, and checks each request and response against the OpenAPI document that the node serves.

@@ -12,12 +12,12 @@ import (
 	"signalbox/core"
 	"signalbox/core/api"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/panics"
 	"signalbox/core/memory"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
+	"signalbox/internal/panics"
 )
 
 func TestPanicFailsOnlyItsRequest(t *testing.T) {

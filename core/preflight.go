@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/core/members"
+	"signalbox/core/cluster/members"
 	"signalbox/internal/routine"
 	"signalbox/raftstore"
 )

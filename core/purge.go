@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"signalbox/core/deliver"
-	"signalbox/core/internal/leftover"
-	"signalbox/core/internal/purge"
+	"signalbox/core/deliver/leftover"
+	"signalbox/core/deliver/purge"
 	"signalbox/sinks"
 )
 

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"signalbox/core/api"
-	"signalbox/core/internal/diskroom"
-	"signalbox/core/members"
-	"signalbox/core/rescue"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/core/cluster/diskroom"
+	"signalbox/core/cluster/members"
+	"signalbox/core/cluster/rescue"
+	"signalbox/internal/atomicfile"
 )
 
 // incompleteFile is a marker in the log directory. It exists from the time a node starts empty until it first has all

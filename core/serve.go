@@ -17,11 +17,11 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/auth"
+	"signalbox/core/cluster/members"
+	"signalbox/core/cluster/rescue"
 	"signalbox/core/ingest"
-	"signalbox/core/members"
-	"signalbox/core/metrics"
+	"signalbox/core/monitor/metrics"
 	"signalbox/core/pgwire"
-	"signalbox/core/rescue"
 	"signalbox/engine/ddl"
 )
 

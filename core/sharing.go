@@ -3,8 +3,8 @@ package core
 import (
 	"context"
 
-	"signalbox/core/internal/sharing"
-	"signalbox/core/internal/sinkset"
+	"signalbox/core/deliver/sharing"
+	"signalbox/core/deliver/sinkset"
 )
 
 // watchers returns, by sink name, a watcher for each sink whose destination other clusters may write too.

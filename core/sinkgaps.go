@@ -3,8 +3,8 @@ package core
 import (
 	"slices"
 
+	"signalbox/core/cluster/members"
 	"signalbox/core/deliver"
-	"signalbox/core/members"
 	"signalbox/internal/feature"
 	"signalbox/sinks"
 )

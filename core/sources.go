@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"signalbox/core/api"
-	"signalbox/core/internal/poll"
 	"signalbox/core/memory"
 	"signalbox/core/output"
+	"signalbox/core/reference/poll"
 	"signalbox/engine/column"
+	"signalbox/engine/static/keyed"
 	"signalbox/internal/condition"
-	"signalbox/internal/keyed"
 )
 
 // attachPoller lets the leader poll the sources, and any node poll for an edit.

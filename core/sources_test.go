@@ -19,7 +19,7 @@ import (
 	"signalbox/core"
 	"signalbox/core/api"
 	"signalbox/core/catalog"
-	"signalbox/core/internal/rowsource"
+	"signalbox/core/reference/rowsource"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/internal/condition"
 )

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/core/internal/sinkset"
-	"signalbox/core/members"
+	"signalbox/core/cluster/members"
+	"signalbox/core/deliver/sinkset"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/sinks/sqlite"
 )

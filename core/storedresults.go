@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"signalbox/core/deliver"
-	"signalbox/core/internal/job"
+	"signalbox/core/fsm/job"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/auth"
 	"signalbox/core/fsm"
-	"signalbox/engine/textfile"
 	"signalbox/internal/condition"
+	"signalbox/internal/textfile"
 )
 
 // DeclaredToken is an access token in a node's configuration. It is not replicated.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"signalbox/cmd/config"
-	"signalbox/edge/certs"
 	"signalbox/edge/decode"
+	"signalbox/internal/certs"
 )
 
 // writeCertificate makes a certificate that ends at a time, in the files that cfg names.

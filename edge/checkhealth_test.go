@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/edge/internal/central"
+	"signalbox/edge/central"
 )
 
 func TestCheckHealthNeedsTheConfigurationButNoCore(t *testing.T) {

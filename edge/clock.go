@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"signalbox/edge/internal/statefile"
-	"signalbox/edge/internal/timeline"
 	"signalbox/edge/spool"
+	"signalbox/edge/timeline"
 	"signalbox/edge/wire"
+	"signalbox/internal/statefile"
 )
 
 const clockFile = "clock.json"

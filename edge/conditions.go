@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/edge/internal/statefile"
-	"signalbox/edge/mqtt"
+	"signalbox/edge/source/mqtt"
 	"signalbox/edge/wire"
 	"signalbox/internal/condition"
 	"signalbox/internal/inputwatch"
+	"signalbox/internal/statefile"
 )
 
 // A condition is a current problem that the agent reports to the core, such as a source that loses messages (see

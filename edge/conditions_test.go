@@ -12,9 +12,9 @@ import (
 	mochi "github.com/mochi-mqtt/server/v2"
 	"github.com/mochi-mqtt/server/v2/hooks/auth"
 
-	"signalbox/edge/internal/statefile"
 	"signalbox/edge/source"
 	"signalbox/internal/condition"
+	"signalbox/internal/statefile"
 )
 
 func TestALostSessionIsAConditionUnlessTheDevicesWereOff(t *testing.T) {

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/edge/certs"
 	"signalbox/edge/decode"
-	"signalbox/edge/mqtt"
 	"signalbox/edge/source"
+	"signalbox/edge/source/mqtt"
 	"signalbox/edge/spool"
 	"signalbox/edge/wire"
+	"signalbox/internal/certs"
 	"signalbox/internal/logging"
 )
 

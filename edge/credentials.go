@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"signalbox/edge/certs"
 	"signalbox/edge/wire"
+	"signalbox/internal/certs"
 )
 
 // While the agent is connected, a failed renewal is retried after firstRenewRetry. The delay doubles up to renewEvery,

@@ -12,12 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/edge/certs"
 	"signalbox/edge/decode"
-	"signalbox/edge/internal/statefile"
-	"signalbox/edge/mqtt"
+	"signalbox/edge/source/mqtt"
 	"signalbox/edge/spool"
-	"signalbox/raftstore/disk"
+	"signalbox/internal/certs"
+	"signalbox/internal/disk"
+	"signalbox/internal/statefile"
 )
 
 // doctorTimeout bounds each HTTP request of Diagnose.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/edge/internal/central"
+	"signalbox/edge/central"
 )
 
 func TestTheDoctorFindsWhatLosesMessages(t *testing.T) {

@@ -24,11 +24,11 @@ import (
 	"sync"
 	"time"
 
-	"signalbox/edge/mqtt"
+	"signalbox/edge/reduce/reducesql"
 	"signalbox/edge/source"
+	"signalbox/edge/source/mqtt"
 	"signalbox/edge/spool"
 	"signalbox/edge/wire"
-	"signalbox/internal/reducesql"
 )
 
 // eventQueue is how many events may wait for the loop. Beyond that, post blocks.

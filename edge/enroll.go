@@ -18,9 +18,9 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/edge/certs"
 	"signalbox/edge/spool"
 	"signalbox/edge/wire"
+	"signalbox/internal/certs"
 )
 
 const (

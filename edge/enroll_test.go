@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"signalbox/cmd/config"
-	"signalbox/edge/certs"
 	"signalbox/edge/spool"
 	"signalbox/edge/wire"
+	"signalbox/internal/certs"
 )
 
 // issuing is a core that gives certificates.

@@ -12,8 +12,8 @@ import (
 
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
-	"signalbox/edge/mqtt"
 	"signalbox/edge/source"
+	"signalbox/edge/source/mqtt"
 )
 
 func TestSwitchingBehindALongQueueCountsOnce(t *testing.T) {

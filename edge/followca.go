@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/edge/certs"
 	"signalbox/edge/wire"
+	"signalbox/internal/certs"
 )
 
 // This file lets an agent follow a rotation of the cluster's CA. The agent reports the CAs that it trusts, and the core

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/edge/certs"
 	"signalbox/edge/wire"
+	"signalbox/internal/certs"
 )
 
 func TestTheAgentFollowsTheCA(t *testing.T) {

@@ -8,18 +8,18 @@ import (
 	"sync/atomic"
 	"time"
 
+	"signalbox/edge/central"
 	"signalbox/edge/decode"
-	"signalbox/edge/internal/central"
-	"signalbox/edge/internal/marker"
-	"signalbox/edge/internal/reduce"
-	"signalbox/edge/internal/timeline"
-	"signalbox/edge/mqtt"
+	"signalbox/edge/decode/marker"
+	"signalbox/edge/reduce"
 	"signalbox/edge/session"
 	"signalbox/edge/source"
+	"signalbox/edge/source/mqtt"
+	"signalbox/edge/timeline"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
+	"signalbox/internal/atomicfile"
 	"signalbox/internal/inputwatch"
-	"signalbox/raftstore/atomicfile"
 )
 
 // silentAfter is how long a mapping may go without any message before it is reported.

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"time"
 
+	"signalbox/edge/central"
 	"signalbox/edge/decode"
-	"signalbox/edge/internal/central"
-	"signalbox/edge/internal/onboard"
-	"signalbox/edge/internal/panics"
-	"signalbox/edge/mqtt"
+	"signalbox/edge/onboard"
+	"signalbox/edge/reduce/reducesql"
+	"signalbox/edge/source/mqtt"
 	"signalbox/edge/wire"
-	"signalbox/internal/reducesql"
+	"signalbox/internal/panics"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	devservices "signalbox/deploy/dev"
 	"signalbox/deploy/dev/suite"
 	"signalbox/edge/decode"
-	"signalbox/edge/mqtt"
+	"signalbox/edge/source/mqtt"
 )
 
 // mosquitto starts the real broker with its default limits (20 messages in flight). kill ends it without a word.

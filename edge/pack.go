@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"signalbox/edge/decode"
-	"signalbox/edge/internal/timeline"
 	"signalbox/edge/source"
+	"signalbox/edge/timeline"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
 )

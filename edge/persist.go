@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"signalbox/edge/internal/reduce"
+	"signalbox/edge/reduce"
 	"signalbox/edge/session"
 	"signalbox/edge/source"
 	"signalbox/edge/spool"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"signalbox/edge/decode"
-	"signalbox/edge/internal/timeline"
+	"signalbox/edge/timeline"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"

@@ -12,11 +12,11 @@ import (
 	"syscall"
 	"time"
 
-	"signalbox/edge/internal/reduce"
-	"signalbox/edge/internal/timeline"
+	"signalbox/edge/reduce"
+	"signalbox/edge/reduce/reducesql"
 	"signalbox/edge/spool"
+	"signalbox/edge/timeline"
 	"signalbox/edge/wire"
-	"signalbox/internal/reducesql"
 )
 
 const (

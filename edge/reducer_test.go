@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/edge/internal/reduce"
+	"signalbox/edge/reduce"
 	"signalbox/edge/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/edge/internal/reduce"
+	"signalbox/edge/reduce"
 	"signalbox/edge/wire"
 	"signalbox/internal/condition"
 	"signalbox/internal/feature"

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/edge/internal/reduce"
-	"signalbox/edge/internal/timeline"
+	"signalbox/edge/reduce"
 	"signalbox/edge/source"
+	"signalbox/edge/timeline"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
 )

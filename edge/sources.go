@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"signalbox/edge/decode"
-	"signalbox/edge/mqtt"
 	"signalbox/edge/source"
+	"signalbox/edge/source/mqtt"
 )
 
 // openSources opens everything that messages come from.

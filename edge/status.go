@@ -17,12 +17,12 @@ import (
 	"github.com/prometheus/procfs"
 
 	"signalbox/edge/decode"
-	"signalbox/edge/internal/onboard"
-	"signalbox/edge/internal/panics"
-	"signalbox/edge/mqtt"
+	"signalbox/edge/onboard"
 	"signalbox/edge/source"
+	"signalbox/edge/source/mqtt"
 	"signalbox/edge/wire"
 	"signalbox/internal/condition"
+	"signalbox/internal/panics"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"signalbox/edge/internal/statefile"
+	"signalbox/internal/statefile"
 )
 
 // monthlyUse is the TCP payload of the uplink in one month, including TLS and failed handshakes.

@@ -11,9 +11,9 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/engine/ddl/scope"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/scope"
+	"signalbox/internal/errcode"
 )
 
 // This file enforces scopes and dashboard filters. A scope limits an access token to some tables and rows. The

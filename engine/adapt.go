@@ -9,9 +9,9 @@ import (
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
-	"signalbox/engine/text"
 )
 
 // RejectedStream is the reserved stream on which agents report readings they had to refuse.

@@ -10,9 +10,9 @@ import (
 
 	"signalbox/deploy/dev/sample"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
-	"signalbox/engine/text"
 )
 
 const (

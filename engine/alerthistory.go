@@ -9,8 +9,8 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/plan"
+	"signalbox/internal/errcode"
 )
 
 // This file implements the two tables of past alerts, which are not part of the replicated state. The table of

@@ -5,7 +5,7 @@ import (
 
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/rules"
+	"signalbox/engine/rules"
 	"signalbox/internal/feature"
 )
 

@@ -8,11 +8,11 @@ import (
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
-	"signalbox/engine/text"
 	"signalbox/internal/feature"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/coverage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/coverage"
 )
 
 // A backfill recomputes a streaming table from history, the readings that the engine's owner has retained. History does

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // In this file, a backlog is a table's record of late rows that wait for a repair; see Backlog. Elsewhere, the word

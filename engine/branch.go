@@ -8,7 +8,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // BranchOptions say what a branch runs. A branch is a separate, temporary engine that is fed with history, for a

@@ -8,14 +8,14 @@ import (
 	"sync"
 
 	"signalbox/engine/column"
+	"signalbox/engine/column/usage"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/budget"
-	"signalbox/engine/internal/results"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
-	"signalbox/engine/usage"
+	"signalbox/engine/stream/budget"
+	"signalbox/engine/stream/results"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // relation is a declared stream, static table or streaming table, together with its runtime state.

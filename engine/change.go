@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/internal/rules"
+	"signalbox/engine/rules"
+	"signalbox/engine/static/keyed"
 	"signalbox/engine/stream"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
-	"signalbox/internal/keyed"
 )
 
 // A change of the declarations has two steps. Engine.Plan builds the next catalog beside the running one, and

@@ -6,7 +6,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // Filter returns a copy of the rows that keep accepts, without their completeness.

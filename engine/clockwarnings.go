@@ -9,9 +9,9 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // WarnOfClockTraps warns about uses of now() that silently stop following the time, or misjudge late readings.

@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 
+	"signalbox/edge/decode/lineproto"
 	"signalbox/engine/analyze"
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
-	"signalbox/engine/lineproto"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 )

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
 )
 
 // This file lets past readings of a streaming table be joined with later versions of static tables.

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/results"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
+	"signalbox/engine/stream/results"
 	"signalbox/internal/feature"
 )
 

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/lineage"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // deviceColumns names the columns of a streaming table that copy the key of a stream, and that no revision changes.

@@ -20,14 +20,14 @@ import (
 
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
+	"signalbox/engine/column/usage"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/joinside"
-	"signalbox/engine/internal/results"
-	"signalbox/engine/internal/rules"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/joinside"
+	"signalbox/engine/rules"
 	"signalbox/engine/stream"
-	"signalbox/engine/usage"
+	"signalbox/engine/stream/results"
 )
 
 // Origin says where a batch comes from: the agent's batch identity.

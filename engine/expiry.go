@@ -5,10 +5,10 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/key"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/key"
 	"signalbox/engine/stream"
+	"signalbox/internal/lists"
 )
 
 // This file computes Changes.Expired, for tables with cassandra_table. A key expires when state_ttl or a retirement

@@ -6,8 +6,8 @@ import (
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/plan"
-	"signalbox/engine/text"
 )
 
 var planSchema = &column.Schema{Time: -1, Fields: []column.Field{{Name: "plan", Type: column.Of(column.String)}}}

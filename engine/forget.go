@@ -3,7 +3,7 @@ package engine
 import (
 	"strings"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // Forget removes the rejected readings, late readings and alerts of a device or a person. key maps columns of the

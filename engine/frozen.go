@@ -3,11 +3,11 @@ package engine
 import (
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/results"
 	"signalbox/engine/stream"
+	"signalbox/engine/stream/results"
 )
 
 // frozenRowBytes is a generous estimate of the memory of a frozen row. It bounds their number by MaxClosedBytes.

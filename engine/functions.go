@@ -3,7 +3,7 @@ package engine
 import (
 	"strings"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/sql"
 	"signalbox/internal/feature"

@@ -3,10 +3,10 @@ package engine
 import (
 	"slices"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
+	"signalbox/internal/civil"
 	"signalbox/internal/feature"
 )
 

@@ -8,9 +8,9 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/internal/stored"
+	"signalbox/engine/ddl/stored"
 	"signalbox/engine/plan"
+	"signalbox/internal/errcode"
 )
 
 // This file reads the stored rows of streaming tables for read-only queries. The engine keeps only a table's newest

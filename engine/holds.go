@@ -3,7 +3,7 @@ package engine
 import (
 	"math"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
 )

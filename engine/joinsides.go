@@ -8,8 +8,8 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/joinside"
 	"signalbox/internal/feature"
 )
 

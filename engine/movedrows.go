@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/coverage"
+	"signalbox/engine/plan/coverage"
 	"signalbox/internal/feature"
 )
 

@@ -1,8 +1,8 @@
 package engine
 
 import (
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/text"
 )
 
 // ParkingVerdict is the result of a stream's parked_when condition for one reading. An agent is parked while its

@@ -6,15 +6,15 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // Partitions describes a table whose rows depend on other readings only within the partitions of an OVER. Such a table

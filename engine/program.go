@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"signalbox/engine/alert"
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/plan"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

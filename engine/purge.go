@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/key"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
-	"signalbox/engine/text"
+	"signalbox/engine/plan/key"
+	"signalbox/engine/plan/lineage"
 	"signalbox/internal/feature"
 )
 

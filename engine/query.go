@@ -10,7 +10,7 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/scope"
+	"signalbox/engine/ddl/scope"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 	"signalbox/engine/stream"

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/coverage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/coverage"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
 )

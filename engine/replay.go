@@ -9,8 +9,8 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/rules"
 	"signalbox/engine/plan"
+	"signalbox/engine/rules"
 	"signalbox/engine/stream"
 )
 

@@ -12,7 +12,7 @@ import (
 	"signalbox/deploy/dev/sample"
 	"signalbox/engine"
 	"signalbox/engine/alert"
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 )
 
 var restoresTried = flag.Int("restores", 300, "number of random queries in TestRestoreNeverChangesOutput")

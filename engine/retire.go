@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
-	"signalbox/engine/errcode"
+	"signalbox/engine/column/codec"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/alert"
-	written "signalbox/engine/text"
+	written "signalbox/engine/column/text"
 )
 
 // depot has three buses, of which b1 is full.

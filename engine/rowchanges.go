@@ -8,11 +8,11 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/joinside"
+	"signalbox/engine/static/keyed"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
-	"signalbox/internal/keyed"
 )
 
 // This file handles the static tables that change row by row, because users edit them or a source is polled for them.

@@ -12,12 +12,12 @@ import (
 
 	"signalbox/deploy/dev/sample"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/static"
-	"signalbox/engine/text"
+	"signalbox/engine/static/keyed"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
-	"signalbox/internal/keyed"
 )
 
 // plant is an engine whose tables are changed as the state machine does it.

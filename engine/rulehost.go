@@ -6,8 +6,8 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/rules"
 	"signalbox/engine/plan"
+	"signalbox/engine/rules"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
 )

@@ -5,8 +5,8 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/internal/key"
+	"signalbox/engine/plan/key"
+	"signalbox/internal/errcode"
 )
 
 // Selector identifies the rows of one device in a stream or table, or its alerts in a rule.

@@ -9,9 +9,9 @@ import (
 	"signalbox/engine/analyze"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // DeclarationsTable lists what was declared: streams, tables, alert rules and documents, each with its text.

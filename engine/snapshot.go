@@ -14,9 +14,9 @@ import (
 	"sync"
 	"weak"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/results"
+	"signalbox/engine/stream/results"
 	"signalbox/internal/feature"
 )
 

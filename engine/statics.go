@@ -1,11 +1,11 @@
 package engine
 
 import (
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
+	"signalbox/engine/static/keyed"
 	"signalbox/internal/feature"
-	"signalbox/internal/keyed"
 )
 
 // StaticTable is the current content of a static table.

@@ -2,7 +2,7 @@ package engine
 
 import (
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/budget"
+	"signalbox/engine/stream/budget"
 )
 
 // Suspended describes a streaming table or an alert rule that no longer takes rows, because it would use up the memory

@@ -13,8 +13,8 @@ import (
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/engine/static/keyed"
 	"signalbox/engine/stream"
-	"signalbox/internal/keyed"
 )
 
 // queryCatalog is the catalog as a read-only query sees it, including derived tables such as <table>$open. Looking up a

@@ -3,11 +3,11 @@ package engine
 import (
 	"slices"
 
-	"signalbox/engine/civil"
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/internal/coverage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/coverage"
+	"signalbox/internal/civil"
 	"signalbox/internal/feature"
 )
 

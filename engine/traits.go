@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/coverage"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/coverage"
+	"signalbox/engine/plan/lineage"
 	"signalbox/internal/feature"
 )
 

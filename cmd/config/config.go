@@ -29,9 +29,9 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/errcode"
-	"signalbox/engine/textfile"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/errcode"
+	"signalbox/internal/textfile"
+	"signalbox/internal/yamlfile"
 )
 
 // Source says where values come from besides the defaults.

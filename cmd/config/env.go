@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/errcode"
-	"signalbox/engine/spelling"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/errcode"
+	"signalbox/internal/spelling"
+	"signalbox/internal/yamlfile"
 )
 
 // maxTypoDistance is the largest edit distance at which a variable counts as a misspelling of a setting, even without

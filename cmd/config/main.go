@@ -16,8 +16,8 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // containers and small devices have no files with the public authorities
 	"golang.org/x/term"
 
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 	"signalbox/internal/logging"
 )
 

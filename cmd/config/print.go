@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"signalbox/engine/quantity"
+	"signalbox/internal/quantity"
 )
 
 // Print writes the effective values as YAML, each with its default and the reason for it.

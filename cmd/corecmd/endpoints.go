@@ -3,8 +3,8 @@ package corecmd
 import (
 	"slices"
 
-	"signalbox/edge/certs"
-	"signalbox/engine/errcode"
+	"signalbox/internal/certs"
+	"signalbox/internal/errcode"
 	"signalbox/sinks"
 	"signalbox/sinks/endpoint"
 )

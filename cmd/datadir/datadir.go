@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
-	"signalbox/engine/errcode"
-	"signalbox/raftstore/disk"
+	"signalbox/internal/disk"
+	"signalbox/internal/errcode"
 )
 
 // fileName is the lock file. Its first line is the directory's owner, and its second line the process ID.

@@ -11,9 +11,9 @@ import (
 	"signalbox/cmd/config"
 	"signalbox/cmd/datadir"
 	"signalbox/edge"
-	"signalbox/edge/certs"
 	"signalbox/edge/source"
-	"signalbox/engine/errcode"
+	"signalbox/internal/certs"
+	"signalbox/internal/errcode"
 	"signalbox/internal/logging"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
-	"signalbox/cmd/signalbox-sim/internal/fleetbench"
-	"signalbox/cmd/signalbox-sim/internal/uplinkbench"
+	"signalbox/cmd/signalbox-sim/fleetbench"
+	"signalbox/cmd/signalbox-sim/uplinkbench"
 	"signalbox/simulator/load/frames"
 	"signalbox/simulator/w1"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
-	"signalbox/engine/quantity"
+	"signalbox/internal/quantity"
 	"signalbox/simulator/load"
 )
 

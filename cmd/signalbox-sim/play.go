@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/simulator/load"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/client"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 func agentsCommand() *cobra.Command {

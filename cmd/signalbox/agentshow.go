@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/client"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 )
 
 // agentRow is a row of agents$status, by column.

@@ -13,8 +13,8 @@ import (
 
 	"signalbox/core/catalog"
 	"signalbox/core/client"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 )
 
 // maxListedEpisodes bounds the output of alerts --from.

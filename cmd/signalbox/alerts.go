@@ -15,8 +15,8 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/client"
 	"signalbox/engine/alert"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 )
 
 func alertsCommand() *cobra.Command {

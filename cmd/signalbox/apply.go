@@ -20,9 +20,9 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/client"
 	"signalbox/core/output"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/internal/errcode"
 )
 
 const applyHelp = `Change what the cluster runs: streams, tables, alert rules and the rows of static tables.

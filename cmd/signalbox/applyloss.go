@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // losses names the declarations that lose data or state in a plan.

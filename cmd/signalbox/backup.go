@@ -21,8 +21,8 @@ import (
 	"signalbox/core/backup"
 	"signalbox/core/client"
 	"signalbox/core/output"
-	"signalbox/engine/text"
-	"signalbox/raftstore/disk"
+	"signalbox/engine/column/text"
+	"signalbox/internal/disk"
 )
 
 // places describes the possible locations of backups, for help texts.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"signalbox/edge/certs"
-	"signalbox/engine/errcode"
+	"signalbox/internal/certs"
+	"signalbox/internal/errcode"
 )
 
 // caKey is the file with the CA's private key. It must stay secret for as long as the CA is trusted.

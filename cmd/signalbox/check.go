@@ -15,13 +15,13 @@ import (
 	"signalbox/core"
 	"signalbox/core/catalog"
 	"signalbox/core/client"
-	"signalbox/core/health"
+	"signalbox/core/monitor/health"
 	"signalbox/core/notify"
 	"signalbox/core/output"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/plan"
+	"signalbox/internal/errcode"
 )
 
 // checkCommand reports every error of every file at once, as a compiler does.

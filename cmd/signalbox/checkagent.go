@@ -11,8 +11,8 @@ import (
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/edge"
 	"signalbox/edge/decode"
+	"signalbox/edge/reduce/reducesql"
 	"signalbox/engine/ddl"
-	"signalbox/internal/reducesql"
 )
 
 // checkAgents validates the edge.yaml of each folder in paths, and checks that what the agent would send fits the

@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"signalbox/core/catalog"
-	"signalbox/core/health"
+	"signalbox/core/monitor/health"
 	"signalbox/core/notify"
 	"signalbox/edge/decode"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/yamlfile"
 	"signalbox/internal/topic"
+	"signalbox/internal/yamlfile"
 )
 
 // checkTopics compares the topics of receivers with the rules. Receivers that are checked without their rules pass.

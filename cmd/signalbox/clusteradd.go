@@ -10,8 +10,8 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/client"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 	"signalbox/internal/routine"
 )
 

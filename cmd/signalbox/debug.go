@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/core/client"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 const debugHelp = `Save a node's status, conditions, settings, metrics, and goroutine, heap and CPU profiles

@@ -18,15 +18,15 @@ import (
 	"golang.org/x/term"
 
 	"signalbox/cmd/config"
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/replay"
 	"signalbox/core"
 	"signalbox/core/output"
 	"signalbox/edge/decode"
 	"signalbox/edge/decode/protobuf"
-	"signalbox/edge/discover"
 	"signalbox/edge/recording"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 )
 
 const discoverHelp = `Listen to a broker for a minute, infer what the devices send, and write a folder that signalbox up runs.

@@ -17,15 +17,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core"
 	"signalbox/core/document"
 	"signalbox/edge"
 	"signalbox/edge/decode"
-	"signalbox/edge/discover"
 	"signalbox/edge/recording"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // This file implements discover --add. Throughout it, have is the existing project, and fresh are the messages that it

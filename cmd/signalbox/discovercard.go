@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/core/output"
-	"signalbox/edge/discover"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 const cardHelp = `  Enter    accept this stream

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/edge/discover"
+	"signalbox/cmd/signalbox/discover"
 )
 
 func TestDiscoverCardAnswers(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/core"
-	"signalbox/edge/discover"
 )
 
 // edit changes a file of a folder as a person does: old text, new text, and so on. A file that is not there is empty.

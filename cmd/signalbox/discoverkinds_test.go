@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/edge/discover"
+	"signalbox/cmd/signalbox/discover"
 )
 
 func TestKindsThatComeTogetherStayApart(t *testing.T) {

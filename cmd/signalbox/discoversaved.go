@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/up"
 	"signalbox/core/output"
 	"signalbox/edge"
 	"signalbox/edge/decode"
-	"signalbox/edge/discover"
 	"signalbox/edge/recording"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"signalbox/core/api"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // printDisks prints each node's free disk space, when the disk is forecast to be full, and what uses it.

@@ -14,7 +14,7 @@ import (
 	"signalbox/cmd/corecmd"
 	"signalbox/core"
 	"signalbox/core/catalog"
-	"signalbox/core/page"
+	"signalbox/core/web/page"
 	"signalbox/edge"
 	"signalbox/engine"
 	"signalbox/engine/ddl"

@@ -17,9 +17,9 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/sql"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
+	"signalbox/internal/errcode"
 )
 
 func exportCommand() *cobra.Command {

@@ -16,9 +16,9 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/client"
 	"signalbox/core/output"
-	"signalbox/engine/errcode"
+	"signalbox/engine/column/text"
 	"signalbox/engine/sql"
-	"signalbox/engine/text"
+	"signalbox/internal/errcode"
 )
 
 const forgetHelp = `Delete the readings, result rows and alerts of a device or a person.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"signalbox/cmd/signalbox/internal/importer"
+	"signalbox/cmd/signalbox/importer"
 	"signalbox/core/client"
 	"signalbox/core/output"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 )
 
 const importHelp = `Import readings with their timestamps, and update the tables that read the stream.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"signalbox/cmd/config"
-	"signalbox/cmd/signalbox/internal/importer"
+	"signalbox/cmd/signalbox/importer"
 	"signalbox/core"
 	"signalbox/core/client"
 	"signalbox/deploy/dev/freeport"

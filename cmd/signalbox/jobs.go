@@ -14,9 +14,9 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/client"
 	"signalbox/core/output"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/internal/errcode"
 )
 
 func jobsCommand() *cobra.Command {

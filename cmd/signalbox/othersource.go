@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/sources"
-	"signalbox/edge/discover"
 	"signalbox/edge/recording"
 	"signalbox/edge/source"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // brokerSchemes are the URL schemes of MQTT brokers.

@@ -16,9 +16,9 @@ import (
 	"signalbox/cmd/datadir"
 	"signalbox/core"
 	"signalbox/core/backup"
-	"signalbox/core/rescue"
-	"signalbox/edge/certs"
-	"signalbox/engine/errcode"
+	"signalbox/core/cluster/rescue"
+	"signalbox/internal/certs"
+	"signalbox/internal/errcode"
 )
 
 const prepareHelp = `Prepare the data directory of a core node, for example in an init container. It can run before

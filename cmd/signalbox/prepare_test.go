@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"signalbox/deploy/dev/bubble"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 func TestPrepareChangesOnlyWhatIsOutdated(t *testing.T) {

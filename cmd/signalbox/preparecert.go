@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/edge/certs"
-	"signalbox/engine/errcode"
+	"signalbox/internal/certs"
+	"signalbox/internal/errcode"
 )
 
 // certificates brings data_dir/tls up to date with the CA.

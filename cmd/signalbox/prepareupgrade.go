@@ -14,11 +14,11 @@ import (
 
 	"signalbox/cmd/config"
 	"signalbox/cmd/corecmd"
-	"signalbox/cmd/signalbox/internal/rollout"
+	"signalbox/cmd/signalbox/rollout"
 	"signalbox/core/notify"
-	"signalbox/edge/certs"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
+	"signalbox/internal/certs"
+	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
 )
 
 // upgradeVariable names the environment variable that turns prepare into the Helm chart's pre-upgrade check. Its value

@@ -20,7 +20,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/file"
 )

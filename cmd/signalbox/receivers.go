@@ -12,7 +12,7 @@ import (
 
 	"signalbox/core/client"
 	"signalbox/core/notify"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 func receiversCommand() *cobra.Command {

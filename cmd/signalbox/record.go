@@ -20,13 +20,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/core/output"
 	"signalbox/edge/decode/sparkplug"
-	"signalbox/edge/discover"
-	"signalbox/edge/mqtt"
 	"signalbox/edge/recording"
 	"signalbox/edge/source"
-	"signalbox/engine/errcode"
+	"signalbox/edge/source/mqtt"
+	"signalbox/internal/errcode"
 )
 
 func recordCommand() *cobra.Command {

@@ -8,7 +8,7 @@ import (
 
 	"signalbox/core/catalog"
 	"signalbox/core/client"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 const refreshHelp = `Recompute a time range of a streaming table from history, in event-time order, and correct the sinks.

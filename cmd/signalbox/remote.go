@@ -12,7 +12,7 @@ import (
 
 	"signalbox/core/client"
 	"signalbox/core/output"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // defaultCore is where a node listens by default.

@@ -18,9 +18,9 @@ import (
 	"signalbox/core/output"
 	"signalbox/edge"
 	"signalbox/edge/decode"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lineproto"
-	"signalbox/engine/textfile"
+	"signalbox/edge/decode/lineproto"
+	"signalbox/internal/errcode"
+	"signalbox/internal/textfile"
 )
 
 func replayCommand() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/client"
 	"signalbox/engine"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 const retireHelp = `Decommission a device: resolve its alerts, stop expecting it, and remove it from tables with a state_ttl.

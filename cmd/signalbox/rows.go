@@ -9,8 +9,8 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/client"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 )
 
 const rowsHelp = `Edit a table that has the option editable 'true'.

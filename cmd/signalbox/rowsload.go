@@ -12,8 +12,8 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/client"
 	"signalbox/core/output"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 )
 
 const loadRowsHelp = `Add and change many rows of an editable table, from CSV, JSON or a workbook.

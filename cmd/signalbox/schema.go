@@ -9,13 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"signalbox/cmd/config"
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/cmd/signalbox/replay"
-	"signalbox/edge/discover"
+	"signalbox/edge/decode/lineproto"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lineproto"
-	"signalbox/engine/textfile"
+	"signalbox/internal/errcode"
+	"signalbox/internal/textfile"
 	"signalbox/sinks"
 	"signalbox/sinks/cassandra"
 )

@@ -15,7 +15,7 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/client"
 	"signalbox/core/deliver"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/internal/routine"
 )
 

@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"signalbox/cmd/signalbox/internal/sparkjob"
+	"signalbox/cmd/signalbox/sparkjob"
 	"signalbox/core/client"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/engine/column/text"
+	"signalbox/internal/atomicfile"
+	"signalbox/internal/errcode"
 )
 
 const sparkHelp = `Write a job for spark-submit that computes the running pipeline's tables over the archive.

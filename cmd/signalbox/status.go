@@ -15,10 +15,10 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/client"
 	"signalbox/core/output"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
-	"signalbox/engine/text"
 	"signalbox/internal/condition"
+	"signalbox/internal/lists"
 )
 
 func statusCommand() *cobra.Command {

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"signalbox/core/api"
+	"signalbox/engine/column/text"
 	"signalbox/engine/stream"
-	"signalbox/engine/text"
 )
 
 // On a terminal, status sums up a fleet of more than maxListedAgents, and lists at most maxProblemAgents.

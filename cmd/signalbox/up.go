@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/cmd/signalbox/up"
 	"signalbox/core/catalog"
-	"signalbox/edge/discover"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 const upHelp = `Run an agent, a core node and the web UI in one process.

@@ -18,8 +18,8 @@ import (
 
 	"signalbox/core/auth"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/panics"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
+	"signalbox/internal/panics"
 	"signalbox/internal/routine"
 )
 

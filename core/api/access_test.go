@@ -20,9 +20,9 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/deploy/dev/bubble"
-	"signalbox/edge/certs"
 	"signalbox/edge/wire"
 	"signalbox/engine"
+	"signalbox/internal/certs"
 	"signalbox/raftstore"
 )
 

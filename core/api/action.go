@@ -11,8 +11,8 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/engine/alert"
-	"signalbox/engine/errcode"
-	"signalbox/engine/quantity"
+	"signalbox/internal/errcode"
+	"signalbox/internal/quantity"
 )
 
 // Action is the body of POST /v1/alerts. It silences, acknowledges or closes alerts.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Bounds of answers that are shared.

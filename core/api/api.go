@@ -16,15 +16,15 @@ import (
 	"time"
 
 	"signalbox/core/auth"
+	"signalbox/core/auth/sso"
 	"signalbox/core/catalog"
 	"signalbox/core/fsm"
 	"signalbox/core/ingest"
-	"signalbox/core/internal/sso"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Bounds of requests.

@@ -16,7 +16,7 @@ import (
 
 	"signalbox/core/catalog"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // errApplies is wrapped by the error of a request that exceeds MaxApplies.

@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"time"
 
-	"signalbox/core/internal/lineage"
-	"signalbox/core/internal/series"
-	"signalbox/core/plot"
+	"signalbox/core/web/plot"
+	"signalbox/core/web/semantics"
+	"signalbox/core/web/series"
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // serveChart answers format=svg and format=chart. Rows are reduced as the query produces them.
@@ -32,7 +32,7 @@ func (q restrictedQueries) serveChart(w http.ResponseWriter, r *http.Request, d 
 
 	o.Width, _ = picture.Size()
 	o.Zone = picture.Zone
-	o.Columns = func() []lineage.Column { return p.Columns }
+	o.Columns = func() []semantics.Column { return p.Columns }
 
 	hasCells := o.Type == series.Bars || o.Type == series.Heatmap
 	// In a table of latest values, the times of bars and heatmap cells are due dates and the like, so the range must

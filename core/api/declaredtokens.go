@@ -11,9 +11,9 @@ import (
 	"unicode/utf8"
 
 	"signalbox/core/auth"
+	"signalbox/core/auth/sso"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/sso"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // A declared token is one that is listed in core.yaml. Unlike a token that is created through the API, it is not

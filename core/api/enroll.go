@@ -10,9 +10,9 @@ import (
 
 	"signalbox/core/auth"
 	"signalbox/core/fsm"
-	"signalbox/edge/certs"
 	"signalbox/edge/wire"
-	"signalbox/engine/errcode"
+	"signalbox/internal/certs"
+	"signalbox/internal/errcode"
 )
 
 // invitationLifetime is how long an invitation is valid.

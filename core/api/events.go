@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"signalbox/engine"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/internal/errcode"
 )
 
 // Bounds of live events.

@@ -14,8 +14,8 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
 )
 
 // ExportPath streams the rows of a stream or a table, without a limit:

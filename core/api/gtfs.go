@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/gtfs"
+	"signalbox/core/output/gtfs"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // positionsTable is the default table of the GTFS-Realtime feed. ?table= names another.

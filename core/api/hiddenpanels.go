@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"signalbox/core/internal/dashboard"
+	"signalbox/core/web/dashboard"
 	"signalbox/engine/ddl"
 	"signalbox/engine/sql"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Hosts protects against DNS rebinding by refusing requests whose Host header does not name this node. A foreign site

@@ -8,7 +8,7 @@ import (
 	"signalbox/core/catalog"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // ImportPath accepts the steps of an import. See catalog.ImportRequest.

@@ -6,8 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"signalbox/engine/errcode"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
+	"signalbox/internal/errcode"
 )
 
 // KeyFile is the content of admin.key in a node's data directory. Whoever can read that file is an admin. It has the

@@ -10,8 +10,8 @@ import (
 
 	"signalbox/core/auth"
 	"signalbox/core/catalog"
-	"signalbox/core/internal/series"
 	"signalbox/core/notify"
+	"signalbox/core/web/series"
 	"signalbox/edge/wire"
 	"signalbox/engine/alert"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/internal/lineage"
-	"signalbox/core/internal/timeuse"
+	"signalbox/core/web/semantics"
+	"signalbox/core/web/timeuse"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
@@ -31,7 +31,7 @@ type panel struct {
 	extend bool // extend_last=true: each device's last values hold until the end of the range
 
 	// describe sets these fields each time the query is planned.
-	lineage.Result
+	semantics.Result
 	// allTime is set if the query reads a time series without any range or time condition, or if the request has a
 	// range that finds nothing to filter.
 	allTime     bool
@@ -87,7 +87,7 @@ func (p *panel) observe(d engine.Dialect) engine.Dialect {
 
 // describe records what the plan of the query shows.
 func (p *panel) describe(root plan.Node) {
-	p.Result = lineage.Describe(root, catalogOf(p.tables))
+	p.Result = semantics.Describe(root, catalogOf(p.tables))
 	p.stopsEarly = false
 	p.scanned = scannedTables(root)
 
@@ -125,17 +125,17 @@ func (p *panel) warn(a *Answer) {
 
 // head returns the start of the JSON response, like appendHead, but adds what is known about the query. p may be nil.
 func (p *panel) head(index uint64, s *column.Schema) []byte {
-	sameName := func(c lineage.Column, f column.Field) bool { return c.Name == f.Name }
+	sameName := func(c semantics.Column, f column.Field) bool { return c.Name == f.Name }
 	if p == nil || !slices.EqualFunc(p.Columns, s.Fields, sameName) { // the columns differ for EXPLAIN ANALYZE
 		return appendHead(nil, index, s)
 	}
 
 	head, _ := json.Marshal(struct {
-		Index   uint64           `json:"index"`
-		Columns []lineage.Column `json:"columns"`
-		AllTime bool             `json:"all_time,omitempty"`
-		UTCDays bool             `json:"utc_days,omitempty"`
-		Range   *timeuse.Report  `json:"range"`
+		Index   uint64             `json:"index"`
+		Columns []semantics.Column `json:"columns"`
+		AllTime bool               `json:"all_time,omitempty"`
+		UTCDays bool               `json:"utc_days,omitempty"`
+		Range   *timeuse.Report    `json:"range"`
 	}{index, p.Columns, p.allTime, p.hasUTCDays(), p.rangeReport()})
 	return append(head[:len(head)-1], `,"rows":[`...) // replaces the closing brace
 }
@@ -150,9 +150,9 @@ func findTable(tables []engine.TableInfo, name string) engine.TableInfo {
 	return engine.TableInfo{}
 }
 
-func catalogOf(tables []engine.TableInfo) lineage.Catalog {
-	return func(name string) lineage.Table {
+func catalogOf(tables []engine.TableInfo) semantics.Catalog {
+	return func(name string) semantics.Table {
 		t := findTable(tables, name)
-		return lineage.Table{Entity: t.Entity, Key: t.Key, Plan: t.Plan}
+		return semantics.Table{Entity: t.Entity, Key: t.Key, Plan: t.Plan}
 	}
 }

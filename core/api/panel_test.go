@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/core/internal/series"
+	"signalbox/core/web/series"
 	"signalbox/engine/column"
 )
 

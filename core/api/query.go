@@ -17,9 +17,9 @@ import (
 	"signalbox/core/output"
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
+	"signalbox/engine/column/text"
 	"signalbox/engine/expr"
-	"signalbox/engine/text"
+	"signalbox/internal/errcode"
 )
 
 // QueryLimits bound the queries of a node.

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"signalbox/core/internal/dashboard"
+	"signalbox/core/web/dashboard"
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
 )
 
 // maxQueryParams bounds the parameters of a request that are queries, including nested ones.

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"strings"
 
-	"signalbox/engine/errcode"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
 )
 
 // readQuery returns the SQL and the parameters of a request. A GET has the SQL in ?q=. The body of a POST is either a

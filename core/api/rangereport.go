@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/core/internal/timeuse"
+	"signalbox/core/web/timeuse"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/core/internal/timeuse"
+	"signalbox/core/web/timeuse"
 	"signalbox/engine/column"
 )
 

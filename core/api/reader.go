@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"signalbox/core/auth"
-	"signalbox/core/internal/dashboard"
+	"signalbox/core/web/dashboard"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
+	"signalbox/internal/errcode"
 )
 
 // MaxFilters bounds the filter parameters of a request.

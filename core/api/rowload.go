@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"signalbox/core/catalog"
-	"signalbox/engine/errcode"
 	"signalbox/engine/static"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
+	"signalbox/internal/errcode"
 )
 
 // The paths that change many rows of a table at once.

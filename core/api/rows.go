@@ -8,10 +8,10 @@ import (
 
 	"signalbox/core/auth"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/rowedit"
+	"signalbox/core/reference/rowedit"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
+	"signalbox/internal/errcode"
 )
 
 // RowsPath edits a row of an editable table.

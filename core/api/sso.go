@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"signalbox/core/auth"
+	"signalbox/core/auth/sso"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/sso"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/logging"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"signalbox/core/auth"
-	"signalbox/core/internal/sso"
-	"signalbox/core/internal/sso/ssotest"
+	"signalbox/core/auth/sso"
+	"signalbox/core/auth/sso/ssotest"
 )
 
 type ssoSite struct {

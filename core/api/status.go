@@ -5,8 +5,8 @@ import (
 	"signalbox/core/deliver"
 	"signalbox/engine"
 	"signalbox/engine/alert"
-	"signalbox/engine/text"
-	"signalbox/engine/usage"
+	"signalbox/engine/column/text"
+	"signalbox/engine/column/usage"
 	"signalbox/sinks/row"
 )
 

@@ -7,13 +7,13 @@ import (
 	"strings"
 
 	"signalbox/core/auth"
-	"signalbox/core/internal/dashboard"
-	"signalbox/core/internal/lineage"
+	"signalbox/core/web/dashboard"
+	"signalbox/core/web/semantics"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/plan"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/errcode"
+	"signalbox/internal/yamlfile"
 )
 
 // Table describes a stream or table in GET /v1/tables, for clients such as the web UI.
@@ -54,7 +54,7 @@ type Table struct {
 type TableColumn struct {
 	Name string `json:"name"`
 	Type string `json:"type"`
-	lineage.Facts
+	semantics.Facts
 }
 
 func (x *reader) tables(http.ResponseWriter, *http.Request) (any, error) {
@@ -141,7 +141,7 @@ func listChoices(d ddl.Document, value object) {
 	}
 }
 
-func describe(t *engine.TableInfo, tables lineage.Catalog) Table {
+func describe(t *engine.TableInfo, tables semantics.Catalog) Table {
 	out := Table{
 		Name:      t.Name,
 		Kind:      t.Kind,
@@ -166,7 +166,7 @@ func describe(t *engine.TableInfo, tables lineage.Catalog) Table {
 	out.TimeSeries = shape.Time != "" && !isWindowed(t)
 	out.WindowSeconds = shape.Period.Seconds()
 
-	for _, c := range lineage.OfTable(t.Name, t.Schema, tables) {
+	for _, c := range semantics.OfTable(t.Name, t.Schema, tables) {
 		out.Columns = append(out.Columns, TableColumn(c))
 	}
 	if t.Plan != nil {

@@ -8,12 +8,12 @@ import (
 	"math"
 	"time"
 
-	"signalbox/core/internal/timeuse"
+	"signalbox/core/web/timeuse"
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
-	"signalbox/engine/quantity"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
+	"signalbox/internal/quantity"
 )
 
 // Some queries need rows outside their time range. For example, a time-weighted average from 08:00 to 09:00 needs each

@@ -8,7 +8,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 func TestReadingsOutsideTheRangeAreNotHeldInMemory(t *testing.T) {

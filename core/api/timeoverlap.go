@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"signalbox/core/internal/timeuse"
+	"signalbox/core/web/timeuse"
 	"signalbox/engine"
 	"signalbox/engine/sql"
 )

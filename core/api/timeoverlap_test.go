@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/core/internal/timeuse"
+	"signalbox/core/web/timeuse"
 	"signalbox/engine"
 	"signalbox/engine/analyze"
 	"signalbox/engine/column"

@@ -11,17 +11,17 @@ import (
 	"time"
 
 	"signalbox/core/catalog"
-	"signalbox/core/internal/dashboard"
-	"signalbox/core/internal/lineage"
-	"signalbox/core/internal/timeuse"
+	"signalbox/core/web/dashboard"
+	"signalbox/core/web/semantics"
+	"signalbox/core/web/timeuse"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
-	"signalbox/engine/zone"
+	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
+	"signalbox/internal/zone"
 )
 
 // timeRange restricts every time series that a query reads to ?from= and ?to=. It serves one request.
@@ -108,7 +108,7 @@ func readBounds(q url.Values, now time.Time) (from, to time.Time, err error) {
 		}
 		for _, layout := range wallLayouts {
 			if wall, err := time.Parse(layout, text); err == nil {
-				return time.UnixMicro(lineage.FromWall(wall.UnixMicro(), place)), end, zoneErr
+				return time.UnixMicro(semantics.FromWall(wall.UnixMicro(), place)), end, zoneErr
 			}
 		}
 		start, err = catalog.When(text, now)

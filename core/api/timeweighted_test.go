@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/core/internal/series"
+	"signalbox/core/web/series"
 	"signalbox/engine"
 	"signalbox/engine/column"
 )

@@ -11,9 +11,9 @@ import (
 	"unicode"
 
 	"signalbox/core/auth"
+	"signalbox/core/auth/sso"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/sso"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Bounds of tokens.

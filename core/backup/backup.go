@@ -26,7 +26,7 @@ import (
 
 	"signalbox/core/history"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 const (

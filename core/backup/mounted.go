@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"signalbox/raftstore/atomicfile"
-	"signalbox/raftstore/disk"
+	"signalbox/internal/atomicfile"
+	"signalbox/internal/disk"
 )
 
 // seenFile is the file in data_dir that remembers the backup folder.

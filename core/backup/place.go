@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/errcode"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
+	"signalbox/internal/errcode"
 )
 
 // Place is where backups are stored: a folder or an S3 bucket.

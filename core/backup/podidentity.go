@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // EKS sets these variables in a pod whose service account has a Pod Identity association.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // Putter stores files other than backups. Every Place that At returns is one.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // partBytes is the size of the parts of an upload, which are buffered in memory. S3 accepts 10,000 parts, so this

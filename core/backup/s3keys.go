@@ -10,7 +10,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // keysTimeout bounds a request for temporary credentials.

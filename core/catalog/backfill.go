@@ -8,15 +8,15 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/fsm/job"
 	"signalbox/core/history"
-	"signalbox/core/internal/job"
-	"signalbox/core/internal/recompute"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // A backfill gives new and edited tables the rows that they would have had, by replaying the readings in history.

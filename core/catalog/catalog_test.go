@@ -12,7 +12,7 @@ import (
 	"signalbox/deploy/dev/bubble"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/raftstore"
 	"signalbox/sinks"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/internal/recompute"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"

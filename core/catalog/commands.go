@@ -8,15 +8,15 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/deliver/sinkset"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/recompute"
-	"signalbox/core/internal/sinkset"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/internal/commands"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 	"signalbox/internal/topic"
+	"signalbox/sinks/commands"
 )
 
 // A command is a row that is sent as an instruction to a device, through an MQTT topic or an HTTP endpoint. Order

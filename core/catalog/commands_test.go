@@ -9,9 +9,9 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/engine"
-	"signalbox/internal/commands"
 	"signalbox/internal/condition"
 	"signalbox/sinks"
+	"signalbox/sinks/commands"
 )
 
 func TestALocalDayIsCurrentUntilItsEndInWinter(t *testing.T) {

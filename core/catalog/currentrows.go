@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/core/internal/recompute"
-	"signalbox/core/internal/replay"
+	"signalbox/core/recompute"
+	"signalbox/core/recompute/replay"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/core/internal/recompute"
 	"signalbox/core/notify"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 )
 

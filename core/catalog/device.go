@@ -11,8 +11,8 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/internal/condition"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"signalbox/core/document"
-	"signalbox/core/internal/fleet"
+	"signalbox/core/fsm/fleet"
 	"signalbox/core/notify"
-	"signalbox/core/page"
+	"signalbox/core/web/page"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

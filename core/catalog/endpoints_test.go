@@ -10,8 +10,8 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/engine"
-	"signalbox/internal/commands"
 	"signalbox/sinks"
+	"signalbox/sinks/commands"
 )
 
 // namedEndpoint is as much of an endpoint as a plan needs.

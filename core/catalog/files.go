@@ -14,10 +14,10 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/static"
-	"signalbox/engine/textfile"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/errcode"
+	"signalbox/internal/textfile"
+	"signalbox/internal/yamlfile"
 )
 
 // File is a part of a request. The extension of Path says whether it has SQL, alert rules and documents, or the rows of

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"signalbox/core/fsm"
-	"signalbox/core/internal/job"
-	"signalbox/core/internal/recompute"
+	"signalbox/core/fsm/job"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
+	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
 	"signalbox/internal/routine"
 )
 

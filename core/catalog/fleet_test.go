@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"signalbox/core/catalog"
-	"signalbox/core/internal/fleet"
+	"signalbox/core/fsm/fleet"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 )

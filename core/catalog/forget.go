@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/fsm/job"
 	"signalbox/core/history"
-	"signalbox/core/internal/job"
-	"signalbox/core/internal/recompute"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -3,10 +3,10 @@ package catalog
 import (
 	"slices"
 
-	"signalbox/core/internal/sinkset"
+	"signalbox/core/deliver/sinkset"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
 	"signalbox/sinks"
 )
 

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"slices"
 
-	"signalbox/core/internal/dashboard"
+	"signalbox/core/web/dashboard"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
 )
 
 // checkPageFunctions marks the dashboards that call an edited function as changed, and refuses to drop a function that

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/core/internal/fleet"
+	"signalbox/core/fsm/fleet"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/ddl"

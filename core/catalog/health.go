@@ -8,7 +8,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // HealthSQL declares $health as it is at fsm.FleetLevel.

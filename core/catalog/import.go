@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"signalbox/core/fsm"
-	"signalbox/core/internal/completion"
-	"signalbox/core/internal/job"
-	"signalbox/core/internal/recompute"
+	"signalbox/core/fsm/completion"
+	"signalbox/core/fsm/job"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/internal/condition"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"signalbox/core/fsm"
-	"signalbox/core/internal/completion"
+	"signalbox/core/fsm/completion"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 	"signalbox/internal/routine"
 )

@@ -8,13 +8,13 @@ import (
 	"slices"
 
 	"signalbox/core/fsm"
-	"signalbox/core/internal/job"
-	"signalbox/core/internal/recompute"
+	"signalbox/core/fsm/job"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 	"signalbox/internal/logging"
 )
 

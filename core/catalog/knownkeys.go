@@ -9,13 +9,13 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/core/history"
-	"signalbox/core/internal/panics"
-	"signalbox/core/internal/recompute"
-	"signalbox/core/internal/replay"
+	"signalbox/core/recompute"
+	"signalbox/core/recompute/replay"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
+	"signalbox/internal/panics"
 )
 
 // A rule with absent_for alerts when a device falls silent, so it must know which devices to expect. A rule that starts

@@ -6,9 +6,9 @@ import (
 
 	"signalbox/core/document"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/dashboard"
-	"signalbox/core/internal/lineage"
-	"signalbox/core/page"
+	"signalbox/core/web/dashboard"
+	"signalbox/core/web/page"
+	"signalbox/core/web/semantics"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
@@ -19,9 +19,9 @@ import (
 // mention. It only warns, because a dashboard may be applied before its tables.
 func warnOfBrokenPanels(p *engine.Plan) {
 	planOf := func(query string) (plan.Node, error) { return p.PlanQuery(query, fsm.SystemSchemas()) }
-	tables := func(name string) (t lineage.Table) {
+	tables := func(name string) (t semantics.Table) {
 		if r := p.Next.Find(name); r != nil {
-			t = lineage.Table{Entity: r.Entity, Key: r.Key}
+			t = semantics.Table{Entity: r.Entity, Key: r.Key}
 			if r.Query != nil {
 				t.Plan = r.Query.Root
 			}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"signalbox/core/fsm"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

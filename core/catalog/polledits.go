@@ -9,9 +9,9 @@ import (
 
 	"signalbox/core/memory"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/engine/static/keyed"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
-	"signalbox/internal/keyed"
 )
 
 // Some edits of a polled table, such as a new key, do not fit its existing rows. Such an edit is committed together

@@ -11,17 +11,17 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"signalbox/core/internal/job"
-	"signalbox/core/internal/panics"
-	"signalbox/core/internal/recompute"
-	"signalbox/core/internal/replay"
+	"signalbox/core/fsm/job"
+	"signalbox/core/recompute"
+	"signalbox/core/recompute/replay"
 	"signalbox/engine"
 	"signalbox/engine/alert"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
-	"signalbox/engine/text"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
+	"signalbox/internal/panics"
 )
 
 // A preview replays history through two engines at once: one with the current declarations ("was"), and one with the

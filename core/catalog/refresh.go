@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/internal/job"
-	"signalbox/core/internal/recompute"
+	"signalbox/core/fsm/job"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/plan"
 	"signalbox/internal/condition"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

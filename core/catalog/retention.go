@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/internal/recompute"
+	"signalbox/core/recompute"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/sinks"

@@ -7,9 +7,9 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
+	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
 )
 
 // withinLimit returns the memory check to run while a file is read. It compares only with the node's limit and not with

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"signalbox/core/fsm"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
 )
 
 // ChangeRows commits the upserts and deletions of a command atomically, and returns the index of its log entry. It

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"signalbox/core/document"
-	"signalbox/core/internal/dashboard"
+	"signalbox/core/web/dashboard"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 )

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/core/deliver/sinkset"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/recompute"
-	"signalbox/core/internal/sinkset"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
+	"signalbox/core/recompute"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 )
 

@@ -2,7 +2,7 @@ package catalog
 
 import (
 	"signalbox/engine"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // checkSources refuses a new source or query that this node could not poll. It skips a table whose source and query are

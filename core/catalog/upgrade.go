@@ -6,8 +6,8 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/plan"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

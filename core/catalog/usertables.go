@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/core/internal/recompute"
+	"signalbox/core/recompute"
 	"signalbox/engine"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/text"
 	"signalbox/sinks"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"signalbox/engine"
-	"signalbox/engine/errcode"
-	"signalbox/engine/quantity"
+	"signalbox/internal/errcode"
+	"signalbox/internal/quantity"
 )
 
 // When parses a time: "now", a duration before now ("30 days ago" or "30 days"), a date (2026-12-24) or a timestamp. A

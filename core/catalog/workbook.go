@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"signalbox/core/workbook"
+	"signalbox/core/catalog/workbook"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"

@@ -25,10 +25,10 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/catalog"
 	"signalbox/core/notify"
-	"signalbox/edge/certs"
-	"signalbox/engine/errcode"
-	"signalbox/engine/textfile"
+	"signalbox/internal/certs"
+	"signalbox/internal/errcode"
 	"signalbox/internal/routine"
+	"signalbox/internal/textfile"
 )
 
 // Client sends each request to the first of several core nodes that answers.

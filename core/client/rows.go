@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"signalbox/core/api"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // EditRow adds, changes or deletes a row of an editable table.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/core/internal/sinkset"
+	"signalbox/core/deliver/sinkset"
 	"signalbox/engine/alert"
 	"signalbox/sinks"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 )
 
 // ErrCopyPending marks an error of FetchCopy after which even the leader waits, because a peer is known to have a copy.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"signalbox/core/deliver/sinkset"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/sinkset"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/sinks"
 )
 

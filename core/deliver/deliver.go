@@ -17,9 +17,9 @@ import (
 	"sync"
 	"time"
 
+	"signalbox/core/deliver/sinkset"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/sinkset"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/internal/logging"

@@ -13,7 +13,7 @@ import (
 
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/engine"
 	"signalbox/engine/column"

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"signalbox/core/deliver/sinkset"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/rulecheck"
-	"signalbox/core/internal/sinkset"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/text"
+	"signalbox/internal/condition"
 	"signalbox/sinks"
 )
 
@@ -277,7 +277,7 @@ func (w *worker) isAbandoned(t *sinks.Table, h *heldTable, err error) bool {
 func (w *worker) abandon(batches []sinks.Batch, cause error) {
 	n := countRows(batches)
 	table := batches[0].Table.Name
-	why := fmt.Errorf(rulecheck.Discarded+", because the table was edited after this error: %w", n, cause)
+	why := fmt.Errorf(condition.Discarded+", because the table was edited after this error: %w", n, cause)
 	if w.sink.TakesResent() {
 		why = fmt.Errorf("%w. To send them, run: signalbox sinks sync %s --table %s", why, w.sink.Name(), table)
 	}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/core/internal/sinkset"
-	"signalbox/core/outbox"
+	"signalbox/core/deliver/sinkset"
+	"signalbox/core/fsm/outbox"
 	"signalbox/internal/routine"
 	"signalbox/sinks"
 	"signalbox/sinks/row"

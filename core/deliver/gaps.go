@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine/ddl"
 	"signalbox/sinks"
 )

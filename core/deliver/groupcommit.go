@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/sinks"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"signalbox/core/fsm"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine"
 	"signalbox/internal/feature"
 	"signalbox/internal/mqttclient"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"signalbox/core/fsm"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine/column"
 	"signalbox/sinks"
 	"signalbox/sinks/row"

@@ -3,7 +3,7 @@ package deliver
 import (
 	"slices"
 
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine/column"
 	"signalbox/sinks"
 )

@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/core/internal/rowdiff"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
+	"signalbox/core/history/rowdiff"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/sinks"

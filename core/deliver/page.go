@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"signalbox/core/deliver"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/internal/mqttclient"
 	"signalbox/internal/routine"

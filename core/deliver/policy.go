@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"signalbox/core/fsm"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/internal/feature"
 	"signalbox/internal/routine"
 	"signalbox/sinks"

@@ -11,8 +11,8 @@ import (
 
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
+	"signalbox/core/fsm/outbox"
 	"signalbox/core/ingest"
-	"signalbox/core/outbox"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/sinks"
 )

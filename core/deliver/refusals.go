@@ -2,7 +2,7 @@ package deliver
 
 import (
 	"signalbox/core/fsm"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 )
 

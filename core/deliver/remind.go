@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine/alert"
 	"signalbox/internal/routine"
 	"signalbox/sinks"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"signalbox/core/deliver"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/sinks"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"signalbox/core/deliver"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/engine"
 	"signalbox/sinks"

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"signalbox/core/deliver/sinkset"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/panics"
-	"signalbox/core/internal/sinkset"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
+	"signalbox/internal/panics"
 	"signalbox/sinks"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"signalbox/core/deliver"
 	"signalbox/core/fsm"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/core/internal/sinkset"
-	"signalbox/core/outbox"
+	"signalbox/core/deliver/sinkset"
+	"signalbox/core/fsm/outbox"
 	"signalbox/engine/column"
 	"signalbox/sinks"
 	"signalbox/sinks/row"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"signalbox/core/internal/sinkset"
+	"signalbox/core/deliver/sinkset"
 	"signalbox/sinks"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"signalbox/core/fsm"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/sinks"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"signalbox/core/internal/sinkset"
+	"signalbox/core/deliver/sinkset"
 	"signalbox/internal/routine"
 	"signalbox/sinks"
 )

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"signalbox/core/deliver/sinkset"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/sinkset"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/internal/mqttclient"
 	"signalbox/internal/routine"
 	"signalbox/sinks"

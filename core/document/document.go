@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"signalbox/engine/ddl"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/yamlfile"
 )
 
 // Kind is a kind of document: a top-level key of a YAML file.

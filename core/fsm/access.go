@@ -5,7 +5,7 @@ import (
 
 	"signalbox/core/auth"
 	"signalbox/edge/wire"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // PassKind says what a Pass is. Append, never renumber.

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"log/slog"
 
-	"signalbox/core/internal/agents"
+	"signalbox/core/fsm/agents"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 )
 
 // This file and batch.go turn items into events of agents.Tracker, which decides which agents the watermarks wait for.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"signalbox/edge/wire"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"signalbox/core/fsm/job"
 	"signalbox/core/history"
-	"signalbox/core/internal/job"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"

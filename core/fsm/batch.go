@@ -3,7 +3,7 @@ package fsm
 import (
 	"fmt"
 
-	"signalbox/core/internal/agents"
+	"signalbox/core/fsm/agents"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"

@@ -7,12 +7,12 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 )
 

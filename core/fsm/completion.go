@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"signalbox/core/fsm/completion"
 	"signalbox/core/history"
-	"signalbox/core/internal/completion"
 	"signalbox/edge/wire"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"signalbox/core/fsm"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"

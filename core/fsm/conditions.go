@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/internal/agents"
+	"signalbox/core/fsm/agents"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"

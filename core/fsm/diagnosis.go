@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/core/internal/agents"
+	"signalbox/core/fsm/agents"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
 )

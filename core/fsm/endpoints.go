@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"signalbox/core/internal/job"
+	"signalbox/core/fsm/job"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
 	"signalbox/engine/plan"

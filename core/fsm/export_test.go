@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"signalbox/core/internal/agents"
+	"signalbox/core/fsm/agents"
 	"signalbox/edge/wire"
 )
 

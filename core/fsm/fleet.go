@@ -1,8 +1,8 @@
 package fsm
 
 import (
-	"signalbox/core/internal/agents"
-	"signalbox/core/internal/fleet"
+	"signalbox/core/fsm/agents"
+	"signalbox/core/fsm/fleet"
 	"signalbox/edge/wire"
 )
 

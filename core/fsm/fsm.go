@@ -18,19 +18,19 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"signalbox/core/fsm/agents"
+	"signalbox/core/fsm/fleet"
+	"signalbox/core/fsm/job"
+	"signalbox/core/fsm/outbox"
 	"signalbox/core/history"
-	"signalbox/core/internal/agents"
-	"signalbox/core/internal/fleet"
-	"signalbox/core/internal/job"
-	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/internal/commands"
 	"signalbox/internal/condition"
 	"signalbox/internal/feature"
 	"signalbox/internal/logging"
 	"signalbox/raftstore"
 	"signalbox/sinks"
+	"signalbox/sinks/commands"
 )
 
 // Terms used throughout the package:

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"signalbox/core/fsm"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"

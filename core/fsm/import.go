@@ -8,11 +8,11 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"signalbox/core/fsm/job"
 	"signalbox/core/history"
-	"signalbox/core/internal/job"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // applyItem executes one item. poison says that the entry has crashed the process before (see checkCrashes). Then

@@ -5,14 +5,14 @@ import (
 	"math"
 	"slices"
 
+	"signalbox/core/fsm/agents"
+	"signalbox/core/fsm/job"
+	"signalbox/core/fsm/outbox"
 	"signalbox/core/history"
-	"signalbox/core/internal/agents"
-	"signalbox/core/internal/job"
-	"signalbox/core/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/lists"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // Jobs lists the backfills, refreshes, forgets and imports in progress, oldest first.

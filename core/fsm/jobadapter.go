@@ -4,15 +4,15 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/core/internal/job"
+	"signalbox/core/fsm/job"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
-// This file keeps the Go API of release 0.3.0. The jobs themselves are in core/internal/job.
+// This file keeps the Go API of release 0.3.0. The jobs themselves are in core/fsm/job.
 
 // Job is a committed pass of a backfill, refresh, forget or import: its rows are being written to the sinks.
 type Job struct {

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
-	"signalbox/core/internal/agents"
+	"signalbox/core/fsm/agents"
 	"signalbox/engine/alert"
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/internal/feature"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"signalbox/core/internal/job"
+	"signalbox/core/fsm/job"
 	"signalbox/engine"
 )
 

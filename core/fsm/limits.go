@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 
-	"signalbox/core/internal/agents"
+	"signalbox/core/fsm/agents"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/internal/feature"

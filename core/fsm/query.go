@@ -7,16 +7,16 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/core/internal/agents"
-	"signalbox/core/internal/fleet"
-	"signalbox/core/internal/panics"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/agents"
+	"signalbox/core/fsm/fleet"
+	"signalbox/core/fsm/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
 	"signalbox/engine/stream"
+	"signalbox/internal/panics"
 )
 
 // Query runs a read-only SELECT. index is the last entry that the result reflects. Apply continues meanwhile, and waits

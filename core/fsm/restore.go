@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"signalbox/core/internal/fleet"
+	"signalbox/core/fsm/fleet"
 	"signalbox/engine/ddl"
 	"signalbox/internal/feature"
 )

@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"signalbox/edge/wire"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Verdict is what became of an item. Append, never renumber.

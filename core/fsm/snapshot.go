@@ -10,11 +10,11 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/core/internal/agents"
-	"signalbox/core/outbox"
+	"signalbox/core/fsm/agents"
+	"signalbox/core/fsm/outbox"
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/internal/feature"
 	"signalbox/raftstore"
 )

@@ -11,9 +11,9 @@ import (
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/engine/static/keyed"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
-	"signalbox/internal/keyed"
 )
 
 // StaticTables captures the static tables. The version of each is the log entry that set its rows.

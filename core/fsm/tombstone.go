@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"signalbox/core/fsm/job"
 	"signalbox/core/history"
-	"signalbox/core/internal/job"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/ddl"

@@ -12,11 +12,11 @@ import (
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/alert"
-	"signalbox/internal/commands"
 	"signalbox/internal/condition"
 	"signalbox/internal/feature"
 	"signalbox/internal/topic"
 	"signalbox/sinks"
+	"signalbox/sinks/commands"
 )
 
 const (

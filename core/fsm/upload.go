@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"signalbox/core/packed"
+	"signalbox/core/history/packed"
 	"signalbox/edge/wire"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
+	"signalbox/engine/column/codec"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 )
 
 // absence is a range of log entries that were dropped, lost or never recorded, with what a backfill must know about

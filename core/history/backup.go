@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"signalbox/edge/wire"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 )
 
 // SavedAs is the name that a file written by Save must have in the directory of a new Store.

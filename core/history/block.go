@@ -6,7 +6,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // A frame with fewer than packRows rows is merged with others of its stream. Stored alone, its column names and strings

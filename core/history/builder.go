@@ -5,9 +5,9 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
+	"signalbox/engine/column/codec"
+	"signalbox/internal/lists"
 )
 
 // builder builds a new block from the entries of existing blocks. The new block has only groups, and no frames.

@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"signalbox/edge/wire"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // The body of a columnar block consists of a directory (contents) followed by sections. Each of them ends with its own

@@ -9,9 +9,9 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine/batch"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/pack"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/pack"
 )
 
 // This file reads columnar blocks, whose layout is in columnar.go. A page is pageRows consecutive values of one column.

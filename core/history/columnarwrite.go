@@ -12,12 +12,12 @@ import (
 	"signalbox/edge/wire"
 	"signalbox/engine/agg"
 	"signalbox/engine/batch"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/pack"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
-	"signalbox/engine/pack"
 	"signalbox/engine/plan"
+	"signalbox/internal/lists"
 )
 
 // This file writes columnar blocks, whose layout is in columnar.go. The readings of a stream are first combined under

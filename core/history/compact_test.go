@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // compact converts everything, the active file too.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Gap is a range of log entries: those with an index greater than After, up to and including UpTo. Despite its name,

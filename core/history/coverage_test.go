@@ -14,8 +14,8 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
 	"signalbox/internal/condition"
+	"signalbox/internal/errcode"
 )
 
 func must(t testing.TB, err error) {

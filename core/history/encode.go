@@ -8,9 +8,9 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/pack"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/pack"
 )
 
 // head summarizes a block, so that a reader can skip the block without reading its body.

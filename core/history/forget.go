@@ -14,7 +14,7 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // Forgotten is a tombstone: a record of which readings are deleted. It matches the readings of Stream, up to the entry

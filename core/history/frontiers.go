@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 
 	"signalbox/engine"
-	"signalbox/engine/codec"
-	"signalbox/engine/lists"
-	"signalbox/engine/pack"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/pack"
+	"signalbox/internal/lists"
 )
 
 // frontiers holds the frontiers of a block's entries. A frontier (engine.Frontier) says how far one agent has sent a

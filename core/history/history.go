@@ -19,8 +19,8 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/internal/atomicfile"
 	"signalbox/internal/logging"
-	"signalbox/raftstore/atomicfile"
 )
 
 // Terms used throughout the package:

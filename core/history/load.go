@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"signalbox/edge/wire"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // verifyAtStart is how many bytes of files that the manifest does not list are verified at startup, newest first. The

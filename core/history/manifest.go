@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"signalbox/edge/wire"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // The manifest file consists of manifestMagic and one block without a head.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/core/packed"
+	"signalbox/core/history/packed"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/batch"

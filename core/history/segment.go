@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 
 	"signalbox/edge/wire"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // A file consists of magic followed by blocks. Each block begins with three little-endian integers of 4 bytes: the

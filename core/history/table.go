@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/core/packed"
-	"signalbox/engine/codec"
+	"signalbox/core/history/packed"
 	"signalbox/engine/column"
-	"signalbox/internal/keyed"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/static/keyed"
 )
 
 // tableMark is a version of a static table, which applies from the entry index on. Its rows are in one of three places:

@@ -5,8 +5,8 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine"
-	"signalbox/engine/codec"
-	"signalbox/internal/keyed"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/static/keyed"
 )
 
 // Tail records the engine's input in memory, from the entry at which a job asked for it. It is part of the replicated

@@ -9,7 +9,7 @@ import (
 
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
 )
 
 // This file handles the static tables that change by rows. Such a table is stored as whole versions, each followed by

@@ -10,7 +10,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
 )
 
 // counterVersion is of a table with one row, whose value is the index of the entry that set it.

@@ -17,8 +17,8 @@ import (
 
 	"signalbox/core/auth"
 	"signalbox/core/fsm"
-	"signalbox/core/internal/panics"
 	"signalbox/edge/wire"
+	"signalbox/internal/panics"
 )
 
 // This file serves the connections of agents. An agent opens one with a Hello, and the Welcome grants it an epoch,

@@ -7,7 +7,7 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/edge/wire"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/internal/feature"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/coder/websocket"
 
 	"signalbox/core/fsm"
-	"signalbox/core/internal/panics"
+	"signalbox/internal/panics"
 	"signalbox/raftstore"
 )
 

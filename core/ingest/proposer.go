@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"signalbox/core/fsm"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/raftstore"
 )
 

@@ -15,7 +15,7 @@ import (
 	"signalbox/core/fsm"
 	"signalbox/core/ingest"
 	"signalbox/deploy/dev/bubble"
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/raftstore"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 const (

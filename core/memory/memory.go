@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Work is a kind of work. The kinds are listed in the order in which they are refused.

@@ -3,7 +3,7 @@ package memory
 import (
 	"sync"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Small is how many bytes a query may always hold, whatever the other queries hold.

@@ -8,7 +8,7 @@ import (
 	"signalbox/core/notify/service"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
-	"signalbox/engine/quantity"
+	"signalbox/internal/quantity"
 )
 
 // This file implements escalation. A receiver with the key after gets an alert only once the alert has fired that long

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"signalbox/engine/alert"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/yamlfile"
 )
 
 func TestAnEndedEpisodeNamesItsExtreme(t *testing.T) {

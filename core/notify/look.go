@@ -32,7 +32,7 @@ func readPages(docs []ddl.Document) []page {
 }
 
 // lookOf returns the look of the column that a rule measures. The first page that describes the column wins, as in
-// core/page/static/look.js.
+// core/web/page/static/look.js.
 func lookOf(pages []page, r *alert.Rule) look {
 	column := r.Measures()
 	for _, p := range pagesFor(pages, r.Tables()) {

@@ -20,11 +20,11 @@ import (
 	"time"
 
 	"signalbox/core/deliver"
+	"signalbox/core/fsm/outbox"
 	"signalbox/core/notify/service"
-	"signalbox/core/outbox"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/logging"
 	"signalbox/internal/routine"
 	"signalbox/sinks"

@@ -17,8 +17,8 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"signalbox/core/fsm/outbox"
 	"signalbox/core/notify"
-	"signalbox/core/outbox"
 	"signalbox/deploy/dev/bubble"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"

@@ -11,10 +11,10 @@ import (
 
 	"signalbox/core/document"
 	"signalbox/engine/alert"
-	"signalbox/engine/text"
-	"signalbox/engine/yamlfile"
+	"signalbox/engine/column/text"
 	"signalbox/internal/alerttemplate"
 	"signalbox/internal/httpcall"
+	"signalbox/internal/yamlfile"
 	"signalbox/sinks/row"
 )
 

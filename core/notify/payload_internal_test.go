@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"signalbox/engine/alert"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/yamlfile"
 )
 
 // declaredRules is a State that has only rules.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"signalbox/core/plot"
+	"signalbox/core/web/plot"
 )
 
 // picture draws the last hour of the first group of alerts in a message as a PNG chart. It returns nil if those alerts

@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/engine/zone/zonetest"
+	"signalbox/internal/zone/zonetest"
 )
 
 // TestQuietHoursOfAllZones: quiet hours are those that clocks show, also on the days on which they are set, until 2100.
 func TestQuietHoursOfAllZones(t *testing.T) {
-	archive, err := os.ReadFile("../../engine/zone/zoneinfo.zip")
+	archive, err := os.ReadFile("../../internal/zone/zoneinfo.zip")
 	if err != nil {
 		t.Fatal(err)
 	}

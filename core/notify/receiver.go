@@ -12,10 +12,10 @@ import (
 	"signalbox/core/notify/service"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
-	"signalbox/engine/quantity"
-	"signalbox/engine/yamlfile"
-	"signalbox/engine/zone"
+	"signalbox/internal/quantity"
 	"signalbox/internal/topic"
+	"signalbox/internal/yamlfile"
+	"signalbox/internal/zone"
 )
 
 // Receiver is the YAML declaration of a destination for alerts.

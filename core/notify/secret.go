@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"signalbox/engine/ddl"
-	"signalbox/engine/textfile"
+	"signalbox/internal/textfile"
 )
 
 // reference matches a reference to a secret, which is a file or an environment variable on the node that sends.

@@ -10,9 +10,9 @@ import (
 	"signalbox/core/document"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/lists"
 	"signalbox/internal/topic"
+	"signalbox/internal/yamlfile"
 )
 
 // maxLevelBytes bounds a label in a topic, so that no label can make the topic too long to publish.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"signalbox/core/deliver"
+	"signalbox/core/fsm/outbox"
 	"signalbox/core/notify/service"
-	"signalbox/core/outbox"
 	"signalbox/engine/alert"
 	"signalbox/engine/ddl"
 	"signalbox/internal/mqttclient"

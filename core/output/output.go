@@ -1,5 +1,5 @@
 // Package output writes result rows for people and for programs: as an aligned table, JSON Lines, CSV, Parquet or
-// Prometheus metrics. Values are formatted by engine/text. The package does not know where rows come from.
+// Prometheus metrics. Values are formatted by engine/column/text. The package does not know where rows come from.
 package output
 
 import (
@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 	"signalbox/sinks/parquet"
 	"signalbox/sinks/row"
 )

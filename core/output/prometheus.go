@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 	"signalbox/sinks/row"
 )
 

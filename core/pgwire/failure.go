@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"signalbox/engine/errcode"
 	"signalbox/engine/expr"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
 )
 
 // PostgreSQL's error codes (SQLSTATE).

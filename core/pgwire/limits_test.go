@@ -10,11 +10,11 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"signalbox/core/api"
-	"signalbox/core/internal/panics"
 	"signalbox/core/memory"
 	"signalbox/core/pgwire"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/internal/panics"
 )
 
 // large holds 2 MB in memory, and is 40 MB on the wire: more than the buffers of a connection take.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"signalbox/engine"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // question makes a SELECT that means the same in Spark's SQL and in PostgreSQL's.

@@ -27,9 +27,9 @@ import (
 
 	"signalbox/core/api"
 	"signalbox/core/auth"
-	"signalbox/core/internal/panics"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/internal/panics"
 )
 
 // The limits of the server.

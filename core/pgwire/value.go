@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"signalbox/core/pgwire/internal/dialect"
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
+	"signalbox/internal/civil"
 )
 
 // typeOf returns the PostgreSQL type that a client sees for an engine type. A STRUCT or MAP is json.

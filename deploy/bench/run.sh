@@ -40,7 +40,7 @@ if wanted engine; then
   title "State machine: decode, dedup, two queries, outbox; batches of 1000"
   $GO test -run '^$' -bench 'Apply' -benchtime "$benchtime" ./core/fsm | per_reading
   title "Line protocol: our scanner and the library"
-  $GO test -run '^$' -bench 'Scan|Library' -benchtime "$benchtime" ./engine/lineproto | per_reading
+  $GO test -run '^$' -bench 'Scan|Library' -benchtime "$benchtime" ./edge/decode/lineproto | per_reading
 fi
 if wanted frames; then
   title "Frames beside text"
@@ -67,7 +67,7 @@ for store in history results; do
   title "Queries on $store: $((seconds * 8000)) rows, beside DuckDB with one thread"
   command -v duckdb >/dev/null || echo "duckdb is not on the PATH, so there is no comparison"
   $GO test -run '^$' -bench "${store^}" -cpu 1 -benchtime "$benchtime" -timeout 0 \
-    ./simulator/internal/querybench -fleet-seconds $((seconds * 4)) |
+    ./simulator/querybench -fleet-seconds $((seconds * 4)) |
     awk '/^Benchmark.*ns\/op/ { sub(/.*\//, "", $1); printf "%-12s %10.1f ms %10s %s\n", $1, $3 / 1e6, $5, $6 }'
 done
 if wanted cluster; then

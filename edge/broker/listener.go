@@ -9,7 +9,7 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/listeners"
 
-	"signalbox/edge/internal/panics"
+	"signalbox/internal/panics"
 )
 
 // listener closes its connections itself. The library's shutdown can hang in two ways: it waits for a client that

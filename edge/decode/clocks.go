@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/edge/internal/timeline"
+	"signalbox/edge/timeline"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/edge/internal/timeline"
+	"signalbox/edge/timeline"
 	"signalbox/edge/wire"
 )
 

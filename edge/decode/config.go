@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"signalbox/edge/decode/packed"
 	"signalbox/edge/decode/protobuf"
 	"signalbox/edge/decode/sparkplug"
+	"signalbox/edge/decode/transcode"
 	"signalbox/engine/column"
 )
 
@@ -119,7 +119,7 @@ type mapping struct {
 	// msgpack, xml, senml, nmea, protobuf and sparkplug, Format is replaced by json. For bytes, it is replaced by text.
 	packed  string
 	message *protobuf.Message
-	hex     packed.HexFields
+	hex     transcode.HexFields
 
 	// empty is the text that stands in for an empty payload (see Column.Else), or nil.
 	empty []byte
@@ -256,7 +256,7 @@ func prepare(m *Mapping) (*mapping, error) {
 		oneOf("retained", m.Retained, "skip", "keep", ""),
 		oneOf("bytes", m.Bytes, "hex", ""))
 	if m.Bytes == "hex" {
-		out.alwaysHex(packed.AllFields)
+		out.alwaysHex(transcode.AllFields)
 	}
 
 	// m points into out, so the checks below see the default separator too.
@@ -320,7 +320,7 @@ func (m *mapping) resolveFormat() error {
 		m.packed = m.Format
 		m.Format = "text"
 		return nil
-	case m.Format != "sparkplug" && packed.Formats[m.Format] == nil:
+	case m.Format != "sparkplug" && transcode.Formats[m.Format] == nil:
 		return nil
 	}
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"signalbox/edge/decode/packed"
+	"signalbox/edge/decode/transcode"
 	"signalbox/engine/column"
 )
 
@@ -225,7 +225,7 @@ const noText = "binary: it needs format cbor, msgpack, protobuf or sparkplug; if
 // must not be empty.
 func notJSON(payload []byte) string {
 	switch {
-	case !utf8.Valid(payload) || packed.Binary(payload):
+	case !utf8.Valid(payload) || transcode.Binary(payload):
 		return "not JSON but " + noText
 	case payload[0] == '<':
 		return "not JSON but XML: it needs format xml"

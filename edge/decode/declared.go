@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"signalbox/edge/decode/packed"
-	"signalbox/edge/internal/framing"
+	"signalbox/edge/decode/framing"
+	"signalbox/edge/decode/transcode"
 )
 
 // Declared returns the format and the max_bytes of the mappings of a topic; format is "" if there is none. A
@@ -41,7 +41,7 @@ func (m *mapping) declareBinary(p *path) {
 	// The field is the last key of the path, or of each alternative of first(). A path without a key selects all
 	// fields.
 	for ; p != nil; p = p.or {
-		name := packed.AllFields
+		name := transcode.AllFields
 		for _, st := range p.steps {
 			if st.kind == stepKey {
 				name = st.key
@@ -53,7 +53,7 @@ func (m *mapping) declareBinary(p *path) {
 
 func (m *mapping) alwaysHex(field string) {
 	if m.hex == nil {
-		m.hex = packed.HexFields{}
+		m.hex = transcode.HexFields{}
 	}
 	m.hex[field] = true
 }
@@ -61,7 +61,7 @@ func (m *mapping) alwaysHex(field string) {
 // unframeJSON removes a schema-registry prefix.
 func unframeJSON(payload []byte) ([]byte, *refusal) {
 	_, text, framed := framing.CutSchemaID(payload)
-	if framed && packed.Binary(trim(text)) {
+	if framed && transcode.Binary(trim(text)) {
 		return payload, &refusal{Malformed, "not JSON: if this is Avro or Protobuf from a schema registry, set registry in the source"}
 	}
 	return text, nil

@@ -15,10 +15,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"signalbox/edge/decode/lineproto"
 	"signalbox/edge/decode/sparkplug"
-	"signalbox/edge/internal/timeline"
+	"signalbox/edge/timeline"
 	"signalbox/engine/column"
-	"signalbox/engine/lineproto"
 )
 
 // RejectedStream is the reserved stream that gets a row for each rejected message, line or row.

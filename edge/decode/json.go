@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/edge/decode/packed"
+	"signalbox/edge/decode/transcode"
 )
 
 // These bound a JSON document, in addition to the message size.
 const (
-	maxDepth = packed.MaxDepth
-	maxNodes = packed.MaxValues
+	maxDepth = transcode.MaxDepth
+	maxNodes = transcode.MaxValues
 )
 
 type jsonKind uint8

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"signalbox/edge/decode/lineproto"
 	"signalbox/engine/column"
-	"signalbox/engine/lineproto"
 )
 
 // brokenLine is a line that could not be decoded, perhaps only because of one of its values.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"signalbox/edge/decode/marker"
 	"signalbox/edge/decode/sparkplug"
-	"signalbox/edge/internal/marker"
 )
 
 // This file counts the messages that match a mapping but produce no readings.

@@ -3,9 +3,9 @@ package decode
 import (
 	"slices"
 
+	"signalbox/edge/decode/marker"
 	"signalbox/edge/decode/sparkplug"
-	"signalbox/edge/internal/marker"
-	"signalbox/edge/internal/panics"
+	"signalbox/internal/panics"
 )
 
 // Outcome says more about the last message than the counts that Decode returns.

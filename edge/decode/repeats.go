@@ -5,9 +5,9 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"signalbox/edge/internal/timeline"
-	"signalbox/engine/codec"
+	"signalbox/edge/timeline"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // A device whose clock is stuck sends the same timestamp with changing values, whereas a duplicate repeats the values

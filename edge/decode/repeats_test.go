@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/edge/internal/timeline"
+	"signalbox/edge/timeline"
 )
 
 const (

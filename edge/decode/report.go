@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/usage"
+	"signalbox/engine/column/usage"
 )
 
 // These bound a report. Input beyond them is still decoded, but not described.

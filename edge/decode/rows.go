@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"signalbox/edge/decode/packed"
+	"signalbox/edge/decode/transcode"
 	"signalbox/engine/column"
 )
 
@@ -38,14 +38,14 @@ const stx, etx = 2, 3
 func (d *Decoder) decodeDocuments(i int, m *mapping, payload []byte) {
 	// Remove the framing of a serial line. A checksum may follow the end marker.
 	if text, framed := bytes.CutPrefix(payload, []byte{stx}); framed && m.packed == "" {
-		if text, _, ends := bytes.Cut(text, []byte{etx}); ends && !packed.Binary(text) {
+		if text, _, ends := bytes.Cut(text, []byte{etx}); ends && !transcode.Binary(text) {
 			payload = text
 		}
 	}
 
 	// Old devices write characters such as ° and ü as one byte.
 	isText := m.packed == "" || m.packed == "xml"
-	if isText && !utf8.Valid(payload) && !packed.Binary(payload) {
+	if isText && !utf8.Valid(payload) && !transcode.Binary(payload) {
 		if text, err := charmap.Windows1252.NewDecoder().Bytes(payload); err == nil {
 			payload = text
 		}
@@ -78,7 +78,7 @@ func (d *Decoder) decodeDocuments(i int, m *mapping, payload []byte) {
 	}
 	d.doc.load(payload)
 	d.doc.xml = m.packed == "xml"
-	if m.Format != "json" && packed.Binary(payload) {
+	if m.Format != "json" && transcode.Binary(payload) {
 		d.reject(m.Stream, Malformed, noText, payload)
 		return
 	}
@@ -128,7 +128,7 @@ func (m *mapping) toJSON(payload []byte) ([]byte, error) {
 		return fmt.Appendf(nil, "%#x", payload), nil
 	}
 
-	read := packed.Formats[m.packed]
+	read := transcode.Formats[m.packed]
 	if m.message != nil {
 		read = m.fromProtobuf
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/zone"
+	"signalbox/internal/zone"
 )
 
 // Event times are accepted from 2015 to 2100. A clock that was never set shows 1970, 1980, 2000 or 2004. Within this

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/engine/zone/zonetest"
+	"signalbox/internal/zone/zonetest"
 )
 
 // Times as devices write them. near is 2026-01-01T06:00:00Z.
@@ -89,7 +89,7 @@ func TestTheHourThatComesTwice(t *testing.T) {
 
 // Clocks that are set are read as the slow truth says: in all zones, at each change until 2100.
 func TestClocksThatAreSet(t *testing.T) {
-	archive, err := os.ReadFile("../../engine/zone/zoneinfo.zip")
+	archive, err := os.ReadFile("../../internal/zone/zoneinfo.zip")
 	if err != nil {
 		t.Fatal(err)
 	}

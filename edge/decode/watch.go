@@ -9,9 +9,9 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"signalbox/edge/decode/lineproto"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
-	"signalbox/engine/lineproto"
 	"signalbox/internal/condition"
 	"signalbox/internal/inputwatch"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/engine/lists"
 	"signalbox/internal/condition"
 	"signalbox/internal/inputwatch"
+	"signalbox/internal/lists"
 )
 
 // watchedShop restarts its decoder before each series of messages, with what the last one has stored.

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"signalbox/edge/decode"
-	"signalbox/engine/textfile"
+	"signalbox/internal/textfile"
 )
 
 // MaxMessageLine is the maximum length of a line in a message file, in bytes.

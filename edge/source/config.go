@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/edge/certs"
-	"signalbox/engine/spelling"
+	"signalbox/internal/certs"
+	"signalbox/internal/spelling"
 )
 
 // Config configures a source. docs/sources.md has an example of each kind.

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"sync"
 
-	"signalbox/edge/internal/panics"
+	"signalbox/internal/panics"
 )
 
 // ListenTCP opens the port of a listening source, with TLS if a certificate is configured.

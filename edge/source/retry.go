@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/edge/internal/panics"
+	"signalbox/internal/panics"
 )
 
 // These are the pauses between attempts to connect. Jitter is added, so that the agents of one site do not reconnect at

@@ -1,5 +1,5 @@
 // Package source defines the interface between the agent and the systems that messages come from. Each system has an
-// adapter, in a subpackage or in edge/mqtt. Only cmd imports the subpackages.
+// adapter, in a subpackage or in edge/source/mqtt. Only cmd imports the subpackages.
 //
 // A source releases a message only after Ack, and resumes after its stored positions. Positions are written in the same
 // spool record as the readings, so with a system that has positions, a crash causes neither loss nor duplicates. Other

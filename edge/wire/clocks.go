@@ -3,7 +3,7 @@ package wire
 import (
 	"time"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // MaxClocks bounds how many wrong clocks an agent reports.

@@ -4,7 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // These are the paths of the HTTP requests that agents make outside the link.

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math/bits"
 
-	"signalbox/engine/pack"
+	"signalbox/engine/column/pack"
 )
 
 // A mode says how a vector of integers is written. It takes three bits of a column's head byte, so there can be at most

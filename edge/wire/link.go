@@ -3,7 +3,7 @@ package wire
 import (
 	"fmt"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // Protocol is the version of the link protocol. Raise it with any change to a field of a message, batch or frame.

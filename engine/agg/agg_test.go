@@ -8,9 +8,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/expr"
 )
 

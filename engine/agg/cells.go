@@ -3,8 +3,8 @@ package agg
 import (
 	"cmp"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // cells stores one nullable value of a type for each index, without a pointer per index. Only the slice for the type's

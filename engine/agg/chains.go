@@ -3,7 +3,7 @@ package agg
 import (
 	"encoding/binary"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 )
 
 // chains keeps an ordered linked list of entries for each group, without a pointer per group. An entry is a small

@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
 )
 

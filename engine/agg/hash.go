@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
 )
 

@@ -4,8 +4,8 @@ import (
 	"math"
 	"math/bits"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
 )
 

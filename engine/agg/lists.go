@@ -3,8 +3,8 @@ package agg
 import (
 	"encoding/binary"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // lists keeps the rows of each group in order of arrival, for aggregates such as collect_list, percentile, mode and

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"signalbox/engine/column"
+	"signalbox/engine/column/pack"
 	"signalbox/engine/expr"
-	"signalbox/engine/pack"
 )
 
 // Folder is the part of an Accumulator that one pass over bounded input needs.

@@ -6,9 +6,9 @@ import (
 	"math/big"
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/expr"
 )
 

@@ -3,9 +3,9 @@ package agg
 import (
 	"unsafe"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/pack"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/pack"
 )
 
 // part is one column of an accumulator's state, with an element per group.

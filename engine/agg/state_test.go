@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 )
 
 // TestStatesComeBack: whatever an aggregate has seen, what it writes is the

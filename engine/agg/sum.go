@@ -1,8 +1,8 @@
 package agg
 
 import (
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
 )
 

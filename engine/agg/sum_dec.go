@@ -6,7 +6,7 @@ import (
 	"math/bits"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 // newSumDec returns an accumulator for the sum of decimals, or for their mean, which is rounded half up as in Spark.

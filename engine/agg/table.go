@@ -1,8 +1,8 @@
 package agg
 
 import (
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // GroupTable gives each distinct combination of key values a dense id, in order of first use. NULL is a value like any

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/cow"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/cow"
 )
 
 // BlockGroups is the number of groups that a capture saves at once before one of them changes.

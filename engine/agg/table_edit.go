@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // Remove forgets a group. Its id is used again by a later new group, so its

@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"signalbox/engine/codec"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
-	"signalbox/engine/text"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/text"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // The values of Action.Do that a user can request.

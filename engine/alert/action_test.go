@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 )
 
 func act(t *testing.T, s *Set, c Action, now int64) (string, []Transition) {

@@ -1,7 +1,7 @@
 package alert
 
 import (
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/internal/feature"
 )
 

@@ -17,7 +17,7 @@
 //   - An upload is a series of late readings that no outage explains, such as those of a data logger.
 package alert
 
-import "signalbox/engine/internal/alertstate"
+import "signalbox/engine/alert/alertstate"
 
 // State is the state of one alert.
 type State string

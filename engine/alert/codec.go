@@ -6,7 +6,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/internal/feature"
 )
 

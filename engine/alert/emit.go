@@ -3,7 +3,7 @@ package alert
 import (
 	"fmt"
 
-	"signalbox/engine/internal/alertstate"
+	"signalbox/engine/alert/alertstate"
 	"signalbox/internal/feature"
 )
 

@@ -1,6 +1,6 @@
 package alert
 
-import "signalbox/engine/internal/alertstate"
+import "signalbox/engine/alert/alertstate"
 
 // erased is the reason of the last transition of an alert whose device was forgotten.
 const erased = "it was forgotten"

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"signalbox/engine/internal/alertstate"
-	"signalbox/engine/lists"
+	"signalbox/engine/alert/alertstate"
+	"signalbox/internal/lists"
 )
 
 // Format writes rules as a rule file that ParseRules reads back, one group after the other.

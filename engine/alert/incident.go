@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 )
 
 // Extremes are the lowest and highest value of the readings that met a rule's condition.

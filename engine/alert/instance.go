@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"signalbox/engine/internal/alertstate"
+	"signalbox/engine/alert/alertstate"
 	"signalbox/internal/feature"
 )
 

@@ -3,8 +3,8 @@ package alert
 import (
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/internal/feature"
 )
 

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/deadline"
-	"signalbox/engine/internal/alertstate"
-	"signalbox/engine/lists"
+	"signalbox/engine/alert/alertstate"
+	"signalbox/internal/deadline"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // Short names for the vocabulary of alertstate. never is a time after all others, and unset is one before all others.

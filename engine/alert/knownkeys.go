@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
-	"signalbox/engine/lists"
-	"signalbox/engine/text"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/text"
+	"signalbox/internal/lists"
 )
 
 // KnownKey is a key that a rule with absent_for has seen in a replay of history. The running rule takes the key over,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // labelNames lists the labels that matchers see on a rule's alerts.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"signalbox/engine/alert/alertstate"
 	"signalbox/engine/column"
-	"signalbox/engine/internal/alertstate"
 )
 
 // Active describes an alert that is pending, firing or without data. In the result of Resolved, it describes an alert

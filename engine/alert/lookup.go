@@ -2,7 +2,7 @@ package alert
 
 import (
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // lookup returns the key of row i, or -1 if the rule has no such key.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // Matcher is a condition on one label, written as in Prometheus: severity="critical", site=~"north-.*".

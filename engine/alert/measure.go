@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/sql"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // ruleColumns holds the columns of a batch that a rule needs.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"signalbox/engine/codec"
-	"signalbox/engine/cow"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/cow"
 	"signalbox/internal/alerttemplate"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"signalbox/engine/internal/alertstate"
+	"signalbox/engine/alert/alertstate"
 	"signalbox/internal/feature"
 )
 

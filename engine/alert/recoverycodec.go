@@ -1,6 +1,6 @@
 package alert
 
-import "signalbox/engine/codec"
+import "signalbox/engine/column/codec"
 
 // A snapshot does not store the phase of a past directly. One flag says whether the past is open, that is not idle. A
 // second flag, further on, says whether it is merging.

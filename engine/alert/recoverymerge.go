@@ -1,6 +1,6 @@
 package alert
 
-import "signalbox/engine/internal/alertstate"
+import "signalbox/engine/alert/alertstate"
 
 // Live readings overtake the backlog of an outage, so the live alert cannot know what happened during the outage. The
 // key's second state machine, the past, finds out by merging both:

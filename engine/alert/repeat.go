@@ -3,7 +3,7 @@ package alert
 import (
 	"slices"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/internal/feature"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/lists"
 	"signalbox/engine/sql"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // Rule is one alerting rule. Durations are microseconds of event time.

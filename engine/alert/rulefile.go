@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/lists"
-	"signalbox/engine/quantity"
-	"signalbox/engine/yamlfile"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
+	"signalbox/internal/quantity"
+	"signalbox/internal/yamlfile"
 )
 
 // Limits of a rule file.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/engine/yamlfile"
 	"signalbox/internal/alerttemplate"
+	"signalbox/internal/yamlfile"
 )
 
 const goodFile = `

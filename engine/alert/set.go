@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/lists"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // DefaultMaxKeys is how many keys a rule keeps state for.

@@ -15,9 +15,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"signalbox/engine/quantity"
 	"signalbox/internal/alerttemplate"
 	"signalbox/internal/feature"
+	"signalbox/internal/quantity"
 )
 
 // Limits of templates.

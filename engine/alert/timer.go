@@ -1,7 +1,7 @@
 package alert
 
 import (
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/internal/feature"
 )
 

@@ -7,10 +7,10 @@ import (
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // aggregate plans GROUP BY and the aggregates of the SELECT.

@@ -7,8 +7,8 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/lists"
 )
 
 // deviceKey returns the columns of a relation that identify a device: the declared key of its stream, or the grouping keys

@@ -10,9 +10,9 @@ import (
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
-	"signalbox/engine/spelling"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
+	"signalbox/internal/spelling"
 )
 
 // fail makes an analysis error with Spark's condition and SQLSTATE.

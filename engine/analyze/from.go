@@ -6,10 +6,10 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // from plans a FROM clause.

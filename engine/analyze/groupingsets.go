@@ -5,9 +5,9 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // MaxGroupings bounds the sets of one GROUP BY: every row is repeated for each.

@@ -7,9 +7,9 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // pivoting holds the state of one PIVOT while it is planned.

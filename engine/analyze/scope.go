@@ -6,9 +6,9 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // attr is one column of a relation while names are resolved.

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
 	"signalbox/engine/sql"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // bindWithoutAliases runs bind, which binds the call c. If that fails because c uses an alias from the select list, it

@@ -6,8 +6,8 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
-	"signalbox/engine/quantity"
 	"signalbox/engine/sql"
+	"signalbox/internal/quantity"
 )
 
 // assignWindows puts one TimeAssign over the relation for the time windows in the expressions, which must all be equal.

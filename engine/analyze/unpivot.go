@@ -6,9 +6,9 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // unpivot plans UNPIVOT, which makes one row for each listed column. It is rewritten to inline(array(struct(name,

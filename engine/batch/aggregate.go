@@ -6,8 +6,8 @@ import (
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/lists"
 )
 
 // aggregate groups the input rows and folds them into accumulators part by part, in input order. folder creates the

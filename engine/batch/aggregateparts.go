@@ -7,7 +7,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // aggregateParts aggregates an input that comes in parts. It returns nil if the aggregation needs all rows in memory.

@@ -6,7 +6,7 @@ import (
 
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 )

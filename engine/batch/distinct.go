@@ -6,7 +6,7 @@ import (
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // minRepeats is how often each string must occur on average for evalDistinct to be worthwhile.

@@ -4,7 +4,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // explode repeats each row once for each element of its array or map.

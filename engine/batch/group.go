@@ -3,7 +3,7 @@ package batch
 import (
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // groups numbers the keys of many rows at once, in the order in which they are first seen.

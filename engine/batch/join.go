@@ -5,9 +5,9 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/joinindex"
-	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/joinindex"
+	"signalbox/engine/plan/joinside"
 )
 
 // pairChunk is how many candidate pairs are collected before the join condition is evaluated for them.

@@ -2,9 +2,9 @@ package batch
 
 import (
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/joinindex"
-	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/joinindex"
+	"signalbox/engine/plan/joinside"
 )
 
 // JoinCache keeps indexes and parsed polygons between runs of the same plan nodes. Its contents never change a result.

@@ -1,8 +1,8 @@
 package batch
 
 import (
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // grouper numbers distinct keys in the order they are first seen, by SQL's

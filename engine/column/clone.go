@@ -3,7 +3,7 @@ package column
 import (
 	"slices"
 
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // Clone copies the values; the dictionary is shared.

@@ -7,10 +7,10 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/analyze"
 	"signalbox/engine/column"
-	"signalbox/engine/internal/property"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/property"
 	"signalbox/engine/sql"
-	"signalbox/internal/keyed"
+	"signalbox/engine/static/keyed"
 )
 
 // Kind says what a declaration declares.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
+	"signalbox/internal/civil"
 )
 
 // RowKind says what each row of a streaming table stands for.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/internal/stored"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/ddl/stored"
 	"signalbox/engine/plan"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/sql"
+	"signalbox/internal/civil"
 )
 
 // Dating says what the timestamps of a table's rows mean. It serves to order the commands that tables send: the

@@ -20,11 +20,11 @@ import (
 
 	"signalbox/engine/analyze"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/errcode"
+	"signalbox/internal/yamlfile"
 )
 
 // File is a source text with a name. The name is used only in errors.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
 	"signalbox/engine/sql"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 	"signalbox/internal/topic"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/lists"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // dropKinds maps the keywords of a DROP statement to the kind of declaration.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/internal/coverage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/coverage"
 	"signalbox/engine/sql"
+	"signalbox/internal/civil"
 	"signalbox/internal/feature"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/lists"
 )
 
 // ExpiringKey says how the rows of a table depend on keys that state_ttl removes.

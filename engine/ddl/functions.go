@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"signalbox/engine/analyze"
-	"signalbox/engine/errcode"
-	"signalbox/engine/internal/inline"
+	"signalbox/engine/ddl/inline"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

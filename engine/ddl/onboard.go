@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/internal/lineage"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
+	"signalbox/internal/lists"
 )
 
 // Dependencies returns the relations with these names and all that they read, in the order of the catalog.

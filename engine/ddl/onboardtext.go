@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // OnBoardText returns the declaration that agents get. It omits the options that agents of release 0.3.0 would refuse.

@@ -7,11 +7,11 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
-	"signalbox/engine/quantity"
 	"signalbox/engine/sql"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
+	"signalbox/internal/quantity"
 	"signalbox/internal/topic"
 )
 

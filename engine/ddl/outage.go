@@ -3,12 +3,12 @@ package ddl
 import (
 	"slices"
 
-	"signalbox/engine/internal/property"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/property"
 	"signalbox/engine/sql"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // Upstream describes a relation for stream.Pipeline.Bind, as far as its declaration determines it.

@@ -4,13 +4,13 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/engine/civil"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/coverage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/coverage"
 	"signalbox/engine/sql"
+	"signalbox/internal/civil"
 )
 
 // OwnedRows tells which rows of a declared Cassandra table or Kafka topic belong to a streaming table. It follows from

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"signalbox/engine/analyze"
-	"signalbox/engine/errcode"
+	"signalbox/engine/ddl/inline"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/inline"
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
 	"signalbox/internal/feature"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/internal/property"
+	"signalbox/engine/plan/property"
 )
 
 // Point says how a row becomes a point of line protocol. The columns that it does not name are fields.

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/internal/property"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/property"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // This file keeps the derived properties of each streaming table in the catalog, and tells users what follows from them.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/lists"
 )
 
 // RowKey says which columns can identify a row in a destination that has no row IDs. Unlike Keys, it follows the key

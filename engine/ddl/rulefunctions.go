@@ -7,7 +7,7 @@ import (
 	"signalbox/engine/alert"
 	"signalbox/engine/analyze"
 	"signalbox/engine/column"
-	"signalbox/engine/internal/inline"
+	"signalbox/engine/ddl/inline"
 	"signalbox/engine/sql"
 )
 

@@ -15,8 +15,8 @@ import (
 	"signalbox/engine/plan"
 	"signalbox/engine/sql"
 	"signalbox/engine/stream"
-	"signalbox/engine/yamlfile"
 	"signalbox/internal/feature"
+	"signalbox/internal/yamlfile"
 )
 
 // readRules parses the rule files of the change into p.rules.

@@ -10,7 +10,7 @@ import (
 
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/yamlfile"
 )
 
 // Scope restricts what a user may read. It assigns devices to the values of a column, such as depots, and lists the

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/yamlfile"
 )
 
 // scopeFile is a Scope as it is written. Each column is a name, {by: NAME} or {key: NAME}.

@@ -9,10 +9,10 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/property"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/property"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // This file turns the derived property.Shape of a table into a Shape with column names, and applies the options
@@ -28,7 +28,7 @@ import (
 //
 // Nothing that is stored or sent may depend on it, because it improves with releases and users can override it. The
 // only exception is Point, whose comment gives the consequences. Sinks, retention and rules use Keys, RowKey and
-// EventTime, which are fixed. For the keys behind row IDs, see engine/internal/property/DESIGN.md.
+// EventTime, which are fixed. For the keys behind row IDs, see engine/plan/property/DESIGN.md.
 type Shape struct {
 	// Kind is series, periods, episodes or latest, see property.TableKind. It is "" for a static table. An episode is a
 	// stretch of time that the readings delimit, such as a trip.

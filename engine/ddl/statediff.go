@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/engine/stream"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // Continued describes a streaming table that keeps the state of the table that it replaces.

@@ -9,8 +9,8 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/sql"
+	"signalbox/engine/static/keyed"
 	"signalbox/internal/feature"
-	"signalbox/internal/keyed"
 )
 
 // The interval between polls, in µs.

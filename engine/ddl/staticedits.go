@@ -7,8 +7,8 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/sql"
+	"signalbox/engine/static/keyed"
 	"signalbox/internal/feature"
-	"signalbox/internal/keyed"
 )
 
 // This file decides what a static table keeps when it is declared again. Its rows have one owner. If that is a source,

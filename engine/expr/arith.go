@@ -6,7 +6,7 @@ import (
 	"math/bits"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 // arith is a binary arithmetic operator on two operands of one type.

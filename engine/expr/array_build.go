@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
+	"signalbox/internal/civil"
 )
 
 // arrayAdd implements array_append and, with inFront, array_prepend.

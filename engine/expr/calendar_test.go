@@ -9,7 +9,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/zone/zonetest"
+	"signalbox/internal/zone/zonetest"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 // 1970 to 2100, for some minutes.
 func TestCalendar(t *testing.T) {
 	read := func(name string) []byte {
-		data, err := os.ReadFile("../zone/" + name)
+		data, err := os.ReadFile("../../internal/zone/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

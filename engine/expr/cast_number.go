@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 var nanValue = math.NaN()

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/civil"
 )
 
 // Text renders a value as CAST(… AS STRING) does; NULL gives "NULL".

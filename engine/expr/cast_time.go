@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
-	"signalbox/engine/text"
-	zonedb "signalbox/engine/zone"
+	"signalbox/engine/column/decimal"
+	"signalbox/engine/column/text"
+	"signalbox/internal/civil"
+	zonedb "signalbox/internal/zone"
 )
 
 // microsOf converts days and a remainder in µs to microseconds. It returns false on overflow.

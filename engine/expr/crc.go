@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // crcModel has the parameters of a CRC, as the catalogues of CRC algorithms give them.

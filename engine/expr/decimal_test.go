@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 // TestDecimalArithmetic holds the 64-bit paths and the casts to exact rationals.

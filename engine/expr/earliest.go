@@ -7,8 +7,8 @@ import (
 	"time"
 	"unicode"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
+	"signalbox/internal/civil"
 )
 
 // Earliest translates a watermark of a column into a watermark of the expression e, which is computed from that column.

@@ -19,7 +19,7 @@ import (
 	"fmt"
 
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Expr computes one column from a batch. It is immutable and may be shared by

@@ -18,8 +18,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 func digestFunctions() []function {

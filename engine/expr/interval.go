@@ -5,9 +5,9 @@ import (
 	"math/big"
 	"strings"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
+	"signalbox/internal/civil"
 )
 
 func errInterval(text, why string) *Error {

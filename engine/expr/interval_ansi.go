@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/sql"
 )
 

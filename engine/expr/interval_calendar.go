@@ -4,9 +4,9 @@ import (
 	"math"
 	"strings"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
+	"signalbox/internal/civil"
 )
 
 // A calendar interval has months, days and microseconds, which are never converted into each other. Its type is

@@ -8,9 +8,9 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
 	"signalbox/engine/sql"
+	"signalbox/internal/civil"
 )
 
 // jsonKind is the kind of a JSON value.

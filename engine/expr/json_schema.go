@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // bindSchemaOfJSON infers the type of a constant JSON string, and returns it in the syntax that from_json accepts.

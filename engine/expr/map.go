@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 func mapType(k, v column.Type) column.Type { return column.Type{Kind: column.Map, Key: &k, Elem: &v} }

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 func bindCeilFloor(name string, args []Expr) (Expr, error) {

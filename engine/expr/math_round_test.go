@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 // TestRoundDigits holds the short way of rounding to the long one with big numbers.

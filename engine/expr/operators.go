@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
-	"signalbox/engine/lists"
+	"signalbox/engine/column/decimal"
+	"signalbox/internal/lists"
 )
 
 // operators lists the operators that the parser emits, and the named functions that are equivalent to them.

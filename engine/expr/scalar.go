@@ -3,8 +3,8 @@ package expr
 import (
 	"strings"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
+	"signalbox/internal/civil"
 )
 
 // evalFunc computes one row from the values of its arguments.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 func TestArithmeticSmoke(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 func formatFunctions() []function {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 // numberFormat is a parsed format of to_number and to_char, such as '$9,999.00MI'. In it, 9 and 0 stand for digits. S

@@ -4,9 +4,9 @@ import (
 	"math"
 	"math/big"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
+	"signalbox/internal/civil"
 )
 
 const defaultPattern = "yyyy-MM-dd HH:mm:ss"

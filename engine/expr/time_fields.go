@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
+	"signalbox/internal/civil"
 )
 
 // dateInt adapts a function from a date, in days since 1970, to an integer.

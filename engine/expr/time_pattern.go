@@ -8,9 +8,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	zonedb "signalbox/engine/zone"
+	"signalbox/internal/civil"
+	zonedb "signalbox/internal/zone"
 )
 
 // This file formats and parses times by patterns such as yyyy-MM-dd HH:mm:ss, and resolves time zone arguments. The

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
+	"signalbox/internal/civil"
 )
 
 // Step describes the times at which a step function of time changes its value, as the local date does at midnight.

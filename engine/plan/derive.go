@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/property"
-	"signalbox/engine/lists"
+	"signalbox/engine/plan/property"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // rule derives the properties of an operator's rows from those of its inputs. Every node has one, see Node.
@@ -17,7 +17,7 @@ type rule interface {
 }
 
 // derivation is one bottom-up pass over a plan. Each rule adds to result what the executor needs to know about its
-// node. engine/internal/property/DESIGN.md explains the terms. In short:
+// node. engine/plan/property/DESIGN.md explains the terms. In short:
 //
 //   - An origin is an operator that makes row IDs, and an expansion is one that can turn one row into several.
 //   - A flaw is a known defect of the rules of an older feature level, such as two rows sharing an ID.

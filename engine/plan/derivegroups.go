@@ -5,8 +5,8 @@ import (
 
 	"signalbox/engine/agg"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/property"
-	"signalbox/engine/lists"
+	"signalbox/engine/plan/property"
+	"signalbox/internal/lists"
 )
 
 // This file has the rules of Derive for the operators that group rows: aggregates and OVER. Such an operator holds rows

@@ -3,9 +3,9 @@ package plan
 import (
 	"slices"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/property"
+	"signalbox/engine/plan/property"
+	"signalbox/internal/civil"
 	"signalbox/internal/feature"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"signalbox/engine/internal/property"
+	"signalbox/engine/plan/property"
 	"signalbox/internal/feature"
 )
 

@@ -5,18 +5,18 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/property"
-	"signalbox/engine/lists"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/property"
+	"signalbox/engine/plan/window"
+	"signalbox/internal/civil"
+	"signalbox/internal/lists"
 )
 
 // This file has the time logic that the rules of Derive share. A bound is a lower limit for the values of a time column
 // in all rows that are still to come. A mark is the watermark of one operator, which is computed from a bound. A gap
 // records that an operator waits for a time without a reliable bound, so that the user can be warned. See "Bounds" in
-// engine/internal/property/DESIGN.md.
+// engine/plan/property/DESIGN.md.
 
 // columnOf derives the properties of an expression from those of the columns that it reads.
 func columnOf(e expr.Expr, in []property.Column) property.Column {

@@ -7,7 +7,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // Explain shows a query as an indented plan, consumers first: what each

@@ -7,7 +7,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // Operator is the canonical description of a node, divided into named parts. Explain prints it, and Meaning uses it to

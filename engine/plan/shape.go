@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"signalbox/engine/internal/property"
-	"signalbox/engine/lists"
+	"signalbox/engine/plan/property"
+	"signalbox/internal/lists"
 )
 
 // This file has the rules of Derive for the shape of rows, except those of groups and joins. A shape says which keys

@@ -6,8 +6,8 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/property"
-	"signalbox/engine/lists"
+	"signalbox/engine/plan/property"
+	"signalbox/internal/lists"
 )
 
 // This file derives the property.Meaning of an expression from the meanings of the columns that it reads. The terms

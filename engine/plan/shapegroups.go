@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/property"
+	"signalbox/engine/plan/property"
 )
 
 // This file has the rules of Derive for the shape of groups: aggregates, OVER, and the best rows of a ranking. shape.go

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/property"
+	"signalbox/engine/plan/property"
 )
 
 // This file has the rule of Derive for the shape of a join.

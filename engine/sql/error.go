@@ -3,7 +3,7 @@ package sql
 import (
 	"fmt"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // Error is an error in SQL text, with Spark's error condition and SQLSTATE.

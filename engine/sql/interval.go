@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 const (

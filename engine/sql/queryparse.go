@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // startsQuery reports whether a query begins at token i.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/spelling"
+	"signalbox/internal/spelling"
 )
 
 // suggestible lists the keywords that are suggested for a misspelt word.

@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/lists"
 )
 
 // MaxCell limits the size of a value, in bytes. Without it, an unclosed quote would consume the rest of the file.

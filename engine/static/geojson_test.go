@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 const triangle = `{"type": "Polygon", "coordinates": [[[24, 60, 5], [25, 60, 5], [25, 61.5, 5], [24, 60, 5]]]}`

@@ -6,7 +6,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/values"
+	"signalbox/engine/static/values"
 )
 
 // PageOptions are the options of ReadPages. All of the functions are required.

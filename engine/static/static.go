@@ -15,9 +15,9 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/spelling"
-	"signalbox/engine/textfile"
-	"signalbox/engine/values"
+	"signalbox/engine/static/values"
+	"signalbox/internal/spelling"
+	"signalbox/internal/textfile"
 )
 
 // MaxRows limits the number of rows of a static table.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 var schema = &column.Schema{Name: "vehicles", Time: -1, Fields: []column.Field{{Name: "id", Type: column.Of(column.String)},

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 // endsWithTotals reports whether the last row looks like the totals row of a spreadsheet. Each of its numbers must be

@@ -2,8 +2,8 @@ package stream
 
 import (
 	"signalbox/engine/agg"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/lists"
 )
 
 // Saved describes an aggregate function in a saved state that an edited query takes over.

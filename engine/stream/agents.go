@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 )
 
 // Agents tracks how far each agent of a stream has come. An agent's frontier is the event time up to which it has sent

@@ -4,11 +4,11 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/property"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/property"
+	"signalbox/internal/civil"
 	"signalbox/internal/feature"
 )
 

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/internal/civil"
 )
 
 // builder turns plan nodes into operators. It creates consumers before their inputs, because an input needs to know its

@@ -8,8 +8,8 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/lists"
 )
 
 // grouping is the part that paneOp, sessionOp and keyedOp share: it evaluates the keys and the function arguments of a

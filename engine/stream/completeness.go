@@ -7,8 +7,8 @@ import (
 	"sort"
 	"strings"
 
-	"signalbox/engine/civil"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
+	"signalbox/internal/civil"
 )
 
 // Behind describes an agent that is expected, but has not certified up to the watermark of its stream. What it still

@@ -2,11 +2,11 @@ package stream
 
 import (
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
+	"signalbox/internal/deadline"
+	"signalbox/internal/lists"
 )
 
 // dedupOp runs DEDUP: it lets only the first row of each key pass. A key is forgotten when the watermark reaches its

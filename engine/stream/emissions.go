@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sort"
 
-	"signalbox/engine/codec"
-	"signalbox/engine/window"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/plan/window"
 )
 
 // emissionLog records which windows of a paneOp were emitted, and which of their rows must be emitted again. It keeps

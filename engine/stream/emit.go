@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
 	"signalbox/internal/feature"
 )

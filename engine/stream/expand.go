@@ -2,13 +2,13 @@ package stream
 
 import (
 	"signalbox/engine/batch"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // fanOut builds the output of an operator that can make several rows from one input row: explode, window assignment,

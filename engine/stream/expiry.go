@@ -6,7 +6,7 @@ import (
 
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
-	"signalbox/engine/internal/key"
+	"signalbox/engine/plan/key"
 )
 
 // SetTTL changes state_ttl in a pipeline whose state another one is about to take over. A ttl of 0 means that keys

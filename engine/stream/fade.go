@@ -7,10 +7,10 @@ import (
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
+	"signalbox/internal/deadline"
 )
 
 // fadeOp runs a filter that compares event time with now(), such as time > now() - INTERVAL 5 MINUTES. It keeps the

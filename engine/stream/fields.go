@@ -1,8 +1,8 @@
 package stream
 
 import (
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // fields saves or loads the state of operators. Each operator lists its fields once, in saveOrLoad, and the same code

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 	"signalbox/internal/feature"
 )
 

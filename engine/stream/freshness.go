@@ -3,7 +3,7 @@ package stream
 import (
 	"slices"
 
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // Alert rules ignore a reading that is older than Entry.MaxAge when it arrives. But a result may also be old only

@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // These say how long late rows are gathered, in µs of the clock.

@@ -5,10 +5,10 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/lineage"
+	"signalbox/engine/plan/window"
+	"signalbox/internal/lists"
 )
 
 // Grafting repairs a running pipeline. A second pipeline of the same query replays history, and part of its state then

@@ -4,12 +4,12 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // GraftsPartitions reports whether Graft and GraftPartitionsFrom together replace all state that later results depend

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
+	"signalbox/engine/column/codec"
+	"signalbox/internal/deadline"
 )
 
 // rowStore holds whole rows for an operator: one side of a stream join, the rows that wait for OVER, and others. Each

@@ -4,9 +4,9 @@ import (
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/joinindex"
-	"signalbox/engine/internal/joinside"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/joinindex"
+	"signalbox/engine/plan/joinside"
 	"signalbox/internal/feature"
 )
 

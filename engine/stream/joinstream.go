@@ -4,12 +4,12 @@ import (
 	"slices"
 
 	"signalbox/engine/batch"
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
+	"signalbox/internal/civil"
+	"signalbox/internal/deadline"
 	"signalbox/internal/feature"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/civil"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
+	"signalbox/internal/civil"
 	"signalbox/internal/feature"
 )
 

@@ -5,9 +5,9 @@ import (
 	"math"
 
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
-	"signalbox/engine/text"
 	"signalbox/internal/feature"
 )
 

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/codec"
-	"signalbox/engine/deadline"
+	"signalbox/engine/column/codec"
+	"signalbox/internal/deadline"
 )
 
 // laggingSenders holds back the rows of an OVER whose agent is behind. While that agent is connected and still has

@@ -2,7 +2,7 @@ package stream
 
 import (
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/joinside"
+	"signalbox/engine/plan/joinside"
 	"signalbox/internal/feature"
 )
 

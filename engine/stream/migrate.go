@@ -2,7 +2,7 @@ package stream
 
 import (
 	"signalbox/engine/agg"
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/internal/feature"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"signalbox/engine/column"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
 )
 
 // numberOp gives each row of an updating table a small number, for as long as the row exists. The totalOp above uses

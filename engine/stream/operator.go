@@ -3,8 +3,8 @@ package stream
 import (
 	"iter"
 
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
 )
 
 // operator is one step of a pipeline. DESIGN.md lists them all, and explains how to add one.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/plan"
 )
 

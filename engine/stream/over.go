@@ -8,8 +8,8 @@ import (
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
 	"signalbox/internal/feature"
 )
 

@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
-	"signalbox/engine/internal/lineage"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
+	"signalbox/internal/deadline"
 )
 
 // aheadOp computes the functions with OVER that need later rows. It works in one of two ways.

@@ -5,7 +5,7 @@ import (
 
 	"signalbox/engine/agg"
 	"signalbox/engine/expr"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // This file keeps rows out of an aggregate if they would overflow one of its sums. A call that can overflow is called

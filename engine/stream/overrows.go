@@ -4,9 +4,9 @@ import (
 	"math"
 
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/internal/deadline"
 )
 
 // overRows is the part that overOp and aheadOp share. It holds each row until the watermark has passed it or, without a

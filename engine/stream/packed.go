@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/codec"
-	"signalbox/engine/lists"
-	"signalbox/engine/pack"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/pack"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // A window that was emitted but may still be revised (allowed_lateness) is kept packed. A packed pane holds the set of

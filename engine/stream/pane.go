@@ -6,9 +6,9 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/lineage"
+	"signalbox/engine/plan/window"
 	"signalbox/internal/feature"
 )
 

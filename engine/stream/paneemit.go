@@ -5,7 +5,7 @@ import (
 	"sort"
 
 	"signalbox/engine/column"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 	"signalbox/internal/feature"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // paneLayout says how the panes of an aggregate lie in time.

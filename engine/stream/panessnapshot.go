@@ -1,8 +1,8 @@
 package stream
 
 import (
-	"signalbox/engine/codec"
-	"signalbox/engine/pack"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/pack"
 )
 
 // saveOrLoad saves or loads the keys and the panes. A load also rebuilds refs, held and active.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // An agent can park, that is, go offline by plan, while its own SQL still holds samples. Such an agent is a holder. It

@@ -11,7 +11,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // The parts of an aggregate over windows, each alone.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/pack"
-	"signalbox/engine/window"
+	"signalbox/engine/column/pack"
+	"signalbox/engine/plan/window"
 	"signalbox/internal/feature"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
-	"signalbox/engine/internal/property"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
+	"signalbox/engine/plan/property"
 	"signalbox/internal/feature"
 )
 

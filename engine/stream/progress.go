@@ -6,9 +6,9 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // The watermark of the fleet is the one that the core certifies for a whole stream; see Agents. A feed and a scope say

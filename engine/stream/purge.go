@@ -3,14 +3,14 @@ package stream
 import (
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/key"
-	"signalbox/engine/internal/lineage"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/key"
+	"signalbox/engine/plan/lineage"
+	"signalbox/internal/deadline"
+	"signalbox/internal/lists"
 )
 
 // Purge removes a device from all state that is kept per device, at the start of the next Apply. An updating table then

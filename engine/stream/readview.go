@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/codec"
-	"signalbox/engine/cow"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/cow"
 )
 
 // ReadView is the state of a Pipeline at one moment, for writing a snapshot while entries go on. It works by

@@ -7,9 +7,9 @@ import (
 	"signalbox/engine/agg"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
+	"signalbox/internal/lists"
 )
 
 // An edit that replaces an aggregate function keeps the groups, in which the new function starts empty. This file lets

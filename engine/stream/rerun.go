@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
-	"signalbox/engine/internal/lineage"
-	"signalbox/engine/lists"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
+	"signalbox/internal/deadline"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // rerunner lets a query read tables whose rows are revised, although its operators cannot retract a row. It wraps

@@ -3,10 +3,10 @@ package stream
 import (
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // revisableRows keeps the input rows of an aggregate for as long as the table that they come from can replace them.

@@ -4,10 +4,10 @@ import (
 	"math"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // revisableGroups is the additional state of a keyedOp whose input can replace rows. Its groups never close, so it

@@ -7,11 +7,11 @@ import (
 
 	"signalbox/engine/analyze"
 	"signalbox/engine/batch"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
 	"signalbox/engine/sql"
 	"signalbox/internal/feature"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 )

@@ -3,8 +3,8 @@ package stream
 import (
 	"slices"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // senders records which agents have sent each device.

@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/lineage"
+	"signalbox/engine/plan/window"
+	"signalbox/internal/deadline"
 )
 
 // sessionOp aggregates by session windows. A single row has the session [time, time+gap), and the sessions of a key are

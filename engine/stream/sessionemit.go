@@ -7,7 +7,7 @@ import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 	"signalbox/internal/feature"
 )
 

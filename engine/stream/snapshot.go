@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/internal/feature"
 )
 

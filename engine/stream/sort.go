@@ -6,11 +6,11 @@ import (
 
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
-	"signalbox/engine/deadline"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/deadline"
 	"signalbox/internal/feature"
+	"signalbox/internal/lists"
 )
 
 // sortOp runs ORDER BY in complete mode. It collects the rows of a pass, and emits them in order at its end.

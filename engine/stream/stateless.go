@@ -2,10 +2,10 @@ package stream
 
 import (
 	"signalbox/engine/batch"
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
+	"signalbox/internal/civil"
 )
 
 // stateless provides empty methods for operators that keep no rows between entries.

@@ -11,9 +11,9 @@ package stream
 import (
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/joinside"
-	"signalbox/engine/internal/property"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/joinside"
+	"signalbox/engine/plan/property"
 	"signalbox/internal/feature"
 )
 

@@ -3,7 +3,7 @@ package stream
 import (
 	"slices"
 
-	"signalbox/engine/deadline"
+	"signalbox/internal/deadline"
 )
 
 // timers fires the deadlines of an operator by the watermarks of their partitions; see progress.

@@ -6,11 +6,11 @@ import (
 	"strconv"
 
 	"signalbox/engine/batch"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
 )
 
 // topOp keeps the first N rows of each partition (see plan.Analytic.Top). A result row is identified by its partition

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"signalbox/engine/agg"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
-	"signalbox/engine/internal/lineage"
 	"signalbox/engine/plan"
+	"signalbox/engine/plan/lineage"
 	"signalbox/internal/feature"
 )
 

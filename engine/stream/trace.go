@@ -5,8 +5,8 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/plan"
+	"signalbox/internal/lists"
 )
 
 // This file traces the keys and the event time of an operator down to the streams, also through other tables. The trace

@@ -3,8 +3,8 @@ package stream
 import (
 	"encoding/binary"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 	"signalbox/engine/expr"
 	"signalbox/engine/plan"
 )

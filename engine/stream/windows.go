@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"signalbox/engine/plan"
-	"signalbox/engine/window"
+	"signalbox/engine/plan/window"
 )
 
 // This file lists the windows of a query with their states, which users see in the table <table>$windows.

@@ -148,3 +148,6 @@ func Shorten(s string, limit int) string {
 
 // Time formats a time for a message.
 func Time(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// Discarded begins the detail of a sink's rejection that stands for several rows. The log has no field for their count.
+const Discarded = "%d waiting rows were discarded"

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"syscall"
 
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // ErrDamaged means that at least one of the files exists, but neither is intact.

@@ -10,7 +10,7 @@ import (
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/types"
 
-	"signalbox/raftstore/disk"
+	"signalbox/internal/disk"
 )
 
 // segmentFiles opens the segments of the log. The last segment may be full and have no successor, because the disk was

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/internal/routine"
 )
 

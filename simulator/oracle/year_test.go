@@ -18,11 +18,11 @@ import (
 
 	"signalbox/core/fsm"
 	"signalbox/deploy/dev/suite"
-	"signalbox/edge/certs"
 	"signalbox/edge/wire"
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
+	"signalbox/internal/certs"
 	"signalbox/raftstore"
 	"signalbox/sinks"
 	"signalbox/sinks/sqlite"

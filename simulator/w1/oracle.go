@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 
 	"github.com/influxdata/line-protocol/v2/lineprotocol"
 )

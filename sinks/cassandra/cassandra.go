@@ -34,7 +34,7 @@ import (
 
 	"signalbox/internal/cqlclient"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/bookmark"
+	"signalbox/sinks/bookmark"
 )
 
 // Options configures the sink. The zero value of each field takes its default.

@@ -13,8 +13,8 @@ import (
 	"gopkg.in/inf.v0"
 
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/expr"
-	"signalbox/engine/text"
 )
 
 // converter turns a value that is not NULL into what the driver sends for a column of a user's table. It reports false

@@ -14,7 +14,7 @@ import (
 	"gopkg.in/inf.v0"
 
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 	"signalbox/sinks/sinktest"

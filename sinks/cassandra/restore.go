@@ -13,7 +13,7 @@ import (
 	"github.com/gocql/gocql"
 	"golang.org/x/sync/errgroup"
 
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gocql/gocql"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

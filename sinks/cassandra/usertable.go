@@ -11,7 +11,7 @@ import (
 
 	"github.com/gocql/gocql"
 
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 )
 

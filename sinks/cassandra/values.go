@@ -11,8 +11,8 @@ import (
 	"gopkg.in/inf.v0"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
-	"signalbox/engine/text"
+	"signalbox/engine/column/decimal"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

@@ -20,10 +20,10 @@ import (
 	"time"
 
 	"signalbox/engine/ddl"
-	"signalbox/internal/commands"
 	"signalbox/internal/httpcall"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/topics"
+	"signalbox/sinks/commands"
+	"signalbox/sinks/topics"
 )
 
 // Options configures one endpoint. The default tags apply when the options are read from a file.

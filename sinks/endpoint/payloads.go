@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"signalbox/engine"
-	"signalbox/internal/commands"
 	"signalbox/internal/condition"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/topics"
+	"signalbox/sinks/commands"
+	"signalbox/sinks/topics"
 )
 
 // This file connects the sink to package topics, for the tables that have a payload column. That package treats each

@@ -11,9 +11,9 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/internal/commands"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/topics"
+	"signalbox/sinks/commands"
+	"signalbox/sinks/topics"
 )
 
 // command is a row of a table whose payload is its event.

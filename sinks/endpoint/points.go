@@ -9,12 +9,12 @@ import (
 
 	"github.com/influxdata/line-protocol/v2/lineprotocol"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/civil"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/topics"
 	"signalbox/sinks/row"
+	"signalbox/sinks/topics"
 )
 
 // pointEncoder writes the rows of a batch as line protocol, with the table's name as the measurement.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 	"signalbox/sinks"
 )
 

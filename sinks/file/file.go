@@ -32,9 +32,9 @@ import (
 	"strings"
 	"sync"
 
-	"signalbox/engine/codec"
-	"signalbox/engine/errcode"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/engine/column/codec"
+	"signalbox/internal/atomicfile"
+	"signalbox/internal/errcode"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

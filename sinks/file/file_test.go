@@ -21,7 +21,7 @@ import (
 	"signalbox/cmd/config"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 	"signalbox/sinks/sinktest"

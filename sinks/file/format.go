@@ -9,7 +9,7 @@ import (
 
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/engine/column/codec"
+	"signalbox/internal/atomicfile"
 	"signalbox/sinks"
 	"signalbox/sinks/parquet"
 	"signalbox/sinks/row"

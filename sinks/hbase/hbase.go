@@ -30,7 +30,7 @@ import (
 	"time"
 
 	"signalbox/sinks"
-	"signalbox/sinks/internal/bookmark"
+	"signalbox/sinks/bookmark"
 )
 
 // Options configures the sink. The default tags apply when the options are read from a file.

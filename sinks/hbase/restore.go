@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

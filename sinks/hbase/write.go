@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"signalbox/engine/alert"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

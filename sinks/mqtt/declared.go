@@ -6,13 +6,13 @@ import (
 	"fmt"
 
 	"signalbox/engine/ddl"
-	"signalbox/engine/lists"
-	"signalbox/internal/commands"
+	"signalbox/internal/lists"
 	"signalbox/internal/mqttclient"
 	"signalbox/internal/topic"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/topics"
+	"signalbox/sinks/commands"
 	"signalbox/sinks/row"
+	"signalbox/sinks/topics"
 )
 
 // terms are the words that package topics uses in its messages about this sink.

@@ -8,7 +8,7 @@ import (
 
 	"signalbox/deploy/dev/bubble"
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 )
 

@@ -11,8 +11,8 @@ import (
 	"signalbox/deploy/dev/suite"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/internal/commands"
 	"signalbox/internal/condition"
+	"signalbox/sinks/commands"
 )
 
 func TestALostCommandIsRepeatedOnlyIfItIsAStateOrStillValid(t *testing.T) {

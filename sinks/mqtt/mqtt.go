@@ -31,11 +31,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"signalbox/engine/lists"
-	"signalbox/internal/commands"
+	"signalbox/internal/lists"
 	"signalbox/internal/mqttclient"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/topics"
+	"signalbox/sinks/commands"
+	"signalbox/sinks/topics"
 )
 
 // Options configures the sink. The zero value of each field takes its default.

@@ -8,8 +8,8 @@ import (
 	"signalbox/engine"
 	"signalbox/internal/mqttclient"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/topics"
 	"signalbox/sinks/row"
+	"signalbox/sinks/topics"
 )
 
 // This file decides which row is retained on each PREFIX/table/… topic: the one with the latest event time. A topic is

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

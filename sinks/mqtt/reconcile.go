@@ -5,11 +5,11 @@ import (
 	"context"
 	"slices"
 
-	"signalbox/engine/lists"
-	"signalbox/internal/commands"
+	"signalbox/internal/lists"
 	"signalbox/internal/mqttclient"
 	"signalbox/sinks"
-	"signalbox/sinks/internal/topics"
+	"signalbox/sinks/commands"
+	"signalbox/sinks/topics"
 )
 
 // A broker loses its retained messages if it is replaced, or restarts without persistence. The sink notices that

@@ -8,8 +8,8 @@ import (
 	"signalbox/deploy/dev/suite"
 	"signalbox/engine"
 	"signalbox/engine/ddl"
-	"signalbox/internal/commands"
-	"signalbox/sinks/internal/topics"
+	"signalbox/sinks/commands"
+	"signalbox/sinks/topics"
 )
 
 // listingNode keeps the list of unsent commands.

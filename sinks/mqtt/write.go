@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"signalbox/engine/alert"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 	"signalbox/internal/mqttclient"
 	"signalbox/sinks"
 	"signalbox/sinks/row"

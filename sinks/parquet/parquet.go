@@ -1,6 +1,6 @@
 // Package parquet writes rows as Apache Parquet, which Spark, DuckDB, pandas and databases read.
 //
-// Values keep their types, also inside arrays, maps and structs. Intervals are strings, as engine/text writes them:
+// Values keep their types, also inside arrays, maps and structs. Intervals are strings, as engine/column/text writes them:
 // Parquet's INTERVAL has neither a sign nor microseconds. The package does not know where rows come from.
 package parquet
 
@@ -13,7 +13,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // groupRows is the size of a row group. Its rows are buffered in memory before they are written.

@@ -15,8 +15,8 @@ import (
 
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
-	"signalbox/engine/text"
+	"signalbox/engine/column/decimal"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"signalbox/engine/alert"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 )
 

@@ -2,7 +2,7 @@ package row
 
 import (
 	"signalbox/engine/alert"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // Labels encodes labels as a JSON object. It keeps their order, which is sorted.

@@ -2,7 +2,7 @@ package row
 
 import (
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 )
 

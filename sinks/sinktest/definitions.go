@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 )
 

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"signalbox/sinks"
-	"signalbox/sinks/internal/exampledb"
+	"signalbox/sinks/exampledb"
 )
 
 type wrongPurge struct{ sinks.Database }

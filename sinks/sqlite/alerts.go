@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"signalbox/engine/alert"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks/row"
 )
 

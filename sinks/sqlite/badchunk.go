@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/internal/condition"
 )
 

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // columnCodec encodes the values of one column of a chunk as a blob. The blob consists of a dictionary if the values

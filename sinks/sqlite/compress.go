@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/text"
 )
 
 // This file moves rows between their two forms: plain rows, which are ordinary SQLite rows, and partitions, each of

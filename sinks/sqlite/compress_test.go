@@ -16,8 +16,8 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

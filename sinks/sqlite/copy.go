@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // copySyncBytes is how much of a copy is written between two syncs. More would delay the Raft log's own fsync, and

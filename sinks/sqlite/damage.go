@@ -15,7 +15,7 @@ import (
 
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 	"signalbox/sinks"
 )
 

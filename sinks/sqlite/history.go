@@ -13,7 +13,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

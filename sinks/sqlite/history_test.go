@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"signalbox/engine"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks/row"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/codec"
+	"signalbox/engine/column/codec"
 	"signalbox/sinks/row"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/batch"
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/codec"
+	"signalbox/engine/column/text"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

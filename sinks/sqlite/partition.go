@@ -8,8 +8,8 @@ import (
 	"sort"
 	"strings"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // A partition holds all rows of a table within a time range, sorted by device and cut into chunks. The ranges of a

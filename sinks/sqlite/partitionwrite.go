@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"signalbox/engine/codec"
 	"signalbox/engine/column"
+	"signalbox/engine/column/codec"
 )
 
 // chunkWork counts what was done with compressed rows, so that tests can bound it.

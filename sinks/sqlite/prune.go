@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // maxPruneRows bounds how many rows one write deletes from a table, and so how long that takes. It is several times

@@ -11,7 +11,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/batch"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks/row"
 )
 

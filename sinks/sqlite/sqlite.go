@@ -11,7 +11,7 @@
 //	FLOAT, DOUBLE                REAL; NaN is the text 'NaN' (SQLite would make it NULL), -0.0 becomes 0.0
 //	STRING                       TEXT
 //	BINARY                       BLOB
-//	all others                   TEXT as engine/text writes them: 12.50, 2026-01-31, 2026-01-31T08:15:00.000000Z, JSON
+//	all others                   TEXT as engine/column/text writes them: 12.50, 2026-01-31, 2026-01-31T08:15:00.000000Z, JSON
 //
 // Timestamps sort chronologically, and SQLite's date functions can read them. Each table also has the metadata columns
 // of package row, and keeps only the last change of each row.
@@ -43,7 +43,7 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"signalbox/engine/column"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 	"signalbox/sinks"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

@@ -8,7 +8,7 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/sinks/row"
 )
 

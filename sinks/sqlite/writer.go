@@ -14,8 +14,8 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/lists"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
+	"signalbox/internal/lists"
 	"signalbox/sinks"
 	"signalbox/sinks/row"
 )

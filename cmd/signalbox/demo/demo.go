@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"signalbox/cmd/config"
-	"signalbox/cmd/signalbox/internal/city"
+	"signalbox/cmd/signalbox/city"
 	"signalbox/core/api"
 	"signalbox/core/catalog"
 	"signalbox/core/client"

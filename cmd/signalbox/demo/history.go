@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"signalbox/cmd/signalbox/internal/city"
-	"signalbox/cmd/signalbox/internal/importer"
+	"signalbox/cmd/signalbox/city"
+	"signalbox/cmd/signalbox/importer"
 	"signalbox/simulator/fleet"
 )
 

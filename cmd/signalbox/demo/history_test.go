@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"signalbox/cmd/signalbox/internal/city"
+	"signalbox/cmd/signalbox/city"
 )
 
 func TestPastHasOneReadingAMinute(t *testing.T) {

@@ -17,10 +17,10 @@ import (
 
 	"signalbox/core/catalog"
 	"signalbox/engine"
-	"signalbox/engine/errcode"
-	"signalbox/engine/spelling"
 	"signalbox/engine/sql"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/errcode"
+	"signalbox/internal/spelling"
+	"signalbox/internal/yamlfile"
 )
 
 // Found lists the files of a project.

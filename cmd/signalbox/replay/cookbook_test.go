@@ -21,8 +21,8 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/text"
 	"signalbox/sinks"
 	"signalbox/sinks/sqlite"
 )

@@ -14,7 +14,7 @@ import (
 
 	"signalbox/engine/ddl"
 	"signalbox/engine/static"
-	"signalbox/engine/textfile"
+	"signalbox/internal/textfile"
 )
 
 // MaxExport bounds the size of an InfluxDB or Grafana export, in bytes, because its rows are assembled in memory.

@@ -10,7 +10,7 @@ import (
 	"signalbox/edge/decode"
 	"signalbox/edge/recording"
 	"signalbox/edge/wire"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // messages decodes recorded MQTT messages into the frames that an agent would send.

@@ -10,9 +10,9 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/analyze"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
 )
 
 // prepare creates the engine, declares the schema and the query's tables, and decides how the query runs.

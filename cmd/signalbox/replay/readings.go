@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"signalbox/edge/decode"
+	"signalbox/edge/decode/lineproto"
 	"signalbox/engine"
 	"signalbox/engine/column"
-	"signalbox/engine/lineproto"
 )
 
 // Readings returns all readings in the input files, with the columns of the streams that eng declares.

@@ -17,8 +17,8 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
 	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
 )
 
 // File is the name and text of a SQL file.

@@ -16,7 +16,7 @@ import (
 
 	"signalbox/cmd/config"
 	"signalbox/edge/decode"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 	"signalbox/simulator/w1"
 )
 

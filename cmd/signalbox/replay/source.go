@@ -17,13 +17,13 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"signalbox/edge/decode"
+	"signalbox/edge/decode/lineproto"
 	"signalbox/edge/recording"
 	"signalbox/edge/wire"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lineproto"
-	"signalbox/engine/textfile"
+	"signalbox/internal/errcode"
+	"signalbox/internal/textfile"
 )
 
 // source yields the batches of all inputs, one file after the other.

@@ -10,7 +10,7 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 // loadTables fills the static tables from their files.

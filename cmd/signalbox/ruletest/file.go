@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"signalbox/engine/quantity"
-	"signalbox/engine/yamlfile"
+	"signalbox/internal/quantity"
+	"signalbox/internal/yamlfile"
 )
 
 // file is a test file.

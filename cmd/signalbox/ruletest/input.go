@@ -12,10 +12,10 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/quantity"
 	"signalbox/engine/static"
-	"signalbox/engine/text"
+	"signalbox/internal/quantity"
 )
 
 // reading refers to one row of a batch. at is its event time in µs, which in a test is also its time of arrival.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"signalbox/engine/errcode"
+	"signalbox/internal/errcode"
 )
 
 func run(t *testing.T, paths ...string) (string, error) {

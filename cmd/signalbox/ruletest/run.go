@@ -22,11 +22,11 @@ import (
 	"signalbox/engine"
 	"signalbox/engine/alert"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/quantity"
-	"signalbox/engine/text"
-	"signalbox/engine/textfile"
+	"signalbox/internal/errcode"
+	"signalbox/internal/quantity"
+	"signalbox/internal/textfile"
 	"signalbox/sinks/row"
 )
 

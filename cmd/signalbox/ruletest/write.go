@@ -12,8 +12,8 @@ import (
 
 	"signalbox/engine"
 	"signalbox/engine/alert"
-	"signalbox/engine/errcode"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
+	"signalbox/internal/errcode"
 	"signalbox/sinks/row"
 )
 

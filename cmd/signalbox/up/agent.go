@@ -19,10 +19,10 @@ import (
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/cmd/signalbox/sources"
 	"signalbox/edge"
-	"signalbox/edge/certs"
 	"signalbox/edge/decode"
-	"signalbox/edge/mqtt"
-	"signalbox/engine/text"
+	"signalbox/edge/source/mqtt"
+	"signalbox/engine/column/text"
+	"signalbox/internal/certs"
 	"signalbox/internal/logging"
 	"signalbox/internal/routine"
 )

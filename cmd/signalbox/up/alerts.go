@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"signalbox/engine/alert"
-	"signalbox/engine/lists"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/internal/condition"
+	"signalbox/internal/lists"
 	"signalbox/internal/routine"
 )
 

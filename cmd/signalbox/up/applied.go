@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"signalbox/core/catalog"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // appliedFile stores applied.sums in the node's data directory.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"signalbox/edge/broker"
-	"signalbox/edge/mqtt"
+	"signalbox/edge/source/mqtt"
 )
 
 // startBroker starts the embedded broker at the agent's first broker address. If it is running already, only its agent

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/edge/decode"
-	"signalbox/edge/discover"
 )
 
 // edition is a fingerprint of one version of edge.yaml. Comparing two editions shows which notices an edit may have

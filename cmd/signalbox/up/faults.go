@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/edge"
 	"signalbox/edge/decode"
-	"signalbox/edge/discover"
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 )
 
 // A fault ends when it has not recurred for faultLasts. That is long enough for the user to see one that occurred at

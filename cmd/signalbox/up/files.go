@@ -14,9 +14,9 @@ import (
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core/auth"
 	"signalbox/core/catalog"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/internal/errcode"
 	"signalbox/internal/routine"
 )
 

@@ -13,7 +13,7 @@ import (
 	"signalbox/edge/decode"
 	"signalbox/engine/column"
 	"signalbox/engine/ddl"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // An invalid or half-edited edge.yaml does not stop a running agent, so it may go unfixed until the next power cut. The

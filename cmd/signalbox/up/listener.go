@@ -11,14 +11,14 @@ import (
 	"sync"
 	"time"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/edge"
 	"signalbox/edge/decode"
 	"signalbox/edge/decode/sparkplug"
-	"signalbox/edge/discover"
-	"signalbox/edge/mqtt"
 	"signalbox/edge/recording"
-	"signalbox/engine/text"
+	"signalbox/edge/source/mqtt"
+	"signalbox/engine/column/text"
 	"signalbox/internal/routine"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"signalbox/edge"
 	"signalbox/edge/decode"
-	"signalbox/edge/mqtt"
 	"signalbox/edge/source"
+	"signalbox/edge/source/mqtt"
 )
 
 func plugs(change func(*edge.Config)) *edge.Config {

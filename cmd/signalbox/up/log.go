@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"signalbox/engine/text"
+	"signalbox/engine/column/text"
 	"signalbox/internal/logging"
 )
 

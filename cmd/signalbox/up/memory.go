@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/edge"
-	"signalbox/edge/discover"
-	"signalbox/engine/lists"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
+	"signalbox/internal/lists"
 )
 
 // memoryFile stores the memory in the agent's data directory. If it is lost, some notices are missed, and the former

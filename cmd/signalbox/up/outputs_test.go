@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"signalbox/edge"
-	"signalbox/edge/mqtt"
+	"signalbox/edge/source/mqtt"
 )
 
 func TestOwnOutputIsNoDevice(t *testing.T) {

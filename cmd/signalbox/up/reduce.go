@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"signalbox/edge"
-	"signalbox/internal/reducesql"
+	"signalbox/edge/reduce/reducesql"
 )
 
 // sentStreams returns the streams that the node receives if the agent decodes the streams in decoded. With reduce, the

@@ -9,15 +9,15 @@ import (
 	"strings"
 	"time"
 
+	"signalbox/cmd/signalbox/discover"
 	"signalbox/core/catalog"
 	"signalbox/edge/decode"
-	"signalbox/edge/discover"
 	"signalbox/engine"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/lists"
 	"signalbox/engine/sql"
-	"signalbox/engine/text"
+	"signalbox/internal/errcode"
+	"signalbox/internal/lists"
 )
 
 // A device can be renamed in edge.yaml, or in the bridge that publishes its messages. To the cluster, that looks like a

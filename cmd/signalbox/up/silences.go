@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"signalbox/engine/alert"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // followSilences copies the silences of a device's old name to its new name, because a freezer under repair is still

@@ -10,10 +10,10 @@ import (
 	"signalbox/edge/decode"
 	"signalbox/engine"
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/spelling"
 	"signalbox/engine/sql"
-	"signalbox/engine/text"
+	"signalbox/internal/spelling"
 )
 
 // undeclared returns those of the stream names that the cluster does not declare, without duplicates. The cluster

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"signalbox/edge/recording"
-	"signalbox/raftstore/atomicfile"
+	"signalbox/internal/atomicfile"
 )
 
 // A leak sensor may send once a day, while signalbox discover --add listens for a minute. So up saves the messages that

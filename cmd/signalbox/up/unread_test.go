@@ -10,10 +10,10 @@ import (
 
 	"signalbox/edge"
 	"signalbox/edge/decode"
-	"signalbox/edge/mqtt"
 	"signalbox/edge/recording"
 	"signalbox/edge/source"
-	"signalbox/engine/lists"
+	"signalbox/edge/source/mqtt"
+	"signalbox/internal/lists"
 )
 
 // What nothing reads is kept through a new start, until it is read, ignored or old.

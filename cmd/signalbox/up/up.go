@@ -25,9 +25,9 @@ import (
 	"signalbox/cmd/signalbox/folder"
 	"signalbox/core/catalog"
 	"signalbox/edge/broker"
+	"signalbox/engine/column/text"
 	"signalbox/engine/ddl"
-	"signalbox/engine/errcode"
-	"signalbox/engine/text"
+	"signalbox/internal/errcode"
 )
 
 // Files of the folder that are not for signalbox apply.

@@ -12,7 +12,7 @@ import (
 //
 // The runtime gives all timers of a bubble one context of the detector. If two processors fire timers that are already
 // due, they corrupt it, and the process crashes (golang/go#78156). The detector finds races by the order of events, so it
-// still finds them on one processor. A backfill still adds a processor of its own; see core/idle.
+// still finds them on one processor. A backfill still adds a processor of its own; see core/recompute/idle.
 func Test(t *testing.T, f func(*testing.T)) {
 	t.Helper()
 	if raceDetector {

@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/edge/decode/packed"
+	"signalbox/edge/decode/transcode"
 )
 
 const namespace = "spBv1.0"
@@ -51,7 +51,7 @@ var ErrNoBirth = errors.New("its birth has not been heard yet: the node was aske
 // Host is the state that a Sparkplug host application keeps about edge nodes. The zero value is ready to use. It is not
 // safe for concurrent use.
 type Host struct {
-	Hex packed.HexFields // metrics whose bytes are always written in hexadecimal
+	Hex transcode.HexFields // metrics whose bytes are always written in hexadecimal
 
 	nodes    map[string]*node // by GROUP/NODE
 	requests []Message        // the rebirth requests that are yet to be published

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"signalbox/edge/source"
-	"signalbox/edge/source/internal/linereader"
+	"signalbox/edge/source/linereader"
 	"signalbox/edge/spool"
 )
 

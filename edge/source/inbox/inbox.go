@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"signalbox/edge/decode"
-	"signalbox/edge/internal/panics"
 	"signalbox/edge/source"
+	"signalbox/internal/panics"
 )
 
 // A request that exceeds one of these limits is refused and counted.

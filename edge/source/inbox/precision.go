@@ -4,7 +4,7 @@ import (
 	"math"
 	"strconv"
 
-	"signalbox/engine/lineproto"
+	"signalbox/edge/decode/lineproto"
 )
 
 // units maps the values of the precision parameter to nanoseconds.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"signalbox/edge/decode/lineproto"
 	"signalbox/edge/source"
-	"signalbox/engine/lineproto"
 )
 
 // pieceBytes is the maximum size of a piece, unless a single line is longer. By default, mappings accept 64 KiB.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"signalbox/edge/source"
-	"signalbox/edge/source/internal/registry"
+	"signalbox/edge/source/registry"
 )
 
 // poll waits up to probeEvery for records, and queues them.

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"signalbox/edge/source"
-	"signalbox/edge/source/internal/registry"
+	"signalbox/edge/source/registry"
 )
 
 // Source reads topics.

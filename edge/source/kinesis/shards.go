@@ -11,8 +11,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
 
-	"signalbox/edge/internal/panics"
 	"signalbox/edge/source"
+	"signalbox/internal/panics"
 )
 
 // A shard allows five reads per second, for all its readers together.

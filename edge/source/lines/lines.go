@@ -18,10 +18,10 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"signalbox/edge/decode/packed"
+	"signalbox/edge/decode/lineproto"
+	"signalbox/edge/decode/transcode"
 	"signalbox/edge/source"
-	"signalbox/edge/source/internal/linereader"
-	"signalbox/engine/lineproto"
+	"signalbox/edge/source/linereader"
 )
 
 // A line beyond maxLine is dropped, and a connection beyond maxConnections is refused. Both are counted.
@@ -204,7 +204,7 @@ func (s *Source) isOneMessage(datagram []byte) bool {
 	case "json": // This is either one document over several lines, or one document per line.
 		return json.Valid(datagram)
 	case "": // The record and discover commands have no mapping yet.
-		return json.Valid(datagram) || !utf8.Valid(datagram) || packed.Binary(datagram)
+		return json.Valid(datagram) || !utf8.Valid(datagram) || transcode.Binary(datagram)
 	}
 	return false
 }

@@ -11,7 +11,7 @@ import (
 	"signalbox/core/api"
 	"signalbox/core/auth"
 	"signalbox/core/client"
-	"signalbox/edge/certs"
+	"signalbox/internal/certs"
 	"signalbox/internal/routine"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/expr"
 	"signalbox/engine/sql"
 )

@@ -8,7 +8,7 @@ import (
 	"signalbox/engine/analyze"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // This file is the second phase of the package. To bind a call is to choose its overload from the types of its

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
+	"signalbox/internal/civil"
 )
 
 // This file implements date_bin and TimescaleDB's time_bucket. Buckets start at an origin plus a multiple of their

@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"strings"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/expr"
 	"signalbox/engine/sql"
+	"signalbox/internal/civil"
 )
 
 // cast implements x::name. One PostgreSQL type can correspond to several engine types, such as decimals of different

@@ -5,7 +5,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // isUnknown reports whether x is a string literal, NULL or an untyped parameter. As in PostgreSQL, these take their

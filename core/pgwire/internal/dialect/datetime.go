@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/expr"
 	"signalbox/engine/sql"
+	"signalbox/internal/civil"
 )
 
 func datetimeFunctions() []Function {

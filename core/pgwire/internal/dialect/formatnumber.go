@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 )
 
 // numberPatterns matches the patterns that PostgreSQL's to_char knows for numbers. parsePicture refuses those that are

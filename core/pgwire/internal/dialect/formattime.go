@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/expr"
+	"signalbox/internal/civil"
 )
 
 func formatFunctions() []Function {

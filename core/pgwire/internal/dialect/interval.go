@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
 	"signalbox/engine/sql"
+	"signalbox/internal/civil"
 )
 
 // Interval has PostgreSQL's three parts. Months and days follow the calendar of the session's time zone.

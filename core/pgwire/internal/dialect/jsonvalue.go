@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
-	"signalbox/engine/text"
+	"signalbox/engine/column/decimal"
+	"signalbox/engine/column/text"
 )
 
 func parseJSON(t column.Type, s string) datum {

@@ -7,7 +7,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 // This file handles calls that PostgreSQL refuses for their argument types, such as lpad(12, 4, '0'). They get the

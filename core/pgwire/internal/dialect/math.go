@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
 	"signalbox/engine/expr"
 )
 

@@ -6,11 +6,11 @@ import (
 	"math/big"
 	"math/bits"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
+	"signalbox/engine/column/text"
 	"signalbox/engine/expr"
-	"signalbox/engine/text"
+	"signalbox/internal/civil"
 )
 
 // A numeric is an engine decimal: an unscaled integer of up to 38 digits, with its scale (the number of decimals) in

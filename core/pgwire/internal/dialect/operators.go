@@ -6,8 +6,8 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
 	"signalbox/engine/sql"
+	"signalbox/internal/lists"
 )
 
 // operator binds any call that is not a function of the table: operators, CASE and similar constructs, and the engine's

@@ -7,8 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"signalbox/engine/civil"
-	"signalbox/engine/decimal"
+	"signalbox/engine/column/decimal"
+	"signalbox/internal/civil"
 )
 
 // scanWidths lists the numeric patterns that to_timestamp accepts. The width is the most digits that a pattern reads if

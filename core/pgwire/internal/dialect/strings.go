@@ -14,7 +14,7 @@ import (
 
 	"signalbox/engine/column"
 	"signalbox/engine/expr"
-	"signalbox/engine/lists"
+	"signalbox/internal/lists"
 )
 
 func stringFunctions() []Function {

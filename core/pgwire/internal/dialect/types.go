@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"signalbox/engine/column"
+	"signalbox/engine/column/text"
 	"signalbox/engine/sql"
-	"signalbox/engine/text"
 )
 
 // The PostgreSQL types that the engine lacks are represented as "marked" types: a string or struct with a mark in its

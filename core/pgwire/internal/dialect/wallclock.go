@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"signalbox/engine/civil"
 	"signalbox/engine/column"
-	"signalbox/engine/text"
-	"signalbox/engine/zone"
+	"signalbox/engine/column/text"
+	"signalbox/internal/civil"
+	"signalbox/internal/zone"
 )
 
 // A wall time is what a local clock shows, in microseconds since 1970-01-01 00:00 on that clock.

@@ -1,0 +1,273 @@
+package clock
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/payload"
+	"signalbox/cmd/signalbox/discover/internal/prose"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/edge/decode"
+)
+
+const (
+	minTimeGap     = 900 * time.Millisecond // closer timestamps in a message mark the same moment
+	erraticSpread  = 10 * time.Second       // a delay that varies more is reported
+	maxUptime      = 5 * 365 * 24 * time.Hour
+	minUptimeRate  = 0.01 // units per second
+	maxDayOfMonth  = 31
+	maxUnixSeconds = 1e10
+)
+
+// positionPath matches fields of a position. Their timestamp stalls without a GPS fix, while other measurements go on.
+var positionPath = vocab.Compile(`(?i)\.(position|location|gps|gnss)\.`)
+
+var lastUpdate = vocab.Compile(`^last_?update`)
+
+// looksCurrent reports a field of recent timestamps, even if it is not named as a time.
+func (c *timeField) looksCurrent() bool {
+	key := vocab.Snake(c.key)
+	updates := len(c.v.Distinct) > 1 || vocab.UpdateTerm.MatchString(key)
+	ofOtherEvent := vocab.OtherEventTime.MatchString(key) || vocab.PreviousValue.MatchString(c.path)
+	return updates && !ofOtherEvent && c.v.AreRecent()
+}
+
+// reportAlternatives reports other timestamps that could be the event time instead of list[at].
+func (a *Chooser) reportAlternatives(list []timeField, stamps []timeEstimate, at int) {
+	best := stamps[at]
+	var others []string
+	var fix fmt.Stringer = model.Advice("its path in the mapping in edge.yaml: time: {from: PATH}")
+	add := func(c *timeField, said string) {
+		if others == nil && c.v.Count > c.v.Nulls && c.plus == nil {
+			fix = a.setting("from", c.path)
+		}
+		if !slices.Contains(others, said) {
+			others = append(others, said)
+		}
+	}
+
+	for i, s := range stamps {
+		if c := &list[i]; s.score <= 0 && c.plus == nil && c.looksCurrent() {
+			s = c.try("")
+		}
+		if i == at || s.score <= 0 {
+			continue
+		}
+
+		apart := (s.off - best.off).Abs()
+		earlier := s.off < best.off
+		said := fmt.Sprintf("`%s`, which differs from it by %s", prose.Clean(list[i].path, 80), prose.Gap(apart))
+		if s.local != best.local { // the zone offset between them is unknown
+			apart = (apart - apart.Round(time.Hour)).Abs()
+			earlier = true
+			said = fmt.Sprintf("`%s` (e.g. %s)", prose.Clean(list[i].path, 80), prose.Clean(list[i].v.First(), 40))
+		}
+
+		key := vocab.Snake(list[i].key)
+		if apart < minTimeGap && (vocab.HeardAt.MatchString(key) || lastUpdate.MatchString(key)) {
+			if s.local == best.local {
+				said = prose.Name(list[i].path) + ", which has matched it so far but may differ for resent readings"
+			}
+			add(&list[i], said)
+		}
+
+		mayBeMeasured := earlier || positionPath.MatchString(list[at].path) || !vocab.SentTime.MatchString(key)
+		plausible := s.score == best.score || (mayBeMeasured && s.off.Abs() < payload.MaxBehind)
+		asClose := list[i].depth/outerDepth <= list[at].depth/outerDepth ||
+			!vocab.TimeNames.MatchString(vocab.Snake(list[at].key))
+		competes := apart >= minTimeGap && plausible && asClose
+		if competes {
+			add(&list[i], said)
+		}
+	}
+
+	if len(others) > 0 {
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`. The messages also have %s. "+
+			"If the latter is the real time of the measurement, use %s",
+			prose.Clean(list[at].path, 80), strings.Join(others, ", and "), fix)
+	}
+}
+
+// reportDoubts reports the evidence against the chosen timestamp, list[at].
+func (a *Chooser) reportDoubts(list []timeField, stamps []timeEstimate, at int) {
+	a.reportAlternatives(list, stamps, at)
+
+	best := stamps[at]
+	outer, around := false, false // a running clock is in an enclosing object; outside the list
+	for i, s := range stamps {
+		runs := s.isRunning() && !vocab.MeasuredTime.MatchString(list[at].key)
+		outer = outer || (runs && list[i].depth < list[at].depth)
+		around = around || (runs && list[i].depth/outerDepth > list[at].depth/outerDepth)
+	}
+
+	const advice = "To use the time of receipt instead, set time: {from: received} on the mapping in edge.yaml"
+	c := &list[at]
+	key := vocab.Snake(list[at].key)
+	_, known := rankOfTime(key)
+	positional := vocab.OwnPlace.MatchString(c.path)
+	unusualName := !known && !positional && !periodEnd.MatchString(key)
+	erratic := best.spread > erraticSpread && !positional
+	late := best.ahead() < -payload.MaxAhead && best.off > -payload.MaxBehind
+
+	switch {
+	case c.path == "$": // on a topic of its own, which has another finding
+	case around && c.repeatsWhenStale():
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`, but it stays the same from "+
+			"one message to the next. If it is the time of the last change, a device with a steady value will seem "+
+			"to have stopped sending. %s", prose.Clean(c.path, 60), advice)
+	case erratic && (outer || !vocab.TimeNames.MatchString(key)):
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`, but it lags behind the time "+
+			"of receipt by a varying amount, so it may be the time of some other event. %s",
+			prose.Clean(c.path, 60), advice)
+	case late && (strings.Contains(key, "last") || unusualName):
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`, but it is %s before the "+
+			"time of receipt, so it may be the time of some other event. %s",
+			prose.Clean(c.path, 60), prose.Duration(-best.ahead()), advice)
+	case withoutSeconds.MatchString(c.v.First()) && best.ahead() < -payload.OneMoment && best.ahead() > -time.Minute:
+		a.Note(model.TimeField, a.stream, "readings get their timestamp from field `%s`, which has no seconds, so "+
+			"readings within one minute share a timestamp. %s",
+			prose.Clean(c.path, 60), advice)
+	}
+}
+
+// repeatsWhenStale reports a row timestamp that is repeated in a later message, when it is minutes old.
+func (c *timeField) repeatsWhenStale() bool {
+	return strings.HasPrefix(c.path, "@.") && slices.ContainsFunc(c.v.Times, func(m payload.TimedValue) bool {
+		at, err := decode.ReadTime(m.Text)
+		return err == nil && m.Received.Sub(at) > payload.MaxAhead &&
+			slices.ContainsFunc(c.v.Times, func(o payload.TimedValue) bool {
+				return o.Text == m.Text && o.Received.Before(m.Received)
+			})
+	})
+}
+
+// withoutSeconds matches times without seconds.
+var withoutSeconds = vocab.Compile(`\d[T ,]+\d\d?:\d\d?$`)
+
+// advancesLikeClock reports a field that advances with each message and is not an uptime.
+func (c *timeField) advancesLikeClock() bool {
+	v, key := c.v, vocab.Snake(c.key)
+	numericDate := len(v.Times) > 0 && v.Words == 0 && v.Min > maxDayOfMonth // 50126
+	if numericDate && vocab.DayName.MatchString(key) {
+		return true
+	}
+
+	rarelyChanges := len(v.Distinct) <= len(v.Times)/2 && len(v.Distinct) < enoughDistinct
+	if len(v.Times) < 2 || rarelyChanges || vocab.OtherEventTime.MatchString(key) {
+		return false
+	}
+
+	first, last := v.Times[0], v.Times[len(v.Times)-1]
+	if v.Words > 0 {
+		looksLikeDate := vocab.DateLike.MatchString(first.Text) &&
+			(vocab.MayBeTimestamp.MatchString(first.Text) || vocab.WordTime.MatchString(first.Text))
+		hasYearAndTime := strings.Contains(first.Text, first.Received.Format("2006")) && strings.Contains(first.Text, ":")
+		return looksLikeDate && (vocab.TimeNames.MatchString(key) || hasYearAndTime)
+	}
+
+	x, _ := decode.Number(first.Text)
+	y, _ := decode.Number(last.Text)
+	rate := (y - x) / last.Received.Sub(first.Received).Seconds()
+	uptime := rate > minUptimeRate && x/rate < maxUptime.Seconds()
+	if v.Integers && v.Min > maxUnixSeconds && vocab.TimeNames.MatchString(key) {
+		return true
+	}
+	named := (len(key) > 1 && slices.Contains(timeOrder, key)) || strings.Contains(key, "stamp")
+	return y > x && !uptime && named
+}
+
+// reportUnparsable reports the first field that behaves like a timestamp but cannot be parsed.
+func (a *Chooser) reportUnparsable(list []timeField) {
+	for i := range list {
+		c := &list[i]
+		isTimestamp := c.advancesLikeClock() && !c.short && !c.isDisplay()
+		if v := c.v; isTimestamp && !v.AreRecent() {
+			if slices.Contains(a.Unreadable, c.path) && c.path != "$" { // already reported for another topic
+				return
+			}
+
+			a.Unreadable = append(a.Unreadable, c.path)
+			a.Note(model.TimeField, a.stream, "the field `%s` (value: %s) cannot be parsed as a timestamp, so the "+
+				"time of receipt is used. To use the field, set time.from and time.format in edge.yaml, or make the "+
+				"device send a Unix timestamp",
+				prose.Clean(c.key, 40), prose.Clean(v.Times[0].Text, 40))
+			return
+		}
+	}
+}
+
+// preferredTime returns the candidate that the values favour over list[at], which won by name; else at.
+func preferredTime(list []timeField, stamps []timeEstimate, at int) int {
+	best := at
+	taken := &list[at]
+	have := &stamps[at]
+
+	for i := range list {
+		c := &list[i]
+		s := &stamps[i]
+		better := s.score > 0 && (c.runsBeside(s, taken, have) || c.comesBefore(s, taken, have))
+		if better && (best == at || s.score > stamps[best].score) {
+			best = i
+		}
+	}
+	return best
+}
+
+// sentLater reports a timestamp so old that the agent would correct it, although a send time beside it shows that the
+// clock is right.
+func sentLater(list []timeField, stamps []timeEstimate, at int) bool {
+	for i, s := range stamps {
+		accurate := s.score > 0 && !s.local && s.off.Abs() < payload.OneMoment
+		if accurate && list[i].depth == list[at].depth && vocab.BySender.MatchString(list[i].key) {
+			return !stamps[at].local && stamps[at].off < -SlowClock
+		}
+	}
+	return false
+}
+
+// runsBeside reports a running clock outside a chosen timestamp that stalls, and so marks a past event.
+func (c *timeField) runsBeside(s *timeEstimate, taken *timeField, have *timeEstimate) bool {
+	stalls := have.spread > payload.OneMoment && taken.v.Repeats
+	pastEvent := stalls && !vocab.MeasuredTime.MatchString(taken.key) && !vocab.OwnPlace.MatchString(taken.path)
+	encloses := c.depth < taken.depth && c.depth/outerDepth == taken.depth/outerDepth
+	return pastEvent && s.isRunning() && encloses
+}
+
+// topLevelPath matches paths whose timestamp applies to the whole message or row.
+var topLevelPath = vocab.Compile(`(?i)^[$@](\.(data|payload|values|telemetry|measurements?|readings?))*\.\w+$`)
+
+// comesBefore reports a steady timestamp that precedes the chosen one, which is a send time or a gateway's time.
+func (c *timeField) comesBefore(s *timeEstimate, taken *timeField, have *timeEstimate) bool {
+	key := vocab.Snake(c.key)
+	steadilyEarlier := s.steady && s.off < have.off && s.local == have.local
+	isSendTime := vocab.SentTime.MatchString(key) && !strings.HasPrefix(key, "last_update")
+	hasDate := !slices.Contains(partialFormats, s.time.Format)
+
+	switch {
+	case !steadilyEarlier || vocab.PreviousValue.MatchString(c.path):
+		return false
+	case vocab.DecodedIn.MatchString(c.path) && !vocab.DecodedIn.MatchString(taken.path):
+		named := vocab.TimeNames.MatchString(c.key) && !vocab.SentTime.MatchString(c.key) &&
+			!vocab.OtherEventTime.MatchString(key)
+		return c.depth < outerDepth && s.off > -time.Hour && named
+	case vocab.MeasuredAt.MatchString(key) && !vocab.MeasuredTime.MatchString(vocab.Snake(taken.key)) &&
+		s.ahead() < -time.Minute:
+		if gap := s.off - have.off; (gap - gap.Round(time.Hour)).Abs() < payload.OneMoment {
+			return false // it may be a local time marked as UTC
+		}
+		fresh := !c.rare && len(c.v.Distinct) >= len(taken.v.Distinct) && s.off > -payload.MaxBehind
+		coversRow := c.depth/outerDepth <= taken.depth/outerDepth && topLevelPath.MatchString(c.path)
+		return fresh && hasDate && coversRow
+	case !vocab.SentTime.MatchString(vocab.Snake(taken.key)) || taken.plus != nil || isSendTime:
+		return false
+	}
+
+	shortlyBefore := have.off-s.off >= minTimeGap && s.ahead() > -nearReceipt
+	return shortlyBefore && len(c.v.Distinct)*2 > len(c.v.Times) && hasDate
+}
+
+// SlowClock is the age of all readings from which the agent treats their clock as slow.
+const SlowClock = 30 * time.Second

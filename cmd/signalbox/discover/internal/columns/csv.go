@@ -1,0 +1,124 @@
+package columns
+
+import (
+	"fmt"
+	"slices"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+)
+
+// namePositional names the only value of a line or list, and the unit beside it: [time, 3.5, "L/min"]. It returns the
+// number of unnamed values.
+func namePositional(t *model.Draft) int {
+	nameByWords(t)
+
+	var rest, units, texts []*model.Candidate
+	for i := range t.Sources {
+		s := &t.Sources[i]
+		last := len(s.Names) - 1
+		positional := vocab.OwnPlace.MatchString(s.From) && last > 0 && vocab.Digits.MatchString(s.Names[last])
+		empty := s.Stats.Count > 0 && s.Stats.Count == s.Stats.Nulls+s.Stats.Unknown
+		switch {
+		case !positional || empty:
+		case t.Named && s.From == "$[0]":
+			s.Names = []string{"name"}
+			s.Key = true
+		case t.Named && s.From == fmt.Sprintf("$[%d]", t.LineLength()-1):
+			s.Names = []string{"value"}
+		case s.Stats.AreUnits():
+			units = append(units, s)
+		case s.Stats.Words > 0:
+			texts = append(texts, s)
+		default:
+			rest = append(rest, s)
+		}
+	}
+
+	if len(rest) == 1 {
+		rest[0].Names = rest[0].Names[:len(rest[0].Names)-1]
+		for _, s := range units {
+			s.Names = []string{"unit"}
+		}
+		for _, s := range texts { // humidity,53
+			switch names := s.Stats.Distinct; {
+			case len(names) == 1 && vocab.IsMeasured(names[0]):
+				rest[0].Names = names
+				s.Names = []string{"name"}
+				return 1
+			case vocab.AreMeasured(names):
+				s.Names = []string{"name"}
+				s.Key = true
+				return 1
+			}
+		}
+	}
+
+	if sign := func(s *model.Candidate) bool {
+		return slices.Contains(s.Stats.Distinct, "+") || s.Stats.Mixed()
+	}; len(rest) != 1 || len(texts) > 2 || slices.ContainsFunc(texts, sign) { // 21.5;ok
+		return len(rest) + len(texts)
+	}
+	return 1
+}
+
+// unnamed reports a number in a list that is known only by its position.
+func unnamed(s model.Candidate) bool {
+	last := len(s.Names) - 1
+	_, listed := model.ListOf(s.From)
+	if !listed || last < 1 || !vocab.Digits.MatchString(s.Names[last]) {
+		return false
+	}
+	list := s.Names[last-1]
+	vague := vocab.AnyValues.MatchString(list) || (s.Names[last] == longList && !vocab.NamesQuantity(list))
+	return vague && s.Stats.ColumnType("") == "DOUBLE" && !slices.ContainsFunc(s.Names[:last-1], vocab.NamesQuantity)
+}
+
+// longList is the position from which a list needs column names, even if its own name is not generic.
+const longList = "9"
+
+// nameByWords names the values of a line after the constant labels before them: b7,temp,21.5,bar,2.1.
+func nameByWords(t *model.Draft) {
+	var named []int
+	numbers := 0
+	for i := 1; i < len(t.Sources); i++ {
+		word := t.Sources[i-1]
+		s := t.Sources[i]
+		follows := i == 1 || slices.Contains(named, i-2)
+		positional := vocab.OwnPlace.MatchString(word.From) && vocab.OwnPlace.MatchString(s.From)
+		constantWord := len(word.Stats.Distinct) == 1 && word.Stats.Words == word.Stats.Count && word.Stats.Count > 1
+		isLabel := positional && constantWord && !vocab.Numbered.MatchString(word.Stats.Distinct[0][:1])
+		if !isLabel || slices.Contains(named, i-1) {
+			continue
+		}
+
+		if s.Stats.ColumnType("") == "DOUBLE" {
+			if follows || (!word.Stats.AreUnits() && len(word.Stats.Distinct[0]) > 1) {
+				named = append(named, i)
+				numbers = numbers + 1
+			}
+		} else if follows && (numbers > 1 || inPairs(t)) {
+			named = append(named, i)
+		}
+	}
+
+	if numbers < 2 && (len(named) < 2 || !inPairs(t)) { // one word before a number may be the name of the device
+		return
+	}
+
+	for _, i := range named {
+		name := t.Sources[i-1].Stats.Distinct[0]
+		t.Sources[i-1].Names = []string{name + " word"}
+		t.Sources[i].Names = []string{name}
+	}
+}
+
+// inPairs reports lines that alternate constant labels and values: s|free|d|209|b|85.
+func inPairs(t *model.Draft) bool {
+	for i := 0; i < len(t.Sources); i += 2 {
+		if v := t.Sources[i].Stats; len(v.Distinct) != 1 || v.Words != v.Count {
+			return false
+		}
+	}
+	return len(t.Sources)%2 == 0 || t.Time.From != "received" // the timestamp was removed from the sources
+}

@@ -1,0 +1,66 @@
+package columns
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/traits"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+)
+
+// phaseValue matches SunSpec per-phase values and captures the letter of their scale factor: AphB, PhVphA, PPVphAB.
+var phaseValue = vocab.Compile(`^(?:Ph|PP)?([AV])ph[ABC]{1,2}$`)
+
+// isScaledBy reports whether the exponent field with the prefix of, which may be empty, applies to a field.
+func isScaledBy(member, of string) bool {
+	if m := phaseValue.FindStringSubmatch(member); m != nil {
+		return strings.EqualFold(m[1], of)
+	}
+	if len(of) < 2 { // current_a is not scaled by A_SF for its last letter
+		return vocab.Snake(member) == of || (of == "" && vocab.GenericValue.MatchString(member))
+	}
+	return strings.HasSuffix("_"+vocab.Snake(member), "_"+of)
+}
+
+const maxExponent = 9
+
+// findExponents links integers to the powers of ten in sibling fields. At least one must be negative, because a scale
+// of 1 or 10 is a factor.
+func findExponents(t *model.Draft) {
+	own := func(c *model.Column) string { return vocab.Snake(c.From[strings.LastIndexByte(c.From, '.')+1:]) }
+	holder := func(c *model.Column) string { return c.From[:strings.LastIndexByte(c.From, '.')+1] }
+	list := slices.DeleteFunc(slices.Clone(t.Columns), func(c model.Column) bool {
+		smallInteger := c.Type == "DOUBLE" && c.Stats.Integers && c.Stats.Magnitude() <= maxExponent
+		return !smallInteger || !vocab.ExponentOf.MatchString(own(&c))
+	})
+	if !slices.ContainsFunc(list, func(c model.Column) bool { return c.Stats.Min < 0 }) {
+		return
+	}
+
+	slices.SortStableFunc(list, func(x, y model.Column) int { return len(own(&y)) - len(own(&x)) }) // voltage_dc before voltage
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		at := slices.IndexFunc(list, func(o model.Column) bool {
+			return holder(&o) == holder(c) &&
+				isScaledBy(c.From[len(holder(c)):], vocab.ExponentOf.FindStringSubmatch(own(&o))[1])
+		})
+		if scaled := func(o model.Column) bool {
+			return holder(&o) == holder(c) && strings.HasSuffix(own(&o), "_scaled_value")
+		}; slices.ContainsFunc(t.Columns, scaled) { // Zigbee: the exponent applies only to that field
+			at = slices.IndexFunc(list, func(o model.Column) bool {
+				return holder(&o) == holder(c) && own(&o)+"d_value" == own(c)
+			})
+		}
+
+		rawInteger := c.Type == "DOUBLE" && c.Stats.Integers && !c.Scaled
+		if at < 0 || !rawInteger {
+			continue
+		}
+
+		traits.SetDivisor(c, math.Pow(10, -list[at].Stats.Min)) // scales the statistics shown in the files
+		c.Divide = 0
+		c.Exponent = list[at].From
+	}
+}

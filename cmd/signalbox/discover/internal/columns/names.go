@@ -1,0 +1,93 @@
+package columns
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/prose"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/edge/decode"
+	"signalbox/engine/ddl"
+	"signalbox/engine/sql"
+)
+
+// streamName names a stream after the last meaningful fixed level of its topic.
+func (a *drafter) streamName(levels []model.Level, g *model.Group) string {
+	if old := a.existingMapping(g.Levels); old != nil && old.Stream != "" {
+		return a.Unique(old.Stream + "_other")
+	}
+
+	var parts []string
+	for _, l := range levels {
+		if !l.Variable && l.Text != "" {
+			parts = append(parts, l.Text)
+		}
+	}
+
+	if d := g.Profile; d != nil { // the profile's name, plus the last level that its pattern lacks
+		name := d.Name
+		known := strings.Split(d.Pattern, "/")
+		for i, l := range levels {
+			if !l.Variable && (i >= len(known) || !slices.Contains(strings.Split(known[i], "|"), l.Text)) {
+				name = d.Name + "_" + l.Text
+			}
+		}
+		return a.Unique(vocab.Snake(strings.ToLower(name)))
+	}
+
+	if len(parts) == 0 {
+		parts = []string{"devices"}
+	}
+	from := len(parts) - 1
+	for from > 0 && (vocab.VagueLevel.MatchString(parts[from]) || len(parts[from]) == 1) {
+		from--
+	}
+
+	isProperty := func(part string) bool {
+		return vocab.QuantityWord.MatchString(part) || vocab.GenericProperty.MatchString(part)
+	}
+	if at := vocab.QuantityAt(parts[:from+1]); at > 0 && vocab.Qualified(parts[at+1:from+1]) { // energy/day
+		from = at
+	} else if at < from && from > 0 && isProperty(parts[from-1]) { // level/river
+		from--
+	}
+	if from > 1 && vocab.GenericProperty.MatchString(parts[from]) && vocab.SaysWhose(parts[from-1], parts[from]) { // ram/load
+		from--
+	}
+
+	if len(parts[from]) == 1 {
+		parts[from] = "devices"
+	}
+
+	for ; from > 0 && slices.Contains(a.Used, vocab.Snake(strings.Join(parts[from:], "_"))); from-- {
+	}
+	return a.Unique(vocab.Snake(strings.Join(parts[from:], "_")))
+}
+
+// Unique reserves a stream name that collides with no other stream or its tables.
+func (a *StreamNames) Unique(name string) string {
+	if (sql.QuoteName(name) != name && name[0] < 128) || ddl.Reserved(name) != "" {
+		name += "_readings"
+	}
+	base := name
+	for n := 2; slices.ContainsFunc(a.Used, func(s string) bool {
+		tableCollides := s == name+model.NowTable || s+model.NowTable == name || s+model.MeanTable == name
+		return prose.Camel(vocab.Snake(s)) == prose.Camel(name) || tableCollides
+	}); n++ {
+		name = fmt.Sprintf("%s_%d", base, n)
+	}
+	a.Used = append(a.Used, name)
+	return name
+}
+
+// existingMapping returns the first existing mapping with the same topic filter, or nil.
+func (a *drafter) existingMapping(levels []model.Level) *decode.Mapping {
+	if at := slices.IndexFunc(a.Old, func(m decode.Mapping) bool {
+		return model.TopicFilter(model.LevelsOf(m.Topic)) == model.TopicFilter(levels)
+	}); at >= 0 {
+		return &a.Old[at]
+	}
+	return nil
+}

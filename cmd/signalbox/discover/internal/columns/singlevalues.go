@@ -1,0 +1,315 @@
+package columns
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/cmd/signalbox/discover/internal/flatten"
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/payload"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/edge/decode"
+)
+
+// draftsOfSingleValues drafts topics with one value each. The topics of a device form one stream, with a column each.
+func (a *drafter) draftsOfSingleValues(list []*model.Group) (out []*model.Draft) {
+	sets := map[string][]*model.Group{}
+	var names []string
+	said := map[string]bool{} // topics that have a subtopic with a meaningful name
+	for _, g := range list {
+		last := len(g.Levels) - 1
+		parent := model.TopicPattern(g.Levels[:last])
+		said[parent] = said[parent] || !isValueOrUnit(g.Levels[last])
+	}
+
+	for _, g := range list {
+		last := len(g.Levels) - 1
+		g.Lone = last > 1 && isValueOrUnit(g.Levels[last]) && !said[model.TopicPattern(g.Levels[:last])]
+	}
+
+	var short []string
+	for _, g := range list {
+		if len(g.Levels) == 1 && !g.Levels[0].Variable {
+			short = append(short, vocab.Snake(g.Levels[0].Text))
+		}
+	}
+	_, covered := vocab.InterchangeableWords(short[:min(len(short), vocab.MaxColumns)])
+	inNames := mostlyCompound(covered, len(short))
+
+	for _, g := range list {
+		key := model.TopicPattern(deviceLevels(g))
+		if len(g.Levels) == 1 && !g.Levels[0].Variable && inNames { // site.cellar.temperature
+			key = ""
+		}
+		if g.Profile != nil { // a product may publish on several branches
+			key = g.Profile.Name
+			for _, l := range g.Levels[:g.DeviceDepth()] {
+				if l.Variable {
+					key += " " + l.Name
+				}
+			}
+			if n := g.DeviceDepth(); n > 2 && namesPartType(g.Levels[n-2], g.Levels[n-1]) {
+				key += " " + g.Levels[n-2].Text
+			}
+		}
+
+		if sets[key] == nil {
+			names = append(names, key)
+		}
+		sets[key] = append(sets[key], g)
+	}
+
+	// the largest set gets the short stream name
+	slices.SortStableFunc(names, func(x, y string) int { return len(sets[y]) - len(sets[x]) })
+	for _, key := range names {
+		set := sets[key]
+		levels := set[0].Levels[:set[0].DeviceDepth()]
+		switch same := func(g *model.Group) bool {
+			return model.TopicPattern(g.Levels[:g.DeviceDepth()]) == model.TopicPattern(levels)
+		}; {
+		case slices.ContainsFunc(set, func(g *model.Group) bool { return !same(g) }):
+			levels = deviceLevels(set[0])
+		case len(set) == 1 && set[0].Profile != nil:
+			levels = set[0].Levels
+		}
+
+		var tables []*model.Draft
+		shortest := slices.MinFunc(set, func(x, y *model.Group) int { return x.DeviceDepth() - y.DeviceDepth() })
+		for _, g := range set {
+			t := &model.Draft{Group: g}
+			n := g.DeviceDepth()
+			if key == "" && inNames {
+				n = 0
+				levels = nil
+			}
+			if g.Profile != nil && !g.Levels[n-1].Variable &&
+				model.CommonLevels(g.Levels, shortest.Levels) >= shortest.DeviceDepth() {
+				n = shortest.DeviceDepth() // site/grid/power beside site/homePower
+			}
+			atProfileDepth := g.Profile != nil && n > 1 && n == g.DeviceDepth()
+			endsWithQuantity := atProfileDepth && !g.Levels[n-1].Variable && vocab.NamesQuantity(g.Levels[n-1].Text)
+			if endsWithQuantity && model.TopicPattern(g.Levels[:n]) != model.TopicPattern(levels) {
+				n-- // consumption/gas/delivered
+			}
+
+			addProperty(t, g.Levels[n:], g.Levels[:n])
+			tables = append(tables, t)
+		}
+
+		var devices []*model.Draft
+		others := tables
+		if !a.ofOneDevice(set) {
+			devices, others = splitDevicesInNames(tables)
+		}
+		tooManyColumns := len(devices) == 0 && len(set) > model.MaxProperties && !areManyValues(set)
+		if tooManyColumns && levels != nil {
+			out = append(out, a.namedValues(set, levels)...)
+			continue
+		}
+
+		for _, tables := range [][]*model.Draft{devices, others} {
+			if len(tables) == 0 {
+				continue
+			}
+			stream := a.streamName(levels, set[0])
+			for _, t := range tables {
+				t.Stream = stream
+			}
+			a.finish(tables)
+			out = append(out, tables...)
+		}
+	}
+	return out
+}
+
+// namesPartType reports a fixed level that tells what the next level identifies: zone 1 is not partition 1.
+func namesPartType(l, next model.Level) bool {
+	ofChannels := next.Name == "channel" && vocab.Plural.MatchString(l.Text)
+	ofPlant := next.Variable && !l.Known && vocab.AnyPlantTerm.MatchString(l.Text)
+	return !l.Variable && (ofChannels || ofPlant)
+}
+
+// areManyValues reports topics that get columns despite their number, because they name different measurements. An
+// inverter has a hundred.
+func areManyValues(set []*model.Group) bool {
+	var names []string
+	for _, g := range set {
+		names = append(names, model.TopicPattern(g.Levels[g.DeviceDepth():]))
+	}
+	return len(set) <= vocab.MaxColumns && vocab.QuantitiesIn(names) > 2 && !vocab.HaveDevices(names)
+}
+
+// deviceLevels is the part of a topic that names a device, without what is measured before it: temperature/{room} and
+// humidity/{room} are one.
+func deviceLevels(g *model.Group) []model.Level {
+	levels := slices.Clone(g.Levels[:g.DeviceDepth()])
+	rest := g.Levels[len(levels):]
+	quantityFirst := len(rest) == 1 && vocab.NeutralLevel.MatchString(rest[0].Text) &&
+		slices.ContainsFunc(levels, model.Level.NamesQuantity)
+	if len(rest) > 0 && !quantityFirst {
+		return levels
+	}
+	return slices.DeleteFunc(levels, namesKind)
+}
+
+// namesKind reports a fixed level that names the kind of value or message.
+func namesKind(l model.Level) bool {
+	if l.Variable {
+		return false
+	}
+	return l.Quantity || (vocab.IsKnownWord(l.Text) && !vocab.NeutralLevel.MatchString(l.Text))
+}
+
+// isValueOrUnit reports a level that can follow any measurement: its value or its unit.
+func isValueOrUnit(l model.Level) bool {
+	return vocab.NeutralLevel.MatchString(l.Text) || l.Text == "unit"
+}
+
+// addProperty adds the value of a topic and any other fields of its messages, named after the topic.
+func addProperty(t *model.Draft, rest, device []model.Level) {
+	var names []string
+	for _, l := range rest {
+		names = append(names, withoutDevice(t, l.Text, device))
+	}
+
+	droppable := func(name string) bool { return t.Lone || (!vocab.StateWord.MatchString(name) && name != "raw") }
+	if last := len(names) - 1; last > 0 && vocab.NeutralLevel.MatchString(names[last]) && droppable(names[last]) {
+		// OUT/STATE beside OUT/STATUS
+		if vocab.VagueLevel.MatchString(names[last-1]) && !vocab.CoreQuantity.MatchString(names[last-1]) {
+			names[last-1] = names[last]
+		}
+		names = names[:last]
+	}
+
+	// sensor/temperature beside temperature
+	for len(names) > 1 && vocab.NeutralLevel.MatchString(names[0]) && !vocab.CoreQuantity.MatchString(names[1]) {
+		names = names[1:]
+	}
+
+	says := namesKind
+	switch {
+	case len(names) == 0:
+		names = []string{"value"}
+	case len(names) == 1 && vocab.NeutralLevel.MatchString(names[0]): // temperature/{room}/state
+		says = model.Level.NamesQuantity
+	default:
+		device = nil
+	}
+	for _, l := range device {
+		if says(l) {
+			names = []string{l.Text}
+		}
+	}
+
+	isStatus := len(rest) > 0 && rest[len(rest)-1].Text == "status"
+	if isStatus && vocab.CoreQuantity.MatchString(names[len(names)-1]) && payload.FieldOf(t.Samples).Stats.Words > 0 {
+		names = append(names, "status") // of the sensor, beside its reading
+	}
+	addValues(t, names)
+}
+
+// withoutDevice strips the name of the topic's only device from a level: attic/sensor/attic_temperature.
+func withoutDevice(t *model.Draft, name string, device []model.Level) string {
+	for i, d := range device {
+		who := strings.Split(t.Samples[0].Topic, "/")[i] + "_"
+		other := func(s payload.Sample) bool { return strings.Split(s.Topic, "/")[i]+"_" != who }
+
+		if !d.Variable || len(name) <= len(who) {
+			continue
+		}
+		prefixed := (strings.HasPrefix(name, who[:len(who)-1]) && strings.ContainsAny(name[len(who)-1:len(who)], "_:-")) ||
+			strings.HasPrefix(name, strings.ReplaceAll(who, "-", "_"))
+		if prefixed && !slices.ContainsFunc(t.Samples, other) {
+			return name[len(who):]
+		}
+	}
+	return name
+}
+
+// addValues makes sources of messages with one value.
+func addValues(t *model.Draft, names []string) {
+	root := payload.FieldOf(t.Samples)
+	if root.Stats.Count > 0 {
+		last := names[len(names)-1]
+		root.Stats.CommaAmbiguous = !vocab.IsKnownWord(last) || vocab.VagueLevel.MatchString(last)
+		flatten.Add(t, model.Candidate{From: "$", Names: names, Stats: &root.Stats})
+	}
+
+	if len(root.Arrays) > 0 {
+		flatten.AddPositions(t, root, "$", names, len(root.Arrays[0].Members))
+	}
+
+	for _, k := range root.Children {
+		own := slices.Clone(names)
+		if !vocab.GenericValue.MatchString(k.Key) && !strings.EqualFold(k.Key, names[len(names)-1]) {
+			own = append(own, k.Key)
+		}
+
+		if len(k.Arrays) > 0 { // a list of its own
+			for _, in := range payload.MergeFields(k.Key, k.Arrays, nil).Children {
+				flatten.Add(t,
+					model.Candidate{From: "$" + payload.PathStep(k.Key) + "[0]" + payload.PathStep(in.Key),
+						Names: append(slices.Clone(own), in.Key), Stats: &in.Stats})
+			}
+		}
+		for _, in := range k.Children { // metadata about the sender
+			flatten.Add(t,
+				model.Candidate{From: "$" + payload.PathStep(k.Key) + payload.PathStep(in.Key),
+					Names: []string{k.Key, in.Key}, Stats: &in.Stats})
+		}
+
+		if len(k.Children)+len(k.Arrays) > 0 || repeatsTopic(t, k.Key) {
+			continue
+		}
+		flatten.Add(t,
+			model.Candidate{From: "$" + payload.PathStep(k.Key), Names: own, Stats: &k.Stats,
+				Key: vocab.KeyName.MatchString(vocab.Snake(k.Key)) || vocab.KindKey.MatchString(k.Key)})
+	}
+}
+
+// repeatsTopic reports a field that duplicates a topic level. The value is exempt, as it matches only by chance (1 on
+// relay/1), and so is an error field, which may be empty so far.
+func repeatsTopic(t *model.Draft, key string) bool {
+	return !vocab.GenericValue.MatchString(key) && !vocab.ErrorName.MatchString(vocab.Snake(key)) &&
+		!slices.ContainsFunc(t.Samples, func(s payload.Sample) bool {
+			return slices.ContainsFunc(s.Docs, func(d decode.Value) bool {
+				text := flatten.FieldText(payload.Container{Value: &d}, key)
+				return text != "" && !slices.Contains(strings.Split(s.Topic, "/"), text)
+			})
+		})
+}
+
+// namedValues drafts name and value rows for topics that are too many for a column each.
+func (a *drafter) namedValues(set []*model.Group, levels []model.Level) (out []*model.Draft) {
+	stream := a.streamName(levels, set[0])
+	rest := model.Level{Variable: true, Rest: true, Name: "#"}
+	for _, g := range set[:min(len(set), payload.MaxDistinct)] {
+		rest.Names = append(rest.Names, model.TopicPattern(g.Levels[len(levels):]))
+	}
+	levels = append(slices.Clone(levels), rest)
+
+	forms := map[bool]*model.Draft{} // by whether the message is the value
+	for _, g := range set {
+		for _, s := range g.Samples {
+			bare := len(s.Docs) > 0 && s.Docs[0].Kind < decode.Array
+			t := forms[bare]
+			if t == nil {
+				t = &model.Draft{Group: &model.Group{Levels: levels, Format: g.Format, Profile: g.Profile}, Stream: stream}
+				forms[bare] = t
+				out = append(out, t)
+			}
+			t.Samples = append(t.Samples, s)
+		}
+	}
+
+	for _, t := range out {
+		t.Shared = len(out) > 1
+		if t.Shared {
+			t.Format.Name = "json"
+		}
+		addValues(t, []string{"value"})
+	}
+
+	a.finish(out)
+	return out
+}

@@ -1,0 +1,392 @@
+package columns
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/payload"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/edge/decode"
+)
+
+// Strings with a fixed layout, such as "192 Watt(21 %)" or "well,119.6", are split: each number gets a column, and so
+// does each word that changes.
+
+const (
+	minPieces          = 3 // two, and the end of the string
+	maxOddStrings      = 2 // with another layout, such as a startup banner
+	maxLabelWithDigits = 5 // bytes; a longer word with digits is an ID
+	maxDeviceNumbers   = 3 // an integer with more variants may be a measurement
+	minTokenLength     = 8 // of an ID or encoded bytes
+	minIDDigits        = 10
+)
+
+// textLayout holds the strings of a field that share one layout.
+type textLayout struct {
+	texts []string
+	cut   [][]vocab.Piece // of each text
+}
+
+// textLayoutOf returns the common layout of the strings, or nil if they have none.
+func textLayoutOf(v *payload.Stats) *textLayout {
+	b := &textLayout{}
+	same := func(x, y vocab.Piece) bool {
+		return x.Number == y.Number && strings.TrimSpace(x.Before) == strings.TrimSpace(y.Before)
+	}
+
+	texts := slices.DeleteFunc(slices.Clone(v.Distinct), func(text string) bool {
+		return slices.Contains(vocab.MissingWords(), strings.ToLower(text))
+	})
+	if len(texts) < 2 {
+		return nil
+	}
+
+	cut := vocab.Pieces
+	comma := model.HaveDecimalComma(texts)
+	if comma {
+		cut = piecesWithComma
+	}
+	usual := cut(v.Richest())
+	if len(usual) < minPieces || len(usual) > vocab.MaxPieces {
+		return nil
+	}
+
+	for _, text := range texts {
+		if !comma && ambiguousComma.MatchString(text) && strings.Count(text, ",") < 2 {
+			return nil
+		}
+		if list := cut(text); slices.EqualFunc(list, usual, same) {
+			b.texts = append(b.texts, text)
+			b.cut = append(b.cut, list)
+		}
+	}
+
+	if others := len(texts) - len(b.texts); others > maxOddStrings || others*4 > len(b.texts) {
+		return nil
+	}
+	return b
+}
+
+// ambiguousComma matches digits around a comma: one decimal number, or two integers.
+var ambiguousComma = vocab.Compile(`(^|[^\d.])\d+,\d+($|[^\d.])`)
+
+// variants counts the distinct values of a piece.
+func (b *textLayout) variants(at int) int {
+	seen := map[string]bool{}
+	for _, list := range b.cut {
+		seen[list[at].Text] = true
+	}
+	return len(seen)
+}
+
+// word returns the constant word at a position, or "" if the piece is a number or an ID, or changes.
+func (b *textLayout) word(at int) string {
+	if at < 0 || b.cut[0][at].Number || b.variants(at) > 1 {
+		return ""
+	}
+	if text := b.cut[0][at].Text; strings.ContainsAny(text, "0123456789") && len(text) > maxLabelWithDigits {
+		return ""
+	}
+	return b.cut[0][at].Text
+}
+
+// unit reports a piece that is the unit of the number before it.
+func (b *textLayout) unit(at int) bool {
+	followsNumber := at > 0 && b.cut[0][at-1].Number && strings.TrimSpace(b.cut[0][at].Before) == ""
+	return followsNumber && slices.ContainsFunc(b.cut, func(list []vocab.Piece) bool {
+		return vocab.IsUnitText(list[at].Text) || vocab.IsUnit(strings.ToLower(list[at].Text)) ||
+			strings.Contains(list[at].Text, "/")
+	})
+}
+
+// inName reports a number that is a part of the word before it: L1, PM2.5.
+func (b *textLayout) inName(at int) bool {
+	p := b.cut[0][at]
+	attached := p.Number && p.Before == ""
+	return attached && b.word(at-1) != "" && b.variants(at) == 1
+}
+
+// measured reports a number that varies like a measurement, rather than like the IDs of a few devices.
+func (b *textLayout) measured(at, messages int) bool {
+	p, n := b.cut[0][at], b.variants(at)
+	if !p.Number || n < 2 {
+		return false
+	}
+	if strings.ContainsAny(p.Text, ".,") || b.unit(at+1) || b.word(at-1) == "%" {
+		return true
+	}
+	followsQuantity := at == 1 && len(b.cut[0]) == minPieces && vocab.CoreQuantity.MatchString(b.word(0))
+	return followsQuantity || (n > maxDeviceNumbers && len(b.texts)*2 > min(messages, payload.MaxDistinct))
+}
+
+// pattern returns the shortest pattern that extracts a piece from all strings, by label or by position, or "".
+func (b *textLayout) pattern(at int) string {
+	said := func(i int) string {
+		if b.word(i) != "" || b.inName(i) {
+			return b.cut[0][i].Text
+		}
+		return "*"
+	}
+	signs := func(i int) string {
+		if slices.ContainsFunc(b.cut, func(list []vocab.Piece) bool { return list[i].Before != b.cut[0][i].Before }) {
+			return strings.TrimSpace(b.cut[0][i].Before)
+		}
+		return b.cut[0][i].Before
+	}
+
+	last := len(b.cut[0]) - 1
+	behind := signs(at + 1)
+	end := at + 1
+	if end < last && (behind == "" || b.unit(end)) {
+		behind = behind + said(end) + signs(end+1)
+		end = end + 1
+	}
+	for ; end < last && !b.labelled(at); end++ { // match all positions, so that a missing value shifts no other
+		behind += "*" + signs(end+1)
+	}
+	if end < last {
+		behind += "*"
+	}
+
+	for from, text := at, "{}"+behind; from >= 0; from-- {
+		if from < at {
+			text = said(from) + text
+		}
+		text = signs(from) + text
+		whole := text
+		if from > 0 {
+			whole = "*" + text
+			if from == at || b.word(from) == "" || b.unit(from) {
+				continue
+			}
+		}
+
+		whole = quotesAndStars.ReplaceAllString(whole, "*")
+		if b.finds(whole, at) {
+			return whole
+		}
+	}
+	return ""
+}
+
+// quotesAndStars matches what becomes a single wildcard. A pattern cannot contain quotes.
+var quotesAndStars = regexp.MustCompile(`['*]+`)
+
+// finds reports whether a pattern extracts the piece from every string.
+func (b *textLayout) finds(pattern string, at int) bool {
+	c, err := decode.NewCutter(pattern)
+	for i := 0; err == nil && i < len(b.texts); i++ {
+		if text, _ := c.Cut(b.texts[i]); text != b.cut[i][at].Text {
+			return false
+		}
+	}
+	return err == nil
+}
+
+// labelled reports a piece that follows its label.
+func (b *textLayout) labelled(at int) bool {
+	p := b.cut[0][at]
+	attached := (p.Number || strings.ContainsAny(p.Before, ":=")) && !strings.ContainsAny(p.Before, ",;|")
+	return b.word(at-1) != "" && !b.unit(at-1) && attached
+}
+
+// name returns the suffix for the column name of a piece, or "" if it has none.
+func (b *textLayout) name(at int) string {
+	label := at - 1
+	if label > 0 && b.inName(label) {
+		return b.word(label-1) + b.cut[0][label].Text
+	}
+
+	p := b.cut[0][at]
+	isDateTime := !p.Number && vocab.FullTime.MatchString(p.Text)
+	switch {
+	case b.unit(at):
+		return strings.TrimSpace(b.name(at-1) + " unit")
+	case b.labelled(at):
+		return b.word(label)
+	case isDateTime, vocab.UnixTime.MatchString(p.Text), vocab.ClockOnly.MatchString(p.Text):
+		return "time"
+	}
+	return ""
+}
+
+// splitStrings adds the pieces of a draft's strings as sources.
+func splitStrings(t *model.Draft) {
+	for i, s := range t.Sources {
+		more := telegramSources(s)
+		if more == nil && mayHavePieces(&s) {
+			if b := textLayoutOf(s.Stats); b != nil {
+				more = b.sources(s)
+			}
+		}
+
+		if last := len(s.Names) - 1; len(more) > 0 {
+			t.Sources[i].Names = append(slices.Clone(s.Names[:last]),
+				s.LeafName()+"_text")
+			t.Sources[i].Split = true
+			t.Sources[i].Key = false
+			t.Sources = append(t.Sources, more...)
+		}
+	}
+}
+
+// mayHavePieces reports a string field that is neither a name nor a time.
+func mayHavePieces(s *model.Candidate) bool {
+	switch name := vocab.Snake(s.LeafName()); {
+	case s.Text, s.Stats.Words == 0, s.Stats.Mixed():
+		return false
+	case !strings.ContainsAny(s.From[:1], "$@"), vocab.TimeNames.MatchString(name), model.NamesIt(name, s.Stats):
+		return false
+	case s.Key, vocab.ProductInfo.MatchString(name):
+		return s.Stats.Sentences()
+	case len(s.Stats.Times) > 0 &&
+		s.Stats.Times[len(s.Stats.Times)-1].Received.Sub(s.Stats.Times[0].Received) < model.Briefly &&
+		!slices.ContainsFunc(s.Stats.Distinct, func(v string) bool { return !numberedName.MatchString(v) }):
+		return false // possibly the names of devices that have sent only once or twice
+	}
+	return !slices.ContainsFunc(s.Stats.Distinct, isIndivisible)
+}
+
+var numberedName = vocab.Compile(`^\pL+[-_]?\d+$`)
+
+// isIndivisible reports a string that is a time, an address or undecoded bytes.
+func isIndivisible(text string) bool {
+	bare := !strings.ContainsFunc(text, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !slices.Contains([]rune{'-', '_', '=', '+'}, r)
+	})
+	isTime := (vocab.WholeTime.MatchString(text) && !vocab.SeveralDecimals.MatchString(text)) ||
+		strings.HasPrefix(text, "/Date(")
+	isDate := len(payload.PatternsOf(text)) > 0 && (strings.Contains(text, ":") || vocab.DateOnly.MatchString(text))
+	isToken := bare && (len(text) >= minTokenLength || vocab.Hexadecimal.MatchString(text))
+	isOpaque := isToken || strings.Contains(text, "://") || vocab.Colour.MatchString(text)
+	return isTime || isDate || isOpaque
+}
+
+// values returns the statistics of a piece, in order of arrival.
+func (b *textLayout) values(texts *payload.Stats, at int) *payload.Stats {
+	v := &payload.Stats{}
+	add := func(m payload.TimedValue) {
+		i := slices.Index(b.texts, m.Text)
+		if i < 0 {
+			return
+		}
+
+		m.Text = b.cut[i][at].Text
+		kind := decode.Text
+		plainDigits := len(m.Text) < minIDDigits && !strings.HasPrefix(m.Text, "0") && !strings.Contains(m.Text, ",")
+		if b.cut[0][at].Number && plainDigits { // a number, whatever the column's name
+			kind = decode.Word
+		}
+		v.Add(decode.Value{Kind: kind, Text: m.Text}, m.Received)
+	}
+
+	for _, m := range texts.Times {
+		add(m)
+	}
+	for _, text := range b.texts {
+		if !slices.ContainsFunc(texts.Times, func(m payload.TimedValue) bool { return m.Text == text }) {
+			add(payload.TimedValue{Text: text})
+		}
+	}
+	return v
+}
+
+// sources returns the pieces that get columns, or nil unless one is a measurement and all can be extracted.
+func (b *textLayout) sources(text model.Candidate) (out []model.Candidate) {
+	measures := false
+	var nameless []int
+	for at := range len(b.cut[0]) - 1 {
+		if b.word(at) != "" || b.inName(at) {
+			continue
+		}
+
+		s := text
+		pattern := b.pattern(at)
+		if pattern == "" {
+			return nil
+		}
+
+		s.Key = false
+		s.From = fmt.Sprintf("part(%s, '%s')", text.From, pattern)
+		s.Stats = b.values(text.Stats, at)
+		s.Owner = nil
+		s.Names = slices.Clone(text.Names)
+
+		if b.unit(at + 1) {
+			s.Unit = b.word(at + 1)
+		}
+		if name := b.name(at); name != "" {
+			s.Names = append(s.Names, name)
+		} else {
+			nameless = append(nameless, len(out))
+		}
+
+		timestamped := text.From == "$" && vocab.UnixTime.MatchString(b.cut[0][at].Text)
+		out, measures = append(out, s), measures || b.measured(at, text.Stats.Count) || timestamped
+	}
+
+	for n, i := range nameless { // the first keeps the field's name, unless it is one of several plain numbers
+		s := &out[i]
+		oneOfSeveral := len(nameless) > 1 && s.Unit == "" && out[nameless[1]].Stats.ColumnType("") == "DOUBLE"
+		if n > 0 || oneOfSeveral {
+			s.Names = append(s.Names, cmp.Or(model.Quantities[s.Unit], fmt.Sprint(n+1)))
+		}
+	}
+
+	if !measures {
+		return nil
+	}
+	return out
+}
+
+// registerLine matches a line of a meter telegram (IEC 62056-21): an OBIS code and a time, or a number with its unit,
+// as in 1-0:1.8.0(001234.567*kWh). The time at which a submeter was read may precede the value.
+var registerLine = regexp.MustCompile(`(?m)^((?:\d-\d+:)?(\d+\.\d+\.\d+)(?:\*255)?)(\(\d+[SW]\))?\((?:-?[\d.]+\*(\w+)|\d{12}[SW])\)`)
+
+// registers names the common OBIS codes.
+var registers = map[string]string{
+	"1.8.0": "energy in", "1.8.1": "energy in tariff 1", "1.8.2": "energy in tariff 2", "2.8.0": "energy out",
+	"2.8.1": "energy out tariff 1", "2.8.2": "energy out tariff 2",
+	"1.0.0": "time", "1.7.0": "power in", "2.7.0": "power out", "16.7.0": "power", "14.7.0": "frequency",
+	"21.7.0": "power in l1", "41.7.0": "power in l2", "61.7.0": "power in l3", "22.7.0": "power out l1",
+	"42.7.0": "power out l2", "62.7.0": "power out l3",
+	"31.7.0": "current l1", "51.7.0": "current l2", "71.7.0": "current l3", "32.7.0": "voltage l1", "52.7.0": "voltage l2",
+	"72.7.0": "voltage l3",
+}
+
+// telegramSources returns a source for each register of a meter telegram, or nil for any other string.
+func telegramSources(text model.Candidate) (out []model.Candidate) {
+	isString := !text.Text && text.Stats.Words > 0
+	if !isString || (text.From[0] != '$' && text.From[0] != '@') {
+		return nil
+	}
+
+	for _, m := range registerLine.FindAllStringSubmatch(text.Stats.Richest(), vocab.MaxColumns) {
+		pattern := "* " + m[1] + map[bool]string{true: "(*)"}[m[3] != ""] + "({})*"
+		if strings.HasPrefix(text.Stats.Richest(), m[0]) { // without a heading
+			pattern = strings.TrimPrefix(pattern, "* ")
+		}
+		cutter, err := decode.NewCutter(pattern)
+		if err != nil {
+			return nil
+		}
+
+		s := model.Candidate{From: fmt.Sprintf("part(%s, '%s')", text.From, pattern),
+			Names: []string{cmp.Or(registers[m[2]], "obis "+m[1])}, Stats: &payload.Stats{}, Unit: m[4]}
+		for _, said := range text.Stats.Times {
+			if value, ok := cutter.Cut(said.Text); ok {
+				s.Stats.Add(decode.Value{Kind: decode.Text, Text: value}, said.Received)
+			}
+		}
+
+		if s.Stats.Count > 0 && !slices.ContainsFunc(out, func(o model.Candidate) bool { return o.From == s.From }) {
+			out = append(out, s)
+		}
+	}
+	return out
+}

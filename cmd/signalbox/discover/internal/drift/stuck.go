@@ -1,0 +1,143 @@
+package drift
+
+import (
+	"cmp"
+	"math"
+	"strings"
+	"time"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/prose"
+	"signalbox/cmd/signalbox/discover/internal/traits"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/engine/sql"
+)
+
+// A gateway may repeat a dead sensor's last value with a current timestamp. A working probe fluctuates.
+
+// A value is stuck if it used to change direction often, and is then constant for an hour, for many readings, and
+// much longer than ever before.
+const (
+	minTurns      = 10
+	flicker       = 2.5 // in steps; a smaller reversal is noise in the last digit
+	stuckFor      = time.Hour
+	stuckReadings = 30
+	stuckTimes    = 10
+)
+
+const aboutStuck = "standstill of "
+
+// motion is how a value of one device moves.
+type motion struct {
+	Way, Turns    int     // 1 = up, -1 = down; changes of direction, up to minTurns
+	Rest, Longest int     // equal readings in a row: now, and at most
+	Step, Peak    float64 // the least change, and where it turned last
+	Since         int64   // s, the last change
+}
+
+// checkStuck reports a stuck value. x is the reading after v.Last.
+func (w *Watch) checkStuck(who, col string, v *series, x float64) {
+	m := &v.Motion
+	if way := cmp.Compare(x, v.Last); way != 0 {
+		step := min(math.Abs(x-v.Last), math.MaxFloat64)
+		m.Step = min(cmp.Or(m.Step, step), step)
+		if way != m.Way {
+			if m.Way != 0 && math.Abs(v.Last-m.Peak) > flicker*m.Step {
+				m.Turns = min(m.Turns+1, minTurns)
+			}
+			m.Peak = v.Last
+		}
+
+		named := m.Rest >= stuckReadings && w.Found.Changes[aboutStuck+who] != ""
+		if named {
+			delete(w.Found.Changes, aboutStuck+who)
+		}
+		if !named || !vocab.Temperature.MatchString(col) { // a tank that has rested may do so again
+			m.Longest = max(m.Longest, m.Rest)
+		}
+
+		m.Way = way
+		m.Rest = 0
+		m.Since = w.Now
+		return
+	}
+
+	m.Rest++
+	if m.Turns < minTurns || m.Rest < max(stuckReadings, stuckTimes*m.Longest) ||
+		w.Now-m.Since < int64(stuckFor.Seconds()) {
+		return
+	}
+
+	m.Turns = 0 // once
+	atEnd := x == 0 || x == 100
+	probe := vocab.Temperature.MatchString(col) || (vocab.OwnProbe.MatchString(col) && !atEnd)
+	mayBeConstant := vocab.NotProbe.MatchString(col) || vocab.UserSetting.MatchString(col)
+	if probe && v.Decimals > 0 && !mayBeConstant {
+		w.note(aboutStuck+who, "column %s has been stuck at %s for more than an hour, although it used to vary. "+
+			"Check the sensor. If it has failed, threshold alerts will not fire", describeSeries(who),
+			prose.Number(x))
+	}
+}
+
+// minSentinelStep is a step too large for a working probe to land on exactly 0 or -1.
+const minSentinelStep = 10
+
+// checkSentinelStep reports a value that jumps to an implausible number and stays there. Firmware often uses such
+// sentinels, and protobuf decodes an absent field as 0.
+func (w *Watch) checkSentinelStep(name, who, col string, v *series, x float64) {
+	if x != v.Last {
+		v.fellFrom = 0
+		if v.Calm >= CalmReadings && math.Abs(x-v.Last) >= minSentinelStep {
+			v.fellFrom = v.Last
+		}
+		return
+	}
+
+	if v.fellFrom == 0 || v.Motion.Rest+1 != CalmReadings {
+		return
+	}
+
+	rescaled := v.From != 0 && v.pointMoved(col) // has its own notice
+	filtered := w.leavesOut(col, x) || (strings.Contains(w.sql, sql.QuoteName(col)+" <> 0") && x == 0)
+	if rescaled || filtered || vocab.NotProbe.MatchString(col) {
+		return
+	}
+
+	if v.isOutOfReach(col, x) {
+		w.note("no value of "+name, "column %s jumped from %[3]s to %[2]s, and stays there. Check the sensor. "+
+			"If %[2]s is an error code, %[4]s", describeSeries(who), prose.Number(x), prose.Number(v.fellFrom),
+			w.Column(name).sentinelAdvice(col, x))
+	}
+}
+
+// maxOvenDegrees is a temperature that few thermostats hold.
+const maxOvenDegrees = 300
+
+// isOutOfReach reports a value that a probe cannot reach in one step. Machine values may jump anywhere.
+func (v *series) isOutOfReach(col string, x float64) bool {
+	const minSpike, spikeFactor = 3000, 10
+	thermal := vocab.Temperature.MatchString(col)
+	wet := vocab.Humidity.MatchString(col) && vocab.NamesQuantity(col)
+	measured := vocab.NamesQuantity(col) || (vocab.SlowQuantity.MatchString(col) && v.Decimals > 0)
+	probe := measured && !vocab.MachineTerm.MatchString(col)
+
+	switch {
+	case x == 0 || x == -1:
+		climate := thermal || wet
+		implausible := climate || (x == -1 && probe)
+		return implausible && !vocab.StaysAtZero.MatchString(col)
+	case vocab.UserSetting.MatchString(col):
+		return false
+	case thermal:
+		extreme := x < -traits.FarDegrees || (x > maxOvenDegrees && !vocab.HotWord.MatchString(col))
+		return extreme && math.Abs(x-v.fellFrom) > traits.FarDegrees && !sameDegrees(x, v.fellFrom)
+	case wet:
+		return x < 0 || (x > 100 && v.fellFrom <= 100)
+	}
+
+	turnedNegative := probe && x < 0 && v.fellFrom > 0
+	if turnedNegative && vocab.NeverNegative.MatchString(col) && !vocab.EitherSign.MatchString(col) {
+		return true
+	}
+	return math.Abs(x) > minSpike && math.Abs(x) > spikeFactor*math.Abs(v.fellFrom) && model.IsUsualNone(x)
+}

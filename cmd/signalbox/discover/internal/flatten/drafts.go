@@ -1,0 +1,212 @@
+package flatten
+
+import (
+	"slices"
+	"strings"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/payload"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/edge/decode"
+)
+
+// Add appends a candidate column to a draft.
+func Add(t *model.Draft, s model.Candidate) { t.Sources = append(t.Sources, s) }
+
+// Drafts returns a draft for each kind of row in the messages of a group.
+func Drafts(g *model.Group, found *model.Report) []*model.Draft {
+	root := payload.FieldOf(g.Samples)
+	list := slices.ContainsFunc(root.Arrays, func(a payload.Container) bool {
+		return slices.ContainsFunc(a.Members, func(v decode.Value) bool { return v.Kind >= decode.Array })
+	})
+	t := &model.Draft{Group: g}
+	c := collector{Report: found, tables: []*model.Draft{t}}
+
+	switch {
+	case list: // a row per element; a message that is not an array is one row
+		item := payload.MergeFields("", root.Arrays, nil)
+		if len(root.Objects) == 0 && c.nameValueColumns(t, root, item, "$", nil) {
+			break
+		}
+
+		t.Rows = "$"
+		for _, o := range root.Objects {
+			item.Add(o.Value, o.Received)
+		}
+		if len(item.Objects) > 0 {
+			c.object(t, item, "@", nil, nil)
+		} else {
+			c.array(t, item, "@", []string{"value"}, nil)
+		}
+
+		Add(t, model.Candidate{From: "index(@)", Names: []string{"place"},
+			Stats: &payload.Stats{Count: 1, Numbers: 1, Integers: true}, Key: true})
+	case len(root.Objects) > 0:
+		if kind := wrapper(root, g); kind != nil { // the one key of a message is its kind
+			v := &payload.Stats{}
+			for _, k := range root.Children {
+				v.Add(decode.Value{Kind: decode.Text, Text: k.Key}, k.Objects[0].Received)
+			}
+			Add(t, model.Candidate{From: "key($.*)", Names: []string{"kind"}, Stats: v})
+			c.object(t, kind, "$.*", nil, nil)
+			break
+		}
+		c.object(t, root, "$", nil, nil)
+	case len(root.Arrays) > 0:
+		c.array(t, root, "$", []string{"value"}, nil)
+	}
+
+	if root.HasValues() {
+		Add(t, model.Candidate{From: "$", Names: []string{"value"}, Stats: &root.Stats})
+	}
+
+	for _, t := range c.tables {
+		inherit(t)
+	}
+	return slices.DeleteFunc(c.tables, func(t *model.Draft) bool {
+		return !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool { return s.From != "index(@)" }) ||
+			isRedundant(t, c.tables)
+	})
+}
+
+// wrapper returns the merged contents of messages whose only key is their type: {"VP":{…}}, {"DUE":{…}}.
+func wrapper(f *payload.Field, g *model.Group) *payload.Field {
+	for _, o := range f.Objects {
+		wrapsNoObject := len(o.Members) == 1 && o.Members[0].Kind != decode.Object
+		if len(f.Children) == 0 || len(o.Members) > 1 || wrapsNoObject {
+			return nil
+		}
+	}
+
+	named := slices.ContainsFunc(g.Levels, func(l model.Level) bool {
+		return l.Variable && slices.ContainsFunc(l.Names, func(n string) bool {
+			return strings.EqualFold(n, f.Children[0].Key)
+		})
+	})
+	if named {
+		return payload.MergeFields("", f.Objects, nil)
+	}
+
+	for _, k := range f.Children {
+		_, common := vocab.Similarity(f.Children[0].Members(), k.Members())
+		unrelated := common < 2 && !f.Children[0].Like(k)
+		if len(f.Children) == 1 || vocab.IsID(k.Key) || unrelated {
+			return nil
+		}
+	}
+	return payload.MergeFields("", f.Objects, nil)
+}
+
+// inherit copies the parent's keys into rows, and its other fields too if they are few.
+func inherit(t *model.Draft) {
+	if t.Parent == nil {
+		return
+	}
+
+	few := len(t.Parent.Sources) <= maxInherited && !sharesNames(t, t.Parent) && !areNearbyDevices(t, t.Parent)
+	transient := t.Passes || anonymous(t)
+	var out []model.Candidate
+	for _, s := range t.Parent.Sources {
+		from := t.PathToParent(s)
+		if from == "" {
+			continue
+		}
+
+		asValue := few && !(transient && s.Moves())
+		if asValue || (s.Key && len(out) < maxInheritedKeys) {
+			// nested rows inherit only identifiers
+			s.From = from
+			s.Outer = true
+			if !s.Key && !vocab.IDWord.MatchString(vocab.Snake(s.LeafName())) {
+				s.Owner = nil
+			}
+			out = append(out, s)
+		}
+	}
+
+	t.Sources = append(out, t.Sources...)
+}
+
+// standsApart reports rows that cannot represent their parent's values: those belong to another device, or would go
+// stale in rows that do not recur.
+func standsApart(t *model.Draft) bool {
+	if sharesNames(t, t.Parent) || areNearbyDevices(t, t.Parent) {
+		return true
+	}
+	transient := t.Passes || anonymous(t) || onlyNames(t)
+	return transient && slices.ContainsFunc(t.Parent.Sources, model.Candidate.Moves)
+}
+
+// onlyNames reports several rows that measure nothing themselves: who is in a room.
+func onlyNames(t *model.Draft) bool {
+	return t.Several && !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
+		ownValue := !s.Outer && !s.Key
+		return ownValue && (s.Text || s.Stats.Count > s.Stats.Nulls)
+	})
+}
+
+// anonymous reports several rows of numbers that have neither names nor times: the corners of an area, the lines of a
+// picture.
+func anonymous(t *model.Draft) bool {
+	return t.Several && t.Every == "" && !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
+		if s.Outer || s.From == "index(@)" {
+			return false
+		}
+		if s.Key || s.Stats.Words > 0 || s.Stats.AreTimes() {
+			return true
+		}
+		name := vocab.Snake(s.LeafName())
+		return vocab.TimeNames.MatchString(name) || vocab.OffsetName.MatchString(name)
+	})
+}
+
+// areNearbyDevices reports rows of devices in the message of one that has measurements of its own: the tags near a tracker.
+func areNearbyDevices(t *model.Draft, parent *model.Draft) bool {
+	own := 0
+	for _, s := range parent.Sources {
+		varyingDecimal := s.Stats.ColumnType("") == "DOUBLE" && !s.Stats.Integers && len(s.Stats.Distinct) > 1
+		if !s.Outer && varyingDecimal && !vocab.TimeNames.MatchString(vocab.Snake(s.LeafName())) {
+			own++
+		}
+	}
+	return own > 1 && slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
+		return s.Key && !s.Outer && s.From[0] != 'i'
+	})
+}
+
+// sharesNames reports rows that measure the same as their parent: the modules of a station, and the station.
+func sharesNames(t *model.Draft, parent *model.Draft) bool {
+	own := func(s *model.Candidate) string { return s.Names[len(s.Names)-1] }
+	return slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
+		ownNumber := !s.Outer && !s.Key && s.Stats.ColumnType("") == "DOUBLE"
+		return ownNumber && !vocab.TimeNames.MatchString(vocab.Snake(own(&s))) &&
+			slices.ContainsFunc(parent.Sources, func(p model.Candidate) bool {
+				return own(&p) == own(&s) && p.Stats.ColumnType("") == "DOUBLE"
+			})
+	})
+}
+
+// isRedundant reports whether the rows of a child draft already carry all the fields of t.
+func isRedundant(t *model.Draft, list []*model.Draft) bool {
+	if len(t.Sources) > maxInherited {
+		return false
+	}
+
+	for _, k := range list {
+		if k.Parent != t || standsApart(k) {
+			continue
+		}
+		all := !slices.ContainsFunc(t.Sources, func(s model.Candidate) bool {
+			return k.PathToParent(s) == "" && !strings.HasPrefix(s.From, "index(")
+		})
+		if all && k.Everywhere {
+			return true
+		}
+	}
+	return false
+}
+
+const (
+	maxInherited     = 8 // a parent with more fields passes only keys to its rows
+	maxInheritedKeys = 4
+)

@@ -1,0 +1,97 @@
+package infer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/prose"
+)
+
+// Products lists the profiles that matched.
+func (f *Plan) Products() (names []string) {
+	for _, t := range f.Drafts {
+		if t.Profile != nil {
+			names = append(names, t.Profile.Name)
+		}
+		if t.Product != "" {
+			names = append(names, t.Product)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Remainder describes what is on no card: lost values, unread topics, and findings that belong to no stream.
+func (f *Plan) Remainder() string {
+	streams := f.StreamNames()
+	return f.problems(func(found model.Finding) bool { return !slices.Contains(streams, found.Stream) })
+}
+
+// Explain describes every finding, guess and observation, and what was not read.
+func (f *Plan) Explain() string {
+	var guesses, numbers []string
+	for _, g := range f.Guesses {
+		guesses = append(guesses, prose.Clean(g.String(), maxFindingLength))
+	}
+
+	for _, s := range f.Streams {
+		if list := f.Integers[s.Name]; list != nil {
+			numbers = append(numbers, "stream "+prose.Name(s.Name)+": "+unscaledIntegers+": "+Observed(list))
+		}
+		if list := f.Constants[s.Name]; list != nil {
+			numbers = append(numbers, "stream "+prose.Name(s.Name)+": "+ConstantNumbers+": "+Observed(list))
+		}
+	}
+
+	return f.problems(func(model.Finding) bool { return true }) + section("Devices were identified by guessing. "+
+		"If a guess is wrong, run discover again with the option shown", guesses) +
+		section("Stored as sent", numbers)
+}
+
+func (f *Plan) problems(keep func(model.Finding) bool) string {
+	var lost, others, skipped []string
+	for _, l := range f.Losses {
+		line := fmt.Sprintf("[%s] %s", model.ValueLost, l)
+		if l.Key != model.WholeMessage {
+			line += " is not stored in any column. If you need it, add a column to edge.yaml and pipeline.sql"
+		}
+		lost = append(lost, line)
+	}
+
+	for _, found := range f.findingsWhere(keep) {
+		others = append(others, fmt.Sprintf("[%s] %s", found.Check, found.Message))
+	}
+
+	for _, u := range f.Unread {
+		skipped = append(skipped,
+			fmt.Sprintf("topic `%s` (%s): %s", prose.Clean(u.Topic, 80), prose.Count(u.Messages, "message"),
+				prose.Clean(u.Why, prose.MaxListLength)))
+	}
+
+	return section("Please check", append(truncated(lost), others...)) +
+		section("Skipped topics, of which nothing is stored", truncated(skipped))
+}
+
+func truncated(lines []string) []string {
+	if more := len(lines) - MaxListed; more > 0 {
+		return append(lines[:MaxListed], fmt.Sprintf("and %d more", more))
+	}
+	return lines
+}
+
+func section(heading string, lines []string) string {
+	if len(lines) == 0 {
+		return ""
+	}
+	return "\n" + heading + ":\n  - " + strings.Join(lines, "\n  - ") + "\n"
+}
+
+// Lengths at which text is truncated in messages, in characters.
+const (
+	maxFindingLength = 1400 // room for a list of prose.MaxListLength and the remedy
+	maxNameLength    = 60
+)
+
+const MaxListed = 20 // topics that are not read, in comments and on the terminal

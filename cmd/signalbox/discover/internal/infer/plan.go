@@ -1,0 +1,259 @@
+package infer
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/cmd/signalbox/discover/internal/alerts"
+	"signalbox/cmd/signalbox/discover/internal/catalog"
+	"signalbox/cmd/signalbox/discover/internal/check"
+	"signalbox/cmd/signalbox/discover/internal/clock"
+	"signalbox/cmd/signalbox/discover/internal/columns"
+	"signalbox/cmd/signalbox/discover/internal/keys"
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/render"
+	"signalbox/cmd/signalbox/discover/internal/sample"
+	"signalbox/cmd/signalbox/discover/internal/topics"
+	"signalbox/cmd/signalbox/discover/internal/trial"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/edge/decode"
+	"signalbox/edge/recording"
+	"signalbox/engine"
+)
+
+// Options configures inference.
+type Options struct {
+	Broker   render.Broker
+	Zone     string              // local time zone, assumed for device clocks that match it
+	Now      time.Time           // of the newest message
+	Engine   engine.Options      // of the core, for the trial run
+	Old      []decode.Mapping    // of the folder that these messages are added to
+	Known    []recording.Message // messages that Old reads
+	Earlier  map[string]bool     // topics with messages from before the capture, which show no interval
+	Taken    []string            // names that streams and tables have already
+	Topics   []string            // the subscriptions
+	Keys     map[string][]string // key columns by stream; inferred for other streams
+	Pivots   map[string][]string // pivot columns by stream; inferred for other streams
+	Devices  []model.Devices     // device levels of topics; inferred for other topics
+	Settings []model.Setting     // facts about columns and times
+	Bytes    []string            // topics with raw binary payloads
+	Formats  map[string]string   // protobuf types by topic, and frame formats by STREAM.COLUMN
+	Schema   string              // .proto file of binary messages, "" if none
+}
+
+// Plan is the configuration inferred from some messages.
+type Plan struct {
+	render.Input
+	Findings model.Report // the most severe first
+
+	Heard               []recording.Message
+	Options             Options
+	Rerun               func(Options) (*Plan, error)   // nil if the plan takes no overrides
+	Guesses             []model.Guess                  // uncertain device keys
+	Integers, Constants map[string][]check.Observation // by stream
+	Engine              *engine.Engine                 // after the trial run
+	Group               string                         // of the alert rules
+}
+
+// Pass is the state of one run through the stages.
+type Pass struct {
+	Now          time.Time
+	Schema       *sample.Schema
+	Clock        clock.Chooser
+	Settings     model.SettingList
+	Keys, pivots map[string][]string // from the user, by stream
+	laterKeys    map[string][]string // keys that apply after the pivot
+	keyGuesses   keys.Guesses
+	columns.StreamNames
+	model.Report
+}
+
+func NewPass(opt Options) *Pass {
+	return &Pass{
+		Now:         opt.Now,
+		Clock:       clock.Chooser{ZoneName: cmp.Or(opt.Zone, "UTC"), Now: opt.Now},
+		Keys:        map[string][]string{},
+		StreamNames: columns.StreamNames{Used: slices.Clone(opt.Taken)},
+	}
+}
+
+func (a *Pass) Decode(m decode.Mapping, messages []recording.Message) (*model.Trial, error) {
+	return trial.Decode([]decode.Mapping{m}, messages, a.Now, func(string) bool { return false }, a.Schema)
+}
+
+func NewPlan(opt Options) *Plan {
+	f := &Plan{Input: render.Input{Broker: opt.Broker, Overrides: opt.AsFlags()}, Options: opt, Group: "devices"}
+	if !slices.Equal(opt.Topics, []string{"#"}) {
+		f.Watch = opt.Topics
+	}
+	return f
+}
+
+func (f *Plan) RulesYAML() string { return alerts.RulesYAML(f.Group, f.Streams) }
+
+// Infer finds mappings, a pipeline and rules for messages. It never asks. After an error, the plan still explains
+// what was not read.
+func Infer(messages []recording.Message, opt Options) (*Plan, error) {
+	messages = catalog.ResolveSparkplug(withoutDeleted(withoutDuplicates(atRecordTime(messages))))
+	if opt.Now.IsZero() {
+		opt.Now = time.Now()
+	}
+	return inferPrepared(messages, opt)
+}
+
+// WithEntry returns a copy of a map with one entry set.
+func WithEntry[V any](m map[string]V, key string, value V) map[string]V {
+	out := map[string]V{}
+	maps.Copy(out, m)
+	out[key] = value
+	return out
+}
+
+func inferPrepared(messages []recording.Message, opt Options) (*Plan, error) {
+	f := NewPlan(opt)
+	a := NewPass(opt)
+	f.Heard = messages
+	f.Rerun = func(opt Options) (*Plan, error) { return inferPrepared(f.Heard, opt) }
+	if err := f.draft(a, messages); err != nil {
+		return f, err
+	}
+
+	a.Settings = opt.Settings
+	a.Keys, a.laterKeys = splitKeys(messages, opt)
+	err := f.Complete(a, messages, opt.Now)
+
+	f.Drafts, f.Explanation = splitNMEATopics(f.Drafts), f.Explain()
+	return f, cmp.Or(err, f.checkFormats())
+}
+
+// draft runs the stages that work on messages.
+func (f *Plan) draft(a *Pass, messages []recording.Message) error {
+	opt := f.Options
+	if err := topics.FitSome(opt.Devices, messages); err != nil {
+		return err
+	}
+
+	sampled, err := sample.Read(messages, sample.Input{SchemaFile: opt.Schema, RawTopics: opt.Bytes, Formats: opt.Formats})
+	if err != nil {
+		return err
+	}
+
+	patterns := slices.Concat(kindsBeside(opt.Old, messages), devicesBeside(opt.Old, opt.Known, messages), opt.Devices)
+	grouped := topics.Group(sampled.Samples, topics.Input{Devices: patterns, Old: opt.Old, Described: sampled.Described})
+	drafted := columns.Draft(grouped.Groups, columns.Input{
+		Described: sampled.Described, Old: opt.Old, Taken: opt.Taken,
+		Pivots: opt.Pivots, Formats: opt.Formats, Settings: opt.Settings,
+		WithTime: a.Clock.WithTime,
+	})
+
+	a.Schema = sampled.Schema
+	a.pivots = drafted.Pivots
+	a.Report = slices.Concat(sampled.Report, grouped.Report, drafted.Report, a.Clock.Report)
+	a.Clock.Report = nil
+
+	seen := map[string]bool{}
+	for i := range messages {
+		seen[messages[i].Topic] = true
+	}
+
+	f.Drafts = drafted.Drafts
+	f.Unread = grouped.Unread
+	f.Messages = len(messages)
+	f.Topics = len(seen)
+	return nil
+}
+
+// withoutDuplicates drops immediate redeliveries by a broker or bridge, whose repeated numbers and IDs would look like
+// device names. A short payload is kept if another came in between: on, off, on.
+func withoutDuplicates(messages []recording.Message) (out []recording.Message) {
+	const maxShortPayload = 16
+	last := map[[2]string]time.Time{}
+	before := map[string]string{}
+
+	for _, m := range messages {
+		sender := m.Topic + "\x00" + m.Key
+		key := [2]string{sender, string(m.Payload)}
+		at, had := last[key]
+		sameBurst := had && !m.At.IsZero() && m.At.Sub(at).Abs() < model.OneBurst
+		if sameBurst && (before[sender] == key[1] || len(m.Payload) > maxShortPayload) {
+			continue
+		}
+		last[key], before[sender], out = m.At, key[1], append(out, m)
+	}
+	return out
+}
+
+// withoutDeleted drops retained messages that were followed only by an empty message: the device was removed.
+func withoutDeleted(messages []recording.Message) []recording.Message {
+	deleted := map[string]bool{}
+	live := map[string]bool{}
+	for _, m := range messages {
+		deleted[m.Topic] = len(m.Payload) == 0
+		live[m.Topic] = live[m.Topic] || (len(m.Payload) > 0 && !m.Retained)
+	}
+	return slices.DeleteFunc(messages, func(m recording.Message) bool {
+		retainedValue := m.Retained && len(m.Payload) > 0
+		removed := deleted[m.Topic] && !live[m.Topic]
+		return retainedValue && removed && !vocab.AlarmTerm.MatchString(vocab.LastPart(m.Topic))
+	})
+}
+
+// Files are the files of the folder, by name.
+func (f *Plan) Files() map[string]string {
+	return map[string]string{"edge.yaml": f.EdgeYAML(), "pipeline.sql": f.PipelineSQL(), "rules.yaml": f.RulesYAML(),
+		"page.yaml": f.PageYAML()}
+}
+
+// atRecordTime dates records by their own timestamps. A backlog arrives all at once, so its receipt shows no interval.
+func atRecordTime(messages []recording.Message) []recording.Message {
+	out := slices.Clone(messages)
+	changed := false
+	for i := range out {
+		if m := &out[i]; !m.Sent.IsZero() && m.Sent.Before(m.At) {
+			m.At = m.Sent
+			changed = true
+		}
+	}
+
+	if changed { // partitions arrive one after the other
+		slices.SortStableFunc(out, func(x, y recording.Message) int { return x.At.Compare(y.At) })
+	}
+	return out
+}
+
+// StreamNames are the names of the streams that were found.
+func (f *Plan) StreamNames() (out []string) {
+	for _, s := range f.Streams {
+		out = append(out, s.Name)
+	}
+	return out
+}
+
+var sentenceName = vocab.Compile(`^[$\pL ]+$`)
+
+// splitNMEATopics gives each NMEA sentence topic its own mapping. A wildcard would also match the vehicle's other
+// topics.
+func splitNMEATopics(drafts []*model.Draft) (out []*model.Draft) {
+	for _, t := range drafts {
+		last := len(t.Levels) - 1
+		if t.Levels[last].Name != model.AnyLevel || !sentenceName.MatchString(strings.Join(t.Levels[last].Names, " ")) ||
+			!bytes.HasPrefix(t.Samples[0].Payload, []byte("$G")) {
+			out = append(out, t)
+			continue
+		}
+
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(t.Levels[last].Names))) {
+			one := *t
+			g := *t.Group
+			g.Levels = append(slices.Clone(t.Levels[:last]), model.Level{Text: name})
+			one.Group = &g
+			out = append(out, &one)
+		}
+	}
+
+	return out
+}

@@ -1,0 +1,417 @@
+package infer
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/cmd/signalbox/discover/internal/alerts"
+	"signalbox/cmd/signalbox/discover/internal/check"
+	"signalbox/cmd/signalbox/discover/internal/columns"
+	"signalbox/cmd/signalbox/discover/internal/keys"
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/payload"
+	"signalbox/cmd/signalbox/discover/internal/pivot"
+	"signalbox/cmd/signalbox/discover/internal/prose"
+	"signalbox/cmd/signalbox/discover/internal/topics"
+	"signalbox/cmd/signalbox/discover/internal/trial"
+	"signalbox/cmd/signalbox/discover/internal/units"
+	"signalbox/edge/decode"
+	"signalbox/edge/recording"
+	"signalbox/engine/column"
+	"signalbox/engine/ddl"
+	"signalbox/engine/sql"
+	"signalbox/internal/errcode"
+)
+
+// refine settles the mappings, and again after pivots and scales have changed them.
+func (f *Plan) refine(a *Pass, messages []recording.Message, now time.Time) (*model.Trial, error) {
+	var first [][]model.Column
+	for _, t := range f.Drafts {
+		first = append(first, slices.Clone(t.Columns))
+	}
+
+	t, err := f.Settle(a, messages, now)
+	if err != nil {
+		return nil, err
+	}
+	if t, err = f.applyPivots(a, t, first, messages, now); err != nil {
+		return nil, err
+	}
+
+	changed := false
+	for _, s := range f.Streams {
+		scaled := units.ChooseScaling(s, s.Readings(t.Batches), a.Settings)
+		a.Add(scaled.Report...)
+		for i, draft := range f.Drafts {
+			if draft.Stream == s.Name {
+				list, differs := scaled.ApplyTo(first[i])
+				first[i] = list
+				changed = changed || differs
+			}
+		}
+	}
+	if !changed {
+		return t, nil
+	}
+
+	for i, t := range f.Drafts {
+		t.Columns = first[i]
+	}
+	return f.Settle(a, messages, now)
+}
+
+// applyPivots gives each measurement name a column and settles the mappings again. first holds the columns from which
+// a later round starts.
+func (f *Plan) applyPivots(a *Pass, t *model.Trial, first [][]model.Column, messages []recording.Message,
+	now time.Time) (*model.Trial, error) {
+	if err := f.validateColumns("--pivot", a.pivots); err != nil {
+		return nil, err
+	}
+
+	pivoted := false
+	in := pivot.Input{Pivots: a.pivots, Keys: a.Keys, Decode: a.Decode,
+		SqlRoom: sql.MaxQueryBytes - columns.StreamBytes*(len(f.Streams)+1)}
+	for _, t := range f.Drafts {
+		in.SqlRoom -= columns.SqlBytes(t)
+	}
+
+	for _, s := range f.Streams {
+		result, err := pivot.Apply(s, t, in)
+		if err != nil {
+			return nil, err
+		}
+		a.Add(result.Report...)
+		for i, draft := range result.Drafts {
+			*s.Drafts[i] = *draft
+			pivoted = true
+		}
+		in.SqlRoom -= result.SqlBytes
+	}
+
+	maps.Copy(a.Keys, a.laterKeys)
+	if !pivoted && len(a.laterKeys) == 0 {
+		return t, nil
+	}
+
+	for i, t := range f.Drafts {
+		if t.Pivot != nil {
+			first[i] = slices.Clone(t.Columns)
+		}
+	}
+	return f.Settle(a, messages, now)
+}
+
+// splitKeys separates the user's keys into those that apply before and after the pivot. A key that omits the
+// measurement name must wait, or all values would end up in one column.
+func splitKeys(messages []recording.Message, opt Options) (now, later map[string][]string) {
+	now = map[string][]string{}
+	later = map[string][]string{}
+	maps.Copy(now, opt.Keys)
+	if len(now) == 0 {
+		return now, later
+	}
+
+	opt.Settings, _ = splitSettings(opt.Settings, opt.Keys, opt.Pivots)
+	opt.Keys = nil
+	f, err := inferPrepared(messages, opt)
+	if err != nil { // the run with the keys reports it
+		return now, later
+	}
+
+	for _, s := range f.Streams {
+		if key, ok := now[s.Name]; ok && s.Pivoted() != nil && !slices.ContainsFunc(key, func(name string) bool {
+			return !slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.Name == name })
+		}) {
+			later[s.Name] = key
+			delete(now, s.Name)
+		}
+	}
+	return now, later
+}
+
+// validateColumns rejects a flag that names an unknown stream or column.
+func (f *Plan) validateColumns(flag string, keyColumns map[string][]string) error {
+	var names []string
+	for _, s := range f.Streams {
+		if err := keys.HasColumns(s, keyColumns[s.Name]); err != nil {
+			return errcode.Errorf(errcode.Invalid, "%s: %w", flag, err)
+		}
+		names = append(names, s.Name)
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(keyColumns)) {
+		if !slices.Contains(names, name) {
+			return errcode.Errorf(errcode.Invalid, "%s: there is no stream `%s`. The streams are: %s",
+				flag, prose.Clean(name, maxNameLength), prose.Clean(strings.Join(names, ", "), 400))
+		}
+	}
+	return nil
+}
+
+// dropReserved drops line protocol measurements with reserved names, so that the others still get streams.
+func dropReserved(t *model.Trial, a *Pass) {
+	for i, b := range slices.Backward(t.Batches) {
+		if why := ddl.Reserved(strings.ToLower(b.Schema.Name)); why != "" && b.Schema.Name != decode.RejectedStream {
+			a.Note(model.ValueLost, "", "the line protocol measurement `%s` will be rejected, because Signalbox "+
+				"reserves that name (%s). Rename the measurement at the sender",
+				prose.Clean(b.Schema.Name, maxNameLength), why)
+			t.Batches, t.At = slices.Delete(t.Batches, i, i+1), slices.Delete(t.At, i, i+1)
+		}
+	}
+}
+
+var errUnreadable = errors.New("none of the messages could be decoded")
+
+// propagateKeys copies the keys of streams to their mappings, and reports whether a mapping changed.
+func (f *Plan) propagateKeys() (changed bool) {
+	for _, s := range f.Streams {
+		for _, t := range s.Drafts {
+			if t.Stream != "" && !s.Waits {
+				changed = pivot.ApplyKey(t, s) || changed
+			}
+		}
+	}
+	for _, t := range f.Drafts {
+		changed = inheritKeys(t) || changed
+	}
+	return changed
+}
+
+// Settle tries the mappings on the messages until their types and keys fit.
+func (f *Plan) Settle(a *Pass, messages []recording.Message, now time.Time) (t *model.Trial, err error) {
+	skipped := func(topic string) bool { _, d := topics.MatchTopic(topic); return d != nil && d.Skip != "" }
+	var unknown error // from the first round: later ones lack the topic levels that are not keys
+
+	for range maxRounds {
+		var maps []decode.Mapping
+		for _, t := range f.Drafts {
+			maps = append(maps, t.Mapping())
+		}
+		if t, err = trial.Decode(maps, messages, now, skipped, a.Schema); err != nil {
+			return nil, err
+		}
+
+		if trial.WidenTypes(f.Drafts, t.Faults) {
+			continue
+		}
+
+		dropReserved(t, a)
+		unifyCase(t, a)
+		f.Streams = streamsOf(f.Drafts, t.Batches, a.Keys, &a.keyGuesses)
+		unknown = cmp.Or(unknown, f.validateColumns("--key", a.Keys))
+		if !f.propagateKeys() {
+			break
+		}
+	}
+
+	if err := f.validateColumns("--key", a.Keys); err != nil { // rows inherit their parents' keys in a later round
+		return nil, cmp.Or(unknown, err)
+	}
+	return t, nil
+}
+
+// Complete tries the mappings and the pipeline on the messages. What does not fit is fixed where that is possible.
+func (f *Plan) Complete(a *Pass, messages []recording.Message, now time.Time) error {
+	if len(f.Drafts) == 0 {
+		return errUnreadable
+	}
+
+	silences := slices.DeleteFunc(slices.Clone(a.Settings), func(s model.Setting) bool { return !s.IsSilence() })
+	a.Settings = slices.DeleteFunc(slices.Clone(a.Settings), model.Setting.IsSilence) // no mapping has them
+	first, last := splitSettings(a.Settings, a.Keys, a.laterKeys, a.pivots)
+	if err := f.applySettings(a, first); err != nil {
+		return err
+	}
+
+	t, err := f.refine(a, messages, now)
+	if err == nil && len(last) > 0 {
+		t, err = f.setLast(a, last, messages, now)
+	}
+	if err = cmp.Or(err, f.setSilences(silences)); err != nil {
+		return err
+	}
+
+	f.Losses = t.Losses
+	for _, s := range f.Streams {
+		s.Uneven = s.Uneven || hasAnyTopic(s, f.Options.Earlier)
+	}
+	f.fitMeans()
+	return f.review(a, t)
+}
+
+// review runs the pipeline on the readings, and then the checks.
+func (f *Plan) review(a *Pass, t *model.Trial) error {
+	readings := make([]*model.Readings, len(f.Streams)) // before the run, which changes the batches
+	for i, s := range f.Streams {
+		readings[i] = s.Readings(t.Batches)
+		s.Late = alerts.Lateness(s, readings[i], t.At)
+	}
+
+	f.Findings = slices.Concat(slices.DeleteFunc(a.Report, f.isAnswered), a.Clock.Report)
+	if err := f.RunPipeline(t); err != nil {
+		return err
+	}
+
+	f.Integers = map[string][]check.Observation{}
+	f.Constants = map[string][]check.Observation{}
+	for i, s := range f.Streams {
+		e := readings[i]
+		_, userKey := a.Keys[s.Name]
+		list, err := check.Run(&check.Input{Stream: s, Readings: e, Engine: f.Engine, Faults: t.Faults,
+			Unreadable: a.Clock.Unreadable, UserKey: userKey})
+		if err != nil {
+			return err
+		}
+
+		f.Guesses = append(f.Guesses, check.GuessedPivot(s)...)
+		if !userKey {
+			f.Guesses = append(f.Guesses, check.GuessedKeys(s, e)...)
+			f.Findings.Add(a.keyGuesses.Findings(s)...)
+		}
+		f.Findings.Add(list...)
+		f.Integers[s.Name], f.Constants[s.Name] = check.Integers(s, e), check.Constants(s, e)
+	}
+
+	f.Guesses = check.MergeGuesses(slices.Concat(f.Guesses, check.GuessedLevels(f.Drafts), check.GuessedOnly(f.Streams)))
+	slices.SortStableFunc(f.Findings, check.BySeverity)
+	return nil
+}
+
+// isAnswered reports a finding that a stage made before the settings were applied, and that one of them settles.
+func (f *Plan) isAnswered(found model.Finding) bool {
+	settings := model.SettingList(f.Options.Settings)
+	hasZone := slices.ContainsFunc(f.Drafts, func(t *model.Draft) bool {
+		return t.Stream == found.Stream && t.Time.Zone != ""
+	})
+	timeIsSet := settings.Says(found.Stream, model.TimeColumn, "from")
+	switch {
+	case found.Check == model.TimeField:
+		return timeIsSet
+	case found.Check == model.TimeZone && timeIsSet && !hasZone:
+		return true
+	case found.Fix == nil:
+		return found.Check == model.TimeZone && settings.Says(found.Stream, model.TimeColumn, "zone")
+	}
+	return slices.ContainsFunc(settings, func(s model.Setting) bool {
+		return subject(s.Override()) == subject(found.Fix[0])
+	})
+}
+
+// RunPipeline feeds the readings to the pipeline and reports rejections as findings.
+func (f *Plan) RunPipeline(t *model.Trial) error {
+	eng, refused, err := trial.Run(t, f.Options.Engine,
+		ddl.Change{SQL: []ddl.File{{Name: "pipeline.sql", Text: f.PipelineSQL()}},
+			Rules: []ddl.File{{Name: "rules.yaml", Text: f.RulesYAML()}}})
+	if err != nil {
+		return err
+	}
+	f.Engine = eng
+
+	reasons := map[string]int{}
+	for _, r := range refused {
+		reasons[r.Reason]++
+		if reasons[r.Reason] == 1 {
+			f.Findings.Note(model.ValueLost, r.Stream, "stream `%s`: the generated pipeline rejects some readings, "+
+				"with reason %s (%s). To store them, correct the device, or the stream in pipeline.sql",
+				r.Stream, r.Reason, r.Detail)
+		}
+	}
+	return nil
+}
+
+const maxRounds = 5 // of trying the mappings and correcting them
+
+// subject is what an override decides: the flag and its value up to the equals sign.
+func subject(o model.Override) string {
+	about, _, _ := strings.Cut(o.Value, "=")
+	return o.Flag + " " + about
+}
+
+// inheritKeys adds the keys of enclosing objects to nested rows, and reports whether it added any.
+func inheritKeys(t *model.Draft) (changed bool) {
+	for p := t.Parent; p != nil; p = p.Parent {
+		for _, s := range p.Sources {
+			at := slices.IndexFunc(p.Columns, func(c model.Column) bool {
+				return c.Key && c.From == s.From && len(c.Stats.Distinct) > 1
+			})
+			from := t.PathToParent(s)
+			if at < 0 || from == "" ||
+				slices.ContainsFunc(t.MappedColumns(), func(c model.Column) bool { return c.From == from }) {
+				continue
+			}
+
+			c := p.Columns[at]
+			for c.From = from; slices.ContainsFunc(t.MappedColumns(), func(o model.Column) bool {
+				return o.Name == c.Name
+			}); {
+				c.Name = "outer_" + c.Name
+			}
+			t.Columns = append(t.Columns, c)
+			changed = true
+		}
+	}
+	return changed
+}
+
+func hasAnyTopic(s *model.Stream, topics map[string]bool) bool {
+	return len(topics) > 0 && slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
+		return slices.ContainsFunc(t.Samples, func(m payload.Sample) bool { return topics[m.Topic] })
+	})
+}
+
+// setSilences applies the user's silence timeouts.
+func (f *Plan) setSilences(list []model.Setting) error {
+	for _, setting := range list {
+		at := slices.IndexFunc(f.Streams, func(s *model.Stream) bool { return s.Name == setting.Stream })
+		if at < 0 {
+			return f.validateColumns(setting.String(), map[string][]string{setting.Stream: nil})
+		}
+		f.Streams[at].UserSilence, _ = parseSilence(setting.Value) // validated by ParseSetting
+	}
+	return nil
+}
+
+// unifyCase gives line protocol tags and fields that differ only in case the first spelling seen, because SQL has
+// one column for them. If a line has both, the second is dropped, as in the core.
+func unifyCase(t *model.Trial, a *Pass) {
+	first := map[string]string{}
+	for i, b := range t.Batches {
+		out := &column.Batch{Schema: &column.Schema{Name: b.Schema.Name}, Len: b.Len}
+		has := map[string]bool{}
+		for j, f := range b.Schema.Fields {
+			key := strings.ToLower(b.Schema.Name + " " + f.Name)
+			first[key] = cmp.Or(first[key], f.Name)
+
+			if first[key] != f.Name {
+				a.Note(model.ValueLost, b.Schema.Name, "stream `%s`: the fields `%s` and `%s` differ only in case, "+
+					"and a stream has one column for both. Values of `%[3]s` may be lost. Rename that field at "+
+					"the sender",
+					prose.Clean(b.Schema.Name, maxNameLength), prose.Clean(first[key], maxNameLength),
+					prose.Clean(f.Name, maxNameLength))
+				t.Batches[i] = out
+			}
+
+			if j == b.Schema.Time {
+				out.Schema.Time = len(out.Cols)
+			}
+			f.Name = first[key]
+			if !has[key] {
+				has[key] = true
+				out.Schema.Fields = append(out.Schema.Fields, f)
+				out.Cols = append(out.Cols, b.Cols[j])
+			}
+		}
+	}
+}
+
+// fitMeans generates fewer averages if pipeline.sql would exceed the query size limit.
+func (f *Plan) fitMeans() {
+	long := len(f.PipelineSQL()) > sql.MaxQueryBytes
+	for _, s := range f.Streams {
+		s.FewMeans = long
+	}
+}

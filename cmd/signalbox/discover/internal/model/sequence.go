@@ -1,0 +1,177 @@
+package model
+
+import (
+	"slices"
+	"time"
+
+	"signalbox/cmd/signalbox/discover/internal/payload"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/edge/decode"
+)
+
+// Devices report concurrently, so their names recur. The states of one device succeed each other at its interval.
+
+// Sequence describes the order of the values of some columns within each group of readings.
+type Sequence struct {
+	Pairs    int  // readings that follow another one
+	Changes  int  // with another value
+	Returns  int  // with one that was there before
+	Stays    int  // with the same value, after more than a burst
+	Quick    int  // with another value, within a burst
+	Together bool // two values occur in one message
+	Slow     bool // the value never changes quickly
+	Even     bool // the readings come at one interval, as those of one device do
+	Regular  bool // each device has a steady interval, over three readings or more
+	InTurn   bool // the values cycle in a fixed order, like polled devices
+}
+
+func (e *Readings) Sequence(keys []int, columns ...int) Sequence {
+	devices := e.RowsByDevice(keys, columns[0])
+	codes := e.GroupBy(columns)
+	k := Sequence{Slow: true, Regular: len(devices) > 1}
+	paced := 0
+	uneven := false
+	rounds := 0
+	kept := 0
+	lingers := false
+
+	for _, rows := range devices {
+		seen := map[int]bool{}
+		gaps := e.Gaps(rows)
+		stays := k.Stays
+
+		for i, row := range rows {
+			code := codes[row]
+			if i > 0 {
+				before := rows[i-1]
+				k.Pairs++
+				switch burst := gaps[i-1] < OneBurst; {
+				case code == codes[before] && !burst:
+					k.Stays++
+				case code != codes[before] && burst:
+					k.Quick++
+				}
+
+				if code != codes[before] {
+					k.Changes = k.Changes + 1
+					k.Together = k.Together ||
+						(e.Message(row) == e.Message(before) && gaps[i-1] < payload.OneMoment)
+					k.Slow = k.Slow && gaps[i-1] > 2*payload.OneMoment
+					if seen[code] {
+						k.Returns++
+					}
+				}
+			}
+			seen[code] = true
+		}
+
+		lingers = lingers || (len(seen) > 1 && k.Stays > stays)
+		k.Regular = k.Regular && len(gaps) > 1 && AreEven(gaps)
+		if len(gaps) > 2 {
+			paced = paced + len(gaps)
+			uneven = uneven || !AreEven(gaps)
+		}
+
+		for i := len(seen); i < len(rows) && len(seen) > 1; i++ {
+			rounds++
+			if codes[rows[i]] == codes[rows[i-len(seen)]] {
+				kept++
+			}
+		}
+	}
+
+	k.Together = k.Together || (k.Changes > 0 && e.isFieldName[columns[0]])
+	k.InTurn = k.Returns > 1 && kept*5 >= rounds*4
+	k.Even = paced*2 > k.Pairs && (!uneven || e.repeatsOnSchedule(devices, codes))
+	k.Even = k.Even || (k.Regular && lingers) // a polled device never follows itself, so three readings suffice
+	return k
+}
+
+func AreEven(gaps []time.Duration) bool {
+	return slices.Min(gaps) >= MinInterval && slices.Max(gaps) <= slices.Min(gaps)*5/4
+}
+
+// OneBurst is the longest gap between messages that are sent together.
+const OneBurst = 2 * time.Second
+
+// MinInterval is the shortest reporting interval. Faster messages may be a burst from several devices.
+const MinInterval = 500 * time.Millisecond
+
+// SideBySide reports values that occur in one message, or that each have their own steady interval.
+func (e *Readings) SideBySide(k Sequence, keys []int, c int) bool {
+	if k.Together || k.Even {
+		return k.Together
+	}
+	with := slices.Concat(keys, []int{c})
+	own := e.Sequence(with, c)
+	if own.Even || k.Regular {
+		return own.Even
+	}
+	return own.Regular || (k.Returns > 1 && e.ReportsThroughout(with, c))
+}
+
+// Repeats counts the pairs of consecutive values of a column within each device, and those that are equal.
+func (e *Readings) Repeats(c int, keys []int) (pairs, same int) {
+	pairs, changed := e.Changes(c, keys)
+	return pairs, pairs - changed
+}
+
+// NumberSeries returns the numbers of a column in order, by device.
+func (e *Readings) NumberSeries(c int, by []int) [][]float64 {
+	out := make([][]float64, len(by)+1)
+	for row, device := range by {
+		if e.Codes[c][row] > 0 {
+			out[device] = append(out[device], e.Numbers[c][row])
+		}
+	}
+	return out
+}
+
+// TooFewMessages reports rows that have too few messages for a regular interval.
+func (e *Readings) TooFewMessages(keys []int) bool {
+	n := 0
+	by := e.GroupBy(keys)
+	for row := range by {
+		if row == 0 || by[row] != by[row-1] || e.Message(row) != e.Message(row-1) {
+			n++
+		}
+	}
+	return n < minMessages*e.GroupCount(keys)
+}
+
+// Grows reports whether a column strictly increases within each device, by at most step.
+func (e *Readings) Grows(keys []int, c int, step float64) bool {
+	last := map[int]float64{}
+	for row, device := range e.GroupBy(keys) {
+		f, ok := decode.Number(e.Texts[c][e.Codes[c][row]])
+		before, had := last[device]
+		outOfStep := had && (f <= before || f > before+step)
+		if !ok || outOfStep {
+			return false
+		}
+		last[device] = f
+	}
+	return true
+}
+
+func (e *Readings) Text(c, row int) string { return e.Texts[c][e.Codes[c][row]] }
+
+// ValuesIn returns the statistics of a column over some rows.
+func (e *Readings) ValuesIn(c int, rows []int) *payload.Stats {
+	v := &payload.Stats{}
+	for _, row := range rows {
+		text := e.Text(c, row)
+		kind := decode.Text
+		switch {
+		case e.Codes[c][row] == 0:
+			continue
+		case text == "true" || text == "false":
+			kind = decode.Boolean
+		case vocab.AsInJSON.MatchString(text):
+			kind = decode.Word
+		}
+
+		v.Add(decode.Value{Kind: kind, Text: text}, e.Times[row])
+	}
+	return v
+}

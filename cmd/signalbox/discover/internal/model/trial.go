@@ -1,0 +1,55 @@
+package model
+
+import (
+	"fmt"
+	"time"
+
+	"signalbox/cmd/signalbox/discover/internal/prose"
+	"signalbox/edge/decode"
+	"signalbox/engine/column"
+)
+
+// Loss is a value that no mapping reads.
+type Loss struct {
+	Topic, Key, Value string // of the first occurrence
+	Count             int
+	Reason            decode.Reason // of a rejected message
+}
+
+// WholeMessage is the Loss.Key of a rejected message.
+const WholeMessage = "the whole message"
+
+// NotInSchema is the Loss.Value of protobuf fields that the schema lacks.
+const NotInSchema = "(not in the .proto file)"
+
+func (l Loss) String() string {
+	topic := prose.Clean(l.Topic, 60)
+	if l.Key == WholeMessage {
+		return fmt.Sprintf("the mapping rejects %s, for example on topic `%s`, because %s",
+			prose.Count(l.Count, "message"), topic, ExplainFault(l.Reason, prose.Clean(l.Value, 200)))
+	}
+	if l.Value == NotInSchema {
+		return fmt.Sprintf("a field on topic `%s` that your .proto file does not define (update that file first)",
+			topic)
+	}
+	return fmt.Sprintf("field `%s` on topic `%[3]s` (e.g. `%[2]s`, seen %[4]s)",
+		prose.Clean(l.Key, 40), prose.Clean(l.Value, 40), topic, prose.Count(l.Count, "time"))
+}
+
+// Trial is the output of the agent's decoder for the messages.
+type Trial struct {
+	Batches  []*column.Batch // in the order of the messages, for each stream and chunk
+	At       []time.Time     // of receipt
+	Losses   []Loss
+	Faults   []decode.Fault
+	Divided  []float64 // the divisors in the mappings
+	Switches string    // paths of the columns in which 1 is true
+	Paths    string    // of columns and times
+}
+
+// Unread are messages that get no mapping.
+type Unread struct {
+	Topic, Why string
+	Messages   int
+	Wanted     bool // they may hold readings
+}

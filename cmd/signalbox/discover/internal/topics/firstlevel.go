@@ -1,0 +1,150 @@
+package topics
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"signalbox/cmd/signalbox/discover/internal/catalog"
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/payload"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+)
+
+const (
+	minSiblings = 3   // similar first levels that are devices whatever their names
+	minPrefix   = 3   // length of a meaningful common prefix
+	mostTopics  = 0.6 // share of common topics in similar subtrees
+)
+
+// firstLevelMayVary reports whether the first topic level may be a wildcard. It needs more evidence than other levels,
+// because the agent could end up subscribing to the whole broker.
+func (a *grouper) firstLevelMayVary(set []*Node) bool {
+	ids := 0
+	for _, n := range set {
+		if n.isID() {
+			ids++
+		}
+	}
+
+	if len(set[0].children) == 0 { // freezer1, freezer2
+		names := make([]string, len(set))
+		for i, n := range set {
+			names[i] = n.Text
+		}
+		start := vocab.CommonStart(names)
+		numbered := ids == len(set) && (catalog.Wordy.MatchString(start) || len(start) > minPrefix)
+		sensors := len(set) >= minSiblings && vocab.AnyNamesQuantity(set[0].fields())
+		distinctive := len(allKeys(set[0].shapes())) > 2 || vocab.IsHardID(names[0]) || sensors
+		sameDevices := distinctive && sameMessages(set)
+		return numbered || sameDevices || shareMeasurements(set)
+	}
+
+	if ids*2 >= len(set) || len(set) >= minSiblings || distinctiveTopics(set) {
+		return true
+	}
+	samePayloads := sameMessages(set) || sameMeasurements(set) || sameLines(set)
+	return samePayloads || similarSubtrees(set)
+}
+
+// shareMeasurements reports topics of one level whose messages have three measurements in common: one has no more
+// than these, or their names differ only by a number.
+func shareMeasurements(set []*Node) bool {
+	common := maps.Clone(allKeys(set[0].shapes()))
+	for _, n := range set {
+		own := allKeys(n.shapes())
+		namedLeaf := len(n.children) == 0 && !vocab.IsKnownWord(n.Text)
+		maps.DeleteFunc(common, func(key string, _ bool) bool {
+			return !namedLeaf || !own[key] || !vocab.NamesQuantity(key)
+		})
+	}
+	numbered := !slices.ContainsFunc(set, func(n *Node) bool { return !vocab.SameStem(n.Text, set[0].Text) })
+	return len(common) > 2 &&
+		(numbered || slices.ContainsFunc(set, func(n *Node) bool { return len(allKeys(n.shapes())) == len(common) }))
+}
+
+// sameMeasurements reports names that have the same topics, where these or their fields say what is measured:
+// kitchen/temperature.
+func sameMeasurements(set []*Node) bool {
+	first := set[0]
+	named := vocab.AnyNamesQuantity(first.fields()) ||
+		!slices.ContainsFunc(first.children, func(k *Node) bool {
+			return !k.hasValue() || (!k.Level.NamesQuantity() && vocab.MeasureIn(k.Text) == "")
+		})
+	return named && slices.ContainsFunc(set, func(n *Node) bool { return model.IsOwnName(n.Text) }) &&
+		!slices.ContainsFunc(set, func(n *Node) bool {
+			notDevice := len(n.samples) > 0 || (vocab.IsKnownWord(n.Text) && !vocab.MayBeHomonym(n.Text))
+			return notDevice || !sameTopics(first.shapes(), n.shapes()) || !maps.Equal(first.fields(), n.fields())
+		})
+}
+
+// sameLines reports names with line protocol on the same topics below them.
+func sameLines(set []*Node) bool {
+	var lines func(n *Node) bool
+	lines = func(n *Node) bool {
+		return !slices.ContainsFunc(n.samples, func(s payload.Sample) bool { return s.Lines == "" }) &&
+			!slices.ContainsFunc(n.children, func(k *Node) bool { return !lines(k) })
+	}
+	return !slices.ContainsFunc(set, func(n *Node) bool { return !lines(n) || !sameTopics(set[0].shapes(), n.shapes()) })
+}
+
+// similarSubtrees reports names that share most of their topics, at least four. Fewer suffice with a common prefix:
+// battery_house, battery_bow.
+func similarSubtrees(set []*Node) bool {
+	var names []string
+	for _, n := range set {
+		names = append(names, n.Text)
+	}
+	start := vocab.CommonStart(names)
+
+	return !slices.ContainsFunc(set, func(n *Node) bool {
+		share, common := vocab.Similarity(paths(set[0]), paths(n))
+		if len(start) < minPrefix {
+			return share < mostTopics || common < 4
+		}
+		dissimilar := share < mostTopics || common < 3
+		weakMatch := share < 1 || (common < 2 && !strings.ContainsAny(start, "-_"))
+		return dissimilar && weakMatch
+	})
+}
+
+// paths are the topics below a node.
+func paths(n *Node) map[string]bool {
+	out := map[string]bool{}
+	for path := range n.shapes() {
+		out[path] = true
+	}
+	return out
+}
+
+// sameMessages reports names below which each message has the same fields, two or more: kueche/klima, bad/klima.
+func sameMessages(set []*Node) bool {
+	first := allKeys(set[0].shapes())
+	distinctive := !first["/+"] || (len(first) > 3 && !first["/+0"])
+	return len(first) > 1 && distinctive && !slices.ContainsFunc(set, func(n *Node) bool {
+		return !sameLayout(set[0], n) || (vocab.IsKnownWord(n.Text) && len(first) < manyFields)
+	})
+}
+
+// distinctiveTopics reports names with the same topics, where there are at least three or they have at least two
+// fixed levels. Nothing else on a broker will match them.
+func distinctiveTopics(set []*Node) bool {
+	shapes := set[0].shapes()
+	for path := range shapes {
+		fixed := len(strings.FieldsFunc(path, func(r rune) bool { return strings.ContainsRune("/+", r) }))
+		onlyWildcards := fixed == 0 && len(shapes) <= manyFields
+		if onlyWildcards || (fixed == 1 && len(shapes) < 3) {
+			return false
+		}
+	}
+	return len(shapes) > 1 && !slices.ContainsFunc(set, func(n *Node) bool { return !sameTopics(shapes, n.shapes()) })
+}
+
+// fields returns the field names in the messages below a node.
+func (n *Node) fields() map[string]bool {
+	out := allKeys(n.shapes())
+	for _, s := range n.shapes() {
+		maps.Copy(out, s.numbers)
+	}
+	return out
+}

@@ -1,0 +1,133 @@
+package topics
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/payload"
+	"signalbox/cmd/signalbox/discover/internal/traits"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+)
+
+// People try one device before they buy ten. Its topic level has no siblings to prove that it is a name. As a fixed
+// level it would exclude the second device, and --add cannot give a stream a key later.
+//
+// Single-value topics without numbers in their names are usually the values of one device.
+
+// hasFirstDevice reports whether child k names the only device so far. levels is the path to n.
+func (n *Node) hasFirstDevice(levels []model.Level, k *Node) bool {
+	switch {
+	case k.Text == "", k.Rest, k.Known:
+		return false
+	case slices.ContainsFunc(levels, func(l model.Level) bool { return l.Variable }):
+		return false
+	case len(n.children) > 1 || len(levels) == 0:
+		return false
+	case len(k.children) == 0:
+		return k.onlyDevice()
+	}
+	return n.Text != "" && k.isUserChosenName(n.Text) && !slices.ContainsFunc(k.children, (*Node).hasOtherName)
+}
+
+// isUserChosenName reports a name that has a place, ends in a letter, or follows a kind of device: deye/garage,
+// pdu/rack-a, door/back. Another word may as well be the kind, or a part: home/heat_pump, generator/engine.
+func (n *Node) isUserChosenName(above string) bool {
+	kind := strings.TrimSuffix(strings.ToLower(above), "s")
+	if vocab.ActuatorName.MatchString(kind) && vocab.SideName.MatchString(n.Text) {
+		return true
+	}
+	name := vocab.Snake(n.Text)
+	placed := slices.ContainsFunc(strings.Split(name, "_"), func(word string) bool { return vocab.RoomWords()[word] })
+	afterKind := vocab.ActuatorName.MatchString(kind) || vocab.KindName.MatchString(kind)
+	specific := afterKind || placed || len(vocab.LastPart(name)) == 1
+	return n.IsGivenName() && specific
+}
+
+// onlyDevice reports a level whose messages have several values, so that it names a device, not a measurement.
+func (n *Node) onlyDevice() bool {
+	s := n.shapes()[""]
+	objects := s != nil && s.Keys != nil
+	generic := vocab.IsKnownWord(n.Text) || vocab.VagueLevel.MatchString(n.Text) || vocab.Plural.MatchString(n.Text)
+	return objects && !generic && !n.isGateway()
+}
+
+// isGateway reports a topic whose devices are identified in the payload.
+func (n *Node) isGateway() bool {
+	root := payload.FieldOf(n.samples)
+	devices, _ := model.FieldDevices(root)
+	return devices != nil || slices.ContainsFunc(root.Children, func(k *payload.Field) bool {
+		ids := vocab.DeviceWord.MatchString(vocab.Snake(k.Key)) && len(k.Stats.Distinct) > 1
+		return ids && (!k.Stats.NeverRepeat() || !vocab.GenericID.MatchString(vocab.Snake(k.Key)))
+	})
+}
+
+// hasOtherName reports that a device may be named here or further down, in the topic or in the message.
+func (n *Node) hasOtherName() bool {
+	listed := func(k *payload.Field) bool { return len(k.Arrays) > 0 }
+	inMessage := len(n.samples) > 0 && (n.isGateway() || slices.ContainsFunc(payload.FieldOf(n.samples).Children, listed))
+	inTopic := n.isID() || (n.IsGivenName() && !n.hasValue())
+	return inTopic || inMessage || slices.ContainsFunc(n.children, (*Node).hasOtherName)
+}
+
+// hasParts reports words below a measurement that has a value itself: energy/delivery below energy.
+func (n *Node) hasParts(set []*Node) bool {
+	own := n.shapes()[""]
+	measurement := own != nil && own.plain != nil && n.Level.NamesQuantity()
+	return measurement && !slices.ContainsFunc(set, func(k *Node) bool { return k.isID() || !k.hasValue() })
+}
+
+// amongValues reports a single-value topic that is a measurement despite its number: hc1_mode beside flow_temp.
+func (n *Node) amongValues(k *Node) bool {
+	named := vocab.NamesQuantity(k.Text) ||
+		(!vocab.NumberedPart.MatchString(k.Text) && vocab.PropertyOf(traits.DigitRun.ReplaceAllString(k.Text, "")) != "")
+	return k.hasValue() && named && n.measures([]*Node{k})
+}
+
+// IsOfProgram reports a name that a program gives to a kind of message, or to itself.
+func (n *Node) IsOfProgram() bool {
+	name := vocab.Snake(n.Text)
+	return vocab.ProgramWords()[name] || vocab.ProgramWords()[vocab.Singular(name)]
+}
+
+// standsApart reports a program's level that is not a device like its sibling o. Two devices would have identical
+// messages or a common measurement: a control room has a thermometer too.
+func (n *Node) standsApart(o *Node) bool {
+	if !n.IsOfProgram() || n.hasValue() {
+		return false
+	}
+	return (vocab.NeverPlace.MatchString(n.Text) || !n.measuresAs(o)) && !sameLayout(n, o)
+}
+
+// measuresAs reports a measurement topic or field that both subtrees have.
+func (n *Node) measuresAs(o *Node) bool {
+	measured := func(path string) bool { return !vocab.AnySenderTerm.MatchString(vocab.LastPart(vocab.Snake(path))) }
+	for path, mine := range n.shapes() {
+		theirs := o.shapes()[path]
+		if theirs == nil {
+			continue
+		}
+
+		common := func(key string) bool { return theirs.Keys[key] && measured(key) }
+		if (mine.Keys == nil && measured(path)) || slices.ContainsFunc(slices.Collect(maps.Keys(mine.Keys)), common) {
+			return true
+		}
+	}
+	return false
+}
+
+// namesProperties reports topics whose names say what their values are, while nothing below them does.
+func namesProperties(set []*Node) bool {
+	var names []string
+	for _, n := range set {
+		which := len(n.children) > 0 && !slices.ContainsFunc(n.children, func(k *Node) bool {
+			return !vocab.WhichWords()[vocab.Snake(k.Text)]
+		})
+		if one := onlyShape(n.shapes()); !which && (one == nil || one.plain == nil) {
+			return false
+		}
+		names = append(names, n.Text)
+	}
+	return vocab.AreProperties(names) && !vocab.HaveDevices(names)
+}

@@ -1,0 +1,187 @@
+package topics
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"signalbox/cmd/signalbox/discover/internal/catalog"
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/payload"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+	"signalbox/edge/decode"
+)
+
+const skipDescription = "device metadata, not readings"
+
+// recognise returns a topic's levels from an existing mapping, the user's patterns or a profile. A first level that a
+// profile knows as a device is one in all its topics.
+func (a *grouper) recognise(topic string) ([]model.Level, *catalog.TopicProfile) {
+	if old := a.oldLevels(topic); old != nil {
+		return old, nil
+	}
+
+	l, d := MatchTopic(topic)
+	if said := declaredLevels(a.Devices, topic); said != nil && (d == nil || d.Skip == "") {
+		return said, nil
+	}
+
+	if d == nil && a.nodes[l[0].Text] != nil && len(l) > 1 {
+		d = a.nodes[l[0].Text]
+		name, _, _ := strings.Cut(d.Pattern, "/")
+		l[0] = model.Level{Variable: true, Name: strings.Trim(name, "{}"), Names: []string{l[0].Text}}
+	}
+	return l, d
+}
+
+// findNodes remembers the devices that are first levels of topics.
+func (a *grouper) findNodes(messages []payload.Sample) {
+	a.nodes = map[string]*catalog.TopicProfile{}
+	for i := range messages {
+		if _, d := MatchTopic(messages[i].Topic); d != nil && strings.HasPrefix(d.Pattern, "{node}/") {
+			node, _, _ := strings.Cut(messages[i].Topic, "/")
+			a.nodes[node] = d
+		}
+	}
+}
+
+// metaTopics is for what conventions such as that of Wiren Board write below a value: its type, its unit.
+var metaTopics = catalog.TopicProfile{Name: "Descriptions", Pattern: ".../meta", Skip: skipDescription}
+
+// errorTopics is what Wiren Board says of a value that it cannot read.
+var errorTopics = catalog.TopicProfile{Name: "Errors", Pattern: ".../meta/error",
+	Skip: "these messages only flag a read error on the parent topic, whose last value stays on the dashboard"}
+
+// MatchTopic returns the levels of a topic, as far as a profile knows them, and the profile.
+func MatchTopic(topic string) ([]model.Level, *catalog.TopicProfile) {
+	parts := strings.Split(topic, "/")
+	if at := slices.Index(parts, "meta"); at > 1 && parts[len(parts)-1] == "error" {
+		return PlainLevels(parts), &errorTopics
+	} else if at > 1 {
+		return append(PlainLevels(parts[:at]), model.Level{Variable: true, Name: "#", Rest: true}), &metaTopics
+	}
+
+	for _, d := range catalog.TopicProfiles() {
+		if matches(d, parts) && !contradictedBy(d, parts) {
+			return levels(d, parts), d
+		}
+	}
+
+	if last := len(parts) - 1; last > 2 && vocab.PropertyTerm.MatchString(parts[last]) {
+		return PlainLevels(parts), &homieElsewhere
+	}
+	if tile := mapTile.FindStringSubmatch(topic); tile != nil {
+		return append(PlainLevels(parts[:len(parts)-len(tile[0])/2]),
+			model.Level{Variable: true, Name: "#", Rest: true}), nil
+	}
+	return PlainLevels(parts), nil
+}
+
+// mapTile is a quadkey with a level for each digit, from a few kilometres down. It says where a vehicle is now.
+var mapTile = vocab.Compile(`(/[0-3]){12,}$`)
+
+var homieElsewhere = catalog.TopicProfile{Name: "Homie", Pattern: ".../$datatype", Skip: skipDescription}
+
+func PlainLevels(parts []string) []model.Level {
+	out := make([]model.Level, len(parts))
+	for i, p := range parts {
+		out[i] = model.Level{Text: p}
+		if strings.ContainsAny(p, "{}+#") { // they have a meaning in a mapping
+			out[i] = model.Level{Variable: true, Names: []string{p}}
+		}
+	}
+	return out
+}
+
+// matches reports whether the levels of a topic fit the pattern. It runs for every message and does not allocate.
+func matches(d *catalog.TopicProfile, topic []string) bool {
+	for i, want := range d.Parts {
+		if want == "#" {
+			return true
+		}
+		if i >= len(topic) || !levelMatches(want, topic[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+func levelMatches(want, level string) bool {
+	if strings.HasPrefix(want, "{") {
+		_, prefix, _ := strings.Cut(want[:len(want)-1], ":")
+		return strings.HasPrefix(level, prefix)
+	}
+	for choice := range strings.SplitSeq(want, "|") {
+		if choice == level {
+			return true
+		}
+	}
+	return want == "+" || want == "*"
+}
+
+// levels assigns a role to each level of a matching topic.
+func levels(d *catalog.TopicProfile, topic []string) []model.Level {
+	out := PlainLevels(topic)
+	for i, want := range d.Parts {
+		switch {
+		case want == "#":
+			return append(out[:i], model.Level{Variable: true, Name: "#", Rest: true})
+		case want == "+":
+		case want == "*":
+			out[i] = model.Level{Variable: true, Name: model.AnyLevel, Names: []string{topic[i]}}
+		case strings.HasPrefix(want, "{"):
+			name, _, _ := strings.Cut(strings.Trim(want, "{}"), ":")
+			out[i] = model.Level{Variable: true, Name: name, Names: []string{topic[i]}}
+		default:
+			out[i].Known = true
+		}
+	}
+	return out
+}
+
+// contradictedBy reports a matching topic whose device is in a level that the profile leaves out of the key, as in
+// ruuvi/MAC/status. Following the profile would put all such devices into one row.
+func contradictedBy(d *catalog.TopicProfile, topic []string) bool {
+	var kept, dropped []string
+	key := d.Keys()
+	for i, want := range d.Parts {
+		switch {
+		case !strings.HasPrefix(want, "{") || d.MayKey(want):
+		case slices.Contains(key, strings.Trim(want, "{}")):
+			kept = append(kept, topic[i])
+		default:
+			dropped = append(dropped, topic[i])
+		}
+	}
+
+	if kept == nil || dropped == nil || slices.ContainsFunc(kept, vocab.IsID) {
+		return false
+	}
+	return slices.ContainsFunc(kept, vocab.IsKnownWord) || slices.ContainsFunc(dropped, vocab.IsHardID)
+}
+
+func IsShared(topic string) bool { return strings.HasPrefix(topic, "$share/") }
+
+// oldLevels returns a topic's levels from the existing mapping that reads it, or nil.
+func (a *grouper) oldLevels(topic string) []model.Level {
+	at := slices.IndexFunc(a.oldTopics, func(t decode.Topics) bool { return t.Has(topic) })
+	if at < 0 || IsShared(a.Old[at].Topic) {
+		return nil
+	}
+
+	levels := model.LevelsOf(a.Old[at].Topic)
+	parts := append(strings.SplitN(topic, "/", len(levels)), "") // # may take no level
+	for i := range levels {
+		l := &levels[i]
+		l.UserSet = true
+		l.Known = !l.Variable
+		if l.Rest {
+			l.Name = "#"
+		}
+		if l.Variable {
+			l.Name = cmp.Or(l.Name, model.AnyLevel)
+			l.Names = []string{parts[i]}
+		}
+	}
+	return levels
+}

@@ -1,0 +1,476 @@
+package traits
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"signalbox/cmd/signalbox/discover/internal/model"
+	"signalbox/cmd/signalbox/discover/internal/prose"
+	"signalbox/cmd/signalbox/discover/internal/vocab"
+)
+
+// MaxNameLevels is how many levels of a topic still look like the name of a device.
+const MaxNameLevels = 7
+
+// Proves reports whether both the name and the readings of column c show that it is a key beside rest.
+func Proves(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
+	col := &s.Columns[c]
+	names := col.Stats.Distinct
+	alone := !e.Varies(rest)
+	own := !e.Shared(rest, c)
+	ends := ContradictionsResolved(e, s, rest, c) > 0
+	once := k.Returns == 0 && k.Changes == k.Pairs
+	device := identifiesDevice(col)
+	plainNumber := !col.InTopic && col.Type != "STRING" && !Identifies(col)
+	unordered := k.Even && !k.InTurn && k.Returns > 0
+	directions := len(names) > 1 && vocab.Direction.MatchString(names[0]) && vocab.Direction.MatchString(names[1])
+	messageID := func() bool { return MayBeMessageID(col) || (!HasDeviceName(col) && e.Grows(rest, c, 1)) }
+	deviceID := func() bool { return device && (Identifies(col) || s.MainValue() == nil) }
+
+	switch {
+	case k.Together:
+		return !MayMeasure(col)
+	case !k.Even && Toggles(s, e, rest, c):
+		return true
+	case col.InTopic && e.SideBySide(k, rest, c):
+		return true
+	case col.Stats.AreStates(), directions:
+		return false
+	case vocab.AreMeasured(names) && !vocab.SameStem(names[0], names[1]):
+		severalSeries := !k.Even || k.InTurn || once
+		return (col.InTopic && alone) || severalSeries
+	case !keyLooksLikeDevices(s, c, own):
+		return false
+	case !col.InTopic && once && messageID():
+		return false
+	case plainNumber && (once || unordered): // a measurement
+		return false
+	case alone && (col.InTopic || deviceID()):
+		return true
+	case e.SideBySide(k, rest, c), k.InTurn && k.Quick*2 >= k.Changes:
+		return true
+	case k.Returns == 0:
+		return areDevicesSeenOnce(s, e, k, rest, c)
+	case k.Even && k.Slow && !own: // each device has its interval without it
+		return false
+	case k.Even: // a gateway polls its devices in turn
+		supported := col.InTopic || device || ends
+		return (k.InTurn || alone) && supported
+	case col.InTopic:
+		separate := own || k.InTurn
+		return separate || Regular(s) || slices.ContainsFunc(names, vocab.IsID)
+	}
+
+	inList := s.Drafts[0].Rows != "" && !strings.HasPrefix(col.From, "@.")
+	recurs := k.Returns > 2 && (own || k.InTurn)
+	recurringPart := k.Returns > 1 && RankByName(*col) == model.RankPart
+	if ends && (recurs || recurringPart) {
+		return true
+	}
+
+	polled := device && k.InTurn
+	return polled && (own || inList)
+}
+
+// areDevicesSeenOnce reports non-recurring values that look like devices with one message each: they arrive in a burst
+// or are named like devices. A value that lasted for a while before the next one is a state.
+func areDevicesSeenOnce(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
+	col := &s.Columns[c]
+	earlierKey := func(i int) bool { return i < c && len(s.Columns[i].Stats.Distinct) > 1 }
+	switch {
+	case col.InTopic && !slices.ContainsFunc(rest, earlierKey): // the first name in the topic
+		return true
+	case HasDeviceOnlyName(col) && col.Type == "STRING" && !e.Varies(InTopic(s, rest)): // or in the message
+		return true
+	case k.Stays > 0 && e.Varies(rest):
+		return false
+	case k.Quick*2 >= k.Changes, !e.Varies(rest):
+		return k.Stays == 0 || k.Pairs < 3
+	}
+
+	irregularLevel := col.InTopic && !k.Even && !e.Grows(rest, c, math.Inf(1))
+	return irregularLevel && (col.Stats.AreIDs() || !e.Shared(rest, c))
+}
+
+// Relays reports a topic level that names the receiver: the same device address appears under several of its values.
+func Relays(s *model.Stream, e *model.Readings, rest []int, c int) bool {
+	return s.Columns[c].InTopic && slices.ContainsFunc(rest, func(i int) bool {
+		names := s.Columns[i].Stats.Distinct
+		laterAddress := i > c && len(names) > 1 && vocab.MacAddress.MatchString(names[0])
+		return laterAddress && e.Shared([]int{c}, i)
+	})
+}
+
+func Moving(c model.Column) bool { return vocab.MovingTerm.MatchString(c.Name) }
+
+// keyLooksLikeDevices reports a key whose name or values suggest devices, their parts or measurement names. own says
+// that no two devices share a value.
+func keyLooksLikeDevices(s *model.Stream, c int, own bool) bool {
+	col := &s.Columns[c]
+	switch r := RankByName(*col); {
+	case col.InTopic, strings.HasPrefix(col.From, "key("):
+		return true
+	case r == model.RankDevice, r == model.RankModel, r == model.RankPart:
+		return true
+	case s.HasValue() && col.Type == "STRING":
+		return true
+	}
+	return (col.Stats.AreIDs() || own) && !MayMeasure(col)
+}
+
+// IsBareList reports rows that are one value of a list each.
+func IsBareList(s *model.Stream) bool {
+	return slices.ContainsFunc(s.Columns, func(c model.Column) bool { return c.From == "@" })
+}
+
+// Regular reports a stream whose messages mostly arrive on topics with a steady interval. Such topics coexist.
+func Regular(s *model.Stream) bool {
+	times := map[string][]time.Time{}
+	all := 0
+	steady := 0
+	for _, t := range s.Drafts {
+		for _, m := range t.Samples {
+			times[m.Topic] = append(times[m.Topic], m.At)
+		}
+	}
+
+	for _, list := range times {
+		var gaps []time.Duration
+		for i := 1; i < len(list); i++ {
+			gaps = append(gaps, list[i].Sub(list[i-1]))
+		}
+		all += len(list)
+		if (len(gaps) > 1 && model.AreEven(gaps)) || model.IntervalOf(gaps) > 0 {
+			steady += len(list)
+		}
+	}
+
+	return steady*2 > all
+}
+
+// TopicsRepeat reports a stream with enough messages per topic for IDs to have recurred.
+func TopicsRepeat(s *model.Stream) bool {
+	messages := 0
+	topics := map[string]bool{}
+	for _, t := range s.Drafts {
+		for _, m := range t.Samples {
+			messages = messages + 1
+			topics[m.Topic] = true
+		}
+	}
+	const minMessagesPerTopic = 4
+	return messages >= minMessagesPerTopic*len(topics)
+}
+
+// Spread counts the measurements that appear under one value of a key, those that appear under several, and the key
+// values that have any.
+func Spread(s *model.Stream, e *model.Readings, key int) (own, shared, names int) {
+	with := map[int]bool{}
+	radio := IsLoRa(s)
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		if c.Type != "DOUBLE" || c.Key || i == key {
+			continue
+		}
+		metadata := IsMetadata(c) && !vocab.Position.MatchString(c.Name)
+		aboutRadio := radio && (c.IsCarrier() || vocab.ProgramTerm.MatchString(c.Name))
+		if metadata || c.Stats.AreTimes() || aboutRadio {
+			continue
+		}
+
+		has := map[int]bool{}
+		for row, code := range e.Codes[i] {
+			if name := e.Codes[key][row]; code > 0 {
+				has[name] = true
+				with[name] = true
+			}
+		}
+
+		if len(has) > 1 {
+			shared++
+		} else {
+			own += len(has)
+		}
+	}
+	return own, shared, len(with)
+}
+
+// OtherFields reports that no two values of a key come with the same set of columns.
+func OtherFields(s *model.Stream, e *model.Readings, key int) bool {
+	seen := map[string]bool{}
+	has := make([][]byte, len(e.Texts[key]))
+	for row, name := range e.Codes[key] {
+		if has[name] == nil {
+			has[name] = make([]byte, len(s.Columns))
+		}
+		for i := range s.Columns {
+			has[name][i] |= byte(min(1, e.Codes[i][row]))
+		}
+	}
+
+	for _, columns := range has[1:] {
+		seen[string(columns)] = true
+	}
+	return len(seen) == len(has)-1
+}
+
+// MayPivot reports a stream whose columns discover is free to choose.
+func MayPivot(s *model.Stream) bool {
+	return !s.SendsChanges() && !slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
+		return t.Stream == "" || t.Base != nil
+	})
+}
+
+// DescribeConflict describes two readings of one device that have different values of a column, and what else differs
+// most.
+func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (said string) {
+	last := map[int]int{}
+	most := 0.0
+	by := e.GroupBy(keys)
+	for row, device := range by {
+		before, ok := last[device]
+		last[device] = row
+		if !ok || e.Codes[c][before] == e.Codes[c][row] {
+			continue
+		}
+
+		for i := range s.Columns {
+			x, y := e.Numbers[i][before], e.Numbers[i][row]
+			far := math.Abs(x-y) / max(1e-9, math.Abs(x)+math.Abs(y))
+			m := &s.Columns[i]
+			measured := i != c && m.Type == "DOUBLE" && !vocab.NotAveraged.MatchString(m.Name)
+			inBoth := e.Codes[i][before] > 0 && e.Codes[i][row] > 0
+			if measured && inBoth && far > most {
+				most = far
+				said = fmt.Sprintf("column `%s` is %s when `%s` = `%s`, but %s when `%[3]s` = `%[6]s`",
+					m.Name, prose.Number(x), s.Columns[c].Name,
+					prose.Clean(model.PlainValue(e.Texts[c][e.Codes[c][before]]), 30), prose.Number(y),
+					prose.Clean(model.PlainValue(e.Texts[c][e.Codes[c][row]]), 30))
+			}
+		}
+	}
+
+	if said == "" {
+		said = fmt.Sprintf("column `%s` has values such as %s", s.Columns[c].Name, s.Columns[c].Stats.Examples())
+	}
+	return said
+}
+
+// Choices are the columns that may be a key.
+func Choices(s *model.Stream) string {
+	var names []string
+	for _, c := range s.Columns {
+		if discrete := c.Key || c.Type == "STRING" || c.Stats.Integers; discrete && c.When == nil {
+			names = append(names, c.Name)
+		}
+	}
+	return cmp.Or(prose.Clean(strings.Join(names, ", "), 400), "only measurements")
+}
+
+// Toggles reports whether adding columns to the key stops a state from repeating, too often to be chance.
+func Toggles(s *model.Stream, e *model.Readings, keys []int, add ...int) bool {
+	const minPairs = 6
+	for i, m := range s.Columns[:min(len(s.Columns), model.MaxTelling)] {
+		isKey := m.InTopic || slices.Contains(keys, i) || slices.Contains(add, i)
+		if isKey || !m.Stats.Repeats || len(m.Stats.Distinct) < 2 {
+			continue
+		}
+		all, before := e.Repeats(i, keys)
+		repeatsOften := before > 1 && before*5 >= all
+		if pairs, after := e.Repeats(i, slices.Concat(keys, add)); repeatsOften && after == 0 && pairs >= minPairs {
+			return true
+		}
+	}
+	return false
+}
+
+// Thresholds for the jumps between consecutive readings of a measurement.
+const (
+	jumpReduction      = 3  // factor by which a key must reduce them
+	smallJumpReduction = 10 // the same below model.MinJump
+	negligibleJump     = model.MinJump / 20
+	unprovenDiscount   = 10 // divides the gain of names that have hardly recurred
+)
+
+// ContradictionsResolved scores how much adding columns to the key reduces the jumps in the measurements.
+func ContradictionsResolved(e *model.Readings, s *model.Stream, keys []int, add ...int) (gain float64) {
+	c := add[0]
+	v := s.Columns[c].Stats
+	// few marks plausible names that have hardly recurred so far.
+	fewValues := len(v.Distinct) > 1 && len(v.Distinct) <= 2+v.Count*3/4
+	few := len(add) == 1 && s.Columns[c].Type == "STRING" && fewValues
+	if few && len(keys) > 0 {
+		r := model.RankOf(&s.Columns[c])
+		onlyTopicKeys := len(InTopic(s, keys)) == len(keys)
+		few = (r == model.RankKind || onlyTopicKeys) && r < model.RankAnyName
+	}
+	if _, changed := e.Changes(c, keys); changed == 0 {
+		few = false
+	}
+
+	again := s.Columns[c].Type == "STRING" || e.KeysRepeat(slices.Concat(keys, add))
+	for _, i := range e.Indicators {
+		m := &s.Columns[i]
+		if slices.Contains(add, i) || slices.Contains(keys, i) {
+			continue
+		}
+
+		before, _ := e.Jump(m, i, keys)
+		after, n := e.Jump(m, i, slices.Concat(keys, add))
+		unclear := n < 2 || before < negligibleJump || after > before/smallJumpReduction
+		switch {
+		case before < model.MinJump && unclear: // small jumps count only if two series clearly alternate
+		case n > 1 && again && after <= before/jumpReduction:
+			gain += before - after
+		case n < 2 && few:
+			gain += before / unprovenDiscount
+		}
+	}
+	return gain
+}
+
+// IsMetadata reports a column that describes the message rather than a measurement.
+func IsMetadata(c *model.Column) bool {
+	return vocab.NotAveraged.MatchString(c.Name) || (c.Type != "DOUBLE" && c.Stats.NeverRepeat())
+}
+
+func IsLoRa(s *model.Stream) bool {
+	return len(s.Drafts) > 0 && vocab.LoRaTerm.MatchString(string(s.Drafts[0].Samples[0].Payload))
+}
+
+// Unsettled returns the columns that change irregularly within a device, recur, and are not named like values.
+func Unsettled(s *model.Stream, e *model.Readings, keys []int, rank func(int) model.Rank) (out []int) {
+	for i, c := range s.Columns {
+		r := rank(i)
+		likeReading := len(c.Stats.Distinct) > MaxRooms || c.Stats.Max <= 1 // a measurement or a switch
+		switch {
+		case len(out) == model.MaxPaired, r == model.RankNone, r == model.RankPosition:
+		case slices.Contains(keys, i), IsStop(s, &c), IsPassage(s, &c):
+		case r == model.RankUnlikely && !vocab.ActuatorName.MatchString(c.Name):
+		case r > model.RankKind && c.Type == "DOUBLE" && likeReading:
+		case vocab.EventAttribute.MatchString(c.Name) && (r > model.RankKind || !s.HasValue()):
+		default:
+			k := e.Sequence(keys, i)
+			irregular := k.Returns > 0 && k.Changes > 2 && !k.Even
+			if irregular && e.KeysRepeat(slices.Concat(keys, []int{i})) {
+				out = append(out, i)
+			}
+		}
+	}
+	return out
+}
+
+// MaxRooms is how many distinct numbers may still be IDs without other evidence.
+const MaxRooms = 8
+
+// ExplainingColumn returns a non-key column, whatever its name, that stops the measurements from jumping, or -1. With
+// sure, its values must also behave like device IDs.
+func ExplainingColumn(s *model.Stream, e *model.Readings, keys, refused []int, sure bool) int {
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		decided := slices.Contains(keys, i) || slices.Contains(refused, i) || c.KeyGuessed
+		if decided || !MayName(c) {
+			continue
+		}
+		k := e.Sequence(keys, i)
+		likeState := k.Returns < 2 || (k.Even && !k.InTurn)
+		if likeState || ContradictionsResolved(e, s, keys, i) == 0 {
+			continue
+		}
+		if names := c.Type == "STRING" && !c.Stats.AreUnits(); !sure || (names && e.SideBySide(k, keys, i)) {
+			return i
+		}
+	}
+	return -1
+}
+
+func Without(keys []int, c int) []int {
+	return slices.DeleteFunc(slices.Clone(keys), func(k int) bool { return k == c })
+}
+
+// KeyNamesDevices reports keys that tell devices apart, and not only what they measure.
+func KeyNamesDevices(s *model.Stream, e *model.Readings, keys []int) bool {
+	return e.Varies(slices.DeleteFunc(slices.Clone(keys), func(k int) bool {
+		return RankByName(s.Columns[k]) == model.RankKind || e.IsPosition[k] ||
+			vocab.AreMeasured(s.Columns[k].Stats.Distinct)
+	}))
+}
+
+// Jumps reports a temperature or level that changes implausibly between consecutive readings of a device.
+func Jumps(s *model.Stream, e *model.Readings, keys []int) bool {
+	at := slices.IndexFunc(s.Columns, func(c model.Column) bool {
+		return c.Type == "DOUBLE" && vocab.Temperature.MatchString(c.Name)
+	})
+	least := model.MinJump
+	if at < 0 {
+		at = slices.IndexFunc(s.Columns, func(c model.Column) bool {
+			return c.Type == "DOUBLE" && vocab.SlowQuantity.MatchString(c.Name)
+		})
+		least = 5 * model.MinJump
+	}
+
+	if at < 0 {
+		return false
+	}
+	mean, _ := e.Jump(&s.Columns[at], at, keys)
+	return mean > least
+}
+
+// GoesRound reports numbers that are far from the one before, and near the one two, three or four before.
+func GoesRound(list []float64) bool {
+	apart := func(n int) (least, most float64) {
+		least = math.Inf(1)
+		for i := n; i < len(list); i++ {
+			d := math.Abs(list[i] - list[i-n])
+			least = min(least, d)
+			most = max(most, d)
+		}
+		return least, most
+	}
+
+	least, _ := apart(1)
+	const maxPeriod, minCycles, minContrast = 4, 3, 4
+	for n := 2; n <= maxPeriod && len(list) >= minCycles*n; n++ {
+		if _, most := apart(n); least > minContrast*most && least > model.MinJump*math.Abs(list[0]) && least > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Splits reports a key that some readings lack, while others of the same device have it and the same measurement.
+func Splits(s *model.Stream, e *model.Readings, rest []int, c int) bool {
+	by := e.GroupBy(rest)
+	for i := range s.Columns {
+		m := &s.Columns[i]
+		aboutMessage := m.InTopic || IsMetadata(m) || vocab.TimeNames.MatchString(m.Name)
+		if aboutMessage || (m.Type == "STRING" && !vocab.GenericValue.MatchString(m.Name)) {
+			continue
+		}
+
+		has := map[int]int{} // by device: 1 without the key, 2 with it
+		for row, device := range by {
+			if e.Codes[i][row] > 0 {
+				has[device] |= 1 << min(1, e.Codes[c][row])
+				if has[device] == 3 {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// NamesNumber reports a column that may name the measurement in a generic value.
+func NamesNumber(s *model.Stream, c int) bool {
+	changes := func(o model.Column) bool {
+		return !o.Key && vocab.GenericValue.MatchString(vocab.LastPart(o.Name)) && len(o.Stats.Distinct) > 1
+	}
+	v := s.Columns[c].Stats
+	measurementNames := vocab.AreMeasured(v.Distinct) && !vocab.Direction.MatchString(v.First())
+	return measurementNames || (s.HasValue() && slices.ContainsFunc(s.Columns, changes))
+}

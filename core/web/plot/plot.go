@@ -1,0 +1,47 @@
+// Package plot draws charts: the result of a query as SVG, and the values of an alert as PNG for a notification.
+//
+// Names in the rows become text, never markup. The package does not know where rows come from.
+package plot
+
+import (
+	"cmp"
+	"time"
+
+	"signalbox/core/web/series"
+	"signalbox/engine/column"
+)
+
+// Limits of a chart.
+const (
+	MaxCurves = series.MaxSeries
+	maxName   = 24 // characters of a series name
+)
+
+// MaxRows was the largest result that SVG accepted.
+//
+// Deprecated: any number of rows is reduced to the chart's width.
+const MaxRows = 100_000
+
+// Options of a chart.
+type Options struct {
+	Width, Height int // in pixels; 0 selects the default
+	Dark          bool
+	Zone          *time.Location // the time zone of the labels; nil means UTC
+}
+
+// Size returns the dimensions in pixels, with defaults and limits applied.
+func (o Options) Size() (width, height int) {
+	clamp := func(v int) int { return min(max(v, minSize), maxSize) }
+	return clamp(cmp.Or(o.Width, defaultWidth)), clamp(cmp.Or(o.Height, defaultHeight))
+}
+
+// SVG draws the numeric columns as lines over the first TIMESTAMP, or as bars if there is none. String columns split
+// them into series. If there are too many, those with the highest values are drawn.
+func SVG(b *column.Batch, o Options) ([]byte, error) {
+	width, _ := o.Size()
+	c, err := series.Reduce(series.Options{Width: width}, func(use func(*column.Batch) error) error { return use(b) })
+	if err != nil {
+		return nil, err
+	}
+	return Draw(c, o)
+}

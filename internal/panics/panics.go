@@ -1,0 +1,123 @@
+// Package panics turns a panic while serving a request into the failure of that request, with a log entry and a count.
+//
+// A node counts its panics in a Recorder. The agent uses the package's functions, which count per process.
+//
+// It is not for the state machine: after a panic there the state is undefined, and the node restarts from its
+// snapshot. Code whose panics are recovered must release locks and other resources with defer.
+package panics
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"runtime/debug"
+	"sync/atomic"
+
+	"signalbox/internal/errcode"
+	"signalbox/internal/logging"
+)
+
+// Recorder logs and counts the panics of one node. A nil Recorder uses the default logger.
+type Recorder struct {
+	Log   io.Writer
+	count atomic.Uint64
+}
+
+// Count returns the number of panics recorded.
+func (r *Recorder) Count() uint64 { return r.count.Load() }
+
+// Recover stops a panic and stores it in *err, unless err is nil. It must be deferred directly.
+func (r *Recorder) Recover(serving string, err *error) {
+	if p := recover(); p != nil {
+		if failure := r.Record(serving, p); err != nil {
+			*err = failure
+		}
+	}
+}
+
+// Record logs and counts a value that the caller has just recovered, and returns the error for the client.
+// The value stays out of the error, because it may contain data that the client must not see.
+func (r *Recorder) Record(serving string, p any) error {
+	log := logging.Writer(slog.Default())
+	if r != nil {
+		r.count.Add(1)
+		log = r.Log
+	}
+	logging.To(log).Error(fmt.Sprintf("panic while serving %s: %v", serving, p), "stack", string(debug.Stack()))
+	return errcode.Errorf(errcode.Internal,
+		"internal error while serving %s: this is a bug in Signalbox; please report it with the node's log", serving)
+}
+
+type contextKey struct{}
+
+// With returns a context that carries r.
+func (r *Recorder) With(ctx context.Context) context.Context {
+	return context.WithValue(ctx, contextKey{}, r)
+}
+
+// From returns the Recorder of a request, or nil. A goroutine started for the request begins with
+//
+//	defer panics.From(ctx).Recover("a preview", &err)
+func From(ctx context.Context) *Recorder {
+	r, _ := ctx.Value(contextKey{}).(*Recorder)
+	return r
+}
+
+// Handler responds with status 500 when next panics. If the response has started, it aborts the connection instead, so
+// that the client cannot mistake a partial response for a complete one.
+func (r *Recorder) Handler(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		out := &response{ResponseWriter: w}
+		defer func() {
+			switch p := recover(); p {
+			case nil:
+			case http.ErrAbortHandler:
+				panic(p)
+			default:
+				out.fail(r.Record(req.Method+" "+req.URL.Path, p))
+			}
+		}()
+		next.ServeHTTP(out, req.WithContext(r.With(req.Context())))
+	})
+}
+
+// response tracks whether a response has started.
+type response struct {
+	http.ResponseWriter
+	started bool
+}
+
+// fail sends an error in place of the response, or aborts the connection if the response has started.
+func (w *response) fail(err error) {
+	if w.started {
+		panic(http.ErrAbortHandler)
+	}
+
+	clear(w.Header())
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusInternalServerError)
+	_ = json.NewEncoder(w).Encode(map[string]any{"error": err.Error(), "code": errcode.Internal})
+}
+
+func (w *response) WriteHeader(status int) {
+	w.started = true
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w *response) Write(p []byte) (int, error) {
+	w.started = true
+	return w.ResponseWriter.Write(p)
+}
+
+func (w *response) Flush() { _ = w.FlushError() }
+
+func (w *response) FlushError() error {
+	w.started = true
+	return http.NewResponseController(w.ResponseWriter).Flush()
+}
+
+// Unwrap gives http.ResponseController and WebSocket upgrades access to the connection.
+func (w *response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
