@@ -40,7 +40,7 @@ install-files:
 	rm $(SHARE)/deploy/bus/bus.go
 	chmod -R u=rwX,go=rX $(SHARE) $(UNITS)/signalbox*.service
 
-release: ## packages, archives, images and checksums in dist/: make release VERSION=0.9.0
+release: ## packages, archives, images and checksums in dist/: make release VERSION=0.10.0
 	@deploy/package/release.sh '$(VERSION)'
 
 demo: build ## three core nodes, agents, buses and the web UI; ctrl-C stops it

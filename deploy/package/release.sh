@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 version=${1#v}
-[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9] ]] || { echo "release.sh: \"$version\" is not a version. Type for example: make release VERSION=0.9.0" >&2; exit 2; }
+[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9] ]] || { echo "release.sh: \"$version\" is not a version. Type for example: make release VERSION=0.10.0" >&2; exit 2; }
 epoch=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH=$epoch VERSION=$version LC_ALL=C TZ=UTC
 umask 022

@@ -11,7 +11,7 @@ package feature
 // The range of feature levels. All but NewestLevel are released and fixed.
 const (
 	FirstLevel  = 1
-	NewestLevel = 9
+	NewestLevel = 10
 )
 
 // Feature is one change. Its value encodes its level and its position in the table, and is never stored.
@@ -290,7 +290,7 @@ const (
 	// RowChanges adds the options of static tables, and changes of their rows by a source or by people.
 	RowChanges
 
-	// Level 9, unreleased.
+	// Level 9, release 0.9.0.
 
 	// DistinctRowIDs gives different IDs to the rows of different branches of a union, and of nested expansions.
 	// Like NullJoinKeys, it follows ddl.Relation.IDLevel.
@@ -358,4 +358,10 @@ const (
 	QualifiedExcept
 	// FarFrames keeps the end of a ROWS frame from overflowing if its offset is close to the largest BIGINT.
 	FarFrames
+
+	// Level 10, unreleased.
+
+	// ForgottenAlerts lets forget find a device's alerts by every label that copies its key, also in former rules, and
+	// erase them from the outbox.
+	ForgottenAlerts Feature = 10*perLevel + iota
 )
