@@ -58,17 +58,17 @@ type Sample struct {
 	Lines  string         // line protocol
 }
 
-func (f *Field) Add(v *decode.Value, near time.Time) {
+func (f *Field) Add(v *decode.Value, received time.Time) {
 	switch f.Count++; v.Kind {
 	case decode.Array:
-		f.Arrays = append(f.Arrays, Container{v, near})
+		f.Arrays = append(f.Arrays, Container{v, received})
 	case decode.Object:
-		f.Objects = append(f.Objects, Container{v, near})
+		f.Objects = append(f.Objects, Container{v, received})
 		for i := range v.Members {
-			f.child(v.Members[i].Key).Add(&v.Members[i], near)
+			f.child(v.Members[i].Key).Add(&v.Members[i], received)
 		}
 	default:
-		f.Stats.Add(*v, near)
+		f.Stats.Add(*v, received)
 	}
 }
 

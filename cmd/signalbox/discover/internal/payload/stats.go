@@ -17,9 +17,9 @@ import (
 type Stats struct {
 	Count, Nulls                      int
 	Numbers, Quoted, Localized, Units int // numbers: plain, quoted, localized (1.250,5), with a unit
-	Bools, switches, Words, Unknown   int // true; on and off; other strings; n/a and the like
+	Bools, onOffWords, Words, Unknown int // true; on and off; other strings; n/a and the like
 	Failures                          int // Words that report a failed measurement
-	Integers, wide                    bool
+	Integers, beyondFloat64           bool
 	ZeroFraction                      bool               // none has a fraction, but some are written as 215.0
 	LooksLikeID                       bool               // some have leading zeros, or are too long for a measurement
 	Blanks                            bool               // some have surrounding spaces, which Distinct omits
@@ -64,7 +64,7 @@ const (
 )
 
 var (
-	switches       = []string{"on", "off", "yes", "no", "true", "false"}
+	onOffWords     = []string{"on", "off", "yes", "no", "true", "false"}
 	KnownSentinels = []float64{-127, 999, 999.9, -999, -9999, -99999, -999.9, 9999, 9999.9999, 99999, 32767, -32768, 65535,
 		3276.7, -3276.8, 6553.5, 327.67, 327.6, -327.67, -327.68, -99.9, 655.35, 2147483647, 4294967295,
 		1.4e-45, 5e-324, 3.4028235e38, -3.4028235e38} // the least and the largest of their types
@@ -84,19 +84,19 @@ func ParseQuantity(text string) (f float64, unit, decimal string, ok bool) {
 		return 0, "", "", false
 	}
 
-	marked := strings.ContainsAny(m[1], "'’\u00a0\u202f") // 12'345.6
+	hasGroupMark := strings.ContainsAny(m[1], "'’\u00a0\u202f") // 12'345.6
 	comma := strings.LastIndexByte(m[1], ',')
 	point := strings.LastIndexByte(m[1], '.')
 	if f, ok = decode.Number(m[1]); ok {
 		return f, m[2], "", m[2] != ""
 	}
 
-	address := comma < 0 && m[2] == "" && !marked
+	address := comma < 0 && m[2] == "" && !hasGroupMark
 	list := strings.Count(m[1], ",") > 1 && point < comma
 	switch {
 	case address, list:
 		return 0, "", "", false
-	case comma < point && (comma >= 0 || marked):
+	case comma < point && (comma >= 0 || hasGroupMark):
 		decimal = "."
 	default:
 		decimal = ","
@@ -130,7 +130,7 @@ func isNumericString(text string) bool {
 }
 
 // Add records a value and its time of receipt.
-func (s *Stats) Add(v decode.Value, near time.Time) {
+func (s *Stats) Add(v decode.Value, received time.Time) {
 	s.Count++
 	if v.Kind == decode.Null {
 		s.Nulls++
@@ -149,7 +149,7 @@ func (s *Stats) Add(v decode.Value, near time.Time) {
 		s.Distinct = append(s.Distinct, text)
 	}
 	if len(s.Times) < MaxMoments {
-		s.Times = append(s.Times, TimedValue{text, near})
+		s.Times = append(s.Times, TimedValue{text, received})
 	}
 
 	f, ok := decode.Number(text)
@@ -160,8 +160,8 @@ func (s *Stats) Add(v decode.Value, near time.Time) {
 		s.addNumber(v, text, f)
 	case slices.Contains(vocab.MissingWords(), strings.ToLower(text)):
 		s.Unknown++
-	case slices.Contains(switches, strings.ToLower(text)):
-		s.switches++
+	case slices.Contains(onOffWords, strings.ToLower(text)):
+		s.onOffWords++
 	default:
 		s.addText(text)
 	}
@@ -178,12 +178,12 @@ func (s *Stats) addText(text string) {
 	if decode.Singular(unit) == decode.Singular(s.Unit) {
 		unit = s.Unit
 	}
-	if many := vocab.Multiple(unit, s.Unit); many != 0 {
+	if factor := vocab.Multiple(unit, s.Unit); factor != 0 {
 		if s.Multiples == nil {
 			s.Multiples = map[string]float64{}
 		}
-		s.Multiples[unit] = many
-		f = f * many
+		s.Multiples[unit] = factor
+		f = f * factor
 		unit = s.Unit
 	}
 
@@ -229,7 +229,7 @@ func (s *Stats) addNumber(v decode.Value, text string, f float64) {
 	if f != math.Trunc(f) || strings.ContainsAny(text, ".eE") {
 		s.Integers, s.ZeroFraction = false, f == math.Trunc(f) && (s.Integers || s.ZeroFraction)
 	}
-	s.wide = s.wide || math.Abs(f) > maxExactInteger
+	s.beyondFloat64 = s.beyondFloat64 || math.Abs(f) > maxExactInteger
 
 	if slices.Contains(KnownSentinels, f) || (f > largeSentinel && slices.Contains(KnownSentinels, math.Trunc(f))) {
 		s.SentinelCounts[f]++
@@ -276,13 +276,13 @@ func (s *Stats) ResolveSentinel() {
 	likeProbe := !s.Integers && s.Min > probeMin && s.Max <= probeMax
 	for f := range s.SentinelCounts {
 		span := s.Max - s.Min
-		far := f < s.Min-sentinelMargin-sentinelSpans*span || f > s.Max+sentinelMargin+sentinelSpans*span
+		isOutlier := f < s.Min-sentinelMargin-sentinelSpans*span || f > s.Max+sentinelMargin+sentinelSpans*span
 		if s.Min > s.Max { // there are no others
-			far = f < 0 || f == 327.67 || f == 327.6
+			isOutlier = f < 0 || f == 327.67 || f == 327.6
 		} else if f < Coldest && likeProbe { // even if freezers and ovens make the span wide
-			far = true
+			isOutlier = true
 		}
-		if far && (s.Sentinel == 0 || f < s.Sentinel) {
+		if isOutlier && (s.Sentinel == 0 || f < s.Sentinel) {
 			s.Sentinel = f
 		}
 	}
@@ -312,7 +312,7 @@ func (s *Stats) ColumnType(name string) string {
 		return "DOUBLE"
 	case !s.areNumbers(name):
 		return "STRING"
-	case s.Integers && (s.wide || vocab.CountWord.MatchString(name)):
+	case s.Integers && (s.beyondFloat64 || vocab.CountWord.MatchString(name)):
 		return "BIGINT"
 	case vocab.IDWord.MatchString(name):
 		return "STRING"
@@ -329,14 +329,14 @@ func (s *Stats) unitless() int { return s.Numbers + s.Quoted + s.Localized }
 func (s *Stats) areLabels(name string) bool {
 	alarm := s.Unknown > 0 && vocab.AlarmTerm.MatchString(name)
 	label := s.Quoted == s.nonNull() && s.Integers && vocab.IsLabel.MatchString(name)
-	onOff := s.switches > 0 && s.Bools+s.unitless() == 0
+	onOff := s.onOffWords > 0 && s.Bools+s.unitless() == 0
 	mode := onOff && vocab.HasMoreStates.MatchString(name) && !vocab.TrueOrFalse.MatchString(s.First())
 	return alarm || label || mode
 }
 
 // areBooleans reports booleans or on/off words, possibly mixed with 0 and 1.
 func (s *Stats) areBooleans() bool {
-	flags := s.Bools + s.switches
+	flags := s.Bools + s.onOffWords
 	if flags == 0 || flags+s.Unknown+s.unitless() != s.nonNull() {
 		return false
 	}
@@ -435,7 +435,7 @@ func (s *Stats) Mixed() bool {
 	if s.Localized > 0 || s.InUnitOrWords() {
 		return true
 	}
-	quotedNumbers := s.Quoted > 1 && (!s.Integers || s.switches > 0)
+	quotedNumbers := s.Quoted > 1 && (!s.Integers || s.onOffWords > 0)
 	return (s.Numbers > 0 || quotedNumbers) && s.Others()
 }
 
@@ -448,7 +448,7 @@ func (s *Stats) InUnitOrWords() bool {
 }
 
 // Others reports whether any value is not a numeric measurement.
-func (s *Stats) Others() bool { return s.Words+s.switches+s.Bools > 0 || s.LooksLikeID }
+func (s *Stats) Others() bool { return s.Words+s.onOffWords+s.Bools > 0 || s.LooksLikeID }
 
 // FollowReceipt reports timestamps at a small, nearly constant offset from the time of receipt.
 func (s *Stats) FollowReceipt() bool {
@@ -494,13 +494,13 @@ const Coldest = -99
 // ParseInUnit parses a value with the given decimal mark and converts it to s.Unit.
 func (s *Stats) ParseInUnit(text, decimal string) (float64, bool) {
 	_, unit, _, _ := ParseQuantity(text)
-	many, other := s.Multiples[unit]
-	if !other {
+	factor, isOtherUnit := s.Multiples[unit]
+	if !isOtherUnit {
 		unit = s.Unit
-		many = 1
+		factor = 1
 	}
 	f, ok := decode.LocalNumber(strings.TrimSpace(strings.TrimSuffix(text, unit)), decimal)
-	return f * many, ok
+	return f * factor, ok
 }
 
 // HasDecimals reports numbers that always have a decimal comma, with more than one decimal if they approach a

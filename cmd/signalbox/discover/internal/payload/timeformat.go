@@ -50,13 +50,13 @@ func PatternsOf(text string) (out []string) {
 func patternFor(parts []string, fields, year string) string {
 	var b strings.Builder
 	hour := "H"
-	if slices.ContainsFunc(parts, func(p string) bool { return wordLetters(p) == "a" }) {
+	if slices.ContainsFunc(parts, func(p string) bool { return literalPattern(p) == "a" }) {
 		hour = "h"
 	}
 
 	for _, part := range parts {
 		if part[0] < '0' || part[0] > '9' {
-			letters := wordLetters(part)
+			letters := literalPattern(part)
 			if letters == "" || (letters[0] == 'M' && !strings.HasPrefix(fields, "M")) {
 				return ""
 			} else if letters[0] == 'M' {
@@ -99,8 +99,8 @@ func patternFor(parts []string, fields, year string) string {
 	return b.String()
 }
 
-// wordLetters returns the pattern for punctuation or a word, or "" if it cannot occur in a timestamp.
-func wordLetters(word string) string {
+// literalPattern returns the pattern for punctuation or a word, or "" if it cannot occur in a timestamp.
+func literalPattern(word string) string {
 	if !strings.ContainsFunc(word, func(r rune) bool { return !strings.ContainsRune(" .,:;/-_()[]", r) }) {
 		return word
 	}

@@ -10,36 +10,36 @@ import (
 
 // AreAspects reports whether at least half of the names differ by words of one family. within means that the names
 // are nested in a device.
-func AreAspects(names []string, within bool) bool {
-	list := FamiliesOfValues()
-	if within {
-		list = slices.Concat(list, FamiliesOfParts())
+func AreAspects(names []string, nested bool) bool {
+	families := FamiliesOfValues()
+	if nested {
+		families = slices.Concat(families, FamiliesOfParts())
 	}
 	if slices.ContainsFunc(names, IsID) {
 		return false
 	}
 
-	var each [][]string
-	common := map[string]int{}
+	var wordsOfName [][]string
+	occurrences := map[string]int{}
 	for _, name := range names {
 		words := strings.Split(Snake(Unaccented(name)), "_")
 		if slices.ContainsFunc(words, IsThingOrPlace) && len(words) > 1 { // inlet_pump
 			words = nil
 		}
-		each = append(each, words)
+		wordsOfName = append(wordsOfName, words)
 		for _, w := range words {
-			common[w]++
+			occurrences[w]++
 		}
 	}
 
-	return slices.ContainsFunc(list, func(family map[string]bool) bool {
+	return slices.ContainsFunc(families, func(family map[string]bool) bool {
 		aspects := map[string]bool{}
-		for _, words := range each {
-			own := slices.DeleteFunc(slices.Clone(words), func(w string) bool {
+		for _, words := range wordsOfName {
+			distinguishing := slices.DeleteFunc(slices.Clone(words), func(w string) bool {
 				isFiller := !family[w] && (w == "air" || IsKnownWord(w))
-				return common[w] == len(names) || isFiller
+				return occurrences[w] == len(names) || isFiller
 			})
-			if len(own) > 0 && !slices.ContainsFunc(own, func(w string) bool { return !family[w] }) {
+			if len(distinguishing) > 0 && !slices.ContainsFunc(distinguishing, func(w string) bool { return !family[w] }) {
 				aspects[strings.Join(words, "_")] = true
 			}
 		}

@@ -11,17 +11,17 @@ import (
 
 // CutNames returns the part() patterns that extract the device and the measurement from each name, or "" if there are
 // none. Most devices must have the same measurements.
-func CutNames(names []string) (device, what string) {
+func CutNames(names []string) (device, measurement string) {
 	for _, separator := range []string{"@", ":", "/", ".", "_", "-", " "} {
-		start := CommonStart(names)
-		start = start[:strings.LastIndex(start, separator)+1]
-		if strings.ContainsAny(start, "'*{}") {
+		prefix := CommonStart(names)
+		prefix = prefix[:strings.LastIndex(prefix, separator)+1]
+		if strings.ContainsAny(prefix, "'*{}") {
 			continue
 		}
 
 		var heads, tails []string
 		for _, name := range names {
-			if head, tail, _ := strings.Cut(name[len(start):], separator); head != "" && tail != "" {
+			if head, tail, _ := strings.Cut(name[len(prefix):], separator); head != "" && tail != "" {
 				heads, tails = append(heads, head), append(tails, tail)
 			}
 		}
@@ -31,15 +31,15 @@ func CutNames(names []string) (device, what string) {
 
 		heads = slices.Compact(slices.Sorted(slices.Values(heads)))
 		tails = slices.Compact(slices.Sorted(slices.Values(tails)))
-		first := start + "{}" + separator + "*"
-		second := start + "*" + separator + "{}"
+		headPattern := prefix + "{}" + separator + "*"
+		tailPattern := prefix + "*" + separator + "{}"
 		sparse := len(names)*3 < len(heads)*len(tails)*2 // under two thirds of the combinations occur
 		switch {
 		case len(heads) < 2 || len(tails) < 2 || sparse:
 		case areDevices(heads) && (QuantitiesIn(tails) > 0 || onlyHeadsNumbered(heads, tails)):
-			return first, second
+			return headPattern, tailPattern
 		case areDevices(tails) && QuantitiesIn(heads) > 1:
-			return second, first
+			return tailPattern, headPattern
 		}
 	}
 	return "", ""
@@ -74,37 +74,37 @@ const (
 // InterchangeableWords returns the words that replace each other in the most names, and the number of those names:
 // north and south in plant_north_power and plant_south_power.
 func InterchangeableWords(names []string) (words []string, covered int) {
-	rests := map[string]map[string]bool{} // the rest of each name, by word
+	contexts := map[string]map[string]bool{} // the rest of each name, by word
 	for _, name := range names {
 		parts := strings.Split(name, "_")
 		for from := range parts {
 			for to := from + 1; to <= min(from+maxDeviceWords, len(parts)) && to-from < len(parts); to++ {
 				w := strings.Join(parts[from:to], "_")
-				if rests[w] == nil {
-					rests[w] = map[string]bool{}
+				if contexts[w] == nil {
+					contexts[w] = map[string]bool{}
 				}
-				rests[w][strings.Join(parts[:from], "_")+"*"+strings.Join(parts[to:], "_")] = true
+				contexts[w][strings.Join(parts[:from], "_")+"*"+strings.Join(parts[to:], "_")] = true
 			}
 		}
 	}
 
-	all := slices.DeleteFunc(slices.Sorted(maps.Keys(rests)), cannotNameDevice)
-	for _, word := range all {
-		var same []string
-		has := map[string]bool{}
-		for _, other := range all {
-			if share, _ := Similarity(rests[word], rests[other]); share >= minSharedContext {
-				same = append(same, other)
-				for rest := range rests[other] {
-					has[strings.Trim(strings.Replace(rest, "*", "_"+other+"_", 1), "_")] = true
+	candidates := slices.DeleteFunc(slices.Sorted(maps.Keys(contexts)), cannotNameDevice)
+	for _, word := range candidates {
+		var group []string
+		coveredNames := map[string]bool{}
+		for _, other := range candidates {
+			if share, _ := Similarity(contexts[word], contexts[other]); share >= minSharedContext {
+				group = append(group, other)
+				for rest := range contexts[other] {
+					coveredNames[strings.Trim(strings.Replace(rest, "*", "_"+other+"_", 1), "_")] = true
 				}
 			}
 		}
 
-		better := len(has) > covered || (len(has) == covered && len(same) < len(words))
-		if len(same) > 1 && better {
-			words = same
-			covered = len(has)
+		better := len(coveredNames) > covered || (len(coveredNames) == covered && len(group) < len(words))
+		if len(group) > 1 && better {
+			words = group
+			covered = len(coveredNames)
 		}
 	}
 	return words, covered

@@ -20,12 +20,12 @@ func NamesQuantity(name string) bool {
 
 // IsWrapper reports a name that does not describe its content.
 func IsWrapper(name string) bool {
-	name = withoutData(name)
+	name = trimGenericSuffix(name)
 	return len(name) < 2 || matchesAny(name, MessageTerm, DataTerm, WrapperName, NeutralLevel, GenericValue)
 }
 
-// withoutData removes a generic last word: batteryState becomes battery.
-func withoutData(name string) string {
+// trimGenericSuffix removes a generic last word: batteryState becomes battery.
+func trimGenericSuffix(name string) string {
 	own := Snake(name)
 	if last := LastPart(own); last != own && DataTerm.MatchString(last) {
 		return strings.TrimSuffix(own, "_"+last)
@@ -52,12 +52,12 @@ func QuantityAt(path []string) int {
 func Shortened(names []string) (out []string) {
 	last := len(names) - 1
 	for i, name := range names[:last] {
-		repeated := strings.Contains("_"+Snake(names[i+1])+"_", "_"+Singular(Snake(withoutData(name)))+"_") &&
+		repeated := strings.Contains("_"+Snake(names[i+1])+"_", "_"+Singular(Snake(trimGenericSuffix(name)))+"_") &&
 			!Digits.MatchString(name)
 		switch {
 		case repeated:
 		case !IsWrapper(name):
-			out = append(out, withoutData(name))
+			out = append(out, trimGenericSuffix(name))
 		case i == 0, len(name) < 2, MessageTerm.MatchString(name): // may be the only difference between two paths
 			out = append(out, name)
 		}
@@ -113,28 +113,28 @@ func CommonStart(names []string) string {
 }
 
 // NeedsHolder reports a name that is ambiguous without its parent: l1 in voltage, level in battery.
-func NeedsHolder(outer, name string) bool {
+func NeedsHolder(parent, name string) bool {
 	switch own := Snake(name); {
 	case IsUnit(name), slices.Contains(GenericNames(), own), GenericValue.MatchString(name):
 		return true
-	case WrapperName.MatchString(name) && !IsWrapper(outer):
+	case WrapperName.MatchString(name) && !IsWrapper(parent):
 		return true
-	case len(name) == 1 && !WrapperName.MatchString(outer), strings.Trim(name, "0123456789") == "":
+	case len(name) == 1 && !WrapperName.MatchString(parent), strings.Trim(name, "0123456789") == "":
 		return true
-	case strings.Contains(own, Snake(outer)):
+	case strings.Contains(own, Snake(parent)):
 		return false
-	case matchesAny(outer, MeasuredThing, OtherSense):
+	case matchesAny(parent, MeasuredThing, OtherSense):
 		return true
 	}
-	return CoreQuantity.MatchString(outer) && (!HasMeasurement(name) || Snake(name) == "current")
+	return CoreQuantity.MatchString(parent) && (!HasMeasurement(name) || Snake(name) == "current")
 }
 
 // SaysWhose reports whether the topic level outer is the subject of a measurement: coolant/temp.
-func SaysWhose(outer, name string) bool {
-	if !matchesAny(name, CoreQuantity, GenericProperty) || !Letters.MatchString(outer) {
+func SaysWhose(parent, name string) bool {
+	if !matchesAny(name, CoreQuantity, GenericProperty) || !Letters.MatchString(parent) {
 		return false
 	}
-	return !IsKnownWord(outer) && !matchesAny(outer, VagueLevel, WrapperName, Collection, Plural)
+	return !IsKnownWord(parent) && !matchesAny(parent, VagueLevel, WrapperName, Collection, Plural)
 }
 
 // IsUnit reports a name that is only a unit: cm in level/cm.

@@ -29,20 +29,20 @@ func Compile(text string) Pattern {
 	return Pattern{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) }), &matchCache{}}
 }
 
-func (l Pattern) MatchString(s string) bool {
+func (p Pattern) MatchString(s string) bool {
 	if len(s) > maxCachedLength {
-		return l.compiled().MatchString(s)
+		return p.compiled().MatchString(s)
 	}
 
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	matches, known := l.matches[s]
-	if !known {
-		if l.matches == nil || len(l.matches) == maxCacheEntries {
-			l.matches = map[string]bool{}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	matches, cached := p.matches[s]
+	if !cached {
+		if p.matches == nil || len(p.matches) == maxCacheEntries {
+			p.matches = map[string]bool{}
 		}
-		matches = l.compiled().MatchString(s)
-		l.matches[strings.Clone(s)] = matches // do not retain the whole message
+		matches = p.compiled().MatchString(s)
+		p.matches[strings.Clone(s)] = matches // do not retain the whole message
 	}
 	return matches
 }
@@ -51,4 +51,4 @@ func matchesAny(s string, patterns ...Pattern) bool {
 	return slices.ContainsFunc(patterns, func(p Pattern) bool { return p.MatchString(s) })
 }
 
-func (l Pattern) FindStringSubmatch(s string) []string { return l.compiled().FindStringSubmatch(s) }
+func (p Pattern) FindStringSubmatch(s string) []string { return p.compiled().FindStringSubmatch(s) }

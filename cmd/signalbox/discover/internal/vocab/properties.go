@@ -8,7 +8,7 @@ import (
 // Devices are named after a place, a thing or a user. Values are named after a property, which comes last: fan_speed,
 // trunkOpen. One such name may still be a device; siblings with different properties are values of one device.
 
-func setOf(list string) map[string]bool {
+func wordsToSet(list string) map[string]bool {
 	out := map[string]bool{}
 	for word := range strings.FieldsSeq(list) {
 		out[word] = true

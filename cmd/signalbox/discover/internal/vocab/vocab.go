@@ -118,15 +118,15 @@ func MeasureOf(name string) string {
 }
 
 // Multiple returns the factor between two units, or 0 if they are equal or differ in more than a prefix.
-func Multiple(unit, of string) float64 {
+func Multiple(unit, base string) float64 {
 	x := Prefixed.FindStringSubmatch(unit)
-	y := Prefixed.FindStringSubmatch(of)
+	y := Prefixed.FindStringSubmatch(base)
 	sameBase := x != nil && y != nil && x[2] == y[2]
-	if !sameBase || unit == of {
+	if !sameBase || unit == base {
 		return 0
 	}
-	tens := map[string]int{"m": -3, "k": 3, "M": 6, "G": 9}
-	return math.Pow10(tens[x[1]] - tens[y[1]])
+	exponents := map[string]int{"m": -3, "k": 3, "M": 6, "G": 9}
+	return math.Pow10(exponents[x[1]] - exponents[y[1]])
 }
 
 var BehindComma = Compile(`^[+-]?\d+,(\d+)`)
@@ -153,8 +153,8 @@ func Pieces(text string) (out []Piece) {
 		}
 
 		n := len(m[0])
-		switch first, _, several := strings.Cut(m[0], " "); {
-		case !several:
+		switch first, _, hasSpace := strings.Cut(m[0], " "); {
+		case !hasSpace:
 		case afterNumber && adjacent: // 21C humidity 40
 			n = len(first)
 		case afterNumber && (IsUnit(first) || IsUnitText(first)): // 21 C humidity 40

@@ -35,11 +35,11 @@ var vocabulary = sync.OnceValue(func() (entries map[string]entry) {
 	return entries
 })
 
-var include = regexp.MustCompile(`<([a-z_]+)>`)
+var includeRef = regexp.MustCompile(`<([a-z_]+)>`)
 
 func (e entry) expression() string {
 	expr := strings.Replace(cmp.Or(e.Pattern, matchPatterns[e.Match]), "WORDS", strings.Join(e.Words, "|"), 1)
-	expr = include.ReplaceAllStringFunc(expr, func(name string) string {
+	expr = includeRef.ReplaceAllStringFunc(expr, func(name string) string {
 		return strings.Join(vocabulary()[strings.Trim(name, "<>")].Words, "|")
 	})
 	if e.IgnoreCase {
@@ -55,7 +55,7 @@ func concept(name string) Pattern {
 
 // wordSet is a concept whose words are compared literally.
 func wordSet(name string) func() map[string]bool {
-	return sync.OnceValue(func() map[string]bool { return setOf(strings.Join(vocabulary()[name].Words, " ")) })
+	return sync.OnceValue(func() map[string]bool { return wordsToSet(strings.Join(vocabulary()[name].Words, " ")) })
 }
 
 // wordList is like wordSet, for words that may be empty.
@@ -67,7 +67,7 @@ func wordList(name string) func() []string {
 func wordGroups(name string) func() []map[string]bool {
 	return sync.OnceValue(func() (groups []map[string]bool) {
 		for _, group := range vocabulary()[name].Words {
-			groups = append(groups, setOf(group))
+			groups = append(groups, wordsToSet(group))
 		}
 		return groups
 	})

@@ -16,7 +16,7 @@ func TestVocabularyMatchesConcepts(t *testing.T) {
 	}
 	unused := maps.Clone(vocabulary())
 	uses := regexp.MustCompile(`\w+\("(\w+)"\)`).FindAllStringSubmatch(string(code), -1)
-	for _, m := range append(uses, include.FindAllStringSubmatch(fmt.Sprint(unused), -1)...) {
+	for _, m := range append(uses, includeRef.FindAllStringSubmatch(fmt.Sprint(unused), -1)...) {
 		e := vocabulary()[m[1]]
 		_, err := regexp.Compile(e.expression())
 		literal := strings.HasPrefix(m[0], "word")

@@ -40,11 +40,11 @@ func IsKnownWord(s string) bool {
 	return KnownWord.MatchString(Unaccented(s)) || QuantitySuffix.MatchString(s)
 }
 
-// register matches a name followed by a register address: boilertemperature_0x1f.
-var register = Compile(`^(\pL{3}[\pL_]*)_0x[0-9a-f]{1,4}$`)
+// registerSuffix matches a name followed by a register address: boilertemperature_0x1f.
+var registerSuffix = Compile(`^(\pL{3}[\pL_]*)_0x[0-9a-f]{1,4}$`)
 
 func withoutRegister(name string) string {
-	if m := register.FindStringSubmatch(name); m != nil {
+	if m := registerSuffix.FindStringSubmatch(name); m != nil {
 		return m[1]
 	}
 	return name
