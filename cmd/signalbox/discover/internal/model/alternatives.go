@@ -61,7 +61,7 @@ func KeyEffect(columns string) string {
 
 // Overrides reverse the guess in all its streams.
 func (g Guess) Overrides() (list []Override) {
-	for _, o := range g.all() {
+	for _, o := range g.reversedTogether() {
 		if !slices.Contains(list, o.Flag()) {
 			list = append(list, o.Flag())
 		}
@@ -78,9 +78,9 @@ func FlagsOf(list []Override) string {
 	return strings.Join(flags, " ")
 }
 
-// all returns the guesses to reverse together. Topic patterns take precedence, because they apply to all streams of
+// reversedTogether returns the guesses to reverse together. Topic patterns take precedence, because they apply to all streams of
 // their topics and rename them.
-func (g Guess) all() []Guess {
+func (g Guess) reversedTogether() []Guess {
 	list := append([]Guess{g}, g.Also...)
 	if slices.ContainsFunc(list, func(o Guess) bool { return o.Devices != "" }) {
 		return slices.DeleteFunc(list, func(o Guess) bool { return o.Devices == "" })
@@ -115,27 +115,27 @@ func (g Guess) Streams() string {
 func (d Devices) Check() error {
 	parts := strings.Split(string(d), "/")
 	for i, p := range parts {
-		why := ""
+		problem := ""
 		isWildcard := p == "#" || p == "+"
 		switch {
 		case d == "":
-			why = "it is empty"
+			problem = "it is empty"
 		case vocab.LevelName.MatchString(p) && slices.ContainsFunc(parts[:i], func(o string) bool {
 			return vocab.LevelName.MatchString(o) && vocab.Snake(o) == vocab.Snake(p)
 		}):
-			why = p + " appears twice"
+			problem = p + " appears twice"
 		case vocab.LevelName.MatchString(p) && vocab.Snake(p) == "time":
-			why = "the name `time` is reserved for the timestamp column"
+			problem = "the name `time` is reserved for the timestamp column"
 		case p == "#" && i < len(parts)-1:
-			why = "the wildcard `#` must be the last level"
+			problem = "the wildcard `#` must be the last level"
 		case !isWildcard && !vocab.LevelName.MatchString(p) && strings.ContainsAny(p, "{}+#"):
-			why = "each level must be a literal, {name}, + or #"
+			problem = "each level must be a literal, {name}, + or #"
 		default:
 			continue
 		}
 
 		return errcode.Errorf(errcode.Invalid, "--devices %s: %s. Write a topic with {name} at the level that names "+
-			"the device, such as 'shop/{freezer}/+'", prose.Clean(string(d), 80), why)
+			"the device, such as 'shop/{freezer}/+'", prose.Clean(string(d), 80), problem)
 	}
 	return nil
 }

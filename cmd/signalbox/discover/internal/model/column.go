@@ -137,8 +137,8 @@ func (c *Column) IsUnitColumn() bool {
 	return vocab.UnitName.MatchString(c.Name) || (c.Stats.AreUnits() && c.From != "$")
 }
 
-// isSwitch reports a 0/1 value whose name ends like a device name: circulation_pump.
-func (c *Column) isSwitch() bool {
+// isDeviceSwitch reports a 0/1 value whose name ends like a device name: circulation_pump.
+func (c *Column) isDeviceSwitch() bool {
 	binary := c.Type != "STRING" && c.Stats.Min >= 0 && c.Stats.Max <= 1
 	last := vocab.LastPart(c.Name)
 	endsAsMachine := (c.Stats.Max == 0 || strings.Count(c.Name, "_") > 1) && vocab.KindName.MatchString(last)
@@ -202,18 +202,18 @@ func (c *Column) SortOrder() int {
 	case c.Key:
 		return 0
 	case c.InTopic:
-		return len(important) + 2
+		return len(importantNames) + 2
 	case vocab.Technical.MatchString(c.Name), c.Split:
-		return len(important) + 3
+		return len(importantNames) + 3
 	case at >= 0:
 		return at + 1
 	}
-	return len(important) + 1
+	return len(importantNames) + 1
 }
 
 // Importance returns the index of the first important pattern that matches the name, or -1.
 func (c *Column) Importance() int {
-	return slices.IndexFunc(important, func(want vocab.Pattern) bool { return want.MatchString(c.Name) })
+	return slices.IndexFunc(importantNames, func(want vocab.Pattern) bool { return want.MatchString(c.Name) })
 }
 
 // MayBeNumbered reports recurring numbers such as 1.0 and 2.0 in a column that is not named like a value.

@@ -78,25 +78,25 @@ func (t *Draft) Clone() *Draft {
 // MinValues returns the constant length of the list that a column reads, or 0 if the length varies or the column
 // reads the last element. Without this check, an omitted element would shift the others into the wrong columns.
 func (t *Draft) MinValues(c *Column) (n int) {
-	own := vocab.InList.FindStringSubmatch(c.From)
-	if own != nil && c.Stats.Distinct == nil && c.Stats.Nulls == 0 { // a copy of an old column
+	element := vocab.InList.FindStringSubmatch(c.From)
+	if element != nil && c.Stats.Distinct == nil && c.Stats.Nulls == 0 { // a copy of an old column
 		return c.MinValues
 	}
 
-	if own == nil || c.Key || c.When != nil {
+	if element == nil || c.Key || c.When != nil {
 		return 0
 	}
-	isCSVField := len(own[1]) == 1 && t.Format.Name != "json" // the mapping checks the line length
-	if isCSVField || vocab.Position.MatchString(c.Name) {     // a position may lack its altitude
+	isCSVField := len(element[1]) == 1 && t.Format.Name != "json" // the mapping checks the line length
+	if isCSVField || vocab.Position.MatchString(c.Name) {         // a position may lack its altitude
 		return 0
 	}
 
 	var last *Column
 	for i := range t.Columns {
 		o := &t.Columns[i]
-		rest, same := strings.CutPrefix(o.From, own[1]+"[")
-		if place, err := strconv.Atoi(strings.TrimSuffix(rest, "]")); same && err == nil && place >= n {
-			n = place + 1
+		rest, same := strings.CutPrefix(o.From, element[1]+"[")
+		if index, err := strconv.Atoi(strings.TrimSuffix(rest, "]")); same && err == nil && index >= n {
+			n = index + 1
 			last = o
 		}
 	}
@@ -133,8 +133,8 @@ func (t *Draft) frameLength() (n int) {
 	return n
 }
 
-// nodes lists the Sparkplug nodes that sent a birth. The agent must request rebirths, because they only send changes.
-func (t *Draft) nodes() (out []string) {
+// sparkplugNodes lists the Sparkplug nodes that sent a birth. The agent must request rebirths, because they only send changes.
+func (t *Draft) sparkplugNodes() (out []string) {
 	for _, s := range t.Samples {
 		if parts := strings.Split(s.Topic, "/"); t.Format.Packed == "sparkplug" && parts[2] == "NBIRTH" &&
 			sparkplug.IsNode(parts[1]+"/"+parts[3]) {
@@ -218,9 +218,9 @@ func (s *Candidate) LeafName() string {
 }
 
 // FreeName returns name if no column has it, or else second, made unique.
-func (t *Draft) FreeName(name, second string) string {
-	for ; t.HasColumn(name); second += "_2" {
-		name = second
+func (t *Draft) FreeName(name, fallback string) string {
+	for ; t.HasColumn(name); fallback += "_2" {
+		name = fallback
 	}
 	return name
 }
@@ -279,7 +279,7 @@ func (t *Draft) Mapping() decode.Mapping {
 	if t.Keyless != "" && t.Rows != "" { // where would apply to the rows, which may list the devices
 		m.Where = ""
 	}
-	m.Schema, m.Message, m.Nodes = t.Format.Schema, t.Format.Message, t.nodes()
+	m.Schema, m.Message, m.Nodes = t.Format.Schema, t.Format.Message, t.sparkplugNodes()
 
 	// A live message does not show whether the broker retains it.
 	if t.Time.From == "received" || t.Time.Will != "" ||
@@ -287,7 +287,7 @@ func (t *Draft) Mapping() decode.Mapping {
 		m.Retained = "keep"
 	}
 
-	t.inherit(&m)
+	t.inheritSettings(&m)
 	return m
 }
 

@@ -26,15 +26,15 @@ func FieldDevices(f *payload.Field) (list []*payload.Field, all bool) {
 		return f.Children, true
 	}
 
-	kids := slices.Clone(f.Children)
-	slices.SortStableFunc(kids, func(x, y *payload.Field) int { return cmp.Compare(y.Grouped(), x.Grouped()) })
-	flat := len(kids) > 0 && kids[0].Grouped() == 0
+	children := slices.Clone(f.Children)
+	slices.SortStableFunc(children, func(x, y *payload.Field) int { return cmp.Compare(y.Grouped(), x.Grouped()) })
+	flat := len(children) > 0 && children[0].Grouped() == 0
 	if f.InUnits() || (flat && f.InSizes()) {
 		return nil, false
 	}
 
 	d := deviceFields{parent: f, stems: map[string]bool{}}
-	for _, k := range kids {
+	for _, k := range children {
 		d.add(k)
 	}
 	if len(d.list) == 0 || d.areProperties() || !d.areDevices() {
@@ -96,11 +96,11 @@ func (d *deviceFields) areDevices() bool {
 	if isScalar(d.list[0]) || slices.ContainsFunc(d.list, (*payload.Field).Boxed) {
 		return d.scalarsAreDevices()
 	}
-	return d.groupsAreDevices()
+	return d.containersAreDevices()
 }
 
-// groupsAreDevices judges fields that hold objects or lists.
-func (d *deviceFields) groupsAreDevices() bool {
+// containersAreDevices judges fields that hold objects or lists.
+func (d *deviceFields) containersAreDevices() bool {
 	n := len(d.list)
 	first := d.list[0]
 	switch {

@@ -76,11 +76,11 @@ func (g *Group) headerLength() (n int) {
 }
 
 // LineLength is how many values each line of CSV has, 0 if it is not always the same.
-func (t *Group) LineLength() (n int) {
-	if t.Format.Name != "csv" || t.Format.Header {
+func (g *Group) LineLength() (n int) {
+	if g.Format.Name != "csv" || g.Format.Header {
 		return 0
 	}
-	for _, s := range t.Samples {
+	for _, s := range g.Samples {
 		for _, d := range s.Docs {
 			if n != 0 && len(d.Members) != n {
 				return 0

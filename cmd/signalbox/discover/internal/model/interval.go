@@ -45,19 +45,19 @@ func Beats(gap, interval time.Duration) int {
 
 // onSchedule reports readings that return to the interval after each delay, and are never more frequent.
 func onSchedule(gaps []time.Duration, interval time.Duration) bool {
-	since := time.Duration(0)
-	waiting := 0
+	elapsed := time.Duration(0)
+	pending := 0
 	for _, gap := range gaps {
-		since = since + gap
-		waiting = waiting + 1
-		if Beats(since, interval) >= waiting {
-			since = 0
-			waiting = 0
-		} else if since < interval*time.Duration(waiting) {
+		elapsed = elapsed + gap
+		pending = pending + 1
+		if Beats(elapsed, interval) >= pending {
+			elapsed = 0
+			pending = 0
+		} else if elapsed < interval*time.Duration(pending) {
 			return false
 		}
 	}
-	return waiting < 2
+	return pending < 2
 }
 
 // IntervalOf returns the interval that half of all gaps have and every device follows, or 0.

@@ -50,7 +50,7 @@ func RankOf(c *Column) Rank {
 		return RankNone
 	case k.holdsBooleans(), c.Stats.NeverRepeat(), k.holdsMeasurements():
 		return RankNone
-	case k.isAttribute(), c.isSwitch(), c.isSensorValue():
+	case k.isAttribute(), c.isDeviceSwitch(), c.isSensorValue():
 		return RankNone
 	}
 
@@ -213,7 +213,7 @@ func (c keyCandidate) holdsLabels() bool {
 func (c keyCandidate) hasValueName() bool {
 	known := len(c.name) > maxAbbreviation && vocab.IsKnownWord(c.name) && !vocab.OwnPlace.MatchString(c.From)
 	return known || matchesAny(c.name, vocab.ValueAttribute, vocab.Technical, vocab.Diagnostic) ||
-		matchesAny(c.name, important...)
+		matchesAny(c.name, importantNames...)
 }
 
 func isKnownNonQuantity(name string) bool {
@@ -226,7 +226,7 @@ func startsWithQuantity(name string) bool {
 		!vocab.IDWord.MatchString(name)
 }
 
-// important matches the measurements that usually get alert thresholds, the most relevant first.
-var important = []vocab.Pattern{vocab.Compile(`temp|celsius|fahrenheit|^t_(air|cabinet|product)`),
+// importantNames matches the measurements that usually get alert thresholds, the most relevant first.
+var importantNames = []vocab.Pattern{vocab.Compile(`temp|celsius|fahrenheit|^t_(air|cabinet|product)`),
 	vocab.Compile(`humid|moisture`), vocab.Compile(`passengers|load|co2|level|pressure`),
 	vocab.Compile(`power|watt|current|soc|battery`)}

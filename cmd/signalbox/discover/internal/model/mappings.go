@@ -65,8 +65,8 @@ func StreamKeys(files []ddl.File) map[string][]string {
 	return out
 }
 
-// inherit copies the message settings of the existing mapping to m.
-func (a *Addition) inherit(m *decode.Mapping) {
+// inheritSettings copies the message settings of the existing mapping to m.
+func (a *Addition) inheritSettings(m *decode.Mapping) {
 	if old := a.Base; old != nil {
 		m.Format = old.Format
 		m.Separator = old.Separator

@@ -53,10 +53,10 @@ var Quantities = map[string]string{"°C": "temperature", "℃": "temperature", "
 // HaveDecimalComma reports whether each string is a name and a number with a decimal comma (Truhe -18,6), rather than
 // two CSV fields (Tank 2,80). Without a colon, that takes exactly one decimal, and a sign or several names.
 func HaveDecimalComma(texts []string) bool {
-	colon := true
-	tenths := true
-	sign := false
-	many := false
+	allColons := true
+	allTenths := true
+	anySign := false
+	largeDigit := false
 	names := map[string]bool{}
 	for _, text := range texts {
 		m := vocab.BehindName.FindStringSubmatch(strings.TrimSpace(text))
@@ -64,14 +64,14 @@ func HaveDecimalComma(texts []string) bool {
 			return false
 		}
 
-		colon = colon && strings.TrimSpace(m[2]) != ""
-		tenths = tenths && len(m[4]) == 1
+		allColons = allColons && strings.TrimSpace(m[2]) != ""
+		allTenths = allTenths && len(m[4]) == 1
 		names[m[1]] = true
-		sign, many = sign || m[3] != "", many || m[4] > "3" // smaller digits may be states
+		anySign, largeDigit = anySign || m[3] != "", largeDigit || m[4] > "3" // smaller digits may be states
 	}
 
-	likeReadings := sign || (many && len(names) > 1)
-	return colon || (tenths && likeReadings)
+	likeReadings := anySign || (largeDigit && len(names) > 1)
+	return allColons || (allTenths && likeReadings)
 }
 
 // MaxProperties is how many topics of a device get their own columns. Beyond it, each message is a name/value row.
@@ -97,9 +97,9 @@ func IsLongID(name string) bool {
 // IsUsualNone reports a common sentinel, or a value at the limit of a register, also in tenths or hundredths.
 func IsUsualNone(f float64) bool {
 	const maxBelowLimit = 3
-	for _, end := range []float64{1 << 15, 1 << 16, 1 << 24, 1 << 31, 1 << 32} {
-		for _, parts := range []float64{1, 10, 100} {
-			if below := end - math.Round(math.Abs(f)*parts); below >= 0 && below <= maxBelowLimit {
+	for _, limit := range []float64{1 << 15, 1 << 16, 1 << 24, 1 << 31, 1 << 32} {
+		for _, scale := range []float64{1, 10, 100} {
+			if below := limit - math.Round(math.Abs(f)*scale); below >= 0 && below <= maxBelowLimit {
 				return true
 			}
 		}
@@ -110,9 +110,9 @@ func IsUsualNone(f float64) bool {
 // SuggestedLimit returns a round alert threshold a little above the observed range.
 func SuggestedLimit(lo, hi float64) float64 {
 	const headroom = 0.2
-	size := max(math.Abs(hi)*headroom, hi-lo, 1)
-	unit := math.Pow(10, math.Floor(math.Log10(size)))
-	return math.Ceil((hi+size)/unit) * unit
+	margin := max(math.Abs(hi)*headroom, hi-lo, 1)
+	step := math.Pow(10, math.Floor(math.Log10(margin)))
+	return math.Ceil((hi+margin)/step) * step
 }
 
 // NamesIt reports a string field that is named like a label or an ID and does not hold several values.

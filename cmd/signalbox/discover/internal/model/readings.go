@@ -64,7 +64,7 @@ func (s *Stream) sampleByDevice(batches []*column.Batch, limit int) (selected []
 			continue
 		}
 
-		device := s.firstDevice(b)
+		device := s.firstRowDevice(b)
 		if byDevice[device] == nil {
 			devices = append(devices, device)
 		}
@@ -98,8 +98,8 @@ func (s *Stream) sampleByDevice(batches []*column.Batch, limit int) (selected []
 // minMessages is how many messages of a device it takes to see an interval, however many readings each has.
 const minMessages = 4
 
-// firstDevice identifies the sender of the first reading of a batch, by the key as far as it is known.
-func (s *Stream) firstDevice(b *column.Batch) (device string) {
+// firstRowDevice identifies the sender of the first reading of a batch, by the key as far as it is known.
+func (s *Stream) firstRowDevice(b *column.Batch) (device string) {
 	for i := range s.Columns {
 		if c := &s.Columns[i]; c.Key || c.Tag {
 			if at := b.Schema.Ordinal(c.Name); at >= 0 && !b.Cols[at].IsNull(0) {
@@ -126,24 +126,24 @@ func (s *Stream) ReadingsUpTo(batches []*column.Batch, limit int) *Readings {
 		e.IsPosition = append(e.IsPosition, strings.HasPrefix(c.From, "index("))
 	}
 
-	known := make([]map[string]int, len(s.Columns))
+	codeByText := make([]map[string]int, len(s.Columns))
 	var selected []int
 	selected, e.Partial = s.sampleByDevice(batches, limit)
 	for _, i := range selected {
 		b := batches[i]
-		moments := map[int64]int{}
+		instantByTime := map[int64]int{}
 
 		for row := range b.Len {
 			t := b.Cols[b.Schema.Time].Datum(row).I
-			if moments[t] == 0 {
-				moments[t] = i<<momentBits + len(moments) + 1
+			if instantByTime[t] == 0 {
+				instantByTime[t] = i<<instantBits + len(instantByTime) + 1
 			}
-			e.Instants, e.Times = append(e.Instants, moments[t]), append(e.Times, time.Unix(0, t))
+			e.Instants, e.Times = append(e.Instants, instantByTime[t]), append(e.Times, time.Unix(0, t))
 		}
 
 		for j, c := range s.Columns {
-			if known[j] == nil {
-				known[j] = map[string]int{}
+			if codeByText[j] == nil {
+				codeByText[j] = map[string]int{}
 				e.Texts[j] = []string{""}
 			}
 
@@ -154,10 +154,10 @@ func (s *Stream) ReadingsUpTo(batches []*column.Batch, limit int) *Readings {
 				if at >= 0 && !b.Cols[at].IsNull(row) {
 					d := b.Cols[at].Datum(row)
 					value := text.Of(b.Schema.Fields[at].Type, d)
-					code = known[j][value]
+					code = codeByText[j][value]
 					if code == 0 {
-						code = len(known[j]) + 1
-						known[j][value] = code
+						code = len(codeByText[j]) + 1
+						codeByText[j][value] = code
 						e.Texts[j] = append(e.Texts[j], value)
 					}
 
@@ -176,16 +176,16 @@ func (s *Stream) ReadingsUpTo(batches []*column.Batch, limit int) *Readings {
 	}
 
 	for i := range s.Columns {
-		e.isFieldName = append(e.isFieldName, s.namesFields(e, i))
+		e.isFieldName = append(e.isFieldName, s.holdsSiblingNames(e, i))
 	}
 	return e
 }
 
-// momentBits is how many low bits of an instant number the times within one message.
-const momentBits = 20
+// instantBits is how many low bits of an instant number the times within one message.
+const instantBits = 20
 
 // Message returns the number of a row's message.
-func (e *Readings) Message(row int) int { return e.Instants[row] >> momentBits }
+func (e *Readings) Message(row int) int { return e.Instants[row] >> instantBits }
 
 // GroupBy returns the group of each row, numbered from 1; without keys all are 0. The result is cached and must not
 // be modified.
@@ -194,28 +194,28 @@ func (e *Readings) GroupBy(keys []int) []int {
 		return make([]int, len(e.Instants))
 	}
 
-	name := fmt.Sprint(keys)
-	if out, ok := e.devices[name]; ok {
+	cacheKey := fmt.Sprint(keys)
+	if out, ok := e.devices[cacheKey]; ok {
 		return out
 	}
 
-	before := e.GroupBy(keys[:len(keys)-1])
+	prefixGroups := e.GroupBy(keys[:len(keys)-1])
 	codes := e.Codes[keys[len(keys)-1]]
 	out := make([]int, len(e.Instants))
-	known := map[int]int{}
+	groupByPair := map[int]int{}
 	for row := range out {
-		pair := before[row]*(len(out)+1) + codes[row]
-		out[row] = known[pair]
+		pair := prefixGroups[row]*(len(out)+1) + codes[row]
+		out[row] = groupByPair[pair]
 		if out[row] == 0 {
-			out[row] = len(known) + 1
-			known[pair] = out[row]
+			out[row] = len(groupByPair) + 1
+			groupByPair[pair] = out[row]
 		}
 	}
 
 	if len(e.devices) == vocab.MaxColumns {
 		clear(e.devices)
 	}
-	e.devices[name] = out
+	e.devices[cacheKey] = out
 	return out
 }
 
@@ -242,21 +242,21 @@ func (e *Readings) Having(c int, by []int) map[int]bool {
 func (e *Readings) Collisions(keys []int) (n int) {
 	seen := map[[2]int][]int{}
 	for row, device := range e.GroupBy(keys) {
-		place := [2]int{device, e.Instants[row]}
-		other := 0
-		if seen[place] == nil {
-			seen[place] = make([]int, len(e.Codes))
+		slot := [2]int{device, e.Instants[row]}
+		conflict := 0
+		if seen[slot] == nil {
+			seen[slot] = make([]int, len(e.Codes))
 		}
 
-		for c, have := range seen[place] {
+		for c, previous := range seen[slot] {
 			if code := e.Codes[c][row]; code > 0 && !e.IsPosition[c] {
-				seen[place][c] = code
-				if have > 0 && have != code {
-					other = 1
+				seen[slot][c] = code
+				if previous > 0 && previous != code {
+					conflict = 1
 				}
 			}
 		}
-		n += other
+		n += conflict
 	}
 
 	return n
@@ -285,13 +285,13 @@ func (e *Readings) Changes(c int, keys []int) (pairs, changed int) {
 // Returns reports whether a value of a column recurs after a different one.
 func (e *Readings) Returns(c int) bool {
 	last := 0
-	gone := map[int]bool{}
+	seen := map[int]bool{}
 	for _, code := range e.Codes[c] {
 		if code > 0 && code != last {
-			if gone[code] {
+			if seen[code] {
 				return true
 			}
-			gone[code] = true
+			seen[code] = true
 			last = code
 		}
 	}
@@ -331,10 +331,10 @@ func (e *Readings) Jump(c *Column, at int, keys []int) (mean float64, n int) {
 // Distance compares two values of a column that mixes numbers and words. A number and a word are farthest apart,
 // because one device rarely alternates between them.
 func Distance(a, b string) float64 {
-	x, first := decode.Number(a)
-	y, second := decode.Number(b)
+	x, aIsNumber := decode.Number(a)
+	y, bIsNumber := decode.Number(b)
 	switch {
-	case first != second:
+	case aIsNumber != bIsNumber:
 		return 1
 	case x == y:
 		return 0

@@ -28,63 +28,63 @@ type Sequence struct {
 func (e *Readings) Sequence(keys []int, columns ...int) Sequence {
 	devices := e.RowsByDevice(keys, columns[0])
 	codes := e.GroupBy(columns)
-	k := Sequence{Slow: true, Regular: len(devices) > 1}
-	paced := 0
+	seq := Sequence{Slow: true, Regular: len(devices) > 1}
+	intervalGaps := 0
 	uneven := false
-	rounds := 0
-	kept := 0
-	lingers := false
+	cycleChecks := 0
+	cycleMatches := 0
+	valuePersists := false
 
 	for _, rows := range devices {
 		seen := map[int]bool{}
 		gaps := e.Gaps(rows)
-		stays := k.Stays
+		staysBefore := seq.Stays
 
 		for i, row := range rows {
 			code := codes[row]
 			if i > 0 {
 				before := rows[i-1]
-				k.Pairs++
+				seq.Pairs++
 				switch burst := gaps[i-1] < OneBurst; {
 				case code == codes[before] && !burst:
-					k.Stays++
+					seq.Stays++
 				case code != codes[before] && burst:
-					k.Quick++
+					seq.Quick++
 				}
 
 				if code != codes[before] {
-					k.Changes = k.Changes + 1
-					k.Together = k.Together ||
+					seq.Changes = seq.Changes + 1
+					seq.Together = seq.Together ||
 						(e.Message(row) == e.Message(before) && gaps[i-1] < payload.OneMoment)
-					k.Slow = k.Slow && gaps[i-1] > 2*payload.OneMoment
+					seq.Slow = seq.Slow && gaps[i-1] > 2*payload.OneMoment
 					if seen[code] {
-						k.Returns++
+						seq.Returns++
 					}
 				}
 			}
 			seen[code] = true
 		}
 
-		lingers = lingers || (len(seen) > 1 && k.Stays > stays)
-		k.Regular = k.Regular && len(gaps) > 1 && AreEven(gaps)
+		valuePersists = valuePersists || (len(seen) > 1 && seq.Stays > staysBefore)
+		seq.Regular = seq.Regular && len(gaps) > 1 && AreEven(gaps)
 		if len(gaps) > 2 {
-			paced = paced + len(gaps)
+			intervalGaps = intervalGaps + len(gaps)
 			uneven = uneven || !AreEven(gaps)
 		}
 
 		for i := len(seen); i < len(rows) && len(seen) > 1; i++ {
-			rounds++
+			cycleChecks++
 			if codes[rows[i]] == codes[rows[i-len(seen)]] {
-				kept++
+				cycleMatches++
 			}
 		}
 	}
 
-	k.Together = k.Together || (k.Changes > 0 && e.isFieldName[columns[0]])
-	k.InTurn = k.Returns > 1 && kept*5 >= rounds*4
-	k.Even = paced*2 > k.Pairs && (!uneven || e.repeatsOnSchedule(devices, codes))
-	k.Even = k.Even || (k.Regular && lingers) // a polled device never follows itself, so three readings suffice
-	return k
+	seq.Together = seq.Together || (seq.Changes > 0 && e.isFieldName[columns[0]])
+	seq.InTurn = seq.Returns > 1 && cycleMatches*5 >= cycleChecks*4
+	seq.Even = intervalGaps*2 > seq.Pairs && (!uneven || e.repeatsOnSchedule(devices, codes))
+	seq.Even = seq.Even || (seq.Regular && valuePersists) // a polled device never follows itself, so three readings suffice
+	return seq
 }
 
 func AreEven(gaps []time.Duration) bool {
@@ -98,16 +98,16 @@ const OneBurst = 2 * time.Second
 const MinInterval = 500 * time.Millisecond
 
 // SideBySide reports values that occur in one message, or that each have their own steady interval.
-func (e *Readings) SideBySide(k Sequence, keys []int, c int) bool {
-	if k.Together || k.Even {
-		return k.Together
+func (e *Readings) SideBySide(seq Sequence, keys []int, c int) bool {
+	if seq.Together || seq.Even {
+		return seq.Together
 	}
-	with := slices.Concat(keys, []int{c})
-	own := e.Sequence(with, c)
-	if own.Even || k.Regular {
-		return own.Even
+	extendedKeys := slices.Concat(keys, []int{c})
+	perValue := e.Sequence(extendedKeys, c)
+	if perValue.Even || seq.Regular {
+		return perValue.Even
 	}
-	return own.Regular || (k.Returns > 1 && e.ReportsThroughout(with, c))
+	return perValue.Regular || (seq.Returns > 1 && e.ReportsThroughout(extendedKeys, c))
 }
 
 // Repeats counts the pairs of consecutive values of a column within each device, and those that are equal.

@@ -22,11 +22,11 @@ func (s Setting) String() string { return s.Override().String() }
 const TimeColumn = "time"
 
 // Refused prefixes an error with the setting that caused it.
-func (s Setting) Refused(why error) error {
-	if why == nil {
+func (s Setting) Refused(cause error) error {
+	if cause == nil {
 		return nil
 	}
-	return errcode.Errorf(errcode.Invalid, "%s: %w", s, why)
+	return errcode.Errorf(errcode.Invalid, "%s: %w", s, cause)
 }
 
 // Says reports whether a key is set for a column, or for any column of the stream if column is "".
@@ -49,8 +49,8 @@ const SilenceKey = "silence"
 func (s Setting) IsSilence() bool { return s.Column == TimeColumn && s.Key == SilenceKey }
 
 // RefuseFor rejects a silence setting for an existing stream, and explains where to change it.
-func (s Setting) RefuseFor(old []string) error {
-	if s.IsSilence() && slices.Contains(old, s.Stream) {
+func (s Setting) RefuseFor(existing []string) error {
+	if s.IsSilence() && slices.Contains(existing, s.Stream) {
 		return s.Refused(errors.New("--add does not change existing streams. To change the no-data timeout, edit " +
 			"absent_for in this stream's rule, in rules.yaml or in the rule file that --add wrote"))
 	}

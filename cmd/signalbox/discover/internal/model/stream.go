@@ -54,9 +54,9 @@ type Stream struct {
 	Conflict error // lines that do not agree on the type of a column
 }
 
-// namesFields reports a column with the names of sibling objects in one message. They are not a time series, even if
+// holdsSiblingNames reports a column with the names of sibling objects in one message. They are not a time series, even if
 // their times are far apart.
-func (s *Stream) namesFields(e *Readings, c int) bool {
+func (s *Stream) holdsSiblingNames(e *Readings, c int) bool {
 	col := &s.Columns[c]
 	recurringNames := col.From == "key(@)" && col.Stats.Words >= col.Stats.Count && col.Stats.Repeats
 	if !recurringNames || slices.ContainsFunc(col.Stats.Distinct, vocab.WhichOfSeries.MatchString) {
@@ -128,13 +128,13 @@ func (s *Stream) GroupByName(e *Readings, by []int) []Measurement {
 		for _, k := range by {
 			m.When[s.Columns[k].Name] = e.Text(k, row)
 		}
-		m.Name = nameIn(m.When)
+		m.Name = nameForWhen(m.When)
 	}
 	return slices.DeleteFunc(out, func(m Measurement) bool { return m.Name == "" })
 }
 
-// nameIn returns the agent's name for the readings that match a when clause.
-func nameIn(when map[string]string) string {
+// nameForWhen returns the agent's name for the readings that match a when clause.
+func nameForWhen(when map[string]string) string {
 	var names []string
 	for _, column := range slices.Sorted(maps.Keys(when)) {
 		names = append(names, when[column])
@@ -303,7 +303,7 @@ func (s *Stream) MainValue() *Column {
 		list = slices.DeleteFunc(list, (*Column).isSensorBattery)
 	}
 
-	for _, want := range important {
+	for _, want := range importantNames {
 		for _, c := range list {
 			if want.MatchString(c.Name) && c.hasDoubles() {
 				return c
