@@ -53,7 +53,7 @@ func hasNoFaultYet(s *model.Stream, c *model.Column) bool {
 func IsErrorNumber(c *model.Column) bool { return c.Name == "error" || c.Name == "err" }
 
 // Alarms returns the alarm columns. One that is already raised may only mean "armed", so the user must enable its rule.
-func Alarms(s *model.Stream) (sure, raised []*model.Column) {
+func Alarms(s *model.Stream) (certain, raised []*model.Column) {
 	if IsCommand(s) || HasSettings(s) {
 		return nil, nil
 	}
@@ -65,15 +65,15 @@ func Alarms(s *model.Stream) (sure, raised []*model.Column) {
 		case vocab.ErrorName.MatchString(c.Name) && UsedInValidity(s, c):
 		case c.OnlyOn && c.Type == "STRING" && vocab.MachineState.MatchString(c.Name): // covered by the state rule
 		case c.OnlyOn && c.Name != "alarm", hasNoFaultYet(s, c):
-			sure = append(sure, c)
+			certain = append(certain, c)
 		case !AlarmsInWords(c) && !SaysDry(s, c) && !isAlarmFlag(s, c):
 		case c.Raised, mayBeArmed(s, c):
 			raised = append(raised, c)
 		default:
-			sure = append(sure, c)
+			certain = append(certain, c)
 		}
 	}
-	return sure, raised
+	return certain, raised
 }
 
 // isAlarmFlag reports a boolean or 0/1 column that is named like an alarm.
@@ -123,8 +123,8 @@ func UsedInValidity(s *model.Stream, c *model.Column) bool {
 }
 
 // AlertName returns a unique name for a rule about one column.
-func AlertName(s *model.Stream, c *model.Column, what string, taken map[string]int) string {
-	alert := prose.Camel(vocab.Snake(s.Name)+"_"+vocab.Snake(c.Name)) + what
+func AlertName(s *model.Stream, c *model.Column, suffix string, taken map[string]int) string {
+	alert := prose.Camel(vocab.Snake(s.Name)+"_"+vocab.Snake(c.Name)) + suffix
 	taken[alert]++
 	if taken[alert] > 1 { // v1_1 and v11
 		alert += fmt.Sprint(taken[alert])
@@ -134,14 +134,14 @@ func AlertName(s *model.Stream, c *model.Column, what string, taken map[string]i
 
 // ReportsHealthy reports a column whose first value means that the device is healthy.
 func ReportsHealthy(s *model.Stream, c *model.Column) bool {
-	switch said := c.Stats.First(); {
-	case said == "false" || said == "0":
-		notIll := said == "false" && vocab.IllName.MatchString(c.Name) // a 0 may be a count
-		return vocab.ErrorName.MatchString(c.Name) || vocab.FaultName.MatchString(c.Name) || notIll
-	case said == "true" || said == "1":
+	switch first := c.Stats.First(); {
+	case first == "false" || first == "0":
+		noFault := first == "false" && vocab.IllName.MatchString(c.Name) // a 0 may be a count
+		return vocab.ErrorName.MatchString(c.Name) || vocab.FaultName.MatchString(c.Name) || noFault
+	case first == "true" || first == "1":
 		return isHealthFlag(s, c)
 	default:
-		return c.Type == "STRING" && vocab.WellWord.MatchString(said) && !vocab.ModeName.MatchString(c.Name)
+		return c.Type == "STRING" && vocab.WellWord.MatchString(first) && !vocab.ModeName.MatchString(c.Name)
 	}
 }
 

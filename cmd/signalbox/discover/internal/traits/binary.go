@@ -42,23 +42,23 @@ func ByteEncoding(c *model.Column) string {
 		return ""
 	}
 
-	hex, other, encoded := 0, 0, false // encoded: some value cannot be an ordinary word
+	hexCount, base64Count, encoded := 0, 0, false // encoded: some value cannot be an ordinary word
 	for _, text := range c.Stats.Distinct {
 		_, err := base64.StdEncoding.DecodeString(text)
 		switch digits := strings.TrimPrefix(text, "0x"); {
 		case len(digits) >= minHexLength && len(digits)%2 == 0 && vocab.Hexadecimal.MatchString(digits):
-			hex++
+			hexCount++
 		case err == nil && text != "":
 			unlikeWord := (len(text) >= minBase64Length && vocab.DigitsOf(text) != "") || strings.Count(text, "A") > 2
-			other = other + 1
+			base64Count = base64Count + 1
 			encoded = encoded || strings.ContainsAny(text, "=+/") || unlikeWord
 		}
 	}
 
 	switch {
-	case encoded && (hex+other)*2 > len(c.Stats.Distinct):
+	case encoded && (hexCount+base64Count)*2 > len(c.Stats.Distinct):
 		return "base64"
-	case hex*2 > len(c.Stats.Distinct):
+	case hexCount*2 > len(c.Stats.Distinct):
 		return "hex"
 	}
 	return ""

@@ -14,18 +14,18 @@ import (
 
 // PassengerCounts returns the in and out counts, or nil if the stream is not a passenger counter.
 func PassengerCounts(s *model.Stream) (out []*model.Column) {
-	for _, way := range []vocab.Pattern{vocab.WayIn, vocab.WayOut} {
-		had := len(out)
+	for _, direction := range []vocab.Pattern{vocab.WayIn, vocab.WayOut} {
+		countBefore := len(out)
 		for i := range s.Columns {
 			c := &s.Columns[i]
 			numeric := c.Type != "STRING" && c.Type != "BOOLEAN"
 			count := numeric && c.Stats.Integers && c.Stats.Min >= 0
-			if count && way.MatchString(c.Name) && vocab.PeopleTerm.MatchString(c.Name) {
+			if count && direction.MatchString(c.Name) && vocab.PeopleTerm.MatchString(c.Name) {
 				out = append(out, c)
 			}
 		}
 
-		if len(out) == had {
+		if len(out) == countBefore {
 			return nil
 		}
 	}

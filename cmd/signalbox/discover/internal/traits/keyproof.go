@@ -17,68 +17,68 @@ import (
 const MaxNameLevels = 7
 
 // Proves reports whether both the name and the readings of column c show that it is a key beside rest.
-func Proves(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
+func Proves(s *model.Stream, e *model.Readings, seq model.Sequence, rest []int, c int) bool {
 	col := &s.Columns[c]
 	names := col.Stats.Distinct
-	alone := !e.Varies(rest)
-	own := !e.Shared(rest, c)
-	ends := ContradictionsResolved(e, s, rest, c) > 0
-	once := k.Returns == 0 && k.Changes == k.Pairs
+	restIsConstant := !e.Varies(rest)
+	unshared := !e.Shared(rest, c)
+	resolvesJumps := ContradictionsResolved(e, s, rest, c) > 0
+	eachValueOnce := seq.Returns == 0 && seq.Changes == seq.Pairs
 	device := identifiesDevice(col)
 	plainNumber := !col.InTopic && col.Type != "STRING" && !Identifies(col)
-	unordered := k.Even && !k.InTurn && k.Returns > 0
+	unordered := seq.Even && !seq.InTurn && seq.Returns > 0
 	directions := len(names) > 1 && vocab.Direction.MatchString(names[0]) && vocab.Direction.MatchString(names[1])
 	messageID := func() bool { return MayBeMessageID(col) || (!HasDeviceName(col) && e.Grows(rest, c, 1)) }
 	deviceID := func() bool { return device && (Identifies(col) || s.MainValue() == nil) }
 
 	switch {
-	case k.Together:
+	case seq.Together:
 		return !MayMeasure(col)
-	case !k.Even && Toggles(s, e, rest, c):
+	case !seq.Even && Toggles(s, e, rest, c):
 		return true
-	case col.InTopic && e.SideBySide(k, rest, c):
+	case col.InTopic && e.SideBySide(seq, rest, c):
 		return true
 	case col.Stats.AreStates(), directions:
 		return false
 	case vocab.AreMeasured(names) && !vocab.SameStem(names[0], names[1]):
-		severalSeries := !k.Even || k.InTurn || once
-		return (col.InTopic && alone) || severalSeries
-	case !keyLooksLikeDevices(s, c, own):
+		severalSeries := !seq.Even || seq.InTurn || eachValueOnce
+		return (col.InTopic && restIsConstant) || severalSeries
+	case !keyLooksLikeDevices(s, c, unshared):
 		return false
-	case !col.InTopic && once && messageID():
+	case !col.InTopic && eachValueOnce && messageID():
 		return false
-	case plainNumber && (once || unordered): // a measurement
+	case plainNumber && (eachValueOnce || unordered): // a measurement
 		return false
-	case alone && (col.InTopic || deviceID()):
+	case restIsConstant && (col.InTopic || deviceID()):
 		return true
-	case e.SideBySide(k, rest, c), k.InTurn && k.Quick*2 >= k.Changes:
+	case e.SideBySide(seq, rest, c), seq.InTurn && seq.Quick*2 >= seq.Changes:
 		return true
-	case k.Returns == 0:
-		return areDevicesSeenOnce(s, e, k, rest, c)
-	case k.Even && k.Slow && !own: // each device has its interval without it
+	case seq.Returns == 0:
+		return areDevicesSeenOnce(s, e, seq, rest, c)
+	case seq.Even && seq.Slow && !unshared: // each device has its interval without it
 		return false
-	case k.Even: // a gateway polls its devices in turn
-		supported := col.InTopic || device || ends
-		return (k.InTurn || alone) && supported
+	case seq.Even: // a gateway polls its devices in turn
+		supported := col.InTopic || device || resolvesJumps
+		return (seq.InTurn || restIsConstant) && supported
 	case col.InTopic:
-		separate := own || k.InTurn
+		separate := unshared || seq.InTurn
 		return separate || Regular(s) || slices.ContainsFunc(names, vocab.IsID)
 	}
 
 	inList := s.Drafts[0].Rows != "" && !strings.HasPrefix(col.From, "@.")
-	recurs := k.Returns > 2 && (own || k.InTurn)
-	recurringPart := k.Returns > 1 && RankByName(*col) == model.RankPart
-	if ends && (recurs || recurringPart) {
+	recurs := seq.Returns > 2 && (unshared || seq.InTurn)
+	recurringPart := seq.Returns > 1 && RankByName(*col) == model.RankPart
+	if resolvesJumps && (recurs || recurringPart) {
 		return true
 	}
 
-	polled := device && k.InTurn
-	return polled && (own || inList)
+	polled := device && seq.InTurn
+	return polled && (unshared || inList)
 }
 
 // areDevicesSeenOnce reports non-recurring values that look like devices with one message each: they arrive in a burst
 // or are named like devices. A value that lasted for a while before the next one is a state.
-func areDevicesSeenOnce(s *model.Stream, e *model.Readings, k model.Sequence, rest []int, c int) bool {
+func areDevicesSeenOnce(s *model.Stream, e *model.Readings, seq model.Sequence, rest []int, c int) bool {
 	col := &s.Columns[c]
 	earlierKey := func(i int) bool { return i < c && len(s.Columns[i].Stats.Distinct) > 1 }
 	switch {
@@ -86,13 +86,13 @@ func areDevicesSeenOnce(s *model.Stream, e *model.Readings, k model.Sequence, re
 		return true
 	case HasDeviceOnlyName(col) && col.Type == "STRING" && !e.Varies(InTopic(s, rest)): // or in the message
 		return true
-	case k.Stays > 0 && e.Varies(rest):
+	case seq.Stays > 0 && e.Varies(rest):
 		return false
-	case k.Quick*2 >= k.Changes, !e.Varies(rest):
-		return k.Stays == 0 || k.Pairs < 3
+	case seq.Quick*2 >= seq.Changes, !e.Varies(rest):
+		return seq.Stays == 0 || seq.Pairs < 3
 	}
 
-	irregularLevel := col.InTopic && !k.Even && !e.Grows(rest, c, math.Inf(1))
+	irregularLevel := col.InTopic && !seq.Even && !e.Grows(rest, c, math.Inf(1))
 	return irregularLevel && (col.Stats.AreIDs() || !e.Shared(rest, c))
 }
 
@@ -109,7 +109,7 @@ func Moving(c model.Column) bool { return vocab.MovingTerm.MatchString(c.Name) }
 
 // keyLooksLikeDevices reports a key whose name or values suggest devices, their parts or measurement names. own says
 // that no two devices share a value.
-func keyLooksLikeDevices(s *model.Stream, c int, own bool) bool {
+func keyLooksLikeDevices(s *model.Stream, c int, unshared bool) bool {
 	col := &s.Columns[c]
 	switch r := RankByName(*col); {
 	case col.InTopic, strings.HasPrefix(col.From, "key("):
@@ -119,7 +119,7 @@ func keyLooksLikeDevices(s *model.Stream, c int, own bool) bool {
 	case s.HasValue() && col.Type == "STRING":
 		return true
 	}
-	return (col.Stats.AreIDs() || own) && !MayMeasure(col)
+	return (col.Stats.AreIDs() || unshared) && !MayMeasure(col)
 }
 
 // IsBareList reports rows that are one value of a list each.
@@ -168,8 +168,8 @@ func TopicsRepeat(s *model.Stream) bool {
 
 // Spread counts the measurements that appear under one value of a key, those that appear under several, and the key
 // values that have any.
-func Spread(s *model.Stream, e *model.Readings, key int) (own, shared, names int) {
-	with := map[int]bool{}
+func Spread(s *model.Stream, e *model.Readings, key int) (exclusive, shared, names int) {
+	keysWithAny := map[int]bool{}
 	radio := IsLoRa(s)
 	for i := range s.Columns {
 		c := &s.Columns[i]
@@ -182,21 +182,21 @@ func Spread(s *model.Stream, e *model.Readings, key int) (own, shared, names int
 			continue
 		}
 
-		has := map[int]bool{}
+		keysWithColumn := map[int]bool{}
 		for row, code := range e.Codes[i] {
 			if name := e.Codes[key][row]; code > 0 {
-				has[name] = true
-				with[name] = true
+				keysWithColumn[name] = true
+				keysWithAny[name] = true
 			}
 		}
 
-		if len(has) > 1 {
+		if len(keysWithColumn) > 1 {
 			shared++
 		} else {
-			own += len(has)
+			exclusive += len(keysWithColumn)
 		}
 	}
-	return own, shared, len(with)
+	return exclusive, shared, len(keysWithAny)
 }
 
 // OtherFields reports that no two values of a key come with the same set of columns.
@@ -227,11 +227,11 @@ func MayPivot(s *model.Stream) bool {
 
 // DescribeConflict describes two readings of one device that have different values of a column, and what else differs
 // most.
-func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (said string) {
+func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (description string) {
 	last := map[int]int{}
-	most := 0.0
-	by := e.GroupBy(keys)
-	for row, device := range by {
+	maxDistance := 0.0
+	devices := e.GroupBy(keys)
+	for row, device := range devices {
 		before, ok := last[device]
 		last[device] = row
 		if !ok || e.Codes[c][before] == e.Codes[c][row] {
@@ -240,13 +240,13 @@ func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (sa
 
 		for i := range s.Columns {
 			x, y := e.Numbers[i][before], e.Numbers[i][row]
-			far := math.Abs(x-y) / max(1e-9, math.Abs(x)+math.Abs(y))
+			distance := math.Abs(x-y) / max(1e-9, math.Abs(x)+math.Abs(y))
 			m := &s.Columns[i]
 			measured := i != c && m.Type == "DOUBLE" && !vocab.NotAveraged.MatchString(m.Name)
 			inBoth := e.Codes[i][before] > 0 && e.Codes[i][row] > 0
-			if measured && inBoth && far > most {
-				most = far
-				said = fmt.Sprintf("column `%s` is %s when `%s` = `%s`, but %s when `%[3]s` = `%[6]s`",
+			if measured && inBoth && distance > maxDistance {
+				maxDistance = distance
+				description = fmt.Sprintf("column `%s` is %s when `%s` = `%s`, but %s when `%[3]s` = `%[6]s`",
 					m.Name, prose.Number(x), s.Columns[c].Name,
 					prose.Clean(model.PlainValue(e.Texts[c][e.Codes[c][before]]), 30), prose.Number(y),
 					prose.Clean(model.PlainValue(e.Texts[c][e.Codes[c][row]]), 30))
@@ -254,10 +254,10 @@ func DescribeConflict(s *model.Stream, e *model.Readings, c int, keys []int) (sa
 		}
 	}
 
-	if said == "" {
-		said = fmt.Sprintf("column `%s` has values such as %s", s.Columns[c].Name, s.Columns[c].Stats.Examples())
+	if description == "" {
+		description = fmt.Sprintf("column `%s` has values such as %s", s.Columns[c].Name, s.Columns[c].Stats.Examples())
 	}
-	return said
+	return description
 }
 
 // Choices are the columns that may be a key.
@@ -279,9 +279,9 @@ func Toggles(s *model.Stream, e *model.Readings, keys []int, add ...int) bool {
 		if isKey || !m.Stats.Repeats || len(m.Stats.Distinct) < 2 {
 			continue
 		}
-		all, before := e.Repeats(i, keys)
-		repeatsOften := before > 1 && before*5 >= all
-		if pairs, after := e.Repeats(i, slices.Concat(keys, add)); repeatsOften && after == 0 && pairs >= minPairs {
+		pairsBefore, repeatsBefore := e.Repeats(i, keys)
+		repeatsOften := repeatsBefore > 1 && repeatsBefore*5 >= pairsBefore
+		if pairs, repeatsAfter := e.Repeats(i, slices.Concat(keys, add)); repeatsOften && repeatsAfter == 0 && pairs >= minPairs {
 			return true
 		}
 	}
@@ -302,17 +302,17 @@ func ContradictionsResolved(e *model.Readings, s *model.Stream, keys []int, add 
 	v := s.Columns[c].Stats
 	// few marks plausible names that have hardly recurred so far.
 	fewValues := len(v.Distinct) > 1 && len(v.Distinct) <= 2+v.Count*3/4
-	few := len(add) == 1 && s.Columns[c].Type == "STRING" && fewValues
-	if few && len(keys) > 0 {
+	unproven := len(add) == 1 && s.Columns[c].Type == "STRING" && fewValues
+	if unproven && len(keys) > 0 {
 		r := model.RankOf(&s.Columns[c])
 		onlyTopicKeys := len(InTopic(s, keys)) == len(keys)
-		few = (r == model.RankKind || onlyTopicKeys) && r < model.RankAnyName
+		unproven = (r == model.RankKind || onlyTopicKeys) && r < model.RankAnyName
 	}
 	if _, changed := e.Changes(c, keys); changed == 0 {
-		few = false
+		unproven = false
 	}
 
-	again := s.Columns[c].Type == "STRING" || e.KeysRepeat(slices.Concat(keys, add))
+	recurs := s.Columns[c].Type == "STRING" || e.KeysRepeat(slices.Concat(keys, add))
 	for _, i := range e.Indicators {
 		m := &s.Columns[i]
 		if slices.Contains(add, i) || slices.Contains(keys, i) {
@@ -324,9 +324,9 @@ func ContradictionsResolved(e *model.Readings, s *model.Stream, keys []int, add 
 		unclear := n < 2 || before < negligibleJump || after > before/smallJumpReduction
 		switch {
 		case before < model.MinJump && unclear: // small jumps count only if two series clearly alternate
-		case n > 1 && again && after <= before/jumpReduction:
+		case n > 1 && recurs && after <= before/jumpReduction:
 			gain += before - after
-		case n < 2 && few:
+		case n < 2 && unproven:
 			gain += before / unprovenDiscount
 		}
 	}
@@ -369,7 +369,7 @@ const MaxRooms = 8
 
 // ExplainingColumn returns a non-key column, whatever its name, that stops the measurements from jumping, or -1. With
 // sure, its values must also behave like device IDs.
-func ExplainingColumn(s *model.Stream, e *model.Readings, keys, refused []int, sure bool) int {
+func ExplainingColumn(s *model.Stream, e *model.Readings, keys, refused []int, strict bool) int {
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		decided := slices.Contains(keys, i) || slices.Contains(refused, i) || c.KeyGuessed
@@ -381,7 +381,7 @@ func ExplainingColumn(s *model.Stream, e *model.Readings, keys, refused []int, s
 		if likeState || ContradictionsResolved(e, s, keys, i) == 0 {
 			continue
 		}
-		if names := c.Type == "STRING" && !c.Stats.AreUnits(); !sure || (names && e.SideBySide(k, keys, i)) {
+		if names := c.Type == "STRING" && !c.Stats.AreUnits(); !strict || (names && e.SideBySide(k, keys, i)) {
 			return i
 		}
 	}
@@ -405,24 +405,24 @@ func Jumps(s *model.Stream, e *model.Readings, keys []int) bool {
 	at := slices.IndexFunc(s.Columns, func(c model.Column) bool {
 		return c.Type == "DOUBLE" && vocab.Temperature.MatchString(c.Name)
 	})
-	least := model.MinJump
+	threshold := model.MinJump
 	if at < 0 {
 		at = slices.IndexFunc(s.Columns, func(c model.Column) bool {
 			return c.Type == "DOUBLE" && vocab.SlowQuantity.MatchString(c.Name)
 		})
-		least = 5 * model.MinJump
+		threshold = 5 * model.MinJump
 	}
 
 	if at < 0 {
 		return false
 	}
 	mean, _ := e.Jump(&s.Columns[at], at, keys)
-	return mean > least
+	return mean > threshold
 }
 
 // GoesRound reports numbers that are far from the one before, and near the one two, three or four before.
 func GoesRound(list []float64) bool {
-	apart := func(n int) (least, most float64) {
+	distanceRange := func(n int) (least, most float64) {
 		least = math.Inf(1)
 		for i := n; i < len(list); i++ {
 			d := math.Abs(list[i] - list[i-n])
@@ -432,10 +432,10 @@ func GoesRound(list []float64) bool {
 		return least, most
 	}
 
-	least, _ := apart(1)
+	least, _ := distanceRange(1)
 	const maxPeriod, minCycles, minContrast = 4, 3, 4
 	for n := 2; n <= maxPeriod && len(list) >= minCycles*n; n++ {
-		if _, most := apart(n); least > minContrast*most && least > model.MinJump*math.Abs(list[0]) && least > 0 {
+		if _, most := distanceRange(n); least > minContrast*most && least > model.MinJump*math.Abs(list[0]) && least > 0 {
 			return true
 		}
 	}

@@ -28,7 +28,7 @@ func RankBeside(s *model.Stream, i int) model.Rank {
 		return model.RankNone
 	case IsCard(s, c), isLineProtocolField(s, c):
 		return model.RankNone
-	case r != model.RankDevice && repeatsLevel(s, c):
+	case r != model.RankDevice && repeatsNonDeviceLevel(s, c):
 		return model.RankNone
 	case r == model.RankNone && isUnitNumber(c) && !s.HasValue(): // beside a generic value it is a unit code
 		return model.RankPart
@@ -87,8 +87,8 @@ func isLineProtocolField(s *model.Stream, c *model.Column) bool {
 		slices.ContainsFunc(s.Columns, func(o model.Column) bool { return o.Tag && len(o.Stats.Distinct) > 1 })
 }
 
-// repeatsLevel reports a field that repeats a topic level known not to be a device.
-func repeatsLevel(s *model.Stream, c *model.Column) bool {
+// repeatsNonDeviceLevel reports a field that repeats a topic level known not to be a device.
+func repeatsNonDeviceLevel(s *model.Stream, c *model.Column) bool {
 	return len(s.Drafts) > 0 && len(c.Stats.Distinct) > 1 &&
 		slices.ContainsFunc(s.Drafts[0].Levels, func(l model.Level) bool {
 			return l.Name == model.AnyLevel && !slices.ContainsFunc(c.Stats.Distinct, func(v string) bool {

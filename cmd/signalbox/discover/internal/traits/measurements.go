@@ -97,7 +97,7 @@ func SharedWords(s *model.Stream, e *model.Readings, k int, devices []int) int {
 // WordsLike returns a column of words that groups each device's readings as the columns in by do, or -1.
 func WordsLike(s *model.Stream, e *model.Readings, devices, by []int) int {
 	best := -1
-	most := 0
+	bestScore := 0
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		words := c.Type == "STRING" && c.Stats.Words >= c.Stats.Count
@@ -109,13 +109,13 @@ func WordsLike(s *model.Stream, e *model.Readings, devices, by []int) int {
 			continue
 		}
 
-		n := vocab.QuantitiesIn(c.Stats.Distinct)
+		score := vocab.QuantitiesIn(c.Stats.Distinct)
 		if vocab.NameTerm.MatchString(c.Name) {
-			n++
+			score++
 		}
-		if n > most {
+		if score > bestScore {
 			best = i
-			most = n
+			bestScore = score
 		}
 	}
 	return best
@@ -123,7 +123,7 @@ func WordsLike(s *model.Stream, e *model.Readings, devices, by []int) int {
 
 // AreMeasurands reports whether column k holds measurement names. sure means that the words show it, not only the
 // values.
-func AreMeasurands(s *model.Stream, e *model.Readings, k int, rest, values []int) (are, sure bool) {
+func AreMeasurands(s *model.Stream, e *model.Readings, k int, rest, values []int) (likely, certain bool) {
 	c := &s.Columns[k]
 	names := e.Texts[k][min(1, len(e.Texts[k])):]
 	if len(names) < 2 || len(names) > payload.MaxDistinct {
@@ -139,68 +139,68 @@ func AreMeasurands(s *model.Stream, e *model.Readings, k int, rest, values []int
 	if at := WordsLike(s, e, rest, []int{k}); at >= 0 && vocab.QuantitiesIn(names) < 2 {
 		words = e.Texts[at][1:]
 	}
-	said := slices.DeleteFunc(slices.Clone(words), func(name string) bool {
+	known := slices.DeleteFunc(slices.Clone(words), func(name string) bool {
 		return vocab.QuantityOf(name) == "" && !vocab.IsKnownWord(name)
 	})
 
-	parts, each := e.GroupCount(append(slices.Clone(rest), k)) > e.GroupCount(rest), e.Shared(rest, k)
+	splitsDevices, sharedByDevices := e.GroupCount(append(slices.Clone(rest), k)) > e.GroupCount(rest), e.Shared(rest, k)
 	devices := NamesDevices(c)
 	partField := !c.InTopic && RankByName(*c) == model.RankPart
-	likeIDs := c.Stats.AreIDs() || (len(said) < len(words) && c.Name != "identifier")
+	likeIDs := c.Stats.AreIDs() || (len(known) < len(words) && c.Name != "identifier")
 	deviceIDs := devices && likeIDs && !point
-	mostlyKnown := len(said)*2 > len(words)
+	mostlyKnown := len(known)*2 > len(words)
 
 	switch {
-	case !each && vocab.HaveDevices(words), deviceIDs:
+	case !sharedByDevices && vocab.HaveDevices(words), deviceIDs:
 		return false, false
-	case vocab.CalledAfterPurpose(names...) && (devices || leadsTopic(s, c, rest)):
+	case vocab.CalledAfterPurpose(names...) && (devices || isOnlyTopicKey(s, c, rest)):
 		return false, false
-	case !parts:
-		sure = !slices.ContainsFunc(names, func(name string) bool { return !vocab.IsMeasured(name) })
-		return sure, sure
+	case !splitsDevices:
+		certain = !slices.ContainsFunc(names, func(name string) bool { return !vocab.IsMeasured(name) })
+		return certain, certain
 	case slices.ContainsFunc(names, vocab.CoreQuantity.MatchString):
 		return true, true
 	}
 
 	quantityField := !c.InTopic && !partField && slices.ContainsFunc(names, vocab.IsQuantity)
-	unsupported := !point && !each && vocab.QuantitiesIn(names) < 2
+	unsupported := !point && !sharedByDevices && vocab.QuantitiesIn(names) < 2
 	serials := func() bool { return slices.ContainsFunc(names, vocab.IsSerial) && SharedWords(s, e, k, rest) < 0 }
 	properties := func() bool {
 		return vocab.AreProperties(words) && !vocab.HasMeasurement(QuantityName(s, &s.Columns[values[0]]))
 	}
 	qualifier := func(w string) bool { return vocab.WhichWords()[vocab.Snake(w)] }
 	quantities := vocab.QuantitiesIn(words)
-	likePoints := each || quantities > 0 || obis
+	likePoints := sharedByDevices || quantities > 0 || obis
 
 	switch {
-	case quantityField && (each || mostlyKnown):
+	case quantityField && (sharedByDevices || mostlyKnown):
 		return true, true
 	case unsupported && (devices || serials()):
 		return false, false
-	case quantities > 1 && len(said)*2 >= len(words):
+	case quantities > 1 && len(known)*2 >= len(words):
 		return true, true
-	case properties() && (each || !slices.ContainsFunc(words, qualifier)):
+	case properties() && (sharedByDevices || !slices.ContainsFunc(words, qualifier)):
 		return true, true
 	case point && likePoints:
 		return true, true
 	case devices, partField:
 		return false, false
-	case slices.ContainsFunc(names, vocab.IsPart), leadsTopic(s, c, rest):
+	case slices.ContainsFunc(names, vocab.IsPart), isOnlyTopicKey(s, c, rest):
 		return false, false
 	}
 
 	value := &s.Columns[values[0]]
 	types, sizes := Differences(s, e, k, rest, values)
-	two := len(names) < 3 && (vocab.SameStem(names[0], names[1]) || vocab.Digits.MatchString(names[0])) // inputs
+	twoInputs := len(names) < 3 && (vocab.SameStem(names[0], names[1]) || vocab.Digits.MatchString(names[0])) // inputs
 	kindField := slices.Contains([]string{"type", "kind", "path", "key"}, c.Name) && ValueRank(s, value) == genericValue
-	bySize := sizes && !two && !vocab.NamesQuantity(QuantityName(s, value))
+	bySize := sizes && !twoInputs && !vocab.NamesQuantity(QuantityName(s, value))
 	differ := types || (sizes && point)
 	plausible := kindField || mostlyKnown || bySize
-	return differ || (each && plausible), false
+	return differ || (sharedByDevices && plausible), false
 }
 
-// leadsTopic reports the only key in a topic, where a later level or a key field names the measurement.
-func leadsTopic(s *model.Stream, c *model.Column, rest []int) bool {
+// isOnlyTopicKey reports the only key in a topic, where a later level or a key field names the measurement.
+func isOnlyTopicKey(s *model.Stream, c *model.Column, rest []int) bool {
 	if !c.InTopic || len(InTopic(s, rest)) > 0 {
 		return false
 	}
@@ -220,42 +220,42 @@ func NamesDevices(c *model.Column) bool {
 
 // Differences compares the values under each name in column k, per device. types reports different units or types.
 // sizes reports different magnitudes between names, with similar magnitudes under each name.
-func Differences(s *model.Stream, e *model.Readings, k int, rest, of []int) (types, sizes bool) {
-	type look struct {
+func Differences(s *model.Stream, e *model.Readings, k int, rest, valueColumns []int) (types, sizes bool) {
+	type observation struct {
 		kind string
 		v    *payload.Stats
 	}
 
 	devices := e.GroupBy(rest)
-	seen := map[int][]look{}
-	same := map[int][]*payload.Stats{}
-	uneven := false
+	byDevice := map[int][]observation{}
+	byName := map[int][]*payload.Stats{}
+	sizesUnreliable := false
 	for _, m := range s.GroupByName(e, append(slices.Clone(rest), k)) {
-		for _, i := range of {
+		for _, i := range valueColumns {
 			v := e.ValuesIn(i, m.Rows)
 			if v.Count == v.Unknown+v.Failures {
 				continue
 			}
 
 			unit := cmp.Or(v.Unit, s.UnitUnder(e, m.Rows))
-			uneven = uneven || unit != "" // which says more than a size does
-			one := look{s.Columns[i].Name + v.ColumnType("") + DimensionOf(unit), v}
+			sizesUnreliable = sizesUnreliable || unit != "" // which says more than a size does
+			current := observation{s.Columns[i].Name + v.ColumnType("") + DimensionOf(unit), v}
 			device := devices[m.Rows[0]]
-			for _, o := range seen[device] {
-				types = types || o.kind != one.kind
-				sizes = sizes || farAbove(o.v, v) || farAbove(v, o.v)
+			for _, o := range byDevice[device] {
+				types = types || o.kind != current.kind
+				sizes = sizes || isMuchLarger(o.v, v) || isMuchLarger(v, o.v)
 			}
 
 			name := e.Codes[k][m.Rows[0]]
-			uneven = uneven ||
-				slices.ContainsFunc(same[name], func(o *payload.Stats) bool { return farAbove(o, v) || farAbove(v, o) })
-			same[name] = append(same[name], v)
-			seen[device] = append(seen[device], one)
+			sizesUnreliable = sizesUnreliable ||
+				slices.ContainsFunc(byName[name], func(o *payload.Stats) bool { return isMuchLarger(o, v) || isMuchLarger(v, o) })
+			byName[name] = append(byName[name], v)
+			byDevice[device] = append(byDevice[device], current)
 			break
 		}
 	}
 
-	return types, sizes && !uneven
+	return types, sizes && !sizesUnreliable
 }
 
 // DimensionOf is the same for the units of one quantity.
@@ -263,8 +263,8 @@ func DimensionOf(unit string) string {
 	return cmp.Or(model.Quantities[unit], model.Quantities[strings.TrimLeft(unit, "kMG")], unit)
 }
 
-// farAbove reports numbers that are all many times larger than others, too much so for two thermometers.
-func farAbove(high, low *payload.Stats) bool {
+// isMuchLarger reports numbers that are all many times larger than others, too much so for two thermometers.
+func isMuchLarger(high, low *payload.Stats) bool {
 	const minRatio, clearRatio, maxDegrees = 8, 100, 100
 	positive := high.Min <= high.Max && low.Min <= low.Max && low.Min > 0
 	notTemperatures := high.Min > maxDegrees || high.Min > max(1, clearRatio*low.Max)

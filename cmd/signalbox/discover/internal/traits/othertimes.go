@@ -22,7 +22,7 @@ func HeardBeside(s *model.Stream, value *model.Column) (at string, oldest time.D
 		return "", 0
 	}
 
-	own := s.Drafts[0].Time
+	eventTime := s.Drafts[0].Time
 	for _, c := range s.Columns {
 		cut := strings.LastIndexByte(c.From, '.') + 1
 		field := vocab.Snake(c.From[cut:])
@@ -31,18 +31,18 @@ func HeardBeside(s *model.Stream, value *model.Column) (at string, oldest time.D
 		nonNegative := c.Type == "DOUBLE" && c.Stats.Min >= 0 && hasNumbers(&c)
 
 		switch {
-		case !sibling, c.When != nil, strings.Contains(own.From+own.Plus, c.From):
+		case !sibling, c.When != nil, strings.Contains(eventTime.From+eventTime.Plus, c.From):
 		case vocab.HeardAt.MatchString(field) && c.Stats.FollowReceipt() && applies:
 			return TimeSQL(&c), 0
 		case vocab.HeardAgo.MatchString(field) && nonNegative && Unscaled(&c):
 			seconds := sql.QuoteName(c.Name)
-			most := c.Stats.Max
+			maxAge := c.Stats.Max
 			if vocab.LastPart(field) == "ms" {
 				seconds = seconds + " / 1000"
-				most = most / 1000
+				maxAge = maxAge / 1000
 			}
 			return fmt.Sprintf("try_cast(CAST(time AS DOUBLE) - %s AS TIMESTAMP)", seconds),
-				time.Duration(min(most, time.Hour.Seconds())) * time.Second
+				time.Duration(min(maxAge, time.Hour.Seconds())) * time.Second
 		}
 	}
 	return "", 0
@@ -64,7 +64,7 @@ func TimeSQL(c *model.Column) string {
 // ClockBeside returns the column of a sibling topic that carries a value's time about as often as the value, or nil.
 // It is the one that the user chose, the one named after the value, or the only one.
 func ClockBeside(s *model.Stream, value *model.Column) *model.Column {
-	var list []*model.Column
+	var candidates []*model.Column
 	for _, t := range s.Drafts {
 		for i := range t.Columns {
 			c := &t.Columns[i]
@@ -84,32 +84,32 @@ func ClockBeside(s *model.Stream, value *model.Column) *model.Column {
 				if strings.TrimSuffix(c.Name, "_"+vocab.LastPart(c.Name)) == value.Name {
 					return c
 				}
-				list = append(list, c)
+				candidates = append(candidates, c)
 			}
 		}
 	}
 
-	list = slices.CompactFunc(list, func(x, y *model.Column) bool {
+	candidates = slices.CompactFunc(candidates, func(x, y *model.Column) bool {
 		return timeFormatSuffix.ReplaceAllString(x.Name, "") == timeFormatSuffix.ReplaceAllString(y.Name, "")
 	})
-	if len(list) != 1 || (len(list[0].Stats.Distinct) < 2 && list[0].Stats.Count > 1) {
+	if len(candidates) != 1 || (len(candidates[0].Stats.Distinct) < 2 && candidates[0].Stats.Count > 1) {
 		return nil
 	}
-	return list[0]
+	return candidates[0]
 }
 
 // isInOtherBranch reports a time outside the value's topic branch, where several branches have a time of that name:
 // battery/captured says nothing about parking/latitude.
 func isInOtherBranch(s *model.Stream, clock *model.Draft, value *model.Column) bool {
 	last := len(clock.Levels) - 1
-	twin := func(t *model.Draft) bool {
+	isSameNamedTime := func(t *model.Draft) bool {
 		return t != clock && OnlyTime(t) && t.Levels[len(t.Levels)-1].Text == clock.Levels[last].Text
 	}
-	beside := func(t *model.Draft) bool {
+	hasValueInBranch := func(t *model.Draft) bool {
 		return t.HasColumn(value.Name) &&
 			strings.HasPrefix(model.TopicFilter(t.Levels), model.TopicFilter(clock.Levels[:last])+"/")
 	}
-	return slices.ContainsFunc(s.Drafts, twin) && !slices.ContainsFunc(s.Drafts, beside)
+	return slices.ContainsFunc(s.Drafts, isSameNamedTime) && !slices.ContainsFunc(s.Drafts, hasValueInBranch)
 }
 
 // OnlyTime reports a topic that has nothing but a time.

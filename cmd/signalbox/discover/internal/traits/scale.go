@@ -81,13 +81,13 @@ func LooksScaled(s *model.Stream, c *model.Column) bool {
 
 // InMillivolts reports a cell voltage in mV: by its name, or as the voltage beside a battery column.
 func InMillivolts(s *model.Stream, c *model.Column) bool {
-	beside := c.Name == "voltage" && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
+	besideBattery := c.Name == "voltage" && slices.ContainsFunc(s.Columns, func(o model.Column) bool {
 		return o.Name == "battery"
 	})
 	cell := vocab.CellTerm.MatchString(c.Name) &&
 		!slices.Contains([]string{"current", "power", "energy"}, vocab.MeasureIn(c.Name))
 	inRange := c.Stats.Min >= minCellMillivolts && c.Stats.Max <= maxCellMillivolts
-	return inRange && (beside || cell)
+	return inRange && (besideBattery || cell)
 }
 
 // SetDivisor sets a column's divisor and scales its statistics. 0 means unknown.

@@ -30,8 +30,8 @@ func FindSign(c *model.Column) {
 	}
 
 	v := &payload.Stats{}
-	above := false
-	var below []float64
+	hasSmall := false
+	var wrapped []float64
 	for _, text := range c.Stats.Distinct {
 		f, ok := decode.Number(text)
 		switch {
@@ -39,11 +39,11 @@ func FindSign(c *model.Column) {
 		case f >= InRegister: // a sentinel that no 16-bit register holds
 			return
 		case f < NearZero:
-			above = true
+			hasSmall = true
 		case f == InRegister/2, f == InRegister-1: // on their own, these are sentinels
 			text = prose.Number(f - InRegister)
 		case f > InRegister-NearZero:
-			below = append(below, f)
+			wrapped = append(wrapped, f)
 			text = prose.Number(f - InRegister)
 		default:
 			return
@@ -51,9 +51,9 @@ func FindSign(c *model.Column) {
 		v.Add(decode.Value{Kind: decode.Word, Text: text}, time.Time{})
 	}
 
-	counter := len(below) > 2 && slices.IsSorted(below)
-	crossesZero := !counter && (above || vocab.BothWays.MatchString(c.Name))
-	if len(below) > 0 && (vocab.Temperature.MatchString(c.Name) || crossesZero) {
+	counter := len(wrapped) > 2 && slices.IsSorted(wrapped)
+	crossesZero := !counter && (hasSmall || vocab.BothWays.MatchString(c.Name))
+	if len(wrapped) > 0 && (vocab.Temperature.MatchString(c.Name) || crossesZero) {
 		v.ResolveSentinel()
 		v.Count = c.Stats.Count
 		v.Nulls = c.Stats.Nulls

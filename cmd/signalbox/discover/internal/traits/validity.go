@@ -27,9 +27,9 @@ func Positions(s *model.Stream) (out []*model.Column) {
 
 // OtherCoordinate is the longitude of a latitude, or the other way round; nil if there is none.
 func OtherCoordinate(s *model.Stream, c *model.Column) *model.Column {
-	of, latitude, ok := Coordinate(c)
+	prefix, latitude, ok := Coordinate(c)
 	for i := 0; ok && i < len(s.Columns); i++ {
-		if same, is, ok := Coordinate(&s.Columns[i]); ok && same == of && is != latitude {
+		if otherPrefix, otherIsLatitude, ok := Coordinate(&s.Columns[i]); ok && otherPrefix == prefix && otherIsLatitude != latitude {
 			return &s.Columns[i]
 		}
 	}
@@ -37,7 +37,7 @@ func OtherCoordinate(s *model.Stream, c *model.Column) *model.Column {
 }
 
 // Coordinate reports whether a column is a latitude or longitude, and returns the prefix of its name.
-func Coordinate(c *model.Column) (of string, latitude, ok bool) {
+func Coordinate(c *model.Column) (prefix string, latitude, ok bool) {
 	if c.Type != "DOUBLE" || c.Key || !vocab.Position.MatchString(c.Name) {
 		return "", false, false
 	}
@@ -93,7 +93,7 @@ func QualityCondition(s *model.Stream, value *model.Column) string {
 			return slices.ContainsFunc(c.Stats.Distinct, func(v string) bool { return strings.EqualFold(v, text) })
 		}
 		switch name := sql.QuoteName(c.Name); {
-		case c.Key || c == value || !qualifies(s, c, value):
+		case c.Key || c == value || !isValidityFlagOf(s, c, value):
 		case strings.HasSuffix(c.Name, "code"): // of OPC UA, where the highest bit says bad
 			if c.Type == "STRING" && (has("0") || has("good")) {
 				return fmt.Sprintf("coalesce(try_cast(%s AS BIGINT) < 2147483648, %[1]s NOT ILIKE 'bad%%', true)", name)
@@ -176,23 +176,23 @@ func currentLoopCondition(s *model.Stream, value *model.Column) string {
 		inRange := c.Type == "DOUBLE" && c.Stats.Max >= minLoopMilliamps && c.Stats.Max < maxLoopMilliamps
 		return inRange && vocab.LoopCurrent.MatchString(c.Name)
 	})
-	other := func(c *model.Column) bool {
+	isUnrelated := func(c *model.Column) bool {
 		return !vocab.LoopTerm.MatchString(c.Name) || vocab.PowerSupply.MatchString(c.Name)
 	}
 
-	if at < 0 || !slices.Equal(slices.DeleteFunc(s.Measurements(), other), []*model.Column{value}) {
+	if at < 0 || !slices.Equal(slices.DeleteFunc(s.Measurements(), isUnrelated), []*model.Column{value}) {
 		return ""
 	}
 	return "coalesce(" + sql.QuoteName(s.Columns[at].Name) + " > 3.6, true)"
 }
 
-// qualifies reports a validity flag of a value: it is named after it, or is in the same or an enclosing object.
-func qualifies(s *model.Stream, flag, value *model.Column) bool {
+// isValidityFlagOf reports a validity flag of a value: it is named after it, or is in the same or an enclosing object.
+func isValidityFlagOf(s *model.Stream, flag, value *model.Column) bool {
 	at := strings.LastIndexByte(flag.From, '.') + 1
-	member := flag.From[at:]
-	own, within := strings.CutPrefix(value.From, flag.From[:at])
-	if name := vocab.Snake(member); vocab.LikeValid.MatchString(name) {
-		member = "valid"
+	field := flag.From[at:]
+	valuePath, within := strings.CutPrefix(value.From, flag.From[:at])
+	if name := vocab.Snake(field); vocab.LikeValid.MatchString(name) {
+		field = "valid"
 		if (strings.Contains(name, "gps") || strings.Contains(name, "fix")) &&
 			!vocab.Position.MatchString(value.Name) {
 			return false
@@ -205,21 +205,21 @@ func qualifies(s *model.Stream, flag, value *model.Column) bool {
 	}
 
 	// A quality in words may be that of a product.
-	opcQuality := strings.EqualFold(member, "quality") && flag.Stats.Max == opcGood && len(flag.Stats.Distinct) < 3
-	switch of := vocab.ValidityTerm.FindStringSubmatch(vocab.Snake(member)); {
+	opcQuality := strings.EqualFold(field, "quality") && flag.Stats.Max == opcGood && len(flag.Stats.Distinct) < 3
+	switch match := vocab.ValidityTerm.FindStringSubmatch(vocab.Snake(field)); {
 	case at == 0 || !within:
 		return false
-	case of != nil && of[1] != "":
-		return of[1] == vocab.Snake(own) && (of[2] == "valid" || IsClimate(s, value))
-	case vocab.GenericValue.MatchString(own): // of one topic, if several fill the stream
-		return vocab.QualityName.MatchString(member) &&
-			(flag.Name == vocab.Snake(member) ||
+	case match != nil && match[1] != "":
+		return match[1] == vocab.Snake(valuePath) && (match[2] == "valid" || IsClimate(s, value))
+	case vocab.GenericValue.MatchString(valuePath): // of one topic, if several fill the stream
+		return vocab.QualityName.MatchString(field) &&
+			(flag.Name == vocab.Snake(field) ||
 				slices.ContainsFunc(s.Drafts, func(t *model.Draft) bool {
 					return t.HasColumn(flag.Name) && t.HasColumn(value.Name)
 				}))
 	case opcQuality && len(s.Drafts) == 1:
 		return value.IsMeasurement()
-	case of == nil || of[2] != "valid" || len(s.Drafts) > 1:
+	case match == nil || match[2] != "valid" || len(s.Drafts) > 1:
 		return false
 	case slices.ContainsFunc(s.Columns, func(c model.Column) bool { return vocab.VisitorTerm.MatchString(c.Name) }):
 		return false
